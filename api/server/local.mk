@@ -385,6 +385,7 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/auth_object.c \
 	api/server/auth/auth_watch.c \
 	api/server/auth/auth_watch.h \
+	api/server/auth/authz_node_wait.c \
 	api/server/auth/authn_browser.c \
 	api/server/auth/authn.c \
 	api/server/auth/authn_file.c \

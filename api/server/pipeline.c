@@ -16,6 +16,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/audit/record.h"
+#include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/flow.h"
 #include "api/server/local.h"
@@ -283,35 +284,22 @@ static void run_verb(struct api_request *r)
 	respond_error(r, api_no_such_method());
 }
 
-static struct err *check_access(struct api_request *r)
+static struct err *identify_user(struct api_request *r)
 {
 	struct err *e = api_authenticate(r);
 
 	audit_request_begin(r, e == NULL);
 	TRY(e);
 	TRY(api_impersonate(r));
-	TRY(flow_enter(r));
-	e = api_check_authorized(r);
-	audit_request_authorize(r, e == NULL);
-	return e;
+	return flow_enter(r);
 }
 
-/*
- * Errors are encoded as the client requested (apiserver's responsewriters.ErrorNegotiated), so
- * Accept is evaluated first; but an error of authentication or authorization takes precedence over
- * NOT_ACCEPTABLE. Non-resource paths negotiate on their own (paths.c); their errors are JSON.
- */
-static struct err *start_request(struct api_request *r)
+/* Non-resource paths negotiate on their own (paths.c); their errors are JSON. */
+static struct err *choose_encoding(struct api_request *r)
 {
-	struct err *unacceptable = r->at.is_resource && !is_proxied(&r->at)
-					   ? negotiate_accept(r, http_header_get(r->x, "accept"))
-					   : NULL;
-	struct err *e = check_access(r);
-
-	if (e == NULL)
-		return unacceptable;
-	err_free(unacceptable);
-	return e;
+	if (!r->at.is_resource || is_proxied(&r->at))
+		return NULL;
+	return negotiate_accept(r, http_header_get(r->x, "accept"));
 }
 
 /* Watches have timeoutSeconds; streams last until one side ends them. */
@@ -357,6 +345,16 @@ static void on_body(struct http_exchange *x, struct bytes part)
 		buf_add(&r->body, part.data, part.len);
 }
 
+static void run_request(struct api_request *r)
+{
+	if (r->answered)
+		return;
+	if (r->is_long)
+		long_request_submit(r);
+	else
+		run_verb(r);
+}
+
 static void on_end(struct http_exchange *x)
 {
 	struct api_request *r = x->data;
@@ -367,10 +365,8 @@ static void on_end(struct http_exchange *x)
 		r->ended = true;
 	else if (r->on_part != NULL)
 		r->on_last_part(r);
-	else if (r->is_long && !r->answered)
-		long_request_submit(r);
-	else if (!r->answered)
-		run_verb(r);
+	else
+		run_request(r);
 }
 
 static void on_writable(struct http_exchange *x)
@@ -499,6 +495,68 @@ static void find_after_barrier(struct api_request *r)
 	store_barrier_submit(api_store(r->server), &s->barrier);
 }
 
+/* ---- start ---- */
+
+/* Takes ownership of both errors. A refusal takes precedence over NOT_ACCEPTABLE. */
+static void route_request(struct api_request *r, struct err *refusal, struct err *unacceptable)
+{
+	struct err *e = refusal != NULL ? refusal : unacceptable;
+
+	if (refusal != NULL)
+		err_free(unacceptable);
+	if (e == NULL && aggregate_take(r))
+		return;
+	r->is_long = e == NULL && long_request_is(r);
+	if (r->is_long)
+		return;
+	if (e == NULL &&
+	    (r->at.is_resource ? api_may_be_custom(&r->at) : depends_on_custom_kinds(&r->at))) {
+		find_after_barrier(r);
+	} else if (e == NULL && !r->at.is_resource) {
+		serve_document(r);
+	} else if (e == NULL) {
+		e = find_resource(r);
+		if (e == NULL && r->kind->warning != 0)
+			request_warn(r, "%s", schema_string(r->schema, r->kind->warning));
+	}
+	if (e != NULL)
+		respond_error(r, e);
+}
+
+static void on_node_graph(struct api_request *r)
+{
+	struct err *unacceptable, *refusal;
+
+	r->finding = false;
+	if (r->x == NULL)
+		return;
+	unacceptable = choose_encoding(r);
+	refusal = api_check_authorized(r);
+	audit_request_authorize(r, refusal == NULL);
+	route_request(r, refusal, unacceptable);
+	if (r->ended && r->x != NULL && r->on_part == NULL && !r->finding)
+		run_request(r);
+}
+
+/* Errors are encoded as the client requested (apiserver's responsewriters.ErrorNegotiated), so
+ * Accept is evaluated first. */
+static void start_request(struct api_request *r)
+{
+	struct err *unacceptable = choose_encoding(r), *refusal = identify_user(r);
+
+	if (refusal == NULL) {
+		refusal = api_check_authorized(r);
+		r->finding = refusal != NULL && auth_node_graph_wait(r, on_node_graph);
+		if (r->finding) {
+			err_free(refusal);
+			err_free(unacceptable);
+			return;
+		}
+		audit_request_authorize(r, refusal == NULL);
+	}
+	route_request(r, refusal, unacceptable);
+}
+
 /* Thousands of watches keep their memory for hours and need less than other requests. The path is not
  * parsed yet; another request with this word only needs a second block. */
 static size_t choose_arena_block(struct bytes path)
@@ -530,22 +588,7 @@ void api_request_begin(struct api_server *s, struct http_exchange *x)
 	r->pretty = negotiate_pretty(&r->query, http_header_get(x, "user-agent"));
 	e = check_url(r, valid);
 	if (e == NULL)
-		e = start_request(r);
-	if (e == NULL && aggregate_take(r))
-		return;
-	r->is_long = e == NULL && long_request_is(r);
-	if (r->is_long)
-		return;
-	if (e == NULL &&
-	    (r->at.is_resource ? api_may_be_custom(&r->at) : depends_on_custom_kinds(&r->at))) {
-		find_after_barrier(r);
-	} else if (e == NULL && !r->at.is_resource) {
-		serve_document(r);
-	} else if (e == NULL) {
-		e = find_resource(r);
-		if (e == NULL && r->kind->warning != 0)
-			request_warn(r, "%s", schema_string(r->schema, r->kind->warning));
-	}
-	if (e != NULL)
+		start_request(r);
+	else
 		respond_error(r, e);
 }

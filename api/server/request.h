@@ -149,7 +149,7 @@ struct api_request {
 	struct arena arena;
 	struct buf body;
 	unsigned refs;         /* The exchange, and each store operation in flight. */
-	bool finding;          /* The kind is being looked up ... */
+	bool finding;          /* Authorization or the kind is pending ... */
 	bool ended;            /* ... and the body was completed meanwhile. */
 	bool is_long;          /* Processed on the long loop (long_request.h). */
 	bool answered;         /* The response has begun. */

@@ -472,6 +472,20 @@ struct node_graph *auth_node_graph(struct api_auth *auth)
 	return auth->graph;
 }
 
+struct loop *auth_loop(const struct api_auth *auth)
+{
+	return auth->config.loop;
+}
+
+int64_t auth_node_graph_update(struct api_auth *auth)
+{
+	int64_t revision = INT64_MAX;
+
+	for (size_t i = 0; i < ARRAY_SIZE(node_prefixes); i++)
+		revision = min(revision, auth_watch_update(&auth->node_watches[i]));
+	return revision;
+}
+
 const struct rbac_rules *auth_node_rules(const struct api_auth *auth)
 {
 	return &auth->node_rules;

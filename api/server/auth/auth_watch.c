@@ -104,6 +104,14 @@ void auth_watch_start(struct auth_watch *w, struct store *store, struct loop *lo
 	list_and_watch(w);
 }
 
+int64_t auth_watch_update(struct auth_watch *w)
+{
+	if (w->watch == NULL)
+		return 0;
+	on_ready(w->watch);
+	return store_watch_progress(w->watch);
+}
+
 void auth_watch_stop(struct auth_watch *w)
 {
 	if (w->loop == NULL)

@@ -31,6 +31,9 @@ struct auth_watch {
 void auth_watch_start(struct auth_watch *w, struct store *store, struct loop *loop,
 		      const char *prefix, struct store_watch_value only,
 		      const struct auth_watch_ops *ops, void *data);
+/* Applies pending changes at once. Returns the revision up to which all are applied; 0: the watch
+ * has ended. */
+int64_t auth_watch_update(struct auth_watch *w);
 void auth_watch_stop(struct auth_watch *w);
 
 #endif
