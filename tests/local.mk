@@ -230,6 +230,12 @@ bench-scale: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-scale --build $(abs_top_builddir) $(BENCH_SCALE_FLAGS)
 .PHONY: bench-scale
 
+# Thousands of nodes (docs/benchmarks.md), as root. BENCH_NODES_FLAGS: see tests/bench/bench-nodes --help.
+EXTRA_DIST += tests/bench/bench-nodes tests/bench/cluster.py
+bench-nodes: tripod tripod-pause
+	$(top_srcdir)/tests/bench/bench-nodes --build $(abs_top_builddir) $(BENCH_NODES_FLAGS)
+.PHONY: bench-nodes
+
 # Many HorizontalPodAutoscalers (docs/benchmarks.md), as root. BENCH_AUTOSCALING_FLAGS: see tests/bench/bench-autoscaling --help.
 EXTRA_DIST += tests/bench/bench-autoscaling
 bench-autoscaling: tripod tripod-pause
