@@ -147,6 +147,7 @@ static int on_message_complete(llhttp_t *parser)
 	if (!r->has_header || parser->upgrade != 0)
 		return 0; /* After a 101 llhttp stops by itself. */
 	r->done = true;
+	r->keep_alive = llhttp_should_keep_alive(parser) != 0;
 	return HPE_PAUSED;
 }
 
@@ -186,6 +187,21 @@ static void hand_over_connection(struct http_request *r, struct bytes rest)
 	buf_deinit(&head);
 }
 
+/* `end`: of the input. Input behind the response would be read as the next response. */
+static bool can_keep_connection(const struct http_request *r, const uint8_t *end)
+{
+	return r->pool != NULL && r->keep_alive && !r->streams && r->error == NULL &&
+	       conn_write_pending(r->conn) == 0 &&
+	       (const uint8_t *)llhttp_get_error_pos(&r->parser) == end;
+}
+
+static void keep_connection(struct http_request *r)
+{
+	http_pool_put(r->pool, r->tls, r->pool_key, r->conn);
+	free_request(r);
+	r->ops->on_done(r, NULL);
+}
+
 static void on_open(struct conn *conn)
 {
 }
@@ -197,6 +213,7 @@ static void on_data(struct conn *conn, struct bytes data)
 
 	if (r->done || r->error != NULL)
 		return;
+	r->received = true;
 	rc = llhttp_execute(&r->parser, (const char *)data.data, data.len);
 	if (rc == HPE_PAUSED_UPGRADE) {
 		const uint8_t *at = (const uint8_t *)llhttp_get_error_pos(&r->parser);
@@ -207,7 +224,9 @@ static void on_data(struct conn *conn, struct bytes data)
 	if (rc != HPE_OK && !r->done && r->error == NULL)
 		r->error = err_new(ERR_PROTOCOL, "the response is not valid HTTP: %s",
 				   llhttp_get_error_reason(&r->parser));
-	if (r->done || r->error != NULL)
+	if (can_keep_connection(r, data.data + data.len))
+		keep_connection(r);
+	else if (r->done || r->error != NULL)
 		conn_abort(conn);
 }
 
@@ -311,16 +330,21 @@ struct err *http_request_start(struct loop *loop, struct http_request *r)
 	if (e != NULL) {
 		if (r->connected != 0)
 			close(r->connected);
+		if (r->reused != NULL)
+			http_pool_put(r->pool, r->tls, r->pool_key, r->reused);
 		return e;
 	}
 	arena_init(&r->arena, 0);
 	r->head = (struct buf){ 0 };
 	r->fields = 0;
-	r->in_value = r->has_header = r->done = false;
+	r->in_value = r->has_header = r->done = r->received = r->keep_alive = false;
 	r->error = NULL;
 	r->head_request = strcmp(r->method, "HEAD") == 0;
 	llhttp_init(&r->parser, HTTP_RESPONSE, &settings);
-	if (r->connected != 0)
+	r->conn = r->reused;
+	if (r->reused != NULL)
+		conn_set(r->conn, &conn_ops, r);
+	else if (r->connected != 0)
 		e = conn_adopt(loop, r->connected, r->tls, r->server_name, timeout_ms, &conn_ops, r,
 			       &r->conn);
 	else
@@ -332,6 +356,11 @@ struct err *http_request_start(struct loop *loop, struct http_request *r)
 	}
 	write_head(r);
 	return NULL;
+}
+
+bool http_request_is_stale(const struct http_request *r, const struct err *e)
+{
+	return r->reused != NULL && !r->received && e != NULL && e->code != ERR_CANCELED;
 }
 
 bool http_request_write(struct http_request *r, struct bytes part)

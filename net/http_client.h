@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * HTTP/1.1 client: one request on a new connection. The response is streamed; after an upgrade the
- * caller gets the connection. Loop's thread; no callback inside a call.
+ * HTTP/1.1 client: one request, on a new connection or one of a pool. The response is streamed; after
+ * an upgrade the caller gets the connection. Loop's thread; no callback inside a call.
  */
 #ifndef NET_HTTP_CLIENT_H
 #define NET_HTTP_CLIENT_H
@@ -9,6 +9,7 @@
 #include <llhttp.h>
 
 #include "net/http.h"
+#include "net/http_pool.h"
 
 struct http_request;
 struct http_request_ops {
@@ -43,18 +44,27 @@ struct http_request {
 	int64_t body_length;
 	uint64_t connect_timeout_ms; /* 0 = LIMIT_HANDSHAKE_MS. */
 	const struct http_request_ops *ops;
+	/* Gets the connection after a complete response, unless the body is streamed. The key and
+	 * `tls` are borrowed until on_done. NULL = the connection is closed. */
+	struct http_pool *pool;
+	const char *pool_key;
+	struct conn
+		*reused; /* Of http_pool_take, to use instead of connecting; ownership is taken. */
 	/* Private. */
 	struct conn *conn;
 	llhttp_t parser;
 	struct arena arena;
 	struct buf head; /* Names and values of the response headers, each with a NUL. */
 	size_t fields;
-	bool in_value, has_header, done, head_request;
+	bool in_value, has_header, done, head_request, received, keep_alive;
 	struct err *error;
 };
 /* On error nothing was started, and no callback follows. BAD_REQUEST: method, path, host or a
  * header has an invalid character. */
 struct err *http_request_start(struct loop *loop, struct http_request *r) MUST_CHECK;
+/* In on_done: did a reused connection end before any response? The server may have closed it while
+ * the request was sent. A request that can be repeated is then sent on a new connection. */
+bool http_request_is_stale(const struct http_request *r, const struct err *e);
 /* Sends another part of a streamed body. False: the queue is full, on_writable follows. The part is
  * queued in any case. */
 bool http_request_write(struct http_request *r, struct bytes part);

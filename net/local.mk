@@ -95,6 +95,8 @@ net_libnet_a_SOURCES += \
 	net/http.h \
 	net/http_client.c \
 	net/http_client.h \
+	net/http_pool.c \
+	net/http_pool.h \
 	net/http_exchange.c \
 	net/http_exchange.h \
 	net/http_local.c \
@@ -123,6 +125,7 @@ tests_unit_net_check_http_SOURCES = \
 	tests/unit/net/h2_client.h \
 	tests/unit/net/h2_memory.c \
 	tests/unit/net/http_client.c \
+	tests/unit/net/http_pool.c \
 	tests/unit/net/http_fixture.c \
 	tests/unit/net/http_fixture.h \
 	tests/unit/net/http_local.c

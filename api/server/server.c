@@ -146,6 +146,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 	list_init(&s->watch_sockets);
 	list_init(&s->calls);
 	list_init(&s->converters);
+	http_pool_init(&s->pool);
 	s->splices.ended = on_splice_end;
 	list_init(&s->documents);
 	s->grpc = grpc_server_new(services, ARRAY_SIZE(services), s);
@@ -212,6 +213,7 @@ void api_server_close(struct api_server *s, uint64_t grace_ms, void (*closed)(vo
 	s->closed = closed;
 	s->closed_data = data;
 	session_end_all(s);
+	http_pool_close(&s->pool);
 	splice_abort_all(&s->splices);
 	watch_abort_sockets(s);
 	http_server_close(s->http, grace_ms, on_closed, s);

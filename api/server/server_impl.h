@@ -5,6 +5,7 @@
 
 #include "api/server/server.h"
 #include "base/map.h"
+#include "net/http_pool.h"
 #include "net/splice.h"
 
 struct api_server {
@@ -37,6 +38,7 @@ struct api_server {
 	struct list calls;        /* Calls of webhooks in flight. (webhook/call.c) */
 	struct map backends;      /* Aggregated API servers. (aggregate/backend.c) */
 	struct list converters;   /* Conversions in flight. (webhook/convert.c) */
+	struct http_pool pool;    /* Idle connections to webhooks and aggregated API servers. */
 };
 
 /* Serves health and version paths; false = not such a path. (health.c) */

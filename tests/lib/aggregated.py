@@ -8,7 +8,7 @@ GROUP/VERSION has the namespaced resource `notes` (list, watch, get, create, del
 
   .../notes/NAME/whoami   the user and the headers that arrived       .../notes/NAME/echo   an upgraded connection that repeats its input
   .../notes/NAME/size     POST: the length of the body                .../notes/NAME/large  10 MB
-  .../notes/NAME/silent   no answer until the client gives up
+  .../notes/NAME/silent   no answer until the client gives up         .../notes/NAME/once   as whoami; closes a used connection instead
   /metrics-of-tests       POST: values for custom.metrics.k8s.io and external.metrics.k8s.io, {"NAME": "500m"}
 """
 import http.server
@@ -71,8 +71,11 @@ def change(kind, note):
 
 class Server(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True  # Header and body are two writes.
+    answers = 0  # On this connection.
 
     def answer(self, code, body):
+        self.answers += 1
         data = json.dumps(body).encode()
         self.send_response(code)
         self.send_header("Content-Type", "application/json")
@@ -128,8 +131,10 @@ class Server(http.server.BaseHTTPRequestHandler):
         self.close_connection = True
 
     def special(self, what, body, length):
-        if what == "whoami":
-            self.answer(200, {"user": self.headers.get("X-Remote-User"), "groups": self.headers.get_all("X-Remote-Group"),
+        if what == "once" and self.answers > 0:
+            self.close_connection = True
+        elif what in ("whoami", "once"):
+            self.answer(200, {"earlier": self.answers, "user": self.headers.get("X-Remote-User"), "groups": self.headers.get_all("X-Remote-Group"),
                               "headers": {k.lower(): v for k, v in self.headers.items()},
                               "proxy": dict(x[0] for x in self.connection.getpeercert()["subject"])["commonName"]})
         elif what == "size":

@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """For tests of admission and of conversion: a webhook over HTTPS that does as its path says.
 
-  webhook.py PORT CERT KEY LOG    each question becomes a line of LOG: {"path": ..., "resumed": whether the TLS session was, "request": {...}}
+  webhook.py PORT CERT KEY LOG    each question becomes a line of LOG: {"path": ..., "resumed": whether the TLS session was,
+                                  "earlier": requests on the same connection, "request": {...}}
 
   /allow  /deny  /warn   /label/NAME/VALUE: sets a label   /copy/FROM/TO: a label from another one
   /silent: no answer until the client gives up   /odd: no AdmissionReview   /status/N   /long: without an end
 
 Conversions, between v1 {size: 2} and v2 {volume: "2 ml"}:
 
+  /once      allows; closes the connection instead if it had an earlier request
   /convert   /rename: to objects of other names   /lose: to none   /refuse
 """
 import base64
@@ -67,6 +69,7 @@ def convert(words, request):
 
 class Webhook(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    earlier = 0  # Requests on this connection.
 
     def do_POST(self):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -74,7 +77,12 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         path = self.path.split("?")[0]
         words = path.strip("/").split("/")
         with lock, open(log, "a", encoding="utf-8") as f:
-            f.write(json.dumps({"path": path, "target": self.path, "resumed": self.connection.session_reused, "request": request}) + "\n")
+            f.write(json.dumps({"path": path, "target": self.path, "resumed": self.connection.session_reused, "earlier": self.earlier,
+                                "request": request}) + "\n")
+        self.earlier += 1
+        if words[0] == "once" and self.earlier > 1:
+            self.close_connection = True
+            return
         if words[0] == "silent":
             self.connection.recv(1)  # Until the other end is closed.
             self.close_connection = True

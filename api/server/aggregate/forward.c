@@ -6,6 +6,9 @@
  *           -> endpoint -> pod -> its agent ------>   <-> parts of both bodies, with back-pressure
  *                       -> other address --------->   101 -> splice of both connections
  *
+ * A GET uses an idle connection to its endpoint if there is one. Other requests cannot be repeated
+ * if the server has just closed that connection, so they get a new one.
+ *
  * Failure modes: no endpoint, no connection, a refused certificate (503); no response in time (504);
  * too many requests at one server (429). None of them occupies flow control, so a server
  * that does not respond delays no other requests.
@@ -35,13 +38,16 @@ struct forwarding {
 	struct endpoint_tunnel *tunnel; /* Set while it is being established. */
 	struct loop_later begin;
 	struct loop_timer deadline;
-	struct address address;
+	const char *server_name, *pool_key;
 	const char *timeout; /* Why it was cancelled; NULL: it was not. */
 	bool looking, running;
+	bool repeated; /* An idle connection was found closed. */
 	bool answered; /* The response has begun. */
 	bool full;     /* The client waits until the server has read. */
 	bool blocked;  /* The server waits until the client has read. */
 };
+
+static void on_begin(struct loop_later *later);
 
 static void end_forwarding(struct forwarding *f)
 {
@@ -120,12 +126,16 @@ static void on_done(struct http_request *request, const struct err *e)
 	struct api_request *r = f->r;
 
 	f->running = false;
-	if (r->x != NULL && f->answered && e == NULL)
+	if (http_request_is_stale(request, e)) {
+		f->repeated = f->looking = true;
+		loop_later(r->loop, &f->begin, on_begin);
+	} else if (r->x != NULL && f->answered && e == NULL) {
 		http_end(r->x, NULL, 0);
-	else if (r->x != NULL && f->answered)
+	} else if (r->x != NULL && f->answered) {
 		http_abort(r->x); /* Shows the client that the response is incomplete. */
-	else if (r->x != NULL)
+	} else if (r->x != NULL) {
 		respond_failure(f, e == NULL ? "EOF" : e->message);
+	}
 	end_forwarding(f);
 }
 
@@ -217,7 +227,9 @@ static void on_request_end(struct api_request *r)
 
 /* ---- connecting ---- */
 
-static struct err *send_request(struct forwarding *f, const struct address *to, int connected)
+/* One of `to`, `connected` and `reused` is set. */
+static struct err *send_request(struct forwarding *f, const struct address *to, int connected,
+				struct conn *reused)
 {
 	static const struct http_request_ops ops = { .on_header = on_header,
 						     .on_body = on_response_part,
@@ -230,13 +242,15 @@ static struct err *send_request(struct forwarding *f, const struct address *to, 
 	struct forward_headers headers =
 		forward_headers_request(r->a, &r->user, x->conn == NULL ? "" : conn_remote(x->conn),
 					x->headers, x->header_count);
-	const char *name = arena_printf(r->a, "%s.%s.svc", b->service, b->ns);
 
 	f->request = (struct http_request){
 		.connected = connected,
 		.tls = b->tls,
-		.server_name = name,
-		.host = arena_printf(r->a, "%s:%u", name, (unsigned)b->port),
+		.reused = reused,
+		.pool = &r->server->pool,
+		.pool_key = f->pool_key,
+		.server_name = f->server_name,
+		.host = arena_printf(r->a, "%s:%u", f->server_name, (unsigned)b->port),
 		.method = x->method,
 		.path = arena_strndup(r->a, (const char *)x->path.data, x->path.len),
 		.headers = headers.items,
@@ -258,7 +272,7 @@ static struct err *send_request(struct forwarding *f, const struct address *to, 
 
 /* The address is known or could not be found. */
 static void continue_forwarding(struct forwarding *f, const struct address *to, int connected,
-				const struct err *e)
+				struct conn *reused, const struct err *e)
 {
 	struct err *failure = NULL;
 
@@ -269,7 +283,7 @@ static void continue_forwarding(struct forwarding *f, const struct address *to, 
 		end_forwarding(f);
 		return;
 	}
-	failure = send_request(f, to, connected);
+	failure = send_request(f, to, connected, reused);
 	if (failure != NULL) {
 		respond_failure(f, failure->message);
 		err_free(failure);
@@ -282,7 +296,7 @@ static void on_address(void *data, const struct address *to, const struct err *e
 	struct forwarding *f = data;
 
 	f->looking = false;
-	continue_forwarding(f, to, 0, e);
+	continue_forwarding(f, to, 0, NULL, e);
 }
 
 static void on_tunnel(void *data, int connected, const struct err *e)
@@ -290,39 +304,66 @@ static void on_tunnel(void *data, int connected, const struct err *e)
 	struct forwarding *f = data;
 
 	f->tunnel = NULL;
-	continue_forwarding(f, NULL, connected, e);
+	continue_forwarding(f, NULL, connected, NULL, e);
 }
 
-static void on_begin(struct loop_later *later)
+static struct conn *take_connection(struct forwarding *f)
 {
-	struct forwarding *f = container_of(later, struct forwarding, begin);
+	struct api_request *r = f->r;
 
-	f->looking = false;
-	continue_forwarding(f, &f->address, 0, NULL);
+	if (f->repeated || strcmp(r->x->method, "GET") != 0 || !r->ended || r->body.len > 0)
+		return NULL;
+	return http_pool_take(&r->server->pool, f->backend->tls, f->pool_key);
 }
 
 static struct err *connect_backend(struct forwarding *f)
 {
 	struct api_request *r = f->r;
 	const struct backend *b = f->backend;
+	const char *external = NULL;
+	struct conn *reused;
 	struct value service;
 	struct endpoint at;
 
 	TRY(endpoint_service(r, b->ns, b->service, &service));
 	if (value_is(value_path(&service, "spec.type"), "ExternalName")) {
-		TRY(name_lookup(r->loop,
-				value_cstr(r->a, value_path(&service, "spec.externalName")),
-				b->port, on_address, f));
-		f->looking = true;
-		return NULL;
+		external = value_cstr(r->a, value_path(&service, "spec.externalName"));
+		f->pool_key = arena_printf(r->a, "%s %s", f->server_name, external);
+	} else {
+		TRY(endpoint_of_service(r, &service, b->port, &at));
+		f->pool_key = endpoint_pool_key(r->a, &at, f->server_name);
 	}
-	TRY(endpoint_of_service(r, &service, b->port, &at));
-	if (at.pod != NULL)
+	reused = take_connection(f);
+	if (reused != NULL) {
+		continue_forwarding(f, NULL, 0, reused, NULL);
+	} else if (external != NULL) {
+		TRY(name_lookup(r->loop, external, b->port, on_address, f));
+		f->looking = true;
+	} else if (at.pod != NULL) {
 		return endpoint_tunnel_begin(r, &at, on_tunnel, f, &f->tunnel);
-	f->address = at.address;
-	f->looking = true;
-	loop_later(r->loop, &f->begin, on_begin);
+	} else {
+		continue_forwarding(f, &at.address, 0, NULL, NULL);
+	}
 	return NULL;
+}
+
+/* Runs at the end of the turn, when it is known whether the request has a body. */
+static void on_begin(struct loop_later *later)
+{
+	struct forwarding *f = container_of(later, struct forwarding, begin);
+	scoped_err struct err *e = NULL;
+
+	f->looking = false;
+	if (f->r->x == NULL || f->timeout != NULL) {
+		respond_failure(f, "");
+		end_forwarding(f);
+		return;
+	}
+	e = connect_backend(f);
+	if (e != NULL) {
+		respond_text(f->r, 503, "service unavailable");
+		end_forwarding(f);
+	}
 }
 
 static void on_deadline(struct loop_timer *timer)
@@ -348,7 +389,6 @@ static void begin_forwarding(struct api_request *r, struct backend *b)
 {
 	struct forwarding *f = ARENA_NEW(r->a, struct forwarding);
 	uint64_t deadline_ms = deadline_of(r);
-	struct err *e;
 
 	f->r = request_ref(r);
 	f->backend = b;
@@ -362,12 +402,9 @@ static void begin_forwarding(struct api_request *r, struct backend *b)
 	loop_timer_init(&f->deadline, r->loop, on_deadline);
 	if (deadline_ms > 0)
 		loop_timer_start(&f->deadline, deadline_ms);
-	e = connect_backend(f);
-	if (e != NULL) {
-		respond_text(r, 503, "service unavailable");
-		err_free(e);
-		end_forwarding(f);
-	}
+	f->server_name = arena_printf(r->a, "%s.%s.svc", b->service, b->ns);
+	f->looking = true;
+	loop_later(r->loop, &f->begin, on_begin);
 }
 
 bool aggregate_take(struct api_request *r)

@@ -113,9 +113,10 @@ struct forward_headers forward_headers_request(struct arena *a, const struct use
 		if (h.value.len > 0 || headers[i].value.len == 0)
 			out.items[out.count++] = h;
 	}
-	add_header(&out, "connection", upgrades ? "Upgrade" : "close");
-	if (upgrades)
+	if (upgrades) {
+		add_header(&out, "connection", "Upgrade");
 		out.items[out.count++] = (struct http_header){ BYTES_STR("upgrade"), upgrade };
+	}
 	if (client[0] != '\0')
 		add_header(
 			&out, "x-forwarded-for",

@@ -163,6 +163,14 @@ struct err *endpoint_of_service(struct api_request *r, const struct value *servi
 	return endpoint_find(r, &search, ret);
 }
 
+const char *endpoint_pool_key(struct arena *a, const struct endpoint *at, const char *server_name)
+{
+	if (at->pod == NULL)
+		return arena_printf(a, "%s %s", server_name, at->address.text);
+	return arena_printf(a, "%s %s/%s/%s:%u", server_name, at->node, at->ns, at->pod,
+			    (unsigned)at->port);
+}
+
 /* ---- the tunnel ---- */
 
 struct endpoint_tunnel {

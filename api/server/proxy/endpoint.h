@@ -36,6 +36,9 @@ struct err *endpoint_service(struct api_request *r, const char *ns, const char *
 struct err *endpoint_of_service(struct api_request *r, const struct value *service, int64_t port,
 				struct endpoint *ret) MUST_CHECK;
 
+/* Names the endpoint and the server that is expected there, as a key of an http_pool. */
+const char *endpoint_pool_key(struct arena *a, const struct endpoint *at, const char *server_name);
+
 /* Connects to the pod's port through its node. Calls done(data, socket, NULL) or done with a
  * borrowed error, once and not inside the call. The caller owns the socket
  * (http_request.connected). */

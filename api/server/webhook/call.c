@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: one HTTPS request to a webhook, on a new connection, with TLS 1.2 or newer. Later ones resume the TLS session,
- * which spares both sides most of the handshake.
+ * io: one HTTPS request to a webhook, with TLS 1.2 or newer. It uses an idle connection if there is
+ * one, and is repeated once if the webhook has closed that. New connections resume the TLS session.
  *
  *   address: IP address, host name (resolved) or service (endpoint.c) -> POST -> response
  *
@@ -28,9 +28,11 @@ struct call {
 	webhook_done *done;
 	void *data;
 	struct tls *tls;
+	uint64_t timeout_ms;
 	struct arena arena;
 	const char *url, *path, *host,
 		*server_name; /* URL as in error messages of Go; path and Host header. */
+	const char *pool_key;
 	struct buf request, response;
 	int status;
 	struct loop_timer deadline;
@@ -38,7 +40,10 @@ struct call {
 	struct endpoint_tunnel *tunnel; /* Set while the tunnel is being established. */
 	struct err *error;
 	bool looking, running, reported;
+	bool repeated; /* An idle connection was found closed. */
 };
+
+static struct err *begin_call(struct call *c);
 
 static void free_if_over(struct call *c)
 {
@@ -134,13 +139,21 @@ static void on_done(struct http_request *http, const struct err *e)
 
 	c->running = false;
 	c->error = NULL;
+	if (!c->reported && http_request_is_stale(http, e)) {
+		c->repeated = true;
+		error = begin_call(c);
+		if (error == NULL)
+			return;
+	}
 	if (error == NULL && e != NULL)
 		error = err_new(e->code, "%s", e->message);
 	report_result(c, error);
 	free_if_over(c);
 }
 
-static struct err *send_request(struct call *c, const struct address *to, int connected)
+/* One of `to`, `connected` and `reused` is set. */
+static struct err *send_request(struct call *c, const struct address *to, int connected,
+				struct conn *reused)
 {
 	static const struct http_request_ops ops = { .on_header = on_header,
 						     .on_body = on_body,
@@ -149,10 +162,12 @@ static struct err *send_request(struct call *c, const struct address *to, int co
 		{ BYTES_STR("accept"), BYTES_STR("application/json, */*") },
 		{ BYTES_STR("content-type"), BYTES_STR("application/json") },
 		{ BYTES_STR("user-agent"), BYTES_STR("kube-apiserver-admission") },
-		{ BYTES_STR("connection"), BYTES_STR("close") },
 	};
 
 	c->http = (struct http_request){ .connected = connected,
+					 .reused = reused,
+					 .pool = &c->r->server->pool,
+					 .pool_key = c->pool_key,
 					 .tls = c->tls,
 					 .server_name = c->server_name,
 					 .host = c->host,
@@ -181,7 +196,7 @@ static void continue_call(struct call *c, const struct address *to, int connecte
 			endpoint_tunnel_drop(connected);
 	} else {
 		error = e != NULL ? err_new(e->code, "%s", e->message)
-				  : send_request(c, to, connected);
+				  : send_request(c, to, connected, NULL);
 		if (error != NULL)
 			report_result(c, error);
 	}
@@ -206,16 +221,23 @@ static void on_tunnel(void *data, int connected, const struct err *e)
 
 /* ---- address ---- */
 
-static const char *with_timeout(struct call *c, const char *path, uint64_t timeout_ms)
+static struct conn *take_connection(struct call *c, const char *key)
 {
-	return arena_printf(&c->arena, "%s%s?timeout=%llus", path[0] == '/' ? "" : "/", path,
-			    (unsigned long long)((timeout_ms + 999) / 1000));
+	c->pool_key = key;
+	return c->repeated ? NULL : http_pool_take(&c->r->server->pool, c->tls, key);
 }
 
-static struct err *begin_url(struct call *c, struct bytes text, uint64_t timeout_ms)
+static const char *with_timeout(struct call *c, const char *path)
+{
+	return arena_printf(&c->arena, "%s%s?timeout=%llus", path[0] == '/' ? "" : "/", path,
+			    (unsigned long long)((c->timeout_ms + 999) / 1000));
+}
+
+static struct err *begin_url(struct call *c, struct bytes text)
 {
 	struct webhook_url u;
 	const char *wrong = webhook_url_parse(text, &u);
+	struct conn *reused;
 	struct address to;
 	struct err *e;
 
@@ -223,11 +245,14 @@ static struct err *begin_url(struct call *c, struct bytes text, uint64_t timeout
 		return err_new(ERR_INVALID, "Unparsable URL: %s", wrong);
 	c->server_name = arena_text(&c->arena, u.host);
 	c->host = arena_text(&c->arena, u.authority);
-	c->path = with_timeout(c, arena_text(&c->arena, u.path), timeout_ms);
+	c->path = with_timeout(c, arena_text(&c->arena, u.path));
 	c->url = arena_printf(&c->arena, "https://%s%s", c->host, c->path);
+	reused = take_connection(c, c->host);
+	if (reused != NULL)
+		return send_request(c, NULL, 0, reused);
 	e = address_from_host(c->server_name, u.port, &to);
 	if (e == NULL)
-		return send_request(c, &to, 0);
+		return send_request(c, &to, 0, NULL);
 	err_free(e);
 	TRY(name_lookup(c->r->loop, c->server_name, u.port, on_address, c));
 	c->looking = true;
@@ -239,18 +264,22 @@ static struct err *connect_service(struct call *c, const struct value *service)
 	const struct value *port = value_get(service, "port");
 	const char *name = value_cstr(c->r->a, value_get(service, "name")),
 		   *ns = value_cstr(c->r->a, value_get(service, "namespace"));
+	struct conn *reused;
 	struct value found;
 	struct endpoint at;
 
 	TRY(endpoint_service(c->r, ns, name, &found));
 	TRY(endpoint_of_service(c->r, &found, port == NULL ? PORT_HTTPS : value_integer(port),
 				&at));
+	reused = take_connection(c, endpoint_pool_key(&c->arena, &at, c->server_name));
+	if (reused != NULL)
+		return send_request(c, NULL, 0, reused);
 	if (at.pod == NULL)
-		return send_request(c, &at.address, 0);
+		return send_request(c, &at.address, 0, NULL);
 	return endpoint_tunnel_begin(c->r, &at, on_tunnel, c, &c->tunnel);
 }
 
-static struct err *begin_service(struct call *c, const struct value *service, uint64_t timeout_ms)
+static struct err *begin_service(struct call *c, const struct value *service)
 {
 	const char *name = value_cstr(&c->arena, value_get(service, "name")),
 		   *ns = value_cstr(&c->arena, value_get(service, "namespace"));
@@ -261,7 +290,7 @@ static struct err *begin_service(struct call *c, const struct value *service, ui
 	c->server_name = arena_printf(&c->arena, "%s.%s.svc", name, ns);
 	c->host = arena_printf(&c->arena, "%s:%lld", c->server_name,
 			       port == NULL ? PORT_HTTPS : (long long)value_integer(port));
-	c->path = with_timeout(c, value_cstr(&c->arena, value_get(service, "path")), timeout_ms);
+	c->path = with_timeout(c, value_cstr(&c->arena, value_get(service, "path")));
 	c->url = arena_printf(&c->arena, "https://%s%s", c->host, c->path);
 	/* The arena of a watch lives long, so memory of the lookup belongs to the call. */
 	c->r->a = &c->arena;
@@ -271,6 +300,15 @@ static struct err *begin_service(struct call *c, const struct value *service, ui
 }
 
 /* ---- start ---- */
+
+static struct err *begin_call(struct call *c)
+{
+	const struct value *url = value_path(c->webhook->spec, "clientConfig.url");
+
+	if (url != NULL)
+		return begin_url(c, value_bytes(url));
+	return begin_service(c, value_path(c->webhook->spec, "clientConfig.service"));
+}
 
 /* Only the caBundle is trusted; without one, the CAs of the system. */
 struct err *webhook_open(struct webhook *w)
@@ -288,8 +326,6 @@ struct err *webhook_open(struct webhook *w)
 struct err *webhook_call(struct api_request *r, struct webhook *w, uint64_t timeout_ms,
 			 struct buf *request, webhook_done *done, void *data)
 {
-	const struct value *url = value_path(w->spec, "clientConfig.url"),
-			   *service = value_path(w->spec, "clientConfig.service");
 	struct call *c;
 	struct err *e;
 
@@ -299,6 +335,7 @@ struct err *webhook_call(struct api_request *r, struct webhook *w, uint64_t time
 	c->webhook = w;
 	c->done = done;
 	c->data = data;
+	c->timeout_ms = timeout_ms;
 	c->tls = tls_ref(w->tls);
 	c->request = *request;
 	*request = (struct buf){ 0 };
@@ -307,8 +344,7 @@ struct err *webhook_call(struct api_request *r, struct webhook *w, uint64_t time
 	list_push_back(&r->server->calls, &c->link);
 	loop_timer_init(&c->deadline, r->loop, on_deadline);
 	loop_timer_start(&c->deadline, timeout_ms);
-	e = url != NULL ? begin_url(c, value_bytes(url), timeout_ms)
-			: begin_service(c, service, timeout_ms);
+	e = begin_call(c);
 	if (e == NULL)
 		return NULL;
 	/* The call did not start, so the error is returned and `done` is not called. */
