@@ -57,6 +57,8 @@ int main(int argc, char **argv)
 	int status = 0;
 
 	signal(SIGPIPE, SIG_IGN);
+	/* An ignored SIGCHLD is inherited over execve(2), and the kernel then discards the exit status of children. */
+	signal(SIGCHLD, SIG_DFL);
 	if (argc < 2) {
 		print_usage(stderr);
 		return 2;
