@@ -14,8 +14,8 @@
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
 
-#define NODES_A_RUN 64
-#define NODES_A_MS  32 /* 5,000 nodes: a run every 156 ms at most. */
+#define NODES_A_RUN 512
+#define NODES_A_MS  4 /* 5,000 nodes: a run every 1.25 s at most. */
 
 /* The pod range of an IP family, divided into ranges for nodes. */
 struct pool {

@@ -381,8 +381,8 @@ TEST(cluster, many_nodes_that_register_together_get_their_ranges_together)
 		  "");
 	CHECK_STR(world_plan(&w, &node_ipam_controller, NODE("x", "", "") NODE("y", "", ""), "",
 			     "nodes", ""),
-		  "again in 10 ms\n");
-	w.clock.now_ms += 10;
+		  "again in 80 ms\n");
+	w.clock.now_ms += 80;
 	CHECK(strstr(world_plan(&w, &node_ipam_controller, "", "", "nodes", ""), "patch nodes x") !=
 	      NULL);
 	world_deinit(&w);
