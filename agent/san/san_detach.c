@@ -124,7 +124,7 @@ static bool is_target_shared(const struct records *all, const struct record *own
 static struct err *remove_disk(struct arena *a, const struct scsi_roots *r, const char *disk)
 {
 	const char *device = scsi_multipath_of(a, r, disk), **paths = &disk;
-	const char *const flush[] = { "multipath", "-f", device, NULL };
+	const char *const flush[] = { "multipath", "-f", arena_printf(a, "/dev/%s", device), NULL };
 	size_t count = 1;
 
 	if (device[0] != '\0') {

@@ -180,6 +180,14 @@ size_t scsi_multipath_disks(struct arena *a, const struct scsi_roots *r, const c
 	return list_names(a, arena_printf(a, "%s/block/%s/slaves", r->sys, device), "", ret);
 }
 
+/* LVM and dm-crypt make other devices of the device mapper, also from the content of a pod's raw disk. */
+static bool is_multipath(struct arena *a, const struct scsi_roots *r, const char *device)
+{
+	const char *path = arena_printf(a, "%s/block/%s/dm/uuid", r->sys, device);
+
+	return bytes_has_prefix(BYTES_STR(file_read_text(a, path, TEXT_MAX)), BYTES_STR("mpath-"));
+}
+
 const char *scsi_multipath_of(struct arena *a, const struct scsi_roots *r, const char *disk)
 {
 	const char **devices;
@@ -187,7 +195,8 @@ const char *scsi_multipath_of(struct arena *a, const struct scsi_roots *r, const
 
 	for (size_t i = 0; i < count; i++)
 		if (access(arena_printf(a, "%s/block/%s/slaves/%s", r->sys, devices[i], disk),
-			   F_OK) == 0)
+			   F_OK) == 0 &&
+		    is_multipath(a, r, devices[i]))
 			return devices[i];
 	return "";
 }

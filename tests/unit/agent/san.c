@@ -150,6 +150,7 @@ TEST(san, two_portals_give_the_multipath_device)
 	struct run r;
 
 	start_test(&r);
+	san_node_write(&r.a, "sys/block/dm-3/dm/uuid", "mpath-3600a\n");
 	san_node_write(&r.a, "sys/block/dm-3/slaves/sd1", "");
 	san_node_write(&r.a, "sys/block/dm-3/slaves/sd2", "");
 	CHECK_STR(attach(&r, "a", ISCSI(SECOND_PORTAL), false), "dm-3");
@@ -157,7 +158,7 @@ TEST(san, two_portals_give_the_multipath_device)
 	CHECK_OK(san_detach(&r.roots, pod(&r, "a")));
 	CHECK_STR(san_node_read(&r.a, "sys/block/sd1/device/delete"), "1");
 	CHECK_STR(san_node_read(&r.a, "sys/block/sd2/device/delete"), "1");
-	CHECK(strncmp(san_node_calls(&r.a), "-f dm-3\n", 8) == 0);
+	CHECK(strncmp(san_node_calls(&r.a), "-f /dev/dm-3\n", 13) == 0);
 	arena_deinit(&r.a);
 }
 
@@ -221,7 +222,11 @@ TEST(san, finds_fibre_channel_disks_by_wwn_and_wwid)
 	san_node_link(&r.a, "dev/disk/by-path/pci-0000:41:00.0-fc-0x50060e801049cfd2-lun-1",
 		      "../../sdd");
 	san_node_link(&r.a, "dev/disk/by-id/scsi-3600508b400105e210000900000490000", "../../sdb");
+	san_node_write(&r.a, "sys/block/dm-0/dm/uuid", "mpath-3600a\n");
 	san_node_write(&r.a, "sys/block/dm-0/slaves/sdd", "");
+	/* A logical volume on a disk does not replace the disk. */
+	san_node_write(&r.a, "sys/block/dm-1/dm/uuid", "LVM-abc\n");
+	san_node_write(&r.a, "sys/block/dm-1/slaves/sdb", "");
 	san_node_write(&r.a, "sys/class/scsi_host/host0/scan", "");
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
 		CHECK_STR(attach(&r, "a", cases[i].source, true), cases[i].want);
