@@ -4,7 +4,7 @@
 #define BASE_PROGRAM_H
 
 /* The path of a program in PATH or in the system's directories, which PATH may lack; a name with a slash is a path.
- * Owned by the caller; NULL: not installed. */
+ * Owned by the caller; NULL: not installed, with errno of access(2). */
 char *program_find(const char *name);
 /* The same in the given directories: "/opt/cni/bin:/usr/lib/cni". */
 char *program_find_in(const char *directories, const char *name);

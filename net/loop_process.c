@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/program.h"
 #include "net/loop_process.h"
 #include "net/loop_uv.h"
 
@@ -310,8 +311,12 @@ static struct err *spawn_process(struct loop_process *p, const struct child_fds 
 	posix_spawnattr_t attr;
 	sigset_t none, all;
 	char **env = p->env != NULL ? (char **)p->env : environ;
+	scoped_free char *program = program_find(p->argv[0]);
 	int rc;
 
+	/* POSIX allows posix_spawn to report this only by the exit status 127, and it does so under emulation. */
+	if (program == NULL)
+		return err_errno(errno, "cannot run %s", p->argv[0]);
 	sigemptyset(&none);
 	sigfillset(&all);
 	posix_spawnattr_init(&attr);
@@ -329,7 +334,7 @@ static struct err *spawn_process(struct loop_process *p, const struct child_fds 
 	posix_spawn_file_actions_addclosefrom_np(&actions, max(c->count, 3));
 	if (p->dir != NULL)
 		posix_spawn_file_actions_addchdir_np(&actions, p->dir);
-	rc = posix_spawnp(&p->pid, p->argv[0], &actions, &attr, (char **)p->argv, env);
+	rc = posix_spawn(&p->pid, program, &actions, &attr, (char **)p->argv, env);
 	posix_spawn_file_actions_destroy(&actions);
 	posix_spawnattr_destroy(&attr);
 	if (rc != 0)

@@ -24,7 +24,7 @@ struct loop_process_end {
 
 struct loop_process {
 	/* The caller fills these; all is borrowed during loop_process_start only. */
-	const char *const *argv; /* argv[0] is looked up in PATH. */
+	const char *const *argv; /* argv[0] is looked up by program_find. */
 	const char *const *env;  /* NULL = ours. */
 	const char *dir;         /* Working directory; NULL = ours. */
 	/* Standard input, output, error; they stay the caller's. -1: input from /dev/null, output

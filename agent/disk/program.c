@@ -10,6 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/program.h"
+
 #define OUTPUT_MAX 4096
 
 extern char **environ;
@@ -54,15 +56,18 @@ struct err *disk_program_run(const char *const *argv, int silent_ms, struct buf 
 {
 	posix_spawn_file_actions_t actions;
 	int fds[2], status, code;
+	scoped_free char *program = program_find(argv[0]);
 	pid_t pid;
 
+	if (program == NULL)
+		return err_errno(errno, "cannot run %s", argv[0]);
 	if (pipe2(fds, O_CLOEXEC) != 0)
 		return err_errno(errno, "cannot make a pipe");
 	posix_spawn_file_actions_init(&actions);
 	posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
 	posix_spawn_file_actions_adddup2(&actions, fds[1], 1);
 	posix_spawn_file_actions_adddup2(&actions, fds[1], 2);
-	code = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)argv, environ);
+	code = posix_spawn(&pid, program, &actions, NULL, (char *const *)argv, environ);
 	posix_spawn_file_actions_destroy(&actions);
 	close(fds[1]);
 	if (code == 0)
