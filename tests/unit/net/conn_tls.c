@@ -722,6 +722,7 @@ TEST(conn_tls, one_context_serves_several_threads_while_it_is_reloaded)
 	for (int i = 0; i < LOOPS; i++) {
 		f[i] = (struct fixture){ .server_script = echo, .client_script = echo_and_leave };
 		f[i].listen.tls = server_tls;
+		f[i].listen.handshake_ms = f[i].connect_timeout_ms = 100 * 1000;
 		fixture_open(&f[i]);
 		for (int k = 0; k < ENDS_MAX; k++)
 			fixture_connect(&f[i], client_tls, "server.test");

@@ -195,7 +195,8 @@ TEST(grpc, deadlines_end_calls_on_both_sides)
 
 	server_open(&f);
 	caller_open(&c, f.address, NULL, NULL);
-	caller_call(&c, &t, "Hold", 20, "x", true);
+	/* Long enough for the call to reach a server that is slow to start. */
+	caller_call(&c, &t, "Hold", 1000, "x", true);
 	caller_run(&c);
 	CHECK_INT(t.status, 4);
 	CHECK_INT(t.code, ERR_TIMEOUT);

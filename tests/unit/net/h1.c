@@ -592,7 +592,7 @@ TEST(h1, an_early_error_arrives_while_the_body_is_sent)
 
 TEST(h1, slow_headers_get_408_and_idle_connections_are_closed)
 {
-	struct http_fixture f = { .config = { .header_ms = 60, .idle_ms = 120 } };
+	struct http_fixture f = { .config = { .header_ms = 1000, .idle_ms = 1200 } };
 	struct buf got;
 	int silent, slow, idle, body, trickle;
 

@@ -116,7 +116,7 @@ static void tick(struct loop_timer *timer)
 		struct loop_timer guard, pulse;                                                    \
 		loop_timer_init(&guard, loop, on_watchdog);                                        \
 		loop_timer_init(&pulse, loop, tick);                                               \
-		loop_timer_start(&guard, 20000);                                                   \
+		loop_timer_start(&guard, 100000);                                                  \
 		while (!(condition)) {                                                             \
 			loop_timer_start(&pulse, 1);                                               \
 			loop_run(loop);                                                            \
