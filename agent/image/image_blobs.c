@@ -405,9 +405,14 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 	if (o->options.len > MOUNT_OPTIONS_MAX)
 		return err_new(ERR_TOO_LARGE, "the image has too many layers for one mount");
 	buf_add_byte(&o->options, '\0');
-	return mount("overlay", rootfs, "overlay", 0, o->options.data) == 0
-		       ? NULL
-		       : path_error("mount", rootfs);
+	if (mount("overlay", rootfs, "overlay", 0, o->options.data) == 0)
+		return NULL;
+	if (errno == EINVAL && label[0] != '\0')
+		return err_new(ERR_INVALID,
+			       "cannot mount the root file system with the label %s: check that "
+			       "the SELinux policy of the node defines its type and level",
+			       label);
+	return path_error("mount", rootfs);
 }
 
 static struct err *mount_layers(const char *dir, const struct image_config *config,
