@@ -90,7 +90,7 @@ vm_boot() { # ROOT PARAMETER...
 	ip netns add "$vm_namespace" && in_vm_namespace ip link set lo up || return
 	ip netns exec "$vm_namespace" qemu-system-x86_64 -accel kvm -accel tcg -cpu max,-avx,-avx2 -m 2G -nodefaults -display none -no-reboot \
 		-serial "file:$root.console" -kernel "$root"/boot/vmlinuz-* -initrd "$root"/boot/initrd.img-* \
-		-append "root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0 mitigations=off init=/vm-init $*" \
+		-append "root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0 mitigations=off tsc=reliable clocksource=tsc init=/vm-init $*" \
 		-drive "file=$root.img,format=raw,if=virtio,cache=unsafe" \
 		-nic user,model=virtio-net-pci,restrict=on,hostfwd=tcp:127.0.0.1:23-:23,hostfwd=tcp:127.0.0.1:6443-:6443 >"$root.qemu" 2>&1 &
 	vm_pid=$!
