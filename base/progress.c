@@ -117,7 +117,7 @@ void progress_stall_step(struct progress_stall *s, const struct progress_sample 
 	s->cpu_us = sample->cpu_us;
 	if (sample->beats != s->beats) {
 		s->beats = sample->beats;
-		s->woken = false;
+		s->woken = s->reported = false;
 		s->ran_us = s->waited_us = 0;
 	} else if (!s->woken) {
 		s->woken = true; /* It may have been idle since the last check. */

@@ -8,6 +8,7 @@
 #define LOG_COMPONENT "daemon"
 #include "cli/daemon.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -89,6 +90,8 @@ void daemon_process_init(const struct daemon_options *options, const char *log_f
 		log_level_min = options->debug ? LOG_DEBUG : LOG_INFO;
 	log_set_format(strcmp(log_format, "json") == 0 ? LOG_JSON : LOG_LOGFMT);
 	raise_file_limit();
+	/* A process that the watchdog has started again would be named "exe". */
+	prctl(PR_SET_NAME, program_invocation_short_name);
 	/* Only daemon_wait receives them. */
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
 }

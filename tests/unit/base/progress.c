@@ -64,6 +64,16 @@ TEST(progress, stall_time_depends_on_the_state_of_the_thread)
 	}
 }
 
+TEST(progress, a_report_ends_with_its_stall)
+{
+	struct progress_stall s = { .beats = 1, .reported = true };
+
+	progress_stall_step(&s, &(struct progress_sample){ .beats = 1, .passed_us = MS });
+	CHECK(s.reported);
+	progress_stall_step(&s, &(struct progress_sample){ .beats = 2, .passed_us = MS });
+	CHECK(!s.reported);
+}
+
 struct seen {
 	int threads;
 	uint32_t beats, slow;
