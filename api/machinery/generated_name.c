@@ -3,6 +3,7 @@
 #include "api/machinery/generated_name.h"
 
 #define LETTERS  5
+#define ATTEMPTS 8
 #define BASE_MAX 58 /* 63 minus the letters. */
 
 static const char alphabet[] = "bcdfghjklmnpqrstvwxz2456789";
@@ -16,6 +17,16 @@ char *generated_name(struct arena *a, const char *base, uint64_t random)
 		random /= sizeof(alphabet) - 1;
 	}
 	return arena_printf(a, "%.*s%s", BASE_MAX, base, letters);
+}
+
+char *generated_name_find(struct arena *a, const char *base, struct rng *rng,
+			  bool (*is_taken)(void *data, const char *name), void *data)
+{
+	char *name = generated_name(a, base, rng_u64(rng));
+
+	for (int i = 1; i < ATTEMPTS && is_taken(data, name); i++)
+		name = generated_name(a, base, rng_u64(rng));
+	return name;
 }
 
 char *generated_hash_text(struct arena *a, uint32_t hash)

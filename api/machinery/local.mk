@@ -197,6 +197,7 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/api_features.c \
 	tests/unit/api_machinery/gates.c \
 	tests/unit/api_machinery/json_write.c \
+	tests/unit/api_machinery/generated_name.c \
 	tests/unit/api_machinery/line_diff.c \
 	tests/unit/api_machinery/patch.c \
 	tests/unit/api_machinery/patch_properties.c \

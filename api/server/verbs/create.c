@@ -5,7 +5,11 @@
 #include "api/machinery/generated_name.h"
 #include "api/server/options.h"
 #include "api/server/verbs/verbs.h"
-#include "base/rand.h"
+
+static bool is_name_taken(void *data, const char *name)
+{
+	return api_key_exists(data, request_key(data, name));
+}
 
 /* Compares name and namespace with the URL and fills them in (rest.BeforeCreate,
  * EnsureObjectNamespaceMatchesRequestNamespace). */
@@ -24,9 +28,9 @@ static struct err *set_name(struct api_request *r)
 	}
 	if (value_empty(value_get(meta, "name")) && !value_empty(value_get(meta, "generateName")))
 		value_set(r->a, meta, "name",
-			  value_str(generated_name(
+			  value_str(generated_name_find(
 				  r->a, value_cstr(r->a, value_get(meta, "generateName")),
-				  rng_u64(loop_rng(r->loop)))));
+				  loop_rng(r->loop), is_name_taken, r)));
 	return NULL;
 }
 
