@@ -173,7 +173,9 @@ static struct bytes parse_input(struct http_connection *c, struct bytes in)
 {
 	struct h1 *h1 = c->h1;
 	bool had_head = h1->head_done;
-	llhttp_errno_t rc = llhttp_execute(&h1->parser, (const char *)in.data, in.len);
+	/* llhttp notes where an unfinished body continues; with NULL it would lose that place. */
+	const char *data = in.len > 0 ? (const char *)in.data : "";
+	llhttp_errno_t rc = llhttp_execute(&h1->parser, data, in.len);
 	struct bytes rest = BYTES(NULL, 0);
 
 	h1->more = rc != HPE_OK;

@@ -127,6 +127,8 @@ static int on_body(llhttp_t *parser, const char *at, size_t len)
 {
 	struct h1 *h1 = h1_of(parser);
 
+	if (len == 0) /* The parser was resumed without input. */
+		return 0;
 	h1->expect_continue = false;
 	if (h1->x->ended)
 		h1->dropped += len;

@@ -355,6 +355,42 @@ TEST(h1, a_chunked_body_arrives)
 	check_upload("/sum", true, 2 * 1000 * 1000);
 }
 
+TEST(h1, a_body_that_resumes_before_more_input_arrives_is_complete)
+{
+	static const char *const cases[][2] = {
+		{ "content-length: 6\r\n\r\nabc", "def" },
+		{ "transfer-encoding: chunked\r\n\r\n6\r\nabc", "def\r\n0\r\n\r\n" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct http_fixture f = { 0 };
+		struct buf got;
+		char text[200];
+		int fd, other;
+
+		http_fixture_open(&f);
+		fd = client_connect(&f);
+		snprintf(text, sizeof(text),
+			 "POST /stutter HTTP/1.1\r\n" H "connection: close\r\n%s", cases[i][0]);
+		client_send(fd, BYTES_STR(text));
+		wait_for(&f.resumes, 1);
+		/* When another request is answered, the turn that resumed the parser is over. */
+		other = client_connect(&f);
+		client_send(other,
+			    BYTES_STR("GET /hello HTTP/1.1\r\n" H "connection: close\r\n\r\n"));
+		got = client_read_all(other);
+		buf_deinit(&got);
+		client_send(fd, BYTES_STR(cases[i][1]));
+		got = client_read_all(fd);
+		buf_add_byte(&got, 0);
+		snprintf(text, sizeof(text), "\r\n\r\n6 %016llx",
+			 (unsigned long long)pattern_hash(BYTES_STR("abcdef"), 0));
+		CHECK(strstr((const char *)got.data, text) != NULL);
+		buf_deinit(&got);
+		http_fixture_close(&f);
+	}
+}
+
 TEST(h1, a_paused_body_arrives_after_resume)
 {
 	check_upload("/pause", false, 2 * 1000 * 1000);

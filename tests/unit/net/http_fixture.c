@@ -84,6 +84,10 @@ static void on_body(struct http_exchange *x, struct bytes part)
 	j->sum = pattern_hash(part, j->sum);
 	if (path_is(x, "/echo") && !http_write(x, part))
 		http_pause(x);
+	if (path_is(x, "/stutter")) {
+		http_pause(x);
+		loop_timer_start(&j->timer, 1);
+	}
 }
 
 static void on_end(struct http_exchange *x)
@@ -93,7 +97,7 @@ static void on_end(struct http_exchange *x)
 
 	if (path_is(x, "/echo"))
 		http_end(x, NULL, 0);
-	if (path_is(x, "/sum") || path_is(x, "/pause")) {
+	if (path_is(x, "/sum") || path_is(x, "/pause") || path_is(x, "/stutter")) {
 		snprintf(text, sizeof(text), "%zu %016llx", j->bytes, (unsigned long long)j->sum);
 		reply_text(x, text);
 	}
@@ -130,10 +134,12 @@ static void on_timer(struct loop_timer *timer)
 {
 	struct job *j = container_of(timer, struct job, timer);
 
-	if (path_is(j->x, "/pause"))
+	if (path_is(j->x, "/pause") || path_is(j->x, "/stutter")) {
 		http_resume(j->x);
-	else
+		atomic_fetch_add(&j->f->resumes, 1);
+	} else {
 		reply_text(j->x, "hello");
+	}
 }
 
 static void upgraded_data(struct conn *conn, struct bytes data)
@@ -262,7 +268,7 @@ static void route(struct job *j, struct http_exchange *x)
 		cut_short(x);
 	} else if (path_is(x, "/metrics")) {
 		reply_metrics(x);
-	} else if (!path_is(x, "/hold") && !path_is(x, "/sum")) {
+	} else if (!path_is(x, "/hold") && !path_is(x, "/sum") && !path_is(x, "/stutter")) {
 		http_reply(x, 404, "text/plain", BYTES_STR("no such path"));
 	}
 }

@@ -10,6 +10,7 @@
  *   /drop      aborts before, /cut aborts in the answer
  *   /refuse    401 at once, whatever the body      /trailers  "body" and a trailer
  *   /pause     takes the body only after a while, like /sum
+ *   /stutter   pauses for a moment after each part, like /sum
  *   /stuck     pauses for ever                     /upgrade   101, then echo
  *   /inject    repeats the query in a header       /short     promises more than it sends
  *   /metrics   metrics                             /drain     closes the server, answers later
@@ -36,6 +37,7 @@ struct http_fixture {
 	atomic_int dones;        /* on_done */
 	atomic_int failures;     /* on_done with an error */
 	atomic_int last_code;    /* its code */
+	atomic_int resumes;      /* of /pause and /stutter */
 	atomic_llong body_bytes; /* on_body */
 	bool drain_posted;
 	struct loop_post close_post;
