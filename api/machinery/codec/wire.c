@@ -43,6 +43,7 @@ bool wire_next(struct wire *w, struct wire_field *f)
 		return fail_reading(w);
 	f->number = (uint32_t)(tag.value >> 3);
 	f->type = (uint32_t)(tag.value & 7);
+	f->payload = BYTES(tag.after, 0); /* Empty for other types than expected. */
 	switch (tag.value & 7) {
 	case WIRE_BYTES:
 		v = wire_varint(tag.after, end);

@@ -36,6 +36,8 @@ TEST(wire, reads_every_type)
 	CHECK(f.type == WIRE_BYTES && f.payload.len == 0);
 	CHECK_INT(read_fields(MESSAGE("\x19\x01\0\0\0\0\0\0\0"), &f), 1);
 	CHECK(f.number == 3 && f.type == WIRE_FIXED64 && f.varint == 1);
+	CHECK_INT(read_fields(MESSAGE("\x0a\x01x\x10\x07"), &f), 2);
+	CHECK(f.type == WIRE_VARINT && f.payload.len == 0);
 	CHECK_INT(read_fields(MESSAGE("\x25\0\0\0\0"), &f), 1);
 	CHECK(f.number == 4 && f.type == WIRE_FIXED32);
 }
