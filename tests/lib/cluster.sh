@@ -101,7 +101,7 @@ ctl_at() {
 }
 # All three answer, in one term, and have applied the same.
 converged() {
-	status_json | jq -e '.members | (map(.role) | sort) == ["follower","follower","leader"] and (map(.lag) | max) == 0' >/dev/null
+	status_json | jq -en 'input | .members | (map(.role) | sort) == ["follower","follower","leader"] and (map(.lag) | max) == 0' >/dev/null
 }
 # The three have equal hashes of all keys at one revision.
 equal_hashes() {
