@@ -387,12 +387,12 @@ static void print_table(const struct query *q)
 	printf("CLUSTER    %s\nREVISION   %lld\n", q->cluster, (long long)newest_revision(q));
 	print_space(q);
 	printf("\n");
-	printf("%-12s %-17s %-9s %6s %10s %6s  %-24s %-9s %s\n", "NAME", "ID", "ROLE", "TERM",
+	printf("%-12s %-17s %-9s %6s %10s %6s  %-26s %-19s %s\n", "NAME", "ID", "ROLE", "TERM",
 	       "APPLIED", "LAG", "API", "VERSION", "CERTIFICATES UNTIL");
 	for (size_t i = 0; i < q->count; i++) {
 		struct row r = make_row(q, i);
 
-		printf("%-12s %-17llx %-9s %6llu %10llu %6llu  %-24s %-9s %s\n", r.name,
+		printf("%-12s %-17llx %-9s %6llu %10llu %6llu  %-26s %-19s %s\n", r.name,
 		       (unsigned long long)r.id, r.role, (unsigned long long)r.term,
 		       (unsigned long long)r.applied, (unsigned long long)r.lag, r.api, r.version,
 		       format_day(r.expires_s, day));
@@ -401,10 +401,10 @@ static void print_table(const struct query *q)
 	}
 	list = agents_of(q, &n);
 	if (n > 0)
-		printf("\n%-24s %-22s %-6s %6s  %-9s %s\n", "AGENT", "ADDRESS", "READY", "PODS",
+		printf("\n%-24s %-22s %-6s %6s  %-19s %s\n", "AGENT", "ADDRESS", "READY", "PODS",
 		       "VERSION", "CERTIFICATE UNTIL");
 	for (size_t i = 0; i < n; i++)
-		printf("%-24s %-22s %-6s %6u  %-9s %s\n", list[i]->name, list[i]->address,
+		printf("%-24s %-22s %-6s %6u  %-19s %s\n", list[i]->name, list[i]->address,
 		       list[i]->ready ? "yes" : "no", (unsigned)list[i]->pods, list[i]->version,
 		       format_day(list[i]->certificate_expires_s, day));
 	free(list);
