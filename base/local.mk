@@ -3,6 +3,7 @@ noinst_LIBRARIES += base/libbase.a
 base_libbase_a_SOURCES = \
 	base/address.c \
 	base/address.h \
+	base/architecture.h \
 	base/arena.c \
 	base/blob.c \
 	base/buf.c \

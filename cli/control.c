@@ -17,6 +17,7 @@
 #include <stdio.h>
 
 #define LOG_COMPONENT "control"
+#include "base/architecture.h"
 #include "base/log.h"
 #include "cli/control_client.h"
 #include "ctrl/core/manager.h"
@@ -125,9 +126,10 @@ struct client *control_lane_client(struct control_lane *lane, const char *user,
 				   const char *const *groups, const char *agent, const char *detail)
 {
 	struct lane *l = container_of(lane, struct lane, lane);
-	scoped_free char *user_agent = mem_printf(
-		"%s/%s (linux/amd64) tripod/%s%s%s", agent, lane->config->kubernetes_version,
-		lane->config->version, detail[0] != '\0' ? "/" : "", detail);
+	scoped_free char *user_agent =
+		mem_printf("%s/%s (linux/" ARCHITECTURE ") tripod/%s%s%s", agent,
+			   lane->config->kubernetes_version, lane->config->version,
+			   detail[0] != '\0' ? "/" : "", detail);
 	const struct control_client_config config = { .loop = lane->loop,
 						      .store = lane->config->store,
 						      .server = lane->server,

@@ -15,6 +15,7 @@
 #include "agent/image/image_docker.h"
 #include "agent/image/image_library.h"
 #include "agent/image/image_ref.h"
+#include "base/architecture.h"
 
 #define CHUNK_BYTES (256 * 1024)
 
@@ -143,10 +144,9 @@ static struct err *find_manifest(struct arena *a, const struct import *im,
 	TRY(image_document_parse(a, text, &d));
 	if (!d.is_index)
 		return NULL;
-	chosen = image_document_choose(&d, image_architecture());
+	chosen = image_document_choose(&d, ARCHITECTURE);
 	if (chosen == NULL)
-		return err_new(ERR_NOT_FOUND, "'%s' is not for linux/%s", e->name,
-			       image_architecture());
+		return err_new(ERR_NOT_FOUND, "'%s' is not for linux/%s", e->name, ARCHITECTURE);
 	strcpy(ret->manifest, chosen->blob.digest);
 	return NULL;
 }

@@ -21,6 +21,7 @@
 #include "agent/disk/remove.h"
 #include "agent/image/image_ref.h"
 #include "agent/image/image_unpack.h"
+#include "base/architecture.h"
 #include "base/encoding.h"
 #include "base/file.h"
 
@@ -321,7 +322,7 @@ struct err *image_install(const char *dir, const char *manifest_digest, const bo
 	if (c.diff_count != d.layer_count)
 		return err_new(ERR_BAD_REQUEST, "%zu layers, but %zu diff ids", d.layer_count,
 			       c.diff_count);
-	if (c.architecture[0] != '\0' && strcmp(c.architecture, image_architecture()) != 0)
+	if (c.architecture[0] != '\0' && strcmp(c.architecture, ARCHITECTURE) != 0)
 		return err_new(ERR_BAD_REQUEST,
 			       "no match for platform in manifest: the image is for %s",
 			       c.architecture);

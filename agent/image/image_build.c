@@ -17,6 +17,7 @@
 #include "agent/image/image_archive.h"
 #include "agent/image/image_library.h"
 #include "api/machinery/codec/json.h"
+#include "base/architecture.h"
 #include "base/encoding.h"
 
 #define CHUNK_BYTES 65536
@@ -166,8 +167,7 @@ static void add_list(struct buf *out, const char *name, const char *const *texts
 
 static void make_config(const struct image_build *image, const char *diff_id, struct buf *out)
 {
-	buf_printf(out, "{\"architecture\":\"%s\",\"os\":\"linux\",\"config\":{",
-		   image_architecture());
+	buf_printf(out, "{\"architecture\":\"%s\",\"os\":\"linux\",\"config\":{", ARCHITECTURE);
 	add_list(out, "Env", image->env);
 	add_list(out, "Entrypoint", image->entrypoint);
 	add_list(out, "Cmd", image->command);

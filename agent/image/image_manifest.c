@@ -19,25 +19,6 @@ static struct err *invalid_field(const char *what)
 	return err_new(ERR_BAD_REQUEST, "%s is missing or not valid", what);
 }
 
-const char *image_architecture(void)
-{
-#if defined(__x86_64__)
-	return "amd64";
-#elif defined(__aarch64__)
-	return "arm64";
-#elif defined(__arm__)
-	return "arm";
-#elif defined(__riscv)
-	return "riscv64";
-#elif defined(__powerpc64__)
-	return "ppc64le";
-#elif defined(__s390x__)
-	return "s390x";
-#else
-	return "386";
-#endif
-}
-
 static struct err *read_descriptor(struct arena *a, const struct value *v, const char *what,
 				   struct image_blob *ret)
 {

@@ -43,8 +43,6 @@ struct err *image_document_parse(struct arena *a, struct bytes json,
 /* Returns the entry for linux and an architecture (Go's name, "amd64"), or NULL. */
 const struct image_entry *image_document_choose(const struct image_document *d,
 						const char *architecture);
-/* "amd64" or "arm64": the architecture of this program. */
-const char *image_architecture(void);
 
 struct image_config {
 	/* Lists are NULL-terminated. volumes: directories that remain writable with a read-only

@@ -11,6 +11,7 @@
 #include "agent/image/image_pull.h"
 
 #include "agent/image/image_registry.h"
+#include "base/architecture.h"
 
 static struct err *read_document(struct arena *a, const char *dir, const char *digest,
 				 struct image_document *ret)
@@ -56,11 +57,11 @@ static struct err *fetch_manifest(struct registry *r, struct arena *a, struct im
 	strcpy(p->manifest, p->digest);
 	if (!d->is_index)
 		return NULL;
-	entry = image_document_choose(d, image_architecture());
+	entry = image_document_choose(d, ARCHITECTURE);
 	if (entry == NULL)
 		return err_new(ERR_NOT_FOUND,
 			       "no match for platform in manifest: not found: linux/%s",
-			       image_architecture());
+			       ARCHITECTURE);
 	strcpy(p->manifest, entry->blob.digest);
 	if (!image_blob_has(p->dir, p->manifest))
 		TRY(registry_fetch(r, "manifests", entry->blob.digest, entry->blob.digest, -1,

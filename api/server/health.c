@@ -16,6 +16,7 @@
 #include "api/server/auth/auth.h"
 #include "api/server/query.h"
 #include "api/server/server_impl.h"
+#include "base/architecture.h"
 #include "base/progress.h"
 
 enum endpoint { HEALTHZ, LIVEZ, READYZ, ENDPOINT_COUNT };
@@ -253,7 +254,7 @@ static void serve_version(struct api_server *s, struct http_exchange *x)
 			    "  \"gitCommit\": \"\",\n  \"gitTreeState\": \"clean\",\n  "
 			    "\"buildDate\": \"1970-01-01T00:00:00Z\",\n"
 			    "  \"goVersion\": \"\",\n  \"compiler\": \"gcc\",\n  \"platform\": "
-			    "\"linux/amd64\"\n}",
+			    "\"linux/" ARCHITECTURE "\"\n}",
 			    major, minor, major, minor, major, max(minor - 1, 0), version,
 			    s->config.version);
 	send_reply(x, 200, "application/json", BYTES_STR(text));

@@ -20,6 +20,7 @@
 #include "agent/image/image_index.h"
 #include "agent/image/image_library.h"
 #include "agent/image/image_unpack.h"
+#include "base/architecture.h"
 #include "base/file.h"
 #include "net/loop.h"
 #include "tests/lib/fake_client.h"
@@ -472,7 +473,7 @@ static void write_docker_archive(const char *file)
 	EVP_Digest(data, (size_t)n, hash, NULL, EVP_sha256(), NULL);
 	for (size_t i = 0; i < sizeof(hash); i++)
 		snprintf(hex + 2 * i, 3, "%02x", hash[i]);
-	text = mem_printf(config, image_architecture(), hex);
+	text = mem_printf(config, ARCHITECTURE, hex);
 	layer_file_write(file,
 			 (const struct layer_entry[]){
 				 { "aa/VERSION", AE_IFREG, NULL, "1.0" },
