@@ -314,8 +314,12 @@ static void on_self(struct loop_later *later)
 {
 	struct turn_test *t = container_of(later, struct turn_test, self);
 
-	t->self_rounds++;
-	if (loop_timer_active(&t->end.timer))
+	/* Only now, since the timer could end before the first round on a slow machine. */
+	if (++t->self_rounds == 2) {
+		start(t->loop, &t->end, "end", 5);
+		t->end.last = true;
+	}
+	if (t->self_rounds < 2 || loop_timer_active(&t->end.timer))
 		loop_later(t->loop, later, on_self);
 }
 
@@ -323,8 +327,6 @@ TEST(loop, later_that_queues_itself_does_not_starve_timers)
 {
 	struct turn_test t = { .loop = loop_new("test") };
 
-	start(t.loop, &t.end, "end", 5);
-	t.end.last = true;
 	loop_later(t.loop, &t.self, on_self);
 	loop_run(t.loop);
 	check_transcript("end");
