@@ -44,6 +44,11 @@ struct cni_runtime {
 /* Appends the JSON for a plugin's standard input. prev: the prevResult, or NULL. */
 void cni_plugin_input(struct arena *a, const struct cni_conf *conf, size_t index,
 		      const struct value *prev, const struct cni_runtime *runtime, struct buf *out);
+/*
+ * A copy of the result of ADD without the MAC addresses of the node's interfaces. A bridge takes the
+ * lowest address of its ports, and udev may replace addresses; the pod's network is intact then.
+ */
+const struct value *cni_result_for_check(struct arena *a, const struct value *result);
 /* Extracts the addresses of a result. PROTOCOL if it is invalid. */
 struct err *cni_result_ips(const struct value *result, struct ip *ret, size_t max,
 			   size_t *ret_count) MUST_CHECK;

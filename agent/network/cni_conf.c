@@ -156,6 +156,21 @@ void cni_plugin_input(struct arena *a, const struct cni_conf *conf, size_t index
 	json_write(out, &v);
 }
 
+const struct value *cni_result_for_check(struct arena *a, const struct value *result)
+{
+	struct value *ret = ARENA_NEW(a, struct value), *interfaces;
+
+	*ret = value_copy(a, result);
+	interfaces = value_get(ret, "interfaces");
+	for (size_t i = 0; i < value_count(interfaces); i++) {
+		struct value *interface = value_at(interfaces, i);
+
+		if (interface->type == VALUE_OBJECT && value_empty(value_get(interface, "sandbox")))
+			value_remove(interface, "mac");
+	}
+	return ret;
+}
+
 /* "10.244.1.2/24" */
 static struct err *parse_address(struct bytes text, struct ip *ret)
 {

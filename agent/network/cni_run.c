@@ -104,10 +104,12 @@ static void on_plugin_exit(struct loop_process *p, const struct loop_process_end
 
 static struct err *prepare_files(struct cni_run *run)
 {
+	const struct value *previous = run->result;
 	scoped_buf input = { 0 };
 
-	cni_plugin_input(&run->arena, run->conf, plugin_at(run), run->result, &run->runtime,
-			 &input);
+	if (run->command == CNI_CHECK && previous != NULL)
+		previous = cni_result_for_check(&run->arena, previous);
+	cni_plugin_input(&run->arena, run->conf, plugin_at(run), previous, &run->runtime, &input);
 	run->in_fd = memfd_create("cni-input", MFD_CLOEXEC);
 	run->out_fd = memfd_create("cni-output", MFD_CLOEXEC);
 	if (run->in_fd < 0 || run->out_fd < 0 ||
