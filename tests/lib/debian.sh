@@ -29,7 +29,8 @@ debian_unpack() (
 		tar -C "$2" -xpf "$archive"
 	else
 		debian_bootstrap "$1" "$2" && tar -C "$2" -cf "$archive.new" . && mv "$archive.new" "$archive"
-	fi && cp /etc/resolv.conf "$2/etc/resolv.conf"
+	fi && cp /etc/resolv.conf "$2/etc/resolv.conf" &&
+		chmod 755 "$2" # The archive has the mode of its first root, perhaps that of mktemp; D-Bus does not run as root.
 )
 
 # Other packages recommend hundreds of megabytes, such as criu with Python.
