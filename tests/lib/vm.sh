@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # For scripts of tests/e2e/long: a virtual machine with Debian's kernel, for what the kernel of the test machine lacks or must not be used for.
-# The script runs in a network namespace of its own from vm_boot on; the machine can reach nothing outside.
+# QEMU runs in a network namespace of its own, so that the machine can reach nothing outside. in_vm_namespace COMMAND runs a client there.
 #
 #   . "$(dirname "$0")/../../lib/vm.sh"
 #   vm_unpack ROOT PACKAGE...    a root directory with kernel, udev, what Tripod needs, and these packages. Kept for a week in build/debian
