@@ -29,11 +29,13 @@ base_libbase_a_SOURCES = \
 	base/map.h \
 	base/mem.c \
 	base/mem.h \
-	base/program.c \
-	base/program.h \
 	base/metrics.c \
 	base/metrics.h \
 	base/panic.c \
+	base/processes.c \
+	base/processes.h \
+	base/program.c \
+	base/program.h \
 	base/progress.c \
 	base/progress.h \
 	base/rand.c \

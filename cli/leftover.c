@@ -17,47 +17,23 @@
 
 #include "agent/runtime/cgroup.h"
 #include "base/file.h"
+#include "base/processes.h"
 #include "cli/host.h"
 
 #define PROC_BYTES_MAX ((size_t)64 << 20)
 
-/* True for a conmon or haproxy with an argument below the directory, but not for an editor or
- * shell that only mentions it. */
-static bool is_program_of(const char *pid, const char *directory)
-{
-	scoped_free char *path = mem_printf("/proc/%s/cmdline", pid);
-	scoped_free char *below = mem_printf("%s/", directory);
-	scoped_buf text = { 0 };
-	const char *name, *argument, *end;
-
-	err_free(file_read(path, PROC_BYTES_MAX, &text));
-	buf_add_byte(&text, 0);
-	argument = (const char *)text.data;
-	end = argument + text.len;
-	name = strrchr(argument, '/');
-	name = name != NULL ? name + 1 : argument;
-	if (strcmp(name, "conmon") != 0 && strcmp(name, "haproxy") != 0)
-		return false;
-	for (; argument < end; argument += strlen(argument) + 1) {
-		if (strncmp(argument, below, strlen(below)) == 0)
-			return true;
-	}
-	return false;
-}
-
 static void kill_programs(const char *directory)
 {
-	DIR *proc = opendir("/proc");
-	struct dirent *d;
+	static const char *const names[] = { "conmon", "haproxy" };
+	scoped_free char *below = mem_printf("%s/", directory);
 
-	while (proc != NULL && (d = readdir(proc)) != NULL) {
-		pid_t pid = isdigit((unsigned char)d->d_name[0]) ? atoi(d->d_name) : 0;
+	for (size_t n = 0; n < ARRAY_SIZE(names); n++) {
+		struct processes found = processes_find(names[n], below);
 
-		if (pid > 1 && pid != getpid() && is_program_of(d->d_name, directory))
-			kill(pid, SIGKILL);
+		for (size_t i = 0; i < found.count; i++)
+			kill(found.pids[i], SIGKILL);
+		free(found.pids);
 	}
-	if (proc != NULL)
-		closedir(proc);
 }
 
 /* proc(5): the fifth field of a line is the mount point, with \040 for a space. */

@@ -9,6 +9,9 @@
  * listens; until then the old process serves. The exit status therefore shows whether the
  * configuration is valid, and private keys are on disk (0600) only during the start.
  *
+ * The processes to replace or stop are looked up in /proc. The pid file is not enough: if a start is
+ * interrupted after the fork, a daemon holds the ports that the file does not name.
+ *
  * There is no master process (-W): it would double the memory, and the agent does its work.
  */
 #include <errno.h>
@@ -23,24 +26,25 @@
 #include "agent/disk/remove.h"
 #include "agent/ingress/haproxy.h"
 #include "base/file.h"
+#include "base/processes.h"
 #include "base/program.h"
 #include "base/sm.h"
 #include "net/loop_process.h"
 #include "net/pki.h"
 
-#define START_MS      (60 * 1000)
-#define TELL_S        5
-#define ANSWER_BYTES  (256 * 1024)
-#define CMDLINE_BYTES 65536
-#define NOBODY        65534
+#define PROGRAM      "haproxy"
+#define START_MS     (60 * 1000)
+#define SEND_S       5
+#define ANSWER_BYTES (256 * 1024)
+#define NOBODY       65534
 
-enum state { IDLE, WRITING, STARTING, CLEANING, TELLING };
+enum state { IDLE, WRITING, STARTING, CLEANING, SENDING };
 static const struct sm_state states[] = {
-	[IDLE] = { "idle", SM_TO(WRITING) | SM_TO(TELLING), false },
+	[IDLE] = { "idle", SM_TO(WRITING) | SM_TO(SENDING), false },
 	[WRITING] = { "writing", SM_TO(STARTING) | SM_TO(CLEANING), false },
 	[STARTING] = { "starting", SM_TO(STARTING) | SM_TO(CLEANING), false },
 	[CLEANING] = { "cleaning", SM_TO(IDLE), false },
-	[TELLING] = { "telling", SM_TO(IDLE), false },
+	[SENDING] = { "sending", SM_TO(IDLE), false },
 };
 static const struct sm_conf machine = { "haproxy", states, ARRAY_SIZE(states) };
 
@@ -61,7 +65,7 @@ struct haproxy {
 
 char *ingress_haproxy_find(void)
 {
-	return program_find("haproxy");
+	return program_find(PROGRAM);
 }
 
 static void complete_request(struct haproxy *h)
@@ -85,18 +89,6 @@ static void on_process_end(struct loop_pid_watch *w)
 		h->config.on_end(h->config.data);
 }
 
-/* The pid may have been reused. Our process was started with a file in our directory. */
-static bool is_ours(const struct haproxy *h, int pid)
-{
-	scoped_free char *path = mem_printf("/proc/%d/cmdline", pid);
-	scoped_buf text = { 0 };
-	struct err *e = file_read(path, CMDLINE_BYTES, &text);
-
-	err_free(e);
-	return e == NULL && text.len > 0 &&
-	       memmem(text.data, text.len, h->config_path, strlen(h->config_path) + 1) != NULL;
-}
-
 /* Adopts the running process named by the pid file. */
 static void find_process(struct haproxy *h)
 {
@@ -106,7 +98,8 @@ static void find_process(struct haproxy *h)
 	loop_unwatch_pid(&h->end);
 	err_free(file_read(h->pid_path, 64, &text));
 	buf_add_byte(&text, '\0');
-	if (sscanf((const char *)text.data, "%d", &pid) != 1 || pid <= 1 || !is_ours(h, pid))
+	if (sscanf((const char *)text.data, "%d", &pid) != 1 || pid <= 1 ||
+	    !processes_match(pid, PROGRAM, h->config_path)) /* The pid may have been reused. */
 		pid = 0;
 	if (pid != 0) {
 		struct err *e = loop_watch_pid(h->config.loop, &h->end, pid);
@@ -174,10 +167,12 @@ bool ingress_haproxy_runs(const struct haproxy *h)
 
 void ingress_haproxy_stop(struct haproxy *h)
 {
-	if (h->pid == 0)
-		return;
+	struct processes running = processes_find(PROGRAM, h->config_path);
+
+	for (size_t i = 0; i < running.count; i++)
+		kill(running.pids[i], SIGUSR1);
+	free(running.pids);
 	loop_unwatch_pid(&h->end);
-	kill(h->pid, SIGUSR1);
 	unlink(h->pid_path);
 	h->pid = 0;
 }
@@ -288,20 +283,25 @@ static void on_started(struct loop_process *p, const struct loop_process_end *en
  * temporarily. */
 static void start_process(struct haproxy *h, bool take_sockets)
 {
-	const char *argv[11] = { h->program, "-D", "-f", h->config_path, "-p", h->pid_path };
-	size_t n = 6;
-	char old[16];
+	struct processes old = processes_find(PROGRAM, h->config_path);
+	const char *const always[] = { h->program, "-D", "-f", h->config_path, "-p", h->pid_path };
+	size_t n = ARRAY_SIZE(always);
+	scoped_arena a = { 0 };
+	const char **argv;
 
 	sm_move(&h->sm, STARTING);
-	snprintf(old, sizeof(old), "%d", h->pid);
-	if (h->pid != 0 && take_sockets) {
+	arena_init(&a, 0);
+	argv = arena_zalloc(&a, (n + 3 + old.count + 1) * sizeof(*argv));
+	memcpy(argv, always, sizeof(always));
+	if (old.count > 0 && take_sockets) {
 		argv[n++] = "-x";
 		argv[n++] = h->socket;
 	}
-	if (h->pid != 0) {
+	if (old.count > 0)
 		argv[n++] = "-sf";
-		argv[n++] = old;
-	}
+	for (size_t i = 0; i < old.count; i++)
+		argv[n++] = arena_printf(&a, "%d", old.pids[i]);
+	free(old.pids);
 	h->process = (struct loop_process){ .argv = argv,
 					    .dir = h->files_dir,
 					    .fds = { -1, -1, -1 },
@@ -335,7 +335,7 @@ void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, s
 
 static struct err *open_socket(const char *path, int *ret)
 {
-	const struct timeval limit = { .tv_sec = TELL_S };
+	const struct timeval limit = { .tv_sec = SEND_S };
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
 	int fd;
 
@@ -409,6 +409,6 @@ static void on_sent(struct loop_job *job)
 void ingress_haproxy_send(struct haproxy *h, struct bytes commands)
 {
 	h->commands = commands;
-	sm_move(&h->sm, TELLING);
+	sm_move(&h->sm, SENDING);
 	loop_job_submit(h->config.loop, &h->job, send_work, on_sent);
 }
