@@ -9,8 +9,11 @@
  */
 #include "cli/keys/key_files.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -121,8 +124,13 @@ static struct err *write_ca(const char *pki, enum keys_ca ca, const struct ca_ke
 
 struct err *key_files_write(const char *pki, const struct cluster_keys *k)
 {
+	scoped_fd lock = open(pki, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	char generation[32];
 
+	if (lock < 0 || flock(lock, LOCK_EX) != 0)
+		return err_errno(errno, "cannot lock '%s'", pki);
+	if (key_files_generation(pki) >= k->generation)
+		return NULL;
 	snprintf(generation, sizeof(generation), "%lld\n", (long long)k->generation);
 	for (size_t i = 0; i < KEYS_CAS; i++)
 		TRY(write_ca(pki, i, &k->ca[i]));

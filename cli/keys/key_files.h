@@ -10,8 +10,9 @@ struct err *key_files_read(const char *pki, struct arena *a, struct cluster_keys
 /* The generation of the files; CLUSTER_KEYS_FIRST if they were never replaced. */
 int64_t key_files_generation(const char *pki);
 /*
- * Replaces the files. A process that is killed in between leaves a directory with which a master
- * works, and the call can be repeated.
+ * Replaces the files, unless they have this generation or a later one. A process that is killed in
+ * between leaves a directory with which a master works, and the call can be repeated. The masters of
+ * `tripod up` share a directory: one of them writes, and the others wait until it has finished.
  */
 struct err *key_files_write(const char *pki, const struct cluster_keys *k) MUST_CHECK;
 /* Takes the CAs that a set of an earlier version lacks from the files. */

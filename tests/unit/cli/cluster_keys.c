@@ -2,6 +2,9 @@
 /* Tests of the keys that all masters share: the steps of a rotation, files and encryption. */
 #include "cli/keys/cluster_keys.h"
 
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include "base/file.h"
 #include "cli/identity.h"
 #include "cli/keys/key_files.h"
@@ -180,6 +183,37 @@ TEST(cluster_keys, files_and_certificates_follow)
 	}
 	CHECK(cluster_keys_cas_id(&got) == cluster_keys_cas_id(&k));
 	CHECK_INT(key_files_generation(pki), k.generation);
+}
+
+/* Each writer reads the files afterwards, as a master does. */
+TEST(cluster_keys, writers_that_share_a_directory_read_the_final_files)
+{
+	scoped_arena a = { 0 };
+	struct cluster_keys k, earlier, got;
+	const char *pki;
+	int status;
+
+	arena_init(&a, 0);
+	pki = arena_printf(&a, "%s/pki", test_dir());
+	CHECK_OK(identity_make(pki));
+	CHECK_OK(key_files_read(pki, &a, &k));
+	for (int round = 0; round < 20; round++) {
+		earlier = k;
+		cluster_keys_add_sa(&a, &k, arena_printf(&a, PEM("%d"), round),
+				    arena_printf(&a, "key %d", round));
+		cluster_keys_switch_sa(&a, &k, 0);
+		for (int writer = 0; writer < 3; writer++) {
+			if (fork() == 0)
+				_exit(key_files_write(pki, &k) != NULL ||
+				      key_files_read(pki, &a, &got) != NULL ||
+				      strcmp(got.sa_public, k.sa_public) != 0);
+		}
+		while (wait(&status) > 0)
+			CHECK_INT(status, 0);
+	}
+	CHECK_OK(key_files_write(pki, &earlier));
+	CHECK_OK(key_files_read(pki, &a, &got));
+	CHECK_STR(got.sa_key, k.sa_key);
 }
 
 /* Without the certificate of the new CA in its file, only the cross certificate leads to the old one. */
