@@ -23,9 +23,11 @@
 #include "net/tls.h"
 #include "proto/out/tripod/join.pb-c.h"
 
-#define API_PORT           "6443"
-#define CLOCK_DIFFERENCE_S 300
-#define TOKEN_FILE_MAX     ((size_t)4096)
+#define API_PORT            "6443"
+#define CLOCK_DIFFERENCE_S  300
+#define ADMISSION_WITHIN_MS 60000
+#define ADMISSION_RETRY_MS  500
+#define TOKEN_FILE_MAX      ((size_t)4096)
 
 struct join_options {
 	const char *config_dir, *data_dir, *role, *token, *token_file;
@@ -167,6 +169,22 @@ static struct err *request_any_role(struct joiner *j, bool given, ProtobufCMessa
 	err_free(e);
 	j->setup.master = false;
 	return request_admission(j, ret);
+}
+
+/* A cluster has no leader for a moment after a failure, and with two masters whenever one is slow.
+ * Admission changes nothing in the cluster, so the request can be repeated. */
+static struct err *wait_for_admission(struct joiner *j, bool role_given, ProtobufCMessage **ret)
+{
+	for (int waited_ms = 0;; waited_ms += ADMISSION_RETRY_MS) {
+		struct err *e = request_any_role(j, role_given, ret);
+
+		if (e == NULL || e->code != ERR_UNAVAILABLE || waited_ms >= ADMISSION_WITHIN_MS)
+			return e;
+		if (waited_ms == 0)
+			progress("%s; retrying for %d s", e->message, ADMISSION_WITHIN_MS / 1000);
+		err_free(e);
+		request_pause(ADMISSION_RETRY_MS);
+	}
 }
 
 /* ---- files ---- */
@@ -312,7 +330,7 @@ static struct err *join_cluster(struct joiner *j, const struct join_options *o, 
 		TRY(own_address_check(&m->arena, &j->setup.address));
 	TRY(fetch_ca(j));
 	TRY(open_verified(j));
-	e = request_any_role(j, o->role != NULL, &reply);
+	e = wait_for_admission(j, o->role != NULL, &reply);
 	tls_unref(j->to.tls);
 	if (e != NULL)
 		return e;
