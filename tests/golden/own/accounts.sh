@@ -1,6 +1,6 @@
 # what controllers make by themselves: accounts and their tokens, the root CA, roles out of roles, signed certificates
 # timeout: 120
-until_has() { until_ok 10 sh -c "$K get $1 -o json | jq -e '$2'"; }
+until_has() { until_ok 10 sh -c "$K get $1 -o json | jq -en 'input | $2'"; }
 $K get sa default -o json | jq -S 'del(.metadata.uid,.metadata.resourceVersion)'; $K get cm kube-root-ca.crt -o json | jq -S 'del(.metadata.uid,.metadata.resourceVersion)|.data|=keys'
 $K delete sa default; until_ok 10 $K get sa default; $K patch cm kube-root-ca.crt --type=merge -p '{"data":{"ca.crt":"x","more":"y"}}'; until_has cm/kube-root-ca.crt '.data.more|not'; $K get cm kube-root-ca.crt -o json | jq -S .data; $K delete cm kube-root-ca.crt; until_ok 10 $K get cm kube-root-ca.crt
 $K create sa bot; secret() { echo '{"apiVersion":"v1","kind":"Secret","metadata":{"name":"'$1'","annotations":{"kubernetes.io/service-account.name":"'$2'"}},"type":"kubernetes.io/service-account-token"}' | $K create -f -; }
@@ -16,7 +16,7 @@ until_eq 10 2 sh -c "$KA get clusterrole $NS-sum -o json | jq '.rules|length'"; 
 openssl req -new -newkey rsa:2048 -nodes -keyout k.pem -subj "/O=some/CN=user" -out r.pem 2>/dev/null
 csr() { echo '{"apiVersion":"certificates.k8s.io/v1","kind":"CertificateSigningRequest","metadata":{"name":"'$NS-$1'","labels":{"golden":"'$NS'"}},"spec":{"request":"'$(base64 -w0 r.pem)'","signerName":"'$2'","usages":['$3'],"expirationSeconds":3600}}' | $KA create -f -; }
 state() { $KA get csr $NS-$1 -o json | jq -S -c '[(.status|del(.certificate)),(.status.certificate!=null)]'; }
-csr ok kubernetes.io/kube-apiserver-client '"client auth","digital signature"'; state ok; $KA certificate approve $NS-ok; until_ok 10 sh -c "$KA get csr $NS-ok -o json | jq -e .status.certificate"; state ok
+csr ok kubernetes.io/kube-apiserver-client '"client auth","digital signature"'; state ok; $KA certificate approve $NS-ok; until_ok 10 sh -c "$KA get csr $NS-ok -o json | jq -en 'input | .status.certificate'"; state ok
 $KA get csr $NS-ok -o 'jsonpath={.status.certificate}' | base64 -d >c.pem; openssl x509 -in c.pem -noout -subject; for i in keyUsage extendedKeyUsage basicConstraints; do openssl x509 -in c.pem -noout -ext $i; done
 csr use kubernetes.io/kube-apiserver-client '"server auth"'; $KA certificate approve $NS-use; csr node kubernetes.io/kubelet-serving '"server auth"'; $KA certificate approve $NS-node
 for i in use node; do until_ok 10 $KA wait --for=condition=Failed csr/$NS-$i --timeout=1s; state $i; done

@@ -1,8 +1,8 @@
 # who owns what controllers and admission write; a deletion that waits; the scale as policies see it; a quota of no kind
 # timeout: 90
 owners() { $KA "$@" -o json --show-managed-fields | jq -S -c '.metadata.managedFields[]|[.manager,.operation,.subresource,.fieldsV1]' | sort; }
-$K create deployment d --image=x; until_ok 10 sh -c "$K get deploy d -o json | jq -e '.metadata.annotations and .status.observedGeneration==1'"; $KA -n $NS get deploy d -o json --show-managed-fields | jq -S -c '.metadata.managedFields[]|select(.subresource=="status")|[.manager,.fieldsV1["f:metadata"]]'
-$K create quota q --hard=configmaps=9,count/foos.example.com=1; until_ok 10 sh -c "$K get quota q -o json | jq -e .status.used"; $K create cm c; until_eq 10 2 $K get quota q -o 'jsonpath={.status.used.configmaps}'; $K get quota q -o json | jq -S -c .status; owners -n $NS get quota q
+$K create deployment d --image=x; until_ok 10 sh -c "$K get deploy d -o json | jq -en 'input | .metadata.annotations and .status.observedGeneration==1'"; $KA -n $NS get deploy d -o json --show-managed-fields | jq -S -c '.metadata.managedFields[]|select(.subresource=="status")|[.manager,.fieldsV1["f:metadata"]]'
+$K create quota q --hard=configmaps=9,count/foos.example.com=1; until_ok 10 sh -c "$K get quota q -o json | jq -en 'input | .status.used'"; $K create cm c; until_eq 10 2 $K get quota q -o 'jsonpath={.status.used.configmaps}'; $K get quota q -o json | jq -S -c .status; owners -n $NS get quota q
 $KA create ns $NS-t; $KA label ns $NS-t golden=$NS; $KA -n $NS-t create cm hold; $KA -n $NS-t patch cm hold -p '{"metadata":{"finalizers":["example.com/hold"]}}'
 $KA delete ns $NS-t --wait=false; $KA get ns $NS-t -o json | jq -S -c '.metadata|keys'; $KA -n $NS-t patch cm hold -p '{"metadata":{"finalizers":null}}'
 $KA label ns $NS pod-security.kubernetes.io/warn=restricted pod-security.kubernetes.io/warn-version=v1.24

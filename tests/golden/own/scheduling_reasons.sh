@@ -8,7 +8,7 @@ while sleep 10; do beat a; beat b; done >/dev/null 2>&1 &
 pod() { echo '{"apiVersion":"v1","kind":"Pod","metadata":{"name":"'$1'","labels":{"app":"'${4:-x}'"}},"spec":{"terminationGracePeriodSeconds":9,"nodeSelector":{"golden":"'$NS'"},"tolerations":['$T'],'$2'"containers":[{"name":"c","image":"i"'$3'}]}}' | $K create -f - >/dev/null; }
 # Nodes of others are left out: how many there are decides on the order of reasons, too.
 OTHER="node\(s\) didn't match Pod's node affinity\/selector"
-why() { until_ok 10 sh -c "$K get pod $1 -o json | jq -e '.spec.nodeName or .status.conditions'"; $K get pod $1 -o json | jq -r -c '[.metadata.name,.spec.nodeName,.status.nominatedNodeName,(.status.conditions[]|[.reason,.message])]' | sed -E "s/, [0-9]+ $OTHER//; s/[0-9]+ $OTHER, //"; }
+why() { until_ok 10 sh -c "$K get pod $1 -o json | jq -en 'input | .spec.nodeName or .status.conditions'"; $K get pod $1 -o json | jq -r -c '[.metadata.name,.spec.nodeName,.status.nominatedNodeName,(.status.conditions[]|[.reason,.message])]' | sed -E "s/, [0-9]+ $OTHER//; s/[0-9]+ $OTHER, //"; }
 pod big '' ',"resources":{"requests":{"cpu":"3","memory":"9Gi"}}'; why big
 pod port1 '' ',"ports":[{"containerPort":80,"hostPort":80}]' w; why port1; pod port2 '' ',"ports":[{"containerPort":80,"hostPort":80}]'; why port2
 pod anti '"affinity":{"podAntiAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":[{"topologyKey":"kubernetes.io/hostname","labelSelector":{"matchLabels":{"app":"w"}}}]}},'; why anti
