@@ -1,4 +1,4 @@
-# agent: what a node does. A directory is a library.
+# agent: the node agent. Each directory is a library.
 include agent/disk/local.mk
 include agent/san/local.mk
 include agent/selinux/local.mk
@@ -25,7 +25,7 @@ agent_libagent_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_libagent_a_SOURCES = agent/agent.c agent/agent.h agent/machine.c agent/machine.h
 $(agent_libagent_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
-# What a program links.
+# Libraries to link.
 AGENT_LIBS = agent/libagent.a agent/hollow/libhollow.a agent/node/libnode.a agent/session/libsession.a \
 	agent/usage/libusage.a agent/server/libserver.a agent/ingress/libingress.a agent/bgp/libbgp.a agent/eviction/libeviction.a agent/shutdown/libshutdown.a agent/static/libstatic.a agent/pod/libpod.a agent/image/libimage.a agent/volume/libvolume.a agent/csi/libcsi.a agent/network/libnetwork.a \
 	agent/runtime/libruntime.a agent/san/libsan.a agent/selinux/libselinux.a agent/disk/libdisk.a

@@ -1,5 +1,5 @@
-# cli: one program, one verb one file.
-# What a master does by itself; also simulated (tests/sim/cluster.h).
+# cli: the program tripod, with a file for each command.
+# The control plane components of a master; also simulated (tests/sim/cluster.h).
 control_sources = cli/control.c cli/control.h cli/control_manifests.c cli/manifests/manifest.h cli/manifests/next.c cli/manifests/read.c cli/manifests/record.c cli/manifests/scan.c \
 	cli/control_client.c cli/control_client.h cli/control_service.c cli/control_clock.c cli/control_clock.h \
 	cli/control_events.c cli/control_gc.c cli/control_leases.c cli/control_manager.c cli/control_quota.c cli/control_remote.c cli/control_sched.c cli/control_signer.c cli/control_token_uses.c cli/control_watch.c

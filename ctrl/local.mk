@@ -147,7 +147,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume_users.c \
 	ctrl/volumes.h
 $(ctrl_libctrl_a_OBJECTS): proto/out/k8s.stamp
-# What a program links behind ctrl/libctrl.a.
+# Libraries to link after ctrl/libctrl.a.
 CTRL_LIBS = api/client/libclient.a $(CLIENT_LIBS)
 
 check_PROGRAMS += tests/unit/ctrl/check-ctrl

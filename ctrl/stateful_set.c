@@ -184,7 +184,7 @@ static bool process_ordinal(struct stateful *s, int64_t i)
 	stateful_fix_identity(s, pod, ordinal);
 	claims = pod->phase == POD_PENDING ? NULL : stateful_fix_claims(s, pod);
 	if (claims != NULL)
-		stateful_tell_update(s, claims, pod);
+		stateful_report_update(s, claims, pod);
 	return false;
 }
 

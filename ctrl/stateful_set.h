@@ -43,7 +43,7 @@ void stateful_create(struct stateful *s, int64_t ordinal);
 void stateful_delete(struct stateful *s, const struct cache_row *pod);
 /* Restores the identity labels of a Pod. */
 void stateful_fix_identity(struct stateful *s, const struct cache_row *pod, int64_t ordinal);
-void stateful_tell_update(struct stateful *s, struct plan_op *op, const struct cache_row *pod);
+void stateful_report_update(struct stateful *s, struct plan_op *op, const struct cache_row *pod);
 
 /* stateful_set_claim.c */
 void stateful_read_retention(struct stateful *s);

@@ -109,7 +109,7 @@ void stateful_delete(struct stateful *s, const struct cache_row *pod)
 }
 
 /* Sets the events of an operation that corrects a Pod or its claims. */
-void stateful_tell_update(struct stateful *s, struct plan_op *op, const struct cache_row *pod)
+void stateful_report_update(struct stateful *s, struct plan_op *op, const struct cache_row *pod)
 {
 	struct arena *a = s->rc->arena;
 
@@ -135,5 +135,5 @@ void stateful_fix_identity(struct stateful *s, const struct cache_row *pod, int6
 		s->rc->arena,
 		"{\"metadata\":{\"uid\":\"%s\",\"labels\":{\"%s\":\"%s\",\"%s\":\"%lld\"}}}",
 		pod->uid, STATEFUL_POD_NAME, pod->name, POD_INDEX, (long long)ordinal);
-	stateful_tell_update(s, plan_patch(s->rc->plan, pod, "", CLIENT_MERGE_PATCH, json), pod);
+	stateful_report_update(s, plan_patch(s->rc->plan, pod, "", CLIENT_MERGE_PATCH, json), pod);
 }

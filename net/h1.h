@@ -26,7 +26,7 @@ struct h1 {
 	struct buf head;    /* Target, then names (lower case) and values. */
 	struct h1_field *fields;
 	uint32_t field_count;
-	uint32_t field_room;
+	uint32_t field_capacity;
 	uint32_t target_len;
 	uint32_t tail_bytes; /* Trailers and chunk extensions of the request. */
 	int refuse;          /* Status with which a callback stopped the parser. */

@@ -1,8 +1,8 @@
-# net: bytes in, bytes out - event loop, TCP, TLS, HTTP, gRPC. Includes base only.
+# net: event loop, TCP, TLS, HTTP, gRPC. Includes base only.
 noinst_LIBRARIES += net/libnet.a
 net_libnet_a_CPPFLAGS = $(AM_CPPFLAGS) $(UV_CFLAGS) $(OPENSSL_CFLAGS) $(URCU_CFLAGS) $(NGHTTP2_CFLAGS) \
 	$(LLHTTP_CFLAGS) $(PROTOBUF_C_CFLAGS)
-# What a program links behind net/libnet.a.
+# Libraries to link after net/libnet.a.
 NET_LIBS = $(UV_LIBS) $(OPENSSL_LIBS) $(URCU_LIBS) $(NGHTTP2_LIBS) $(LLHTTP_LIBS) $(WSLAY_LIBS) $(PROTOBUF_C_LIBS)
 net_libnet_a_SOURCES = \
 	net/arp.c \
@@ -108,7 +108,7 @@ net_libnet_a_SOURCES += \
 	net/http_server.c \
 	net/websocket.c \
 	net/websocket.h
-# Health and reflection messages: who links gRPC's server links proto/libproto.a behind net/libnet.a.
+# Health and reflection messages: a program with gRPC's server links proto/libproto.a after net/libnet.a.
 $(net_libnet_a_OBJECTS): | $(pb_c_h) proto/out/grpc/grpc.desc.h
 
 check_PROGRAMS += tests/unit/net/check-http

@@ -1,4 +1,4 @@
-# proto: the contracts. Two parts: the Kubernetes kinds (k8s/, gen/, tables) and our own messages (etcd/, tripod/).
+# proto: message definitions. Two parts: the Kubernetes kinds (k8s/, gen/, tables) and our own messages (etcd/, tripod/).
 
 # --- Kubernetes kinds: k8s/*.proto -> proto/gen -> const tables ---
 noinst_LIBRARIES += proto/libk8s.a

@@ -41,11 +41,12 @@ enum field_shape { SHAPE_SINGLE, SHAPE_LIST, SHAPE_MAP };
 /* How server-side apply merges a list. */
 enum list_type { LIST_UNSET, LIST_ATOMIC, LIST_SET, LIST_MAP };
 
-#define FIELD_PTR               UINT32_C(0x1) /* Absent and zero differ. Otherwise protobuf writes it always. */
-#define FIELD_ALWAYS            UINT32_C(0x2) /* JSON writes it when empty too. */
-#define FIELD_OMIT_ZERO         UINT32_C(0x4) /* JSON leaves out a zero struct or time. */
-#define FIELD_REQUIRED          UINT32_C(0x8) /* As published in OpenAPI. */
-#define FIELD_INLINE            UINT32_C(0x10) /* The message's fields stand in the parent's JSON object. */
+#define FIELD_PTR       UINT32_C(0x1) /* Absent and zero differ. Otherwise protobuf writes it always. */
+#define FIELD_ALWAYS    UINT32_C(0x2) /* JSON writes it when empty too. */
+#define FIELD_OMIT_ZERO UINT32_C(0x4) /* JSON leaves out a zero struct or time. */
+#define FIELD_REQUIRED  UINT32_C(0x8) /* As published in OpenAPI. */
+#define FIELD_INLINE                                                                               \
+	UINT32_C(0x10) /* The message's fields are members of the parent's JSON object. */
 #define FIELD_IS_ATOMIC         UINT32_C(0x20) /* One owner for the whole map or struct. */
 #define FIELD_GRANULAR          UINT32_C(0x40) /* One owner a key although the type is atomic. */
 #define FIELD_IMMUTABLE         UINT32_C(0x80)

@@ -202,7 +202,7 @@ struct sched *sched_open(struct client *client, struct clock *clock,
 	clock_timer_init(&s->pump_timer, clock, on_pump);
 	s->config.host = mem_strdup(config->host != NULL ? config->host : "");
 	s->events = events_open(client, clock, s->config.scheduler_name, s->config.host);
-	events_widen(s->events, on_room_for_events, s);
+	events_set_parallel(s->events, on_room_for_events, s);
 	sched_watches_open(s);
 	return s;
 }

@@ -146,7 +146,7 @@ tests_unit_store_check_store_raft_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
 tests_unit_store_check_store_raft_LDADD = tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
 	$(RAFT_LIBS) $(SQLITE_LIBS) $(NET_LIBS)
 
-# What other threads read while the store's own writes, on the real loop.
+# Reads of other threads while the store's thread writes, on the real loop.
 check_PROGRAMS += tests/unit/store/check-store-threads
 tests_unit_store_check_store_threads_SOURCES = \
 	tests/unit/store/state_threads.c \

@@ -451,12 +451,12 @@ size_t store_watch_next(struct store_watch *w, struct store_event *events, size_
 		if (mode == WATCH_HISTORY && next_history(w, &c, ret_revision))
 			break;
 		if (mode == WATCH_ENDED) {
-			*ret_revision = w->told_revision;
+			*ret_revision = w->reported_revision;
 			break;
 		}
 	}
 	*ret_fragment = c.fragment;
-	w->told_revision = *ret_revision;
+	w->reported_revision = *ret_revision;
 	return c.count;
 }
 
@@ -467,7 +467,7 @@ int64_t store_watch_progress(const struct store_watch *w)
 
 	pthread_mutex_lock(&hub->lock);
 	if (w->mode == WATCH_ENDED)
-		revision = max(w->told_revision, w->end_progress);
+		revision = max(w->reported_revision, w->end_progress);
 	else if (w->mode == WATCH_HISTORY)
 		revision = history_progress(w);
 	else
@@ -583,7 +583,7 @@ struct store_watch *watch_open(struct watch_hub *hub, const struct store_watch_c
 	list_push_back(&hub->watches, &w->all);
 	watch_index_add(&hub->index, &w->entry, &w->range, &w->config.only);
 	w->first_revision = config->start_revision > 0 ? config->start_revision : hub->revision + 1;
-	w->told_revision = w->first_revision - 1;
+	w->reported_revision = w->first_revision - 1;
 	scan = watch_begin(w);
 	pthread_mutex_unlock(&hub->lock);
 	if (scan)

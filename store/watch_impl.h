@@ -87,7 +87,7 @@ struct store_watch {
 	int64_t first_revision; /* Earlier changes are not delivered. Constant. */
 	bool sparse;            /* It needs few of its window's changes. Constant. */
 	/* The progress last returned by store_watch_next, used after the watch ended. */
-	int64_t told_revision;
+	int64_t reported_revision;
 	struct scan_job *job; /* Running. */
 	uint64_t scan_id;     /* HISTORY: where the next scan starts. */
 	int64_t scan_revision;

@@ -6,7 +6,7 @@ check-local:
 EXTRA_DIST += tests/tidy tests/lint runtests
 
 # What ./runtests builds. The check programs that have threads also run under ThreadSanitizer; the store's
-# others stand on virtual loops, which have none.
+# other tests use virtual loops, which have no threads.
 thread_checks = $(filter tests/unit/base/% tests/unit/net/% tests/unit/store/check-peer% tests/unit/store/check-etcd-server% \
 	tests/unit/store/check-store-threads%, $(check_PROGRAMS))
 
@@ -63,7 +63,7 @@ tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/sm.c
 tests_unit_base_check_base_LDADD = tests/lib/libtest.a base/libbase.a
 
-# --- the simulator (tests/sim): what it stands on, and the tests of its parts ---
+# --- the simulator (tests/sim): its libraries, and the tests of its parts ---
 check_LIBRARIES += tests/sim/libsim.a
 tests_sim_libsim_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(SQLITE_CFLAGS) $(URCU_CFLAGS)
 tests_sim_libsim_a_SOURCES = \

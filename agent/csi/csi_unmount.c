@@ -114,7 +114,8 @@ static void unstage_volume(struct csi_unmount *c, const struct csi_volume *v)
 }
 
 /* Only empty directories: whatever a driver left mounted is never deleted. */
-static struct err *remove_folders(struct csi_unmount *c, const struct csi_volume *v, bool shared)
+static struct err *remove_directories(struct csi_unmount *c, const struct csi_volume *v,
+				      bool shared)
 {
 	const char *kubelet = c->all->config.kubelet;
 	const char *directory = csi_volume_directory(&c->arena, kubelet, v);
@@ -136,7 +137,7 @@ static struct err *remove_folders(struct csi_unmount *c, const struct csi_volume
 static void end_volume(struct csi_unmount *c, const struct csi_volume *v)
 {
 	bool shared = is_shared(c, v);
-	struct err *e = remove_folders(c, v, shared);
+	struct err *e = remove_directories(c, v, shared);
 
 	if (e != NULL) {
 		finish_unmount(c, e);

@@ -1,4 +1,4 @@
-# agent/eviction: what a node does when it is short of something.
+# agent/eviction: node-pressure eviction.
 noinst_LIBRARIES += agent/eviction/libeviction.a
 agent_eviction_libeviction_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_eviction_libeviction_a_SOURCES = \

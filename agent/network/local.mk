@@ -1,7 +1,7 @@
 # agent/network: pod network, service proxy and DNS of a node.
 noinst_LIBRARIES += agent/network/libnetwork.a
 agent_network_libnetwork_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(NFTABLES_CFLAGS) $(CONNTRACK_CFLAGS) $(LDNS_CFLAGS)
-# What a program links behind agent/network/libnetwork.a.
+# Libraries to link after agent/network/libnetwork.a.
 NETWORK_LIBS = $(NFTABLES_LIBS) $(CONNTRACK_LIBS) $(LDNS_LIBS)
 agent_network_libnetwork_a_SOURCES = \
 	agent/network/announce.c \

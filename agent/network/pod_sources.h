@@ -22,7 +22,7 @@ struct pod_source {
 	char ns[64];
 	char uid[];
 };
-/* Reads a CNI result. Returns NULL if it does not tell all of this. Free with free(). */
+/* Reads a CNI result. Returns NULL if it lacks any of this. Free with free(). */
 struct pod_source *pod_source_read(const char *ns, const char *uid, const struct value *result);
 /* Writes a transaction that replaces all rules. */
 void pod_sources_rules(const struct pod_source *const *list, size_t count,

@@ -1,4 +1,4 @@
-# agent/pod: the life of pods on a node.
+# agent/pod: the lifecycle of pods on a node.
 noinst_LIBRARIES += agent/pod/libpod.a
 agent_pod_libpod_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_pod_libpod_a_SOURCES = \

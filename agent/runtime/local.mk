@@ -1,4 +1,4 @@
-# agent/runtime: what runs containers.
+# agent/runtime: the OCI runtime, namespaces and control groups of containers.
 noinst_LIBRARIES += agent/runtime/libruntime.a
 agent_runtime_libruntime_a_CPPFLAGS = $(AM_CPPFLAGS)
 agent_runtime_libruntime_a_SOURCES = \

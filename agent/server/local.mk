@@ -1,4 +1,4 @@
-# agent/server: the agent's port.
+# agent/server: the kubelet API on the agent's port.
 noinst_LIBRARIES += agent/server/libserver.a
 agent_server_libserver_a_SOURCES = \
 	agent/server/auth.c \

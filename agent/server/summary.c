@@ -47,10 +47,10 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 	p->started = value_cstr(a, value_get(status, "startTime"));
 	p->volumes_dir = arena_printf(a, "%s/pods/%s/volumes", s->dir, p->uid);
 	p->use.cgroup = arena_strdup(a, cgroup);
-	p->container_room = value_count(value_path(pod, "spec.containers")) +
-			    value_count(value_path(pod, "spec.initContainers")) +
-			    value_count(value_path(pod, "spec.ephemeralContainers"));
-	p->containers = arena_zalloc(a, (p->container_room + 1) * sizeof(*p->containers));
+	p->container_capacity = value_count(value_path(pod, "spec.containers")) +
+				value_count(value_path(pod, "spec.initContainers")) +
+				value_count(value_path(pod, "spec.ephemeralContainers"));
+	p->containers = arena_zalloc(a, (p->container_capacity + 1) * sizeof(*p->containers));
 }
 
 static void add_container(void *data, const struct pod_container_view *view)
@@ -63,7 +63,7 @@ static void add_container(void *data, const struct pod_container_view *view)
 	for (size_t i = 0; i < s->pod_count && p == NULL; i++)
 		if (strcmp(s->pods[i].uid, view->pod_uid) == 0)
 			p = &s->pods[i];
-	if (p == NULL || !view->running || p->container_count == p->container_room)
+	if (p == NULL || !view->running || p->container_count == p->container_capacity)
 		return;
 	c = &p->containers[p->container_count++];
 	c->name = arena_strdup(&s->a, view->name);

@@ -74,7 +74,7 @@ struct summary_pod {
 	const char *pidfile;
 	struct summary_use use;
 	struct summary_container *containers;
-	size_t container_count, container_room;
+	size_t container_count, container_capacity;
 	struct summary_volume *volumes;
 	size_t volume_count;
 	struct summary_claim *claims;

@@ -1,4 +1,4 @@
-# agent/session: how an agent is connected.
+# agent/session: the agent's connection to the masters.
 noinst_LIBRARIES += agent/session/libsession.a
 agent_session_libsession_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_session_libsession_a_SOURCES = \

@@ -1,4 +1,4 @@
-# agent/shutdown: the end of pods before the machine stops.
+# agent/shutdown: graceful node shutdown.
 noinst_LIBRARIES += agent/shutdown/libshutdown.a
 agent_shutdown_libshutdown_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_shutdown_libshutdown_a_SOURCES = \

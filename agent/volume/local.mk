@@ -1,4 +1,4 @@
-# agent/volume: what pods have mounted.
+# agent/volume: volumes of pods.
 noinst_LIBRARIES += agent/volume/libvolume.a
 agent_volume_libvolume_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_volume_libvolume_a_SOURCES = \

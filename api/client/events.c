@@ -376,7 +376,7 @@ struct events *events_open(struct client *client, struct clock *clock, const cha
 	return e;
 }
 
-void events_widen(struct events *e, void (*on_room)(void *data), void *data)
+void events_set_parallel(struct events *e, void (*on_room)(void *data), void *data)
 {
 	e->sender_count = EVENTS_SENDERS;
 	e->on_room = on_room;

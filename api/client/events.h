@@ -38,7 +38,7 @@ void events_close(struct events *e);
  * on_room is called when a full queue has room again; it must not record Events itself.
  */
 #define EVENTS_SENDERS 8
-void events_widen(struct events *e, void (*on_room)(void *data), void *data);
+void events_set_parallel(struct events *e, void (*on_room)(void *data), void *data);
 bool events_full(const struct events *e);
 /* All strings are copied. */
 void events_emit(struct events *e, const struct event_about *about, const char *type,

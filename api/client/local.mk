@@ -1,4 +1,4 @@
-# api/client: how a component sees the cluster. Includes api/machinery, proto and base.
+# api/client: the API client and caches of controllers, scheduler and agent. Includes api/machinery, proto and base.
 noinst_LIBRARIES += api/client/libclient.a
 api_client_libclient_a_SOURCES = \
 	api/client/cache.c \
@@ -24,7 +24,7 @@ api_client_libclient_a_SOURCES = \
 	api/client/rest_metrics.c \
 	api/client/rest_request.c
 $(api_client_libclient_a_OBJECTS): proto/out/k8s.stamp
-# What a program links behind api/client/libclient.a.
+# Libraries to link after api/client/libclient.a.
 CLIENT_LIBS = api/machinery/libmachinery.a $(MACHINERY_LIBS)
 
 check_PROGRAMS += tests/unit/api_client/check-client

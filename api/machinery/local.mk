@@ -1,4 +1,4 @@
-# api/machinery: what an object is. Pure; includes proto and base.
+# api/machinery: types, encodings, patches and schemas of API objects. Pure; includes proto and base.
 noinst_LIBRARIES += api/machinery/libmachinery.a
 api_machinery_libmachinery_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(YAML_CFLAGS) $(PCRE2_CFLAGS) $(OPENSSL_CFLAGS)
 api_machinery_libmachinery_a_SOURCES = \
@@ -173,7 +173,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/codec/yaml.h \
 	api/machinery/codec/yaml_read.c \
 	api/machinery/codec/yaml_write.c
-# What a program links behind api/machinery/libmachinery.a.
+# Libraries to link after api/machinery/libmachinery.a.
 MACHINERY_LIBS = proto/libk8s.a base/libbase.a $(YYJSON_LIBS) $(YAML_LIBS) $(PCRE2_LIBS) $(OPENSSL_LIBS) -lm
 # The generated ids must be there first.
 $(api_machinery_libmachinery_a_OBJECTS): proto/out/k8s.stamp

@@ -165,7 +165,7 @@ api_server_librest_a_SOURCES = \
 	api/server/verbs/write.c
 $(api_server_librest_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h) proto/out/tripod/state.desc.h proto/out/tripod/agent.desc.h
 
-# What a program links, in this order.
+# Libraries to link, in this order.
 APISERVER_LIBS = api/server/librest.a api/server/libauth.a api/server/libstrategy.a
 
 # ---- validation of objects ----

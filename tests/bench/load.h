@@ -39,8 +39,8 @@ struct load {
 	void (*finished)(struct load *l);
 };
 
-/* A run: begins at once and calls l->finished when nothing is under way any more. Results stand in
- * *l; more may be printed by print. */
+/* A run starts at once and calls l->finished when no request is pending any more. Results are in
+ * *l; `print` may print more. */
 void load_unary_run(struct load *l); /* put, get, mixed, fill */
 void load_watch_run(struct load *l);
 void load_watch_print(void);

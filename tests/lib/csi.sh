@@ -11,7 +11,7 @@ field() { # KIND NAME JSONPATH
 is() { # KIND NAME JSONPATH TEXT
 	[ "$(field "$1" "$2" "$3")" = "$4" ]
 }
-told() { # NAME TEXT
+has_event() { # NAME TEXT
 	k get events --field-selector "involvedObject.name=$1" -o 'jsonpath={range .items[*]}{.reason}: {.message}{"\n"}{end}' | grep -qF -- "$2"
 }
 driver() { # NODE: in the background; its process id is in $DIR/NODE.driver

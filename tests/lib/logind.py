@@ -17,7 +17,7 @@ from gi.repository import GLib
 MANAGER = "org.freedesktop.login1.Manager"
 
 
-def tell(text):
+def print_event(text):
     print(f"{time.time():.3f} {text}", flush=True)
 
 
@@ -25,7 +25,7 @@ class Manager(dbus.service.Object):
     @dbus.service.method(MANAGER, in_signature="ssss", out_signature="h")
     def Inhibit(self, what, who, why, mode):
         read, write = os.pipe()
-        tell(f"lock {what} {who} {mode}")
+        print_event(f"lock {what} {who} {mode}")
         GLib.io_add_watch(read, GLib.IO_HUP, self.released)
         given = dbus.types.UnixFd(write)
         os.close(write)
@@ -33,7 +33,7 @@ class Manager(dbus.service.Object):
 
     def released(self, fd, condition):
         os.close(fd)
-        tell("released")
+        print_event("released")
         return False
 
     @dbus.service.signal(MANAGER, signature="b")
@@ -55,5 +55,5 @@ def read_command(stream, condition, manager):
 dbus.mainloop.glib.DBusGMainLoop(set_as_default=True)
 name = dbus.service.BusName("org.freedesktop.login1", dbus.SystemBus())
 GLib.io_add_watch(sys.stdin, GLib.IO_IN, read_command, Manager(name, "/org/freedesktop/login1"))
-tell("ready")
+print_event("ready")
 GLib.MainLoop().run()

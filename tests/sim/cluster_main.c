@@ -58,10 +58,10 @@ static void begin_process(void)
 
 /* ---- processes ---- */
 
-static _Noreturn void job_tell(const struct sim_job *j, const struct result *r)
+static _Noreturn void send_job_result(const struct sim_job *j, const struct result *r)
 {
 	fflush(stdout);
-	sim_job_tell(j, r, sizeof(*r));
+	sim_job_send_result(j, r, sizeof(*r));
 	_exit(0);
 }
 
@@ -114,7 +114,7 @@ static void sweep_try(struct sweep *s, struct cluster *c, enum rollout_fault fau
 		return;
 	rollout_strike(c, fault, at);
 	snprintf(r.why, sizeof(r.why), "%s", c->failure);
-	job_tell(&s->jobs[i], &r);
+	send_job_result(&s->jobs[i], &r);
 }
 
 /* Ends at the first failure. */
@@ -204,7 +204,7 @@ static void start_run(struct sim_job *j, uint64_t seed, struct result (*run)(voi
 	options.seed = seed;
 	begin_process();
 	r = run();
-	job_tell(j, &r);
+	send_job_result(j, &r);
 }
 
 static struct result run_one(uint64_t seed, struct result (*run)(void))

@@ -60,7 +60,7 @@ bool sim_job_start(struct sim_job *j)
 	return true;
 }
 
-void sim_job_tell(const struct sim_job *j, const void *result, size_t size)
+void sim_job_send_result(const struct sim_job *j, const void *result, size_t size)
 {
 	if (write(j->fd, result, size) != (ssize_t)size)
 		_exit(2);

@@ -16,10 +16,10 @@ struct sim_job {
 	int fd;
 };
 
-/* Returns true in the new process, which passes its result to sim_job_tell and exits. It is
+/* Returns true in the new process, which passes its result to sim_job_send_result and exits. It is
  * killed when its parent dies. */
 bool sim_job_start(struct sim_job *j);
-void sim_job_tell(const struct sim_job *j, const void *result, size_t size);
+void sim_job_send_result(const struct sim_job *j, const void *result, size_t size);
 /*
  * Waits for the end. False if the result is missing or incomplete (*ret is zero), or the exit
  * status is not 0; how_it_ended says which.

@@ -75,7 +75,7 @@ static void job_start(struct job *j, uint64_t seed)
 		return;
 	options.seed = seed;
 	run_seed(&result);
-	sim_job_tell(&j->process, &result, sizeof(result));
+	sim_job_send_result(&j->process, &result, sizeof(result));
 	exit(0); /* Not _exit: leaks are checked. */
 }
 

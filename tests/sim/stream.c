@@ -81,7 +81,7 @@ struct conn {
 	uint64_t sent, taken;
 	uint32_t dead_after_ms;
 	uint64_t silent_ms; /* Since when the other end is unreachable; 0 = it is reachable */
-	bool paused, peer_ended, eof_told, wants_writable;
+	bool paused, peer_ended, eof_reported, wants_writable;
 	struct err *error;
 };
 
@@ -323,9 +323,9 @@ static void flush_output(struct conn *c)
 
 static void end_of_input(struct conn *c)
 {
-	if (c->eof_told || c->paused || c->held.len > 0 || c->state != OPEN)
+	if (c->eof_reported || c->paused || c->held.len > 0 || c->state != OPEN)
 		return;
-	c->eof_told = true;
+	c->eof_reported = true;
 	if (c->ops->on_eof != NULL)
 		c->ops->on_eof(c);
 	else

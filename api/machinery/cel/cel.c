@@ -9,8 +9,8 @@
 #include "api/machinery/cel/cel_ast.h"
 #include "base/limits.h"
 
-#define SHOWN_MAX 16384 /* Longer source lines are not quoted in error messages. */
-#define TOLD_MAX  100
+#define SHOWN_MAX    16384 /* Longer source lines are not quoted in error messages. */
+#define FINDINGS_MAX 100
 
 /* ---- findings ---- */
 
@@ -19,7 +19,7 @@ void cel_find(struct cel_findings *f, uint32_t at, const char *fmt, ...)
 	scoped_free char *text = NULL;
 	va_list args;
 
-	if (f->count == TOLD_MAX)
+	if (f->count == FINDINGS_MAX)
 		return;
 	va_start(args, fmt);
 	if (vasprintf(&text, fmt, args) < 0)

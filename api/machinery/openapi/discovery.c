@@ -352,7 +352,7 @@ static void write_foreign(struct buf *out, struct type t, const char *group, con
 	buf_printf(out, ",\"version\":\"%s\"", type_version(t));
 }
 
-/* Tells clients that the storage version changed. */
+/* Lets clients detect that the storage version changed. */
 static void write_storage_hash(const struct resource *r, struct buf *out)
 {
 	const struct custom *c = r->schema->custom;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The pods' room with a real runtime and a cluster in memory, driven from standard input: what
- * tests/e2e/60-pod-lifecycle and its neighbours look at, without masters, registry and network.
+ * agent/pod with a real runtime and a cluster in memory, driven from standard input. The scripts
+ * tests/e2e/6* test it without masters, registry and network.
  *
  *   podcheck DIR ROOTFS PAUSE RUNTIME     every image is ROOTFS; "missing" cannot be pulled
  *

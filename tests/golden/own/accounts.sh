@@ -1,4 +1,4 @@
-# what controllers make by themselves: accounts and their tokens, the root CA, roles out of roles, signed certificates
+# objects that controllers create: service accounts and their tokens, the root CA, aggregated roles, signed certificates
 # timeout: 120
 until_has() { until_ok 10 sh -c "$K get $1 -o json | jq -en 'input | $2'"; }
 $K get sa default -o json | jq -S 'del(.metadata.uid,.metadata.resourceVersion)'; $K get cm kube-root-ca.crt -o json | jq -S 'del(.metadata.uid,.metadata.resourceVersion)|.data|=keys'

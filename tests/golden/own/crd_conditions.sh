@@ -1,4 +1,4 @@
-# names that are taken, stored versions, and a definition that goes although its status is wrong
+# name conflicts, stored versions, and deletion of a definition with a wrong status
 d() { # plural kind singular short
   $KA create -f - <<Y
 apiVersion: apiextensions.k8s.io/v1

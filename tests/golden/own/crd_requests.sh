@@ -1,4 +1,4 @@
-# custom kinds: discovery, what requests may not say, versions and subresources that are not there, rules of selectable fields
+# custom kinds: discovery, invalid requests, missing versions and subresources, rules of selectable fields
 $KA create -f - <<Y
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

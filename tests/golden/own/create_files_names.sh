@@ -1,4 +1,4 @@
-# create and delete by files: several documents, lists, folders, generateName, partial failures
+# create and delete by files: several documents, lists, directories, generateName, partial failures
 printf 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n---\n# nothing\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\n' > m.yaml
 rc $K create -f m.yaml; rc $K create -f m.yaml -o name; mkdir -p d/e
 printf '{"apiVersion":"v1","kind":"List","items":[{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"l1"}},{"apiVersion":"v1","kind":"Secret","metadata":{"name":"l2"}}]}' > d/l.json

@@ -1,4 +1,4 @@
-# who may write which half of a signing request's status, and what counts as a certificate
+# authorization for the subresources of a CertificateSigningRequest, and validation of its certificate
 openssl req -new -newkey rsa:2048 -nodes -keyout key -subj /CN=joe/O=dev -out request 2>/dev/null
 openssl req -x509 -key key -subj /CN=a -out a 2>/dev/null
 openssl req -x509 -key key -subj /CN=b -out b 2>/dev/null

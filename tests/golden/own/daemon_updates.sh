@@ -1,11 +1,11 @@
-# a DaemonSet on nodes that come, are cordoned and tainted; updates one by one and with surge
+# a DaemonSet on nodes that are added, cordoned and tainted; rolling updates with and without surge
 # timeout: 120
 still() { local a b=; while a=$("$@"); [ "$a" != "$b" ]; do b=$a; sleep 0.7; done; echo "$a"; }
-# Nodes without a kubelet: they say that they are ready until the session ends.
+# Nodes without a kubelet: their status is Ready until the session ends.
 beat() { $KA patch node $NS-$1 --subresource=status --type=merge -p '{"status":{"capacity":{"cpu":"2","memory":"8Gi","pods":"9"},"allocatable":{"cpu":"2","memory":"8Gi","pods":"9"},"conditions":[{"type":"Ready","status":"True","reason":"KubeletReady","lastHeartbeatTime":"'$(date -u +%FT%TZ)'","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}' >/dev/null; }
 node() { echo '{"apiVersion":"v1","kind":"Node","metadata":{"name":"'$NS-$1'","labels":{"golden":"'$NS'"'$2'}},"spec":{"taints":[{"key":"'$NS'","effect":"NoSchedule"}]}}' | $KA create -f - >/dev/null; beat $1; }
 names() { $K get pods -o json | jq -r '.items[]|select('"$1"')|.metadata.name'; }
-# What kubelets would do: pods run, and those that are to go are gone.
+# Does the work of kubelets: marks pods as running and removes terminating ones.
 work() { local p; for p in $(names '.spec.nodeName and .status.phase=="Pending" and .metadata.deletionTimestamp==null'); do $K patch pod $p --subresource=status --type=merge -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}' >/dev/null; done; for p in $(names '.metadata.deletionTimestamp'); do $K delete pod $p --force --grace-period=0 >/dev/null 2>&1; done; }
 status() { $K get ds d -o json | jq -S -c .status; }
 pods() { $K get pods -o json | jq -S -c '.items|sort_by(.spec.containers[0].image,.metadata.deletionTimestamp)[]|[.spec.containers[0].image,.metadata.deletionTimestamp!=null]'; }

@@ -1,4 +1,4 @@
-# a Deployment in steps: what its sets have when pods do not get ready, scaled in the middle, undone, adopted
+# ReplicaSets of a Deployment: pods that do not become ready, scaling during a rollout, undo, adoption
 # timeout: 120
 still() { local a b=; while a=$("$@"); [ "$a" != "$b" ]; do b=$a; sleep 0.7; done; echo "$a"; }
 ready() { local p; for p; do $K patch $p --subresource=status --type=merge -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}' >/dev/null; done; }

@@ -1,4 +1,4 @@
-# several findings of services, ingresses, policies, volumes, quotas, in order
+# several validation errors of services, ingresses, policies, volumes, quotas, in order
 rc $K create --validate=false -f - <<E
 {apiVersion: v1, kind: Service, metadata: {name: 1a}, spec: {type: Odd, sessionAffinity: Odd, ports: [{port: 0}, {port: 80, protocol: Odd, targetPort: "UP_"}, {name: A, port: 80}]}}
 ---

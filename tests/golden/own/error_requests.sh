@@ -1,4 +1,4 @@
-# refusals of kinds that are asked and not kept (reviews, bindings), and of some that are
+# validation errors of kinds that are not stored (reviews, bindings), and of some stored ones
 try() { # body
   say "$1"
   $K create --validate=false --dry-run=server -o name -f - <<<"$1"

@@ -1,4 +1,4 @@
-# several findings of each workload kind, in order
+# several validation errors of each workload kind, in order
 rc $K create --validate=false -f - <<E
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: d}, spec: {replicas: -1, minReadySeconds: -1, progressDeadlineSeconds: 0, revisionHistoryLimit: -1, selector: {matchLabels: {a: b}}, strategy: {type: Odd}, template: {metadata: {labels: {a: c}}, spec: {restartPolicy: Never, containers: [{name: C, image: ""}]}}}}
 ---

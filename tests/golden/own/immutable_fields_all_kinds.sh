@@ -1,4 +1,4 @@
-# what cannot change: per kind
+# immutable fields of each kind
 p() { rc $K patch "$@"; }
 $K create deployment d --image=i --replicas=0
 $K create service clusterip s --tcp=80

@@ -1,4 +1,4 @@
-# who owns what controllers and admission write; a deletion that waits; the scale as policies see it; a quota of no kind
+# managers of fields that controllers and admission write; a deletion that waits; Scale in policies; a quota of an unknown kind
 # timeout: 90
 owners() { $KA "$@" -o json --show-managed-fields | jq -S -c '.metadata.managedFields[]|[.manager,.operation,.subresource,.fieldsV1]' | sort; }
 $K create deployment d --image=x; until_ok 10 sh -c "$K get deploy d -o json | jq -en 'input | .metadata.annotations and .status.observedGeneration==1'"; $KA -n $NS get deploy d -o json --show-managed-fields | jq -S -c '.metadata.managedFields[]|select(.subresource=="status")|[.manager,.fieldsV1["f:metadata"]]'

@@ -1,4 +1,4 @@
-# resize and ephemeral containers: what else the request says, and whose fields they are; other fields that stay
+# resize and ephemeral containers: other fields of the request are ignored; managers of the fields
 $K create cm t
 $K create -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: p, labels: {a: b}}, spec: {schedulerName: none, automountServiceAccountToken: false, containers: [{name: c, image: i, resources: {requests: {cpu: 1}}}, {name: d, image: i}], initContainers: [{name: m, image: i}]}}"
 r() { $K get pod p -o json | jq "$1" | $K replace --subresource=resize -f - 2>&1; }

@@ -1,4 +1,4 @@
-# deleting a pod again: its period only gets shorter; a dry eviction asks the budget; names that are taken
+# deleting a pod again: its period only gets shorter; a dry-run eviction checks the budget; name conflicts
 api_login; U=/api/v1/namespaces/$NS; J='Content-Type: application/json'
 $KA create -f - <<<"{apiVersion: v1, kind: Node, metadata: {name: $NS-n, labels: {golden: $NS}}}"
 p() { $K create -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: $1, labels: {a: b}, finalizers: [$2]}, spec: {nodeName: $NS-n, terminationGracePeriodSeconds: 100, automountServiceAccountToken: false, containers: [{name: c, image: i}]}}"; }

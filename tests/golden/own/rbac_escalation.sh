@@ -1,4 +1,4 @@
-# who may give which rights: roles and bindings of somebody who has few
+# privilege escalation: roles and bindings created by a user with few permissions
 until_ok 10 $K get serviceaccount default
 $K create role r --verb=create,update,patch,get,list --resource=roles,rolebindings,configmaps
 $K create rolebinding r --role=r --user=$NS-jane

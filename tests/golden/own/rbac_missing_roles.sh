@@ -1,4 +1,4 @@
-# bindings to roles that are not there, by one who may not bind
+# bindings to missing roles, created by a user without the permission to bind
 $K create sa low; $K create role give --verb=create,update,patch,get --resource=rolebindings
 $K create rolebinding g --role=give --serviceaccount=$NS:low; A="--as=system:serviceaccount:$NS:low"; until_ok 10 $K auth can-i create rolebindings $A
 rc $K $A create rolebinding a --role=none --user=x; rc $K $A create rolebinding a --clusterrole=none --user=x

@@ -1,4 +1,4 @@
-# why pods fit on no node, in the scheduler's words; who has to go for a more important one
+# messages of the scheduler for pods that fit on no node; victims of preemption
 # timeout: 120
 T='{"key":"'$NS'","operator":"Exists"}' # The nodes are this session's alone.
 beat() { $KA patch node $NS-$1 --subresource=status --type=merge -p '{"status":{"capacity":{"cpu":"2","memory":"8Gi","pods":"9"},"allocatable":{"cpu":"2","memory":"8Gi","pods":"9"},"conditions":[{"type":"Ready","status":"True","reason":"KubeletReady","lastHeartbeatTime":"'$(date -u +%FT%TZ)'","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}' >/dev/null; }

@@ -1,4 +1,4 @@
-# addresses and ports of services: who asks for what cannot be given
+# addresses and ports of services: requests that cannot be allocated
 try() { # spec, name
   say "$1"
   $K create --validate=false -o name -f - <<<"{apiVersion: v1, kind: Service, metadata: {name: ${2:-x}}, spec: {$1}}"

@@ -1,4 +1,4 @@
-# a service through its types: what the server gives, keeps and takes back
+# a service through its types: what the server allocates, keeps and releases
 s() { $K get svc $1 -o json | jq -S -c '[(.spec|del(.clusterIP,.clusterIPs)|(.ports[]|select(.nodePort)).nodePort=1),.status]' | sed 's/"healthCheckNodePort":[0-9]*/"healthCheckNodePort":1/'; }
 $K create service clusterip a --tcp=80
 $K patch svc a -p '{"spec":{"type":"NodePort"}}'; s a

@@ -1,4 +1,4 @@
-# claims of a StatefulSet: whose they are by retention policy, and what goes when it shrinks or ends; updates in parallel
+# claims of a StatefulSet: their owners by retention policy, and their deletion after scaling down or deletion; updates in parallel
 # timeout: 120
 still() { local a b=; while a=$("$@"); [ "$a" != "$b" ]; do b=$a; sleep 0.7; done; echo "$a"; }
 ready() { local p; for p; do until_ok 10 $K patch pod $p --subresource=status --type=merge -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}'; done; }

@@ -1,4 +1,4 @@
-# warnings of what is allowed and hardly meant, by kind
+# warnings about valid but probably unintended fields, by kind
 try() { # body, output
   say "$1"
   $K create --validate=false --dry-run=server -o "${2:-name}" -f - <<<"$1"

@@ -255,7 +255,7 @@ TEST(events, callers_that_wait_for_room_lose_none)
 	int calls = 0, i = 0;
 
 	init_bench(&w);
-	events_widen(w.events, count_up, &calls);
+	events_set_parallel(w.events, count_up, &calls);
 	for (int round = 1; round <= 2; round++) {
 		while (!events_full(w.events))
 			emit_about(&w, i++);
@@ -272,7 +272,7 @@ TEST(events, changes_of_one_event_are_sent_in_order)
 	struct world w;
 
 	init_bench(&w);
-	events_widen(w.events, count_up, &(int){ 0 });
+	events_set_parallel(w.events, count_up, &(int){ 0 });
 	for (int i = 0; i < 5; i++)
 		events_emit(w.events, &pod, EVENT_NORMAL, "R", "m");
 	emit_about(&w, 1);

@@ -207,7 +207,7 @@ static const struct {
 	  { "patch pods n/p7 {'metadata':{'uid':'u-p7','$deleteFromPrimitiveList",
 	    "delete pods n/p7", "'uncountedTerminatedPods':{}" },
 	  "p1" },
-	{ "one that is being deleted lets its Pods go and tells what is there",
+	{ "a Job that is being deleted releases its Pods and reports their state",
 	  JOB("u-j", DELETING ",'finalizers':['foregroundDeletion']", "'parallelism':2,")
 		  POD(DELETING TRACKED OF_J),
 	  { "'terminating':1", LET_GO },

@@ -191,7 +191,7 @@ TEST(resource_quota, the_count_of_a_silent_server_remains)
 	struct quota_run q;
 	struct plan *p;
 
-	/* The server does not even tell its resources ... */
+	/* The server does not even list its resources ... */
 	open_run(&q, QUOTA("\"count/notes.x.io\":\"5\",\"count/cups.y.io\":\"5\"",
 			   "\"count/notes.x.io\":\"3\",\"count/cups.y.io\":\"3\""));
 	fake_client_put(&q.w.client, API("v1"));

@@ -39,7 +39,7 @@ struct fake_timer {
 	struct clock_timer *owner;
 };
 _Static_assert(sizeof(struct fake_timer) <= sizeof(((struct clock_timer *)NULL)->storage),
-	       "room of a timer");
+	       "size of a timer");
 
 /* Invalid input is an error in the test. Also used without the test harness (tests/bench). */
 static void assert_ok(struct err *e)
