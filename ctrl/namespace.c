@@ -28,7 +28,9 @@
 #define AGAIN_MS   1000 /* Interval for remaining objects. */
 /* Interval while finalizers remain: half of Kubernetes' estimate of 15 s, rounded up. */
 #define HELD_MS 8000
-#define PODS    "pods"
+/* namespaceDeletionGracePeriod of Kubernetes, and the second that a timestamp is rounded down by. */
+#define GRACE_MS (5000 + 1000)
+#define PODS     "pods"
 
 struct resource {
 	const char *group, *version, *name;
@@ -407,6 +409,20 @@ static void finish_deletion_run(struct deletion *d)
 							       : 0);
 }
 
+/*
+ * `kubectl delete -f` deletes the namespace of a manifest first, and fails if the other objects are
+ * gone when it reaches them. A timestamp far in the future is from a wrong clock and is not waited for.
+ */
+static bool wait_for_grace_period(const struct deletion *d)
+{
+	int64_t left_ms = d->row->deleted_s * 1000 + GRACE_MS - d->rc->now_ms;
+
+	if (left_ms <= 0 || left_ms > 2 * GRACE_MS)
+		return false;
+	plan_again(d->rc->plan, (uint64_t)left_ms);
+	return true;
+}
+
 static struct err *namespace_reconcile(struct reconcile *rc)
 {
 	static const char *const needed[] = { "list", "deletecollection", NULL };
@@ -421,6 +437,8 @@ static struct err *namespace_reconcile(struct reconcile *rc)
 	if (d->ns == NULL || value_count(value_path(d->ns, "spec.finalizers")) == 0)
 		return NULL; /* The content is deleted; only other finalizers are left. */
 	if (rc->results == NULL) {
+		if (wait_for_grace_period(d))
+			return NULL;
 		buf_reset(rc->history);
 		if (aggregated_discover(rc, NULL))
 			return NULL;

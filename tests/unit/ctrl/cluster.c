@@ -10,7 +10,8 @@
 #define NS(name, more)                                                                             \
 	"{\"apiVersion\":\"v1\",\"kind\":\"Namespace\",\"metadata\":{\"name\":\"" name             \
 	"\",\"uid\":\"u-" name "\"" more "},\"spec\":{\"finalizers\":[\"kubernetes\"]}}\n"
-#define GOING ",\"deletionTimestamp\":\"2026-01-01T00:00:00Z\""
+#define GOING    ",\"deletionTimestamp\":\"2026-01-01T00:00:00Z\""
+#define GOING_MS INT64_C(1767225600000)
 #define ACCOUNT                                                                                    \
 	"{\"apiVersion\":\"v1\",\"kind\":\"ServiceAccount\",\"metadata\":{\"name\":\"default\","   \
 	"\"namespace\":\"a\",\"uid\":\"u-d\"}}\n"
@@ -467,11 +468,12 @@ struct steps {
 	struct plan plans[8];
 	size_t count;
 	struct buf history;
+	int64_t now_ms;
 };
 
 static void steps_open(struct steps *s, const char *ns)
 {
-	*s = (struct steps){ 0 };
+	*s = (struct steps){ .now_ms = GOING_MS + 60000 };
 	world_init(&s->w);
 	fake_client_put(&s->w.client, ns);
 	s->cache = cache_open(&s->w.client.client);
@@ -505,7 +507,7 @@ static struct plan *reconcile_again(struct steps *s)
 		.plan = p,
 		.history = &s->history,
 		.results = before != NULL && before->rerun ? before : NULL,
-		.now_ms = 1000,
+		.now_ms = s->now_ms,
 	}));
 	return p;
 }
@@ -534,6 +536,26 @@ TEST(cluster, an_empty_namespace_is_finalized)
 	CHECK_INT(p->op_count, 1);
 	CHECK_STR(p->ops[0].target.subresource, "finalize");
 	steps_close(&s);
+}
+
+TEST(cluster, content_of_a_namespace_stays_for_five_seconds)
+{
+	static const struct {
+		int64_t since_deletion_ms, wait_ms;
+	} rows[] = { { 0, 6000 }, { 5999, 1 }, { 6000, 0 }, { -1000, 7000 }, { -3600000, 0 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct steps s;
+		struct plan *p;
+
+		steps_open(&s, NS("a", GOING));
+		s.now_ms = GOING_MS + rows[i].since_deletion_ms;
+		p = reconcile_again(&s);
+		CHECK_INT(p->op_count == 0, rows[i].wait_ms > 0);
+		if (rows[i].wait_ms > 0)
+			CHECK_INT(p->again_ms, rows[i].wait_ms);
+		steps_close(&s);
+	}
 }
 
 TEST(cluster, pods_of_a_namespace_are_deleted_first)
