@@ -91,6 +91,21 @@ static void on_usage(void *data, Tripod__V1__Usage *usage)
 	session_send_usage(a->session, usage);
 }
 
+/* A hollow node runs nothing, so every figure is 0. */
+static void on_hollow_usage(void *data, char **containers, size_t count)
+{
+	struct agent *a = data;
+	Tripod__V1__Usage usage = TRIPOD__V1__USAGE__INIT;
+	scoped_free uint64_t *zeros = mem_zalloc((count + 1) * sizeof(*zeros));
+
+	usage.time_ms = clock_wall_ms(a->config.clock);
+	usage.window_ms = HOLLOW_USAGE_MS;
+	usage.container = containers;
+	usage.container_cpu_nano = usage.container_memory_kib = zeros;
+	usage.n_container = usage.n_container_cpu_nano = usage.n_container_memory_kib = count;
+	session_send_usage(a->session, &usage);
+}
+
 static uint32_t count_pods(const struct agent *a)
 {
 	return (uint32_t)(a->machine != NULL ? machine_pods(a->machine) : hollow_count(a->hollow));
@@ -282,10 +297,14 @@ struct err *agent_open(const struct agent_config *config, struct agent **ret)
 	}
 	*ret = a;
 	if (config->hollow)
-		a->hollow = hollow_open(&(struct hollow_config){ .client = a->client,
-								 .clock = config->clock,
-								 .node = config->name,
-								 .address = config->address });
+		a->hollow = hollow_open(&(struct hollow_config){
+			.client = a->client,
+			.clock = config->clock,
+			.node = config->name,
+			.address = config->address,
+			.send_usage = config->hollow_metrics ? on_hollow_usage : NULL,
+			.data = a,
+		});
 	else
 		TRY(open_machine(a));
 	open_node(a);

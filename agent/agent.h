@@ -33,6 +33,7 @@ struct agent_config {
 	struct connect_limit *connects; /* See struct session_config. */
 	const struct node_facts *facts;
 	bool hollow;
+	bool hollow_metrics; /* A hollow node reports resource metrics. */
 	/* For real nodes; see machine.h. */
 	const char *dir, *cgroup, *runtime, *programs, *cluster_dns, *cluster_domain;
 	const char *pod_network, *cni_conf, *resolv_conf, *pod_logs, *local_path, *kubelet_dir;

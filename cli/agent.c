@@ -194,6 +194,7 @@ static struct err *open_node(struct daemon *d, struct agent_node *n)
 		.connects = d->config.hollow > 0 ? &d->connects : NULL,
 		.facts = &d->facts,
 		.hollow = d->config.hollow > 0,
+		.hollow_metrics = d->config.hollow_metrics,
 		.dir = d->config.dir,
 		.archives_dir = d->config.images,
 		.registries = registries,

@@ -544,6 +544,7 @@ static const struct key agent_keys[] = {
 	NUMBER(config_agent, max_pods, "maxPods", 1, 10000),
 	NUMBER(config_agent, pod_pids_limit, "podPidsLimit", -1, INT32_MAX),
 	NUMBER(config_agent, hollow, "hollow", 0, 10000),
+	{ "hollowMetrics", KEY_FLAG, offsetof(struct config_agent, hollow_metrics), false, 0, 0 },
 	NUMBER(config_agent, eviction.pod_grace_s, "evictionMaxPodGracePeriod", 0, 86400),
 	NUMBER(config_agent, pressure_transition_ms, "evictionPressureTransitionMs", 0, 86400000),
 	NUMBER(config_agent, port, "port", 1, 65535),

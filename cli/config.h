@@ -160,6 +160,7 @@ struct config_agent {
 	/* Number of hollow nodes, name-1, name-2 ...; each has its files in pki. 0 = a real
 	 * node. */
 	int64_t hollow;
+	bool hollow_metrics;
 	int64_t port; /* Of the agent's server. */
 };
 struct err *config_agent_load(const char *path, struct config_agent *ret) MUST_CHECK;

@@ -8,6 +8,7 @@
  * during a call are processed again afterwards. Failed calls are retried after a delay.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #define LOG_COMPONENT "hollow"
 #include "base/log.h"
@@ -40,7 +41,9 @@ struct hollow {
 	struct list queue, idle;
 	size_t calls;
 	uint32_t numbers;
-	struct clock_timer work;
+	struct clock_timer work, usage;
+	void (*send_usage)(void *data, char **containers, size_t count);
+	void *data;
 	void (*closed)(void *data);
 	void *closed_data;
 };
@@ -189,6 +192,50 @@ static void on_work(struct clock_timer *t)
 	}
 }
 
+/* ---- Resource metrics ---- */
+
+/* Appends pointers to the names, which are in the arena. */
+static void add_container_names(struct arena *a, const struct pod *p, struct buf *names)
+{
+	const struct value *containers;
+	struct value pod;
+	struct type type;
+	struct err *e = codec_storage_read(a, p->stored, &type, &pod);
+
+	containers = e == NULL ? value_path(&pod, "spec.containers") : NULL;
+	err_free(e);
+	for (size_t i = 0; i < value_count(containers); i++) {
+		const char *name = value_cstr(a, value_get(value_at(containers, i), "name"));
+
+		name = arena_printf(a, "%s/%s/%s", p->ns, p->name, name);
+		buf_add(names, &name, sizeof(name));
+	}
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static void on_usage_due(struct clock_timer *t)
+{
+	struct hollow *h = container_of(t, struct hollow, usage);
+	scoped_buf names = { 0 };
+	scoped_arena a = { 0 };
+	size_t pos = 0, count;
+	struct bytes key;
+	void *pod;
+
+	arena_init(&a, 0);
+	while (map_next(&h->pods, &pos, &key, &pod))
+		add_container_names(&a, pod, &names);
+	count = names.len / sizeof(char *);
+	if (count > 0)
+		qsort(names.data, count, sizeof(char *), compare_names);
+	h->send_usage(h->data, (char **)names.data, count);
+	clock_timer_start(t, HOLLOW_USAGE_MS);
+}
+
 /* ---- Desired pods ---- */
 
 static char *read_uid(struct bytes stored, char *ret, size_t size)
@@ -315,6 +362,12 @@ struct hollow *hollow_open(const struct hollow_config *config)
 	list_init(&h->queue);
 	list_init(&h->idle);
 	clock_timer_init(&h->work, h->clock, on_work);
+	clock_timer_init(&h->usage, h->clock, on_usage_due);
+	h->send_usage = config->send_usage;
+	h->data = config->data;
+	/* The nodes of a process start together, but must not all report at the same moment. */
+	if (h->send_usage != NULL)
+		clock_timer_start(&h->usage, hash_bytes(BYTES_STR(h->node)) % HOLLOW_USAGE_MS);
 	return h;
 }
 
@@ -322,5 +375,6 @@ void hollow_close(struct hollow *h, void (*closed)(void *data), void *data)
 {
 	h->closed = closed;
 	h->closed_data = data;
+	clock_timer_stop(&h->usage);
 	clock_timer_start(&h->work, 0);
 }

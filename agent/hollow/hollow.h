@@ -15,7 +15,12 @@ struct hollow_config {
 	struct client *client;
 	struct clock *clock;
 	const char *node, *address; /* Copied. */
+	/* Called every HOLLOW_USAGE_MS with the sorted names "namespace/pod/container", which are
+	 * borrowed. NULL: the node reports no resource metrics. */
+	void (*send_usage)(void *data, char **containers, size_t count);
+	void *data;
 };
+#define HOLLOW_USAGE_MS 10000
 struct hollow *hollow_open(const struct hollow_config *config);
 /* Calls closed(data) when no API call is in progress. */
 void hollow_close(struct hollow *h, void (*closed)(void *data), void *data);
