@@ -14,8 +14,9 @@
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
 
-#define NODES_A_RUN 512
-#define NODES_A_MS  4 /* 5,000 nodes: a run every 1.25 s at most. */
+#define NODES_A_RUN  512
+#define EVENTS_A_RUN 16 /* An exhausted range must not keep the masters busy with Events. */
+#define NODES_A_MS   4  /* 5,000 nodes: a run every 1.25 s at most. */
 
 /* The pod range of an IP family, divided into ranges for nodes. */
 struct pool {
@@ -153,7 +154,7 @@ static struct err *node_ipam_reconcile(struct reconcile *rc)
 		assign_ranges(rc, without[given], cidrs);
 	}
 	plan_group_end(rc->plan);
-	for (size_t i = given; i < count; i++)
+	for (size_t i = given; i < min(count, given + EVENTS_A_RUN); i++)
 		plan_event(rc->plan, owner_refs_about(rc->arena, without[i], KIND_NODE),
 			   EVENT_NORMAL, "CIDRNotAvailable",
 			   arena_printf(rc->arena, "Node %s status is now: CIDRNotAvailable",

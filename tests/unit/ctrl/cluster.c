@@ -334,6 +334,27 @@ TEST(cluster, pod_ranges_follow_the_settings_of_the_cluster)
 	world_deinit(&w);
 }
 
+TEST(cluster, an_exhausted_pod_range_is_reported_for_a_few_nodes)
+{
+	scoped_buf nodes = { 0 };
+	scoped_arena a = { 0 };
+	const char *got;
+	struct world w;
+	int events = 0;
+
+	arena_init(&a, 0);
+	CHECK_OK(ip_ranges_parse(&a, "10.60.0.0/23", &cluster_network.pods));
+	for (int i = 0; i < 100; i++)
+		buf_printf(&nodes, NODE("n%1$d", "", ""), i);
+	world_init(&w);
+	got = world_plan(&w, &node_ipam_controller, arena_text(&a, buf_bytes(&nodes)), "", "nodes",
+			 "");
+	for (; (got = strstr(got, "status is now: CIDRNotAvailable")) != NULL; got++)
+		events++;
+	CHECK_INT(events, 16);
+	world_deinit(&w);
+}
+
 TEST(cluster, a_node_gets_a_range_of_each_family)
 {
 	scoped_arena a = { 0 };
