@@ -85,10 +85,10 @@ class Cluster:
     def rss_kib(self):
         """Private memory of the largest master that runs."""
         sizes = [0]
-        for pid in self.pids:
+        for master in (1, 2, 3):
             try:
-                with open(f"/proc/{pid}/status") as f:
+                with open(f"/proc/{self.pid_of(f'master-{master}')}/status") as f:
                     sizes += [int(line.split()[1]) for line in f if line.startswith("RssAnon:")]
-            except (FileNotFoundError, ProcessLookupError):
+            except (FileNotFoundError, ProcessLookupError, ValueError):
                 pass
         return max(sizes)
