@@ -459,8 +459,8 @@ TEST(loop, nice_is_added_to_that_of_the_process_as_far_as_allowed)
 	int before = getpriority(PRIO_PROCESS, 0);
 	struct nice_test t = run_with_nice(2, 3);
 
-	CHECK_INT(t.of_loop, before + 2);
-	CHECK_INT(t.of_worker, before + 3);
+	CHECK_INT(t.of_loop, min(before + 2, 19));
+	CHECK_INT(t.of_worker, min(before + 3, 19));
 	t = run_with_nice(-2, 0);
 	CHECK(t.of_loop == before - 2 || t.of_loop == before); /* It needs a right. */
 	CHECK_INT(t.of_worker, before);
