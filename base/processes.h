@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds running processes that are not our children, by /proc. Any thread. */
+/* Finds running processes by /proc. Any thread. */
 #ifndef BASE_PROCESSES_H
 #define BASE_PROCESSES_H
 

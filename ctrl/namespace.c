@@ -28,7 +28,7 @@
 #define AGAIN_MS   1000 /* Interval for remaining objects. */
 /* Interval while finalizers remain: half of Kubernetes' estimate of 15 s, rounded up. */
 #define HELD_MS 8000
-/* namespaceDeletionGracePeriod of Kubernetes, and the second that a timestamp is rounded down by. */
+/* namespaceDeletionGracePeriod of Kubernetes, plus 1 s because timestamps are rounded down. */
 #define GRACE_MS (5000 + 1000)
 #define PODS     "pods"
 

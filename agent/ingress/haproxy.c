@@ -36,7 +36,7 @@
 #define START_MS     (60 * 1000)
 #define SEND_S       5
 #define ANSWER_BYTES (256 * 1024)
-#define NOBODY       65534
+#define NOBODY_ID    65534 /* The user "nobody" and its group, if there is no user "haproxy". */
 
 enum state { IDLE, WRITING, STARTING, CLEANING, SENDING };
 static const struct sm_state states[] = {
@@ -115,8 +115,8 @@ static void find_user(struct haproxy *h)
 {
 	const struct passwd *user = getpwnam("haproxy");
 
-	h->user_id = user != NULL ? user->pw_uid : NOBODY;
-	h->group_id = user != NULL ? user->pw_gid : NOBODY;
+	h->user_id = user != NULL ? user->pw_uid : NOBODY_ID;
+	h->group_id = user != NULL ? user->pw_gid : NOBODY_ID;
 }
 
 struct haproxy *ingress_haproxy_new(const struct haproxy_config *config)

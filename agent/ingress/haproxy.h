@@ -41,7 +41,7 @@ void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, s
 /* Sends command lines to the running process; borrowed until done. After an error, some of them
  * may have been executed. */
 void ingress_haproxy_send(struct haproxy *h, struct bytes commands);
-/* Lets the process finish its connections and exit. */
+/* Lets every HAProxy process of this directory finish its connections and exit. */
 void ingress_haproxy_stop(struct haproxy *h);
 
 #endif
