@@ -17,6 +17,7 @@ import queue
 import ssl
 import sys
 import threading
+import urllib.parse
 import uuid
 
 port, cert, key, client_ca, group, version = int(sys.argv[1]), *sys.argv[2:7]
@@ -58,6 +59,12 @@ def openapi_v3():
 def status(code, reason, message):
     return code, {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "reason": reason,
                   "message": message, "code": code}
+
+
+def is_selected(note, ns, query):
+    """The only field selector is metadata.name=NAME."""
+    metadata = note["metadata"]
+    return ns in ("", metadata["namespace"]) and query.get("fieldSelector", "") in ("", f"metadata.name={metadata['name']}")
 
 
 def change(kind, note):
@@ -105,12 +112,15 @@ class Server(http.server.BaseHTTPRequestHandler):
                 kept = (kept + part)[:1 << 20]
         return kept, length
 
-    def watch(self, ns):
+    def watch(self, ns, query):
+        """Always starts with the existing objects. With sendInitialEvents, clients wait for a bookmark after them."""
         events = queue.Queue()
         with lock:
-            for (n, _), note in notes.items():
-                if ns in ("", n):
-                    events.put({"type": "ADDED", "object": note})
+            for note in notes.values():
+                events.put({"type": "ADDED", "object": note})
+            if query.get("sendInitialEvents") == "true":
+                metadata = {"resourceVersion": str(revision), "annotations": {"k8s.io/initial-events-end": "true"}}
+                events.put({"type": "BOOKMARK", "object": {"kind": "Note", "apiVersion": f"{group}/{version}", "metadata": metadata}})
             watches.append(events)
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
@@ -118,7 +128,7 @@ class Server(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         while True:
             event = events.get()
-            if ns in ("", event["object"]["metadata"]["namespace"]):
+            if event["type"] == "BOOKMARK" or is_selected(event["object"], ns, query):
                 self.chunk(json.dumps(event).encode() + b"\n")
 
     def upgrade(self):
@@ -179,7 +189,7 @@ class Server(http.server.BaseHTTPRequestHandler):
                 notes[ns, note["metadata"]["name"]] = note
                 change("ADDED", note)
                 return 201, note
-            found = [v for (n, m), v in notes.items() if ns in ("", n) and name in ("", m)]
+            found = [v for (_, m), v in notes.items() if is_selected(v, ns, query) and name in ("", m)]
             if method == "DELETE":
                 for note in found:
                     del notes[note["metadata"]["namespace"], note["metadata"]["name"]]
@@ -193,6 +203,7 @@ class Server(http.server.BaseHTTPRequestHandler):
 
     def serve(self):
         path, _, query = self.path.partition("?")
+        query = dict(urllib.parse.parse_qsl(query))
         body, length = self.read_body()
         if path == "/metrics-of-tests":
             values.clear()
@@ -221,8 +232,8 @@ class Server(http.server.BaseHTTPRequestHandler):
                 ns, parts = parts[1], parts[2:]
             if len(parts) > 2:
                 self.special(parts[2], body, length)
-            elif "watch=" in query and self.command == "GET":
-                self.watch(ns)
+            elif "watch" in query and self.command == "GET":
+                self.watch(ns, query)
             else:
                 self.answer(*self.objects(self.command, ns, parts[1] if len(parts) > 1 else "", query, body))
 
