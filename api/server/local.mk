@@ -11,6 +11,10 @@ api_server_librest_a_SOURCES = \
 	api/server/policy/params.c \
 	api/server/policy/policy_set.c \
 	api/server/policy/validating.c \
+	api/server/verbs/pod_index.c \
+	api/server/verbs/pod_index.h \
+	api/server/verbs/pods_by_node.c \
+	api/server/verbs/pods_by_node.h \
 	api/server/verbs/prefix_state.c \
 	api/server/verbs/prefix_state.h \
 	api/server/admission.c \
@@ -365,11 +369,13 @@ tests_unit_api_server_check_api_list_SOURCES = \
 	api/server/verbs/event_cache.c \
 	api/server/verbs/list_format.c \
 	api/server/verbs/list_pieces.c \
+	api/server/verbs/pods_by_node.c \
 	api/server/negotiate.c \
 	store/kv.c \
 	tests/unit/api_server/event_cache.c \
 	tests/unit/api_server/list_format.c \
 	tests/unit/api_server/list_pieces.c \
+	tests/unit/api_server/pods_by_node.c \
 	tests/unit/api_server/usage.c
 tests_unit_api_server_check_api_list_LDADD = tests/lib/libtest.a api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS) $(ZLIB_LIBS)

@@ -11,6 +11,7 @@
 #include "api/server/custom_kinds.h"
 #include "api/server/verbs/event_cache.h"
 #include "api/server/verbs/list_pieces.h"
+#include "api/server/verbs/pod_index.h"
 #include "api/server/dashboard/dashboard.h"
 #include "api/server/documents.h"
 #include "api/server/server_impl.h"
@@ -189,6 +190,7 @@ void api_server_end(struct api_server *s)
 		custom_kinds_free(s->kinds);
 	list_pieces_free(s->pieces);
 	event_cache_free(s->events);
+	pod_index_free(s->pod_index);
 	arena_deinit(&s->scratch);
 	free(s);
 	closed(closed_data);

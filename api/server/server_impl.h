@@ -27,9 +27,10 @@ struct api_server {
 	struct list documents; /* Created at first use. (documents.c) */
 	struct map hashes;     /* Of the OpenAPI documents of built-in groups. (paths.c) */
 	struct custom_kinds *kinds;
-	struct list_pieces *pieces; /* Encoded parts of lists. */
-	struct event_cache *events; /* Encoded events of watches. */
-	struct arena scratch;       /* For one event of a watch; reset after each use. */
+	struct list_pieces *pieces;  /* Encoded parts of lists. */
+	struct event_cache *events;  /* Encoded events of watches. */
+	struct pod_index *pod_index; /* NULL while it is not in use. */
+	struct arena scratch;        /* For one event of a watch; reset after each use. */
 	/* Latest validating and mutating policies. (policy/set.c) */
 	struct policies *policies[2];
 	/* Latest validating and mutating webhooks. (webhook/set.c) */

@@ -7,6 +7,7 @@
 #include "api/machinery/selector.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_slice.h"
+#include "api/server/verbs/pod_index.h"
 #include "api/server/session/state_call.h"
 
 #define PAGE_BYTES   (1024 * 1024)
@@ -179,7 +180,7 @@ static void read_page(struct state_call *c)
 		return;
 	}
 	range.revision = 0;
-	store_range_now(store, &range, c->r.a, &result);
+	pod_index_read(&c->r, p->selector, &range, c->r.a, &result);
 	if (result.err != NULL) {
 		state_call_fail(c, api_read_error(&c->r, result.err));
 		return;

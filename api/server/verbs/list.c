@@ -16,6 +16,7 @@
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_impl.h"
 #include "api/server/verbs/list_slice.h"
+#include "api/server/verbs/pod_index.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/verbs/verbs.h"
 
@@ -231,7 +232,7 @@ static void read_memory(struct list_run *l)
 	struct store_range_result result = { 0 };
 	Tripod__Log__Range range = make_range(l);
 
-	store_range_now(api_store(l->r->server), &range, l->r->a, &result);
+	pod_index_read(l->r, l->selector, &range, l->r->a, &result);
 	if (result.err != NULL) {
 		list_run_fail(l, api_read_error(l->r, result.err));
 		return;

@@ -27,6 +27,7 @@
 #include "api/server/local.h"
 #include "api/server/negotiate.h"
 #include "api/server/verbs/list_pieces.h"
+#include "api/server/verbs/pod_index.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
@@ -52,6 +53,7 @@ static void watch_end(struct watch *w)
 		store_watch_close(w->definition);
 	for (; w->initial_at < w->initial_count; w->initial_at++)
 		store_kv_unref(w->initial[w->initial_at]);
+	arena_deinit(&w->initial_arena);
 	buf_deinit(&w->out);
 	if (w->watcher != NULL) {
 		r->watcher = w->watcher;
@@ -183,6 +185,10 @@ static struct err *send_initial(struct watch *w)
 			return e;
 		if ((w->out.len > 16384 || w->blocked) && !watch_send_output(w))
 			return NULL;
+	}
+	if (w->initial != NULL) {
+		w->initial = NULL;
+		arena_deinit(&w->initial_arena);
 	}
 	if (w->mark_initial) {
 		w->mark_initial = false;
@@ -504,7 +510,8 @@ static void read_initial(struct watch *w, const struct store_watch_config *confi
 	range.range_end = (ProtobufCBinaryData){ .len = config->range_end.len,
 						 .data = (uint8_t *)config->range_end.data };
 	range.serializable = true;
-	store_range_now(api_store(w->r->server), &range, w->r->a, &result);
+	arena_init(&w->initial_arena, 0);
+	pod_index_read(w->r, w->selector, &range, &w->initial_arena, &result);
 	w->initial = result.kvs;
 	w->initial_count = result.kv_count;
 	w->revision = result.revision;
