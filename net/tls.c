@@ -199,7 +199,21 @@ static void share_authorities(SSL_CTX *context, struct tls *from)
 {
 	pthread_mutex_lock(&from->lock);
 	SSL_CTX_set1_cert_store(context, SSL_CTX_get_cert_store(from->context));
+	SSL_CTX_set_mode(context, SSL_CTX_get_mode(from->context) & SSL_MODE_NO_AUTO_CHAIN);
 	pthread_mutex_unlock(&from->lock);
+}
+
+/*
+ * OpenSSL looks up the issuers of a context's own certificate among its CAs, and sends them too. A root
+ * is of no use to the peer (RFC 8446 section 4.4.2), but both sides would spend time on it.
+ */
+static void omit_roots_from_chain(SSL_CTX *context, STACK_OF(X509) * authorities)
+{
+	for (int i = 0; i < sk_X509_num(authorities); i++) {
+		if (X509_self_signed(sk_X509_value(authorities, i), 0) != 1)
+			return;
+	}
+	SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
 }
 
 static struct err *use_authorities(SSL_CTX *context, const struct tls *tls)
@@ -225,6 +239,7 @@ static struct err *use_authorities(SSL_CTX *context, const struct tls *tls)
 			SSL_CTX_add_client_CA(context, sk_X509_value(certs, i));
 	}
 	X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+	omit_roots_from_chain(context, certs);
 	sk_X509_pop_free(certs, X509_free);
 	ERR_clear_error();
 	return NULL;
