@@ -195,10 +195,13 @@ static void on_session_change(void *data)
 	struct agent *a = data;
 	struct session_status st;
 
-	if (a->machine == NULL || a->closed != NULL)
+	if (a->closed != NULL)
 		return;
 	session_status_get(a->session, &st);
-	machine_set_virtual_ips(a->machine, st.virtual_ip, st.other_virtual_ip);
+	if (st.connected && a->node != NULL)
+		node_registration_retry(a->node);
+	if (a->machine != NULL)
+		machine_set_virtual_ips(a->machine, st.virtual_ip, st.other_virtual_ip);
 }
 
 static void on_ca(void *data)

@@ -382,6 +382,12 @@ void node_changed(struct node *n)
 	clock_timer_start(&n->check_timer, 0);
 }
 
+void node_registration_retry(struct node *n)
+{
+	if (n->closed == NULL && clock_timer_active(&n->retry))
+		clock_timer_start(&n->retry, 0);
+}
+
 /* ---- Open and close ---- */
 
 struct node *node_open(const struct node_config *config)

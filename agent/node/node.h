@@ -95,6 +95,8 @@ struct node_config {
 struct node *node_open(const struct node_config *config);
 /* The state changed: reports it immediately instead of at the next interval. */
 void node_changed(struct node *n);
+/* A master can be reached again: ends the wait after a failed attempt to register. */
+void node_registration_retry(struct node *n);
 /* Calls closed(data) when no API call is in progress; n is freed then. */
 void node_close(struct node *n, void (*closed)(void *data), void *data);
 

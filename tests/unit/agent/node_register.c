@@ -124,3 +124,24 @@ TEST(node_register, maintains_the_status_of_a_node_created_by_someone_else)
 	fake_client_deinit(&t.client);
 	fake_clock_deinit(&t.clock);
 }
+
+TEST(node_register, a_new_connection_ends_the_wait_after_failures)
+{
+	const struct fake_fault fault = {
+		.kind = FAKE_DROP, .verb = "create", .resource = "nodes", .times = 6
+	};
+	struct agents t = { 0 };
+
+	fake_clock_init(&t.clock, test_seed());
+	fake_client_init(&t.client, &t.clock);
+	fake_client_fail(&t.client, &fault);
+	start_agent(&t);
+	run(&t, 7000); /* The sixth attempt was after 6.2 s; the next is due after 12.6 s. */
+	CHECK_INT(fake_client_count(&t.client, "nodes"), 0);
+	node_registration_retry(t.node);
+	run(&t, 1);
+	CHECK_INT(fake_client_count(&t.client, "nodes"), 1);
+	stop_agent(&t);
+	fake_client_deinit(&t.client);
+	fake_clock_deinit(&t.clock);
+}
