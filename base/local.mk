@@ -32,6 +32,8 @@ base_libbase_a_SOURCES = \
 	base/metrics.c \
 	base/metrics.h \
 	base/panic.c \
+	base/parallel.c \
+	base/parallel.h \
 	base/processes.c \
 	base/processes.h \
 	base/program.c \

@@ -17,6 +17,7 @@
 
 #define LOG_COMPONENT "agent"
 #include "base/log.h"
+#include "base/parallel.h"
 #include "base/metrics.h"
 #include "agent/agent.h"
 #include "agent/image/image_pull.h"
@@ -43,6 +44,8 @@
 #define HOLLOW_MEMORY (UINT64_C(32) << 30)
 /* Hollow nodes that connect at the same time. */
 #define HOLLOW_CONNECTS 64
+/* Keys of hollow nodes that are read between two reports of progress. */
+#define KEYS_AT_ONCE 250
 
 struct daemon {
 	struct config_agent config;
@@ -143,8 +146,11 @@ static void warn_of_times(const char *cert)
 	err_free(e);
 }
 
-static struct err *open_tls(struct daemon *d, struct agent_node *n)
+/* Any thread, after the first node has been opened. */
+static struct err *open_tls(void *data, size_t node)
 {
+	struct daemon *d = data;
+	struct agent_node *n = &d->nodes[node];
 	const char *pki = d->config.pki;
 	scoped_free char *cert = mem_printf("%s/%s.crt", pki, n->name);
 	scoped_free char *key = mem_printf("%s/%s.key", pki, n->name);
@@ -171,6 +177,16 @@ static struct err *open_tls(struct daemon *d, struct agent_node *n)
 	config.client_cert_optional = true; /* A missing identity is reported by name. */
 	config.alpn = server_alpn;
 	return tls_open(&config, &n->server_tls);
+}
+
+static struct err *open_tls_of_nodes(struct daemon *d)
+{
+	TRY(open_tls(d, 0));
+	for (size_t done = 1; done < d->node_count; done += KEYS_AT_ONCE) {
+		report_progress(d, "have their keys", done);
+		TRY(parallel_range_run(done, min(done + KEYS_AT_ONCE, d->node_count), open_tls, d));
+	}
+	return NULL;
 }
 
 static struct err *open_node(struct daemon *d, struct agent_node *n)
@@ -317,10 +333,8 @@ static struct err *prepare_process(struct daemon *d)
 		d->nodes[i].daemon = d;
 		d->nodes[i].name =
 			c->hollow > 0 ? arena_printf(&d->arena, "%s-%zu", c->name, i + 1) : c->name;
-		TRY(open_tls(d, &d->nodes[i]));
-		report_progress(d, "have their keys", i + 1);
 	}
-	return NULL;
+	return open_tls_of_nodes(d);
 }
 
 static void stop_agent(struct daemon *d)

@@ -14,6 +14,7 @@
 #include "base/address.h"
 #include "base/encoding.h"
 #include "base/file.h"
+#include "base/parallel.h"
 #include "net/pki.h"
 
 #define YEAR_S         (INT64_C(365) * 24 * 3600)
@@ -251,39 +252,71 @@ static struct pki_request node_request(struct arena *a, const char *node, const 
 				     .not_after_s = (int64_t)time(NULL) + YEAR_S };
 }
 
-static struct err *issue_node(const char *pki, const char *node, const char *address,
-			      const char *out, bool may_be_lost)
+/* Issues certificates of nodes into the directory `out`. */
+struct node_issuer {
+	const char *pki, *out, *name, *address;
+	struct pki_authority
+		*authority; /* For hollow nodes; otherwise NULL, and read when needed. */
+};
+
+static struct err *issue_node(const struct node_issuer *issuer, const char *node)
 {
-	scoped_free char *ca_cert = mem_printf("%s/ca.crt", pki);
-	scoped_free char *ca_key = mem_printf("%s/ca.key", pki);
-	scoped_free char *cert = mem_printf("%s/%s.crt", out, node);
-	scoped_free char *key = mem_printf("%s/%s.key", out, node);
+	scoped_free char *ca_cert = mem_printf("%s/ca.crt", issuer->pki);
+	scoped_free char *ca_key = mem_printf("%s/ca.key", issuer->pki);
+	scoped_free char *cert = mem_printf("%s/%s.crt", issuer->out, node);
+	scoped_free char *key = mem_printf("%s/%s.key", issuer->out, node);
 	scoped_arena a = { 0 };
 	struct pki_request request;
 
 	arena_init(&a, 0);
-	request = node_request(&a, node, address);
-	request.may_be_lost = may_be_lost;
+	request = node_request(&a, node, issuer->address);
 	if (pair_is_usable(ca_cert, cert, key, request.sans[1]))
 		return NULL;
-	return pki_issue(ca_cert, ca_key, &request, cert, key);
+	if (issuer->authority == NULL)
+		return pki_issue(ca_cert, ca_key, &request, cert, key);
+	request.may_be_lost = true;
+	return pki_authority_issue(issuer->authority, &request, cert, key);
 }
 
-struct err *identity_issue_node(const char *pki, const char *node, const char *address,
-				const char *out)
+static struct err *make_node_directory(const char *pki, const char *out)
 {
 	scoped_free char *ca_cert = mem_printf("%s/ca.crt", pki);
 	scoped_free char *out_ca = mem_printf("%s/ca.crt", out);
 
 	TRY(dir_make(out, 0700));
-	TRY(copy_file(ca_cert, out_ca));
-	return issue_node(pki, node, address, out, false);
+	return copy_file(ca_cert, out_ca);
 }
 
-struct err *identity_issue_more_nodes(const char *pki, const char *node, const char *address,
-				      const char *out)
+struct err *identity_issue_node(const char *pki, const char *node, const char *address,
+				const char *out)
 {
-	return issue_node(pki, node, address, out, true);
+	const struct node_issuer issuer = { .pki = pki, .out = out, .address = address };
+
+	TRY(make_node_directory(pki, out));
+	return issue_node(&issuer, node);
+}
+
+static struct err *issue_hollow_node(void *data, size_t number)
+{
+	const struct node_issuer *issuer = data;
+	scoped_free char *node = mem_printf("%s-%zu", issuer->name, number);
+
+	return issue_node(issuer, node);
+}
+
+struct err *identity_issue_hollow_nodes(const char *pki, const char *name, size_t first,
+					size_t last, const char *address, const char *out)
+{
+	struct node_issuer issuer = { .pki = pki, .out = out, .name = name, .address = address };
+	scoped_free char *ca_cert = mem_printf("%s/ca.crt", pki);
+	scoped_free char *ca_key = mem_printf("%s/ca.key", pki);
+	struct err *e;
+
+	TRY(make_node_directory(pki, out));
+	TRY(pki_authority_open(ca_cert, ca_key, &issuer.authority));
+	e = parallel_range_run(first, last + 1, issue_hollow_node, &issuer);
+	pki_authority_free(issuer.authority);
+	return e;
 }
 
 struct err *identity_sign_node(const char *pki, const char *node, const char *address,

@@ -43,10 +43,11 @@ struct err *identity_issue_client(const char *pki, const char *ca, const char *c
  */
 struct err *identity_issue_node(const char *pki, const char *node, const char *address,
 				const char *out) MUST_CHECK;
-/* The same for another node in that directory, for thousands of hollow nodes: does not wait for the
- * disk. After a power loss the next call replaces what was lost. */
-struct err *identity_issue_more_nodes(const char *pki, const char *node, const char *address,
-				      const char *out) MUST_CHECK;
+/* The same for the nodes <name>-<first> to <name>-<last>. Does not wait for the disk: after a
+ * power loss the next call replaces what was lost. */
+struct err *identity_issue_hollow_nodes(const char *pki, const char *name, size_t first,
+					size_t last, const char *address,
+					const char *out) MUST_CHECK;
 
 /* Signs a node's own request (PEM) for the same identity and appends the certificate. */
 struct err *identity_sign_node(const char *pki, const char *node, const char *address,

@@ -49,7 +49,9 @@ struct up_size {
 	const char *family; /* NULL = not given. */
 };
 
-#define AGENTS_DEFAULT 2
+#define HOLLOW_PROGRESS     1000 /* Certificates between two messages. */
+#define DEFAULT_RANGE_NODES 256  /* So many nodes have a part of the default range of pods. */
+#define AGENTS_DEFAULT      2
 
 static struct err *write_cluster_file(struct cluster *c, const char *name)
 {
@@ -158,12 +160,17 @@ static const char *choose_pod_range(struct cluster *c)
 	scoped_buf config = { 0 };
 	struct err *e =
 		file_read(cluster_path(c, "conf/%s.json", t->nodes[0].name), 64 << 10, &config);
-	bool is_large = e != NULL ? t->agent_count + t->hollow_count > 256
+	bool needs_large = t->agent_count + t->hollow_count > DEFAULT_RANGE_NODES;
+	bool is_large = e != NULL ? needs_large
 				  : memmem(config.data, config.len, large, strlen(large)) != NULL;
 
 	err_free(e);
 	if (t->family == TOPOLOGY_IPV6)
 		return CLUSTER_PODS_V6;
+	if (needs_large && !is_large)
+		progress("warning: only %d nodes of this cluster get pod addresses; for more, run "
+			 "'tripod down --purge' and start with all nodes",
+			 DEFAULT_RANGE_NODES);
 	if (t->family == TOPOLOGY_DUAL)
 		return arena_printf(&c->arena, "%s," CLUSTER_PODS_V6,
 				    is_large ? large : cluster_network.pods.text);
@@ -222,13 +229,12 @@ static struct err *issue_agent(struct cluster *c, const struct topology_node *n,
 
 	if (hollow == 0)
 		return identity_issue_node(pki, n->name, n->address, out);
-	for (size_t i = 1; i <= hollow; i++) {
-		scoped_free char *name = mem_printf("%s-%zu", n->name, i);
-
-		TRY(i == 1 ? identity_issue_node(pki, name, n->address, out)
-			   : identity_issue_more_nodes(pki, name, n->address, out));
-		if (i % 1000 == 0)
-			progress("%zu of %zu hollow nodes have certificates", i, hollow);
+	for (size_t done = 0; done < hollow; done += HOLLOW_PROGRESS) {
+		if (done > 0)
+			progress("%zu of %zu hollow nodes have certificates", done, hollow);
+		TRY(identity_issue_hollow_nodes(pki, n->name, done + 1,
+						min(done + HOLLOW_PROGRESS, hollow), n->address,
+						out));
 	}
 	return NULL;
 }

@@ -67,17 +67,17 @@ static void bio_cleanup(BIO **bio)
 #define scoped_bio     __attribute__((cleanup(bio_cleanup))) BIO
 
 /* What signs: NULL members for a certificate that signs itself. */
-struct authority {
+struct pki_authority {
 	X509 *cert;
 	EVP_PKEY *key;
 };
 
-static void authority_cleanup(struct authority *a)
+static void authority_cleanup(struct pki_authority *a)
 {
 	X509_free(a->cert);
 	EVP_PKEY_free(a->key);
 }
-#define scoped_authority __attribute__((cleanup(authority_cleanup))) struct authority
+#define scoped_authority __attribute__((cleanup(authority_cleanup))) struct pki_authority
 
 static struct err *new_key(EVP_PKEY **ret)
 {
@@ -104,10 +104,10 @@ static X509 *find_certificate(STACK_OF(X509) * certs, EVP_PKEY *key)
 }
 
 static struct err *load_authority(const char *cert_file, const char *key_file,
-				  struct authority *ret)
+				  struct pki_authority *ret)
 {
 	STACK_OF(X509) * certs;
-	struct authority a = { 0 };
+	struct pki_authority a = { 0 };
 	struct err *e;
 
 	TRY(openssl_file_certs(cert_file, &certs));
@@ -303,7 +303,7 @@ static struct err *set_times(X509 *cert, X509 *issuer, const struct pki_request 
 
 /* A certificate for `key`, signed by the authority, or by itself when that is NULL. X509_free by
  * the caller. */
-static struct err *make_certificate(EVP_PKEY *key, const struct authority *authority,
+static struct err *make_certificate(EVP_PKEY *key, const struct pki_authority *authority,
 				    const struct pki_request *request, X509 **ret)
 {
 	scoped_x509 *cert = X509_new();
@@ -393,7 +393,7 @@ struct err *pki_renew_authority(const char *cert_file, const char *key_file)
 }
 
 /* The cross certificate of the authority, or NULL. */
-static X509 *read_cross(const char *file, const struct authority *authority)
+static X509 *read_cross(const char *file, const struct pki_authority *authority)
 {
 	STACK_OF(X509) * certs;
 	struct err *e;
@@ -412,23 +412,48 @@ static X509 *read_cross(const char *file, const struct authority *authority)
 	return cert;
 }
 
-struct err *pki_issue(const char *ca_cert_file, const char *ca_key_file,
-		      const struct pki_request *request, const char *cert_file,
-		      const char *key_file)
+struct err *pki_authority_open(const char *cert_file, const char *key_file,
+			       struct pki_authority **ret)
 {
-	scoped_authority authority = { 0 };
+	struct pki_authority authority;
+
+	TRY(load_authority(cert_file, key_file, &authority));
+	*ret = NEW(struct pki_authority);
+	**ret = authority;
+	return NULL;
+}
+
+void pki_authority_free(struct pki_authority *authority)
+{
+	authority_cleanup(authority);
+	free(authority);
+}
+
+struct err *pki_authority_issue(const struct pki_authority *authority,
+				const struct pki_request *request, const char *cert_file,
+				const char *key_file)
+{
 	scoped_key *key = NULL;
 	scoped_x509 *cert = NULL;
 	scoped_x509 *cross = NULL;
 	bool keep = request->keep_key && access(key_file, F_OK) == 0;
 
-	TRY(load_authority(ca_cert_file, ca_key_file, &authority));
 	TRY(keep ? openssl_file_key(key_file, &key) : new_key(&key));
-	TRY(make_certificate(key, &authority, request, &cert));
-	cross = read_cross(request->cross_file, &authority);
+	TRY(make_certificate(key, authority, request, &cert));
+	cross = read_cross(request->cross_file, authority);
 	if (!keep)
 		TRY(write_key(key, key_file, request->may_be_lost));
 	return write_certificates(cert, cross, cert_file, request->may_be_lost);
+}
+
+struct err *pki_issue(const char *ca_cert_file, const char *ca_key_file,
+		      const struct pki_request *request, const char *cert_file,
+		      const char *key_file)
+{
+	scoped_authority authority = { 0 };
+
+	TRY(load_authority(ca_cert_file, ca_key_file, &authority));
+	return pki_authority_issue(&authority, request, cert_file, key_file);
 }
 
 struct err *pki_cross_certify(const char *old_cert_file, const char *old_key_file,

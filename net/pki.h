@@ -46,6 +46,15 @@ struct err *pki_issue(const char *ca_cert_file, const char *ca_key_file,
 		      const struct pki_request *request, const char *cert_file,
 		      const char *key_file) MUST_CHECK;
 
+/* The same for many certificates: reading the authority takes longer than issuing one. Threads may share it. */
+struct pki_authority;
+struct err *pki_authority_open(const char *cert_file, const char *key_file,
+			       struct pki_authority **ret) MUST_CHECK;
+void pki_authority_free(struct pki_authority *authority);
+struct err *pki_authority_issue(const struct pki_authority *authority,
+				const struct pki_request *request, const char *cert_file,
+				const char *key_file) MUST_CHECK;
+
 /*
  * Appends a certificate (PEM) for the first authority in new_cert_file, signed by another one. Sent
  * with a certificate of the new authority, it lets clients verify it that only trust the old one.
