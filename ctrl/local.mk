@@ -172,6 +172,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/resource_quota.c \
 	tests/unit/ctrl/rights.c \
 	tests/unit/ctrl/rights.h \
+	tests/unit/ctrl/runner.c \
 	tests/unit/ctrl/objects.h \
 	tests/unit/ctrl/scaling.c \
 	tests/unit/ctrl/schedule.c \

@@ -346,6 +346,8 @@ static bool next_batch(struct run *r)
 
 static void continue_run(struct run *r)
 {
+	/* A waiting run is also continued by its own answers, and must not be resumed after its end. */
+	list_remove(&r->starved_link);
 	for (;;) {
 		if (r->failed || r->abandoned) {
 			if (r->in_flight == 0)
@@ -354,7 +356,6 @@ static void continue_run(struct run *r)
 		}
 		if (r->next < r->batch_end) {
 			if (r->context->quota->in_flight >= (size_t)LIMIT_CONTROLLER_CALLS) {
-				list_remove(&r->starved_link);
 				list_push_back(&r->context->quota->starved, &r->starved_link);
 				return;
 			}
