@@ -8,19 +8,22 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/fuzz_types.h"
 
-static void check_protobuf(struct arena *a, struct type t, struct value *v, struct bytes json)
+/* Protobuf does not distinguish an empty list from none, in Kubernetes as here. */
+static void check_protobuf(struct arena *a, struct type t, struct value *v)
 {
+	scoped_buf expected = { 0 };
 	scoped_buf bytes = { 0 };
 	scoped_buf text = { 0 };
 	struct value back;
 
+	codec_json_write(t, v, &(struct codec_json_options){ .read_back = true }, &expected);
 	codec_protobuf_write(t, v, &bytes);
 	ASSERT(codec_protobuf_read(a, t, buf_bytes(&bytes), false, &back) == NULL);
 	codec_json_write(t, &back, NULL, &text);
-	ASSERT(bytes_eq(buf_bytes(&text), json));
+	ASSERT(bytes_eq(buf_bytes(&text), buf_bytes(&expected)));
 	buf_reset(&text);
 	ASSERT(codec_transcode(t, buf_bytes(&bytes), NULL, &text) == NULL);
-	ASSERT(bytes_eq(buf_bytes(&text), json));
+	ASSERT(bytes_eq(buf_bytes(&text), buf_bytes(&expected)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -49,6 +52,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ASSERT(problems.count == 0 || problems.items != NULL);
 	codec_json_write(t, &again, NULL, &second);
 	ASSERT(bytes_eq(buf_bytes(&text), buf_bytes(&second)));
-	check_protobuf(&a, t, &again, buf_bytes(&text));
+	check_protobuf(&a, t, &again);
 	return 0;
 }
