@@ -113,8 +113,8 @@ static void begin_page(struct state_page *p, struct store_kv **kvs, size_t count
 	p->revision = p->exact != 0 ? p->exact : revision;
 	tripod__v1__list_response__init(&p->reply);
 	p->reply.resource_version = arena_printf(a, "%lld", (long long)p->revision);
-	p->reply.object =
-		arena_alloc(a, (min(count, (size_t)PAGE_OBJECTS) + 1) * sizeof(*p->reply.object));
+	p->reply.object = arena_alloc(a, (min(count, (size_t)PAGE_OBJECTS) + 1) *
+						 sizeof(Tripod__V1__Object *));
 	continue_page(p);
 }
 
@@ -138,7 +138,7 @@ static Tripod__Log__Range make_range(struct state_page *p)
 
 static struct store_kv **copy_references(struct arena *a, const struct store_range_result *result)
 {
-	struct store_kv **kvs = arena_alloc(a, (result->kv_count + 1) * sizeof(*kvs));
+	struct store_kv **kvs = arena_alloc(a, (result->kv_count + 1) * sizeof(struct store_kv *));
 
 	for (size_t i = 0; i < result->kv_count; i++)
 		kvs[i] = store_kv_ref(result->kvs[i]);

@@ -218,7 +218,7 @@ static Tripod__Log__Range make_range(struct list_run *l)
 
 static void set_range(struct list_run *l, const struct store_range_result *result)
 {
-	l->kvs = arena_alloc(l->r->a, (result->kv_count + 1) * sizeof(*l->kvs));
+	l->kvs = arena_alloc(l->r->a, (result->kv_count + 1) * sizeof(struct store_kv *));
 	for (size_t i = 0; i < result->kv_count; i++)
 		l->kvs[i] = result->kvs[i];
 	l->kv_count = result->kv_count;
