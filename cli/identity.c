@@ -255,8 +255,8 @@ static struct pki_request node_request(struct arena *a, const char *node, const 
 /* Issues certificates of nodes into the directory `out`. */
 struct node_issuer {
 	const char *pki, *out, *name, *address;
-	struct pki_authority
-		*authority; /* For hollow nodes; otherwise NULL, and read when needed. */
+	/* Set for hollow nodes. NULL: the CA's key is read only if a certificate is needed. */
+	struct pki_authority *authority;
 };
 
 static struct err *issue_node(const struct node_issuer *issuer, const char *node)

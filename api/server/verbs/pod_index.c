@@ -139,7 +139,7 @@ void pod_index_read(struct api_request *r, const struct selector *selector,
 {
 	struct bytes low = BYTES(range->key.data, range->key.len);
 	struct bytes high = BYTES(range->range_end.data, range->range_end.len);
-	const char *node = selector == NULL ? NULL : selector_demanded(selector, "spec.nodeName");
+	const char *node = selector_demanded(selector, "spec.nodeName");
 	const struct pod_index *index = NULL;
 	struct store_kv *const *pods;
 

@@ -15,7 +15,8 @@ void pod_index_free(struct pod_index *index); /* NULL is allowed. */
 
 /*
  * store_range_now() for a request of any kind, with the array in `a`. May leave out objects that the
- * selector (NULL: none) does not match; the caller still applies it. The range has no limit if there is a selector.
+ * selector (NULL: none) does not match; the caller still applies it. With a selector, range->limit
+ * must be 0.
  */
 void pod_index_read(struct api_request *r, const struct selector *selector,
 		    const Tripod__Log__Range *range, struct arena *a,

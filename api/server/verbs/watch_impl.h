@@ -28,7 +28,7 @@ struct watch {
 	uint64_t deadline_ms;      /* When the timeout fires, on the loop's clock. */
 	struct store_kv **initial; /* Initial objects still to be sent. */
 	size_t initial_count, initial_at;
-	/* Has `initial`, which is as long as the collection and must not last as long as the watch. */
+	/* Memory of `initial`. Freed after the initial events, since it grows with the collection. */
 	struct arena initial_arena;
 	/* So many initial objects are in a version that the request can read. */
 	size_t initial_readable;
