@@ -88,6 +88,15 @@ void arena_reset(struct arena *a)
 	a->used = 0;
 }
 
+size_t arena_fitting_block(const struct arena *a)
+{
+	size_t bytes = sizeof(struct arena_block);
+
+	for (const struct arena_block *b = a->head; b != NULL; b = b->older)
+		bytes += b == a->head ? (size_t)(a->next - b->data) : b->size;
+	return bytes;
+}
+
 /* Adds a block with room for `need` bytes and makes it the head. */
 static void grow_arena(struct arena *a, size_t need)
 {

@@ -81,11 +81,6 @@ int bytes_cmp(struct bytes a, struct bytes b)
 	return (a.len > b.len) - (a.len < b.len);
 }
 
-bool bytes_eq(struct bytes a, struct bytes b)
-{
-	return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
-}
-
 char *bytes_put_text(char **at, struct bytes b)
 {
 	char *start = *at;
@@ -95,11 +90,6 @@ char *bytes_put_text(char **at, struct bytes b)
 	start[b.len] = '\0';
 	*at += b.len + 1;
 	return start;
-}
-
-bool bytes_eq_str(struct bytes a, const char *s)
-{
-	return bytes_eq(a, BYTES_STR(s));
 }
 
 bool bytes_has_prefix(struct bytes a, struct bytes prefix)

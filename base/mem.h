@@ -53,8 +53,18 @@ struct bytes {
 #define BYTES(p, n)  ((struct bytes){ .data = (const uint8_t *)(p), .len = (n) })
 #define BYTES_STR(s) BYTES((s), strlen(s))
 int bytes_cmp(struct bytes a, struct bytes b); /* memcmp order, then the shorter first. */
-bool bytes_eq(struct bytes a, struct bytes b);
-bool bytes_eq_str(struct bytes a, const char *s);
+
+static inline bool bytes_eq(struct bytes a, struct bytes b)
+{
+	return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
+}
+
+/* Inline, so that the length of a literal is a constant. */
+static inline bool bytes_eq_str(struct bytes a, const char *s)
+{
+	return bytes_eq(a, BYTES_STR(s));
+}
+
 bool bytes_has_prefix(struct bytes a, struct bytes prefix);
 char *mem_text(struct bytes b); /* A copy up to the first NUL; "" for empty bytes. */
 /* Copies b and a NUL to *at, and advances it: for texts in the same allocation as a struct. */
@@ -79,6 +89,8 @@ struct arena {
 void arena_init(struct arena *a, size_t block);
 void arena_deinit(struct arena *a);
 void arena_reset(struct arena *a); /* Keeps the first block, unless it is larger than 256 KiB. */
+/* A size for arena_init with which the same allocations take one block. */
+size_t arena_fitting_block(const struct arena *a);
 void *arena_alloc(struct arena *a, size_t size);             /* 16-byte aligned, not cleared. */
 void *arena_zalloc(struct arena *a, size_t size);            /* Cleared. */
 void *arena_dup(struct arena *a, const void *p, size_t len); /* With a NUL after it. */

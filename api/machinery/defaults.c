@@ -57,7 +57,7 @@ static void apply_field_defaults(const struct defaults *d, struct type t, struct
 
 		if ((f->flags & FIELD_HAS_DEFAULT) == 0)
 			continue;
-		now = value_get(v, name);
+		now = value_get_key(v, BYTES(name, type_field_name_len(t, f)));
 		if (now != NULL && now->type != VALUE_NULL &&
 		    ((f->flags & FIELD_PTR) != 0 || !value_empty(now)))
 			continue;
@@ -134,7 +134,7 @@ void defaults_apply(const struct defaults *d, struct type t, struct value *v)
 		struct value *child;
 
 		if (f->type == FIELD_QUANTITY && f->shape == SHAPE_MAP) {
-			child = value_get(v, name);
+			child = value_get_key(v, BYTES(name, type_field_name_len(t, f)));
 			if (child != NULL &&
 			    strcmp(schema_string(t.schema, type_extra(t, f)->named),
 				   "v1.ResourceList") == 0)
@@ -144,7 +144,7 @@ void defaults_apply(const struct defaults *d, struct type t, struct value *v)
 		if (f->type != FIELD_MESSAGE ||
 		    (type_of_field(t, f).message->flags & MESSAGE_DEFAULTS) == 0)
 			continue;
-		child = value_get(v, name);
+		child = value_get_key(v, BYTES(name, type_field_name_len(t, f)));
 		if (child != NULL) {
 			apply_below(d, t, f, child);
 		} else if (f->shape == SHAPE_SINGLE && (f->flags & FIELD_PTR) == 0) {

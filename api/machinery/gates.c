@@ -52,8 +52,8 @@ static bool uses_gate(struct type t, const struct value *v, const char *gate)
 		return false;
 	for (uint32_t i = 0; i < v->len; i++) {
 		const struct member *m = &v->members[i];
-		uint16_t slot;
-		const struct schema_field *f = type_find(t, member_key(m), &slot);
+		uint16_t slot = m->slot;
+		const struct schema_field *f = type_find_hinted(t, member_key(m), &slot);
 
 		if (f == NULL)
 			continue;
@@ -100,8 +100,8 @@ static bool drop_below(struct drop *d, struct type t, struct value *v)
 		return false;
 	for (uint32_t i = v->len; i-- > 0;) {
 		struct member *m = &v->members[i];
-		uint16_t slot;
-		const struct schema_field *f = type_find(t, member_key(m), &slot);
+		uint16_t slot = m->slot;
+		const struct schema_field *f = type_find_hinted(t, member_key(m), &slot);
 
 		if (f == NULL)
 			continue;

@@ -16,11 +16,16 @@ bool schema_list_has(const struct schema *s, uint32_t list, const char *text)
 /* Compares a borrowed name with a string of the tables. */
 static int compare_name(struct bytes name, const char *text)
 {
-	int c = strncmp((const char *)name.data, text, name.len);
+	const uint8_t *other = (const uint8_t *)text;
 
-	if (c != 0)
-		return c;
-	return text[name.len] == '\0' ? 0 : -1;
+	/* Names mostly differ in the first bytes, which is faster to see without a call. */
+	for (size_t i = 0; i < name.len; i++) {
+		if (other[i] == '\0')
+			return 1;
+		if (name.data[i] != other[i])
+			return name.data[i] < other[i] ? -1 : 1;
+	}
+	return other[name.len] == '\0' ? 0 : -1;
 }
 
 const struct schema_field *type_find(struct type t, struct bytes name, uint16_t *ret_slot)
@@ -29,8 +34,7 @@ const struct schema_field *type_find(struct type t, struct bytes name, uint16_t 
 	size_t low = 0;
 	size_t high = t.message->flat_count;
 
-	/* strncmp would stop at a NUL in the name. */
-	if (name.len == 0 || memchr(name.data, 0, name.len) != NULL)
+	if (name.len == 0)
 		return NULL;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
@@ -102,8 +106,8 @@ static size_t find_package(const struct schema *s, struct bytes group, struct by
 	for (; i < s->package_count; i++) {
 		const struct schema_package *p = &s->packages[i];
 
-		if (p->version != 0 && bytes_eq_str(group, schema_string(s, p->group)) &&
-		    bytes_eq_str(version, schema_string(s, p->version)))
+		if (p->version != 0 && compare_name(group, schema_string(s, p->group)) == 0 &&
+		    compare_name(version, schema_string(s, p->version)) == 0)
 			break;
 	}
 	return i;
@@ -120,13 +124,13 @@ static struct type find_type(struct bytes group, struct bytes version, struct by
 	for (size_t i = 0; i < s->kind_count; i++) {
 		const struct schema_message *m = &s->messages[s->kinds[i].message];
 
-		if (m->package == package && bytes_eq_str(kind, schema_string(s, m->name)))
+		if (m->package == package && compare_name(kind, schema_string(s, m->name)) == 0)
 			return (struct type){ s, m };
 	}
 	for (size_t i = 0; i < s->message_count; i++) {
 		const struct schema_message *m = &s->messages[i];
 
-		if (m->package == package && bytes_eq_str(kind, schema_string(s, m->name)))
+		if (m->package == package && compare_name(kind, schema_string(s, m->name)) == 0)
 			return (struct type){ s, m };
 	}
 	return (struct type){ s, NULL };

@@ -83,6 +83,17 @@ static inline struct type type_of_field(struct type t, const struct schema_field
 
 /* Finds a field by its JSON name, including inlined ones; NULL if it is unknown. */
 const struct schema_field *type_find(struct type t, struct bytes name, uint16_t *ret_slot);
+/* The same, where *slot is a guess, such as that of a tree's member. It is used only if the name is the
+ * schema's own string, because code may move members between types. */
+static inline const struct schema_field *type_find_hinted(struct type t, struct bytes name,
+							  uint16_t *slot)
+{
+	if (*slot < t.message->flat_count &&
+	    (const char *)name.data == type_field_name(t, type_slot(t, *slot)))
+		return type_slot(t, *slot);
+	return type_find(t, name, slot);
+}
+
 /* Finds a declared field by its protobuf number. *hint: initially 0; kept between calls, it speeds
  * up ascending numbers. */
 const struct schema_field *type_search_number(struct type t, uint32_t number, uint16_t *hint);

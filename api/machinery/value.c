@@ -25,11 +25,6 @@ struct header {
 #define SORTED UINT32_MAX
 static_assert(sizeof(struct header) == 16, "keeps items aligned");
 
-struct value value_str(const char *text)
-{
-	return value_text(BYTES_STR(text));
-}
-
 static struct header *header_of(const struct value *v)
 {
 	return (struct header *)(void *)((char *)v->items - sizeof(struct header));
@@ -90,12 +85,22 @@ static void index_put(struct header *h, const struct member *members, uint32_t p
 	h->index[at] = place + 1;
 }
 
+/* Most keys that differ do so in length or first byte, and equal ones are often the schema's string. */
+static inline bool has_key(const struct member *m, struct bytes key)
+{
+	if (m->key_len != key.len)
+		return false;
+	if (key.len == 0 || m->key == (const char *)key.data)
+		return true;
+	return m->key[0] == (char)key.data[0] && memcmp(m->key, key.data, key.len) == 0;
+}
+
 static struct member *linear_find(const struct value *object, struct bytes key)
 {
 	for (uint32_t i = 0; i < object->len; i++) {
 		struct member *m = &object->members[i];
 
-		if (m->key_len == key.len && memcmp(m->key, key.data, key.len) == 0)
+		if (has_key(m, key))
 			return m;
 	}
 	return NULL;
@@ -109,7 +114,7 @@ static struct member *index_find(const struct value *object, struct bytes key)
 	for (; h->index[at] != 0; at = (at + 1) & h->index_mask) {
 		struct member *m = &object->members[h->index[at] - 1];
 
-		if (m->key_len == key.len && memcmp(m->key, key.data, key.len) == 0)
+		if (has_key(m, key))
 			return m;
 	}
 	return NULL;
@@ -181,11 +186,6 @@ struct value *value_get_key(const struct value *object, struct bytes key)
 	return m == NULL ? NULL : &m->value;
 }
 
-struct value *value_get(const struct value *object, const char *key)
-{
-	return value_get_key(object, BYTES_STR(key));
-}
-
 struct value *value_path(const struct value *object, const char *dotted)
 {
 	while (object != NULL) {
@@ -238,11 +238,6 @@ bool value_list_has(const struct value *list, struct bytes text)
 	return false;
 }
 
-size_t value_count(const struct value *v)
-{
-	return v != NULL && (v->type == VALUE_LIST || v->type == VALUE_OBJECT) ? v->len : 0;
-}
-
 bool value_empty(const struct value *v)
 {
 	if (v == NULL)
@@ -293,7 +288,8 @@ struct member *value_add_member(struct arena *a, struct value *object, struct by
 			      .key_len = (uint32_t)key.len,
 			      .slot = slot,
 			      .value = v };
-	index_keep(a, object);
+	if (object->len >= INDEX_FROM || header_of(object)->index_mask == SORTED)
+		index_keep(a, object);
 	return m;
 }
 
@@ -414,56 +410,67 @@ void value_remove_at(struct value *list, size_t index)
 	list->len--;
 }
 
-static const char *copy_text(struct arena *a, const char *text, uint32_t len, bool deep)
+/* Replaces what *v shares with its original by copies. Strings only if `deep`. */
+static void unshare_tree(struct arena *a, struct value *v, bool deep)
 {
-	return deep ? arena_dup(a, text, len) : text;
-}
-
-static struct value copy_tree(struct arena *a, const struct value *v, bool deep)
-{
-	struct value out = *v;
-
 	switch (v->type) {
 	case VALUE_STRING:
 	case VALUE_BYTES:
 	case VALUE_NUMBER:
 	case VALUE_RAW:
-		out.text = copy_text(a, v->text, v->len, deep);
+		if (deep)
+			v->text = arena_dup(a, v->text, v->len);
 		break;
 	case VALUE_LIST:
-		out.items = NULL;
-		out.len = 0;
-		value_reserve(a, &out, v->len);
+		*v = value_copy_shallow(a, v);
 		for (uint32_t i = 0; i < v->len; i++)
-			out.items[i] = copy_tree(a, &v->items[i], deep);
-		out.len = v->len;
+			unshare_tree(a, &v->items[i], deep);
 		break;
 	case VALUE_OBJECT:
-		out.members = NULL;
-		out.len = 0;
-		value_reserve(a, &out, v->len);
+		*v = value_copy_shallow(a, v);
 		for (uint32_t i = 0; i < v->len; i++) {
-			const struct member *m = &v->members[i];
+			struct member *m = &v->members[i];
 
-			value_add_member(a, &out,
-					 BYTES(copy_text(a, m->key, m->key_len, deep), m->key_len),
-					 m->slot, copy_tree(a, &m->value, deep));
+			if (deep)
+				m->key = arena_dup(a, m->key, m->key_len);
+			if (deep || m->value.type >= VALUE_LIST)
+				unshare_tree(a, &m->value, deep);
 		}
 		break;
 	default:
 		break;
 	}
+}
+
+struct value value_copy_shallow(struct arena *a, const struct value *container)
+{
+	struct value out = { .type = container->type };
+
+	ASSERT(out.type == VALUE_LIST || out.type == VALUE_OBJECT);
+	if (container->len == 0)
+		return out;
+	value_reserve(a, &out, container->len);
+	memcpy(out.items, container->items, container->len * element_size(container));
+	out.len = container->len;
+	if (out.type == VALUE_OBJECT && out.len >= INDEX_FROM)
+		index_keep(a, &out);
 	return out;
 }
 
 struct value value_copy(struct arena *a, const struct value *v)
 {
-	return v == NULL ? value_object() : copy_tree(a, v, false);
+	struct value out = v == NULL ? value_object() : *v;
+
+	unshare_tree(a, &out, false);
+	return out;
 }
 
 struct value value_copy_deep(struct arena *a, const struct value *v)
 {
-	return copy_tree(a, v, true);
+	struct value out = *v;
+
+	unshare_tree(a, &out, true);
+	return out;
 }
 
 static bool number_of(const struct value *v, double *ret)
@@ -495,7 +502,7 @@ static bool objects_equal(struct arena *scratch, const struct value *a, const st
 		const struct member *other = &b->members[i];
 
 		/* Both usually have the same order. */
-		if (other->key_len != m->key_len || memcmp(other->key, m->key, m->key_len) != 0)
+		if (!has_key(other, member_key(m)))
 			other = value_member(b, member_key(m));
 		if (other == NULL || !value_equal(scratch, &m->value, &other->value))
 			return false;

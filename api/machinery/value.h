@@ -87,7 +87,10 @@ static inline struct value value_text(struct bytes text)
 }
 
 /* Does not copy the string, which must outlive the tree: a literal, or in its arena. */
-struct value value_str(const char *text);
+static inline struct value value_str(const char *text)
+{
+	return value_text(BYTES_STR(text));
+}
 
 static inline struct value value_raw(struct bytes json)
 {
@@ -108,8 +111,14 @@ static inline struct value value_object(void)
 
 /* Reading. All accept NULL and values of another type, and then return NULL, 0, false or empty
  * bytes. */
-struct value *value_get(const struct value *object, const char *key);
 struct value *value_get_key(const struct value *object, struct bytes key);
+
+/* Inline, so that the length of a literal is a constant. */
+static inline struct value *value_get(const struct value *object, const char *key)
+{
+	return value_get_key(object, BYTES_STR(key));
+}
+
 struct member *value_member(const struct value *object, struct bytes key);
 /* "spec.template.metadata": no list items. */
 struct value *value_path(const struct value *object, const char *dotted);
@@ -119,7 +128,13 @@ int64_t value_integer(const struct value *v);
 bool value_true(const struct value *v);
 bool value_is(const struct value *v, const char *text); /* Whether it is a string equal to text. */
 bool value_list_has(const struct value *list, struct bytes text);
-size_t value_count(const struct value *v); /* Number of items or members. */
+
+/* Number of items or members. */
+static inline size_t value_count(const struct value *v)
+{
+	return v != NULL && (v->type == VALUE_LIST || v->type == VALUE_OBJECT) ? v->len : 0;
+}
+
 /* NULL, null, false, 0, "", no items or no members: values that Go's omitempty omits. */
 bool value_empty(const struct value *v);
 /* Whether lists and objects are nested deeper than `levels`. Does not recurse any deeper. */
@@ -158,6 +173,8 @@ void value_insert(struct arena *a, struct value *list, size_t index, struct valu
 void value_remove_at(struct value *list, size_t index);
 void value_reserve(struct arena *a, struct value *container, size_t count);
 
+/* A list or object of its own, whose items or members share their content with the original. */
+struct value value_copy_shallow(struct arena *a, const struct value *container);
 /* Deep copy that shares strings. NULL, an absent message, becomes an empty object. */
 struct value value_copy(struct arena *a, const struct value *v);
 /* Deep copy with all strings in the arena. */

@@ -366,12 +366,18 @@ struct bytes encode_for_store(struct api_request *r, struct value *object)
 	struct type t = kind_storage_type(r->schema, r->kind);
 	char api_version[API_VERSION_MAX];
 	scoped_buf out = { 0 };
-	struct value copy = value_copy(r->a, object);
+	bool converts = !type_eq(t, r->resource_type);
+	struct value copy = converts || r->custom != NULL ? value_copy(r->a, object)
+							  : value_copy_shallow(r->a, object);
+	struct value *meta;
 
-	if (!type_eq(t, r->resource_type))
+	if (converts)
 		err_free(convert_value(r->a, r->resource_type, t, &copy));
-	if (value_get(&copy, "metadata") != NULL)
-		value_remove(value_get(&copy, "metadata"), "resourceVersion");
+	meta = value_get(&copy, "metadata");
+	if (value_get(meta, "resourceVersion") != NULL) {
+		*meta = value_copy_shallow(r->a, meta);
+		value_remove(meta, "resourceVersion");
+	}
 	if (r->custom != NULL) {
 		custom_prune_for_store(r->a, r->custom, &copy);
 		codec_json_write(t, &copy,

@@ -543,7 +543,7 @@ static struct err *normalize_member(struct pass *p, const struct frame *at, stru
 				    struct member *m, struct seen *seen, struct value *parent,
 				    uint32_t kept, bool *ret_keep)
 {
-	const struct schema_field *f = type_find(t, member_key(m), &m->slot);
+	const struct schema_field *f = type_find_hinted(t, member_key(m), &m->slot);
 	struct frame field = { .up = at, .owner = t, .name = member_key(m), .index = -1 };
 
 	*ret_keep = false;

@@ -26,7 +26,7 @@ static struct err *corrupt_error(struct type t, const char *what)
 	return err_new(ERR_BAD_REQUEST, "proto: %s: %s", type_name(t), what);
 }
 
-static struct err *read_message(struct reader *r, struct type t, struct bytes b, uint16_t slot_base,
+static struct err *read_message(struct reader *r, struct type t, struct bytes b,
 				struct value *object);
 
 static struct err *read_time(struct reader *r, struct type t, struct bytes b, bool micro,
@@ -148,7 +148,7 @@ static struct err *read_schema_or(struct reader *r, struct type t, const struct 
 	struct value *schema;
 	struct value *list;
 
-	TRY(read_message(r, wrapper, b, 0, &fields));
+	TRY(read_message(r, wrapper, b, &fields));
 	schema = value_get(&fields, type_field_name(wrapper, type_field(wrapper, or_bool)));
 	list = or_bool ? NULL
 		       : value_get(&fields, type_field_name(wrapper, type_field(wrapper, 1)));
@@ -200,13 +200,13 @@ static struct err *read_element(struct reader *r, struct type t, const struct sc
 		return NULL;
 	case FIELD_MESSAGE:
 		*ret = value_object();
-		return read_message(r, type_of_field(t, f), w->payload, 0, ret);
+		return read_message(r, type_of_field(t, f), w->payload, ret);
 	case FIELD_SELF: {
 		struct value object = value_object();
 		struct value *list;
 
 		inner = type_of_field(t, f);
-		TRY(read_message(r, inner, w->payload, 0, &object));
+		TRY(read_message(r, inner, w->payload, &object));
 		list = value_get(&object, type_field_name(inner, type_field(inner, 0)));
 		*ret = list != NULL ? *list : value_list();
 		return NULL;
@@ -230,13 +230,12 @@ static struct err *read_element(struct reader *r, struct type t, const struct sc
 }
 
 /* Finds the member of a slot, starting from the end, because elements of a list are adjacent. */
-static struct value *member_at(struct reader *r, struct value *object, const char *name,
-			       uint16_t slot, struct value empty)
+static struct member *find_member(const struct value *object, uint16_t slot)
 {
 	for (uint32_t i = object->len; i > 0; i--)
 		if (object->members[i - 1].slot == slot)
-			return &object->members[i - 1].value;
-	return &value_add_member(r->arena, object, BYTES_STR(name), slot, empty)->value;
+			return &object->members[i - 1];
+	return NULL;
 }
 
 /* Repeated numbers may be packed. */
@@ -310,64 +309,96 @@ static bool is_trimmed(const struct schema_field *f, const struct value *v)
 	       (f->type == FIELD_DURATION && value_is(v, "0s"));
 }
 
-static struct err *read_field(struct reader *r, struct type t, const struct schema_field *f,
-			      const struct wire_field *w, uint16_t slot, struct value *object)
+/* Most encoded fields are zero values of scalars that are not pointers. */
+static bool is_plain_zero(const struct schema_field *f, const struct wire_field *w)
 {
-	const char *name = type_field_name(t, f);
+	if (f->shape != SHAPE_SINGLE || (f->flags & FIELD_PTR) != 0)
+		return false;
+	if (f->type == FIELD_STRING)
+		return w->type == WIRE_BYTES && w->payload.len == 0;
+	return f->type <= FIELD_INT64 && w->type == WIRE_VARINT && w->varint == 0;
+}
+
+static struct member *add_member(struct reader *r, struct type t, const struct schema_field *f,
+				 uint16_t slot, struct value *object, struct value v)
+{
+	return value_add_member(r->arena, object,
+				BYTES(type_field_name(t, f), type_field_name_len(t, f)), slot, v);
+}
+
+/* `m`: the member of the field, if the object has one already. */
+static struct err *read_field(struct reader *r, struct type t, const struct schema_field *f,
+			      const struct wire_field *w, uint16_t slot, struct value *object,
+			      struct member *m)
+{
 	struct value v;
-	struct value *place;
 
 	if (f->shape == SHAPE_LIST) {
-		place = member_at(r, object, name, slot, value_list());
+		m = m != NULL ? m : add_member(r, t, f, slot, object, value_list());
 		if (w->type == WIRE_BYTES && f->type <= FIELD_DOUBLE)
-			return read_packed(r, t, f, w->payload, place);
+			return read_packed(r, t, f, w->payload, &m->value);
 		TRY(read_element(r, t, f, w, &v));
-		/* `place` stays valid: decoding an element adds members to other objects only. */
-		value_append(r->arena, place, v);
+		/* `m` stays valid: decoding an element adds members to other objects only. */
+		value_append(r->arena, &m->value, v);
 		return NULL;
 	}
 	if (f->shape == SHAPE_MAP) {
 		if (w->type != WIRE_BYTES)
 			return corrupt_error(t, "wrong wire type");
-		place = member_at(r, object, name, slot, value_object());
-		return read_entry(r, t, f, w->payload, place);
+		m = m != NULL ? m : add_member(r, t, f, slot, object, value_object());
+		return read_entry(r, t, f, w->payload, &m->value);
 	}
 	TRY(read_element(r, t, f, w, &v));
 	if (is_trimmed(f, &v)) {
-		for (uint32_t i = object->len; i > 0; i--)
-			if (object->members[i - 1].slot == slot)
-				value_remove_member(object, &object->members[i - 1]);
-		return NULL;
+		if (m != NULL)
+			value_remove_member(object, m);
+	} else if (m != NULL) {
+		m->value = v;
+	} else {
+		add_member(r, t, f, slot, object, v);
 	}
-	*member_at(r, object, name, slot, v) = v;
 	return NULL;
 }
 
-static struct err *read_message(struct reader *r, struct type t, struct bytes b, uint16_t slot_base,
-				struct value *object)
+/* An inlined message adds to the object of its parent; `again`: it may have done so before. */
+static struct err *read_fields(struct reader *r, struct type t, struct bytes b, uint16_t slot_base,
+			       bool again, struct value *object)
 {
 	struct wire w = wire_open(b);
 	struct wire_field f;
 	uint16_t hint = 0;
+	/* Encoders write ascending numbers, so that a field is known to be new without a search. */
+	uint32_t highest = again ? UINT32_MAX : 0;
 
 	if (r->depth-- == 0)
 		return err_new(ERR_BAD_REQUEST, "exceeded max depth");
 	while (wire_next(&w, &f)) {
 		const struct schema_field *field = type_find_number(t, f.number, &hint);
+		bool is_new = f.number > highest;
+		uint16_t slot;
 
 		if (field == NULL)
 			continue;
+		highest = is_new ? f.number : highest;
+		slot = (uint16_t)(slot_base + field->slot);
 		if ((field->flags & FIELD_INLINE) != 0) {
 			if (f.type != WIRE_BYTES)
 				return corrupt_error(t, "wrong wire type");
-			TRY(read_message(r, type_of_field(t, field), f.payload,
-					 (uint16_t)(slot_base + field->slot), object));
-			continue;
+			TRY(read_fields(r, type_of_field(t, field), f.payload, slot, !is_new,
+					object));
+		} else if (!is_new || !is_plain_zero(field, &f)) {
+			TRY(read_field(r, t, field, &f, slot, object,
+				       is_new ? NULL : find_member(object, slot)));
 		}
-		TRY(read_field(r, t, field, &f, (uint16_t)(slot_base + field->slot), object));
 	}
 	r->depth++;
 	return wire_bad(&w) ? corrupt_error(t, "unexpected EOF") : NULL;
+}
+
+static struct err *read_message(struct reader *r, struct type t, struct bytes b,
+				struct value *object)
+{
+	return read_fields(r, t, b, 0, false, object);
 }
 
 struct err *codec_protobuf_read(struct arena *a, struct type t, struct bytes b, bool trusted,
@@ -376,7 +407,7 @@ struct err *codec_protobuf_read(struct arena *a, struct type t, struct bytes b, 
 	struct reader r = { .arena = a, .trusted = trusted, .depth = (int)LIMIT_JSON_DEPTH };
 	struct value v = value_object();
 
-	TRY(read_message(&r, t, b, 0, &v));
+	TRY(read_message(&r, t, b, &v));
 	*ret = v;
 	return NULL;
 }

@@ -14,6 +14,8 @@
 #include "api/machinery/codec/wire.h"
 #include "base/encoding.h"
 
+#define FIRST_BYTES 4096 /* Enough for most objects. */
+
 /* The output occupies the bytes from `start` to the end of `data`. */
 struct back {
 	uint8_t *data;
@@ -21,20 +23,24 @@ struct back {
 	size_t start;
 };
 
-static uint8_t *back_reserve(struct back *b, size_t n)
+static __attribute__((noinline)) void back_grow(struct back *b, size_t n)
 {
-	if (b->start < n) {
-		size_t used = b->cap - b->start;
-		size_t cap = max(b->cap * 2, used + n + 512);
-		uint8_t *data = mem_alloc(cap);
+	size_t used = b->cap - b->start;
+	size_t cap = max(b->cap * 2, used + n + FIRST_BYTES);
+	uint8_t *data = mem_alloc(cap);
 
-		if (used > 0)
-			memcpy(data + cap - used, b->data + b->start, used);
-		free(b->data);
-		b->data = data;
-		b->cap = cap;
-		b->start = cap - used;
-	}
+	if (used > 0)
+		memcpy(data + cap - used, b->data + b->start, used);
+	free(b->data);
+	b->data = data;
+	b->cap = cap;
+	b->start = cap - used;
+}
+
+static inline uint8_t *back_reserve(struct back *b, size_t n)
+{
+	if (b->start < n)
+		back_grow(b, n);
 	b->start -= n;
 	return b->data + b->start;
 }
@@ -45,12 +51,21 @@ static void back_bytes(struct back *b, struct bytes bytes)
 		memcpy(back_reserve(b, bytes.len), bytes.data, bytes.len);
 }
 
-static void back_varint(struct back *b, uint64_t x)
+static void back_long_varint(struct back *b, uint64_t x)
 {
-	uint8_t text[VARINT_BYTES_MAX];
-	size_t n = varint_encode(x, text);
+	uint8_t *at = back_reserve(b, varint_size(x));
 
-	memcpy(back_reserve(b, n), text, n);
+	for (; x >= 0x80; x >>= 7)
+		*at++ = (uint8_t)(x | 0x80);
+	*at = (uint8_t)x;
+}
+
+static inline void back_varint(struct back *b, uint64_t x)
+{
+	if (x < 0x80)
+		*back_reserve(b, 1) = (uint8_t)x;
+	else
+		back_long_varint(b, x);
 }
 
 static void back_tag(struct back *b, uint32_t number, uint32_t type)

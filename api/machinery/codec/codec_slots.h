@@ -13,8 +13,7 @@ struct slots {
 	struct value **big;
 };
 
-/* Fills `s` from the object (NULL: no values). The slot hint of a member is used only if its key is
- * the schema's own string, because other code may have moved members between types. */
+/* Fills `s` from the object (NULL: no values). */
 static inline void slots_open(struct slots *s, struct type t, const struct value *object)
 {
 	size_t count = t.message->flat_count;
@@ -35,8 +34,7 @@ static inline void slots_open(struct slots *s, struct type t, const struct value
 		/* Only custom objects may contain null. */
 		if (m->value.type == VALUE_NULL && t.schema->custom == NULL)
 			continue;
-		if ((slot < count && m->key == type_field_name(t, type_slot(t, slot))) ||
-		    type_find(t, member_key(m), &slot) != NULL)
+		if (type_find_hinted(t, member_key(m), &slot) != NULL)
 			s->at[slot] = &m->value;
 	}
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: reads the fields of a protobuf message one after the other. Every list and watch event calls
- * wire_next for each field, so its locals stay in registers: nothing takes their address.
+ * this for many fields, so its locals stay in registers: nothing takes their address.
  */
 #include "api/machinery/codec/wire.h"
 
@@ -31,7 +31,7 @@ static bool fail_reading(struct wire *w)
 	return false;
 }
 
-bool wire_next(struct wire *w, struct wire_field *f)
+bool wire_next_any(struct wire *w, struct wire_field *f)
 {
 	const uint8_t *end = w->end;
 	struct varint tag, v;

@@ -36,8 +36,22 @@ struct varint {
 	uint64_t value;
 };
 struct varint wire_varint(const uint8_t *p, const uint8_t *end);
+bool wire_next_any(struct wire *w, struct wire_field *f); /* The general case of wire_next. */
+
 /* Returns false at the end and on invalid input; wire_bad() distinguishes them. */
-bool wire_next(struct wire *w, struct wire_field *f);
+static inline bool wire_next(struct wire *w, struct wire_field *f)
+{
+	const uint8_t *p = w->p;
+
+	/* Most fields have a payload, and one byte each for tag and length. */
+	if (w->end - p < 2 || (p[0] & 0x87) != WIRE_BYTES || p[1] >= 0x80 || p[1] > w->end - p - 2)
+		return p < w->end && wire_next_any(w, f);
+	f->number = p[0] >> 3;
+	f->type = WIRE_BYTES;
+	f->payload = BYTES(p + 2, p[1]);
+	w->p = p + 2 + p[1];
+	return true;
+}
 
 static inline bool wire_bad(const struct wire *w)
 {

@@ -331,8 +331,14 @@ static struct change compare_structs(struct arena *a, const struct apply_schema 
 		shown++;
 		if (x.there && y.there && x.v == NULL && y.v == NULL)
 			continue;
+		/* Most writes leave spec or status as they are, which is much faster to see this way. */
+		if (p->type.message->kind != 0 && x.there && y.there && x.v != NULL &&
+		    y.v != NULL && value_equal(a, x.v, y.v))
+			continue;
 		inner = apply_schema_of_field(p->type, f);
-		add_change(a, &sets, path_field(BYTES_STR(type_field_name(p->type, f))),
+		add_change(a, &sets,
+			   path_field(BYTES(type_field_name(p->type, f),
+					    type_field_name_len(p->type, f))),
 			   compare_values(a, &inner, x, y));
 	}
 	slots_close(&left);

@@ -228,11 +228,16 @@ TEST(codec_normalize, unordered_protobuf_is_decoded_through_a_tree)
 		{ "\x12\x06\x12\x01y\x0a\x01x\x12\x03\x0a\x01z\x0a\x06\x1a\x01n\x0a\x01m", 21 },
 		/* metadata with two names: the last one wins. */
 		{ "\x0a\x06\x0a\x01o\x0a\x01m\x12\x06\x0a\x01x\x12\x01y", 16 },
+		/* Also if it is empty, directly or after another field. */
+		{ "\x0a\x05\x0a\x01o\x0a\x00", 7 },
+		{ "\x0a\x08\x0a\x01o\x1a\x01n\x0a\x00", 10 },
 	};
 	static const char *const want[] = {
 		"{\"metadata\":{\"name\":\"m\",\"namespace\":\"n\",\"resourceVersion\":\"7\"},"
 		"\"data\":{\"x\":\"y\",\"z\":\"\"}}",
 		"{\"metadata\":{\"name\":\"m\",\"resourceVersion\":\"7\"},\"data\":{\"x\":\"y\"}}",
+		"{\"metadata\":{\"resourceVersion\":\"7\"}}",
+		"{\"metadata\":{\"namespace\":\"n\",\"resourceVersion\":\"7\"}}",
 	};
 	const struct codec_json_options o = { .revision = 7, .no_type_meta = true };
 

@@ -156,3 +156,30 @@ TEST(arena, sanitizer_sees_the_ends_of_allocations_and_a_reset)
 	CHECK(__asan_address_is_poisoned(p));
 }
 #endif
+
+TEST(arena, the_fitting_block_takes_the_same_allocations)
+{
+	struct rng rng;
+
+	rng_seed(&rng, test_seed());
+	for (int round = 0; round < 100; round++) {
+		scoped_arena grown = { 0 };
+		scoped_arena fitted = { 0 };
+		size_t sizes[20], total = 0;
+		const struct arena_block *first = NULL;
+
+		arena_init(&grown, 256);
+		for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+			sizes[i] = rng_below(&rng, 100);
+			total += sizes[i];
+			CHECK(arena_alloc(&grown, sizes[i]) != NULL);
+		}
+		CHECK(arena_fitting_block(&grown) < total + ARRAY_SIZE(sizes) * 64);
+		arena_init(&fitted, arena_fitting_block(&grown));
+		for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+			CHECK(arena_alloc(&fitted, sizes[i]) != NULL);
+			first = i == 0 ? fitted.head : first;
+			CHECK(fitted.head == first);
+		}
+	}
+}
