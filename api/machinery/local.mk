@@ -152,6 +152,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/selector_stored.c \
 	api/machinery/status.c \
 	api/machinery/status.h \
+	api/machinery/stored_pod.h \
 	api/machinery/table/table.c \
 	api/machinery/table/table.h \
 	api/machinery/table/table_cells.c \

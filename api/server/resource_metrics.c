@@ -9,6 +9,7 @@
  * and pods and nodes without a recent measurement, are left out.
  */
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/stored_pod.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
@@ -113,13 +114,12 @@ static bool node_metrics(struct answer *s, struct bytes stored, const char *name
 	return true;
 }
 
-/* Pod: spec 2 with nodeName 10, status 3 with phase 1. */
+/* Pod: status 3 with phase 1. */
 static bool pod_metrics(struct answer *s, struct bytes stored, const char *ns, const char *name,
 			struct value *ret)
 {
 	struct bytes pod = codec_envelope_message(stored);
-	struct bytes node = wire_payload(wire_payload(pod, 2), 10);
-	const struct usage *u = find_usage(s, node);
+	const struct usage *u = find_usage(s, stored_pod_node_name(stored));
 	const struct usage_container *containers = NULL;
 	struct arena *a = s->r->a;
 	struct value *list;

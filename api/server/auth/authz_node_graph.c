@@ -13,6 +13,7 @@
  */
 #include <pthread.h>
 
+#include "api/machinery/stored_pod.h"
 #include "api/server/auth/authz_node.h"
 #include "api/server/auth/authz_node_ingress.h"
 #include "base/list.h"
@@ -188,6 +189,12 @@ static void add_entry(struct node_graph *g, struct entry *e)
 	}
 }
 
+static bool is_unbound_pod(struct bytes key, struct bytes stored)
+{
+	return bytes_has_prefix(key, BYTES_STR("/registry/pods/")) && codec_is_envelope(stored) &&
+	       stored_pod_node_name(stored).len == 0;
+}
+
 void node_graph_put(struct node_graph *g, struct bytes key, struct bytes stored)
 {
 	struct entry *entry = NULL;
@@ -196,6 +203,10 @@ void node_graph_put(struct node_graph *g, struct bytes key, struct bytes stored)
 	struct err *e;
 	scoped_arena a = { 0 };
 
+	if (is_unbound_pod(key, stored)) {
+		node_graph_remove(g, key);
+		return;
+	}
 	arena_init(&a, 16384);
 	e = codec_storage_read(&a, stored, &t, &v);
 	if (e == NULL)

@@ -2,8 +2,7 @@
 /* Step: a sorted array of pods for each node. */
 #include "api/server/verbs/pods_by_node.h"
 
-#include "api/machinery/codec/codec.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/stored_pod.h"
 
 struct node_pods {
 	struct store_kv **pods;
@@ -11,12 +10,12 @@ struct node_pods {
 	uint8_t name[];
 };
 
-/* Pod.spec is field 2, PodSpec.nodeName 10. Returns false if the pod is not stored as protobuf. */
+/* Returns false if the pod is not stored as protobuf. */
 static bool read_node_name(const struct store_kv *pod, struct bytes *ret)
 {
 	if (!codec_is_envelope(store_kv_value(pod)))
 		return false;
-	*ret = wire_payload(wire_payload(codec_envelope_message(store_kv_value(pod)), 2), 10);
+	*ret = stored_pod_node_name(store_kv_value(pod));
 	return true;
 }
 

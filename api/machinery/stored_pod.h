@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fields of a stored pod, read without decoding it. Pure. */
+#ifndef API_MACHINERY_STORED_POD_H
+#define API_MACHINERY_STORED_POD_H
+
+#include "api/machinery/codec/codec.h"
+#include "api/machinery/codec/wire.h"
+
+/* A view of spec.nodeName. Empty if the pod is not bound, or not stored as protobuf. */
+static inline struct bytes stored_pod_node_name(struct bytes stored)
+{
+	/* v1.Pod: spec 2. v1.PodSpec: nodeName 10. */
+	return wire_payload(wire_payload(codec_envelope_message(stored), 2), 10);
+}
+
+#endif
