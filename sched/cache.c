@@ -179,6 +179,7 @@ uint32_t sched_cache_put_node(struct cache *c, struct node *node, struct node_in
 	n->memory = node->allocatable.memory;
 	n->ephemeral_storage = node->allocatable.ephemeral_storage;
 	n->pods_max = node->allocatable_pods;
+	n->is_restricted = node->unschedulable || node->taint_count > 0;
 	n->generation = ++c->generation;
 	add_images(c, n);
 	sched_node_free(old, &c->symbols);

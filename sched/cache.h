@@ -41,6 +41,7 @@ struct node_info {
 	uint32_t port_count;
 	uint32_t index; /* Index in cache->nodes. */
 	uint32_t nominated_count;
+	bool is_restricted;    /* Tainted or cordoned. Spares filters a read of *node. */
 	struct list nominated; /* pod.nominated_link */
 	struct pod **pods;
 	struct used_port *ports;

@@ -15,6 +15,7 @@
 
 #define FEASIBLE_MIN         UINT32_C(100)
 #define FEASIBLE_PERCENT_MIN INT32_C(5)
+#define PREFETCH_NODES       8 /* Filtering so many takes about as long as a read from memory. */
 
 uint32_t sched_cycle_nodes_to_find(uint32_t nodes, int32_t percentage)
 {
@@ -54,12 +55,10 @@ void sched_cycle_trial_remove(struct cycle *c, struct node_info *n, struct pod *
 
 static enum verdict run_filters(struct cycle *c, const struct node_info *n)
 {
-	for (size_t i = 0; i < PLUGIN_COUNT; i++) {
-		enum verdict v;
+	for (uint32_t rest = c->filters; rest != 0; rest &= rest - 1) {
+		int i = __builtin_ctz(rest);
+		enum verdict v = sched_plugins[i]->filter(c, n);
 
-		if (sched_plugins[i]->filter == NULL || (c->skip_filter & PLUGIN_BIT(i)) != 0)
-			continue;
-		v = sched_plugins[i]->filter(c, n);
 		if (v != VERDICT_FITS) {
 			c->rejectors |= PLUGIN_BIT(i);
 			return v;
@@ -112,6 +111,17 @@ static enum verdict run_pre_filters(struct cycle *c)
 	return VERDICT_FITS;
 }
 
+static uint32_t find_filters(const struct cycle *c)
+{
+	uint32_t filters = 0;
+
+	for (size_t i = 0; i < PLUGIN_COUNT; i++) {
+		if (sched_plugins[i]->filter != NULL)
+			filters |= PLUGIN_BIT(i);
+	}
+	return filters & ~c->skip_filter;
+}
+
 static void check_node(struct cycle *c, struct node_info *n)
 {
 	enum verdict v = sched_cycle_filter(c, n);
@@ -141,6 +151,14 @@ static void find_among_names(struct cycle *c)
 				  c->cache->node_count - checked);
 }
 
+/* Requests the cache lines that filters and scores read. */
+static void prefetch_node(const struct node_info *n)
+{
+	__builtin_prefetch(n);
+	__builtin_prefetch((const char *)n + 64);
+	__builtin_prefetch(&n->is_restricted);
+}
+
 static uint32_t find_feasible(struct cycle *c, struct cycle_search *search)
 {
 	uint32_t total = c->cache->node_count;
@@ -155,11 +173,10 @@ static uint32_t find_feasible(struct cycle *c, struct cycle_search *search)
 	while (checked < total && c->feasible_count < enough) {
 		struct node_info *n = c->cache->nodes[at];
 
+		if (at + PREFETCH_NODES < total)
+			prefetch_node(c->cache->nodes[at + PREFETCH_NODES]);
 		if (++at == total)
 			at = 0;
-		/* Prefetches the cache lines that the filters of the next node will read. */
-		__builtin_prefetch(c->cache->nodes[at]);
-		__builtin_prefetch((const char *)c->cache->nodes[at] + 64);
 		check_node(c, n);
 		checked++;
 	}
@@ -252,6 +269,7 @@ void sched_cycle_run(struct cache *cache, struct cycle_search *search, struct po
 		.ns_labels = sched_objects_namespace_labels(&cache->objects, pod->ns),
 	};
 	struct node_info *nominated = pod->nominated;
+	enum verdict verdict;
 
 	*ret = (struct decision){ .kind = DECISION_REFUSED };
 	sched_cache_order_nodes(cache);
@@ -265,7 +283,9 @@ void sched_cycle_run(struct cache *cache, struct cycle_search *search, struct po
 	c.verdicts = arena_alloc(arena, cache->node_count);
 	memset(c.verdicts, VERDICT_UNRESOLVABLE, cache->node_count);
 	c.feasible = arena_alloc(arena, cache->node_count * sizeof(struct node_info *));
-	if (run_pre_filters(&c) == VERDICT_FITS) {
+	verdict = run_pre_filters(&c);
+	c.filters = find_filters(&c);
+	if (verdict == VERDICT_FITS) {
 		if (nominated != NULL && nominated->node != NULL)
 			check_node(&c, nominated);
 		if (c.feasible_count == 0) {

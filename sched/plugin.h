@@ -92,6 +92,7 @@ struct cycle {
 
 	/* Set by PreFilter. */
 	uint32_t skip_filter; /* Bits of plugins whose Filter can be skipped for this pod. */
+	uint32_t filters;     /* Bits of the other plugins with a Filter. */
 	const char *pre_filter_message;
 	/* PreFilterResult: only these nodes can be feasible; NULL for all. */
 	struct symbol **only_nodes;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: parses the fields of a stored pod that the scheduler needs, in one pass. The first block of
- * the pod's arena contains the struct itself, so an ordinary pod is one allocation.
+ * the pod's arena contains the struct itself, so a pod is one allocation.
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "sched/parse.h"
 
-#define POD_BLOCK 896
+#define POD_BLOCK 896 /* Enough for a simple pod. */
 
 static int64_t parse_time(const struct value *v, int64_t absent)
 {
@@ -348,20 +348,19 @@ static void parse_spec(struct parser *p, const struct value *spec, const char *s
 	parse_spread(p, value_get(spec, "topologySpreadConstraints"), pod);
 }
 
-struct pod *sched_pod_new(const struct pod_parse *how, const struct value *object, int64_t revision)
+static struct pod *parse_pod(const struct pod_parse *how, const struct value *object, size_t block)
 {
 	const struct value *status = value_get(object, "status");
 	struct arena arena;
 	struct pod *pod;
 	struct parser p = { .symbols = how->symbols };
 
-	arena_init(&arena, POD_BLOCK);
+	arena_init(&arena, block);
 	pod = ARENA_NEW(&arena, struct pod);
 	pod->arena = arena;
 	p.arena = &pod->arena;
 	p.symbol_refs = &pod->symbol_refs;
 
-	pod->revision = revision;
 	parse_meta(&p, value_get(object, "metadata"), pod);
 	parse_owner(&p, metadata_controller(object), pod);
 	parse_spec(&p, value_get(object, "spec"), how->scheduler_name, pod);
@@ -372,6 +371,22 @@ struct pod *sched_pod_new(const struct pod_parse *how, const struct value *objec
 	pod->terminal = value_is(value_get(status, "phase"), "Succeeded") ||
 			value_is(value_get(status, "phase"), "Failed");
 	parse_conditions(&p, value_get(status, "conditions"), pod);
+	return pod;
+}
+
+struct pod *sched_pod_new(const struct pod_parse *how, const struct value *object, int64_t revision)
+{
+	struct pod *pod = parse_pod(how, object, POD_BLOCK);
+	size_t block = arena_fitting_block(&pod->arena);
+
+	/* A second block would triple the memory of most pods of workloads, for as long as they run. */
+	if (block > POD_BLOCK) {
+		struct pod *first = pod;
+
+		pod = parse_pod(how, object, block);
+		sched_pod_free(first, how->symbols);
+	}
+	pod->revision = revision;
 	return pod;
 }
 

@@ -18,7 +18,7 @@ static bool is_allowed(const struct cache *cache, const struct pod *pod, const s
 
 static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 {
-	if (!n->node->unschedulable || is_allowed(c->cache, c->pod, n->node))
+	if (!n->is_restricted || is_allowed(c->cache, c->pod, n->node))
 		return VERDICT_FITS;
 	return sched_cycle_refuse(c, VERDICT_UNRESOLVABLE, "node(s) were unschedulable");
 }

@@ -8,7 +8,7 @@
 
 static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 {
-	if (n->node->taint_count == 0 || sched_pod_tolerates_node(c->pod, n->node))
+	if (!n->is_restricted || sched_pod_tolerates_node(c->pod, n->node))
 		return VERDICT_FITS;
 	return sched_cycle_refuse(c, VERDICT_UNRESOLVABLE, "node(s) had untolerated taint(s)");
 }

@@ -160,3 +160,25 @@ TEST(requests, huge_requests_fit_nowhere_and_do_not_overflow)
 	CHECK(strstr(world_schedule(&w, "small", NULL), "1 Insufficient memory") != NULL);
 	world_deinit(&w);
 }
+
+TEST(sched_pod, a_pod_of_a_deployment_takes_one_block)
+{
+	struct world w;
+	const struct pod *p;
+
+	world_init(&w);
+	p = world_pod_object(&w, "web-5d78c9869d-7xk2p",
+			     "'metadata':{'uid':'0b5c1f0e-6a3d-4c57-9d0e-3f1a2b3c4d5e','labels':{'"
+			     "app':'web','pod-template-hash':'5d78c9869d'}},"
+			     "'spec':{'nodeSelector':{'a':'1','b':'2','c':'3','d':'4'},'containers'"
+			     ":[{'name':'c','image':'web'},{'name':'d','image':'proxy'}],"
+			     "'tolerations':[{'key':'node.kubernetes.io/"
+			     "not-ready','operator':'Exists','effect':'NoExecute'},"
+			     "{'key':'node.kubernetes.io/"
+			     "unreachable','operator':'Exists','effect':'NoExecute'}]}");
+	CHECK(p->arena.block > 896 && p->arena.block < 2048);
+	CHECK(arena_fitting_block(&p->arena) <= p->arena.block);
+	CHECK_INT(p->toleration_count, 2);
+	CHECK_INT(p->node_selector.count, 4);
+	world_deinit(&w);
+}
