@@ -5,6 +5,22 @@
  */
 #include "store/tree_node.h"
 
+/*
+ * Each step of a binary search in a large tree misses the CPU's caches. So both keys that the next step
+ * may need are requested while this one waits.
+ */
+static inline void prefetch_next_keys(struct store_kv *const *kvs, uint32_t low, uint32_t mid,
+				      uint32_t high)
+{
+	const struct store_kv *left = kvs[(low + mid) / 2],
+			      *right = kvs[min((mid + 1 + high) / 2, high - 1)];
+
+	__builtin_prefetch(left);
+	__builtin_prefetch((const char *)left + 64);
+	__builtin_prefetch(right);
+	__builtin_prefetch((const char *)right + 64);
+}
+
 uint32_t tree_leaf_find(const struct leaf *l, struct bytes key, bool *ret_found)
 {
 	uint32_t low = 0;
@@ -13,8 +29,10 @@ uint32_t tree_leaf_find(const struct leaf *l, struct bytes key, bool *ret_found)
 	*ret_found = false;
 	while (low < high) {
 		uint32_t mid = (low + high) / 2;
-		int c = bytes_cmp(store_kv_key(l->kv[mid]), key);
+		int c;
 
+		prefetch_next_keys(l->kv, low, mid, high);
+		c = bytes_cmp(store_kv_key(l->kv[mid]), key);
 		if (c == 0) {
 			*ret_found = true;
 			return mid;
@@ -39,6 +57,7 @@ uint32_t tree_inner_find(const struct inner *in, struct bytes key)
 	while (low < high) {
 		uint32_t mid = (low + high) / 2;
 
+		prefetch_next_keys(in->low, low, mid, high);
 		if (bytes_cmp(store_kv_key(in->low[mid]), key) <= 0)
 			low = mid + 1;
 		else

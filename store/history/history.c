@@ -11,7 +11,7 @@
  *
  * Live and superseded rows are in one table: a value is written once, at the end of the table, and
  * never moved. The live row is the newest of its key, without a mark. Loading therefore reads the
- * table backwards and keeps the first row of each key.
+ * whole table and keeps the last row of each key.
  *
  * WAL mode with synchronous=NORMAL: a crash of the process loses no committed transaction, a power
  * loss leaves a consistent prefix, which includes at least the durable index (history_write.c).
@@ -248,7 +248,7 @@ static struct err *set_pragmas(struct sql *s)
 	TRY(sql_exec(s, "PRAGMA synchronous = NORMAL"));
 	TRY(sql_exec(s, "PRAGMA wal_autocheckpoint = 0"));
 	TRY(sql_exec(s, "PRAGMA journal_size_limit = 16777216"));
-	TRY(sql_exec(s, "PRAGMA cache_size = -2048"));
+	TRY(sql_exec(s, history_pace_quiet.set_cache));
 	/* Debian's SQLite overwrites deleted data with zeros by default: compaction would need
 	 * as much space as it frees. */
 	TRY(sql_exec(s, "PRAGMA secure_delete = FAST"));
@@ -294,6 +294,7 @@ struct err *history_open(const struct history_config *config, struct machine *m,
 	struct err *e;
 
 	h->config = *config;
+	h->pace = h->cache_pace = &history_pace_quiet;
 	h->path = mem_printf("%s/state.db", config->dir);
 	h->vfs = config->vfs != NULL ? mem_strdup(config->vfs) : NULL;
 	pthread_mutex_init(&h->lock, NULL);

@@ -59,7 +59,7 @@ void history_drain(struct history *h, void (*drained)(void *data), void *data);
 /*
  * Takes the effects' changes (and drops their references to prev) and everything marked as dirty in
  * the machine, as of `meta`. Written at once if a reader waits for the rows or the backlog is
- * large, else within HISTORY_DELAY_MS.
+ * large, else after a delay (struct history_pace).
  */
 void history_add(struct history *h, struct machine *m, const struct history_meta *meta);
 int64_t history_backlog(const struct history *h);

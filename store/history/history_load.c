@@ -2,8 +2,9 @@
 /*
  * Io: loads the state from the meta row and all other rows.
  *
- * The live row of a key is the newest one. So the table is read backwards and the first row of each
- * key is kept. Then the live rows are inserted into the tree in key order.
+ * The live row of a key is the newest one. The table is read forwards, and each row replaces the previous one of its
+ * key: backwards, the kernel would not read ahead, which takes several times as long when the file is not in the page cache.
+ * Then the live rows are inserted into the tree in key order.
  */
 #include "base/progress.h"
 #include "store/history/history_sql.h"
@@ -47,39 +48,50 @@ struct loader {
 	struct sql *sql;
 	struct machine *m;
 	struct history_meta *meta;
-	struct map seen; /* Key -> its newest row, which owns the bytes. */
-	struct store_kv **rows;
-	size_t count;
-	size_t cap;
+	struct map
+		live; /* Key -> its newest row so far, which owns the bytes. Without deleted keys. */
 };
 
-/* Rows are read newest first: the first one of a key is live. */
+static void supersede_row(struct loader *l, struct store_kv *kv)
+{
+	if (kv != NULL)
+		l->m->history_bytes += (int64_t)kv_bytes(kv);
+	store_kv_unref(kv);
+}
+
 static struct err *load_row(struct loader *l, sqlite3_stmt *stmt)
 {
 	struct bytes key = sql_column_bytes(stmt, 2);
-	struct bytes value = sql_column_bytes(stmt, 6);
-	int64_t version = sqlite3_column_int64(stmt, 4);
 	struct store_kv *kv;
 
 	if (key.len == 0 || sqlite3_column_int64(stmt, 1) > l->meta->revision)
 		return err_new(ERR_CORRUPT, "row %lld of the database is damaged",
 			       (long long)sqlite3_column_int64(stmt, 0));
-	if (version == 0 || map_get(&l->seen, key) != NULL)
-		l->m->history_bytes += (int64_t)(sizeof(*kv) + key.len + value.len);
-	if (map_get(&l->seen, key) != NULL)
-		return NULL;
-	kv = kv_new(key, value);
+	kv = kv_new(key, sql_column_bytes(stmt, 6));
 	kv->mod_revision = sqlite3_column_int64(stmt, 1);
 	kv->create_revision = sqlite3_column_int64(stmt, 3);
-	kv->version = version;
+	kv->version = sqlite3_column_int64(stmt, 4);
 	kv->lease = sqlite3_column_int64(stmt, 5);
-	if (l->count == l->cap) {
-		l->cap = l->cap > 0 ? 2 * l->cap : 1024;
-		l->rows = mem_realloc(l->rows, l->cap * sizeof(struct store_kv *));
+	if (kv->version > 0) {
+		supersede_row(l, map_set(&l->live, store_kv_key(kv), kv));
+		return NULL;
 	}
-	l->rows[l->count++] = kv;
-	map_set(&l->seen, store_kv_key(kv), kv);
+	supersede_row(l, map_remove(&l->live, store_kv_key(kv)));
+	supersede_row(l, kv);
 	return NULL;
+}
+
+/* Empties the map. The caller owns the array and the references in it. */
+static struct store_kv **take_rows(struct loader *l, size_t *ret_count)
+{
+	struct store_kv **rows = mem_alloc(l->live.count * sizeof(struct store_kv *));
+	size_t pos = 0;
+	void *kv;
+
+	for (*ret_count = 0; map_next(&l->live, &pos, NULL, &kv);)
+		rows[(*ret_count)++] = kv;
+	map_deinit(&l->live);
+	return rows;
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -90,18 +102,13 @@ static int compare_keys(const void *a, const void *b)
 }
 
 /* Inserting in key order fills the tree's leaves and is cache-friendly. */
-static void load_tree(struct loader *l)
+static void load_tree(struct machine *m, struct store_kv **rows, size_t count)
 {
-	if (l->count > 0)
-		qsort(l->rows, l->count, sizeof(struct store_kv *), compare_keys);
-	for (size_t i = 0; i < l->count; i++) {
+	qsort(rows, count, sizeof(struct store_kv *), compare_keys);
+	for (size_t i = 0; i < count; i++) {
 		progress_beat();
-		if (l->rows[i]->version > 0)
-			machine_load_kv(l->m, l->rows[i]);
-		else
-			store_kv_unref(l->rows[i]);
+		machine_load_kv(m, rows[i]);
 	}
-	l->count = 0;
 }
 
 static struct err *load_lease(struct loader *l, sqlite3_stmt *stmt)
@@ -154,7 +161,7 @@ static struct err *load_all(struct loader *l)
 	TRY(for_rows(l, "SELECT member, type FROM alarm ORDER BY rowid", load_alarm));
 	return for_rows(l,
 			"SELECT id, revision, key, create_revision, version, lease, value FROM "
-			"history ORDER BY id DESC",
+			"history ORDER BY id",
 			load_row);
 }
 
@@ -163,20 +170,20 @@ struct err *history_load(struct sql *s, struct machine *m, struct history_meta *
 {
 	struct history_meta meta;
 	struct loader l = { .sql = s, .m = m, .meta = &meta };
+	scoped_free struct store_kv **rows = NULL;
+	size_t count;
 	struct err *e;
 
 	TRY(history_meta_read(s, &meta, ret_swept_id, ret_swept_revision));
 	e = load_all(&l);
-	map_deinit(&l.seen);
-	if (e == NULL)
-		load_tree(&l);
-	for (size_t i = 0; i < l.count; i++)
-		store_kv_unref(l.rows[i]);
-	free(l.rows);
+	rows = take_rows(&l, &count);
 	if (e != NULL) {
+		for (size_t i = 0; i < count; i++)
+			store_kv_unref(rows[i]);
 		blob_unref(meta.conf);
 		return e;
 	}
+	load_tree(m, rows, count);
 	m->revision = meta.revision;
 	m->compact_revision = meta.compact_revision;
 	m->next_id = meta.next_id;

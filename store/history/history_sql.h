@@ -12,12 +12,18 @@
 
 /*
  * An index page is written once for each transaction, however many of its rows are in it: 5,000
- * rows in one transaction take half the time of 650 at a time.
+ * rows in one transaction take half the time of 650 at a time. So a busy writer collects rows for longer,
+ * and has a page cache that holds their pages until the commit. A quiet one returns that memory.
  */
-#define HISTORY_DELAY_MS    250               /* Rows wait at most so long ... */
-#define HISTORY_FLUSH_BYTES (2 * 1024 * 1024) /* ... or until there are so many. */
-#define HISTORY_FORMAT      1
-#define READERS_MAX         2
+struct history_pace {
+	uint64_t delay_ms;     /* Rows wait at most so long, */
+	int64_t flush_bytes;   /* or until there are so many. */
+	const char *set_cache; /* SQL. */
+};
+extern const struct history_pace history_pace_quiet, history_pace_busy;
+#define HISTORY_BUSY_ROWS_PER_S 400
+#define HISTORY_FORMAT          1
+#define READERS_MAX             2
 
 /* A value of the per-member tables: data NULL = delete the row. */
 struct member_row {
@@ -56,6 +62,7 @@ struct write_job {
 	bool durable;                    /* In: commit durably. */
 	bool durable_done;               /* Out: everything committed so far is durable. */
 	enum shrink_mode shrink;
+	const struct history_pace *pace;
 	struct err *err;
 	bool committed; /* Out: the batch was committed. */
 	bool shrunk;    /* Out: no more free pages can be returned. */
@@ -110,14 +117,17 @@ struct history {
 
 	pthread_mutex_t lock; /* The writer's connection and its data: */
 	struct sql sql;
-	int wal_pages;     /* As of the last commit: */
-	int checkpoint_at; /* Pages. */
+	int wal_pages;                         /* As of the last commit: */
+	int checkpoint_at;                     /* Pages. */
+	const struct history_pace *cache_pace; /* Whose size the page cache has. */
 	/* All compacted rows up to swept_id have been deleted for this compaction revision. */
 	int64_t swept_revision;
 	uint64_t swept_id;
 	int64_t floor; /* compact_revision as committed. */
 
 	/* Owned by the loop: */
+	const struct history_pace *pace;
+	uint64_t submitted_ms;           /* Of the last batch. */
 	struct history_batch *pending;   /* NULL = nothing. */
 	struct write_job *job;           /* NULL: none is running. */
 	struct history_batch *retry;     /* The disk was full. */

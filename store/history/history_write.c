@@ -2,7 +2,7 @@
 /*
  * Io: the history writer: each batch is one transaction, on a separate thread.
  *
- *   add -> pending --(250 ms, 2 MiB, or somebody waits)--> job -> done -> next
+ *   add -> pending --(a delay, a size, or somebody waits)--> job -> done -> next
  *   job: the transaction, deletion of some compacted rows, a checkpoint if due; or the installation
  *        of a snapshot (history_snapshot.c)
  *
@@ -24,6 +24,11 @@
 
 #define CHECKPOINT_PAGES 1000
 #define RETRY_MS         500
+
+const struct history_pace history_pace_quiet = { 250, 2 * 1024 * 1024,
+						 "PRAGMA cache_size = -2048" };
+const struct history_pace history_pace_busy = { 2000, 8 * 1024 * 1024,
+						"PRAGMA cache_size = -16384" };
 
 METRIC_WITH(commit_seconds, .name = "etcd_disk_backend_commit_duration_seconds",
 	    .help = "The latency distributions of commit called by backend.",
@@ -214,6 +219,10 @@ static struct err *run_job(struct history *h, struct write_job *job)
 
 	if (job->install != NULL)
 		return history_install_run(h, job->install);
+	if (job->pace != h->cache_pace) {
+		TRY(sql_exec(&h->sql, job->pace->set_cache));
+		h->cache_pace = job->pace;
+	}
 	if (job->batch != NULL) {
 		TRY(history_write(h, job->batch, job->durable));
 		job->committed = true;
@@ -293,8 +302,10 @@ static bool write_failed(struct history *h, const struct write_job *out)
 	}
 	if (!out->durable || out->durable_done)
 		return false;
-	loop_timer_start(&h->timer,
-			 HISTORY_DELAY_MS); /* A reader prevented the checkpoint from completing. */
+	loop_timer_start(
+		&h->timer,
+		history_pace_quiet
+			.delay_ms); /* A reader prevented the checkpoint from completing. */
 	return true;
 }
 
@@ -374,6 +385,7 @@ static void submit_job(struct history *h, struct history_batch *batch)
 	job->batch = batch;
 	job->durable = durable_wanted(h);
 	job->shrink = h->shrink;
+	job->pace = h->pace;
 	start_job(h, job);
 }
 
@@ -388,9 +400,23 @@ static void submit_install(struct history *h)
 static void submit_pending(struct history *h)
 {
 	struct history_batch *batch = h->pending;
+	uint64_t now_ms = loop_now_ms(h->config.loop);
+	/* A few rows that a reader waited for are no load, however soon they came. */
+	uint64_t span_ms = max(now_ms - h->submitted_ms, history_pace_quiet.delay_ms);
 
+	h->pace = batch->row_count * 1000 / span_ms >= HISTORY_BUSY_ROWS_PER_S
+			  ? &history_pace_busy
+			  : &history_pace_quiet;
+	h->submitted_ms = now_ms;
 	h->pending = NULL;
 	submit_job(h, batch);
+}
+
+/* No rows came for a whole delay. The job reduces the page cache. */
+static void submit_quiet(struct history *h)
+{
+	h->pace = &history_pace_quiet;
+	submit_job(h, NULL);
 }
 
 void history_kick(struct history *h)
@@ -414,12 +440,14 @@ void history_kick(struct history *h)
 	if (h->pending == NULL) {
 		if (h->sweep_wanted || durable_wanted(h) || h->shrink != SHRINK_NOT)
 			submit_job(h, NULL);
+		else if (h->pace != &history_pace_quiet && !loop_timer_active(&h->timer))
+			loop_timer_start(&h->timer, h->pace->delay_ms);
 		return;
 	}
-	if (durable_wanted(h) || !list_empty(&h->waits) || h->backlog >= HISTORY_FLUSH_BYTES)
+	if (durable_wanted(h) || !list_empty(&h->waits) || h->backlog >= h->pace->flush_bytes)
 		submit_pending(h);
 	else if (!loop_timer_active(&h->timer))
-		loop_timer_start(&h->timer, HISTORY_DELAY_MS);
+		loop_timer_start(&h->timer, h->pace->delay_ms);
 }
 
 void history_timer(struct loop_timer *t)
@@ -434,6 +462,8 @@ void history_timer(struct loop_timer *t)
 		submit_job(h, retry);
 	else if (h->pending != NULL)
 		submit_pending(h);
+	else if (h->pace != &history_pace_quiet && h->drained == NULL)
+		submit_quiet(h);
 	else
 		history_kick(h);
 }
