@@ -262,7 +262,9 @@ struct store_watch_config {
 	 * of its range. */
 	struct store_watch_value only;
 	int64_t start_revision; /* First revision to deliver; 0 = the next one. */
-	bool prev;              /* Deliver previous key-values. */
+	/* A start that is more revisions than this before the windows ends the watch as COMPACTED; 0 = no limit. */
+	int64_t history_max;
+	bool prev; /* Deliver previous key-values. */
 	bool no_put, no_delete;
 	struct loop *loop;
 	const struct store_watch_ops *ops;

@@ -524,6 +524,13 @@ static bool watch_begin(struct store_watch *w)
 		return false;
 	}
 	if (!window_set_has_revision(&hub->windows, set, w->first_revision)) {
+		int64_t floor = window_set_floor_revision(&hub->windows, set);
+
+		if (w->config.history_max > 0 &&
+		    floor - w->first_revision > w->config.history_max) {
+			watch_end(w, &etcd_err_compacted, floor);
+			return false;
+		}
 		w->mode = WATCH_HISTORY;
 		w->scan_revision = w->first_revision;
 		return true;

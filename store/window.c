@@ -281,12 +281,18 @@ uint64_t window_set_floor_id(const struct windows *ws, struct window_set set)
 	return floor;
 }
 
+int64_t window_set_floor_revision(const struct windows *ws, struct window_set set)
+{
+	int64_t floor = ws->start_revision;
+
+	for (size_t i = 0; i < set_count(ws, set); i++)
+		floor = max(floor, set_at(ws, set, i)->floor_revision);
+	return floor;
+}
+
 bool window_set_has_revision(const struct windows *ws, struct window_set set, int64_t revision)
 {
-	for (size_t i = 0; i < set_count(ws, set); i++)
-		if (revision < set_at(ws, set, i)->floor_revision)
-			return false;
-	return revision >= ws->start_revision;
+	return revision >= window_set_floor_revision(ws, set);
 }
 
 /* Number of changes before the first one with id >= `id` and revision >= `revision`. */

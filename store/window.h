@@ -60,8 +60,9 @@ bool window_has_more(const struct key_range *range);
 /* Whether these windows have everything from an id (or revision) on. */
 bool window_set_has_id(const struct windows *ws, struct window_set set, uint64_t id);
 bool window_set_has_revision(const struct windows *ws, struct window_set set, int64_t revision);
-/* The first id from which on they have everything. */
+/* The first id, and the first revision, from which on they have everything. */
 uint64_t window_set_floor_id(const struct windows *ws, struct window_set set);
+int64_t window_set_floor_revision(const struct windows *ws, struct window_set set);
 
 /*
  * Iterates over the changes of a set in order of id, from the first with id >= `id`. The windows

@@ -7,7 +7,7 @@
  *
  * A watch begins with the current objects (WatchList, KEP-3157) and resumes after the last revision
  * that it saw, so that a change of the master requires no new list. It starts again if it was
- * interrupted before the list was complete, or if that revision was compacted (410). Refused
+ * interrupted before the list was complete, or if that revision is too old (410). Refused
  * requests are retried with exponential back-off. Limit: the size of one event; flow control stops
  * the stream while the agent is busy.
  */

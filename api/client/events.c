@@ -117,7 +117,8 @@ static void send_next(struct events *e)
 		if (s == NULL)
 			return;
 		list_remove(&next->link);
-		if (e->queued-- == (size_t)LIMIT_EVENTS_PENDING && e->on_room != NULL)
+		if (e->queued-- == (size_t)LIMIT_EVENTS_PENDING - EVENTS_RESERVE &&
+		    e->on_room != NULL)
 			e->on_room(e->room_data);
 		s->sending = next;
 		s->tries = 0;
@@ -276,7 +277,7 @@ static const char *make_name(struct events *e, const struct event_about *about, 
 {
 	uint64_t stamp = (uint64_t)wall_ms * 1000000 + e->sequence++ % 1000000;
 
-	if (events_full(e)) {
+	if (e->queued >= (size_t)LIMIT_EVENTS_PENDING) {
 		if (e->dropped++ % 1000 == 0)
 			log_warn("event queue is full, dropping events",
 				 LOG_STR("component", e->component));
@@ -352,7 +353,7 @@ void events_emit_action(struct events *e, const struct event_about *about,
 
 bool events_full(const struct events *e)
 {
-	return e->queued >= (size_t)LIMIT_EVENTS_PENDING;
+	return e->queued >= (size_t)LIMIT_EVENTS_PENDING - EVENTS_RESERVE;
 }
 
 struct events *events_open(struct client *client, struct clock *clock, const char *component,

@@ -35,10 +35,12 @@ struct events *events_open(struct client *client, struct clock *clock, const cha
 void events_close(struct events *e);
 /*
  * Sends up to this many Events at once, for components with many Events that must not be dropped.
- * on_room is called when a full queue has room again; it must not record Events itself.
+ * on_room is called when events_full becomes false; it must not record Events itself.
  */
-#define EVENTS_SENDERS 8
+#define EVENTS_SENDERS 64
 void events_set_parallel(struct events *e, void (*on_room)(void *data), void *data);
+/* Whether the caller should start no more work. The queue still takes EVENTS_RESERVE Events, for the work in progress. */
+#define EVENTS_RESERVE 1000
 bool events_full(const struct events *e);
 /* All strings are copied. */
 void events_emit(struct events *e, const struct event_about *about, const char *type,

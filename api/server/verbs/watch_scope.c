@@ -5,7 +5,9 @@
  */
 #include "api/machinery/field_mask.h"
 #include "api/machinery/selector.h"
+#include "api/server/auth/auth.h"
 #include "api/server/verbs/verbs.h"
+#include "base/limits.h"
 
 struct store_watch_value watch_value(const struct selector *sel)
 {
@@ -37,11 +39,24 @@ static bool has_one_object(const struct api_request *r)
 	       ((r->kind->flags & KIND_NAMESPACED) == 0 || r->at.ns[0] != '\0');
 }
 
+/*
+ * Each watch that starts before the store's windows reads the changes of all objects since then from disk.
+ * When a master is lost while many pods change, that would take minutes for all of its nodes. They list
+ * again instead where a list costs only its result.
+ */
+static bool prefers_list(const struct api_request *r, const struct selector *sel)
+{
+	return user_node_name(&r->user) != NULL &&
+	       (has_one_object(r) || (r->kind == schema_resource("", "v1", "pods") &&
+				      selector_demanded(sel, "spec.nodeName") != NULL));
+}
+
 void watch_scope(struct api_request *r, const struct selector *sel,
 		 struct store_watch_config *config)
 {
 	char *end;
 
+	config->history_max = prefers_list(r, sel) ? LIMIT_NODE_WATCH_HISTORY : 0;
 	if (has_one_object(r)) {
 		config->key = BYTES_STR(request_key(r, r->at.name));
 		config->range_end = BYTES(NULL, 0);

@@ -259,6 +259,8 @@ TEST(events, callers_that_wait_for_room_lose_none)
 	for (int round = 1; round <= 2; round++) {
 		while (!events_full(w.events))
 			emit_about(&w, i++);
+		for (int in_progress = 0; in_progress < EVENTS_RESERVE; in_progress++)
+			emit_about(&w, i++);
 		CHECK_INT(calls, round - 1);
 		fake_client_run(&w.client, (uint64_t)round * 1000);
 		CHECK_INT(calls, round);

@@ -12,6 +12,7 @@ struct watcher {
 	struct store_watch *watch;
 	struct fixture *f;
 	size_t max;
+	int64_t history_max;
 	bool lazy; /* on_ready does not read. */
 	int ready;
 	char text[8192];
@@ -70,6 +71,7 @@ static void watch(struct watcher *w, const char *key, const char *end, int64_t s
 {
 	struct store_watch_config config = {
 		.start_revision = start,
+		.history_max = w->history_max,
 		.prev = true,
 		.loop = f.loop,
 		.ops = &ops,
@@ -174,6 +176,27 @@ TEST(store_watch, after_a_restart_history_has_old_events)
 	CHECK(strstr(kind.text, "2=2@7(was 1) | ") != NULL);
 	unwatch(&w);
 	unwatch(&kind);
+	fixture_close(&f);
+}
+
+TEST(store_watch, a_start_too_far_before_the_windows_ends_a_watch_with_a_limit)
+{
+	struct watcher near = { .history_max = 2 }, far = { .history_max = 2 };
+
+	open_fixture(0);
+	for (int i = 0; i < 5; i++)
+		do_put(&f, "a", "v");
+	fixture_reopen(&f); /* The windows begin at revision 7. */
+	watch(&near, "a", "", 5);
+	watch(&far, "a", "", 4);
+	fixture_run(&f, 1000);
+	CHECK_STR(near.text, "+a=v@5(was v) +a=v@6(was v) | ");
+	CHECK_INT(near.end, ERR_OK);
+	CHECK_STR(far.text, "");
+	CHECK_INT(far.end, ERR_COMPACTED);
+	CHECK_INT(far.compact_revision, 7);
+	unwatch(&near);
+	unwatch(&far);
 	fixture_close(&f);
 }
 
