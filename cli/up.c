@@ -239,14 +239,31 @@ static struct err *issue_agent(struct cluster *c, const struct topology_node *n,
 	return NULL;
 }
 
-static struct err *write_agent_config(struct cluster *c, const struct topology_node *n)
+/* Whether start_daemons will leave their process as it is. `count`: their number before this command. */
+static bool hollow_nodes_keep_running(struct cluster *c, const struct topology_node *n,
+				      size_t count)
+{
+	const struct host_daemon daemon = cluster_daemon(c, n, cluster_path(c, "run/notify.sock"));
+	bool old = false;
+	pid_t pid = 0;
+
+	if (count != c->topology.hollow_count)
+		return false;
+	err_free(host_daemon_find(&daemon, STOP_GRACE_MS, &pid, &old));
+	return pid != 0 && !old;
+}
+
+static struct err *write_agent_config(struct cluster *c, const struct topology_node *n,
+				      size_t hollow_before)
 {
 	const struct topology *t = &c->topology;
 	size_t hollow = n == &t->nodes[t->master_count + t->agent_count] ? t->hollow_count : 0;
 	scoped_buf text = { 0 };
 
 	TRY(dir_make(cluster_path(c, "%s", n->name), 0755));
-	TRY(issue_agent(c, n, hollow));
+	/* Checking thousands of certificates would delay the start of a master that has ended. */
+	if (hollow == 0 || !hollow_nodes_keep_running(c, n, hollow_before))
+		TRY(issue_agent(c, n, hollow));
 	buf_printf(&text,
 		   "{\n  \"name\": \"%s\",\n  \"dir\": \"%s\",\n  \"pki\": \"%s\",\n  "
 		   "\"address\": \"%s%s%s\",\n  \"masters\": [",
@@ -401,7 +418,7 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 	for (size_t i = 0; i < c->topology.master_count; i++)
 		TRY(write_master_config(c, &c->topology.nodes[i], pod_range, tuning));
 	for (size_t i = c->topology.master_count; i < c->topology.node_count; i++)
-		TRY(write_agent_config(c, &c->topology.nodes[i]));
+		TRY(write_agent_config(c, &c->topology.nodes[i], hollow));
 	TRY(provide_images(c));
 	TRY(write_client_files(c));
 	return start_daemons(c, c->topology.hollow_count != hollow);

@@ -301,6 +301,36 @@ static struct err *set_times(X509 *cert, X509 *issuer, const struct pki_request 
 	return NULL;
 }
 
+static bool is_p256(const EVP_PKEY *key)
+{
+	char group[32];
+
+	return EVP_PKEY_is_a(key, "EC") &&
+	       EVP_PKEY_get_group_name(key, group, sizeof(group), NULL) == 1 &&
+	       strcmp(group, SN_X9_62_prime256v1) == 0;
+}
+
+/*
+ * X509_set_pubkey of OpenSSL 3.0 encodes the key and decodes it again, which is most of the time of issuing.
+ * A P-256 key is set as its point instead (RFC 5480 section 2). The certificate can then be signed and
+ * written, but X509_get0_pubkey does not return the key.
+ */
+static struct err *set_public_key(X509 *cert, EVP_PKEY *key)
+{
+	unsigned char *point = NULL;
+	size_t len = is_p256(key) ? EVP_PKEY_get1_encoded_public_key(key, &point) : 0;
+
+	if (len > 0 &&
+	    X509_PUBKEY_set0_param(X509_get_X509_PUBKEY(cert),
+				   OBJ_nid2obj(NID_X9_62_id_ecPublicKey), V_ASN1_OBJECT,
+				   OBJ_nid2obj(NID_X9_62_prime256v1), point, (int)len) == 1)
+		return NULL;
+	OPENSSL_free(point);
+	return X509_set_pubkey(cert, key) == 1
+		       ? NULL
+		       : openssl_err(ERR_INTERNAL, "cannot put the key into a certificate");
+}
+
 /* A certificate for `key`, signed by the authority, or by itself when that is NULL. X509_free by
  * the caller. */
 static struct err *make_certificate(EVP_PKEY *key, const struct pki_authority *authority,
@@ -315,7 +345,7 @@ static struct err *make_certificate(EVP_PKEY *key, const struct pki_authority *a
 	TRY(set_times(cert, issuer, request));
 	TRY(fill_subject(X509_get_subject_name(cert), request));
 	X509_set_issuer_name(cert, X509_get_subject_name(issuer));
-	X509_set_pubkey(cert, key);
+	TRY(set_public_key(cert, key));
 	TRY(add_extensions(cert, issuer, request));
 	if (X509_sign(cert, authority == NULL ? key : authority->key, EVP_sha256()) == 0)
 		return openssl_err(ERR_INTERNAL, "cannot sign a certificate");

@@ -152,6 +152,27 @@ struct err *openssl_text_certs(struct bytes pem, const char *name, STACK_OF(X509
 	return read_certs(bio, name, ret_certs);
 }
 
+/* OpenSSL 3.0 takes a millisecond to find the type of a key. That of our own keys is named by their first line. */
+static EVP_PKEY *read_key(BIO *bio)
+{
+	unsigned char *der;
+	const unsigned char *at;
+	EVP_PKEY *key;
+	char *text;
+	long len = BIO_get_mem_data(bio, &text);
+
+	if (!bytes_has_prefix(BYTES(text, (size_t)len),
+			      BYTES_STR("-----BEGIN " PEM_STRING_ECPRIVATEKEY "-----")))
+		return PEM_read_bio_PrivateKey(bio, NULL, openssl_no_passphrase, NULL);
+	if (PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_ECPRIVATEKEY, bio,
+			       openssl_no_passphrase, NULL) != 1)
+		return NULL;
+	at = der;
+	key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &at, len);
+	OPENSSL_clear_free(der, (size_t)len);
+	return key;
+}
+
 struct err *openssl_file_key(const char *path, EVP_PKEY **ret_key)
 {
 	EVP_PKEY *key;
@@ -159,7 +180,7 @@ struct err *openssl_file_key(const char *path, EVP_PKEY **ret_key)
 
 	TRY(openssl_file_bio(path, true, &bio));
 	ERR_clear_error();
-	key = PEM_read_bio_PrivateKey(bio, NULL, openssl_no_passphrase, NULL);
+	key = read_key(bio);
 	BIO_free(bio);
 	if (key == NULL)
 		return openssl_err(ERR_CORRUPT, "no private key could be read from '%s'", path);
