@@ -22,7 +22,7 @@
 #include "cli/control_client.h"
 #include "ctrl/core/manager.h"
 
-#define COMPONENTS_MAX 8
+#define COMPONENTS_MAX 9
 #define DRAIN_MS       1000
 /* The caches of masters that do not lead may be that old. They catch up before they are used. */
 #define FOLLOWER_LAG_MS 500
@@ -66,8 +66,8 @@ static const struct {
 	const struct control_component *components[COMPONENTS_MAX];
 } lane_table[] = {
 	{ "control",
-	  { &control_service, &control_leases, &control_manager, &control_gc, &control_events,
-	    &control_manifests, &control_token_uses } },
+	  { &control_service, &control_leases, &control_load, &control_manager, &control_gc,
+	    &control_events, &control_manifests, &control_token_uses } },
 	{ "sched", { &control_sched } },
 };
 #define LANE_NAME(l) (lane_table[(l) - (l)->lane.control->lanes].name)

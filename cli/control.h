@@ -92,6 +92,8 @@ struct control_component {
 extern const struct control_component control_service;
 /* control_leases.c: renews the Leases of nodes that have a session with this master. */
 extern const struct control_component control_leases;
+/* control_load.c: reports the number of those sessions to the other masters. */
+extern const struct control_component control_load;
 /* control_events.c: deletes expired Events. */
 extern const struct control_component control_events;
 /* control_manifests.c: applies the files of a directory. */

@@ -2,7 +2,7 @@
 # The control plane components of a master; also simulated (tests/sim/cluster.h).
 control_sources = cli/control.c cli/control.h cli/control_manifests.c cli/manifests/manifest.h cli/manifests/next.c cli/manifests/read.c cli/manifests/record.c cli/manifests/scan.c \
 	cli/control_client.c cli/control_client.h cli/control_service.c cli/control_clock.c cli/control_clock.h \
-	cli/control_events.c cli/control_gc.c cli/control_leases.c cli/control_manager.c cli/control_quota.c cli/control_remote.c cli/control_sched.c cli/control_signer.c cli/control_token_uses.c cli/control_watch.c
+	cli/control_events.c cli/control_gc.c cli/control_leases.c cli/control_load.c cli/control_manager.c cli/control_quota.c cli/control_remote.c cli/control_sched.c cli/control_signer.c cli/control_token_uses.c cli/control_watch.c
 # The cloud controller manager.
 cloud_sources = cli/cloud/component.c cli/cloud/component.h cli/cloud/cycle.c cli/cloud/cycle.h cli/cloud/http.c cli/cloud/http.h cli/cloud/linode.c cli/cloud/provider.h cli/cloud/static.c
 # How machines become part of a cluster.
@@ -15,7 +15,7 @@ keys_sources = cli/keys/ca_bundles.c cli/keys/ca_bundles.h cli/keys/certs.c cli/
 bin_PROGRAMS += tripod
 tripod_SOURCES = cli/main.c cli/verb.h cli/agent.c \
 	cli/backup.c cli/completion.c cli/restore.c cli/up.c cli/down.c cli/get.c cli/get.h cli/get_print.c cli/master.c cli/master_certificates.c cli/master_certificates.h cli/master_keys.c cli/master_keys.h cli/master_servers.c cli/master_servers.h cli/status.c cli/status.h cli/upgrade.c cli/pki.c \
-	cli/cluster.c cli/cluster.h cli/check.c cli/check.h cli/check_cluster.c cli/check_machine.c cli/config.c cli/config.h cli/config_check.c cli/config_cloud.c cli/config_reader.h cli/config_site.c cli/daemon.c cli/daemon.h cli/data_dir.c cli/data_dir.h cli/expiry.c cli/expiry.h cli/memory_trim.c cli/memory_trim.h cli/etcd_lock.c cli/etcd_lock.h cli/host.c cli/host.h cli/host_daemon.c \
+	cli/cluster.c cli/cluster.h cli/check.c cli/check.h cli/check_cluster.c cli/check_machine.c cli/config.c cli/config.h cli/config_check.c cli/config_cloud.c cli/config_reader.h cli/config_site.c cli/daemon.c cli/daemon.h cli/data_dir.c cli/data_dir.h cli/expiry.c cli/expiry.h cli/memory_trim.c cli/memory_trim.h cli/memory_trim_step.c cli/etcd_lock.c cli/etcd_lock.h cli/host.c cli/host.h cli/host_daemon.c \
 	$(cloud_sources) $(control_sources) $(join_sources) $(keys_sources) \
 	cli/identity.c cli/identity.h cli/images.c cli/images.h cli/leftover.c cli/masters.c cli/masters.h cli/options.c cli/topology.c cli/topology.h cli/usage.c cli/usage.h cli/version.c cli/vip.c cli/vip.h \
 	cli/watchdog.c cli/watchdog.h
@@ -56,6 +56,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	cli/keys/cluster_keys.c \
 	cli/keys/key_files.c \
 	cli/keys/seal.c \
+	cli/memory_trim_step.c \
 	cli/options.c \
 	cli/usage.c \
 	tests/unit/cli/cluster_keys.c \
@@ -68,6 +69,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/join_token.c \
 	tests/unit/cli/kubernetes_service.c \
 	tests/unit/cli/manifests.c \
+	tests/unit/cli/memory_trim.c \
 	tests/unit/cli/session.c \
 	tests/unit/cli/usage.c \
 	tests/unit/store/etcd_single.c \

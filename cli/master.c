@@ -24,7 +24,6 @@
 #include "api/server/auth/old_certificates.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/session/session_table.h"
-#include "api/server/session/usage.h"
 #include "base/file.h"
 #include "base/progress.h"
 #include "cli/cloud/component.h"
@@ -137,12 +136,10 @@ static void on_roles_post(struct loop_post *post)
 	on_status(container_of(post, struct master, roles_post));
 }
 
-/* The resource usage of nodes that are connected to other masters. */
 static void on_broadcast(void *data, struct bytes payload)
 {
 	struct master *m = data;
-	struct err *e = usage_table_receive(session_table_usage(m->sessions), payload,
-					    loop_now_ms(m->store_loop));
+	struct err *e = session_table_receive(m->sessions, payload, loop_now_ms(m->store_loop));
 
 	if (e != NULL)
 		log_warn("a broadcast cannot be read", LOG_ERR(e));
@@ -360,7 +357,8 @@ static struct err *open_all(struct master *m)
 	TRY(open_control(m));
 	follow_keys(m);
 	store_status_watch(m->store, m->store_loop, on_status, m);
-	memory_trim_start(&m->memory_trim, m->store_loop);
+	/* Not on the loop of the store, whose pause would delay Raft's heartbeats. */
+	memory_trim_start(&m->memory_trim, m->auth_loop);
 	return open_servers(m);
 }
 
@@ -385,6 +383,7 @@ static void on_close_auth(struct loop_post *post)
 {
 	struct master *m = container_of(post, struct master, close_post);
 
+	memory_trim_stop(&m->memory_trim);
 	master_keys_stop(&m->keys);
 	auth_close(m->auth);
 	sem_post(&m->closed);
@@ -394,7 +393,6 @@ static void on_close_control(struct loop_post *post)
 {
 	struct master *m = container_of(post, struct master, close_post);
 
-	memory_trim_stop(&m->memory_trim);
 	if (m->bootstrap != NULL)
 		api_bootstrap_close(m->bootstrap, on_bootstrap_closed, m);
 	else

@@ -2,8 +2,7 @@
 /*
  * io: returns unused memory to the system. The C library keeps freed memory in the arena of the
  * thread that allocated it. malloc_trim returns whole free pages, but blocks other threads'
- * allocations for milliseconds. So it is called only when the number of free bytes did not change
- * since the last check: the process is idle.
+ * allocations for milliseconds. memory_trim_step.c decides when that is worth it.
  *
  * Code that ran only at startup (configuration, certificates, library constructors) or under load
  * also stays resident. Its pages are released too; the page cache restores them on demand.
@@ -12,16 +11,33 @@
 
 #include <link.h>
 #include <malloc.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define CHECK_MS    (15 * 1000)
-#define WORTH_BYTES ((size_t)4 << 20)
-#define QUIET_BYTES ((size_t)512 << 10)
+#define CHECK_MS (15 * 1000)
 
-static size_t size_difference(size_t a, size_t b)
+/* 0 if it is unknown. proc(5): statm begins with the size, the resident pages, and those of files among them. */
+static size_t read_private_bytes(void)
 {
-	return a > b ? a - b : b - a;
+	unsigned long resident = 0, shared = 0;
+	FILE *f = fopen("/proc/self/statm", "re");
+
+	if (f == NULL)
+		return 0;
+	if (fscanf(f, "%*u %lu %lu", &resident, &shared) != 2 || shared > resident)
+		resident = shared;
+	fclose(f);
+	return (resident - shared) * (size_t)sysconf(_SC_PAGESIZE);
+}
+
+static struct memory_usage measure_usage(void)
+{
+	struct mallinfo2 heap = mallinfo2();
+	size_t allocated = heap.uordblks + heap.hblkhd, resident = read_private_bytes();
+
+	return (struct memory_usage){ .free = heap.fordblks,
+				      .unused = resident > allocated ? resident - allocated : 0 };
 }
 
 /* Segments that are not writable equal the file and can be dropped. */
@@ -45,26 +61,21 @@ static int release_code_pages(struct dl_phdr_info *object, size_t size, void *da
 static void on_timer(struct loop_timer *timer)
 {
 	struct memory_trim *h = container_of(timer, struct memory_trim, timer);
-	size_t free_bytes = mallinfo2().fordblks;
+	enum memory_trim_reason reason = memory_trim_decide(&h->state, measure_usage());
 
-	bool trim = size_difference(free_bytes, h->seen) < QUIET_BYTES &&
-		    size_difference(free_bytes, h->trimmed) > WORTH_BYTES;
-
-	if (!h->started || trim)
+	if (!h->started || reason == MEMORY_TRIM_IDLE)
 		dl_iterate_phdr(release_code_pages, NULL);
 	h->started = true;
-	if (trim) {
+	if (reason != MEMORY_TRIM_NOT) {
 		malloc_trim(0);
-		free_bytes = mallinfo2().fordblks;
-		h->trimmed = free_bytes;
+		memory_trim_record(&h->state, measure_usage());
 	}
-	h->seen = free_bytes;
 	loop_timer_start(timer, CHECK_MS);
 }
 
 void memory_trim_start(struct memory_trim *h, struct loop *loop)
 {
-	*h = (struct memory_trim){ .seen = 0 };
+	*h = (struct memory_trim){ .started = false };
 	loop_timer_init(&h->timer, loop, on_timer);
 	loop_timer_start(&h->timer, CHECK_MS);
 }

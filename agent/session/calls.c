@@ -67,6 +67,11 @@ static void fail_call(struct call *c, const struct err *e)
 	finish_call(c, &(struct client_answer){ .err = e, .reason = "" });
 }
 
+static void start_deadline(struct call *c)
+{
+	loop_timer_start(&c->deadline, c->call->timeout_ms != 0 ? c->call->timeout_ms : TIMEOUT_MS);
+}
+
 static void on_deadline(struct loop_timer *t)
 {
 	static struct err timeout = ERR_STATIC(ERR_TIMEOUT, "no master answered in time");
@@ -99,10 +104,21 @@ void session_call(struct client *client, struct client_call *call)
 		list_push_back(&s->due, &c->out.link);
 	} else {
 		list_push_back(&s->queue, &c->out.link);
-		loop_timer_start(&c->deadline,
-				 call->timeout_ms != 0 ? call->timeout_ms : TIMEOUT_MS);
+		if (s->has_tried)
+			start_deadline(c);
 	}
 	session_work_soon(s);
+}
+
+void session_call_start_deadlines(struct session *s)
+{
+	LIST_FOR(l, &s->queue)
+	{
+		struct outgoing *o = container_of(l, struct outgoing, link);
+
+		if (!o->is_watch)
+			start_deadline(container_of(o, struct call, out));
+	}
 }
 
 void session_call_run_due(struct session *s)

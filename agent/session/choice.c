@@ -3,7 +3,7 @@
  * Step: selects the master that an agent connects to.
  *
  * Agents begin with a random master, which distributes them. After the loss of a master its agents
- * connect to the next one after a short random delay, so that they do not all arrive at once. Each
+ * connect to a random other one after a short random delay, so that they do not all arrive at once. Each
  * master is tried once without back-off, since one available master is enough; the delay doubles
  * only after all have failed.
  *
@@ -82,11 +82,36 @@ void choice_succeeded(struct choice *c)
 	c->failed = 0;
 }
 
+/* Changing the order, instead of jumping, still tries each master once in a round. */
+static void make_next(struct choice *c, size_t index)
+{
+	struct choice_master *next = &c->masters[(c->at + 1) % c->count];
+	const struct choice_master replaced = *next;
+
+	*next = c->masters[index];
+	c->masters[index] = replaced;
+}
+
+bool choice_prefer(struct choice *c, const char *name)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		if (i != c->at && strcmp(c->masters[i].name, name) == 0) {
+			make_next(c, i);
+			c->next_is_preferred = true;
+			return true;
+		}
+	}
+	return false;
+}
+
 void choice_failed(struct choice *c, uint64_t random, uint64_t *ret_wait_ms)
 {
 	uint64_t wait = WAIT_FIRST_MS;
 	unsigned rounds = c->failed / (unsigned)c->count;
 
+	if (c->failed == 0 && c->count > 2 && !c->next_is_preferred)
+		make_next(c, (c->at + 1 + (size_t)(random >> 32) % (c->count - 1)) % c->count);
+	c->next_is_preferred = false;
 	c->at = (c->at + 1) % c->count;
 	c->failed++;
 	if (rounds == 0) {

@@ -15,6 +15,7 @@ struct choice {
 	size_t count;
 	size_t at;       /* Index of the current master. */
 	unsigned failed; /* Consecutive failures. */
+	bool next_is_preferred;
 };
 void choice_init(struct choice *c, const struct address *masters, size_t n, uint64_t random);
 /* Adds a master that the cluster reported, or sets the name of a known address. Ignores invalid
@@ -24,6 +25,8 @@ void choice_learn(struct choice *c, const char *name, const char *api_url);
 void choice_keep(struct choice *c, const char *const *api_urls, size_t n);
 /* The connection to the current master was established. */
 void choice_succeeded(struct choice *c);
+/* Makes this master the next one. False: it is unknown, or the current one. */
+bool choice_prefer(struct choice *c, const char *name);
 /* The connection failed or was lost: selects the next master. *ret_wait_ms: delay before
  * connecting. */
 void choice_failed(struct choice *c, uint64_t random, uint64_t *ret_wait_ms);

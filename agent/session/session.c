@@ -6,7 +6,7 @@
  *   connect -> Hello -> (Welcome) -> requests and heartbeats -> down -> wait -> connect
  *
  * The link is closed and the next master tried (choice.c) if there is no connection or Welcome in
- * time, if a heartbeat is not answered, or if the master has no contact with the leader. calls.c
+ * time, if a heartbeat is not answered, if the master has no contact with the leader, or if it names one with fewer sessions. calls.c
  * and watches.c handle the loss for their requests.
  */
 #define LOG_COMPONENT "session"
@@ -23,6 +23,8 @@
 #define CA_REPORT_MS 500
 #define CA_RETRY_MS  15000
 #define SENT_CALLS   256
+/* After a move that failed. Masters do not know that a node cannot reach one of them, and keep asking. */
+#define MOVE_PAUSE_MS (10 * 60 * 1000)
 
 static void run_queue(struct loop_later *later);
 
@@ -206,6 +208,10 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 	}
 	loop_timer_stop(&s->connect);
 	connect_limit_leave(s->connects, &s->connecting);
+	/* The end of the previous link counts as one failure. */
+	if (s->moving && s->choice.failed > 1)
+		s->stay_until_ms = loop_now_ms(s->loop) + MOVE_PAUSE_MS;
+	s->moving = false;
 	choice_succeeded(&s->choice);
 	s->welcomed = true;
 	s->moves++;
@@ -219,6 +225,17 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 	log_info("connected", LOG_STR("node", s->node), LOG_STR("master", s->master));
 	session_work_soon(s);
 	notify_change(s);
+}
+
+/* Not during a call: the outcome of a write would be unknown. The master then asks other agents. */
+static void move_to_master(struct session *s, const char *master)
+{
+	if (!s->welcomed || s->moving || s->calls > 0 || loop_now_ms(s->loop) < s->stay_until_ms ||
+	    !choice_prefer(&s->choice, master))
+		return;
+	s->moving = true;
+	s->blocked = true; /* New calls wait for the next link. */
+	close_link(s, "another master has fewer sessions");
 }
 
 static void on_answer(struct session *s, const Tripod__V1__Answer *a)
@@ -245,6 +262,8 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 		s->beaten = s->beaten && m->heartbeat->sequence != s->beat_sequence;
 		if (!update_view(s, m->heartbeat->view))
 			close_link(s, "it has no contact with a leader");
+		else if (m->heartbeat->move_to[0] != '\0')
+			move_to_master(s, m->heartbeat->move_to);
 	}
 	if (m->answer != NULL && s->welcomed)
 		on_answer(s, m->answer);
@@ -294,7 +313,7 @@ static void on_down(void *data, const struct err *e)
 		return;
 	}
 	choice_failed(&s->choice, rng_u64(loop_rng(s->loop)), &wait);
-	if (e != NULL && (was || s->choice.failed == s->choice.count))
+	if (e != NULL && ((was && !s->moving) || s->choice.failed == s->choice.count))
 		log_warn("no connection to a master", LOG_STR("node", s->node),
 			 LOG_STR("master", s->master), LOG_ERR(e));
 	loop_timer_start(&s->connect, wait);
@@ -325,6 +344,9 @@ static void connect_next(struct session *s)
 	uint64_t welcome_ms = choice_welcome_ms(&s->choice);
 	struct err *e;
 
+	if (!s->has_tried)
+		session_call_start_deadlines(s);
+	s->has_tried = true;
 	s->grpc.tcp_timeout_ms = choice_connect_ms(&s->choice);
 	s->grpc.connect_timeout_ms = welcome_ms;
 	e = s->links->open(s->links, s->loop, &to->address, &ops, s, &s->link);

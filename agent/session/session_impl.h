@@ -31,9 +31,13 @@ struct session {
 	const struct link_maker *links;
 	struct connect_limit *connects;
 	struct connect_place connecting;
+	/* It has begun to connect once. Calls do not time out before: thousands of hollow nodes wait for each other. */
+	bool has_tried;
 	char *masters_file; /* NULL = none. */
 	bool masters_saved; /* Since the start. */
 	struct choice choice;
+	bool moving;            /* To the master that the previous one named. */
+	uint64_t stay_until_ms; /* No further moves before. */
 	/* State of the link. */
 	struct link *link;
 	bool welcomed; /* Welcome was received: requests may be sent. */
@@ -78,6 +82,8 @@ void session_call_send(struct session *s, struct outgoing *o);
 void session_call_answer(struct session *s, struct outgoing *o, const Tripod__V1__Answer *a);
 /* The link was lost: queues the call again, or fails it. */
 void session_call_lost(struct session *s, struct outgoing *o);
+/* For the calls that were made before has_tried. */
+void session_call_start_deadlines(struct session *s);
 void session_call_run_due(struct session *s);
 void session_call_close_all(struct session *s);
 

@@ -134,6 +134,8 @@ api_server_librest_a_SOURCES = \
 	api/server/server_impl.h \
 	api/server/session/session.c \
 	api/server/session/session.h \
+	api/server/session/session_balance.c \
+	api/server/session/session_balance.h \
 	api/server/session/session_request.c \
 	api/server/session/session_table.c \
 	api/server/session/session_table.h \
@@ -363,6 +365,7 @@ check_PROGRAMS += tests/unit/api_server/check-api-list
 tests_unit_api_server_check_api_list_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_unit_api_server_check_api_list_SOURCES = \
 	api/server/gzip.c \
+	api/server/session/session_balance.c \
 	api/server/session/usage.c \
 	api/server/session/usage_history.c \
 	api/server/session/usage_table.c \
@@ -376,6 +379,7 @@ tests_unit_api_server_check_api_list_SOURCES = \
 	tests/unit/api_server/list_format.c \
 	tests/unit/api_server/list_pieces.c \
 	tests/unit/api_server/pods_by_node.c \
+	tests/unit/api_server/session_balance.c \
 	tests/unit/api_server/usage.c
 tests_unit_api_server_check_api_list_LDADD = tests/lib/libtest.a api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS) $(ZLIB_LIBS)

@@ -111,6 +111,17 @@ static struct err *open_api(struct cluster_master *m)
 	return api_server_open(m->api_loop, &api, &m->api);
 }
 
+static void on_broadcast(void *data, struct bytes payload)
+{
+	struct cluster_master *m = data;
+	scoped_err struct err *e =
+		session_table_receive(m->sessions, payload, loop_now_ms(m->store_loop));
+
+	if (e != NULL)
+		cluster_fail(m->cluster, "%s cannot read a broadcast: %s", m->process.name,
+			     e->message);
+}
+
 static struct err *open_all(struct cluster_master *m)
 {
 	struct api_auth_config auth = { .external_address = m->address };
@@ -125,6 +136,7 @@ static struct err *open_all(struct cluster_master *m)
 	m->store_loop = loop_new("store");
 	m->sessions = session_table_new(m->cluster->shape.node_grace_ms);
 	TRY(open_store(m));
+	store_broadcast_watch(m->store, on_broadcast, m);
 	auth.store = control.store = m->store;
 	auth.loop = m->store_loop;
 	control.sessions = m->sessions;

@@ -78,7 +78,13 @@ static void send_view(struct session *s, bool welcome, uint64_t sequence)
 	Tripod__V1__Master masters[MASTERS_MAX], *list[MASTERS_MAX];
 	Tripod__V1__ClusterView view;
 	struct store_status st;
+	char move_to[SESSION_BALANCE_NAME_MAX] = "";
 
+	/* The first heartbeat comes with the Hello, before the agent has resumed its watches. */
+	if (!welcome && s->beats++ > 0)
+		session_table_take_move(s->server->config.sessions, loop_now_ms(s->call->loop),
+					move_to);
+	beat.move_to = move_to;
 	store_status_get(s->server->config.store, &st);
 	fill_view(s, &st, masters, list, &view);
 	beat.sequence = sequence;

@@ -6,6 +6,7 @@
 #include "api/server/session/session_table.h"
 
 #include <pthread.h>
+#include <stdio.h>
 
 #include "api/server/session/usage.h"
 
@@ -17,6 +18,7 @@ struct session_table {
 	struct session_pace pace;
 	uint64_t alone_ms; /* When contact with the leader was first missing; 0 = it is not. */
 	struct usage_table *usage;
+	struct session_balance balance;
 	/* Called after first heartbeats. */
 	struct loop *loop;
 	void (*on_first)(void *data);
@@ -106,6 +108,62 @@ struct session_pace session_table_pace(const struct session_table *t)
 struct usage_table *session_table_usage(const struct session_table *t)
 {
 	return t->usage;
+}
+
+void session_table_pack_load(struct session_table *t, const char *master, uint32_t masters,
+			     struct buf *out)
+{
+	Tripod__V1__MasterReport m = TRIPOD__V1__MASTER_REPORT__INIT;
+	Tripod__V1__MasterLoad load = TRIPOD__V1__MASTER_LOAD__INIT;
+	size_t len;
+
+	pthread_mutex_lock(&t->lock);
+	load.sessions = (uint32_t)t->count;
+	pthread_mutex_unlock(&t->lock);
+	load.master = (char *)master;
+	load.masters = masters;
+	m.load = &load;
+	len = tripod__v1__master_report__get_packed_size(&m);
+	tripod__v1__master_report__pack(&m, buf_reserve(out, len));
+	out->len += len;
+}
+
+static void note_load(struct session_table *t, const Tripod__V1__MasterLoad *m, uint64_t now_ms)
+{
+	const struct session_load load = { .master = m->master,
+					   .sessions = m->sessions,
+					   .masters = m->masters };
+
+	pthread_mutex_lock(&t->lock);
+	session_balance_note(&t->balance, t->count, &load, now_ms, t->pace.beat_ms);
+	pthread_mutex_unlock(&t->lock);
+}
+
+struct err *session_table_receive(struct session_table *t, struct bytes report, uint64_t now_ms)
+{
+	Tripod__V1__MasterReport *m =
+		tripod__v1__master_report__unpack(NULL, report.len, report.data);
+	struct err *e = NULL;
+
+	if (m == NULL)
+		return err_new(ERR_PROTOCOL, "malformed report");
+	if (m->load != NULL)
+		note_load(t, m->load, now_ms);
+	else
+		e = usage_table_receive(t->usage, m, now_ms);
+	tripod__v1__master_report__free_unpacked(m, NULL);
+	return e;
+}
+
+void session_table_take_move(struct session_table *t, uint64_t now_ms,
+			     char ret_master[SESSION_BALANCE_NAME_MAX])
+{
+	const char *master;
+
+	pthread_mutex_lock(&t->lock);
+	master = session_balance_take(&t->balance, now_ms);
+	snprintf(ret_master, SESSION_BALANCE_NAME_MAX, "%s", master == NULL ? "" : master);
+	pthread_mutex_unlock(&t->lock);
 }
 
 static void on_post(struct loop_post *post)

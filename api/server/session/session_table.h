@@ -6,6 +6,7 @@
 #ifndef API_SERVER_SESSION_SESSION_TABLE_H
 #define API_SERVER_SESSION_SESSION_TABLE_H
 
+#include "api/server/session/session_balance.h"
 #include "net/loop.h"
 
 struct session_entry {
@@ -48,6 +49,16 @@ struct usage_table *session_table_usage(const struct session_table *t);
  */
 bool session_table_keeps(struct session_table *t, bool ready, uint64_t now_ms);
 struct session_pace session_table_pace(const struct session_table *t);
+
+/* Appends the report of this master's sessions for the others, of which there are `masters` with it. */
+void session_table_pack_load(struct session_table *t, const char *master, uint32_t masters,
+			     struct buf *out);
+/* Takes in a report of another master: its sessions, or the usage of a node. PROTOCOL: it is malformed. */
+struct err *session_table_receive(struct session_table *t, struct bytes report,
+				  uint64_t now_ms) MUST_CHECK;
+/* The master to which an agent that has sent a heartbeat is to move; "" for none. */
+void session_table_take_move(struct session_table *t, uint64_t now_ms,
+			     char ret_master[SESSION_BALANCE_NAME_MAX]);
 
 /* Names of nodes with a heartbeat since the last call, in the arena. */
 const char **session_table_take_beaten(struct session_table *t, struct arena *a, size_t *ret_count);

@@ -116,7 +116,7 @@ const struct usage_container *usage_find_pod(const struct usage *u, const char *
 
 void usage_pack(const struct usage *u, const char *node, struct buf *out)
 {
-	Tripod__V1__NodeUsage m = TRIPOD__V1__NODE_USAGE__INIT;
+	Tripod__V1__MasterReport m = TRIPOD__V1__MASTER_REPORT__INIT;
 	Tripod__V1__Usage body = TRIPOD__V1__USAGE__INIT;
 	scoped_free char **names = mem_alloc((u->count + 1) * sizeof(*names));
 	scoped_free uint64_t *values = mem_alloc((2 * u->count + 1) * sizeof(*values));
@@ -137,7 +137,7 @@ void usage_pack(const struct usage *u, const char *node, struct buf *out)
 	body.container_memory_kib = values + u->count;
 	m.node = (char *)node;
 	m.usage = &body;
-	len = tripod__v1__node_usage__get_packed_size(&m);
-	tripod__v1__node_usage__pack(&m, buf_reserve(out, len));
+	len = tripod__v1__master_report__get_packed_size(&m);
+	tripod__v1__master_report__pack(&m, buf_reserve(out, len));
 	out->len += len;
 }

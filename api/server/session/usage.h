@@ -38,7 +38,7 @@ void usage_unref(struct usage *u); /* Accepts NULL. */
 /* The containers of a pod, in order of their names; NULL: it is not known. */
 const struct usage_container *usage_find_pod(const struct usage *u, const char *ns,
 					     const char *name, size_t *ret_count);
-/* Appends a packed NodeUsage, which usage_table_receive reads. */
+/* Appends a packed MasterReport, which usage_table_receive reads. */
 void usage_pack(const struct usage *u, const char *node, struct buf *out);
 
 /* The newest measurement of each node. Any thread. */
@@ -47,8 +47,8 @@ struct usage_table *usage_table_new(void);
 void usage_table_free(struct usage_table *t); /* Accepts NULL. */
 /* Takes over the reference. now_ms: monotonic. A measurement older than the known one is dropped. */
 void usage_table_set(struct usage_table *t, const char *node, struct usage *u, uint64_t now_ms);
-/* Reads a broadcast of another master. PROTOCOL: it is malformed. */
-struct err *usage_table_receive(struct usage_table *t, struct bytes packed,
+/* Reads a report of another master. PROTOCOL: it is malformed. */
+struct err *usage_table_receive(struct usage_table *t, const Tripod__V1__MasterReport *m,
 				uint64_t now_ms) MUST_CHECK;
 /* Returns a reference. NULL: nothing was received for USAGE_STALE_MS. */
 struct usage *usage_table_get(struct usage_table *t, const char *node, uint64_t now_ms);

@@ -100,20 +100,16 @@ void usage_table_set(struct usage_table *t, const char *node, struct usage *u, u
 	usage_unref(unused);
 }
 
-struct err *usage_table_receive(struct usage_table *t, struct bytes packed, uint64_t now_ms)
+struct err *usage_table_receive(struct usage_table *t, const Tripod__V1__MasterReport *m,
+				uint64_t now_ms)
 {
-	static struct err malformed = ERR_STATIC(ERR_PROTOCOL, "malformed broadcast");
-	Tripod__V1__NodeUsage *m = tripod__v1__node_usage__unpack(NULL, packed.len, packed.data);
-	struct err *e = &malformed;
 	struct usage *u;
 
-	if (m != NULL && m->node[0] != '\0' && m->usage != NULL)
-		e = usage_read(m->usage, NULL, &u);
-	if (e == NULL)
-		usage_table_set(t, m->node, u, now_ms);
-	if (m != NULL)
-		tripod__v1__node_usage__free_unpacked(m, NULL);
-	return e;
+	if (m->node[0] == '\0' || m->usage == NULL)
+		return err_new(ERR_PROTOCOL, "the report lacks a node or its usage");
+	TRY(usage_read(m->usage, NULL, &u));
+	usage_table_set(t, m->node, u, now_ms);
+	return NULL;
 }
 
 struct usage *usage_table_get(struct usage_table *t, const char *node, uint64_t now_ms)

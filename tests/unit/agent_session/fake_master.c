@@ -83,6 +83,32 @@ void fake_beat(struct fake *f, uint64_t sequence, bool contact)
 	f->link->ops->on_message(f->link->data, &m);
 }
 
+void fake_ask_to_move(struct fake *f, const char *master)
+{
+	Tripod__V1__MasterMessage m = TRIPOD__V1__MASTER_MESSAGE__INIT;
+	Tripod__V1__HeartbeatAnswer beat = TRIPOD__V1__HEARTBEAT_ANSWER__INIT;
+	Tripod__V1__Master masters[3], *list[3];
+	char names[3][8], urls[3][32];
+	Tripod__V1__ClusterView view;
+
+	fill_view(&view, true);
+	for (int i = 0; i < 3; i++) {
+		snprintf(names[i], sizeof(names[i]), "m%d", i + 1);
+		snprintf(urls[i], sizeof(urls[i]), "https://10.0.0.%d:6443", i + 1);
+		tripod__v1__master__init(&masters[i]);
+		masters[i].name = names[i];
+		masters[i].api = urls[i];
+		list[i] = &masters[i];
+	}
+	view.master = list;
+	view.n_master = 3;
+	beat.view = &view;
+	beat.move_to = (char *)master;
+	m.heartbeat = &beat;
+	f->link->ops->on_message(f->link->data, &m);
+	fake_run(f, 300);
+}
+
 void fake_answer(struct fake *f, uint64_t id, unsigned status, struct bytes body, bool end)
 {
 	Tripod__V1__MasterMessage m = TRIPOD__V1__MASTER_MESSAGE__INIT;
@@ -259,12 +285,18 @@ void fake_initial_end(struct buf *out, int64_t revision)
 
 void fake_open(struct fake *f, size_t masters)
 {
+	fake_open_limited(f, masters, NULL);
+}
+
+void fake_open_limited(struct fake *f, size_t masters, struct connect_limit *connects)
+{
 	struct address addresses[SESSION_MASTERS_MAX];
 	struct session_config config = { .node = "n",
 					 .version = "0",
 					 .user_agent = "kubelet/v1.36.0",
 					 .masters = addresses,
 					 .master_count = masters,
+					 .connects = connects,
 					 .links = &f->maker };
 
 	*f = (struct fake){

@@ -188,6 +188,26 @@ TEST(connect_limit, admits_the_next_when_one_is_connected)
 	CHECK(connect_limit_enter(NULL, &p[0]));
 }
 
+TEST(session, calls_do_not_time_out_before_it_may_connect_for_the_first_time)
+{
+	struct connect_place other = { .admit = count_admission };
+	struct connect_limit l;
+	struct test_call a;
+	struct fake f;
+
+	connect_limit_init(&l, 1);
+	list_init(&other.link);
+	CHECK(connect_limit_enter(&l, &other));
+	fake_open_limited(&f, 1, &l);
+	send_call(&f, &a, "a", "get");
+	fake_run(&f, 100000);
+	CHECK_STR(fake_recorded(&f), "");
+	connect_limit_leave(&l, &other);
+	fake_run(&f, 100000);
+	CHECK(strstr(fake_recorded(&f), "a: TIMEOUT 0|") != NULL);
+	fake_close(&f);
+}
+
 TEST(connect_limit, admits_urgent_sessions_first)
 {
 	struct connect_limit l;
@@ -226,6 +246,67 @@ TEST(session, leaves_a_master_without_contact_to_the_leader)
 	CHECK(strncmp(fake_recorded(&f), "abort|", 6) == 0);
 	session_status_get(f.session, &st);
 	CHECK(!st.connected);
+	fake_close(&f);
+}
+
+/* The name of the master to which a link was opened since the last call of fake_recorded; "": none. */
+static const char *linked_master(struct fake *f)
+{
+	static const char *const names[] = { "m1", "m2", "m3" };
+	const char *link = strstr(fake_recorded(f), "link ");
+
+	return link == NULL ? "" : names[link[strlen("link ")] - '1'];
+}
+
+static const char *other_master(const char *master)
+{
+	return strcmp(master, "m1") == 0 ? "m2" : "m1";
+}
+
+TEST(session, moves_to_the_named_master_between_calls)
+{
+	struct fake f;
+	struct test_call write;
+	const char *at;
+
+	fake_open(&f, 3);
+	at = linked_master(&f);
+	fake_welcome(&f, true);
+	fake_ask_to_move(&f, at);
+	fake_ask_to_move(&f, "unknown");
+	CHECK_STR(linked_master(&f), "");
+	send_call(&f, &write, "w", "create");
+	fake_ask_to_move(&f, other_master(at));
+	CHECK_STR(linked_master(&f), "");
+	fake_answer(&f, f.last_id, 201, BYTES_STR(""), true);
+	for (int i = 0; i < 10; i++) {
+		at = other_master(at);
+		fake_ask_to_move(&f, at);
+		CHECK_STR(linked_master(&f), at);
+		fake_welcome(&f, true);
+	}
+	fake_close(&f);
+}
+
+TEST(session, stays_for_ten_minutes_after_a_move_failed)
+{
+	struct fake f;
+	const char *unreachable;
+
+	fake_open(&f, 3);
+	unreachable = other_master(linked_master(&f));
+	fake_welcome(&f, true);
+	fake_ask_to_move(&f, unreachable);
+	CHECK_STR(linked_master(&f), unreachable);
+	f.lively = true;
+	fake_down(&f);
+	fake_run(&f, 9 * 60 * 1000);
+	CHECK(strcmp(linked_master(&f), unreachable) != 0);
+	fake_ask_to_move(&f, unreachable);
+	CHECK_STR(linked_master(&f), "");
+	fake_run(&f, 61 * 1000);
+	fake_ask_to_move(&f, unreachable);
+	CHECK_STR(linked_master(&f), unreachable);
 	fake_close(&f);
 }
 
@@ -368,6 +449,31 @@ TEST(choice, backs_off_only_after_every_master_failed)
 	choice_succeeded(&c);
 	choice_failed(&c, 150, &wait);
 	CHECK(wait < 200);
+}
+
+TEST(choice, spreads_the_agents_of_a_lost_master_over_the_others)
+{
+	const struct address masters[] = { { "0" }, { "1" }, { "2" }, { "3" }, { "4" } };
+	uint64_t seed = test_seed(), wait;
+	int agents[5] = { 0 };
+
+	for (int i = 0; i < 4000; i++) {
+		unsigned tried = 1u << 3;
+		struct choice c;
+
+		choice_init(&c, masters, 5, 3);
+		for (int attempt = 0; attempt < 4; attempt++) {
+			int master;
+
+			choice_failed(&c, rng_next_of_seed(&seed), &wait);
+			master = c.masters[c.at].address.text[0] - '0';
+			agents[master] += attempt == 0;
+			tried |= 1u << master;
+		}
+		CHECK_INT(tried, 31); /* Each master once. */
+	}
+	for (int i = 0; i < 5; i++)
+		CHECK(i == 3 ? agents[i] == 0 : agents[i] > 800);
 }
 
 TEST(choice, gives_masters_more_time_after_every_one_failed)

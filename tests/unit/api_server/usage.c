@@ -114,6 +114,7 @@ TEST(usage, a_table_has_the_newest_measurement_of_each_node)
 {
 	static const char *const names[] = { "a/p/c" };
 	struct usage_table *t = usage_table_new();
+	Tripod__V1__MasterReport *report;
 	scoped_buf packed = { 0 };
 	struct usage *u;
 
@@ -129,13 +130,16 @@ TEST(usage, a_table_has_the_newest_measurement_of_each_node)
 	CHECK_OK(read_usage(names, 1, 1, NULL, &u));
 	usage_pack(u, "m", &packed);
 	usage_unref(u);
-	CHECK_OK(usage_table_receive(t, buf_bytes(&packed), 200000));
+	report = tripod__v1__master_report__unpack(NULL, packed.len, packed.data);
+	CHECK_OK(usage_table_receive(t, report, 200000));
+	tripod__v1__master_report__free_unpacked(report, NULL);
 	u = usage_table_get(t, "m", 200000);
 	CHECK_STR(u->containers[0].name, "a/p/c");
 	CHECK_INT(u->cpu_nano, 7);
 	usage_unref(u);
-	CHECK_ERR(usage_table_receive(t, BYTES("\xff", 1), 200000), ERR_PROTOCOL);
-	CHECK_ERR(usage_table_receive(t, BYTES(NULL, 0), 200000), ERR_PROTOCOL);
+	CHECK_ERR(usage_table_receive(t, &(Tripod__V1__MasterReport)TRIPOD__V1__MASTER_REPORT__INIT,
+				      200000),
+		  ERR_PROTOCOL);
 	usage_table_free(t);
 }
 
