@@ -48,8 +48,8 @@ struct loader {
 	struct sql *sql;
 	struct machine *m;
 	struct history_meta *meta;
-	struct map
-		live; /* Key -> its newest row so far, which owns the bytes. Without deleted keys. */
+	/* Key -> its newest row so far, which owns the bytes. Without deleted keys. */
+	struct map live;
 };
 
 static void supersede_row(struct loader *l, struct store_kv *kv)

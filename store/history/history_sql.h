@@ -214,8 +214,8 @@ void history_install_end(struct history *h, struct history_install *in, struct e
 
 /* ---- history_sweep.c ---- */
 
-/* Under the lock: deletes a slice of compacted rows and adds their bytes. */
-struct err *history_sweep(struct history *h, int64_t *bytes) MUST_CHECK;
+/* Under the lock: deletes some compacted rows, more after a larger batch, and adds their bytes. */
+struct err *history_sweep(struct history *h, size_t added_rows, int64_t *bytes) MUST_CHECK;
 
 /* ---- history_shrink.c ---- */
 

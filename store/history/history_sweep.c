@@ -9,7 +9,8 @@
  * size of the store.
  *
  * A slice is one transaction of at most SWEEP_ROWS rows, on the writer's thread between two
- * batches.
+ * batches. Under steady load it runs only after a batch, and then passes twice as many rows as that has added, so that it
+ * catches up.
  */
 #include "store/history/history_sql.h"
 
@@ -100,7 +101,7 @@ static struct err *sweep_slice(struct history *h, struct arena *a, uint64_t *ret
 	return sql_run_id(&h->sql, SQL_COMMIT);
 }
 
-struct err *history_sweep(struct history *h, int64_t *bytes)
+static struct err *run_slice(struct history *h, int64_t *bytes)
 {
 	scoped_arena arena = { 0 };
 	uint64_t id;
@@ -112,5 +113,13 @@ struct err *history_sweep(struct history *h, int64_t *bytes)
 	h->swept_id = id;
 	h->swept_revision = revision;
 	*bytes += removed;
+	return NULL;
+}
+
+struct err *history_sweep(struct history *h, size_t added_rows, int64_t *bytes)
+{
+	for (size_t rows = 0; rows <= 2 * added_rows && h->swept_revision < h->floor;
+	     rows += SWEEP_ROWS)
+		TRY(run_slice(h, bytes));
 	return NULL;
 }

@@ -228,8 +228,7 @@ static struct err *run_job(struct history *h, struct write_job *job)
 		job->committed = true;
 		job->durable_done = job->durable;
 	}
-	if (h->swept_revision < h->floor)
-		TRY(history_sweep(h, &job->swept_bytes));
+	TRY(history_sweep(h, job->batch == NULL ? 0 : job->batch->row_count, &job->swept_bytes));
 	job->swept = h->swept_revision >= h->floor;
 	if (job->shrink != SHRINK_NOT && job->swept)
 		TRY(history_shrink_slice(h, job->shrink, &job->shrunk));

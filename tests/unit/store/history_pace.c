@@ -52,6 +52,19 @@ TEST(history_pace, a_busy_writer_returns_its_cache_when_no_rows_follow)
 	fixture_close(&f);
 }
 
+TEST(history_pace, compacted_rows_are_deleted_under_steady_load)
+{
+	const struct history *h;
+
+	fixture_open(&f, test_seed(), NULL);
+	h = f.state->history;
+	write_rows(1000, 4);
+	do_compact(&f, 4000);
+	write_rows(1000, 5);
+	CHECK_INT(h->swept_revision, 4000);
+	fixture_close(&f);
+}
+
 TEST(history_pace, readers_and_restarts_see_rows_that_still_wait)
 {
 	fixture_open(&f, test_seed(), NULL);
