@@ -5,7 +5,7 @@
  *   masters fail, one at a time, while a user writes and scales: no node and no pod is lost
  *   some nodes are lost, and a master meanwhile: their pods are replaced in time
  *   most nodes of a zone, a whole zone or all nodes are lost: evictions slow down or stop
- *   everything is repaired: each pod runs once, and every master has all writes of the user
+ *   everything is repaired: each pod runs once, and every master has its share of sessions and all writes of the user
  *
  * What must hold meanwhile is in cluster_health.h and cluster_rules.h.
  */
@@ -356,6 +356,25 @@ static const char *pods_not_once(struct cluster *c)
 	return sessions == c->shape.nodes ? NULL : text;
 }
 
+/* Masters tolerate a difference of 64 sessions, or of a tenth. */
+static const char *sessions_uneven(struct cluster *c)
+{
+	static char text[80];
+	scoped_arena a = { 0 };
+	size_t most = 0, least = SIZE_MAX;
+
+	arena_init(&a, 65536);
+	for (int i = 0; i < CLUSTER_MASTERS; i++) {
+		size_t n;
+
+		session_table_copy(c->masters[i].sessions, &a, &n);
+		most = max(most, n);
+		least = min(least, n);
+	}
+	snprintf(text, sizeof(text), "masters have %zu to %zu sessions", least, most);
+	return most - least <= max(most / 10, (size_t)64) ? NULL : text;
+}
+
 static void check_config_map(struct large *r, const struct cluster_master *m, unsigned i)
 {
 	scoped_free char *key = mem_printf("/registry/configmaps/n/w%u", i);
@@ -380,6 +399,7 @@ static void check_config_map(struct large *r, const struct cluster_master *m, un
 static void check_end(struct large *r)
 {
 	pass_until(r, SETTLE_MS, cluster_not_converged);
+	pass_until(r, SETTLE_MS, sessions_uneven);
 	pass_until(r, SETTLE_MS, pods_not_once);
 	for (int i = 0; i < CLUSTER_MASTERS && !cluster_failed(r->c); i++) {
 		for (unsigned n = 0; n < r->written; n++)
