@@ -17,7 +17,8 @@
 
 #define CHECK_MS (15 * 1000)
 
-/* 0 if it is unknown. proc(5): statm begins with the size, the resident pages, and those of files among them. */
+/* 0 if it is unknown. proc(5): statm begins with the size, the resident pages, and those of files
+ * among them. */
 static size_t read_private_bytes(void)
 {
 	unsigned long resident = 0, shared = 0;

@@ -26,7 +26,8 @@ struct memory_trim {
 	bool started; /* Startup has finished. */
 	struct memory_trim_state state;
 };
-/* On the loop's thread, or before the loop runs. A trim blocks the loop, 50 ms with a heap of 500 MB. */
+/* On the loop's thread, or before the loop runs. A trim blocks the loop, 50 ms with a heap of 500
+ * MB. */
 void memory_trim_start(struct memory_trim *h, struct loop *loop);
 void memory_trim_stop(struct memory_trim *h);
 

@@ -239,7 +239,8 @@ static struct err *issue_agent(struct cluster *c, const struct topology_node *n,
 	return NULL;
 }
 
-/* Whether start_daemons will leave their process as it is. `count`: their number before this command. */
+/* Whether start_daemons will leave their process as it is. `count`: their number before this
+ * command. */
 static bool hollow_nodes_keep_running(struct cluster *c, const struct topology_node *n,
 				      size_t count)
 {

@@ -311,9 +311,9 @@ static bool is_p256(const EVP_PKEY *key)
 }
 
 /*
- * X509_set_pubkey of OpenSSL 3.0 encodes the key and decodes it again, which is most of the time of issuing.
- * A P-256 key is set as its point instead (RFC 5480 section 2). The certificate can then be signed and
- * written, but X509_get0_pubkey does not return the key.
+ * X509_set_pubkey of OpenSSL 3.0 encodes the key and decodes it again, which is most of the time of
+ * issuing. A P-256 key is set as its point instead (RFC 5480 section 2). The certificate can then
+ * be signed and written, but X509_get0_pubkey does not return the key.
  */
 static struct err *set_public_key(X509 *cert, EVP_PKEY *key)
 {

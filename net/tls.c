@@ -152,7 +152,8 @@ struct err *openssl_text_certs(struct bytes pem, const char *name, STACK_OF(X509
 	return read_certs(bio, name, ret_certs);
 }
 
-/* OpenSSL 3.0 takes a millisecond to find the type of a key. That of our own keys is named by their first line. */
+/* OpenSSL 3.0 takes a millisecond to find the type of a key. That of our own keys is named by their
+ * first line. */
 static EVP_PKEY *read_key(BIO *bio)
 {
 	unsigned char *der;

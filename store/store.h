@@ -262,7 +262,8 @@ struct store_watch_config {
 	 * of its range. */
 	struct store_watch_value only;
 	int64_t start_revision; /* First revision to deliver; 0 = the next one. */
-	/* A start that is more revisions than this before the windows ends the watch as COMPACTED; 0 = no limit. */
+	/* A start that is more revisions than this before the windows ends the watch as COMPACTED;
+	 * 0 = no limit. */
 	int64_t history_max;
 	bool prev; /* Deliver previous key-values. */
 	bool no_put, no_delete;

@@ -3,9 +3,9 @@
  * Step: selects the master that an agent connects to.
  *
  * Agents begin with a random master, which distributes them. After the loss of a master its agents
- * connect to a random other one after a short random delay, so that they do not all arrive at once. Each
- * master is tried once without back-off, since one available master is enough; the delay doubles
- * only after all have failed.
+ * connect to a random other one after a short random delay, so that they do not all arrive at once.
+ * Each master is tried once without back-off, since one available master is enough; the delay
+ * doubles only after all have failed.
  *
  * A machine that is gone does not accept the TCP connection, which the kernel of a present one does
  * at once. So the time for that is short, and the time for the TLS handshake and the Welcome long:

@@ -6,8 +6,8 @@
  *   connect -> Hello -> (Welcome) -> requests and heartbeats -> down -> wait -> connect
  *
  * The link is closed and the next master tried (choice.c) if there is no connection or Welcome in
- * time, if a heartbeat is not answered, if the master has no contact with the leader, or if it names one with fewer sessions. calls.c
- * and watches.c handle the loss for their requests.
+ * time, if a heartbeat is not answered, if the master has no contact with the leader, or if it
+ * names one with fewer sessions. calls.c and watches.c handle the loss for their requests.
  */
 #define LOG_COMPONENT "session"
 #include <stdatomic.h>
@@ -23,7 +23,8 @@
 #define CA_REPORT_MS 500
 #define CA_RETRY_MS  15000
 #define SENT_CALLS   256
-/* After a move that failed. Masters do not know that a node cannot reach one of them, and keep asking. */
+/* After a move that failed. Masters do not know that a node cannot reach one of them, and keep
+ * asking. */
 #define MOVE_PAUSE_MS (10 * 60 * 1000)
 
 static void run_queue(struct loop_later *later);

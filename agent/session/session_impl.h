@@ -31,7 +31,8 @@ struct session {
 	const struct link_maker *links;
 	struct connect_limit *connects;
 	struct connect_place connecting;
-	/* It has begun to connect once. Calls do not time out before: thousands of hollow nodes wait for each other. */
+	/* It has begun to connect once. Calls do not time out before: thousands of hollow nodes
+	 * wait for each other. */
 	bool has_tried;
 	char *masters_file; /* NULL = none. */
 	bool masters_saved; /* Since the start. */

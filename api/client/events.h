@@ -39,7 +39,8 @@ void events_close(struct events *e);
  */
 #define EVENTS_SENDERS 64
 void events_set_parallel(struct events *e, void (*on_room)(void *data), void *data);
-/* Whether the caller should start no more work. The queue still takes EVENTS_RESERVE Events, for the work in progress. */
+/* Whether the caller should start no more work. The queue still takes EVENTS_RESERVE Events, for
+ * the work in progress. */
 #define EVENTS_RESERVE 1000
 bool events_full(const struct events *e);
 /* All strings are copied. */

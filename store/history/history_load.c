@@ -2,9 +2,10 @@
 /*
  * Io: loads the state from the meta row and all other rows.
  *
- * The live row of a key is the newest one. The table is read forwards, and each row replaces the previous one of its
- * key: backwards, the kernel would not read ahead, which takes several times as long when the file is not in the page cache.
- * Then the live rows are inserted into the tree in key order.
+ * The live row of a key is the newest one. The table is read forwards, and each row replaces the
+ * previous one of its key: backwards, the kernel would not read ahead, which takes several times as
+ * long when the file is not in the page cache. Then the live rows are inserted into the tree in key
+ * order.
  */
 #include "base/progress.h"
 #include "store/history/history_sql.h"

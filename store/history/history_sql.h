@@ -12,8 +12,9 @@
 
 /*
  * An index page is written once for each transaction, however many of its rows are in it: 5,000
- * rows in one transaction take half the time of 650 at a time. So a busy writer collects rows for longer,
- * and has a page cache that holds their pages until the commit. A quiet one returns that memory.
+ * rows in one transaction take half the time of 650 at a time. So a busy writer collects rows for
+ * longer, and has a page cache that holds their pages until the commit. A quiet one returns that
+ * memory.
  */
 struct history_pace {
 	uint64_t delay_ms;     /* Rows wait at most so long, */

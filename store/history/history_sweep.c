@@ -9,8 +9,8 @@
  * size of the store.
  *
  * A slice is one transaction of at most SWEEP_ROWS rows, on the writer's thread between two
- * batches. Under steady load it runs only after a batch, and then passes twice as many rows as that has added, so that it
- * catches up.
+ * batches. Under steady load it runs only after a batch, and then passes twice as many rows as that
+ * has added, so that it catches up.
  */
 #include "store/history/history_sql.h"
 

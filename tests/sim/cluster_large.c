@@ -5,7 +5,8 @@
  *   masters fail, one at a time, while a user writes and scales: no node and no pod is lost
  *   some nodes are lost, and a master meanwhile: their pods are replaced in time
  *   most nodes of a zone, a whole zone or all nodes are lost: evictions slow down or stop
- *   everything is repaired: each pod runs once, and every master has its share of sessions and all writes of the user
+ *   everything is repaired: each pod runs once, and every master has its share of sessions and
+ *       all writes of the user
  *
  * What must hold meanwhile is in cluster_health.h and cluster_rules.h.
  */

@@ -331,7 +331,8 @@ static struct change compare_structs(struct arena *a, const struct apply_schema 
 		shown++;
 		if (x.there && y.there && x.v == NULL && y.v == NULL)
 			continue;
-		/* Most writes leave spec or status as they are, which is much faster to see this way. */
+		/* Most writes leave spec or status as they are, which is much faster to see this
+		 * way. */
 		if (p->type.message->kind != 0 && x.there && y.there && x.v != NULL &&
 		    y.v != NULL && value_equal(a, x.v, y.v))
 			continue;

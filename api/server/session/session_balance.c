@@ -2,8 +2,8 @@
 /*
  * Step: evens out the sessions of masters.
  *
- * A master that returns after a failure has no sessions. If the others kept theirs, the next failure would put
- * most of them, and their memory, on one master.
+ * A master that returns after a failure has no sessions. If the others kept theirs, the next
+ * failure would put most of them, and their memory, on one master.
  *
  * Each master that has more sessions sends the difference divided by the number of masters. So all
  * end up with the average, although they decide independently.

@@ -53,7 +53,8 @@ struct session_pace session_table_pace(const struct session_table *t);
 /* Appends the report of this master's sessions for the others, of which there are `masters` with it. */
 void session_table_pack_load(struct session_table *t, const char *master, uint32_t masters,
 			     struct buf *out);
-/* Takes in a report of another master: its sessions, or the usage of a node. PROTOCOL: it is malformed. */
+/* Takes in a report of another master: its sessions, or the usage of a node. PROTOCOL: it is
+ * malformed. */
 struct err *session_table_receive(struct session_table *t, struct bytes report,
 				  uint64_t now_ms) MUST_CHECK;
 /* The master to which an agent that has sent a heartbeat is to move; "" for none. */

@@ -40,9 +40,9 @@ static bool has_one_object(const struct api_request *r)
 }
 
 /*
- * Each watch that starts before the store's windows reads the changes of all objects since then from disk.
- * When a master is lost while many pods change, that would take minutes for all of its nodes. They list
- * again instead where a list costs only its result.
+ * Each watch that starts before the store's windows reads the changes of all objects since then
+ * from disk. When a master is lost while many pods change, that would take minutes for all of its
+ * nodes. They list again instead where a list costs only its result.
  */
 static bool prefers_list(const struct api_request *r, const struct selector *sel)
 {

@@ -36,7 +36,8 @@ void fake_run(struct fake *f, uint64_t ms);
 /* ---- Actions of the master ---- */
 void fake_welcome(struct fake *f, bool contact);
 void fake_beat(struct fake *f, uint64_t sequence, bool contact);
-/* Reports the masters m1 to m3, asks to move to one, and waits for the longest delay before a new link. */
+/* Reports the masters m1 to m3, asks to move to one, and waits for the longest delay before a new
+ * link. */
 void fake_ask_to_move(struct fake *f, const char *master);
 void fake_answer(struct fake *f, uint64_t id, unsigned status, struct bytes body, bool end);
 void fake_down(struct fake *f);
