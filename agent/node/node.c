@@ -370,7 +370,8 @@ static void on_check(struct clock_timer *t)
 {
 	struct node *n = container_of(t, struct node, check_timer);
 
-	clock_timer_start(t, CHECK_MS);
+	/* Nodes that started together would otherwise send their periodic reports at the same moment. */
+	clock_timer_start(t, CHECK_MS - clock_random(n->config.clock) % (CHECK_MS / 10));
 	tick_status(n);
 }
 

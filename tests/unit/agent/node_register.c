@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An agent registers its Node when it starts, but not while it is running. */
+#include <limits.h>
+
 #include "agent/node/node.h"
 #include "tests/lib/fake_client.h"
 #include "tests/lib/test.h"
@@ -144,4 +146,41 @@ TEST(node_register, a_new_connection_ends_the_wait_after_failures)
 	stop_agent(&t);
 	fake_client_deinit(&t.client);
 	fake_clock_deinit(&t.clock);
+}
+
+static const char *read_heartbeat_time(struct agents *t, struct arena *a)
+{
+	const struct value *node = fake_client_get(&t->client, a, "nodes", "", "n1");
+
+	return value_cstr(a, value_get(value_at(value_path(node, "status.conditions"), 0),
+				       "lastHeartbeatTime"));
+}
+
+TEST(node_register, nodes_that_start_together_report_at_different_times)
+{
+	int first = INT_MAX, last = 0;
+
+	for (uint64_t node = 0; node < 30; node++) {
+		struct agents t = { 0 };
+		scoped_arena a = { 0 };
+		const char *before;
+		int second = 20;
+
+		arena_init(&a, 0);
+		fake_clock_init(&t.clock, test_seed() + node);
+		fake_client_init(&t.client, &t.clock);
+		run(&t, 1); /* A time of 0 means that no report was sent. */
+		start_agent(&t);
+		run(&t, 19000);
+		before = read_heartbeat_time(&t, &a);
+		for (; second < 400 && strcmp(read_heartbeat_time(&t, &a), before) == 0; second++)
+			run(&t, 1000);
+		first = min(first, second);
+		last = max(last, second);
+		stop_agent(&t);
+		fake_client_deinit(&t.client);
+		fake_clock_deinit(&t.clock);
+	}
+	CHECK(first >= 300 && last <= 312);
+	CHECK(last - first >= 3);
 }
