@@ -7,9 +7,10 @@
  *     |     |'-+- webhooks, behind a barrier
  *     '-BARRIER'<---------'
  *
- * The first round reads this member's memory, which may be stale: instead of reporting its errors,
- * the write waits for a barrier (ReadIndex) and starts a second round. After a conflict the write
- * is repeated, at most ROUNDS_MAX times.
+ * The first round reads this member's memory, which may be stale; only the commit would notice.
+ * So instead of answering without a commit (an error, no change, a dry run), the write waits for a
+ * barrier (ReadIndex) and starts a second round. After a conflict the write is repeated, at most
+ * ROUNDS_MAX times.
  *
  * Webhooks are only called with current state, so their refusal is final. After mutating webhooks
  * the write is prepared again with their object, provided that the stored object is still the one
@@ -137,11 +138,16 @@ static void submit_commit(struct write_run *w)
 	store_write_submit(api_store(w->r->server), &w->store_write);
 }
 
+static bool skips_commit(const struct write_run *w)
+{
+	return w->done || w->r->options.dry_run;
+}
+
 static void store_object(struct write_run *w)
 {
 	struct api_request *r = w->r;
 
-	if (w->done || r->options.dry_run) {
+	if (skips_commit(w)) {
 		w->write->respond(r, r->old_revision);
 		end_write(w);
 		return;
@@ -321,7 +327,7 @@ static void prepare_commit(struct write_run *w)
 		webhooks_call(r, on_webhooks_done, w);
 	} else if (w->fresh && e != NULL) {
 		fail_write(w, e);
-	} else if (e != NULL || webhooks_wait(r, e)) {
+	} else if (e != NULL || webhooks_wait(r, e) || (!w->fresh && skips_commit(w))) {
 		err_free(e);
 		wait_for_barrier(w);
 	} else {
