@@ -46,7 +46,7 @@ static void remove_images(struct cache *c, struct node_info *n)
 static void add_images(struct cache *c, struct node_info *n)
 {
 	if (n->node->image_count > 0)
-		n->images = mem_zalloc(n->node->image_count * sizeof(*n->images));
+		n->images = mem_zalloc(n->node->image_count * sizeof(struct image_state *));
 	for (uint32_t i = 0; i < n->node->image_count; i++) {
 		const struct node_image *image = &n->node->images[i];
 		struct image_state *s = map_get_u64(&c->images, (uintptr_t)image->name);

@@ -406,13 +406,13 @@ static int member_order(const void *a, const void *b)
  * may send tens of thousands of keys, so duplicates are found by sorting. */
 static bool *find_repeated(struct arena *a, struct value *v)
 {
-	struct member **order = arena_alloc(a, (v->len + 1) * sizeof(*order));
+	struct member **order = arena_alloc(a, (v->len + 1) * sizeof(struct member *));
 	bool *drop = arena_zalloc(a, v->len + 1);
 	struct member *first;
 
 	for (uint32_t i = 0; i < v->len; i++)
 		order[i] = &v->members[i];
-	qsort(order, v->len, sizeof(*order), member_order);
+	qsort(order, v->len, sizeof(struct member *), member_order);
 	first = v->len > 0 ? order[0] : NULL;
 	for (uint32_t i = 1; i < v->len; i++) {
 		if (!bytes_eq(member_key(first), member_key(order[i]))) {
