@@ -301,10 +301,8 @@ static bool write_failed(struct history *h, const struct write_job *out)
 	}
 	if (!out->durable || out->durable_done)
 		return false;
-	loop_timer_start(
-		&h->timer,
-		history_pace_quiet
-			.delay_ms); /* A reader prevented the checkpoint from completing. */
+	/* A reader prevented the checkpoint from completing. */
+	loop_timer_start(&h->timer, history_pace_quiet.delay_ms);
 	return true;
 }
 

@@ -70,7 +70,7 @@ static const char *self_name(const struct store_status *st)
 	return "";
 }
 
-static void send_view(struct session *s, bool welcome, uint64_t sequence)
+static void send_view(struct session *s, bool welcome, uint64_t sequence, const char *move_to)
 {
 	Tripod__V1__MasterMessage m = TRIPOD__V1__MASTER_MESSAGE__INIT;
 	Tripod__V1__HeartbeatAnswer beat = TRIPOD__V1__HEARTBEAT_ANSWER__INIT;
@@ -78,16 +78,11 @@ static void send_view(struct session *s, bool welcome, uint64_t sequence)
 	Tripod__V1__Master masters[MASTERS_MAX], *list[MASTERS_MAX];
 	Tripod__V1__ClusterView view;
 	struct store_status st;
-	char move_to[SESSION_BALANCE_NAME_MAX] = "";
 
-	/* The first heartbeat comes with the Hello, before the agent has resumed its watches. */
-	if (!welcome && s->beats++ > 0)
-		session_table_take_move(s->server->config.sessions, loop_now_ms(s->call->loop),
-					move_to);
-	beat.move_to = move_to;
 	store_status_get(s->server->config.store, &st);
 	fill_view(s, &st, masters, list, &view);
 	beat.sequence = sequence;
+	beat.move_to = (char *)move_to;
 	beat.view = hello.view = &view;
 	hello.master = (char *)self_name(&st);
 	hello.heartbeat_ms = session_table_pace(s->server->config.sessions).beat_ms;
@@ -151,7 +146,7 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 		.certificate_expires_s = s->call->peer->not_after_s,
 	};
 	session_table_add(s->server->config.sessions, &s->entry);
-	send_view(s, true, 0);
+	send_view(s, true, 0, "");
 	return NULL;
 }
 
@@ -186,6 +181,19 @@ static struct err *handle_usage(struct session *s, const Tripod__V1__Usage *m)
 	return NULL;
 }
 
+static void handle_heartbeat(struct session *s, const Tripod__V1__Heartbeat *m)
+{
+	struct session_table *table = s->server->config.sessions;
+	char move_to[SESSION_BALANCE_NAME_MAX] = "";
+
+	/* The first heartbeat comes with the Hello, before the agent has resumed its watches. */
+	if (s->entry.heard)
+		session_table_take_move(table, loop_now_ms(s->call->loop), move_to);
+	session_table_report(table, &s->entry, m->ready, m->pods, m->ca);
+	session_request_check(s);
+	send_view(s, false, m->sequence, move_to);
+}
+
 static struct err *handle_message(struct session *s, const Tripod__V1__AgentMessage *m)
 {
 	if (m->hello != NULL)
@@ -198,12 +206,8 @@ static struct err *handle_message(struct session *s, const Tripod__V1__AgentMess
 		session_request_cancel(s, m->cancel->id);
 	if (m->usage != NULL)
 		return handle_usage(s, m->usage);
-	if (m->heartbeat != NULL) {
-		session_table_report(s->server->config.sessions, &s->entry, m->heartbeat->ready,
-				     m->heartbeat->pods, m->heartbeat->ca);
-		session_request_check(s);
-		send_view(s, false, m->heartbeat->sequence);
-	}
+	if (m->heartbeat != NULL)
+		handle_heartbeat(s, m->heartbeat);
 	return NULL;
 }
 

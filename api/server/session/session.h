@@ -26,9 +26,8 @@ struct session {
 	size_t request_count;
 	size_t body_bytes; /* Of requests in flight. */
 	uint64_t last_id;
-	uint64_t beats; /* Heartbeats so far. */
-	bool blocked;   /* The stream is full: responses are paused. */
-	bool paused;    /* Too many bytes of requests: reading is paused. */
+	bool blocked; /* The stream is full: responses are paused. */
+	bool paused;  /* Too many bytes of requests: reading is paused. */
 };
 
 extern const struct grpc_service api_agent_service;

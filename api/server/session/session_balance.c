@@ -5,8 +5,8 @@
  * A master that returns after a failure has no sessions. If the others kept theirs, the next
  * failure would put most of them, and their memory, on one master.
  *
- * Each master that has more sessions sends the difference divided by the number of masters. So all
- * end up with the average, although they decide independently.
+ * A master sends agents to each one that has fewer sessions: the difference divided by the number of
+ * masters. So all end up with the average, although they decide independently.
  */
 #include "api/server/session/session_balance.h"
 

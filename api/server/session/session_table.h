@@ -50,7 +50,7 @@ struct usage_table *session_table_usage(const struct session_table *t);
 bool session_table_keeps(struct session_table *t, bool ready, uint64_t now_ms);
 struct session_pace session_table_pace(const struct session_table *t);
 
-/* Appends the report of this master's sessions for the others, of which there are `masters` with it. */
+/* Appends the report of this master's sessions. `masters`: their number in the cluster. */
 void session_table_pack_load(struct session_table *t, const char *master, uint32_t masters,
 			     struct buf *out);
 /* Takes in a report of another master: its sessions, or the usage of a node. PROTOCOL: it is

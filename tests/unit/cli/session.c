@@ -432,6 +432,29 @@ TEST(session_table, agents_stay_during_an_election_and_leave_a_lonely_master)
 	session_table_free(t);
 }
 
+TEST(session_table, reads_the_reports_of_other_masters)
+{
+	struct session_table *t = session_table_new(0), *other = session_table_new(0);
+	struct session_entry entries[90] = { 0 };
+	char move_to[SESSION_BALANCE_NAME_MAX];
+	scoped_buf report = { 0 };
+
+	CHECK_ERR(session_table_receive(t, BYTES("\xff", 1), 0), ERR_PROTOCOL);
+	CHECK_ERR(session_table_receive(t, BYTES(NULL, 0), 0), ERR_PROTOCOL);
+	for (size_t i = 0; i < ARRAY_SIZE(entries); i++)
+		session_table_add(t, &entries[i]);
+	session_table_pack_load(other, "m2", 3, &report);
+	CHECK_OK(session_table_receive(t, buf_bytes(&report), 0));
+	for (int i = 0; i <= 30; i++) {
+		session_table_take_move(t, 0, move_to);
+		CHECK_STR(move_to, i < 30 ? "m2" : "");
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(entries); i++)
+		session_table_remove(t, &entries[i]);
+	session_table_free(other);
+	session_table_free(t);
+}
+
 /* All pending requests end with the stream. */
 TEST(agent_session, lost_connections_end_pending_requests)
 {
