@@ -11,21 +11,11 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/stored_pod.h"
 #include "api/machinery/quantity.h"
-#include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/session_table.h"
 #include "api/server/session/usage.h"
-#include "api/server/verbs/prefix_state.h"
 #include "api/server/verbs/verbs.h"
-#include "base/map.h"
-
-struct answer {
-	struct api_request *r;
-	bool pods;          /* Otherwise nodes. */
-	struct type object; /* Pod or Node. */
-	struct map nodes;   /* Node -> struct usage, a reference. */
-};
 
 /* ---- values ---- */
 
@@ -87,50 +77,47 @@ static struct value new_metrics(struct api_request *r, struct bytes stored, cons
 
 /* ---- measurements ---- */
 
-/* The measurement stays the same during a request. */
-static const struct usage *find_usage(struct answer *s, struct bytes node)
+/* Returns a reference; NULL: there is no recent measurement. */
+static struct usage *find_usage(struct api_request *r, struct bytes node)
 {
-	struct usage *u = map_get(&s->nodes, node);
-	const char *name;
-
-	if (u != NULL || node.len == 0 || s->r->server->config.sessions == NULL)
-		return u;
-	name = arena_strndup(s->r->a, (const char *)node.data, node.len);
-	u = usage_table_get(session_table_usage(s->r->server->config.sessions), name,
-			    loop_now_ms(s->r->loop));
-	if (u != NULL)
-		map_set(&s->nodes, BYTES_STR(name), u);
-	return u;
+	if (node.len == 0 || r->server->config.sessions == NULL)
+		return NULL;
+	return usage_table_get(session_table_usage(r->server->config.sessions),
+			       arena_strndup(r->a, (const char *)node.data, node.len),
+			       loop_now_ms(r->loop));
 }
 
-static bool node_metrics(struct answer *s, struct bytes stored, const char *name, struct value *ret)
+/* Namespace and name are the end of the key: "/registry/pods/ns/name". Returns the name. */
+static const char *split_key(struct arena *a, const struct store_kv *kv, const char **ret_ns)
 {
-	const struct usage *u = find_usage(s, BYTES_STR(name));
+	struct bytes key = store_kv_key(kv);
+	char *path = arena_strndup(a, (const char *)key.data, key.len);
+	char *name = strrchr(path, '/');
+
+	*name++ = '\0';
+	if (ret_ns != NULL)
+		*ret_ns = strrchr(path, '/') + 1;
+	return name;
+}
+
+static bool make_node_metrics(struct api_request *r, const struct store_kv *kv, struct value *ret)
+{
+	const char *name = split_key(r->a, kv, NULL);
+	struct usage *u = find_usage(r, BYTES_STR(name));
 
 	if (u == NULL)
 		return false;
-	*ret = new_metrics(s->r, stored, "", name, u);
-	set_usage(s->r->a, ret, u->cpu_nano, u->memory_kib);
+	*ret = new_metrics(r, store_kv_value(kv), "", name, u);
+	set_usage(r->a, ret, u->cpu_nano, u->memory_kib);
+	usage_unref(u);
 	return true;
 }
 
-/* Pod: status 3 with phase 1. */
-static bool pod_metrics(struct answer *s, struct bytes stored, const char *ns, const char *name,
-			struct value *ret)
+static void set_containers(struct arena *a, struct value *metrics,
+			   const struct usage_container *containers, size_t count)
 {
-	struct bytes pod = codec_envelope_message(stored);
-	const struct usage *u = find_usage(s, stored_pod_node_name(stored));
-	const struct usage_container *containers = NULL;
-	struct arena *a = s->r->a;
-	struct value *list;
-	size_t count;
+	struct value *list = value_need_list(a, metrics, "containers");
 
-	if (u != NULL && bytes_eq_str(wire_payload(wire_payload(pod, 3), 1), "Running"))
-		containers = usage_find_pod(u, ns, name, &count);
-	if (containers == NULL)
-		return false;
-	*ret = new_metrics(s->r, stored, ns, name, u);
-	list = value_need_list(a, ret, "containers");
 	for (size_t i = 0; i < count; i++) {
 		struct value one = value_object();
 
@@ -139,45 +126,49 @@ static bool pod_metrics(struct answer *s, struct bytes stored, const char *ns, c
 		set_usage(a, &one, containers[i].cpu_nano, containers[i].memory_kib);
 		value_append(a, list, one);
 	}
-	return true;
 }
 
-/* Namespace and name are the end of the key: "/registry/pods/ns/name". */
-static bool make_metrics(struct answer *s, const struct store_kv *kv, struct value *ret)
+/* Pod: status 3 with phase 1. */
+static bool make_pod_metrics(struct api_request *r, const struct store_kv *kv, struct value *ret)
 {
-	struct bytes key = store_kv_key(kv);
-	char *path = arena_strndup(s->r->a, (const char *)key.data, key.len);
-	char *name = strrchr(path, '/'), *ns;
+	struct bytes stored = store_kv_value(kv), pod = codec_envelope_message(stored);
+	struct usage *u = find_usage(r, stored_pod_node_name(stored));
+	const char *ns, *name = split_key(r->a, kv, &ns);
+	const struct usage_container *containers = NULL;
+	size_t count;
 
-	*name++ = '\0';
-	if (!s->pods)
-		return node_metrics(s, store_kv_value(kv), name, ret);
-	ns = strrchr(path, '/') + 1;
-	return pod_metrics(s, store_kv_value(kv), ns, name, ret);
+	if (u != NULL && bytes_eq_str(wire_payload(wire_payload(pod, 3), 1), "Running"))
+		containers = usage_find_pod(u, ns, name, &count);
+	if (containers != NULL) {
+		*ret = new_metrics(r, stored, ns, name, u);
+		set_containers(r->a, ret, containers, count);
+	}
+	usage_unref(u);
+	return containers != NULL;
 }
 
 /* ---- requests ---- */
 
-static const char *object_key(struct answer *s, const char *name)
+/* name: NULL for the prefix of all objects in the request's namespace. */
+static const char *make_key(struct api_request *r, struct type t, const char *name)
 {
 	scoped_buf key = { 0 };
 
-	kind_storage_key(s->object.schema, type_kind(s->object), s->r->at.ns, name, &key);
-	return arena_strndup(s->r->a, (const char *)key.data, key.len);
+	kind_storage_key(t.schema, type_kind(t), r->at.ns, name, &key);
+	return arena_strndup(r->a, (const char *)key.data, key.len);
 }
 
-static void get_metrics(struct answer *s)
+static void get_metrics(struct api_request *r, const struct list_source *source)
 {
-	struct api_request *r = s->r;
-	struct store_kv *kv =
-		store_get_now(api_store(r->server), BYTES_STR(object_key(s, r->at.name)), NULL);
+	struct store_kv *kv = store_get_now(api_store(r->server),
+					    BYTES_STR(make_key(r, source->type, r->at.name)), NULL);
 	struct value v;
 
 	if (kv == NULL)
 		respond_error(r, status_not_found("", r->at.resource, r->at.name));
-	else if (make_metrics(s, kv, &v))
+	else if (source->derive(r, kv, &v))
 		respond_object(r, 200, r->type, &v, 0);
-	else if (s->pods)
+	else if (strcmp(r->at.resource, "pods") == 0)
 		respond_error(r,
 			      status_not_found("metrics.k8s.io", "podmetrics",
 					       arena_printf(r->a, "%s/%s", r->at.ns, r->at.name)));
@@ -186,59 +177,18 @@ static void get_metrics(struct answer *s)
 	store_kv_unref(kv);
 }
 
-static void list_metrics(struct answer *s)
-{
-	struct api_request *r = s->r;
-	const struct schema_kind *kind = type_kind(s->object);
-	struct value list = value_object();
-	struct value *items = value_need_list(r->a, &list, "items");
-	struct store_range_result stored;
-	struct selector *selector;
-	struct arena scratch;
-	struct err *e = selector_parse(r->a, s->object.schema, kind, r->at.label_selector,
-				       r->at.field_selector, r->at.ns, &selector);
-
-	if (e != NULL) {
-		respond_error(r, e);
-		return;
-	}
-	arena_init(&scratch, 0);
-	prefix_range(api_store(r->server), r->a, object_key(s, NULL), &stored);
-	for (size_t i = 0; i < stored.kv_count; i++) {
-		struct value one;
-
-		if (selector_match_stored(selector, s->object.schema, kind,
-					  store_kv_value(stored.kvs[i]), &scratch) &&
-		    make_metrics(s, stored.kvs[i], &one))
-			value_append(r->a, items, one);
-		arena_reset(&scratch);
-		store_kv_unref(stored.kvs[i]);
-	}
-	arena_deinit(&scratch);
-	respond_list(r,
-		     s->pods ? type_builtin(K8S_METRICS_V1BETA1_POD_METRICS_LIST)
-			     : type_builtin(K8S_METRICS_V1BETA1_NODE_METRICS_LIST),
-		     &list);
-}
-
 void resource_metrics_run(struct api_request *r)
 {
 	bool pods = strcmp(r->at.resource, "pods") == 0;
-	struct answer s = { .r = r,
-			    .pods = pods,
-			    .object = pods ? type_builtin(K8S_CORE_V1_POD)
-					   : type_builtin(K8S_CORE_V1_NODE) };
-	struct bytes key;
-	size_t pos = 0;
-	void *found;
+	struct type stored = type_builtin(pods ? K8S_CORE_V1_POD : K8S_CORE_V1_NODE);
+	const struct list_source source = { .type = stored,
+					    .prefix = make_key(r, stored, NULL),
+					    .derive = pods ? make_pod_metrics : make_node_metrics };
 
 	if (strcmp(r->at.verb, "get") == 0)
-		get_metrics(&s);
+		get_metrics(r, &source);
 	else if (strcmp(r->at.verb, "list") == 0)
-		list_metrics(&s);
+		list_respond_derived(r, source);
 	else
 		respond_error(r, api_no_such_method());
-	while (map_next(&s.nodes, &pos, &key, &found))
-		usage_unref(found);
-	map_deinit(&s.nodes);
 }

@@ -120,6 +120,13 @@ static const char *served_version(const struct api_request *r, struct type t,
 	return strcmp(type_group(t), "meta.k8s.io") == 0 ? "v1" : type_api_version(t, text);
 }
 
+void api_set_revision(struct api_request *r, struct value *object, uint64_t revision)
+{
+	if (revision != 0)
+		value_set(r->a, value_need_object(r->a, object, "metadata"), "resourceVersion",
+			  value_str(arena_printf(r->a, "%llu", (unsigned long long)revision)));
+}
+
 /* Encodes a tree as negotiated: JSON or YAML text, or protobuf in its envelope. */
 static void encode_tree(struct api_request *r, struct type t, struct value *v, uint64_t revision,
 			struct buf *out)
@@ -133,10 +140,7 @@ static void encode_tree(struct api_request *r, struct type t, struct value *v, u
 
 	switch (r->out) {
 	case MEDIA_PROTOBUF:
-		if (revision != 0)
-			value_set(r->a, value_need_object(r->a, v, "metadata"), "resourceVersion",
-				  value_str(arena_printf(r->a, "%llu",
-							 (unsigned long long)revision)));
+		api_set_revision(r, v, revision);
 		codec_storage_write(t, api_version, v, out);
 		return;
 	case MEDIA_YAML:
@@ -221,9 +225,7 @@ static void encode_shaped(struct api_request *r, struct value *object, uint64_t 
 {
 	struct value shaped;
 
-	if (revision != 0)
-		value_set(r->a, value_need_object(r->a, object, "metadata"), "resourceVersion",
-			  value_str(arena_printf(r->a, "%llu", (unsigned long long)revision)));
+	api_set_revision(r, object, revision);
 	if (r->shape == SHAPE_TABLE) {
 		write_table(r, revision, object, 1, out);
 		return;
@@ -429,8 +431,7 @@ static struct err *encode_by_tree(struct api_request *r, const struct store_kv *
 		codec_json_write(t, &v, &options, out);
 		return NULL;
 	}
-	value_set(r->a, value_need_object(r->a, &v, "metadata"), "resourceVersion",
-		  value_str(arena_printf(r->a, "%lld", (long long)kv->mod_revision)));
+	api_set_revision(r, &v, (uint64_t)kv->mod_revision);
 	codec_protobuf_write(t, &v, envelope ? &message : out);
 	if (envelope)
 		codec_envelope_write(api_version, type_name(t), buf_bytes(&message), out);

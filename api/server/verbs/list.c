@@ -71,14 +71,42 @@ void list_run_continue(struct list_run *l)
 
 /* ---- the page ---- */
 
-static bool match_selector(struct list_run *l, const struct store_kv *kv)
+/* The object is kept in its storage encoding, which needs much less memory than a tree. */
+static struct store_kv *derive_item(struct list_run *l, const struct store_kv *kv)
 {
-	bool yes =
-		l->selector == NULL || selector_match_stored(l->selector, l->r->schema, l->r->kind,
-							     store_kv_value(kv), &l->scratch);
+	struct api_request *r = l->r;
+	struct arena *keep = r->a;
+	char api_version[API_VERSION_MAX];
+	scoped_buf encoded = { 0 };
+	struct value v;
+	bool exists;
 
+	r->a = &l->scratch;
+	exists = l->source.derive(r, kv, &v);
+	r->a = keep;
+	if (!exists)
+		return NULL;
+	codec_storage_write(r->type, type_api_version(r->type, api_version), &v, &encoded);
+	return store_kv_new(BYTES(NULL, 0), buf_bytes(&encoded));
+}
+
+/* Takes the reference, and returns one to the item of the list. NULL: the object is left out. */
+static struct store_kv *select_item(struct list_run *l, struct store_kv *kv)
+{
+	bool derived = l->source.derive != NULL;
+	const struct schema *schema = derived ? l->source.type.schema : l->r->schema;
+	const struct schema_kind *kind = derived ? type_kind(l->source.type) : l->r->kind;
+	struct store_kv *item = NULL;
+
+	if (l->selector == NULL && !derived)
+		return kv;
+	list_run_charge(l, kv);
+	if (l->selector == NULL ||
+	    selector_match_stored(l->selector, schema, kind, store_kv_value(kv), &l->scratch))
+		item = derived ? derive_item(l, kv) : store_kv_ref(kv);
 	arena_reset(&l->scratch);
-	return yes;
+	store_kv_unref(kv);
+	return item;
 }
 
 static void on_converted(struct conversion *c, struct err *e)
@@ -122,18 +150,17 @@ static bool filter_page(struct list_run *l)
 
 	l->slice_left = LIST_SLICE_BYTES;
 	for (; l->seen < l->kv_count && (limit <= 0 || (int64_t)l->kept < limit); l->seen++) {
+		struct store_kv *item;
+
 		if (l->slice_left == 0) {
 			list_run_continue(l);
 			return false;
 		}
 		if (start_conversion(l))
 			return false;
-		if (l->selector != NULL)
-			list_run_charge(l, l->kvs[l->seen]);
-		if (match_selector(l, l->kvs[l->seen]))
-			l->kvs[l->kept++] = l->kvs[l->seen];
-		else
-			store_kv_unref(l->kvs[l->seen]);
+		item = select_item(l, l->kvs[l->seen]);
+		if (item != NULL)
+			l->kvs[l->kept++] = item;
 	}
 	if (l->seen < l->kv_count) {
 		l->next = continue_token_make(l->r->a, l->revision, store_kv_key(l->kvs[l->seen]),
@@ -360,6 +387,26 @@ void list_respond(struct api_request *r, const struct list_page *page)
 	l->revision = page->revision;
 	l->next = page->next;
 	l->remaining = page->remaining;
+	respond_page(l);
+}
+
+void list_respond_derived(struct api_request *r, struct list_source source)
+{
+	struct list_run *l = list_new(r);
+	struct store_range_result stored;
+	struct err *e =
+		selector_parse(r->a, source.type.schema, type_kind(source.type),
+			       r->at.label_selector, r->at.field_selector, r->at.ns, &l->selector);
+
+	if (e != NULL) {
+		list_run_fail(l, e);
+		return;
+	}
+	l->source = source;
+	r->options.limit = 0;
+	prefix_range(api_store(r->server), r->a, source.prefix, &stored);
+	set_range(l, &stored);
+	l->revision = 0;
 	respond_page(l);
 }
 

@@ -26,10 +26,11 @@ static void write_field(struct buf *out, unsigned number, struct bytes content)
  * encoder, writes empty strings too. */
 void list_protobuf_begin(const struct list_meta *list, struct buf *out)
 {
-	char revision[24];
+	char revision[24] = "";
 	scoped_buf meta = { 0 };
 
-	snprintf(revision, sizeof(revision), "%lld", (long long)list->revision);
+	if (list->revision != 0)
+		snprintf(revision, sizeof(revision), "%lld", (long long)list->revision);
 	write_field(&meta, 1, BYTES(NULL, 0));
 	write_field(&meta, 2, BYTES_STR(revision));
 	write_field(&meta, 3, list->next != NULL ? BYTES_STR(list->next) : BYTES(NULL, 0));

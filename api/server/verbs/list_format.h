@@ -14,7 +14,7 @@
  *   answer: list_protobuf_head, message, list_protobuf_tail
  */
 struct list_meta {
-	int64_t revision;
+	int64_t revision;  /* 0 = none. */
 	const char *next;  /* Continue token; NULL = the last page. */
 	int64_t remaining; /* -1 = unknown. */
 };

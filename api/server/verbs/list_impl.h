@@ -7,11 +7,13 @@
 #include "api/machinery/selector.h"
 #include "api/server/gzip.h"
 #include "api/server/server_impl.h"
+#include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
 
 struct list_run {
 	struct api_request *r;
 	struct selector *selector; /* NULL: all objects. */
+	struct list_source source; /* derive is NULL for a list of stored objects. */
 	struct store_barrier barrier;
 	struct store_read read;
 	struct buf out;
@@ -21,7 +23,7 @@ struct list_run {
 	size_t kept, seen;
 	size_t readable; /* So many objects are in a version that the request can read. */
 	struct conversion conversion;
-	int64_t revision;  /* Of the response. */
+	int64_t revision;  /* Of the response; 0 = none. */
 	int64_t exact;     /* Read at this revision; 0 = the current one. */
 	const char *start; /* First key, from a continue token; NULL = the whole collection. */
 	int64_t remaining; /* -1 = unknown. */

@@ -29,7 +29,9 @@ static const char *list_kind(struct api_request *r)
 
 static void write_list_meta(struct list_run *l)
 {
-	buf_printf(&l->out, "\"metadata\":{\"resourceVersion\":\"%lld\"", (long long)l->revision);
+	buf_add_str(&l->out, "\"metadata\":{");
+	if (l->revision != 0)
+		buf_printf(&l->out, "\"resourceVersion\":\"%lld\"", (long long)l->revision);
 	if (l->next != NULL) {
 		buf_printf(&l->out, ",\"continue\":\"%s\"", l->next);
 		if (l->remaining >= 0)
@@ -97,9 +99,7 @@ static struct err *write_item(struct list_run *l, struct buf *out)
 
 		e = decode_stored(r, store_kv_value(kv), &v);
 		if (e == NULL) {
-			value_set(
-				r->a, value_need_object(r->a, &v, "metadata"), "resourceVersion",
-				value_str(arena_printf(r->a, "%lld", (long long)kv->mod_revision)));
+			api_set_revision(r, &v, (uint64_t)kv->mod_revision);
 			table_write_row(r->a, &form, &v, out);
 		}
 	} else {
@@ -289,14 +289,15 @@ static void stream_pieces(struct api_request *r)
 	end_stream(l);
 }
 
-/* Are pieces of this list cached? Only for large, recently repeated lists of built-in kinds as
- * plain JSON. */
+/* Are pieces of this list cached? Only for large, recently repeated lists of stored objects of
+ * built-in kinds as plain JSON. */
 static bool is_cached(struct list_run *l)
 {
 	struct api_request *r = l->r;
 	size_t bytes = 0;
 
-	if (r->custom != NULL || r->shape != SHAPE_AS_IS || r->pretty || r->out != MEDIA_JSON)
+	if (r->custom != NULL || l->source.derive != NULL || r->shape != SHAPE_AS_IS || r->pretty ||
+	    r->out != MEDIA_JSON)
 		return false;
 	for (size_t i = 0; i < l->kv_count && bytes <= GZIP_BYTES_MIN; i++)
 		bytes += l->kvs[i]->value_len;

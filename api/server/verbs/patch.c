@@ -203,9 +203,7 @@ static struct err *patch_object(struct api_request *r, enum patch_form form,
 	scoped_buf shown = { 0 };
 	struct err *e;
 
-	if (revision != 0)
-		value_set(r->a, value_need_object(r->a, &v, "metadata"), "resourceVersion",
-			  value_str(arena_printf(r->a, "%lld", (long long)revision)));
+	api_set_revision(r, &v, (uint64_t)revision);
 	TRY(codec_json_form(r->a, r->type, &v));
 	e = apply_patch(r, form, r->type, &v);
 	if (e != NULL && form == FORM_JSON && e->code == ERR_INVALID) {

@@ -20,6 +20,18 @@ struct list_page {
 	int64_t remaining; /* -1 = unknown. */
 };
 void list_respond(struct api_request *r, const struct list_page *page);
+/*
+ * Responds with objects that are computed from stored ones of another kind, in slices. Such a list
+ * has one page, no resourceVersion, and is read from this member's memory. (list.c)
+ */
+struct list_source {
+	struct type type;   /* Of the stored objects; the request's selectors apply to these. */
+	const char *prefix; /* Of their keys. */
+	/* Computes an object of the request's type. False: there is none for this stored object.
+	 * Memory of r->a is freed after each object. */
+	bool (*derive)(struct api_request *r, const struct store_kv *kv, struct value *ret);
+};
+void list_respond_derived(struct api_request *r, struct list_source source);
 void verb_watch(struct api_request *r);
 void watch_abort_sockets(struct api_server *s); /* Aborts the watches over WebSockets. */
 /* Sets keys and value of a watch's cursor; bytes are borrowed from request and selector.

@@ -51,8 +51,7 @@ static void write_row(struct watch *w, struct value *object, int64_t revision,
 	struct table_form form = respond_table_form(r);
 
 	form.include_object = include_object;
-	value_set(r->a, value_need_object(r->a, object, "metadata"), "resourceVersion",
-		  value_str(arena_printf(r->a, "%lld", (long long)revision)));
+	api_set_revision(r, object, (uint64_t)revision);
 	table_write_begin(&form, (uint64_t)revision, !w->table_sent, out);
 	w->table_sent = true;
 	table_write_row(r->a, &form, object, out);

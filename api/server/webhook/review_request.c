@@ -11,6 +11,7 @@
 #include "api/machinery/patch/patch.h"
 #include "api/server/admission.h"
 #include "api/server/options.h"
+#include "api/server/respond.h"
 #include "api/server/verbs/subresource.h"
 #include "api/server/webhook/conversion.h"
 
@@ -63,9 +64,7 @@ static struct err *convert_for_webhook(const struct admission *ad, const struct 
 		return NULL;
 	}
 	*ret = value_copy(r->a, object);
-	if (revision != 0)
-		value_set(r->a, value_need_object(r->a, ret, "metadata"), "resourceVersion",
-			  value_str(arena_printf(r->a, "%lld", (long long)revision)));
+	api_set_revision(r, ret, (uint64_t)revision);
 	/* The options of a CONNECT have a single version. */
 	return ad->operation == OPERATION_CONNECT
 		       ? NULL
