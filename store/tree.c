@@ -5,7 +5,7 @@
  * A leaf has pointers to key-values; an inner node has, for each child, its lowest key-value, its
  * number of keys and the pointer. `low` is exact: a change of the lowest key of a subtree copies
  * the nodes above it anyway. So separators need no references of their own, and 200,000 keys cost
- * about 13 bytes each beyond the key-values.
+ * about 19 bytes each beyond the key-values.
  *
  * Nodes created in the current batch are modified in place. Everything that the published root may
  * still reach (older nodes, replaced key-values, the old root) is collected and freed by one
@@ -82,7 +82,7 @@ static struct tree_node *node_new(struct tree *t, uint32_t level)
 {
 	struct tree_node *n = mem_alloc(level == 0 ? sizeof(struct leaf) : sizeof(struct inner));
 
-	*n = (struct tree_node){ .batch = t->batch, .level = level };
+	*n = (struct tree_node){ .batch = t->batch, .level = (uint16_t)level };
 	return n;
 }
 
@@ -109,6 +109,7 @@ static struct tree_node *node_writable(struct tree *t, struct tree_node *n)
 		struct inner *to = inner_of(copy);
 
 		*copy = *n;
+		memcpy(to->hint, from->hint, n->count * sizeof(from->hint[0]));
 		memcpy(to->low, from->low, n->count * sizeof(from->low[0]));
 		memcpy(to->child, from->child, n->count * sizeof(from->child[0]));
 		memcpy(to->keys, from->keys, n->count * sizeof(from->keys[0]));
@@ -118,15 +119,55 @@ static struct tree_node *node_writable(struct tree *t, struct tree_node *n)
 	return copy;
 }
 
+/* The keys are sorted, so all share what the first and the last one share. */
+static void compute_hints(struct tree_node *n)
+{
+	struct store_kv *const *kvs = node_kvs(n);
+	struct bytes first = store_kv_key(kvs[0]), last = store_kv_key(kvs[n->count - 1]);
+	size_t len = min(min(first.len, last.len), (size_t)UINT16_MAX), prefix = 0;
+
+	while (prefix < len && first.data[prefix] == last.data[prefix])
+		prefix++;
+	n->prefix = (uint16_t)prefix;
+	for (uint32_t i = 0; i < n->count; i++)
+		node_hints(n)[i] = key_hint(store_kv_key(kvs[i]), prefix);
+}
+
+/* To be called when position i has a new key; the hints of the others must be valid. */
+static void update_hint(struct tree_node *n, uint32_t i)
+{
+	struct store_kv *const *kvs = node_kvs(n);
+	struct bytes key = store_kv_key(kvs[i]);
+
+	if (n->count > 1 &&
+	    bytes_has_prefix(key, key_prefix(store_kv_key(kvs[i > 0 ? i - 1 : 1]), n->prefix)))
+		node_hints(n)[i] = key_hint(key, n->prefix);
+	else
+		compute_hints(n);
+}
+
+static void leaf_move(struct leaf *to, uint32_t at, const struct leaf *from, uint32_t first,
+		      uint32_t n)
+{
+	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
+	memmove(to->kv + at, from->kv + first, n * sizeof(struct store_kv *));
+}
+
 static void inner_refresh(struct inner *in, uint32_t i)
 {
-	in->low[i] = node_low(in->child[i]);
+	struct store_kv *low = node_low(in->child[i]);
+
 	in->keys[i] = tree_node_keys(in->child[i]);
+	if (in->low[i] == low)
+		return;
+	in->low[i] = low;
+	update_hint(&in->head, i);
 }
 
 static void inner_move(struct inner *to, uint32_t at, const struct inner *from, uint32_t first,
 		       uint32_t n)
 {
+	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
 	memmove(to->low + at, from->low + first, n * sizeof(to->low[0]));
 	memmove(to->child + at, from->child + first, n * sizeof(to->child[0]));
 	memmove(to->keys + at, from->keys + first, n * sizeof(to->keys[0]));
@@ -158,16 +199,19 @@ static struct tree_node *leaf_insert(struct tree *t, struct leaf *l, struct stor
 
 		right = leaf_of(node_new(t, 0));
 		right->head.count = LEAF_MAX - cut;
-		memcpy(right->kv, l->kv + cut, right->head.count * sizeof(right->kv[0]));
+		leaf_move(right, 0, l, cut, right->head.count);
 		l->head.count = cut;
+		compute_hints(&l->head);
+		compute_hints(&right->head);
 		if (i > cut) {
 			i -= cut;
 			l = right;
 		}
 	}
-	memmove(l->kv + i + 1, l->kv + i, (l->head.count - i) * sizeof(l->kv[0]));
+	leaf_move(l, i + 1, l, i, l->head.count - i);
 	l->kv[i] = kv;
 	l->head.count++;
+	update_hint(&l->head, i);
 	return right != NULL ? &right->head : NULL;
 }
 
@@ -184,6 +228,8 @@ static struct tree_node *inner_insert(struct tree *t, struct inner *in, uint32_t
 		right->head.count = INNER_MAX - cut;
 		inner_move(right, 0, in, cut, right->head.count);
 		in->head.count = cut;
+		compute_hints(&in->head);
+		compute_hints(&right->head);
 		if (i > cut) {
 			i -= cut;
 			in = right;
@@ -191,6 +237,7 @@ static struct tree_node *inner_insert(struct tree *t, struct inner *in, uint32_t
 	}
 	inner_move(in, i + 1, in, i, in->head.count - i);
 	in->child[i] = child;
+	in->low[i] = NULL;
 	in->head.count++;
 	inner_refresh(in, i);
 	return right != NULL ? &right->head : NULL;
@@ -219,11 +266,8 @@ static struct tree_node *root_new(struct tree *t, struct tree_node *left, struct
 	struct inner *in = inner_of(node_new(t, left->level + 1));
 
 	ASSERT(in->head.level < TREE_DEPTH_MAX);
-	in->head.count = 2;
-	in->child[0] = left;
-	in->child[1] = right;
-	inner_refresh(in, 0);
-	inner_refresh(in, 1);
+	inner_insert(t, in, 0, left);
+	inner_insert(t, in, 1, right);
 	return &in->head;
 }
 
@@ -260,11 +304,11 @@ static bool merge_children(struct tree *t, struct inner *in, uint32_t i)
 		return false;
 	left = node_writable(t, left);
 	if (left->level == 0)
-		memcpy(leaf_of(left)->kv + left->count, leaf_of(right)->kv,
-		       right->count * sizeof(struct store_kv *));
+		leaf_move(leaf_of(left), left->count, leaf_of(right), 0, right->count);
 	else
 		inner_move(inner_of(left), left->count, inner_of(right), 0, right->count);
 	left->count += right->count;
+	compute_hints(left);
 	node_discard(t, right);
 	in->child[i] = left;
 	inner_refresh(in, i);
@@ -281,7 +325,7 @@ static struct store_kv *leaf_remove(struct leaf *l, struct bytes key)
 
 	ASSERT(found);
 	old = l->kv[i];
-	memmove(l->kv + i, l->kv + i + 1, (l->head.count - i - 1) * sizeof(l->kv[0]));
+	leaf_move(l, i, l, i + 1, l->head.count - i - 1);
 	l->head.count--;
 	return old;
 }

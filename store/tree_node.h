@@ -10,17 +10,24 @@
 #define LEAF_MAX  64
 #define INNER_MAX 32
 
+/*
+ * Reading a key misses the CPU's caches in a large tree. So a node has a hint for each key: the four
+ * bytes behind the prefix that all its keys share. A search reads only keys with an equal hint.
+ */
 struct tree_node {
-	uint64_t batch; /* The batch that created it. */
-	uint32_t level; /* 0 = leaf. */
+	uint64_t batch;  /* The batch that created it. */
+	uint16_t level;  /* 0 = leaf. */
+	uint16_t prefix; /* Bytes; the keys may share more. */
 	uint32_t count;
 };
 struct leaf {
 	struct tree_node head;
+	uint32_t hint[LEAF_MAX];
 	struct store_kv *kv[LEAF_MAX];
 };
 struct inner {
 	struct tree_node head;
+	uint32_t hint[INNER_MAX];
 	struct store_kv *low[INNER_MAX];
 	struct tree_node *child[INNER_MAX];
 	int64_t keys[INNER_MAX];
@@ -36,9 +43,34 @@ static inline struct inner *inner_of(const struct tree_node *n)
 	return container_of(n, struct inner, head);
 }
 
+static inline struct store_kv *const *node_kvs(const struct tree_node *n)
+{
+	return n->level == 0 ? leaf_of(n)->kv : inner_of(n)->low;
+}
+
+static inline uint32_t *node_hints(const struct tree_node *n)
+{
+	return n->level == 0 ? leaf_of(n)->hint : inner_of(n)->hint;
+}
+
 static inline struct store_kv *node_low(const struct tree_node *n)
 {
-	return n->level == 0 ? leaf_of(n)->kv[0] : inner_of(n)->low[0];
+	return node_kvs(n)[0];
+}
+
+/* Big-endian and filled up with zeros, so that a smaller hint means a smaller key. */
+static inline uint32_t key_hint(struct bytes key, size_t prefix)
+{
+	uint32_t hint = 0;
+
+	for (size_t i = prefix; i < prefix + sizeof(hint); i++)
+		hint = hint << 8 | (i < key.len ? key.data[i] : 0);
+	return hint;
+}
+
+static inline struct bytes key_prefix(struct bytes key, size_t prefix)
+{
+	return BYTES(key.data, min(key.len, prefix));
 }
 
 static inline uint32_t node_max(const struct tree_node *n)

@@ -5,10 +5,7 @@
  */
 #include "store/tree_node.h"
 
-/*
- * Each step of a binary search in a large tree misses the CPU's caches. So both keys that the next step
- * may need are requested while this one waits.
- */
+/* Requests both keys that the next step of a binary search may need, while this step waits. */
 static inline void prefetch_next_keys(struct store_kv *const *kvs, uint32_t low, uint32_t mid,
 				      uint32_t high)
 {
@@ -21,18 +18,31 @@ static inline void prefetch_next_keys(struct store_kv *const *kvs, uint32_t low,
 	__builtin_prefetch((const char *)right + 64);
 }
 
-uint32_t tree_leaf_find(const struct leaf *l, struct bytes key, bool *ret_found)
+/* First position whose key is not smaller; *ret_found: it is equal. */
+static uint32_t find_key(const struct tree_node *n, struct bytes key, bool *ret_found)
 {
-	uint32_t low = 0;
-	uint32_t high = l->head.count;
+	struct store_kv *const *kvs = node_kvs(n);
+	const uint32_t *hints = node_hints(n);
+	uint32_t hint = key_hint(key, n->prefix), low = 0, high;
+	int c;
 
 	*ret_found = false;
+	if (n->count == 0)
+		return 0;
+	while (low < n->count && hints[low] < hint)
+		low++;
+	for (high = low; high < n->count && hints[high] == hint;)
+		high++;
+	/* Hints say nothing about a key with another prefix. */
+	c = bytes_cmp(key_prefix(store_kv_key(kvs[min(low, n->count - 1)]), n->prefix),
+		      key_prefix(key, n->prefix));
+	if (c != 0)
+		return c < 0 ? n->count : 0;
 	while (low < high) {
 		uint32_t mid = (low + high) / 2;
-		int c;
 
-		prefetch_next_keys(l->kv, low, mid, high);
-		c = bytes_cmp(store_kv_key(l->kv[mid]), key);
+		prefetch_next_keys(kvs, low, mid, high);
+		c = bytes_cmp(store_kv_key(kvs[mid]), key);
 		if (c == 0) {
 			*ret_found = true;
 			return mid;
@@ -45,25 +55,17 @@ uint32_t tree_leaf_find(const struct leaf *l, struct bytes key, bool *ret_found)
 	return low;
 }
 
-/*
- * The child that has the key or would have it: the last one whose lowest key is not greater, or the
- * first.
- */
+uint32_t tree_leaf_find(const struct leaf *l, struct bytes key, bool *ret_found)
+{
+	return find_key(&l->head, key, ret_found);
+}
+
 uint32_t tree_inner_find(const struct inner *in, struct bytes key)
 {
-	uint32_t low = 1;
-	uint32_t high = in->head.count;
+	bool found;
+	uint32_t i = find_key(&in->head, key, &found);
 
-	while (low < high) {
-		uint32_t mid = (low + high) / 2;
-
-		prefetch_next_keys(in->low, low, mid, high);
-		if (bytes_cmp(store_kv_key(in->low[mid]), key) <= 0)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low - 1;
+	return found || i == 0 ? i : i - 1;
 }
 
 int64_t tree_node_keys(const struct tree_node *n)
@@ -173,6 +175,11 @@ static int64_t check_node(const struct tree_node *n, struct store_kv **last)
 	ASSERT(n->count > 0);
 	ASSERT(n->count <= node_max(n));
 	for (uint32_t i = 0; i < n->count; i++) {
+		struct bytes key = store_kv_key(node_kvs(n)[i]);
+
+		ASSERT(key.len >= n->prefix);
+		ASSERT(bytes_has_prefix(key, key_prefix(store_kv_key(node_low(n)), n->prefix)));
+		ASSERT(node_hints(n)[i] == key_hint(key, n->prefix));
 		if (n->level > 0) {
 			const struct inner *in = inner_of(n);
 

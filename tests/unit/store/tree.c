@@ -13,15 +13,50 @@
 
 #define KEYS 3000
 
-static struct store_kv *kv_numbered(unsigned int n, int64_t revision)
-{
-	char key[32];
-	struct store_kv *kv;
-	int len = snprintf(key, sizeof(key), "key-%06u", n);
+#define KEY_BYTES_MAX 80
 
-	kv = kv_new(BYTES(key, len), BYTES_STR("value"));
-	kv->mod_revision = revision;
-	return kv;
+/* Sorted, so that the order of numbers is that of their keys. */
+static struct key {
+	uint8_t data[KEY_BYTES_MAX];
+	size_t len;
+} irregular[KEYS + 10];
+
+static int compare_keys(const void *a, const void *b)
+{
+	const struct key *x = a, *y = b;
+
+	return bytes_cmp(BYTES(x->data, x->len), BYTES(y->data, y->len));
+}
+
+/* Each key continues a part of an earlier one: prefixes of all lengths, keys that are prefixes of
+ * others, and bytes 0 and 255 at their ends. */
+static void make_irregular_keys(struct rng *rng)
+{
+	static const uint8_t alphabet[] = { 0, 0, 1, '/', 'a', 0x80, 0xff };
+
+	irregular[0] = (struct key){ .data = "/", .len = 1 };
+	for (size_t n = 1; n < ARRAY_SIZE(irregular);) {
+		struct key k = irregular[rng_below(rng, n)];
+		bool is_new = true;
+
+		k.len -= rng_below(rng, min(k.len, (size_t)8) + 1);
+		for (size_t more = 1 + rng_below(rng, 12); more > 0 && k.len < KEY_BYTES_MAX;
+		     more--)
+			k.data[k.len++] = alphabet[rng_below(rng, ARRAY_SIZE(alphabet))];
+		for (size_t i = 0; i < n && is_new; i++)
+			is_new = compare_keys(&irregular[i], &k) != 0;
+		if (is_new)
+			irregular[n++] = k;
+	}
+	qsort(irregular, ARRAY_SIZE(irregular), sizeof(irregular[0]), compare_keys);
+}
+
+/* buf has 32 bytes. */
+typedef struct bytes key_fn(char *buf, unsigned int n);
+
+static struct bytes key_irregular(char *buf, unsigned int n)
+{
+	return BYTES(irregular[n].data, irregular[n].len);
 }
 
 static struct bytes key_numbered(char *buf, unsigned int n)
@@ -29,7 +64,22 @@ static struct bytes key_numbered(char *buf, unsigned int n)
 	return BYTES(buf, snprintf(buf, 32, "key-%06u", n));
 }
 
-static void compare(struct tree *t, const int64_t *model, struct rng *rng)
+static struct store_kv *kv_of(struct bytes key, int64_t revision)
+{
+	struct store_kv *kv = kv_new(key, BYTES_STR("value"));
+
+	kv->mod_revision = revision;
+	return kv;
+}
+
+static struct store_kv *kv_numbered(unsigned int n, int64_t revision)
+{
+	char key[32];
+
+	return kv_of(key_numbered(key, n), revision);
+}
+
+static void compare(struct tree *t, const int64_t *model, struct rng *rng, key_fn *key_of)
 {
 	struct tree_iter it;
 	struct store_kv *kv;
@@ -44,20 +94,20 @@ static void compare(struct tree *t, const int64_t *model, struct rng *rng)
 	}
 	CHECK_INT(t->count, count);
 	CHECK_INT(tree_count(t->node), count);
-	CHECK_INT(tree_rank(t->node, key_numbered(key, from)), rank);
-	tree_seek(&it, t->node, key_numbered(key, from));
+	CHECK_INT(tree_rank(t->node, key_of(key, from)), rank);
+	tree_seek(&it, t->node, key_of(key, from));
 	for (unsigned int i = from; i < KEYS; i++) {
 		if (model[i] == 0)
 			continue;
 		kv = tree_next(&it);
 		CHECK(kv != NULL);
-		CHECK(bytes_eq(store_kv_key(kv), key_numbered(key, i)));
+		CHECK(bytes_eq(store_kv_key(kv), key_of(key, i)));
 		CHECK_INT(kv->mod_revision, model[i]);
 	}
 	CHECK(tree_next(&it) == NULL);
 }
 
-static void random_run(uint64_t seed, bool ascending)
+static void random_run(uint64_t seed, bool ascending, key_fn *key_of)
 {
 	static int64_t model[KEYS];
 	struct tree t;
@@ -72,8 +122,8 @@ static void random_run(uint64_t seed, bool ascending)
 						       : (unsigned int)rng_below(&rng, KEYS);
 		/* Grows for a while, then shrinks until it is empty. */
 		bool removes = rng_chance(&rng, i < 10000 ? 200 : 900);
-		struct store_kv *old = removes ? tree_remove(&t, key_numbered(key, n))
-					       : tree_put(&t, kv_numbered(n, i));
+		struct store_kv *old = removes ? tree_remove(&t, key_of(key, n))
+					       : tree_put(&t, kv_of(key_of(key, n), i));
 
 		CHECK_INT(old != NULL ? old->mod_revision : 0, model[n]);
 		model[n] = removes ? 0 : i;
@@ -82,10 +132,10 @@ static void random_run(uint64_t seed, bool ascending)
 		if (i % 100 == 0)
 			tree_check(t.node, t.count);
 		if (i % 500 == 0)
-			compare(&t, model, &rng);
+			compare(&t, model, &rng, key_of);
 	}
 	for (unsigned int n = 0; n < KEYS; n++)
-		tree_remove(&t, key_numbered(key, n));
+		tree_remove(&t, key_of(key, n));
 	CHECK_INT(t.count, 0);
 	CHECK(t.node == NULL);
 	tree_deinit(&t);
@@ -95,7 +145,42 @@ TEST(store_tree, agrees_with_a_sorted_array)
 {
 	urcu_memb_register_thread();
 	for (uint64_t i = 0; i < 6; i++)
-		random_run(test_seed() + i, i % 2 == 0);
+		random_run(test_seed() + i, i % 2 == 0, key_numbered);
+	urcu_memb_unregister_thread();
+}
+
+TEST(store_tree, agrees_with_a_sorted_array_for_irregular_keys)
+{
+	struct rng rng;
+
+	urcu_memb_register_thread();
+	rng_seed(&rng, test_seed());
+	for (uint64_t i = 0; i < 6; i++) {
+		make_irregular_keys(&rng);
+		random_run(test_seed() + i, i % 2 == 0, key_irregular);
+	}
+	urcu_memb_unregister_thread();
+}
+
+TEST(store_tree, finds_keys_that_share_more_than_the_longest_prefix)
+{
+	const size_t len = UINT16_MAX + 100;
+	scoped_free uint8_t *key = mem_zalloc(len);
+	struct tree t;
+
+	urcu_memb_register_thread();
+	tree_init(&t);
+	for (unsigned int i = 0; i < 200; i++) {
+		key[len - 1] = (uint8_t)(i * 7 % 200);
+		tree_put(&t, kv_of(BYTES(key, len), key[len - 1]));
+	}
+	tree_check(t.node, 200);
+	for (unsigned int i = 0; i < 200; i++) {
+		key[len - 1] = (uint8_t)i;
+		CHECK_INT(tree_rank(t.node, BYTES(key, len)), i);
+		CHECK_INT(tree_get(t.node, BYTES(key, len))->mod_revision, i);
+	}
+	tree_deinit(&t);
 	urcu_memb_unregister_thread();
 }
 
