@@ -137,17 +137,6 @@ static void deliver_object(struct watch_run *run, enum client_event_type type,
 	arena_reset(&run->scratch);
 }
 
-/* Whether the object has changed again, so that another event follows. */
-static bool is_superseded(const struct watch_run *run, const struct store_kv *kv)
-{
-	struct store_kv *newest = store_get_now(run->owner->store, store_kv_key(kv), NULL);
-	bool yes = newest != NULL && newest->create_revision == kv->create_revision &&
-		   newest->mod_revision > kv->mod_revision;
-
-	store_kv_unref(newest);
-	return yes;
-}
-
 static void deliver_store_event(struct watch_run *run, const struct store_event *ev)
 {
 	/* The previous object is unknown; the component may have it, so the event is delivered. */
@@ -155,7 +144,7 @@ static void deliver_store_event(struct watch_run *run, const struct store_event 
 	bool before = !created && (ev->prev == NULL || matches_selectors(run, ev->prev));
 	bool after = !ev->deleted && matches_selectors(run, ev->kv);
 
-	if (after && run->owner->lag_ms > 0 && is_superseded(run, ev->kv))
+	if (after && run->owner->lag_ms > 0 && store_kv_is_replaced(ev->kv))
 		return;
 	if (after)
 		deliver_object(run, CLIENT_PUT, ev->kv, ev->kv);

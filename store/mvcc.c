@@ -227,8 +227,10 @@ static void execute_put(struct run *x, const Tripod__Log__Put *p, struct store_o
 	kv->create_revision = old != NULL ? old->create_revision : kv->mod_revision;
 	kv->version = old != NULL ? old->version + 1 : 1;
 	kv->lease = p->ignore_lease && old != NULL ? old->lease : p->lease;
-	if (old != NULL)
+	if (old != NULL) {
 		account_superseded(m, old);
+		__atomic_store_n(&old->replaced, true, __ATOMIC_RELAXED);
+	}
 	change_add(m, kv, old);
 	tree_put(&m->tree, kv);
 	account_live(m, kv);

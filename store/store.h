@@ -36,6 +36,7 @@ struct store_kv {
 	uint32_t refs;
 	uint32_t key_len;
 	uint32_t value_len;
+	bool replaced; /* Atomic; changes once. See store_kv_is_replaced. */
 	int64_t create_revision;
 	int64_t mod_revision;
 	int64_t version;
@@ -49,6 +50,12 @@ static inline struct bytes store_kv_key(const struct store_kv *kv)
 static inline struct bytes store_kv_value(const struct store_kv *kv)
 {
 	return BYTES(kv->data + kv->key_len, kv->value_len);
+}
+/* True: a later put of its key was applied, whose event follows. False says nothing, since
+ * key-values that were read from the history are copies. */
+static inline bool store_kv_is_replaced(const struct store_kv *kv)
+{
+	return __atomic_load_n(&kv->replaced, __ATOMIC_RELAXED);
 }
 /* For callers that present stored data in another form. Copies key and value, sets all numbers
  * to 0 and returns one reference. */
