@@ -242,6 +242,10 @@ void wal_write_start(struct wal *w)
 
 /* ---- spares ---- */
 
+/* Linux sizes the folios of the page cache by the first write, and ext4 visits every block of a
+ * folio at each later write and sync. */
+#define ZEROS_BYTES (64u * 1024)
+
 static struct err *spare_create(struct wal *w, struct wal_spare *spare)
 {
 	struct err *e;
@@ -266,9 +270,11 @@ static struct err *spare_create(struct wal *w, struct wal_spare *spare)
 
 static struct err *spare_fill(struct wal *w, struct wal_spare *spare, uint32_t from, uint32_t len)
 {
-	scoped_free void *zeros = mem_zalloc(len);
+	scoped_free void *zeros = mem_zalloc(ZEROS_BYTES);
 
-	TRY(spare->file->ops->write(spare->file, from, zeros, len));
+	for (uint32_t done = 0; done < len; done += ZEROS_BYTES)
+		TRY(spare->file->ops->write(spare->file, from + done, zeros,
+					    min(ZEROS_BYTES, len - done)));
 	return spare->file->ops->sync(spare->file);
 }
 
