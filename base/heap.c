@@ -6,52 +6,52 @@
  */
 #include "base/heap.h"
 
-static bool is_before(const struct heap_node *a, const struct heap_node *b)
+static bool is_before(struct heap_slot a, struct heap_slot b)
 {
-	return a->key != b->key ? a->key < b->key : a->seq < b->seq;
+	return a.key != b.key ? a.key < b.key : a.node->seq < b.node->seq;
 }
 
-static void put_node(struct heap *h, size_t index, struct heap_node *n)
+static void put_slot(struct heap *h, size_t index, struct heap_slot slot)
 {
-	h->nodes[index] = n;
-	n->index = index;
+	h->slots[index] = slot;
+	slot.node->index = index;
 }
 
-static void sift_up(struct heap *h, size_t index, struct heap_node *n)
+static void sift_up(struct heap *h, size_t index, struct heap_slot slot)
 {
 	while (index > 0) {
 		size_t parent = (index - 1) / 2;
 
-		if (!is_before(n, h->nodes[parent]))
+		if (!is_before(slot, h->slots[parent]))
 			break;
-		put_node(h, index, h->nodes[parent]);
+		put_slot(h, index, h->slots[parent]);
 		index = parent;
 	}
-	put_node(h, index, n);
+	put_slot(h, index, slot);
 }
 
-static void sift_down(struct heap *h, size_t index, struct heap_node *n)
+static void sift_down(struct heap *h, size_t index, struct heap_slot slot)
 {
 	for (;;) {
 		size_t child = 2 * index + 1;
 
 		if (child >= h->count)
 			break;
-		if (child + 1 < h->count && is_before(h->nodes[child + 1], h->nodes[child]))
+		if (child + 1 < h->count && is_before(h->slots[child + 1], h->slots[child]))
 			child++;
-		if (!is_before(h->nodes[child], n))
+		if (!is_before(h->slots[child], slot))
 			break;
-		put_node(h, index, h->nodes[child]);
+		put_slot(h, index, h->slots[child]);
 		index = child;
 	}
-	put_node(h, index, n);
+	put_slot(h, index, slot);
 }
 
 void heap_deinit(struct heap *h)
 {
 	for (size_t i = 0; i < h->count; i++)
-		h->nodes[i]->index = SIZE_MAX;
-	free(h->nodes);
+		h->slots[i].node->index = SIZE_MAX;
+	free(h->slots);
 	*h = (struct heap){ 0 };
 }
 
@@ -60,16 +60,16 @@ void heap_push(struct heap *h, struct heap_node *n, uint64_t key)
 	ASSERT(!heap_contains(n));
 	if (h->count == h->cap) {
 		h->cap = h->cap > 0 ? 2 * h->cap : 16;
-		h->nodes = mem_realloc(h->nodes, h->cap * sizeof(*h->nodes));
+		h->slots = mem_realloc(h->slots, h->cap * sizeof(*h->slots));
 	}
 	n->key = key;
 	n->seq = h->seq++;
-	sift_up(h, h->count++, n);
+	sift_up(h, h->count++, (struct heap_slot){ key, n });
 }
 
 struct heap_node *heap_min(const struct heap *h)
 {
-	return h->count > 0 ? h->nodes[0] : NULL;
+	return h->count > 0 ? h->slots[0].node : NULL;
 }
 
 struct heap_node *heap_pop(struct heap *h)
@@ -83,18 +83,18 @@ struct heap_node *heap_pop(struct heap *h)
 
 void heap_remove(struct heap *h, struct heap_node *n)
 {
-	struct heap_node *last;
+	struct heap_slot last;
 	size_t index = n->index;
 
 	if (!heap_contains(n))
 		return;
 	ASSERT(index < h->count);
-	ASSERT(h->nodes[index] == n);
-	last = h->nodes[--h->count];
+	ASSERT(h->slots[index].node == n);
+	last = h->slots[--h->count];
 	n->index = SIZE_MAX;
-	if (last == n)
+	if (last.node == n)
 		return;
-	if (index > 0 && is_before(last, h->nodes[(index - 1) / 2]))
+	if (index > 0 && is_before(last, h->slots[(index - 1) / 2]))
 		sift_up(h, index, last);
 	else
 		sift_down(h, index, last);

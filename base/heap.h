@@ -19,8 +19,14 @@ struct heap_node {
 		.index = SIZE_MAX                                                                  \
 	}
 
+/* Has a copy of the key, because reading the nodes of a large heap misses the CPU's caches. */
+struct heap_slot {
+	uint64_t key;
+	struct heap_node *node;
+};
+
 struct heap {
-	struct heap_node **nodes;
+	struct heap_slot *slots;
 	size_t count;
 	size_t cap;
 	uint64_t seq;
