@@ -93,6 +93,13 @@ static void reset_revision(struct watch *w)
 	w->revision = 0;
 }
 
+static void handle_expiry(struct watch *w)
+{
+	log_info("the revision of a watch is too old, listing again",
+		 LOG_STR("node", w->session->node), LOG_STR("resource", w->watch->target.resource));
+	reset_revision(w);
+}
+
 static void handle_refusal(struct watch *w, int status, struct bytes body)
 {
 	int64_t seconds = 0;
@@ -100,7 +107,7 @@ static void handle_refusal(struct watch *w, int status, struct bytes body)
 	scoped_err struct err *e = rest_error(&w->arena, status, body, NULL, &reason, &seconds);
 
 	if (e->code == ERR_COMPACTED)
-		reset_revision(w);
+		handle_expiry(w);
 	else if (w->failures == 0)
 		log_warn("a watch was refused", LOG_STR("node", w->session->node),
 			 LOG_STR("resource", w->watch->target.resource), LOG_ERR(e));
@@ -174,9 +181,11 @@ static struct err *process_frame(struct watch *w, struct bytes frame, bool *ret_
 /* Handles an ERROR event or an invalid frame. */
 static void handle_error(struct watch *w, struct err *e)
 {
-	if (e->code == ERR_COMPACTED || e->code == ERR_CORRUPT || e->code == ERR_TOO_LARGE)
+	if (e->code == ERR_CORRUPT || e->code == ERR_TOO_LARGE)
 		reset_revision(w);
-	if (e->code != ERR_COMPACTED)
+	if (e->code == ERR_COMPACTED)
+		handle_expiry(w);
+	else
 		log_warn("a watch was interrupted", LOG_STR("node", w->session->node),
 			 LOG_STR("resource", w->watch->target.resource), LOG_ERR(e));
 	err_free(e);
