@@ -15,11 +15,14 @@
 #include "agent/hollow/hollow.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/stored_pod.h"
 #include "base/list.h"
 #include "base/map.h"
 
-#define CALLS_MAX 8
-#define RETRY_MS  1000
+#define CALLS_MAX     8
+#define ADDRESS_TRIES ((size_t)256)
+#define RETRY_MS      UINT64_C(1000)
+#define RETRY_MAX_MS  UINT64_C(10000)
 
 struct pod {
 	struct hollow *hollow;
@@ -27,7 +30,7 @@ struct pod {
 	char *uid, *ns, *name;
 	void *owner; /* Owner of `stored`. */
 	struct bytes stored;
-	uint32_t number;              /* Determines the pod's address. */
+	char *address;                /* NULL: it has none yet. */
 	bool busy, dirty, gone, seen; /* dirty: changed during the current call. */
 	struct client_call call;
 	struct buf body;
@@ -40,7 +43,9 @@ struct hollow {
 	struct map pods; /* uid -> struct pod */
 	struct list queue, idle;
 	size_t calls;
-	uint32_t numbers;
+	uint32_t numbers;  /* Of the next address to try. */
+	uint64_t retry_ms; /* The last delay; 0 after a success. */
+	bool synced;       /* All pods are known, and so are the addresses in use. */
 	struct clock_timer work, usage;
 	void (*send_usage)(void *data, char **containers, size_t count);
 	void *data;
@@ -61,6 +66,7 @@ static void free_pod(struct pod *p)
 	map_remove(&p->hollow->pods, BYTES_STR(p->uid));
 	list_remove(&p->link);
 	buf_deinit(&p->body);
+	free(p->address);
 	free(p->uid);
 	free(p->ns);
 	free(p->name);
@@ -102,6 +108,15 @@ static void queue_pod(struct pod *p)
 
 /* ---- Calls ---- */
 
+/* Thousands of nodes that were refused together must not keep the masters busy with retries. */
+static void retry_later(struct hollow *h)
+{
+	if (h->retry_ms != 0 && clock_timer_active(&h->work))
+		return;
+	h->retry_ms = min(max(2 * h->retry_ms, RETRY_MS), RETRY_MAX_MS);
+	clock_timer_start(&h->work, h->retry_ms - clock_random(h->clock) % (h->retry_ms / 2));
+}
+
 static void on_done(struct client_call *call, const struct client_answer *answer)
 {
 	struct pod *p = container_of(call, struct pod, call);
@@ -120,9 +135,11 @@ static void on_done(struct client_call *call, const struct client_answer *answer
 			  LOG_ERR(answer->err));
 		list_remove(&p->link);
 		list_push_back(&h->queue, &p->link);
-		clock_timer_start(&h->work, RETRY_MS);
+		retry_later(h);
 		return;
 	}
+	if (answer->err == NULL)
+		h->retry_ms = 0;
 	if (!list_empty(&h->queue))
 		schedule_work(h);
 }
@@ -149,6 +166,31 @@ static void send_call(struct pod *p, const char *verb, const char *subresource,
 	client_call(h->client, &p->call);
 }
 
+static bool is_address_used(const struct hollow *h, const char *address)
+{
+	size_t pos = 0;
+	void *found;
+
+	while (map_next(&h->pods, &pos, NULL, &found)) {
+		const struct pod *p = found;
+
+		if (p->address != NULL && strcmp(p->address, address) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* If no free address is found, pods share one, which does no harm without a network. */
+static char *choose_address(struct hollow *h, struct arena *a)
+{
+	const char *address = hollow_address(a, h->cidr, h->numbers++);
+
+	for (size_t i = 0; i < min(h->pods.count, ADDRESS_TRIES) && is_address_used(h, address);
+	     i++)
+		address = hollow_address(a, h->cidr, h->numbers++);
+	return mem_strdup(address);
+}
+
 static void process_pod(struct pod *p)
 {
 	struct hollow *h = p->hollow;
@@ -172,8 +214,10 @@ static void process_pod(struct pod *p)
 			   p->uid);
 		send_call(p, "delete", NULL, CLIENT_JSON);
 	} else if (!hollow_status_done(&pod)) {
-		hollow_status_patch(&a, &pod, hollow_address(&a, h->cidr, p->number), h->address,
-				    clock_wall_ms(h->clock), &p->body);
+		if (p->address == NULL)
+			p->address = choose_address(h, &a);
+		hollow_status_patch(&a, &pod, p->address, h->address, clock_wall_ms(h->clock),
+				    &p->body);
 		send_call(p, "patch", "status", CLIENT_STRATEGIC_PATCH);
 	}
 }
@@ -182,7 +226,7 @@ static void on_work(struct clock_timer *t)
 {
 	struct hollow *h = container_of(t, struct hollow, work);
 
-	if (finish_close(h) || h->cidr == NULL)
+	if (finish_close(h) || h->cidr == NULL || !h->synced)
 		return;
 	while (h->calls < CALLS_MAX && !list_empty(&h->queue)) {
 		struct pod *p = container_of(list_pop_front(&h->queue), struct pod, link);
@@ -251,6 +295,7 @@ static char *read_uid(struct bytes stored, char *ret, size_t size)
 
 static void add_pod(struct hollow *h, const struct client_event *event)
 {
+	struct bytes address = stored_pod_address(event->object);
 	char uid[128];
 	struct pod *p;
 
@@ -263,7 +308,6 @@ static void add_pod(struct hollow *h, const struct client_event *event)
 		p->uid = mem_strdup(uid);
 		p->ns = mem_strdup(event->ns);
 		p->name = mem_strdup(event->name);
-		p->number = h->numbers++;
 		list_init(&p->link);
 		map_set(&h->pods, BYTES_STR(p->uid), p);
 	}
@@ -272,6 +316,10 @@ static void add_pod(struct hollow *h, const struct client_event *event)
 		client_release(h->client, p->owner);
 	p->owner = event->owner;
 	p->stored = event->object;
+	if (address.len > 0) {
+		free(p->address);
+		p->address = mem_strndup((const char *)address.data, address.len);
+	}
 	p->seen = true;
 	p->gone = false;
 	queue_pod(p);
@@ -315,6 +363,8 @@ static void mark_or_sweep(struct hollow *h, bool synced)
 		else if (!p->seen)
 			remove_pod(p);
 	}
+	h->synced = synced;
+	schedule_work(h);
 }
 
 void hollow_event(struct hollow *h, const struct client_event *event)

@@ -32,7 +32,8 @@ size_t hollow_count(const struct hollow *h);
 
 /* ---- Status (hollow_status.c, pure) ---- */
 
-/* Writes a strategic merge patch that makes the pod Running and Ready. */
+/* Writes a strategic merge patch that makes the pod Running and Ready. A pod that runs already
+ * keeps its addresses and containers. */
 void hollow_status_patch(struct arena *a, const struct value *pod, const char *pod_ip,
 			 const char *host_ip, int64_t now_ms, struct buf *out);
 /* Whether the pod has this status already, or has finished. */

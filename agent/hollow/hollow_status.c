@@ -10,21 +10,23 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
 
-bool hollow_status_done(const struct value *pod)
+static bool is_condition_true(const struct value *pod, const char *type)
 {
-	const struct value *status = value_get(pod, "status");
-	const struct value *phase = value_get(status, "phase"),
-			   *conditions = value_get(status, "conditions");
+	const struct value *list = value_path(pod, "status.conditions");
 
-	if (value_is(phase, "Succeeded") || value_is(phase, "Failed"))
-		return true;
-	for (size_t i = 0; value_is(phase, "Running") && i < value_count(conditions); i++) {
-		const struct value *c = value_at(conditions, i);
-
-		if (value_is(value_get(c, "type"), "Ready"))
-			return value_is(value_get(c, "status"), "True");
+	for (size_t i = 0; i < value_count(list); i++) {
+		if (value_is(value_get(value_at(list, i), "type"), type))
+			return value_is(value_get(value_at(list, i), "status"), "True");
 	}
 	return false;
+}
+
+bool hollow_status_done(const struct value *pod)
+{
+	const struct value *phase = value_path(pod, "status.phase");
+
+	return value_is(phase, "Succeeded") || value_is(phase, "Failed") ||
+	       (value_is(phase, "Running") && is_condition_true(pod, "Ready"));
 }
 
 const char *hollow_address(struct arena *a, const char *cidr, uint32_t n)
@@ -51,17 +53,6 @@ static void add_condition(struct arena *a, struct value *list, const char *type,
 	value_set_str(a, c, "lastTransitionTime", now);
 	value_set_str(a, c, "status", "True");
 	value_set_str(a, c, "type", type);
-}
-
-static bool has_condition(const struct value *pod, const char *type)
-{
-	const struct value *list = value_path(pod, "status.conditions");
-
-	for (size_t i = 0; i < value_count(list); i++) {
-		if (value_is(value_get(value_at(list, i), "type"), type))
-			return true;
-	}
-	return false;
 }
 
 static void add_containers(struct arena *a, const struct value *pod, struct value *status,
@@ -101,39 +92,48 @@ static void add_containers(struct arena *a, const struct value *pod, struct valu
 		value_set(a, status, status_field, statuses);
 }
 
+static void add_start(struct arena *a, const struct value *pod, struct value *status,
+		      const char *pod_ip, const char *host_ip, const char *now)
+{
+	const char *uid = value_cstr(a, value_path(pod, "metadata.uid"));
+	bool host = value_true(value_path(pod, "spec.hostNetwork"));
+
+	add_containers(a, pod, status, "spec.initContainers", "initContainerStatuses", now, uid);
+	add_containers(a, pod, status, "spec.containers", "containerStatuses", now, uid);
+	value_set_str(a, status, "hostIP", host_ip);
+	value_set_str(a, value_append(a, value_need_list(a, status, "hostIPs"), value_object()),
+		      "ip", host_ip);
+	value_set_str(a, status, "phase", "Running");
+	value_set_str(a, status, "podIP", host ? host_ip : pod_ip);
+	value_set_str(a, value_append(a, value_need_list(a, status, "podIPs"), value_object()),
+		      "ip", host ? host_ip : pod_ip);
+	value_set_str(a, status, "startTime", now);
+}
+
 void hollow_status_patch(struct arena *a, const struct value *pod, const char *pod_ip,
 			 const char *host_ip, int64_t now_ms, struct buf *out)
 {
 	static const char *const conditions[] = { "PodReadyToStartContainers", "Initialized",
-						  "Ready", "ContainersReady" };
+						  "Ready", "ContainersReady", "PodScheduled" };
 	const struct timestamp t = { .seconds = now_ms / 1000 };
-	const char *uid = value_cstr(a, value_path(pod, "metadata.uid"));
 	const struct value *version = value_path(pod, "metadata.resourceVersion");
-	bool host = value_true(value_path(pod, "spec.hostNetwork"));
 	struct value patch = value_object(), status = value_object(), list = value_list();
 	char now[TIMESTAMP_TEXT_MAX];
 
 	timestamp_format(&t, false, now);
-	for (size_t i = 0; i < ARRAY_SIZE(conditions); i++)
-		add_condition(a, &list, conditions[i], now);
-	/* A pod with nodeName in its spec counts as scheduled, too. */
-	if (!has_condition(pod, "PodScheduled"))
-		add_condition(a, &list, "PodScheduled", now);
-	value_set_str(a, value_need_object(a, &patch, "metadata"), "uid", uid);
+	for (size_t i = 0; i < ARRAY_SIZE(conditions); i++) {
+		if (!is_condition_true(pod, conditions[i]))
+			add_condition(a, &list, conditions[i], now);
+	}
+	value_set_str(a, value_need_object(a, &patch, "metadata"), "uid",
+		      value_cstr(a, value_path(pod, "metadata.uid")));
 	/* Does not start a pod that has finished meanwhile. */
 	if (version != NULL)
 		value_set(a, value_get(&patch, "metadata"), "resourceVersion", *version);
 	value_set(a, &status, "conditions", list);
-	add_containers(a, pod, &status, "spec.initContainers", "initContainerStatuses", now, uid);
-	add_containers(a, pod, &status, "spec.containers", "containerStatuses", now, uid);
-	value_set_str(a, &status, "hostIP", host_ip);
-	value_set_str(a, value_append(a, value_need_list(a, &status, "hostIPs"), value_object()),
-		      "ip", host_ip);
-	value_set_str(a, &status, "phase", "Running");
-	value_set_str(a, &status, "podIP", host ? host_ip : pod_ip);
-	value_set_str(a, value_append(a, value_need_list(a, &status, "podIPs"), value_object()),
-		      "ip", host ? host_ip : pod_ip);
-	value_set_str(a, &status, "startTime", now);
+	/* A running pod was marked as not ready while its node was lost. */
+	if (!value_is(value_path(pod, "status.phase"), "Running"))
+		add_start(a, pod, &status, pod_ip, host_ip, now);
 	value_set(a, &patch, "status", status);
 	json_write(out, &patch);
 }

@@ -13,4 +13,11 @@ static inline struct bytes stored_pod_node_name(struct bytes stored)
 	return wire_payload(wire_payload(codec_envelope_message(stored), 2), 10);
 }
 
+/* A view of status.podIP. Empty if the pod has none, or is not stored as protobuf. */
+static inline struct bytes stored_pod_address(struct bytes stored)
+{
+	/* v1.Pod: status 3. v1.PodStatus: podIP 6. */
+	return wire_payload(wire_payload(codec_envelope_message(stored), 3), 6);
+}
+
 #endif
