@@ -5,6 +5,7 @@
  */
 #include "api/server/flow.h"
 
+#include "api/server/auth/auth.h"
 #include "api/server/server_impl.h"
 #include "base/limits.h"
 #include "base/metrics.h"
@@ -80,11 +81,21 @@ static void uncount_watch(struct api_request *r)
 
 /* ---- requests in flight ---- */
 
+static enum flow_level choose_level(const struct api_request *r)
+{
+	if (user_node_name(&r->user) == NULL)
+		return FLOW_USERS;
+	if (r->at.is_resource &&
+	    (strcmp(r->at.resource, "nodes") == 0 || strcmp(r->at.resource, "leases") == 0))
+		return FLOW_NODE_HEALTH;
+	return FLOW_NODES;
+}
+
 struct err *flow_enter(struct api_request *r)
 {
 	struct api_server *s = r->server;
 	bool write = is_write(r);
-	int64_t *count = write ? &s->writes : &s->reads;
+	int64_t *count = &(write ? s->writes : s->reads)[choose_level(r)];
 	int64_t max = write ? LIMIT_API_WRITES : LIMIT_API_READS;
 
 	if (strcmp(r->at.verb, "watch") == 0)
@@ -98,7 +109,7 @@ struct err *flow_enter(struct api_request *r)
 	(*count)++;
 	metric_add(write ? &in_flight_writes : &in_flight_reads, 1);
 	metric_add(write ? &mutating : &read_only, 1);
-	r->counted = true;
+	r->in_flight = count;
 	return NULL;
 }
 
@@ -108,10 +119,10 @@ void flow_leave(struct api_request *r)
 
 	if (r->watcher != NULL)
 		uncount_watch(r);
-	if (!r->counted)
+	if (r->in_flight == NULL)
 		return;
-	r->counted = false;
-	(*(write ? &r->server->writes : &r->server->reads))--;
+	(*r->in_flight)--;
+	r->in_flight = NULL;
 	metric_add(write ? &in_flight_writes : &in_flight_reads, -1);
 	metric_add(write ? &mutating : &read_only, -1);
 }

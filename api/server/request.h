@@ -165,7 +165,7 @@ struct api_request {
 	const char *authorization;  /* Why it was allowed or forbidden; only if it is recorded. */
 
 	/* Flow control (flow.c) */
-	bool counted;            /* Among the requests in flight. */
+	int64_t *in_flight;      /* The count of flow control that includes it; NULL = none. */
 	struct watcher *watcher; /* The user of a watch; NULL = not counted. */
 
 	/* A streamed response: its state and callbacks, called only while `stream` is set. */

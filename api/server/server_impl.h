@@ -3,6 +3,7 @@
 #ifndef API_SERVER_SERVER_IMPL_H
 #define API_SERVER_SERVER_IMPL_H
 
+#include "api/server/flow.h"
 #include "api/server/server.h"
 #include "base/map.h"
 #include "net/http_pool.h"
@@ -16,12 +17,12 @@ struct api_server {
 	struct grpc_server *grpc;
 	void (*closed)(void *data);
 	void *closed_data;
-	struct list sessions;      /* Agent sessions. (session.c) */
-	struct splices splices;    /* Upgraded connections. */
-	struct list watch_sockets; /* Watches over a WebSocket. (watch.c) */
-	int64_t reads, writes;     /* In flight. (flow.c) */
-	struct map watchers;       /* Users with open watches. (flow.c) */
-	uint64_t requests;         /* Alive: some outlive their exchange. */
+	struct list sessions;                            /* Agent sessions. (session.c) */
+	struct splices splices;                          /* Upgraded connections. */
+	struct list watch_sockets;                       /* Watches over a WebSocket. (watch.c) */
+	int64_t reads[FLOW_LEVELS], writes[FLOW_LEVELS]; /* In flight. (flow.c) */
+	struct map watchers;                             /* Users with open watches. (flow.c) */
+	uint64_t requests;                               /* Alive: some outlive their exchange. */
 	/* The listener is closed; the last request frees the server. */
 	bool closing;
 	struct list documents; /* Created at first use. (documents.c) */

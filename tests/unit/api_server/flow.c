@@ -50,8 +50,47 @@ TEST(flow, reads_and_writes_have_separate_limits)
 	end_requests(writes, 1);
 	end_requests(start_requests(&f, "jo", "delete", 1), 1);
 	end_requests(writes + 1, LIMIT_API_WRITES - 1);
-	CHECK_INT(f.server.writes, 0);
-	CHECK_INT(f.server.reads, 0);
+	CHECK_INT(f.server.writes[FLOW_USERS], 0);
+	CHECK_INT(f.server.reads[FLOW_USERS], 0);
+	fixture_close(&f);
+}
+
+TEST(flow, users_nodes_and_the_health_of_nodes_have_separate_limits)
+{
+	static const char *const nodes[] = { "system:nodes", NULL };
+	static const struct {
+		const char *user, *const *groups, *group, *resource;
+		enum flow_level level;
+	} cases[] = {
+		{ "jo", NULL, "", "pods", FLOW_USERS },
+		{ "jo", NULL, "", "nodes", FLOW_USERS },
+		{ "system:node:n1", NULL, "", "nodes", FLOW_USERS },
+		{ "system:node:n1", nodes, "", "nodes", FLOW_NODE_HEALTH },
+		{ "system:node:n2", nodes, "coordination.k8s.io", "leases", FLOW_NODE_HEALTH },
+		{ "system:node:n1", nodes, "", "pods", FLOW_NODES },
+		{ "system:node:n2", nodes, "", "events", FLOW_NODES },
+	};
+	struct fixture f;
+
+	fixture_open(&f);
+	for (enum flow_level full = 0; full < FLOW_LEVELS; full++) {
+		f.server.writes[full] = LIMIT_API_WRITES;
+		for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+			struct api_request *r = request_of(&f, cases[i].user, cases[i].groups);
+
+			r->at = attributes_of(&f.arena, "patch", cases[i].group, cases[i].resource,
+					      "", "x");
+			if (cases[i].level == full) {
+				check_refused(r, "Too many requests, please try again later.");
+				continue;
+			}
+			CHECK_OK(flow_enter(r));
+			CHECK_INT(f.server.writes[cases[i].level], 1);
+			flow_leave(r);
+			CHECK_INT(f.server.writes[cases[i].level], 0);
+		}
+		f.server.writes[full] = 0;
+	}
 	fixture_close(&f);
 }
 
