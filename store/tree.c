@@ -110,8 +110,8 @@ static struct tree_node *node_writable(struct tree *t, struct tree_node *n)
 
 		*copy = *n;
 		memcpy(to->hint, from->hint, n->count * sizeof(from->hint[0]));
-		memcpy(to->low, from->low, n->count * sizeof(from->low[0]));
-		memcpy(to->child, from->child, n->count * sizeof(from->child[0]));
+		memcpy(to->low, from->low, n->count * sizeof(struct store_kv *));
+		memcpy(to->child, from->child, n->count * sizeof(struct tree_node *));
 		memcpy(to->keys, from->keys, n->count * sizeof(from->keys[0]));
 	}
 	copy->batch = t->batch;
@@ -168,8 +168,8 @@ static void inner_move(struct inner *to, uint32_t at, const struct inner *from, 
 		       uint32_t n)
 {
 	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
-	memmove(to->low + at, from->low + first, n * sizeof(to->low[0]));
-	memmove(to->child + at, from->child + first, n * sizeof(to->child[0]));
+	memmove(to->low + at, from->low + first, n * sizeof(struct store_kv *));
+	memmove(to->child + at, from->child + first, n * sizeof(struct tree_node *));
 	memmove(to->keys + at, from->keys + first, n * sizeof(to->keys[0]));
 }
 

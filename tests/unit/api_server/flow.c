@@ -16,7 +16,7 @@ static struct api_request *request_by(struct fixture *f, const char *user, const
 static struct api_request **start_requests(struct fixture *f, const char *user, const char *verb,
 					   size_t count)
 {
-	struct api_request **all = arena_alloc(&f->arena, count * sizeof(*all));
+	struct api_request **all = arena_alloc(&f->arena, count * sizeof(struct api_request *));
 
 	for (size_t i = 0; i < count; i++) {
 		all[i] = request_by(f, user, verb);
