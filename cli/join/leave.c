@@ -126,7 +126,8 @@ static struct err *open_admin(struct installation *m, const struct config *c, co
 	return tls_open(&config, ret);
 }
 
-/* etcd's call: refuses what would leave the others without a majority. */
+/* etcd's call: refuses what would leave the others without a majority. An unknown outcome is no
+ * error; wait_removed finds it out. */
 static struct err *request_removal(struct installation *m, const struct config *c, uint64_t id)
 {
 	Etcdserverpb__MemberRemoveRequest request = ETCDSERVERPB__MEMBER_REMOVE_REQUEST__INIT;
@@ -142,7 +143,12 @@ static struct err *request_removal(struct installation *m, const struct config *
 	tls_unref(to.tls);
 	if (e == NULL)
 		protobuf_c_message_free_unpacked(reply, NULL);
-	return e;
+	if (e == NULL || !is_unreachable(e))
+		return e;
+	/* The leader may have removed this master before it learned of the commit. */
+	progress("the removal was not confirmed (%s), asking the other masters", e->message);
+	err_free(e);
+	return NULL;
 }
 
 static bool has_member(const Tripod__V1__ClusterStatus *s, uint64_t id)
