@@ -233,8 +233,8 @@ TEST(codec_normalize, unordered_protobuf_is_decoded_through_a_tree)
 		{ "\x0a\x08\x0a\x01o\x1a\x01n\x0a\x00", 10 },
 	};
 	static const char *const want[] = {
-		"{\"metadata\":{\"name\":\"m\",\"namespace\":\"n\",\"resourceVersion\":\"7\"},"
-		"\"data\":{\"x\":\"y\",\"z\":\"\"}}",
+		("{\"metadata\":{\"name\":\"m\",\"namespace\":\"n\",\"resourceVersion\":\"7\"},"
+		 "\"data\":{\"x\":\"y\",\"z\":\"\"}}"),
 		"{\"metadata\":{\"name\":\"m\",\"resourceVersion\":\"7\"},\"data\":{\"x\":\"y\"}}",
 		"{\"metadata\":{\"resourceVersion\":\"7\"}}",
 		"{\"metadata\":{\"namespace\":\"n\",\"resourceVersion\":\"7\"}}",
