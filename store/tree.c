@@ -94,6 +94,22 @@ static void node_discard(struct tree *t, struct tree_node *n)
 		garbage_add(t, n);
 }
 
+static void leaf_move(struct leaf *to, uint32_t at, const struct leaf *from, uint32_t first,
+		      uint32_t n)
+{
+	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
+	memmove(to->kv + at, from->kv + first, n * sizeof(struct store_kv *));
+}
+
+static void inner_move(struct inner *to, uint32_t at, const struct inner *from, uint32_t first,
+		       uint32_t n)
+{
+	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
+	memmove(to->low + at, from->low + first, n * sizeof(struct store_kv *));
+	memmove(to->child + at, from->child + first, n * sizeof(struct tree_node *));
+	memmove(to->keys + at, from->keys + first, n * sizeof(to->keys[0]));
+}
+
 /* A node that may be modified: the node itself if this batch created it, else a copy. */
 static struct tree_node *node_writable(struct tree *t, struct tree_node *n)
 {
@@ -101,20 +117,13 @@ static struct tree_node *node_writable(struct tree *t, struct tree_node *n)
 
 	if (n->batch == t->batch)
 		return n;
-	copy = mem_alloc(n->level == 0 ? sizeof(struct leaf) : sizeof(struct inner));
-	if (n->level == 0) {
-		memcpy(copy, n, offsetof(struct leaf, kv) + n->count * sizeof(struct store_kv *));
-	} else {
-		struct inner *from = inner_of(n);
-		struct inner *to = inner_of(copy);
-
-		*copy = *n;
-		memcpy(to->hint, from->hint, n->count * sizeof(from->hint[0]));
-		memcpy(to->low, from->low, n->count * sizeof(struct store_kv *));
-		memcpy(to->child, from->child, n->count * sizeof(struct tree_node *));
-		memcpy(to->keys, from->keys, n->count * sizeof(from->keys[0]));
-	}
-	copy->batch = t->batch;
+	copy = node_new(t, n->level);
+	copy->prefix = n->prefix;
+	copy->count = n->count;
+	if (n->level == 0)
+		leaf_move(leaf_of(copy), 0, leaf_of(n), 0, n->count);
+	else
+		inner_move(inner_of(copy), 0, inner_of(n), 0, n->count);
 	node_discard(t, n);
 	return copy;
 }
@@ -146,13 +155,6 @@ static void update_hint(struct tree_node *n, uint32_t i)
 		compute_hints(n);
 }
 
-static void leaf_move(struct leaf *to, uint32_t at, const struct leaf *from, uint32_t first,
-		      uint32_t n)
-{
-	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
-	memmove(to->kv + at, from->kv + first, n * sizeof(struct store_kv *));
-}
-
 static void inner_refresh(struct inner *in, uint32_t i)
 {
 	struct store_kv *low = node_low(in->child[i]);
@@ -162,15 +164,6 @@ static void inner_refresh(struct inner *in, uint32_t i)
 		return;
 	in->low[i] = low;
 	update_hint(&in->head, i);
-}
-
-static void inner_move(struct inner *to, uint32_t at, const struct inner *from, uint32_t first,
-		       uint32_t n)
-{
-	memmove(to->hint + at, from->hint + first, n * sizeof(to->hint[0]));
-	memmove(to->low + at, from->low + first, n * sizeof(struct store_kv *));
-	memmove(to->child + at, from->child + first, n * sizeof(struct tree_node *));
-	memmove(to->keys + at, from->keys + first, n * sizeof(to->keys[0]));
 }
 
 /*

@@ -12,7 +12,8 @@
 
 /*
  * Reading a key misses the CPU's caches in a large tree. So a node has a hint for each key: the four
- * bytes behind the prefix that all its keys share. A search reads only keys with an equal hint.
+ * bytes behind the prefix that all its keys share. A search reads one key to compare the prefix,
+ * and otherwise only keys with an equal hint.
  */
 struct tree_node {
 	uint64_t batch;  /* The batch that created it. */

@@ -17,7 +17,7 @@ void respond_object(struct api_request *r, int status, struct type t, struct val
 		    uint64_t revision);
 /* Sends a list of type t, given as a tree; as a table or as metadata only if negotiated. */
 void respond_list(struct api_request *r, struct type t, struct value *list);
-/* Sets metadata.resourceVersion of an object for a response; 0 = the object has none. */
+/* Sets metadata.resourceVersion of an object. Does nothing if the revision is 0. */
 void api_set_revision(struct api_request *r, struct value *object, uint64_t revision);
 /* For callers that write tables and lists in parts. */
 struct table_form respond_table_form(const struct api_request *r);
