@@ -85,8 +85,9 @@ export async function get(path, options) {
 	return (await request(path, { headers: { Accept: "application/json" }, ...options })).json();
 }
 
+// An unknown or repeated field is refused, as by kubectl: dropped silently, "replica: 3" would set replicas to their default.
 export async function send(method, path, body, type = "application/json") {
-	const answer = await request(path, { method, headers: { Accept: "application/json", "Content-Type": type }, body });
+	const answer = await request(method === "DELETE" ? path : `${path}?fieldValidation=Strict`, { method, headers: { Accept: "application/json", "Content-Type": type }, body });
 
 	return answer.json();
 }

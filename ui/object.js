@@ -138,7 +138,7 @@ async function showYaml(body, { signal, path, kind }) {
 	const save = async () => {
 		apply.disabled = true;
 		try {
-			await request(path, { method: "PUT", headers: { ...accept, "Content-Type": "application/yaml" }, body: text.value });
+			await send("PUT", path, text.value, "application/yaml");
 			await load();
 			message.className = "";
 			message.textContent = "Applied.";

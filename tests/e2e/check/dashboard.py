@@ -49,6 +49,11 @@ def click(selector, text=""):
     return True
 
 
+def apply_edit(old, new):
+    browser.execute_script("const t = document.querySelector('.yaml'); t.value = t.value.replace(arguments[0], arguments[1]); t.dispatchEvent(new Event('input'))", old, new)
+    click("button.primary", "Apply")
+
+
 options = webdriver.ChromeOptions()
 options.binary_location = "/usr/bin/chromium"
 with tempfile.TemporaryDirectory() as profile:
@@ -93,8 +98,11 @@ with tempfile.TemporaryDirectory() as profile:
         show(f"#/object/apps/v1/deployments/default/{deployment}/yaml")
         check("yaml.is_shown", lambda: "kind: Deployment" in find(".yaml").get_property("value"))
         check("yaml.hides_managed_fields", lambda: "managedFields" not in find(".yaml").get_property("value"))
-        browser.execute_script("const t = document.querySelector('.yaml'); t.value = t.value.replace('replicas: 2', 'replicas: 1'); t.dispatchEvent(new Event('input'))")
-        click("button.primary", "Apply")
+        apply_edit("replicas: 2", "replica: 3")
+        check("yaml.unknown_field_is_refused", lambda: find(".bad-text", 'unknown field "spec.replica"'))
+        apply_edit("  replica: 3", "     replicas: 3")
+        check("yaml.syntax_error_is_explained", lambda: find(".bad-text", "line"))
+        apply_edit("     replicas: 3", "  replicas: 1")
         check("yaml.is_applied", lambda: find("p", "Applied."))
 
         show("#/")
