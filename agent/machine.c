@@ -21,6 +21,7 @@
 #include "agent/ingress/haproxy.h"
 #include "agent/ingress/ingress.h"
 #include "agent/network/network.h"
+#include "agent/network/setup.h"
 #include "agent/pod/pod.h"
 #include "agent/san/san.h"
 #include "agent/selinux/selinux_host.h"
@@ -49,6 +50,7 @@ struct machine {
 	 * them. */
 	struct worker *counter, *remover;
 	struct runtime *runtime;
+	struct setup setup;
 	struct network *network;
 	struct bgp *bgp;
 	struct ingress *ingress; /* NULL when this node serves no Ingress. */
@@ -360,6 +362,7 @@ static void open_eviction(struct machine *m)
 
 static struct err *open_all(struct machine *m)
 {
+	setup_init(&m->setup, on_change, m);
 	m->counter = worker_new(m->config.loop, "count");
 	m->remover = worker_new(m->config.loop, "remove");
 	m->selinux = selinux_host_policy(&m->arena);
@@ -464,6 +467,7 @@ static void close_next(struct machine *m)
 	} else {
 		if (m->runtime != NULL)
 			m->runtime->ops->free(m->runtime);
+		setup_deinit(&m->setup);
 		worker_free(m->counter);
 		worker_free(m->remover);
 		arena_deinit(&m->arena);
@@ -600,6 +604,7 @@ void machine_state(struct machine *m, struct node_state *ret)
 		ret->not_ready = "node is shutting down";
 	else if (!m->images_ready)
 		ret->not_ready = "the provided images are being imported";
+	ret->setup_missing = setup_message(&m->setup, &m->state);
 	ret->images = list_images(m);
 	ret->volumes_in_use = list_volumes(m);
 }

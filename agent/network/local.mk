@@ -67,6 +67,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/rules.h \
 	agent/network/services.c \
 	agent/network/services.h \
+	agent/network/setup.c \
+	agent/network/setup.h \
 	agent/network/source_prefixes.c \
 	agent/network/source_prefixes.h \
 	agent/network/sysctl.c \
@@ -87,6 +89,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/proxy_world.c \
 	tests/unit/agent/proxy_world.h \
 	tests/unit/agent/resolv_conf.c \
+	tests/unit/agent/setup.c \
 	tests/unit/agent/source_prefixes.c
 tests_unit_agent_check_network_LDADD = tests/lib/libtest.a agent/network/libnetwork.a api/client/libclient.a api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)

@@ -68,6 +68,8 @@ struct node_identity {
 struct node_state {
 	const char *not_ready; /* Message of the condition Ready if it is false; NULL = ready. */
 	bool memory_pressure, disk_pressure, pid_pressure;
+	/* Message of the condition SetupIncomplete if it is true; NULL = nothing is missing. */
+	const char *setup_missing;
 	const struct value *images;         /* status.images; NULL = none. */
 	const struct value *volumes_in_use; /* status.volumesInUse; NULL = none. */
 	/* The node offers volumes of the class local-path, and has this much space for new ones. */

@@ -170,7 +170,8 @@ static void set_pressure_condition(struct condition *c, const char *type, bool o
 				 on ? yes : no };
 }
 
-#define CONDITIONS 4
+#define CONDITIONS     4 /* Kubelet's. */
+#define CONDITIONS_MAX (CONDITIONS + 1)
 
 static void get_conditions(const struct node_state *s, struct condition c[CONDITIONS])
 {
@@ -201,6 +202,19 @@ static const struct value *find_condition(const struct value *node, const char *
 	return NULL;
 }
 
+/* Kubelet's conditions, and SetupIncomplete from the first time that it is true. Returns their
+ * number. */
+static size_t list_conditions(const struct value *node, const struct node_state *s,
+			      struct condition c[CONDITIONS_MAX])
+{
+	get_conditions(s, c);
+	set_pressure_condition(&c[CONDITIONS], "SetupIncomplete", s->setup_missing != NULL,
+			       "AgentIsRestoringSetup", "AgentSetupIsComplete", s->setup_missing,
+			       "rules, routes and listeners of the agent are in place");
+	return CONDITIONS +
+	       (s->setup_missing != NULL || find_condition(node, c[CONDITIONS].type) != NULL);
+}
+
 static bool conditions_equal(const struct value *v, const struct condition *c)
 {
 	return v != NULL && value_is(value_get(v, "status"), c->status) &&
@@ -212,12 +226,12 @@ static bool conditions_equal(const struct value *v, const struct condition *c)
 static struct value build_conditions(struct arena *a, const struct value *node,
 				     const struct node_state *s, int64_t now_ms)
 {
-	struct condition c[CONDITIONS];
+	struct condition c[CONDITIONS_MAX];
 	struct value list = value_list();
 	const char *now = format_time(a, now_ms);
+	size_t count = list_conditions(node, s, c);
 
-	get_conditions(s, c);
-	for (size_t i = 0; i < CONDITIONS; i++) {
+	for (size_t i = 0; i < count; i++) {
 		const struct value *old = find_condition(node, c[i].type);
 		struct value *v = value_append(a, &list, value_object());
 		bool stays = value_is(value_get(old, "status"), c[i].status);
@@ -328,10 +342,10 @@ static bool status_is_current(struct arena *a, const struct value *node, const s
 					     "runtimeHandlers",  "volumesInUse" };
 	static const char *const maps[] = { "capacity", "allocatable" };
 	const struct value *old = value_get(node, "status");
-	struct condition c[CONDITIONS];
+	struct condition c[CONDITIONS_MAX];
+	size_t count = list_conditions(node, s, c);
 
-	get_conditions(s, c);
-	for (size_t i = 0; i < CONDITIONS; i++) {
+	for (size_t i = 0; i < count; i++) {
 		if (!conditions_equal(find_condition(node, c[i].type), &c[i]))
 			return false;
 	}

@@ -63,6 +63,31 @@ static const char *ready_field(struct arena *a, const struct value *patch, const
 	return "";
 }
 
+TEST(node_object, setup_incomplete_appears_with_the_first_missing_part)
+{
+	static const struct node_state whole = { 0 }, lost = { .setup_missing = "routes: gone" };
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	const struct value *condition;
+	struct value node, patch;
+
+	arena_init(&a, 0);
+	node = node_of(&a, &whole, 1000);
+	CHECK_INT(value_count(value_path(&node, "status.conditions")), 4);
+	CHECK(node_object_status(&a, &node, &identity, &facts, &lost, 2000, false, &out));
+	patch = patch_of(&a, &out);
+	condition = value_at(value_path(&patch, "status.conditions"), 4);
+	CHECK(value_is(value_get(condition, "type"), "SetupIncomplete"));
+	CHECK(value_is(value_get(condition, "status"), "True"));
+	CHECK(value_is(value_get(condition, "message"), "routes: gone"));
+	node = node_of(&a, &lost, 2000);
+	buf_reset(&out);
+	CHECK(node_object_status(&a, &node, &identity, &facts, &whole, 3000, false, &out));
+	patch = patch_of(&a, &out);
+	condition = value_at(value_path(&patch, "status.conditions"), 4);
+	CHECK(value_is(value_get(condition, "status"), "False"));
+}
+
 TEST(node_object, status_is_sent_only_after_a_change)
 {
 	static const struct node_state ready = { 0 }, not = { .not_ready = "no network" },
