@@ -209,6 +209,15 @@ static int64_t read_number(const struct value *v, const char *member)
 	return n.type == VALUE_INT ? n.integer : 0;
 }
 
+/* Earlier versions saved "docker.io/nginx:1" without "library/". */
+static void read_name(struct arena *a, struct image *i, const char *name)
+{
+	struct image_ref ref;
+	scoped_err struct err *e = image_ref_parse(a, name, &ref);
+
+	add_name(i, e == NULL ? ref.name : name);
+}
+
 static void read_image(struct arena *a, struct image_index *x, const struct value *v)
 {
 	const struct value *names = value_get(v, "names"), *keys = value_get(v, "keys");
@@ -222,7 +231,7 @@ static void read_image(struct arena *a, struct image_index *x, const struct valu
 	like.provided = value_true(value_get(v, "provided"));
 	i = add_image(x, &like);
 	for (size_t n = 0; n < value_count(names); n++)
-		add_name(i, value_cstr(a, value_at(names, n)));
+		read_name(a, i, value_cstr(a, value_at(names, n)));
 	for (size_t n = 0; n < value_count(keys); n++)
 		image_allow(i, value_cstr(a, value_at(keys, n)));
 }

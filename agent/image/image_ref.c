@@ -151,11 +151,12 @@ static struct err *split_name(struct arena *a, char *text, struct image_ref *r)
 		r->repository = arena_strdup(a, text + first + 1);
 	} else {
 		r->registry = "docker.io";
-		r->repository = text[first] == '/' ? arena_strdup(a, text)
-						   : arena_printf(a, "library/%s", text);
+		r->repository = arena_strdup(a, text);
 	}
 	if (strcmp(r->registry, "index.docker.io") == 0)
 		r->registry = "docker.io";
+	if (strcmp(r->registry, "docker.io") == 0 && strchr(r->repository, '/') == NULL)
+		r->repository = arena_printf(a, "library/%s", r->repository);
 	if (!registry_valid(r->registry))
 		return invalid_format();
 	for (const char *c = r->repository; *c != '\0'; c++) {

@@ -14,7 +14,7 @@ struct image_ref {
 };
 
 /*
- * "busybox" means docker.io/library/busybox:latest. A first component that contains a dot or colon,
+ * "busybox" and "docker.io/busybox" mean docker.io/library/busybox:latest. A first component that contains a dot or colon,
  * or is "localhost", is a registry (distribution/reference: ParseNormalizedNamed). Strings are in
  * the arena. BAD_REQUEST has Docker's messages ("invalid reference format", "repository name (...)
  * must be lowercase").

@@ -21,6 +21,12 @@ TEST(image_ref, parses_names_like_docker)
 		  "docker.io/library/busybox:1.36" },
 		{ "index.docker.io/library/busybox", "docker.io", "library/busybox", "latest", "",
 		  "docker.io/library/busybox:latest" },
+		{ "docker.io/traefik:v3", "docker.io", "library/traefik", "v3", "",
+		  "docker.io/library/traefik:v3" },
+		{ "index.docker.io/redis@" DIGEST, "docker.io", "library/redis", "", DIGEST,
+		  "docker.io/library/redis@" DIGEST },
+		{ "docker.io/team/app", "docker.io", "team/app", "latest", "",
+		  "docker.io/team/app:latest" },
 		{ "team/app", "docker.io", "team/app", "latest", "", "docker.io/team/app:latest" },
 		{ "registry.k8s.io/pause:3.10", "registry.k8s.io", "pause", "3.10", "",
 		  "registry.k8s.io/pause:3.10" },
@@ -315,4 +321,20 @@ TEST(image_index, a_name_moves_between_images_and_is_saved)
 	CHECK(!image_index_knows_archive(&y, "b.tar", 7, 9));
 	image_index_deinit(&x);
 	image_index_deinit(&y);
+}
+
+TEST(image_index, finds_a_name_that_was_saved_without_library)
+{
+	static const char text[] =
+		"{\"images\":[{\"digest\":\"" DIGEST "\",\"manifest\":\"" DIGEST
+		"\",\"config\":\"" DIGEST "\",\"names\":[\"docker.io/app:1\"]}]}";
+	struct image_index x = { 0 };
+	scoped_arena a = { 0 };
+	struct image_ref ref;
+
+	arena_init(&a, 0);
+	CHECK_OK(image_index_parse(&x, BYTES_STR(text)));
+	CHECK_OK(image_ref_parse(&a, "docker.io/app:1", &ref));
+	CHECK(image_index_find(&x, &ref) != NULL);
+	image_index_deinit(&x);
 }
