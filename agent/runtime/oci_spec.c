@@ -8,6 +8,9 @@
  * are reduced, but explicit requests of the pod are rejected.
  */
 #include "agent/runtime/oci_spec.h"
+
+#include <strings.h>
+
 #include "api/machinery/codec/json.h"
 
 /* In the order of linux/capability.h. */
@@ -86,10 +89,17 @@ const char *oci_capability_name(int number)
 									 : NULL;
 }
 
+static bool equals_ignoring_case(struct bytes text, const char *name)
+{
+	return text.len == strlen(name) &&
+	       strncasecmp((const char *)text.data, name, text.len) == 0;
+}
+
 int oci_capability(struct bytes name)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(capability_names); i++)
-		if (bytes_eq_str(name, capability_names[i] + strlen("CAP_")))
+		if (equals_ignoring_case(name, capability_names[i] + strlen("CAP_")) ||
+		    equals_ignoring_case(name, capability_names[i]))
 			return (int)i;
 	return -1;
 }
@@ -129,65 +139,57 @@ static bool is_privileged(const struct oci_spec_input *in)
 
 /* ---- process ---- */
 
-static struct err *add_capabilities(const struct oci_spec_input *in, const struct value *names,
-				    uint64_t *mask)
+/* The list "add" or "drop" of a container. */
+struct capability_list {
+	bool all;
+	uint64_t named;
+};
+
+static struct err *read_capabilities(const struct oci_spec_input *in, const char *verb,
+				     struct capability_list *ret)
 {
+	const struct value *names =
+		value_get(value_path(in->container, "securityContext.capabilities"), verb);
+
 	for (size_t i = 0; i < value_count(names); i++) {
 		struct bytes name = value_bytes(value_at(names, i));
-		int number;
+		int number = oci_capability(name);
 
-		if (bytes_eq_str(name, "ALL")) {
-			*mask = in->host.capabilities;
-			continue;
-		}
-		if (name.len > 4 && memcmp(name.data, "CAP_", 4) == 0)
-			name = BYTES(name.data + 4, name.len - 4);
-		number = oci_capability(name);
-		if (number < 0)
-			return err_new(ERR_BAD_REQUEST, "unknown capability \"%.*s\" to add",
-				       (int)name.len, (const char *)name.data);
-		if ((in->host.capabilities & (UINT64_C(1) << number)) == 0)
-			return err_new(ERR_BAD_REQUEST,
-				       "capability %.*s cannot be added: the node's agent does not "
-				       "have it",
-				       (int)name.len, (const char *)name.data);
-		*mask |= UINT64_C(1) << number;
+		if (equals_ignoring_case(name, "ALL"))
+			ret->all = true;
+		else if (number >= 0)
+			ret->named |= UINT64_C(1) << number;
+		else
+			return err_new(ERR_BAD_REQUEST, "unknown capability \"%.*s\" to %s",
+				       (int)name.len, (const char *)name.data, verb);
 	}
 	return NULL;
 }
 
+/* In containerd's order: add all, drop all, add the named ones, drop the named ones. */
 static struct err *resolve_capabilities(const struct oci_spec_input *in, uint64_t *ret)
 {
-	const struct value *changes = value_path(in->container, "securityContext.capabilities");
-	const struct value *drop = value_get(changes, "drop");
-	uint64_t mask = 0;
+	struct capability_list add = { 0 }, drop = { 0 };
+	uint64_t mask = 0, lacking;
 
 	if (is_privileged(in)) {
 		*ret = in->host.capabilities;
 		return NULL;
 	}
+	TRY(read_capabilities(in, "add", &add));
+	TRY(read_capabilities(in, "drop", &drop));
+	lacking = add.named & ~drop.named & ~in->host.capabilities;
+	if (lacking != 0)
+		return err_new(ERR_BAD_REQUEST,
+			       "capability %s cannot be added: the node's agent does not have it",
+			       capability_names[__builtin_ctzll(lacking)] + strlen("CAP_"));
 	for (size_t i = 0; i < ARRAY_SIZE(capabilities_default); i++)
 		mask |= UINT64_C(1) << oci_capability(BYTES_STR(capabilities_default[i]));
-	mask &= in->host.capabilities;
-	/* "ALL" is applied first: add: [ALL] with drop: [X] keeps everything except X, and vice
-	 * versa. */
-	for (size_t i = 0; i < value_count(drop); i++)
-		if (value_is(value_at(drop, i), "ALL"))
-			mask = 0;
-	TRY(add_capabilities(in, value_get(changes, "add"), &mask));
-	for (size_t i = 0; i < value_count(drop); i++) {
-		struct bytes name = value_bytes(value_at(drop, i));
-		int number = oci_capability(name);
-
-		if (number < 0 && name.len > 4 && memcmp(name.data, "CAP_", 4) == 0)
-			number = oci_capability(BYTES(name.data + 4, name.len - 4));
-		if (number >= 0)
-			mask &= ~(UINT64_C(1) << number);
-		else if (!bytes_eq_str(name, "ALL"))
-			return err_new(ERR_BAD_REQUEST, "unknown capability \"%.*s\" to drop",
-				       (int)name.len, (const char *)name.data);
-	}
-	*ret = mask;
+	if (add.all)
+		mask = UINT64_MAX;
+	if (drop.all)
+		mask = 0;
+	*ret = (mask | add.named) & ~drop.named & in->host.capabilities;
 	return NULL;
 }
 

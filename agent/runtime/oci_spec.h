@@ -101,7 +101,7 @@ struct runtime_limits oci_container_limits(const struct value *pod, const struct
 /* Kubernetes' pkg/kubelet/qos/policy.go, clamped to the host's minimum. */
 int oci_oom_score_adj(const struct value *pod, const struct value *container,
 		      const struct oci_host *host);
-/* Number of a capability by its name without CAP_; -1 = unknown. */
+/* Number of a capability by its name in any case, with or without CAP_; -1 = unknown. */
 int oci_capability(struct bytes name);
 const char *oci_capability_name(int number); /* "CAP_CHOWN"; NULL = unknown. */
 
