@@ -195,8 +195,10 @@ static bool check_sysctls(struct arena *a, const struct value *pod, struct admit
 		while (k < ARRAY_SIZE(safe_sysctls) && strcmp(safe_sysctls[k].name, name) != 0)
 			k++;
 		if (k == ARRAY_SIZE(safe_sysctls)) {
-			ret->message =
-				arena_printf(a, "forbidden sysctl: \"%s\" not allowlisted", name);
+			ret->message = arena_printf(a,
+						    "forbidden sysctl: \"%s\" not allowlisted: "
+						    "Tripod allows only the safe sysctls",
+						    name);
 			return false;
 		}
 		if (value_true(value_get(spec, safe_sysctls[k].ipc ? "hostIPC" : "hostNetwork"))) {
@@ -236,12 +238,13 @@ static bool check_supported(const struct value *pod, struct admit_refusal *ret)
 		return false;
 	}
 	if (value_bytes(value_get(spec, "runtimeClassName")).len > 0) {
-		ret->message = "this node has no runtime handlers for runtimeClassName";
+		ret->message = "runtimeClassName is not supported: Tripod runs all pods of a node "
+			       "with one runtime";
 		return false;
 	}
 	if (apparmor) {
 		ret->reason = "AppArmor";
-		ret->message = "Cannot enforce AppArmor: AppArmor is not enabled on the host";
+		ret->message = "Cannot enforce AppArmor: Tripod does not apply AppArmor profiles";
 		return false;
 	}
 	if (value_is(value_path(spec, "os.name"), "windows")) {

@@ -499,15 +499,18 @@ TEST(admit, refusals)
 		{ POD(PORT("\"containerPort\":80")), POD(PORT("\"containerPort\":80")), NULL,
 		  NULL },
 		{ POD("\"runtimeClassName\":\"gvisor\""), POD(""), "UnexpectedAdmissionError",
-		  "this node has no runtime handlers for runtimeClassName" },
+		  "runtimeClassName is not supported: Tripod runs all pods of a node with one "
+		  "runtime" },
 		{ POD("\"resourceClaims\":[{\"name\":\"r\"}]"), POD(""), "UnexpectedAdmissionError",
 		  "this node has no drivers for resourceClaims" },
 		{ POD(SYSCTL("net.ipv4.tcp_syncookies")), POD(""), NULL, NULL },
 		{ POD(SYSCTL("net/ipv4/tcp_syncookies")), POD(""), NULL, NULL },
 		{ POD(SYSCTL("kernel.core_pattern")), POD(""), "SysctlForbidden",
-		  "forbidden sysctl: \"kernel.core_pattern\" not allowlisted" },
+		  "forbidden sysctl: \"kernel.core_pattern\" not allowlisted: Tripod allows only "
+		  "the safe sysctls" },
 		{ POD(SYSCTL("kernel/core_pattern")), POD(""), "SysctlForbidden",
-		  "forbidden sysctl: \"kernel.core_pattern\" not allowlisted" },
+		  "forbidden sysctl: \"kernel.core_pattern\" not allowlisted: Tripod allows only "
+		  "the safe sysctls" },
 		{ POD("\"hostNetwork\":true," SYSCTL("net.ipv4.tcp_syncookies")), POD(""),
 		  "SysctlForbidden",
 		  "forbidden sysctl: \"net.ipv4.tcp_syncookies\" not allowed with host net "
