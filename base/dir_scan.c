@@ -4,7 +4,12 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <signal.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
 
 struct finding {
 	const char *directory;
@@ -18,7 +23,7 @@ struct finding {
 bool file_stamp_eq(const struct file_stamp *a, const struct file_stamp *b)
 {
 	return a->size == b->size && a->modified_ns == b->modified_ns &&
-	       a->changed_ns == b->changed_ns && a->inode == b->inode;
+	       a->changed_ns == b->changed_ns && a->inode == b->inode && a->error == b->error;
 }
 
 static struct file_stamp make_stamp(const struct stat *st)
@@ -40,24 +45,33 @@ static void add_file(struct finding *f, const struct dir_file *file)
 	f->files[f->count++] = *file;
 }
 
+static struct err *add_found(struct finding *f, const char *path, struct file_stamp stamp)
+{
+	if (f->count == f->files_max)
+		return err_new(ERR_TOO_LARGE, "%s has more than %zu files", f->directory,
+			       f->files_max);
+	add_file(f, &(struct dir_file){ .path = mem_strdup(path), .stamp = stamp });
+	return NULL;
+}
+
 static struct err *find_files(struct finding *f, const char *below, int depth);
 
 static struct err *find_file(struct finding *f, const char *path, int depth)
 {
 	scoped_free char *whole = mem_printf("%s/%s", f->directory, path);
+	bool descends = depth < f->depth_max;
 	struct stat st;
 
-	if (stat(whole, &st) != 0)
-		return errno == ENOENT ? NULL : err_errno(errno, "cannot look at %s", whole);
+	if (stat(whole, &st) != 0) {
+		struct file_stamp unavailable = { .error = errno };
+
+		if (errno == ENOENT && lstat(whole, &st) != 0) /* Removed since readdir. */
+			return NULL;
+		return descends || f->wanted(path) ? add_found(f, path, unavailable) : NULL;
+	}
 	if (S_ISDIR(st.st_mode))
-		return depth < f->depth_max ? find_files(f, path, depth + 1) : NULL;
-	if (!S_ISREG(st.st_mode) || !f->wanted(path))
-		return NULL;
-	if (f->count == f->files_max)
-		return err_new(ERR_TOO_LARGE, "%s has more than %zu files", f->directory,
-			       f->files_max);
-	add_file(f, &(struct dir_file){ .path = mem_strdup(path), .stamp = make_stamp(&st) });
-	return NULL;
+		return descends ? find_files(f, path, depth + 1) : NULL;
+	return S_ISREG(st.st_mode) && f->wanted(path) ? add_found(f, path, make_stamp(&st)) : NULL;
 }
 
 static struct err *find_files(struct finding *f, const char *below, int depth)
@@ -67,7 +81,8 @@ static struct err *find_files(struct finding *f, const char *below, int depth)
 	struct err *e = NULL;
 
 	if (d == NULL)
-		return err_errno(errno, "cannot read %s", whole);
+		return depth > 0 ? add_found(f, below, (struct file_stamp){ .error = errno })
+				 : err_errno(errno, "cannot read %s", whole);
 	while (e == NULL) {
 		scoped_free char *path = NULL;
 		struct dirent *entry;
@@ -101,6 +116,40 @@ static void free_files(struct dir_file *files, size_t count)
 	free(files);
 }
 
+/*
+ * The kernel refuses a read lease while a file is open for writing (fcntl(2)). Network file systems refuse it
+ * for other reasons, too, so nothing is known there.
+ */
+static bool has_writer(const char *directory, const char *path)
+{
+	scoped_free char *whole = mem_printf("%s/%s", directory, path);
+	scoped_fd fd = open(whole, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct statfs fs;
+
+	if (fd < 0 || fstatfs(fd, &fs) != 0)
+		return false;
+	switch ((uint32_t)fs.f_type) {
+	case NFS_SUPER_MAGIC:
+	case CIFS_SUPER_MAGIC:
+	case SMB2_SUPER_MAGIC:
+		return false;
+	}
+	/* A writer that comes before the close causes a signal. SIGIO would end this process. */
+	return fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) != 0 &&
+	       errno == EAGAIN;
+}
+
+/* `old`: the file in the last scan, or NULL. */
+static void settle_file(const char *directory, struct dir_file *file, const struct dir_file *old)
+{
+	bool known = old != NULL && !old->missing;
+
+	if (file->stamp.error == 0 && !(known && file_stamp_eq(&file->stamp, &old->stamp)) &&
+	    has_writer(directory, file->path))
+		file->stamp.error = ETXTBSY;
+	file->settled = known && file_stamp_eq(&file->stamp, &old->stamp);
+}
+
 /* Compares with the last scan, and adds what has disappeared. Both lists are sorted. */
 static void compare_scans(struct finding *f, const struct dir_scan *last)
 {
@@ -110,8 +159,8 @@ static void compare_scans(struct finding *f, const struct dir_scan *last)
 		const struct dir_file *old = k < last->count ? &last->files[k] : NULL;
 		int order = old == NULL ? -1 : i == found ? 1 : compare_files(&f->files[i], old);
 
-		if (order == 0 && !old->missing)
-			f->files[i].settled = file_stamp_eq(&f->files[i].stamp, &old->stamp);
+		if (order <= 0)
+			settle_file(f->directory, &f->files[i], order == 0 ? old : NULL);
 		if (order > 0 && !old->missing)
 			add_file(f, &(struct dir_file){ .path = mem_strdup(old->path),
 							.stamp = old->stamp,

@@ -4,7 +4,8 @@
  *
  * A new or changed file is settled when two scans in sequence found it unchanged: until then it may be
  * incomplete. A file that disappeared stays in the list, not settled, for one more scan, since editors replace
- * files in two steps.
+ * files in two steps. What is there but cannot be read stays in the list with the reason, so that nobody takes
+ * it for removed.
  */
 #ifndef BASE_DIR_SCAN_H
 #define BASE_DIR_SCAN_H
@@ -15,6 +16,9 @@
 struct file_stamp {
 	int64_t size, modified_ns, changed_ns;
 	uint64_t inode;
+	/* Why the content is not available, as an errno value; 0 = it is. ENOENT: a symbolic link without
+	 * a target, which may have been a directory. ETXTBSY: a process has the file open for writing. */
+	int error;
 };
 bool file_stamp_eq(const struct file_stamp *a, const struct file_stamp *b);
 

@@ -54,6 +54,21 @@ static void log_failure(const struct manifest_action *action, const struct err *
 			 LOG_STR("name", action->target.name), LOG_ERR(e));
 }
 
+static void report_deletion(struct manifests *m)
+{
+	const struct manifest_record *r = m->action.record;
+	const struct manifest_entry *e = &r->entries[m->action.entry];
+	const struct event_about about = {
+		.api_version = "v1", .kind = "ConfigMap", .ns = "kube-system", .name = r->name
+	};
+	scoped_free char *message = mem_printf("%s: deleted %s %s%s%s", r->path, e->kind, e->ns,
+					       e->ns[0] != '\0' ? "/" : "", e->name);
+
+	log_info("deleted an object that no manifest has any more", LOG_STR("file", r->path),
+		 LOG_STR("kind", e->kind), LOG_STR("namespace", e->ns), LOG_STR("name", e->name));
+	events_emit(m->events, &about, EVENT_NORMAL, "Deleted", message);
+}
+
 static void on_answer(struct client_call *call, const struct client_answer *answer)
 {
 	struct manifests *m = container_of(call, struct manifests, call);
@@ -67,6 +82,8 @@ static void on_answer(struct client_call *call, const struct client_answer *answ
 	if (!m->renewed && m->closed == NULL) {
 		if (answer->err != NULL && answer->err->code != ERR_NOT_FOUND)
 			log_failure(&m->action, answer->err);
+		if (answer->err == NULL && m->action.type == MANIFEST_DELETE)
+			report_deletion(m);
 		manifest_take_result(&m->state, &m->action, &result, loop_now_ms(m->lane->loop));
 	}
 	continue_work(m);

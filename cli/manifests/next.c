@@ -9,7 +9,7 @@
  * Objects are recorded before they are created, so that a leader that fails in between leaves none behind.
  * Nothing is deleted while a file cannot be read or was never applied: its objects may have moved there. A file
  * that this master lacks is removed only if it was this master that applied it last, because a file may be on
- * some masters only.
+ * some masters only. A file without any object keeps those that it had: more often than not, a generator failed.
  *
  * New content takes over fields of other managers. Later attempts do not: what a user or an autoscaler has
  * changed since stays as it is.
@@ -456,7 +456,7 @@ static bool next_of_record(struct manifest_state *s, struct manifest_record *r, 
 
 	if (now_ms < r->next_ms || (f == NULL && strcmp(r->master, s->master) != 0))
 		return false;
-	if (may_delete(s)) {
+	if (may_delete(s) && (f == NULL || f->count > 0)) {
 		hold_objects(s);
 		if (delete_entry(s, f, r, now_ms, ret))
 			return true;
@@ -582,9 +582,16 @@ bool manifest_report(struct manifest_state *s, struct manifest_note *ret)
 			return true;
 		}
 		f->has_report = false;
-		ret->message = f->error;
-		if (f->error != NULL)
+		if (f->error != NULL) {
+			ret->message = arena_printf(
+				&s->arena, "%s; meanwhile no manifest deletes objects", f->error);
 			return true;
+		}
+		if (f->count == 0 && need_record(s, f->path)->count > 0) {
+			ret->message = "the file has no objects; its earlier ones stay until it is "
+				       "removed";
+			return true;
+		}
 		ret->warning = false;
 		ret->reason = "Applied";
 		ret->message = arena_printf(&s->arena, "applied %zu objects", f->count);

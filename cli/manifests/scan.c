@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: reads the manifests of a directory that are new or have changed. A file that is being written keeps its
- * previous content meanwhile. One that cannot be read counts as a file with an error.
+ * previous content meanwhile. One that cannot be read counts as a file with an error, and so does an empty one:
+ * `command > FILE` leaves it while the command works, and when it fails.
  */
+#include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 
@@ -45,6 +47,22 @@ static void hash_content(struct bytes content, char ret[65])
 		snprintf(ret + 2 * i, 3, "%02x", hash[i]);
 }
 
+static struct err *read_content(const char *path, const struct file_stamp *stamp, struct buf *ret)
+{
+	if (stamp->error == ENOENT)
+		return err_new(ERR_NOT_FOUND, "the target of the symbolic link does not exist");
+	if (stamp->error == ETXTBSY)
+		return err_new(ERR_UNAVAILABLE, "a process is still writing the file");
+	if (stamp->error != 0)
+		return err_errno(stamp->error, "cannot read '%s'", path);
+	TRY(file_read(path, (size_t)LIMIT_MANIFEST_BYTES, ret));
+	if ((int64_t)ret->len != stamp->size)
+		return err_new(ERR_UNAVAILABLE, "the file changed while it was read");
+	if (bytes_trim(buf_bytes(ret), " \t\r\n").len == 0)
+		return err_new(ERR_BAD_REQUEST, "the file is empty");
+	return NULL;
+}
+
 static struct manifest_file *read_file(const char *directory, const struct dir_file *found)
 {
 	scoped_free char *whole = mem_printf("%s/%s", directory, found->path);
@@ -55,7 +73,7 @@ static struct manifest_file *read_file(const char *directory, const struct dir_f
 	arena_init(&f->arena, 0);
 	f->path = arena_strdup(&f->arena, found->path);
 	f->stamp = found->stamp;
-	e = file_read(whole, (size_t)LIMIT_MANIFEST_BYTES, &content);
+	e = read_content(whole, &found->stamp, &content);
 	if (e == NULL) {
 		hash_content(buf_bytes(&content), f->hash);
 		e = manifest_read(&f->arena, buf_bytes(&content), &f->objects, &f->count);

@@ -2,6 +2,7 @@
 /* Files that others write while the directory is read. */
 #include "base/dir_scan.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -75,5 +76,21 @@ TEST(dir_scan, too_many_files_and_missing_directories_change_nothing)
 	CHECK_ERR(dir_scan_run(&s, "/nonexistent", 2, 4, is_text), ERR_NOT_FOUND);
 	CHECK_INT(s.count, 1);
 	CHECK(!s.settled);
+	dir_scan_deinit(&s);
+}
+
+TEST(dir_scan, broken_links_are_listed_with_the_reason)
+{
+	const char *dir = test_dir();
+	struct dir_scan s = { 0 };
+	scoped_buf out = { 0 };
+
+	CHECK(chdir(dir) == 0 && symlink("away", "a") == 0 && symlink("b.txt", "b.txt") == 0);
+	write_text(dir, "c.txt", "1");
+	scan_text(&s, dir, &out);
+	CHECK_STR(scan_text(&s, dir, &out), "a b.txt c.txt");
+	CHECK_INT(s.files[0].stamp.error, ENOENT);
+	CHECK_INT(s.files[1].stamp.error, ELOOP);
+	CHECK_INT(s.files[2].stamp.error, 0);
 	dir_scan_deinit(&s);
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Manifests: reading files, and the calls that follow from them, against a cluster that is a set of names. */
+#include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -171,10 +173,66 @@ TEST(manifests, follow_the_files)
 	/* Nothing is deleted while a file cannot be read. */
 	remove_manifest(&c, "b.yaml");
 	write_manifest(&c, "c.yaml", "{");
-	CHECK(strstr(run_seconds(&c, &a, 5), "delete") == NULL);
+	CHECK(strstr(run_seconds(&c, &a, 5), "delete configmaps") == NULL);
 	remove_manifest(&c, "c.yaml");
 	CHECK_STR(run_seconds(&c, &a, 3), "delete configmaps default/two\n");
 	CHECK_INT(c.state.record_count, 2); /* Of a.yaml; and of c.yaml, for its events. */
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+#define NO_DELETION "; meanwhile no manifest deletes objects\n"
+
+TEST(manifests, keep_their_objects_while_a_command_writes_the_file)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_free char *path = mem_printf("%s/a.yaml", c.dir);
+	scoped_arena a = { 0 };
+	int fd;
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one") MAP("two"));
+	run_seconds(&c, &a, 3);
+	write_manifest(&c, "a.yaml", "\n");
+	CHECK_STR(run_seconds(&c, &a, 9), "FailedApply a.yaml: the file is empty" NO_DELETION);
+	write_manifest(&c, "a.yaml", "---\n# Source: a.yaml\n");
+	CHECK_STR(run_seconds(&c, &a, 9), "FailedApply a.yaml: the file has no objects; its "
+					  "earlier ones stay until it is removed\n");
+	fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
+	CHECK_OK(fd_write(fd, BYTES_STR(MAP("one"))));
+	CHECK_STR(run_seconds(&c, &a, 9),
+		  "FailedApply a.yaml: a process is still writing the file" NO_DELETION);
+	close(fd);
+	CHECK_STR(run_seconds(&c, &a, 3),
+		  "force configmaps default/one\ndelete configmaps default/two\n"
+		  "Applied a.yaml: applied 1 objects\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, keep_their_objects_while_a_link_has_no_target)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	CHECK(chdir(c.dir) == 0 && mkdir(".git", 0755) == 0 && mkdir(".git/app", 0755) == 0);
+	write_manifest(&c, ".git/app/a.yaml", MAP("one"));
+	write_manifest(&c, ".git/b.yaml", MAP("two"));
+	CHECK(symlink(".git/app", "app") == 0 && symlink(".git/b.yaml", "b.yaml") == 0);
+	run_seconds(&c, &a, 3);
+	CHECK(rename(".git", ".away") == 0);
+	write_manifest(&c, "c.yaml", MAP("three"));
+	CHECK_STR(run_seconds(&c, &a, 9),
+		  "force configmaps default/three\n"
+		  "FailedApply app: the target of the symbolic link does not exist" NO_DELETION
+		  "FailedApply b.yaml: the target of the symbolic link does not exist" NO_DELETION
+		  "Applied c.yaml: applied 1 objects\n");
+	CHECK(rename(".away", ".git") == 0);
+	CHECK_STR(run_seconds(&c, &a, 9),
+		  "apply configmaps default/one\napply configmaps default/two\n");
+	remove_manifest(&c, "app");
+	CHECK_STR(run_seconds(&c, &a, 3), "delete configmaps default/one\n");
 	manifest_state_deinit(&c.state);
 	buf_deinit(&c.calls);
 }
