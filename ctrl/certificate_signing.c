@@ -2,7 +2,8 @@
 /*
  * Step: CertificateSigningRequests (pkg/controller/certificates).
  *
- *   of a kubelet, undecided: approved if its sender is authorized (SubjectAccessReview)
+ *   of a kubelet, undecided: approved if its sender is authorized (SubjectAccessReview), but
+ *     not for a bootstrap token and a node that exists, whose Secrets its holder could read
  *   approved, for a signer of the cluster: signed, or marked as failed if it is invalid
  *   decided more than an hour ago, or undecided for a day: deleted
  */
@@ -10,6 +11,7 @@
 #include "api/machinery/own_names.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
+#include "ctrl/core/owner_refs.h"
 #include "ctrl/core/signer.h"
 
 #define API_SERVER_CLIENT "kubernetes.io/kube-apiserver-client"
@@ -24,6 +26,7 @@
 #define LIFETIME_S_MIN 600
 #define DECIDED_S      3600
 #define OPEN_S         (24 * 3600)
+#define WAITED_S       900 /* A kubelet waits so long for its certificate, then asks again. */
 
 struct csr {
 	struct reconcile *rc;
@@ -202,15 +205,51 @@ static void approve_request(struct csr *c, const char *message)
 	write_status(c)->target.subresource = "approval";
 }
 
+static bool is_of_bootstrap_token(const struct csr *c)
+{
+	const struct value *groups = value_get(c->spec, "groups");
+
+	for (size_t i = 0; i < value_count(groups); i++)
+		if (value_is(value_at(groups, i), "system:bootstrappers"))
+			return true;
+	return false;
+}
+
+/*
+ * Why only an administrator may approve the request of a token; NULL: the controller may. An old request
+ * would otherwise be approved when its node is replaced, even after the token was revoked.
+ */
+static const char *find_objection(const struct csr *c)
+{
+	const char *node = c->names.common_name + strlen(NODE_PREFIX);
+
+	if (!is_of_bootstrap_token(c))
+		return NULL;
+	if (cache_get(reconcile_kind(c->rc, KIND_NODE), "", node) != NULL)
+		return arena_printf(
+			c->rc->arena,
+			"the node %s exists: delete it and join again, or approve this request",
+			node);
+	return reconcile_now_s(c->rc) - c->row->created_s > WAITED_S
+		       ? "the request is older than 15 minutes: join again, or approve it"
+		       : NULL;
+}
+
 static void decide_approval(struct csr *c)
 {
 	const struct plan_op *self = plan_result(c->rc->results, "selfnodeclient");
 	const struct plan_op *node = plan_result(c->rc->results, "nodeclient");
+	const char *objection;
 
 	if (!value_is(value_get(c->spec, "signerName"), KUBELET_CLIENT) ||
 	    check_node(c, false) != NULL)
 		return;
-	if (is_allowed(c, self))
+	objection = find_objection(c);
+	if (objection != NULL)
+		plan_event(c->rc->plan,
+			   owner_refs_about(c->rc->arena, c->row, KIND_SIGNING_REQUEST),
+			   EVENT_WARNING, "NotAutoApproved", objection);
+	else if (is_allowed(c, self))
 		approve_request(c, "Auto approving self kubelet client certificate after "
 				   "SubjectAccessReview.");
 	else if (is_allowed(c, node))
@@ -314,7 +353,7 @@ static struct err *certificate_signing_reconcile(struct reconcile *rc)
 const struct controller certificate_signing_controller = {
 	.name = "certificate-controller",
 	.account = "certificate-controller",
-	.watches = { { KIND_SIGNING_REQUEST, enqueue_self } },
+	.watches = { { KIND_SIGNING_REQUEST, enqueue_self }, { KIND_NODE, NULL } },
 	.reconcile = certificate_signing_reconcile,
 	.backoff_ms = 200,
 	.backoff_ms_max = 1000 * 1000,

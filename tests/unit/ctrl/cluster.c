@@ -273,6 +273,16 @@ static const struct {
 	  "", "c", "",
 	  "create subjectaccessreviews \nagain in 86400000 ms\nrerun with results\n"
 	  "  subjectaccessreviews : \n" },
+	{ "a bootstrap token does not get the certificate of a node that exists",
+	  &certificate_signing_controller,
+	  NODE("x", "", "")
+		  CSR("c3lzdGVtOm5vZGU6eC9zeXN0ZW06bm9kZXM=", "kube-apiserver-client-kubelet",
+		      "\"client auth\",\"digital signature\"",
+		      ",\"groups\":[\"system:bootstrappers\"]", ""),
+	  "", "c", "",
+	  "event Warning NotAutoApproved CertificateSigningRequest/c: the node x exists: delete it "
+	  "and join again, or approve "
+	  "this request\nagain in 86400000 ms\n" },
 	{ "a target of a disruption may still go", &stale_disruption_controller,
 	  POD("p", "", "", TARGET("2025-12-31T23:59:00Z", "x")), "a", "p", "",
 	  "again in 60000 ms\n" },
