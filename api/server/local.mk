@@ -98,6 +98,8 @@ api_server_librest_a_SOURCES = \
 	api/server/long_request.h \
 	api/server/negotiate.c \
 	api/server/negotiate.h \
+	api/server/session/join_names.c \
+	api/server/session/join_names.h \
 	api/server/session/join_service.c \
 	api/server/session/join_service.h \
 	api/server/session/node_lease.c \
@@ -365,6 +367,7 @@ check_PROGRAMS += tests/unit/api_server/check-api-list
 tests_unit_api_server_check_api_list_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_unit_api_server_check_api_list_SOURCES = \
 	api/server/gzip.c \
+	api/server/session/join_names.c \
 	api/server/session/session_balance.c \
 	api/server/session/usage.c \
 	api/server/session/usage_history.c \
@@ -376,6 +379,7 @@ tests_unit_api_server_check_api_list_SOURCES = \
 	api/server/negotiate.c \
 	store/kv.c \
 	tests/unit/api_server/event_cache.c \
+	tests/unit/api_server/join_names.c \
 	tests/unit/api_server/list_format.c \
 	tests/unit/api_server/list_pieces.c \
 	tests/unit/api_server/pods_by_node.c \

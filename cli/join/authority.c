@@ -101,7 +101,9 @@ static struct err *add_master(const struct join_authority *j, struct arena *a,
 
 struct cluster_authority cluster_authority(const struct config *config, const char *config_file)
 {
-	return (struct cluster_authority){ .join = { .read_ca = read_ca,
+	return (struct cluster_authority){ .join = { .virtual_ips = { config->virtual_ip,
+								      config->other_virtual_ip },
+						     .read_ca = read_ca,
 						     .sign_node = sign_node,
 						     .read_settings = read_settings,
 						     .add_master = add_master },

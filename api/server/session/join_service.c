@@ -9,7 +9,8 @@
  *   Leave      a node, for itself
  *
  * A token for nodes must not be able to get the identity of a node that exists, since a node can
- * read the Secrets of its pods. Such a node has to be deleted first.
+ * read the Secrets of its pods. Such a node has to be deleted first. Nor does it get a certificate with which
+ * its holder could pose as another server (join_names.h).
  */
 #include "api/server/session/join_service.h"
 
@@ -17,6 +18,7 @@
 #include "api/server/auth/auth.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
+#include "api/server/session/join_names.h"
 #include "base/log.h"
 #include "proto/out/tripod/join.desc.h"
 
@@ -93,11 +95,10 @@ static void handle_authority(struct grpc_call *call, const ProtobufCMessage *mes
 /* ---- Admit ---- */
 
 /* Masters are the endpoints of the Service `kubernetes`, whose address is of the first IP family. */
-static struct err *check_address(const char *address, bool master)
+static struct err *check_address(const char *address, bool master, char text[MACHINE_ADDRESS_MAX])
 {
 	const struct ip_ranges *services = &cluster_network.services;
 	const char *family = services->items[0].v6 ? "IPv6" : "IPv4";
-	char text[MACHINE_ADDRESS_MAX];
 
 	TRY(machine_address_parse(address, text));
 	if (host_is_v6(text) == services->items[0].v6 || (!master && services->count > 1))
@@ -153,8 +154,46 @@ static struct err *check_master(const struct user *u, const struct store_status 
 	return NULL;
 }
 
+/* Only a Node with the name or address among its bytes is decoded. */
+static struct err *check_stored_node(const struct join_claim *claim, struct bytes stored)
+{
+	scoped_arena a = { 0 };
+	struct value node;
+	struct type t;
+
+	if (memmem(stored.data, stored.len, claim->address, strlen(claim->address)) == NULL &&
+	    memmem(stored.data, stored.len, claim->name, strlen(claim->name)) == NULL)
+		return NULL;
+	arena_init(&a, 0);
+	TRY(codec_storage_read(&a, stored, &t, &node));
+	return join_claim_check_node(claim, &node);
+}
+
+static struct err *check_other_nodes(struct grpc_call *call, const struct join_claim *claim)
+{
+	const struct api_server *s = call->user;
+	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
+	struct store_range_result nodes = { 0 };
+	scoped_buf prefix = { 0 };
+	struct err *e = NULL;
+
+	kind_storage_key(&schema_builtin, schema_resource("", "v1", "nodes"), "", NULL, &prefix);
+	range.key = binary_of(call->arena, &prefix);
+	range.range_end = binary_of(call->arena, &prefix);
+	range.range_end.data[prefix.len - 1]++;
+	store_range_now(s->config.store, &range, call->arena, &nodes);
+	if (nodes.err != NULL)
+		return err_new(ERR_UNAVAILABLE, "cannot read the nodes: %s", nodes.err->message);
+	for (size_t i = 0; i < nodes.kv_count; i++) {
+		if (e == NULL)
+			e = check_stored_node(claim, store_kv_value(nodes.kvs[i]));
+		store_kv_unref(nodes.kvs[i]);
+	}
+	return e;
+}
+
 static struct err *check_node(struct grpc_call *call, const struct user *u,
-			      const Tripod__V1__AdmitRequest *m)
+			      const struct store_status *st, const struct join_claim *claim)
 {
 	const struct api_server *s = call->user;
 
@@ -162,12 +201,17 @@ static struct err *check_node(struct grpc_call *call, const struct user *u,
 		return NULL;
 	if (!user_in_group(u, JOIN_GROUP_NODE) && !user_in_group(u, JOIN_GROUP_KUBEADM))
 		return err_new(ERR_FORBIDDEN, "this token does not admit nodes");
-	if (auth_object_meta(s->config.auth, call->arena, "nodes", "", m->name) != NULL)
+	if (auth_object_meta(s->config.auth, call->arena, "nodes", "", claim->name) != NULL)
 		return err_new(ERR_CONFLICT,
 			       "the cluster has a node '%s': choose another --name, or remove the "
 			       "old node first with 'kubectl delete node %s'",
-			       m->name, m->name);
-	return NULL;
+			       claim->name, claim->name);
+	TRY(join_claim_check_reserved(claim));
+	for (size_t i = 0; i < st->member_count; i++) {
+		TRY(join_claim_check_master(claim, st->members[i].name, st->members[i].api_url));
+		TRY(join_claim_check_master(claim, st->members[i].name, st->members[i].peer_url));
+	}
+	return check_other_nodes(call, claim);
 }
 
 static void fill_masters(struct arena *a, const struct store_status *st,
@@ -190,6 +234,8 @@ static struct err *admit_machine(struct grpc_call *call, const Tripod__V1__Admit
 				 Tripod__V1__AdmitReply *reply)
 {
 	const struct api_server *s = call->user;
+	char address[MACHINE_ADDRESS_MAX];
+	const struct join_claim claim = { m->name, address };
 	scoped_buf settings = { 0 };
 	struct store_status st;
 	struct user u;
@@ -204,16 +250,16 @@ static struct err *admit_machine(struct grpc_call *call, const Tripod__V1__Admit
 			       "'%s' is not a valid name: lower-case letters, digits, '-' and '.', "
 			       "at most %d characters",
 			       m->name, MACHINE_NAME_MAX);
-	TRY(check_address(m->address, m->master));
+	TRY(check_address(m->address, m->master, address));
+	TRY(join_claim_check_services(&claim, authority_of(call)->virtual_ips));
 	if (m->master)
 		TRY(check_master(&u, &st, m));
 	else if (m->node_request.len == 0)
 		return err_new(ERR_BAD_REQUEST, "the machine is neither a master nor a node");
 	TRY(read_ca(call, &reply->ca));
 	if (m->node_request.len > 0) {
-		TRY(check_node(call, &u, m));
-		TRY(sign_node(call, m->name, m->address, m->node_request,
-			      &reply->node_certificate));
+		TRY(check_node(call, &u, &st, &claim));
+		TRY(sign_node(call, m->name, address, m->node_request, &reply->node_certificate));
 	}
 	fill_masters(call->arena, &st, reply);
 	TRY(authority_of(call)->read_settings(authority_of(call), &settings));
@@ -261,6 +307,9 @@ static struct err *renew_node(struct grpc_call *call, const Tripod__V1__RenewReq
 			       u.name);
 	if (auth_object_meta(s->config.auth, call->arena, "nodes", "", node) == NULL)
 		return err_new(ERR_FORBIDDEN, "the node \"%s\" has been deleted", node);
+	/* Earlier versions issued such certificates. */
+	TRY(join_claim_check_services(&(struct join_claim){ node, address },
+				      authority_of(call)->virtual_ips));
 	TRY(read_ca(call, &reply->ca));
 	return m->node_request.len == 0
 		       ? NULL

@@ -16,6 +16,7 @@
 
 /* Each function reads files and takes about a millisecond. Any thread. */
 struct join_authority {
+	const char *virtual_ips[2]; /* NULL = none. */
 	/* Appends the certificates of the CA as PEM. */
 	struct err *(*read_ca)(const struct join_authority *j, struct buf *ret);
 	/* Signs the request of a node (PEM); only its key is used. Appends the certificate. */
