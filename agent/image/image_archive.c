@@ -15,7 +15,10 @@
 #include "agent/image/image_docker.h"
 #include "agent/image/image_library.h"
 #include "agent/image/image_ref.h"
+#include "agent/image/image_select.h"
 #include "base/architecture.h"
+#define LOG_COMPONENT "image"
+#include "base/log.h"
 
 #define CHUNK_BYTES (256 * 1024)
 
@@ -130,46 +133,54 @@ static struct err *read_entries(struct import *im)
 	return rc == ARCHIVE_EOF ? NULL : archive_error(im);
 }
 
-static struct err *find_manifest(struct arena *a, const struct import *im,
-				 const struct image_entry *e, struct image_archive_entry *ret)
-{
-	const struct image_entry *chosen;
-	struct image_document d;
-	struct bytes text;
-
-	ret->name = e->name;
-	strcpy(ret->digest, e->blob.digest);
-	strcpy(ret->manifest, e->blob.digest);
-	TRY(image_blob_read(a, im->dir, e->blob.digest, IMAGE_DOCUMENT_MAX, &text));
-	TRY(image_document_parse(a, text, &d));
-	if (!d.is_index)
-		return NULL;
-	chosen = image_document_choose(&d, ARCHITECTURE);
-	if (chosen == NULL)
-		return err_new(ERR_NOT_FOUND, "'%s' is not for linux/%s", e->name, ARCHITECTURE);
-	strcpy(ret->manifest, chosen->blob.digest);
-	return NULL;
-}
-
 static struct err *list_images(struct arena *a, const struct import *im,
 			       struct image_archive_entry **ret, size_t *ret_count)
 {
 	struct image_archive_entry *list;
 	struct image_document d;
 	struct bytes text = BYTES(arena_dup(a, im->index.data, im->index.len), im->index.len);
-	size_t count = 0;
 
 	if (text.len == 0)
 		return docker_archive_list(a, &im->docker, im->dir, ret, ret_count);
 	TRY(image_document_parse(a, text, &d));
 	list = arena_zalloc(a, max(d.entry_count, 1) * sizeof(*list));
 	for (size_t i = 0; i < d.entry_count; i++) {
-		if (d.entries[i].name[0] != '\0')
-			TRY(find_manifest(a, im, &d.entries[i], &list[count++]));
+		list[i].name = d.entries[i].name;
+		strcpy(list[i].digest, d.entries[i].blob.digest);
 	}
 	*ret = list;
-	*ret_count = count;
+	*ret_count = d.entry_count;
 	return NULL;
+}
+
+/* Archives for several architectures may lie in one directory and use the same names. */
+static struct err *find_manifest(const char *dir, struct image_archive_entry *entry)
+{
+	struct image_select s = { .dir = dir };
+
+	if (entry->name[0] == '\0')
+		return err_new(ERR_BAD_REQUEST, "%s has no name", entry->digest);
+	TRY(image_select_run(&s, entry->digest));
+	if (!s.fits && strcmp(s.manifest, entry->digest) == 0)
+		return err_new(ERR_NOT_FOUND, "it is not for linux/%s", ARCHITECTURE);
+	strcpy(entry->manifest, s.manifest);
+	return NULL;
+}
+
+static void keep_usable(const char *dir, struct image_archive_entry *list, size_t *count)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < *count; i++) {
+		scoped_err struct err *e = find_manifest(dir, &list[i]);
+
+		if (e == NULL)
+			list[kept++] = list[i];
+		else
+			log_warn("ignoring an image in an archive", LOG_STR("image", list[i].name),
+				 LOG_ERR(e));
+	}
+	*count = kept;
 }
 
 struct err *image_archive_import(struct arena *a, const char *file, const char *dir,
@@ -190,6 +201,8 @@ struct err *image_archive_import(struct arena *a, const char *file, const char *
 		e = read_entries(&im);
 	if (e == NULL)
 		e = list_images(a, &im, ret, ret_count);
+	if (e == NULL)
+		keep_usable(dir, *ret, ret_count);
 	im.lib->archive_read_free(im.tar);
 	docker_archive_deinit(&im.docker);
 	buf_deinit(&im.index);

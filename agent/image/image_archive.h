@@ -12,7 +12,7 @@ struct image_archive_entry {
 };
 /*
  * Imports the content of an OCI archive (image-layout.md in a tar, optionally gzipped) into the
- * image store, and lists the named images for this platform. CORRUPT if content does not match its
+ * image store, and lists the named images for this platform; others are logged. CORRUPT if content does not match its
  * digest.
  */
 struct err *image_archive_import(struct arena *a, const char *file, const char *dir,

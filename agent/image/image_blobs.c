@@ -21,7 +21,6 @@
 #include "agent/disk/remove.h"
 #include "agent/image/image_ref.h"
 #include "agent/image/image_unpack.h"
-#include "base/architecture.h"
 #include "base/encoding.h"
 #include "base/file.h"
 
@@ -322,10 +321,6 @@ struct err *image_install(const char *dir, const char *manifest_digest, const bo
 	if (c.diff_count != d.layer_count)
 		return err_new(ERR_BAD_REQUEST, "%zu layers, but %zu diff ids", d.layer_count,
 			       c.diff_count);
-	if (c.architecture[0] != '\0' && strcmp(c.architecture, ARCHITECTURE) != 0)
-		return err_new(ERR_BAD_REQUEST,
-			       "no match for platform in manifest: the image is for %s",
-			       c.architecture);
 	for (size_t i = 0; i < d.layer_count; i++) {
 		size += d.layers[i].size;
 		TRY(unpack_layer(dir, &d.layers[i], &c, i, cancel));

@@ -7,7 +7,9 @@
  */
 #include "agent/image/image_manifest.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "agent/image/image_ref.h"
 #include "api/machinery/codec/json.h"
@@ -53,6 +55,13 @@ static const char *read_name_annotation(struct arena *a, const struct value *ent
 	return "";
 }
 
+static struct image_platform read_platform(struct arena *a, const struct value *v)
+{
+	return (struct image_platform){ .os = value_cstr(a, value_get(v, "os")),
+					.architecture = value_cstr(a, value_get(v, "architecture")),
+					.variant = value_cstr(a, value_get(v, "variant")) };
+}
+
 static struct err *read_index(struct arena *a, const struct value *list, struct image_document *d)
 {
 	d->is_index = true;
@@ -65,8 +74,7 @@ static struct err *read_index(struct arena *a, const struct value *list, struct 
 		struct image_entry *e = &d->entries[i];
 
 		TRY(read_descriptor(a, v, "an entry of the index", &e->blob));
-		e->os = value_cstr(a, value_path(v, "platform.os"));
-		e->architecture = value_cstr(a, value_path(v, "platform.architecture"));
+		e->platform = read_platform(a, value_get(v, "platform"));
 		e->name = read_name_annotation(a, v);
 	}
 	return NULL;
@@ -103,20 +111,81 @@ struct err *image_document_parse(struct arena *a, struct bytes json, struct imag
 	return NULL;
 }
 
-const struct image_entry *image_document_choose(const struct image_document *d,
-						const char *architecture)
+#define RANK_UNSPECIFIED INT_MAX
+#define RANK_NONE        (-1)
+
+/*
+ * The platforms that nodes run, with their other spellings, from best to worst (as containerd's
+ * platforms.Only). Higher variants such as amd64/v3 need instructions that a CPU may lack.
+ */
+static const struct {
+	const char *nodes, *architectures, *variants; /* Lists of words; "-" = none. */
+} platforms[] = {
+	{ "amd64", "amd64 x86_64 x86-64", "- v1" },
+	{ "amd64 386", "386 i386", "-" },
+	{ "arm64", "arm64 aarch64", "- 8 v8 v8.0" },
+	{ "arm64", "arm", "8 v8" },
+	{ "arm64 arm", "arm armhf", "- 7 v7" },
+	{ "arm64 arm", "arm", "6 v6" },
+	{ "arm64 arm", "armel", "-" },
+	{ "arm64 arm", "arm", "5 v5" },
+	{ "ppc64le", "ppc64le", "-" },
+	{ "riscv64", "riscv64", "-" },
+	{ "s390x", "s390x", "-" },
+};
+
+static bool has_word(const char *list, const char *word)
 {
-	const struct image_entry *any = NULL;
+	while (*list != '\0') {
+		size_t len = strcspn(list, " ");
+
+		if (len == strlen(word) && strncasecmp(list, word, len) == 0)
+			return true;
+		list += len + (list[len] == ' ');
+	}
+	return false;
+}
+
+/* Lower is better. */
+static int rank_platform(const struct image_platform *p, const char *architecture)
+{
+	if (p->os[0] != '\0' && strcasecmp(p->os, "linux") != 0)
+		return RANK_NONE;
+	if (p->architecture[0] == '\0')
+		return RANK_UNSPECIFIED;
+	for (size_t i = 0; i < ARRAY_SIZE(platforms); i++)
+		if (has_word(platforms[i].nodes, architecture) &&
+		    has_word(platforms[i].architectures, p->architecture) &&
+		    has_word(platforms[i].variants, p->variant[0] != '\0' ? p->variant : "-"))
+			return (int)i;
+	return RANK_NONE;
+}
+
+bool image_platform_fits(const struct image_platform *p, const char *architecture)
+{
+	return rank_platform(p, architecture) != RANK_NONE;
+}
+
+const struct image_entry *image_document_choose(const struct image_document *d,
+						const char *architecture,
+						const struct image_entry *after)
+{
+	int least = after != NULL ? rank_platform(&after->platform, architecture) : 0;
+	const struct image_entry *best = NULL;
+	int best_rank = 0;
 
 	for (size_t i = 0; i < d->entry_count; i++) {
 		const struct image_entry *e = &d->entries[i];
+		int rank = rank_platform(&e->platform, architecture);
 
-		if (strcmp(e->os, "linux") == 0 && strcmp(e->architecture, architecture) == 0)
-			return e;
-		if (any == NULL && e->os[0] == '\0' && e->architecture[0] == '\0')
-			any = e;
+		if (rank < least || (after != NULL && rank == least && e <= after))
+			continue;
+		if (best == NULL || rank < best_rank) {
+			best = e;
+			best_rank = rank;
+		}
 	}
-	return any;
+	return best;
 }
 
 static const char *const *read_texts(struct arena *a, const struct value *list)
@@ -159,8 +228,7 @@ struct err *image_config_parse(struct arena *a, struct bytes json, struct image_
 	c.user = value_cstr(a, value_get(config, "User"));
 	c.working_dir = value_cstr(a, value_get(config, "WorkingDir"));
 	c.stop_signal = value_cstr(a, value_get(config, "StopSignal"));
-	c.architecture = value_cstr(a, value_get(&root, "architecture"));
-	c.os = value_cstr(a, value_get(&root, "os"));
+	c.platform = read_platform(a, &root);
 	ids = value_path(&root, "rootfs.diff_ids");
 	c.diff_count = value_count(ids);
 	if (c.diff_count > IMAGE_LAYERS_MAX)

@@ -23,11 +23,15 @@ struct image_blob {
 	char digest[IMAGE_DIGEST_MAX];
 	int64_t size;
 };
+/* With Go's names, as the document spells them; "" = unspecified. */
+struct image_platform {
+	const char *os, *architecture, *variant;
+};
 /* An entry of an index: a platform, or a named image of an archive. */
 struct image_entry {
 	struct image_blob blob;
-	const char *os, *architecture; /* "" = unspecified. */
-	const char *name;              /* Annotation with the image's name; "" = none. */
+	struct image_platform platform;
+	const char *name; /* Annotation with the image's name; "" = none. */
 };
 struct image_document {
 	bool is_index;
@@ -40,16 +44,22 @@ struct image_document {
 /* Allocates in the arena. BAD_REQUEST describes the error. */
 struct err *image_document_parse(struct arena *a, struct bytes json,
 				 struct image_document *ret) MUST_CHECK;
-/* Returns the entry for linux and an architecture (Go's name, "amd64"), or NULL. */
+/*
+ * Returns the best entry for a Linux node of an architecture ("amd64"), or the next best behind
+ * `after` (may be NULL). Entries without a platform come last. NULL: no further one fits.
+ */
 const struct image_entry *image_document_choose(const struct image_document *d,
-						const char *architecture);
+						const char *architecture,
+						const struct image_entry *after);
+/* Whether such a node runs this platform. True if it is unspecified. */
+bool image_platform_fits(const struct image_platform *p, const char *architecture);
 
 struct image_config {
 	/* Lists are NULL-terminated. volumes: directories that remain writable with a read-only
 	 * root. */
 	const char *const *entrypoint, *const *command, *const *env, *const *volumes;
 	const char *user, *working_dir, *stop_signal;
-	const char *architecture, *os;
+	struct image_platform platform;
 	char (*diff_ids)[IMAGE_DIGEST_MAX];
 	size_t diff_count;
 };

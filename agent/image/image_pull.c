@@ -2,8 +2,8 @@
 /*
  * io: pulls one image.
  *
- *   manifest of the tag or digest -> if it is an index, the manifest for this platform
- *   -> configuration -> layers that are not unpacked yet
+ *   manifest or index of the tag or digest -> manifest and configuration for this platform
+ *   -> layers that are not unpacked yet
  *
  * If the image already exists, a HEAD request checks whether the tag still refers to it.
  * Credentials and retries are in image_registry.c.
@@ -11,7 +11,9 @@
 #include "agent/image/image_pull.h"
 
 #include "agent/image/image_registry.h"
-#include "base/architecture.h"
+#include "agent/image/image_select.h"
+#define LOG_COMPONENT "image"
+#include "base/log.h"
 
 static struct err *read_document(struct arena *a, const char *dir, const char *digest,
 				 struct image_document *ret)
@@ -39,35 +41,27 @@ static struct err *resolve_digest(struct registry *r, const struct image_pull *p
 	return registry_fetch(r, "manifests", what, digest, -1, ret_digest);
 }
 
-static struct err *fetch_manifest(struct registry *r, struct arena *a, struct image_pull *p,
-				  struct image_document *d)
+static struct err *fetch_document(void *data, const char *kind, const struct image_blob *blob)
 {
-	const struct image_entry *entry;
+	return registry_fetch(data, kind, blob->digest, blob->digest, -1, NULL);
+}
+
+static struct err *fetch_manifest(struct registry *r, struct image_pull *p)
+{
+	struct image_select s = { .dir = p->dir, .fetch = fetch_document, .data = r };
 	char digest[IMAGE_DIGEST_MAX];
-	struct err *e = NULL;
 
 	if (p->digest[0] == '\0') { /* Otherwise a previous call has determined it. */
-		e = resolve_digest(r, p, digest);
-		if (e == NULL)
-			strcpy(p->digest, digest);
+		TRY(err_wrap(resolve_digest(r, p, digest), "failed to resolve reference \"%s\"",
+			     p->ref->name));
+		strcpy(p->digest, digest);
 	}
-	if (e == NULL)
-		e = read_document(a, p->dir, p->digest, d);
-	TRY(err_wrap(e, "failed to resolve reference \"%s\"", p->ref->name));
-	strcpy(p->manifest, p->digest);
-	if (!d->is_index)
-		return NULL;
-	entry = image_document_choose(d, ARCHITECTURE);
-	if (entry == NULL)
-		return err_new(ERR_NOT_FOUND,
-			       "no match for platform in manifest: not found: linux/%s",
-			       ARCHITECTURE);
-	strcpy(p->manifest, entry->blob.digest);
-	if (!image_blob_has(p->dir, p->manifest))
-		TRY(registry_fetch(r, "manifests", entry->blob.digest, entry->blob.digest, -1,
-				   p->manifest));
-	TRY(read_document(a, p->dir, p->manifest, d));
-	return d->is_index ? err_new(ERR_BAD_REQUEST, "the index refers to another index") : NULL;
+	TRY(image_select_run(&s, p->digest));
+	/* Like containerd: it may be data for a volume, mislabelled, or run by binfmt_misc. */
+	if (!s.fits)
+		log_warn("pulling an image for another platform", LOG_STR("image", p->ref->name));
+	strcpy(p->manifest, s.manifest);
+	return NULL;
 }
 
 static struct err *pull_content(struct registry *r, struct arena *a, struct image_pull *p)
@@ -77,10 +71,8 @@ static struct err *pull_content(struct registry *r, struct arena *a, struct imag
 	struct image_config c;
 	struct bytes text;
 
-	TRY(fetch_manifest(r, a, p, &d));
-	if (!image_blob_has(p->dir, d.config.digest))
-		TRY(registry_fetch(r, "blobs", d.config.digest, d.config.digest, d.config.size,
-				   have));
+	TRY(fetch_manifest(r, p));
+	TRY(read_document(a, p->dir, p->manifest, &d));
 	TRY(image_blob_read(a, p->dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
 	TRY(image_config_parse(a, text, &c));
 	for (size_t i = 0; i < d.layer_count; i++) {

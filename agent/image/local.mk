@@ -29,6 +29,8 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image_ref.h \
 	agent/image/image_registry.c \
 	agent/image/image_registry.h \
+	agent/image/image_select.c \
+	agent/image/image_select.h \
 	agent/image/image_unpack.c \
 	agent/image/image_unpack.h \
 	agent/image/image_use.c \
@@ -48,6 +50,7 @@ tests_unit_agent_check_image_SOURCES = \
 	tests/lib/fake_clock.h \
 	tests/unit/agent/image_documents.c \
 	tests/unit/agent/image_files.c \
+	tests/unit/agent/image_store.c \
 	tests/unit/agent/images.c \
 	tests/unit/agent/layer_file.c \
 	tests/unit/agent/layer_file.h

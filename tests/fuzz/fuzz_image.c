@@ -28,6 +28,8 @@ static void try_name(struct arena *a, const char *text)
 
 static void try_document(struct arena *a, struct bytes text)
 {
+	const struct image_entry *entry = NULL;
+	size_t chosen = 0;
 	struct image_document d;
 	struct err *e = image_document_parse(a, text, &d);
 
@@ -36,7 +38,8 @@ static void try_document(struct arena *a, struct bytes text)
 			ASSERT(image_digest_valid(d.layers[i].digest) && d.layers[i].size >= 0);
 		for (size_t i = 0; i < d.entry_count; i++)
 			ASSERT(image_digest_valid(d.entries[i].blob.digest));
-		image_document_choose(&d, "amd64");
+		while ((entry = image_document_choose(&d, "amd64", entry)) != NULL)
+			ASSERT(++chosen <= d.entry_count);
 	}
 	err_free(e);
 }

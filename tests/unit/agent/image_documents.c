@@ -105,9 +105,9 @@ TEST(image_manifest, chooses_the_entry_for_the_platform)
 	CHECK_OK(image_document_parse(&a, BYTES_STR(text), &d));
 	CHECK(d.is_index);
 	CHECK_INT(d.entry_count, 2);
-	CHECK_INT(image_document_choose(&d, "amd64")->blob.size, 7);
-	CHECK_STR(image_document_choose(&d, "amd64")->name, "x:1");
-	CHECK(image_document_choose(&d, "arm64") == NULL);
+	CHECK_INT(image_document_choose(&d, "amd64", NULL)->blob.size, 7);
+	CHECK_STR(image_document_choose(&d, "amd64", NULL)->name, "x:1");
+	CHECK(image_document_choose(&d, "arm64", NULL) == NULL);
 }
 
 /* "platform" is optional in an index; the configuration then determines it. */
@@ -125,8 +125,38 @@ TEST(image_manifest, an_entry_without_platform_matches_any)
 
 	arena_init(&a, 0);
 	CHECK_OK(image_document_parse(&a, BYTES_STR(text), &d));
-	CHECK_INT(image_document_choose(&d, "amd64")->blob.size, 6);
-	CHECK_INT(image_document_choose(&d, "arm64")->blob.size, 7);
+	CHECK_INT(image_document_choose(&d, "amd64", NULL)->blob.size, 6);
+	CHECK_INT(image_document_choose(&d, "arm64", NULL)->blob.size, 7);
+}
+
+TEST(image_manifest, orders_platforms_like_containerd)
+{
+	static struct image_entry entries[] = {
+		{ .name = "a", .platform = { "linux", "amd64", "v4" } },
+		{ .name = "b", .platform = { "", "", "" } },
+		{ .name = "c", .platform = { "linux", "386", "" } },
+		{ .name = "d", .platform = { "linux", "amd64", "v2" } },
+		{ .name = "e", .platform = { "Linux", "x86_64", "" } },
+		{ .name = "f", .platform = { "linux", "amd64", "v1" } },
+		{ .name = "g", .platform = { "linux", "arm", "v6" } },
+		{ .name = "h", .platform = { "linux", "arm64", "v9" } },
+		{ .name = "i", .platform = { "linux", "arm", "" } },
+		{ .name = "j", .platform = { "linux", "aarch64", "v8" } },
+		{ .name = "k", .platform = { "freebsd", "amd64", "" } },
+	};
+	static const char *const wanted[][2] = {
+		{ "amd64", "efcb" }, { "arm64", "jigb" }, { "arm", "igb" }, { "s390x", "b" }
+	};
+	const struct image_document d = { .entries = entries, .entry_count = ARRAY_SIZE(entries) };
+
+	for (size_t i = 0; i < ARRAY_SIZE(wanted); i++) {
+		const struct image_entry *e = NULL;
+		char order[ARRAY_SIZE(entries) + 1] = "";
+
+		for (size_t n = 0; (e = image_document_choose(&d, wanted[i][0], e)) != NULL; n++)
+			order[n] = e->name[0];
+		CHECK_STR(order, wanted[i][1]);
+	}
 }
 
 TEST(image_challenge, chooses_the_best_challenge)
