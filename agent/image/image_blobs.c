@@ -19,6 +19,7 @@
 
 #include "agent/disk/mount.h"
 #include "agent/disk/remove.h"
+#include "agent/image/image_layers.h"
 #include "agent/image/image_ref.h"
 #include "agent/image/image_unpack.h"
 #include "base/encoding.h"
@@ -57,9 +58,9 @@ char *image_blob_path(const char *dir, const char *digest)
 	return mem_printf("%s/blobs/%s", dir, digest + strlen("sha256:"));
 }
 
-char *image_layer_path(const char *dir, const char *diff_id)
+char *image_layer_path(const char *dir, const char *id)
 {
-	return mem_printf("%s/l/%s", dir, diff_id + strlen("sha256:"));
+	return mem_printf("%s/l/%s", dir, id + strlen("sha256:"));
 }
 
 /* Images with missing files are removed from the index. Only ENOENT counts as missing, since
@@ -76,9 +77,9 @@ bool image_blob_has(const char *dir, const char *digest)
 	return path_exists(path);
 }
 
-bool image_layer_has(const char *dir, const char *diff_id)
+bool image_layer_has(const char *dir, const char *id)
 {
-	scoped_free char *path = image_layer_path(dir, diff_id);
+	scoped_free char *path = image_layer_path(dir, id);
 
 	return path_exists(path);
 }
@@ -245,35 +246,41 @@ struct err *image_blob_read(struct arena *a, const char *dir, const char *digest
 
 /* ---- layers ---- */
 
-/* A layer is unpacked once for all images. Modes of directories that it does not contain are
- * those of the first image's lower layers. */
-static struct err *unpack_to_directory(const char *dir, const struct image_config *config,
-				       size_t index, const char *blob, const char *to,
-				       const bool *cancel)
+/* A layer to be unpacked. */
+struct layer {
+	const struct image_install *install;
+	const struct image_layers *chain;
+	size_t index; /* In the chain. */
+	const char *diff_id, *digest;
+};
+
+static struct err *unpack_to_directory(const struct layer *l, const char *blob, const char *to)
 {
 	int layers[IMAGE_LAYERS_MAX];
 	struct image_below below = { .layers = layers };
-	struct err *e;
+	struct err *e = NULL;
 
-	for (size_t i = index; i-- > 0;) {
-		scoped_free char *path = image_layer_path(dir, config->diff_ids[i]);
+	for (size_t i = l->index; e == NULL && i-- > 0;) {
+		scoped_free char *path = image_layer_path(l->install->dir, l->chain->ids[i]);
 		int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
 		if (fd >= 0)
 			layers[below.count++] = fd;
+		else
+			e = path_error("open", path);
 	}
-	e = image_unpack(blob, to, &below, config->diff_ids[index], cancel);
+	if (e == NULL)
+		e = image_unpack(blob, to, &below, l->diff_id, l->install->cancel);
 	for (size_t i = 0; i < below.count; i++)
 		close(layers[i]);
 	return e;
 }
 
-static struct err *unpack_layer(const char *dir, const struct image_blob *layer,
-				const struct image_config *config, size_t index, const bool *cancel)
+static struct err *unpack_layer(const struct layer *l)
 {
-	const char *diff_id = config->diff_ids[index];
-	scoped_free char *final = image_layer_path(dir, diff_id);
-	scoped_free char *blob = image_blob_path(dir, layer->digest);
+	const char *dir = l->install->dir;
+	scoped_free char *final = image_layer_path(dir, l->chain->ids[l->index]);
+	scoped_free char *blob = image_blob_path(dir, l->digest);
 	scoped_free char *tmp = mem_printf("%s/tmp/layer.XXXXXX", dir);
 	struct err *e;
 	int fd;
@@ -282,7 +289,7 @@ static struct err *unpack_layer(const char *dir, const struct image_blob *layer,
 		return NULL;
 	if (mkdtemp(tmp) == NULL)
 		return path_error("make", tmp);
-	e = unpack_to_directory(dir, config, index, blob, tmp, cancel);
+	e = unpack_to_directory(l, blob, tmp);
 	fd = open(tmp, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (e == NULL && (fd < 0 || fchmod(fd, 0755) != 0 || syncfs(fd) != 0))
 		e = path_error("sync", tmp);
@@ -290,43 +297,59 @@ static struct err *unpack_layer(const char *dir, const struct image_blob *layer,
 		close(fd);
 	if (e == NULL && rename(tmp, final) != 0)
 		e = path_error("rename", tmp);
-	if (e != NULL) {
-		err_free(disk_remove(tmp));
-		/* A concurrent pull has unpacked the layer and removed its blob. */
-		if (access(final, F_OK) != 0)
-			return err_wrap(e, "layer %s", layer->digest);
-		err_free(e);
-	}
-	unlink(blob);
-	return NULL;
+	if (e == NULL)
+		return NULL;
+	err_free(disk_remove(tmp));
+	if (access(final, F_OK) != 0 && path_exists(blob))
+		return err_wrap(e, "layer %s", l->digest);
+	/* A concurrent pull has unpacked the blob, on these layers or on others, and removed it. */
+	err_free(e);
+	return access(final, F_OK) == 0
+		       ? NULL
+		       : err_new(ERR_NOT_FOUND, "blob %s does not exist", l->digest);
 }
 
-struct err *image_install(const char *dir, const char *manifest_digest, const bool *cancel,
-			  char ret_config[IMAGE_DIGEST_MAX], int64_t *ret_size)
+static bool is_needed_above(const struct image_document *d, size_t layer)
+{
+	for (size_t i = layer + 1; i < d->layer_count; i++)
+		if (strcmp(d->layers[i].digest, d->layers[layer].digest) == 0)
+			return true;
+	return false;
+}
+
+struct err *image_install(struct image_install *install)
 {
 	scoped_arena a = { 0 };
+	struct image_layers chain;
 	struct image_document d;
 	struct image_config c;
 	struct bytes text;
-	int64_t size;
 
 	arena_init(&a, 8192);
-	TRY(image_blob_read(&a, dir, manifest_digest, IMAGE_DOCUMENT_MAX, &text));
+	TRY(image_blob_read(&a, install->dir, install->manifest, IMAGE_DOCUMENT_MAX, &text));
 	TRY(image_document_parse(&a, text, &d));
 	if (d.is_index)
 		return err_new(ERR_BAD_REQUEST, "expected a manifest, found an index");
-	size = (int64_t)text.len + d.config.size;
-	TRY(image_blob_read(&a, dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
+	install->size = (int64_t)text.len + d.config.size;
+	TRY(image_blob_read(&a, install->dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
 	TRY(image_config_parse(&a, text, &c));
 	if (c.diff_count != d.layer_count)
 		return err_new(ERR_BAD_REQUEST, "%zu layers, but %zu diff ids", d.layer_count,
 			       c.diff_count);
+	image_layers_chain(&c, &chain);
 	for (size_t i = 0; i < d.layer_count; i++) {
-		size += d.layers[i].size;
-		TRY(unpack_layer(dir, &d.layers[i], &c, i, cancel));
+		scoped_free char *blob = image_blob_path(install->dir, d.layers[i].digest);
+		const struct layer l = { install, &chain, i, c.diff_ids[i], d.layers[i].digest };
+
+		install->size += d.layers[i].size;
+		/* The manifest may name any blob, also a document of another image. */
+		if (image_layer_has(install->dir, chain.ids[i]))
+			continue;
+		TRY(unpack_layer(&l));
+		if (!install->keep_blobs && !is_needed_above(&d, i))
+			unlink(blob);
 	}
-	strcpy(ret_config, d.config.digest);
-	*ret_size = size;
+	strcpy(install->config, d.config.digest);
 	return NULL;
 }
 
@@ -354,12 +377,12 @@ static struct err *add_layer_dir(struct overlay *o, const char *before, const ch
 	return NULL;
 }
 
-/* Build steps without changes produce identical layers, but overlayfs rejects duplicate
+/* Layers that are named by their diff ids can occur twice, but overlayfs rejects duplicate
  * directories. The upper copy is sufficient. */
-static bool is_repeated(const struct image_config *config, size_t layer)
+static bool is_repeated(const struct image_layers *layers, size_t layer)
 {
-	for (size_t i = layer + 1; i < config->diff_count; i++)
-		if (strcmp(config->diff_ids[i], config->diff_ids[layer]) == 0)
+	for (size_t i = layer + 1; i < layers->count; i++)
+		if (strcmp(layers->ids[i], layers->ids[layer]) == 0)
 			return true;
 	return false;
 }
@@ -368,16 +391,13 @@ static bool is_repeated(const struct image_config *config, size_t layer)
  * c/<id>/layers lists the directories in l/ that the mount uses, one for each line. Garbage
  * collection relies on these names, even if another version of the agent names layers differently.
  */
-static struct err *write_layer_names(const struct image_config *config, const char *base)
+static struct err *write_layer_names(const struct image_layers *layers, const char *base)
 {
 	scoped_free char *path = mem_printf("%s/layers", base);
 	scoped_buf names = { 0 };
 
-	for (size_t i = 0; i < config->diff_count; i++) {
-		scoped_free char *layer = image_layer_path("", config->diff_ids[i]);
-
-		buf_printf(&names, "%s\n", strrchr(layer, '/') + 1);
-	}
+	for (size_t i = 0; i < layers->count; i++)
+		buf_printf(&names, "%s\n", layers->ids[i] + strlen("sha256:"));
 	return file_write(path, buf_bytes(&names), 0600);
 }
 
@@ -385,12 +405,16 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 				 const struct image_config *config, const char *base,
 				 const char *label, const char *rootfs)
 {
-	TRY(write_layer_names(config, base));
-	/* Topmost layer first. */
-	for (size_t i = config->diff_count; i-- > 0;) {
-		scoped_free char *layer = image_layer_path(dir, config->diff_ids[i]);
+	struct image_layers layers;
 
-		if (!is_repeated(config, i))
+	if (!image_layers_find(dir, config, &layers))
+		return err_new(ERR_NOT_FOUND, "a layer of the image is missing in %s/l", dir);
+	TRY(write_layer_names(&layers, base));
+	/* Topmost layer first. */
+	for (size_t i = layers.count; i-- > 0;) {
+		scoped_free char *layer = image_layer_path(dir, layers.ids[i]);
+
+		if (!is_repeated(&layers, i))
 			TRY(add_layer_dir(o, o->count == 0 ? "lowerdir=" : ":", layer));
 	}
 	TRY(add_layer_dir(o, ",upperdir=", base));

@@ -4,7 +4,7 @@
  * functions block. Any thread, but only one writer for each directory.
  *
  *   blobs/<hex>        manifests and configurations; layers only until they are unpacked
- *   l/<hex>/           an unpacked layer, named by its diff id; complete if it exists
+ *   l/<hex>/           an unpacked layer, named as image_layers.h says; complete if it exists
  *   tmp/               incomplete files; emptied at start
  *   c/<container>/     upper, work, rootfs
  */
@@ -16,10 +16,10 @@
 
 /* Creates the directories and empties tmp/. */
 struct err *image_blobs_open(const char *dir) MUST_CHECK;
-char *image_blob_path(const char *dir, const char *digest);   /* On the heap. */
-char *image_layer_path(const char *dir, const char *diff_id); /* On the heap. */
+char *image_blob_path(const char *dir, const char *digest); /* On the heap. */
+char *image_layer_path(const char *dir, const char *id);    /* On the heap. */
 bool image_blob_has(const char *dir, const char *digest);
-bool image_layer_has(const char *dir, const char *diff_id);
+bool image_layer_has(const char *dir, const char *id);
 /* Reads a blob of at most `max` bytes and verifies its digest. NOT_FOUND, CORRUPT, TOO_LARGE. */
 struct err *image_blob_read(struct arena *a, const char *dir, const char *digest, size_t max,
 			    struct bytes *ret) MUST_CHECK;
@@ -39,12 +39,17 @@ struct err *image_writer_commit(struct image_writer *w, const char *digest, int6
 				char ret_digest[IMAGE_DIGEST_MAX]) MUST_CHECK;
 void image_writer_abort(struct image_writer *w); /* Accepts NULL. */
 
-/*
- * Makes an image usable whose blobs exist: unpacks missing layers and removes their blobs.
- * *ret_size: compressed size of layers, configuration and manifest.
- */
-struct err *image_install(const char *dir, const char *manifest_digest, const bool *cancel,
-			  char ret_config[IMAGE_DIGEST_MAX], int64_t *ret_size) MUST_CHECK;
+struct image_install {
+	const char *dir, *manifest;
+	const bool *cancel; /* Relaxed atomic. */
+	bool keep_blobs;    /* Further images may need the layers' blobs. */
+	/* Output. */
+	char config[IMAGE_DIGEST_MAX];
+	int64_t size; /* Compressed size of layers, configuration and manifest. */
+};
+/* Makes an image usable whose blobs exist: unpacks missing layers and removes their blobs.
+ * NOT_FOUND: a blob does not exist. */
+struct err *image_install(struct image_install *install) MUST_CHECK;
 
 /* Mounts the layers with a writable one on top at c/<id>/rootfs. label: SELinux label of all files; ""
  * = none. Idempotent. *ret_rootfs is on the heap. */

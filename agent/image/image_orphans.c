@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: removes blobs and layers that no image uses, left by failed pulls or interrupted removals.
+ * io: removes blobs and layers that no image uses: those of removed images and failed pulls.
  *
  *   names used by images (loop) -> plus those used by containers
  *       -> read the directories and remove all other files (any thread)
@@ -16,13 +16,16 @@
 
 #include "agent/disk/remove.h"
 #include "agent/image/image_blobs.h"
+#include "agent/image/image_layers.h"
 #include "agent/image/images_impl.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
 struct image_orphans {
 	struct arena arena;
-	struct map needed; /* Files in blobs/ and directories in l/ that are in use. */
+	struct map needed;            /* Files in blobs/ and directories in l/ that are in use. */
+	struct image_config *configs; /* Of the images; only the diff ids. */
+	size_t config_count;
 	char *dir;
 	int64_t before_s; /* Removes only older files. Unix time; 0 = all. */
 	bool layers;
@@ -45,6 +48,7 @@ struct image_orphans *image_orphans_new(struct images *m, int64_t before_s)
 	o->dir = arena_strdup(&o->arena, dir);
 	o->before_s = before_s;
 	o->layers = true;
+	o->configs = arena_zalloc(&o->arena, (m->index.count + 1) * sizeof(*o->configs));
 	for (size_t n = 0; n < m->index.count; n++) {
 		struct image *i = m->index.items[n];
 		const struct image_config *c = images_config_of(m, i);
@@ -54,8 +58,12 @@ struct image_orphans *image_orphans_new(struct images *m, int64_t before_s)
 		mark_used(o, image_blob_path(dir, i->config));
 		/* The layers of this image are unknown, so none may be removed. */
 		o->layers &= c != NULL;
-		for (size_t l = 0; c != NULL && l < c->diff_count; l++)
-			mark_used(o, image_layer_path(dir, c->diff_ids[l]));
+		if (c != NULL)
+			o->configs[o->config_count++] = (struct image_config){
+				.diff_ids = arena_dup(&o->arena, c->diff_ids,
+						      c->diff_count * IMAGE_DIGEST_MAX),
+				.diff_count = c->diff_count,
+			};
 	}
 	return o;
 }
@@ -92,6 +100,13 @@ static void remove_unused(const struct image_orphans *o, const char *directory)
 
 void image_orphans_remove(struct image_orphans *o)
 {
+	for (size_t i = 0; i < o->config_count; i++) {
+		struct image_layers layers;
+
+		image_layers_find(o->dir, &o->configs[i], &layers);
+		for (size_t l = 0; l < layers.count; l++)
+			mark_used(o, image_layer_path(o->dir, layers.ids[l]));
+	}
 	o->layers &= image_use_read(o->dir, &o->arena, &o->needed);
 	remove_unused(o, "blobs");
 	if (o->layers)

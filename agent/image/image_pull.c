@@ -10,6 +10,7 @@
  */
 #include "agent/image/image_pull.h"
 
+#include "agent/image/image_layers.h"
 #include "agent/image/image_registry.h"
 #include "agent/image/image_select.h"
 #define LOG_COMPONENT "image"
@@ -66,7 +67,7 @@ static struct err *fetch_manifest(struct registry *r, struct image_pull *p)
 
 static struct err *pull_content(struct registry *r, struct arena *a, struct image_pull *p)
 {
-	char have[IMAGE_DIGEST_MAX];
+	struct image_layers chain;
 	struct image_document d;
 	struct image_config c;
 	struct bytes text;
@@ -75,13 +76,14 @@ static struct err *pull_content(struct registry *r, struct arena *a, struct imag
 	TRY(read_document(a, p->dir, p->manifest, &d));
 	TRY(image_blob_read(a, p->dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
 	TRY(image_config_parse(a, text, &c));
+	image_layers_chain(&c, &chain);
 	for (size_t i = 0; i < d.layer_count; i++) {
 		const struct image_blob *layer = &d.layers[i];
 
-		if ((i < c.diff_count && image_layer_has(p->dir, c.diff_ids[i])) ||
+		if ((i < chain.count && image_layer_has(p->dir, chain.ids[i])) ||
 		    image_blob_has(p->dir, layer->digest))
 			continue;
-		TRY(registry_fetch(r, "blobs", layer->digest, layer->digest, layer->size, have));
+		TRY(registry_fetch(r, "blobs", layer->digest, layer->digest, layer->size, NULL));
 	}
 	return NULL;
 }

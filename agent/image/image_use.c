@@ -52,8 +52,8 @@ static bool read_layers(const char *base, struct arena *a, struct map *names)
 
 /* The manifest and configuration of the image, which the next start needs even if the layers are
  * known. */
-static struct err *read_documents(const char *dir, const char *manifest, struct arena *a,
-				  struct map *names)
+static struct err *read_documents(const char *dir, const char *manifest, bool layers_known,
+				  struct arena *a, struct map *names)
 {
 	struct image_document d;
 	struct image_config c;
@@ -65,12 +65,9 @@ static struct err *read_documents(const char *dir, const char *manifest, struct 
 	add_digest(a, names, d.config.digest);
 	TRY(image_blob_read(a, dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
 	TRY(image_config_parse(a, text, &c));
-	for (size_t i = 0; i < c.diff_count; i++) {
-		scoped_free char *layer = image_layer_path("", c.diff_ids[i]);
-		const char *name = strrchr(layer, '/') + 1;
-
-		add_name(a, names, name, strlen(name));
-	}
+	/* Without the file, an earlier version mounted it, which named layers by their diff ids. */
+	for (size_t i = 0; !layers_known && i < c.diff_count; i++)
+		add_digest(a, names, c.diff_ids[i]);
 	return NULL;
 }
 
@@ -87,7 +84,7 @@ static bool add_container(const char *dir, const char *id, struct arena *a, stru
 		struct err *e;
 
 		digest[n] = '\0';
-		e = read_documents(dir, digest, a, names);
+		e = read_documents(dir, digest, known, a, names);
 		known |= e == NULL;
 		err_free(e);
 	}

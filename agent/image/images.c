@@ -20,6 +20,7 @@
 
 #include "agent/disk/remove.h"
 #include "agent/image/image_blobs.h"
+#include "agent/image/image_layers.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
@@ -100,11 +101,10 @@ static void drop_broken(struct images *m)
 	for (size_t n = m->index.count; n-- > 0;) {
 		struct image *i = m->index.items[n];
 		const struct image_config *c = images_config_of(m, i);
-		bool whole = c != NULL && image_blob_has(m->config.dir, i->manifest);
+		struct image_layers layers;
 
-		for (size_t l = 0; whole && l < c->diff_count; l++)
-			whole = image_layer_has(m->config.dir, c->diff_ids[l]);
-		if (!whole) {
+		if (c == NULL || !image_blob_has(m->config.dir, i->manifest) ||
+		    !image_layers_find(m->config.dir, c, &layers)) {
 			log_warn("ignoring an incomplete image", LOG_STR("image", i->digest));
 			if (i->provided) /* Imports its archive again. */
 				image_index_forget_archives(&m->index);

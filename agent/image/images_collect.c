@@ -2,16 +2,14 @@
 /*
  * Wiring: lists images for the node's status and removes unused ones.
  *
- *   remove remains of failed pulls (worker)
+ *   remove files that no image uses (worker)
  *   -> disk too full? -> remove the least recently used image without container from the index
- *   -> save the index -> remove files that only this image used (worker) -> repeat
+ *   -> save the index -> repeat
  */
 #include "agent/image/images_impl.h"
 
 #include <sys/statvfs.h>
 
-#include "agent/disk/remove.h"
-#include "agent/image/image_blobs.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
@@ -44,117 +42,27 @@ size_t images_list(struct pod_images *base, struct image_view *ret, size_t max)
 	return count;
 }
 
-/* Layers and documents that only this image uses. */
-struct removal {
-	struct images *images;
-	struct loop_job job;
-	char **paths;
-	size_t count;
-};
-
-static void remove_files(struct loop_job *job)
-{
-	struct removal *r = container_of(job, struct removal, job);
-	struct map used = { 0 };
-	scoped_arena a = { 0 };
-	bool known;
-
-	arena_init(&a, 4096);
-	known = image_use_read(r->images->config.dir, &a, &used);
-	for (size_t i = 0; i < r->count; i++) {
-		struct err *e;
-
-		if (!known || map_get(&used, BYTES_STR(strrchr(r->paths[i], '/') + 1)) != NULL)
-			continue;
-		e = disk_remove(r->paths[i]);
-		if (e != NULL)
-			log_warn("cannot remove a part of an image", LOG_ERR(e));
-		err_free(e);
-	}
-	map_deinit(&used);
-}
-
-static void collect_next(struct images *m);
-
-static void on_removed(struct loop_job *job)
-{
-	struct removal *r = container_of(job, struct removal, job);
-	struct images *m = r->images;
-
-	m->jobs--;
-	for (size_t i = 0; i < r->count; i++)
-		free(r->paths[i]);
-	free(r->paths);
-	free(r);
-	collect_next(m);
-	images_try_close(m);
-}
-
-static bool other_has_layer(struct images *m, const struct image *not_this, const char *diff_id)
-{
-	for (size_t n = 0; n < m->index.count; n++) {
-		struct image *i = m->index.items[n];
-		const struct image_config *c = i != not_this ? images_config_of(m, i) : NULL;
-
-		for (size_t l = 0; c != NULL && l < c->diff_count; l++) {
-			if (strcmp(c->diff_ids[l], diff_id) == 0)
-				return true;
-		}
-	}
-	return false;
-}
-
-static bool other_has_blob(struct images *m, const struct image *not_this, const char *digest)
-{
-	for (size_t n = 0; n < m->index.count; n++) {
-		const struct image *i = m->index.items[n];
-
-		if (i != not_this &&
-		    (strcmp(i->digest, digest) == 0 || strcmp(i->manifest, digest) == 0 ||
-		     strcmp(i->config, digest) == 0))
-			return true;
-	}
-	return false;
-}
+static void remove_unused_files(struct images *m, int64_t before_s);
 
 static void on_collect_saved(struct change *c)
 {
-	struct removal *r = c->data;
 	struct images *m = c->images;
-	struct err *e = c->error;
 
+	/* The saved list then still contains the image. The next start checks whether it is
+	 * complete. */
+	if (c->error != NULL)
+		log_error("cannot save the list of images", LOG_ERR(c->error));
+	err_free(c->error);
 	free(c);
-	if (e != NULL) {
-		/* The saved list still contains the image. The next start checks whether it is
-		 * complete. */
-		log_error("cannot save the list of images", LOG_ERR(e));
-		err_free(e);
-	}
-	m->jobs++;
-	worker_submit(m->worker, &r->job, remove_files, on_removed);
+	remove_unused_files(m, 0);
 }
 
 static void remove_image(struct images *m, struct image *image)
 {
-	const struct image_config *c = images_config_of(m, image);
-	const char *const blobs[] = { image->digest, image->manifest, image->config };
-	struct removal *r = NEW(struct removal);
-	size_t layers = c != NULL ? c->diff_count : 0;
-
-	r->images = m;
-	r->paths = mem_zalloc((layers + ARRAY_SIZE(blobs)) * sizeof(*r->paths));
-	for (size_t l = 0; l < layers; l++) {
-		if (!other_has_layer(m, image, c->diff_ids[l]))
-			r->paths[r->count++] = image_layer_path(m->config.dir, c->diff_ids[l]);
-	}
-	for (size_t b = 0; b < ARRAY_SIZE(blobs); b++) {
-		if (!other_has_blob(m, image, blobs[b]))
-			r->paths[r->count++] = image_blob_path(m->config.dir, blobs[b]);
-	}
 	log_info("removing an image", LOG_STR("image", image->digest),
 		 LOG_INT("bytes", image->size));
 	image_index_remove(&m->index, image);
-	images_save(m, on_collect_saved, r);
+	images_save(m, on_collect_saved, NULL);
 }
 
 static bool is_fuller_than(const struct images *m, unsigned percent)
@@ -219,7 +127,7 @@ static void collect_next(struct images *m)
 	remove_image(m, oldest);
 }
 
-/* ---- remains of failed pulls ---- */
+/* ---- files that no image uses ---- */
 
 struct sweep {
 	struct images *images;
@@ -243,21 +151,25 @@ static void on_orphans_removed(struct loop_job *job)
 	images_try_close(m);
 }
 
-/* Then removes images until usage is below collect_low. Does nothing while a pull runs. */
-static void start_collection(struct images *m, int64_t before_s)
+static void remove_unused_files(struct images *m, int64_t before_s)
 {
-	struct sweep *w;
+	struct sweep *w = NEW(struct sweep);
 
-	if (m->closing || !list_empty(&m->pulls)) {
-		collect_next(m);
-		return;
-	}
-	w = NEW(struct sweep);
 	w->images = m;
 	w->orphans = image_orphans_new(m, before_s);
 	m->collecting = true;
 	m->jobs++;
 	worker_submit(m->worker, &w->job, remove_orphans, on_orphans_removed);
+}
+
+/* Removes unused files, then images until usage is below collect_low. Does nothing while a pull
+ * runs. */
+static void start_collection(struct images *m, int64_t before_s)
+{
+	if (m->closing || !list_empty(&m->pulls))
+		collect_next(m);
+	else
+		remove_unused_files(m, before_s);
 }
 
 void images_collect(struct pod_images *base, unsigned high_percent, unsigned low_percent)

@@ -184,21 +184,37 @@ static void on_pull_saved(struct change *c)
 
 /* ---- pulling ---- */
 
+static struct err *pull_and_install(struct pull *p)
+{
+	struct image_install install = { .dir = p->pull.dir,
+					 .manifest = p->pull.manifest,
+					 .cancel = &p->stop };
+	/* Keeps the library loaded for all layers. */
+	scoped_archive_library *library = NULL;
+	struct err *e;
+
+	TRY(archive_library_load(&library));
+	TRY(image_pull_run(&p->pull));
+	e = image_install(&install);
+	if (e != NULL && e->code == ERR_NOT_FOUND) {
+		/* A pull from another registry has used up a blob that both need. */
+		err_free(e);
+		TRY(image_pull_run(&p->pull));
+		e = image_install(&install);
+	}
+	TRY(e);
+	strcpy(p->found.like.digest, p->pull.digest);
+	strcpy(p->found.like.manifest, p->pull.manifest);
+	strcpy(p->found.like.config, install.config);
+	p->found.like.size = install.size;
+	return NULL;
+}
+
 static void pull_image(struct loop_job *job)
 {
 	struct pull *p = container_of(job, struct pull, job);
-	/* Keeps the library loaded for all layers. */
-	scoped_archive_library *library = NULL;
 
-	p->error = archive_library_load(&library);
-	if (p->error == NULL)
-		p->error = image_pull_run(&p->pull);
-	if (p->error != NULL)
-		return;
-	strcpy(p->found.like.digest, p->pull.digest);
-	strcpy(p->found.like.manifest, p->pull.manifest);
-	p->error = image_install(p->pull.dir, p->pull.manifest, &p->stop, p->found.like.config,
-				 &p->found.like.size);
+	p->error = pull_and_install(p);
 }
 
 /* True if one of the pod's credentials gives access. */

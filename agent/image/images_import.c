@@ -12,6 +12,7 @@
 
 #include <dirent.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "agent/image/image_archive.h"
 #include "agent/image/image_library.h"
@@ -39,12 +40,12 @@ static bool is_temporary(const struct err *e)
 static bool install_images(struct import *im, const struct image_archive_entry *entry)
 {
 	struct found f = { .like = { .provided = true } };
-	struct err *e;
+	struct image_install install = { .dir = im->images->config.dir,
+					 .manifest = entry->manifest,
+					 .cancel = &im->images->stop,
+					 .keep_blobs = true };
+	struct err *e = image_install(&install);
 
-	strcpy(f.like.digest, entry->digest);
-	strcpy(f.like.manifest, entry->manifest);
-	e = image_install(im->images->config.dir, entry->manifest, &im->images->stop, f.like.config,
-			  &f.like.size);
 	if (e != NULL) {
 		bool again = is_temporary(e);
 
@@ -53,6 +54,10 @@ static bool install_images(struct import *im, const struct image_archive_entry *
 		err_free(e);
 		return !again;
 	}
+	strcpy(f.like.digest, entry->digest);
+	strcpy(f.like.manifest, entry->manifest);
+	strcpy(f.like.config, install.config);
+	f.like.size = install.size;
 	f.name = mem_strdup(entry->name);
 	if (im->count == im->cap) {
 		im->cap = max(im->cap * 2, 16);
@@ -60,6 +65,22 @@ static bool install_images(struct import *im, const struct image_archive_entry *
 	}
 	im->found[im->count++] = f;
 	return true;
+}
+
+static void remove_layer_blobs(const char *dir, const char *manifest)
+{
+	struct image_document d = { 0 };
+	scoped_arena a = { 0 };
+	struct bytes text;
+	scoped_err struct err *e = image_blob_read(&a, dir, manifest, IMAGE_DOCUMENT_MAX, &text);
+
+	if (e == NULL)
+		e = image_document_parse(&a, text, &d);
+	for (size_t i = 0; i < d.layer_count; i++) {
+		scoped_free char *path = image_blob_path(dir, d.layers[i].digest);
+
+		unlink(path);
+	}
 }
 
 static void import_archive(struct import *im, const char *file)
@@ -94,6 +115,9 @@ static void import_archive(struct import *im, const char *file)
 	}
 	for (size_t i = 0; i < count; i++)
 		all &= install_images(im, &entries[i]);
+	/* Only now, since its images may have the same layer on different bases. */
+	for (size_t i = 0; i < count; i++)
+		remove_layer_blobs(config->dir, entries[i].manifest);
 	if (all)
 		image_index_note_archive(&im->known, file, mtime_ns, st.st_size);
 	log_info("image archive imported", LOG_STR("file", file), LOG_UINT("images", count));

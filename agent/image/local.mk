@@ -18,6 +18,8 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image_docker.h \
 	agent/image/image_index.c \
 	agent/image/image_index.h \
+	agent/image/image_layers.c \
+	agent/image/image_layers.h \
 	agent/image/image_library.c \
 	agent/image/image_library.h \
 	agent/image/image_manifest.c \

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/image: images in the store, from their documents to their root file systems. Needs root. */
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/image/image_layers.h"
 #include "agent/image/image_library.h"
 #include "agent/image/image_select.h"
 #include "base/architecture.h"
@@ -114,4 +116,110 @@ TEST(image_select, limits_depth_and_documents)
 		many = arena_printf(&a, "%s,%s", many, entry);
 	top = put_index(&a, dir, many, NULL);
 	CHECK_ERR(image_select_run(&s, top.digest), ERR_TOO_LARGE);
+}
+
+static struct image_blob put_layer(const char *dir, const struct layer_entry *entries, size_t count)
+{
+	scoped_free char *file = path_in_test_dir("layer.tar");
+	scoped_buf content = { 0 };
+
+	layer_file_write(file, entries, count);
+	CHECK_OK(file_read(file, 1 << 20, &content));
+	return put_blob(dir, buf_bytes(&content));
+}
+
+static struct image_config install(struct arena *a, const char *dir,
+				   const struct image_blob *layers, size_t count)
+{
+	static const bool go_on = false;
+	const struct image_blob manifest = put_manifest(a, dir, ARCHITECTURE, layers, count);
+	struct image_install in = { .dir = dir, .manifest = manifest.digest, .cancel = &go_on };
+	struct image_config c;
+	struct bytes text;
+
+	CHECK_OK(image_install(&in));
+	CHECK_OK(image_blob_read(a, dir, in.config, IMAGE_DOCUMENT_MAX, &text));
+	CHECK_OK(image_config_parse(a, text, &c));
+	return c;
+}
+
+/* Looks at a path in a container of the image. st_mode 0: it does not exist. */
+static struct stat look_at(const char *dir, const struct image_config *c, const char *name)
+{
+	scoped_free char *rootfs = NULL, *path = NULL;
+	struct stat st = { 0 };
+
+	CHECK_OK(image_rootfs_mount(dir, c, "c1", "", &rootfs));
+	path = mem_printf("%s/%s", rootfs, name);
+	if (lstat(path, &st) != 0)
+		st.st_mode = 0;
+	CHECK_OK(image_rootfs_remove(dir, "c1"));
+	return st;
+}
+
+TEST(image_layers, a_shared_layer_takes_its_directories_from_each_base)
+{
+	static const struct layer_entry bases[] = {
+		{ "srv", AE_IFDIR, .owner = 11 },
+		{ "srv", AE_IFDIR, .owner = 22 },
+		{ "srv", AE_IFLNK, "/" },
+	};
+	static const struct layer_entry shared = { "srv/file", AE_IFREG, .text = "x" };
+	scoped_arena a = { 0 };
+	const char *dir = open_store(&a);
+	struct image_config images[ARRAY_SIZE(bases)];
+
+	if (geteuid() != 0)
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE(bases); i++) {
+		const struct image_blob layers[] = { put_layer(dir, &bases[i], 1),
+						     put_layer(dir, &shared, 1) };
+
+		images[i] = install(&a, dir, layers, 2);
+	}
+	CHECK_INT(look_at(dir, &images[0], "srv").st_uid, 11);
+	CHECK_INT(look_at(dir, &images[1], "srv").st_uid, 22);
+	CHECK(S_ISLNK(look_at(dir, &images[2], "srv").st_mode));
+	CHECK(S_ISREG(look_at(dir, &images[2], "file").st_mode));
+}
+
+TEST(image_layers, a_blob_is_kept_until_its_last_use)
+{
+	static const struct layer_entry file = { "a", AE_IFREG }, gone = { ".wh.a", AE_IFREG };
+	scoped_arena a = { 0 };
+	const char *dir = open_store(&a);
+	const struct image_blob layers[] = { put_layer(dir, &file, 1), put_layer(dir, &gone, 1),
+					     put_layer(dir, &file, 1) };
+	struct image_config c;
+
+	if (geteuid() != 0)
+		return;
+	c = install(&a, dir, layers, 3);
+	CHECK(S_ISREG(look_at(dir, &c, "a").st_mode));
+	CHECK(!image_blob_has(dir, layers[0].digest));
+}
+
+TEST(image_layers, layers_named_by_diff_id_serve_until_the_next_pull)
+{
+	static const struct layer_entry base = { "base", AE_IFREG }, top = { "top", AE_IFREG };
+	scoped_arena a = { 0 };
+	const char *dir = open_store(&a);
+	const struct image_blob blobs[] = { put_layer(dir, &base, 1), put_layer(dir, &top, 1) };
+	scoped_free char *now = NULL, *earlier = image_layer_path(dir, blobs[1].digest);
+	struct image_layers chain, found;
+	struct image_config c;
+
+	if (geteuid() != 0)
+		return;
+	c = install(&a, dir, blobs, 2);
+	image_layers_chain(&c, &chain);
+	now = image_layer_path(dir, chain.ids[1]);
+	CHECK(rename(now, earlier) == 0);
+	CHECK(image_layers_find(dir, &c, &found));
+	CHECK_STR(found.ids[1], blobs[1].digest);
+	CHECK(S_ISREG(look_at(dir, &c, "top").st_mode));
+	put_layer(dir, &top, 1);
+	install(&a, dir, blobs, 2);
+	CHECK(image_layers_find(dir, &c, &found));
+	CHECK_STR(found.ids[1], chain.ids[1]);
 }

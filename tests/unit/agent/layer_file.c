@@ -36,6 +36,8 @@ void layer_file_write(const char *file, const struct layer_entry *entries, size_
 		lib->archive_entry_set_pathname(e, entries[i].path);
 		lib->archive_entry_set_filetype(e, entries[i].type);
 		lib->archive_entry_set_perm(e, 0640);
+		lib->archive_entry_set_uid(e, entries[i].owner);
+		lib->archive_entry_set_gid(e, entries[i].owner);
 		lib->archive_entry_set_size(e, (int64_t)len);
 		if (entries[i].type == 0)
 			lib->archive_entry_set_hardlink(e, entries[i].target);

@@ -10,7 +10,8 @@ struct layer_entry {
 	unsigned type;
 	const char *target; /* Target of a symbolic link, or of a hard link if type is 0. */
 	const char *text;
-	size_t size; /* Length of text that contains NUL; else 0. */
+	size_t size;    /* Length of text that contains NUL; else 0. */
+	unsigned owner; /* User and group. */
 };
 
 /* Writes a tar archive with these entries. */
