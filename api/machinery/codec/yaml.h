@@ -2,7 +2,7 @@
 /*
  * Converts YAML to JSON and back, for bodies of type application/yaml. One document. Scalars are
  * resolved by YAML 1.1 as in Kubernetes: yes, no, on and off are booleans, timestamps stay strings,
- * keys become strings. Aliases are expanded up to LIMIT_YAML_ALIAS_NODES.
+ * keys become strings. Aliases are expanded up to LIMIT_YAML_ALIAS_NODES and _BYTES.
  */
 #ifndef API_MACHINERY_CODEC_YAML_H
 #define API_MACHINERY_CODEC_YAML_H

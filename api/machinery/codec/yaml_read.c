@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: parses YAML to a tree, recursively, from the events of libyaml. Anchors are remembered and
- * copied for aliases within a limit, so that a few lines cannot expand to gigabytes ("billion
- * laughs"). Merge keys (<<) add missing members.
+ * copied for aliases within limits of nodes and bytes, so that a few lines cannot expand to
+ * gigabytes ("billion laughs"). Merge keys (<<) add missing members; nested ones copy the same
+ * members again, so these count too.
  */
 #include <errno.h>
 #include <yaml.h>
@@ -14,9 +15,17 @@
 #include "base/limits.h"
 #include "base/map.h"
 
+/* libyaml compares each %TAG directive with all others, and copies its prefix for each use. */
+#define DIRECTIVES_MAX 100
+#define TAG_BYTES_MAX  1024
+
+struct size {
+	size_t nodes, bytes; /* Values, and the text of scalars. */
+};
+
 struct anchor {
 	struct value value;
-	size_t nodes;
+	struct size size;
 };
 
 struct reader {
@@ -24,8 +33,10 @@ struct reader {
 	yaml_parser_t parser;
 	yaml_event_t event; /* The current event. */
 	struct map anchors; /* Name -> struct anchor in the arena. */
-	size_t nodes;       /* Number of values so far. */
-	size_t alias_nodes; /* Of these, copied for aliases. */
+	struct bytes unread;
+	struct size all;     /* So far. */
+	struct size aliased; /* Of these, copied for aliases. */
+	size_t merged;       /* Members copied for merge keys. */
 	int depth;
 	struct codec_problems *repeated; /* NULL: keep duplicate keys. */
 };
@@ -46,12 +57,59 @@ static struct err *parser_error(const yaml_parser_t *p)
 		       p->problem != NULL ? p->problem : "unknown problem parsing YAML content");
 }
 
+static bool has_too_many_directives(const struct reader *r)
+{
+	return r->parser.tag_directives.top - r->parser.tag_directives.start > DIRECTIVES_MAX;
+}
+
+/* libyaml reads all directives for one event; only its input can interrupt that. */
+static int read_input(void *data, unsigned char *to, size_t size, size_t *ret_size)
+{
+	struct reader *r = data;
+
+	*ret_size = min(size, r->unread.len);
+	if (*ret_size > 0) {
+		memcpy(to, r->unread.data, *ret_size);
+		r->unread = BYTES(r->unread.data + *ret_size, r->unread.len - *ret_size);
+	}
+	return !has_too_many_directives(r);
+}
+
+static const char *tag_of(const yaml_event_t *e)
+{
+	switch (e->type) {
+	case YAML_SCALAR_EVENT:
+		return (const char *)e->data.scalar.tag;
+	case YAML_SEQUENCE_START_EVENT:
+		return (const char *)e->data.sequence_start.tag;
+	case YAML_MAPPING_START_EVENT:
+		return (const char *)e->data.mapping_start.tag;
+	default:
+		return NULL;
+	}
+}
+
 static struct err *next_event(struct reader *r)
 {
+	const char *tag;
+	bool parsed;
+
 	yaml_event_delete(&r->event);
-	if (!yaml_parser_parse(&r->parser, &r->event))
+	parsed = yaml_parser_parse(&r->parser, &r->event);
+	if (has_too_many_directives(r))
+		return err_new(ERR_BAD_REQUEST, "yaml: document has too many %%TAG directives");
+	if (!parsed)
 		return parser_error(&r->parser);
+	tag = tag_of(&r->event);
+	if (tag != NULL && strlen(tag) > TAG_BYTES_MAX)
+		return err_new(ERR_BAD_REQUEST, "yaml: line %zu: tag is longer than %d bytes",
+			       r->event.start_mark.line + 1, TAG_BYTES_MAX);
 	return NULL;
+}
+
+static struct err *aliasing_error(void)
+{
+	return err_new(ERR_BAD_REQUEST, "yaml: document contains excessive aliasing");
 }
 
 static bool is_one_of(struct bytes text, const char *const *words)
@@ -177,6 +235,7 @@ static struct err *read_scalar(struct reader *r, struct value *ret)
 	size_t len = r->event.data.scalar.length;
 	struct bytes text = BYTES(arena_dup(r->arena, r->event.data.scalar.value, len), len);
 
+	r->all.bytes += len;
 	if (tag != NULL && strcmp(tag, YAML_STR_TAG) == 0) {
 		*ret = value_text(text);
 		return NULL;
@@ -225,6 +284,9 @@ static struct err *merge_members(struct reader *r, struct value *object, const s
 	if (from->type != VALUE_OBJECT)
 		return err_new(ERR_BAD_REQUEST,
 			       "yaml: map merge requires map or sequence of maps as the value");
+	r->merged += from->len;
+	if (r->merged > (size_t)LIMIT_YAML_ALIAS_NODES)
+		return aliasing_error();
 	for (uint32_t i = 0; i < from->len; i++)
 		if (value_get_key(object, member_key(&from->members[i])) == NULL)
 			value_set_key(r->arena, object, member_key(&from->members[i]),
@@ -261,7 +323,7 @@ static void add_member(struct reader *r, struct value *object, struct map *place
 static struct err *mapping_into(struct reader *r, struct map *places, struct value *ret)
 {
 	struct value object = value_object();
-	struct value merged = value_null();
+	struct value merged = value_list();
 
 	TRY(next_event(r));
 	while (r->event.type != YAML_MAPPING_END_EVENT) {
@@ -276,13 +338,14 @@ static struct err *mapping_into(struct reader *r, struct map *places, struct val
 		if (key.type == VALUE_LIST || key.type == VALUE_OBJECT)
 			return err_new(ERR_BAD_REQUEST, "yaml: invalid map key");
 		TRY(read_node(r, &v));
-		if (is_merge)
-			merged = v;
-		else
+		if (is_merge && v.type != VALUE_NULL)
+			value_append(r->arena, &merged, v);
+		else if (!is_merge)
 			add_member(r, &object, places, key_text(r, &key), line, v);
 	}
-	if (merged.type != VALUE_NULL)
-		TRY(merge_members(r, &object, &merged));
+	/* Of several merge keys, the last one takes precedence. */
+	for (size_t i = merged.len; i > 0; i--)
+		TRY(merge_members(r, &object, &merged.items[i - 1]));
 	*ret = object;
 	return next_event(r);
 }
@@ -303,10 +366,13 @@ static struct err *read_alias(struct reader *r, struct value *ret)
 
 	if (anchor == NULL)
 		return err_new(ERR_BAD_REQUEST, "yaml: unknown anchor '%s' referenced", name);
-	r->alias_nodes += anchor->nodes;
-	r->nodes += anchor->nodes;
-	if (r->alias_nodes > (size_t)LIMIT_YAML_ALIAS_NODES)
-		return err_new(ERR_BAD_REQUEST, "yaml: document contains excessive aliasing");
+	r->all.nodes += anchor->size.nodes;
+	r->all.bytes += anchor->size.bytes;
+	r->aliased.nodes += anchor->size.nodes;
+	r->aliased.bytes += anchor->size.bytes;
+	if (r->aliased.nodes > (size_t)LIMIT_YAML_ALIAS_NODES ||
+	    r->aliased.bytes > (size_t)LIMIT_YAML_ALIAS_BYTES)
+		return aliasing_error();
 	/* Nested aliases would each add the depth of the document. */
 	if (value_deeper_than(&anchor->value, (size_t)r->depth))
 		return err_new(ERR_BAD_REQUEST, "exceeded max depth");
@@ -332,11 +398,12 @@ static const char *anchor_of(const yaml_event_t *e)
 static struct err *read_node(struct reader *r, struct value *ret)
 {
 	const char *name = anchor_of(&r->event);
-	size_t before = r->nodes++;
+	const struct size before = r->all;
 	struct anchor *anchor;
 	char *copy = name == NULL ? NULL : arena_strdup(r->arena, name);
 	struct err *e;
 
+	r->all.nodes++;
 	if (r->depth-- == 0)
 		return err_new(ERR_BAD_REQUEST, "exceeded max depth");
 	switch (r->event.type) {
@@ -362,7 +429,7 @@ static struct err *read_node(struct reader *r, struct value *ret)
 		return e;
 	anchor = ARENA_NEW(r->arena, struct anchor);
 	anchor->value = *ret;
-	anchor->nodes = r->nodes - before;
+	anchor->size = (struct size){ r->all.nodes - before.nodes, r->all.bytes - before.bytes };
 	map_set(&r->anchors, BYTES_STR(copy), anchor);
 	return NULL;
 }
@@ -386,8 +453,8 @@ static struct err *open_reader(struct reader *r, struct bytes text)
 {
 	if (!yaml_parser_initialize(&r->parser))
 		return err_new(ERR_INTERNAL, "cannot create a YAML parser");
-	yaml_parser_set_input_string(
-		&r->parser, text.data == NULL ? (const unsigned char *)"" : text.data, text.len);
+	r->unread = text;
+	yaml_parser_set_input(&r->parser, read_input, r);
 	return NULL;
 }
 

@@ -85,6 +85,81 @@ TEST(yaml, invalid_documents_are_rejected)
 	CHECK_ERR(yaml_to_json(&a, buf_bytes(&laughs), &json), ERR_BAD_REQUEST);
 }
 
+static void add_repeated(struct buf *to, const char *text, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		buf_add_str(to, text);
+}
+
+static void check_refused(struct arena *a, struct bytes yaml, const char *why)
+{
+	struct value v;
+	scoped_err struct err *e = yaml_parse(a, yaml, &v);
+
+	CHECK(e != NULL && e->code == ERR_BAD_REQUEST && strstr(e->message, why) != NULL);
+}
+
+TEST(yaml, aliases_count_the_bytes_that_they_copy)
+{
+	/* The text as a value, as a key, and behind another alias. */
+	static const char *const forms[][2] = {
+		{ "- &a ", "\n" },
+		{ "- &a {? ", ": 1}\n" },
+		{ "- &b ", "\n- &a [*b]\n" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
+		scoped_buf text = { 0 };
+		scoped_arena a = { 0 };
+		struct value v;
+
+		arena_init(&a, 0);
+		buf_add_str(&text, forms[i][0]);
+		add_repeated(&text, "0123456789abcdef", 4096);
+		buf_add_str(&text, forms[i][1]);
+		add_repeated(&text, "- *a\n", 46);
+		CHECK_OK(yaml_parse(&a, buf_bytes(&text), &v));
+		add_repeated(&text, "- *a\n", 3);
+		check_refused(&a, buf_bytes(&text), "excessive aliasing");
+	}
+}
+
+TEST(yaml, nested_merge_keys_count_the_members_that_they_copy)
+{
+	scoped_buf text = { 0 };
+	scoped_arena a = { 0 };
+	struct bytes json;
+
+	arena_init(&a, 0);
+	CHECK_OK(yaml_to_json(&a, BYTES_STR("{<<: {a: 1, b: 1}, <<: {b: 2}}"), &json));
+	CHECK(bytes_eq_str(json, "{\"b\":2,\"a\":1}"));
+	add_repeated(&text, "{<<: ", 200);
+	buf_add_str(&text, "{");
+	for (int i = 0; i < 1000; i++)
+		buf_printf(&text, "k%d,", i);
+	add_repeated(&text, "}", 201);
+	check_refused(&a, buf_bytes(&text), "excessive aliasing");
+}
+
+TEST(yaml, tag_directives_are_bounded)
+{
+	scoped_buf many = { 0 };
+	scoped_buf large = { 0 };
+	scoped_arena a = { 0 };
+	struct value v;
+
+	arena_init(&a, 0);
+	CHECK_OK(yaml_parse(&a, BYTES_STR("%TAG !y! tag:yaml.org,2002:\n--- !y!str 1"), &v));
+	CHECK(value_is(&v, "1"));
+	for (int i = 0; i < 150000; i++)
+		buf_printf(&many, "%%TAG !t%d! x\n", i);
+	check_refused(&a, buf_bytes(&many), "too many %TAG directives");
+	buf_add_str(&large, "%TAG !t! ");
+	add_repeated(&large, "x", 2000);
+	buf_add_str(&large, "\n--- [!t!a 1]");
+	check_refused(&a, buf_bytes(&large), "line 2: tag is longer than 1024 bytes");
+}
+
 TEST(yaml, json_is_written_in_block_style)
 {
 	static const char json[] =
