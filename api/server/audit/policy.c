@@ -269,8 +269,9 @@ static bool matches_resources(const struct value *groups, const struct attribute
 	for (size_t i = 0; i < value_count(groups); i++) {
 		const struct value *g = value_at(groups, i), *list = value_get(g, "resources"),
 				   *names = value_get(g, "resourceNames");
+		struct bytes group = value_bytes(value_get(g, "group"));
 
-		if (!bytes_eq_str(value_bytes(value_get(g, "group")), at->group))
+		if (!bytes_eq_str(group, at->group) && !bytes_eq_str(group, "*"))
 			continue;
 		if (value_count(list) == 0)
 			return true;
