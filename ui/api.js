@@ -42,7 +42,7 @@ function report(reachable) {
 	listeners.forEach((f) => f(reachable));
 }
 
-const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function fetchFrom(origin, path, options) {
 	const headers = { ...options.headers };
@@ -53,7 +53,7 @@ async function fetchFrom(origin, path, options) {
 
 // A read is repeated at other masters for 10 seconds. A write is sent once: its result is unknown when the connection breaks.
 export async function request(path, options = {}) {
-	const reads = !options.method || options.method === "GET";
+	const reads = !options.method || options.method === "GET" || options.reads;
 	const end = Date.now() + 10000;
 
 	for (let wait = 50; ; wait = Math.min(wait * 2, 1000)) {
@@ -83,6 +83,24 @@ export async function request(path, options = {}) {
 
 export async function get(path, options) {
 	return (await request(path, { headers: { Accept: "application/json" }, ...options })).json();
+}
+
+// Resolves with null where the user has no access or the object does not exist, so that the rest of a page still shows.
+export async function optional(path, signal, headers) {
+	try {
+		return await get(path, { signal, headers: { Accept: "application/json", ...headers } });
+	} catch (e) {
+		if (e.code === 403 || e.code === 404) return null;
+		throw e;
+	}
+}
+
+// Resolves with the status of a review: a POST that stores nothing, and so can be repeated.
+export async function review(group, kind, spec) {
+	const headers = { Accept: "application/json", "Content-Type": "application/json" };
+	const body = JSON.stringify({ apiVersion: `${group}/v1`, kind, spec });
+
+	return (await get(`/apis/${group}/v1/${kind.toLowerCase()}s`, { method: "POST", reads: true, headers, body })).status;
 }
 
 // An unknown or repeated field is refused, as by kubectl: dropped silently, "replica: 3" would set replicas to their default.
@@ -149,6 +167,28 @@ export async function follow(path, { accept = "application/json", query = "", si
 	}
 }
 
+export const rowKey = ({ object }) => `${object.metadata.namespace || ""}/${object.metadata.name}`;
+
+// A row of a Table by the names of its columns.
+export function cellsOf(columns, row) {
+	return Object.fromEntries(columns.map((c, i) => [c.name, row.cells[i]]));
+}
+
+// Follows the first 5,000 objects as a Table: on_change({ columns, rows, more }), where rows is a Map and each has its cells also as `named`.
+export function followTable(path, options, onChange, onError) {
+	let data;
+	const set = (row) => data.rows.set(rowKey(row), { ...row, named: cellsOf(data.columns, row) });
+
+	return follow(path, { ...options, accept: TABLE, limit: 5000 }, (list) => {
+		data = { columns: list.columnDefinitions, rows: new Map(), more: !!list.metadata.continue };
+		(list.rows || []).forEach(set);
+		onChange(data);
+	}, (type, table) => {
+		(table.rows || []).forEach((row) => (type === "DELETED" ? data.rows.delete(rowKey(row)) : set(row)));
+		onChange(data);
+	}, onError);
+}
+
 // A WebSocket cannot have an Authorization header, so the token is one of its subprotocols, as Kubernetes defines it.
 export function openSocket(path, protocol) {
 	const protocols = [protocol];
@@ -167,19 +207,29 @@ export function resourcePath({ group, version, resource, namespace, name }) {
 let discovery;
 
 // All resources: { group, version, resource, kind, namespaced, verbs }, the preferred version of each.
-export function resources() {
+export function resources({ fresh } = {}) {
 	const accept = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";
 
+	if (fresh) discovery = undefined;
 	discovery ||= Promise.all(["/api", "/apis"].map((path) => get(path, { headers: { Accept: accept } }))).then((documents) =>
 		documents.flatMap((d) => d.items).flatMap((g) => {
 			const seen = new Set();
 
-			return g.versions.flatMap((v) => v.resources.filter((r) => !seen.has(r.resource) && seen.add(r.resource)).map((r) => ({
-				group: g.metadata.name || "", version: v.version, resource: r.resource, kind: r.responseKind.kind,
-				namespaced: r.scope === "Namespaced", verbs: r.verbs,
+			return g.versions.flatMap((v) => (v.resources || []).filter((r) => !seen.has(r.resource) && seen.add(r.resource)).map((r) => ({
+				group: g.metadata.name || "", version: v.version, resource: r.resource, kind: r.responseKind?.kind,
+				namespaced: r.scope === "Namespaced", verbs: r.verbs || [],
 				scalable: (r.subresources || []).some((s) => s.subresource === "scale"),
 			})));
 		}));
 	discovery.catch(() => { discovery = undefined; });
 	return discovery;
+}
+
+// Asks the masters again before it gives up: the resource may have been defined since the page was loaded.
+export async function findResource(group, resource) {
+	const matches = (r) => r.group === group && r.resource === resource;
+	const found = (await resources()).find(matches) || (await resources({ fresh: true })).find(matches);
+
+	if (!found) throw new Error(`There is no resource ${resource} in ${group || "the core group"}.`);
+	return found;
 }

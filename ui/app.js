@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame: login, navigation and the page that the address names. "#/list/apps/v1/deployments?namespace=web" is a list,
 // "#/object/apps/v1/deployments/web/shop/yaml" an object.
-import { ApiError, get, hasToken, onConnection, resources, send, setToken } from "./api.js";
+import { can, firstNamespace, whoAmI } from "./access.js";
+import { ApiError, get, hasToken, onConnection, resources, setToken } from "./api.js";
 import { h, icon, replace } from "./dom.js";
+import { showCreate } from "./editor.js";
 import { showList } from "./list.js";
 import { showObject } from "./object.js";
 import { loadStatus, showOverview } from "./overview.js";
@@ -22,6 +24,8 @@ const menu = [
 // On a phone the menu is a bar at the bottom, and its parts open as pop-ups.
 const phone = matchMedia("(max-width: 800px)");
 let current = new AbortController(), user = "";
+// The namespace that was chosen last, and the one for which the menu shows the user's rights; "": all.
+let chosen = "", menuNamespace = null;
 const page = h("main", { id: "page", tabIndex: -1 });
 const space = h("input", { type: "search", placeholder: "All namespaces", ariaLabel: "Namespace" });
 const spaces = h("datalist", { id: "namespaces" });
@@ -42,7 +46,7 @@ function setQuery(values) {
 		if (value) query.set(name, value);
 		else query.delete(name);
 	}
-	location.hash = `${location.hash.split("?")[0]}${[...query].length ? `?${query}` : ""}`;
+	location.hash = `${location.hash.split("?")[0] || "#/"}${[...query].length ? `?${query}` : ""}`;
 }
 
 // ---- navigation ----
@@ -57,6 +61,22 @@ function navigation() {
 			h("div", {}, items.map(([text, path]) => link(text, `#/list/${path}`)))) : link(title, href, name))),
 		h("footer", {}, h("button", { title: "Light or dark", onclick: switchTheme }, icon("theme")), h("span", { className: "user", title: user }, user),
 			hasToken() && h("button", { title: "Log out", onclick: () => { setToken(""); location.reload(); } }, icon("leave"))));
+}
+
+// Leaves out the lists that the user may not read.
+async function trimMenu(namespace) {
+	if (menuNamespace === namespace) return;
+	menuNamespace = namespace;
+	const all = await resources();
+
+	await Promise.all([...document.querySelectorAll('.menu a[href^="#/list/"]')].map(async (a) => {
+		const [group, , resource] = a.getAttribute("href").split("/").slice(2);
+		const { namespaced } = all.find((r) => r.group === group && r.resource === resource) || {};
+		const allowed = await can("list", { group, resource, namespace: namespaced ? namespace : "" });
+
+		if (menuNamespace === namespace) a.hidden = !allowed;
+	}));
+	document.querySelectorAll(".menu details").forEach((d) => { d.hidden = !d.querySelector("a:not([hidden])"); });
 }
 
 function resetMenu() {
@@ -91,7 +111,7 @@ function switchTheme() {
 async function showAll(body) {
 	const groups = new Map();
 
-	for (const r of await resources()) groups.set(r.group, [...(groups.get(r.group) || []), r]);
+	for (const r of await resources({ fresh: true })) groups.set(r.group, [...(groups.get(r.group) || []), r]);
 	replace(body, h("h1", {}, "All resources"), h("div", { className: "columns" }, [...groups].map(([group, list]) => {
 		const shown = list.filter((r) => r.verbs.includes("list"));
 
@@ -102,19 +122,24 @@ async function showAll(body) {
 
 async function showPage() {
 	const { parts, query } = address();
-	const pages = { "": showOverview, list: showList, object: showObject, all: showAll };
+	const pages = { "": showOverview, list: showList, object: showObject, create: showCreate, all: showAll };
 	const body = h("div", {});
 
 	current.abort();
 	const mine = current = new AbortController();
 
 	markCurrent(parts);
-	space.value = query.get("namespace") || "";
-	document.title = `${parts[0] === "object" ? parts[5] : parts[0] === "list" ? parts[3] : "Overview"} · Tripod`;
+	// "namespace=" is for a link that needs all namespaces; it leaves the choice as it is.
+	chosen = query.get("namespace") || chosen;
+	sessionStorage.setItem(`namespace of ${user}`, chosen);
+	const namespace = space.value = query.get("namespace") ?? chosen;
+
+	trimMenu(chosen).catch(() => { menuNamespace = null; });
+	document.title = `${parts[0] === "object" ? parts[5] : parts[3] ? parts[3] : "Overview"} · Tripod`;
 	replace(page, h("div", {}, connection, spaces), body);
 	try {
 		if (!pages[parts[0]]) throw new Error("There is no such page.");
-		await pages[parts[0]](body, { signal: mine.signal, parts: parts.slice(1), query, setQuery, space, reload: showPage });
+		await pages[parts[0]](body, { signal: mine.signal, parts: parts.slice(1), query, setQuery, space, namespace, reload: showPage });
 	} catch (e) {
 		if (mine.signal.aborted) return;
 		if (e instanceof ApiError && e.code === 401) showLogin("The token is not valid any more.");
@@ -139,18 +164,6 @@ function showLogin(message) {
 	token.focus();
 }
 
-// The name of the user, or null when the masters do not know the credentials.
-async function whoAmI() {
-	try {
-		const review = await send("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", JSON.stringify({ apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" }));
-
-		return review.status.userInfo.username === "system:anonymous" ? null : review.status.userInfo.username;
-	} catch (e) {
-		if (e instanceof ApiError && (e.code === 401 || e.code === 403)) return null;
-		throw e;
-	}
-}
-
 async function start() {
 	const name = await whoAmI();
 
@@ -159,6 +172,8 @@ async function start() {
 		return false;
 	}
 	user = name;
+	chosen = sessionStorage.getItem(`namespace of ${user}`) || await firstNamespace(user);
+	menuNamespace = null;
 	replace(document.body, navigation(), page);
 	loadStatus().catch(() => {});
 	get("/api/v1/namespaces?resourceVersion=0").then((list) => replace(spaces, list.items.map((n) => h("option", { value: n.metadata.name })))).catch(() => {});
@@ -167,7 +182,13 @@ async function start() {
 }
 
 onConnection((reachable) => { connection.hidden = reachable; });
-space.addEventListener("change", () => setQuery({ namespace: space.value }));
+space.addEventListener("change", () => {
+	const before = location.hash;
+
+	chosen = space.value.trim();
+	setQuery({ namespace: chosen });
+	if (location.hash === before) showPage();
+});
 addEventListener("hashchange", () => {
 	if (phone.matches) resetMenu();
 	showPage();

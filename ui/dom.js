@@ -50,6 +50,35 @@ export function replace(element, ...children) {
 	append(element, children);
 }
 
+// Like replace, but keeps the children that are the same as before, with their selected text, focus and scroll position.
+export function update(element, ...children) {
+	const wanted = [...h("div", {}, children).children];
+
+	wanted.forEach((child, i) => {
+		if (i >= element.children.length) element.append(child);
+		else if (!element.children[i].isEqualNode(child)) element.children[i].replaceWith(child);
+	});
+	while (element.children.length > wanted.length) element.lastElementChild.remove();
+}
+
+// `title`: a text, or a text and a link.
+export function card(title, ...children) {
+	const [text, link] = [title].flat();
+
+	return h("article", { className: "card" }, h("header", {}, h("strong", {}, text), link), children);
+}
+
+// On a phone the cells of a row flow, each behind the name of its column.
+export function tableCell(name, content) {
+	return h("td", { "data-name": name }, content === "" ? null : content);
+}
+
+export function table(names, rows) {
+	return rows.length === 0 ? h("p", { className: "dim" }, "None.") : h("div", { className: "table" }, h("table", {},
+		h("thead", {}, h("tr", {}, names.map((name) => h("th", {}, name)))),
+		h("tbody", {}, rows.map((cells) => h("tr", {}, cells.map((content, i) => tableCell(names[i], content)))))));
+}
+
 // "3d4h", as kubectl shows an age.
 export function age(time, now = Date.now()) {
 	const s = Math.max(0, Math.floor((now - Date.parse(time)) / 1000));

@@ -1,75 +1,99 @@
 // SPDX-License-Identifier: Apache-2.0
 // A list of any resource, in the columns that the masters define (as kubectl shows them), kept current by a watch.
-import { follow, resources, resourcePath, TABLE } from "./api.js";
-import { age, h, replace } from "./dom.js";
+import { can } from "./access.js";
+import { findResource, followTable, get, pause, resourcePath, resources, rowKey } from "./api.js";
+import { age, bytes, cores, h, quantity, replace, tableCell } from "./dom.js";
+import { eventTime } from "./events.js";
+import { NODES, objectLink, referenceLink } from "./links.js";
+import { statusCell } from "./status.js";
 
-const STATUS = { Running: "good", Ready: "good", Bound: "good", Active: "good", True: "good", Completed: "dim", Complete: "good",
-	Pending: "warn", Terminating: "warn", ContainerCreating: "warn", NotReady: "bad", Failed: "bad", Error: "bad", False: "bad",
-	CrashLoopBackOff: "bad", ImagePullBackOff: "bad", ErrImagePull: "bad", Evicted: "bad", OOMKilled: "bad", Lost: "bad" };
+const ROWS_MAX = 1000, USAGE_PERIOD_MS = 15000;
 
-function cell(column, value, row) {
-	if (column.type === "date" || column.name === "Age") {
-		const time = row.object.metadata.creationTimestamp;
+const timeCell = (time) => h("time", { dateTime: time, title: time }, age(time));
 
-		return h("time", { dateTime: time, title: time }, column.name === "Age" ? age(time) : String(value));
+// What is shown of a row: { name, description, show(row), value(row) }; the value is for sorting.
+function columnsOf(definitions, { where, all, usage }) {
+	const is = (resource) => where.group === "" && where.resource === resource;
+	const created = (r) => r.object.metadata.creationTimestamp;
+	const special = {
+		Name: { show: (r) => objectLink(where, r.object.metadata.namespace, r.object.metadata.name) },
+		Age: { show: (r) => timeCell(created(r)), value: (r) => -Date.parse(created(r)) },
+		...is("pods") && { Node: { show: (r) => r.named.Node !== "<none>" && objectLink(NODES, "", r.named.Node) } },
+		...is("events") && {
+			"Last Seen": { show: (r) => timeCell(eventTime(r.object)), value: (r) => -Date.parse(eventTime(r.object)) },
+			Object: { show: (r) => referenceLink(all, r.object.involvedObject, r.object.involvedObject.namespace) },
+		},
+	};
+	const measured = (name, resource, format) => {
+		const value = (r) => usage.get(rowKey(r))?.[resource];
+
+		return { name, value: (r) => value(r) ?? -1, show: (r) => value(r) != null && format(value(r)) };
+	};
+
+	return [...definitions.filter((c) => !c.priority || (is("pods") && c.name === "Node")).map(({ name, description }) =>
+		({ name, description, show: (r) => statusCell(name, r.named, is("pods")), value: (r) => r.named[name], ...special[name] })),
+	...(usage.size > 0 ? [measured("CPU", "cpu", cores), measured("Memory", "memory", bytes)] : [])];
+}
+
+// Keeps the CPU and memory of pods or nodes current, while metrics.k8s.io permits it.
+async function followUsage({ resource, namespace }, selector, usage, signal, onChange) {
+	const path = resourcePath({ group: "metrics.k8s.io", version: "v1beta1", resource, namespace });
+
+	for (; !signal.aborted; await pause(USAGE_PERIOD_MS)) {
+		const list = await get(`${path}?labelSelector=${encodeURIComponent(selector)}`, { signal, once: true }).catch((e) => e);
+
+		if (list.code === 403 || list.code === 404) return;
+		usage.clear();
+		for (const object of list.items || []) {
+			const sum = (name) => (object.containers || [object]).reduce((total, c) => total + quantity(c.usage[name]), 0);
+
+			usage.set(rowKey({ object }), { cpu: sum("cpu"), memory: sum("memory") });
+		}
+		onChange();
 	}
-	const text = value == null ? "" : String(value);
-	const status = /^(Status|Phase|Condition|Ready|Type|Health)$/.test(column.name) && STATUS[text.split(",")[0]];
-
-	return status ? h("span", { className: `chip ${status}` }, text) : text;
 }
-
-function objectLink(where, row) {
-	const m = row.object.metadata;
-
-	return `#/object/${where.group}/${where.version}/${where.resource}/${m.namespace || "-"}/${encodeURIComponent(m.name)}`;
-}
-
-const keyOf = (row) => `${row.object.metadata.namespace || ""}/${row.object.metadata.name}`;
 
 function compare(a, b) {
-	return String(a).localeCompare(String(b), undefined, { numeric: true });
+	return typeof a === "number" && typeof b === "number" ? a - b : String(a).localeCompare(String(b), undefined, { numeric: true });
 }
 
-export async function showList(page, { signal, parts, query, setQuery, space }) {
+export async function showList(page, { signal, parts, query, setQuery, space, namespace }) {
 	const [group, version, resource] = parts;
-	const found = (await resources()).find((r) => r.group === group && r.resource === resource);
-
-	if (!found) throw new Error(`There is no resource ${resource} in ${group || "the core group"}.`);
-	const where = { group, version, resource, namespace: found.namespaced ? query.get("namespace") : "" };
+	const found = await findResource(group, resource), all = await resources();
+	const where = { group, version, resource, namespace: found.namespaced ? namespace : "" };
 	const selector = query.get("selector") || "", fields = query.get("fields") || "";
-	const rows = new Map();
-	let columns = [], order = null, more = false, drawing = false;
+	const isEvents = group === "" && resource === "events", spaces = found.namespaced && !where.namespace, usage = new Map();
+	let data = null, order = isEvents ? { name: "Last Seen", direction: 1 } : null, drawing = false;
 	const filter = h("input", { type: "search", placeholder: "Filter, or a label as app=web", value: query.get("filter") || selector, ariaLabel: "Filter", className: "filter" });
 	const count = h("span", { className: "dim" });
 	const table = h("div", { className: "table" });
 	const problem = h("p", { className: "bad-text", role: "status" });
+	const create = found.verbs.includes("create") && await can("create", where) &&
+		h("button", { onclick: () => { location.hash = `#/create/${group}/${version}/${resource}`; } }, "Create");
 
+	function heading({ name, description }) {
+		const direction = order?.name === name ? order.direction : 0;
+
+		return h("th", { ariaSort: direction ? (direction > 0 ? "ascending" : "descending") : null }, h("button", { type: "button", title: description, onclick: () => {
+			order = { name, direction: -direction || 1 };
+			draw();
+		} }, name));
+	}
 	function draw() {
-		const text = filter.value.toLowerCase();
-		const shown = columns.map((c, i) => [c, i]).filter(([c]) => c.priority === 0);
-		let list = [...rows.values()].filter((r) => !text || filter.value.includes("=") || keyOf(r).includes(text) || r.cells.some((c) => String(c).toLowerCase().includes(text)));
-
 		drawing = false;
-		if (order) {
-			const ages = columns[order.index].name === "Age";
-			const value = (r) => (ages ? r.object.metadata.creationTimestamp : r.cells[order.index]);
+		if (!data) return;
+		const text = filter.value === selector || filter.value.includes("=") ? "" : filter.value.toLowerCase();
+		const columns = columnsOf(data.columns, { where, all, usage }), sorted = columns.find((c) => c.name === order?.name);
+		const list = [...data.rows.values()].filter((r) => !text || rowKey(r).includes(text) || r.cells.some((c) => String(c).toLowerCase().includes(text)));
 
-			list = list.sort((a, b) => compare(value(a), value(b)) * order.direction);
-		}
-		count.textContent = `${list.length}${more ? " or more" : ""}`;
+		if (sorted) list.sort((a, b) => compare(sorted.value(a), sorted.value(b)) * order.direction);
+		count.textContent = `${list.length}${data.more ? " or more" : ""}`;
 		replace(table, h("table", {},
-			h("thead", {}, h("tr", {}, found.namespaced && !where.namespace && h("th", {}, "Namespace"), shown.map(([c, i]) =>
-				h("th", { ariaSort: order && order.index === i ? (order.direction > 0 ? "ascending" : "descending") : null },
-					h("button", { type: "button", title: c.description, onclick: () => {
-						order = { index: i, direction: order && order.index === i ? -order.direction : 1 };
-						draw();
-					} }, c.name))))),
-			h("tbody", {}, list.slice(0, 1000).map((r) => h("tr", {},
-				found.namespaced && !where.namespace && h("td", { className: "dim" }, r.object.metadata.namespace),
-				shown.map(([c, i]) => h("td", {}, c.name === "Name" ? h("a", { href: objectLink(where, r) }, r.cells[i]) : cell(c, r.cells[i], r))))))),
+			h("thead", {}, h("tr", {}, spaces && h("th", {}, "Namespace"), columns.map(heading))),
+			h("tbody", {}, list.slice(0, ROWS_MAX).map((r) => h("tr", {},
+				spaces && tableCell("Namespace", r.object.metadata.namespace), columns.map((c) => tableCell(c.name, c.show(r))))))),
 		list.length === 0 && h("p", { className: "dim empty" }, "Nothing found."),
-		list.length > 1000 && h("p", { className: "dim" }, "Only the first 1,000 are shown. Filter to see others."));
+		list.length > ROWS_MAX && h("p", { className: "dim empty" }, `Only the first ${ROWS_MAX.toLocaleString("en")} are shown. Filter to see others.`));
 	}
 	// Many events cause one drawing.
 	function drawSoon() {
@@ -83,22 +107,14 @@ export async function showList(page, { signal, parts, query, setQuery, space }) 
 
 		if (labels || selector) setQuery({ selector: labels ? filter.value : "", filter: labels ? "" : filter.value });
 	});
-	replace(page, h("header", { className: "bar" }, h("h1", {}, found.kind, " ", count), found.namespaced && space, filter), problem, table);
-	await follow(resourcePath(where), {
-		accept: TABLE, signal, limit: 5000,
-		query: (selector ? `&labelSelector=${encodeURIComponent(selector)}` : "") + (fields ? `&fieldSelector=${encodeURIComponent(fields)}` : ""),
-	}, (list) => {
-		columns = list.columnDefinitions;
-		more = !!list.metadata.continue;
-		rows.clear();
-		(list.rows || []).forEach((r) => rows.set(keyOf(r), r));
+	if (signal.aborted) return;
+	replace(page, h("header", { className: "bar" }, h("h1", {}, found.kind, " ", count), found.namespaced && space, filter, create), problem, table);
+	if (group === "" && (resource === "pods" || resource === "nodes")) followUsage(where, selector, usage, signal, drawSoon);
+	await followTable(resourcePath(where), {
+		signal, query: `&${new URLSearchParams({ labelSelector: selector, fieldSelector: fields, includeObject: isEvents ? "Object" : "Metadata" })}`,
+	}, (current) => {
+		data = current;
 		problem.textContent = "";
-		draw();
-	}, (type, object) => {
-		for (const row of object.rows || []) {
-			if (type === "DELETED") rows.delete(keyOf(row));
-			else rows.set(keyOf(row), row);
-		}
 		drawSoon();
 	}, (e) => { problem.textContent = e.message; });
 }

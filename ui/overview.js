@@ -1,18 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first page: masters, nodes, usage of the last hour, pods that need attention, warnings.
-import { get, setMasters, resourcePath } from "./api.js";
+// The first page: pods that need attention, nodes, masters, usage of the last hour, warnings.
+import { followTable, optional, pause, resourcePath, resources, setMasters } from "./api.js";
 import { chart, meter } from "./chart.js";
-import { age, bytes, cores, h, quantity, replace } from "./dom.js";
+import { age, bytes, card, cores, h, quantity, replace, update } from "./dom.js";
+import { eventCount, eventLines, loadEvents } from "./events.js";
+import { listAddress, objectLink, PODS } from "./links.js";
+import { podTone } from "./status.js";
 
-// Answers null where the user has no access, so that the rest of the page still shows.
-async function optional(path, signal, headers) {
-	try {
-		return await get(path, { signal, headers: { Accept: "application/json", ...headers } });
-	} catch (e) {
-		if (e.code === 403 || e.code === 404) return null;
-		throw e;
-	}
-}
+const PODS_SHOWN = 10;
 
 export async function loadStatus(signal) {
 	const status = await optional("/ui/status", signal);
@@ -32,7 +27,7 @@ function masterCard(m) {
 }
 
 function mastersSection(status) {
-	if (!status) return h("p", { className: "dim" }, "The state of the masters needs access to /metrics.");
+	if (!status) return null;
 	const down = status.members.filter((m) => m.role === "down").length;
 	const voters = status.members.filter((m) => m.role !== "learner").length;
 	const spare = Math.floor((voters - 1) / 2) - down;
@@ -50,13 +45,13 @@ function mastersSection(status) {
 	];
 }
 
+// An Event counts the elections of one master, and lasts for an hour after the last of them.
 function changesSection(events) {
-	const items = events ? events.items.filter((e) => e.involvedObject.name === "kube-controller-manager") : [];
+	const total = events.reduce((sum, e) => sum + eventCount(e), 0);
+	const first = events.map((e) => e.firstTimestamp || e.metadata.creationTimestamp).sort()[0];
 
-	items.sort((a, b) => Date.parse(b.lastTimestamp) - Date.parse(a.lastTimestamp));
-	return h("article", { className: "card" }, h("header", {}, h("strong", {}, "Leader changes in the last hour")),
-		items.length === 0 ? h("p", { className: "dim" }, "None.") :
-			h("ul", { className: "lines" }, items.slice(0, 8).map((e) => h("li", {}, h("time", { dateTime: e.lastTimestamp }, age(e.lastTimestamp)), e.message))));
+	return card("Leader elections", total === 0 ? h("p", { className: "dim" }, "None in the last hour.") :
+		[h("p", { className: "figure" }, `${total}`, h("small", {}, ` in the last ${age(first)}`)), eventLines(events.slice(0, 5).map((e) => ({ ...e, reason: "" })))]);
 }
 
 // The values of /ui/usage: one for each minute, the last one is now.
@@ -85,46 +80,41 @@ function nodesSection(nodes) {
 		lost.slice(0, 5).map((n) => h("p", {}, h("a", { className: "bad-text", href: `#/object//v1/nodes/-/${n.metadata.name}` }, n.metadata.name), " is not ready")));
 }
 
-function podsSection(pods, count) {
-	if (!pods) return null;
-	return h("article", { className: "card" }, h("header", {}, h("strong", {}, "Pods"), h("a", { href: "#/list//v1/pods" }, "all")),
-		h("p", { className: "figure" }, `${count}`, h("small", {}, pods.items.length === 0 ? " and none is pending or failed" : ` and ${pods.items.length}${pods.metadata.continue ? " or more" : ""} pending or failed`)),
-		pods.items.slice(0, 6).map((p) => h("p", {}, h("a", { href: `#/object//v1/pods/${p.metadata.namespace}/${p.metadata.name}` }, p.metadata.name),
-			h("span", { className: "dim" }, ` ${p.status.reason || p.status.phase}`))));
+function podsSection({ rows, more }) {
+	const pods = [...rows.values()].map((r) => ({ ...r.object.metadata, ...r.named, tone: podTone(r.named) }));
+	const troubled = ["bad", "warn"].flatMap((tone) => pods.filter((p) => p.tone === tone)), total = `${more ? "the first " : ""}${pods.length}`;
+
+	return card(["Pods", h("a", { href: listAddress(PODS) }, "all")],
+		h("p", { className: "figure" }, troubled.length === 0 ? [`${pods.length}`, h("small", {}, `${more ? " or more" : ""}, none needs attention`)] :
+			[`${troubled.length}`, h("small", {}, ` of ${total} ${troubled.length === 1 ? "needs" : "need"} attention`)]),
+		troubled.slice(0, PODS_SHOWN).map((p) => h("p", {}, h("span", { className: "dim" }, `${p.namespace}/`), objectLink(PODS, p.namespace, p.name), " ",
+			h("span", { className: `chip ${p.tone}` }, p.Status === "Running" ? `${p.Ready} ready` : p.Status))),
+		troubled.length > PODS_SHOWN && h("p", { className: "dim" }, `and ${troubled.length - PODS_SHOWN} more`));
 }
 
-function warningsSection(events) {
-	if (!events) return null;
-	events.items.sort((a, b) => Date.parse(b.lastTimestamp || b.eventTime) - Date.parse(a.lastTimestamp || a.eventTime));
-	return h("article", { className: "card wide" }, h("header", {}, h("strong", {}, "Warnings"), h("a", { href: "#/list//v1/events" }, "all events")),
-		events.items.length === 0 ? h("p", { className: "dim" }, "None in the last hour.") :
-			h("ul", { className: "lines" }, events.items.slice(0, 12).map((e) => h("li", {}, h("time", { dateTime: e.lastTimestamp }, age(e.lastTimestamp || e.eventTime)),
-				h("b", {}, e.reason), ` ${e.involvedObject.kind} ${e.involvedObject.name}: ${e.message}`))));
+function warningsSection(events, all) {
+	return card(["Warnings", h("a", { href: "#/list//v1/events" }, "all events")],
+		events.length === 0 ? h("p", { className: "dim" }, "None in the last hour.") : eventLines(events.slice(0, 12), all));
 }
 
-export async function showOverview(page, { signal }) {
-	for (;;) {
-		const pods = resourcePath({ version: "v1", resource: "pods" });
-		const all = await Promise.all([
-			loadStatus(signal),
-			optional("/api/v1/nodes?resourceVersion=0", signal),
-			optional("/ui/usage", signal),
-			optional(`${pods}?limit=50&fieldSelector=status.phase!%3DRunning,status.phase!%3DSucceeded`, signal),
-			optional(`${pods}?limit=1`, signal, { Accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1" }),
-			optional("/api/v1/events?limit=500&fieldSelector=type%3DWarning", signal),
-			optional("/api/v1/namespaces/kube-system/events?fieldSelector=reason%3DLeaderElection", signal),
-		]);
-		const [status, nodes, usage, waiting, some, warnings, changes] = all;
+export async function showOverview(page, { signal, space, namespace }) {
+	const title = h("h1", {}, "Overview"), body = h("section", { className: "tab" });
+	let pods = null;
 
-		if (signal.aborted) return;
-		replace(page,
-			h("h1", {}, status ? status.cluster : "Overview"),
-			mastersSection(status),
-			usage && nodes && usageCharts(usage, nodes.items),
-			h("div", { className: "cards" }, nodesSection(nodes),
-				podsSection(waiting, some ? some.items.length + (some.metadata.remainingItemCount || 0) : 0), changes && changesSection(changes)),
-			warningsSection(warnings));
-		await new Promise((resolve) => setTimeout(resolve, 5000));
-		if (signal.aborted) return;
+	replace(page, h("header", { className: "bar" }, title, space), body);
+	// Whether a pod runs well is no field that a selector could name, so all are followed.
+	await new Promise((resolve) => followTable(resourcePath({ ...PODS, namespace }), { signal }, (data) => resolve(pods = data), resolve).then(resolve));
+	for (; !signal.aborted; await pause(5000)) {
+		const [all, status, nodes, usage, warnings, changes] = await Promise.all([resources(), loadStatus(signal),
+			optional("/api/v1/nodes?resourceVersion=0", signal), optional("/ui/usage", signal), loadEvents(namespace, { type: "Warning" }, signal),
+			loadEvents("kube-system", { reason: "LeaderElection", "involvedObject.name": "kube-controller-manager" }, signal)]);
+		const masters = mastersSection(status), urgent = status && (status.alarms.length > 0 || status.members.some((m) => m.role === "down"));
+
+		if (status) title.textContent = status.cluster;
+		update(body, urgent && masters,
+			h("div", { className: "cards" }, pods ? podsSection(pods) :
+				card("Pods", h("p", { className: "dim" }, `You may not list the pods of ${namespace || "all namespaces"}. Enter a namespace of yours above.`)),
+			nodesSection(nodes), changes && changesSection(changes)),
+			!urgent && masters, usage && nodes && usageCharts(usage, nodes.items), warnings && warningsSection(warnings, all));
 	}
 }

@@ -14,6 +14,64 @@ function colour(n) {
 	return `rgb(${[Math.floor(n / 36), Math.floor(n / 6) % 6, n % 6].map((v) => (v ? 55 + v * 40 : 0)).join(",")})`;
 }
 
+// The style after the sequence SGR with these numbers.
+function nextStyle(style, numbers) {
+	const s = { ...style };
+
+	for (let i = 0; i < numbers.length; i++) {
+		const n = numbers[i];
+
+		if (n === 0) Object.assign(s, PLAIN);
+		else if (n === 1) s.bold = true;
+		else if (n === 2) s.dim = true;
+		else if (n === 3) s.italic = true;
+		else if (n === 4) s.underline = true;
+		else if (n === 7) s.inverse = true;
+		else if (n === 22) s.bold = s.dim = false;
+		else if (n === 23) s.italic = false;
+		else if (n === 24) s.underline = false;
+		else if (n === 27) s.inverse = false;
+		else if (n >= 30 && n < 38) s.fg = n - 30;
+		else if (n >= 40 && n < 48) s.bg = n - 40;
+		else if (n >= 90 && n < 98) s.fg = n - 82;
+		else if (n >= 100 && n < 108) s.bg = n - 92;
+		else if (n === 39) s.fg = null;
+		else if (n === 49) s.bg = null;
+		else if (n === 38 || n === 48) {
+			const value = numbers[i + 1] === 5 ? colour(numbers[i + 2]) : `rgb(${numbers.slice(i + 2, i + 5).join(",")})`;
+
+			s[n === 38 ? "fg" : "bg"] = value;
+			i += numbers[i + 1] === 5 ? 2 : 4;
+		}
+	}
+	return s;
+}
+
+function span(text, s) {
+	if (s === PLAIN) return text;
+	const [fg, bg] = s.inverse ? [s.bg == null ? "bg" : s.bg, s.fg == null ? "fg" : s.fg] : [s.fg, s.bg];
+	const names = ["bold", "dim", "italic", "underline"].filter((name) => s[name]).map((name) => `t-${name}`);
+	const element = h("span", {}, text);
+
+	if (typeof fg === "string" && fg.startsWith("rgb")) element.style.color = fg;
+	else if (fg != null) names.push(`t-fg-${fg}`);
+	if (typeof bg === "string" && bg.startsWith("rgb")) element.style.backgroundColor = bg;
+	else if (bg != null) names.push(`t-bg-${bg}`);
+	element.className = names.join(" ");
+	return element;
+}
+
+// A line of a log in its colours; other control sequences are left out.
+export function styledText(line) {
+	let style = PLAIN;
+
+	return line.split(/(\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|[\x00-\x08\x0b-\x1f])/).map((part, i) => {
+		if (i % 2 === 0) return part && span(part, style);
+		if (/^\x1b\[[0-9;:]*m$/.test(part)) style = nextStyle(style, part.slice(2, -1).split(/[;:]/).map(Number));
+		return null;
+	});
+}
+
 export class Screen {
 	constructor(columns, rows, reply) {
 		this.reply = reply;
@@ -194,7 +252,7 @@ export class Screen {
 			break;
 		case "s": this.saved = { x: this.x, y: this.y, style: this.style }; break;
 		case "u": this.restore(); break;
-		case "m": this.setStyle(numbers); break;
+		case "m": this.style = nextStyle(this.style, numbers); break;
 		case "n": if (numbers[0] === 6) this.reply(`\x1b[${this.y + 1};${this.x + 1}R`); break;
 		case "c": this.reply("\x1b[?6c"); break;
 		}
@@ -242,53 +300,7 @@ export class Screen {
 		}
 	}
 
-	setStyle(numbers) {
-		const s = { ...this.style };
-
-		for (let i = 0; i < numbers.length; i++) {
-			const n = numbers[i];
-
-			if (n === 0) Object.assign(s, PLAIN);
-			else if (n === 1) s.bold = true;
-			else if (n === 2) s.dim = true;
-			else if (n === 3) s.italic = true;
-			else if (n === 4) s.underline = true;
-			else if (n === 7) s.inverse = true;
-			else if (n === 22) s.bold = s.dim = false;
-			else if (n === 23) s.italic = false;
-			else if (n === 24) s.underline = false;
-			else if (n === 27) s.inverse = false;
-			else if (n >= 30 && n < 38) s.fg = n - 30;
-			else if (n >= 40 && n < 48) s.bg = n - 40;
-			else if (n >= 90 && n < 98) s.fg = n - 82;
-			else if (n >= 100 && n < 108) s.bg = n - 92;
-			else if (n === 39) s.fg = null;
-			else if (n === 49) s.bg = null;
-			else if (n === 38 || n === 48) {
-				const value = numbers[i + 1] === 5 ? colour(numbers[i + 2]) : `rgb(${numbers.slice(i + 2, i + 5).join(",")})`;
-
-				s[n === 38 ? "fg" : "bg"] = value;
-				i += numbers[i + 1] === 5 ? 2 : 4;
-			}
-		}
-		this.style = s;
-	}
-
 	// ---- drawing ----
-
-	span(text, s) {
-		if (s === PLAIN) return text;
-		const [fg, bg] = s.inverse ? [s.bg == null ? "bg" : s.bg, s.fg == null ? "fg" : s.fg] : [s.fg, s.bg];
-		const names = ["bold", "dim", "italic", "underline"].filter((name) => s[name]).map((name) => `t-${name}`);
-		const element = h("span", {}, text);
-
-		if (typeof fg === "string" && fg.startsWith("rgb")) element.style.color = fg;
-		else if (fg != null) names.push(`t-fg-${fg}`);
-		if (typeof bg === "string" && bg.startsWith("rgb")) element.style.backgroundColor = bg;
-		else if (bg != null) names.push(`t-bg-${bg}`);
-		element.className = names.join(" ");
-		return element;
-	}
 
 	drawLine(line, cursorAt) {
 		const parts = [];
@@ -297,13 +309,13 @@ export class Screen {
 		while (end > 0 && end - 1 !== cursorAt && line[end - 1].c === " " && line[end - 1].s === PLAIN) end--;
 		for (let x = 0; x < end; x++) {
 			if (line[x].s !== style || x === cursorAt || x - 1 === cursorAt) {
-				if (text) parts.push(x - 1 === cursorAt ? h("span", { className: "cursor" }, this.span(text, style)) : this.span(text, style));
+				if (text) parts.push(x - 1 === cursorAt ? h("span", { className: "cursor" }, span(text, style)) : span(text, style));
 				text = "";
 				style = line[x].s;
 			}
 			text += line[x].c;
 		}
-		if (text) parts.push(end - 1 === cursorAt ? h("span", { className: "cursor" }, this.span(text, style)) : this.span(text, style));
+		if (text) parts.push(end - 1 === cursorAt ? h("span", { className: "cursor" }, span(text, style)) : span(text, style));
 		return h("div", {}, parts, parts.length === 0 && "\n");
 	}
 

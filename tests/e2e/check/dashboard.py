@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Uses the page at /ui/ in headless Chromium; prints one PASS or FAIL line for each check.
 #
-#   dashboard.py URL TOKEN POD DEPLOYMENT KILL
+#   dashboard.py URL POD KILL
 #
-# POD and DEPLOYMENT are in the namespace default. KILL is a shell command that ends the master at URL.
+# The cluster of KUBECONFIG has the objects of tests/e2e/data/dashboard.yaml. POD belongs to the Deployment default/web and prints a numbered
+# line each second. KILL is a shell command that ends the master at URL. With SCREENSHOTS=DIRECTORY each check leaves a picture there.
+import os
+import pathlib
 import subprocess
 import sys
 import tempfile
@@ -15,7 +18,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
-url, token, pod, deployment, kill = sys.argv[1:]
+url, pod, kill = sys.argv[1:]
 failed = False
 
 
@@ -23,7 +26,7 @@ def find(selector, text=""):
     return next((e for e in browser.find_elements(By.CSS_SELECTOR, selector) if text in e.text), None)
 
 
-def check(name, condition, seconds=20):
+def check(name, condition, seconds=40):
     """Passes when the condition holds within this time."""
     global failed
     end = time.monotonic() + seconds
@@ -32,12 +35,14 @@ def check(name, condition, seconds=20):
         try:
             if condition():
                 print(f"PASS {name}", flush=True)
+                if "SCREENSHOTS" in os.environ:
+                    browser.save_screenshot(f"{os.environ['SCREENSHOTS']}/{name}.png")
                 return
         except (WebDriverException, AttributeError) as e:
             why = str(e).splitlines()[0]
         time.sleep(0.2)
     failed = True
-    print(f"FAIL {name}: {why}; the page: {browser.find_element(By.TAG_NAME, 'body').text[:300]!r}", flush=True)
+    print(f"FAIL {name}: {why}; the page: {browser.find_element(By.TAG_NAME, 'body').text[:600]!r}", flush=True)
 
 
 def show(address):
@@ -49,69 +54,190 @@ def click(selector, text=""):
     return True
 
 
-def apply_edit(old, new):
+def texts(selector):
+    return browser.execute_script("return [...document.querySelectorAll(arguments[0])].filter((e) => e.checkVisibility()).map((e) => e.textContent)", selector)
+
+
+def kubectl(*arguments, text=None):
+    return subprocess.run(["kubectl-1.36", *arguments], input=text, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+
+def submit_edit(old, new):
     browser.execute_script("const t = document.querySelector('.yaml'); t.value = t.value.replace(arguments[0], arguments[1]); t.dispatchEvent(new Event('input'))", old, new)
-    click("button.primary", "Apply")
+    click(".bar button.primary")
+
+
+def log_in(token):
+    find(".login textarea").clear()
+    find(".login textarea").send_keys(token)
+    click(".login button")
+
+
+def change_user(name, namespace, account):
+    show("#/")
+    click(".menu button[title='Log out']")
+    check(f"{name}.logs_in", lambda: find(".login textarea"))
+    log_in(kubectl("create", "token", account, "-n", namespace))
+
+
+def overview():
+    check("login.is_asked_for", lambda: find(".login textarea"))
+    log_in("nonsense")
+    check("login.wrong_token_is_refused", lambda: find(".login", "do not accept this token"))
+    log_in(kubectl("create", "token", "default"))
+    check("overview.shows_three_masters", lambda: len(texts(".master")) == 3)
+    check("overview.shows_usage", lambda: find(".chart svg path.line"), 90)
+    check("overview.counts_pods_that_need_attention", lambda: find(".figure", "4 of 5 need attention"))
+    check("overview.gives_their_reasons", lambda: find("p", "shop/lacks-a-secret CreateContainerConfigError") and find("p", "shop/unready 0/1 ready"))
+    check("overview.warnings_lead_to_their_objects", lambda: find(".lines a[href$='/pods/shop/lacks-a-secret']") and find(".lines li", " in shop: "))
+    check("overview.counts_repeated_elections", lambda: any(int(t.split()[0]) > 3000 for t in texts(".figure") if "in the last" in t))
+
+
+def lists():
+    show("#/all")
+    check("all.lists_resources_by_group", lambda: find(".columns article", "apps\nControllerRevision"))
+    show("#/list//v1/pods")
+    check("list.shows_node_and_usage", lambda: find("td a", pod) and find("td a", "agent-1") and find("td[data-name=Memory]", "iB"))
+    check("list.marks_failures", lambda: find(".chip.bad", "Init:") and find(".chip.bad", "CreateContainerConfigError") and find(".chip.warn", "Running"))
+    find(".filter").send_keys("no such pod")
+    check("list.filters", lambda: not find("td a", pod))
+    find("input[list]").send_keys("shop" + Keys.ENTER)
+    check("namespace.is_chosen", lambda: find("td a", "unready") and not find("th", "Namespace"))
+    click(".menu a", "Services")
+    check("namespace.stays", lambda: texts("td[data-name=Name]") == ["shop"])
+    show("#/list//v1/events")
+
+    def newest_first():
+        times = browser.execute_script("return [...document.querySelectorAll('td time')].map((t) => Date.parse(t.dateTime))")
+        return len(set(times)) > 1 and times == sorted(times, reverse=True) and find("td a", "Pod crashes")
+    check("events.newest_first_with_links", newest_first)
+    find("input[list]").send_keys(Keys.CONTROL + "a" + Keys.NULL + Keys.DELETE + Keys.ENTER)
+    check("namespace.is_cleared", lambda: find("th", "Namespace"))
+
+    kubectl("apply", "-f", "-", text="""---
+        {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: kites.example.test},
+        spec: {group: example.test, scope: Namespaced, names: {plural: kites, kind: Kite},
+        versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}""")
+    kubectl("wait", "--for=condition=Established", "crd/kites.example.test")
+    show("#/list/example.test/v1/kites")
+    check("create.is_offered_for_a_new_resource", lambda: find("h1", "Kite") and click(".bar button", "Create"))
+    check("create.begins_with_the_kind", lambda: "kind: Kite" in find(".yaml").get_property("value"))
+    submit_edit("name: \n", "name: red\n---\nkind: Kite\n")
+    check("create.refuses_several_documents", lambda: find(".bad-text", "several documents"))
+    submit_edit("---\nkind: Kite\n", "")
+    check("create.shows_the_object", lambda: find("h1", "Kite red") and find("dd", "default"))
+
+
+def summaries():
+    for name, address, *wanted in (
+            ("last_exit_code", "/v1/pods/shop/crashes", "exit code 7", "Warnings"),
+            ("waiting_message", "/v1/pods/shop/lacks-a-secret", 'secret "nowhere" not found'),
+            ("config_map_data", "/v1/configmaps/shop/settings", "turquoise"),
+            ("ports_and_endpoints", "/v1/services/shop/shop", "8080", "not ready", "unready"),
+            ("ingress_rules", "networking.k8s.io/v1/ingresses/shop/shop", "/cart (Prefix)", "shop:http"),
+            ("images_and_pods", "apps/v1/deployments/default/web", "busybox", pod),
+            ("node", "/v1/nodes/-/agent-1", "Kernel-Version", "Pods on this node"),
+            ("secret_keys", "/v1/secrets/shop/login", "password")):
+        show(f"#/object/{address}")
+        check(f"summary.shows_{name}", lambda: all(find(".tab", text) for text in wanted))
+    check("summary.hides_secrets_at_first", lambda: not find(".tab", "sésame") and click("dd button", "Show"))
+    check("summary.decodes_secrets", lambda: find(".data", "sésame <b>"))
+
+
+def streams():
+    show("#/object//v1/pods/shop/crashes/logs")
+    check("logs.have_colours", lambda: find(".log .t-fg-1", "panic") and find(".log", "panic: no database"))
+    show("#/object//v1/pods/shop/init-fails/logs")
+    check("logs.of_the_failing_init_container", lambda: find(".log", "table exists"))
+    show("#/object/apps/v1/deployments/default/web/logs")
+    check("logs.of_a_deployment", lambda: find(".log", f"{pod} line 3"))
+    click(".bar button", "Download")
+    check("logs.are_downloaded", lambda: any("\nline 1\n" in p.read_text() for p in pathlib.Path(profile).glob("web.log")))
+    show(f"#/object//v1/pods/default/{pod}/terminal")
+    check("terminal.shows_a_prompt", lambda: find(".terminal", "#"))
+    find(".terminal").send_keys("echo $((6 * 7))-$(tty | cut -c1-8)" + Keys.ENTER)
+    check("terminal.runs_commands", lambda: find(".terminal", "42-/dev/pts"))
+    find(".terminal").send_keys("printf '\\033[2J\\033[3;5Hx\\033[31my\\033[0m'" + Keys.ENTER)
+    check("terminal.understands_control_sequences", lambda: find(".terminal", "    xy") and find(".terminal .t-fg-1", "y"))
+
+
+def changes():
+    show("#/object/apps/v1/deployments/default/web/summary")
+    check("scale.is_offered", lambda: click(".buttons button", "Scale"))
+    check("scale.has_a_dialog", lambda: find("dialog input"))
+    find("dialog input").send_keys("2" + Keys.ENTER)
+    check("scale.enter_changes_the_replicas", lambda: find("dd", "2/2"), 90)
+    show("#/object/apps/v1/deployments/default/web/yaml")
+    check("yaml.is_shown", lambda: "kind: Deployment" in find(".yaml").get_property("value"))
+    check("yaml.hides_managed_fields", lambda: "managedFields" not in find(".yaml").get_property("value"))
+    submit_edit("replicas: 2", "replica: 3")
+    check("yaml.unknown_field_is_refused", lambda: find(".bad-text", 'unknown field "spec.replica"'))
+    submit_edit("  replica: 3", "     replicas: 3")
+    check("yaml.syntax_error_is_explained", lambda: find(".bad-text", "line"))
+    submit_edit("     replicas: 3", "  replicas: 3")
+    check("yaml.is_applied", lambda: find("p", "Applied.") and kubectl("get", "deployment/web", "-o", "jsonpath={.spec.replicas}") == "3")
+
+
+def few_rights():
+    change_user("editor", "shop", "default")
+    check("editor.begins_in_the_own_namespace", lambda: find(".figure", "4 of 4 need attention"))
+    check("editor.menu_has_no_nodes", lambda: "Nodes" not in texts(".menu a") and "Secrets" in texts(".menu a"))
+    change_user("reader", "shop", "reader")
+    check("reader.menu_has_no_secrets", lambda: "Pods" in texts(".menu a") and "Secrets" not in texts(".menu a"))
+    show("#/object/apps/v1/deployments/default/web/yaml")
+    check("reader.can_change_nothing", lambda: find(".yaml").get_property("readOnly") and texts("main button") == ["Reload"])
+    show(f"#/object//v1/pods/default/{pod}")
+    check("reader.has_no_terminal", lambda: find("h1", pod) and texts(".tabs a") == ["Summary", "YAML", "Events", "Logs"])
+    change_user("admin", "default", "default")
+    check("admin.sees_the_masters", lambda: find(".master"))
+
+
+def phone():
+    def in_view(selector, text):
+        box = find(selector, text).rect
+        return box["x"] + box["width"] <= 390 and box["y"] + box["height"] <= 780
+
+    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": False})
+    check("phone.overview_begins_with_the_pods", lambda: in_view(".chip", "CreateContainerConfigError"))
+    show("#/list//v1/pods?fields=metadata.namespace%3Dshop")
+    check("phone.list_shows_the_status", lambda: in_view("td .chip", "CreateContainerConfigError"))
+    show("#/object//v1/pods/shop/crashes")
+    check("phone.summary_shows_the_exit_code", lambda: in_view("td p", "exit code 7"))
+    browser.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+
+
+def failover():
+    def numbers():
+        return [int(t.split()[-1]) for t in texts(".log > div") if " line " in t]
+
+    show(f"#/object//v1/pods/default/{pod}/logs")
+    check("logs.are_shown", numbers)
+    before = max(numbers())
+    check("logs.are_followed", lambda: max(numbers()) > before + 2)
+    browser.execute_script("window.sameDocument = true")
+    subprocess.run(kill, shell=True, check=True)
+    before = max(numbers())
+    check("failover.logs_have_each_line_once", lambda: (n := numbers())[-1] > before + 5 and n == list(range(1, len(n) + 1)), 60)
+    show("#/")
+    check("failover.page_continues", lambda: find(".master .chip", "down") and browser.execute_script("return window.sameDocument"))
+    show("#/list//v1/pods")
+    check("failover.other_pages_load", lambda: find("td a", pod))
 
 
 options = webdriver.ChromeOptions()
 options.binary_location = "/usr/bin/chromium"
 with tempfile.TemporaryDirectory() as profile:
-    for argument in ("--headless=new", "--no-sandbox", "--ignore-certificate-errors", "--disable-dev-shm-usage", "--window-size=1300,900", f"--user-data-dir={profile}"):
+    # The browser resolves no names, so that its own services reach nothing.
+    for argument in ("--headless=new", "--no-sandbox", "--ignore-certificate-errors", "--disable-dev-shm-usage", "--window-size=1300,900", f"--user-data-dir={profile}",
+                     "--no-proxy-server", "--host-resolver-rules=MAP *.* ~NOTFOUND, EXCLUDE " + url.split("/")[2].rsplit(".", 1)[0] + ".*"):
         options.add_argument(argument)
+    options.add_experimental_option("prefs", {"download.default_directory": profile})
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
     browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
     try:
         browser.get(f"{url}/ui/")
-        check("login.is_asked_for", lambda: find(".login textarea"))
-        find(".login textarea").send_keys("nonsense")
-        click(".login button")
-        check("login.wrong_token_is_refused", lambda: find(".login", "do not accept this token"))
-        find(".login textarea").clear()
-        find(".login textarea").send_keys(token)
-        click(".login button")
-        check("overview.shows_three_masters", lambda: len(browser.find_elements(By.CSS_SELECTOR, ".master")) == 3)
-        check("overview.shows_usage", lambda: find(".chart svg path.line"), 40)
-
-        show("#/all")
-        check("all.lists_resources_by_group", lambda: find(".columns article", "apps\nControllerRevision"))
-        show("#/list//v1/pods")
-        check("list.shows_the_pod", lambda: find("td a", pod))
-        find(".filter").send_keys("no such pod")
-        check("list.filters", lambda: not find("td a", pod))
-        show(f"#/object//v1/pods/default/{pod}/logs")
-        check("logs.are_followed", lambda: find(".log", "line 3"))
-        show(f"#/object//v1/pods/default/{pod}/terminal")
-        check("terminal.shows_a_prompt", lambda: find(".terminal", "#"))
-        find(".terminal").send_keys("echo $((6 * 7))-$(tty | cut -c1-8)" + Keys.ENTER)
-        check("terminal.runs_commands", lambda: find(".terminal", "42-/dev/pts"))
-        find(".terminal").send_keys("printf '\\033[2J\\033[3;5Hx\\033[31my\\033[0m'" + Keys.ENTER)
-        check("terminal.understands_control_sequences", lambda: find(".terminal", "    xy") and find(".terminal .t-fg-1", "y"))
-
-        show(f"#/object/apps/v1/deployments/default/{deployment}/summary")
-        check("scale.has_a_dialog", lambda: click(".buttons button", "Scale"))
-        number = find("dialog input")
-        number.clear()
-        number.send_keys("2")
-        click("dialog button.primary")
-        check("scale.changes_the_replicas", lambda: find("dd", "2 of 2 ready"), 40)
-        show(f"#/object/apps/v1/deployments/default/{deployment}/yaml")
-        check("yaml.is_shown", lambda: "kind: Deployment" in find(".yaml").get_property("value"))
-        check("yaml.hides_managed_fields", lambda: "managedFields" not in find(".yaml").get_property("value"))
-        apply_edit("replicas: 2", "replica: 3")
-        check("yaml.unknown_field_is_refused", lambda: find(".bad-text", 'unknown field "spec.replica"'))
-        apply_edit("  replica: 3", "     replicas: 3")
-        check("yaml.syntax_error_is_explained", lambda: find(".bad-text", "line"))
-        apply_edit("     replicas: 3", "  replicas: 1")
-        check("yaml.is_applied", lambda: find("p", "Applied."))
-
-        show("#/")
-        check("failover.begins_on_the_overview", lambda: find(".master"))
-        browser.execute_script("window.sameDocument = true")
-        subprocess.run(kill, shell=True, check=True)
-        check("failover.page_continues", lambda: find(".master .chip", "down") and browser.execute_script("return window.sameDocument"), 30)
-        show("#/list//v1/pods")
-        check("failover.other_pages_load", lambda: find("td a", pod))
+        for part in (overview, lists, summaries, streams, changes, few_rights, phone, failover):
+            part()
         errors = [e["message"] for e in browser.get_log("browser") if "Content Security Policy" in e["message"] or "Uncaught" in e["message"]]
         check("page.has_no_errors", lambda: not errors, 0.1)
         print("".join(f"  {e}\n" for e in errors), end="")
