@@ -111,7 +111,7 @@ static struct err *choose_label(struct csi_mount *c)
 	c->sets_label = !c->volume.block;
 	if (c->again || c->volume.block)
 		return NULL;
-	TRY(selinux_volume_decide(a, c->all->config.selinux, &c->pod, c->pod_volume,
+	TRY(selinux_volume_decide(a, c->all->config.selinux, c->pod, c->pod_volume,
 				  value_get(&c->spec, "accessModes"),
 				  value_true(value_path(&c->driver, "spec.seLinuxMount")), &label));
 	if (label.context[0] == '\0')
@@ -149,9 +149,10 @@ static void on_attachment(struct client_call *call, const struct client_answer *
 {
 	struct csi_mount *c = container_of(call, struct csi_mount, api);
 	struct value object = value_null();
-	struct err *e = client_answer_read(&c->arena, answer, &object);
+	scoped_arena a = { 0 };
+	struct err *e = client_answer_read(&a, answer, &object);
 	uint64_t waited_ms = loop_now_ms(c->all->config.loop) - c->since_ms;
-	const char *why = value_cstr(&c->arena, value_path(&object, "status.attachError.message"));
+	const char *why = value_cstr(&a, value_path(&object, "status.attachError.message"));
 
 	err_free(e); /* Polls again, as for a volume that is not attached yet. */
 	if (value_true(value_path(&object, "status.attached"))) {
@@ -187,7 +188,7 @@ static void on_secret(struct client_call *call, const struct client_answer *answ
 static bool get_secret(struct csi_mount *c, const char *member)
 {
 	const struct value *ref = value_get(c->source, member);
-	const struct value *ns = c->volume.inlined ? value_path(&c->pod, "metadata.namespace")
+	const struct value *ns = c->volume.inlined ? value_path(c->pod, "metadata.namespace")
 						   : value_get(ref, "namespace");
 
 	if (value_empty(value_get(ref, "name")))
@@ -220,13 +221,13 @@ static void request_token(struct csi_mount *c, const struct value *wanted)
 {
 	struct arena *a = &c->arena;
 	const struct value *seconds = value_get(wanted, "expirationSeconds");
-	const struct value *account = value_path(&c->pod, "spec.serviceAccountName");
+	const struct value *account = value_path(c->pod, "spec.serviceAccountName");
 	struct value object = value_object(), *spec = value_need_object(a, &object, "spec"), *ref;
 	const struct client_target target = {
 		.group = "",
 		.version = "v1",
 		.resource = "serviceaccounts",
-		.ns = value_cstr(a, value_path(&c->pod, "metadata.namespace")),
+		.ns = value_cstr(a, value_path(c->pod, "metadata.namespace")),
 		.name = value_empty(account) ? "default" : value_cstr(a, account),
 		.subresource = "token",
 	};
@@ -242,7 +243,7 @@ static void request_token(struct csi_mount *c, const struct value *wanted)
 	ref = value_need_object(a, spec, "boundObjectRef");
 	value_set(a, ref, "apiVersion", value_str("v1"));
 	value_set(a, ref, "kind", value_str("Pod"));
-	value_set(a, ref, "name", value_copy(a, value_path(&c->pod, "metadata.name")));
+	value_set(a, ref, "name", value_copy(a, value_path(c->pod, "metadata.name")));
 	value_set(a, ref, "uid", value_str(c->volume.pod));
 	buf_reset(&c->body);
 	json_write(&c->body, &object);
@@ -298,6 +299,8 @@ static void stage_volume(struct csi_mount *c, uint32_t abilities)
 {
 	const char *path = csi_volume_staging(&c->arena, c->all->config.kubelet, &c->volume);
 	Csi__V1__NodeStageVolumeRequest r = CSI__V1__NODE_STAGE_VOLUME_REQUEST__INIT;
+	struct csi_entries context =
+		csi_entries_of(&c->arena, value_get(c->source, "volumeAttributes"));
 	/* The driver creates the file of a device below it, and mounts others on it. */
 	struct err *e = dir_make(path, 0750);
 
@@ -312,8 +315,8 @@ static void stage_volume(struct csi_mount *c, uint32_t abilities)
 	r.n_publish_context = c->attachment.count;
 	r.secrets = c->stage_secrets.items;
 	r.n_secrets = c->stage_secrets.count;
-	r.volume_context = c->context.items;
-	r.n_volume_context = c->context.count;
+	r.volume_context = context.items;
+	r.n_volume_context = context.count;
 	call_driver(c, "/csi.v1.Node/NodeStageVolume", &r.base, on_staged);
 }
 
@@ -339,20 +342,20 @@ static struct csi_entries make_publish_context(struct csi_mount *c)
 		{ "csi.storage.k8s.io/pod.uid", "metadata.uid" },
 		{ "csi.storage.k8s.io/serviceAccount.name", "spec.serviceAccountName" },
 	};
-	struct csi_entries e = c->context;
 	struct arena *a = &c->arena;
+	struct csi_entries e = csi_entries_of(a, value_get(c->source, "volumeAttributes"));
 	scoped_buf tokens = { 0 };
 
 	if (value_true(value_path(&c->driver, "spec.podInfoOnMount"))) {
 		for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
-			csi_entries_add(a, &e, fields[i][0],
-					value_cstr(a, value_path(&c->pod, fields[i][1])));
-		csi_entries_add(a, &e, "csi.storage.k8s.io/ephemeral",
+			csi_entries_set(a, &e, fields[i][0],
+					value_cstr(a, value_path(c->pod, fields[i][1])));
+		csi_entries_set(a, &e, "csi.storage.k8s.io/ephemeral",
 				c->volume.inlined ? "true" : "false");
 	}
 	if (c->tokens > 0) {
 		json_write(&tokens, &c->token_list);
-		csi_entries_add(a, &e, "csi.storage.k8s.io/serviceAccount.tokens",
+		csi_entries_set(a, &e, "csi.storage.k8s.io/serviceAccount.tokens",
 				arena_strndup(a, (const char *)tokens.data, tokens.len));
 		explicit_bzero(tokens.data, tokens.len);
 	}
@@ -450,7 +453,8 @@ static bool is_published(const struct csi_mount *c)
 static bool was_staged(struct csi_mount *c)
 {
 	struct csi_volume *records;
-	size_t count = csi_records_read(&c->arena, c->all->config.kubelet, c->volume.pod, &records);
+	scoped_arena a = { 0 };
+	size_t count = csi_records_read(&a, c->all->config.kubelet, c->volume.pod, &records);
 
 	for (size_t i = 0; i < count; i++)
 		if (strcmp(records[i].name, c->volume.name) == 0)
@@ -618,7 +622,7 @@ void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct val
 
 	c->all = m;
 	arena_init(a, 4096);
-	c->pod = value_copy_deep(a, pod);
+	c->pod = pod;
 	c->spec = spec != NULL ? value_copy_deep(a, spec) : value_object();
 	if (inlined != NULL)
 		value_set(a, &c->spec, "csi", value_copy_deep(a, inlined));
@@ -629,13 +633,12 @@ void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct val
 	c->volume = (struct csi_volume){
 		.name = arena_strdup(a, name),
 		.driver = value_cstr(a, value_get(c->source, "driver")),
-		.pod = value_cstr(a, value_path(&c->pod, "metadata.uid")),
+		.pod = value_cstr(a, value_path(c->pod, "metadata.uid")),
 		.block = value_is(value_get(&c->spec, "volumeMode"), "Block"),
 		.inlined = inlined != NULL,
 	};
 	c->volume.handle = c->volume.inlined ? csi_inline_handle(a, c->volume.pod, name)
 					     : value_cstr(a, value_get(c->source, "volumeHandle"));
-	c->context = csi_entries_of(a, value_get(c->source, "volumeAttributes"));
 	c->path = csi_volume_target(a, m->config.kubelet, &c->volume);
 	c->state = DRIVER;
 	c->since_ms = loop_now_ms(m->config.loop);

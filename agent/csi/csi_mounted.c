@@ -317,7 +317,7 @@ void csi_mounted_add(struct csi_mounts *m, const struct csi_mount *c)
 	v->all = m;
 	a = &v->arena;
 	arena_init(a, 2048);
-	v->pod = copy_names(a, &c->pod);
+	v->pod = copy_names(a, c->pod);
 	v->spec = value_copy_deep(a, &c->spec);
 	v->volume = c->volume;
 	v->volume.name = arena_strdup(a, c->volume.name);

@@ -67,11 +67,12 @@ struct csi_mount {
 	/* Private. */
 	struct csi_mounts *all;
 	struct arena arena;
-	struct value pod, spec, driver;
+	const struct value *pod;
+	struct value spec, driver;
 	struct csi_volume volume;
 	const struct value *source;
 	const char *fs_type;
-	struct csi_entries stage_secrets, publish_secrets, attachment, context;
+	struct csi_entries stage_secrets, publish_secrets, attachment;
 	int state;
 	size_t tokens; /* Number of tokens that were requested. */
 	struct value token_list;
@@ -86,7 +87,7 @@ struct csi_mount {
 };
 /*
  * spec: of the PersistentVolume `name`. Or NULL for a volume of the pod: inlined is its member csi,
- * and `name` its name. Everything is copied.
+ * and `name` its name. The pod is borrowed until done; everything else is copied.
  */
 void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct value *pod,
 		     const char *name, const struct value *spec, const struct value *inlined);

@@ -31,7 +31,8 @@ static void finish_unmount(struct csi_unmount *c, struct err *e)
 static bool is_shared(struct csi_unmount *c, const struct csi_volume *v)
 {
 	struct csi_volume *all;
-	size_t count = csi_records_read(&c->arena, c->all->config.kubelet, NULL, &all);
+	scoped_arena a = { 0 };
+	size_t count = v->inlined ? 0 : csi_records_read(&a, c->all->config.kubelet, NULL, &all);
 
 	for (size_t i = 0; i < count; i++)
 		if (strcmp(all[i].driver, v->driver) == 0 &&

@@ -99,30 +99,43 @@ struct err *csi_record_read(struct arena *a, struct bytes json, struct csi_volum
 
 /* ---- messages ---- */
 
-void csi_entries_add(struct arena *a, struct csi_entries *e, const char *key, const char *value)
+static void add_entry(struct arena *a, struct csi_entries *e, char *key, char *value)
 {
-	Csi__V1__Entry **items = arena_alloc(a, (e->count + 1) * sizeof(*items));
 	Csi__V1__Entry *entry = arena_alloc(a, sizeof(*entry));
 
+	if (e->count == e->cap) {
+		Csi__V1__Entry **items;
+
+		e->cap = e->cap * 2 + 8;
+		items = arena_alloc(a, e->cap * sizeof(Csi__V1__Entry *));
+		if (e->count > 0)
+			memcpy(items, e->items, e->count * sizeof(Csi__V1__Entry *));
+		e->items = items;
+	}
 	csi__v1__entry__init(entry);
-	entry->key = arena_strdup(a, key);
-	entry->value = arena_strdup(a, value);
-	if (e->count > 0)
-		memcpy(items, e->items, e->count * sizeof(*items));
-	items[e->count++] = entry;
-	e->items = items;
+	entry->key = key;
+	entry->value = value;
+	e->items[e->count++] = entry;
+}
+
+void csi_entries_set(struct arena *a, struct csi_entries *e, const char *key, const char *value)
+{
+	for (size_t i = 0; i < e->count; i++) {
+		if (strcmp(e->items[i]->key, key) == 0) {
+			e->items[i]->value = arena_strdup(a, value);
+			return;
+		}
+	}
+	add_entry(a, e, arena_strdup(a, key), arena_strdup(a, value));
 }
 
 struct csi_entries csi_entries_of(struct arena *a, const struct value *object)
 {
 	struct csi_entries e = { 0 };
 
-	for (size_t i = 0; i < value_count(object); i++) {
-		struct bytes key = member_key(&object->members[i]);
-
-		csi_entries_add(a, &e, arena_strndup(a, (const char *)key.data, key.len),
-				value_cstr(a, &object->members[i].value));
-	}
+	for (size_t i = 0; i < value_count(object); i++)
+		add_entry(a, &e, arena_text(a, member_key(&object->members[i])),
+			  value_cstr(a, &object->members[i].value));
 	return e;
 }
 

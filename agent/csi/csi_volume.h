@@ -48,11 +48,12 @@ struct err *csi_record_read(struct arena *a, struct bytes json, struct csi_volum
 
 struct csi_entries {
 	Csi__V1__Entry **items;
-	size_t count;
+	size_t count, cap;
 };
 /* From an object with string members; of a Secret's data the decoded bytes. */
 struct csi_entries csi_entries_of(struct arena *a, const struct value *object);
-void csi_entries_add(struct arena *a, struct csi_entries *e, const char *key, const char *value);
+/* Replaces the entry with this key, or appends one. */
+void csi_entries_set(struct arena *a, struct csi_entries *e, const char *key, const char *value);
 /* From the spec of a PersistentVolume. group: volume_mount_group, or -1. */
 Csi__V1__VolumeCapability *csi_capability(struct arena *a, const struct value *modes,
 					  const struct value *mount_options, const char *fs_type,

@@ -4,6 +4,7 @@
  * checked the same before; this catches pods that were bound by someone else or while the node
  * changed.
  *
+ * - size: containers, volumes and readiness gates (PodTooLarge)
  * - resources: requests fit beside those of the other pods (OutOf<resource>)
  * - nodeSelector and required node affinity (NodeAffinity)
  * - node pressure (Evicted)
@@ -14,8 +15,41 @@
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/node_match.h"
+#include "base/limits.h"
+#include "base/map.h"
 
 #define CRITICAL_PRIORITY 2000000000 /* scheduling.SystemCriticalPriority */
+
+/* ---- Size ---- */
+
+/* The work for each item of these lists grows with the size of the whole pod. */
+static bool check_size(struct arena *a, const struct value *pod, struct admit_refusal *ret)
+{
+	const struct value *spec = value_get(pod, "spec");
+	const struct {
+		const char *what;
+		size_t count;
+		int64_t limit;
+	} lists[] = {
+		{ "containers",
+		  value_count(value_get(spec, "containers")) +
+			  value_count(value_get(spec, "initContainers")),
+		  LIMIT_POD_CONTAINERS },
+		{ "volumes", value_count(value_get(spec, "volumes")), LIMIT_POD_VOLUMES },
+		{ "readiness gates", value_count(value_get(spec, "readinessGates")),
+		  LIMIT_POD_READINESS_GATES },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		if (lists[i].count <= (size_t)lists[i].limit)
+			continue;
+		ret->reason = "PodTooLarge";
+		ret->message = arena_printf(a, "the pod has %zu %s, and a node accepts at most %d",
+					    lists[i].count, lists[i].what, (int)lists[i].limit);
+		return false;
+	}
+	return true;
+}
 
 /* ---- Resources ---- */
 
@@ -63,6 +97,7 @@ static bool check_resources(struct arena *a, const struct value *pod, const stru
 	size_t max =
 		1 + value_count(value_get(spec, lists[0])) + value_count(value_get(spec, lists[1]));
 	const struct value **holders = arena_alloc(a, max * sizeof(*holders));
+	struct value checked = value_object();
 	size_t n = 0;
 
 	if (!check_resource(a, pod, node, others, count, BYTES_STR("pods"), ret))
@@ -74,10 +109,15 @@ static bool check_resources(struct arena *a, const struct value *pod, const stru
 	for (size_t i = 0; i < n; i++) {
 		const struct value *requests = value_path(holders[i], "resources.requests");
 
-		for (size_t k = 0; k < value_count(requests); k++)
-			if (!check_resource(a, pod, node, others, count,
-					    member_key(&requests->members[k]), ret))
+		for (size_t k = 0; k < value_count(requests); k++) {
+			struct bytes name = member_key(&requests->members[k]);
+
+			if (value_get_key(&checked, name) != NULL)
+				continue;
+			value_set_key(a, &checked, name, value_bool(true));
+			if (!check_resource(a, pod, node, others, count, name, ret))
 				return false;
+		}
 	}
 	return true;
 }
@@ -89,66 +129,85 @@ static bool is_any_address(struct bytes ip)
 	return ip.len == 0 || bytes_eq_str(ip, "0.0.0.0") || bytes_eq_str(ip, "::");
 }
 
-static bool ports_conflict(const struct value *a, const struct value *b)
-{
-	struct bytes ip_a = value_bytes(value_get(a, "hostIP"));
-	struct bytes ip_b = value_bytes(value_get(b, "hostIP"));
-	struct bytes protocol_a = value_bytes(value_get(a, "protocol"));
-	struct bytes protocol_b = value_bytes(value_get(b, "protocol"));
+/* Addresses in the names of host ports. */
+#define ALL_ADDRESSES "all"
+#define SOME_ADDRESS  "some"
 
-	if (value_integer(value_get(a, "hostPort")) == 0 ||
-	    value_integer(value_get(a, "hostPort")) != value_integer(value_get(b, "hostPort")))
-		return false;
-	if (protocol_a.len == 0)
-		protocol_a = BYTES_STR("TCP");
-	if (protocol_b.len == 0)
-		protocol_b = BYTES_STR("TCP");
-	return bytes_eq(protocol_a, protocol_b) &&
-	       (is_any_address(ip_a) || is_any_address(ip_b) || bytes_eq(ip_a, ip_b));
+static struct bytes name_port(struct arena *a, const struct value *port, struct bytes address)
+{
+	struct bytes protocol = value_bytes(value_get(port, "protocol"));
+	const char *name;
+
+	if (protocol.len == 0)
+		protocol = BYTES_STR("TCP");
+	name = arena_printf(a, "%.*s/%d/%.*s", (int)protocol.len, (const char *)protocol.data,
+			    (int)value_integer(value_get(port, "hostPort")), (int)address.len,
+			    (const char *)address.data);
+	return BYTES_STR(name);
 }
 
-struct ports {
-	const struct value **items;
-	size_t count;
-};
-
-static void add_ports(struct arena *a, const struct value *container, struct ports *ports)
+static void add_host_ports(struct arena *a, const struct value *container, struct value *ports)
 {
 	const struct value *list = value_get(container, "ports");
-	size_t more = value_count(list);
-	const struct value **items = arena_alloc(a, (ports->count + more + 1) * sizeof(*items));
 
-	if (ports->count > 0)
-		memcpy(items, ports->items, ports->count * sizeof(*items));
-	for (size_t i = 0; i < more; i++)
-		items[ports->count++] = value_at(list, i);
-	ports->items = items;
+	for (size_t i = 0; i < value_count(list); i++)
+		if (value_integer(value_get(value_at(list, i), "hostPort")) != 0)
+			value_append(a, ports, *value_at(list, i));
 }
 
-/* Ports of containers that run at the same time: app containers and sidecars. */
-static struct ports list_host_ports(struct arena *a, const struct value *pod)
+/* Of containers that run at the same time: app containers and sidecars. */
+static struct value list_host_ports(struct arena *a, const struct value *pod)
 {
 	const struct value *apps = value_path(pod, "spec.containers");
 	const struct value *init = value_path(pod, "spec.initContainers");
-	struct ports ports = { 0 };
+	struct value ports = value_list();
 
 	for (size_t i = 0; i < value_count(apps); i++)
-		add_ports(a, value_at(apps, i), &ports);
+		add_host_ports(a, value_at(apps, i), &ports);
 	for (size_t i = 0; i < value_count(init); i++)
 		if (value_is(value_get(value_at(init, i), "restartPolicy"), "Always"))
-			add_ports(a, value_at(init, i), &ports);
+			add_host_ports(a, value_at(init, i), &ports);
 	return ports;
 }
 
-static bool host_ports_free(struct arena *a, const struct value *pod, const struct value *other)
+static bool uses_any_port(const struct value *pod, const struct map *taken)
 {
-	struct ports mine = list_host_ports(a, pod), theirs = list_host_ports(a, other);
+	scoped_arena a = { 0 };
+	struct value ports = list_host_ports(&a, pod);
 
-	for (size_t i = 0; i < mine.count; i++)
-		for (size_t k = 0; k < theirs.count; k++)
-			if (ports_conflict(mine.items[i], theirs.items[k]))
-				return false;
-	return true;
+	for (size_t i = 0; i < value_count(&ports); i++) {
+		const struct value *port = value_at(&ports, i);
+		struct bytes ip = value_bytes(value_get(port, "hostIP"));
+
+		if (map_get(taken, name_port(&a, port, BYTES_STR(ALL_ADDRESSES))) != NULL ||
+		    map_get(taken, name_port(&a, port,
+					     is_any_address(ip) ? BYTES_STR(SOME_ADDRESS) : ip)) !=
+			    NULL)
+			return true;
+	}
+	return false;
+}
+
+static bool host_ports_free(struct arena *a, const struct value *pod,
+			    const struct value *const *others, size_t count)
+{
+	struct value ports = list_host_ports(a, pod);
+	struct map taken = { 0 };
+	bool conflict = false;
+
+	for (size_t i = 0; i < value_count(&ports); i++) {
+		struct value *port = value_at(&ports, i);
+		struct bytes ip = value_bytes(value_get(port, "hostIP"));
+
+		map_set(&taken, name_port(a, port, BYTES_STR(SOME_ADDRESS)), port);
+		map_set(&taken,
+			name_port(a, port, is_any_address(ip) ? BYTES_STR(ALL_ADDRESSES) : ip),
+			port);
+	}
+	for (size_t i = 0; i < count && taken.count > 0 && !conflict; i++)
+		conflict = uses_any_port(others[i], &taken);
+	map_deinit(&taken);
+	return !conflict;
 }
 
 /* ---- Sysctls: kubelet's pkg/kubelet/sysctl, without --allowed-unsafe-sysctls ---- */
@@ -351,7 +410,7 @@ bool admit_is_critical(const struct value *pod)
 bool pod_admit(struct arena *a, const struct value *pod, const struct value *node,
 	       const struct value *const *others, size_t other_count, struct admit_refusal *ret)
 {
-	if (!check_supported(pod, ret) || !check_sysctls(a, pod, ret) ||
+	if (!check_size(a, pod, ret) || !check_supported(pod, ret) || !check_sysctls(a, pod, ret) ||
 	    !check_pressure(a, pod, node, ret))
 		return false;
 	if (node != NULL && !check_resources(a, pod, node, others, other_count, ret))
@@ -362,13 +421,11 @@ bool pod_admit(struct arena *a, const struct value *pod, const struct value *nod
 			       "affinity/selector";
 		return false;
 	}
-	for (size_t i = 0; i < other_count; i++)
-		if (!host_ports_free(a, pod, others[i])) {
-			ret->reason = "NodePorts";
-			ret->message =
-				"Predicate NodePorts failed: node(s) didn't have free ports for "
-				"the requested pod ports";
-			return false;
-		}
+	if (!host_ports_free(a, pod, others, other_count)) {
+		ret->reason = "NodePorts";
+		ret->message = "Predicate NodePorts failed: node(s) didn't have free ports for "
+			       "the requested pod ports";
+		return false;
+	}
 	return true;
 }

@@ -90,11 +90,12 @@ static void add_totals(struct arena *a, const struct value *pod, const char *par
 
 	for (size_t i = 0; i < value_count(names); i++) {
 		struct bytes name = member_key(&names->members[i]);
-		struct quantity q = oci_pod_resource(pod, part, name);
 		char text[QUANTITY_TEXT_MAX];
+		struct quantity q;
 
 		if (value_get_key(totals, name) != NULL)
 			continue;
+		q = oci_pod_resource(pod, part, name);
 		quantity_format(&q, text);
 		value_set_key(a, totals, name, value_str(arena_strdup(a, text)));
 	}

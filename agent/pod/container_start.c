@@ -23,6 +23,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "base/encoding.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/sm.h"
 
@@ -548,6 +549,10 @@ void container_pulled(struct container_start *s)
 	pod_worker_container(s->c)->pull_delay_ms = 0;
 	pod_worker_container(s->c)->phase = CONTAINER_STARTING;
 	e = env_needs(&s->a, s->spec, needs, &count);
+	if (e == NULL &&
+	    value_count(value_get(s->spec, "volumeMounts")) > (size_t)LIMIT_CONTAINER_MOUNTS)
+		e = err_new(ERR_TOO_LARGE, "the container has more than %d volumeMounts",
+			    (int)LIMIT_CONTAINER_MOUNTS);
 	if (e != NULL) {
 		container_start_fail(s, "CreateContainerConfigError", e);
 		return;

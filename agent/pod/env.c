@@ -8,8 +8,23 @@
 #include "agent/pod/env.h"
 #include "agent/runtime/oci_spec.h"
 #include "agent/volume/downward.h"
+#include "base/limits.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+/*
+ * Adds a string to the size of an environment or command, as execve(2) counts it. Each variable can
+ * repeat the previous one twice, and each envFrom a whole ConfigMap, so a small pod can ask for any
+ * amount.
+ */
+static struct err *count_string(size_t *bytes, size_t len, const char *what)
+{
+	*bytes += len + 1 + sizeof(char *);
+	if (*bytes <= (size_t)LIMIT_CONTAINER_ENV_BYTES)
+		return NULL;
+	return err_new(ERR_TOO_LARGE, "the %s is larger than %d MiB", what,
+		       (int)(LIMIT_CONTAINER_ENV_BYTES >> 20));
+}
 
 /* ---- Referenced objects ---- */
 
@@ -40,6 +55,7 @@ struct err *env_needs(struct arena *a, const struct value *container, struct env
 	};
 
 	*ret_count = 0;
+	TRY(env_file_check(a, container));
 	for (size_t k = 0; k < ARRAY_SIZE(kinds); k++) {
 		for (size_t i = 0; i < value_count(from); i++) {
 			const struct value *ref = value_get(value_at(from, i), kinds[k].ref);
@@ -182,8 +198,17 @@ static struct err *resolve_value_from(struct arena *a, const struct env_input *i
 
 /* ---- Environment ---- */
 
+/* Values that are replaced later count as well. */
+static struct err *set_variable(struct arena *a, struct env_list *env, size_t *bytes,
+				const char *name, const char *value)
+{
+	TRY(count_string(bytes, strlen(name) + 1 + strlen(value), "environment"));
+	env_set(a, env, name, value);
+	return NULL;
+}
+
 static struct err *add_env_from(struct arena *a, const struct env_input *in,
-				const struct value *from, struct env_list *env)
+				const struct value *from, struct env_list *env, size_t *bytes)
 {
 	const struct value *ref = value_get(from, "configMapRef");
 	const char *resource = ref != NULL ? "configmaps" : "secrets";
@@ -207,7 +232,7 @@ static struct err *add_env_from(struct arena *a, const struct env_input *in,
 		char *full =
 			arena_printf(a, "%s%.*s", prefix, (int)key.len, (const char *)key.data);
 
-		env_set(a, env, full, copy_key(a, object, key));
+		TRY(set_variable(a, env, bytes, full, copy_key(a, object, key)));
 	}
 	return NULL;
 }
@@ -240,9 +265,10 @@ struct err *env_build(struct arena *a, const struct env_input *in, struct env_li
 	const struct value *from = value_get(in->container, "envFrom");
 	const struct value *list = value_get(in->container, "env");
 	struct env_list env = { 0 };
+	size_t bytes = 0;
 
 	for (size_t i = 0; i < value_count(from); i++)
-		TRY(add_env_from(a, in, value_at(from, i), &env));
+		TRY(add_env_from(a, in, value_at(from, i), &env, &bytes));
 	for (size_t i = 0; i < value_count(list); i++) {
 		const struct value *v = value_at(list, i);
 		const struct value *source = value_get(v, "valueFrom");
@@ -254,7 +280,8 @@ struct err *env_build(struct arena *a, const struct env_input *in, struct env_li
 			text = expand_value(a, value_cstr(a, value_get(v, "value")), &env,
 					    in->services);
 		if (text != NULL)
-			env_set(a, &env, value_cstr(a, value_get(v, "name")), text);
+			TRY(set_variable(a, &env, &bytes, value_cstr(a, value_get(v, "name")),
+					 text));
 	}
 	for (size_t i = 0; in->services != NULL && i < in->services->count; i++)
 		add_if_missing(a, &env, in->services->items[i]);
@@ -272,12 +299,19 @@ struct err *env_build(struct arena *a, const struct env_input *in, struct env_li
 
 /* ---- Command ---- */
 
-static size_t expand_list(struct arena *a, const char **out, const struct value *list,
-			  const struct env_list *env)
+/* Appends to out[*count]. */
+static struct err *expand_list(struct arena *a, const struct value *list,
+			       const struct env_list *env, const char **out, size_t *count)
 {
-	for (size_t i = 0; i < value_count(list); i++)
-		out[i] = expand(a, value_cstr(a, value_at(list, i)), env, NULL);
-	return value_count(list);
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		const char *word = expand(a, value_cstr(a, value_at(list, i)), env, NULL);
+
+		TRY(count_string(&bytes, strlen(word), "command"));
+		out[(*count)++] = word;
+	}
+	return NULL;
 }
 
 static size_t count_strings(const char *const *texts)
@@ -311,11 +345,11 @@ struct err *command_build(struct arena *a, const struct value *container,
 
 	/* A command of the pod also replaces the image's arguments (Kubernetes documentation,
 	 * "Define a Command and Arguments for a Container"). */
-	n += value_count(command) > 0 ? expand_list(a, out, command, env)
-				      : add_image_texts(out, image->entrypoint);
-	if (value_count(args) > 0)
-		n += expand_list(a, out + n, args, env);
-	else if (value_count(command) == 0)
+	if (value_count(command) == 0)
+		n = add_image_texts(out, image->entrypoint);
+	TRY(expand_list(a, command, env, out, &n));
+	TRY(expand_list(a, args, env, out, &n));
+	if (value_count(command) == 0 && value_count(args) == 0)
 		n += add_image_texts(out + n, image->command);
 	if (n == 0)
 		return err_new(ERR_INVALID, "no command specified");
@@ -323,12 +357,13 @@ struct err *command_build(struct arena *a, const struct value *container,
 	return NULL;
 }
 
-const char *const *handler_command_build(struct arena *a, const struct value *container,
-					 const struct value *command)
+struct err *handler_command_build(struct arena *a, const struct value *container,
+				  const struct value *command, const char *const **ret)
 {
 	const struct value *list = value_get(container, "env");
 	const char **out = arena_zalloc(a, (value_count(command) + 1) * sizeof(char *));
 	struct env_list env = { 0 };
+	size_t count = 0;
 
 	for (size_t i = 0; i < value_count(list); i++) {
 		const struct value *v = value_at(list, i);
@@ -336,12 +371,12 @@ const char *const *handler_command_build(struct arena *a, const struct value *co
 		env_set(a, &env, value_cstr(a, value_get(v, "name")),
 			value_cstr(a, value_get(v, "value")));
 	}
-	for (size_t i = 0; i < value_count(command); i++) {
-		out[i] = value_cstr(a, value_at(command, i));
-		if (container != NULL)
-			out[i] = expand(a, out[i], &env, NULL);
-	}
-	return out;
+	*ret = out;
+	if (container != NULL)
+		return expand_list(a, command, &env, out, &count);
+	for (; count < value_count(command); count++)
+		out[count] = value_cstr(a, value_at(command, count));
+	return NULL;
 }
 
 /* ---- Services ---- */

@@ -15,7 +15,7 @@ struct env_need {
 };
 #define ENV_NEEDS_MAX 64
 /* Lists the ConfigMaps and Secrets that a container's env and envFrom refer to, without duplicates,
- * in the arena. TOO_LARGE above ENV_NEEDS_MAX. */
+ * in the arena. TOO_LARGE above ENV_NEEDS_MAX, and as env_file_check. */
 struct err *env_needs(struct arena *a, const struct value *container, struct env_need *ret,
 		      size_t *ret_count) MUST_CHECK;
 
@@ -29,6 +29,8 @@ struct env_file {
 	bool found;
 	struct bytes text;
 };
+/* TOO_LARGE: the container refers to too many files, or to too many of their keys. */
+struct err *env_file_check(struct arena *a, const struct value *container) MUST_CHECK;
 /* Lists the files that a container's env refers to, without duplicates, in the arena. Returns their
  * number. */
 size_t env_file_needs(struct arena *a, const struct value *container, struct env_file **ret);
@@ -68,8 +70,8 @@ struct err *command_build(struct arena *a, const struct value *container,
 			  const char *const **ret) MUST_CHECK;
 /* Command of a probe or hook, NULL-terminated. $(VAR) in a probe's command is expanded with the
  * plain values of the container's env; a hook's command (container NULL) is not expanded. */
-const char *const *handler_command_build(struct arena *a, const struct value *container,
-					 const struct value *command);
+struct err *handler_command_build(struct arena *a, const struct value *container,
+				  const struct value *command, const char *const **ret) MUST_CHECK;
 
 /* Adds the variables of a service (NAME_SERVICE_HOST, and those of Docker links). */
 struct service_env_port {

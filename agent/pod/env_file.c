@@ -11,6 +11,26 @@
  * Syntax errors after the requested variable are not reported.
  */
 #include "agent/pod/env.h"
+#include "base/limits.h"
+
+/* All files are in memory at once, and each key is searched from the beginning of its file. */
+struct err *env_file_check(struct arena *a, const struct value *container)
+{
+	const struct value *env = value_get(container, "env");
+	struct env_file *files;
+	int64_t keys = 0;
+
+	for (size_t i = 0; i < value_count(env); i++)
+		keys += value_path(value_at(env, i), "valueFrom.fileKeyRef") != NULL;
+	if (keys > LIMIT_CONTAINER_ENV_FILE_KEYS)
+		return err_new(ERR_TOO_LARGE,
+			       "the environment has more than %d variables from files",
+			       (int)LIMIT_CONTAINER_ENV_FILE_KEYS);
+	if (keys > 0 && env_file_needs(a, container, &files) > (size_t)LIMIT_CONTAINER_ENV_FILES)
+		return err_new(ERR_TOO_LARGE, "the environment names more than %d files",
+			       (int)LIMIT_CONTAINER_ENV_FILES);
+	return NULL;
+}
 
 size_t env_file_needs(struct arena *a, const struct value *container, struct env_file **ret)
 {

@@ -4,6 +4,7 @@
  * "$(VAR)", an unterminated reference is plain text, references cannot be nested.
  */
 #include "agent/pod/expand.h"
+#include "base/limits.h"
 #include "base/map.h"
 
 static bool entry_has_name(const char *entry, const char *name, size_t len)
@@ -103,9 +104,10 @@ char *expand(struct arena *a, const char *text, const struct env_list *env, char
 {
 	size_t count = 0, max = ret_missing != NULL ? count_references(text) : 0;
 	char **missing = arena_alloc(a, (max + 1) * sizeof(*missing));
+	const char *last_end = strrchr(text, ')');
 	scoped_buf out = { 0 };
 
-	for (const char *p = text; *p != '\0';) {
+	for (const char *p = text; *p != '\0' && out.len <= (size_t)LIMIT_CONTAINER_ENV_BYTES;) {
 		const char *end, *value;
 
 		if (p[0] == '$' && p[1] == '$') {
@@ -113,7 +115,9 @@ char *expand(struct arena *a, const char *text, const struct env_list *env, char
 			p += 2;
 			continue;
 		}
-		end = p[0] == '$' && p[1] == '(' ? strchr(p, ')') : NULL;
+		end = p[0] == '$' && p[1] == '(' && last_end != NULL && p < last_end
+			      ? strchr(p, ')')
+			      : NULL;
 		if (end == NULL) {
 			buf_add_byte(&out, (uint8_t)*p++);
 			continue;

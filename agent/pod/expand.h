@@ -20,7 +20,9 @@ void env_set(struct arena *a, struct env_list *env, const char *name, const char
 const char *env_get(const struct env_list *env, const char *name);
 
 /* Replaces $(NAME) if NAME is set and keeps it otherwise; $$ is an escaped $. *ret_missing (may be
- * NULL): the names that are unset or empty, sorted, as "A, B" in the arena; NULL = none. */
+ * NULL): the names that are unset or empty, sorted, as "A, B" in the arena; NULL = none.
+ * Stops once the result is longer than LIMIT_CONTAINER_ENV_BYTES, which Linux accepts neither as an
+ * argument nor as a path. */
 char *expand(struct arena *a, const char *text, const struct env_list *env, char **ret_missing);
 
 #endif

@@ -152,12 +152,12 @@ static void on_exec_done(struct loop_process *p, const struct loop_process_end *
 static void run_exec(struct handler_run *run, const struct value *exec)
 {
 	const struct value *command = value_get(exec, "command");
-	const char *const *argv;
+	const char *const *argv = NULL;
 	scoped_arena a = { 0 };
 	struct err *e;
 
 	arena_init(&a, 0);
-	argv = handler_command_build(&a, run->h->probe ? run->h->container : NULL, command);
+	e = handler_command_build(&a, run->h->probe ? run->h->container : NULL, command, &argv);
 	run->exec = (struct runtime_exec){
 		.process = { .fds = { -1, -1, -1 },
 			     .extra_fds = { -1, -1 },
@@ -167,7 +167,8 @@ static void run_exec(struct handler_run *run, const struct value *exec)
 		.bundle = run->h->bundle,
 		.command = argv,
 	};
-	e = run->h->runtime->ops->exec(run->h->runtime, &run->exec);
+	if (e == NULL)
+		e = run->h->runtime->ops->exec(run->h->runtime, &run->exec);
 	if (e != NULL) {
 		set_result_later(run, HANDLER_ERROR, mem_strdup(e->message));
 		err_free(e);

@@ -68,6 +68,7 @@ tests_unit_agent_check_pod_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/pod_allocation.c \
 	tests/unit/agent/pod_pure.c \
+	tests/unit/agent/pod_size.c \
 	tests/unit/agent/pod_status.c \
 	tests/unit/agent/pod_step.c \
 	tests/unit/agent/shutdown_step.c \

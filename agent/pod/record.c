@@ -2,6 +2,7 @@
 /* Step: the record of a pod and its JSON encoding. See the header. */
 #include "agent/pod/record.h"
 #include "api/machinery/codec/json.h"
+#include "base/limits.h"
 
 void record_set(char **field, const char *text)
 {
@@ -69,6 +70,31 @@ static const struct {
 	{ "ephemeralContainers", CONTAINER_EPHEMERAL },
 };
 
+static size_t count_containers(const struct value *spec, size_t list)
+{
+	size_t count = value_count(value_get(spec, lists[list].list));
+
+	/* The others are limited by admission, which does not see these. */
+	return lists[list].kind == CONTAINER_EPHEMERAL
+		       ? min(count, (size_t)LIMIT_POD_EPHEMERAL_CONTAINERS)
+		       : count;
+}
+
+/* Moves a container out of `old`. The search begins where it usually is. */
+static void take_container(struct pod_container *old, size_t count, size_t usual, struct bytes name,
+			   struct pod_container *ret)
+{
+	for (size_t i = 0; i < count; i++) {
+		struct pod_container *c = &old[(usual + i) % count];
+
+		if (c->name != NULL && bytes_eq_str(name, c->name)) {
+			*ret = *c;
+			*c = (struct pod_container){ 0 };
+			return;
+		}
+	}
+}
+
 void pod_record_update(struct pod_record *r, const struct value *pod)
 {
 	const struct value *spec = value_get(pod, "spec");
@@ -77,23 +103,18 @@ void pod_record_update(struct pod_record *r, const struct value *pod)
 	size_t total = 0;
 
 	for (size_t l = 0; l < ARRAY_SIZE(lists); l++)
-		total += value_count(value_get(spec, lists[l].list));
+		total += count_containers(spec, l);
 	/* Containers are never removed from a pod's spec; only ephemeral ones are added. */
 	r->containers = mem_zalloc((total + 1) * sizeof(struct pod_container));
 	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
 		const struct value *list = value_get(spec, lists[l].list);
 
-		for (size_t i = 0; i < value_count(list); i++) {
+		for (size_t i = 0; i < count_containers(spec, l); i++) {
 			const struct value *c = value_at(list, i);
 			struct bytes name = value_bytes(value_get(c, "name"));
-			struct pod_container *to = &r->containers[n++];
+			struct pod_container *to = &r->containers[n];
 
-			for (size_t k = 0; k < old_count; k++)
-				if (old[k].name != NULL && bytes_eq_str(name, old[k].name)) {
-					*to = old[k];
-					old[k] = (struct pod_container){ 0 };
-					break;
-				}
+			take_container(old, old_count, n++, name, to);
 			if (to->name == NULL)
 				to->name = mem_strndup((const char *)name.data, name.len);
 			to->kind = lists[l].kind;

@@ -411,17 +411,18 @@ static const char *join_names(struct arena *a, const struct pod_record *r,
 			      bool (*counts)(const struct pod_container *c),
 			      bool (*fine)(const struct pod_container *c))
 {
-	const char *names = NULL;
+	scoped_buf names = { 0 };
 
 	for (size_t i = 0; i < r->count; i++) {
 		const struct pod_container *c = &r->containers[i];
 
-		if (!counts(c) || fine(c))
-			continue;
-		names = names == NULL ? arena_printf(a, "[%s", c->name)
-				      : arena_printf(a, "%s %s", names, c->name);
+		if (counts(c) && !fine(c))
+			buf_printf(&names, "%c%s", names.len == 0 ? '[' : ' ', c->name);
 	}
-	return names == NULL ? NULL : arena_printf(a, "%s]", names);
+	if (names.len == 0)
+		return NULL;
+	buf_add_byte(&names, ']');
+	return arena_text(a, buf_bytes(&names));
 }
 
 static bool counts_for_init(const struct pod_container *c)
@@ -439,32 +440,33 @@ static bool counts_for_ready(const struct pod_container *c)
 	return c->kind == CONTAINER_APP || c->sidecar;
 }
 
-/* Message about the first readiness gate that is not true; NULL: all are. */
+/* Message about the readiness gates that are not true; NULL: all are. */
 static const char *find_gate_message(struct arena *a, const struct pod_status_input *in)
 {
 	const struct value *gates = value_path(in->pod, "spec.readinessGates");
 	const struct value *status = value_get(in->pod, "status");
-	const char *all = NULL;
+	scoped_buf all = { 0 };
 
 	for (size_t i = 0; i < value_count(gates); i++) {
 		const char *type = value_cstr(a, value_get(value_at(gates, i), "conditionType"));
 		const struct value *c = find_condition(status, type);
-		const char *one;
 
 		if (c != NULL && value_is(value_get(c, "status"), "True"))
 			continue;
-		one = c == NULL
-			      ? arena_printf(a,
-					     "corresponding condition of pod readiness gate \"%s\" "
-					     "does not exist.",
-					     type)
-			      : arena_printf(a,
-					     "the status of pod readiness gate \"%s\" is not "
-					     "\"True\", but %s",
-					     type, value_cstr(a, value_get(c, "status")));
-		all = all == NULL ? one : arena_printf(a, "%s, %s", all, one);
+		if (all.len > 0)
+			buf_add_str(&all, ", ");
+		if (c == NULL)
+			buf_printf(&all,
+				   "corresponding condition of pod readiness gate \"%s\" does not "
+				   "exist.",
+				   type);
+		else
+			buf_printf(
+				&all,
+				"the status of pod readiness gate \"%s\" is not \"True\", but %s",
+				type, value_cstr(a, value_get(c, "status")));
 	}
-	return all;
+	return all.len == 0 ? NULL : arena_text(a, buf_bytes(&all));
 }
 
 static void add_ready(struct arena *a, const struct pod_status_input *in, const char *phase,

@@ -3,7 +3,7 @@
  * Step: decides the next actions for one pod.
  *
  * Start: volumes, sandbox, init containers one after the other (a sidecar counts as complete when
- * it has started, KEP-753), then all other containers at once. Termination: containers, with
+ * it has started, KEP-753), then the other containers, several at once. Termination: containers, with
  * sidecars last and in reverse order, then the sandbox, then the volumes. A pod that has finished
  * by itself is terminated in the same way but stays in the API.
  *
@@ -15,6 +15,8 @@
 #define RAN_SHORTLY_MS (10 * 1000)
 #define RETRY_MAX_MS   (60 * 1000) /* Upper limit of all retry delays. */
 #define SET_BACK_MS    1000
+/* Of one pod. Each start holds the ConfigMaps and Secrets of its environment. */
+#define STARTS_AT_ONCE 4
 
 /* ---- Time ---- */
 
@@ -199,15 +201,15 @@ static bool is_active(const struct pod_container *c)
 	       c->phase == CONTAINER_RUNNING || c->phase == CONTAINER_STOPPING;
 }
 
-/* Starts a container, or records what it is waiting for. */
-static void start_when_due(struct pod_container *c, int64_t now_ms, struct pod_actions *out)
+/* Starts a container and returns true, or records what it is waiting for. */
+static bool start_when_due(struct pod_container *c, int64_t now_ms, struct pod_actions *out)
 {
 	int64_t wait = 0;
 	enum pod_action_type why = POD_START;
 
 	if (!is_due(c->retry_ms, now_ms)) {
 		wake_at(out, c->retry_ms);
-		return;
+		return false;
 	}
 	if (c->phase == CONTAINER_EXITED) {
 		wait = crash_wait_ms(c, now_ms);
@@ -220,9 +222,10 @@ static void start_when_due(struct pod_container *c, int64_t now_ms, struct pod_a
 	if (wait > 0) {
 		add_action(out, why, c, NULL);
 		wake_at(out, now_ms + wait);
-		return;
+		return false;
 	}
 	add_action(out, POD_START, c, NULL);
+	return true;
 }
 
 static bool image_changed(const struct pod_container *c)
@@ -270,18 +273,40 @@ static bool step_init(const struct value *pod, const struct pod_record *r, int64
 	return true;
 }
 
+static bool is_starting(const struct pod_container *c)
+{
+	return c->phase == CONTAINER_PULLING || c->phase == CONTAINER_STARTING;
+}
+
+/*
+ * kubelet starts containers in their order, each with its postStart hook. Service meshes rely on
+ * that: the hook of their proxy keeps the application from starting. Ephemeral containers do not
+ * wait, since they may be there to examine such a hook.
+ */
 static void step_apps(const struct value *pod, const struct pod_record *r, int64_t now_ms,
 		      bool apps, struct pod_actions *out)
 {
+	size_t starts[CONTAINER_EPHEMERAL + 1] = { 0 }; /* By kind. */
+	bool behind_hook = false;
+
+	for (size_t i = 0; i < r->count; i++)
+		starts[r->containers[i].kind] += is_starting(&r->containers[i]);
 	for (size_t i = 0; i < r->count; i++) {
 		struct pod_container *c = &r->containers[i];
+		bool wanted = c->phase == CONTAINER_NONE ||
+			      (c->phase == CONTAINER_EXITED && pod_restarts(pod, c));
+		bool begins;
 
 		if (c->kind == CONTAINER_INIT || (c->kind == CONTAINER_APP && !apps))
 			continue;
 		keep_running(c, out);
-		if (c->phase == CONTAINER_NONE ||
-		    (c->phase == CONTAINER_EXITED && pod_restarts(pod, c)))
-			start_when_due(c, now_ms, out);
+		begins = wanted && starts[c->kind] < STARTS_AT_ONCE &&
+			 !(behind_hook && c->kind == CONTAINER_APP) &&
+			 start_when_due(c, now_ms, out);
+		starts[c->kind] += begins;
+		if ((begins || is_starting(c)) &&
+		    value_path(c->spec, "lifecycle.postStart") != NULL)
+			behind_hook = true;
 	}
 }
 

@@ -30,7 +30,8 @@ struct pod_action {
 	const char *message; /* A literal, or the container's kill_message. */
 };
 
-#define POD_ACTIONS_MAX 64
+/* More than a pod has containers, so that those that wait take no place from others. */
+#define POD_ACTIONS_MAX 520
 struct pod_actions {
 	struct pod_action items[POD_ACTIONS_MAX];
 	size_t count;

@@ -17,6 +17,7 @@
 #include "agent/pod/pods_impl.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/timestamp.h"
+#include "base/limits.h"
 #include "base/log.h"
 
 #define GRACE_DEFAULT_S 30
@@ -82,10 +83,10 @@ struct pod_container *pod_worker_container(const struct container_run *c)
 
 struct container_run *pod_worker_run(const struct pod_worker *w, const struct pod_container *c)
 {
-	for (size_t i = 0; i < w->run_count; i++)
-		if (strcmp(w->runs[i]->name, c->name) == 0)
-			return w->runs[i];
-	return NULL;
+	size_t place = (size_t)(c - w->record.containers);
+
+	ASSERT(place < w->run_count);
+	return w->runs[place];
 }
 
 void pod_worker_event(struct pod_worker *w, const struct pod_container *c, const char *type,
@@ -204,11 +205,15 @@ static void update_containers(struct pod_worker *w)
 	for (size_t i = 0; i < w->run_count; i++) {
 		const char *name = w->record.containers[i].name;
 
-		for (size_t k = 0; k < old_count; k++)
-			if (old[k] != NULL && strcmp(old[k]->name, name) == 0) {
-				w->runs[i] = old[k];
-				old[k] = NULL;
+		/* The search begins where the container usually is. */
+		for (size_t k = 0; k < old_count && w->runs[i] == NULL; k++) {
+			struct container_run **run = &old[(i + k) % old_count];
+
+			if (*run != NULL && strcmp((*run)->name, name) == 0) {
+				w->runs[i] = *run;
+				*run = NULL;
 			}
+		}
 		if (w->runs[i] == NULL) {
 			w->runs[i] = NEW(struct container_run);
 			w->runs[i]->worker = w;
@@ -312,6 +317,18 @@ static void check_declared_phase(struct pod_worker *w)
 	pod_worker_changed(w);
 }
 
+static void check_ephemeral_count(struct pod_worker *w, const struct pod_tree *next)
+{
+	static const char path[] = "spec.ephemeralContainers";
+	size_t count = value_count(value_path(&next->pod, path));
+
+	if (count > (size_t)LIMIT_POD_EPHEMERAL_CONTAINERS &&
+	    count != value_count(value_path(&w->tree->pod, path)))
+		pod_worker_event(w, NULL, EVENT_WARNING, "PodTooLarge",
+				 "Only the first %d ephemeral containers are started",
+				 (int)LIMIT_POD_EPHEMERAL_CONTAINERS);
+}
+
 void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 {
 	bool changed;
@@ -326,6 +343,7 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 	if (w->record.volumes_ready && any_member_differs(w->tree, tree, desired_members, 2) &&
 	    value_count(value_path(&tree->pod, "spec.volumes")) > 0)
 		w->record.volumes_ready = false;
+	check_ephemeral_count(w, tree);
 	pod_tree_unref(w->tree);
 	w->tree = pod_tree_ref(tree);
 	w->current = true;

@@ -85,22 +85,27 @@ static void add_claim(void *data, const struct volume_usage *u)
 {
 	struct summary *s = data;
 	struct summary_pod *p = NULL;
-	struct summary_claim *claims;
 
 	for (size_t i = 0; i < s->pod_count && p == NULL; i++)
 		if (strcmp(s->pods[i].uid, u->pod) == 0)
 			p = &s->pods[i];
 	if (p == NULL)
 		return;
-	claims = arena_alloc(&s->a, (p->claim_count + 1) * sizeof(*claims));
-	if (p->claim_count > 0)
-		memcpy(claims, p->claims, p->claim_count * sizeof(*claims));
-	claims[p->claim_count++] = (struct summary_claim){ .volume = arena_strdup(&s->a, u->volume),
-							   .claim = arena_strdup(&s->a, u->claim),
-							   .space = u->space,
-							   .has_health = u->has_health,
-							   .is_abnormal = u->is_abnormal };
-	p->claims = claims;
+	if (p->claim_count == p->claim_capacity) {
+		struct summary_claim *more;
+
+		p->claim_capacity = p->claim_capacity * 2 + 4;
+		more = arena_alloc(&s->a, p->claim_capacity * sizeof(*more));
+		if (p->claim_count > 0)
+			memcpy(more, p->claims, p->claim_count * sizeof(*more));
+		p->claims = more;
+	}
+	p->claims[p->claim_count++] =
+		(struct summary_claim){ .volume = arena_strdup(&s->a, u->volume),
+					.claim = arena_strdup(&s->a, u->claim),
+					.space = u->space,
+					.has_health = u->has_health,
+					.is_abnormal = u->is_abnormal };
 }
 
 /* ---- measuring ---- */

@@ -78,7 +78,7 @@ struct summary_pod {
 	struct summary_volume *volumes;
 	size_t volume_count;
 	struct summary_claim *claims;
-	size_t claim_count;
+	size_t claim_count, claim_capacity;
 	struct summary_network network;
 };
 

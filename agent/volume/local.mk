@@ -43,6 +43,7 @@ tests_unit_agent_check_volume_SOURCES = \
 	tests/lib/sample.c \
 	tests/lib/sample.h \
 	tests/unit/agent/csi_resize.c \
+	tests/unit/agent/csi_volume.c \
 	tests/unit/agent/local_path.c \
 	tests/unit/agent/san.c \
 	tests/unit/agent/san_disk.c \

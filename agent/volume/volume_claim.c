@@ -22,6 +22,8 @@
 
 #define ATTACH_MS      120000
 #define ATTACH_POLL_MS 500
+/* Of one pod. Each holds its objects and Secrets meanwhile, and all may name the same large one. */
+#define CLAIMS_AT_ONCE 8
 
 struct claim {
 	struct volume_claims *all;
@@ -48,6 +50,7 @@ struct claim {
 	struct loop_timer poll;
 	uint64_t since_ms;
 	bool is_csi;
+	bool csi_sets_group, csi_sets_label; /* Results of the mount. */
 	struct csi_mount csi;
 };
 
@@ -59,6 +62,7 @@ struct volume_claims {
 	struct claim *items;
 	size_t count;
 	size_t busy;
+	size_t next; /* The first item that this run has not begun. */
 	bool stopped;
 };
 
@@ -86,7 +90,6 @@ static void clear_claims(struct volume_claims *c)
 		free(k->fs_type);
 		free(k->options);
 		volume_disk_free(k->disk);
-		csi_mount_deinit(&k->csi);
 	}
 	free(c->items);
 	free(c->ns);
@@ -130,12 +133,17 @@ void volume_claims_plan(struct volume_claims *c, const char *ns, const struct va
 	}
 }
 
+static void begin_claims(struct volume_claims *c);
+
 static void finish_claim(struct claim *k, struct err *e)
 {
 	struct volume_claims *c = k->all;
 
 	k->busy = false;
 	c->busy--;
+	if (e != NULL)
+		c->next = c->count;
+	begin_claims(c);
 	c->config.done(c->config.data, e);
 }
 
@@ -182,6 +190,9 @@ static void on_csi_mounted(struct csi_mount *mount, struct err *e)
 
 	if (e == NULL)
 		k->path = mem_strdup(mount->path);
+	k->csi_sets_group = mount->sets_group;
+	k->csi_sets_label = mount->sets_label;
+	csi_mount_deinit(mount);
 	finish_claim(k, e == NULL ? NULL
 				  : err_wrap(e, "mounting volume \"%s\" ",
 					     k->inlined != NULL ? k->volume : k->pv));
@@ -192,7 +203,6 @@ static void begin_csi_mount(struct claim *k, const struct value *spec)
 	struct volume_claims *c = k->all;
 
 	k->is_csi = true;
-	csi_mount_deinit(&k->csi);
 	k->csi.done = on_csi_mounted;
 	k->csi.group = c->group;
 	k->csi.pod_volume = k->volume;
@@ -478,10 +488,10 @@ static bool is_known(const struct claim *k)
 	return k->path != NULL || k->disk != NULL;
 }
 
-void volume_claims_fetch(struct volume_claims *c)
+static void begin_claims(struct volume_claims *c)
 {
-	for (size_t i = 0; i < c->count; i++) {
-		struct claim *k = &c->items[i];
+	while (c->next < c->count && c->busy < CLAIMS_AT_ONCE) {
+		struct claim *k = &c->items[c->next++];
 
 		if (k->busy || is_known(k))
 			continue;
@@ -501,6 +511,12 @@ void volume_claims_fetch(struct volume_claims *c)
 		else
 			begin_csi_mount(k, NULL);
 	}
+}
+
+void volume_claims_fetch(struct volume_claims *c)
+{
+	c->next = 0;
+	begin_claims(c);
 }
 
 void volume_claims_stop(struct volume_claims *c)
@@ -584,7 +600,7 @@ bool volume_claims_sets_group(const struct volume_claims *c, const char *volume)
 	const struct claim *k = find_claim(c, volume);
 
 	if (k != NULL && k->is_csi)
-		return k->csi.sets_group;
+		return k->csi_sets_group;
 	return k != NULL && !k->block && (k->local || (k->disk != NULL && !k->read_only));
 }
 
@@ -595,7 +611,7 @@ bool volume_claims_sets_label(const struct volume_claims *c, const char *volume)
 	if (k == NULL || k->block || k->read_only)
 		return false;
 	if (k->is_csi)
-		return k->csi.sets_label;
+		return k->csi_sets_label;
 	return k->disk != NULL ? volume_disk_sets_label(k->disk) : k->local;
 }
 

@@ -69,7 +69,7 @@ static struct bytes find_token(void *data, const struct volume *v, size_t source
 struct err *volume_files_make(struct volume_pod *p)
 {
 	struct payload_of o = { .pod = p };
-	const struct payload_inputs in = {
+	struct payload_inputs in = {
 		.pod = &p->pod,
 		.plan = &p->plan,
 		.object = find_object,
@@ -89,6 +89,7 @@ struct err *volume_files_make(struct volume_pod *p)
 
 		if (e != NULL)
 			return err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", v->name);
+		in.pod_bytes = p->files[i].pod_bytes;
 	}
 	return NULL;
 }

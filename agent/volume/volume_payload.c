@@ -10,11 +10,27 @@
 
 #include <string.h>
 
+#include "base/limits.h"
 #include "base/map.h"
 
-static void add_file(struct arena *a, struct volume_files *files, const char *path,
-		     struct bytes data, uint32_t mode, int64_t user)
+/* A few bytes of a pod's spec can name a large object once more. */
+static struct err *count_file(struct volume_files *files, const char *path, struct bytes data)
 {
+	const size_t entry_bytes = files->in_memory ? 4096 : 512;
+
+	files->pod_bytes += entry_bytes + data.len;
+	for (const char *c = path; *c != '\0'; c++)
+		files->pod_bytes += *c == '/' ? entry_bytes : 0;
+	if (files->pod_bytes <= (size_t)LIMIT_POD_VOLUME_FILE_BYTES)
+		return NULL;
+	return err_new(ERR_TOO_LARGE, "the files of the pod's volumes need more than %d MiB",
+		       (int)(LIMIT_POD_VOLUME_FILE_BYTES >> 20));
+}
+
+static struct err *add_file(struct arena *a, struct volume_files *files, const char *path,
+			    struct bytes data, uint32_t mode, int64_t user)
+{
+	TRY(count_file(files, path, data));
 	if (files->count == files->cap) {
 		size_t cap = max(files->cap * 2, 8);
 		struct volume_file *items = arena_alloc(a, cap * sizeof(*items));
@@ -25,6 +41,7 @@ static void add_file(struct arena *a, struct volume_files *files, const char *pa
 		files->cap = cap;
 	}
 	files->items[files->count++] = (struct volume_file){ path, data, mode, user };
+	return NULL;
 }
 
 /* If several files have the same path, keeps the last one at the position of the first. */
@@ -63,15 +80,16 @@ static const struct value *find_entry(const struct value *object, struct bytes k
 	return v != NULL ? v : value_get_key(value_get(object, "binaryData"), key);
 }
 
-static void add_all_keys(struct arena *a, const struct value *map, const struct value *default_mode,
-			 struct volume_files *files)
+static struct err *add_all_keys(struct arena *a, const struct value *map,
+				const struct value *default_mode, struct volume_files *files)
 {
 	for (size_t i = 0; i < value_count(map); i++) {
 		struct bytes key = member_key(&map->members[i]);
 
-		add_file(a, files, arena_strndup(a, (const char *)key.data, key.len),
-			 value_bytes(&map->members[i].value), get_mode(NULL, default_mode), -1);
+		TRY(add_file(a, files, arena_text(a, key), value_bytes(&map->members[i].value),
+			     get_mode(NULL, default_mode), -1));
 	}
+	return NULL;
 }
 
 /* All keys of a ConfigMap or Secret, or the selected items. */
@@ -88,9 +106,8 @@ static struct err *add_object(struct arena *a, const struct payload_inputs *in,
 				: err_new(ERR_NOT_FOUND, "%s \"%s\" not found",
 					  kind == SOURCE_SECRET ? "secret" : "configmap", name);
 	if (value_count(items) == 0) {
-		add_all_keys(a, value_get(object, "data"), default_mode, files);
-		add_all_keys(a, value_get(object, "binaryData"), default_mode, files);
-		return NULL;
+		TRY(add_all_keys(a, value_get(object, "data"), default_mode, files));
+		return add_all_keys(a, value_get(object, "binaryData"), default_mode, files);
 	}
 	for (size_t i = 0; i < value_count(items); i++) {
 		const struct value *item = value_at(items, i);
@@ -104,8 +121,8 @@ static struct err *add_object(struct arena *a, const struct payload_inputs *in,
 					       ? "references non-existent secret"
 					       : "configmap references non-existent config",
 				       value_cstr(a, value_get(item, "key")));
-		add_file(a, files, value_cstr(a, value_get(item, "path")), value_bytes(data),
-			 get_mode(item, default_mode), -1);
+		TRY(add_file(a, files, value_cstr(a, value_get(item, "path")), value_bytes(data),
+			     get_mode(item, default_mode), -1));
 	}
 	return NULL;
 }
@@ -125,23 +142,23 @@ static struct err *add_pod_fields(struct arena *a, const struct payload_inputs *
 				a, in->pod, value_cstr(a, value_get(field, "fieldPath")), &text));
 		else
 			TRY(volume_downward_resource(a, in->pod, NULL, resource, &in->node, &text));
-		add_file(a, files, value_cstr(a, value_get(item, "path")), text,
-			 get_mode(item, default_mode), -1);
+		TRY(add_file(a, files, value_cstr(a, value_get(item, "path")), text,
+			     get_mode(item, default_mode), -1));
 	}
 	return NULL;
 }
 
 /* Like kubelet: mode 0600 if the pod has a single known user, or with fsGroup. */
-static void add_token(struct arena *a, const struct payload_inputs *in, const struct volume *v,
-		      size_t index, const struct value *source, const struct value *default_mode,
-		      struct volume_files *files)
+static struct err *add_token(struct arena *a, const struct payload_inputs *in,
+			     const struct volume *v, size_t index, const struct value *source,
+			     const struct value *default_mode, struct volume_files *files)
 {
 	uint32_t mode = get_mode(NULL, default_mode);
 
 	if (in->plan->fs_user >= 0 || in->plan->fs_group >= 0)
 		mode = 0600;
-	add_file(a, files, value_cstr(a, value_get(source, "path")), in->token(in->data, v, index),
-		 mode, in->plan->fs_user);
+	return add_file(a, files, value_cstr(a, value_get(source, "path")),
+			in->token(in->data, v, index), mode, in->plan->fs_user);
 }
 
 static struct err *add_projected(struct arena *a, const struct payload_inputs *in,
@@ -165,7 +182,7 @@ static struct err *add_projected(struct arena *a, const struct payload_inputs *i
 		else if ((part = value_get(s, "downwardAPI")) != NULL)
 			TRY(add_pod_fields(a, in, value_get(part, "items"), default_mode, files));
 		else if ((part = value_get(s, "serviceAccountToken")) != NULL)
-			add_token(a, in, v, i, part, default_mode, files);
+			TRY(add_token(a, in, v, i, part, default_mode, files));
 	}
 	return NULL;
 }
@@ -174,7 +191,7 @@ struct err *volume_payload_make(struct arena *a, const struct payload_inputs *in
 				const struct volume *v, struct volume_files *ret)
 {
 	const struct value *default_mode = value_get(v->value, "defaultMode");
-	struct volume_files files = { 0 };
+	struct volume_files files = { .in_memory = v->memory, .pod_bytes = in->pod_bytes };
 
 	switch (v->kind) {
 	case VOLUME_CONFIG_MAP:

@@ -15,6 +15,9 @@ struct volume_file {
 struct volume_files {
 	struct volume_file *items;
 	size_t count, cap;
+	bool in_memory;
+	/* What these files and those of the pod's earlier volumes count for LIMIT_POD_VOLUME_FILE_BYTES. */
+	size_t pod_bytes;
 };
 
 struct payload_inputs {
@@ -26,12 +29,13 @@ struct payload_inputs {
 	struct bytes (*token)(void *data, const struct volume *v, size_t source);
 	void *data;
 	struct downward_node node;
+	size_t pod_bytes; /* Of the files of the previous volume. */
 };
 
 /*
  * The files of a configMap, secret, downwardAPI or projected volume; their data is borrowed from
  * the objects. Errors have kubelet's messages: NOT_FOUND `configmap "x" not found`, BAD_REQUEST
- * "configmap references non-existent config key: k".
+ * "configmap references non-existent config key: k". TOO_LARGE: see pod_bytes.
  */
 struct err *volume_payload_make(struct arena *a, const struct payload_inputs *in,
 				const struct volume *v, struct volume_files *ret) MUST_CHECK;

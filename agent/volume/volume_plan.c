@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "api/machinery/quantity.h"
+#include "base/limits.h"
 
 #define SOURCES_MAX 256 /* Maximum number of objects for one pod. */
 
@@ -64,12 +65,17 @@ static struct err *add_projected_sources(struct arena *a, struct volume_plan *p,
 		else if ((part = value_get(s, "secret")) != NULL)
 			TRY(add_source(a, p, SOURCE_SECRET,
 				       value_cstr(a, value_get(part, "name"))));
-		else if (value_get(s, "downwardAPI") == NULL &&
-			 value_get(s, "serviceAccountToken") == NULL && value_count(s) > 0)
+		else if (value_get(s, "serviceAccountToken") != NULL)
+			p->token_count++;
+		else if (value_get(s, "downwardAPI") == NULL && value_count(s) > 0)
 			return err_new(ERR_UNIMPLEMENTED,
 				       "projected source %.*s of volume \"%s\" is not supported",
 				       (int)s->members[0].key_len, s->members[0].key, v->name);
 	}
+	if (p->token_count > (size_t)LIMIT_POD_TOKENS)
+		return err_new(ERR_TOO_LARGE,
+			       "the pod's volumes have more than %d service account tokens",
+			       (int)LIMIT_POD_TOKENS);
 	v->memory = true;
 	return NULL;
 }
@@ -87,19 +93,19 @@ static struct err *parse_page_size(struct bytes text, int64_t *ret)
 }
 
 /* Finds the page size in the requests of a container or pod. wanted: the only size that counts, or 0. */
-static struct err *read_page_size(struct arena *a, const struct value *holder, const char *medium,
-				  int64_t wanted, int64_t *found)
+static struct err *read_page_size(const struct value *holder, const char *medium, int64_t wanted,
+				  int64_t *found)
 {
 	const struct value *requests = value_path(holder, "resources.requests");
 
 	for (size_t i = 0; i < value_count(requests); i++) {
-		const char *name =
-			arena_strndup(a, requests->members[i].key, requests->members[i].key_len);
+		const struct bytes name = member_key(&requests->members[i]);
+		const size_t prefix = strlen(HUGE_RESOURCE);
 		int64_t size = 0;
 
-		if (strncmp(name, HUGE_RESOURCE, strlen(HUGE_RESOURCE)) != 0)
+		if (!bytes_has_prefix(name, BYTES_STR(HUGE_RESOURCE)))
 			continue;
-		TRY(parse_page_size(BYTES_STR(name + strlen(HUGE_RESOURCE)), &size));
+		TRY(parse_page_size(BYTES(name.data + prefix, name.len - prefix), &size));
 		if (wanted != 0 && size != wanted)
 			continue;
 		if (*found != 0 && size != *found)
@@ -114,20 +120,19 @@ static struct err *read_page_size(struct arena *a, const struct value *holder, c
 
 /* kubelet's getPageSizeMountOption: "HugePages" stands for the only size that the pod requests,
  * "HugePages-2Mi" for that size, which it must request. */
-static struct err *find_page_size(struct arena *a, const struct value *pod, const char *medium,
-				  struct volume *v)
+static struct err *find_page_size(const struct value *pod, const char *medium, struct volume *v)
 {
 	static const char *const lists[] = { "spec.containers", "spec.initContainers" };
 	int64_t wanted = 0;
 
 	if (medium[strlen(HUGE_PAGES)] == '-')
 		TRY(parse_page_size(BYTES_STR(medium + strlen(HUGE_PAGES) + 1), &wanted));
-	TRY(read_page_size(a, value_get(pod, "spec"), medium, wanted, &v->page_bytes));
+	TRY(read_page_size(value_get(pod, "spec"), medium, wanted, &v->page_bytes));
 	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
 		const struct value *list = value_path(pod, lists[l]);
 
 		for (size_t i = 0; i < value_count(list); i++)
-			TRY(read_page_size(a, value_at(list, i), medium, wanted, &v->page_bytes));
+			TRY(read_page_size(value_at(list, i), medium, wanted, &v->page_bytes));
 	}
 	if (v->page_bytes != 0)
 		return NULL;
@@ -144,7 +149,7 @@ static struct err *read_empty_dir(struct arena *a, const struct value *pod, stru
 	struct quantity q;
 
 	if (strncmp(value_cstr(a, medium), HUGE_PAGES, strlen(HUGE_PAGES)) == 0)
-		TRY(find_page_size(a, pod, value_cstr(a, medium), v));
+		TRY(find_page_size(pod, value_cstr(a, medium), v));
 	else if (value_bytes(medium).len > 0 && !value_is(medium, "Memory"))
 		return err_new(ERR_UNIMPLEMENTED, "unknown storage medium \"%s\"",
 			       value_cstr(a, medium));

@@ -43,7 +43,7 @@ struct volume_plan {
 	struct volume *volumes;
 	size_t count;
 	struct volume_source *sources; /* Without duplicates. */
-	size_t source_count;
+	size_t source_count, token_count;
 	int64_t fs_group;     /* -1 = none. */
 	int64_t fs_user;      /* runAsUser shared by all containers; -1 = none. */
 	bool fs_group_change; /* fsGroupChangePolicy is Always (false: OnRootMismatch). */

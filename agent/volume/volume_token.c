@@ -126,7 +126,7 @@ void volume_tokens_plan(struct volume_tokens *t, const struct value *pod,
 	struct bytes name = value_bytes(value_path(pod, "spec.serviceAccountName"));
 	scoped_free char *account = name.len > 0 ? mem_strndup((const char *)name.data, name.len)
 						 : mem_strdup("default");
-	struct token **items = NULL;
+	struct token **items = mem_alloc(plan->token_count * sizeof(struct token *));
 	size_t count = 0;
 
 	for (size_t i = 0; i < plan->count; i++) {
@@ -146,7 +146,6 @@ void volume_tokens_plan(struct volume_tokens *t, const struct value *pod,
 				token_free(wanted);
 				wanted = old;
 			}
-			items = mem_realloc(items, (count + 1) * sizeof(*items));
 			items[count++] = wanted;
 		}
 	}

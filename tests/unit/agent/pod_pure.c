@@ -360,10 +360,10 @@ TEST(env, commands_see_only_variables_of_the_pod)
 	spec = parse(&a, container);
 	CHECK_OK(command_build(&a, spec, &image, &seen, &argv));
 	CHECK_STR(argv[0], "1 2.2.2.2 $(OF_IMAGE) $(HOSTNAME) 10.0.0.1");
-	argv = handler_command_build(&a, spec, value_get(spec, "args"));
+	CHECK_OK(handler_command_build(&a, spec, value_get(spec, "args"), &argv));
 	CHECK_STR(argv[0], "1  $(OF_IMAGE) $(HOSTNAME) $(MY_SVC_SERVICE_HOST)");
 	CHECK(argv[1] == NULL);
-	argv = handler_command_build(&a, NULL, value_get(spec, "args"));
+	CHECK_OK(handler_command_build(&a, NULL, value_get(spec, "args"), &argv));
 	CHECK_STR(argv[0], "$(A) $(B) $(OF_IMAGE) $(HOSTNAME) $(MY_SVC_SERVICE_HOST)");
 }
 

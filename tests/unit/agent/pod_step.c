@@ -77,12 +77,15 @@ static const char *actions_of(struct arena *a, const struct value *pod, const st
 	return out;
 }
 
-#define ONE     "\"containers\":[{\"name\":\"c\"}]"
-#define TWO     "\"containers\":[{\"name\":\"c\"},{\"name\":\"d\"}]"
-#define SIDECAR "{\"name\":\"s\",\"restartPolicy\":\"Always\"}"
-#define INITS   "\"initContainers\":[{\"name\":\"i\"}," SIDECAR ",{\"name\":\"j\"}]," ONE
-#define NEVER   ",\"restartPolicy\":\"Never\""
-#define FAILURE ",\"restartPolicy\":\"OnFailure\""
+#define ONE           "\"containers\":[{\"name\":\"c\"}]"
+#define TWO           "\"containers\":[{\"name\":\"c\"},{\"name\":\"d\"}]"
+#define SIX           TWO_AND("{\"name\":\"e\"},{\"name\":\"f\"},{\"name\":\"g\"},{\"name\":\"h\"}")
+#define HOOKED        TWO_AND("{\"name\":\"p\",\"lifecycle\":{\"postStart\":{}}},{\"name\":\"q\"}")
+#define TWO_AND(more) "\"containers\":[{\"name\":\"c\"},{\"name\":\"d\"}," more "]"
+#define SIDECAR       "{\"name\":\"s\",\"restartPolicy\":\"Always\"}"
+#define INITS         "\"initContainers\":[{\"name\":\"i\"}," SIDECAR ",{\"name\":\"j\"}]," ONE
+#define NEVER         ",\"restartPolicy\":\"Never\""
+#define FAILURE       ",\"restartPolicy\":\"OnFailure\""
 #define RULES(op, action)                                                                          \
 	"\"containers\":[{\"name\":\"c\",\"restartPolicy\":\"Never\",\"restartPolicyRules\":[{"    \
 	"\"action\":\"" action "\",\"exitCodes\":{\"operator\":\"" op "\",\"values\":[42]}}]}]"
@@ -95,6 +98,14 @@ TEST(pod_step, starts_and_restarts_containers)
 		{ "{" TWO "}", "", "start c start d" },
 		{ "{" TWO "}", "c:pull d:start", "" },
 		{ "{" TWO "}", "c:run d:stop", "" },
+		{ "{" SIX "}", "", "start c start d start e start f" },
+		{ "{" SIX "}", "c:run d:pull e:start h:pull", "start f" },
+		/* A postStart hook holds back the containers behind it. */
+		{ "{" HOOKED "}", "", "start c start d start p" },
+		{ "{" HOOKED "}", "c:run d:exit1 p:start", "start d" },
+		{ "{" HOOKED "}", "c:run d:run p:run", "start q" },
+		{ "{" HOOKED ",\"ephemeralContainers\":[{\"name\":\"e\"}]}", "c:run d:run p:start",
+		  "start e" },
 		/* restartPolicy. */
 		{ "{" ONE "}", "c:exit0", "start c" },
 		{ "{" TWO FAILURE "}", "c:exit0 d:exit1", "start d" },

@@ -269,6 +269,47 @@ TEST(volume_payload, many_keys_take_linear_time)
 	CHECK_INT(files.count, 200001);
 }
 
+/* A projected volume with `source` so many times. */
+static struct value pod_with_sources(struct arena *a, const char *source, int count)
+{
+	scoped_buf text = { 0 };
+
+	buf_add_str(&text, "{\"name\":\"v\",\"projected\":{\"sources\":[");
+	for (int i = 0; i < count; i++)
+		buf_printf(&text, "%s%s", i > 0 ? "," : "", source);
+	buf_add_str(&text, "]}}");
+	return pod_with(a, arena_text(a, buf_bytes(&text)));
+}
+
+TEST(volume_payload, a_pod_cannot_multiply_an_object)
+{
+	struct payload_inputs in = { .object = find_object };
+	struct volume_files files;
+	struct volume_plan plan;
+	scoped_arena a = { 0 };
+	struct value pod = pod_with_sources(&a, "{\"configMap\":{\"name\":\"there\"}}", 100);
+
+	config_map = object(&a, K8S_CORE_V1_CONFIG_MAP,
+			    arena_printf(&a, "{\"data\":{\"k\":\"%1000000s\"}}", ""));
+	CHECK_OK(volume_plan_make(&a, &pod, &plan));
+	in.pod = &pod;
+	in.plan = &plan;
+	CHECK_OK(volume_payload_make(&a, &in, &plan.volumes[0], &files));
+	in.pod_bytes = files.pod_bytes; /* A second volume of this kind. */
+	CHECK_ERR(volume_payload_make(&a, &in, &plan.volumes[0], &files), ERR_TOO_LARGE);
+}
+
+TEST(volume_plan, limits_the_tokens_of_a_pod)
+{
+	static const char token[] = "{\"serviceAccountToken\":{\"path\":\"t\"}}";
+	scoped_arena a = { 0 };
+	struct value most = pod_with_sources(&a, token, 64), more = pod_with_sources(&a, token, 65);
+	struct volume_plan plan;
+
+	CHECK_OK(volume_plan_make(&a, &most, &plan));
+	CHECK_ERR(volume_plan_make(&a, &more, &plan), ERR_TOO_LARGE);
+}
+
 /* ---- Atomic writer ---- */
 
 static char *in_dir(const char *name)

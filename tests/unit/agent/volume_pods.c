@@ -527,6 +527,25 @@ static void set_node_zone(struct run *r, const char *zone)
 	volumes_set_node(r->volumes, &node);
 }
 
+TEST(volumes, all_claims_of_a_pod_are_resolved_a_few_at_a_time)
+{
+	struct pod_mount m = { 0 };
+	scoped_buf list = { 0 };
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	put_local(&r, test_dir(), "", "");
+	for (int i = 0; i < 30; i++)
+		buf_printf(&list,
+			   "%s{\"name\":\"v%d\",\"persistentVolumeClaim\":{\"claimName\":\"pvc\"}}",
+			   i > 0 ? "," : "", i);
+	set_up(&r, arena_text(&r.a, buf_bytes(&list)));
+	CHECK_OK(r.error);
+	CHECK_STR(mounted(&r, "{\"name\":\"v29\",\"mountPath\":\"/x\"}", "", &m), test_dir());
+	finish_test(&r);
+}
+
 TEST(volumes, uses_an_existing_local_volume_but_never_creates_one)
 {
 	static const char in_zone_a[] =
