@@ -333,7 +333,7 @@ static void on_published(struct csi_call *call, struct bytes answer, const struc
 	tick_mount(c);
 }
 
-/* The context of the volume with what the CSIDriver requests: podInfoOnMount and tokenRequests. */
+/* The context of the volume with what podInfoOnMount of the CSIDriver requests. */
 static struct csi_entries make_publish_context(struct csi_mount *c)
 {
 	static const char *const fields[][2] = {
@@ -344,7 +344,6 @@ static struct csi_entries make_publish_context(struct csi_mount *c)
 	};
 	struct arena *a = &c->arena;
 	struct csi_entries e = csi_entries_of(a, value_get(c->source, "volumeAttributes"));
-	scoped_buf tokens = { 0 };
 
 	if (value_true(value_path(&c->driver, "spec.podInfoOnMount"))) {
 		for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
@@ -353,13 +352,22 @@ static struct csi_entries make_publish_context(struct csi_mount *c)
 		csi_entries_set(a, &e, "csi.storage.k8s.io/ephemeral",
 				c->volume.inlined ? "true" : "false");
 	}
-	if (c->tokens > 0) {
-		json_write(&tokens, &c->token_list);
-		csi_entries_set(a, &e, "csi.storage.k8s.io/serviceAccount.tokens",
-				arena_strndup(a, (const char *)tokens.data, tokens.len));
-		explicit_bzero(tokens.data, tokens.len);
-	}
 	return e;
+}
+
+/* Drivers log the context, so they can ask for tokens among the secrets instead (KEP-5538). */
+static void add_tokens(struct csi_mount *c, struct csi_entries *context)
+{
+	bool in_secrets = value_true(value_path(&c->driver, "spec.serviceAccountTokenInSecrets"));
+	scoped_buf text = { 0 };
+
+	if (c->tokens == 0)
+		return;
+	json_write(&text, &c->token_list);
+	buf_add_byte(&text, '\0');
+	csi_entries_set(&c->arena, in_secrets ? &c->publish_secrets : context,
+			"csi.storage.k8s.io/serviceAccount.tokens", (const char *)text.data);
+	explicit_bzero(text.data, text.len);
 }
 
 static void publish_volume(struct csi_mount *c, uint32_t abilities)
@@ -373,6 +381,7 @@ static void publish_volume(struct csi_mount *c, uint32_t abilities)
 		finish_mount(c, e);
 		return;
 	}
+	add_tokens(c, &context);
 	r.volume_id = (char *)c->volume.handle;
 	r.target_path = (char *)c->path;
 	if (c->volume.staged)

@@ -161,14 +161,27 @@ static void on_unstage(struct grpc_call *call, const ProtobufCMessage *message)
 	end_call(call, "NodeUnstageVolume", r->volume_id, &answer.base, e);
 }
 
+/* The pod's name, where its tokens are, and whether it only reads. */
+static char *describe_publish(const Csi__V1__NodePublishVolumeRequest *r)
+{
+	static const char tokens[] = "csi.storage.k8s.io/serviceAccount.tokens";
+
+	return mem_printf(
+		"%s%s%s%s",
+		entry(r->volume_context, r->n_volume_context, "csi.storage.k8s.io/pod.name"),
+		entry(r->volume_context, r->n_volume_context, tokens)[0] != '\0' ? " tokens=context"
+										 : "",
+		entry(r->secrets, r->n_secrets, tokens)[0] != '\0' ? " tokens=secrets" : "",
+		r->readonly ? " readonly" : "");
+}
+
 static struct err *publish(const Csi__V1__NodePublishVolumeRequest *r)
 {
 	scoped_free char *own = mem_printf("%s/%s", driver.data, r->volume_id);
 	const char *from = r->staging_target_path[0] != '\0' ? r->staging_target_path : own;
+	scoped_free char *more = describe_publish(r);
 
-	TRY(begin_call(
-		"NodePublishVolume", r->volume_id,
-		entry(r->volume_context, r->n_volume_context, "csi.storage.k8s.io/pod.name")));
+	TRY(begin_call("NodePublishVolume", r->volume_id, more));
 	TRY(check_password(r->secrets, r->n_secrets));
 	if (is_raw(r->volume_capability))
 		return bind_device(own, r->target_path);
