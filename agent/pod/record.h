@@ -70,6 +70,7 @@ struct pod_record {
 	struct pod_container *containers;
 	size_t count;
 	bool volumes_ready;
+	bool volumes_begun; /* Some may be set up, although not all are. */
 	enum sandbox_phase sandbox;
 	bool busy;        /* An operation on volumes or the sandbox is in progress. */
 	int64_t retry_ms; /* When to retry such an operation. */

@@ -345,7 +345,7 @@ static void step_end(const struct pod_record *r, int64_t now_ms, struct pod_acti
 	}
 	if (r->sandbox != SANDBOX_NONE)
 		add_action(out, POD_REMOVE_SANDBOX, NULL, NULL);
-	else if (r->volumes_ready)
+	else if (r->volumes_ready || (r->volumes_begun && !r->terminating))
 		add_action(out, POD_TEAR_DOWN_VOLUMES, NULL, NULL);
 	else if (r->terminating && !r->gone)
 		add_action(out, POD_REMOVE, NULL, NULL);

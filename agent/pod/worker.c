@@ -484,8 +484,15 @@ static void execute_action(struct pod_worker *w, const struct pod_action *action
 		flow_start(w, action->type);
 		break;
 	case POD_SET_UP_VOLUMES:
-	case POD_CREATE_SANDBOX:
+		w->record.volumes_begun = true;
+		flow_start(w, action->type);
+		break;
 	case POD_TEAR_DOWN_VOLUMES:
+		w->record.volumes_begun = false;
+		w->record.volumes_ready = true; /* Until the teardown has succeeded. */
+		flow_start(w, action->type);
+		break;
+	case POD_CREATE_SANDBOX:
 	case POD_REMOVE:
 		if (!list_empty(&w->cleanups) && action->type == POD_REMOVE)
 			break;

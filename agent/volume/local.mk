@@ -16,6 +16,8 @@ agent_volume_libvolume_a_SOURCES = \
 	agent/volume/volume_disk.c \
 	agent/volume/volume_disk.h \
 	agent/volume/volume_files.c \
+	agent/volume/volume_holder.c \
+	agent/volume/volume_holder.h \
 	agent/volume/volume_host.c \
 	agent/volume/volume_host.h \
 	agent/volume/volume_metrics.c \

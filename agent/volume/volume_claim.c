@@ -15,6 +15,7 @@
 #include "agent/csi/csi_mounts.h"
 #include "agent/disk/device.h"
 #include "agent/volume/volume_disk.h"
+#include "agent/volume/volume_holder.h"
 #include "agent/volume/volume_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
@@ -168,6 +169,16 @@ static struct err *check_node_affinity(const struct claim *k, struct arena *a,
 		       "MountVolume.NodeAffinity check failed for volume \"%s\" : no matching "
 		       "NodeSelectorTerms",
 		       k->pv);
+}
+
+static struct err *check_access_mode(const struct claim *k, const struct value *spec)
+{
+	struct err *e;
+
+	if (!value_list_has(value_get(spec, "accessModes"), BYTES_STR("ReadWriteOncePod")))
+		return NULL;
+	e = volume_holder_take(k->all->config.pod_dir, k->pv);
+	return e == NULL ? NULL : err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", k->pv);
 }
 
 /* Options in the form of mount(8). */
@@ -359,6 +370,7 @@ static struct err *read_volume(struct claim *k, struct bytes body, bool *ret_wai
 			       "another claim",
 			       k->all->ns, k->name, k->pv);
 	TRY(check_node_affinity(k, &a, spec));
+	TRY(check_access_mode(k, spec));
 	k->plugin = find_plugin(spec);
 	k->block = value_is(value_get(spec, "volumeMode"), "Block");
 	if (value_get(spec, "csi") != NULL && k->all->config.csi != NULL) {

@@ -305,6 +305,21 @@ TEST(pod_step, an_exceeded_deadline_fails_the_pod)
 	pod_record_deinit(&r);
 }
 
+TEST(pod_step, a_pod_that_fails_releases_the_volumes_that_it_got)
+{
+	scoped_arena a = { 0 };
+	struct value pod;
+	struct pod_record r = record_of(&a, &pod, "{" ONE "}", "");
+
+	r.volumes_ready = false;
+	r.sandbox = SANDBOX_NONE;
+	record_set(&r.fail_reason, "DeadlineExceeded");
+	CHECK_STR(actions_of(&a, &pod, &r), "");
+	r.volumes_begun = true;
+	CHECK_STR(actions_of(&a, &pod, &r), "teardown");
+	pod_record_deinit(&r);
+}
+
 TEST(pod_step, a_pod_declared_as_finished_is_stopped)
 {
 	scoped_arena a = { 0 };

@@ -201,7 +201,7 @@ static void request_volumes(struct run *r, bool set_up)
 	r->request = (struct pod_volumes_request){
 		.done = on_done,
 		.pod = &r->pod,
-		.uid = "u",
+		.uid = strcmp(strrchr(r->dir, '/'), "/pod") == 0 ? "u" : "other",
 		.dir = r->dir,
 		.memory_bytes = r->memory_bytes,
 	};
@@ -543,6 +543,44 @@ TEST(volumes, all_claims_of_a_pod_are_resolved_a_few_at_a_time)
 	set_up(&r, arena_text(&r.a, buf_bytes(&list)));
 	CHECK_OK(r.error);
 	CHECK_STR(mounted(&r, "{\"name\":\"v29\",\"mountPath\":\"/x\"}", "", &m), test_dir());
+	finish_test(&r);
+}
+
+/* Further requests are those of the pod with this directory. */
+static void switch_pod(struct run *r, const char *name)
+{
+	free(r->dir);
+	r->dir = mem_printf("%s/%s", test_dir(), name);
+	CHECK_OK(dir_make(r->dir, 0755));
+}
+
+TEST(volumes, read_write_once_pod_is_for_one_pod_also_after_a_restart)
+{
+	static const char mode[] = ",\"accessModes\":[\"ReadWriteOncePod\"]";
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	put_local(&r, test_dir(), "", mode);
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	finish_test(&r);
+
+	CHECK(start_test(&r));
+	put_local(&r, test_dir(), "", mode);
+	switch_pod(&r, "second");
+	set_up(&r, local_claim);
+	CHECK_STR(r.error->message,
+		  "MountVolume.SetUp failed for volume \"pv\" : volume uses the ReadWriteOncePod "
+		  "access mode and is already in use by another pod");
+	switch_pod(&r, "pod");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	request_volumes(&r, false);
+	settle(&r);
+	switch_pod(&r, "second");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
 	finish_test(&r);
 }
 

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which pod of the node has a volume with the access mode ReadWriteOncePod. The scheduler checks that too,
+ * but pods with a nodeName in their spec bypass it, and a pod that was deleted by force may still run.
+ */
+#ifndef AGENT_VOLUME_VOLUME_HOLDER_H
+#define AGENT_VOLUME_VOLUME_HOLDER_H
+
+#include "base/mem.h"
+
+/*
+ * Gives the PersistentVolume to the pod with this directory, until its volumes are removed. CONFLICT: a
+ * pod beside it has the volume. Idempotent. The loop's thread, which makes it atomic.
+ */
+struct err *volume_holder_take(const char *pod_dir, const char *volume) MUST_CHECK;
+
+#endif
