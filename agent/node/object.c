@@ -108,6 +108,30 @@ static struct value build_resources(struct arena *a, const struct node_facts *f,
 	return v;
 }
 
+/*
+ * Administrators offer extended resources by adding them to status.capacity. They are allocatable as
+ * a whole, and null removes those that were withdrawn.
+ */
+static void add_extended_resources(struct arena *a, const struct value *node,
+				   struct value *allocatable)
+{
+	const struct value *capacity = value_path(node, "status.capacity");
+	const struct value *before = value_path(node, "status.allocatable");
+
+	for (size_t i = 0; i < value_count(capacity); i++) {
+		const struct member *m = &capacity->members[i];
+
+		if (value_get_key(allocatable, member_key(m)) == NULL)
+			value_set_key(a, allocatable, member_key(m), m->value);
+	}
+	for (size_t i = 0; i < value_count(before); i++) {
+		struct bytes name = member_key(&before->members[i]);
+
+		if (value_get_key(allocatable, name) == NULL)
+			value_set_key(a, allocatable, name, value_null());
+	}
+}
+
 static struct value build_node_info(struct arena *a, const struct node_identity *id,
 				    const struct node_facts *f)
 {
@@ -278,7 +302,8 @@ static struct value build_status(struct arena *a, const struct value *node,
 
 	if (!id->external_cloud || value_count(value_path(node, "status.addresses")) == 0)
 		value_set(a, &v, "addresses", build_addresses(a, id));
-	value_set(a, &v, "allocatable", build_resources(a, f, true));
+	add_extended_resources(a, node,
+			       value_set(a, &v, "allocatable", build_resources(a, f, true)));
 	value_set(a, &v, "capacity", build_resources(a, f, false));
 	value_set(a, &v, "conditions", build_conditions(a, node, s, now_ms));
 	if (id->port != 0)

@@ -58,10 +58,13 @@ static bool check_resource(struct arena *a, const struct value *pod, const struc
 			   struct admit_refusal *ret)
 {
 	const struct value *v = value_get_key(value_path(node, "status.allocatable"), name);
-	struct quantity request = oci_pod_resource(pod, "requests", name), used = { 0 },
-			capacity = { 0 }, sum;
+	struct quantity request, used = { 0 }, capacity = { 0 }, sum;
 	bool cpu = bytes_eq_str(name, "cpu");
 
+	/* An extended resource that the node does not know is managed by a scheduler extender. */
+	if (v == NULL && memchr(name.data, '/', name.len) != NULL)
+		return true;
+	request = oci_pod_resource(pod, "requests", name);
 	if (request.nano == 0)
 		return true;
 	if (v != NULL)

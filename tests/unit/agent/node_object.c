@@ -114,6 +114,30 @@ TEST(node_object, status_is_sent_only_after_a_change)
 	CHECK_STR(ready_field(&a, &patch, "lastTransitionTime"), "1970-01-01T00:33:20Z");
 }
 
+TEST(node_object, extended_resources_of_the_capacity_are_allocatable)
+{
+	static const struct node_state ready = { 0 };
+	static const char name[] = "example.com/dongle";
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	struct value node = node_of(&a, &ready, 1000), patch;
+
+	value_set_str(&a, value_path(&node, "status.capacity"), name, "4");
+	CHECK(node_object_status(&a, &node, &identity, &facts, &ready, 2000, false, &out));
+	patch = patch_of(&a, &out);
+	CHECK(value_is(value_get(value_path(&patch, "status.allocatable"), name), "4"));
+	CHECK(value_get(value_path(&patch, "status.capacity"), name) == NULL);
+
+	value_set_str(&a, value_path(&node, "status.allocatable"), name, "4");
+	CHECK(!node_object_status(&a, &node, &identity, &facts, &ready, 2000, false, &out));
+
+	value_remove(value_path(&node, "status.capacity"), name);
+	buf_reset(&out);
+	CHECK(node_object_status(&a, &node, &identity, &facts, &ready, 2000, false, &out));
+	patch = patch_of(&a, &out);
+	CHECK_INT(value_get(value_path(&patch, "status.allocatable"), name)->type, VALUE_NULL);
+}
+
 TEST(node_object, events_report_changed_conditions)
 {
 	static const struct node_state ready = { 0 },

@@ -451,9 +451,11 @@ TEST(admit, refusals)
 		{ POD(CPU("1500m")), POD(CPU("1")), "OutOfcpu",
 		  "Node didn't have enough resource: cpu, requested: 1500, used: 1000, capacity: "
 		  "2000" },
-		{ POD("\"containers\":[{\"resources\":{\"requests\":{\"x.com/y\":\"1\"}}}]"),
+		{ POD("\"containers\":[{\"resources\":{\"requests\":{\"x.com/y\":\"2\"}}}]"),
 		  POD(""), "OutOfx.com/y",
-		  "Node didn't have enough resource: x.com/y, requested: 1, used: 0, capacity: 0" },
+		  "Node didn't have enough resource: x.com/y, requested: 2, used: 0, capacity: 1" },
+		{ POD("\"containers\":[{\"resources\":{\"requests\":{\"x.com/unknown\":\"1\"}}}]"),
+		  POD(""), NULL, NULL },
 		/* The largest init container, together with sidecars (KEP-753). */
 		{ POD("\"initContainers\":[{\"restartPolicy\":\"Always\",\"resources\":{"
 		      "\"requests\":{"
@@ -525,7 +527,7 @@ TEST(admit, refusals)
 		const struct value *other = parse(&a, table[i].other);
 		const struct value *node = parse(
 			&a, "{\"metadata\":{\"labels\":{\"a\":\"b\"}},\"status\":{\"allocatable\":"
-			    "{\"cpu\":\"2\",\"pods\":\"2\"}}}");
+			    "{\"cpu\":\"2\",\"pods\":\"2\",\"x.com/y\":\"1\"}}}");
 		bool ok = pod_admit(&a, parse(&a, table[i].pod), node, &other, 1, &refusal);
 
 		CHECK_INT(ok, table[i].reason == NULL);
