@@ -1,0 +1,491 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Claims of pods: directories, devices, disks and exports. Needs root. */
+#include "tests/unit/agent/volume_run.h"
+
+TEST(volumes, resolves_a_claim_to_its_directory)
+{
+	static const char claim[] =
+		"{\"name\":\"v\",\"persistentVolumeClaim\":{\"claimName\":\"pvc\"}}";
+	char *path = mem_printf("%s/data", test_dir());
+	struct pod_mount m = { 0 };
+	struct stat st;
+	struct run r;
+
+	if (!start_test(&r)) {
+		free(path);
+		return;
+	}
+	set_up(&r, claim);
+	CHECK(r.error != NULL && strstr(r.error->message, "error processing PVC n/pvc") != NULL);
+	fake_client_put(
+		&r.fake,
+		"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":"
+		"{\"name\":\"pvc\",\"namespace\":\"n\"},\"status\":{\"phase\":\"Pending\"}}");
+	set_up(&r, claim);
+	CHECK(r.error != NULL && strstr(r.error->message, "PVC is not bound") != NULL);
+	fake_client_put(&r.fake,
+			"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":"
+			"{\"name\":\"pvc\",\"namespace\":\"n\",\"uid\":\"c1\"},\"spec\":{"
+			"\"volumeName\":\"pv\"},"
+			"\"status\":{\"phase\":\"Bound\"}}");
+	fake_client_put(
+		&r.fake,
+		"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\",\"metadata\":"
+		"{\"name\":\"pv\"},\"spec\":{\"claimRef\":{\"uid\":\"other\"},\"hostPath\":{"
+		"\"path\":\"/\"}}}");
+	set_up(&r, claim);
+	CHECK(r.error != NULL && strstr(r.error->message, "bound to another claim") != NULL);
+	fake_client_put(
+		&r.fake,
+		arena_printf(
+			&r.a,
+			"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\",\"metadata\":"
+			"{\"name\":\"pv\"},\"spec\":{\"claimRef\":{\"uid\":\"c1\"},\"hostPath\":{"
+			"\"path\":\"%s\",\"type\":\"DirectoryOrCreate\"}}}",
+			path));
+	set_up(&r, claim);
+	CHECK_OK(r.error);
+	CHECK_STR(mounted(&r,
+			  "{\"name\":\"v\",\"mountPath\":\"/"
+			  "x\",\"mountPropagation\":\"HostToContainer\"}",
+			  "", &m),
+		  path);
+	CHECK_STR(m.propagation, "rslave");
+	CHECK(!m.read_only);
+	/* The pod's group gets a local volume, but not a hostPath. */
+	CHECK_OK(codec_json_read(
+		&r.a, type_builtin(K8S_CORE_V1_POD),
+		BYTES_STR(
+			"{\"metadata\":{\"name\":\"p\",\"namespace\":\"n\",\"uid\":\"u\"},"
+			"\"spec\":{\"securityContext\":{\"fsGroup\":2000},\"containers\":[{"
+			"\"name\":\"c\"}],\"volumes\":[{\"name\":\"v\",\"persistentVolumeClaim\":{"
+			"\"claimName\":\"pvc\"}}]}}"),
+		NULL, &r.pod));
+	request_volumes(&r, true);
+	settle(&r);
+	CHECK_OK(r.error);
+	CHECK(stat(path, &st) == 0 && st.st_gid == 0);
+	fake_client_put(
+		&r.fake,
+		arena_printf(&r.a,
+			     "{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\",\"metadata\":"
+			     "{\"name\":\"pv\"},\"spec\":{\"claimRef\":{\"uid\":\"c1\"},\"local\":{"
+			     "\"path\":"
+			     "\"%s\"}}}",
+			     path));
+	/* The group is only set when the pod starts; later files belong to the containers. */
+	request_volumes(&r, true);
+	settle(&r);
+	CHECK(stat(path, &st) == 0 && st.st_gid == 0);
+	request_volumes(&r, false);
+	settle(&r);
+	request_volumes(&r, true);
+	settle(&r);
+	CHECK_OK(r.error);
+	CHECK(stat(path, &st) == 0 && st.st_gid == 2000 && (st.st_mode & 02070) == 02070);
+	/* The data outlives the pod. */
+	request_volumes(&r, false);
+	settle(&r);
+	CHECK_OK(r.error);
+	CHECK(access(path, F_OK) == 0);
+	free(path);
+	finish_test(&r);
+}
+
+static const char local_claim[] =
+	"{\"name\":\"v\",\"persistentVolumeClaim\":{\"claimName\":\"pvc\"}}";
+
+/* Creates a claim that is bound to a local volume with these members. */
+static void put_local(struct run *r, const char *path, const char *local, const char *spec)
+{
+	fake_client_put(&r->fake,
+			"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":"
+			"{\"name\":\"pvc\",\"namespace\":\"n\",\"uid\":\"c1\"},\"spec\":{"
+			"\"volumeName\":\"pv\"},\"status\":{\"phase\":\"Bound\"}}");
+	fake_client_put(&r->fake,
+			arena_printf(&r->a,
+				     "{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\","
+				     "\"metadata\":{\"name\":\"pv\"},\"spec\":{\"claimRef\":{"
+				     "\"uid\":\"c1\"},\"local\":{\"path\":\"%s\"%s}%s}}",
+				     path, local, spec));
+}
+
+static void set_node_zone(struct run *r, const char *zone)
+{
+	struct value node;
+
+	CHECK_OK(codec_json_read(&r->a, type_builtin(K8S_CORE_V1_NODE),
+				 BYTES_STR(arena_printf(&r->a,
+							"{\"metadata\":{\"name\":\"n1\",\"labels\":"
+							"{\"zone\":\"%s\"}}}",
+							zone)),
+				 NULL, &node));
+	volumes_set_node(r->volumes, &node);
+}
+
+TEST(volumes, all_claims_of_a_pod_are_resolved_a_few_at_a_time)
+{
+	struct pod_mount m = { 0 };
+	scoped_buf list = { 0 };
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	put_local(&r, test_dir(), "", "");
+	for (int i = 0; i < 30; i++)
+		buf_printf(&list,
+			   "%s{\"name\":\"v%d\",\"persistentVolumeClaim\":{\"claimName\":\"pvc\"}}",
+			   i > 0 ? "," : "", i);
+	set_up(&r, arena_text(&r.a, buf_bytes(&list)));
+	CHECK_OK(r.error);
+	CHECK_STR(mounted(&r, "{\"name\":\"v29\",\"mountPath\":\"/x\"}", "", &m), test_dir());
+	finish_test(&r);
+}
+
+/* Further requests are those of the pod with this directory. */
+static void switch_pod(struct run *r, const char *name)
+{
+	free(r->dir);
+	r->dir = mem_printf("%s/%s", test_dir(), name);
+	CHECK_OK(dir_make(r->dir, 0755));
+}
+
+TEST(volumes, read_write_once_pod_is_for_one_pod_also_after_a_restart)
+{
+	static const char mode[] = ",\"accessModes\":[\"ReadWriteOncePod\"]";
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	put_local(&r, test_dir(), "", mode);
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	finish_test(&r);
+
+	CHECK(start_test(&r));
+	put_local(&r, test_dir(), "", mode);
+	switch_pod(&r, "second");
+	set_up(&r, local_claim);
+	CHECK_STR(r.error->message,
+		  "MountVolume.SetUp failed for volume \"pv\" : volume uses the ReadWriteOncePod "
+		  "access mode and is already in use by another pod");
+	switch_pod(&r, "pod");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	request_volumes(&r, false);
+	settle(&r);
+	switch_pod(&r, "second");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	finish_test(&r);
+}
+
+TEST(volumes, uses_an_existing_local_volume_but_never_creates_one)
+{
+	static const char in_zone_a[] =
+		",\"nodeAffinity\":{\"required\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{"
+		"\"key\":\"zone\",\"operator\":\"In\",\"values\":[\"a\"]}]}]}}";
+	struct pod_mount m = { 0 };
+	const char *path;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	path = arena_printf(&r.a, "%s/disk", test_dir());
+	put_local(&r, path, "", in_zone_a);
+	set_up(&r, local_claim);
+	CHECK_STR(r.error->message, "MountVolume.NodeAffinity check failed for volume \"pv\" : the "
+				    "Node is not known yet");
+	set_node_zone(&r, "b");
+	set_up(&r, local_claim);
+	CHECK_STR(r.error->message, "MountVolume.NodeAffinity check failed for volume \"pv\" : no "
+				    "matching NodeSelectorTerms");
+	set_node_zone(&r, "a");
+	set_up(&r, local_claim);
+	CHECK_STR(r.error->message,
+		  arena_printf(&r.a,
+			       "MountVolume.NewMounter initialization failed for volume \"pv\" : "
+			       "path \"%s\" does not exist",
+			       path));
+	CHECK(access(path, F_OK) != 0);
+	CHECK(mkdir(path, 0755) == 0);
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK_STR(mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m), path);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
+/* A loop device; NULL: not available here. */
+static const char *loop_device(struct run *r, const char *file)
+{
+	const char *out = arena_printf(&r->a, "%s/loop", test_dir());
+	const char *command = arena_printf(
+		&r->a, "truncate -s 16M %s && losetup --find --show %s >%s 2>&1", file, file, out);
+	scoped_buf text = { 0 };
+
+	if (system(command) != 0) {
+		printf("SKIP volumes.a_local_volume_may_be_a_device: no loop device\n");
+		return NULL;
+	}
+	CHECK_OK(file_read(out, 256, &text));
+	return arena_strndup(&r->a, (const char *)text.data, text.len - 1);
+}
+
+TEST(volumes, a_local_volume_may_be_a_device)
+{
+	const char *device, *directory, *name;
+	struct pod_mount m = { 0 };
+	bool read_only = true;
+	struct statfs fs;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
+	if (device == NULL) {
+		finish_test(&r);
+		return;
+	}
+	/* An empty device is formatted. */
+	put_local(&r, device, ",\"fsType\":\"ext4\"", ",\"mountOptions\":[\"noatime\",\"nodev\"]");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	directory = mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m);
+	CHECK(statfs(directory, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC);
+	CHECK((fs.f_flags & (ST_NOATIME | ST_NODEV)) == (ST_NOATIME | ST_NODEV));
+	CHECK(mkdir(arena_printf(&r.a, "%s/kept", directory), 0755) == 0);
+	request_volumes(&r, false);
+	settle(&r);
+	CHECK_OK(r.error);
+	CHECK(access(directory, F_OK) != 0);
+	/* Existing content stays, also without an fsType. */
+	put_local(&r, device, "", "");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK(access(arena_printf(&r.a, "%s/kept", directory), F_OK) == 0);
+	request_volumes(&r, false);
+	settle(&r);
+	/* volumeMode Block. */
+	put_local(&r, device, "", ",\"volumeMode\":\"Block\"");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK_OK(r.volumes->ops->device_of(r.volumes, &r.pod, "v", &r.a, &name, &read_only));
+	CHECK_STR(name, device);
+	CHECK(!read_only);
+	request_volumes(&r, false);
+	settle(&r);
+	CHECK(system(arena_printf(&r.a, "losetup -d %s", device)) == 0);
+	finish_test(&r);
+}
+
+/* A PersistentVolume with an iSCSI disk, and its Secret. */
+static void put_iscsi(struct run *r, const char *more)
+{
+	static const char secret[] =
+		"{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\"name\":\"chap\","
+		"\"namespace\":\"s\"},\"data\":{\"node.session.auth.password\":\"b3Blbg==\"}}";
+
+	static const char attachment[] =
+		"{\"apiVersion\":\"storage.k8s.io/v1\",\"kind\":\"VolumeAttachment\","
+		"\"metadata\":{\"name\":\"%s\"},\"spec\":{\"nodeName\":\"n1\"}}";
+
+	set_node_zone(r, "a");
+	fake_client_put(&r->fake,
+			arena_printf(&r->a, attachment,
+				     csi_attachment_name(&r->a, "192.0.2.1:" SAN_TARGET ":7",
+							 "iscsi.tripod.io", "n1")));
+	fake_client_put(&r->fake, secret);
+	fake_client_put(&r->fake,
+			"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":"
+			"{\"name\":\"pvc\",\"namespace\":\"n\",\"uid\":\"c1\"},\"spec\":{"
+			"\"volumeName\":\"pv\"},\"status\":{\"phase\":\"Bound\"}}");
+	fake_client_put(
+		&r->fake,
+		arena_printf(
+			&r->a,
+			"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\",\"metadata\":{"
+			"\"name\":\"pv\"},\"spec\":{\"claimRef\":{\"uid\":\"c1\"}%s,\"iscsi\":{"
+			"\"targetPortal\":\"192.0.2.1\",\"iqn\":\"" SAN_TARGET
+			"\",\"lun\":7,\"chapAuthSession\":true,\"secretRef\":{\"name\":"
+			"\"chap\",\"namespace\":\"s\"}}}}",
+			more));
+}
+
+TEST(volumes, an_iscsi_disk_is_mounted_for_the_pod_and_detached_after_it)
+{
+	const char *device, *directory, *name;
+	struct pod_mount m = { 0 };
+	bool read_only = true;
+	struct statfs fs;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
+	if (device == NULL) {
+		finish_test(&r);
+		return;
+	}
+	san_node_link(&r.a, "dev/sd1", device);
+	put_iscsi(&r, "");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	directory = mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m);
+	CHECK(statfs(directory, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC);
+	CHECK(strstr(san_node_read(&r.a, "database/nodes/" SAN_TARGET "/192.0.2.1,3260,1/default"),
+		     "node.session.auth.password = open\n") != NULL);
+	request_volumes(&r, false);
+	settle(&r);
+	CHECK_OK(r.error);
+	CHECK(access(directory, F_OK) != 0);
+	CHECK(strstr(san_node_calls(&r.a), "--logout\n") != NULL);
+	put_iscsi(&r, ",\"volumeMode\":\"Block\"");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK_OK(r.volumes->ops->device_of(r.volumes, &r.pod, "v", &r.a, &name, &read_only));
+	CHECK_STR(name, arena_printf(&r.a, "%s/sd1", r.disks.dev));
+	request_volumes(&r, false);
+	settle(&r);
+	/* The pod's own volume; the error names the step as kubelet does. */
+	san_node_write(&r.a, "refuse", "--login");
+	set_up(&r, "{\"name\":\"v\",\"iscsi\":{\"targetPortal\":\"192.0.2.1\",\"iqn\":\"" SAN_TARGET
+		   "\",\"lun\":7}}");
+	CHECK(r.error != NULL);
+	CHECK(strstr(r.error->message, "MountVolume.WaitForAttach failed for volume \"v\" : ") ==
+	      r.error->message);
+	request_volumes(&r, false);
+	settle(&r);
+	CHECK(system(arena_printf(&r.a, "losetup -d %s", device)) == 0);
+	finish_test(&r);
+}
+
+/* Mounts a tmpfs instead of an export and keeps the arguments, since test machines have no server. */
+static void replace_mount_program(struct run *r, const char *bin)
+{
+	const char *script =
+		arena_printf(&r->a,
+			     "#!/bin/sh\necho \"$*\" >%s/arguments\n"
+			     "for last; do :; done\nexec /bin/mount -t tmpfs none \"$last\"\n",
+			     bin);
+
+	CHECK_OK(dir_make(bin, 0755));
+	CHECK_OK(file_write(arena_printf(&r->a, "%s/mount", bin), BYTES_STR(script), 0755));
+	setenv("PATH", arena_printf(&r->a, "%s:%s", bin, getenv("PATH")), 1);
+}
+
+#define NFS "{\"server\":\"fd00::1\",\"path\":\"/-o, x\",\"readOnly\":true}"
+
+TEST(volumes, nfs_exports_are_mounted_for_the_pod)
+{
+	struct pod_mount m = { 0 };
+	const char *directory, *bin;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	bin = arena_printf(&r.a, "%s/bin", test_dir());
+	replace_mount_program(&r, bin);
+	set_up(&r, "{\"name\":\"v\",\"nfs\":" NFS "}");
+	CHECK_OK(r.error);
+	directory = mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m);
+	CHECK(m.read_only && disk_is_mount(directory));
+	CHECK_STR(text_of(&r, bin, "arguments"),
+		  arena_printf(&r.a, "-t nfs -o ro -- [fd00::1]:/-o, x %s\n", directory));
+	request_volumes(&r, false);
+	settle(&r);
+	CHECK(access(directory, F_OK) != 0);
+	/* The same by a claim, with the options of its volume. */
+	fake_client_put(&r.fake,
+			"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":"
+			"{\"name\":\"pvc\",\"namespace\":\"n\",\"uid\":\"c1\"},\"spec\":{"
+			"\"volumeName\":\"pv\"},\"status\":{\"phase\":\"Bound\"}}");
+	fake_client_put(
+		&r.fake,
+		"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\",\"metadata\":{\"name\":"
+		"\"pv\"},\"spec\":{\"claimRef\":{\"uid\":\"c1\"},\"mountOptions\":["
+		"\"nfsvers=4.1\",\"hard\"],\"nfs\":" NFS "}}");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK(strncmp(text_of(&r, bin, "arguments"), "-t nfs -o nfsvers=4.1,hard,ro -- ", 33) == 0);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
+TEST(volumes, have_the_selinux_label_of_their_containers)
+{
+	static const char level[] = "{\"level\":\"s0:c1,c2\"}";
+	static const char mount[] = "{\"name\":\"v\",\"mountPath\":\"/x\"}";
+	struct value *container, options, list;
+	char text[64] = "";
+	const char *bin;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	r.selinux = (struct selinux_policy){ .process = "u:r:p:s0", .file = "u:r:f:s0" };
+	set_pod(&r, "{\"name\":\"v\",\"emptyDir\":{}}");
+	CHECK_OK(json_parse(&r.a, BYTES_STR(level), &options));
+	CHECK_OK(json_parse(&r.a, BYTES_STR(mount), &list));
+	container = value_at(value_path(&r.pod, "spec.containers"), 0);
+	value_append(&r.a, value_need_list(&r.a, container, "volumeMounts"), list);
+	value_set(&r.a, value_need_object(&r.a, container, "securityContext"), "seLinuxOptions",
+		  options);
+	request_volumes(&r, true);
+	settle(&r);
+	CHECK_OK(r.error);
+	if (lgetxattr(arena_printf(&r.a, "%s/volumes/kubernetes.io~empty-dir/v", r.dir),
+		      "security.selinux", text, sizeof(text) - 1) > 0)
+		CHECK_STR(text, "u:r:f:s0:c1,c2");
+	request_volumes(&r, false);
+	settle(&r);
+	/* A disk for one pod is mounted with it. */
+	bin = arena_printf(&r.a, "%s/bin", test_dir());
+	replace_mount_program(&r, bin);
+	san_node_write(&r.a, "bin/blkid", "#!/bin/sh\n");
+	san_node_write(&r.a, "bin/fsck", "#!/bin/sh\n");
+	CHECK(system(arena_printf(&r.a, "chmod +x %s/*", bin)) == 0);
+	put_iscsi(&r, ",\"accessModes\":[\"ReadWriteOncePod\"]");
+	value_set(&r.a, value_path(&r.pod, "spec"), "volumes", value_list());
+	CHECK_OK(json_parse(&r.a, BYTES_STR(local_claim), &list));
+	value_append(&r.a, value_path(&r.pod, "spec.volumes"), list);
+	request_volumes(&r, true);
+	settle(&r);
+	CHECK_OK(r.error);
+	CHECK(strstr(text_of(&r, bin, "arguments"), "-o context=\"u:r:f:s0:c1,c2\" -- ") != NULL);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
+TEST(volumes, an_ephemeral_volume_uses_the_claim_of_its_pod)
+{
+	static const char volume[] = "{\"name\":\"v\",\"ephemeral\":{}}";
+	static const char claim[] =
+		"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":{\"name\":"
+		"\"p-v\",\"namespace\":\"n\",\"uid\":\"c1\",\"ownerReferences\":[{\"kind\":\"Pod\","
+		"\"name\":\"p\",\"uid\":\"%s\",\"controller\":true}]},\"spec\":{\"volumeName\":"
+		"\"pv\"},"
+		"\"status\":{\"phase\":\"Bound\"}}";
+	struct pod_mount m = { 0 };
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	fake_client_put(&r.fake,
+			arena_printf(&r.a,
+				     "{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\","
+				     "\"metadata\":{\"name\":\"pv\"},\"spec\":{\"claimRef\":"
+				     "{\"uid\":\"c1\"},\"hostPath\":{\"path\":\"%s\"}}}",
+				     test_dir()));
+	fake_client_put(&r.fake, arena_printf(&r.a, claim, "somebody else's"));
+	set_up(&r, volume);
+	CHECK(r.error != NULL && strstr(r.error->message, "pod is not owner") != NULL);
+	fake_client_put(&r.fake, arena_printf(&r.a, claim, "u"));
+	set_up(&r, volume);
+	CHECK_OK(r.error);
+	CHECK_STR(mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m), test_dir());
+	finish_test(&r);
+}
