@@ -137,6 +137,7 @@ static struct err *open_network(struct machine *m)
 
 	return network_open(&(struct network_config){ .loop = c->loop,
 						      .client = c->client,
+						      .setup = &m->setup,
 						      .node_name = c->name,
 						      .node_address = find_address(c, false),
 						      .node_address_v6 = find_address(c, true),

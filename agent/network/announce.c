@@ -45,6 +45,7 @@ struct announce {
 	size_t next_count;
 	struct ip *taken; /* Not yet reported to the loop. */
 	size_t taken_count;
+	struct err *failure; /* Of the last attempt to open the sockets. */
 	bool posted;
 	struct loop_post post;
 	void (*closed)(void *data);
@@ -121,12 +122,12 @@ static void open_sockets(struct announce *a, uint64_t now_ms)
 
 	if (e == NULL)
 		e = open_claims(a);
+	pthread_mutex_lock(&a->lock);
+	err_free(a->failure);
+	a->failure = e;
+	pthread_mutex_unlock(&a->lock);
 	if (e == NULL)
 		return;
-	if (a->reopen_ms == 0)
-		log_warn("cannot announce addresses of load balancers",
-			 LOG_STR("device", a->device), LOG_ERR(e));
-	err_free(e);
 	close_sockets(a);
 	a->reopen_ms = now_ms + REOPEN_MS;
 }
@@ -257,6 +258,7 @@ static void announce_free(struct announce *a)
 	election_deinit(&a->election);
 	election_effects_deinit(&a->effects);
 	pthread_mutex_destroy(&a->lock);
+	err_free(a->failure);
 	free(a->next);
 	free(a->taken);
 	free(a);
@@ -501,6 +503,16 @@ void announce_set(struct announce *a, const struct election_address *list, size_
 		start_thread(a);
 	else
 		wake_thread(a);
+}
+
+const char *announce_failure(struct announce *a, struct arena *arena)
+{
+	const char *text;
+
+	pthread_mutex_lock(&a->lock);
+	text = a->failure == NULL ? NULL : arena_strdup(arena, a->failure->message);
+	pthread_mutex_unlock(&a->lock);
+	return text;
 }
 
 void announce_close(struct announce *a, void (*closed)(void *data), void *data)

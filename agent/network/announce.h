@@ -29,6 +29,8 @@ struct announce_config {
 struct announce *announce_new(const struct announce_config *config);
 /* Replaces the addresses; `list` is sorted and copied. Loop's thread. */
 void announce_set(struct announce *a, const struct election_address *list, size_t count);
+/* Why nothing can be announced, or NULL. In the arena. Loop's thread. */
+const char *announce_failure(struct announce *a, struct arena *arena);
 /* Releases all addresses, so that other nodes take them over at once. */
 void announce_close(struct announce *a, void (*closed)(void *data), void *data);
 

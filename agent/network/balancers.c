@@ -52,6 +52,8 @@ static void update_addresses(struct balancers *b)
 	b->node.excluded = b->excluded || !rules_healthy(b->config.rules);
 	count = balancer_addresses(b->config.services, &b->node, &a, &list);
 	announce_set(b->announce, list, count);
+	setup_report(b->config.setup, "announcement of load balancers",
+		     count > 0 ? announce_failure(b->announce, &a) : NULL);
 	report_addresses(b, &a, list, count);
 	if (count > 0)
 		loop_timer_start(&b->timer, CHECK_MS);

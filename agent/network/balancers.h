@@ -21,6 +21,7 @@ struct balancers_config {
 	struct ip node;     /* and this node's address on it. */
 	const struct services *services;
 	const struct rules *rules;
+	struct setup *setup;
 	/* The addresses that this node can serve, sorted; borrowed. May be NULL. */
 	void (*on_addresses)(void *data, const struct ip *addresses, size_t count);
 	void *data;

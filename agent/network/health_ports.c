@@ -4,17 +4,16 @@
  *
  * Answers have kube-proxy's format: {"service":{"namespace","name"},"localEndpoints":N,
  * "serviceProxyHealthy":bool}. While the rules are not applied, every Service reports no endpoints.
- * A port that cannot be opened is retried at the next change. The proxy's own port is always open;
+ * A port that cannot be opened is reported and retried. The proxy's own port is always open;
  * /healthz and /livez report whether the last nftables transaction succeeded. /healthz also fails
  * while the node is being deleted, so that load balancers send it no new connections (KEP-3836).
  */
 #include <stdio.h>
 
 #include "agent/network/health_ports.h"
-#include "base/log.h"
 #include "net/http.h"
 
-#define LOG_COMPONENT "network"
+#define PART "health check ports"
 
 struct port {
 	struct list link;
@@ -29,6 +28,8 @@ struct health_ports {
 	struct loop *loop;
 	struct services *services;
 	const struct rules *rules;
+	struct setup *setup;
+	struct err *failure; /* Of the first port that the last update could not open. */
 	bool v6;
 	struct list ports;
 	struct loop_later later;
@@ -149,8 +150,10 @@ static void open_port(struct health_ports *h, uint16_t number, const char *key)
 		list_push_back(&h->ports, &port->link);
 		return;
 	}
-	log_warn("cannot open a health check port", LOG_STR("service", key), LOG_ERR(e));
-	err_free(e);
+	if (h->failure == NULL)
+		h->failure = key[0] == '\0' ? e : err_wrap(e, "Service %s", key);
+	else
+		err_free(e);
 	free(port->key);
 	free(port);
 }
@@ -176,6 +179,8 @@ static void update_ports(struct loop_later *later)
 	struct bytes key;
 	void *p;
 
+	err_free(h->failure);
+	h->failure = NULL;
 	LIST_FOR(link, &h->ports)
 	container_of(link, struct port, link)->wanted = false;
 	while (map_next(&h->services->services, &pos, &key, &p)) {
@@ -185,6 +190,7 @@ static void update_ports(struct loop_later *later)
 			keep_port(h, row->spec->health_port, row->key);
 	}
 	keep_port(h, HEALTH_PROXY_PORT, "");
+	setup_report(h->setup, PART, h->failure == NULL ? NULL : h->failure->message);
 	LIST_FOR_SAFE(link, &h->ports)
 	{
 		struct port *port = container_of(link, struct port, link);
@@ -195,13 +201,14 @@ static void update_ports(struct loop_later *later)
 }
 
 struct health_ports *health_ports_new(struct loop *loop, struct services *services,
-				      const struct rules *rules, bool v6)
+				      const struct rules *rules, struct setup *setup, bool v6)
 {
 	struct health_ports *h = NEW(struct health_ports);
 
 	h->loop = loop;
 	h->services = services;
 	h->rules = rules;
+	h->setup = setup;
 	h->v6 = v6;
 	list_init(&h->ports);
 	loop_later(loop, &h->later, update_ports);
@@ -219,6 +226,12 @@ void health_ports_update(struct health_ports *h)
 		loop_later(h->loop, &h->later, update_ports);
 }
 
+void health_ports_check(struct health_ports *h)
+{
+	if (h->failure != NULL)
+		health_ports_update(h);
+}
+
 static void on_nothing_open(struct loop_later *later)
 {
 	struct health_ports *h = container_of(later, struct health_ports, later);
@@ -231,6 +244,8 @@ static void on_nothing_open(struct loop_later *later)
 
 void health_ports_close(struct health_ports *h, void (*closed)(void *data), void *data)
 {
+	err_free(h->failure);
+	h->failure = NULL;
 	h->ending = true;
 	h->closed = closed;
 	h->closed_data = data;

@@ -2,7 +2,7 @@
 /*
  * io: runs `ip -batch` and `bridge -batch` with commands from a file in memory.
  *
- * The programs replace a netlink implementation, since routes change only when nodes join or leave.
+ * The programs take the place of netlink requests, since routes change only when nodes join or leave.
  */
 #include <errno.h>
 #include <sys/mman.h>
@@ -22,6 +22,10 @@ struct iproute {
 	struct loop_later later;
 	struct route_commands waiting;
 	bool busy, closing;
+	bool ran; /* Batches have run since `done` was called. */
+	char *failure;
+	void (*done)(void *data, const char *failure);
+	void *data;
 	void (*learned)(void *data, const struct value *list);
 	void *learned_data;
 	void (*closed)(void *data);
@@ -46,8 +50,10 @@ static void on_batch_end(struct loop_process *p, const struct loop_process_end *
 {
 	struct iproute *i = container_of(p, struct iproute, process);
 
-	if (end->exit_code != 0)
-		log_warn("an iproute2 command failed", LOG_BYTES("output", end->output));
+	if (end->exit_code != 0 && i->failure == NULL)
+		i->failure = end->output.len == 0
+				     ? mem_strdup("iproute2 failed")
+				     : mem_strndup((const char *)end->output.data, end->output.len);
 	i->busy = false;
 	run_next_batch(i);
 }
@@ -78,33 +84,49 @@ static void run_next_batch(struct iproute *i)
 	if (i->busy)
 		return;
 	if (commands->len > 0) {
-		i->busy = true;
+		i->busy = i->ran = true;
 		e = start_batch(i, commands == &i->waiting.ip ? ip_argv : bridge_argv, commands);
 		if (e == NULL)
 			return;
-		log_error("cannot run iproute2", LOG_ERR(e));
+		if (i->failure == NULL)
+			i->failure = mem_strdup(e->message);
 		err_free(e);
 		buf_reset(commands);
 		i->busy = false;
 		loop_later(i->loop, &i->later, on_run_next);
 		return;
 	}
+	if (i->ran) {
+		i->ran = false;
+		i->done(i->data, i->failure);
+		free(i->failure);
+		i->failure = NULL;
+	}
 	if (i->closing) {
 		void (*closed)(void *data) = i->closed;
 		void *data = i->closed_data;
 
+		loop_later_cancel(i->loop, &i->later);
 		route_commands_deinit(&i->waiting);
 		free(i);
 		closed(data);
 	}
 }
 
-struct iproute *iproute_new(struct loop *loop)
+struct iproute *iproute_new(struct loop *loop, void (*done)(void *data, const char *failure),
+			    void *data)
 {
 	struct iproute *i = NEW(struct iproute);
 
 	i->loop = loop;
+	i->done = done;
+	i->data = data;
 	return i;
+}
+
+bool iproute_is_busy(const struct iproute *i)
+{
+	return i->busy || i->ran;
 }
 
 static void on_list_end(struct loop_process *p, const struct loop_process_end *end)

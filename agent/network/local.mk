@@ -37,10 +37,16 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/health_ports.h \
 	agent/network/iproute.c \
 	agent/network/iproute.h \
+	agent/network/link_state.c \
+	agent/network/link_state.h \
+	agent/network/netlink.c \
+	agent/network/netlink.h \
 	agent/network/network.c \
 	agent/network/network.h \
 	agent/network/nft.c \
 	agent/network/nft.h \
+	agent/network/nft_events.c \
+	agent/network/nft_events.h \
 	agent/network/node_rows.c \
 	agent/network/node_rows.h \
 	agent/network/pod_bridge.c \
@@ -63,6 +69,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/resolv_conf.h \
 	agent/network/routes.c \
 	agent/network/routes.h \
+	agent/network/routing.c \
+	agent/network/routing.h \
 	agent/network/rules.c \
 	agent/network/rules.h \
 	agent/network/services.c \

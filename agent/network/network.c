@@ -14,6 +14,8 @@
  * The kernel's state is not changed before every watch has delivered its first list, since
  * incomplete data would remove valid rules of the previous run. While no master can be reached, the
  * rules stay.
+ *
+ * Lost nftables tables are restored when the kernel reports it; all else is checked every CHECK_MS.
  */
 #include <errno.h>
 #include <ifaddrs.h>
@@ -29,12 +31,12 @@
 #include "agent/network/cidr.h"
 #include "agent/network/dns_server.h"
 #include "agent/network/health_ports.h"
-#include "agent/network/iproute.h"
 #include "agent/network/network.h"
 #include "agent/network/node_rows.h"
 #include "agent/network/pod_bridge.h"
 #include "agent/network/pod_sources.h"
 #include "agent/network/policy.h"
+#include "agent/network/routing.h"
 #include "agent/network/rules.h"
 #include "agent/network/sysctl.h"
 #include "base/log.h"
@@ -43,6 +45,7 @@
 #define LOG_COMPONENT "network"
 #define VXLAN_BYTES   50 /* Overhead over IPv4. */
 #define V6_BYTES      20 /* By which IPv6 headers are longer. */
+#define CHECK_MS      2000
 #define MASTERS_SLICE "kubernetes"
 
 enum kind { KIND_SERVICES, KIND_SLICES, KIND_NODES, KIND_COUNT };
@@ -71,8 +74,9 @@ struct network {
 	/* NULL: the kernel has br_netfilter, or network policies are disabled. */
 	struct pod_bridge *bridge;
 	struct pod_sources *sources;
-	struct iproute *iproute;
-	struct routes routes;
+	struct routing *routing;
+	struct sysctl_needs sysctls;
+	struct loop_timer check;
 	struct dns_server *dns;
 	struct health_ports *health;
 	struct balancers *balancers;
@@ -86,8 +90,7 @@ struct network {
 	/* uid -> struct pod_addresses of this node's pods, since plugins may use other networks than
 	 * the podCIDR. */
 	struct map pods;
-	bool begun, routes_learned, routes_learned_v6, v6_prepared, base_done, was_ready,
-		nodes_known;
+	bool begun, v6_prepared, was_ready, nodes_known;
 	int closing; /* Parts that have not closed yet. */
 	void (*closed)(void *data);
 	void *closed_data;
@@ -106,25 +109,6 @@ static const char *find_cidr(const char *const *cidrs, size_t count, bool v6)
 static const char *get_node_address(const struct network *n, bool v6)
 {
 	return v6 ? n->config.node_address_v6 : n->config.node_address;
-}
-
-static void route_config(const struct network *n, const char *const *own, size_t own_count,
-			 struct route_config *ret)
-{
-	const char *v4 = get_node_address(n, false), *v6 = get_node_address(n, true);
-
-	*ret = (struct route_config){ .backend = n->config.backend,
-				      .device = n->device,
-				      .links = { n->links[0], n->links[1] },
-				      .address = v4 != NULL ? v4 : "",
-				      .address_v6 = v6 != NULL ? v6 : "",
-				      .own_cidr = find_cidr(own, own_count, false),
-				      .own_cidr_v6 = find_cidr(own, own_count, true),
-				      .service_cidr = v4 != NULL ? n->service_cidrs[0] : "",
-				      .service_cidr_v6 = v6 != NULL ? n->service_cidrs[1] : "",
-				      .cluster_dns = n->config.cluster_dns,
-				      .mtu = n->mtu,
-				      .vxlan_exists = if_nametoindex(ROUTES_VXLAN) != 0 };
 }
 
 struct node_lists {
@@ -348,27 +332,21 @@ static void begin_rules(struct network *n)
 static void update_nodes(struct network *n)
 {
 	const struct node_row *own = node_rows_get(&n->nodes, n->config.node_name);
-	struct route_commands commands = { 0 };
-	struct route_config config;
+	const char *own_v6;
 	struct node_lists l;
 	scoped_arena a = { 0 };
 
-	if (!n->watches[KIND_NODES].synced || !n->routes_learned || n->closing > 0)
+	if (!n->watches[KIND_NODES].synced || !routing_is_open(n->routing) || n->closing > 0)
 		return;
 	arena_init(&a, 0);
 	gather_nodes(n, &a, &l);
 	set_neighbours(n, &l);
-	route_config(n, l.own, l.own_count, &config);
-	if (!n->base_done && (l.own_count > 0 || !network_has_vxlan(config.backend))) {
-		routes_base(&config, &commands);
-		n->base_done = true;
-	}
-	if (n->base_done)
-		routes_update(&n->routes, &config, l.routes, l.route_count, &commands);
-	iproute_run(n->iproute, &commands);
+	own_v6 = find_cidr(l.own, l.own_count, true);
+	routing_set_nodes(n->routing, find_cidr(l.own, l.own_count, false), own_v6, l.routes,
+			  l.route_count);
 	rules_set_nodes(n->rules, l.cidrs, l.cidr_count, l.own, l.own_count, l.addresses,
 			l.address_count);
-	if (config.own_cidr_v6[0] != '\0' && !n->v6_prepared && !attach_has_conf(n->attach)) {
+	if (own_v6[0] != '\0' && !n->v6_prepared && !attach_has_conf(n->attach)) {
 		pod_bridge_prepare_v6();
 		n->v6_prepared = true;
 	}
@@ -402,23 +380,6 @@ void network_set_virtual_ips(struct network *n, const char *ip, const char *othe
 		return;
 	memcpy(n->virtual_ips, ips, sizeof(ips));
 	loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
-}
-
-static void on_learned(void *data, const struct value *list)
-{
-	struct network *n = data;
-	struct route_config config;
-
-	route_config(n, NULL, 0, &config);
-	if (list != NULL)
-		routes_learn(&n->routes, list, &config);
-	if (n->config.node_address_v6 != NULL && !n->routes_learned_v6) {
-		n->routes_learned_v6 = true;
-		iproute_list(n->iproute, true, on_learned, n);
-		return;
-	}
-	n->routes_learned = true;
-	update_nodes(n);
 }
 
 /* ---- watches ---- */
@@ -675,6 +636,7 @@ static void open_balancers(struct network *n)
 					   .device = n->device,
 					   .services = &n->services,
 					   .rules = n->rules,
+					   .setup = n->config.setup,
 					   .on_addresses = n->config.on_balancers,
 					   .data = n->config.data };
 
@@ -683,7 +645,7 @@ static void open_balancers(struct network *n)
 	n->balancers = balancers_new(&config);
 }
 
-static struct err *open_dns(struct network *n)
+static void open_dns(struct network *n)
 {
 	struct dns_server_config config = { .loop = n->config.loop,
 					    .services = &n->services,
@@ -691,13 +653,15 @@ static struct err *open_dns(struct network *n)
 					    .resolv_conf = n->config.resolv_conf,
 					    .is_allowed = is_neighbour,
 					    .data = n };
+	scoped_err struct err *e = NULL;
 
-	if (n->config.cluster_dns[0] == '\0')
-		return NULL;
+	if (n->config.cluster_dns[0] == '\0' || n->dns != NULL)
+		return;
 	config.addresses[config.address_count++] = n->config.cluster_dns;
 	config.addresses[config.address_count++] =
 		get_node_address(n, n->config.node_address == NULL);
-	return err_wrap(dns_server_open(&config, &n->dns), "DNS");
+	e = dns_server_open(&config, &n->dns);
+	setup_report(n->config.setup, "DNS server", e == NULL ? NULL : e->message);
 }
 
 static void add_running_pod(void *data, const char *ns, const char *name, const char *uid,
@@ -711,15 +675,12 @@ static void add_running_pod(void *data, const char *ns, const char *name, const 
 }
 
 /* Running pods that policies select are isolated by the first rules written. */
-static void open_policies(struct network *n, bool bridge_filters)
+static void open_policies(struct network *n)
 {
-	if (n->config.backend != NETWORK_NONE) {
-		if (!bridge_filters)
-			n->bridge = pod_bridge_new(n->config.loop, rules_nft(n->rules));
+	if (n->config.backend != NETWORK_NONE)
 		n->policies =
 			policies_open(n->config.loop, n->config.client, rules_nft(n->rules),
 				      attach_pods(n->attach), n->config.node_address_v6 != NULL);
-	}
 	attach_each(n->attach, add_running_pod, n);
 }
 
@@ -733,7 +694,8 @@ static void open_rules(struct network *n)
 	network_ip_parse(BYTES_STR(n->config.cluster_dns), &config.cluster_dns);
 	n->worker = worker_new(n->config.loop, "nftables");
 	n->rules = rules_new(n->config.loop, n->worker, &config, &n->services);
-	n->health = health_ports_new(n->config.loop, &n->services, n->rules,
+	nft_watch(rules_nft(n->rules), n->config.loop, n->config.setup, NULL, NULL);
+	n->health = health_ports_new(n->config.loop, &n->services, n->rules, n->config.setup,
 				     n->config.node_address_v6 != NULL);
 }
 
@@ -751,6 +713,65 @@ static void read_masters(struct network *n, const struct network_config *config)
 	}
 }
 
+static void on_routing_open(void *data)
+{
+	update_nodes(data);
+}
+
+static void open_routing(struct network *n)
+{
+	const char *v4 = get_node_address(n, false), *v6 = get_node_address(n, true);
+	const struct route_config routes = { .backend = n->config.backend,
+					     .device = n->device,
+					     .links = { n->links[0], n->links[1] },
+					     .address = v4 != NULL ? v4 : "",
+					     .address_v6 = v6 != NULL ? v6 : "",
+					     .service_cidr = v4 != NULL ? n->service_cidrs[0] : "",
+					     .service_cidr_v6 =
+						     v6 != NULL ? n->service_cidrs[1] : "",
+					     .cluster_dns = n->config.cluster_dns,
+					     .mtu = n->mtu };
+
+	n->routing = routing_open(&(struct routing_config){ .loop = n->config.loop,
+							    .setup = n->config.setup,
+							    .routes = routes,
+							    .pods = n->sources,
+							    .on_open = on_routing_open,
+							    .data = n });
+}
+
+/* The module br_netfilter may be unloaded at any time. */
+static void check_kernel(struct network *n)
+{
+	struct sysctl_needs needs = { .device = n->device,
+				      .v6 = n->config.node_address_v6 != NULL,
+				      .route_loopback = rules_healthy(n->rules) };
+
+	if (n->bridge == NULL && n->policies != NULL && !network_has_br_netfilter()) {
+		n->bridge = pod_bridge_new(n->config.loop, rules_nft(n->rules), n->config.setup);
+		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
+	}
+	needs.routed_bridge = n->bridge != NULL;
+	network_sysctl_keep(&needs,
+			    n->sysctls.device != NULL &&
+				    n->sysctls.routed_bridge == needs.routed_bridge,
+			    n->config.setup);
+	n->sysctls = needs;
+}
+
+static void on_check(struct loop_timer *timer)
+{
+	struct network *n = container_of(timer, struct network, check);
+
+	loop_timer_start(timer, CHECK_MS);
+	check_kernel(n);
+	routing_check(n->routing);
+	if (n->bridge != NULL)
+		pod_bridge_check(n->bridge);
+	open_dns(n);
+	health_ports_check(n->health);
+}
+
 static void network_free(struct network *n)
 {
 	size_t pos = 0;
@@ -762,7 +783,6 @@ static void network_free(struct network *n)
 		worker_free(n->worker);
 	services_deinit(&n->services);
 	node_rows_deinit(&n->nodes);
-	routes_deinit(&n->routes);
 	free(n->neighbours);
 	free(n->masters);
 	while (map_next(&n->pods, &pos, &key, &p))
@@ -803,18 +823,14 @@ struct err *network_open(const struct network_config *config, struct network **r
 	read_masters(n, config);
 	open_rules(n);
 	n->sources = pod_sources_new(config->loop, config->client, rules_nft(n->rules));
-	open_policies(n, network_sysctl_prepare());
-	if (n->config.node_address_v6 != NULL)
-		network_sysctl_forward_v6();
+	open_policies(n);
+	network_sysctl_tune();
+	check_kernel(n);
 	open_balancers(n);
-	n->iproute = iproute_new(n->config.loop);
-	e = open_dns(n);
-	if (e != NULL) {
-		/* DNS is optional for pods; the failure is visible in log and metrics. */
-		log_error("cannot serve DNS", LOG_ERR(e));
-		err_free(e);
-	}
-	iproute_list(n->iproute, false, on_learned, n);
+	open_dns(n);
+	open_routing(n);
+	loop_timer_init(&n->check, n->config.loop, on_check);
+	loop_timer_start(&n->check, CHECK_MS);
 	start_watches(n);
 	*ret = n;
 	return NULL;
@@ -849,14 +865,16 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	for (size_t i = 0; i < KIND_COUNT; i++)
 		client_unwatch(n->config.client, &n->watches[i].watch);
 	loop_later_cancel(n->config.loop, &n->nodes_later);
-	n->closing = 5 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL);
+	loop_timer_stop(&n->check);
+	n->closing = 6 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL);
+	nft_unwatch(rules_nft(n->rules), on_part_closed, n);
 	if (n->bridge != NULL)
 		pod_bridge_close(n->bridge, on_part_closed, n);
 	if (n->policies != NULL)
 		policies_close(n->policies, on_part_closed, n);
 	attach_close(n->attach, on_attach_closed, n);
 	balancers_close(n->balancers, on_part_closed, n);
-	iproute_close(n->iproute, on_part_closed, n);
+	routing_close(n->routing, on_part_closed, n);
 	health_ports_close(n->health, on_part_closed, n);
 	if (n->dns != NULL)
 		dns_server_close(n->dns, on_part_closed, n);

@@ -4,7 +4,8 @@
  * policies.
  *
  * Everything applies to the network namespace of the process. Interfaces, routes and rules remain
- * when the agent ends, so that traffic continues; the next agent adopts and repairs them.
+ * when the agent ends, so that traffic continues; the next agent adopts and repairs them. What
+ * others remove while it runs is restored.
  *
  * network_open starts watches for services, endpointslices, nodes and networkpolicies, and if
  * necessary for namespaces and pods. Pods are added and removed through network_pods(). One loop's
@@ -14,6 +15,7 @@
 #define AGENT_NETWORK_NETWORK_H
 
 #include "agent/network/cidr.h"
+#include "agent/network/setup.h"
 #include "agent/pod/pod.h"
 #include "api/client/client.h"
 #include "net/loop.h"
@@ -37,6 +39,7 @@ static inline bool network_has_vxlan(enum network_backend b)
 struct network_config {
 	struct loop *loop;
 	struct client *client;
+	struct setup *setup; /* Gets the parts that are missing. Borrowed. */
 	/* Strings are copied. */
 	const char *node_name;
 	/* IPv4 and IPv6 address of one interface in this network namespace. One of them may be NULL: then pods of

@@ -5,13 +5,19 @@
  * libnftables is used instead of netlink because the encoding of intervals, concatenations and
  * verdict maps depends on the kernel. One context is reused, since a new one reads all tables
  * first.
+ *
+ * Notifications about the transactions of other programs are read on the same thread: before each of
+ * ours, and when there are any, at most every PAUSE_MS.
  */
 #include <malloc.h>
 #include <nftables/libnftables.h>
+#include <unistd.h>
 
 #include "agent/network/conntrack.h"
 #include "agent/network/nft.h"
+#include "base/log.h"
 #include "base/metrics.h"
+#include "net/loop_process.h"
 
 METRIC_HISTOGRAM(sync_proxy_rules, "kubeproxy_sync_proxy_rules_duration_seconds",
 		 "Time of one nftables transaction");
@@ -20,13 +26,39 @@ METRIC_COUNTER(sync_failures, "kubeproxy_sync_proxy_rules_nftables_sync_failures
 METRIC_COUNTER(flows_forgotten, "tripod_proxy_udp_flows_deleted_total",
 	       "UDP flows deleted because their endpoint went away");
 
-#define MESSAGE_MAX 500
+#define LOG_COMPONENT "network"
+#define MESSAGE_MAX   500
+#define PAUSE_MS      250
+#define RETRY_MS      3000
 /* Above this size the memory used for parsing is returned to the system. */
 #define LARGE_BYTES (256 * 1024)
 
 struct nft {
 	struct worker *worker;
 	struct nft_ctx *context;
+	struct nft_events events; /* Of the worker; fd -1 = none. */
+	/* From nft_watch on. */
+	struct loop *loop;
+	struct setup *setup;
+	struct owner {
+		void (*restore)(void *data); /* NULL: the table is not in use. */
+		void *data;
+		bool due; /* It is called at the next retry. */
+	} owners[NFT_TABLE_COUNT], iptables;
+	struct loop_fd_watch watch;
+	struct loop_timer pause, retry;
+	struct nft_run reading; /* Has no commands. */
+	bool is_reading;
+	struct loop_later later;
+	void (*closed)(void *data);
+	void *closed_data;
+};
+
+static const char *const parts[NFT_TABLE_COUNT] = {
+	[NFT_TABLE_SERVICES] = "rules of Services",
+	[NFT_TABLE_POLICIES] = "rules of NetworkPolicies",
+	[NFT_TABLE_BRIDGE] = "rules that apply NetworkPolicies between pods of this node",
+	[NFT_TABLE_SOURCES] = "rules for the source addresses of pods",
 };
 
 struct nft *nft_new(struct worker *worker)
@@ -34,6 +66,7 @@ struct nft *nft_new(struct worker *worker)
 	struct nft *n = NEW(struct nft);
 
 	n->worker = worker;
+	n->events.fd = -1;
 	return n;
 }
 
@@ -43,6 +76,8 @@ void nft_free(struct nft *n)
 		return;
 	if (n->context != NULL)
 		nft_ctx_free(n->context);
+	if (n->events.fd >= 0)
+		close(n->events.fd);
 	free(n);
 }
 
@@ -63,12 +98,144 @@ struct err *nft_now(struct nft *n, struct bytes commands)
 	return err_new(ERR_IO, "nftables: %.*s", MESSAGE_MAX, message);
 }
 
+/* ---- restoring tables ---- */
+
+static void restore_later(struct nft *n, struct owner *owner)
+{
+	owner->due = true;
+	if (n->closed == NULL && !loop_timer_active(&n->retry))
+		loop_timer_start(&n->retry, RETRY_MS);
+}
+
+static void on_retry(struct loop_timer *timer)
+{
+	struct nft *n = container_of(timer, struct nft, retry);
+
+	for (struct owner *o = n->owners; o < n->owners + NFT_TABLE_COUNT; o++) {
+		if (o->due && o->restore != NULL)
+			o->restore(o->data);
+		o->due = false;
+	}
+}
+
+/* Unknown changes rarely concern our tables. The delay keeps a busy program from causing one
+ * rewrite after the other. */
+static void handle_changes(struct nft *n, const struct nft_changes *changes)
+{
+	if (n->closed != NULL)
+		return;
+	if (changes->unknown)
+		log_info(
+			"changes of nftables by another program were missed; rewriting all tables");
+	for (size_t i = 0; i < NFT_TABLE_COUNT; i++) {
+		struct owner *o = &n->owners[i];
+
+		if (changes->tables[i] && o->restore != NULL) {
+			setup_report(n->setup, parts[i],
+				     "another program changed or deleted the nftables table");
+			o->restore(o->data);
+		} else if (changes->unknown) {
+			restore_later(n, o);
+		}
+	}
+	if ((changes->iptables || changes->unknown) && n->iptables.restore != NULL)
+		n->iptables.restore(n->iptables.data);
+}
+
+static void on_closed(struct loop_later *later)
+{
+	struct nft *n = container_of(later, struct nft, later);
+
+	n->closed(n->closed_data);
+}
+
+static void read_events(struct loop_job *job)
+{
+	struct nft *n = container_of(job, struct nft, reading.job);
+
+	nft_events_read(&n->events, &n->reading.changes);
+}
+
+static void on_events_read(struct loop_job *job)
+{
+	struct nft *n = container_of(job, struct nft, reading.job);
+
+	n->is_reading = false;
+	handle_changes(n, &n->reading.changes);
+	if (n->closed != NULL)
+		loop_later(n->loop, &n->later, on_closed);
+	else
+		loop_timer_start(&n->pause, PAUSE_MS);
+}
+
+static void on_readable(struct loop_fd_watch *watch)
+{
+	struct nft *n = container_of(watch, struct nft, watch);
+
+	loop_unwatch_fd(watch);
+	n->is_reading = true;
+	n->reading.changes = (struct nft_changes){ 0 };
+	worker_submit(n->worker, &n->reading.job, read_events, on_events_read);
+}
+
+static void on_pause_over(struct loop_timer *timer)
+{
+	struct nft *n = container_of(timer, struct nft, pause);
+	struct err *e = loop_watch_fd(n->loop, &n->watch, n->events.fd);
+
+	if (e != NULL)
+		on_readable(&n->watch); /* Polls instead. */
+	err_free(e);
+}
+
+void nft_watch(struct nft *n, struct loop *loop, struct setup *setup,
+	       void (*on_iptables)(void *data), void *data)
+{
+	struct err *e = nft_events_open(&n->events);
+
+	n->loop = loop;
+	n->setup = setup;
+	n->iptables = (struct owner){ .restore = on_iptables, .data = data };
+	n->watch.on_readable = on_readable;
+	loop_timer_init(&n->pause, loop, on_pause_over);
+	loop_timer_init(&n->retry, loop, on_retry);
+	if (e == NULL)
+		loop_timer_start(&n->pause, 0);
+	else
+		setup_report(setup, "watch of the nftables tables", e->message);
+	err_free(e);
+}
+
+void nft_keep(struct nft *n, enum nft_table table, void (*restore)(void *data), void *data)
+{
+	n->owners[table].restore = restore;
+	n->owners[table].data = data;
+}
+
+void nft_unwatch(struct nft *n, void (*closed)(void *data), void *data)
+{
+	n->closed = closed;
+	n->closed_data = data;
+	loop_unwatch_fd(&n->watch);
+	loop_timer_stop(&n->pause);
+	loop_timer_stop(&n->retry);
+	if (!n->is_reading)
+		loop_later(n->loop, &n->later, on_closed);
+}
+
+/* ---- transactions ---- */
+
 static void run_transaction(struct loop_job *job)
 {
 	struct nft_run *run = container_of(job, struct nft_run, job);
+	struct nft_events *events = &run->nft->events;
 	uint64_t start = loop_now_us(job->home);
 
+	if (events->fd >= 0)
+		nft_events_pause(events, &run->changes);
 	run->err = nft_now(run->nft, run->commands);
+	if (events->fd >= 0)
+		nft_events_resume(events, run->err == NULL, &run->changes);
 	run->took_us = loop_now_us(job->home) - start;
 	if (run->err == NULL && run->flows.count > 0)
 		run->forgotten = conntrack_delete_stale(&run->flows);
@@ -79,11 +246,16 @@ static void run_transaction(struct loop_job *job)
 static void on_transaction_done(struct loop_job *job)
 {
 	struct nft_run *run = container_of(job, struct nft_run, job);
+	struct nft *n = run->nft;
 
 	metric_observe_us(&sync_proxy_rules, run->took_us);
 	metric_add(&flows_forgotten, (int64_t)run->forgotten);
-	if (run->err != NULL)
+	setup_report(n->setup, parts[run->table], run->err == NULL ? NULL : run->err->message);
+	if (run->err != NULL) {
 		metric_add(&sync_failures, 1);
+		restore_later(n, &n->owners[run->table]);
+	}
+	handle_changes(n, &run->changes);
 	run->done(run, run->err);
 }
 
@@ -92,5 +264,6 @@ void nft_submit(struct nft *n, struct nft_run *run)
 	run->nft = n;
 	run->err = NULL;
 	run->forgotten = 0;
+	run->changes = (struct nft_changes){ 0 };
 	worker_submit(n->worker, &run->job, run_transaction, on_transaction_done);
 }

@@ -5,8 +5,7 @@
  * the node's IP layer, which routes it back to the bridge.
  *
  * The bridge is created here, before the CNI plugin uses it: without an explicit address it would
- * take that of a port and change it when ports come and go. After a failure the log states that
- * policies are not enforced, and the next change of nodes retries.
+ * take that of a port and change it when ports come and go.
  */
 #include "agent/network/pod_bridge.h"
 
@@ -17,6 +16,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include "agent/network/cidr.h"
 #include "agent/network/cni.h"
 #include "agent/network/sysctl.h"
 #include "base/log.h"
@@ -28,8 +28,9 @@ struct pod_bridge {
 	struct nft *nft;
 	struct nft_run run;
 	struct buf commands;
-	/* The networks of the applied rules, or of those being written; NULL = none. */
-	char *cidrs;
+	struct setup *setup;
+	char cidrs[2][CIDR_TEXT_MAX]; /* "" = none. */
+	char mac[18];                 /* In the rules; "" = they must be written. */
 	bool busy, closing;
 	struct loop_later later;
 	void (*closed)(void *data);
@@ -56,12 +57,29 @@ void pod_bridge_rules(const char *const *cidrs, size_t count, const char *mac, s
 	buf_add_str(out, "}\n}\n");
 }
 
+static void format_mac(const struct ifreq *request, char mac[18])
+{
+	const uint8_t *b = (const uint8_t *)request->ifr_hwaddr.sa_data;
+
+	snprintf(mac, 18, "%02x:%02x:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3], b[4], b[5]);
+}
+
+static bool read_mac(char mac[18])
+{
+	scoped_fd fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct ifreq request = { .ifr_name = CNI_BRIDGE };
+
+	if (fd < 0 || ioctl(fd, SIOCGIFHWADDR, &request) != 0)
+		return false;
+	format_mac(&request, mac);
+	return true;
+}
+
 /* Creates the bridge if necessary and sets its MAC address permanently. */
 static struct err *prepare_bridge(char mac[18])
 {
 	scoped_fd fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct ifreq request = { .ifr_name = CNI_BRIDGE };
-	const uint8_t *b = (const uint8_t *)request.ifr_hwaddr.sa_data;
 
 	if (fd < 0)
 		return err_errno(errno, "cannot create a socket");
@@ -69,7 +87,9 @@ static struct err *prepare_bridge(char mac[18])
 		return err_errno(errno, "cannot create the bridge " CNI_BRIDGE);
 	if (ioctl(fd, SIOCGIFHWADDR, &request) != 0 || ioctl(fd, SIOCSIFHWADDR, &request) != 0)
 		return err_errno(errno, "cannot set the address of the bridge " CNI_BRIDGE);
-	snprintf(mac, 18, "%02x:%02x:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3], b[4], b[5]);
+	format_mac(&request, mac);
+	/* sysctl_needs.routed_bridge, before the first packet. */
+	network_sysctl("net/ipv4/conf/" CNI_BRIDGE "/send_redirects", "0");
 	return NULL;
 }
 
@@ -92,22 +112,8 @@ static void finish_close(struct loop_later *later)
 	void *data = b->closed_data;
 
 	buf_deinit(&b->commands);
-	free(b->cidrs);
 	free(b);
 	closed(data);
-}
-
-/* Takes ownership of e. */
-static void finish_setup(struct pod_bridge *b, struct err *e)
-{
-	if (e != NULL) {
-		log_error("network policies are not enforced between pods of this node: the kernel "
-			  "has no br_netfilter, and their packets cannot be routed",
-			  LOG_ERR(e));
-		free(b->cidrs);
-		b->cidrs = NULL;
-	}
-	err_free(e);
 }
 
 static void on_done(struct nft_run *run, struct err *e)
@@ -115,47 +121,66 @@ static void on_done(struct nft_run *run, struct err *e)
 	struct pod_bridge *b = container_of(run, struct pod_bridge, run);
 
 	b->busy = false;
-	finish_setup(b, e);
+	err_free(e);
 	if (b->closing)
 		loop_later(b->loop, &b->later, finish_close);
+	else if (b->mac[0] == '\0')
+		pod_bridge_check(b);
 }
 
-struct pod_bridge *pod_bridge_new(struct loop *loop, struct nft *nft)
+void pod_bridge_check(struct pod_bridge *b)
 {
-	struct pod_bridge *b = NEW(struct pod_bridge);
-
-	b->loop = loop;
-	b->nft = nft;
-	return b;
-}
-
-void pod_bridge_set_cidrs(struct pod_bridge *b, const char *const *cidrs, size_t count)
-{
-	scoped_free char *text = mem_printf("%s %s", cidrs[0], count > 1 ? cidrs[1] : "");
-	struct err *e;
+	const char *const cidrs[] = { b->cidrs[0], b->cidrs[1] };
+	scoped_err struct err *e = NULL;
 	char mac[18];
 
-	if (b->busy || b->closing || (b->cidrs != NULL && strcmp(b->cidrs, text) == 0))
+	if (b->busy || b->closing || cidrs[0][0] == '\0')
 		return;
-	free(b->cidrs);
-	b->cidrs = mem_strdup(text);
-	e = prepare_bridge(mac);
-	if (e != NULL) {
-		finish_setup(b, e);
+	/* A deleted bridge is restored with its ports and its MAC address (routing.h). */
+	if (b->mac[0] != '\0' && (!read_mac(mac) || strcmp(mac, b->mac) == 0))
 		return;
-	}
-	/* Packets leave through the interface on which they arrived. Disables ICMP redirects, which
-	 * would make pods bypass the router. */
-	network_sysctl("net/ipv4/conf/all/send_redirects", "0");
-	network_sysctl("net/ipv4/conf/" CNI_BRIDGE "/send_redirects", "0");
+	e = prepare_bridge(b->mac);
+	setup_report(b->setup, "bridge of the pods", e == NULL ? NULL : e->message);
+	if (e != NULL)
+		return;
 	buf_reset(&b->commands);
-	pod_bridge_rules(cidrs, count, mac, &b->commands);
-	b->run = (struct nft_run){ .done = on_done };
+	pod_bridge_rules(cidrs, cidrs[1][0] == '\0' ? 1 : 2, b->mac, &b->commands);
+	b->run = (struct nft_run){ .table = NFT_TABLE_BRIDGE, .done = on_done };
 	b->run.commands = buf_bytes(&b->commands);
 	buf_add_byte(&b->commands, '\0');
 	b->run.commands.data = b->commands.data;
 	b->busy = true;
 	nft_submit(b->nft, &b->run);
+}
+
+static void restore_table(void *data)
+{
+	struct pod_bridge *b = data;
+
+	b->mac[0] = '\0';
+	pod_bridge_check(b);
+}
+
+struct pod_bridge *pod_bridge_new(struct loop *loop, struct nft *nft, struct setup *setup)
+{
+	struct pod_bridge *b = NEW(struct pod_bridge);
+
+	b->loop = loop;
+	b->nft = nft;
+	b->setup = setup;
+	return b;
+}
+
+void pod_bridge_set_cidrs(struct pod_bridge *b, const char *const *cidrs, size_t count)
+{
+	const char *second = count > 1 ? cidrs[1] : "";
+
+	if (strcmp(b->cidrs[0], cidrs[0]) == 0 && strcmp(b->cidrs[1], second) == 0)
+		return;
+	snprintf(b->cidrs[0], sizeof(b->cidrs[0]), "%s", cidrs[0]);
+	snprintf(b->cidrs[1], sizeof(b->cidrs[1]), "%s", second);
+	nft_keep(b->nft, NFT_TABLE_BRIDGE, restore_table, b);
+	restore_table(b);
 }
 
 void pod_bridge_close(struct pod_bridge *b, void (*closed)(void *data), void *data)

@@ -14,10 +14,13 @@
 void pod_bridge_prepare_v6(void);
 
 struct pod_bridge;
-struct pod_bridge *pod_bridge_new(struct loop *loop, struct nft *nft); /* Borrows `nft`. */
+/* Borrows all arguments. */
+struct pod_bridge *pod_bridge_new(struct loop *loop, struct nft *nft, struct setup *setup);
 /* Sets the networks of this node's pods, one of each IP family. Policy rules submitted to `nft`
  * afterwards are applied after these rules. */
 void pod_bridge_set_cidrs(struct pod_bridge *b, const char *const *cidrs, size_t count);
+/* Writes the rules again if the bridge has another MAC address. */
+void pod_bridge_check(struct pod_bridge *b);
 /* Leaves the rule in place. Calls closed(data) last, after freeing b. */
 void pod_bridge_close(struct pod_bridge *b, void (*closed)(void *data), void *data);
 

@@ -174,8 +174,6 @@ static void on_written(struct nft_run *run, struct err *e)
 {
 	struct pod_sources *s = container_of(run, struct pod_sources, run);
 
-	if (e != NULL)
-		log_error("pods may send from addresses of others", LOG_ERR(e));
 	err_free(e);
 	s->busy = false;
 	if (s->closing)
@@ -200,7 +198,8 @@ static void write_rules(struct loop_later *later)
 	free(list);
 	s->changed = false;
 	s->busy = true;
-	s->run = (struct nft_run){ .commands = BYTES(s->commands.data, s->commands.len - 1),
+	s->run = (struct nft_run){ .table = NFT_TABLE_SOURCES,
+				   .commands = BYTES(s->commands.data, s->commands.len - 1),
 				   .done = on_written };
 	nft_submit(s->nft, &s->run);
 }
@@ -210,6 +209,11 @@ static void schedule_rules(struct pod_sources *s)
 	s->changed = true;
 	if (s->known && !s->busy && !s->closing)
 		loop_later(s->loop, &s->update, write_rules);
+}
+
+static void restore_table(void *data)
+{
+	schedule_rules(data);
 }
 
 static bool put_namespace(struct pod_sources *s, const struct client_event *event)
@@ -266,6 +270,7 @@ struct pod_sources *pod_sources_new(struct loop *loop, struct client *client, st
 	s->loop = loop;
 	s->client = client;
 	s->nft = nft;
+	nft_keep(nft, NFT_TABLE_SOURCES, restore_table, s);
 	client_watch(client, &s->namespaces);
 	return s;
 }
@@ -293,6 +298,21 @@ void pod_sources_set(struct pod_sources *s, const char *ns, const char *uid,
 	free(old);
 	if (!same)
 		schedule_rules(s);
+}
+
+size_t pod_sources_count(const struct pod_sources *s)
+{
+	return s->pods.count;
+}
+
+void pod_sources_ports(const struct pod_sources *s, struct map *out)
+{
+	struct bytes key;
+	size_t pos = 0;
+	void *p;
+
+	while (map_next(&s->pods, &pos, &key, &p))
+		map_set(out, BYTES_STR(((struct pod_source *)p)->port), p);
 }
 
 void pod_sources_close(struct pod_sources *s, void (*closed)(void *data), void *data)

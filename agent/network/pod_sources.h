@@ -35,6 +35,9 @@ struct pod_sources *pod_sources_new(struct loop *loop, struct client *client, st
 /* result: of the CNI plugins; NULL = the pod was removed. */
 void pod_sources_set(struct pod_sources *s, const char *ns, const char *uid,
 		     const struct value *result);
+size_t pod_sources_count(const struct pod_sources *s);
+/* Adds the pods by their ports; valid until the next pod_sources_set. */
+void pod_sources_ports(const struct pod_sources *s, struct map *out);
 /* Leaves the rules in place. Calls closed(data) last, never inside this function. */
 void pod_sources_close(struct pod_sources *s, void (*closed)(void *data), void *data);
 

@@ -19,10 +19,8 @@
 
 #define LOG_COMPONENT "network"
 
-#define PAUSE_MS     500  /* Minimum interval between transactions while no pod waits. */
-#define UNKNOWN_MS   3000 /* Maximum time to wait for the first lists. */
-#define RETRY_MS     1000
-#define RETRY_MS_MAX 30000
+#define PAUSE_MS   500  /* Minimum interval between transactions while no pod waits. */
+#define UNKNOWN_MS 3000 /* Maximum time to wait for the first lists. */
 
 struct watch {
 	struct client_watch watch; /* First member. */
@@ -55,8 +53,8 @@ struct policies {
 	struct list waiting;
 	size_t passed_on; /* Number of requests passed on. */
 	struct loop_timer timer, unknown;
-	uint64_t retry_ms;
 	bool busy, dirty, closing;
+	bool lost; /* The kernel's table may differ from `applied`. */
 	struct loop_later later;
 	void (*closed)(void *data);
 	void *closed_data;
@@ -157,11 +155,12 @@ static void start_transaction(struct policies *p)
 	if (p->v6)
 		policy_rules(&p->rows, true, &p->commands);
 	mark_all_covered(p);
-	if (bytes_eq(buf_bytes(&p->commands), buf_bytes(&p->applied))) {
+	if (!p->lost && bytes_eq(buf_bytes(&p->commands), buf_bytes(&p->applied))) {
 		complete_covered(p);
 		return;
 	}
-	p->run = (struct nft_run){ .done = on_done };
+	p->lost = false;
+	p->run = (struct nft_run){ .table = NFT_TABLE_POLICIES, .done = on_done };
 	p->run.commands = BYTES(NULL, p->commands.len);
 	buf_add_byte(&p->commands, '\0');
 	p->run.commands.data = p->commands.data;
@@ -185,7 +184,15 @@ static void schedule_transaction(struct policies *p, uint64_t ms)
 static void on_rows_changed(struct policies *p)
 {
 	p->dirty = true;
-	schedule_transaction(p, list_empty(&p->waiting) ? PAUSE_MS : 0);
+	schedule_transaction(p, list_empty(&p->waiting) && !p->lost ? PAUSE_MS : 0);
+}
+
+static void restore_table(void *data)
+{
+	struct policies *p = data;
+
+	p->lost = true;
+	on_rows_changed(p);
 }
 
 static void on_done(struct nft_run *run, struct err *err)
@@ -195,22 +202,17 @@ static void on_done(struct nft_run *run, struct err *err)
 	p->busy = false;
 	p->commands.len = run->commands.len; /* Without the terminating NUL. */
 	if (err != NULL) {
-		log_warn("cannot apply the rules of network policies", LOG_ERR(err));
 		buf_reset(&p->applied);
 		fail_all_requests(p, err);
-		p->dirty = true;
-		schedule_transaction(p, p->retry_ms);
-		p->retry_ms = min(p->retry_ms * 2, RETRY_MS_MAX);
 	} else {
 		struct buf before = p->applied;
 
 		p->applied = p->commands;
 		p->commands = before;
-		p->retry_ms = RETRY_MS;
 		complete_covered(p);
-		if (p->dirty)
-			schedule_transaction(p, list_empty(&p->waiting) ? PAUSE_MS : 0);
 	}
+	if (p->dirty)
+		on_rows_changed(p);
 	err_free(err);
 	check_closed(p);
 }
@@ -393,7 +395,7 @@ struct policies *policies_open(struct loop *loop, struct client *client, struct 
 	p->nft = nft;
 	p->pods = pods;
 	p->v6 = v6;
-	p->retry_ms = RETRY_MS;
+	nft_keep(nft, NFT_TABLE_POLICIES, restore_table, p);
 	list_init(&p->waiting);
 	loop_timer_init(&p->timer, loop, on_timer);
 	loop_timer_init(&p->unknown, loop, on_lists_timeout);

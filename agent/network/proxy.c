@@ -363,6 +363,23 @@ void proxy_set_reserved(struct proxy *p, struct services *s, const struct cidr *
 	}
 }
 
+/* The list has room for the next power of two of its count. */
+static void append_flows(struct arena *a, struct proxy_flow_list *flows,
+			 const struct proxy_flows *more, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		if ((flows->count & (flows->count - 1)) == 0) {
+			struct proxy_flows *larger =
+				arena_alloc(a, max(flows->count * 2, 1) * sizeof(*larger));
+
+			if (flows->count > 0)
+				memcpy(larger, flows->items, flows->count * sizeof(*larger));
+			flows->items = larger;
+		}
+		flows->items[flows->count++] = more[i];
+	}
+}
+
 static void update_service(struct proxy *p, struct services *s, struct service *row,
 			   struct arena *a, struct proxy_flow_list *flows)
 {
@@ -388,16 +405,8 @@ static void update_service(struct proxy *p, struct services *s, struct service *
 	}
 	before_copy = d->elements;
 	proxy_flows_of(&before_copy, &after, a, &mine);
-	if (replace_elements(p, &d->elements, &after) && mine.count > 0) {
-		struct proxy_flows *all =
-			arena_alloc(a, (flows->count + mine.count) * sizeof(*all));
-
-		if (flows->count > 0)
-			memcpy(all, flows->items, flows->count * sizeof(*all));
-		memcpy(all + flows->count, mine.items, mine.count * sizeof(*all));
-		flows->items = all;
-		flows->count += mine.count;
-	}
+	if (replace_elements(p, &d->elements, &after))
+		append_flows(a, flows, mine.items, mine.count);
 	list_remove(&d->contested);
 	if (d->elements.contested)
 		list_push_back(&p->contested, &d->contested);
@@ -411,43 +420,42 @@ static void update_service(struct proxy *p, struct services *s, struct service *
  * port. */
 static void add_host_port_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows)
 {
-	size_t more = 0;
-
-	LIST_FOR(link, &p->host_ports)
-	{
-		const struct host_ports *h = container_of(link, struct host_ports, link);
-
-		more += h->flows_due ? h->count : 0;
-	}
-	if (more == 0)
-		return;
-	struct proxy_flows *all = arena_zalloc(a, (flows->count + more) * sizeof(*all));
-	if (flows->count > 0)
-		memcpy(all, flows->items, flows->count * sizeof(*all));
-	flows->items = all;
 	LIST_FOR(link, &p->host_ports)
 	{
 		struct host_ports *h = container_of(link, struct host_ports, link);
 
 		for (size_t i = 0; h->flows_due && i < h->count; i++) {
-			struct proxy_flows *f = &all[flows->count];
+			struct proxy_flows f = { .address = h->ports[i].host_ip,
+						 .port = h->ports[i].host_port,
+						 .backend_count = h->pod_count };
 
 			if (h->ports[i].protocol != PROTOCOL_UDP)
 				continue;
-			*f = (struct proxy_flows){
-				.address = h->ports[i].host_ip,
-				.port = h->ports[i].host_port,
-				.backends =
-					arena_zalloc(a, ARRAY_SIZE(h->pods) * sizeof(*f->backends)),
-				.backend_count = h->pod_count
-			};
+			f.backends = arena_zalloc(a, ARRAY_SIZE(h->pods) * sizeof(*f.backends));
 			for (size_t k = 0; k < h->pod_count; k++)
-				f->backends[k] =
+				f.backends[k] =
 					(struct proxy_backend){ h->pods[k], h->ports[i].port };
-			flows->count++;
+			append_flows(a, flows, &f, 1);
 		}
 		h->flows_due = false;
 	}
+}
+
+void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows)
+{
+	static const struct element_list none;
+
+	LIST_FOR(link, &p->services)
+	{
+		struct proxy_flow_list mine;
+
+		proxy_flows_of(&none, &container_of(link, struct proxied, link)->elements, a,
+			       &mine);
+		append_flows(a, flows, mine.items, mine.count);
+	}
+	LIST_FOR(link, &p->host_ports)
+	container_of(link, struct host_ports, link)->flows_due = true;
+	add_host_port_flows(p, a, flows);
 }
 
 void proxy_step(struct proxy *p, struct services *s, size_t max, struct buf *commands,

@@ -59,6 +59,8 @@ void proxy_step(struct proxy *p, struct services *s, size_t max, struct buf *com
  * which loses client affinity.
  */
 void proxy_resync(struct proxy *p, bool recreate, struct buf *commands);
+/* Adds every UDP frontend to the result of proxy_step, since flows that began while the rules were lost are not translated. */
+void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows);
 
 /* Sets the nodes: pod networks that need no masquerading, the networks of this node's pods, and
  * the addresses that pods reach with their own source address. */

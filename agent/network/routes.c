@@ -13,10 +13,12 @@
  */
 #include <stdio.h>
 
+#include "agent/network/cni.h"
 #include "agent/network/routes.h"
 
 struct known {
 	char *address; /* Address of the node; "" for a route of the previous run. */
+	char *mac_cidr;
 	bool seen;
 	char cidr[];
 };
@@ -150,16 +152,19 @@ static void known_free(struct known *k)
 	if (k == NULL)
 		return;
 	free(k->address);
+	free(k->mac_cidr);
 	free(k);
 }
 
-static struct known *remember_route(struct routes *r, const char *cidr, const char *address)
+static struct known *remember_route(struct routes *r, const char *cidr, const char *address,
+				    const char *mac_cidr)
 {
 	size_t len = strlen(cidr) + 1;
 	struct known *k = mem_zalloc(sizeof(*k) + len);
 
 	memcpy(k->cidr, cidr, len);
 	k->address = mem_strdup(address);
+	k->mac_cidr = mem_strdup(mac_cidr);
 	known_free(map_remove(&r->known, BYTES_STR(cidr)));
 	map_set(&r->known, BYTES_STR(k->cidr), k);
 	return k;
@@ -175,7 +180,7 @@ void routes_learn(struct routes *r, const struct value *list, const struct route
 
 		if (strchr(cidr, '/') != NULL && strcmp(cidr, config->service_cidr) != 0 &&
 		    strcmp(cidr, config->service_cidr_v6) != 0)
-			remember_route(r, cidr, "");
+			remember_route(r, cidr, "", "");
 	}
 }
 
@@ -195,7 +200,8 @@ void routes_update(struct routes *r, const struct route_config *config,
 
 		if (k == NULL || strcmp(k->address, nodes[i].address) != 0) {
 			add_route(config, &nodes[i], out);
-			k = remember_route(r, nodes[i].pod_cidr, nodes[i].address);
+			k = remember_route(r, nodes[i].pod_cidr, nodes[i].address,
+					   nodes[i].mac_cidr);
 		}
 		k->seen = true;
 	}
@@ -220,4 +226,111 @@ void routes_deinit(struct routes *r)
 	while (map_next(&r->known, &pos, &key, &p))
 		known_free(p);
 	map_deinit(&r->known);
+}
+
+/* ---- restoring ---- */
+
+static bool has_address(const struct route_device *d, const struct ip *ip)
+{
+	for (size_t i = 0; i < d->address_count; i++)
+		if (ip_cmp(&d->addresses[i], ip) == 0)
+			return true;
+	return false;
+}
+
+/* The address of a pod network (offset 0, on the VXLAN device) or its gateway (1, on the bridge). */
+static bool find_own_address(const struct route_config *config, bool v6, uint8_t offset,
+			     struct cidr *ret)
+{
+	if (!network_cidr_parse(BYTES_STR(v6 ? config->own_cidr_v6 : config->own_cidr), ret))
+		return false;
+	ret->ip.b[ret->ip.len - 1] |= offset;
+	return true;
+}
+
+static bool is_device_whole(const struct route_config *config, const struct route_device *d,
+			    uint8_t offset)
+{
+	struct cidr own;
+
+	for (int v6 = 0; v6 < 2; v6++)
+		if (find_own_address(config, v6, offset, &own) && !has_address(d, &own.ip))
+			return false;
+	return d->up;
+}
+
+const char *routes_missing(const struct routes *r, const struct route_config *config,
+			   const struct route_state *state)
+{
+	size_t routes = (config->service_cidr[0] != '\0') + (config->service_cidr_v6[0] != '\0');
+	size_t entries = 0, pos = 0;
+	bool vxlan = network_has_vxlan(config->backend);
+	struct bytes key;
+	struct ip ip;
+	void *p;
+
+	while (map_next(&r->known, &pos, &key, &p)) {
+		if (!network_ip_parse(BYTES_STR(((struct known *)p)->address), &ip))
+			continue;
+		routes++;
+		entries += 1 + is_tunnel_family(config, &ip);
+	}
+	if (network_ip_parse(BYTES_STR(config->cluster_dns), &ip) &&
+	    !has_address(&state->loopback, &ip))
+		return "lo lacks the address of the cluster DNS";
+	if (state->has_pods && !is_device_whole(config, &state->bridge, 1))
+		return "the bridge " CNI_BRIDGE " is missing, down or without its address";
+	if (state->loose_count > 0)
+		return "the interface of a pod is down or not on the bridge " CNI_BRIDGE;
+	if (vxlan && !is_device_whole(config, &state->vxlan, 0))
+		return "the device " ROUTES_VXLAN " is missing, down or without its address";
+	if (vxlan && state->tunnel_entry_count < entries)
+		return "the device " ROUTES_VXLAN " lacks entries for other nodes";
+	if (state->route_count < routes)
+		return "routes to Services or to pods of other nodes are missing";
+	return NULL;
+}
+
+/* As the CNI plugin `bridge` leaves it. */
+static void restore_bridge(const struct route_config *config, const struct route_state *state,
+			   const char *mac, struct buf *out)
+{
+	char text[CIDR_TEXT_MAX];
+	struct cidr gateway;
+
+	if (!state->bridge.exists)
+		buf_printf(out, "link add " CNI_BRIDGE "%s%s mtu %u type bridge\n",
+			   mac[0] != '\0' ? " address " : "", mac, config->mtu);
+	buf_add_str(out, "link set " CNI_BRIDGE " up\n");
+	for (int v6 = 0; v6 < 2; v6++)
+		if (find_own_address(config, v6, 1, &gateway) &&
+		    !has_address(&state->bridge, &gateway.ip))
+			buf_printf(out, "addr replace %s/%u dev " CNI_BRIDGE "%s\n",
+				   network_ip_text(&gateway.ip, text), gateway.bits,
+				   v6 ? " nodad" : "");
+	for (size_t i = 0; i < state->loose_count; i++)
+		buf_printf(out,
+			   "link set dev %s master " CNI_BRIDGE " up\n"
+			   "link set dev %s type bridge_slave hairpin on\n",
+			   state->loose_ports[i], state->loose_ports[i]);
+}
+
+void routes_restore(const struct routes *r, const struct route_config *config,
+		    const struct route_state *state, const char *bridge_mac,
+		    struct route_commands *out)
+{
+	size_t pos = 0;
+	struct bytes key;
+	void *p;
+
+	if (state->has_pods)
+		restore_bridge(config, state, bridge_mac, &out->ip);
+	routes_base(config, out);
+	while (map_next(&r->known, &pos, &key, &p)) {
+		const struct known *k = p;
+
+		if (k->address[0] != '\0')
+			add_route(config, &(struct route_node){ k->cidr, k->address, k->mac_cidr },
+				  out);
+	}
 }

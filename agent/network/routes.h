@@ -11,8 +11,9 @@
 #include "agent/network/network.h"
 #include "agent/network/services.h"
 
-#define ROUTES_PROTOCOL "84"
-#define ROUTES_VXLAN    "tripod-vx"
+#define ROUTES_PROTOCOL        "84"
+#define ROUTES_PROTOCOL_NUMBER 84
+#define ROUTES_VXLAN           "tripod-vx"
 
 struct route_node {
 	const char *pod_cidr; /* "10.244.2.0/24" */
@@ -54,5 +55,28 @@ void routes_learn(struct routes *r, const struct value *list, const struct route
 void routes_update(struct routes *r, const struct route_config *config,
 		   const struct route_node *nodes, size_t count, struct route_commands *out);
 void routes_deinit(struct routes *r);
+
+/* What the kernel has. */
+struct route_state {
+	struct route_device {
+		bool exists, up;
+		char mac[18];
+		const struct ip *addresses;
+		size_t address_count;
+	} loopback, vxlan, bridge;
+	size_t route_count;        /* With our protocol number. */
+	size_t tunnel_entry_count; /* Permanent neighbours and forwarding entries of the VXLAN device. */
+	bool has_pods; /* Pods were connected to the bridge, which the CNI plugin has set up. */
+	/* Their interfaces that are down or not on the bridge. */
+	const char **loose_ports;
+	size_t loose_count;
+};
+/* Returns a sentence about something that the kernel lacks, or NULL. */
+const char *routes_missing(const struct routes *r, const struct route_config *config,
+			   const struct route_state *state);
+/* Appends commands that set up everything again. bridge_mac: for a new bridge; "" = any. */
+void routes_restore(const struct routes *r, const struct route_config *config,
+		    const struct route_state *state, const char *bridge_mac,
+		    struct route_commands *out);
 
 #endif

@@ -8,7 +8,7 @@
  *
  * The first transaction replaces all content of a previous run. If the existing tables have a
  * different layout it fails, and the next one recreates them. Changes during a transaction are
- * combined into the next one.
+ * combined into the next one. A table that another program changed gets a full resync too.
  */
 #include "agent/network/rules.h"
 
@@ -19,11 +19,10 @@
 #define LOG_COMPONENT "network"
 
 /* Rows in one transaction, so that a burst of changes does not block for seconds. */
-#define ROWS_MAX     2000
-#define RETRY_MS     1000
-#define RETRY_MS_MAX 30000
+#define ROWS_MAX 2000
 
-enum next { NEXT_CHANGES, NEXT_RESYNC, NEXT_RECREATE };
+/* NEXT_NOTHING: everything failed; waits for restore_table. */
+enum next { NEXT_CHANGES, NEXT_RESYNC, NEXT_RECREATE, NEXT_NOTHING };
 
 struct rules {
 	struct loop *loop;
@@ -35,11 +34,9 @@ struct rules {
 	struct buf commands, pending;
 	struct arena arena; /* Flows of the running transaction. */
 	struct loop_later later;
-	struct loop_timer retry;
-	uint64_t retry_ms;
 	enum next next;
 	bool begun, busy, healthy, closing;
-	bool loopback_routed;
+	bool lost; /* The kernel's table may differ from what was written. */
 	struct change_times changes;
 	int64_t begun_ms; /* Unix time. */
 	void (*closed)(void *data);
@@ -60,15 +57,23 @@ static void collect_commands(struct rules *r, struct proxy_flow_list *flows)
 		proxy_step(r->proxy, r->services, SIZE_MAX, &r->commands, &r->arena, flows);
 		buf_reset(&r->commands);
 		proxy_resync(r->proxy, r->next == NEXT_RECREATE, &r->commands);
+		proxy_add_all_flows(r->proxy, &r->arena, flows);
 	}
 	buf_reset(&r->pending);
 }
 
 static void start_transaction(struct rules *r)
 {
-	if (!r->begun || r->busy || r->closing || loop_timer_active(&r->retry))
+	if (!r->begun || r->busy || r->closing)
 		return;
-	r->run = (struct nft_run){ .done = on_done };
+	if (r->lost && r->next != NEXT_RECREATE)
+		r->next = NEXT_RESYNC;
+	r->lost = false;
+	if (r->next == NEXT_NOTHING) {
+		buf_reset(&r->pending);
+		return;
+	}
+	r->run = (struct nft_run){ .table = NFT_TABLE_SERVICES, .done = on_done };
 	collect_commands(r, &r->run.flows);
 	if (list_empty(&r->services->changed))
 		change_times_take(&r->changes);
@@ -88,25 +93,12 @@ static void on_changes(struct loop_later *later)
 	start_transaction(container_of(later, struct rules, later));
 }
 
-static void on_retry(struct loop_timer *timer)
+static void restore_table(void *data)
 {
-	start_transaction(container_of(timer, struct rules, retry));
-}
+	struct rules *r = data;
 
-static void on_failure(struct rules *r, const struct err *err)
-{
-	change_times_fail(&r->changes);
-	/* First retry with a resync, then recreate the tables, which may have a different layout,
-	 * then wait. */
-	r->healthy = false;
-	log_warn("cannot apply the rules of services", LOG_ERR(err));
-	if (r->next != NEXT_RECREATE) {
-		r->next++;
-		return;
-	}
-	r->next = NEXT_RESYNC;
-	loop_timer_start(&r->retry, r->retry_ms);
-	r->retry_ms = min(r->retry_ms * 2, RETRY_MS_MAX);
+	r->lost = true;
+	rules_update(r);
 }
 
 static void on_done(struct nft_run *run, struct err *err)
@@ -117,21 +109,21 @@ static void on_done(struct nft_run *run, struct err *err)
 	if (r->commands.cap > 65536)
 		buf_deinit(&r->commands);
 	if (err != NULL) {
-		on_failure(r, err);
+		change_times_fail(&r->changes);
+		r->healthy = false;
+		/* First a resync, then new tables, since their layout may differ, then a pause. */
+		r->next++;
 	} else {
 		change_times_finish(&r->changes, (int64_t)loop_wall_ms(r->loop));
 		if (r->next != NEXT_CHANGES)
 			log_info("rules of services are applied",
 				 LOG_UINT("elements", proxy_element_count(r->proxy)),
 				 LOG_UINT("took_us", run->took_us));
-		/* Makes host and node ports work on 127.0.0.1. Must follow the rules that block
-		 * access to it from outside. */
-		if (!r->loopback_routed)
+		/* sysctl_needs.route_loopback, as soon as the rules allow it. */
+		if (!r->healthy)
 			network_sysctl("net/ipv4/conf/all/route_localnet", "1");
-		r->loopback_routed = true;
 		r->next = NEXT_CHANGES;
 		r->healthy = true;
-		r->retry_ms = RETRY_MS;
 	}
 	err_free(err);
 	if (r->closing && r->closed != NULL)
@@ -150,9 +142,8 @@ struct rules *rules_new(struct loop *loop, struct worker *worker, const struct p
 	r->proxy = proxy_new(config);
 	r->nft = nft_new(worker);
 	r->next = NEXT_RESYNC;
-	r->retry_ms = RETRY_MS;
 	arena_init(&r->arena, 0);
-	loop_timer_init(&r->retry, loop, on_retry);
+	nft_keep(r->nft, NFT_TABLE_SERVICES, restore_table, r);
 	return r;
 }
 
@@ -162,7 +153,6 @@ void rules_free(struct rules *r)
 		return;
 	ASSERT(!r->busy);
 	loop_later_cancel(r->loop, &r->later);
-	loop_timer_stop(&r->retry);
 	proxy_free(r->proxy, r->services);
 	nft_free(r->nft);
 	buf_deinit(&r->commands);
@@ -183,7 +173,6 @@ void rules_close(struct rules *r, void (*closed)(void *data), void *data)
 	r->closing = true;
 	r->closed = closed;
 	r->closed_data = data;
-	loop_timer_stop(&r->retry);
 	loop_later_cancel(r->loop, &r->later);
 	if (!r->busy)
 		loop_later(r->loop, &r->later, on_idle_close);

@@ -10,18 +10,26 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "network"
+#include "agent/network/cni.h"
 #include "base/file.h"
 #include "base/log.h"
 
-#define ROUTES_MAX ((size_t)16 << 20)
+#define PART          "kernel parameters"
+#define FORWARDING_V6 "net/ipv6/conf/all/forwarding"
+#define ROUTES_MAX    ((size_t)16 << 20)
 
-void network_sysctl(const char *path, const char *value)
+static bool write_parameter(const char *path, const char *value)
 {
 	scoped_free char *file = mem_printf("/proc/sys/%s", path);
 	scoped_fd fd = open(file, O_WRONLY | O_CLOEXEC);
 
-	if (fd < 0 || write(fd, value, strlen(value)) != (ssize_t)strlen(value))
-		log_warn("cannot set a kernel parameter", LOG_STR("path", file),
+	return fd >= 0 && write(fd, value, strlen(value)) == (ssize_t)strlen(value);
+}
+
+void network_sysctl(const char *path, const char *value)
+{
+	if (!write_parameter(path, value))
+		log_warn("cannot set a kernel parameter", LOG_STR("path", path),
 			 LOG_INT("errno", errno));
 }
 
@@ -67,27 +75,65 @@ static void keep_advertised_routes(void)
 	}
 }
 
-void network_sysctl_forward_v6(void)
+void network_sysctl_tune(void)
 {
-	keep_advertised_routes();
-	network_sysctl("net/ipv6/conf/all/forwarding", "1");
-	if (access("/proc/sys/net/bridge/bridge-nf-call-ip6tables", F_OK) == 0)
-		network_sysctl("net/bridge/bridge-nf-call-ip6tables", "1");
-}
-
-bool network_sysctl_prepare(void)
-{
-	static const char bridge[] = "/proc/sys/net/bridge/bridge-nf-call-iptables";
-
-	network_sysctl("net/ipv4/ip_forward", "1");
 	raise_conntrack_max();
 	/* kube-proxy's defaults (KubeProxyConntrackConfiguration): half-closed connections wait
 	 * longer for their server than the kernel's minute, and idle ones expire before the
 	 * kernel's five days. */
 	network_sysctl("net/netfilter/nf_conntrack_tcp_timeout_established", "86400");
 	network_sysctl("net/netfilter/nf_conntrack_tcp_timeout_close_wait", "3600");
-	if (access(bridge, F_OK) != 0)
-		return false;
-	network_sysctl("net/bridge/bridge-nf-call-iptables", "1");
-	return true;
+}
+
+bool network_has_br_netfilter(void)
+{
+	return access("/proc/sys/net/bridge/bridge-nf-call-iptables", F_OK) == 0;
+}
+
+/* False also if the parameter does not exist, as its module or interface does not. */
+static bool differs(const char *path, const char *value)
+{
+	scoped_free char *file = mem_printf("/proc/sys/%s", path);
+	scoped_fd fd = open(file, O_RDONLY | O_CLOEXEC);
+	char digit;
+
+	return fd >= 0 && read(fd, &digit, 1) == 1 && digit != value[0];
+}
+
+void network_sysctl_keep(const struct sysctl_needs *needs, bool again, struct setup *setup)
+{
+	scoped_free char *forwarding = mem_printf("net/ipv4/conf/%s/forwarding", needs->device);
+	const struct {
+		bool needed;
+		const char *path, *value;
+	} parameters[] = {
+		{ true, "net/ipv4/ip_forward", "1" },
+		{ true, forwarding, "1" },
+		{ true, "net/ipv4/conf/" CNI_BRIDGE "/forwarding", "1" },
+		{ true, "net/bridge/bridge-nf-call-iptables", "1" },
+		{ needs->v6, FORWARDING_V6, "1" },
+		{ needs->v6, "net/bridge/bridge-nf-call-ip6tables", "1" },
+		{ needs->route_loopback, "net/ipv4/conf/all/route_localnet", "1" },
+		/* Packets leave through the interface on which they arrived. ICMP redirects would
+		 * make pods bypass the router. */
+		{ needs->routed_bridge, "net/ipv4/conf/all/send_redirects", "0" },
+		{ needs->routed_bridge, "net/ipv4/conf/" CNI_BRIDGE "/send_redirects", "0" },
+	};
+	scoped_free char *failure = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(parameters); i++) {
+		const char *path = parameters[i].path;
+		scoped_free char *cause = NULL;
+
+		if (!parameters[i].needed || !differs(path, parameters[i].value))
+			continue;
+		cause = mem_printf("another program changed %s", path);
+		if (again && !setup_is_missing(setup, PART))
+			setup_report(setup, PART, cause);
+		if (strcmp(path, FORWARDING_V6) == 0)
+			keep_advertised_routes();
+		if (!write_parameter(path, parameters[i].value) && failure == NULL)
+			failure = mem_printf("cannot set %s: %s", path, strerrordesc_np(errno));
+	}
+	setup_report(setup, PART, failure);
 }

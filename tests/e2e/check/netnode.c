@@ -11,6 +11,7 @@
  *   delete RESOURCE NS NAME  ("-" = no namespace)
  *   add UID NETNS [FILE]     a pod, with its object for hostPorts: "ok ADDRESS"
  *   remove UID
+ *   missing                  the message of the condition SetupIncomplete
  *   ready, rss, close
  */
 #include <dirent.h>
@@ -52,6 +53,7 @@ struct add {
 
 static struct fake fake;
 static struct network *network;
+static struct setup setup;
 static struct loop *loop;
 static struct listener *listener;
 static struct list controls;
@@ -283,6 +285,16 @@ static void answer_rss(struct control *c)
 	answer(c, "ok %ld", kb);
 }
 
+static void answer_missing(struct control *c)
+{
+	const char *message;
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	message = setup_message(&setup, &a);
+	answer(c, "%s", message == NULL ? "nothing" : message);
+}
+
 static void on_listener_closed(void *data)
 {
 	listener_ended = true;
@@ -336,6 +348,8 @@ static void run(struct control *c, char *line)
 		const char *message;
 
 		answer(c, network_ready(network, &message) ? "ok" : "error %s", message);
+	} else if (strcmp(word[0], "missing") == 0) {
+		answer_missing(c);
 	} else if (strcmp(word[0], "rss") == 0) {
 		answer_rss(c);
 	} else if (strcmp(word[0], "close") == 0) {
@@ -405,6 +419,8 @@ int main(int argc, char **argv)
 	fake = (struct fake){ .client.ops = &ops, .objects = argv[4], .loop = loop };
 	list_init(&fake.watches);
 	list_init(&controls);
+	setup_init(&setup, NULL, NULL);
+	config.setup = &setup;
 	config.loop = loop;
 	config.client = &fake.client;
 	config.node_name = argv[1];
@@ -424,5 +440,6 @@ int main(int argc, char **argv)
 		die(e);
 	loop_run(loop);
 	loop_free(loop);
+	setup_deinit(&setup);
 	return 0;
 }
