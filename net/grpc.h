@@ -63,6 +63,8 @@ void grpc_server_set_health(struct grpc_server *s, const char *service, bool ser
 /* Takes over an exchange; call it from on_request. Unknown path: UNIMPLEMENTED, with grpc-go's
  * message. */
 void grpc_serve(struct grpc_server *s, struct http_exchange *x);
+/* The same with a limit for request messages below LIMIT_GRPC_MESSAGE_BYTES. */
+void grpc_serve_limited(struct grpc_server *s, struct http_exchange *x, size_t message_bytes_max);
 /* content-type application/grpc[+proto] and HTTP/2. */
 bool grpc_is_call(const struct http_exchange *x);
 

@@ -118,24 +118,35 @@ static void deliver_message(struct grpc_server_call *c, struct bytes packed)
 	arena_deinit(&own);
 }
 
+/* A call may be silent between the messages of a stream, but not in one or before its only one. */
+static void note_incomplete_message(struct grpc_server_call *c)
+{
+	bool first = !c->entry->method->client_streaming && !c->got_message;
+
+	http_expect_input(c->pub.exchange, first || !grpc_deframer_is_between(&c->in),
+			  c->in.partial.cap);
+}
+
 static void deframe_body(struct grpc_server_call *c, struct bytes in)
 {
 	struct bytes message;
 	enum grpc_frame f;
 
 	while (!c->finished && !c->paused) {
-		f = grpc_deframe(&c->in, (size_t)LIMIT_GRPC_MESSAGE_BYTES, &in, &message);
+		f = grpc_deframe(&c->in, c->message_bytes_max, &in, &message);
 		switch (f) {
 		case GRPC_FRAME_MORE:
+			note_incomplete_message(c);
 			return;
 		case GRPC_FRAME_MESSAGE:
+			http_expect_input(c->pub.exchange, false, 0);
 			deliver_message(c, message);
 			break;
 		case GRPC_FRAME_TOO_LARGE:
 			finish_with_error(
 				c, err_new(ERR_TOO_MANY_REQUESTS,
-					   "grpc: received message larger than max (%zu vs. %lld)",
-					   message.len, (long long)LIMIT_GRPC_MESSAGE_BYTES));
+					   "grpc: received message larger than max (%zu vs. %zu)",
+					   message.len, c->message_bytes_max));
 			return;
 		case GRPC_FRAME_COMPRESSED:
 			finish_with_error(c, err_new(ERR_INTERNAL, "grpc: compressed flag set with "

@@ -153,6 +153,11 @@ static bool is_acceptable(struct http_exchange *x)
 
 void grpc_serve(struct grpc_server *s, struct http_exchange *x)
 {
+	grpc_serve_limited(s, x, (size_t)LIMIT_GRPC_MESSAGE_BYTES);
+}
+
+void grpc_serve_limited(struct grpc_server *s, struct http_exchange *x, size_t message_bytes_max)
+{
 	struct grpc_server_call *c;
 	struct err *e;
 
@@ -161,6 +166,7 @@ void grpc_serve(struct grpc_server *s, struct http_exchange *x)
 	http_exchange_unlimited(x); /* Each message has a limit of its own. */
 	c = ARENA_NEW(&x->arena, struct grpc_server_call);
 	c->server = s;
+	c->message_bytes_max = message_bytes_max;
 	c->content_type = http_header_get(x, "content-type");
 	c->pub.exchange = x;
 	c->pub.arena = &x->arena;
@@ -180,4 +186,5 @@ void grpc_serve(struct grpc_server *s, struct http_exchange *x)
 		return;
 	}
 	c->pub.method = c->entry->method;
+	http_expect_input(x, !c->entry->method->client_streaming, 0);
 }

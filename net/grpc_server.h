@@ -39,6 +39,7 @@ struct grpc_server_call {
 	/* Input that arrived together with the message at which the handler paused. */
 	struct buf rest;
 	struct bytes content_type;
+	size_t message_bytes_max;
 	bool begun; /* The response header was sent. */
 	bool got_message;
 	bool paused;

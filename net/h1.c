@@ -48,6 +48,7 @@ static void move_output(struct http_connection *c)
 
 		c->sent += n;
 		http_queue_move(&x->out, c->conn, n);
+		guard_note_progress(x);
 	}
 	exchange_pulled(x);
 }

@@ -24,6 +24,9 @@ enum {
 	ERRORS_MAX = 1000,   /* Streams reset by us in FLOOD_MS. */
 	RESETS_MAX = 2000,   /* Streams reset by the client in FLOOD_MS (CVE-2023-44487). */
 	DROP_BODY_MAX = 64 * 1024,
+	/* Bytes that references to HPACK's tables, the dynamic one of 4 KiB and the static one, add to a
+	 * header that uses each entry once. Huffman coding at most doubles the rest. */
+	HEADER_GAIN_MAX = 12 * 1024,
 	HEADER_COST = 32, /* RFC 9113 section 6.5.2: what each header counts beyond its bytes. */
 };
 
@@ -60,7 +63,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
 		c->h2->header_since_ms = c->received_ms;
 	if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST)
 		return 0;
-	if (c->h2->failed)
+	if (c->h2->failed || c->closing)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 	x = exchange_new(c);
 	x->stream_id = frame->hd.stream_id;
@@ -81,10 +84,11 @@ static const char *method_text(struct arena *arena, struct bytes value)
 	return arena_strndup(arena, (const char *)value.data, value.len);
 }
 
-static int refuse_headers(struct http_connection *c, nghttp2_session *session, int32_t stream_id)
+static int refuse_headers(struct exchange *x, nghttp2_session *session)
 {
-	c->h2->header_since_ms = 0;
-	(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, stream_id,
+	x->connection->h2->header_since_ms = 0;
+	guard_charge(x);
+	(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, x->stream_id,
 					NGHTTP2_ENHANCE_YOUR_CALM);
 	return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
@@ -93,7 +97,6 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 		     size_t name_len, const uint8_t *value, size_t value_len, uint8_t flags,
 		     void *user_data)
 {
-	struct http_connection *c = user_data;
 	struct exchange *x = stream_exchange(session, frame->hd.stream_id);
 	struct http_header *h;
 	uint8_t *copy;
@@ -101,8 +104,10 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 	if (x == NULL)
 		return 0;
 	x->header_bytes += name_len + value_len + HEADER_COST;
-	if (x->header_bytes > (size_t)LIMIT_HTTP_HEADER_BYTES)
-		return refuse_headers(c, session, x->stream_id);
+	if (x->header_bytes > (size_t)LIMIT_HTTP_HEADER_BYTES ||
+	    (frame->headers.cat == NGHTTP2_HCAT_REQUEST &&
+	     x->header_bytes > HEADER_GAIN_MAX + 2 * frame->hd.length))
+		return refuse_headers(x, session);
 	if (frame->headers.cat != NGHTTP2_HCAT_REQUEST)
 		return 0; /* Request trailers are ignored. */
 	copy = arena_alloc(&x->x.arena, name_len + value_len + 2);
@@ -124,7 +129,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 	}
 	h = exchange_add_header(x);
 	if (h == NULL)
-		return refuse_headers(c, session, x->stream_id);
+		return refuse_headers(x, session);
 	h->name = BYTES(copy, name_len);
 	h->value = BYTES(copy + name_len + 1, value_len);
 	return 0;
@@ -304,9 +309,12 @@ static int on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, v
 	}
 	if ((frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS) &&
 	    (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 &&
-	    nghttp2_session_get_stream_remote_close(session, id) == 0 &&
-	    !is_nearly_here(stream_exchange(session, id)))
+	    nghttp2_session_get_stream_remote_close(session, id) == 0) {
+		/* The exchange does not wait for a body that is discarded. */
+		if (is_nearly_here(stream_exchange(session, id)))
+			return on_stream_close(session, id, NGHTTP2_NO_ERROR, c);
 		(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
+	}
 	return 0;
 }
 

@@ -81,6 +81,7 @@ int h2_on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_
 	http_connection_write(c, BYTES(frame_header, 9));
 	c->sent += len;
 	http_queue_move(&x->out, c->conn, len);
+	guard_note_progress(x);
 	exchange_pulled(x);
 	return 0;
 }

@@ -114,7 +114,12 @@ struct http_server_config {
 	uint64_t idle_ms;           /* 0 = LIMIT_CONNECTION_IDLE_MS. */
 	uint64_t header_ms; /* Time limit for a request's header, and for the first bytes; 0 =
 				       LIMIT_HANDSHAKE_MS. */
-	const char *name;   /* For logs and metrics: "etcd", "api". */
+	uint64_t
+		wait_ms; /* For a whole request, and for progress of a response; 0 = LIMIT_HTTP_WAIT_MS. */
+	/* The handler calls http_claim (http_guard.h). Otherwise every client with a verified certificate
+	 * counts as known. */
+	bool claims;
+	const char *name; /* For logs and metrics: "etcd", "api". */
 };
 struct err *http_server_open(struct loop *loop, const struct http_server_config *config,
 			     struct http_server **ret) MUST_CHECK;

@@ -66,6 +66,7 @@ struct exchange *exchange_new(struct http_connection *c)
 	list_init(&x->ready);
 	list_push_back(&c->exchanges, &x->link);
 	c->exchange_count += 1;
+	guard_add(x);
 	http_server_count_begin(c->server);
 	return x;
 }
@@ -129,6 +130,7 @@ void exchange_done(struct exchange *x)
 	http_server_count_end(c->server, x->status);
 	c->exchange_count -= 1;
 	c->received_ms = loop_now_ms(x->x.loop); /* The connection's idle time starts here. */
+	guard_remove(x);
 	list_remove(&x->link);
 	list_remove(&x->ready);
 	http_queue_clear(&x->out);
@@ -217,6 +219,7 @@ static void send_header(struct exchange *x, int status, const struct http_header
 	}
 	x->ended = end;
 	x->connection->protocol->respond(x, headers, n, end);
+	guard_note_progress(x);
 	http_connection_work_soon(x->connection);
 }
 
@@ -245,6 +248,7 @@ static void send_whole(struct exchange *x, int status, const char *content_type,
 	}
 	x->ended = true;
 	x->connection->protocol->end(x, NULL, 0);
+	guard_charge(x);
 }
 
 void exchange_refuse(struct exchange *x, int status)
@@ -332,6 +336,7 @@ bool http_has_room(struct http_exchange *x)
 {
 	struct exchange *p = private_of(x);
 
+	guard_charge(p);
 	if (is_over(p) || p->out.bytes < HTTP_EXCHANGE_HIGH)
 		return true;
 	p->notify_writable = true;
@@ -391,6 +396,7 @@ void http_end(struct http_exchange *x, const struct http_header *trailers, size_
 	}
 	p->ended = true;
 	p->connection->protocol->end(p, trailers, n);
+	guard_charge(p);
 	http_connection_work_soon(p->connection);
 }
 
@@ -422,6 +428,8 @@ void http_resume(struct http_exchange *x)
 	p->paused = false;
 	if (p->finished)
 		return;
+	if (!p->request_ended)
+		guard_restart(p); /* The client could not send meanwhile. */
 	p->connection->protocol->resume(p);
 	http_connection_work_soon(p->connection);
 }

@@ -13,7 +13,7 @@
 #define NET_HTTP_EXCHANGE_H
 
 #include "base/limits.h"
-#include "net/http.h"
+#include "net/http_guard.h"
 #include "net/http_queue.h"
 
 struct http_connection;
@@ -57,6 +57,13 @@ struct exchange {
 	bool aborted;
 	bool refused;  /* The server itself responded: further output of the handler is ignored. */
 	bool finished; /* on_done is due. */
+	/* http_guard.c */
+	struct list timed, unclaimed; /* In the guard's lists, or empty. */
+	uint64_t due_ms;
+	size_t charged_bytes;
+	size_t input_bytes; /* Of an incomplete message, which the handler keeps. */
+	enum http_reader reader;
+	bool expects_input; /* Only counts for a body without a limit. */
 	/* HTTP/2. */
 	int32_t stream_id;
 	bool resumed;     /* `held` is due. */
@@ -124,7 +131,29 @@ struct http_connection {
 	struct buf early; /* First input, until the protocol is known. */
 };
 
+/* http_guard.c */
+struct http_guard {
+	struct list timed;     /* Exchanges by due_ms. */
+	struct list unclaimed; /* Exchanges, the oldest first. */
+	size_t unclaimed_bytes;
+	struct loop_timer timer;
+	uint64_t wait_ms;
+	bool timer_runs;
+	bool claims;
+};
+void guard_init(struct http_guard *g, struct loop *loop, const struct http_server_config *config);
+void guard_deinit(struct http_guard *g);
+void guard_add(struct exchange *x);
+void guard_remove(struct exchange *x);
+void guard_restart(struct exchange *x);       /* Its deadline starts now. */
+void guard_note_progress(struct exchange *x); /* The response has begun or moved. */
+/* Counts what an unclaimed exchange holds now. May abort connections, also its own. */
+void guard_charge(struct exchange *x);
+/* Aborts the connection of the oldest unclaimed exchange of that source (0 = any). False: none. */
+bool guard_make_room(struct http_guard *g, uint64_t source);
+
 /* http_server.c */
+struct http_guard *http_server_guard(struct http_server *s);
 struct loop *http_server_loop(const struct http_server *s);
 /* The connection without a peer that carries requests from inside the process; created by the
  * first call. NULL: the server drains. */
@@ -171,6 +200,8 @@ const char *http_status_text(int status);
 
 /* For gRPC: a body without a limit (messages have their own), and output packed in place. */
 void http_exchange_unlimited(struct http_exchange *x);
+/* Such a body has a deadline only while input is expected: from the first call with `expected`. */
+void http_expect_input(struct http_exchange *x, bool expected, size_t held_bytes);
 /* `last`: no other output of any size follows, so that the memory may be the arena's. */
 uint8_t *http_reserve(struct http_exchange *x, size_t len, bool last);
 /* What http_write returns. Marks x for on_writable when false. */

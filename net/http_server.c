@@ -43,6 +43,7 @@ struct http_server {
 	struct list free_exchanges;
 	size_t free_count;
 	struct buf scratch;
+	struct http_guard guard;
 	struct http_metrics *metrics;
 	int64_t date_s;
 	char date[40];
@@ -58,6 +59,11 @@ struct http_server {
 struct loop *http_server_loop(const struct http_server *s)
 {
 	return s->loop;
+}
+
+struct http_guard *http_server_guard(struct http_server *s)
+{
+	return &s->guard;
 }
 
 void http_server_count_begin(struct http_server *s)
@@ -145,6 +151,7 @@ void http_server_request(struct exchange *x)
 	x->handled = true;
 	progress_note(x->x.method, x->x.path);
 	s->config.on_request(s->config.data, &x->x);
+	guard_charge(x);
 }
 
 static void server_free(struct http_server *s)
@@ -157,6 +164,7 @@ static void server_free(struct http_server *s)
 		arena_deinit(&x->x.arena);
 		free(x);
 	}
+	guard_deinit(&s->guard);
 	buf_deinit(&s->scratch);
 	free(s);
 }
@@ -419,7 +427,7 @@ static bool on_accept(void *data, struct conn *conn)
 }
 
 /* Closes the connection that has been idle for the longest time. HTTP clients reconnect when
- * they need it. */
+ * they need it. Without one, a request of an unknown client has to give way. */
 static bool close_idle_connection(void *data, uint64_t source)
 {
 	struct http_server *s = data;
@@ -436,7 +444,7 @@ static bool close_idle_connection(void *data, uint64_t source)
 			longest = c;
 	}
 	if (longest == NULL)
-		return false;
+		return guard_make_room(&s->guard, source);
 	metric_add(&connections_displaced, 1);
 	http_connection_abort(longest);
 	return true;
@@ -516,6 +524,7 @@ struct err *http_server_open(struct loop *loop, const struct http_server_config 
 	s->date_s = INT64_MIN;
 	list_init(&s->connections);
 	list_init(&s->free_exchanges);
+	guard_init(&s->guard, loop, config);
 	loop_timer_init(&s->grace, loop, on_grace_end);
 	s->metrics = http_metrics_for(s->config.name);
 	s->config.name = s->metrics->name;

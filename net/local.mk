@@ -99,6 +99,8 @@ net_libnet_a_SOURCES += \
 	net/http_pool.h \
 	net/http_exchange.c \
 	net/http_exchange.h \
+	net/http_guard.c \
+	net/http_guard.h \
 	net/http_local.c \
 	net/http_local.h \
 	net/http_metrics.c \
@@ -125,6 +127,7 @@ tests_unit_net_check_http_SOURCES = \
 	tests/unit/net/h2_client.h \
 	tests/unit/net/h2_memory.c \
 	tests/unit/net/http_client.c \
+	tests/unit/net/http_guard.c \
 	tests/unit/net/http_pool.c \
 	tests/unit/net/http_fixture.c \
 	tests/unit/net/http_fixture.h \

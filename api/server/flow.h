@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Flow control: limits the requests in flight (Kubernetes' max-in-flight; long-running ones do not
- * count) and the watches of each user. Counts are kept for each server, and a server belongs to one
- * loop.
+ * Flow control: limits requests in flight (Kubernetes' max-in-flight), their bytes, watches, and
+ * requests that wait for other servers. A server has counts of its own and belongs to one loop.
+ *
+ * Each of these is a pool. A user gets more of a pool only while it has less than what is free: one
+ * user can take half, and n users always leave 1/(n+1) to the next one. Anonymous clients have pools
+ * of their own, in which an address counts as a user. A client that impersonates others counts as
+ * one user. Requests of system:masters need no place and have no share.
  */
 #ifndef API_SERVER_FLOW_H
 #define API_SERVER_FLOW_H
 
 #include "api/server/request.h"
+#include "base/map.h"
 
 /*
  * Each level has the limits for itself, like the priority levels of Kubernetes. When thousands of nodes
@@ -17,12 +22,47 @@ enum flow_level {
 	FLOW_USERS,
 	FLOW_NODE_HEALTH, /* Requests of nodes for Nodes and Leases. */
 	FLOW_NODES,       /* Their other requests. */
+	FLOW_ANONYMOUS,
 	FLOW_LEVELS,
 };
 
-/* Returns TOO_MANY_REQUESTS with Retry-After at a limit; reads and writes have separate ones.
- * Requests of system:masters on the local socket are never refused. */
+struct flow_pool {
+	int64_t used;
+	struct map shares;  /* By user; only those that hold something. */
+	struct map *listed; /* The map that owns it by `name`; NULL: a member of struct flow. */
+	char *name;
+};
+
+/* Of a server. Zeroed = empty. */
+struct flow {
+	struct flow_pool reads[FLOW_LEVELS], writes[FLOW_LEVELS], bytes[FLOW_LEVELS];
+	struct flow_pool watches;
+	struct map named; /* Pools of flow_take that are in use. */
+};
+void flow_deinit(struct flow *f); /* After all holds were given back. */
+
+/* Takes a place for a read, a write or a watch. TOO_MANY_REQUESTS with Retry-After. */
 struct err *flow_enter(struct api_request *r) MUST_CHECK;
+/* The request waits for another server and needs its place no longer. A watch keeps it. */
 void flow_leave(struct api_request *r);
+/* Gives back all that the request holds. */
+void flow_release(struct api_request *r);
+
+/*
+ * Records how many bytes an entered request holds. False: its user has more than its share, and the
+ * request should be refused if that is still possible. A user's only large request is within the share.
+ */
+bool flow_hold_bytes(struct api_request *r, size_t bytes);
+struct err *flow_bytes_error(void);
+
+/*
+ * Takes one of `max` places at something that requests wait for, such as a webhook. False: none is
+ * free, or the user has its share. The hold must be empty.
+ */
+bool flow_take(struct api_request *r, const char *pool, int64_t max, struct flow_hold *hold);
+void flow_give_back(struct flow_hold *hold); /* An empty hold is fine. */
+
+/* TOO_MANY_REQUESTS with Retry-After; counts the refusal. The text is completed by ", please try again later." */
+struct err *flow_error(const char *format, ...) PRINTF_LIKE(1, 2);
 
 #endif

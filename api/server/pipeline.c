@@ -7,7 +7,8 @@
  *   body complete:   options -> verb
  *
  * The first error is the response; the rest of a body is then discarded (net/ handles the
- * connection). A request has its own arena since a store operation may end after the exchange.
+ * connection). A request has its own arena since a store operation may end after the exchange; it
+ * counts for flow control until then.
  */
 #include <stdio.h>
 
@@ -29,6 +30,7 @@
 #include "api/server/verbs/subresource.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
+#include "net/http_guard.h"
 
 /* First blocks of the arena of a request. */
 #define ARENA_BYTES       8192
@@ -53,6 +55,7 @@ void request_unref(struct api_request *r)
 
 	if (--r->refs > 0)
 		return;
+	flow_release(r);
 	audit_request_release(r);
 	buf_deinit(&r->body);
 	webhooks_forget(r);
@@ -61,6 +64,20 @@ void request_unref(struct api_request *r)
 	free(r);
 	if (--s->requests == 0 && s->closing)
 		api_server_end(s);
+}
+
+bool request_count_bytes(struct api_request *r, size_t more)
+{
+	/* Sessions of agents have limits of their own. */
+	if (r->x == NULL || r->x->conn == NULL)
+		return true;
+	return flow_hold_bytes(r, http_held_bytes(r->x) + r->arena.used + r->body.len + more);
+}
+
+void request_claim(struct api_request *r)
+{
+	http_claim(r->x,
+		   attributes_long_running(&r->at) ? HTTP_READER_PATIENT : HTTP_READER_PROMPT);
 }
 
 #define WARNINGS_MAX 32
@@ -240,7 +257,7 @@ static bool is_proxied(const struct attributes *at)
 	return strcmp(at->subresource, "proxy") == 0;
 }
 
-static void run_verb(struct api_request *r)
+static void dispatch_verb(struct api_request *r)
 {
 	struct query q = r->query;
 	struct err *e;
@@ -284,6 +301,23 @@ static void run_verb(struct api_request *r)
 	respond_error(r, api_no_such_method());
 }
 
+static bool is_read(const struct api_request *r)
+{
+	return strcmp(r->x->method, "GET") == 0 || strcmp(r->x->method, "HEAD") == 0;
+}
+
+/* Decoding takes a multiple of the body, which is known afterwards: it counts against the user's next
+ * requests. */
+static void run_verb(struct api_request *r)
+{
+	if (!is_read(r) && !request_count_bytes(r, 0)) {
+		respond_error(r, flow_bytes_error());
+		return;
+	}
+	dispatch_verb(r);
+	(void)request_count_bytes(r, 0);
+}
+
 static struct err *identify_user(struct api_request *r)
 {
 	struct err *e = api_authenticate(r);
@@ -302,18 +336,6 @@ static struct err *choose_encoding(struct api_request *r)
 	return negotiate_accept(r, http_header_get(r->x, "accept"));
 }
 
-/* Watches have timeoutSeconds; streams last until one side ends them. */
-static bool has_deadline(const struct attributes *at)
-{
-	static const char *const streams[] = { "attach", "exec", "log", "portforward", "proxy" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(streams); i++) {
-		if (strcmp(at->subresource, streams[i]) == 0)
-			return false;
-	}
-	return strcmp(at->verb, "watch") != 0;
-}
-
 /* Errors that kube-apiserver reports before authentication. */
 static struct err *check_url(struct api_request *r, bool valid)
 {
@@ -323,7 +345,7 @@ static struct err *check_url(struct api_request *r, bool valid)
 
 	if (!valid)
 		return err_new(ERR_BAD_REQUEST, "the path has an invalid URL escape");
-	if (timeout[0] == '\0' || !has_deadline(&r->at))
+	if (timeout[0] == '\0' || attributes_long_running(&r->at))
 		return NULL;
 	e = duration_parse(BYTES_STR(timeout), &nanos);
 	if (e == NULL)
@@ -339,10 +361,16 @@ static void on_body(struct http_exchange *x, struct bytes part)
 {
 	struct api_request *r = x->data;
 
-	if (r->on_part != NULL)
+	if (r->ignores_body)
+		return;
+	if (r->on_part != NULL) {
 		r->on_part(r, part);
-	else if (!r->answered)
+	} else if (!r->answered && request_count_bytes(r, part.len)) {
 		buf_add(&r->body, part.data, part.len);
+	} else if (!r->answered) {
+		buf_deinit(&r->body);
+		respond_error(r, flow_bytes_error());
+	}
 }
 
 static void run_request(struct api_request *r)
@@ -355,10 +383,8 @@ static void run_request(struct api_request *r)
 		run_verb(r);
 }
 
-static void on_end(struct http_exchange *x)
+static void end_body(struct api_request *r)
 {
-	struct api_request *r = x->data;
-
 	if (r->on_part == NULL)
 		audit_request_read(r);
 	if (r->finding)
@@ -369,10 +395,19 @@ static void on_end(struct http_exchange *x)
 		run_request(r);
 }
 
+static void on_end(struct http_exchange *x)
+{
+	struct api_request *r = x->data;
+
+	if (!r->ignores_body)
+		end_body(r);
+}
+
 static void on_writable(struct http_exchange *x)
 {
 	struct api_request *r = x->data;
 
+	(void)request_count_bytes(r, 0);
 	if (r->on_writable != NULL && r->stream != NULL)
 		r->on_writable(r);
 }
@@ -382,7 +417,6 @@ static void on_done(struct http_exchange *x, const struct err *e)
 	struct api_request *r = x->data;
 
 	api_request_count(r);
-	flow_leave(r);
 	audit_request_end(r);
 	r->x = NULL;
 	if (r->on_gone != NULL && r->stream != NULL)
@@ -428,11 +462,13 @@ static void continue_request(struct search *s)
 	struct err *unsure = s->unsure, *e = NULL;
 
 	r->finding = false;
-	if (r->x != NULL && aggregate_take(r)) {
+	if (r->x == NULL || r->answered) {
+		/* The client has left, or its body was refused. */
+	} else if (aggregate_take(r)) {
 		/* Another master has registered the API just now. */
-	} else if (r->x != NULL && !r->at.is_resource) {
+	} else if (!r->at.is_resource) {
 		serve_document(r);
-	} else if (r->x != NULL) {
+	} else {
 		e = find_resource(r);
 		if (e != NULL && unsure != NULL && r->kind == NULL) {
 			err_free(e);
@@ -504,6 +540,10 @@ static void route_request(struct api_request *r, struct err *refusal, struct err
 
 	if (refusal != NULL)
 		err_free(unacceptable);
+	if (e == NULL)
+		request_claim(r);
+	else
+		flow_release(r);
 	if (e == NULL && aggregate_take(r))
 		return;
 	r->is_long = e == NULL && long_request_is(r);
@@ -528,7 +568,7 @@ static void on_node_graph(struct api_request *r)
 	struct err *unacceptable, *refusal;
 
 	r->finding = false;
-	if (r->x == NULL)
+	if (r->x == NULL || r->answered)
 		return;
 	unacceptable = choose_encoding(r);
 	refusal = api_check_authorized(r);
@@ -581,6 +621,7 @@ void api_request_begin(struct api_server *s, struct http_exchange *x)
 	r->object = r->old = value_null();
 	commit_init(&r->commit);
 	r->fence = api_local_of(r) == NULL ? 0 : api_local_of(r)->fence;
+	r->flow.source = x->conn == NULL ? 0 : conn_source(x->conn);
 	x->data = r;
 	x->ops = &request_ops;
 	valid = query_split(r->a, x->path, &path, &r->query);
@@ -591,4 +632,9 @@ void api_request_begin(struct api_server *s, struct http_exchange *x)
 		start_request(r);
 	else
 		respond_error(r, e);
+	/* The body of a read means nothing, unless it is for another server. */
+	r->ignores_body = is_read(r) && r->on_part == NULL && !is_proxied(&r->at) &&
+			  x->conn != NULL && http_body_follows(x);
+	if (r->ignores_body)
+		end_body(r);
 }

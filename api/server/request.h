@@ -61,6 +61,8 @@ struct attributes {
 		.resource = "", .subresource = "", .name = "", .field_selector = "",               \
 		.label_selector = ""                                                               \
 	}
+/* Watches, and the subresources that last until one side ends them. (request_info.c) */
+bool attributes_long_running(const struct attributes *at);
 /* Of a method, and a path and query from query_split(). Pure. Never fails: a path that names no
  * resource gives a non-resource request. (request_info.c) */
 void attributes_parse(struct arena *a, const char *method, const char *path, const struct query *q,
@@ -103,6 +105,20 @@ void commit_expect_revision(struct arena *a, struct commit *c, const char *key,
 			    int64_t mod_revision);
 void commit_put(struct arena *a, struct commit *c, const char *key, struct bytes value);
 void commit_delete(struct arena *a, struct commit *c, const char *key);
+
+/* A part of a pool of flow control (flow.h). Zeroed = empty. */
+struct flow_hold {
+	struct flow_share *share;
+	int64_t amount;
+};
+struct request_flow {
+	const char *user; /* For whom the request counts; NULL: it does not. */
+	uint64_t source;  /* conn_source of the client. */
+	unsigned level;   /* enum flow_level */
+	bool in_flight;
+	struct flow_hold place, bytes;
+	struct flow_hold stream; /* At a node or an aggregated server. */
+};
 
 struct api_request {
 	struct api_server *server;
@@ -151,6 +167,7 @@ struct api_request {
 	unsigned refs;         /* The exchange, and each store operation in flight. */
 	bool finding;          /* Authorization or the kind is pending ... */
 	bool ended;            /* ... and the body was completed meanwhile. */
+	bool ignores_body;     /* A read that did not wait for its body. */
 	bool is_long;          /* Processed on the long loop (long_request.h). */
 	bool answered;         /* The response has begun. */
 	const char **warnings; /* Warning headers (299). */
@@ -164,9 +181,7 @@ struct api_request {
 	struct audit_record *audit; /* NULL: the request is not recorded. */
 	const char *authorization;  /* Why it was allowed or forbidden; only if it is recorded. */
 
-	/* Flow control (flow.c) */
-	int64_t *in_flight;      /* The count of flow control that includes it; NULL = none. */
-	struct watcher *watcher; /* The user of a watch; NULL = not counted. */
+	struct request_flow flow;
 
 	/* A streamed response: its state and callbacks, called only while `stream` is set. */
 	void *stream;
@@ -176,6 +191,10 @@ struct api_request {
 /* A request lives while its exchange or a store operation of it does. */
 struct api_request *request_ref(struct api_request *r);
 void request_unref(struct api_request *r);
+/* Tells flow control what a client's request holds now, and `more` bytes. False: too much. */
+bool request_count_bytes(struct api_request *r, size_t more);
+/* The request is authorized: from now on flow control bounds it, not the HTTP server. */
+void request_claim(struct api_request *r);
 void request_warn(struct api_request *r, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* ---- steps of the pipeline ---- */

@@ -169,3 +169,14 @@ void attributes_parse(struct arena *a, const char *method, const char *path, con
 	refine_verb(a, q, watch_path, &at);
 	*ret = at;
 }
+
+bool attributes_long_running(const struct attributes *at)
+{
+	static const char *const streams[] = { "attach", "exec", "log", "portforward", "proxy" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(streams); i++) {
+		if (strcmp(at->subresource, streams[i]) == 0)
+			return true;
+	}
+	return strcmp(at->verb, "watch") == 0;
+}

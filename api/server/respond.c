@@ -16,11 +16,13 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/table/table.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/server/flow.h"
 #include "api/server/gzip.h"
 #include "api/server/negotiate.h"
 #include "api/server/options.h"
 
 #define HEADERS_MAX 48
+#define LARGE_BYTES ((size_t)32 * 1024)
 
 static size_t add_warnings(struct api_request *r, struct http_header *headers, size_t n)
 {
@@ -78,11 +80,19 @@ static void send_response(struct api_request *r, int status, const char *content
 	http_respond(r->x, status, headers, n, false);
 	http_write(r->x, body);
 	http_end(r->x, NULL, 0);
+	(void)request_count_bytes(r, 0);
 }
 
+/* A client could ask for large objects and not read them. A write has had its effect and is answered. */
 void respond_bytes(struct api_request *r, int status, const char *content_type, struct bytes body)
 {
-	send_response(r, status, content_type, body, 0);
+	bool large_read =
+		body.len > LARGE_BYTES && r->x != NULL && strcmp(r->x->method, "GET") == 0;
+
+	if (large_read && !request_count_bytes(r, body.len))
+		respond_error(r, flow_bytes_error());
+	else
+		send_response(r, status, content_type, body, 0);
 }
 
 void respond_begin(struct api_request *r, const char *content_type, bool gzip)
@@ -258,7 +268,7 @@ void respond_object(struct api_request *r, int status, struct type t, struct val
 		encode_tree(r, t, object, revision, &body);
 	else
 		encode_shaped(r, object, revision, &body);
-	send_response(r, status, negotiate_content_type(r, false), buf_bytes(&body), 0);
+	respond_bytes(r, status, negotiate_content_type(r, false), buf_bytes(&body));
 }
 
 /* Only items of this list have kind and apiVersion. */
@@ -308,7 +318,7 @@ void respond_list(struct api_request *r, struct type t, struct value *list)
 	} else {
 		encode_tree(r, t, list, 0, &body);
 	}
-	send_response(r, 200, negotiate_content_type(r, false), buf_bytes(&body), 0);
+	respond_bytes(r, 200, negotiate_content_type(r, false), buf_bytes(&body));
 }
 
 void respond_deleted(struct api_request *r, const char *name, const char *uid)

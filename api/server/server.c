@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "api/server/aggregate/aggregate.h"
+#include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/verbs/event_cache.h"
 #include "api/server/verbs/list_pieces.h"
@@ -21,6 +22,7 @@
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
 #include "base/rand.h"
+#include "net/http_guard.h"
 
 bool api_peer_is_master(const struct tls_peer *peer)
 {
@@ -33,19 +35,33 @@ bool api_peer_is_master(const struct tls_peer *peer)
 	return false;
 }
 
+static bool is_authenticated(struct api_request *r)
+{
+	scoped_err struct err *e = api_authenticate(r);
+
+	return e == NULL && !user_in_group(&r->user, "system:unauthenticated");
+}
+
 /* gRPC's reflection and health services have no authorization, so anonymous callers are refused
- * here. State checks its callers itself, and the CA's certificates are public. */
-static bool is_call_allowed(struct api_server *s, struct http_exchange *x)
+ * here. State checks its callers itself, and the CA's certificates are public. Only agents send large
+ * messages. */
+static void serve_call(struct api_server *s, struct http_exchange *x)
 {
 	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena };
-	struct err *e;
 
 	if (bytes_has_prefix(x->path, BYTES_STR("/tripod.v1.State/")) ||
-	    bytes_eq(x->path, BYTES_STR("/tripod.v1.Join/Authority")))
-		return true;
-	e = api_authenticate(&r);
-	err_free(e);
-	return e == NULL && !user_in_group(&r.user, "system:unauthenticated");
+	    bytes_eq(x->path, BYTES_STR("/tripod.v1.Join/Authority"))) {
+		grpc_serve_limited(s->grpc, x, (size_t)LIMIT_GRPC_API_MESSAGE_BYTES);
+	} else if (!is_authenticated(&r)) {
+		/* gRPC clients see UNAUTHENTICATED. */
+		http_reply(x, 401, "text/plain", BYTES_STR("Unauthorized\n"));
+	} else if (bytes_has_prefix(x->path, BYTES_STR("/tripod.v1.Agent/")) &&
+		   (user_node_name(&r.user) != NULL || user_in_group(&r.user, "system:masters"))) {
+		http_claim(x, HTTP_READER_PATIENT);
+		grpc_serve(s->grpc, x);
+	} else {
+		grpc_serve_limited(s->grpc, x, (size_t)LIMIT_GRPC_API_MESSAGE_BYTES);
+	}
 }
 
 /* The id by which a client finds its request in an audit log: taken from the request, else
@@ -67,11 +83,8 @@ static void on_request(void *data, struct http_exchange *x)
 		set_audit_id(x);
 	if (x->conn == NULL)
 		api_request_begin(s, x);
-	else if (grpc_is_call(x) && !is_call_allowed(s, x))
-		http_reply(x, 401, "text/plain",
-			   BYTES_STR("Unauthorized\n")); /* gRPC clients see UNAUTHENTICATED. */
 	else if (grpc_is_call(x))
-		grpc_serve(s->grpc, x);
+		serve_call(s, x);
 	else if (!api_health_serve(s, x) && !dashboard_allow_masters(s, x) &&
 		 !dashboard_serve(s, x))
 		api_request_begin(s, x);
@@ -124,6 +137,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 		.no_listener = config->local_only,
 		.on_request = on_request,
 		.is_streamed = is_streamed,
+		.claims = true,
 		.data = s,
 		.too_large_json = s->too_large,
 		.name = config->local_only ? "local" : "api",
@@ -185,7 +199,7 @@ void api_server_end(struct api_server *s)
 	while (map_next(&s->hashes, &at, &name, &hash))
 		free(hash);
 	map_deinit(&s->hashes);
-	map_deinit(&s->watchers);
+	flow_deinit(&s->flow);
 	if (s->config.kinds == NULL)
 		custom_kinds_free(s->kinds);
 	list_pieces_free(s->pieces);

@@ -17,12 +17,11 @@ struct api_server {
 	struct grpc_server *grpc;
 	void (*closed)(void *data);
 	void *closed_data;
-	struct list sessions;                            /* Agent sessions. (session.c) */
-	struct splices splices;                          /* Upgraded connections. */
-	struct list watch_sockets;                       /* Watches over a WebSocket. (watch.c) */
-	int64_t reads[FLOW_LEVELS], writes[FLOW_LEVELS]; /* In flight. (flow.c) */
-	struct map watchers;                             /* Users with open watches. (flow.c) */
-	uint64_t requests;                               /* Alive: some outlive their exchange. */
+	struct list sessions;      /* Agent sessions. (session.c) */
+	struct splices splices;    /* Upgraded connections. */
+	struct list watch_sockets; /* Watches over a WebSocket. (watch.c) */
+	struct flow flow;
+	uint64_t requests; /* Alive: some outlive their exchange. */
 	/* The listener is closed; the last request frees the server. */
 	bool closing;
 	struct list documents; /* Created at first use. (documents.c) */
@@ -36,11 +35,10 @@ struct api_server {
 	struct policies *policies[2];
 	/* Latest validating and mutating webhooks. (webhook/set.c) */
 	struct webhooks *webhooks[2];
-	int64_t webhook_requests; /* Requests that wait for webhooks. */
-	struct list calls;        /* Calls of webhooks in flight. (webhook/call.c) */
-	struct map backends;      /* Aggregated API servers. (aggregate/backend.c) */
-	struct list converters;   /* Conversions in flight. (webhook/convert.c) */
-	struct http_pool pool;    /* Idle connections to webhooks and aggregated API servers. */
+	struct list calls;      /* Calls of webhooks in flight. (webhook/call.c) */
+	struct map backends;    /* Aggregated API servers. (aggregate/backend.c) */
+	struct list converters; /* Conversions in flight. (webhook/convert.c) */
+	struct http_pool pool;  /* Idle connections to webhooks and aggregated API servers. */
 };
 
 /* Serves health and version paths; false = not such a path. (health.c) */

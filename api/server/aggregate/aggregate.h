@@ -29,7 +29,6 @@ struct backend {
 	struct tls *tls;
 	struct err *invalid; /* Why there is no `tls`, such as a malformed caBundle. */
 	uint64_t opened_ms;
-	int64_t requests; /* In progress. */
 	struct arena arena;
 };
 /* Finds the other server that provides what a path names, in this member's memory. Returns a

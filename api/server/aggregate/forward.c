@@ -59,7 +59,6 @@ static void end_forwarding(struct forwarding *f)
 	if (f->full && r->x != NULL)
 		http_resume(r->x);
 	loop_timer_stop(&f->deadline);
-	f->backend->requests--;
 	backend_unref(f->backend);
 	request_unref(r);
 }
@@ -392,7 +391,6 @@ static void begin_forwarding(struct api_request *r, struct backend *b)
 
 	f->r = request_ref(r);
 	f->backend = b;
-	b->requests++;
 	r->stream = f;
 	r->on_writable = on_client_writable;
 	r->on_gone = on_client_gone;
@@ -420,11 +418,9 @@ bool aggregate_take(struct api_request *r)
 		respond_text(r, 503, "service unavailable");
 	} else if (b->invalid != NULL) {
 		respond_text(r, 500, b->invalid->message);
-	} else if (b->requests >= LIMIT_AGGREGATED_REQUESTS) {
-		respond_error(r, status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-					    "Too many requests to the server of %s, please try "
-					    "again later.",
-					    b->name));
+	} else if (!flow_take(r, arena_printf(r->a, "apiservice %s", b->name),
+			      LIMIT_AGGREGATED_REQUESTS, &r->flow.stream)) {
+		respond_error(r, flow_error("Too many requests to the server of %s", b->name));
 	} else {
 		begin_forwarding(r, b);
 		return true;

@@ -160,17 +160,6 @@ static void on_part(const struct http_observer *o, struct bytes part)
 
 /* ---- the request ---- */
 
-static bool is_stream(const struct attributes *at)
-{
-	static const char *const streams[] = { "attach", "exec", "log", "portforward", "proxy" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(streams); i++) {
-		if (strcmp(at->subresource, streams[i]) == 0)
-			return true;
-	}
-	return strcmp(at->verb, "watch") == 0;
-}
-
 static void add_address(struct arena *a, struct value *list, struct bytes text)
 {
 	char *copy = arena_text(a, bytes_trim(text, " "));
@@ -240,7 +229,7 @@ void audit_request_begin(struct api_request *r, bool authenticated)
 	a->r = r;
 	a->choice = choice;
 	a->authenticated = authenticated;
-	a->streams = is_stream(&r->at);
+	a->streams = attributes_long_running(&r->at);
 	a->event = (struct audit_event){
 		.level = choice.level,
 		.id = read_id(r),

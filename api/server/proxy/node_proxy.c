@@ -23,6 +23,7 @@
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
+#include "base/limits.h"
 #include "net/http_client.h"
 #include "net/tls.h"
 
@@ -431,6 +432,18 @@ static void redirect_to_slash(struct api_request *r)
 	http_respond(r->x, 301, &location, 1, true);
 }
 
+/* The agent refuses streams beyond its limit, whoever has opened them. */
+static struct err *take_stream(struct node_proxy *p)
+{
+	struct api_request *r = p->r;
+	const char *node = p->target.pod.pod != NULL ? p->target.pod.node : p->target.host;
+
+	if (node == NULL || flow_take(r, arena_printf(r->a, "node %s", node), LIMIT_SERVER_STREAMS,
+				      &r->flow.stream))
+		return NULL;
+	return flow_error("Too many streams to node %s", node);
+}
+
 static struct err *connect_target(struct node_proxy *p)
 {
 	struct api_request *r = p->r;
@@ -441,6 +454,7 @@ static struct err *connect_target(struct node_proxy *p)
 		end_proxy(p);
 		return NULL;
 	}
+	TRY(take_stream(p));
 	if (p->target.pod.pod != NULL)
 		return connect_pod(p);
 	if (p->target.host == NULL) { /* The log of a pod without a node is empty. */

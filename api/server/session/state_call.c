@@ -95,6 +95,7 @@ static struct err *check_request(struct api_request *r)
 	TRY(api_impersonate(r));
 	TRY(flow_enter(r));
 	TRY(api_check_authorized(r));
+	request_claim(r);
 	TRY(find_kind(r));
 	return check_name(r);
 }
@@ -116,6 +117,7 @@ struct state_call *state_call_begin(struct grpc_call *call, const char *verb,
 	r->server = server_of(call);
 	r->x = call->exchange;
 	r->loop = call->loop;
+	r->flow.source = conn_source(call->exchange->conn);
 	r->refs = 1;
 	/* Released by request_unref: a closing server waits for its requests. */
 	r->server->requests++;
@@ -144,7 +146,6 @@ void state_call_done(struct grpc_call *call)
 	if (c == NULL)
 		return;
 	call->data = NULL;
-	flow_leave(&c->r);
 	c->call = NULL;
 	c->r.x = NULL;
 	if (c->cleanup != NULL)

@@ -23,7 +23,6 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/server/custom_kinds.h"
-#include "api/server/flow.h"
 #include "api/server/local.h"
 #include "api/server/negotiate.h"
 #include "api/server/verbs/list_pieces.h"
@@ -55,10 +54,6 @@ static void watch_end(struct watch *w)
 		store_kv_unref(w->initial[w->initial_at]);
 	arena_deinit(&w->initial_arena);
 	buf_deinit(&w->out);
-	if (w->watcher != NULL) {
-		r->watcher = w->watcher;
-		flow_leave(r);
-	}
 	w->ended = true;
 	r->stream = NULL;
 	request_unref(r);
@@ -484,9 +479,6 @@ static bool open_stream(struct watch *w)
 	request_ref(r);
 	r->answered = true;
 	list_push_back(&r->server->watch_sockets, &w->open);
-	/* The exchange ends with the upgrade, but the watch still counts for flow control. */
-	w->watcher = r->watcher;
-	r->watcher = NULL;
 	return true;
 }
 

@@ -40,7 +40,6 @@ struct watch {
 	int64_t start;            /* 0 = begin with the initial state. */
 	struct websocket *socket; /* NULL: events are the response body. */
 	struct list open;         /* In the server's watch_sockets. */
-	struct watcher *watcher;  /* For flow control, after the exchange has ended. */
 	bool ended;
 	bool streaming;     /* The header was sent. */
 	bool mark_initial;  /* Send a bookmark after the initial events. */

@@ -212,5 +212,8 @@ bool watch_send_output(struct watch *w)
 		writable = http_write(w->r->x, buf_bytes(&w->out));
 	buf_deinit(&w->out); /* Most watches wait for a long time now. */
 	w->blocked = !writable;
+	/* The client resumes from the last event that it has read. */
+	if (!writable && !request_count_bytes(w->r, 0))
+		http_abort(w->r->x);
 	return writable;
 }

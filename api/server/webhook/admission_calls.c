@@ -30,6 +30,7 @@ struct review_call {
 	webhook_done *done;
 	struct err *convert_error; /* From the conversion to the webhook's version. */
 	struct value patch;        /* From the response. */
+	struct flow_hold place;
 	char uid[RAND_UUID_LEN];
 };
 
@@ -41,6 +42,7 @@ struct webhook_run {
 	struct value ns;
 	uint64_t until_ms; /* Deadline of all calls together. */
 	struct loop_later later;
+	struct flow_hold waiting;
 	void (*done)(void *data, bool again, struct err *e);
 	void *data;
 	/* State of mutating webhooks. */
@@ -233,7 +235,7 @@ static void end_round(struct webhook_run *run, struct err *e)
 {
 	bool again = run->wanted == WANTED_MUTATION;
 
-	run->r->server->webhook_requests--;
+	flow_give_back(&run->waiting);
 	run->wanted = WANTED_NOTHING;
 	run->passes += again;
 	run->done(run->data, again, e);
@@ -326,20 +328,21 @@ static struct err *call_webhook(struct review_call *q, webhook_done *done, bool 
 	if (r->x == NULL)
 		return err_new(ERR_CANCELED, "the client disconnected while webhooks were called");
 	TRY(check_dry_run(run, q->webhook));
-	if (q->webhook->calls >= LIMIT_WEBHOOK_CALLS)
-		return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-				  "Too many requests wait for admission webhook \"%s\", please "
-				  "try again later.",
-				  q->webhook->name);
 	if (webhook_review_version(q->webhook) == NULL)
 		return apply_failure_policy(
 			run, q->webhook,
 			err_new(ERR_INVALID,
 				"could not create admission objects: webhook does not "
 				"accept known AdmissionReview versions (v1, v1beta1)"));
+	if (!flow_take(r, arena_printf(r->a, "webhook %s", q->webhook->name), LIMIT_WEBHOOK_CALLS,
+		       &q->place))
+		return flow_error("Too many requests wait for admission webhook \"%s\"",
+				  q->webhook->name);
 	q->done = done;
 	e = send_review(q);
 	*ret_waits = e == NULL;
+	if (e != NULL)
+		flow_give_back(&q->place);
 	return e == NULL ? NULL : apply_failure_policy(run, q->webhook, e);
 }
 
@@ -361,6 +364,7 @@ static struct err *read_response(struct review_call *q, int status, struct bytes
 {
 	struct api_request *r = q->run->r;
 
+	flow_give_back(&q->place);
 	*ret = (struct webhook_response){ .patch = value_null() };
 	if (q->convert_error != NULL)
 		return conversion_error(q);
@@ -506,11 +510,8 @@ static void on_begin(struct loop_later *later)
 	struct webhook_run *run = container_of(later, struct webhook_run, later);
 	struct api_request *r = run->r;
 
-	if (r->server->webhook_requests > LIMIT_WEBHOOK_REQUESTS && !r->server->config.unlimited) {
-		end_round(run,
-			  status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-				     "Too many requests wait for admission webhooks, please try "
-				     "again later."));
+	if (!flow_take(r, "webhooks", LIMIT_WEBHOOK_REQUESTS, &run->waiting)) {
+		end_round(run, flow_error("Too many requests wait for admission webhooks"));
 	} else if (run->wanted == WANTED_VALIDATION) {
 		call_all(run);
 	} else {
@@ -526,7 +527,6 @@ void webhooks_call(struct api_request *r, void (*done)(void *data, bool again, s
 	struct webhook_run *run = r->webhooks;
 
 	flow_leave(r);
-	r->server->webhook_requests++;
 	if (run->until_ms == 0)
 		run->until_ms = loop_now_ms(r->loop) + (uint64_t)LIMIT_WEBHOOKS_MS;
 	run->done = done;

@@ -29,6 +29,7 @@ struct conversion {
 	struct converter *converter;
 	struct list link;
 	struct loop_later later;
+	struct flow_hold waiting;
 	struct arena arena;      /* Holds the objects of the current call. */
 	struct value *originals; /* Their kind, apiVersion and metadata. */
 	size_t *places;          /* Indexes in kvs. */

@@ -207,7 +207,7 @@ static void finish_conversion(struct conversion *c, struct err *e)
 
 	converter_unref(c->converter);
 	arena_deinit(&c->arena);
-	r->server->webhook_requests--;
+	flow_give_back(&c->waiting);
 	c->done(c, e);
 	request_unref(r);
 }
@@ -341,13 +341,9 @@ static struct err *call_webhook(struct conversion *c, struct bytes objects)
 static void on_start(struct loop_later *later)
 {
 	struct conversion *c = container_of(later, struct conversion, later);
-	struct api_server *s = c->r->server;
 
-	if (s->webhook_requests > LIMIT_WEBHOOK_REQUESTS && !s->config.unlimited) {
-		finish_conversion(
-			c, status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-				      "Too many requests wait for webhooks, please try again "
-				      "later."));
+	if (!flow_take(c->r, "webhooks", LIMIT_WEBHOOK_REQUESTS, &c->waiting)) {
+		finish_conversion(c, flow_error("Too many requests wait for webhooks"));
 		return;
 	}
 	c->converter = converter_ref(c->r);
@@ -366,9 +362,8 @@ void conversion_begin(struct conversion *c)
 
 	/* As for admission webhooks, a waiting request does not count towards the limits of
 	 * flow.c. */
-	if (r->watcher == NULL)
-		flow_leave(r);
-	r->server->webhook_requests++;
+	flow_leave(r);
+	c->waiting = (struct flow_hold){ 0 };
 	c->converter = NULL;
 	c->at = c->batch_count = 0;
 	c->until_ms = loop_now_ms(r->loop) + (uint64_t)LIMIT_WEBHOOKS_MS;

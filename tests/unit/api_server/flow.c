@@ -28,14 +28,14 @@ static struct api_request **start_requests(struct fixture *f, const char *user, 
 static void end_requests(struct api_request **all, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		flow_leave(all[i]);
+		flow_release(all[i]);
 }
 
 static void check_refused(struct api_request *r, const char *text)
 {
 	CHECK_ERR_TEXT(flow_enter(r), ERR_TOO_MANY_REQUESTS, text);
 	/* Called for every request, also for refused ones: releases nothing here. */
-	flow_leave(r);
+	flow_release(r);
 }
 
 TEST(flow, reads_and_writes_have_separate_limits)
@@ -44,14 +44,15 @@ TEST(flow, reads_and_writes_have_separate_limits)
 	struct api_request **writes;
 
 	fixture_open(&f);
-	writes = start_requests(&f, "jo", "create", LIMIT_API_WRITES);
+	writes = start_requests(&f, "jo", "create", LIMIT_API_WRITES / 2);
 	check_refused(request_by(&f, "jo", "update"), "Too many requests, please try again later.");
 	end_requests(start_requests(&f, "jo", "list", 1), 1);
 	end_requests(writes, 1);
 	end_requests(start_requests(&f, "jo", "delete", 1), 1);
-	end_requests(writes + 1, LIMIT_API_WRITES - 1);
-	CHECK_INT(f.server.writes[FLOW_USERS], 0);
-	CHECK_INT(f.server.reads[FLOW_USERS], 0);
+	end_requests(writes + 1, LIMIT_API_WRITES / 2 - 1);
+	CHECK_INT(f.server.flow.writes[FLOW_USERS].used, 0);
+	CHECK_INT(f.server.flow.reads[FLOW_USERS].used, 0);
+	flow_deinit(&f.server.flow);
 	fixture_close(&f);
 }
 
@@ -74,7 +75,7 @@ TEST(flow, users_nodes_and_the_health_of_nodes_have_separate_limits)
 
 	fixture_open(&f);
 	for (enum flow_level full = 0; full < FLOW_LEVELS; full++) {
-		f.server.writes[full] = LIMIT_API_WRITES;
+		f.server.flow.writes[full].used = LIMIT_API_WRITES;
 		for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 			struct api_request *r = request_of(&f, cases[i].user, cases[i].groups);
 
@@ -85,12 +86,13 @@ TEST(flow, users_nodes_and_the_health_of_nodes_have_separate_limits)
 				continue;
 			}
 			CHECK_OK(flow_enter(r));
-			CHECK_INT(f.server.writes[cases[i].level], 1);
-			flow_leave(r);
-			CHECK_INT(f.server.writes[cases[i].level], 0);
+			CHECK_INT(f.server.flow.writes[cases[i].level].used, 1);
+			flow_release(r);
+			CHECK_INT(f.server.flow.writes[cases[i].level].used, 0);
 		}
-		f.server.writes[full] = 0;
+		f.server.flow.writes[full].used = 0;
 	}
+	flow_deinit(&f.server.flow);
 	fixture_close(&f);
 }
 
@@ -112,8 +114,8 @@ TEST(flow, watches_are_limited_for_each_user)
 	end_requests(watches, 1);
 	end_requests(start_requests(&f, "jo", "watch", 1), 1);
 	end_requests(watches + 1, LIMIT_API_USER_WATCHES - 1);
-	CHECK_INT(f.server.watchers.count, 0);
-	map_deinit(&f.server.watchers);
+	CHECK_INT(f.server.flow.watches.shares.count, 0);
+	flow_deinit(&f.server.flow);
 	fixture_close(&f);
 }
 
@@ -127,6 +129,97 @@ TEST(flow, administrators_on_the_local_socket_are_never_refused)
 		     LIMIT_API_WRITES + 1);
 	end_requests(start_requests(&f, "jo", "watch", LIMIT_API_USER_WATCHES + 1),
 		     LIMIT_API_USER_WATCHES + 1);
-	map_deinit(&f.server.watchers);
+	flow_deinit(&f.server.flow);
+	fixture_close(&f);
+}
+
+/* Starts requests until one is refused, and leaves them in *all. Returns their number. */
+static size_t fill_share(struct fixture *f, struct buf *all, const char *user, const char *group,
+			 uint64_t source)
+{
+	for (size_t n = 0; n < 5000; n++) {
+		struct api_request *r = request_of(f, user, (const char *const[]){ group, NULL });
+		scoped_err struct err *e = NULL;
+
+		r->flow.source = source;
+		e = flow_enter(r);
+		if (e != NULL)
+			return n;
+		buf_add(all, &r, sizeof(struct api_request *));
+	}
+	return 5000;
+}
+
+TEST(flow, a_user_gets_half_of_what_the_others_leave)
+{
+	scoped_buf all = { 0 };
+	struct fixture f;
+
+	fixture_open(&f);
+	CHECK_INT(fill_share(&f, &all, "system:anonymous", "system:unauthenticated", 1), 25);
+	CHECK_INT(fill_share(&f, &all, "system:anonymous", "system:unauthenticated", 2), 13);
+	CHECK_INT(fill_share(&f, &all, "jo", NULL, 1), 400);
+	CHECK_INT(fill_share(&f, &all, "jo", NULL, 2), 0);
+	CHECK_INT(fill_share(&f, &all, "al", NULL, 1), 200);
+	CHECK_INT(fill_share(&f, &all, "root", "system:masters", 1), 5000);
+	CHECK_INT(fill_share(&f, &all, "mo", NULL, 1), 100);
+	end_requests((void *)all.data, all.len / sizeof(struct api_request *));
+	CHECK_INT(f.server.flow.reads[FLOW_USERS].shares.count, 0);
+	flow_deinit(&f.server.flow);
+	fixture_close(&f);
+}
+
+TEST(flow, bytes_are_shared_like_places)
+{
+	const size_t quarter = LIMIT_API_BYTES / 4;
+	struct api_request **jo, **al;
+	struct fixture f;
+
+	fixture_open(&f);
+	jo = start_requests(&f, "jo", "create", 3);
+	al = start_requests(&f, "al", "create", 2);
+	CHECK(flow_hold_bytes(jo[0], quarter));
+	CHECK(flow_hold_bytes(jo[1], quarter));
+	CHECK(!flow_hold_bytes(jo[2], 1 << 20));
+	CHECK(flow_hold_bytes(jo[2], 0));
+	CHECK(flow_hold_bytes(al[0], quarter / 2));
+	CHECK(flow_hold_bytes(al[1], quarter / 4));
+	/* What is free has shrunk, so even small requests of the first user have to wait. */
+	CHECK(!flow_hold_bytes(jo[2], 0));
+	end_requests(jo, 2);
+	/* Its only large request may have any size; when nothing is free, only small ones pass. */
+	CHECK(flow_hold_bytes(jo[2], 4 * quarter));
+	end_requests(al + 1, 1);
+	CHECK(flow_hold_bytes(jo[2], 5 * quarter));
+	CHECK(!flow_hold_bytes(al[0], 1 << 20));
+	CHECK(flow_hold_bytes(al[0], 1000));
+	end_requests(al, 1);
+	end_requests(jo + 2, 1);
+	CHECK_INT(f.server.flow.bytes[FLOW_USERS].used, 0);
+	flow_deinit(&f.server.flow);
+	fixture_close(&f);
+}
+
+TEST(flow, places_at_other_servers_are_shared_and_also_bound_administrators)
+{
+	struct flow_hold holds[6] = { 0 };
+	struct api_request *jo, *root;
+	struct fixture f;
+
+	fixture_open(&f);
+	jo = start_requests(&f, "jo", "create", 1)[0];
+	root = request_of(&f, "root", (const char *const[]){ "system:masters", NULL });
+	CHECK_OK(flow_enter(root));
+	CHECK(flow_take(jo, "a", 4, &holds[0]) && flow_take(jo, "a", 4, &holds[1]));
+	CHECK(!flow_take(jo, "a", 4, &holds[2]));
+	CHECK(flow_take(jo, "b", 4, &holds[2]));
+	CHECK(flow_take(root, "a", 4, &holds[3]) && flow_take(root, "a", 4, &holds[4]));
+	CHECK(!flow_take(root, "a", 4, &holds[5]));
+	for (size_t i = 0; i < ARRAY_SIZE(holds); i++)
+		flow_give_back(&holds[i]);
+	CHECK_INT(f.server.flow.named.count, 0);
+	flow_release(jo);
+	flow_release(root);
+	flow_deinit(&f.server.flow);
 	fixture_close(&f);
 }

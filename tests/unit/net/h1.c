@@ -883,15 +883,15 @@ TEST(h1, one_client_address_cannot_use_all_connections)
 
 	http_fixture_open(&f);
 	busy = connect_from(&f, INADDR_LOOPBACK);
-	exchange_text(busy, "/hold", NULL);
+	exchange_text(busy, "/claim", NULL);
 	wait_for(&f.requests, 1);
 	for (int i = 0; i < 3; i++) {
 		idle[i] = connect_from(&f, INADDR_LOOPBACK);
 		exchange_text(idle[i], "/hello", "hello");
 	}
 	check_closed(idle[0]); /* It was idle the longest when the fourth came. */
-	exchange_text(idle[1], "/hold", NULL);
-	exchange_text(idle[2], "/hold", NULL);
+	exchange_text(idle[1], "/claim", NULL);
+	exchange_text(idle[2], "/claim", NULL);
 	wait_for(&f.requests, 6);
 	check_closed(connect_from(&f, INADDR_LOOPBACK)); /* None is idle. */
 	other = connect_from(&f, INADDR_LOOPBACK + 1);
@@ -904,6 +904,27 @@ TEST(h1, one_client_address_cannot_use_all_connections)
 	close(busy);
 	close(idle[1]);
 	close(idle[2]);
+	http_fixture_close(&f);
+}
+
+TEST(h1, the_connection_of_an_unclaimed_request_makes_room)
+{
+	struct http_fixture f = { .config.listener.max_connections = 4 };
+	int fds[4];
+
+	http_fixture_open(&f);
+	for (int i = 0; i < 3; i++) {
+		fds[i] = connect_from(&f, INADDR_LOOPBACK);
+		exchange_text(fds[i], i == 0 ? "/claim" : "/hold", NULL);
+		wait_for(&f.requests, i + 1);
+	}
+	fds[3] = connect_from(&f, INADDR_LOOPBACK);
+	exchange_text(fds[3], "/hello", "hello");
+	check_closed(fds[1]);
+	close(fds[0]);
+	close(fds[2]);
+	close(fds[3]);
+	f.grace_ms = 1;
 	http_fixture_close(&f);
 }
 

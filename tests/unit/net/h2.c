@@ -308,12 +308,36 @@ TEST(h2, too_many_or_too_large_headers_reset_the_stream)
 	for (size_t i = 2; i < 20; i++)
 		many[i] = many[0];
 	h2_client_request(&c, "GET", "/hello", many, 20, none, false);
-	h2_client_request(&c, "GET", "/hello", many, 10, none, false);
+	h2_client_request(&c, "GET", "/hello", many, 3, none, false);
 	h2_client_wait_closed(&c, 3);
 	CHECK_INT(c.streams[0].error_code, NGHTTP2_ENHANCE_YOUR_CALM);
 	CHECK_INT(c.streams[1].error_code, NGHTTP2_ENHANCE_YOUR_CALM);
 	CHECK_INT(c.streams[2].status, 200);
 	CHECK_INT(f.requests, 1);
+	free(large);
+	h2_client_close(&c);
+	http_fixture_close(&f);
+}
+
+TEST(h2, references_do_not_multiply_a_header)
+{
+	struct http_fixture f = { 0 };
+	struct h2_client c;
+	nghttp2_nv many[15];
+	uint8_t *large = mem_alloc(50000);
+
+	memset(large, 'a', 50000);
+	for (size_t i = 0; i < ARRAY_SIZE(many); i++)
+		many[i] = (nghttp2_nv){ (uint8_t *)"x-a", large, 3, 2900, 0 };
+	http_fixture_open(&f);
+	h2_client_open(&c, &f, NULL, 0);
+	h2_client_request(&c, "GET", "/hello", many, ARRAY_SIZE(many), none, false);
+	/* As large, but sent in full, with CONTINUATION. */
+	many[0].valuelen = 50000;
+	h2_client_request(&c, "GET", "/hello", many, 1, none, false);
+	h2_client_wait_closed(&c, 2);
+	CHECK_INT(c.streams[0].error_code, NGHTTP2_ENHANCE_YOUR_CALM);
+	CHECK_INT(c.streams[1].status, 200);
 	free(large);
 	h2_client_close(&c);
 	http_fixture_close(&f);

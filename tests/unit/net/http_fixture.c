@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/metrics.h"
+#include "net/http_guard.h"
 
 /* State of a handler, in the arena of its exchange. */
 struct job {
@@ -266,6 +267,8 @@ static void route(struct job *j, struct http_exchange *x)
 		inject(x);
 	} else if (path_is(x, "/short")) {
 		cut_short(x);
+	} else if (path_is(x, "/claim")) {
+		http_claim(x, HTTP_READER_PATIENT);
 	} else if (path_is(x, "/metrics")) {
 		reply_metrics(x);
 	} else if (!path_is(x, "/hold") && !path_is(x, "/sum") && !path_is(x, "/stutter")) {

@@ -7,6 +7,7 @@
  *   /echo      sends the body back as it comes     /size/N    N bytes of a pattern, pulled
  *   /sum       "<bytes> <hash>" of the body        /blob/N    the same from one blob
  *   /hold      never answers                       /stream    header and "part", then nothing
+ *   /claim     the same, and claims the exchange
  *   /drop      aborts before, /cut aborts in the answer
  *   /refuse    401 at once, whatever the body      /trailers  "body" and a trailer
  *   /pause     takes the body only after a while, like /sum
