@@ -49,26 +49,22 @@ static bool layer_hides(int layer, const char *path)
 	return false;
 }
 
-bool image_below_look(const struct image_below *b, const char *path, struct stat *ret_st,
-		      char ret_link[IMAGE_PATH_MAX])
+int image_below_open(const struct image_below *b, const char *path, char ret_link[IMAGE_PATH_MAX])
 {
-	ret_link[0] = '\0';
-	for (size_t i = 0; i < b->count; i++) {
-		scoped_fd fd = image_open_in(b->layers[i], path, O_PATH | O_NOFOLLOW);
-		ssize_t n;
+	struct stat st;
+	int fd = -1;
+	ssize_t n;
 
-		if (fd < 0) {
-			if (layer_hides(b->layers[i], path))
-				return false;
-			continue;
-		}
-		if (fstat(fd, ret_st) != 0)
-			return false;
-		if (!S_ISLNK(ret_st->st_mode))
-			return S_ISDIR(ret_st->st_mode);
-		n = readlinkat(fd, "", ret_link, IMAGE_PATH_MAX - 1);
-		ret_link[max(n, 0)] = '\0';
-		return n > 0;
+	ret_link[0] = '\0';
+	for (size_t i = 0; fd < 0 && i < b->count; i++) {
+		fd = image_open_in(b->layers[i], path, O_PATH | O_NOFOLLOW);
+		if (fd < 0 && layer_hides(b->layers[i], path))
+			break;
 	}
-	return false;
+	if (fd < 0 || (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)))
+		return fd;
+	n = readlinkat(fd, "", ret_link, IMAGE_PATH_MAX - 1);
+	ret_link[max(n, 0)] = '\0';
+	close(fd);
+	return -1;
 }

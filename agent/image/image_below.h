@@ -20,8 +20,7 @@ struct image_below {
 int image_open_in(int directory, const char *path, uint64_t flags);
 
 /* Looks up a directory or symbolic link. `path` must have no links before its last component.
- * Returns false if there is neither, or a whiteout hides it. link: "" for a directory. */
-bool image_below_look(const struct image_below *b, const char *path, struct stat *ret_st,
-		      char ret_link[IMAGE_PATH_MAX]);
+ * Returns the directory (O_PATH), otherwise -1. link: the target of a link, otherwise "". */
+int image_below_open(const struct image_below *b, const char *path, char ret_link[IMAGE_PATH_MAX]);
 
 #endif

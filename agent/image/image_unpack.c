@@ -9,8 +9,8 @@
  * end mark.
  *
  * Layers are not trusted. Every path is opened below the directory by openat2 with RESOLVE_IN_ROOT,
- * as in a chroot, so that absolute names and symbolic links cannot leave it; names with ".." are
- * rejected. Hard links must refer to an entry of the same layer.
+ * as in a chroot, so that absolute names and symbolic links cannot leave it; ".." at the top
+ * stays there. Hard links must refer to an entry of the same layer.
  *
  * Whiteouts are converted to those of overlayfs: ".wh.x" to a character device 0/0 named x,
  * ".wh..wh..opq" to the attribute trusted.overlay.opaque of its directory (OCI image-spec,
@@ -29,16 +29,17 @@
 #include <unistd.h>
 
 #include "agent/disk/remove.h"
+#include "agent/image/image_attributes.h"
 #include "agent/image/image_library.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 
 #define CHUNK_BYTES  (256 * 1024)
-#define XATTR_MAX    65536
 #define PATH_BYTES   IMAGE_PATH_MAX
 #define LINKS_MAX    40
 #define DIGEST_BYTES 32
 #define WHITEOUT     ".wh."
+#define TAR_BLOCK    512
 
 struct unpack {
 	const struct archive_library *lib;
@@ -49,6 +50,7 @@ struct unpack {
 	const bool *cancel;
 	uint8_t *chunk;
 	struct err *read_error;
+	bool ended; /* The whole tar has been read. */
 	int64_t bytes, entries;
 	int64_t file_bytes; /* Includes the holes of sparse files, which are not part of the tar. */
 };
@@ -64,8 +66,18 @@ static struct err *entry_error(const char *what, const char *path)
 static la_ssize_t read_tar(struct archive *tar, void *data, const void **ret)
 {
 	struct unpack *u = data;
-	la_ssize_t n = u->lib->archive_read_data(u->raw, u->chunk, CHUNK_BYTES);
+	la_ssize_t n;
 
+	*ret = u->chunk;
+	if (u->ended)
+		return 0;
+	n = u->lib->archive_read_data(u->raw, u->chunk, CHUNK_BYTES);
+	if (n == 0) {
+		/* Some builders end with the last byte of a file, which Go accepts. */
+		u->ended = true;
+		memset(u->chunk, 0, TAR_BLOCK);
+		return u->bytes < TAR_BLOCK ? 0 : (la_ssize_t)(-u->bytes & (TAR_BLOCK - 1));
+	}
 	if (n < 0) {
 		u->read_error = err_new(ERR_BAD_REQUEST, "cannot decompress the layer: %s",
 					u->lib->archive_error_string(u->raw));
@@ -78,7 +90,6 @@ static la_ssize_t read_tar(struct archive *tar, void *data, const void **ret)
 		return -1;
 	}
 	EVP_DigestUpdate(u->hash, u->chunk, (size_t)n);
-	*ret = u->chunk;
 	return n;
 }
 
@@ -102,7 +113,7 @@ static int open_in(const struct unpack *u, const char *path, uint64_t flags)
 	return image_open_in(u->root, path, flags);
 }
 
-/* Converts "./a//b/" to "a/b". Rejects "..", which no valid archive contains. */
+/* Converts "./a//b/", "a/c/../b" and "../a/b" to "a/b". */
 static struct err *clean_path(const char *path, char out[PATH_BYTES])
 {
 	size_t len = 0;
@@ -112,13 +123,13 @@ static struct err *clean_path(const char *path, char out[PATH_BYTES])
 	while (*path != '\0') {
 		size_t n = strcspn(path, "/");
 
-		if (n == 2 && strncmp(path, "..", 2) == 0)
-			return err_new(ERR_BAD_REQUEST,
-				       "an entry of the layer is outside its directory");
 		if (n > 255 || len + n + 2 > PATH_BYTES)
 			return err_new(ERR_BAD_REQUEST,
 				       "an entry of the layer has too long a name");
-		if (n > 0 && !(n == 1 && path[0] == '.')) {
+		if (n == 2 && strncmp(path, "..", 2) == 0) {
+			while (len > 0 && out[--len] != '/')
+				;
+		} else if (n > 0 && !(n == 1 && path[0] == '.')) {
 			if (len > 0)
 				out[len++] = '/';
 			memcpy(out + len, path, n);
@@ -131,22 +142,27 @@ static struct err *clean_path(const char *path, char out[PATH_BYTES])
 	return NULL;
 }
 
-/* A directory that the archive does not contain gets the attributes that it has in lower layers,
- * so that /tmp remains writable for everyone. */
-static struct err *make_dir(struct unpack *u, const char *in, const char *name,
-			    const struct stat *below)
+/* Undoes the change of a directory's time by an entry in it. */
+static void restore_time(int directory, const struct stat *before)
+{
+	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, before->st_mtim };
+
+	utimensat(directory, ".", times, 0);
+}
+
+/* A directory that the archive does not contain gets the attributes that it has in lower layers
+ * (below; -1 = none), so that /tmp remains writable for everyone. */
+static struct err *make_dir(struct unpack *u, const char *in, const char *name, int below)
 {
 	scoped_fd parent = open_in(u, in, O_PATH | O_DIRECTORY);
-	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, below->st_mtim };
+	struct stat st;
 
-	if (parent < 0 || mkdirat(parent, name, 0755) != 0)
+	if (parent < 0 || fstat(parent, &st) != 0 || mkdirat(parent, name, 0755) != 0 ||
+	    fchmodat(parent, name, 0755, 0) != 0)
 		return entry_error("create the directory", name);
-	if (below->st_nlink == 0)
-		return NULL;
-	if (fchownat(parent, name, below->st_uid, below->st_gid, AT_SYMLINK_NOFOLLOW) != 0 ||
-	    fchmodat(parent, name, below->st_mode & 07777, 0) != 0)
-		return entry_error("set the mode of", name);
-	utimensat(parent, name, times, AT_SYMLINK_NOFOLLOW);
+	restore_time(parent, &st);
+	if (below >= 0 && !image_attributes_copy(below, parent, name))
+		return entry_error("set the attributes of", name);
 	return NULL;
 }
 
@@ -155,7 +171,6 @@ struct walk {
 	char done[PATH_BYTES]; /* Existing directories, without links. */
 	char rest[2 * PATH_BYTES];
 	unsigned links;
-	bool own_link; /* A link of this layer was followed, so its target must exist. */
 };
 
 /* Removes the first component of the remaining path. */
@@ -193,7 +208,6 @@ static struct err *enter_directory(struct unpack *u, struct walk *w, const char 
 	char path[PATH_BYTES + 256], link[IMAGE_PATH_MAX];
 	scoped_fd fd = -1;
 	struct stat st = { 0 };
-	bool found;
 
 	snprintf(path, sizeof(path), "%s%s%s", w->done, w->done[0] != '\0' ? "/" : "", part);
 	if (strlen(path) >= PATH_BYTES)
@@ -203,20 +217,13 @@ static struct err *enter_directory(struct unpack *u, struct walk *w, const char 
 		ssize_t n = readlinkat(fd, "", link, sizeof(link) - 1);
 
 		link[max(n, 0)] = '\0';
-		w->own_link = true;
 		return follow_link(w, link);
 	}
 	if (fd < 0) {
-		found = image_below_look(&u->below, path, &st, link);
-		if (found && link[0] != '\0')
+		fd = image_below_open(&u->below, path, link);
+		if (link[0] != '\0')
 			return follow_link(w, link);
-		if (!found && w->own_link) {
-			errno = ENOENT;
-			return entry_error("open the directory", path);
-		}
-		if (!found)
-			st.st_nlink = 0;
-		TRY(make_dir(u, w->done, part, &st));
+		TRY(make_dir(u, w->done, part, fd));
 	}
 	strcpy(w->done, path);
 	return NULL;
@@ -386,43 +393,34 @@ static struct err *make_entry(struct unpack *u, struct archive_entry *entry, int
 	return err_new(ERR_BAD_REQUEST, "an entry of the layer has an unknown type");
 }
 
-/* Sets the owner before the mode, since changing the owner clears the set-uid bit; then
- * attributes and time. */
+/* Sets the owner first, since changing it clears the set-uid bit and the capabilities. The header
+ * of a hard link applies to its target too. */
 static struct err *set_attributes(struct unpack *u, struct archive_entry *entry, int parent,
 				  const char *name)
 {
 	const struct archive_library *lib = u->lib;
-	mode_t type = lib->archive_entry_filetype(entry);
+	scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", parent, name);
+	const uid_t uid = (uid_t)lib->archive_entry_uid(entry);
+	const gid_t gid = (gid_t)lib->archive_entry_gid(entry);
 	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT },
 				     { .tv_sec = lib->archive_entry_mtime(entry),
 				       .tv_nsec = lib->archive_entry_mtime_nsec(entry) } };
 	const char *attribute;
 	const void *value;
+	struct stat st;
 	size_t size;
 
-	if (fchownat(parent, name, (uid_t)lib->archive_entry_uid(entry),
-		     (gid_t)lib->archive_entry_gid(entry), AT_SYMLINK_NOFOLLOW) != 0)
+	if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+	    ((st.st_uid != uid || st.st_gid != gid) &&
+	     fchownat(parent, name, uid, gid, AT_SYMLINK_NOFOLLOW) != 0))
 		return entry_error("set the owner of", name);
-	if (type != AE_IFLNK) {
-		scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", parent, name);
-
-		/* The name is not a link, since the caller has just created the entry. */
-		if (chmod(path, lib->archive_entry_perm(entry) & 07777) != 0)
-			return entry_error("set the mode of", name);
-		lib->archive_entry_xattr_reset(entry);
-		while (lib->archive_entry_xattr_next(entry, &attribute, &value, &size) == 0) {
-			/*
-			 * Skips "trusted.overlay" and "user.overlay", which overlayfs interprets.
-			 */
-			if (attribute == NULL || size > XATTR_MAX ||
-			    (strcmp(attribute, "security.capability") != 0 &&
-			     (strncmp(attribute, "user.", 5) != 0 ||
-			      strncmp(attribute, "user.overlay.", 13) == 0)))
-				continue;
-			if (lsetxattr(path, attribute, value, size, 0) != 0 && errno != ENOTSUP)
-				return entry_error("set an attribute of", name);
-		}
-	}
+	lib->archive_entry_xattr_reset(entry);
+	while (lib->archive_entry_xattr_next(entry, &attribute, &value, &size) == 0)
+		if (attribute != NULL &&
+		    !image_attribute_set(path, st.st_mode, attribute, BYTES(value, size)))
+			return entry_error("set an attribute of", name);
+	if (!S_ISLNK(st.st_mode) && chmod(path, lib->archive_entry_perm(entry) & 07777) != 0)
+		return entry_error("set the mode of", name);
 	utimensat(parent, name, times, AT_SYMLINK_NOFOLLOW);
 	return NULL;
 }
@@ -452,6 +450,7 @@ static struct err *unpack_entry(struct unpack *u, struct archive_entry *entry)
 	const char *target = u->lib->archive_entry_hardlink(entry);
 	char path[PATH_BYTES];
 	scoped_fd parent = -1;
+	struct stat before;
 	const char *name;
 
 	if (++u->entries > LIMIT_IMAGE_LAYER_ENTRIES)
@@ -461,12 +460,17 @@ static struct err *unpack_entry(struct unpack *u, struct archive_entry *entry)
 	if (path[0] == '\0')
 		return NULL; /* The directory itself. */
 	TRY(open_parent(u, path, &parent, &name));
-	if (strncmp(name, WHITEOUT, strlen(WHITEOUT)) == 0)
-		return white_out(parent, name);
-	if (target != NULL)
-		return link_entry(u, parent, name, target);
-	TRY(make_entry(u, entry, parent, name));
-	return set_attributes(u, entry, parent, name);
+	if (fstat(parent, &before) != 0)
+		return entry_error("read the directory of", path);
+	if (strncmp(name, WHITEOUT, strlen(WHITEOUT)) == 0) {
+		TRY(white_out(parent, name));
+	} else {
+		TRY(target != NULL ? link_entry(u, parent, name, target)
+				   : make_entry(u, entry, parent, name));
+		TRY(set_attributes(u, entry, parent, name));
+	}
+	restore_time(parent, &before);
+	return NULL;
 }
 
 static struct err *unpack_entries(struct unpack *u)
@@ -511,16 +515,20 @@ static struct err *open_raw(struct unpack *u, const char *file)
 {
 	const struct archive_library *lib = u->lib;
 	struct archive_entry *entry;
+	int rc;
 
 	u->raw = lib->archive_read_new();
 	lib->archive_read_support_filter_gzip(u->raw);
 	lib->archive_read_support_filter_zstd(u->raw);
 	lib->archive_read_support_format_raw(u->raw);
 	lib->archive_read_support_format_empty(u->raw);
-	if (lib->archive_read_open_filename(u->raw, file, CHUNK_BYTES) != ARCHIVE_OK ||
-	    lib->archive_read_next_header(u->raw, &entry) != ARCHIVE_OK)
+	rc = lib->archive_read_open_filename(u->raw, file, CHUNK_BYTES);
+	if (rc == ARCHIVE_OK)
+		rc = lib->archive_read_next_header(u->raw, &entry);
+	u->ended = rc == ARCHIVE_EOF; /* A layer of zero bytes. */
+	if (rc != ARCHIVE_OK && rc != ARCHIVE_EOF)
 		return err_new(ERR_BAD_REQUEST, "cannot read the layer: %s",
-			       lib->archive_error_string(u->raw));
+			       lib->archive_error_string(u->raw) ?: "unknown error");
 	return NULL;
 }
 
@@ -548,7 +556,7 @@ struct err *image_unpack(const char *layer_file, const char *dir, const struct i
 			 const char *diff_id, const bool *cancel)
 {
 	struct unpack u = { .cancel = cancel };
-	locale_t utf8, before;
+	locale_t ascii, before;
 	struct err *e;
 
 	if (below != NULL)
@@ -562,17 +570,18 @@ struct err *image_unpack(const char *layer_file, const char *dir, const struct i
 		return e;
 	}
 	/*
-	 * File names in pax headers are UTF-8, and libarchive converts them to the thread's locale.
+	 * File names are bytes. libarchive converts those in pax headers to the thread's locale, and
+	 * normalizes them if that is UTF-8. A name that it cannot convert keeps its bytes.
 	 */
-	utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-	ASSERT(utf8 != (locale_t)0);
-	before = uselocale(utf8);
+	ascii = newlocale(LC_CTYPE_MASK, "C", (locale_t)0);
+	ASSERT(ascii != (locale_t)0);
+	before = uselocale(ascii);
 	u.chunk = mem_alloc(CHUNK_BYTES);
 	u.hash = EVP_MD_CTX_new();
 	EVP_DigestInit_ex(u.hash, EVP_sha256(), NULL);
 	e = unpack_layer(&u, layer_file, diff_id);
 	uselocale(before);
-	freelocale(utf8);
+	freelocale(ascii);
 	if (u.tar != NULL)
 		u.lib->archive_read_free(u.tar);
 	if (u.raw != NULL)

@@ -5,6 +5,8 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image.h \
 	agent/image/image_archive.c \
 	agent/image/image_archive.h \
+	agent/image/image_attributes.c \
+	agent/image/image_attributes.h \
 	agent/image/image_auth.c \
 	agent/image/image_auth.h \
 	agent/image/image_below.c \

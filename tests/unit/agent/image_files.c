@@ -136,43 +136,115 @@ TEST(image_unpack, nothing_is_written_outside_the_directory)
 	static const struct {
 		struct layer_entry entries[3];
 		size_t count;
-		bool refused;
+		const char *at; /* Where the file is in the directory. */
 	} cases[] = {
-		{ { { "../escaped", AE_IFREG, NULL, "x" } }, 1, true },
-		{ { { "a/../../escaped", AE_IFREG, NULL, "x" } }, 1, true },
-		{ { { "/escaped", AE_IFREG, NULL, "x" } }, 1, false },
+		{ { { "../escaped", AE_IFREG, NULL, "x" } }, 1, "escaped" },
+		{ { { "a/../../escaped", AE_IFREG, NULL, "x" } }, 1, "escaped" },
+		{ { { "a/b/../c", AE_IFREG, NULL, "x" } }, 1, "a/c" },
+		{ { { "/escaped", AE_IFREG, NULL, "x" } }, 1, "escaped" },
 		{ { { "out", AE_IFLNK, "..", NULL }, { "out/escaped", AE_IFREG, NULL, "x" } },
 		  2,
-		  false },
+		  "escaped" },
 		{ { { "out", AE_IFLNK, "../../../../../..", NULL },
 		    { "out/escaped", AE_IFREG, NULL, "x" } },
 		  2,
-		  false },
+		  "escaped" },
 		{ { { "a", AE_IFLNK, "..", NULL },
 		    { "a/b", AE_IFLNK, "..", NULL },
 		    { "a/b/escaped", AE_IFREG, NULL, "x" } },
 		  3,
-		  false },
+		  "escaped" },
 		{ { { "out", AE_IFLNK, "../escaped", NULL }, { "out", AE_IFREG, NULL, "x" } },
 		  2,
-		  false },
+		  "out" },
 		{ { { "out", AE_IFLNK, "/proc/self/root", NULL },
 		    { "out/escaped", AE_IFREG, NULL, "x" } },
 		  2,
-		  true },
+		  "proc/self/root/escaped" },
 	};
 	scoped_free char *outside = path_in_test_dir("escaped");
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		scoped_free char *dir = mem_printf("%s/%zu", test_dir(), i);
-		struct err *e = unpack_entries(cases[i].entries, cases[i].count, dir);
+		scoped_free char *inside = mem_printf("%s/%s", dir, cases[i].at);
+		struct stat st;
 
-		if (cases[i].refused && e == NULL)
-			test_fail(__FILE__, __LINE__, "case %zu was not refused", i);
-		err_free(e);
+		CHECK_OK(unpack_entries(cases[i].entries, cases[i].count, dir));
+		CHECK(lstat(inside, &st) == 0 && S_ISREG(st.st_mode));
 		CHECK(access(outside, F_OK) != 0);
 		CHECK(access("/escaped", F_OK) != 0);
 	}
+}
+
+TEST(image_unpack, accepts_what_go_reads)
+{
+	static const struct layer_entry entry = { "a", AE_IFREG, NULL, "text" };
+	/* Without end marks, without padding, empty. */
+	static const off_t lengths[] = { 1024, 512 + 4, 0 };
+	scoped_free char *file = path_in_test_dir("layer.tar");
+
+	layer_file_write(file, &entry, 1);
+	for (size_t i = 0; i < ARRAY_SIZE(lengths); i++) {
+		scoped_free char *dir = mem_printf("%s/%zu", test_dir(), i);
+		scoped_free char *path = mem_printf("%s/a", dir);
+		struct stat st = { 0 };
+
+		CHECK(truncate(file, lengths[i]) == 0 && mkdir(dir, 0755) == 0);
+		CHECK_OK(image_unpack(file, dir, NULL, NULL, &go_on));
+		CHECK_INT(stat(path, &st) == 0 ? st.st_size : -1, lengths[i] > 0 ? 4 : -1);
+	}
+}
+
+/* Appends a pax header with these records, and the empty entry of this type that they describe. */
+static void add_pax_entry(struct buf *tar, char type, const char *const *records)
+{
+	scoped_buf text = { 0 };
+
+	for (; *records != NULL; records++)
+		buf_printf(&text, "%zu %s\n", strlen(*records) + 4, *records);
+	for (int part = 0; part < 2; part++) {
+		char block[512] = "entry", data[512] = { 0 };
+		unsigned sum = 0;
+
+		strcpy(block + 100, "0000750");
+		snprintf(block + 124, 12, "%011o", part == 0 ? (unsigned)text.len : 0);
+		memset(block + 148, ' ', 8);
+		block[156] = part == 0 ? 'x' : type;
+		memcpy(block + 257,
+		       "ustar\0"
+		       "00",
+		       8);
+		for (size_t i = 0; i < sizeof(block); i++)
+			sum += (uint8_t)block[i];
+		snprintf(block + 148, 8, "%06o", sum);
+		buf_add(tar, block, sizeof(block));
+		memcpy(data, text.data, text.len);
+		buf_add(tar, data, part == 0 ? sizeof(data) : 0);
+	}
+}
+
+TEST(image_unpack, keeps_names_times_and_attributes)
+{
+	scoped_free char *file = path_in_test_dir("layer.tar"), *dir = path_in_test_dir("layer");
+	scoped_free char *decomposed = path_in_test_dir("layer/cafe\xcc\x81");
+	scoped_buf tar = { 0 };
+	struct stat st;
+	char value[8];
+
+	add_pax_entry(&tar, '5',
+		      (const char *[]){ "path=cafe\xcc\x81", "mtime=1234", "SCHILY.xattr.user.a=b",
+					"SCHILY.xattr.trusted.overlay.opaque=y", NULL });
+	/* A FIFO cannot have this attribute. */
+	add_pax_entry(&tar, '6',
+		      (const char *[]){ "path=cafe\xcc\x81/fifo", "SCHILY.xattr.user.a=b", NULL });
+	add_pax_entry(&tar, '0', (const char *[]){ "path=cafe\xcc\x81/unlisted/file", NULL });
+	CHECK_OK(file_write(file, buf_bytes(&tar), 0600));
+	CHECK(mkdir(dir, 0755) == 0);
+	CHECK_OK(image_unpack(file, dir, NULL, NULL, &go_on));
+	CHECK(stat(decomposed, &st) == 0);
+	CHECK_INT(st.st_mtim.tv_sec, 1234);
+	CHECK_INT(getxattr(decomposed, "user.a", value, sizeof(value)), 1);
+	CHECK_INT(getxattr(decomposed, "trusted.overlay.opaque", value, sizeof(value)), -1);
 }
 
 /* An archive of one kilobyte in the old GNU format that describes a sparse file of 64 GB. It is

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Attributes of the files of an image. Blocks; any thread. Failures return false with errno. */
+#ifndef AGENT_IMAGE_IMAGE_ATTRIBUTES_H
+#define AGENT_IMAGE_IMAGE_ATTRIBUTES_H
+
+#include <sys/stat.h>
+
+#include "base/mem.h"
+
+/* Sets an extended attribute of a file of this type, without following a link. Skips those that an
+ * image must not set or the file cannot have. */
+bool image_attribute_set(const char *path, mode_t type, const char *name, struct bytes value);
+/* Gives an entry the owner, extended attributes, mode and time of `from` (O_PATH is sufficient),
+ * which has the same type. */
+bool image_attributes_copy(int from, int parent, const char *name);
+
+#endif
