@@ -8,6 +8,7 @@
  */
 #include "agent/image/image_auth.h"
 
+#include <fnmatch.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 
@@ -16,50 +17,23 @@
 
 #define AUTHS_MAX 64
 
-/* Matches a component of a host name against a pattern, in which "*" matches any characters. */
-static bool component_matches(const char *pattern, size_t pattern_len, const char *text, size_t len)
+/* Compares the labels of a host name with shell patterns; the ports must be equal. */
+static bool host_matches(struct bytes entry, const char *registry)
 {
-	size_t p = 0, t = 0, star = SIZE_MAX, from = 0;
+	scoped_free char *pattern = mem_strndup((const char *)entry.data, entry.len);
+	scoped_free char *host = mem_strdup(registry);
+	const char *ports[] = { strchrnul(pattern, ':'), strchrnul(host, ':') };
 
-	while (t < len) {
-		if (p < pattern_len && pattern[p] == '*') {
-			star = p++;
-			from = t;
-		} else if (p < pattern_len && pattern[p] == text[t]) {
-			p++;
-			t++;
-		} else if (star != SIZE_MAX) {
-			p = star + 1;
-			t = ++from;
-		} else {
-			return false;
-		}
-	}
-	while (p < pattern_len && pattern[p] == '*')
-		p++;
-	return p == pattern_len;
-}
-
-static bool host_matches(const char *pattern, size_t pattern_len, const char *host)
-{
-	size_t host_len = strlen(host), p = 0, h = 0;
-
-	for (;;) {
-		size_t pn = 0, hn = 0;
-
-		while (p + pn < pattern_len && pattern[p + pn] != '.')
-			pn++;
-		while (h + hn < host_len && host[h + hn] != '.')
-			hn++;
-		if (!component_matches(pattern + p, pn, host + h, hn))
-			return false;
-		p += pn;
-		h += hn;
-		if (p == pattern_len || h == host_len)
-			return p == pattern_len && h == host_len;
-		p++;
-		h++;
-	}
+	if (host[0] == '[') /* IPv6 */
+		return strcmp(pattern, host) == 0;
+	if (strcmp(ports[0], ports[1]) != 0)
+		return false;
+	/* With FNM_PATHNAME, no wildcard matches a slash. */
+	for (char *c = pattern; (c = strchr(c, '.')) != NULL;)
+		*c = '/';
+	for (char *c = host; (c = strchr(c, '.')) != NULL;)
+		*c = '/';
+	return fnmatch(pattern, host, FNM_PATHNAME) == 0;
 }
 
 static bool is_docker_hub(struct bytes host)
@@ -80,22 +54,29 @@ static bool entry_matches(const char *entry, const struct image_ref *ref)
 	host_len = strcspn(entry, "/");
 	path = entry + host_len;
 	path += *path == '/';
-	/* The suffixes "v1/" and "v2/" of Docker's entries are not part of the repository. */
-	if (strcmp(path, "v1/") == 0 || strcmp(path, "v2/") == 0 || strcmp(path, "v1") == 0 ||
-	    strcmp(path, "v2") == 0)
-		path = "";
+	/* "v1/" and "v2/" of Docker's entries are not part of the repository. */
+	if (path[0] == 'v' && (path[1] == '1' || path[1] == '2') &&
+	    (path[2] == '/' || path[2] == '\0'))
+		path += 2 + (path[2] == '/');
 	if (strcmp(ref->registry, "docker.io") == 0 && is_docker_hub(BYTES(entry, host_len)))
 		return path[0] == '\0' || strncmp(ref->repository, path, strlen(path)) == 0;
-	return host_matches(entry, host_len, ref->registry) &&
+	return host_matches(BYTES(entry, host_len), ref->registry) &&
 	       strncmp(ref->repository, path, strlen(path)) == 0;
 }
 
+/* The padding is optional. NULL: invalid. */
 static char *decode_base64(struct arena *a, struct bytes text)
 {
-	uint8_t *out = arena_alloc(a, BASE64_DECODED_MAX(text.len) + 1);
-	size_t len;
+	char *padded = arena_alloc(a, text.len + 3);
+	uint8_t *out = arena_alloc(a, BASE64_DECODED_MAX(text.len + 3) + 1);
+	size_t n = 0, len;
 
-	if (!base64_decode(text, out, &len))
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] != '\n' && text.data[i] != '\r')
+			padded[n++] = (char)text.data[i];
+	while (n % 4 != 0)
+		padded[n++] = '=';
+	if (!base64_decode(BYTES(padded, n), out, &len))
 		return NULL;
 	out[len] = '\0';
 	return (char *)out;
@@ -112,49 +93,52 @@ static void add_auth(struct arena *a, struct image_auths *auths, const char *use
 		auths->items[auths->count++] = (struct image_auth){ user, password };
 }
 
-static void read_entry(struct arena *a, const struct value *v, struct image_auths *auths)
+static bool read_entry(struct arena *a, const struct value *v, struct image_auths *auths)
 {
-	char *both = decode_base64(a, value_bytes(value_get(v, "auth")));
+	char *both = decode_base64(a, value_bytes(image_member(v, "auth")));
 	char *colon = both != NULL ? strchr(both, ':') : NULL;
 
 	if (colon != NULL) {
 		*colon = '\0';
 		add_auth(a, auths, both, colon + 1);
-	} else if (value_bytes(value_get(v, "username")).len > 0) {
-		add_auth(a, auths, value_cstr(a, value_get(v, "username")),
-			 value_cstr(a, value_get(v, "password")));
+	} else if (value_bytes(image_member(v, "username")).len > 0) {
+		add_auth(a, auths, value_cstr(a, image_member(v, "username")),
+			 value_cstr(a, image_member(v, "password")));
+	} else {
+		return false;
 	}
+	return true;
 }
 
-void image_auths_add(struct arena *a, const struct value *secret, const struct image_ref *ref,
-		     struct image_auths *auths)
+const char *image_auths_add(struct arena *a, const struct value *secret,
+			    const struct image_ref *ref, struct image_auths *auths)
 {
 	const struct value *data = value_get(secret, "data");
 	const struct value *text = value_get(data, ".dockerconfigjson");
-	bool inner = text == NULL;
+	bool inner = text == NULL, matched = false, read = false;
+	scoped_err struct err *e = NULL;
 	const struct value *entries;
 	struct value root;
-	struct err *e;
 
 	if (inner)
 		text = value_get(data, ".dockercfg");
 	if (text == NULL)
-		return;
+		return "has no key .dockerconfigjson";
 	e = json_parse(a, value_bytes(text), &root);
-	if (e != NULL) {
-		err_free(e);
-		return;
-	}
-	entries = inner ? &root : value_get(&root, "auths");
-	for (size_t i = 0; i < value_count(entries); i++) {
-		struct bytes key;
+	if (e != NULL)
+		return "is not valid JSON";
+	entries = inner ? &root : image_member(&root, "auths");
+	for (size_t i = 0; i < value_count(entries) && entries->type == VALUE_OBJECT; i++) {
+		struct bytes key = member_key(&entries->members[i]);
 
-		if (entries->type != VALUE_OBJECT)
-			return;
-		key = member_key(&entries->members[i]);
-		if (entry_matches(arena_strndup(a, (const char *)key.data, key.len), ref))
-			read_entry(a, &entries->members[i].value, auths);
+		if (!entry_matches(arena_strndup(a, (const char *)key.data, key.len), ref))
+			continue;
+		matched = true;
+		read |= read_entry(a, &entries->members[i].value, auths);
 	}
+	if (!matched)
+		return "has no entry for this image";
+	return read ? NULL : "has neither a username nor an auth with base64 of USER:PASSWORD";
 }
 
 void image_auth_key(const struct image_auth *auth, char ret[IMAGE_DIGEST_MAX])

@@ -18,11 +18,11 @@ struct image_auths {
 /*
  * Adds the matching credentials of a Secret (canonical tree) of type kubernetes.io/dockerconfigjson
  * or dockercfg. Matching follows kubelet's keyring: host, with or without scheme, then a path
- * prefix; "*" matches within one component of the host. Other types and invalid entries are
- * ignored. Allocates in the arena.
+ * prefix; "*" matches within one component of the host. Allocates in the arena. Returns NULL, or
+ * why the Secret provides nothing: "is not valid JSON".
  */
-void image_auths_add(struct arena *a, const struct value *secret, const struct image_ref *ref,
-		     struct image_auths *auths);
+const char *image_auths_add(struct arena *a, const struct value *secret,
+			    const struct image_ref *ref, struct image_auths *auths);
 
 /* Returns a hash that identifies the credentials without revealing them: "sha256:...". */
 void image_auth_key(const struct image_auth *auth, char ret[IMAGE_DIGEST_MAX]);

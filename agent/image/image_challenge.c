@@ -110,6 +110,8 @@ void image_challenge_add(struct image_challenge *c, struct bytes value)
 			strcpy(next.realm, text);
 		else if (word_equals(word, "service"))
 			strcpy(next.service, text);
+		else if (word_equals(word, "scope"))
+			strcpy(next.scope, text);
 	}
 	update_best(c, &next);
 }

@@ -14,6 +14,7 @@ struct image_challenge {
 	/* URL that issues bearer tokens, and its parameters. */
 	char realm[IMAGE_CHALLENGE_TEXT_MAX];
 	char service[IMAGE_CHALLENGE_TEXT_MAX];
+	char scope[IMAGE_CHALLENGE_TEXT_MAX]; /* Several are separated by spaces. */
 };
 
 /* Parses a WWW-Authenticate header, which may contain several challenges. Keeps the best one,

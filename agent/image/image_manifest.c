@@ -21,6 +21,29 @@ static struct err *invalid_field(const char *what)
 	return err_new(ERR_BAD_REQUEST, "%s is missing or not valid", what);
 }
 
+const struct value *image_member(const struct value *object, const char *key)
+{
+	const struct value *found = value_get(object, key);
+
+	if (found != NULL || object == NULL || object->type != VALUE_OBJECT)
+		return found;
+	for (size_t i = 0; i < value_count(object); i++)
+		if (object->members[i].key_len == strlen(key) &&
+		    strncasecmp(object->members[i].key, key, strlen(key)) == 0)
+			return &object->members[i].value;
+	return NULL;
+}
+
+static const char *const *read_texts(struct arena *a, const struct value *list)
+{
+	size_t count = value_count(list);
+	const char **texts = arena_zalloc(a, (count + 1) * sizeof(*texts));
+
+	for (size_t i = 0; i < count; i++)
+		texts[i] = value_cstr(a, value_at(list, i));
+	return texts;
+}
+
 static struct err *read_descriptor(struct arena *a, const struct value *v, const char *what,
 				   struct image_blob *ret)
 {
@@ -37,6 +60,7 @@ static struct err *read_descriptor(struct arena *a, const struct value *v, const
 	ret->size = value_get(v, "size") != NULL && size.type == VALUE_INT ? size.integer : -1;
 	if (ret->size < 0 || ret->size > IMAGE_BLOB_MAX)
 		return invalid_field(what);
+	ret->urls = read_texts(a, value_get(v, "urls"));
 	return NULL;
 }
 
@@ -98,6 +122,10 @@ struct err *image_document_parse(struct arena *a, struct bytes json, struct imag
 		*ret = d;
 		return NULL;
 	}
+	if (value_get(&root, "fsLayers") != NULL)
+		return err_new(ERR_BAD_REQUEST,
+			       "the manifest has Docker's schema 1, which is not supported: push "
+			       "the image again with a current tool");
 	TRY(read_descriptor(a, value_get(&root, "config"), "the manifest's config", &d.config));
 	list = value_get(&root, "layers");
 	d.layer_count = value_count(list);
@@ -188,19 +216,9 @@ const struct image_entry *image_document_choose(const struct image_document *d,
 	return best;
 }
 
-static const char *const *read_texts(struct arena *a, const struct value *list)
-{
-	size_t count = value_count(list);
-	const char **texts = arena_zalloc(a, (count + 1) * sizeof(*texts));
-
-	for (size_t i = 0; i < count; i++)
-		texts[i] = value_cstr(a, value_at(list, i));
-	return texts;
-}
-
 static const char *const *read_keys(struct arena *a, const struct value *object)
 {
-	size_t count = value_count(object);
+	size_t count = object != NULL && object->type == VALUE_OBJECT ? value_count(object) : 0;
 	const char **keys = arena_zalloc(a, (count + 1) * sizeof(*keys));
 
 	for (size_t i = 0; i < count; i++)
@@ -220,14 +238,17 @@ struct err *image_config_parse(struct arena *a, struct bytes json, struct image_
 	TRY(json_parse(a, json, &root));
 	if (root.type != VALUE_OBJECT)
 		return invalid_field("the configuration");
-	config = value_get(&root, "config");
-	c.entrypoint = read_texts(a, value_get(config, "Entrypoint"));
-	c.command = read_texts(a, value_get(config, "Cmd"));
-	c.env = read_texts(a, value_get(config, "Env"));
-	c.volumes = read_keys(a, value_get(config, "Volumes"));
-	c.user = value_cstr(a, value_get(config, "User"));
-	c.working_dir = value_cstr(a, value_get(config, "WorkingDir"));
-	c.stop_signal = value_cstr(a, value_get(config, "StopSignal"));
+	config = image_member(&root, "config");
+	c.entrypoint = read_texts(a, image_member(config, "Entrypoint"));
+	/* ENTRYPOINT [""] removes the entry point of a base image. */
+	if (c.entrypoint[0] != NULL && c.entrypoint[0][0] == '\0' && c.entrypoint[1] == NULL)
+		c.entrypoint++;
+	c.command = read_texts(a, image_member(config, "Cmd"));
+	c.env = read_texts(a, image_member(config, "Env"));
+	c.volumes = read_keys(a, image_member(config, "Volumes"));
+	c.user = value_cstr(a, image_member(config, "User"));
+	c.working_dir = value_cstr(a, image_member(config, "WorkingDir"));
+	c.stop_signal = value_cstr(a, image_member(config, "StopSignal"));
 	c.platform = read_platform(a, &root);
 	ids = value_path(&root, "rootfs.diff_ids");
 	c.diff_count = value_count(ids);

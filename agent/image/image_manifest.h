@@ -6,7 +6,7 @@
 #ifndef AGENT_IMAGE_IMAGE_MANIFEST_H
 #define AGENT_IMAGE_IMAGE_MANIFEST_H
 
-#include "base/mem.h"
+#include "api/machinery/value.h"
 
 /* Docker's limit is 127. This many fit into a page of mount options. */
 #define IMAGE_LAYERS_MAX   160
@@ -19,9 +19,14 @@
 	"application/vnd.oci.image.manifest.v1+json, "                                             \
 	"application/vnd.docker.distribution.manifest.v2+json"
 
+/* A member of an object, or else one whose key differs in case: Go reads JSON so, and some tools
+ * depend on it. */
+const struct value *image_member(const struct value *object, const char *key);
+
 struct image_blob {
 	char digest[IMAGE_DIGEST_MAX];
 	int64_t size;
+	const char *const *urls; /* Other places of a layer, NULL-terminated. */
 };
 /* With Go's names, as the document spells them; "" = unspecified. */
 struct image_platform {
@@ -55,8 +60,7 @@ const struct image_entry *image_document_choose(const struct image_document *d,
 bool image_platform_fits(const struct image_platform *p, const char *architecture);
 
 struct image_config {
-	/* Lists are NULL-terminated. volumes: directories that remain writable with a read-only
-	 * root. */
+	/* Lists are NULL-terminated. volumes: directories that are mounts of their own. */
 	const char *const *entrypoint, *const *command, *const *env, *const *volumes;
 	const char *user, *working_dir, *stop_signal;
 	struct image_platform platform;

@@ -16,6 +16,8 @@
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
+#define URLS_MAX 4
+
 static struct err *read_document(struct arena *a, const char *dir, const char *digest,
 				 struct image_document *ret)
 {
@@ -65,6 +67,20 @@ static struct err *fetch_manifest(struct registry *r, struct image_pull *p)
 	return NULL;
 }
 
+/* A registry need not have a layer whose descriptor names other places. */
+static struct err *fetch_layer(struct registry *r, const struct image_blob *layer)
+{
+	struct err *e = registry_fetch(r, "blobs", layer->digest, layer->digest, layer->size, NULL);
+
+	if (e == NULL || e->code != ERR_NOT_FOUND)
+		return e;
+	for (size_t i = 0; e != NULL && i < URLS_MAX && layer->urls[i] != NULL; i++) {
+		err_free(e);
+		e = registry_fetch_url(r, layer->urls[i], layer);
+	}
+	return err_wrap(e, "layer %s", layer->digest);
+}
+
 static struct err *pull_content(struct registry *r, struct arena *a, struct image_pull *p)
 {
 	struct image_layers chain;
@@ -83,7 +99,7 @@ static struct err *pull_content(struct registry *r, struct arena *a, struct imag
 		if ((i < chain.count && image_layer_has(p->dir, chain.ids[i])) ||
 		    image_blob_has(p->dir, layer->digest))
 			continue;
-		TRY(registry_fetch(r, "blobs", layer->digest, layer->digest, layer->size, NULL));
+		TRY(fetch_layer(r, layer));
 	}
 	return NULL;
 }

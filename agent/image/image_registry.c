@@ -9,9 +9,10 @@
  *   429, 5xx, lost connection   -> error and delay, after which the pull continues at the first
  *                                  missing byte (Range)
  *
- * Content is verified by its digest. Redirects carry no credentials to other hosts (libcurl) and
- * must lead to https, or http if the registry itself uses http. A registry that never responded is
- * not retried here; the caller retries with back-off.
+ * Content is verified by its digest. Each origin that a redirect leads to has its own login, so an
+ * Authorization header goes only to the origin that asked for it. All URLs must be https, unless the
+ * registry itself uses http. A registry that never responded is not retried here; the caller retries
+ * with back-off.
  */
 #include "agent/image/image_registry.h"
 
@@ -20,6 +21,7 @@
 
 #include "agent/image/image_challenge.h"
 #include "agent/image/image_library.h"
+#include "agent/image/image_refusal.h"
 #include "api/machinery/codec/json.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
@@ -28,12 +30,29 @@
 /* Below one byte per second for this time, the connection is considered lost. */
 #define STALL_SECONDS 60
 /* After this time without data, a message in the log names the request. */
-#define SILENCE_US      (5 * 1000 * 1000)
-#define TOKEN_BYTES_MAX 65536
-#define FAILURES_MAX    4
+#define SILENCE_US        (5 * 1000 * 1000)
+#define TOKEN_BYTES_MAX   65536
+#define REFUSAL_BYTES_MAX 16384
+#define FAILURES_MAX      4
 /* Delay after the first failure; doubles with each further one. */
 #define PAUSE_MS     INT64_C(500)
 #define PAUSE_MS_MAX 30000 /* Longer delays requested by a registry end the pull. */
+
+#define REDIRECTS_MAX 10
+#define LOGINS_MAX    4
+
+/* Authorization at one origin. */
+struct login {
+	const char *origin;               /* "https://registry.example:5000" */
+	struct image_challenge challenge; /* The last one received. */
+	/* The Authorization header, or NULL. On the heap; cleared before it is freed. */
+	char *authorization;
+	const struct image_auth *used; /* Its credentials; NULL = none. */
+	size_t next_auth; /* Index of the next credentials to try; after the last one, none. */
+	/* This authorization was accepted before, so a 401 means that it expired. */
+	bool works;
+	bool granted; /* A request with this authorization succeeded. */
+};
 
 struct registry {
 	struct image_pull *pull;
@@ -42,14 +61,8 @@ struct registry {
 	struct arena a;
 	const char *endpoint;
 	const char *ca_file;
-	/* Authorization. */
-	struct image_challenge challenge; /* The last one received. */
-	/* The Authorization header, or NULL. On the heap; cleared before it is freed. */
-	char *authorization;
-	size_t next_auth; /* Index of the next credentials to try; after the last one, none. */
-	/* This authorization was accepted before, so a 401 means that it expired. */
-	bool works;
-	bool granted;      /* A request with this authorization succeeded. */
+	struct login logins[LOGINS_MAX];
+	size_t login_count;
 	bool answered;     /* The registry has responded at least once. */
 	unsigned failures; /* Consecutive failures without receiving data. */
 	int64_t pause_ms;  /* Delay after a temporary error; 0 = none. */
@@ -59,6 +72,8 @@ struct registry {
 	struct buf *text;
 	size_t text_max;
 	struct err *error;
+	char curl_message[CURL_ERROR_SIZE];
+	struct buf refusal; /* Body of an error response. */
 	/* From the response headers. */
 	struct image_challenge offered;
 	int64_t range_from;    /* Start of Content-Range; -1 = none. */
@@ -75,6 +90,7 @@ struct registry_request {
 	const char *url, *accept;
 	const char *authorization;
 	bool head;
+	bool follow; /* libcurl follows redirects; it sends no authorization to other origins. */
 };
 
 /* ---- one request ---- */
@@ -99,8 +115,12 @@ static size_t on_data(char *data, size_t one, size_t len, void *user)
 	long status = 0;
 
 	r->lib->curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, &status);
-	if (status != 200 && status != 206)
-		return len; /* Body of an error response. */
+	if (status != 200 && status != 206) {
+		if (r->refusal.len + len > REFUSAL_BYTES_MAX)
+			return 0; /* send_request keeps the status. */
+		buf_add(&r->refusal, data, len);
+		return len;
+	}
 	if (!r->body_begun)
 		r->error = begin_body(r, status);
 	if (r->error != NULL)
@@ -120,6 +140,7 @@ static void reset_answer(struct registry *r)
 	r->offered = (struct image_challenge){ 0 };
 	r->range_from = r->retry_after_s = -1;
 	r->digest[0] = '\0';
+	buf_reset(&r->refusal);
 }
 
 static size_t on_header(char *data, size_t one, size_t len, void *user)
@@ -185,7 +206,16 @@ static int on_progress(void *user, curl_off_t total, curl_off_t received, curl_o
 	return is_canceled(user);
 }
 
-static struct err *curl_error(struct registry *r, CURLcode code)
+/* Scheme, host and port of a URL. The rest may contain a signature, and is never shown. */
+static struct bytes origin_of(const char *url)
+{
+	const char *host = strstr(url, "://");
+
+	host = host != NULL ? host + 3 : url;
+	return BYTES(url, (size_t)(host - url) + strcspn(host, "/?#"));
+}
+
+static struct err *curl_error(struct registry *r, const char *url, CURLcode code)
 {
 	struct err *e = r->error;
 
@@ -195,14 +225,16 @@ static struct err *curl_error(struct registry *r, CURLcode code)
 	if (code == CURLE_ABORTED_BY_CALLBACK)
 		return err_new(ERR_CANCELED, "canceled");
 	return err_new(code == CURLE_OPERATION_TIMEDOUT ? ERR_TIMEOUT : ERR_UNAVAILABLE,
-		       "failed to do request to %s: %s", r->endpoint,
-		       r->lib->curl_easy_strerror(code));
+		       "failed to do request to %.*s: %s", (int)origin_of(url).len, url,
+		       r->curl_message[0] != '\0' ? r->curl_message
+						  : r->lib->curl_easy_strerror(code));
 }
 
 static void set_options(struct registry *r, const struct registry_request *q,
 			struct curl_slist *headers)
 {
 	const struct curl_library *lib = r->lib;
+	const char *protocols = strncmp(r->endpoint, "http:", 5) == 0 ? "http,https" : "https";
 	CURL *c = r->curl;
 
 	lib->curl_easy_reset(c);
@@ -211,11 +243,11 @@ static void set_options(struct registry *r, const struct registry_request *q,
 	lib->curl_easy_setopt(c, CURLOPT_NOBODY, q->head ? 1L : 0L);
 	lib->curl_easy_setopt(c, CURLOPT_USERAGENT, "tripod");
 	lib->curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-	lib->curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
-	lib->curl_easy_setopt(c, CURLOPT_MAXREDIRS, 10L);
-	lib->curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
-	lib->curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR,
-			      strncmp(r->endpoint, "http:", 5) == 0 ? "http,https" : "https");
+	lib->curl_easy_setopt(c, CURLOPT_ERRORBUFFER, r->curl_message);
+	lib->curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, q->follow ? 1L : 0L);
+	lib->curl_easy_setopt(c, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
+	lib->curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, protocols);
+	lib->curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR, protocols);
 	lib->curl_easy_setopt(c, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	if (r->ca_file != NULL)
 		lib->curl_easy_setopt(c, CURLOPT_CAINFO, r->ca_file);
@@ -243,6 +275,7 @@ static struct err *send_request(struct registry *r, const struct registry_reques
 		return err_new(ERR_CANCELED, "canceled");
 	reset_answer(r);
 	r->body_begun = false;
+	r->curl_message[0] = '\0';
 	r->received = r->received_us = 0;
 	r->silence_logged = false;
 	if (q->accept != NULL)
@@ -258,16 +291,26 @@ static struct err *send_request(struct registry *r, const struct registry_reques
 	code = lib->curl_easy_perform(r->curl);
 	lib->curl_slist_free_all(headers);
 	lib->curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, ret_status);
-	if (code != CURLE_OK)
-		return curl_error(r, code);
+	if (code != CURLE_OK && (code != CURLE_WRITE_ERROR || r->error != NULL))
+		return curl_error(r, q->url, code);
 	r->answered = true;
 	return NULL;
 }
 
 /* ---- temporary errors ---- */
 
-static struct err *status_error(const struct registry *r, long status)
+/* ": " and the reason that the last response gave, or "". On the heap. */
+static char *explain_refusal(const struct registry *r)
 {
+	char reason[IMAGE_REFUSAL_MAX];
+
+	image_refusal_parse(buf_bytes(&r->refusal), reason);
+	return mem_printf("%s%s", reason[0] != '\0' ? ": " : "", reason);
+}
+
+static struct err *status_error(const struct registry *r, const char *url, long status)
+{
+	scoped_free char *why = explain_refusal(r);
 	enum err_code code = status == 404   ? ERR_NOT_FOUND
 			     : status == 403 ? ERR_FORBIDDEN
 			     : status == 429 ? ERR_TOO_MANY_REQUESTS
@@ -275,8 +318,9 @@ static struct err *status_error(const struct registry *r, long status)
 					     : ERR_PROTOCOL;
 
 	if (code == ERR_NOT_FOUND)
-		return err_new(code, "%s: not found", r->pull->ref->name);
-	return err_new(code, "unexpected status from the registry at %s: %ld", r->endpoint, status);
+		return err_new(code, "%s: not found%s", r->pull->ref->name, why);
+	return err_new(code, "unexpected status from the registry at %.*s: %ld%s",
+		       (int)origin_of(url).len, url, status, why);
 }
 
 static bool is_temporary(const struct registry *r, const struct err *e, long status)
@@ -294,18 +338,14 @@ static struct err *request_or_pause(struct registry *r, const struct registry_re
 	struct err *e = send_request(r, q, ret_status);
 
 	r->pause_ms = 0;
-	if (e == NULL && q->authorization != NULL && q->authorization == r->authorization)
-		r->works |= *ret_status != 401 && *ret_status != 403 && *ret_status != 404;
-	if (!is_temporary(r, e, *ret_status)) {
-		r->failures = 0;
+	if (!is_temporary(r, e, *ret_status))
 		return e;
-	}
 	if (r->writer != NULL && image_writer_size(r->writer) > before)
 		r->failures = 0;
 	if (r->failures < FAILURES_MAX && r->retry_after_s <= PAUSE_MS_MAX / 1000)
 		r->pause_ms = max(PAUSE_MS << r->failures, r->retry_after_s * 1000);
 	r->failures++;
-	return e != NULL ? e : status_error(r, *ret_status);
+	return e != NULL ? e : status_error(r, q->url, *ret_status);
 }
 
 int64_t registry_pause_ms(const struct registry *r)
@@ -315,12 +355,12 @@ int64_t registry_pause_ms(const struct registry *r)
 
 /* ---- credentials ---- */
 
-static void forget_authorization(struct registry *r)
+static void forget_authorization(struct login *l)
 {
-	if (r->authorization != NULL)
-		explicit_bzero(r->authorization, strlen(r->authorization));
-	free(r->authorization);
-	r->authorization = NULL;
+	if (l->authorization != NULL)
+		explicit_bzero(l->authorization, strlen(l->authorization));
+	free(l->authorization);
+	l->authorization = NULL;
 }
 
 static char *basic_header(const struct image_auth *auth)
@@ -350,7 +390,10 @@ static struct err *request_token(struct registry *r, const char *url, char *auth
 				 struct buf *text)
 {
 	struct image_writer *writer = r->writer;
-	const struct registry_request q = { .url = url, .authorization = authorization };
+	const struct registry_request q = { .url = url,
+					    .authorization = authorization,
+					    .follow = true };
+	scoped_free char *why = NULL;
 	struct err *e;
 	long status = 0;
 
@@ -364,97 +407,134 @@ static struct err *request_token(struct registry *r, const char *url, char *auth
 		explicit_bzero(authorization, strlen(authorization));
 	free(authorization);
 	TRY(e);
-	if (status == 429 || status >= 500)
-		return err_new(ERR_UNAVAILABLE, "failed to fetch a token: status %ld", status);
-	return status == 200
-		       ? NULL
-		       : err_new(ERR_UNAUTHORIZED, "failed to fetch a token: status %ld", status);
+	if (status == 200)
+		return NULL;
+	why = explain_refusal(r);
+	return err_new(ERR_UNAUTHORIZED, "failed to fetch a token: status %ld%s", status, why);
 }
 
-static struct err *fetch_token(struct registry *r, const struct image_auth *auth)
+/* Asks for the scopes of the challenge, which may name another repository, and for our own. */
+static void write_token_url(const struct registry *r, const struct image_challenge *c,
+			    struct buf *url)
 {
-	const char *realm = r->challenge.realm;
+	scoped_free char *own = mem_printf("repository:%s:pull", r->pull->ref->repository);
+
+	buf_printf(url, "%s%cscope=", c->realm, strchr(c->realm, '?') != NULL ? '&' : '?');
+	buf_add_escaped(url, BYTES_STR(own), ":/");
+	for (const char *scope = c->scope; *scope != '\0';) {
+		const struct bytes one = BYTES(scope, strcspn(scope, " "));
+
+		if (one.len > 0 && !bytes_eq_str(one, own)) {
+			buf_add_str(url, "&scope=");
+			buf_add_escaped(url, one, ":/");
+		}
+		scope += one.len + (scope[one.len] == ' ');
+	}
+	if (c->service[0] != '\0') {
+		buf_add_str(url, "&service=");
+		buf_add_escaped(url, BYTES_STR(c->service), ":/");
+	}
+	buf_add_byte(url, '\0');
+}
+
+static struct err *fetch_token(struct registry *r, struct login *l)
+{
 	scoped_buf url = { 0 };
 	scoped_buf text = { 0 };
+	scoped_arena a = { 0 };
 	struct value root;
 	struct bytes token;
 
-	if (strncmp(realm, "https://", 8) != 0 && strncmp(r->endpoint, "http:", 5) != 0)
-		return err_new(ERR_UNAUTHORIZED, "the registry's challenge has no realm");
-	buf_printf(&url, "%s%cscope=repository:", realm, strchr(realm, '?') != NULL ? '&' : '?');
-	buf_add_escaped(&url, BYTES_STR(r->pull->ref->repository), ":/");
-	buf_add_str(&url, ":pull");
-	if (r->challenge.service[0] != '\0') {
-		buf_add_str(&url, "&service=");
-		buf_add_escaped(&url, BYTES_STR(r->challenge.service), ":/");
-	}
-	buf_add_byte(&url, '\0');
-	TRY(request_token(r, (const char *)url.data, auth != NULL ? basic_header(auth) : NULL,
+	if (strncmp(l->challenge.realm, "https://", 8) != 0 &&
+	    strncmp(r->endpoint, "http:", 5) != 0)
+		return err_new(ERR_UNAUTHORIZED, "the registry's token server does not use https");
+	write_token_url(r, &l->challenge, &url);
+	TRY(request_token(r, (const char *)url.data, l->used != NULL ? basic_header(l->used) : NULL,
 			  &text));
-	TRY(json_parse(&r->a, buf_bytes(&text), &root));
+	TRY(err_wrap(json_parse(&a, buf_bytes(&text), &root), "cannot read the token response"));
 	token = value_bytes(value_get(&root, "token"));
 	if (token.len == 0)
 		token = value_bytes(value_get(&root, "access_token"));
 	if (!is_token(token))
 		return err_new(ERR_UNAUTHORIZED, "the token response has no valid token");
-	forget_authorization(r);
-	r->authorization =
+	forget_authorization(l);
+	l->authorization =
 		mem_printf("Authorization: Bearer %.*s", (int)token.len, (const char *)token.data);
 	return NULL;
 }
 
-static struct err *use_credentials(struct registry *r, const struct image_auth *auth)
+static struct err *use_credentials(struct registry *r, struct login *l)
 {
-	if (r->challenge.scheme == IMAGE_SCHEME_BEARER)
-		return fetch_token(r, auth);
-	if (r->challenge.scheme != IMAGE_SCHEME_BASIC || auth == NULL)
+	if (l->challenge.scheme == IMAGE_SCHEME_BEARER)
+		return fetch_token(r, l);
+	if (l->challenge.scheme != IMAGE_SCHEME_BASIC)
 		return err_new(ERR_UNAUTHORIZED,
 			       "the registry requires an unsupported authentication scheme");
-	forget_authorization(r);
-	r->authorization = basic_header(auth);
+	forget_authorization(l);
+	l->authorization = basic_header(l->used);
 	return NULL;
 }
 
 /* Selects the next authorization to try. UNAUTHORIZED if none is left. */
-static struct err *next_authorization(struct registry *r)
+static struct err *next_authorization(struct registry *r, struct login *l)
 {
 	const struct image_auths *auths = r->pull->auths;
+	scoped_free char *why = explain_refusal(r);
+	scoped_err struct err *first = NULL;
 	struct err *e = NULL;
 
 	if (r->offered.scheme != IMAGE_SCHEME_NONE)
-		r->challenge = r->offered;
-	if (r->works && r->challenge.scheme == IMAGE_SCHEME_BEARER) {
-		e = use_credentials(r, r->pull->used);
-		r->works = e != NULL && e->code != ERR_UNAUTHORIZED;
-		if (e == NULL || r->works)
+		l->challenge = r->offered;
+	if (l->works && l->challenge.scheme == IMAGE_SCHEME_BEARER) {
+		e = use_credentials(r, l);
+		l->works = e != NULL && e->code != ERR_UNAUTHORIZED;
+		if (e == NULL || l->works)
 			return e;
-		err_free(e);
+		first = e;
 	}
-	r->works = r->granted = false;
-	while (r->next_auth <= auths->count) {
-		r->pull->used = r->next_auth < auths->count ? &auths->items[r->next_auth] : NULL;
-		e = use_credentials(r, r->pull->used);
+	l->works = l->granted = false;
+	/* Only tokens are also given to anonymous clients. */
+	while (l->next_auth < auths->count + (l->challenge.scheme != IMAGE_SCHEME_BASIC)) {
+		l->used = l->next_auth < auths->count ? &auths->items[l->next_auth] : NULL;
+		e = use_credentials(r, l);
 		if (e != NULL && e->code != ERR_UNAUTHORIZED)
 			return e; /* Not tried yet. */
-		r->next_auth++;
+		l->next_auth++;
 		if (e == NULL)
 			return NULL;
-		err_free(e);
+		if (first == NULL)
+			first = e;
+		else
+			err_free(e);
 	}
 	return err_new(ERR_UNAUTHORIZED,
 		       "pull access denied, repository does not exist or may require "
-		       "authorization: %s",
-		       auths->count > 0 ? "authorization failed"
-					: "authorization failed: no basic auth credentials");
+		       "authorization: authorization failed%s%s%s",
+		       auths->count > 0 ? "" : ": no basic auth credentials",
+		       first != NULL ? ": " : "", first != NULL ? first->message : why);
+}
+
+/* The login at the origin of a URL. NULL: there is none and none was added. */
+static struct login *find_login(struct registry *r, const char *url, bool add)
+{
+	const struct bytes origin = origin_of(url);
+
+	for (size_t i = 0; i < r->login_count; i++)
+		if (bytes_eq_str(origin, r->logins[i].origin))
+			return &r->logins[i];
+	if (!add || r->login_count == LOGINS_MAX)
+		return NULL;
+	r->logins[r->login_count].origin = arena_strndup(&r->a, url, origin.len);
+	return &r->logins[r->login_count++];
 }
 
 /* ---- content ---- */
 
 /* Registries answer 403 or 404 for content that other credentials may access. */
-static bool may_try_others(const struct registry *r, long status)
+static bool may_try_others(const struct registry *r, const struct login *l, long status)
 {
-	return (status == 403 || status == 404) && !r->granted && r->authorization != NULL &&
-	       r->next_auth < r->pull->auths->count;
+	return (status == 403 || status == 404) && !l->granted && l->authorization != NULL &&
+	       l->next_auth < r->pull->auths->count;
 }
 
 /* Repeats the request with further credentials until the status is not 401. */
@@ -462,14 +542,46 @@ static struct err *request_authorized(struct registry *r, struct registry_reques
 				      long *ret_status)
 {
 	for (;;) {
-		q->authorization = r->authorization;
-		TRY(request_or_pause(r, q, ret_status));
-		if (*ret_status != 401 && !may_try_others(r, *ret_status))
-			break;
-		TRY(next_authorization(r));
+		struct login *l = find_login(r, q->url, false);
+		struct err *e;
+
+		q->authorization = l != NULL ? l->authorization : NULL;
+		e = request_or_pause(r, q, ret_status);
+		if (l != NULL && q->authorization != NULL && *ret_status != 0)
+			l->works |= *ret_status != 401 && *ret_status != 403 && *ret_status != 404;
+		TRY(e);
+		if (l == NULL && *ret_status == 401)
+			l = find_login(r, q->url, true);
+		if (l == NULL)
+			return NULL;
+		l->granted |= *ret_status < 400;
+		/* The image is private if any origin needed credentials. */
+		if (*ret_status < 400 && l->used != NULL)
+			r->pull->used = l->used;
+		if (*ret_status != 401 && !may_try_others(r, l, *ret_status))
+			return NULL;
+		TRY(next_authorization(r, l));
 	}
-	r->granted |= *ret_status == 200 || *ret_status == 206;
-	return NULL;
+}
+
+/* *url is on the heap, and is replaced by that of the last request. */
+static struct err *request_redirected(struct registry *r, struct registry_request q, char **url,
+				      long *ret_status)
+{
+	for (int redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+		const char *next = NULL;
+
+		q.url = *url;
+		TRY(request_authorized(r, &q, ret_status));
+		r->lib->curl_easy_getinfo(r->curl, CURLINFO_REDIRECT_URL, &next);
+		if (next == NULL) {
+			r->failures = 0;
+			return NULL;
+		}
+		free(*url);
+		*url = mem_strdup(next);
+	}
+	return err_new(ERR_PROTOCOL, "stopped after %d redirects", REDIRECTS_MAX);
 }
 
 static const char accept_manifests[] = "Accept: " IMAGE_ACCEPT;
@@ -487,30 +599,52 @@ static struct err *open_writer(struct registry *r, const char *digest, int64_t s
 	return NULL;
 }
 
+/* Ends the writer: stores its blob if the response has completed it. Takes ownership of e. */
+static struct err *close_writer(struct registry *r, const char *url, long status, struct err *e,
+				const struct image_blob *blob, char ret_digest[IMAGE_DIGEST_MAX])
+{
+	struct image_writer *writer = r->writer;
+
+	r->writer = NULL;
+	/* The connection may have been lost after the last byte: then the range is empty (416). */
+	if (e == NULL &&
+	    (status == 200 || status == 206 ||
+	     (status == 416 && blob->size > 0 && image_writer_size(writer) == blob->size)))
+		return image_writer_commit(writer, blob->digest[0] != '\0' ? blob->digest : NULL,
+					   blob->size, ret_digest);
+	image_writer_abort(writer);
+	return e != NULL ? e : status_error(r, url, status);
+}
+
 struct err *registry_fetch(struct registry *r, const char *kind, const char *what,
 			   const char *digest, int64_t size, char ret_digest[IMAGE_DIGEST_MAX])
 {
 	scoped_free char *url =
 		mem_printf("%s/v2/%s/%s/%s", r->endpoint, r->pull->ref->repository, kind, what);
-	struct registry_request q = { .url = url,
-				      .accept = strcmp(kind, "manifests") == 0 ? accept_manifests
-									       : NULL };
-	struct image_writer *writer;
+	const struct registry_request q = { .accept = strcmp(kind, "manifests") == 0
+							      ? accept_manifests
+							      : NULL };
+	struct image_blob blob = { .size = size };
 	long status = 0;
 	struct err *e;
 
+	snprintf(blob.digest, sizeof(blob.digest), "%s", digest != NULL ? digest : "");
 	TRY(open_writer(r, digest, size));
-	e = request_authorized(r, &q, &status);
+	e = request_redirected(r, q, &url, &status);
 	if (e != NULL && r->pause_ms > 0)
 		return e;
-	writer = r->writer;
-	r->writer = NULL;
-	/* The connection may have been lost after the last byte: then the range is empty (416). */
-	if (e == NULL && (status == 200 || status == 206 ||
-			  (status == 416 && size > 0 && image_writer_size(writer) == size)))
-		return image_writer_commit(writer, digest, size, ret_digest);
-	image_writer_abort(writer);
-	return e != NULL ? e : status_error(r, status);
+	return close_writer(r, url, status, e, &blob, ret_digest);
+}
+
+struct err *registry_fetch_url(struct registry *r, const char *url, const struct image_blob *blob)
+{
+	const struct registry_request q = { .url = url, .follow = true };
+	long status = 0;
+	struct err *e;
+
+	TRY(open_writer(r, blob->digest, blob->size));
+	e = send_request(r, &q, &status);
+	return close_writer(r, url, status, e, blob, NULL);
 }
 
 struct err *registry_resolve(struct registry *r, const char *what,
@@ -518,17 +652,30 @@ struct err *registry_resolve(struct registry *r, const char *what,
 {
 	scoped_free char *url =
 		mem_printf("%s/v2/%s/manifests/%s", r->endpoint, r->pull->ref->repository, what);
-	struct registry_request q = { .url = url, .accept = accept_manifests, .head = true };
+	const struct registry_request q = { .accept = accept_manifests, .head = true };
 	long status = 0;
 
 	ret_digest[0] = '\0';
-	TRY(request_authorized(r, &q, &status));
+	TRY(request_redirected(r, q, &url, &status));
 	if (status == 200)
 		strcpy(ret_digest, r->digest);
 	return NULL;
 }
 
 /* ---- open, close ---- */
+
+/* An endpoint may end with "/" or "/v2", as it does for containerd and k3s. */
+static char *trim_endpoint(struct arena *a, const char *endpoint)
+{
+	const size_t origin = origin_of(endpoint).len;
+	size_t len = strlen(endpoint);
+
+	while (len > origin && endpoint[len - 1] == '/')
+		len--;
+	if (len >= origin + 3 && strncmp(endpoint + len - 3, "/v2", 3) == 0)
+		len -= 3;
+	return arena_strndup(a, endpoint, len);
+}
 
 static void choose_endpoint(struct registry *r)
 {
@@ -541,7 +688,7 @@ static void choose_endpoint(struct registry *r)
 		if (strcmp(p->registries[i].name, p->ref->registry) != 0)
 			continue;
 		if (p->registries[i].endpoint != NULL)
-			r->endpoint = p->registries[i].endpoint;
+			r->endpoint = trim_endpoint(&r->a, p->registries[i].endpoint);
 		r->ca_file = p->registries[i].ca_file;
 	}
 }
@@ -575,7 +722,9 @@ void registry_close(struct registry *r)
 		r->lib->curl_easy_cleanup(r->curl);
 	curl_library_release(&r->lib);
 	image_writer_abort(r->writer);
-	forget_authorization(r);
+	for (size_t i = 0; i < r->login_count; i++)
+		forget_authorization(&r->logins[i]);
+	buf_deinit(&r->refusal);
 	err_free(r->error);
 	arena_deinit(&r->a);
 	free(r);

@@ -22,6 +22,10 @@ struct err *registry_fetch(struct registry *r, const char *kind, const char *wha
 			   const char *digest, int64_t size,
 			   char ret_digest[IMAGE_DIGEST_MAX]) MUST_CHECK;
 
+/* Fetches a blob from one of the "urls" of its descriptor, without credentials or retries. */
+struct err *registry_fetch_url(struct registry *r, const char *url,
+			       const struct image_blob *blob) MUST_CHECK;
+
 /* Gets the current digest of a tag by a HEAD request, which registries do not count as a pull.
  * "": the registry does not report it. */
 struct err *registry_resolve(struct registry *r, const char *what,

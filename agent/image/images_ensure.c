@@ -22,6 +22,8 @@
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
+#define UNUSED_BYTES_MAX 512
+
 /* ---- requests ---- */
 
 struct pull {
@@ -38,6 +40,8 @@ struct pull {
 	struct client_call call;
 	size_t next_secret;
 	struct image_auths auths;
+	struct buf
+		unused; /* Which of them provide nothing, and why: for the message of a failure. */
 	/* State of the worker's job. */
 	struct image_puller *puller;
 	struct loop_job job;
@@ -57,6 +61,7 @@ static void pull_free(struct pull *p)
 
 	list_remove(&p->link);
 	free(p->found.name);
+	buf_deinit(&p->unused);
 	err_free(p->error);
 	/* The arena contains passwords. */
 	arena_deinit(&p->a);
@@ -123,13 +128,19 @@ static void start_pull(struct pull *p);
 static void report_failure(struct pull *p, const struct err *e)
 {
 	const char *name = p->ref.name;
+	bool refused =
+		e->code == ERR_UNAUTHORIZED || e->code == ERR_FORBIDDEN || e->code == ERR_NOT_FOUND;
+	const char *hint =
+		refused && p->unused.len > 0
+			? arena_strndup(&p->a, (const char *)p->unused.data, p->unused.len)
+			: "";
 
 	if (e->code == ERR_CANCELED)
 		report_later(p, "", err_new(ERR_CANCELED, "canceled"));
 	else
 		report_later(p, "ErrImagePull",
-			     err_new(e->code, "failed to pull and unpack image \"%s\": %s", name,
-				     e->message));
+			     err_new(e->code, "failed to pull and unpack image \"%s\": %s%s", name,
+				     e->message, hint));
 }
 
 /* Reports the result of p to all requests that joined it. If p was canceled, the next one starts
@@ -358,11 +369,11 @@ static void read_next_secret(struct pull *p);
 static void on_secret(struct client_call *call, const struct client_answer *got)
 {
 	struct pull *p = container_of(call, struct pull, call);
+	const char *why = "cannot be read";
 	struct bytes body;
 
 	p->images->jobs--;
-	/* A missing secret is ignored, since the pull reports what is missing (kubelet:
-	 * FailedToRetrieveImagePullSecret is only a warning). */
+	/* As in kubelet, the pull is tried without a Secret that is missing. */
 	if (known_object(p->images->known, &call->target, got, &body)) {
 		struct value *secret = ARENA_NEW(&p->a, struct value);
 		struct type type;
@@ -371,9 +382,13 @@ static void on_secret(struct client_call *call, const struct client_answer *got)
 		body.data = arena_dup(&p->a, body.data, body.len);
 		e = codec_storage_read(&p->a, body, &type, secret);
 		if (e == NULL)
-			image_auths_add(&p->a, secret, &p->ref, &p->auths);
+			why = image_auths_add(&p->a, secret, &p->ref, &p->auths);
 		err_free(e);
+	} else if (got->err->code == ERR_NOT_FOUND) {
+		why = "does not exist";
 	}
+	if (why != NULL && p->unused.len < UNUSED_BYTES_MAX)
+		buf_printf(&p->unused, "; the pull secret \"%.253s\" %s", call->target.name, why);
 	if (p->stop || p->images->closing)
 		report_later(p, "", err_new(ERR_CANCELED, "canceled"));
 	else
@@ -386,6 +401,9 @@ static void read_next_secret(struct pull *p)
 	const struct value *list = value_path(pod, "spec.imagePullSecrets");
 	const struct value *item = value_at(list, p->next_secret);
 
+	/* The API accepts empty names, and charts produce them. */
+	while (item != NULL && value_bytes(value_get(item, "name")).len == 0)
+		item = value_at(list, ++p->next_secret);
 	if (item == NULL) {
 		decide_with_secrets(p);
 		return;

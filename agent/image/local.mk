@@ -31,6 +31,8 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image_pull.h \
 	agent/image/image_ref.c \
 	agent/image/image_ref.h \
+	agent/image/image_refusal.c \
+	agent/image/image_refusal.h \
 	agent/image/image_registry.c \
 	agent/image/image_registry.h \
 	agent/image/image_select.c \

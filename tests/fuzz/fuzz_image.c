@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Fuzz driver: data from registries, archives and secrets. The first byte selects the parser: 'r'
- * image name, 'm' manifest or index, 'c' configuration, 's' pull secret, 'i' list of images. A
+ * image name, 'm' manifest or index, 'c' configuration, 's' pull secret, 'i' list of images,
+ * 'e' error response, 'w' challenge. A
  * valid name must be its own canonical form, returned digests must be valid, and the list must be
  * the same after writing and reading it again.
  *
  * libFuzzer: as tests/fuzz/fuzz_jwt.c says, with tests/fuzz/fuzz-image and corpus/image.
  */
 #include "agent/image/image_auth.h"
+#include "agent/image/image_challenge.h"
 #include "agent/image/image_index.h"
+#include "agent/image/image_refusal.h"
 #include "tests/fuzz/fuzz.h"
 
 static void try_name(struct arena *a, const char *text)
@@ -88,6 +91,23 @@ static void try_index(struct bytes text)
 	image_index_deinit(&two);
 }
 
+static void try_refusal(struct bytes body)
+{
+	char text[IMAGE_REFUSAL_MAX];
+
+	image_refusal_parse(body, text);
+	for (const char *c = text; *c != '\0'; c++)
+		ASSERT(*c >= ' ' && *c <= '~');
+}
+
+static void try_challenge(struct bytes header)
+{
+	struct image_challenge c = { 0 };
+
+	image_challenge_add(&c, header);
+	ASSERT(c.scheme != IMAGE_SCHEME_BEARER || c.realm[0] != '\0');
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -107,6 +127,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 's':
 		try_secret(&a, BYTES(data + 1, size - 1));
+		break;
+	case 'e':
+		try_refusal(BYTES(data + 1, size - 1));
+		break;
+	case 'w':
+		try_challenge(BYTES(data + 1, size - 1));
 		break;
 	case 'i':
 		try_index(BYTES(data + 1, size - 1));

@@ -5,6 +5,7 @@
   registry.py push ARCHIVE URL REPOSITORY TAG [USER:PASSWORD]   prints the manifest's digest
   registry.py token PORT ARCHIVE                                 a registry that wants a Bearer token, for tester:secret
   registry.py trouble PORT ARCHIVE                               a busy one; prints a line a request
+  registry.py front PORT ARCHIVE TOKEN_PORT                      one that refuses, or refers to other places
 """
 import base64
 import gzip
@@ -72,7 +73,7 @@ def token(port, archive):
             where = urllib.parse.urlparse(self.path)
             if where.path == "/token":
                 query = urllib.parse.parse_qs(where.query)
-                if query.get("service") != ["the tests"] or query.get("scope") != ["repository:some/box:pull"]:
+                if query.get("service") != ["the tests"] or "repository:some/box:pull" not in query.get("scope", []):
                     return self.answer(400)
                 if self.headers.get("Authorization") != good:
                     return self.answer(401)
@@ -174,4 +175,52 @@ def trouble(port, archive):
     http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Registry).serve_forever()
 
 
-{"push": push, "token": token, "trouble": trouble}[sys.argv[1]](*sys.argv[2:])
+def front(port, archive, token_port):
+    """By repository: "moved" is redirected to the registry with tokens, "unsigned" is refused with a reason, "circle" is redirected to
+    itself. "library/nested" has an index in an index, a VOLUME, and a layer that only its "urls" provide."""
+    blobs, manifest, kind = load(archive, port)
+    manifest = json.loads(with_layer(blobs, manifest, "data/seed", b"from the image"))
+    config = json.loads(blobs[manifest["config"]["digest"]])
+    config["config"]["Volumes"] = {"/data/": {}, "absent": {}, "/claim/below": {}}
+    foreign = manifest["layers"][-1]["digest"]
+    manifest["layers"][-1]["urls"] = [f"http://127.0.0.1:{port}/missing", f"http://127.0.0.1:{port}/elsewhere/{foreign}"]
+
+    def put(document):
+        data = json.dumps(document).encode()
+        digest = "sha256:" + hashlib.sha256(data).hexdigest()
+        blobs[digest] = data
+        return {"digest": digest, "size": len(data)}
+
+    manifest["config"].update(put(config))
+    inner = put({"manifests": [{**put(manifest), "platform": {"os": "linux", "architecture": config["architecture"]}}]})
+    blobs["1"] = blobs[put({"manifests": [inner]})["digest"]]
+
+    class Registry(http.server.BaseHTTPRequestHandler):
+        def answer(self, status, data=b"", **headers):
+            self.send_response(status)
+            for name, value in {"Content-Length": str(len(data)), **headers}.items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(data)
+
+        def do_GET(self):
+            part = self.path.rsplit("/", 1)[1]
+            if "Authorization" in self.headers:  # That of another origin.
+                return self.answer(400)
+            if self.path.startswith("/v2/moved/"):
+                return self.answer(307, Location=f"http://127.0.0.1:{token_port}" + self.path.replace("moved", "some/box"))
+            if self.path.startswith("/v2/circle/"):
+                return self.answer(302, Location=self.path)
+            if self.path.startswith("/v2/unsigned/"):
+                return self.answer(412, b'{"errors":[{"code":"POLICY","message":"the image is not signed"}]}')
+            if part in blobs and self.path.startswith("/elsewhere/" if part == foreign else "/v2/library/nested/"):
+                return self.answer(200, blobs[part])
+            self.answer(404)
+
+        def log_message(self, *a):
+            pass
+
+    http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Registry).serve_forever()
+
+
+{"push": push, "token": token, "trouble": trouble, "front": front}[sys.argv[1]](*sys.argv[2:])

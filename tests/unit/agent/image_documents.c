@@ -4,6 +4,7 @@
 #include "agent/image/image_challenge.h"
 #include "agent/image/image_index.h"
 #include "agent/image/image_manifest.h"
+#include "agent/image/image_refusal.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 
@@ -245,6 +246,12 @@ TEST(image_manifest, parses_the_configuration)
 	CHECK_STR(c.stop_signal, "SIGINT");
 	CHECK_INT(c.diff_count, 1);
 	CHECK_STR(c.diff_ids[0], DIGEST);
+	CHECK_OK(image_config_parse(&a,
+				    BYTES_STR("{\"config\":{\"Entrypoint\":[\"\"],\"cmd\":[\"a\"],"
+					      "\"Volumes\":[\"/a\",\"/b\",1]}}"),
+				    &c));
+	CHECK(c.entrypoint[0] == NULL && c.volumes[0] == NULL);
+	CHECK_STR(c.command[0], "a");
 	CHECK_OK(image_config_parse(&a, BYTES_STR("{}"), &c));
 	CHECK(c.entrypoint[0] == NULL);
 	CHECK_ERR(image_config_parse(&a, BYTES_STR("{\"rootfs\":{\"diff_ids\":[\"x\"]}}"), &c),
@@ -269,6 +276,10 @@ TEST(image_auth, finds_credentials_by_host_and_path)
 		{ "*.example", "a.registry.example/a", 0 },
 		{ "reg*.example", "registry.example/a", 1 },
 		{ "index.docker.iox", "busybox", 0 },
+		{ "https://registry.example/v2/team", "registry.example/team/a", 1 },
+		{ "registry.*", "registry.example:5000/a", 0 },
+		{ "r?.example:5000", "r1.example:5000/a", 1 },
+		{ "[fd00::1]:5000", "[fd00::1]:5000/a", 1 },
 	};
 	scoped_arena a = { 0 };
 
@@ -292,6 +303,53 @@ TEST(image_auth, finds_credentials_by_host_and_path)
 	}
 }
 
+TEST(image_auth, reads_entries_like_kubelet)
+{
+	static const char *const cases[] = {
+		"{\"auths\":{\"docker.io\":{\"auth\":\"YTpiYw==\"}}}",
+		"{\"auths\":{\"docker.io\":{\"auth\":\"YTpiYw\"}}}",
+		"{\"auths\":{\"docker.io\":{\"auth\":\"YTpi\\r\\nYw\\n\"}}}",
+		"{\"Auths\":{\"docker.io\":{\"Username\":\"a\",\"Password\":\"bc\"}}}",
+	};
+	scoped_arena a = { 0 };
+	struct image_ref ref;
+
+	CHECK_OK(image_ref_parse(&a, "busybox", &ref));
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct value secret = value_object();
+		struct image_auths auths = { 0 };
+
+		value_set(&a, value_need_object(&a, &secret, "data"), ".dockerconfigjson",
+			  value_str(cases[i]));
+		CHECK(image_auths_add(&a, &secret, &ref, &auths) == NULL);
+		CHECK_STR(auths.items[0].username, "a");
+		CHECK_STR(auths.items[0].password, "bc");
+	}
+}
+
+TEST(image_refusal, shows_only_the_reasons_of_registries)
+{
+	static const char *const cases[][2] = {
+		{ "{\"errors\":[{\"code\":\"DENIED\",\"message\":\"not\\nsigned\"},{\"code\":\"X\"}"
+		  "]}",
+		  "DENIED: not signed; X" },
+		{ "{\"details\":\"incorrect password \\u001b\\u00e9\"}", "incorrect password  ??" },
+		{ "{\"errors\":7,\"secret\":\"x\"}", "" },
+		{ "<html>Forbidden</html>", "" },
+		{ "", "" },
+	};
+	scoped_free char *longest =
+		mem_printf("{\"details\":\"%0900d\",\"error_description\":\"x\"}", 1);
+	char text[IMAGE_REFUSAL_MAX];
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		image_refusal_parse(BYTES_STR(cases[i][0]), text);
+		CHECK_STR(text, cases[i][1]);
+	}
+	image_refusal_parse(BYTES_STR(longest), text);
+	CHECK_INT(strlen(text), IMAGE_REFUSAL_MAX - 1);
+}
+
 TEST(image_auth, ignores_invalid_secrets)
 {
 	static const char *const cases[] = { "",
@@ -311,7 +369,7 @@ TEST(image_auth, ignores_invalid_secrets)
 
 		value_set(&a, value_need_object(&a, &secret, "data"), ".dockerconfigjson",
 			  value_str(cases[i]));
-		image_auths_add(&a, &secret, &ref, &auths);
+		CHECK(image_auths_add(&a, &secret, &ref, &auths) != NULL);
 		CHECK_INT(auths.count, 0);
 	}
 }
