@@ -81,6 +81,8 @@ struct attach {
 	char *records, *addresses, *conf_dir, *path;
 	char *cidrs[POD_IPS_MAX];
 	size_t cidr_count;
+	bool needs_conf;      /* The generated configuration must not be used. */
+	struct err *conf_err; /* Why there is no usable one in conf_dir, if it is needed. */
 	struct list waiting, running;
 	size_t running_count;
 	bool closing;
@@ -329,12 +331,20 @@ static struct err *read_bandwidth(const struct attachment *m, const char *annota
 	return NULL;
 }
 
+static struct err *no_conf(const struct attach *t)
+{
+	return err_new(ERR_UNAVAILABLE, "cni plugin not initialized: no configuration in %s",
+		       t->conf_dir);
+}
+
 static struct err *choose_conf(struct attachment *m)
 {
 	struct attach *t = m->attach;
 	bool found;
 
 	TRY(attach_conf_read(t->conf_dir, &m->arena, &found, &m->record.conf));
+	if (!found && t->needs_conf)
+		return no_conf(t);
 	if (!found) {
 		struct buf text = { 0 };
 
@@ -483,6 +493,14 @@ static bool is_running(const struct attach *t, const char *uid)
 	return false;
 }
 
+/* A pod that is connected is checked with the configuration in its record. */
+static bool must_wait(const struct attach *t, const struct attachment *m)
+{
+	if (!m->add || attach_not_ready(t) == NULL)
+		return false;
+	return t->conf_err == NULL || !attach_record_exists(t->records, m->request->uid);
+}
+
 static void start_waiting(struct attach *t)
 {
 	LIST_FOR_SAFE(link, &t->waiting)
@@ -491,7 +509,7 @@ static void start_waiting(struct attach *t)
 
 		if (t->running_count == RUNNING_MAX)
 			break;
-		if (!t->closing && ((m->add && !attach_ready(t)) || is_running(t, m->request->uid)))
+		if (!t->closing && (must_wait(t, m) || is_running(t, m->request->uid)))
 			continue;
 		list_remove(&m->link);
 		list_push_back(&t->running, &m->link);
@@ -511,6 +529,7 @@ static void start_waiting(struct attach *t)
 		free(t->addresses);
 		free(t->conf_dir);
 		free(t->path);
+		err_free(t->conf_err);
 		free(t);
 		closed(data);
 	}
@@ -562,6 +581,13 @@ struct err *attach_open(const struct attach_config *config, struct attach **ret)
 		t->conf_dir = mem_strdup(config->conf_dir);
 	e = dir_make(t->records, 0755);
 	if (e == NULL) {
+		t->needs_conf = t->conf_dir != NULL &&
+				!(config->keeps_generated && access(t->addresses, F_OK) == 0);
+		if (t->conf_dir != NULL && !attach_has_conf(t))
+			log_warn("cniConf has no configuration; pods stay on the agent's own "
+				 "bridge, which this node has used before",
+				 LOG_STR("directory", t->conf_dir));
+		attach_check(t);
 		*ret = t;
 		return NULL;
 	}
@@ -584,21 +610,48 @@ void attach_set_cidrs(struct attach *t, const char *const *cidrs, size_t count)
 		loop_later(t->config.loop, &t->later, on_start_waiting);
 }
 
-bool attach_has_conf(struct attach *t)
+bool attach_has_conf(const struct attach *t)
 {
 	struct bytes text;
 	bool found;
 	scoped_arena a = { 0 };
 
+	if (t->needs_conf)
+		return true;
 	arena_init(&a, 0);
 	err_free(attach_conf_read(t->conf_dir, &a, &found, &text));
 	return found;
 }
 
-/* Plugins configured by the user may need no podCIDR. */
-bool attach_ready(struct attach *t)
+static struct err *check_conf(const struct attach *t)
 {
-	return t->cidr_count > 0 || attach_has_conf(t);
+	struct cni_conf conf;
+	struct bytes text;
+	bool found;
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	TRY(attach_conf_read(t->conf_dir, &a, &found, &text));
+	return found ? cni_conf_parse(&a, text, &conf) : no_conf(t);
+}
+
+void attach_check(struct attach *t)
+{
+	if (!t->needs_conf)
+		return;
+	err_free(t->conf_err);
+	t->conf_err = check_conf(t);
+	if (t->conf_err == NULL && !list_empty(&t->waiting))
+		loop_later(t->config.loop, &t->later, on_start_waiting);
+}
+
+/* Plugins configured by the user may need no podCIDR. */
+const char *attach_not_ready(const struct attach *t)
+{
+	if (t->needs_conf)
+		return t->conf_err == NULL ? NULL : t->conf_err->message;
+	return t->cidr_count > 0 || attach_has_conf(t) ? NULL
+						       : "no podCIDR is assigned to the node";
 }
 
 struct pod_network *attach_pods(struct attach *t)

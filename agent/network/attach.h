@@ -16,9 +16,12 @@ struct attach_config {
 	/* Strings are copied. */
 	/* Records are in <dir>/pods, leases of host-local in <dir>/addresses. */
 	const char *dir;
-	const char *conf_dir; /* NULL = none. */
-	const char *path;     /* CNI_PATH */
-	unsigned mtu;         /* 0: the kernel's default. */
+	/* NULL: the generated configuration is used. Otherwise pods wait for one in this directory. */
+	const char *conf_dir;
+	/* If the node has used the generated configuration, it continues while conf_dir is empty. */
+	bool keeps_generated;
+	const char *path; /* CNI_PATH */
+	unsigned mtu;     /* 0: the kernel's default. */
 	/* Called each time a pod is added, with its addresses and host ports; without addresses when
 	 * it was removed. */
 	void (*set_host_ports)(void *data, const char *uid, const struct ip *pods, size_t pod_count,
@@ -30,10 +33,12 @@ struct attach_config {
 struct err *attach_open(const struct attach_config *config, struct attach **ret) MUST_CHECK;
 /* The podCIDRs of this node. `add` waits until they are known. */
 void attach_set_cidrs(struct attach *t, const char *const *cidrs, size_t count);
-/* True if there is a configuration, either the user's or the generated one. */
-bool attach_ready(struct attach *t);
-/* True if the user has provided a configuration, so that pods may not be on our bridge. */
-bool attach_has_conf(struct attach *t);
+/* Why pods cannot be connected, or NULL. Valid until the next call of another function. */
+const char *attach_not_ready(const struct attach *t);
+/* Looks at conf_dir again. */
+void attach_check(struct attach *t);
+/* True if the user provides the configuration, now or later, so that pods may not be on our bridge. */
+bool attach_has_conf(const struct attach *t);
 struct pod_network *attach_pods(struct attach *t);
 /* Calls fn for each pod that was connected before the agent started, with its addresses. */
 void attach_each(struct attach *t,

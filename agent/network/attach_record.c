@@ -130,6 +130,13 @@ void attach_record_remove(const char *dir, const char *uid)
 	free(path);
 }
 
+bool attach_record_exists(const char *dir, const char *uid)
+{
+	scoped_free char *path = mem_printf("%s/%s.json", dir, uid);
+
+	return access(path, F_OK) == 0;
+}
+
 static bool is_conf_name(const char *name)
 {
 	const char *dot = strrchr(name, '.');

@@ -23,6 +23,7 @@ struct err *attach_record_read(const char *dir, const char *uid, struct arena *a
 /* Calls fn for the uid of each record. */
 void attach_record_each(const char *dir, void (*fn)(void *data, const char *uid), void *data);
 void attach_record_remove(const char *dir, const char *uid);
+bool attach_record_exists(const char *dir, const char *uid);
 
 /* Reads the CNI configuration of a directory: the first matching file by name, as libcni does.
  * *ret_found is false if there is none. Returns an error if that file is invalid. */

@@ -602,7 +602,9 @@ static void copy_config(struct network *n, const struct network_config *c)
 	if (c->node_address_v6 != NULL)
 		n->config.node_address_v6 = arena_strdup(a, c->node_address_v6);
 	n->config.dir = arena_strdup(a, c->dir);
-	n->config.cni_conf_dir = c->cni_conf_dir == NULL ? NULL : arena_strdup(a, c->cni_conf_dir);
+	n->config.cni_conf_dir = c->cni_conf_dir == NULL || c->cni_conf_dir[0] == '\0'
+					 ? NULL
+					 : arena_strdup(a, c->cni_conf_dir);
 	n->config.cni_path =
 		arena_strdup(a, c->cni_path == NULL ? "/opt/cni/bin:/usr/lib/cni" : c->cni_path);
 	n->config.cluster_dns = arena_strdup(a, c->cluster_dns == NULL ? "" : c->cluster_dns);
@@ -770,6 +772,8 @@ static void on_check(struct loop_timer *timer)
 		pod_bridge_check(n->bridge);
 	open_dns(n);
 	health_ports_check(n->health);
+	attach_check(n->attach);
+	report_ready(n);
 }
 
 static void network_free(struct network *n)
@@ -806,6 +810,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 	e = find_devices(n);
 	attach.dir = n->config.dir;
 	attach.conf_dir = n->config.cni_conf_dir;
+	attach.keeps_generated = config->backend != NETWORK_NONE;
 	attach.path = n->config.cni_path;
 	find_mtu(n);
 	attach.mtu = n->mtu;
@@ -897,13 +902,9 @@ const struct cidr *network_link(const struct network *n, bool v6)
 
 bool network_ready(const struct network *n, const char **ret_message)
 {
-	bool ready = n->attach != NULL && attach_ready(n->attach);
+	const char *why = n->attach == NULL ? "the network is closed" : attach_not_ready(n->attach);
 
 	if (ret_message != NULL)
-		*ret_message =
-			ready ? ""
-			      : "container runtime network not ready: NetworkReady=false "
-				"reason:NetworkPluginNotReady message:no podCIDR is assigned "
-				"to the node and there is no CNI configuration";
-	return ready;
+		*ret_message = why == NULL ? "" : why;
+	return why == NULL;
 }

@@ -48,7 +48,7 @@ struct network_config {
 	const char *pod_cidr;     /* NULL = Node.spec.podCIDR, as soon as it is assigned. */
 	const char *service_cidr; /* "10.96.0.0/12" or "10.96.0.0/12,fd00:10:96::/112" */
 	const char *dir;          /* Absolute; created if necessary. */
-	/* Directory of CNI configurations. NULL or empty: use bridge and host-local. */
+	/* Directory of CNI configurations. NULL or "": use bridge and host-local. */
 	const char *cni_conf_dir;
 	const char *cni_path; /* CNI_PATH; NULL = "/opt/cni/bin:/usr/lib/cni". */
 	enum network_backend backend;

@@ -90,7 +90,7 @@ while not b.endswith(b"\n"):
 print(b.decode().strip())' "$DIR/node-$1/control" "${@:2}"
 }
 
-# WITHOUT_BR_NETFILTER=yes: as on a kernel without that module.
+# WITHOUT_BR_NETFILTER=yes: as on a kernel without that module. CNI_CONF: the directory of the key cniConf.
 start_node() {
 	local kernel=()
 
@@ -99,7 +99,7 @@ start_node() {
 		kernel=(unshare -m --propagation slave sh -c 'mount -t tmpfs none /proc/sys/net/bridge && exec "$@"' -)
 	fi
 	nsenter --net=/run/netns/$TAG-node-"$1" "${kernel[@]}" "$BUILD/tests/e2e/netnode" node-"$1" 198.18.200."$1" "$DIR/node-$1" "$DIR/objects" "$backend" \
-		"$DIR/resolv.conf" "$DIR/cni" >>"$DIR/node-$1.log" 2>&1 &
+		"$DIR/resolv.conf" "${CNI_CONF:-}" >>"$DIR/node-$1.log" 2>&1 &
 	node_pid[$1]=$!
 }
 in_place() {

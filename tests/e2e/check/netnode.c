@@ -346,8 +346,9 @@ static void run(struct control *c, char *line)
 		pod_command(c, false, word[1], NULL, NULL);
 	} else if (strcmp(word[0], "ready") == 0) {
 		const char *message;
+		bool ready = network_ready(network, &message);
 
-		answer(c, network_ready(network, &message) ? "ok" : "error %s", message);
+		answer(c, ready ? "ok" : "error %s", message);
 	} else if (strcmp(word[0], "missing") == 0) {
 		answer_missing(c);
 	} else if (strcmp(word[0], "rss") == 0) {
