@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/network/health_ports.h"
 #include "agent/network/nft.h"
 #include "agent/runtime/cgroup.h"
 #include "base/file.h"
@@ -280,26 +281,52 @@ static bool fill_address(const char *ip, int64_t port, struct sockaddr_in6 *v6,
 	       inet_pton(AF_INET6, ip, &v6->sin6_addr) == 1;
 }
 
-static void check_port(struct check *c, const char *ip, int64_t port)
+static void check_socket(struct check *c, enum check_level level, const char *ip, int64_t port,
+			 int type, const char *use)
 {
 	bool is_v6 = strchr(ip, ':') != NULL;
 	struct sockaddr_in6 v6;
 	struct sockaddr_in v4;
-	scoped_fd fd = socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	int yes = 1;
+	scoped_fd fd = socket(is_v6 ? AF_INET6 : AF_INET, type | SOCK_CLOEXEC, 0);
+	int reuse = type == SOCK_STREAM;
 
-	if (fd < 0 || !fill_address(ip, port, &v6, &v4) ||
-	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) != 0)
+	if (fd < 0 || port == 0 || !fill_address(ip, port, &v6, &v4) ||
+	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) != 0)
 		return;
 	if (bind(fd, is_v6 ? (const struct sockaddr *)&v6 : (const struct sockaddr *)&v4,
 		 is_v6 ? sizeof(v6) : sizeof(v4)) == 0 &&
-	    listen(fd, 1) == 0)
+	    (type != SOCK_STREAM || listen(fd, 1) == 0))
 		return;
-	check_add(c, CHECK_ERROR, "port",
-		  errno == EADDRNOTAVAIL
-			  ? "correct the address in the configuration"
-			  : "stop the program that uses it (ss -ltnp), or choose another port",
-		  "%lld on %s: %s", (long long)port, ip, strerrordesc_np(errno));
+	check_add(c, level, "port",
+		  errno == EADDRNOTAVAIL ? "correct the address in the configuration"
+		  : errno == EACCES
+			  ? "run as root, which this check needs"
+			  : "stop the program that uses it (ss -ltunp), or choose another port",
+		  "%lld%s on %s%s: %s", (long long)port, type == SOCK_STREAM ? "" : "/UDP", ip, use,
+		  strerrordesc_np(errno));
+}
+
+static void check_port(struct check *c, const char *ip, int64_t port)
+{
+	check_socket(c, CHECK_ERROR, ip, port, SOCK_STREAM, "");
+}
+
+/* The agent starts without all but the first, and opens them when they become free. */
+static void check_agent_ports(struct check *c)
+{
+	const struct config_agent *agent = c->agent;
+	const char *any = agent != NULL && strchr(agent->address, ':') != NULL ? "::" : "0.0.0.0";
+
+	check_port(c, agent != NULL ? agent->address : any, agent != NULL ? agent->port : 10250);
+	for (int udp = 0; udp < 2 && (agent == NULL || agent->cluster_dns[0] != '\0'); udp++)
+		check_socket(c, CHECK_WARNING, any, PROXY_DNS_PORT, udp ? SOCK_DGRAM : SOCK_STREAM,
+			     ", for the cluster DNS");
+	check_socket(c, CHECK_WARNING, any, HEALTH_PROXY_PORT, SOCK_STREAM,
+		     ", for health checks of load balancers");
+	check_socket(c, CHECK_WARNING, any, agent != NULL ? agent->ingress_http : 80, SOCK_STREAM,
+		     ", for Ingress");
+	check_socket(c, CHECK_WARNING, any, agent != NULL ? agent->ingress_https : 443, SOCK_STREAM,
+		     ", for Ingress");
 }
 
 static void check_ports(struct check *c)
@@ -318,8 +345,7 @@ static void check_ports(struct check *c)
 	if (c->agent != NULL && is_running(c->agent_file))
 		check_add(c, CHECK_GOOD, "agent", "", "is running");
 	else if (c->agent != NULL || c->master == NULL)
-		check_port(c, c->agent != NULL ? c->agent->address : "0.0.0.0",
-			   c->agent != NULL ? c->agent->port : 10250);
+		check_agent_ports(c);
 	if (c->count == before)
 		check_add(c, CHECK_GOOD, "port", "", "all are free");
 }

@@ -11,11 +11,10 @@
 
 #include "agent/network/services.h"
 
-#define DNS_TTL           5
-#define DNS_NAME_MAX      256
-#define DNS_RECORDS_MAX   4000 /* Addresses in one answer that fit into a message. */
-#define DNS_ADDRESSES_MAX 4    /* EDNS payload size that this server announces. */
-#define DNS_UDP_PAYLOAD   1232 /* Recommended by DNS Flag Day 2020. */
+#define DNS_TTL         5
+#define DNS_NAME_MAX    256
+#define DNS_RECORDS_MAX 4000 /* Addresses in one answer that fit into a message. */
+#define DNS_UDP_PAYLOAD 1232 /* Announced by EDNS, as DNS Flag Day 2020 recommends. */
 
 struct dns_config {
 	const struct services *services;

@@ -7,7 +7,7 @@
  *        v
  *   next server, at most TRIES in total --> done without an answer
  *
- * The server that answered last is tried first. This server's own addresses are skipped, since they
+ * The server that answered last is tried first. This server's own address is skipped, since it
  * would cause a forwarding loop.
  */
 #include <arpa/inet.h>
@@ -44,8 +44,7 @@ struct server {
 struct dns_forward {
 	struct loop *loop;
 	char *path;
-	struct ip own[DNS_ADDRESSES_MAX];
-	size_t own_count;
+	struct ip own;
 	struct server servers[SERVERS_MAX];
 	size_t server_count, preferred; /* preferred: index of the server that answered last. */
 	struct timespec read_at;        /* Modification time of the file. */
@@ -60,14 +59,6 @@ struct dns_forward {
 static void try_next(struct dns_forward_query *q);
 
 /* ---- servers ---- */
-
-static bool is_own(const struct dns_forward *f, const struct ip *ip)
-{
-	for (size_t i = 0; i < f->own_count; i++)
-		if (ip_cmp(&f->own[i], ip) == 0)
-			return true;
-	return false;
-}
 
 static void add_server(struct dns_forward *f, const struct ip *ip)
 {
@@ -98,7 +89,7 @@ static void read_servers(struct dns_forward *f)
 		if (!network_ip_parse(BYTES_STR(names[i]), &ip))
 			log_warn("ignoring a nameserver that is not an IP address",
 				 LOG_STR("nameserver", names[i]));
-		else if (is_own(f, &ip))
+		else if (ip_cmp(&f->own, &ip) == 0)
 			log_warn("ignoring a nameserver that is this server itself",
 				 LOG_STR("nameserver", names[i]));
 		else
@@ -328,16 +319,14 @@ void dns_forward_send(struct dns_forward *f, struct dns_forward_query *q)
 }
 
 struct dns_forward *dns_forward_new(struct loop *loop, const char *resolv_conf,
-				    const char *const *own, size_t own_count)
+				    const struct ip *own)
 {
 	struct dns_forward *f = NEW(struct dns_forward);
 
 	f->loop = loop;
 	f->path = mem_strdup(resolv_conf);
 	f->read_at.tv_nsec = -1;
-	for (size_t i = 0; i < own_count && i < DNS_ADDRESSES_MAX; i++)
-		if (network_ip_parse(BYTES_STR(own[i]), &f->own[f->own_count]))
-			f->own_count++;
+	f->own = *own;
 	list_init(&f->queries);
 	return f;
 }

@@ -11,9 +11,9 @@
 #include "net/loop_process.h"
 
 struct dns_forward;
-/* own: addresses of this server, which are skipped. Copies the strings. */
+/* own: the address of this server, which is skipped. Copies both. */
 struct dns_forward *dns_forward_new(struct loop *loop, const char *resolv_conf,
-				    const char *const *own, size_t own_count);
+				    const struct ip *own);
 
 struct dns_forward_query {
 	/* Set by the caller. Copies `query`. */

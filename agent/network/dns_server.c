@@ -5,7 +5,7 @@
  *   query -> dns_answer (step) -> answer
  *                              -> dns_forward -> dns_continue, or unchanged -> answer
  *
- * Addresses may be bound before an interface has them (IP_FREEBIND). Forwarded answers for closed
+ * The address may be bound before an interface has it (IP_FREEBIND). Forwarded answers for closed
  * TCP connections are discarded, and so are UDP answers that cannot be sent.
  */
 #include <arpa/inet.h>
@@ -39,11 +39,6 @@ struct udp {
 	int fd;
 };
 
-struct tcp {
-	struct dns_server *server;
-	struct listener *listener;
-};
-
 struct tcp_client {
 	struct list link;
 	struct dns_server *server;
@@ -71,9 +66,8 @@ struct dns_server {
 	struct dns_server_config config;
 	struct dns_config dns;
 	char *domain;
-	struct udp udp[DNS_ADDRESSES_MAX];
-	struct tcp tcp[DNS_ADDRESSES_MAX];
-	size_t udp_count, tcp_count;
+	struct udp udp; /* fd -1 = none. */
+	struct listener *listener;
 	struct dns_forward *forward;
 	struct list clients;
 	size_t refused_count; /* Number of clients to be refused in `clients`. */
@@ -89,10 +83,8 @@ struct dns_server {
 
 static void server_free(struct dns_server *s)
 {
-	for (size_t i = 0; i < s->udp_count; i++) {
-		loop_unwatch_fd(&s->udp[i].watch);
-		close(s->udp[i].fd);
-	}
+	if (s->udp.fd >= 0)
+		close(s->udp.fd);
 	arena_deinit(&s->arena);
 	free(s->domain);
 	free(s);
@@ -248,10 +240,9 @@ static void on_udp_readable(struct loop_fd_watch *watch)
 
 static struct err *open_udp(struct dns_server *s, const char *address, uint16_t port)
 {
-	struct udp *u = &s->udp[s->udp_count];
+	struct udp *u = &s->udp;
 	int one = 1, size = RECEIVE_BUFFER;
 	struct sockaddr_storage to;
-	struct err *e;
 	socklen_t len;
 	struct ip ip;
 
@@ -269,14 +260,8 @@ static struct err *open_udp(struct dns_server *s, const char *address, uint16_t 
 		setsockopt(u->fd, IPPROTO_IPV6, IPV6_FREEBIND, &one, sizeof(one));
 	setsockopt(u->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	if (bind(u->fd, (struct sockaddr *)&to, len) != 0)
-		e = err_errno(errno, "cannot bind UDP port %u of %s", port, address);
-	else
-		e = loop_watch_fd(s->config.loop, &u->watch, u->fd);
-	if (e != NULL)
-		close(u->fd);
-	else
-		s->udp_count++;
-	return e;
+		return err_errno(errno, "cannot bind UDP port %u of %s", port, address);
+	return loop_watch_fd(s->config.loop, &u->watch, u->fd);
 }
 
 /* ---- TCP ---- */
@@ -350,8 +335,7 @@ static bool on_accept(void *data, struct conn *conn)
 	static const struct conn_ops ops = { .on_open = on_tcp_open,
 					     .on_data = on_tcp_data,
 					     .on_close = on_tcp_close };
-	const struct tcp *t = data;
-	struct dns_server *s = t->server;
+	struct dns_server *s = data;
 	struct bytes host, port;
 	struct tcp_client *c;
 	struct ip ip;
@@ -375,15 +359,12 @@ static bool on_accept(void *data, struct conn *conn)
 
 static struct err *open_tcp(struct dns_server *s, const char *address, uint16_t port)
 {
-	struct tcp *t = &s->tcp[s->tcp_count];
 	struct listener_config config = {
-		.freebind = true, .max_connections = TCP_CLIENTS, .on_accept = on_accept, .data = t
+		.freebind = true, .max_connections = TCP_CLIENTS, .on_accept = on_accept, .data = s
 	};
 
-	t->server = s;
 	TRY(address_from_host(address, port, &config.address));
-	TRY(listener_open(s->config.loop, &config, &t->listener));
-	s->tcp_count++;
+	TRY(listener_open(s->config.loop, &config, &s->listener));
 	s->open++;
 	return NULL;
 }
@@ -400,10 +381,9 @@ void dns_server_close(struct dns_server *s, void (*closed)(void *data), void *da
 	s->closing = true;
 	s->closed = closed;
 	s->closed_data = data;
-	for (size_t i = 0; i < s->udp_count; i++)
-		loop_unwatch_fd(&s->udp[i].watch);
-	for (size_t i = 0; i < s->tcp_count; i++)
-		listener_close(s->tcp[i].listener, on_listener_closed, s);
+	loop_unwatch_fd(&s->udp.watch);
+	if (s->listener != NULL)
+		listener_close(s->listener, on_listener_closed, s);
 	LIST_FOR_SAFE(link, &s->clients)
 	{
 		struct tcp_client *c = container_of(link, struct tcp_client, link);
@@ -414,40 +394,26 @@ void dns_server_close(struct dns_server *s, void (*closed)(void *data), void *da
 	dns_forward_close(s->forward, on_listener_closed, s);
 }
 
-static struct err *open_address(struct dns_server *s, const char *address)
-{
-	uint16_t port = s->config.port == 0 ? 53 : s->config.port;
-
-	TRY(open_udp(s, address, port));
-	return open_tcp(s, address, port);
-}
-
 struct err *dns_server_open(const struct dns_server_config *config, struct dns_server **ret)
 {
 	struct dns_server *s = NEW(struct dns_server);
+	struct err *e;
 
+	s->udp.fd = -1;
 	s->config = *config;
 	s->domain = mem_strdup(config->domain);
 	s->dns = (struct dns_config){ .services = config->services, .domain = s->domain };
-	network_ip_parse(BYTES_STR(config->addresses[0]), &s->dns.server);
+	network_ip_parse(BYTES_STR(config->address), &s->dns.server);
 	list_init(&s->clients);
 	arena_init(&s->arena, 0);
 	s->open = 1;
-	s->forward = dns_forward_new(config->loop, config->resolv_conf, config->addresses,
-				     config->address_count);
-	for (size_t i = 0; i < config->address_count; i++) {
-		struct err *e = open_address(s, config->addresses[i]);
-
-		if (e == NULL)
-			continue;
-		if (i == 0) {
-			dns_server_close(s, NULL, NULL);
-			return e;
-		}
-		log_warn("cannot serve DNS on an address", LOG_STR("address", config->addresses[i]),
-			 LOG_ERR(e));
-		err_free(e);
-	}
-	*ret = s;
-	return NULL;
+	s->forward = dns_forward_new(config->loop, config->resolv_conf, &s->dns.server);
+	e = open_udp(s, config->address, config->port);
+	if (e == NULL)
+		e = open_tcp(s, config->address, config->port);
+	if (e == NULL)
+		*ret = s;
+	else
+		dns_server_close(s, NULL, NULL);
+	return e;
 }

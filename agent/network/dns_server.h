@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Serves DNS on port 53 over UDP and TCP, and forwards queries for names outside the cluster.
+ * Serves DNS over UDP and TCP, and forwards queries for names outside the cluster.
  *
  * The cluster's DNS address is on lo of every node (routes_base), so each pod queries its own node.
- * This needs no proxy rule and no other node, and continues with the last known data while the
+ * This needs no other node, and continues with the last known data while the
  * masters are unreachable.
  */
 #ifndef AGENT_NETWORK_DNS_SERVER_H
@@ -16,20 +16,15 @@ struct dns_server;
 struct dns_server_config {
 	struct loop *loop;
 	const struct services *services; /* Borrowed until closed. */
-	/*
-	 * Opening fails if the first address cannot be served. Others are optional, since a
-	 * resolver of the machine may use their port. No interface needs to have the addresses yet.
-	 */
-	const char *addresses[DNS_ADDRESSES_MAX];
-	size_t address_count;
+	const char *address;             /* No interface needs to have it yet. */
+	uint16_t port;
 	const char *domain;
 	const char *resolv_conf; /* Reloaded after a change. */
-	/* True if the client is a pod, a node or a local process. Others are refused: a public
-	 * address of the node would otherwise be an open resolver (RFC 5358) and expose names of
+	/* True if the client is a pod, a node or a local process. Others are refused: for
+	 * those that can route to it, the node would otherwise be an open resolver (RFC 5358) and expose names of
 	 * services. */
 	bool (*is_allowed)(void *data, const struct ip *client);
 	void *data;
-	uint16_t port; /* 0 = 53. */
 };
 struct err *dns_server_open(const struct dns_server_config *config,
 			    struct dns_server **ret) MUST_CHECK;

@@ -651,6 +651,8 @@ static void open_dns(struct network *n)
 {
 	struct dns_server_config config = { .loop = n->config.loop,
 					    .services = &n->services,
+					    .address = n->config.cluster_dns,
+					    .port = PROXY_DNS_PORT,
 					    .domain = n->config.cluster_domain,
 					    .resolv_conf = n->config.resolv_conf,
 					    .is_allowed = is_neighbour,
@@ -659,9 +661,6 @@ static void open_dns(struct network *n)
 
 	if (n->config.cluster_dns[0] == '\0' || n->dns != NULL)
 		return;
-	config.addresses[config.address_count++] = n->config.cluster_dns;
-	config.addresses[config.address_count++] =
-		get_node_address(n, n->config.node_address == NULL);
 	e = dns_server_open(&config, &n->dns);
 	setup_report(n->config.setup, "DNS server", e == NULL ? NULL : e->message);
 }

@@ -444,7 +444,11 @@ static void add_host_port_flows(struct proxy *p, struct arena *a, struct proxy_f
 void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows)
 {
 	static const struct element_list none;
+	struct proxy_backend *server = ARENA_NEW(a, struct proxy_backend);
 
+	*server = (struct proxy_backend){ p->config.cluster_dns, PROXY_DNS_PORT };
+	if (server->address.len != 0)
+		append_flows(a, flows, &(struct proxy_flows){ server->address, 53, server, 1 }, 1);
 	LIST_FOR(link, &p->services)
 	{
 		struct proxy_flow_list mine;

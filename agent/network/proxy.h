@@ -16,6 +16,10 @@
 
 struct cidr; /* agent/network/cidr.h */
 
+/* The node's DNS server listens here, and port 53 of its address is translated to it. A socket on
+ * port 53 would keep resolvers of the machine from binding the wildcard address. */
+#define PROXY_DNS_PORT 10253
+
 struct proxy_config {
 	bool v6; /* Also proxy IPv6, with a second table. */
 	/* The service CIDRs of IPv4 and IPv6; NULL = unknown, so that unused addresses in it are

@@ -144,17 +144,22 @@ static void add_rule(struct buf *out, const struct words *w, const char *chain, 
  * address, which every node has. */
 static void add_translate(const struct proxy_config *config, const struct words *w, struct buf *out)
 {
+	bool v6 = w == &words[1], serves_dns = config->cluster_dns.len == (v6 ? 16 : 4);
 	char dns[IP_TEXT_MAX];
 
+	network_ip_text(&config->cluster_dns, dns);
 	add_chain(out, w, "translate", NULL);
 	add_rule(out, w, "translate", "%s vmap @service_ips", w->key_ip);
+	for (int udp = 0; udp < 2 && serves_dns; udp++)
+		add_rule(out, w, "translate", "%s daddr %s %s dport 53 dnat to %s%s%s:%u", w->ip,
+			 dns, udp ? "udp" : "tcp", v6 ? "[" : "", dns, v6 ? "]" : "",
+			 PROXY_DNS_PORT);
 	/* IPv6 does not route its loopback address. */
-	if (w == &words[1])
+	if (v6)
 		add_rule(out, w, "translate", "%s daddr %s return", w->ip, w->loopback);
 	add_rule(out, w, "translate", "fib daddr type != local return");
-	if (config->cluster_dns.len == (w == &words[1] ? 16 : 4))
-		add_rule(out, w, "translate", "%s daddr %s return", w->ip,
-			 network_ip_text(&config->cluster_dns, dns));
+	if (serves_dns)
+		add_rule(out, w, "translate", "%s daddr %s return", w->ip, dns);
 	add_rule(out, w, "translate", "dnat %s to %s map @host_ip_ports", w->ip, w->key_ip);
 	add_rule(out, w, "translate", "dnat %s to " KEY_PORT " map @host_ports", w->ip);
 	add_rule(out, w, "translate", KEY_PORT " vmap @node_ports");
