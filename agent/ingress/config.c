@@ -2,8 +2,7 @@
 /*
  * Step: haproxy.cfg.
  *
- * The request path is normalized first (RFC 3986, 6.2.2): applications treat "/x/../%61dmin" as
- * "/admin", so the rules must too. The result is looked up in the maps of routes.c. The host is
+ * The normalized path of a request (config_paths.c) is looked up in the maps of routes.c. The host is
  * matched first, as the API requires: a host with rules of its own does not fall back to the rules
  * for all hosts.
  *
@@ -13,6 +12,7 @@
 #include "agent/ingress/config.h"
 
 #include "agent/ingress/config_options.h"
+#include "agent/ingress/config_paths.h"
 #include "base/limits.h"
 
 static const char defaults[] = "defaults\n"
@@ -28,14 +28,8 @@ static const char defaults[] = "defaults\n"
 			       "\toption redispatch 1\n"
 			       "\toption forwardfor\n";
 
-static const char paths[] = "\thttp-request normalize-uri path-strip-dot\n"
-			    "\thttp-request normalize-uri path-strip-dotdot full\n"
-			    "\thttp-request normalize-uri percent-to-uppercase\n"
-			    "\thttp-request normalize-uri percent-decode-unreserved\n";
-
 static const char rules[] =
-	"\thttp-request set-var(txn.name) req.hdr(host),host_only,rtrim(.),lower\n"
-	"\thttp-request set-var(txn.path) path\n"
+	"\thttp-request set-var(txn.name) req.fhdr(host),host_only,rtrim(.),lower\n"
 	"\thttp-request set-var(txn.host) var(txn.name),map_str(hosts.map)\n"
 	"\thttp-request set-var(txn.host) var(txn.name),field(2,.,0),map_str(wildcards.map) "
 	"unless { var(txn.host) -m found }\n"
@@ -123,7 +117,7 @@ static void write_frontend(const struct ingress_settings *s, const struct ingres
 		buf_printf(out, "\tacl from_proxy src %s\n", s->proxies[i]);
 	if (s->proxy_protocol && s->proxy_count > 0)
 		buf_add_str(out, "\ttcp-request connection expect-proxy layer4 if from_proxy\n");
-	buf_add_str(out, paths);
+	ingress_config_paths(out);
 	write_forwarded(s, out);
 	buf_add_str(out, rules);
 	ingress_config_clients(routes, out);

@@ -10,6 +10,8 @@ agent_ingress_libingress_a_SOURCES = \
 	agent/ingress/config.h \
 	agent/ingress/config_options.c \
 	agent/ingress/config_options.h \
+	agent/ingress/config_paths.c \
+	agent/ingress/config_paths.h \
 	agent/ingress/haproxy.c \
 	agent/ingress/haproxy.h \
 	agent/ingress/headers.c \

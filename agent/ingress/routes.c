@@ -26,9 +26,8 @@
  */
 #include "agent/ingress/routes.h"
 
+#include "agent/ingress/config_paths.h"
 #include "agent/ingress/headers.h"
-#include "base/encoding.h"
-
 #include "base/limits.h"
 
 enum file {
@@ -74,35 +73,6 @@ static bool is_plain(const char *text)
 static bool is_host(const char *host)
 {
 	return strcmp(host, "*") == 0 || is_plain(strncmp(host, "*.", 2) == 0 ? host + 2 : host);
-}
-
-/* RFC 3986 section 2.3. */
-static bool is_unreserved(uint8_t c)
-{
-	return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') ||
-	       (c != 0 && strchr("-._~", c) != NULL);
-}
-
-/* Writes the path in the normalized form that requests have at lookup (config.c, normalize-uri):
- * no unnecessary escapes, hexadecimal digits in upper case. */
-static void add_path(struct buf *out, struct bytes path)
-{
-	for (size_t i = 0; i < path.len; i++) {
-		uint8_t c = path.data[i];
-		int high = i + 2 < path.len ? hex_digit_value(path.data[i + 1]) : -1,
-		    low = high >= 0 ? hex_digit_value(path.data[i + 2]) : -1;
-		bool escaped = c == '%' && low >= 0;
-
-		if (escaped) {
-			c = (uint8_t)(high * 16 + low);
-			i += 2;
-		}
-		if (escaped ? !is_unreserved(c)
-			    : c <= 0x20 || c >= 0x7f || strchr("%?#", c) != NULL)
-			buf_printf(out, "%%%02X", c);
-		else
-			buf_add_byte(out, c);
-	}
 }
 
 /* ---- map entries ---- */
@@ -225,7 +195,7 @@ static void add_rewrite(struct maker *m, const struct ingress_row *row,
 		buf_printf(&key, "(?i:%.*s)", (int)p->path.len, (const char *)p->path.data);
 		add_target(&value, row->options.rewrite, 0);
 	} else {
-		add_path(&path, literal);
+		ingress_path_normalize(&path, literal);
 		ingress_regex_quote(&key, buf_bytes(&path));
 		buf_add_str(&key, "(?:/|$)(.*)$");
 		add_target(&value, row->options.rewrite, group == 0 ? 10 : group);
@@ -285,10 +255,8 @@ static bool write_key(const struct ingress_row *row, const struct ingress_path *
 	}
 	*ret_literal = BYTES(path.data == NULL ? (const uint8_t *)"" : path.data, path.len);
 	buf_add_str(key, host);
-	while (!p->exact && path.len > 0 && path.data[path.len - 1] == '/')
-		path.len--;
-	add_path(key, path);
-	if (!p->exact)
+	ingress_path_normalize(key, path);
+	if (!p->exact && key->data[key->len - 1] != '/')
 		buf_add_byte(key, '/');
 	return true;
 }
