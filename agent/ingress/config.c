@@ -15,6 +15,8 @@
 #include "agent/ingress/config_paths.h"
 #include "base/limits.h"
 
+#define ADDED_BYTES 8192 /* For headers that the proxy adds: certificates, tokens of auth-url. */
+
 static const char defaults[] = "defaults\n"
 			       "\tmode http\n"
 			       "\tbalance roundrobin\n"
@@ -51,14 +53,19 @@ static void write_global(const struct ingress_settings *s, struct buf *out)
 		   "\tmaxconn %lld\n"
 		   "\tno strict-limits\n"
 		   "\tnoreuseport\n"
+		   "\ttune.bufsize %lld\n"
+		   "\ttune.maxrewrite %d\n"
+		   "\ttune.http.maxhdr %lld\n"
 		   "\thard-stop-after %lldms\n"
 		   "\texpose-experimental-directives\n"
 		   "\tssl-default-bind-options ssl-min-ver TLSv1.2\n"
 		   "\tstats socket %s mode 600 level admin expose-fd listeners\n"
 		   "\tuid %u\n"
 		   "\tgid %u\n",
-		   (long long)LIMIT_INGRESS_CONNECTIONS, (long long)LIMIT_INGRESS_DRAIN_MS,
-		   s->socket, s->user_id, s->group_id);
+		   (long long)LIMIT_INGRESS_CONNECTIONS,
+		   (long long)LIMIT_INGRESS_HEADER_BYTES + ADDED_BYTES, ADDED_BYTES,
+		   (long long)LIMIT_INGRESS_HEADERS, (long long)LIMIT_INGRESS_DRAIN_MS, s->socket,
+		   s->user_id, s->group_id);
 	if (s->access_log != NULL)
 		buf_printf(out, "\tlog %s len 8192 format rfc3164 local0 info\n\tlog-tag ingress\n",
 			   s->access_log);

@@ -5,7 +5,7 @@
 #include "agent/network/backends.h"
 
 #define SLOTS_MIN  2
-#define LINE_BYTES 8192 /* Half of HAProxy's buffer (tune.bufsize). */
+#define LINE_BYTES 8192 /* Fits into HAProxy's buffer (tune.bufsize). */
 
 struct endpoints {
 	const struct backend *items; /* Sorted by address and port. */

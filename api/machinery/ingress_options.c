@@ -6,11 +6,13 @@
  */
 #include "api/machinery/ingress_options_impl.h"
 #include "api/machinery/text_format.h"
+#include "base/limits.h"
 
 #define VALUE_BYTES_MAX 4096
 #define RANGES_MAX      1000
 
 static const char not_boolean[] = "must be \"true\" or \"false\"";
+static const char not_size[] = "must be a size such as 8m";
 
 /* ---- values ---- */
 
@@ -175,21 +177,39 @@ static const char *read_headers(struct ingress_reader *r, const char *text, cons
 
 /* ---- limits ---- */
 
-static const char *read_size(struct ingress_reader *r, const char *text, const char *argument)
+/* Returns -1 for anything but a size. */
+static int64_t parse_size(const char *text)
 {
-	const char *end, *units = "kmg", *unit;
+	const char *end, *units = "bkmg", *unit;
 	int64_t n;
 
 	if (!read_number(text, INT32_MAX, &n, &end))
-		return "must be a size such as 8m";
-	unit = *end == '\0' ? NULL : strchr(units, *end | 0x20);
-	if (*end != '\0' && (unit == NULL || end[1] != '\0'))
-		return "must be a size such as 8m";
-	if (unit != NULL)
-		n <<= 10 * (unit - units + 1);
+		return -1;
+	if (*end == '\0')
+		return n;
+	unit = strchr(units, *end | 0x20);
+	return unit == NULL || end[1] != '\0' ? -1 : n << 10 * (unit - units);
+}
+
+static const char *read_size(struct ingress_reader *r, const char *text, const char *argument)
+{
+	int64_t n = parse_size(text);
+
 	if (n > 0) /* 0: no limit. */
 		ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)n));
-	return NULL;
+	return n < 0 ? not_size : NULL;
+}
+
+/* All Ingresses share one size of buffers. */
+static const char *read_buffer_size(struct ingress_reader *r, const char *text,
+				    const char *argument)
+{
+	int64_t n = parse_size(text);
+
+	if (n > LIMIT_INGRESS_HEADER_BYTES)
+		return arena_printf(r->a, "headers of a response may have at most %lldk",
+				    (long long)LIMIT_INGRESS_HEADER_BYTES / 1024);
+	return n < 0 ? not_size : NULL;
 }
 
 /* The proxy has one time-out for both directions; the longer one applies. */
@@ -431,6 +451,7 @@ static const struct ingress_annotation annotations[] = {
 	{ "custom-headers", read_headers, "" },
 	{ "upstream-vhost", read_printable, "vhost" },
 	{ "proxy-body-size", read_size, "body" },
+	{ "proxy-buffer-size", read_buffer_size, "" },
 	{ "proxy-read-timeout", read_timeout, "proxy-send-timeout" },
 	{ "proxy-send-timeout", read_timeout, "proxy-read-timeout" },
 	{ "whitelist-source-range", read_ranges, "allow" },
