@@ -9,21 +9,43 @@
 #include "base/limits.h"
 
 #define VALUE_BYTES_MAX 4096
-#define RANGES_MAX      1000
+#define ITEMS_MAX       1000
+#define BLANKS          " \t\r\n"
 
 static const char not_boolean[] = "must be \"true\" or \"false\"";
 static const char not_size[] = "must be a size such as 8m";
 
 /* ---- values ---- */
 
+/* The spellings of Go's strconv.ParseBool. */
 static bool is_true(const char *text)
 {
-	return strcmp(text, "true") == 0;
+	return strcasecmp(text, "true") == 0 || strcasecmp(text, "t") == 0 ||
+	       strcmp(text, "1") == 0;
 }
 
 static const char *check_boolean(const char *text)
 {
-	return is_true(text) || strcmp(text, "false") == 0 ? NULL : not_boolean;
+	return is_true(text) || strcasecmp(text, "false") == 0 || strcasecmp(text, "f") == 0 ||
+			       strcmp(text, "0") == 0
+		       ? NULL
+		       : not_boolean;
+}
+
+const char *ingress_option_boolean(const char *text, bool *ret)
+{
+	*ret = is_true(text);
+	return check_boolean(text);
+}
+
+/* Blocks of YAML have line ends, and one at their end. Inside a value they become blanks. */
+static const char *read_text(struct arena *a, const struct value *v)
+{
+	char *text = arena_text(a, bytes_trim(value_bytes(v), BLANKS));
+
+	for (char *c = strpbrk(text, "\t\r\n"); c != NULL; c = strpbrk(c, "\t\r\n"))
+		*c = ' ';
+	return text;
 }
 
 const char *ingress_option_other(struct ingress_reader *r, const char *name)
@@ -32,7 +54,7 @@ const char *ingress_option_other(struct ingress_reader *r, const char *name)
 	const char *key = arena_printf(r->a, INGRESS_ANNOTATIONS "%s", name);
 	const struct value *v = value_get(annotations, key);
 
-	return v == NULL ? "" : value_cstr(r->a, v);
+	return v == NULL ? "" : read_text(r->a, v);
 }
 
 void ingress_option_add(struct ingress_reader *r, const char *name, const char *value)
@@ -79,19 +101,16 @@ const char *ingress_option_list(struct ingress_reader *r, const char *text,
 						    const char *argument),
 				const char *argument)
 {
-	for (size_t n = 0; *text != '\0'; n++) {
-		size_t len = strcspn(text, ","), skip = strspn(text, " "), end = len;
+	for (size_t n = 0; *(text += strspn(text, ", ")) != '\0'; n++) {
+		size_t len = strcspn(text, ", ");
 		const char *why;
 
-		while (end > skip && text[end - 1] == ' ')
-			end--;
-		if (n >= RANGES_MAX)
+		if (n >= ITEMS_MAX)
 			return "has too many items";
-		why = end <= skip ? NULL
-				  : each(r, arena_strndup(r->a, text + skip, end - skip), argument);
+		why = each(r, arena_strndup(r->a, text, len), argument);
 		if (why != NULL)
 			return why;
-		text += len + (text[len] == ',');
+		text += len;
 	}
 	return NULL;
 }
@@ -261,11 +280,25 @@ static const char *read_range(struct ingress_reader *r, const char *text, const 
 	return NULL;
 }
 
-/* An invalid list admits no address, rather than every address. */
+/* A list that is read only in part would admit clients that it names as denied. */
 static const char *read_ranges(struct ingress_reader *r, const char *text, const char *argument)
 {
+	const char *why;
+
 	ingress_option_add(r, argument, "1");
-	return ingress_option_list(r, text, read_range, argument);
+	why = ingress_option_list(r, text, read_range, argument);
+	if (text[0] == '\0' && strcmp(argument, "allow") == 0)
+		why = "is empty";
+	return why == NULL ? NULL : ingress_option_close(r, why);
+}
+
+static const char *read_whitelist(struct ingress_reader *r, const char *text, const char *argument)
+{
+	const char *newer = ingress_option_other(r, "allowlist-source-range");
+
+	if (newer[0] == '\0')
+		return read_ranges(r, text, argument);
+	return strcmp(newer, text) == 0 ? NULL : "has no effect beside allowlist-source-range";
 }
 
 /* ---- CORS ---- */
@@ -303,7 +336,7 @@ static const char *read_cors(struct ingress_reader *r, const char *text, const c
 		 "Content-Type,Range,Authorization");
 	add_cors(r, "expose", "cors-expose-headers", "");
 	add_cors(r, "age", "cors-max-age", "1728000");
-	if (strcmp(credentials, "false") != 0)
+	if (is_true(credentials) || check_boolean(credentials) != NULL)
 		ingress_option_add(r, "credentials", "true");
 	return ingress_option_list(r, origins[0] == '\0' ? "*" : origins, read_origin, "");
 }
@@ -454,7 +487,7 @@ static const struct ingress_annotation annotations[] = {
 	{ "proxy-buffer-size", read_buffer_size, "" },
 	{ "proxy-read-timeout", read_timeout, "proxy-send-timeout" },
 	{ "proxy-send-timeout", read_timeout, "proxy-read-timeout" },
-	{ "whitelist-source-range", read_ranges, "allow" },
+	{ "whitelist-source-range", read_whitelist, "allow" },
 	{ "allowlist-source-range", read_ranges, "allow" },
 	{ "denylist-source-range", read_ranges, "deny" },
 	{ "limit-rps", read_rate, "second" },
@@ -575,12 +608,12 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 		struct bytes key = member_key(m);
 
 		if (bytes_eq_str(key, INGRESS_PROXY_PROTOCOL))
-			read_proxy_protocol(&r, value_cstr(a, &m->value));
+			read_proxy_protocol(&r, read_text(a, &m->value));
 		if (key.len > prefix && memcmp(key.data, INGRESS_ANNOTATIONS, prefix) == 0)
 			read_annotation(
 				&r,
 				arena_strndup(a, (const char *)key.data + prefix, key.len - prefix),
-				value_cstr(a, &m->value));
+				read_text(a, &m->value));
 	}
 	check_paths(&r);
 }

@@ -31,6 +31,7 @@ const char *ingress_option_clients(struct ingress_reader *r, const char *text, c
 		   *page = ingress_option_other(r, "auth-tls-error-page"),
 		   *name = ingress_option_other(r, "auth-tls-match-cn");
 	struct ingress_clients *c = &r->o->clients;
+	bool passes = false;
 
 	if (strcmp(verify, "off") == 0)
 		return NULL;
@@ -41,7 +42,7 @@ const char *ingress_option_clients(struct ingress_reader *r, const char *text, c
 			r, "auth-tls-verify-client must be \"on\", \"off\" or \"optional\"");
 	if (!ingress_option_has_hosts(r->ingress))
 		return ingress_option_close(r, "needs a host in every rule");
-	if (pass[0] != '\0' && strcmp(pass, "true") != 0 && strcmp(pass, "false") != 0)
+	if (pass[0] != '\0' && ingress_option_boolean(pass, &passes) != NULL)
 		return ingress_option_close(r, "auth-tls-pass-certificate-to-upstream must be "
 					       "\"true\" or \"false\"");
 	if (page[0] != '\0' && !ingress_option_printable(page, false))
@@ -52,7 +53,7 @@ const char *ingress_option_clients(struct ingress_reader *r, const char *text, c
 					       "regular expression");
 	*c = (struct ingress_clients){ .secret = ingress_option_secret(r, "auth-tls-secret"),
 				       .optional = strcmp(verify, "optional") == 0,
-				       .pass = strcmp(pass, "true") == 0,
+				       .pass = passes,
 				       .page = page[0] == '\0' ? NULL : page,
 				       .name = name[0] == '\0' ? NULL : name };
 	return NULL;

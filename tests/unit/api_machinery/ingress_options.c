@@ -4,7 +4,9 @@
 #include "api/machinery/ingress_options.h"
 #include "tests/lib/test.h"
 
-#define URL "https://a.example/"
+#define URL         "https://a.example/"
+#define AND         "\",\"" INGRESS_ANNOTATIONS
+#define NO_NETWORKS "must be a list of networks such as 10.0.0.0/8; all requests are refused\n"
 #define OWN_ADDRESS                                                                                \
 	"closed=1\n!auth-url: must not be an address of the node itself; all requests are "        \
 	"refused\n"
@@ -20,7 +22,8 @@ static const struct {
 	{ "permanent-redirect", URL, "301=" URL "\n" },
 	{ "permanent-redirect", "a b", "!permanent-redirect: must be a URL\n" },
 	{ "permanent-redirect", "a\\nx/y:closed 1", "!permanent-redirect: must be a URL\n" },
-	{ "upstream-vhost", "a\\r\\nX: y", "!upstream-vhost: must be printable ASCII\n" },
+	{ "upstream-vhost", "a\\r\\nX: y", "vhost=a  X: y\n" },
+	{ "upstream-vhost", "a\\u0001", "!upstream-vhost: must be printable ASCII\n" },
 	{ "proxy-body-size", "8m", "body=8388608\n" },
 	{ "proxy-body-size", "0", "" },
 	{ "proxy-body-size", "8x", "!proxy-body-size: must be a size such as 8m\n" },
@@ -38,7 +41,19 @@ static const struct {
 	{ "denylist-source-range", "2001:db8:1::/33, ::1",
 	  "deny=1\ndeny:33:2001:db8::=1\ndeny:128:::1=1\nprefix 33 v6\nprefix 128 v6\n" },
 	{ "whitelist-source-range", "office",
-	  "allow=1\n!whitelist-source-range: must be a list of networks such as 10.0.0.0/8\n" },
+	  "allow=1\nclosed=1\n!whitelist-source-range: " NO_NETWORKS },
+	{ "denylist-source-range", "office, 192.0.2.1",
+	  "deny=1\nclosed=1\n!denylist-source-range: " NO_NETWORKS },
+	{ "denylist-source-range", "192.0.2.1,\\r\\n\\t192.0.2.2\\n192.0.2.3\\n",
+	  "deny=1\ndeny:32:192.0.2.1=1\ndeny:32:192.0.2.2=1\ndeny:32:192.0.2.3=1\nprefix 32\n" },
+	{ "allowlist-source-range", "10.0.0.0/8\\n", "allow=1\nallow:8:10.0.0.0=1\nprefix 8\n" },
+	{ "allowlist-source-range", "\\n",
+	  "allow=1\nclosed=1\n!allowlist-source-range: is empty; all requests are refused\n" },
+	{ "allowlist-source-range", "10.0.0.0/8" AND "whitelist-source-range\":\"0.0.0.0/0",
+	  "allow=1\nallow:8:10.0.0.0=1\nprefix 8\n!whitelist-source-range: has no effect beside "
+	  "allowlist-source-range\n" },
+	{ "force-ssl-redirect", "True\\n", "ssl=1\n" },
+	{ "auth-url", URL "\\n", "auth=1\nauth:url=" URL "\n" },
 	{ "limit-rps", "10", "second=50\n" },
 	{ "limit-connections", "10", "connections=10\n" },
 	{ "limit-rps", "0", "!limit-rps: must be a positive number\n" },
@@ -56,7 +71,7 @@ static const struct {
 	  "auth=1\nauth:url=" URL "\nauth:signin=https://$host/in?to=$request_uri\n" },
 	{ "auth-url", URL "\",\"" INGRESS_ANNOTATIONS "auth-response-headers\":\"X-User, X-Mail",
 	  "auth=1\nauth:url=" URL "\nauth:headers=X-User, X-Mail\n" },
-	{ "auth-url", URL "\",\"" INGRESS_ANNOTATIONS "auth-response-headers\":\"X User",
+	{ "auth-url", URL "\",\"" INGRESS_ANNOTATIONS "auth-response-headers\":\"X:User",
 	  "closed=1\n!auth-url: auth-response-headers must be a list of header names; all requests "
 	  "are refused\n" },
 	{ "auth-url", URL "\",\"" INGRESS_ANNOTATIONS "auth-method\":\"PATCH",
