@@ -99,8 +99,8 @@ local function check_external(txn, headers, values)
 	local question = copy_headers(headers)
 	local client = var(txn, "client")
 	question["x-original-url"] = { values.scheme .. "://" .. values.http_host .. values.request_uri }
+	question["x-original-uri"] = { values.request_uri }
 	question["x-original-method"] = { txn.f:method() }
-	question["x-real-ip"] = { client }
 	question["x-forwarded-for"] = question["x-forwarded-for"] or { client }
 	question["x-auth-request-redirect"] = { expand(var(txn, "auth_redirect") or "$request_uri", values) }
 	question["cdn-loop"] = { "tripod-ingress" } -- RFC 8586: this Ingress may serve the URL as well.
@@ -111,11 +111,20 @@ local function check_external(txn, headers, values)
 	return ask(var(txn, "auth_method") or "GET", { url = url, headers = question, dst = dst })
 end
 
+-- The name by which CGI, WSGI and PHP know a header.
+local function variable_name(header)
+	return (header:lower():gsub("%W", "_"))
+end
+
 -- The pod gets these headers from the answer only, never from the client.
-local function set_headers(txn, names, answer)
+local function set_headers(txn, names, headers, answer)
+	local taken = {}
+	for name in (names or ""):gmatch("[^, ]+") do taken[variable_name(name)] = true end
+	for name in pairs(headers) do
+		if taken[variable_name(name)] then txn.http:req_del_header(name) end
+	end
 	for name in (names or ""):gmatch("[^, ]+") do
 		local values = answer.headers[name:lower()]
-		txn.http:req_del_header(name)
 		if values ~= nil then
 			for i = 0, #values do txn.http:req_add_header(name, values[i]) end
 		end
@@ -173,7 +182,7 @@ core.register_action("authenticate", { "http-req" }, function(txn)
 			txn:set_var("txn.auth_cookies", true)
 		end
 		if not take_answer(txn, answer, values) then return end
-		set_headers(txn, var(txn, "auth_headers"), answer)
+		set_headers(txn, var(txn, "auth_headers"), headers, answer)
 	end
 	txn:set_var("txn.auth", 200)
 end)

@@ -71,24 +71,43 @@ static void write_global(const struct ingress_settings *s, struct buf *out)
 			   s->access_log);
 }
 
-/* X-Forwarded-* headers are accepted only from known proxies. Missing ones are added,
- * X-Forwarded-For by the option above. */
+/*
+ * Headers that pods trust are accepted only from known proxies. Missing ones are added, X-Forwarded-For
+ * by the option above. CGI, WSGI and PHP read "X_Real_IP" as "X-Real-IP", and "Proxy" as the variable
+ * HTTP_PROXY. As in ingress-nginx, a request keeps an X-Request-ID that it has.
+ */
 static void write_forwarded(const struct ingress_settings *s, struct buf *out)
 {
-	static const char *const headers[] = { "Forwarded", "X-Forwarded-For", "X-Forwarded-Host",
-					       "X-Forwarded-Port", "X-Forwarded-Proto" };
+	static const char trusted[] =
+		"(?i)^(forwarded|x.forwarded.(for|host|port|proto|scheme)|x.real.ip|x.scheme|"
+		"ssl.client.(cert|verify|subject.dn|issuer.dn))$";
 
-	for (size_t i = 0; i < ARRAY_SIZE(headers); i++)
-		buf_printf(out, "\thttp-request del-header %s%s\n", headers[i],
-			   s->proxy_count > 0 ? " unless from_proxy" : "");
-	buf_add_str(out, "\thttp-request set-header X-Forwarded-Host %[req.hdr(host)] "
-			 "unless { req.hdr(X-Forwarded-Host) -m found }\n"
-			 "\thttp-request set-header X-Forwarded-Port %[dst_port] "
-			 "unless { req.hdr(X-Forwarded-Port) -m found }\n"
-			 "\thttp-request set-header X-Forwarded-Proto https "
-			 "if { ssl_fc } !{ req.hdr(X-Forwarded-Proto) -m found }\n"
-			 "\thttp-request set-header X-Forwarded-Proto http "
-			 "unless { req.hdr(X-Forwarded-Proto) -m found }\n");
+	buf_printf(out, "\thttp-request del-header '%s' -m reg%s\n", trusted,
+		   s->proxy_count > 0 ? " unless from_proxy" : "");
+	if (s->proxy_count > 0)
+		buf_printf(out,
+			   "\thttp-request del-header '(?=.*[^-A-Za-z])%s' -m reg if from_proxy\n",
+			   trusted);
+	buf_add_str(out, "\thttp-request del-header Proxy\n"
+			 "\thttp-request set-var(txn.client) src\n");
+	if (s->proxy_count > 0)
+		buf_add_str(out, "\thttp-request set-var(txn.client) "
+				 "req.hdr_ip(X-Forwarded-For,-1) if from_proxy "
+				 "{ req.hdr(X-Forwarded-For) -m found }\n");
+	buf_add_str(out,
+		    "\thttp-request set-header X-Forwarded-Host %[req.fhdr(host)] "
+		    "unless { req.hdr(X-Forwarded-Host) -m found }\n"
+		    "\thttp-request set-header X-Forwarded-Port %[dst_port] "
+		    "unless { req.hdr(X-Forwarded-Port) -m found }\n"
+		    "\thttp-request set-header X-Forwarded-Proto https "
+		    "if { ssl_fc } !{ req.hdr(X-Forwarded-Proto) -m found }\n"
+		    "\thttp-request set-header X-Forwarded-Proto http "
+		    "unless { req.hdr(X-Forwarded-Proto) -m found }\n"
+		    "\thttp-request set-header X-Forwarded-Scheme %[req.hdr(X-Forwarded-Proto)]\n"
+		    "\thttp-request set-header X-Scheme %[req.hdr(X-Forwarded-Proto)]\n"
+		    "\thttp-request set-header X-Real-IP %[var(txn.client)]\n"
+		    "\thttp-request set-header X-Request-ID %[uuid,regsub(-,,g)] "
+		    "unless { req.fhdr(X-Request-ID) -m len gt 0 }\n");
 }
 
 /* The log has nginx's combined format. "+E" escapes quotes and backslashes of the client; HAProxy itself
@@ -136,8 +155,7 @@ static void write_frontend(const struct ingress_settings *s, const struct ingres
 	buf_add_str(out, "\thttp-request return status 404 content-type text/plain string "
 			 "\"404 page not found\\n\" unless { var(txn.pool) -m found }\n");
 	/* The cluster DNS has an address of the nodes' first family. */
-	ingress_config_options(routes, s->proxy_count > 0,
-			       s->dns == NULL || strchr(s->dns, ':') == NULL, out);
+	ingress_config_options(routes, s->dns == NULL || strchr(s->dns, ':') == NULL, out);
 	for (size_t i = 0; i < s->header_count && routes->has_options; i++)
 		ingress_config_header(s->headers[i], out);
 	buf_add_str(out, "\tuse_backend %[var(txn.pool)]\n"

@@ -258,18 +258,12 @@ static void write_authentication(bool has_v4, struct buf *out)
 	write_rules(out, authentication);
 }
 
-void ingress_config_options(const struct ingress_routes *routes, bool has_proxies, bool has_v4,
-			    struct buf *out)
+void ingress_config_options(const struct ingress_routes *routes, bool has_v4, struct buf *out)
 {
 	if (!routes->has_options)
 		return;
 	write_rules(out, route);
 	write_rules(out, canary);
-	buf_add_str(out, "\thttp-request set-var(txn.client) src\n");
-	if (has_proxies)
-		buf_add_str(out, "\thttp-request set-var(txn.client) "
-				 "req.hdr_ip(X-Forwarded-For,-1) if from_proxy "
-				 "{ req.hdr(X-Forwarded-For) -m found }\n");
 	write_ranges(routes->prefixes.v4, ARRAY_SIZE(routes->prefixes.v4), false, out);
 	write_ranges(routes->prefixes.v6, ARRAY_SIZE(routes->prefixes.v6), true, out);
 	write_rules(out, access);

@@ -9,10 +9,8 @@
 void ingress_config_clients(const struct ingress_routes *routes, struct buf *out);
 /* A header that Ingresses may add to responses. */
 void ingress_config_header(const char *name, struct buf *out);
-/* Appends rules to the frontend, after a route was found. has_proxies: there is an ACL from_proxy
- * for trusted proxies. has_v4: the node has an IPv4 address. */
-void ingress_config_options(const struct ingress_routes *routes, bool has_proxies, bool has_v4,
-			    struct buf *out);
+/* Appends rules to the frontend, after a route was found. has_v4: the node has an IPv4 address. */
+void ingress_config_options(const struct ingress_routes *routes, bool has_v4, struct buf *out);
 /* Appends the sections in which clients are counted. */
 void ingress_config_tables(const struct ingress_routes *routes, struct buf *out);
 /* Appends to the section "global" what auth.lua needs. `logins`, `dns`: as in config.h. */

@@ -526,7 +526,7 @@ TEST(ingress_config, pools_have_spare_servers)
 	CHECK(strstr(config, "\tbind *:80\n\tbind [::]:80 v6only\n") != NULL);
 	CHECK(strstr(config, " ssl ") == NULL);
 	CHECK(strstr(config, "\tacl from_proxy src 10.0.0.0/8\n") != NULL);
-	CHECK(strstr(config, "del-header X-Forwarded-For unless from_proxy\n") != NULL);
+	CHECK(strstr(config, "' -m reg unless from_proxy\n") != NULL);
 	ingress_slots_deinit(&slots);
 	teardown(&f);
 }
