@@ -335,19 +335,6 @@ static struct err *read_masters(struct config *c, yyjson_val *list, const char *
 				 c->name);
 }
 
-static struct err *read_document(const char *path, yyjson_doc **ret)
-{
-	yyjson_read_err problem;
-	yyjson_doc *doc = yyjson_read_file(path, YYJSON_READ_ALLOW_TRAILING_COMMAS, NULL, &problem);
-
-	if (doc == NULL && problem.code == YYJSON_READ_ERROR_FILE_OPEN)
-		return err_new(ERR_NOT_FOUND, "cannot open '%s'", path);
-	if (doc == NULL)
-		return err_new(ERR_BAD_REQUEST, "%s: byte %zu: %s", path, problem.pos, problem.msg);
-	*ret = doc;
-	return NULL;
-}
-
 static struct err *check_log(const char *format, const char *level, const char *file)
 {
 	struct err *all = NULL;
@@ -478,7 +465,7 @@ struct err *config_load(const char *path, struct config *ret)
 	yyjson_doc *doc = NULL;
 	struct err *e;
 
-	TRY(read_document(path, &doc));
+	TRY(config_document_read(path, &doc));
 	arena_init(&c.arena, 0);
 	e = config_take(&c, yyjson_doc_get_root(doc), path);
 	yyjson_doc_free(doc);
@@ -524,8 +511,9 @@ static const struct key agent_keys[] = {
 	TEXT(config_agent, cni_conf, "cniConf", false),
 	TEXT(config_agent, resolv_conf, "resolvConf", false),
 	TEXT(config_agent, pod_logs, "podLogs", false),
-	TEXT(config_agent, local_path, "localPath", false),
-	TEXT(config_agent, kubelet_dir, "kubeletDir", false),
+	{ "localPath", KEY_TEXT_OR_EMPTY, offsetof(struct config_agent, local_path), false, 0, 0 },
+	{ "kubeletDir", KEY_TEXT_OR_EMPTY, offsetof(struct config_agent, kubelet_dir), false, 0,
+	  0 },
 	{ "staticPodPath", KEY_TEXT_OR_EMPTY, offsetof(struct config_agent, static_pods), false, 0,
 	  0 },
 	{ "shutdownGracePeriod", KEY_OTHER, 0, false, 0, 0 },
@@ -844,7 +832,7 @@ struct err *config_agent_load(const char *path, struct config_agent *ret)
 	yyjson_doc *doc = NULL;
 	struct err *e;
 
-	TRY(read_document(path, &doc));
+	TRY(config_document_read(path, &doc));
 	*ret = (struct config_agent){ .runtime = "runc",
 				      .pod_network = "host-gw",
 				      .cluster_domain = "cluster.local",
@@ -886,7 +874,7 @@ struct err *config_check(const char *path, bool *ret_master)
 	struct config_agent agent;
 	yyjson_doc *doc;
 
-	TRY(read_document(path, &doc));
+	TRY(config_document_read(path, &doc));
 	*ret_master = !is_agent_document(yyjson_doc_get_root(doc));
 	yyjson_doc_free(doc);
 	if (*ret_master) {
@@ -915,7 +903,7 @@ struct err *cluster_file_load(const char *path, struct cluster_file *ret)
 	yyjson_doc *doc = NULL;
 	struct err *e;
 
-	TRY(read_document(path, &doc));
+	TRY(config_document_read(path, &doc));
 	arena_init(&f.arena, 0);
 	e = read_object(&f.arena, &f, cluster_keys, ARRAY_SIZE(cluster_keys),
 			yyjson_doc_get_root(doc), path);

@@ -1,15 +1,148 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: `tripod config check` reports everything that is wrong in configuration files. */
+/* io: `tripod config check` reports everything that is wrong in configuration files and the files that they name. */
+#include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
-#include "cli/config.h"
+#include "api/machinery/codec/yaml.h"
+#include "api/server/auth/authn_file.h"
+#include "base/file.h"
+#include "cli/config_file.h"
+#include "cli/config_reader.h"
 #include "cli/verb.h"
+#include "net/pki.h"
+
+#define NAMED_BYTES_MAX ((size_t)16 << 20)
+
+/* ---- files that a configuration names ---- */
+
+static struct err *check_exists(const char *path)
+{
+	return access(path, R_OK) == 0 ? NULL : err_errno(errno, "cannot open '%s'", path);
+}
+
+static struct err *check_tokens(const char *path)
+{
+	struct token_file *tokens = NULL;
+	scoped_buf text = { 0 };
+
+	TRY(file_read(path, NAMED_BYTES_MAX, &text));
+	TRY(token_file_parse(buf_bytes(&text), &tokens));
+	token_file_free(tokens);
+	return NULL;
+}
+
+static struct err *check_policy(const char *path)
+{
+	struct audit_log *log;
+
+	TRY(audit_log_open(&(struct audit_log_config){ .policy = path }, &log));
+	audit_log_close(log);
+	return NULL;
+}
+
+static struct err *check_webhook(const char *path)
+{
+	struct audit_target target;
+	scoped_arena a = { 0 };
+	scoped_buf text = { 0 };
+	struct value kubeconfig;
+
+	arena_init(&a, 0);
+	TRY(file_read(path, NAMED_BYTES_MAX, &text));
+	TRY(yaml_parse(&a, buf_bytes(&text), &kubeconfig));
+	return audit_target_read(&a, &kubeconfig,
+				 arena_strndup(&a, path, (size_t)(strrchr(path, '/') - path) + 1),
+				 &target);
+}
+
+static struct err *check_certificates(const char *path)
+{
+	scoped_buf text = { 0 };
+
+	TRY(file_read(path, NAMED_BYTES_MAX, &text));
+	return err_wrap(pki_check_certificates(buf_bytes(&text)), "'%s'", path);
+}
+
+/* `path` NULL or "": the key names none. */
+static void check_named(struct err **all, const char *file, const char *key, const char *path,
+			struct err *(*check)(const char *path))
+{
+	if (path != NULL && path[0] != '\0')
+		*all = config_errors_add(*all, err_wrap(check(path), "%s: %s", file, key));
+}
+
+/* The keys may be made after the configuration, so their absence is only a warning. */
+static struct err *check_master_files(const char *file, struct err **warnings)
+{
+	struct err *all = NULL;
+	struct config c;
+
+	TRY(config_load(file, &c));
+	check_named(warnings, file, "pki", c.pki, check_exists);
+	check_named(&all, file, "tokenFile", c.token_file, check_tokens);
+	check_named(&all, file, "auditPolicyFile", c.audit.policy, check_policy);
+	check_named(&all, file, "auditWebhookConfigFile", c.audit.webhook.kubeconfig,
+		    check_webhook);
+	check_named(&all, file, "cloud.machines", c.cloud.machines, check_exists);
+	check_named(&all, file, "cloud.tokenFile", c.cloud.token_file, check_exists);
+	check_named(&all, file, "cloud.caFile", c.cloud.ca_file, check_certificates);
+	config_deinit(&c);
+	return all;
+}
+
+/* An agent waits for a CNI configuration, which a pod may write. */
+static struct err *check_agent_files(const char *file, struct err **warnings)
+{
+	struct err *all = NULL;
+	struct config_agent c;
+
+	TRY(config_agent_load(file, &c));
+	check_named(warnings, file, "pki", c.pki, check_exists);
+	check_named(warnings, file, "cniConf", c.cni_conf, check_exists);
+	check_named(&all, file, "resolvConf", c.resolv_conf, check_exists);
+	check_named(&all, file, "localPath", c.local_path, check_exists);
+	if (strchr(c.runtime, '/') != NULL)
+		check_named(&all, file, "runtime", c.runtime, check_exists);
+	for (size_t i = 0; i < c.registry_count; i++)
+		check_named(&all, file, arena_printf(&c.arena, "registries[%zu].caFile", i),
+			    c.registries[i].ca_file, check_certificates);
+	config_agent_deinit(&c);
+	return all;
+}
+
+/* ---- the command ---- */
+
+/* Prints the findings; false: there is an error. */
+static bool check_file(const char *file)
+{
+	struct config_findings found = config_file_review(file);
+	bool master, valid;
+	struct err *e = config_check(file, &master);
+	char *rest = NULL;
+
+	if (e == NULL)
+		e = (master ? check_master_files : check_agent_files)(file, &found.doubtful);
+	e = config_errors_add(e, found.lost);
+	valid = e == NULL;
+	for (char *line = found.doubtful == NULL ? NULL
+						 : strtok_r(found.doubtful->message, "\n", &rest);
+	     line != NULL; line = strtok_r(NULL, "\n", &rest))
+		fprintf(stderr, "warning: %s\n", line);
+	if (valid)
+		printf("%s: valid configuration of %s\n", file, master ? "a master" : "an agent");
+	else
+		fprintf(stderr, "%s\n", e->message);
+	err_free(found.doubtful);
+	err_free(e);
+	return valid;
+}
 
 static struct err *check_files(int argc, char **argv, int *ret_status)
 {
 	const struct option_value options[] = { { 0 } };
 	char **rest;
-	bool done, master;
+	bool done;
 
 	TRY(options_parse(&verb_config, argc, argv, options, argc, &rest, &done));
 	if (done)
@@ -18,16 +151,8 @@ static struct err *check_files(int argc, char **argv, int *ret_status)
 		return err_new(ERR_BAD_REQUEST,
 			       "'check' and a file are required (see 'tripod config --help')");
 	for (char **file = rest + 1; *file != NULL; file++) {
-		struct err *e = config_check(*file, &master);
-
-		if (e != NULL) {
-			fprintf(stderr, "%s\n", e->message);
+		if (!check_file(*file))
 			*ret_status = 2;
-		} else {
-			printf("%s: valid configuration of %s\n", *file,
-			       master ? "a master" : "an agent");
-		}
-		err_free(e);
 	}
 	return NULL;
 }
@@ -36,8 +161,9 @@ const struct command verb_config = {
 	.name = "config",
 	.summary = "check configuration files",
 	.usage = "usage: tripod config check FILE...\n\n"
-		 "Reads configuration files of masters and agents as the daemons do, and prints\n"
-		 "all errors, one a line. The exit status is 0 if all files are valid, else 2.\n\n"
+		 "Reads configuration files of masters and agents as the daemons do, and the\n"
+		 "files that they name. Prints all errors and warnings, one a line. The exit\n"
+		 "status is 0 if there is no error, else 2.\n\n"
 		 "  -h, --help  show this help\n",
 	.run = check_files,
 };

@@ -5,6 +5,7 @@
 
 #include <yyjson.h>
 
+#include "api/machinery/value.h"
 #include "cli/config.h"
 
 /* Adds an error (NULL: none) to the earlier ones, on a line of its own. Takes ownership of both. */
@@ -13,6 +14,11 @@ struct err *config_errors_add(struct err *all, struct err *e) MUST_CHECK;
  * candidates one after the other, then NULL. */
 const char *config_name_like(const char *text, const char *(*next)(const void *data, size_t i),
 			     const void *data);
+
+/* config_file.c: the one parser of configuration files. NOT_FOUND: there is no such file. */
+struct err *config_document_read(const char *path, yyjson_doc **ret) MUST_CHECK;
+/* The same as a tree in the arena, with repeated keys as they are written. */
+struct err *config_tree_read(struct arena *a, const char *path, struct value *ret) MUST_CHECK;
 
 /* config_cloud.c: the key "cloud" of masters. */
 struct err *config_read_cloud(struct config *c, yyjson_val *root, const char *file) MUST_CHECK;

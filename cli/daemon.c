@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/progress.h"
+#include "cli/config_file.h"
 
 #define MINUTE_MS 60000
 
@@ -81,14 +82,27 @@ bool daemon_log_level_parse(const char *text, enum log_level *ret)
 	return false;
 }
 
+static void log_findings(struct err *e)
+{
+	char *rest = NULL;
+
+	for (char *line = e == NULL ? NULL : strtok_r(e->message, "\n", &rest); line != NULL;
+	     line = strtok_r(NULL, "\n", &rest))
+		log_warn("the configuration has a mistake", LOG_STR("err", line));
+	err_free(e);
+}
+
 void daemon_process_init(const struct daemon_options *options, const char *log_format,
 			 const char *log_level)
 {
+	struct config_findings found = config_file_review(options->config);
 	sigset_t signals = handled_signals();
 
 	if (options->debug || !daemon_log_level_parse(log_level, &log_level_min))
 		log_level_min = options->debug ? LOG_DEBUG : LOG_INFO;
 	log_set_format(strcmp(log_format, "json") == 0 ? LOG_JSON : LOG_LOGFMT);
+	log_findings(found.lost);
+	log_findings(found.doubtful);
 	raise_file_limit();
 	/* A process that the watchdog has started again would be named "exe". */
 	prctl(PR_SET_NAME, program_invocation_short_name);

@@ -20,7 +20,8 @@ struct err *daemon_options_parse(const struct command *command, int argc, char *
 				 bool *ret_done) MUST_CHECK;
 
 /*
- * Sets up log, limit of open files and signals. Call before any thread starts, so that all inherit
+ * Sets up log, limit of open files and signals, and logs mistakes in the configuration.
+ * Call before any thread starts, so that all inherit
  * the signal mask. log_format: "json" or "logfmt". --debug has precedence over
  * log_level.
  */

@@ -4,6 +4,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "base/file.h"
+#include "cli/config_file.h"
 #include "cli/identity.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)
@@ -79,11 +80,9 @@ static struct err *read_settings(const struct join_authority *j, struct buf *ret
 	const char *path = authority_of(j)->config_file;
 	struct value file, shared = value_object();
 	scoped_arena a = { 0 };
-	scoped_buf text = { 0 };
 
 	arena_init(&a, 0);
-	TRY(file_read(path, FILE_BYTES_MAX, &text));
-	TRY(err_wrap(json_parse(&a, buf_bytes(&text), &file), "%s", path));
+	TRY(config_file_read(&a, path, &file));
 	for (size_t i = 0; i < ARRAY_SIZE(shared_keys); i++)
 		value_take(&a, &shared, &file, shared_keys[i]);
 	json_write(ret, &shared);

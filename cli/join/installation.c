@@ -7,15 +7,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "api/machinery/codec/json.h"
 #include "base/file.h"
+#include "cli/config_file.h"
 #include "cli/host.h"
 #include "cli/verb.h"
 
 #define READY_TIMEOUT_MS 120000
 #define STOP_GRACE_MS    10000
 #define LOG_TAIL_BYTES   1500
-#define CONFIG_BYTES_MAX ((size_t)1024 * 1024)
 
 static const char *const daemon_names[INSTALLATION_DAEMONS] = { "master", "agent" };
 
@@ -102,15 +101,7 @@ bool installation_has(struct installation *m, enum installation_daemon d)
 struct err *installation_write_config(struct installation *m, enum installation_daemon d,
 				      const struct value *config)
 {
-	struct json_indent indent = { 0 };
-	scoped_buf compact = { 0 };
-	scoped_buf text = { 0 };
-
-	json_write(&compact, config);
-	json_indent(&indent, buf_bytes(&compact), &text);
-	buf_add_byte(&text, '\n');
-	return file_replace_durably(installation_config(m, "%s.json", daemon_names[d]),
-				    buf_bytes(&text), 0600);
+	return config_file_write(installation_config(m, "%s.json", daemon_names[d]), config);
 }
 
 /* ---- processes in the background ---- */
@@ -139,11 +130,9 @@ struct err *installation_text(struct installation *m, enum installation_daemon d
 			      const char **ret)
 {
 	const char *path = installation_config(m, "%s.json", daemon_names[d]);
-	scoped_buf text = { 0 };
 	struct value config;
 
-	TRY(file_read(path, CONFIG_BYTES_MAX, &text));
-	TRY(err_wrap(json_parse(&m->arena, buf_bytes(&text), &config), "%s", path));
+	TRY(config_file_read(&m->arena, path, &config));
 	*ret = value_cstr(&m->arena, value_get(&config, key));
 	return NULL;
 }

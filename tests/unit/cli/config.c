@@ -3,6 +3,7 @@
 #include "cli/config.h"
 
 #include "base/file.h"
+#include "cli/config_file.h"
 #include "tests/lib/test.h"
 
 #define MASTER                                                                                     \
@@ -45,6 +46,65 @@ TEST(config, all_errors_of_a_file_are_reported)
 		     "conf: kubeReserved: cpu: quantities must match the regular expression "
 		     "'^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'");
 	check_errors("[]", "conf: must be an object");
+}
+
+TEST(config, syntax_errors_name_line_and_cause)
+{
+	CHECK(chdir(test_dir()) == 0);
+	check_errors("{\n  // the first master\n" MASTER "}",
+		     "conf: line 2, column 3: JSON has no comments");
+	check_errors("{\"name\": \"\xc3\xa4\", \"dir\": \xe2\x80\x9c/d\xe2\x80\x9d}",
+		     "conf: line 1, column 22: typographic quotes: use straight ones (\")");
+	check_errors("cluster: c\n",
+		     "conf: line 1, column 1: the file must be JSON, which begins with '{'");
+	check_errors("\xff\xfe{", "conf: line 1, column 1: the file is UTF-16: save it as UTF-8");
+	check_errors("\n", "conf: the file is empty");
+}
+
+TEST(config, commands_read_what_daemons_read)
+{
+	const char *file;
+	scoped_arena a = { 0 };
+	struct value tree;
+	struct config c;
+
+	arena_init(&a, 0);
+	CHECK(chdir(test_dir()) == 0);
+	file = write_config("\xef\xbb\xbf{" MASTER ",\r\n\"apiPort\":1,\"apiPort\":2,"
+			    "\"podSecurity\":{\"warn\":\"baseline\"},\"podSecurity\":{},}");
+	CHECK_OK(config_load(file, &c));
+	CHECK_OK(config_file_read(&a, file, &tree));
+	CHECK_INT(c.api_port, 2);
+	CHECK(bytes_eq_str(value_bytes(value_get(&tree, "apiPort")), "2"));
+	CHECK_STR(c.admission.warn, "baseline");
+	CHECK(value_is(value_path(&tree, "podSecurity.warn"), "baseline"));
+	config_deinit(&c);
+}
+
+TEST(config, mistakes_that_a_daemon_starts_with_are_found)
+{
+	struct config_findings found;
+	struct config_agent c;
+	const char *file;
+
+	CHECK(chdir(test_dir()) == 0);
+	file = write_config(
+		"{" AGENT ",\"port\":1,\"labels\":{\"a\":\"1\",\"a\":\"2\"},\"port\":2,"
+		"\"registries\":[{\"name\":\"r\",\"cafile\":\"/c\"}],\"hollowMetrics\":true,"
+		"\"podLogs\":\"logs\",\"kubeletDir\":\"\",\"localPath\":\"\"}");
+	CHECK_OK(config_agent_load(file, &c));
+	CHECK_STR(c.kubelet_dir, "");
+	CHECK_STR(c.local_path, "");
+	found = config_file_review(file);
+	CHECK_STR(found.lost->message,
+		  "conf: labels.a: is there twice\nconf: port: is there twice\n"
+		  "conf: registries[0].cafile: unknown key");
+	CHECK_STR(found.doubtful->message,
+		  "conf: hollowMetrics: has no effect without hollow\n"
+		  "conf: podLogs: is relative to the daemon's working directory, not to this file");
+	err_free(found.lost);
+	err_free(found.doubtful);
+	config_agent_deinit(&c);
 }
 
 TEST(config, clouds_and_proxies)
