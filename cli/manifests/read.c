@@ -54,22 +54,69 @@ static struct err *read_json_values(struct arena *a, struct bytes text, struct v
 	return NULL;
 }
 
+/* `cat` of files that were saved with a byte order mark leaves one at the beginning of each. */
+static struct bytes drop_marks(struct arena *a, struct bytes text)
+{
+	const struct bytes mark = BYTES_STR("\xef\xbb\xbf");
+	uint8_t *plain;
+	size_t len = 0;
+
+	if (text.len == 0 || memmem(text.data, text.len, mark.data, mark.len) == NULL)
+		return text;
+	plain = arena_alloc(a, text.len);
+	for (size_t i = 0; i < text.len; i++) {
+		if ((i == 0 || text.data[i - 1] == '\n') &&
+		    bytes_has_prefix(BYTES(text.data + i, text.len - i), mark))
+			i += mark.len - 1;
+		else
+			plain[len++] = text.data[i];
+	}
+	return BYTES(plain, len);
+}
+
+/*
+ * The line of the first comment of JavaScript in what is otherwise JSON; 0 = none. YAML would take it for a
+ * part of the next key.
+ */
+static size_t find_comment(struct bytes text)
+{
+	bool string = false;
+	size_t line = 1;
+
+	for (size_t i = 0; i + 1 < text.len; i++) {
+		uint8_t c = text.data[i];
+
+		line += c == '\n';
+		if (string) {
+			i += c == '\\';
+			string = c != '"';
+		} else if (c == '"') {
+			string = true;
+		} else if (c == '/' && (text.data[i + 1] == '/' || text.data[i + 1] == '*')) {
+			return line;
+		} else if (strchr("{}[]:,+-.0123456789E truefalsn\t\r\n", c) == NULL) {
+			return 0;
+		}
+	}
+	return 0;
+}
+
 static struct err *read_documents(struct arena *a, struct bytes text, struct value *ret)
 {
-	static const uint8_t mark[] = { 0xef, 0xbb, 0xbf }; /* Byte order mark. */
-	struct bytes json = text;
+	struct bytes plain = drop_marks(a, text), json = bytes_trim(plain, " \t\r\n");
+	bool braced = json.len > 0 && json.data[0] == '{';
 
-	if (bytes_has_prefix(text, BYTES(mark, sizeof(mark))))
-		json = BYTES(text.data + sizeof(mark), text.len - sizeof(mark));
-	json = bytes_trim(json, " \t\r\n");
-	if (json.len > 0 && json.data[0] == '{') {
+	if (braced) {
 		struct err *e = read_json_values(a, json, ret);
 
 		if (e == NULL)
 			return NULL;
 		err_free(e); /* YAML may begin with a brace, too. */
 	}
-	return yaml_parse_all(a, text, ret);
+	if ((braced || bytes_has_prefix(json, BYTES_STR("/"))) && find_comment(plain) != 0)
+		return err_new(ERR_BAD_REQUEST, "line %zu: JSON has no comments",
+			       find_comment(plain));
+	return yaml_parse_all(a, plain, ret);
 }
 
 /* ---- objects ---- */
@@ -112,6 +159,15 @@ static void encode_object(struct reading *r, const struct value *v, struct manif
 	o->json = BYTES(arena_dup(r->arena, json.data, json.len), json.len);
 }
 
+static size_t count_key(const struct value *object, const char *key)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < value_count(object); i++)
+		n += bytes_eq_str(member_key(&object->members[i]), key);
+	return n;
+}
+
 static struct err *add_object(struct reading *r, const struct value *v, const char *api_version,
 			      const char *kind)
 {
@@ -123,6 +179,9 @@ static struct err *add_object(struct reading *r, const struct value *v, const ch
 		return NULL;
 	if (v->type != VALUE_OBJECT)
 		return err_new(ERR_BAD_REQUEST, "is not an object");
+	if (count_key(v, "kind") > 1 || count_key(v, "metadata") > 1)
+		return err_new(ERR_BAD_REQUEST,
+			       "has kind or metadata twice: a line \"---\" must separate objects");
 	o.api_version = read_text(r->arena, v, "apiVersion", api_version);
 	o.kind = read_text(r->arena, v, "kind", kind);
 	if (o.api_version[0] == '\0' || o.kind[0] == '\0')

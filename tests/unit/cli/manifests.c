@@ -60,6 +60,18 @@ TEST(manifest_read, takes_the_forms_that_kubectl_takes)
 		{ "{apiVersion: v1, kind: Secret, metadata: {name: a, namespace: shop}}\n---\n"
 		  "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n",
 		  "Namespace shop, Secret shop/a" },
+		{ "\xef\xbb\xbf"
+		  "kind: Secret\napiVersion: v1\nmetadata: {name: a}\n---\n"
+		  "\xef\xbb\xbf"
+		  "kind: Secret\napiVersion: v1\nmetadata: {name: b}\n",
+		  "Secret a, Secret b" },
+		{ "{apiVersion: v1, kind: Secret, metadata: {name: a //b}}", "Secret a //b" },
+		{ "// shop\n{\"kind\":\"Secret\"}", "line 1: JSON has no comments" },
+		{ "{\"a\":\"//\",\"b\":true,\n/* shop */\"kind\":\"Secret\"}",
+		  "line 2: JSON has no comments" },
+		{ "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\n\n"
+		  "apiVersion: v1\nkind: Secret\nmetadata: {name: b}\n",
+		  "document 1: has kind or metadata twice: a line \"---\" must separate objects" },
 		{ "- 1\n", "document 1: is not an object" },
 		{ "apiVersion: v1\nkind: Secret\n---\n",
 		  "document 1: Secret: metadata.name is missing" },
@@ -289,5 +301,18 @@ TEST(manifests, of_another_master_are_deleted_only_by_it)
 		CHECK_INT(c.state.record_count, master == 1 ? 0 : 1);
 		manifest_state_deinit(&c.state);
 	}
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, are_found_in_any_letter_case)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "APP.YAML", MAP("one"));
+	CHECK_STR(run_seconds(&c, &a, 3),
+		  "force configmaps default/one\nApplied APP.YAML: applied 1 objects\n");
+	manifest_state_deinit(&c.state);
 	buf_deinit(&c.calls);
 }
