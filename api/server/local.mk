@@ -98,6 +98,8 @@ api_server_librest_a_SOURCES = \
 	api/server/long_request.h \
 	api/server/negotiate.c \
 	api/server/negotiate.h \
+	api/server/session/join_audit.c \
+	api/server/session/join_audit.h \
 	api/server/session/join_names.c \
 	api/server/session/join_names.h \
 	api/server/session/join_service.c \

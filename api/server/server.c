@@ -43,14 +43,14 @@ static bool is_authenticated(struct api_request *r)
 }
 
 /* gRPC's reflection and health services have no authorization, so anonymous callers are refused
- * here. State checks its callers itself, and the CA's certificates are public. Only agents send large
+ * here. State and Join check their callers themselves. Only agents send large
  * messages. */
 static void serve_call(struct api_server *s, struct http_exchange *x)
 {
 	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena };
 
 	if (bytes_has_prefix(x->path, BYTES_STR("/tripod.v1.State/")) ||
-	    bytes_eq(x->path, BYTES_STR("/tripod.v1.Join/Authority"))) {
+	    bytes_has_prefix(x->path, BYTES_STR("/tripod.v1.Join/"))) {
 		grpc_serve_limited(s->grpc, x, (size_t)LIMIT_GRPC_API_MESSAGE_BYTES);
 	} else if (!is_authenticated(&r)) {
 		/* gRPC clients see UNAUTHENTICATED. */

@@ -6,7 +6,7 @@
  *   Admit      a bootstrap token: for masters one of JOIN_GROUP_MASTER, which is as powerful as an
  *              administrator's certificate, since a master has the keys of the CAs
  *   Renew      a node, for its own name and address
- *   Leave      a node, for itself
+ *   Leave      a node, for itself, unless it would lose what only administrators may remove
  *
  * A token for nodes must not be able to get the identity of a node that exists, since a node can
  * read the Secrets of its pods. Such a node has to be deleted first. Nor does it get a certificate with which
@@ -18,6 +18,7 @@
 #include "api/server/auth/auth.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
+#include "api/server/session/join_audit.h"
 #include "api/server/session/join_names.h"
 #include "base/log.h"
 #include "proto/out/tripod/join.desc.h"
@@ -43,7 +44,9 @@ static struct err *authenticate_caller(struct grpc_call *call, struct user *ret)
 		return err_new(ERR_UNIMPLEMENTED, "this server does not admit machines");
 	TRY(api_authenticate(&r));
 	*ret = r.user;
-	return NULL;
+	return user_in_group(ret, "system:unauthenticated")
+		       ? err_new(ERR_UNAUTHORIZED, "Unauthorized")
+		       : NULL;
 }
 
 static ProtobufCBinaryData binary_of(struct arena *a, const struct buf *b)
@@ -230,17 +233,15 @@ static void fill_masters(struct arena *a, const struct store_status *st,
 	}
 }
 
-static struct err *admit_machine(struct grpc_call *call, const Tripod__V1__AdmitRequest *m,
-				 Tripod__V1__AdmitReply *reply)
+static struct err *admit_machine(struct grpc_call *call, const struct user *u,
+				 const Tripod__V1__AdmitRequest *m, Tripod__V1__AdmitReply *reply)
 {
 	const struct api_server *s = call->user;
 	char address[MACHINE_ADDRESS_MAX];
 	const struct join_claim claim = { m->name, address };
 	scoped_buf settings = { 0 };
 	struct store_status st;
-	struct user u;
 
-	TRY(authenticate_caller(call, &u));
 	store_status_get(s->config.store, &st);
 	if (!st.ready)
 		return err_new(ERR_UNAVAILABLE,
@@ -253,12 +254,12 @@ static struct err *admit_machine(struct grpc_call *call, const Tripod__V1__Admit
 	TRY(check_address(m->address, m->master, address));
 	TRY(join_claim_check_services(&claim, authority_of(call)->virtual_ips));
 	if (m->master)
-		TRY(check_master(&u, &st, m));
+		TRY(check_master(u, &st, m));
 	else if (m->node_request.len == 0)
 		return err_new(ERR_BAD_REQUEST, "the machine is neither a master nor a node");
 	TRY(read_ca(call, &reply->ca));
 	if (m->node_request.len > 0) {
-		TRY(check_node(call, &u, &st, &claim));
+		TRY(check_node(call, u, &st, &claim));
 		TRY(sign_node(call, m->name, address, m->node_request, &reply->node_certificate));
 	}
 	fill_masters(call->arena, &st, reply);
@@ -268,15 +269,31 @@ static struct err *admit_machine(struct grpc_call *call, const Tripod__V1__Admit
 	if (m->master)
 		TRY(authority_of(call)->add_master(authority_of(call), call->arena, reply));
 	log_info("admitted a machine", LOG_STR("name", m->name), LOG_STR("address", m->address),
-		 LOG_BOOL("master", m->master), LOG_STR("user", u.name));
+		 LOG_BOOL("master", m->master), LOG_STR("user", u->name));
 	return NULL;
+}
+
+/* Anyone can send the arguments, so only those of a valid form are recorded. */
+static const char *describe_admission(struct arena *a, const Tripod__V1__AdmitRequest *m)
+{
+	char address[MACHINE_ADDRESS_MAX];
+	scoped_err struct err *e = machine_address_parse(m->address, address);
+
+	return arena_printf(a, "name=%s&address=%s&master=%s",
+			    is_machine_name(m->name) ? m->name : "", e == NULL ? address : "",
+			    m->master ? "true" : "false");
 }
 
 static void handle_admit(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	Tripod__V1__AdmitReply reply = TRIPOD__V1__ADMIT_REPLY__INIT;
-	struct err *e = admit_machine(call, (const Tripod__V1__AdmitRequest *)message, &reply);
+	const Tripod__V1__AdmitRequest *m = (const Tripod__V1__AdmitRequest *)message;
+	struct user u = { 0 };
+	struct err *e = authenticate_caller(call, &u);
 
+	if (e == NULL)
+		e = admit_machine(call, &u, m, &reply);
+	join_audit(call, &(struct join_outcome){ &u, describe_admission(call->arena, m), e });
 	finish_call(call, e, &reply.base);
 }
 
@@ -292,19 +309,17 @@ static const char *certified_address(const struct tls_peer *peer)
 	return NULL;
 }
 
-static struct err *renew_node(struct grpc_call *call, const Tripod__V1__RenewRequest *m,
-			      Tripod__V1__RenewReply *reply)
+static struct err *renew_node(struct grpc_call *call, const struct user *u,
+			      const Tripod__V1__RenewRequest *m, Tripod__V1__RenewReply *reply)
 {
 	const struct api_server *s = call->user;
 	const char *node, *address;
-	struct user u;
 
-	TRY(authenticate_caller(call, &u));
-	node = user_node_name(&u);
+	node = user_node_name(u);
 	address = certified_address(call->peer);
 	if (!call->peer->verified || node == NULL || node[0] == '\0' || address == NULL)
 		return err_new(ERR_FORBIDDEN, "only a node can renew its certificate, not \"%s\"",
-			       u.name);
+			       u->name);
 	if (auth_object_meta(s->config.auth, call->arena, "nodes", "", node) == NULL)
 		return err_new(ERR_FORBIDDEN, "the node \"%s\" has been deleted", node);
 	/* Earlier versions issued such certificates. */
@@ -319,8 +334,14 @@ static struct err *renew_node(struct grpc_call *call, const Tripod__V1__RenewReq
 static void handle_renew(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	Tripod__V1__RenewReply reply = TRIPOD__V1__RENEW_REPLY__INIT;
-	struct err *e = renew_node(call, (const Tripod__V1__RenewRequest *)message, &reply);
+	const Tripod__V1__RenewRequest *m = (const Tripod__V1__RenewRequest *)message;
+	struct user u = { 0 };
+	struct err *e = authenticate_caller(call, &u);
 
+	if (e == NULL)
+		e = renew_node(call, &u, m, &reply);
+	join_audit(call, &(struct join_outcome){
+				 &u, m->node_request.len > 0 ? "certificate=true" : "", e });
 	finish_call(call, e, &reply.base);
 }
 
@@ -360,17 +381,73 @@ static void forget_call(struct grpc_call *call)
 		l->call = NULL;
 }
 
+/* Controllers set these again for a node that registers. */
+static bool is_derived_taint(const struct value *key)
+{
+	static const char *const keys[] = {
+		"node.kubernetes.io/not-ready",
+		"node.kubernetes.io/unreachable",
+		"node.kubernetes.io/unschedulable",
+		"node.kubernetes.io/memory-pressure",
+		"node.kubernetes.io/disk-pressure",
+		"node.kubernetes.io/pid-pressure",
+		"node.kubernetes.io/network-unavailable",
+		"node.cloudprovider.kubernetes.io/uninitialized",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		if (value_is(key, keys[i]))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * The certificate of a node outlives its Node object. By leaving and registering again it would be rid of the
+ * taints and labels that NodeRestriction keeps it from changing (CVE-2025-5187).
+ */
+static struct err *check_leaving(struct grpc_call *call, const char *name)
+{
+	static const char restricted[] = "node-restriction.kubernetes.io/";
+	const struct api_server *s = call->user;
+	const struct value *node = auth_object(s->config.auth, call->arena, "", "nodes", "", name);
+	const struct value *taints = value_path(node, "spec.taints");
+	const struct value *labels = value_path(node, "metadata.labels");
+	const char *held = NULL;
+
+	for (size_t i = 0; i < value_count(taints); i++) {
+		const struct value *key = value_get(value_at(taints, i), "key");
+
+		if (!is_derived_taint(key))
+			held = arena_printf(call->arena, "taint %s", value_cstr(call->arena, key));
+	}
+	for (size_t i = 0; i < value_count(labels); i++) {
+		const char *key = arena_text(call->arena, member_key(&labels->members[i]));
+
+		if (strstr(key, restricted) != NULL)
+			held = arena_printf(call->arena, "label %s", key);
+	}
+	return held == NULL ? NULL
+			    : err_new(ERR_PRECONDITION,
+				      "the node has the %s, so only an administrator can delete "
+				      "it: 'kubectl delete node %s'",
+				      held, name);
+}
+
 /* Nodes have no permission to delete nodes, so the server does it for them. */
 static void handle_leave(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	static const char *const groups[] = { "system:masters", "system:authenticated" };
 	struct leave_call *l;
-	struct user u;
+	struct user u = { 0 };
 	struct err *e = authenticate_caller(call, &u);
 	const char *node = e == NULL ? user_node_name(&u) : NULL;
 
 	if (e == NULL && (node == NULL || node[0] == '\0'))
 		e = err_new(ERR_FORBIDDEN, "only a node can leave, not \"%s\"", u.name);
+	if (e == NULL)
+		e = check_leaving(call, node);
+	join_audit(call, &(struct join_outcome){ &u, "", e });
 	if (e != NULL) {
 		grpc_finish(call, e);
 		return;
