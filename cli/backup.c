@@ -7,7 +7,10 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -18,11 +21,14 @@
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "store/history/backup.h"
 
-#define CONNECT_MS 2000
+#define CONNECT_MS 10000
+#define SILENCE_MS 600000 /* A master copies its database before it sends the first byte. */
 
 struct saver {
 	struct loop *loop;
 	struct grpc_client *client;
+	struct grpc_client_call *call;
+	struct loop_timer silence;
 	int fd;
 	int64_t bytes;
 	struct err *error;
@@ -33,9 +39,19 @@ static void on_down(void *data, const struct err *e)
 	struct saver *s = data;
 
 	s->client = NULL;
+	loop_timer_stop(&s->silence);
 	if (e != NULL && s->error == NULL)
 		s->error = err_new(e->code, "%s", e->message);
 	loop_stop(s->loop);
+}
+
+static void on_silence(struct loop_timer *timer)
+{
+	struct saver *s = container_of(timer, struct saver, silence);
+
+	if (s->error == NULL)
+		s->error = err_new(ERR_TIMEOUT, "nothing was sent for %d s", SILENCE_MS / 1000);
+	grpc_client_cancel(s->call);
 }
 
 static void on_message(struct grpc_client_call *call, struct bytes packed)
@@ -44,6 +60,7 @@ static void on_message(struct grpc_client_call *call, struct bytes packed)
 	Etcdserverpb__SnapshotResponse *piece =
 		etcdserverpb__snapshot_response__unpack(NULL, packed.len, packed.data);
 
+	loop_timer_start(&s->silence, SILENCE_MS);
 	if (piece == NULL)
 		return;
 	if (s->error == NULL) {
@@ -61,6 +78,7 @@ static void on_done(struct grpc_client_call *call, int status, const struct err 
 
 	if (e != NULL && s->error == NULL)
 		s->error = err_new(e->code, "%s", e->message);
+	loop_timer_stop(&s->silence);
 	if (s->client != NULL)
 		grpc_client_close(s->client);
 }
@@ -76,29 +94,28 @@ static struct err *start_snapshot(struct saver *s, const char *host, int64_t por
 					     .on_down = on_down,
 					     .data = s };
 	Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
-	struct grpc_client_call *call;
 	struct err *e;
 
 	TRY(address_parse(address, &config.address));
 	TRY(grpc_client_open(s->loop, &config, &s->client));
-	call = grpc_client_call(s->client, "/etcdserverpb.Maintenance/Snapshot", 0, &ops, s);
-	grpc_client_send(call, &request.base);
-	grpc_client_half_close(call);
+	s->call = grpc_client_call(s->client, "/etcdserverpb.Maintenance/Snapshot", 0, &ops, s);
+	grpc_client_send(s->call, &request.base);
+	grpc_client_half_close(s->call);
+	loop_timer_start(&s->silence, SILENCE_MS);
 	loop_run(s->loop);
 	e = s->error;
 	s->error = NULL;
 	return err_wrap(e, "%s", address);
 }
 
-static struct err *save_snapshot(const struct masters *m, struct tls *tls, const char *part,
+static struct err *save_snapshot(const struct masters *m, struct tls *tls, const char *part, int fd,
 				 int64_t *ret_bytes)
 {
-	struct saver s = { .loop = loop_new("backup") };
-	scoped_fd fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	struct err *e = fd < 0 ? err_errno(errno, "cannot create '%s'", part) : NULL;
+	struct saver s = { .loop = loop_new("backup"), .fd = fd };
+	struct err *e = NULL;
 
-	s.fd = fd;
-	for (size_t i = 0; fd >= 0 && i < m->count; i++) {
+	loop_timer_init(&s.silence, s.loop, on_silence);
+	for (size_t i = 0; i < m->count; i++) {
 		err_free(e);
 		s.bytes = 0;
 		if (ftruncate(fd, 0) != 0 || lseek(fd, 0, SEEK_SET) != 0) {
@@ -116,15 +133,52 @@ static struct err *save_snapshot(const struct masters *m, struct tls *tls, const
 	return e;
 }
 
+/* One that a killed call left is used again. File systems without locks or modes are accepted. */
+static struct err *open_part(const char *part, int *ret_fd)
+{
+	struct stat opened, named;
+
+	*ret_fd = open(part, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (*ret_fd < 0)
+		return err_errno(errno, "cannot create '%s'", part);
+	if ((flock(*ret_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) ||
+	    fstat(*ret_fd, &opened) != 0 || stat(part, &named) != 0 ||
+	    opened.st_ino != named.st_ino)
+		return err_new(ERR_CONFLICT, "another 'tripod backup' is writing '%s'", part);
+	(void)!fchmod(*ret_fd, 0600);
+	return NULL;
+}
+
+/* The directory is not created: it may be that of a disk that is not mounted. */
+static struct err *open_directory(const char *file, int *ret_fd)
+{
+	scoped_free char *copy = mem_strdup(file);
+	const char *dir = dirname(copy);
+	struct stat st;
+
+	if (stat(file, &st) == 0 && !S_ISREG(st.st_mode))
+		return err_new(ERR_BAD_REQUEST,
+			       "'%s' is not a regular file: name the file of the backup", file);
+	*ret_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (*ret_fd < 0 && errno == ENOENT)
+		return err_new(ERR_NOT_FOUND, "the directory '%s' does not exist: create it first",
+			       dir);
+	return *ret_fd < 0 ? err_errno(errno, "cannot open '%s'", dir) : NULL;
+}
+
 static struct err *write_backup(const struct masters *m, const char *file)
 {
 	scoped_free char *part = mem_printf("%s.part", file);
-	struct tls *tls;
-	int64_t bytes;
+	scoped_fd dir = -1, fd = -1;
+	struct tls *tls = NULL;
+	int64_t bytes = 0;
 	struct err *e;
 
-	TRY(masters_tls(m, "etcd-ca", "etcd-client", &tls));
-	e = save_snapshot(m, tls, part, &bytes);
+	TRY(open_directory(file, &dir));
+	TRY(open_part(part, &fd));
+	e = masters_tls(m, "etcd-ca", "etcd-client", &tls);
+	if (e == NULL)
+		e = save_snapshot(m, tls, part, fd, &bytes);
 	tls_unref(tls);
 	if (e == NULL)
 		e = backup_check(part);
@@ -134,6 +188,8 @@ static struct err *write_backup(const struct masters *m, const char *file)
 		unlink(part);
 		return e;
 	}
+	if (fsync(dir) != 0 && errno != EINVAL)
+		return err_errno(errno, "cannot sync the directory of '%s'", file);
 	printf("%s: %lld bytes, checksum verified\n", file, (long long)bytes);
 	return NULL;
 }
