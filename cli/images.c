@@ -195,6 +195,11 @@ struct err *images_provide(struct arena *a, const char *dir, const char *program
 	const char *pause_program = arena_printf(a, "%s/tripod-pause", programs);
 
 	TRY(dir_make(dir, 0755));
+	if (access(pause_program, F_OK) != 0)
+		return err_new(ERR_NOT_FOUND,
+			       "tripod-pause is neither beside this program nor in '%s': copy it "
+			       "along with tripod, or run 'make install'",
+			       programs);
 	if (!is_static(pause_program))
 		return err_new(ERR_NOT_FOUND, "'%s' is not a statically linked program",
 			       pause_program);

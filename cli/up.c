@@ -11,10 +11,12 @@
 #include <unistd.h>
 
 #include "api/machinery/cluster_network.h"
+#include "api/machinery/codec/json.h"
 #include "base/address.h"
 #include "base/file.h"
 #include "base/rand.h"
 #include "cli/cluster.h"
+#include "cli/config_file.h"
 #include "cli/identity.h"
 #include "cli/images.h"
 #include "cli/verb.h"
@@ -25,7 +27,7 @@ struct up_tuning {
 	bool store_only;
 };
 
-#define READY_TIMEOUT_MS 60000
+#define READY_TIMEOUT_MS 180000
 #define STOP_GRACE_MS    10000
 #define API_PORT         6443
 #define ETCD_PORT        2379
@@ -186,40 +188,109 @@ static const char *choose_service_range(struct cluster *c)
 	return c->topology.family == TOPOLOGY_IPV6 ? CLUSTER_SERVICES_V6 : NULL;
 }
 
-static struct err *write_master_config(struct cluster *c, const struct topology_node *n,
-				       const char *pod_range, const struct up_tuning *tuning)
+/* Keys that follow from the directory and the size of the cluster. */
+static bool is_own_key(struct bytes key, bool moved)
 {
-	scoped_buf text = { 0 };
+	static const char *const keys[] = { "cluster",    "name",    "dir",       "pki",
+					    "kubeconfig", "masters", "virtualIP", "address",
+					    "cgroup",     "hollow" };
 
-	buf_printf(&text,
-		   "{\n  \"cluster\": \"%s\",\n  \"name\": \"%s\",\n  \"dir\": \"%s\",\n  \"pki\": "
-		   "\"%s\",\n  \"kubeconfig\": \"%s\",\n  \"masters\": [",
-		   c->file.cluster, n->name, cluster_path(c, "%s", n->name), cluster_path(c, "pki"),
-		   cluster_path(c, "admin.conf"));
-	for (size_t i = 0; i < c->topology.master_count; i++)
-		buf_printf(&text, "%s\n    { \"name\": \"%s\", \"address\": \"%s\" }",
-			   i > 0 ? "," : "", c->topology.nodes[i].name,
-			   c->topology.nodes[i].address);
-	buf_printf(&text, "\n  ],\n  \"virtualIP\": \"%s%s%s\"", c->topology.virtual_ip,
-		   c->topology.other_virtual_ip[0] != '\0' ? "," : "",
-		   c->topology.other_virtual_ip);
-	if (pod_range != NULL)
-		buf_printf(&text, ",\n  \"podCIDR\": \"%s\"", pod_range);
-	if (choose_service_range(c) != NULL)
-		buf_printf(&text, ",\n  \"serviceCIDR\": \"%s\"", choose_service_range(c));
-	if (tuning->history_ms != 0)
-		buf_printf(&text, ",\n  \"historyMs\": %ld", tuning->history_ms);
-	if (tuning->node_grace_ms != 0)
-		buf_printf(&text, ",\n  \"nodeGraceMs\": %ld", tuning->node_grace_ms);
-	if (tuning->event_ttl_ms != 0)
-		buf_printf(&text, ",\n  \"eventTTLMs\": %ld", tuning->event_ttl_ms);
-	if (tuning->quota_bytes != 0)
-		buf_printf(&text, ",\n  \"quotaBytes\": %ld", tuning->quota_bytes);
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		if (bytes_eq_str(key, keys[i]))
+			return true;
+	}
+	return moved && (bytes_eq_str(key, "images") || bytes_eq_str(key, "kubeletDir"));
+}
+
+/*
+ * Writes the file of a daemon: `config`, then what a user has put into the present file, then `options`.
+ * *ret_restart: the options change the file.
+ */
+static struct err *update_config(struct cluster *c, const struct topology_node *n,
+				 struct value config, const struct value *options,
+				 bool *ret_restart)
+{
+	const char *path = cluster_path(c, "conf/%s.json", n->name);
+	struct arena *a = &c->arena;
+	struct value present = value_object();
+	struct err *e = config_file_read(a, path, &present);
+	bool moved;
+
+	if (e != NULL && e->code != ERR_NOT_FOUND)
+		return e;
+	err_free(e);
+	json_numbers(&present);
+	moved = !value_is(value_get(&present, "dir"), cluster_path(c, "%s", n->name));
+	for (size_t i = 0; i < value_count(&present); i++) {
+		const struct member *m = &present.members[i];
+		const struct value *own = value_get_key(&config, member_key(m));
+
+		if (!is_own_key(member_key(m), moved))
+			value_set_key(a, &config, member_key(m), m->value);
+		else if (!moved && !bytes_eq_str(member_key(m), "hollow") &&
+			 (own == NULL || !value_equal(a, own, &m->value)))
+			progress("warning: %s: the key '%s' is set by 'tripod up'", path,
+				 arena_text(a, member_key(m)));
+	}
+	for (size_t i = 0; i < value_count(options); i++) {
+		const struct member *m = &options->members[i];
+		const struct value *old = value_get_key(&present, member_key(m));
+
+		*ret_restart |= old == NULL || !value_equal(a, old, &m->value);
+		value_set_key(a, &config, member_key(m), m->value);
+	}
+	return value_equal(a, &config, &present) ? NULL : config_file_write(path, &config);
+}
+
+/* NULL: the default applies. */
+static void set_text(struct cluster *c, struct value *object, const char *key, const char *text)
+{
+	if (text != NULL)
+		value_set(&c->arena, object, key, value_str(text));
+}
+
+/* 0: the default applies. */
+static void set_number(struct cluster *c, struct value *object, const char *key, int64_t number)
+{
+	if (number != 0)
+		value_set(&c->arena, object, key, value_int(number));
+}
+
+static const char *join_addresses(struct cluster *c, const char *address, const char *other)
+{
+	return other[0] == '\0' ? address : arena_printf(&c->arena, "%s,%s", address, other);
+}
+
+static struct err *write_master_config(struct cluster *c, const struct topology_node *n,
+				       const char *pod_range, const struct up_tuning *tuning,
+				       bool *ret_restart)
+{
+	const struct topology *t = &c->topology;
+	struct value config = value_object(), options = value_object(), masters = value_list();
+
+	for (size_t i = 0; i < t->master_count; i++) {
+		struct value master = value_object();
+
+		set_text(c, &master, "name", t->nodes[i].name);
+		set_text(c, &master, "address", t->nodes[i].address);
+		value_append(&c->arena, &masters, master);
+	}
+	set_text(c, &config, "cluster", c->file.cluster);
+	set_text(c, &config, "name", n->name);
+	set_text(c, &config, "dir", cluster_path(c, "%s", n->name));
+	set_text(c, &config, "pki", cluster_path(c, "pki"));
+	set_text(c, &config, "kubeconfig", cluster_path(c, "admin.conf"));
+	value_set(&c->arena, &config, "masters", masters);
+	set_text(c, &config, "virtualIP", join_addresses(c, t->virtual_ip, t->other_virtual_ip));
+	set_text(c, &config, "podCIDR", pod_range);
+	set_text(c, &config, "serviceCIDR", choose_service_range(c));
+	set_number(c, &options, "historyMs", tuning->history_ms);
+	set_number(c, &options, "nodeGraceMs", tuning->node_grace_ms);
+	set_number(c, &options, "eventTTLMs", tuning->event_ttl_ms);
+	set_number(c, &options, "quotaBytes", tuning->quota_bytes);
 	if (tuning->store_only)
-		buf_add_str(&text, ",\n  \"storeOnly\": true");
-	buf_add_str(&text, "\n}\n");
-	return file_replace_durably(cluster_path(c, "conf/%s.json", n->name), buf_bytes(&text),
-				    0600);
+		value_set(&c->arena, &options, "storeOnly", value_bool(true));
+	return update_config(c, n, config, &options, ret_restart);
 }
 
 /* Issues the certificate of a node, or of each hollow node, in the agent's directory. */
@@ -254,41 +325,48 @@ static bool hollow_nodes_keep_running(struct cluster *c, const struct topology_n
 	return pid != 0 && !old;
 }
 
+/* The nodes share the disk with the machine, and should work when it is nearly full. */
+static struct value choose_thresholds(struct cluster *c)
+{
+	struct value thresholds = value_object();
+
+	set_text(c, &thresholds, "nodefs.available", "2%");
+	set_text(c, &thresholds, "imagefs.available", "2%");
+	set_text(c, &thresholds, "nodefs.inodesFree", "1%");
+	set_text(c, &thresholds, "imagefs.inodesFree", "1%");
+	return thresholds;
+}
+
 static struct err *write_agent_config(struct cluster *c, const struct topology_node *n,
-				      size_t hollow_before)
+				      size_t hollow_before, bool *ret_restart)
 {
 	const struct topology *t = &c->topology;
 	size_t hollow = n == &t->nodes[t->master_count + t->agent_count] ? t->hollow_count : 0;
-	scoped_buf text = { 0 };
+	struct value config = value_object(), options = value_object(), masters = value_list();
 
 	TRY(dir_make(cluster_path(c, "%s", n->name), 0755));
 	/* Checking thousands of certificates would delay the start of a master that has ended. */
 	if (hollow == 0 || !hollow_nodes_keep_running(c, n, hollow_before))
 		TRY(issue_agent(c, n, hollow));
-	buf_printf(&text,
-		   "{\n  \"name\": \"%s\",\n  \"dir\": \"%s\",\n  \"pki\": \"%s\",\n  "
-		   "\"address\": \"%s%s%s\",\n  \"masters\": [",
-		   n->name, cluster_path(c, "%s", n->name), cluster_path(c, "%s/pki", n->name),
-		   n->address, n->other_address[0] != '\0' ? "," : "", n->other_address);
 	for (size_t i = 0; i < t->master_count; i++)
-		buf_printf(&text, "%s \"%s\"", i > 0 ? "," : "",
-			   arena_address(&c->arena, t->nodes[i].address, API_PORT));
-	buf_printf(&text, " ],\n  \"clusterDNS\": \"%s\",\n  \"cgroup\": \"/%s/%s\"",
-		   t->family == TOPOLOGY_IPV6 ? "fd00:10:96::a" : "10.96.0.10", t->tag, n->name);
-	if (choose_service_range(c) != NULL)
-		buf_printf(&text, ",\n  \"serviceCIDR\": \"%s\"", choose_service_range(c));
-	if (hollow > 0)
-		buf_printf(&text, ",\n  \"hollow\": %zu", hollow);
-	else /* The nodes share the disk with the machine, and should work when it is nearly full. */
-		buf_printf(
-			&text,
-			",\n  \"images\": \"%s\",\n  \"evictionHard\": { \"nodefs.available\": "
-			"\"2%%\", \"imagefs.available\": \"2%%\", \"nodefs.inodesFree\": \"1%%\", "
-			"\"imagefs.inodesFree\": \"1%%\" },\n  \"kubeletDir\": \"%s\"",
-			cluster_path(c, "images"), cluster_path(c, "%s/kubelet", n->name));
-	buf_add_str(&text, "\n}\n");
-	return file_replace_durably(cluster_path(c, "conf/%s.json", n->name), buf_bytes(&text),
-				    0600);
+		value_append(&c->arena, &masters,
+			     value_str(arena_address(&c->arena, t->nodes[i].address, API_PORT)));
+	set_text(c, &config, "name", n->name);
+	set_text(c, &config, "dir", cluster_path(c, "%s", n->name));
+	set_text(c, &config, "pki", cluster_path(c, "%s/pki", n->name));
+	set_text(c, &config, "address", join_addresses(c, n->address, n->other_address));
+	value_set(&c->arena, &config, "masters", masters);
+	set_text(c, &config, "clusterDNS",
+		 t->family == TOPOLOGY_IPV6 ? "fd00:10:96::a" : "10.96.0.10");
+	set_text(c, &config, "cgroup", arena_printf(&c->arena, "/%s/%s", t->tag, n->name));
+	set_text(c, &config, "serviceCIDR", choose_service_range(c));
+	set_number(c, &options, "hollow", (int64_t)hollow);
+	if (hollow == 0) {
+		set_text(c, &config, "images", cluster_path(c, "images"));
+		value_set(&c->arena, &config, "evictionHard", choose_thresholds(c));
+		set_text(c, &config, "kubeletDir", cluster_path(c, "%s/kubelet", n->name));
+	}
+	return update_config(c, n, config, &options, ret_restart);
 }
 
 /* Images that agents can run without a registry. */
@@ -340,8 +418,8 @@ static struct err *start_and_wait(struct cluster *c, int notify_fd, struct host_
 			names, pids, n);
 }
 
-/* hollow_changed: the process of the hollow nodes, which is the last daemon, must read their new number. */
-static struct err *start_daemons(struct cluster *c, bool hollow_changed)
+/* `changed`: for each daemon, whether options have changed its configuration. */
+static struct err *start_daemons(struct cluster *c, const bool *changed)
 {
 	struct host_daemon daemons[TOPOLOGY_NODES_MAX];
 	size_t missing[TOPOLOGY_NODES_MAX], older[TOPOLOGY_NODES_MAX];
@@ -358,7 +436,7 @@ static struct err *start_daemons(struct cluster *c, bool hollow_changed)
 		TRY(host_daemon_find(&daemons[i], STOP_GRACE_MS, &pid, &old));
 		if (pid == 0)
 			missing[missing_count++] = i;
-		else if (old || (hollow_changed && i == n - 1))
+		else if (old || changed[i])
 			older[older_count++] = i;
 	}
 	if (missing_count + older_count == 0)
@@ -370,7 +448,7 @@ static struct err *start_daemons(struct cluster *c, bool hollow_changed)
 	}
 	for (size_t i = 0; i < older_count && e == NULL; i++) {
 		progress("%s runs %s: restarting it", daemons[older[i]].name,
-			 hollow_changed && older[i] == n - 1 ? "fewer nodes" : "an older build");
+			 changed[older[i]] ? "with other options" : "an older build");
 		e = host_daemons_stop(&daemons[older[i]], 1, STOP_GRACE_MS);
 		if (e == NULL)
 			e = start_and_wait(c, notify_fd, daemons, &older[i], 1);
@@ -407,6 +485,7 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 				 const struct up_tuning *tuning)
 {
 	size_t hollow = c->built ? (size_t)c->file.hollow : 0;
+	bool changed[TOPOLOGY_NODES_MAX] = { false };
 	const char *pod_range;
 
 	TRY(plan_cluster(c, size));
@@ -414,15 +493,45 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 	TRY(dir_make(cluster_path(c, "log"), 0755));
 	TRY(dir_make(cluster_path(c, "conf"), 0700));
 	TRY(identity_make(cluster_path(c, "pki")));
-	TRY(build_network(&c->topology));
+	TRY(provide_images(c));
 	pod_range = choose_pod_range(c);
 	for (size_t i = 0; i < c->topology.master_count; i++)
-		TRY(write_master_config(c, &c->topology.nodes[i], pod_range, tuning));
+		TRY(write_master_config(c, &c->topology.nodes[i], pod_range, tuning, &changed[i]));
 	for (size_t i = c->topology.master_count; i < c->topology.node_count; i++)
-		TRY(write_agent_config(c, &c->topology.nodes[i], hollow));
-	TRY(provide_images(c));
+		TRY(write_agent_config(c, &c->topology.nodes[i], hollow, &changed[i]));
 	TRY(write_client_files(c));
-	return start_daemons(c, c->topology.hollow_count != hollow);
+	TRY(build_network(&c->topology));
+	return start_daemons(c, changed);
+}
+
+/* As one word of a shell command. */
+static const char *quote_word(struct arena *a, const char *word)
+{
+	scoped_buf quoted = { 0 };
+
+	if (word[strcspn(word, " \t\n'\"\\$`&|;<>()*?[]{}#~!")] == '\0')
+		return word;
+	for (const char *p = word; *p != '\0'; p++)
+		buf_add(&quoted, *p == '\'' ? "'\\''" : p, *p == '\'' ? 4 : 1);
+	return arena_printf(a, "'%s'", arena_text(a, buf_bytes(&quoted)));
+}
+
+static void print_next_steps(struct cluster *c, bool store_only)
+{
+	const char *dir = quote_word(&c->arena, c->dir),
+		   *program = quote_word(&c->arena, c->program);
+	scoped_free char *url = mem_url(c->topology.virtual_ip, API_PORT);
+
+	printf("cluster %s is up: %zu masters, virtual IP %s\n"
+	       "  etcdctl    set -a; . %s/etcdctl.env; set +a; etcdctl endpoint status -w table\n"
+	       "  status     %s status --dir %s\n"
+	       "  stop       %s down --dir %s\n",
+	       c->file.cluster, c->topology.master_count, c->topology.virtual_ip, dir, program, dir,
+	       program, dir);
+	if (!store_only)
+		printf("  dashboard  %s/ui/ with a token of: %s dashboard --dir %s\n"
+		       "  kubectl    export KUBECONFIG=%s/admin.conf\n",
+		       url, program, dir, dir);
 }
 
 static struct err *run_up(int argc, char **argv, int *ret_status)
@@ -467,13 +576,7 @@ static struct err *run_up(int argc, char **argv, int *ret_status)
 	TRY(cluster_open(&c, dir, true));
 	e = start_cluster(&c, &size, &tuning);
 	if (e == NULL)
-		printf("cluster %s is up: %zu masters, virtual IP %s\n"
-		       "  etcdctl   set -a; . %s/etcdctl.env; set +a; etcdctl endpoint status -w "
-		       "table\n"
-		       "  status    %s status --dir %s\n"
-		       "  stop      %s down --dir %s\n",
-		       c.file.cluster, c.topology.master_count, c.topology.virtual_ip, c.dir,
-		       c.program, c.dir, c.program, c.dir);
+		print_next_steps(&c, tuning.store_only);
 	cluster_close(&c);
 	return e;
 }
@@ -485,7 +588,8 @@ const struct command verb_up = {
 		 "Builds a cluster on this machine: a network namespace for each node, keys and\n"
 		 "certificates, a virtual IP, and starts its daemons. Returns when every one is\n"
 		 "ready. A second call starts what is missing, restarts daemons of an older\n"
-		 "build, one after the other, and keeps the rest.\n\n"
+		 "build, one after the other, and keeps the rest, also earlier options and\n"
+		 "your changes in DIR/conf/NAME.json.\n\n"
 		 "  -d, --dir DIR        the cluster's directory "
 		 "(default " CLUSTER_DIR_DEFAULT ")\n"
 		 "      --masters N      1, 3 or 5 (default 3)\n"
