@@ -8,8 +8,8 @@
 #include "net/grpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 
-#define CONNECT_MS 2000
-#define CALL_MS    5000
+#define CONNECT_MS 5000
+#define CALL_MS    15000
 
 struct request {
 	struct loop *loop;

@@ -16,8 +16,8 @@
 #include "cli/verb.h"
 #include "net/grpc.h"
 
-#define CONNECT_MS 2000
-#define ANSWER_MS  10000
+#define CONNECT_MS 5000
+#define ANSWER_MS  60000
 
 struct getter {
 	struct loop *loop;

@@ -12,15 +12,25 @@
 #include <ifaddrs.h>
 #include <arpa/inet.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #define NETNS_DIR  "/run/netns"
 #define OUTPUT_MAX ((size_t)2000)
+
+int64_t host_monotonic_ms(void)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
 
 /* In the child: connects the pipes and runs the program. */
 __attribute__((noreturn)) static void exec_child(const char *const *argv, int in, int err)
@@ -40,26 +50,35 @@ __attribute__((noreturn)) static void exec_child(const char *const *argv, int in
 }
 
 /* Reads up to OUTPUT_MAX bytes of a child's output and discards the rest, so that the child does
- * not block. */
-static struct err *read_output(int fd, struct buf *out)
+ * not block. `timeout_ms` 0 = none. */
+static struct err *read_output(int fd, unsigned timeout_ms, struct buf *out)
 {
-	uint8_t chunk[1024];
-	ssize_t n;
+	int64_t deadline_ms = host_monotonic_ms() + timeout_ms;
 
-	while ((n = read(fd, chunk, sizeof(chunk))) != 0) {
+	for (;;) {
+		struct pollfd readable = { .fd = fd, .events = POLLIN };
+		int64_t left_ms = max(deadline_ms - host_monotonic_ms(), INT64_C(0));
+		uint8_t chunk[1024];
+		ssize_t n = poll(&readable, 1, timeout_ms == 0 ? -1 : (int)left_ms);
+
+		if (n == 0)
+			return err_new(ERR_TIMEOUT, "a program has not ended in time");
+		if (n > 0)
+			n = read(fd, chunk, sizeof(chunk));
+		if (n == 0)
+			return NULL;
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
 			return err_errno(errno, "cannot read the output of a program");
 		buf_add(out, chunk, min((size_t)n, OUTPUT_MAX - out->len));
 	}
-	return NULL;
 }
 
-struct err *host_run(const char *const *argv, struct bytes input)
+static struct err *run_program(const char *const *argv, struct bytes input, unsigned timeout_ms,
+			       struct buf *output)
 {
 	scoped_fd in = memfd_create("input", MFD_CLOEXEC);
-	scoped_buf output = { 0 };
 	int err_pipe[2], status;
 	struct err *e;
 	pid_t pid;
@@ -77,7 +96,9 @@ struct err *host_run(const char *const *argv, struct bytes input)
 		close(err_pipe[0]);
 		return err_errno(errno, "cannot run %s", argv[0]);
 	}
-	e = read_output(err_pipe[0], &output);
+	e = read_output(err_pipe[0], timeout_ms, output);
+	if (e != NULL)
+		kill(pid, SIGKILL);
 	close(err_pipe[0]);
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
@@ -85,10 +106,22 @@ struct err *host_run(const char *const *argv, struct bytes input)
 		return e;
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
 		return NULL;
-	while (output.len > 0 && output.data[output.len - 1] == '\n')
-		output.len--;
-	return err_new(ERR_IO, "%s failed: %.*s", argv[0], (int)output.len,
-		       (const char *)output.data);
+	while (output->len > 0 && output->data[output->len - 1] == '\n')
+		output->len--;
+	return err_new(ERR_IO, "%s failed: %.*s", argv[0], (int)output->len,
+		       (const char *)output->data);
+}
+
+struct err *host_run(const char *const *argv, struct bytes input)
+{
+	scoped_buf output = { 0 };
+
+	return run_program(argv, input, 0, &output);
+}
+
+struct err *host_run_within(const char *const *argv, unsigned timeout_ms, struct buf *ret_output)
+{
+	return run_program(argv, BYTES(NULL, 0), timeout_ms, ret_output);
 }
 
 struct err *host_ip(const char *netns, const struct buf *commands)

@@ -13,6 +13,9 @@
 /* Runs a program with `input` on its standard input. An exit status other than 0 is an error
  * with its standard error output. */
 struct err *host_run(const char *const *argv, struct bytes input) MUST_CHECK;
+/* The same without input, and appends the beginning of its output. TIMEOUT: it was killed after this time. */
+struct err *host_run_within(const char *const *argv, unsigned timeout_ms,
+			    struct buf *ret_output) MUST_CHECK;
 /* `ip -batch -`, in a namespace if netns is not NULL. Empty input: nothing is run. */
 struct err *host_ip(const char *netns, const struct buf *commands) MUST_CHECK;
 bool host_netns_exists(const char *netns);
@@ -25,6 +28,7 @@ struct err *host_netns_delete_all(const char *prefix) MUST_CHECK;
 /* Directory of the helper programs (tripod-pause): the build directory if this program runs from
  * there, else the installed one. In the arena. */
 struct err *host_programs(struct arena *a, const char **ret) MUST_CHECK;
+int64_t host_monotonic_ms(void);
 /* At most max bytes from the end of a file, as text in the arena; "" if it cannot be read. */
 const char *host_tail(struct arena *arena, const char *path, size_t max);
 
@@ -56,6 +60,11 @@ struct err *host_daemons_stop(const struct host_daemon *daemons, size_t n,
 /* Ends containers and monitors that an agent with this directory and parent cgroup left behind,
  * and unmounts its volumes. (leftover.c) */
 struct err *host_leftovers_remove(const char *directory, const char *cgroup) MUST_CHECK;
+
+/* Removes the parents of a cgroup as far as they are empty. (leftover.c) */
+void host_cgroup_parents_remove(const char *cgroup);
+/* Unmounts everything below a directory. (leftover.c) */
+struct err *host_unmount_below(const char *directory) MUST_CHECK;
 
 /* sd_notify: a datagram socket bound to path. */
 struct err *host_notify_open(const char *path, int *ret_fd) MUST_CHECK;

@@ -103,28 +103,31 @@ struct err *host_daemon_start(const struct host_daemon *d, pid_t *ret_pid)
 {
 	scoped_fd log = open(d->log_file, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
 	scoped_fd null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	scoped_fd release = -1, released = -1;
 	char text[32];
+	int gate[2];
 	pid_t pid;
 
 	if (log < 0)
 		return err_errno(errno, "cannot open '%s'", d->log_file);
+	if (pipe2(gate, O_CLOEXEC) != 0)
+		return err_errno(errno, "cannot create a pipe");
+	released = gate[0];
+	release = gate[1];
 	pid = fork();
 	if (pid < 0)
 		return err_errno(errno, "cannot start %s", d->name);
-	if (pid == 0)
+	/* No daemon runs without its pid file, even if this command is killed. */
+	if (pid == 0) {
+		close(release);
+		if (read(released, text, 1) != 1)
+			_exit(127);
 		start_child(d, log, null);
+	}
 	snprintf(text, sizeof(text), "%d\n", (int)pid);
 	TRY(file_replace(d->pid_file, BYTES_STR(text), 0644));
 	*ret_pid = pid;
-	return NULL;
-}
-
-static int64_t monotonic_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+	return fd_write(release, BYTES_STR("\n"));
 }
 
 /* Waits until every process has ended, or until the deadline. True: all have ended. */
@@ -132,7 +135,7 @@ static bool wait_ends(struct pollfd *fds, size_t n, int64_t deadline_ms)
 {
 	for (;;) {
 		size_t alive = 0;
-		int64_t left = deadline_ms - monotonic_ms();
+		int64_t left = deadline_ms - host_monotonic_ms();
 
 		for (size_t i = 0; i < n; i++)
 			alive += fds[i].fd >= 0;
@@ -165,12 +168,12 @@ struct err *host_daemons_stop(const struct host_daemon *daemons, size_t n, unsig
 		if (pids[i] != 0)
 			kill(pids[i], SIGTERM);
 	}
-	if (!wait_ends(fds, n, monotonic_ms() + grace_ms)) {
+	if (!wait_ends(fds, n, host_monotonic_ms() + grace_ms)) {
 		for (size_t i = 0; i < n; i++) {
 			if (fds[i].fd >= 0)
 				kill(pids[i], SIGKILL);
 		}
-		if (!wait_ends(fds, n, monotonic_ms() + 10000))
+		if (!wait_ends(fds, n, host_monotonic_ms() + 10000))
 			e = err_new(ERR_TIMEOUT, "a process still runs after SIGKILL");
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -222,7 +225,7 @@ struct err *host_notify_open(const char *path, int *ret_fd)
 	if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &yes, sizeof(yes)) != 0)
 		return err_errno(errno, "cannot bind '%s'", path);
-	*ret_fd = dup(fd);
+	*ret_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 	return NULL;
 }
 
@@ -239,7 +242,7 @@ static void read_status(const char *name, const char *text, int64_t *deadline)
 	if (extend != NULL) {
 		long long us = strtoll(extend + strlen("EXTEND_TIMEOUT_USEC="), NULL, 10);
 
-		*deadline = max(*deadline, monotonic_ms() + us / 1000);
+		*deadline = max(*deadline, host_monotonic_ms() + us / 1000);
 	}
 }
 
@@ -271,7 +274,7 @@ struct err *host_notify_wait(int fd, const char *const *names, const pid_t *pids
 {
 	struct pollfd fds[DAEMONS_MAX + 1];
 	bool ready[DAEMONS_MAX] = { false };
-	int64_t begun = monotonic_ms(), deadline = begun + timeout_ms;
+	int64_t begun = host_monotonic_ms(), deadline = begun + timeout_ms;
 	struct err *e = NULL;
 	size_t waiting;
 
@@ -283,7 +286,7 @@ struct err *host_notify_wait(int fd, const char *const *names, const pid_t *pids
 	}
 	fds[n] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	for (;;) {
-		int64_t left = deadline - monotonic_ms();
+		int64_t left = deadline - host_monotonic_ms();
 		const char *late = NULL;
 
 		waiting = 0;
@@ -297,7 +300,7 @@ struct err *host_notify_wait(int fd, const char *const *names, const pid_t *pids
 			break;
 		if (left <= 0) {
 			e = err_new(ERR_TIMEOUT, "%s is not ready after %lld s", late,
-				    (long long)(monotonic_ms() - begun) / 1000);
+				    (long long)(host_monotonic_ms() - begun) / 1000);
 			break;
 		}
 		if (poll(fds, n + 1, (int)left) < 0 && errno != EINTR) {

@@ -11,6 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "api/machinery/codec/json.h"
+#include "api/machinery/codec/yaml.h"
 #include "base/address.h"
 #include "base/encoding.h"
 #include "base/file.h"
@@ -368,13 +370,28 @@ static struct err *add_file_base64(struct buf *out, const char *pki, const char 
 	return add_path_base64(out, path);
 }
 
+/* In quotes where YAML would take it for something else than this string. */
+static const char *quote_name(struct arena *a, const char *name)
+{
+	static const char plain[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._";
+	scoped_buf quoted = { 0 };
+
+	if (name[strspn(name, plain)] == '\0' && name[0] != '-' && yaml_is_string(BYTES_STR(name)))
+		return name;
+	json_write_string(&quoted, BYTES_STR(name));
+	return arena_text(a, buf_bytes(&quoted));
+}
+
 struct err *identity_write_user_kubeconfig(const char *pki, const char *path, int port,
 					   const struct identity_user *user,
 					   const struct identity_endpoint *endpoints, size_t n)
 {
+	scoped_arena a = { 0 };
 	scoped_buf text = { 0 };
 	struct err *e;
 
+	arena_init(&a, 0);
 	buf_add_str(&text, "apiVersion: v1\nkind: Config\nclusters:\n");
 	for (size_t i = 0; i < n; i++) {
 		scoped_free char *url = mem_url(endpoints[i].address, port);
@@ -382,18 +399,19 @@ struct err *identity_write_user_kubeconfig(const char *pki, const char *path, in
 		buf_printf(&text,
 			   "- name: %s\n  cluster:\n    server: %s\n    "
 			   "certificate-authority-data: ",
-			   endpoints[i].name, url);
+			   quote_name(&a, endpoints[i].name), url);
 		TRY(add_file_base64(&text, pki, "ca.crt"));
 		buf_add_str(&text, "\n");
 	}
 	buf_add_str(&text, "contexts:\n");
 	for (size_t i = 0; i < n; i++)
 		buf_printf(&text, "- name: %s\n  context:\n    cluster: %s\n    user: %s\n",
-			   endpoints[i].name, endpoints[i].name, user->name);
+			   quote_name(&a, endpoints[i].name), quote_name(&a, endpoints[i].name),
+			   quote_name(&a, user->name));
 	buf_printf(&text,
 		   "current-context: %s\nusers:\n- name: %s\n  user:\n    "
 		   "client-certificate-data: ",
-		   endpoints[0].name, user->name);
+		   quote_name(&a, endpoints[0].name), quote_name(&a, user->name));
 	TRY(add_path_base64(&text, user->cert));
 	buf_add_str(&text, "\n    client-key-data: ");
 	TRY(add_path_base64(&text, user->key));

@@ -53,7 +53,7 @@ static void decode_octal_escapes(char *text)
 }
 
 /* In reverse order of mounting, since mounts may be nested. */
-static struct err *unmount_below(const char *directory)
+struct err *host_unmount_below(const char *directory)
 {
 	scoped_buf text = { 0 };
 	size_t len = strlen(directory);
@@ -88,8 +88,14 @@ static struct err *unmount_below(const char *directory)
 struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 {
 	struct cgroup_layout layout;
-	struct err *e = cgroup_layout_read(&layout);
+	struct err *e;
 
+	if (cgroup[strspn(cgroup, "/.")] == '\0' || strstr(cgroup, "/..") != NULL)
+		return err_new(ERR_BAD_REQUEST,
+			       "the cgroup '%s' may hold all processes of this machine: name that "
+			       "of the pods in the agent's configuration",
+			       cgroup);
+	e = cgroup_layout_read(&layout);
 	if (e == NULL)
 		e = cgroup_remove(&layout, cgroup);
 	kill_programs(directory);
@@ -98,5 +104,25 @@ struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 		e = cgroup_remove(&layout, cgroup);
 	if (e != NULL)
 		return err_wrap(e, "cannot end the processes of '%s'", directory);
-	return unmount_below(directory);
+	return host_unmount_below(directory);
+}
+
+void host_cgroup_parents_remove(const char *cgroup)
+{
+	scoped_free char *parent = mem_strdup(cgroup);
+	struct cgroup_layout layout;
+	scoped_err struct err *e = cgroup_layout_read(&layout);
+	char *slash;
+
+	while (e == NULL && (slash = strrchr(parent, '/')) != NULL && slash != parent) {
+		*slash = '\0';
+		for (size_t i = 0; i <= layout.v1_count; i++) {
+			const char *mount =
+				i < layout.v1_count ? layout.v1[i].path : layout.unified;
+			scoped_free char *path = mem_printf("%s%s", mount, parent);
+
+			if (mount[0] != '\0')
+				(void)!rmdir(path);
+		}
+	}
 }

@@ -7,15 +7,36 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/config_reader.h"
 #include "cli/verb.h"
 
-static const struct command *const verbs[] = { &verb_init,    &verb_join,   &verb_leave,
-					       &verb_reset,   &verb_token,  &verb_user,
-					       &verb_up,      &verb_down,   &verb_master,
-					       &verb_agent,   &verb_status, &verb_get_objects,
-					       &verb_pki,     &verb_backup, &verb_restore,
-					       &verb_recover, &verb_config, &verb_check,
-					       &verb_upgrade, &verb_certs,  &verb_completion };
+static const struct {
+	const struct command *command;
+	const char *heading; /* A group begins here. */
+} verbs[] = {
+	{ &verb_init, "Machines of a cluster" },
+	{ &verb_join, NULL },
+	{ &verb_leave, NULL },
+	{ &verb_reset, NULL },
+	{ &verb_token, NULL },
+	{ &verb_up, "A test cluster on one machine" },
+	{ &verb_down, NULL },
+	{ &verb_status, "Daily use" },
+	{ &verb_get_objects, NULL },
+	{ &verb_dashboard, NULL },
+	{ &verb_user, NULL },
+	{ &verb_check, "Maintenance" },
+	{ &verb_upgrade, NULL },
+	{ &verb_certs, NULL },
+	{ &verb_backup, NULL },
+	{ &verb_restore, NULL },
+	{ &verb_recover, NULL },
+	{ &verb_master, "Installation by hand" },
+	{ &verb_agent, NULL },
+	{ &verb_pki, NULL },
+	{ &verb_config, NULL },
+	{ &verb_completion, NULL },
+};
 
 bool on_terminal(int fd)
 {
@@ -38,21 +59,60 @@ void progress(const char *fmt, ...)
 
 const struct command *command_at(size_t i)
 {
-	return i < ARRAY_SIZE(verbs) ? verbs[i] : NULL;
+	return i < ARRAY_SIZE(verbs) ? verbs[i].command : NULL;
 }
 
 static void print_usage(FILE *out)
 {
 	fputs("Tripod: a Kubernetes-compatible, highly available cluster in one program\n\n"
-	      "usage: tripod COMMAND [OPTIONS]\n\n",
+	      "usage: tripod COMMAND [OPTIONS]\n",
 	      out);
-	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
-		fprintf(out, "  %-10s %s\n", verbs[i]->name, verbs[i]->summary);
+	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
+		if (verbs[i].heading != NULL)
+			fprintf(out, "\n%s:\n", verbs[i].heading);
+		fprintf(out, "  %-10s %s\n", verbs[i].command->name, verbs[i].command->summary);
+	}
 	fputs("\nRun 'tripod COMMAND --help' for more about a command.\n", out);
+}
+
+static const char *get_command_name(const void *data, size_t i)
+{
+	return i < ARRAY_SIZE(verbs) ? verbs[i].command->name : NULL;
+}
+
+/* NULL: there is none, which has been reported. */
+static const struct command *find_command(const char *name)
+{
+	const char *like = config_name_like(name, get_command_name, NULL);
+
+	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
+		if (strcmp(name, verbs[i].command->name) == 0)
+			return verbs[i].command;
+	}
+	if (like != NULL) {
+		fprintf(stderr, "tripod: unknown command '%s'; did you mean '%s'?\n", name, like);
+		return NULL;
+	}
+	fprintf(stderr, "tripod: unknown command '%s'\n\n", name);
+	print_usage(stderr);
+	return NULL;
+}
+
+/* `name` NULL: of the program. Returns the exit status. */
+static int print_help(const char *name)
+{
+	const struct command *command = name == NULL ? NULL : find_command(name);
+
+	if (name == NULL)
+		print_usage(stdout);
+	else if (command != NULL)
+		fputs(command->usage, stdout);
+	return name == NULL || command != NULL ? 0 : 2;
 }
 
 int main(int argc, char **argv)
 {
+	const struct command *command;
 	struct err *e;
 	int status = 0;
 
@@ -64,26 +124,20 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
-	    strcmp(argv[1], "help") == 0) {
-		print_usage(stdout);
-		return 0;
-	}
+	    strcmp(argv[1], "help") == 0)
+		return print_help(argv[2]);
 	if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "version") == 0) {
 		printf("tripod %s (Kubernetes API %s)\n", tripod_version, KUBERNETES_VERSION);
 		return 0;
 	}
-	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
-		if (strcmp(argv[1], verbs[i]->name) != 0)
-			continue;
-		e = verbs[i]->run(argc - 1, argv + 1, &status);
-		if (e != NULL) {
-			fprintf(stderr, "tripod %s: %s\n", verbs[i]->name, e->message);
-			status = e->code == ERR_BAD_REQUEST ? 2 : 1;
-			err_free(e);
-		}
-		return status;
+	command = find_command(argv[1]);
+	if (command == NULL)
+		return 2;
+	e = command->run(argc - 1, argv + 1, &status);
+	if (e != NULL) {
+		fprintf(stderr, "tripod %s: %s\n", command->name, e->message);
+		status = e->code == ERR_BAD_REQUEST ? 2 : 1;
+		err_free(e);
 	}
-	fprintf(stderr, "tripod: unknown command '%s'\n\n", argv[1]);
-	print_usage(stderr);
-	return 2;
+	return status;
 }

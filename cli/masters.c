@@ -2,6 +2,7 @@
 /* io: reads the addresses of a cluster's masters from its files. */
 #include "cli/masters.h"
 
+#include <libgen.h>
 #include <unistd.h>
 
 #include "cli/cluster.h"
@@ -50,13 +51,43 @@ static struct err *find_config(const char *path, struct masters *m)
 	return NULL;
 }
 
-/* Neither option was given, there is no cluster of `tripod up`, and `init` or `join` made this machine
- * a master. */
-static bool is_installed(const char *dir)
+static bool has_file(struct arena *a, const char *dir, const char *name)
 {
-	return strcmp(dir, CLUSTER_DIR_DEFAULT) == 0 &&
-	       access(CLUSTER_DIR_DEFAULT "/cluster.json", F_OK) != 0 &&
-	       access(CONFIG_DEFAULT, F_OK) == 0;
+	return access(arena_printf(a, "%s/%s", dir, name), F_OK) == 0;
+}
+
+/* The directory of the first file in $KUBECONFIG if `tripod up` has made it, else the default one. */
+static const char *choose_dir(struct arena *a)
+{
+	const char *list = getenv("KUBECONFIG"), *dir;
+
+	if (list == NULL || has_file(a, CLUSTER_DIR_DEFAULT, "cluster.json"))
+		return CLUSTER_DIR_DEFAULT;
+	dir = dirname(arena_strndup(a, list, strcspn(list, ":")));
+	return has_file(a, dir, "cluster.json") ? dir : CLUSTER_DIR_DEFAULT;
+}
+
+static struct err *report_no_cluster(const char *option)
+{
+	return err_new(ERR_NOT_FOUND,
+		       "this machine is no master (" CONFIG_DEFAULT
+		       "), and there is no cluster in '" CLUSTER_DIR_DEFAULT
+		       "': name one of 'tripod up' with --dir, or a master's configuration with %s",
+		       option);
+}
+
+static struct err *find_masters(const char *dir, const char *config, struct masters *m)
+{
+	if (config != NULL)
+		return find_config(config, m);
+	if (strcmp(dir, CLUSTER_DIR_DEFAULT) == 0 && !has_file(&m->arena, dir, "cluster.json")) {
+		if (access(CONFIG_DEFAULT, F_OK) == 0)
+			return find_config(CONFIG_DEFAULT, m);
+		dir = choose_dir(&m->arena);
+		if (!has_file(&m->arena, dir, "cluster.json"))
+			return report_no_cluster("--config");
+	}
+	return err_wrap(find_dir(dir, m), "no cluster in '%s'", dir);
 }
 
 struct err *masters_find(const char *dir, const char *config, struct masters *ret)
@@ -65,16 +96,79 @@ struct err *masters_find(const char *dir, const char *config, struct masters *re
 	struct err *e;
 
 	arena_init(&m.arena, 0);
-	if (config == NULL && is_installed(dir))
-		config = CONFIG_DEFAULT;
-	e = config != NULL ? find_config(config, &m)
-			   : err_wrap(find_dir(dir, &m), "no cluster in '%s'", dir);
+	e = find_masters(dir, config, &m);
 	if (e != NULL) {
 		masters_deinit(&m);
 		return e;
 	}
 	*ret = m;
 	return NULL;
+}
+
+/* The configuration file of a master that runs, or of the first one. */
+static struct err *choose_master(struct masters *m, const char *dir, const char **ret)
+{
+	scoped_free char *real = realpath(dir, NULL);
+
+	TRY(err_wrap(find_dir(dir, m), "no cluster in '%s'", dir));
+	for (size_t i = m->count; i-- > 0;) {
+		const char *const argv[] = {
+			arena_printf(&m->arena, "%s/conf/%s.json", real, m->names[i]), NULL
+		};
+		const struct host_daemon d = { .pid_file = arena_printf(&m->arena, "%s/run/%s.pid",
+									real, m->names[i]),
+					       .argv = argv };
+
+		*ret = argv[0];
+		if (host_daemon_pid(&d, NULL) != 0)
+			break;
+	}
+	return NULL;
+}
+
+static struct err *load_own(struct masters *m, const char *dir, const char *config_dir,
+			    struct config *ret)
+{
+	const char *path = CONFIG_DEFAULT;
+
+	if (dir != NULL && config_dir != NULL)
+		return err_new(ERR_BAD_REQUEST,
+			       "options '--dir' and '--config-dir' exclude each other");
+	if (config_dir != NULL) {
+		path = arena_printf(&m->arena, "%s/master.json", config_dir);
+		if (!has_file(&m->arena, config_dir, "master.json"))
+			return err_new(ERR_NOT_FOUND,
+				       "this machine is no master: '%s' does not exist", path);
+	} else if (dir != NULL) {
+		TRY(choose_master(m, dir, &path));
+	} else if (access(path, F_OK) != 0) {
+		dir = choose_dir(&m->arena);
+		if (!has_file(&m->arena, dir, "cluster.json"))
+			return report_no_cluster("--config-dir");
+		TRY(choose_master(m, dir, &path));
+	}
+	return config_load(path, ret);
+}
+
+struct err *masters_load_own(const char *dir, const char *config_dir, struct config *ret)
+{
+	struct masters m = { 0 };
+	struct err *e;
+
+	if (geteuid() != 0)
+		return err_new(ERR_FORBIDDEN, "must run as root");
+	arena_init(&m.arena, 0);
+	e = load_own(&m, dir, config_dir, ret);
+	masters_deinit(&m);
+	return e;
+}
+
+struct err *masters_socket(const struct config *c, struct request_target *ret)
+{
+	scoped_free char *address = mem_printf("unix:%s/api.sock", c->dir);
+
+	*ret = (struct request_target){ .server_name = NULL };
+	return address_parse(address, &ret->address);
 }
 
 void masters_deinit(struct masters *m)

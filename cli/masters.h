@@ -7,6 +7,7 @@
 #define CLI_MASTERS_H
 
 #include "cli/config.h"
+#include "cli/join/request.h"
 #include "net/tls.h"
 
 struct masters {
@@ -21,9 +22,17 @@ struct masters {
 };
 
 /* `config` NULL: the cluster in `dir`, or if that is the default and there is none, that of
- * /etc/tripod/master.json. */
+ * /etc/tripod/master.json, or else the one in whose directory $KUBECONFIG is. */
 struct err *masters_find(const char *dir, const char *config, struct masters *ret) MUST_CHECK;
 void masters_deinit(struct masters *m);
+/*
+ * Loads the configuration of a master of this machine: a running one of the cluster of `tripod up` in `dir`, or
+ * the one in `config_dir`. Both NULL: that of /etc/tripod, or else a cluster as for masters_find.
+ */
+struct err *masters_load_own(const char *dir, const char *config_dir,
+			     struct config *ret) MUST_CHECK;
+/* Requests as an administrator over its local socket. */
+struct err *masters_socket(const struct config *c, struct request_target *ret) MUST_CHECK;
 /* A client context for HTTP/2 with the certificate `identity` ("admin") and the CA `ca` ("ca").
  * Returns a reference. */
 struct err *masters_tls(const struct masters *m, const char *ca, const char *identity,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/config_reader.h"
 #include "cli/verb.h"
 
 #define OPTIONS_MAX 24
@@ -22,6 +23,10 @@ static struct err *store_argument(const struct option_value *o, const char *argu
 		*o->text = argument;
 		return NULL;
 	}
+	if (o->list != NULL) {
+		buf_printf(o->list, "%s,", argument);
+		return NULL;
+	}
 	n = strtol(argument, &end, 10);
 	if (end == argument || *end != '\0' || n < o->min || n > o->max)
 		return err_new(ERR_BAD_REQUEST,
@@ -29,6 +34,30 @@ static struct err *store_argument(const struct option_value *o, const char *argu
 			       o->min, o->max, argument);
 	*o->number = n;
 	return NULL;
+}
+
+static const char *get_option_name(const void *data, size_t i)
+{
+	return ((const struct option_value *)data)[i].name;
+}
+
+/* Without its value, which may be a token. */
+static struct err *refuse_option(const struct command *verb, const struct option_value *options,
+				 const char *argument)
+{
+	scoped_free char *word = optopt > 0 && optopt < 1000
+					 ? mem_printf("-%c", optopt)
+					 : mem_strndup(argument, strcspn(argument, "="));
+	const char *like =
+		word[1] == '-' ? config_name_like(word + 2, get_option_name, options) : NULL;
+
+	if (optopt >= 1000)
+		return err_new(ERR_BAD_REQUEST, "option '%s' takes no value", word);
+	return like != NULL
+		       ? err_new(ERR_BAD_REQUEST, "unknown option '%s'; did you mean '--%s'?", word,
+				 like)
+		       : err_new(ERR_BAD_REQUEST, "unknown option '%s' (see 'tripod %s --help')",
+				 word, verb->name);
 }
 
 struct err *options_parse(const struct command *verb, int argc, char **argv,
@@ -66,12 +95,12 @@ struct err *options_parse(const struct command *verb, int argc, char **argv,
 			*ret_done = true;
 			return NULL;
 		}
-		if (c == '?' || c == ':')
-			return err_new(
-				ERR_BAD_REQUEST,
-				c == ':' ? "option '%s' requires a value (see 'tripod %s --help')"
-					 : "unknown option '%s' (see 'tripod %s --help')",
-				argv[optind - 1], verb->name);
+		if (c == '?')
+			return refuse_option(verb, options, argv[optind - 1]);
+		if (c == ':')
+			return err_new(ERR_BAD_REQUEST,
+				       "option '%s' requires a value (see 'tripod %s --help')",
+				       argv[optind - 1], verb->name);
 		for (size_t i = 0; i < n; i++) {
 			if (c == (int)(1000 + i) ||
 			    (options[i].short_name != 0 && c == options[i].short_name))

@@ -5,7 +5,7 @@
 #ifndef CLI_VERB_H
 #define CLI_VERB_H
 
-#include "base/err.h"
+#include "base/mem.h"
 
 /* Version and commit: "0.1.0-g01f32c38a1b2". */
 extern const char tripod_version[];
@@ -27,7 +27,7 @@ const struct command *command_at(size_t i);
 extern const struct command verb_init, verb_join, verb_leave, verb_reset, verb_token, verb_user,
 	verb_up, verb_down, verb_master, verb_agent, verb_status, verb_get_objects, verb_pki,
 	verb_backup, verb_restore, verb_recover, verb_config, verb_certs, verb_check, verb_upgrade,
-	verb_completion;
+	verb_completion, verb_dashboard;
 
 /*
  * Parses a command's options with getopt_long: `--name VALUE` or `--flag`. --help prints the usage
@@ -37,7 +37,8 @@ extern const struct command verb_init, verb_join, verb_leave, verb_reset, verb_t
 struct option_value {
 	const char *name;
 	char short_name;   /* 0 = none */
-	const char **text; /* One of the three is set. */
+	const char **text; /* One of the four is set. */
+	struct buf *list;  /* Each value is appended, followed by a comma. */
 	long *number;
 	bool *flag;
 	long min, max; /* Of number. */

@@ -89,12 +89,32 @@ static struct err *read_settings(const struct join_authority *j, struct buf *ret
 	return NULL;
 }
 
+/* These name files of a machine, or may differ between masters for a time. */
+static struct err *add_other_keys(const char *path, struct arena *a, Tripod__V1__AdmitReply *reply)
+{
+	static const char *const keys[] = {
+		"auditPolicyFile", "auditLogPath",  "auditWebhookConfigFile",
+		"tokenFile",       "runtimeConfig", "featureGates",
+		"cloud",           "manifests",     "storeOnly"
+	};
+	struct value file;
+
+	TRY(config_file_read(a, path, &file));
+	reply->other_key = arena_alloc(a, ARRAY_SIZE(keys) * sizeof(char *));
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		if (!value_empty(value_get(&file, keys[i])))
+			reply->other_key[reply->n_other_key++] = (char *)keys[i];
+	}
+	return NULL;
+}
+
 static struct err *add_master(const struct join_authority *j, struct arena *a,
 			      Tripod__V1__AdmitReply *reply)
 {
 	const struct cluster_authority *own = authority_of(j);
 
 	reply->cluster = arena_strdup(a, own->config->cluster);
+	TRY(add_other_keys(own->config_file, a, reply));
 	return add_files(own->config->pki, a, reply);
 }
 

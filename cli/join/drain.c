@@ -59,9 +59,9 @@ static struct err *evict_pod(const struct request_target *to, struct arena *a,
 	return err_wrap(e, "cannot evict pod %s/%s", ns, name);
 }
 
-/* Evicts what can be evicted now; *ret_left: pods that still have to go. */
-static struct err *evict_pods(const struct request_target *to, const struct drain_options *options,
-			      struct arena *a, size_t *ret_left)
+/* CONFLICT: one of them would be lost. */
+static struct err *list_pods(const struct request_target *to, const struct drain_options *options,
+			     struct arena *a, const struct value **ret)
 {
 	const struct value *pods;
 	struct value list;
@@ -71,7 +71,6 @@ static struct err *evict_pods(const struct request_target *to, const struct drai
 		arena_printf(a, "/api/v1/pods?fieldSelector=spec.nodeName%%3D%s", options->node),
 		NULL, a, &list));
 	pods = value_get(&list, "items");
-	*ret_left = 0;
 	for (size_t i = 0; i < value_count(pods); i++) {
 		if (fate_of(a, value_at(pods, i)) == DRAIN_LOST && !options->force)
 			return err_new(
@@ -81,6 +80,18 @@ static struct err *evict_pods(const struct request_target *to, const struct drai
 				value_cstr(a, value_path(value_at(pods, i), "metadata.namespace")),
 				value_cstr(a, value_path(value_at(pods, i), "metadata.name")));
 	}
+	*ret = pods;
+	return NULL;
+}
+
+/* Evicts what can be evicted now; *ret_left: pods that still have to go. */
+static struct err *evict_pods(const struct request_target *to, const struct drain_options *options,
+			      struct arena *a, size_t *ret_left)
+{
+	const struct value *pods = NULL;
+
+	TRY(list_pods(to, options, a, &pods));
+	*ret_left = 0;
 	for (size_t i = 0; i < value_count(pods); i++) {
 		if (fate_of(a, value_at(pods, i)) == DRAIN_STAYS)
 			continue;
@@ -90,27 +101,30 @@ static struct err *evict_pods(const struct request_target *to, const struct drai
 	return NULL;
 }
 
-static struct err *cordon_node(const struct request_target *to, const char *node)
+/* A drain that is refused leaves the node as it was. */
+static struct err *cordon_node(const struct request_target *to, const struct drain_options *options)
 {
+	const struct value *pods;
 	struct value patch = value_object(), answer;
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
+	TRY(list_pods(to, options, &a, &pods));
 	value_set(&a, value_need_object(&a, &patch, "spec"), "unschedulable", value_bool(true));
-	return request_api(to, "PATCH", arena_printf(&a, "/api/v1/nodes/%s", node), &patch, &a,
-			   &answer);
+	return request_api(to, "PATCH", arena_printf(&a, "/api/v1/nodes/%s", options->node), &patch,
+			   &a, &answer);
 }
 
 struct err *drain_node(const struct request_target *to, const struct drain_options *options)
 {
 	int64_t rounds = options->timeout_s * 1000 / WAIT_MS;
-	struct err *e = cordon_node(to, options->node);
+	struct err *e = cordon_node(to, options);
 
 	if (e != NULL && e->code == ERR_NOT_FOUND) { /* It never registered, or is deleted. */
 		err_free(e);
 		return NULL;
 	}
-	TRY(err_wrap(e, "cannot make node %s unschedulable", options->node));
+	TRY(err_wrap(e, "cannot drain node %s", options->node));
 	for (;; rounds--) {
 		scoped_arena a = { 0 };
 		size_t left;
@@ -120,11 +134,11 @@ struct err *drain_node(const struct request_target *to, const struct drain_optio
 		if (left == 0)
 			return NULL;
 		if (rounds <= 0)
-			return err_new(
-				ERR_TIMEOUT,
-				"%zu pods are still on node %s after %lld s: see 'kubectl get "
-				"poddisruptionbudgets -A'",
-				left, options->node, (long long)options->timeout_s);
+			return err_new(ERR_TIMEOUT,
+				       "%zu pods are still on node %s after %lld s, and it stays "
+				       "cordoned: see 'kubectl get "
+				       "poddisruptionbudgets -A'",
+				       left, options->node, (long long)options->timeout_s);
 		request_pause(WAIT_MS);
 	}
 }

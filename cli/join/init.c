@@ -2,7 +2,7 @@
 /*
  * Wiring: `tripod init` makes this machine the first one of a cluster.
  *
- *   keys -> master.json -> master -> agent.json -> agent -> kubeconfig -> tokens
+ *   keys -> master.json and agent.json -> master -> kubeconfig -> agent -> tokens
  *
  * Each step keeps what exists, so that a second call continues after a failure and starts daemons
  * that do not run.
@@ -12,7 +12,9 @@
 #include "api/machinery/cluster_network.h"
 #include "base/rand.h"
 #include "cli/config.h"
+#include "cli/config_file.h"
 #include "cli/identity.h"
+#include "cli/join/members.h"
 #include "cli/join/own_address.h"
 #include "cli/join/setup.h"
 #include "cli/join/token_secret.h"
@@ -24,6 +26,7 @@
 struct init_options {
 	const char *service_cidr, *pod_cidr;
 	const char *config_dir, *data_dir, *role, *virtual_ip, *cluster;
+	long timeout_s;
 	struct setup setup;
 };
 
@@ -116,8 +119,10 @@ static struct err *check_ranges(struct arena *a, const struct init_options *o)
 }
 
 /* Reads the cluster from the configuration of a machine that was set up before. */
-static struct err *read_cluster(struct installation *m, struct setup *s, struct setup_cluster *c)
+static struct err *read_cluster(struct installation *m, struct init_options *o,
+				struct setup_cluster *c)
 {
+	struct setup *s = &o->setup;
 	struct config config;
 
 	TRY(config_load(installation_config(m, "master.json"), &config));
@@ -135,37 +140,55 @@ static struct err *read_cluster(struct installation *m, struct setup *s, struct 
 	if (config.service_cidr != NULL)
 		value_set(&m->arena, &c->settings, "serviceCIDR",
 			  value_str(arena_strdup(&m->arena, config.service_cidr)));
+	if (config.cluster_domain != NULL)
+		value_set(&m->arena, &c->settings, "clusterDomain",
+			  value_str(arena_strdup(&m->arena, config.cluster_domain)));
+	setup_warn_unused("name", s->name, config.name);
+	setup_warn_unused("address", s->address, config.self->address);
+	setup_warn_unused("cluster", o->cluster, config.cluster);
+	setup_warn_unused("virtual-ip", o->virtual_ip,
+			  value_cstr(&m->arena, value_get(&c->settings, "virtualIP")));
+	setup_warn_unused("service-cidr", o->service_cidr, config.network.services.text);
+	setup_warn_unused("pod-cidr", o->pod_cidr, config.network.pods.text);
 	s->name = arena_strdup(&m->arena, config.name);
 	s->address = arena_strdup(&m->arena, config.self->address);
 	config_deinit(&config);
 	return NULL;
 }
 
-/* A new cluster may be formed only once: afterwards a master that lost its data must not found
- * another one. */
-static struct err *start_master(struct installation *m, const struct setup *s,
-				const struct setup_cluster *c)
-{
-	bool begun = installation_has(m, INSTALLATION_MASTER);
-
-	if (!begun) {
-		TRY(identity_make(installation_config(m, "pki")));
-		TRY(setup_write_master(m, s, c, false));
-	}
-	TRY(installation_start(m, INSTALLATION_MASTER));
-	return begun ? NULL : setup_write_master(m, s, c, true);
-}
-
-static struct err *start_agent(struct installation *m, const struct setup *s,
+/* Of the roles that the machine lacks. */
+static struct err *write_files(struct installation *m, const struct setup *s,
 			       const struct setup_cluster *c)
 {
-	if (!installation_has(m, INSTALLATION_AGENT)) {
-		TRY(identity_issue_node(installation_config(m, "pki"), s->name, s->address,
-					installation_config(m, "agent")));
-		TRY(setup_write_agent(m, s, c));
-	}
-	TRY(installation_start(m, INSTALLATION_AGENT));
-	return setup_label_node(m);
+	const char *pki = installation_config(m, "pki");
+	struct setup lacking = *s;
+
+	lacking.master = !installation_has(m, INSTALLATION_MASTER);
+	lacking.node = s->node && !installation_has(m, INSTALLATION_AGENT);
+	if (lacking.master)
+		TRY(identity_make(pki));
+	if (lacking.node)
+		TRY(identity_issue_node(pki, s->name, s->address, installation_config(m, "agent")));
+	return setup_write_configs(m, &lacking, c);
+}
+
+/* A new cluster may be formed only once: afterwards a master that lost its data must not found
+ * another one. */
+static struct err *start_master(struct installation *m)
+{
+	const char *path = installation_config(m, "master.json");
+	struct request_target own;
+	struct value config;
+	size_t count;
+
+	TRY(installation_start(m, INSTALLATION_MASTER));
+	TRY(installation_master(m, &own));
+	TRY(members_wait_voter(&own, m->ready_s, &count));
+	TRY(config_file_read(&m->arena, path, &config));
+	if (!value_is(value_get(&config, "initialClusterState"), "new"))
+		return NULL;
+	value_set(&m->arena, &config, "initialClusterState", value_str("existing"));
+	return config_file_write(path, &config);
 }
 
 static struct err *print_token(struct installation *m, const struct setup *s, bool master)
@@ -187,7 +210,8 @@ static struct err *print_token(struct installation *m, const struct setup *s, bo
 
 static struct err *print_next_steps(struct installation *m, const struct setup *s)
 {
-	printf("This machine is a cluster now.\n\n  export KUBECONFIG=%s\n  kubectl get nodes\n\n"
+	printf("This machine is a cluster now.\n\n  export KUBECONFIG=%s\n  kubectl get nodes\n"
+	       "  tripod dashboard     # its URL and a token\n\n"
 	       "To add a master, run there within 24 hours (two more masters make the cluster "
 	       "highly available):\n\n",
 	       installation_config(m, "admin.conf"));
@@ -203,23 +227,27 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	bool again = installation_has(m, INSTALLATION_MASTER);
 	struct setup_cluster c;
 
+	TRY(installation_check_whole(m));
 	if (!again && installation_has(m, INSTALLATION_AGENT))
 		return err_new(ERR_CONFLICT,
 			       "this machine is a node of a cluster: 'tripod leave' removes it");
 	if (again) {
-		TRY(read_cluster(m, &o->setup, &c));
+		TRY(read_cluster(m, o, &c));
 		progress("this machine is a master of cluster %s: starting what does not run",
 			 c.name);
+		o->setup.node &= o->role != NULL; /* A master becomes a node only on request. */
 	} else {
 		TRY(choose_names(m, o));
 		TRY(check_ranges(&m->arena, o));
 		c = plan_cluster(m, o);
 	}
-	TRY(start_master(m, &o->setup, &c));
+	TRY(write_files(m, &o->setup, &c));
+	TRY(start_master(m));
 	progress("master %s is ready at %s", o->setup.name, o->setup.address);
 	TRY(setup_write_kubeconfig(m, &o->setup, &c));
-	if (o->setup.node || installation_has(m, INSTALLATION_AGENT)) {
-		TRY(start_agent(m, &o->setup, &c));
+	if (installation_has(m, INSTALLATION_AGENT)) {
+		TRY(installation_start(m, INSTALLATION_AGENT));
+		TRY(setup_label_node(m));
 		progress("node %s is ready", o->setup.name);
 	}
 	return print_next_steps(m, &o->setup);
@@ -227,7 +255,7 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 
 static struct err *run_init(int argc, char **argv, int *ret_status)
 {
-	struct init_options o = { 0 };
+	struct init_options o = { .timeout_s = INSTALLATION_READY_S };
 	const struct option_value options[] = {
 		{ "address", 0, .text = &o.setup.address },
 		{ "name", 0, .text = &o.setup.name },
@@ -236,6 +264,7 @@ static struct err *run_init(int argc, char **argv, int *ret_status)
 		{ "cluster", 0, .text = &o.cluster },
 		{ "service-cidr", 0, .text = &o.service_cidr },
 		{ "pod-cidr", 0, .text = &o.pod_cidr },
+		{ "timeout", 0, .number = &o.timeout_s, .min = 1, .max = 86400 },
 		{ "config-dir", 0, .text = &o.config_dir },
 		{ "data-dir", 0, .text = &o.data_dir },
 		{ 0 },
@@ -251,6 +280,7 @@ static struct err *run_init(int argc, char **argv, int *ret_status)
 	if (!o.setup.master)
 		return err_new(ERR_BAD_REQUEST, "the first machine must be a master");
 	TRY(installation_open(&m, o.config_dir, o.data_dir));
+	m.ready_s = o.timeout_s;
 	e = init_machine(&m, &o);
 	installation_close(&m);
 	return e;
@@ -279,6 +309,7 @@ const struct command verb_init = {
 		"                            10.96.0.0/16," CLUSTER_SERVICES_V6 "\n"
 		"      --pod-cidr RANGE      addresses of pods (default: 10.244.0.0/16 or\n"
 		"                            " CLUSTER_PODS_V6 ")\n"
+		"      --timeout SECONDS     how long to wait for each daemon (default 300)\n"
 		"      --config-dir DIR      default /etc/tripod\n"
 		"      --data-dir DIR        default /var/lib/tripod\n"
 		"  -h, --help                show this help\n",

@@ -3,18 +3,21 @@
 #include "cli/join/installation.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cli/config.h"
 #include "cli/config_file.h"
 #include "cli/host.h"
 #include "cli/verb.h"
 
-#define READY_TIMEOUT_MS 120000
-#define STOP_GRACE_MS    10000
-#define LOG_TAIL_BYTES   1500
+#define PROGRESS_MS       15000
+#define REMOVAL_BYTES_MAX 4096
+#define STOP_GRACE_MS     10000
+#define LOG_TAIL_BYTES    1500
 
 static const char *const daemon_names[INSTALLATION_DAEMONS] = { "master", "agent" };
 
@@ -60,6 +63,45 @@ static struct err *make_directory(struct installation *m, const char *path, cons
 	return NULL;
 }
 
+/* The parent of a daemon's directory, if that is laid out as by `init` and `join`. */
+static const char *find_data_dir(struct installation *m)
+{
+	for (enum installation_daemon d = 0; d < INSTALLATION_DAEMONS; d++) {
+		const char *dir = "", *slash;
+
+		err_free(installation_text(m, d, "dir", &dir));
+		slash = strrchr(dir, '/');
+		if (slash != NULL && slash != dir && strcmp(slash + 1, daemon_names[d]) == 0)
+			return arena_strndup(&m->arena, dir, (size_t)(slash - dir));
+	}
+	return INSTALLATION_DATA_DIR;
+}
+
+static const char *name_pending(struct installation *m, enum installation_daemon d)
+{
+	return installation_config(m, "%s.json.pending", daemon_names[d]);
+}
+
+static struct err *activate_config(struct installation *m, enum installation_daemon d)
+{
+	const char *path = installation_config(m, "%s.json", daemon_names[d]);
+	scoped_fd dir = open(m->config_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (rename(name_pending(m, d), path) != 0 || fsync(dir) != 0)
+		return err_errno(errno, "cannot create '%s'", path);
+	return NULL;
+}
+
+/* installation_configure was killed between both files. */
+static struct err *complete_configuration(struct installation *m)
+{
+	return installation_has(m, INSTALLATION_MASTER) &&
+			       !installation_has(m, INSTALLATION_AGENT) &&
+			       access(name_pending(m, INSTALLATION_AGENT), F_OK) == 0
+		       ? activate_config(m, INSTALLATION_AGENT)
+		       : NULL;
+}
+
 struct err *installation_open(struct installation *m, const char *config_dir, const char *data_dir)
 {
 	char real[PATH_MAX];
@@ -75,14 +117,16 @@ struct err *installation_open(struct installation *m, const char *config_dir, co
 	*m = (struct installation){
 		.systemd = access("/run/systemd/system", F_OK) == 0 &&
 			   (config_dir == NULL || strcmp(config_dir, INSTALLATION_CONFIG_DIR) == 0),
+		.ready_s = INSTALLATION_READY_S,
 	};
 	arena_init(&m->arena, 0);
 	m->program = arena_strdup(&m->arena, real);
 	e = make_directory(m, config_dir != NULL ? config_dir : INSTALLATION_CONFIG_DIR,
 			   &m->config_dir);
 	if (e == NULL)
-		e = make_directory(m, data_dir != NULL ? data_dir : INSTALLATION_DATA_DIR,
-				   &m->data_dir);
+		e = make_directory(m, data_dir != NULL ? data_dir : find_data_dir(m), &m->data_dir);
+	if (e == NULL)
+		e = complete_configuration(m);
 	if (e != NULL)
 		installation_close(m);
 	return e;
@@ -98,10 +142,54 @@ bool installation_has(struct installation *m, enum installation_daemon d)
 	return access(installation_config(m, "%s.json", daemon_names[d]), F_OK) == 0;
 }
 
-struct err *installation_write_config(struct installation *m, enum installation_daemon d,
-				      const struct value *config)
+/* A wrong option must not leave a file with which the next call would continue. */
+static struct err *prepare_config(struct installation *m, enum installation_daemon d,
+				  const struct value *config)
 {
-	return config_file_write(installation_config(m, "%s.json", daemon_names[d]), config);
+	const char *path = name_pending(m, d);
+	struct err *e;
+	bool master;
+
+	unlink(path);
+	if (config == NULL)
+		return NULL;
+	TRY(config_file_write(path, config));
+	e = config_check(path, &master);
+	if (e != NULL)
+		unlink(path);
+	return e;
+}
+
+struct err *installation_configure(struct installation *m, const struct value *master,
+				   const struct value *agent)
+{
+	TRY(prepare_config(m, INSTALLATION_MASTER, master));
+	TRY(prepare_config(m, INSTALLATION_AGENT, agent));
+	if (master != NULL)
+		TRY(activate_config(m, INSTALLATION_MASTER));
+	return agent != NULL ? activate_config(m, INSTALLATION_AGENT) : NULL;
+}
+
+/* ---- leave and reset ---- */
+
+const char *installation_removal(struct installation *m)
+{
+	return file_read_text(&m->arena, installation_config(m, "removal"), REMOVAL_BYTES_MAX);
+}
+
+struct err *installation_note_removal(struct installation *m, const char *text)
+{
+	return file_replace_durably(installation_config(m, "removal"), BYTES_STR(text), 0644);
+}
+
+struct err *installation_check_whole(struct installation *m)
+{
+	const char *removal = installation_removal(m);
+
+	return strcmp(removal, REMOVAL_LEFT) != 0 && strcmp(removal, REMOVAL_RESET) != 0
+		       ? NULL
+		       : err_new(ERR_CONFLICT, "the removal of Tripod from this machine was "
+					       "interrupted: 'tripod reset' completes it");
 }
 
 /* ---- processes in the background ---- */
@@ -137,67 +225,173 @@ struct err *installation_text(struct installation *m, enum installation_daemon d
 	return NULL;
 }
 
+/* ---- waiting for a daemon ---- */
+
+static const char *name_unit(struct installation *m, enum installation_daemon d)
+{
+	return arena_printf(&m->arena, "tripod-%s.service", daemon_names[d]);
+}
+
+/* Its last lines, without the end of the last one. */
+static const char *read_log(struct installation *m, enum installation_daemon d, const char *lines)
+{
+	const char *const argv[] = { "journalctl",   "--quiet",       "--no-pager",
+				     "--output=cat", "--lines",       lines,
+				     "--unit",       name_unit(m, d), NULL };
+	scoped_buf text = { 0 };
+
+	if (m->systemd)
+		err_free(host_run_within(argv, PROGRESS_MS, &text));
+	else
+		buf_add_str(&text,
+			    host_tail(&m->arena, describe_process(m, d).log_file, LOG_TAIL_BYTES));
+	return arena_text(&m->arena, bytes_trim(buf_bytes(&text), "\n"));
+}
+
+static struct err *give_up(struct installation *m, enum installation_daemon d)
+{
+	static const char *const needs[INSTALLATION_DAEMONS] = {
+		"A master needs a majority of the masters, and they must reach each other's peer "
+		"port (2380)",
+		"An agent needs a working master on the API port (6443)",
+	};
+
+	return err_new(ERR_TIMEOUT,
+		       "it is not ready after %ld s, and keeps trying. %s. See 'tripod check' here "
+		       "and 'tripod "
+		       "status' on a master. This command waits again when it is repeated; 'tripod "
+		       "reset' undoes it",
+		       m->ready_s, needs[d]);
+}
+
+/* A daemon that is starting. */
+struct start {
+	struct installation *machine;
+	enum installation_daemon daemon;
+	/* Without systemd. */
+	const char *name; /* Notifications carry it. */
+	int notify_fd;
+	pid_t pid;
+};
+
 static void ignore_ready(const char *name)
 {
 }
 
+/* TIMEOUT: not yet. systemd continues a job whose systemctl has ended, and lets the next one wait for it. */
+static struct err *wait_briefly(struct start *s, unsigned timeout_ms)
+{
+	const char *const argv[] = { "systemctl", "start", "--quiet",
+				     name_unit(s->machine, s->daemon), NULL };
+	scoped_buf output = { 0 };
+
+	return s->machine->systemd ? host_run_within(argv, timeout_ms, &output)
+				   : host_notify_wait(s->notify_fd, &s->name, &s->pid, 1,
+						      timeout_ms, ignore_ready);
+}
+
+static struct err *wait_ready(struct start *s)
+{
+	struct installation *m = s->machine;
+	int64_t begun_ms = host_monotonic_ms(), limit_ms = (int64_t)m->ready_s * 1000,
+		waited_ms = 0;
+	struct err *e;
+
+	while ((e = wait_briefly(s, (unsigned)min(limit_ms - waited_ms, (int64_t)PROGRESS_MS))) !=
+		       NULL &&
+	       e->code == ERR_TIMEOUT) {
+		const char *log, *last;
+
+		err_free(e);
+		waited_ms = host_monotonic_ms() - begun_ms;
+		if (waited_ms >= limit_ms) {
+			e = give_up(m, s->daemon);
+			break;
+		}
+		log = read_log(m, s->daemon, "1");
+		last = strrchr(log, '\n');
+		progress("waiting for the %s (%lld s): %s", daemon_names[s->daemon],
+			 (long long)waited_ms / 1000, last != NULL ? last + 1 : log);
+	}
+	if (e != NULL)
+		fprintf(stderr, "--- the log of the %s ends with:\n%s\n", daemon_names[s->daemon],
+			read_log(m, s->daemon, "8"));
+	return e;
+}
+
+/* ---- start and stop ---- */
+
+/*
+ * The socket for notifications is removed when the daemon was seen ready. An agent for which it still exists is
+ * restarted, since its notification may be lost. A master is asked instead (members_wait_voter).
+ */
 static struct err *start_process(struct installation *m, enum installation_daemon d)
 {
 	struct host_daemon process = describe_process(m, d);
-	const char *name;
-	int notify_fd = -1;
+	struct start s = { .machine = m, .daemon = d };
 	struct err *e;
-	pid_t pid;
 
-	TRY(host_daemon_find(&process, STOP_GRACE_MS, &pid, NULL));
-	if (pid != 0)
+	if (d == INSTALLATION_AGENT && access(process.notify, F_OK) == 0)
+		TRY(host_daemons_stop(&process, 1, STOP_GRACE_MS));
+	TRY(host_daemon_find(&process, STOP_GRACE_MS, &s.pid, NULL));
+	if (s.pid != 0)
 		return NULL;
-	/* Notifications carry it. */
-	TRY(installation_text(m, d, "name", &name));
+	TRY(installation_text(m, d, "name", &s.name));
 	TRY(dir_make(installation_data(m, "run"), 0755));
 	TRY(dir_make(installation_data(m, "log"), 0755));
-	TRY(host_notify_open(process.notify, &notify_fd));
-	e = host_daemon_start(&process, &pid);
+	TRY(host_notify_open(process.notify, &s.notify_fd));
+	e = host_daemon_start(&process, &s.pid);
 	if (e == NULL)
-		e = host_notify_wait(notify_fd, &name, &pid, 1, READY_TIMEOUT_MS, ignore_ready);
-	close(notify_fd);
-	unlink(process.notify);
-	if (e != NULL && pid != 0)
-		fprintf(stderr, "--- %s ends with:\n%s\n", process.log_file,
-			host_tail(&m->arena, process.log_file, LOG_TAIL_BYTES));
-	return err_wrap(e, "cannot start the %s", daemon_names[d]);
+		e = wait_ready(&s);
+	close(s.notify_fd);
+	if (e == NULL)
+		unlink(process.notify);
+	return e;
 }
 
-/* ---- systemd ---- */
-
-static struct err *call_systemctl(struct installation *m, enum installation_daemon d,
-				  const char *verb)
+static struct err *start_unit(struct installation *m, enum installation_daemon d)
 {
-	const char *const argv[] = { "systemctl",
-				     verb,
-				     "--now",
-				     "--quiet",
-				     arena_printf(&m->arena, "tripod-%s.service", daemon_names[d]),
-				     NULL };
+	const char *const argv[] = { "systemctl", "enable", "--quiet", name_unit(m, d), NULL };
 
-	return err_wrap(host_run(argv, BYTES(NULL, 0)),
-			"cannot %s %s; the Debian package and 'make install' install this unit",
-			verb, argv[4]);
+	TRY(err_wrap(host_run(argv, BYTES(NULL, 0)),
+		     "cannot enable %s; the Debian package and 'make install' install this unit",
+		     argv[3]));
+	return wait_ready(&(struct start){ .machine = m, .daemon = d });
 }
 
 struct err *installation_start(struct installation *m, enum installation_daemon d)
 {
-	return m->systemd ? call_systemctl(m, d, "enable") : start_process(m, d);
+	return err_wrap(m->systemd ? start_unit(m, d) : start_process(m, d), "cannot start the %s",
+			daemon_names[d]);
+}
+
+/* `init` without the units leaves a configuration, which `reset` must be able to remove. */
+static struct err *stop_unit(struct installation *m, enum installation_daemon d)
+{
+	const char *const disable[] = { "systemctl", "disable",       "--now",
+					"--quiet",   name_unit(m, d), NULL };
+	const char *const show[] = { "systemctl", "show", "--property=LoadState,ActiveState",
+				     disable[4], NULL };
+	struct err *e = host_run(disable, BYTES(NULL, 0));
+	scoped_buf output = { 0 };
+	const char *state;
+
+	if (e == NULL)
+		return NULL;
+	err_free(host_run_within(show, PROGRESS_MS, &output));
+	state = arena_text(&m->arena, buf_bytes(&output));
+	if (strstr(state, "LoadState=not-found") == NULL ||
+	    strstr(state, "ActiveState=inactive") == NULL)
+		return err_wrap(e, "cannot disable %s", disable[4]);
+	err_free(e);
+	return NULL;
 }
 
 struct err *installation_stop(struct installation *m, enum installation_daemon d)
 {
-	struct host_daemon process;
+	struct host_daemon process = describe_process(m, d);
 
-	if (m->systemd)
-		return call_systemctl(m, d, "disable");
-	process = describe_process(m, d);
-	return host_daemons_stop(&process, 1, STOP_GRACE_MS);
+	return m->systemd ? stop_unit(m, d) : host_daemons_stop(&process, 1, STOP_GRACE_MS);
 }
 
 struct err *installation_master(struct installation *m, struct request_target *ret)

@@ -6,6 +6,7 @@
  *   CONFIG_DIR/pki/                      CAs, keys and administrators' certificates (masters only)
  *   CONFIG_DIR/agent/                    identity of the node
  *   CONFIG_DIR/admin.conf                kubeconfig (masters only)
+ *   CONFIG_DIR/removal                   progress of `leave` or `reset`, until it is complete
  *   DATA_DIR/master/, agent/             data
  *   DATA_DIR/run/, log/                  process ids and logs without systemd
  *
@@ -20,17 +21,19 @@
 
 #define INSTALLATION_CONFIG_DIR "/etc/tripod"
 #define INSTALLATION_DATA_DIR   "/var/lib/tripod"
+#define INSTALLATION_READY_S    300
 
 struct installation {
 	struct arena arena;                /* Owns the strings. */
 	const char *config_dir, *data_dir; /* Absolute. */
 	const char *program;
 	bool systemd;
+	long ready_s; /* How long a daemon may take to become ready. */
 };
 
 enum installation_daemon { INSTALLATION_MASTER, INSTALLATION_AGENT, INSTALLATION_DAEMONS };
 
-/* Creates the directories. NULL: the default ones. */
+/* Creates the directories. NULL: the default one; for data, the one that `init` or `join` was given. */
 struct err *installation_open(struct installation *m, const char *config_dir,
 			      const char *data_dir) MUST_CHECK;
 void installation_close(struct installation *m);
@@ -42,13 +45,25 @@ bool installation_has(struct installation *m, enum installation_daemon d);
 /* Reads a text from the configuration file of a daemon. */
 struct err *installation_text(struct installation *m, enum installation_daemon d, const char *key,
 			      const char **ret) MUST_CHECK;
-/* Writes the configuration file of a daemon. */
-struct err *installation_write_config(struct installation *m, enum installation_daemon d,
-				      const struct value *config) MUST_CHECK;
+/*
+ * Checks and writes the configuration files of the daemons; NULL: it does not get one. The machine has both or
+ * none, also if the command is killed: installation_open completes it.
+ */
+struct err *installation_configure(struct installation *m, const struct value *master,
+				   const struct value *agent) MUST_CHECK;
 /* Starts the daemon unless it runs, also at the next boots if there is systemd, and waits until it is
- * ready. An error is followed by the end of its log. */
+ * ready. Shows its log meanwhile, and after an error. */
 struct err *installation_start(struct installation *m, enum installation_daemon d) MUST_CHECK;
 struct err *installation_stop(struct installation *m, enum installation_daemon d) MUST_CHECK;
+
+/* Texts of the file `removal`, besides that of a master that has asked to be removed (leave.c). */
+#define REMOVAL_LEFT  "left"
+#define REMOVAL_RESET "reset"
+/* "" = neither command was interrupted. */
+const char *installation_removal(struct installation *m);
+struct err *installation_note_removal(struct installation *m, const char *text) MUST_CHECK;
+/* CONFLICT: a part of the files may be deleted, so no daemon must start. */
+struct err *installation_check_whole(struct installation *m) MUST_CHECK;
 
 /* Ends the daemons and removes everything, see `tripod reset`. (reset.c) */
 struct err *reset_machine(struct installation *m, bool delete_volumes) MUST_CHECK;

@@ -14,6 +14,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "base/file.h"
+#include "cli/host.h"
 #include "cli/identity.h"
 #include "cli/join/join_token.h"
 #include "cli/join/members.h"
@@ -27,10 +28,12 @@
 #define CLOCK_DIFFERENCE_S  300
 #define ADMISSION_WITHIN_MS 60000
 #define ADMISSION_RETRY_MS  500
+#define CA_BYTES_MAX        ((size_t)1024 * 1024)
 #define TOKEN_FILE_MAX      ((size_t)4096)
 
 struct join_options {
 	const char *config_dir, *data_dir, *role, *token, *token_file;
+	long timeout_s;
 	struct setup setup;
 };
 
@@ -45,7 +48,7 @@ struct joiner {
 
 /* ---- the master that admits the machine ---- */
 
-/* "host", "host:port" or "[v6]:port". */
+/* "host", "host:port" or "[v6]:port", also as the URL that a kubeconfig has. */
 static struct err *find_server(struct joiner *j, const char *text)
 {
 	struct addrinfo *found = NULL;
@@ -56,6 +59,8 @@ static struct err *find_server(struct joiner *j, const char *text)
 	const char *port;
 	int rc;
 
+	if (address_of_url(text) != NULL)
+		text = arena_text(a, bytes_trim(BYTES_STR(address_of_url(text)), "/"));
 	if (!address_split(text, &host, &given_port))
 		return err_new(ERR_BAD_REQUEST,
 			       "'%s' is no address: write an IPv6 address with a port as "
@@ -175,12 +180,17 @@ static struct err *request_any_role(struct joiner *j, bool given, ProtobufCMessa
  * Admission changes nothing in the cluster, so the request can be repeated. */
 static struct err *wait_for_admission(struct joiner *j, bool role_given, ProtobufCMessage **ret)
 {
-	for (int waited_ms = 0;; waited_ms += ADMISSION_RETRY_MS) {
+	int64_t deadline_ms = host_monotonic_ms() + ADMISSION_WITHIN_MS;
+
+	for (bool first = true;; first = false) {
 		struct err *e = request_any_role(j, role_given, ret);
 
-		if (e == NULL || e->code != ERR_UNAVAILABLE || waited_ms >= ADMISSION_WITHIN_MS)
+		if (e == NULL || (e->code != ERR_UNAVAILABLE && e->code != ERR_TIMEOUT))
 			return e;
-		if (waited_ms == 0)
+		if (host_monotonic_ms() >= deadline_ms)
+			return err_wrap(e, "the cluster admits no machine now, see 'tripod status' "
+					   "on a master");
+		if (first)
 			progress("%s; retrying for %d s", e->message, ADMISSION_WITHIN_MS / 1000);
 		err_free(e);
 		request_pause(ADMISSION_RETRY_MS);
@@ -195,7 +205,8 @@ static struct err *read_cluster(struct joiner *j, const Tripod__V1__AdmitReply *
 	struct arena *a = &j->machine.arena;
 
 	*c = (struct setup_cluster){ .name = arena_strdup(a, r->cluster),
-				     .settings = value_object() };
+				     .settings = value_object(),
+				     .existing = true };
 	for (size_t i = 0; i < r->n_master && c->master_count < SETUP_MASTERS_MAX - 1; i++) {
 		const char *address = address_of_url(r->master[i]->api);
 		struct bytes host, port;
@@ -265,9 +276,12 @@ static struct err *write_files(struct joiner *j, const Tripod__V1__AdmitReply *r
 	if (j->setup.master) {
 		TRY(write_master_keys(j, r));
 		TRY(setup_write_kubeconfig(m, &j->setup, &c));
-		TRY(setup_write_master(m, &j->setup, &c, true));
 	}
-	return j->setup.node ? setup_write_agent(m, &j->setup, &c) : NULL;
+	for (size_t i = 0; i < r->n_other_key; i++)
+		progress("warning: the other master has the key '%s', which this one does not get: "
+			 "add it to %s and restart the master",
+			 r->other_key[i], installation_config(m, "master.json"));
+	return setup_write_configs(m, &j->setup, &c);
 }
 
 /* ---- the command ---- */
@@ -279,13 +293,15 @@ static struct err *start_daemons(struct joiner *j)
 	size_t count;
 
 	if (installation_has(m, INSTALLATION_MASTER)) {
+		progress("starting the master");
 		TRY(installation_start(m, INSTALLATION_MASTER));
 		TRY(installation_master(m, &own));
-		TRY(members_wait_voter(&own, &count));
+		TRY(members_wait_voter(&own, m->ready_s, &count));
 		progress("the master is ready, the cluster has %s",
 			 members_describe(&m->arena, count));
 	}
 	if (installation_has(m, INSTALLATION_AGENT)) {
+		progress("starting the agent");
 		TRY(installation_start(m, INSTALLATION_AGENT));
 		TRY(setup_label_node(m));
 		progress("the node is ready");
@@ -296,7 +312,6 @@ static struct err *start_daemons(struct joiner *j)
 static struct err *read_token(struct joiner *j, const struct join_options *o)
 {
 	scoped_buf text = { 0 };
-	struct bytes line;
 	struct err *e;
 
 	if (o->token != NULL)
@@ -306,11 +321,9 @@ static struct err *read_token(struct joiner *j, const struct join_options *o)
 						"create' on a master prints one");
 	TRY(file_read(strcmp(o->token_file, "-") == 0 ? "/dev/stdin" : o->token_file,
 		      TOKEN_FILE_MAX, &text));
-	line = bytes_trim(buf_bytes(&text), " \t\r\n");
-	e = join_token_parse(arena_printf(&j->machine.arena, "%.*s", (int)line.len, line.data),
-			     &j->token);
-	if (text.data != NULL)
-		explicit_bzero(text.data, text.cap);
+	buf_add_byte(&text, 0);
+	e = join_token_parse((const char *)text.data, &j->token);
+	explicit_bzero(text.data, text.cap);
 	return e;
 }
 
@@ -344,14 +357,67 @@ static struct err *join_cluster(struct joiner *j, const struct join_options *o, 
 	return e;
 }
 
+/* A second call: it must not succeed for another cluster than that of the token. */
+static struct err *check_repeated(struct joiner *j, const struct join_options *o)
+{
+	struct installation *m = &j->machine;
+	enum installation_daemon d =
+		installation_has(m, INSTALLATION_MASTER) ? INSTALLATION_MASTER : INSTALLATION_AGENT;
+	const char *name, *pki;
+	scoped_buf ca = { 0 };
+	struct err *e;
+
+	TRY(installation_text(m, d, "name", &name));
+	setup_warn_unused("name", o->setup.name, name);
+	setup_warn_unused("role", o->role,
+			  d == INSTALLATION_AGENT                   ? "node"
+			  : installation_has(m, INSTALLATION_AGENT) ? "both"
+								    : "master");
+	if (o->token == NULL && o->token_file == NULL)
+		return NULL;
+	TRY(read_token(j, o));
+	TRY(installation_text(m, d, "pki", &pki));
+	TRY(file_read(arena_printf(&m->arena, "%s/ca.crt", pki), CA_BYTES_MAX, &ca));
+	e = pki_pick_certificate(buf_bytes(&ca), j->token.hash, &j->ca);
+	if (e == NULL)
+		return NULL;
+	err_free(e);
+	return err_new(ERR_CONFLICT, "this machine belongs to a cluster with another CA than the "
+				     "token's: 'tripod leave' or "
+				     "'tripod reset' removes it from there, 'tripod join' without "
+				     "arguments starts its daemons");
+}
+
+static struct err *join_machine(struct joiner *j, const struct join_options *o, const char *server)
+{
+	struct installation *m = &j->machine;
+
+	TRY(installation_check_whole(m));
+	if (installation_has(m, INSTALLATION_MASTER) || installation_has(m, INSTALLATION_AGENT)) {
+		TRY(check_repeated(j, o));
+		progress("this machine belongs to a cluster: starting what does not run");
+	} else if (server == NULL) {
+		return err_new(ERR_BAD_REQUEST,
+			       "the address of a master is required (see 'tripod join --help')");
+	} else {
+		TRY(join_cluster(j, o, server));
+	}
+	return start_daemons(j);
+}
+
 static struct err *run_join(int argc, char **argv, int *ret_status)
 {
-	struct join_options o = { 0 };
+	struct join_options o = { .timeout_s = INSTALLATION_READY_S };
 	const struct option_value options[] = {
-		{ "token", 0, .text = &o.token },       { "token-file", 0, .text = &o.token_file },
-		{ "role", 0, .text = &o.role },         { "address", 0, .text = &o.setup.address },
-		{ "name", 0, .text = &o.setup.name },   { "config-dir", 0, .text = &o.config_dir },
-		{ "data-dir", 0, .text = &o.data_dir }, { 0 },
+		{ "token", 0, .text = &o.token },
+		{ "token-file", 0, .text = &o.token_file },
+		{ "role", 0, .text = &o.role },
+		{ "address", 0, .text = &o.setup.address },
+		{ "name", 0, .text = &o.setup.name },
+		{ "config-dir", 0, .text = &o.config_dir },
+		{ "data-dir", 0, .text = &o.data_dir },
+		{ "timeout", 0, .number = &o.timeout_s, .min = 1, .max = 86400 },
+		{ 0 },
 	};
 	struct joiner j = { .token = { .token = "" } };
 	struct err *e;
@@ -364,18 +430,8 @@ static struct err *run_join(int argc, char **argv, int *ret_status)
 	TRY(setup_role_parse(o.role, &o.setup));
 	j.setup = o.setup;
 	TRY(installation_open(&j.machine, o.config_dir, o.data_dir));
-	if (installation_has(&j.machine, INSTALLATION_MASTER) ||
-	    installation_has(&j.machine, INSTALLATION_AGENT)) {
-		progress("this machine belongs to a cluster: starting what does not run");
-		e = NULL;
-	} else if (rest[0] == NULL) {
-		e = err_new(ERR_BAD_REQUEST,
-			    "the address of a master is required (see 'tripod join --help')");
-	} else {
-		e = join_cluster(&j, &o, rest[0]);
-	}
-	if (e == NULL)
-		e = start_daemons(&j);
+	j.machine.ready_s = o.timeout_s;
+	e = join_machine(&j, &o, rest[0]);
 	buf_deinit(&j.ca);
 	installation_close(&j.machine);
 	return e;
@@ -395,6 +451,7 @@ const struct command verb_join = {
 		 "      --address ADDRESS  where the other machines reach this one (default:\n"
 		 "                         from which it reaches the master)\n"
 		 "      --name NAME        default: the host name\n"
+		 "      --timeout SECONDS  how long to wait for each daemon (default 300)\n"
 		 "      --config-dir DIR   default /etc/tripod\n"
 		 "      --data-dir DIR     default /var/lib/tripod\n"
 		 "  -h, --help             show this help\n",

@@ -5,11 +5,15 @@
  *   pods are evicted -> Node deleted -> master removed from the Raft configuration -> reset
  *
  * The removal of a master is refused while the remaining ones have no majority, and leadership is
- * handed over first, so that the others never stop. Each step can be repeated.
+ * handed over first, so that the others never stop. Each step can be repeated. A removed master no longer
+ * answers, so the file `removal` tells a second call whom to ask: "MEMBER-ID ADDRESS ADDRESS ...".
  */
 #include <stdio.h>
+#include <unistd.h>
+
 #include "agent/session/masters_file.h"
 #include "cli/config.h"
+#include "cli/host.h"
 #include "cli/join/drain.h"
 #include "cli/join/installation.h"
 #include "cli/join/members.h"
@@ -18,7 +22,7 @@
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "proto/out/tripod/join.pb-c.h"
 
-#define REMOVED_WITHIN_S 60
+#define REMOVED_WITHIN_S 120
 #define POLL_MS          200
 
 struct leaving {
@@ -41,6 +45,21 @@ static struct err *open_tls(struct installation *m, const struct config_agent *c
 	};
 
 	return tls_open(&config, ret);
+}
+
+/* For a node that must not delete itself. A master has the rights of an administrator. */
+static struct err *delete_restricted(struct installation *m, const char *node, const char *why)
+{
+	struct request_target to;
+	struct value answer;
+
+	if (!installation_has(m, INSTALLATION_MASTER)) {
+		progress("warning: the Node object stays: %s", why);
+		return NULL;
+	}
+	TRY(installation_master(m, &to));
+	return request_api(&to, "DELETE", arena_printf(&m->arena, "/api/v1/nodes/%s", node), NULL,
+			   &m->arena, &answer);
 }
 
 /* With the node's own identity, which may evict its pods and delete itself. */
@@ -66,6 +85,11 @@ static struct err *leave_by_master(struct leaving *l, const struct config_agent 
 	tls_unref(rpc.tls);
 	if (e == NULL)
 		protobuf_c_message_free_unpacked(reply, NULL);
+	if (e != NULL && e->code == ERR_PRECONDITION) {
+		scoped_err struct err *refusal = e;
+
+		e = delete_restricted(&l->machine, c->name, refusal->message);
+	}
 	return err_wrap(e, "cannot remove node %s", c->name);
 }
 
@@ -105,7 +129,7 @@ static struct err *leave_as_node(struct leaving *l)
 	TRY(config_agent_load(installation_config(&l->machine, "agent.json"), &c));
 	e = remove_node(l, &c);
 	if (e == NULL)
-		progress("node %s is removed from the cluster", c.name);
+		progress("node %s has left the cluster", c.name);
 	config_agent_deinit(&c);
 	return e;
 }
@@ -160,53 +184,79 @@ static bool has_member(const Tripod__V1__ClusterStatus *s, uint64_t id)
 	return false;
 }
 
-/* Queries the other members, since the removed one may not receive the change. */
-static bool is_removed(struct installation *m, const Tripod__V1__ClusterStatus *before,
-		       struct tls *admin, uint64_t id)
+static struct err *note_removal(struct installation *m, const Tripod__V1__ClusterStatus *s)
 {
-	for (size_t i = 0; i < before->n_member; i++) {
-		struct request_target to = { .tls = admin };
-		const char *address = address_of_url(before->member[i]->api);
-		Tripod__V1__ClusterStatus *now;
-		bool removed;
-		struct err *e;
+	const char *text = arena_printf(&m->arena, "%llx", (unsigned long long)s->self->id);
 
-		if (before->member[i]->id == id || address == NULL)
-			continue;
-		to.server_name = arena_host(&m->arena, address);
-		e = address_parse(address, &to.address);
-		if (e == NULL)
-			e = members_fetch(&to, &now);
-		if (e != NULL) {
-			err_free(e);
-			continue;
-		}
-		removed = now->ready && !has_member(now, id);
-		members_free(now);
-		if (removed)
-			return true;
+	for (size_t i = 0; i < s->n_member; i++) {
+		const char *address = address_of_url(s->member[i]->api);
+
+		if (s->member[i]->id != s->self->id && address != NULL)
+			text = arena_printf(&m->arena, "%s %s", text, address);
 	}
-	return false;
+	return installation_note_removal(m, text);
 }
 
-static struct err *wait_removed(struct installation *m, const struct config *c,
-				const Tripod__V1__ClusterStatus *before, uint64_t id)
+static bool lacks_member(struct arena *a, const char *address, struct tls *admin, uint64_t id)
 {
-	struct tls *admin = NULL;
-	bool removed = false;
+	struct request_target to = { .tls = admin, .server_name = arena_host(a, address) };
+	Tripod__V1__ClusterStatus *now = NULL;
+	scoped_err struct err *e = address_parse(address, &to.address);
+	bool removed;
 
+	if (e == NULL)
+		e = members_fetch(&to, &now);
+	removed = e == NULL && now->ready && !has_member(now, id);
+	members_free(now);
+	return removed;
+}
+
+/* Queries the other members, since the removed one may not receive the change. */
+static struct err *ask_removed(struct installation *m, const struct config *c, bool *ret)
+{
+	char *rest = NULL, *address;
+	const char *id = strtok_r(arena_strdup(&m->arena, installation_removal(m)), " ", &rest);
+	struct tls *admin = NULL;
+
+	*ret = false;
+	if (id == NULL)
+		return NULL;
 	TRY(open_admin(m, c, "ca", "admin", &admin));
-	for (int i = 0; i < REMOVED_WITHIN_S * 1000 / POLL_MS && !removed; i++) {
-		removed = is_removed(m, before, admin, id);
-		if (!removed)
-			request_pause(POLL_MS);
-	}
+	while (!*ret && (address = strtok_r(NULL, " ", &rest)) != NULL)
+		*ret = lacks_member(&m->arena, address, admin, strtoull(id, NULL, 16));
 	tls_unref(admin);
-	return removed ? NULL
-		       : err_new(ERR_TIMEOUT,
-				 "the other masters have not removed this one after %d s: see "
-				 "'tripod status', then call 'tripod leave' again",
-				 REMOVED_WITHIN_S);
+	return NULL;
+}
+
+static struct err *wait_removed(struct installation *m, const struct config *c)
+{
+	int64_t deadline_ms = host_monotonic_ms() + REMOVED_WITHIN_S * 1000;
+
+	do {
+		bool removed;
+
+		TRY(ask_removed(m, c, &removed));
+		if (removed)
+			return NULL;
+		request_pause(POLL_MS);
+	} while (host_monotonic_ms() < deadline_ms);
+	return err_new(ERR_TIMEOUT,
+		       "the other masters have not removed this one after %d s: see "
+		       "'tripod status', then call 'tripod leave' again",
+		       REMOVED_WITHIN_S);
+}
+
+static struct err *remove_member(struct installation *m, const struct config *c,
+				 const Tripod__V1__ClusterStatus *s)
+{
+	struct err *e;
+
+	TRY(note_removal(m, s));
+	e = request_removal(m, c, s->self->id);
+	if (e == NULL)
+		return wait_removed(m, c);
+	unlink(installation_config(m, "removal")); /* The master stays, and may get another id. */
+	return e;
 }
 
 /* Before anything is changed: the others have to agree to the removal, and to work without this master. */
@@ -236,8 +286,12 @@ static struct err *remove_master(struct leaving *l, const struct config *c)
 	Tripod__V1__ClusterStatus *status = NULL;
 	struct request_target to;
 	struct err *e = NULL;
+	bool removed = false;
 	size_t others;
 
+	TRY(ask_removed(m, c, &removed));
+	if (removed)
+		return NULL;
 	TRY(installation_master(m, &to));
 	TRY(err_wrap(members_fetch(&to, &status), "the master of this machine does not answer"));
 	others = status->n_member - 1;
@@ -249,9 +303,7 @@ static struct err *remove_master(struct leaving *l, const struct config *c)
 	if (e == NULL && installation_has(m, INSTALLATION_AGENT))
 		e = leave_as_node(l);
 	if (e == NULL)
-		e = request_removal(m, c, status->self->id);
-	if (e == NULL)
-		e = wait_removed(m, c, status, status->self->id);
+		e = remove_member(m, c, status);
 	if (e == NULL)
 		progress("master %s is removed, the cluster has %s", c->name,
 			 members_describe(&m->arena, others));
@@ -276,12 +328,16 @@ static struct err *leave_cluster(struct leaving *l)
 {
 	struct installation *m = &l->machine;
 
+	if (strcmp(installation_removal(m), REMOVAL_LEFT) == 0)
+		return reset_machine(m, false);
+	TRY(installation_check_whole(m));
 	if (installation_has(m, INSTALLATION_MASTER))
 		TRY(leave_as_master(l));
 	else if (installation_has(m, INSTALLATION_AGENT))
 		TRY(leave_as_node(l));
 	else
 		return err_new(ERR_NOT_FOUND, "this machine belongs to no cluster");
+	err_free(installation_note_removal(m, REMOVAL_LEFT)); /* The disk may be full. */
 	return reset_machine(m, false);
 }
 

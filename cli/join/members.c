@@ -2,8 +2,11 @@
 /* io: see members.h. */
 #include "cli/join/members.h"
 
-#define VOTER_WITHIN_MS 120000
-#define POLL_MS         100
+#include "cli/host.h"
+#include "cli/verb.h"
+
+#define PROGRESS_S 15
+#define POLL_MS    100
 
 struct err *members_fetch(const struct request_target *to, Tripod__V1__ClusterStatus **ret)
 {
@@ -22,27 +25,46 @@ void members_free(Tripod__V1__ClusterStatus *s)
 		protobuf_c_message_free_unpacked(&s->base, NULL);
 }
 
-struct err *members_wait_voter(const struct request_target *to, size_t *ret_count)
+/* NULL: the master votes. */
+static struct err *check_voter(const struct request_target *to, size_t *ret_count)
 {
+	Tripod__V1__ClusterStatus *s = NULL;
+	struct err *e = NULL;
+	const char *role;
 
-	for (int waited = 0; waited < VOTER_WITHIN_MS; waited += POLL_MS) {
-		Tripod__V1__ClusterStatus *s = NULL;
-		bool votes;
+	TRY(err_wrap(members_fetch(to, &s), "it does not answer"));
+	role = s->self != NULL ? s->self->role : "no member";
+	if (!s->ready)
+		e = err_new(ERR_UNAVAILABLE, "it has no contact with a leader");
+	else if (strcmp(role, "leader") != 0 && strcmp(role, "follower") != 0)
+		e = err_new(ERR_UNAVAILABLE, "it does not vote yet (%s)", role);
+	*ret_count = s->n_member;
+	members_free(s);
+	return e;
+}
 
-		TRY(members_fetch(to, &s));
-		votes = s->self != NULL && s->ready &&
-			(strcmp(s->self->role, "leader") == 0 ||
-			 strcmp(s->self->role, "follower") == 0);
-		*ret_count = s->n_member;
-		members_free(s);
-		if (votes)
-			return NULL;
+struct err *members_wait_voter(const struct request_target *to, long timeout_s, size_t *ret_count)
+{
+	int64_t begun_ms = host_monotonic_ms(), shown_s = 0;
+	struct err *e;
+
+	while ((e = check_voter(to, ret_count)) != NULL) {
+		int64_t waited_s = (host_monotonic_ms() - begun_ms) / 1000;
+
+		if (waited_s >= timeout_s)
+			return err_wrap(e,
+					"the master is not ready after %ld s, and keeps trying; "
+					"see 'tripod status' here and on another master",
+					timeout_s);
+		if (waited_s >= shown_s + PROGRESS_S) {
+			progress("waiting for the master (%lld s): %s", (long long)waited_s,
+				 e->message);
+			shown_s = waited_s;
+		}
+		err_free(e);
 		request_pause(POLL_MS);
 	}
-	return err_new(ERR_TIMEOUT,
-		       "this master has the cluster's data but does not vote after %d s: "
-		       "see 'tripod status'",
-		       VOTER_WITHIN_MS / 1000);
+	return NULL;
 }
 
 const char *members_describe(struct arena *a, size_t masters)

@@ -11,7 +11,8 @@ struct err *members_fetch(const struct request_target *to,
 			  Tripod__V1__ClusterStatus **ret) MUST_CHECK;
 void members_free(Tripod__V1__ClusterStatus *s);
 /* Waits until the master that answers votes in the cluster, and returns the number of masters. */
-struct err *members_wait_voter(const struct request_target *to, size_t *ret_count) MUST_CHECK;
+struct err *members_wait_voter(const struct request_target *to, long timeout_s,
+			       size_t *ret_count) MUST_CHECK;
 /* "2 masters: the failure of either stops writes, add a third" */
 const char *members_describe(struct arena *a, size_t masters);
 

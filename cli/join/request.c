@@ -6,8 +6,8 @@
 #include "net/grpc.h"
 #include "net/http_client.h"
 
-#define CONNECT_MS   5000
-#define ANSWER_MS    30000
+#define CONNECT_MS   10000
+#define ANSWER_MS    60000
 #define REPLY_MAX    ((size_t)64 << 20)
 #define CONTENT_JSON "application/json"
 
@@ -113,6 +113,7 @@ struct err *request_grpc(const struct request_target *to, const char *path,
 struct rest_request {
 	struct http_request http;
 	struct loop *loop;
+	struct loop_timer deadline;
 	struct buf body;
 	int status;
 	struct err *error;
@@ -138,9 +139,19 @@ static void on_rest_done(struct http_request *r, const struct err *e)
 {
 	struct rest_request *q = container_of(r, struct rest_request, http);
 
-	if (e != NULL)
+	if (e != NULL && q->error == NULL)
 		q->error = err_new(e->code, "%s", e->message);
+	loop_timer_stop(&q->deadline);
 	loop_stop(q->loop);
+}
+
+static void on_deadline(struct loop_timer *timer)
+{
+	struct rest_request *q = container_of(timer, struct rest_request, deadline);
+
+	q->error = err_new(ERR_TIMEOUT, "%s has not answered for %d s", q->http.to.text,
+			   ANSWER_MS / 1000);
+	http_request_cancel(&q->http);
 }
 
 static enum err_code code_of_status(int status)
@@ -205,6 +216,8 @@ struct err *request_api(const struct request_target *to, const char *method, con
 					.ops = &ops };
 	e = http_request_start(q.loop, &q.http);
 	if (e == NULL) {
+		loop_timer_init(&q.deadline, q.loop, on_deadline);
+		loop_timer_start(&q.deadline, ANSWER_MS);
 		loop_run(q.loop);
 		e = q.error;
 	}

@@ -9,6 +9,7 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -45,6 +46,17 @@ static struct err *remove_rules(bool v6)
 	return err_wrap(e, "cannot remove the nftables tables");
 }
 
+/* It may not be there. NULL or "": none. */
+static void remove_from_lo(const char *address)
+{
+	scoped_buf commands = { 0 };
+
+	if (address != NULL && address[0] != '\0')
+		buf_printf(&commands, "address delete %s/%d dev lo\n", address,
+			   host_is_v6(address) ? 128 : 32);
+	err_free(host_ip(NULL, &commands));
+}
+
 static struct err *remove_links(const char *cluster_dns, bool v6)
 {
 	static const char *const links[] = { CNI_BRIDGE, ROUTES_VXLAN };
@@ -62,11 +74,7 @@ static struct err *remove_links(const char *cluster_dns, bool v6)
 	if (v6)
 		TRY(host_run(flush_v6, BYTES(NULL, 0)));
 	TRY(host_ip(NULL, &commands));
-	buf_reset(&commands);
-	buf_printf(&commands, "address delete %s/%d dev lo\n", cluster_dns,
-		   host_is_v6(cluster_dns) ? 128 : 32);
-	if (cluster_dns[0] != '\0')
-		err_free(host_ip(NULL, &commands)); /* It may not be there. */
+	remove_from_lo(cluster_dns);
 	return NULL;
 }
 
@@ -108,6 +116,66 @@ static struct err *remove_pod_logs(const char *agent_dir, const char *logs)
 	return NULL;
 }
 
+/* Files stay, with the directories above them: they may be those of a volume. */
+static int remove_if_empty(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+	const char *name = path + at->base;
+
+	if (at->level > 2 && strstr(path, "/kubernetes.io") == NULL) /* Data of a driver. */
+		return 0;
+	if (type == FTW_DP)
+		(void)!rmdir(path);
+	else if (type == FTW_F && (S_ISSOCK(st->st_mode) || strcmp(name, "vol_data.json") == 0))
+		unlink(path);
+	return 0;
+}
+
+/* The mounts and sockets of CSI drivers. Only the machine's main installation owns the default directory. */
+static struct err *remove_kubelet_dir(struct installation *m, const char *configured)
+{
+	const char *dir = configured != NULL                                    ? configured
+			  : strcmp(m->config_dir, INSTALLATION_CONFIG_DIR) == 0 ? "/var/lib/kubelet"
+										: "";
+	static const char *const parts[] = { "pods", "plugins", "plugins_registry" };
+
+	if (dir[0] == '\0')
+		return NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
+		scoped_free char *path =
+			realpath(arena_printf(&m->arena, "%s/%s", dir, parts[i]), NULL);
+
+		if (path == NULL)
+			continue;
+		TRY(host_unmount_below(path));
+		nftw(path, remove_if_empty, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+	}
+	(void)!rmdir(dir);
+	return NULL;
+}
+
+/* A configuration that was written by hand may name another directory than `init` and `join`. */
+static void note_other_dir(struct installation *m, const char *dir, const char *daemon)
+{
+	if (strcmp(dir, installation_data(m, "%s", daemon)) != 0)
+		progress("warning: the data of the %s in %s stays: delete it before you use the "
+			 "directory again",
+			 daemon, dir);
+}
+
+/* One that was killed has left its virtual IP. A broken configuration does not keep it from being removed. */
+static void remove_master(struct installation *m)
+{
+	struct config c;
+	scoped_err struct err *e = config_load(installation_config(m, "master.json"), &c);
+
+	if (e != NULL)
+		return;
+	remove_from_lo(c.virtual_ip);
+	remove_from_lo(c.other_virtual_ip);
+	note_other_dir(m, c.dir, "master");
+	config_deinit(&c);
+}
+
 static struct err *remove_agent(struct installation *m)
 {
 	struct config_agent c;
@@ -119,6 +187,10 @@ static struct err *remove_agent(struct installation *m)
 	TRY(config_agent_load(installation_config(m, "agent.json"), &c));
 	has_v6 = host_is_v6(c.address) || c.other_address != NULL;
 	e = host_leftovers_remove(c.dir, c.cgroup);
+	host_cgroup_parents_remove(c.cgroup);
+	note_other_dir(m, c.dir, "agent");
+	if (e == NULL)
+		e = remove_kubelet_dir(m, c.kubelet_dir);
 	if (e == NULL && c.pod_logs != NULL)
 		e = remove_pod_logs(c.dir, c.pod_logs);
 	if (e == NULL)
@@ -159,10 +231,17 @@ static struct err *remove_files(struct installation *m, bool delete_volumes)
 	const char *agent = installation_data(m, "agent");
 	/* The configuration last, since an interrupted call needs it. */
 	const char *const paths[] = {
-		installation_data(m, "master"),        installation_data(m, "run"),
-		installation_data(m, "log"),           installation_config(m, "pki"),
-		installation_config(m, "agent"),       installation_config(m, "admin.conf"),
-		installation_config(m, "master.json"), installation_config(m, "agent.json"),
+		installation_data(m, "master"),
+		installation_data(m, "run"),
+		installation_data(m, "log"),
+		installation_config(m, "pki"),
+		installation_config(m, "agent"),
+		installation_config(m, "admin.conf"),
+		installation_config(m, "master.json.pending"),
+		installation_config(m, "agent.json.pending"),
+		installation_config(m, "master.json"),
+		installation_config(m, "agent.json"),
+		installation_config(m, "removal"),
 	};
 
 	TRY(delete_volumes ? disk_remove(agent) : remove_agent_data(agent));
@@ -176,11 +255,14 @@ static struct err *remove_files(struct installation *m, bool delete_volumes)
 
 struct err *reset_machine(struct installation *m, bool delete_volumes)
 {
+	if (strcmp(installation_removal(m), REMOVAL_LEFT) != 0)
+		err_free(installation_note_removal(m, REMOVAL_RESET)); /* The disk may be full. */
 	for (int d = INSTALLATION_DAEMONS - 1; d >= 0; d--) {
 		if (installation_has(m, (enum installation_daemon)d))
 			TRY(installation_stop(m, (enum installation_daemon)d));
 	}
 	TRY(remove_agent(m));
+	remove_master(m);
 	return remove_files(m, delete_volumes);
 }
 

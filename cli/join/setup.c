@@ -2,12 +2,10 @@
 /* io: writes the configuration files of a machine. */
 #include "cli/join/setup.h"
 
-#include <unistd.h>
-
 #include "api/machinery/text_format.h"
-#include "cli/config.h"
 #include "cli/identity.h"
 #include "cli/join/own_address.h"
+#include "cli/verb.h"
 
 struct err *setup_role_parse(const char *text, struct setup *ret)
 {
@@ -29,21 +27,6 @@ struct err *setup_name_check(const char *name)
 				 name);
 }
 
-/* A wrong option must not leave a file with which the next call would continue. */
-static struct err *write_config(struct installation *m, enum installation_daemon d,
-				const char *file, const struct value *config)
-{
-	const char *path = installation_config(m, "%s", file);
-	struct err *e;
-	bool master;
-
-	TRY(installation_write_config(m, d, config));
-	e = config_check(path, &master);
-	if (e != NULL)
-		unlink(path);
-	return e;
-}
-
 /* The first one, if there is one of each IP family. */
 static const char *virtual_ip_of(struct arena *a, const struct setup_cluster *c)
 {
@@ -53,8 +36,8 @@ static const char *virtual_ip_of(struct arena *a, const struct setup_cluster *c)
 	return text == NULL ? NULL : arena_strndup(a, text, strcspn(text, ","));
 }
 
-struct err *setup_write_master(struct installation *m, const struct setup *s,
-			       const struct setup_cluster *c, bool existing)
+static struct value describe_master(struct installation *m, const struct setup *s,
+				    const struct setup_cluster *c)
 {
 	struct arena *a = &m->arena;
 	struct value config = value_object(), *masters;
@@ -64,7 +47,7 @@ struct err *setup_write_master(struct installation *m, const struct setup *s,
 	value_set(a, &config, "dir", value_str(installation_data(m, "master")));
 	value_set(a, &config, "pki", value_str(installation_config(m, "pki")));
 	value_set(a, &config, "kubeconfig", value_str(installation_config(m, "admin.conf")));
-	value_set(a, &config, "initialClusterState", value_str(existing ? "existing" : "new"));
+	value_set(a, &config, "initialClusterState", value_str(c->existing ? "existing" : "new"));
 	masters = value_need_list(a, &config, "masters");
 	for (size_t i = 0; i < c->master_count; i++) {
 		struct value item = value_object();
@@ -78,7 +61,7 @@ struct err *setup_write_master(struct installation *m, const struct setup *s,
 
 		value_set_key(a, &config, member_key(member), member->value);
 	}
-	return write_config(m, INSTALLATION_MASTER, "master.json", &config);
+	return config;
 }
 
 /* In a dual-stack cluster both addresses: "192.168.1.11,fd00:1::11". */
@@ -93,8 +76,8 @@ static const char *node_address(struct arena *a, const struct setup *s,
 	return other == NULL ? s->address : arena_printf(a, "%s,%s", s->address, other);
 }
 
-struct err *setup_write_agent(struct installation *m, const struct setup *s,
-			      const struct setup_cluster *c)
+static struct value describe_agent(struct installation *m, const struct setup *s,
+				   const struct setup_cluster *c)
 {
 	static const char *const shared[] = { "serviceCIDR", "clusterDomain" };
 	struct arena *a = &m->arena;
@@ -116,7 +99,24 @@ struct err *setup_write_agent(struct installation *m, const struct setup *s,
 	for (size_t i = 0; i < c->master_count; i++)
 		value_append(a, masters,
 			     value_str(arena_address(a, c->masters[i].address, c->api_port)));
-	return write_config(m, INSTALLATION_AGENT, "agent.json", &config);
+	return config;
+}
+
+struct err *setup_write_configs(struct installation *m, const struct setup *s,
+				const struct setup_cluster *c)
+{
+	struct value master = s->master ? describe_master(m, s, c) : value_null();
+	struct value agent = s->node ? describe_agent(m, s, c) : value_null();
+
+	return installation_configure(m, s->master ? &master : NULL, s->node ? &agent : NULL);
+}
+
+void setup_warn_unused(const char *option, const char *given, const char *present)
+{
+	if (given != NULL && (present == NULL || strcmp(given, present) != 0))
+		progress("warning: option '--%s' has no effect on a machine that is set up; the "
+			 "configuration in its files applies",
+			 option);
 }
 
 struct err *setup_write_kubeconfig(struct installation *m, const struct setup *s,

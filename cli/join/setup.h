@@ -23,13 +23,14 @@ struct setup_cluster {
 	size_t master_count;
 	struct value settings; /* Further keys of a master's configuration. */
 	int api_port;
+	bool existing; /* See initialClusterState in docs/configuration.md. */
 };
 
-/* `existing`: the cluster exists, see initialClusterState in docs/configuration.md. */
-struct err *setup_write_master(struct installation *m, const struct setup *s,
-			       const struct setup_cluster *c, bool existing) MUST_CHECK;
-struct err *setup_write_agent(struct installation *m, const struct setup *s,
-			      const struct setup_cluster *c) MUST_CHECK;
+/* Writes the files of the roles that `s` has. */
+struct err *setup_write_configs(struct installation *m, const struct setup *s,
+				const struct setup_cluster *c) MUST_CHECK;
+/* For a second call: warns if the option is given, and not with the value that the machine has (NULL: none). */
+void setup_warn_unused(const char *option, const char *given, const char *present);
 /* Marks the node of a master as `control-plane`, which kubectl shows as its role. */
 struct err *setup_label_node(struct installation *m) MUST_CHECK;
 /* Refuses a name that a node cannot have. */

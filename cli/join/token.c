@@ -7,15 +7,15 @@
 #include <time.h>
 
 #include "api/machinery/timestamp.h"
-#include "cli/config.h"
-#include "cli/join/installation.h"
 #include "cli/join/token_secret.h"
+#include "cli/masters.h"
 #include "cli/verb.h"
 
+#define API_PORT    6443
 #define NANOS_PER_S INT64_C(1000000000)
 
 struct token_options {
-	const char *config_dir, *data_dir, *role, *ttl, *note;
+	const char *dir, *config_dir, *data_dir, *role, *ttl, *note;
 };
 
 /* ---- create ---- */
@@ -52,21 +52,21 @@ static const char *choose_host(const struct config *c)
 	return c->self->address;
 }
 
-static struct err *create_token(struct installation *m, const struct request_target *to,
+static struct err *create_token(struct config *c, const struct request_target *to,
 				const struct token_options *o)
 {
 	char text[JOIN_TOKEN_TEXT_MAX];
 	struct join_token token;
 	struct token_properties properties;
-	struct config config;
 
 	TRY(read_properties(o, &properties));
-	TRY(config_load(installation_config(m, "master.json"), &config));
 	TRY(token_secret_create(to, &properties, &token));
-	TRY(pki_key_hash(arena_printf(&m->arena, "%s/ca.crt", config.pki), token.hash));
+	TRY(pki_key_hash(arena_printf(&c->arena, "%s/ca.crt", c->pki), token.hash));
 	join_token_format(&token, text);
-	printf("tripod join %s --token %s\n", choose_host(&config), text);
-	config_deinit(&config);
+	printf("tripod join %s --token %s\n",
+	       c->api_port == API_PORT ? choose_host(c)
+				       : arena_address(&c->arena, choose_host(c), c->api_port),
+	       text);
 	return NULL;
 }
 
@@ -107,9 +107,9 @@ static const char *role_of(struct arena *a, const struct value *secret)
 		       : "other";
 }
 
-static struct err *list_tokens(struct installation *m, const struct request_target *to)
+static struct err *list_tokens(struct config *c, const struct request_target *to)
 {
-	struct arena *a = &m->arena;
+	struct arena *a = &c->arena;
 	const struct value *items;
 	struct value list;
 
@@ -130,36 +130,37 @@ static struct err *list_tokens(struct installation *m, const struct request_targ
 /* ---- revoke ---- */
 
 /* Accepts the id, the token, or the whole text for `join`. */
-static struct err *revoke_token(struct installation *m, const struct request_target *to,
-				const char *text)
+static struct err *revoke_token(struct config *c, const struct request_target *to, const char *text)
 {
 	struct bytes id = BYTES(text, min(strcspn(text, "."), strlen(text)));
 	struct value answer;
 	const char *path;
 
-	if (id.len != BOOTSTRAP_TOKEN_ID_LEN || strchr(text, '/') != NULL)
+	if (id.len != BOOTSTRAP_TOKEN_ID_LEN ||
+	    strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789") != id.len)
 		return err_new(ERR_BAD_REQUEST,
-			       "the id of a token has %d characters: 'tripod token list' shows it",
+			       "the id of a token has %d lower-case letters or digits: 'tripod "
+			       "token list' shows it",
 			       BOOTSTRAP_TOKEN_ID_LEN);
-	path = arena_printf(&m->arena, TOKEN_SECRETS "/" BOOTSTRAP_TOKEN_NAME "%.*s", (int)id.len,
+	path = arena_printf(&c->arena, TOKEN_SECRETS "/" BOOTSTRAP_TOKEN_NAME "%.*s", (int)id.len,
 			    id.data);
-	TRY(err_wrap(request_api(to, "DELETE", path, NULL, &m->arena, &answer),
+	TRY(err_wrap(request_api(to, "DELETE", path, NULL, &c->arena, &answer),
 		     "cannot revoke the token"));
 	printf("token %.*s is revoked\n", (int)id.len, id.data);
 	return NULL;
 }
 
-static struct err *run_action(struct installation *m, const struct token_options *o, char **rest)
+static struct err *run_action(struct config *c, const struct token_options *o, char **rest)
 {
 	struct request_target to;
 
-	TRY(installation_master(m, &to));
+	TRY(masters_socket(c, &to));
 	if (strcmp(rest[0], "create") == 0 && rest[1] == NULL)
-		return create_token(m, &to, o);
+		return create_token(c, &to, o);
 	if (strcmp(rest[0], "list") == 0 && rest[1] == NULL)
-		return list_tokens(m, &to);
+		return list_tokens(c, &to);
 	if (strcmp(rest[0], "revoke") == 0 && rest[1] != NULL)
-		return revoke_token(m, &to, rest[1]);
+		return revoke_token(c, &to, rest[1]);
 	return err_new(ERR_BAD_REQUEST, "expected create, list, or revoke ID (see 'tripod token "
 					"--help')");
 }
@@ -168,12 +169,16 @@ static struct err *run_token(int argc, char **argv, int *ret_status)
 {
 	struct token_options o = { .role = "node", .ttl = "24h" };
 	const struct option_value options[] = {
-		{ "role", 0, .text = &o.role },         { "ttl", 0, .text = &o.ttl },
-		{ "description", 0, .text = &o.note },  { "config-dir", 0, .text = &o.config_dir },
-		{ "data-dir", 0, .text = &o.data_dir }, { 0 },
+		{ "role", 0, .text = &o.role },
+		{ "ttl", 0, .text = &o.ttl },
+		{ "description", 0, .text = &o.note },
+		{ "config-dir", 0, .text = &o.config_dir },
+		{ "data-dir", 0, .text = &o.data_dir },
+		{ "dir", 'd', .text = &o.dir },
+		{ 0 },
 	};
 	char *listing[] = { (char *)"list", NULL };
-	struct installation m;
+	struct config config;
 	struct err *e;
 	char **rest;
 	bool done;
@@ -183,9 +188,9 @@ static struct err *run_token(int argc, char **argv, int *ret_status)
 		return NULL;
 	if (rest[0] == NULL)
 		rest = listing;
-	TRY(installation_open(&m, o.config_dir, o.data_dir));
-	e = run_action(&m, &o, rest);
-	installation_close(&m);
+	TRY(masters_load_own(o.dir, o.config_dir, &config));
+	e = run_action(&config, &o, rest);
+	config_deinit(&config);
 	return e;
 }
 
@@ -201,8 +206,9 @@ const struct command verb_token = {
 		 "      --ttl DURATION      how long it is valid: 24h (default), 30m; 0: until\n"
 		 "                          it is revoked\n"
 		 "      --description TEXT  shown by 'list'\n"
+		 "  -d, --dir DIR           a cluster of 'tripod up'\n"
 		 "      --config-dir DIR    default /etc/tripod\n"
-		 "      --data-dir DIR      default /var/lib/tripod\n"
+		 "      --data-dir DIR      has no effect: the configuration names it\n"
 		 "  -h, --help              show this help\n",
 	.run = run_token,
 };

@@ -8,9 +8,8 @@
 #include <unistd.h>
 
 #include "api/machinery/timestamp.h"
-#include "cli/config.h"
 #include "cli/identity.h"
-#include "cli/join/installation.h"
+#include "cli/masters.h"
 #include "cli/verb.h"
 #include "net/pki.h"
 
@@ -18,7 +17,8 @@
 #define GROUPS_MAX  16
 
 struct user_options {
-	const char *config_dir, *data_dir, *group, *ttl, *out;
+	const char *dir, *config_dir, *data_dir, *ttl, *out;
+	struct buf *group;
 	const char *groups[GROUPS_MAX + 1]; /* NULL-terminated. */
 };
 
@@ -28,22 +28,19 @@ static struct err *check_name(const char *what, const char *name)
 	if (strncmp(name, "system:", 7) == 0 || strncmp(name, "tripod:", 7) == 0)
 		return err_new(ERR_BAD_REQUEST, "%s '%s' is reserved for components", what, name);
 	for (const char *c = name; *c != '\0'; c++) {
-		/* They appear in a YAML file. */
-		if (*c <= ' ' || *c == '"' || *c == '\'' || *c == '#' || *c == 0x7f)
+		if ((unsigned char)*c <= ' ' || *c == '"' || *c == '\'' || *c == '#' || *c == 0x7f)
 			return err_new(ERR_BAD_REQUEST, "%s '%s' has an invalid character", what,
 				       name);
 	}
 	return name[0] != '\0' ? NULL : err_new(ERR_BAD_REQUEST, "%s is empty", what);
 }
 
-static struct err *split_groups(struct installation *m, struct user_options *o)
+static struct err *split_groups(struct arena *a, struct user_options *o)
 {
 	char *rest = NULL, *list;
 	size_t n = 0;
 
-	if (o->group == NULL)
-		return NULL;
-	list = arena_strdup(&m->arena, o->group);
+	list = arena_text(a, buf_bytes(o->group));
 	for (char *g = strtok_r(list, ",", &rest); g != NULL; g = strtok_r(NULL, ",", &rest)) {
 		if (n == GROUPS_MAX)
 			return err_new(ERR_BAD_REQUEST, "at most %d groups are supported",
@@ -71,12 +68,12 @@ static struct err *issue_identity(const struct config *c, const struct user_opti
 	return pki_issue(ca_cert, ca_key, &request, user->cert, user->key);
 }
 
-static struct err *write_user(struct installation *m, const struct config *c,
-			      const struct user_options *o, const char *name)
+static struct err *write_user(struct arena *a, const struct config *c, const struct user_options *o,
+			      const char *name)
 {
-	const char *out = o->out != NULL ? o->out : arena_printf(&m->arena, "%s.conf", name);
-	const struct identity_user user = { name, arena_printf(&m->arena, "%s.crt.tmp", out),
-					    arena_printf(&m->arena, "%s.key.tmp", out) };
+	const char *out = o->out != NULL ? o->out : arena_printf(a, "%s.conf", name);
+	const struct identity_user user = { name, arena_printf(a, "%s.crt.tmp", out),
+					    arena_printf(a, "%s.key.tmp", out) };
 	struct identity_endpoint endpoints[CONFIG_MASTERS_MAX + 1];
 	struct err *e;
 	size_t n = 0;
@@ -100,13 +97,17 @@ static struct err *write_user(struct installation *m, const struct config *c,
 
 static struct err *run_user(int argc, char **argv, int *ret_status)
 {
-	struct user_options o = { .ttl = "720h" };
+	scoped_buf group = { 0 };
+	struct user_options o = { .ttl = "720h", .group = &group };
 	const struct option_value options[] = {
-		{ "group", 0, .text = &o.group },       { "ttl", 0, .text = &o.ttl },
-		{ "out", 0, .text = &o.out },           { "config-dir", 0, .text = &o.config_dir },
-		{ "data-dir", 0, .text = &o.data_dir }, { 0 },
+		{ "group", 0, .list = &group },
+		{ "ttl", 0, .text = &o.ttl },
+		{ "out", 0, .text = &o.out },
+		{ "config-dir", 0, .text = &o.config_dir },
+		{ "data-dir", 0, .text = &o.data_dir },
+		{ "dir", 'd', .text = &o.dir },
+		{ 0 },
 	};
-	struct installation m;
 	struct config config;
 	struct err *e;
 	char **rest;
@@ -120,15 +121,11 @@ static struct err *run_user(int argc, char **argv, int *ret_status)
 	TRY(check_name("user", rest[0]));
 	if (o.out == NULL && strchr(rest[0], '/') != NULL)
 		return err_new(ERR_BAD_REQUEST, "option '--out' is required for this name");
-	TRY(installation_open(&m, o.config_dir, o.data_dir));
-	e = split_groups(&m, &o);
+	TRY(masters_load_own(o.dir, o.config_dir, &config));
+	e = split_groups(&config.arena, &o);
 	if (e == NULL)
-		e = config_load(installation_config(&m, "master.json"), &config);
-	if (e == NULL) {
-		e = write_user(&m, &config, &o, rest[0]);
-		config_deinit(&config);
-	}
-	installation_close(&m);
+		e = write_user(&config.arena, &config, &o, rest[0]);
+	config_deinit(&config);
 	return e;
 }
 
@@ -141,12 +138,13 @@ const struct command verb_user = {
 		 "  tripod user anna --group developers\n"
 		 "  kubectl create clusterrolebinding developers --clusterrole view --group "
 		 "developers\n\n"
-		 "      --group GROUPS    groups, separated by commas\n"
+		 "      --group GROUPS    groups, separated by commas; may be repeated\n"
 		 "      --ttl DURATION    how long it is valid (default 720h); it cannot be\n"
 		 "                        revoked\n"
 		 "      --out FILE        default NAME.conf\n"
+		 "  -d, --dir DIR         a cluster of 'tripod up'\n"
 		 "      --config-dir DIR  default /etc/tripod\n"
-		 "      --data-dir DIR    default /var/lib/tripod\n"
+		 "      --data-dir DIR    has no effect: the configuration names it\n"
 		 "  -h, --help            show this help\n",
 	.run = run_user,
 };

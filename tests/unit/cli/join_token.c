@@ -19,6 +19,25 @@ TEST(join_token, is_read_as_it_was_written)
 	CHECK_INT(strcasecmp(text, TOKEN ":" HASH), 0);
 }
 
+TEST(join_token, is_read_as_people_paste_and_save_it)
+{
+	static const char *const texts[] = {
+		" " TOKEN ":" HASH "\r\n",
+		"\xef\xbb\xbf" TOKEN ":" HASH,
+		"\"" TOKEN ":" HASH "\"",
+		TOKEN ":sha256:" HASH,
+		"tripod join 10.0.0.1 --token " TOKEN ":" HASH "\n",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+		struct join_token t = { .token = "" };
+
+		CHECK_OK(join_token_parse(texts[i], &t));
+		CHECK_STR(t.token, TOKEN);
+		CHECK_INT(t.hash[31], 0xff);
+	}
+}
+
 TEST(join_token, incomplete_text_is_refused_without_repeating_it)
 {
 	static const char *const texts[] = { "",
@@ -28,6 +47,9 @@ TEST(join_token, incomplete_text_is_refused_without_repeating_it)
 					     TOKEN ":0011",
 					     TOKEN ":" HASH "00",
 					     TOKEN "0:" HASH,
+					     TOKEN ":" HASH "\n" TOKEN ":" HASH,
+					     "tripod join 10.0.0.1 --token " TOKEN ":" HASH
+					     "\ntripod join 10.0.0.1 --token " TOKEN ":" HASH,
 					     "ABCDEF.0123456789abcdef:" HASH,
 					     "abcdef:0123456789abcdef:" HASH };
 
