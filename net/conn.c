@@ -30,6 +30,7 @@
 
 #include "base/limits.h"
 #include "base/metrics.h"
+#include "net/conn_error.h"
 #include "net/conn_impl.h"
 
 METRIC_GAUGE(connections_open, "tripod_connections_open", "Connections that exist");
@@ -51,6 +52,11 @@ static const struct sm_conf conn_conf = { "conn", conn_states, ARRAY_SIZE(conn_s
 
 static struct err aborted = ERR_STATIC(ERR_CANCELED, "the connection was aborted by this side");
 static struct err cut = ERR_STATIC(ERR_CLOSED, "the peer closed without close_notify");
+
+bool conn_error_is_bare_eof(const struct err *e)
+{
+	return e == &cut;
+}
 
 struct conn_connect {
 	uv_connect_t request;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "net/conn_error.h"
 
 static struct http_request *request_of(llhttp_t *parser)
 {
@@ -253,10 +254,15 @@ static void on_close(struct conn *conn, const struct err *e)
 	static struct err cut =
 		ERR_STATIC(ERR_UNAVAILABLE, "the connection was closed before the response");
 	struct http_request *r = conn_data(conn);
-	struct err *error = r->error;
-	bool complete = r->done && error == NULL;
 	const struct http_request_ops *ops = r->ops;
+	struct err *error;
+	bool complete;
 
+	/* Many servers end a response without a length in this way, and Go's client accepts it. */
+	if (conn_error_is_bare_eof(e) && r->has_header && !r->done && r->error == NULL)
+		(void)llhttp_finish(&r->parser);
+	error = r->error;
+	complete = r->done && error == NULL;
 	r->error = NULL;
 	free_request(r);
 	r->done = true;

@@ -12,6 +12,7 @@ net_libnet_a_SOURCES = \
 	net/conn.c \
 	net/conn.h \
 	net/conn_address.c \
+	net/conn_error.h \
 	net/conn_flush.c \
 	net/conn_handshake.c \
 	net/conn_impl.h \

@@ -9,6 +9,7 @@ GROUP/VERSION has the namespaced resource `notes` (list, watch, get, create, del
   .../notes/NAME/whoami   the user and the headers that arrived       .../notes/NAME/echo   an upgraded connection that repeats its input
   .../notes/NAME/size     POST: the length of the body                .../notes/NAME/large  10 MB
   .../notes/NAME/silent   no answer until the client gives up         .../notes/NAME/once   as whoami; closes a used connection instead
+  .../notes/NAME/moved    a redirect                                  .../notes/NAME/unsized, short  the connection ends the body, too early
   /metrics-of-tests       POST: values for custom.metrics.k8s.io and external.metrics.k8s.io, {"NAME": "500m"}
 """
 import http.server
@@ -155,6 +156,18 @@ class Server(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             for _ in range(100):
                 self.wfile.write(b"x" * 100_000)
+        elif what == "moved":
+            self.send_response(302)
+            self.send_header("Location", "https://elsewhere.invalid/")
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+        elif what in ("unsized", "short"):
+            self.send_response(200)
+            if what == "short":
+                self.send_header("Content-Length", "100")
+            self.end_headers()
+            self.wfile.write(b'{"size": 1}')
+            self.close_connection = True
         elif what == "silent":
             self.connection.recv(1)
             self.close_connection = True

@@ -10,7 +10,7 @@
  * if the server has just closed that connection, so they get a new one.
  *
  * Failure modes: no endpoint, no connection, a refused certificate (503); no response in time (504);
- * too many requests at one server (429). None of them occupies flow control, so a server
+ * a redirect (502); too many requests at one server (429). None of them occupies flow control, so a server
  * that does not respond delays no other requests.
  */
 #include "api/server/aggregate/aggregate.h"
@@ -41,10 +41,11 @@ struct forwarding {
 	const char *server_name, *pool_key;
 	const char *timeout; /* Why it was cancelled; NULL: it was not. */
 	bool looking, running;
-	bool repeated; /* An idle connection was found closed. */
-	bool answered; /* The response has begun. */
-	bool full;     /* The client waits until the server has read. */
-	bool blocked;  /* The server waits until the client has read. */
+	bool repeated;   /* An idle connection was found closed. */
+	bool answered;   /* The response has begun. */
+	bool redirected; /* The server's response was a redirect, which the client does not get. */
+	bool full;       /* The client waits until the server has read. */
+	bool blocked;    /* The server waits until the client has read. */
 };
 
 static void on_begin(struct loop_later *later);
@@ -86,6 +87,10 @@ static void respond_failure(struct forwarding *f, const char *why)
 
 	if (f->timeout != NULL)
 		respond_error(r, status_new(ERR_TIMEOUT, 504, "Timeout", 0, "%s", f->timeout));
+	else if (f->redirected)
+		respond_text(
+			r, 502,
+			"the backend attempted to redirect this request, which is not permitted");
 	else
 		respond_text(r, 503,
 			     arena_printf(r->a, AGGREGATE_UNREACHABLE "%s",
@@ -101,9 +106,17 @@ static void on_header(struct http_request *request, int status, const struct htt
 	struct forward_headers out;
 
 	loop_timer_stop(&f->deadline);
+	/* The client would follow it with its credentials (CVE-2022-3172). */
+	if (status / 100 == 3 && proxy_header_find(headers, n, "location").len > 0) {
+		f->redirected = true;
+		http_request_cancel(request);
+		return;
+	}
 	f->answered = true;
 	if (f->r->x == NULL)
 		return;
+	if (proxy_needs_sandbox(f->r->x->headers, f->r->x->header_count))
+		http_add_header(f->r->x, "content-security-policy", BYTES_STR("sandbox"));
 	out = forward_headers_response(f->r->a, headers, n, false);
 	f->r->answered = true;
 	http_respond(f->r->x, status, out.items, out.count, false);

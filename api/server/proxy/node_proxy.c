@@ -112,6 +112,8 @@ static void begin_response(struct node_proxy *p, int status, const struct http_h
 		p->page.context = &p->context;
 		proxy_drop_length(&out);
 	}
+	if (proxy_needs_sandbox(r->x->headers, r->x->header_count))
+		http_add_header(r->x, "content-security-policy", BYTES_STR("sandbox"));
 	r->answered = true;
 	http_respond(r->x, status, out.items, out.count, false);
 }

@@ -174,6 +174,13 @@ struct proxy_headers proxy_headers_response(struct arena *a, const struct proxy_
 	return out;
 }
 
+bool proxy_needs_sandbox(const struct http_header *request, size_t n)
+{
+	struct bytes client = proxy_header_find(request, n, "x-forwarded-for");
+
+	return !bytes_eq_str(client, "127.0.0.1") && !bytes_eq_str(client, "::1");
+}
+
 bool proxy_is_page(const struct http_header *headers, size_t n)
 {
 	struct bytes type = proxy_header_find(headers, n, "content-type"),

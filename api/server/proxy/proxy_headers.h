@@ -42,5 +42,11 @@ struct bytes proxy_rewrite_link(struct arena *a, const struct proxy_context *con
 /* Is the response a complete and readable HTML page? Rewriting its links changes its length. */
 bool proxy_is_page(const struct http_header *headers, size_t n);
 void proxy_drop_length(struct proxy_headers *headers);
+/*
+ * Does the response of another server need `Content-Security-Policy: sandbox`? Its scripts would run in
+ * the origin of the dashboard. Not behind `kubectl proxy`, which is an origin of its own and names its
+ * client; a page cannot add that header to a navigation.
+ */
+bool proxy_needs_sandbox(const struct http_header *request, size_t n);
 
 #endif
