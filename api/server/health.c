@@ -13,6 +13,8 @@
 #include <stdio.h>
 
 #include "api/machinery/status.h"
+#include "api/machinery/timestamp.h"
+#include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
 #include "api/server/query.h"
 #include "api/server/server_impl.h"
@@ -30,7 +32,7 @@ struct check {
 	const char *name;
 	unsigned endpoints;
 	bool (*ok)(const struct api_server *s, const struct store_status *st);
-	bool shown; /* Reported, but does not fail the endpoint. */
+	unsigned shown; /* These endpoints report it too, but do not fail by it. */
 };
 
 static bool check_ping(const struct api_server *s, const struct store_status *st)
@@ -81,8 +83,39 @@ static bool check_priorities(const struct api_server *s, const struct store_stat
 	return has_object(s, "/registry/priorityclasses/system-cluster-critical");
 }
 
-/* Names from Kubernetes mean the same here. There are fewer checks since fewer components start
- * separately. */
+static bool check_service(const struct api_server *s, const struct store_status *st)
+{
+	return has_object(s, "/registry/services/specs/default/kubernetes");
+}
+
+static bool check_service_range(const struct api_server *s, const struct store_status *st)
+{
+	return has_object(s, "/registry/servicecidrs/kubernetes");
+}
+
+static bool check_authentication_info(const struct api_server *s, const struct store_status *st)
+{
+	return has_object(s, "/registry/configmaps/kube-system/extension-apiserver-authentication");
+}
+
+/* Local APIServices are created with the condition Available. */
+static bool check_api_services(const struct api_server *s, const struct store_status *st)
+{
+	return has_object(s, API_SERVICES "v1.") && has_object(s, API_SERVICES "v1.apps");
+}
+
+/* The monitor of aggregated servers reads the store and runs on a thread of its own. */
+static bool check_monitor(const struct api_server *s, const struct store_status *st)
+{
+	return s->config.aggregated != NULL && st->ready && !progress_is_stalled();
+}
+
+#define HOOK "poststarthook/"
+/*
+ * Names from Kubernetes stand for the same state here. Its hooks start components one by one, so several
+ * of them are one check: all that its informers hold is read from this member's memory, and controllers
+ * run wherever there is a leader.
+ */
 static const struct check checks[] = {
 	{ "ping", ALL, check_ping },
 	{ "log", ALL, check_ping },
@@ -92,10 +125,26 @@ static const struct check checks[] = {
 	{ "informer-sync", READY, check_leader },
 	{ "membership", READY, check_formed },
 	{ "store", READY, check_leader },
-	{ "store-space", READY, check_space, .shown = true },
-	{ "poststarthook/start-system-namespaces-controller", FORMED, check_namespaces },
-	{ "poststarthook/rbac/bootstrap-roles", FORMED, check_roles },
-	{ "poststarthook/scheduling/bootstrap-system-priority-classes", FORMED, check_priorities },
+	{ "store-space", 0, check_space, READY },
+	{ HOOK "start-system-namespaces-controller", FORMED, check_namespaces, ALL },
+	{ HOOK "rbac/bootstrap-roles", FORMED, check_roles, ALL },
+	{ HOOK "scheduling/bootstrap-system-priority-classes", FORMED, check_priorities, ALL },
+	{ HOOK "storage-readiness", 0, check_leader, ALL },
+	{ HOOK "start-apiserver-admission-initializer", 0, check_leader, ALL },
+	{ HOOK "generic-apiserver-start-informers", 0, check_leader, ALL },
+	{ HOOK "start-apiextensions-informers", 0, check_leader, ALL },
+	{ HOOK "start-apiextensions-controllers", 0, check_leader, ALL },
+	{ HOOK "crd-informer-synced", 0, check_leader, ALL },
+	{ HOOK "start-kube-aggregator-informers", 0, check_leader, ALL },
+	{ HOOK "bootstrap-controller", 0, check_service, ALL },
+	{ HOOK "start-service-ip-repair-controllers", 0, check_service_range, ALL },
+	{ HOOK "start-cluster-authentication-info-controller", 0, check_authentication_info, ALL },
+	{ HOOK "apiservice-registration-controller", 0, check_api_services, ALL },
+	{ HOOK "apiservice-status-local-available-controller", 0, check_api_services, ALL },
+	{ HOOK "kube-apiserver-autoregistration", 0, check_api_services, ALL },
+	{ "autoregister-completion", 0, check_api_services, ALL },
+	{ HOOK "apiservice-status-remote-available-controller", 0, check_monitor, ALL },
+	{ HOOK "apiservice-openapi-controller", 0, check_monitor, ALL },
 	{ "shutdown", READY, check_ping },
 };
 
@@ -121,7 +170,7 @@ static void send_text(struct http_exchange *x, int status, const struct buf *tex
 
 static bool belongs_to(const struct check *c, enum endpoint of)
 {
-	return (c->endpoints & 1u << of) != 0;
+	return ((c->endpoints | c->shown) & 1u << of) != 0;
 }
 
 static bool is_excluded(const struct query *q, const char *name)
@@ -175,7 +224,7 @@ static void serve_checks(struct api_server *s, struct http_exchange *x, enum end
 			continue;
 		}
 		ok = c->ok(s, &st);
-		all = all && (ok || c->shown);
+		all = all && (ok || (c->endpoints & 1u << of) == 0);
 		buf_printf(&text, ok ? "[+]%s ok\n" : "[-]%s failed: reason withheld\n", c->name);
 	}
 	warn_unknown_exclusions(&x->arena, q, of, &text);
@@ -260,6 +309,16 @@ static void serve_version(struct api_server *s, struct http_exchange *x)
 	send_reply(x, 200, "application/json", BYTES_STR(text));
 }
 
+static bool has_invalid_timeout(const struct query *q)
+{
+	const char *timeout = query_get(q, "timeout");
+	int64_t nanos;
+	scoped_err struct err *e =
+		timeout[0] == '\0' ? NULL : duration_parse(BYTES_STR(timeout), &nanos);
+
+	return e != NULL;
+}
+
 bool api_health_serve(struct api_server *s, struct http_exchange *x)
 {
 	const char *path;
@@ -269,6 +328,8 @@ bool api_health_serve(struct api_server *s, struct http_exchange *x)
 	if (bytes_has_prefix(x->path, BYTES_STR("/api")))
 		return false;
 	query_split(&x->arena, x->path, &path, &q);
+	if (has_invalid_timeout(&q))
+		return false; /* The pipeline refuses it, as for every path. */
 	for (int of = 0; of < ENDPOINT_COUNT; of++) {
 		size_t len = strlen(endpoint_names[of]);
 

@@ -132,19 +132,23 @@ static void write_operation(struct openapi *o, const struct operation *op, struc
 {
 	bool first = true;
 	bool body = op->body.message != NULL;
+	/* An empty list would be lost when a client writes the document again. */
+	bool parameters = (body && o->version == 2) || op->parameter_count > 0 || op->force;
 
-	buf_printf(o->out,
-		   "%s\"%s\":{\"operationId\":\"%s%s%s%s\",\"tags\":[\"%s\"],\"parameters\":[",
+	buf_printf(o->out, "%s\"%s\":{\"operationId\":\"%s%s%s%s\",\"tags\":[\"%s\"]",
 		   *first_method ? "" : ",", op->method, op->verb, o->where,
 		   op->rest == NULL ? "" : op->rest, name, o->tag);
 	*first_method = false;
+	if (parameters)
+		buf_add_str(o->out, ",\"parameters\":[");
 	if (body && o->version == 2)
 		write_body(o, op, kind, &first);
 	for (size_t i = 0; i < op->parameter_count; i++)
 		write_parameter(o, op->parameters[i].name, "query", op->parameters[i].type, &first);
 	if (op->force)
 		write_parameter(o, "force", "query", "boolean", &first);
-	buf_add_byte(o->out, ']');
+	if (parameters)
+		buf_add_byte(o->out, ']');
 	if (op->force && o->version == 2)
 		write_consumes(o, kind);
 	if (body && o->version == 3)
