@@ -100,9 +100,11 @@ static struct err *fill_secrets(const struct api_auth *auth, struct secrets *s)
 		scoped_buf text = { 0 };
 
 		TRY(file_read(c->token_file, TOKEN_FILE_BYTES_MAX, &text));
-		buf_add_byte(&text, '\n');
 		TRY(err_wrap(token_file_parse(buf_bytes(&text), &s->file), "token file '%s'",
 			     c->token_file));
+		for (size_t i = 0; i < value_count(token_file_warnings(s->file)); i++)
+			log_warn("token file needs attention", LOG_STR("file", c->token_file),
+				 LOG_STR("why", value_at(token_file_warnings(s->file), i)->text));
 	}
 	openid_configuration_write(&a, c->issuer, c->external_address, s->keys, &s->configuration);
 	openid_keys_write(s->keys, &s->key_set);

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: the static token file (Kubernetes: --token-auth-file): CSV (RFC 4180) with token,user,uid
- * and optionally "group1,group2".
+ * and optionally "group1,group2". Files are read as people save them: with a byte order mark, in UTF-16,
+ * with any line ends, blanks around fields, a header row, and comments that begin with '#'.
  *
  * A token is compared with every entry in constant time, which is fast enough for such files.
  */
 #include "api/server/auth/authn_file.h"
+
+#include <strings.h>
+
+#include "base/map.h"
 
 struct entry {
 	const char *token, *name, *uid;
@@ -16,68 +21,133 @@ struct token_file {
 	struct arena arena;
 	struct entry *items;
 	size_t count, cap;
+	struct value warnings; /* Strings. */
 };
 
-#define FIELDS_MAX 4
+/* ---- text ---- */
 
-/* Reads one record and moves *p after it. False: a quoted field does not end. */
-static bool read_record(struct arena *a, const char **p, const char *end,
-			const char *fields[FIELDS_MAX], size_t *ret_count)
+static void add_utf8(struct buf *out, uint32_t c)
 {
-	size_t count = 0;
+	static const uint8_t first[] = { 0, 0xc0, 0xe0, 0xf0 };
+	int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
 
-	for (;;) {
-		char *field = arena_alloc(a, (size_t)(end - *p) + 1);
-		size_t len = 0;
+	buf_add_byte(out, (uint8_t)(first[more] | c >> 6 * more));
+	while (more-- > 0)
+		buf_add_byte(out, (uint8_t)(0x80 | (c >> 6 * more & 0x3f)));
+}
 
-		if (*p < end && **p == '"') {
-			(*p)++;
-			for (;; (*p)++) {
-				if (*p == end)
-					return false;
-				if (**p == '"' && *p + 1 < end && (*p)[1] == '"')
-					(*p)++;
-				else if (**p == '"')
-					break;
-				field[len++] = **p;
-			}
-			(*p)++;
-		}
-		while (*p < end && **p != ',' && **p != '\n')
-			field[len++] = *(*p)++;
-		if (len > 0 && field[len - 1] == '\r' && (*p == end || **p == '\n'))
-			len--;
-		field[len] = '\0';
-		if (count < FIELDS_MAX)
-			fields[count] = field;
-		count++;
-		if (*p < end && **p == ',') {
-			(*p)++;
-			continue;
-		}
-		if (*p < end)
-			(*p)++;
-		*ret_count = count;
-		return true;
+static void add_utf16(struct buf *out, struct bytes text, bool big_endian)
+{
+	uint32_t high = 0;
+
+	for (size_t i = 2; i + 1 < text.len; i += 2) {
+		uint32_t c = (uint32_t)text.data[i + !big_endian] << 8 | text.data[i + big_endian];
+
+		if (c >> 10 == 0xdc00 >> 10 && high != 0)
+			c = 0x10000 + ((high & 0x3ff) << 10 | (c & 0x3ff));
+		high = c >> 10 == 0xd800 >> 10 ? c : 0;
+		if (high == 0)
+			add_utf8(out, c);
 	}
 }
 
-static void read_groups(struct arena *a, const char *text, struct entry *e)
+/* Appends the text as UTF-8 without a byte order mark, with '\n' at the end of every line. */
+static void normalize_text(struct bytes text, struct buf *out)
 {
-	size_t count = 1;
+	scoped_buf wide = { 0 };
+
+	if (bytes_has_prefix(text, BYTES_STR("\xff\xfe")) ||
+	    bytes_has_prefix(text, BYTES_STR("\xfe\xff"))) {
+		add_utf16(&wide, text, text.data[0] == 0xfe);
+		text = buf_bytes(&wide);
+	}
+	for (size_t i = bytes_has_prefix(text, BYTES_STR("\xef\xbb\xbf")) ? 3 : 0; i < text.len;
+	     i++) {
+		if (text.data[i] != '\r')
+			buf_add_byte(out, text.data[i]);
+		else if (i + 1 == text.len || text.data[i + 1] != '\n')
+			buf_add_byte(out, '\n');
+	}
+	buf_add_byte(out, '\n');
+}
+
+/* ---- records ---- */
+
+struct reader {
+	struct token_file *file;
+	const char *at, *end; /* The text ends with '\n'. */
+	size_t line;          /* Of `at`. */
+	struct map lines;     /* Token -> line. */
+};
+
+static void skip_blanks(struct reader *r)
+{
+	while (*r->at == ' ' || *r->at == '\t')
+		r->at++;
+}
+
+/* False: it does not end. */
+static bool read_quoted(struct reader *r, struct buf *field)
+{
+	for (r->at++; r->at < r->end; r->at++) {
+		if (*r->at == '"' && *++r->at != '"')
+			return true;
+		r->line += *r->at == '\n';
+		buf_add_byte(field, (uint8_t)*r->at);
+	}
+	return false;
+}
+
+/* Appends the fields of one record and moves behind it. False: a quoted field does not end. */
+static bool read_record(struct reader *r, struct value *fields)
+{
+	struct arena *a = &r->file->arena;
+
+	do {
+		scoped_buf field = { 0 };
+		const char *rest;
+		struct bytes plain;
+
+		skip_blanks(r);
+		if (*r->at == '"' && !read_quoted(r, &field))
+			return false;
+		for (rest = r->at; *r->at != ',' && *r->at != '\n';)
+			r->at++;
+		plain = bytes_trim(BYTES(rest, (size_t)(r->at - rest)), " \t");
+		buf_add(&field, plain.data, plain.len);
+		value_append(a, fields, value_str(arena_text(a, buf_bytes(&field))));
+	} while (*r->at++ == ',');
+	r->line++;
+	return true;
+}
+
+static void add_warning(struct token_file *f, size_t line, const char *text)
+{
+	value_append(&f->arena, &f->warnings,
+		     value_str(arena_printf(&f->arena, "line %zu: %s", line, text)));
+}
+
+/* From the fourth field on. */
+static void read_groups(struct arena *a, const struct value *fields, struct entry *e)
+{
+	struct value names = value_list();
 	const char **groups;
 
-	for (const char *c = text; *c != '\0'; c++)
-		count += *c == ',';
-	groups = arena_alloc(a, count * sizeof(*groups));
-	for (size_t i = 0; i < count; i++) {
-		size_t len = strcspn(text, ",");
+	for (size_t i = 3; i < fields->len; i++) {
+		for (const char *text = fields->items[i].text; *text != '\0';) {
+			size_t len = strcspn(text, ",");
+			struct bytes name = bytes_trim(BYTES(text, len), " \t");
 
-		groups[i] = arena_strndup(a, text, len);
-		text += len + (text[len] == ',');
+			if (name.len > 0)
+				value_append(a, &names, value_str(arena_text(a, name)));
+			text += len + (text[len] == ',');
+		}
 	}
+	groups = arena_alloc(a, (names.len + 1) * sizeof(*groups));
+	for (size_t i = 0; i < names.len; i++)
+		groups[i] = names.items[i].text;
 	e->groups = groups;
-	e->group_count = count;
+	e->group_count = names.len;
 }
 
 static void add_entry(struct token_file *f, const struct entry *e)
@@ -94,39 +164,75 @@ static void add_entry(struct token_file *f, const struct entry *e)
 	f->items[f->count++] = *e;
 }
 
+/* Warnings name no token. */
+static void take_record(struct reader *r, const struct value *fields, size_t line)
+{
+	struct token_file *f = r->file;
+	struct entry e = { fields->items[0].text, fields->items[1].text, fields->items[2].text };
+	uintptr_t earlier;
+
+	if (strcasecmp(e.token, "token") == 0) {
+		add_warning(f, line, "is taken for a header row and ignored");
+		return;
+	}
+	if (e.token[0] == '\0' || e.name[0] == '\0') {
+		add_warning(f, line, "has no token or no user name and is ignored");
+		return;
+	}
+	if (!value_empty(value_at(fields, 4)))
+		add_warning(
+			f, line,
+			"all columns from the fourth on are taken for groups; put them in quotes");
+	earlier = (uintptr_t)map_set(&r->lines, BYTES_STR(e.token), (void *)(uintptr_t)line);
+	if (earlier != 0)
+		add_warning(f, (size_t)earlier,
+			    "is ignored, since a later line has the same token");
+	read_groups(&f->arena, fields, &e);
+	add_entry(f, &e);
+}
+
+static struct err *read_line(struct reader *r)
+{
+	struct value fields = value_list();
+	size_t line = r->line;
+
+	skip_blanks(r);
+	if (*r->at == '#' || *r->at == '\n') {
+		r->at = (const char *)memchr(r->at, '\n', (size_t)(r->end - r->at)) + 1;
+		r->line++;
+		return NULL;
+	}
+	if (!read_record(r, &fields))
+		return err_new(ERR_INVALID, "line %zu: a quoted field does not end", line);
+	if (fields.len < 3)
+		return err_new(ERR_INVALID,
+			       "line %zu: at least 3 columns (token, user name, user uid) "
+			       "separated by commas, found %zu",
+			       line, (size_t)fields.len);
+	take_record(r, &fields, line);
+	return NULL;
+}
+
+const struct value *token_file_warnings(const struct token_file *f)
+{
+	return &f->warnings;
+}
+
 struct err *token_file_parse(struct bytes text, struct token_file **ret)
 {
-	const char *p = (const char *)text.data, *end = p + text.len;
 	struct token_file *f = NEW(struct token_file);
-	scoped_arena scratch = { 0 };
+	struct reader r = { .file = f, .line = 1 };
+	scoped_buf lines = { 0 };
 	struct err *e = NULL;
 
 	arena_init(&f->arena, 0);
-	arena_init(&scratch, 0);
-	for (size_t line = 1; p < end && e == NULL; line++) {
-		const char *fields[FIELDS_MAX];
-		struct entry entry = { 0 };
-		size_t count;
-
-		arena_reset(&scratch);
-		if (!read_record(&scratch, &p, end, fields, &count)) {
-			e = err_new(ERR_INVALID, "record %zu: a quoted field does not end", line);
-		} else if (count == 1 && fields[0][0] == '\0') {
-			continue; /* An empty line. */
-		} else if (count < 3) {
-			e = err_new(ERR_INVALID,
-				    "record %zu: at least 3 columns (token, user name, user uid), "
-				    "found %zu",
-				    line, count);
-		} else if (fields[0][0] != '\0') {
-			entry.token = arena_strdup(&f->arena, fields[0]);
-			entry.name = arena_strdup(&f->arena, fields[1]);
-			entry.uid = arena_strdup(&f->arena, fields[2]);
-			if (count >= 4 && fields[3][0] != '\0')
-				read_groups(&f->arena, fields[3], &entry);
-			add_entry(f, &entry);
-		}
-	}
+	f->warnings = value_list();
+	normalize_text(text, &lines);
+	r.at = (const char *)lines.data;
+	r.end = r.at + lines.len;
+	while (r.at < r.end && e == NULL)
+		e = read_line(&r);
+	map_deinit(&r.lines);
 	if (e != NULL) {
 		token_file_free(f);
 		return e;

@@ -692,6 +692,15 @@ static const struct {
 	{ "\"t,\"\"1\",ann,1\n", "t,\"1", "ann", "1", "" },
 	{ "t1,ann,1\n", "t", NULL, NULL, NULL },
 	{ ",ann,1\n", "", NULL, NULL, NULL },
+	{ "t1,,1\n", "t1", NULL, NULL, NULL },
+	{ "Token,User,UID\nt1,ann,1\n", "Token", NULL, NULL, NULL },
+	{ "# Say \"who\n#t1,ann,1\n", "#t1", NULL, NULL, NULL },
+	{ "# Say \"who\n#t1,ann,1\n", "t1", NULL, NULL, NULL },
+	{ "\"#t1\",ann,1\n", "#t1", "ann", "1", "" },
+	{ "\xef\xbb\xbft1,ann,1\n", "t1", "ann", "1", "" },
+	{ "t1,ann,1\rt2,bob,2\r", "t2", "bob", "2", "" },
+	{ " t1 , ann,\t1, \"a, b\" \n", "t1", "ann", "1", "a b " },
+	{ "t1,ann,1,a,b,,\n", "t1", "ann", "1", "a b " },
 };
 
 TEST(token_file, is_parsed_as_csv)
@@ -717,6 +726,44 @@ TEST(token_file, is_parsed_as_csv)
 		}
 		token_file_free(file);
 	}
+}
+
+TEST(token_file, utf16_is_read)
+{
+	static const char little[] = "\xff\xfet\0,\0\xe9\0\x3d\xd8\x00\xde,\0\r\0\n\0";
+	char text[sizeof(little) - 1];
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	for (size_t swap = 0; swap < 2; swap++) {
+		struct token_file *file;
+		struct user u;
+
+		for (size_t i = 0; i < sizeof(text); i++)
+			text[i] = little[i ^ swap];
+		CHECK_OK(token_file_parse(BYTES(text, sizeof(text)), &file));
+		CHECK(token_file_find(file, BYTES_STR("t"), &a, &u));
+		CHECK_STR(u.name, "\xc3\xa9\xf0\x9f\x98\x80");
+		token_file_free(file);
+	}
+}
+
+TEST(token_file, what_is_ignored_or_guessed_is_reported_with_its_line)
+{
+	static const char *const want[] = { "line 1: is taken for a header", "line 4: all columns",
+					    "line 5: has no token or no user",
+					    "line 4: is ignored" };
+	struct token_file *file;
+
+	CHECK_OK(token_file_parse(BYTES_STR("token,user,uid\n\n# x\nt,a,1,g,h\nu,,2\nt,b,3"),
+				  &file));
+	CHECK_INT(value_count(token_file_warnings(file)), ARRAY_SIZE(want));
+	for (size_t i = 0; i < ARRAY_SIZE(want); i++)
+		CHECK(strstr(value_at(token_file_warnings(file), i)->text, want[i]) != NULL);
+	token_file_free(file);
+	CHECK_ERR_TEXT(token_file_parse(BYTES_STR("t,\"a\nb\",1\nt;b;2"), &file), ERR_INVALID,
+		       "line 3: at least 3 columns (token, user name, user uid) separated by "
+		       "commas, found 1");
 }
 
 TEST(token_file, invalid_csv_is_refused)
