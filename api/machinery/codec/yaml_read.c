@@ -482,9 +482,10 @@ static struct err *parse_yaml(struct arena *a, struct bytes text, struct codec_p
 	return e;
 }
 
-struct err *yaml_parse_all(struct arena *a, struct bytes text, struct value *ret)
+static struct err *parse_documents(struct arena *a, struct bytes text,
+				   struct codec_problems *repeated, struct value *ret)
 {
-	struct reader r = { .arena = a, .depth = (int)LIMIT_JSON_DEPTH };
+	struct reader r = { .arena = a, .depth = (int)LIMIT_JSON_DEPTH, .repeated = repeated };
 	struct value list = value_list(), v;
 	struct err *e;
 	bool end = false;
@@ -502,6 +503,31 @@ struct err *yaml_parse_all(struct arena *a, struct bytes text, struct value *ret
 	if (e == NULL)
 		*ret = list;
 	return e;
+}
+
+struct err *yaml_parse_all(struct arena *a, struct bytes text, struct value *ret)
+{
+	return parse_documents(a, text, NULL, ret);
+}
+
+struct err *yaml_parse_config(struct arena *a, struct bytes text, struct value *ret)
+{
+	struct codec_problems repeated = { 0 };
+	struct value documents;
+
+	TRY(parse_documents(a, text, &repeated, &documents));
+	if (repeated.count > 0)
+		return err_new(ERR_BAD_REQUEST, "yaml: %s", repeated.items[0]);
+	*ret = value_null();
+	for (size_t i = 0; i < documents.len; i++) {
+		if (documents.items[i].type == VALUE_NULL)
+			continue;
+		if (ret->type != VALUE_NULL)
+			return err_new(ERR_BAD_REQUEST,
+				       "yaml: document %zu: only one document is allowed", i + 1);
+		*ret = documents.items[i];
+	}
+	return NULL;
 }
 
 struct err *yaml_parse(struct arena *a, struct bytes text, struct value *ret)

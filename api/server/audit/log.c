@@ -5,7 +5,10 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/server/audit/policy.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/metrics.h"
+
+#define LOG_COMPONENT "audit"
 
 #define POLICY_BYTES_MAX ((size_t)1024 * 1024)
 
@@ -30,14 +33,25 @@ void audit_log_add(struct audit_log *l, struct bytes event)
 	audit_webhook_add(l->webhook, event);
 }
 
-static struct err *read_policy(struct audit_log *l, const char *path)
+static struct err *parse_policy(struct arena *a, const char *path, struct value *ret)
 {
 	scoped_buf text = { 0 };
 
 	TRY(file_read(path, POLICY_BYTES_MAX, &text));
-	TRY(yaml_parse(&l->arena, BYTES(arena_dup(&l->arena, text.data, text.len), text.len),
-		       &l->policy));
-	return audit_policy_check(&l->policy);
+	TRY(yaml_parse_config(a, buf_bytes(&text), ret));
+	return audit_policy_check(ret);
+}
+
+static struct err *read_policy(struct arena *a, const char *path, struct value *ret)
+{
+	struct value warnings;
+
+	TRY(err_wrap(parse_policy(a, path, ret), "audit policy '%s'", path));
+	warnings = audit_policy_warnings(a, ret);
+	for (size_t i = 0; i < warnings.len; i++)
+		log_warn("a rule of the audit policy matches nothing", LOG_STR("file", path),
+			 LOG_STR("why", warnings.items[i].text));
+	return NULL;
 }
 
 struct err *audit_log_open(const struct audit_log_config *config, struct audit_log **ret)
@@ -46,7 +60,7 @@ struct err *audit_log_open(const struct audit_log_config *config, struct audit_l
 	struct err *e;
 
 	arena_init(&l->arena, 0);
-	e = err_wrap(read_policy(l, config->policy), "audit policy '%s'", config->policy);
+	e = read_policy(&l->arena, config->policy, &l->policy);
 	if (e == NULL && config->file.path != NULL)
 		e = audit_file_open(&config->file, &l->file);
 	if (e == NULL && config->webhook.kubeconfig != NULL)

@@ -14,7 +14,7 @@ struct audit_log_config {
 };
 /* One for all API servers of a process. */
 struct audit_log;
-/* Reads the policy and opens the outputs. */
+/* Reads the policy, logs a warning for each part that matches nothing, and opens the outputs. */
 struct err *audit_log_open(const struct audit_log_config *config,
 			   struct audit_log **ret) MUST_CHECK;
 /* Writes and sends what is queued. After the API servers have closed. NULL is fine. */

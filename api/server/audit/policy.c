@@ -2,6 +2,8 @@
 /* Step: checks and evaluates an audit policy (k8s.io/apiserver/pkg/audit/policy). */
 #include "api/server/audit/policy.h"
 
+#include "api/machinery/text_format.h"
+
 static const char *const levels[] = {
 	[AUDIT_NONE] = "None",
 	[AUDIT_METADATA] = "Metadata",
@@ -212,6 +214,92 @@ struct err *audit_policy_check(const struct value *policy)
 	}
 	TRY(check_flag(policy, "omitManagedFields", "policy"));
 	return check_stages(policy, "policy");
+}
+
+/* ---- names that match nothing ---- */
+
+struct review {
+	struct arena *a;
+	struct value warnings;
+	size_t rule;
+};
+
+static void add_warning(struct review *v, const char *member, const char *name, const char *why)
+{
+	value_append(v->a, &v->warnings,
+		     value_str(arena_printf(v->a, "rules[%zu].%s: '%s' %s", v->rule, member, name,
+					    why)));
+}
+
+static bool has_upper_case(const char *text)
+{
+	return strpbrk(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL;
+}
+
+static bool is_builtin_resource(const char *group, const char *resource)
+{
+	for (size_t i = 0; i < schema_builtin.kind_count; i++) {
+		const struct schema_kind *k = &schema_builtin.kinds[i];
+
+		if (strcmp(schema_string(&schema_builtin, k->plural), resource) == 0 &&
+		    strcmp(type_group(kind_type(&schema_builtin, k)), group) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Other groups may be defined later; their names have a dot. */
+static void review_resources(struct review *v, const struct value *entry)
+{
+	const char *group = value_cstr(v->a, value_get(entry, "group"));
+	const struct value *list = value_get(entry, "resources");
+	bool builtin = group[0] == '\0' || schema_has_group(group);
+
+	if (!builtin && strcmp(group, "*") != 0 &&
+	    (strchr(group, '.') == NULL || !format_ok(FORMAT_DNS1123_SUBDOMAIN, BYTES_STR(group))))
+		add_warning(v, "resources", group,
+			    "is no API group; the core group is \"\", and a group has no version");
+	for (size_t i = 0; i < value_count(list); i++) {
+		const char *pattern = value_cstr(v->a, value_at(list, i));
+		const char *name = arena_strndup(v->a, pattern, strcspn(pattern, "/"));
+
+		if (has_upper_case(pattern) ||
+		    (builtin && strcmp(name, "*") != 0 && !is_builtin_resource(group, name)))
+			add_warning(
+				v, "resources", pattern,
+				"is no resource of its group; resources are plurals in lower case");
+	}
+	if (value_list_has(value_get(entry, "resourceNames"), BYTES_STR("*")))
+		add_warning(v, "resourceNames", "*", "is no wildcard here; leave the list out");
+}
+
+struct value audit_policy_warnings(struct arena *a, const struct value *policy)
+{
+	static const char *const exact[] = { "users", "userGroups", "verbs", "namespaces" };
+	const struct value *rules = value_get(policy, "rules");
+	struct review v = { .a = a, .warnings = value_list() };
+
+	for (; v.rule < value_count(rules); v.rule++) {
+		const struct value *rule = value_at(rules, v.rule),
+				   *verbs = value_get(rule, "verbs"),
+				   *resources = value_get(rule, "resources");
+
+		for (size_t i = 0; i < ARRAY_SIZE(exact); i++) {
+			if (value_list_has(value_get(rule, exact[i]), BYTES_STR("*")))
+				add_warning(&v, exact[i], "*",
+					    "is no wildcard here; leave the list out");
+		}
+		for (size_t i = 0; i < value_count(verbs); i++) {
+			const char *verb = value_cstr(a, value_at(verbs, i));
+
+			if (has_upper_case(verb))
+				add_warning(&v, "verbs", verb,
+					    "is no verb; verbs are in lower case");
+		}
+		for (size_t i = 0; i < value_count(resources); i++)
+			review_resources(&v, value_at(resources, i));
+	}
+	return v.warnings;
 }
 
 /* ---- matching ---- */

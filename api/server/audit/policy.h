@@ -24,6 +24,8 @@ struct audit_choice {
 
 /* Checks a policy, as a tree. BAD_REQUEST: names the field. */
 struct err *audit_policy_check(const struct value *policy) MUST_CHECK;
+/* Of a valid policy: a list of strings about names that no request has, such as the group "core". */
+struct value audit_policy_warnings(struct arena *a, const struct value *policy);
 /* The first rule that matches decides; without one, nothing is recorded. */
 struct audit_choice audit_policy_choose(const struct value *policy, const struct user *u,
 					const struct attributes *at);

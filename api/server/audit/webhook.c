@@ -290,7 +290,7 @@ static struct err *read_target(struct audit_webhook *w)
 	struct value v;
 
 	TRY(file_read(path, FILE_BYTES_MAX, &text));
-	TRY(yaml_parse(&w->arena, BYTES(arena_dup(&w->arena, text.data, text.len), text.len), &v));
+	TRY(yaml_parse_config(&w->arena, buf_bytes(&text), &v));
 	TRY(audit_target_read(&w->arena, &v, dir, &w->target));
 	wrong = webhook_url_parse(BYTES_STR(w->target.server), &w->url);
 	if (wrong != NULL || !bytes_eq_str(w->url.scheme, "https"))

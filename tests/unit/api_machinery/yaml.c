@@ -141,6 +141,26 @@ TEST(yaml, nested_merge_keys_count_the_members_that_they_copy)
 	check_refused(&a, buf_bytes(&text), "excessive aliasing");
 }
 
+TEST(yaml, nothing_of_a_configuration_is_ignored)
+{
+	static const char *const refused[][2] = {
+		{ "a: 1\nb: 2\na: 3\n", "yaml: line 3: key \"a\" already set in map" },
+		{ "a: 1\n---\n---\nb: 2\n", "yaml: document 3: only one document is allowed" },
+	};
+	scoped_arena a = { 0 };
+	struct value v;
+
+	arena_init(&a, 0);
+	CHECK_OK(yaml_parse_config(&a, BYTES_STR("---\n# x\n---\na: 1\n---\n"), &v));
+	CHECK_INT(value_integer(value_get(&v, "a")), 1);
+	for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
+		scoped_err struct err *e = yaml_parse_config(&a, BYTES_STR(refused[i][0]), &v);
+
+		CHECK(e != NULL);
+		CHECK_STR(e->message, refused[i][1]);
+	}
+}
+
 TEST(yaml, tag_directives_are_bounded)
 {
 	scoped_buf many = { 0 };

@@ -132,6 +132,40 @@ TEST(audit, rules_for_urls_match_prefixes)
 	CHECK(!got.omit_managed_fields);
 }
 
+TEST(audit, names_that_match_nothing_are_reported)
+{
+	static const char *const cases[][2] = {
+		{ "'resources':[{'resources':['secrets','pods/log','*/scale','*']}]", NULL },
+		{ "'resources':[{'group':'*','resources':['cups']},{'group':'example.com'}]",
+		  NULL },
+		{ "'resources':[{'group':'apps','resources':['deployments']}],'verbs':['get']",
+		  NULL },
+		{ "'resources':[{'group':'core','resources':['secrets']}]",
+		  "'core' is no API group" },
+		{ "'resources':[{'group':'example.com/v1'}]", "'example.com/v1' is no API group" },
+		{ "'resources':[{'resources':['secret']}]",
+		  "rules[0].resources: 'secret' is no resource" },
+		{ "'resources':[{'resources':['deployments']}]", "'deployments' is no resource" },
+		{ "'resources':[{'group':'*','resources':['Secret']}]", "'Secret' is no resource" },
+		{ "'verbs':['GET']", "rules[0].verbs: 'GET' is no verb" },
+		{ "'namespaces':['*']", "rules[0].namespaces: '*' is no wildcard" },
+	};
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		char *text = arena_printf(&a, POLICY("{'level':'None',%s}"), cases[i][0]);
+		struct value policy, got;
+
+		for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;)
+			*quote = '"';
+		policy = parse(&a, text);
+		got = audit_policy_warnings(&a, &policy);
+		CHECK_INT(got.len, cases[i][1] != NULL);
+		CHECK(got.len == 0 || strstr(got.items[0].text, cases[i][1]) != NULL);
+	}
+}
+
 TEST(audit, invalid_policies_are_refused)
 {
 	static const char *const policies[] = {
