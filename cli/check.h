@@ -32,6 +32,8 @@ void check_add(struct check *c, enum check_level level, const char *subject, con
 
 /* check_machine.c: kernel, control groups, programs, disk, ports, clock. */
 void check_machine(struct check *c);
+/* check_firewall.c: iptables, ufw, nftables, firewalld. */
+void check_firewall(struct check *c);
 /* check_cluster.c: certificates and masters. */
 void check_certificates(struct check *c);
 void check_masters(struct check *c);

@@ -387,5 +387,6 @@ void check_machine(struct check *c)
 	}
 	check_disk(c, dir, quota);
 	check_ports(c);
+	check_firewall(c);
 	check_clock(c);
 }

@@ -15,7 +15,7 @@ keys_sources = cli/keys/ca_bundles.c cli/keys/ca_bundles.h cli/keys/certs.c cli/
 bin_PROGRAMS += tripod
 tripod_SOURCES = cli/main.c cli/verb.h cli/agent.c \
 	cli/backup.c cli/completion.c cli/dashboard.c cli/restore.c cli/up.c cli/down.c cli/get.c cli/get.h cli/get_print.c cli/master.c cli/master_certificates.c cli/master_certificates.h cli/master_keys.c cli/master_keys.h cli/master_servers.c cli/master_servers.h cli/status.c cli/status.h cli/upgrade.c cli/pki.c \
-	cli/cluster.c cli/cluster.h cli/check.c cli/check.h cli/check_cluster.c cli/check_machine.c cli/config.c cli/config.h cli/config_check.c cli/config_cloud.c cli/config_file.c cli/config_file.h cli/config_reader.h cli/config_review.c cli/config_site.c cli/daemon.c cli/daemon.h cli/data_dir.c cli/data_dir.h cli/expiry.c cli/expiry.h cli/memory_trim.c cli/memory_trim.h cli/memory_trim_step.c cli/etcd_lock.c cli/etcd_lock.h cli/host.c cli/host.h cli/host_daemon.c \
+	cli/cluster.c cli/cluster.h cli/check.c cli/check.h cli/check_cluster.c cli/check_firewall.c cli/check_machine.c cli/config.c cli/config.h cli/config_check.c cli/config_cloud.c cli/config_file.c cli/config_file.h cli/config_reader.h cli/config_review.c cli/config_site.c cli/daemon.c cli/daemon.h cli/data_dir.c cli/data_dir.h cli/expiry.c cli/expiry.h cli/memory_trim.c cli/memory_trim.h cli/memory_trim_step.c cli/etcd_lock.c cli/etcd_lock.h cli/host.c cli/host.h cli/host_daemon.c \
 	$(cloud_sources) $(control_sources) $(join_sources) $(keys_sources) \
 	cli/identity.c cli/identity.h cli/images.c cli/images.h cli/leftover.c cli/masters.c cli/masters.h cli/options.c cli/topology.c cli/topology.h cli/usage.c cli/usage.h cli/version.c cli/vip.c cli/vip.h \
 	cli/watchdog.c cli/watchdog.h

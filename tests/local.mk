@@ -252,6 +252,8 @@ bench-restart: tripod
 # ---- fuzzing: a driver a parser, replaying its corpus in ./runtests; tests/fuzz/fuzz_jwt.c says how to run one under libFuzzer ----
 fuzz_programs = \
 	tests/fuzz/fuzz-cel \
+	tests/fuzz/fuzz-dns \
+	tests/fuzz/fuzz-firewall \
 	tests/fuzz/fuzz-json \
 	tests/fuzz/fuzz-jwt \
 	tests/fuzz/fuzz-patch \

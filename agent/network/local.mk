@@ -33,6 +33,10 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/dns_wire.c \
 	agent/network/election.c \
 	agent/network/election.h \
+	agent/network/firewall.c \
+	agent/network/firewall.h \
+	agent/network/firewall_listing.c \
+	agent/network/firewall_listing.h \
 	agent/network/health_ports.c \
 	agent/network/health_ports.h \
 	agent/network/iproute.c \
@@ -92,6 +96,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/cni.c \
 	tests/unit/agent/dns.c \
 	tests/unit/agent/election.c \
+	tests/unit/agent/firewall_listing.c \
 	tests/unit/agent/policy.c \
 	tests/unit/agent/proxy.c \
 	tests/unit/agent/proxy_world.c \
@@ -118,12 +123,15 @@ tests_e2e_netnode_LDADD = agent/network/libnetwork.a api/client/libclient.a api/
 $(tests_e2e_netnode_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 # ---- fuzzing: see tests/fuzz/fuzz_dns.c ----
-EXTRA_PROGRAMS += tests/fuzz/fuzz-dns
 tests_fuzz_fuzz_dns_SOURCES = tests/fuzz/fuzz.h tests/fuzz/fuzz_dns.c tests/fuzz/replay.c
 tests_fuzz_fuzz_dns_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_dns_LDADD = agent/network/libnetwork.a api/client/libclient.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a \
 	$(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)
 $(tests_fuzz_fuzz_dns_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_firewall_SOURCES = tests/fuzz/fuzz.h tests/fuzz/fuzz_firewall.c tests/fuzz/replay.c
+tests_fuzz_fuzz_firewall_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_firewall_LDADD = agent/network/libnetwork.a base/libbase.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_firewall_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 EXTRA_DIST += tests/lib/netlab.sh tests/bench/bench-network
 bench-network: tests/e2e/netnode tests/bench/proxy-rules
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-network

@@ -30,6 +30,7 @@
 #include "agent/network/balancers.h"
 #include "agent/network/cidr.h"
 #include "agent/network/dns_server.h"
+#include "agent/network/firewall.h"
 #include "agent/network/health_ports.h"
 #include "agent/network/network.h"
 #include "agent/network/node_rows.h"
@@ -75,6 +76,7 @@ struct network {
 	struct pod_bridge *bridge;
 	struct pod_sources *sources;
 	struct routing *routing;
+	struct firewall *firewall;
 	struct sysctl_needs sysctls;
 	struct loop_timer check;
 	struct dns_server *dns;
@@ -685,6 +687,11 @@ static void open_policies(struct network *n)
 	attach_each(n->attach, add_running_pod, n);
 }
 
+static void on_iptables(void *data)
+{
+	firewall_changed(((struct network *)data)->firewall);
+}
+
 static void open_rules(struct network *n)
 {
 	struct proxy_config config = { .v6 = n->config.node_address_v6 != NULL };
@@ -695,7 +702,9 @@ static void open_rules(struct network *n)
 	network_ip_parse(BYTES_STR(n->config.cluster_dns), &config.cluster_dns);
 	n->worker = worker_new(n->config.loop, "nftables");
 	n->rules = rules_new(n->config.loop, n->worker, &config, &n->services);
-	nft_watch(rules_nft(n->rules), n->config.loop, n->config.setup, NULL, NULL);
+	nft_watch(rules_nft(n->rules), n->config.loop, n->config.setup, on_iptables, n);
+	n->firewall = firewall_open(n->config.loop, n->config.setup, n->config.node_address != NULL,
+				    config.v6);
 	n->health = health_ports_new(n->config.loop, &n->services, n->rules, n->config.setup,
 				     n->config.node_address_v6 != NULL);
 }
@@ -767,6 +776,7 @@ static void on_check(struct loop_timer *timer)
 	loop_timer_start(timer, CHECK_MS);
 	check_kernel(n);
 	routing_check(n->routing);
+	firewall_check(n->firewall);
 	if (n->bridge != NULL)
 		pod_bridge_check(n->bridge);
 	open_dns(n);
@@ -870,7 +880,7 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 		client_unwatch(n->config.client, &n->watches[i].watch);
 	loop_later_cancel(n->config.loop, &n->nodes_later);
 	loop_timer_stop(&n->check);
-	n->closing = 6 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL);
+	n->closing = 7 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL);
 	nft_unwatch(rules_nft(n->rules), on_part_closed, n);
 	if (n->bridge != NULL)
 		pod_bridge_close(n->bridge, on_part_closed, n);
@@ -878,6 +888,7 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 		policies_close(n->policies, on_part_closed, n);
 	attach_close(n->attach, on_attach_closed, n);
 	balancers_close(n->balancers, on_part_closed, n);
+	firewall_close(n->firewall, on_part_closed, n);
 	routing_close(n->routing, on_part_closed, n);
 	health_ports_close(n->health, on_part_closed, n);
 	if (n->dns != NULL)

@@ -81,21 +81,36 @@ void nft_free(struct nft *n)
 	free(n);
 }
 
+static struct err *open_context(struct nft *n)
+{
+	if (n->context != NULL)
+		return NULL;
+	n->context = nft_ctx_new(NFT_CTX_DEFAULT);
+	if (n->context == NULL)
+		return err_new(ERR_IO, "cannot open nftables");
+	nft_ctx_buffer_error(n->context);
+	nft_ctx_buffer_output(n->context);
+	return NULL;
+}
+
 struct err *nft_now(struct nft *n, struct bytes commands)
 {
 	const char *message;
 
-	if (n->context == NULL) {
-		n->context = nft_ctx_new(NFT_CTX_DEFAULT);
-		if (n->context == NULL)
-			return err_new(ERR_IO, "cannot open nftables");
-		nft_ctx_buffer_error(n->context);
-		nft_ctx_buffer_output(n->context);
-	}
+	TRY(open_context(n));
 	if (nft_run_cmd_from_buffer(n->context, (const char *)commands.data) == 0)
 		return NULL;
 	message = nft_ctx_get_error_buffer(n->context);
 	return err_new(ERR_IO, "nftables: %.*s", MESSAGE_MAX, message);
+}
+
+struct err *nft_list(struct nft *n, struct buf *out)
+{
+	TRY(open_context(n));
+	nft_ctx_output_set_flags(n->context, NFT_CTX_OUTPUT_TERSE);
+	TRY(nft_now(n, BYTES_STR("list ruleset")));
+	buf_add_str(out, nft_ctx_get_output_buffer(n->context));
+	return NULL;
 }
 
 /* ---- restoring tables ---- */
@@ -138,7 +153,7 @@ static void handle_changes(struct nft *n, const struct nft_changes *changes)
 			restore_later(n, o);
 		}
 	}
-	if ((changes->iptables || changes->unknown) && n->iptables.restore != NULL)
+	if (changes->iptables || changes->unknown)
 		n->iptables.restore(n->iptables.data);
 }
 

@@ -39,9 +39,11 @@ void nft_free(struct nft *n); /* No transaction may be running. Accepts NULL. */
 void nft_submit(struct nft *n, struct nft_run *run);
 /* Runs a transaction synchronously, for programs without a loop (tests). */
 struct err *nft_now(struct nft *n, struct bytes commands) MUST_CHECK;
+/* Appends the output of `nft --terse list ruleset`, synchronously. */
+struct err *nft_list(struct nft *n, struct buf *out) MUST_CHECK;
 
 /* Begins to watch the tables; precedes the first nft_submit. `setup` is borrowed. Calls
- * on_iptables(data), if not NULL, when the rules of iptables may have changed. */
+ * on_iptables(data) when the rules of iptables may have changed. */
 void nft_watch(struct nft *n, struct loop *loop, struct setup *setup,
 	       void (*on_iptables)(void *data), void *data);
 /* Sets the owner of a table. restore(data) must submit a transaction that writes the whole table,

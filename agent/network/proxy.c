@@ -546,15 +546,15 @@ static void add_networks(struct element_list *l, enum proxy_map set, const struc
 }
 
 /* Pods with addresses of the Internet (2000::/3) need no masquerading. */
-static bool are_global(const char *const *cidrs, size_t count)
+static void add_global(struct element_list *l, const char *const *cidrs, size_t count)
 {
+	char text[CIDR_TEXT_MAX];
 	struct cidr c;
 
 	for (size_t i = 0; i < count; i++)
 		if (network_cidr_parse(BYTES_STR(cidrs[i]), &c) && c.ip.len == 16 &&
 		    (c.ip.b[0] & 0xe0) == 0x20)
-			return true;
-	return false;
+			element_add(l, true, SET_GLOBAL_PODS, cidr_text(&c, text), "");
 }
 
 void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
@@ -563,18 +563,18 @@ void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_
 {
 	/* Link-local and multicast addresses are valid on one link only. */
 	static const char *const links[] = { "169.254.0.0/16", "224.0.0.0/4", "fe80::/10",
-					     "ff00::/8", "::/0" };
+					     "ff00::/8" };
 	const struct networks pods = { pod_cidrs, cidr_count }, own = { own_cidrs, own_count },
 			      not_hidden[] = { pods,
 					       { node_addresses, address_count },
-					       { links,
-						 ARRAY_SIZE(links) -
-							 !are_global(own_cidrs, own_count) } };
+					       { links, ARRAY_SIZE(links) } };
 	struct element_list after;
 
 	element_list_init(&after);
 	add_networks(&after, SET_OWN_PODS, &own, 1, p->config.v6);
 	add_networks(&after, SET_NO_MASQUERADE, not_hidden, 3, p->config.v6);
+	if (p->config.v6)
+		add_global(&after, own_cidrs, own_count);
 	element_list_finish(&after);
 	replace_elements(p, &p->nodes, &after);
 	flush_commands(p, commands);

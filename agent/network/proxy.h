@@ -19,6 +19,9 @@ struct cidr; /* agent/network/cidr.h */
 /* The node's DNS server listens here, and port 53 of its address is translated to it. A socket on
  * port 53 would keep resolvers of the machine from binding the wildcard address. */
 #define PROXY_DNS_PORT 10253
+/* This bit of the connection mark tells other firewalls what the cluster needs: connections of this
+ * node's pods, those to them from pods, nodes and host ports, and those to Services and the DNS. */
+#define PROXY_MARK_ADMITTED "0x1000"
 
 struct proxy_config {
 	bool v6; /* Also proxy IPv6, with a second table. */

@@ -26,7 +26,8 @@ enum proxy_map {
 	SET_FIREWALL_ALLOWED, /* and the addresses allowed to use them. */
 	SET_HAIRPIN,          /* Endpoints of this node, as pairs of the same address. */
 	SET_OWN_PODS,         /* Networks of this node's pods. */
-	SET_NO_MASQUERADE,    /* Networks that pods reach with their own source address. */
+	SET_NO_MASQUERADE,    /* Pods and nodes, which pods reach with their own source address. */
+	SET_GLOBAL_PODS,      /* Networks of this node's pods that are never masqueraded. */
 	PROXY_MAP_COUNT
 };
 

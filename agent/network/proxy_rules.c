@@ -20,9 +20,11 @@
  */
 #include <stdio.h>
 
+#include "agent/network/cni.h"
 #include "agent/network/proxy_impl.h"
 
 #define TABLE "tripod"
+#define ADMIT "ct mark set ct mark or " PROXY_MARK_ADMITTED
 
 /* Expressions of an address family; key_ip and KEY_PORT look up a frontend. */
 struct words {
@@ -70,6 +72,7 @@ static const struct map_row maps[PROXY_MAP_COUNT] = {
 	[SET_HAIRPIN] = { "hairpin", "set", "%T . %T" },
 	[SET_OWN_PODS] = { "own_pods", "set", "%T", NULL, "interval" },
 	[SET_NO_MASQUERADE] = { "no_masquerade", "set", "%T", NULL, "interval" },
+	[SET_GLOBAL_PODS] = { "global_pods", "set", "%T", NULL, "interval" },
 };
 
 const char *proxy_map_name(enum proxy_map map)
@@ -151,8 +154,8 @@ static void add_translate(const struct proxy_config *config, const struct words 
 	add_chain(out, w, "translate", NULL);
 	add_rule(out, w, "translate", "%s vmap @service_ips", w->key_ip);
 	for (int udp = 0; udp < 2 && serves_dns; udp++)
-		add_rule(out, w, "translate", "%s daddr %s %s dport 53 dnat to %s%s%s:%u", w->ip,
-			 dns, udp ? "udp" : "tcp", v6 ? "[" : "", dns, v6 ? "]" : "",
+		add_rule(out, w, "translate", "%s daddr %s %s dport 53 " ADMIT " dnat to %s%s%s:%u",
+			 w->ip, dns, udp ? "udp" : "tcp", v6 ? "[" : "", dns, v6 ? "]" : "",
 			 PROXY_DNS_PORT);
 	/* IPv6 does not route its loopback address. */
 	if (v6)
@@ -191,8 +194,19 @@ static void add_nat(const struct proxy_config *config, const struct words *w, st
 	add_rule(out, w, "nat_postrouting",
 		 "ct status dnat %s saddr . %s daddr @hairpin masquerade", w->ip, w->ip);
 	add_rule(out, w, "nat_postrouting",
-		 "%s saddr @own_pods %s daddr != @no_masquerade fib daddr type != local masquerade",
-		 w->ip, w->ip);
+		 "%s saddr @own_pods %s daddr != @no_masquerade %s saddr != @global_pods "
+		 "fib daddr type != local masquerade",
+		 w->ip, w->ip, w->ip);
+}
+
+static void add_admit(const struct words *w, struct buf *out)
+{
+	add_chain(out, w, "admit", NULL);
+	add_rule(out, w, "admit", "iifname \"" CNI_BRIDGE "\" " ADMIT " return");
+	add_rule(out, w, "admit", "ct mark and 0x4000 == 0x4000 " ADMIT " return");
+	add_rule(out, w, "admit", "%s daddr != @own_pods return", w->ip);
+	add_rule(out, w, "admit", "%s saddr @no_masquerade " ADMIT, w->ip);
+	add_rule(out, w, "admit", "ct status dnat " ADMIT);
 }
 
 static void add_filter(const struct proxy_config *config, const struct words *w, bool v6,
@@ -230,6 +244,8 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	 * answer with a reset and break the connection (as in kube-proxy). */
 	add_rule(out, w, "filter_forward", "ct state invalid drop");
 	add_rule(out, w, "filter_forward", "ct state new jump refuse");
+	add_admit(w, out);
+	add_rule(out, w, "filter_forward", "ct state new jump admit");
 	add_chain(out, w, "filter_output", "filter hook output priority filter - 5");
 	add_rule(out, w, "filter_output", "ct state new jump refuse");
 }

@@ -479,7 +479,7 @@ TEST(proxy, pods_with_addresses_of_the_internet_are_not_masqueraded)
 	} table[] = {
 		{ { "10.244.1.0/24", "fd00:1::/64" },
 		  "fd00:1::/64,\nfd00::1,\nfe80::/10,\nff00::/8" },
-		{ { "10.244.1.0/24", "2001:db8:1::/64" }, "{\n::/0\n}" },
+		{ { "10.244.1.0/24", "2001:db8:1::/64" }, "global_pods {\n2001:db8:1::/64\n}" },
 	};
 	const struct proxy_config config = { .v6 = true };
 
