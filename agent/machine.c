@@ -189,21 +189,24 @@ static void open_ingress(struct machine *m)
 		log_info("this node serves no Ingress: it has no program haproxy");
 		return;
 	}
-	m->ingress =
-		ingress_open(&(struct ingress_config){ .loop = c->loop,
-						       .client = c->client,
-						       .services = network_services(m->network),
-						       .dir = join_path(m, c->dir, "ingress"),
-						       .http_port = c->ingress_http,
-						       .https_port = c->ingress_https,
-						       .v6 = find_address(c, true) != NULL,
-						       .proxies = c->ingress_proxies,
-						       .headers = c->ingress_headers,
-						       .header_count = c->ingress_header_count,
-						       .proxy_protocol = c->ingress_proxy_protocol,
-						       .access_log = c->ingress_access_log,
-						       .dns = c->cluster_dns,
-						       .proxy_count = c->ingress_proxy_count });
+	m->ingress = ingress_open(
+		&(struct ingress_config){ .loop = c->loop,
+					  .client = c->client,
+					  .services = network_services(m->network),
+					  .clock = c->clock,
+					  .node = c->name,
+					  .addresses = { c->address, c->other_address },
+					  .dir = join_path(m, c->dir, "ingress"),
+					  .http_port = c->ingress_http,
+					  .https_port = c->ingress_https,
+					  .v6 = find_address(c, true) != NULL,
+					  .proxies = c->ingress_proxies,
+					  .headers = c->ingress_headers,
+					  .header_count = c->ingress_header_count,
+					  .proxy_protocol = c->ingress_proxy_protocol,
+					  .access_log = c->ingress_access_log,
+					  .dns = c->cluster_dns,
+					  .proxy_count = c->ingress_proxy_count });
 }
 
 static void on_images_ready(void *data)

@@ -254,6 +254,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-cel \
 	tests/fuzz/fuzz-dns \
 	tests/fuzz/fuzz-firewall \
+	tests/fuzz/fuzz-ingress-path \
 	tests/fuzz/fuzz-json \
 	tests/fuzz/fuzz-jwt \
 	tests/fuzz/fuzz-patch \
@@ -276,6 +277,11 @@ tests_fuzz_fuzz_cel_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_cel.c
 tests_fuzz_fuzz_cel_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_cel_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
 $(tests_fuzz_fuzz_cel_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_ingress_path_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(PCRE2_CFLAGS)
+tests_fuzz_fuzz_ingress_path_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_ingress_path.c
+tests_fuzz_fuzz_ingress_path_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_ingress_path_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_ingress_path_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_json_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_json_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_json.c
 tests_fuzz_fuzz_json_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

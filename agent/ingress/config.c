@@ -37,11 +37,7 @@ static const char rules[] =
 	"unless { var(txn.host) -m found }\n"
 	"\thttp-request set-var(txn.host) str(*) unless { var(txn.host) -m found }\n"
 	"\thttp-request set-var(txn.pool) var(txn.host),concat(,txn.path),map_str(exact.map)\n"
-	"\thttp-request set-var(txn.pool) var(txn.host),concat(,txn.path),map_reg(patterns.map) "
-	"unless { var(txn.pool) -m found }\n"
 	"\thttp-request set-var(txn.pool) var(txn.host),concat(,txn.path,/),map_beg(prefix.map) "
-	"unless { var(txn.pool) -m found }\n"
-	"\thttp-request set-var(txn.pool) var(txn.host),map_str(defaults.map) "
 	"unless { var(txn.pool) -m found }\n";
 
 /* noreuseport: otherwise other programs on the node could bind the same ports and receive part
@@ -146,12 +142,10 @@ static void write_frontend(const struct ingress_settings *s, const struct ingres
 	ingress_config_paths(out);
 	write_forwarded(s, out);
 	buf_add_str(out, rules);
+	ingress_config_patterns(routes, out);
+	buf_add_str(out, "\thttp-request set-var(txn.pool) var(txn.host),map_str(defaults.map) "
+			 "unless { var(txn.pool) -m found }\n");
 	ingress_config_clients(routes, out);
-	if (routes->fallback != NULL)
-		buf_printf(out,
-			   "\thttp-request set-var(txn.pool) str(%s) unless { var(txn.pool) -m "
-			   "found }\n",
-			   routes->fallback);
 	buf_add_str(out, "\thttp-request return status 404 content-type text/plain string "
 			 "\"404 page not found\\n\" unless { var(txn.pool) -m found }\n");
 	/* The cluster DNS has an address of the nodes' first family. */

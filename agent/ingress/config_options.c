@@ -8,9 +8,33 @@
  */
 #include "agent/ingress/config_options.h"
 
+#include "agent/ingress/config_paths.h"
 #include "base/limits.h"
 
 /* In these rules, <name> is the value of an option of the Ingress (write_rules). */
+
+/* The first expression that matches competes with the literal path by their places (routes.c). */
+static const char patterns[] =
+	"http-request set-var(txn.patterns) <<patterns>>\n"
+	"acl has_patterns var(txn.patterns) -m found\n"
+	"http-request set-var(txn.text) var(txn.path),url_dec if has_patterns\n"
+	"http-request deny deny_status 500 if { var(txn.patterns) -m str guards } "
+	"!{ var(txn.host),concat(|,txn.text),map_reg(guards.map) -m found }\n"
+	"http-request set-var(txn.match) var(txn.host),concat(|,txn.text),map_reg(patterns.map) if "
+	"has_patterns\n"
+	"http-request set-var(txn.place) var(txn.pool),field(2,@),add(0) if has_patterns\n"
+	"http-request set-var(txn.pool) var(txn.match) if has_patterns !{ var(txn.pool) -m found "
+	"}\n"
+	"http-request set-var(txn.pool) var(txn.match) if { "
+	"var(txn.match),field(2,@),sub(txn.place) -m int lt 0 }\n"
+	"http-request set-var(txn.pool) var(txn.pool),field(1,@) if has_patterns\n";
+
+/* As in ingress-nginx, a rule for challenges of ACME needs neither TLS nor authentication. */
+static const char challenge[] =
+	"http-request set-var(txn.challenge) "
+	"var(txn.pool),field(2,|,2),concat(:challenge),map_str(options.map) "
+	"if { var(txn.path) -m beg /.well-known/acme-challenge }\n"
+	"acl challenge var(txn.challenge) -m found\n";
 
 static const char route[] =
 	"acl has_options var(txn.options) -m found\n"
@@ -39,7 +63,7 @@ static const char access[] =
 	"http-request deny deny_status 403 if { var(txn.deny) -m found }\n";
 
 static const char redirects[] =
-	"http-request redirect scheme https code 308 if { <ssl> -m found } "
+	"http-request redirect scheme https code 308 if { <ssl> -m found } !challenge "
 	"!{ req.hdr(X-Forwarded-Proto) https }\n"
 	"http-request redirect location %[<301>] code 301 if { <301> -m found }\n"
 	"http-request redirect location %[<302>] code 302 if { <302> -m found }\n"
@@ -101,7 +125,7 @@ static const char cors[] =
  * auth-url is resolved here, and the connection uses the address that was checked: programs of the node trust
  * clients at its own addresses. */
 static const char authentication_server[] =
-	"http-request set-var(txn.auth_needed) <auth> if has_options\n"
+	"http-request set-var(txn.auth_needed) <auth> if has_options !challenge\n"
 	"acl needs_auth var(txn.auth_needed) -m found\n"
 	"http-request return status 508 content-type text/plain string \"508 loop detected\\n\" "
 	"if needs_auth { req.hdr(CDN-Loop) -m sub tripod-ingress }\n"
@@ -136,17 +160,31 @@ static const char authentication[] =
 	"http-request deny deny_status 403 if { var(txn.auth) -m int 403 }\n"
 	"http-request deny deny_status 503 if needs_auth !{ var(txn.auth) -m int 200 }\n";
 
-/* A target may have a query, which precedes that of the request, as in nginx. */
+/*
+ * The target is made of decoded text and then escaped; see add_target of routes.c for "%00". Its query
+ * precedes that of the request, as in nginx. A group may put ".." behind a slash of the target, which
+ * would lead out of it.
+ */
 static const char rewriting[] =
 	"http-request set-header Host %[<vhost>] if { <vhost> -m found }\n"
 	"http-request set-header X-Forwarded-Prefix %[<prefix>] if { <prefix> -m found }\n"
 	"http-request set-var(txn.target) "
-	"var(txn.route),field(2,|,2),concat(:,txn.path),map_regm(rewrites.map) if has_options\n"
-	"http-request set-path %[var(txn.target),field(1,?)] if { var(txn.target) -m found }\n"
-	"http-request set-query %[var(txn.target),field(2,?,0)]&%[query] "
-	"if { var(txn.target) -m sub ? } { query -m len gt 0 }\n"
-	"http-request set-query %[var(txn.target),field(2,?,0)] "
-	"if { var(txn.target) -m sub ? } !{ query -m len gt 0 }\n";
+	"'var(txn.route),field(2,|,2),concat(:,txn.text),map_regm(rewrites.map),url_enc,"
+	"regsub(^%00%2F%2F,/),regsub(^%00%2F,/),regsub(%00%3F,?)' if { <rewrite> -m found }\n"
+	"acl rewritten var(txn.target) -m found\n"
+	"http-request set-var(txn.query) 'var(txn.target),field(2,?),regsub(%00%26,&,g),"
+	"regsub(%00%3D,=,g),regsub(%00%2B,+,g),regsub(%2F,/,g)' if rewritten\n"
+	"http-request set-query %[var(txn.query)]&%[query] if { var(txn.query) -m len gt 0 } { "
+	"query -m len gt 0 }\n"
+	"http-request set-query %[var(txn.query)] if { var(txn.query) -m len gt 0 } !{ query -m "
+	"len gt 0 }\n"
+	"http-request set-var(txn.target) 'var(txn.target),field(1,?)~' if rewritten\n"
+	"http-request deny deny_status 400 if rewritten { var(txn.target) -m reg '/\\.\\.(/|$)' }\n"
+	"http-request redirect location %[var(txn.target)]?%[query] code 302 "
+	"if rewritten { <rewrite> -m str redirect } { query -m len gt 0 }\n"
+	"http-request redirect location %[var(txn.target)] code 302 if rewritten { <rewrite> -m "
+	"str redirect }\n"
+	"http-request set-path %[var(txn.target)] if rewritten\n";
 
 /*
  * TLS accepts no invalid certificate. What remains is a missing one, and a connection that was opened for another
@@ -154,7 +192,7 @@ static const char rewriting[] =
  * those of ingress-nginx.
  */
 static const char clients[] =
-	"http-request set-var(txn.clients) <<clients>>\n"
+	"http-request set-var(txn.clients) <<clients>> unless challenge\n"
 	"acl client_auth var(txn.clients) -m found\n"
 	"acl has_certificate ssl_c_used\n"
 	"http-request deny deny_status 503 if { var(txn.clients) -m str closed }\n"
@@ -189,7 +227,7 @@ static const char clients[] =
 	".endif\n";
 
 /* Writes lines of rules, indented. <name> becomes a lookup in options.map, and <<name>> one of the
- * host instead of the Ingress. */
+ * host instead of the Ingress. ~ becomes the converters of ingress_config_reserved. */
 static void write_rules(struct buf *out, const char *rules)
 {
 	for (const char *c = rules; *c != '\0'; c++) {
@@ -201,7 +239,9 @@ static void write_rules(struct buf *out, const char *rules)
 		} else if (c[0] == '>' && c[1] == '>') {
 			buf_add_str(out, "),map_str(options.map)");
 			c++;
-		} else if (*c == '<')
+		} else if (*c == '~')
+			ingress_config_reserved(out);
+		else if (*c == '<')
 			buf_add_str(out, "var(txn.options),concat(:");
 		else if (*c == '>')
 			buf_add_str(out, "),map_str(options.map)");
@@ -232,8 +272,16 @@ static void write_ranges(const bool *used, size_t count, bool v6, struct buf *ou
 	}
 }
 
+void ingress_config_patterns(const struct ingress_routes *routes, struct buf *out)
+{
+	if (routes->has_patterns)
+		write_rules(out, patterns);
+}
+
 void ingress_config_clients(const struct ingress_routes *routes, struct buf *out)
 {
+	if (routes->has_options)
+		write_rules(out, challenge);
 	if (routes->has_clients)
 		write_rules(out, clients);
 }

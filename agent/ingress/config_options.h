@@ -5,7 +5,10 @@
 
 #include "agent/ingress/routes.h"
 
-/* Rules for hosts that ask clients for certificates, which apply to all requests to these hosts. */
+/* Rules for hosts with regular expressions, after the literal paths were looked up. */
+void ingress_config_patterns(const struct ingress_routes *routes, struct buf *out);
+/* Rules for hosts that ask clients for certificates, which apply to all requests to these hosts but
+ * challenges of ACME. They precede those of ingress_config_options. */
 void ingress_config_clients(const struct ingress_routes *routes, struct buf *out);
 /* A header that Ingresses may add to responses. */
 void ingress_config_header(const char *name, struct buf *out);

@@ -21,6 +21,7 @@
 #include "agent/ingress/haproxy.h"
 #include "agent/ingress/headers.h"
 #include "agent/ingress/logins.h"
+#include "agent/ingress/reports.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -62,7 +63,7 @@ struct ingress {
 	bool changed; /* Something changed during the request. */
 	struct loop_timer timer;
 	uint64_t due_ms, rest_until_ms, load_from_ms, load_ms;
-	size_t left_out;
+	struct ingress_reports reports;
 	struct loop_later end;
 	void (*closed)(void *data);
 	void *closed_data;
@@ -108,7 +109,7 @@ static uint64_t hash_routes(const struct ingress_routes *r)
 	}
 	for (size_t i = 0; i < r->pool_count; i++)
 		buf_printf(&all, "%s ", r->pools[i].name);
-	buf_printf(&all, " %s %d", r->fallback == NULL ? "" : r->fallback, r->has_options);
+	buf_printf(&all, " %d", r->has_options);
 	buf_add(&all, &r->prefixes, sizeof(r->prefixes));
 	hash = hash_bytes(buf_bytes(&all));
 	return hash == 0 ? 1 : hash;
@@ -162,12 +163,22 @@ static void stop_haproxy(struct ingress *i)
 	i->fingerprint = 0;
 }
 
-static void log_left_out(struct ingress *i, size_t left_out)
+/* left_out: the rows that follow the served ones. */
+static void make_routes(struct ingress *i, const struct ingress_row *const *rows, size_t count,
+			size_t left_out, struct ingress_routes *ret)
 {
-	if (left_out > 0 && left_out != i->left_out)
-		log_warn("too many paths: not serving the newest Ingresses",
-			 LOG_UINT("ingresses", left_out));
-	i->left_out = left_out;
+	struct ingress_problems problems = { .a = &i->arena };
+
+	for (size_t r = count; r < count + left_out; r++)
+		ingress_problems_add(&problems, rows[r], "TooManyPaths",
+				     "the Ingress is not served: a node serves %lld paths, and "
+				     "this namespace has the most",
+				     (long long)LIMIT_INGRESS_PATHS);
+	ingress_routes_make(rows, count, i->config.services,
+			    i->config.https_port != 0 ? &i->certificates.secrets : NULL,
+			    &i->headers.config_maps, &problems, ret);
+	ingress_reports_update(&i->reports, &problems);
+	ingress_problems_deinit(&problems);
 }
 
 /* Copies the certificates, whose blobs may be replaced during loading. */
@@ -191,17 +202,16 @@ static void update_haproxy(struct ingress *i)
 	arena_reset(&i->arena);
 	count = ingress_rows_served(&i->rows, (size_t)LIMIT_INGRESS_PATHS, &i->arena, &rows,
 				    &left_out);
-	log_left_out(i, left_out);
 	ingress_certificates_update(&i->certificates, rows, i->config.https_port != 0 ? count : 0);
 	ingress_headers_update(&i->headers, rows, count);
 	ingress_logins_update(i->logins, rows, count);
 	if (count == 0)
 		stop_haproxy(i);
-	if (count == 0 || !i->config.services->known)
+	if (!i->config.services->known)
 		return;
-	ingress_routes_make(rows, count, i->config.services,
-			    i->config.https_port != 0 ? &i->certificates.secrets : NULL,
-			    &i->headers.config_maps, &i->arena, &routes);
+	make_routes(i, rows, count, left_out, &routes);
+	if (count == 0)
+		return;
 	i->next_fingerprint = hash_routes(&routes);
 	if (!runs || i->next_fingerprint != i->fingerprint ||
 	    !ingress_slots_are_enough(&i->slots, i->config.services)) {
@@ -369,6 +379,11 @@ struct ingress *ingress_open(const struct ingress_config *config)
 	struct ingress *i = NEW(struct ingress);
 
 	i->config = *config;
+	i->reports = (struct ingress_reports){ .client = config->client,
+					       .clock = config->clock,
+					       .node = config->node,
+					       .addresses = { config->addresses[0],
+							      config->addresses[1] } };
 	i->load_ms = LOAD_MS;
 	arena_init(&i->arena, 0);
 	ingress_certificates_init(&i->certificates, config->loop, config->client, on_source, i);
@@ -423,6 +438,7 @@ void ingress_close(struct ingress *i, void (*closed)(void *data), void *data)
 		client_unwatch(i->config.client, &i->watches[k].watch);
 	ingress_certificates_deinit(&i->certificates);
 	ingress_headers_deinit(&i->headers);
+	ingress_reports_deinit(&i->reports);
 	if (i->doing == DOING_NOTHING)
 		loop_later(i->config.loop, &i->end, finish_close);
 }

@@ -11,13 +11,16 @@
 
 #include "agent/network/services.h"
 #include "api/client/client.h"
+#include "api/client/clock.h"
 #include "net/loop.h"
 
 struct ingress_config {
 	struct loop *loop;
 	struct client *client;
+	struct clock *clock; /* For events. */
 	const struct services *services;
 	/* The strings and the list are borrowed until closed. */
+	const char *node, *addresses[2]; /* Of this node; an address may be NULL. */
 	const char *dir;
 	uint16_t http_port, https_port; /* 0 = disabled; at least one must be set. */
 	bool v6;                        /* Also on the IPv6 addresses of the node. */

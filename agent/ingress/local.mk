@@ -16,12 +16,18 @@ agent_ingress_libingress_a_SOURCES = \
 	agent/ingress/haproxy.h \
 	agent/ingress/headers.c \
 	agent/ingress/headers.h \
+	agent/ingress/hosts.c \
+	agent/ingress/hosts.h \
 	agent/ingress/ingress.c \
 	agent/ingress/ingress.h \
 	agent/ingress/logins.c \
 	agent/ingress/logins.h \
 	agent/ingress/password.c \
 	agent/ingress/password.h \
+	agent/ingress/problems.c \
+	agent/ingress/problems.h \
+	agent/ingress/reports.c \
+	agent/ingress/reports.h \
 	agent/ingress/routes.c \
 	agent/ingress/routes.h \
 	agent/ingress/rows.c \
@@ -43,6 +49,7 @@ check_PROGRAMS += tests/unit/agent/check-ingress
 tests_unit_agent_check_ingress_CPPFLAGS = $(agent_ingress_libingress_a_CPPFLAGS)
 tests_unit_agent_check_ingress_SOURCES = \
 	tests/unit/agent/ingress.c \
+	tests/unit/agent/ingress_hosts.c \
 	tests/unit/agent/password.c \
 	tests/unit/agent/proxy_world.c \
 	tests/unit/agent/proxy_world.h

@@ -5,29 +5,33 @@
  *   hosts.map      a.example            a.example        selects the host whose rules apply: first
  *   wildcards.map  b.example            *.b.example      the exact name, then without its first label
  *   exact.map      a.example/login      shop:web:80
- *   patterns.map   ^a\.example(?i:/v\d) shop:web:80      regular expressions, the longest first
  *   prefix.map     a.example/shop/      shop:web:http    the longest matching prefix
- *   defaults.map   a.example            shop:web:80      the Ingress' own default backend
+ *   patterns.map   ^a\.example\|(?i:/v\d) shop:web:80@7  regular expressions, in their order
+ *   guards.map     ^a\.example\|(?:(?i:/a.+b)|) 1       matches, unless a guard takes too many steps
+ *   defaults.map   a.example            shop:web:80      the default backend of the host
  *   options.map    shop/web:ssl         1                an annotation of the Ingress shop/web
  *                  a.example:clients    on               whether the host verifies certificates of clients
- *   rewrites.map   ^shop/web\|0:/a(?:/|$)(.*)$ /\1       rewrite-target of its first path
+ *   rewrites.map   ^shop/web\|0:(?i:/a/(.*)) /\1         rewrite-target of its first path
  *   canary.map     shop/next|0          shop:next:80     the backend of a canary,
  *   choices.map    ^shop/next\|(?:.*\n)?x-canary:...     and the headers that select it
  *                  ^a\.example\|CN=ann$  client           names in certificates of clients
  *
  * The value of a rule is its backend. If the Ingress has annotations, its name and the number of the
- * path follow ("shop:web:80|shop/web|0"), and then the same of a canary.
+ * path follow ("shop:web:80|shop/web|0"), and then the same of a canary. On a host with regular
+ * expressions, each value ends with "@" and its place in the order of hosts.c.
  *
  * Prefixes and the paths looked up end with a slash, since "/foo" must match "/foo" and "/foo/bar"
- * but not "/foobar". If two Ingresses define the same path, the first one in the list is used.
+ * but not "/foobar".
  *
- * HAProxy splits lines that are longer than its buffer. Long paths are omitted, since they could
- * otherwise inject entries for other hosts.
+ * HAProxy splits lines that are longer than its buffer, which could inject entries for other hosts.
+ * Paths and annotations have limits with which their lines fit, also after escaping.
  */
 #include "agent/ingress/routes.h"
 
 #include "agent/ingress/config_paths.h"
 #include "agent/ingress/headers.h"
+#include "agent/ingress/hosts.h"
+#include "base/encoding.h"
 #include "base/limits.h"
 
 enum file {
@@ -41,12 +45,13 @@ enum file {
 	FILE_REWRITES,
 	FILE_CANARY,
 	FILE_CHOICES,
+	FILE_GUARDS,
 	FILE_MAPS
 };
 static const char *const file_names[FILE_MAPS] = { "hosts.map",    "wildcards.map", "exact.map",
 						   "patterns.map", "prefix.map",    "defaults.map",
 						   "options.map",  "rewrites.map",  "canary.map",
-						   "choices.map" };
+						   "choices.map",  "guards.map" };
 
 struct maker {
 	struct arena *a;
@@ -54,11 +59,10 @@ struct maker {
 	struct buf maps[FILE_MAPS];
 	struct map keys[FILE_MAPS]; /* Keys already written. */
 	struct map pools;           /* By name. */
-	/* Key of a rule -> "shop/next|0". */
-	struct map canaries[FILE_MAPS];
 	const struct ingress_secrets *secrets;
 	const struct map *headers;
-	struct map clients; /* Host -> the struct ingress_row whose CAs verify clients. */
+	struct ingress_problems *problems;
+	struct ingress_hosts hosts;
 };
 
 /* ---- escaping ---- */
@@ -70,15 +74,10 @@ static bool is_plain(const char *text)
 	       text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789.-")] == '\0';
 }
 
-static bool is_host(const char *host)
-{
-	return strcmp(host, "*") == 0 || is_plain(strncmp(host, "*.", 2) == 0 ? host + 2 : host);
-}
-
 /* ---- map entries ---- */
 
 static const char *get_pool(struct maker *m, const struct ingress_row *row,
-			    const struct ingress_backend *b)
+			    const struct ingress_backend *b, enum ingress_protocol protocol)
 {
 	static const char *const variants[] = { [INGRESS_HTTP] = "",
 						[INGRESS_HTTPS] = ":https",
@@ -88,10 +87,11 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 	struct ingress_pool *pool;
 	const char *name, *service;
 
-	if (b->service == NULL || !is_plain(row->ns) || !is_plain(b->service) || !is_plain(b->port))
+	if (row->closed || b->service == NULL || !is_plain(row->ns) || !is_plain(b->service) ||
+	    !is_plain(b->port))
 		return INGRESS_EMPTY_POOL;
 	name = arena_printf(m->a, "%s:%s:%s%s%s%s", row->ns, b->service, b->port,
-			    variants[row->options.protocol], row->options.sticky ? ":sticky" : "",
+			    variants[protocol], row->options.sticky ? ":sticky" : "",
 			    headers[row->options.proxy_header]);
 	pool = map_get(&m->pools, BYTES_STR(name));
 	if (pool != NULL)
@@ -104,7 +104,7 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 	*pool = (struct ingress_pool){ .name = name,
 				       .service = service,
 				       .port = b->port,
-				       .protocol = row->options.protocol,
+				       .protocol = protocol,
 				       .sticky = row->options.sticky,
 				       .proxy_header = row->options.proxy_header };
 	map_set(&m->pools, BYTES_STR(name), pool);
@@ -118,6 +118,7 @@ static void add_entry(struct maker *m, enum file file, struct bytes key, const c
 
 	if (map_get(&m->keys[file], key) != NULL)
 		return;
+	ASSERT(key.len + strlen(value) < (size_t)LIMIT_INGRESS_HEADER_BYTES);
 	copy = arena_dup(m->a, key.data, key.len);
 	map_set(&m->keys[file], BYTES(copy, key.len), m);
 	buf_printf(&m->maps[file], "%s %s\n", copy, value);
@@ -127,27 +128,26 @@ static void add_entry(struct maker *m, enum file file, struct bytes key, const c
 
 static bool has_options(const struct ingress_row *row)
 {
-	return row->options.count > 0 || row->options.rewrite != NULL || row->headers != NULL;
+	return !row->closed && (row->options.count > 0 || row->headers != NULL);
 }
 
 /* `number`: that of the path; the default backend has the number after the last one. */
-static const char *write_route(struct maker *m, const struct ingress_row *row,
-			       const struct ingress_backend *b, size_t number, const char *canary)
+static const char *name_path(struct maker *m, const struct ingress_row *row, size_t number)
 {
-	const char *pool = get_pool(m, row, b);
+	return arena_printf(m->a, "%s|%zu", (const char *)row->key.data, number);
+}
 
-	if (!has_options(row) && canary == NULL)
-		return pool;
-	return arena_printf(m->a, "%s|%s|%zu%s%s", pool, (const char *)row->key.data, number,
-			    canary == NULL ? "" : "|", canary == NULL ? "" : canary);
+/* For a host, an Ingress or a path. */
+static void add_named_option(struct maker *m, const char *owner, const char *name,
+			     const char *value)
+{
+	add_entry(m, FILE_OPTIONS, BYTES_STR(arena_printf(m->a, "%s:%s", owner, name)), value);
 }
 
 static void add_option(struct maker *m, const struct ingress_row *row, const char *name,
 		       const char *value)
 {
-	const char *key = arena_printf(m->a, "%s:%s", (const char *)row->key.data, name);
-
-	add_entry(m, FILE_OPTIONS, BYTES_STR(key), value);
+	add_named_option(m, (const char *)row->key.data, name, value);
 }
 
 static void add_options(struct maker *m, const struct ingress_row *row)
@@ -162,134 +162,6 @@ static void add_options(struct maker *m, const struct ingress_row *row)
 	for (size_t i = 0; headers != NULL && i < headers->count; i++)
 		add_option(m, row, arena_printf(m->a, "header:%s", headers->items[i].name),
 			   headers->items[i].value);
-}
-
-/* Writes a target, "/new/$2?a=$1", for a match in which `group` is the first one; 0: each has its own
- * number. Groups that the path does not have are empty. */
-static void add_target(struct buf *out, const char *target, unsigned group)
-{
-	for (const char *c = target; *c != '\0'; c++) {
-		if (*c == '#')
-			buf_add_str(out, "%23");
-		else if (*c != '$')
-			buf_add_byte(out, (uint8_t)*c);
-		else if (group == 0)
-			buf_printf(out, "\\%c", *++c);
-		else if ((unsigned)(*++c - '0') == group)
-			buf_add_str(out, "\\1");
-	}
-}
-
-/* The subject is "shop/web|0:/the/path". A target without a group replaces the whole path.
- * literal.data NULL: the path is a regular expression. */
-static void add_rewrite(struct maker *m, const struct ingress_row *row,
-			const struct ingress_path *p, struct bytes literal, unsigned group,
-			size_t number)
-{
-	scoped_buf path = { 0 }, key = { 0 }, value = { 0 };
-
-	buf_add_byte(&key, '^');
-	ingress_regex_quote(&key, row->key);
-	buf_printf(&key, "\\|%zu:", number);
-	if (literal.data == NULL) {
-		buf_printf(&key, "(?i:%.*s)", (int)p->path.len, (const char *)p->path.data);
-		add_target(&value, row->options.rewrite, 0);
-	} else {
-		ingress_path_normalize(&path, literal);
-		ingress_regex_quote(&key, buf_bytes(&path));
-		buf_add_str(&key, "(?:/|$)(.*)$");
-		add_target(&value, row->options.rewrite, group == 0 ? 10 : group);
-	}
-	add_entry(m, FILE_REWRITES, buf_bytes(&key),
-		  arena_strndup(m->a, (const char *)value.data, value.len));
-}
-
-/* ---- rules ---- */
-
-static void add_host(struct maker *m, const struct ingress_row *row, const char *host)
-{
-	if (!is_host(host))
-		return;
-	if (strncmp(host, "*.", 2) == 0)
-		add_entry(m, FILE_WILDCARDS, BYTES_STR(host + 2), host);
-	else if (strcmp(host, "*") != 0)
-		add_entry(m, FILE_HOSTS, BYTES_STR(host), host);
-	if (row->has_default)
-		add_entry(m, FILE_DEFAULTS, BYTES_STR(host),
-			  write_route(m, row, &row->fallback, row->path_count, NULL));
-}
-
-static void add_canary(struct maker *m, const struct ingress_row *row, const struct ingress_path *p,
-		       enum file file, struct bytes key, size_t number)
-{
-	char *id = arena_printf(m->a, "%s|%zu", (const char *)row->key.data, number);
-	const char *copy = arena_dup(m->a, key.data, key.len);
-
-	if (map_get(&m->canaries[file], key) != NULL)
-		return;
-	map_set(&m->canaries[file], BYTES(copy, key.len), id);
-	add_entry(m, FILE_CANARY, BYTES_STR(id), get_pool(m, row, &p->backend));
-}
-
-/* Writes the key of a path in the file of its kind. *ret_literal: see add_rewrite. False: no request
- * can match it. */
-static bool write_key(const struct ingress_row *row, const struct ingress_path *p, const char *host,
-		      struct buf *key, enum file *ret_file, struct bytes *ret_literal,
-		      unsigned *ret_group)
-{
-	struct bytes path = p->path;
-
-	if (!is_host(host) || path.len > (size_t)LIMIT_INGRESS_PATH_BYTES)
-		return false;
-	*ret_file = p->exact ? FILE_EXACT : FILE_PREFIX;
-	*ret_group = 0;
-	if (row->options.regex && !p->exact && !ingress_path_split(p->path, &path, ret_group)) {
-		if (ingress_path_check(p->path) != NULL)
-			return false;
-		buf_add_byte(key, '^');
-		ingress_regex_quote(key, BYTES_STR(host));
-		buf_printf(key, "(?i:%.*s)", (int)p->path.len, (const char *)p->path.data);
-		*ret_file = FILE_PATTERNS;
-		*ret_literal = BYTES(NULL, 0);
-		return true;
-	}
-	*ret_literal = BYTES(path.data == NULL ? (const uint8_t *)"" : path.data, path.len);
-	buf_add_str(key, host);
-	ingress_path_normalize(key, path);
-	if (!p->exact && key->data[key->len - 1] != '/')
-		buf_add_byte(key, '/');
-	return true;
-}
-
-static void add_route(struct maker *m, const struct ingress_row *row, const struct ingress_path *p,
-		      const char *host, size_t number)
-{
-	struct bytes literal;
-	enum file file;
-	unsigned group;
-	scoped_buf key = { 0 };
-
-	if (!write_key(row, p, host, &key, &file, &literal, &group))
-		return;
-	if (row->options.canary) {
-		add_canary(m, row, p, file, buf_bytes(&key), number);
-		return;
-	}
-	add_entry(m, file, buf_bytes(&key),
-		  write_route(m, row, &p->backend, number,
-			      map_get(&m->canaries[file], buf_bytes(&key))));
-	if (row->options.rewrite != NULL)
-		add_rewrite(m, row, p, literal, group, number);
-}
-
-static void add_routes(struct maker *m, const struct ingress_row *row)
-{
-	for (size_t i = 0; i < row->path_count; i++) {
-		add_route(m, row, &row->paths[i], row->paths[i].host, i);
-		for (size_t j = 0; j < row->options.alias_count; j++)
-			add_route(m, row, &row->paths[i], row->options.aliases[j], i);
-	}
-	add_options(m, row);
 	for (size_t i = 0; i < row->options.condition_count; i++) {
 		const struct ingress_option *c = &row->options.conditions[i];
 		scoped_buf key = { 0 };
@@ -301,48 +173,195 @@ static void add_routes(struct maker *m, const struct ingress_row *row)
 	}
 }
 
-static void add_host_option(struct maker *m, const char *host, const char *name, const char *value)
+/*
+ * Writes a target, "/new/$2?a=$1", as a decoded text, like the groups. The result is escaped afterwards
+ * (config_options.c), except for characters behind a NUL, which no request has: those that structure
+ * the query, and a slash for targets that may begin with their own.
+ */
+static void add_target(struct buf *out, const char *target)
 {
-	add_entry(m, FILE_OPTIONS, BYTES_STR(arena_printf(m->a, "%s:%s", host, name)), value);
+	bool query = false;
+
+	buf_add_str(out, target[0] == '$' ? "\\x00/" : "");
+	for (const char *c = target; *c != '\0'; c++) {
+		if (*c == '$') {
+			buf_printf(out, "\\%c", *++c);
+		} else if (*c == '%' && hex_digit_value((uint8_t)c[1]) >= 0 &&
+			   hex_digit_value((uint8_t)c[2]) >= 0) {
+			buf_printf(out, "\\x%c%c", c[1], c[2]);
+			c += 2;
+		} else if (strchr(query ? "&=+" : "?", *c) != NULL) {
+			buf_printf(out, "\\x00%c", *c);
+			query = true;
+		} else {
+			buf_printf(out, "%s%c", *c == '\\' ? "\\" : "", *c);
+		}
+	}
 }
 
-/* The first Ingress that requires client certificates for a host does so for all of its paths. */
+/* The subject is "shop/web|0:/the/path". The target replaces the whole path. */
+static void add_rewrite(struct maker *m, const struct ingress_rule *r)
+{
+	scoped_buf key = { 0 }, value = { 0 };
+
+	buf_add_byte(&key, '^');
+	ingress_regex_quote(&key, BYTES_STR(name_path(m, r->row, r->number)));
+	buf_add_byte(&key, ':');
+	if (r->match == INGRESS_PATTERN)
+		ingress_path_write(&key, BYTES_STR(r->path), true);
+	add_target(&value, r->row->options.rewrite);
+	buf_add_byte(&value, '\0');
+	add_entry(m, FILE_REWRITES, buf_bytes(&key), (const char *)value.data);
+}
+
+/* ---- rules ---- */
+
+/* A canary speaks the protocol of its Ingress, unless it names one. */
+static const char *add_canary(struct maker *m, const struct ingress_rule *r)
+{
+	const struct ingress_row *row = r->canary;
+	const char *name = name_path(m, row, r->canary_number);
+	enum ingress_protocol protocol =
+		(row->options.protocol != INGRESS_HTTP ? row : r->row)->options.protocol;
+
+	add_entry(m, FILE_CANARY, BYTES_STR(name),
+		  get_pool(m, row, &row->paths[r->canary_number].backend, protocol));
+	return name;
+}
+
+/* Returns the value of a rule, and adds the entries that it refers to. */
+static const char *write_route(struct maker *m, const struct ingress_rule *r)
+{
+	const struct ingress_row *row = r->row;
+	const struct ingress_path *p = &row->paths[r->number];
+	bool challenge =
+		(has_options(row) || r->host->clients != NULL) && ingress_rule_is_challenge(r);
+	const char *route, *name;
+
+	if (r->closed)
+		return INGRESS_EMPTY_POOL;
+	route = get_pool(m, row, &p->backend, row->options.protocol);
+	if (!has_options(row) && r->canary == NULL && !challenge)
+		return route;
+	name = name_path(m, row, r->number);
+	if (challenge)
+		add_named_option(m, name, "challenge", "1");
+	if (ingress_options_rewrite(&row->options, p->path))
+		add_rewrite(m, r);
+	route = arena_printf(m->a, "%s|%s", route, name);
+	return r->canary == NULL ? route : arena_printf(m->a, "%s|%s", route, add_canary(m, r));
+}
+
+/* The subject is "a.example|/the/path". */
+static void begin_pattern(struct buf *key, const struct ingress_host *host, int64_t steps)
+{
+	buf_printf(key, "(*LIMIT_MATCH=%lld)^", (long long)steps);
+	ingress_regex_quote(key, BYTES_STR(host->name));
+	buf_add_str(key, "\\|");
+}
+
+static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place)
+{
+	static const enum file files[] = { [INGRESS_EXACT] = FILE_EXACT,
+					   [INGRESS_PREFIX] = FILE_PREFIX,
+					   [INGRESS_PATTERN] = FILE_PATTERNS };
+	const char *route = write_route(m, r);
+	scoped_buf key = { 0 };
+
+	if (r->match == INGRESS_PATTERN) {
+		begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS);
+		ingress_path_write(&key, BYTES_STR(r->path), true);
+	} else {
+		buf_printf(&key, "%s%s", r->host->name, r->path);
+	}
+	add_entry(m, files[r->match], buf_bytes(&key),
+		  r->host->has_patterns ? arena_printf(m->a, "%s@%zu", route, place) : route);
+}
+
+/*
+ * For HAProxy, a match that takes too many steps is no match, and a client could so pass a guard. This
+ * expression tries all guards of a host, with fewer steps, and then matches in any case. Returns
+ * whether the host needs it.
+ */
+static bool add_guards(struct maker *m, const struct ingress_rule *rules, size_t count)
+{
+	scoped_buf key = { 0 };
+
+	for (const struct ingress_rule *r = rules; r < rules + count; r++) {
+		if (r->match != INGRESS_PATTERN || !r->row->options.guarded ||
+		    !ingress_path_backtracks(BYTES_STR(r->path)))
+			continue;
+		if (key.len == 0) {
+			begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS - 1);
+			buf_add_str(&key, "(?:");
+		}
+		ingress_path_write(&key, BYTES_STR(r->path), true);
+		buf_add_byte(&key, '|');
+	}
+	if (key.len == 0)
+		return false;
+	buf_add_byte(&key, ')');
+	add_entry(m, FILE_GUARDS, buf_bytes(&key), "1");
+	return true;
+}
+
+static void add_rules(struct maker *m)
+{
+	const struct ingress_rule *rules = m->hosts.rules;
+
+	for (size_t begin = 0, end = 0; begin < m->hosts.rule_count; begin = end) {
+		const struct ingress_host *host = rules[begin].host;
+
+		for (; end < m->hosts.rule_count && rules[end].host == host; end++)
+			add_rule(m, &rules[end], end - begin);
+		if (host->has_patterns)
+			add_named_option(m, host->name, "patterns",
+					 add_guards(m, rules + begin, end - begin) ? "guards"
+										   : "1");
+	}
+}
+
 static void add_clients(struct maker *m, const struct ingress_row *row, const char *host)
 {
 	const struct ingress_clients *c = &row->options.clients;
-	bool known = m->secrets != NULL && row->clients != NULL &&
-		     map_get(&m->secrets->authorities, BYTES_STR(row->clients)) != NULL;
+	scoped_buf key = { 0 };
 
-	if (row->clients == NULL || !is_host(host) || map_get(&m->clients, BYTES_STR(host)) != NULL)
+	if (row->closed || m->secrets == NULL ||
+	    map_get(&m->secrets->authorities, BYTES_STR(row->clients)) == NULL) {
+		add_named_option(m, host, "clients", "closed");
 		return;
-	map_set(&m->clients, BYTES_STR(host), (void *)row);
-	add_host_option(m, host, "clients", !known ? "closed" : c->optional ? "optional" : "on");
-	if (c->pass)
-		add_host_option(m, host, "pass", "1");
-	if (c->page != NULL)
-		add_host_option(m, host, "page", c->page);
-	if (c->name != NULL) {
-		scoped_buf key = { 0 };
-
-		add_host_option(m, host, "names", "1");
-		buf_add_byte(&key, '^');
-		ingress_regex_quote(&key, BYTES_STR(host));
-		buf_printf(&key, "\\|(?:%s)$", c->name);
-		add_entry(m, FILE_CHOICES, buf_bytes(&key), "client");
 	}
+	add_named_option(m, host, "clients", c->optional ? "optional" : "on");
+	if (c->pass)
+		add_named_option(m, host, "pass", "1");
+	if (c->page != NULL)
+		add_named_option(m, host, "page", c->page);
+	if (c->name == NULL)
+		return;
+	add_named_option(m, host, "names", "1");
+	begin_pattern(&key, map_get(&m->hosts.by_name, BYTES_STR(host)), LIMIT_INGRESS_MATCH_STEPS);
+	ingress_path_write(&key, BYTES_STR(c->name), false);
+	buf_add_byte(&key, '$');
+	add_entry(m, FILE_CHOICES, buf_bytes(&key), "client");
 }
 
-static void add_ingress(struct maker *m, const struct ingress_row *row)
+static void add_host(struct maker *m, const struct ingress_host *host)
 {
-	for (size_t i = 0; i < row->host_count; i++) {
-		add_host(m, row, row->hosts[i]);
-		add_clients(m, row, row->hosts[i]);
-	}
-	for (size_t i = 0; i < row->options.alias_count; i++) {
-		add_host(m, row, row->options.aliases[i]);
-		add_clients(m, row, row->options.aliases[i]);
-	}
-	add_routes(m, row);
+	const struct ingress_row *row = host->fallback;
+	const char *route;
+
+	if (strncmp(host->name, "*.", 2) == 0)
+		add_entry(m, FILE_WILDCARDS, BYTES_STR(host->name + 2), host->name);
+	else if (strcmp(host->name, "*") != 0)
+		add_entry(m, FILE_HOSTS, BYTES_STR(host->name), host->name);
+	if (host->clients != NULL)
+		add_clients(m, host->clients, host->name);
+	if (row == NULL)
+		return;
+	route = get_pool(m, row, &row->fallback, row->options.protocol);
+	if (has_options(row))
+		route = arena_printf(m->a, "%s|%s", route, name_path(m, row, row->path_count));
+	add_entry(m, FILE_DEFAULTS, BYTES_STR(host->name), route);
 }
 
 /* ---- certificates ---- */
@@ -352,6 +371,7 @@ struct certificates {
 	const char *fallback; /* File. */
 	struct map files;     /* "KIND ns/name" -> struct ingress_file. */
 	struct map hosts;     /* Names with a certificate -> struct ingress_file. */
+	struct map rows;      /* The same names -> the struct ingress_row that has given it. */
 	struct buf list;
 };
 
@@ -382,21 +402,12 @@ static const char *wildcard_of(struct maker *m, const char *host)
 	return dot == NULL || host[0] == '*' ? NULL : arena_printf(m->a, "*%s", dot);
 }
 
-/* The host whose rules apply to this name is selected like that of a request. */
-static const struct ingress_row *find_clients(struct maker *m, const char *host)
-{
-	const char *wildcard = wildcard_of(m, host);
-
-	if (wildcard == NULL || map_get(&m->keys[FILE_HOSTS], BYTES_STR(host)) != NULL)
-		return map_get(&m->clients, BYTES_STR(host));
-	return map_get(&m->clients, BYTES_STR(wildcard));
-}
-
 /* A line of certificates.list: the file, how clients are verified, the host. */
 static void add_line(struct maker *m, struct certificates *c, const char *name, const char *host)
 {
-	const struct ingress_row *row = find_clients(m, host);
-	const char *key = row == NULL ? NULL : row->clients;
+	const struct ingress_host *served = ingress_hosts_find(&m->hosts, host);
+	const struct ingress_row *row = served == NULL ? NULL : served->clients;
+	const char *key = row == NULL || row->closed ? NULL : row->clients;
 	const struct ingress_file *file = get_file(m, c, "ca-", &c->secrets->authorities, key),
 				  *lists = get_file(m, c, "crl-", &c->secrets->revocations, key);
 
@@ -407,38 +418,63 @@ static void add_line(struct maker *m, struct certificates *c, const char *name, 
 	buf_printf(&c->list, " %s\n", host);
 }
 
-static void add_certificate(struct maker *m, struct certificates *c, const struct ingress_tls *tls)
+/* The Ingress that keeps a row from giving a certificate for this name; NULL = none. A guest of a
+ * host may give one only if no older Ingress has one for it. */
+static const struct ingress_row *find_rival(struct maker *m, struct certificates *c,
+					    const struct ingress_row *row, const char *name)
+{
+	const struct ingress_host *host = ingress_hosts_find(&m->hosts, name);
+	const struct ingress_row *older = map_get(&c->rows, BYTES_STR(name));
+	const char *wildcard = wildcard_of(m, name);
+
+	if (older != NULL || host == NULL || ingress_host_trusts(host, row->ns))
+		return older;
+	if (ingress_host_excludes(host, row->ns))
+		return host->owner;
+	older = wildcard == NULL ? NULL : map_get(&c->rows, BYTES_STR(wildcard));
+	return older != NULL && ingress_host_trusts(host, older->ns) ? older : NULL;
+}
+
+static void add_certificate(struct maker *m, struct certificates *c, const struct ingress_row *row,
+			    const struct ingress_tls *tls)
 {
 	struct ingress_file *file = get_file(m, c, "", &c->secrets->pems, tls->secret);
 
 	for (size_t i = 0; i < tls->host_count && file != NULL; i++) {
-		struct bytes host = BYTES_STR(tls->hosts[i]);
+		const char *name = tls->hosts[i];
+		const struct ingress_row *rival = find_rival(m, c, row, name);
+		const struct ingress_file *used = map_get(&c->hosts, BYTES_STR(name));
 
-		if (!is_host(tls->hosts[i]) || map_get(&c->hosts, host) != NULL)
+		if (rival != NULL && rival != row &&
+		    (used == NULL || !bytes_eq(used->content, file->content)))
+			ingress_problems_add(
+				m->problems, row, "RuleConflict",
+				"the certificate for %s is ignored: the older Ingress %s decides",
+				name, (const char *)rival->key.data);
+		if (rival != NULL || !ingress_host_is_valid(name))
 			continue;
-		map_set(&c->hosts, host, file);
-		if (strcmp(tls->hosts[i], "*") == 0)
+		map_set(&c->hosts, BYTES_STR(name), file);
+		map_set(&c->rows, BYTES_STR(name), (void *)row);
+		if (strcmp(name, "*") == 0)
 			c->fallback = file->name;
 		else
-			add_line(m, c, file->name, tls->hosts[i]);
+			add_line(m, c, file->name, name);
 	}
 }
 
 /* Hosts that verify clients have a line, whatever their certificate. */
 static void add_other_clients(struct maker *m, struct certificates *c)
 {
-	struct bytes key;
-	size_t pos = 0;
-	void *row;
+	for (size_t i = 0; i < m->hosts.count; i++) {
+		const char *host = m->hosts.items[i]->name, *wildcard;
+		const struct ingress_file *file;
 
-	while (map_next(&m->clients, &pos, &key, &row)) {
-		const char *host = arena_strndup(m->a, (const char *)key.data, key.len),
-			   *wildcard = wildcard_of(m, host);
-		const struct ingress_file *file =
-			wildcard == NULL ? NULL : map_get(&c->hosts, BYTES_STR(wildcard));
-
-		if (map_get(&c->hosts, key) == NULL)
-			add_line(m, c, file == NULL ? c->fallback : file->name, host);
+		if (m->hosts.items[i]->clients == NULL ||
+		    map_get(&c->hosts, BYTES_STR(host)) != NULL)
+			continue;
+		wildcard = wildcard_of(m, host);
+		file = wildcard == NULL ? NULL : map_get(&c->hosts, BYTES_STR(wildcard));
+		add_line(m, c, file == NULL ? c->fallback : file->name, host);
 	}
 }
 
@@ -463,8 +499,8 @@ static void write_certificates(struct maker *m, const struct ingress_row *const 
 	void *file;
 
 	for (size_t i = 0; i < count; i++)
-		for (size_t j = 0; j < rows[i]->tls_count; j++)
-			add_certificate(m, &c, &rows[i]->tls[j]);
+		for (size_t j = 0; j < rows[i]->tls_count && !rows[i]->closed; j++)
+			add_certificate(m, &c, rows[i], &rows[i]->tls[j]);
 	add_other_clients(m, &c);
 	ret->files = arena_alloc(m->a, (ret->file_count + 1 + c.files.count) * sizeof(*maps));
 	memcpy(ret->files, maps, ret->file_count * sizeof(*maps));
@@ -475,6 +511,7 @@ static void write_certificates(struct maker *m, const struct ingress_row *const 
 		ret->files[ret->file_count++] = *(struct ingress_file *)file;
 	map_deinit(&c.files);
 	map_deinit(&c.hosts);
+	map_deinit(&c.rows);
 	buf_deinit(&c.list);
 }
 
@@ -490,20 +527,6 @@ static int by_file_name(const void *x, const void *y)
 {
 	return strcmp(((const struct ingress_file *)x)->name,
 		      ((const struct ingress_file *)y)->name);
-}
-
-/* Finds the backend for requests that match no rule: the default backend of an Ingress without
- * rules, otherwise that of any Ingress. */
-static const char *find_fallback(struct maker *m, const struct ingress_row *const *rows,
-				 size_t count)
-{
-	for (int with_rules = 0; with_rules < 2; with_rules++)
-		for (size_t i = 0; i < count; i++)
-			if (rows[i]->has_default && !rows[i]->options.canary &&
-			    (rows[i]->host_count > 0) == with_rules)
-				return write_route(m, rows[i], &rows[i]->fallback,
-						   rows[i]->path_count, NULL);
-	return NULL;
 }
 
 static void collect_pools(struct maker *m, struct ingress_routes *ret)
@@ -527,73 +550,36 @@ static void add_prefixes(struct ingress_prefixes *to, const struct ingress_prefi
 		to->v6[i] |= from->v6[i];
 }
 
-struct line {
-	struct bytes text; /* With its end. */
-	size_t number, key_len;
-};
-
-/* As in ingress-nginx. */
-static int longest_first(const void *x, const void *y)
-{
-	const struct line *a = x, *b = y;
-
-	if (a->key_len != b->key_len)
-		return a->key_len > b->key_len ? -1 : 1;
-	return a->number < b->number ? -1 : 1;
-}
-
-static void sort_patterns(struct buf *map)
-{
-	struct bytes rest = buf_bytes(map);
-	size_t count = 0;
-	scoped_buf lines = { 0 }, sorted = { 0 };
-	struct line *list;
-
-	while (rest.len > 0) {
-		size_t len =
-			(size_t)((const uint8_t *)memchr(rest.data, '\n', rest.len) - rest.data) +
-			1;
-		const struct line line = {
-			.text = BYTES(rest.data, len),
-			.number = count++,
-			.key_len =
-				(size_t)((const uint8_t *)memchr(rest.data, ' ', len) - rest.data)
-		};
-
-		buf_add(&lines, &line, sizeof(line));
-		rest = BYTES(rest.data + len, rest.len - len);
-	}
-	if (count < 2)
-		return;
-	list = (struct line *)lines.data;
-	qsort(list, count, sizeof(*list), longest_first);
-	for (size_t i = 0; i < count; i++)
-		buf_add(&sorted, list[i].text.data, list[i].text.len);
-	memcpy(map->data, sorted.data, sorted.len);
-}
-
 void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 			 const struct services *services, const struct ingress_secrets *secrets,
-			 const struct map *headers, struct arena *a, struct ingress_routes *ret)
+			 const struct map *headers, struct ingress_problems *problems,
+			 struct ingress_routes *ret)
 {
-	struct maker m = { .a = a, .services = services, .secrets = secrets, .headers = headers };
+	struct arena *a = problems->a;
+	struct maker m = { .a = a,
+			   .services = services,
+			   .secrets = secrets,
+			   .headers = headers,
+			   .problems = problems };
 
 	*ret = (struct ingress_routes){ .files = arena_alloc(a, FILE_MAPS * sizeof(*ret->files)) };
-	/* Canaries first: they have no rules of their own, but take a part of the requests of others. */
-	for (size_t i = 0; i < count; i++)
-		if (rows[i]->options.canary)
-			add_routes(&m, rows[i]);
+	ingress_hosts_make(rows, count, problems, &m.hosts);
+	add_rules(&m);
+	for (size_t i = 0; i < m.hosts.count; i++) {
+		add_host(&m, m.hosts.items[i]);
+		ret->has_patterns |= m.hosts.items[i]->has_patterns;
+		ret->has_clients |= m.hosts.items[i]->clients != NULL;
+	}
+	ret->has_options = ret->has_clients;
 	for (size_t i = 0; i < count; i++) {
-		if (!rows[i]->options.canary)
-			add_ingress(&m, rows[i]);
+		if (rows[i]->closed)
+			continue;
+		add_options(&m, rows[i]);
 		ret->has_options |= has_options(rows[i]) || rows[i]->options.canary;
 		add_prefixes(&ret->prefixes, &rows[i]->options.prefixes);
 		ret->has_auth |= rows[i]->options.auth;
 	}
-	ret->fallback = find_fallback(&m, rows, count);
-	sort_patterns(&m.maps[FILE_PATTERNS]);
 	collect_pools(&m, ret);
-	ret->has_clients = m.clients.count > 0;
 	for (int i = 0; i < FILE_MAPS; i++)
 		add_file(ret, a, file_names[i], &m.maps[i]);
 	if (secrets != NULL)
@@ -601,9 +587,8 @@ void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 	for (int i = 0; i < FILE_MAPS; i++) {
 		buf_deinit(&m.maps[i]);
 		map_deinit(&m.keys[i]);
-		map_deinit(&m.canaries[i]);
 	}
 	map_deinit(&m.pools);
-	map_deinit(&m.clients);
+	ingress_hosts_deinit(&m.hosts);
 	qsort(ret->files, ret->file_count, sizeof(*ret->files), by_file_name);
 }

@@ -8,7 +8,7 @@
 #ifndef AGENT_INGRESS_ROUTES_H
 #define AGENT_INGRESS_ROUTES_H
 
-#include "agent/ingress/rows.h"
+#include "agent/ingress/problems.h"
 #include "agent/network/services.h"
 
 /* Name of the backend without servers, which answers 503. */
@@ -43,10 +43,10 @@ struct ingress_routes {
 	size_t file_count;
 	struct ingress_pool *pools; /* Sorted by name. */
 	size_t pool_count;
-	const char *fallback; /* Route for requests that match no rule; NULL = 404. */
-	bool has_options;     /* An Ingress has annotations with an effect. */
-	bool has_auth;        /* An Ingress needs authentication. */
-	bool has_clients;     /* A host requires client certificates. */
+	bool has_patterns; /* A path is a regular expression. */
+	bool has_options;  /* An Ingress has annotations with an effect. */
+	bool has_auth;     /* An Ingress needs authentication. */
+	bool has_clients;  /* A host requires client certificates. */
 	struct ingress_prefixes prefixes;
 };
 
@@ -54,10 +54,11 @@ struct ingress_routes {
  * headers: "ns/name" of a ConfigMap -> struct ingress_header_list (headers.h).
  * rows: from ingress_rows_served. Missing Services get no pool, so that the size is bounded by what
  * exists in the cluster. secrets: hosts without a certificate there use the default certificate,
- * which is not part of the result. NULL: no TLS. The result is allocated in the arena and refers to the arguments.
+ * which is not part of the result. NULL: no TLS. The result is allocated in the arena of the problems and refers to the arguments.
  */
 void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 			 const struct services *services, const struct ingress_secrets *secrets,
-			 const struct map *headers, struct arena *a, struct ingress_routes *ret);
+			 const struct map *headers, struct ingress_problems *problems,
+			 struct ingress_routes *ret);
 
 #endif

@@ -7,12 +7,13 @@
  */
 #include "agent/ingress/rows.h"
 
-#include "api/machinery/ingress_class.h"
-
-#define ROW_BYTES 512
+#define ROW_BYTES      512
+#define PATH_BYTES     128 /* Count as one path. */
+#define NAMES_PER_PATH 8   /* Hosts and options that count as one path. */
 
 struct ingress_class {
 	bool ours, seen;
+	char *namespaces; /* Owned; see ingress_namespaces_read. */
 	uint32_t name_len;
 	char name[];
 };
@@ -53,11 +54,16 @@ static void read_rule(struct ingress_row *row, const struct value *rule)
 	for (size_t i = 0; i < value_count(paths); i++) {
 		const struct value *v = value_at(paths, i);
 		struct bytes path = value_bytes(value_get(v, "path"));
+		bool exact = value_is(value_get(v, "pathType"), "Exact");
 
+		if (path.len == 0)
+			path = BYTES_STR("/");
 		row->paths[row->path_count++] = (struct ingress_path){
 			.host = name,
 			.path = BYTES(arena_dup(a, path.data, path.len), path.len),
-			.exact = value_is(value_get(v, "pathType"), "Exact"),
+			.exact = exact,
+			.pattern = ingress_options_pattern(&row->options, path, exact),
+			.invalid = ingress_options_check(a, &row->options, path, exact) != NULL,
 			.backend = read_backend(a, value_get(v, "backend")),
 		};
 	}
@@ -84,7 +90,8 @@ static struct ingress_row *read_row(const struct value *ingress)
 {
 	const struct value *spec = value_get(ingress, "spec"), *rules = value_get(spec, "rules"),
 			   *fallback = value_get(spec, "defaultBackend"),
-			   *tls = value_get(spec, "tls");
+			   *tls = value_get(spec, "tls"),
+			   *addresses = value_path(ingress, "status.loadBalancer.ingress");
 	struct bytes ingress_class = ingress_class_name(ingress);
 	struct ingress_row *row;
 	struct arena arena, *a;
@@ -101,6 +108,12 @@ static struct ingress_row *read_row(const struct value *ingress)
 	row->created = value_cstr(a, value_path(ingress, "metadata.creationTimestamp"));
 	row->ingress_class =
 		BYTES(arena_dup(a, ingress_class.data, ingress_class.len), ingress_class.len);
+	row->uid = value_cstr(a, value_path(ingress, "metadata.uid"));
+	row->first_address = value_count(addresses) == 0
+				     ? ""
+				     : value_cstr(a, value_get(value_at(addresses, 0), "ip"));
+	row->namespaces = ingress_namespaces_read(a, ingress);
+	ingress_options_read(a, ingress, &row->options);
 	row->has_default = fallback != NULL;
 	row->fallback = read_backend(a, fallback);
 	row->hosts = arena_alloc(a, value_count(rules) * sizeof(*row->hosts));
@@ -111,7 +124,6 @@ static struct ingress_row *read_row(const struct value *ingress)
 	row->tls = arena_alloc(a, row->tls_count * sizeof(*row->tls));
 	for (size_t i = 0; i < row->tls_count; i++)
 		read_tls(row, value_at(tls, i), &row->tls[i]);
-	ingress_options_read(a, ingress, &row->options);
 	if (row->options.clients.secret != NULL)
 		row->clients = arena_printf(a, "%s/%s", row->ns, row->options.clients.secret);
 	if (row->options.headers != NULL)
@@ -121,6 +133,11 @@ static struct ingress_row *read_row(const struct value *ingress)
 }
 
 /* ---- rows ---- */
+
+const char *ingress_row_namespaces(const struct ingress_row *row)
+{
+	return row->namespaces != NULL ? row->namespaces : row->class_namespaces;
+}
 
 void ingress_rows_remove(struct ingress_rows *r, struct bytes key)
 {
@@ -143,15 +160,25 @@ void ingress_rows_put(struct ingress_rows *r, const struct value *ingress)
 
 void ingress_rows_remove_class(struct ingress_rows *r, struct bytes name)
 {
-	free(map_remove(&r->classes, name));
+	struct ingress_class *c = map_remove(&r->classes, name);
+
+	if (c != NULL)
+		free(c->namespaces);
+	free(c);
 }
 
 void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_class)
 {
 	struct bytes name = value_bytes(value_path(ingress_class, "metadata.name"));
 	struct ingress_class *c = mem_alloc(sizeof(*c) + name.len);
+	const char *namespaces;
+	scoped_arena a = { 0 };
 
-	*c = (struct ingress_class){ .ours = ingress_class_is_ours(name, ingress_class),
+	arena_init(&a, 0);
+	namespaces = ingress_namespaces_read(&a, ingress_class);
+	*c = (struct ingress_class){ .namespaces =
+					     namespaces == NULL ? NULL : mem_strdup(namespaces),
+				     .ours = ingress_class_is_ours(name, ingress_class),
 				     .seen = true,
 				     .name_len = (uint32_t)name.len };
 	memcpy(c->name, name.data, name.len);
@@ -213,10 +240,11 @@ void ingress_rows_deinit(struct ingress_rows *r)
 
 /* ---- selection ---- */
 
-static bool is_served(const struct ingress_rows *r, const struct ingress_row *row)
+static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
 {
 	const struct ingress_class *ingress_class = map_get(&r->classes, row->ingress_class);
 
+	row->class_namespaces = ingress_class == NULL ? NULL : ingress_class->namespaces;
 	return ingress_class != NULL ? ingress_class->ours
 				     : ingress_class_is_ours(row->ingress_class, NULL);
 }
@@ -231,21 +259,101 @@ static int older_first(const void *x, const void *y)
 	return c != 0 ? c : bytes_cmp(a->key, b->key);
 }
 
-size_t ingress_rows_served(const struct ingress_rows *r, size_t paths_max, struct arena *a,
+/* In paths, by the size of what is written for it. */
+static size_t weigh_row(const struct ingress_row *row)
+{
+	const struct ingress_options *o = &row->options;
+	size_t names = row->host_count + o->alias_count + o->count, paths = 0,
+	       target = o->rewrite == NULL ? 0 : strlen(o->rewrite);
+
+	for (size_t i = 0; i < row->tls_count; i++)
+		names += row->tls[i].host_count;
+	for (size_t i = 0; i < row->path_count; i++)
+		paths += 1 + (row->paths[i].path.len + target) / PATH_BYTES;
+	return 1 + paths * (1 + o->alias_count) + names / NAMES_PER_PATH;
+}
+
+struct share {
+	size_t wanted, used;
+};
+
+/* The largest number of paths for each namespace with which all together have at most paths_max. */
+static size_t find_share(const struct map *shares, size_t paths_max)
+{
+	size_t low = 0, high = paths_max;
+
+	while (low < high) {
+		size_t middle = (low + high + 1) / 2, sum = 0, pos = 0;
+		struct bytes key;
+		void *p;
+
+		while (map_next(shares, &pos, &key, &p))
+			sum += min(((struct share *)p)->wanted, middle);
+		if (sum <= paths_max)
+			low = middle;
+		else
+			high = middle - 1;
+	}
+	return low;
+}
+
+/* Moves the rows that do not fit to the end. Returns the number of the others. */
+static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t paths_max,
+			   struct arena *a)
+{
+	const struct ingress_row **rest =
+		arena_zalloc(a, count * sizeof(const struct ingress_row *));
+	struct map shares = { 0 };
+	size_t share, kept = 0, n;
+
+	for (size_t i = 0; i < count; i++) {
+		struct share *s = map_get(&shares, BYTES_STR(list[i]->ns));
+
+		if (s == NULL) {
+			s = ARENA_NEW(a, struct share);
+			map_set(&shares, BYTES_STR(list[i]->ns), s);
+		}
+		s->wanted += weigh_row(list[i]);
+	}
+	share = find_share(&shares, paths_max);
+	/* Without an Ingress that has a guard, another one would serve its paths. */
+	for (int guarded = 1; guarded >= 0; guarded--) {
+		for (size_t i = 0; i < count; i++) {
+			struct share *s = map_get(&shares, BYTES_STR(list[i]->ns));
+
+			if (list[i]->options.guarded != guarded)
+				continue;
+			if (s->used + weigh_row(list[i]) <= share)
+				s->used += weigh_row(list[i]);
+			else
+				rest[i] = list[i];
+		}
+	}
+	for (size_t i = 0; i < count; i++)
+		if (rest[i] == NULL)
+			list[kept++] = list[i];
+	n = kept;
+	for (size_t i = 0; i < count; i++)
+		if (rest[i] != NULL)
+			list[n++] = rest[i];
+	map_deinit(&shares);
+	return kept;
+}
+
+size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct arena *a,
 			   const struct ingress_row ***ret, size_t *ret_left_out)
 {
 	const struct ingress_row **list = arena_alloc(a, r->rows.count * sizeof(*list));
-	size_t count = 0, kept = 0, paths = 0, pos = 0;
+	size_t count = 0, kept, pos = 0;
 	struct bytes key;
 	void *p;
 
 	while (map_next(&r->rows, &pos, &key, &p))
-		if (is_served(r, p))
+		if (apply_class(r, p))
 			list[count++] = p;
 	if (count > 0)
 		qsort(list, count, sizeof(*list), older_first);
-	while (kept < count && paths + list[kept]->path_count + 1 <= paths_max)
-		paths += list[kept++]->path_count + 1;
+	kept = keep_fitting(list, count, paths_max, a);
 	*ret = list;
 	*ret_left_out = count - kept;
 	return kept;

@@ -5,6 +5,7 @@
 #ifndef AGENT_INGRESS_ROWS_H
 #define AGENT_INGRESS_ROWS_H
 
+#include "api/machinery/ingress_class.h"
 #include "api/machinery/ingress_options.h"
 #include "api/machinery/value.h"
 #include "base/map.h"
@@ -19,6 +20,8 @@ struct ingress_path {
 	const char *host; /* "a.example", "*.b.example"; "*" = any. */
 	struct bytes path;
 	bool exact;
+	bool pattern; /* It is a regular expression. */
+	bool invalid; /* It is not served (ingress_options_check). */
 	struct ingress_backend backend;
 };
 
@@ -32,7 +35,10 @@ struct ingress_tls {
 struct ingress_row {
 	struct arena arena;
 	struct bytes key; /* "ns/name" */
-	const char *ns;
+	const char *ns, *uid;
+	const char *first_address; /* In its status; "" = none. */
+	/* Lists for ingress_namespaces_have; that of the class is set by ingress_rows_served. */
+	const char *namespaces, *class_namespaces;
 	const char *created;        /* As text, which sorts chronologically. */
 	struct bytes ingress_class; /* "": no class. */
 	bool has_default;
@@ -46,8 +52,11 @@ struct ingress_row {
 	const char *headers; /* Key of the ConfigMap with headers of responses; NULL = none. */
 	const char *clients; /* Key of the Secret with the CAs of clients; NULL = none. */
 	struct ingress_options options; /* From annotations. */
+	bool closed; /* Only its hosts and the literal parts of its paths are used, to answer 503. */
 	bool seen;
 };
+/* The other namespaces that may use the hosts which it owns; NULL: it does not say. */
+const char *ingress_row_namespaces(const struct ingress_row *row);
 
 /* Zeroed: empty. */
 struct ingress_rows {
@@ -68,9 +77,10 @@ void ingress_rows_mark_classes(struct ingress_rows *r);
 void ingress_rows_sweep_classes(struct ingress_rows *r);
 
 /* Returns the Ingresses of Tripod's classes, oldest first. The list is in the arena; the rows
- * are valid until they change. If there are more than `paths_max` paths, the newest Ingresses
- * are omitted and counted in *ret_left_out. */
-size_t ingress_rows_served(const struct ingress_rows *r, size_t paths_max, struct arena *a,
+ * are valid until they change. If there are more than `paths_max` paths, the namespaces with the most
+ * lose their newest Ingresses, those with a guard last. They follow the others in the list, and are
+ * counted in *ret_left_out. */
+size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct arena *a,
 			   const struct ingress_row ***ret, size_t *ret_left_out);
 
 #endif

@@ -12,11 +12,19 @@
 #define INGRESS_CLASS "tripod"
 /* Label of nodes that serve Ingress, set by their agents. */
 #define INGRESS_NODE_LABEL "tripod.io/ingress"
+/* Annotation of the oldest Ingress of a host, or of its class: the other namespaces that may use the host. */
+#define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
 
 /* The class in the spec of an Ingress, or in the deprecated annotation; borrowed. Empty: no class,
  * so no controller serves it. */
 struct bytes ingress_class_name(const struct value *ingress);
 /* `ingress_class`: the IngressClass of that name, or NULL. */
 bool ingress_class_is_ours(struct bytes name, const struct value *ingress_class);
+
+#define INGRESS_NAMESPACES_BYTES 4096
+/* That annotation of an object as ",a,b,", in the arena; NULL = absent. A longer one names none. */
+const char *ingress_namespaces_read(struct arena *a, const struct value *object);
+/* Whether such a list has the namespace, or "*". Accepts NULL. */
+bool ingress_namespaces_have(const char *list, const char *ns);
 
 #endif

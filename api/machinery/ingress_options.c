@@ -4,12 +4,14 @@
  * that reads its value. What is refused or unknown becomes a problem, which the user sees as an
  * event.
  */
+#include "api/machinery/ingress_class.h"
 #include "api/machinery/ingress_options_impl.h"
 #include "api/machinery/text_format.h"
 #include "base/limits.h"
 
 #define VALUE_BYTES_MAX 4096
 #define ITEMS_MAX       1000
+#define PROBLEMS_MAX    20
 #define BLANKS          " \t\r\n"
 
 static const char not_boolean[] = "must be \"true\" or \"false\"";
@@ -160,22 +162,46 @@ static const char *read_path(struct ingress_reader *r, const char *text, const c
 	return NULL;
 }
 
+/* As in nginx, a URL as the target is a redirect. */
 static const char *read_rewrite(struct ingress_reader *r, const char *text, const char *argument)
 {
-	if (text[0] != '/' || !ingress_option_printable(text, false) || strchr(text, '\\') != NULL)
-		return "must be a path";
+	bool url = strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
+
+	if ((text[0] != '/' && text[0] != '$' && !url) || !ingress_option_printable(text, false))
+		return "must be a path or a URL";
 	for (const char *c = strchr(text, '$'); c != NULL; c = strchr(c + 1, '$'))
 		if (c[1] < '1' || c[1] > '9')
 			return "may refer to groups of the path, $1 to $9, but to no variables";
 	r->o->rewrite = text;
-	r->o->regex = true;
+	ingress_option_add(r, "rewrite", url ? "redirect" : "path");
 	return NULL;
 }
 
 static const char *read_regex(struct ingress_reader *r, const char *text, const char *argument)
 {
-	r->o->regex |= is_true(text);
-	return check_boolean(text);
+	return ingress_option_boolean(text, &r->o->regex);
+}
+
+bool ingress_options_rewrite(const struct ingress_options *o, struct bytes path)
+{
+	return o->rewrite != NULL &&
+	       !bytes_eq_str(path.len == 0 ? BYTES_STR("/") : path, o->rewrite);
+}
+
+bool ingress_options_pattern(const struct ingress_options *o, struct bytes path, bool exact)
+{
+	return !exact && (o->regex || ingress_options_rewrite(o, path));
+}
+
+const char *ingress_options_check(struct arena *a, const struct ingress_options *o,
+				  struct bytes path, bool exact)
+{
+	if (ingress_options_pattern(o, path, exact))
+		return ingress_path_check(a, path);
+	return path.len > (size_t)LIMIT_INGRESS_PATH_BYTES
+		       ? arena_printf(a, "it has more than %lld bytes",
+				      (long long)LIMIT_INGRESS_PATH_BYTES)
+		       : NULL;
 }
 
 const char *ingress_headers_config_map(struct arena *a, const struct value *ingress)
@@ -285,6 +311,7 @@ static const char *read_ranges(struct ingress_reader *r, const char *text, const
 {
 	const char *why;
 
+	r->o->guarded = true;
 	ingress_option_add(r, argument, "1");
 	why = ingress_option_list(r, text, read_range, argument);
 	if (text[0] == '\0' && strcmp(argument, "allow") == 0)
@@ -373,19 +400,29 @@ static const char *read_cookie_name(struct ingress_reader *r, const char *text,
 
 static const char *add_alias(struct ingress_reader *r, const char *text, const char *argument)
 {
-	struct ingress_options *o = r->o;
-	const char **more = arena_alloc(r->a, (o->alias_count + 1) * sizeof(*more));
+	char *name = arena_strdup(r->a, text);
 
-	if (o->alias_count > 0)
-		memcpy(more, o->aliases, o->alias_count * sizeof(*more));
-	more[o->alias_count++] = text;
-	o->aliases = more;
+	for (char *c = name; *c != '\0'; c++)
+		*c |= *c >= 'A' && *c <= 'Z' ? 0x20 : 0;
+	if (!format_ok(FORMAT_DNS1123_SUBDOMAIN,
+		       BYTES_STR(strncmp(name, "*.", 2) == 0 ? name + 2 : name)))
+		r->invalid_alias = text;
+	else
+		r->o->aliases[r->o->alias_count++] = name;
 	return NULL;
 }
 
 static const char *read_aliases(struct ingress_reader *r, const char *text, const char *argument)
 {
-	return ingress_option_list(r, text, add_alias, "");
+	const char *why;
+
+	r->o->aliases = arena_alloc(r->a, min(strlen(text) / 2 + 1, (size_t)ITEMS_MAX) *
+						  sizeof(*r->o->aliases));
+	why = ingress_option_list(r, text, add_alias, "");
+	return r->invalid_alias == NULL
+		       ? why
+		       : arena_printf(r->a, "%.200s is ignored: it is no name of a host",
+				      r->invalid_alias);
 }
 
 /* ---- canaries ---- */
@@ -536,15 +573,10 @@ static void add_problem(struct ingress_reader *r, const char *name, const char *
 {
 	struct ingress_options *o = r->o;
 
-	if (o->problem_count == o->problem_cap) {
-		size_t cap = 2 * o->problem_cap + 4;
-		const char **more = arena_alloc(r->a, cap * sizeof(*more));
-
-		if (o->problem_count > 0)
-			memcpy(more, o->problems, o->problem_count * sizeof(*more));
-		o->problems = more;
-		o->problem_cap = cap;
-	}
+	if (o->problem_count == PROBLEMS_MAX)
+		return;
+	if (o->problems == NULL)
+		o->problems = arena_alloc(r->a, PROBLEMS_MAX * sizeof(*o->problems));
 	o->problems[o->problem_count++] = arena_printf(r->a, "%s: %s", name, why);
 }
 
@@ -560,24 +592,28 @@ static void check_paths(struct ingress_reader *r)
 {
 	const struct value *rules = value_path(r->ingress, "spec.rules");
 
-	for (size_t i = 0; i < value_count(rules) && r->o->regex; i++) {
+	for (size_t i = 0; i < value_count(rules); i++) {
 		const struct value *paths = value_path(value_at(rules, i), "http.paths");
 
-		for (size_t j = 0; j < value_count(paths); j++) {
+		for (size_t j = 0; j < value_count(paths) && r->o->problem_count < PROBLEMS_MAX;
+		     j++) {
 			const struct value *path = value_at(paths, j);
-			struct bytes text = value_bytes(value_get(path, "path")), literal;
-			unsigned group;
-			const char *why;
+			struct bytes text = value_bytes(value_get(path, "path"));
+			const char *why = ingress_options_check(
+				r->a, r->o, text, value_is(value_get(path, "pathType"), "Exact"));
+			size_t len = min(text.len, (size_t)200);
 
-			if (value_is(value_get(path, "pathType"), "Exact") ||
-			    ingress_path_split(text, &literal, &group))
-				continue;
-			why = ingress_path_check(text);
+			while (len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80)
+				len--;
 			if (why != NULL)
-				add_problem(r, INGRESS_ANNOTATIONS "use-regex",
-					    arena_printf(r->a, "the path %.*s is ignored: %s",
-							 (int)min(text.len, (size_t)200),
-							 (const char *)text.data, why));
+				add_problem(
+					r,
+					arena_printf(r->a, "spec.rules[%zu].http.paths[%zu]", i, j),
+					arena_printf(r->a, "the path %.*s is ignored: %s%s",
+						     (int)len, (const char *)text.data, why,
+						     r->o->guarded ? "; requests that begin like "
+								     "it are refused"
+								   : ""));
 		}
 	}
 }
@@ -609,6 +645,10 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 
 		if (bytes_eq_str(key, INGRESS_PROXY_PROTOCOL))
 			read_proxy_protocol(&r, read_text(a, &m->value));
+		if (bytes_eq_str(key, INGRESS_HOST_NAMESPACES) &&
+		    value_bytes(&m->value).len > INGRESS_NAMESPACES_BYTES)
+			add_problem(&r, INGRESS_HOST_NAMESPACES,
+				    "is too long, and names no namespace");
 		if (key.len > prefix && memcmp(key.data, INGRESS_ANNOTATIONS, prefix) == 0)
 			read_annotation(
 				&r,

@@ -51,7 +51,8 @@ struct ingress_options {
 	enum ingress_protocol protocol;
 	bool sticky;         /* A cookie keeps a client at its pod. */
 	const char *rewrite; /* rewrite-target; NULL = none. */
-	bool regex;          /* Paths of the type ImplementationSpecific are regular expressions. */
+	bool regex;          /* use-regex */
+	bool guarded;        /* Not every client is served. */
 	bool canary;
 	/* The canary's conditions on request headers: regular expressions for a line of the headers,
 	 * with "always" or "never" as value. */
@@ -67,11 +68,18 @@ struct ingress_options {
 	const char *
 		headers; /* A ConfigMap of the same namespace with headers of responses; NULL = none. */
 	struct ingress_prefixes prefixes;
-	const char **problems; /* One text for each annotation without effect. */
-	size_t problem_count, problem_cap;
+	const char **problems; /* Texts for the first annotations and paths without effect. */
+	size_t problem_count;
 };
 void ingress_options_read(struct arena *a, const struct value *ingress,
 			  struct ingress_options *ret);
+/* Whether rewrite-target applies to the path. */
+bool ingress_options_rewrite(const struct ingress_options *o, struct bytes path);
+/* Whether the path is a regular expression. */
+bool ingress_options_pattern(const struct ingress_options *o, struct bytes path, bool exact);
+/* Returns why the path is not served, in the arena or constant; NULL: it is. */
+const char *ingress_options_check(struct arena *a, const struct ingress_options *o,
+				  struct bytes path, bool exact);
 /* The Secret with the users for basic authentication, in the Ingress' namespace; NULL = none. */
 const char *ingress_auth_secret(struct arena *a, const struct value *ingress);
 /* Whether the text is not empty, not too long and visible ASCII, so that it cannot end its line or

@@ -12,6 +12,7 @@
 
 const char *ingress_option_close(struct ingress_reader *r, const char *why)
 {
+	r->o->guarded = true;
 	ingress_option_add(r, "closed", "1");
 	return arena_printf(r->a, "%s; all requests are refused", why);
 }
@@ -19,6 +20,7 @@ const char *ingress_option_close(struct ingress_reader *r, const char *why)
 static void add_auth(struct ingress_reader *r)
 {
 	r->o->auth = true;
+	r->o->guarded = true;
 	ingress_option_add(r, "auth", "1");
 }
 

@@ -48,8 +48,8 @@ const char *ingress_option_clients(struct ingress_reader *r, const char *text, c
 	if (page[0] != '\0' && !ingress_option_printable(page, false))
 		return ingress_option_close(r, "auth-tls-error-page must be a URL");
 	if (name[0] != '\0' &&
-	    (strncmp(name, "CN=", 3) != 0 || ingress_path_check(BYTES_STR(name)) != NULL))
-		return ingress_option_close(r, "auth-tls-match-cn must be \"CN=\" and a simple "
+	    (strncmp(name, "CN=", 3) != 0 || ingress_path_check(r->a, BYTES_STR(name)) != NULL))
+		return ingress_option_close(r, "auth-tls-match-cn must be \"CN=\" and a "
 					       "regular expression");
 	*c = (struct ingress_clients){ .secret = ingress_option_secret(r, "auth-tls-secret"),
 				       .optional = strcmp(verify, "optional") == 0,

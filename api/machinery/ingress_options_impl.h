@@ -9,6 +9,7 @@ struct ingress_reader {
 	struct arena *a;
 	const struct value *ingress;
 	struct ingress_options *o;
+	const char *invalid_alias; /* The last one; NULL = none. */
 };
 
 struct ingress_annotation {

@@ -2,174 +2,169 @@
 /*
  * Step: paths of Ingresses that are regular expressions.
  *
- * The proxy matches them with PCRE, by backtracking. Accepted are therefore only expressions whose
- * time is bounded by a small power of the path's length: a group is not repeated, and few characters
- * are repeated without a limit.
+ * HAProxy refuses its whole configuration for one expression that PCRE2 does not compile, so PCRE2
+ * itself has the last word here. The check before it refuses what could reach beyond the group in which
+ * the expression is written, or lift the proxy's limit of steps: verbs, options, quoting, references.
  */
 #include "api/machinery/ingress_path.h"
 
-#define REPEATS_MAX    3 /* "*", "+", "{2,}" */
-#define COUNT_MAX      100
-#define DEPTH_MAX      8
+#include "api/machinery/regexp_native.h"
+#include "base/encoding.h"
+
 #define PATH_BYTES_MAX 1024
+#define CHOICES_MAX    6 /* "?" and "|" in an expression that takes few steps. */
+
+static const char special[] = "\\^$.|?*+()[]{}";
+
+static bool is_one_of(uint8_t c, const char *list)
+{
+	return c != 0 && strchr(list, c) != NULL;
+}
+
+static bool is_visible(uint8_t c)
+{
+	return c > 0x20 && c < 0x7f;
+}
 
 void ingress_regex_quote(struct buf *out, struct bytes text)
 {
 	for (size_t i = 0; i < text.len; i++) {
-		if (strchr("\\^$.|?*+()[]{}", text.data[i]) != NULL)
-			buf_add_byte(out, '\\');
-		buf_add_byte(out, text.data[i]);
+		uint8_t c = text.data[i];
+
+		if (is_visible(c))
+			buf_printf(out, "%s%c", is_one_of(c, special) ? "\\" : "", c);
+		else
+			buf_printf(out, "\\x%02X", c);
 	}
 }
 
-bool ingress_path_split(struct bytes path, struct bytes *ret_literal, unsigned *ret_group)
+void ingress_path_write(struct buf *out, struct bytes path, bool any_case)
 {
-	static const struct {
-		const char *end;
-		unsigned group;
-	} forms[] = { { "(/|$)(.*)", 2 }, { "/?(.*)", 1 }, { "/(.*)", 1 },
-		      { "(.*)", 1 },      { "/.*", 0 },    { ".*", 0 } };
+	buf_add_str(out, any_case ? "(?i:" : "(?:");
+	for (size_t i = 0; i < path.len; i++) {
+		bool escaped = path.data[i] == '\\' && i + 1 < path.len;
+		uint8_t c = path.data[i += escaped];
 
-	*ret_group = 0;
-	*ret_literal = path;
-	for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
-		size_t len = strlen(forms[i].end);
-
-		if (path.len < len || memcmp(path.data + path.len - len, forms[i].end, len) != 0)
-			continue;
-		ret_literal->len -= len;
-		*ret_group = forms[i].group;
-		break;
+		if (!is_visible(c))
+			buf_printf(out, "\\x%02X", c);
+		else if (c == '%' && i + 2 < path.len && hex_digit_value(path.data[i + 1]) >= 0 &&
+			 hex_digit_value(path.data[i + 2]) >= 0)
+			buf_add_str(out, "\\x");
+		else
+			buf_printf(out, "%s%c", escaped ? "\\" : "", c);
 	}
-	for (size_t i = 0; i < ret_literal->len; i++)
-		if (strchr("\\^$|?*+()[]{}", ret_literal->data[i]) != NULL)
-			return false;
-	return true;
+	buf_add_byte(out, ')');
 }
 
-/* ---- the check ---- */
+/* ---- syntax ---- */
 
-struct pattern {
-	const char *at; /* The rest; ends with a NUL. */
-	unsigned repeats, depth;
+struct scan {
+	const char *why;
+	bool alternatives; /* There is a "|" outside of all groups. */
 };
 
-/* Moves behind "[a-z]". */
-static bool skip_class(struct pattern *p)
+static bool is_known_group(struct bytes rest)
 {
-	const char *c = p->at + 1;
+	static const char *const known[] = { "?:", "?=",  "?!",  "?<=",  "?<!",
+					     "?>", "?i)", "?i:", "?-i)", "?-i:" };
 
-	c += *c == '^';
-	if (*c == ']')
-		return false;
-	for (; *c != ']'; c++) {
-		if (*c == '\0' || *c == '[')
-			return false;
-		if (*c == '\\' && *++c == '\0')
-			return false;
-	}
-	p->at = c + 1;
-	return true;
+	for (size_t i = 0; i < ARRAY_SIZE(known); i++)
+		if (bytes_has_prefix(rest, BYTES_STR(known[i])))
+			return true;
+	return rest.len == 0 || !is_one_of(rest.data[0], "?*");
 }
 
-/* Moves behind "{2}", "{2,}" or "{2,4}". */
-static const char *skip_count(struct pattern *p)
+static bool is_known_escape(uint8_t c)
 {
-	long low = 0, high = 0;
-	const char *c = p->at + 1;
-	bool open = false;
-
-	if (*c < '0' || *c > '9')
-		return "{ must be followed by a number";
-	for (; *c >= '0' && *c <= '9'; c++)
-		low = min(low * 10 + (*c - '0'), COUNT_MAX + 1L);
-	high = low;
-	if (*c == ',') {
-		open = *++c == '}';
-		for (high = 0; *c >= '0' && *c <= '9'; c++)
-			high = min(high * 10 + (*c - '0'), COUNT_MAX + 1L);
-	}
-	if (*c != '}')
-		return "a { is not closed";
-	if (max(low, high) > COUNT_MAX || (!open && low > high))
-		return "a number of repetitions is invalid";
-	p->repeats += open || high > 1;
-	p->at = c + 1;
-	return NULL;
+	return is_one_of(c, "bBdDsSwWxzZ") ||
+	       !((c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z'));
 }
 
-/* Moves behind what repeats the part before. */
-static const char *skip_repeat(struct pattern *p, bool group)
+static struct scan scan_path(struct bytes path)
 {
-	bool repeats = *p->at == '*' || *p->at == '+' || *p->at == '{';
+	struct scan s = { 0 };
+	size_t depth = 0;
+	bool in_class = false;
 
-	if (!repeats && *p->at != '?')
-		return NULL;
-	if (repeats && group)
-		return "a group must not be repeated";
-	if (*p->at == '{') {
-		const char *why = skip_count(p);
+	for (size_t i = 0; i < path.len && s.why == NULL; i++) {
+		struct bytes rest = BYTES(path.data + i + 1, path.len - i - 1);
+		uint8_t c = path.data[i];
 
-		if (why != NULL)
-			return why;
-	} else {
-		p->repeats += repeats;
-		p->at++;
+		if (c == '\\') {
+			if (++i == path.len || !is_known_escape(path.data[i]))
+				s.why = "an escape is not supported";
+		} else if (in_class) {
+			in_class = c != ']';
+			s.why = c == '[' ? "a [ in a class needs a backslash" : NULL;
+		} else if (c == '[') {
+			in_class = true;
+			if (bytes_has_prefix(rest, BYTES_STR("]")) ||
+			    bytes_has_prefix(rest, BYTES_STR("^]")))
+				s.why = "a ] in a class needs a backslash";
+		} else if (c == '(') {
+			depth++;
+			s.why = is_known_group(rest) ? NULL : "this kind of group is not supported";
+		} else if (c == ')') {
+			s.why = depth-- == 0 ? "a ) has no (" : NULL;
+		} else if (c == '|') {
+			s.alternatives |= depth == 0;
+		}
 	}
-	p->at += *p->at == '?'; /* As few as possible. */
-	if (*p->at != '\0' && strchr("*+?{", *p->at) != NULL)
-		return "a repetition must not be repeated";
-	return p->repeats > REPEATS_MAX ? "it has too many repetitions" : NULL;
+	return s;
 }
 
-/* Moves behind one character, class, anchor or bracket; *ret_group: it was the end of a group. */
-static const char *skip_part(struct pattern *p, bool *ret_group)
+const char *ingress_path_check(struct arena *a, struct bytes path)
 {
-	char c = *p->at;
+	scoped_buf text = { 0 };
+	const char *why =
+		path.len > PATH_BYTES_MAX ? "it has more than 1024 bytes" : scan_path(path).why;
 
-	*ret_group = c == ')';
-	if (c == '[')
-		return skip_class(p) ? NULL : "a class [...] is invalid";
-	p->at++;
-	if (c == '(') {
-		if (p->at[0] == '?' && p->at[1] != ':')
-			return "(? is not supported";
-		p->at += p->at[0] == '?' ? 2 : 0;
-		if (++p->depth > DEPTH_MAX)
-			return "it has too many nested groups";
-	} else if (c == ')') {
-		if (p->depth-- == 0)
-			return "a ) has no (";
-	} else if (c == '\\') {
-		if (*p->at == '\0' || (strchr("dDwWsS", *p->at) == NULL &&
-				       ((*p->at >= '0' && *p->at <= '9') ||
-					((*p->at | 0x20) >= 'a' && (*p->at | 0x20) <= 'z'))))
-			return "an escape is not supported";
-		p->at++;
-	} else if (strchr("*+?{", c) != NULL) {
-		return "a repetition has nothing before it";
-	}
-	return NULL;
+	if (why != NULL)
+		return why;
+	ingress_path_write(&text, path, true);
+	return regexp_native_check(a, buf_bytes(&text));
 }
 
-const char *ingress_path_check(struct bytes path)
+/* ---- what an expression matches ---- */
+
+struct bytes ingress_path_literal(struct bytes path)
 {
-	scoped_free char *text = mem_text(path);
-	struct pattern p = { .at = text };
+	size_t len = 0;
 
-	if (path.len > PATH_BYTES_MAX || strlen(text) != path.len)
-		return "it is too long";
-	for (const char *c = text; *c != '\0'; c++)
-		if (*c <= 0x20 || *c >= 0x7f)
-			return "it has blanks or characters that are not ASCII";
-	while (*p.at != '\0') {
-		bool opens = *p.at == '(' || *p.at == '|', group;
-		const char *why = skip_part(&p, &group);
+	if (scan_path(path).alternatives)
+		return BYTES(path.data, 0);
+	while (len < path.len && !is_one_of(path.data[len], special) && path.data[len] != '%')
+		len++;
+	if (len > 0 && len < path.len && is_one_of(path.data[len], "?*{"))
+		len--;
+	return BYTES(path.data, len);
+}
 
-		if (why == NULL && !opens)
-			why = skip_repeat(&p, group);
-		if (why != NULL)
-			return why;
+bool ingress_path_is_catch_all(struct bytes path)
+{
+	size_t i = 0;
+
+	while (i < path.len && is_one_of(path.data[i], "/()?:|$"))
+		i++;
+	if (i + 1 >= path.len || path.data[i] != '.' || !is_one_of(path.data[i + 1], "*+"))
+		return bytes_eq_str(path, "/") || bytes_eq_str(path, "/*");
+	return bytes_trim(BYTES(path.data + i + 2, path.len - i - 2), ")?$").len == 0;
+}
+
+bool ingress_path_backtracks(struct bytes path)
+{
+	size_t choices = 0;
+
+	/* Nothing follows the last repetition that could fail. */
+	while (path.len > 0 && path.data[path.len - 1] == ')')
+		path.len--;
+	if (path.len > 1 && path.data[path.len - 2] == '.' &&
+	    is_one_of(path.data[path.len - 1], "*+"))
+		path.len -= 2;
+	for (size_t i = 0; i < path.len; i++) {
+		if (is_one_of(path.data[i], "*+{"))
+			return true;
+		choices += is_one_of(path.data[i], "?|");
 	}
-	return p.depth > 0 ? "a ( is not closed" : NULL;
+	return choices > CHOICES_MAX;
 }

@@ -5,16 +5,22 @@
 
 #include "base/mem.h"
 
-/*
- * Splits a path that needs no regular expression: a literal one, or one with a group for the rest at
- * its end: "/a/(.*)", "/a(/|$)(.*)", "/a/?(.*)". *ret_literal is the text before, *ret_group the
- * number of the group that contains the rest, 0 = none. Returns false for others.
- */
-bool ingress_path_split(struct bytes path, struct bytes *ret_literal, unsigned *ret_group);
-/* Returns why the proxy does not match this regular expression; NULL: it does. An accepted one is
- * visible ASCII. */
-const char *ingress_path_check(struct bytes path);
-/* Appends text as a regular expression that matches only it. */
+/* Returns why the proxy does not match this regular expression, in the arena or constant; NULL: it
+ * does. */
+const char *ingress_path_check(struct arena *a, struct bytes path);
+/* Appends an accepted expression as a group without a number, in visible ASCII. "%20" stands for its
+ * byte, since requests are decoded before they are matched. */
+void ingress_path_write(struct buf *out, struct bytes path, bool any_case);
+/* Appends text as a regular expression that matches only it, in visible ASCII. */
 void ingress_regex_quote(struct buf *out, struct bytes text);
+
+/* The following ones accept invalid expressions too. */
+
+/* What every match begins with: "/api/v" of "/api/v[0-9]". A part of `path`. */
+struct bytes ingress_path_literal(struct bytes path);
+/* Whether it is meant for all requests: "/", "/(.*)", "/()(.*)", "/?(.+)". */
+bool ingress_path_is_catch_all(struct bytes path);
+/* Whether the steps of a match may grow with the length of the request's path. */
+bool ingress_path_backtracks(struct bytes path);
 
 #endif

@@ -127,6 +127,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/quantity.h \
 	api/machinery/regexp.c \
 	api/machinery/regexp.h \
+	api/machinery/regexp_native.c \
+	api/machinery/regexp_native.h \
 	api/machinery/regexp_states.c \
 	api/machinery/regexp_states.h \
 	api/machinery/schema.c \

@@ -13,6 +13,7 @@ struct fixture {
 	struct map headers;
 	struct ingress_routes routes;
 	size_t left_out;
+	const char *problems; /* One in each line. */
 };
 
 static void setup(struct fixture *f)
@@ -65,9 +66,16 @@ static size_t make(struct fixture *f)
 {
 	const struct ingress_row **rows;
 	size_t n = ingress_rows_served(&f->rows, 1000, &f->world.arena, &rows, &f->left_out);
+	struct ingress_problems problems = { .a = &f->world.arena };
 
-	ingress_routes_make(rows, n, &f->world.services, &f->secrets, &f->headers, &f->world.arena,
+	ingress_routes_make(rows, n, &f->world.services, &f->secrets, &f->headers, &problems,
 			    &f->routes);
+	f->problems = "";
+	for (size_t i = 0; i < problems.count; i++)
+		f->problems = arena_printf(problems.a, "%s%s: %s\n", f->problems,
+					   (const char *)problems.items[i].row->key.data,
+					   problems.items[i].message);
+	ingress_problems_deinit(&problems);
 	return n;
 }
 
@@ -83,6 +91,7 @@ static const char *file(struct fixture *f, const char *name)
 	return "none";
 }
 
+#define STEPS                "(*LIMIT_MATCH=2000)"
 #define OURS                 "'ingressClassName':'tripod',"
 #define TO(service)          "'backend':{'service':{'name':'" service "','port':{'number':80}}}"
 #define PATH(type, path, to) "{'pathType':'" type "','path':'" path "'," TO(to) "}"
@@ -120,7 +129,7 @@ static const struct {
 	  "prefix.map", "a.example/x/ n:s:80\n" },
 	{ "a host's default backend",
 	  OURS DEFAULT("d") ",'rules':[" RULE("a.example", PATH("Prefix", "/x", "s")) "]",
-	  "defaults.map", "a.example n:d:http\n" },
+	  "defaults.map", "a.example n:d:http\n* n:d:http\n" },
 	{ "what is no Service is answered by nobody",
 	  RULES(RULE("a.example", "{'pathType':'Exact','path':'/','backend':{'resource':{'kind':"
 				  "'Bucket','name':'b'}}}")),
@@ -195,15 +204,22 @@ TEST(ingress_routes, regular_expressions_and_their_groups)
 	struct fixture f;
 
 	setup(&f);
-	put_rewrite(&f, "/$2/x?v=$1", "/v([0-9])/(a|b) /longest-of-all/(a|b)/(c) /plain /(a*)*");
+	put_rewrite(&f, "/$2/x?v=$1", "/v([0-9])/(a|b) /longest-of-all/(a|b)/(c) /plain /[a-Z]");
 	make(&f);
 	CHECK_STR(file(&f, "patterns.map"),
-		  "^a\\.example(?i:/longest-of-all/(a|b)/(c)) n:s:80|n/i|1\n"
-		  "^a\\.example(?i:/v([0-9])/(a|b)) n:s:80|n/i|0\n");
-	CHECK_STR(file(&f, "prefix.map"), "a.example/plain/ n:s:80|n/i|2\n");
-	CHECK_STR(file(&f, "rewrites.map"), "^n/i\\|0:(?i:/v([0-9])/(a|b)) /\\2/x?v=\\1\n"
-					    "^n/i\\|1:(?i:/longest-of-all/(a|b)/(c)) /\\2/x?v=\\1\n"
-					    "^n/i\\|2:/plain(?:/|$)(.*)$ //x?v=\n");
+		  STEPS "^a\\.example\\|(?i:/longest-of-all/(a|b)/(c)) n:s:80|n/i|1@0\n" STEPS
+			"^a\\.example\\|(?i:/v([0-9])/(a|b)) n:s:80|n/i|0@1\n" STEPS
+			"^a\\.example\\|(?i:/plain) n:s:80|n/i|2@2\n");
+	CHECK_STR(file(&f, "prefix.map"), "");
+	CHECK_STR(file(&f, "rewrites.map"),
+		  "^n/i\\|1:(?i:/longest-of-all/(a|b)/(c)) /\\2/x\\x00?v\\x00=\\1\n"
+		  "^n/i\\|0:(?i:/v([0-9])/(a|b)) /\\2/x\\x00?v\\x00=\\1\n"
+		  "^n/i\\|2:(?i:/plain) /\\2/x\\x00?v\\x00=\\1\n");
+	/* A path that is its own target is neither an expression nor rewritten. */
+	put_rewrite(&f, "/", "/");
+	make(&f);
+	CHECK_STR(file(&f, "prefix.map"), "a.example/ n:s:80|n/i|0\n");
+	CHECK_STR(file(&f, "rewrites.map"), "");
 	teardown(&f);
 }
 
@@ -224,6 +240,26 @@ TEST(ingress_routes, long_paths_are_omitted)
 	make(&f);
 	CHECK(strncmp(file(&f, "prefix.map"), "b.example/%20", 13) == 0);
 	CHECK(strlen(file(&f, "prefix.map")) < 16384 - 1);
+	teardown(&f);
+}
+
+TEST(ingress_routes, the_longest_rewrite_fits_into_a_line)
+{
+	struct fixture f;
+	scoped_buf path = { 0 }, target = { 0 };
+
+	setup(&f);
+	for (int i = 0; i < 511; i++)
+		buf_add_str(&path, "\xc3\xa9");
+	for (int i = 0; i < 4094; i++)
+		buf_add_byte(&target, '&');
+	put_rewrite(
+		&f,
+		arena_printf(&f.world.arena, "/?%.*s", (int)target.len, (const char *)target.data),
+		arena_printf(&f.world.arena, "/%.*s", (int)path.len, (const char *)path.data));
+	make(&f);
+	CHECK(strlen(file(&f, "rewrites.map")) > 20000);
+	CHECK(strlen(file(&f, "rewrites.map")) < (size_t)LIMIT_INGRESS_HEADER_BYTES);
 	teardown(&f);
 }
 
@@ -271,12 +307,13 @@ TEST(ingress_routes, the_oldest_ingress_has_priority)
 	put(&f, "b", 2025, RULES(RULE("a.example", PATH("Prefix", "/", "old"))) "," DEFAULT("old"));
 	make(&f);
 	CHECK_STR(file(&f, "prefix.map"), "a.example/ n:old:80\n");
-	CHECK_STR(file(&f, "defaults.map"), "a.example n:old:http\n");
-	CHECK_STR(f.routes.fallback, "n:old:http");
+	CHECK_STR(file(&f, "defaults.map"), "a.example n:old:http\n* n:old:http\n");
+	CHECK_STR(f.problems,
+		  "n/a: the path / of a.example is ignored: the older Ingress n/b has it too\n");
 	/* An Ingress with only a default backend has priority. */
 	put(&f, "c", 2027, OURS DEFAULT("all"));
 	make(&f);
-	CHECK_STR(f.routes.fallback, "n:all:http");
+	CHECK_STR(file(&f, "defaults.map"), "a.example n:old:http\n* n:all:http\n");
 	teardown(&f);
 }
 

@@ -60,7 +60,11 @@ static const struct {
 	{ "backend-protocol", "grpcs", "protocol 3\n" },
 	{ "backend-protocol", "FCGI", "!backend-protocol: must be HTTP, HTTPS, GRPC or GRPCS\n" },
 	{ "affinity", "cookie", "sticky\n" },
-	{ "rewrite-target", "/$2/x?a=$1", "" },
+	{ "rewrite-target", "/$2/x?a=$1", "rewrite=path\n" },
+	{ "rewrite-target", "$1", "rewrite=path\n" },
+	{ "rewrite-target", URL "$1", "rewrite=redirect\n" },
+	{ "server-alias", "a.example, ~^b",
+	  "!server-alias: ~^b is ignored: it is no name of a host\n" },
 	{ "rewrite-target", "/$uri",
 	  "!rewrite-target: may refer to groups of the path, $1 to $9, but to no variables\n" },
 	{ "canary-weight", "20", "weight=200\n" },
@@ -169,65 +173,80 @@ TEST(ingress_options, annotations)
 	}
 }
 
-TEST(ingress_options, paths_with_a_group_for_the_rest)
+TEST(ingress_path, what_an_expression_matches)
 {
 	static const struct {
 		const char *path, *literal;
-		unsigned group;
+		bool catch_all, backtracks;
 	} paths[] = {
-		{ "/a", "/a", 0 },
-		{ "/a(/|$)(.*)", "/a", 2 },
-		{ "/a/(.*)", "/a", 1 },
-		{ "/a/?(.*)", "/a", 1 },
-		{ "/(.*)", "", 1 },
-		{ "/a/.*", "/a", 0 },
-		{ "/a/(x|y)/(.*)", NULL, 0 },
-		{ "/a[0-9]+", NULL, 0 },
+		{ "/a", "/a", false, false },
+		{ "/a(/|$)(.*)", "/a", false, false },
+		{ "/a/?(.*)", "/a", false, false },
+		{ "/ab*", "/a", false, true },
+		{ "/a/(.*)/b", "/a/", false, true },
+		{ "/a[(]|/b", "", false, false },
+		{ "/a?a?a?a?a?a?a?", "/", false, true },
+		{ "/", "/", true, false },
+		{ "/()(.*)", "/", true, false },
+		{ "/?(.+)$", "", true, true },
+		{ "/(.*)/", "/", false, true },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
-		struct bytes literal;
-		unsigned group;
-		bool ok = ingress_path_split(BYTES_STR(paths[i].path), &literal, &group);
+		struct bytes path = BYTES_STR(paths[i].path);
 
-		if (ok != (paths[i].literal != NULL) ||
-		    (ok && (!bytes_eq_str(literal, paths[i].literal) || group != paths[i].group)))
+		if (!bytes_eq_str(ingress_path_literal(path), paths[i].literal) ||
+		    ingress_path_is_catch_all(path) != paths[i].catch_all ||
+		    ingress_path_backtracks(path) != paths[i].backtracks)
 			test_fail(__FILE__, __LINE__, "%s", paths[i].path);
 	}
 }
 
-TEST(ingress_options, regular_expressions_with_a_bounded_time)
+TEST(ingress_path, accepts_only_what_the_proxy_compiles)
 {
+	/* why: a part of the message. */
 	static const struct {
 		const char *path, *why;
 	} paths[] = {
 		{ "/v[0-9]+/(users|groups)/(.*)", NULL },
 		{ "/a\\.php$", NULL },
 		{ "/(?:a|b)?/\\d{1,3}/.*?x", NULL },
-		{ "/[^/]+/[^/]+/x", NULL },
-		{ "/(a|a)*b", "a group must not be repeated" },
-		{ "/(a*){2,}", "a group must not be repeated" },
-		{ "/a**", "a repetition must not be repeated" },
-		{ "/a*b*c*d*", "it has too many repetitions" },
-		{ "/a{1,1000}", "a number of repetitions is invalid" },
-		{ "/a{2", "a { is not closed" },
-		{ "/(a", "a ( is not closed" },
-		{ "/a)", "a ) has no (" },
-		{ "/[a", "a class [...] is invalid" },
-		{ "/[]a]", "a class [...] is invalid" },
-		{ "/(?=a)", "(? is not supported" },
-		{ "/(a)\\1", "an escape is not supported" },
-		{ "/a b", "it has blanks or characters that are not ASCII" },
-		{ "/a\n/b n:t:80", "it has blanks or characters that are not ASCII" },
-		{ "/|*", "a repetition has nothing before it" },
+		{ "/([^/]+)/([^/]+)/([^/]+)/(.*)", NULL },
+		{ "/((?!api).*)", NULL },
+		{ "/a(/[a-z]+)*", NULL },
+		{ "/a b\n", NULL },
+		{ "/[\\w-.]", "invalid range" },
+		{ "/[a-Z]", "range out of order" },
+		{ "/news/$*", "quantifier" },
+		{ "/a{2,1}", "out of order" },
+		{ "/(a", "missing closing parenthesis" },
+		{ "/a)|(.*", "a ) has no (" },
+		{ "/[a", "missing terminating ]" },
+		{ "/[]a]", "a ] in a class" },
+		{ "/(?x)a#", "this kind of group" },
+		{ "/(*ACCEPT)", "this kind of group" },
+		{ "/(a)\\1", "an escape" },
+		{ "/\\Qa", "an escape" },
+		{ "/a\\", "an escape" },
 	};
+	scoped_arena a = { 0 };
 
+	arena_init(&a, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
-		const char *why = ingress_path_check(BYTES_STR(paths[i].path));
+		const char *why = ingress_path_check(&a, BYTES_STR(paths[i].path));
 
 		if ((why == NULL) != (paths[i].why == NULL) ||
-		    (why != NULL && strcmp(why, paths[i].why) != 0))
+		    (why != NULL && strstr(why, paths[i].why) == NULL))
 			test_fail(__FILE__, __LINE__, "%s: %s", paths[i].path,
 				  why == NULL ? "accepted" : why);
 	}
+}
+
+TEST(ingress_path, is_written_as_one_word)
+{
+	scoped_buf text = { 0 };
+
+	ingress_path_write(&text, BYTES_STR("/a b\\ \n%2f%\xc3\xa9\\."), true);
+	buf_add_byte(&text, '\0');
+	CHECK_STR((const char *)text.data, "(?i:/a\\x20b\\x20\\x0A\\x2f%\\xC3\\xA9\\.)");
 }
