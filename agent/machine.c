@@ -196,6 +196,7 @@ static void open_ingress(struct machine *m)
 					  .clock = c->clock,
 					  .node = c->name,
 					  .addresses = { c->address, c->other_address },
+					  .setup = &m->setup,
 					  .dir = join_path(m, c->dir, "ingress"),
 					  .http_port = c->ingress_http,
 					  .https_port = c->ingress_https,

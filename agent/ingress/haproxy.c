@@ -3,6 +3,7 @@
  * io: writes HAProxy's files, starts the process, and sends commands to its socket.
  *
  *   load: write files -> `haproxy -D -x SOCKET -sf OLD` -> delete keys -> on_done
+ *   check: write files elsewhere -> `haproxy -c` -> delete them -> on_done
  *   send: one connection for each line -> on_done
  *
  * HAProxy reads its files only at start. It daemonizes after it has accepted all of them and
@@ -15,6 +16,7 @@
  * There is no master process (-W): it would double the memory, and the agent does its work.
  */
 #include <errno.h>
+#include <netinet/in.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -38,11 +40,13 @@
 #define ANSWER_BYTES (256 * 1024)
 #define NOBODY_ID    65534 /* The user "nobody" and its group, if there is no user "haproxy". */
 
-enum state { IDLE, WRITING, STARTING, CLEANING, SENDING };
+enum state { IDLE, WRITING, STARTING, PREPARING, CHECKING, CLEANING, SENDING };
 static const struct sm_state states[] = {
-	[IDLE] = { "idle", SM_TO(WRITING) | SM_TO(SENDING), false },
+	[IDLE] = { "idle", SM_TO(WRITING) | SM_TO(PREPARING) | SM_TO(SENDING), false },
 	[WRITING] = { "writing", SM_TO(STARTING) | SM_TO(CLEANING), false },
 	[STARTING] = { "starting", SM_TO(STARTING) | SM_TO(CLEANING), false },
+	[PREPARING] = { "preparing", SM_TO(CHECKING) | SM_TO(CLEANING), false },
+	[CHECKING] = { "checking", SM_TO(CLEANING), false },
 	[CLEANING] = { "cleaning", SM_TO(IDLE), false },
 	[SENDING] = { "sending", SM_TO(IDLE), false },
 };
@@ -51,7 +55,7 @@ static const struct sm_conf machine = { "haproxy", states, ARRAY_SIZE(states) };
 struct haproxy {
 	struct haproxy_config config;
 	struct sm sm;
-	char *program, *dir, *files_dir, *config_path, *pid_path, *socket;
+	char *program, *dir, *files_dir, *check_dir, *config_path, *pid_path, *socket;
 	unsigned user_id, group_id;
 	int pid; /* 0 = not running. */
 	struct loop_pid_watch end;
@@ -59,6 +63,7 @@ struct haproxy {
 	struct loop_process process;
 	const struct ingress_file *files;
 	size_t file_count;
+	const char *write_dir; /* files_dir or check_dir. */
 	struct bytes commands;
 	struct err *error;
 };
@@ -128,6 +133,7 @@ struct haproxy *ingress_haproxy_new(const struct haproxy_config *config)
 	ASSERT(h->program != NULL);
 	h->dir = mem_strdup(config->dir);
 	h->files_dir = mem_printf("%s/files", h->dir);
+	h->check_dir = mem_printf("%s/check", h->dir);
 	h->config_path = mem_printf("%s/haproxy.cfg", h->files_dir);
 	h->pid_path = mem_printf("%s/haproxy.pid", h->dir);
 	h->socket = mem_printf("%s/haproxy.sock", h->dir);
@@ -147,6 +153,7 @@ void ingress_haproxy_free(struct haproxy *h)
 	free(h->program);
 	free(h->dir);
 	free(h->files_dir);
+	free(h->check_dir);
 	free(h->config_path);
 	free(h->pid_path);
 	free(h->socket);
@@ -175,6 +182,31 @@ void ingress_haproxy_stop(struct haproxy *h)
 	loop_unwatch_pid(&h->end);
 	unlink(h->pid_path);
 	h->pid = 0;
+}
+
+bool ingress_haproxy_continue(const struct haproxy *h)
+{
+	scoped_free char *path = mem_printf("/proc/%d/stat", h->pid);
+	scoped_buf text = { 0 };
+
+	err_free(file_read(path, 4096, &text));
+	buf_add_byte(&text, '\0');
+	return h->pid != 0 && strstr((const char *)text.data, ") T ") != NULL &&
+	       kill(h->pid, SIGCONT) == 0;
+}
+
+/* With SO_REUSEADDR only a socket that listens is in the way. Unlike a connection, this leaves no
+ * line in the access log. */
+bool ingress_haproxy_port_is_free(uint16_t port, bool v6)
+{
+	struct sockaddr_storage address;
+	socklen_t len = network_ip_to_socket(&(struct ip){ .len = v6 ? 16 : 4 }, port, &address);
+	scoped_fd fd = socket(v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const int on = 1;
+
+	return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+	       (!v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on)) == 0) &&
+	       bind(fd, (const struct sockaddr *)&address, len) == 0;
 }
 
 /* ---- load ---- */
@@ -208,10 +240,11 @@ static struct err *write_files(const struct haproxy *h)
 {
 	TRY(dir_make(h->dir, 0700));
 	TRY(make_default_certificate(h));
-	TRY(disk_remove(h->files_dir));
-	TRY(dir_make(h->files_dir, 0700));
+	TRY(disk_remove(h->check_dir));
+	TRY(disk_remove(h->write_dir));
+	TRY(dir_make(h->write_dir, 0700));
 	for (size_t i = 0; i < h->file_count; i++) {
-		scoped_free char *path = mem_printf("%s/%s", h->files_dir, h->files[i].name);
+		scoped_free char *path = mem_printf("%s/%s", h->write_dir, h->files[i].name);
 
 		TRY(file_write(path, h->files[i].content, 0600));
 	}
@@ -231,11 +264,12 @@ static void delete_keys_work(struct loop_job *job)
 	struct haproxy *h = container_of(job, struct haproxy, job);
 
 	for (size_t i = 0; i < h->file_count; i++) {
-		scoped_free char *path = mem_printf("%s/%s", h->files_dir, h->files[i].name);
+		scoped_free char *path = mem_printf("%s/%s", h->write_dir, h->files[i].name);
 
 		if (strstr(h->files[i].name, ".pem") != NULL)
 			unlink(path);
 	}
+	err_free(disk_remove(h->check_dir));
 }
 
 static void on_keys_deleted(struct loop_job *job)
@@ -251,13 +285,20 @@ static void delete_keys(struct haproxy *h)
 
 static void start_process(struct haproxy *h, bool take_sockets);
 
-/* Includes the whole output, since the reason may be anywhere in it. */
-static struct err *start_error(const struct loop_process_end *end)
+/* HAProxy's first alert, or else its output, without the parts that differ each time: "[ALERT] (123) : ". */
+static struct err *output_error(enum err_code code, const struct loop_process_end *end)
 {
+	scoped_free char *output = mem_text(end->output);
+	const char *alert = strstr(output, "[ALERT]"),
+		   *text = alert == NULL ? NULL : strstr(alert, " : ");
+
 	if (end->timed_out)
 		return err_new(ERR_TIMEOUT, "haproxy was not ready within %d s", START_MS / 1000);
-	return err_new(ERR_INVALID, "haproxy does not start: %.*s", (int)min(end->output.len, 2000),
-		       (const char *)end->output.data);
+	if (end->exit_code < 0)
+		return err_new(code, "haproxy was ended by signal %d", end->signal);
+	text = text == NULL ? output : text + strlen(" : ");
+	return err_new(code, "haproxy: %.*s",
+		       (int)min(strcspn(text, alert == NULL ? "" : "\n"), 2000), text);
 }
 
 static void on_started(struct loop_process *p, const struct loop_process_end *end)
@@ -274,7 +315,7 @@ static void on_started(struct loop_process *p, const struct loop_process_end *en
 		start_process(h, false);
 		return;
 	} else {
-		h->error = start_error(end);
+		h->error = output_error(ERR_UNAVAILABLE, end);
 	}
 	delete_keys(h);
 }
@@ -327,8 +368,54 @@ void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, s
 {
 	h->files = files;
 	h->file_count = count;
+	h->write_dir = h->files_dir;
 	sm_move(&h->sm, WRITING);
 	loop_job_submit(h->config.loop, &h->job, write_work, on_written);
+}
+
+/* ---- check ---- */
+
+/* Files may also crash HAProxy. SIGKILL is not their fault. */
+static void on_checked(struct loop_process *p, const struct loop_process_end *end)
+{
+	struct haproxy *h = container_of(p, struct haproxy, process);
+
+	if (end->exit_code != 0)
+		h->error =
+			output_error(end->signal == SIGKILL ? ERR_UNAVAILABLE : ERR_INVALID, end);
+	delete_keys(h);
+}
+
+static void on_prepared(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+	const char *const argv[] = { h->program, "-c", "-f", "haproxy.cfg", NULL };
+	struct err *e = h->error;
+
+	if (e == NULL) {
+		sm_move(&h->sm, CHECKING);
+		h->process = (struct loop_process){ .argv = argv,
+						    .dir = h->check_dir,
+						    .fds = { -1, -1, -1 },
+						    .extra_fds = { -1, -1 },
+						    .timeout_ms = START_MS,
+						    .done = on_checked };
+		e = loop_process_start(h->config.loop, &h->process);
+	}
+	if (e == NULL)
+		return;
+	h->error = err_new(ERR_UNAVAILABLE, "%s", e->message);
+	err_free(e);
+	delete_keys(h);
+}
+
+void ingress_haproxy_check(struct haproxy *h, const struct ingress_file *files, size_t count)
+{
+	h->files = files;
+	h->file_count = count;
+	h->write_dir = h->check_dir;
+	sm_move(&h->sm, PREPARING);
+	loop_job_submit(h->config.loop, &h->job, write_work, on_prepared);
 }
 
 /* ---- commands ---- */

@@ -3,7 +3,7 @@
  * The node's HAProxy process. It is a daemon, not a child process: it keeps running when the agent
  * ends, and the next agent finds it by its pid file.
  *
- * Only one load or send may be pending at a time.
+ * Only one load, check or send may be pending at a time.
  */
 #ifndef AGENT_INGRESS_HAPROXY_H
 #define AGENT_INGRESS_HAPROXY_H
@@ -17,7 +17,7 @@ char *ingress_haproxy_find(void);
 struct haproxy_config {
 	struct loop *loop;
 	const char *dir; /* Working directory, absolute, created on demand. Copied. */
-	/* Completion of a load or send; err is borrowed, NULL = success. Not called inside another
+	/* Completion of a request; err is borrowed, NULL = success. Not called inside another
 	 * function. */
 	void (*on_done)(void *data, const struct err *err);
 	/* HAProxy exited unexpectedly. Not called while a request is pending. */
@@ -38,6 +38,13 @@ bool ingress_haproxy_runs(const struct haproxy *h);
  * connections. If the files are invalid, the old process continues.
  */
 void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, size_t count);
+/* Asks whether HAProxy would accept these files, as for a load. ERR_INVALID, and only that, has the
+ * reason why it would not. */
+void ingress_haproxy_check(struct haproxy *h, const struct ingress_file *files, size_t count);
+/* Continues the running process if a signal has stopped it. Returns whether one had. */
+bool ingress_haproxy_continue(const struct haproxy *h);
+/* Whether no socket listens on this port at all addresses of a family. False if that is unknown. */
+bool ingress_haproxy_port_is_free(uint16_t port, bool v6);
 /* Sends command lines to the running process; borrowed until done. After an error, some of them
  * may have been executed. */
 void ingress_haproxy_send(struct haproxy *h, struct bytes commands);

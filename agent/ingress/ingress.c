@@ -7,9 +7,9 @@
  *   services, endpoints -> slots -> changed? -> send
  *
  * An update runs soon after a change, then pauses for four times its own duration. Changed rules
- * need a new HAProxy process: at most once a second, with increasing delays while HAProxy rejects
- * them. Endpoints of the running process are still updated meanwhile, so that one user's invalid
- * rules do not affect the pods of others.
+ * need a new HAProxy process: at most once a second. If it does not start, checks of the configuration
+ * find the Ingresses that are the cause (refusals.c), and it starts with these closed. Endpoints of the
+ * running process are still updated meanwhile. A process or listener that is lost is replaced.
  */
 #include "agent/ingress/ingress.h"
 
@@ -21,6 +21,7 @@
 #include "agent/ingress/haproxy.h"
 #include "agent/ingress/headers.h"
 #include "agent/ingress/logins.h"
+#include "agent/ingress/refusals.h"
 #include "agent/ingress/reports.h"
 #include "base/encoding.h"
 #include "base/limits.h"
@@ -30,7 +31,9 @@
 #define SOON_MS       50
 #define REST_FACTOR   4
 #define LOAD_MS       1000
-#define LOAD_MS_MAX   30000
+#define RETRY_MS      2000 /* After a load has failed, and no Ingress was the cause. */
+#define INSPECT_MS    2000
+#define PART          "Ingress"
 
 enum kind { KIND_INGRESSES, KIND_CLASSES, KIND_COUNT };
 struct watch {
@@ -40,7 +43,7 @@ struct watch {
 	bool synced;
 };
 
-enum doing { DOING_NOTHING, DOING_LOAD, DOING_SEND };
+enum doing { DOING_NOTHING, DOING_LOAD, DOING_CHECK, DOING_SEND };
 
 struct ingress {
 	struct ingress_config config;
@@ -55,14 +58,15 @@ struct ingress {
 	uint64_t fingerprint;
 	struct ingress_slots slots;
 	/* The pending request. */
-	enum doing doing;
+	enum doing doing, done; /* The latter is the previous one. */
 	struct arena arena;
 	uint64_t next_fingerprint;
 	struct ingress_slots next_slots;
 	struct buf commands;
 	bool changed; /* Something changed during the request. */
-	struct loop_timer timer;
-	uint64_t due_ms, rest_until_ms, load_from_ms, load_ms;
+	struct ingress_search search;
+	struct loop_timer timer, inspection;
+	uint64_t due_ms, rest_until_ms, load_from_ms;
 	struct ingress_reports reports;
 	struct loop_later end;
 	void (*closed)(void *data);
@@ -115,7 +119,7 @@ static uint64_t hash_routes(const struct ingress_routes *r)
 	return hash == 0 ? 1 : hash;
 }
 
-static void load_config(struct ingress *i, const struct ingress_routes *routes)
+static void write_config(struct ingress *i, const struct ingress_routes *routes, enum doing doing)
 {
 	struct ingress_settings settings = { .http_port = i->config.http_port,
 					     .https_port = i->config.https_port,
@@ -135,13 +139,20 @@ static void load_config(struct ingress *i, const struct ingress_routes *routes)
 	ingress_haproxy_settings(i->haproxy, &settings);
 	ingress_slots_make(&i->next_slots, routes->pools, routes->pool_count, i->config.services);
 	ingress_config_write(&settings, routes, &i->next_slots, &text);
-	memcpy(files, routes->files, routes->file_count * sizeof(*files));
+	for (size_t f = 0; f < routes->file_count; f++) {
+		struct bytes *b = &files[f].content;
+
+		/* The blobs of certificates may be replaced during loading. */
+		files[f] = routes->files[f];
+		b->data = arena_dup(&i->arena, b->data, b->len);
+	}
 	files[routes->file_count] =
 		(struct ingress_file){ "haproxy.cfg",
 				       BYTES(arena_dup(&i->arena, text.data, text.len), text.len) };
 	files[routes->file_count + 1] = (struct ingress_file){ "auth.lua", ingress_auth_lua };
-	i->doing = DOING_LOAD;
-	ingress_haproxy_load(i->haproxy, files, routes->file_count + 2);
+	i->doing = doing;
+	(doing == DOING_LOAD ? ingress_haproxy_load
+			     : ingress_haproxy_check)(i->haproxy, files, routes->file_count + 2);
 }
 
 static void send_endpoints(struct ingress *i)
@@ -161,6 +172,9 @@ static void stop_haproxy(struct ingress *i)
 	ingress_haproxy_stop(i->haproxy);
 	ingress_slots_deinit(&i->slots);
 	i->fingerprint = 0;
+	ingress_search_end(&i->search, &i->rows);
+	loop_timer_stop(&i->inspection);
+	setup_report(i->config.setup, PART, NULL);
 }
 
 /* left_out: the rows that follow the served ones. */
@@ -174,31 +188,54 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 				     "the Ingress is not served: a node serves %lld paths, and "
 				     "this namespace has the most",
 				     (long long)LIMIT_INGRESS_PATHS);
+	for (size_t r = 0; r < count; r++)
+		if (rows[r]->refusal != NULL)
+			ingress_problems_add(&problems, rows[r], INGRESS_REFUSED_REASON,
+					     "its requests get 503, since the proxy refuses it: %s",
+					     rows[r]->refusal);
 	ingress_routes_make(rows, count, i->config.services,
 			    i->config.https_port != 0 ? &i->certificates.secrets : NULL,
 			    &i->headers.config_maps, &problems, ret);
-	ingress_reports_update(&i->reports, &problems);
+	/* In a trial, closed Ingresses hide their problems. */
+	if (i->search.state == INGRESS_SEARCH_NONE)
+		ingress_reports_update(&i->reports, &problems);
 	ingress_problems_deinit(&problems);
 }
 
-/* Copies the certificates, whose blobs may be replaced during loading. */
-static void copy_files(struct ingress *i, struct ingress_routes *routes)
+/* Starts the request that is due, if any. */
+static void apply_routes(struct ingress *i, const struct ingress_routes *routes, bool runs)
 {
-	for (size_t f = 0; f < routes->file_count; f++) {
-		struct bytes *b = &routes->files[f].content;
+	uint64_t from_ms = max(i->load_from_ms, ingress_certificates_wait(&i->certificates));
 
-		b->data = arena_dup(&i->arena, b->data, b->len);
+	i->next_fingerprint = hash_routes(routes);
+	if (runs && i->next_fingerprint == i->fingerprint &&
+	    ingress_slots_are_enough(&i->slots, i->config.services)) {
+		setup_report(i->config.setup, PART, NULL);
+		if (ingress_search_retry(&i->search, &i->rows))
+			on_changed(i);
+	} else if (from_ms <= loop_now_ms(i->config.loop)) {
+		write_config(i, routes, DOING_LOAD);
+		return;
+	} else {
+		schedule_update(i, from_ms);
 	}
+	if (runs)
+		send_endpoints(i);
 }
 
 static void update_haproxy(struct ingress *i)
 {
-	uint64_t now_ms = loop_now_ms(i->config.loop), from_ms;
 	const struct ingress_row **rows;
 	struct ingress_routes routes;
 	size_t count, left_out;
-	bool runs = ingress_haproxy_runs(i->haproxy) && i->fingerprint != 0;
+	bool runs = ingress_haproxy_runs(i->haproxy) && i->fingerprint != 0, trial;
 
+	if (runs && i->done == DOING_CHECK)
+		send_endpoints(i);
+	if (i->doing != DOING_NOTHING) {
+		i->changed = true;
+		return;
+	}
 	arena_reset(&i->arena);
 	count = ingress_rows_served(&i->rows, (size_t)LIMIT_INGRESS_PATHS, &i->arena, &rows,
 				    &left_out);
@@ -209,22 +246,12 @@ static void update_haproxy(struct ingress *i)
 		stop_haproxy(i);
 	if (!i->config.services->known)
 		return;
+	trial = ingress_search_prepare(&i->search, &i->rows);
 	make_routes(i, rows, count, left_out, &routes);
-	if (count == 0)
-		return;
-	i->next_fingerprint = hash_routes(&routes);
-	if (!runs || i->next_fingerprint != i->fingerprint ||
-	    !ingress_slots_are_enough(&i->slots, i->config.services)) {
-		from_ms = max(i->load_from_ms, ingress_certificates_wait(&i->certificates));
-		if (from_ms <= now_ms) {
-			copy_files(i, &routes);
-			load_config(i, &routes);
-			return;
-		}
-		schedule_update(i, from_ms);
-	}
-	if (runs)
-		send_endpoints(i);
+	if (trial)
+		write_config(i, &routes, DOING_CHECK);
+	else if (count > 0)
+		apply_routes(i, &routes, runs);
 }
 
 static void on_timer(struct loop_timer *timer)
@@ -248,23 +275,34 @@ static void on_timer(struct loop_timer *timer)
 
 static void on_loaded(struct ingress *i, const struct err *err)
 {
-	uint64_t now_ms = loop_now_ms(i->config.loop);
-
-	if (err == NULL) {
-		ingress_slots_deinit(&i->slots);
-		i->slots = i->next_slots;
-		i->next_slots = (struct ingress_slots){ 0 };
-		i->fingerprint = i->next_fingerprint;
-		i->load_ms = LOAD_MS;
-		log_info("Ingress rules are applied", LOG_UINT("pools", i->slots.pool_count));
-	} else {
+	i->load_from_ms = loop_now_ms(i->config.loop) + (err == NULL ? LOAD_MS : RETRY_MS);
+	setup_report(i->config.setup, PART, err == NULL ? NULL : err->message);
+	if (err != NULL) {
 		ingress_slots_deinit(&i->next_slots);
-		log_error("cannot apply the Ingress rules; keeping the previous ones",
-			  LOG_ERR(err));
-		i->load_ms = min(i->load_ms * 2, LOAD_MS_MAX);
+		ingress_search_begin(&i->search, &i->rows);
 		i->changed = true;
+		return;
 	}
-	i->load_from_ms = now_ms + i->load_ms;
+	ingress_slots_deinit(&i->slots);
+	i->slots = i->next_slots;
+	i->next_slots = (struct ingress_slots){ 0 };
+	i->fingerprint = i->next_fingerprint;
+	ingress_refusals_loaded(&i->rows);
+	log_info("Ingress rules are applied", LOG_UINT("pools", i->slots.pool_count));
+	if (i->closed == NULL)
+		loop_timer_start(&i->inspection, INSPECT_MS);
+	/* Refused Ingresses may have changed meanwhile. */
+	i->changed = true;
+}
+
+static void on_checked(struct ingress *i, const struct err *err)
+{
+	ingress_slots_deinit(&i->next_slots);
+	if (err != NULL && err->code != ERR_INVALID)
+		ingress_search_end(&i->search, &i->rows);
+	else if (ingress_search_result(&i->search, &i->rows, err == NULL ? NULL : err->message))
+		i->load_from_ms = 0;
+	i->changed = true;
 }
 
 static void finish_close(struct loop_later *later);
@@ -275,11 +313,14 @@ static void on_done(void *data, const struct err *err)
 
 	if (i->doing == DOING_LOAD) {
 		on_loaded(i, err);
+	} else if (i->doing == DOING_CHECK) {
+		on_checked(i, err);
 	} else if (err != NULL) {
 		log_warn("cannot update the endpoints of haproxy; reloading it", LOG_ERR(err));
 		i->fingerprint = 0;
 		i->changed = true;
 	}
+	i->done = i->doing;
 	i->doing = DOING_NOTHING;
 	arena_reset(&i->arena);
 	if (i->closed != NULL) {
@@ -296,8 +337,32 @@ static void on_haproxy_exit(void *data)
 {
 	struct ingress *i = data;
 
-	log_error("haproxy exited unexpectedly; restarting it");
+	setup_report(i->config.setup, PART, "haproxy exited unexpectedly");
 	on_changed(i);
+}
+
+static bool has_lost_port(const struct ingress *i, uint16_t port)
+{
+	return port != 0 && (ingress_haproxy_port_is_free(port, false) ||
+			     (i->config.v6 && ingress_haproxy_port_is_free(port, true)));
+}
+
+/* The kernel tells nobody when a process is stopped, or a listener destroyed (`ss --kill`). */
+static void on_inspection(struct loop_timer *timer)
+{
+	struct ingress *i = container_of(timer, struct ingress, inspection);
+
+	loop_timer_start(timer, INSPECT_MS);
+	ingress_logins_restore(i->logins);
+	if (ingress_haproxy_continue(i->haproxy))
+		log_warn("haproxy was stopped by a signal; continuing it");
+	if (i->doing != DOING_NOTHING || i->fingerprint == 0 || !ingress_haproxy_runs(i->haproxy))
+		return;
+	if (has_lost_port(i, i->config.http_port) || has_lost_port(i, i->config.https_port)) {
+		setup_report(i->config.setup, PART, "haproxy has lost a listener");
+		ingress_haproxy_stop(i->haproxy);
+		on_changed(i);
+	}
 }
 
 /* ---- watches ---- */
@@ -353,7 +418,10 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 
 static void on_source(void *data)
 {
-	on_changed(data);
+	struct ingress *i = data;
+
+	ingress_refusals_expire(&i->rows);
+	on_changed(i);
 }
 
 /* ---- open and close ---- */
@@ -384,14 +452,14 @@ struct ingress *ingress_open(const struct ingress_config *config)
 					       .node = config->node,
 					       .addresses = { config->addresses[0],
 							      config->addresses[1] } };
-	i->load_ms = LOAD_MS;
 	arena_init(&i->arena, 0);
 	ingress_certificates_init(&i->certificates, config->loop, config->client, on_source, i);
 	ingress_headers_init(&i->headers, config->client, config->headers, config->header_count,
 			     on_source, i);
 	make_logins_name(i);
-	i->logins = ingress_logins_new(config->loop, config->client, i->logins_name);
+	i->logins = ingress_logins_new(config->loop, config->client, config->setup, i->logins_name);
 	loop_timer_init(&i->timer, config->loop, on_timer);
+	loop_timer_init(&i->inspection, config->loop, on_inspection);
 	i->haproxy = ingress_haproxy_new(&(struct haproxy_config){ .loop = config->loop,
 								   .dir = config->dir,
 								   .on_done = on_done,
@@ -434,6 +502,7 @@ void ingress_close(struct ingress *i, void (*closed)(void *data), void *data)
 	i->closed = closed;
 	i->closed_data = data;
 	loop_timer_stop(&i->timer);
+	loop_timer_stop(&i->inspection);
 	for (size_t k = 0; k < KIND_COUNT; k++)
 		client_unwatch(i->config.client, &i->watches[k].watch);
 	ingress_certificates_deinit(&i->certificates);

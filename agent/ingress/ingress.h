@@ -10,6 +10,7 @@
 #define AGENT_INGRESS_INGRESS_H
 
 #include "agent/network/services.h"
+#include "agent/network/setup.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"
 #include "net/loop.h"
@@ -18,6 +19,7 @@ struct ingress_config {
 	struct loop *loop;
 	struct client *client;
 	struct clock *clock; /* For events. */
+	struct setup *setup; /* Learns when the Ingress is missing. */
 	const struct services *services;
 	/* The strings and the list are borrowed until closed. */
 	const char *node, *addresses[2]; /* Of this node; an address may be NULL. */

@@ -26,6 +26,8 @@ agent_ingress_libingress_a_SOURCES = \
 	agent/ingress/password.h \
 	agent/ingress/problems.c \
 	agent/ingress/problems.h \
+	agent/ingress/refusals.c \
+	agent/ingress/refusals.h \
 	agent/ingress/reports.c \
 	agent/ingress/reports.h \
 	agent/ingress/routes.c \

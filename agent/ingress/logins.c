@@ -19,10 +19,8 @@
 #include "api/machinery/codec/codec.h"
 #include "base/encoding.h"
 #include "base/limits.h"
-#include "base/log.h"
 #include "net/http.h"
 
-#define LOG_COMPONENT   "ingress"
 #define DIGEST_BYTES    32
 #define CONNECTIONS_MAX 4096
 
@@ -44,6 +42,7 @@ struct remembered {
 };
 struct ingress_logins {
 	struct loop *loop;
+	struct setup *setup;
 	struct sources sources;
 	struct address address;
 	struct map secrets;    /* Key -> struct login_secret. */
@@ -354,7 +353,7 @@ static void drop_unwanted_secrets(struct ingress_logins *l)
 	}
 }
 
-static void open_server(struct ingress_logins *l)
+void ingress_logins_restore(struct ingress_logins *l)
 {
 	const struct http_server_config config = {
 		.listener = { .address = l->address, .max_connections = CONNECTIONS_MAX },
@@ -362,12 +361,12 @@ static void open_server(struct ingress_logins *l)
 		.data = l,
 		.name = "logins",
 	};
-	struct err *e = http_server_open(l->loop, &config, &l->server);
+	scoped_err struct err *e = NULL;
 
-	if (e != NULL)
-		log_error("cannot verify passwords for Ingresses", LOG_ERR(e));
-	err_free(e);
-	if (l->worker == NULL)
+	if (l->ingresses.count > 0 && l->server == NULL)
+		e = http_server_open(l->loop, &config, &l->server);
+	setup_report(l->setup, "password check of Ingresses", e == NULL ? NULL : e->message);
+	if (l->server != NULL && l->worker == NULL)
 		l->worker = worker_new(l->loop, "logins");
 }
 
@@ -389,18 +388,18 @@ void ingress_logins_update(struct ingress_logins *l, const struct ingress_row *c
 		map_set(&l->ingresses, BYTES_STR(in->key), in);
 	}
 	drop_unwanted_secrets(l);
-	if (l->ingresses.count > 0 && l->server == NULL)
-		open_server(l);
+	ingress_logins_restore(l);
 }
 
 /* ---- open and close ---- */
 
 struct ingress_logins *ingress_logins_new(struct loop *loop, struct client *client,
-					  const char *name)
+					  struct setup *setup, const char *name)
 {
 	struct ingress_logins *l = NEW(struct ingress_logins);
 
 	l->loop = loop;
+	l->setup = setup;
 	snprintf(l->address.text, sizeof(l->address.text), "unix:@%s", name);
 	RAND_bytes(l->salt, sizeof(l->salt));
 	sources_init(&l->sources, client);

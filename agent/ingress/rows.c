@@ -146,6 +146,7 @@ void ingress_rows_remove(struct ingress_rows *r, struct bytes key)
 
 	if (row == NULL)
 		return;
+	free(row->refusal);
 	arena = row->arena;
 	arena_deinit(&arena);
 }
@@ -153,7 +154,12 @@ void ingress_rows_remove(struct ingress_rows *r, struct bytes key)
 void ingress_rows_put(struct ingress_rows *r, const struct value *ingress)
 {
 	struct ingress_row *row = read_row(ingress);
+	const struct ingress_row *before = map_get(&r->rows, row->key);
 
+	if (before != NULL && before->refusal != NULL) {
+		row->standing = INGRESS_CHANGED;
+		row->refusal = mem_strdup(before->refusal);
+	}
 	ingress_rows_remove(r, row->key);
 	map_set(&r->rows, row->key, row);
 }

@@ -32,6 +32,16 @@ struct ingress_tls {
 	size_t host_count;
 };
 
+/* What is known about whether HAProxy accepts it (refusals.c). */
+enum ingress_standing {
+	INGRESS_NEW,
+	INGRESS_ACCEPTED,
+	INGRESS_SUSPECT,
+	INGRESS_ON_TRIAL,
+	INGRESS_REFUSED,
+	INGRESS_CHANGED, /* Since it was refused. */
+};
+
 struct ingress_row {
 	struct arena arena;
 	struct bytes key; /* "ns/name" */
@@ -52,6 +62,8 @@ struct ingress_row {
 	const char *headers; /* Key of the ConfigMap with headers of responses; NULL = none. */
 	const char *clients; /* Key of the Secret with the CAs of clients; NULL = none. */
 	struct ingress_options options; /* From annotations. */
+	enum ingress_standing standing;
+	char *refusal; /* HAProxy's last message about it, on the heap; NULL = none. */
 	bool closed; /* Only its hosts and the literal parts of its paths are used, to answer 503. */
 	bool seen;
 };

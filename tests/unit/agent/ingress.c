@@ -2,6 +2,7 @@
 /* agent/ingress: HAProxy's files and commands for Ingresses. */
 #include "agent/ingress/config.h"
 #include "agent/ingress/headers.h"
+#include "agent/ingress/refusals.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
@@ -328,6 +329,95 @@ TEST(ingress_rows, omits_the_newest_if_there_are_too_many)
 	CHECK_INT(ingress_rows_served(&f.rows, 3, &f.world.arena, &rows, &f.left_out), 1);
 	CHECK_INT(f.left_out, 1);
 	CHECK_STR((const char *)rows[0]->key.data, "n/old");
+	teardown(&f);
+}
+
+/* ---- refusals ---- */
+
+/* Searches with a HAProxy that refuses the hosts for which `bad` has an "x", and everything if it begins
+ * with "!". Returns the same text for those that are closed afterwards. */
+static const char *search(struct fixture *f, struct ingress_search *s, const char *bad,
+			  size_t *ret_trials)
+{
+	char *closed = arena_strdup(&f->world.arena, bad);
+
+	for (*ret_trials = 0;; ++*ret_trials) {
+		bool trial = ingress_search_prepare(s, &f->rows), refused = bad[0] == '!';
+
+		make(f);
+		for (size_t i = 0; bad[i] != '\0'; i++) {
+			bool open = strstr(file(f, "prefix.map"),
+					   arena_printf(&f->world.arena, "h%zu.example/ n:s:80",
+							i)) != NULL;
+
+			refused |= open && bad[i] == 'x';
+			closed[i] = open ? '.' : 'x';
+		}
+		if (!trial)
+			return closed;
+		ingress_search_result(s, &f->rows, refused ? "no" : NULL);
+	}
+}
+
+static void put_numbered(struct fixture *f, size_t i)
+{
+	put(f, arena_printf(&f->world.arena, "i%zu", i), 2026,
+	    arena_printf(&f->world.arena, ONE("h%zu.example", "/"), i));
+}
+
+TEST(ingress_refusals, only_the_causes_are_closed)
+{
+	static const struct {
+		const char *bad, *want;
+		size_t loaded, trials_max; /* The first `loaded` have been accepted before. */
+	} cases[] = {
+		{ "...............x", "...............x", 15, 2 },
+		{ "......x.........", "......x.........", 0, 20 },
+		{ "......x.........", "......x.........", 15, 21 }, /* Its Secret has changed. */
+		{ "x.x..xx........x", "x.x..xx........x", 0, 48 },
+		{ "xxxxxxxxxxxxxxxx", "xxxxxxxxxxxxxxxx", 0, 21 },
+		{ "................", "................", 16, 1 }, /* A port is in use. */
+		{ "!...............", "................", 8, 2 },
+	};
+
+	for (size_t c = 0; c < ARRAY_SIZE(cases); c++) {
+		struct ingress_search s;
+		struct fixture f;
+		size_t trials;
+
+		setup(&f);
+		for (size_t i = 0; cases[c].bad[i] != '\0'; i++) {
+			put_numbered(&f, i);
+			if (i < cases[c].loaded)
+				ingress_refusals_loaded(&f.rows);
+		}
+		ingress_search_begin(&s, &f.rows);
+		CHECK_STR(search(&f, &s, cases[c].bad, &trials), cases[c].want);
+		if (trials > cases[c].trials_max)
+			test_fail(__FILE__, __LINE__, "%s: %zu trials", cases[c].bad, trials);
+		teardown(&f);
+	}
+}
+
+TEST(ingress_refusals, a_changed_ingress_is_closed_until_it_has_passed)
+{
+	struct ingress_search s;
+	struct fixture f;
+	size_t trials;
+
+	setup(&f);
+	put_numbered(&f, 0);
+	put_numbered(&f, 1);
+	ingress_search_begin(&s, &f.rows);
+	CHECK_STR(search(&f, &s, ".x", &trials), ".x");
+	CHECK(!ingress_search_retry(&s, &f.rows));
+	put_numbered(&f, 1);
+	CHECK_STR(search(&f, &s, "..", &trials), ".x");
+	CHECK(ingress_search_retry(&s, &f.rows));
+	CHECK_STR(search(&f, &s, ".x", &trials), ".x");
+	ingress_refusals_expire(&f.rows);
+	CHECK(ingress_search_retry(&s, &f.rows));
+	CHECK_STR(search(&f, &s, "..", &trials), "..");
 	teardown(&f);
 }
 
