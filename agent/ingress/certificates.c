@@ -2,24 +2,23 @@
 /*
  * Wiring: watches the Secrets named by Ingresses and extracts their certificates as PEM.
  *
- * An invalid Secret is logged and treated as missing: its hosts use the default certificate, and hosts
+ * An invalid Secret is reported and treated as missing: its hosts use the default certificate, and hosts
  * that need it to verify clients serve none.
  */
 #include "agent/ingress/certificates.h"
 
 #include "api/machinery/codec/codec.h"
-#include "base/log.h"
 #include "net/tls.h"
 #include "net/tls_clients.h"
 
-#define LOG_COMPONENT "ingress"
-#define WAIT_MS       3000
+#define WAIT_MS 3000
 
 struct secret {
 	struct source_user user;
 	struct ingress_certificates *owner;
 	char *key;         /* "ns/name" */
 	uint64_t since_ms; /* Start of the watch. */
+	struct err *error; /* Why it is invalid; NULL = it is valid, or does not exist. */
 	/* What served Ingresses use it for, now and after this update. */
 	struct use {
 		bool identity, authorities;
@@ -30,6 +29,8 @@ static void forget_secret(struct secret *s)
 {
 	struct ingress_secrets *to = &s->owner->secrets;
 
+	err_free(s->error);
+	s->error = NULL;
 	blob_unref(map_remove(&to->pems, BYTES_STR(s->key)));
 	blob_unref(map_remove(&to->authorities, BYTES_STR(s->key)));
 	blob_unref(map_remove(&to->revocations, BYTES_STR(s->key)));
@@ -77,13 +78,9 @@ static struct err *read_secret(struct secret *s, struct bytes object)
 static void update_secret(struct secret *s)
 {
 	struct blob *object = source_object(&s->user);
-	struct err *e;
 
 	forget_secret(s);
-	e = object == NULL ? NULL : read_secret(s, blob_bytes(object));
-	if (e != NULL)
-		log_warn("ignoring an invalid certificate", LOG_STR("secret", s->key), LOG_ERR(e));
-	err_free(e);
+	s->error = object == NULL ? NULL : read_secret(s, blob_bytes(object));
 	blob_unref(object);
 }
 
@@ -150,6 +147,35 @@ void ingress_certificates_update(struct ingress_certificates *c,
 			stop_watch(c, s);
 		else if (!same)
 			update_secret(s);
+	}
+}
+
+/* Returns why a Secret is not in the map; NULL: it is, or is not known yet. */
+static const char *explain_secret(const struct ingress_certificates *c, const struct map *map,
+				  const char *key)
+{
+	const struct secret *s = key == NULL ? NULL : map_get(&c->watched, BYTES_STR(key));
+
+	if (s == NULL || !source_synced(&s->user) || map_get(map, BYTES_STR(key)) != NULL)
+		return NULL;
+	return s->error != NULL ? s->error->message : "it does not exist";
+}
+
+void ingress_certificates_problems(const struct ingress_certificates *c,
+				   const struct ingress_row *row, struct ingress_problems *problems)
+{
+	const char *why = explain_secret(c, &c->secrets.authorities, row->clients);
+
+	if (why != NULL)
+		ingress_problems_add(problems, row, "InvalidSecret",
+				     "auth-tls-secret %s: %s; all requests are refused",
+				     row->clients, why);
+	for (size_t i = 0; i < row->tls_count; i++) {
+		why = explain_secret(c, &c->secrets.pems, row->tls[i].secret);
+		if (why != NULL)
+			ingress_problems_add(problems, row, "InvalidSecret",
+					     "the certificate in %s is not used: %s",
+					     row->tls[i].secret, why);
 	}
 }
 

@@ -8,9 +8,8 @@
 #include "agent/ingress/headers.h"
 
 #include "api/machinery/codec/codec.h"
-#include "base/log.h"
 
-#define LOG_COMPONENT "ingress"
+#define WAIT_MS 3000
 
 static const char *find_allowed(struct bytes name, const char *const *allowed, size_t count)
 {
@@ -54,6 +53,7 @@ static void read_config_map(struct ingress_header_list *l)
 	struct err *e;
 
 	l->valid = false;
+	l->problem = NULL;
 	l->count = 0;
 	arena_reset(&l->arena);
 	if (object == NULL)
@@ -63,9 +63,7 @@ static void read_config_map(struct ingress_header_list *l)
 			: ingress_headers_read(&l->arena, &v, h->allowed, h->allowed_count,
 					       &l->items, &l->count);
 	l->valid = why == NULL;
-	if (why != NULL)
-		log_warn("refusing requests to Ingresses with invalid headers",
-			 LOG_STR("configmap", l->key), LOG_STR("why", why));
+	l->problem = why == NULL ? NULL : arena_strdup(&l->arena, why);
 	err_free(e);
 	blob_unref(object);
 }
@@ -78,7 +76,8 @@ static void on_config_map(struct source_user *user)
 	l->owner->on_change(l->owner->data);
 }
 
-static struct ingress_header_list *get_list(struct ingress_headers *h, const char *key)
+static struct ingress_header_list *get_list(struct ingress_headers *h, const char *key,
+					    uint64_t now_ms)
 {
 	struct ingress_header_list *l = map_get(&h->config_maps, BYTES_STR(key));
 	const char *slash = strchr(key, '/');
@@ -88,6 +87,7 @@ static struct ingress_header_list *get_list(struct ingress_headers *h, const cha
 		return l;
 	l = NEW(struct ingress_header_list);
 	l->owner = h;
+	l->since_ms = now_ms;
 	l->key = mem_strdup(key);
 	l->user.on_change = on_config_map;
 	arena_init(&l->arena, 256);
@@ -106,7 +106,7 @@ static void drop_list(struct ingress_headers *h, struct ingress_header_list *l)
 }
 
 void ingress_headers_update(struct ingress_headers *h, const struct ingress_row *const *rows,
-			    size_t count)
+			    size_t count, uint64_t now_ms)
 {
 	struct bytes key;
 	size_t pos = 0;
@@ -116,11 +116,39 @@ void ingress_headers_update(struct ingress_headers *h, const struct ingress_row 
 		((struct ingress_header_list *)l)->wanted = false;
 	for (size_t i = 0; i < count; i++)
 		if (rows[i]->headers != NULL)
-			get_list(h, rows[i]->headers)->wanted = true;
+			get_list(h, rows[i]->headers, now_ms)->wanted = true;
 	pos = 0;
 	while (map_next(&h->config_maps, &pos, &key, &l))
 		if (!((struct ingress_header_list *)l)->wanted)
 			drop_list(h, l);
+}
+
+uint64_t ingress_headers_wait(const struct ingress_headers *h)
+{
+	uint64_t until_ms = 0;
+	struct bytes key;
+	size_t pos = 0;
+	void *p;
+
+	while (map_next(&h->config_maps, &pos, &key, &p)) {
+		const struct ingress_header_list *l = p;
+
+		if (!source_synced(&l->user))
+			until_ms = max(until_ms, l->since_ms + WAIT_MS);
+	}
+	return until_ms;
+}
+
+void ingress_headers_problems(const struct ingress_headers *h, const struct ingress_row *row,
+			      struct ingress_problems *problems)
+{
+	const struct ingress_header_list *l =
+		row->headers == NULL ? NULL : map_get(&h->config_maps, BYTES_STR(row->headers));
+
+	if (l != NULL && !l->valid && source_synced(&l->user))
+		ingress_problems_add(problems, row, "InvalidConfigMap",
+				     "custom-headers %s: %s; all requests are refused", l->key,
+				     l->problem != NULL ? l->problem : "it does not exist");
 }
 
 void ingress_headers_init(struct ingress_headers *h, struct client *client,
@@ -136,7 +164,7 @@ void ingress_headers_init(struct ingress_headers *h, struct client *client,
 
 void ingress_headers_deinit(struct ingress_headers *h)
 {
-	ingress_headers_update(h, NULL, 0);
+	ingress_headers_update(h, NULL, 0, 0);
 	sources_deinit(&h->sources);
 	map_deinit(&h->config_maps);
 }

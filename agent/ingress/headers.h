@@ -6,7 +6,7 @@
 #ifndef AGENT_INGRESS_HEADERS_H
 #define AGENT_INGRESS_HEADERS_H
 
-#include "agent/ingress/rows.h"
+#include "agent/ingress/problems.h"
 #include "agent/volume/sources.h"
 
 struct ingress_headers {
@@ -26,7 +26,9 @@ struct ingress_header_list {
 	bool wanted;
 	/* The ConfigMap exists, and all of its headers are valid and allowed. */
 	bool valid;
+	uint64_t since_ms; /* Start of the watch. */
 	struct arena arena;
+	const char *problem; /* Why it is invalid; NULL = it is valid, or does not exist. */
 	struct ingress_option *items; /* With the names as in `allowed`. */
 	size_t count;
 };
@@ -38,7 +40,12 @@ void ingress_headers_init(struct ingress_headers *h, struct client *client,
 void ingress_headers_deinit(struct ingress_headers *h);
 /* Sets the served Ingresses. */
 void ingress_headers_update(struct ingress_headers *h, const struct ingress_row *const *rows,
-			    size_t count);
+			    size_t count, uint64_t now_ms);
+/* Returns the time until which loading should wait for ConfigMaps that have not been received yet. */
+uint64_t ingress_headers_wait(const struct ingress_headers *h);
+/* Adds why the ConfigMap of a served Ingress is not used. */
+void ingress_headers_problems(const struct ingress_headers *h, const struct ingress_row *row,
+			      struct ingress_problems *problems);
 /* Reads the headers of a ConfigMap. Returns why they are refused; NULL: they are valid. Pure. */
 const char *ingress_headers_read(struct arena *a, const struct value *config_map,
 				 const char *const *allowed, size_t allowed_count,

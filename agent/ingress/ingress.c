@@ -188,11 +188,15 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 				     "the Ingress is not served: a node serves %lld paths, and "
 				     "this namespace has the most",
 				     (long long)LIMIT_INGRESS_PATHS);
-	for (size_t r = 0; r < count; r++)
+	for (size_t r = 0; r < count; r++) {
 		if (rows[r]->refusal != NULL)
 			ingress_problems_add(&problems, rows[r], INGRESS_REFUSED_REASON,
 					     "its requests get 503, since the proxy refuses it: %s",
 					     rows[r]->refusal);
+		ingress_logins_problems(i->logins, rows[r], &problems);
+		ingress_certificates_problems(&i->certificates, rows[r], &problems);
+		ingress_headers_problems(&i->headers, rows[r], &problems);
+	}
 	ingress_routes_make(rows, count, i->config.services,
 			    i->config.https_port != 0 ? &i->certificates.secrets : NULL,
 			    &i->headers.config_maps, &problems, ret);
@@ -207,6 +211,7 @@ static void apply_routes(struct ingress *i, const struct ingress_routes *routes,
 {
 	uint64_t from_ms = max(i->load_from_ms, ingress_certificates_wait(&i->certificates));
 
+	from_ms = max(from_ms, ingress_headers_wait(&i->headers));
 	i->next_fingerprint = hash_routes(routes);
 	if (runs && i->next_fingerprint == i->fingerprint &&
 	    ingress_slots_are_enough(&i->slots, i->config.services)) {
@@ -240,7 +245,7 @@ static void update_haproxy(struct ingress *i)
 	count = ingress_rows_served(&i->rows, (size_t)LIMIT_INGRESS_PATHS, &i->arena, &rows,
 				    &left_out);
 	ingress_certificates_update(&i->certificates, rows, i->config.https_port != 0 ? count : 0);
-	ingress_headers_update(&i->headers, rows, count);
+	ingress_headers_update(&i->headers, rows, count, loop_now_ms(i->config.loop));
 	ingress_logins_update(i->logins, rows, count);
 	if (count == 0)
 		stop_haproxy(i);
@@ -457,7 +462,8 @@ struct ingress *ingress_open(const struct ingress_config *config)
 	ingress_headers_init(&i->headers, config->client, config->headers, config->header_count,
 			     on_source, i);
 	make_logins_name(i);
-	i->logins = ingress_logins_new(config->loop, config->client, config->setup, i->logins_name);
+	i->logins = ingress_logins_new(config->loop, config->client, config->setup, i->logins_name,
+				       on_source, i);
 	loop_timer_init(&i->timer, config->loop, on_timer);
 	loop_timer_init(&i->inspection, config->loop, on_inspection);
 	i->haproxy = ingress_haproxy_new(&(struct haproxy_config){ .loop = config->loop,

@@ -24,11 +24,19 @@
 #define DIGEST_BYTES    32
 #define CONNECTIONS_MAX 4096
 
+/* What a version of a Secret is good for. */
+struct verdict {
+	uint64_t version;
+	bool usable;   /* A user can log in. */
+	char *problem; /* NULL = none. */
+};
 struct login_secret {
 	struct source_user user;
-	char *key;        /* "ns/name" */
-	uint64_t version; /* Changes with the content. */
-	size_t waiting;   /* Requests on the thread. */
+	struct ingress_logins *owner;
+	struct verdict verdicts[2]; /* As a file, and with a key for each user. */
+	char *key;                  /* "ns/name" */
+	uint64_t version;           /* Changes with the content. */
+	size_t waiting;             /* Requests on the thread. */
 	bool wanted, detached;
 };
 struct login_ingress {
@@ -43,6 +51,8 @@ struct remembered {
 struct ingress_logins {
 	struct loop *loop;
 	struct setup *setup;
+	void (*on_change)(void *data);
+	void *data;
 	struct sources sources;
 	struct address address;
 	struct map secrets;    /* Key -> struct login_secret. */
@@ -76,6 +86,13 @@ static void refuse_login(struct http_exchange *x, const char *realm)
 
 	http_add_header(x, "www-authenticate", BYTES_STR(challenge));
 	http_reply(x, 401, "text/plain", BYTES_STR("401 authorization required\n"));
+}
+
+/* The header tells auth.lua that the answer is the agent's. */
+static void refuse_service(struct http_exchange *x, const char *text)
+{
+	http_add_header(x, "retry-after", BYTES_STR("1"));
+	http_reply(x, 503, "text/plain", BYTES_STR(text));
 }
 
 static void accept_login(struct http_exchange *x, const char *user)
@@ -127,6 +144,8 @@ static void make_digest(const struct ingress_logins *l, const struct login_secre
 
 static void free_secret(struct login_secret *s)
 {
+	free(s->verdicts[0].problem);
+	free(s->verdicts[1].problem);
 	free(s->key);
 	free(s);
 }
@@ -171,42 +190,109 @@ static void on_computed(struct loop_job *job)
 	finish_close(l);
 }
 
+/* Returns the field "data" of the Secret, which refers to the arena and the object; NULL = none. */
+static const struct value *read_data(struct arena *a, struct blob *object)
+{
+	struct value *secret = ARENA_NEW(a, struct value);
+	struct type type;
+	scoped_err struct err *e =
+		object == NULL ? NULL : codec_storage_read(a, blob_bytes(object), &type, secret);
+
+	return object == NULL || e != NULL ? NULL : value_get(secret, "data");
+}
+
+static struct bytes hash_of_key(const struct value *v)
+{
+	return bytes_trim(value_bytes(v), " \t\r\n");
+}
+
 /* Returns the hash of a user; the caller frees it. NULL: unknown. */
-static char *find_hash(const struct login_ingress *in, struct bytes user)
+static char *find_hash(const struct login_ingress *in, const char *user)
 {
 	struct blob *object = source_object(&in->secret->user);
 	const struct value *data;
-	struct value secret;
-	struct type type;
-	struct bytes hash = { 0 };
-	struct err *e;
-	char *ret = NULL;
+	struct bytes hash;
+	char *ret;
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
-	e = object == NULL ? NULL : codec_storage_read(&a, blob_bytes(object), &type, &secret);
-	if (e == NULL && object != NULL) {
-		data = value_get(&secret, "data");
-		hash = in->by_key ? bytes_trim(value_bytes(value_get(data, arena_text(&a, user))),
-					       " \t\r\n")
-				  : password_find(value_bytes(value_get(data, "auth")), user);
-	}
-	if (hash.len > 0)
-		ret = mem_text(hash);
-	err_free(e);
+	data = read_data(&a, object);
+	hash = in->by_key ? hash_of_key(value_get(data, user))
+			  : password_find(value_bytes(value_get(data, "auth")), BYTES_STR(user));
+	ret = hash.len == 0 ? NULL : mem_text(hash);
 	blob_unref(object);
 	return ret;
+}
+
+static const char *check_keys(struct arena *a, const struct value *data, bool *ret_usable)
+{
+	const char *first = NULL;
+
+	for (size_t i = 0; i < value_count(data); i++) {
+		const char *why =
+			password_check(arena_text(a, hash_of_key(&data->members[i].value)));
+
+		*ret_usable |= why == NULL;
+		first = first == NULL ? why : first;
+	}
+	return value_count(data) == 0 ? "it has no keys" : first;
+}
+
+static const struct verdict *get_verdict(const struct login_ingress *in)
+{
+	struct verdict *v = &in->secret->verdicts[in->by_key];
+	const struct value *data;
+	struct blob *object;
+	const char *why;
+	scoped_arena a = { 0 };
+
+	if (v->version == in->secret->version)
+		return v;
+	free(v->problem);
+	*v = (struct verdict){ .version = in->secret->version };
+	arena_init(&a, 0);
+	object = source_object(&in->secret->user);
+	data = read_data(&a, object);
+	if (object == NULL)
+		why = "it does not exist";
+	else if (in->by_key)
+		why = check_keys(&a, data, &v->usable);
+	else if (value_get(data, "auth") == NULL)
+		why = "it has no key \"auth\"";
+	else
+		why = password_check_file(&a, value_bytes(value_get(data, "auth")), &v->usable);
+	v->problem = why == NULL ? NULL : mem_strdup(why);
+	blob_unref(object);
+	return v;
+}
+
+void ingress_logins_problems(struct ingress_logins *l, const struct ingress_row *row,
+			     struct ingress_problems *problems)
+{
+	const struct login_ingress *in = map_get(&l->ingresses, row->key);
+	const struct verdict *v =
+		in == NULL || !source_synced(&in->secret->user) ? NULL : get_verdict(in);
+
+	if (v != NULL && v->problem != NULL)
+		ingress_problems_add(problems, row, "InvalidSecret", "auth-secret %s: %s; %s",
+				     in->secret->key, v->problem,
+				     v->usable ? "this user gets 503" : "all requests are refused");
 }
 
 static void start_check(struct ingress_logins *l, const struct login_ingress *in,
 			struct http_exchange *x, const char *user, const char *password,
 			const uint8_t digest[DIGEST_BYTES])
 {
-	char *hash = find_hash(in, BYTES_STR(user));
+	char *hash = find_hash(in, user);
 	struct check *c;
 
 	if (hash == NULL) {
 		refuse_login(x, in->realm);
+		return;
+	}
+	if (password_check(hash) != NULL) {
+		refuse_service(x, "the hash is not supported\n");
+		free(hash);
 		return;
 	}
 	c = NEW(struct check);
@@ -273,6 +359,10 @@ static void on_request(void *data, struct http_exchange *x)
 		http_reply(x, 503, "text/plain", BYTES_STR("the users are not known yet\n"));
 		return;
 	}
+	if (!get_verdict(in)->usable) {
+		refuse_service(x, "the Secret has no users\n");
+		return;
+	}
 	if (!read_credentials(x, credentials, &user, &password)) {
 		refuse_login(x, in->realm);
 		return;
@@ -282,8 +372,7 @@ static void on_request(void *data, struct http_exchange *x)
 		accept_login(x, user);
 	} else if (l->waiting >= (size_t)LIMIT_INGRESS_LOGINS ||
 		   in->secret->waiting >= (size_t)LIMIT_INGRESS_LOGINS / 8) {
-		http_add_header(x, "retry-after", BYTES_STR("1"));
-		http_reply(x, 503, "text/plain", BYTES_STR("too many logins\n"));
+		refuse_service(x, "too many logins\n");
 	} else {
 		start_check(l, in, x, user, password, digest);
 	}
@@ -296,6 +385,7 @@ static void on_secret(struct source_user *user)
 	struct login_secret *s = container_of(user, struct login_secret, user);
 
 	s->version += UINT64_C(1) << 32;
+	s->owner->on_change(s->owner->data);
 }
 
 static struct login_secret *get_secret(struct ingress_logins *l, const char *ns, const char *name)
@@ -305,6 +395,7 @@ static struct login_secret *get_secret(struct ingress_logins *l, const char *ns,
 
 	if (s == NULL) {
 		s = NEW(struct login_secret);
+		s->owner = l;
 		s->key = mem_strdup(key);
 		s->version = ++l->last_version;
 		s->user.on_change = on_secret;
@@ -394,12 +485,15 @@ void ingress_logins_update(struct ingress_logins *l, const struct ingress_row *c
 /* ---- open and close ---- */
 
 struct ingress_logins *ingress_logins_new(struct loop *loop, struct client *client,
-					  struct setup *setup, const char *name)
+					  struct setup *setup, const char *name,
+					  void (*on_change)(void *data), void *data)
 {
 	struct ingress_logins *l = NEW(struct ingress_logins);
 
 	l->loop = loop;
 	l->setup = setup;
+	l->on_change = on_change;
+	l->data = data;
 	snprintf(l->address.text, sizeof(l->address.text), "unix:@%s", name);
 	RAND_bytes(l->salt, sizeof(l->salt));
 	sources_init(&l->sources, client);

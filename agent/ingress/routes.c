@@ -76,6 +76,31 @@ static bool is_plain(const char *text)
 
 /* ---- map entries ---- */
 
+/* Port names contain a letter, numbers do not. */
+bool ingress_port_matches(const struct service_port *p, const char *wanted)
+{
+	if (p->protocol != PROTOCOL_TCP)
+		return false;
+	return wanted[strspn(wanted, "0123456789")] == '\0' ? p->port == strtol(wanted, NULL, 10)
+							    : strcmp(p->name, wanted) == 0;
+}
+
+/* Returns why a backend gets no pool; NULL: it gets one. */
+static const char *check_backend(const struct maker *m, const struct service *service,
+				 const char *port)
+{
+	if (service == NULL)
+		return "the Service does not exist";
+	if (service->spec->external_name != NULL)
+		return "Services of the type ExternalName are not supported";
+	if (m->pools.count >= (size_t)LIMIT_INGRESS_POOLS)
+		return "Ingresses refer to too many ports of Services";
+	for (size_t i = 0; i < service->spec->port_count; i++)
+		if (ingress_port_matches(&service->spec->ports[i], port))
+			return NULL;
+	return "the Service has no such TCP port";
+}
+
 static const char *get_pool(struct maker *m, const struct ingress_row *row,
 			    const struct ingress_backend *b, enum ingress_protocol protocol)
 {
@@ -85,8 +110,11 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 						[INGRESS_GRPCS] = ":grpcs" };
 	static const char *const headers[] = { "", ":proxy-v1", ":proxy-v2" };
 	struct ingress_pool *pool;
-	const char *name, *service;
+	const char *name, *service, *why;
 
+	if (b->service == NULL)
+		ingress_problems_add(m->problems, row, "InvalidBackend",
+				     "a backend that is no Service answers 503");
 	if (row->closed || b->service == NULL || !is_plain(row->ns) || !is_plain(b->service) ||
 	    !is_plain(b->port))
 		return INGRESS_EMPTY_POOL;
@@ -97,9 +125,12 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 	if (pool != NULL)
 		return pool->name;
 	service = arena_printf(m->a, "%s/%s", row->ns, b->service);
-	if (m->pools.count >= (size_t)LIMIT_INGRESS_POOLS ||
-	    services_get(m->services, BYTES_STR(service)) == NULL)
+	why = check_backend(m, services_get(m->services, BYTES_STR(service)), b->port);
+	if (why != NULL) {
+		ingress_problems_add(m->problems, row, "InvalidBackend",
+				     "the backend %s:%s answers 503: %s", b->service, b->port, why);
 		return INGRESS_EMPTY_POOL;
+	}
 	pool = ARENA_NEW(m->a, struct ingress_pool);
 	*pool = (struct ingress_pool){ .name = name,
 				       .service = service,

@@ -14,17 +14,6 @@ struct endpoints {
 
 /* ---- endpoints of a pool ---- */
 
-/* Port names contain a letter, numbers do not. */
-static bool is_port(const struct service_port *p, const char *wanted)
-{
-	long number = strtol(wanted, NULL, 10);
-
-	if (p->protocol != PROTOCOL_TCP)
-		return false;
-	return wanted[strspn(wanted, "0123456789")] == '\0' ? p->port == number
-							    : strcmp(p->name, wanted) == 0;
-}
-
 static struct endpoints find_endpoints(const struct services *s, const struct ingress_pool *pool,
 				       struct arena *a)
 {
@@ -34,7 +23,7 @@ static struct endpoints find_endpoints(const struct services *s, const struct in
 	for (size_t i = 0; row != NULL && i < row->spec->port_count; i++) {
 		const struct service_port *port = &row->spec->ports[i];
 
-		if (!is_port(port, pool->port))
+		if (!ingress_port_matches(port, pool->port))
 			continue;
 		proxy_backends(s, row, port, 4, a, &b);
 		if (b.cluster_count == 0)

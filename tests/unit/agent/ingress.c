@@ -26,7 +26,8 @@ static void setup(struct fixture *f)
 	for (size_t i = 0; i < ARRAY_SIZE(services); i++)
 		proxy_world_put(&f->world,
 				arena_printf(&f->world.arena,
-					     "{'metadata':{'namespace':'n','name':'%s'},'spec':{}}",
+					     "{'metadata':{'namespace':'n','name':'%s'},'spec':{'"
+					     "ports':[{'name':'http','port':80}]}}",
 					     services[i]));
 }
 
@@ -261,6 +262,29 @@ TEST(ingress_routes, the_longest_rewrite_fits_into_a_line)
 	make(&f);
 	CHECK(strlen(file(&f, "rewrites.map")) > 20000);
 	CHECK(strlen(file(&f, "rewrites.map")) < (size_t)LIMIT_INGRESS_HEADER_BYTES);
+	teardown(&f);
+}
+
+TEST(ingress_routes, a_backend_without_a_pool_is_a_problem)
+{
+	struct fixture f;
+
+	setup(&f);
+	proxy_world_put(&f.world, "{'metadata':{'namespace':'n','name':'far'},'spec':{'type':'"
+				  "ExternalName','externalName':'a.example'}}");
+	proxy_world_put(&f.world, "{'metadata':{'namespace':'n','name':'dns'},'spec':{'ports':[{'"
+				  "protocol':'UDP','port':80}]}}");
+	put(&f, "i", 2026,
+	    RULES(RULE("a.example",
+		       PATH("Prefix", "/c", "far") "," PATH("Prefix", "/b", "dns") "," PATH(
+			       "Prefix", "/a", "gone"))));
+	make(&f);
+	CHECK_INT(f.routes.pool_count, 0);
+	CHECK_STR(f.problems,
+		  "n/i: the backend far:80 answers 503: Services of the type ExternalName are not "
+		  "supported\n"
+		  "n/i: the backend dns:80 answers 503: the Service has no such TCP port\n"
+		  "n/i: the backend gone:80 answers 503: the Service does not exist\n");
 	teardown(&f);
 }
 
