@@ -171,6 +171,7 @@ core.register_action("authenticate", { "http-req" }, function(txn)
 	if var(txn, "auth_basic") ~= nil then
 		local answer = check_password(txn, headers)
 		if not take_answer(txn, answer, nil) then return end
+		txn.http:req_del_header("authorization") -- The password is not the pod's.
 		if answer.headers["x-user"] then txn:set_var("txn.user", answer.headers["x-user"][0]) end
 	end
 	if var(txn, "auth_url") ~= nil then

@@ -113,8 +113,8 @@ static void write_access_log(const struct ingress_settings *s, struct buf *out)
 	if (s->access_log == NULL)
 		return;
 	buf_add_str(out, "\tlog global\n"
-			 "\thttp-request set-var(txn.referer) req.hdr(Referer)\n"
-			 "\thttp-request set-var(txn.agent) req.hdr(User-Agent)\n"
+			 "\thttp-request set-var(txn.referer) req.fhdr(Referer)\n"
+			 "\thttp-request set-var(txn.agent) req.fhdr(User-Agent)\n"
 			 "\tlog-format \"%[src] - %{+E}[var(txn.user)] [%T] %{+Q,+E}r %ST %B "
 			 "%{+Q,+E}[var(txn.referer)] %{+Q,+E}[var(txn.agent)]\"\n");
 }

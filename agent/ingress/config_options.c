@@ -53,7 +53,7 @@ static const char canary[] =
 	"http-request set-var(txn.weight) "
 	"var(txn.canary),concat(:weight),map_str(options.map),add(0) if has_canary\n"
 	"http-request set-var(txn.choice) str(always) if has_canary "
-	"!{ var(txn.choice) -m found } { rand(1000),sub(txn.weight) -m int lt 0 }\n"
+	"!{ var(txn.choice) -m found } { rand(1000000),sub(txn.weight) -m int lt 0 }\n"
 	"http-request set-var(txn.pool) var(txn.route),field(4,|,2),map_str(canary.map) "
 	"if has_canary { var(txn.choice) -m str always }\n";
 
@@ -62,13 +62,27 @@ static const char access[] =
 	"http-request deny deny_status 403 if { <allow> -m found } !{ var(txn.allow) -m found }\n"
 	"http-request deny deny_status 403 if { var(txn.deny) -m found }\n";
 
+/* The port in the header Host is that of HTTP. */
 static const char redirects[] =
-	"http-request redirect scheme https code 308 if { <ssl> -m found } !challenge "
+	"http-request redirect location https://%[var(txn.name)]%[pathq] code 308 if { <ssl> -m "
+	"found } !challenge "
 	"!{ req.hdr(X-Forwarded-Proto) https }\n"
-	"http-request redirect location %[<301>] code 301 if { <301> -m found }\n"
-	"http-request redirect location %[<302>] code 302 if { <302> -m found }\n"
-	"http-request redirect location %[<307>] code 307 if { <307> -m found }\n"
-	"http-request redirect location %[<308>] code 308 if { <308> -m found }\n"
+	"http-request set-var(txn.code) <redirect> if has_options\n"
+	"http-request set-var-fmt(txn.location) "
+	"\"%[var(txn.options)]|%[req.hdr(X-Forwarded-Proto),url_enc] %[var(txn.name),url_enc] "
+	"%[pathq]\" if { var(txn.code) -m found }\n"
+	"http-request set-var(txn.location) var(txn.location),map_regm(redirects.map) if { "
+	"var(txn.code) -m found }\n"
+	"http-request redirect location %[var(txn.location)] code 301 if { var(txn.code) -m str "
+	"301 }\n"
+	"http-request redirect location %[var(txn.location)] code 302 if { var(txn.code) -m str "
+	"302 }\n"
+	"http-request redirect location %[var(txn.location)] code 303 if { var(txn.code) -m str "
+	"303 }\n"
+	"http-request redirect location %[var(txn.location)] code 307 if { var(txn.code) -m str "
+	"307 }\n"
+	"http-request redirect location %[var(txn.location)] code 308 if { var(txn.code) -m str "
+	"308 }\n"
 	"http-request redirect location %[<root>] code 302 if { path / } { <root> -m found }\n";
 
 /* A client is limited for each Ingress, as in ingress-nginx. */
@@ -76,37 +90,29 @@ static const char limits[] =
 	"http-request set-var(txn.body) <body>,add(0) if has_options\n"
 	"http-request deny deny_status 413 if { var(txn.body) -m found } "
 	"{ req.body_size,sub(txn.body) -m int gt 0 }\n"
-	"http-request set-var(txn.second) <second>,add(0) if has_options\n"
-	"http-request set-var(txn.minute) <minute>,add(0) if has_options\n"
 	"http-request set-var(txn.connections) <connections>,add(0) if has_options\n"
 	"http-request set-var(txn.visitor) var(txn.options),concat(|,txn.client),sha1 "
 	"if has_options\n"
-	"http-request track-sc0 var(txn.visitor) table clients-second "
-	"if { var(txn.second) -m found }\n"
-	"http-request track-sc1 var(txn.visitor) table clients-minute "
-	"if { var(txn.minute) -m found }\n"
 	"http-request track-sc2 var(txn.visitor) table clients-connected "
 	"if { var(txn.connections) -m found }\n"
-	"http-request deny deny_status 503 if { var(txn.second) -m found } "
-	"{ sc0_http_req_rate(clients-second),sub(txn.second) -m int gt 0 }\n"
-	"http-request deny deny_status 503 if { var(txn.minute) -m found } "
-	"{ sc1_http_req_rate(clients-minute),sub(txn.minute) -m int gt 0 }\n"
 	"http-request deny deny_status 503 if { var(txn.connections) -m found } "
 	"{ sc2_conn_cur(clients-connected),sub(txn.connections) -m int gt 0 }\n";
 
 static const char tables[] =
 	"backend clients-second\n"
-	"\tstick-table type binary len 20 size 100k expire 10s store http_req_rate(1s)\n"
+	"\tstick-table type binary len 20 size 100k expire 20m store gpt0\n"
 	"backend clients-minute\n"
-	"\tstick-table type binary len 20 size 100k expire 2m store http_req_rate(1m)\n"
+	"\tstick-table type binary len 20 size 100k expire 1d store gpt0\n"
 	"backend clients-connected\n"
 	"\tstick-table type binary len 20 size 100k expire 10s store conn_cur\n";
 
 static const char cors[] =
-	"http-request set-var(txn.origin) req.hdr(Origin) if has_options\n"
+	"http-request set-var(txn.origin) req.fhdr(Origin),lower if has_options\n"
+	"http-request set-var(txn.origins) 'var(txn.origin),regsub(://[a-z0-9-]+\\.,://*.)'\n"
 	"http-request set-var(txn.cors) str(*) if { <origin:*> -m found }\n"
-	"http-request set-var(txn.cors) var(txn.origin) if "
-	"{ var(txn.options),concat(:origin:,txn.origin),map_str(options.map) -m found }\n"
+	"http-request set-var(txn.cors) req.fhdr(Origin) if "
+	"{ var(txn.options),concat(:origin:,txn.origin),map_str(options.map) -m found } || "
+	"{ var(txn.options),concat(:origin:,txn.origins),map_str(options.map) -m found }\n"
 	"http-request return status 204 if { method OPTIONS } { var(txn.cors) -m found }\n"
 	"http-after-response set-header Access-Control-Allow-Origin %[var(txn.cors)] "
 	"if { var(txn.cors) -m found }\n"
@@ -196,7 +202,8 @@ static const char clients[] =
 	"acl client_auth var(txn.clients) -m found\n"
 	"acl has_certificate ssl_c_used\n"
 	"http-request deny deny_status 503 if { var(txn.clients) -m str closed }\n"
-	"http-request redirect scheme https code 308 if client_auth !{ ssl_fc } "
+	"http-request redirect location https://%[var(txn.name)]%[pathq] code 308 if client_auth "
+	"!{ ssl_fc } "
 	"!{ req.hdr(X-Forwarded-Proto) https }\n"
 	"http-request set-var(txn.sni) ssl_fc_sni,lower if client_auth\n"
 	"http-request return status 421 content-type text/plain string \"421 misdirected "
@@ -295,6 +302,39 @@ void ingress_config_header(const char *name, struct buf *out)
 	write_rules(out, rule);
 }
 
+/*
+ * A leaky bucket, like limit_req of nginx: a table has the time at which the bucket of a client is
+ * empty, in 32 bits of the units of read_rate (ingress_options.c). HAProxy's own rates have no bursts.
+ */
+static void write_rate(struct buf *out, const char *name, int counter, int unit_us)
+{
+	scoped_buf rules = { 0 };
+
+	buf_printf(&rules, "acl per_%s <%s> -m found\n", name, name);
+	buf_printf(&rules, "http-request track-sc%d var(txn.visitor) table clients-%s if per_%s\n",
+		   counter, name, name);
+	buf_printf(&rules, "http-request set-var(txn.now) date(0,us),div(%d) if per_%s\n", unit_us,
+		   name);
+	buf_printf(&rules,
+		   "http-request set-var(txn.ahead) sc_get_gpt0(%d),sub(txn.now),and(4294967295) "
+		   "if per_%s\n",
+		   counter, name);
+	buf_printf(&rules,
+		   "http-request set-var(txn.ahead) int(0) if per_%s { sc_get_gpt0(%d) eq 0 } || "
+		   "per_%s { var(txn.ahead) -m int gt 2147483647 }\n",
+		   name, counter, name);
+	buf_printf(
+		&rules,
+		"http-request deny deny_status 503 if { <%s:burst>,sub(txn.ahead) -m int lt 0 }\n",
+		name);
+	buf_printf(&rules,
+		   "http-request sc-set-gpt0(%d) <%s>,add(txn.now),add(txn.ahead),and(4294967295) "
+		   "if per_%s\n",
+		   counter, name, name);
+	buf_add_byte(&rules, '\0');
+	write_rules(out, (const char *)rules.data);
+}
+
 /* A name may have addresses of both families. */
 static void write_authentication(bool has_v4, struct buf *out)
 {
@@ -317,6 +357,8 @@ void ingress_config_options(const struct ingress_routes *routes, bool has_v4, st
 	write_rules(out, access);
 	write_rules(out, redirects);
 	write_rules(out, limits);
+	write_rate(out, "second", 0, 1);
+	write_rate(out, "minute", 1, 100);
 	write_rules(out, cors);
 	if (routes->has_auth)
 		write_authentication(has_v4, out);
@@ -333,7 +375,9 @@ void ingress_config_timeout(const struct ingress_routes *routes, struct buf *out
 {
 	if (routes->has_options)
 		write_rules(out, "http-request set-timeout server <timeout>,add(0) "
-				 "if { <timeout> -m found }\n");
+				 "if { <timeout> -m found }\n"
+				 "http-request set-timeout tunnel <tunnel>,add(0) if { <tunnel> -m "
+				 "found }\n");
 }
 
 void ingress_config_auth(const char *logins, const char *dns, struct buf *out)

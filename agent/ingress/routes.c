@@ -12,6 +12,7 @@
  *   options.map    shop/web:ssl         1                an annotation of the Ingress shop/web
  *                  a.example:clients    on               whether the host verifies certificates of clients
  *   rewrites.map   ^shop/web\|0:(?i:/a/(.*)) /\1         rewrite-target of its first path
+ *   redirects.map  ^shop/web\|...       https://b\3\4\5  permanent-redirect, with its variables
  *   canary.map     shop/next|0          shop:next:80     the backend of a canary,
  *   choices.map    ^shop/next\|(?:.*\n)?x-canary:...     and the headers that select it
  *                  ^a\.example\|CN=ann$  client           names in certificates of clients
@@ -46,12 +47,13 @@ enum file {
 	FILE_CANARY,
 	FILE_CHOICES,
 	FILE_GUARDS,
+	FILE_REDIRECTS,
 	FILE_MAPS
 };
-static const char *const file_names[FILE_MAPS] = { "hosts.map",    "wildcards.map", "exact.map",
-						   "patterns.map", "prefix.map",    "defaults.map",
-						   "options.map",  "rewrites.map",  "canary.map",
-						   "choices.map",  "guards.map" };
+static const char *const file_names[FILE_MAPS] = {
+	"hosts.map",   "wildcards.map", "exact.map",  "patterns.map", "prefix.map", "defaults.map",
+	"options.map", "rewrites.map",  "canary.map", "choices.map",  "guards.map", "redirects.map"
+};
 
 struct maker {
 	struct arena *a;
@@ -193,6 +195,14 @@ static void add_options(struct maker *m, const struct ingress_row *row)
 	for (size_t i = 0; headers != NULL && i < headers->count; i++)
 		add_option(m, row, arena_printf(m->a, "header:%s", headers->items[i].name),
 			   headers->items[i].value);
+	if (row->options.location != NULL) {
+		scoped_buf key = { 0 };
+
+		buf_add_byte(&key, '^');
+		ingress_regex_quote(&key, row->key);
+		buf_add_str(&key, "\\|" INGRESS_LOCATION_PATTERN);
+		add_entry(m, FILE_REDIRECTS, buf_bytes(&key), row->options.location);
+	}
 	for (size_t i = 0; i < row->options.condition_count; i++) {
 		const struct ingress_option *c = &row->options.conditions[i];
 		scoped_buf key = { 0 };

@@ -15,6 +15,7 @@
 #define BLANKS          " \t\r\n"
 
 static const char not_boolean[] = "must be \"true\" or \"false\"";
+static const char no_variables[] = "may have no variables";
 static const char not_size[] = "must be a size such as 8m";
 
 /* ---- values ---- */
@@ -83,6 +84,12 @@ bool ingress_option_printable(const char *text, bool spaces)
 	return text[0] != '\0' && text[0] != ' ' && strlen(text) <= VALUE_BYTES_MAX;
 }
 
+static void lower_text(char *text)
+{
+	for (char *c = text; *c != '\0'; c++)
+		*c |= *c >= 'A' && *c <= 'Z' ? 0x20 : 0;
+}
+
 static bool read_number(const char *text, int64_t max, int64_t *ret, const char **ret_end)
 {
 	int64_t n = 0;
@@ -117,6 +124,14 @@ const char *ingress_option_list(struct ingress_reader *r, const char *text,
 	return NULL;
 }
 
+/* Read together with the annotation `argument`. */
+static const char *read_elsewhere(struct ingress_reader *r, const char *text, const char *argument)
+{
+	if (argument[0] == '\0' || ingress_option_other(r, argument)[0] != '\0')
+		return NULL;
+	return arena_printf(r->a, "has no effect without %s", argument);
+}
+
 /* ---- redirects ---- */
 
 static const char *read_ssl_redirect(struct ingress_reader *r, const char *text,
@@ -129,27 +144,70 @@ static const char *read_ssl_redirect(struct ingress_reader *r, const char *text,
 	return check_boolean(text);
 }
 
+/* Writes the URL with groups of INGRESS_LOCATION_PATTERN for its variables. False: one is unknown. */
+static bool write_location(struct buf *out, const char *text)
+{
+	static const struct ingress_option variables[] = {
+		{ "scheme", "\\1" },  { "host", "\\2" }, { "request_uri", "\\3\\4\\5" },
+		{ "is_args", "\\4" }, { "args", "\\5" }, { "query_string", "\\5" },
+	};
+
+	for (const char *c = text; *c != '\0'; c++) {
+		size_t len = *c != '$' ? 0
+				       : strspn(c + 1, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQ"
+						       "RSTUVWXYZ0123456789_"),
+		       i = 0;
+
+		if (*c != '$') {
+			buf_printf(out, "%s%c", *c == '\\' ? "\\" : "", *c);
+			continue;
+		}
+		while (i < ARRAY_SIZE(variables) &&
+		       !bytes_eq_str(BYTES(c + 1, len), variables[i].name))
+			i++;
+		if (i == ARRAY_SIZE(variables))
+			return false;
+		buf_add_str(out, variables[i].value);
+		c += len;
+	}
+	return true;
+}
+
+static bool is_redirect_code(const char *text)
+{
+	return strlen(text) == 3 && strncmp(text, "30", 2) == 0 && strchr("12378", text[2]) != NULL;
+}
+
 static const char *read_location(struct ingress_reader *r, const char *text, const char *argument)
 {
-	const char *code = argument;
+	bool permanent = strcmp(argument, "301") == 0;
+	const char *code = ingress_option_other(r, permanent ? "permanent-redirect-code"
+							     : "temporal-redirect-code");
+	scoped_buf location = { 0 };
 
+	if (permanent && ingress_option_other(r, "temporal-redirect")[0] != '\0')
+		return "has no effect beside temporal-redirect";
 	if (!ingress_option_printable(text, false))
 		return "must be a URL";
-	if (strcmp(argument, "301") == 0) {
-		const char *wanted = ingress_option_other(r, "permanent-redirect-code");
-
-		if (strcmp(wanted, "302") == 0 || strcmp(wanted, "307") == 0 ||
-		    strcmp(wanted, "308") == 0)
-			code = wanted;
-	}
-	ingress_option_add(r, code, text);
+	if (!write_location(&location, text))
+		return "may have no variables but $scheme, $host, $request_uri, $is_args and $args";
+	r->o->location = arena_text(r->a, buf_bytes(&location));
+	ingress_option_add(r, "redirect", is_redirect_code(code) ? code : argument);
 	return NULL;
+}
+
+static const char *read_code(struct ingress_reader *r, const char *text, const char *argument)
+{
+	return is_redirect_code(text) ? read_elsewhere(r, text, argument)
+				      : "must be 301, 302, 303, 307 or 308";
 }
 
 static const char *read_printable(struct ingress_reader *r, const char *text, const char *argument)
 {
 	if (!ingress_option_printable(text, true))
 		return "must be printable ASCII";
+	if (strchr(text, '$') != NULL)
+		return no_variables;
 	ingress_option_add(r, argument, text);
 	return NULL;
 }
@@ -158,6 +216,8 @@ static const char *read_path(struct ingress_reader *r, const char *text, const c
 {
 	if (text[0] != '/' || !ingress_option_printable(text, false))
 		return "must be a path";
+	if (strchr(text, '$') != NULL)
+		return no_variables;
 	ingress_option_add(r, argument, text);
 	return NULL;
 }
@@ -269,21 +329,42 @@ static const char *read_timeout(struct ingress_reader *r, const char *text, cons
 	if (read_number(ingress_option_other(r, argument), 86400, &other, &end) && other > s)
 		return NULL;
 	ingress_option_add(r, "timeout", arena_printf(r->a, "%lld", (long long)s * 1000));
+	if (s > 3600) /* WebSockets have an hour anyway. */
+		ingress_option_add(r, "tunnel", arena_printf(r->a, "%lld", (long long)s * 1000));
 	return NULL;
 }
 
-/* Requests above the rate are accepted in bursts of five times as many, as in ingress-nginx. */
-static const char *read_rate(struct ingress_reader *r, const char *text, const char *argument)
+static bool read_count(const char *text, int64_t max, int64_t *ret)
 {
-	int64_t n, burst = 5;
 	const char *end;
 
-	if (!read_number(text, 1000000, &n, &end) || *end != '\0' || n == 0)
+	return read_number(text, max, ret, &end) && *end == '\0' && *ret > 0;
+}
+
+static const char *read_connections(struct ingress_reader *r, const char *text,
+				    const char *argument)
+{
+	int64_t n;
+
+	if (!read_count(text, 1000000, &n))
 		return "must be a positive number";
-	if (strcmp(argument, "connections") == 0 ||
-	    !read_number(ingress_option_other(r, "limit-burst-multiplier"), 1000, &burst, &end))
-		burst = strcmp(argument, "connections") == 0 ? 1 : 5;
-	ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)(n * max(burst, 1))));
+	ingress_option_add(r, argument, text);
+	return NULL;
+}
+
+/* The options are the time that a request counts for, and how far a client may be ahead: by five times
+ * the rate, as in ingress-nginx. A second has a million units, a minute 600,000. */
+static const char *read_rate(struct ingress_reader *r, const char *text, const char *argument)
+{
+	int64_t n, burst, units = strcmp(argument, "second") == 0 ? 1000000 : 600000;
+
+	if (!read_count(text, 1000000, &n))
+		return "must be a positive number";
+	if (!read_count(ingress_option_other(r, "limit-burst-multiplier"), 1000, &burst))
+		burst = 5;
+	ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)max(units / n, 1)));
+	ingress_option_add(r, arena_printf(r->a, "%s:burst", argument),
+			   arena_printf(r->a, "%lld", (long long)(burst * units)));
 	return NULL;
 }
 
@@ -330,12 +411,18 @@ static const char *read_whitelist(struct ingress_reader *r, const char *text, co
 
 /* ---- CORS ---- */
 
+/* A star at the beginning of a host stands for one label. */
 static const char *read_origin(struct ingress_reader *r, const char *text, const char *argument)
 {
+	const char *star = strchr(text, '*'), *label = strstr(text, "://*.");
+	char *name = arena_printf(r->a, "origin:%s", text);
+
 	if (!ingress_option_printable(text, false) ||
-	    (strchr(text, '*') != NULL && strcmp(text, "*") != 0))
-		return "must be \"*\" or a list of origins";
-	ingress_option_add(r, arena_printf(r->a, "origin:%s", text), "1");
+	    (star != NULL && strcmp(text, "*") != 0 &&
+	     (label == NULL || label + 3 != star || strchr(star + 1, '*') != NULL)))
+		return "cors-allow-origin must be \"*\" or a list of origins";
+	lower_text(name);
+	ingress_option_add(r, name, "1");
 	return NULL;
 }
 
@@ -402,8 +489,7 @@ static const char *add_alias(struct ingress_reader *r, const char *text, const c
 {
 	char *name = arena_strdup(r->a, text);
 
-	for (char *c = name; *c != '\0'; c++)
-		*c |= *c >= 'A' && *c <= 'Z' ? 0x20 : 0;
+	lower_text(name);
 	if (!format_ok(FORMAT_DNS1123_SUBDOMAIN,
 		       BYTES_STR(strncmp(name, "*.", 2) == 0 ? name + 2 : name)))
 		r->invalid_alias = text;
@@ -442,8 +528,8 @@ static void add_condition(struct ingress_reader *r, bool cookie, const char *nam
 	char *lower = arena_strdup(r->a, name);
 	scoped_buf regex = { 0 };
 
-	for (char *c = lower; !cookie && *c != '\0'; c++)
-		*c |= *c >= 'A' && *c <= 'Z' ? 0x20 : 0;
+	if (!cookie)
+		lower_text(lower);
 	buf_add_str(&regex, cookie ? "cookie:\\s*(?:[^\\r]*;\\s*)?" : "");
 	ingress_regex_quote(&regex, BYTES_STR(lower));
 	buf_add_str(&regex, cookie ? "=" : ":\\s*");
@@ -487,21 +573,16 @@ static const char *read_weight(struct ingress_reader *r, const char *text, const
 	if (!read_number(text, 1000000, &weight, &end) || *end != '\0')
 		return "must be a number";
 	if (!read_number(ingress_option_other(r, "canary-weight-total"), 1000000, &total, &end) ||
-	    total == 0)
+	    total < 100)
 		total = 100;
-	/* In thousandths, the scale of the proxy's random number. */
-	ingress_option_add(r, "weight",
-			   arena_printf(r->a, "%lld", (long long)min(weight * 1000 / total, 1000)));
+	/* In millionths, the scale of the proxy's random number. */
+	ingress_option_add(
+		r, "weight",
+		arena_printf(r->a, "%lld", (long long)min(weight * 1000000 / total, 1000000)));
 	return NULL;
 }
 
 /* ---- the table ---- */
-
-/* Read together with another annotation. */
-static const char *read_elsewhere(struct ingress_reader *r, const char *text, const char *argument)
-{
-	return NULL;
-}
 
 /* HAProxy has no limit for the length of a chain. */
 static const char *ignore_depth(struct ingress_reader *r, const char *text, const char *argument)
@@ -513,7 +594,8 @@ static const struct ingress_annotation annotations[] = {
 	{ "ssl-redirect", read_ssl_redirect, "" },
 	{ "force-ssl-redirect", read_ssl_redirect, "force" },
 	{ "permanent-redirect", read_location, "301" },
-	{ "permanent-redirect-code", read_elsewhere, "" },
+	{ "permanent-redirect-code", read_code, "permanent-redirect" },
+	{ "temporal-redirect-code", read_code, "temporal-redirect" },
 	{ "temporal-redirect", read_location, "302" },
 	{ "app-root", read_path, "root" },
 	{ "rewrite-target", read_rewrite, "" },
@@ -529,43 +611,43 @@ static const struct ingress_annotation annotations[] = {
 	{ "denylist-source-range", read_ranges, "deny" },
 	{ "limit-rps", read_rate, "second" },
 	{ "limit-rpm", read_rate, "minute" },
-	{ "limit-connections", read_rate, "connections" },
+	{ "limit-connections", read_connections, "connections" },
 	{ "limit-burst-multiplier", read_elsewhere, "" },
 	{ "enable-cors", read_cors, "" },
-	{ "cors-allow-origin", read_elsewhere, "" },
-	{ "cors-allow-methods", read_elsewhere, "" },
-	{ "cors-allow-headers", read_elsewhere, "" },
-	{ "cors-allow-credentials", read_elsewhere, "" },
-	{ "cors-expose-headers", read_elsewhere, "" },
-	{ "cors-max-age", read_elsewhere, "" },
+	{ "cors-allow-origin", read_elsewhere, "enable-cors" },
+	{ "cors-allow-methods", read_elsewhere, "enable-cors" },
+	{ "cors-allow-headers", read_elsewhere, "enable-cors" },
+	{ "cors-allow-credentials", read_elsewhere, "enable-cors" },
+	{ "cors-expose-headers", read_elsewhere, "enable-cors" },
+	{ "cors-max-age", read_elsewhere, "enable-cors" },
 	{ "backend-protocol", read_protocol, "" },
 	{ "affinity", read_affinity, "" },
 	{ "session-cookie-name", read_cookie_name, "" },
 	{ "server-alias", read_aliases, "" },
 	{ "canary", read_canary, "" },
 	{ "canary-weight", read_weight, "" },
-	{ "canary-weight-total", read_elsewhere, "" },
-	{ "canary-by-header", read_elsewhere, "" },
-	{ "canary-by-header-value", read_elsewhere, "" },
-	{ "canary-by-cookie", read_elsewhere, "" },
+	{ "canary-weight-total", read_elsewhere, "canary" },
+	{ "canary-by-header", read_elsewhere, "canary" },
+	{ "canary-by-header-value", read_elsewhere, "canary" },
+	{ "canary-by-cookie", read_elsewhere, "canary" },
 	{ "x-forwarded-prefix", read_path, "prefix" },
 	{ "auth-type", ingress_option_auth_type, "" },
-	{ "auth-secret", read_elsewhere, "" },
-	{ "auth-secret-type", read_elsewhere, "" },
-	{ "auth-realm", read_elsewhere, "" },
+	{ "auth-secret", read_elsewhere, "auth-type" },
+	{ "auth-secret-type", read_elsewhere, "auth-type" },
+	{ "auth-realm", read_elsewhere, "auth-type" },
 	{ "auth-url", ingress_option_auth_url, "" },
-	{ "auth-method", read_elsewhere, "" },
-	{ "auth-signin", read_elsewhere, "" },
-	{ "auth-signin-redirect-param", read_elsewhere, "" },
-	{ "auth-response-headers", read_elsewhere, "" },
-	{ "auth-request-redirect", read_elsewhere, "" },
+	{ "auth-method", read_elsewhere, "auth-url" },
+	{ "auth-signin", read_elsewhere, "auth-url" },
+	{ "auth-signin-redirect-param", read_elsewhere, "auth-url" },
+	{ "auth-response-headers", read_elsewhere, "auth-url" },
+	{ "auth-request-redirect", read_elsewhere, "auth-url" },
 	{ "auth-snippet", ingress_option_auth_other, "" },
 	{ "auth-tls-secret", ingress_option_clients, "" },
-	{ "auth-tls-verify-client", read_elsewhere, "" },
+	{ "auth-tls-verify-client", read_elsewhere, "auth-tls-secret" },
 	{ "auth-tls-verify-depth", ignore_depth, "" },
-	{ "auth-tls-pass-certificate-to-upstream", read_elsewhere, "" },
-	{ "auth-tls-error-page", read_elsewhere, "" },
-	{ "auth-tls-match-cn", read_elsewhere, "" },
+	{ "auth-tls-pass-certificate-to-upstream", read_elsewhere, "auth-tls-secret" },
+	{ "auth-tls-error-page", read_elsewhere, "auth-tls-secret" },
+	{ "auth-tls-match-cn", read_elsewhere, "auth-tls-secret" },
 };
 
 /* `name` with its prefix. */

@@ -13,6 +13,9 @@
 /* Of HAProxy Ingress, since ingress-nginx has none for this: "v1" or "v2". */
 #define INGRESS_PROXY_PROTOCOL "haproxy-ingress.github.io/proxy-protocol"
 
+/* Matches "SCHEME HOST URI" of a request. */
+#define INGRESS_LOCATION_PATTERN "(\\S*)\\x20(\\S*)\\x20([^?]*)([?]?)(.*)"
+
 /* The protocol between the proxy and pods. */
 enum ingress_protocol {
 	INGRESS_HTTP,
@@ -51,8 +54,10 @@ struct ingress_options {
 	enum ingress_protocol protocol;
 	bool sticky;         /* A cookie keeps a client at its pod. */
 	const char *rewrite; /* rewrite-target; NULL = none. */
-	bool regex;          /* use-regex */
-	bool guarded;        /* Not every client is served. */
+	const char *
+		location; /* Of a redirect, with groups of INGRESS_LOCATION_PATTERN; NULL = none. */
+	bool regex;       /* use-regex */
+	bool guarded;     /* Not every client is served. */
 	bool canary;
 	/* The canary's conditions on request headers: regular expressions for a line of the headers,
 	 * with "always" or "never" as value. */

@@ -130,6 +130,15 @@ static bool is_own_address(struct ingress_reader *r, const char *url)
 	return strcasecmp(arena_strndup(r->a, host, len), "localhost") == 0;
 }
 
+/* Nodes have no search domains for Services. */
+static bool is_short_name(const char *url)
+{
+	const char *host = strstr(url, "://") + 3;
+	size_t len = strcspn(host, ":/?#");
+
+	return len > 4 && strncasecmp(host + len - 4, ".svc", 4) == 0;
+}
+
 bool ingress_option_has_hosts(const struct value *ingress)
 {
 	const struct value *rules = value_path(ingress, "spec.rules");
@@ -177,6 +186,9 @@ const char *ingress_option_auth_url(struct ingress_reader *r, const char *text,
 					    "$request_uri and $escaped_request_uri");
 	if (is_own_address(r, text))
 		return ingress_option_close(r, "must not be an address of the node itself");
+	if (is_short_name(text))
+		return ingress_option_close(r, "needs the full name of a Service, such as "
+					       "NAME.NAMESPACE.svc.cluster.local");
 	/* A client could otherwise choose the server that authenticates it. */
 	if (has_host && !ingress_option_has_hosts(r->ingress))
 		return ingress_option_close(r, "may contain $host only if every rule has a host");

@@ -19,7 +19,21 @@ static const struct {
 	{ "force-ssl-redirect", "false", "" },
 	{ "ssl-redirect", "true", "" }, /* Without TLS. */
 	{ "ssl-redirect", "yes", "!ssl-redirect: must be \"true\" or \"false\"\n" },
-	{ "permanent-redirect", URL, "301=" URL "\n" },
+	{ "permanent-redirect", URL, "redirect=301\nto " URL "\n" },
+	{ "permanent-redirect",
+	  "$scheme://www.$host$request_uri" AND "permanent-redirect-code\":\"303",
+	  "redirect=303\nto \\1://www.\\2\\3\\4\\5\n" },
+	{ "permanent-redirect", "/a" AND "temporal-redirect\":\"/b",
+	  "redirect=302\nto /b\n!permanent-redirect: has no effect beside temporal-redirect\n" },
+	{ "temporal-redirect", URL "$1",
+	  "!temporal-redirect: may have no variables but $scheme, $host, $request_uri, $is_args "
+	  "and $args\n" },
+	{ "upstream-vhost", "$service_name.svc", "!upstream-vhost: may have no variables\n" },
+	{ "auth-secret", "users", "!auth-secret: has no effect without auth-type\n" },
+	{ "auth-url", "http://a.n.svc:80/",
+	  "closed=1\n!auth-url: needs the full name of a Service, such as "
+	  "NAME.NAMESPACE.svc.cluster.local; all requests are refused\n" },
+	{ "proxy-read-timeout", "7200", "timeout=7200000\ntunnel=7200000\n" },
 	{ "permanent-redirect", "a b", "!permanent-redirect: must be a URL\n" },
 	{ "permanent-redirect", "a\\nx/y:closed 1", "!permanent-redirect: must be a URL\n" },
 	{ "upstream-vhost", "a\\r\\nX: y", "vhost=a  X: y\n" },
@@ -54,7 +68,7 @@ static const struct {
 	  "allowlist-source-range\n" },
 	{ "force-ssl-redirect", "True\\n", "ssl=1\n" },
 	{ "auth-url", URL "\\n", "auth=1\nauth:url=" URL "\n" },
-	{ "limit-rps", "10", "second=50\n" },
+	{ "limit-rps", "10", "second=100000\nsecond:burst=5000000\n" },
 	{ "limit-connections", "10", "connections=10\n" },
 	{ "limit-rps", "0", "!limit-rps: must be a positive number\n" },
 	{ "backend-protocol", "grpcs", "protocol 3\n" },
@@ -67,7 +81,7 @@ static const struct {
 	  "!server-alias: ~^b is ignored: it is no name of a host\n" },
 	{ "rewrite-target", "/$uri",
 	  "!rewrite-target: may refer to groups of the path, $1 to $9, but to no variables\n" },
-	{ "canary-weight", "20", "weight=200\n" },
+	{ "canary-weight", "20", "weight=200000\n" },
 	{ "x-forwarded-prefix", "/a", "prefix=/a\n" },
 	{ "auth-url", URL, "auth=1\nauth:url=" URL "\n" },
 	{ "auth-url",
@@ -160,6 +174,8 @@ TEST(ingress_options, annotations)
 		}
 		if (o.protocol != INGRESS_HTTP)
 			buf_printf(&got, "protocol %d\n", (int)o.protocol);
+		if (o.location != NULL)
+			buf_printf(&got, "to %s\n", o.location);
 		if (o.sticky)
 			buf_add_str(&got, "sticky\n");
 		if (o.users != NULL)
