@@ -54,16 +54,23 @@ static void log_failure(const struct manifest_action *action, const struct err *
 			 LOG_STR("name", action->target.name), LOG_ERR(e));
 }
 
-static void report_deletion(struct manifests *m)
+static void report_deletion(struct manifests *m, const struct err *failure)
 {
 	const struct manifest_record *r = m->action.record;
 	const struct manifest_entry *e = &r->entries[m->action.entry];
 	const struct event_about about = {
 		.api_version = "v1", .kind = "ConfigMap", .ns = "kube-system", .name = r->name
 	};
-	scoped_free char *message = mem_printf("%s: deleted %s %s%s%s", r->path, e->kind, e->ns,
-					       e->ns[0] != '\0' ? "/" : "", e->name);
+	scoped_free char *object =
+		mem_printf("%s %s%s%s", e->kind, e->ns, e->ns[0] != '\0' ? "/" : "", e->name);
+	scoped_free char *message = failure == NULL ? mem_printf("%s: deleted %s", r->path, object)
+						    : mem_printf("%s: cannot delete %s: %s",
+								 r->path, object, failure->message);
 
+	if (failure != NULL) {
+		events_emit(m->events, &about, EVENT_WARNING, "FailedDelete", message);
+		return;
+	}
 	log_info("deleted an object that no manifest has any more", LOG_STR("file", r->path),
 		 LOG_STR("kind", e->kind), LOG_STR("namespace", e->ns), LOG_STR("name", e->name));
 	events_emit(m->events, &about, EVENT_NORMAL, "Deleted", message);
@@ -82,8 +89,8 @@ static void on_answer(struct client_call *call, const struct client_answer *answ
 	if (!m->renewed && m->closed == NULL) {
 		if (answer->err != NULL && answer->err->code != ERR_NOT_FOUND)
 			log_failure(&m->action, answer->err);
-		if (answer->err == NULL && m->action.type == MANIFEST_DELETE)
-			report_deletion(m);
+		if (m->action.type == MANIFEST_DELETE && result.code != ERR_NOT_FOUND)
+			report_deletion(m, answer->err);
 		manifest_take_result(&m->state, &m->action, &result, loop_now_ms(m->lane->loop));
 	}
 	continue_work(m);
@@ -219,7 +226,9 @@ static void emit_reports(struct manifests *m)
 			log_warn("cannot apply a manifest", LOG_STR("file", note.path),
 				 LOG_STR("err", note.message));
 		else
-			log_info("applied a manifest", LOG_STR("file", note.path));
+			log_info(strcmp(note.reason, "Skipped") == 0 ? "skipped a manifest"
+								     : "applied a manifest",
+				 LOG_STR("file", note.path));
 		events_emit(m->events, &about, note.warning ? EVENT_WARNING : EVENT_NORMAL,
 			    note.reason, message);
 	}

@@ -51,6 +51,7 @@ struct manifest_file {
 	struct file_stamp stamp;
 	char hash[65];     /* SHA-256 of the content. */
 	const char *error; /* The content cannot be used; NULL = it can. */
+	bool skipped;      /* There is a file NAME.skip; this one has no objects. */
 	struct manifest_object *objects;
 	size_t count;
 	/* Progress, kept by next.c. */
@@ -111,7 +112,7 @@ struct manifest_state {
 	size_t record_count;
 	struct map kinds;   /* API version -> struct manifest_kinds. */
 	struct arena arena; /* Of the current action. */
-	/* Identity of each object -> a file that has it; valid while `held_valid`. */
+	/* Identity of each object -> its last definition (struct holding of next.c); valid while `held_valid`. */
 	struct map held;
 	struct arena held_arena;
 	bool held_valid;

@@ -116,6 +116,11 @@ static bool file_has(struct arena *a, const struct manifest_file *f, struct byte
 	return false;
 }
 
+struct holding {
+	const struct manifest_file *file;
+	const struct manifest_object *object;
+};
+
 static void hold_objects(struct manifest_state *s)
 {
 	struct arena *a = &s->held_arena;
@@ -130,15 +135,17 @@ static void hold_objects(struct manifest_state *s)
 
 		for (size_t k = 0; k < f->count; k++) {
 			const struct manifest_object *o = &f->objects[k];
+			struct holding *h = ARENA_NEW(a, struct holding);
 
+			*h = (struct holding){ f, o };
 			map_set(&s->held,
-				identify_object(a, o->api_version, o->kind, o->ns, o->name), f);
+				identify_object(a, o->api_version, o->kind, o->ns, o->name), h);
 			/* Its kind is not known, and may have namespaces. */
 			if (o->resource == NULL && o->ns[0] == '\0')
 				map_set(&s->held,
 					identify_object(a, o->api_version, o->kind, "default",
 							o->name),
-					f);
+					h);
 		}
 	}
 	s->held_valid = true;
@@ -369,20 +376,41 @@ static void end_attempt(struct manifest_state *s, struct manifest_file *f, uint6
 	}
 }
 
+/*
+ * Two definitions of an object would replace each other at every attempt. The last one counts, as with
+ * `kubectl apply`.
+ */
+static bool is_overridden(struct manifest_state *s, struct manifest_object *o)
+{
+	const struct holding *last;
+
+	hold_objects(s);
+	last = map_get(&s->held,
+		       identify_object(&s->arena, o->api_version, o->kind, o->ns, o->name));
+	if (last == NULL || bytes_eq(last->object->json, o->json))
+		return false;
+	fail_object(o,
+		    arena_printf(&s->arena,
+				 "a later, different definition in %s is applied instead",
+				 last->file->path),
+		    false);
+	return true;
+}
+
 /* False: nothing to do for this file now. */
 static bool next_of_file(struct manifest_state *s, struct manifest_file *f, uint64_t now_ms,
 			 struct manifest_action *ret)
 {
 	struct manifest_record *r;
 
-	if (f->error != NULL || now_ms < f->next_ms)
+	if (f->error != NULL || f->skipped || now_ms < f->next_ms)
 		return false;
 	if (!f->begun)
 		begin_attempt(s, f);
 	if (!resolve_objects(s, f, now_ms, ret))
 		return true;
 	for (size_t i = 0; i < f->count; i++) {
-		if (f->objects[i].tried)
+		if (f->objects[i].tried || is_overridden(s, &f->objects[i]))
 			continue;
 		r = record_objects(s, f);
 		*ret = r->dirty ? write_record(s, f, r) : apply_object(s, f, &f->objects[i]);
@@ -410,7 +438,7 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 	for (size_t i = r->count; i-- > 0;) {
 		const struct manifest_entry *e = &r->entries[i];
 		const char *resource, *problem;
-		const struct manifest_file *holder;
+		const struct holding *holder;
 		struct bytes id;
 		bool namespaced;
 
@@ -418,7 +446,7 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 		holder = map_get(&s->held, id);
 
 		if (holder != NULL) {
-			if (holder != f && !file_has(&s->arena, f, id))
+			if (holder->file != f && !file_has(&s->arena, f, id))
 				remove_entry(r, i); /* It has moved to the other file. */
 			continue;
 		}
@@ -585,6 +613,13 @@ bool manifest_report(struct manifest_state *s, struct manifest_note *ret)
 		if (f->error != NULL) {
 			ret->message = arena_printf(
 				&s->arena, "%s; meanwhile no manifest deletes objects", f->error);
+			return true;
+		}
+		if (f->skipped) {
+			ret->warning = false;
+			ret->reason = "Skipped";
+			ret->message =
+				"skipped because of its file .skip; its earlier objects stay";
 			return true;
 		}
 		if (f->count == 0 && need_record(s, f->path)->count > 0) {

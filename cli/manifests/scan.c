@@ -14,16 +14,24 @@
 
 #define DEPTH_MAX 8 /* Directories within directories. */
 
-static bool is_manifest(const char *name)
-{
-	static const char *const ends[] = { ".yaml", ".yml", ".json" };
-	size_t len = strlen(name);
+#define SKIP ".skip"
 
-	for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-		if (len > strlen(ends[i]) && strcasecmp(name + len - strlen(ends[i]), ends[i]) == 0)
-			return true;
-	}
-	return false;
+static bool has_suffix(struct bytes name, const char *suffix)
+{
+	size_t len = strlen(suffix);
+
+	return name.len > len &&
+	       strncasecmp((const char *)name.data + name.len - len, suffix, len) == 0;
+}
+
+/* Also NAME.skip for such a name. */
+static bool is_manifest(const char *path)
+{
+	struct bytes name = BYTES_STR(path);
+
+	if (has_suffix(name, SKIP))
+		name.len -= strlen(SKIP);
+	return has_suffix(name, ".yaml") || has_suffix(name, ".yml") || has_suffix(name, ".json");
 }
 
 /* ---- files ---- */
@@ -63,15 +71,22 @@ static struct err *read_content(const char *path, const struct file_stamp *stamp
 	return NULL;
 }
 
+static struct manifest_file *new_file(const char *path)
+{
+	struct manifest_file *f = NEW(struct manifest_file);
+
+	arena_init(&f->arena, 0);
+	f->path = arena_strdup(&f->arena, path);
+	return f;
+}
+
 static struct manifest_file *read_file(const char *directory, const struct dir_file *found)
 {
 	scoped_free char *whole = mem_printf("%s/%s", directory, found->path);
-	struct manifest_file *f = NEW(struct manifest_file);
+	struct manifest_file *f = new_file(found->path);
 	scoped_buf content = { 0 };
 	struct err *e;
 
-	arena_init(&f->arena, 0);
-	f->path = arena_strdup(&f->arena, found->path);
 	f->stamp = found->stamp;
 	e = read_content(whole, &found->stamp, &content);
 	if (e == NULL) {
@@ -100,6 +115,44 @@ static struct manifest_file *take_file(struct manifest_files *files, const char 
 	return NULL;
 }
 
+static bool has_skip_file(const struct dir_scan *scan, size_t i)
+{
+	const char *path = scan->files[i].path;
+	size_t len = strlen(path);
+
+	while (++i < scan->count && strncmp(scan->files[i].path, path, len) == 0) {
+		if (strcasecmp(scan->files[i].path + len, SKIP) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* As with k3s, NAME.skip stands for a file NAME that is neither applied nor removed. */
+static struct manifest_file *take_skipped(struct manifest_files *files, const char *skip_path)
+{
+	scoped_free char *path = mem_strndup(skip_path, strlen(skip_path) - strlen(SKIP));
+	struct manifest_file *f = take_file(files, path);
+
+	if (f != NULL && f->skipped)
+		return f;
+	manifest_file_free(f);
+	f = new_file(path);
+	f->skipped = f->tried = f->has_report = true;
+	return f;
+}
+
+/* NULL: not settled yet. */
+static struct manifest_file *take_current(struct manifest_files *files, const char *directory,
+					  const struct dir_file *found)
+{
+	struct manifest_file *f = take_file(files, found->path);
+
+	if (!found->settled || (f != NULL && file_stamp_eq(&f->stamp, &found->stamp)))
+		return f;
+	manifest_file_free(f);
+	return read_file(directory, found);
+}
+
 struct err *manifest_files_scan(struct manifest_files *files, const char *directory)
 {
 	struct manifest_file **items;
@@ -110,12 +163,12 @@ struct err *manifest_files_scan(struct manifest_files *files, const char *direct
 	items = mem_alloc((files->scan.count + 1) * sizeof(struct manifest_file *));
 	for (size_t i = 0; i < files->scan.count; i++) {
 		const struct dir_file *found = &files->scan.files[i];
-		struct manifest_file *f = take_file(files, found->path);
+		struct manifest_file *f = NULL;
 
-		if (found->settled && (f == NULL || !file_stamp_eq(&f->stamp, &found->stamp))) {
-			manifest_file_free(f);
-			f = read_file(directory, found);
-		}
+		if (has_suffix(BYTES_STR(found->path), SKIP))
+			f = take_skipped(files, found->path);
+		else if (!has_skip_file(&files->scan, i))
+			f = take_current(files, directory, found);
 		if (f != NULL)
 			items[count++] = f;
 	}

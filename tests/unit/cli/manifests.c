@@ -316,3 +316,46 @@ TEST(manifests, are_found_in_any_letter_case)
 	manifest_state_deinit(&c.state);
 	buf_deinit(&c.calls);
 }
+
+TEST(manifests, are_suspended_by_a_skip_file)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one"));
+	run_seconds(&c, &a, 3);
+	write_manifest(&c, "a.yaml.skip", "");
+	write_manifest(&c, "a.yaml", MAP("two"));
+	CHECK_STR(run_seconds(&c, &a, 70),
+		  "Skipped a.yaml: skipped because of its file .skip; its earlier objects stay\n");
+	remove_manifest(&c, "a.yaml");
+	CHECK_STR(run_seconds(&c, &a, 5), "");
+	write_manifest(&c, "a.yaml", MAP("two"));
+	remove_manifest(&c, "a.yaml.skip");
+	CHECK_STR(run_seconds(&c, &a, 5),
+		  "force configmaps default/two\ndelete configmaps default/one\n"
+		  "Applied a.yaml: applied 1 objects\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, do_not_take_turns_at_one_object)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one, labels: {a: b}") MAP("same"));
+	write_manifest(&c, "b.yaml", MAP("one") MAP("same"));
+	CHECK_STR(run_seconds(&c, &a, 2), "force configmaps default/same\nforce configmaps "
+					  "default/one\nforce configmaps default/same\n"
+					  "FailedApply a.yaml: ConfigMap default/one: a later, "
+					  "different definition in b.yaml is applied instead\n"
+					  "Applied b.yaml: applied 2 objects\n");
+	remove_manifest(&c, "b.yaml");
+	CHECK(strstr(run_seconds(&c, &a, 9), "delete configmaps") == NULL);
+	CHECK(c.state.files.items[0]->applied);
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
