@@ -9,6 +9,7 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <ftw.h>
 #include <net/if.h>
 #include <stdio.h>
@@ -226,6 +227,25 @@ static struct err *remove_agent_data(const char *path)
 	return e;
 }
 
+/* Those of file_replace, of a command that was killed. That of admin.conf holds a key. */
+static void remove_temporary_files(const char *config_dir)
+{
+	static const char *const patterns[] = { "admin.conf.*.tmp", "master.json.*.tmp",
+						"agent.json.*.tmp", "removal.*.tmp" };
+	DIR *dir = opendir(config_dir);
+	struct dirent *d;
+
+	if (dir == NULL)
+		return;
+	while ((d = readdir(dir)) != NULL) {
+		for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
+			if (fnmatch(patterns[i], d->d_name, 0) == 0)
+				(void)!unlinkat(dirfd(dir), d->d_name, 0);
+		}
+	}
+	closedir(dir);
+}
+
 static struct err *remove_files(struct installation *m, bool delete_volumes)
 {
 	const char *agent = installation_data(m, "agent");
@@ -244,6 +264,7 @@ static struct err *remove_files(struct installation *m, bool delete_volumes)
 		installation_config(m, "removal"),
 	};
 
+	remove_temporary_files(m->config_dir);
 	TRY(delete_volumes ? disk_remove(agent) : remove_agent_data(agent));
 	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
 		TRY(disk_remove(paths[i]));
