@@ -29,7 +29,8 @@ struct images_config {
 };
 /*
  * Opens the image store; blocks. New archives are then imported in the background. `ready` (may be
- * NULL) is called once afterwards, even if some failed (failures are logged).
+ * NULL) is called afterwards, even if some failed (failures are logged), and also before that if the
+ * store has images already. Requests wait for the import in either case.
  */
 struct err *images_open(const struct images_config *config, void (*ready)(void *data), void *data,
 			struct pod_images **ret) MUST_CHECK;

@@ -194,6 +194,7 @@ struct err *image_archive_import(struct arena *a, const char *file, const char *
 	im.chunk = mem_alloc(CHUNK_BYTES);
 	im.tar = im.lib->archive_read_new();
 	im.lib->archive_read_support_filter_gzip(im.tar);
+	im.lib->archive_read_support_filter_zstd(im.tar);
 	im.lib->archive_read_support_format_tar(im.tar);
 	if (im.lib->archive_read_open_filename(im.tar, file, CHUNK_BYTES) != ARCHIVE_OK)
 		e = archive_error(&im);

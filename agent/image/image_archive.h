@@ -11,7 +11,7 @@ struct image_archive_entry {
 	char manifest[IMAGE_DIGEST_MAX];
 };
 /*
- * Imports the content of an OCI archive (image-layout.md in a tar, optionally gzipped) into the
+ * Imports the content of an OCI archive (image-layout.md in a tar, optionally compressed) into the
  * image store, and lists the named images for this platform; others are logged. CORRUPT if content does not match its
  * digest.
  */

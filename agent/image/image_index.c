@@ -15,6 +15,9 @@ static void image_free(struct image *i)
 	for (size_t n = 0; n < i->name_count; n++)
 		free(i->names[n]);
 	free(i->names);
+	for (size_t n = 0; n < i->pulled_count; n++)
+		free(i->pulled[n]);
+	free(i->pulled);
 	image_allow(i, NULL);
 	arena_deinit(&i->arena);
 	free(i);
@@ -35,8 +38,8 @@ static struct image *add_image(struct image_index *x, const struct image *like)
 	struct image *i = NEW(struct image);
 
 	*i = *like;
-	i->names = i->keys = NULL;
-	i->name_count = i->key_count = 0;
+	i->names = i->pulled = i->keys = NULL;
+	i->name_count = i->pulled_count = i->key_count = 0;
 	i->is_parsed = false;
 	i->containers = 0;
 	arena_init(&i->arena, 1024);
@@ -80,32 +83,60 @@ void image_allow(struct image *i, const char *key)
 	i->key_count = 0;
 }
 
-static bool has_name(const struct image *i, const char *name)
+static bool has_text(char *const *texts, size_t count, const char *text)
 {
-	for (size_t n = 0; n < i->name_count; n++) {
-		if (strcmp(i->names[n], name) == 0)
+	for (size_t n = 0; n < count; n++) {
+		if (strcmp(texts[n], text) == 0)
 			return true;
 	}
 	return false;
 }
 
-static void add_name(struct image *i, const char *name)
+static void add_text(char ***texts, size_t *count, const char *text)
 {
-	if (has_name(i, name))
+	if (has_text(*texts, *count, text))
 		return;
-	i->names = mem_realloc(i->names, (i->name_count + 1) * sizeof(*i->names));
-	i->names[i->name_count++] = mem_strdup(name);
+	*texts = mem_realloc(*texts, (*count + 1) * sizeof(char *));
+	(*texts)[(*count)++] = mem_strdup(text);
 }
 
+static bool remove_text(char **texts, size_t *count, const char *text)
+{
+	for (size_t n = 0; n < *count; n++) {
+		if (strcmp(texts[n], text) != 0)
+			continue;
+		free(texts[n]);
+		texts[n] = texts[--*count];
+		return true;
+	}
+	return false;
+}
+
+bool image_is_provided_as(const struct image *i, const char *name)
+{
+	return i->provided && !has_text(i->pulled, i->pulled_count, name);
+}
+
+/* An image whose last tag a newer archive takes over can be collected like any other. */
 static void remove_name(struct image *i, const char *name)
 {
-	for (size_t n = 0; n < i->name_count; n++) {
-		if (strcmp(i->names[n], name) != 0)
-			continue;
-		free(i->names[n]);
-		i->names[n] = i->names[--i->name_count];
+	bool was_provided = image_is_provided_as(i, name), has_tag = false;
+
+	remove_text(i->pulled, &i->pulled_count, name);
+	if (!remove_text(i->names, &i->name_count, name) || !was_provided)
 		return;
-	}
+	for (size_t n = 0; n < i->name_count; n++)
+		has_tag |= strchr(i->names[n], '@') == NULL && image_is_provided_as(i, i->names[n]);
+	i->provided = has_tag;
+}
+
+static void add_name(struct image *i, const char *name, bool provided)
+{
+	if (provided)
+		remove_text(i->pulled, &i->pulled_count, name);
+	else if (i->provided && !has_text(i->names, i->name_count, name))
+		add_text(&i->pulled, &i->pulled_count, name);
+	add_text(&i->names, &i->name_count, name);
 }
 
 struct image *image_index_find_digest(const struct image_index *x, const char *digest)
@@ -121,7 +152,7 @@ struct image *image_index_find_digest(const struct image_index *x, const char *d
 struct image *image_index_find(const struct image_index *x, const struct image_ref *ref)
 {
 	for (size_t i = 0; i < x->count; i++) {
-		if (has_name(x->items[i], ref->name))
+		if (has_text(x->items[i]->names, x->items[i]->name_count, ref->name))
 			return x->items[i];
 	}
 	return NULL;
@@ -140,9 +171,11 @@ struct image *image_index_put(struct image_index *x, const struct image_ref *nam
 	}
 	if (there == NULL)
 		there = add_image(x, image);
+	for (size_t n = 0; image->provided && !there->provided && n < there->name_count; n++)
+		add_text(&there->pulled, &there->pulled_count, there->names[n]);
 	there->provided |= image->provided;
-	add_name(there, image_ref_with_digest(&a, name, image->digest));
-	add_name(there, name->name);
+	add_name(there, image_ref_with_digest(&a, name, image->digest), image->provided);
+	add_name(there, name->name, image->provided);
 	return there;
 }
 
@@ -215,12 +248,13 @@ static void read_name(struct arena *a, struct image *i, const char *name)
 	struct image_ref ref;
 	scoped_err struct err *e = image_ref_parse(a, name, &ref);
 
-	add_name(i, e == NULL ? ref.name : name);
+	add_text(&i->names, &i->name_count, e == NULL ? ref.name : name);
 }
 
 static void read_image(struct arena *a, struct image_index *x, const struct value *v)
 {
 	const struct value *names = value_get(v, "names"), *keys = value_get(v, "keys");
+	const struct value *pulled = value_get(v, "pulled");
 	struct image like = { 0 };
 	struct image *i;
 
@@ -232,6 +266,8 @@ static void read_image(struct arena *a, struct image_index *x, const struct valu
 	i = add_image(x, &like);
 	for (size_t n = 0; n < value_count(names); n++)
 		read_name(a, i, value_cstr(a, value_at(names, n)));
+	for (size_t n = 0; n < value_count(pulled); n++)
+		add_text(&i->pulled, &i->pulled_count, value_cstr(a, value_at(pulled, n)));
 	for (size_t n = 0; n < value_count(keys); n++)
 		image_allow(i, value_cstr(a, value_at(keys, n)));
 }
@@ -278,6 +314,8 @@ void image_index_format(const struct image_index *x, struct buf *out)
 			   i > 0 ? "," : "", m->digest, m->manifest, m->config, (long long)m->size,
 			   m->provided ? "true" : "false");
 		write_texts(out, m->names, m->name_count);
+		buf_add_str(out, "],\"pulled\":[");
+		write_texts(out, m->pulled, m->pulled_count);
 		buf_add_str(out, "],\"keys\":[");
 		write_texts(out, m->keys, m->key_count);
 		buf_add_str(out, "]}");

@@ -15,6 +15,9 @@ struct image {
 	bool provided; /* Imported from a provided archive. */
 	char **names; /* "docker.io/library/busybox:1.36", "docker.io/library/busybox@sha256:..." */
 	size_t name_count;
+	/* Of a provided image: further names that a registry gave it, and that may move there. */
+	char **pulled;
+	size_t pulled_count;
 	/* Credentials that gave access at the registry (image_auth_key); none: available to
 	 * everyone. */
 	char **keys;
@@ -51,6 +54,8 @@ struct image *image_index_find_digest(const struct image_index *x, const char *d
  */
 struct image *image_index_put(struct image_index *x, const struct image_ref *name,
 			      const struct image *image);
+/* Whether this name of the image comes from an archive, so that it is never pulled. */
+bool image_is_provided_as(const struct image *i, const char *name);
 void image_index_remove(struct image_index *x, struct image *image);
 /* Records that the registry gave access with these credentials; NULL: to everyone. */
 void image_allow(struct image *i, const char *key);

@@ -325,12 +325,30 @@ static const struct pod_image_ops ops = { .ensure = images_ensure,
 					  .mount = mount_rootfs,
 					  .unmount = unmount_rootfs };
 
+/* An entry applies to the images whose registry is exactly its name. */
+static void check_registries(const struct images_config *config)
+{
+	for (size_t i = 0; i < config->registry_count; i++) {
+		const char *name = config->registries[i].name;
+		scoped_arena a = { 0 };
+		struct image_ref ref;
+		scoped_err struct err *e =
+			image_ref_parse(&a, arena_printf(&a, "%s/a/b", name), &ref);
+
+		if (e != NULL || strcmp(ref.registry, name) != 0)
+			log_warn("an entry of registries applies to no image: its name must be a "
+				 "host as in image names, such as docker.io or localhost:5000",
+				 LOG_STR("name", name));
+	}
+}
+
 struct err *images_open(const struct images_config *config, void (*ready)(void *data), void *data,
 			struct pod_images **ret)
 {
 	struct images *m;
 	struct err *e;
 
+	check_registries(config);
 	TRY(image_blobs_open(config->dir));
 	m = NEW(struct images);
 	m->base.ops = &ops;

@@ -71,7 +71,8 @@ static bool is_fuller_than(const struct images *m, unsigned percent)
 
 	if (statvfs(m->config.dir, &fs) != 0 || fs.f_blocks == 0)
 		return false;
-	return (fs.f_blocks - fs.f_bfree) * 100 > (uint64_t)percent * fs.f_blocks;
+	/* As for kubelet and for eviction, blocks reserved for root count as used. */
+	return (fs.f_blocks - fs.f_bavail) * 100 > (uint64_t)percent * fs.f_blocks;
 }
 
 /* A recently pulled image may not have a container yet: kubelet's imageMinimumGCAge. */

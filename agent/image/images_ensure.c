@@ -430,7 +430,8 @@ static void check_policy(struct pull *p)
 	struct pod_image_request *r = p->request;
 	struct image *i = image_index_find(&m->index, &p->ref);
 
-	if (i != NULL && (i->provided || (strcmp(r->policy, "Always") != 0 && i->key_count == 0)))
+	if (i != NULL && (image_is_provided_as(i, p->ref.name) ||
+			  (strcmp(r->policy, "Always") != 0 && i->key_count == 0)))
 		report_present(p, i, false);
 	else if (i == NULL && strcmp(r->policy, "Never") == 0)
 		refuse_to_pull(p, "not present with pull policy of Never");

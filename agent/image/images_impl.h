@@ -32,6 +32,7 @@ struct images {
 	bool imported;
 	void (*ready)(void *data);
 	void *ready_data;
+	struct loop_post usable_post;
 	size_t jobs; /* Number of running operations of any kind. */
 	bool stop;   /* Relaxed atomic, read by the jobs. */
 	bool closing, collecting;

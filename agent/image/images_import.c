@@ -11,6 +11,8 @@
 #include "agent/image/images_impl.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -125,9 +127,16 @@ static void import_archive(struct import *im, const char *file)
 
 static int is_archive(const struct dirent *e)
 {
-	size_t len = strlen(e->d_name);
+	static const char *const patterns[] = { "*.tar", "*.tar.gz", "*.tgz", "*.tar.zst" };
 
-	return len > 4 && strcmp(e->d_name + len - 4, ".tar") == 0;
+	for (size_t i = 0; i < ARRAY_SIZE(patterns); i++)
+		if (fnmatch(patterns[i], e->d_name, FNM_CASEFOLD) == 0)
+			return 1;
+	if (e->d_name[0] != '.')
+		log_warn("ignoring a file that is not named like an image archive",
+			 LOG_STR("file", e->d_name),
+			 LOG_STR("expected", "*.tar, *.tar.gz, *.tgz, *.tar.zst"));
+	return 0;
 }
 
 static int by_name(const struct dirent **a, const struct dirent **b)
@@ -142,6 +151,9 @@ static void import_archives(struct loop_job *job)
 	struct dirent **files = NULL;
 	int count = dir != NULL ? scandir(dir, &files, is_archive, by_name) : 0;
 
+	if (count < 0 && errno != ENOENT)
+		log_warn("cannot read the directory of image archives", LOG_STR("dir", dir),
+			 LOG_STR("error", strerror(errno)));
 	for (int i = 0; i < count; i++) {
 		if (!__atomic_load_n(&im->images->stop, __ATOMIC_RELAXED))
 			import_archive(im, files[i]->d_name);
@@ -195,6 +207,16 @@ static void on_imported(struct loop_job *job)
 	images_try_close(m);
 }
 
+static void on_usable(struct loop_post *post)
+{
+	struct images *m = container_of(post, struct images, usable_post);
+
+	m->jobs--;
+	if (m->ready != NULL && !m->imported)
+		m->ready(m->ready_data);
+	images_try_close(m);
+}
+
 void images_import_begin(struct images *m)
 {
 	struct import *im = NEW(struct import);
@@ -203,6 +225,11 @@ void images_import_begin(struct images *m)
 	for (size_t i = 0; i < m->index.archive_count; i++)
 		image_index_note_archive(&im->known, m->index.archives[i].file,
 					 m->index.archives[i].mtime_ns, m->index.archives[i].size);
+	/* Pods may be running, and a node that is not ready would lose them. */
+	if (m->index.count > 0) {
+		m->jobs++;
+		loop_post(m->config.loop, &m->usable_post, on_usable);
+	}
 	m->jobs++;
 	worker_submit(m->worker, &im->job, import_archives, on_imported);
 }

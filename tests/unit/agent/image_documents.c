@@ -426,3 +426,33 @@ TEST(image_index, finds_a_name_that_was_saved_without_library)
 	CHECK(image_index_find(&x, &ref) != NULL);
 	image_index_deinit(&x);
 }
+
+TEST(image_index, only_the_names_in_archives_are_provided)
+{
+	struct image pulled = { .digest = DIGEST, .manifest = DIGEST, .config = DIGEST };
+	struct image provided = pulled, newer;
+	struct image_index x = { 0 }, y = { 0 };
+	struct image_ref before, archived, after;
+	scoped_arena a = { 0 };
+	scoped_buf text = { 0 };
+
+	provided.provided = true;
+	newer = provided;
+	newer.digest[70] = newer.manifest[70] = '0';
+	CHECK_OK(image_ref_parse(&a, "a:stable", &before));
+	CHECK_OK(image_ref_parse(&a, "a:1", &archived));
+	CHECK_OK(image_ref_parse(&a, "a:latest", &after));
+	image_index_put(&x, &before, &pulled);
+	image_index_put(&x, &archived, &provided);
+	image_index_put(&x, &after, &pulled);
+	image_index_format(&x, &text);
+	CHECK_OK(image_index_parse(&y, buf_bytes(&text)));
+	CHECK_INT(y.count, 1);
+	CHECK(image_is_provided_as(y.items[0], archived.name));
+	CHECK(!image_is_provided_as(y.items[0], before.name));
+	CHECK(!image_is_provided_as(y.items[0], after.name));
+	image_index_put(&y, &archived, &newer);
+	CHECK(!y.items[0]->provided && y.items[1]->provided);
+	image_index_deinit(&x);
+	image_index_deinit(&y);
+}

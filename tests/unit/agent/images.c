@@ -69,6 +69,7 @@ struct run {
 	struct fake_client client;
 	struct pod_images *images;
 	bool ready, done, closed;
+	size_t images_when_ready; /* At the first call. */
 	struct err *error;
 	char image_id[256], reason[64];
 	struct pod_image_request request;
@@ -79,7 +80,12 @@ struct run {
 
 static void on_ready(void *data)
 {
-	((struct run *)data)->ready = true;
+	struct run *r = data;
+	struct image_view views[4];
+
+	if (!r->ready)
+		r->images_when_ready = images_list(r->images, views, ARRAY_SIZE(views));
+	r->ready = true;
 }
 
 static void on_closed(void *data)
@@ -422,6 +428,30 @@ TEST(images, mounted_layers_are_kept_whatever_their_names)
 		/* Files with unknown names are not removed. */
 		CHECK((access(layer, F_OK) == 0) == (strcmp(directories[i], LAYER) != 0));
 	}
+	end(&r);
+}
+
+TEST(images, a_node_with_images_is_ready_during_an_import)
+{
+	scoped_free char *archives = path_in_test_dir("archives");
+	scoped_free char *first = path_in_test_dir("archives/hello.tar");
+	scoped_free char *second = path_in_test_dir("archives/more.TAR.GZ");
+	struct image_build more = hello;
+	struct run r;
+
+	CHECK(mkdir(archives, 0755) == 0);
+	CHECK_OK(image_archive_write(first, &hello));
+	begin(&r);
+	settle(&r);
+	CHECK_INT(r.images_when_ready, 1);
+	end(&r);
+	more.names = (const char *const[]){ "more:1", NULL };
+	more.file_count = 1;
+	CHECK_OK(image_archive_write(second, &more));
+	begin(&r);
+	ensure(&r, "more:1", "Never");
+	CHECK_OK(r.error);
+	CHECK_INT(r.images_when_ready, 1);
 	end(&r);
 }
 
