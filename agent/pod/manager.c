@@ -19,7 +19,9 @@
 #include "agent/pod/status.h"
 #include "base/log.h"
 
-#define LOG_CHECK_MS (10 * 1000) /* kubelet's containerLogMonitorInterval. */
+/* Where profiles are installed, unless the agent has a directory of its own for them. */
+#define KUBELET_SECCOMP_DIR "/var/lib/kubelet/seccomp"
+#define LOG_CHECK_MS        (10 * 1000) /* kubelet's containerLogMonitorInterval. */
 
 /* ---- Pods on disk ---- */
 
@@ -111,7 +113,8 @@ static void copy_config(struct pods *p, const struct pods_config *from)
 	c->cluster_dns = copy_or_default(from->cluster_dns, "");
 	c->cluster_domain = copy_or_default(from->cluster_domain, "cluster.local");
 	c->resolv_conf = copy_or_default(from->resolv_conf, "/etc/resolv.conf");
-	c->seccomp_dir = copy_or_default(from->seccomp_dir, seccomp);
+	c->seccomp_dir = copy_or_default(
+		from->seccomp_dir, access(seccomp, F_OK) == 0 ? seccomp : KUBELET_SECCOMP_DIR);
 	c->log_dir = copy_or_default(from->log_dir, logs);
 	c->log_links = copy_or_default(from->log_links, "");
 	c->runtime_name = copy_or_default(from->runtime_name, "runc");
@@ -189,12 +192,40 @@ struct err *agent_pods_open(const struct pods_config *config, struct pods **ret)
 
 /* ---- Close ---- */
 
+static char *monitors_cgroup(const struct pods *p)
+{
+	return mem_printf("%s/monitors", p->config.cgroup);
+}
+
+static void release_cgroup(struct pods *p)
+{
+	struct runtime *r = p->config.runtime;
+	scoped_free char *monitors = monitors_cgroup(p);
+	scoped_err struct err *e = r->ops->leave_unit(r, monitors);
+
+	if (e != NULL)
+		log_warn("cannot move monitors out of the agent's unit", LOG_ERR(e));
+}
+
+/* Without pods, the parent of their cgroups is no longer needed, unless HAProxy was moved there. */
+static void remove_empty_cgroup(struct pods *p)
+{
+	struct runtime *r = p->config.runtime;
+	scoped_free char *monitors = monitors_cgroup(p);
+	struct runtime_stats stats;
+	scoped_err struct err *e = r->ops->stats(r, monitors, &stats);
+
+	if (e != NULL && e->code == ERR_NOT_FOUND)
+		err_free(r->ops->cgroup_remove(r, p->config.cgroup));
+}
+
 static void on_closed(struct loop_timer *timer)
 {
 	struct pods *p = container_of(timer, struct pods, log_timer);
 	void (*closed)(void *data) = p->closed;
 	void *data = p->data;
 
+	release_cgroup(p);
 	pods_free(p);
 	closed(data);
 }
@@ -226,9 +257,8 @@ void agent_pods_close(struct pods *p, void (*closed)(void *data), void *data)
 	size_t count = 0;
 	scoped_free struct pod_worker **list = copy_workers(p, &count);
 
-	if (count == 0) /* Without pods, the parent of their cgroups is no longer needed. */
-		err_free(
-			p->config.runtime->ops->cgroup_remove(p->config.runtime, p->config.cgroup));
+	if (count == 0)
+		remove_empty_cgroup(p);
 	p->closing = true;
 	p->closed = closed;
 	p->data = data;

@@ -45,6 +45,25 @@ const char *cgroup_v1_mount(const struct cgroup_layout *l, const char *controlle
 	return NULL;
 }
 
+/* admin-guide/cgroup-v2, "Mounting". */
+static void read_unified(struct cgroup_layout *l, const char *path, const char *options)
+{
+	static const char *const known[] = { "nsdelegate",
+					     "favordynmods",
+					     "memory_localevents",
+					     "memory_recursiveprot",
+					     "memory_hugetlb_accounting",
+					     "pids_localevents" };
+	size_t n = 0;
+
+	_Static_assert(ARRAY_SIZE(known) < CGROUP_OPTIONS_MAX, "room for the final NULL");
+	strcpy(l->unified, path);
+	for (size_t i = 0; i < ARRAY_SIZE(known); i++)
+		if (has_word(options, known[i]))
+			l->options[n++] = known[i];
+	l->options[n] = NULL;
+}
+
 struct err *cgroup_layout_parse(const char *mounts, struct cgroup_layout *ret)
 {
 	static const char *const needed[] = { "cpu", "cpuacct", "memory", "pids" };
@@ -53,11 +72,11 @@ struct err *cgroup_layout_parse(const char *mounts, struct cgroup_layout *ret)
 	*l = (struct cgroup_layout){ 0 };
 	for (const char *line = mounts; *line != '\0';) {
 		size_t len = strcspn(line, "\n");
-		char path[256], type[32], options[128];
+		char path[256], type[32], options[256];
 
-		if (sscanf(line, "%*s %255s %31s %127s", path, type, options) == 3) {
+		if (sscanf(line, "%*s %255s %31s %255s", path, type, options) == 3) {
 			if (strcmp(type, "cgroup2") == 0)
-				strcpy(l->unified, path);
+				read_unified(l, path, options);
 			if (strcmp(type, "cgroup") == 0 && l->v1_count < CGROUP_MOUNTS_MAX) {
 				strcpy(l->v1[l->v1_count].path, path);
 				strcpy(l->v1[l->v1_count].options, options);
@@ -378,6 +397,29 @@ struct err *cgroup_set(const struct cgroup_layout *l, const char *path,
 		       const struct runtime_limits *limits)
 {
 	return l->v2 ? set_limits_v2(l, path, limits) : set_limits_v1(l, path, limits);
+}
+
+struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from, const char *to)
+{
+	scoped_free char *source = mem_printf("%s%s/cgroup.procs", l->unified, from);
+	scoped_free char *target = mem_printf("%s%s", l->unified, to);
+	FILE *procs = fopen(source, "re");
+	struct err *e = NULL;
+	int pid;
+
+	if (procs == NULL)
+		return err_errno(errno, "cannot open %s", source);
+	while (e == NULL && fscanf(procs, "%d", &pid) == 1) {
+		if (pid <= 0 || pid == getpid())
+			continue;
+		e = write_number(target, "cgroup.procs", pid);
+		if (e != NULL && kill(pid, 0) != 0) { /* It has exited meanwhile. */
+			err_free(e);
+			e = NULL;
+		}
+	}
+	fclose(procs);
+	return e;
 }
 
 /* ---- Statistics ---- */

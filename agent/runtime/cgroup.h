@@ -12,19 +12,22 @@
 
 #include "agent/runtime/runtime.h"
 
-#define CGROUP_MOUNTS_MAX 24
+#define CGROUP_MOUNTS_MAX  24
+#define CGROUP_OPTIONS_MAX 8
 
 struct cgroup_mount {
 	char path[256];
 	/* Mount options, which name the controllers: "rw,relatime,cpu,cpuacct". */
-	char options[128];
+	char options[256];
 };
 
 struct cgroup_layout {
 	struct cgroup_mount v1[CGROUP_MOUNTS_MAX];
 	size_t v1_count;
 	char unified[256]; /* "" = none. */
-	bool v2;           /* Version 2: cpu, memory and pids are in the unified hierarchy. */
+	/* Options of the unified hierarchy, such as "nsdelegate": static strings, NULL-terminated. */
+	const char *options[CGROUP_OPTIONS_MAX];
+	bool v2; /* Version 2: cpu, memory and pids are in the unified hierarchy. */
 };
 
 /* Parses /proc/self/mounts. UNIMPLEMENTED: a required controller is missing. */
@@ -46,6 +49,9 @@ struct err *cgroup_stats(const struct cgroup_layout *l, const char *path,
 /* cgroup_disks.c: returns the number of devices, at most `max`; 0 also if the kernel does not count. */
 size_t cgroup_disks(const struct cgroup_layout *l, const char *path, struct runtime_disk *ret,
 		    size_t max);
+/* Moves all processes of a cgroup except the caller to an existing one, in the unified hierarchy. */
+struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from,
+			       const char *to) MUST_CHECK;
 /* Kills all processes in the cgroup and removes it with its children. Idempotent. */
 struct err *cgroup_remove(const struct cgroup_layout *l, const char *path) MUST_CHECK;
 

@@ -63,6 +63,18 @@ static void read_huge_pages(const struct cgroup_layout *cgroups, struct oci_host
 		closedir(d);
 }
 
+static unsigned count_throttle_cpus(void)
+{
+	for (unsigned n = (unsigned)get_nprocs_conf(); n > 0; n--) {
+		scoped_free char *path =
+			mem_printf("/sys/devices/system/cpu/cpu%u/thermal_throttle", n - 1);
+
+		if (access(path, F_OK) == 0)
+			return n;
+	}
+	return 0;
+}
+
 struct err *oci_host_read(struct oci_host *ret)
 {
 	struct rlimit nofile;
@@ -72,6 +84,9 @@ struct err *oci_host_read(struct oci_host *ret)
 
 	TRY(cgroup_layout_read(&cgroups));
 	host.cgroup_v2 = cgroups.v2;
+	if (cgroups.v2)
+		memcpy(host.cgroup_options, cgroups.options, sizeof(host.cgroup_options));
+	host.throttle_cpus = count_throttle_cpus();
 	read_huge_pages(&cgroups, &host);
 	if (getrlimit(RLIMIT_NOFILE, &nofile) != 0 || sysinfo(&info) != 0)
 		return err_errno(errno, "cannot read the limits of this process");
@@ -128,6 +143,8 @@ static struct err *read_devices(struct arena *a, const char *dir, int depth,
 			.major = major(st.st_rdev),
 			.minor = minor(st.st_rdev),
 			.mode = st.st_mode & 07777,
+			.uid = st.st_uid,
+			.gid = st.st_gid,
 		};
 	}
 	closedir(d);

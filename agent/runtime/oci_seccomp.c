@@ -10,6 +10,7 @@
 
 #define EPERM_NUMBER         1
 #define ENOSYS_NUMBER        38
+#define ADDRESS_FAMILY_ALG   38
 #define ADDRESS_FAMILY_VSOCK 40
 /* CLONE_NEWNS, NEWCGROUP, NEWUTS, NEWIPC, NEWUSER, NEWPID, NEWNET. */
 #define CLONE_NAMESPACES INT64_C(0x7e020000)
@@ -68,6 +69,13 @@ static void add_by_argument(struct arena *a, struct value *rules, uint64_t capab
 {
 	/* PER_LINUX, PER_LINUX32, UNAME26, both, and the query of the current value. */
 	static const int64_t personalities[] = { 0, 8, 0x20000, 0x20008, 0xffffffff };
+	/* All but these two, as ranges: runtimes join conditions on one argument by "or". */
+	static const struct {
+		const char *op;
+		int64_t value;
+	} families[] = { { "SCMP_CMP_LT", ADDRESS_FAMILY_ALG },
+			 { "SCMP_CMP_EQ", ADDRESS_FAMILY_ALG + 1 },
+			 { "SCMP_CMP_GT", ADDRESS_FAMILY_VSOCK } };
 	struct value *rule;
 
 	for (size_t i = 0; i < ARRAY_SIZE(personalities); i++) {
@@ -75,9 +83,11 @@ static void add_by_argument(struct arena *a, struct value *rules, uint64_t capab
 		add_name(a, rule, "personality");
 		add_condition(a, rule, personalities[i], 0, "SCMP_CMP_EQ");
 	}
-	rule = add_rule(a, rules, "SCMP_ACT_ALLOW");
-	add_name(a, rule, "socket");
-	add_condition(a, rule, ADDRESS_FAMILY_VSOCK, 0, "SCMP_CMP_NE");
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+		rule = add_rule(a, rules, "SCMP_ACT_ALLOW");
+		add_name(a, rule, "socket");
+		add_condition(a, rule, families[i].value, 0, families[i].op);
+	}
 	rule = add_rule(a, rules, "SCMP_ACT_ALLOW");
 	add_name(a, rule, "clone");
 	if (has_capability(capabilities, "SYS_ADMIN")) {

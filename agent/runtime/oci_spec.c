@@ -67,17 +67,10 @@ static const char *const capabilities_default[] = {
 };
 
 static const char *const masked_paths[] = {
-	"/proc/asound",
-	"/proc/acpi",
-	"/proc/kcore",
-	"/proc/keys",
-	"/proc/latency_stats",
-	"/proc/timer_list",
-	"/proc/timer_stats",
-	"/proc/sched_debug",
-	"/proc/scsi",
-	"/sys/firmware",
-	"/sys/devices/virtual/powercap",
+	"/proc/asound",     "/proc/acpi",        "/proc/interrupts",
+	"/proc/kcore",      "/proc/keys",        "/proc/latency_stats",
+	"/proc/timer_list", "/proc/timer_stats", "/proc/sched_debug",
+	"/proc/scsi",       "/sys/firmware",     "/sys/devices/virtual/powercap",
 };
 static const char *const readonly_paths[] = {
 	"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger",
@@ -244,6 +237,35 @@ static void write_process(struct arena *a, const struct oci_spec_input *in, uint
 
 /* ---- mounts ---- */
 
+char *oci_path_clean(struct arena *a, const char *path)
+{
+	char *out = arena_alloc(a, strlen(path) + 2);
+	size_t len = 0;
+
+	while (*path != '\0') {
+		const struct bytes part = BYTES(path, strcspn(path, "/"));
+
+		if (bytes_eq_str(part, "..")) {
+			while (len > 0 && out[--len] != '/')
+				;
+		} else if (part.len > 0 && !bytes_eq_str(part, ".")) {
+			out[len++] = '/';
+			memcpy(out + len, part.data, part.len);
+			len += part.len;
+		}
+		path += part.len + (path[part.len] == '/');
+	}
+	strcpy(out + len, len == 0 ? "/" : "");
+	return out;
+}
+
+bool oci_path_is_in(const char *path, const char *top)
+{
+	size_t len = strlen(top);
+
+	return strncmp(path, top, len) == 0 && (len == 1 || path[len] == '/' || path[len] == '\0');
+}
+
 static struct value *add_mount(struct arena *a, struct value *mounts, const char *destination,
 			       const char *type, const char *source, const char *const *options,
 			       size_t count)
@@ -260,7 +282,9 @@ static struct value *add_mount(struct arena *a, struct value *mounts, const char
 static bool is_mounted_by_pod(const struct oci_spec_input *in, const char *destination)
 {
 	for (size_t i = 0; i < in->mount_count; i++)
-		if (strcmp(in->mounts[i].destination, destination) == 0)
+		if (strcmp(in->mounts[i].destination, destination) == 0 ||
+		    (strcmp(in->mounts[i].destination, "/dev") == 0 &&
+		     oci_path_is_in(destination, "/dev")))
 			return true;
 	return false;
 }
@@ -273,6 +297,22 @@ static bool is_mounted_by_pod(const struct oci_spec_input *in, const char *desti
 				  ARRAY_SIZE(options_));                                           \
 	} while (0)
 
+/* A privileged container is in the node's cgroup namespace, where the options of a mount apply to the
+ * whole hierarchy. */
+static void write_host_cgroups(struct arena *a, const struct oci_spec_input *in,
+			       struct value *mounts)
+{
+	static const char *const options[] = { "nosuid", "noexec", "nodev", "relatime", "rw" };
+	struct value *m;
+
+	if (is_mounted_by_pod(in, "/sys/fs/cgroup"))
+		return;
+	m = add_mount(a, mounts, "/sys/fs/cgroup", "cgroup", "cgroup", options,
+		      ARRAY_SIZE(options));
+	for (size_t i = 0; in->host.cgroup_options[i] != NULL; i++)
+		value_append(a, value_get(m, "options"), value_str(in->host.cgroup_options[i]));
+}
+
 static void write_system_mounts(struct arena *a, const struct oci_spec_input *in,
 				struct value *mounts)
 {
@@ -283,8 +323,7 @@ static void write_system_mounts(struct arena *a, const struct oci_spec_input *in
 	SYSTEM_MOUNT("/dev/mqueue", "mqueue", "mqueue", "nosuid", "noexec", "nodev");
 	if (is_privileged(in)) {
 		SYSTEM_MOUNT("/sys", "sysfs", "sysfs", "nosuid", "noexec", "nodev", "rw");
-		SYSTEM_MOUNT("/sys/fs/cgroup", "cgroup", "cgroup", "nosuid", "noexec", "nodev",
-			     "relatime", "rw");
+		write_host_cgroups(a, in, mounts);
 		return;
 	}
 	SYSTEM_MOUNT("/sys", "sysfs", "sysfs", "nosuid", "noexec", "nodev", "ro");
@@ -326,7 +365,6 @@ static void write_mounts(struct arena *a, const struct oci_spec_input *in, struc
 	struct value *mounts = value_set(a, spec, "mounts", value_list());
 	const struct oci_mount **order = arena_alloc(a, (in->mount_count + 1) * sizeof(*order));
 
-	write_system_mounts(a, in, mounts);
 	for (size_t i = 0; i < in->mount_count; i++) {
 		size_t at = i;
 
@@ -338,7 +376,12 @@ static void write_mounts(struct arena *a, const struct oci_spec_input *in, struc
 		order[at] = &in->mounts[i];
 	}
 	for (size_t i = 0; i < in->mount_count; i++)
-		write_pod_mount(a, order[i], mounts);
+		if (order[i]->lowest)
+			write_pod_mount(a, order[i], mounts);
+	write_system_mounts(a, in, mounts);
+	for (size_t i = 0; i < in->mount_count; i++)
+		if (!order[i]->lowest)
+			write_pod_mount(a, order[i], mounts);
 }
 
 /* ---- linux ---- */
@@ -462,8 +505,8 @@ static void write_devices(struct arena *a, const struct oci_spec_input *in, stru
 		value_set(a, v, "major", value_int(d->major));
 		value_set(a, v, "minor", value_int(d->minor));
 		value_set(a, v, "fileMode", value_int(d->mode));
-		value_set(a, v, "uid", value_int(0));
-		value_set(a, v, "gid", value_int(0));
+		value_set(a, v, "uid", value_int(d->uid));
+		value_set(a, v, "gid", value_int(d->gid));
 	}
 }
 
@@ -502,6 +545,17 @@ static const char *find_root_propagation(const struct oci_spec_input *in)
 	return found;
 }
 
+static struct value list_masked_paths(struct arena *a, const struct oci_host *host)
+{
+	struct value list = string_list(a, masked_paths, ARRAY_SIZE(masked_paths));
+
+	for (unsigned cpu = 0; cpu < host->throttle_cpus; cpu++)
+		value_append(a, &list,
+			     value_str(arena_printf(
+				     a, "/sys/devices/system/cpu/cpu%u/thermal_throttle", cpu)));
+	return list;
+}
+
 static struct err *write_linux(struct arena *a, const struct oci_spec_input *in,
 			       uint64_t capabilities, struct value *spec)
 {
@@ -521,8 +575,7 @@ static struct err *write_linux(struct arena *a, const struct oci_spec_input *in,
 	if (in->selinux.file != NULL && in->selinux.file[0] != '\0')
 		value_set_str(a, linux_, "mountLabel", in->selinux.file);
 	if (!unmasked) {
-		value_set(a, linux_, "maskedPaths",
-			  string_list(a, masked_paths, ARRAY_SIZE(masked_paths)));
+		value_set(a, linux_, "maskedPaths", list_masked_paths(a, &in->host));
 		value_set(a, linux_, "readonlyPaths",
 			  string_list(a, readonly_paths, ARRAY_SIZE(readonly_paths)));
 	}

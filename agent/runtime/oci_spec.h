@@ -6,7 +6,7 @@
 #ifndef AGENT_RUNTIME_OCI_SPEC_H
 #define AGENT_RUNTIME_OCI_SPEC_H
 
-#include "agent/runtime/runtime.h"
+#include "agent/runtime/cgroup.h"
 #include "agent/selinux/selinux_label.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/value.h"
@@ -16,6 +16,7 @@ struct oci_mount {
 	const char *type; /* NULL = a bind mount; otherwise a file system type such as "tmpfs". */
 	bool read_only;
 	bool recursive_read_only;
+	bool lowest; /* Mounted first, so that every other mount at or above its path hides it. */
 	const char *propagation;    /* NULL = rprivate. */
 	const char *const *options; /* Further options, NULL-terminated; may be NULL. */
 };
@@ -23,7 +24,7 @@ struct oci_mount {
 struct oci_device {
 	const char *path;
 	char type; /* 'c', 'b' */
-	uint32_t major, minor, mode;
+	uint32_t major, minor, mode, uid, gid;
 	/* Allowed access, such as "rwm". NULL: a privileged container, which can access all
 	 * devices. */
 	const char *access;
@@ -32,6 +33,9 @@ struct oci_device {
 /* Properties of the machine and limits of this process, read once by oci_host_read. */
 struct oci_host {
 	bool cgroup_v2; /* All controllers are in the unified hierarchy (cgroup v2). */
+	/* Options of that hierarchy which another mount of it would reset; NULL-terminated. */
+	const char *cgroup_options[CGROUP_OPTIONS_MAX];
+	unsigned throttle_cpus; /* CPUs with lower numbers may have thermal_throttle in sysfs. */
 	/* Without CAP_SYS_RESOURCE a process can neither lower oom_score_adj nor raise hard limits;
 	 * values are clamped to these. */
 	int oom_score_adj_min;
@@ -104,6 +108,11 @@ int oci_oom_score_adj(const struct value *pod, const struct value *container,
 /* Number of a capability by its name in any case, with or without CAP_; -1 = unknown. */
 int oci_capability(struct bytes name);
 const char *oci_capability_name(int number); /* "CAP_CHOWN"; NULL = unknown. */
+
+/* Converts "a//b/./c/../" to "/a/b", in the arena. */
+char *oci_path_clean(struct arena *a, const char *path);
+/* Whether a clean path is `top` or below it. */
+bool oci_path_is_in(const char *path, const char *top);
 
 /* ---- oci_seccomp.c ---- */
 /* The value of linux.seccomp for RuntimeDefault. Some system calls are allowed only with certain

@@ -179,6 +179,12 @@ struct runtime_ops {
 	 * ms. */
 	struct err *(*cgroup_remove)(struct runtime *r, const char *cgroup);
 
+	/*
+	 * For an agent that stops: if it runs as its systemd unit, moves the processes that outlive it
+	 * to this cgroup. systemd would report each of them at the next start. Blocks.
+	 */
+	struct err *(*leave_unit)(struct runtime *r, const char *cgroup);
+
 	/* Connects to the container's streams (SOCK_SEQPACKET). The first byte of a received packet
 	 * is 2 for stdout, 3 for stderr; sent packets are stdin. */
 	struct err *(*attach)(struct runtime *r, const struct runtime_container *c, int *ret_fd);

@@ -296,6 +296,14 @@ static struct err *start_create(struct create_run *run)
 	return NULL;
 }
 
+void runtime_log_prepare(const char *path)
+{
+	scoped_fd fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		fchmod(fd, 0640);
+}
+
 static void run_write_bundle(struct loop_job *job)
 {
 	struct create_run *run = container_of(job, struct create_run, job);
@@ -303,6 +311,7 @@ static void run_write_bundle(struct loop_job *job)
 	const struct runtime_container *c = run->c;
 	scoped_free char *link = mem_printf("%s/" RUNTIME_ENDS, c->bundle);
 
+	runtime_log_prepare(c->log_path);
 	run->err = write_file(c->bundle, "config.json", c->config);
 	if (run->err != NULL || c->sandbox_dir == NULL)
 		return;

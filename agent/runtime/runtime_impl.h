@@ -69,6 +69,9 @@ void runtime_cgroup_end(enum runtime_cgroup_kind kind, uint64_t begin_us);
 
 /* runtime_create.c */
 void runtime_create(struct runtime *r, struct runtime_container *c);
+/* Creates a log with containerd's mode, which collectors in the group root can read; conmon would
+ * choose 0600. If that fails, conmon reports the cause. */
+void runtime_log_prepare(const char *path);
 /* runtime_exec.c */
 struct err *runtime_exec_start(struct runtime *r, struct runtime_exec *e) MUST_CHECK;
 /* runtime_watch.c */

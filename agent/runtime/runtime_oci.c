@@ -25,9 +25,11 @@
 #include <unistd.h>
 
 #include "agent/runtime/runtime_impl.h"
+#include "base/file.h"
 #include "base/program.h"
 
 #define RUNTIME_TIMEOUT_MS (120 * 1000)
+#define AGENT_UNIT         "tripod-agent.service"
 #define ABORT_WAIT_MS      1000
 
 /* ---- Output of runtimes ---- */
@@ -359,6 +361,22 @@ static struct err *oci_cgroup_remove(struct runtime *r, const char *cgroup)
 	return e;
 }
 
+static struct err *oci_leave_unit(struct runtime *r, const char *cgroup)
+{
+	const struct cgroup_layout *l = &runtime_oci_of(r)->cgroups;
+	scoped_arena a = { 0 };
+	/* The line of the unified hierarchy is the last one. */
+	const char *own = strstr(file_read_text(&a, "/proc/self/cgroup", 8192), "0::/");
+
+	/* Any other cgroup may have processes that are not ours. */
+	if (own == NULL || l->unified[0] == '\0' || strcmp(strrchr(own, '/'), "/" AGENT_UNIT) != 0)
+		return NULL;
+	TRY(cgroup_set(l, cgroup, &(struct runtime_limits){ 0 }));
+	TRY(dir_make(arena_printf(&a, "%s%s", l->unified, cgroup),
+		     0755)); /* With hybrid cgroups. */
+	return cgroup_move_others(l, own + strlen("0::"), cgroup);
+}
+
 /* ---- Sockets and control pipe of conmon ---- */
 
 static struct err *oci_attach(struct runtime *r, const struct runtime_container *c, int *ret_fd)
@@ -411,7 +429,15 @@ static struct err *oci_resize(struct runtime *r, const struct runtime_container 
 
 static struct err *oci_log_reopen(struct runtime *r, const struct runtime_container *c)
 {
-	return write_control(c, "2 0 0\n");
+	/* conmon opens this file and renames it to the log. */
+	scoped_free char *next = mem_printf("%s.tmp", c->log_path);
+	struct err *e;
+
+	runtime_log_prepare(next);
+	e = write_control(c, "2 0 0\n");
+	if (e != NULL)
+		unlink(next);
+	return e;
 }
 
 /* ---- Open and close ---- */
@@ -444,6 +470,7 @@ static const struct runtime_ops oci_ops = {
 	.disks = oci_disks,
 	.cgroup_set = oci_cgroup_set,
 	.cgroup_remove = oci_cgroup_remove,
+	.leave_unit = oci_leave_unit,
 	.attach = oci_attach,
 	.resize = oci_resize,
 	.log_reopen = oci_log_reopen,
@@ -464,15 +491,19 @@ static struct err *read_version(const char *program, char **ret)
 	scoped_free char *command = mem_printf("'%s' --version", program);
 	char name[32] = "", version[64] = "";
 	FILE *f = popen(command, "re");
-	int got;
+	char line[256];
+	int got = 0;
 
 	if (f == NULL)
 		return err_errno(errno, "cannot run %s", program);
-	got = fscanf(f, "%31s version %63[0-9.]", name, version);
-	while (fgetc(f) != EOF)
-		;
+	/* Wrappers such as NVIDIA's print lines of their own first. */
+	while (fgets(line, sizeof(line), f) != NULL)
+		if (got != 2)
+			got = sscanf(line, "%31s version %63[0-9.]", name, version);
 	if (pclose(f) != 0 || got != 2)
-		return err_new(ERR_UNIMPLEMENTED, "%s does not report its version", program);
+		return err_new(ERR_UNIMPLEMENTED,
+			       "%s --version fails or prints no line \"NAME version NUMBER\"",
+			       program);
 	*ret = mem_printf("%s://%s", name, version);
 	return NULL;
 }

@@ -385,11 +385,14 @@ static struct err *raise_delay(struct logind *l, struct message *answer)
 
 static void check_delay(struct logind *l, struct message *answer)
 {
+	/* The file is for the logind of this machine, which is on the default bus. */
+	const bool is_local = getenv("DBUS_SYSTEM_BUS_ADDRESS") == NULL;
 	uint64_t max_us = read_delay_us(l, answer);
 	struct err *e = NULL;
 
-	/* The file is for the logind of this machine, which is on the default bus. */
-	if (max_us / 1000 < l->config.need_ms && getenv("DBUS_SYSTEM_BUS_ADDRESS") == NULL) {
+	if (is_local) /* The name that earlier versions used. */
+		rename(LOGIND_DELAY_DIR "/99-tripod.conf", LOGIND_DELAY_FILE);
+	if (is_local && max_us / 1000 < l->config.need_ms) {
 		e = raise_delay(l, answer);
 		for (int i = 0; e == NULL && i < RELOADS_MAX && max_us / 1000 < l->config.need_ms;
 		     i++) {
@@ -401,7 +404,8 @@ static void check_delay(struct logind *l, struct message *answer)
 	}
 	if (max_us / 1000 < l->config.need_ms)
 		log_warn("logind does not wait long enough for pods to end: set InhibitDelayMaxSec "
-			 "in /etc/systemd/logind.conf",
+			 "in the last file that `systemd-analyze cat-config systemd/logind.conf` "
+			 "shows",
 			 LOG_UINT("now_s", max_us / 1000000),
 			 LOG_UINT("needed_s", l->config.need_ms / 1000), LOG_ERR(e));
 	err_free(e);

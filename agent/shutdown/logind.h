@@ -9,8 +9,9 @@
 
 #include "net/loop.h"
 
-#define LOGIND_DELAY_DIR  "/etc/systemd/logind.conf.d"
-#define LOGIND_DELAY_FILE LOGIND_DELAY_DIR "/99-tripod.conf"
+#define LOGIND_DELAY_DIR "/etc/systemd/logind.conf.d"
+/* The last file by name applies, and Debian has unattended-upgrades-logind-maxdelay.conf. */
+#define LOGIND_DELAY_FILE LOGIND_DELAY_DIR "/zz-tripod.conf"
 
 struct logind;
 struct logind_config {

@@ -244,3 +244,30 @@ TEST(cgroup, removes_children_first_and_is_idempotent)
 	CHECK(access(a, F_OK) != 0);
 	CHECK_OK(cgroup_remove(&l, "/a"));
 }
+
+TEST(cgroup, reads_the_options_of_the_unified_hierarchy)
+{
+	struct cgroup_layout l;
+
+	CHECK_OK(cgroup_layout_parse(
+		"cgroup2 /c cgroup2 rw,nosuid,nsdelegate,memory_recursiveprot 0 0\n", &l));
+	CHECK_STR(l.options[0], "nsdelegate");
+	CHECK_STR(l.options[1], "memory_recursiveprot");
+	CHECK(l.options[2] == NULL);
+}
+
+TEST(cgroup, moves_all_processes_but_its_own)
+{
+	scoped_free char *procs = mem_printf("%d\n%d\n", getppid(), getpid());
+	scoped_free char *parent = mem_printf("%d", getppid());
+	struct cgroup_layout l;
+
+	layout_at(test_dir(), true, &l);
+	make_dir(test_dir(), "unit");
+	make_dir(test_dir(), "monitors");
+	write_test_file(test_dir(), "unit/cgroup.procs", procs);
+	CHECK_ERR(cgroup_move_others(&l, "/unit", "/monitors"), ERR_NOT_FOUND);
+	write_test_file(test_dir(), "monitors/cgroup.procs", "");
+	CHECK_OK(cgroup_move_others(&l, "/unit", "/monitors"));
+	check_file(test_dir(), "monitors/cgroup.procs", parent);
+}

@@ -107,7 +107,8 @@ TEST(oci_spec, writes_the_defaults)
 		"uts\"},{\"type\":\"ipc\",\"path\":\"/pods/u/sandbox/"
 		"ipc\"},{\"type\":\"pid\"}],\"resources\":{\"devices\":[{\"allow\":false,"
 		"\"access\":\"rwm\"}],\"cpu\":{\"shares\":2}},\"maskedPaths\":[\"/proc/asound\",\"/"
-		"proc/acpi\",\"/proc/kcore\",\"/proc/keys\",\"/proc/latency_stats\",\"/proc/"
+		"proc/acpi\",\"/proc/interrupts\",\"/proc/kcore\",\"/proc/keys\",\"/proc/"
+		"latency_stats\",\"/proc/"
 		"timer_list\",\"/proc/timer_stats\",\"/proc/sched_debug\",\"/proc/scsi\",\"/sys/"
 		"firmware\",\"/sys/devices/virtual/powercap\"],\"readonlyPaths\":[\"/proc/bus\",\"/"
 		"proc/fs\",\"/proc/irq\",\"/proc/sys\",\"/proc/sysrq-trigger\"]}}");
@@ -334,6 +335,70 @@ TEST(oci_spec, cgroup_version_2_adds_a_namespace_and_group_oom_kill)
 	CHECK_STR(part(&a, &out, "linux.resources.unified"), "{\"memory.oom.group\":\"1\"}");
 }
 
+TEST(oci_spec, a_privileged_container_keeps_cgroup_options_and_owners_of_devices)
+{
+	const struct oci_device serial = { "/dev/ttyUSB0", 'c', 188, 0, 0660, .uid = 3, .gid = 20 };
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	struct oci_spec_input in = {
+		.devices = &serial,
+		.device_count = 1,
+		.host = { .nofile_max = 1, .cgroup_v2 = true, .cgroup_options = { "nsdelegate" } },
+	};
+
+	CHECK_OK(spec_of(&a, "{}", SECURE("\"privileged\":true"), &in, &out));
+	CHECK_STR(part(&a, &out, "mounts.5.options.5"), "\"nsdelegate\"");
+	CHECK_STR(part(&a, &out, "linux.devices.0.uid"), "3");
+	CHECK_STR(part(&a, &out, "linux.devices.0.gid"), "20");
+}
+
+TEST(oci_spec, masks_thermal_throttle_of_each_cpu)
+{
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	struct oci_spec_input in = { .host = { .nofile_max = 1, .throttle_cpus = 2 } };
+
+	CHECK_OK(spec_of(&a, "{}", "{}", &in, &out));
+	CHECK_STR(part(&a, &out, "linux.maskedPaths.13"),
+		  "\"/sys/devices/system/cpu/cpu1/thermal_throttle\"");
+	CHECK_STR(part(&a, &out, "linux.maskedPaths.14"), "none");
+}
+
+TEST(oci_spec, volumes_of_the_image_lie_below_all_other_mounts)
+{
+	static const char *const wanted[] = {
+		"\"/var/db/data\"", "\"/proc\"",   "\"/sys\"", "\"/sys/fs/cgroup\"",
+		"\"/dev\"",         "\"/var/db\"", "none"
+	};
+	const struct oci_mount mounts[] = {
+		{ .source = "/v/db", .destination = "/var/db" },
+		{ .source = "/dev", .destination = "/dev" },
+		{ .source = "/copy", .destination = "/var/db/data", .lowest = true },
+	};
+	scoped_arena a = { 0 };
+	scoped_buf out = { 0 };
+	struct oci_spec_input in = { .mounts = mounts, .mount_count = ARRAY_SIZE(mounts) };
+
+	CHECK_OK(spec_of(&a, "{}", "{}", &in, &out));
+	for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
+		CHECK_STR(part(&a, &out, arena_printf(&a, "mounts.%zu.destination", i)), wanted[i]);
+}
+
+TEST(oci_spec, cleans_and_compares_paths)
+{
+	static const char *const cases[][2] = { { "/dev/shm/", "/dev/shm" },
+						{ "a//b/./c/..", "/a/b" },
+						{ "/../..", "/" },
+						{ "", "/" } };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+		CHECK_STR(oci_path_clean(&a, cases[i][0]), cases[i][1]);
+	CHECK(oci_path_is_in("/a", "/a") && oci_path_is_in("/a/b", "/a") &&
+	      oci_path_is_in("/a", "/"));
+	CHECK(!oci_path_is_in("/ab", "/a") && !oci_path_is_in("/a", "/a/b"));
+}
+
 TEST(oci_spec, huge_pages_are_limited_by_the_container_or_its_pod)
 {
 #define LIMITS(...) "\"resources\":{\"limits\":{" __VA_ARGS__ "}}"
@@ -383,6 +448,9 @@ TEST(oci_spec, seccomp_allows_calls_for_capabilities)
 	buf_add_byte(&admin, '\0');
 	CHECK(strstr((char *)plain.data, "\"openat\"") != NULL);
 	CHECK(strstr((char *)plain.data, "\"mount\"") == NULL);
+	CHECK(strstr((char *)plain.data, "\"mseal\"") != NULL);
+	CHECK(strstr((char *)plain.data, "\"value\":38,\"valueTwo\":0,\"op\":\"SCMP_CMP_LT\"") !=
+	      NULL);
 	CHECK(strstr((char *)plain.data, "\"keyctl\"") == NULL);
 	CHECK(strstr((char *)plain.data, "\"errnoRet\":38") != NULL);
 	CHECK(strstr((char *)admin.data, "\"mount\"") != NULL);
