@@ -45,18 +45,16 @@ static bool copy_extended(int from, mode_t type, const char *to)
 	return len >= 0;
 }
 
-bool image_attributes_copy(int from, int parent, const char *name)
+bool image_attributes_copy(int from, const char *path)
 {
-	scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", parent, name);
 	struct stat st;
 
 	/* The owner first, since changing it clears the set-uid bit and the capabilities. */
-	if (fstat(from, &st) != 0 ||
-	    fchownat(parent, name, st.st_uid, st.st_gid, AT_SYMLINK_NOFOLLOW) != 0)
+	if (fstat(from, &st) != 0 || lchown(path, st.st_uid, st.st_gid) != 0)
 		return false;
 	if (!S_ISLNK(st.st_mode) &&
 	    (!copy_extended(from, st.st_mode, path) || chmod(path, st.st_mode & 07777) != 0))
 		return false;
-	return utimensat(parent, name, (struct timespec[]){ st.st_atim, st.st_mtim },
+	return utimensat(AT_FDCWD, path, (struct timespec[]){ st.st_atim, st.st_mtim },
 			 AT_SYMLINK_NOFOLLOW) == 0;
 }

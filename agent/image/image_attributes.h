@@ -10,8 +10,8 @@
 /* Sets an extended attribute of a file of this type, without following a link. Skips those that an
  * image must not set or the file cannot have. */
 bool image_attribute_set(const char *path, mode_t type, const char *name, struct bytes value);
-/* Gives an entry the owner, extended attributes, mode and time of `from` (O_PATH is sufficient),
+/* Gives a file the owner, extended attributes, mode and time of `from` (O_PATH is sufficient),
  * which has the same type. */
-bool image_attributes_copy(int from, int parent, const char *name);
+bool image_attributes_copy(int from, const char *path);
 
 #endif

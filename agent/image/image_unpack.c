@@ -155,13 +155,14 @@ static void restore_time(int directory, const struct stat *before)
 static struct err *make_dir(struct unpack *u, const char *in, const char *name, int below)
 {
 	scoped_fd parent = open_in(u, in, O_PATH | O_DIRECTORY);
+	scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", parent, name);
 	struct stat st;
 
 	if (parent < 0 || fstat(parent, &st) != 0 || mkdirat(parent, name, 0755) != 0 ||
 	    fchmodat(parent, name, 0755, 0) != 0)
 		return entry_error("create the directory", name);
 	restore_time(parent, &st);
-	if (below >= 0 && !image_attributes_copy(below, parent, name))
+	if (below >= 0 && !image_attributes_copy(below, path))
 		return entry_error("set the attributes of", name);
 	return NULL;
 }

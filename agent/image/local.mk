@@ -40,6 +40,8 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image_unpack.c \
 	agent/image/image_unpack.h \
 	agent/image/image_use.c \
+	agent/image/image_volume.c \
+	agent/image/image_volume.h \
 	agent/image/images.c \
 	agent/image/images_collect.c \
 	agent/image/images_ensure.c \

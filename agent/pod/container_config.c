@@ -9,7 +9,10 @@
 #include <unistd.h>
 
 #include "agent/disk/inside.h"
+#include "agent/disk/remove.h"
+#include "agent/image/image_volume.h"
 #include "agent/pod/container_start.h"
+#include "base/limits.h"
 
 #define CONTAINER_PATHS    5 /* hosts, hostname, resolv.conf, shm and the termination log. */
 #define ENV_FILE_BYTES_MAX (1024 * 1024)
@@ -61,30 +64,64 @@ struct err *container_env_files_read(struct container_start *s)
 	return NULL;
 }
 
+/* Whether another mount would hide a volume of the image, which then is not worth a copy. */
+static bool is_covered(struct container_start *s, const char *path)
+{
+	static const char *const system[] = { "/proc", "/sys", "/dev" };
+	const struct value *mounts = value_get(s->spec, "volumeMounts");
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(system); i++)
+		if (oci_path_is_in(path, system[i]))
+			return true;
+	for (size_t i = 0; i < value_count(mounts); i++)
+		if (oci_path_is_in(path,
+				   oci_path_clean(&a, value_cstr(&a, value_get(value_at(mounts, i),
+									       "mountPath")))))
+			return true;
+	return strcmp(path, "/") == 0;
+}
+
 /*
- * Volumes declared by the image stay writable with readOnlyRootFilesystem (containerd:
- * WithVolumes). They are directories of the container's writable layer, bind-mounted so that the
- * read-only root does not cover them.
+ * Each VOLUME of the image is a directory in the bundle, which begins as a copy (containerd:
+ * WithVolumes). Unlike containerd's, it never hides a part of the pod's volumes: what a database
+ * writes below the mount of its claim must reach the claim.
  */
-void container_image_volumes_find(struct container_start *s)
+static struct err *copy_image_volumes(struct container_start *s)
 {
 	const char *const *volumes = s->rootfs.config.volumes;
 	size_t count = 0;
 
 	while (volumes[count] != NULL)
 		count++;
-	if (!value_true(value_path(s->spec, "securityContext.readOnlyRootFilesystem")))
-		return;
+	if (count > LIMIT_IMAGE_VOLUMES)
+		return err_new(ERR_TOO_LARGE, "the image has more than %d volumes",
+			       (int)LIMIT_IMAGE_VOLUMES);
 	s->own_volumes = arena_zalloc(&s->a, (count + 1) * sizeof(*s->own_volumes));
 	for (size_t i = 0; i < count; i++) {
-		scoped_free char *source = disk_dir_inside(s->rootfs.rootfs, volumes[i]);
+		const struct oci_mount m = {
+			.source = arena_printf(&s->a, "%s/volume-%zu", s->bundle, i),
+			.destination = oci_path_clean(&s->a, volumes[i]),
+			.lowest = true,
+		};
+		scoped_free char *from = is_covered(s, m.destination)
+						 ? NULL
+						 : disk_dir_inside(s->rootfs.rootfs, m.destination);
 
-		if (source != NULL)
-			s->own_volumes[s->own_volume_count++] = (struct oci_mount){
-				.source = arena_strdup(&s->a, source),
-				.destination = volumes[i],
-			};
+		if (from == NULL) /* Also for a file, which stays in the root file system. */
+			continue;
+		TRY(disk_remove(m.source)); /* That of an interrupted start. */
+		TRY(err_wrap(image_volume_create(from, m.source, s->rootfs.label ?: ""),
+			     "cannot copy the volume %s of the image", m.destination));
+		s->own_volumes[s->own_volume_count++] = m;
 	}
+	return NULL;
+}
+
+/* container_config_write reports a failure. */
+void container_image_volumes_find(struct container_start *s)
+{
+	s->fetch_err = copy_image_volumes(s);
 }
 
 static const struct value *find_fetched(void *data, const char *resource, const char *name)
@@ -164,7 +201,8 @@ static size_t add_agent_mounts(struct container_start *s, struct oci_mount *m)
 	};
 	m[n++] = (struct oci_mount){
 		.source = arena_printf(&s->a, "%s/termination-log", s->bundle),
-		.destination = message[0] != '\0' ? message : "/dev/termination-log",
+		.destination = message[0] != '\0' ? oci_path_clean(&s->a, message)
+						  : "/dev/termination-log",
 	};
 	return n;
 }
@@ -226,7 +264,7 @@ static struct err *build_mounts(struct container_start *s, const struct env_list
 		s->runtime_refuses = false;
 		out[n++] = (struct oci_mount){
 			.source = m.source,
-			.destination = m.destination,
+			.destination = oci_path_clean(&s->a, m.destination),
 			.type = m.type,
 			.read_only = m.read_only,
 			.recursive_read_only = m.read_only && recursive != NULL &&
@@ -271,6 +309,8 @@ static struct err *add_block_devices(struct container_start *s)
 			.major = major(st.st_rdev),
 			.minor = minor(st.st_rdev),
 			.mode = st.st_mode & 07777,
+			.uid = st.st_uid,
+			.gid = st.st_gid,
 			.access = read_only ? "r" : "rwm",
 		};
 	}
@@ -331,6 +371,8 @@ struct err *container_config_write(struct container_start *s)
 		.selinux = container_labels(s),
 	};
 
+	if (s->fetch_err != NULL)
+		return err_new(s->fetch_err->code, "%s", s->fetch_err->message);
 	TRY(add_block_devices(s));
 	in.devices = s->devices;
 	in.device_count = s->device_count;

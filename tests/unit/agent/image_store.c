@@ -7,6 +7,7 @@
 #include "agent/image/image_layers.h"
 #include "agent/image/image_library.h"
 #include "agent/image/image_select.h"
+#include "agent/image/image_volume.h"
 #include "base/architecture.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -222,4 +223,31 @@ TEST(image_layers, layers_named_by_diff_id_serve_until_the_next_pull)
 	install(&a, dir, blobs, 2);
 	CHECK(image_layers_find(dir, &c, &found));
 	CHECK_STR(found.ids[1], chain.ids[1]);
+}
+
+TEST(image_volume, is_a_copy_that_follows_no_link)
+{
+	static const struct layer_entry entries[] = {
+		{ "srv/db", AE_IFDIR, .owner = 70 },
+		{ "srv/db/a/file", AE_IFREG, .text = "text", .owner = 71 },
+		{ "srv/db/again", 0, "srv/db/a/file", .owner = 71 },
+		{ "srv/db/out", AE_IFLNK, "/etc" },
+		{ "srv/db/pipe", AE_IFIFO },
+	};
+	scoped_arena a = { 0 };
+	const char *dir = open_store(&a), *to = arena_printf(&a, "%s/copy", test_dir());
+	const struct image_blob layer = put_layer(dir, entries, ARRAY_SIZE(entries));
+	scoped_free char *root = image_layer_path(dir, layer.digest);
+	struct stat st;
+
+	if (geteuid() != 0)
+		return;
+	install(&a, dir, &layer, 1);
+	CHECK_OK(image_volume_create(arena_printf(&a, "%s/srv/db", root), to, ""));
+	CHECK(lstat(to, &st) == 0 && st.st_uid == 70 && st.st_mode == (S_IFDIR | 0640));
+	CHECK(lstat(arena_printf(&a, "%s/again", to), &st) == 0 && st.st_uid == 71 &&
+	      st.st_nlink == 2);
+	CHECK_STR(file_read_text(&a, arena_printf(&a, "%s/a/file", to), 10), "text");
+	CHECK(lstat(arena_printf(&a, "%s/out", to), &st) == 0 && S_ISLNK(st.st_mode));
+	CHECK(lstat(arena_printf(&a, "%s/pipe", to), &st) == 0 && S_ISFIFO(st.st_mode));
 }
