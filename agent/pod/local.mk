@@ -71,6 +71,7 @@ tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/pod_size.c \
 	tests/unit/agent/pod_status.c \
 	tests/unit/agent/pod_step.c \
+	tests/unit/agent/pod_user.c \
 	tests/unit/agent/shutdown_step.c \
 	tests/unit/agent/static_pod_read.c
 tests_unit_agent_check_pod_LDADD = tests/lib/libtest.a agent/shutdown/libshutdown.a agent/static/libstatic.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \

@@ -26,100 +26,111 @@ static FILE *open_image_file(const char *rootfs, const char *path)
 	return NULL;
 }
 
-/* Splits a line at ':'; returns the number of fields. */
-static size_t split_fields(char *line, char *field[8])
-{
-	size_t n = 0;
+/* The lines of /etc/passwd or /etc/group. */
+struct table {
+	FILE *file; /* NULL = the image has none. */
+	char *line;
+	size_t cap;
+	char *field[4];
+};
 
-	line[strcspn(line, "\n")] = '\0';
-	for (char *p = line; n < 8; p++) {
-		field[n++] = p;
-		p = strchr(p, ':');
-		if (p == NULL)
-			break;
-		*p = '\0';
-	}
-	return n;
+static void table_close(struct table *t)
+{
+	if (t->file != NULL)
+		fclose(t->file);
+	free(t->line);
+}
+#define scoped_table __attribute__((cleanup(table_close))) struct table
+
+static bool parse_id(const char *text, uint32_t *ret)
+{
+	size_t len = strspn(text, "0123456789");
+
+	if (len == 0 || text[len] != '\0' || strtoull(text, NULL, 10) > UINT32_MAX - 1)
+		return false;
+	*ret = (uint32_t)strtoul(text, NULL, 10);
+	return true;
 }
 
-static bool is_number(const char *text)
+/* Reads the next line that has an id in its third field. Missing fields are "". */
+static bool table_next(struct table *t, uint32_t *ret_id)
 {
-	return text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
+	while (t->file != NULL && getline(&t->line, &t->cap, t->file) > 0) {
+		char *rest = t->line + strspn(t->line, " \t");
+
+		rest[strcspn(rest, "\r\n")] = '\0';
+		for (size_t i = 0; i < ARRAY_SIZE(t->field); i++) {
+			t->field[i] = rest;
+			rest = strchrnul(rest, ':');
+			if (*rest == ':')
+				*rest++ = '\0';
+		}
+		if (t->field[0][0] != '#' && parse_id(t->field[2], ret_id))
+			return true;
+	}
+	return false;
 }
 
-/* Finds a user by name or by number and copies the name. */
-static bool find_user(const char *rootfs, const char *name, bool by_number, uint32_t number,
-		      uint32_t *ret_uid, uint32_t *ret_gid, char ret_name[64])
+/* Finds a user by name or, with NULL, by u->uid. Sets its ids and copies its name. */
+static bool find_user(const char *rootfs, const char *name, struct container_user *u,
+		      char ret_name[64])
 {
-	FILE *f = open_image_file(rootfs, "/etc/passwd");
-	char line[1024], *field[8];
-	bool found = false;
+	scoped_table t = { .file = open_image_file(rootfs, "/etc/passwd") };
+	uint32_t uid;
 
-	while (f != NULL && !found && fgets(line, sizeof(line), f) != NULL) {
-		if (split_fields(line, field) < 4 || !is_number(field[2]) || !is_number(field[3]))
+	while (table_next(&t, &uid)) {
+		if ((name != NULL ? strcmp(t.field[0], name) != 0 : uid != u->uid) ||
+		    !parse_id(t.field[3], &u->gid))
 			continue;
-		if (by_number ? strtoul(field[2], NULL, 10) != number : strcmp(field[0], name) != 0)
-			continue;
-		*ret_uid = (uint32_t)strtoul(field[2], NULL, 10);
-		*ret_gid = (uint32_t)strtoul(field[3], NULL, 10);
-		snprintf(ret_name, 64, "%s", field[0]);
-		found = true;
+		u->uid = uid;
+		snprintf(ret_name, 64, "%s", t.field[0]);
+		return true;
 	}
-	if (f != NULL)
-		fclose(f);
-	return found;
+	return false;
 }
 
 static bool find_group(const char *rootfs, const char *name, uint32_t *ret_gid)
 {
-	FILE *f = open_image_file(rootfs, "/etc/group");
-	char line[4096], *field[8];
-	bool found = false;
+	scoped_table t = { .file = open_image_file(rootfs, "/etc/group") };
 
-	while (f != NULL && !found && fgets(line, sizeof(line), f) != NULL) {
-		if (split_fields(line, field) < 3 || !is_number(field[2]) ||
-		    strcmp(field[0], name) != 0)
-			continue;
-		*ret_gid = (uint32_t)strtoul(field[2], NULL, 10);
-		found = true;
-	}
-	if (f != NULL)
-		fclose(f);
-	return found;
+	while (table_next(&t, ret_gid))
+		if (strcmp(t.field[0], name) == 0)
+			return true;
+	return false;
 }
 
+/* Keeps the groups sorted, as containerd reports them. */
 static struct err *add_group(struct container_user *u, uint32_t gid)
 {
-	for (size_t i = 0; i < u->group_count; i++)
-		if (u->groups[i] == gid)
-			return NULL;
+	size_t at = 0;
+
+	while (at < u->group_count && u->groups[at] < gid)
+		at++;
+	if (at < u->group_count && u->groups[at] == gid)
+		return NULL;
 	if (u->group_count == ARRAY_SIZE(u->groups))
 		return err_new(ERR_TOO_LARGE, "more than %zu supplementary groups",
 			       ARRAY_SIZE(u->groups));
-	u->groups[u->group_count++] = gid;
+	memmove(u->groups + at + 1, u->groups + at, (u->group_count++ - at) * sizeof(gid));
+	u->groups[at] = gid;
 	return NULL;
 }
 
 /* Adds the groups of the image's /etc/group that have the user as a member. */
 static struct err *add_member_groups(const char *rootfs, const char *user, struct container_user *u)
 {
-	FILE *f = open_image_file(rootfs, "/etc/group");
-	char line[4096], *field[8];
-	struct err *e = NULL;
+	scoped_table t = { .file = open_image_file(rootfs, "/etc/group") };
+	uint32_t gid;
 
-	while (f != NULL && e == NULL && fgets(line, sizeof(line), f) != NULL) {
+	while (table_next(&t, &gid)) {
 		char *save = NULL;
 
-		if (split_fields(line, field) < 4 || !is_number(field[2]))
-			continue;
-		for (char *m = strtok_r(field[3], ",", &save); m != NULL && e == NULL;
-		     m = strtok_r(NULL, ",", &save))
+		for (char *m = strtok_r(t.field[3], ", ", &save); m != NULL;
+		     m = strtok_r(NULL, ", ", &save))
 			if (strcmp(m, user) == 0)
-				e = add_group(u, (uint32_t)strtoul(field[2], NULL, 10));
+				TRY(add_group(u, gid));
 	}
-	if (f != NULL)
-		fclose(f);
-	return e;
+	return NULL;
 }
 
 static struct err *resolve_image_user(const char *text, const char *rootfs,
@@ -131,22 +142,18 @@ static struct err *resolve_image_user(const char *text, const char *rootfs,
 	group = strchr(user, ':');
 	if (group != NULL)
 		*group++ = '\0';
-	if (user[0] == '\0' || is_number(user)) {
-		u->uid = user[0] == '\0' ? 0 : (uint32_t)strtoul(user, NULL, 10);
-		find_user(rootfs, "", true, u->uid, &u->uid, &u->gid, name);
-	} else if (find_user(rootfs, user, false, 0, &u->uid, &u->gid, name))
+	if (user[0] == '\0' || parse_id(user, &u->uid))
+		find_user(rootfs, NULL, u, name);
+	else if (find_user(rootfs, user, u, name))
 		snprintf(u->name, sizeof(u->name), "%.63s", user);
 	else
 		return err_new(ERR_INVALID,
 			       "unable to find user %s: no matching entries in passwd file", user);
-	if (group == NULL || group[0] == '\0')
+	if (group == NULL || group[0] == '\0' || parse_id(group, &u->gid) ||
+	    find_group(rootfs, group, &u->gid))
 		return NULL;
-	if (is_number(group))
-		u->gid = (uint32_t)strtoul(group, NULL, 10);
-	else if (!find_group(rootfs, group, &u->gid))
-		return err_new(ERR_INVALID,
-			       "unable to find group %s: no matching entries in group file", group);
-	return NULL;
+	return err_new(ERR_INVALID, "unable to find group %s: no matching entries in group file",
+		       group);
 }
 
 struct err *container_user(const struct value *pod, const struct value *container,
@@ -162,7 +169,7 @@ struct err *container_user(const struct value *pod, const struct value *containe
 
 	if (run_as_user != NULL) {
 		u.uid = (uint32_t)value_integer(run_as_user);
-		find_user(rootfs, "", true, u.uid, &u.uid, &u.gid, name);
+		find_user(rootfs, NULL, &u, name);
 	} else
 		TRY(resolve_image_user(image_user, rootfs, &u, name));
 	if (run_as_group != NULL)

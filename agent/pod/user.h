@@ -8,7 +8,7 @@
 
 struct container_user {
 	uint32_t uid, gid;
-	uint32_t groups[64]; /* Supplementary groups; more are an error. */
+	uint32_t groups[1024]; /* Supplementary groups, sorted; more are an error. */
 	size_t group_count;
 	char name[64]; /* The image's user if it is a name, otherwise "". */
 };
