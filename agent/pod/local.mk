@@ -23,6 +23,8 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/handler_url.c \
 	agent/pod/hostname.c \
 	agent/pod/hostname.h \
+	agent/pod/log_place.c \
+	agent/pod/log_place.h \
 	agent/pod/manager.c \
 	agent/pod/pod.h \
 	agent/pod/pod_files.c \

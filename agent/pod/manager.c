@@ -15,6 +15,7 @@
 #define LOG_COMPONENT "pods"
 #include "agent/disk/remove.h"
 #include "agent/pod/admit.h"
+#include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/pod/status.h"
 #include "base/log.h"
@@ -24,6 +25,26 @@
 #define LOG_CHECK_MS        (10 * 1000) /* kubelet's containerLogMonitorInterval. */
 
 /* ---- Pods on disk ---- */
+
+/* The setting podLogs may have changed since the pod's containers started. */
+static void adopt_logs(struct pod_worker *w, struct arena *a)
+{
+	const char *logs = pod_log_dir(a, w);
+	const char *earlier = arena_printf(a, "%s/logs%s", w->pods->config.dir, strrchr(logs, '/'));
+	scoped_err struct err *e = log_place_open(pod_dir(a, w), logs, earlier);
+
+	for (size_t i = 0; e == NULL && i < w->record.count; i++) {
+		const struct pod_container *c = &w->record.containers[i];
+		const char *link = c->id[0] != '\0' ? pod_log_link(a, w, c->name, c->id) : NULL;
+
+		if (link != NULL &&
+		    symlink(pod_log_path(a, w, c->name, c->restart_count), link) != 0 &&
+		    errno != EEXIST)
+			e = err_errno(errno, "cannot make %s", link);
+	}
+	if (e != NULL)
+		log_warn("cannot link to the logs of a pod", LOG_STR("pod", w->name), LOG_ERR(e));
+}
 
 static void adopt_pod(struct pods *p, const char *uid)
 {
@@ -65,6 +86,7 @@ static void adopt_pod(struct pods *p, const char *uid)
 		log_warn("cannot read the record of a pod", LOG_STR("pod", w->name), LOG_ERR(e));
 	err_free(e);
 	w->record.terminating |= value_path(&w->tree->pod, "metadata.deletionTimestamp") != NULL;
+	adopt_logs(w, &a);
 	pod_worker_adopt(w);
 	if (w->record.terminating)
 		pod_worker_terminate(w);

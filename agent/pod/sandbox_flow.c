@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "pods"
-#include "agent/disk/remove.h"
 #include "agent/network/resolv_conf.h"
 #include "agent/pod/hostname.h"
+#include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"
 #include "base/log.h"
 #include "base/sm.h"
@@ -315,7 +315,7 @@ static void run_make_dirs(struct loop_job *job)
 	if (f->err == NULL)
 		f->err = dir_make(arena_printf(&a, "%s/etc", f->dir), 0755);
 	if (f->err == NULL)
-		f->err = dir_make(f->logs, 0755);
+		f->err = log_place_open(f->dir, f->logs, NULL);
 }
 
 /* Does not touch an unchanged file: running containers have it mounted and must never see it
@@ -365,7 +365,7 @@ static void run_remove_files(struct loop_job *job)
 
 	run_remove_cgroup(job);
 	if (f->err == NULL)
-		f->err = disk_remove(f->logs);
+		f->err = log_place_remove(f->dir, f->logs);
 	log_links_sweep(f->w->pods->config.log_links, f->logs);
 	if (f->err == NULL)
 		f->err = pod_dir_clear(f->dir);
