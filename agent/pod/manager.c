@@ -20,9 +20,7 @@
 #include "agent/pod/status.h"
 #include "base/log.h"
 
-/* Where profiles are installed, unless the agent has a directory of its own for them. */
-#define KUBELET_SECCOMP_DIR "/var/lib/kubelet/seccomp"
-#define LOG_CHECK_MS        (10 * 1000) /* kubelet's containerLogMonitorInterval. */
+#define LOG_CHECK_MS (10 * 1000) /* kubelet's containerLogMonitorInterval. */
 
 /* ---- Pods on disk ---- */
 
@@ -135,8 +133,7 @@ static void copy_config(struct pods *p, const struct pods_config *from)
 	c->cluster_dns = copy_or_default(from->cluster_dns, "");
 	c->cluster_domain = copy_or_default(from->cluster_domain, "cluster.local");
 	c->resolv_conf = copy_or_default(from->resolv_conf, "/etc/resolv.conf");
-	c->seccomp_dir = copy_or_default(
-		from->seccomp_dir, access(seccomp, F_OK) == 0 ? seccomp : KUBELET_SECCOMP_DIR);
+	c->seccomp_dir = copy_or_default(from->seccomp_dir, seccomp);
 	c->log_dir = copy_or_default(from->log_dir, logs);
 	c->log_links = copy_or_default(from->log_links, "");
 	c->runtime_name = copy_or_default(from->runtime_name, "runc");
