@@ -245,6 +245,14 @@ static void open_local_paths(struct machine *m)
 		.data = m });
 }
 
+static void on_attach_limit(void *data, const char *pod_uid, const char *message)
+{
+	struct machine *m = data;
+
+	if (m->pods != NULL)
+		agent_pods_reject(m->pods, pod_uid, "VolumeAttachmentLimitExceeded", message);
+}
+
 static void open_csi(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
@@ -254,15 +262,17 @@ static void open_csi(struct machine *m)
 		return;
 	m->csi_plugins = csi_plugins_open(&(struct csi_plugins_config){
 		.loop = c->loop, .client = c->client, .node = c->name, .kubelet = dir });
-	m->csi_mounts = csi_mounts_open(&(struct csi_mounts_config){ .loop = c->loop,
-								     .client = c->client,
-								     .clock = c->clock,
-								     .plugins = m->csi_plugins,
-								     .selinux = &m->selinux,
-								     .node = c->name,
-								     .kubelet = dir,
-								     .on_change = on_change,
-								     .data = m });
+	m->csi_mounts =
+		csi_mounts_open(&(struct csi_mounts_config){ .loop = c->loop,
+							     .client = c->client,
+							     .clock = c->clock,
+							     .plugins = m->csi_plugins,
+							     .selinux = &m->selinux,
+							     .node = c->name,
+							     .kubelet = dir,
+							     .on_change = on_change,
+							     .on_attach_limit = on_attach_limit,
+							     .data = m });
 }
 
 static struct err *open_storage(struct machine *m)

@@ -4,6 +4,7 @@
  *
  *   DRIVER      read the CSIDriver; a missing one has the defaults
  *   ATTACHMENT  wait until status.attached of the VolumeAttachment is true
+ *   POLICY      lifecycle mode, group and SELinux label
  *   SECRETS     of NodeStageVolume, then of NodePublishVolume
  *   TOKENS      for the audiences that the driver requests
  *   TURN        wait for other operations on the volume
@@ -15,7 +16,10 @@
  */
 #include "agent/csi/csi_mounts.h"
 
+#include <unistd.h>
+
 #include "agent/csi/csi_mounted.h"
+#include "agent/csi/csi_resize.h"
 #include "agent/disk/mount.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"
@@ -23,10 +27,12 @@
 
 #define ATTACH_MS      120000
 #define ATTACH_POLL_MS 500
+#define DRIVER_POLL_MS 5000 /* It may be created meanwhile, and need no attachment. */
 
 enum {
 	DRIVER,
 	ATTACHMENT,
+	POLICY,
 	STAGE_SECRET,
 	PUBLISH_SECRET,
 	TOKENS,
@@ -48,6 +54,8 @@ static void finish_mount(struct csi_mount *c, struct err *e)
 	loop_timer_stop(&c->timer);
 	if (e == NULL && !c->again)
 		csi_mounted_add(c->all, c);
+	if (!c->volume.inlined && !c->again)
+		csi_use_end(c->all, &c->volume, e == NULL);
 	csi_turn_end(c->all, &c->turn);
 	if (c->body.len > 0)
 		explicit_bzero(c->body.data, c->body.len);
@@ -127,22 +135,36 @@ static void on_driver(struct client_call *call, const struct client_answer *answ
 	struct csi_mount *c = container_of(call, struct csi_mount, api);
 	bool missing = answer->err != NULL && answer->err->code == ERR_NOT_FOUND;
 
-	struct err *e;
-
 	if (!missing && !need_answer(c, answer, "cannot read the CSIDriver", &c->driver))
 		return;
-	e = choose_label(c);
-	if (e != NULL) {
-		finish_mount(c, e);
-		return;
-	}
+	c->driver_ms = loop_now_ms(c->all->config.loop);
 	c->state = ATTACHMENT;
 	tick_mount(c);
 }
 
 static void on_poll(struct loop_timer *timer)
 {
-	tick_mount(container_of(timer, struct csi_mount, timer));
+	struct csi_mount *c = container_of(timer, struct csi_mount, timer);
+
+	if (loop_now_ms(c->all->config.loop) - c->driver_ms >= DRIVER_POLL_MS)
+		c->state = DRIVER;
+	tick_mount(c);
+}
+
+static void fail_attachment(struct csi_mount *c, const struct value *attachment)
+{
+	const struct csi_mounts_config *config = &c->all->config;
+	const char *why =
+		value_cstr(&c->arena, value_path(attachment, "status.attachError.message"));
+
+	if (config->on_attach_limit != NULL && csi_attach_limit_exceeded(&c->driver, attachment))
+		config->on_attach_limit(config->data, c->volume.pod,
+					arena_printf(&c->arena,
+						     "Node has reached its volume attachment "
+						     "limit, rejecting pod. Volume \"%s\": %s",
+						     c->volume.name, why));
+	finish_mount(c, err_new(ERR_UNAVAILABLE, "the volume is not attached to the node%s%s",
+				why[0] != '\0' ? ": " : "", why));
 }
 
 static void on_attachment(struct client_call *call, const struct client_answer *answer)
@@ -150,23 +172,34 @@ static void on_attachment(struct client_call *call, const struct client_answer *
 	struct csi_mount *c = container_of(call, struct csi_mount, api);
 	struct value object = value_null();
 	scoped_arena a = { 0 };
-	struct err *e = client_answer_read(&a, answer, &object);
-	uint64_t waited_ms = loop_now_ms(c->all->config.loop) - c->since_ms;
-	const char *why = value_cstr(&a, value_path(&object, "status.attachError.message"));
 
-	err_free(e); /* Polls again, as for a volume that is not attached yet. */
-	if (value_true(value_path(&object, "status.attached"))) {
+	/* After an error it polls again, as for a volume that is not attached yet. */
+	err_free(client_answer_read(&a, answer, &object));
+	/* One that is being deleted is still attached, but will not be for long. */
+	if (value_true(value_path(&object, "status.attached")) &&
+	    (value_path(&object, "metadata.deletionTimestamp") == NULL || disk_is_mount(c->path))) {
 		c->attachment =
 			csi_entries_of(&c->arena, value_path(&object, "status.attachmentMetadata"));
-		c->state = STAGE_SECRET;
+		c->state = POLICY;
 		tick_mount(c);
-	} else if (waited_ms >= ATTACH_MS) {
-		finish_mount(c,
-			     err_new(ERR_UNAVAILABLE, "the volume is not attached to the node%s%s",
-				     why[0] != '\0' ? ": " : "", why));
+	} else if (c->canceled) {
+		finish_mount(c, err_new(ERR_CANCELED, "the pod's volumes are being removed"));
+	} else if (loop_now_ms(c->all->config.loop) - c->since_ms >= ATTACH_MS) {
+		fail_attachment(c, &object);
 	} else {
 		loop_timer_start(&c->timer, ATTACH_POLL_MS);
 	}
+}
+
+/* What the CSIDriver says about this volume. One that is mounted already stays so. */
+static struct err *apply_policy(struct csi_mount *c)
+{
+	c->sets_group = c->group >= 0 && !c->volume.block && !c->read_only &&
+			csi_sets_group(&c->driver, value_get(&c->spec, "accessModes"), c->fs_type);
+	if (!disk_is_mount(c->path))
+		TRY(err_wrap(csi_check_lifecycle(&c->driver, &c->volume),
+			     "MountVolume.SetUp failed"));
+	return choose_label(c);
 }
 
 static void on_secret(struct client_call *call, const struct client_answer *answer)
@@ -268,7 +301,7 @@ static Csi__V1__VolumeCapability *make_capability(struct csi_mount *c, uint32_t 
 {
 	const struct value *options = value_get(&c->spec, "mountOptions");
 	const struct value *modes = value_get(&c->spec, "accessModes");
-	bool by_driver = (abilities & CSI_MOUNT_GROUP) != 0 && c->sets_group;
+	bool by_driver = (abilities & CSI_MOUNT_GROUP) != 0;
 
 	return csi_capability(&c->arena, modes, options, c->fs_type, &c->volume, abilities,
 			      by_driver ? c->group : -1);
@@ -280,6 +313,11 @@ static void on_staged(struct csi_call *call, struct bytes answer, const struct e
 
 	(void)answer;
 	if (e != NULL) {
+		/* The driver has certainly done nothing, so nothing is to be undone. A record that
+		 * stays costs only calls. */
+		if (csi_error_is_final(e) && !c->had_record)
+			err_free(csi_record_remove(csi_volume_directory(
+				&c->arena, c->all->config.kubelet, &c->volume)));
 		fail_mount(c, "MountVolume.MountDevice failed", e);
 		return;
 	}
@@ -387,7 +425,7 @@ static void publish_volume(struct csi_mount *c, uint32_t abilities)
 	if (c->volume.staged)
 		r.staging_target_path = (char *)csi_volume_staging(&c->arena, kubelet, &c->volume);
 	r.volume_capability = make_capability(c, abilities);
-	r.readonly = value_true(value_get(c->source, "readOnly"));
+	r.readonly = c->read_only;
 	r.publish_context = c->attachment.items;
 	r.n_publish_context = c->attachment.count;
 	r.secrets = c->publish_secrets.items;
@@ -425,7 +463,7 @@ static bool expand_volume(struct csi_mount *c, uint32_t abilities)
 	bool is_early = c->volume.staged && !c->volume.block;
 
 	if ((abilities & CSI_EXPAND) == 0 || c->volume.inlined || c->again ||
-	    is_published == is_early || value_true(value_get(c->source, "readOnly")))
+	    is_published == is_early || c->read_only)
 		return false;
 	c->expand = (struct csi_expand){
 		.volume = &c->volume,
@@ -444,12 +482,9 @@ static bool expand_volume(struct csi_mount *c, uint32_t abilities)
 static struct err *write_record(struct csi_mount *c)
 {
 	const char *directory = csi_volume_directory(&c->arena, c->all->config.kubelet, &c->volume);
-	scoped_buf text = { 0 };
 
-	TRY(dir_make(directory, 0750));
-	csi_record_write(&text, &c->volume, c->all->config.node);
-	return file_replace(arena_printf(&c->arena, "%s/vol_data.json", directory),
-			    buf_bytes(&text), 0600);
+	c->had_record = access(arena_printf(&c->arena, "%s/vol_data.json", directory), F_OK) == 0;
+	return csi_record_save(c->all, directory, &c->volume);
 }
 
 /* The volume is mounted already, by an earlier run. */
@@ -535,16 +570,22 @@ static bool request_next_token(struct csi_mount *c)
 /* The states before the first call to the driver. Returns false if there is nothing to wait for. */
 static bool prepare_mount(struct csi_mount *c)
 {
+	struct err *e;
+
 	switch (c->state) {
 	case DRIVER:
 		get_object(c, "storage.k8s.io", "csidrivers", "", c->volume.driver, on_driver);
 		return true;
 	case ATTACHMENT:
-		c->sets_group =
-			c->group >= 0 && !c->volume.block &&
-			csi_sets_group(&c->driver, value_get(&c->spec, "accessModes"), c->fs_type);
 		if (await_attachment(c))
 			return true;
+		/* fallthrough */
+	case POLICY:
+		e = apply_policy(c);
+		if (e != NULL) {
+			finish_mount(c, e);
+			return true;
+		}
 		c->state = STAGE_SECRET;
 		/* fallthrough */
 	case STAGE_SECRET:
@@ -636,6 +677,7 @@ void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct val
 	if (inlined != NULL)
 		value_set(a, &c->spec, "csi", value_copy_deep(a, inlined));
 	c->source = value_get(&c->spec, "csi");
+	c->read_only |= value_true(value_get(c->source, "readOnly"));
 	c->driver = value_null();
 	c->token_list = value_object();
 	c->fs_type = value_cstr(a, value_get(c->source, "fsType"));
@@ -655,7 +697,7 @@ void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct val
 	loop_timer_init(&c->timer, m->config.loop, on_poll);
 	/* The attachment must not be undone from here on. */
 	if (!c->volume.inlined && !c->again)
-		csi_mounts_add(m, csi_volume_unique_name(a, &c->volume));
+		csi_use_begin(m, &c->volume);
 	loop_post(m->config.loop, &c->post, on_begin);
 }
 

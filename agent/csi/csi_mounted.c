@@ -20,7 +20,8 @@ struct mounted {
 	struct value spec;
 	struct csi_volume volume;
 	const char *path;
-	bool republishes, gone;
+	int64_t group;
+	bool read_only, republishes, gone;
 	uint64_t claim_ms, stats_ms, publish_ms; /* When each is due. */
 	struct csi_turn turn;
 	struct csi_expand expand;
@@ -163,7 +164,8 @@ static void begin_publishing(struct mounted *v)
 
 	v->publishing = true;
 	v->publish.done = on_published;
-	v->publish.group = -1; /* The group has the files already. */
+	v->publish.group = v->group;
+	v->publish.read_only = v->read_only;
 	v->publish.again = true;
 	csi_mount_begin(v->all, &v->publish, &v->pod, v->volume.name,
 			inlined == NULL ? &v->spec : NULL, inlined);
@@ -260,8 +262,7 @@ static void tick_volume(struct mounted *v, uint64_t now_ms)
 		begin_publishing(v);
 	/* A driver that expands no volume in use does so at the next mount. */
 	if (!v->expanding && (d->abilities & CSI_EXPAND) != 0 && !v->volume.inlined &&
-	    !value_true(value_path(&v->spec, "csi.readOnly")) && !v->expand.is_refused &&
-	    now_ms >= v->claim_ms)
+	    !v->read_only && !v->expand.is_refused && now_ms >= v->claim_ms)
 		begin_expansion(v);
 }
 
@@ -319,11 +320,9 @@ void csi_mounted_add(struct csi_mounts *m, const struct csi_mount *c)
 	arena_init(a, 2048);
 	v->pod = copy_names(a, c->pod);
 	v->spec = value_copy_deep(a, &c->spec);
-	v->volume = c->volume;
-	v->volume.name = arena_strdup(a, c->volume.name);
-	v->volume.driver = arena_strdup(a, c->volume.driver);
-	v->volume.handle = arena_strdup(a, c->volume.handle);
-	v->volume.pod = arena_strdup(a, c->volume.pod);
+	v->volume = csi_volume_copy(a, &c->volume);
+	v->group = c->group;
+	v->read_only = c->read_only;
 	v->path = arena_strdup(a, c->path);
 	v->republishes = value_true(value_path(&c->driver, "spec.requiresRepublish"));
 	v->publish_ms = now_ms + REPUBLISH_MS;

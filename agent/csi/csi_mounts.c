@@ -3,6 +3,8 @@
 #include "agent/csi/csi_mounts.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <unistd.h>
 
 #define LOG_COMPONENT "csi"
 #include "agent/csi/csi_mounted.h"
@@ -91,10 +93,8 @@ static void read_record(struct records *r, const char *directory)
 	r->items[r->count++] = v;
 }
 
-static void read_pod(struct records *r, const char *kubelet, const char *pod)
+static void read_below(struct records *r, const char *directory)
 {
-	scoped_free char *directory =
-		mem_printf("%s/pods/%s/volumes/kubernetes.io~csi", kubelet, pod);
 	DIR *dir = opendir(directory);
 	struct dirent *d;
 
@@ -106,6 +106,23 @@ static void read_pod(struct records *r, const char *kubelet, const char *pod)
 	}
 	if (dir != NULL)
 		closedir(dir);
+}
+
+static void read_pod(struct records *r, const char *kubelet, const char *pod)
+{
+	scoped_free char *directory =
+		mem_printf("%s/pods/%s/volumes/kubernetes.io~csi", kubelet, pod);
+
+	read_below(r, directory);
+}
+
+size_t csi_records_read_below(struct arena *a, const char *directory, struct csi_volume **ret)
+{
+	struct records r = { .a = a };
+
+	read_below(&r, directory);
+	*ret = r.items;
+	return r.count;
 }
 
 size_t csi_records_read(struct arena *a, const char *kubelet, const char *pod,
@@ -130,27 +147,101 @@ size_t csi_records_read(struct arena *a, const char *kubelet, const char *pod,
 	return r.count;
 }
 
+struct err *csi_record_save(const struct csi_mounts *m, const char *directory,
+			    const struct csi_volume *v)
+{
+	scoped_free char *path = mem_printf("%s/vol_data.json", directory);
+	scoped_buf text = { 0 };
+
+	TRY(dir_make(directory, 0750));
+	csi_record_write(&text, v, m->config.node);
+	return file_replace(path, buf_bytes(&text), 0600);
+}
+
+struct err *csi_record_remove(const char *directory)
+{
+	scoped_free char *path = mem_printf("%s/vol_data.json", directory);
+
+	if (unlink(path) != 0 && errno != ENOENT)
+		return err_errno(errno, "cannot remove the record in %s", directory);
+	rmdir(directory);
+	return NULL;
+}
+
+bool csi_has_users(const struct csi_mounts *m, const struct csi_volume *v, bool but_own)
+{
+	struct csi_volume *all = NULL;
+	scoped_arena a = { 0 };
+	size_t count = csi_records_read(&a, m->config.kubelet, NULL, &all);
+
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(all[i].driver, v->driver) == 0 &&
+		    strcmp(all[i].handle, v->handle) == 0 &&
+		    (!but_own || strcmp(all[i].pod, v->pod) != 0 ||
+		     strcmp(all[i].name, v->name) != 0))
+			return true;
+	return false;
+}
+
 /* ---- volumes in use ---- */
 
-void csi_mounts_add(struct csi_mounts *m, const char *volume)
-{
-	char *name;
+struct use {
+	char *volume;  /* Unique name. */
+	size_t mounts; /* In progress. */
+};
 
-	if (map_get(&m->in_use, BYTES_STR(volume)) != NULL)
-		return;
-	name = mem_strdup(volume);
-	map_set(&m->in_use, BYTES_STR(name), name);
-	if (m->config.on_change != NULL)
+static struct use *find_use(const struct csi_mounts *m, const struct csi_volume *v)
+{
+	scoped_arena a = { 0 };
+	const char *name = csi_volume_unique_name(&a, v);
+
+	return map_get(&m->in_use, BYTES_STR(name));
+}
+
+static struct use *need_use(struct csi_mounts *m, const struct csi_volume *v)
+{
+	struct use *u = find_use(m, v);
+	scoped_arena a = { 0 };
+
+	if (u != NULL)
+		return u;
+	u = NEW(struct use);
+	u->volume = mem_strdup(csi_volume_unique_name(&a, v));
+	map_set(&m->in_use, BYTES_STR(u->volume), u);
+	return u;
+}
+
+static void free_use(struct csi_mounts *m, struct use *u)
+{
+	map_remove(&m->in_use, BYTES_STR(u->volume));
+	free(u->volume);
+	free(u);
+}
+
+void csi_use_begin(struct csi_mounts *m, const struct csi_volume *v)
+{
+	size_t before = m->in_use.count;
+
+	need_use(m, v)->mounts++;
+	if (m->in_use.count != before && m->config.on_change != NULL)
 		m->config.on_change(m->config.data);
 }
 
-void csi_mounts_remove(struct csi_mounts *m, const char *volume)
+void csi_use_end(struct csi_mounts *m, const struct csi_volume *v, bool is_mounted)
 {
-	char *name = map_remove(&m->in_use, BYTES_STR(volume));
+	find_use(m, v)->mounts--;
+	if (!is_mounted)
+		csi_use_check(m, v);
+}
 
-	if (name == NULL)
+void csi_use_check(struct csi_mounts *m, const struct csi_volume *v)
+{
+	struct use *u = find_use(m, v);
+
+	if (u == NULL || u->mounts > 0 || m->closing || csi_unstage_is_pending(m, u->volume) ||
+	    csi_has_users(m, v, false))
 		return;
-	free(name);
+	free_use(m, u);
 	if (m->config.on_change != NULL)
 		m->config.on_change(m->config.data);
 }
@@ -159,10 +250,17 @@ void csi_mounts_in_use(const struct csi_mounts *m, struct arena *a, struct value
 {
 	struct bytes key;
 	size_t pos = 0;
-	void *name;
+	void *use;
 
-	while (map_next(&m->in_use, &pos, &key, &name))
-		value_append(a, list, value_str(arena_strdup(a, name)));
+	while (map_next(&m->in_use, &pos, &key, &use))
+		value_append(a, list, value_str(arena_text(a, key)));
+}
+
+static void add_uses(struct csi_mounts *m, const struct csi_volume *volumes, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (!volumes[i].inlined)
+			need_use(m, &volumes[i]);
 }
 
 /* ---- open and close ---- */
@@ -182,15 +280,11 @@ struct csi_mounts *csi_mounts_open(const struct csi_mounts_config *config)
 		m->events = events_open(config->client, config->clock, "kubelet", config->node);
 	csi_mounted_open(m);
 	count = csi_records_read(&a, config->kubelet, NULL, &volumes);
-	for (size_t i = 0; i < count; i++) {
-		const char *volume = csi_volume_unique_name(&a, &volumes[i]);
-
-		if (!volumes[i].inlined && map_get(&m->in_use, BYTES_STR(volume)) == NULL) {
-			char *name = mem_strdup(volume);
-
-			map_set(&m->in_use, BYTES_STR(name), name);
-		}
-	}
+	add_uses(m, volumes, count);
+	count = csi_records_read_below(
+		&a, arena_printf(&a, "%s/" CSI_UNSTAGE_DIRECTORY, config->kubelet), &volumes);
+	add_uses(m, volumes, count);
+	csi_unstages_open(m, volumes, count);
 	return m;
 }
 
@@ -207,13 +301,11 @@ static void on_close(struct loop_post *post)
 	void *data = m->closed_data;
 	struct bytes key;
 	size_t pos = 0;
-	void *name;
+	void *use;
 
 	ASSERT(m->turns.count == 0);
-	while (map_next(&m->in_use, &pos, &key, &name)) {
-		map_remove(&m->in_use, key);
-		free(name);
-	}
+	while (map_next(&m->in_use, &pos, &key, &use))
+		free_use(m, use);
 	map_deinit(&m->in_use);
 	map_deinit(&m->turns);
 	events_close(m->events);
@@ -224,7 +316,7 @@ static void on_close(struct loop_post *post)
 void csi_mounts_try_close(struct csi_mounts *m)
 {
 	if (m->closed != NULL && m->close_post.fn == NULL && !csi_mounted_busy(m) &&
-	    list_empty(&m->orphans))
+	    list_empty(&m->orphans) && list_empty(&m->unstages))
 		loop_post(m->config.loop, &m->close_post, on_close);
 }
 
@@ -233,6 +325,7 @@ void csi_mounts_close(struct csi_mounts *m, void (*closed)(void *data), void *da
 	csi_mounts_stop(m);
 	csi_mounted_close(m);
 	csi_orphans_close(m);
+	csi_unstages_close(m);
 	m->closed = closed;
 	m->closed_data = data;
 	csi_mounts_try_close(m);

@@ -4,8 +4,8 @@
  *
  *   csi_mount_begin:   wait for the attachment -> NodeStageVolume -> NodeExpandVolume, if the claim
  *                      became larger -> NodePublishVolume
- *   csi_unmount_begin: for each volume of a pod: NodeUnpublishVolume -> NodeUnstageVolume, unless
- *                      another pod of this node uses the volume
+ *   csi_unmount_begin: for each volume of a pod: NodeUnpublishVolume. Unless another pod of this node
+ *                      uses the volume, NodeUnstageVolume follows, for which the pod does not wait
  *
  * A record on disk precedes the first call to a driver, so that an agent that was restarted undoes
  * whatever its predecessor began. Operations on one volume run one after the other. Every operation
@@ -32,6 +32,8 @@ struct csi_mounts_config {
 	/* Borrowed. */
 	const char *node, *kubelet;
 	void (*on_change)(void *data); /* csi_mounts_in_use returns something else. May be NULL. */
+	/* The node cannot have a volume of this pod attached, however long it waits. May be NULL. */
+	void (*on_attach_limit)(void *data, const char *pod_uid, const char *message);
 	void *data;
 };
 struct csi_mounts *csi_mounts_open(const struct csi_mounts_config *config);
@@ -60,6 +62,8 @@ struct csi_mount {
 	const char *pod_volume; /* The volume's name in the pod. Borrowed. */
 	/* Only repeats NodePublishVolume for a volume that is mounted; otherwise CANCELED. */
 	bool again;
+	bool read_only; /* According to the pod's reference to the claim. */
+	bool canceled;  /* May be set at any time: ends the wait for the attachment. */
 	/* Results, valid until csi_mount_deinit. */
 	const char *path; /* Directory or device. */
 	bool sets_group;  /* The caller has to set the group of the files ... */
@@ -76,7 +80,8 @@ struct csi_mount {
 	int state;
 	size_t tokens; /* Number of tokens that were requested. */
 	struct value token_list;
-	uint64_t since_ms;
+	uint64_t since_ms, driver_ms; /* When the mount began, and the CSIDriver was read. */
+	bool had_record;              /* An earlier attempt has called the driver. */
 	struct csi_turn turn;
 	struct csi_call call;
 	struct csi_expand expand;
@@ -119,12 +124,13 @@ void csi_orphans_unmount(struct csi_mounts *m, bool (*is_known)(void *data, cons
 struct csi_mounts {
 	struct csi_mounts_config config;
 	struct map turns;    /* Unique name -> struct turns, of volumes that someone works on. */
-	struct map in_use;   /* Unique name -> the name itself, allocated. */
+	struct map in_use;   /* Unique name -> struct use. */
 	struct list running; /* Calls to drivers. */
 	struct events *events;
 	struct list mounted; /* See csi_mounted.c, also for the next. */
 	struct loop_timer tick;
-	struct list orphans; /* See csi_orphans.c. */
+	struct list orphans;  /* See csi_orphans.c. */
+	struct list unstages; /* See csi_unstage.c. */
 	bool closing;
 	struct loop_post close_post;
 	void (*closed)(void *data);
@@ -132,8 +138,28 @@ struct csi_mounts {
 };
 void csi_orphans_close(struct csi_mounts *m); /* csi_mounts_try_close follows. */
 void csi_mounts_try_close(struct csi_mounts *m);
-void csi_mounts_add(struct csi_mounts *m, const char *volume);
-void csi_mounts_remove(struct csi_mounts *m, const char *volume);
+/* A volume is in use from the beginning of a mount, and for as long as it has a record. */
+void csi_use_begin(struct csi_mounts *m, const struct csi_volume *v);
+void csi_use_end(struct csi_mounts *m, const struct csi_volume *v, bool is_mounted);
+void csi_use_check(struct csi_mounts *m, const struct csi_volume *v); /* A record was removed. */
+/* Whether a pod has a record of the volume. but_own: another than that of v itself. */
+bool csi_has_users(const struct csi_mounts *m, const struct csi_volume *v, bool but_own);
+/* Unmounts what a driver has left because it does not know the volume any more. */
+struct err *csi_unmount_path(const char *path) MUST_CHECK;
+
+/* Unstages the volume soon, and until that succeeds or a pod has the volume again. */
+struct err *csi_unstage_later(struct csi_mounts *m, const struct csi_volume *v) MUST_CHECK;
+bool csi_unstage_is_pending(const struct csi_mounts *m, const char *unique_name);
+/* Continues those of an earlier agent. */
+void csi_unstages_open(struct csi_mounts *m, const struct csi_volume *volumes, size_t count);
+void csi_unstages_close(struct csi_mounts *m); /* csi_mounts_try_close follows. */
+
+struct err *csi_record_save(const struct csi_mounts *m, const char *directory,
+			    const struct csi_volume *v) MUST_CHECK;
+/* Also the directory, if it is empty then. */
+struct err *csi_record_remove(const char *directory) MUST_CHECK;
+/* Reads the records in the subdirectories. */
+size_t csi_records_read_below(struct arena *a, const char *directory, struct csi_volume **ret);
 /* Reads the records of a pod's volumes, or of all pods if it is NULL. */
 size_t csi_records_read(struct arena *a, const char *kubelet, const char *pod,
 			struct csi_volume **ret);

@@ -3,7 +3,7 @@
  * Wiring: the registration of CSI drivers.
  *
  *   FOUND -> (GetInfo) -> NAMED -> (NodeGetCapabilities) -> ABLE -> (NodeGetInfo) -> KNOWN
- *     -> PUBLISHING: labels of the Node, CSINode -> (NotifyRegistrationStatus) -> READY
+ *     -> PUBLISHING: labels and annotation of the Node, CSINode -> (NotifyRegistrationStatus) -> READY
  *   the socket disappears -> GONE -> PUBLISHING without it -> forgotten
  *   READY -> (CSIDriver, NodeGetInfo) -> CSINode, if the number of volumes is another
  *
@@ -28,6 +28,7 @@
 #define RETRY_MS     2000 /* At first; doubled after each failure. */
 #define RETRY_MS_MAX 120000
 #define PLUGINS_MAX  64
+#define NODE_IDS     "csi.volume.kubernetes.io/nodeid"
 /* Interval at which nodeAllocatableUpdatePeriodSeconds of the CSIDriver is read, and its least value. */
 #define LIMIT_READ_MS 60000
 #define LIMIT_MS_MIN  10000
@@ -61,12 +62,16 @@ struct csi_plugins {
 	struct list running; /* Calls to plugins. */
 	struct loop_timer scan;
 	char *node_uid;
+	struct arena label_arena;
+	struct value labels; /* Of the Node. */
 	/* The plugin that is being published; NULL = none. */
 	struct plugin *published;
 	bool only_limit;        /* It is registered already. */
 	struct plugin *reading; /* Its CSIDriver is being read. */
 	struct client_call api;
 	struct buf body;
+	struct buf csi_node; /* To be written after the Node. */
+	bool has_csi_node;   /* It exists. */
 	bool api_busy, closing;
 	struct loop_post close_post;
 	void (*closed)(void *data);
@@ -296,17 +301,73 @@ static void set_driver(struct arena *a, struct value *object, const struct plugi
 		value_append(a, drivers, make_driver(a, g));
 }
 
-static void write_csi_node(struct csi_plugins *p, struct arena *a, struct value *object,
-			   bool exists)
+static void write_csi_node(struct csi_plugins *p)
 {
 	struct client_target target = node_target(p, "storage.k8s.io", "csinodes");
 
-	set_driver(a, object, p->published);
 	buf_reset(&p->body);
-	codec_storage_write(type_builtin(K8S_STORAGE_V1_CSI_NODE), NULL, object, &p->body);
-	if (!exists)
+	buf_add(&p->body, p->csi_node.data, p->csi_node.len);
+	if (!p->has_csi_node)
 		target.name = "";
-	call_api(p, exists ? "update" : "create", &target, CLIENT_PROTOBUF, on_written);
+	call_api(p, p->has_csi_node ? "update" : "create", &target, CLIENT_PROTOBUF, on_written);
+}
+
+static void on_node_patched(struct client_call *call, const struct client_answer *answer)
+{
+	struct csi_plugins *p = container_of(call, struct csi_plugins, api);
+
+	p->api_busy = false;
+	if (answer->err != NULL || p->closing) {
+		end_publishing(p, answer->err);
+		try_close(p);
+	} else {
+		write_csi_node(p);
+	}
+}
+
+/* The annotation has the ids of the CSINode once more, for drivers that are older than that kind. */
+static struct value format_node_ids(struct arena *a, const struct value *csi_node)
+{
+	const struct value *drivers = value_path(csi_node, "spec.drivers");
+	struct value ids = value_object();
+	scoped_buf text = { 0 };
+
+	if (value_count(drivers) == 0)
+		return value_null();
+	for (size_t i = 0; i < value_count(drivers); i++) {
+		const struct value *d = value_at(drivers, i);
+
+		value_set_key(a, &ids, value_bytes(value_get(d, "name")),
+			      value_text(value_bytes(value_get(d, "nodeID"))));
+	}
+	value_sort(&ids);
+	json_write(&text, &ids);
+	return value_str(arena_text(a, buf_bytes(&text)));
+}
+
+/* The Node first: the scheduler and provisioners look there for the topologyKeys of the CSINode. */
+static void write_objects(struct csi_plugins *p, struct arena *a, struct value *csi_node,
+			  bool exists)
+{
+	const struct client_target target = node_target(p, "", "nodes");
+	struct value patch = value_object(), *meta = value_need_object(a, &patch, "metadata");
+	const struct plugin *g = p->published;
+
+	set_driver(a, csi_node, g);
+	buf_reset(&p->csi_node);
+	codec_storage_write(type_builtin(K8S_STORAGE_V1_CSI_NODE), NULL, csi_node, &p->csi_node);
+	p->has_csi_node = exists;
+	if (p->only_limit) {
+		write_csi_node(p);
+		return;
+	}
+	value_set(a, value_need_object(a, meta, "annotations"), NODE_IDS,
+		  format_node_ids(a, csi_node));
+	if (!g->gone)
+		value_set(a, meta, "labels", value_copy(a, &g->topology));
+	buf_reset(&p->body);
+	json_write(&p->body, &patch);
+	call_api(p, "patch", &target, CLIENT_MERGE_PATCH, on_node_patched);
 }
 
 static void create_csi_node(struct csi_plugins *p)
@@ -322,7 +383,7 @@ static void create_csi_node(struct csi_plugins *p)
 	value_set(&a, owner, "kind", value_str("Node"));
 	value_set(&a, owner, "name", value_str(p->config.node));
 	value_set(&a, owner, "uid", value_str(p->node_uid));
-	write_csi_node(p, &a, &object, false);
+	write_objects(p, &a, &object, false);
 }
 
 static void on_csi_node(struct client_call *call, const struct client_answer *answer)
@@ -346,7 +407,7 @@ static void on_csi_node(struct client_call *call, const struct client_answer *an
 	arena_init(&a, 4096);
 	e = codec_storage_read(&a, answer->body, &type, &object);
 	if (e == NULL)
-		write_csi_node(p, &a, &object, true);
+		write_objects(p, &a, &object, true);
 	else
 		end_publishing(p, e);
 	err_free(e);
@@ -360,39 +421,37 @@ static void read_csi_node(struct csi_plugins *p)
 	call_api(p, "get", &target, NULL, on_csi_node);
 }
 
-static void on_labelled(struct client_call *call, const struct client_answer *answer)
+/* Volumes and pods of others may depend on a label that exists. */
+static struct err *check_topology(const struct plugin *g)
 {
-	struct csi_plugins *p = container_of(call, struct csi_plugins, api);
+	for (size_t i = 0; i < value_count(&g->topology); i++) {
+		struct bytes key = member_key(&g->topology.members[i]);
+		struct bytes wanted = value_bytes(&g->topology.members[i].value);
+		const struct value *label = value_get_key(&g->all->labels, key);
+		struct bytes has = value_bytes(label);
 
-	p->api_busy = false;
-	if (answer->err != NULL || p->closing) {
-		end_publishing(p, answer->err);
-		try_close(p);
-	} else {
-		read_csi_node(p);
+		if (label != NULL && !bytes_eq(has, wanted))
+			return err_new(ERR_CONFLICT,
+				       "detected topology value collision: the driver reports "
+				       "\"%.*s\" for the label %.*s, which is \"%.*s\"",
+				       (int)wanted.len, (const char *)wanted.data, (int)key.len,
+				       (const char *)key.data, (int)has.len,
+				       (const char *)has.data);
 	}
+	return NULL;
 }
 
-/* The scheduler and provisioners compare these labels with the topology of volumes. */
 static void publish_plugin(struct plugin *g)
 {
-	struct csi_plugins *p = g->all;
-	const struct client_target target = node_target(p, "", "nodes");
-	struct value patch = value_object();
-	scoped_arena a = { 0 };
+	scoped_err struct err *e = g->gone ? NULL : check_topology(g);
 
-	g->state = PUBLISHING;
-	p->published = g;
-	if (g->gone || value_count(&g->topology) == 0) {
-		read_csi_node(p);
+	if (e != NULL) {
+		fail_plugin(g, "topology", e);
 		return;
 	}
-	arena_init(&a, 512);
-	value_set(&a, value_need_object(&a, &patch, "metadata"), "labels",
-		  value_copy(&a, &g->topology));
-	buf_reset(&p->body);
-	json_write(&p->body, &patch);
-	call_api(p, "patch", &target, CLIENT_MERGE_PATCH, on_labelled);
+	g->state = PUBLISHING;
+	g->all->published = g;
+	read_csi_node(g->all);
 }
 
 /* ---- a changed limit of volumes (KEP-4876) ---- */
@@ -588,7 +647,10 @@ const struct csi_driver *csi_plugins_find(const struct csi_plugins *p, const cha
 void csi_plugins_set_node(struct csi_plugins *p, const struct value *node)
 {
 	struct bytes uid = value_bytes(value_path(node, "metadata.uid"));
+	const struct value *labels = value_path(node, "metadata.labels");
 
+	arena_reset(&p->label_arena);
+	p->labels = labels != NULL ? value_copy_deep(&p->label_arena, labels) : value_null();
 	if (uid.len == 0 || (p->node_uid != NULL && bytes_eq_str(uid, p->node_uid)))
 		return;
 	free(p->node_uid);
@@ -630,6 +692,8 @@ static void on_close(struct loop_post *post)
 		plugin_free(container_of(l, struct plugin, link));
 	}
 	buf_deinit(&p->body);
+	buf_deinit(&p->csi_node);
+	arena_deinit(&p->label_arena);
 	free(p->node_uid);
 	free(p);
 	closed(data);

@@ -22,7 +22,7 @@ struct csi_plugins_config {
 struct csi_plugins *csi_plugins_open(const struct csi_plugins_config *config);
 /* Calls closed(data) when no call is in progress. */
 void csi_plugins_close(struct csi_plugins *p, void (*closed)(void *data), void *data);
-/* The owner of the CSINode object. */
+/* The owner of the CSINode object, with the labels that drivers must not change. */
 void csi_plugins_set_node(struct csi_plugins *p, const struct value *node);
 
 struct csi_driver {

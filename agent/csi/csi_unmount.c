@@ -2,7 +2,7 @@
 /*
  * Wiring: unmounts the CSI volumes of a pod, one after the other, from their records.
  *
- *   TURN -> UNPUBLISH -> (the last pod of the volume: UNSTAGE) -> remove the record -> next volume
+ *   TURN -> UNPUBLISH -> (the last pod of the volume: csi_unstage.c) -> remove the record -> next volume
  *
  * The record is removed last, so that a failure or a restart repeats the rest.
  */
@@ -16,7 +16,7 @@
 #include "agent/csi/csi_mounted.h"
 #include "agent/disk/mount.h"
 
-enum { TURN, UNPUBLISH, UNSTAGE, REMOVE };
+enum { TURN, UNPUBLISH, REMOVE };
 
 static void tick_unmount(struct csi_unmount *c);
 
@@ -27,60 +27,38 @@ static void finish_unmount(struct csi_unmount *c, struct err *e)
 	c->done(c, e);
 }
 
-/* Another pod, or this one under another name, has the same volume. */
-static bool is_shared(struct csi_unmount *c, const struct csi_volume *v)
+struct err *csi_unmount_path(const char *path)
 {
-	struct csi_volume *all;
-	scoped_arena a = { 0 };
-	size_t count = v->inlined ? 0 : csi_records_read(&a, c->all->config.kubelet, NULL, &all);
-
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(all[i].driver, v->driver) == 0 &&
-		    strcmp(all[i].handle, v->handle) == 0 &&
-		    (strcmp(all[i].pod, v->pod) != 0 || strcmp(all[i].name, v->name) != 0))
-			return true;
-	return false;
-}
-
-/* The driver does not know the volume any more, and will never unmount it. */
-static struct err *unmount_deleted(struct csi_unmount *c)
-{
-	const struct csi_volume *v = &c->volumes[c->at];
-	const char *kubelet = c->all->config.kubelet;
-	const char *path = c->state == UNPUBLISH ? csi_volume_target(&c->arena, kubelet, v)
-						 : csi_volume_staging(&c->arena, kubelet, v);
-
 	while (disk_is_mount(path))
 		if (umount2(path, UMOUNT_NOFOLLOW | MNT_DETACH) != 0)
 			return err_errno(errno, "cannot unmount %s", path);
 	return NULL;
 }
 
-static void on_called(struct csi_call *call, struct bytes answer, const struct err *e)
+static void on_unpublished(struct csi_call *call, struct bytes answer, const struct err *e)
 {
 	struct csi_unmount *c = container_of(call, struct csi_unmount, call);
-	struct err *left = e != NULL && e->code == ERR_NOT_FOUND ? unmount_deleted(c) : NULL;
+	const struct csi_volume *v = &c->volumes[c->at];
+	struct err *left = NULL;
 
 	(void)answer;
+	if (e != NULL && e->code == ERR_NOT_FOUND)
+		left = csi_unmount_path(csi_volume_target(&c->arena, c->all->config.kubelet, v));
+	else if (e != NULL)
+		left = err_new(e->code, "UnmountVolume.TearDown failed for volume \"%s\" : %s",
+			       v->name, e->message);
 	if (left != NULL) {
 		finish_unmount(c, left);
 		return;
 	}
-	if (e != NULL && e->code != ERR_NOT_FOUND) {
-		finish_unmount(c, err_new(e->code, "%s failed for volume \"%s\" : %s",
-					  c->state == UNPUBLISH ? "UnmountVolume.TearDown"
-								: "UnmountDevice",
-					  c->volumes[c->at].name, e->message));
-		return;
-	}
-	c->state++;
+	c->state = REMOVE;
 	tick_unmount(c);
 }
 
-static void call_driver(struct csi_unmount *c, const char *method, const ProtobufCMessage *request)
+static void unpublish_volume(struct csi_unmount *c, const struct csi_volume *v)
 {
-	const struct csi_volume *v = &c->volumes[c->at];
 	const struct csi_driver *d = csi_plugins_find(c->all->config.plugins, v->driver);
+	Csi__V1__NodeUnpublishVolumeRequest r = CSI__V1__NODE_UNPUBLISH_VOLUME_REQUEST__INIT;
 
 	if (d == NULL) {
 		finish_unmount(
@@ -90,36 +68,18 @@ static void call_driver(struct csi_unmount *c, const char *method, const Protobu
 				   v->name, v->driver));
 		return;
 	}
-	c->call = (struct csi_call){ .socket = arena_strdup(&c->arena, d->socket),
-				     .method = method,
-				     .done = on_called };
-	csi_call_start(c->all->config.loop, &c->all->running, &c->call, request);
-}
-
-static void unpublish_volume(struct csi_unmount *c, const struct csi_volume *v)
-{
-	Csi__V1__NodeUnpublishVolumeRequest r = CSI__V1__NODE_UNPUBLISH_VOLUME_REQUEST__INIT;
-
 	r.volume_id = (char *)v->handle;
 	r.target_path = (char *)csi_volume_target(&c->arena, c->all->config.kubelet, v);
-	call_driver(c, "/csi.v1.Node/NodeUnpublishVolume", &r.base);
-}
-
-static void unstage_volume(struct csi_unmount *c, const struct csi_volume *v)
-{
-	Csi__V1__NodeUnstageVolumeRequest r = CSI__V1__NODE_UNSTAGE_VOLUME_REQUEST__INIT;
-
-	r.volume_id = (char *)v->handle;
-	r.staging_target_path = (char *)csi_volume_staging(&c->arena, c->all->config.kubelet, v);
-	call_driver(c, "/csi.v1.Node/NodeUnstageVolume", &r.base);
+	c->call = (struct csi_call){ .socket = d->socket,
+				     .method = "/csi.v1.Node/NodeUnpublishVolume",
+				     .done = on_unpublished };
+	csi_call_start(c->all->config.loop, &c->all->running, &c->call, &r.base);
 }
 
 /* Only empty directories: whatever a driver left mounted is never deleted. */
-static struct err *remove_directories(struct csi_unmount *c, const struct csi_volume *v,
-				      bool shared)
+static struct err *remove_directories(struct csi_unmount *c, const struct csi_volume *v)
 {
 	const char *kubelet = c->all->config.kubelet;
-	const char *directory = csi_volume_directory(&c->arena, kubelet, v);
 	const char *target = csi_volume_target(&c->arena, kubelet, v);
 
 	if (remove(target) != 0 && errno != ENOENT)
@@ -127,25 +87,20 @@ static struct err *remove_directories(struct csi_unmount *c, const struct csi_vo
 	if (v->block) /* The directory of all pods that use the device. */
 		rmdir(arena_printf(&c->arena, "%.*s", (int)(strrchr(target, '/') - target),
 				   target));
-	if (!shared && v->staged)
-		rmdir(csi_volume_staging(&c->arena, kubelet, v));
-	if (unlink(arena_printf(&c->arena, "%s/vol_data.json", directory)) != 0 && errno != ENOENT)
-		return err_errno(errno, "cannot remove the record in %s", directory);
-	rmdir(directory);
-	return NULL;
+	if (v->staged && !csi_has_users(c->all, v, true))
+		TRY(csi_unstage_later(c->all, v));
+	return csi_record_remove(csi_volume_directory(&c->arena, kubelet, v));
 }
 
 static void end_volume(struct csi_unmount *c, const struct csi_volume *v)
 {
-	bool shared = is_shared(c, v);
-	struct err *e = remove_directories(c, v, shared);
+	struct err *e = remove_directories(c, v);
 
 	if (e != NULL) {
 		finish_unmount(c, e);
 		return;
 	}
-	if (!shared && !v->inlined)
-		csi_mounts_remove(c->all, csi_volume_unique_name(&c->arena, v));
+	csi_use_check(c->all, v);
 	csi_turn_end(c->all, &c->turn);
 	c->at++;
 	c->state = TURN;
@@ -191,13 +146,6 @@ static void tick_unmount(struct csi_unmount *c)
 	case UNPUBLISH:
 		unpublish_volume(c, v);
 		return;
-	case UNSTAGE:
-		if (v->staged && !is_shared(c, v)) {
-			unstage_volume(c, v);
-			return;
-		}
-		c->state = REMOVE;
-		/* fallthrough */
 	default:
 		end_volume(c, v);
 		return;

@@ -23,6 +23,17 @@ static const char *hash_text(struct arena *a, const char *text)
 	return out;
 }
 
+struct csi_volume csi_volume_copy(struct arena *a, const struct csi_volume *v)
+{
+	struct csi_volume copy = *v;
+
+	copy.name = arena_strdup(a, v->name);
+	copy.driver = arena_strdup(a, v->driver);
+	copy.handle = arena_strdup(a, v->handle);
+	copy.pod = arena_strdup(a, v->pod);
+	return copy;
+}
+
 const char *csi_volume_directory(struct arena *a, const char *kubelet, const struct csi_volume *v)
 {
 	return arena_printf(a, "%s/pods/%s/volumes/kubernetes.io~csi/%s", kubelet, v->pod, v->name);
@@ -43,6 +54,13 @@ const char *csi_volume_staging(struct arena *a, const char *kubelet, const struc
 				    v->name);
 	return arena_printf(a, "%s/plugins/" PLUGIN "/%s/%s/globalmount", kubelet, v->driver,
 			    hash_text(a, v->handle));
+}
+
+const char *csi_volume_unstage_directory(struct arena *a, const char *kubelet,
+					 const struct csi_volume *v)
+{
+	return arena_printf(a, "%s/" CSI_UNSTAGE_DIRECTORY "/%s", kubelet,
+			    hash_text(a, csi_volume_unique_name(a, v)));
 }
 
 const char *csi_volume_unique_name(struct arena *a, const struct csi_volume *v)
@@ -139,27 +157,21 @@ struct csi_entries csi_entries_of(struct arena *a, const struct value *object)
 	return e;
 }
 
-static bool has_mode(const struct value *modes, const char *mode)
-{
-	for (size_t i = 0; i < value_count(modes); i++)
-		if (value_is(value_at(modes, i), mode))
-			return true;
-	return false;
-}
-
-/* asCSIAccessModeV1, asSingleNodeMultiWriterCapableCSIAccessModeV1. Inline volumes have no modes. */
+/* asCSIAccessModeV1, asSingleNodeMultiWriterCapableCSIAccessModeV1. Like kubelet, takes the first
+ * mode; inline volumes have none and count as ReadWriteOnce. */
 static Csi__V1__VolumeCapability__AccessMode__Mode access_mode(const struct value *modes,
 							       uint32_t abilities)
 {
+	const struct value *mode = value_at(modes, 0);
 	bool exact = (abilities & CSI_MULTI_WRITER) != 0;
 
-	if (has_mode(modes, "ReadWriteMany"))
+	if (value_is(mode, "ReadWriteMany"))
 		return CSI__V1__VOLUME_CAPABILITY__ACCESS_MODE__MODE__MULTI_NODE_MULTI_WRITER;
-	if (has_mode(modes, "ReadOnlyMany") && value_count(modes) == 1)
+	if (value_is(mode, "ReadOnlyMany"))
 		return CSI__V1__VOLUME_CAPABILITY__ACCESS_MODE__MODE__MULTI_NODE_READER_ONLY;
-	if (has_mode(modes, "ReadWriteOncePod") && exact)
+	if (value_is(mode, "ReadWriteOncePod") && exact)
 		return CSI__V1__VOLUME_CAPABILITY__ACCESS_MODE__MODE__SINGLE_NODE_SINGLE_WRITER;
-	if (has_mode(modes, "ReadWriteOnce") && exact)
+	if (exact)
 		return CSI__V1__VOLUME_CAPABILITY__ACCESS_MODE__MODE__SINGLE_NODE_MULTI_WRITER;
 	return CSI__V1__VOLUME_CAPABILITY__ACCESS_MODE__MODE__SINGLE_NODE_WRITER;
 }
@@ -212,5 +224,30 @@ bool csi_sets_group(const struct value *driver, const struct value *modes, const
 		return false;
 	/* ReadWriteOnceWithFSType */
 	return fs_type[0] != '\0' &&
-	       (has_mode(modes, "ReadWriteOnce") || has_mode(modes, "ReadWriteOncePod"));
+	       (modes == NULL || value_list_has(modes, BYTES_STR("ReadWriteOnce")) ||
+		value_list_has(modes, BYTES_STR("ReadWriteOncePod")));
+}
+
+/* Whoever may create pods chooses the attributes of an inline volume, so a driver has to allow those. */
+struct err *csi_check_lifecycle(const struct value *driver, const struct csi_volume *v)
+{
+	const struct value *modes = value_path(driver, "spec.volumeLifecycleModes");
+	const char *mode = v->inlined ? "Ephemeral" : "Persistent";
+
+	if (value_count(modes) == 0 ? !v->inlined : value_list_has(modes, BYTES_STR(mode)))
+		return NULL;
+	return err_new(ERR_FORBIDDEN, "volume mode \"%s\" not supported by driver %s (%s)", mode,
+		       v->driver,
+		       driver->type == VALUE_NULL ? "no CSIDriver object"
+		       : v->inlined               ? "only supports [\"Persistent\"]"
+						  : "only supports [\"Ephemeral\"]");
+}
+
+bool csi_attach_limit_exceeded(const struct value *driver, const struct value *attachment)
+{
+	enum { RESOURCE_EXHAUSTED = 8 }; /* Of gRPC. */
+
+	return value_integer(value_path(driver, "spec.nodeAllocatableUpdatePeriodSeconds")) > 0 &&
+	       value_integer(value_path(attachment, "status.attachError.errorCode")) ==
+		       RESOURCE_EXHAUSTED;
 }

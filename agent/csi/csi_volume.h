@@ -7,6 +7,7 @@
  *   <kubelet>/pods/<uid>/volumes/kubernetes.io~csi/<name>/vol_data.json   the record
  *   <kubelet>/plugins/kubernetes.io/csi/<driver>/<hash>/globalmount       shared by all pods
  *   <kubelet>/plugins/kubernetes.io/csi/volumeDevices/{staging,publish}/  the same for devices
+ *   <kubelet>/plugins/tripod.io/unstage/<hash>/vol_data.json              no pod has it, still staged
  */
 #ifndef AGENT_CSI_CSI_VOLUME_H
 #define AGENT_CSI_CSI_VOLUME_H
@@ -32,10 +33,15 @@ struct csi_volume {
 	bool is_own;         /* The record is an agent's; a kubelet has others in the same form. */
 };
 
+struct csi_volume csi_volume_copy(struct arena *a, const struct csi_volume *v);
+
 /* Strings are in the arena. The volume's name and handle are checked by the API server. */
 const char *csi_volume_directory(struct arena *a, const char *kubelet, const struct csi_volume *v);
 const char *csi_volume_target(struct arena *a, const char *kubelet, const struct csi_volume *v);
 const char *csi_volume_staging(struct arena *a, const char *kubelet, const struct csi_volume *v);
+#define CSI_UNSTAGE_DIRECTORY "plugins/tripod.io/unstage"
+const char *csi_volume_unstage_directory(struct arena *a, const char *kubelet,
+					 const struct csi_volume *v);
 /* "kubernetes.io/csi/<driver>^<handle>", as in the status of the Node. */
 const char *csi_volume_unique_name(struct arena *a, const struct csi_volume *v);
 const char *csi_inline_handle(struct arena *a, const char *pod_uid, const char *volume);
@@ -59,7 +65,11 @@ Csi__V1__VolumeCapability *csi_capability(struct arena *a, const struct value *m
 					  const struct value *mount_options, const char *fs_type,
 					  const struct csi_volume *v, uint32_t abilities,
 					  int64_t group);
-/* kubelet's supportsFSGroup: may the files get the pod's group? */
+/* kubelet's supportsFSGroup: may the files get the pod's group? modes: NULL for an inline volume. */
 bool csi_sets_group(const struct value *driver, const struct value *modes, const char *fs_type);
+/* Checks volumeLifecycleModes. driver: null if there is no CSIDriver. */
+struct err *csi_check_lifecycle(const struct value *driver, const struct csi_volume *v) MUST_CHECK;
+/* The attacher says that the node has no place for the volume, and the driver corrects its limit (KEP-4876). */
+bool csi_attach_limit_exceeded(const struct value *driver, const struct value *attachment);
 
 #endif

@@ -17,6 +17,7 @@ agent_csi_libcsi_a_SOURCES = \
 	agent/csi/csi_resize.c \
 	agent/csi/csi_resize.h \
 	agent/csi/csi_unmount.c \
+	agent/csi/csi_unstage.c \
 	agent/csi/csi_volume.c \
 	agent/csi/csi_volume.h
 $(agent_csi_libcsi_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

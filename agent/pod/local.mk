@@ -34,6 +34,7 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/probe_step.h \
 	agent/pod/record.c \
 	agent/pod/record.h \
+	agent/pod/refusals.c \
 	agent/pod/report.c \
 	agent/pod/resize.c \
 	agent/pod/sandbox_flow.c \

@@ -111,6 +111,8 @@ struct pod_volume_ops {
 	/* Likewise the block device of a volumeDevice, by the volume's name. */
 	struct err *(*device_of)(struct pod_volumes *v, const struct value *pod, const char *name,
 				 struct arena *a, const char **ret_path, bool *ret_read_only);
+	/* The pod ends: a setup in progress does not wait for attachments any more. May be NULL. */
+	void (*cancel)(struct pod_volumes *v, const char *uid);
 	void (*teardown)(struct pod_volumes *v, struct pod_volumes_request *r);
 };
 struct pod_volumes {
@@ -244,6 +246,10 @@ struct err *agent_pods_evict(struct pods *p, const char *uid, const char *messag
 /* The same because the machine is about to stop: the reason is Terminated. */
 struct err *agent_pods_end_for_shutdown(struct pods *p, const char *uid,
 					int64_t grace_s) MUST_CHECK;
+/* Fails a pod that was admitted but cannot start here, so that its controller replaces it. */
+void agent_pods_reject(struct pods *p, const char *uid, const char *reason, const char *message);
+/* An event of the Node, about something that did not become a pod. */
+void agent_pods_warn(struct pods *p, const char *reason, const char *message);
 /* While `refuse` is set, new pods fail with the reason NodeShutdown. */
 void agent_pods_refuse(struct pods *p, bool refuse);
 

@@ -12,6 +12,7 @@
  *   probe.c            probes of running containers
  *   allocation.c       resources allocated to a pod
  *   resize.c           in-place resize of running pods
+ *   refusals.c         refusals that other modules find
  *   report.c           statuses to the cluster
  *   pod_files.c        files and directories of pods
  */

@@ -530,6 +530,16 @@ static void update_restart_all(struct pod_worker *w)
 	w->changed = true;
 }
 
+/* A pod that ends does not wait minutes for a volume that it will not use. */
+static void cancel_volumes(struct pod_worker *w)
+{
+	struct pod_volumes *v = w->pods->config.volumes;
+
+	if (w->record.busy && !w->record.volumes_ready && v->ops->cancel != NULL &&
+	    (w->record.terminating || pod_is_finished(&w->tree->pod, &w->record)))
+		v->ops->cancel(v, w->uid);
+}
+
 static void save_record(struct pod_worker *w)
 {
 	struct err *e;
@@ -560,6 +570,7 @@ static void on_later(struct loop_later *later)
 	}
 	if (w->inert && !w->record.terminating)
 		return;
+	cancel_volumes(w);
 	resize_ms = pod_worker_resize(w);
 	pod_step(&w->tree->pod, &w->record, now, &actions);
 	loop_timer_stop(&w->wake);

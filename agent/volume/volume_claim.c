@@ -209,6 +209,17 @@ static void on_csi_mounted(struct csi_mount *mount, struct err *e)
 					     k->inlined != NULL ? k->volume : k->pv));
 }
 
+/* Volumes of a pod with the same claim share one mount. */
+static bool is_only_read(const struct claim *k)
+{
+	const struct volume_claims *c = k->all;
+
+	for (size_t i = 0; i < c->count && k->inlined == NULL; i++)
+		if (strcmp(c->items[i].name, k->name) == 0 && !c->items[i].read_only)
+			return false;
+	return k->read_only;
+}
+
 static void begin_csi_mount(struct claim *k, const struct value *spec)
 {
 	struct volume_claims *c = k->all;
@@ -216,6 +227,8 @@ static void begin_csi_mount(struct claim *k, const struct value *spec)
 	k->is_csi = true;
 	k->csi.done = on_csi_mounted;
 	k->csi.group = c->group;
+	k->csi.read_only = is_only_read(k);
+	k->csi.canceled = c->stopped;
 	k->csi.pod_volume = k->volume;
 	csi_mount_begin(c->config.csi, &k->csi, c->pod, k->inlined != NULL ? k->volume : k->pv,
 			spec, k->inlined);
@@ -534,6 +547,8 @@ void volume_claims_fetch(struct volume_claims *c)
 void volume_claims_stop(struct volume_claims *c)
 {
 	c->stopped = true;
+	for (size_t i = 0; i < c->count; i++)
+		c->items[i].csi.canceled = true;
 }
 
 bool volume_claims_busy(const struct volume_claims *c)
@@ -613,7 +628,7 @@ bool volume_claims_sets_group(const struct volume_claims *c, const char *volume)
 
 	if (k != NULL && k->is_csi)
 		return k->csi_sets_group;
-	return k != NULL && !k->block && (k->local || (k->disk != NULL && !k->read_only));
+	return k != NULL && !k->block && !k->read_only && (k->local || k->disk != NULL);
 }
 
 bool volume_claims_sets_label(const struct volume_claims *c, const char *volume)

@@ -39,7 +39,7 @@ void volume_claims_plan(struct volume_claims *c, const char *ns, const struct va
 /* Reads what is not known yet. The result is kept, since a bound claim stays bound to its
  * volume. */
 void volume_claims_fetch(struct volume_claims *c);
-/* Ends waiting for disks, with CANCELED, until the next plan. */
+/* Ends waiting for attachments, with CANCELED, until the next plan. */
 void volume_claims_stop(struct volume_claims *c);
 bool volume_claims_busy(const struct volume_claims *c);
 /* The directory that a container mounts, or the path of the device for volumeMode Block; NULL = not

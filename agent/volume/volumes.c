@@ -482,6 +482,14 @@ static void setup_volumes(struct pod_volumes *base, struct pod_volumes_request *
 	pod_tick(p);
 }
 
+static void cancel_setup(struct pod_volumes *base, const char *uid)
+{
+	struct volume_pod *p = map_get(&volumes_of(base)->pods, BYTES_STR(uid));
+
+	if (p != NULL)
+		volume_claims_stop(p->claims);
+}
+
 static void teardown_volumes(struct pod_volumes *base, struct pod_volumes_request *r)
 {
 	struct volumes *v = volumes_of(base);
@@ -505,6 +513,7 @@ static void teardown_volumes(struct pod_volumes *base, struct pod_volumes_reques
 static const struct pod_volume_ops ops = { .setup = setup_volumes,
 					   .mount_of = volume_mount_of,
 					   .device_of = volume_device_of,
+					   .cancel = cancel_setup,
 					   .teardown = teardown_volumes };
 
 static void list_claims(void *data, struct volume_survey *survey)

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Wiring: refusals of pods that other modules of the agent find. */
+#include "agent/pod/pods_impl.h"
+
+void agent_pods_reject(struct pods *p, const char *uid, const char *reason, const char *message)
+{
+	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
+	scoped_free char *text = mem_printf("Pod was rejected: %s", message);
+
+	if (w == NULL || pod_worker_closing(w) || pod_is_finished(&w->tree->pod, &w->record))
+		return;
+	record_set(&w->record.fail_reason, reason);
+	record_set(&w->record.fail_message, text);
+	pod_worker_event(w, NULL, EVENT_WARNING, reason, "%s", message);
+	pod_worker_changed(w);
+}
+
+void agent_pods_warn(struct pods *p, const char *reason, const char *message)
+{
+	const char *node = p->config.node_name;
+	const struct event_about about = {
+		.api_version = "v1", .kind = "Node", .name = node, .uid = node
+	};
+
+	if (!p->closing)
+		events_emit(p->events, &about, EVENT_WARNING, reason, message);
+}
