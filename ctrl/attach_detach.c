@@ -7,6 +7,7 @@
  *   a pod of a node uses the volume  -> create the VolumeAttachment; a volume whose access modes
  *                                       allow one node has only one, also while it is detached
  *   no pod of the node uses it       -> delete it when the node has unmounted the volume
+ *   its driver needs no attachments  -> delete it at once
  *
  * A node that is not ready cannot confirm that. Its volumes stay attached for six minutes, since
  * its containers may still write; the taint out-of-service confirms that it is shut down.
@@ -32,6 +33,7 @@ struct attach {
 	struct reconcile *rc;
 	struct attachable volume;
 	bool is_gone;       /* The PersistentVolume was deleted. */
+	bool is_needed;     /* The driver attaches volumes. */
 	bool exclusive;     /* Only one node may have the volume. */
 	struct user *users; /* One for each node. */
 	size_t count, cap;
@@ -188,7 +190,8 @@ static void check_attachment(struct attach *a, const struct cache_row *row)
 
 	a->attachments++;
 	if (u == NULL) {
-		if (is_own(a, row->name, node) && !row->deleting && may_detach(a, row->name, node))
+		if (is_own(a, row->name, node) && !row->deleting &&
+		    (!a->is_needed || may_detach(a, row->name, node)))
 			plan_delete(a->rc->plan, row, NULL);
 		return;
 	}
@@ -275,7 +278,8 @@ static struct err *attach_detach_reconcile(struct reconcile *rc)
 		return NULL;
 	}
 	a.exclusive = is_exclusive(value_path(volume, "spec.accessModes"));
-	if (!a.is_gone && needs_attachment(rc, a.volume.driver))
+	a.is_needed = a.is_gone || needs_attachment(rc, a.volume.driver);
+	if (!a.is_gone && a.is_needed)
 		list_users(&a, volume);
 	for (const struct cache_row *r =
 		     cache_first(reconcile_kind(rc, KIND_VOLUME_ATTACHMENT), &at);
@@ -356,6 +360,24 @@ static void enqueue_of_node(struct enqueue *e, const struct cache_row *old,
 			enqueue_volume_of(e, r);
 }
 
+/* attachRequired is immutable, so only a new or deleted CSIDriver changes it. */
+static void enqueue_of_driver(struct enqueue *e, const struct cache_row *old,
+			      const struct cache_row *row)
+{
+	const char *name = row != NULL ? row->name : old->name;
+	struct cache_cursor at;
+
+	if (e->all || (old != NULL && row != NULL && strcmp(old->uid, row->uid) == 0))
+		return;
+	for (const struct cache_row *v = cache_first(e->kinds[KIND_PERSISTENT_VOLUME], &at);
+	     v != NULL; v = cache_next(&at)) {
+		struct bytes message = cache_message(v);
+
+		if (memmem(message.data, message.len, name, strlen(name)) != NULL)
+			enqueue_key(e, "", v->name);
+	}
+}
+
 const struct controller attach_detach_controller = {
 	.name = "attachdetach-controller",
 	.account = "attachdetach-controller",
@@ -364,7 +386,7 @@ const struct controller attach_detach_controller = {
 		     { KIND_POD, enqueue_of_pod },
 		     { KIND_NODE, enqueue_of_node },
 		     { KIND_VOLUME_ATTACHMENT, enqueue_of_attachment },
-		     { KIND_CSI_DRIVER, NULL } },
+		     { KIND_CSI_DRIVER, enqueue_of_driver } },
 	.backoff_ms = 500,
 	.backoff_ms_max = 120000,
 	.reconcile = attach_detach_reconcile,

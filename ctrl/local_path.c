@@ -36,6 +36,16 @@ const char *local_path_directory(struct arena *a, const char *volume, const char
 			    arena_printf(a, "%s_%s_%s", volume, ns, claim));
 }
 
+const char *local_path_directory_of(struct arena *a, const struct value *volume)
+{
+	const struct value *host = value_path(volume, "spec.hostPath.path");
+	const char *path =
+		value_cstr(a, host != NULL ? host : value_path(volume, "spec.local.path"));
+	const char *slash = strrchr(path, '/');
+
+	return slash != NULL ? slash + 1 : path;
+}
+
 struct plan_op *local_path_request(struct reconcile *rc, const char *node, const char *action,
 				   const char *directory, int64_t bytes)
 {

@@ -27,5 +27,7 @@ struct plan_op *local_path_request(struct reconcile *rc, const char *node, const
  */
 const char *local_path_directory(struct arena *a, const char *volume, const char *ns,
 				 const char *claim);
+/* The same of an existing volume, from its path: it may belong to another claim by now. */
+const char *local_path_directory_of(struct arena *a, const struct value *volume);
 
 #endif

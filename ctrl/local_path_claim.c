@@ -9,6 +9,8 @@
  * the scheduler chooses again. A directory whose creation was not confirmed may then stay there,
  * empty, until the node returns (local_path_leftovers.c).
  */
+#include <strings.h>
+
 #include "api/machinery/codec/json.h"
 #include "ctrl/controllers.h"
 #include "ctrl/local_path.h"
@@ -56,6 +58,25 @@ static void report_failure(struct provision *p, const char *why)
 			   why));
 }
 
+/* Settings of Rancher's program that have no effect here. A class that had them before keeps working. */
+static void report_ignored(struct provision *p)
+{
+	const struct value *parameters = value_get(p->storage_class, "parameters");
+	scoped_buf names = { 0 };
+
+	for (size_t i = 0; i < value_count(parameters); i++)
+		buf_printf(&names, ", parameter %s",
+			   arena_text(p->rc->arena, member_key(&parameters->members[i])));
+	if (value_count(value_get(p->storage_class, "mountOptions")) > 0)
+		buf_add_str(&names, ", mountOptions");
+	if (names.len > 0)
+		plan_event(p->rc->plan, p->about, EVENT_WARNING, "SettingIgnored",
+			   arena_printf(p->rc->arena,
+					"the built-in provisioner ignores these settings of the "
+					"StorageClass: %s",
+					arena_text(p->rc->arena, buf_bytes(&names)) + 2));
+}
+
 static void choose_another_node(struct provision *p, const char *why)
 {
 	report_failure(p, arena_printf(p->rc->arena, "node \"%s\": %s", p->node, why));
@@ -100,6 +121,16 @@ static struct value make_affinity(struct provision *p)
 	return affinity;
 }
 
+/* The annotations are those of Rancher's program. */
+static const char *choose_type(const struct provision *p)
+{
+	const struct value *type = volume_note(p->claim, "volumeType");
+
+	if (type == NULL)
+		type = volume_note(p->storage_class, "defaultVolumeType");
+	return strcasecmp(value_cstr(p->rc->arena, type), "local") == 0 ? "local" : "hostPath";
+}
+
 static void create_volume(struct provision *p, const char *path)
 {
 	const struct value *policy = value_get(p->storage_class, "reclaimPolicy");
@@ -128,12 +159,13 @@ static void create_volume(struct provision *p, const char *path)
 		  value_copy(a, value_path(p->storage_class, "metadata.name")));
 	value_set(a, spec, "volumeMode", value_str("Filesystem"));
 	/*
-	 * Like Rancher's program, not a local volume: kubelet gives those to the fsGroup of each new
+	 * Like Rancher's program, a local volume only on request: kubelet gives those to the fsGroup of each new
 	 * pod, and databases refuse files that a group can write.
 	 */
-	directory = value_need_object(a, spec, "hostPath");
+	directory = value_need_object(a, spec, choose_type(p));
 	value_set(a, directory, "path", value_str(path));
-	value_set(a, directory, "type", value_str("Directory"));
+	if (value_get(spec, "hostPath") != NULL)
+		value_set(a, directory, "type", value_str("Directory"));
 	value_set(a, spec, "nodeAffinity", make_affinity(p));
 	op = plan_create(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
 			 kind_message(KIND_PERSISTENT_VOLUME), &volume);
@@ -159,13 +191,10 @@ static const char *read_path(struct provision *p, const struct plan_op *made)
 }
 
 /* The results have the action as their tag. */
-static void request_directory(struct provision *p, const char *action, int64_t bytes)
+static void request_directory(struct provision *p, const char *action, const char *directory,
+			      int64_t bytes)
 {
-	struct arena *a = p->rc->arena;
-
-	local_path_request(p->rc, p->node, action,
-			   local_path_directory(a, p->volume, p->row->ns, p->row->name), bytes)
-		->tag = action;
+	local_path_request(p->rc, p->node, action, directory, bytes)->tag = action;
 	p->rc->plan->rerun = true;
 }
 
@@ -198,6 +227,7 @@ static void provision_volume(struct provision *p)
 					p->row->ns, p->row->name, p->node));
 		request_directory(
 			p, "create",
+			local_path_directory(p->rc->arena, p->volume, p->row->ns, p->row->name),
 			local_path_bytes(value_path(p->claim, "spec.resources.requests.storage")));
 	} else if (made->code == ERR_NO_SPACE || made->code == ERR_NOT_FOUND) {
 		choose_another_node(p, made->message);
@@ -208,6 +238,7 @@ static void provision_volume(struct provision *p)
 		report_failure(p, "the node's agent returned no path");
 		plan_retry(p->rc->plan, "the node's agent returned no path");
 	} else {
+		report_ignored(p);
 		create_volume(p, path);
 	}
 }
@@ -224,6 +255,8 @@ static void finish_expansion(struct provision *p, struct value *volume, const st
 	plan_update(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
 		    kind_message(KIND_PERSISTENT_VOLUME), volume);
 	value_set(a, value_need_object(a, status, "capacity"), "storage", value_copy(a, size));
+	value_set(a, value_need_object(a, status, "allocatedResources"), "storage",
+		  value_copy(a, size));
 	value_remove(status, "conditions");
 	plan_update_status(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME_CLAIM),
 			   kind_message(KIND_PERSISTENT_VOLUME_CLAIM), p->claim)
@@ -246,7 +279,7 @@ static void expand_volume(struct provision *p)
 		return;
 	p->node = value_cstr(p->rc->arena, volume_note(volume, LOCAL_PATH_NODE_NOTE));
 	if (grown == NULL) {
-		request_directory(p, "grow", bytes);
+		request_directory(p, "grow", local_path_directory_of(p->rc->arena, volume), bytes);
 	} else if (grown->code != ERR_OK) {
 		plan_event(p->rc->plan, p->about, EVENT_WARNING, "VolumeResizeFailed",
 			   arena_printf(p->rc->arena, "resize volume %s on node \"%s\" failed: %s",

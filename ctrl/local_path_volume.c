@@ -50,14 +50,8 @@ static void delete_volume(struct deletion *d)
 
 static void remove_directory(struct deletion *d)
 {
-	const struct value *ref = value_path(d->volume, "spec.claimRef");
-	struct arena *a = d->rc->arena;
-
 	local_path_request(d->rc, d->node, "remove",
-			   local_path_directory(a, d->row->name,
-						value_cstr(a, value_get(ref, "namespace")),
-						value_cstr(a, value_get(ref, "name"))),
-			   0)
+			   local_path_directory_of(d->rc->arena, d->volume), 0)
 		->tag = "removed";
 	d->rc->plan->rerun = true;
 }

@@ -9,7 +9,8 @@
  *                                        Recycle: Failed, since there is no recycler
  *   its claim is bound to another        unbound
  *
- * External provisioners delete their own volumes. Before a volume is released, the claim is read
+ * External provisioners delete their own volumes and all of their CSI driver.
+ * Before a volume is released, the claim is read
  * live, since the cache of claims may be behind that of volumes.
  */
 #include "ctrl/volumes.h"
@@ -79,13 +80,16 @@ static void reclaim_volume(struct reconcile *rc, const struct cache_row *row, st
 	const struct value *by = volume_note(volume, PROVISIONED_BY);
 	const char *why;
 
+	if (!value_empty(volume_note(volume, "pv.kubernetes.io/migrated-to")))
+		return;
 	if (value_is(policy, "Recycle")) {
 		change_phase(rc, volume, "Failed", "No recycler plugin found for the volume!",
 			     &(struct plan_op_event){ about, EVENT_WARNING, "VolumeFailedRecycle",
 						      "No recycler plugin found for the volume!" });
 		return;
 	}
-	if (!value_is(policy, "Delete") || !value_empty(by))
+	if (!value_is(policy, "Delete") || !value_empty(by) ||
+	    value_path(volume, "spec.csi") != NULL)
 		return;
 	if (!can_delete(rc, volume, row->name, &why))
 		change_phase(

@@ -503,6 +503,8 @@ static void write_transcript(struct fake_client *c, const struct client_call *ca
 		   t->subresource[0] != '\0' ? "/" : "", t->subresource, t->ns,
 		   t->ns[0] != '\0' ? "/" : "", t->name, t->path != NULL ? " " : "",
 		   t->path != NULL ? t->path : "", outcome[0] != '\0' ? " -> " : "", outcome);
+	if (call->query != NULL && strcmp(t->resource, "nodes") == 0 && t->path != NULL)
+		buf_printf(&c->transcript, "  %s?%s\n", t->path, call->query);
 }
 
 static void answer_call(struct fake_client *c, struct client_call *call)

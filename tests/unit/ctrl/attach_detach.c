@@ -186,3 +186,22 @@ TEST(attach_detach, drivers_can_do_without)
 	CHECK_INT(fake_client_count(&w.client, ATTACHMENTS), 0);
 	world_deinit(&w);
 }
+
+TEST(attach_detach, attachments_follow_a_driver_that_comes_and_goes)
+{
+	struct world w;
+
+	start(&w, VOLUME("ReadWriteOnce"), CLAIM("ReadWriteOnce"));
+	put_object(&w, NODE("a", "True", "", IN_USE));
+	world_run(&w, 1000);
+	put_object(
+		&w,
+		"{'apiVersion':'storage.k8s.io/"
+		"v1','kind':'CSIDriver','metadata':{'name':'d'},'spec':{'attachRequired':false}}");
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, ATTACHMENTS), 0);
+	fake_client_remove(&w.client, "csidrivers.storage.k8s.io", "", "d");
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, ATTACHMENTS), 1);
+	world_deinit(&w);
+}

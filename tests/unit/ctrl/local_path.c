@@ -244,6 +244,53 @@ TEST(local_path, the_volume_of_a_deleted_claim_waits_for_its_node)
 	world_deinit(&w);
 }
 
+/* A volume that was retained, and bound to the claim c after the claim "before". */
+TEST(local_path, a_volume_keeps_its_directory_under_another_claim)
+{
+	struct world w;
+
+	start(&w, CLASS(BUILT_IN));
+	put_object(&w, "{'apiVersion':'v1','kind':'PersistentVolume','metadata':{'name':'pvc-old','"
+		       "annotations':{'pv.kubernetes.io/provisioned-by':'" LOCAL_PATH_PROVISIONED_BY
+		       "','" LOCAL_PATH_NODE_NOTE
+		       "':'a'}},'spec':{'capacity':{'storage':'1Gi'},'accessModes':['ReadWriteOnce'"
+		       "],'storageClassName':'local-path','persistentVolumeReclaimPolicy':'Delete',"
+		       "'claimRef':{'namespace':'n','name':'c','uid':'u'},'hostPath':{'path':'/"
+		       "data/pvc-old_n_before'}},'status':{'phase':'Bound'}}");
+	put_object(&w,
+		   "{'apiVersion':'v1','kind':'PersistentVolumeClaim','metadata':{'name':'c','"
+		   "namespace':'n','uid':'u','annotations':{'pv.kubernetes.io/"
+		   "bind-completed':'yes'}},'spec':{'storageClassName':'local-path','volumeName':'"
+		   "pvc-old','accessModes':['ReadWriteOnce'],'resources':{'requests':{'storage':'"
+		   "2Gi'}}},'status':{'phase':'Bound','capacity':{'storage':'1Gi'}}}");
+	world_run(&w, 1000);
+	CHECK(has_called(&w, "localVolumes/grow?name=pvc-old_n_before&"));
+	CHECK_STR(claim_field(&w, "status.capacity.storage"), "\"2Gi\"");
+	CHECK_STR(claim_field(&w, "status.allocatedResources.storage"), "\"2Gi\"");
+	fake_client_remove(&w.client, "persistentvolumeclaims", "n", "c");
+	world_run(&w, 1000);
+	CHECK(has_called(&w, "localVolumes/remove?name=pvc-old_n_before&"));
+	world_deinit(&w);
+}
+
+TEST(local_path, settings_of_a_class_have_an_effect_or_an_event)
+{
+	struct world w;
+
+	start(&w,
+	      "{'apiVersion':'storage.k8s.io/"
+	      "v1','kind':'StorageClass','metadata':{'name':'local-path','annotations':{" BUILT_IN
+	      ",'defaultVolumeType':'local'}},'provisioner':'rancher.io/"
+	      "local-path','volumeBindingMode':'WaitForFirstConsumer','parameters':{'nodePath':'/"
+	      "ssd'}}");
+	put_object(&w, CLAIM("ReadWriteOnce", SELECTED));
+	world_run(&w, 1000);
+	CHECK_STR(volume_field(&w, "spec.local"), "{\"path\":\"/data/x\"}");
+	CHECK(has_event(&w, "SettingIgnored: the built-in provisioner ignores these settings of "
+			    "the StorageClass: parameter nodePath"));
+	world_deinit(&w);
+}
+
 TEST(local_path, the_volume_of_a_deleted_node_can_be_deleted_by_hand)
 {
 	struct world w;

@@ -153,6 +153,22 @@ TEST(volume_binder, released_volumes_are_deleted_or_marked_as_failed)
 	world_deinit(&w);
 }
 
+TEST(volume_binder, a_csi_volume_made_by_hand_is_left_to_its_driver)
+{
+	struct world w;
+
+	start_world(&w);
+	put_object(&w, VOLUME("a", "1Gi", RWO,
+			      "'csi':{'driver':'d','volumeHandle':'h'},'"
+			      "persistentVolumeReclaimPolicy':'Delete'"));
+	put_object(&w, CLAIM("a", "1Gi", RWO, ""));
+	world_run(&w, 100);
+	fake_client_remove(&w.client, "persistentvolumeclaims", "n", "a");
+	world_run(&w, 60000);
+	CHECK_STR(get_phase(&w, "a"), "\"Released\"");
+	world_deinit(&w);
+}
+
 /* However many responses are lost, a volume has one claim and a claim has one volume. */
 TEST(volume_binder, two_claims_never_share_a_volume)
 {
