@@ -396,6 +396,35 @@ bool pod_admit_resize(struct arena *a, const struct value *pod, const struct val
 	return false;
 }
 
+struct resize_rank resize_rank_of(const struct value *allocated, const struct value *desired,
+				  int64_t since_ms)
+{
+	static const char *const names[] = { "memory", "cpu" };
+	struct resize_rank rank = { .priority = value_integer(value_path(desired, "spec.priority")),
+				    .guaranteed = strcmp(oci_qos_class(desired), "Guaranteed") == 0,
+				    .since_ms = since_ms };
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		struct quantity has = oci_pod_resource(allocated, "requests", BYTES_STR(names[i]));
+		struct quantity wants = oci_pod_resource(desired, "requests", BYTES_STR(names[i]));
+
+		rank.increases |= quantity_cmp(&wants, &has) > 0;
+	}
+	return rank;
+}
+
+/* kubelet's sortPendingResizes. Those that only free resources make room for the others. */
+int resize_rank_compare(const struct resize_rank *a, const struct resize_rank *b)
+{
+	if (a->increases != b->increases)
+		return a->increases ? 1 : -1;
+	if (a->priority != b->priority)
+		return a->priority > b->priority ? -1 : 1;
+	if (a->guaranteed != b->guaranteed)
+		return a->guaranteed ? -1 : 1;
+	return (a->since_ms > b->since_ms) - (a->since_ms < b->since_ms);
+}
+
 bool agent_pod_is_static(const struct value *pod)
 {
 	const struct value *annotations = value_path(pod, "metadata.annotations");

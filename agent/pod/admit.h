@@ -24,5 +24,16 @@ bool pod_admit(struct arena *a, const struct value *pod, const struct value *nod
 bool pod_admit_resize(struct arena *a, const struct value *pod, const struct value *node,
 		      const struct value *const *others, size_t other_count,
 		      struct admit_refusal *ret);
+/* A resize that waits for room. */
+struct resize_rank {
+	bool increases; /* Requests of CPU or memory. */
+	int64_t priority;
+	bool guaranteed;
+	int64_t since_ms;
+};
+struct resize_rank resize_rank_of(const struct value *allocated, const struct value *desired,
+				  int64_t since_ms);
+/* Negative: a gets room before b. */
+int resize_rank_compare(const struct resize_rank *a, const struct resize_rank *b);
 
 #endif

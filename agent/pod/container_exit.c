@@ -11,7 +11,6 @@
 #include "agent/pod/pods_impl.h"
 #include "base/log.h"
 
-#define MESSAGE_MAX    4096 /* kubelet's MaxContainerTerminationMessageLength. */
 #define LOG_TAIL_MAX   (64 * 1024)
 #define EXIT_NOT_KNOWN 137
 
@@ -173,19 +172,19 @@ void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
 /* ---- Termination message and record ---- */
 
 static char *read_termination_message(const struct pod_container *c, const char *bundle,
-				      const char *log_path)
+				      const char *log_path, size_t max)
 {
 	scoped_free char *path = mem_printf("%s/termination-log", bundle);
 	scoped_buf text = { 0 }, log = { 0 };
 	bool fall_back =
 		value_is(value_get(c->spec, "terminationMessagePolicy"), "FallbackToLogsOnError");
 
-	err_free(file_read_end(path, MESSAGE_MAX, &text));
+	err_free(file_read_end(path, termination_message_max(1), &text));
 	if (text.len == 0 && fall_back && c->end.exit_code != 0) {
 		err_free(file_read_end(log_path, LOG_TAIL_MAX, &log));
 		log_tail(buf_bytes(&log), &text);
 	}
-	return mem_strndup((const char *)text.data, text.len);
+	return mem_strndup((const char *)text.data, min(text.len, max));
 }
 
 static const char *exit_reason(const struct runtime_exit *end)
@@ -213,15 +212,24 @@ static void record_exit(struct container_run *run, const struct runtime_exit *en
 	c->end.finished_ms = end->finished_ms;
 	snprintf(c->end.id, sizeof(c->end.id), "%s", c->id);
 	record_set(&c->end.reason, exit_reason(end));
-	message = end->known ? read_termination_message(c, rc.bundle, rc.log_path)
+	message = end->known ? read_termination_message(
+				       c, rc.bundle, rc.log_path,
+				       termination_message_max(run->worker->record.count))
 			     : mem_strdup("The container could not be located when the pod was "
 					  "terminated");
 	record_set(&c->end.message, message[0] != '\0' ? message : NULL);
 	c->phase = CONTAINER_EXITED;
 	c->started = false;
 	c->ready = false;
-	record_set(&c->waiting_reason, NULL);
+	/* Unless the policy is Always, the API refuses to see a terminated container run again. */
+	record_set(&c->waiting_reason,
+		   c->must_restart && !value_is(value_path(&run->worker->tree->pod,
+							   "spec.restartPolicy"),
+						"Always")
+			   ? "ContainerCreating"
+			   : NULL);
 	record_set(&c->waiting_message, NULL);
+	container_count_exit(run);
 	err_free(pod_worker_save(run->worker));
 	instance_cleanup(run->worker, c->id, rc.bundle, c->image_id);
 }

@@ -131,6 +131,7 @@ static void record_start_error(struct container_start *s, struct err *e)
 			record_set(&c->waiting_message, NULL);
 		}
 		c->phase = CONTAINER_EXITED;
+		container_count_exit(s->c);
 		instance_cleanup(w, c->id, s->bundle, c->image_id);
 	}
 	err_free(e);
@@ -341,6 +342,7 @@ static void begin_instance(struct container_start *s)
 	c->post_started = false;
 	c->started = false;
 	c->ready = false;
+	c->must_restart = false;
 	record_set(&c->kill_message, NULL);
 	record_set(&c->spec_image, image_text);
 	record_set(&c->image, s->image.image_ref);

@@ -44,33 +44,6 @@ struct container_stop {
 	bool waits;  /* A sidecar that waits for other containers to exit first. */
 };
 
-static const struct {
-	const char *name;
-	int number;
-} signals[] = {
-	{ "HUP", SIGHUP },   { "INT", SIGINT },   { "QUIT", SIGQUIT },   { "ABRT", SIGABRT },
-	{ "KILL", SIGKILL }, { "USR1", SIGUSR1 }, { "USR2", SIGUSR2 },   { "TERM", SIGTERM },
-	{ "CONT", SIGCONT }, { "STOP", SIGSTOP }, { "WINCH", SIGWINCH }, { "PWR", SIGPWR },
-};
-
-/* "SIGQUIT", "QUIT", "3", "RTMIN+3" (OCI image-spec, StopSignal). */
-static int signal_number(const char *text)
-{
-	int n = 0;
-
-	if (text == NULL || text[0] == '\0')
-		return SIGTERM;
-	if (strncmp(text, "SIG", 3) == 0)
-		text += 3;
-	if (strncmp(text, "RTMIN", 5) == 0)
-		return SIGRTMIN + atoi(text + 5);
-	for (size_t i = 0; i < ARRAY_SIZE(signals); i++)
-		if (strcmp(text, signals[i].name) == 0)
-			return signals[i].number;
-	n = atoi(text);
-	return n > 0 && n < SIGRTMAX ? n : SIGTERM;
-}
-
 /* ---- End ---- */
 
 static void stop_free(struct container_stop *s)
@@ -123,7 +96,7 @@ static void enter_term(struct container_stop *s)
 
 	sm_move(&s->sm, STOP_TERM);
 	loop_timer_start(&s->timer, (uint64_t)max(left, GRACE_MIN_MS));
-	send_signal(s, signal_number(c->stop_signal));
+	send_signal(s, stop_signal_number(c->stop_signal));
 }
 
 /* After the hook, if there was one. */
@@ -261,6 +234,7 @@ void container_stop(struct container_run *run, const char *message)
 	s->by_ms = pod_worker_clock(w) + max(get_grace_ms(w, c), 0);
 	loop_timer_init(&s->timer, w->pods->config.loop, on_timer);
 	c->phase = CONTAINER_STOPPING;
+	c->must_restart = message[0] != '\0' && pod_restarts_after_stop(&w->tree->pod, c);
 	probes_stop_restarting(run);
 	s->waits = c->sidecar && message[0] == '\0';
 	emit_killing(w, c, message);

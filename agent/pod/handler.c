@@ -20,6 +20,7 @@
 #include "proto/out/grpc/health.pb-c.h"
 
 #define ANSWER_MAX    (64 * 1024)
+#define BODY_MAX      (10 * 1024) /* kubelet's maxRespBodyLength. */
 #define REDIRECTS_MAX 10
 
 /* Outlives the run, since a name lookup cannot be canceled. */
@@ -48,6 +49,7 @@ struct handler_run {
 	bool http;
 	int redirects;
 	bool follow;   /* Connect to url when the current connection has closed. */
+	bool warns;    /* A redirect is not followed; its body is being read. */
 	bool fallback; /* The server of an HTTPS hook answered in HTTP. */
 	const char *url_text;
 	struct buf answer;
@@ -116,12 +118,27 @@ static struct handler_target describe_target(const struct handler_run *run)
 					.timeout_ms = run->h->timeout_ms };
 }
 
+/* For a redirect that is not followed. is_last: no more of its body will come. */
+static void warn_with_body(struct handler_run *run, bool is_last)
+{
+	scoped_buf body = { 0 };
+
+	if (!handler_answer_body(buf_bytes(&run->answer), &body) && !is_last && body.len < BODY_MAX)
+		return;
+	buf_add_byte(&body, '\0');
+	set_result(run, HANDLER_WARNING,
+		   mem_printf("Probe terminated redirects, Response body: %.*s", BODY_MAX,
+			      (const char *)body.data));
+}
+
 static void on_timer(struct loop_timer *timer)
 {
 	struct handler_run *run = container_of(timer, struct handler_run, timer);
 	const struct handler_target target = describe_target(run);
 
-	if (!run->settled && value_get(target.action, "sleep") != NULL)
+	if (run->warns)
+		warn_with_body(run, true);
+	else if (!run->settled && value_get(target.action, "sleep") != NULL)
 		set_result(run, HANDLER_OK, NULL);
 	else if (!run->settled)
 		set_result(run, HANDLER_FAILED, handler_text_timeout(&target));
@@ -235,37 +252,16 @@ static void on_conn_open(struct conn *conn)
 		set_result(run, HANDLER_OK, NULL);
 }
 
-/* A header of a response whose head is complete. */
-static struct bytes find_header(const struct buf *answer, const char *name)
-{
-	const char *text = (const char *)answer->data,
-		   *end = memmem(text, answer->len, "\r\n\r\n", 4);
-	size_t len = strlen(name);
-
-	for (const char *line = text; end != NULL && line < end;) {
-		const char *next = memmem(line, (size_t)(end + 2 - line), "\r\n", 2);
-		const char *value = line + len + 1;
-
-		if ((size_t)(next - line) > len && line[len] == ':' &&
-		    strncasecmp(line, name, len) == 0) {
-			while (value < next && *value == ' ')
-				value++;
-			return BYTES(value, (size_t)(next - value));
-		}
-		line = next + 2;
-	}
-	return BYTES(NULL, 0);
-}
-
 static void handle_redirect(struct handler_run *run, int status)
 {
-	struct bytes location = find_header(&run->answer, "Location");
+	struct bytes location = handler_answer_header(buf_bytes(&run->answer), "Location");
 	struct handler_url next;
 
 	if (!handler_url_is_redirect(status) ||
 	    !handler_url_follow(&run->a, &run->url, location, &next) ||
 	    strcmp(next.host, run->url.host) != 0) {
-		set_result(run, HANDLER_WARNING, mem_strdup("Probe terminated redirects"));
+		run->warns = true;
+		warn_with_body(run, status == 304);
 		return;
 	}
 	run->url = next;
@@ -284,6 +280,20 @@ static void handle_redirect(struct handler_run *run, int status)
 	conn_close(run->conn);
 }
 
+/* Drops responses such as 103 Early Hints. Returns false if one of them is incomplete. */
+static bool skip_interim(struct buf *answer)
+{
+	while (answer->len > 11 && bytes_has_prefix(buf_bytes(answer), BYTES_STR("HTTP/1.1 1")) &&
+	       memcmp(answer->data + 9, "101", 3) != 0) {
+		size_t head = handler_answer_head(buf_bytes(answer));
+
+		if (head == 0)
+			return false;
+		buf_consume(answer, head);
+	}
+	return answer->len > 0;
+}
+
 /* Evaluates the status line, such as "HTTP/1.1 200 OK". */
 static void on_conn_data(struct conn *conn, struct bytes data)
 {
@@ -294,7 +304,7 @@ static void on_conn_data(struct conn *conn, struct bytes data)
 	if (run->settled || run->follow || run->answer.len > ANSWER_MAX)
 		return;
 	buf_add(&run->answer, data.data, data.len);
-	if (memchr(run->answer.data, '\n', run->answer.len) == NULL)
+	if (!skip_interim(&run->answer) || memchr(run->answer.data, '\n', run->answer.len) == NULL)
 		return;
 	line = mem_strndup((const char *)run->answer.data, min(run->answer.len, 32));
 	if (sscanf(line, "HTTP/1.%*1[0-9] %3d", &status) != 1)
@@ -309,7 +319,7 @@ static void on_conn_data(struct conn *conn, struct bytes data)
 	else if (status < 200 || status >= 400)
 		set_result(run, HANDLER_FAILED,
 			   mem_printf("HTTP probe failed with statuscode: %d", status));
-	else if (memmem(run->answer.data, run->answer.len, "\r\n\r\n", 4) != NULL)
+	else if (handler_answer_head(buf_bytes(&run->answer)) > 0)
 		handle_redirect(run, status);
 }
 
@@ -325,6 +335,8 @@ static void on_conn_close(struct conn *conn, const struct err *e)
 								: e->message;
 
 	run->conn = NULL;
+	if (run->warns)
+		warn_with_body(run, true);
 	if (run->http && run->url.tls && !run->h->probe && !run->open && e != NULL &&
 	    e->code == ERR_PROTOCOL) {
 		run->fallback = run->follow = true;
@@ -362,6 +374,12 @@ static void write_request(struct handler_run *run, const struct value *get, cons
 			     strncasecmp((const char *)name.data, "User-Agent", 10) == 0;
 		has_accept |=
 			name.len == 6 && strncasecmp((const char *)name.data, "Accept", 6) == 0;
+		/* An empty value is the way to send neither of these. */
+		if (value.len == 0 &&
+		    ((name.len == 6 && strncasecmp((const char *)name.data, "Accept", 6) == 0) ||
+		     (name.len == 10 &&
+		      strncasecmp((const char *)name.data, "User-Agent", 10) == 0)))
+			continue;
 		/* Credentials are not sent without TLS. */
 		if (run->fallback && name.len == 13 &&
 		    strncasecmp((const char *)name.data, "Authorization", 13) == 0)

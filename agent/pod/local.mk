@@ -14,10 +14,12 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/env.c \
 	agent/pod/env.h \
 	agent/pod/env_file.c \
+	agent/pod/exit_counts.c \
 	agent/pod/expand.c \
 	agent/pod/expand.h \
 	agent/pod/handler.c \
 	agent/pod/handler.h \
+	agent/pod/handler_answer.c \
 	agent/pod/handler_text.c \
 	agent/pod/handler_text.h \
 	agent/pod/handler_url.c \

@@ -236,6 +236,10 @@ void agent_pods_each_pod(struct pods *p,
 				    const char *cgroup),
 			 void *data);
 size_t agent_pods_count(const struct pods *p);
+/* Appends the metric kubelet_terminated_containers_total. */
+void agent_pods_write_exits(const struct pods *p, struct buf *out);
+/* Instances of a container that were killed for lack of memory since the agent started. */
+uint32_t agent_pods_oom_kills(const struct pods *p, const char *uid, const char *container);
 /* False: nothing of this pod is on the node. */
 bool agent_pods_has(const struct pods *p, const char *uid);
 /* Evicts a pod: its phase becomes Failed with the reason Evicted and this message. `disruption`:

@@ -9,6 +9,7 @@
  *   container_pull.c   images of a container
  *   container_stop.c   preStop, SIGTERM, grace period, SIGKILL
  *   container_exit.c   exit of an instance: termination message and cleanup
+ *   exit_counts.c      metrics of exits
  *   probe.c            probes of running containers
  *   allocation.c       resources allocated to a pod
  *   resize.c           in-place resize of running pods
@@ -58,6 +59,13 @@ struct pods {
 	struct arena view_arena; /* Strings of agent_pods_find's result. */
 	struct value node;       /* The Node object; null = not known. */
 	struct loop_timer log_timer;
+	/* Exits of containers by kind, exit code and reason; further combinations are not counted. */
+	struct exit_count {
+		uint8_t kind, code;
+		const char *reason; /* A literal. */
+		uint64_t count;
+	} exits[64];
+	size_t exit_count;
 	bool refuses; /* See agent_pods_refuse(). */
 	bool closing;
 	void (*closed)(void *data);
@@ -89,6 +97,7 @@ struct container_run {
 	struct container_stop *stop;
 	struct runtime_watch watch;
 	struct container_probe probes[PROBE_KINDS];
+	uint32_t oom_kills; /* Instances that ended so, since the agent started. */
 };
 
 struct pod_worker {
@@ -180,6 +189,9 @@ void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
 /* Whether the instance of that bundle is being cleaned up. */
 bool instance_cleanup_runs(const struct pod_worker *w, const char *bundle);
 
+/* ---- exit_counts.c ---- */
+void container_count_exit(struct container_run *c); /* Its end is in the record. */
+
 /* ---- probe.c ---- */
 void probes_start(struct container_run *c, bool adopted);
 /* Stops all probes, or only those that cause restarts. */
@@ -260,5 +272,9 @@ void log_links_sweep(const char *links, const char *dir);
 /* ---- termination.c (pure) ---- */
 /* The last lines of a log in CRI's format: at most 80 lines and 2 KiB. */
 void log_tail(struct bytes log, struct buf *out);
+/* The longest termination message of each of so many containers. */
+size_t termination_message_max(size_t containers);
+/* "SIGQUIT", "quit", "3", "RTMIN+3" (OCI image-spec, StopSignal). SIGTERM for NULL and other texts. */
+int stop_signal_number(const char *text);
 
 #endif

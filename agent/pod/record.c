@@ -195,7 +195,7 @@ static void write_end(struct arena *a, struct value *o, const char *key,
 
 static void write_container(struct arena *a, struct value *o, const struct pod_container *c)
 {
-	value_reserve(a, o, 23);
+	value_reserve(a, o, 24);
 	write_str(a, o, "name", c->name);
 	write_str(a, o, "id", c->id);
 	/* Also saved while the next instance is being prepared, since the agent may end before it
@@ -214,6 +214,7 @@ static void write_container(struct arena *a, struct value *o, const struct pod_c
 	write_int(a, o, "postStarted", c->post_started);
 	write_int(a, o, "isStarted", c->started);
 	write_int(a, o, "isReady", c->ready);
+	write_int(a, o, "mustRestart", c->must_restart);
 	write_end(a, o, "end", &c->end);
 	write_end(a, o, "last", &c->last);
 	write_str(a, o, "waitingReason", c->waiting_reason);
@@ -305,6 +306,7 @@ static void read_container(const struct value *o, struct pod_container *c)
 	c->post_started = read_int(o, "postStarted") != 0;
 	c->started = read_int(o, "isStarted") != 0;
 	c->ready = read_int(o, "isReady") != 0;
+	c->must_restart = read_int(o, "mustRestart") != 0;
 	read_end(o, "end", &c->end);
 	read_end(o, "last", &c->last);
 	read_str(o, "waitingReason", &c->waiting_reason);

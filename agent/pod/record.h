@@ -62,6 +62,7 @@ struct pod_container {
 	/* The container is to be restarted because of a probe: message of the event Killing. NULL =
 	 * no. */
 	char *kill_message;
+	bool must_restart; /* This instance was stopped in order to be replaced. */
 };
 
 enum sandbox_phase { SANDBOX_NONE, SANDBOX_READY };
@@ -92,7 +93,8 @@ struct pod_record {
 	char *limits;    /* Limits of the pod's cgroup (pod_limits_text). NULL = not known. */
 	/* Why desired resources cannot be allocated: Deferred, Infeasible. */
 	char *resize_reason, *resize_message;
-	bool resizing; /* Newly allocated resources are being applied. */
+	int64_t resize_since_ms; /* Since when they cannot, on the loop's clock. */
+	bool resizing;           /* Newly allocated resources are being applied. */
 	char *resize_error;
 	bool disrupted;   /* Evicted for a reason outside the pod: condition DisruptionTarget. */
 	bool rejected;    /* Rejected by admission: it has no containers. */

@@ -3,7 +3,8 @@
  * Wiring: in-place resize of running pods (KEP-1287, KEP-5419).
  *
  *   desired resources differ from the allocated ones (allocation.c)
- *     -> no room on the node: condition PodResizePending, retried when resources become available
+ *     -> no room on the node: condition PodResizePending, retried when resources become available,
+ *        in the order of resize_rank_compare
  *     -> allocated, condition PodResizeInProgress
  *   limits of a container's or the pod's cgroup differ from the allocated resources
  *     -> write the cgroups (job) -> when all match, the condition is removed
@@ -350,6 +351,8 @@ static bool check_room(struct pod_worker *w, struct arena *a)
 	if (r->resize_reason != NULL && strcmp(r->resize_reason, refusal.reason) == 0 &&
 	    strcmp(r->resize_message, refusal.message) == 0)
 		return false;
+	if (r->resize_reason == NULL)
+		r->resize_since_ms = pod_worker_clock(w);
 	record_set(&r->resize_reason, refusal.reason);
 	record_set(&r->resize_message, refusal.message);
 	emit_resize_event(w, EVENT_WARNING, arena_printf(a, "Resize%s", refusal.reason),
@@ -358,15 +361,21 @@ static bool check_room(struct pod_worker *w, struct arena *a)
 	return false;
 }
 
-void pod_worker_allocate_desired(struct pod_worker *w)
+static bool awaits_allocation(const struct pod_worker *w)
+{
+	const struct pod_record *r = &w->record;
+
+	return (r->resize_reason != NULL || strcmp(w->tree->desired, r->allocated) != 0) &&
+	       !w->inert && !r->terminating && !pod_worker_closing(w) &&
+	       !pod_is_finished(&w->tree->pod, r);
+}
+
+static void try_allocation(struct pod_worker *w)
 {
 	struct pod_record *r = &w->record;
 	bool wished = strcmp(w->tree->desired, r->allocated) != 0;
 	scoped_arena a = { 0 };
 
-	if ((!wished && r->resize_reason == NULL) || w->inert || r->terminating ||
-	    pod_is_finished(&w->tree->pod, r))
-		return;
 	arena_init(&a, 0);
 	if (wished && !check_room(w, &a))
 		return;
@@ -380,6 +389,49 @@ void pod_worker_allocate_desired(struct pod_worker *w)
 		emit_resize_event(w, EVENT_NORMAL, "ResizeStarted", "started", &w->tree->pod, NULL);
 	}
 	pod_worker_changed(w);
+}
+
+struct waiting_resize {
+	struct pod_worker *w;
+	struct resize_rank rank;
+};
+
+static struct waiting_resize rank_resize(struct pod_worker *w)
+{
+	const struct pod_record *r = &w->record;
+	scoped_arena a = { 0 };
+	struct value desired = value_copy(&a, &w->tree->pod);
+
+	pod_allocation_put(&a, &desired, w->tree->desired);
+	return (struct waiting_resize){
+		w, resize_rank_of(&w->tree->pod, &desired,
+				  r->resize_reason != NULL ? r->resize_since_ms : INT64_MAX)
+	};
+}
+
+static int compare_resizes(const void *a, const void *b)
+{
+	return resize_rank_compare(&((const struct waiting_resize *)a)->rank,
+				   &((const struct waiting_resize *)b)->rank);
+}
+
+/* Decides for all pods of the node, so that room does not go to whichever pod looks first. */
+void pod_worker_allocate_desired(struct pod_worker *w)
+{
+	scoped_free struct waiting_resize *list = NULL;
+	size_t pos = 0, count = 0;
+	struct bytes key;
+	void *entry;
+
+	if (!awaits_allocation(w))
+		return;
+	list = mem_alloc(w->pods->workers.count * sizeof(*list));
+	while (map_next(&w->pods->workers, &pos, &key, &entry))
+		if (awaits_allocation(entry))
+			list[count++] = rank_resize(entry);
+	qsort(list, count, sizeof(*list), compare_resizes);
+	for (size_t i = 0; i < count; i++)
+		try_allocation(list[i].w);
 }
 
 static void finish_resize(struct pod_worker *w)
@@ -422,6 +474,9 @@ void pods_capacity_changed(struct pods *p)
 	size_t pos = 0;
 
 	while (map_next(&p->workers, &pos, &key, &entry))
-		if (((struct pod_worker *)entry)->record.resize_reason != NULL)
-			pod_worker_tick_soon(entry);
+		if (((struct pod_worker *)entry)->record.resize_reason != NULL &&
+		    awaits_allocation(entry)) {
+			pod_worker_tick_soon(entry); /* It decides for the others too. */
+			return;
+		}
 }

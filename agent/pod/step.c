@@ -73,6 +73,27 @@ int64_t pull_wait_ms(const struct pod_container *c, int64_t now_ms)
 	return c->pull_delay_ms - passed;
 }
 
+void pod_back_offs_reset(struct pod_record *r, const struct value *next)
+{
+	static const char *const lists[] = { "spec.initContainers", "spec.containers" };
+	size_t places[ARRAY_SIZE(lists)] = { 0 };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < r->count && r->containers[i].kind != CONTAINER_EPHEMERAL; i++) {
+		struct pod_container *c = &r->containers[i];
+		const struct value *spec =
+			value_at(value_path(next, lists[c->kind]), places[c->kind]++);
+		bool has_new_image =
+			!value_equal(&a, value_get(spec, "image"), value_get(c->spec, "image"));
+
+		if (has_new_image)
+			c->pull_delay_ms = 0;
+		if (has_new_image ||
+		    !value_equal(&a, value_get(spec, "resources"), value_get(c->spec, "resources")))
+			c->crash_delay_ms = 0;
+	}
+}
+
 /* ---- Restart policies ---- */
 
 static bool rule_matches(const struct value *rule, int exit_code)
@@ -140,7 +161,7 @@ bool pod_restarts(const struct value *pod, const struct pod_container *c)
 
 	if (c->kind == CONTAINER_EPHEMERAL)
 		return false;
-	if (find_rule(c) != NULL)
+	if (c->must_restart || find_rule(c) != NULL)
 		return true;
 	if (policy == NULL)
 		policy = value_path(pod, "spec.restartPolicy");
@@ -150,6 +171,25 @@ bool pod_restarts(const struct value *pod, const struct pod_container *c)
 	if (value_is(policy, "OnFailure") || (c->kind == CONTAINER_INIT && !c->sidecar))
 		return c->end.exit_code != 0;
 	return true;
+}
+
+/* Init containers run to their end with the image that they have. */
+static bool image_changed(const struct pod_container *c)
+{
+	struct bytes image = value_bytes(value_get(c->spec, "image"));
+
+	return (c->kind == CONTAINER_APP || c->sidecar) && c->spec_image != NULL &&
+	       !bytes_eq_str(image, c->spec_image);
+}
+
+/* A process that handles SIGTERM exits with 0, although its probe has failed. */
+bool pod_restarts_after_stop(const struct value *pod, const struct pod_container *c)
+{
+	const struct value *policy = value_get(c->spec, "restartPolicy");
+
+	if (policy == NULL)
+		policy = value_path(pod, "spec.restartPolicy");
+	return image_changed(c) || (c->kill_message != NULL && !value_is(policy, "Never"));
 }
 
 static bool is_done(const struct value *pod, const struct pod_container *c)
@@ -228,20 +268,13 @@ static bool start_when_due(struct pod_container *c, int64_t now_ms, struct pod_a
 	return true;
 }
 
-static bool image_changed(const struct pod_container *c)
-{
-	struct bytes image = value_bytes(value_get(c->spec, "image"));
-
-	return c->spec_image != NULL && !bytes_eq_str(image, c->spec_image);
-}
-
 static void keep_running(struct pod_container *c, struct pod_actions *out)
 {
 	if (c->phase != CONTAINER_RUNNING)
 		return;
 	if (c->kill_message != NULL)
 		add_action(out, POD_STOP, c, c->kill_message);
-	else if (c->kind != CONTAINER_EPHEMERAL && image_changed(c))
+	else if (image_changed(c))
 		add_action(out, POD_STOP, c, "definition changed, will be restarted");
 }
 

@@ -44,6 +44,8 @@ void pod_step(const struct value *pod, const struct pod_record *r, int64_t now_m
 /* Whether the container would be restarted after its exit. Its own rules and restartPolicy
  * (KEP-5307) take precedence over the pod's. */
 bool pod_restarts(const struct value *pod, const struct pod_container *c);
+/* Whether a container that is stopped while its pod goes on is restarted whatever its exit code is. */
+bool pod_restarts_after_stop(const struct value *pod, const struct pod_container *c);
 /* The container whose exit requires RestartAllContainers (KEP-5532); NULL = none. */
 struct pod_container *pod_restart_all_source(const struct pod_record *r);
 /* Whether any container has such a rule. */
@@ -61,5 +63,7 @@ void crash_next(struct pod_container *c, int64_t now_ms);
 /* The same for image pulls: pull_failed records a failure at now_ms. */
 void pull_failed(struct pod_container *c, int64_t now_ms);
 int64_t pull_wait_ms(const struct pod_container *c, int64_t now_ms);
+/* Before pod_record_update with a changed pod: back-offs are those of an image and its resources. */
+void pod_back_offs_reset(struct pod_record *r, const struct value *next);
 
 #endif

@@ -4,6 +4,9 @@
  * terminationMessagePolicy FallbackToLogsOnError: the end of its log (kubelet: 80 lines, 2048
  * bytes).
  */
+#include <signal.h>
+#include <strings.h>
+
 #include "agent/pod/pods_impl.h"
 
 #define TAIL_LINES_MAX 80
@@ -58,4 +61,33 @@ void log_tail(struct bytes log, struct buf *out)
 		skip++;
 	if (text.len > skip)
 		buf_add(out, text.data + skip, text.len - skip);
+}
+
+/* kubelet's MaxContainerTerminationMessageLength and MaxPodTerminationMessageLogLength, which keep
+ * the status of a pod small. */
+size_t termination_message_max(size_t containers)
+{
+	return min((size_t)4096, 12 * 1024 / max(containers, (size_t)1));
+}
+
+int stop_signal_number(const char *text)
+{
+	int n;
+
+	if (text == NULL)
+		return SIGTERM;
+	if (strncasecmp(text, "SIG", 3) == 0)
+		text += 3;
+	for (n = 1; n < SIGRTMIN; n++)
+		if (sigabbrev_np(n) != NULL && strcasecmp(text, sigabbrev_np(n)) == 0)
+			return n;
+	if (strlen(text) > strlen("RTMIN+15"))
+		return SIGTERM;
+	if (strncasecmp(text, "RTMIN", 5) == 0)
+		n = SIGRTMIN + atoi(text + 5);
+	else if (strncasecmp(text, "RTMAX", 5) == 0)
+		n = SIGRTMAX + atoi(text + 5);
+	else
+		n = atoi(text);
+	return n > 0 && n <= SIGRTMAX ? n : SIGTERM;
 }

@@ -160,6 +160,7 @@ static void free_worker(struct pod_worker *w)
 	free(w->name);
 	free(w->mirror_uid);
 	free(w);
+	pods_capacity_changed(p);
 	pods_worker_gone(p);
 }
 
@@ -265,6 +266,7 @@ void pod_worker_allocate(struct pod_worker *w)
 
 	ASSERT(e == NULL); /* The same bytes were decoded before. */
 	record_set(&w->record.allocated, tree->desired);
+	pod_back_offs_reset(&w->record, &tree->pod);
 	pod_tree_unref(w->tree);
 	w->tree = tree;
 	update_containers(w);
@@ -344,6 +346,7 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 	    value_count(value_path(&tree->pod, "spec.volumes")) > 0)
 		w->record.volumes_ready = false;
 	check_ephemeral_count(w, tree);
+	pod_back_offs_reset(&w->record, &tree->pod);
 	pod_tree_unref(w->tree);
 	w->tree = pod_tree_ref(tree);
 	w->current = true;
@@ -566,6 +569,8 @@ static void on_later(struct loop_later *later)
 	if (w->changed) {
 		w->changed = false;
 		save_record(w);
+		if (w->record.gone || pod_is_finished(&w->tree->pod, &w->record))
+			pods_capacity_changed(w->pods);
 		report_soon(w);
 	}
 	if (w->inert && !w->record.terminating)

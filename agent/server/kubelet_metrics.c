@@ -133,6 +133,7 @@ static void write_claims(const struct agent_server *s, struct buf *out)
 void kubelet_write_metrics(const struct agent_server *s, struct buf *out)
 {
 	write_pods(s, out);
+	agent_pods_write_exits(s->config.pods, out);
 	write_claims(s, out);
 	if (s->config.volumes != NULL)
 		volumes_write_metrics(s->config.volumes, out);

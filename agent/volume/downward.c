@@ -91,9 +91,11 @@ static const struct value *find_container(const struct value *pod, struct bytes 
 	return NULL;
 }
 
-/* An unset limit is replaced by the node's allocatable amount, an unset request is 0. */
-static struct err *get_amount(const struct value *container, const char *resource,
-			      const struct downward_node *node, struct quantity *ret)
+/* An unset limit is replaced by that of the pod, or by the node's allocatable amount. An unset request
+ * is 0. */
+static struct err *get_amount(const struct value *pod, const struct value *container,
+			      const char *resource, const struct downward_node *node,
+			      struct quantity *ret)
 {
 	bool limit = strncmp(resource, "limits.", 7) == 0;
 	const char *name = strchr(resource, '.');
@@ -104,10 +106,15 @@ static struct err *get_amount(const struct value *container, const char *resourc
 	name++;
 	v = value_get(value_get(value_get(container, "resources"), limit ? "limits" : "requests"),
 		      name);
-	if (v != NULL)
-		return quantity_parse(value_bytes(v), ret);
 	*ret = quantity_from_int(0, QUANTITY_DECIMAL_SI);
-	if (!limit)
+	if (v != NULL)
+		TRY(quantity_parse(value_bytes(v), ret));
+	if (!limit || ret->nano != 0)
+		return NULL;
+	v = value_get(value_path(pod, "spec.resources.limits"), name);
+	if (v != NULL && (strcmp(name, "cpu") == 0 || strcmp(name, "memory") == 0))
+		TRY(quantity_parse(value_bytes(v), ret));
+	if (ret->nano != 0)
 		return NULL;
 	if (strcmp(name, "cpu") == 0)
 		ret->nano = (__int128)node->cpu_milli * 1000000;
@@ -156,7 +163,7 @@ struct err *volume_downward_resource(struct arena *a, const struct value *pod,
 		TRY(quantity_parse(value_bytes(divisor_text), &divisor));
 	if (divisor.nano <= 0)
 		divisor = quantity_from_int(1, QUANTITY_DECIMAL_SI);
-	TRY(get_amount(container, resource, node, &q));
+	TRY(get_amount(pod, container, resource, node, &q));
 	parts = (q.nano + divisor.nano - 1) / divisor.nano;
 	text = arena_printf(a, "%lld", (long long)parts);
 	*ret = BYTES_STR(text);

@@ -226,7 +226,8 @@ static int set_entries_group(int fd, gid_t group, int depth)
 
 static int set_tree_group(int parent, const char *name, gid_t group, int depth)
 {
-	scoped_fd fd = openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	/* The volume's own path is not a container's to change, and that of a local volume may be a link. */
+	scoped_fd fd = openat(parent, name, O_PATH | O_CLOEXEC | (depth > 0 ? O_NOFOLLOW : 0));
 	struct stat st;
 
 	if (fd < 0)
@@ -248,7 +249,7 @@ struct err *host_set_group(const char *path, int64_t group, bool root_only)
 {
 	struct stat st;
 
-	if (lstat(path, &st) != 0)
+	if (stat(path, &st) != 0)
 		return make_error("inspect", path);
 	if (root_only && st.st_gid == (gid_t)group && (st.st_mode & 02770) == 02770)
 		return NULL;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The smaller pure files of agent/pod: expansion, environment, probes, admission, log tails,
  * users. */
+#include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -652,6 +653,77 @@ TEST(handler_url, resolves_a_redirect_against_its_url)
 					       u.port, u.path),
 				  table[i].want);
 	}
+}
+
+TEST(handler_answer, finds_the_body)
+{
+	static const struct {
+		const char *rest, *body;
+		bool is_complete;
+	} table[] = {
+		{ "Content-Length: 2\r\n", "", false },
+		{ "content-length: 2\r\n\r\na", "a", false },
+		{ "Content-Length:2\n\nabc", "ab", true },
+		{ "Content-Length: 0\r\n\r\n", "", true },
+		{ "Content-Length: 99999999999999999999999\r\n\r\nab", "ab", false },
+		{ "\r\nContent-Length: 1\n", "Content-Length: 1\n", false },
+		{ "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\na;x\r\n012", "ab012", false },
+		{ "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n", "ab", true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_free char *answer = mem_printf("HTTP/1.1 302 Found\r\n%s", table[i].rest);
+		scoped_buf body = { 0 };
+
+		CHECK_INT(handler_answer_body(BYTES_STR(answer), &body), table[i].is_complete);
+		CHECK(bytes_eq_str(buf_bytes(&body), table[i].body));
+	}
+}
+
+TEST(admit, resizes_get_room_in_the_order_of_kubelet)
+{
+#define GUARANTEED(cpu)                                                                            \
+	"\"containers\":[{\"resources\":{\"requests\":{\"cpu\":\"" cpu                             \
+	"\",\"memory\":\"1\"},\"limits\":{\"cpu\":\"" cpu "\",\"memory\":\"1\"}}}]"
+	static const struct {
+		const char *allocated, *desired;
+		int64_t since_ms;
+	} order[] = {
+		{ POD(CPU("2")), POD(CPU("1")), 5 },
+		{ POD(CPU("1")), POD("\"priority\":1000," CPU("2")), 4 },
+		{ POD(GUARANTEED("1")), POD(GUARANTEED("2")), 3 },
+		{ POD(CPU("1")), POD(CPU("2")), 1 },
+		{ POD(CPU("1")), POD(CPU("2")), 2 },
+	};
+#undef GUARANTEED
+	struct resize_rank ranks[ARRAY_SIZE(order)];
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(order); i++) {
+		ranks[i] = resize_rank_of(parse(&a, order[i].allocated),
+					  parse(&a, order[i].desired), order[i].since_ms);
+		for (size_t k = 0; k < i; k++)
+			CHECK(resize_rank_compare(&ranks[k], &ranks[i]) < 0 &&
+			      resize_rank_compare(&ranks[i], &ranks[k]) > 0);
+	}
+}
+
+TEST(termination, knows_all_stop_signals)
+{
+	CHECK_INT(stop_signal_number(NULL), SIGTERM);
+	CHECK_INT(stop_signal_number(""), SIGTERM);
+	CHECK_INT(stop_signal_number("SIGNONE"), SIGTERM);
+	CHECK_INT(stop_signal_number("sigquit"), SIGQUIT);
+	CHECK_INT(stop_signal_number("TSTP"), SIGTSTP);
+	CHECK_INT(stop_signal_number("2"), SIGINT);
+	CHECK_INT(stop_signal_number("SIGRTMIN+3"), SIGRTMIN + 3);
+	CHECK_INT(stop_signal_number("SIGRTMAX-1"), SIGRTMAX - 1);
+}
+
+TEST(termination, the_messages_of_a_pod_share_12_kib)
+{
+	CHECK_INT(termination_message_max(1), 4096);
+	CHECK_INT(termination_message_max(12), 1024);
 }
 
 TEST(handler_text, escapes_line_breaks_in_paths)

@@ -350,6 +350,60 @@ TEST(pod_step, a_failed_probe_or_a_new_image_stops_a_container)
 	pod_record_deinit(&r);
 }
 
+TEST(pod_step, a_container_that_was_stopped_to_be_replaced_is_restarted)
+{
+	static const struct {
+		const char *spec, *image, *kill_message, *want;
+	} table[] = {
+		{ "{" ONE NEVER "}", "old", NULL, "start c" },
+		{ "{" ONE FAILURE "}", "old", NULL, "start c" },
+		{ "{" ONE FAILURE "}", "", "failed liveness probe, will be restarted", "start c" },
+		{ "{" ONE NEVER "}", "", "failed liveness probe, will be restarted", "drop" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
+		struct value pod;
+		struct pod_record r = record_of(&a, &pod, table[i].spec, "c:exit0");
+		struct pod_container *c = &r.containers[0];
+
+		record_set(&c->spec_image, table[i].image);
+		record_set(&c->kill_message, table[i].kill_message);
+		c->must_restart = pod_restarts_after_stop(&pod, c);
+		CHECK_STR(actions_of(&a, &pod, &r), table[i].want);
+		pod_record_deinit(&r);
+	}
+}
+
+TEST(pod_step, a_running_init_container_keeps_its_image)
+{
+	scoped_arena a = { 0 };
+	struct value pod;
+	struct pod_record r = record_of(&a, &pod, "{" INITS NEVER "}", "i:run");
+
+	record_set(&r.containers[0].spec_image, "old");
+	CHECK_STR(actions_of(&a, &pod, &r), "");
+	pod_record_deinit(&r);
+}
+
+TEST(pod_step, another_image_begins_without_back_off)
+{
+	scoped_arena a = { 0 };
+	struct value pod, next;
+	struct pod_record r = record_of(&a, &pod, "{" TWO "}", "c:exit1 d:exit1");
+
+	for (size_t i = 0; i < r.count; i++) {
+		crash_next(&r.containers[i], NOW);
+		pull_failed(&r.containers[i], NOW);
+	}
+	next = value_copy(&a, &pod);
+	value_set_str(&a, value_at(value_path(&next, "spec.containers"), 1), "image", "repaired");
+	pod_back_offs_reset(&r, &next);
+	pod_record_update(&r, &next);
+	CHECK_STR(actions_of(&a, &next, &r), "crash c start d @10000");
+	pod_record_deinit(&r);
+}
+
 /* Like client-go's Backoff: no delay at first, then 10 s doubling to 300 s; reset after ten minutes
  * without a crash. */
 TEST(pod_step, crashes_back_off)

@@ -310,6 +310,37 @@ TEST(volume_plan, limits_the_tokens_of_a_pod)
 	CHECK_ERR(volume_plan_make(&a, &more, &plan), ERR_TOO_LARGE);
 }
 
+TEST(downward, an_unset_limit_is_that_of_the_pod_or_the_node)
+{
+	static const struct {
+		const char *pod, *container, *want;
+	} table[] = {
+		{ "", "", "1000" },
+		{ "", "\"memory\":\"0\"", "1000" },
+		{ "\"memory\":\"64\"", "", "64" },
+		{ "\"memory\":\"64\"", "\"memory\":\"32\"", "32" },
+		{ "\"cpu\":\"2\"", "", "1000" },
+	};
+	const struct downward_node node = { .memory_bytes = 1000 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
+		struct value selector =
+			object(&a, K8S_CORE_V1_RESOURCE_FIELD_SELECTOR,
+			       "{\"containerName\":\"c\",\"resource\":\"limits.memory\"}");
+		struct value pod = object(
+			&a, K8S_CORE_V1_POD,
+			arena_printf(&a,
+				     "{\"spec\":{\"resources\":{\"limits\":{%s}},\"containers\":[{"
+				     "\"name\":\"c\",\"resources\":{\"limits\":{%s}}}]}}",
+				     table[i].pod, table[i].container));
+		struct bytes text;
+
+		CHECK_OK(volume_downward_resource(&a, &pod, NULL, &selector, &node, &text));
+		CHECK_STR(arena_text(&a, text), table[i].want);
+	}
+}
+
 /* ---- Atomic writer ---- */
 
 static char *in_dir(const char *name)
@@ -546,6 +577,20 @@ TEST(volume_host, a_sub_path_is_mounted_again_after_its_file_was_replaced)
 	CHECK_OK(host_bind_sub_path(volume, "file", false, target));
 	CHECK(stat(file, &want) == 0 && stat(target, &got) == 0 && want.st_ino == got.st_ino);
 	CHECK(umount(target) == 0 && umount(target) != 0);
+}
+
+TEST(volume_host, the_path_of_a_volume_may_be_a_link)
+{
+	scoped_free char *volume = in_dir("volume"), *inner = in_dir("volume/inner"),
+			 *link = in_dir("link");
+	struct stat st;
+
+	if (geteuid() != 0)
+		return;
+	CHECK(mkdir(volume, 0755) == 0 && mkdir(inner, 0755) == 0 && symlink(volume, link) == 0);
+	CHECK_OK(host_set_group(link, 1234, true));
+	CHECK(stat(volume, &st) == 0 && st.st_gid == 1234);
+	CHECK(stat(inner, &st) == 0 && st.st_gid == 1234);
 }
 
 TEST(volume_host, the_group_is_set_in_the_volume_but_not_behind_links)
