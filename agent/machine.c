@@ -8,6 +8,7 @@
  * closes the others and exits; the service manager restarts it.
  */
 #define LOG_COMPONENT "agent"
+#include "api/machinery/codec/json.h"
 #include "base/log.h"
 #include "agent/machine.h"
 
@@ -337,9 +338,33 @@ static struct err *open_pods(struct machine *m)
 			       &m->pods);
 }
 
+/* The settings that have a field in kubelet's configuration. */
+static void write_kubelet_config(const struct machine_config *c, struct buf *out)
+{
+	struct value v = value_object();
+	scoped_arena a = { 0 };
+
+	value_set_str(&a, &v, "apiVersion", "kubelet.config.k8s.io/v1beta1");
+	value_set_str(&a, &v, "kind", "KubeletConfiguration");
+	value_set_str(&a, &v, "address", c->address);
+	value_set(&a, &v, "port", value_int(c->port));
+	value_set(&a, &v, "maxPods", value_int((int64_t)c->facts->pods));
+	value_set(&a, &v, "podPidsLimit",
+		  value_int(c->pod_pids_limit != 0 ? c->pod_pids_limit : -1));
+	value_set(&a, &v, "seccompDefault", value_bool(c->seccomp_default));
+	value_set_str(&a, &v, "staticPodPath", c->static_pods);
+	value_set_str(&a, &v, "resolvConf",
+		      c->resolv_conf != NULL ? c->resolv_conf : "/etc/resolv.conf");
+	value_set_str(&a, &v, "clusterDomain", c->cluster_domain);
+	if (c->cluster_dns[0] != '\0')
+		value_append(&a, value_need_list(&a, &v, "clusterDNS"), value_str(c->cluster_dns));
+	json_write(out, &v);
+}
+
 static struct err *open_server(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
+	scoped_buf settings = { 0 };
 	struct agent_server_config config = { .loop = c->loop,
 					      .tls = c->server_tls,
 					      .client = c->client,
@@ -352,6 +377,8 @@ static struct err *open_server(struct machine *m)
 					      .dir = c->dir };
 
 	TRY(address_from_host(c->address, c->port, &config.address));
+	write_kubelet_config(c, &settings);
+	config.settings = buf_bytes(&settings);
 	return agent_server_open(&config, &m->server);
 }
 

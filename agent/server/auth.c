@@ -90,7 +90,8 @@ static void review_access(struct server_review *r);
  * therefore also accepted. */
 static bool is_part_of_proxy(const char *subresource)
 {
-	return strcmp(subresource, "pods") == 0 || strcmp(subresource, "healthz") == 0;
+	return strcmp(subresource, "pods") == 0 || strcmp(subresource, "healthz") == 0 ||
+	       strcmp(subresource, "configz") == 0;
 }
 
 static void on_reviewed(struct client_call *call, const struct client_answer *client_answer)

@@ -3,6 +3,7 @@
  * Wiring: metrics of the agent's port.
  *
  *   /metrics            this program, and its pods with kubelet's names (kubelet_metrics.c)
+ *   /metrics/slis       the result of /healthz (KEP-3466)
  *   /metrics/probes     results of probes
  *   /metrics/resource   kubelet's resource metrics, used by metrics-server (KEP-727)
  *   /metrics/cadvisor   the metrics of cAdvisor, by container
@@ -79,6 +80,8 @@ static void begin_scrape(struct agent_server *s, struct http_exchange *x,
 	scrape->x = x;
 	scrape->write = write;
 	scrape->summary = summary_list(s, false, true);
+	if (write == usage_write_cadvisor)
+		summary_add_layers(s, scrape->summary);
 	scrape->stream.abort = on_abort;
 	x->ops = &ops;
 	x->data = scrape;
@@ -104,6 +107,11 @@ void server_metrics(struct agent_server *s, struct http_exchange *x, const struc
 		kubelet_write_metrics(s, &text);
 	} else if (strcmp(of, "probes") == 0) {
 		kubelet_write_probes(s, &text);
+	} else if (strcmp(of, "slis") == 0) {
+		/* The only check is that the agent's loop answers, as it does here. */
+		metric_write_head(&text, "kubernetes_healthcheck",
+				  "[STABLE] Result of a health check; 1 is success.", "gauge");
+		buf_add_str(&text, "kubernetes_healthcheck{name=\"ping\",type=\"healthz\"} 1\n");
 	} else {
 		server_fail(x, err_new(ERR_NOT_FOUND, "404 page not found"));
 		return;

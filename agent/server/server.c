@@ -10,10 +10,12 @@
  * Request bodies are ignored, since no handler needs one. Whatever outlives its exchange (a
  * followed log, upgraded connections) is a server_stream and is aborted when the server closes.
  */
+#define LOG_COMPONENT "server"
 #include "agent/server/server_impl.h"
 
 #include "api/machinery/codec/codec.h"
 #include "base/limits.h"
+#include "base/log.h"
 
 struct pending {
 	struct agent_server *server;
@@ -37,9 +39,10 @@ static void check_closed(struct agent_server *s)
 	void (*closed)(void *) = s->closed;
 	void *data = s->closed_data;
 
-	if (!s->http_closed || !list_empty(&s->streams))
+	if (s->listeners > 0 || !list_empty(&s->streams))
 		return;
 	summaries_free(s->summaries);
+	free(s->settings);
 	free(s);
 	closed(data);
 }
@@ -66,6 +69,14 @@ static void answer_healthz(struct agent_server *s, struct http_exchange *x,
 	http_reply(x, 200, "text/plain; charset=utf-8", BYTES_STR("ok"));
 }
 
+static void answer_configz(struct agent_server *s, struct http_exchange *x,
+			   const struct server_target *t)
+{
+	const char *json = arena_printf(&x->arena, "{\"kubeletconfig\":%s}", s->settings);
+
+	http_reply(x, 200, "application/json", BYTES_STR(json));
+}
+
 struct pod_list {
 	struct arena arena;
 	struct buf json;
@@ -87,7 +98,43 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 	arena_reset(&list->arena);
 }
 
-/* Lists the pods assigned to this node with their current status. */
+static void add_running_containers(struct arena *a, const struct value *statuses,
+				   struct value *list)
+{
+	for (size_t i = 0; i < value_count(statuses); i++) {
+		const struct value *status = value_at(statuses, i);
+		struct value *c;
+
+		if (value_path(status, "state.running") == NULL)
+			continue;
+		c = value_append(a, list, value_object());
+		value_take(a, c, status, "name");
+		value_take(a, c, status, "image");
+	}
+}
+
+/* Only what a container runtime knows of a pod: its names and running containers. */
+static void add_running_pod(void *data, const struct value *pod, const struct value *status,
+			    const char *cgroup)
+{
+	static const char *const names[] = { "name", "namespace", "uid" };
+	static const char *const lists[] = { "initContainerStatuses", "containerStatuses",
+					     "ephemeralContainerStatuses" };
+	struct value v = value_object(), meta = value_object(), containers = value_list();
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		add_running_containers(&a, value_get(status, lists[i]), &containers);
+	if (value_count(&containers) == 0)
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		value_take(&a, &meta, value_get(pod, "metadata"), names[i]);
+	value_set(&a, &v, "metadata", meta);
+	value_set(&a, value_need_object(&a, &v, "spec"), "containers", containers);
+	add_pod(data, &v, NULL, cgroup);
+}
+
+/* /pods: those assigned to this node with their current status. Also /runningpods. */
 static void answer_pods(struct agent_server *s, struct http_exchange *x,
 			const struct server_target *t)
 {
@@ -96,7 +143,8 @@ static void answer_pods(struct agent_server *s, struct http_exchange *x,
 	arena_init(&list.arena, 0);
 	buf_add_str(&list.json,
 		    "{\"kind\":\"PodList\",\"apiVersion\":\"v1\",\"metadata\":{},\"items\":[");
-	agent_pods_each_pod(s->config.pods, add_pod, &list);
+	agent_pods_each_pod(s->config.pods,
+			    strcmp(t->parts[0], "pods") == 0 ? add_pod : add_running_pod, &list);
 	buf_add_str(&list.json, "]}\n");
 	http_reply(x, 200, "application/json", buf_bytes(&list.json));
 	buf_deinit(&list.json);
@@ -121,6 +169,8 @@ static const struct {
 	{ NULL, "portForward", 3, "proxy", true, server_port_forward },
 	{ "GET", "tunnel", 4, "proxy", true, server_tunnel },
 	{ "GET", "pods", 1, "pods", false, answer_pods },
+	{ "GET", "runningpods", 1, "pods", false, answer_pods },
+	{ "GET", "configz", 1, "configz", false, answer_configz },
 	{ "GET", "stats", 2, "stats", false, server_summary },
 	{ "GET", "metrics", 1, "metrics", false, server_metrics },
 	{ "GET", "metrics", 2, "metrics", false, server_metrics },
@@ -219,6 +269,24 @@ static void on_request(void *data, struct http_exchange *x)
 
 /* ---- open and close ---- */
 
+/* Programs of the node, and pods in its network, expect kubelet at 127.0.0.1. The port may be taken there,
+ * by another agent for example; the node works without it. */
+static void open_loopback(struct agent_server *s, struct http_server_config http)
+{
+	const char *own = s->config.address.text;
+	scoped_err struct err *e = NULL;
+
+	if (strncmp(own, "127.", 4) == 0)
+		return;
+	e = address_from_host("127.0.0.1", atoi(strrchr(own, ':') + 1), &http.listener.address);
+	if (e == NULL)
+		e = http_server_open(s->config.loop, &http, &s->loopback);
+	if (e == NULL)
+		s->listeners++;
+	else
+		log_warn("the agent's port is not served on the loopback address", LOG_ERR(e));
+}
+
 struct err *agent_server_open(const struct agent_server_config *config, struct agent_server **ret)
 {
 	struct agent_server *s = NEW(struct agent_server);
@@ -239,6 +307,9 @@ struct err *agent_server_open(const struct agent_server_config *config, struct a
 		free(s);
 		return err_wrap(e, "cannot serve the agent's port");
 	}
+	s->listeners = 1;
+	s->settings = mem_text(config->settings);
+	open_loopback(s, http);
 	*ret = s;
 	return NULL;
 }
@@ -247,7 +318,7 @@ static void on_closed(void *data)
 {
 	struct agent_server *s = data;
 
-	s->http_closed = true;
+	s->listeners--;
 	check_closed(s);
 }
 
@@ -262,5 +333,7 @@ void agent_server_close(struct agent_server *s, void (*closed)(void *data), void
 
 		stream->abort(stream);
 	}
+	if (s->loopback != NULL)
+		http_server_close(s->loopback, 0, on_closed, s);
 	http_server_close(s->http, 0, on_closed, s);
 }

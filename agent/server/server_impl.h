@@ -25,11 +25,13 @@ bool server_target_flag(const struct server_target *t, const char *name);
 
 struct agent_server {
 	struct agent_server_config config;
-	struct http_server *http;
+	struct http_server *http, *loopback; /* loopback may be NULL. */
+	size_t listeners;                    /* Those of both that have not closed yet. */
+	char *settings;
 	struct list streams; /* List of struct server_stream, which outlive their exchange. */
 	size_t stream_count;
 	struct summaries *summaries; /* summary.c */
-	bool closing, http_closed;
+	bool closing;
 	void (*closed)(void *data);
 	void *closed_data;
 };
@@ -48,6 +50,9 @@ struct summaries *summaries_new(struct agent_server *s);
 void summaries_free(struct summaries *all); /* No request may be pending. */
 /* The running pods and their containers, for summary_measure(); ends with summary_free(). */
 struct summary *summary_list(const struct agent_server *s, bool disks, bool devices);
+
+/* Gives s the sizes of writable layers that were counted last, and has them counted again if they are old. */
+void summary_add_layers(struct agent_server *server, struct summary *s);
 
 /* kubelet_metrics.c: append the metrics of pods, and the results of their probes. */
 void kubelet_write_metrics(const struct agent_server *s, struct buf *out);

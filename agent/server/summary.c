@@ -9,9 +9,12 @@
  * that are still recent. A request that needs disk usage waits for the next summary if the current
  * one does not include it.
  */
+#include "agent/runtime/oci_spec.h"
 #include "agent/server/server_impl.h"
 #include "agent/server/summary.h"
 #include "agent/volume/volume.h"
+
+#define LAYERS_MS 60000
 
 struct request {
 	struct server_stream stream;
@@ -23,6 +26,7 @@ struct request {
 struct summaries {
 	struct agent_server *server;
 	struct list waiting;
+	uint64_t layers_ms; /* When summary_add_layers may have them counted again. */
 	struct loop_job job;
 	struct summary *now, *before; /* now: the summary being measured. */
 };
@@ -41,6 +45,7 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 	    !(s->devices && value_is(value_get(status, "phase"), "Pending")))
 		return;
 	s->pod_count++;
+	p->object = pod;
 	p->ns = value_cstr(a, value_path(pod, "metadata.namespace"));
 	p->name = value_cstr(a, value_path(pod, "metadata.name"));
 	p->uid = value_cstr(a, value_path(pod, "metadata.uid"));
@@ -51,6 +56,20 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 				value_count(value_path(pod, "spec.initContainers")) +
 				value_count(value_path(pod, "spec.ephemeralContainers"));
 	p->containers = arena_zalloc(a, (p->container_capacity + 1) * sizeof(*p->containers));
+}
+
+static const struct value *find_spec(const struct value *pod, const char *name)
+{
+	static const char *const lists[] = { "spec.containers", "spec.initContainers" };
+
+	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
+		const struct value *list = value_path(pod, lists[l]);
+
+		for (size_t i = 0; i < value_count(list); i++)
+			if (value_is(value_get(value_at(list, i), "name"), name))
+				return value_at(list, i);
+	}
+	return NULL;
 }
 
 static void add_container(void *data, const struct pod_container_view *view)
@@ -70,6 +89,7 @@ static void add_container(void *data, const struct pod_container_view *view)
 	c->id = arena_strdup(&s->a, view->id);
 	c->image = arena_strdup(&s->a, view->image);
 	c->started_ms = view->started_ms;
+	c->limits = oci_container_limits(p->object, find_spec(p->object, view->name));
 	c->use.cgroup = arena_strdup(&s->a, view->cgroup);
 	c->layer.path = arena_printf(&s->a, "%s/images/c/%s/upper", s->dir, view->id);
 	logs = arena_strdup(&s->a, view->log_path);
@@ -131,6 +151,10 @@ struct summary *summary_list(const struct agent_server *server, bool disks, bool
 	s->pods = arena_zalloc(&s->a, (agent_pods_count(c->pods) + 1) * sizeof(*s->pods));
 	agent_pods_each_pod(c->pods, add_pod, s);
 	agent_pods_each(c->pods, add_container, s);
+	for (struct summary_pod *p = s->pods; p < s->pods + s->pod_count; p++)
+		for (size_t i = 0; i < p->container_count; i++)
+			p->containers[i].oom_kills =
+				agent_pods_oom_kills(c->pods, p->uid, p->containers[i].name);
 	if (c->volumes != NULL && disks)
 		volumes_each_usage(c->volumes, add_claim, s);
 	return s;
@@ -240,6 +264,34 @@ void server_summary(struct agent_server *s, struct http_exchange *x, const struc
 	list_push_back(&all->waiting, &r->link);
 	if (all->now == NULL)
 		begin_summary(all, !r->only);
+}
+
+/* A scrape does not wait for that, since counting files can take longer than Prometheus waits. */
+void summary_add_layers(struct agent_server *server, struct summary *s)
+{
+	struct summaries *all = server->summaries;
+	uint64_t now_ms = loop_now_ms(server->config.loop);
+	struct request *r;
+
+	for (size_t i = 0; all->before != NULL && i < s->pod_count; i++) {
+		for (size_t k = 0; k < s->pods[i].container_count; k++) {
+			struct summary_tree *layer = &s->pods[i].containers[k].layer;
+			const struct summary_tree *was =
+				map_get(&all->before->trees, BYTES_STR(layer->path));
+
+			if (was != NULL)
+				*layer = (struct summary_tree){ layer->path, was->at_ms,
+								was->usage };
+		}
+	}
+	if (all->now != NULL || now_ms < all->layers_ms)
+		return;
+	all->layers_ms = now_ms + LAYERS_MS;
+	r = NEW(struct request); /* Without a client; it keeps the server open. */
+	r->stream.abort = on_abort;
+	server_stream_begin(server, &r->stream);
+	list_push_back(&all->waiting, &r->link);
+	begin_summary(all, true);
 }
 
 struct summaries *summaries_new(struct agent_server *s)

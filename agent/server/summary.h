@@ -5,6 +5,7 @@
 
 #include "agent/disk/usage.h"
 #include "agent/runtime/runtime.h"
+#include "api/machinery/value.h"
 #include "base/map.h"
 
 /* Usage of a whole file system. */
@@ -36,6 +37,8 @@ struct summary_device {
 struct summary_container {
 	const char *name, *id, *image;
 	int64_t started_ms;
+	struct runtime_limits limits; /* By its allocated resources. */
+	uint32_t oom_kills;           /* Of earlier instances. */
 	struct summary_use use;
 	struct summary_tree layer, logs;
 	struct summary_device *devices;
@@ -70,6 +73,7 @@ struct summary_pod {
 	const char *ns, *name, *uid;
 	const char *started; /* status.startTime */
 	const char *volumes_dir;
+	const struct value *object; /* Only while the pods are being listed. */
 	/* A process in the pod's network namespace; NULL: the pod uses the node's network. */
 	const char *pidfile;
 	struct summary_use use;

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/runtime/oci_spec.h"
 #include "agent/server/summary.h"
 #include "base/metrics.h"
 
@@ -338,6 +339,68 @@ static void write_devices(struct buf *out, const struct summary *s)
 	}
 }
 
+enum property { LAST_SEEN, CPU_PERIOD, CPU_QUOTA, CPU_SHARES, LAYER_BYTES, LAYER_LIMIT, OOM_KILLS };
+
+static void write_property(struct buf *out, const char *name, enum property property,
+			   const struct summary *s, const struct summary_pod *p,
+			   const struct summary_container *c)
+{
+	struct sample one = { p->ns, p->name, c->name, c->use.cgroup, c->image, c->id, 0, NULL };
+	const uint64_t values[] = {
+		[LAST_SEEN] = (uint64_t)s->now_ms / 1000,
+		[CPU_PERIOD] = OCI_CPU_PERIOD_US,
+		[CPU_QUOTA] = (uint64_t)c->limits.cpu_quota_us,
+		[CPU_SHARES] = c->limits.cpu_shares,
+		[LAYER_BYTES] = c->layer.usage.bytes,
+		[LAYER_LIMIT] = s->image_disk.capacity,
+		[OOM_KILLS] = c->oom_kills,
+	};
+
+	if (((property == CPU_QUOTA || property == LAYER_LIMIT) && values[property] == 0) ||
+	    (property == LAYER_BYTES && c->layer.at_ms == 0))
+		return;
+	if (property == OOM_KILLS) { /* The series outlives the instance that was killed. */
+		one.id = p->use.cgroup;
+		one.name = "";
+	}
+	write_labels(out, name, &one, "");
+	buf_printf(out, " %" PRIu64, values[property]);
+	end_line(out, s->now_ms);
+}
+
+/* What is known of containers without their cgroups. */
+static void write_properties(struct buf *out, const struct summary *s)
+{
+	static const struct {
+		const char *name, *help, *type;
+	} table[] = {
+		[LAST_SEEN] = { "container_last_seen",
+				"When the container was seen running, in seconds since the epoch.",
+				"gauge" },
+		[CPU_PERIOD] = { "container_spec_cpu_period",
+				 "Period of the CPU limit in microseconds.", "gauge" },
+		[CPU_QUOTA] = { "container_spec_cpu_quota",
+				"CPU time of each period in microseconds.", "gauge" },
+		[CPU_SHARES] = { "container_spec_cpu_shares", "CPU request; 1024 is one CPU.",
+				 "gauge" },
+		[LAYER_BYTES] = { "container_fs_usage_bytes", "Size of the writable layer.",
+				  "gauge" },
+		[LAYER_LIMIT] = { "container_fs_limit_bytes",
+				  "Size of the file system of the writable layer.", "gauge" },
+		[OOM_KILLS] = { "container_oom_events_total",
+				"Instances of the container that were killed for lack of memory.",
+				"counter" },
+	};
+
+	for (size_t t = 0; t < ARRAY_SIZE(table); t++) {
+		metric_write_head(out, table[t].name, table[t].help, table[t].type);
+		for (size_t i = 0; i < s->pod_count; i++)
+			for (size_t k = 0; k < s->pods[i].container_count; k++)
+				write_property(out, table[t].name, (enum property)t, s, &s->pods[i],
+					       &s->pods[i].containers[k]);
+	}
+}
+
 void usage_write_cadvisor(const struct summary *s, struct buf *out)
 {
 	scoped_arena a = { 0 };
@@ -348,6 +411,7 @@ void usage_write_cadvisor(const struct summary *s, struct buf *out)
 	write_groups(out, &list);
 	write_networks(out, s);
 	write_devices(out, s);
+	write_properties(out, s);
 	metric_write_head(out, "machine_cpu_cores", "Number of logical CPU cores.", "gauge");
 	buf_printf(out, "machine_cpu_cores %ld\n", s->cpus);
 	metric_write_head(out, "machine_memory_bytes", "Amount of memory installed on the machine.",
