@@ -16,6 +16,7 @@
 #define MIRROR_KEY "kubernetes.io/config.mirror"
 #define HASH_KEY   "kubernetes.io/config.hash"
 #define SOURCE_KEY "kubernetes.io/config.source"
+#define FILE_KEY   "tripod.io/static-pod-file"
 
 /* ---- checks ---- */
 
@@ -47,26 +48,72 @@ static struct err *check_images(const struct value *containers, const char *what
 	return NULL;
 }
 
+static struct err *refuse_reference(const char *list, size_t index, const char *member)
+{
+	return err_new(ERR_BAD_REQUEST,
+		       "spec.%s[%zu].%s: a static pod cannot refer to objects of the API", list,
+		       index, member);
+}
+
+static struct err *check_volume_references(const struct value *volume, size_t index)
+{
+	static const char *const sources[] = { "secret", "configMap", "persistentVolumeClaim",
+					       "ephemeral", "csi" };
+	const struct value *projected = value_path(volume, "projected.sources");
+
+	for (size_t i = 0; i < ARRAY_SIZE(sources); i++)
+		if (value_get(volume, sources[i]) != NULL)
+			return refuse_reference("volumes", index, sources[i]);
+	for (size_t i = 0; i < value_count(projected); i++)
+		if (value_count(value_at(projected, i)) >
+		    (value_get(value_at(projected, i), "downwardAPI") != NULL))
+			return refuse_reference("volumes", index, "projected");
+	return NULL;
+}
+
 /* The API does not accept mirror pods with these, and a static pod must not need the API. */
 static struct err *check_references(const struct value *spec)
 {
-	static const char *const sources[] = { "secret", "configMap", "persistentVolumeClaim",
-					       "projected" };
 	const struct value *volumes = value_get(spec, "volumes");
 
 	if (!value_empty(value_get(spec, "serviceAccountName")))
 		return err_new(ERR_BAD_REQUEST, "spec.serviceAccountName: a static pod has none");
 	if (value_count(value_get(spec, "ephemeralContainers")) > 0)
 		return err_new(ERR_BAD_REQUEST, "spec.ephemeralContainers: a static pod has none");
-	for (size_t i = 0; i < value_count(volumes); i++) {
-		for (size_t k = 0; k < ARRAY_SIZE(sources); k++) {
-			if (value_get(value_at(volumes, i), sources[k]) != NULL)
-				return err_new(ERR_BAD_REQUEST,
-					       "spec.volumes[%zu].%s: a static pod cannot refer to "
-					       "objects of the API",
-					       i, sources[k]);
-		}
-	}
+	for (size_t i = 0; i < value_count(volumes); i++)
+		TRY(check_volume_references(value_at(volumes, i), i));
+	return NULL;
+}
+
+static bool has_name(const struct value *list, const struct value *item)
+{
+	for (size_t i = 0; i < value_count(list); i++)
+		if (bytes_eq(value_bytes(value_get(value_at(list, i), "name")),
+			     value_bytes(value_get(item, "name"))))
+			return true;
+	return false;
+}
+
+static struct err *check_container(const struct value *spec, const char *list, size_t index)
+{
+	const struct value *c = value_at(value_get(spec, list), index);
+	const struct value *mounts = value_get(c, "volumeMounts"), *env = value_get(c, "env");
+
+	if (strcmp(list, "initContainers") == 0 && has_name(value_get(spec, "containers"), c))
+		return err_new(ERR_BAD_REQUEST, "spec.%s[%zu].name: is not unique", list, index);
+	for (size_t i = 0; i < value_count(mounts); i++)
+		if (!has_name(value_get(spec, "volumes"), value_at(mounts, i)) ||
+		    value_empty(value_get(value_at(mounts, i), "mountPath")))
+			return err_new(ERR_BAD_REQUEST,
+				       "spec.%s[%zu].volumeMounts[%zu]: needs a mountPath and the "
+				       "name of a volume",
+				       list, index, i);
+	if (value_count(value_get(c, "envFrom")) > 0)
+		return refuse_reference(list, index, "envFrom");
+	for (size_t i = 0; i < value_count(env); i++)
+		if (value_path(value_at(env, i), "valueFrom.secretKeyRef") != NULL ||
+		    value_path(value_at(env, i), "valueFrom.configMapKeyRef") != NULL)
+			return refuse_reference(list, index, "env");
 	return NULL;
 }
 
@@ -85,6 +132,10 @@ static struct err *check_pod(const struct value *pod)
 	TRY(check_names(value_get(spec, "volumes"), "volumes"));
 	TRY(check_images(value_get(spec, "containers"), "containers"));
 	TRY(check_images(value_get(spec, "initContainers"), "initContainers"));
+	for (size_t i = 0; i < value_count(value_get(spec, "containers")); i++)
+		TRY(check_container(spec, "containers", i));
+	for (size_t i = 0; i < value_count(value_get(spec, "initContainers")); i++)
+		TRY(check_container(spec, "initContainers", i));
 	return check_references(spec);
 }
 
@@ -114,11 +165,10 @@ static void tolerate_all(struct arena *a, struct value *spec)
 	value_append(a, value_need_list(a, spec, "tolerations"), toleration);
 }
 
-static void bind_pod(struct arena *a, struct value *pod, const char *uid, const char *node)
+static void bind_pod(struct arena *a, struct value *pod, const char *uid, const char *path,
+		     const char *node)
 {
-	/* In this order: a new member moves the others. */
-	struct value *spec = value_need_object(a, pod, "spec");
-	struct value *meta = value_need_object(a, pod, "metadata"), *annotations;
+	struct value *meta = value_need_object(a, pod, "metadata"), *annotations, *spec;
 	const char *name = value_cstr(a, value_get(meta, "name"));
 	char *lower = arena_strdup(a, node);
 
@@ -133,6 +183,8 @@ static void bind_pod(struct arena *a, struct value *pod, const char *uid, const 
 	value_remove(annotations, MIRROR_KEY);
 	value_set(a, annotations, HASH_KEY, value_str(uid));
 	value_set(a, annotations, SOURCE_KEY, value_str("file"));
+	value_set(a, annotations, FILE_KEY, value_str(path));
+	spec = value_need_object(a, pod, "spec");
 	value_set(a, spec, "nodeName", value_str(node));
 	tolerate_all(a, spec);
 	value_remove(pod, "status");
@@ -160,13 +212,18 @@ struct err *static_pod_read(struct arena *a, struct bytes text, const char *path
 		return err_new(ERR_BAD_REQUEST, "is not a Pod of version v1");
 	json_write(&json, pod);
 	TRY(codec_json_read(a, t, BYTES(arena_dup(a, json.data, json.len), json.len), NULL, &v));
-	bind_pod(a, &v, hash_pod(a, text, path, node), node);
+	bind_pod(a, &v, hash_pod(a, text, path, node), path, node);
 	TRY(codec_normalize(a, t, &v, NULL));
 	defaults_apply(&defaults, t, &v);
 	TRY(check_pod(&v));
 	codec_storage_write(t, NULL, &v, &stored);
 	*ret_stored = BYTES(arena_dup(a, stored.data, stored.len), stored.len);
 	return NULL;
+}
+
+const struct value *static_pod_file(const struct value *pod)
+{
+	return value_get(value_path(pod, "metadata.annotations"), FILE_KEY);
 }
 
 /* ---- the mirror ---- */

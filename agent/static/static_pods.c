@@ -6,6 +6,7 @@
  *   pod runs, node is registered -> create its mirror -> the pod's status goes there
  *   mirror was deleted or belongs to an old version of the file -> delete it for good -> create it again
  *
+ * The pod of a file that cannot be read, or is invalid, runs on as it was.
  * A new version of a pod starts when the old one has ended. There is one API call at a time; a failed one is
  * repeated after RETRY_MS.
  */
@@ -31,7 +32,9 @@ struct static_file {
 	struct bytes stored;
 	struct value pod;
 	const char *uid, *ns, *name;
-	bool started, reported; /* Its pod; its error. */
+	bool started;
+	bool reported;      /* Why it does not start. */
+	bool is_unreadable; /* The error is not one of its content, and may pass. */
 };
 
 struct mirror {
@@ -84,7 +87,9 @@ static struct err *read_pod(struct static_pods *s, struct static_file *f)
 	scoped_buf text = { 0 };
 	struct type t;
 
+	f->is_unreadable = true;
 	TRY(file_read(whole, FILE_MAX, &text));
+	f->is_unreadable = false;
 	TRY(static_pod_read(&f->arena, buf_bytes(&text), f->path, s->config.node_name, &f->stored));
 	TRY(codec_storage_read(&f->arena, f->stored, &t, &f->pod));
 	f->uid = value_cstr(&f->arena, value_path(&f->pod, "metadata.uid"));
@@ -147,10 +152,14 @@ static void scan_files(struct loop_job *job)
 	for (size_t i = 0; i < s->scan.count; i++) {
 		const struct dir_file *found = &s->scan.files[i];
 		struct static_file *f = take_file(s, found->path);
+		bool is_same = f != NULL && file_stamp_eq(&f->stamp, &found->stamp);
 
-		if (found->settled && (f == NULL || !file_stamp_eq(&f->stamp, &found->stamp))) {
+		if (found->settled && (!is_same || f->is_unreadable)) {
+			bool was_reported = is_same && f->reported;
+
 			free_file(f);
 			f = read_file(s, found);
+			f->reported = was_reported && f->is_unreadable;
 		}
 		if (f != NULL)
 			files[count++] = f;
@@ -173,6 +182,17 @@ static const struct static_file *find_file(const struct static_pods *s, const ch
 	return NULL;
 }
 
+static bool has_invalid_file(const struct static_pods *s, const struct value *pod)
+{
+	const struct value *path = static_pod_file(pod);
+
+	for (size_t i = 0; i < s->file_count; i++)
+		if (s->files[i]->error != NULL &&
+		    (path == NULL || value_is(path, s->files[i]->path)))
+			return true;
+	return false;
+}
+
 struct leftovers {
 	struct static_pods *owner;
 	struct arena arena;
@@ -186,7 +206,8 @@ static void find_leftover(void *data, const struct value *pod, const struct valu
 	struct leftovers *l = data;
 	const char *uid = value_cstr(&l->arena, value_path(pod, "metadata.uid"));
 
-	if (agent_pod_is_static(pod) && find_file(l->owner, uid) == NULL)
+	if (agent_pod_is_static(pod) && find_file(l->owner, uid) == NULL &&
+	    !has_invalid_file(l->owner, pod))
 		l->uids[l->count++] = uid;
 }
 
@@ -204,21 +225,38 @@ static void remove_pods(struct static_pods *s)
 	arena_deinit(&l.arena);
 }
 
+static void report_file(struct static_pods *s, struct static_file *f, const char *why)
+{
+	scoped_free char *message = NULL;
+
+	if (f->reported)
+		return;
+	f->reported = true;
+	message = mem_printf("%s/%s: %s", s->config.dir, f->path, why);
+	log_error("cannot read a static pod", LOG_STR("file", f->path), LOG_STR("err", why));
+	agent_pods_warn(s->config.pods, "InvalidStaticPod", message);
+}
+
 static void start_pods(struct static_pods *s)
 {
 	for (size_t i = 0; i < s->file_count && !s->paused; i++) {
 		struct static_file *f = s->files[i];
 		const char *uid;
 
-		if (f->error != NULL && !f->reported)
-			log_error("cannot read a static pod", LOG_STR("file", f->path),
-				  LOG_STR("err", f->error));
-		f->reported = true;
-		if (f->error != NULL || (f->started && !s->resumed))
+		if (f->error != NULL) {
+			report_file(s, f, f->error);
+			continue;
+		}
+		/* A file that is back before its pod has ended gets a new pod afterwards. */
+		if (f->started && !s->resumed && agent_pods_has(s->config.pods, f->uid))
 			continue;
 		uid = agent_pods_uid(s->config.pods, f->ns, f->name);
-		if (uid != NULL && strcmp(uid, f->uid) != 0)
-			continue; /* The earlier version still terminates. */
+		if (uid != NULL && strcmp(uid, f->uid) != 0) {
+			/* Otherwise the earlier version still terminates. */
+			if (find_file(s, uid) != NULL)
+				report_file(s, f, "another file has a pod with the same name");
+			continue;
+		}
 		f->started = true;
 		log_info("static pod", LOG_STR("file", f->path), LOG_STR("pod", f->name),
 			 LOG_STR("namespace", f->ns));
@@ -336,6 +374,8 @@ static void reconcile_mirrors(struct static_pods *s)
 	for (size_t i = 0; i < s->mirror_count && s->scan.settled; i++) {
 		const struct mirror *m = &s->mirrors[i];
 
+		/* Also of a pod whose file is invalid by now. */
+		agent_pods_set_mirror(s->config.pods, m->hash, m->uid);
 		/* It shows the pod until that has ended. */
 		if (find_file(s, m->hash) == NULL &&
 		    agent_pods_uid(s->config.pods, m->ns, m->name) == NULL) {

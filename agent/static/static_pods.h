@@ -16,6 +16,8 @@
  * the node, and its uid depends on the node, the file and the content. Returns it in storage encoding. */
 struct err *static_pod_read(struct arena *a, struct bytes text, const char *path, const char *node,
 			    struct bytes *ret_stored) MUST_CHECK;
+/* The path that static_pod_read was given; NULL for a pod that an older agent has read. */
+const struct value *static_pod_file(const struct value *pod);
 /* Writes the mirror pod of a static pod, as JSON. */
 void static_pod_mirror(struct arena *a, const struct value *pod, const char *node,
 		       const char *node_uid, struct buf *out);

@@ -73,6 +73,20 @@ TEST(static_pod_read, refuses_what_the_api_would_refuse)
 		  "spec.containers[1].name: is not unique" },
 		{ POD "  volumes:\n  - {name: v, secret: {secretName: s}}\n",
 		  "spec.volumes[0].secret: a static pod cannot refer to objects of the API" },
+		{ POD "  volumes:\n  - {name: v, projected: {sources: [{downwardAPI: {}}, {secret: "
+		      "{name: s}}]}}\n",
+		  "spec.volumes[0].projected: a static pod cannot refer to objects of the API" },
+		{ POD
+		  "  initContainers: [{name: i, image: b, envFrom: [{secretRef: {name: s}}]}]\n",
+		  "spec.initContainers[0].envFrom: a static pod cannot refer to objects of the "
+		  "API" },
+		{ POD "  initContainers: [{name: i, image: b, volumeMounts: [{name: v, mountPath: "
+		      "/v}]}]\n",
+		  "spec.initContainers[0].volumeMounts[0]: needs a mountPath and the name of a "
+		  "volume" },
+		{ "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: "
+		  "a, image: b}], initContainers: [{name: a, image: b}]}}",
+		  "spec.initContainers[0].name: is not unique" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
