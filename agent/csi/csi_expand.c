@@ -33,7 +33,7 @@ static void call_api(struct csi_expand *x, const char *verb, const struct client
 				       .content_type = CLIENT_MERGE_PATCH,
 				       .body = buf_bytes(&x->body),
 				       .done = done };
-	client_call(x->all->config.client, &x->api);
+	client_call(x->client, &x->api);
 }
 
 static struct client_target target_of(struct csi_expand *x, const char *resource,
@@ -94,15 +94,12 @@ static void end_failure(struct csi_expand *x, const struct err *e)
 	patch_status(x,
 		     csi_resize_failed(&x->arena, &x->claim, e->message,
 				       replaced || csi_error_is_infeasible(e),
-				       loop_wall_ms(x->all->config.loop)),
+				       loop_wall_ms(x->loop)),
 		     on_reported);
 }
 
-static void on_expanded(struct csi_call *call, struct bytes answer, const struct err *e)
+static void end_call(struct csi_expand *x, const struct err *e)
 {
-	struct csi_expand *x = container_of(call, struct csi_expand, call);
-
-	(void)answer;
 	if (e != NULL) {
 		end_failure(x, e);
 		return;
@@ -115,6 +112,28 @@ static void on_expanded(struct csi_call *call, struct bytes answer, const struct
 	else
 		patch_status(x, csi_resize_finished(&x->arena, &x->claim, x->capacity),
 			     on_reported);
+}
+
+static void on_expanded(struct csi_call *call, struct bytes answer, const struct err *e)
+{
+	(void)answer;
+	end_call(container_of(call, struct csi_expand, call), e);
+}
+
+static void run_grow(struct loop_job *job)
+{
+	struct csi_expand *x = container_of(job, struct csi_expand, job);
+
+	x->error = x->grow(x->path);
+}
+
+static void on_grown(struct loop_job *job)
+{
+	struct csi_expand *x = container_of(job, struct csi_expand, job);
+	scoped_err struct err *e = x->error;
+
+	x->error = NULL;
+	end_call(x, e);
 }
 
 static void call_driver(struct csi_expand *x)
@@ -148,6 +167,14 @@ static void call_driver(struct csi_expand *x)
 	csi_call_start(x->all->config.loop, &x->all->running, &x->call, &r.base);
 }
 
+static void expand_now(struct csi_expand *x)
+{
+	if (x->all != NULL)
+		call_driver(x);
+	else
+		loop_job_submit(x->loop, &x->job, run_grow, on_grown);
+}
+
 /* ---- what it needs ---- */
 
 static void on_begun(struct client_call *call, const struct client_answer *answer)
@@ -157,7 +184,7 @@ static void on_begun(struct client_call *call, const struct client_answer *answe
 	if (answer->err != NULL)
 		fail_expansion(x, "cannot update the status of the claim", answer->err);
 	else
-		call_driver(x);
+		expand_now(x);
 }
 
 static void begin_call(struct csi_expand *x)
@@ -165,7 +192,7 @@ static void begin_call(struct csi_expand *x)
 	if (x->decision == CSI_RESIZE_FIRST)
 		patch_status(x, csi_resize_begun(&x->arena), on_begun);
 	else
-		call_driver(x);
+		expand_now(x);
 }
 
 static void on_secret(struct client_call *call, const struct client_answer *answer)
@@ -245,16 +272,31 @@ static void on_claim(struct client_call *call, const struct client_answer *answe
 	call_api(x, "get", &target, on_volume);
 }
 
-void csi_expand_begin(struct csi_mounts *m, struct csi_expand *x)
+static void begin_expansion(struct loop *loop, struct client *client, struct csi_expand *x)
 {
 	const struct value *ref = value_get(x->spec, "claimRef");
 	struct client_target target;
 
-	x->all = m;
+	x->loop = loop;
+	x->client = client;
 	x->expanded = x->is_refused = false;
 	x->secrets = (struct csi_entries){ 0 };
 	x->error = NULL;
 	arena_init(&x->arena, 4096);
 	target = target_of(x, "persistentvolumeclaims", ref);
 	call_api(x, "get", &target, on_claim);
+}
+
+void csi_expand_begin(struct csi_mounts *m, struct csi_expand *x)
+{
+	x->all = m;
+	begin_expansion(m->config.loop, m->config.client, x);
+}
+
+void csi_expand_begin_local(struct loop *loop, struct client *client, struct csi_expand *x,
+			    struct err *(*grow)(const char *path))
+{
+	x->all = NULL;
+	x->grow = grow;
+	begin_expansion(loop, client, x);
 }

@@ -4,7 +4,8 @@
  *
  *   claim, PersistentVolume -> secret -> status NodeResizeInProgress -> NodeExpandVolume -> status
  *
- * The caller has the turn of the volume. The loop's thread.
+ * The caller has the turn of the volume. Volumes without a driver take the same steps, with a function
+ * in the place of NodeExpandVolume. The loop's thread.
  */
 #ifndef AGENT_CSI_CSI_EXPAND_H
 #define AGENT_CSI_CSI_EXPAND_H
@@ -29,7 +30,11 @@ struct csi_expand {
 	bool expanded;   /* Result: NodeExpandVolume has succeeded. */
 	bool is_refused; /* Result: the driver does not expand a volume in use. */
 	/* Private. */
-	struct csi_mounts *all;
+	struct csi_mounts *all; /* NULL: there is no driver, but ... */
+	struct err *(*grow)(const char *path);
+	struct client *client;
+	struct loop *loop;
+	struct loop_job job;
 	struct arena arena;
 	struct value claim, object;
 	const struct value *capacity; /* Of the PersistentVolume. */
@@ -41,5 +46,8 @@ struct csi_expand {
 	struct err *error;
 };
 void csi_expand_begin(struct csi_mounts *m, struct csi_expand *x);
+/* Of x->volume only the name is used. grow gets x->path, in a job. */
+void csi_expand_begin_local(struct loop *loop, struct client *client, struct csi_expand *x,
+			    struct err *(*grow)(const char *path));
 
 #endif

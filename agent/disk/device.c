@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
 
 #include "agent/disk/mount.h"
 #include "agent/disk/program.h"
@@ -105,6 +106,38 @@ struct err *disk_mount_device(const char *device, const char *path, const char *
 	mount[n++] = path;
 	mount[n] = NULL;
 	return disk_program_check(mount, -1);
+}
+
+static struct err *grow_file_system(const struct mntent *m)
+{
+	const char *const ext[] = { "resize2fs", m->mnt_fsname, NULL };
+	const char *const xfs[] = { "xfs_growfs", "-d", m->mnt_dir, NULL };
+	const char *const btrfs[] = { "btrfs", "filesystem", "resize", "max", m->mnt_dir, NULL };
+
+	if (strncmp(m->mnt_type, "ext", 3) == 0)
+		return disk_program_check(ext, -1);
+	if (strcmp(m->mnt_type, "xfs") == 0)
+		return disk_program_check(xfs, -1);
+	if (strcmp(m->mnt_type, "btrfs") == 0)
+		return disk_program_check(btrfs, -1);
+	return err_new(ERR_UNIMPLEMENTED, "a file system of type %s cannot be expanded",
+		       m->mnt_type);
+}
+
+struct err *disk_grow_mounted(const char *path)
+{
+	scoped_free char *real = realpath(path, NULL);
+	FILE *f = real != NULL ? setmntent("/proc/self/mounts", "re") : NULL;
+	bool found = false;
+	char text[8192];
+	struct mntent m;
+
+	while (f != NULL && !found && getmntent_r(f, &m, text, sizeof(text)) != NULL)
+		found = strcmp(m.mnt_dir, real) == 0;
+	if (f != NULL)
+		endmntent(f);
+	return found ? grow_file_system(&m)
+		     : err_new(ERR_UNAVAILABLE, "nothing is mounted at %s", path);
 }
 
 struct err *disk_mount_export(const char *type, const char *source, const char *path,

@@ -14,6 +14,9 @@
 struct err *disk_mount_device(const char *device, const char *path, const char *fs_type,
 			      const char *options) MUST_CHECK;
 
+/* Grows the file system that is mounted at `path` to the size of its device: ext, XFS or Btrfs. Blocks. */
+struct err *disk_grow_mounted(const char *path) MUST_CHECK;
+
 /*
  * Mounts what a server exports: type "nfs", source "server:/path". An existing mount stays. A server
  * that does not answer is an error after two and a half minutes. Blocks.

@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#define LOG_COMPONENT "volume"
 #include "agent/csi/csi_mounted.h"
 #include "agent/csi/csi_mounts.h"
 #include "agent/disk/device.h"
@@ -20,6 +21,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/node_match.h"
+#include "base/log.h"
 
 #define ATTACH_MS      120000
 #define ATTACH_POLL_MS 500
@@ -53,6 +55,16 @@ struct claim {
 	bool is_csi;
 	bool csi_sets_group, csi_sets_label; /* Results of the mount. */
 	struct csi_mount csi;
+	struct growth *growth; /* NULL until the first expansion. */
+};
+
+/* The expansion of a local volume. */
+struct growth {
+	struct claim *claim;
+	struct arena arena;
+	struct csi_volume volume;
+	struct value spec;
+	struct csi_expand expand;
 };
 
 struct volume_claims {
@@ -91,6 +103,9 @@ static void clear_claims(struct volume_claims *c)
 		free(k->fs_type);
 		free(k->options);
 		volume_disk_free(k->disk);
+		if (k->growth != NULL)
+			arena_deinit(&k->growth->arena);
+		free(k->growth);
 	}
 	free(c->items);
 	free(c->ns);
@@ -640,6 +655,55 @@ bool volume_claims_sets_label(const struct volume_claims *c, const char *volume)
 	if (k->is_csi)
 		return k->csi_sets_label;
 	return k->disk != NULL ? volume_disk_sets_label(k->disk) : k->local;
+}
+
+/* ---- Expansion ---- */
+
+static void on_expanded(struct csi_expand *x, struct err *e)
+{
+	struct claim *k = container_of(x, struct growth, expand)->claim;
+
+	if (x->expanded)
+		log_info("expanded a volume", LOG_STR("volume", k->pv));
+	else if (e != NULL && e->code != ERR_UNAVAILABLE)
+		log_warn("cannot expand a volume", LOG_STR("volume", k->pv), LOG_ERR(e));
+	err_free(e); /* The status of the claim shows it. */
+	finish_claim(k, NULL);
+}
+
+static struct growth *growth_new(struct claim *k)
+{
+	struct growth *g = NEW(struct growth);
+	struct value *ref;
+
+	g->claim = k;
+	g->volume.name = k->pv;
+	g->spec = value_object();
+	arena_init(&g->arena, 512);
+	ref = value_need_object(&g->arena, &g->spec, "claimRef");
+	value_set_str(&g->arena, ref, "namespace", k->all->ns);
+	value_set_str(&g->arena, ref, "name", k->name);
+	g->expand = (struct csi_expand){
+		.volume = &g->volume, .spec = &g->spec, .path = k->mounted, .done = on_expanded
+	};
+	return g;
+}
+
+bool volume_claims_expand(struct volume_claims *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		struct claim *k = &c->items[i];
+
+		if (!k->local || k->mounted == NULL || k->read_only)
+			continue;
+		if (k->growth == NULL)
+			k->growth = growth_new(k);
+		k->busy = true;
+		c->busy++;
+		csi_expand_begin_local(c->config.loop, c->config.client, &k->growth->expand,
+				       disk_grow_mounted);
+	}
+	return c->busy > 0;
 }
 
 /* ---- Mounting ---- */

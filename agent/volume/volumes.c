@@ -18,6 +18,7 @@
 #include "base/log.h"
 
 #define SOURCES_WAIT_MS 30000
+#define EXPANSION_MS    15000 /* How often the claims of local devices are read. */
 
 static const struct sm_state pod_states[] = {
 	[POD_IDLE] = { "idle", SM_TO(POD_SOURCES) | SM_TO(POD_FILES), false },
@@ -163,6 +164,7 @@ static void pod_free(struct volume_pod *p)
 	detach_sources(p);
 	loop_timer_stop(&p->timeout);
 	loop_timer_stop(&p->renewal);
+	loop_timer_stop(&p->expansion);
 	volume_tokens_free(p->tokens);
 	volume_claims_free(p->claims);
 	arena_deinit(&p->work);
@@ -189,6 +191,7 @@ static void end_run(struct volume_pod *p, struct err *e)
 	v->busy--;
 	if (e == NULL) {
 		p->live = true;
+		loop_timer_start(&p->expansion, 0);
 	} else if (list_empty(&p->waiting)) {
 		log_warn("volumes of a pod are not up to date", LOG_STR("namespace", p->ns),
 			 LOG_STR("pod", p->name), LOG_ERR(e));
@@ -426,6 +429,17 @@ static void on_renewal(struct loop_timer *t)
 	pod_tick(p);
 }
 
+static void on_expansion(struct loop_timer *t)
+{
+	struct volume_pod *p = container_of(t, struct volume_pod, expansion);
+
+	if (p->teardown != NULL || p->all->closing)
+		return;
+	if (sm_state(&p->sm) != POD_IDLE || volume_claims_busy(p->claims) ||
+	    volume_claims_expand(p->claims))
+		loop_timer_start(t, EXPANSION_MS);
+}
+
 /* ---- Operations of struct pod_volumes ---- */
 
 static struct volume_pod *pod_new(struct volumes *v, const struct pod_volumes_request *r)
@@ -460,6 +474,7 @@ static struct volume_pod *pod_new(struct volumes *v, const struct pod_volumes_re
 								  .data = p });
 	loop_timer_init(&p->timeout, v->config.loop, on_timeout);
 	loop_timer_init(&p->renewal, v->config.loop, on_renewal);
+	loop_timer_init(&p->expansion, v->config.loop, on_expansion);
 	map_set(&v->pods, BYTES_STR(p->uid), p);
 	return p;
 }

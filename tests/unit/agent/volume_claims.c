@@ -280,6 +280,49 @@ TEST(volumes, a_local_volume_may_be_a_device)
 	finish_test(&r);
 }
 
+static const char *claim_field(struct run *r, const char *path)
+{
+	return value_cstr(&r->a, value_path(fake_client_get(&r->fake, &r->a,
+							    "persistentvolumeclaims", "n", "pvc"),
+					    path));
+}
+
+/* resize2fs is a script here: growing a mounted file system needs CAP_SYS_RESOURCE. */
+TEST(volumes, the_file_system_of_a_local_device_is_expanded)
+{
+	const char *device, *script;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
+	if (device == NULL) {
+		finish_test(&r);
+		return;
+	}
+	script = arena_printf(&r.a, "#!/bin/sh\nprintf %%s \"$1\" >>%s/grown\n", test_dir());
+	CHECK_OK(file_write(arena_printf(&r.a, "%s/resize2fs", test_dir()), BYTES_STR(script),
+			    0755));
+	setenv("PATH", arena_printf(&r.a, "%s:%s", test_dir(), getenv("PATH")), 1);
+	put_local(&r, device, "", ",\"capacity\":{\"storage\":\"32Mi\"}");
+	fake_client_put(
+		&r.fake,
+		"{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":{\"name\":"
+		"\"pvc\",\"namespace\":\"n\",\"uid\":\"c1\"},\"spec\":{\"volumeName\":\"pv\"},"
+		"\"status\":{\"phase\":\"Bound\",\"capacity\":{\"storage\":\"16Mi\"},"
+		"\"allocatedResourceStatuses\":{\"storage\":\"NodeResizePending\"}}}");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK(system(arena_printf(&r.a, "losetup -d %s", device)) == 0); /* With the unmount. */
+	settle_ms(&r, 60000);
+	CHECK_STR(text_of(&r, test_dir(), "grown"), device);
+	CHECK_STR(claim_field(&r, "status.capacity.storage"), "32Mi");
+	CHECK_STR(claim_field(&r, "status.allocatedResourceStatuses.storage"), "");
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
 /* A PersistentVolume with an iSCSI disk, and its Secret. */
 static void put_iscsi(struct run *r, const char *more)
 {
