@@ -18,8 +18,6 @@ static const char patterns[] =
 	"http-request set-var(txn.patterns) <<patterns>>\n"
 	"acl has_patterns var(txn.patterns) -m found\n"
 	"http-request set-var(txn.text) var(txn.path),url_dec if has_patterns\n"
-	"http-request deny deny_status 500 if { var(txn.patterns) -m str guards } "
-	"!{ var(txn.host),concat(|,txn.text),map_reg(guards.map) -m found }\n"
 	"http-request set-var(txn.match) var(txn.host),concat(|,txn.text),map_reg(patterns.map) if "
 	"has_patterns\n"
 	"http-request set-var(txn.place) var(txn.pool),field(2,@),add(0) if has_patterns\n"
@@ -27,7 +25,15 @@ static const char patterns[] =
 	"}\n"
 	"http-request set-var(txn.pool) var(txn.match) if { "
 	"var(txn.match),field(2,@),sub(txn.place) -m int lt 0 }\n"
-	"http-request set-var(txn.pool) var(txn.pool),field(1,@) if has_patterns\n";
+	"http-request set-var(txn.place) var(txn.pool),field(2,@),add(0) if has_patterns\n"
+	"http-request deny deny_status 500 if has_patterns { <<owner>>,sub(txn.place) -m int le 0 "
+	"} "
+	"!{ var(txn.host),concat(|owner|,txn.text),map_reg(guards.map) -m found }\n"
+	"http-request deny deny_status 500 if has_patterns { <<guests>>,sub(txn.place) -m int le 0 "
+	"} "
+	"!{ var(txn.host),concat(|guests|,txn.text),map_reg(guards.map) -m found }\n"
+	"http-request set-var(txn.pool) var(txn.pool),field(1,@) if has_patterns\n"
+	"http-request unset-var(txn.pool) if { var(txn.pool) -m str none }\n";
 
 /* As in ingress-nginx, a rule for challenges of ACME needs neither TLS nor authentication. */
 static const char challenge[] =

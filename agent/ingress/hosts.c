@@ -209,10 +209,12 @@ static void report_rule(struct merger *m, const struct ingress_rule *r, const ch
 /* Each of them may take many steps for every request to its host. */
 static bool count_backtracking(struct merger *m, struct ingress_rule *r)
 {
+	size_t *count = &r->host->backtracking[r->seniority > 0];
+
 	if (r->match != INGRESS_PATTERN || !ingress_path_backtracks(BYTES_STR(r->path)))
 		return true;
-	r->host->backtracking += 1 + strlen(r->path) / 32;
-	if (r->host->backtracking <= (size_t)LIMIT_INGRESS_HOST_EXPRESSIONS)
+	*count += 1 + strlen(r->path) / 32;
+	if (*count <= (size_t)LIMIT_INGRESS_HOST_EXPRESSIONS)
 		return true;
 	report_rule(m, r, "PathIgnored",
 		    "is ignored: the host has too many expressions with repetitions");
@@ -391,7 +393,7 @@ static void drop_intruders(struct merger *m)
 	for (size_t i = 0; i < h->rule_count; i++) {
 		if (dropped[i])
 			continue;
-		h->rules[i].host->has_patterns |= h->rules[i].match == INGRESS_PATTERN;
+		h->rules[i].host->patterns += h->rules[i].match == INGRESS_PATTERN;
 		h->rules[kept++] = h->rules[i];
 	}
 	h->rule_count = kept;
@@ -452,6 +454,7 @@ static int by_priority(const void *x, const void *y)
 {
 	const struct ingress_rule *a = x, *b = y;
 	const int order[] = {
+		compare_numbers(a->host->patterns, b->host->patterns),
 		compare_numbers(a->host->number, b->host->number),
 		a->last - b->last,
 		compare_numbers(a->seniority, b->seniority),

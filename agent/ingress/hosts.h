@@ -10,11 +10,11 @@ struct ingress_host {
 	const struct ingress_row *owner;   /* Its oldest Ingress. */
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
 	const struct ingress_row
-		*fallback; /* The one whose default backend applies; NULL = none. */
-	bool has_patterns;
-	size_t number;       /* In the order of age. */
-	unsigned guests;     /* Other namespaces with rules for it. */
-	size_t backtracking; /* Its expressions of this kind. */
+		*fallback;      /* The one whose default backend applies; NULL = none. */
+	size_t patterns;        /* Its rules that are regular expressions. */
+	size_t number;          /* In the order of age. */
+	unsigned guests;        /* Other namespaces with rules for it. */
+	size_t backtracking[2]; /* Expressions of this kind: of its owner, and of all guests. */
 };
 
 enum ingress_match { INGRESS_EXACT, INGRESS_PREFIX, INGRESS_PATTERN };
@@ -43,7 +43,7 @@ struct ingress_hosts {
 	struct ingress_host **items;
 	size_t count;
 	struct map by_name;
-	/* By host; of two that match a request, the earlier one applies. */
+	/* By host, those with few expressions first; of two that match a request, the earlier one applies. */
 	struct ingress_rule *rules;
 	size_t rule_count;
 };

@@ -7,7 +7,7 @@
  *   exact.map      a.example/login      shop:web:80
  *   prefix.map     a.example/shop/      shop:web:http    the longest matching prefix
  *   patterns.map   ^a\.example\|(?i:/v\d) shop:web:80@7  regular expressions, in their order
- *   guards.map     ^a\.example\|(?:(?i:/a.+b)|) 1       matches, unless a guard takes too many steps
+ *   guards.map     ^a\.example\|owner\|(?:(?i:/a.+b)|) 1  matches, unless a guard takes too many steps
  *   defaults.map   a.example            shop:web:80      the default backend of the host
  *   options.map    shop/web:ssl         1                an annotation of the Ingress shop/web
  *                  a.example:clients    on               whether the host verifies certificates of clients
@@ -316,34 +316,46 @@ static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place
 		buf_printf(&key, "%s%s", r->host->name, r->path);
 	}
 	add_entry(m, files[r->match], buf_bytes(&key),
-		  r->host->has_patterns ? arena_printf(m->a, "%s@%zu", route, place) : route);
+		  r->host->patterns > 0 ? arena_printf(m->a, "%s@%zu", route, place) : route);
 }
 
 /*
  * For HAProxy, a match that takes too many steps is no match, and a client could so pass a guard. This
- * expression tries all guards of a host, with fewer steps, and then matches in any case. Returns
- * whether the host needs it.
+ * expression tries the guards of the owner or of the guests, with fewer steps, and then matches in any
+ * case. If it does not, the rules from the first of these guards on refuse the request.
  */
-static bool add_guards(struct maker *m, const struct ingress_rule *rules, size_t count)
+static void add_guards(struct maker *m, const struct ingress_rule *rules, size_t count, bool guests)
 {
+	const char *name = guests ? "guests" : "owner";
 	scoped_buf key = { 0 };
 
-	for (const struct ingress_rule *r = rules; r < rules + count; r++) {
+	for (size_t i = 0; i < count; i++) {
+		const struct ingress_rule *r = &rules[i];
+
 		if (r->match != INGRESS_PATTERN || !r->row->options.guarded ||
-		    !ingress_path_backtracks(BYTES_STR(r->path)))
+		    (r->seniority > 0) != guests || !ingress_path_backtracks(BYTES_STR(r->path)))
 			continue;
 		if (key.len == 0) {
 			begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS - 1);
-			buf_add_str(&key, "(?:");
+			buf_printf(&key, "%s\\|(?:", name);
+			add_named_option(m, r->host->name, name, arena_printf(m->a, "%zu", i));
 		}
 		ingress_path_write(&key, BYTES_STR(r->path), true);
 		buf_add_byte(&key, '|');
 	}
 	if (key.len == 0)
-		return false;
+		return;
 	buf_add_byte(&key, ')');
 	add_entry(m, FILE_GUARDS, buf_bytes(&key), "1");
-	return true;
+}
+
+/* HAProxy tries expressions one by one. This one spares a host those of the following hosts, which have more. */
+static void end_patterns(struct maker *m, const struct ingress_host *host, size_t place)
+{
+	scoped_buf key = { 0 };
+
+	begin_pattern(&key, host, LIMIT_INGRESS_MATCH_STEPS);
+	add_entry(m, FILE_PATTERNS, buf_bytes(&key), arena_printf(m->a, "none@%zu", place));
 }
 
 static void add_rules(struct maker *m)
@@ -355,10 +367,12 @@ static void add_rules(struct maker *m)
 
 		for (; end < m->hosts.rule_count && rules[end].host == host; end++)
 			add_rule(m, &rules[end], end - begin);
-		if (host->has_patterns)
-			add_named_option(m, host->name, "patterns",
-					 add_guards(m, rules + begin, end - begin) ? "guards"
-										   : "1");
+		if (host->patterns == 0)
+			continue;
+		add_named_option(m, host->name, "patterns", "1");
+		add_guards(m, rules + begin, end - begin, false);
+		add_guards(m, rules + begin, end - begin, true);
+		end_patterns(m, host, end - begin);
 	}
 }
 
@@ -608,7 +622,7 @@ void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 	add_rules(&m);
 	for (size_t i = 0; i < m.hosts.count; i++) {
 		add_host(&m, m.hosts.items[i]);
-		ret->has_patterns |= m.hosts.items[i]->has_patterns;
+		ret->has_patterns |= m.hosts.items[i]->patterns > 0;
 		ret->has_clients |= m.hosts.items[i]->clients != NULL;
 	}
 	ret->has_options = ret->has_clients;

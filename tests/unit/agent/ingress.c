@@ -208,10 +208,10 @@ TEST(ingress_routes, regular_expressions_and_their_groups)
 	setup(&f);
 	put_rewrite(&f, "/$2/x?v=$1", "/v([0-9])/(a|b) /longest-of-all/(a|b)/(c) /plain /[a-Z]");
 	make(&f);
-	CHECK_STR(file(&f, "patterns.map"),
-		  STEPS "^a\\.example\\|(?i:/longest-of-all/(a|b)/(c)) n:s:80|n/i|1@0\n" STEPS
-			"^a\\.example\\|(?i:/v([0-9])/(a|b)) n:s:80|n/i|0@1\n" STEPS
-			"^a\\.example\\|(?i:/plain) n:s:80|n/i|2@2\n");
+	CHECK_STR(file(&f, "patterns.map"), STEPS
+		  "^a\\.example\\|(?i:/longest-of-all/(a|b)/(c)) n:s:80|n/i|1@0\n" STEPS
+		  "^a\\.example\\|(?i:/v([0-9])/(a|b)) n:s:80|n/i|0@1\n" STEPS
+		  "^a\\.example\\|(?i:/plain) n:s:80|n/i|2@2\n" STEPS "^a\\.example\\| none@3\n");
 	CHECK_STR(file(&f, "prefix.map"), "");
 	CHECK_STR(file(&f, "rewrites.map"),
 		  "^n/i\\|1:(?i:/longest-of-all/(a|b)/(c)) /\\2/x\\x00?v\\x00=\\1\n"

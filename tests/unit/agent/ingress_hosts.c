@@ -205,7 +205,9 @@ TEST(ingress_hosts, expressions_with_repetitions_have_a_limit)
 		put_object(&rows, &a,
 			   &(struct object){ "a", "h", arena_printf(&a, "/%zu/.*x", i), REGEX }, i);
 	put_object(&rows, &a, &(struct object){ "a", "h", "/simple(/|$)(.*)", REGEX }, 9000);
+	put_object(&rows, &a, &(struct object){ "b", "h", "/guest/.*x", REGEX }, 9001);
 	got = describe_hosts(&rows, &a);
+	CHECK(strstr(got, "b/guest") != NULL);
 	CHECK(strstr(got, "a/simple") != NULL);
 	CHECK(strstr(got, arena_printf(&a, "a/%lld/", (long long)LIMIT_INGRESS_HOST_EXPRESSIONS)) ==
 	      NULL);
