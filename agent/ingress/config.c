@@ -173,10 +173,13 @@ static void write_pool(const struct ingress_routes *routes, const struct ingress
 
 	buf_printf(out, "backend %s\n", p->pool.name);
 	ingress_config_timeout(routes, out);
-	if (p->pool.sticky)
-		buf_add_str(out,
-			    "\tdynamic-cookie-key ingress\n"
-			    "\tcookie INGRESSCOOKIE insert indirect nocache httponly dynamic\n");
+	if (p->pool.sticky) {
+		buf_add_str(out, "\tdynamic-cookie-key ingress\n\tcookie INGRESSCOOKIE");
+		if (p->pool.own_cookie)
+			buf_printf(out, ".%.*s.%s.%s", (int)strcspn(p->pool.service, "/"),
+				   p->pool.service, strchr(p->pool.service, '/') + 1, p->pool.port);
+		buf_add_str(out, " insert indirect nocache httponly dynamic\n");
+	}
 	for (size_t i = 0; i < p->count; i++) {
 		const struct ingress_slot *slot = &p->slots[i];
 

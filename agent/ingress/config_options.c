@@ -51,7 +51,7 @@ static const char route[] =
 	"if { var(txn.route) -m sub | }\n"
 	"http-request set-var(txn.canary) var(txn.route),field(4,|) if has_options\n";
 
-/* A header or cookie decides; without one, the weight. */
+/* A header or cookie decides; without one, the weight. A canary without endpoints gets nothing. */
 static const char canary[] =
 	"http-request set-var(txn.headers) req.hdrs if has_canary\n"
 	"http-request set-var(txn.choice) "
@@ -60,8 +60,9 @@ static const char canary[] =
 	"var(txn.canary),concat(:weight),map_str(options.map),add(0) if has_canary\n"
 	"http-request set-var(txn.choice) str(always) if has_canary "
 	"!{ var(txn.choice) -m found } { rand(1000000),sub(txn.weight) -m int lt 0 }\n"
-	"http-request set-var(txn.pool) var(txn.route),field(4,|,2),map_str(canary.map) "
-	"if has_canary { var(txn.choice) -m str always }\n";
+	"http-request set-var(txn.other) var(txn.route),field(4,|,2),map_str(canary.map) "
+	"if has_canary { var(txn.choice) -m str always }\n"
+	"http-request set-var(txn.pool) var(txn.other) if { var(txn.other),nbsrv gt 0 }\n";
 
 static const char access[] =
 	"http-request deny deny_status 503 if { <closed> -m found }\n"
@@ -89,7 +90,8 @@ static const char redirects[] =
 	"307 }\n"
 	"http-request redirect location %[var(txn.location)] code 308 if { var(txn.code) -m str "
 	"308 }\n"
-	"http-request redirect location %[<root>] code 302 if { path / } { <root> -m found }\n";
+	"http-request redirect location %[<root>] code 302 if { var(txn.path) -m str / } { <root> "
+	"-m found }\n";
 
 /* A client is limited for each Ingress, as in ingress-nginx. */
 static const char limits[] =

@@ -65,6 +65,7 @@ struct maker {
 	const struct map *headers;
 	struct ingress_problems *problems;
 	struct ingress_hosts hosts;
+	struct map cookies; /* Host -> struct cookie. */
 };
 
 /* ---- escaping ---- */
@@ -257,6 +258,32 @@ static void add_rewrite(struct maker *m, const struct ingress_rule *r)
 
 /* ---- rules ---- */
 
+struct cookie {
+	struct ingress_pool *pool;
+	size_t age; /* Of its oldest rule. */
+};
+
+/* Pools of one host would overwrite each other's cookie, so only the oldest has the usual one. Returns `name`. */
+static const char *use_pool(struct maker *m, const struct ingress_host *host, size_t age,
+			    const char *name)
+{
+	struct ingress_pool *pool = map_get(&m->pools, BYTES_STR(name));
+	struct cookie *c = map_get(&m->cookies, BYTES_STR(host->name));
+
+	if (pool == NULL || !pool->sticky)
+		return name;
+	if (c == NULL) {
+		c = ARENA_NEW(m->a, struct cookie);
+		*c = (struct cookie){ pool, age };
+		map_set(&m->cookies, BYTES_STR(host->name), c);
+	}
+	if (c->pool != pool)
+		(age < c->age ? c->pool : pool)->own_cookie = true;
+	if (age < c->age)
+		*c = (struct cookie){ pool, age };
+	return name;
+}
+
 /* A canary speaks the protocol of its Ingress, unless it names one. */
 static const char *add_canary(struct maker *m, const struct ingress_rule *r)
 {
@@ -266,7 +293,8 @@ static const char *add_canary(struct maker *m, const struct ingress_rule *r)
 		(row->options.protocol != INGRESS_HTTP ? row : r->row)->options.protocol;
 
 	add_entry(m, FILE_CANARY, BYTES_STR(name),
-		  get_pool(m, row, &row->paths[r->canary_number].backend, protocol));
+		  use_pool(m, r->host, r->age,
+			   get_pool(m, row, &row->paths[r->canary_number].backend, protocol)));
 	return name;
 }
 
@@ -281,7 +309,7 @@ static const char *write_route(struct maker *m, const struct ingress_rule *r)
 
 	if (r->closed)
 		return INGRESS_EMPTY_POOL;
-	route = get_pool(m, row, &p->backend, row->options.protocol);
+	route = use_pool(m, r->host, r->age, get_pool(m, row, &p->backend, row->options.protocol));
 	if (!has_options(row) && r->canary == NULL && !challenge)
 		return route;
 	name = name_path(m, row, r->number);
@@ -413,7 +441,8 @@ static void add_host(struct maker *m, const struct ingress_host *host)
 		add_clients(m, host->clients, host->name);
 	if (row == NULL)
 		return;
-	route = get_pool(m, row, &row->fallback, row->options.protocol);
+	route = use_pool(m, host, SIZE_MAX,
+			 get_pool(m, row, &row->fallback, row->options.protocol));
 	if (has_options(row))
 		route = arena_printf(m->a, "%s|%s", route, name_path(m, row, row->path_count));
 	add_entry(m, FILE_DEFAULTS, BYTES_STR(host->name), route);
@@ -517,6 +546,27 @@ static void add_certificate(struct maker *m, struct certificates *c, const struc
 	}
 }
 
+/* As in nginx, an alias has the certificate of its Ingress, if it has no other. */
+static void add_aliases(struct maker *m, struct certificates *c, const struct ingress_row *row)
+{
+	const struct ingress_file *file = row->host_count == 0 || row->closed
+						  ? NULL
+						  : map_get(&c->hosts, BYTES_STR(row->hosts[0]));
+
+	for (size_t i = 0; i < row->options.alias_count && file != NULL; i++) {
+		const char *name = row->options.aliases[i], *wildcard = wildcard_of(m, name);
+		const struct ingress_host *host = map_get(&m->hosts.by_name, BYTES_STR(name));
+
+		if (host == NULL || host->owner != row ||
+		    map_get(&c->rows, BYTES_STR(row->hosts[0])) != row ||
+		    map_get(&c->hosts, BYTES_STR(name)) != NULL ||
+		    (wildcard != NULL && map_get(&c->hosts, BYTES_STR(wildcard)) != NULL))
+			continue;
+		map_set(&c->hosts, BYTES_STR(name), (void *)file);
+		add_line(m, c, file->name, name);
+	}
+}
+
 /* Hosts that verify clients have a line, whatever their certificate. */
 static void add_other_clients(struct maker *m, struct certificates *c)
 {
@@ -556,6 +606,8 @@ static void write_certificates(struct maker *m, const struct ingress_row *const 
 	for (size_t i = 0; i < count; i++)
 		for (size_t j = 0; j < rows[i]->tls_count && !rows[i]->closed; j++)
 			add_certificate(m, &c, rows[i], &rows[i]->tls[j]);
+	for (size_t i = 0; i < count && map_get(&c.hosts, BYTES_STR("*")) == NULL; i++)
+		add_aliases(m, &c, rows[i]);
 	add_other_clients(m, &c);
 	ret->files = arena_alloc(m->a, (ret->file_count + 1 + c.files.count) * sizeof(*maps));
 	memcpy(ret->files, maps, ret->file_count * sizeof(*maps));
@@ -644,6 +696,7 @@ void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
 		map_deinit(&m.keys[i]);
 	}
 	map_deinit(&m.pools);
+	map_deinit(&m.cookies);
 	ingress_hosts_deinit(&m.hosts);
 	qsort(ret->files, ret->file_count, sizeof(*ret->files), by_file_name);
 }

@@ -28,6 +28,7 @@ struct ingress_pool {
 	const char *port;    /* Port number or name. */
 	enum ingress_protocol protocol;
 	bool sticky;           /* A cookie keeps a client at its server. */
+	bool own_cookie;       /* It shares a host with another pool that has the usual one. */
 	unsigned proxy_header; /* Version of the PROXY protocol to pods; 0 = none. */
 };
 

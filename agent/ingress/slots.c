@@ -69,6 +69,7 @@ void ingress_slots_make(struct ingress_slots *s, const struct ingress_pool *pool
 						 .port = arena_strdup(a, pools[i].port),
 						 .protocol = pools[i].protocol,
 						 .sticky = pools[i].sticky,
+						 .own_cookie = pools[i].own_cookie,
 						 .proxy_header = pools[i].proxy_header };
 		p->count = count_slots(e.count);
 		p->slots = arena_zalloc(a, p->count * sizeof(*p->slots));

@@ -471,6 +471,27 @@ TEST(ingress_routes, hosts_use_existing_certificates)
 	teardown(&f);
 }
 
+TEST(ingress_routes, an_alias_has_the_certificate_of_its_ingress)
+{
+	struct fixture f;
+	struct blob *one = blob_new("one", 3);
+	struct value v;
+
+	setup(&f);
+	map_set(&f.secrets.pems, BYTES_STR("n/one"), one);
+	v = proxy_world_json(
+		&f.world.arena,
+		"{'metadata':{'namespace':'n','name':'i','annotations':{'" INGRESS_ANNOTATIONS
+		"server-alias':'b.example'}},'spec':{" ONE("a.example",
+							   "/") ",'tls':[{'secretName':'one'}]}}");
+	ingress_rows_put(&f.rows, &v);
+	make(&f);
+	CHECK_STR(file(&f, "certificates.list"),
+		  "../default.pem !*\n1.pem a.example\n1.pem b.example\n");
+	blob_unref(one);
+	teardown(&f);
+}
+
 /* An Ingress whose hosts ask clients for certificates of the Secret's CAs. */
 static void put_with_clients(struct fixture *f, const char *name, int year, const char *secret,
 			     const char *spec)
