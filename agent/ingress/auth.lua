@@ -7,7 +7,7 @@
 --   txn.auth             the result: 200, 401 or 403; not set after any failure
 --   txn.auth_challenge   WWW-Authenticate of a 401
 --   txn.auth_location    where the client is sent instead, to sign in
---   txn.auth_cookies     the answer has cookies, which "auth_cookies" adds to the response
+--   txn.auth_cookies     the first cookie of the answer, for that redirect; "auth_cookies" adds all to a pod's response
 --
 local socket, limit_ms = os.getenv("INGRESS_LOGINS"), tonumber(os.getenv("INGRESS_AUTH_MS"))
 local retry_ms, retry_s = 250, 5 -- While an agent is replaced.
@@ -80,6 +80,7 @@ local function describe(txn)
 	local values = { host = host, http_host = host .. port, best_http_host = host .. port }
 	values.scheme = txn.f:req_hdr("x-forwarded-proto") == "https" and "https" or "http"
 	values.pass_access_scheme = values.scheme
+	values.request_method = escape(txn.f:method())
 	values.request_uri = txn.f:path() .. (query ~= "" and "?" .. query or "")
 	values.escaped_request_uri = escape(values.request_uri)
 	return values
@@ -180,7 +181,7 @@ core.register_action("authenticate", { "http-req" }, function(txn)
 		local answer = check_external(txn, headers, values)
 		if answer ~= nil and answer.headers["set-cookie"] then
 			txn:set_priv(answer.headers["set-cookie"])
-			txn:set_var("txn.auth_cookies", true)
+			txn:set_var("txn.auth_cookies", answer.headers["set-cookie"][0])
 		end
 		if not take_answer(txn, answer, values) then return end
 		set_headers(txn, var(txn, "auth_headers"), headers, answer)

@@ -164,6 +164,8 @@ static const char authentication[] =
 	"http-request lua.authenticate if needs_auth\n"
 	"http-response lua.auth_cookies if { var(txn.auth_cookies) -m found }\n"
 	".endif\n"
+	"http-after-response add-header Set-Cookie %[var(txn.auth_cookies)] "
+	"if { var(txn.auth_location) -m found } { var(txn.auth_cookies) -m found }\n"
 	"http-request redirect location %[var(txn.auth_location)] code 302 "
 	"if { var(txn.auth_location) -m found }\n"
 	"http-request return status 401 content-type text/plain "

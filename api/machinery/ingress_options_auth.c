@@ -80,13 +80,10 @@ const char *ingress_option_auth_type(struct ingress_reader *r, const char *text,
  * *ret_host if one of them is a host, which the client sends. */
 static bool has_known_variables(const char *url, bool *ret_host)
 {
-	static const char *const known[] = { "host",
-					     "http_host",
-					     "best_http_host",
-					     "scheme",
-					     "pass_access_scheme",
-					     "request_uri",
-					     "escaped_request_uri" };
+	static const char *const known[] = { "host",           "http_host",
+					     "best_http_host", "scheme",
+					     "request_method", "pass_access_scheme",
+					     "request_uri",    "escaped_request_uri" };
 
 	for (const char *c = strchr(url, '$'); c != NULL; c = strchr(c + 1, '$')) {
 		size_t len = strspn(c + 1, "abcdefghijklmnopqrstuvwxyz_");
@@ -195,8 +192,10 @@ const char *ingress_option_auth_url(struct ingress_reader *r, const char *text,
 	if (!is_method(method))
 		return ingress_option_close(r,
 					    "auth-method must be GET, HEAD, POST, PUT or DELETE");
-	if (signin[0] != '\0' && !is_url(signin, &any))
-		return ingress_option_close(r, "auth-signin must be a URL");
+	if (signin[0] != '\0' &&
+	    !is_url(signin[0] == '/' ? arena_printf(r->a, "http://host%s", signin) : signin, &any))
+		return ingress_option_close(
+			r, "auth-signin must be a URL or a path, with the variables of auth-url");
 	if (parameter[0] != '\0' && !format_ok(FORMAT_HTTP_HEADER_NAME, BYTES_STR(parameter)))
 		return ingress_option_close(r, "auth-signin-redirect-param must be a name");
 	if (headers[0] != '\0' && (!ingress_option_printable(headers, true) ||
