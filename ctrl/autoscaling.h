@@ -15,7 +15,7 @@ struct autoscaling_pod {
 	bool ignored; /* Failed, or being deleted. */
 	bool pending;
 	/* The condition Ready; known false: there is none, or the pod has no start time. */
-	bool ready_known, ready;
+	bool ready_known, ready; /* The condition Ready exists, and is not False. */
 	int64_t ready_since_s, started_s;
 	int64_t request_milli; /* Of the resource. */
 	/* The metric; measured false: it has none. */

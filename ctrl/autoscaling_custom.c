@@ -314,7 +314,10 @@ void autoscaling_evaluate_custom(struct autoscaling_pods *w, const struct autosc
 
 	m.source = value_get(metric, m.member);
 	m.target = value_get(m.source, "target");
-	average = value_get(m.target, "averageValue") != NULL;
+	/* A target may have both values. Only for an Object does its type choose between them. */
+	average = value_get(m.target, "averageValue") != NULL &&
+		  (external || !value_is(value_get(m.target, "type"), "Value") ||
+		   value_get(m.target, "value") == NULL);
 	if (op == NULL) {
 		fail_metric(&m, explain_no_request(&m), false);
 		return;

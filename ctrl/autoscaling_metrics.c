@@ -153,6 +153,37 @@ static const char *sum_requests(struct arena *a, const struct surveyed_pod *p, c
 	return NULL;
 }
 
+/*
+ * The request of a pod with spec.resources, as the scheduler reserves it (resource.PodRequests). A
+ * resource that the pod does not name comes from those containers that do. False: none does.
+ */
+static bool read_pod_level_request(const struct value *spec, const char *resource, int64_t *ret)
+{
+	const struct value *init = value_get(spec, "initContainers");
+	const struct value *containers = value_get(spec, "containers");
+	bool found = add_quantity(value_path(spec, "resources.requests"), resource, ret);
+	int64_t init_max = 0;
+
+	if (!found) {
+		/* An init container runs beside the sidecars before it. */
+		for (uint32_t i = 0; i < value_count(init); i++) {
+			int64_t running = *ret;
+
+			found |= add_quantity(value_path(&init->items[i], "resources.requests"),
+					      resource, &running);
+			init_max = max(init_max, running);
+			if (value_is(value_get(&init->items[i], "restartPolicy"), "Always"))
+				*ret = running;
+		}
+		for (uint32_t i = 0; i < value_count(containers); i++)
+			found |= add_quantity(
+				value_path(&containers->items[i], "resources.requests"), resource,
+				ret);
+		*ret = max(*ret, init_max);
+	}
+	return add_quantity(value_get(spec, "overhead"), resource, ret) || found;
+}
+
 static const char *read_request(struct arena *a, const struct surveyed_pod *p,
 				const struct resource_source *s, int64_t *ret)
 {
@@ -162,7 +193,7 @@ static const char *read_request(struct arena *a, const struct surveyed_pod *p,
 
 	*ret = 0;
 	if (value_count(whole) > 0 && s->container[0] == '\0')
-		return add_quantity(whole, s->resource, ret)
+		return read_pod_level_request(value_get(p->pod, "spec"), s->resource, ret)
 			       ? NULL
 			       : arena_printf(a, "missing pod-level request for %s in Pod %s",
 					      s->resource, p->row->name);
@@ -175,17 +206,17 @@ static const char *read_request(struct arena *a, const struct surveyed_pod *p,
 	return missing;
 }
 
-/* Returns NULL, or an error that makes the whole metric invalid. */
-static const char *read_usage(struct arena *a, const struct surveyed_pod *p,
-			      const struct resource_source *s, struct autoscaling_pod *ret)
+/* A container that does not run has no metrics; its pod then counts as one without any. */
+static void read_usage(const struct surveyed_pod *p, const struct resource_source *s,
+		       struct autoscaling_pod *ret)
 {
 	const struct value *containers = value_get(p->metrics, "containers");
-	bool found = false, complete = value_count(containers) > 0;
+	bool found = false, complete = true;
 	struct timestamp at = { 0 };
 	int64_t window_ns = 0;
 
 	if (p->metrics == NULL)
-		return NULL;
+		return;
 	for (uint32_t i = 0; i < value_count(containers); i++) {
 		const struct value *c = &containers->items[i];
 
@@ -195,21 +226,18 @@ static const char *read_usage(struct arena *a, const struct surveyed_pod *p,
 		complete = add_quantity(value_get(c, "usage"), s->resource, &ret->value_milli) &&
 			   complete;
 	}
-	if (!found && s->container[0] != '\0')
-		return arena_printf(a, "container %s not present in metrics for pod %s/%s",
-				    s->container, p->row->ns, p->row->name);
 	err_free(timestamp_parse(value_bytes(value_get(p->metrics, "timestamp")), false, &at));
 	err_free(duration_parse(value_bytes(value_get(p->metrics, "window")), &window_ns));
-	ret->measured = complete;
+	ret->measured = found && complete;
 	ret->measured_s = at.seconds;
 	ret->window_ms = window_ns / 1000000;
-	return NULL;
 }
 
 static void read_state(const struct surveyed_pod *p, struct autoscaling_pod *ret)
 {
 	const struct value *status = value_get(p->pod, "status");
 	const struct value *started = value_get(status, "startTime");
+	const struct value *ready = condition_find(status, "Ready");
 	struct timestamp at = { 0 };
 
 	ret->ignored = p->row->deleting || p->row->phase == POD_FAILED;
@@ -217,9 +245,9 @@ static void read_state(const struct surveyed_pod *p, struct autoscaling_pod *ret
 	if (started != NULL)
 		err_free(timestamp_parse(value_bytes(started), false, &at));
 	ret->started_s = at.seconds;
-	ret->ready_known = started != NULL && condition_find(status, "Ready") != NULL;
-	ret->ready = p->row->ready;
-	ret->ready_since_s = p->row->ready_since_s;
+	ret->ready_known = started != NULL && ready != NULL;
+	ret->ready = !value_is(value_get(ready, "status"), "False");
+	ret->ready_since_s = condition_seconds(value_get(ready, "lastTransitionTime"));
 }
 
 struct autoscaling_tolerance autoscaling_tolerance_of(const struct value *behavior)
@@ -276,14 +304,12 @@ static const char *calculate_replicas(struct autoscaling_pods *w, const struct r
 				      struct autoscaling_load *q, struct autoscaling_proposal *ret)
 {
 	struct autoscaling_pod *pods = arena_zalloc(w->a, (w->count + 1) * sizeof(*pods));
-	const char *why = w->failure;
 
-	for (size_t i = 0; i < w->count && why == NULL; i++)
-		why = read_usage(w->a, &w->pods[i], s, &pods[i]);
-	if (why != NULL)
+	if (w->failure != NULL)
 		return arena_printf(w->a, "unable to get metrics for resource %s: %s", s->resource,
-				    why);
+				    w->failure);
 	for (size_t i = 0; i < w->count; i++) {
+		read_usage(&w->pods[i], s, &pods[i]);
 		read_state(&w->pods[i], &pods[i]);
 		if (q->utilization && q->no_request == NULL)
 			q->no_request = read_request(w->a, &w->pods[i], s, &pods[i].request_milli);

@@ -178,14 +178,29 @@ static struct names find_pods(struct autoscaling *h, const struct selector *sele
 	return found;
 }
 
-/*
- * HorizontalPodAutoscaler.spec is field 2, its scaleTargetRef 1. Autoscalers are found by the encoded
- * bytes, whose order is fixed. For struct selector_key.
- */
-static struct bytes read_target(struct bytes stored, struct bytes unused)
+/* HorizontalPodAutoscaler.spec is field 2, its scaleTargetRef 1. */
+static struct bytes read_target(struct bytes stored)
+{
+	return wire_payload(wire_payload(codec_envelope_message(stored), 2), 1);
+}
+
+/* For struct selector_key. The reference has kind 1, name 2 and apiVersion 3. */
+static struct bytes read_target_name(struct bytes stored, struct bytes unused)
 {
 	(void)unused;
-	return wire_payload(wire_payload(codec_envelope_message(stored), 2), 1);
+	return wire_payload(read_target(stored), 2);
+}
+
+/* "group/kind/name": all versions have the same objects. */
+static const char *identify_target(struct arena *a, const struct cache_row *autoscaler)
+{
+	struct bytes target = read_target(autoscaler->object);
+	struct bytes kind = wire_payload(target, 1), name = wire_payload(target, 2),
+		     version = wire_payload(target, 3);
+
+	return arena_printf(a, "%s/%s/%s", scale_group(a, arena_dup(a, version.data, version.len)),
+			    (const char *)arena_dup(a, kind.data, kind.len),
+			    (const char *)arena_dup(a, name.data, name.len));
 }
 
 /*
@@ -196,16 +211,16 @@ static bool has_competitor(struct autoscaling *h, const struct selector *selecto
 			   const char *selector_text)
 {
 	const struct cache_kind *all = reconcile_kind(h->rc, KIND_HORIZONTAL_POD_AUTOSCALER);
-	const struct selector_key key = { read_target, BYTES("", 0),
-					  read_target(h->row->object, BYTES("", 0)) };
+	const struct selector_key key = { read_target_name, BYTES("", 0),
+					  value_bytes(value_get(h->target, "name")) };
 	struct arena *a = h->rc->arena;
-	const char *list = "", *why;
+	const char *own = identify_target(a, h->row), *list = "", *why;
 	struct names found = { 0 };
 	struct cache_cursor at;
 
 	for (const struct cache_row *r = cache_with_values(all, h->row->ns, &key, 1, &at);
 	     r != NULL; r = cache_next(&at))
-		if (bytes_eq(read_target(r->object, key.name), key.value))
+		if (strcmp(identify_target(a, r), own) == 0)
 			add_name(a, &found, r->name);
 	if (found.count < 2 || find_pods(h, selector).count == 0)
 		return false;
@@ -533,7 +548,7 @@ static struct err *horizontal_pod_autoscaler_reconcile(struct reconcile *rc)
 
 	h.row = cache_get(reconcile_kind(rc, KIND_HORIZONTAL_POD_AUTOSCALER), rc->ns, rc->name);
 	h.object = h.row == NULL ? NULL : cache_read(rc->arena, h.row);
-	if (h.object == NULL || h.row->deleting) {
+	if (h.object == NULL) {
 		reconcile_forget(rc);
 		return NULL;
 	}

@@ -294,6 +294,14 @@ static const struct {
 	  "\"value\":\"20\"},\"describedObject\":{\"kind\":\"Ingress\",\"name\":\"web\","
 	  "\"apiVersion\":\"networking.k8s.io/v1\"}}}]",
 	  "New size: 4; reason: Ingress metric hits above target" },
+	/* The type selects the target, if there are both. */
+	{ METRIC("Object", "object", "hits",
+		 ABOUT "\"target\":{\"type\":\"Value\",\"value\":\"20\",\"averageValue\":\"1\"}"),
+	  NULL, VALUES(VALUE_OF("web", "20")), "2",
+	  "[{\"type\":\"Object\",\"object\":{\"metric\":{\"name\":\"hits\"},\"current\":{"
+	  "\"value\":\"20\"},\"describedObject\":{\"kind\":\"Ingress\",\"name\":\"web\","
+	  "\"apiVersion\":\"networking.k8s.io/v1\"}}}]",
+	  "" },
 	/* Rounded up: 25 / 10. */
 	{ METRIC("Object", "object", "hits", ABOUT AVERAGE("10")), NULL,
 	  VALUES(VALUE_OF("web", "25")), "3",
@@ -464,5 +472,136 @@ TEST(horizontal_pod_autoscaler, writes_a_status_only_when_it_changes)
 	buf_add_byte(&w.client.transcript, '\0');
 	CHECK(strstr((char *)w.client.transcript.data + written, "horizontalpodautoscalers") ==
 	      NULL);
+	world_deinit(&w);
+}
+
+/* ---- which pods and requests count ---- */
+
+#define HALF_OF(type, member, name)                                                                \
+	"{'type':'" type "','" member "':{" name                                                   \
+	",'target':{'type':'Utilization','averageUtilization':50}}}"
+#define MEMORY                     HALF_OF("Resource", "resource", "'name':'memory'")
+#define REQUESTS(name, list, more) "{'name':'" name "','resources':{'requests':{" list "}}" more "}"
+#define USES(name, list)           "{'name':'" name "','usage':{" list "}}"
+
+static void put_measured_pod(struct world *w, const char *name, const char *spec, const char *ready,
+			     const char *usage)
+{
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'%s','namespace':'n','labels'"
+		  ":{'a':'b'}},"
+		  "'spec':{%s},'status':{'phase':'Running','startTime':'2020-01-01T00:00:00Z','"
+		  "conditions':[{"
+		  "'type':'Ready','status':'%s','lastTransitionTime':'2020-01-01T00:00:00Z'}]}}",
+		  name, spec, ready);
+	world_put(w,
+		  "{'apiVersion':'metrics.k8s.io/"
+		  "v1beta1','kind':'PodMetrics','metadata':{'name':'%s',"
+		  "'namespace':'n','labels':{'a':'b'}},'timestamp':'2025-01-01T00:00:00Z','window':"
+		  "'10s','containers':[%s]}",
+		  name, usage);
+}
+
+static void put_autoscaler(struct world *w, const char *name, const char *meta, const char *version,
+			   const char *metric)
+{
+	w->client.custom_scale = SCALE("2");
+	fake_client_put(&w->client, THINGS);
+	world_put(w,
+		  "{'apiVersion':'autoscaling/"
+		  "v2','kind':'HorizontalPodAutoscaler','metadata':{'name':'%s',"
+		  "'namespace':'n'%s},'spec':{'scaleTargetRef':{'apiVersion':'example.com/"
+		  "%s','kind':'Thing','name':'t'},"
+		  "'minReplicas':1,'maxReplicas':9,'metrics':[%s]}}",
+		  name, meta, version, metric);
+}
+
+TEST(horizontal_pod_autoscaler, a_pod_whose_container_has_no_metrics_counts_as_idle)
+{
+	const char *spec =
+		"'containers':[" REQUESTS("app", "'cpu':'100m'", "") ",{'name':'proxy'}]";
+	struct world w;
+
+	world_start(&w);
+	put_measured_pod(&w, "p1", spec, "True", USES("app", "'cpu':'150m'"));
+	put_measured_pod(&w, "p2", spec, "True", USES("proxy", "'cpu':'900m'"));
+	put_autoscaler(&w, "h", "", "v1",
+		       HALF_OF("ContainerResource", "containerResource",
+			       "'name':'cpu','container':'app'"));
+	world_run(&w, 1000);
+	CHECK_STR(get_scale_result(&w, "status.desiredReplicas"), "3");
+	world_deinit(&w);
+}
+
+TEST(horizontal_pod_autoscaler, with_pod_level_requests_it_uses_what_the_scheduler_reserves)
+{
+#define CPU_OF_POD "'resources':{'requests':{'cpu':'1'}},"
+	static const struct {
+		const char *spec, *status;
+	} rows[] = {
+		{ CPU_OF_POD "'containers':[" REQUESTS("a", "'memory':'100'", "") "," REQUESTS(
+			  "b", "'memory':'300'", "") ",{'name':'c'}]",
+		  "\"averageUtilization\":25" },
+		{ CPU_OF_POD "'containers':[{'name':'a'}],'initContainers':[" REQUESTS(
+			  "s", "'memory':'200'",
+			  ",'restartPolicy':'Always'") "," REQUESTS("i", "'memory':'800'", "") "]",
+		  "\"averageUtilization\":10" },
+		{ "'resources':{'requests':{'memory':'150'}},'overhead':{'memory':'50'},'"
+		  "containers':[" REQUESTS("a", "'memory':'10'", "") "]",
+		  "\"averageUtilization\":50" },
+		{ CPU_OF_POD "'containers':[{'name':'a'}]",
+		  "missing pod-level request for memory" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct world w;
+
+		world_start(&w);
+		put_measured_pod(&w, "p", rows[i].spec, "True", USES("a", "'memory':'100'"));
+		put_autoscaler(&w, "h", "", "v1", MEMORY);
+		world_run(&w, 1000);
+		CHECK(strstr(get_scale_result(&w, "status"), rows[i].status) != NULL);
+		world_deinit(&w);
+	}
+}
+
+TEST(horizontal_pod_autoscaler, the_cpu_of_a_pod_with_unknown_readiness_counts)
+{
+	struct world w;
+
+	world_start(&w);
+	put_measured_pod(&w, "p", "'containers':[{'name':'a'}]", "Unknown",
+			 USES("a", "'cpu':'600m'"));
+	put_autoscaler(&w, "h", "", "v1", CPU_VALUE);
+	world_run(&w, 1000);
+	CHECK_STR(get_scale_result(&w, "status.desiredReplicas"), "3");
+	world_deinit(&w);
+}
+
+TEST(horizontal_pod_autoscaler, works_while_a_finalizer_holds_it)
+{
+	struct world w;
+
+	world_start(&w);
+	put_ready_pods(&w);
+	set_usage(&w, "300m");
+	put_autoscaler(&w, "h",
+		       ",'deletionTimestamp':'2026-01-01T00:00:00Z','finalizers':['x.io/y']", "v1",
+		       CPU_VALUE);
+	world_run(&w, 1000);
+	CHECK_STR(get_scale_result(&w, "status.desiredReplicas"), "3");
+	world_deinit(&w);
+}
+
+TEST(horizontal_pod_autoscaler, two_that_name_one_target_by_different_versions_conflict)
+{
+	struct world w;
+
+	world_start(&w);
+	put_ready_pods(&w);
+	put_autoscaler(&w, "h", "", "v1", CPU_VALUE);
+	put_autoscaler(&w, "g", "", "v1beta1", CPU_VALUE);
+	world_run(&w, 1000);
+	CHECK(strstr(get_scale_result(&w, "status.conditions"), "AmbiguousSelector") != NULL);
 	world_deinit(&w);
 }

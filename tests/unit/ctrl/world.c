@@ -2,6 +2,10 @@
 /* An in-memory cluster with controllers. See world.h. */
 #include "tests/unit/ctrl/world.h"
 
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "ctrl/core/signer.h"
@@ -81,6 +85,42 @@ void world_deinit(struct world *w)
 void world_run(struct world *w, uint64_t for_ms)
 {
 	fake_client_run(&w->client, w->clock.now_ms + for_ms);
+}
+
+static const char *double_quotes(struct world *w, const char *text)
+{
+	char *json = arena_strdup(&w->arena, text);
+
+	for (char *at = json; (at = strchr(at, '\'')) != NULL;)
+		*at = '"';
+	return json;
+}
+
+void world_put(struct world *w, const char *format, ...)
+{
+	char text[4096];
+	va_list arguments;
+	int len;
+
+	va_start(arguments, format);
+	len = vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	CHECK(len < (int)sizeof(text));
+	fake_client_put(&w->client, double_quotes(w, text));
+}
+
+void world_change(struct world *w, const char *resource, const char *name, const char *patch)
+{
+	fake_client_change(&w->client, resource, "n", name, double_quotes(w, patch));
+}
+
+void world_refuse(struct world *w, const char *verb, const char *resource)
+{
+	fake_client_fail(&w->client, &(struct fake_fault){ .verb = verb,
+							   .resource = resource,
+							   .code = ERR_FORBIDDEN,
+							   .message = "denied",
+							   .times = INT_MAX });
 }
 
 void world_set_pod(struct world *w, const char *name, const char *phase, bool ready)

@@ -28,6 +28,11 @@ void world_lead(struct world *w, int which); /* In a new term. */
 void world_close_manager(struct world *w, int which);
 void world_run(struct world *w, uint64_t for_ms);
 void world_start(struct world *w); /* A new world with one master that leads. */
+/* fake_client_put, and fake_client_change in namespace n, for JSON with single quotes. */
+void world_put(struct world *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void world_change(struct world *w, const char *resource, const char *name, const char *patch);
+/* From now on every such call is refused, as by an admission webhook. */
+void world_refuse(struct world *w, const char *verb, const char *resource);
 /* Sets the status of a Pod in namespace n, like its node. */
 void world_set_pod(struct world *w, const char *name, const char *phase, bool ready);
 /* A field of an object as JSON, or "" if it does not exist. */
