@@ -47,14 +47,16 @@ static void replace_ended(struct daemons *d, const struct cache_row *pod)
 	const struct event_about *about = d->about;
 	bool failed = pod->phase == POD_FAILED;
 	uint64_t now = d->rc->monotonic_ms;
-	uint64_t left = failed ? delays_left(d->rc->delays, pod->node, now) : 0;
+	/* A new template may be the correction, so its Pods begin without a delay. */
+	const char *key = arena_printf(d->rc->arena, "%s/%s/%s", d->row->uid, d->hash, pod->node);
+	uint64_t left = failed ? delays_left(d->rc->delays, key, now) : 0;
 
 	if (left > 0) {
 		plan_again(d->rc->plan, left);
 		return;
 	}
 	if (failed)
-		delays_failed(d->rc->delays, pod->node, now, FAILED_MS_MIN, FAILED_MS_MAX);
+		delays_failed(d->rc->delays, key, now, FAILED_MS_MIN, FAILED_MS_MAX);
 	plan_event(d->rc->plan, about, failed ? EVENT_WARNING : EVENT_NORMAL,
 		   failed ? "FailedDaemonPod" : "SucceededDaemonPod",
 		   arena_printf(d->rc->arena,
@@ -155,6 +157,7 @@ static void plan_deletes(struct daemons *d)
 								      d->remove[i]->name) };
 		op->on_failure = (struct plan_op_event){ d->about, EVENT_WARNING, "FailedDelete",
 							 "Error deleting: %s" };
+		op->alone = true; /* Other nodes still get their Pods. */
 	}
 	plan_group_end(d->rc->plan);
 }

@@ -22,13 +22,15 @@ static void add_toleration(struct arena *a, struct value *tolerations, const cha
 	struct value v = value_object();
 
 	for (size_t i = 0; i < value_count(tolerations); i++) {
-		const struct value *t = value_at(tolerations, i);
+		struct value *t = value_at(tolerations, i);
 
 		if (value_is(value_get(t, "key"), key) &&
 		    value_is(value_get(t, "effect"), effect) &&
-		    value_is(value_get(t, "operator"), "Exists") &&
-		    value_get(t, "tolerationSeconds") == NULL)
+		    value_is(value_get(t, "operator"), "Exists")) {
+			/* A second one would not help: the first that matches a taint counts. */
+			value_remove(t, "tolerationSeconds");
 			return;
+		}
 	}
 	value_set(a, &v, "key", value_str(key));
 	value_set(a, &v, "operator", value_str("Exists"));

@@ -63,7 +63,7 @@ static void replace_old_pods(struct daemons *d)
 	for (size_t i = 0; i < d->node_count; i++) {
 		const struct cache_row *fresh, *old;
 
-		if (!d->nodes[i].should_run)
+		if (!d->nodes[i].should_run && d->nodes[i].count == 0)
 			continue;
 		if (!find_pods(d, &d->nodes[i], &fresh, &old) || (fresh == NULL) == (old == NULL)) {
 			unavailable++;
@@ -107,12 +107,37 @@ static void create_surge_pods(struct daemons *d)
 		d->create[d->create_count++] = candidates[i];
 }
 
+/*
+ * With maxSurge, an old Pod on a node that takes no new one is deleted when the others are enough
+ * without it, or when it is of no use anyway.
+ */
+static void remove_irreplaceable_pods(struct daemons *d)
+{
+	const struct cache_row *fresh, *old;
+	int64_t spare = 0;
+
+	for (size_t i = 0; i < d->node_count; i++) {
+		spare -= d->nodes[i].should_run;
+		if (find_pods(d, &d->nodes[i], &fresh, &old) && (old != NULL || fresh != NULL))
+			spare += daemon_is_available(d, old != NULL ? old : fresh);
+	}
+	for (size_t i = 0; i < d->node_count; i++) {
+		if (d->nodes[i].should_run || !find_pods(d, &d->nodes[i], &fresh, &old) ||
+		    old == NULL || fresh != NULL)
+			continue;
+		if (!daemon_is_available(d, old) || spare-- > 0)
+			remove_pod(d, old);
+	}
+}
+
 void daemons_roll(struct daemons *d)
 {
 	if (!is_rolling(d))
 		return;
-	if (d->surge_max > 0)
+	if (d->surge_max > 0) {
 		create_surge_pods(d);
-	else
+		remove_irreplaceable_pods(d);
+	} else {
 		replace_old_pods(d);
+	}
 }

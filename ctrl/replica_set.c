@@ -158,7 +158,8 @@ static bool same_status(struct replicas *r, const struct value *old, const struc
 				     value_get(status, "conditions"));
 }
 
-static void write_status(struct replicas *r, const struct plan_op *failure)
+/* Returns NULL if nothing has changed. */
+static struct plan_op *write_status(struct replicas *r, const struct plan_op *failure)
 {
 	struct arena *a = r->rc->arena;
 	struct value *status = value_need_object(a, r->object, "status");
@@ -178,9 +179,10 @@ static void write_status(struct replicas *r, const struct plan_op *failure)
 
 		condition_set(a, status, &c, true);
 	}
-	if (!same_status(r, &old, status))
-		plan_update_status(r->rc->plan, kind_resource(r->kind), kind_message(r->kind),
-				   r->object);
+	if (same_status(r, &old, status))
+		return NULL;
+	return plan_update_status(r->rc->plan, kind_resource(r->kind), kind_message(r->kind),
+				  r->object);
 }
 
 /* ---- reconcile ---- */
@@ -240,6 +242,14 @@ static struct err *reconcile_replicas(struct reconcile *rc, enum controller_kind
 	TRY(claim_pods(&r));
 	if (failure == NULL && !r.row->deleting && (int64_t)r.count != r.replicas &&
 	    ((int64_t)r.count > r.replicas || !namespace_ends(rc))) {
+		/*
+		 * The number may never be reached, for example if nodes reject the Pods. The Deployment
+		 * needs a current status to scale it down.
+		 */
+		struct plan_op *status = rc->results == NULL ? NULL : write_status(&r, NULL);
+
+		if (status != NULL)
+			status->tolerate = ERR_CONFLICT;
 		if ((int64_t)r.count < r.replicas)
 			create_pods(&r, (size_t)min(r.replicas - (int64_t)r.count, BURST));
 		else

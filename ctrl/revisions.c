@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/defaults.h"
 #include "api/machinery/generated_name.h"
 #include "ctrl/namespaces.h"
 
@@ -38,11 +39,11 @@ static void sort_deep(struct value *v)
 }
 
 /* With sorted keys, as Go writes maps: the hash is calculated from these bytes. */
-static struct err *encode_template(struct revisions *r, struct bytes *ret)
+static struct err *encode_template(struct revisions *r, const struct value *from, struct bytes *ret)
 {
 	const struct codec_json_options options = { .no_type_meta = true };
 	struct arena *a = r->rc->arena;
-	struct value pod_template = value_copy(a, value_path(r->object, "spec.template"));
+	struct value pod_template = value_copy(a, from);
 	struct value tree, data = value_object();
 	struct buf out = { 0 };
 	struct err *e;
@@ -85,6 +86,24 @@ struct value *revisions_template(struct arena *a, const struct revision *revisio
 		pod_template = NULL;
 	err_free(e);
 	return pod_template;
+}
+
+/*
+ * True if the revision has this template once it is written as today. An older version, or Kubernetes
+ * before a migration, may have had fewer defaults or another encoding; no Pod is restarted for that.
+ */
+static bool means_the_same(struct revisions *r, const struct revision *revision, struct bytes data)
+{
+	const struct defaults defaults = { .arena = r->rc->arena };
+	struct value *pod_template = revisions_template(r->rc->arena, revision);
+	scoped_err struct err *e = NULL;
+	struct bytes today;
+
+	if (pod_template == NULL)
+		return false;
+	defaults_apply(&defaults, template_type(), pod_template);
+	e = encode_template(r, pod_template, &today);
+	return e == NULL && bytes_eq(today, data);
 }
 
 /*
@@ -200,6 +219,10 @@ static void plan_create_revision(struct revisions *r, struct bytes data)
 	op = plan_create(r->rc->plan, kind_resource(KIND_CONTROLLER_REVISION),
 			 kind_message(KIND_CONTROLLER_REVISION), &v);
 	op->tag = CREATE;
+	op->on_failure =
+		(struct plan_op_event){ owner_refs_about(a, r->owner, r->kind), EVENT_WARNING,
+					"FailedCreate", "Error creating ControllerRevision: %s",
+					"already exists" };
 	r->rc->plan->rerun = true;
 }
 
@@ -218,7 +241,7 @@ bool revisions_sync(struct revisions *r)
 {
 	const struct plan_op *made = plan_result(r->rc->results, CREATE);
 	struct bytes data;
-	struct err *e = encode_template(r, &data);
+	struct err *e = encode_template(r, value_path(r->object, "spec.template"), &data);
 
 	/* The JSON was written by our own encoder. */
 	ASSERT(e == NULL);
@@ -226,6 +249,8 @@ bool revisions_sync(struct revisions *r)
 	for (size_t i = r->count; i-- > 0 && r->update == NULL;)
 		if (same_data(r->rc->arena, &r->items[i], data))
 			r->update = &r->items[i];
+	if (r->update == NULL && r->count > 0 && means_the_same(r, &r->items[r->count - 1], data))
+		r->update = &r->items[r->count - 1];
 	if (r->update == NULL)
 		find_unclaimed(r, data);
 	if (r->update == NULL) {

@@ -179,9 +179,9 @@ static bool process_ordinal(struct stateful *s, int64_t i)
 	}
 	if ((pod->deleting || !is_available(s, pod)) && !s->parallel)
 		return true;
-	if (pod->deleting)
-		return false;
-	stateful_fix_identity(s, pod, ordinal);
+	/* A terminating Pod may own its claims, if the set was scaled down and up again. */
+	if (!pod->deleting)
+		stateful_fix_identity(s, pod, ordinal);
 	claims = pod->phase == POD_PENDING ? NULL : stateful_fix_claims(s, pod);
 	if (claims != NULL)
 		stateful_report_update(s, claims, pod);
@@ -206,10 +206,10 @@ static bool process_ordinals(struct stateful *s)
 static const struct cache_row *first_unhealthy(struct stateful *s)
 {
 	for (int64_t i = 0; i < s->slot_count; i++)
-		if (s->slots[i] != NULL && (!is_ready(s->slots[i]) || s->slots[i]->deleting))
+		if (s->slots[i] != NULL && (!is_available(s, s->slots[i]) || s->slots[i]->deleting))
 			return s->slots[i];
 	for (size_t i = s->condemned_count; i-- > 0;)
-		if (!is_ready(s->condemned[i]) || s->condemned[i]->deleting)
+		if (!is_available(s, s->condemned[i]) || s->condemned[i]->deleting)
 			return s->condemned[i];
 	return NULL;
 }

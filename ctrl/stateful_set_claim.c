@@ -226,6 +226,12 @@ struct plan_op *stateful_fix_claims(struct stateful *s, const struct cache_row *
 		if (claim == NULL)
 			continue;
 		x = read_owners(s, claim, pod);
+		if (x.by_another)
+			plan_event(s->rc->plan, s->about, EVENT_WARNING, "ConflictingController",
+				   arena_printf(s->rc->arena,
+						"PersistentVolumeClaim %s has another controller, "
+						"so the retention policy does not apply to it",
+						claim->name));
 		if (x.stale || (x.by_another && !x.by_set && !x.by_pod))
 			continue;
 		if (x.by_another)

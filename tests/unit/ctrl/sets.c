@@ -511,3 +511,195 @@ TEST(sets, pods_that_the_selector_would_not_match_are_not_created)
 		world_deinit(&w);
 	}
 }
+
+#define CLAIMS                                                                                     \
+	"\"persistentVolumeClaimRetentionPolicy\":{\"whenScaled\":\"Delete\"},"                    \
+	"\"volumeClaimTemplates\":[{\"metadata\":{\"name\":\"data\"},\"spec\":{}}],"
+
+TEST(stateful_set, scaling_up_again_keeps_the_claim_of_a_terminating_pod)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, WORKLOAD("StatefulSet", "s",
+					    CLAIMS "\"podManagementPolicy\":\"Parallel\","));
+	world_run(&w, 1000);
+	world_change(&w, "pods", "s-0",
+		     "{'spec':{'nodeName':'x'},'metadata':{'finalizers':['x.io/y']}}");
+	world_set_pod(&w, "s-0", "Running", true);
+	world_change(&w, "statefulsets.apps", "s", "{'spec':{'replicas':0}}");
+	world_run(&w, 1000);
+	CHECK(OWNER(&w, "data-s-0", "Pod"));
+	world_change(&w, "statefulsets.apps", "s", "{'spec':{'replicas':1}}");
+	world_run(&w, 1000);
+	CHECK(!OWNER(&w, "data-s-0", "Pod"));
+	world_deinit(&w);
+}
+
+TEST(stateful_set, reports_a_claim_with_another_controller)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, "{'apiVersion':'v1','kind':'PersistentVolumeClaim','metadata':{'name':'data-"
+		      "s-0','namespace':'n',"
+		      "'ownerReferences':[{'apiVersion':'x.io/"
+		      "v1','kind':'Backup','name':'b','uid':'u','controller':true}]}}");
+	fake_client_put(&w.client, WORKLOAD("StatefulSet", "s", CLAIMS));
+	world_run(&w, 1000);
+	CHECK(strstr(world_events(&w), "ConflictingController: PersistentVolumeClaim data-s-0 ") !=
+	      NULL);
+	world_deinit(&w);
+}
+
+TEST(stateful_set, scaling_down_does_not_wait_for_min_ready_seconds)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, WORKLOAD("StatefulSet", "s", "\"minReadySeconds\":600,"));
+	world_run(&w, 1000);
+	world_set_pod(&w, "s-0", "Running", true);
+	world_change(&w, "statefulsets.apps", "s", "{'spec':{'replicas':0}}");
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 0);
+	world_deinit(&w);
+}
+
+TEST(revisions, a_refused_one_is_reported)
+{
+	struct world w;
+
+	world_start(&w);
+	world_refuse(&w, "create", "controllerrevisions");
+	fake_client_put(&w.client, WORKLOAD("StatefulSet", "s", ""));
+	world_run(&w, 1000);
+	CHECK(strstr(world_events(&w), "FailedCreate: Error creating ControllerRevision: denied") !=
+	      NULL);
+	world_deinit(&w);
+}
+
+#define NEW_TEMPLATE "{'spec':{'template':{'metadata':{'annotations':{'x':'1'}}}}}"
+
+TEST(daemon_set, an_update_removes_old_pods_from_nodes_that_take_no_new_ones)
+{
+	static const char *const limits[] = {
+		"{'spec':{'updateStrategy':{'rollingUpdate':{'maxUnavailable':1}}}}",
+		"{'spec':{'updateStrategy':{'rollingUpdate':{'maxUnavailable':0,'maxSurge':1}}}}"
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
+		struct world w;
+
+		world_start(&w);
+		fake_client_put(&w.client, NODE("x"));
+		fake_client_put(&w.client, NODE("y"));
+		fake_client_put(&w.client, WORKLOAD("DaemonSet", "d", ""));
+		world_change(&w, "daemonsets.apps", "d", limits[i]);
+		world_run(&w, 1000);
+		fake_client_each(&w.client, "pods", make_ready, &w);
+		fake_client_change(
+			&w.client, "nodes", "", "y",
+			"{\"spec\":{\"taints\":[{\"key\":\"k\",\"effect\":\"NoSchedule\"}]}}");
+		world_run(&w, 1000);
+		CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+		world_change(&w, "daemonsets.apps", "d", NEW_TEMPLATE);
+		for (int round = 0; round < 3; round++) {
+			world_run(&w, 1000);
+			fake_client_each(&w.client, "pods", make_ready, &w);
+		}
+		CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+		CHECK_STR(world_field(&w, "pods", "n", world_only(&w, "pods"),
+				      "metadata.annotations"),
+			  "{\"x\":\"1\"}");
+		world_deinit(&w);
+	}
+}
+
+TEST(daemon_set, tolerates_a_lost_node_forever_whatever_the_template_says)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	fake_client_put(&w.client, WORKLOAD("DaemonSet", "d", ""));
+	world_change(&w, "daemonsets.apps", "d",
+		     "{'spec':{'template':{'spec':{'tolerations':[{'key':'node.kubernetes.io/"
+		     "unreachable',"
+		     "'operator':'Exists','effect':'NoExecute','tolerationSeconds':30}]}}}}");
+	world_run(&w, 1000);
+	CHECK(strstr(world_field(&w, "pods", "n", world_only(&w, "pods"), "spec.tolerations"),
+		     "tolerationSeconds") == NULL);
+	world_deinit(&w);
+}
+
+TEST(daemon_set, a_refused_deletion_does_not_keep_other_nodes_without_a_pod)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	fake_client_put(&w.client, WORKLOAD("DaemonSet", "d", ""));
+	world_run(&w, 1000);
+	world_refuse(&w, "delete", "pods");
+	fake_client_remove(&w.client, "nodes", "", "x");
+	fake_client_put(&w.client, NODE("y"));
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	world_deinit(&w);
+}
+
+TEST(daemon_set, a_corrected_template_does_not_inherit_the_delay_of_failed_pods)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	fake_client_put(&w.client,
+			WORKLOAD("DaemonSet", "d", "\"updateStrategy\":{\"type\":\"OnDelete\"},"));
+	for (int second = 0; second < 40; second++) {
+		world_run(&w, 1000);
+		world_change(&w, "pods", world_only(&w, "pods"),
+			     "{'spec':{'nodeName':'x'},'status':{'phase':'Failed'}}");
+	}
+	world_change(&w, "daemonsets.apps", "d", NEW_TEMPLATE);
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "pods", "n", world_only(&w, "pods"), "metadata.annotations"),
+		  "{\"x\":\"1\"}");
+	world_deinit(&w);
+}
+
+/* Its Deployment scales only when the status is current, also if the number is never reached. */
+TEST(replica_set, writes_its_status_while_pods_are_still_missing)
+{
+	struct world w;
+	const char *status;
+
+	world_start(&w);
+	fake_client_put(&w.client, WORKLOAD("ReplicaSet", "r", "\"replicas\":510,"));
+	world_run(&w, 1000);
+	status = strstr((const char *)w.client.transcript.data, "update replicasets/status");
+	CHECK(status != NULL && strstr(status, "create pods") != NULL);
+	CHECK_STR(world_field(&w, "replicasets.apps", "n", "r", "status.replicas"), "510");
+	world_deinit(&w);
+}
+
+TEST(revisions, one_that_only_lacks_defaults_is_still_current)
+{
+	struct world w;
+	const char *name;
+
+	world_start(&w);
+	fake_client_put(&w.client, WORKLOAD("StatefulSet", "s", ""));
+	world_run(&w, 1000);
+	name = world_only(&w, "controllerrevisions.apps");
+	CHECK(strstr(world_field(&w, "controllerrevisions.apps", "n", name, "data"),
+		     "schedulerName") != NULL);
+	world_change(&w, "controllerrevisions.apps", name,
+		     "{'data':{'spec':{'template':{'spec':{'schedulerName':null}}}}}");
+	world_run(&w, 1000);
+	CHECK(strstr(world_field(&w, "controllerrevisions.apps", "n", name, "data"),
+		     "schedulerName") == NULL);
+	CHECK_STR(world_only(&w, "controllerrevisions.apps"), name);
+	world_deinit(&w);
+}
