@@ -161,7 +161,7 @@ static int older_first(const void *x, const void *y)
 	return strcmp(a->row->name, b->row->name);
 }
 
-static void delete_job(struct cron_job *c, const struct cache_row *row)
+static struct plan_op *delete_job(struct cron_job *c, const struct cache_row *row)
 {
 	static const struct plan_delete_options background = { .propagation = "Background",
 							       .grace_s = -1 };
@@ -172,6 +172,7 @@ static void delete_job(struct cron_job *c, const struct cache_row *row)
 					arena_printf(c->rc->arena, "Deleted job %s", row->name) };
 	op->on_failure = (struct plan_op_event){ c->about, EVENT_WARNING, "FailedDelete",
 						 "Deleted job: %s" };
+	return op;
 }
 
 static void find_excess(struct cron_job *c, const char *as, const char *limit_key)
@@ -437,7 +438,7 @@ static void start_due_job(struct cron_job *c, const struct plan_op *failure)
 	if (c->row->deleting || namespace_ends(c->rc) || !read_zone(c) ||
 	    value_true(value_get(c->spec, "suspend")) || !read_schedule(c) || !schedule_next_run(c))
 		return;
-	if (failure != NULL) {
+	if (failure != NULL && !failure->alone) {
 		plan_retry_failed(c->rc->plan, failure);
 		return;
 	}
@@ -465,8 +466,9 @@ static struct err *cron_job_reconcile(struct reconcile *rc)
 	update_active(&c);
 	start_due_job(&c, plan_failure(rc->results));
 	report_unexpected_jobs(&c);
+	/* Without the status that follows, concurrencyPolicy would not see the active Jobs. */
 	for (size_t i = 0; i < c.excess_count; i++)
-		delete_job(&c, c.excess[i]);
+		delete_job(&c, c.excess[i])->alone = true;
 	if (!value_equal(rc->arena, &c.old_status, c.status))
 		plan_update_status(rc->plan, kind_resource(KIND_CRON_JOB),
 				   kind_message(KIND_CRON_JOB), c.object);

@@ -86,8 +86,7 @@ static void manage_pods(struct job *j, const struct plan_op *failure)
 	 * After a failure only the status is updated, and Pods wait for the back-off. The Pods of a
 	 * Job that is being deleted belong to the garbage collector.
 	 */
-	if (failure == NULL && !j->row->deleting)
-		job_manage(j);
+	job_manage(j, failure == NULL && !j->row->deleting);
 	/* Without completions one success is sufficient, once all other Pods have finished. */
 	enough = j->completions < 0 ? j->succeeded > 0 : j->succeeded >= j->completions;
 	if (enough && j->active == 0)

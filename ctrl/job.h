@@ -104,8 +104,8 @@ void job_release_pod(struct reconcile *rc, const struct cache_row *pod);
 void job_evaluate(struct job *j);
 
 /* job_pods.c */
-/* Creates or deletes Pods until their number matches parallelism. */
-void job_manage(struct job *j);
+/* Creates or deletes Pods until their number matches parallelism, if change_pods is set. */
+void job_manage(struct job *j, bool change_pods);
 /* Deletes all running Pods of a finished Job; job_note counts them. */
 void job_end_pods(struct job *j);
 

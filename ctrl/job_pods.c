@@ -366,11 +366,12 @@ static bool remove_pods(struct job *j, int64_t at_least)
 	return true;
 }
 
-void job_manage(struct job *j)
+void job_manage(struct job *j, bool change_pods)
 {
 	int64_t expected = j->parallelism, missing;
 	uint32_t before = j->rc->plan->op_count;
 
+	/* Also when no Pod can be created: the failures of an index would be forgotten. */
 	if (j->per_index)
 		mark_awaited_pods(j);
 	if (j->completions >= 0)
@@ -378,7 +379,7 @@ void job_manage(struct job *j)
 	else if (j->succeeded > 0)
 		expected = j->active;
 	expected = j->suspended ? 0 : max(expected, (int64_t)0);
-	if (!remove_pods(j, j->active - expected)) {
+	if (change_pods && !remove_pods(j, j->active - expected)) {
 		missing = expected - j->active - (j->only_failed ? j->terminating : 0);
 		if (missing > 0 && !j->suspended)
 			create_pods(j, missing);

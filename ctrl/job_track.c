@@ -111,7 +111,7 @@ static void read_pod(struct job *j, const struct cache_row *row, struct arena *s
 
 struct err *job_observe(struct job *j)
 {
-	struct owner owner = { .row = j->row, .kind = KIND_JOB };
+	struct owner owner = { .row = j->row, .kind = KIND_JOB, .finalizer = JOB_FINALIZER };
 	struct selector *selector;
 	scoped_arena scratch = { 0 };
 	struct claims claims;

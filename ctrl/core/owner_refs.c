@@ -67,13 +67,17 @@ const struct event_about *owner_refs_about(struct arena *a, const struct cache_r
 
 static void adopt_object(struct reconcile *rc, const struct owner *o, const struct cache_row *row)
 {
+	const char *finalizers =
+		o->finalizer == NULL
+			? ""
+			: arena_printf(rc->arena, ",\"finalizers\":[\"%s\"]", o->finalizer);
 	const char *json = arena_printf(
 		rc->arena,
 		"{\"metadata\":{\"ownerReferences\":[{\"apiVersion\":\"%s\",\"kind\":\"%s\","
-		"\"name\":"
-		"\"%s\",\"uid\":\"%s\",\"controller\":true,\"blockOwnerDeletion\":true}],\"uid\":"
-		"\"%s\"}}",
-		kind_api_version(o->kind), kind_name(o->kind), o->row->name, o->row->uid, row->uid);
+		"\"name\":\"%s\",\"uid\":\"%s\",\"controller\":true,\"blockOwnerDeletion\":true}],"
+		"\"uid\":\"%s\"%s}}",
+		kind_api_version(o->kind), kind_name(o->kind), o->row->name, o->row->uid, row->uid,
+		finalizers);
 
 	plan_patch(rc->plan, row, "", CLIENT_STRATEGIC_PATCH, json);
 }

@@ -17,6 +17,8 @@ struct owner {
 	const struct selector *selector;
 	/* Other objects are neither adopted nor released. NULL accepts all. */
 	bool (*may_claim)(const struct owner *o, const struct cache_row *row);
+	/* Added to adopted objects. May be NULL. */
+	const char *finalizer;
 };
 
 struct claims {

@@ -238,3 +238,75 @@ TEST(jobs, results_and_their_conditions)
 	}
 	CHECK_INT(failed, 0);
 }
+
+/* ---- over time ---- */
+
+#define JOB_SPEC                                                                                   \
+	"'selector':{'matchLabels':{'a':'b'}},'template':{'metadata':{'labels':{'a':'b'}},'spec':" \
+	"{'restartPolicy':'Never','containers':[{'name':'c','image':'i'}]}}"
+
+TEST(jobs, an_adopted_pod_is_counted)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p','namespace':'n','"
+		      "labels':{'a':'b'}},'spec':{'containers':[{'name':'c'}]}}");
+	world_put(&w, "{'apiVersion':'batch/"
+		      "v1','kind':'Job','metadata':{'name':'j','namespace':'n'},'spec':{" JOB_SPEC
+		      "}}");
+	world_run(&w, 1000);
+	world_set_pod(&w, "p", "Succeeded", false);
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "jobs.batch", "n", "j", "status.succeeded"), "1");
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	world_deinit(&w);
+}
+
+TEST(jobs, the_failures_of_an_index_outlast_a_refused_pod)
+{
+	struct world w;
+	const char *first;
+
+	world_start(&w);
+	world_put(&w,
+		  "{'apiVersion':'batch/"
+		  "v1','kind':'Job','metadata':{'name':'j','namespace':'n'},'spec':{"
+		  "'completionMode':'Indexed','completions':1,'backoffLimitPerIndex':1," JOB_SPEC
+		  "}}");
+	world_run(&w, 1000);
+	first = world_only(&w, "pods");
+	world_refuse(&w, "create", "pods");
+	world_set_pod(&w, first, "Failed", false);
+	world_run(&w, 30000);
+	CHECK(strstr(world_events(&w), "FailedCreate") != NULL);
+	CHECK_STR(world_field(&w, "pods", "n", first, "metadata.finalizers"),
+		  "[\"batch.kubernetes.io/job-tracking\"]");
+	world_deinit(&w);
+}
+
+static void complete_job(void *data, const char *ns, const char *name)
+{
+	(void)ns;
+	world_change(data, "jobs.batch", name,
+		     "{'status':{'conditions':[{'type':'Complete','status':'True'}]}}");
+}
+
+TEST(cron_job, forbids_concurrent_jobs_although_old_ones_cannot_be_deleted)
+{
+	struct world w;
+
+	world_start(&w);
+	world_refuse(&w, "delete", "jobs");
+	world_put(&w, "{'apiVersion':'batch/"
+		      "v1','kind':'CronJob','metadata':{'name':'c','namespace':'n'},'spec':{"
+		      "'schedule':'* * * * "
+		      "*','concurrencyPolicy':'Forbid','successfulJobsHistoryLimit':0,'jobTemplate'"
+		      ":{'spec':{'suspend':true," JOB_SPEC "}}}}");
+	world_run(&w, 61000);
+	CHECK_INT(fake_client_count(&w.client, "jobs.batch"), 1);
+	fake_client_each(&w.client, "jobs.batch", complete_job, &w);
+	world_run(&w, 4 * 60000);
+	CHECK_INT(fake_client_count(&w.client, "jobs.batch"), 2);
+	world_deinit(&w);
+}
