@@ -14,6 +14,7 @@
  * A new slice reuses an existing one that would otherwise be deleted. A Service without endpoints
  * keeps one empty slice.
  */
+#include "ctrl/endpoint_slice_stray.h"
 #include "ctrl/endpoint_slice.h"
 
 #include "ctrl/conditions.h"
@@ -287,6 +288,9 @@ static void write_all(struct slicing *s)
 	for (size_t i = 0; i < s->slice_count; i++) {
 		struct slice *slice = &s->slices[i];
 
+		/* A deletion in the foreground would wait for every new slice. */
+		if (slice->row == NULL && s->row->deleting)
+			continue;
 		if (!slice->unwanted)
 			write_slice(s, slice);
 		else if (slice->row != NULL)
@@ -306,7 +310,7 @@ static struct err *endpoint_slice_reconcile(struct reconcile *rc)
 	size_t count;
 
 	s.row = cache_get(reconcile_kind(rc, KIND_SERVICE), rc->ns, rc->name);
-	if (s.row == NULL || s.row->deleting) {
+	if (s.row == NULL) {
 		reconcile_forget(rc);
 		return NULL; /* The garbage collector deletes the slices. */
 	}
@@ -333,6 +337,7 @@ static struct err *endpoint_slice_reconcile(struct reconcile *rc)
 		slicing_keep_placeholder(&s, family_of(value_at(families, i)));
 	slicing_reuse_unwanted(&s);
 	write_all(&s);
+	stray_slices_delete(rc, MANAGER, s.row);
 	return NULL;
 }
 
@@ -340,6 +345,7 @@ static void enqueue_of_slice(struct enqueue *e, const struct cache_row *old,
 			     const struct cache_row *row)
 {
 	owner_refs_enqueue(e, KIND_SERVICE, old, row);
+	stray_slice_enqueue(e, MANAGER, row);
 }
 
 /*

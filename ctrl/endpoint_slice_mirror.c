@@ -8,6 +8,7 @@
  * labels and annotations of the Endpoints. When the Endpoints are deleted, the garbage collector
  * deletes the slices.
  */
+#include "ctrl/endpoint_slice_stray.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
 
@@ -263,7 +264,7 @@ static void sync_slices(struct mirroring *m)
 		}
 	}
 	for (struct mirror *x = m->wanted; x != NULL; x = x->next)
-		if (x->row == NULL)
+		if (x->row == NULL && !m->row->deleting)
 			create_slice(m, x);
 }
 
@@ -275,7 +276,7 @@ static bool is_mirrored(struct reconcile *rc, const struct value *endpoints)
 		cache_get(reconcile_kind(rc, KIND_SERVICE), rc->ns, rc->name);
 	const struct value *meta = value_get(endpoints, "metadata");
 
-	return service != NULL && !service->deleting &&
+	return service != NULL &&
 	       !value_is(value_get(value_get(meta, "labels"), SKIP_MIRROR), "true") &&
 	       value_get(value_get(meta, "annotations"), LEADER) == NULL &&
 	       value_count(value_path(cache_read(rc->arena, service), "spec.selector")) == 0;
@@ -286,7 +287,7 @@ static struct err *endpoint_slice_mirror_reconcile(struct reconcile *rc)
 	struct mirroring m = { .rc = rc };
 
 	m.row = cache_get(reconcile_kind(rc, KIND_ENDPOINTS), rc->ns, rc->name);
-	m.endpoints = m.row == NULL || m.row->deleting ? NULL : cache_read(rc->arena, m.row);
+	m.endpoints = m.row == NULL ? NULL : cache_read(rc->arena, m.row);
 	if (m.endpoints == NULL)
 		return NULL;
 	if (is_mirrored(rc, m.endpoints)) {
@@ -294,6 +295,7 @@ static struct err *endpoint_slice_mirror_reconcile(struct reconcile *rc)
 		report_skipped(&m);
 	}
 	sync_slices(&m);
+	stray_slices_delete(rc, MANAGER, m.row);
 	return NULL;
 }
 
@@ -301,6 +303,7 @@ static void enqueue_of_slice(struct enqueue *e, const struct cache_row *old,
 			     const struct cache_row *row)
 {
 	owner_refs_enqueue(e, KIND_ENDPOINTS, old, row);
+	stray_slice_enqueue(e, MANAGER, row);
 }
 
 const struct controller endpoint_slice_mirror_controller = {

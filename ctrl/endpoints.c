@@ -74,8 +74,9 @@ static void add_pod(struct listing *l, const struct cache_row *row)
 	if (to->ip.len == 0)
 		return;
 	to->ports = make_ports(l, pod);
-	/* Only a headless Service may have addresses without a port. */
-	if (value_count(&to->ports) == 0 && !service_lacks_address(l->service))
+	/* Only a headless Service without ports has addresses without a port. */
+	if (value_count(&to->ports) == 0 && (!service_lacks_address(l->service) ||
+					     value_count(value_path(l->service, "spec.ports")) > 0))
 		return;
 	value_set(a, &v, "ip", value_text(to->ip));
 	hostname = service_pod_hostname(l->service, pod);
@@ -179,7 +180,7 @@ static void write_endpoints(struct listing *l, bool truncated)
 	*object = value_object();
 	if (l->old != NULL)
 		object = cache_read(a, l->old);
-	if (object == NULL)
+	if (object == NULL || (l->old == NULL && l->row->deleting))
 		return;
 	old_subsets = value_get(object, "subsets");
 	meta = value_need_object(a, object, "metadata");
@@ -237,8 +238,7 @@ static struct err *endpoints_reconcile(struct reconcile *rc)
 		return NULL;
 	}
 	l.service = cache_read(rc->arena, l.row);
-	if (l.service == NULL || l.row->deleting ||
-	    value_count(value_path(l.service, "spec.selector")) == 0 ||
+	if (l.service == NULL || value_count(value_path(l.service, "spec.selector")) == 0 ||
 	    value_is(value_path(l.service, "spec.type"), "ExternalName"))
 		return NULL;
 	service_trigger_begin(&l.trigger, reconcile_memory(rc, struct service_memory));

@@ -73,6 +73,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/endpoint_slice_hints.c \
 	ctrl/endpoint_slice_mirror.c \
 	ctrl/endpoint_slice_place.c \
+	ctrl/endpoint_slice_stray.c \
+	ctrl/endpoint_slice_stray.h \
 	ctrl/endpoint_subsets.c \
 	ctrl/endpoint_subsets.h \
 	ctrl/endpoints.c \
@@ -163,6 +165,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/cloud.c \
 	tests/unit/ctrl/cluster.c \
 	tests/unit/ctrl/manager.c \
+	tests/unit/ctrl/endpoints.c \
 	tests/unit/ctrl/jobs.c \
 	tests/unit/ctrl/lifecycle.c \
 	tests/unit/ctrl/legacy_token.c \

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Endpoints and EndpointSlices of Services in unusual states. */
+#include "tests/unit/ctrl/world.h"
+
+#define SLICES "endpointslices.discovery.k8s.io"
+#define HTTP   "'ports':[{'port':80,'targetPort':8080}]"
+
+static void start_with_service(struct world *w, const char *meta, const char *spec)
+{
+	world_start(w);
+	world_put(w, "{'apiVersion':'v1','kind':'Node','metadata':{'name':'x'}}");
+	world_put(w, "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p','namespace':'n','"
+		     "labels':{'a':'b'}},"
+		     "'spec':{'nodeName':'x','containers':[{'name':'c'}]},'status':{'phase':'"
+		     "Running','podIP':'10.1.0.1',"
+		     "'conditions':[{'type':'Ready','status':'True'}]}}");
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Service','metadata':{'name':'s','namespace':'n'%s},'"
+		  "spec':{'selector':{'a':'b'},%s}}",
+		  meta, spec);
+	world_run(w, 1000);
+}
+
+static const char *sliced(struct world *w)
+{
+	return world_field(w, SLICES, "n", world_only(w, SLICES), "endpoints");
+}
+
+TEST(endpoints, follow_the_pods_while_a_finalizer_holds_the_service)
+{
+	struct world w;
+
+	start_with_service(&w, ",'finalizers':['x.io/y']", "'clusterIP':'10.96.0.9'," HTTP);
+	world_change(&w, "services", "s",
+		     "{'metadata':{'deletionTimestamp':'2026-01-01T00:00:00Z'}}");
+	world_change(&w, "pods", "p",
+		     "{'status':{'podIP':'10.1.0.2','podIPs':[{'ip':'10.1.0.2'}]}}");
+	world_run(&w, 1000);
+	CHECK(strstr(world_field(&w, "endpoints", "n", "s", "subsets"), "10.1.0.2") != NULL);
+	CHECK(strstr(sliced(&w), "10.1.0.2") != NULL);
+	/* A deletion in the foreground waits until the slices are gone. */
+	fake_client_remove(&w.client, SLICES, "n", world_only(&w, SLICES));
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, SLICES), 0);
+	world_deinit(&w);
+}
+
+TEST(endpoints, of_a_headless_service_leave_out_pods_without_its_ports)
+{
+	struct world w;
+
+	start_with_service(&w, "", "'clusterIP':'None','ports':[{'port':80,'targetPort':'web'}]");
+	CHECK_STR(world_field(&w, "endpoints", "n", "s", "subsets"), "");
+	world_deinit(&w);
+}
+
+TEST(endpoint_slice, one_from_a_backup_is_deleted_and_one_of_another_manager_stays)
+{
+	static const char *const managers[] = { "endpointslice-controller.k8s.io", "mesh" };
+	struct world w;
+
+	start_with_service(&w, "", "'clusterIP':'10.96.0.9'," HTTP);
+	for (size_t i = 0; i < ARRAY_SIZE(managers); i++)
+		world_put(&w,
+			  "{'apiVersion':'discovery.k8s.io/"
+			  "v1','kind':'EndpointSlice','metadata':{'name':'old-%zu','namespace':'n',"
+			  "'labels':{'kubernetes.io/service-name':'s','endpointslice.kubernetes.io/"
+			  "managed-by':'%s'}},"
+			  "'addressType':'IPv4','endpoints':[{'addresses':['10.1.0.99']}]}",
+			  i, managers[i]);
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, SLICES, "n", "old-0", "addressType"), "");
+	CHECK_INT(fake_client_count(&w.client, SLICES), 2);
+	world_deinit(&w);
+}
+
+TEST(endpoint_slice, topology_mode_auto_overrides_traffic_distribution)
+{
+	struct world w;
+
+	start_with_service(&w, ",'annotations':{'service.kubernetes.io/topology-mode':'Auto'}",
+			   "'clusterIP':'10.96.0.9','trafficDistribution':'PreferSameNode'," HTTP);
+	CHECK(strstr(sliced(&w), "10.1.0.1") != NULL && strstr(sliced(&w), "hints") == NULL);
+	world_deinit(&w);
+}
+
+static void start_with_mirror(struct world *w)
+{
+	world_start(w);
+	world_put(w, "{'apiVersion':'v1','kind':'Service','metadata':{'name':'s','namespace':'n','"
+		     "finalizers':['x.io/y']},'spec':{" HTTP "}}");
+	world_put(w, "{'apiVersion':'v1','kind':'Endpoints','metadata':{'name':'s','namespace':'n'}"
+		     ",'subsets':[{'addresses':[{'ip':'10.1.0.1'}],'ports':[{'port':80}]}]}");
+	world_run(w, 1000);
+}
+
+TEST(endpoint_slice_mirror, stays_while_a_finalizer_holds_the_service)
+{
+	struct world w;
+
+	start_with_mirror(&w);
+	world_change(&w, "services", "s",
+		     "{'metadata':{'deletionTimestamp':'2026-01-01T00:00:00Z'}}");
+	world_run(&w, 1000);
+	CHECK(strstr(sliced(&w), "10.1.0.1") != NULL);
+	world_deinit(&w);
+}
+
+TEST(endpoint_slice_mirror, one_without_its_owner_is_replaced)
+{
+	struct world w;
+	const char *first;
+
+	start_with_mirror(&w);
+	first = world_only(&w, SLICES);
+	world_change(&w, SLICES, first, "{'metadata':{'ownerReferences':null}}");
+	world_run(&w, 1000);
+	CHECK(strcmp(world_only(&w, SLICES), first) != 0);
+	world_deinit(&w);
+}
