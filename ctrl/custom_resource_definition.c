@@ -14,6 +14,7 @@
 #include "ctrl/core/custom_resource.h"
 
 #define FINALIZER "customresourcecleanup.apiextensions.k8s.io"
+#define FAILED    "InstanceDeletionFailed"
 #define LIST_TAG  "list"
 #define AGAIN_MS  250  /* Doubled each time, */
 #define SLOW_MS   8000 /* up to this limit, while finalizers delay the deletion. */
@@ -59,29 +60,30 @@ static void plan_listing(struct cleanup *c)
 	c->rc->plan->rerun = true;
 }
 
-static void report_progress(struct cleanup *c)
+static void report_terminating(struct cleanup *c, const char *reason, const char *message)
 {
 	struct arena *a = c->rc->arena;
 	struct value *status = value_need_object(a, c->object, "status");
-	struct value *old = condition_find(status, "Terminating");
+	const struct condition condition = { .type = "Terminating",
+					     .status = "True",
+					     .reason = reason,
+					     .message = message,
+					     .now_s = reconcile_now_s(c->rc) };
 
-	if (old != NULL && value_is(value_get(old, "reason"), "InstanceDeletionInProgress"))
-		return;
-	if (old == NULL) {
-		const struct condition condition = { .type = "Terminating",
-						     .status = "True",
-						     .reason = "",
-						     .message = "",
-						     .now_s = reconcile_now_s(c->rc) };
+	if (condition_set(a, status, &condition, false))
+		plan_update_status(c->rc->plan, kind_resource(KIND_CUSTOM_RESOURCE_DEFINITION),
+				   kind_message(KIND_CUSTOM_RESOURCE_DEFINITION), c->object)
+			->tolerate = ERR_NOT_FOUND;
+}
 
-		condition_set(a, status, &condition, true);
-		old = condition_find(status, "Terminating");
-	}
-	value_set(a, old, "reason", value_str("InstanceDeletionInProgress"));
-	value_set(a, old, "message", value_str("CustomResource deletion is in progress"));
-	plan_update_status(c->rc->plan, kind_resource(KIND_CUSTOM_RESOURCE_DEFINITION),
-			   kind_message(KIND_CUSTOM_RESOURCE_DEFINITION), c->object)
-		->tolerate = ERR_NOT_FOUND;
+/* A failure stays in the condition until the end, since each write of it starts another run. */
+static void report_progress(struct cleanup *c)
+{
+	const struct value *old = condition_find(value_get(c->object, "status"), "Terminating");
+
+	if (!value_is(value_get(old, "reason"), FAILED))
+		report_terminating(c, "InstanceDeletionInProgress",
+				   "CustomResource deletion is in progress");
 }
 
 static void remove_finalizer(struct cleanup *c)
@@ -122,12 +124,17 @@ static void plan_deletes(struct cleanup *c, const struct value *items)
 	plan_group_end(c->rc->plan);
 }
 
-/* Returns an error, so that the key backs off and starts again. */
-static struct err *check_results(const struct plan *results)
+/* The key backs off and starts again. */
+static void report_failure(struct cleanup *c, const struct plan_op *failure)
 {
-	const struct plan_op *failure = plan_failure(results);
+	const char *message =
+		arena_printf(c->rc->arena, "could not %s instances: %s",
+			     failure->type == PLAN_LIST ? "list" : "delete", failure->message);
 
-	return failure == NULL ? NULL : err_new(failure->code, "%s", failure->message);
+	reconcile_memory(c->rc, struct cleanup_memory)->retry_ms = 0;
+	if (failure->type != PLAN_UPDATE)
+		report_terminating(c, FAILED, message);
+	plan_retry(c->rc->plan, message);
 }
 
 static struct err *delete_listed(struct cleanup *c, const struct plan_op *op)
@@ -173,7 +180,11 @@ static struct err *custom_resource_definition_reconcile(struct reconcile *rc)
 		remove_finalizer(&c); /* Never established, so it has no objects. */
 		return NULL;
 	}
-	TRY(check_results(rc->results));
+	op = plan_failure(rc->results);
+	if (op != NULL) {
+		report_failure(&c, op);
+		return NULL;
+	}
 	op = plan_result(rc->results, LIST_TAG);
 	if (op != NULL && op->done)
 		return delete_listed(&c, op);

@@ -8,7 +8,7 @@
  *                      -> conditions, and again later
  *
  * If there are aggregated APIs, a run before these reads their resources. One whose server does not
- * respond blocks the last step only.
+ * respond blocks the last step only, as does a kind that cannot be listed or deleted.
  *
  * Each arrow is a run with the results of the previous one. Tags distinguish the lists: "l0", "l1"
  * ... before a deletion, "a0" ... after it, "p0" ... after the deletion of Pods. Pods are deleted
@@ -34,7 +34,8 @@
 
 struct resource {
 	const char *group, *version, *name;
-	bool remote; /* Of an aggregated API. */
+	bool remote;   /* Of an aggregated API. */
+	bool unlisted; /* Its list in the previous run failed. */
 };
 
 /* The remaining objects of a resource. */
@@ -70,8 +71,7 @@ static void find_custom_resources(struct deletion *d, const struct cache_kind *d
 	for (size_t i = 0; i < count; i++) {
 		if (all[i].namespaced)
 			d->resources[d->resource_count++] =
-				(struct resource){ all[i].group, all[i].version, all[i].plural,
-						   false };
+				(struct resource){ all[i].group, all[i].version, all[i].plural };
 	}
 }
 
@@ -122,7 +122,7 @@ static void find_resources(struct deletion *d)
 		    (k->verbs & 1u << VERB_DELETECOLLECTION) != 0)
 			d->resources[d->resource_count++] =
 				(struct resource){ type_group(t), type_version(t),
-						   schema_string(s, k->plural), false };
+						   schema_string(s, k->plural) };
 	}
 	find_custom_resources(d, definitions);
 	find_remote_resources(d, &remote);
@@ -208,6 +208,7 @@ static bool read_lists(struct deletion *d, const char *which)
 		if (op == NULL || !op->done)
 			continue;
 		any = true;
+		d->resources[i].unlisted = op->code != ERR_OK;
 		if (op->code == ERR_OK)
 			read_list(d, &d->resources[i], op->answer);
 	}
@@ -225,7 +226,7 @@ static bool has_remaining(const struct deletion *d, const struct resource *r)
 	return false;
 }
 
-/* "l": all kinds; "a": those that had objects; "p": Pods. */
+/* "l": all kinds; "a": those that had objects or could not be listed; "p": Pods. */
 static void plan_lists(struct deletion *d, const char *which)
 {
 	const char *query = arena_printf(d->rc->arena, "limit=%d", LIST_ITEMS);
@@ -236,37 +237,42 @@ static void plan_lists(struct deletion *d, const char *which)
 		const struct client_target target = make_target(d, r);
 		struct plan_op *op;
 
-		if ((which[0] == 'a' && !has_remaining(d, r)) || (which[0] == 'p' && !is_pods(r)))
+		if ((which[0] == 'a' && !has_remaining(d, r) && !r->unlisted) ||
+		    (which[0] == 'p' && !is_pods(r)))
 			continue;
 		op = plan_list(d->rc->plan, &target);
 		op->query = query;
 		op->json = r->remote;
+		op->alone = true;
 		op->tag = make_tag(d, which, i);
 	}
 	plan_group_end(d->rc->plan);
 	d->rc->plan->rerun = true;
 }
 
-static bool has_pods(const struct deletion *d)
+static bool may_have_pods(const struct deletion *d)
 {
-	for (size_t i = 0; i < d->remains_count; i++) {
-		if (is_pods(d->remains[i].resource))
-			return true;
+	for (size_t i = 0; i < d->resource_count; i++) {
+		if (is_pods(&d->resources[i]))
+			return d->resources[i].unlisted || has_remaining(d, &d->resources[i]);
 	}
 	return false;
 }
 
 static void plan_deletes(struct deletion *d)
 {
-	bool pods = has_pods(d);
+	bool pods = may_have_pods(d);
 
 	plan_group_begin(d->rc->plan, false);
 	for (size_t i = 0; i < d->remains_count; i++) {
 		const struct client_target target = make_target(d, d->remains[i].resource);
+		struct plan_op *op;
 
-		if (!pods || is_pods(d->remains[i].resource))
-			plan_delete_collection(d->rc->plan, &target)->query =
-				"propagationPolicy=Background";
+		if (pods && !is_pods(d->remains[i].resource))
+			continue;
+		op = plan_delete_collection(d->rc->plan, &target);
+		op->query = "propagationPolicy=Background";
+		op->alone = true;
 	}
 	plan_group_end(d->rc->plan);
 	plan_lists(d, pods ? "p" : "a");
@@ -427,7 +433,7 @@ static struct err *namespace_reconcile(struct reconcile *rc)
 {
 	static const char *const needed[] = { "list", "deletecollection", NULL };
 	struct deletion *d = ARENA_NEW(rc->arena, struct deletion);
-	bool discovered;
+	bool discovered, after_pods;
 
 	d->rc = rc;
 	d->row = cache_get(reconcile_kind(rc, KIND_NAMESPACE), "", rc->name);
@@ -449,11 +455,12 @@ static struct err *namespace_reconcile(struct reconcile *rc)
 		plan_lists(d, "l");
 		return NULL;
 	}
-	if (read_lists(d, "p") && d->remains_count == 0 && plan_failure(rc->results) == NULL) {
+	after_pods = read_lists(d, "p");
+	if (after_pods && !may_have_pods(d) && d->failure == NULL) {
 		plan_lists(d, "l"); /* The Pods are deleted, continue with the rest. */
 		return NULL;
 	}
-	if (d->remains_count > 0 || read_lists(d, "a")) {
+	if (after_pods || read_lists(d, "a")) {
 		finish_deletion_run(d);
 		return NULL;
 	}
@@ -463,11 +470,9 @@ static struct err *namespace_reconcile(struct reconcile *rc)
 		plan_lists(d, "l");
 		return NULL;
 	}
-	if (d->failure != NULL || plan_failure(rc->results) != NULL)
-		finish_deletion_run(d);
-	else if (d->remains_count > 0)
+	if (d->failure == NULL && d->remains_count > 0)
 		plan_deletes(d);
-	else if (d->undiscovered != NULL)
+	else if (d->failure != NULL || plan_failure(rc->results) != NULL || d->undiscovered != NULL)
 		finish_deletion_run(d);
 	else
 		remove_finalizer(d);

@@ -220,6 +220,7 @@ static void mark_pods_not_ready(struct node *n)
 				     "\"lastTransitionTime\":\"%s\"}]}}",
 				     p->uid, value_cstr(a, &now)));
 		op->tolerate = ERR_NOT_FOUND;
+		op->alone = true; /* The node needs its taints in any case. */
 		op->on_success =
 			(struct plan_op_event){ owner_refs_about(a, p, KIND_POD), EVENT_WARNING,
 						"NodeNotReady", "Node is not ready" };

@@ -11,7 +11,7 @@
  * calculation is repeated: no part of the quota is granted twice.
  *
  * Objects of aggregated APIs do not pass admission, as in Kubernetes: they are counted here only.
- * While their server does not respond, the last count remains.
+ * While a resource cannot be listed, its last count remains.
  */
 #include "ctrl/controllers.h"
 #include "ctrl/core/aggregated.h"
@@ -20,10 +20,9 @@
 #include "ctrl/core/quota_rules.h"
 #include "ctrl/pods.h"
 
-#define RESOURCES_MAX 64
-#define REST_MS       1000            /* Minimum interval between two calculations of a quota, */
-#define REST_ITEM_MS  1               /* plus this for each object. */
-#define RESYNC_MS     (5 * 60 * 1000) /* --resource-quota-sync-period */
+#define REST_MS      1000            /* Minimum interval between two calculations of a quota, */
+#define REST_ITEM_MS 1               /* plus this for each object. */
+#define RESYNC_MS    (5 * 60 * 1000) /* --resource-quota-sync-period */
 struct quota_memory {
 	uint64_t not_before_ms; /* Monotonic time of the next calculation. */
 	int64_t revision;       /* Of the quota for which the current one began. */
@@ -31,15 +30,15 @@ struct quota_memory {
 
 struct resource {
 	const char *group, *version, *name;
-	bool remote; /* Of an aggregated API ... */
-	bool silent; /* ... whose server did not list the objects. */
+	bool remote; /* Of an aggregated API. */
+	bool silent; /* Its list failed. */
 };
 
 struct counting {
 	struct reconcile *rc;
 	const struct cache_row *row;
 	struct value *quota;
-	struct resource resources[RESOURCES_MAX];
+	struct resource *resources;
 	size_t count;
 	struct aggregated remote;
 	uint64_t items;
@@ -50,7 +49,7 @@ static void add_if_limited(struct counting *c, const struct resource *r)
 {
 	const struct value *hard = value_path(c->quota, "spec.hard");
 
-	for (size_t i = 0; i < value_count(hard) && c->count < RESOURCES_MAX; i++) {
+	for (size_t i = 0; i < value_count(hard); i++) {
 		if (c->rc->quota_rules->concerns(member_key(&hard->members[i]), r->group,
 						 r->name)) {
 			c->resources[c->count++] = *r;
@@ -93,7 +92,6 @@ static bool has_resource(const struct counting *c, const struct aggregated_resou
 
 static void find_remote_resources(struct counting *c)
 {
-	c->remote = aggregated_kept(c->rc);
 	for (size_t i = 0; i < c->remote.count; i++) {
 		const struct aggregated_resource *r = &c->remote.resources[i];
 
@@ -111,6 +109,10 @@ static void find_resources(struct counting *c)
 	struct custom_resource *custom;
 	size_t count;
 
+	c->remote = aggregated_kept(c->rc);
+	c->resources =
+		arena_alloc(c->rc->arena, (s->kind_count + definitions->count + c->remote.count) *
+						  sizeof(*c->resources));
 	for (size_t i = 0; i < s->kind_count; i++) {
 		const struct schema_kind *k = &s->kinds[i];
 		struct type t = kind_type(s, k);
@@ -147,7 +149,8 @@ static void plan_lists(struct counting *c)
 		struct plan_op *op = plan_list(c->rc->plan, &target);
 
 		op->tag = arena_printf(c->rc->arena, "l%zu", i);
-		op->json = op->alone = c->resources[i].remote;
+		op->json = c->resources[i].remote;
+		op->alone = true;
 	}
 	plan_group_end(c->rc->plan);
 	c->rc->plan->rerun = true;
@@ -163,9 +166,12 @@ static struct err *add_list(struct counting *c, void *count, size_t i)
 
 	if (op == NULL || !op->done)
 		return err_new(ERR_UNAVAILABLE, "the quota was changed during the calculation");
-	c->resources[i].silent = c->resources[i].remote && op->code != ERR_OK;
-	if (c->resources[i].silent)
+	c->resources[i].silent = op->code != ERR_OK;
+	if (c->resources[i].silent) {
+		if (!c->resources[i].remote)
+			plan_retry(c->rc->plan, arena_strdup(c->rc->arena, op->message));
 		return NULL;
+	}
 	TRY(codec_storage_read(c->rc->arena, op->answer, &t, &list));
 	items = value_get(&list, "items");
 	for (size_t j = 0; j < value_count(items); j++)
@@ -195,8 +201,8 @@ static bool is_of_silent_server(const struct counting *c, struct bytes name)
 }
 
 /*
- * Removes entries such as "count/foos.example.com" for kinds that do not exist. For those of an
- * aggregated API that does not respond, the earlier value remains.
+ * Removes entries such as "count/foos.example.com" for kinds that do not exist. For those that
+ * could not be listed, the earlier value remains.
  */
 static struct value choose_known(const struct counting *c, const struct value *used,
 				 const struct value *before)
@@ -258,9 +264,7 @@ static struct err *resource_quota_reconcile(struct reconcile *rc)
 	bool discovered;
 
 	c.row = cache_get(reconcile_kind(rc, KIND_RESOURCE_QUOTA), rc->ns, rc->name);
-	c.quota = c.row == NULL || c.row->deleting || rc->quota_rules == NULL
-			  ? NULL
-			  : cache_read(rc->arena, c.row);
+	c.quota = c.row == NULL || rc->quota_rules == NULL ? NULL : cache_read(rc->arena, c.row);
 	if (c.quota == NULL) {
 		reconcile_forget(rc);
 		return NULL;

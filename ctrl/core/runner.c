@@ -7,7 +7,7 @@
  * Steps run in order. The operations of a step start in batches, as far as the quota of calls
  * allows; the next step starts after all of them succeeded.
  *
- * Failure modes. After an error the calls in flight complete and the plan ends. A lost response
+ * Failure modes. After an error the calls of its batch complete and the plan ends. A lost response
  * (timeout, lost connection) is a problem for a create only: a later attempt would choose another
  * name and create a second object. Therefore the same create is repeated with the same name until
  * there is a response. Updates, patches and deletes have preconditions, so the key is simply
@@ -349,7 +349,8 @@ static void continue_run(struct run *r)
 	/* A waiting run is also continued by its own answers, and must not be resumed after its end. */
 	list_remove(&r->starved_link);
 	for (;;) {
-		if (r->failed || r->abandoned) {
+		/* Whether a call of a batch is made must not depend on its wait for the quota. */
+		if (r->abandoned || (r->failed && r->next == r->batch_end)) {
 			if (r->in_flight == 0)
 				finish_run(r);
 			return;

@@ -374,6 +374,22 @@ static struct reply custom_scale(struct fake_client *c, struct arena *a)
 }
 
 /* Of one namespace; ?fieldSelector=metadata.name%3D... */
+static void delete_collection(struct fake_client *c, struct arena *a,
+			      const struct client_call *call, const char *resource)
+{
+	const struct client_call one = { .body = BYTES_STR("{}") };
+	struct bytes key;
+	void *value;
+
+	for (size_t at = 0; map_next(&c->objects, &at, &key, &value);) {
+		struct fake_object *o = value;
+
+		if (!o->gone && strcmp(o->resource, resource) == 0 &&
+		    strcmp(o->ns, call->target.ns) == 0)
+			blob_unref(delete_object(c, a, &one, o).body);
+	}
+}
+
 static struct reply list(struct fake_client *c, struct arena *a, const struct client_call *call,
 			 const struct schema_kind *k, const char *resource)
 {
@@ -454,6 +470,12 @@ static struct reply serve(struct fake_client *c, struct arena *a, const struct c
 		return create(c, a, call, k);
 	if (strcmp(call->verb, "list") == 0)
 		return list(c, a, call, k, resource);
+	if (strcmp(call->verb, "deletecollection") == 0) {
+		struct reply deleted = list(c, a, call, k, resource);
+
+		delete_collection(c, a, call, resource);
+		return deleted;
+	}
 	o = find(c, resource, t->ns, t->name);
 	if (o == NULL)
 		return refuse(ERR_NOT_FOUND,

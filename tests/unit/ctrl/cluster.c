@@ -660,3 +660,67 @@ TEST(cluster, an_active_namespace_is_unchanged)
 	CHECK_INT(reconcile_again(&s)->op_count, 0);
 	steps_close(&s);
 }
+
+static void start_deleting_namespace(struct world *w, const char *verb, const char *resource)
+{
+	world_start(w);
+	world_refuse(w, verb, resource);
+	world_put(w, "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p','namespace':'a'},'"
+		     "spec':{'containers':[{'name':'c'}]}}");
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'ConfigMap','metadata':{'name':'c','namespace':'a'}}");
+	world_put(w, "{'apiVersion':'v1','kind':'Secret','metadata':{'name':'s','namespace':'a'}}");
+	/* The fake client does not know that spec.finalizers keep a namespace. */
+	fake_client_put(&w->client, NS("a", GOING ",\"finalizers\":[\"x.io/y\"]"));
+	world_run(w, 20000);
+}
+
+TEST(namespace, a_kind_that_fails_is_reported_and_does_not_keep_the_others)
+{
+	static const char *const verbs[] = { "deletecollection", "list" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
+		struct world w;
+
+		start_deleting_namespace(&w, verbs[i], "secrets");
+		CHECK_INT(fake_client_count(&w.client, "pods"), 0);
+		CHECK_INT(fake_client_count(&w.client, "configmaps"), 0);
+		CHECK(strstr(world_field(&w, "namespaces", "", "a", "status.conditions"),
+			     "1 remaining: denied") != NULL);
+		CHECK_STR(world_field(&w, "namespaces", "", "a", "spec.finalizers"),
+			  "[\"kubernetes\"]");
+		world_deinit(&w);
+	}
+}
+
+TEST(namespace, nothing_else_is_deleted_while_its_pods_are_unknown)
+{
+	struct world w;
+
+	start_deleting_namespace(&w, "list", "pods");
+	CHECK_INT(fake_client_count(&w.client, "configmaps"), 1);
+	world_deinit(&w);
+}
+
+TEST(custom_resource_definition, says_why_its_objects_are_not_deleted)
+{
+	struct world w;
+
+	world_start(&w);
+	world_refuse(&w, "list", "kites");
+	world_put(&w,
+		  "{'apiVersion':'apiextensions.k8s.io/"
+		  "v1','kind':'CustomResourceDefinition','metadata':{'name':'kites.x.io'" GOING ","
+		  "'finalizers':['customresourcecleanup.apiextensions.k8s.io']},'spec':{'group':'x."
+		  "io','scope':'Cluster',"
+		  "'names':{'plural':'kites','kind':'Kite'},'versions':[{'name':'v1','served':true,"
+		  "'storage':true}]},"
+		  "'status':{'acceptedNames':{'plural':'kites','kind':'Kite'},'conditions':[{'type'"
+		  ":'Established','status':'True'}]}}");
+	world_run(&w, 10000);
+	CHECK(strstr(world_field(&w, "customresourcedefinitions.apiextensions.k8s.io", "",
+				 "kites.x.io", "status.conditions"),
+		     "\"InstanceDeletionFailed\",\"message\":\"could not list instances: "
+		     "denied\"") != NULL);
+	world_deinit(&w);
+}

@@ -495,3 +495,17 @@ TEST(taint_eviction, toleration_starts_when_the_taint_is_seen)
 	CHECK(strstr(world_events(&w), "Cancelling deletion of Pod n/ended") == NULL);
 	world_deinit(&w);
 }
+
+TEST(node_lifecycle, a_pod_whose_status_is_refused_does_not_prevent_the_taints)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, NODE("x"));
+	fake_client_put(&w.client, ON_X("p", ""));
+	world_set_pod(&w, "p", "Running", true);
+	world_refuse(&w, "patch", "pods");
+	world_run(&w, 120000);
+	CHECK(strstr(world_field(&w, "nodes", "", "x", "spec.taints"), "unreachable") != NULL);
+	world_deinit(&w);
+}

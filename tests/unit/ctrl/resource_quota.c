@@ -223,3 +223,38 @@ TEST(resource_quota, nothing_is_written_if_the_quota_has_changed_since_the_lists
 	CHECK_STR(written(&q, reconcile(&q)), "{\"count/configmaps\":\"1\"}");
 	close_run(&q);
 }
+
+TEST(resource_quota, a_kind_that_cannot_be_listed_keeps_its_count_and_the_others_are_counted)
+{
+	struct quota_run q;
+	struct plan *p;
+	const char *used;
+
+	open_run(&q, QUOTA("\"count/configmaps\":\"5\",\"count/secrets\":\"5\"",
+			   "\"count/configmaps\":\"4\",\"count/secrets\":\"4\""));
+	p = reconcile(&q);
+	answer_all(p, ITEMS(""));
+	for (uint32_t i = 0; i < p->op_count; i++) {
+		CHECK(p->ops[i].alone);
+		if (strcmp(p->ops[i].target.resource, "secrets") == 0)
+			p->ops[i].code = ERR_UNAVAILABLE;
+	}
+	used = written(&q, reconcile(&q));
+	CHECK_STR(used, "{\"count/configmaps\":\"0\",\"count/secrets\":\"4\"}");
+	close_run(&q);
+}
+
+/* Admission still enforces it. */
+TEST(resource_quota, is_counted_while_a_finalizer_holds_it)
+{
+	struct quota_run q;
+
+	open_run(&q, QUOTA("\"count/configmaps\":\"5\"", "\"count/configmaps\":\"5\""));
+	world_change(&q.w, "resourcequotas", "q",
+		     "{'metadata':{'deletionTimestamp':'2026-01-01T00:00:00Z','finalizers':['x.io/"
+		     "y']}}");
+	follow_cluster(&q);
+	answer_all(reconcile(&q), ITEMS(""));
+	CHECK_STR(written(&q, reconcile(&q)), "{\"count/configmaps\":\"0\"}");
+	close_run(&q);
+}

@@ -59,6 +59,9 @@ static void check_runs(const char *name, bool first_fails)
 	for (size_t i = 0; i < RUNS; i++) {
 		CHECK_INT(ends[i], 1);
 		CHECK_INT(run_failed(runs[i]), i == 0 && first_fails);
+		/* A failure does not skip the calls of its group that waited for the quota. */
+		for (uint32_t k = 0; k < run_plan(runs[i])->op_count; k++)
+			CHECK(run_plan(runs[i])->ops[k].done);
 		run_free(runs[i]);
 	}
 	fake_client_deinit(&client);
