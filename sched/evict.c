@@ -170,6 +170,9 @@ void sched_evict_victims(struct sched *s, struct pod *preemptor, const struct de
 {
 	clear_lower_nominations(s, preemptor, d->nominated);
 	for (uint32_t i = 0; i < d->victim_count; i++) {
+		/* It ends for another reason, and its removal wakes the preemptor. */
+		if (d->victims[i]->deleting)
+			continue;
 		sched_queue_preempting(&s->queue, preemptor->queued, 1, clock_now_ms(s->clock));
 		evict_pod(s, preemptor, d->victims[i], d->nominated);
 	}

@@ -141,7 +141,8 @@ uint32_t sched_node_count_matching(const struct node_info *n, const struct label
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < n->pod_count; i++) {
+	/* For spreading, an empty selector selects nothing (countPodsMatchSelector). */
+	for (uint32_t i = 0; i < n->pod_count && s->count > 0; i++) {
 		const struct pod *p = n->pods[i];
 
 		if (p->ns == ns && !p->deleting && sched_label_selector_match(s, &p->labels))

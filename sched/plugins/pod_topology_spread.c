@@ -91,7 +91,8 @@ static void update_counts(struct cycle *c, const struct pod *pod, const struct n
 	for (uint32_t i = 0; i < s->count; i++) {
 		const struct spread_constraint *k = &s->constraints[i];
 
-		if (!sched_label_selector_match(&k->selector, &pod->labels) ||
+		if (k->selector.count == 0 ||
+		    !sched_label_selector_match(&k->selector, &pod->labels) ||
 		    !sched_spread_node_takes_part(k, c->pod, n->node))
 			continue;
 		sched_counts_add(&s->domains[i], c->arena, k->topology_key,

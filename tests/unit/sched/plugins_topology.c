@@ -48,6 +48,11 @@ TEST(pod_topology_spread, compares_with_the_domain_with_the_fewest_pods)
 		{ "ac", SPREAD("zone", "1", "DoNotSchedule", ",'minDomains':3"), refused, refused,
 		  NULL },
 		{ "ac", SPREAD("zone", "2", "DoNotSchedule", ",'minDomains':3"), "", "", NULL },
+		/* An empty selector counts no pods. */
+		{ "ab",
+		  "'topologySpreadConstraints':[{'topologyKey':'zone','maxSkew':1,'"
+		  "whenUnsatisfiable':'DoNotSchedule','labelSelector':{}}]",
+		  "", "", NULL },
 		/* Hostname: each node is a domain. */
 		{ "a", SPREAD("kubernetes.io/hostname", "1", "DoNotSchedule", ""), refused, "",
 		  "" },

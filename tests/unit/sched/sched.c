@@ -422,6 +422,28 @@ TEST(sched, preemption_evicts_nominates_and_then_binds)
 	rig_close(&r);
 }
 
+/* The condition DisruptionTarget would tell its Job that the pod did not end by the user's will. */
+TEST(sched, preemption_leaves_a_terminating_victim_alone)
+{
+	struct rig r;
+	const char *calls;
+
+	rig_open(&r);
+	put_node(&r, "n", "");
+	put_object(&r, "pods", "", "Pod",
+		   "{'metadata':{'name':'low','namespace':'default','uid':'u-low','"
+		   "deletionTimestamp':'2026-01-01T00:00:00Z'},"
+		   "'spec':{'nodeName':'n','containers':[{'name':'c','resources':{'requests':{'cpu'"
+		   ":'4'}}}]}}");
+	put_pod(&r, "high", "2", ",'priority':9");
+	sched_lead(r.sched, 7);
+	fake_api_settle(&r.api);
+	calls = fake_api_take_transcript(&r.api);
+	CHECK(strstr(calls, "\"nominatedNodeName\":\"n\"") != NULL);
+	CHECK(strstr(calls, "default/low") == NULL);
+	rig_close(&r);
+}
+
 /* Number of iterations of the event loop to schedule three pods. */
 static uint32_t count_turns(uint64_t look_us)
 {
