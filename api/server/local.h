@@ -24,6 +24,8 @@ struct api_local_ops {
 	/* NULL: the response is complete, whatever its status. CANCELED, CLOSED: it is incomplete;
 	 * with status 0 the outcome is unknown. The caller may reuse or free the struct. */
 	void (*on_done)(struct api_local *l, const struct err *e);
+	/* Of a relayed request that is recorded (audit_annotate); borrowed for the call. */
+	void (*on_annotation)(struct api_local *l, const char *key, const char *value);
 };
 
 #define API_LOCAL_HEADERS_MAX 5
@@ -44,8 +46,9 @@ struct api_local {
 	const char *api_service;
 	/* For the audit log: address and port of the client; NULL: the request is this master's. */
 	const char *remote;
-	bool relayed;   /* An API loop hands over a request of its own, and records it. */
-	uint64_t fence; /* The write is applied only in this leader term; 0 = any. */
+	bool relayed;         /* An API loop hands over a request of its own, and records it. */
+	unsigned audit_level; /* Of such a request: enum audit_level. */
+	uint64_t fence;       /* The write is applied only in this leader term; 0 = any. */
 	/* Set by the server. */
 	int status;  /* 0 = no response yet. */
 	bool fenced; /* The write was not applied because of its fence. */

@@ -11,6 +11,7 @@
  */
 #include "api/server/long_request.h"
 
+#include "api/server/audit/record.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
@@ -38,6 +39,7 @@ struct long_request {
 	struct blob *text; /* The response body, shared between loops. */
 	struct http_header *headers;
 	size_t header_count, bytes;
+	struct value annotations; /* For the audit log. */
 	struct err *failed;
 };
 
@@ -86,6 +88,9 @@ static void on_response(struct loop_post *post)
 	struct long_request *l = container_of(post, struct long_request, post);
 	struct api_request *r = l->r;
 
+	for (size_t i = 0; i < l->annotations.len; i++)
+		audit_annotate(r, l->annotations.members[i].key,
+			       l->annotations.members[i].value.text);
 	if (r->x != NULL && l->failed != NULL) {
 		respond_error(r, l->failed);
 		l->failed = NULL;
@@ -130,6 +135,15 @@ static void on_body(struct api_local *local, struct bytes part)
 	buf_add(&l->answer, part.data, part.len);
 }
 
+static void on_annotation(struct api_local *local, const char *key, const char *value)
+{
+	struct long_request *l = container_of(local, struct long_request, local);
+
+	if (value_get(&l->annotations, key) == NULL)
+		value_set_str(&l->arena, &l->annotations, arena_strdup(&l->arena, key),
+			      arena_strdup(&l->arena, value));
+}
+
 static void on_done(struct api_local *local, const struct err *e)
 {
 	struct long_request *l = container_of(local, struct long_request, local);
@@ -150,7 +164,8 @@ static void run_next(struct long_requests *all)
 {
 	static const struct api_local_ops ops = { .on_header = on_header,
 						  .on_body = on_body,
-						  .on_done = on_done };
+						  .on_done = on_done,
+						  .on_annotation = on_annotation };
 
 	while (!list_empty(&all->waiting)) {
 		struct long_request *l =
@@ -192,12 +207,14 @@ void long_request_submit(struct api_request *r)
 	l->r = request_ref(r);
 	l->home = r->loop;
 	arena_init(&l->arena, 4096);
+	l->annotations = value_object();
 	l->body = r->body;
 	r->body = (struct buf){ 0 };
 	l->bytes = max(l->body.len, REQUEST_BYTES_MIN);
 	l->local = (struct api_local){
 		.user = &r->user,
 		.relayed = true,
+		.audit_level = audit_request_level(r),
 		.user_agent = copy_header(l, "user-agent"),
 		.method = arena_strdup(&l->arena, x->method),
 		.path = arena_strndup(&l->arena, (const char *)x->path.data, x->path.len),

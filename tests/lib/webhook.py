@@ -5,7 +5,7 @@
   webhook.py PORT CERT KEY LOG    each question becomes a line of LOG: {"path": ..., "resumed": whether the TLS session was,
                                   "earlier": requests on the same connection, "request": {...}}
 
-  /allow  /deny  /warn   /label/NAME/VALUE: sets a label   /copy/FROM/TO: a label from another one
+  /allow  /deny  /warn  /note: an audit annotation   /label/NAME/VALUE: sets a label   /copy/FROM/TO: a label from another one
   /silent: no answer until the client gives up   /odd: no AdmissionReview   /status/N   /long: without an end
 
 Conversions, between v1 {size: 2} and v2 {volume: "2 ml"}:
@@ -36,6 +36,8 @@ def respond(words, request):
         return {"allowed": False, "status": {"code": 403, "reason": "Forbidden", "message": "not on a Friday"}}
     answer = {"allowed": True}
     patch = []
+    if words[0] == "note":
+        answer["auditAnnotations"] = {"seen": "yes"}
     if request["object"] is None:
         return answer
     if words[0] == "warn":

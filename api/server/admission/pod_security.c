@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: PodSecurity. Labels of the namespace select the Pod Security Standards that are enforced
- * for its pods, and those that only cause warnings, also for objects with a pod template. Validates
+ * for its pods, and those that only cause warnings or audit annotations, also for objects with a pod template. Validates
  * these labels, and warns of existing pods that violate a stricter level.
  */
 #include "api/server/admission.h"
 #include "api/server/admission_settings.h"
 #include "api/server/admission/pod_security_checks.h"
+#include "api/server/audit/record.h"
 #include "api/server/strategy/rules.h"
 
-#define PREFIX "pod-security.kubernetes.io/"
+#define PREFIX            "pod-security.kubernetes.io/"
+#define EXISTING_PODS_MAX 3000
 
 struct policy {
 	enum pod_security_level level;
@@ -94,8 +96,28 @@ static void read_policy(struct arena *a, const struct value *labels, const char 
 	if (version != NULL && !read_version(value_bytes(version), &ret->minor) && e != NULL)
 		bad_value(e, KEY(ROOT("metadata.labels"), BYTES_STR(version_key)), version,
 			  "must be \"latest\" or \"v1.x\"");
-	ret->text = arena_printf(a, "%s:%s", levels[ret->level],
-				 ret->minor < 0 ? "latest" : arena_printf(a, "v1.%d", ret->minor));
+}
+
+enum { ENFORCE, AUDIT, WARN, MODES };
+static const char *const modes[MODES] = { "enforce", "audit", "warn" };
+
+static void read_policies(struct arena *a, const struct value *labels, struct policy ret[MODES],
+			  struct field_errors *e)
+{
+	for (size_t i = 0; i < MODES; i++)
+		read_policy(a, labels, modes[i], &ret[i], e);
+	/* So a Deployment whose pods will be refused causes a warning. */
+	if (value_get(labels, PREFIX "warn") == NULL &&
+	    text_in(value_bytes(value_get(labels, PREFIX "enforce")), levels) &&
+	    ret[ENFORCE].level > ret[WARN].level) {
+		ret[WARN].level = ret[ENFORCE].level;
+		if (value_get(labels, PREFIX "warn-version") == NULL)
+			ret[WARN].minor = ret[ENFORCE].minor;
+	}
+	for (size_t i = 0; i < MODES; i++)
+		ret[i].text = arena_printf(
+			a, "%s:%s", levels[ret[i].level],
+			ret[i].minor < 0 ? "latest" : arena_printf(a, "v1.%d", ret[i].minor));
 }
 
 /* ---- namespaces ---- */
@@ -107,7 +129,7 @@ struct existing {
 		const char *reasons, *pod;
 		size_t count;
 	} groups[32];
-	size_t group_count;
+	size_t group_count, pods;
 };
 
 static bool visit_pod(void *data, const char *key, int64_t revision, struct value *pod)
@@ -116,6 +138,8 @@ static bool visit_pod(void *data, const char *key, int64_t revision, struct valu
 	struct pod_security_findings found = { .arena = x->ad->r->a };
 	const char *name = value_cstr(x->ad->r->a, value_path(pod, "metadata.name"));
 
+	if (++x->pods > EXISTING_PODS_MAX)
+		return false;
 	pod_security_check(x->policy->level, x->policy->minor, value_get(pod, "metadata"),
 			   value_get(pod, "spec"), &found);
 	if (found.reasons[0] == '\0')
@@ -141,6 +165,11 @@ static struct err *warn_about_pods(struct admission *ad, const struct policy *po
 	struct existing x = { .ad = ad, .policy = policy };
 
 	TRY(admission_each(ad, arena_printf(r->a, "pods/%s/", r->at.name), visit_pod, &x));
+	if (x.pods > EXISTING_PODS_MAX)
+		request_warn(r,
+			     "new PodSecurity enforce level only checked against the first %d "
+			     "existing pods",
+			     EXISTING_PODS_MAX);
 	if (x.group_count > 0)
 		request_warn(r,
 			     "existing pods in namespace \"%s\" violate the new PodSecurity "
@@ -161,33 +190,53 @@ static struct err *warn_about_pods(struct admission *ad, const struct policy *po
 	return NULL;
 }
 
-static const char *const modes[] = { "enforce", "audit", "warn" };
+static void warn_of_exemption(struct api_request *r, const char *name, const struct value *labels,
+			      const struct policy policies[MODES])
+{
+	const char *ignored = "";
+	bool differs = false;
+
+	for (size_t i = 0; i < MODES; i++) {
+		const struct policy *p = &policies[i];
+
+		differs = differs || p->level != default_level(modes[i]) || p->minor >= 0;
+		if (p->level != POD_SECURITY_PRIVILEGED &&
+		    (value_get(labels, arena_printf(r->a, PREFIX "%s", modes[i])) != NULL ||
+		     value_get(labels, arena_printf(r->a, PREFIX "%s-version", modes[i])) != NULL))
+			ignored = arena_printf(r->a, "%s%s%s=%s", ignored,
+					       ignored[0] != '\0' ? ", " : "", modes[i], p->text);
+	}
+	if (differs && ignored[0] != '\0')
+		request_warn(r,
+			     "namespace \"%s\" is exempt from Pod Security, and the policy (%s) "
+			     "will be ignored",
+			     name, ignored);
+}
 
 static struct err *check_namespace(struct admission *ad)
 {
 	struct api_request *r = ad->r;
-	const struct value *labels = value_path(&r->object, "metadata.labels"),
-			   *before = value_path(&r->old, "metadata.labels");
+	const struct value *labels = value_path(&r->object, "metadata.labels");
+	const char *name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
 	struct field_errors errors = { .arena = r->a }, old_errors = { .arena = r->a };
-	struct policy mine[ARRAY_SIZE(modes)], old[ARRAY_SIZE(modes)];
+	struct policy mine[MODES], old[MODES];
+	bool stricter;
 
-	for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
-		read_policy(r->a, labels, modes[i], &mine[i], &errors);
-		read_policy(r->a, before, modes[i], &old[i], &old_errors);
-	}
-	if (ad->operation == OPERATION_CREATE)
-		return errors.count == 0
-			       ? NULL
-			       : status_invalid(
-					 "", "Namespace",
-					 value_cstr(r->a, value_path(&r->object, "metadata.name")),
-					 &errors);
-	/* Existing invalid labels are accepted. */
-	if (errors.count > 0 && old_errors.count == 0)
-		return status_invalid("", "Namespace", r->at.name, &errors);
-	if (mine[0].level <= old[0].level && mine[0].minor == old[0].minor)
-		return NULL;
-	return mine[0].level == POD_SECURITY_PRIVILEGED ? NULL : warn_about_pods(ad, &mine[0]);
+	read_policies(r->a, labels, mine, &errors);
+	read_policies(r->a, value_path(&r->old, "metadata.labels"), old, &old_errors);
+	/* Existing invalid labels are accepted, but no further ones. */
+	if (errors.count > 0 &&
+	    (old_errors.count == 0 ||
+	     strcmp(field_errors_text(&errors), field_errors_text(&old_errors)) != 0))
+		return status_invalid("", "Namespace", name, &errors);
+	stricter = mine[ENFORCE].level != POD_SECURITY_PRIVILEGED &&
+		   (mine[ENFORCE].level > old[ENFORCE].level ||
+		    mine[ENFORCE].minor != old[ENFORCE].minor);
+	if (is_exempt(name) && (stricter || ad->operation == OPERATION_CREATE))
+		warn_of_exemption(r, name, labels, mine);
+	else if (stricter && ad->operation == OPERATION_UPDATE)
+		return warn_about_pods(ad, &mine[ENFORCE]);
+	return NULL;
 }
 
 /* ---- pods and objects with a pod template ---- */
@@ -239,29 +288,54 @@ static bool is_relevant(const struct admission *ad, bool is_pod)
 	       !same_images(&ad->r->object, &ad->r->old);
 }
 
+/* NULL: there is none. */
+static const char *find_violations(struct arena *a, const struct policy *p,
+				   const struct value *holder)
+{
+	struct pod_security_findings found = { .arena = a };
+
+	pod_security_check(p->level, p->minor, value_get(holder, "metadata"),
+			   value_get(holder, "spec"), &found);
+	return found.details[0] == '\0'
+		       ? NULL
+		       : arena_printf(a, "PodSecurity \"%s\": %s", p->text, found.details);
+}
+
 static struct err *check_pods(struct admission *ad, const struct value *holder, bool is_pod)
 {
 	struct api_request *r = ad->r;
-	struct pod_security_findings found = { .arena = r->a };
-	const struct value *labels, *meta = value_get(holder, "metadata"),
-				    *spec = value_get(holder, "spec");
-	struct policy enforce, warn;
+	struct field_errors errors = { .arena = r->a };
+	struct policy policies[MODES];
+	const char *found;
 	struct value ns;
 
-	if (is_exempt(r->at.ns) || !admission_lookup(ad, &ns, "namespaces/%s", r->at.ns))
+	if (is_exempt(r->at.ns)) {
+		audit_annotate(r, PREFIX "exempt", "namespace");
 		return NULL;
-	labels = value_path(&ns, "metadata.labels");
-	read_policy(r->a, labels, "enforce", &enforce, NULL);
-	read_policy(r->a, labels, "warn", &warn, NULL);
-	if (is_pod) {
-		pod_security_check(enforce.level, enforce.minor, meta, spec, &found);
-		if (found.details[0] != '\0')
-			return admission_forbid(ad, "violates PodSecurity \"%s\": %s", enforce.text,
-						found.details);
 	}
-	pod_security_check(warn.level, warn.minor, meta, spec, &found);
-	if (found.details[0] != '\0')
-		request_warn(r, "would violate PodSecurity \"%s\": %s", warn.text, found.details);
+	if (!admission_lookup(ad, &ns, "namespaces/%s", r->at.ns))
+		return NULL;
+	read_policies(r->a, value_path(&ns, "metadata.labels"), policies, &errors);
+	if (errors.count > 0)
+		audit_annotate(r, PREFIX "error",
+			       arena_printf(r->a, "Failed to parse policy: %s",
+					    field_errors_text(&errors)));
+	if (is_pod)
+		audit_annotate(r, PREFIX "enforce-policy", policies[ENFORCE].text);
+	found = audit_request_level(r) == AUDIT_NONE
+			? NULL
+			: find_violations(r->a, &policies[AUDIT], holder);
+	if (found != NULL)
+		audit_annotate(r, PREFIX "audit-violations",
+			       arena_printf(r->a, "would violate %s", found));
+	found = is_pod ? find_violations(r->a, &policies[ENFORCE], holder) : NULL;
+	if (found != NULL)
+		return admission_forbid(ad, "violates %s", found);
+	if (is_pod && strcmp(policies[WARN].text, policies[ENFORCE].text) == 0)
+		return NULL;
+	found = find_violations(r->a, &policies[WARN], holder);
+	if (found != NULL)
+		request_warn(r, "would violate %s", found);
 	return NULL;
 }
 

@@ -71,6 +71,12 @@ static void add_annotations(struct arena *a, const struct audit_event *e, struct
 		value_set(a, &v, "authorization.k8s.io/reason",
 			  value_str(e->reason == NULL ? "" : e->reason));
 	}
+	for (size_t i = 0; i < value_count(&e->annotations); i++) {
+		const struct member *m = &e->annotations.members[i];
+
+		if (value_get_key(&v, member_key(m)) == NULL)
+			value_set_key(a, &v, member_key(m), m->value);
+	}
 	if (value_count(&v) > 0)
 		value_set(a, to, "annotations", v);
 }

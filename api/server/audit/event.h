@@ -22,6 +22,7 @@ struct audit_event {
 	bool truncated;                 /* One of them was too large. */
 	bool decided, allowed;          /* By authorization, */
 	const char *reason;             /* for this reason. */
+	struct value annotations;       /* Further ones: an object of strings, or VALUE_NULL. */
 	int64_t received_ms, stage_ms;  /* Unix time. */
 };
 

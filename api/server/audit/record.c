@@ -17,6 +17,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/text_format.h"
 #include "api/server/audit/event.h"
 #include "api/server/audit/log.h"
 #include "api/server/gzip.h"
@@ -38,6 +39,7 @@ struct audit_record {
 	struct audit_choice choice;
 	struct audit_event event; /* Strings in the request's arena. */
 	struct body request, response;
+	size_t annotation_bytes;
 	bool authenticated;
 	bool streams; /* A watch or stream: its response is not recorded. */
 };
@@ -128,7 +130,8 @@ static void add_bodies(struct audit_record *a, struct arena *arena)
 	/* Documents without a kind, such as /version, are not recorded. */
 	if (e->level == AUDIT_REQUEST_RESPONSE && value_get(&response, "kind") != NULL)
 		e->response = response;
-	e->truncated = a->request.truncated ||
+	e->truncated = a->annotation_bytes > (size_t)LIMIT_AUDIT_BODY_BYTES ||
+		       a->request.truncated ||
 		       (e->level == AUDIT_REQUEST_RESPONSE && a->response.truncated);
 }
 
@@ -138,7 +141,8 @@ static void on_header(const struct http_observer *o, int status)
 {
 	struct audit_record *a = container_of(o, struct audit_record, observer);
 
-	a->event.status = status;
+	if (a->event.status == 0)
+		a->event.status = status;
 	if (a->streams && a->authenticated)
 		send_event(a, AUDIT_STARTED);
 }
@@ -165,7 +169,8 @@ static void add_address(struct arena *a, struct value *list, struct bytes text)
 	char *copy = arena_text(a, bytes_trim(text, " "));
 	uint8_t address[16];
 
-	if (inet_pton(AF_INET, copy, address) == 1 || inet_pton(AF_INET6, copy, address) == 1)
+	if ((inet_pton(AF_INET, copy, address) == 1 || inet_pton(AF_INET6, copy, address) == 1) &&
+	    !value_is(value_at(list, value_count(list) - 1), copy))
 		value_append(a, list, value_str(copy));
 }
 
@@ -175,6 +180,7 @@ static struct value read_addresses(struct api_request *r)
 	const struct api_local *local = api_local_of(r);
 	const char *remote = local != NULL ? local->remote : conn_remote(r->x->conn);
 	struct bytes forwarded = http_header_get(r->x, "x-forwarded-for"), host, port;
+	struct bytes real = http_header_get(r->x, "x-real-ip");
 	struct value list = value_list();
 
 	while (forwarded.len > 0) {
@@ -185,6 +191,8 @@ static struct value read_addresses(struct api_request *r)
 		add_address(&r->arena, &list, BYTES(forwarded.data, len));
 		forwarded = BYTES(forwarded.data + used, forwarded.len - used);
 	}
+	if (real.len > 0 && !value_list_has(&list, real))
+		add_address(&r->arena, &list, real);
 	if (remote != NULL && address_split(remote, &host, &port))
 		add_address(&r->arena, &list, host);
 	return list;
@@ -238,6 +246,7 @@ void audit_request_begin(struct api_request *r, bool authenticated)
 		.source_ips = read_addresses(r),
 		.user = &r->user,
 		.at = &r->at,
+		.annotations = value_object(),
 		.received_ms = loop_wall_ms(r->loop),
 	};
 	a->observer = (struct http_observer){ on_header, on_part };
@@ -257,6 +266,54 @@ void audit_request_authorize(struct api_request *r, bool allowed)
 	a->event.allowed = allowed;
 	a->event.reason = r->authorization;
 }
+
+/* ---- annotations ---- */
+
+enum audit_level audit_request_level(const struct api_request *r)
+{
+	const struct api_local *local = r->x == NULL ? NULL : api_local_of(r);
+
+	if (local != NULL && local->relayed)
+		return local->audit_level;
+	return r->audit == NULL ? AUDIT_NONE : r->audit->choice.level;
+}
+
+void audit_annotate(struct api_request *r, const char *key, const char *value)
+{
+	struct api_local *local = r->x == NULL ? NULL : api_local_of(r);
+	struct audit_record *a = r->audit;
+
+	if (local != NULL && local->relayed && local->audit_level != AUDIT_NONE)
+		local->ops->on_annotation(local, key, value);
+	if (a == NULL || value_get(&a->event.annotations, key) != NULL ||
+	    strchr(key, '/') == NULL || !format_ok(FORMAT_LABEL_KEY, BYTES_STR(key)))
+		return;
+	a->annotation_bytes += strlen(key) + strlen(value);
+	if (a->annotation_bytes <= (size_t)LIMIT_AUDIT_BODY_BYTES)
+		value_set_str(&r->arena, &a->event.annotations, arena_strdup(&r->arena, key),
+			      arena_strdup(&r->arena, value));
+}
+
+void audit_request_repeat(struct api_request *r)
+{
+	if (r->audit == NULL)
+		return;
+	r->audit->event.annotations = value_object();
+	r->audit->annotation_bytes = 0;
+}
+
+void audit_request_fail(struct api_request *r, const struct err *e)
+{
+	struct value status;
+
+	if (r->audit == NULL)
+		return;
+	status = status_value(&r->arena, e);
+	r->audit->event.status = status_http(e);
+	r->audit->event.response_status = value_copy_deep(&r->arena, &status);
+}
+
+/* ---- the end ---- */
 
 /* The path of a create has no name, and no path has uid and resourceVersion. */
 static void read_reference(struct audit_record *a, struct bytes body)
@@ -295,6 +352,9 @@ static void complete_record(struct audit_record *a)
 
 	r->audit = NULL;
 	arena_init(&arena, 0);
+	/* YAML was not read for its name. */
+	if (a->request.yaml && value_empty(value_path(&r->object, "metadata.generateName")))
+		a->event.name = value_cstr(&arena, value_path(&r->object, "metadata.name"));
 	a->response.yaml = r->out == MEDIA_YAML;
 	if ((a->choice.omitted & stage) == 0) {
 		add_bodies(a, &arena);

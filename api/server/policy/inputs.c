@@ -6,6 +6,60 @@
 #include "api/server/policy/policy.h"
 #include "api/server/verbs/subresource.h"
 
+enum operation policy_seen_operation(const struct admission *ad)
+{
+	return strcmp(ad->r->at.subresource, "eviction") == 0 ? OPERATION_CREATE : ad->operation;
+}
+
+/* ---- options ---- */
+
+static void set_delete_options(const struct request_options *o, struct arena *a, struct value *v)
+{
+	struct value *preconditions;
+
+	if (o->grace_period_s >= 0)
+		value_set(a, v, "gracePeriodSeconds", value_int(o->grace_period_s));
+	if (o->precondition_uid != NULL || o->precondition_revision != NULL) {
+		preconditions = value_need_object(a, v, "preconditions");
+		if (o->precondition_uid != NULL)
+			value_set(a, preconditions, "uid", value_str(o->precondition_uid));
+		if (o->precondition_revision != NULL)
+			value_set(a, preconditions, "resourceVersion",
+				  value_str(o->precondition_revision));
+	}
+	if (o->propagation[0] != '\0')
+		value_set(a, v, "propagationPolicy", value_str(o->propagation));
+}
+
+static struct value options_of(const struct admission *ad)
+{
+	const struct request_options *o = &ad->r->options;
+	struct arena *a = ad->r->a;
+	enum operation operation = policy_seen_operation(ad);
+	struct value v = value_object();
+
+	if (operation == OPERATION_CONNECT)
+		return value_null();
+	value_set(a, &v, "kind",
+		  value_str(operation == OPERATION_DELETE   ? "DeleteOptions"
+			    : operation == OPERATION_CREATE ? "CreateOptions"
+							    : "UpdateOptions"));
+	value_set(a, &v, "apiVersion", value_str("meta.k8s.io/v1"));
+	if (operation == OPERATION_DELETE)
+		set_delete_options(o, a, &v);
+	if (o->dry_run)
+		value_append(a, value_need_list(a, &v, "dryRun"), value_str("All"));
+	if (operation == OPERATION_DELETE)
+		return v;
+	if (o->field_manager[0] != '\0')
+		value_set(a, &v, "fieldManager", value_str(o->field_manager));
+	if (o->field_validation != VALIDATION_WARN)
+		value_set(
+			a, &v, "fieldValidation",
+			value_str(o->field_validation == VALIDATION_STRICT ? "Strict" : "Ignore"));
+	return v;
+}
+
 /* ---- request ---- */
 
 /* Like omitempty in Go, so that has() returns false for empty fields. */
@@ -66,10 +120,10 @@ struct value *policy_describe(const struct admission *ad)
 	set_nonempty_text(a, v, "requestSubResource", r->at.subresource);
 	set_nonempty_text(a, v, "name", name);
 	set_nonempty_text(a, v, "namespace", ns);
-	value_set_str(a, v, "operation", policy_operation(ad->operation));
+	value_set_str(a, v, "operation", policy_operation(policy_seen_operation(ad)));
 	value_set(a, v, "userInfo", user_of(r));
 	value_set(a, v, "dryRun", value_bool(r->options.dry_run));
-	value_set(a, v, "options", value_object());
+	value_set(a, v, "options", options_of(ad));
 	return v;
 }
 

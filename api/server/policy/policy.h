@@ -85,10 +85,15 @@ struct value policy_type_check(struct api_request *r, const struct value *defini
 /* A validation that failed. */
 struct policy_decision {
 	const char *message, *reason; /* reason "": Invalid. */
+	size_t index;                 /* Of the expression. */
 };
 struct policy_decisions {
 	struct policy_decision *items;
 	size_t count;
+	const char *
+		*annotations; /* The value of each of the policy's auditAnnotations; NULL: none. */
+	const char
+		*annotation_error; /* Rejects the request whatever the actions are; NULL: none. */
 };
 /* inputs: POLICY_INPUTS values; the one for variables is set here. Results are in the arena of
  * r. */
@@ -103,6 +108,8 @@ bool policy_conditions_hold(const struct policy *p, struct api_request *r, struc
 
 /* Implements `authorizer`. data: the request. (inputs.c) */
 bool policy_authorize(void *data, const struct value *check, const char **ret_reason);
+/* Returns the operation that policies and webhooks see: an Eviction is a CREATE. (inputs.c) */
+enum operation policy_seen_operation(const struct admission *ad);
 /* Returns the AdmissionRequest without the objects. (inputs.c) */
 struct value *policy_describe(const struct admission *ad);
 /* Sets the inputs for a request. ns: namespace of the request as an object; NULL: none.

@@ -7,7 +7,8 @@
 #include "api/server/policy/policy.h"
 #include "base/limits.h"
 
-#define MESSAGE_MAX 5120
+#define MESSAGE_MAX    5120
+#define ANNOTATION_MAX ((size_t)10 * 1024)
 
 struct evaluation {
 	const struct policy *policy;
@@ -18,6 +19,7 @@ struct evaluation {
 	/* Holds values of expressions. Messages are in the arena of the request. */
 	struct arena scratch;
 	struct policy_decisions *decisions;
+	size_t index; /* Of the current validation. */
 	/* `variables`: evaluated on first use. */
 	struct cel_record variables;
 	struct cel_value *values;
@@ -62,7 +64,7 @@ static void add_decision(struct evaluation *j, const char *message, const char *
 {
 	struct policy_decisions *d = j->decisions;
 
-	d->items[d->count++] = (struct policy_decision){ message, reason };
+	d->items[d->count++] = (struct policy_decision){ message, reason, j->index };
 }
 
 /* An evaluation failed, or the policy does not compile. */
@@ -155,6 +157,23 @@ static void run_validation(struct evaluation *j, const struct policy_validation 
 			     validation->reason[0] == '\0' ? "Invalid" : validation->reason);
 }
 
+static const char *run_annotation(struct evaluation *j, const struct policy_expression *e)
+{
+	struct cel_value v = { .kind = CEL_NULL };
+	struct bytes text;
+
+	if (e->program != NULL)
+		v = run_program(j, e->program);
+	if (v.kind == CEL_ERROR && !j->policy->ignores_failures &&
+	    j->decisions->annotation_error == NULL)
+		j->decisions->annotation_error = failed_text(j, e->text, v.text);
+	if (v.kind != CEL_STRING)
+		return NULL;
+	text = bytes_trim(BYTES(v.text, v.len), " \t\r\n\f\v");
+	return text.len == 0 ? NULL
+			     : arena_text(j->r->a, BYTES(text.data, min(text.len, ANNOTATION_MAX)));
+}
+
 static void evaluate_validations(struct evaluation *j)
 {
 	const struct policy *p = j->policy;
@@ -169,18 +188,11 @@ static void evaluate_validations(struct evaluation *j)
 			add_failure(j, wrong);
 		return;
 	}
-	for (size_t i = 0; i < p->validation_count; i++)
-		run_validation(j, &p->validations[i]);
-	/* There is no audit log, but failurePolicy applies to errors in audit annotations. */
-	for (size_t i = 0; i < p->annotation_count; i++) {
-		const struct policy_expression *e = &p->annotations[i];
-		struct cel_value v = { .kind = CEL_NULL };
-
-		if (e->program != NULL)
-			v = run_program(j, e->program);
-		if (v.kind == CEL_ERROR)
-			add_failure(j, failed_text(j, e->text, v.text));
-	}
+	for (j->index = 0; j->index < p->validation_count; j->index++)
+		run_validation(j, &p->validations[j->index]);
+	j->left = LIMIT_CEL_OBJECT_COST; /* Annotations have a budget of their own. */
+	for (size_t i = 0; i < p->annotation_count; i++)
+		j->decisions->annotations[i] = run_annotation(j, &p->annotations[i]);
 }
 
 /* The struct must not be moved: it contains pointers to itself. */
@@ -256,6 +268,9 @@ void policy_evaluate(const struct policy *p, struct api_request *r, struct cel_v
 	ret->items = arena_alloc(r->a, (p->validation_count + p->annotation_count + 2) *
 					       sizeof(*ret->items));
 	ret->count = 0;
+	ret->annotations =
+		arena_zalloc(r->a, (p->annotation_count + 1) * sizeof(*ret->annotations));
+	ret->annotation_error = NULL;
 	evaluate_validations(&j);
 	end_evaluation(&j);
 }

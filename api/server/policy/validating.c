@@ -3,10 +3,13 @@
  * Wiring: the admission plugin ValidatingAdmissionPolicy (pkg/admission/plugin/policy/validating).
  *
  *   for each matching binding of a matching policy: for each parameter: evaluate
- *     Deny: the first decision rejects the request; Warn: warning; Audit: log
+ *     Deny: the first decision rejects the request; Warn: warning; Audit: annotation of the audit
+ *     event, or a line in the log if the request is not recorded
  */
 #define LOG_COMPONENT "policy"
+#include "api/machinery/codec/json.h"
 #include "api/server/admission.h"
+#include "api/server/audit/record.h"
 #include "api/server/policy/policy.h"
 #include "base/log.h"
 
@@ -17,6 +20,62 @@ struct verdict {
 	struct policy_decision first;
 	bool unbound; /* The error concerns only the policy. */
 };
+
+static void record_failure(struct api_request *r, const struct policy_binding *b,
+			   const struct policy_decision *d)
+{
+	struct value failure = value_object(), list = value_list();
+	scoped_buf text = { 0 };
+
+	if (audit_request_level(r) == AUDIT_NONE) {
+		log_info("validation failed", LOG_STR("policy", b->policy->name),
+			 LOG_STR("binding", b->name), LOG_STR("resource", r->at.resource),
+			 LOG_STR("ns", r->at.ns), LOG_STR("user", r->user.name),
+			 LOG_STR("message", d->message));
+		return;
+	}
+	value_set_str(r->a, &failure, "message", d->message);
+	value_set_str(r->a, &failure, "policy", b->policy->name);
+	value_set_str(r->a, &failure, "binding", b->name);
+	value_set(r->a, &failure, "expressionIndex", value_int((int64_t)d->index));
+	value_take(r->a, &failure, b->spec, "validationActions");
+	value_append(r->a, &list, failure);
+	json_write(&text, &list);
+	audit_annotate(r, "validation.policy.admission.k8s.io/validation_failure",
+		       arena_text(r->a, buf_bytes(&text)));
+}
+
+/* annotations: "POLICY/KEY" -> the distinct values of all bindings and parameters. */
+static void collect_annotations(struct arena *a, const struct policy *p, const char **values,
+				struct value *annotations)
+{
+	const struct value *declared = value_get(p->spec, "auditAnnotations");
+
+	for (size_t i = 0; i < p->annotation_count; i++) {
+		struct value *list;
+
+		if (values[i] == NULL)
+			continue;
+		list = value_need_list(
+			a, annotations,
+			arena_printf(a, "%s/%s", p->name,
+				     value_cstr(a, value_get(value_at(declared, i), "key"))));
+		if (!value_list_has(list, BYTES_STR(values[i])))
+			value_append(a, list, value_str(values[i]));
+	}
+}
+
+static void publish_annotations(struct api_request *r, const struct value *annotations)
+{
+	for (size_t i = 0; i < annotations->len; i++) {
+		const struct member *m = &annotations->members[i];
+		scoped_buf text = { 0 };
+
+		for (size_t j = 0; j < m->value.len; j++)
+			buf_printf(&text, "%s%s", j > 0 ? ", " : "", m->value.items[j].text);
+		audit_annotate(r, m->key, arena_text(r->a, buf_bytes(&text)));
+	}
+}
 
 static void apply_decision(struct admission *ad, const struct policy_binding *b,
 			   const struct policy_decision *d, struct verdict *verdict)
@@ -34,16 +93,13 @@ static void apply_decision(struct admission *ad, const struct policy_binding *b,
 				     "binding '%s': %s",
 				     b->policy->name, b->name, d->message);
 		else if (value_is(action, "Audit"))
-			log_info("validation failed", LOG_STR("policy", b->policy->name),
-				 LOG_STR("binding", b->name),
-				 LOG_STR("resource", ad->r->at.resource),
-				 LOG_STR("ns", ad->r->at.ns), LOG_STR("user", ad->r->user.name),
-				 LOG_STR("message", d->message));
+			record_failure(ad->r, b, d);
 	}
 }
 
 static void run_binding(struct admission *ad, const struct policy_binding *b,
-			struct cel_value *inputs, struct verdict *verdict)
+			struct cel_value *inputs, struct verdict *verdict,
+			struct value *annotations)
 {
 	struct policy_decisions decisions;
 	struct policy_params params;
@@ -59,6 +115,9 @@ static void run_binding(struct admission *ad, const struct policy_binding *b,
 		policy_evaluate(b->policy, ad->r, inputs, &decisions);
 		for (size_t j = 0; j < decisions.count; j++)
 			apply_decision(ad, b, &decisions.items[j], verdict);
+		if (decisions.annotation_error != NULL && verdict->binding == NULL)
+			*verdict = (struct verdict){ b, { decisions.annotation_error, "" }, false };
+		collect_annotations(ad->r->a, b->policy, decisions.annotations, annotations);
 	}
 }
 
@@ -97,7 +156,7 @@ struct err *validating_policies_validate(struct admission *ad)
 {
 	struct cel_value inputs[POLICY_INPUTS];
 	struct verdict verdict = { .binding = NULL };
-	struct value ns = value_null();
+	struct value ns = value_null(), annotations = value_object();
 	struct policies *p;
 	bool has_ns, ready = false;
 
@@ -116,7 +175,8 @@ struct err *validating_policies_validate(struct admission *ad)
 		if (!ready)
 			TRY(policy_inputs(ad, has_ns ? &ns : NULL, inputs));
 		ready = true;
-		run_binding(ad, b, inputs, &verdict);
+		run_binding(ad, b, inputs, &verdict, &annotations);
 	}
+	publish_annotations(ad->r, &annotations);
 	return verdict.binding == NULL ? NULL : reject_request(ad, &verdict);
 }

@@ -10,6 +10,7 @@
  */
 #include "api/server/session/state_call.h"
 
+#include "api/server/audit/record.h"
 #include "api/server/flow.h"
 #include "api/server/server_impl.h"
 
@@ -91,10 +92,15 @@ static struct err *check_name(const struct api_request *r)
 
 static struct err *check_request(struct api_request *r)
 {
-	TRY(api_authenticate(r));
+	struct err *e = api_authenticate(r);
+
+	audit_request_begin(r, e == NULL);
+	TRY(e);
 	TRY(api_impersonate(r));
 	TRY(flow_enter(r));
-	TRY(api_check_authorized(r));
+	e = api_check_authorized(r);
+	audit_request_authorize(r, e == NULL);
+	TRY(e);
 	request_claim(r);
 	TRY(find_kind(r));
 	return check_name(r);
@@ -146,6 +152,7 @@ void state_call_done(struct grpc_call *call)
 	if (c == NULL)
 		return;
 	call->data = NULL;
+	audit_request_end(&c->r);
 	c->call = NULL;
 	c->r.x = NULL;
 	if (c->cleanup != NULL)
@@ -155,6 +162,8 @@ void state_call_done(struct grpc_call *call)
 
 void state_call_fail(struct state_call *c, struct err *e)
 {
+	if (e != NULL)
+		audit_request_fail(&c->r, e);
 	if (c->call != NULL)
 		grpc_finish(c->call, e);
 	else

@@ -19,6 +19,7 @@
  * If a webhook converts between versions of a custom kind, the stored object is converted before a
  * round (which then starts again) and the new one before the commit.
  */
+#include "api/server/audit/record.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
 #include "api/server/verbs/verbs.h"
@@ -355,6 +356,8 @@ static void begin_round(struct write_run *w)
 
 	w->rounds++;
 	r->attempt = w->rounds;
+	if (w->rounds > 1)
+		audit_request_repeat(r);
 	webhooks_forget(r);
 	e = refresh_kind(w);
 	if (e == NULL)

@@ -12,7 +12,9 @@
  * calls of each webhook.
  */
 #define LOG_COMPONENT "webhook"
+#include "api/machinery/codec/json.h"
 #include "api/server/admission.h"
+#include "api/server/audit/record.h"
 #include "api/server/flow.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/conversion.h"
@@ -75,7 +77,7 @@ static struct err *should_call(struct admission *ad, const struct webhook *w,
 	struct cel_value inputs[POLICY_INPUTS];
 	const char *wrong;
 
-	seen.operation = webhook_operation(ad);
+	seen.operation = policy_seen_operation(ad);
 	*ret = webhook_matches(&seen, w, ns, ret_view);
 	if (!*ret || (w->conditions.condition_count == 0 && w->conditions.error == NULL))
 		return NULL;
@@ -252,12 +254,54 @@ static struct err *check_dry_run(const struct webhook_run *run, const struct web
 		       w->name);
 }
 
-/* Returns the error for the client, or NULL if failurePolicy is Ignore. Takes ownership of why. */
-static struct err *apply_failure_policy(const struct webhook_run *run, const struct webhook *w,
-					struct err *why)
+/* Validating webhooks are numbered among those that are called. */
+static void annotate_call(const struct review_call *q, const char *topic, const char *value)
 {
+	const struct webhook_run *run = q->run;
+	bool mutating = q->webhook->mutating;
+
+	audit_annotate(run->r,
+		       arena_printf(run->r->a, "%s.webhook.admission.k8s.io/round_%u_index_%td",
+				    topic, mutating ? run->passes : 0,
+				    mutating ? q->webhook - run->set->items : q - run->calls),
+		       value);
+}
+
+static const char *describe_call(const struct review_call *q, const char *key, struct value v)
+{
+	struct arena *a = q->run->r->a;
+	struct value call = value_object();
+	scoped_buf text = { 0 };
+
+	value_set_str(a, &call, "configuration", q->webhook->configuration);
+	value_set_str(a, &call, "webhook", q->webhook->name);
+	value_set(a, &call, key, v);
+	if (v.type == VALUE_LIST)
+		value_set_str(a, &call, "patchType", "JSONPatch");
+	json_write(&text, &call);
+	return arena_text(a, buf_bytes(&text));
+}
+
+/* A patch may contain Secrets, so it is recorded only together with the request. */
+static void annotate_mutation(const struct review_call *q, bool changed)
+{
+	enum audit_level level = audit_request_level(q->run->r);
+
+	if (level >= AUDIT_METADATA)
+		annotate_call(q, "mutation", describe_call(q, "mutated", value_bool(changed)));
+	if (level >= AUDIT_REQUEST && value_count(&q->patch) > 0)
+		annotate_call(q, "patch", describe_call(q, "patch", q->patch));
+}
+
+/* Returns the error for the client, or NULL if failurePolicy is Ignore. Takes ownership of why. */
+static struct err *apply_failure_policy(const struct review_call *q, struct err *why)
+{
+	const struct webhook_run *run = q->run;
+	const struct webhook *w = q->webhook;
+
 	if (!w->ignores_failures)
 		return webhook_failed(w, why);
+	annotate_call(q, w->mutating ? "failed-open.mutation" : "failed-open.validating", w->name);
 	log_warn("webhook failed and is ignored", LOG_STR("webhook", w->name),
 		 LOG_STR("reason", why->message));
 	err_free(why);
@@ -330,10 +374,9 @@ static struct err *call_webhook(struct review_call *q, webhook_done *done, bool 
 	TRY(check_dry_run(run, q->webhook));
 	if (webhook_review_version(q->webhook) == NULL)
 		return apply_failure_policy(
-			run, q->webhook,
-			err_new(ERR_INVALID,
-				"could not create admission objects: webhook does not "
-				"accept known AdmissionReview versions (v1, v1beta1)"));
+			q, err_new(ERR_INVALID,
+				   "could not create admission objects: webhook does not "
+				   "accept known AdmissionReview versions (v1, v1beta1)"));
 	if (!flow_take(r, arena_printf(r->a, "webhook %s", q->webhook->name), LIMIT_WEBHOOK_CALLS,
 		       &q->place))
 		return flow_error("Too many requests wait for admission webhook \"%s\"",
@@ -343,7 +386,7 @@ static struct err *call_webhook(struct review_call *q, webhook_done *done, bool 
 	*ret_waits = e == NULL;
 	if (e != NULL)
 		flow_give_back(&q->place);
-	return e == NULL ? NULL : apply_failure_policy(run, q->webhook, e);
+	return e == NULL ? NULL : apply_failure_policy(q, e);
 }
 
 /* Conversion errors reject the request regardless of failurePolicy. */
@@ -379,9 +422,16 @@ static struct err *read_response(struct review_call *q, int status, struct bytes
 		request_warn(r, "%s", value_cstr(r->a, text));
 		value_append(r->a, &q->run->warnings, *text);
 	}
+	for (size_t i = 0; i < value_count(&ret->annotations); i++) {
+		const struct member *m = &ret->annotations.members[i];
+
+		audit_annotate(
+			r, arena_printf(r->a, "%s/%.*s", q->webhook->name, (int)m->key_len, m->key),
+			value_cstr(r->a, &m->value));
+	}
 	if (e != NULL) {
 		ret->patch = value_null();
-		return apply_failure_policy(q->run, q->webhook, e);
+		return apply_failure_policy(q, e);
 	}
 	return ret->allowed ? NULL : webhook_denied(r->a, q->webhook, &ret->status);
 }
@@ -397,6 +447,7 @@ static struct err *apply_patch(struct review_call *q, const struct value *patch)
 	bool changed;
 
 	TRY(webhook_patch(&run->ad, q->webhook, &q->view, patch, &changed));
+	annotate_mutation(q, changed);
 	if (changed) {
 		run->changed = true;
 		mark_reinvocations(run);
@@ -427,6 +478,8 @@ static void on_mutated(void *data, int status, struct bytes body, struct err *e)
 
 	e = read_response(q, status, body, e, &response);
 	q->patch = response.patch;
+	if (e != NULL)
+		annotate_mutation(q, false);
 	on_patched(q, e);
 }
 

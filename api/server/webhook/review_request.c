@@ -20,11 +20,6 @@ static bool is_sub(const struct admission *ad, const char *name)
 	return strcmp(ad->r->at.subresource, name) == 0;
 }
 
-enum operation webhook_operation(const struct admission *ad)
-{
-	return is_sub(ad, "eviction") ? OPERATION_CREATE : ad->operation;
-}
-
 /* ---- objects ---- */
 
 /* Converts between the versions of request and webhook. */
@@ -109,55 +104,6 @@ static struct err *old_object(const struct admission *ad, const struct webhook_v
 	return NULL;
 }
 
-/* ---- options ---- */
-
-static void set_delete_options(const struct request_options *o, struct arena *a, struct value *v)
-{
-	struct value *preconditions;
-
-	if (o->grace_period_s >= 0)
-		value_set(a, v, "gracePeriodSeconds", value_int(o->grace_period_s));
-	if (o->precondition_uid != NULL || o->precondition_revision != NULL) {
-		preconditions = value_need_object(a, v, "preconditions");
-		if (o->precondition_uid != NULL)
-			value_set(a, preconditions, "uid", value_str(o->precondition_uid));
-		if (o->precondition_revision != NULL)
-			value_set(a, preconditions, "resourceVersion",
-				  value_str(o->precondition_revision));
-	}
-	if (o->propagation[0] != '\0')
-		value_set(a, v, "propagationPolicy", value_str(o->propagation));
-}
-
-static struct value options_of(const struct admission *ad)
-{
-	const struct request_options *o = &ad->r->options;
-	struct arena *a = ad->r->a;
-	enum operation operation = webhook_operation(ad);
-	struct value v = value_object();
-
-	if (operation == OPERATION_CONNECT)
-		return value_null();
-	value_set(a, &v, "kind",
-		  value_str(operation == OPERATION_DELETE   ? "DeleteOptions"
-			    : operation == OPERATION_CREATE ? "CreateOptions"
-							    : "UpdateOptions"));
-	value_set(a, &v, "apiVersion", value_str("meta.k8s.io/v1"));
-	if (operation == OPERATION_DELETE)
-		set_delete_options(o, a, &v);
-	if (o->dry_run)
-		value_append(a, value_need_list(a, &v, "dryRun"), value_str("All"));
-	if (operation == OPERATION_DELETE)
-		return v;
-	if (o->field_manager[0] != '\0')
-		value_set(a, &v, "fieldManager", value_str(o->field_manager));
-	if (o->field_validation != VALIDATION_WARN)
-		value_set(
-			a, &v, "fieldValidation",
-			value_str(o->field_validation == VALIDATION_STRICT ? "Strict" : "Ignore"));
-	return v;
-}
-
 /* ---- AdmissionReview ---- */
 
 static void copy_member(struct arena *a, struct value *to, const struct value *from,
@@ -202,12 +148,12 @@ struct err *webhook_review_write(const struct admission *ad, const struct webhoo
 	if (!admission_name_is_made(ad))
 		copy_member(a, &request, about, "name");
 	copy_member(a, &request, about, "namespace");
-	value_set(a, &request, "operation", value_str(policy_operation(webhook_operation(ad))));
+	value_set(a, &request, "operation", value_str(policy_operation(policy_seen_operation(ad))));
 	value_set(a, &request, "userInfo", *value_get(about, "userInfo"));
 	value_set(a, &request, "object", object);
 	value_set(a, &request, "oldObject", old);
 	value_set(a, &request, "dryRun", value_bool(ad->r->options.dry_run));
-	value_set(a, &request, "options", options_of(ad));
+	value_set(a, &request, "options", *value_get(about, "options"));
 	value_set(a, &review, "kind", value_str("AdmissionReview"));
 	value_set(a, &review, "apiVersion",
 		  value_str(arena_printf(a, "admission.k8s.io/%s", webhook_review_version(w))));

@@ -206,6 +206,9 @@ struct err *webhook_review_read(struct arena *a, const struct webhook *w, const 
 	v = value_get(response, "status");
 	if (v != NULL)
 		ret->status = *v;
+	v = value_get(response, "auditAnnotations");
+	if (v != NULL)
+		ret->annotations = *v;
 	v = value_get(response, "warnings");
 	if (v != NULL && v->type == VALUE_LIST)
 		ret->warnings = *v;

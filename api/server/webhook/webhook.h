@@ -22,7 +22,7 @@
 
 struct tls;
 struct webhook {
-	const char *name;
+	const char *name, *configuration;
 	const struct value *spec; /* A MutatingWebhook or ValidatingWebhook. */
 	struct policy conditions;
 	bool mutating;
@@ -57,8 +57,6 @@ bool webhook_matches(const struct admission *ad, const struct webhook *w, const 
 
 /* ---- AdmissionReview request (review_request.c) ---- */
 
-/* Returns the operation that webhooks see: an Eviction is a CREATE. (review_request.c) */
-enum operation webhook_operation(const struct admission *ad);
 /* Appends the AdmissionReview as JSON. */
 struct err *webhook_review_write(const struct admission *ad, const struct webhook *w,
 				 const struct webhook_view *view, const char *uid,
@@ -72,9 +70,10 @@ struct err *webhook_patch(const struct admission *ad, const struct webhook *w,
 
 struct webhook_response {
 	bool allowed;
-	struct value status;   /* Status of a rejection; null: none. */
-	struct value patch;    /* JSON patch; null: none. */
-	struct value warnings; /* List of strings. */
+	struct value status;      /* Status of a rejection; null: none. */
+	struct value patch;       /* JSON patch; null: none. */
+	struct value warnings;    /* List of strings. */
+	struct value annotations; /* For the audit log; null: none. */
 };
 /* Decodes a review like the client of Kubernetes. */
 struct err *webhook_review_parse(struct arena *a, struct bytes body, struct value *ret) MUST_CHECK;

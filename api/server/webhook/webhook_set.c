@@ -32,6 +32,7 @@ void webhooks_unref(struct webhooks *w)
 
 struct adding {
 	struct webhooks *set;
+	const char *configuration;
 	bool mutating;
 };
 
@@ -48,6 +49,7 @@ static void add_webhook(struct adding *to, const struct value *spec)
 	w = &set->items[set->count++];
 	*w = (struct webhook){
 		.name = value_cstr(&set->arena, value_get(spec, "name")),
+		.configuration = to->configuration,
 		.spec = spec,
 		.mutating = to->mutating,
 		.ignores_failures = value_is(value_get(spec, "failurePolicy"), "Ignore"),
@@ -66,6 +68,7 @@ static bool add_configuration(void *data, const char *key, int64_t revision, str
 	const struct value *list;
 
 	*kept = value_copy_deep(&to->set->arena, object);
+	to->configuration = value_cstr(&to->set->arena, value_path(kept, "metadata.name"));
 	list = value_get(kept, "webhooks");
 	for (size_t i = 0; i < value_count(list); i++)
 		add_webhook(to, value_at(list, i));

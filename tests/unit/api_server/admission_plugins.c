@@ -10,6 +10,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/server/admission.h"
 #include "api/server/admission_settings.h"
+#include "api/server/audit/record.h"
 #include "tests/lib/test.h"
 
 struct stored {
@@ -129,6 +130,20 @@ void request_warn(struct api_request *r, const char *fmt, ...)
 	snprintf(said + len, sizeof(said) - len, "\n");
 }
 
+static char annotated[4096]; /* "key=value", one on each line. */
+
+enum audit_level audit_request_level(const struct api_request *r)
+{
+	return AUDIT_METADATA;
+}
+
+void audit_annotate(struct api_request *r, const char *key, const char *value)
+{
+	size_t len = strlen(annotated);
+
+	snprintf(annotated + len, sizeof(annotated) - len, "%s=%s\n", strchr(key, '/') + 1, value);
+}
+
 /* ---- cases ---- */
 
 struct admission_case {
@@ -158,7 +173,7 @@ static void run(struct arena *a, struct api_request *r, const struct admission_c
 		r->at.name = "d";
 	if (c->old != NULL)
 		r->old = read_yaml(a, c->gvk, c->old);
-	said[0] = '\0';
+	said[0] = annotated[0] = '\0';
 	*ret = plugin(&ad);
 }
 
@@ -465,6 +480,40 @@ TEST(admission_pod_security, settings_apply_to_namespaces_without_a_label)
 	CHECK_CASES(admitted, around, pod_security_validate);
 }
 
+#define HOST_PID "host namespaces (hostPID=true)"
+
+TEST(admission_pod_security, audit_annotates_and_warn_follows_enforce)
+{
+	static const struct stored audited[] = {
+		{ "namespaces/d", "v1 Namespace", NS("pod-security.kubernetes.io/audit: baseline") }
+	};
+	static const struct stored enforced[] = { { "namespaces/d", "v1 Namespace",
+						    NS(ENFORCE ": baseline, " ENFORCE
+							       "-version: v1.30") } };
+	static const struct admission_case pod[] = { { POD, "{spec: {hostPID: true}}", "", NULL } };
+	static const struct admission_case deployment[] = {
+		{ "apps/v1 Deployment", "apps", "deployments", NULL,
+		  "{spec: {template: {spec: {hostPID: true}}}}", "",
+		  "would violate PodSecurity \"baseline:v1.30\": " HOST_PID "\n" },
+	};
+	static const struct admission_case exempt[] = {
+		{ "v1 Namespace", "", "namespaces", NS(""), NS(ENFORCE ": baseline"), "",
+		  "namespace \"d\" is exempt from Pod Security, and the policy "
+		  "(enforce=baseline:latest) will be ignored\n" },
+	};
+
+	CHECK_CASES(pod, audited, pod_security_validate);
+	CHECK_STR(annotated, "enforce-policy=privileged:latest\naudit-violations=would violate "
+			     "PodSecurity \"baseline:latest\": " HOST_PID "\n");
+	CHECK_CASES(deployment, enforced, pod_security_validate);
+	CHECK_STR(annotated, "");
+	admission_settings.exempt[0] = "d";
+	admission_settings.exempt_count = 1;
+	CHECK_CASES(exempt, enforced, pod_security_validate);
+	CHECK_CASES(pod, enforced, pod_security_validate);
+	CHECK_STR(annotated, "exempt=namespace\n");
+}
+
 TEST(admission_pod_security, stricter_namespace_labels_warn_of_existing_pods)
 {
 	static const struct stored around[] = {
@@ -489,6 +538,10 @@ TEST(admission_pod_security, stricter_namespace_labels_warn_of_existing_pods)
 		  NULL },
 		{ "v1 Namespace", "", "namespaces", NS(ENFORCE ": severe"),
 		  NS(ENFORCE ": severe, x: z"), "", NULL },
+		{ "v1 Namespace", "", "namespaces", NS(ENFORCE ": severe"), NS(ENFORCE ": strict"),
+		  "Namespace \"d\" is invalid: metadata.labels[" ENFORCE
+		  "]: Invalid value: \"strict\": must be one of privileged, baseline, restricted",
+		  NULL },
 		{ "v1 Namespace", "", "namespaces", NS(""), NS(ENFORCE ": baseline"), "",
 		  "existing pods in namespace \"d\" violate the new PodSecurity enforce level "
 		  "\"baseline:latest\"\n"
