@@ -125,6 +125,19 @@ struct err *api_admit_validate(struct admission *ad)
 	return NULL;
 }
 
+struct err *admission_of_subresource(struct api_request *r)
+{
+	struct admission ad = { .r = r, .operation = OPERATION_CREATE };
+	struct value *meta = value_need_object(r->a, &r->object, "metadata");
+
+	if (value_empty(value_get(meta, "name")))
+		value_set_str(r->a, meta, "name", r->at.name);
+	if (value_empty(value_get(meta, "namespace")))
+		value_set_str(r->a, meta, "namespace", r->at.ns);
+	TRY(api_admit_mutate(&ad));
+	return api_admit_validate(&ad);
+}
+
 /* ---- for plugins ---- */
 
 bool admission_is(const struct admission *ad, enum operation operation, const char *group,

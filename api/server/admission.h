@@ -30,6 +30,10 @@ struct err *admission_each(struct admission *ad, const char *prefix,
 struct err *admission_forbid(struct admission *ad, const char *why_fmt, ...)
 	PRINTF_LIKE(2, 3) MUST_CHECK;
 
+/* Both phases for r->object, the body of a subresource that is not stored itself: a Binding, a
+ * TokenRequest. */
+struct err *admission_of_subresource(struct api_request *r) MUST_CHECK;
+
 /* In the mutating phase: was the name generated from generateName? */
 bool admission_name_is_made(const struct admission *ad);
 
@@ -59,8 +63,6 @@ struct err *admission_settle(const struct admission *ad, struct value *patched) 
 struct err *topology_labels_mutate(struct admission *ad) MUST_CHECK;
 /* Enforces LIMIT_CUSTOM_KINDS. (custom_kinds.c) */
 struct err *custom_kinds_validate(struct admission *ad) MUST_CHECK;
-/* Copies the topology labels of a node, if it exists, to the labels of `meta`. */
-void topology_labels_copy(struct admission *ad, const char *node_name, struct value *meta);
 /* Last plugin: charges the object to the quotas in the transaction that stores it. */
 struct err *resource_quota_validate(struct admission *ad) MUST_CHECK;
 

@@ -47,8 +47,10 @@ struct err *namespace_lifecycle_validate(struct admission *ad)
 	if (ad->operation != OPERATION_CREATE || r->at.ns[0] == '\0' ||
 	    strcmp(r->at.resource, "namespaces") == 0)
 		return NULL;
-	/* Reviews are not stored, so the namespace need not exist. */
-	if (strcmp(r->at.resource, "localsubjectaccessreviews") == 0)
+	/* Reviews are not stored, so the namespace need not exist. Bindings and tokens are no new content:
+	 * pods need tokens until they have terminated. */
+	if (strcmp(r->at.resource, "localsubjectaccessreviews") == 0 ||
+	    r->at.subresource[0] != '\0')
 		return NULL;
 	if (!find_namespace(r, &deleting))
 		return status_not_found("", "namespaces", r->at.ns);

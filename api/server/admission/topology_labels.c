@@ -5,7 +5,7 @@
  */
 #include "api/server/admission.h"
 
-void topology_labels_copy(struct admission *ad, const char *node_name, struct value *meta)
+static void copy_labels(struct admission *ad, const char *node_name, struct value *meta)
 {
 	static const char *const copied[] = { "topology.kubernetes.io/zone",
 					      "topology.kubernetes.io/region" };
@@ -27,10 +27,14 @@ void topology_labels_copy(struct admission *ad, const char *node_name, struct va
 struct err *topology_labels_mutate(struct admission *ad)
 {
 	struct api_request *r = ad->r;
-	const struct value *node = value_path(&r->object, "spec.nodeName");
+	const struct value *node = NULL;
 
-	if (admission_is(ad, OPERATION_CREATE, "", "pods") && !value_empty(node))
-		topology_labels_copy(ad, value_cstr(r->a, node),
-				     value_need_object(r->a, &r->object, "metadata"));
+	if (admission_is(ad, OPERATION_CREATE, "", "pods"))
+		node = value_path(&r->object, "spec.nodeName");
+	else if (type_eq(r->type, type_builtin(K8S_CORE_V1_BINDING)))
+		node = value_path(&r->object, "target.name");
+	if (!value_empty(node))
+		copy_labels(ad, value_cstr(r->a, node),
+			    value_need_object(r->a, &r->object, "metadata"));
 	return NULL;
 }

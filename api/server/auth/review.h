@@ -19,11 +19,10 @@ void review_run(struct api_request *r);
 
 /*
  * serviceaccounts/token: fills metadata and status of r->object, a TokenRequest for the service
- * account in r->at. `admit` (may be NULL) is called with the validated request before a token is
- * created.
+ * account in r->at. Admission comes before it: NodeRestriction compares an empty audience with
+ * the projections of pods, where it is empty, too.
  */
-struct err *token_request_create(struct api_request *r,
-				 struct err *(*admit)(struct admission *ad)) MUST_CHECK;
+struct err *token_request_create(struct api_request *r) MUST_CHECK;
 void token_request_run(struct api_request *r);
 
 /* By kind (review_access.c, review_rules.c, review_token.c). */

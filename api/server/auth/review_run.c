@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Wiring: a POST whose object is not stored: decode, default, review, respond with 201. Needs no
- * write and never waits.
+ * write. Only a TokenRequest passes admission, and so may wait for webhooks.
  */
 #include "api/machinery/defaults.h"
-#include "api/server/auth/authz_node.h"
+#include "api/server/admission.h"
 #include "api/server/options.h"
 #include "api/server/verbs/ownership.h"
 #include "api/server/respond.h"
 #include "api/server/auth/review.h"
+#include "api/server/webhook/webhook.h"
 
 static struct err *decode_review(struct api_request *r)
 {
@@ -44,18 +45,31 @@ void review_run(struct api_request *r)
 		respond_object(r, 201, r->type, &r->object, 0);
 }
 
-static struct err *request_token(struct api_request *r)
-{
-	TRY(decode_review(r));
-	return token_request_create(r, node_restriction_admit);
-}
+/* ---- TokenRequest ---- */
 
-void token_request_run(struct api_request *r)
+/* again: admission has to run; else e is its result. */
+static void continue_token_request(void *data, bool again, struct err *e)
 {
-	struct err *e = request_token(r);
+	struct api_request *r = data;
 
+	if (e == NULL && again) {
+		e = admission_of_subresource(r);
+		if (webhooks_wait(r, e)) {
+			err_free(e);
+			webhooks_call(r, continue_token_request, r);
+			return;
+		}
+	}
+	if (e == NULL)
+		e = token_request_create(r);
 	if (e != NULL)
 		respond_error(r, e);
 	else
 		respond_object(r, 201, r->type, &r->object, 0);
+	request_unref(r);
+}
+
+void token_request_run(struct api_request *r)
+{
+	continue_token_request(request_ref(r), true, decode_review(r));
 }

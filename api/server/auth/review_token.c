@@ -225,12 +225,11 @@ static void set_metadata(struct api_request *r, const struct value *account, int
 	value_remove(&r->object, "status");
 }
 
-struct err *token_request_create(struct api_request *r, struct err *(*admit)(struct admission *ad))
+struct err *token_request_create(struct api_request *r)
 {
 	struct api_auth *auth = auth_of(r->server);
 	int64_t now_s = loop_wall_ms(r->loop) / 1000, seconds;
 	struct token_request_claims claims = { .ns = r->at.ns, .now_s = now_s };
-	struct admission ad = { r, OPERATION_CREATE };
 	struct value status = value_object();
 	const struct value *account, *ref;
 	struct rbac_texts audiences;
@@ -245,10 +244,6 @@ struct err *token_request_create(struct api_request *r, struct err *(*admit)(str
 	set_metadata(r, account, now_s);
 	seconds = value_integer(value_path(&r->object, "spec.expirationSeconds"));
 	TRY(check_expiry(r, seconds));
-	/* Admission sees the original request: NodeRestriction compares an empty audience with the
-	 * projections of pods, where it is empty, too. */
-	if (admit != NULL)
-		TRY(admit(&ad));
 	audiences = rbac_texts_read(r->a, value_path(&r->object, "spec.audiences"));
 	if (audiences.count == 0)
 		audiences = auth_audiences(auth);

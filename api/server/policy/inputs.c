@@ -3,6 +3,7 @@
  * Step: inputs of expressions: the objects as JSON, the request as an AdmissionRequest, and the
  * namespace with the fields that Kubernetes exposes.
  */
+#include "api/server/options.h"
 #include "api/server/policy/policy.h"
 #include "api/server/verbs/subresource.h"
 
@@ -202,12 +203,17 @@ struct err *policy_inputs(struct admission *ad, const struct value *ns,
 			  struct cel_value inputs[POLICY_INPUTS])
 {
 	struct api_request *r = ad->r;
+	enum operation operation = policy_seen_operation(ad);
+	struct value object = r->object;
 
 	for (size_t i = 0; i < POLICY_INPUTS; i++)
 		inputs[i] = (struct cel_value){ .kind = CEL_NULL };
-	if (ad->operation != OPERATION_DELETE)
-		TRY(as_json(r, &r->object, &inputs[POLICY_OBJECT]));
-	TRY(as_json(r, &r->old, &inputs[POLICY_OLD_OBJECT]));
+	if (strcmp(r->at.subresource, "eviction") == 0)
+		TRY(api_decode_body(r, r->type, &object));
+	if (operation != OPERATION_DELETE)
+		TRY(as_json(r, &object, &inputs[POLICY_OBJECT]));
+	if (operation != OPERATION_CREATE)
+		TRY(as_json(r, &r->old, &inputs[POLICY_OLD_OBJECT]));
 	inputs[POLICY_REQUEST] = cel_from_json(r->a, policy_describe(ad), &policy_request_type);
 	inputs[POLICY_NAMESPACE] = cel_from_json(r->a, ns, &policy_namespace_type);
 	inputs[POLICY_AUTHORIZER] =

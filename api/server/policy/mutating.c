@@ -23,7 +23,7 @@ static struct err *patched_by_json(struct api_request *r, const struct value *pa
 	struct value json = value_copy(r->a, object);
 	struct err *e, *shown;
 
-	TRY(codec_json_form(r->a, r->resource_type, &json));
+	TRY(codec_json_form(r->a, r->type, &json));
 	e = patch_json(r->a, &json, patch);
 	if (e != NULL) {
 		size_t len = strlen(e->message);
@@ -39,7 +39,7 @@ static struct err *patched_by_json(struct api_request *r, const struct value *pa
 	}
 	if (json.type != VALUE_OBJECT)
 		return err_new(ERR_INVALID, "JSON Patch: the result is not an object");
-	e = codec_normalize(r->a, r->resource_type, &json, NULL);
+	e = codec_normalize(r->a, r->type, &json, NULL);
 	if (e == NULL) {
 		*object = json;
 		return NULL;
@@ -63,14 +63,14 @@ static struct err *apply_patch(struct admission *ad, const struct policy_mutatio
 	if (m->json_patch) {
 		TRY(patched_by_json(r, patch, &object));
 	} else {
-		e = patch_apply_configuration(r->a, r->resource_type, &object, patch);
+		e = patch_apply_configuration(r->a, r->type, &object, patch);
 		if (e != NULL)
 			return err_wrap(e, "error applying patch");
 	}
-	value_set(r->a, &object, "kind", value_str(type_name(r->resource_type)));
+	value_set(r->a, &object, "kind", value_str(type_name(r->type)));
 	value_set(r->a, &object, "apiVersion",
-		  value_str(arena_strdup(r->a, type_api_version(r->resource_type, version))));
-	defaults_apply(&d, r->resource_type, &object);
+		  value_str(arena_strdup(r->a, type_api_version(r->type, version))));
+	defaults_apply(&d, r->type, &object);
 	TRY(admission_settle(ad, &object));
 	r->object = object;
 	return NULL;
@@ -164,9 +164,10 @@ struct err *mutating_policies_mutate(struct admission *ad, bool again, bool *ret
 	struct policies *p;
 
 	*ret_changed = false;
-	/* Objects that are not stored, such as Scale, are not mutated. */
+	/* A Scale is derived from r->object and is not mutated. */
 	if (policy_is_exempt(ad) || ad->operation == OPERATION_DELETE ||
-	    r->object.type != VALUE_OBJECT || !type_eq(r->type, r->resource_type))
+	    r->object.type != VALUE_OBJECT || ad->operation == OPERATION_CONNECT ||
+	    strcmp(r->at.subresource, "scale") == 0)
 		return NULL;
 	TRY(policies_of(ad, true, &p));
 	if (p == NULL)

@@ -116,7 +116,8 @@ static bool object_matches(const struct admission *ad, const struct value *selec
 
 	return value_count(selector) == 0 ||
 	       (r->object.type != VALUE_NULL && selector_matches(r->a, selector, &r->object)) ||
-	       (r->old.type != VALUE_NULL && selector_matches(r->a, selector, &r->old));
+	       (ad->operation != OPERATION_CREATE && r->old.type != VALUE_NULL &&
+		selector_matches(r->a, selector, &r->old));
 }
 
 bool policy_selectors_match(const struct admission *ad, const struct value *selectors,

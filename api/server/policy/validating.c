@@ -157,6 +157,7 @@ struct err *validating_policies_validate(struct admission *ad)
 	struct cel_value inputs[POLICY_INPUTS];
 	struct verdict verdict = { .binding = NULL };
 	struct value ns = value_null(), annotations = value_object();
+	struct admission seen = { .r = ad->r, .operation = policy_seen_operation(ad) };
 	struct policies *p;
 	bool has_ns, ready = false;
 
@@ -170,7 +171,7 @@ struct err *validating_policies_validate(struct admission *ad)
 	for (size_t i = 0; i < p->binding_count; i++) {
 		const struct policy_binding *b = &p->bindings[i];
 
-		if (!policy_binding_matches(ad, b, &ns))
+		if (!policy_binding_matches(&seen, b, &ns))
 			continue;
 		if (!ready)
 			TRY(policy_inputs(ad, has_ns ? &ns : NULL, inputs));

@@ -11,9 +11,9 @@
 
 /* ---- binding: assigns a pod to a node (registry/core/pod BindingREST) ---- */
 
-static void set_scheduled(struct api_request *r)
+static void set_scheduled(struct api_request *r, struct value *pod)
 {
-	struct value *status = value_need_object(r->a, &r->object, "status");
+	struct value *status = value_need_object(r->a, pod, "status");
 	struct value *conditions = value_need_list(r->a, status, "conditions");
 	struct value condition = value_object();
 
@@ -63,15 +63,13 @@ static struct err *check_pod_unbound(struct api_request *r)
 	return NULL;
 }
 
-/* Copies labels and annotations of the Binding and the topology labels of the node to the pod. */
-static void copy_binding_metadata(struct api_request *r, struct value *binding)
+/* Copies labels and annotations of the Binding to the pod. */
+static void copy_binding_metadata(struct api_request *r, struct value *pod)
 {
 	static const char *const maps[] = { "labels", "annotations" };
-	struct admission ad = { .r = r, .operation = OPERATION_CREATE };
-	struct value *from = value_need_object(r->a, binding, "metadata");
-	struct value *meta = value_need_object(r->a, &r->object, "metadata");
+	const struct value *from = value_get(&r->object, "metadata");
+	struct value *meta = value_need_object(r->a, pod, "metadata");
 
-	topology_labels_copy(&ad, value_cstr(r->a, value_path(binding, "target.name")), from);
 	for (size_t i = 0; i < ARRAY_SIZE(maps); i++) {
 		const struct value *map = value_get(from, maps[i]);
 
@@ -81,30 +79,32 @@ static void copy_binding_metadata(struct api_request *r, struct value *binding)
 	}
 }
 
+/* r->object stays the Binding, which validating webhooks get afterwards. */
 static struct err *prepare_binding(struct api_request *r, bool *ret_done)
 {
 	const char *key = request_key(r, r->at.name), *uid;
-	struct value binding;
+	struct value pod;
 
-	TRY(api_decode_body(r, r->type, &binding));
-	TRY(api_check_url_name(r, &binding));
-	TRY(check_target(r, &binding));
+	TRY(api_decode_body(r, r->type, &r->object));
+	TRY(api_check_url_name(r, &r->object));
+	TRY(admission_of_subresource(r));
+	TRY(check_target(r, &r->object));
 	if (r->old.type == VALUE_NULL)
 		return status_not_found("", "pods", r->at.name);
-	uid = value_cstr(r->a, value_path(&binding, "metadata.uid"));
+	uid = value_cstr(r->a, value_path(&r->object, "metadata.uid"));
 	if (uid[0] != '\0' && !value_is(value_path(&r->old, "metadata.uid"), uid))
 		return status_conflict(
 			"", "pods/binding", r->at.name,
 			"Precondition failed: UID in precondition: %s, UID in object meta: %s", uid,
 			value_cstr(r->a, value_path(&r->old, "metadata.uid")));
 	TRY(check_pod_unbound(r));
-	r->object = value_copy(r->a, &r->old);
-	value_set(r->a, value_need_object(r->a, &r->object, "spec"), "nodeName",
-		  *value_path(&binding, "target.name"));
-	copy_binding_metadata(r, &binding);
-	set_scheduled(r);
+	pod = value_copy(r->a, &r->old);
+	value_set(r->a, value_need_object(r->a, &pod, "spec"), "nodeName",
+		  *value_path(&r->object, "target.name"));
+	copy_binding_metadata(r, &pod);
+	set_scheduled(r, &pod);
 	commit_expect_revision(r->a, &r->commit, key, r->old_revision);
-	commit_put(r->a, &r->commit, key, encode_for_store(r, &r->object));
+	commit_put(r->a, &r->commit, key, encode_for_store(r, &pod));
 	return NULL;
 }
 
@@ -144,6 +144,7 @@ void bindings_run(struct api_request *r)
 		return;
 	}
 	r->at.resource = "pods";
+	r->at.subresource = "binding";
 	r->at.name = name;
 	r->kind = schema_resource("", "v1", "pods");
 	r->resource_type = kind_type(r->schema, r->kind);
@@ -156,22 +157,25 @@ void bindings_run(struct api_request *r)
 static struct err *prepare_finalize(struct api_request *r, bool *ret_done)
 {
 	const char *key = request_key(r, r->at.name);
-	struct value body, *finalizers;
+	struct admission ad = { .r = r, .operation = OPERATION_UPDATE };
+	struct value body;
 
 	TRY(api_decode_body(r, r->type, &body));
 	TRY(api_check_names(r, &body));
 	if (r->old.type == VALUE_NULL)
 		return status_not_found("", "namespaces", r->at.name);
-	finalizers = value_path(&body, "spec.finalizers");
 	r->object = body;
 	TRY(api_check_uid(r));
 	TRY(api_check_revision(r, false));
+	TRY(api_admit_mutate(&ad));
+	body = r->object;
 	r->object = value_copy(r->a, &r->old);
 	value_take(r->a, value_need_object(r->a, &r->object, "spec"), value_get(&body, "spec"),
 		   "finalizers");
+	TRY(api_admit_validate(&ad));
 	commit_expect_revision(r->a, &r->commit, key, r->old_revision);
 	if (value_path(&r->object, "metadata.deletionTimestamp") != NULL &&
-	    value_count(finalizers) == 0 &&
+	    value_count(value_path(&r->object, "spec.finalizers")) == 0 &&
 	    value_count(value_path(&r->object, "metadata.finalizers")) == 0)
 		return api_commit_delete(r, key);
 	commit_put(r->a, &r->commit, key, encode_for_store(r, &r->object));

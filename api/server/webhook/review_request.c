@@ -60,8 +60,8 @@ static struct err *convert_for_webhook(const struct admission *ad, const struct 
 	}
 	*ret = value_copy(r->a, object);
 	api_set_revision(r, ret, (uint64_t)revision);
-	/* The options of a CONNECT have a single version. */
-	return ad->operation == OPERATION_CONNECT
+	/* Kinds of subresources, such as Binding and the options of a CONNECT, have a single version. */
+	return !type_eq(r->type, r->resource_type)
 		       ? NULL
 		       : change_version(r, r->resource_type, view->type, ret);
 }
@@ -97,7 +97,7 @@ static struct err *old_object(const struct admission *ad, const struct webhook_v
 	struct value object;
 
 	*ret = value_null();
-	if (ad->r->old.type == VALUE_NULL || is_sub(ad, "eviction"))
+	if (ad->r->old.type == VALUE_NULL || policy_seen_operation(ad) == OPERATION_CREATE)
 		return NULL;
 	TRY(convert_for_webhook(ad, view, &ad->r->old, ad->r->old_revision, &object));
 	*ret = write_json(ad->r->a, view->type, &object);
@@ -195,7 +195,9 @@ static struct err *apply_patch(const struct admission *ad, const struct webhook_
 	value_set(r->a, ret, "apiVersion",
 		  value_str(arena_strdup(r->a, type_api_version(view->type, version))));
 	defaults_apply(&d, view->type, ret);
-	return is_sub(ad, "scale") ? NULL : change_version(r, view->type, r->resource_type, ret);
+	return !type_eq(r->type, r->resource_type)
+		       ? NULL
+		       : change_version(r, view->type, r->resource_type, ret);
 }
 
 struct err *admission_settle(const struct admission *ad, struct value *patched)

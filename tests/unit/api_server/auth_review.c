@@ -181,7 +181,7 @@ TEST(review, of_a_token_returns_user_and_audiences)
 		BYTES_STR(
 			"{\"spec\":{\"audiences\":[\"vault\",\"api\"],\"expirationSeconds\":600}}"),
 		NULL, &r->object));
-	CHECK_OK(token_request_create(r, NULL));
+	CHECK_OK(token_request_create(r));
 	token = value_cstr(&f.arena, value_path(&r->object, "status.token"));
 	r = post_object(&f, arena_printf(&f.arena,
 					 "{\"apiVersion\":\"authentication.k8s.io/"

@@ -38,7 +38,7 @@ static struct bytes new_token(struct fixture *f, const char *spec)
 {
 	struct api_request *r = token_request(f, spec);
 
-	CHECK_OK(token_request_create(r, NULL));
+	CHECK_OK(token_request_create(r));
 	return value_bytes(value_path(&r->object, "status.token"));
 }
 
@@ -375,7 +375,7 @@ TEST(token, requests_are_validated)
 		 "\"namespace\":\"a\",\"uid\":\"u-q\"},\"spec\":{\"serviceAccountName\":\"other\","
 		 "\"containers\":[]}}");
 	for (size_t i = 0; i < ARRAY_SIZE(request_cases); i++)
-		CHECK_ERR_TEXT(token_request_create(token_request(&f, request_cases[i].spec), NULL),
+		CHECK_ERR_TEXT(token_request_create(token_request(&f, request_cases[i].spec)),
 			       request_cases[i].code, request_cases[i].text);
 	fixture_close(&f);
 }
