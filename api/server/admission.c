@@ -30,6 +30,8 @@ static const struct admission_plugin plugins[] = {
 	{ "CertificateSubjectRestriction", NULL, certificate_subject_validate },
 	{ "DefaultIngressClass", default_ingress_class_mutate, NULL },
 	{ "PodTopologyLabels", topology_labels_mutate, NULL },
+	{ "NodeDeclaredFeatureValidator", NULL, declared_features_validate },
+	{ "PodResizeValidator", NULL, pod_resize_validate },
 	/* MutatingAdmissionPolicy and MutatingAdmissionWebhook run last, see api_admit_mutate(). */
 	{ "CustomKinds", NULL, custom_kinds_validate }, /* A limit of our own. */
 	{ "ValidatingAdmissionPolicy", NULL, validating_policies_validate },

@@ -42,6 +42,11 @@ struct err *limit_ranger_mutate(struct admission *ad) MUST_CHECK;
 struct err *limit_ranger_validate(struct admission *ad) MUST_CHECK;
 struct err *service_account_mutate(struct admission *ad) MUST_CHECK;
 struct err *service_account_validate(struct admission *ad) MUST_CHECK;
+/* In the request's namespace. FORBIDDEN: there is none. */
+struct err *service_account_find(struct admission *ad, const char *name,
+				 struct value *ret) MUST_CHECK;
+struct err *declared_features_validate(struct admission *ad) MUST_CHECK;
+struct err *pod_resize_validate(struct admission *ad) MUST_CHECK;
 struct err *node_restriction_admit(struct admission *ad) MUST_CHECK;
 struct err *taint_nodes_mutate(struct admission *ad) MUST_CHECK;
 struct err *pod_security_validate(struct admission *ad) MUST_CHECK;

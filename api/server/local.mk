@@ -27,6 +27,8 @@ api_server_librest_a_SOURCES = \
 	api/server/admission/runtime_class.c \
 	api/server/admission/service_account.c \
 	api/server/admission/topology_labels.c \
+	api/server/admission/pod_resize.c \
+	api/server/admission/secret_references.c \
 	api/server/verbs/commit.c \
 	api/server/component_status.c \
 	api/server/audit/backups.c \
@@ -353,6 +355,10 @@ $(tests_unit_api_server_check_api_strategy_OBJECTS): proto/out/k8s.stamp | $(pb_
 check_PROGRAMS += tests/unit/api_server/check-api-admission
 tests_unit_api_server_check_api_admission_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_unit_api_server_check_api_admission_SOURCES = \
+	api/server/admission/claim_resize.c \
+	api/server/admission/defaults.c \
+	api/server/admission/pod_resize.c \
+	api/server/admission/secret_references.c \
 	api/server/admission/limit_ranger.c \
 	api/server/admission/pod_security.c \
 	api/server/admission/pod_security_checks.c \

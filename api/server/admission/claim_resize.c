@@ -19,12 +19,20 @@ static bool is_larger(const struct value *size, const struct value *old)
 	return quantity_cmp(&wanted, &before) > 0;
 }
 
+static const struct value *class_of(const struct value *claim)
+{
+	const struct value *beta = value_get(value_path(claim, "metadata.annotations"),
+					     "volume.beta.kubernetes.io/storage-class");
+
+	return beta != NULL ? beta : value_path(claim, "spec.storageClassName");
+}
+
 /* The class must be unchanged and allow expansion. */
 static bool class_allows_expansion(struct admission *ad)
 {
 	struct api_request *r = ad->r;
-	const struct value *class_name = value_path(&r->object, "spec.storageClassName");
-	const struct value *old = value_path(&r->old, "spec.storageClassName");
+	const struct value *class_name = class_of(&r->object);
+	const struct value *old = class_of(&r->old);
 	struct value found;
 
 	return !value_empty(class_name) && bytes_eq(value_bytes(class_name), value_bytes(old)) &&

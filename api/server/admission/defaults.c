@@ -84,7 +84,7 @@ struct err *taint_nodes_mutate(struct admission *ad)
 
 struct newest {
 	struct arena *a;
-	const char *annotation;
+	const char *annotation, *beta_annotation; /* The second may be NULL. */
 	const char *name, *created;
 };
 
@@ -93,8 +93,11 @@ static bool visit_class(void *data, const char *key, int64_t revision, struct va
 {
 	struct newest *n = data;
 	const char *created = value_cstr(n->a, value_path(object, "metadata.creationTimestamp"));
+	const struct value *annotations = value_path(object, "metadata.annotations");
 
-	if (!value_is(value_get(value_path(object, "metadata.annotations"), n->annotation), "true"))
+	if (!value_is(value_get(annotations, n->annotation), "true") &&
+	    (n->beta_annotation == NULL ||
+	     !value_is(value_get(annotations, n->beta_annotation), "true")))
 		return true;
 	if (n->name == NULL || strcmp(created, n->created) > 0) {
 		n->name = value_cstr(n->a, value_path(object, "metadata.name"));
@@ -107,7 +110,9 @@ struct err *default_storage_class_mutate(struct admission *ad)
 {
 	struct api_request *r = ad->r;
 	struct newest newest = { .a = r->a,
-				 .annotation = "storageclass.kubernetes.io/is-default-class" };
+				 .annotation = "storageclass.kubernetes.io/is-default-class",
+				 .beta_annotation =
+					 "storageclass.beta.kubernetes.io/is-default-class" };
 
 	if (!admission_is(ad, OPERATION_CREATE, "", "persistentvolumeclaims") ||
 	    value_path(&r->object, "spec.storageClassName") != NULL ||

@@ -247,6 +247,21 @@ static void check_resources_of(struct limit_run *run, const char *type,
 	check_amounts(run, type, &requests, &limits, limit);
 }
 
+/* Pod-level CPU and memory replace the sum of the containers. The overhead does not count. */
+static void sum_pod(struct amounts *sum, const struct value *spec, const char *which)
+{
+	static const char *const names[] = { "cpu", "memory" };
+
+	containers_total(sum, spec, which);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		const struct value *own =
+			value_get(value_get(value_get(spec, "resources"), which), names[i]);
+
+		if (own != NULL)
+			*amounts_need(sum, BYTES_STR(names[i])) = amount(own);
+	}
+}
+
 static void check_pod_limit(struct limit_run *run, const struct value *limit)
 {
 	static const char *const lists[] = { "containers", "initContainers" };
@@ -254,8 +269,8 @@ static void check_pod_limit(struct limit_run *run, const struct value *limit)
 	struct amounts requests = { .arena = run->ad->r->a }, limits = { .arena = run->ad->r->a };
 
 	if (value_is(type, "Pod")) {
-		containers_total(&requests, spec, "requests");
-		containers_total(&limits, spec, "limits");
+		sum_pod(&requests, spec, "requests");
+		sum_pod(&limits, spec, "limits");
 		check_amounts(run, "Pod", &requests, &limits, limit);
 		return;
 	}

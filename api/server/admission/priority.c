@@ -126,7 +126,8 @@ struct err *priority_validate(struct admission *ad)
 	struct api_request *r = ad->r;
 	struct others others = { .ad = ad };
 
-	if (strcmp(r->at.resource, "priorityclasses") != 0 || ad->operation == OPERATION_DELETE ||
+	if (!type_eq(r->type, type_builtin(K8S_SCHEDULING_V1_PRIORITY_CLASS)) ||
+	    ad->operation == OPERATION_DELETE ||
 	    !value_true(value_get(&r->object, "globalDefault")))
 		return NULL;
 	TRY(admission_each(ad, "priorityclasses/", visit_default, &others));

@@ -372,6 +372,10 @@ const char *quota_missing(struct arena *a, const struct value *hard, const struc
 {
 	const char *text = NULL;
 
+	/* Then the quota counts these instead of the containers' resources. */
+	if (value_count(value_path(pod, "spec.resources.requests")) > 0 ||
+	    value_count(value_path(pod, "spec.resources.limits")) > 0)
+		return NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(demanded); i++) {
 		const char *containers = value_get(hard, demanded[i]) != NULL
 						 ? silent_containers(a, pod, demanded[i])

@@ -128,34 +128,12 @@ struct err *service_account_mutate(struct admission *ad)
 		value_set(r->a, spec, "serviceAccountName", value_str("default"));
 	name = value_cstr(r->a, value_get(spec, "serviceAccountName"));
 	value_set(r->a, spec, "serviceAccount", value_str(name));
-	if (!admission_lookup(ad, &account, "serviceaccounts/%s/%s", r->at.ns, name))
-		return admission_forbid(
-			ad,
-			"error looking up service account %s/%s: serviceaccount \"%s\" not found",
-			r->at.ns, name, name);
+	TRY(service_account_find(ad, name, &account));
 	if (wants_token(&r->object, &account))
 		add_token(r, spec);
 	if (value_count(value_get(spec, "imagePullSecrets")) == 0 &&
 	    value_count(value_get(&account, "imagePullSecrets")) > 0)
 		value_set(r->a, spec, "imagePullSecrets",
 			  value_copy(r->a, value_get(&account, "imagePullSecrets")));
-	return NULL;
-}
-
-struct err *service_account_validate(struct admission *ad)
-{
-	struct api_request *r = ad->r;
-	const struct value *volumes = value_path(&r->object, "spec.volumes");
-
-	if (!admission_is(ad, OPERATION_CREATE, "", "pods") ||
-	    !is_mirror_pod(value_get(&r->object, "metadata")))
-		return NULL;
-	/* A mirror pod represents a static pod, which must not depend on API objects. */
-	if (!value_empty(value_path(&r->object, "spec.serviceAccountName")))
-		return admission_forbid(ad, "a mirror pod may not reference service accounts");
-	for (size_t i = 0; i < value_count(volumes); i++) {
-		if (value_get(value_at(volumes, i), "secret") != NULL)
-			return admission_forbid(ad, "a mirror pod may not reference secrets");
-	}
 	return NULL;
 }

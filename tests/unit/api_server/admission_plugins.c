@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tables of cases for LimitRanger, PodSecurity and ResourceQuota: an object in YAML, the stored
+ * Tables of cases for admission plugins: an object in YAML, the stored
  * objects, and the expected error, warning or annotation. The store is a table of objects; the
  * plugins are the real ones.
  */
@@ -168,6 +168,10 @@ static void run(struct arena *a, struct api_request *r, const struct admission_c
 				     .ns = "d",
 				     .resource = c->resource,
 				     .verb = c->old == NULL ? "create" : "update" };
+	if (strchr(c->resource, '/') != NULL) {
+		r->at.resource = arena_strndup(a, c->resource, strcspn(c->resource, "/"));
+		r->at.subresource = strchr(c->resource, '/') + 1;
+	}
 	r->object = read_yaml(a, c->gvk, c->object);
 	if (strcmp(c->resource, "namespaces") == 0)
 		r->at.name = "d";
@@ -704,4 +708,160 @@ TEST(admission_resource_quota, usage_is_updated_in_the_transaction)
 	CHECK(value_is(
 		value_get(value_at(value_path(&written, "metadata.managedFields"), 0), "manager"),
 		"kube-apiserver"));
+}
+
+/* ---- pod-level resources ---- */
+
+TEST(admission_pod_level, limit_ranges_and_quotas_use_them)
+{
+	static const struct stored around[] = {
+		{ "limitranges/d/a", "v1 LimitRange",
+		  "{spec: {limits: [{type: Pod, max: {cpu: 2}}]}}" },
+		{ "resourcequotas/d/q", "v1 ResourceQuota",
+		  "{metadata: {name: q}, spec: {hard: {limits.cpu: 4}}, status: {hard: "
+		  "{limits.cpu: 4}, used: {limits.cpu: 0}}}" },
+	};
+	static const struct admission_case ranged[] = {
+		{ POD, "{spec: {resources: {limits: {cpu: 2}}, containers: [{name: c}]}}", "",
+		  NULL },
+		{ POD,
+		  "{spec: {resources: {limits: {cpu: 8}}, containers: [{name: c, resources: "
+		  "{limits: {cpu: 1}}}]}}",
+		  "maximum cpu usage per Pod is 2, but limit is 8", NULL },
+	};
+	static const struct admission_case counted[] = {
+		{ POD, "{spec: {resources: {limits: {cpu: 2}}, containers: [{name: c}]}}", "",
+		  NULL },
+		{ POD, "{spec: {resources: {limits: {cpu: 8}}, containers: [{name: c}]}}",
+		  "exceeded quota: q, requested: limits.cpu=8, used: limits.cpu=0, limited: "
+		  "limits.cpu=4",
+		  NULL },
+	};
+
+	CHECK_CASES(ranged, around, limit_ranger_validate);
+	CHECK_CASES(counted, around, resource_quota_validate);
+}
+
+/* ---- resizes ---- */
+
+#define RESIZE(node, spec)                                                                         \
+	"v1 Pod", "", "pods/resize",                                                               \
+		"{metadata: {generation: 1}, spec: {nodeName: " node                               \
+		", initContainers: [{name: i}]}}",                                                 \
+		"{metadata: {generation: 2}, spec: {nodeName: " node ", " spec "}}"
+#define WANTS(requests) "containers: [{name: c, resources: {requests: {" requests "}}}]"
+
+TEST(admission_pod_resize, the_node_must_be_able_to_do_it)
+{
+	static const struct stored around[] = {
+		{ "minions/a", "v1 Node",
+		  "{status: {allocatable: {cpu: 2, memory: 1Ki}, declaredFeatures: "
+		  "[InPlacePodVerticalScalingInitContainers]}}" },
+		{ "minions/w", "v1 Node", "{metadata: {labels: {kubernetes.io/os: windows}}}" },
+	};
+	static const struct admission_case sizes[] = {
+		{ RESIZE("a", WANTS("cpu: 2, memory: 1Ki")), "", NULL },
+		{ RESIZE("''", WANTS("cpu: 9")), "", NULL },
+		{ RESIZE("a", WANTS("cpu: 2001m, memory: 2Ki")),
+		  "node didn't have enough allocatable resources: cpu, requested: 2001, "
+		  "allocatable: 2000; memory, requested: 2048, allocatable: 1024",
+		  NULL },
+		{ RESIZE("w", WANTS("")),
+		  "pod resize is only supported on linux nodes, node \"w\" is \"windows\"", NULL },
+		{ RESIZE("b", WANTS("")), "node \"b\" not found", NULL },
+	};
+	static const struct admission_case features[] = {
+		{ RESIZE("w", WANTS("cpu: 1")), "", NULL },
+		{ RESIZE("a", "initContainers: [{name: i, resources: {requests: {cpu: 1}}}]"), "",
+		  NULL },
+		{ RESIZE("w", "initContainers: [{name: i, resources: {requests: {cpu: 1}}}]"),
+		  "pod update requires features InPlacePodVerticalScalingInitContainers which are "
+		  "not available on node \"w\"",
+		  NULL },
+		{ RESIZE("a", "resources: {requests: {cpu: 1}}"),
+		  "pod update requires features InPlacePodLevelResourcesVerticalScaling which are "
+		  "not available on node \"a\"",
+		  NULL },
+	};
+
+	CHECK_CASES(sizes, around, pod_resize_validate);
+	CHECK_CASES(features, around, declared_features_validate);
+}
+
+/* ---- ServiceAccount ---- */
+
+#define OF(account, spec) "{spec: {serviceAccountName: " account ", " spec "}}"
+#define MIRROR(spec)      "{metadata: {annotations: {kubernetes.io/config.mirror: x}}, spec: {" spec "}}"
+#define FROM(secret)      "[{name: c, envFrom: [{secretRef: {name: " secret "}}]}]"
+#define NOT_ITS           " is not allowed because service account strict does not reference that "
+
+TEST(admission_service_account, pods_are_limited_to_the_secrets_that_they_may_have)
+{
+	static const struct stored around[] = {
+		{ "serviceaccounts/d/lax", "v1 ServiceAccount", "{}" },
+		{ "serviceaccounts/d/strict", "v1 ServiceAccount",
+		  "{metadata: {annotations: {kubernetes.io/enforce-mountable-secrets: 'true'}}, "
+		  "secrets: [{name: own}]}" },
+	};
+	static const struct admission_case cases[] = {
+		{ POD, OF("lax", "containers: " FROM("other")), "", NULL },
+		{ POD, OF("strict", "containers: " FROM("own")), "", NULL },
+		{ POD, OF("none", ""),
+		  "error looking up service account d/none: serviceaccount \"none\" not found",
+		  NULL },
+		{ POD, OF("strict", "volumes: [{secret: {secretName: other}}]"),
+		  "volume with secret.secretName=\"other\"" NOT_ITS "secret", NULL },
+		{ POD,
+		  OF("strict", "initContainers: [{name: i, env: [{name: A, valueFrom: "
+			       "{secretKeyRef: {name: other}}}]}]"),
+		  "init container i with envVar A referencing secret.secretName=\"other\"" NOT_ITS
+		  "secret",
+		  NULL },
+		{ POD, OF("strict", "imagePullSecrets: [{name: own}]"),
+		  "imagePullSecrets[0].name=\"own\"" NOT_ITS "imagePullSecret", NULL },
+		{ "v1 Pod", "", "pods/ephemeralcontainers", "{}",
+		  OF("strict", "ephemeralContainers: " FROM("other")),
+		  "ephemeral container c with envFrom referencing "
+		  "secret.secretName=\"other\"" NOT_ITS "secret",
+		  NULL },
+		{ POD, MIRROR("volumes: [{name: v, emptyDir: {}}]"), "", NULL },
+		{ POD, MIRROR("containers: " FROM("own")), "a mirror pod may not reference secrets",
+		  NULL },
+		{ POD, MIRROR("volumes: [{csi: {nodePublishSecretRef: {name: s}}}]"),
+		  "a mirror pod may not reference secrets", NULL },
+		{ POD,
+		  MIRROR("volumes: [{projected: {sources: [{serviceAccountToken: {path: t}}]}}]"),
+		  "a mirror pod may not use ServiceAccountToken volume projections", NULL },
+	};
+
+	CHECK_CASES(cases, around, service_account_validate);
+}
+
+/* ---- storage classes ---- */
+
+#define CLAIM "v1 PersistentVolumeClaim", "", "persistentvolumeclaims"
+#define OLD_CLAIM(size)                                                                            \
+	"{metadata: {annotations: {volume.beta.kubernetes.io/storage-class: a}}, "                 \
+	"spec: {resources: {requests: {storage: " size "}}}, status: {phase: Bound}}"
+
+TEST(admission_storage, beta_annotations_still_count)
+{
+	static const struct stored around[] = {
+		{ "storageclasses/a", "storage.k8s.io/v1 StorageClass",
+		  "{metadata: {name: a, annotations: "
+		  "{storageclass.beta.kubernetes.io/is-default-class: 'true'}}, "
+		  "allowVolumeExpansion: true}" },
+	};
+	static const struct admission_case grown[] = { { CLAIM, OLD_CLAIM("1Gi"), OLD_CLAIM("2Gi"),
+							 "", NULL } };
+	const struct admission_case plain = { CLAIM, NULL, "{}", "", NULL };
+	struct api_request r;
+	scoped_arena a = { 0 };
+	struct err *e = NULL;
+
+	CHECK_CASES(grown, around, claim_resize_validate);
+	arena_init(&a, 0);
+	run(&a, &r, &plain, default_storage_class_mutate, &e);
+	CHECK_OK(e);
+	CHECK(value_is(value_path(&r.object, "spec.storageClassName"), "a"));
 }

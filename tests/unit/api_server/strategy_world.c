@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/yaml.h"
+#include "api/server/audit/record.h"
 #include "base/rand.h"
 #include "tests/lib/test.h"
 
@@ -82,6 +83,15 @@ void request_warn(struct api_request *r, const char *fmt, ...)
 	list[r->warning_count++] = arena_strdup(r->a, text->message);
 	r->warnings = list;
 	err_free(text);
+}
+
+enum audit_level audit_request_level(const struct api_request *r)
+{
+	return AUDIT_NONE;
+}
+
+void audit_annotate(struct api_request *r, const char *key, const char *value)
+{
 }
 
 bool admission_is(const struct admission *ad, enum operation operation, const char *group,
