@@ -12,6 +12,7 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/server/negotiate.h"
 #include "api/server/options.h"
+#include "base/limits.h"
 
 #define SUMMARY_MAX 30
 
@@ -220,6 +221,44 @@ static struct err *decode_protobuf(struct api_request *r, struct type t, struct 
 	set_type_meta(r->a, t, ret);
 	return NULL;
 }
+
+/* ---- size ---- */
+
+static bool is_list_of_containers(const struct member *m)
+{
+	return m->value.type == VALUE_LIST && (bytes_eq_str(member_key(m), "containers") ||
+					       bytes_eq_str(member_key(m), "initContainers") ||
+					       bytes_eq_str(member_key(m), "ephemeralContainers"));
+}
+
+static struct err *count_items(const struct value *v, size_t *items)
+{
+	for (uint32_t i = 0; v->type == VALUE_LIST && i < v->len; i++) {
+		if (v->items[i].type == VALUE_OBJECT && ++*items > (size_t)LIMIT_OBJECT_ITEMS)
+			return err_new(ERR_TOO_LARGE,
+				       "the lists of the object have more than %lld items",
+				       (long long)LIMIT_OBJECT_ITEMS);
+		TRY(count_items(&v->items[i], items));
+	}
+	for (uint32_t i = 0; v->type == VALUE_OBJECT && i < v->len; i++) {
+		const struct member *m = &v->members[i];
+
+		if (m->value.len > LIMIT_OBJECT_CONTAINERS && is_list_of_containers(m))
+			return err_new(ERR_TOO_LARGE, "the object has more than %lld containers",
+				       (long long)LIMIT_OBJECT_CONTAINERS);
+		TRY(count_items(&m->value, items));
+	}
+	return NULL;
+}
+
+struct err *api_check_size(const struct api_request *r)
+{
+	size_t items = 0;
+
+	return r->custom != NULL ? NULL : count_items(&r->object, &items);
+}
+
+/* ---- any encoding ---- */
 
 struct err *api_decode_body(struct api_request *r, struct type t, struct value *ret)
 {

@@ -30,6 +30,7 @@
 #include "api/server/verbs/subresource.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
+#include "base/limits.h"
 #include "net/http_guard.h"
 
 /* First blocks of the arena of a request. */
@@ -80,12 +81,28 @@ void request_claim(struct api_request *r)
 		   attributes_long_running(&r->at) ? HTTP_READER_PATIENT : HTTP_READER_PROMPT);
 }
 
-#define WARNINGS_MAX 32
+#define WARNINGS_MAX        32
+#define SHORT_WARNING_BYTES 256
+
+/* Warnings quote what the client has sent, and clients refuse large headers. */
+static void shorten_warning(const struct api_request *r, struct bytes *text)
+{
+	size_t bytes = text->len;
+
+	for (size_t i = 0; i < r->warning_count; i++)
+		bytes += strlen(r->warnings[i]);
+	if (bytes <= (size_t)LIMIT_WARNING_BYTES || text->len <= SHORT_WARNING_BYTES)
+		return;
+	text->len = SHORT_WARNING_BYTES;
+	while (text->len > 0 && (text->data[text->len] & 0xc0) == 0x80)
+		text->len--; /* Not inside a character. */
+}
 
 void request_warn(struct api_request *r, const char *fmt, ...)
 {
 	va_list args;
 	struct err *text;
+	struct bytes shown;
 	scoped_buf quoted = { 0 };
 
 	if (r->warnings == NULL)
@@ -97,7 +114,9 @@ void request_warn(struct api_request *r, const char *fmt, ...)
 	va_end(args);
 	/* RFC 7234, 5.5: warn-code, agent "-", quoted text. */
 	buf_add_str(&quoted, "299 - \"");
-	for (const char *c = text->message; *c != '\0'; c++) {
+	shown = BYTES_STR(text->message);
+	shorten_warning(r, &shown);
+	for (const char *c = text->message; c < text->message + shown.len; c++) {
 		if (*c == '"' || *c == '\\')
 			buf_add_byte(&quoted, '\\');
 		if ((unsigned char)*c >= 0x20 && *c != 0x7f)

@@ -3,8 +3,14 @@
  * split anywhere, so that long lists need neither a tree nor a copy. */
 #include "api/machinery/codec/json.h"
 
-static void new_line(struct json_indent *i, struct buf *out)
+/* Deeper values stay on one line: each of their items would take hundreds of blanks. */
+#define DEPTH_MAX 32
+
+/* closes: the line is that of the bracket which ends the level below. */
+static void new_line(struct json_indent *i, bool closes, struct buf *out)
 {
+	if (i->depth + closes > DEPTH_MAX)
+		return;
 	buf_add_byte(out, '\n');
 	for (uint32_t level = 0; level < i->depth; level++)
 		buf_add_str(out, "  ");
@@ -30,7 +36,7 @@ static void indent_byte(struct json_indent *i, uint8_t c, struct buf *out)
 		i->depth--;
 	/* Empty objects and lists stay on one line. */
 	if (i->opened != closes)
-		new_line(i, out);
+		new_line(i, closes, out);
 	i->opened = c == '{' || c == '[';
 	buf_add_byte(out, c);
 	if (i->opened)
@@ -38,7 +44,7 @@ static void indent_byte(struct json_indent *i, uint8_t c, struct buf *out)
 	else if (c == '"')
 		i->string = true;
 	else if (c == ',')
-		new_line(i, out);
+		new_line(i, false, out);
 	else if (c == ':')
 		buf_add_byte(out, ' ');
 }

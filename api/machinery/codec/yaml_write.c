@@ -179,6 +179,20 @@ static void write_node(struct buf *out, struct value *v, int depth, bool in_list
 	buf_add_byte(out, '\n');
 }
 
+static size_t count_indentation(const struct value *v, size_t depth)
+{
+	struct bytes text = value_bytes(v);
+	size_t bytes = 2 * depth;
+
+	for (size_t i = 0; i < text.len; i++)
+		bytes += text.data[i] == '\n' ? 2 * depth : 0;
+	for (uint32_t i = 0; v->type == VALUE_LIST && i < v->len; i++)
+		bytes += count_indentation(&v->items[i], depth + 1);
+	for (uint32_t i = 0; v->type == VALUE_OBJECT && i < v->len; i++)
+		bytes += count_indentation(&v->members[i].value, depth + 1);
+	return bytes;
+}
+
 void yaml_from_json(struct bytes json, struct buf *out)
 {
 	scoped_arena a = { 0 };
@@ -188,6 +202,11 @@ void yaml_from_json(struct bytes json, struct buf *out)
 	arena_init(&a, 0);
 	e = json_parse(&a, json, &v);
 	ASSERT(e == NULL);
+	/* Block style would multiply the size of deeply nested values. JSON is YAML's flow style. */
+	if (count_indentation(&v, 0) > 1024 * 1024 + 8 * json.len) {
+		buf_add(out, json.data, json.len);
+		return;
+	}
 	if (v.type == VALUE_OBJECT && v.len > 0) {
 		write_object(out, &v, 0, false);
 		return;

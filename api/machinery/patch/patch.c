@@ -368,8 +368,50 @@ static bool is_prefix(const struct pointer *p, const struct pointer *of)
 	return true;
 }
 
+/* What the operations of a patch have cost so far. */
+struct patch_cost {
+	size_t copied_bytes; /* Copies share their strings, so the arena does not show them. */
+	size_t passed;       /* Members and items that may have been compared or moved. */
+};
+
+/* About the length of its JSON. */
+static size_t measure_value(const struct value *v)
+{
+	size_t bytes = 2 + value_bytes(v).len;
+
+	for (uint32_t i = 0; v->type == VALUE_LIST && i < v->len; i++)
+		bytes += measure_value(&v->items[i]);
+	for (uint32_t i = 0; v->type == VALUE_OBJECT && i < v->len; i++)
+		bytes += v->members[i].key_len + measure_value(&v->members[i].value);
+	return bytes;
+}
+
+static struct err *charge_copy(struct patch_cost *cost, const struct value *v)
+{
+	cost->copied_bytes += measure_value(v);
+	if (cost->copied_bytes <= (size_t)LIMIT_PATCH_COPY_BYTES)
+		return NULL;
+	return err_new(ERR_INVALID,
+		       "Unable to complete the copy, the accumulated size increase of copy is %zu, "
+		       "exceeding the limit %lld",
+		       cost->copied_bytes, (long long)LIMIT_PATCH_COPY_BYTES);
+}
+
+/* An insertion or removal moves the rest of its container, and an object then loses its index. */
+static struct err *charge_path(struct patch_cost *cost, struct value *v, const struct pointer *p)
+{
+	for (size_t i = 0; i < p->count && v != NULL; i++) {
+		cost->passed += value_count(v);
+		v = step_into(v, p->parts[i]);
+	}
+	return cost->passed <= (size_t)LIMIT_PATCH_STEPS
+		       ? NULL
+		       : err_new(ERR_TOO_LARGE,
+				 "the patch has too many operations on large lists or objects");
+}
+
 static struct err *run_operation(struct arena *a, struct value *document,
-				 const struct value *operation)
+				 const struct value *operation, struct patch_cost *cost)
 {
 	const struct value *op = value_get(operation, "op");
 	const struct value *given = value_get(operation, "value");
@@ -378,6 +420,7 @@ static struct err *run_operation(struct arena *a, struct value *document,
 	struct pointer from;
 
 	TRY(read_pointer(a, value_get(operation, "path"), &path));
+	TRY(charge_path(cost, document, &path));
 	if (value_is(op, "add"))
 		return add_value(a, document, &path, v, "add");
 	if (value_is(op, "remove"))
@@ -391,6 +434,7 @@ static struct err *run_operation(struct arena *a, struct value *document,
 		struct value *source;
 
 		TRY(read_pointer(a, value_get(operation, "from"), &from));
+		TRY(charge_path(cost, document, &from));
 		if (moves && is_prefix(&from, &path))
 			return err_new(
 				ERR_INVALID,
@@ -400,6 +444,8 @@ static struct err *run_operation(struct arena *a, struct value *document,
 			return take_value(document, &from, "move", &v);
 		if (source == NULL && !is_member(document, &from))
 			return missing_path("copy", &from);
+		if (source != NULL && !moves)
+			TRY(charge_copy(cost, source));
 		v = source == NULL ? value_null() : value_copy(a, source);
 		if (moves)
 			TRY(take_value(document, &from, "move", &v));
@@ -410,6 +456,8 @@ static struct err *run_operation(struct arena *a, struct value *document,
 
 struct err *patch_json(struct arena *a, struct value *document, const struct value *patch)
 {
+	struct patch_cost cost = { 0 };
+
 	if (patch->type == VALUE_NULL)
 		return NULL;
 	if (patch->type != VALUE_LIST)
@@ -427,10 +475,10 @@ struct err *patch_json(struct arena *a, struct value *document, const struct val
 				       "error decoding patch: json: cannot unmarshal %s into Go "
 				       "value of type handlers.jsonPatchOp",
 				       go_json_word(&patch->items[i]));
-		/* Each copy can double the size of the document. */
+		/* Moves allocate too. */
 		if (a->used > (size_t)LIMIT_PATCH_BYTES)
 			return err_new(ERR_TOO_LARGE, "the patch makes the document too large");
-		TRY(run_operation(a, document, &patch->items[i]));
+		TRY(run_operation(a, document, &patch->items[i], &cost));
 	}
 	return NULL;
 }

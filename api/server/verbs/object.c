@@ -24,6 +24,7 @@
 #include "api/server/verbs/ownership.h"
 #include "api/server/strategy/apiextensions/custom_resource.h"
 #include "api/server/strategy/object_meta.h"
+#include "api/server/options.h"
 #include "base/map.h"
 #include "base/rand.h"
 
@@ -113,6 +114,7 @@ static struct err *complete_written(struct api_request *r)
 {
 	const struct strategy *st = get_strategy(r);
 
+	TRY(api_check_size(r));
 	fill_defaults(r, r->resource_type);
 	drop_repeated_owners(r);
 	if (r->owned)

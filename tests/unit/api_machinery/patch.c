@@ -569,3 +569,33 @@ TEST(patch, apply_configurations_are_merged)
 		CHECK_STR((const char *)out.data, rows[i].want);
 	}
 }
+
+static struct err *repeat_operation(struct arena *a, struct value *document, const char *operation,
+				    int count)
+{
+	scoped_buf patch = { 0 };
+
+	for (int i = 0; i < count; i++)
+		buf_printf(&patch, "%c%s", i == 0 ? '[' : ',', operation);
+	buf_add_byte(&patch, ']');
+	return json_patch_apply(a, document, BYTES(arena_dup(a, patch.data, patch.len), patch.len));
+}
+
+TEST(patch, copies_count_their_bytes_and_operations_their_containers)
+{
+	static const char copy[] = "{\"op\":\"copy\",\"from\":\"/0\",\"path\":\"/-\"}";
+	static const char twice[] = "{\"op\":\"copy\",\"from\":\"\",\"path\":\"/-\"}";
+	static const char replace[] = "{\"op\":\"replace\",\"path\":\"/1\",\"value\":1}";
+	struct value document = value_list();
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	value_append(&a, &document, value_str(arena_printf(&a, "%100000s", "")));
+	CHECK_ERR(repeat_operation(&a, &document, twice, 6), ERR_INVALID);
+	CHECK_OK(repeat_operation(&a, &document, copy, 31));
+	CHECK_ERR(repeat_operation(&a, &document, copy, 32), ERR_INVALID);
+	while (document.len < 100000)
+		value_append(&a, &document, value_int(0));
+	CHECK_OK(repeat_operation(&a, &document, replace, 1000));
+	CHECK_ERR(repeat_operation(&a, &document, replace, 1001), ERR_TOO_LARGE);
+}

@@ -330,3 +330,25 @@ TEST(yaml, duplicate_keys_are_reported_with_their_line)
 		  "yaml: unmarshal errors:\n  line 4: key \"c\" already set in map\n"
 		  "  line 5: key \"a\" already set in map");
 }
+
+TEST(yaml, indentation_does_not_multiply_deep_values)
+{
+	scoped_buf json = { 0 };
+	scoped_buf yaml = { 0 };
+	scoped_buf pretty = { 0 };
+	scoped_arena a = { 0 };
+	struct bytes again;
+
+	arena_init(&a, 0);
+	add_repeated(&json, "[", 200);
+	add_repeated(&json, "0,", 20000);
+	buf_add_str(&json, "0");
+	add_repeated(&json, "]", 200);
+	yaml_from_json(buf_bytes(&json), &yaml);
+	json_indent(&(struct json_indent){ 0 }, buf_bytes(&json), &pretty);
+	CHECK(yaml.len < 2 * json.len && pretty.len < 2 * json.len);
+	CHECK_OK(yaml_to_json(&a, buf_bytes(&yaml), &again));
+	CHECK(bytes_eq(again, buf_bytes(&json)));
+	CHECK_OK(yaml_to_json(&a, buf_bytes(&pretty), &again));
+	CHECK(bytes_eq(again, buf_bytes(&json)));
+}
