@@ -14,7 +14,8 @@
 #include "api/server/options.h"
 #include "base/limits.h"
 
-#define SUMMARY_MAX 30
+#define SUMMARY_MAX      30
+#define LARGE_BODY_BYTES ((size_t)64 * 1024)
 
 /* An unreadable body in an error message: JSON as text, anything else in hexadecimal, both
  * truncated. */
@@ -174,12 +175,12 @@ static struct err *report_problems(struct api_request *r, struct type t,
 	return not_handled_error(t, e);
 }
 
-struct err *api_decode_json(struct api_request *r, struct type t, struct bytes json,
-			    struct value *ret)
+/* The tree is in `a`. */
+static struct err *check_json_type(struct api_request *r, struct arena *a, struct type t,
+				   struct bytes json)
 {
-	struct codec_problems problems = { 0 };
 	struct value raw;
-	struct err *e = json_parse(r->a, json, &raw);
+	struct err *e = json_parse(a, json, &raw);
 	const char *bad =
 		e != NULL ? arena_strdup(r->a, e->message) : go_type_meta_error(r->a, &raw);
 
@@ -193,8 +194,22 @@ struct err *api_decode_json(struct api_request *r, struct type t, struct bytes j
 		return unrecognized_error(r, t,
 					  arena_printf(r->a, "Object 'Kind' is missing in '%.*s'",
 						       (int)json.len, (const char *)json.data));
-	TRY(check_type_meta(r->a, t, value_bytes(value_get(&raw, "apiVersion")),
-			    value_bytes(value_get(&raw, "kind"))));
+	return check_type_meta(r->a, t, value_bytes(value_get(&raw, "apiVersion")),
+			       value_bytes(value_get(&raw, "kind")));
+}
+
+struct err *api_decode_json(struct api_request *r, struct type t, struct bytes json,
+			    struct value *ret)
+{
+	struct codec_problems problems = { 0 };
+	struct arena scratch;
+	struct err *e;
+
+	/* A large body is not kept as two trees. */
+	arena_init(&scratch, 0);
+	e = check_json_type(r, json.len > LARGE_BODY_BYTES ? &scratch : r->a, t, json);
+	arena_deinit(&scratch);
+	TRY(e);
 	e = codec_json_read(r->a, t, json, &problems, ret);
 	if (e != NULL)
 		return not_handled_error(t, e);

@@ -554,9 +554,14 @@ struct err *yaml_to_json_strict(struct arena *a, struct bytes yaml, struct codec
 				struct bytes *ret_json)
 {
 	scoped_buf out = { 0 };
+	scoped_arena tree = { 0 };
+	struct codec_problems found = { 0 };
 	struct value v;
 
-	TRY(parse_yaml(a, yaml, repeated, &v));
+	arena_init(&tree, 0);
+	TRY(parse_yaml(&tree, yaml, repeated == NULL ? NULL : &found, &v));
+	for (size_t i = 0; i < found.count; i++)
+		codec_problems_add(a, repeated, arena_strdup(a, found.items[i]));
 	json_write(&out, &v);
 	*ret_json = BYTES(arena_dup(a, out.data, out.len), out.len);
 	return NULL;

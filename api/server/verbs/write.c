@@ -9,7 +9,7 @@
  *
  * The first round reads this member's memory, which may be stale; only the commit would notice.
  * So instead of answering without a commit (an error, no change, a dry run), the write waits for a
- * barrier (ReadIndex) and starts a second round. After a conflict the write is repeated, at most
+ * barrier (ReadIndex) and starts a second round, unless the request is too large. After a conflict the write is repeated, at most
  * ROUNDS_MAX times.
  *
  * Webhooks are only called with current state, so their refusal is final. After mutating webhooks
@@ -326,7 +326,7 @@ static void prepare_commit(struct write_run *w)
 	if (webhooks_wait(r, e) && w->fresh) {
 		err_free(e);
 		webhooks_call(r, on_webhooks_done, w);
-	} else if (w->fresh && e != NULL) {
+	} else if (e != NULL && (w->fresh || e->code == ERR_TOO_LARGE)) {
 		fail_write(w, e);
 	} else if (e != NULL || webhooks_wait(r, e) || (!w->fresh && skips_commit(w))) {
 		err_free(e);
