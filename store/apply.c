@@ -383,9 +383,9 @@ static void apply_command(struct machine *m, uint64_t term, const Tripod__Log__C
 	r->result.revision = m->revision;
 }
 
-static struct err *unpack_entry(struct machine *m, struct bytes packed, Tripod__Log__Entry **ret)
+struct err *machine_entry_unpack(struct arena *a, struct bytes packed, Tripod__Log__Entry **ret)
 {
-	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, &m->scratch };
+	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, a };
 	Tripod__Log__Entry *entry = NULL;
 
 	if (nesting_is_bounded(packed, LEVEL_ENTRY, 0))
@@ -406,7 +406,7 @@ static struct err *unpack_entry(struct machine *m, struct bytes packed, Tripod__
 struct err *machine_apply(struct machine *m, uint64_t term, struct bytes packed)
 {
 	Tripod__Log__Entry *entry = NULL;
-	struct err *e = unpack_entry(m, packed, &entry);
+	struct err *e = machine_entry_unpack(&m->scratch, packed, &entry);
 
 	for (size_t i = 0; e == NULL && i < entry->n_command; i++)
 		apply_command(m, term, entry->command[i]);

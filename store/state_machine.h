@@ -139,4 +139,8 @@ void mvcc_delete_keys(struct machine *m, const struct bytes *keys, size_t count)
 /* Whether any branch of the transaction reads at an explicit revision. */
 bool mvcc_reads_old(const Tripod__Log__Txn *txn);
 
+/* The commands of a log entry, in the arena. CORRUPT: it is malformed, or of a later version. */
+struct err *machine_entry_unpack(struct arena *a, struct bytes packed,
+				 Tripod__Log__Entry **ret) MUST_CHECK;
+
 #endif

@@ -282,13 +282,10 @@ static struct err *reconcile_states(struct store *s)
  * vote nor accept anything new. */
 static void give_up_leadership(struct store *s, uint64_t now)
 {
-	struct raft_fx fx;
-
 	log_warn("the disk does not respond, giving up leadership",
 		 LOG_STR("member", s->config.name), LOG_UINT("ms", wal_stalled_ms(s->wal)));
 	s->stall_ms = now + STALL_AGAIN_MS;
-	raft_core_now(s->core, now);
-	raft_loop_handle(s, raft_core_transfer(s->core, 0, &fx), &fx);
+	membership_hand_over(s);
 }
 
 static void on_tick(struct loop_timer *timer)
@@ -599,12 +596,9 @@ static void close_log(struct store *s)
 /* A transfer fails when its message is lost, or the other member does not catch up in time. */
 static void repeat_transfer(struct store *s)
 {
-	struct raft_fx fx;
-
 	if (s->close_step != CLOSE_TRANSFER || !store_leads(s) || raft_core_transferring(s->core))
 		return;
-	raft_core_now(s->core, loop_now_ms(s->loop));
-	if (!raft_loop_handle(s, raft_core_transfer(s->core, 0, &fx), &fx))
+	if (!membership_hand_over(s))
 		s->closing_ms = 0;
 }
 

@@ -4,14 +4,17 @@
  *
  *   configured            known from the start
  *   member of the cluster its name is in the Raft configuration, its address in the replicated
- *                         description of members; both are in the state, so a restart knows them
+ *                         description of members; both are in the state, so a restart knows them,
+ *                         or in the part of the log that is not applied yet
  *   new member            it connects to the others, with a certificate of the peers' CA
+ *   leader                a member that joins learns it from the answer of any other one
  *
  * A member of a cluster connects to the other members only. A peer that has been removed is
  * forgotten after FORGET_MS; by then no request refers to it.
  */
 #include "base/log.h"
 #include "base/address.h"
+#include "store/state_machine.h"
 #include "store/store_private.h"
 
 #define LOG_COMPONENT "store"
@@ -84,28 +87,85 @@ struct store_peer *peer_set_add(struct store *s, const char *name, const char *a
 	return p;
 }
 
-/* Where a member that is not configured is reached: the URL that it published, without scheme. */
-static const char *published_address(const struct store *s, uint64_t id)
+/* A member that is not configured is reached at the URL that it published, without scheme. */
+const char *peer_set_address(const struct store *s, const struct conf_member *m)
 {
-	const Tripod__Log__MemberInfo *info = state_member_info(s->state, id);
+	const Tripod__Log__MemberInfo *info = state_member_info(s->state, m->id);
+	const char *configured = configured_address(s, m->name);
 
+	if (configured != NULL)
+		return configured;
 	return info == NULL || info->n_peer_url == 0 ? NULL : address_of_url(info->peer_url[0]);
+}
+
+void peer_set_connect(struct store *s, const char *name, const char *address)
+{
+	if (strcmp(name, s->config.name) == 0)
+		return;
+	if (store_peer_by_name(s, name) == NULL)
+		(void)peer_set_add(s, name, address);
+	else
+		err_free(s->transport->ops->set_peer(s->transport, name, address));
 }
 
 static void add_members(struct store *s, const struct conf *c)
 {
 	for (size_t i = 0; i < c->count; i++) {
-		const struct conf_member *m = &c->members[i];
-		const char *address = configured_address(s, m->name);
+		const char *address = peer_set_address(s, &c->members[i]);
 
-		if (address == NULL)
-			address = published_address(s, m->id);
-		if (address == NULL || strcmp(m->name, s->config.name) == 0)
+		if (address != NULL)
+			peer_set_connect(s, c->members[i].name, address);
+	}
+}
+
+static struct err *add_members_of_entry(struct store *s, const struct conf *c, struct bytes packed)
+{
+	Tripod__Log__Entry *entry;
+
+	arena_reset(&s->scratch);
+	TRY(machine_entry_unpack(&s->scratch, packed, &entry));
+	for (size_t i = 0; i < entry->n_command; i++) {
+		const Tripod__Log__Command *command = entry->command[i];
+		const struct conf_member *m;
+
+		if (command->body_case != TRIPOD__LOG__COMMAND__BODY_MEMBER_INFO ||
+		    command->member_info->n_peer_url == 0)
 			continue;
-		if (store_peer_by_name(s, m->name) == NULL)
-			(void)peer_set_add(s, m->name, address);
-		else
-			err_free(s->transport->ops->set_peer(s->transport, m->name, address));
+		m = conf_find(c, command->member_info->member);
+		if (m != NULL && peer_set_address(s, m) == NULL)
+			peer_set_connect(s, m->name,
+					 address_of_url(command->member_info->peer_url[0]));
+	}
+	return NULL;
+}
+
+static bool lacks_address_of_voter(const struct store *s, const struct conf *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		if (c->members[i].role == CONF_VOTER && peer_set_address(s, &c->members[i]) == NULL)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * An election needs the voters of the newest configuration in the log, and entries are applied only
+ * after an election. A voter's description precedes the entry that made it a voter (membership.c).
+ * An entry that cannot be read is left out here; it ends the process when it is applied.
+ */
+static void add_members_of_log(struct store *s, const struct conf *c)
+{
+	if (s->leader != 0 || s->formation.searched_index == wal_last(s->wal) ||
+	    !lacks_address_of_voter(s, c))
+		return;
+	s->formation.searched_index = wal_last(s->wal);
+	for (uint64_t index = s->applied + 1; index <= wal_last(s->wal); index++) {
+		struct log_entry entry = { 0 };
+		scoped_err struct err *e = wal_get(s->wal, index, &entry);
+
+		if (e == NULL && entry.kind == WAL_COMMAND)
+			e = add_members_of_entry(s, c, blob_bytes(entry.data));
+		blob_unref(entry.data);
 	}
 }
 
@@ -119,11 +179,12 @@ static bool is_member(const struct conf *c, const char *name)
 }
 
 /* Stops connecting to a peer that is no member any more, and later forgets it. */
-static void check_removed(struct store *s, struct store_peer *p, uint64_t now)
+static void check_removed(struct store *s, struct store_peer *p, const struct conf *newest,
+			  uint64_t now)
 {
 	if (p->name[0] == '\0')
 		return;
-	if (p->up || is_member(&s->applied_conf, p->name)) {
+	if (p->up || is_member(&s->applied_conf, p->name) || is_member(newest, p->name)) {
 		p->seen_ms = now;
 		return;
 	}
@@ -139,9 +200,14 @@ static void check_removed(struct store *s, struct store_peer *p, uint64_t now)
 
 void peer_set_tick(struct store *s)
 {
-	if (s->meta.formed == WAL_NEW || s->applied_conf.count == 0)
+	struct conf newest;
+
+	if (s->core == NULL)
 		return;
+	raft_core_conf(s->core, &newest);
 	add_members(s, &s->applied_conf);
+	add_members(s, &newest);
+	add_members_of_log(s, &newest);
 	for (size_t i = 0; s->meta.formed == WAL_FORMED && i < s->peer_count; i++)
-		check_removed(s, &s->peers[i], loop_now_ms(s->loop));
+		check_removed(s, &s->peers[i], &newest, loop_now_ms(s->loop));
 }

@@ -35,6 +35,7 @@ struct store_peer {
 	bool up;
 	uint64_t raft_id;    /* While connected. */
 	uint64_t joining_ms; /* When it last requested to join; 0 = never. */
+	bool maybe_foreign;  /* Its Hello had a configuration without this member. */
 	uint64_t seen_ms;    /* When it was last connected or a member. */
 	struct send_window window;
 	uint64_t sent_ms;     /* Last AppendEntries sent to it. */
@@ -109,6 +110,7 @@ struct pending {
 struct proposal {
 	struct list link;
 	struct store_peer *from; /* NULL: from the leader itself */
+	uint64_t member;         /* Raft id of `from` when it sent the command. */
 	uint64_t session;
 	uint64_t sequence;
 	size_t len;
@@ -152,6 +154,8 @@ struct store_formation {
 	struct form form;
 	bool writing; /* The first entries are being written. */
 	uint64_t tick_ms;
+	uint64_t
+		searched_index; /* The log was searched for addresses of members when it ended here. */
 };
 
 /* Writes; forward_loop.c. */
@@ -343,6 +347,10 @@ const char *peer_set_own_address(const struct store *s);
 /* Returns the peer; NULL: there are too many. */
 struct store_peer *peer_set_add(struct store *s, const char *name, const char *address);
 /* Brings the peers in line with the members of the cluster. To be called about once a second. */
+/* Where a member is reached; borrowed from configuration or state. NULL: unknown. */
+const char *peer_set_address(const struct store *s, const struct conf_member *m);
+/* Connects to this member from now on; adds it if it is no peer yet. */
+void peer_set_connect(struct store *s, const char *name, const char *address);
 void peer_set_tick(struct store *s);
 
 /* ---- store_peers.c ---- */
@@ -366,6 +374,8 @@ void form_loop_written(struct store *s, uint64_t index);
 void form_loop_configuration(struct store *s, const struct conf *c);
 void form_loop_hello(struct store *s);
 void membership_tick(struct store *s);
+/* Begins a transfer of leadership. False: no other voter is connected, or Raft refuses. */
+bool membership_hand_over(struct store *s);
 
 /* ---- store_pending.c ---- */
 struct pending *pending_new(struct store *s, enum pending_kind kind, void *request,

@@ -112,6 +112,7 @@ tests_sim_sim_SOURCES = \
 	tests/sim/lease.c \
 	tests/sim/main.c \
 	tests/sim/member.c \
+	tests/sim/membership.c \
 	tests/sim/sim.c \
 	tests/sim/sim.h \
 	tests/sim/watcher.c

@@ -97,6 +97,7 @@ struct membership_peer {
 	uint64_t raft_id; /* Raft id of the connected process. */
 	bool joining;     /* It recently requested to join. */
 	uint64_t match;   /* Its match index. */
+	bool undescribed; /* The replicated state does not have its address yet. */
 };
 struct membership_view {
 	const struct conf *conf;
@@ -106,6 +107,7 @@ struct membership_view {
 	size_t count;
 	const uint64_t *leaving; /* Raft ids to be removed on request. */
 	size_t leaving_count;
+	bool new_term; /* No entry of the leader's term is committed yet. */
 };
 enum membership_change {
 	MEMBERSHIP_NOTHING,
@@ -114,11 +116,15 @@ enum membership_change {
 	MEMBERSHIP_PROMOTE,
 	/* No change: the leader itself is to be removed, which its successor must do. */
 	MEMBERSHIP_HAND_OVER,
+	MEMBERSHIP_BARRIER, /* A change is due, but an empty entry must be committed first. */
 	MEMBERSHIP_WAIT_QUORUM
 };
 /* The next single change, if one is due. *ret_conf is the new configuration, *ret_id the member
  * concerned. */
 enum membership_change membership_step(const struct membership_view *v, struct conf *ret_conf,
 				       uint64_t *ret_id);
+/* The best member to lead next: a connected voter, preferably one that stays and has the longest
+ * log. 0 = there is none. */
+uint64_t membership_successor(const struct membership_view *v);
 
 #endif

@@ -263,11 +263,7 @@ void form_loop_up(struct store *s, struct store_peer *p, const Tripod__Peer__Hel
 		.knows_us = hello_knows_us(s, hello),
 	};
 
-	if (hello->formed && !ev.knows_us && s->meta.formed == WAL_FORMED &&
-	    conf_find(&s->applied_conf, p->raft_id) == NULL)
-		log_error("a peer has data of another history of this cluster: remove its data "
-			  "directory, it then joins",
-			  LOG_STR("peer", p->name), LOG_HEX("raft_id", p->raft_id));
+	p->maybe_foreign = hello->formed && !ev.knows_us;
 	handle_event(s, &ev);
 }
 
@@ -297,12 +293,18 @@ static void on_join(struct store *s, struct store_peer *p, const Tripod__Peer__J
 {
 	Tripod__Peer__Message m = TRIPOD__PEER__MESSAGE__INIT;
 	Tripod__Peer__JoinResult r = TRIPOD__PEER__JOIN_RESULT__INIT;
+	const struct conf_member *leader = conf_find(&s->applied_conf, s->leader);
+	const char *address = leader != NULL ? peer_set_address(s, leader) : NULL;
 
 	if (join->raft_id != p->raft_id)
 		return;
 	p->joining_ms = max(loop_now_ms(s->loop), 1);
 	r.code = store_leads(s) ? TRIPOD__PEER__JOIN_RESULT__CODE__LEADER_WORKS_ON_IT
 				: TRIPOD__PEER__JOIN_RESULT__CODE__NOT_LEADER;
+	if (!store_leads(s) && address != NULL) {
+		r.leader = (char *)leader->name;
+		r.leader_address = (char *)address;
+	}
 	m.body_case = TRIPOD__PEER__MESSAGE__BODY_JOIN_RESULT;
 	m.join_result = &r;
 	raft_send_message(s, p, &m);
@@ -329,8 +331,12 @@ void form_loop_message(struct store *s, struct store_peer *p, const Tripod__Peer
 	case TRIPOD__PEER__MESSAGE__BODY_JOIN:
 		on_join(s, p, m->join);
 		break;
+	case TRIPOD__PEER__MESSAGE__BODY_JOIN_RESULT:
+		if (s->meta.formed == WAL_JOINING && m->join_result->leader[0] != '\0')
+			peer_set_connect(s, m->join_result->leader, m->join_result->leader_address);
+		break;
 	default:
-		break; /* JOIN_RESULT only shows that the peer received the request. */
+		break;
 	}
 }
 
@@ -339,6 +345,7 @@ void form_loop_configuration(struct store *s, const struct conf *c)
 {
 	const struct conf_member *me = conf_find(c, s->meta.raft_id);
 
+	s->maintenance.tick_ms = 0; /* Connects to new members, and describes this one to them. */
 	if (s->meta.formed != WAL_JOINING || me == NULL || me->role != CONF_VOTER)
 		return;
 	log_info("joined the cluster", LOG_STR("member", s->config.name),
@@ -364,9 +371,9 @@ void form_loop_tick(struct store *s)
 
 /* ---- configuration changes by the leader ---- */
 
-static void submit_change(struct store *s, const struct conf *conf)
+/* Owns the entry's data. */
+static void submit_entry(struct store *s, struct log_entry entry)
 {
-	struct log_entry entry = { .kind = WAL_CHANGE, .data = conf_encode(conf) };
 	struct raft_fx fx;
 
 	raft_core_now(s->core, loop_now_ms(s->loop));
@@ -392,7 +399,9 @@ static void get_membership_view(struct store *s, uint64_t now, struct membership
 				       .last_index = raft_core_last(s->core),
 				       .peers = in->peers,
 				       .count = s->peer_count,
-				       .leaving = in->leaving };
+				       .leaving = in->leaving,
+				       .new_term = state_meta(s->state)->applied_term !=
+						   raft_core_term(s->core) };
 	for (size_t i = 0; i < s->peer_count; i++) {
 		const struct store_peer *p = &s->peers[i];
 
@@ -402,6 +411,7 @@ static void get_membership_view(struct store *s, uint64_t now, struct membership
 			.raft_id = p->raft_id,
 			.joining = p->joining_ms != 0 && now - p->joining_ms < JOIN_RECENT_MS,
 			.match = raft_core_match(s->core, p->raft_id),
+			.undescribed = state_member_info(s->state, p->raft_id) == NULL,
 		};
 	}
 	for (size_t i = 0; i < in->conf.count; i++) {
@@ -410,6 +420,35 @@ static void get_membership_view(struct store *s, uint64_t now, struct membership
 
 		if (info != NULL && info->leaving)
 			in->leaving[v->leaving_count++] = in->conf.members[i].id;
+	}
+}
+
+bool membership_hand_over(struct store *s)
+{
+	uint64_t now = loop_now_ms(s->loop);
+	struct membership_input in;
+	struct raft_fx fx;
+	uint64_t successor;
+
+	get_membership_view(s, now, &in);
+	successor = membership_successor(&in.view);
+	raft_core_now(s->core, now);
+	return successor != 0 &&
+	       raft_loop_handle(s, raft_core_transfer(s->core, successor, &fx), &fx);
+}
+
+/* Only the leader can tell: any other member may not have the newest configuration yet. */
+static void report_foreign_peers(struct store *s, const struct conf *conf)
+{
+	for (size_t i = 0; i < s->peer_count; i++) {
+		struct store_peer *p = &s->peers[i];
+
+		if (p->up && p->maybe_foreign && conf_find(conf, p->raft_id) == NULL)
+			log_error("a peer was removed, or has data of another history of this "
+				  "cluster: remove its "
+				  "data directory, it then joins",
+				  LOG_STR("peer", p->name), LOG_HEX("raft_id", p->raft_id));
+		p->maybe_foreign = false;
 	}
 }
 
@@ -423,7 +462,6 @@ void membership_tick(struct store *s)
 	uint64_t now = loop_now_ms(s->loop);
 	struct membership_input in;
 	enum membership_change change;
-	struct raft_fx fx;
 	struct conf next;
 	uint64_t id = 0;
 
@@ -431,15 +469,26 @@ void membership_tick(struct store *s)
 	    raft_core_transferring(s->core) || s->closing)
 		return;
 	get_membership_view(s, now, &in);
+	report_foreign_peers(s, &in.conf);
 	change = membership_step(&in.view, &next, &id);
-	if (change == MEMBERSHIP_NOTHING || change == MEMBERSHIP_WAIT_QUORUM)
-		return;
-	if (change == MEMBERSHIP_HAND_OVER) {
-		raft_core_now(s->core, now);
-		raft_loop_handle(s, raft_core_transfer(s->core, 0, &fx), &fx);
-		return;
+	switch (change) {
+	case MEMBERSHIP_NOTHING:
+	case MEMBERSHIP_WAIT_QUORUM:
+		break;
+	case MEMBERSHIP_HAND_OVER:
+		membership_hand_over(s);
+		break;
+	case MEMBERSHIP_BARRIER:
+		if (wal_term(s->wal, raft_core_last(s->core)) != raft_core_term(s->core))
+			submit_entry(s, (struct log_entry){ .kind = WAL_BARRIER });
+		break;
+	case MEMBERSHIP_ADD:
+	case MEMBERSHIP_REMOVE:
+	case MEMBERSHIP_PROMOTE:
+		log_info("changing the configuration", LOG_STR("change", names[change]),
+			 LOG_HEX("raft_id", id));
+		submit_entry(s,
+			     (struct log_entry){ .kind = WAL_CHANGE, .data = conf_encode(&next) });
+		break;
 	}
-	log_info("changing the configuration", LOG_STR("change", names[change]),
-		 LOG_HEX("raft_id", id));
-	submit_change(s, &next);
 }

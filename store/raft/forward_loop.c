@@ -301,13 +301,35 @@ static bool gather_own(struct store *s, struct batch *b, size_t bytes_max)
 	return true;
 }
 
+static void proposal_free(struct store *s, struct proposal *p)
+{
+	list_remove(&p->link);
+	s->forward.proposal_bytes -= p->len;
+	s->forward.internal_count -= p->from == NULL;
+	free(p);
+}
+
+/*
+ * Commands of a member that is not in the newest configuration are dropped. The ids of its applied
+ * requests are forgotten with its removal, so that one that it repeats would be applied again.
+ */
 static bool gather_foreign(struct store *s, struct batch *b, size_t bytes_max)
 {
+	struct conf conf;
+
+	if (list_empty(&s->forward.proposals))
+		return true;
+	raft_core_conf(s->core, &conf);
 	LIST_FOR_SAFE(l, &s->forward.proposals)
 	{
 		struct proposal *p = container_of(l, struct proposal, link);
-		struct piece *piece = batch_next(b);
+		struct piece *piece;
 
+		if (p->from != NULL && conf_find(&conf, p->member) == NULL) {
+			proposal_free(s, p);
+			continue;
+		}
+		piece = batch_next(b);
 		piece->id_len = 0;
 		piece->body = p->data;
 		piece->body_len = p->len;
@@ -317,14 +339,6 @@ static bool gather_foreign(struct store *s, struct batch *b, size_t bytes_max)
 		list_push_back(&b->foreign, l);
 	}
 	return true;
-}
-
-static void proposal_free(struct store *s, struct proposal *p)
-{
-	list_remove(&p->link);
-	s->forward.proposal_bytes -= p->len;
-	s->forward.internal_count -= p->from == NULL;
-	free(p);
 }
 
 static void batch_submitted(struct store *s, struct batch *b, uint64_t index, bool ok)
@@ -591,6 +605,7 @@ static bool take_command(struct store *s, struct store_peer *p, ProtobufCBinaryD
 		return false;
 	proposal = mem_alloc(sizeof(*proposal) + packed.len);
 	proposal->from = p;
+	proposal->member = p->raft_id;
 	proposal->session = c->id->session;
 	proposal->sequence = c->id->sequence;
 	proposal->len = packed.len;

@@ -15,7 +15,9 @@
  * in a single change.
  *
  * A change waits while the connected voters of the new configuration are no majority: it could not
- * be committed and would block the cluster.
+ * be committed and would block the cluster. A leader's first change also waits until an entry of
+ * its term is committed. Otherwise an uncommitted change of an earlier leader could still win an
+ * election, with a majority that does not overlap that of the new change.
  */
 #include "store/raft/form.h"
 
@@ -79,7 +81,8 @@ static enum membership_change step_standby(const struct membership_view *v,
 		remove_member(v->conf, m->id, ret_conf);
 		return check_majority(v, ret_conf, MEMBERSHIP_REMOVE);
 	}
-	if (p->match == 0 || p->match + CAUGHT_UP_ENTRIES < v->last_index)
+	/* Without its address the other voters could not reach it after the leader's end. */
+	if (p->undescribed || p->match == 0 || p->match + CAUGHT_UP_ENTRIES < v->last_index)
 		return MEMBERSHIP_NOTHING;
 	if (old != NULL) {
 		*ret_id = old->id;
@@ -123,13 +126,11 @@ static bool has_standby(const struct conf *c, const char *name)
 	return false;
 }
 
-enum membership_change membership_step(const struct membership_view *v, struct conf *ret_conf,
-				       uint64_t *ret_id)
+static enum membership_change step_joining(const struct membership_view *v, struct conf *ret_conf,
+					   uint64_t *ret_id)
 {
-	enum membership_change change = step_leaving(v, ret_conf, ret_id);
+	enum membership_change change;
 
-	if (change != MEMBERSHIP_NOTHING)
-		return change;
 	for (size_t i = 0; i < v->conf->count; i++) {
 		if (v->conf->members[i].role == CONF_VOTER)
 			continue;
@@ -154,4 +155,54 @@ enum membership_change membership_step(const struct membership_view *v, struct c
 		return check_majority(v, ret_conf, MEMBERSHIP_ADD);
 	}
 	return MEMBERSHIP_NOTHING;
+}
+
+enum membership_change membership_step(const struct membership_view *v, struct conf *ret_conf,
+				       uint64_t *ret_id)
+{
+	enum membership_change change = step_leaving(v, ret_conf, ret_id);
+
+	/* A member that joins can be the majority for which a removal waits. */
+	if (change == MEMBERSHIP_NOTHING || change == MEMBERSHIP_WAIT_QUORUM) {
+		enum membership_change joining = step_joining(v, ret_conf, ret_id);
+
+		if (joining != MEMBERSHIP_NOTHING)
+			change = joining;
+	}
+	if (v->new_term && (change == MEMBERSHIP_ADD || change == MEMBERSHIP_REMOVE ||
+			    change == MEMBERSHIP_PROMOTE))
+		return MEMBERSHIP_BARRIER;
+	return change;
+}
+
+static bool is_leaving(const struct membership_view *v, uint64_t id)
+{
+	for (size_t i = 0; i < v->leaving_count; i++) {
+		if (v->leaving[i] == id)
+			return true;
+	}
+	return false;
+}
+
+static bool is_better_successor(const struct membership_view *v, const struct membership_peer *a,
+				const struct membership_peer *b)
+{
+	if (is_leaving(v, a->raft_id) != is_leaving(v, b->raft_id))
+		return is_leaving(v, b->raft_id);
+	return a->match > b->match;
+}
+
+uint64_t membership_successor(const struct membership_view *v)
+{
+	const struct membership_peer *best = NULL;
+
+	for (size_t i = 0; i < v->count; i++) {
+		const struct membership_peer *p = &v->peers[i];
+		const struct conf_member *m = conf_find(v->conf, p->raft_id);
+
+		if (p->up && m != NULL && m->role == CONF_VOTER &&
+		    (best == NULL || is_better_successor(v, p, best)))
+			best = p;
+	}
+	return best != NULL ? best->raft_id : 0;
 }

@@ -5,7 +5,8 @@
  * The library's core is a step function: event in, update out. This file uses functions, events and
  * updates. Of struct raft it reads two fields that raft.h documents, the current configuration and the
  * index of an uncommitted one, and sets the tracer, which the application may choose but for which
- * there is no function: the default one formats every message, in memory that all threads share.
+ * there is no function: the default one formats every message, in memory that all threads share. It
+ * also replaces the configuration while a vote is decided (step_as_voter).
  * Everything else that the core does not report is kept in struct raft_core.
  *
  * The header does not document ownership, and the packaged library has no assertions. These are the
@@ -26,8 +27,10 @@
  * marker, configurations in the middle of a message, or commit and match indexes that go back
  * (raft_check.c); it is made to repeat snapshot requests (keep_install), and to transfer leadership
  * only to a member with the whole log (hold_transfer); vote results are dropped unless this member is
- * a candidate, because the core reads the wrong member of a union. Callers change at most one voter
- * at a time. A timeout may be reported late, never early.
+ * a candidate, because the core reads the wrong member of a union. Around changes of membership, a
+ * standby votes (step_as_voter), a configuration is committed before the next one arrives
+ * (commit_previous_conf), and a sole voter starts in a new term (is_sole_voter). Callers change at
+ * most one voter at a time. A timeout may be reported late, never early.
  */
 #include "store/raft/raft_message.h"
 
@@ -288,13 +291,25 @@ static struct err *run_step(struct raft_core *c, struct raft_event *event,
 	return NULL;
 }
 
+/*
+ * The only voter makes itself leader at its start, in its old term. A standby may have entries of
+ * that term that this member lost in a crash, and would keep them in place of the new ones with the
+ * same index and term. So it needs a new term, like any other leader.
+ */
+static bool is_sole_voter(const struct raft_core *c, const struct conf *conf)
+{
+	const struct conf_member *self = conf_find(conf, c->config.id);
+
+	return self != NULL && self->role == CONF_VOTER && conf_voters(conf) == 1;
+}
+
 struct err *raft_core_start(struct raft_core *c, uint64_t term, uint64_t voted_for,
 			    const struct raft_marker *marker, uint64_t first,
 			    const struct log_entry *entries, size_t n, struct raft_fx *fx)
 {
 	struct raft_snapshot_metadata metadata = { 0 };
 	struct raft_event event;
-	struct conf conf;
+	struct conf conf = { 0 };
 
 	memset(&event, 0, sizeof(event));
 	event.type = RAFT_START;
@@ -311,15 +326,21 @@ struct err *raft_core_start(struct raft_core *c, uint64_t term, uint64_t voted_f
 		event.start.metadata = &metadata;
 	}
 	for (size_t i = 0; i < n; i++) {
-		if (entries[i].kind == WAL_CHANGE)
+		if (entries[i].kind == WAL_CHANGE && first + i > marker->conf_index)
 			TRY(conf_decode(blob_bytes(entries[i].data), &conf));
+	}
+	if (is_sole_voter(c, &conf)) {
+		event.start.term++;
+		event.start.voted_for = c->config.id;
 	}
 	event.start.entries = translate_entries(c, entries, n, NULL);
 	c->marker = marker->index;
 	c->marker_term = marker->term;
 	c->trail_offset = first - 1;
 	c->last_stored = first - 1 + n;
-	return run_step(c, &event, NULL, fx);
+	TRY(run_step(c, &event, NULL, fx));
+	fx->term_changed |= event.start.term != term;
+	return NULL;
 }
 
 static struct raft_view get_view(const struct raft_core *c)
@@ -356,6 +377,49 @@ static struct err *receive_append(struct raft_core *c, struct raft_rpc *rpc,
 	if (e == NULL && fx->append_count > 0)
 		raft_free(dummy);
 	return e;
+}
+
+/*
+ * The core keeps the newest configuration and the last committed one. If a second change arrives
+ * before the first was applied, and is then removed from the log, the core returns to the
+ * configuration before both. A leader appends a change only after the previous one is committed, so
+ * that one is reported here, if a heartbeat shows that the leader's log has it.
+ */
+static struct err *commit_previous_conf(struct raft_core *c, const struct raft_rpc *rpc,
+					struct raft_event *event, struct raft_fx *fx)
+{
+	uint64_t index = c->raft.configuration_uncommitted_index;
+	struct raft_rpc heartbeat = *rpc;
+	struct raft_buffer encoded;
+	struct raft_fx nothing;
+	struct err *e;
+	int rv;
+
+	if (index == 0 || rpc->append.prev_index < index || rpc->append.count == 0 ||
+	    rpc->append.entries[0].kind != WAL_CHANGE)
+		return NULL;
+	heartbeat.append.count = 0;
+	heartbeat.append.commit = 0;
+	TRY(receive_append(c, &heartbeat, event, fx));
+	if (fx->message_count == 0 || c->messages[0].append_result.rejected != 0)
+		return NULL;
+	rv = raft_configuration_encode(&c->raft.configuration, &encoded);
+	ASSERT(rv == 0);
+	e = raft_core_configuration(c, index, BYTES(encoded.base, encoded.len), &nothing);
+	raft_free(encoded.base);
+	return e;
+}
+
+static struct err *receive_entries(struct raft_core *c, struct raft_rpc *rpc,
+				   struct raft_event *event, struct raft_fx *fx)
+{
+	struct raft_fx before = { 0 };
+
+	TRY(commit_previous_conf(c, rpc, event, &before));
+	TRY(receive_append(c, rpc, event, fx));
+	fx->term_changed |= before.term_changed;
+	fx->role_changed |= before.role_changed;
+	return NULL;
 }
 
 /*
@@ -407,6 +471,24 @@ static void keep_install(struct raft_core *c, struct raft_rpc *rpc)
 }
 
 /*
+ * A server answers requests without consulting its own configuration (Raft thesis, section 4.1):
+ * the candidate may have the entry that makes this member a voter, and need its vote before it can
+ * send that entry. The core denies the vote unless it finds itself a voter. A follower reads the
+ * configuration for nothing else in this step.
+ */
+static struct err *step_as_voter(struct raft_core *c, struct raft_event *event, struct raft_fx *fx)
+{
+	struct raft_configuration real = c->raft.configuration;
+	struct raft_server self = { .id = c->config.id, .role = RAFT_VOTER };
+	struct err *e;
+
+	c->raft.configuration = (struct raft_configuration){ .servers = &self, .n = 1 };
+	e = run_step(c, event, NULL, fx);
+	c->raft.configuration = real;
+	return e;
+}
+
+/*
  * "If a server receives a RequestVote request within the minimum election timeout of hearing from a
  * current leader, it does not [...] grant its vote" (Raft thesis, section 4.2.3). The core denies
  * until its own randomised timeout, up to twice that. So the request of another member gets the flag
@@ -418,11 +500,11 @@ static struct err *receive_vote(struct raft_core *c, const struct raft_rpc *rpc,
 	struct raft_message *m = event->receive.message;
 
 	raft_message_fill(m, rpc);
-	if (raft_core_role(c) == RAFT_ROLE_FOLLOWER) {
-		c->leader_forgotten |= c->now - c->heard >= c->config.election_ms;
-		m->request_vote.disrupt_leader |= c->leader_forgotten;
-	}
-	return run_step(c, event, NULL, fx);
+	if (raft_core_role(c) != RAFT_ROLE_FOLLOWER)
+		return run_step(c, event, NULL, fx);
+	c->leader_forgotten |= c->now - c->heard >= c->config.election_ms;
+	m->request_vote.disrupt_leader |= c->leader_forgotten;
+	return step_as_voter(c, event, fx);
 }
 
 /* Modifies a copy, because the caller uses the follower's real answer. */
@@ -462,7 +544,7 @@ struct err *raft_core_receive(struct raft_core *c, struct raft_rpc *rpc, struct 
 			c->leader_commit = max(c->leader_commit, rpc->append.commit);
 		raft_rpc_trim(rpc, &view);
 		raft_rpc_keep_commit(rpc, raft_commit_index(&c->raft));
-		e = receive_append(c, rpc, &event, fx);
+		e = receive_entries(c, rpc, &event, fx);
 		break;
 	case RAFT_RPC_INSTALL:
 		e = receive_install(c, rpc, &view, &event, fx);

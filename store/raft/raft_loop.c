@@ -161,13 +161,11 @@ static void check_lost_tail(struct store *s, const struct raft_rpc *rpc)
 		return;
 	}
 	if (++p->lost_tail % 20 == 0) {
-		struct raft_fx fx;
-
 		log_error("a member lost entries that it had acknowledged; giving up leadership",
 			  LOG_STR("peer", p->name),
 			  LOG_UINT("acknowledged", raft_core_match(s->core, rpc->peer)),
 			  LOG_UINT("has", rpc->append_result.last_index));
-		raft_loop_handle(s, raft_core_transfer(s->core, 0, &fx), &fx);
+		membership_hand_over(s);
 	}
 }
 

@@ -156,46 +156,13 @@ static void allow_failure(struct sim_faults *f, size_t index, uint64_t ms)
 	f->sim->counts.disk_faults++;
 }
 
-static bool is_voter(const struct store_status *st, uint64_t id)
-{
-	for (size_t i = 0; i < st->member_count; i++) {
-		if (st->members[i].id == id && st->members[i].voter)
-			return true;
-	}
-	return false;
-}
-
-/* Whether every member is ready and knows a configuration of exactly the three running members. */
-static bool is_whole(struct sim *s)
-{
-	for (size_t i = 0; i < SIM_MEMBERS; i++) {
-		struct store_status st;
-
-		if (!sim_member_serves(&s->members[i]))
-			return false;
-		store_status_get(s->members[i].store, &st);
-		if (!st.ready || st.member_count != SIM_MEMBERS)
-			return false;
-		for (size_t j = 0; j < SIM_MEMBERS; j++) {
-			if (!sim_member_serves(&s->members[j]) ||
-			    !is_voter(&st, store_raft_id(s->members[j].store)))
-				return false;
-		}
-	}
-	return true;
-}
-
 static void wipe_member(struct sim_faults *f)
 {
 	struct sim *s = f->sim;
 	struct sim_member *m = &s->members[rng_below(&f->rng, SIM_MEMBERS)];
 
-	if (!is_whole(s))
-		return;
-	sim_member_crash(m, SIM_CRASH_POWER, rng_range(&f->rng, 100, 1000));
-	sim_fs_wipe(m->fs);
-	sim_trace(s, "the directory of %s is wiped", m->name);
-	s->counts.wipes++;
+	if (sim_voters_are(s, (1u << SIM_MEMBERS) - 1))
+		sim_member_wipe(m, rng_range(&f->rng, 100, 1000));
 }
 
 static void transferred(struct store_transfer *transfer, const struct err *e)
@@ -401,7 +368,7 @@ struct sim_faults *sim_faults_new(struct sim *s)
 	f->sim = s;
 	f->transfer.all = f;
 	rng_seed(&f->rng, rng_u64(&s->rng));
-	f->over = s->options.quiet;
+	f->over = s->options.quiet || s->options.membership;
 	for (size_t i = 0; i < SIM_MEMBERS; i++)
 		f->install_crash[i] = (struct install_crash){ f, i };
 	sim_net_on_file(s->net, slow_down_install, f);

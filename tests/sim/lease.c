@@ -205,9 +205,10 @@ bool sim_leases_settled(const struct sim_leases *all)
 		struct bytes key =
 			BYTES(text, sim_key_write(all->holders[i].key, text, sizeof(text)));
 
-		for (size_t j = 0; j < SIM_MEMBERS; j++) {
+		for (size_t j = 0; j < all->sim->member_count; j++) {
+			struct store *store = all->sim->members[j].store;
 			struct store_kv *kv =
-				state_get_now(store_state(all->sim->members[j].store), key, NULL);
+				store != NULL ? state_get_now(store_state(store), key, NULL) : NULL;
 
 			if (kv == NULL)
 				continue;

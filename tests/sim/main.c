@@ -48,13 +48,16 @@ static void run_seed(struct sim_result *result)
 
 static bool print(uint64_t seed, const struct sim_result *r, bool verbose)
 {
+	const char *kind = options.membership ? "membership" : "seed";
+
 	if (r->passed)
-		printf("PASS sim.seed-%" PRIu64 "%s%s\n", seed, verbose ? ": " : "",
+		printf("PASS sim.%s-%" PRIu64 "%s%s\n", kind, seed, verbose ? ": " : "",
 		       verbose ? r->summary : "");
 	else
-		printf("FAIL sim.seed-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
-		       " --seconds %u --trace)\n",
-		       seed, r->why, seed, options.seconds);
+		printf("FAIL sim.%s-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
+		       " --seconds %u%s --trace)\n",
+		       kind, seed, r->why, seed, options.seconds,
+		       options.membership ? " --membership" : "");
 	if (verbose)
 		printf("trace hash %016" PRIx64 "\n", r->trace_hash);
 	fflush(stdout);
@@ -167,10 +170,11 @@ static int usage(FILE *out, int status)
 {
 	fprintf(out, "Usage: tests/sim/sim [--seed N] [--seeds COUNT] [--seconds VIRTUAL] [--jobs "
 		     "N] [--trace] [--verbose] [--no-fork]\n"
-		     "                     [--quiet] [--sabotage "
+		     "                     [--quiet] [--membership] [--sabotage "
 		     "lose-synced|sync-lies|stale-reads|forget] [--self-test]\n"
 		     "Runs the store's three members in a simulated world, once a seed. --quiet: "
-		     "no faults.\n");
+		     "no faults.\n--membership: the cluster grows from one member to five and "
+		     "shrinks again.\n");
 	return status;
 }
 
@@ -200,6 +204,7 @@ int main(int argc, char **argv)
 		{ "verbose", no_argument, NULL, 'v' },
 		{ "no-fork", no_argument, NULL, 'f' },
 		{ "quiet", no_argument, NULL, 'q' },
+		{ "membership", no_argument, NULL, 'm' },
 		{ "sabotage", required_argument, NULL, 'b' },
 		{ "self-test", no_argument, NULL, 'y' },
 		{ "help", no_argument, NULL, 'h' },
@@ -240,6 +245,9 @@ int main(int argc, char **argv)
 			break;
 		case 'q':
 			options.quiet = true;
+			break;
+		case 'm':
+			options.membership = true;
 			break;
 		case 'b':
 			if (!set_sabotage(optarg))

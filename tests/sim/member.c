@@ -15,9 +15,10 @@
 
 #define DISK_BYTES (INT64_C(768) * 1024 * 1024)
 
-static const char *const names[SIM_MEMBERS] = { "m-1", "m-2", "m-3" };
-static const char *const addresses[SIM_MEMBERS] = { "10.0.0.1:2380", "10.0.0.2:2380",
-						    "10.0.0.3:2380" };
+const char *const sim_member_names[SIM_MEMBERS_MAX] = { "m-1", "m-2", "m-3", "m-4", "m-5" };
+static const char *const addresses[SIM_MEMBERS_MAX] = { "10.0.0.1:2380", "10.0.0.2:2380",
+							"10.0.0.3:2380", "10.0.0.4:2380",
+							"10.0.0.5:2380" };
 
 static void end_process(void *data)
 {
@@ -46,7 +47,7 @@ void sim_member_init(struct sim *s, int index)
 
 	m->sim = s;
 	m->index = index;
-	m->name = names[index];
+	m->name = sim_member_names[index];
 	snprintf(m->vfs, sizeof(m->vfs), "sim-%d", index);
 	snprintf(m->dir, sizeof(m->dir), "/m%d", index);
 	m->fs = sim_fs_new(rng_u64(&s->rng), DISK_BYTES);
@@ -62,7 +63,7 @@ static void on_restart(void *data)
 {
 	struct sim_member *m = data;
 
-	if (!m->up && sim_ms(m->sim) >= m->back_at_ms)
+	if (!m->up && m->peers != 0 && !m->held && sim_ms(m->sim) >= m->back_at_ms)
 		sim_member_start(m);
 }
 
@@ -70,15 +71,17 @@ static struct err *open_store(struct sim_member *m)
 {
 	static const char *const no_urls[] = { NULL };
 	struct sim *s = m->sim;
-	struct store_peer_config peers[SIM_MEMBERS];
+	struct store_peer_config peers[SIM_MEMBERS_MAX];
+	char peer_url[32];
+	const char *const peer_urls[] = { peer_url, NULL };
 	struct store_config config = {
 		.name = m->name,
 		.cluster = "sim",
 		.dir = m->dir,
 		.peers = peers,
-		.peer_count = SIM_MEMBERS,
+		.join_only = m->join_only,
 		.client_urls = no_urls,
-		.peer_urls = no_urls,
+		.peer_urls = peer_urls,
 		.api_url = "",
 		.compact_age_ms = s->compacts ? 4000 : -1,
 		.loop = m->loop,
@@ -95,8 +98,15 @@ static struct err *open_store(struct sim_member *m)
 	};
 	struct err *e;
 
-	for (int i = 0; i < SIM_MEMBERS; i++)
-		peers[i] = (struct store_peer_config){ names[i], addresses[i] };
+	snprintf(peer_url, sizeof(peer_url), "https://%s", addresses[m->index]);
+	for (size_t i = 0; i < s->member_count; i++) {
+		if (m->peers & 1u << i)
+			peers[config.peer_count++] =
+				(struct store_peer_config){ sim_member_names[i], addresses[i] };
+		else
+			environment.transport->ops->remove_peer(environment.transport,
+								sim_member_names[i]);
+	}
 	e = store_open_with(&config, &environment, &m->store);
 	if (e != NULL) {
 		environment.disk->ops->free(environment.disk);
@@ -123,8 +133,8 @@ void sim_member_start(struct sim_member *m)
 	e = open_store(m);
 	s->counts.restarts++;
 	if (e == NULL) {
-		sim_trace(s, "%s starts, raft id %llx", m->name,
-			  (unsigned long long)store_raft_id(m->store));
+		m->raft_id = store_raft_id(m->store);
+		sim_trace(s, "%s starts, raft id %llx", m->name, (unsigned long long)m->raft_id);
 		return;
 	}
 	sim_trace(s, "%s cannot start: %s", m->name, e->message);
@@ -179,6 +189,15 @@ void sim_member_crash(struct sim_member *m, enum sim_crash how, uint64_t down_ms
 	process_end(m, how == SIM_CRASH_POWER);
 	m->back_at_ms = sim_ms(s) + down_ms;
 	world_at(s->w, m->back_at_ms, on_restart, m);
+}
+
+void sim_member_wipe(struct sim_member *m, uint64_t down_ms)
+{
+	sim_member_crash(m, SIM_CRASH_POWER, down_ms);
+	sim_fs_wipe(m->fs);
+	m->raft_id = 0;
+	sim_trace(m->sim, "the directory of %s is wiped", m->name);
+	m->sim->counts.wipes++;
 }
 
 /* ---- orderly shutdown ---- */
@@ -340,13 +359,42 @@ void sim_call_ended(struct sim_call *c)
 
 struct sim_member *sim_member_pick(struct sim *s)
 {
-	size_t first = (size_t)rng_below(&s->rng, SIM_MEMBERS);
+	size_t first = (size_t)rng_below(&s->rng, s->member_count);
 
-	for (size_t i = 0; i < SIM_MEMBERS; i++) {
-		struct sim_member *m = &s->members[(first + i) % SIM_MEMBERS];
+	for (size_t i = 0; i < s->member_count; i++) {
+		struct sim_member *m = &s->members[(first + i) % s->member_count];
 
 		if (sim_member_serves(m))
 			return m;
 	}
 	return NULL;
+}
+
+static bool knows_voters(struct sim *s, const struct store_status *st, unsigned set)
+{
+	unsigned found = 0;
+
+	for (size_t i = 0; i < st->member_count; i++) {
+		for (size_t j = 0; j < s->member_count; j++) {
+			if (st->members[i].voter && st->members[i].id == s->members[j].raft_id)
+				found |= 1u << j;
+		}
+	}
+	return found == set && st->member_count == (size_t)__builtin_popcount(set);
+}
+
+bool sim_voters_are(struct sim *s, unsigned set)
+{
+	for (size_t i = 0; i < s->member_count; i++) {
+		struct store_status st;
+
+		if (!(set & 1u << i))
+			continue;
+		if (!sim_member_serves(&s->members[i]))
+			return false;
+		store_status_get(s->members[i].store, &st);
+		if (!st.ready || !knows_voters(s, &st, set))
+			return false;
+	}
+	return true;
 }

@@ -16,11 +16,15 @@
 
 #include "proto/out/tripod/peer.pb-c.h"
 
+/* What a process knows of another member, as in store/raft/peer_tls.c. */
+enum knowledge { KNOWS_ADDRESS, KNOWS_NAME, KNOWS_NOTHING };
+
 struct sim_transport {
 	struct transport transport;
 	struct sim_net *net;
 	size_t index;
 	bool started;
+	enum knowledge peers[SIM_MEMBERS_MAX];
 	const struct transport_events *events;
 	void *data;
 	struct blob *hello;
@@ -199,6 +203,18 @@ static void deliver_file(struct sim_transport *t, struct event *e)
 	t->on_bulk(t->bulk_data, t->net->nodes[e->from].name, blob_bytes(f->header), path);
 }
 
+static void deliver_hello(struct sim_transport *t, struct event *e)
+{
+	const char *from = e->net->nodes[e->from].name;
+
+	if (t->peers[e->from] == KNOWS_NOTHING)
+		t->events->on_unknown(t->data, from, blob_bytes(e->bytes));
+	if (t->peers[e->from] == KNOWS_NOTHING)
+		pair_of(e->net, e->from, e->to)->reset = true;
+	else
+		t->events->on_up(t->data, from, e->raft_id, blob_bytes(e->bytes));
+}
+
 static void deliver_event(struct loop_post *post)
 {
 	struct event *e = container_of(post, struct event, post);
@@ -208,7 +224,7 @@ static void deliver_event(struct loop_post *post)
 	if (t != NULL && t->started) {
 		switch (e->kind) {
 		case EVENT_UP:
-			t->events->on_up(t->data, from, e->raft_id, blob_bytes(e->bytes));
+			deliver_hello(t, e);
 			break;
 		case EVENT_DOWN:
 			t->events->on_down(t->data, from, e->refused);
@@ -263,6 +279,13 @@ static bool has_process(const struct sim_net *net, size_t index)
 	const struct sim_transport *t = net->nodes[index].t;
 
 	return t != NULL && t->started && t->hello != NULL;
+}
+
+static bool can_connect(const struct sim_net *net, const struct pair *p)
+{
+	return has_process(net, p->a) && has_process(net, p->b) && !is_cut(net, p) &&
+	       (net->nodes[p->a].t->peers[p->b] == KNOWS_ADDRESS ||
+		net->nodes[p->b].t->peers[p->a] == KNOWS_ADDRESS);
 }
 
 static void forget_packets(struct direction *d)
@@ -326,8 +349,7 @@ static void pair_check(struct sim_net *net, struct pair *p)
 
 	switch (p->state) {
 	case PAIR_CLOSED:
-		if (now >= p->open_at && has_process(net, p->a) && has_process(net, p->b) &&
-		    !is_cut(net, p))
+		if (now >= p->open_at && can_connect(net, p))
 			pair_open(net, p);
 		break;
 	case PAIR_OPEN:
@@ -668,14 +690,20 @@ static void op_free(struct transport *transport)
 	free(t);
 }
 
-/* Every member reaches every other one. */
-static struct err *op_set_peer(struct transport *t, const char *name, const char *address)
+static struct err *op_set_peer(struct transport *transport, const char *name, const char *address)
 {
+	struct sim_transport *t = sim_transport_of(transport);
+
+	t->peers[index_of(t->net, name)] =
+		address != NULL && address[0] != '\0' ? KNOWS_ADDRESS : KNOWS_NAME;
 	return NULL;
 }
 
-static bool op_remove_peer(struct transport *t, const char *name)
+static bool op_remove_peer(struct transport *transport, const char *name)
 {
+	struct sim_transport *t = sim_transport_of(transport);
+
+	t->peers[index_of(t->net, name)] = KNOWS_NOTHING;
 	return true;
 }
 

@@ -36,8 +36,8 @@ void sim_net_heal(struct sim_net *net);
 /* Called before a member gets a whole file, a snapshot to install. */
 void sim_net_on_file(struct sim_net *net, void (*fn)(void *data, size_t to), void *data);
 
-/* The transport for a new process of member `index`. Files are read from and staged on fs. The
- * store frees it. */
+/* The transport for a new process of member `index`. Files are read from and staged on fs. It
+ * knows the addresses of all members until remove_peer. The store frees it. */
 struct transport *sim_net_transport(struct sim_net *net, size_t index, struct loop *loop,
 				    struct sim_fs *fs);
 /* The process has ended and its loop was killed. silent: its machine is down too, so that peers

@@ -108,8 +108,10 @@ static void run_step(struct sim *s)
 		sim_fail(s, "nothing is left to run");
 		return;
 	}
-	for (size_t i = 0; i < SIM_MEMBERS; i++)
+	for (size_t i = 0; i < s->member_count; i++)
 		sim_member_look(&s->members[i]);
+	if (s->membership != NULL)
+		sim_membership_look(s->membership);
 	if (++s->counts.fired > STEPS_MAX)
 		sim_fail(s, "more than %" PRIu64 " steps", STEPS_MAX);
 }
@@ -126,24 +128,26 @@ static const char *find_unfinished(struct sim *s, char *buffer, size_t size)
 	struct state_meta first = { 0 };
 	uint64_t leader = 0;
 
-	for (size_t i = 0; i < SIM_MEMBERS; i++) {
+	for (size_t i = 0; i < s->member_count; i++) {
 		struct sim_member *m = &s->members[i];
 		const struct state_meta *meta;
 		struct store_status st;
 
+		if (m->peers == 0)
+			continue;
 		snprintf(buffer, size, "%s is down", m->name);
 		if (!sim_member_serves(m))
 			return buffer;
 		store_status_get(m->store, &st);
 		meta = state_meta(store_state(m->store));
-		if (i == 0) {
+		if (leader == 0) {
 			leader = st.leader_id;
 			first = *meta;
 		}
 		snprintf(buffer, size,
 			 "%s: ready %d, role %d, leader %" PRIx64 ", term %" PRIu64
 			 ", commit %" PRIu64 ", applied %" PRIu64 ", revision %" PRId64
-			 "; m-1: leader %" PRIx64 ", applied %" PRIu64,
+			 "; the first member: leader %" PRIx64 ", applied %" PRIu64,
 			 m->name, st.ready, st.role, st.leader_id, st.term, st.commit_index,
 			 meta->applied_index, meta->revision, leader, first.applied_index);
 		if (!st.ready || st.leader_id == 0 || st.leader_id != leader ||
@@ -180,14 +184,17 @@ static void check_convergence(struct sim *s)
 
 static void check_history(struct sim *s)
 {
-	uint64_t hash = state_hash(store_state(s->members[0].store));
+	const struct sim_member *any = sim_member_pick(s);
+	uint64_t hash = state_hash(store_state(any->store));
 
-	for (size_t i = 1; i < SIM_MEMBERS; i++) {
-		if (state_hash(store_state(s->members[i].store)) != hash)
-			sim_fail(s, "converged, and %s has another state than m-1",
-				 s->members[i].name);
+	for (size_t i = 0; i < s->member_count; i++) {
+		const struct sim_member *m = &s->members[i];
+
+		if (m->up && state_hash(store_state(m->store)) != hash)
+			sim_fail(s, "converged, and %s has another state than %s", m->name,
+				 any->name);
 	}
-	history_check(&s->history, state_revision(store_state(s->members[0].store)));
+	history_check(&s->history, state_revision(store_state(any->store)));
 	sim_watchers_check(s->watchers);
 	sim_leases_check(s->leases);
 }
@@ -195,14 +202,21 @@ static void check_history(struct sim *s)
 static void run_phases(struct sim *s)
 {
 	const struct sim_options *o = &s->options;
-	uint64_t load_end = 1000 + (uint64_t)o->seconds * 1000;
 
-	for (size_t i = 0; i < SIM_MEMBERS; i++)
-		sim_member_start(&s->members[i]);
-	run_until_ms(s, load_end);
+	if (o->membership) {
+		s->membership = sim_membership_new(s);
+		while (!sim_membership_done(s->membership) && !sim_failed(s))
+			run_step(s);
+	} else {
+		for (size_t i = 0; i < SIM_MEMBERS; i++) {
+			s->members[i].peers = (1u << SIM_MEMBERS) - 1;
+			sim_member_start(&s->members[i]);
+		}
+		run_until_ms(s, 1000 + (uint64_t)o->seconds * 1000);
+	}
 	sim_faults_heal(s->faults);
 	sim_trace(s, "healed");
-	run_until_ms(s, load_end + AFTERLOAD_MS);
+	run_until_ms(s, sim_ms(s) + AFTERLOAD_MS);
 	s->stopping = true;
 	sim_trace(s, "requests stop");
 	check_convergence(s);
@@ -212,8 +226,7 @@ static void run_phases(struct sim *s)
 
 static void sim_setup(struct sim *s)
 {
-	static const char *const member_names[SIM_MEMBERS] = { "m-1", "m-2", "m-3" };
-
+	s->member_count = s->options.membership ? SIM_MEMBERS_MAX : SIM_MEMBERS;
 	s->w = world_new(s->options.seed);
 	rng_seed(&s->rng, s->options.seed ^ UINT64_C(0x5151515151515151));
 	s->key_count = 3 + rng_below(&s->rng, SIM_KEYS_MAX - 2);
@@ -221,8 +234,8 @@ static void sim_setup(struct sim *s)
 	s->small = rng_chance(&s->rng, 650);
 	s->fault_gap_ms = rng_range(&s->rng, 300, 3000);
 	s->trace_hash = UINT64_C(0xcbf29ce484222325);
-	s->net = sim_net_new(s->w, rng_u64(&s->rng), member_names, SIM_MEMBERS);
-	for (int i = 0; i < SIM_MEMBERS; i++)
+	s->net = sim_net_new(s->w, rng_u64(&s->rng), sim_member_names, s->member_count);
+	for (int i = 0; i < (int)s->member_count; i++)
 		sim_member_init(s, i);
 	s->clients = sim_clients_new(s);
 	s->watchers = sim_watchers_new(s);
@@ -232,12 +245,13 @@ static void sim_setup(struct sim *s)
 
 static void sim_teardown(struct sim *s)
 {
-	for (size_t i = 0; i < SIM_MEMBERS; i++)
+	for (size_t i = 0; i < s->member_count; i++)
 		sim_member_deinit(&s->members[i]);
 	sim_clients_free(s->clients);
 	sim_watchers_free(s->watchers);
 	sim_leases_free(s->leases);
 	sim_faults_free(s->faults);
+	sim_membership_free(s->membership);
 	sim_net_free(s->net);
 	world_free(s->w);
 	history_deinit(&s->history);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A simulated run: three members with the production code of store/, on a virtual clock, simulated
- * disks and a simulated network, with clients, watchers, lease users and faults. Everything is
- * derived from the seed.
+ * A simulated run: members with the production code of store/, on a virtual clock, simulated disks
+ * and a simulated network, with clients, watchers, lease users and faults. The cluster has three
+ * members, or grows and shrinks (membership.c). Everything is derived from the seed.
  */
 #ifndef TESTS_SIM_SIM_H
 #define TESTS_SIM_SIM_H
@@ -12,7 +12,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/net.h"
 
-#define SIM_MEMBERS      3
+#define SIM_MEMBERS      3 /* Unless the membership changes. */
 #define SIM_CLIENTS_MAX  8
 #define SIM_WATCHERS_MAX 8
 #define SIM_LEASES_MAX   3
@@ -24,7 +24,8 @@ struct sim_options {
 	uint64_t seed;
 	uint32_t seconds; /* Virtual seconds with requests and faults; recovery follows. */
 	bool trace;
-	bool quiet; /* No faults. */
+	bool quiet;      /* No faults. */
+	bool membership; /* Members join and leave; the run lasts until they are done. */
 	enum sim_sabotage sabotage;
 	bool stale_reads;         /* Sabotage: serializable reads are recorded as linearizable. */
 	bool forget_acknowledged; /* Sabotage: a client's lost write is recorded as acknowledged. */
@@ -43,6 +44,10 @@ struct sim_member {
 	struct loop *api;  /* The loop for client calls of this process. */
 	struct store *store;
 	uint32_t incarnation;
+	uint64_t raft_id; /* Of its directory; 0 = it has none. */
+	unsigned peers;   /* Its configured members, a bit for each index. 0 = not installed. */
+	bool join_only;
+	bool held; /* It is not started again after its end. */
 	bool up;
 	bool fault_excused; /* A disk fault was injected: the process may end itself. */
 	bool dying;
@@ -54,10 +59,13 @@ struct sim_member {
 	uint64_t applied; /* Newest index whose state hash was compared. */
 	uint64_t term_seen;
 };
+extern const char *const sim_member_names[SIM_MEMBERS_MAX];
 void sim_member_init(struct sim *s, int index);
 void sim_member_deinit(struct sim_member *m);
 void sim_member_start(struct sim_member *m);
 void sim_member_crash(struct sim_member *m, enum sim_crash how, uint64_t down_ms);
+/* Cuts the power and empties the disk. */
+void sim_member_wipe(struct sim_member *m, uint64_t down_ms);
 /* Orderly shutdown; all requests must be answered. */
 void sim_member_stop(struct sim_member *m, uint64_t down_ms);
 bool sim_member_serves(const struct sim_member *m); /* Running and not shutting down. */
@@ -101,6 +109,14 @@ struct sim_faults *sim_faults_new(struct sim *s);
 void sim_faults_free(struct sim_faults *f);
 void sim_faults_heal(struct sim_faults *f);
 
+/* ---- changes of membership (membership.c) ---- */
+
+struct sim_membership;
+struct sim_membership *sim_membership_new(struct sim *s);
+void sim_membership_free(struct sim_membership *c);
+void sim_membership_look(struct sim_membership *c); /* To be called after each step. */
+bool sim_membership_done(const struct sim_membership *c);
+
 /* ---- the run (sim.c) ---- */
 
 struct sim {
@@ -108,12 +124,14 @@ struct sim {
 	struct world *w;
 	struct rng rng;
 	struct sim_net *net;
-	struct sim_member members[SIM_MEMBERS];
+	struct sim_member members[SIM_MEMBERS_MAX];
+	size_t member_count;
 	struct history history;
 	struct sim_clients *clients;
 	struct sim_watchers *watchers;
 	struct sim_leases *leases;
 	struct sim_faults *faults;
+	struct sim_membership *membership; /* NULL: it does not change. */
 	uint64_t tick;
 	uint64_t trace_hash;
 	uint64_t next_value;
@@ -147,6 +165,10 @@ bool sim_failed(const struct sim *s);
 /* A line of the trace: hashed, and printed with --trace. */
 void sim_trace(struct sim *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
 struct sim_member *sim_member_pick(struct sim *s); /* A running member, or NULL. */
+
+/* Whether exactly the members in `set` (a bit for each index) are voters, and each of them is ready
+ * and knows that. */
+bool sim_voters_are(struct sim *s, unsigned set);
 
 /* Encoding of keys and values. */
 #define SIM_KEY_LEASE (UINT64_C(1) << 32)

@@ -483,6 +483,7 @@ struct membership_case {
 	enum membership_change want;
 	uint64_t want_id;
 	uint64_t leaving;
+	bool new_term;
 };
 
 static void check_step(const struct membership_case *t)
@@ -494,7 +495,8 @@ static void check_step(const struct membership_case *t)
 					.peers = peers,
 					.count = 2,
 					.leaving = &t->leaving,
-					.leaving_count = t->leaving != 0 };
+					.leaving_count = t->leaving != 0,
+					.new_term = t->new_term };
 	enum membership_change got;
 	struct conf next;
 	uint64_t id = 0;
@@ -549,6 +551,19 @@ TEST(membership, one_change_at_a_time_until_the_member_votes)
 		  { "c", true, 9, true, 990 },
 		  MEMBERSHIP_PROMOTE,
 		  9 },
+		{ "but not before the others can find its address",
+		  { .count = 3, .members = { VOTER(1, "a"), VOTER(2, "b"), STANDBY(9, "c") } },
+		  { "b", true, 2, false, 1000 },
+		  { "c", true, 9, true, 990, .undescribed = true },
+		  MEMBERSHIP_NOTHING,
+		  0 },
+		{ "nor before an entry of the leader's term is committed",
+		  { .count = 3, .members = { VOTER(1, "a"), VOTER(2, "b"), STANDBY(9, "c") } },
+		  { "b", true, 2, false, 1000 },
+		  { "c", true, 9, true, 990 },
+		  MEMBERSHIP_BARRIER,
+		  9,
+		  .new_term = true },
 		{ "c lost its directory again",
 		  { .count = 4,
 		    .members = { VOTER(1, "a"), VOTER(2, "b"), VOTER(3, "c"), STANDBY(9, "c") } },
@@ -604,6 +619,13 @@ TEST(membership, a_member_is_removed_when_the_others_have_a_majority)
 		  MEMBERSHIP_WAIT_QUORUM,
 		  3,
 		  3 },
+		{ "a removal that waits does not keep the missing member out",
+		  { .count = 3, .members = { VOTER(1, "a"), VOTER(2, "b"), VOTER(3, "c") } },
+		  { "b", true, 9, true, 0 },
+		  { "c", true, 3, false, 100 },
+		  MEMBERSHIP_ADD,
+		  9,
+		  3 },
 		{ "the leader itself is to be removed",
 		  { .count = 3, .members = { VOTER(1, "a"), VOTER(2, "b"), VOTER(3, "c") } },
 		  { "b", true, 2, false, 100 },
@@ -622,4 +644,32 @@ TEST(membership, a_member_is_removed_when_the_others_have_a_majority)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
 		check_step(&cases[i]);
+}
+
+TEST(membership, the_successor_is_a_connected_voter_that_stays)
+{
+	static const struct conf conf = { .count = 4,
+					  .members = { VOTER(1, "a"), VOTER(2, "b"), VOTER(3, "c"),
+						       STANDBY(9, "c") } };
+	static const struct {
+		struct membership_peer peers[2];
+		uint64_t leaving, want;
+	} cases[] = {
+		{ { { "b", true, 2, false, 90 }, { "c", true, 3, false, 100 } }, 0, 3 },
+		{ { { "b", true, 2, false, 90 }, { "c", false, 3, false, 100 } }, 0, 2 },
+		{ { { "b", true, 2, false, 90 }, { "c", true, 3, false, 100 } }, 3, 2 },
+		{ { { "b", false, 2, false, 90 }, { "c", true, 3, false, 100 } }, 3, 3 },
+		{ { { "b", false, 2, false, 90 }, { "c", true, 9, true, 100 } }, 0, 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct membership_view view = { .conf = &conf,
+						      .self = 1,
+						      .peers = cases[i].peers,
+						      .count = 2,
+						      .leaving = &cases[i].leaving,
+						      .leaving_count = cases[i].leaving != 0 };
+
+		CHECK_INT(membership_successor(&view), cases[i].want);
+	}
 }

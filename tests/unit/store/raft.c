@@ -407,6 +407,95 @@ TEST(raft, a_configuration_is_recorded_at_its_own_index)
 	raft_core_free(c);
 }
 
+TEST(raft, a_removed_configuration_is_replaced_by_the_one_before_it)
+{
+	struct raft_fx fx;
+	struct raft_core *c = follower(3, 0, &fx);
+	struct conf added = three, promoted, got;
+	struct log_entry entries[3] = { { .term = 1, .kind = WAL_CHANGE },
+					{ .term = 2, .kind = WAL_CHANGE },
+					{ .term = 3, .kind = WAL_COMMAND } };
+	struct raft_rpc rpc = { .type = RAFT_RPC_APPEND, .peer = 1 };
+
+	added.members[added.count++] =
+		(struct conf_member){ .id = 9, .role = CONF_STANDBY, .name = "d" };
+	promoted = added;
+	promoted.members[3].role = CONF_VOTER;
+	entries[0].data = conf_encode(&added);
+	entries[1].data = conf_encode(&promoted);
+	/* Entries 4 and 5, then another entry 5; none of them is applied. */
+	for (size_t i = 0; i < ARRAY_SIZE(entries); i++) {
+		rpc.term = entries[i].term;
+		rpc.append.prev_index = i == 0 ? 3 : 4;
+		rpc.append.prev_term = 1;
+		rpc.append.entries = &entries[i];
+		rpc.append.count = 1;
+		CHECK_OK(raft_core_receive(c, &rpc, &fx));
+		CHECK_INT(fx.append_count, 1);
+		CHECK_INT(fx.term_changed, i > 0);
+		raft_core_conf(c, &got);
+		CHECK(conf_equal(&got, i == 1 ? &promoted : &added));
+	}
+	blob_unref(entries[0].data);
+	blob_unref(entries[1].data);
+	raft_core_free(c);
+}
+
+/* Member `id` with one configuration in its log, of term 1. */
+static struct raft_core *started_with(uint64_t id, const struct conf *conf, struct raft_fx *fx)
+{
+	struct raft_core *c = core_new(id, 1000);
+	struct log_entry entry = { .term = 1, .kind = WAL_CHANGE, .data = conf_encode(conf) };
+
+	CHECK_OK(raft_core_start(c, 1, 0, &(struct raft_marker){ 0 }, 1, &entry, 1, fx));
+	blob_unref(entry.data);
+	return c;
+}
+
+static const struct conf voter_and_standby = {
+	.count = 2,
+	.members = { { .id = 1, .role = CONF_VOTER, .name = "a" },
+		     { .id = 2, .role = CONF_STANDBY, .name = "b" } },
+};
+
+TEST(raft, a_member_votes_before_it_knows_that_it_is_a_voter)
+{
+	/* 2 is a standby, and 3 is not in its own configuration. */
+	for (uint64_t id = 2; id <= 3; id++) {
+		struct raft_fx fx;
+		struct raft_core *c = started_with(id, &voter_and_standby, &fx);
+		struct raft_rpc request = { .type = RAFT_RPC_VOTE,
+					    .peer = 1,
+					    .term = 2,
+					    .vote = { .last_index = 2, .last_term = 1 } };
+		struct conf got;
+
+		CHECK_OK(raft_core_receive(c, &request, &fx));
+		CHECK(fx.messages[0].vote_result.granted && fx.term_changed);
+		request.peer = 4; /* One vote in a term. */
+		CHECK_OK(raft_core_receive(c, &request, &fx));
+		CHECK(!fx.messages[0].vote_result.granted);
+		raft_core_conf(c, &got);
+		CHECK(conf_equal(&got, &voter_and_standby));
+		raft_core_free(c);
+	}
+}
+
+TEST(raft, the_only_voter_leads_a_new_term_after_its_start)
+{
+	struct raft_fx fx;
+	struct raft_core *c = started_with(1, &voter_and_standby, &fx);
+
+	CHECK_INT(raft_core_role(c), RAFT_ROLE_LEADER);
+	CHECK_INT(raft_core_term(c), 2);
+	CHECK_INT(raft_core_voted_for(c), 1);
+	CHECK(fx.term_changed);
+	raft_core_free(c);
+	c = started_with(1, &three, &fx);
+	CHECK_INT(raft_core_term(c), 1);
+	raft_core_free(c);
+}
+
 TEST(raft, the_bounds_of_the_log_follow_truncation_and_compaction)
 {
 	struct raft_fx fx;
