@@ -40,6 +40,7 @@
 #define TIMEOUT_MS        7000
 #define REVISION_WAIT_MS  3000
 #define CLOSE_TRANSFER_MS 1000
+#define WATCHES_MS        3000
 #define STALL_MS          2000
 #define STALL_AGAIN_MS    5000
 
@@ -288,6 +289,24 @@ static void give_up_leadership(struct store *s, uint64_t now)
 	membership_hand_over(s);
 }
 
+/* Without a leader this member is not ready and refuses reads. Its watches outlast an election, and
+ * end only when their clients are better off with another member. */
+static void check_contact(struct store *s, uint64_t now)
+{
+	if (s->core != NULL && s->leader != 0)
+		s->contact_ms = store_leads(s) ? now : raft_core_heard(s->core);
+	if (!s->contact_lost && now - s->contact_ms > 2 * (uint64_t)s->raft.election_ms) {
+		s->contact_lost = true;
+		s->watches_end_ms = now + max(WATCHES_MS, 2 * s->raft.election_ms);
+		s->publication.dirty = s->publication.urgent = true;
+		log_warn("no contact with a leader", LOG_STR("member", s->config.name));
+	}
+	if (s->contact_lost && s->watches_end_ms != 0 && now >= s->watches_end_ms) {
+		s->watches_end_ms = 0;
+		state_watches_cancel(s->state, &store_err_no_leader);
+	}
+}
+
 static void on_tick(struct loop_timer *timer)
 {
 	struct store *s = container_of(timer, struct store, tick);
@@ -295,22 +314,21 @@ static void on_tick(struct loop_timer *timer)
 
 	if (s->failed)
 		return;
-	if (s->core != NULL && s->leader != 0)
-		s->contact_ms = store_leads(s) ? now : raft_core_heard(s->core);
-	if (!s->contact_lost && now - s->contact_ms > 2 * (uint64_t)s->raft.election_ms) {
-		s->contact_lost = true;
-		s->publication.dirty = s->publication.urgent = true;
-		log_warn("no contact with a leader", LOG_STR("member", s->config.name));
-		state_watches_cancel(s->state, &store_err_no_leader);
-	}
+	if (s->tick_due_ms != 0 && now > s->tick_due_ms)
+		election_pace_delay(&s->raft.pace, now, now - s->tick_due_ms);
+	raft_loop_pace(s);
+	/* After a stall, the leader's messages are still to be read; the next tick decides. */
+	s->tick_skipped = now > s->tick_due_ms + TICK_MS && !s->tick_skipped;
+	if (!s->tick_skipped)
+		check_contact(s, now);
+	s->tick_due_ms = now + TICK_MS;
 	/* While the store closes there is no Raft core any more, but the tick continues. */
 	if (s->core != NULL && s->raft.hurried_until_ms != 0 && now > s->raft.hurried_until_ms) {
 		s->raft.hurried_until_ms = 0;
 		raft_core_election_normal(s->core);
 	}
-	if (s->core != NULL && election_pace_tick(&s->raft.pace, now))
-		raft_loop_pace(s);
-	if (store_leads(s) && wal_stalled_ms(s->wal) > STALL_MS && now >= s->stall_ms)
+	if (store_leads(s) && wal_stalled_ms(s->wal) > max(STALL_MS, 4 * s->raft.election_ms) &&
+	    now >= s->stall_ms)
 		give_up_leadership(s, now);
 	form_loop_tick(s);
 	if (!s->failed && s->core != NULL) {

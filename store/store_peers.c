@@ -32,6 +32,7 @@ static void on_up(void *data, const char *name, uint64_t raft_id, struct bytes p
 	p->up = true;
 	p->raft_id = raft_id;
 	p->sent_commit = 0;
+	p->heard_term = 0;
 	p->joining_ms = 0;
 	p->lost_tail = 0;
 	p->snapshot_failures = 0;

@@ -38,6 +38,8 @@ struct store_peer {
 	bool maybe_foreign;  /* Its Hello had a configuration without this member. */
 	uint64_t seen_ms;    /* When it was last connected or a member. */
 	struct send_window window;
+	uint64_t heard_ms,
+		heard_term;   /* Its last AppendEntries or answer to one, on this connection. */
 	uint64_t sent_ms;     /* Last AppendEntries sent to it. */
 	uint64_t sent_commit; /* Newest commit index sent to it. */
 	uint16_t capacity;
@@ -227,7 +229,8 @@ struct store_raft {
 	uint64_t last_timeout_ms;
 	struct loop_later turn;
 	bool leading;
-	uint32_t election_ms; /* The configured timeout multiplied by pace.factor. */
+	bool waited_for_input; /* The timer was started again, since it fired after a stall. */
+	uint32_t election_ms;  /* The timeout in use, from `pace`. */
 	struct election_pace pace;
 	uint64_t hurried_until_ms; /* Use short election timers until then; 0 = no. */
 	uint64_t conf_index;       /* From the newest applied configuration. */
@@ -283,13 +286,16 @@ struct store {
 	uint64_t leader_term;
 	uint64_t contact_ms; /* When a leader was last known. */
 	bool contact_lost;
-	bool caught_up; /* Has once applied up to the leader's commit index. */
+	uint64_t watches_end_ms; /* Without contact until then, watches end; 0 = they have. */
+	bool caught_up;          /* Has once applied up to the leader's commit index. */
 	/* Leadership was given up because of a stuck disk: do not repeat before this time. */
 	uint64_t stall_ms;
 	struct conf applied_conf;
 
 	/* Timer for slow work and retries. */
 	struct loop_timer tick;
+	bool tick_skipped;    /* The last one came late and did not check the contact. */
+	uint64_t tick_due_ms; /* 0 before the first one. */
 
 	/* raft_snapshot.c */
 	unsigned snapshots_out;
@@ -326,7 +332,7 @@ void raft_loop_turn(struct store *s); /* Schedules store_turn for the end of thi
 void raft_loop_arm(struct store *s);
 void raft_loop_compact(struct store *s);
 void raft_loop_leader_gone(struct store *s);
-void raft_loop_pace(struct store *s);         /* s->pace changed. */
+void raft_loop_pace(struct store *s);         /* Periodic: takes the timeout of s->raft.pace. */
 void raft_loop_applied_jump(struct store *s); /* A snapshot was installed. */
 static inline bool store_leads(const struct store *s)
 {

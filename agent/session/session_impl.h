@@ -27,6 +27,8 @@ struct session {
 	uint64_t wanted_ca;   /* For which on_ca was called last, */
 	uint64_t ca_asked_ms; /* and when. */
 	void *data;
+	uint64_t
+		interruptions_quiet_ms; /* Watches that the master ends are not logged until then. */
 	struct link_grpc grpc;
 	const struct link_maker *links;
 	struct connect_limit *connects;

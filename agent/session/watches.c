@@ -178,6 +178,19 @@ static struct err *process_frame(struct watch *w, struct bytes frame, bool *ret_
 	return NULL;
 }
 
+/* A master that has lost its leader ends all watches at once: one warning stands for them. */
+static void log_interruption(struct watch *w, const struct err *e)
+{
+	struct session *s = w->session;
+	uint64_t now = loop_now_ms(s->loop);
+
+	if (e->code == ERR_UNAVAILABLE && now < s->interruptions_quiet_ms)
+		return;
+	s->interruptions_quiet_ms = now + 1000;
+	log_warn("a watch was interrupted", LOG_STR("node", s->node),
+		 LOG_STR("resource", w->watch->target.resource), LOG_ERR(e));
+}
+
 /* Handles an ERROR event or an invalid frame. */
 static void handle_error(struct watch *w, struct err *e)
 {
@@ -186,8 +199,7 @@ static void handle_error(struct watch *w, struct err *e)
 	if (e->code == ERR_COMPACTED)
 		handle_expiry(w);
 	else
-		log_warn("a watch was interrupted", LOG_STR("node", w->session->node),
-			 LOG_STR("resource", w->watch->target.resource), LOG_ERR(e));
+		log_interruption(w, e);
 	err_free(e);
 	session_send_cancel(w->session, w->out.id);
 	end_request(w);

@@ -563,7 +563,7 @@ void forward_turn(struct store *s)
 void forward_tick(struct store *s)
 {
 	uint64_t now = loop_now_ms(s->loop);
-	uint64_t patience = 2 * (uint64_t)s->config.election_ms;
+	uint64_t patience = 2 * (uint64_t)s->raft.election_ms;
 	struct list *first = list_first(&s->forward.forwarded);
 
 	if (first != NULL && now - container_of(first, struct pending, link)->sent_ms > patience)

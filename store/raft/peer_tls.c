@@ -490,6 +490,20 @@ static void stop_transport(struct transport *transport, void (*stopped)(void *da
 	peer_stop_check(t);
 }
 
+static void set_dead_after(struct transport *transport, uint32_t ms)
+{
+	struct peer_tls *t = peer_tls_of(transport);
+
+	t->dead_after_ms = ms;
+	LIST_FOR(link, &t->conns)
+	{
+		struct peer_conn *pc = container_of(link, struct peer_conn, link);
+
+		if (pc->state != PEER_CONN_OPENING && pc->state != PEER_CONN_CLOSING)
+			conn_set_dead_after(pc->conn, ms);
+	}
+}
+
 /* ---- the set of peers ---- */
 
 static void on_retry(struct loop_timer *timer)
@@ -592,6 +606,7 @@ struct err *peer_tls_open(const struct peer_tls_config *config, struct transport
 		.bulk_done = bulk_done,
 		.set_peer = set_peer,
 		.remove_peer = remove_peer,
+		.set_dead_after = set_dead_after,
 		.stop = stop_transport,
 		.free = free_transport,
 	};

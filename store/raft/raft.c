@@ -67,6 +67,7 @@ struct raft_core {
 	bool leader_forgotten;
 	uint32_t election_ms;         /* In use: config.election_ms, or a shorter one. */
 	uint64_t election_not_before; /* A follower becomes candidate at this time or later. */
+	uint64_t deferred_until;      /* By raft_core_defer_election. */
 	uint64_t marker;
 	uint64_t marker_term;
 	uint64_t trail_offset; /* Entries up to this one left the log. */
@@ -732,6 +733,9 @@ uint64_t raft_core_deadline(const struct raft_core *c)
 {
 	uint64_t due = raft_timeout(&c->raft);
 
+	if (raft_core_role(c) == RAFT_ROLE_LEADER)
+		return due;
+	due = max(due, c->deferred_until);
 	return raft_core_role(c) == RAFT_ROLE_FOLLOWER ? max(due, c->election_not_before) : due;
 }
 
@@ -867,8 +871,16 @@ void raft_core_election_normal(struct raft_core *c)
 	raft_set_election_timeout(&c->raft, c->election_ms);
 }
 
+void raft_core_defer_election(struct raft_core *c, uint64_t until_ms)
+{
+	c->deferred_until = max(c->deferred_until, until_ms);
+}
+
 void raft_core_election_ms(struct raft_core *c, uint32_t election_ms)
 {
+	bool hurried = c->election_ms != c->config.election_ms;
+
 	c->config.election_ms = election_ms;
-	raft_core_election_normal(c);
+	if (!hurried)
+		raft_core_election_normal(c);
 }

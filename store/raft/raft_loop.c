@@ -31,12 +31,15 @@
 #define TRAILING_ENTRIES   50000
 #define TRAILING_BYTES     (192u * 1024 * 1024)
 #define TRAILING_SHORT     1000 /* with a full disk already after so many. */
+#define INPUT_MS           5
 #define HURRY_MS           1000
 #define DURABLE_EVERY_MS   200
 
 METRIC_COUNTER(applied_entries, "tripod_raft_applied_entries_total", "Log entries applied");
 METRIC_COUNTER(elections, "tripod_raft_leader_terms_total",
 	       "Terms in which this member became leader");
+METRIC_GAUGE(election_timeout, "tripod_raft_election_timeout_milliseconds",
+	     "The election timeout in use");
 METRIC_COUNTER(dropped_messages, "tripod_raft_messages_refused_total",
 	       "Malformed messages of peers");
 
@@ -68,6 +71,24 @@ static void on_role(struct store *s)
 	}
 }
 
+/*
+ * An election takes three writes of term and vote, one after the other: the candidate's, the voters',
+ * and that of the members that learn of the new leader. On a slow disk they outlast the timeout, and
+ * each election would be abandoned for the next one.
+ */
+static struct err *write_term_and_vote(struct store *s)
+{
+	uint64_t began_us = loop_now_us(s->loop), ms;
+
+	s->meta.term = raft_core_term(s->core);
+	s->meta.voted_for = raft_core_voted_for(s->core);
+	TRY(err_wrap(wal_meta_write(&s->meta), "cannot write term and vote"));
+	ms = (loop_now_us(s->loop) - began_us) / 1000;
+	raft_core_defer_election(s->core,
+				 loop_now_ms(s->loop) + ms + min(3 * ms, PACE_TIMEOUT_MAX_MS));
+	return NULL;
+}
+
 bool raft_loop_handle(struct store *s, struct err *e, const struct raft_fx *fx)
 {
 	if (e != NULL) {
@@ -85,14 +106,10 @@ bool raft_loop_handle(struct store *s, struct err *e, const struct raft_fx *fx)
 		}
 		return false;
 	}
-	if (fx->term_changed) {
-		s->meta.term = raft_core_term(s->core);
-		s->meta.voted_for = raft_core_voted_for(s->core);
-		e = wal_meta_write(&s->meta);
-		if (e != NULL) {
-			store_fail(s, err_wrap(e, "cannot write term and vote"));
-			return false;
-		}
+	e = fx->term_changed ? write_term_and_vote(s) : NULL;
+	if (e != NULL) {
+		store_fail(s, e);
+		return false;
 	}
 	if (fx->role_changed)
 		on_role(s);
@@ -184,6 +201,20 @@ static void receive_result(struct store *s, const struct raft_rpc *rpc)
 	raft_send_more(s, p);
 }
 
+/* Within a term, appends and their answers follow each other at the interval of heartbeats. */
+static void measure_silence(struct store *s, const struct raft_rpc *rpc)
+{
+	struct store_peer *p = store_peer_by_id(s, rpc->peer);
+	uint64_t now = loop_now_ms(s->loop);
+
+	if (p == NULL || (rpc->type != RAFT_RPC_APPEND && rpc->type != RAFT_RPC_APPEND_RESULT))
+		return;
+	if (p->heard_term == rpc->term && now - p->heard_ms > s->config.heartbeat_ms)
+		election_pace_delay(&s->raft.pace, now, now - p->heard_ms - s->config.heartbeat_ms);
+	p->heard_term = rpc->term;
+	p->heard_ms = now;
+}
+
 void raft_loop_receive(struct store *s, struct raft_rpc *rpc, bool quiet)
 {
 	struct raft_fx fx;
@@ -191,6 +222,7 @@ void raft_loop_receive(struct store *s, struct raft_rpc *rpc, bool quiet)
 	if (s->core == NULL || s->failed)
 		return;
 	raft_core_now(s->core, loop_now_ms(s->loop));
+	measure_silence(s, rpc);
 	if (rpc->type == RAFT_RPC_APPEND) {
 		receive_append(s, rpc, quiet);
 		return;
@@ -213,13 +245,30 @@ void raft_loop_written(struct store *s, uint64_t index)
 
 /* ---- time ---- */
 
+/*
+ * After a stall of this process, timers fire before the messages that arrived meanwhile are read. A
+ * follower would take its leader for silent, and a leader its followers. So the timeout waits for
+ * them, but once only, since the process may stall again and again.
+ */
+static bool wait_for_input(struct store *s, uint64_t now)
+{
+	bool stalled = now > s->raft.timer_due_ms + s->config.heartbeat_ms;
+
+	s->raft.waited_for_input = stalled && !s->raft.waited_for_input;
+	if (!s->raft.waited_for_input)
+		return false;
+	s->raft.timer_due_ms = now + INPUT_MS;
+	loop_timer_start(&s->raft.timer, INPUT_MS);
+	return true;
+}
+
 static void raft_timer_fired(struct loop_timer *timer)
 {
 	struct store *s = container_of(timer, struct store, raft.timer);
 	uint64_t now = loop_now_ms(s->loop);
 	struct raft_fx fx;
 
-	if (s->failed || s->core == NULL)
+	if (s->failed || s->core == NULL || wait_for_input(s, now))
 		return;
 	s->raft.timer_due_ms = 0;
 	raft_core_now(s->core, now);
@@ -242,9 +291,9 @@ void raft_loop_arm(struct store *s)
 
 	if (store_leads(s))
 		due = max(due, s->raft.last_timeout_ms + s->config.heartbeat_ms / 2);
-	if (s->raft.timer_due_ms != 0 && s->raft.timer_due_ms <= due)
+	if (s->raft.waited_for_input || (s->raft.timer_due_ms != 0 && s->raft.timer_due_ms <= due))
 		return;
-	s->raft.timer_due_ms = max(due, 1);
+	s->raft.timer_due_ms = max(max(due, now), 1);
 	loop_timer_start(&s->raft.timer, due > now ? due - now : 0);
 }
 
@@ -467,7 +516,14 @@ void raft_loop_compact(struct store *s)
 
 void raft_loop_pace(struct store *s)
 {
-	s->raft.election_ms = s->config.election_ms * s->raft.pace.factor;
+	uint32_t ms = election_pace_tick(&s->raft.pace, loop_now_ms(s->loop));
+
+	if (ms == s->raft.election_ms)
+		return;
+	s->raft.election_ms = ms;
+	metric_set(&election_timeout, ms);
+	if (s->transport->ops->set_dead_after != NULL)
+		s->transport->ops->set_dead_after(s->transport, 2 * ms);
 	log_info("election timeout changed", LOG_STR("member", s->config.name),
 		 LOG_UINT("ms", s->raft.election_ms));
 	if (s->core != NULL)
@@ -478,9 +534,8 @@ static void leader_changed(struct store *s, uint64_t leader, uint64_t term)
 {
 	bool leads = store_leads(s);
 
-	if (s->leader != 0 && s->raft.hurried_until_ms == 0 && !s->closing &&
-	    election_pace_lost(&s->raft.pace, loop_now_ms(s->loop)))
-		raft_loop_pace(s);
+	if (s->leader != 0 && s->raft.hurried_until_ms == 0 && !s->closing)
+		election_pace_lost(&s->raft.pace, loop_now_ms(s->loop));
 
 	s->leader = leader;
 	s->leader_term = term;
@@ -579,7 +634,8 @@ void raft_loop_init(struct store *s)
 {
 	s->raft.turn.fn = on_turn;
 	s->raft.election_ms = s->config.election_ms;
-	election_pace_init(&s->raft.pace, loop_now_ms(s->loop));
+	metric_set(&election_timeout, s->raft.election_ms);
+	election_pace_init(&s->raft.pace, s->config.election_ms, loop_now_ms(s->loop));
 	loop_timer_init(&s->raft.timer, s->loop, raft_timer_fired);
 	s->contact_ms = loop_now_ms(s->loop);
 }

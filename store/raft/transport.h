@@ -66,6 +66,8 @@ struct transport_ops {
 	struct err *(*set_peer)(struct transport *t, const char *name, const char *address);
 	/* Forgets a peer that is not connected. False: a connection or file still refers to it. */
 	bool (*remove_peer)(struct transport *t, const char *name);
+	/* Changes peer_tls_config.dead_after_ms, also of open connections. May be NULL. */
+	void (*set_dead_after)(struct transport *t, uint32_t ms);
 	void (*stop)(struct transport *t, void (*stopped)(void *data), void *data);
 	void (*free)(struct transport *t);
 };

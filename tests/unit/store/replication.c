@@ -146,25 +146,49 @@ TEST(election_pace, timeouts_grow_with_losses_and_shrink_without)
 	static const struct {
 		uint64_t at_s;
 		bool lost;
-		uint32_t factor;
+		uint32_t ms;
 	} steps[] = {
 		/* Not within ten seconds. */
-		{ 100, true, 1 },  { 104, true, 1 },  { 115, true, 1 },  { 116, true, 1 },
-		{ 118, true, 2 }, /* 115, 116, 118. */
-		{ 119, true, 2 },  { 120, true, 2 },  { 121, true, 4 },  { 122, true, 4 },
-		{ 123, true, 4 },  { 124, true, 4 },  { 150, false, 4 }, { 154, false, 2 },
-		{ 180, false, 2 }, { 184, false, 1 }, { 300, false, 1 },
+		{ 100, true, 1000 },  { 104, true, 1000 },  { 115, true, 1000 },
+		{ 116, true, 1000 },  { 118, true, 2000 }, /* 115, 116, 118. */
+		{ 119, true, 2000 },  { 129, true, 2000 },  { 139, true, 4000 },
+		{ 140, true, 4000 },  { 141, true, 4000 },  { 142, true, 8000 },
+		{ 143, true, 8000 },  { 144, true, 8000 },  { 145, true, 8000 },
+		{ 174, false, 8000 }, { 175, false, 4000 }, { 205, false, 2000 },
+		{ 235, false, 1000 }, { 300, false, 1000 },
 	};
 	struct election_pace p;
 
-	election_pace_init(&p, 0);
+	election_pace_init(&p, 1000, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-		uint32_t before = p.factor;
-		bool changed = steps[i].lost ? election_pace_lost(&p, steps[i].at_s * 1000)
-					     : election_pace_tick(&p, steps[i].at_s * 1000);
+		if (steps[i].lost)
+			election_pace_lost(&p, steps[i].at_s * 1000);
+		CHECK_INT(election_pace_tick(&p, steps[i].at_s * 1000), steps[i].ms);
+	}
+}
 
-		CHECK_INT(p.factor, steps[i].factor);
-		CHECK_INT(changed, before != p.factor);
+TEST(election_pace, timeouts_follow_the_third_longest_delay_of_a_minute)
+{
+	static const struct {
+		uint64_t at_ms, delay_ms;
+		uint32_t timeout_ms;
+	} steps[] = {
+		{ 1000, 120, 250 },     { 2000, 120, 250 },
+		{ 3000, 120, 250 }, /* Within the timeout. */
+		{ 30000, 20000, 250 },  { 30001, 19000, 250 },
+		{ 30002, 20000, 250 }, /* One stall. */
+		{ 32000, 900, 250 },    { 33000, 300, 750 },
+		{ 40000, 600, 1250 },   { 41000, 130, 1250 },
+		{ 89000, 0, 1250 },     { 105000, 0, 250 },
+		{ 120000, 9000, 250 },  { 130000, 9000, 250 },
+		{ 140000, 9000, 8000 }, { 900000, 0, 250 },
+	};
+	struct election_pace p;
+
+	election_pace_init(&p, 250, 0);
+	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+		election_pace_delay(&p, steps[i].at_ms, steps[i].delay_ms);
+		CHECK_INT(election_pace_tick(&p, steps[i].at_ms), steps[i].timeout_ms);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "store/wal/wal_meta.h"
+#include "net/loop_world.h"
 #include "tests/unit/store/cluster.h"
 
 TEST(store, a_single_member_forms_at_once_and_keeps_its_data)
@@ -345,5 +346,112 @@ TEST(store, five_members_continue_without_two)
 	cluster_leader(&c, 3000);
 	cluster_run(&c, 1500);
 	cluster_check_equal(&c);
+	cluster_end(&c);
+}
+
+static uint64_t newest_term(struct cluster *c)
+{
+	uint64_t term = 0;
+
+	for (size_t i = 0; i < c->count; i++) {
+		struct store_status st;
+
+		store_status_get(c->nodes[i].store, &st);
+		term = max(term, st.term);
+	}
+	return term;
+}
+
+/* Each process stalls for up to a second, about half of the time. */
+static void run_slowly(struct cluster *c, struct rng *rng, uint64_t ms)
+{
+	uint64_t end_ms = world_now_ms(c->world) + ms, next_ms[NODES_MAX] = { 0 };
+
+	for (uint64_t now; (now = world_now_ms(c->world)) < end_ms; cluster_run(c, 10)) {
+		for (size_t i = 0; i < c->count; i++) {
+			uint64_t stall_ms = rng_range(rng, 1, 1000);
+
+			if (now < next_ms[i])
+				continue;
+			world_loop_pause(c->nodes[i].loop, stall_ms);
+			next_ms[i] = now + stall_ms + rng_range(rng, 100, 1000);
+		}
+	}
+	cluster_run(c, 1000);
+}
+
+TEST(store, slow_machines_keep_their_leader_and_return_to_fast_elections)
+{
+	struct cluster c;
+	struct rng rng;
+	uint64_t term;
+	size_t leader;
+
+	rng_seed(&rng, test_seed());
+	cluster_init(&c, 3);
+	cluster_start_all(&c);
+	run_slowly(&c, &rng, 30000);
+	cluster_leader(&c, 10000);
+	term = newest_term(&c);
+	run_slowly(&c, &rng, 180000);
+	CHECK_INT(newest_term(&c), term);
+	CHECK_INT(cluster_put(&c, 0, "k", "v"), ERR_OK);
+	cluster_run(&c, 180000);
+	leader = cluster_leader(&c, 100);
+	cluster_cut(&c, leader, true);
+	cluster_run(&c, 1100); /* Two elections, in case the first one is split. */
+	CHECK(newest_term(&c) > term);
+	cluster_end(&c);
+}
+
+TEST(store, a_follower_that_was_paused_keeps_its_leader)
+{
+	struct cluster c;
+	size_t follower;
+
+	cluster_init(&c, 3);
+	cluster_start_all(&c);
+	follower = (cluster_leader(&c, 5000) + 1) % 3;
+	cluster_run(&c, 1000);
+	world_loop_pause(c.nodes[follower].loop, 2000);
+	for (uint64_t end_ms = world_now_ms(c.world) + 3000; world_now_ms(c.world) < end_ms;) {
+		CHECK(world_step(c.world));
+		CHECK(cluster_ready(&c, follower));
+	}
+	cluster_end(&c);
+}
+
+static void on_watch_ready(struct store_watch *w)
+{
+}
+
+static void on_watch_canceled(struct store_watch *w, const struct err *e, int64_t compact_revision)
+{
+	*(enum err_code *)store_watch_data(w) = e->code;
+}
+
+TEST(store, a_watch_outlasts_an_election_but_not_a_long_partition)
+{
+	static const struct store_watch_ops ops = { on_watch_ready, on_watch_canceled };
+	enum err_code end = ERR_OK;
+	struct store_watch_config config = { .key = BYTES_STR("k"), .ops = &ops, .data = &end };
+	struct store_watch *watch;
+	struct cluster c;
+
+	cluster_init(&c, 3);
+	cluster_start_all(&c);
+	cluster_leader(&c, 5000);
+	config.loop = c.nodes[0].loop;
+	watch = store_watch_open(c.nodes[0].store, &config);
+	cluster_cut(&c, 0, true);
+	cluster_run(&c, 2500);
+	CHECK(!cluster_ready(&c, 0));
+	cluster_cut(&c, 0, false);
+	cluster_run(&c, 5000);
+	CHECK_INT(end, ERR_OK);
+	cluster_cut(&c, 0, true);
+	cluster_run(&c, 5000);
+	CHECK_INT(end, store_err_no_leader.code);
+	store_watch_close(watch);
 	cluster_end(&c);
 }
