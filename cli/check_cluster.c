@@ -110,6 +110,10 @@ void check_masters(struct check *c)
 			const struct master_status *s = &q.masters[i];
 
 			up += s->answer != NULL;
+			if (s->answer != NULL && s->answer->self != NULL &&
+			    s->answer->self->virtual_ip_missing)
+				check_add(c, CHECK_ERROR, "virtual IP", "its log has the reason",
+					  "%s cannot hold it", s->name);
 			if (s->answer != NULL)
 				check_offset(c, s);
 			else
@@ -123,6 +127,11 @@ void check_masters(struct check *c)
 				  "start more masters; a new cluster needs all of them once",
 				  "%zu of %zu masters answer, and writes need %zu", up, q.count,
 				  q.count / 2 + 1);
+		else if (e == NULL && !query_has_leader(&q))
+			check_add(c, CHECK_ERROR, "quorum",
+				  "check that the masters reach each other's peer port",
+				  "%zu of %zu masters answer, but they have no leader", up,
+				  q.count);
 		else if (e == NULL)
 			check_add(c, CHECK_GOOD, "quorum", "", "%zu of %zu masters answer", up,
 				  q.count);

@@ -18,6 +18,8 @@ tripod_SOURCES = cli/main.c cli/verb.h cli/agent.c \
 	cli/cluster.c cli/cluster.h cli/check.c cli/check.h cli/check_cluster.c cli/check_firewall.c cli/check_machine.c cli/config.c cli/config.h cli/config_check.c cli/config_cloud.c cli/config_file.c cli/config_file.h cli/config_reader.h cli/config_review.c cli/config_site.c cli/daemon.c cli/daemon.h cli/data_dir.c cli/data_dir.h cli/expiry.c cli/expiry.h cli/memory_trim.c cli/memory_trim.h cli/memory_trim_step.c cli/etcd_lock.c cli/etcd_lock.h cli/host.c cli/host.h cli/host_daemon.c \
 	$(cloud_sources) $(control_sources) $(join_sources) $(keys_sources) \
 	cli/identity.c cli/identity.h cli/images.c cli/images.h cli/leftover.c cli/masters.c cli/masters.h cli/options.c cli/topology.c cli/topology.h cli/usage.c cli/usage.h cli/version.c cli/vip.c cli/vip.h \
+	cli/vip_link.c \
+	cli/vip_link.h \
 	cli/watchdog.c cli/watchdog.h
 tripod_CPPFLAGS = $(AM_CPPFLAGS) -DLIBEXECDIR='"$(libexecdir)"'
 tripod_CFLAGS = $(AM_CFLAGS) $(YYJSON_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)

@@ -280,20 +280,21 @@ static struct err *open_control(struct master *m)
 
 static struct err *open_servers(struct master *m)
 {
-	const struct master_servers_config config = { .config = &m->config,
-						      .certificates = &m->certificates,
-						      .store = m->store,
-						      .auth = m->auth,
-						      .sessions = m->sessions,
-						      .kinds = m->kinds,
-						      .aggregated = m->aggregated,
-						      .audit = m->audit,
-						      .old_certificates = m->old_certificates,
-						      .old_etcd_certificates =
-							      m->old_etcd_certificates,
-						      .join = &m->authority.join,
-						      .keys = &m->keys.in_use,
-						      .has_virtual_ip = m->vip != NULL };
+	const struct master_servers_config config = {
+		.config = &m->config,
+		.certificates = &m->certificates,
+		.store = m->store,
+		.auth = m->auth,
+		.sessions = m->sessions,
+		.kinds = m->kinds,
+		.aggregated = m->aggregated,
+		.audit = m->audit,
+		.old_certificates = m->old_certificates,
+		.old_etcd_certificates = m->old_etcd_certificates,
+		.join = &m->authority.join,
+		.keys = &m->keys.in_use,
+		.virtual_ip_missing = m->vip != NULL ? vip_missing(m->vip) : NULL
+	};
 
 	return master_servers_open(&config, &m->servers);
 }
@@ -327,20 +328,14 @@ static struct err *open_all(struct master *m)
 					.other_address = c->other_virtual_ip,
 					.interface = c->interface,
 					.own_address = c->self->address };
-	struct err *e;
 
 	TRY(dir_make(c->dir, 0700));
 	TRY(data_dir_check(c->dir, "master"));
 	TRY(data_dir_make_private(c->dir));
 	check_secrets(c);
 	TRY(master_certificates_open(&m->certificates, c));
-	if (c->virtual_ip != NULL) {
-		e = vip_open(&vip, &m->vip);
-		if (e != NULL) {
-			log_warn("no virtual IP on this master", LOG_ERR(e));
-			err_free(e);
-		}
-	}
+	if (c->virtual_ip != NULL)
+		TRY(vip_open(&vip, &m->vip));
 	m->store_loop = loop_new("store");
 	loop_set_nice(m->store_loop, STORE_NICE);
 	m->auth_loop = loop_new("auth");

@@ -77,13 +77,15 @@ static struct err *set_api_addresses(const struct master_servers_config *s,
 	const struct config *c = s->config;
 	const char *const virtual_ips[] = { c->virtual_ip, c->other_virtual_ip };
 	const char *any = host_is_v6(c->self->address) ? "::" : "0.0.0.0";
-	const char *listen = s->has_virtual_ip && !c->self->listen_given ? any : c->self->listen;
+	const char *listen =
+		c->virtual_ip != NULL && !c->self->listen_given ? any : c->self->listen;
 
 	TRY(address_from_host(listen, c->api_port, &api->address));
-	for (size_t i = 0, n = 0; i < ARRAY_SIZE(virtual_ips) && s->has_virtual_ip; i++) {
+	for (size_t i = 0, n = 0; i < ARRAY_SIZE(virtual_ips); i++) {
 		if (virtual_ips[i] != NULL && !is_covered(virtual_ips[i], listen))
 			TRY(address_from_host(virtual_ips[i], c->api_port, &api->also[n++]));
 	}
+	api->freebind = api->also[0].text[0] != '\0'; /* A virtual IP may be set up later. */
 	return NULL;
 }
 
@@ -107,6 +109,7 @@ static struct err *open_client_loop(struct master_servers *s, struct server_loop
 	api.join = c->join;
 	api.certificates_expire_s = &c->certificates->expire_s;
 	api.keys = c->keys;
+	api.virtual_ip_missing = c->virtual_ip_missing;
 	api.old_certificates = c->old_certificates;
 	api.old_etcd_certificates = c->old_etcd_certificates;
 	api.tls = c->certificates->tls[CERTIFICATE_API];

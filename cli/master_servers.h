@@ -28,7 +28,7 @@ struct master_servers_config {
 	struct old_certificates *old_certificates, *old_etcd_certificates;
 	const struct join_authority *join;
 	const struct server_keys *keys;
-	bool has_virtual_ip; /* This master can take the virtual IPs over. */
+	const _Atomic bool *virtual_ip_missing; /* See vip_missing; NULL: none is configured. */
 };
 
 struct master_servers;

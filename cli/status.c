@@ -64,6 +64,10 @@ static struct err *start_query(struct query *q, struct master_status *a)
 	Tripod__V1__StatusRequest request = TRIPOD__V1__STATUS_REQUEST__INIT;
 	struct grpc_client_call *call;
 
+	if (a->address == NULL) {
+		a->why = mem_strdup("it has not told the cluster its address yet");
+		return NULL;
+	}
 	TRY(address_from_host(a->address, q->port, &config.address));
 	a->query = q;
 	TRY(grpc_client_open(q->loop, &config, &a->client));
@@ -117,12 +121,12 @@ static void add_members(struct query *q, struct masters *m, const Tripod__V1__Cl
 	for (size_t i = 0; c != NULL && i < c->n_member; i++) {
 		const char *address = address_of_url(c->member[i]->api);
 
-		if (q->count == ARRAY_SIZE(q->masters) || is_queried(q, c->member[i]->name) ||
-		    address == NULL)
+		if (q->count == ARRAY_SIZE(q->masters) || is_queried(q, c->member[i]->name))
 			continue;
-		q->masters[q->count++] =
-			(struct master_status){ .name = arena_strdup(&m->arena, c->member[i]->name),
-						.address = arena_host(&m->arena, address) };
+		q->masters[q->count++] = (struct master_status){
+			.name = arena_strdup(&m->arena, c->member[i]->name),
+			.address = address != NULL ? arena_host(&m->arena, address) : NULL
+		};
 	}
 }
 
@@ -166,6 +170,15 @@ struct err *query_masters(struct masters *m, struct query *ret)
 	return e;
 }
 
+bool query_has_leader(const struct query *q)
+{
+	for (size_t i = 0; i < q->count; i++) {
+		if (q->masters[i].answer != NULL && q->masters[i].answer->ready)
+			return true;
+	}
+	return false;
+}
+
 void query_free(struct query *q)
 {
 	for (size_t i = 0; i < q->count; i++) {
@@ -181,7 +194,7 @@ struct row {
 	const char *name, *role, *api, *etcd, *peer, *version;
 	uint64_t id, term, applied, lag;
 	int64_t expires_s; /* 0 = unknown. */
-	bool up;
+	bool up, virtual_ip_missing;
 };
 
 /* What the other masters know about one that does not respond. */
@@ -223,6 +236,8 @@ static struct row make_row(const struct query *q, size_t i)
 			 .version = "" };
 
 	r.up = m != NULL;
+	if (c != NULL && m == NULL) /* It runs, but its own log does not name it. */
+		r.role = "joining";
 	if (m == NULL)
 		m = find_reported_state(q, r.name);
 	if (m == NULL)
@@ -236,6 +251,7 @@ static struct row make_row(const struct query *q, size_t i)
 		return r;
 	r.role = m->role;
 	r.term = m->term;
+	r.virtual_ip_missing = m->virtual_ip_missing;
 	r.applied = m->applied;
 	r.expires_s = m->certificates_expire_s;
 	r.lag = applied_max(q) - m->applied;
@@ -337,6 +353,7 @@ static void print_json(const struct query *q)
 	yyjson_mut_doc_set_root(doc, root);
 	yyjson_mut_obj_add_str(doc, root, "cluster", q->cluster);
 	yyjson_mut_obj_add_int(doc, root, "revision", newest_revision(q));
+	yyjson_mut_obj_add_bool(doc, root, "hasLeader", query_has_leader(q));
 	add_space(doc, root, q);
 	yyjson_mut_obj_add_val(doc, root, "members", members);
 	for (size_t i = 0; i < q->count; i++) {
@@ -355,6 +372,7 @@ static void print_json(const struct query *q)
 		yyjson_mut_obj_add_uint(doc, m, "applied", r.applied);
 		yyjson_mut_obj_add_uint(doc, m, "lag", r.lag);
 		yyjson_mut_obj_add_str(doc, m, "version", r.version);
+		yyjson_mut_obj_add_bool(doc, m, "virtualIPMissing", r.virtual_ip_missing);
 		yyjson_mut_obj_add_strcpy(doc, m, "certificatesUntil",
 					  format_day(r.expires_s, day));
 	}
@@ -385,6 +403,9 @@ static void print_table(const struct query *q)
 	size_t n;
 
 	printf("CLUSTER    %s\nREVISION   %lld\n", q->cluster, (long long)newest_revision(q));
+	if (!query_has_leader(q))
+		printf("LEADER     none: the API answers only from old state, and nothing can be "
+		       "changed\n");
 	print_space(q);
 	printf("\n");
 	printf("%-12s %-17s %-9s %6s %10s %6s  %-26s %-19s %s\n", "NAME", "ID", "ROLE", "TERM",
@@ -398,6 +419,8 @@ static void print_table(const struct query *q)
 		       format_day(r.expires_s, day));
 		if (!r.up && q->masters[i].why != NULL)
 			printf("  %s\n", q->masters[i].why);
+		if (r.virtual_ip_missing)
+			printf("  it cannot hold the virtual IP; its log has the reason\n");
 	}
 	list = agents_of(q, &n);
 	if (n > 0)
@@ -410,7 +433,7 @@ static void print_table(const struct query *q)
 	free(list);
 }
 
-/* Exit status 0 if a majority responds, else 1. */
+/* Exit status 0 if a majority responds and has a leader, else 1. */
 static int print_status(const struct query *q, const char *output)
 {
 	size_t up = 0;
@@ -421,7 +444,7 @@ static int print_status(const struct query *q, const char *output)
 		print_json(q);
 	else
 		print_table(q);
-	return up * 2 > q->count ? 0 : 1;
+	return up * 2 > q->count && query_has_leader(q) ? 0 : 1;
 }
 
 #define LAG_MAX 1000 /* Log entries: some are always on their way. */
@@ -434,6 +457,8 @@ struct err *query_check_healthy(const struct query *q)
 		const struct master_status *m = &q->masters[i];
 		struct row r = make_row(q, i);
 
+		if (!r.up && m->answer != NULL)
+			return err_new(ERR_UNAVAILABLE, "%s is not a member yet", m->name);
 		if (!r.up)
 			return err_new(ERR_UNAVAILABLE, "%s is down: %s", m->name,
 				       m->why != NULL ? m->why : "no answer");
@@ -493,8 +518,8 @@ const struct command verb_status = {
 	.name = "status",
 	.summary = "show the state of all masters and agents",
 	.usage = "usage: tripod status [--dir DIR | --config FILE] [-o table|json]\n\n"
-		 "Queries all masters at once. The exit status is 0 if a majority responds,\n"
-		 "else 1.\n\n"
+		 "Queries all masters at once. The exit status is 0 if a majority responds\n"
+		 "and has a leader, else 1.\n\n"
 		 "  -d, --dir DIR        a cluster of 'tripod up' "
 		 "(default " CLUSTER_DIR_DEFAULT ")\n"
 		 "  -c, --config FILE    configuration file of a master; without such a\n"

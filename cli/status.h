@@ -32,6 +32,7 @@ struct query {
  * to `m`. Call query_free also after an error. */
 struct err *query_masters(struct masters *m, struct query *ret) MUST_CHECK;
 void query_free(struct query *q);
+bool query_has_leader(const struct query *q); /* A master that answered is in contact with one. */
 /* Returns NULL if every master is up, one leads, the others follow closely, and no alarm is raised. */
 struct err *query_check_healthy(const struct query *q) MUST_CHECK;
 

@@ -11,18 +11,22 @@
 #ifndef CLI_VIP_H
 #define CLI_VIP_H
 
+#include <stdatomic.h>
+
 #include "base/err.h"
 
 struct vip;
-struct vip_config {
+struct vip_config { /* Strings are borrowed until vip_close. */
 	const char *address;
 	const char *other_address; /* Of the other IP family; NULL: none. */
 	const char *interface;     /* That announces them; NULL: the one with own_address. */
 	const char *own_address;
 };
 /* Adds the addresses to lo, configures the kernel not to answer requests for them, and starts the thread.
- * They are not held yet. */
+ * They are not held yet. A setup that fails or is lost later is no error: it is logged and made again. */
 struct err *vip_open(const struct vip_config *config, struct vip **ret) MUST_CHECK;
+/* True while the setup is missing. Any thread; valid until vip_close. */
+const atomic_bool *vip_missing(const struct vip *v);
 void vip_hold(struct vip *v, bool hold); /* Any thread; takes effect at once. */
 /* While it is suspended no address is held, whatever vip_hold says. Any thread. */
 void vip_suspend(struct vip *v, bool suspended);

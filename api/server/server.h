@@ -41,6 +41,8 @@ struct api_server_config {
 	const struct join_authority *join;
 	/* When the first certificate of this master expires, for its status; 0 or NULL: unknown. */
 	const _Atomic int64_t *certificates_expire_s;
+	/* For its status: this master cannot take the virtual IPs over. NULL: there are none. */
+	const _Atomic bool *virtual_ip_missing;
 	const struct server_keys *keys; /* NULL: unknown. */
 	/* Notes clients with certificates of an earlier CA (old_certificates.h); NULL: nothing does. */
 	struct old_certificates *old_certificates;

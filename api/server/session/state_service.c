@@ -122,6 +122,8 @@ static void handle_status(struct grpc_call *call, const ProtobufCMessage *messag
 			members[i].term = st.term;
 			members[i].applied = st.applied_index;
 			members[i].certificates_expire_s = expires_s;
+			members[i].virtual_ip_missing = s->config.virtual_ip_missing != NULL &&
+							atomic_load(s->config.virtual_ip_missing);
 			if (s->config.keys != NULL) {
 				members[i].keys = atomic_load(&s->config.keys->generation);
 				members[i].cas = atomic_load(&s->config.keys->cas);

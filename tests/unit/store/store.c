@@ -451,7 +451,7 @@ TEST(store, a_watch_outlasts_an_election_but_not_a_long_partition)
 	CHECK_INT(end, ERR_OK);
 	cluster_cut(&c, 0, true);
 	cluster_run(&c, 5000);
-	CHECK_INT(end, store_err_no_leader.code);
+	CHECK_INT(end, ERR_UNAVAILABLE);
 	store_watch_close(watch);
 	cluster_end(&c);
 }
