@@ -256,8 +256,8 @@ static void add_rule(struct merger *m, const struct ingress_rule *from, struct i
 	r->seniority = get_seniority(m, host, r->row->ns);
 	if (r->seniority > 0 && r->row->clients != NULL && host->clients == NULL) {
 		report_owner(m, r->row, host,
-			     "auth-tls-secret and the paths that need it are ignored");
-		return;
+			     "auth-tls-secret is ignored, and the paths that need it answer 503");
+		r->closed = true;
 	}
 	/* Solvers of cert-manager run in the namespace of their Certificate. */
 	if (r->match != INGRESS_PATTERN && ingress_rule_is_challenge(r))
@@ -381,6 +381,33 @@ static bool takes_requests(struct merger *m, const struct ingress_rule *r)
 	return false;
 }
 
+/* An expression of a guest without a literal beginning is last or left out. If it has a guard, the open
+ * paths of the same guest would serve its requests. */
+static void close_unguarded(struct merger *m)
+{
+	struct ingress_rule *rules = m->hosts->rules, *end = rules + m->hosts->rule_count;
+	struct map guards = { 0 };
+
+	for (struct ingress_rule *r = rules; r < end; r++)
+		if (r->seniority > 0 && r->match == INGRESS_PATTERN && r->last && !r->catch_all &&
+		    r->row->options.guarded)
+			map_set_u64(&guards, (uint64_t)r->host->number << 32 | r->seniority, r);
+	for (struct ingress_rule *r = rules; r < end; r++) {
+		const struct ingress_rule *guard =
+			map_get_u64(&guards, (uint64_t)r->host->number << 32 | r->seniority);
+
+		if (guard == NULL || r->last || r->row->options.guarded)
+			continue;
+		r->closed = true;
+		report_rule(m, r, CONFLICT,
+			    arena_printf(m->a,
+					 "answers 503: the guard of %s needs a literal beginning "
+					 "on a host of another namespace",
+					 (const char *)guard->row->key.data));
+	}
+	map_deinit(&guards);
+}
+
 static void drop_intruders(struct merger *m)
 {
 	struct ingress_hosts *h = m->hosts;
@@ -500,6 +527,7 @@ void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 	for (size_t i = 0; i < count; i++)
 		if (rows[i]->options.canary && !rows[i]->closed)
 			add_canaries(&m, rows[i]);
+	close_unguarded(&m);
 	drop_intruders(&m);
 	add_fallbacks(&m, rows, count);
 	qsort(ret->rules, ret->rule_count, sizeof(*ret->rules), by_priority);

@@ -281,7 +281,23 @@ static size_t weigh_row(const struct ingress_row *row)
 
 struct share {
 	size_t wanted, used;
+	struct map unsafe; /* Hosts of its Ingresses with a guard that do not fit. */
 };
+
+static bool admit_row(struct share *s, const struct ingress_row *row, size_t share)
+{
+	size_t weight = weigh_row(row);
+	bool fits = s->used + weight <= share;
+
+	for (size_t i = 0; i < row->host_count; i++) {
+		if (!row->options.guarded)
+			fits &= map_get(&s->unsafe, BYTES_STR(row->hosts[i])) == NULL;
+		else if (!fits)
+			map_set(&s->unsafe, BYTES_STR(row->hosts[i]), s);
+	}
+	s->used += fits ? weight : 0;
+	return fits;
+}
 
 /* The largest number of paths for each namespace with which all together have at most paths_max. */
 static size_t find_share(const struct map *shares, size_t paths_max)
@@ -310,7 +326,9 @@ static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t
 	const struct ingress_row **rest =
 		arena_zalloc(a, count * sizeof(const struct ingress_row *));
 	struct map shares = { 0 };
-	size_t share, kept = 0, n;
+	size_t share, kept = 0, pos = 0, n;
+	struct bytes key;
+	void *p;
 
 	for (size_t i = 0; i < count; i++) {
 		struct share *s = map_get(&shares, BYTES_STR(list[i]->ns));
@@ -327,11 +345,7 @@ static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t
 		for (size_t i = 0; i < count; i++) {
 			struct share *s = map_get(&shares, BYTES_STR(list[i]->ns));
 
-			if (list[i]->options.guarded != guarded)
-				continue;
-			if (s->used + weigh_row(list[i]) <= share)
-				s->used += weigh_row(list[i]);
-			else
+			if (list[i]->options.guarded == guarded && !admit_row(s, list[i], share))
 				rest[i] = list[i];
 		}
 	}
@@ -342,6 +356,8 @@ static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t
 	for (size_t i = 0; i < count; i++)
 		if (rest[i] != NULL)
 			list[n++] = rest[i];
+	while (map_next(&shares, &pos, &key, &p))
+		map_deinit(&((struct share *)p)->unsafe);
 	map_deinit(&shares);
 	return kept;
 }

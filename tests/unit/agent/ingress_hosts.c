@@ -133,7 +133,12 @@ static const struct {
 	  "h: a/; g: b/b/; f: b/b/; !b" },
 	{ "a guest cannot ask for certificates",
 	  { { "a", "h", "/", "" }, { "b", "h", "/b", CLIENTS } },
-	  "h: a/; !b" },
+	  "h: b/b/(closed) a/; !b" },
+	{ "a guest's guard that cannot come first",
+	  { { "a", "h", "/", "" },
+	    { "b", "h", "/b", "" },
+	    { "b", "h", "/(b|c)/admin", REGEX "," GUARD } },
+	  "h: b/b/(closed) a/; !b!b" },
 	{ "unless the owner does",
 	  { { "a", "h", "/", CLIENTS }, { "b", "h", "/b", CLIENTS } },
 	  "h: b/b/ a/ clients" },
@@ -237,5 +242,25 @@ TEST(ingress_rows, a_namespace_cannot_use_up_the_paths_of_others)
 	for (size_t i = 0; i < ARRAY_SIZE(objects); i++)
 		CHECK_STR((const char *)list[i]->key.data + 2,
 			  arena_printf(&a, "i%zu", (i + 2) % 5));
+	ingress_rows_deinit(&rows);
+}
+
+TEST(ingress_rows, no_open_ingress_replaces_a_guard_that_is_left_out)
+{
+	static const struct object objects[] = {
+		{ "a", "g", "/", "" },
+		{ "a", "h", "/", "" },
+		{ "a", "h", "/1 /2 /3 /4 /5 /6", GUARD },
+	};
+	struct ingress_rows rows = { 0 };
+	const struct ingress_row **list;
+	scoped_arena a = { 0 };
+	size_t left_out;
+
+	arena_init(&a, 0);
+	for (size_t i = 0; i < ARRAY_SIZE(objects); i++)
+		put_object(&rows, &a, &objects[i], i);
+	CHECK_INT(ingress_rows_served(&rows, 6, &a, &list, &left_out), 1);
+	CHECK_STR(list[0]->hosts[0], "g");
 	ingress_rows_deinit(&rows);
 }
