@@ -115,14 +115,14 @@ static void get_state(struct node *n, struct node_state *state)
 	n->config.state(n->config.data, state);
 }
 
-static void emit_event(struct node *n, const char *reason, const char *message)
+static void emit_event(struct node *n, const char *type, const char *reason, const char *message)
 {
 	const struct event_about about = {
 		.api_version = "v1", .kind = "Node", .name = n->name, .uid = n->name
 	};
 
 	if (n->events != NULL)
-		events_emit(n->events, &about, EVENT_NORMAL, reason, message);
+		events_emit(n->events, &about, type, reason, message);
 }
 
 /* Sends the events, after the changes were reported. */
@@ -132,7 +132,7 @@ static void emit_changes(struct node *n)
 		scoped_free char *message =
 			mem_printf("Node %s status is now: %s", n->name, n->changes[i]);
 
-		emit_event(n, n->changes[i], message);
+		emit_event(n, EVENT_NORMAL, n->changes[i], message);
 	}
 	n->change_count = 0;
 }
@@ -153,7 +153,7 @@ static void set_registered(struct node *n)
 	n->wait_ms = 0;
 	if (n->watching)
 		return;
-	emit_event(n, "Starting", "Starting kubelet.");
+	emit_event(n, EVENT_NORMAL, "Starting", "Starting kubelet.");
 	n->watching = true;
 	n->watch = (struct client_watch){ .target = node_target,
 					  .field_selector = n->selector,
@@ -257,6 +257,16 @@ static void set_labels(struct node *n, struct arena *a)
 
 /* ---- Node object ---- */
 
+static void report_reboot(struct node *n, struct arena *a)
+{
+	const struct value *before = value_path(&n->value, "status.nodeInfo.bootID");
+	const char *now = n->config.facts->boot_id;
+
+	if (!value_empty(before) && !value_is(before, now))
+		emit_event(n, EVENT_WARNING, "Rebooted",
+			   arena_printf(a, "Node %s has been rebooted, boot id: %s", n->name, now));
+}
+
 static void set_node(struct node *n, const struct client_event *event)
 {
 	bool first = n->owner == NULL;
@@ -282,6 +292,7 @@ static void set_node(struct node *n, const struct client_event *event)
 
 		arena_init(&a, 0);
 		set_labels(n, &a);
+		report_reboot(n, &a);
 	}
 	n->config.on_node(n->config.data, &n->value);
 	if (first || n->changed)

@@ -26,7 +26,8 @@ struct agents {
 	struct fake_clock clock;
 	struct fake_client client;
 	struct node *node;
-	bool closed;
+	bool closed, events;
+	int reboots;
 };
 
 static void state_of(void *data, struct node_state *ret)
@@ -59,6 +60,7 @@ static void start_agent(struct agents *t)
 						   .facts = &facts,
 						   .state = state_of,
 						   .on_node = on_node,
+						   .events = t->events,
 						   .data = t });
 	run(t, 1000);
 }
@@ -100,6 +102,36 @@ TEST(node_register, a_deleted_node_is_not_registered_again_before_a_restart)
 	CHECK_INT(fake_client_count(&t.client, "nodes"), 1);
 	CHECK(!is_true(&t, "spec.unschedulable"));
 	stop_agent(&t);
+	fake_client_deinit(&t.client);
+	fake_clock_deinit(&t.clock);
+}
+
+static void count_reboots(void *data, const char *ns, const char *name)
+{
+	struct agents *t = data;
+	scoped_arena a = { 0 };
+
+	t->reboots +=
+		value_is(value_get(fake_client_get(&t->client, &a, "events", ns, name), "reason"),
+			 "Rebooted");
+}
+
+TEST(node_register, another_boot_id_is_reported_once)
+{
+	struct agents t = { .events = true };
+
+	fake_clock_init(&t.clock, test_seed());
+	fake_client_init(&t.client, &t.clock);
+	fake_client_put(&t.client,
+			"{\"apiVersion\":\"v1\",\"kind\":\"Node\",\"metadata\":{\"name\":\"n1\"},"
+			"\"status\":{\"nodeInfo\":{\"bootID\":\"earlier\"}}}");
+	for (int i = 0; i < 2; i++) {
+		start_agent(&t);
+		run(&t, 10000);
+		stop_agent(&t);
+	}
+	fake_client_each(&t.client, "events", count_reboots, &t);
+	CHECK_INT(t.reboots, 1);
 	fake_client_deinit(&t.client);
 	fake_clock_deinit(&t.clock);
 }
