@@ -246,6 +246,22 @@ static void open_local_paths(struct machine *m)
 		.data = m });
 }
 
+static void on_driver_refused(void *data, const char *message)
+{
+	struct machine *m = data;
+
+	if (m->pods != NULL)
+		agent_pods_warn(m->pods, NULL, "CSIDriverRefused", message);
+}
+
+static void on_volume_outdated(void *data, const char *pod_uid, const char *message)
+{
+	struct machine *m = data;
+
+	if (m->pods != NULL)
+		agent_pods_warn(m->pods, pod_uid, "FailedMount", message);
+}
+
 static void on_attach_limit(void *data, const char *pod_uid, const char *message)
 {
 	struct machine *m = data;
@@ -261,8 +277,13 @@ static void open_csi(struct machine *m)
 
 	if (dir[0] == '\0')
 		return;
-	m->csi_plugins = csi_plugins_open(&(struct csi_plugins_config){
-		.loop = c->loop, .client = c->client, .node = c->name, .kubelet = dir });
+	m->csi_plugins =
+		csi_plugins_open(&(struct csi_plugins_config){ .loop = c->loop,
+							       .client = c->client,
+							       .node = c->name,
+							       .kubelet = dir,
+							       .on_refused = on_driver_refused,
+							       .data = m });
 	m->csi_mounts =
 		csi_mounts_open(&(struct csi_mounts_config){ .loop = c->loop,
 							     .client = c->client,
@@ -299,6 +320,7 @@ static struct err *open_storage(struct machine *m)
 				 .ephemeral_bytes = (int64_t)node_allocatable_storage(c->facts) },
 		.remover = m->remover,
 		.csi = m->csi_mounts,
+		.on_outdated = on_volume_outdated,
 		.selinux = &m->selinux,
 		.on_change = on_change,
 		.data = m });

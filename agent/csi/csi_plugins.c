@@ -446,6 +446,11 @@ static void publish_plugin(struct plugin *g)
 	scoped_err struct err *e = g->gone ? NULL : check_topology(g);
 
 	if (e != NULL) {
+		const struct csi_plugins_config *config = &g->all->config;
+		scoped_free char *message = mem_printf("CSI driver %s: %s", g->name, e->message);
+
+		if (config->on_refused != NULL)
+			config->on_refused(config->data, message);
 		fail_plugin(g, "topology", e);
 		return;
 	}

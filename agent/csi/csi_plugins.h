@@ -18,6 +18,9 @@ struct csi_plugins_config {
 	/* Borrowed. */
 	const char *node;
 	const char *kubelet; /* "/var/lib/kubelet" */
+	void (*on_refused)(void *data,
+			   const char *message); /* A driver is not registered. May be NULL. */
+	void *data;
 };
 struct csi_plugins *csi_plugins_open(const struct csi_plugins_config *config);
 /* Calls closed(data) when no call is in progress. */

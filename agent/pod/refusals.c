@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Wiring: refusals of pods that other modules of the agent find. */
+/* Wiring: refusals and failures that other modules of the agent find. */
 #include "agent/pod/pods_impl.h"
 
 void agent_pods_reject(struct pods *p, const char *uid, const char *reason, const char *message)
@@ -15,13 +15,18 @@ void agent_pods_reject(struct pods *p, const char *uid, const char *reason, cons
 	pod_worker_changed(w);
 }
 
-void agent_pods_warn(struct pods *p, const char *reason, const char *message)
+void agent_pods_warn(struct pods *p, const char *uid, const char *reason, const char *message)
 {
 	const char *node = p->config.node_name;
 	const struct event_about about = {
 		.api_version = "v1", .kind = "Node", .name = node, .uid = node
 	};
+	struct pod_worker *w = uid != NULL ? map_get(&p->workers, BYTES_STR(uid)) : NULL;
 
-	if (!p->closing)
+	if (p->closing)
+		return;
+	if (w != NULL)
+		pod_worker_event(w, NULL, EVENT_WARNING, reason, "%s", message);
+	else if (uid == NULL)
 		events_emit(p->events, &about, EVENT_WARNING, reason, message);
 }

@@ -234,7 +234,7 @@ static void report_file(struct static_pods *s, struct static_file *f, const char
 	f->reported = true;
 	message = mem_printf("%s/%s: %s", s->config.dir, f->path, why);
 	log_error("cannot read a static pod", LOG_STR("file", f->path), LOG_STR("err", why));
-	agent_pods_warn(s->config.pods, "InvalidStaticPod", message);
+	agent_pods_warn(s->config.pods, NULL, "InvalidStaticPod", message);
 }
 
 static void start_pods(struct static_pods *s)

@@ -66,6 +66,22 @@ static struct bytes find_token(void *data, const struct volume *v, size_t source
 	return volume_tokens_get(o->pod->tokens, v->name, source);
 }
 
+/*
+ * A pod runs on after its ConfigMap was deleted, with the files that it has. Its other volumes must still
+ * be updated, above all its token. Returns false if the volume has no files yet.
+ */
+static bool keep_files(struct volume_pod *p, const struct volume *v, const struct err *e)
+{
+	const struct volumes_config *config = &p->all->config;
+	scoped_free char *data = mem_printf("%s/%s/..data", p->dir, v->dir);
+
+	if (access(data, F_OK) != 0)
+		return false;
+	if (config->on_outdated != NULL)
+		config->on_outdated(config->data, p->uid, e->message);
+	return true;
+}
+
 struct err *volume_files_make(struct volume_pod *p)
 {
 	struct payload_of o = { .pod = p };
@@ -87,9 +103,14 @@ struct err *volume_files_make(struct volume_pod *p)
 		const struct volume *v = &p->plan.volumes[i];
 		struct err *e = volume_payload_make(&p->work, &in, v, &p->files[i]);
 
-		if (e != NULL)
-			return err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", v->name);
 		in.pod_bytes = p->files[i].pod_bytes;
+		if (e == NULL)
+			continue;
+		e = err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", v->name);
+		if (!keep_files(p, v, e))
+			return e;
+		err_free(e);
+		p->files[i].are_kept = true;
 	}
 	return NULL;
 }
@@ -147,6 +168,8 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 	case VOLUME_SECRET:
 	case VOLUME_DOWNWARD_API:
 	case VOLUME_PROJECTED:
+		if (files->are_kept)
+			return NULL;
 		if (v->memory)
 			TRY(host_mount_tmpfs(path, 0, DEFAULT_MODE));
 		else

@@ -191,23 +191,23 @@ struct err *volume_payload_make(struct arena *a, const struct payload_inputs *in
 				const struct volume *v, struct volume_files *ret)
 {
 	const struct value *default_mode = value_get(v->value, "defaultMode");
-	struct volume_files files = { .in_memory = v->memory, .pod_bytes = in->pod_bytes };
 
+	*ret = (struct volume_files){ .in_memory = v->memory, .pod_bytes = in->pod_bytes };
 	switch (v->kind) {
 	case VOLUME_CONFIG_MAP:
 		TRY(add_object(a, in, SOURCE_CONFIG_MAP, v->value,
-			       value_cstr(a, value_get(v->value, "name")), default_mode, &files));
+			       value_cstr(a, value_get(v->value, "name")), default_mode, ret));
 		break;
 	case VOLUME_SECRET:
 		TRY(add_object(a, in, SOURCE_SECRET, v->value,
 			       value_cstr(a, value_get(v->value, "secretName")), default_mode,
-			       &files));
+			       ret));
 		break;
 	case VOLUME_DOWNWARD_API:
-		TRY(add_pod_fields(a, in, value_get(v->value, "items"), default_mode, &files));
+		TRY(add_pod_fields(a, in, value_get(v->value, "items"), default_mode, ret));
 		break;
 	case VOLUME_PROJECTED:
-		TRY(add_projected(a, in, v, &files));
+		TRY(add_projected(a, in, v, ret));
 		break;
 	case VOLUME_EMPTY_DIR:
 	case VOLUME_HOST_PATH:
@@ -215,7 +215,6 @@ struct err *volume_payload_make(struct arena *a, const struct payload_inputs *in
 	case VOLUME_IMAGE:
 		break;
 	}
-	merge_files(&files);
-	*ret = files;
+	merge_files(ret);
 	return NULL;
 }

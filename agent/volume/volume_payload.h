@@ -16,6 +16,7 @@ struct volume_files {
 	struct volume_file *items;
 	size_t count, cap;
 	bool in_memory;
+	bool are_kept; /* Not made: the volume keeps the files that it has. */
 	/* What these files and those of the pod's earlier volumes count for LIMIT_POD_VOLUME_FILE_BYTES. */
 	size_t pod_bytes;
 };
@@ -35,7 +36,7 @@ struct payload_inputs {
 /*
  * The files of a configMap, secret, downwardAPI or projected volume; their data is borrowed from
  * the objects. Errors have kubelet's messages: NOT_FOUND `configmap "x" not found`, BAD_REQUEST
- * "configmap references non-existent config key: k". TOO_LARGE: see pod_bytes.
+ * "configmap references non-existent config key: k". TOO_LARGE: see pod_bytes, which is also set after an error.
  */
 struct err *volume_payload_make(struct arena *a, const struct payload_inputs *in,
 				const struct volume *v, struct volume_files *ret) MUST_CHECK;

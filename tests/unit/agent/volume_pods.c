@@ -138,6 +138,30 @@ TEST(volumes, renews_a_token_after_80_percent_of_its_lifetime)
 	finish_test(&r);
 }
 
+TEST(volumes, a_deleted_config_map_does_not_stop_other_volumes)
+{
+	static const char volumes[] = "{\"name\":\"m\",\"configMap\":{\"name\":\"cm\"}}," TOKEN;
+	const char *files, *tokens;
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	files = arena_printf(&r.a, "%s/volumes/kubernetes.io~configmap/m", r.dir);
+	tokens = arena_printf(&r.a, "%s/volumes/kubernetes.io~projected/v", r.dir);
+	fake_client_put(&r.fake, CONFIG_MAP("one"));
+	set_up(&r, volumes);
+	CHECK_OK(r.error);
+	fake_client_remove(&r.fake, "configmaps", "n", "cm");
+	settle_ms(&r, 500000);
+	CHECK_STR(text_of(&r, tokens, "t"), "token-2");
+	CHECK_STR(text_of(&r, files, "k"), "one");
+	set_up(&r, volumes); /* As after a change of the pod's labels. */
+	CHECK_OK(r.error);
+	request_volumes(&r, false);
+	settle(&r);
+	finish_test(&r);
+}
+
 TEST(volumes, a_refused_first_token_fails_the_volume)
 {
 	struct run r;
