@@ -258,6 +258,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-ingress-path \
 	tests/fuzz/fuzz-json \
 	tests/fuzz/fuzz-jwt \
+	tests/fuzz/fuzz-manifest \
 	tests/fuzz/fuzz-patch \
 	tests/fuzz/fuzz-probe \
 	tests/fuzz/fuzz-protobuf \
@@ -294,6 +295,11 @@ tests_fuzz_fuzz_jwt_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_jwt.c
 tests_fuzz_fuzz_jwt_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_jwt_LDADD = api/server/libauth.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_fuzz_fuzz_jwt_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_manifest_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_manifest_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_manifest.c cli/manifests/read.c
+tests_fuzz_fuzz_manifest_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_manifest_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_manifest_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_patch_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_patch_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_patch.c
 tests_fuzz_fuzz_patch_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
