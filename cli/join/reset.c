@@ -17,6 +17,8 @@
 
 #include "agent/disk/remove.h"
 #include "agent/network/cni.h"
+#include "agent/network/firewall.h"
+#include "agent/network/firewall_listing.h"
 #include "agent/network/nft.h"
 #include "agent/network/routes.h"
 #include "agent/shutdown/logind.h"
@@ -45,6 +47,20 @@ static struct err *remove_rules(bool v6)
 		e = nft_now(nft, BYTES_STR(v6_rules));
 	nft_free(nft);
 	return err_wrap(e, "cannot remove the nftables tables");
+}
+
+/* The agent adds its rule only to chains that drop, so most are not there. */
+static void remove_iptables_rules(bool v6, bool legacy)
+{
+	scoped_free char *program = firewall_find_program(v6, legacy);
+
+	for (size_t i = 0; program != NULL && i < FIREWALL_CHAINS; i++) {
+		const char *const argv[] = {
+			program, "-w", "-D", firewall_chains[i], FIREWALL_RULE_ARGUMENTS, NULL
+		};
+
+		err_free(host_run(argv, BYTES(NULL, 0)));
+	}
 }
 
 /* It may not be there. NULL or "": none. */
@@ -196,6 +212,10 @@ static struct err *remove_agent(struct installation *m)
 		e = remove_pod_logs(c.dir, c.pod_logs);
 	if (e == NULL)
 		e = remove_rules(has_v6);
+	for (int v6 = 0; v6 <= has_v6; v6++) {
+		remove_iptables_rules(v6, false);
+		remove_iptables_rules(v6, true);
+	}
 	if (e == NULL)
 		e = remove_links(c.cluster_dns, has_v6);
 	if (e == NULL && m->systemd)
