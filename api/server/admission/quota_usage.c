@@ -97,7 +97,8 @@ static void claim_usage(struct amounts *list, const struct value *claim)
 			   *class_name = value_path(claim, "spec.storageClassName");
 	const struct value *annotation = value_get(value_path(claim, "metadata.annotations"),
 						   "volume.beta.kubernetes.io/storage-class");
-	struct quantity q = amount(storage);
+	struct quantity q = amount(storage),
+			allocated = amount(value_path(claim, "status.allocatedResources.storage"));
 	const char *name = value_cstr(list->arena, annotation != NULL ? annotation : class_name);
 
 	add_number(list, "persistentvolumeclaims", 1);
@@ -109,6 +110,9 @@ static void claim_usage(struct amounts *list, const struct value *claim)
 			   1);
 	if (storage == NULL)
 		return;
+	/* A request may be lowered again while the volume is being expanded (KEP-1790). */
+	if (quantity_cmp(&allocated, &q) > 0)
+		q = allocated;
 	quantity_add(amounts_need(list, BYTES_STR("requests.storage")), &q);
 	if (name[0] != '\0')
 		quantity_add(amounts_need(list,

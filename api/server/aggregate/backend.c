@@ -123,8 +123,7 @@ static bool may_be_aggregated(const char *group, size_t len)
 {
 	scoped_free char *name = mem_strndup(group, len);
 
-	return memchr(group, '.', len) != NULL &&
-	       (!schema_has_group(name) || strcmp(name, "metrics.k8s.io") == 0);
+	return !schema_has_group(name) || strcmp(name, "metrics.k8s.io") == 0;
 }
 
 struct backend *backend_of_path(struct api_server *s, const char *path)

@@ -255,6 +255,11 @@ static struct err *send_request(struct forwarding *f, const struct address *to, 
 		forward_headers_request(r->a, &r->user, x->conn == NULL ? "" : conn_remote(x->conn),
 					x->headers, x->header_count);
 
+	/* So the events of both servers have one id. */
+	for (size_t i = 0; i < x->extra_count && http_header_get(x, "audit-id").len == 0; i++) {
+		if (bytes_eq_str(x->extra[i].name, "audit-id"))
+			headers.items[headers.count++] = x->extra[i];
+	}
 	f->request = (struct http_request){
 		.connected = connected,
 		.tls = b->tls,

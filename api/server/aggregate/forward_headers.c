@@ -93,11 +93,12 @@ static const char *client_host(struct arena *a, const char *client, struct bytes
 			    before.len == 0 ? "" : ", ", arena_host(a, client));
 }
 
+/* Leaves room for one more header: the audit id. */
 struct forward_headers forward_headers_request(struct arena *a, const struct user *user,
 					       const char *client,
 					       const struct http_header *headers, size_t n)
 {
-	struct forward_headers out = { .items = arena_alloc(a, (n + 4 + count_user_headers(user)) *
+	struct forward_headers out = { .items = arena_alloc(a, (n + 5 + count_user_headers(user)) *
 								       sizeof(*out.items)) };
 	struct bytes upgrade = proxy_header_find(headers, n, "upgrade");
 	bool upgrades = proxy_headers_upgrade(headers, n);
@@ -136,8 +137,9 @@ struct forward_headers forward_headers_response(struct arena *a, const struct ht
 		bool drop = upgraded ? bytes_eq_str(headers[i].name, "connection")
 				     : proxy_header_is_hop(headers, n, headers[i].name);
 
-		/* This server's response has an id of its own. */
-		if (!drop && !bytes_eq_str(headers[i].name, "audit-id"))
+		/* This server's response has an id of its own, and it decides which pages may read it. */
+		if (!drop && !bytes_eq_str(headers[i].name, "audit-id") &&
+		    !bytes_has_prefix(headers[i].name, BYTES_STR("access-control-allow-")))
 			out.items[out.count++] = headers[i];
 	}
 	return out;

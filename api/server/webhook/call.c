@@ -259,18 +259,34 @@ static struct err *begin_url(struct call *c, struct bytes text)
 	return NULL;
 }
 
+/* The certificate must have the name of the service all the same. */
+static struct err *connect_external_name(struct call *c, const char *host, uint16_t port)
+{
+	struct conn *reused = take_connection(c, arena_printf(&c->arena, "%s %s", c->host, host));
+
+	if (reused != NULL)
+		return send_request(c, NULL, 0, reused);
+	TRY(name_lookup(c->r->loop, host, port, on_address, c));
+	c->looking = true;
+	return NULL;
+}
+
 static struct err *connect_service(struct call *c, const struct value *service)
 {
 	const struct value *port = value_get(service, "port");
 	const char *name = value_cstr(c->r->a, value_get(service, "name")),
 		   *ns = value_cstr(c->r->a, value_get(service, "namespace"));
+	int64_t number = port == NULL ? PORT_HTTPS : value_integer(port);
 	struct conn *reused;
 	struct value found;
 	struct endpoint at;
 
 	TRY(endpoint_service(c->r, ns, name, &found));
-	TRY(endpoint_of_service(c->r, &found, port == NULL ? PORT_HTTPS : value_integer(port),
-				&at));
+	if (value_is(value_path(&found, "spec.type"), "ExternalName"))
+		return connect_external_name(
+			c, value_cstr(c->r->a, value_path(&found, "spec.externalName")),
+			(uint16_t)number);
+	TRY(endpoint_of_service(c->r, &found, number, &at));
 	reused = take_connection(c, endpoint_pool_key(&c->arena, &at, c->server_name));
 	if (reused != NULL)
 		return send_request(c, NULL, 0, reused);

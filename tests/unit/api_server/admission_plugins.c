@@ -9,6 +9,7 @@
 
 #include "api/machinery/codec/yaml.h"
 #include "api/server/admission.h"
+#include "api/server/admission/quota_usage.h"
 #include "api/server/admission_settings.h"
 #include "api/server/audit/record.h"
 #include "tests/lib/test.h"
@@ -864,4 +865,18 @@ TEST(admission_storage, beta_annotations_still_count)
 	run(&a, &r, &plain, default_storage_class_mutate, &e);
 	CHECK_OK(e);
 	CHECK(value_is(value_path(&r.object, "spec.storageClassName"), "a"));
+}
+
+TEST(admission_resource_quota, a_claim_counts_with_what_was_allocated_for_it)
+{
+	scoped_arena a = { 0 };
+	struct amounts used = { .arena = &a };
+	struct value claim;
+
+	arena_init(&a, 0);
+	claim = read_yaml(&a, "v1 PersistentVolumeClaim",
+			  "{spec: {resources: {requests: {storage: 2}}}, status: "
+			  "{allocatedResources: {storage: 9}}}");
+	quota_usage(&used, "", "persistentvolumeclaims", &claim);
+	CHECK_INT(quantity_value(amounts_find(&used, BYTES_STR("requests.storage"))), 9);
 }

@@ -142,7 +142,9 @@ TEST(aggregate, responses_lose_the_headers_of_their_connection)
 {
 	const struct http_header sent[] = { HEADER("connection", "Upgrade"),
 					    HEADER("upgrade", "SPDY/3.1"),
-					    HEADER("audit-id", "theirs"), HEADER("x-own", "1") };
+					    HEADER("audit-id", "theirs"),
+					    HEADER("access-control-allow-origin", "*"),
+					    HEADER("x-own", "1") };
 	struct forward_headers got;
 	scoped_arena a = { 0 };
 
