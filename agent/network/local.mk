@@ -64,6 +64,7 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/policy_rules.c \
 	agent/network/proxy.c \
 	agent/network/proxy.h \
+	agent/network/proxy_addresses.c \
 	agent/network/proxy_backends.c \
 	agent/network/proxy_elements.c \
 	agent/network/proxy_flows.c \

@@ -40,12 +40,14 @@
 #include "agent/network/routing.h"
 #include "agent/network/rules.h"
 #include "agent/network/sysctl.h"
+#include "api/client/events.h"
 #include "base/log.h"
 #include "net/conn.h"
 
 #define LOG_COMPONENT "network"
 #define VXLAN_BYTES   50 /* Overhead over IPv4. */
 #define V6_BYTES      20 /* By which IPv6 headers are longer. */
+#define REPORTERS     3
 #define CHECK_MS      2000
 #define MASTERS_SLICE "kubernetes"
 
@@ -82,6 +84,7 @@ struct network {
 	struct dns_server *dns;
 	struct health_ports *health;
 	struct balancers *balancers;
+	struct events *events; /* NULL = none. */
 	struct loop_later nodes_later;
 	/* Pods and nodes of the cluster, followed by its masters. */
 	struct cidr *neighbours;
@@ -687,6 +690,38 @@ static void open_policies(struct network *n)
 	attach_each(n->attach, add_running_pod, n);
 }
 
+/* All nodes find the same faults of a Service; events come from the first few by name. */
+static bool is_reporter(const struct network *n)
+{
+	size_t pos = 0, before = 0;
+	struct bytes key;
+	void *p;
+
+	while (before < REPORTERS && map_next(&n->nodes.rows, &pos, &key, &p))
+		before += strcmp(((const struct node_row *)p)->name, n->config.node_name) < 0;
+	return before < REPORTERS;
+}
+
+static void on_address_refused(void *data, const struct service *row, const struct ip *address,
+			       const char *why)
+{
+	const struct network *n = data;
+	char text[IP_TEXT_MAX];
+	scoped_free char *ns = mem_strndup(row->key, row->ns_len);
+	scoped_free char *message =
+		mem_printf("%s is not served: %s", network_ip_text(address, text), why);
+	const struct event_about about = { .api_version = "v1",
+					   .kind = "Service",
+					   .ns = ns,
+					   .name = row->name,
+					   .uid = row->spec->uid };
+
+	log_warn("an address of a Service is not served", LOG_STR("service", row->key),
+		 LOG_STR("address", text), LOG_STR("why", why));
+	if (n->events != NULL && is_reporter(n))
+		events_emit(n->events, &about, EVENT_WARNING, "AddressRefused", message);
+}
+
 static void on_iptables(void *data)
 {
 	firewall_changed(((struct network *)data)->firewall);
@@ -694,7 +729,9 @@ static void on_iptables(void *data)
 
 static void open_rules(struct network *n)
 {
-	struct proxy_config config = { .v6 = n->config.node_address_v6 != NULL };
+	struct proxy_config config = { .v6 = n->config.node_address_v6 != NULL,
+				       .on_refused = on_address_refused,
+				       .data = n };
 
 	for (size_t i = 0; i < 2; i++)
 		config.service_cidrs[i] =
@@ -834,6 +871,9 @@ struct err *network_open(const struct network_config *config, struct network **r
 		network_free(n);
 		return err_wrap(e, "cannot open the node's network");
 	}
+	if (config->clock != NULL)
+		n->events = events_open(config->client, config->clock, "kube-proxy",
+					n->config.node_name);
 	read_masters(n, config);
 	open_rules(n);
 	n->sources = pod_sources_new(config->loop, config->client, rules_nft(n->rules));
@@ -880,6 +920,8 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 		client_unwatch(n->config.client, &n->watches[i].watch);
 	loop_later_cancel(n->config.loop, &n->nodes_later);
 	loop_timer_stop(&n->check);
+	events_close(n->events);
+	n->events = NULL;
 	n->closing = 7 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL);
 	nft_unwatch(rules_nft(n->rules), on_part_closed, n);
 	if (n->bridge != NULL)

@@ -8,9 +8,9 @@
  *
  * An element of a set may have several owners, such as one pod behind two services, and is
  * reference-counted. An element of a map belongs to the first owner that claims it. Conflicts arise
- * from two services with the same external IP and port, or from a pod and its replacement during
- * termination; the losing element is marked as contested and retried whenever another one is
- * removed.
+ * while an address or port passes from one service to another (proxy_addresses.c), and from a pod
+ * and its replacement during termination; the losing element is marked as contested and retried
+ * after every change.
  */
 #include <stdio.h>
 
@@ -353,14 +353,7 @@ void proxy_set_reserved(struct proxy *p, struct services *s, const struct cidr *
 	    (count == 0 || memcmp(list, p->reserved, count * sizeof(*list)) == 0))
 		return;
 	copy_reserved(p, list, count);
-	LIST_FOR(link, &p->services)
-	{
-		struct service *row = container_of(link, struct proxied, link)->row;
-
-		if (row->present &&
-		    (row->spec->external_ip_count > 0 || row->spec->ingress_ip_count > 0))
-			mark_changed(s, row);
-	}
+	s->addresses_changed = true;
 }
 
 /* The list has room for the next power of two of its count. */
@@ -385,7 +378,7 @@ static void update_service(struct proxy *p, struct services *s, struct service *
 {
 	struct proxied *d = row->proxied;
 	struct element_list after, before_copy;
-	size_t old_count = d == NULL ? 0 : d->elements.count;
+	bool changed;
 	struct proxy_flow_list mine = { 0 };
 
 	element_list_init(&after);
@@ -405,12 +398,13 @@ static void update_service(struct proxy *p, struct services *s, struct service *
 	}
 	before_copy = d->elements;
 	proxy_flows_of(&before_copy, &after, a, &mine);
-	if (replace_elements(p, &d->elements, &after))
+	changed = replace_elements(p, &d->elements, &after);
+	if (changed)
 		append_flows(a, flows, mine.items, mine.count);
 	list_remove(&d->contested);
 	if (d->elements.contested)
 		list_push_back(&p->contested, &d->contested);
-	else if (old_count > d->elements.count)
+	if (changed)
 		retry_contested(p, s);
 	if (d->elements.count == 0 && !d->elements.contested)
 		proxied_free(d);
@@ -466,6 +460,8 @@ void proxy_step(struct proxy *p, struct services *s, size_t max, struct buf *com
 		struct arena *a, struct proxy_flow_list *ret_flows)
 {
 	*ret_flows = (struct proxy_flow_list){ 0 };
+	if (s->addresses_changed)
+		proxy_assign_addresses(s, &p->config);
 	for (size_t i = 0; i < max && !list_empty(&s->changed); i++) {
 		struct service *row =
 			container_of(list_pop_front(&s->changed), struct service, changed);

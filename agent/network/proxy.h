@@ -34,6 +34,11 @@ struct proxy_config {
 	 * since they would take over their ports. */
 	const struct cidr *reserved;
 	size_t reserved_count;
+	/* An external address of a Service is not served. Called inside proxy_step, once for a change;
+	 * may be NULL. */
+	void (*on_refused)(void *data, const struct service *row, const struct ip *address,
+			   const char *why);
+	void *data;
 };
 
 struct proxy;
@@ -75,8 +80,7 @@ void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_
 		     const char *const *own_cidrs, size_t own_count,
 		     const char *const *node_addresses, size_t address_count, struct buf *commands);
 
-/* Replaces `reserved` of the configuration and marks services with external addresses as
- * changed. */
+/* Replaces `reserved` of the configuration, for the next step. */
 void proxy_set_reserved(struct proxy *p, struct services *s, const struct cidr *list, size_t count);
 
 struct proxy_host_port {

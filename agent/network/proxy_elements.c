@@ -206,37 +206,19 @@ static void add_hairpins(struct element_list *out, const struct backend *list, s
 	}
 }
 
-static bool is_reserved(const struct proxy_config *config, const struct ip *ip)
-{
-	struct cidr range;
-
-	for (size_t i = 0; i < 2; i++)
-		if (config->service_cidrs[i] != NULL &&
-		    network_cidr_parse(BYTES_STR(config->service_cidrs[i]), &range) &&
-		    cidr_has(&range, ip))
-			return true;
-	for (size_t i = 0; i < config->reserved_count; i++)
-		if (cidr_has(&config->reserved[i], ip))
-			return true;
-	return false;
-}
-
-/* Everyone with write access to Services can set external addresses (CVE-2020-8554). They must
- * not take over the cluster IP of another Service, or a port of a master, node or pod. */
-static size_t filter_reserved(const struct proxy_config *config, const struct ip *ips, size_t count,
-			      struct ip *ret)
+static size_t filter_refused(const struct ip *ips, const bool *refused, size_t count,
+			     struct ip *ret)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < count; i++)
-		if (!is_reserved(config, &ips[i]))
+		if (!refused[i])
 			ret[n++] = ips[i];
 	return n;
 }
 
 static void add_port(struct element_list *out, const struct services *s, const struct service *row,
-		     const struct proxy_config *config, const struct service_port *port,
-		     uint8_t ip_len)
+		     const struct service_port *port, uint8_t ip_len)
 {
 	const struct service_spec *spec = row->spec;
 	struct ip *external, *ingress;
@@ -249,10 +231,11 @@ static void add_port(struct element_list *out, const struct services *s, const s
 	proxy_backends(s, row, port, ip_len, &a, &b);
 	add_ips(out, row, spec->cluster_ips, spec->cluster_ip_count, port, ip_len, true, &b);
 	external = arena_alloc(&a, spec->external_ip_count * sizeof(*external));
-	external_count =
-		filter_reserved(config, spec->external_ips, spec->external_ip_count, external);
+	external_count = filter_refused(spec->external_ips, spec->external_refused,
+					spec->external_ip_count, external);
 	ingress = arena_alloc(&a, spec->ingress_ip_count * sizeof(*ingress));
-	ingress_count = filter_reserved(config, spec->ingress_ips, spec->ingress_ip_count, ingress);
+	ingress_count = filter_refused(spec->ingress_ips, spec->ingress_refused,
+				       spec->ingress_ip_count, ingress);
 	add_ips(out, row, external, external_count, port, ip_len, false, &b);
 	add_ips(out, row, ingress, ingress_count, port, ip_len, false, &b);
 	add_firewall(out, row, ingress, ingress_count, port, ip_len);
@@ -271,7 +254,7 @@ static bool has_family(const struct service_spec *spec, uint8_t ip_len)
 	return false;
 }
 
-static bool is_proxied(const struct service *row, const struct proxy_config *config)
+bool proxy_serves(const struct service *row, const struct proxy_config *config)
 {
 	if (!row->present || row->spec->external_name != NULL || row->spec->headless ||
 	    row->spec->other_proxy || row->spec->cluster_ip_count == 0)
@@ -283,12 +266,12 @@ static bool is_proxied(const struct service *row, const struct proxy_config *con
 void proxy_service_elements(const struct services *s, const struct service *row,
 			    const struct proxy_config *config, struct element_list *out)
 {
-	if (!is_proxied(row, config))
+	if (!proxy_serves(row, config))
 		return;
 	for (size_t i = 0; i < row->spec->port_count; i++) {
 		if (has_family(row->spec, 4))
-			add_port(out, s, row, config, &row->spec->ports[i], 4);
+			add_port(out, s, row, &row->spec->ports[i], 4);
 		if (config->v6 && has_family(row->spec, 16))
-			add_port(out, s, row, config, &row->spec->ports[i], 16);
+			add_port(out, s, row, &row->spec->ports[i], 16);
 	}
 }

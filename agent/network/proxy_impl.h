@@ -74,6 +74,10 @@ void proxy_table_commands(const struct proxy_config *config, bool v6, bool recre
 			  struct buf *out);
 const char *proxy_map_name(enum proxy_map map);
 
+bool proxy_serves(const struct service *row, const struct proxy_config *config);
+/* Sets external_refused and ingress_refused of all services, and marks those as changed for which
+ * they change. */
+void proxy_assign_addresses(struct services *s, const struct proxy_config *config);
 /* Appends the elements of a service, none if this node does not proxy it. The caller finishes
  * the list. */
 void proxy_service_elements(const struct services *s, const struct service *row,

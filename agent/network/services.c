@@ -253,6 +253,23 @@ static bool is_announced(const struct value *meta)
 	return false;
 }
 
+/* Returns Unix time in s; 0 = none. */
+static int64_t read_time(const struct value *text)
+{
+	struct timestamp time = { 0 };
+	struct err *e = text == NULL ? NULL : timestamp_parse(value_bytes(text), false, &time);
+
+	if (e != NULL)
+		time.seconds = 0;
+	err_free(e);
+	return time.seconds;
+}
+
+static bool has_addresses(const struct service_spec *spec)
+{
+	return spec != NULL && spec->external_ip_count + spec->ingress_ip_count > 0;
+}
+
 static struct service_spec *read_spec(const struct value *service)
 {
 	const struct value *v = value_get(service, "spec"), *type = value_get(v, "type"),
@@ -286,8 +303,13 @@ static struct service_spec *read_spec(const struct value *service)
 		read_ingress(service, spec);
 		read_source_ranges(value_get(v, "loadBalancerSourceRanges"), spec);
 		spec->announced = is_announced(value_get(service, "metadata"));
-		spec->uid = value_cstr(&spec->arena, value_path(service, "metadata.uid"));
 		spec->health_port = (uint16_t)value_integer(value_get(v, "healthCheckNodePort"));
+	}
+	if (has_addresses(spec)) {
+		spec->uid = value_cstr(&spec->arena, value_path(service, "metadata.uid"));
+		spec->created_s = read_time(value_path(service, "metadata.creationTimestamp"));
+		spec->external_refused = arena_zalloc(&spec->arena, spec->external_ip_count);
+		spec->ingress_refused = arena_zalloc(&spec->arena, spec->ingress_ip_count);
 	}
 	read_service_ports(value_get(v, "ports"), spec);
 	return spec;
@@ -307,8 +329,10 @@ void services_put(struct services *s, const struct value *service)
 
 	arena_init(&a, ROW_BYTES);
 	row = get_or_add(s, key_of(&a, service));
+	s->addresses_changed |= has_addresses(row->spec);
 	spec_free(row->spec);
 	row->spec = read_spec(service);
+	s->addresses_changed |= has_addresses(row->spec);
 	row->present = true;
 	row->seen = true;
 	mark_changed(s, row);
@@ -316,6 +340,7 @@ void services_put(struct services *s, const struct value *service)
 
 static void remove_object(struct services *s, struct service *row)
 {
+	s->addresses_changed |= has_addresses(row->spec);
 	spec_free(row->spec);
 	row->spec = NULL;
 	row->present = false;
@@ -389,15 +414,8 @@ static bool read_endpoint(const struct services *s, struct slice *slice, const s
 /* The controller removes the annotation when a slice changes for another reason. */
 static int64_t read_trigger_time(const struct value *v)
 {
-	const struct value *text = value_get(value_path(v, "metadata.annotations"),
-					     "endpoints.kubernetes.io/last-change-trigger-time");
-	struct timestamp time = { 0 };
-	struct err *e = text == NULL ? NULL : timestamp_parse(value_bytes(text), false, &time);
-
-	if (e != NULL)
-		time.seconds = 0;
-	err_free(e);
-	return time.seconds;
+	return read_time(value_get(value_path(v, "metadata.annotations"),
+				   "endpoints.kubernetes.io/last-change-trigger-time"));
 }
 
 static struct slice *read_slice(const struct services *s, const struct value *v)

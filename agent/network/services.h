@@ -85,6 +85,9 @@ struct service_spec {
 	uint16_t health_port; /* 0 = none. */
 	struct ip *cluster_ips, *external_ips, *ingress_ips;
 	size_t cluster_ip_count, external_ip_count, ingress_ip_count;
+	/* For each of these addresses: it is not served. Set by the proxy. */
+	bool *external_refused, *ingress_refused;
+	int64_t created_s;
 	const char **source_ranges; /* loadBalancerSourceRanges, CIDRs. */
 	size_t source_range_count;
 	struct service_port *ports;
@@ -108,6 +111,8 @@ struct services {
 	struct map services, slices; /* By key. */
 	/* Both lists have been received, so that absent objects do not exist. Set by the owner. */
 	bool known;
+	/* A Service with externalIPs or load balancer addresses has changed. Reset by the proxy. */
+	bool addresses_changed;
 	struct list changed;
 };
 

@@ -251,6 +251,98 @@ TEST(proxy, a_change_updates_only_differences)
 	proxy_world_deinit(&w);
 }
 
+#define OWNER(ns, year, more, spec, status)                                                        \
+	"{'metadata':{'namespace':'" ns "','name':'s" year "','creationTimestamp':'" year          \
+	"-01-01T00:00:00Z'" more "},'spec':{'clusterIPs':['10.96.0.7']," spec                      \
+	"},'status':{" status "}}"
+#define POOLED(ns, year)                                                                           \
+	OWNER(ns, year, ",'finalizers':['tripod.io/load-balancer']",                               \
+	      "'type':'LoadBalancer','ports':[{'port':80}]",                                       \
+	      "'loadBalancer':{'ingress':[{'ip':'192.0.2.1'}]}")
+#define EXTERNAL(ns, year, port)                                                                   \
+	OWNER(ns, year, "", "'externalIPs':['192.0.2.1'],'ports':[{'port':" port "}]", "")
+
+static void note_refusal(void *data, const struct service *row, const struct ip *address,
+			 const char *why)
+{
+	buf_printf(data, "%s: %s", row->key, why);
+}
+
+TEST(proxy, the_owner_of_an_address_does_not_depend_on_the_order)
+{
+	static const struct {
+		const char *services[2], *want;
+	} table[] = {
+		{ { POOLED("b", "2022"), EXTERNAL("a", "2020", "80") },
+		  "a/s2020: a LoadBalancerPool has given it to a Service of another namespace" },
+		{ { POOLED("b", "2022"), EXTERNAL("a", "2020", "81") },
+		  "a/s2020: a LoadBalancerPool has given it to a Service of another namespace" },
+		{ { POOLED("b", "2022"), EXTERNAL("b", "2020", "80") },
+		  "b/s2020: another Service has the same port on it" },
+		{ { POOLED("b", "2022"), EXTERNAL("b", "2020", "81") }, "" },
+		{ { EXTERNAL("b", "2020", "80"), EXTERNAL("a", "2022", "80") },
+		  "a/s2022: another Service has the same port on it" },
+		{ { EXTERNAL("b", "2020", "80"), EXTERNAL("a", "2022", "81") }, "" },
+	};
+
+	for (size_t i = 0; i < 2 * ARRAY_SIZE(table); i++) {
+		scoped_buf refusals = { 0 };
+		const struct proxy_config config = { .on_refused = note_refusal,
+						     .data = &refusals };
+		struct proxy_world w;
+
+		proxy_world_init(&w, NULL);
+		proxy_free(w.proxy, &w.services);
+		w.proxy = proxy_new(&config);
+		for (size_t k = 0; k < 2; k++) {
+			proxy_world_put(&w, table[i / 2].services[(i + k) % 2]);
+			proxy_world_step(&w);
+		}
+		buf_add_byte(&refusals, 0);
+		CHECK_STR((const char *)refusals.data, table[i / 2].want);
+		proxy_world_deinit(&w);
+	}
+}
+
+TEST(proxy, an_address_passes_to_its_owner_in_one_transaction)
+{
+	struct proxy_world w;
+	const char *commands;
+
+	proxy_world_init(&w, NULL);
+	proxy_world_put(&w, "{" META("web") ",'spec':{'clusterIPs':['10.96.0.9'],'externalIPs':['"
+					    "192.0.2.1']," HTTP "}}");
+	proxy_world_put_slice(&w, ENDPOINTS("{'addresses':['10.244.1.2']}"));
+	proxy_world_step(&w);
+	proxy_world_put(&w, POOLED("b", "2022"));
+	commands = proxy_world_step(&w);
+	CHECK_STR(part(&w.arena, commands, "delete", "service_ips"), "192.0.2.1 . tcp . 80");
+	CHECK_STR(part(&w.arena, commands, "delete", "endpoints"), "192.0.2.1 . tcp . 80 . 0x0");
+	proxy_world_deinit(&w);
+}
+
+TEST(proxy, addresses_times_ports_are_limited)
+{
+	scoped_buf text = { 0 };
+	struct proxy_world w;
+
+	proxy_world_init(&w, NULL);
+	buf_add_str(
+		&text,
+		"{" META("web") ",'spec':{'clusterIPs':['10.96.0.9'],'externalIPs':['192.0.2.0'");
+	for (int i = 1; i < 200; i++)
+		buf_printf(&text, ",'192.0.2.%d'", i);
+	buf_add_str(&text, "],'ports':[{'port':1}");
+	for (int i = 2; i <= 256; i++)
+		buf_printf(&text, ",{'port':%d}", i);
+	buf_add(&text, "]}}", 4);
+	proxy_world_put(&w, (const char *)text.data);
+	proxy_world_step(&w);
+	/* The cluster IP with its ports, and four further addresses. */
+	CHECK_INT(proxy_element_count(w.proxy), 1 + 256 + 4 * 256);
+	proxy_world_deinit(&w);
+}
+
 TEST(proxy, a_contested_element_passes_to_the_next_service)
 {
 	struct proxy_world w;
@@ -261,12 +353,13 @@ TEST(proxy, a_contested_element_passes_to_the_next_service)
 					    "192.0.2.1']," HTTP "}}");
 	proxy_world_put_slice(&w, ENDPOINTS("{'addresses':['10.244.1.2'],'nodeName':'node-1'}"));
 	proxy_world_step(&w);
-	proxy_world_put(&w, "{" META("other") ",'spec':{'clusterIPs':['10.96.0.8'],'externalIPs':['"
-					      "192.0.2.1']," HTTP "}}");
+	proxy_world_put(&w,
+			"{" META("younger") ",'spec':{'clusterIPs':['10.96.0.8'],'externalIPs':['"
+					    "192.0.2.1']," HTTP "}}");
 	proxy_world_put_slice(
 		&w,
 		"{'metadata':{'namespace':'ns','name':'o','labels':{'kubernetes.io/service-name':"
-		"'other'}},'addressType':'IPv4','ports':[{'name':'http','protocol':'TCP','port':"
+		"'younger'}},'addressType':'IPv4','ports':[{'name':'http','protocol':'TCP','port':"
 		"8080}],"
 		"'endpoints':[{'addresses':['10.244.1.2'],'nodeName':'node-1'}]}");
 	commands = proxy_world_step(&w);
