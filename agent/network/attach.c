@@ -115,12 +115,12 @@ static void finish_attachment(struct attachment *m, struct err *e)
 	loop_later(m->attach->config.loop, &m->later, report_result);
 }
 
-static size_t collect_host_ports(const struct attachment *m, struct proxy_host_port *ports)
+static size_t collect_host_ports(const struct attach_record *record, struct proxy_host_port *ports)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < m->record.runtime.port_count && n < PORTS_MAX; i++) {
-		const struct cni_port_mapping *p = &m->record.runtime.ports[i];
+	for (size_t i = 0; i < record->runtime.port_count && n < PORTS_MAX; i++) {
+		const struct cni_port_mapping *p = &record->runtime.ports[i];
 		struct proxy_host_port *port = &ports[n++];
 
 		*port = (struct proxy_host_port){ .host_port = p->host_port,
@@ -141,7 +141,7 @@ static struct err *report_addresses(struct attachment *m)
 {
 	struct attach *t = m->attach;
 	struct proxy_host_port ports[PORTS_MAX];
-	size_t count = m->conf.port_mappings ? 0 : collect_host_ports(m, ports);
+	size_t count = m->conf.port_mappings ? 0 : collect_host_ports(&m->record, ports);
 
 	TRY(cni_result_ips(m->record.result, m->ips, POD_IPS_MAX, &m->ip_count));
 	for (size_t i = 0; i < m->ip_count; i++) {
@@ -679,6 +679,22 @@ static const char *find_argument(struct arena *a, const char *args, const char *
 	return "";
 }
 
+/* The first rules replace those of the previous run, long before the pod is added again. */
+static void report_rules(const struct attach *t, struct arena *a, const char *uid,
+			 const struct attach_record *record, const struct ip *ips, size_t count)
+{
+	struct proxy_host_port ports[PORTS_MAX];
+	struct cni_conf conf;
+	scoped_err struct err *e = cni_conf_parse(a, record->conf, &conf);
+
+	if (e != NULL || netns_inode(record->netns) != record->netns_inode)
+		return;
+	t->config.set_host_ports(t->config.data, uid, ips, count, ports,
+				 conf.port_mappings ? 0 : collect_host_ports(record, ports));
+	t->config.set_result(t->config.data, find_argument(a, record->args, "K8S_POD_NAMESPACE"),
+			     uid, record->result);
+}
+
 static void report_pod(void *data, const char *uid)
 {
 	const struct each *each = data;
@@ -694,9 +710,11 @@ static void report_pod(void *data, const char *uid)
 	if (e == NULL && found && record.result != NULL)
 		e = cni_result_ips(record.result, ips, POD_IPS_MAX, &count);
 	err_free(e); /* Reported when the pod is added or removed. */
-	if (count > 0)
-		each->fn(each->data, find_argument(&a, record.args, "K8S_POD_NAMESPACE"),
-			 find_argument(&a, record.args, "K8S_POD_NAME"), uid, ips, count);
+	if (count == 0)
+		return;
+	report_rules(each->attach, &a, uid, &record, ips, count);
+	each->fn(each->data, find_argument(&a, record.args, "K8S_POD_NAMESPACE"),
+		 find_argument(&a, record.args, "K8S_POD_NAME"), uid, ips, count);
 }
 
 void attach_each(struct attach *t,

@@ -40,7 +40,8 @@ void attach_check(struct attach *t);
 /* True if the user provides the configuration, now or later, so that pods may not be on our bridge. */
 bool attach_has_conf(const struct attach *t);
 struct pod_network *attach_pods(struct attach *t);
-/* Calls fn for each pod that was connected before the agent started, with its addresses. */
+/* Calls fn for each pod that was connected before the agent started, with its addresses, and the
+ * callbacks of the configuration for those whose namespace still exists. */
 void attach_each(struct attach *t,
 		 void (*fn)(void *data, const char *ns, const char *name, const char *uid,
 			    const struct ip *ips, size_t count),

@@ -11,9 +11,12 @@
 #include <stdio.h>
 
 #include "agent/network/health_ports.h"
+#include "api/machinery/timestamp.h"
+#include "base/metrics.h"
 #include "net/http.h"
 
-#define PART "health check ports"
+#define STATUS_PORT 10249 /* On 127.0.0.1. */
+#define PART        "health check ports"
 
 struct port {
 	struct list link;
@@ -21,7 +24,7 @@ struct port {
 	struct http_server *server;
 	uint16_t number;
 	bool wanted;
-	char *key; /* The service; "" for the proxy's own port. */
+	char *key; /* The service; "" for the proxy's own ports. */
 };
 
 struct health_ports {
@@ -40,18 +43,72 @@ struct health_ports {
 	void *closed_data;
 };
 
+/* A pod may be in two slices, and has an address of each IP family. */
 static size_t local_endpoints(const struct service *row)
 {
-	size_t n = 0;
+	struct map seen[2] = { 0 };
+	size_t n;
 
 	LIST_FOR(link, &row->slices)
 	{
 		const struct slice *slice = container_of(link, struct slice, link);
 
-		for (size_t i = 0; i < slice->endpoint_count && !slice->other_proxy; i++)
-			n += slice->endpoints[i].local && slice->endpoints[i].ready;
+		for (size_t i = 0; i < slice->endpoint_count && !slice->other_proxy; i++) {
+			struct endpoint *e = &slice->endpoints[i];
+
+			if (e->local && e->ready)
+				map_set(&seen[e->address.len == 16],
+					BYTES(e->address.b, e->address.len), e);
+		}
 	}
+	n = max(seen[0].count, seen[1].count);
+	map_deinit(&seen[0]);
+	map_deinit(&seen[1]);
 	return n;
+}
+
+static void add_time(struct buf *out, const char *key, int64_t ms)
+{
+	char text[TIMESTAMP_TEXT_MAX];
+
+	timestamp_format(&(struct timestamp){ .seconds = ms / 1000 }, false, text);
+	buf_printf(out, "\"%s\":\"%s\",", key, text);
+}
+
+static void answer_not_found(struct http_exchange *x)
+{
+	http_reply(x, 404, "text/plain", BYTES_STR("404 page not found\n"));
+}
+
+/* This port has no authentication, so it has only the metrics that kube-proxy has there. */
+static void answer_metrics(struct http_exchange *x)
+{
+	scoped_buf all = { 0 }, body = { 0 };
+
+	metrics_render(&all);
+	buf_add_byte(&all, 0);
+	for (const char *line = (const char *)all.data; *line != '\0';) {
+		size_t len = strcspn(line, "\n"),
+		       name = *line == '#' ? min(len, strlen("# HELP ")) : 0;
+
+		len += line[len] == '\n';
+		if (strncmp(line + name, "kubeproxy_", strlen("kubeproxy_")) == 0)
+			buf_add(&body, line, len);
+		line += len;
+	}
+	http_reply(x, 200, "text/plain; version=0.0.4", buf_bytes(&body));
+}
+
+static void answer_status(struct http_exchange *x)
+{
+	if (bytes_eq_str(x->path, "/proxyMode"))
+		http_reply(x, 200, "text/plain", BYTES_STR("nftables"));
+	else if (bytes_eq_str(x->path, "/healthz"))
+		http_reply(x, 200, "text/plain", BYTES_STR("ok"));
+	else if (bytes_eq_str(x->path, "/metrics"))
+		answer_metrics(x);
+	else
+		answer_not_found(x);
 }
 
 static void answer_proxy(const struct port *port, struct http_exchange *x)
@@ -61,10 +118,13 @@ static void answer_proxy(const struct port *port, struct http_exchange *x)
 	scoped_buf body = { 0 };
 
 	if (!live && !bytes_eq_str(x->path, "/healthz")) {
-		http_reply(x, 404, "text/plain", BYTES_STR("404 page not found\n"));
+		answer_not_found(x);
 		return;
 	}
-	buf_printf(&body, "{\"healthy\":%s", healthy ? "true" : "false");
+	buf_add_byte(&body, '{');
+	add_time(&body, "lastUpdated", rules_synced_ms(h->rules));
+	add_time(&body, "currentTime", loop_wall_ms(h->loop));
+	buf_printf(&body, "\"healthy\":%s", healthy ? "true" : "false");
 	if (!live)
 		buf_printf(&body, ",\"nodeEligible\":%s", h->leaving ? "false" : "true");
 	buf_add_byte(&body, '}');
@@ -97,13 +157,20 @@ static void answer_service(const struct port *port, struct http_exchange *x)
 	http_end(x, NULL, 0);
 }
 
+static bool is_status_port(uint16_t number, const char *key)
+{
+	return number == STATUS_PORT && key[0] == '\0';
+}
+
 static void on_request(void *data, struct http_exchange *x)
 {
 	static const struct http_ops ops = { 0 };
 	struct port *port = data;
 
 	x->ops = &ops;
-	if (port->key[0] == '\0')
+	if (is_status_port(port->number, port->key))
+		answer_status(x);
+	else if (port->key[0] == '\0')
 		answer_proxy(port, x);
 	else
 		answer_service(port, x);
@@ -139,7 +206,10 @@ static void open_port(struct health_ports *h, uint16_t number, const char *key)
 	struct port *port = NEW(struct port);
 	struct err *e;
 
-	err_free(address_from_host(h->v6 ? "::" : "0.0.0.0", number, &config.listener.address));
+	err_free(address_from_host(is_status_port(number, key) ? "127.0.0.1"
+				   : h->v6                     ? "::"
+							       : "0.0.0.0",
+				   number, &config.listener.address));
 	config.listener.max_connections = 64;
 	config.data = port;
 	*port = (struct port){
@@ -186,10 +256,12 @@ static void update_ports(struct loop_later *later)
 	while (map_next(&h->services->services, &pos, &key, &p)) {
 		const struct service *row = p;
 
-		if (row->present && row->spec->external_local && row->spec->health_port != 0)
+		if (row->present && !row->spec->other_proxy && row->spec->external_local &&
+		    row->spec->health_port != 0)
 			keep_port(h, row->spec->health_port, row->key);
 	}
 	keep_port(h, HEALTH_PROXY_PORT, "");
+	keep_port(h, STATUS_PORT, "");
 	setup_report(h->setup, PART, h->failure == NULL ? NULL : h->failure->message);
 	LIST_FOR_SAFE(link, &h->ports)
 	{

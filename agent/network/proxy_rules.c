@@ -7,7 +7,7 @@
  *                       outside from or to 127.0.0.0/8, which is routed (rules.c) so that host and
  *                       node ports work on it
  *               nat     service addresses, host ports, node ports -> chain that chooses an endpoint
- *   output      nat     the same for packets sent by this node
+ *   output      nat     the same for packets sent by this node, after loadBalancerSourceRanges
  *   input, forward, output  filter  reject service addresses without endpoints
  *   postrouting nat     masquerade where replies would not return through this node
  *
@@ -182,8 +182,9 @@ static void add_nat(const struct proxy_config *config, const struct words *w, st
 	add_chain(out, w, "nat_output", "nat hook output priority -100");
 	add_rule(out, w, "nat_output", "jump translate");
 	add_chain(out, w, "nat_postrouting", "nat hook postrouting priority srcnat");
+	/* Random ports: connections that begin at once could otherwise get the same one. */
 	add_rule(out, w, "nat_postrouting",
-		 "ct status dnat ct mark and 0x4000 == 0x4000 masquerade");
+		 "ct status dnat ct mark and 0x4000 == 0x4000 masquerade fully-random");
 	/* Packets sent to a port on 127.0.0.1 need a source address that can be answered. */
 	if (w == &words[0])
 		add_rule(out, w, "nat_postrouting",
@@ -224,13 +225,18 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	add_rule(out, w, "refuse", "%s daddr @cluster_ips reject", w->ip);
 	if (config->service_cidrs[v6] != NULL)
 		add_rule(out, w, "refuse", "%s daddr %s drop", w->ip, config->service_cidrs[v6]);
-	add_chain(out, w, "firewall_prerouting", "filter hook prerouting priority dstnat - 10");
+	add_chain(out, w, "source_ranges", NULL);
 	/* Matches the protocol field of the IP header: with l4proto in an interval set, nft 1.0.6
 	 * swaps the byte order of the one-byte value, which newer kernels (7.3) reject. */
-	add_rule(out, w, "firewall_prerouting",
-		 "ct state new %s @firewall %s daddr . %s . th dport . %s saddr != "
-		 "@firewall_allowed drop",
-		 w->key_ip, w->ip, w->protocol, w->ip);
+	add_rule(out, w, "source_ranges",
+		 "%s daddr . %s . th dport . %s saddr != @firewall_allowed drop", w->ip,
+		 w->protocol, w->ip);
+	add_chain(out, w, "firewall_output", "filter hook output priority -110");
+	add_rule(out, w, "firewall_output", "ct state new %s @firewall jump source_ranges",
+		 w->key_ip);
+	add_chain(out, w, "firewall_prerouting", "filter hook prerouting priority dstnat - 10");
+	add_rule(out, w, "firewall_prerouting", "ct state new %s @firewall jump source_ranges",
+		 w->key_ip);
 	if (!v6) {
 		add_rule(out, w, "firewall_prerouting", "iifname != \"lo\" ip daddr %s drop",
 			 w->loopback);
@@ -241,8 +247,9 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	add_rule(out, w, "filter_input", "ct state new jump refuse");
 	add_chain(out, w, "filter_forward", "filter hook forward priority filter - 5");
 	/* A packet that conntrack considers invalid is not translated back. The receiver would
-	 * answer with a reset and break the connection (as in kube-proxy). */
-	add_rule(out, w, "filter_forward", "ct state invalid drop");
+	 * answer with a reset and break the connection. Other traffic that this machine routes may be asymmetric, and passes. */
+	add_rule(out, w, "filter_forward", "ct state invalid %s saddr @no_masquerade drop", w->ip);
+	add_rule(out, w, "filter_forward", "ct state invalid %s daddr @own_pods drop", w->ip);
 	add_rule(out, w, "filter_forward", "ct state new jump refuse");
 	add_admit(w, out);
 	add_rule(out, w, "filter_forward", "ct state new jump admit");

@@ -38,7 +38,7 @@ struct rules {
 	bool begun, busy, healthy, closing;
 	bool lost; /* The kernel's table may differ from what was written. */
 	struct change_times changes;
-	int64_t begun_ms; /* Unix time. */
+	int64_t begun_ms, synced_ms; /* Unix time. */
 	void (*closed)(void *data);
 	void *closed_data;
 };
@@ -124,6 +124,7 @@ static void on_done(struct nft_run *run, struct err *err)
 			network_sysctl("net/ipv4/conf/all/route_localnet", "1");
 		r->next = NEXT_CHANGES;
 		r->healthy = true;
+		r->synced_ms = loop_wall_ms(r->loop);
 	}
 	err_free(err);
 	if (r->closing && r->closed != NULL)
@@ -227,4 +228,9 @@ struct nft *rules_nft(struct rules *r)
 bool rules_healthy(const struct rules *r)
 {
 	return r->healthy;
+}
+
+int64_t rules_synced_ms(const struct rules *r)
+{
+	return r->synced_ms;
 }

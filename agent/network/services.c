@@ -11,7 +11,8 @@
 #include "api/machinery/load_balancer.h"
 #include "api/machinery/timestamp.h"
 
-#define ROW_BYTES 512
+#define ROW_BYTES   512
+#define WHITE_SPACE " \t\r\n\v\f"
 
 bool network_ip_parse(struct bytes text, struct ip *ret)
 {
@@ -229,8 +230,15 @@ static void read_source_ranges(const struct value *list, struct service_spec *sp
 {
 	spec->source_range_count = value_count(list);
 	spec->source_ranges = arena_zalloc(&spec->arena, value_count(list) * sizeof(char *));
-	for (size_t i = 0; i < value_count(list); i++)
-		spec->source_ranges[i] = value_cstr(&spec->arena, value_at(list, i));
+	for (size_t i = 0; i < value_count(list); i++) {
+		/* Validation admits white space around a network. */
+		char *text =
+			arena_strdup(&spec->arena, value_cstr(&spec->arena, value_at(list, i)));
+
+		text += strspn(text, WHITE_SPACE);
+		text[strcspn(text, WHITE_SPACE)] = '\0';
+		spec->source_ranges[i] = text;
+	}
 }
 
 /* The label excludes Services and EndpointSlices from this proxy, whatever its value
@@ -363,15 +371,15 @@ static bool names_match(const struct value *list, struct bytes name)
 	return false;
 }
 
-/* Absent conditions (API documentation of EndpointConditions): `ready` defaults to true,
- * `serving` to `ready`. */
+/* Absent conditions (API documentation of EndpointConditions): `ready` and `serving`
+ * default to true. */
 static void read_conditions(const struct value *conditions, struct endpoint *e)
 {
 	const struct value *ready = value_get(conditions, "ready"),
 			   *serving = value_get(conditions, "serving");
 
 	e->ready = ready == NULL || value_true(ready);
-	e->serving = serving == NULL ? e->ready : value_true(serving);
+	e->serving = serving == NULL || value_true(serving);
 	e->terminating = value_true(value_get(conditions, "terminating"));
 }
 
