@@ -683,10 +683,10 @@ static void add_running_pod(void *data, const char *ns, const char *name, const 
 /* Running pods that policies select are isolated by the first rules written. */
 static void open_policies(struct network *n)
 {
-	if (n->config.backend != NETWORK_NONE)
-		n->policies =
-			policies_open(n->config.loop, n->config.client, rules_nft(n->rules),
-				      attach_pods(n->attach), n->config.node_address_v6 != NULL);
+	if (n->config.backend != NETWORK_NONE || n->config.cni_conf_dir == NULL)
+		n->policies = policies_open(n->config.loop, n->config.client, n->events,
+					    rules_nft(n->rules), attach_pods(n->attach),
+					    n->config.node_address_v6 != NULL);
 	attach_each(n->attach, add_running_pod, n);
 }
 

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "agent/network/policy_rows.h"
+#include "base/limits.h"
 #include "base/log.h"
 
 #define LOG_COMPONENT "network"
@@ -42,6 +43,7 @@ struct policies {
 	struct pod_network network; /* First member: the interface for pods. */
 	struct loop *loop;
 	struct client *client;
+	struct events *events; /* NULL = none. */
 	struct nft *nft;
 	struct pod_network *pods;
 	bool v6;
@@ -145,15 +147,48 @@ static bool is_known(const struct policies *p)
 
 static void on_done(struct nft_run *run, struct err *err);
 
+static void report_cut(const struct policies *p, struct policy_row *row)
+{
+	const struct event_about about = { .api_version = "networking.k8s.io/v1",
+					   .kind = "NetworkPolicy",
+					   .ns = row->ns,
+					   .name = row->key + strlen(row->ns) + 1,
+					   .uid = row->uid };
+	scoped_free char *message = mem_printf("the policy has more than %d lists of pods, "
+					       "networks or ports; its last rules allow nothing",
+					       (int)LIMIT_POLICY_SETS);
+
+	if (row->reported)
+		return;
+	row->reported = true;
+	log_warn("a NetworkPolicy is too large; its last rules allow nothing",
+		 LOG_STR("policy", row->key));
+	if (p->events != NULL)
+		events_emit(p->events, &about, EVENT_WARNING, "RulesLeftOut", message);
+}
+
+static void write_rules(struct policies *p)
+{
+	struct map cut = { 0 };
+	size_t pos = 0;
+	struct bytes key;
+	void *row;
+
+	policy_rules(&p->rows, false, &p->commands, &cut);
+	if (p->v6)
+		policy_rules(&p->rows, true, &p->commands, &cut);
+	while (map_next(&cut, &pos, &key, &row))
+		report_cut(p, row);
+	map_deinit(&cut);
+}
+
 static void start_transaction(struct policies *p)
 {
 	if (p->busy || p->closing || !p->dirty || !is_known(p))
 		return;
 	p->dirty = false;
 	buf_reset(&p->commands);
-	policy_rules(&p->rows, false, &p->commands);
-	if (p->v6)
-		policy_rules(&p->rows, true, &p->commands);
+	write_rules(p);
 	mark_all_covered(p);
 	if (!p->lost && bytes_eq(buf_bytes(&p->commands), buf_bytes(&p->applied))) {
 		complete_covered(p);
@@ -383,8 +418,8 @@ static void remove_pod(struct pod_network *n, struct pod_network_request *r)
 
 /* ---- open and close ---- */
 
-struct policies *policies_open(struct loop *loop, struct client *client, struct nft *nft,
-			       struct pod_network *pods, bool v6)
+struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
+			       struct nft *nft, struct pod_network *pods, bool v6)
 {
 	static const struct pod_network_ops ops = { .add = add_pod, .remove = remove_pod };
 	struct policies *p = NEW(struct policies);
@@ -392,6 +427,7 @@ struct policies *policies_open(struct loop *loop, struct client *client, struct 
 	p->network.ops = &ops;
 	p->loop = loop;
 	p->client = client;
+	p->events = events;
 	p->nft = nft;
 	p->pods = pods;
 	p->v6 = v6;

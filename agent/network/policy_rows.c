@@ -96,6 +96,7 @@ static struct policy_row *read_row(enum policy_kind kind, const struct value *ob
 	if (kind == POLICY_PODS) {
 		read_pod(row, object);
 	} else if (kind == POLICY_POLICIES) {
+		row->uid = value_cstr(&row->arena, value_path(object, "metadata.uid"));
 		part = value_get(object, "spec");
 		if (part != NULL)
 			row->v = value_copy_deep(&row->arena, part);
@@ -131,6 +132,20 @@ static void replace_row(struct map *rows, struct policy_row *old, struct policy_
 		map_set(rows, BYTES_STR(row->key), row);
 }
 
+/* A pod that was deleted by force may still run when its successor appears. It stays isolated, under
+ * the key "namespace/name/uid". Returns the row that is to be replaced. */
+static struct policy_row *set_aside(struct map *rows, struct policy_row *old)
+{
+	if (old == NULL || !old->local)
+		return old;
+	map_remove(rows, BYTES_STR(old->key));
+	old->key = arena_printf(&old->arena, "%s/%s", old->key,
+				value_cstr(&old->arena, value_get(&old->v, "uid")));
+	old->listed = false;
+	replace_row(rows, map_get(rows, BYTES_STR(old->key)), old);
+	return NULL;
+}
+
 bool policy_rows_put(struct policy_rows *r, enum policy_kind kind, const struct value *object)
 {
 	struct policy_row *row = read_row(kind, object);
@@ -141,6 +156,8 @@ bool policy_rows_put(struct policy_rows *r, enum policy_kind kind, const struct 
 	if (old != NULL && old->local && same_uid(old, value_cstr(&a, value_get(&row->v, "uid")))) {
 		row->local = true;
 		memcpy(row->ips, old->ips, sizeof(row->ips));
+	} else {
+		old = set_aside(&r->rows[kind], old);
 	}
 	row->listed = row->seen = true;
 	if (old != NULL && is_same(old, row)) {
@@ -212,8 +229,16 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 {
 	struct map *rows = &r->rows[POLICY_PODS];
 	struct policy_row *row = row_new(ns, name), *old = map_get(rows, BYTES_STR(row->key));
+	struct policy_row *aside =
+		map_get(rows, BYTES_STR(arena_printf(&row->arena, "%s/%s", row->key, uid)));
 	bool is_it = old != NULL && same_uid(old, uid);
 
+	if (aside != NULL && is_it) {
+		replace_row(rows, aside, NULL);
+	} else if (aside != NULL) {
+		old = aside;
+		is_it = true;
+	}
 	if (count == 0) {
 		row_free(row);
 		if (!is_it)
@@ -227,11 +252,14 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 	if (is_it) {
 		row_free(row);
 		row = old;
+		/* The mirror of a static pod has another uid, so the API never gives the labels. */
+		if (!row->listed && pod != NULL)
+			read_pod(row, pod);
 	} else {
 		if (pod != NULL)
 			read_pod(row, pod);
 		value_set(&row->arena, &row->v, "uid", value_str(arena_strdup(&row->arena, uid)));
-		replace_row(rows, old, row);
+		replace_row(rows, set_aside(rows, old), row);
 	}
 	row->ips[0][0] = row->ips[1][0] = '\0';
 	for (size_t i = 0; i < count; i++) {

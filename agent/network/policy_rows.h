@@ -15,6 +15,8 @@ struct policy_row {
 	const char *key;    /* "ns/name", or the name of a namespace. */
 	const char *ns;
 	/* The spec of a policy; of others { labels, ports (named ones only), uid }. */
+	const char *uid; /* Of a policy. */
+	bool reported;   /* The policy exceeds a limit, which has been reported. */
 	struct value v;
 	/* Of IPv4 and IPv6; "" = none, or shared with the node. */
 	char ips[2][IP_TEXT_MAX];
@@ -43,7 +45,7 @@ void policy_rows_deinit(struct policy_rows *r);
 
 /* ---- policy_rules.c ---- */
 /* Appends the commands that replace the table of policies of an IP family, whatever its previous
- * content. Equal rows produce equal text. */
-void policy_rules(const struct policy_rows *r, bool v6, struct buf *out);
+ * content. Equal rows produce equal text. Adds the rows of policies that exceed LIMIT_POLICY_SETS to `cut`, unless that is NULL. */
+void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut);
 
 #endif

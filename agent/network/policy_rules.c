@@ -5,8 +5,8 @@
  *   forward  egress   source is a pod of this node isolated by a policy -> the pod's chain
  *            ingress  destination is such a pod                         -> the pod's chain
  *
- * A pod's chain accepts packets that any of its policies allows and packets from the pod to itself,
- * and drops the rest. Each direction has its own base chain, since a packet must pass both.
+ * A pod's chain accepts packets from the pod to itself, jumps to the chain of each of its policies,
+ * and drops the rest. Lists of pods, networks and ports are sets, so that the size is linear in that of the policies. Each direction has its own base chain, since a packet must pass both.
  * Established connections are accepted. Packets between a pod and its own node are not forwarded
  * and thus always allowed, as the API requires. Service addresses are translated before
  * (proxy_rules.c), so rules see addresses and ports of pods.
@@ -19,6 +19,7 @@
 #include "agent/network/cidr.h"
 #include "agent/network/policy_rows.h"
 #include "api/machinery/selector.h"
+#include "base/limits.h"
 
 #define TABLE "tripod_policy"
 /* With br_netfilter the pods of one node find each other through the forward hook. */
@@ -45,21 +46,17 @@ struct space {
 	size_t begin, end;
 };
 
-/* A policy rule, as far as it is the same for all selected pods. */
-struct rule {
-	const struct value *value;
-	struct row_list pods; /* Pods among the peers; all pods if the rule names no peers. */
-	/* Match expressions such as "ip saddr @s1", of which one must match. */
-	char **peers;
-	size_t peer_count;
+/* Match expressions such as "ip saddr @s1 ", of which one must match. */
+struct matches {
+	const char **items;
+	size_t count;
 };
 
 struct policy {
 	const struct policy_row *row;
 	struct selector *selector;
 	bool isolates[2];
-	struct rule *rules[2]; /* NULL: not created yet. */
-	size_t rule_count[2];
+	bool written[2]; /* Its chain exists. */
 };
 
 struct writer {
@@ -67,11 +64,15 @@ struct writer {
 	bool v6;
 	const char *ip, *type; /* As nftables spells the family. */
 	struct arena a;
-	struct row_list pods; /* Pods with an address, sorted by namespace. */
+	struct row_list pods;  /* Pods with an address, sorted by namespace. */
+	struct row_list local; /* Those of this node. */
 	struct space *spaces;
 	struct policy *policies;
 	size_t space_count, policy_count, set_count, chain_count;
-	struct buf sets, chains, maps[2];
+	size_t sets_max; /* For the policy that is being written. */
+	bool is_cut;     /* It has reached sets_max. */
+	struct map *cut;
+	struct buf sets, policy_chains, chains, maps[2];
 };
 
 /* ---- sorted rows ---- */
@@ -123,6 +124,8 @@ static void collect_pods(struct writer *w)
 		if (w->space_count == 0 || strcmp(w->spaces[w->space_count - 1].ns, pod->ns) != 0)
 			w->spaces[w->space_count++] = (struct space){ pod->ns, w->pods.count, 0 };
 		add_row(&w->a, &w->pods, pod);
+		if (pod->local)
+			add_row(&w->a, &w->local, pod);
 		w->spaces[w->space_count - 1].end = w->pods.count;
 	}
 }
@@ -209,166 +212,259 @@ static struct row_list find_peer_pods(struct writer *w, const struct policy_row 
 
 /* ---- match expressions ---- */
 
-static char *write_pod_set(struct writer *w, const struct row_list *pods, const char *side)
+static void add_match(struct matches *m, const char *text)
 {
-	buf_printf(&w->sets, "set s%zu {\ntype %s\nelements = {", w->set_count, w->type);
-	for (size_t i = 0; i < pods->count; i++)
-		buf_printf(&w->sets, "%s%s", i > 0 ? ",\n" : " ", pods->items[i]->ips[w->v6]);
+	m->items[m->count++] = text;
+}
+
+/* `elements` are separated by commas. Returns the number of the set. */
+static size_t write_set(struct writer *w, const char *type, bool intervals,
+			const struct buf *elements)
+{
+	buf_printf(&w->sets, "set s%zu {\ntype %s\n%selements = { ", w->set_count, type,
+		   intervals ? "flags interval\n" : "");
+	buf_add(&w->sets, elements->data, elements->len);
 	buf_add_str(&w->sets, " }\n}\n");
-	return arena_printf(&w->a, "%s %s @s%zu ", w->ip, side, w->set_count++);
+	return w->set_count++;
 }
 
-/* Returns for example "ip saddr 10.0.0.0/8 ip saddr != 10.1.0.0/16 ", or NULL if the block
- * contains no address of this family. */
-static char *block_condition(struct writer *w, const struct value *block, const char *side)
+static const char *separator(const struct buf *elements)
 {
-	const uint8_t ip_len = w->v6 ? 16 : 4;
-	struct arena *a = &w->a;
-	const struct value *except = value_get(block, "except");
-	char text[CIDR_TEXT_MAX], *condition;
-	struct cidr c;
+	return elements->len > 0 ? ",\n" : "";
+}
 
-	if (!network_cidr_parse(value_bytes(value_get(block, "cidr")), &c) || c.ip.len != ip_len)
-		return NULL;
-	condition = c.bits == 0 ? arena_strdup(a, "")
-				: arena_printf(a, "%s %s %s ", w->ip, side, cidr_text(&c, text));
-	for (size_t i = 0; i < value_count(except); i++) {
-		if (!network_cidr_parse(value_bytes(value_at(except, i)), &c) || c.ip.len != ip_len)
+static const char *match_pods(struct writer *w, const struct row_list *pods, const char *side)
+{
+	scoped_buf elements = { 0 };
+
+	for (size_t i = 0; i < pods->count; i++)
+		buf_printf(&elements, "%s%s", separator(&elements), pods->items[i]->ips[w->v6]);
+	return arena_printf(&w->a, "%s %s @s%zu ", w->ip, side,
+			    write_set(w, w->type, false, &elements));
+}
+
+/* Matches addresses in any of the networks, or with `relation` "!= " in none. */
+static const char *match_networks(struct writer *w, const char *side, const char *relation,
+				  const struct cidr *list, size_t count)
+{
+	char text[CIDR_TEXT_MAX];
+	scoped_buf elements = { 0 };
+
+	if (count == 1)
+		return arena_printf(&w->a, "%s %s %s%s ", w->ip, side, relation,
+				    cidr_text(list, text));
+	for (size_t i = 0; i < count; i++)
+		buf_printf(&elements, "%s%s", separator(&elements), cidr_text(&list[i], text));
+	return arena_printf(&w->a, "%s %s %s@s%zu ", w->ip, side, relation,
+			    write_set(w, w->type, true, &elements));
+}
+
+static bool read_network(const struct writer *w, const struct value *text, struct cidr *ret)
+{
+	return network_cidr_parse(value_bytes(text), ret) && ret->ip.len == (w->v6 ? 16 : 4);
+}
+
+static bool has_room(struct writer *w)
+{
+	w->is_cut |= w->set_count >= w->sets_max;
+	return w->set_count < w->sets_max;
+}
+
+/* Blocks without exceptions share one set. */
+static void match_blocks(struct writer *w, const struct value *peers, const char *side,
+			 struct matches *out)
+{
+	struct cidr *whole = arena_alloc(&w->a, (value_count(peers) + 1) * sizeof(*whole));
+	size_t whole_count = 0;
+
+	for (size_t i = 0; i < value_count(peers); i++) {
+		const struct value *block = value_get(value_at(peers, i), "ipBlock"),
+				   *except = value_get(block, "except");
+		struct cidr network, *holes;
+		size_t count = 0;
+
+		if (!read_network(w, value_get(block, "cidr"), &network))
 			continue;
-		if (c.bits == 0)
-			return NULL;
-		condition = arena_printf(a, "%s%s %s != %s ", condition, w->ip, side,
-					 cidr_text(&c, text));
+		holes = arena_alloc(&w->a, (value_count(except) + 1) * sizeof(*holes));
+		for (size_t k = 0; k < value_count(except); k++)
+			count += read_network(w, value_at(except, k), &holes[count]);
+		count = cidr_merge(holes, count);
+		if (count == 0)
+			whole[whole_count++] = network;
+		else if (holes[0].bits > 0 && has_room(w))
+			add_match(out, arena_printf(&w->a, "%s%s",
+						    network.bits == 0 ? ""
+								      : match_networks(w, side, "",
+										       &network, 1),
+						    match_networks(w, side, "!= ", holes, count)));
 	}
-	return condition;
+	whole_count = cidr_merge(whole, whole_count);
+	if (whole_count > 0)
+		add_match(out, whole[0].bits == 0
+				       ? ""
+				       : match_networks(w, side, "", whole, whole_count));
 }
 
-static void prepare_peers(struct writer *w, const struct policy_row *policy, enum direction d,
-			  struct rule *r)
-{
-	const struct value *list = value_get(r->value, words[d].peers);
-	size_t count = value_count(list);
-
-	r->peers = arena_alloc(&w->a, (count + 1) * sizeof(*r->peers));
-	r->pods = find_peer_pods(w, policy, list);
-	if (count == 0)
-		r->peers[r->peer_count++] = arena_strdup(&w->a, "");
-	else if (r->pods.count > 0)
-		r->peers[r->peer_count++] = write_pod_set(w, &r->pods, words[d].peer);
-	for (size_t i = 0; i < count; i++) {
-		const struct value *block = value_get(value_at(list, i), "ipBlock");
-		char *condition = block != NULL ? block_condition(w, block, words[d].peer) : NULL;
-
-		if (condition != NULL)
-			r->peers[r->peer_count++] = condition;
-	}
-}
-
-static const char *read_protocol(const struct value *port)
+static enum protocol read_protocol(const struct value *port)
 {
 	const struct value *p = value_get(port, "protocol");
 
-	return value_is(p, "UDP") ? "udp" : value_is(p, "SCTP") ? "sctp" : "tcp";
+	return value_is(p, "UDP")    ? PROTOCOL_UDP
+	       : value_is(p, "SCTP") ? PROTOCOL_SCTP
+				     : PROTOCOL_TCP;
 }
 
-/* Looks up a named port of a pod. 0 = none. */
-static int64_t named_port(const struct policy_row *pod, const struct value *port)
+struct port_range {
+	int64_t from, to;
+};
+
+static int by_first_port(const void *a, const void *b)
 {
-	const struct value *list = value_get(&pod->v, "ports");
+	return (int)(((const struct port_range *)a)->from - ((const struct port_range *)b)->from);
+}
 
-	for (size_t i = 0; i < value_count(list); i++) {
-		const struct value *p = value_at(list, i);
+/* Merges the ranges, since nftables refuses sets with overlaps. */
+static const char *match_numbers(struct writer *w, const char *protocol, struct port_range *list,
+				 size_t count)
+{
+	scoped_buf elements = { 0 };
+	size_t written = 0;
 
-		if (bytes_eq(value_bytes(value_get(p, "name")),
-			     value_bytes(value_get(port, "port"))) &&
-		    strcmp(read_protocol(p), read_protocol(port)) == 0)
-			return value_integer(value_get(p, "containerPort"));
+	qsort(list, count, sizeof(*list), by_first_port);
+	for (size_t i = 0; i < count; written++) {
+		struct port_range r = list[i++];
+
+		for (; i < count && list[i].from <= r.to; i++)
+			r.to = max(r.to, list[i].to);
+		buf_printf(&elements, "%s%lld", separator(&elements), (long long)r.from);
+		if (r.to > r.from)
+			buf_printf(&elements, "-%lld", (long long)r.to);
 	}
-	return 0;
+	if (written == 1)
+		return arena_printf(&w->a, "%s dport %.*s ", protocol, (int)elements.len,
+				    (const char *)elements.data);
+	return arena_printf(&w->a, "%s dport @s%zu ", protocol,
+			    write_set(w, "inet_service", true, &elements));
 }
 
-/* Returns NULL if no port matches. Port names are resolved for `pod`. */
-static char *port_condition(struct arena *a, const struct value *port, const struct policy_row *pod)
+/* Each destination may have another number for a name. */
+static void match_names(struct writer *w, enum protocol protocol, const struct map *names,
+			const struct row_list *pods, struct matches *out)
 {
-	const struct value *number = value_get(port, "port");
-	const char *protocol = read_protocol(port);
-	int64_t from, to = value_integer(value_get(port, "endPort"));
+	scoped_buf elements = { 0 };
 
-	if (number == NULL)
-		return arena_printf(a, "meta l4proto %s ", protocol);
-	from = number->type == VALUE_INT ? value_integer(number) : named_port(pod, port);
-	if (from <= 0 || max(from, to) > 65535)
-		return NULL;
-	return to > from ? arena_printf(a, "%s dport %lld-%lld ", protocol, (long long)from,
-					(long long)to)
-			 : arena_printf(a, "%s dport %lld ", protocol, (long long)from);
+	for (size_t i = 0; i < pods->count; i++) {
+		const struct value *list = value_get(&pods->items[i]->v, "ports");
+
+		for (size_t k = 0; k < value_count(list); k++) {
+			const struct value *p = value_at(list, k);
+			int64_t number = value_integer(value_get(p, "containerPort"));
+
+			if (read_protocol(p) == protocol && number > 0 && number <= UINT16_MAX &&
+			    map_get(names, value_bytes(value_get(p, "name"))) != NULL)
+				buf_printf(&elements, "%s%s . %lld", separator(&elements),
+					   pods->items[i]->ips[w->v6], (long long)number);
+		}
+	}
+	if (elements.len > 0)
+		add_match(
+			out,
+			arena_printf(&w->a, "%s daddr . %s dport @s%zu ", w->ip,
+				     protocol_name(protocol),
+				     write_set(w, arena_printf(&w->a, "%s . inet_service", w->type),
+					       false, &elements)));
+}
+
+/* Adds at most two matches. */
+static void match_ports(struct writer *w, const struct value *ports, enum protocol protocol,
+			const struct row_list *destinations, struct matches *out)
+{
+	struct port_range *ranges = arena_alloc(&w->a, value_count(ports) * sizeof(*ranges));
+	struct map names = { 0 };
+	size_t count = 0;
+	bool all = false;
+
+	for (size_t i = 0; i < value_count(ports); i++) {
+		const struct value *port = value_at(ports, i), *number = value_get(port, "port");
+		struct port_range *r = &ranges[count];
+
+		if (read_protocol(port) != protocol)
+			continue;
+		all |= number == NULL;
+		if (number != NULL && number->type != VALUE_INT) {
+			map_set(&names, value_bytes(number), w);
+			continue;
+		}
+		r->from = value_integer(number);
+		r->to = max(r->from, value_integer(value_get(port, "endPort")));
+		count += r->from > 0 && r->to <= UINT16_MAX;
+	}
+	if (all)
+		add_match(out, arena_printf(&w->a, "meta l4proto %s ", protocol_name(protocol)));
+	if (!all && count > 0)
+		add_match(out, match_numbers(w, protocol_name(protocol), ranges, count));
+	if (!all && names.count > 0)
+		match_names(w, protocol, &names, destinations, out);
+	map_deinit(&names);
 }
 
 /* ---- rules ---- */
 
-static void write_accept(struct writer *w, const char *peer, const char *port)
+static bool has_block(const struct value *peers)
 {
-	buf_printf(&w->chains, "%s%saccept\n", peer, port);
+	for (size_t i = 0; i < value_count(peers); i++)
+		if (value_get(value_at(peers, i), "ipBlock") != NULL)
+			return true;
+	return false;
 }
 
-/* Accepts a named port of the destination pods, which may have different numbers for it. */
-static void write_accept_named_port(struct writer *w, const struct rule *r,
-				    const struct value *port)
+static void write_rule(struct writer *w, const struct policy_row *policy, enum direction d,
+		       const struct value *rule)
 {
-	size_t before = w->sets.len, n = 0;
+	const struct value *list = value_get(rule, words[d].peers),
+			   *ports = value_get(rule, "ports");
+	const struct row_list pods = find_peer_pods(w, policy, list);
+	const struct row_list *destinations = d == INGRESS      ? &w->local
+					      : has_block(list) ? &w->pods
+								: &pods;
+	const char *port_texts[2 * PROTOCOL_COUNT];
+	struct matches peers = { .items = arena_alloc(&w->a,
+						      (value_count(list) + 1) * sizeof(char *)) },
+		       allowed = { .items = port_texts };
 
-	buf_printf(&w->sets, "set s%zu {\ntype %s . inet_service\nelements = {", w->set_count,
-		   w->type);
-	for (size_t i = 0; i < r->pods.count; i++) {
-		int64_t number = named_port(r->pods.items[i], port);
-
-		if (number > 0)
-			buf_printf(&w->sets, "%s%s . %lld", n++ > 0 ? ",\n" : " ",
-				   r->pods.items[i]->ips[w->v6], (long long)number);
-	}
-	buf_add_str(&w->sets, " }\n}\n");
-	if (n == 0) {
-		w->sets.len = before;
-		return;
-	}
-	buf_printf(&w->chains, "%s daddr . %s dport @s%zu accept\n", w->ip, read_protocol(port),
-		   w->set_count++);
+	if (value_count(list) == 0)
+		add_match(&peers, "");
+	else if (pods.count > 0)
+		add_match(&peers, match_pods(w, &pods, words[d].peer));
+	match_blocks(w, list, words[d].peer, &peers);
+	if (value_count(ports) == 0)
+		add_match(&allowed, "");
+	for (int p = 0; p < PROTOCOL_COUNT && value_count(ports) > 0 && peers.count > 0; p++)
+		match_ports(w, ports, (enum protocol)p, destinations, &allowed);
+	for (size_t i = 0; i < peers.count; i++)
+		for (size_t k = 0; k < allowed.count; k++)
+			buf_printf(&w->policy_chains, "%s%saccept\n", peers.items[i],
+				   allowed.items[k]);
 }
 
-static void write_rule(struct writer *w, enum direction d, const struct rule *r,
-		       const struct policy_row *pod)
+/* The kernel's time to create sets grows with the square of their number. */
+static void write_policy(struct writer *w, size_t index, enum direction d)
 {
-	const struct value *ports = value_get(r->value, "ports");
-
-	for (size_t i = 0; i < r->peer_count && value_count(ports) == 0; i++)
-		write_accept(w, r->peers[i], "");
-	for (size_t k = 0; k < value_count(ports); k++) {
-		const struct value *port = value_at(ports, k), *number = value_get(port, "port");
-		char *condition;
-
-		if (d == EGRESS && number != NULL && number->type != VALUE_INT) {
-			write_accept_named_port(w, r, port);
-			continue;
-		}
-		condition = port_condition(&w->a, port, pod);
-		for (size_t i = 0; i < r->peer_count && condition != NULL; i++)
-			write_accept(w, r->peers[i], condition);
-	}
-}
-
-static void prepare_rules(struct writer *w, struct policy *p, enum direction d)
-{
+	struct policy *p = &w->policies[index];
 	const struct value *list = value_get(&p->row->v, words[d].rules);
-	size_t count = value_count(list);
 
-	if (p->rules[d] != NULL)
+	if (p->written[d])
 		return;
-	p->rules[d] = arena_zalloc(&w->a, (count + 1) * sizeof(*p->rules[d]));
-	for (size_t i = 0; i < count; i++) {
-		p->rules[d][i].value = value_at(list, i);
-		prepare_peers(w, p->row, d, &p->rules[d][i]);
-	}
-	p->rule_count[d] = count;
+	p->written[d] = true;
+	w->sets_max = w->set_count + LIMIT_POLICY_SETS;
+	w->is_cut = false;
+	buf_printf(&w->policy_chains, "chain %s_policy%zu {\n", words[d].chain, index);
+	for (size_t i = 0; i < value_count(list) && has_room(w); i++)
+		write_rule(w, p->row, d, value_at(list, i));
+	buf_add_str(&w->policy_chains, "}\n");
+	if (w->is_cut && w->cut != NULL)
+		map_set(w->cut, BYTES_STR(p->row->key),
+			map_get(&w->rows->rows[POLICY_POLICIES], BYTES_STR(p->row->key)));
 }
 
 /* ---- pods ---- */
@@ -388,13 +484,12 @@ static void write_pod(struct writer *w, enum direction d, const struct policy_ro
 
 		if (!policy_selects(p, d, pod))
 			continue;
-		prepare_rules(w, p, d);
+		write_policy(w, i, d);
 		if (!isolated)
 			buf_printf(&w->chains, "chain %s%zu {\n%s %s %s accept\n", words[d].chain,
 				   w->chain_count, w->ip, words[d].peer, pod->ips[w->v6]);
 		isolated = true;
-		for (size_t k = 0; k < p->rule_count[d]; k++)
-			write_rule(w, d, &p->rules[d][k], pod);
+		buf_printf(&w->chains, "jump %s_policy%zu\n", words[d].chain, i);
 	}
 	if (!isolated)
 		return;
@@ -433,11 +528,13 @@ static void write_base_chain(struct writer *w, enum direction d, const char *nam
 		   name, priority, w->v6 ? DISCOVERY : "", w->ip, words[d].own, words[d].map);
 }
 
-void policy_rules(const struct policy_rows *r, bool v6, struct buf *out)
+void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut)
 {
-	struct writer w = {
-		.rows = r, .v6 = v6, .ip = v6 ? "ip6" : "ip", .type = v6 ? "ipv6_addr" : "ipv4_addr"
-	};
+	struct writer w = { .rows = r,
+			    .cut = cut,
+			    .v6 = v6,
+			    .ip = v6 ? "ip6" : "ip",
+			    .type = v6 ? "ipv6_addr" : "ipv4_addr" };
 	struct row_list policies;
 
 	arena_init(&w.a, 65536);
@@ -446,20 +543,22 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out)
 	for (size_t i = 0; i < policies.count; i++)
 		read_policy(&w, policies.items[i]);
 	collect_pods(&w);
-	for (size_t i = 0; i < w.pods.count; i++)
-		for (int d = INGRESS; w.pods.items[i]->local && d <= EGRESS; d++)
-			write_pod(&w, (enum direction)d, w.pods.items[i]);
+	for (size_t i = 0; i < w.local.count; i++)
+		for (int d = INGRESS; d <= EGRESS; d++)
+			write_pod(&w, (enum direction)d, w.local.items[i]);
 	/* Adds the table first, so that deleting it cannot fail. */
 	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\n", w.ip, w.ip);
 	if (w.chains.len > 0) {
 		buf_printf(out, "table %s " TABLE " {\n", w.ip);
 		buf_add(out, w.sets.data, w.sets.len);
+		buf_add(out, w.policy_chains.data, w.policy_chains.len);
 		buf_add(out, w.chains.data, w.chains.len);
 		write_base_chain(&w, EGRESS, "egress", -4, out);
 		write_base_chain(&w, INGRESS, "ingress", -3, out);
 		buf_add_str(out, "}\n");
 	}
 	buf_deinit(&w.sets);
+	buf_deinit(&w.policy_chains);
 	buf_deinit(&w.chains);
 	buf_deinit(&w.maps[0]);
 	buf_deinit(&w.maps[1]);

@@ -64,7 +64,7 @@ static const char *rules_of_family(struct policy_rows *r, bool v6, struct arena 
 	scoped_buf out = { 0 };
 	char *text;
 
-	policy_rules(r, v6, &out);
+	policy_rules(r, v6, &out, NULL);
 	text = arena_strndup(a, (const char *)out.data, out.len);
 	for (char *c = text; *c != '\0'; c++)
 		if (*c == '\n')
@@ -85,10 +85,11 @@ TEST(policy, rules)
 	} table[] = {
 		/* Only the pod itself. */
 		{ POLICY("'podSelector':{},'policyTypes':['Ingress']"),
-		  { "chain in0 { ip saddr 10.1.0.1 accept drop }",
+		  { "chain in_policy0 { } chain in0 { ip saddr 10.1.0.1 accept jump in_policy0 "
+		    "drop }",
 		    "elements = { 10.1.0.1 : goto in0 }", "ip daddr vmap @to_pod" } },
 		{ POLICY("'podSelector':{'matchLabels':{'app':'web'}},'ingress':[{}]"),
-		  { "ip saddr 10.1.0.1 accept accept drop" } },
+		  { "chain in_policy0 { accept }" } },
 		/* Pods of the policy's namespace; pods of other namespaces, by both selectors. */
 		{ POLICY("'podSelector':{},'ingress':[{'from':[{'podSelector':{'matchLabels':{"
 			 "'app':'db'}}}]}]"),
@@ -100,29 +101,39 @@ TEST(policy, rules)
 		  { "elements = { 10.2.0.2, 10.1.0.1, 10.2.0.3 }" } },
 		{ POLICY("'podSelector':{},'ingress':[{'from':[{'podSelector':{'matchLabels':{"
 			 "'app':'none'}}}]}]"),
-		  { "ip saddr 10.1.0.1 accept drop" } },
+		  { "chain in_policy0 { }" } },
 		/* Numbers, ranges, named ports of the pod, whole protocols. */
 		{ POLICY("'podSelector':{},'ingress':[{'ports':[{'port':80},{'protocol':'UDP',"
 			 "'port':1000,'endPort':2000},{'port':'web'},{'port':'other'},{'protocol':"
 			 "'SCTP'}]}]"),
-		  { "accept tcp dport 80 accept udp dport 1000-2000 accept tcp dport 81 accept "
-		    "meta l4proto sctp accept drop" } },
+		  { "elements = { 10.1.0.1 . 81 }",
+		    "{ tcp dport 80 accept ip daddr . tcp dport @s0 accept udp dport 1000-2000 "
+		    "accept meta l4proto sctp accept }" } },
+		{ POLICY("'podSelector':{},'ingress':[{'ports':[{'port':90},{'port':80,'endPort':"
+			 "85},{'port':82,'endPort':88},{'port':83}]}]"),
+		  { "flags interval elements = { 80-88, 90 }", "{ tcp dport @s0 accept }" } },
 		/* IP blocks. */
 		{ POLICY("'podSelector':{},'ingress':[{'from':[{'ipBlock':{'cidr':'10.0.0.0/8',"
 			 "'except':['10.1.0.0/16','10.2.0.0/16']}},{'ipBlock':{'cidr':'0.0.0.0/0',"
 			 "'except':['1.1.1.1/32']}},{'ipBlock':{'cidr':'fd00::/8'}}],'ports':[{"
 			 "'port':80}]}]"),
-		  { "accept ip saddr 10.0.0.0/8 ip saddr != 10.1.0.0/16 ip saddr != 10.2.0.0/16 "
-		    "tcp dport 80 accept ip saddr != 1.1.1.1",
-		    " tcp dport 80 accept drop" } },
+		  { "elements = { 10.1.0.0/16, 10.2.0.0/16 }",
+		    "{ ip saddr 10.0.0.0/8 ip saddr != @s0 tcp dport 80 accept ip saddr != 1.1.1.1",
+		    " tcp dport 80 accept }" } },
+		{ POLICY("'podSelector':{},'ingress':[{'from':[{'ipBlock':{'cidr':'10.0.0.0/"
+			 "8'}},{'ipBlock':{'cidr':'10.1.0.0/16'}},{'ipBlock':{'cidr':'11.0.0.0/"
+			 "8'}}]}]"),
+		  { "elements = { 10.0.0.0/8, 11.0.0.0/8 }", "{ ip saddr @s0 accept }" } },
+		{ POLICY("'podSelector':{},'policyTypes':['Egress'],'egress':[{'to':[{'ipBlock':{'"
+			 "cidr':'10.2.0.0/16'}}],'ports':[{'port':'web'}]}]"),
+		  { "10.2.0.2 . 82", "{ ip daddr 10.2.0.0/16 ip daddr . tcp dport @s0 accept }" } },
 		/* Egress; port names are those of the destination. */
 		{ POLICY("'podSelector':{},'policyTypes':['Egress'],'egress':[{'to':[{"
 			 "'namespaceSelector':{},'podSelector':{'matchLabels':{'app':'db'}}}],"
 			 "'ports':[{'port':'web'},{'port':5432}]}]"),
 		  { "elements = { 10.2.0.2 . 82, 10.2.0.3 . 83 }",
-		    "chain out0 { ip daddr 10.1.0.1 accept ip daddr . tcp dport @s1 accept ip "
-		    "daddr "
-		    "@s0 tcp dport 5432 accept drop }",
+		    "{ ip daddr @s0 tcp dport 5432 accept ip daddr @s0 ip daddr . tcp dport @s1 "
+		    "accept }",
 		    "ip saddr vmap @from_pod" } },
 		/* Without policyTypes: ingress, and egress if there are rules for it. */
 		{ POLICY("'podSelector':{},'egress':[{}]"), { "goto in0", "goto out1" } },
@@ -198,6 +209,63 @@ TEST(policy, a_pod_remains_until_network_and_api_removed_it)
 	policy_rows_deinit(&r);
 }
 
+TEST(policy, a_running_pod_stays_isolated_beside_its_successor)
+{
+	scoped_arena a = { 0 };
+	struct policy_rows r;
+
+	arena_init(&a, 0);
+	world(&r);
+	put(&r, POLICY_POLICIES, POLICY("'podSelector':{}"));
+	put(&r, POLICY_PODS, "{'metadata':{'namespace':'a','name':'web','uid':'next'}}");
+	CHECK(strstr(rules_of(&r, &a), "10.1.0.1 : goto") != NULL);
+	set_local(&r, "web", "next", NULL, "10.1.0.2", NULL);
+	CHECK(strstr(rules_of(&r, &a), "10.1.0.1 : goto") != NULL);
+	set_local(&r, "web", "web", NULL, NULL, NULL);
+	CHECK(strstr(rules_of(&r, &a), "10.1.0.1") == NULL);
+	CHECK(strstr(rules_of(&r, &a), "10.1.0.2 : goto") != NULL);
+	policy_rows_deinit(&r);
+}
+
+/* A policy with `count` parts, which have two bytes of an address between `before` and `after`. */
+static void put_repeated(struct policy_rows *r, const char *head, const char *before,
+			 const char *after, int count, const char *tail)
+{
+	scoped_buf text = { 0 };
+
+	buf_printf(&text, "{'metadata':{'namespace':'a','name':'p'},'spec':{'podSelector':{},%s",
+		   head);
+	for (int i = 0; i < count; i++)
+		buf_printf(&text, "%s%s%d.%d%s", i > 0 ? "," : "", before, i / 250, i % 250, after);
+	buf_printf(&text, "%s}}%c", tail, 0);
+	put(r, POLICY_POLICIES, (const char *)text.data);
+}
+
+TEST(policy, size_is_linear_and_the_number_of_sets_is_limited)
+{
+	scoped_buf out = { 0 };
+	struct policy_rows r;
+	struct map cut = { 0 };
+
+	world(&r);
+	put_repeated(&r,
+		     "'ingress':[{'ports':[{'port':1},{'port':3},{'port':5}],'from':[{'ipBlock':{'"
+		     "cidr':'10.0.0.0/8','except':[",
+		     "'10.", ".0/25'", 20000, "]}}]}]");
+	policy_rules(&r, false, &out, &cut);
+	CHECK(out.len < 20000 * 20 && cut.count == 0);
+	put_repeated(&r, "'ingress':[", "{'from':[{'podSelector':{}},{'ipBlock':{'cidr':'10.",
+		     ".0/24'}}]}", 1001, "]");
+	buf_reset(&out);
+	policy_rules(&r, false, &out, &cut);
+	buf_add_byte(&out, 0);
+	CHECK(map_get(&cut, BYTES_STR("a/p")) != NULL);
+	CHECK(strstr((const char *)out.data, "10.3.249.0/24") != NULL);
+	CHECK(strstr((const char *)out.data, "10.4.0.0/24") == NULL);
+	map_deinit(&cut);
+	policy_rows_deinit(&r);
+}
+
 TEST(policy, an_address_belongs_to_one_pod)
 {
 	scoped_arena a = { 0 };
@@ -217,8 +285,8 @@ TEST(policy, each_family_has_its_own_table)
 {
 	static const char *const want[] = {
 		"table ip6 tripod_policy { set s0 { type ipv6_addr elements = { fd00::2 } }",
-		"chain in0 { ip6 saddr fd00::1 accept ip6 saddr @s0 accept ip6 saddr fd01::/16 ip6 "
-		"saddr != fd01:1::/32 accept drop }",
+		"{ ip6 saddr @s0 accept ip6 saddr fd01::/16 ip6 saddr != fd01:1::/32 accept } "
+		"chain in0 { ip6 saddr fd00::1 accept jump in_policy0 drop }",
 		"icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept ct state "
 		"established,related accept ip6 daddr vmap @to_pod",
 	};
