@@ -4,10 +4,10 @@
  *
  *   <service>.<ns>.svc.<domain>                 A, AAAA: cluster IPs, or endpoints of a headless
  *                                               service; CNAME for an ExternalName
- *   <hostname>.<service>.<ns>.svc.<domain>      one endpoint of a headless service
+ *   <hostname>.<service>.<ns>.svc.<domain>      one endpoint; without a hostname, its address with dashes
  *   _<port>._<proto>.<service>.<ns>.svc...      SRV
  *   <a-b-c-d>.<ns>.pod.<domain>                 the address in the name
- *   <d.c.b.a>.in-addr.arpa, <...>.ip6.arpa      PTR for cluster IPs and headless endpoints
+ *   <d.c.b.a>.in-addr.arpa, <...>.ip6.arpa      PTR for cluster IPs and endpoints
  *
  * Unknown names in the domain are NXDOMAIN. Existing names without a record of the queried type are
  * NOERROR with an empty answer. All other names are forwarded.
@@ -81,17 +81,25 @@ static const char *service_name(struct query *q, const struct service *row)
 }
 
 /* The label of an endpoint: its hostname, or its address with dashes as in CoreDNS. */
-static const char *endpoint_label(struct query *q, const struct endpoint *e)
+static const char *endpoint_label(const struct endpoint *e, char text[IP_TEXT_MAX])
 {
-	char text[IP_TEXT_MAX];
+	char *c = text;
 
 	if (e->hostname[0] != '\0')
 		return e->hostname;
-	network_ip_text(&e->address, text);
-	for (char *c = text; *c != '\0'; c++)
+	for (network_ip_text(&e->address, text); *c != '\0'; c++)
 		if (*c == '.' || *c == ':')
 			*c = '-';
-	return arena_strdup(q->a, text);
+	if (c[-1] == '-') /* No host name ends so. */
+		memcpy(c, "0", 2);
+	return text;
+}
+
+static bool has_label(const struct endpoint *e, const char *label)
+{
+	char text[IP_TEXT_MAX];
+
+	return strcasecmp(endpoint_label(e, text), label) == 0;
 }
 
 static bool is_visible(const struct service *row, const struct endpoint *e)
@@ -113,7 +121,7 @@ static void rotate_answers(struct query *q, size_t first)
 }
 
 /* label NULL: all endpoints. Returns the number of endpoints of either family. */
-static size_t headless_addresses(struct query *q, const struct service *row, const char *label)
+static size_t endpoint_addresses(struct query *q, const struct service *row, const char *label)
 {
 	struct map seen = { 0 }; /* Several slices of a service may contain the same address. */
 	size_t found = 0;
@@ -125,8 +133,7 @@ static size_t headless_addresses(struct query *q, const struct service *row, con
 		for (size_t i = 0; i < slice->endpoint_count; i++) {
 			struct endpoint *e = &slice->endpoints[i];
 
-			if (!is_visible(row, e) ||
-			    (label != NULL && strcasecmp(endpoint_label(q, e), label) != 0))
+			if (!is_visible(row, e) || (label != NULL && !has_label(e, label)))
 				continue;
 			found++;
 			if (map_set(&seen, BYTES(e->address.b, e->address.len), e) == NULL)
@@ -147,10 +154,17 @@ static bool port_matches(const char *name, enum protocol protocol, const char *r
 		strcmp(protocol_name(protocol), required_protocol) == 0);
 }
 
-static size_t headless_srv(struct query *q, const struct service *row, const char *port,
-			   const char *protocol)
+/* Returns true the first time. */
+static bool is_new(struct query *q, struct map *seen, const char *target, const char *detail)
 {
-	/* An endpoint has one SRV record for each port, but only one address record. */
+	return map_set(seen, BYTES_STR(arena_printf(q->a, "%s %s", target, detail)), q) == NULL;
+}
+
+/* label NULL: all endpoints. A pod has one SRV record for each port, also if it is in several slices
+ * or has two addresses. */
+static size_t endpoint_srv(struct query *q, const struct service *row, const char *label,
+			   const char *port, const char *protocol)
+{
 	struct map seen = { 0 };
 	size_t found = 0;
 
@@ -159,21 +173,26 @@ static size_t headless_srv(struct query *q, const struct service *row, const cha
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		for (size_t i = 0; i < slice->endpoint_count * slice->port_count; i++) {
-			struct endpoint *e = &slice->endpoints[i / slice->port_count];
+			const struct endpoint *e = &slice->endpoints[i / slice->port_count];
 			const struct slice_port *p = &slice->ports[i % slice->port_count];
+			char text[IP_TEXT_MAX];
 			const char *target;
 
-			if (!is_visible(row, e) ||
-			    !port_matches(p->name, p->protocol, port, protocol))
+			if (!is_visible(row, e) || p->port == 0 ||
+			    !port_matches(p->name, p->protocol, port, protocol) ||
+			    (label != NULL && !has_label(e, label)))
 				continue;
 			found++;
-			if (!is_queried(q, DNS_SRV))
-				continue;
-			target = arena_printf(q->a, "%s.%s", endpoint_label(q, e),
+			if (!is_queried(q, DNS_SRV) || q->out->answer_count == DNS_RECORDS_MAX)
+				break;
+			target = arena_printf(q->a, "%s.%s", endpoint_label(e, text),
 					      service_name(q, row));
-			add_answer(q, (struct dns_record){
-					      .type = DNS_SRV, .port = p->port, .target = target });
-			if (map_set(&seen, BYTES(e->address.b, e->address.len), e) == NULL)
+			snprintf(text, sizeof(text), "%u", p->port);
+			if (is_new(q, &seen, target, text))
+				add_answer(q, (struct dns_record){ .type = DNS_SRV,
+								   .port = p->port,
+								   .target = target });
+			if (is_new(q, &seen, target, network_ip_text(&e->address, text)))
 				add_additional(q, target, &e->address);
 		}
 	}
@@ -187,6 +206,7 @@ static size_t cluster_srv(struct query *q, const struct service *row, const char
 {
 	const struct service_spec *spec = row->spec;
 	const char *target = service_name(q, row);
+	struct map seen = { 0 }; /* TCP and UDP may have the same number. */
 	size_t found = 0;
 
 	for (size_t i = 0; i < spec->port_count; i++) {
@@ -195,10 +215,12 @@ static size_t cluster_srv(struct query *q, const struct service *row, const char
 		if (!port_matches(p->name, p->protocol, port, protocol))
 			continue;
 		found++;
-		if (is_queried(q, DNS_SRV))
+		if (is_queried(q, DNS_SRV) &&
+		    is_new(q, &seen, target, arena_printf(q->a, "%u", p->port)))
 			add_answer(q, (struct dns_record){
 					      .type = DNS_SRV, .port = p->port, .target = target });
 	}
+	map_deinit(&seen);
 	for (size_t i = 0; i < spec->cluster_ip_count && q->out->answer_count > 0; i++)
 		add_additional(q, target, &spec->cluster_ips[i]);
 	return found;
@@ -235,10 +257,10 @@ static void resolve_service(struct query *q, const struct service *row)
 	}
 	if (spec->headless) {
 		/* Section 2.4.1: "If there are no ready endpoints ... NXDOMAIN". */
-		if (headless_addresses(q, row, NULL) == 0)
+		if (endpoint_addresses(q, row, NULL) == 0)
 			not_found(q);
 		else if (is_queried(q, DNS_SRV))
-			headless_srv(q, row, NULL, NULL);
+			endpoint_srv(q, row, NULL, NULL, NULL);
 	} else {
 		for (size_t i = 0; i < spec->cluster_ip_count; i++)
 			add_address(q, &spec->cluster_ips[i]);
@@ -256,11 +278,20 @@ static void resolve_port(struct query *q, const struct service *row)
 	if (row->spec->external_name != NULL)
 		found = 0;
 	else if (row->spec->headless)
-		found = headless_srv(q, row, port, protocol);
+		found = endpoint_srv(q, row, NULL, port, protocol);
 	else
 		found = cluster_srv(q, row, port, protocol);
 	if (found == 0)
 		not_found(q);
+	set_weights(q);
+}
+
+static void resolve_endpoint(struct query *q, const struct service *row)
+{
+	if (endpoint_addresses(q, row, q->labels[3]) == 0)
+		not_found(q);
+	else if (q->type == DNS_SRV)
+		endpoint_srv(q, row, q->labels[3], NULL, NULL);
 	set_weights(q);
 }
 
@@ -295,8 +326,9 @@ static void resolve_svc(struct query *q)
 		resolve_service(q, row);
 	else if (q->count == 5 && q->labels[3][0] == '_' && q->labels[4][0] == '_')
 		resolve_port(q, row);
-	else if (q->count != 4 || !row->spec->headless ||
-		 headless_addresses(q, row, q->labels[3]) == 0)
+	else if (q->count == 4 && row->spec->external_name == NULL)
+		resolve_endpoint(q, row);
+	else
 		not_found(q);
 }
 
@@ -389,6 +421,7 @@ static bool reverse_v6(const char *name, struct ip *ret)
 static void reverse_service(struct query *q, const struct service *row, const struct ip *ip)
 {
 	const struct service_spec *spec = row->spec;
+	char text[IP_TEXT_MAX];
 
 	for (size_t i = 0; i < spec->cluster_ip_count; i++)
 		if (ip_cmp(&spec->cluster_ips[i], ip) == 0)
@@ -398,17 +431,31 @@ static void reverse_service(struct query *q, const struct service *row, const st
 	{
 		const struct slice *slice = container_of(link, struct slice, link);
 
-		for (size_t i = 0; spec->headless && i < slice->endpoint_count; i++)
+		for (size_t i = 0; i < slice->endpoint_count; i++)
 			if (ip_cmp(&slice->endpoints[i].address, ip) == 0 &&
 			    is_visible(row, &slice->endpoints[i]))
-				add_answer(q,
-					   (struct dns_record){
-						   .type = DNS_PTR,
-						   .target = arena_printf(
-							   q->a, "%s.%s",
-							   endpoint_label(q, &slice->endpoints[i]),
-							   service_name(q, row)) });
+				add_answer(q, (struct dns_record){
+						      .type = DNS_PTR,
+						      .target = arena_printf(
+							      q->a, "%s.%s",
+							      endpoint_label(&slice->endpoints[i],
+									     text),
+							      service_name(q, row)) });
 	}
+}
+
+/* An endpoint may be in several slices of its Service. */
+static void remove_repeated_targets(struct query *q)
+{
+	struct dns_record *list = q->out->answers;
+	struct map seen = { 0 };
+	size_t count = 0;
+
+	for (size_t i = 0; i < q->out->answer_count; i++)
+		if (map_set(&seen, BYTES_STR(list[i].target), q) == NULL)
+			list[count++] = list[i];
+	q->out->answer_count = count;
+	map_deinit(&seen);
 }
 
 static bool resolve_reverse(struct query *q, const char *name)
@@ -425,6 +472,7 @@ static bool resolve_reverse(struct query *q, const char *name)
 	while (map_next(&q->config->services->services, &pos, &key, &p))
 		if (((const struct service *)p)->present)
 			reverse_service(q, p, &ip);
+	remove_repeated_targets(q);
 	return q->out->answer_count > 0;
 }
 

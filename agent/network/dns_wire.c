@@ -150,6 +150,7 @@ static ldns_pkt *begin_response(const ldns_pkt *query, enum dns_rcode rcode)
 	ldns_pkt_set_qr(p, true);
 	ldns_pkt_set_opcode(p, ldns_pkt_get_opcode(query));
 	ldns_pkt_set_rd(p, ldns_pkt_rd(query));
+	ldns_pkt_set_cd(p, ldns_pkt_cd(query));
 	ldns_pkt_set_ra(p, true);
 	ldns_pkt_set_rcode(p, (uint8_t)(rcode & 15));
 	if (ldns_pkt_qdcount(query) == 1)
@@ -157,6 +158,7 @@ static ldns_pkt *begin_response(const ldns_pkt *query, enum dns_rcode rcode)
 				 ldns_rr_clone(ldns_rr_list_rr(ldns_pkt_question(query), 0)));
 	if (ldns_pkt_edns(query)) {
 		ldns_pkt_set_edns_udp_size(p, DNS_UDP_PAYLOAD);
+		ldns_pkt_set_edns_do(p, ldns_pkt_edns_do(query)); /* RFC 3225, 3 */
 		ldns_pkt_set_edns_extended_rcode(p, (uint8_t)(rcode >> 4));
 	}
 	return p;
@@ -388,6 +390,11 @@ void dns_continue(struct bytes query, const char *cname, struct bytes upstream, 
 	for (size_t i = 0; i < ldns_pkt_ancount(u); i++)
 		ldns_pkt_push_rr(p, LDNS_SECTION_ANSWER,
 				 ldns_rr_clone(ldns_rr_list_rr(ldns_pkt_answer(u), i)));
+	/* RFC 2308: without the SOA, clients cannot cache that the target has no such record. */
+	for (size_t i = 0; i < ldns_pkt_nscount(u); i++)
+		if (ldns_rr_get_type(ldns_rr_list_rr(ldns_pkt_authority(u), i)) == LDNS_RR_TYPE_SOA)
+			ldns_pkt_push_rr(p, LDNS_SECTION_AUTHORITY,
+					 ldns_rr_clone(ldns_rr_list_rr(ldns_pkt_authority(u), i)));
 	write_packet(p, size_limit(q, tcp), out);
 	ldns_pkt_free(q);
 	ldns_pkt_free(u);

@@ -133,7 +133,7 @@ tests_fuzz_fuzz_firewall_SOURCES = tests/fuzz/fuzz.h tests/fuzz/fuzz_firewall.c 
 tests_fuzz_fuzz_firewall_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_firewall_LDADD = agent/network/libnetwork.a base/libbase.a $(MACHINERY_LIBS)
 $(tests_fuzz_fuzz_firewall_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
-EXTRA_DIST += tests/lib/netlab.sh tests/bench/bench-network
+EXTRA_DIST += tests/lib/dns_peer.py tests/lib/netlab.sh tests/bench/bench-network
 bench-network: tests/e2e/netnode tests/bench/proxy-rules
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-network
 .PHONY: bench-network

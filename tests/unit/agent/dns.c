@@ -12,6 +12,16 @@ static void put_objects(struct proxy_world *w)
 			   "96.0.7','fd00::7'],"
 			   "'ports':[{'name':'http','protocol':'TCP','port':80},{'name':'dns','"
 			   "protocol':'UDP','port':53}]}}");
+	proxy_world_put_slice(
+		w, "{'metadata':{'namespace':'ns','name':'web-4','labels':{'kubernetes.io/"
+		   "service-name':'web'}},'addressType':'IPv4','ports':[{'name':'http','port':8080}"
+		   "],'endpoints':[{'addresses':['10.244.3.3']},{'addresses':['10.244.3.4'],'"
+		   "hostname':'both'}]}");
+	proxy_world_put_slice(
+		w, "{'metadata':{'namespace':'ns','name':'web-6','labels':{'kubernetes.io/"
+		   "service-name':'web'}},'addressType':'IPv6','ports':[{'name':'http','port':8080}"
+		   "],'endpoints':[{'addresses':['fd00:3::']},{'addresses':['fd00:3::4'],'hostname'"
+		   ":'both'}]}");
 	proxy_world_put(w, "{'metadata':{'namespace':'ns','name':'db'},'spec':{'clusterIP':'None','"
 			   "clusterIPs':['None'],"
 			   "'ports':[{'name':'sql','protocol':'TCP','port':5432}]}}");
@@ -89,6 +99,11 @@ TEST(dns_records, names)
 		{ "_http._udp.web.ns.svc.cluster.local", DNS_SRV, "rcode 3 " },
 		{ "_dns._udp.web.ns.svc.cluster.local", DNS_SRV,
 		  "0 100 53 web.ns.svc.cluster.local" },
+		{ "10-244-3-3.web.ns.svc.cluster.local", DNS_A, "10.244.3.3" },
+		{ "fd00-3--0.web.ns.svc.cluster.local", DNS_AAAA, "fd00:3::" },
+		{ "both.web.ns.svc.cluster.local", DNS_SRV,
+		  "0 100 8080 both.web.ns.svc.cluster.local" },
+		{ "3.3.244.10.in-addr.arpa", DNS_PTR, "12 10-244-3-3.web.ns.svc.cluster.local" },
 		{ "db.ns.svc.cluster.local", DNS_A, "10.244.1.2, 10.244.2.3" },
 		{ "db.ns.svc.cluster.local", DNS_AAAA, "" },
 		{ "db-0.db.ns.svc.cluster.local", DNS_A, "10.244.1.2" },
