@@ -163,6 +163,7 @@ static void open_bgp(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 	struct bgp_config config = { .loop = c->loop,
+				     .setup = &m->setup,
 				     .client = c->client,
 				     .clock = c->clock,
 				     .node_name = c->name,

@@ -22,7 +22,9 @@
 #define QUERY_MS      5000
 #define FIRST_MS      1500 /* After a load, sessions need about a second. */
 #define RETRY_MS      1000
-#define RETRY_MS_MAX  60000
+#define RETRY_MS_MAX  4000
+#define PASSWORDS_MS  2000
+#define PART          "BGP"
 
 METRIC_WITH(peers_known, .name = "tripod_bgp_sessions",
 	    .help = "Routers that this node connects to", .type = METRIC_GAUGE_TYPE,
@@ -61,6 +63,7 @@ struct bgp {
 	uint64_t retry_ms;
 	struct loop_later later;
 	struct loop_timer retry, query;
+	struct loop_timer passwords; /* Runs from the first list of BGPPeers. */
 	void (*closed)(void *data);
 	void *closed_data;
 };
@@ -204,8 +207,30 @@ static void stop_bird(struct bgp *b)
 		metric_set(&peers_known, 0);
 		metric_set(&peers_up, 0);
 	}
+	setup_report(b->config.setup, PART, NULL);
 	buf_reset(&b->loaded);
 	loop_timer_stop(&b->query);
+}
+
+/* Only the sessions of BIRD's first configuration restart gracefully. */
+static bool waits_for_password(const struct bgp *b)
+{
+	size_t pos = 0;
+	struct bytes key;
+	void *p;
+
+	while (loop_timer_active(&b->passwords) && map_next(&b->routers, &pos, &key, &p)) {
+		const struct router *r = p;
+
+		if (r->peer->secret_name[0] != '\0' && r->password.len == 0 && r->refusal == NULL)
+			return true;
+	}
+	return false;
+}
+
+static void on_passwords_due(struct loop_timer *timer)
+{
+	schedule_update(container_of(timer, struct bgp, passwords));
 }
 
 static void update_sessions(struct bgp *b)
@@ -214,7 +239,8 @@ static void update_sessions(struct bgp *b)
 	scoped_arena a = { 0 };
 	size_t count;
 
-	if (!b->synced || !b->node_known || !b->addresses_known || b->closed != NULL)
+	if (!b->synced || !b->node_known || !b->addresses_known || b->closed != NULL ||
+	    waits_for_password(b))
 		return;
 	if (b->bird != NULL && bird_busy(b->bird)) {
 		b->changed = true;
@@ -254,7 +280,7 @@ static void on_bird_loaded(struct bgp *b, const struct err *err)
 {
 	b->loading = false;
 	if (err != NULL) {
-		log_error("cannot announce addresses by BGP", LOG_ERR(err));
+		setup_report(b->config.setup, PART, err->message);
 		retry_later(b);
 		return;
 	}
@@ -272,6 +298,8 @@ static void on_bird_done(void *data, const struct err *err, struct bytes text)
 	} else {
 		if (err == NULL)
 			report_states(b, text);
+		if (err == NULL && b->loaded.len > 0)
+			setup_report(b->config.setup, PART, NULL);
 		b->retry_ms = err == NULL ? RETRY_MS : b->retry_ms;
 		loop_timer_start(&b->query, QUERY_MS);
 	}
@@ -284,7 +312,7 @@ static void on_bird_end(void *data, const struct err *err)
 {
 	struct bgp *b = data;
 
-	log_error("bird ended unexpectedly; starting it again", LOG_ERR(err));
+	setup_report(b->config.setup, PART, err->message);
 	retry_later(b);
 }
 
@@ -430,6 +458,8 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 		break;
 	case CLIENT_SYNCED:
 		mark_or_sweep(b, true);
+		if (!b->synced)
+			loop_timer_start(&b->passwords, PASSWORDS_MS);
 		b->synced = true;
 		break;
 	case CLIENT_PROGRESS:
@@ -479,6 +509,7 @@ struct bgp *bgp_open(const struct bgp_config *config)
 	arena_init(&b->node_arena, 512);
 	sources_init(&b->sources, config->client);
 	loop_timer_init(&b->retry, config->loop, on_retry);
+	loop_timer_init(&b->passwords, config->loop, on_passwords_due);
 	loop_timer_init(&b->query, config->loop, on_query);
 	if (config->clock != NULL)
 		b->events = events_open(config->client, config->clock, "tripod-load-balancer",
@@ -522,6 +553,7 @@ void bgp_close(struct bgp *b, void (*closed)(void *data), void *data)
 	b->closed_data = data;
 	loop_later_cancel(b->config.loop, &b->later);
 	loop_timer_stop(&b->retry);
+	loop_timer_stop(&b->passwords);
 	loop_timer_stop(&b->query);
 	client_unwatch(b->config.client, &b->watch);
 	while (map_next(&b->routers, &pos, &key, NULL))

@@ -9,6 +9,7 @@
 #define AGENT_BGP_BGP_H
 
 #include "agent/bgp/bird_config.h"
+#include "agent/network/setup.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"
 #include "net/loop.h"
@@ -16,6 +17,7 @@
 struct bgp_config {
 	struct loop *loop;
 	struct client *client;
+	struct setup *setup; /* Gets failures of BIRD. */
 	struct clock *clock; /* For events. */
 	/* Borrowed until closed. */
 	const char *node_name;

@@ -171,10 +171,11 @@ static void on_daemon_end(struct loop_process *p, const struct loop_process_end 
 }
 
 /* BIRD gets SIGKILL when the agent ends: without NOTIFICATION, so that routers keep the routes for the
- * restart time. */
+ * restart time. -R tells them that this node has kept forwarding; otherwise they would remove the routes
+ * when the session is back (RFC 4724, 4.2). */
 static struct err *start_daemon(struct bird *b)
 {
-	const char *const argv[] = { "setpriv", "--pdeathsig", "KILL", b->program, "-f",
+	const char *const argv[] = { "setpriv", "--pdeathsig", "KILL", b->program, "-f", "-R",
 				     "-c",      CONF,          "-s",   SOCKET,     NULL };
 
 	b->daemon = (struct loop_process){ .argv = argv,

@@ -12,7 +12,9 @@
 #include <stdio.h>
 
 /* How long a router keeps the routes while the agent restarts (RFC 4724). */
-#define RESTART_S     10
+#define RESTART_S 10
+/* How long a new BIRD waits for a router that is down, before it gives routes to the others. */
+#define RECOVERY_S    4
 #define NAME_MAX_TEXT 64
 
 /* BIRD's symbols have letters, digits and underscores. */
@@ -106,6 +108,7 @@ void bird_config_write(const struct bgp_node *node, const struct bgp_session *se
 	buf_printf(out, "log \"bird.log\" 1000000 \"bird.log.1\" { info, remote, warning, error, "
 			"auth, fatal, bug };\n");
 	write_router_id(node, out);
+	buf_printf(out, "graceful restart wait %d;\n", RECOVERY_S);
 	buf_printf(out, "protocol device { }\n");
 	if (bfd)
 		buf_printf(out, "protocol bfd {\n"

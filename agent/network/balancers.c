@@ -54,7 +54,9 @@ static void update_addresses(struct balancers *b)
 	announce_set(b->announce, list, count);
 	setup_report(b->config.setup, "announcement of load balancers",
 		     count > 0 ? announce_failure(b->announce, &a) : NULL);
-	report_addresses(b, &a, list, count);
+	/* Before the first transaction the rules of the previous run work, and routers keep their routes. */
+	if (count == 0 || rules_synced_ms(b->config.rules) != 0)
+		report_addresses(b, &a, list, count);
 	if (count > 0)
 		loop_timer_start(&b->timer, CHECK_MS);
 }

@@ -32,6 +32,7 @@ TEST(bgp, configuration_for_both_ip_families)
 		"log \"bird.log\" 1000000 \"bird.log.1\" { info, remote, warning, error, auth, "
 		"fatal, bug };\n"
 		"router id 10.0.0.5;\n"
+		"graceful restart wait 4;\n"
 		"protocol device { }\n"
 		"protocol bfd {\n"
 		"\tinterface \"*\" { interval 100 ms; multiplier 3; };\n"
