@@ -48,14 +48,14 @@ static bool has_balancer_type(const struct cache_row *service)
 			    "LoadBalancer");
 }
 
-static bool has_finalizer(const struct value *service)
+static bool has_finalizer(const struct value *service, const char *name)
 {
-	const struct value *list = value_path(service, "metadata.finalizers");
+	return value_list_has(value_path(service, "metadata.finalizers"), BYTES_STR(name));
+}
 
-	for (size_t i = 0; i < value_count(list); i++)
-		if (value_is(value_at(list, i), LOAD_BALANCER_FINALIZER))
-			return true;
-	return false;
+static bool has_class(const struct load_balancer *l)
+{
+	return value_path(l->service, "spec.loadBalancerClass") != NULL;
 }
 
 static const struct value *read_ingress(const struct load_balancer *l)
@@ -81,7 +81,7 @@ static struct plan_op *patch_service(struct work *w, const struct load_balancer 
 	return op;
 }
 
-/* The finalizer is removed together with the addresses. */
+/* The finalizers are removed together with the addresses. */
 static void release_service(struct work *w, const struct load_balancer *l)
 {
 	struct arena *a = w->rc->arena;
@@ -90,6 +90,9 @@ static void release_service(struct work *w, const struct load_balancer *l)
 
 	value_append(a, value_need_list(a, meta, "$deleteFromPrimitiveList/finalizers"),
 		     value_str(LOAD_BALANCER_FINALIZER));
+	if (has_finalizer(l->service, LOAD_BALANCER_CLEANUP))
+		value_append(a, value_get(meta, "$deleteFromPrimitiveList/finalizers"),
+			     value_str(LOAD_BALANCER_CLEANUP));
 	if (value_count(read_ingress(l)) > 0)
 		value_set(a, value_need_object(a, &patch, "status"), "loadBalancer", value_null());
 	patch_service(w, l, &patch);
@@ -129,6 +132,12 @@ static struct plan_op_event assigned_event(struct work *w, const struct load_bal
 	};
 }
 
+static void add_finalizer(struct arena *a, struct value *patch, const char *name)
+{
+	value_append(a, value_need_list(a, value_need_object(a, patch, "metadata"), "finalizers"),
+		     value_str(name));
+}
+
 static void write_addresses(struct work *w, const struct load_balancer *l)
 {
 	struct arena *a = w->rc->arena;
@@ -136,19 +145,20 @@ static void write_addresses(struct work *w, const struct load_balancer *l)
 	const struct value *stored = read_ingress(l);
 	bool same = value_count(stored) == value_count(&ingress) &&
 		    (value_count(stored) == 0 || value_equal(a, stored, &ingress));
+	/* A cloud's controller would take the finalizer on a Service with a class for its own. */
+	bool lacks_cleanup = !has_class(l) && !has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
 	struct plan_op *op;
 
-	if (same && (l->owned || value_count(&ingress) == 0))
+	if (same && ((l->owned && !lacks_cleanup) || value_count(&ingress) == 0))
 		return;
 	if (!l->owned)
-		value_append(
-			a,
-			value_need_list(a, value_need_object(a, &patch, "metadata"), "finalizers"),
-			value_str(LOAD_BALANCER_FINALIZER));
+		add_finalizer(a, &patch, LOAD_BALANCER_FINALIZER);
+	if (lacks_cleanup)
+		add_finalizer(a, &patch, LOAD_BALANCER_CLEANUP);
 	value_set(a, value_need_object(a, value_need_object(a, &patch, "status"), "loadBalancer"),
 		  "ingress", ingress);
 	op = patch_service(w, l, &patch);
-	if (value_count(&ingress) > 0)
+	if (value_count(&ingress) > 0 && !(same && l->owned))
 		op->on_success = assigned_event(w, l);
 }
 
@@ -166,6 +176,13 @@ static void take_foreign_addresses(struct work *w, const struct load_balancer *l
 	}
 }
 
+/* No other controller has begun to serve it. */
+static bool is_unclaimed(const struct load_balancer *l)
+{
+	return value_count(read_ingress(l)) == 0 &&
+	       !has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
+}
+
 static bool is_served(const struct work *w, const struct load_balancer *l)
 {
 	const struct value *class_name = value_path(l->service, "spec.loadBalancerClass");
@@ -174,7 +191,7 @@ static bool is_served(const struct work *w, const struct load_balancer *l)
 		return false;
 	if (class_name != NULL)
 		return value_is(class_name, LOAD_BALANCER_CLASS);
-	return pools_count(w->pools) > 0 && (l->owned || value_count(read_ingress(l)) == 0);
+	return pools_count(w->pools) > 0 && (l->owned || is_unclaimed(l));
 }
 
 static void read_families(struct load_balancer *l)
@@ -214,7 +231,7 @@ static void collect_services(struct work *w)
 			continue;
 		l->row = r;
 		l->service = cache_read(w->rc->arena, r);
-		l->owned = l->service != NULL && has_finalizer(l->service);
+		l->owned = l->service != NULL && has_finalizer(l->service, LOAD_BALANCER_FINALIZER);
 		w->count += l->service != NULL && (l->owned || has_balancer_type(r));
 	}
 	qsort(w->list, w->count, sizeof(*w->list), compare_age);
@@ -226,8 +243,11 @@ static void select_services(struct work *w)
 		struct load_balancer *l = &w->list[i];
 		const char *invalid = NULL;
 
-		if (!balancer_read(w->rc->arena, l->service, &l->balancer, &invalid))
+		if (!balancer_read(w->rc->arena, l->service, &l->balancer, &invalid)) {
 			l->refused = arena_printf(w->rc->arena, "invalid IP \"%s\"", invalid);
+			l->balancer.requested_count =
+				0; /* A typing error does not cost it its address. */
+		}
 		read_families(l);
 		l->served = is_served(w, l);
 		if (!l->served && l->owned)
@@ -261,7 +281,7 @@ static void keep_addresses(struct work *w, struct load_balancer *l)
 {
 	const struct value *ingress = read_ingress(l);
 
-	for (size_t i = 0; l->served && l->refused == NULL && i < value_count(ingress); i++) {
+	for (size_t i = 0; l->served && i < value_count(ingress); i++) {
 		struct ip ip;
 
 		if (ip_parse(value_bytes(value_get(value_at(ingress, i), "ip")), &ip) &&
@@ -279,6 +299,9 @@ static void take_requested(struct work *w, struct load_balancer *l)
 		const struct ip *ip = &b->requested[i];
 		const char *why;
 
+		if (l->has[ip->v6] &&
+		    memcmp(l->addresses[ip->v6].bytes, ip->bytes, ip->v6 ? 16 : 4) != 0)
+			l->refused = "it requests two addresses of one IP family";
 		if (l->has[ip->v6])
 			continue;
 		why = l->uses_family[ip->v6] ? pools_refuse(w->pools, b, ip)
@@ -296,12 +319,17 @@ static void assign_addresses(struct work *w, struct load_balancer *l)
 	struct ip ip;
 
 	take_requested(w, l);
-	for (int v6 = 0; v6 < 2 && l->balancer.requested_count == 0; v6++)
+	for (int v6 = 0; v6 < 2 && l->balancer.requested_count == 0 && l->refused == NULL; v6++)
 		if (l->uses_family[v6] && !l->has[v6] &&
 		    pools_choose(w->pools, &l->balancer, v6 != 0, &ip))
 			take_address(w, l, &ip);
-	if (l->refused == NULL && !l->has[0] && !l->has[1])
-		l->refused = "no available IPs";
+	if (l->refused != NULL)
+		return;
+	if (!l->has[0] && !l->has[1])
+		l->refused = pools_explain(w->pools, &l->balancer);
+	else if (l->has[0] != l->has[1] &&
+		 value_is(value_path(l->service, "spec.ipFamilyPolicy"), "RequireDualStack"))
+		l->refused = l->has[0] ? "it has no IPv6 address" : "it has no IPv4 address";
 }
 
 static void report_failure(struct work *w, const struct load_balancer *l, int64_t reported)
@@ -314,6 +342,22 @@ static void report_failure(struct work *w, const struct load_balancer *l, int64_
 		   "AllocationFailed",
 		   arena_printf(a, "Failed to allocate IP for \"%s/%s\": %s", l->row->ns,
 				l->row->name, l->refused));
+}
+
+/* Not a warning, since another controller may be about to serve it. */
+static void report_waiting(struct work *w, const struct load_balancer *l, int64_t reported)
+{
+	const char *message = "there is no LoadBalancerPool; create one, unless another controller "
+			      "serves this Service";
+
+	if (l->owned || l->row->deleting || has_class(l) || value_count(read_ingress(l)) > 0 ||
+	    l->row->revision <= reported || (pools_count(w->pools) == 0 && !is_unclaimed(l)))
+		return;
+	if (pools_count(w->pools) > 0)
+		message = "it gets no address of a LoadBalancerPool while it has a cloud's "
+			  "finalizer " LOAD_BALANCER_CLEANUP;
+	plan_event(w->rc->plan, owner_refs_about(w->rc->arena, l->row, KIND_SERVICE), EVENT_NORMAL,
+		   "WaitingForLoadBalancer", message);
 }
 
 /* ---- pools ---- */
@@ -368,12 +412,14 @@ static struct err *load_balancer_reconcile(struct reconcile *rc)
 	for (size_t i = 0; i < w.count && w.writes < WRITES_A_RUN; i++) {
 		struct load_balancer *l = &w.list[i];
 
-		if (!l->served)
+		newest = max(newest, l->row->revision);
+		if (!l->served) {
+			report_waiting(&w, l, reported);
 			continue;
+		}
 		assign_addresses(&w, l);
 		write_addresses(&w, l);
 		report_failure(&w, l, reported);
-		newest = max(newest, l->row->revision);
 	}
 	plan_group_end(rc->plan);
 	pools_free(w.pools);

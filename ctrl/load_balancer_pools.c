@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: chooses addresses of LoadBalancerPools for Services: the lowest free one of the first pool
- * by name that the Service may use.
+ * by name that the Service may use. As in MetalLB, pools for certain namespaces or labels come first.
  */
 #include "ctrl/load_balancer_pools.h"
 
@@ -312,10 +312,12 @@ static bool choose_from_range(const struct pools *p, const struct balancer *b,
 
 bool pools_choose(struct pools *p, const struct balancer *b, bool v6, struct ip *ret)
 {
-	for (size_t i = 0; i < p->count; i++) {
-		const struct pool *pool = &p->pools[i];
+	for (size_t i = 0; i < 2 * p->count; i++) {
+		const struct pool *pool = &p->pools[i % p->count];
+		bool dedicated = value_count(pool->namespaces) > 0 || !pool->all_services;
 
-		if (!pool_accepts(pool, b) || (!pool->auto_assign && b->pool.len == 0))
+		if (dedicated != (i < p->count) || !pool_accepts(pool, b) ||
+		    (!pool->auto_assign && b->pool.len == 0))
 			continue;
 		for (size_t j = 0; j < pool->range_count; j++)
 			if (pool->ranges[j].first.v6 == v6 &&
@@ -323,4 +325,17 @@ bool pools_choose(struct pools *p, const struct balancer *b, bool v6, struct ip 
 				return true;
 	}
 	return false;
+}
+
+const char *pools_explain(const struct pools *p, const struct balancer *b)
+{
+	for (size_t i = 0; i < p->count; i++)
+		if (pool_accepts(&p->pools[i], b) && (p->pools[i].auto_assign || b->pool.len > 0))
+			return "no available IPs";
+	if (b->pool.len > 0)
+		return arena_printf(
+			p->arena,
+			"the LoadBalancerPool \"%.*s\" does not exist or is for other Services",
+			(int)min(b->pool.len, (size_t)253), (const char *)b->pool.data);
+	return "no LoadBalancerPool assigns addresses to this Service";
 }

@@ -4,7 +4,7 @@
  *
  * Addresses that Services have already are added with pools_take, then pools_choose finds addresses
  * for the others. Services share an address when their ports differ and they permit it (see
- * pools_can_take). Everything is in the arena.
+ * pools_refuse). Everything is in the arena.
  */
 #ifndef CTRL_LOAD_BALANCER_POOLS_H
 #define CTRL_LOAD_BALANCER_POOLS_H
@@ -40,5 +40,7 @@ const char *pools_refuse(const struct pools *p, const struct balancer *b, const 
 void pools_take(struct pools *p, const struct balancer *b, const struct ip *ip);
 /* Finds an address of a family for a Service that requests none. */
 bool pools_choose(struct pools *p, const struct balancer *b, bool v6, struct ip *ret);
+/* Why pools_choose found none. */
+const char *pools_explain(const struct pools *p, const struct balancer *b);
 
 #endif

@@ -9,5 +9,8 @@
 /* Finalizer of Services whose addresses were assigned from a LoadBalancerPool. Agents announce only
  * these addresses. */
 #define LOAD_BALANCER_FINALIZER "tripod.io/load-balancer"
+/* Finalizer of Services with a load balancer of a cloud. Those without a class that have an address
+ * of a pool get it too, since clients expect it. */
+#define LOAD_BALANCER_CLEANUP "service.kubernetes.io/load-balancer-cleanup"
 
 #endif

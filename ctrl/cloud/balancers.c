@@ -5,6 +5,7 @@
  * deleted it.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/load_balancer.h"
 #include "ctrl/cloud/cloud.h"
 
 #define EXCLUDED "node.kubernetes.io/exclude-from-external-load-balancers"
@@ -48,11 +49,15 @@ bool cloud_balancer_read(struct arena *a, const struct value *service, bool has_
 		.service = service,
 		.wanted = is_wanted(service, has_pools),
 		.marked = value_list_has(value_path(service, "metadata.finalizers"),
-					 BYTES_STR(CLOUD_BALANCER_FINALIZER)),
+					 BYTES_STR(LOAD_BALANCER_CLEANUP)),
 		.health_port =
 			(uint16_t)value_integer(value_path(service, "spec.healthCheckNodePort")),
 	};
 	read_ports(a, service, ret);
+	/* The controller of the pools releases it first. */
+	if (value_list_has(value_path(service, "metadata.finalizers"),
+			   BYTES_STR(LOAD_BALANCER_FINALIZER)))
+		ret->wanted = ret->marked = false;
 	return ret->wanted || ret->marked;
 }
 
@@ -121,7 +126,7 @@ void cloud_balancer_mark(struct arena *a, struct buf *out)
 	struct value patch = value_object();
 
 	value_append(a, value_need_list(a, value_need_object(a, &patch, "metadata"), "finalizers"),
-		     value_str(CLOUD_BALANCER_FINALIZER));
+		     value_str(LOAD_BALANCER_CLEANUP));
 	json_write(out, &patch);
 }
 
@@ -132,7 +137,7 @@ void cloud_balancer_release(struct arena *a, struct buf *out)
 	value_append(a,
 		     value_need_list(a, value_need_object(a, &patch, "metadata"),
 				     "$deleteFromPrimitiveList/finalizers"),
-		     value_str(CLOUD_BALANCER_FINALIZER));
+		     value_str(LOAD_BALANCER_CLEANUP));
 	value_set(a, value_need_object(a, &patch, "status"), "loadBalancer", value_null());
 	json_write(out, &patch);
 }

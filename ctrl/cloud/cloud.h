@@ -10,8 +10,7 @@
 #include "api/machinery/value.h"
 
 /* spec.loadBalancerClass of Services for the cloud's load balancers. */
-#define CLOUD_BALANCER_CLASS     "tripod.io/cloud"
-#define CLOUD_BALANCER_FINALIZER "service.kubernetes.io/load-balancer-cleanup"
+#define CLOUD_BALANCER_CLASS "tripod.io/cloud"
 
 struct cloud_address {
 	const char *type; /* "InternalIP", "ExternalIP", "InternalDNS" ... */

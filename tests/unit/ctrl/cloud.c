@@ -160,6 +160,10 @@ TEST(cloud, services_that_need_a_load_balancer)
 		  true, true },
 		{ "{'spec':{'type':'LoadBalancer','loadBalancerClass':'other'}}", false, false,
 		  false },
+		{ "{'metadata':{'finalizers':['service.kubernetes.io/"
+		  "load-balancer-cleanup','tripod.io/"
+		  "load-balancer']},'spec':{'type':'LoadBalancer'}}",
+		  true, false, false },
 		{ "{'spec':{'type':'ClusterIP'}}", false, false, false },
 		{ "{'metadata':{'finalizers':['service.kubernetes.io/"
 		  "load-balancer-cleanup']},'spec':{'type':"

@@ -13,15 +13,17 @@
 	"},'spec':{'type':'LoadBalancer','selector':{'app':'" name                                 \
 	"'},'ports':[{'port':80,'protocol':'TCP'}]" spec "},'status':{'loadBalancer':{" status     \
 	"}}}\n"
-#define OWNED     ",'finalizers':['tripod.io/load-balancer']"
+#define OURS      "'tripod.io/load-balancer'"
+#define CLEANUP   "'service.kubernetes.io/load-balancer-cleanup'"
+#define OWNED     ",'finalizers':[" OURS "," CLEANUP "]"
 #define HAS(ip)   "'ingress':[{'ip':'" ip "','ipMode':'VIP'}]"
 #define NOTE(...) ",'annotations':{" __VA_ARGS__ "}"
 #define SHARED    "'metallb.io/allow-shared-ip':'k'"
 /* Another port, so that the address can be shared. */
 #define PORT_443 ",'ports':[{'port':443,'protocol':'TCP'}]"
 #define GIVES(name, ip)                                                                            \
-	"patch services/status a/" name                                                            \
-	" {'metadata':{'finalizers':['tripod.io/load-balancer']},'status':{'loadBalancer':{"       \
+	"patch services/status a/" name " {'metadata':{'finalizers':[" OURS "," CLEANUP            \
+	"]},'status':{'loadBalancer':{"                                                            \
 	"'ingress':[{'ip':'" ip "','ipMode':'VIP'}]}}}\n  then Normal IPAllocated: Assigned IP "   \
 	"['" ip "']\n"
 #define MOVES(name, ip)                                                                            \
@@ -29,8 +31,7 @@
 	"','ipMode':'VIP'}]}}}\n  then Normal IPAllocated: Assigned IP ['" ip "']\n"
 #define RELEASES(name, more)                                                                       \
 	"patch services/status a/" name                                                            \
-	" {'metadata':{'$deleteFromPrimitiveList/finalizers':['tripod.io/load-balancer']}" more    \
-	"}\n"
+	" {'metadata':{'$deleteFromPrimitiveList/finalizers':[" OURS "," CLEANUP "]}" more "}\n"
 #define FAILS(name, why)                                                                           \
 	"event Warning AllocationFailed Service/" name ": Failed to allocate IP for 'a/" name      \
 	"': " why "\n"
@@ -40,7 +41,38 @@ static const struct {
 } cases[] = {
 	{ "the lowest free address", SMALL SERVICE("x", "0Z'", "", ""), GIVES("x", "10.9.0.1") },
 	{ "a Service keeps its address", SMALL SERVICE("x", "0Z'" OWNED, "", HAS("10.9.0.2")), "" },
-	{ "without a pool other controllers serve it", SERVICE("x", "0Z'", "", ""), "" },
+	{ "without a pool other controllers serve it", SERVICE("x", "0Z'", "", ""),
+	  "event Normal WaitingForLoadBalancer Service/x: there is no LoadBalancerPool; create "
+	  "one, unless another controller serves this Service\n" },
+	{ "one has done so", SERVICE("x", "0Z'", "", HAS("10.9.0.1")), "" },
+	{ "a cloud is creating its load balancer",
+	  SMALL SERVICE("x", "0Z','finalizers':[" CLEANUP "]", "", ""),
+	  "event Normal WaitingForLoadBalancer Service/x: it gets no address of a LoadBalancerPool "
+	  "while it has a cloud's finalizer service.kubernetes.io/load-balancer-cleanup\n" },
+	{ "a Service of an earlier version",
+	  SMALL SERVICE("x", "0Z','finalizers':[" OURS "]", "", HAS("10.9.0.2")),
+	  "patch services/status a/x {'metadata':{'finalizers':[" CLEANUP
+	  "]},'status':{'loadBalancer':{" HAS("10.9.0.2") "}}}\n" },
+	{ "a typing error does not cost the address",
+	  SMALL SERVICE("x", "0Z'" OWNED NOTE("'metallb.io/loadBalancerIPs':'10.9.0.'"), "",
+			HAS("10.9.0.2")),
+	  FAILS("x", "invalid IP '10.9.0.'") },
+	{ "two addresses of one family",
+	  SMALL SERVICE("x", "0Z'" OWNED NOTE("'metallb.io/loadBalancerIPs':'10.9.0.2,10.9.0.1'"),
+			"", HAS("10.9.0.2")),
+	  FAILS("x", "it requests two addresses of one IP family") },
+	{ "a required family is missing",
+	  SMALL SERVICE("x", "0Z'" OWNED,
+			",'ipFamilyPolicy':'RequireDualStack','ipFamilies':['IPv4','IPv6']",
+			HAS("10.9.0.2")),
+	  FAILS("x", "it has no IPv6 address") },
+	{ "a pool that does not exist",
+	  SMALL SERVICE("x", "0Z'" NOTE("'metallb.io/address-pool':'smal'"), "", ""),
+	  FAILS("x", "the LoadBalancerPool 'smal' does not exist or is for other Services") },
+	{ "the namespace's own pool comes first",
+	  SMALL POOL("team", "'addresses':['10.8.0.1'],'namespaces':['a']")
+		  SERVICE("x", "0Z'", "", ""),
+	  GIVES("x", "10.8.0.1") },
 	{ "an address of another controller stays",
 	  SMALL SERVICE("x", "0Z'", "", HAS("10.9.0.1")) SERVICE("y", "1Z'", "", ""),
 	  GIVES("y", "10.9.0.2") },
@@ -48,10 +80,12 @@ static const struct {
 	  "" },
 	{ "our class",
 	  SMALL SERVICE("x", "0Z'", ",'loadBalancerClass':'tripod.io/load-balancer'", ""),
-	  GIVES("x", "10.9.0.1") },
+	  "patch services/status a/x {'metadata':{'finalizers':[" OURS
+	  "]},'status':{'loadBalancer':{" HAS(
+		  "10.9.0.1") "}}}\n  then Normal IPAllocated: Assigned IP ['10.9.0.1']\n" },
 	{ "our class without a pool",
 	  SERVICE("x", "0Z'", ",'loadBalancerClass':'tripod.io/load-balancer'", ""),
-	  FAILS("x", "no available IPs") },
+	  FAILS("x", "no LoadBalancerPool assigns addresses to this Service") },
 	{ "loadBalancerIP", SMALL SERVICE("x", "0Z'", ",'loadBalancerIP':'10.9.0.2'", ""),
 	  GIVES("x", "10.9.0.2") },
 	{ "an annotation instead of loadBalancerIP",
@@ -111,7 +145,7 @@ static const struct {
 	{ "two families",
 	  POOL("a", "'addresses':['10.8.0.1','2001:db8::/64']")
 		  SERVICE("x", "0Z'", ",'ipFamilies':['IPv4','IPv6']", ""),
-	  "patch services/status a/x {'metadata':{'finalizers':['tripod.io/load-balancer']},"
+	  "patch services/status a/x {'metadata':{'finalizers':[" OURS "," CLEANUP "]},"
 	  "'status':{'loadBalancer':{'ingress':[{'ip':'10.8.0.1','ipMode':'VIP'},{'ip':"
 	  "'2001:db8::','ipMode':'VIP'}]}}}\n  then Normal IPAllocated: Assigned IP ['10.8.0.1' "
 	  "'2001:db8::']\n" },
