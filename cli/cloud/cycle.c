@@ -120,7 +120,9 @@ static struct err *balance_service(struct cloud_cycle *c, const struct cloud_pro
 	if (b->port_count == 0)
 		return err_new(ERR_INVALID, "the Service has no node ports");
 	TRY(ops->balance(provider, &c->arena, b, targets, target_count, &front));
-	if (cloud_balancer_publish(&c->arena, b, front.ip, front.host, patch))
+	if (front.warning != NULL)
+		add_event(c, b, EVENT_WARNING, "SettingsIgnored", front.warning);
+	if (cloud_balancer_publish(&c->arena, b, &front, patch))
 		add_event(c, b, EVENT_NORMAL, "EnsuredLoadBalancer", "Ensured load balancer");
 	return NULL;
 }

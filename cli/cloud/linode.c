@@ -227,6 +227,21 @@ static bool is_config_of(const struct value *config, const struct cloud_port *po
 	       value_is(value_get(config, "protocol"), "udp") == port->udp;
 }
 
+static struct err *update_config(struct linode *l, struct arena *a, const char *configs_path,
+				 const struct value *config, struct value *wanted)
+{
+	const char *path = arena_printf(a, "%s/%lld", configs_path,
+					(long long)value_integer(value_get(config, "id")));
+	scoped_buf nodes = { 0 };
+	struct value answer;
+
+	TRY(read_pages(l, a, arena_printf(a, "%s/nodes", path), NULL, add_items, &nodes));
+	if (linode_config_compare(a, wanted, config, (const struct value *const *)nodes.data,
+				  nodes.len / sizeof(struct value *)))
+		return NULL;
+	return send_body(l, a, arena_printf(a, "%s/rebuild", path), wanted, &answer);
+}
+
 static struct err *update_configs(struct linode *l, struct arena *a, const char *path,
 				  const struct cloud_balancer *b,
 				  const struct cloud_target *targets, size_t target_count)
@@ -240,18 +255,17 @@ static struct err *update_configs(struct linode *l, struct arena *a, const char 
 	configs = (struct value **)list.data;
 	count = list.len / sizeof(*configs);
 	for (size_t i = 0; i < b->port_count; i++) {
-		const struct value body =
-			linode_config_make(a, b, &b->ports[i], targets, target_count);
-		const char *to = configs_path;
+		struct value body = linode_config_make(a, b, &b->ports[i], targets, target_count);
+		size_t j = 0;
 
-		for (size_t j = 0; j < count; j++) {
-			if (configs[j] == NULL || !is_config_of(configs[j], &b->ports[i]))
-				continue;
-			to = arena_printf(a, "%s/%lld/rebuild", configs_path,
-					  (long long)value_integer(value_get(configs[j], "id")));
-			configs[j] = NULL;
+		while (j < count && (configs[j] == NULL || !is_config_of(configs[j], &b->ports[i])))
+			j++;
+		if (j == count) {
+			TRY(send_body(l, a, configs_path, &body, &answer));
+			continue;
 		}
-		TRY(send_body(l, a, to, &body, &answer));
+		TRY(update_config(l, a, configs_path, configs[j], &body));
+		configs[j] = NULL;
 	}
 	for (size_t j = 0; j < count; j++)
 		if (configs[j] != NULL)
@@ -284,6 +298,23 @@ static void remember_balancer(struct linode *l, const char *label, uint64_t hash
 	map_set(&l->applied, BYTES_STR(x->label), x);
 }
 
+static struct err *update_throttle(struct linode *l, struct arena *a, const struct value *found,
+				   const struct value *wanted)
+{
+	static const char key[] = "client_conn_throttle";
+	struct value body = value_object(), answer;
+
+	if (value_integer(value_get(found, key)) == value_integer(value_get(wanted, key)))
+		return NULL;
+	value_set(a, &body, key, *value_get(wanted, key));
+	return cloud_http_send(&l->http, a,
+			       &(struct cloud_request){ .method = "PUT",
+							.path = balancer_path(a, found),
+							.body = &body },
+			       &answer);
+}
+
+/* A NodeBalancer that exists is kept up to date even if it lacks a protection: stale nodes would not make it safer. */
 static struct err *balance(void *provider, struct arena *a, const struct cloud_balancer *b,
 			   const struct cloud_target *targets, size_t target_count,
 			   struct cloud_front *ret)
@@ -296,20 +327,30 @@ static struct err *balance(void *provider, struct arena *a, const struct cloud_b
 	const struct applied *known = map_get(&l->applied, BYTES_STR(label));
 	scoped_buf text = { 0 };
 	struct value created;
+	bool unsafe;
+	const char *ignored = linode_balancer_ignored(a, b, &unsafe);
 	uint64_t hash;
 
 	json_write(&text, &body);
+	buf_add_str(&text, ignored == NULL ? "" : ignored);
 	hash = hash_bytes(buf_bytes(&text));
 	if (known != NULL && known->hash == hash && now_s() - known->since_s < VERIFY_S) {
 		*ret = (struct cloud_front){ arena_strdup(a, known->ip),
 					     arena_strdup(a, known->host) };
+		linode_front_adjust(a, b, ret);
 		return NULL;
 	}
 	TRY(find_balancer(l, a, label, &found));
+	if (found == NULL && unsafe)
+		return err_new(ERR_INVALID,
+			       "no NodeBalancer is created, since it would lack the protection or "
+			       "TLS that the Service asks for; not supported: %s",
+			       ignored);
 	if (found == NULL) {
 		TRY(send_body(l, a, "/nodebalancers", &body, &created));
 		found = &created;
 	} else {
+		TRY(update_throttle(l, a, found, &body));
 		TRY(update_configs(l, a, balancer_path(a, found), b, targets, target_count));
 	}
 	if (value_empty(value_get(found, "ipv4")))
@@ -319,6 +360,10 @@ static struct err *balance(void *provider, struct arena *a, const struct cloud_b
 					     ? ""
 					     : value_cstr(a, value_get(found, "hostname")) };
 	remember_balancer(l, label, hash, ret);
+	linode_front_adjust(a, b, ret);
+	if (ignored != NULL)
+		ret->warning = arena_printf(a, "not supported or invalid, and without effect: %s",
+					    ignored);
 	return NULL;
 }
 

@@ -29,11 +29,6 @@ struct cloud_provider_config {
 	const struct buf *token; /* Of settings->token_secret; empty = it has none. Borrowed. */
 };
 
-/* The public side of a load balancer; in the arena of the call. */
-struct cloud_front {
-	const char *ip, *host; /* host "" = none. */
-};
-
 struct cloud_provider_ops {
 	const char *name;
 	const char *prefix; /* Of spec.providerID. */

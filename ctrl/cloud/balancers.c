@@ -142,18 +142,24 @@ void cloud_balancer_release(struct arena *a, struct buf *out)
 	json_write(out, &patch);
 }
 
-bool cloud_balancer_publish(struct arena *a, const struct cloud_balancer *b, const char *ip,
-			    const char *host, struct buf *out)
+bool cloud_balancer_publish(struct arena *a, const struct cloud_balancer *b,
+			    const struct cloud_front *front, struct buf *out)
 {
-	const struct value *old = value_path(b->service, "status.loadBalancer.ingress");
+	const struct value *old = value_path(b->service, "status.loadBalancer.ingress"),
+			   *first = value_at(old, 0);
 	struct value list = value_list(), patch = value_object(), *item;
+	bool proxies = front->proxies && front->ip[0] != '\0';
 
 	item = value_append(a, &list, value_object());
-	value_set(a, item, "ip", value_str(ip));
-	if (host[0] != '\0')
-		value_set(a, item, "hostname", value_str(host));
-	if (value_count(old) == 1 && value_is(value_get(value_at(old, 0), "ip"), ip) &&
-	    (host[0] == '\0' || value_is(value_get(value_at(old, 0), "hostname"), host)))
+	if (front->ip[0] != '\0')
+		value_set(a, item, "ip", value_str(front->ip));
+	if (front->host[0] != '\0')
+		value_set(a, item, "hostname", value_str(front->host));
+	if (proxies)
+		value_set(a, item, "ipMode", value_str("Proxy"));
+	if (value_count(old) == 1 && bytes_eq_str(value_bytes(value_get(first, "ip")), front->ip) &&
+	    bytes_eq_str(value_bytes(value_get(first, "hostname")), front->host) &&
+	    value_is(value_get(first, "ipMode"), "Proxy") == proxies)
 		return false;
 	value_set(a, value_need_object(a, value_need_object(a, &patch, "status"), "loadBalancer"),
 		  "ingress", list);

@@ -88,8 +88,14 @@ void cloud_targets_read(struct arena *a, const struct value *const *nodes, size_
 /* Strategic merge patches of the Service's status. */
 void cloud_balancer_mark(struct arena *a, struct buf *out);
 void cloud_balancer_release(struct arena *a, struct buf *out);
-/* False: the Service has this address already. host may be "". */
-bool cloud_balancer_publish(struct arena *a, const struct cloud_balancer *b, const char *ip,
-			    const char *host, struct buf *out);
+/* The public side of a load balancer. */
+struct cloud_front {
+	const char *ip, *host; /* One of them may be "". */
+	bool proxies;          /* It changes what clients send, so that pods must not bypass it. */
+	const char *warning;   /* For an event of the Service; NULL = none. */
+};
+/* False: the Service has this status already. */
+bool cloud_balancer_publish(struct arena *a, const struct cloud_balancer *b,
+			    const struct cloud_front *front, struct buf *out);
 
 #endif

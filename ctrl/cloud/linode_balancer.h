@@ -19,5 +19,16 @@ struct value linode_balancer_make(struct arena *a, const struct cloud_balancer *
 				  size_t target_count);
 /* Whether the NodeBalancer remains when the Service is deleted. */
 bool linode_balancer_is_preserved(struct arena *a, const struct cloud_balancer *b);
+/* Names the annotations and fields that have no effect or an invalid value; NULL = none.
+ * *ret_unsafe: one of them restricts access or ends TLS. */
+const char *linode_balancer_ignored(struct arena *a, const struct cloud_balancer *b,
+				    bool *ret_unsafe);
+/* Returns whether an existing config with these nodes is as linode_config_make wants it. Adds their
+ * ids to `wanted`, without which a rebuild replaces the nodes and reloads the NodeBalancer. */
+bool linode_config_compare(struct arena *a, struct value *wanted, const struct value *config,
+			   const struct value *const *nodes, size_t node_count);
+/* Applies the annotations to what the Service's status shows. */
+void linode_front_adjust(struct arena *a, const struct cloud_balancer *b,
+			 struct cloud_front *front);
 
 #endif

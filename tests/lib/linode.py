@@ -42,7 +42,7 @@ def make_config(body):
             raise Refusal(400, "Must be a private IPv4 address with a port", "nodes")
         if not re.fullmatch(r"[A-Za-z0-9._-]{3,32}", need(node, "label", str)):
             raise Refusal(400, "Length must be 3-32 characters", "nodes")
-    return {**body, "id": next(ids)}
+    return {**body, "id": next(ids), "nodes": [{"id": next(ids), **node} for node in body.get("nodes", [])]}
 
 
 def pages(items, query):
@@ -83,7 +83,7 @@ def respond(method, path, query, wanted, body, state):
             raise Refusal(400, "Label must be unique", "label")
         number = next(ids)
         balancers[number] = {"id": number, "label": body["label"], "region": body["region"], "ipv4": "192.0.2.%d" % (number % 250),
-                             "hostname": f"nb-{number}.example", "configs": [make_config(c) for c in body.get("configs", [])]}
+                             "client_conn_throttle": body.get("client_conn_throttle", 0), "hostname": f"nb-{number}.example", "configs": [make_config(c) for c in body.get("configs", [])]}
         return balancers[number]
     words = path.strip("/").split("/")
     found = balancers.get(int(words[1])) if len(words) > 1 and words[0] == "nodebalancers" else None
@@ -92,8 +92,11 @@ def respond(method, path, query, wanted, body, state):
     if len(words) == 2 and method == "DELETE":
         del balancers[found["id"]]
         return {}
+    if len(words) == 2 and method == "PUT":
+        found["client_conn_throttle"] = need(body, "client_conn_throttle", int)
+        return found
     if words[2:] == ["configs"] and method == "GET":
-        return pages(found["configs"], query)
+        return pages([{k: v for k, v in c.items() if k != "nodes"} for c in found["configs"]], query)
     if words[2:] == ["configs"] and method == "POST":
         found["configs"].append(make_config(body))
         return found["configs"][-1]
@@ -103,9 +106,10 @@ def respond(method, path, query, wanted, body, state):
     if len(words) == 4 and method == "DELETE":
         found["configs"].remove(config)
         return {}
+    if words[4:] == ["nodes"] and method == "GET":
+        return pages(config["nodes"], query)
     if words[4:] == ["rebuild"] and method == "POST":
-        config.clear()
-        config.update(make_config(body))
+        config.update(make_config(body), id=config["id"])
         return config
     raise Refusal(404, "Not found")
 

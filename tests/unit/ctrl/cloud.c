@@ -222,13 +222,65 @@ TEST(cloud, linode_instances_and_balancers)
 	CHECK(cloud_balancer_read(&a, &service, false, &b));
 	body = linode_balancer_make(&a, &b, "eu-central", &target, 1);
 	json_write(&text, &body);
-	CHECK_STR(text_of(&a, &text), "{'label':'k8s-0123456789abcdef0123456789ab','region':'eu-"
-				      "central','client_conn_throttle':5,"
-				      "'configs':[{'port':80,'protocol':'tcp','algorithm':'"
-				      "roundrobin','proxy_protocol':'v2','check':"
-				      "'connection','nodes':[{'address':'192.168.130.1:30080','"
-				      "label':'node-a','mode':'accept',"
-				      "'weight':100}]}]}");
+	CHECK_STR(text_of(&a, &text),
+		  "{'label':'k8s-0123456789abcdef0123456789ab','region':'eu-"
+		  "central','client_conn_throttle':5,"
+		  "'configs':[{'port':80,'protocol':'tcp','algorithm':'"
+		  "roundrobin','proxy_protocol':'v2','check':"
+		  "'connection','check_interval':5,'check_timeout':3,'check_attempts':2,'check_"
+		  "passive':true,'nodes':[{'address':'192.168.130.1:30080','"
+		  "label':'node-a','mode':'accept',"
+		  "'weight':100}]}]}");
+}
+
+#define LINODE(name, value) "'" LINODE_ANNOTATIONS name "':'" value "'"
+
+TEST(cloud, linode_annotations)
+{
+	static const struct {
+		const char *annotation, *protocol, *in_config, *ignored;
+		bool unsafe;
+	} cases[] = {
+		{ LINODE("check-type", "HTTP"), "TCP", "'check':'http','check_path':'/'" },
+		{ LINODE("check-passive", "true"), "UDP",
+		  "'check_passive':false,'nodes':[{'address':'192.168.130.1:30080','label':'node-a'"
+		  ",'weight':100}]" },
+		{ LINODE("port-80", "{\\'protocol\\':\\'http\\'}"), "TCP", "'protocol':'http'" },
+		{ LINODE("port-80", "{\\'tls-secret-name\\':\\'s\\'}"), "TCP", "", "port-80",
+		  true },
+		{ LINODE("port-80", "http"), "TCP", "'protocol':'tcp'", "port-80" },
+		{ LINODE("default-protocol", "https"), "TCP", "", "default-protocol", true },
+		{ LINODE("firewall-acl", "{}"), "TCP", "", "firewall-acl", true },
+		{ LINODE("check-timeout", "31"), "TCP", "'check_timeout':3,", "check-timeout" },
+	};
+	const struct cloud_target target = { "a", "192.168.130.1" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct value service, config;
+		struct cloud_balancer b;
+		scoped_buf text = { 0 };
+		scoped_arena a = { 0 };
+		const char *ignored;
+		bool unsafe;
+
+		arena_init(&a, 0);
+		service = read_json(
+			&a, arena_printf(
+				    &a,
+				    "{'metadata':{'annotations':{%s}},'spec':{'type':'LoadBalancer'"
+				    ",'ports':[{'port':80,'nodePort':30080,'protocol':'%s'}]}}",
+				    cases[i].annotation, cases[i].protocol));
+		CHECK(cloud_balancer_read(&a, &service, false, &b));
+		config = linode_config_make(&a, &b, &b.ports[0], &target, 1);
+		json_write(&text, &config);
+		if (strstr(text_of(&a, &text), cases[i].in_config) == NULL)
+			test_fail(__FILE__, __LINE__, "%s: no %s", cases[i].annotation,
+				  cases[i].in_config);
+		ignored = linode_balancer_ignored(&a, &b, &unsafe);
+		CHECK_STR(ignored == NULL ? "" : ignored + strlen(LINODE_ANNOTATIONS),
+			  cases[i].ignored == NULL ? "" : cases[i].ignored);
+		CHECK_INT(unsafe, cases[i].unsafe);
+	}
 }
 
 #define VPC_ADDRESS(id)                                                                            \
