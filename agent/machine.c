@@ -24,6 +24,7 @@
 #include "agent/network/network.h"
 #include "agent/network/setup.h"
 #include "agent/pod/pod.h"
+#include "agent/runtime/oci_spec.h"
 #include "agent/san/san.h"
 #include "agent/selinux/selinux_host.h"
 #include "agent/server/server.h"
@@ -334,10 +335,42 @@ static const char *pod_log_path(struct machine *m, const char *name)
 	return m->config.pod_logs != NULL ? join_path(m, m->config.pod_logs, name) : NULL;
 }
 
+/*
+ * Keeps all pods together out of kubeReserved and systemReserved (kubelet: enforceNodeAllocatable).
+ * The limit of memory lies above the threshold of eviction.
+ */
+static struct err *limit_pods(struct machine *m)
+{
+	const struct machine_config *c = &m->config;
+	const uint64_t total = c->facts->memory_bytes;
+	const uint64_t reserved =
+		c->facts->reserved_memory_bytes -
+		eviction_threshold_amount(&c->eviction->of[EVICTION_MEMORY], total);
+	struct runtime_limits limits = { .cpu_shares = oci_cpu_shares(
+						 node_allocatable_cpu_milli(c->facts)) };
+
+	/* Shares count among siblings, and by default the system's slices are those of /tripod. */
+	if (strncmp(c->cgroup, "/tripod/", strlen("/tripod/")) == 0)
+		TRY(m->runtime->ops->cgroup_set(m->runtime, "/tripod", &limits));
+	limits.memory_bytes = reserved > 0 && reserved < total ? (int64_t)(total - reserved) : 0;
+	return m->runtime->ops->cgroup_set(m->runtime, c->cgroup, &limits);
+}
+
+static const char *kubelet_seccomp_dir(struct machine *m)
+{
+	const char *dir =
+		m->config.kubelet_dir != NULL ? m->config.kubelet_dir : "/var/lib/kubelet";
+
+	return dir[0] != '\0' ? join_path(m, dir, "seccomp") : NULL;
+}
+
 static struct err *open_pods(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
+	scoped_err struct err *e = limit_pods(m);
 
+	if (e != NULL)
+		log_warn("cannot limit the cgroup of all pods", LOG_ERR(e));
 	return agent_pods_open(&(struct pods_config){ .loop = c->loop,
 						      .clock = c->clock,
 						      .client = c->client,
@@ -352,6 +385,7 @@ static struct err *open_pods(struct machine *m)
 						      .cluster_dns = c->cluster_dns,
 						      .cluster_domain = c->cluster_domain,
 						      .resolv_conf = c->resolv_conf,
+						      .seccomp_dir = kubelet_seccomp_dir(m),
 						      .log_dir = pod_log_path(m, "pods"),
 						      .log_links = pod_log_path(m, "containers"),
 						      .runtime_name = c->runtime,

@@ -87,7 +87,7 @@ static bool is_covered(struct container_start *s, const char *path)
  * WithVolumes). Unlike containerd's, it never hides a part of the pod's volumes: what a database
  * writes below the mount of its claim must reach the claim.
  */
-static struct err *copy_image_volumes(struct container_start *s)
+struct err *container_image_volumes_copy(struct container_start *s)
 {
 	const char *const *volumes = s->rootfs.config.volumes;
 	size_t count = 0;
@@ -116,12 +116,6 @@ static struct err *copy_image_volumes(struct container_start *s)
 		s->own_volumes[s->own_volume_count++] = m;
 	}
 	return NULL;
-}
-
-/* container_config_write reports a failure. */
-void container_image_volumes_find(struct container_start *s)
-{
-	s->fetch_err = copy_image_volumes(s);
 }
 
 static const struct value *find_fetched(void *data, const char *resource, const char *name)
@@ -371,8 +365,6 @@ struct err *container_config_write(struct container_start *s)
 		.selinux = container_labels(s),
 	};
 
-	if (s->fetch_err != NULL)
-		return err_new(s->fetch_err->code, "%s", s->fetch_err->message);
 	TRY(add_block_devices(s));
 	in.devices = s->devices;
 	in.device_count = s->device_count;

@@ -273,13 +273,16 @@ static void on_created(struct runtime_op *op, struct err *e)
 static struct err *read_seccomp(struct container_start *s)
 {
 	const struct value *profile = oci_security(&s->tree->pod, s->spec, "seccompProfile");
+	const struct pods_config *config = &worker_of(s)->pods->config;
 	scoped_buf text = { 0 };
-	char *path;
+	char *name, *path;
 
 	if (!value_is(value_get(profile, "type"), "Localhost"))
 		return NULL;
-	path = arena_printf(&s->a, "%s/%s", worker_of(s)->pods->config.seccomp_dir,
-			    value_cstr(&s->a, value_get(profile, "localhostProfile")));
+	name = value_cstr(&s->a, value_get(profile, "localhostProfile"));
+	path = arena_printf(&s->a, "%s/seccomp/%s", config->dir, name);
+	if (access(path, F_OK) != 0)
+		path = arena_printf(&s->a, "%s/%s", config->seccomp_dir, name);
 	TRY(err_wrap(file_read(path, POD_FILE_BYTES_MAX, &text), "failed to load seccomp profile"));
 	s->seccomp = ARENA_NEW(&s->a, struct value);
 	TRY(json_parse(&s->a, BYTES(arena_dup(&s->a, text.data, text.len), text.len), s->seccomp));
@@ -295,7 +298,7 @@ static struct err *read_files(struct container_start *s)
 	if (value_true(value_path(s->spec, "securityContext.privileged")))
 		TRY(oci_devices_read(&s->a, &s->devices, &s->device_count));
 	TRY(container_env_files_read(s));
-	container_image_volumes_find(s);
+	TRY(container_image_volumes_copy(s));
 	return read_seccomp(s);
 }
 

@@ -54,7 +54,7 @@ struct container_start {
 	struct value *seccomp;
 	struct oci_device *devices;
 	size_t device_count;
-	/* The image's volumes, if its root is read-only. */
+	/* The image's VOLUMEs. */
 	struct oci_mount *own_volumes;
 	size_t own_volume_count;
 	struct buf config;
@@ -87,8 +87,8 @@ const char *container_image_volume(const struct container_start *s, const char *
  * blocks. */
 struct err *container_env_files_find(struct container_start *s) MUST_CHECK;
 struct err *container_env_files_read(struct container_start *s) MUST_CHECK;
-/* Directories of the image that stay writable; blocks. */
-void container_image_volumes_find(struct container_start *s);
+/* Creates the directories for the image's VOLUMEs; blocks. */
+struct err *container_image_volumes_copy(struct container_start *s) MUST_CHECK;
 /* By the seLinuxOptions of the pod and the container. */
 struct selinux_labels container_labels(struct container_start *s);
 /* Writes config.json into s->config from the results of the earlier phases. Errors have the

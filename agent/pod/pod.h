@@ -27,7 +27,7 @@
 /* The image configuration that applies to containers (OCI image-spec config.md). */
 struct pod_image_config {
 	const char *const *entrypoint, *const *command, *const *env; /* NULL-terminated. */
-	const char *const *volumes; /* Directories that are always writable; NULL-terminated. */
+	const char *const *volumes; /* Directories that are mounts of their own; NULL-terminated. */
 	const char *user;           /* "", "1000", "app:staff" */
 	const char *working_dir;
 	const char *stop_signal; /* "" = SIGTERM. */
@@ -160,8 +160,9 @@ struct pods_config {
 	const char *cluster_dns;           /* Address of the cluster DNS; NULL or "" = none. */
 	const char *cluster_domain;        /* "cluster.local" */
 	const char *resolv_conf;           /* resolv.conf of the node; NULL = /etc/resolv.conf. */
-	const char *seccomp_dir; /* Directory of localhostProfile; NULL = <dir>/seccomp. */
-	const char *log_dir;     /* NULL = <dir>/logs. */
+	const char
+		*seccomp_dir;  /* Directory of localhostProfile after <dir>/seccomp; may be NULL. */
+	const char *log_dir;   /* NULL = <dir>/logs. */
 	const char *log_links; /* Directory of links to the logs, as in /var/log/containers; NULL =
 			    * none. */
 	const char *runtime_name; /* "runc": the scheme of container ids. */
