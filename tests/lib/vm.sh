@@ -12,13 +12,14 @@
 . "$tree/dist/dependencies"
 vm_namespace=tripod-vm-$$
 vm_api=https://127.0.0.1:6443
+vm_suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 vm_pid=
 
 vm_install() { # ROOT PACKAGE...
 	local root=$1
 
 	shift
-	debian_unpack "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root" || return
+	debian_unpack "$vm_suite" "$root" || return
 	printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d" && chmod +x "$root/usr/sbin/policy-rc.d"
 	# Only the modules for the root disk: all of them would take long to pack and to load.
 	mkdir -p "$root/etc/initramfs-tools/conf.d" && printf 'MODULES=list\nCOMPRESS=gzip\n' >"$root/etc/initramfs-tools/conf.d/vm"
@@ -32,7 +33,7 @@ vm_install() { # ROOT PACKAGE...
 vm_unpack() {
 	local root=$1 archive
 
-	archive=$debian_archives/vm-$(printf '%s\n' "${@:2}" | cksum | cut -d ' ' -f 1).tar
+	archive=$debian_archives/vm-$(printf '%s\n' "$vm_suite" "${@:2}" | cksum | cut -d ' ' -f 1).tar
 	if [ -n "$(find "$archive" -mtime -7 2>/dev/null)" ]; then
 		mkdir -p "$root" && tar -C "$root" -xpf "$archive"
 	else
@@ -70,17 +71,17 @@ vm_write_init() { # ROOT
 in_vm_namespace() {
 	ip netns exec "$vm_namespace" "$@"
 }
-vm_run() {
+vm_run() { # COMMANDS [ADDRESS]
 	in_vm_namespace python3 -c '
 import shlex, socket, sys
-with socket.create_connection(("127.0.0.1", 23), 300) as s:
+with socket.create_connection((sys.argv[2], 23), 900) as s:
     s.sendall(f"bash -c {shlex.quote(sys.argv[1])} </dev/null >/run/output.$$ 2>&1; s=$?; cat /run/output.$$; printf :$s; exit\n".encode())
     output, found, status = s.makefile().read().rpartition(":")
 print(output, end="")
-sys.exit(int(status) if found else 255)' "$1"
+sys.exit(int(status) if found else 255)' "$1" "${2:-127.0.0.1}"
 }
-vm_answers() {
-	timeout 10 ip netns exec "$vm_namespace" bash -c 'exec 3<>/dev/tcp/127.0.0.1/23 && echo "echo up; exit" >&3 && grep -q up <&3'
+vm_answers() { # [ADDRESS]
+	timeout 10 ip netns exec "$vm_namespace" bash -c 'exec 3<>/dev/tcp/$0/23 && echo "echo up; exit" >&3 && grep -q up <&3' "${1:-127.0.0.1}"
 }
 vm_boot() { # ROOT PARAMETER...
 	local root=$1

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+# For scripts of tests/e2e/long: virtual machines as Debian 13's installer leaves them, with its kernel, systemd, cgroup v2, AppArmor and DHCP.
+# They share a bridge in a network namespace of their own, from which nothing leads outside. Machine N is "mN" at 10.0.0.1N.
+#
+#   . "$(dirname "$0")/../../lib/vm_machines.sh"
+#   machines_unpack ROOT PACKAGE...   a root directory with these further packages, which does not have Tripod yet
+#   machines_create ROOT N...         a disk for each machine, and their network
+#   machine_start N; machine_wait N   powers it on; waits until it has an address and runs commands
+#   on N COMMANDS                     runs shell commands there
+#   machine_cut N                     cuts its power
+#   machines_end                      to be called by the trap EXIT
+. "$tree/tests/lib/vm.sh"
+vm_suite=trixie
+machines_root=
+machines_dhcp=
+declare -A machine_pids=()
+
+machines_unpack() {
+	vm_unpack "$1" systemd-sysv dbus apparmor ifupdown dhcpcd-base "${@:2}"
+}
+# Removes what served the installation, and what each machine gets by itself.
+seal_root() {
+	local root=$1
+
+	rm -f "$root/usr/sbin/policy-rc.d" "$root/etc/hostname" "$root/etc/dpkg/dpkg.cfg.d/00-machine" "$root/var/lib/dbus/machine-id"
+	: >"$root/etc/machine-id" # Empty, so that the first boot does not enable every unit.
+	: >"$root/etc/resolv.conf"
+	echo '/dev/vda / ext4 errors=remount-ro 0 0' >"$root/etc/fstab"
+	printf 'auto lo\niface lo inet loopback\nallow-hotplug eth0\niface eth0 inet dhcp\n' >"$root/etc/network/interfaces"
+	cat >"$root/etc/systemd/system/commands.service" <<-END
+		[Service]
+		Environment=HOME=/root
+		ExecStart=/bin/busybox nc -ll -p 23 -e /bin/bash
+		[Install]
+		WantedBy=multi-user.target
+	END
+	chroot "$root" systemctl --quiet enable commands.service
+	# Their runs would take the processor of an emulated machine for minutes.
+	chroot "$root" systemctl --quiet mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_reap.service
+}
+machines_create() {
+	local n
+
+	machines_root=$1
+	shift
+	seal_root "$machines_root" && mke2fs -q -t ext4 -d "$machines_root" "$machines_root.img" 4G || return
+	ip netns add "$vm_namespace" && in_vm_namespace ip -batch - <<-END || return
+		link set lo up
+		link add br0 type bridge
+		address add 10.0.0.1/24 dev br0
+		link set br0 up
+	END
+	printf '%s\n' 'interface br0' 'start 10.0.0.100' 'end 10.0.0.110' "lease_file $machines_root.leases" 'option subnet 255.255.255.0' \
+		'option router 10.0.0.1' 'option dns 10.0.0.1' >"$machines_root.dhcp"
+	for n; do
+		cp --sparse=always "$machines_root.img" "$machines_root-$n.img" &&
+			in_vm_namespace ip tuntap add "tap$n" mode tap && in_vm_namespace ip link set "tap$n" master br0 up || return
+		echo "static_lease 52:54:00:00:00:0$n 10.0.0.1$n" >>"$machines_root.dhcp"
+	done
+	ip netns exec "$vm_namespace" busybox udhcpd -f "$machines_root.dhcp" >"$machines_root.dhcp.log" 2>&1 &
+	machines_dhcp=$!
+}
+machine_start() {
+	ip netns exec "$vm_namespace" qemu-system-x86_64 -accel kvm -accel tcg -cpu max,-avx,-avx2 -m 1G -nodefaults -display none \
+		-serial "file:$machines_root-$1.console" -kernel "$machines_root"/boot/vmlinuz-* -initrd "$machines_root"/boot/initrd.img-* \
+		-append "root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 mitigations=off tsc=reliable clocksource=tsc systemd.hostname=m$1" \
+		-drive "file=$machines_root-$1.img,format=raw,if=virtio" \
+		-nic "tap,ifname=tap$1,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:0$1" >"$machines_root-$1.qemu" 2>&1 &
+	machine_pids[$1]=$!
+}
+machine_wait() {
+	until_ok 200 eval "sleep 1 && vm_answers 10.0.0.1$1" || { tail -n 20 "$machines_root-$1".{qemu,console}; return 1; }
+}
+on() {
+	vm_run "$2" "10.0.0.1$1"
+}
+machine_cut() {
+	{ kill -KILL "${machine_pids[$1]}"; wait "${machine_pids[$1]}"; } 2>/dev/null
+	unset "machine_pids[$1]"
+}
+machines_end() {
+	local n
+
+	for n in "${!machine_pids[@]}"; do
+		machine_cut "$n"
+	done
+	[ -z "$machines_dhcp" ] || { kill $machines_dhcp; wait $machines_dhcp; } 2>/dev/null
+	vm_end
+}
