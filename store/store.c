@@ -508,6 +508,10 @@ static struct err *open_registered(const struct store_config *config, struct sto
 		return err_new(ERR_CONFLICT,
 			       "a recovery of '%s' was interrupted: call 'tripod recover' again",
 			       config->dir);
+	if (backup_restore_is_unfinished(config->dir))
+		return err_new(ERR_CONFLICT,
+			       "a restore of '%s' was interrupted: call 'tripod restore' again",
+			       config->dir);
 	TRY(disk_posix_open(config->dir, &environment.disk));
 	e = open_environment(config, &environment, &id);
 	if (e == NULL)

@@ -10,8 +10,8 @@
  *
  * Crashes. A recovery changes nothing in the old directory before the new database is complete;
  * then it moves the old files to before-recovery, where they stay. Until the new database is in
- * place, both exist, and the next call continues. An interrupted restore is started again with an
- * empty directory.
+ * place, both exist, and the next call continues. What an interrupted restore has left is removed by
+ * the next one.
  */
 #include "store/history/backup.h"
 
@@ -133,7 +133,16 @@ static bool is_members(const char *name)
 	       strncmp(name, "spare-", 6) == 0 || strncmp(name, "state.db", 8) == 0;
 }
 
-static struct err *check_empty(struct disk *disk, const char *dir)
+bool backup_restore_is_unfinished(const char *dir)
+{
+	scoped_free char *new_state = mem_printf("%s/" NEW_DB, dir);
+	scoped_free char *state = mem_printf("%s/state.db", dir);
+
+	return access(new_state, F_OK) == 0 && access(state, F_OK) != 0;
+}
+
+/* Removes what an interrupted restore has left, except the database that shows the interruption. */
+static struct err *make_empty(struct disk *disk, const char *dir)
 {
 	scoped_arena a = { 0 };
 	const char **names;
@@ -142,7 +151,14 @@ static struct err *check_empty(struct disk *disk, const char *dir)
 	arena_init(&a, 0);
 	TRY(disk->ops->list(disk, &a, &names, &n));
 	for (size_t i = 0; i < n; i++) {
-		if (is_members(names[i]) && strcmp(names[i], NEW_DB) != 0)
+		bool of_restore = strcmp(names[i], "meta") == 0 ||
+				  strncmp(names[i], NEW_DB, strlen(NEW_DB)) == 0;
+
+		if (!is_members(names[i]) || strcmp(names[i], NEW_DB) == 0)
+			continue;
+		if (of_restore && backup_restore_is_unfinished(dir))
+			TRY(disk->ops->unlink(disk, names[i]));
+		else
 			return err_new(ERR_CONFLICT,
 				       "'%s' holds a member's data; move the directory away first",
 				       dir);
@@ -190,7 +206,7 @@ static struct err *restore_member(struct disk *disk, const struct backup_member 
 	scoped_fd to = -1;
 	struct err *e;
 
-	TRY(check_empty(disk, m->dir));
+	TRY(make_empty(disk, m->dir));
 	TRY(create_file(path, &to));
 	e = read_backup(file, to);
 	if (e == NULL)

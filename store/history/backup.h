@@ -41,5 +41,7 @@ struct err *backup_recover(const struct backup_member *m, int64_t *ret_revision)
 /* Whether a recovery was interrupted while it moved files. The directory is unusable until
  * backup_recover was called again. */
 bool backup_is_unfinished(const char *dir);
+/* The same for backup_restore. */
+bool backup_restore_is_unfinished(const char *dir);
 
 #endif

@@ -126,7 +126,7 @@ struct err *sql_open(const char *path, const char *vfs, int flags, struct sql *r
 	struct err *e;
 
 	if (rc == SQLITE_OK) {
-		sqlite3_busy_timeout(s.db, 5000);
+		sqlite3_busy_timeout(s.db, HISTORY_LOCKED_MS);
 		sqlite3_progress_handler(s.db, PROGRESS_EVERY, on_progress, NULL);
 		*ret = s;
 		return NULL;

@@ -23,6 +23,7 @@ struct history_pace {
 };
 extern const struct history_pace history_pace_quiet, history_pace_busy;
 #define HISTORY_BUSY_ROWS_PER_S 400
+#define HISTORY_LOCKED_MS       5000 /* How long a connection waits for a lock of another one. */
 #define HISTORY_FORMAT          1
 #define READERS_MAX             2
 

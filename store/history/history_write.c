@@ -204,13 +204,16 @@ struct err *history_measure(struct sql *s, int64_t *ret_bytes, int64_t *ret_used
 
 /*
  * Frames that a transaction wrote before the disk was full stay in SQLite's log until a checkpoint
- * restarts it.
+ * restarts it. That is not possible while a snapshot is read, and the next job tries again: waiting
+ * would stop the writer, with the history's lock held.
  */
 static void restart_log(struct history *h)
 {
+	sqlite3_busy_timeout(h->sql.db, 0);
 	if (sqlite3_wal_checkpoint_v2(h->sql.db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) ==
 	    SQLITE_OK)
 		h->wal_pages = 0;
+	sqlite3_busy_timeout(h->sql.db, HISTORY_LOCKED_MS);
 }
 
 static struct err *run_job(struct history *h, struct write_job *job)
