@@ -61,7 +61,7 @@ machines_create() {
 	machines_dhcp=$!
 }
 machine_start() {
-	ip netns exec "$vm_namespace" qemu-system-x86_64 -accel kvm -accel tcg -cpu max,-avx,-avx2 -m 1G -nodefaults -display none \
+	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_accelerators[@]}" -cpu max,-avx,-avx2 -m 1G -nodefaults -display none \
 		-serial "file:$machines_root-$1.console" -kernel "$machines_root"/boot/vmlinuz-* -initrd "$machines_root"/boot/initrd.img-* \
 		-append "root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 mitigations=off tsc=reliable clocksource=tsc systemd.hostname=m$1" \
 		-drive "file=$machines_root-$1.img,format=raw,if=virtio" \
