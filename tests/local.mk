@@ -254,6 +254,7 @@ bench-restart: tripod
 fuzz_programs = \
 	tests/fuzz/fuzz-cel \
 	tests/fuzz/fuzz-dns \
+	tests/fuzz/fuzz-image \
 	tests/fuzz/fuzz-firewall \
 	tests/fuzz/fuzz-ingress-path \
 	tests/fuzz/fuzz-json \

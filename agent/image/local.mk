@@ -67,7 +67,6 @@ tests_unit_agent_check_image_LDADD = tests/lib/libtest.a agent/image/libimage.a 
 $(tests_unit_agent_check_image_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 # ---- fuzzing: see tests/fuzz/fuzz_image.c ----
-EXTRA_PROGRAMS += tests/fuzz/fuzz-image
 tests_fuzz_fuzz_image_CPPFLAGS = $(agent_image_libimage_a_CPPFLAGS)
 tests_fuzz_fuzz_image_SOURCES = tests/fuzz/fuzz.h tests/fuzz/fuzz_image.c tests/fuzz/replay.c
 tests_fuzz_fuzz_image_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

@@ -78,7 +78,8 @@ vm_run() { # COMMANDS [ADDRESS]
 	in_vm_namespace python3 -c '
 import shlex, socket, sys
 with socket.create_connection((sys.argv[2], 23), 900) as s:
-    s.sendall(f"bash -c {shlex.quote(sys.argv[1])} </dev/null >/run/output.$$ 2>&1; s=$?; cat /run/output.$$; printf :$s; exit\n".encode())
+    # busybox nc ignores SIGCHLD, and programs that inherit that cannot wait for their children.
+    s.sendall(f"env --default-signal bash -c {shlex.quote(sys.argv[1])} </dev/null >/run/output.$$ 2>&1; s=$?; cat /run/output.$$; printf :$s; exit\n".encode())
     output, found, status = s.makefile().read().rpartition(":")
 print(output, end="")
 sys.exit(int(status) if found else 255)' "$1" "${2:-127.0.0.1}"

@@ -35,6 +35,8 @@ seal_root() {
 		WantedBy=multi-user.target
 	END
 	chroot "$root" systemctl --quiet enable commands.service
+	# Profiles of desktop programs, which an emulated machine would compile for minutes.
+	find "$root/etc/apparmor.d" -maxdepth 1 -type f ! -name runc ! -name crun -delete
 	# Their runs would take the processor of an emulated machine for minutes.
 	chroot "$root" systemctl --quiet mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_reap.service
 }
@@ -69,7 +71,7 @@ machine_start() {
 	machine_pids[$1]=$!
 }
 machine_wait() {
-	until_ok 200 eval "sleep 1 && vm_answers 10.0.0.1$1" || { tail -n 20 "$machines_root-$1".{qemu,console}; return 1; }
+	until_ok 300 eval "sleep 1 && vm_answers 10.0.0.1$1" || { tail -n 20 "$machines_root-$1".{qemu,console}; return 1; }
 }
 on() {
 	vm_run "$2" "10.0.0.1$1"

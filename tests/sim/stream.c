@@ -20,6 +20,7 @@
 
 #include "base/limits.h"
 #include "base/map.h"
+#include "net/conn_error.h"
 
 #define WINDOW_BYTES  ((size_t)256 * 1024)
 #define PACKET_BYTES  ((size_t)64 * 1024)
@@ -748,6 +749,12 @@ static void on_listener_gone(struct loop_later *later)
 	if (l->closed != NULL)
 		/* Packets on their way may still refer to it, so it is not freed. */
 		l->closed(l->closed_data);
+}
+
+/* There is no TLS here. */
+bool conn_error_is_bare_eof(const struct err *e)
+{
+	return false;
 }
 
 void listener_close(struct listener *l, void (*closed)(void *data), void *data)
