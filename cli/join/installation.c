@@ -71,8 +71,11 @@ static const char *find_data_dir(struct installation *m)
 
 		err_free(installation_text(m, d, "dir", &dir));
 		slash = strrchr(dir, '/');
-		if (slash != NULL && slash != dir && strcmp(slash + 1, daemon_names[d]) == 0)
-			return arena_strndup(&m->arena, dir, (size_t)(slash - dir));
+		if (slash == NULL || slash == dir || strcmp(slash + 1, daemon_names[d]) != 0)
+			continue;
+		dir = arena_strndup(&m->arena, dir, (size_t)(slash - dir));
+		m->data_dir_inferred = strcmp(dir, INSTALLATION_DATA_DIR) != 0;
+		return dir;
 	}
 	return INSTALLATION_DATA_DIR;
 }

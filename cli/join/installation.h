@@ -28,7 +28,8 @@ struct installation {
 	const char *config_dir, *data_dir; /* Absolute. */
 	const char *program;
 	bool systemd;
-	long ready_s; /* How long a daemon may take to become ready. */
+	bool data_dir_inferred; /* From a configuration; it may hold files of other programs. */
+	long ready_s;           /* How long a daemon may take to become ready. */
 };
 
 enum installation_daemon { INSTALLATION_MASTER, INSTALLATION_AGENT, INSTALLATION_DAEMONS };

@@ -247,18 +247,16 @@ static struct err *remove_agent_data(const char *path)
 	return e;
 }
 
-/* Those of file_replace, of a command that was killed. That of admin.conf holds a key. */
-static void remove_temporary_files(const char *config_dir)
+/* `patterns` ends with NULL. */
+static void remove_matching(const char *path, const char *const *patterns)
 {
-	static const char *const patterns[] = { "admin.conf.*.tmp", "master.json.*.tmp",
-						"agent.json.*.tmp", "removal.*.tmp" };
-	DIR *dir = opendir(config_dir);
+	DIR *dir = opendir(path);
 	struct dirent *d;
 
 	if (dir == NULL)
 		return;
 	while ((d = readdir(dir)) != NULL) {
-		for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
+		for (size_t i = 0; patterns[i] != NULL; i++) {
 			if (fnmatch(patterns[i], d->d_name, 0) == 0)
 				(void)!unlinkat(dirfd(dir), d->d_name, 0);
 		}
@@ -266,14 +264,43 @@ static void remove_temporary_files(const char *config_dir)
 	closedir(dir);
 }
 
+/* "/srv/master" in a configuration that was written by hand does not make "/srv/agent" Tripod's. */
+static bool owns_data(struct installation *m, enum installation_daemon d, const char *path)
+{
+	const char *configured = path;
+
+	if (!m->data_dir_inferred)
+		return true;
+	err_free(installation_text(m, d, "dir", &configured));
+	return installation_has(m, d) && strcmp(configured, path) == 0;
+}
+
+/* The data directory may be shared, such as /var: of run/ and log/ only the daemon's files go. */
+static struct err *remove_data(struct installation *m, enum installation_daemon d,
+			       bool delete_volumes)
+{
+	const char *name = d == INSTALLATION_MASTER ? "master" : "agent";
+	const char *path = installation_data(m, "%s", name);
+	const char *const run[] = { arena_printf(&m->arena, "%s.pid", name),
+				    arena_printf(&m->arena, "%s.pid.*.tmp", name),
+				    arena_printf(&m->arena, "%s.notify", name), NULL };
+	const char *const log[] = { arena_printf(&m->arena, "%s.log*", name), NULL };
+
+	if (!owns_data(m, d, path))
+		return NULL;
+	remove_matching(installation_data(m, "run"), run);
+	remove_matching(installation_data(m, "log"), log);
+	return d == INSTALLATION_AGENT && !delete_volumes ? remove_agent_data(path)
+							  : disk_remove(path);
+}
+
 static struct err *remove_files(struct installation *m, bool delete_volumes)
 {
-	const char *agent = installation_data(m, "agent");
+	/* Those of file_replace, of a command that was killed. That of admin.conf holds a key. */
+	static const char *const temporary[] = { "admin.conf.*.tmp", "master.json.*.tmp",
+						 "agent.json.*.tmp", "removal.*.tmp", NULL };
 	/* The configuration last, since an interrupted call needs it. */
 	const char *const paths[] = {
-		installation_data(m, "master"),
-		installation_data(m, "run"),
-		installation_data(m, "log"),
 		installation_config(m, "pki"),
 		installation_config(m, "agent"),
 		installation_config(m, "admin.conf"),
@@ -284,8 +311,11 @@ static struct err *remove_files(struct installation *m, bool delete_volumes)
 		installation_config(m, "removal"),
 	};
 
-	remove_temporary_files(m->config_dir);
-	TRY(delete_volumes ? disk_remove(agent) : remove_agent_data(agent));
+	remove_matching(m->config_dir, temporary);
+	TRY(remove_data(m, INSTALLATION_AGENT, delete_volumes));
+	TRY(remove_data(m, INSTALLATION_MASTER, delete_volumes));
+	(void)!rmdir(installation_data(m, "run"));
+	(void)!rmdir(installation_data(m, "log"));
 	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
 		TRY(disk_remove(paths[i]));
 	/* Other files may be there. */
