@@ -157,6 +157,11 @@ static struct err *remove_kubelet_dir(struct installation *m, const char *config
 
 	if (dir[0] == '\0')
 		return NULL;
+	/* Every kubelet writes this file. Its pods may run, for example after an `init` that failed. */
+	if (access(arena_printf(&m->arena, "%s/cpu_manager_state", dir), F_OK) == 0) {
+		progress("warning: %s stays with its mounts, since a kubelet has files there", dir);
+		return NULL;
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
 		scoped_free char *path =
 			realpath(arena_printf(&m->arena, "%s/%s", dir, parts[i]), NULL);
