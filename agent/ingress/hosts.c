@@ -28,7 +28,8 @@ struct merger {
 	struct ingress_hosts *hosts;
 	struct ingress_problems *problems;
 	struct map guests; /* "host ns" -> its seniority. */
-	struct map rules;  /* "host match path" -> the oldest struct ingress_rule. */
+	struct map
+		rules; /* "host match path" -> the oldest struct ingress_rule of the first namespace. */
 	struct map
 		texts; /* "host exact text" -> the same, whether the text is an expression or not. */
 	struct map
@@ -206,6 +207,15 @@ static void report_rule(struct merger *m, const struct ingress_rule *r, const ch
 			     r->host->name, what);
 }
 
+static void report_duplicate(struct merger *m, const struct ingress_rule *r,
+			     const struct ingress_rule *older)
+{
+	if (older->row != r->row)
+		report_rule(m, r, CONFLICT,
+			    arena_printf(m->a, "is ignored: the older Ingress %s has it too",
+					 (const char *)older->row->key.data));
+}
+
 /* Each of them may take many steps for every request to its host. */
 static bool count_backtracking(struct merger *m, struct ingress_rule *r)
 {
@@ -266,14 +276,17 @@ static void add_rule(struct merger *m, const struct ingress_rule *from, struct i
 	key = BYTES_STR(arena_printf(m->a, "%s %d%d %s", host->name, (int)r->match,
 				     r->match == INGRESS_PATTERN && r->closed, r->path));
 	older = map_get(&m->rules, key);
-	if (older != NULL && older->row != r->row)
-		report_rule(m, r, CONFLICT,
-			    arena_printf(m->a, "is ignored: the older Ingress %s has it too",
-					 (const char *)older->row->key.data));
-	if (older != NULL || !count_backtracking(m, r))
+	if (older != NULL && older->seniority <= r->seniority) {
+		report_duplicate(m, r, older);
 		return;
+	}
+	if (!count_backtracking(m, r))
+		return;
+	/* The older rule of a guest may yet be dropped, and must not take this one with it. */
+	r->older = older;
 	map_set(&m->rules, key, r);
-	add_claim(m, r);
+	if (older == NULL)
+		add_claim(m, r);
 	m->hosts->rule_count++;
 	if (!has_canaries)
 		return;
@@ -415,8 +428,15 @@ static void drop_intruders(struct merger *m)
 	size_t kept = 0;
 
 	/* The claims point into the list, so nothing moves until all are judged. */
-	for (size_t i = 0; i < h->rule_count; i++)
-		dropped[i] = h->rules[i].seniority > 0 && takes_requests(m, &h->rules[i]);
+	for (size_t i = 0; i < h->rule_count; i++) {
+		struct ingress_rule *r = &h->rules[i];
+
+		if (r->older != NULL && dropped[r->older - h->rules])
+			r->older = r->older->older;
+		if (r->older != NULL)
+			report_duplicate(m, r, r->older);
+		dropped[i] = r->older != NULL || (r->seniority > 0 && takes_requests(m, r));
+	}
 	for (size_t i = 0; i < h->rule_count; i++) {
 		if (dropped[i])
 			continue;

@@ -30,6 +30,7 @@ struct ingress_rule {
 	/* The Ingress and its path that get a part of the requests; NULL = none. */
 	const struct ingress_row *canary;
 	size_t canary_number;
+	const struct ingress_rule *older; /* While merging: the same rule of a later namespace. */
 	/* What decides the order. */
 	unsigned seniority;  /* 0: of the host's owner; 1: of the first other namespace ... */
 	const char *literal; /* What it matches at least begins like this; ends with a slash. */
