@@ -348,7 +348,7 @@ static const char *read_connections(struct ingress_reader *r, const char *text,
 
 	if (!read_count(text, 1000000, &n))
 		return "must be a positive number";
-	ingress_option_add(r, argument, text);
+	ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)n));
 	return NULL;
 }
 

@@ -196,7 +196,8 @@ const char *ingress_option_auth_url(struct ingress_reader *r, const char *text,
 	    !is_url(signin[0] == '/' ? arena_printf(r->a, "http://host%s", signin) : signin, &any))
 		return ingress_option_close(
 			r, "auth-signin must be a URL or a path, with the variables of auth-url");
-	if (parameter[0] != '\0' && !format_ok(FORMAT_HTTP_HEADER_NAME, BYTES_STR(parameter)))
+	if (parameter[0] != '\0' && (!ingress_option_printable(parameter, false) ||
+				     !format_ok(FORMAT_HTTP_HEADER_NAME, BYTES_STR(parameter))))
 		return ingress_option_close(r, "auth-signin-redirect-param must be a name");
 	if (headers[0] != '\0' && (!ingress_option_printable(headers, true) ||
 				   ingress_option_list(r, headers, check_header, "") != NULL))

@@ -218,6 +218,32 @@ TEST(ingress_path, what_an_expression_matches)
 	}
 }
 
+/* An option is a line of a map, and HAProxy splits long ones. */
+TEST(ingress_options, long_values_make_no_long_options)
+{
+	static const char *const names[] = { "limit-connections",     "limit-rps",
+					     "proxy-body-size",       "auth-signin-redirect-param",
+					     "auth-response-headers", "cors-max-age" };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		const char *json = arena_printf(
+			&a,
+			"{\"metadata\":{\"annotations\":{\"" INGRESS_ANNOTATIONS
+			"auth-url\":\"" URL AND "enable-cors\":\"true" AND "%s\":\"%060000d\"}}}",
+			names[i], 1);
+		struct ingress_options o;
+		struct value v;
+
+		CHECK(json_parse(&a, BYTES_STR(json), &v) == NULL);
+		ingress_options_read(&a, &v, &o);
+		for (size_t j = 0; j < o.count; j++)
+			if (strlen(o.items[j].value) > 4096)
+				test_fail(__FILE__, __LINE__, "%s", names[i]);
+	}
+}
+
 TEST(ingress_path, accepts_only_what_the_proxy_compiles)
 {
 	/* why: a part of the message. */
