@@ -121,6 +121,8 @@ const char *ingress_path_check(struct arena *a, struct bytes path)
 
 	if (why != NULL)
 		return why;
+	if (path.len > 0 && memchr(path.data, '\0', path.len) != NULL)
+		return "it has a NUL byte";
 	ingress_path_write(&text, path, true);
 	return regexp_native_check(a, buf_bytes(&text));
 }
@@ -133,7 +135,8 @@ struct bytes ingress_path_literal(struct bytes path)
 
 	if (scan_path(path).alternatives)
 		return BYTES(path.data, 0);
-	while (len < path.len && !is_one_of(path.data[len], special) && path.data[len] != '%')
+	while (len < path.len && !is_one_of(path.data[len], special) && path.data[len] != '%' &&
+	       path.data[len] != '\0')
 		len++;
 	if (len > 0 && len < path.len && is_one_of(path.data[len], "?*{"))
 		len--;

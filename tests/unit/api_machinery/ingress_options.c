@@ -284,6 +284,15 @@ TEST(ingress_path, accepts_only_what_the_proxy_compiles)
 	}
 }
 
+TEST(ingress_path, does_not_reach_beyond_a_nul)
+{
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	CHECK(ingress_path_check(&a, BYTES("/\0x", 3)) != NULL);
+	CHECK_INT(ingress_path_literal(BYTES("/\0x", 3)).len, 1);
+}
+
 TEST(ingress_path, is_written_as_one_word)
 {
 	scoped_buf text = { 0 };
