@@ -289,11 +289,14 @@ static bool admit_row(struct share *s, const struct ingress_row *row, size_t sha
 	size_t weight = weigh_row(row);
 	bool fits = s->used + weight <= share;
 
-	for (size_t i = 0; i < row->host_count; i++) {
+	for (size_t i = 0; i < row->host_count + row->options.alias_count; i++) {
+		const char *name = i < row->host_count ? row->hosts[i]
+						       : row->options.aliases[i - row->host_count];
+
 		if (!row->options.guarded)
-			fits &= map_get(&s->unsafe, BYTES_STR(row->hosts[i])) == NULL;
+			fits &= map_get(&s->unsafe, BYTES_STR(name)) == NULL;
 		else if (!fits)
-			map_set(&s->unsafe, BYTES_STR(row->hosts[i]), s);
+			map_set(&s->unsafe, BYTES_STR(name), s);
 	}
 	s->used += fits ? weight : 0;
 	return fits;

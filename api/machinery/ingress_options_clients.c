@@ -51,6 +51,7 @@ const char *ingress_option_clients(struct ingress_reader *r, const char *text, c
 	    (strncmp(name, "CN=", 3) != 0 || ingress_path_check(r->a, BYTES_STR(name)) != NULL))
 		return ingress_option_close(r, "auth-tls-match-cn must be \"CN=\" and a "
 					       "regular expression");
+	r->o->guarded = true;
 	*c = (struct ingress_clients){ .secret = ingress_option_secret(r, "auth-tls-secret"),
 				       .optional = strcmp(verify, "optional") == 0,
 				       .pass = passes,

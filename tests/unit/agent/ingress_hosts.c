@@ -259,6 +259,8 @@ TEST(ingress_rows, no_open_ingress_replaces_a_guard_that_is_left_out)
 		{ "a", "g", "/", "" },
 		{ "a", "h", "/", "" },
 		{ "a", "h", "/1 /2 /3 /4 /5 /6", GUARD },
+		{ "a", "f", "/", "" },
+		{ "a", "e", "/1 /2 /3", CLIENTS "," NGINX("server-alias", "f") },
 	};
 	struct ingress_rows rows = { 0 };
 	const struct ingress_row **list;
