@@ -335,17 +335,31 @@ static const char *pod_log_path(struct machine *m, const char *name)
 	return m->config.pod_logs != NULL ? join_path(m, m->config.pod_logs, name) : NULL;
 }
 
+/* Refuses a lower limit that would make the kernel kill running pods, or the agent evict them. */
+static struct err *check_pods_fit(struct machine *m, uint64_t limit, uint64_t threshold)
+{
+	struct runtime_stats now = { 0 };
+	scoped_err struct err *e = m->runtime->ops->stats(m->runtime, m->config.cgroup, &now);
+
+	if (e != NULL || limit == 0 || now.pids == 0 ||
+	    (now.memory_limit_bytes != 0 && now.memory_limit_bytes <= limit) ||
+	    now.memory_working_set_bytes + threshold <= limit)
+		return NULL;
+	return err_new(ERR_CONFLICT, "running pods use more memory than is allocatable; the next "
+				     "start of the agent tries again");
+}
+
 /*
  * Keeps all pods together out of kubeReserved and systemReserved (kubelet: enforceNodeAllocatable).
- * The limit of memory lies above the threshold of eviction.
+ * The limit of memory is the allocatable amount plus the threshold of eviction, which watches it.
  */
 static struct err *limit_pods(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 	const uint64_t total = c->facts->memory_bytes;
-	const uint64_t reserved =
-		c->facts->reserved_memory_bytes -
+	const uint64_t threshold =
 		eviction_threshold_amount(&c->eviction->of[EVICTION_MEMORY], total);
+	const uint64_t reserved = c->facts->reserved_memory_bytes - threshold;
 	struct runtime_limits limits = { .cpu_shares = oci_cpu_shares(
 						 node_allocatable_cpu_milli(c->facts)) };
 
@@ -353,6 +367,7 @@ static struct err *limit_pods(struct machine *m)
 	if (strncmp(c->cgroup, "/tripod/", strlen("/tripod/")) == 0)
 		TRY(m->runtime->ops->cgroup_set(m->runtime, "/tripod", &limits));
 	limits.memory_bytes = reserved > 0 && reserved < total ? (int64_t)(total - reserved) : 0;
+	TRY(check_pods_fit(m, (uint64_t)limits.memory_bytes, threshold));
 	return m->runtime->ops->cgroup_set(m->runtime, c->cgroup, &limits);
 }
 
@@ -453,6 +468,7 @@ static void open_eviction(struct machine *m)
 							 .counter = m->counter,
 							 .dir = c->dir,
 							 .node_name = c->name,
+							 .cgroup = c->cgroup,
 							 .thresholds = c->eviction,
 							 .transition_ms = c->pressure_transition_ms,
 							 .on_change = on_change,

@@ -65,6 +65,17 @@ struct eviction {
 	void *closed_data;
 };
 
+static void observe_pods(struct eviction *e)
+{
+	struct runtime *r = e->config.runtime;
+	struct runtime_stats pods = { 0 };
+	scoped_err struct err *err = r->ops->stats(r, e->config.cgroup, &pods);
+
+	if (err == NULL)
+		eviction_bound_memory(&e->seen[EVICTION_MEMORY], pods.memory_limit_bytes,
+				      pods.memory_working_set_bytes);
+}
+
 /* Observes the node and updates its conditions. Returns the signal to act on, or
  * EVICTION_SIGNALS. */
 static enum eviction_signal observe_node(struct eviction *e)
@@ -73,6 +84,7 @@ static enum eviction_signal observe_node(struct eviction *e)
 	enum eviction_signal signal;
 
 	eviction_measure(e->config.dir, e->seen);
+	observe_pods(e);
 	signal = eviction_observe(&e->state, e->config.thresholds, e->seen,
 				  (int64_t)clock_now_ms(e->config.clock), e->config.transition_ms);
 	if (memcmp(before.pressure, e->state.pressure, sizeof(before.pressure)) != 0)

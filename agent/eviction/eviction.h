@@ -21,6 +21,7 @@ struct eviction_config {
 	struct worker *counter;
 	/* Borrowed until eviction_close. */
 	const char *dir, *node_name;
+	const char *cgroup; /* Of all pods. */
 	const struct eviction_thresholds *thresholds;
 	int64_t transition_ms; /* How long a condition stays after the pressure has ended. */
 	/* A condition changed. Not called inside a call of this module. */

@@ -107,6 +107,15 @@ uint64_t eviction_threshold_amount(const struct eviction_threshold *t, uint64_t 
 	return t->amount != 0 ? t->amount : (uint64_t)((double)capacity * t->percent / 100);
 }
 
+void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
+			   uint64_t working_set)
+{
+	const uint64_t left = limit - min(limit, working_set);
+
+	if (limit != 0)
+		memory->available = min(memory->available, left);
+}
+
 /* Once under pressure, the minimum reclaim has to be available above the threshold. */
 static bool is_under_pressure(const struct eviction_threshold *t,
 			      const struct eviction_threshold *reclaim,

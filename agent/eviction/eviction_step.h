@@ -59,6 +59,10 @@ uint64_t eviction_threshold_amount(const struct eviction_threshold *t, uint64_t 
 struct eviction_observation {
 	uint64_t available, capacity;
 };
+/* Lowers the available memory to what the cgroup of all pods has left, since the OOM killer acts at
+ * its limit (kubelet: allocatableMemory.available). limit: 0 = none. */
+void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
+			   uint64_t working_set);
 struct eviction_state {
 	bool pressure[EVICTION_CONDITIONS];
 	int64_t seen_ms[EVICTION_CONDITIONS]; /* Time of the last pressure, by condition. */

@@ -48,6 +48,31 @@ TEST(eviction_step, finds_the_resource_under_pressure)
 	}
 }
 
+TEST(eviction_step, memory_is_short_near_the_limit_of_all_pods)
+{
+	static const struct {
+		uint64_t limit, working_set, available;
+		enum eviction_signal want;
+	} table[] = {
+		{ 0, 3 * GIB, 4 * GIB, EVICTION_SIGNALS },
+		{ 7 * GIB, GIB, 4 * GIB, EVICTION_SIGNALS },
+		{ 3 * GIB, 3 * GIB - 100 * MIB, 100 * MIB, EVICTION_SIGNALS },
+		{ 3 * GIB, 3 * GIB - 99 * MIB, 99 * MIB, EVICTION_MEMORY },
+		{ 3 * GIB, 3 * GIB + MIB, 0, EVICTION_MEMORY },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		struct eviction_observation seen[EVICTION_SIGNALS];
+		struct eviction_state s = { 0 };
+
+		memcpy(seen, enough, sizeof(seen));
+		eviction_bound_memory(&seen[EVICTION_MEMORY], table[i].limit, table[i].working_set);
+		CHECK(seen[EVICTION_MEMORY].available == table[i].available);
+		CHECK_INT(eviction_observe(&s, &eviction_defaults, seen, 1000000, 300000),
+			  table[i].want);
+	}
+}
+
 TEST(eviction_step, memory_comes_first_and_unknown_resources_are_ignored)
 {
 	struct eviction_observation seen[EVICTION_SIGNALS] = { { 1, 8 * GIB }, { 1, 100 * GIB } };
