@@ -60,7 +60,8 @@ static void record_deleted(struct api_request *r, int64_t revision)
 
 static void end_collection(struct collection *c)
 {
-	c->r->stream = NULL;
+	if (c->r->stream == c) /* Otherwise it may be the response, which is still being sent. */
+		c->r->stream = NULL;
 	for (size_t i = 0; i < c->deleted; i++)
 		store_kv_unref(c->kvs[i]);
 	for (size_t i = c->at; i < c->count; i++)
