@@ -133,7 +133,8 @@ static void end_key(struct instance *s, struct queue_key *k)
 	s->running--;
 	if (p->rerun && run->has_results) {
 		measure_key(s, k);
-		queue_rerun(&s->queue, k);
+		/* Counted objects are not in the cache: the rerun has only lists from before. */
+		queue_rerun(&s->queue, k, s->controller->on_count_change == NULL);
 		return;
 	}
 	if (run_failed(run) && !plan_failed_for_good(failure)) {

@@ -159,11 +159,14 @@ static void end_run(struct queue *q, struct queue_key *k, uint64_t again_at)
 void queue_done(struct queue *q, struct queue_key *k, uint64_t again_at)
 {
 	k->failures = 0;
+	k->dirty = k->dirty || k->missed;
+	k->missed = false;
 	end_run(q, k, again_at);
 }
 
-void queue_rerun(struct queue *q, struct queue_key *k)
+void queue_rerun(struct queue *q, struct queue_key *k, bool sees_changes)
 {
+	k->missed = k->missed || (k->dirty && !sees_changes);
 	k->dirty = true;
 	end_run(q, k, UINT64_MAX);
 }
@@ -178,6 +181,7 @@ uint64_t queue_failed(struct queue *q, struct queue_key *k, uint64_t now_ms, uin
 	delay = min(delay, max(again_at, now_ms + FAILED_MS_MIN) - now_ms);
 	if (k->failures < UINT32_MAX)
 		k->failures++;
+	k->missed = false;
 	end_run(q, k, now_ms + delay);
 	return delay;
 }

@@ -23,7 +23,8 @@ enum key_state {
 
 struct queue_key {
 	enum key_state state;
-	bool dirty; /* Added while RUNNING or PARKED. */
+	bool dirty;  /* Added while RUNNING or PARKED. */
+	bool missed; /* Added during an earlier run of this attempt; see queue_rerun. */
 	uint32_t failures;
 	uint64_t since_us;      /* READY, RUNNING: since when (queue.now_us). */
 	struct list link;       /* READY: in `ready`. PARKED: owned by the manager. */
@@ -62,8 +63,11 @@ struct queue_key *queue_pop(struct queue *q);
  * The key may be freed.
  */
 void queue_done(struct queue *q, struct queue_key *k, uint64_t again_at);
-/* Runs the key again immediately, as a part of the same attempt: its failures are kept. */
-void queue_rerun(struct queue *q, struct queue_key *k);
+/*
+ * Runs the key again immediately, as a part of the same attempt: its failures are kept. sees_changes:
+ * that run also serves for an add during this one. Otherwise a new attempt follows a successful one.
+ */
+void queue_rerun(struct queue *q, struct queue_key *k, bool sees_changes);
 /*
  * The key failed and is delayed by its back-off, but not beyond again_at (or one second, if that is
  * later). Returns the delay in ms.
