@@ -22,6 +22,7 @@
 
 #define REST_MS      1000            /* Minimum interval between two calculations of a quota, */
 #define REST_ITEM_MS 1               /* plus this for each object. */
+#define SILENT_MS    10000           /* Until an aggregated API server is asked again. */
 #define RESYNC_MS    (5 * 60 * 1000) /* --resource-quota-sync-period */
 struct quota_memory {
 	uint64_t not_before_ms; /* Monotonic time of the next calculation. */
@@ -168,7 +169,9 @@ static struct err *add_list(struct counting *c, void *count, size_t i)
 		return err_new(ERR_UNAVAILABLE, "the quota was changed during the calculation");
 	c->resources[i].silent = op->code != ERR_OK;
 	if (c->resources[i].silent) {
-		if (!c->resources[i].remote)
+		if (c->resources[i].remote)
+			plan_again(c->rc->plan, SILENT_MS);
+		else
 			plan_retry(c->rc->plan, arena_strdup(c->rc->arena, op->message));
 		return NULL;
 	}
@@ -243,7 +246,7 @@ static struct err *update_use(struct counting *c)
 				   kind_message(KIND_RESOURCE_QUOTA), c->quota);
 	reconcile_memory(c->rc, struct quota_memory)->not_before_ms =
 		c->rc->monotonic_ms + REST_MS + c->items * REST_ITEM_MS;
-	plan_again(c->rc->plan, RESYNC_MS);
+	plan_again(c->rc->plan, c->remote.silent_count > 0 ? SILENT_MS : RESYNC_MS);
 	buf_deinit(c->rc->history);
 	return NULL;
 }
@@ -291,11 +294,14 @@ static struct err *resource_quota_reconcile(struct reconcile *rc)
 
 /* ---- keys ---- */
 
+/* ns "": of all namespaces. */
 static void enqueue_quotas(struct enqueue *e, const char *ns)
 {
+	const struct cache_kind *quotas = e->kinds[KIND_RESOURCE_QUOTA];
 	struct cache_cursor at;
 
-	for (const struct cache_row *q = cache_in_ns(e->kinds[KIND_RESOURCE_QUOTA], ns, &at);
+	for (const struct cache_row *q = ns[0] == '\0' ? cache_first(quotas, &at)
+						       : cache_in_ns(quotas, ns, &at);
 	     q != NULL; q = cache_next(&at))
 		enqueue_key(e, q->ns, q->name);
 }

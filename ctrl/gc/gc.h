@@ -21,7 +21,8 @@ struct gc;
 struct gc *gc_open(struct client *client, struct clock *clock);
 /*
  * Sets a callback for every deletion in a namespace, and for every new object of an aggregated API,
- * which no admission counts. On every master. Call it before the event loop runs.
+ * which no admission counts. ns is "" for deletions in unknown namespaces, which a new list shows. On
+ * every master. Call it before the event loop runs.
  */
 void gc_on_count_change(struct gc *gc, void (*changed)(void *data, const char *ns), void *data);
 void gc_lead(struct gc *gc, uint64_t term); /* Also called again with a higher term. */

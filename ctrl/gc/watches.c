@@ -246,6 +246,9 @@ static void on_event(struct client_watch *watch, const struct client_event *e)
 		return;
 	case CLIENT_SYNCED:
 		gc_graph_synced(g, w->kind, e->revision);
+		/* The graph does not know the namespaces of objects that the list lacks. */
+		if (w->kind->namespaced && g->seen_count < before && w->gc->count_changed != NULL)
+			w->gc->count_changed(w->gc->count_data, "");
 		break;
 	case CLIENT_PROGRESS:
 		gc_graph_progress(g, w->kind, e->revision);

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "ctrl/gc/gc_impl.h"
 #include "tests/unit/ctrl/world.h"
 
 #define UID(n) "00000000-0000-4000-8000-00000000000" #n
@@ -316,6 +317,32 @@ TEST(gc, objects_of_an_aggregated_api_are_deleted_after_their_owner)
 	world_run(&b.w, 1000);
 	CHECK_INT(fake_client_count(&b.w.client, "events.events.k8s.io"), 0);
 	CHECK_INT(changes, 3);
+	bench_close(&b);
+}
+
+static void count_change_anywhere(void *data, const char *ns)
+{
+	CHECK_STR(ns, "");
+	(*(size_t *)data)++;
+}
+
+TEST(gc, a_deletion_that_only_a_new_list_shows_changes_the_count)
+{
+	struct bench b;
+	size_t changes = 0;
+
+	open_with_events(&b, EVENT_RESOURCE(ALL_VERBS));
+	fake_client_put(&b.w.client, EVENT(""));
+	world_run(&b.w, 1000);
+	gc_on_count_change(b.gc, count_change_anywhere, &changes);
+	for (int list = 0; list < 2; list++) {
+		struct client_watch *w = &b.gc->watches[b.gc->watch_count - 1]->watch;
+
+		CHECK(w->aggregated);
+		w->on_event(w, &(struct client_event){ .type = CLIENT_RESET });
+		w->on_event(w, &(struct client_event){ .type = CLIENT_SYNCED });
+		CHECK_INT(changes, 1);
+	}
 	bench_close(&b);
 }
 

@@ -198,11 +198,13 @@ TEST(resource_quota, the_count_of_a_silent_server_remains)
 	follow_cluster(&q);
 	answer_all(reconcile(&q), NULL);
 	CHECK_STR(written(&q, reconcile(&q)), "{\"count/notes.x.io\":\"3\"}");
+	CHECK_INT(q.plans[q.count - 1].again_ms, 10000);
 	/* ... or not its objects. */
 	answer_all(reconcile(&q), NOTES);
 	p = reconcile(&q);
 	answer_all(p, NULL);
 	CHECK_STR(written(&q, reconcile(&q)), "{\"count/notes.x.io\":\"3\"}");
+	CHECK_INT(q.plans[q.count - 1].again_ms, 10000);
 	close_run(&q);
 }
 
