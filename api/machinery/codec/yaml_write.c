@@ -193,6 +193,21 @@ static size_t count_indentation(const struct value *v, size_t depth)
 	return bytes;
 }
 
+/* The outermost list stays a block, so that lists can be written in parts. */
+static void write_flow(struct buf *out, const struct value *v)
+{
+	if (v->type != VALUE_LIST) {
+		json_write(out, v);
+		buf_add_byte(out, '\n');
+		return;
+	}
+	for (uint32_t i = 0; i < v->len; i++) {
+		buf_add_str(out, "- ");
+		json_write(out, &v->items[i]);
+		buf_add_byte(out, '\n');
+	}
+}
+
 void yaml_from_json(struct bytes json, struct buf *out)
 {
 	scoped_arena a = { 0 };
@@ -204,7 +219,7 @@ void yaml_from_json(struct bytes json, struct buf *out)
 	ASSERT(e == NULL);
 	/* Block style would multiply the size of deeply nested values. JSON is YAML's flow style. */
 	if (count_indentation(&v, 0) > 1024 * 1024 + 8 * json.len) {
-		buf_add(out, json.data, json.len);
+		write_flow(out, &v);
 		return;
 	}
 	if (v.type == VALUE_OBJECT && v.len > 0) {

@@ -69,3 +69,27 @@ TEST(list_format, yaml_parts_make_the_whole_document)
 		   "\"columnDefinitions\":[{\"name\":\"a\",\"description\":\"x\\nrows: []\\n\"}],",
 		   "rows", items, 2, "}");
 }
+
+TEST(list_format, a_yaml_list_with_a_deep_item_can_be_read)
+{
+	scoped_buf deep = { 0 }, yaml = { 0 };
+	scoped_arena a = { 0 };
+	struct value list;
+
+	arena_init(&a, 0);
+	for (int i = 0; i < 100; i++)
+		buf_add_str(&deep, "{\"a\":");
+	buf_add_str(&deep, "[0");
+	for (int i = 0; i < 20000; i++)
+		buf_add_str(&deep, ",0");
+	buf_add_byte(&deep, ']');
+	for (int i = 0; i < 100; i++)
+		buf_add_byte(&deep, '}');
+	list_yaml_add(BYTES_STR("{\"a\":1}"), &yaml);
+	list_yaml_add(buf_bytes(&deep), &yaml);
+	list_yaml_add(BYTES_STR("{\"a\":3}"), &yaml);
+	CHECK(yaml.len < 2 * deep.len);
+	CHECK_OK(yaml_parse(&a, buf_bytes(&yaml), &list));
+	CHECK_INT(value_count(&list), 3);
+	CHECK_INT(value_integer(value_get(value_at(&list, 2), "a")), 3);
+}
