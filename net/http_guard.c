@@ -174,7 +174,11 @@ void http_claim(struct http_exchange *pub, enum http_reader reader)
 
 size_t http_held_bytes(const struct http_exchange *x)
 {
-	return x->arena.used + http_queued(x);
+	const struct exchange *p = container_of(x, const struct exchange, x);
+
+	/* Only after a full queue does the handler learn that it has drained. A shorter one would stay
+	 * counted for the life of a quiet stream. */
+	return x->arena.used + (is_patient(p) && !p->notify_writable ? 0 : http_queued(x));
 }
 
 bool http_body_follows(const struct http_exchange *x)

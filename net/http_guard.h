@@ -20,7 +20,8 @@ enum http_reader {
 };
 /* The handler knows the client and limits what it holds. See also http_server_config.claims. */
 void http_claim(struct http_exchange *x, enum http_reader reader);
-/* Bytes that the exchange holds: its header and the unsent part of its response. */
+/* Bytes that the exchange holds: its header and the unsent part of its response. For a patient reader
+ * that part counts only while the handler waits for on_writable. */
 size_t http_held_bytes(const struct http_exchange *x);
 /* For on_request: does the header announce a body? */
 bool http_body_follows(const struct http_exchange *x);
