@@ -99,6 +99,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/election.c \
 	tests/unit/agent/firewall_listing.c \
 	tests/unit/agent/policy.c \
+	tests/unit/agent/policy_wait.c \
 	tests/unit/agent/proxy.c \
 	tests/unit/agent/proxy_world.c \
 	tests/unit/agent/proxy_world.h \

@@ -7,8 +7,8 @@
  *   connected pods that wait for it are reported as ready  <------------------+
  *
  * Without policies no pod waits, and only policies are watched. Until the first lists arrive, the
- * rules of the previous run stay in place and pods wait for a limited time, since an agent that
- * cannot reach the cluster must still restart the pods it has.
+ * rules of the previous run stay in place and pods wait. That wait is limited as long as no policy
+ * was seen, since an agent that cannot reach the cluster must still restart the pods it has.
  */
 #include "agent/network/policy.h"
 
@@ -21,7 +21,7 @@
 #define LOG_COMPONENT "network"
 
 #define PAUSE_MS   500  /* Minimum interval between transactions while no pod waits. */
-#define UNKNOWN_MS 3000 /* Maximum time to wait for the first lists. */
+#define UNKNOWN_MS 3000 /* Maximum time to wait for the first policy. */
 
 struct watch {
 	struct client_watch watch; /* First member. */
@@ -344,12 +344,13 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 
 /* ---- interface for pods ---- */
 
-/* The lists did not arrive in time: waiting pods continue with the rules of the previous run. */
+/* The policies did not arrive in time: waiting pods continue with the rules of the previous run.
+ * If there are policies, pods wait for the other lists, which take long in a large cluster. */
 static void on_lists_timeout(struct loop_timer *timer)
 {
 	struct policies *p = container_of(timer, struct policies, unknown);
 
-	if (is_known(p) || list_empty(&p->waiting))
+	if (is_known(p) || p->rows.rows[POLICY_POLICIES].count > 0 || list_empty(&p->waiting))
 		return;
 	log_warn("network policies are not known yet; starting pods with the rules of the previous "
 		 "run",
