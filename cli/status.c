@@ -403,7 +403,7 @@ static void print_table(const struct query *q)
 	size_t n;
 
 	printf("CLUSTER    %s\nREVISION   %lld\n", q->cluster, (long long)newest_revision(q));
-	if (!query_has_leader(q))
+	if (find_newest(q) != NULL && !query_has_leader(q))
 		printf("LEADER     none: the API answers only from old state, and nothing can be "
 		       "changed\n");
 	print_space(q);
