@@ -368,7 +368,8 @@ static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t
 size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct arena *a,
 			   const struct ingress_row ***ret, size_t *ret_left_out)
 {
-	const struct ingress_row **list = arena_alloc(a, r->rows.count * sizeof(*list));
+	const struct ingress_row **list =
+		arena_alloc(a, r->rows.count * sizeof(const struct ingress_row *));
 	size_t count = 0, kept, pos = 0;
 	struct bytes key;
 	void *p;
@@ -377,7 +378,7 @@ size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct aren
 		if (apply_class(r, p))
 			list[count++] = p;
 	if (count > 0)
-		qsort(list, count, sizeof(*list), older_first);
+		qsort(list, count, sizeof(const struct ingress_row *), older_first);
 	kept = keep_fitting(list, count, paths_max, a);
 	*ret = list;
 	*ret_left_out = count - kept;

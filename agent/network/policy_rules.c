@@ -87,10 +87,11 @@ static void add_row(struct arena *a, struct row_list *l, const struct policy_row
 {
 	if (l->count == l->cap) {
 		size_t cap = max(2 * l->cap, 16);
-		const struct policy_row **items = arena_alloc(a, cap * sizeof(*items));
+		const struct policy_row **items =
+			arena_alloc(a, cap * sizeof(const struct policy_row *));
 
 		if (l->count > 0)
-			memcpy(items, l->items, l->count * sizeof(*items));
+			memcpy(items, l->items, l->count * sizeof(const struct policy_row *));
 		l->items = items;
 		l->cap = cap;
 	}
@@ -107,7 +108,7 @@ static struct row_list sort_rows(struct arena *a, const struct map *rows)
 	while (map_next(rows, &pos, &key, &p))
 		add_row(a, &l, p);
 	if (l.count > 1)
-		qsort(l.items, l.count, sizeof(*l.items), by_key);
+		qsort(l.items, l.count, sizeof(const struct policy_row *), by_key);
 	return l;
 }
 

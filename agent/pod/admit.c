@@ -99,7 +99,7 @@ static bool check_resources(struct arena *a, const struct value *pod, const stru
 	/* Every object with `resources`, including the pod itself (KEP-2837). */
 	size_t max =
 		1 + value_count(value_get(spec, lists[0])) + value_count(value_get(spec, lists[1]));
-	const struct value **holders = arena_alloc(a, max * sizeof(*holders));
+	const struct value **holders = arena_alloc(a, max * sizeof(const struct value *));
 	struct value checked = value_object();
 	size_t n = 0;
 

@@ -363,7 +363,8 @@ static size_t path_depth(const char *path)
 static void write_mounts(struct arena *a, const struct oci_spec_input *in, struct value *spec)
 {
 	struct value *mounts = value_set(a, spec, "mounts", value_list());
-	const struct oci_mount **order = arena_alloc(a, (in->mount_count + 1) * sizeof(*order));
+	const struct oci_mount **order =
+		arena_alloc(a, (in->mount_count + 1) * sizeof(const struct oci_mount *));
 
 	for (size_t i = 0; i < in->mount_count; i++) {
 		size_t at = i;

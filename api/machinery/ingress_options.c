@@ -364,7 +364,7 @@ static const char *read_rate(struct ingress_reader *r, const char *text, const c
 		burst = 5;
 	ingress_option_add(r, argument, arena_printf(r->a, "%lld", (long long)max(units / n, 1)));
 	ingress_option_add(r, arena_printf(r->a, "%s:burst", argument),
-			   arena_printf(r->a, "%lld", (long long)(burst * units)));
+			   arena_printf(r->a, "%lld", (long long)burst * units));
 	return NULL;
 }
 

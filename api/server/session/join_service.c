@@ -222,7 +222,8 @@ static void fill_masters(struct arena *a, const struct store_status *st,
 {
 	Tripod__V1__MasterAddress *items = arena_zalloc(a, (st->member_count + 1) * sizeof(*items));
 
-	reply->master = arena_zalloc(a, (st->member_count + 1) * sizeof(*reply->master));
+	reply->master =
+		arena_zalloc(a, (st->member_count + 1) * sizeof(Tripod__V1__MasterAddress *));
 	for (size_t i = 0; i < st->member_count; i++) {
 		tripod__v1__master_address__init(&items[i]);
 		items[i].name = arena_strdup(a, st->members[i].name);
