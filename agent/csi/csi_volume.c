@@ -228,7 +228,8 @@ bool csi_sets_group(const struct value *driver, const struct value *modes, const
 		value_list_has(modes, BYTES_STR("ReadWriteOncePod")));
 }
 
-/* Whoever may create pods chooses the attributes of an inline volume, so a driver has to allow those. */
+/* Any user who can create a pod sets the attributes of its inline volumes. So these are refused
+ * unless the CSIDriver lists the mode Ephemeral. */
 struct err *csi_check_lifecycle(const struct value *driver, const struct csi_volume *v)
 {
 	const struct value *modes = value_path(driver, "spec.volumeLifecycleModes");

@@ -454,7 +454,8 @@ static bool is_better_fallback(const struct ingress_row *row, const struct ingre
 }
 
 /* A host without a default backend gets one of its namespace, preferably of an Ingress without rules.
- * Unknown hosts belong to nobody, and get any, unless its Ingress is limited to its own hosts. */
+ * Hosts that no Ingress names get a default backend of any namespace, except that of an Ingress with
+ * rules for hosts and the annotation tripod.io/host-namespaces. */
 static void add_fallbacks(struct merger *m, const struct ingress_row *const *rows, size_t count)
 {
 	const struct ingress_row *any = NULL;

@@ -352,7 +352,8 @@ static bool has_lost_port(const struct ingress *i, uint16_t port)
 			     (i->config.v6 && ingress_haproxy_port_is_free(port, true)));
 }
 
-/* The kernel tells nobody when a process is stopped, or a listener destroyed (`ss --kill`). */
+/* Polls, since the agent gets no event when HAProxy is stopped by a signal or loses a listener
+ * (`ss --kill`). */
 static void on_inspection(struct loop_timer *timer)
 {
 	struct ingress *i = container_of(timer, struct ingress, inspection);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The parts of the node's setup that are missing: rules, routes, listeners, supervised programs.
- * Whoever restores a part reports here when it is lost and when it is back. Each change is logged,
+ * The module that restores a part reports here when it is lost and when it is back. Each change is logged,
  * and the Node has the condition SetupIncomplete while any part is missing. One loop's thread.
  */
 #ifndef AGENT_NETWORK_SETUP_H

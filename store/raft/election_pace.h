@@ -8,9 +8,9 @@
  *
  *   delays  twice the third longest delay of the last minute. One or two, such as a paused process
  *           or a cable that was pulled, say nothing about the next one.
- *   losses  three lost leaders within ten seconds double the timeout, and these ten seconds too;
- *           each half minute without a loss halves both again. A leader whose process ended does
- *           not count.
+ *   losses  the configured timeout times a factor. Three lost leaders within PACE_WITHIN_MS times
+ *           that factor double it; each half minute without a loss halves it. A leader whose
+ *           process ended does not count.
  */
 #ifndef STORE_RAFT_ELECTION_PACE_H
 #define STORE_RAFT_ELECTION_PACE_H
