@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""For tests/e2e/long/93-dns-beside-coredns.
+"""For tests/e2e/long/dns-beside-coredns.
 
   dns_peer.py objects SEED DIR       writes Namespaces, Services and EndpointSlices, a file each
   dns_peer.py serve PORT DIR         lists them as an API server does, on 127.0.0.1

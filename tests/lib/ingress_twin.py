@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For tests/e2e/long/85-ingress-beside-nginx. Arguments: seed, the node's address, this machine's, a directory.
+"""For tests/e2e/long/ingress-beside-nginx. Arguments: seed, the node's address, this machine's, a directory.
 
 nginx gets the locations that ingress-nginx makes of the same Ingresses. The generator avoids the differences in the order of rules that
 docs/nodes.md names: a host has either literal paths or expressions, and "/(.*)" is shorter than all others.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For tests/e2e/6x: drives tests/e2e/podcheck (real containers, a cluster in memory).
+"""For tests/e2e/agent/pod-*: drives tests/e2e/podcheck (real containers, a cluster in memory).
 
     import podcheck
     t = podcheck.Test()
