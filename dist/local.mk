@@ -1,5 +1,5 @@
 # dist: what is installed beside the programs, and packages.
-EXTRA_DIST += .clang-format LICENSE README.md quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/manual-page dist/tripod-master.service.in dist/tripod-agent.service.in
+EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/manual-page dist/tripod-master.service.in dist/tripod-agent.service.in
 
 systemdsystemunitdir = $(prefix)/lib/systemd/system
 nodist_systemdsystemunit_DATA = dist/tripod-master.service dist/tripod-agent.service
@@ -32,4 +32,4 @@ CLEANFILES += $(nodist_systemdsystemunit_DATA) $(man_MANS) $(completions)
 # Directories of scripts and recorded data are copied from the source tree only: EXTRA_DIST would add what was built in them.
 dist-hook:
 	@if test -e $(srcdir)/commit; then cp $(srcdir)/commit $(distdir)/commit; else GIT_OPTIONAL_LOCKS=0 git -C $(srcdir) describe --always --dirty --abbrev=12 --exclude='*' >$(distdir)/commit; fi
-	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz | tar -C $(distdir) --mode=u+w -x
+	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters | tar -C $(distdir) --mode=u+w -x
