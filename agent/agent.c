@@ -16,7 +16,7 @@
 
 #include "agent/hollow/hollow.h"
 #include "agent/machine.h"
-#include "api/machinery/ingress_class.h"
+#include "api/machinery/tripod/ingress_class.h"
 
 struct agent {
 	struct agent_config config;
@@ -135,7 +135,7 @@ static void on_pod(struct client_watch *watch, const struct client_event *event)
 /* ---- Open and close ---- */
 
 /* The Ingress status controller finds nodes that serve Ingress by a label
- * (ctrl/ingress_status.c). */
+ * (ctrl/load_balancer/ingress_status.c). */
 static size_t set_node_labels(struct agent *a)
 {
 	size_t n = a->config.label_count;

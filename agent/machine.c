@@ -33,8 +33,8 @@
 #include "agent/usage/node_usage.h"
 #include "agent/volume/local_path.h"
 #include "agent/volume/volume.h"
-#include "api/machinery/local_path.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/local_path.h"
 
 /* Kubelet's imageGCHighThresholdPercent, imageGCLowThresholdPercent, ImageGCPeriod and
  * nodeStatusMaxImages. */

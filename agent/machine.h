@@ -7,8 +7,8 @@
 #define AGENT_MACHINE_H
 
 #include "agent/node/node.h"
-#include "net/loop.h"
-#include "net/tls.h"
+#include "net/loop/loop.h"
+#include "net/tls/tls.h"
 #include "proto/out/tripod/agent.pb-c.h"
 
 struct eviction_thresholds;

@@ -20,6 +20,8 @@ base_libbase_a_SOURCES = \
 	base/file.h \
 	base/heap.c \
 	base/heap.h \
+	base/library.c \
+	base/library.h \
 	base/limits.h \
 	base/limits.tbl \
 	base/list.h \

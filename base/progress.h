@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Progress of the threads of this process, for a watchdog (cli/watchdog.h).
+ * Progress of the threads of this process, for a watchdog (master/watchdog.h).
  *
  * A registered thread increments its counter of beats before it waits for work, and sometimes
  * during work that can take seconds. A waiting thread can be woken, which causes a beat. So a

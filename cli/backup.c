@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cli/cluster.h"
 #include "cli/masters.h"
+#include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "store/history/backup.h"
 

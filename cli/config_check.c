@@ -7,10 +7,10 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/server/auth/authn_file.h"
 #include "base/file.h"
-#include "cli/config_file.h"
-#include "cli/config_reader.h"
 #include "cli/verb.h"
-#include "net/pki.h"
+#include "daemon/config/config_file.h"
+#include "daemon/config/config_reader.h"
+#include "net/tls/pki.h"
 
 #define NAMED_BYTES_MAX ((size_t)16 << 20)
 

@@ -5,7 +5,7 @@
  */
 #include "cli/etcd_lock.h"
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 
 #define CONNECT_MS 5000

@@ -11,10 +11,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/cluster.h"
 #include "cli/masters.h"
+#include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 
 #define CONNECT_MS 5000
 #define ANSWER_MS  60000

@@ -7,8 +7,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "cli/config_reader.h"
 #include "cli/verb.h"
+#include "daemon/config/config_reader.h"
+#include "daemon/version.h"
 
 static const struct {
 	const struct command *command;

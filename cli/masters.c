@@ -5,7 +5,7 @@
 #include <libgen.h>
 #include <unistd.h>
 
-#include "cli/cluster.h"
+#include "cli/up/cluster.h"
 
 #define CONFIG_DEFAULT "/etc/tripod/master.json"
 

@@ -6,9 +6,9 @@
 #ifndef CLI_MASTERS_H
 #define CLI_MASTERS_H
 
-#include "cli/config.h"
-#include "cli/join/request.h"
-#include "net/tls.h"
+#include "cli/request.h"
+#include "daemon/config/config.h"
+#include "net/tls/tls.h"
 
 struct masters {
 	struct arena arena; /* Owns every string. */

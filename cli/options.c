@@ -4,8 +4,9 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "cli/config_reader.h"
 #include "cli/verb.h"
+#include "daemon/config/config_reader.h"
+#include "daemon/daemon.h"
 
 #define OPTIONS_MAX 24
 
@@ -114,5 +115,25 @@ struct err *options_parse(const struct command *verb, int argc, char **argv,
 			       argv[optind + rest_max], verb->name);
 	if (ret_rest != NULL)
 		*ret_rest = argv + optind;
+	return NULL;
+}
+
+struct err *daemon_options_parse(const struct command *command, int argc, char **argv,
+				 bool accepts_restart, struct daemon_options *ret, bool *ret_done)
+{
+	const struct option_value options[] = {
+		{ "config", 'c', .text = &ret->config },
+		{ "debug", 0, .flag = &ret->debug },
+		/* A row without a name ends the list. */
+		{ accepts_restart ? "restart" : NULL, 0, .flag = &ret->restart },
+		{ 0 },
+	};
+
+	*ret = (struct daemon_options){ .config = NULL };
+	TRY(options_parse(command, argc, argv, options, 0, NULL, ret_done));
+	if (!*ret_done && ret->config == NULL)
+		return err_new(ERR_BAD_REQUEST,
+			       "option '--config' is required (see 'tripod %s --help')",
+			       command->name);
 	return NULL;
 }

@@ -4,8 +4,8 @@
  */
 #include <stdio.h>
 
-#include "cli/identity.h"
 #include "cli/verb.h"
+#include "daemon/identity.h"
 
 static struct err *run_pki(int argc, char **argv, int *ret_status)
 {

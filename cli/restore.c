@@ -6,9 +6,9 @@
  */
 #include <stdio.h>
 
-#include "cli/config.h"
+#include "daemon/config/config.h"
 #include "base/file.h"
-#include "cli/data_dir.h"
+#include "daemon/data_dir.h"
 #include "cli/verb.h"
 #include "store/history/backup.h"
 

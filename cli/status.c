@@ -7,10 +7,10 @@
 #include <time.h>
 #include <yyjson.h>
 
-#include "cli/cluster.h"
 #include "cli/status.h"
+#include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 
 #define ASK_TIMEOUT_MS 2000
 

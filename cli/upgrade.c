@@ -12,13 +12,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/cluster.h"
-#include "cli/data_dir.h"
 #include "cli/etcd_lock.h"
-#include "cli/host.h"
 #include "cli/status.h"
+#include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/loop.h"
+#include "daemon/data_dir.h"
+#include "daemon/host.h"
+#include "daemon/version.h"
+#include "net/loop/loop.h"
 
 #define LOCK_KEY      "/tripod/upgrade"
 #define LOCK_TTL_S    300

@@ -7,11 +7,6 @@
 
 #include "base/mem.h"
 
-/* Version and commit: "0.1.0-g01f32c38a1b2". */
-extern const char tripod_version[];
-/* The Kubernetes version that the API reports and implements. */
-#define KUBERNETES_VERSION "v1.36.0"
-
 struct command {
 	const char *name;
 	const char *summary; /* One line for `tripod --help`. */
@@ -46,6 +41,12 @@ struct option_value {
 struct err *options_parse(const struct command *verb, int argc, char **argv,
 			  const struct option_value *options, int rest_max, char ***ret_rest,
 			  bool *ret_done) MUST_CHECK;
+
+struct daemon_options;
+/* Like options_parse; --config is required. accepts_restart: there is also --restart. */
+struct err *daemon_options_parse(const struct command *command, int argc, char **argv,
+				 bool accepts_restart, struct daemon_options *ret,
+				 bool *ret_done) MUST_CHECK;
 
 /* Progress on standard error: "==> text" in bold on a terminal. */
 void progress(const char *fmt, ...) PRINTF_LIKE(1, 2);

@@ -1,16 +1,55 @@
 # ctrl: the controllers. Includes api/client, api/machinery, proto and base.
 noinst_LIBRARIES += ctrl/libctrl.a
 ctrl_libctrl_a_SOURCES = \
-	ctrl/api_registration.c \
-	ctrl/attach_detach.c \
-	ctrl/attachments.h \
-	ctrl/autoscaling.h \
-	ctrl/autoscaling_custom.c \
-	ctrl/autoscaling_limits.c \
-	ctrl/autoscaling_metrics.c \
-	ctrl/autoscaling_replicas.c \
-	ctrl/certificate_signing.c \
-	ctrl/cluster_role.c \
+	ctrl/apps/daemon_set.c \
+	ctrl/apps/daemon_set.h \
+	ctrl/apps/daemon_set_place.c \
+	ctrl/apps/daemon_set_update.c \
+	ctrl/apps/deployment.c \
+	ctrl/apps/deployment.h \
+	ctrl/apps/deployment_history.c \
+	ctrl/apps/deployment_scale.c \
+	ctrl/apps/deployment_status.c \
+	ctrl/apps/disruption.c \
+	ctrl/apps/int_or_percent.c \
+	ctrl/apps/int_or_percent.h \
+	ctrl/apps/replica_set.c \
+	ctrl/apps/revisions.c \
+	ctrl/apps/revisions.h \
+	ctrl/apps/stale_disruption.c \
+	ctrl/apps/stateful_set.c \
+	ctrl/apps/stateful_set.h \
+	ctrl/apps/stateful_set_claim.c \
+	ctrl/apps/stateful_set_pod.c \
+	ctrl/auth/bootstrap_signer.c \
+	ctrl/auth/bootstrap_tokens.h \
+	ctrl/auth/certificate_signing.c \
+	ctrl/auth/cluster_role.c \
+	ctrl/auth/legacy_token.c \
+	ctrl/auth/root_ca.c \
+	ctrl/auth/service_account.c \
+	ctrl/auth/service_account_token.c \
+	ctrl/auth/token_cleaner.c \
+	ctrl/autoscaling/autoscaling.h \
+	ctrl/autoscaling/autoscaling_custom.c \
+	ctrl/autoscaling/autoscaling_limits.c \
+	ctrl/autoscaling/autoscaling_metrics.c \
+	ctrl/autoscaling/autoscaling_replicas.c \
+	ctrl/autoscaling/horizontal_pod_autoscaler.c \
+	ctrl/autoscaling/no_metrics.c \
+	ctrl/autoscaling/no_metrics.h \
+	ctrl/batch/cron_job.c \
+	ctrl/batch/cron_schedule.c \
+	ctrl/batch/cron_schedule.h \
+	ctrl/batch/job.c \
+	ctrl/batch/job.h \
+	ctrl/batch/job_end.c \
+	ctrl/batch/job_indexes.c \
+	ctrl/batch/job_orphan.c \
+	ctrl/batch/job_pods.c \
+	ctrl/batch/job_policy.c \
+	ctrl/batch/job_track.c \
+	ctrl/batch/ttl_after_finished.c \
 	ctrl/cloud/balancers.c \
 	ctrl/cloud/cloud.h \
 	ctrl/cloud/linode_balancer.c \
@@ -20,6 +59,12 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/cloud/machine_list.c \
 	ctrl/cloud/machine_list.h \
 	ctrl/cloud/nodes.c \
+	ctrl/cluster/api_registration.c \
+	ctrl/cluster/custom_names.c \
+	ctrl/cluster/custom_resource_definition.c \
+	ctrl/cluster/namespace.c \
+	ctrl/cluster/resource_quota.c \
+	ctrl/cluster/service_cidr.c \
 	ctrl/conditions.c \
 	ctrl/conditions.h \
 	ctrl/controllers.c \
@@ -53,101 +98,56 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/core/shared_lists.c \
 	ctrl/core/shared_lists.h \
 	ctrl/core/signer.h \
-	ctrl/cron_job.c \
-	ctrl/cron_schedule.c \
-	ctrl/cron_schedule.h \
-	ctrl/custom_names.c \
-	ctrl/custom_resource_definition.c \
-	ctrl/daemon_set.c \
-	ctrl/daemon_set.h \
-	ctrl/daemon_set_place.c \
-	ctrl/daemon_set_update.c \
-	ctrl/deployment.c \
-	ctrl/deployment.h \
-	ctrl/deployment_history.c \
-	ctrl/deployment_scale.c \
-	ctrl/deployment_status.c \
-	ctrl/disruption.c \
-	ctrl/endpoint_slice.c \
-	ctrl/endpoint_slice.h \
-	ctrl/endpoint_slice_hints.c \
-	ctrl/endpoint_slice_mirror.c \
-	ctrl/endpoint_slice_place.c \
-	ctrl/endpoint_slice_stray.c \
-	ctrl/endpoint_slice_stray.h \
-	ctrl/endpoint_subsets.c \
-	ctrl/endpoint_subsets.h \
-	ctrl/endpoints.c \
-	ctrl/ephemeral_volume.c \
-	ctrl/horizontal_pod_autoscaler.c \
-	ctrl/ingress_status.c \
-	ctrl/int_or_percent.c \
-	ctrl/int_or_percent.h \
-	ctrl/job.c \
-	ctrl/job.h \
-	ctrl/job_end.c \
-	ctrl/job_indexes.c \
-	ctrl/job_orphan.c \
-	ctrl/job_pods.c \
-	ctrl/job_policy.c \
-	ctrl/job_track.c \
-	ctrl/legacy_token.c \
-	ctrl/load_balancer.c \
-	ctrl/load_balancer_pools.c \
-	ctrl/load_balancer_pools.h \
-	ctrl/namespace.c \
+	ctrl/endpoints/endpoint_slice.c \
+	ctrl/endpoints/endpoint_slice.h \
+	ctrl/endpoints/endpoint_slice_hints.c \
+	ctrl/endpoints/endpoint_slice_mirror.c \
+	ctrl/endpoints/endpoint_slice_place.c \
+	ctrl/endpoints/endpoint_slice_stray.c \
+	ctrl/endpoints/endpoint_slice_stray.h \
+	ctrl/endpoints/endpoint_subsets.c \
+	ctrl/endpoints/endpoint_subsets.h \
+	ctrl/endpoints/endpoints.c \
+	ctrl/endpoints/service_pods.c \
+	ctrl/endpoints/service_pods.h \
+	ctrl/load_balancer/ingress_status.c \
+	ctrl/load_balancer/load_balancer.c \
+	ctrl/load_balancer/load_balancer_pools.c \
+	ctrl/load_balancer/load_balancer_pools.h \
 	ctrl/namespaces.h \
-	ctrl/node_attachments.c \
-	ctrl/node_ipam.c \
-	ctrl/node_lifecycle.c \
-	ctrl/node_returns.c \
-	ctrl/node_returns.h \
-	ctrl/node_zones.c \
-	ctrl/node_zones.h \
-	ctrl/local_path.c \
-	ctrl/local_path.h \
-	ctrl/local_path_claim.c \
-	ctrl/local_path_leftovers.c \
-	ctrl/local_path_node.c \
-	ctrl/local_path_volume.c \
-	ctrl/no_metrics.c \
-	ctrl/no_metrics.h \
-	ctrl/pod_gc.c \
+	ctrl/node/node_ipam.c \
+	ctrl/node/node_lifecycle.c \
+	ctrl/node/node_returns.c \
+	ctrl/node/node_returns.h \
+	ctrl/node/node_zones.c \
+	ctrl/node/node_zones.h \
+	ctrl/node/pod_gc.c \
+	ctrl/node/taint_eviction.c \
+	ctrl/node/ttl.c \
 	ctrl/pods.c \
 	ctrl/pods.h \
 	ctrl/pods_rank.c \
-	ctrl/replica_set.c \
-	ctrl/resource_quota.c \
-	ctrl/revisions.c \
-	ctrl/revisions.h \
-	ctrl/bootstrap_signer.c \
-	ctrl/bootstrap_tokens.h \
-	ctrl/root_ca.c \
-	ctrl/token_cleaner.c \
 	ctrl/scales.c \
 	ctrl/scales.h \
-	ctrl/service_account.c \
-	ctrl/service_account_token.c \
-	ctrl/service_cidr.c \
-	ctrl/service_pods.c \
-	ctrl/service_pods.h \
-	ctrl/stale_disruption.c \
-	ctrl/stateful_set.c \
-	ctrl/stateful_set.h \
-	ctrl/stateful_set_claim.c \
-	ctrl/stateful_set_pod.c \
-	ctrl/taint_eviction.c \
 	ctrl/taints.c \
 	ctrl/taints.h \
-	ctrl/ttl.c \
-	ctrl/ttl_after_finished.c \
-	ctrl/volume_binder.c \
-	ctrl/volume_expander.c \
-	ctrl/volume_match.c \
-	ctrl/volume_phase.c \
-	ctrl/volume_protection.c \
-	ctrl/volume_users.c \
-	ctrl/volumes.h
+	ctrl/volume/attach_detach.c \
+	ctrl/volume/attachments.h \
+	ctrl/volume/ephemeral_volume.c \
+	ctrl/volume/local_path.c \
+	ctrl/volume/local_path.h \
+	ctrl/volume/local_path_claim.c \
+	ctrl/volume/local_path_leftovers.c \
+	ctrl/volume/local_path_node.c \
+	ctrl/volume/local_path_volume.c \
+	ctrl/volume/node_attachments.c \
+	ctrl/volume/volume_binder.c \
+	ctrl/volume/volume_expander.c \
+	ctrl/volume/volume_match.c \
+	ctrl/volume/volume_phase.c \
+	ctrl/volume/volume_protection.c \
+	ctrl/volume/volume_users.c \
+	ctrl/volume/volumes.h
 $(ctrl_libctrl_a_OBJECTS): proto/out/k8s.stamp
 # Libraries to link after ctrl/libctrl.a.
 CTRL_LIBS = api/client/libclient.a $(CLIENT_LIBS)
@@ -160,29 +160,29 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/lib/fake_clock.h \
 	tests/lib/sample.c \
 	tests/lib/sample.h \
+	tests/unit/ctrl/api_registration.c \
 	tests/unit/ctrl/attach_detach.c \
 	tests/unit/ctrl/autoscaling.c \
 	tests/unit/ctrl/cloud.c \
 	tests/unit/ctrl/cluster.c \
-	tests/unit/ctrl/manager.c \
 	tests/unit/ctrl/endpoints.c \
 	tests/unit/ctrl/jobs.c \
-	tests/unit/ctrl/lifecycle.c \
 	tests/unit/ctrl/legacy_token.c \
+	tests/unit/ctrl/lifecycle.c \
 	tests/unit/ctrl/load_balancer.c \
 	tests/unit/ctrl/local_path.c \
+	tests/unit/ctrl/manager.c \
 	tests/unit/ctrl/nodes.c \
+	tests/unit/ctrl/objects.h \
 	tests/unit/ctrl/resource_quota.c \
 	tests/unit/ctrl/rights.c \
 	tests/unit/ctrl/rights.h \
 	tests/unit/ctrl/runner.c \
-	tests/unit/ctrl/objects.h \
 	tests/unit/ctrl/scaling.c \
 	tests/unit/ctrl/schedule.c \
-	tests/unit/ctrl/shared_lists.c \
 	tests/unit/ctrl/sets.c \
+	tests/unit/ctrl/shared_lists.c \
 	tests/unit/ctrl/volumes.c \
-	tests/unit/ctrl/api_registration.c \
 	tests/unit/ctrl/workloads.c \
 	tests/unit/ctrl/world.c \
 	tests/unit/ctrl/world.h

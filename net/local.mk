@@ -1,51 +1,53 @@
 # net: event loop, TCP, TLS, HTTP, gRPC. Includes base only.
 noinst_LIBRARIES += net/libnet.a
 net_libnet_a_CPPFLAGS = $(AM_CPPFLAGS) $(UV_CFLAGS) $(OPENSSL_CFLAGS) $(URCU_CFLAGS) $(NGHTTP2_CFLAGS) \
-	$(LLHTTP_CFLAGS) $(PROTOBUF_C_CFLAGS)
+	$(LLHTTP_CFLAGS) $(PROTOBUF_C_CFLAGS) $(CURL_CFLAGS)
 # Libraries to link after net/libnet.a.
 NET_LIBS = $(UV_LIBS) $(OPENSSL_LIBS) $(URCU_LIBS) $(NGHTTP2_LIBS) $(LLHTTP_LIBS) $(WSLAY_LIBS) $(PROTOBUF_C_LIBS)
 net_libnet_a_SOURCES = \
 	net/arp.c \
 	net/arp.h \
+	net/conn/conn.c \
+	net/conn/conn.h \
+	net/conn/conn_address.c \
+	net/conn/conn_error.h \
+	net/conn/conn_flush.c \
+	net/conn/conn_handshake.c \
+	net/conn/conn_impl.h \
+	net/conn/conn_listen.c \
+	net/conn/conn_output.c \
+	net/conn/name_lookup.c \
+	net/conn/name_lookup.h \
+	net/conn/splice.c \
+	net/conn/splice.h \
+	net/curl_library.c \
+	net/curl_library.h \
+	net/loop/loop.c \
+	net/loop/loop.h \
+	net/loop/loop_impl.h \
+	net/loop/loop_pipe.c \
+	net/loop/loop_pipe.h \
+	net/loop/loop_process.c \
+	net/loop/loop_process.h \
+	net/loop/loop_turn.c \
+	net/loop/loop_uv.h \
+	net/loop/loop_virtual.c \
+	net/loop/loop_worker.c \
+	net/loop/loop_world.h \
 	net/ndp.c \
 	net/ndp.h \
-	net/conn.c \
-	net/conn.h \
-	net/conn_address.c \
-	net/conn_error.h \
-	net/conn_flush.c \
-	net/conn_handshake.c \
-	net/conn_impl.h \
-	net/conn_listen.c \
-	net/conn_output.c \
-	net/loop.c \
-	net/loop.h \
-	net/loop_impl.h \
-	net/loop_world.h \
-	net/loop_turn.c \
-	net/loop_process.c \
-	net/loop_pipe.c \
-	net/loop_pipe.h \
-	net/loop_process.h \
-	net/loop_uv.h \
-	net/loop_virtual.c \
-	net/loop_worker.c \
-	net/name_lookup.c \
-	net/name_lookup.h \
-	net/pki.c \
-	net/pki.h \
-	net/splice.c \
-	net/splice.h \
-	net/tls.c \
-	net/tls.h \
-	net/tls_clients.c \
-	net/tls_clients.h \
-	net/tls_identity.c \
-	net/tls_openssl.h \
-	net/tls_peer.c \
-	net/tls_session.c \
-	net/tls_session.h \
-	net/tls_ticket.c
+	net/tls/pki.c \
+	net/tls/pki.h \
+	net/tls/tls.c \
+	net/tls/tls.h \
+	net/tls/tls_clients.c \
+	net/tls/tls_clients.h \
+	net/tls/tls_identity.c \
+	net/tls/tls_openssl.h \
+	net/tls/tls_peer.c \
+	net/tls/tls_session.c \
+	net/tls/tls_session.h \
+	net/tls/tls_ticket.c
 
 check_PROGRAMS += tests/unit/net/check-net
 tests_unit_net_check_net_SOURCES = \
@@ -68,49 +70,49 @@ tests_bench_net_echo_LDADD = net/libnet.a base/libbase.a $(NET_LIBS)
 
 # ---- HTTP and gRPC ----
 net_libnet_a_SOURCES += \
-	net/grpc.h \
-	net/grpc_call.c \
-	net/grpc_client.c \
-	net/grpc_client.h \
-	net/grpc_client_call.c \
-	net/grpc_descriptor.c \
-	net/grpc_frame.c \
-	net/grpc_frame.h \
-	net/grpc_health.c \
-	net/grpc_metrics.c \
-	net/grpc_metrics.h \
-	net/grpc_reflection.c \
-	net/grpc_server.c \
-	net/grpc_server.h \
-	net/h1.c \
-	net/h1.h \
-	net/h1_parse.c \
-	net/h1_request.c \
-	net/h1_write.c \
-	net/h2.c \
-	net/h2.h \
-	net/h2_input.c \
-	net/h2_memory.c \
-	net/h2_memory.h \
-	net/h2_write.c \
-	net/http.h \
-	net/http_client.c \
-	net/http_client.h \
-	net/http_pool.c \
-	net/http_pool.h \
-	net/http_exchange.c \
-	net/http_exchange.h \
-	net/http_guard.c \
-	net/http_guard.h \
-	net/http_local.c \
-	net/http_local.h \
-	net/http_metrics.c \
-	net/http_metrics.h \
-	net/http_queue.c \
-	net/http_queue.h \
-	net/http_server.c \
-	net/websocket.c \
-	net/websocket.h
+	net/grpc/grpc.h \
+	net/grpc/grpc_call.c \
+	net/grpc/grpc_client.c \
+	net/grpc/grpc_client.h \
+	net/grpc/grpc_client_call.c \
+	net/grpc/grpc_descriptor.c \
+	net/grpc/grpc_frame.c \
+	net/grpc/grpc_frame.h \
+	net/grpc/grpc_health.c \
+	net/grpc/grpc_metrics.c \
+	net/grpc/grpc_metrics.h \
+	net/grpc/grpc_reflection.c \
+	net/grpc/grpc_server.c \
+	net/grpc/grpc_server.h \
+	net/http/h1.c \
+	net/http/h1.h \
+	net/http/h1_parse.c \
+	net/http/h1_request.c \
+	net/http/h1_write.c \
+	net/http/h2.c \
+	net/http/h2.h \
+	net/http/h2_input.c \
+	net/http/h2_memory.c \
+	net/http/h2_memory.h \
+	net/http/h2_write.c \
+	net/http/http.h \
+	net/http/http_client.c \
+	net/http/http_client.h \
+	net/http/http_exchange.c \
+	net/http/http_exchange.h \
+	net/http/http_guard.c \
+	net/http/http_guard.h \
+	net/http/http_local.c \
+	net/http/http_local.h \
+	net/http/http_metrics.c \
+	net/http/http_metrics.h \
+	net/http/http_pool.c \
+	net/http/http_pool.h \
+	net/http/http_queue.c \
+	net/http/http_queue.h \
+	net/http/http_server.c \
+	net/http/websocket.c \
+	net/http/websocket.h
 # Health and reflection messages: a program with gRPC's server links proto/libproto.a after net/libnet.a.
 $(net_libnet_a_OBJECTS): | $(pb_c_h) proto/out/grpc/grpc.desc.h
 
@@ -128,11 +130,11 @@ tests_unit_net_check_http_SOURCES = \
 	tests/unit/net/h2_client.h \
 	tests/unit/net/h2_memory.c \
 	tests/unit/net/http_client.c \
-	tests/unit/net/http_guard.c \
-	tests/unit/net/http_pool.c \
 	tests/unit/net/http_fixture.c \
 	tests/unit/net/http_fixture.h \
-	tests/unit/net/http_local.c
+	tests/unit/net/http_guard.c \
+	tests/unit/net/http_local.c \
+	tests/unit/net/http_pool.c
 tests_unit_net_check_http_CPPFLAGS = $(net_libnet_a_CPPFLAGS)
 tests_unit_net_check_http_LDADD = tests/lib/libtest.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS)
 $(tests_unit_net_check_http_OBJECTS): | $(pb_c_h) proto/out/grpc/grpc.desc.h proto/out/etcd/rpc.desc.h

@@ -2,8 +2,8 @@
 /* Step: parses and stores the objects of which the scheduler needs only a few fields. */
 #include "sched/objects.h"
 
-#include "api/machinery/local_path.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/local_path.h"
 #include "sched/parse.h"
 
 #define OBJECT_BLOCK 512

@@ -62,7 +62,7 @@ struct volume {
 struct storage_class {
 	struct bytes provisioner;
 	bool waits;       /* volumeBindingMode: WaitForFirstConsumer. */
-	bool is_built_in; /* Provisioned by the controllers, see api/machinery/local_path.h. */
+	bool is_built_in; /* Provisioned by the controllers, see api/machinery/tripod/local_path.h. */
 	/* allowedTopologies as the terms of a node selector. */
 	struct node_selector topologies;
 	bool has_topologies;

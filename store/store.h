@@ -24,8 +24,8 @@
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
 
-#include "net/loop.h"
-#include "net/tls.h"
+#include "net/loop/loop.h"
+#include "net/tls/tls.h"
 #include "proto/out/tripod/log.pb-c.h"
 
 struct store;
@@ -117,7 +117,7 @@ struct store_config {
  */
 struct err *store_open(const struct store_config *config, struct store **ret) MUST_CHECK;
 /*
- * Renews the peer certificate if it is due (net/pki.h) or of an earlier CA; new connections use it. To be
+ * Renews the peer certificate if it is due (net/tls/pki.h) or of an earlier CA; new connections use it. To be
  * called periodically while the store is open. Any thread; blocks for some milliseconds.
  */
 struct err *store_identity_renew(struct store *s, bool *ret_renewed) MUST_CHECK;

@@ -8,7 +8,7 @@
  */
 #include <time.h>
 
-#include "net/pki.h"
+#include "net/tls/pki.h"
 #include "store/store_private.h"
 
 static const char *pem_path(const struct store_config *c, struct arena *a, const char *name)

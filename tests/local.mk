@@ -82,6 +82,12 @@ $(tests_sim_libsim_a_OBJECTS): | $(pb_c_h)
 check_PROGRAMS += tests/unit/sim/check-sim
 tests_unit_sim_check_sim_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS)
 tests_unit_sim_check_sim_SOURCES = \
+	tests/sim/cluster_health.c \
+	tests/sim/cluster_health.h \
+	tests/sim/cluster_rules.c \
+	tests/sim/cluster_rules.h \
+	tests/sim/stream.c \
+	tests/sim/stream.h \
 	tests/unit/sim/disk.c \
 	tests/unit/sim/health.c \
 	tests/unit/sim/history.c \
@@ -90,13 +96,7 @@ tests_unit_sim_check_sim_SOURCES = \
 	tests/unit/sim/rules.c \
 	tests/unit/sim/state.c \
 	tests/unit/sim/stream.c \
-	tests/unit/sim/wal.c \
-	tests/sim/cluster_health.c \
-	tests/sim/cluster_health.h \
-	tests/sim/cluster_rules.c \
-	tests/sim/cluster_rules.h \
-	tests/sim/stream.c \
-	tests/sim/stream.h
+	tests/unit/sim/wal.c
 $(tests_unit_sim_check_sim_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_unit_sim_check_sim_LDADD = tests/sim/libsim.a tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a \
 	api/machinery/libmachinery.a $(MACHINERY_LIBS) $(SQLITE_LIBS) $(NET_LIBS)
@@ -124,7 +124,6 @@ tests_sim_sim_LDADD = tests/sim/libsim.a store/libstore.a net/libnet.a proto/lib
 check_PROGRAMS += tests/sim/cluster
 tests_sim_cluster_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS) $(LLHTTP_CFLAGS) $(OPENSSL_CFLAGS)
 tests_sim_cluster_SOURCES = \
-	$(control_sources) \
 	tests/sim/cluster.c \
 	tests/sim/cluster.h \
 	tests/sim/cluster_health.c \
@@ -147,7 +146,7 @@ tests_sim_cluster_SOURCES = \
 $(tests_sim_cluster_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_sim_cluster_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rand_secure -Wl,--wrap=rand_secure_u64 -Wl,--wrap=loop_new \
 	-Wl,--wrap=urcu_memb_call_rcu -Wl,--wrap=leader_lease_take -Wl,--wrap=store_write_submit
-tests_sim_cluster_LDADD = tests/sim/libsim.a $(tripod_LDADD)
+tests_sim_cluster_LDADD = tests/sim/libsim.a $(MASTER_LIBS)
 
 # make check-sim SEED=17 SEEDS=100
 .PHONY: check-sim
@@ -297,7 +296,7 @@ tests_fuzz_fuzz_jwt_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_jwt_LDADD = api/server/libauth.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_fuzz_fuzz_jwt_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_manifest_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
-tests_fuzz_fuzz_manifest_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_manifest.c cli/manifests/read.c
+tests_fuzz_fuzz_manifest_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_manifest.c master/manifests/read.c
 tests_fuzz_fuzz_manifest_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_manifest_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
 $(tests_fuzz_fuzz_manifest_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

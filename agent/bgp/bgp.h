@@ -12,7 +12,7 @@
 #include "agent/network/setup.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct bgp_config {
 	struct loop *loop;

@@ -15,7 +15,7 @@
 
 #include "base/file.h"
 #include "base/program.h"
-#include "net/loop_process.h"
+#include "net/loop/loop_process.h"
 
 #define COMMAND_MS 10000
 #define STATE_MAX  ((size_t)1 << 20)

@@ -8,7 +8,7 @@
 #ifndef AGENT_BGP_BIRD_H
 #define AGENT_BGP_BIRD_H
 
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct bird_config {
 	struct loop *loop;

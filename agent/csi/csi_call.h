@@ -6,7 +6,7 @@
 #ifndef AGENT_CSI_CSI_CALL_H
 #define AGENT_CSI_CSI_CALL_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 
 struct csi_call {
 	/* Set by the caller. */

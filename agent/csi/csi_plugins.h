@@ -9,7 +9,7 @@
 
 #include "api/client/client.h"
 #include "api/machinery/value.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct csi_plugins;
 struct csi_plugins_config {

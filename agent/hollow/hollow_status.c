@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "agent/hollow/hollow.h"
-#include "api/machinery/cluster_network.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/cluster_network.h"
 
 static bool is_condition_true(const struct value *pod, const char *type)
 {

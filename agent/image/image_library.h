@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * libarchive and libcurl, loaded only while needed. An agent that has all its images never uses
- * them, and with their dependencies they would use more memory than the rest of the agent. Only
- * this directory includes their headers.
+ * libarchive, loaded only while needed. An agent that has all its images never uses it, and with its
+ * dependencies it would use more memory than the rest of the agent.
  */
 #ifndef AGENT_IMAGE_IMAGE_LIBRARY_H
 #define AGENT_IMAGE_IMAGE_LIBRARY_H
 
-#define CURL_DISABLE_TYPECHECK
 #include <archive.h>
 #include <archive_entry.h>
-#include <curl/curl.h>
 
-#include "base/mem.h"
+#include "base/library.h"
 
 #define ARCHIVE_FUNCTIONS(X)                                                                       \
 	X(archive_read_new)                                                                        \
@@ -62,36 +59,13 @@
 	X(archive_entry_set_hardlink)                                                              \
 	X(archive_entry_set_mtime)
 
-#define CURL_FUNCTIONS(X)                                                                          \
-	X(curl_global_init)                                                                        \
-	X(curl_global_cleanup)                                                                     \
-	X(curl_easy_init)                                                                          \
-	X(curl_easy_cleanup)                                                                       \
-	X(curl_easy_reset)                                                                         \
-	X(curl_easy_setopt)                                                                        \
-	X(curl_easy_perform)                                                                       \
-	X(curl_easy_getinfo)                                                                       \
-	X(curl_easy_strerror)                                                                      \
-	X(curl_slist_append)                                                                       \
-	X(curl_slist_free_all)
-
-#define LIBRARY_MEMBER(f) __typeof__(&f) f;
 struct archive_library {
 	ARCHIVE_FUNCTIONS(LIBRARY_MEMBER)
 };
-struct curl_library {
-	CURL_FUNCTIONS(LIBRARY_MEMBER)
-};
 
-/*
- * Any thread. UNIMPLEMENTED with the reason if the library is not installed. Each successful load
- * needs a release (accepts NULL, sets the pointer to NULL). The last release unloads the library,
- * which saves 10 MB; hold a reference during several operations in a row.
- */
+/* As library_load and library_release; the release accepts NULL and sets the pointer to NULL. */
 struct err *archive_library_load(const struct archive_library **ret) MUST_CHECK;
 void archive_library_release(const struct archive_library **library);
-struct err *curl_library_load(const struct curl_library **ret) MUST_CHECK;
-void curl_library_release(const struct curl_library **library);
 #define scoped_archive_library                                                                     \
 	__attribute__((cleanup(archive_library_release))) const struct archive_library
 

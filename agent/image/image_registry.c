@@ -20,9 +20,9 @@
 #include <strings.h>
 
 #include "agent/image/image_challenge.h"
-#include "agent/image/image_library.h"
 #include "agent/image/image_refusal.h"
 #include "api/machinery/codec/json.h"
+#include "net/curl_library.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 

@@ -9,7 +9,7 @@
 #include "api/client/known.h"
 #include "base/list.h"
 #include "base/map.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 #define IMAGE_PULLERS 4
 

@@ -8,8 +8,8 @@
 #include "agent/ingress/certificates.h"
 
 #include "api/machinery/codec/codec.h"
-#include "net/tls.h"
-#include "net/tls_clients.h"
+#include "net/tls/tls.h"
+#include "net/tls/tls_clients.h"
 
 #define WAIT_MS 3000
 

@@ -8,7 +8,7 @@
 
 #include "agent/ingress/routes.h"
 #include "agent/volume/sources.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct ingress_certificates {
 	struct loop *loop;

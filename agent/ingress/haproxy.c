@@ -31,8 +31,8 @@
 #include "base/processes.h"
 #include "base/program.h"
 #include "base/sm.h"
-#include "net/loop_process.h"
-#include "net/pki.h"
+#include "net/loop/loop_process.h"
+#include "net/tls/pki.h"
 
 #define PROGRAM      "haproxy"
 #define START_MS     (60 * 1000)

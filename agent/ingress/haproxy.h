@@ -9,7 +9,7 @@
 #define AGENT_INGRESS_HAPROXY_H
 
 #include "agent/ingress/config.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 /* Returns the path of the program, owned by the caller. NULL: not installed. */
 char *ingress_haproxy_find(void);

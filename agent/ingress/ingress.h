@@ -3,7 +3,7 @@
  * Ingress on this node: forwards external requests by host and path to the endpoints of Services.
  *
  * Every node with HAProxy installed serves all Ingresses of Tripod's class
- * (api/machinery/ingress_class.h) on ports 80 and 443. HAProxy runs only while there are such
+ * (api/machinery/tripod/ingress_class.h) on ports 80 and 443. HAProxy runs only while there are such
  * Ingresses, and continues when the agent ends. One loop's thread.
  */
 #ifndef AGENT_INGRESS_INGRESS_H
@@ -13,7 +13,7 @@
 #include "agent/network/setup.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct ingress_config {
 	struct loop *loop;

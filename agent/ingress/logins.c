@@ -19,7 +19,7 @@
 #include "api/machinery/codec/codec.h"
 #include "base/encoding.h"
 #include "base/limits.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 #define DIGEST_BYTES    32
 #define CONNECTIONS_MAX 4096

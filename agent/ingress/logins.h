@@ -9,7 +9,7 @@
 #include "agent/ingress/problems.h"
 #include "agent/network/setup.h"
 #include "api/client/client.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct ingress_logins;
 /* name: of the abstract Unix socket, copied. It is open while an Ingress needs it.

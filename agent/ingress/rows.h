@@ -5,8 +5,8 @@
 #ifndef AGENT_INGRESS_ROWS_H
 #define AGENT_INGRESS_ROWS_H
 
-#include "api/machinery/ingress_class.h"
-#include "api/machinery/ingress_options.h"
+#include "api/machinery/tripod/ingress_class.h"
+#include "api/machinery/tripod/ingress_options.h"
 #include "api/machinery/value.h"
 #include "base/map.h"
 

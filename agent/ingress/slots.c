@@ -2,7 +2,7 @@
 /* Step: assigns endpoints to the servers of HAProxy's backends. */
 #include "agent/ingress/slots.h"
 
-#include "agent/network/backends.h"
+#include "agent/network/proxy/backends.h"
 
 #define SLOTS_MIN  2
 #define LINE_BYTES 8192 /* Fits into HAProxy's buffer (tune.bufsize). */

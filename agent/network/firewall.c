@@ -14,7 +14,7 @@
 #include "agent/network/firewall_listing.h"
 #include "base/file.h"
 #include "base/program.h"
-#include "net/loop_process.h"
+#include "net/loop/loop_process.h"
 
 #define TIMEOUT_MS 10000
 /* The built-in chains are listed first; the rest may be cut off. */

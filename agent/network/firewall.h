@@ -10,7 +10,7 @@
 #define AGENT_NETWORK_FIREWALL_H
 
 #include "agent/network/setup.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 /* The kernel has separate rules for the two back ends of iptables. Returns the path of the program
  * for one, owned by the caller, or NULL if it is not installed or cannot have rules. */

@@ -9,7 +9,7 @@
 #ifndef AGENT_NETWORK_FIREWALL_LISTING_H
 #define AGENT_NETWORK_FIREWALL_LISTING_H
 
-#include "agent/network/proxy.h"
+#include "agent/network/proxy/proxy.h"
 
 /* Our rule, for iptables and for nft. */
 #define FIREWALL_MASKED_MARK PROXY_MARK_ADMITTED "/" PROXY_MARK_ADMITTED

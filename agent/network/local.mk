@@ -4,45 +4,29 @@ agent_network_libnetwork_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(NFTA
 # Libraries to link after agent/network/libnetwork.a.
 NETWORK_LIBS = $(NFTABLES_LIBS) $(CONNTRACK_LIBS) $(LDNS_LIBS)
 agent_network_libnetwork_a_SOURCES = \
-	agent/network/announce.c \
-	agent/network/announce.h \
-	agent/network/attach.c \
-	agent/network/attach.h \
-	agent/network/attach_record.c \
-	agent/network/attach_record.h \
-	agent/network/backends.h \
-	agent/network/balancer_addresses.c \
-	agent/network/balancer_addresses.h \
-	agent/network/balancers.c \
-	agent/network/balancers.h \
-	agent/network/change_times.c \
-	agent/network/change_times.h \
+	agent/network/balancer/announce.c \
+	agent/network/balancer/announce.h \
+	agent/network/balancer/balancer_addresses.c \
+	agent/network/balancer/balancer_addresses.h \
+	agent/network/balancer/balancers.c \
+	agent/network/balancer/balancers.h \
+	agent/network/balancer/election.c \
+	agent/network/balancer/election.h \
 	agent/network/cidr.c \
 	agent/network/cidr.h \
-	agent/network/cni.h \
-	agent/network/cni_conf.c \
-	agent/network/cni_run.c \
-	agent/network/conntrack.c \
-	agent/network/conntrack.h \
-	agent/network/dns.h \
-	agent/network/dns_forward.c \
-	agent/network/dns_forward.h \
-	agent/network/dns_records.c \
-	agent/network/dns_server.c \
-	agent/network/dns_server.h \
-	agent/network/dns_wire.c \
-	agent/network/election.c \
-	agent/network/election.h \
+	agent/network/dns/dns.h \
+	agent/network/dns/dns_forward.c \
+	agent/network/dns/dns_forward.h \
+	agent/network/dns/dns_records.c \
+	agent/network/dns/dns_server.c \
+	agent/network/dns/dns_server.h \
+	agent/network/dns/dns_wire.c \
+	agent/network/dns/resolv_conf.c \
+	agent/network/dns/resolv_conf.h \
 	agent/network/firewall.c \
 	agent/network/firewall.h \
 	agent/network/firewall_listing.c \
 	agent/network/firewall_listing.h \
-	agent/network/health_ports.c \
-	agent/network/health_ports.h \
-	agent/network/iproute.c \
-	agent/network/iproute.h \
-	agent/network/link_state.c \
-	agent/network/link_state.h \
 	agent/network/netlink.c \
 	agent/network/netlink.h \
 	agent/network/network.c \
@@ -53,37 +37,53 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/nft_events.h \
 	agent/network/node_rows.c \
 	agent/network/node_rows.h \
-	agent/network/pod_bridge.c \
-	agent/network/pod_bridge.h \
-	agent/network/pod_sources.c \
-	agent/network/pod_sources.h \
-	agent/network/policy.c \
-	agent/network/policy.h \
-	agent/network/policy_rows.c \
-	agent/network/policy_rows.h \
-	agent/network/policy_rules.c \
-	agent/network/proxy.c \
-	agent/network/proxy.h \
-	agent/network/proxy_addresses.c \
-	agent/network/proxy_backends.c \
-	agent/network/proxy_elements.c \
-	agent/network/proxy_flows.c \
-	agent/network/proxy_impl.h \
-	agent/network/proxy_rules.c \
-	agent/network/resolv_conf.c \
-	agent/network/resolv_conf.h \
-	agent/network/routes.c \
-	agent/network/routes.h \
-	agent/network/routing.c \
-	agent/network/routing.h \
-	agent/network/rules.c \
-	agent/network/rules.h \
+	agent/network/pod/attach.c \
+	agent/network/pod/attach.h \
+	agent/network/pod/attach_record.c \
+	agent/network/pod/attach_record.h \
+	agent/network/pod/cni.h \
+	agent/network/pod/cni_conf.c \
+	agent/network/pod/cni_run.c \
+	agent/network/pod/iproute.c \
+	agent/network/pod/iproute.h \
+	agent/network/pod/link_state.c \
+	agent/network/pod/link_state.h \
+	agent/network/pod/pod_bridge.c \
+	agent/network/pod/pod_bridge.h \
+	agent/network/pod/pod_sources.c \
+	agent/network/pod/pod_sources.h \
+	agent/network/pod/routes.c \
+	agent/network/pod/routes.h \
+	agent/network/pod/routing.c \
+	agent/network/pod/routing.h \
+	agent/network/pod/source_prefixes.c \
+	agent/network/pod/source_prefixes.h \
+	agent/network/policy/policy.c \
+	agent/network/policy/policy.h \
+	agent/network/policy/policy_rows.c \
+	agent/network/policy/policy_rows.h \
+	agent/network/policy/policy_rules.c \
+	agent/network/proxy/backends.h \
+	agent/network/proxy/change_times.c \
+	agent/network/proxy/change_times.h \
+	agent/network/proxy/conntrack.c \
+	agent/network/proxy/conntrack.h \
+	agent/network/proxy/health_ports.c \
+	agent/network/proxy/health_ports.h \
+	agent/network/proxy/proxy.c \
+	agent/network/proxy/proxy.h \
+	agent/network/proxy/proxy_addresses.c \
+	agent/network/proxy/proxy_backends.c \
+	agent/network/proxy/proxy_elements.c \
+	agent/network/proxy/proxy_flows.c \
+	agent/network/proxy/proxy_impl.h \
+	agent/network/proxy/proxy_rules.c \
+	agent/network/proxy/rules.c \
+	agent/network/proxy/rules.h \
 	agent/network/services.c \
 	agent/network/services.h \
 	agent/network/setup.c \
 	agent/network/setup.h \
-	agent/network/source_prefixes.c \
-	agent/network/source_prefixes.h \
 	agent/network/sysctl.c \
 	agent/network/sysctl.h
 $(agent_network_libnetwork_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

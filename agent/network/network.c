@@ -26,23 +26,23 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
-#include "agent/network/attach.h"
-#include "agent/network/balancers.h"
+#include "agent/network/balancer/balancers.h"
 #include "agent/network/cidr.h"
-#include "agent/network/dns_server.h"
+#include "agent/network/dns/dns_server.h"
 #include "agent/network/firewall.h"
-#include "agent/network/health_ports.h"
 #include "agent/network/network.h"
 #include "agent/network/node_rows.h"
-#include "agent/network/pod_bridge.h"
-#include "agent/network/pod_sources.h"
-#include "agent/network/policy.h"
-#include "agent/network/routing.h"
-#include "agent/network/rules.h"
+#include "agent/network/pod/attach.h"
+#include "agent/network/pod/pod_bridge.h"
+#include "agent/network/pod/pod_sources.h"
+#include "agent/network/pod/routing.h"
+#include "agent/network/policy/policy.h"
+#include "agent/network/proxy/health_ports.h"
+#include "agent/network/proxy/rules.h"
 #include "agent/network/sysctl.h"
 #include "api/client/events.h"
 #include "base/log.h"
-#include "net/conn.h"
+#include "net/conn/conn.h"
 
 #define LOG_COMPONENT "network"
 #define VXLAN_BYTES   50 /* Overhead over IPv4. */

@@ -18,7 +18,7 @@
 #include "agent/network/setup.h"
 #include "agent/pod/pod.h"
 #include "api/client/client.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 /* How packets reach pods on other nodes. */
 enum network_backend {

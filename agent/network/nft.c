@@ -13,11 +13,11 @@
 #include <nftables/libnftables.h>
 #include <unistd.h>
 
-#include "agent/network/conntrack.h"
 #include "agent/network/nft.h"
+#include "agent/network/proxy/conntrack.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "net/loop_process.h"
+#include "net/loop/loop_process.h"
 
 METRIC_HISTOGRAM(sync_proxy_rules, "kubeproxy_sync_proxy_rules_duration_seconds",
 		 "Time of one nftables transaction");

@@ -11,9 +11,9 @@
 #define AGENT_NETWORK_NFT_H
 
 #include "agent/network/nft_events.h"
-#include "agent/network/proxy.h"
+#include "agent/network/proxy/proxy.h"
 #include "agent/network/setup.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct nft;
 struct nft_run {

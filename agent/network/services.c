@@ -8,8 +8,8 @@
 #include <arpa/inet.h>
 
 #include "agent/network/services.h"
-#include "api/machinery/load_balancer.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/load_balancer.h"
 
 #define ROW_BYTES   512
 #define WHITE_SPACE " \t\r\n\v\f"

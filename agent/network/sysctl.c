@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "network"
-#include "agent/network/cni.h"
+#include "agent/network/pod/cni.h"
 #include "base/file.h"
 #include "base/log.h"
 

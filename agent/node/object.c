@@ -12,11 +12,11 @@
 #include <stdlib.h>
 
 #include "agent/node/node.h"
-#include "api/machinery/cloud_names.h"
 #include "api/machinery/codec/json.h"
-#include "api/machinery/local_path.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/cloud_names.h"
+#include "api/machinery/tripod/local_path.h"
 
 static const char *format_time(struct arena *a, int64_t ms)
 {

@@ -4,7 +4,7 @@
  *
  * The first of the following determines the result: the process exits, the connection or gRPC call
  * ends, the timer fires. The run is freed when everything that it started has ended. HTTP requests
- * are written directly to net/conn.h. For a probe the response's status counts, and redirects to
+ * are written directly to net/conn/conn.h. For a probe the response's status counts, and redirects to
  * the same host are followed (handler_url.c); for a hook any response is a success. Like kubelet,
  * HTTPS does not verify the server's certificate.
  */
@@ -13,10 +13,10 @@
 #include "agent/pod/env.h"
 #include "agent/pod/handler.h"
 #include "agent/pod/handler_text.h"
-#include "net/conn.h"
-#include "net/grpc.h"
-#include "net/http.h"
-#include "net/name_lookup.h"
+#include "net/conn/conn.h"
+#include "net/conn/name_lookup.h"
+#include "net/grpc/grpc.h"
+#include "net/http/http.h"
 #include "proto/out/grpc/health.pb-c.h"
 
 #define ANSWER_MAX    (64 * 1024)

@@ -2,9 +2,9 @@
 noinst_LIBRARIES += agent/pod/libpod.a
 agent_pod_libpod_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_pod_libpod_a_SOURCES = \
-	agent/pod/allocation.c \
 	agent/pod/admit.c \
 	agent/pod/admit.h \
+	agent/pod/allocation.c \
 	agent/pod/container_config.c \
 	agent/pod/container_exit.c \
 	agent/pod/container_pull.c \
@@ -56,8 +56,8 @@ $(agent_pod_libpod_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 EXTRA_PROGRAMS += tests/e2e/podcheck
 tests_e2e_podcheck_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_e2e_podcheck_SOURCES = \
-	cli/control_clock.c \
-	cli/control_clock.h \
+	daemon/control_clock.c \
+	daemon/control_clock.h \
 	tests/e2e/check/podcheck.c \
 	tests/lib/fake_client.c \
 	tests/lib/fake_client.h \

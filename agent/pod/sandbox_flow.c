@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "pods"
-#include "agent/network/resolv_conf.h"
+#include "agent/network/dns/resolv_conf.h"
 #include "agent/pod/hostname.h"
 #include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"

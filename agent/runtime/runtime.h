@@ -17,7 +17,7 @@
 #ifndef AGENT_RUNTIME_RUNTIME_H
 #define AGENT_RUNTIME_RUNTIME_H
 
-#include "net/loop_process.h"
+#include "net/loop/loop_process.h"
 
 struct runtime_op {
 	void (*done)(struct runtime_op *op, struct err *err);

@@ -7,7 +7,7 @@
 #ifndef AGENT_SERVER_CHANNELS_H
 #define AGENT_SERVER_CHANNELS_H
 
-#include "net/websocket.h"
+#include "net/http/websocket.h"
 
 struct channels {
 	const char *name; /* The subprotocol; NULL: for clients that request none. */

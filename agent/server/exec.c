@@ -20,7 +20,7 @@
 
 #include "agent/server/remote.h"
 #include "base/limits.h"
-#include "net/loop_pipe.h"
+#include "net/loop/loop_pipe.h"
 
 /* Maximum delay of a command while waiting for the size of the client's terminal. */
 #define SIZE_MS 250

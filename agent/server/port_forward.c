@@ -19,8 +19,8 @@
 
 #include "agent/server/server_impl.h"
 #include "agent/server/spdy.h"
-#include "net/loop_pipe.h"
-#include "net/websocket.h"
+#include "net/http/websocket.h"
+#include "net/loop/loop_pipe.h"
 
 #define CONNECT_S       5
 #define EARLY_BYTES_MAX ((size_t)1024 * 1024)

@@ -13,7 +13,7 @@
 
 #include "agent/server/channels.h"
 #include "agent/server/server_impl.h"
-#include "net/loop_pipe.h"
+#include "net/loop/loop_pipe.h"
 
 #define PORTS_MAX       32
 #define EARLY_BYTES_MAX ((size_t)1024 * 1024)

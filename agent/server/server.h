@@ -11,7 +11,7 @@
 #define AGENT_SERVER_SERVER_H
 
 #include "agent/pod/pod.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 struct agent_server;
 struct local_paths;

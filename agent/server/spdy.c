@@ -13,7 +13,7 @@
 #include "agent/server/server_impl.h"
 #include "agent/server/spdy.h"
 #include "base/limits.h"
-#include "net/websocket.h"
+#include "net/http/websocket.h"
 
 enum { SYN_STREAM = 1, SYN_REPLY = 2, RST_STREAM = 3, PING = 6, GOAWAY = 7 };
 enum { FLAG_FIN = 1 };

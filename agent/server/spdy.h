@@ -11,7 +11,7 @@
 #include <zlib.h>
 
 #include "base/map.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 /* ---- header blocks (spdy_headers.c, pure except for zlib's memory) ---- */
 

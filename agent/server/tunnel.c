@@ -11,7 +11,7 @@
  */
 #include "agent/server/server_impl.h"
 
-#include "net/splice.h"
+#include "net/conn/splice.h"
 
 struct tunnel {
 	struct server_stream stream;

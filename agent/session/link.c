@@ -7,7 +7,7 @@
  */
 #include "agent/session/link.h"
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 
 #define DEAD_AFTER_MS 3000
 

@@ -6,7 +6,7 @@
 #ifndef AGENT_SESSION_LINK_H
 #define AGENT_SESSION_LINK_H
 
-#include "net/conn.h"
+#include "net/conn/conn.h"
 #include "proto/out/tripod/agent.pb-c.h"
 
 struct link;

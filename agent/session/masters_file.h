@@ -4,7 +4,7 @@
 #ifndef AGENT_SESSION_MASTERS_FILE_H
 #define AGENT_SESSION_MASTERS_FILE_H
 
-#include "net/conn.h"
+#include "net/conn/conn.h"
 
 struct choice;
 struct err *masters_file_write(const char *path, const struct choice *c) MUST_CHECK;

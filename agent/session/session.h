@@ -15,7 +15,7 @@
 #define AGENT_SESSION_SESSION_H
 
 #include "api/client/client.h"
-#include "net/conn.h"
+#include "net/conn/conn.h"
 #include "proto/out/tripod/agent.pb-c.h"
 
 #define SESSION_MASTERS_MAX 16

@@ -8,7 +8,7 @@
 #include "agent/session/link.h"
 #include "base/limits.h"
 #include "base/map.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 /* A request on the session, by a call or a watch. */
 struct outgoing {

@@ -7,7 +7,7 @@
 #ifndef AGENT_SHUTDOWN_LOGIND_H
 #define AGENT_SHUTDOWN_LOGIND_H
 
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 #define LOGIND_DELAY_DIR "/etc/systemd/logind.conf.d"
 /* The last file by name applies, and Debian has unattended-upgrades-logind-maxdelay.conf. */

@@ -17,7 +17,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 #define SCAN_MS   1000
 #define RETRY_MS  5000

@@ -12,7 +12,7 @@
 #ifndef AGENT_VOLUME_LOCAL_PATH_H
 #define AGENT_VOLUME_LOCAL_PATH_H
 
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct local_paths;
 struct local_paths_config {

@@ -8,7 +8,7 @@
 
 #include "agent/volume/volume_plan.h"
 #include "api/client/client.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct volume_tokens;
 /* done(data, e) is called after each request, which no longer counts as busy, and owns e (NULL =

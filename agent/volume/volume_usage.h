@@ -8,7 +8,7 @@
 #define AGENT_VOLUME_VOLUME_USAGE_H
 
 #include "agent/disk/usage.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct volume_usage {
 	const char *pod;    /* uid */

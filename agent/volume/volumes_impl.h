@@ -9,7 +9,7 @@
 #include "agent/volume/volume_claim.h"
 #include "agent/volume/volume_token.h"
 #include "base/sm.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 enum pod_state { POD_IDLE, POD_SOURCES, POD_CALLS, POD_FILES };
 

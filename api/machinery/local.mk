@@ -4,12 +4,8 @@ api_machinery_libmachinery_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(YAML_C
 api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/address_range.c \
 	api/machinery/address_range.h \
-	api/machinery/patch/apply.h \
-	api/machinery/patch/apply_check.c \
-	api/machinery/patch/apply_configuration.c \
-	api/machinery/patch/apply_merge.c \
-	api/machinery/patch/apply_schema.c \
-	api/machinery/patch/apply_walk.c \
+	api/machinery/api_features.c \
+	api/machinery/api_features.h \
 	api/machinery/cel/cel.c \
 	api/machinery/cel/cel.h \
 	api/machinery/cel/cel_ast.h \
@@ -43,10 +39,22 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/codec/codec_slots.h \
 	api/machinery/codec/codec_splice.c \
 	api/machinery/codec/codec_transcode.c \
+	api/machinery/codec/json.h \
+	api/machinery/codec/json_indent.c \
+	api/machinery/codec/json_read.c \
+	api/machinery/codec/json_syntax.c \
+	api/machinery/codec/json_write.c \
+	api/machinery/codec/wire.c \
+	api/machinery/codec/wire.h \
+	api/machinery/codec/yaml.h \
+	api/machinery/codec/yaml_read.c \
+	api/machinery/codec/yaml_write.c \
 	api/machinery/convert.c \
 	api/machinery/convert.h \
 	api/machinery/cron.c \
 	api/machinery/cron.h \
+	api/machinery/csi_attachment.c \
+	api/machinery/csi_attachment.h \
 	api/machinery/custom/custom.h \
 	api/machinery/custom/custom_any.c \
 	api/machinery/custom/custom_definition.c \
@@ -70,34 +78,41 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/defaults.h \
 	api/machinery/defaults_core.c \
 	api/machinery/defaults_groups.c \
-	api/machinery/openapi/discovery.c \
-	api/machinery/openapi/discovery.h \
-	api/machinery/openapi/discovery_remote.c \
 	api/machinery/double_text.c \
 	api/machinery/double_text.h \
-	api/machinery/patch/field_set.c \
-	api/machinery/patch/field_set.h \
-	api/machinery/patch/field_set_text.c \
-	api/machinery/api_features.c \
-	api/machinery/api_features.h \
-	api/machinery/gates.c \
-	api/machinery/gates.h \
 	api/machinery/field_mask.c \
 	api/machinery/field_mask.h \
+	api/machinery/field_path.c \
+	api/machinery/field_path.h \
+	api/machinery/gates.c \
+	api/machinery/gates.h \
 	api/machinery/generated_name.c \
 	api/machinery/generated_name.h \
 	api/machinery/go_print.c \
 	api/machinery/go_print.h \
-	api/machinery/ingress_class.c \
-	api/machinery/csi_attachment.c \
-	api/machinery/csi_attachment.h \
-	api/machinery/ingress_class.h \
-	api/machinery/local_path.h \
-	api/machinery/codec/json.h \
-	api/machinery/codec/json_indent.c \
-	api/machinery/codec/json_read.c \
-	api/machinery/codec/json_syntax.c \
-	api/machinery/codec/json_write.c \
+	api/machinery/metadata.c \
+	api/machinery/metadata.h \
+	api/machinery/node_match.c \
+	api/machinery/node_match.h \
+	api/machinery/openapi/discovery.c \
+	api/machinery/openapi/discovery.h \
+	api/machinery/openapi/discovery_remote.c \
+	api/machinery/openapi/openapi.c \
+	api/machinery/openapi/openapi.h \
+	api/machinery/openapi/openapi_discovery.c \
+	api/machinery/openapi/openapi_protobuf.c \
+	api/machinery/openapi/openapi_schema.c \
+	api/machinery/openapi/openapi_schema.h \
+	api/machinery/openapi/openapi_texts.h \
+	api/machinery/patch/apply.h \
+	api/machinery/patch/apply_check.c \
+	api/machinery/patch/apply_configuration.c \
+	api/machinery/patch/apply_merge.c \
+	api/machinery/patch/apply_schema.c \
+	api/machinery/patch/apply_walk.c \
+	api/machinery/patch/field_set.c \
+	api/machinery/patch/field_set.h \
+	api/machinery/patch/field_set_text.c \
 	api/machinery/patch/line_diff.c \
 	api/machinery/patch/line_diff.h \
 	api/machinery/patch/managed_entries.c \
@@ -108,44 +123,21 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/patch/managed_rules.h \
 	api/machinery/patch/managed_scale.c \
 	api/machinery/patch/managed_scale.h \
-	api/machinery/openapi/openapi.c \
-	api/machinery/openapi/openapi.h \
-	api/machinery/openapi/openapi_discovery.c \
-	api/machinery/openapi/openapi_protobuf.c \
-	api/machinery/openapi/openapi_schema.c \
-	api/machinery/openapi/openapi_schema.h \
-	api/machinery/openapi/openapi_texts.h \
-	api/machinery/own_names.h \
 	api/machinery/patch/patch.c \
 	api/machinery/patch/patch.h \
 	api/machinery/patch/patch_order.c \
 	api/machinery/patch/patch_strategic.c \
 	api/machinery/patch/patch_strict.c \
-	api/machinery/field_path.c \
-	api/machinery/field_path.h \
 	api/machinery/quantity.c \
 	api/machinery/quantity.h \
-	api/machinery/regexp.c \
-	api/machinery/regexp.h \
-	api/machinery/regexp_native.c \
-	api/machinery/regexp_native.h \
-	api/machinery/regexp_states.c \
-	api/machinery/regexp_states.h \
+	api/machinery/regexp/regexp.c \
+	api/machinery/regexp/regexp.h \
+	api/machinery/regexp/regexp_native.c \
+	api/machinery/regexp/regexp_native.h \
+	api/machinery/regexp/regexp_states.c \
+	api/machinery/regexp/regexp_states.h \
 	api/machinery/schema.c \
 	api/machinery/schema.h \
-	api/machinery/metadata.c \
-	api/machinery/metadata.h \
-	api/machinery/cloud_names.h \
-	api/machinery/ingress_options.c \
-	api/machinery/ingress_options.h \
-	api/machinery/ingress_options_auth.c \
-	api/machinery/ingress_options_clients.c \
-	api/machinery/ingress_options_impl.h \
-	api/machinery/ingress_path.c \
-	api/machinery/ingress_path.h \
-	api/machinery/load_balancer.h \
-	api/machinery/node_match.c \
-	api/machinery/node_match.h \
 	api/machinery/selector.c \
 	api/machinery/selector.h \
 	api/machinery/selector_fields.c \
@@ -161,21 +153,29 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/table/table_cells.h \
 	api/machinery/table/table_others.c \
 	api/machinery/table/table_workloads.c \
-	api/machinery/cluster_network.c \
-	api/machinery/cluster_network.h \
 	api/machinery/text_format.c \
 	api/machinery/text_format.h \
 	api/machinery/time_zone.c \
 	api/machinery/time_zone.h \
 	api/machinery/timestamp.c \
 	api/machinery/timestamp.h \
+	api/machinery/tripod/cloud_names.h \
+	api/machinery/tripod/cluster_network.c \
+	api/machinery/tripod/cluster_network.h \
+	api/machinery/tripod/ingress_class.c \
+	api/machinery/tripod/ingress_class.h \
+	api/machinery/tripod/ingress_options.c \
+	api/machinery/tripod/ingress_options.h \
+	api/machinery/tripod/ingress_options_auth.c \
+	api/machinery/tripod/ingress_options_clients.c \
+	api/machinery/tripod/ingress_options_impl.h \
+	api/machinery/tripod/ingress_path.c \
+	api/machinery/tripod/ingress_path.h \
+	api/machinery/tripod/load_balancer.h \
+	api/machinery/tripod/local_path.h \
+	api/machinery/tripod/own_names.h \
 	api/machinery/value.c \
-	api/machinery/value.h \
-	api/machinery/codec/wire.c \
-	api/machinery/codec/wire.h \
-	api/machinery/codec/yaml.h \
-	api/machinery/codec/yaml_read.c \
-	api/machinery/codec/yaml_write.c
+	api/machinery/value.h
 # Libraries to link after api/machinery/libmachinery.a.
 MACHINERY_LIBS = proto/libk8s.a base/libbase.a $(YYJSON_LIBS) $(YAML_LIBS) $(PCRE2_LIBS) $(OPENSSL_LIBS) -lm
 # The generated ids must be there first.
@@ -183,10 +183,10 @@ $(api_machinery_libmachinery_a_OBJECTS): proto/out/k8s.stamp
 
 check_PROGRAMS += tests/unit/api_machinery/check-api-machinery
 tests_unit_api_machinery_check_api_machinery_SOURCES = \
+	tests/unit/api_machinery/address_range.c \
+	tests/unit/api_machinery/api_features.c \
 	tests/unit/api_machinery/cel.c \
 	tests/unit/api_machinery/cel_cost.c \
-	tests/unit/api_machinery/address_range.c \
-	tests/unit/api_machinery/ingress_options.c \
 	tests/unit/api_machinery/codec_facts.c \
 	tests/unit/api_machinery/codec_normalize.c \
 	tests/unit/api_machinery/codec_roundtrip.c \
@@ -197,10 +197,10 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/discovery.c \
 	tests/unit/api_machinery/facts.tbl \
 	tests/unit/api_machinery/field_mask.c \
-	tests/unit/api_machinery/api_features.c \
 	tests/unit/api_machinery/gates.c \
-	tests/unit/api_machinery/json_write.c \
 	tests/unit/api_machinery/generated_name.c \
+	tests/unit/api_machinery/ingress_options.c \
+	tests/unit/api_machinery/json_write.c \
 	tests/unit/api_machinery/line_diff.c \
 	tests/unit/api_machinery/patch.c \
 	tests/unit/api_machinery/patch_properties.c \
@@ -222,8 +222,8 @@ tests_unit_api_machinery_check_managed_fields_SOURCES = \
 	tests/unit/api_machinery/apply.c \
 	tests/unit/api_machinery/field_set.c \
 	tests/unit/api_machinery/managed_fields.c \
-	tests/unit/api_machinery/metadata.c \
 	tests/unit/api_machinery/managed_properties.c \
+	tests/unit/api_machinery/metadata.c \
 	tests/unit/api_machinery/sample.c \
 	tests/unit/api_machinery/sample.h
 tests_unit_api_machinery_check_managed_fields_LDADD = tests/lib/libtest.a api/machinery/libmachinery.a $(MACHINERY_LIBS)

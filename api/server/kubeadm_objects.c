@@ -7,7 +7,7 @@
  *   kube-system/kubeadm-config  how the cluster is set up; follows its settings
  *   kube-system/kubelet-config  configuration of kubelets; only created, since administrators change it
  */
-#include "api/machinery/cluster_network.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "api/server/kubernetes_service.h"
 #include "base/address.h"
 #include "base/encoding.h"

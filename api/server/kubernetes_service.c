@@ -8,9 +8,9 @@
  */
 #include "api/server/kubernetes_service.h"
 
-#include "api/machinery/cluster_network.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "base/address.h"
 
 const struct kubernetes_resource kubernetes_resources[KUBERNETES_OBJECTS] = {

@@ -11,7 +11,7 @@
 #define API_SERVER_LOCAL_H
 
 #include "api/server/request.h"
-#include "net/http_local.h"
+#include "net/http/http_local.h"
 
 struct api_local;
 struct api_local_ops {

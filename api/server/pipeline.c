@@ -31,7 +31,7 @@
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
-#include "net/http_guard.h"
+#include "net/http/http_guard.h"
 
 /* First blocks of the arena of a request. */
 #define ARENA_BYTES       8192

@@ -18,7 +18,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/status.h"
 #include "api/server/query.h"
-#include "net/http.h"
+#include "net/http/http.h"
 #include "store/store.h"
 
 struct api_server;

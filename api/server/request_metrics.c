@@ -16,7 +16,7 @@
 #include "api/server/server_impl.h"
 #include "base/map.h"
 #include "base/metrics.h"
-#include "net/http_metrics.h"
+#include "net/http/http_metrics.h"
 
 #define SERIES_MAX 10000
 

@@ -22,7 +22,7 @@
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
 #include "base/rand.h"
-#include "net/http_guard.h"
+#include "net/http/http_guard.h"
 
 bool api_peer_is_master(const struct tls_peer *peer)
 {

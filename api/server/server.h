@@ -7,7 +7,7 @@
 #ifndef API_SERVER_SERVER_H
 #define API_SERVER_SERVER_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "store/store.h"
 
 struct api_server;

@@ -6,8 +6,8 @@
 #include "api/server/flow.h"
 #include "api/server/server.h"
 #include "base/map.h"
-#include "net/http_pool.h"
-#include "net/splice.h"
+#include "net/conn/splice.h"
+#include "net/http/http_pool.h"
 
 struct api_server {
 	struct api_server_config config;

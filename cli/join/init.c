@@ -9,16 +9,16 @@
  */
 #include <stdio.h>
 
-#include "api/machinery/cluster_network.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "base/rand.h"
-#include "cli/config.h"
-#include "cli/config_file.h"
-#include "cli/identity.h"
 #include "cli/join/members.h"
-#include "cli/join/own_address.h"
 #include "cli/join/setup.h"
 #include "cli/join/token_secret.h"
 #include "cli/verb.h"
+#include "daemon/config/config.h"
+#include "daemon/config/config_file.h"
+#include "daemon/identity.h"
+#include "daemon/own_address.h"
 
 #define API_PORT    6443
 #define TOKEN_TTL_S (24 * 3600)

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cli/config.h"
-#include "cli/config_file.h"
-#include "cli/host.h"
+#include "cli/up/host.h"
 #include "cli/verb.h"
+#include "daemon/config/config.h"
+#include "daemon/config/config_file.h"
 
 #define PROGRESS_MS       15000
 #define REMOVAL_BYTES_MAX 4096

@@ -17,7 +17,7 @@
 #define CLI_JOIN_INSTALLATION_H
 
 #include "api/machinery/value.h"
-#include "cli/join/request.h"
+#include "cli/request.h"
 
 #define INSTALLATION_CONFIG_DIR "/etc/tripod"
 #define INSTALLATION_DATA_DIR   "/var/lib/tripod"

@@ -14,14 +14,14 @@
 
 #include "api/machinery/codec/json.h"
 #include "base/file.h"
-#include "cli/host.h"
-#include "cli/identity.h"
 #include "cli/join/join_token.h"
 #include "cli/join/members.h"
-#include "cli/join/own_address.h"
 #include "cli/join/setup.h"
 #include "cli/verb.h"
-#include "net/tls.h"
+#include "daemon/host.h"
+#include "daemon/identity.h"
+#include "daemon/own_address.h"
+#include "net/tls/tls.h"
 #include "proto/out/tripod/join.pb-c.h"
 
 #define API_PORT            "6443"

@@ -11,7 +11,7 @@
 #define CLI_JOIN_JOIN_TOKEN_H
 
 #include "api/server/auth/auth.h"
-#include "net/pki.h"
+#include "net/tls/pki.h"
 
 struct join_token {
 	char token[BOOTSTRAP_TOKEN_LEN + 1]; /* "abcdef.0123456789abcdef" */

@@ -12,13 +12,13 @@
 #include <unistd.h>
 
 #include "agent/session/masters_file.h"
-#include "cli/config.h"
-#include "cli/host.h"
 #include "cli/join/drain.h"
 #include "cli/join/installation.h"
 #include "cli/join/members.h"
 #include "cli/verb.h"
-#include "net/tls.h"
+#include "daemon/config/config.h"
+#include "daemon/host.h"
+#include "net/tls/tls.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "proto/out/tripod/join.pb-c.h"
 

@@ -2,8 +2,8 @@
 /* io: see members.h. */
 #include "cli/join/members.h"
 
-#include "cli/host.h"
 #include "cli/verb.h"
+#include "daemon/host.h"
 
 #define PROGRESS_S 15
 #define POLL_MS    100

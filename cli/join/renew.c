@@ -10,10 +10,10 @@
 #include <time.h>
 
 #include "base/file.h"
-#include "cli/join/request.h"
-#include "cli/keys/cluster_keys.h"
-#include "net/pki.h"
-#include "net/tls.h"
+#include "cli/request.h"
+#include "master/keys/cluster_keys.h"
+#include "net/tls/pki.h"
+#include "net/tls/tls.h"
 #include "proto/out/tripod/join.pb-c.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)

@@ -3,7 +3,7 @@
 #ifndef CLI_JOIN_RENEW_H
 #define CLI_JOIN_RENEW_H
 
-#include "net/conn.h"
+#include "net/conn/conn.h"
 
 struct renewal {
 	const char *pki, *node; /* <pki>/<node>.crt, .key and ca.crt */
@@ -12,7 +12,7 @@ struct renewal {
 };
 /*
  * Takes over changes of the CA, and requests a new certificate for the node's key if the present one is
- * due (net/pki.h) or of an earlier CA. Tries one master after the other; blocks. *ret_changed: files were
+ * due (net/tls/pki.h) or of an earlier CA. Tries one master after the other; blocks. *ret_changed: files were
  * replaced.
  */
 struct err *node_certificate_renew(const struct renewal *r, bool *ret_changed) MUST_CHECK;

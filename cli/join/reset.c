@@ -16,17 +16,17 @@
 #include <unistd.h>
 
 #include "agent/disk/remove.h"
-#include "agent/network/cni.h"
 #include "agent/network/firewall.h"
 #include "agent/network/firewall_listing.h"
 #include "agent/network/nft.h"
-#include "agent/network/routes.h"
+#include "agent/network/pod/cni.h"
+#include "agent/network/pod/routes.h"
 #include "agent/shutdown/logind.h"
-#include "api/machinery/local_path.h"
-#include "cli/config.h"
-#include "cli/host.h"
+#include "api/machinery/tripod/local_path.h"
 #include "cli/join/installation.h"
+#include "cli/up/host.h"
 #include "cli/verb.h"
+#include "daemon/config/config.h"
 
 /* The kernel of a node without IPv6 addresses may lack IPv6. */
 static struct err *remove_rules(bool v6)

@@ -3,9 +3,9 @@
 #include "cli/join/setup.h"
 
 #include "api/machinery/text_format.h"
-#include "cli/identity.h"
-#include "cli/join/own_address.h"
 #include "cli/verb.h"
+#include "daemon/identity.h"
+#include "daemon/own_address.h"
 
 struct err *setup_role_parse(const char *text, struct setup *ret)
 {

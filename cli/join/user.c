@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "api/machinery/timestamp.h"
-#include "cli/identity.h"
 #include "cli/masters.h"
 #include "cli/verb.h"
-#include "net/pki.h"
+#include "daemon/identity.h"
+#include "net/tls/pki.h"
 
 #define NANOS_PER_S INT64_C(1000000000)
 #define GROUPS_MAX  16

@@ -5,7 +5,7 @@
  * deleted it.
  */
 #include "api/machinery/codec/json.h"
-#include "api/machinery/load_balancer.h"
+#include "api/machinery/tripod/load_balancer.h"
 #include "ctrl/cloud/cloud.h"
 
 #define EXCLUDED "node.kubernetes.io/exclude-from-external-load-balancers"

@@ -6,7 +6,7 @@
 #ifndef CTRL_CLOUD_CLOUD_H
 #define CTRL_CLOUD_CLOUD_H
 
-#include "api/machinery/cloud_names.h"
+#include "api/machinery/tripod/cloud_names.h"
 #include "api/machinery/value.h"
 
 /* spec.loadBalancerClass of Services for the cloud's load balancers. */

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "base/metrics.h"
-#include "net/http_metrics.h"
+#include "net/http/http_metrics.h"
 #include "store/etcd/etcd_service.h"
 
 static void write_one(struct buf *out, const char *name, const char *help, const char *type,

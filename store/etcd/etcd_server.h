@@ -15,7 +15,7 @@
 #ifndef STORE_ETCD_ETCD_SERVER_H
 #define STORE_ETCD_ETCD_SERVER_H
 
-#include "net/http.h"
+#include "net/http/http.h"
 #include "store/store.h"
 
 /* Reported by Maintenance.Status and /version. Clients derive the supported features from it

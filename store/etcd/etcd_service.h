@@ -9,7 +9,7 @@
 #ifndef STORE_ETCD_ETCD_SERVICE_H
 #define STORE_ETCD_ETCD_SERVICE_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "store/etcd/etcd_error.h"
 #include "store/etcd/etcd_pack.h"
 #include "proto/out/etcd/rpc.desc.h"

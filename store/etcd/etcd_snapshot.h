@@ -5,7 +5,7 @@
 #ifndef STORE_ETCD_ETCD_SNAPSHOT_H
 #define STORE_ETCD_ETCD_SNAPSHOT_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 
 void etcd_snapshot_on_message(struct grpc_call *call, const ProtobufCMessage *message);
 void etcd_snapshot_on_writable(struct grpc_call *call);

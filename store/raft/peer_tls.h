@@ -7,7 +7,7 @@
 #define STORE_RAFT_PEER_TLS_H
 
 #include "base/list.h"
-#include "net/conn.h"
+#include "net/conn/conn.h"
 #include "store/raft/peer_metrics.h"
 #include "store/raft/peer_wire.h"
 #include "store/raft/raft_conf.h"

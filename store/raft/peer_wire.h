@@ -16,7 +16,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
-#include "net/tls.h"
+#include "net/tls/tls.h"
 
 #define PEER_PREAMBLE_BYTES 8
 #define PEER_CHUNK_BYTES    (256 * 1024)

@@ -12,7 +12,7 @@
 #ifndef STORE_RAFT_TRANSPORT_H
 #define STORE_RAFT_TRANSPORT_H
 
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct transport;
 struct transport_events {

@@ -13,7 +13,7 @@
 #ifndef STORE_WAL_WAL_H
 #define STORE_WAL_WAL_H
 
-#include "net/loop.h"
+#include "net/loop/loop.h"
 #include "store/wal/disk.h"
 #include "store/wal/wal_record.h"
 

@@ -14,8 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "net/conn.h"
-#include "net/pki.h"
+#include "net/conn/conn.h"
+#include "net/tls/pki.h"
 
 struct server {
 	struct loop *loop;

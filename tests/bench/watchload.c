@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/tripod/state.pb-c.h"
 #include "tests/lib/histogram.h"
 

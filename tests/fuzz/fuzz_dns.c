@@ -6,7 +6,7 @@
  *
  * libFuzzer: as tests/fuzz/fuzz_jwt.c says, with tests/fuzz/fuzz-dns and corpus/dns.
  */
-#include "agent/network/dns.h"
+#include "agent/network/dns/dns.h"
 #include "api/machinery/codec/json.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -7,7 +7,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-#include "api/machinery/ingress_path.h"
+#include "api/machinery/tripod/ingress_path.h"
 #include "tests/fuzz/fuzz.h"
 
 static bool matches_request(const pcre2_code *code, const char *host, struct bytes path)

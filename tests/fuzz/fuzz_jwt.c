@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "api/server/auth/token.h"
-#include "net/pki.h"
+#include "net/tls/pki.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct token_keys *make_keys(void)

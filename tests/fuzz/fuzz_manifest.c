@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzz driver: manifests. Every object has a kind and a name, and an error is one of the input. How to build and run:
  * tests/fuzz/fuzz_jwt.c. */
-#include "cli/manifests/manifest.h"
+#include "master/manifests/manifest.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -8,7 +8,7 @@
 #ifndef TESTS_LIB_ETCD_CLIENT_H
 #define TESTS_LIB_ETCD_CLIENT_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 
 struct etcd_pool_config {

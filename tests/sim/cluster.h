@@ -4,7 +4,7 @@
  * on a machine of its own.
  *
  * A master runs the production code of `tripod master`: store, authentication and RBAC, the initial
- * objects, the API server with its listener, and cli/control.c with all its loops. A node runs that
+ * objects, the API server with its listener, and master/control/control.c with all its loops. A node runs that
  * of `tripod agent` with "hollow". They communicate by HTTP/2 and gRPC over virtual connections
  * (stream.h). Not covered: TLS and sockets, the protocol of peer links (replaced by net.h),
  * service-account tokens, the etcd port, and everything that a node with a container runtime does.
@@ -12,8 +12,8 @@
 #ifndef TESTS_SIM_CLUSTER_H
 #define TESTS_SIM_CLUSTER_H
 
-#include "cli/control.h"
-#include "cli/control_clock.h"
+#include "daemon/control_clock.h"
+#include "master/control/control.h"
 #include "tests/sim/cluster_rules.h"
 #include "tests/sim/fs.h"
 #include "tests/sim/net.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: a simulated master: the components of cli/master.c with the simulated disk, SQLite VFS
+ * wiring: a simulated master: the components of master/master.c with the simulated disk, SQLite VFS
  * and network.
  *
  * The machine's disk outlives its processes. There is no orderly shutdown here: a master is killed,

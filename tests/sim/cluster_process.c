@@ -8,7 +8,7 @@
  * after the step in which it was released: there is one thread, and nothing reads between two steps.
  */
 #include "ctrl/core/leader_lease.h"
-#include "net/loop_world.h"
+#include "net/loop/loop_world.h"
 #include "store/rcu.h"
 #include "tests/sim/cluster.h"
 

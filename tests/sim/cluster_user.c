@@ -6,7 +6,7 @@
  * Without an answer, the outcome of a write is unknown. All requests used here can be repeated:
  * creating an existing object, merge patches, deleting a missing object.
  */
-#include "net/http_client.h"
+#include "net/http/http_client.h"
 #include "tests/sim/cluster.h"
 
 #define AGAIN_MS    100

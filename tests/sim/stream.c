@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: an implementation of net/conn.h without a kernel: bytes are passed from one virtual loop to
+ * io: an implementation of net/conn/conn.h without a kernel: bytes are passed from one virtual loop to
  * another.
  *
  *   connecting -> open -> flushing -> lingering -> closed
@@ -20,7 +20,7 @@
 
 #include "base/limits.h"
 #include "base/map.h"
-#include "net/conn_error.h"
+#include "net/conn/conn_error.h"
 
 #define WINDOW_BYTES  ((size_t)256 * 1024)
 #define PACKET_BYTES  ((size_t)64 * 1024)
@@ -572,7 +572,7 @@ void stream_host_set_handshake(struct stream_host *h, uint32_t us)
 	h->handshake_us = us;
 }
 
-/* ---- net/conn.h ---- */
+/* ---- net/conn/conn.h ---- */
 
 struct err *conn_connect(struct loop *loop, const struct address *to, struct tls *tls,
 			 const char *server_name, uint64_t timeout_ms, const struct conn_ops *ops,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Connections in a virtual world: replaces net/conn*.c behind net/conn.h. HTTP, gRPC and everything
+ * Connections in a virtual world: replaces net/conn*.c behind net/conn/conn.h. HTTP, gRPC and everything
  * above run unchanged.
  *
  * A host is a machine with an address and one process. TLS is not simulated: a struct tls is an
@@ -10,7 +10,7 @@
 #ifndef TESTS_SIM_STREAM_H
 #define TESTS_SIM_STREAM_H
 
-#include "net/conn.h"
+#include "net/conn/conn.h"
 
 struct stream_host;
 

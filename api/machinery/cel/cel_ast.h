@@ -6,7 +6,7 @@
 #define API_MACHINERY_CEL_AST_H
 
 #include "api/machinery/cel/cel.h"
-#include "api/machinery/regexp.h"
+#include "api/machinery/regexp/regexp.h"
 #include "base/map.h"
 
 enum cel_op {

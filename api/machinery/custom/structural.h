@@ -9,7 +9,7 @@
 #ifndef API_MACHINERY_CUSTOM_STRUCTURAL_H
 #define API_MACHINERY_CUSTOM_STRUCTURAL_H
 
-#include "api/machinery/regexp.h"
+#include "api/machinery/regexp/regexp.h"
 #include "api/machinery/value.h"
 #include "base/map.h"
 

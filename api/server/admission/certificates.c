@@ -8,9 +8,9 @@
  */
 #include "api/server/admission.h"
 
-#include "api/machinery/own_names.h"
+#include "api/machinery/tripod/own_names.h"
 #include "api/server/auth/auth.h"
-#include "net/pki.h"
+#include "net/tls/pki.h"
 
 #define GROUP      "certificates.k8s.io"
 #define RESOURCE   "certificatesigningrequests"

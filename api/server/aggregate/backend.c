@@ -8,7 +8,7 @@
 
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
-#include "net/tls.h"
+#include "net/tls/tls.h"
 
 #define PORT_HTTPS 443
 /* After that time the files of the client certificate are read again, which may have been renewed. */

@@ -23,8 +23,8 @@
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
-#include "net/http_client.h"
-#include "net/name_lookup.h"
+#include "net/conn/name_lookup.h"
+#include "net/http/http_client.h"
 
 #define CONNECT_MS     5000
 #define DISCOVERY_MS   5000

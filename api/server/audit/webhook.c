@@ -19,9 +19,9 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/metrics.h"
-#include "net/http_client.h"
-#include "net/name_lookup.h"
-#include "net/tls.h"
+#include "net/conn/name_lookup.h"
+#include "net/http/http_client.h"
+#include "net/tls/tls.h"
 
 #define LOG_COMPONENT "audit"
 #include "base/log.h"

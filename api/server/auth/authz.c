@@ -4,7 +4,7 @@
  * authorizer, then all users by RBAC. No authorizer denies: if one does not allow a request, the
  * next one decides (Kubernetes: authorization mode Node,RBAC).
  */
-#include "api/machinery/own_names.h"
+#include "api/machinery/tripod/own_names.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
 

@@ -9,8 +9,8 @@
  */
 #include "api/server/auth/authz_node_ingress.h"
 
-#include "api/machinery/ingress_class.h"
-#include "api/machinery/ingress_options.h"
+#include "api/machinery/tripod/ingress_class.h"
+#include "api/machinery/tripod/ingress_options.h"
 #include "base/list.h"
 
 #define CLASS_PREFIX "/registry/ingressclasses/"

@@ -9,7 +9,7 @@
  */
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
-#include "net/pki.h"
+#include "net/tls/pki.h"
 
 #define MIRROR "kubernetes.io/config.mirror"
 

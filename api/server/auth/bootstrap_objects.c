@@ -7,7 +7,7 @@
  * Reconciliation only adds, so that everything an administrator allowed stays allowed. Setting the
  * annotation autoupdate to "false" disables it. Aggregated roles keep their aggregated rules.
  */
-#include "api/machinery/cluster_network.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "api/machinery/defaults.h"
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/bootstrap.h"

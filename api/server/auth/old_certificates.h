@@ -6,7 +6,7 @@
 #ifndef API_SERVER_AUTH_OLD_CERTIFICATES_H
 #define API_SERVER_AUTH_OLD_CERTIFICATES_H
 
-#include "net/tls.h"
+#include "net/tls/tls.h"
 
 struct old_certificates;
 struct old_certificates *old_certificates_new(void);

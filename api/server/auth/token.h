@@ -107,7 +107,7 @@ struct err *token_check_legacy(const struct token_claims *c, struct bytes token,
 
 /*
  * A Secret whose legacy token was used. Its label TOKEN_LAST_USED contains the day, so that
- * ctrl/legacy_token.c can delete unused ones. Any thread. (token_use.c)
+ * ctrl/auth/legacy_token.c can delete unused ones. Any thread. (token_use.c)
  */
 #define TOKEN_LAST_USED "kubernetes.io/legacy-token-last-used"
 struct token_use {

@@ -19,7 +19,7 @@
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
-#include "net/http_client.h"
+#include "net/http/http_client.h"
 
 /* ---- choosing an endpoint ---- */
 

@@ -24,8 +24,8 @@
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
-#include "net/http_client.h"
-#include "net/tls.h"
+#include "net/http/http_client.h"
+#include "net/tls/tls.h"
 
 #define ERROR_BODY_MAX     2048
 #define CONNECT_TIMEOUT_MS 5000

@@ -6,7 +6,7 @@
 #ifndef API_SERVER_PROXY_PROXY_HEADERS_H
 #define API_SERVER_PROXY_PROXY_HEADERS_H
 
-#include "net/http.h"
+#include "net/http/http.h"
 
 struct proxy_context {
 	const char *prefix; /* "/api/v1/namespaces/d/services/web/proxy" */

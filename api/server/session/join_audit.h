@@ -4,7 +4,7 @@
 #define API_SERVER_SESSION_JOIN_AUDIT_H
 
 #include "api/server/request.h"
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 
 struct join_outcome {
 	const struct user *user; /* Without a name: not authenticated. */

@@ -2,8 +2,8 @@
 /* Step: compares the name and address of a machine with those that are taken. */
 #include "api/server/session/join_names.h"
 
-#include "api/machinery/cluster_network.h"
 #include "api/machinery/text_format.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "base/address.h"
 
 static bool is_address(const struct join_claim *c, struct bytes text)

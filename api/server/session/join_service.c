@@ -14,7 +14,7 @@
  */
 #include "api/server/session/join_service.h"
 
-#include "api/machinery/cluster_network.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "api/server/auth/auth.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"

@@ -6,7 +6,7 @@
 #ifndef API_SERVER_SESSION_JOIN_SERVICE_H
 #define API_SERVER_SESSION_JOIN_SERVICE_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/tripod/join.pb-c.h"
 
 /* Groups of bootstrap tokens. Nodes are also admitted by kubeadm's tokens. */

@@ -8,7 +8,7 @@
 
 #include "api/server/local.h"
 #include "api/server/session/session_table.h"
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/tripod/agent.pb-c.h"
 
 struct session {

@@ -7,7 +7,7 @@
 #define API_SERVER_SESSION_SESSION_TABLE_H
 
 #include "api/server/session/session_balance.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 struct session_entry {
 	struct list link;

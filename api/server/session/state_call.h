@@ -8,7 +8,7 @@
 #define API_SERVER_SESSION_STATE_CALL_H
 
 #include "api/server/verbs/verbs.h"
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/tripod/state.pb-c.h"
 
 struct state_call {

@@ -11,7 +11,7 @@
 #define API_SERVER_VERBS_LIST_PIECES_H
 
 #include "api/machinery/schema.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 #include "store/store.h"
 
 struct list_piece {

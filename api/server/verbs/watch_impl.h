@@ -6,7 +6,7 @@
 #include "api/machinery/selector.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/conversion.h"
-#include "net/websocket.h"
+#include "net/http/websocket.h"
 
 #define EVENTS_PER_TURN 64
 

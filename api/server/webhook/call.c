@@ -16,8 +16,8 @@
 #include "api/server/webhook/url.h"
 #include "api/server/webhook/webhook.h"
 #include "base/limits.h"
-#include "net/http_client.h"
-#include "net/name_lookup.h"
+#include "net/conn/name_lookup.h"
+#include "net/http/http_client.h"
 
 #define PORT_HTTPS 443LL
 

@@ -21,7 +21,7 @@
 #include "api/server/verbs/verbs.h"
 #include "base/limits.h"
 #include "base/rand.h"
-#include "net/tls.h"
+#include "net/tls/tls.h"
 
 #define TIMEOUT_MS  30000
 #define OBJECTS_MAX 200

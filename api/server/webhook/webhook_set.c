@@ -7,7 +7,7 @@
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/webhook.h"
-#include "net/tls.h"
+#include "net/tls/tls.h"
 
 #define TIMEOUT_S 10
 

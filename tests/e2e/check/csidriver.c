@@ -23,8 +23,8 @@
 
 #include "agent/disk/mount.h"
 #include "base/file.h"
-#include "net/grpc.h"
-#include "net/loop.h"
+#include "net/grpc/grpc.h"
+#include "net/loop/loop.h"
 #include "proto/out/csi/node.pb-c.h"
 #include "proto/out/csi/registration.pb-c.h"
 

@@ -21,7 +21,7 @@
 #include "agent/network/network.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
-#include "net/conn.h"
+#include "net/conn/conn.h"
 
 struct fake {
 	struct client client; /* First member. */

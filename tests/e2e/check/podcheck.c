@@ -24,7 +24,7 @@
 #include "agent/pod/pod.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
-#include "cli/control_clock.h"
+#include "daemon/control_clock.h"
 #include "tests/lib/fake_client.h"
 
 #define STEP_MS 2

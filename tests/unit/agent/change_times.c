@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The time from a change of pods to the rules of their Services. */
-#include "agent/network/change_times.h"
+#include "agent/network/proxy/change_times.h"
 
 #include "tests/lib/sample.h"
 #include "tests/lib/test.h"

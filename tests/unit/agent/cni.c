@@ -2,10 +2,10 @@
 /* agent/network: CNI configurations, routes, rows of nodes, CIDRs. Mostly tables of input and
  * expected output. */
 #include "agent/network/cidr.h"
-#include "agent/network/cni.h"
 #include "agent/network/node_rows.h"
-#include "agent/network/pod_bridge.h"
-#include "agent/network/routes.h"
+#include "agent/network/pod/cni.h"
+#include "agent/network/pod/pod_bridge.h"
+#include "agent/network/pod/routes.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/network/dns_records.c and dns_wire.c: resolution of names, and messages byte by byte. */
+/* agent/network/dns/dns_records.c and dns_wire.c: resolution of names, and messages byte by byte. */
 #include <stdio.h>
 
-#include "agent/network/dns.h"
+#include "agent/network/dns/dns.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 

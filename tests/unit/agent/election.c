@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * agent/network/election.c and balancer_addresses.c: three nodes on a simulated link, in virtual
+ * agent/network/balancer/election.c and balancer_addresses.c: three nodes on a simulated link, in virtual
  * time of one millisecond a step.
  */
-#include "agent/network/balancer_addresses.h"
+#include "agent/network/balancer/balancer_addresses.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/policy_*.c: the nftables rules for this node's pods. */
-#include "agent/network/policy_rows.h"
+#include "agent/network/policy/policy_rows.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 

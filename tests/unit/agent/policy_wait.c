@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/network/policy.c: how long pods wait for lists that do not arrive. */
+/* agent/network/policy/policy.c: how long pods wait for lists that do not arrive. */
 #include <stdio.h>
 
-#include "agent/network/policy.h"
+#include "agent/network/policy/policy.h"
 #include "api/machinery/codec/codec.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/proxy*.c: the map elements of a Service, and the commands after a change. */
 #include "agent/network/cidr.h"
-#include "agent/network/proxy_impl.h"
+#include "agent/network/proxy/proxy_impl.h"
 #include "tests/unit/agent/proxy_world.h"
 #include "tests/lib/test.h"
 

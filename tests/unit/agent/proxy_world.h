@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_AGENT_PROXY_WORLD_H
 #define TESTS_UNIT_AGENT_PROXY_WORLD_H
 
-#include "agent/network/proxy.h"
+#include "agent/network/proxy/proxy.h"
 
 struct proxy_world {
 	struct arena arena;

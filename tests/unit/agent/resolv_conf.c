@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/network/resolv_conf.c: DNS policies, dnsConfig, limits, and hosts files. */
-#include "agent/network/resolv_conf.h"
+/* agent/network/dns/resolv_conf.c: DNS policies, dnsConfig, limits, and hosts files. */
+#include "agent/network/dns/resolv_conf.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 

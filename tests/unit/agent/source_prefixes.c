@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/network/source_prefixes.c and the rules that pod_sources.c makes of it. */
-#include "agent/network/pod_sources.h"
+/* agent/network/pod/source_prefixes.c and the rules that pod_sources.c makes of it. */
+#include "agent/network/pod/pod_sources.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 

@@ -25,7 +25,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"
 #include "base/file.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 #include "tests/lib/fake_client.h"
 #include "tests/lib/sample.h"
 #include "tests/lib/test.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/codec.h"
-#include "net/loop.h"
+#include "net/loop/loop.h"
 #include "tests/lib/test.h"
 
 struct link {

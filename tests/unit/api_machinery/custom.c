@@ -9,7 +9,7 @@
 #include "api/machinery/defaults.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/patch/managed_fields.h"
-#include "api/machinery/regexp.h"
+#include "api/machinery/regexp/regexp.h"
 #include "tests/lib/test.h"
 
 #define DEFINITION                                                                                 \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Annotations of Ingresses: options, and problems with values. */
 #include "api/machinery/codec/json.h"
-#include "api/machinery/ingress_options.h"
+#include "api/machinery/tripod/ingress_options.h"
 #include "tests/lib/test.h"
 
 #define URL         "https://a.example/"

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "net/pki.h"
+#include "net/tls/pki.h"
 
 #define KEYS_MAX    512
 #define WATCHES_MAX 32

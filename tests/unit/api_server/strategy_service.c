@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Services: validation, derived fields, and addresses and node ports in the transaction. */
-#include "api/machinery/cluster_network.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "api/server/strategy/strategies.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api_server/strategy_case.h"

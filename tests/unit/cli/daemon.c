@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cli/daemon.h: options and signals of master and agent. */
-#include "cli/daemon.h"
+/* daemon/daemon.h: options and signals of master and agent. */
+#include "cli/verb.h"
+#include "daemon/daemon.h"
 
 #include <signal.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How many replicas metrics ask for, and what behaviours allow. */
 #include "api/machinery/codec/codec.h"
-#include "ctrl/autoscaling.h"
+#include "ctrl/autoscaling/autoscaling.h"
 #include "tests/lib/test.h"
 
 #define NOW 10000

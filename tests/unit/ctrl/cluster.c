@@ -2,9 +2,9 @@
 /* Controllers for the cluster infrastructure: from objects to a plan. */
 #include <stdio.h>
 
-#include "api/machinery/cluster_network.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "tests/unit/ctrl/world.h"
 
 #define NS(name, more)                                                                             \

@@ -2,7 +2,7 @@
 /* Controllers over time: rollouts, ordered Pods, Jobs, missing nodes. */
 #include <stdio.h>
 
-#include "ctrl/service_pods.h"
+#include "ctrl/endpoints/service_pods.h"
 #include "tests/unit/ctrl/objects.h"
 #include "tests/unit/ctrl/world.h"
 

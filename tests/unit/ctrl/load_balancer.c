@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ctrl/load_balancer.c: addresses of Services, from objects to a plan. */
+/* ctrl/load_balancer/load_balancer.c: addresses of Services, from objects to a plan. */
 #include "tests/unit/ctrl/world.h"
 
 /* Objects are written with single quotes. */

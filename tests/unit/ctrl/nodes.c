@@ -2,7 +2,7 @@
 /* Nodes without heartbeats, their taints, and evictions. */
 #include <stdio.h>
 
-#include "ctrl/node_zones.h"
+#include "ctrl/node/node_zones.h"
 #include "tests/unit/ctrl/objects.h"
 #include "tests/unit/ctrl/world.h"
 

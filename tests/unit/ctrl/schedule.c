@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Pure functions tested by tables: schedules, sets of indexes, percentages; and the work queue. */
+#include "ctrl/apps/int_or_percent.h"
+#include "ctrl/batch/cron_schedule.h"
+#include "ctrl/batch/job.h"
 #include "ctrl/core/queue.h"
-#include "ctrl/cron_schedule.h"
-#include "ctrl/int_or_percent.h"
-#include "ctrl/job.h"
 #include "tests/lib/test.h"
 
 #define T(y2026_day, h, m) (INT64_C(1767225600) + (y2026_day)*86400 + (h)*3600 + (m)*60)

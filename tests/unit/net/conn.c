@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "net/name_lookup.h"
+#include "net/conn/name_lookup.h"
 #include "tests/unit/net/fixture.h"
 
 TEST(conn, addresses_have_one_text_form)

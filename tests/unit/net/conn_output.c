@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests of the output queue against a model: one plain buffer. */
 #include "base/rand.h"
-#include "net/conn_impl.h"
+#include "net/conn/conn_impl.h"
 #include "tests/lib/test.h"
 
 #define STEPS     4000

@@ -9,8 +9,8 @@
 
 #include <stdio.h>
 
-#include "net/conn.h"
-#include "net/pki.h"
+#include "net/conn/conn.h"
+#include "net/tls/pki.h"
 #include "tests/lib/test.h"
 
 enum event { ON_ACCEPT, ON_OPEN, ON_DATA, ON_EOF, ON_WRITABLE, ON_CLOSE, EVENT_COUNT };

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests of gRPC's framing, encodings, safe unpacking, and of the descriptor walk. */
-#include "net/grpc_frame.h"
+#include "net/grpc/grpc_frame.h"
 
 #include "base/limits.h"
 #include "base/rand.h"
-#include "net/grpc_server.h"
+#include "net/grpc/grpc_server.h"
 #include "proto/out/etcd/rpc.desc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "proto/out/grpc/grpc.desc.h"

@@ -17,7 +17,7 @@
 #ifndef TESTS_UNIT_NET_GRPC_SERVICE_H
 #define TESTS_UNIT_NET_GRPC_SERVICE_H
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "proto/out/grpc/health.pb-c.h"
 #include "tests/unit/net/http_fixture.h"
 

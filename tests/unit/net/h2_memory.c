@@ -3,7 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "net/h2_memory.h"
+#include "net/http/h2_memory.h"
 #include "tests/lib/test.h"
 
 #define FRAME_BYTES (16 * 1024 + 10)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The HTTP client, over one end of a socket pair: callbacks for given responses.
  */
-#include "net/http_client.h"
+#include "net/http/http_client.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/metrics.h"
-#include "net/http_guard.h"
+#include "net/http/http_guard.h"
 
 /* State of a handler, in the arena of its exchange. */
 struct job {

@@ -22,7 +22,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "net/grpc.h"
+#include "net/grpc/grpc.h"
 #include "tests/lib/test.h"
 
 struct http_fixture {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests from inside the process, on virtual time: the callbacks of both sides and their order. */
-#include "net/http_local.h"
+#include "net/http/http_local.h"
 
 #include <stdio.h>
 

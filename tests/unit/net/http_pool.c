@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which connections the HTTP client keeps, over socket pairs. */
-#include "net/http_pool.h"
+#include "net/http/http_pool.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "net/http_client.h"
+#include "net/http/http_client.h"
 #include "tests/lib/test.h"
 
 #define EMPTY "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n"

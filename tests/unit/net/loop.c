@@ -10,7 +10,7 @@
 #include <sys/resource.h>
 #include <urcu/urcu-memb.h>
 
-#include "net/loop.h"
+#include "net/loop/loop.h"
 #include "tests/lib/test.h"
 
 static struct buf transcript;

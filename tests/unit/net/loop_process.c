@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "net/loop_process.h"
+#include "net/loop/loop_process.h"
 #include "tests/lib/test.h"
 
 struct child {

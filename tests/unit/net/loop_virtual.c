@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "net/loop_world.h"
+#include "net/loop/loop_world.h"
 #include "tests/lib/test.h"
 
 #define NODES        3

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests of the certificate authority: contents of certificates, modes of the files, refused
  * requests. */
-#include "net/pki.h"
+#include "net/tls/pki.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "net/tls.h"
+#include "net/tls/tls.h"
 #include "base/file.h"
 #include "tests/lib/test.h"
 

@@ -5,7 +5,7 @@
  */
 #include <time.h>
 
-#include "net/tls_session.h"
+#include "net/tls/tls_session.h"
 #include "tests/unit/net/fixture.h"
 
 /* Replaces the function of libc, also for OpenSSL, so that tickets can become old. */

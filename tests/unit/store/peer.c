@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "base/rand.h"
-#include "net/conn.h"
-#include "net/pki.h"
+#include "net/conn/conn.h"
+#include "net/tls/pki.h"
 #include "proto/out/tripod/peer.pb-c.h"
 #include "store/raft/peer_tls.h"
 

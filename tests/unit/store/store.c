@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "store/wal/wal_meta.h"
-#include "net/loop_world.h"
+#include "net/loop/loop_world.h"
 #include "tests/unit/store/cluster.h"
 
 TEST(store, a_single_member_forms_at_once_and_keeps_its_data)

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "net/pki.h"
+#include "net/tls/pki.h"
 #include "store/history/backup.h"
 #include "store/store_private.h"
 #include "tests/lib/test.h"

@@ -592,7 +592,7 @@ static void prepare_definition_update(struct api_request *r)
 }
 
 /* The finalizer keeps the definition until its objects are deleted
- * (ctrl/custom_resource_definition.c). */
+ * (ctrl/cluster/custom_resource_definition.c). */
 static void prepare_definition_delete(struct api_request *r)
 {
 	struct value *meta = value_need_object(r->a, &r->object, "metadata"), *finalizers, *list;

@@ -6,7 +6,7 @@
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/verbs/verbs.h"
-#include "net/pki.h"
+#include "net/tls/pki.h"
 
 static void prepare_signing_request_create(struct api_request *r)
 {

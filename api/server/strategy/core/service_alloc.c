@@ -15,8 +15,8 @@
  */
 #include "api/server/strategy/core/service.h"
 
-#include "api/machinery/cluster_network.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/verbs/verbs.h"

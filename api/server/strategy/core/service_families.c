@@ -5,7 +5,7 @@
  * A Service never gets or loses a family because the cluster changed, only because its client
  * changes the policy, the families or the addresses.
  */
-#include "api/machinery/cluster_network.h"
+#include "api/machinery/tripod/cluster_network.h"
 #include "api/server/strategy/core/service.h"
 
 #define SINGLE  "SingleStack"

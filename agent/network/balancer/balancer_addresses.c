@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: ranks this node for each address of a load balancer.
+ *
+ *   endpoints of the Service      externalTrafficPolicy Cluster   Local
+ *   on this node                  preferred                       preferred
+ *   on other nodes only           possible                        not
+ *   none                          not                             not
+ *
+ * Services that share an address have the same endpoints or the policy Cluster
+ * (ctrl/load_balancer/load_balancer_pools.c), so the best rank of any of them applies.
+ */
+#include "agent/network/balancer/balancer_addresses.h"
+
+/* As in proxy_backends.c, terminating endpoints serve while there are no others. */
+static bool is_serving(const struct endpoint *e)
+{
+	return e->ready || (e->serving && e->terminating);
+}
+
+static enum election_rank rank_service(const struct service *row, uint8_t ip_len)
+{
+	enum election_rank rank = ELECTION_NOT;
+
+	LIST_FOR(link, &row->slices)
+	{
+		const struct slice *slice = container_of(link, struct slice, link);
+
+		if (slice->ip_len != ip_len || slice->other_proxy)
+			continue;
+		for (size_t i = 0; i < slice->endpoint_count; i++) {
+			const struct endpoint *e = &slice->endpoints[i];
+
+			if (is_serving(e) && e->local)
+				return ELECTION_PREFERRED;
+			if (is_serving(e) && !row->spec->external_local)
+				rank = ELECTION_POSSIBLE;
+		}
+	}
+	return rank;
+}
+
+static bool is_reserved(const struct balancer_node *node, const struct ip *ip)
+{
+	for (size_t i = 0; i < node->reserved_count; i++)
+		if (cidr_has(&node->reserved[i], ip))
+			return true;
+	return false;
+}
+
+static bool is_announced(const struct service *row)
+{
+	return row->present && row->spec->announced && !row->spec->other_proxy;
+}
+
+static int compare_address(const void *x, const void *y)
+{
+	const struct election_address *a = x, *b = y;
+	int c = ip_cmp(&a->ip, &b->ip);
+
+	return c != 0 ? c : (int)b->rank - (int)a->rank;
+}
+
+size_t balancer_addresses(const struct services *s, const struct balancer_node *node,
+			  struct arena *a, struct election_address **ret)
+{
+	size_t max = 0, count = 0, unique = 0, pos = 0;
+	struct bytes key;
+	void *p;
+
+	while (map_next(&s->services, &pos, &key, &p)) {
+		const struct service *row = p;
+
+		max += is_announced(row) ? row->spec->ingress_ip_count : 0;
+	}
+	*ret = arena_zalloc(a, max * sizeof(**ret));
+	pos = 0;
+	while (max > 0 && map_next(&s->services, &pos, &key, &p)) {
+		const struct service *row = p;
+
+		for (size_t i = 0; is_announced(row) && i < row->spec->ingress_ip_count; i++) {
+			const struct ip *ip = &row->spec->ingress_ips[i];
+
+			if (is_reserved(node, ip))
+				continue;
+			(*ret)[count].ip = *ip;
+			(*ret)[count++].rank =
+				node->excluded ? ELECTION_NOT : rank_service(row, ip->len);
+		}
+	}
+	qsort(*ret, count, sizeof(**ret), compare_address);
+	for (size_t i = 0; i < count; i++)
+		if (unique == 0 || ip_cmp(&(*ret)[unique - 1].ip, &(*ret)[i].ip) != 0)
+			(*ret)[unique++] = (*ret)[i];
+	return unique;
+}

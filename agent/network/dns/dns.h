@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Answers DNS queries for names of the cluster, and decides which queries to forward. Pure.
+ *
+ * Names follow the "Kubernetes DNS-Based Service Discovery" specification, version 1.1.0
+ * (github.com/kubernetes/dns/blob/master/docs/specification.md). What it leaves open is done as in
+ * CoreDNS' kubernetes plugin: TTL 5, `pods insecure`, other reverse lookups are forwarded.
+ */
+#ifndef AGENT_NETWORK_DNS_DNS_H
+#define AGENT_NETWORK_DNS_DNS_H
+
+#include "agent/network/services.h"
+
+#define DNS_TTL         5
+#define DNS_NAME_MAX    256
+#define DNS_RECORDS_MAX 4000 /* Addresses in one answer that fit into a message. */
+#define DNS_UDP_PAYLOAD 1232 /* Announced by EDNS, as DNS Flag Day 2020 recommends. */
+
+struct dns_config {
+	const struct services *services;
+	const char *domain; /* "cluster.local": lower case, without the final dot. */
+	struct ip server;   /* This server's address, for ns.dns.<domain>. len 0: unknown. */
+};
+
+/* IANA's DNS parameters. */
+enum dns_type {
+	DNS_A = 1,
+	DNS_NS = 2,
+	DNS_CNAME = 5,
+	DNS_SOA = 6,
+	DNS_PTR = 12,
+	DNS_TXT = 16,
+	DNS_AAAA = 28,
+	DNS_SRV = 33,
+	DNS_ANY = 255,
+};
+enum dns_rcode {
+	DNS_NOERROR = 0,
+	DNS_FORMERR = 1,
+	DNS_SERVFAIL = 2,
+	DNS_NXDOMAIN = 3,
+	DNS_NOTIMP = 4,
+	DNS_REFUSED = 5,
+	DNS_BADVERS = 16,
+};
+
+struct dns_record {
+	enum dns_type type;
+	const char *owner; /* NULL: the queried name. */
+	struct ip address; /* A, AAAA */
+	uint16_t priority, weight, port;
+	/* Target of SRV, CNAME, PTR and NS without the final dot, or the text of TXT. */
+	const char *target;
+};
+/* The result of a lookup. */
+struct dns_result {
+	/* Not a name of the cluster: forward the query. With a CNAME in `answers`, query upstream
+	 * for its target and append the answers. */
+	bool elsewhere;
+	enum dns_rcode rcode;
+	struct dns_record *answers, *additional; /* In the arena. */
+	size_t answer_count, additional_count;
+};
+/* name: lower-case labels joined by dots, without the final dot. rotate: any number; it selects
+ * the first of several equal records, for load balancing. */
+void dns_resolve(const struct dns_config *config, const char *name, enum dns_type type,
+		 uint32_t rotate, struct arena *a, struct dns_result *ret);
+
+enum dns_outcome {
+	DNS_ANSWERED, /* Send `out` to the client. */
+	DNS_FORWARD,  /* Send `upstream_query` to an upstream server. */
+	/* Not a query. It gets no answer, so that two servers cannot keep answering each other. */
+	DNS_IGNORED,
+};
+struct dns_reply {
+	enum dns_outcome outcome;
+	struct buf out;
+	/* The query for the upstream server. The sender sets its first two bytes, the id. */
+	struct buf upstream_query;
+	/* The upstream answer completes a CNAME and must be passed to dns_continue. NULL: it is
+	 * passed on unchanged. */
+	const char *cname; /* In the arena. */
+};
+/* Appends to the buffers of `reply`. Accepts arbitrary bytes. tcp: the answer may have the
+ * maximum size of a message. */
+void dns_answer(const struct dns_config *config, struct bytes query, bool tcp, uint32_t rotate,
+		struct arena *a, struct dns_reply *reply);
+/* Builds the answer to `query` from the upstream answer to reply.upstream_query. */
+void dns_continue(struct bytes query, const char *cname, struct bytes upstream, bool tcp,
+		  struct buf *out);
+/* Answers a valid query with an error such as SERVFAIL. */
+void dns_fail(struct bytes query, enum dns_rcode rcode, struct buf *out);
+/* True if `answer` has the id and question of `query`. */
+bool dns_is_answer(struct bytes query, struct bytes answer);
+
+#endif

@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: forwards queries to the servers in the node's resolv.conf.
+ *
+ *   send by UDP -- answer --> done     (truncated, and the client uses TCP: repeat by TCP)
+ *        | timeout of TRY_MS, or refused
+ *        v
+ *   next server, at most TRIES in total --> done without an answer
+ *
+ * The server that answered last is tried first. This server's own address is skipped, since it
+ * would cause a forwarding loop.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/network/dns/dns_forward.h"
+#include "agent/network/dns/resolv_conf.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/metrics.h"
+
+METRIC_COUNTER(dns_forwarded, "tripod_dns_forwarded_total",
+	       "Queries forwarded to upstream servers");
+METRIC_COUNTER(dns_forward_failures, "tripod_dns_forward_failures_total",
+	       "Forwarded queries without an answer from any upstream server");
+
+#define LOG_COMPONENT "dns"
+#define TRY_MS        2000
+#define TRIES         3
+#define SERVERS_MAX   3
+#define FILE_MAX      65536
+
+struct server {
+	struct sockaddr_storage address;
+	socklen_t len;
+	struct address tcp;
+};
+
+struct dns_forward {
+	struct loop *loop;
+	char *path;
+	struct ip own;
+	struct server servers[SERVERS_MAX];
+	size_t server_count, preferred; /* preferred: index of the server that answered last. */
+	struct timespec read_at;        /* Modification time of the file. */
+	struct list queries;
+	size_t query_count;
+	bool closing;
+	struct loop_later later;
+	void (*closed)(void *data);
+	void *closed_data;
+};
+
+static void try_next(struct dns_forward_query *q);
+
+/* ---- servers ---- */
+
+static void add_server(struct dns_forward *f, const struct ip *ip)
+{
+	struct server *s = &f->servers[f->server_count++];
+	char text[IP_TEXT_MAX];
+
+	*s = (struct server){ 0 };
+	s->len = network_ip_to_socket(ip, 53, &s->address);
+	err_free(address_from_host(network_ip_text(ip, text), 53, &s->tcp));
+}
+
+static void read_servers(struct dns_forward *f)
+{
+	scoped_fd fd = open(f->path, O_RDONLY | O_CLOEXEC);
+	const char *names[SERVERS_MAX];
+	scoped_buf text = { 0 };
+	scoped_arena a = { 0 };
+	ssize_t n = fd < 0 ? 0 : read(fd, buf_reserve(&text, FILE_MAX), FILE_MAX);
+
+	arena_init(&a, 0);
+	text.len = n > 0 ? (size_t)n : 0;
+	f->server_count = f->preferred = 0;
+	for (size_t i = 0,
+		    count = resolv_conf_nameservers(&a, buf_bytes(&text), names, SERVERS_MAX);
+	     i < count; i++) {
+		struct ip ip;
+
+		if (!network_ip_parse(BYTES_STR(names[i]), &ip))
+			log_warn("ignoring a nameserver that is not an IP address",
+				 LOG_STR("nameserver", names[i]));
+		else if (ip_cmp(&f->own, &ip) == 0)
+			log_warn("ignoring a nameserver that is this server itself",
+				 LOG_STR("nameserver", names[i]));
+		else
+			add_server(f, &ip);
+	}
+}
+
+/* Calls stat for each query, and reads the file again only after a change. */
+static void reload_if_changed(struct dns_forward *f)
+{
+	struct stat st = { 0 };
+
+	if (stat(f->path, &st) != 0)
+		st.st_mtim = (struct timespec){ 0 };
+	if (st.st_mtim.tv_sec == f->read_at.tv_sec && st.st_mtim.tv_nsec == f->read_at.tv_nsec)
+		return;
+	f->read_at = st.st_mtim;
+	read_servers(f);
+}
+
+/* ---- completion ---- */
+
+static void drop_socket(struct dns_forward_query *q)
+{
+	loop_timer_stop(&q->timer);
+	if (q->fd >= 0) {
+		loop_unwatch_fd(&q->watch);
+		close(q->fd);
+		q->fd = -1;
+	}
+}
+
+static void check_closed(struct dns_forward *f)
+{
+	void (*closed)(void *data) = f->closed;
+	void *data = f->closed_data;
+
+	if (!f->closing || f->query_count > 0)
+		return;
+	free(f->path);
+	free(f);
+	closed(data);
+}
+
+static void complete_query(struct dns_forward_query *q, struct bytes answer)
+{
+	struct dns_forward *f = q->owner;
+	struct buf message = q->message, input = q->input;
+
+	drop_socket(q);
+	list_remove(&q->link);
+	f->query_count--;
+	if (answer.len == 0)
+		metric_add(&dns_forward_failures, 1);
+	q->done(q, answer); /* Frees q. */
+	buf_deinit(&message);
+	buf_deinit(&input);
+	check_closed(f);
+}
+
+/* ---- TCP, after a truncated answer ---- */
+
+static void on_tcp_open(struct conn *conn)
+{
+	struct dns_forward_query *q = conn_data(conn);
+	uint8_t len[2] = { (uint8_t)(q->message.len >> 8), (uint8_t)q->message.len };
+
+	conn_write(conn, BYTES(len, 2));
+	conn_write(conn, buf_bytes(&q->message));
+}
+
+static void on_tcp_data(struct conn *conn, struct bytes data)
+{
+	struct dns_forward_query *q = conn_data(conn);
+	size_t expected;
+
+	if (q == NULL)
+		return;
+	buf_add(&q->input, data.data, data.len);
+	expected = q->input.len < 2 ? SIZE_MAX
+				    : 2 + ((size_t)q->input.data[0] << 8 | q->input.data[1]);
+	if (q->input.len >= expected)
+		conn_close(conn);
+}
+
+/* A closed connection completes the query, with an answer if one was received. */
+static void on_tcp_close(struct conn *conn, const struct err *e)
+{
+	struct dns_forward_query *q = conn_data(conn);
+	struct bytes answer = { 0 };
+
+	q->conn = NULL;
+	if (q->input.len > 2) {
+		size_t len = (size_t)q->input.data[0] << 8 | q->input.data[1];
+
+		if (q->input.len >= len + 2)
+			answer = BYTES(q->input.data + 2, len);
+	}
+	if (answer.len == 0 || !dns_is_answer(buf_bytes(&q->message), answer))
+		complete_query(q, BYTES(NULL, 0));
+	else
+		complete_query(q, answer);
+}
+
+static void retry_by_tcp(struct dns_forward_query *q, const struct server *server)
+{
+	static const struct conn_ops ops = { .on_open = on_tcp_open,
+					     .on_data = on_tcp_data,
+					     .on_close = on_tcp_close };
+	struct err *e;
+
+	drop_socket(q);
+	e = conn_connect(q->owner->loop, &server->tcp, NULL, NULL, TRY_MS, &ops, q, &q->conn);
+	if (e == NULL) {
+		loop_timer_start(&q->timer, (uint64_t)TRY_MS * TRIES);
+		return;
+	}
+	err_free(e);
+	complete_query(q, BYTES(NULL, 0));
+}
+
+/* ---- UDP ---- */
+
+static const struct server *current_server(const struct dns_forward_query *q)
+{
+	struct dns_forward *f = q->owner;
+
+	return &f->servers[(f->preferred + q->attempt) % f->server_count];
+}
+
+static void on_answer(struct loop_fd_watch *watch)
+{
+	struct dns_forward_query *q = container_of(watch, struct dns_forward_query, watch);
+	static uint8_t message[UINT16_MAX];
+	ssize_t n = recv(q->fd, message, sizeof(message), MSG_DONTWAIT);
+	struct bytes answer = BYTES(message, n < 0 ? 0 : (size_t)n);
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (n < 0) { /* Connection refused: do not wait for the timeout. */
+		q->attempt++;
+		try_next(q);
+		return;
+	}
+	if (!dns_is_answer(buf_bytes(&q->message), answer))
+		return;
+	q->owner->preferred = (size_t)(current_server(q) - q->owner->servers);
+	q->attempt = 0;
+	if (q->tcp && (answer.data[2] & 0x02) != 0)
+		retry_by_tcp(q, current_server(q));
+	else
+		complete_query(q, answer);
+}
+
+static void on_timeout(struct loop_timer *timer)
+{
+	struct dns_forward_query *q = container_of(timer, struct dns_forward_query, timer);
+
+	if (q->conn != NULL) {
+		conn_abort(q->conn);
+		return;
+	}
+	q->attempt++;
+	try_next(q);
+}
+
+static bool send_query(struct dns_forward_query *q)
+{
+	const struct server *server = current_server(q);
+
+	rand_secure(q->message.data, 2);
+	q->fd = socket(server->address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (q->fd < 0)
+		return false;
+	q->watch = (struct loop_fd_watch){ .on_readable = on_answer };
+	if (connect(q->fd, (const struct sockaddr *)&server->address, server->len) == 0 &&
+	    send(q->fd, q->message.data, q->message.len, MSG_NOSIGNAL) == (ssize_t)q->message.len) {
+		struct err *e = loop_watch_fd(q->owner->loop, &q->watch, q->fd);
+
+		if (e == NULL)
+			return true;
+		err_free(e);
+	}
+	close(q->fd);
+	q->fd = -1;
+	return false;
+}
+
+static void try_next(struct dns_forward_query *q)
+{
+	drop_socket(q);
+	for (; q->attempt < TRIES && q->owner->server_count > 0; q->attempt++) {
+		if (!send_query(q))
+			continue;
+		loop_timer_start(&q->timer, TRY_MS);
+		return;
+	}
+	complete_query(q, BYTES(NULL, 0));
+}
+
+static void on_start(struct loop_later *later)
+{
+	struct dns_forward_query *q = container_of(later, struct dns_forward_query, later);
+
+	if (q->owner->closing || q->owner->query_count > (size_t)LIMIT_DNS_FORWARDS) {
+		complete_query(q, BYTES(NULL, 0));
+		return;
+	}
+	metric_add(&dns_forwarded, 1);
+	reload_if_changed(q->owner);
+	try_next(q);
+}
+
+void dns_forward_send(struct dns_forward *f, struct dns_forward_query *q)
+{
+	q->owner = f;
+	q->message = q->input = (struct buf){ 0 };
+	buf_add(&q->message, q->query.data, q->query.len);
+	q->fd = -1;
+	q->attempt = 0;
+	q->conn = NULL;
+	loop_timer_init(&q->timer, f->loop, on_timeout);
+	list_push_back(&f->queries, &q->link);
+	f->query_count++;
+	q->later = (struct loop_later){ 0 };
+	loop_later(f->loop, &q->later, on_start);
+}
+
+struct dns_forward *dns_forward_new(struct loop *loop, const char *resolv_conf,
+				    const struct ip *own)
+{
+	struct dns_forward *f = NEW(struct dns_forward);
+
+	f->loop = loop;
+	f->path = mem_strdup(resolv_conf);
+	f->read_at.tv_nsec = -1;
+	f->own = *own;
+	list_init(&f->queries);
+	return f;
+}
+
+static void on_close(struct loop_later *later)
+{
+	struct dns_forward *f = container_of(later, struct dns_forward, later);
+
+	f->query_count++; /* Keeps f alive while the loop completes its queries. */
+	LIST_FOR_SAFE(link, &f->queries)
+	{
+		struct dns_forward_query *q = container_of(link, struct dns_forward_query, link);
+
+		if (q->conn != NULL)
+			conn_abort(q->conn);
+		else if (!q->later.pending)
+			complete_query(q, BYTES(NULL, 0));
+	}
+	f->query_count--;
+	check_closed(f);
+}
+
+void dns_forward_close(struct dns_forward *f, void (*closed)(void *data), void *data)
+{
+	f->closing = true;
+	f->closed = closed;
+	f->closed_data = data;
+	loop_later(f->loop, &f->later, on_close);
+}

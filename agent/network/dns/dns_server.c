@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: receives DNS queries over UDP and TCP.
+ *
+ *   query -> dns_answer (step) -> answer
+ *                              -> dns_forward -> dns_continue, or unchanged -> answer
+ *
+ * The address may be bound before an interface has it (IP_FREEBIND). Forwarded answers for closed
+ * TCP connections are discarded, and so are UDP answers that cannot be sent.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "agent/network/dns/dns_forward.h"
+#include "agent/network/dns/dns_server.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/metrics.h"
+
+METRIC_COUNTER(dns_udp, "tripod_dns_udp_requests_total", "Queries by UDP");
+METRIC_COUNTER(dns_tcp, "tripod_dns_tcp_requests_total", "Queries by TCP");
+
+#define LOG_COMPONENT "dns"
+#define BATCH         64 /* Messages read in one loop iteration. */
+#define TCP_IDLE_MS   10000
+#define TCP_CLIENTS   128
+/* Connections of clients that will be refused. The lower limit keeps them from blocking pods. */
+#define TCP_REFUSED_MAX 8
+#define PIPELINED_MAX   32 /* Forwarded queries of one connection. */
+#define RECEIVE_BUFFER  (512 * 1024)
+
+struct udp {
+	struct dns_server *server;
+	struct loop_fd_watch watch;
+	int fd;
+};
+
+struct tcp_client {
+	struct list link;
+	struct dns_server *server;
+	bool allowed; /* See dns_server_config.is_allowed. */
+	/* NULL: closed; the struct remains until its forwarded queries are complete. */
+	struct conn *conn;
+	struct buf input;
+	struct loop_timer idle;
+	size_t waiting;
+};
+
+/* A forwarded query. */
+struct relay {
+	struct dns_forward_query forwarded;
+	struct dns_server *server;
+	struct udp *udp;           /* NULL: received over TCP. */
+	struct tcp_client *client; /* NULL: received over UDP. */
+	struct sockaddr_storage from;
+	socklen_t from_len;
+	struct buf query;
+	char *cname;
+};
+
+struct dns_server {
+	struct dns_server_config config;
+	struct dns_config dns;
+	char *domain;
+	struct udp udp; /* fd -1 = none. */
+	struct listener *listener;
+	struct dns_forward *forward;
+	struct list clients;
+	size_t refused_count; /* Number of clients to be refused in `clients`. */
+	struct arena arena;   /* Reset after each query. */
+	uint32_t rotate;
+	bool closing;
+	/* Listeners, clients and the forwarder, which must close before `closed` is called. */
+	size_t open;
+	struct loop_later later;
+	void (*closed)(void *data);
+	void *closed_data;
+};
+
+static void server_free(struct dns_server *s)
+{
+	if (s->udp.fd >= 0)
+		close(s->udp.fd);
+	arena_deinit(&s->arena);
+	free(s->domain);
+	free(s);
+}
+
+static void on_last(struct loop_later *later)
+{
+	struct dns_server *s = container_of(later, struct dns_server, later);
+	void (*closed)(void *data) = s->closed;
+	void *data = s->closed_data;
+
+	server_free(s);
+	if (closed != NULL)
+		closed(data);
+}
+
+static void release_part(struct dns_server *s)
+{
+	if (--s->open == 0)
+		loop_later(s->config.loop, &s->later, on_last);
+}
+
+/* ---- answers ---- */
+
+static void send_udp(struct udp *u, const struct sockaddr_storage *to, socklen_t len,
+		     struct bytes message)
+{
+	if (message.len > 0)
+		(void)!sendto(u->fd, message.data, message.len, MSG_DONTWAIT | MSG_NOSIGNAL,
+			      (const struct sockaddr *)to, len);
+}
+
+static void send_tcp(struct tcp_client *c, struct bytes message)
+{
+	uint8_t len[2] = { (uint8_t)(message.len >> 8), (uint8_t)message.len };
+
+	if (c->conn == NULL || message.len == 0)
+		return;
+	conn_write(c->conn, BYTES(len, 2));
+	conn_write(c->conn, message);
+}
+
+static void free_client_if_unused(struct tcp_client *c)
+{
+	struct dns_server *s = c->server;
+
+	if (c->conn != NULL || c->waiting > 0)
+		return;
+	s->refused_count -= !c->allowed;
+	list_remove(&c->link);
+	loop_timer_stop(&c->idle);
+	buf_deinit(&c->input);
+	free(c);
+	release_part(s);
+}
+
+/* ---- forwarding ---- */
+
+static void on_forwarded(struct dns_forward_query *q, struct bytes answer)
+{
+	struct relay *r = container_of(q, struct relay, forwarded);
+	struct bytes query = buf_bytes(&r->query);
+	scoped_buf out = { 0 };
+
+	if (answer.len == 0) {
+		dns_fail(query, DNS_SERVFAIL, &out);
+	} else if (r->cname != NULL) {
+		dns_continue(query, r->cname, answer, r->client != NULL, &out);
+	} else {
+		buf_add(&out, answer.data, answer.len);
+		memcpy(out.data, query.data, 2);
+	}
+	if (r->client == NULL) {
+		send_udp(r->udp, &r->from, r->from_len, buf_bytes(&out));
+	} else {
+		send_tcp(r->client, buf_bytes(&out));
+		r->client->waiting--;
+		free_client_if_unused(r->client);
+	}
+	buf_deinit(&r->query);
+	free(r->cname);
+	free(r);
+}
+
+static struct relay *relay_new(struct dns_server *s, struct bytes query,
+			       const struct dns_reply *reply)
+{
+	struct relay *r = NEW(struct relay);
+
+	r->server = s;
+	buf_add(&r->query, query.data, query.len);
+	if (reply->cname != NULL)
+		r->cname = mem_strdup(reply->cname);
+	r->forwarded.query = buf_bytes(&reply->upstream_query);
+	r->forwarded.done = on_forwarded;
+	return r;
+}
+
+/* ---- UDP ---- */
+
+static bool is_client_allowed(const struct udp *u, const struct sockaddr_storage *from)
+{
+	const struct dns_server_config *config = &u->server->config;
+	struct ip ip;
+
+	return network_ip_from_socket((const struct sockaddr *)from, &ip) &&
+	       config->is_allowed(config->data, &ip);
+}
+
+static void on_udp_query(struct udp *u, struct bytes query, const struct sockaddr_storage *from,
+			 socklen_t from_len)
+{
+	struct dns_server *s = u->server;
+	struct dns_reply reply = { 0 };
+	struct relay *r;
+
+	metric_add(&dns_udp, 1);
+	arena_reset(&s->arena);
+	dns_answer(&s->dns, query, false, s->rotate++, &s->arena, &reply);
+	if (reply.outcome != DNS_IGNORED && !is_client_allowed(u, from)) {
+		buf_reset(&reply.out);
+		dns_fail(query, DNS_REFUSED, &reply.out);
+		send_udp(u, from, from_len, buf_bytes(&reply.out));
+	} else if (reply.outcome == DNS_ANSWERED) {
+		send_udp(u, from, from_len, buf_bytes(&reply.out));
+	} else if (reply.outcome == DNS_FORWARD) {
+		r = relay_new(s, query, &reply);
+		r->udp = u;
+		r->from = *from;
+		r->from_len = from_len;
+		dns_forward_send(s->forward, &r->forwarded);
+	}
+	buf_deinit(&reply.out);
+	buf_deinit(&reply.upstream_query);
+}
+
+static void on_udp_readable(struct loop_fd_watch *watch)
+{
+	struct udp *u = container_of(watch, struct udp, watch);
+	uint8_t message[4096];
+
+	for (int i = 0; i < BATCH; i++) {
+		struct sockaddr_storage from;
+		socklen_t from_len = sizeof(from);
+		ssize_t n = recvfrom(u->fd, message, sizeof(message), MSG_DONTWAIT,
+				     (struct sockaddr *)&from, &from_len);
+
+		if (n < 0)
+			return;
+		on_udp_query(u, BYTES(message, (size_t)n), &from, from_len);
+	}
+}
+
+static struct err *open_udp(struct dns_server *s, const char *address, uint16_t port)
+{
+	struct udp *u = &s->udp;
+	int one = 1, size = RECEIVE_BUFFER;
+	struct sockaddr_storage to;
+	socklen_t len;
+	struct ip ip;
+
+	if (!network_ip_parse(BYTES_STR(address), &ip))
+		return err_new(ERR_INVALID, "'%s' is not an IP address", address);
+	len = network_ip_to_socket(&ip, port, &to);
+	u->server = s;
+	u->watch = (struct loop_fd_watch){ .on_readable = on_udp_readable };
+	u->fd = socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (u->fd < 0)
+		return err_errno(errno, "cannot create a socket");
+	if (ip.len == 4)
+		setsockopt(u->fd, IPPROTO_IP, IP_FREEBIND, &one, sizeof(one));
+	else
+		setsockopt(u->fd, IPPROTO_IPV6, IPV6_FREEBIND, &one, sizeof(one));
+	setsockopt(u->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
+	if (bind(u->fd, (struct sockaddr *)&to, len) != 0)
+		return err_errno(errno, "cannot bind UDP port %u of %s", port, address);
+	return loop_watch_fd(s->config.loop, &u->watch, u->fd);
+}
+
+/* ---- TCP ---- */
+
+static void on_tcp_query(struct tcp_client *c, struct bytes query)
+{
+	struct dns_server *s = c->server;
+	struct dns_reply reply = { 0 };
+	struct relay *r;
+
+	metric_add(&dns_tcp, 1);
+	arena_reset(&s->arena);
+	dns_answer(&s->dns, query, true, s->rotate++, &s->arena, &reply);
+	if (reply.outcome != DNS_IGNORED && !c->allowed) {
+		buf_reset(&reply.out);
+		dns_fail(query, DNS_REFUSED, &reply.out);
+		send_tcp(c, buf_bytes(&reply.out));
+	} else if (reply.outcome == DNS_ANSWERED) {
+		send_tcp(c, buf_bytes(&reply.out));
+	} else if (reply.outcome == DNS_IGNORED || c->waiting >= PIPELINED_MAX) {
+		conn_close(c->conn);
+	} else {
+		r = relay_new(s, query, &reply);
+		r->client = c;
+		r->forwarded.tcp = true;
+		c->waiting++;
+		dns_forward_send(s->forward, &r->forwarded);
+	}
+	buf_deinit(&reply.out);
+	buf_deinit(&reply.upstream_query);
+}
+
+static void on_tcp_data(struct conn *conn, struct bytes data)
+{
+	struct tcp_client *c = conn_data(conn);
+
+	loop_timer_start(&c->idle, TCP_IDLE_MS);
+	buf_add(&c->input, data.data, data.len);
+	while (c->input.len >= 2) {
+		size_t len = (size_t)c->input.data[0] << 8 | c->input.data[1];
+
+		if (c->input.len < len + 2)
+			break;
+		on_tcp_query(c, BYTES(c->input.data + 2, len));
+		buf_consume(&c->input, len + 2);
+	}
+}
+
+static void on_tcp_close(struct conn *conn, const struct err *e)
+{
+	struct tcp_client *c = conn_data(conn);
+
+	c->conn = NULL;
+	free_client_if_unused(c);
+}
+
+static void on_tcp_idle(struct loop_timer *timer)
+{
+	struct tcp_client *c = container_of(timer, struct tcp_client, idle);
+
+	if (c->conn != NULL)
+		conn_close(c->conn);
+}
+
+static void on_tcp_open(struct conn *conn)
+{
+}
+
+static bool on_accept(void *data, struct conn *conn)
+{
+	static const struct conn_ops ops = { .on_open = on_tcp_open,
+					     .on_data = on_tcp_data,
+					     .on_close = on_tcp_close };
+	struct dns_server *s = data;
+	struct bytes host, port;
+	struct tcp_client *c;
+	struct ip ip;
+	bool allowed = address_split(conn_remote(conn), &host, &port) &&
+		       network_ip_parse(host, &ip) && s->config.is_allowed(s->config.data, &ip);
+
+	if (s->closing || (!allowed && s->refused_count == TCP_REFUSED_MAX))
+		return false;
+	s->refused_count += !allowed;
+	c = NEW(struct tcp_client);
+	c->server = s;
+	c->allowed = allowed;
+	c->conn = conn;
+	list_push_back(&s->clients, &c->link);
+	s->open++;
+	loop_timer_init(&c->idle, s->config.loop, on_tcp_idle);
+	loop_timer_start(&c->idle, TCP_IDLE_MS);
+	conn_set(conn, &ops, c);
+	return true;
+}
+
+static struct err *open_tcp(struct dns_server *s, const char *address, uint16_t port)
+{
+	struct listener_config config = {
+		.freebind = true, .max_connections = TCP_CLIENTS, .on_accept = on_accept, .data = s
+	};
+
+	TRY(address_from_host(address, port, &config.address));
+	TRY(listener_open(s->config.loop, &config, &s->listener));
+	s->open++;
+	return NULL;
+}
+
+/* ---- open and close ---- */
+
+static void on_listener_closed(void *data)
+{
+	release_part(data);
+}
+
+void dns_server_close(struct dns_server *s, void (*closed)(void *data), void *data)
+{
+	s->closing = true;
+	s->closed = closed;
+	s->closed_data = data;
+	loop_unwatch_fd(&s->udp.watch);
+	if (s->listener != NULL)
+		listener_close(s->listener, on_listener_closed, s);
+	LIST_FOR_SAFE(link, &s->clients)
+	{
+		struct tcp_client *c = container_of(link, struct tcp_client, link);
+
+		if (c->conn != NULL)
+			conn_abort(c->conn);
+	}
+	dns_forward_close(s->forward, on_listener_closed, s);
+}
+
+struct err *dns_server_open(const struct dns_server_config *config, struct dns_server **ret)
+{
+	struct dns_server *s = NEW(struct dns_server);
+	struct err *e;
+
+	s->udp.fd = -1;
+	s->config = *config;
+	s->domain = mem_strdup(config->domain);
+	s->dns = (struct dns_config){ .services = config->services, .domain = s->domain };
+	network_ip_parse(BYTES_STR(config->address), &s->dns.server);
+	list_init(&s->clients);
+	arena_init(&s->arena, 0);
+	s->open = 1;
+	s->forward = dns_forward_new(config->loop, config->resolv_conf, &s->dns.server);
+	e = open_udp(s, config->address, config->port);
+	if (e == NULL)
+		e = open_tcp(s, config->address, config->port);
+	if (e == NULL)
+		*ret = s;
+	else
+		dns_server_close(s, NULL, NULL);
+	return e;
+}

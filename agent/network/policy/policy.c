@@ -1,0 +1,468 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: connects policy_rows (step), policy_rules (step) and nft (io) on the loop.
+ *
+ *   watches, connected pods -> rows -> (delay) -> commands -> changed? -> transaction
+ *                                                                             |
+ *   connected pods that wait for it are reported as ready  <------------------+
+ *
+ * Without policies no pod waits, and only policies are watched. Until the first lists arrive, the
+ * rules of the previous run stay in place and pods wait. That wait is limited as long as no policy
+ * was seen, since an agent that cannot reach the cluster must still restart the pods it has.
+ */
+#include "agent/network/policy/policy.h"
+
+#include <stdio.h>
+
+#include "agent/network/policy/policy_rows.h"
+#include "base/limits.h"
+#include "base/log.h"
+
+#define LOG_COMPONENT "network"
+
+#define PAUSE_MS   500  /* Minimum interval between transactions while no pod waits. */
+#define UNKNOWN_MS 3000 /* Maximum time to wait for the first policy. */
+
+struct watch {
+	struct client_watch watch; /* First member. */
+	struct policies *policies;
+	enum policy_kind kind;
+	bool begun, synced;
+};
+
+/* A request that was received here and is passed on to the next pod_network. */
+struct guarded {
+	struct pod_network_request inner;
+	struct pod_network_request *outer;
+	struct policies *policies;
+	struct list link;  /* In `waiting`: connected, but the rules are not applied yet. */
+	bool add, covered; /* covered: the running transaction includes this pod. */
+};
+
+struct policies {
+	struct pod_network network; /* First member: the interface for pods. */
+	struct loop *loop;
+	struct client *client;
+	struct events *events; /* NULL = none. */
+	struct nft *nft;
+	struct pod_network *pods;
+	bool v6;
+	struct policy_rows rows;
+	struct watch watches[POLICY_KINDS];
+	struct nft_run run;
+	/* Commands of the running transaction, and of the last successful one. */
+	struct buf commands, applied;
+	struct list waiting;
+	size_t passed_on; /* Number of requests passed on. */
+	struct loop_timer timer, unknown;
+	bool busy, dirty, closing;
+	bool lost; /* The kernel's table may differ from `applied`. */
+	struct loop_later later;
+	void (*closed)(void *data);
+	void *closed_data;
+};
+
+/* ---- closing ---- */
+
+static void on_closed(struct loop_later *later)
+{
+	struct policies *p = container_of(later, struct policies, later);
+	void (*closed)(void *data) = p->closed;
+	void *data = p->closed_data;
+
+	policy_rows_deinit(&p->rows);
+	buf_deinit(&p->commands);
+	buf_deinit(&p->applied);
+	free(p);
+	closed(data);
+}
+
+static void check_closed(struct policies *p)
+{
+	if (p->closing && !p->busy && p->passed_on == 0)
+		loop_later(p->loop, &p->later, on_closed);
+}
+
+/* ---- waiting pods ---- */
+
+/* Takes ownership of e. */
+static void complete_request(struct guarded *g, struct err *e)
+{
+	struct pod_network_request *outer = g->outer;
+
+	list_remove(&g->link);
+	free(g);
+	outer->done(outer, e);
+}
+
+static void complete_covered(struct policies *p)
+{
+	struct list covered;
+
+	/* The callback may submit new requests. */
+	list_init(&covered);
+	LIST_FOR_SAFE(link, &p->waiting)
+	{
+		if (!container_of(link, struct guarded, link)->covered)
+			continue;
+		list_remove(link);
+		list_push_back(&covered, link);
+	}
+	while (!list_empty(&covered))
+		complete_request(container_of(list_first(&covered), struct guarded, link), NULL);
+}
+
+static void mark_all_covered(struct policies *p)
+{
+	LIST_FOR(link, &p->waiting)
+	{
+		container_of(link, struct guarded, link)->covered = true;
+	}
+}
+
+static void fail_all_requests(struct policies *p, const struct err *e)
+{
+	struct list all;
+
+	list_init(&all);
+	LIST_FOR_SAFE(link, &p->waiting)
+	{
+		list_remove(link);
+		list_push_back(&all, link);
+	}
+	while (!list_empty(&all))
+		complete_request(container_of(list_first(&all), struct guarded, link),
+				 err_new(e->code, "network policies: %s", e->message));
+}
+
+/* ---- transactions ---- */
+
+static bool is_known(const struct policies *p)
+{
+	if (!p->watches[POLICY_POLICIES].synced)
+		return false;
+	return p->rows.rows[POLICY_POLICIES].count == 0 ||
+	       (p->watches[POLICY_NAMESPACES].synced && p->watches[POLICY_PODS].synced);
+}
+
+static void on_done(struct nft_run *run, struct err *err);
+
+static void report_cut(const struct policies *p, struct policy_row *row)
+{
+	const struct event_about about = { .api_version = "networking.k8s.io/v1",
+					   .kind = "NetworkPolicy",
+					   .ns = row->ns,
+					   .name = row->key + strlen(row->ns) + 1,
+					   .uid = row->uid };
+	scoped_free char *message = mem_printf("the policy has more than %d lists of pods, "
+					       "networks or ports; its last rules allow nothing",
+					       (int)LIMIT_POLICY_SETS);
+
+	if (row->reported)
+		return;
+	row->reported = true;
+	log_warn("a NetworkPolicy is too large; its last rules allow nothing",
+		 LOG_STR("policy", row->key));
+	if (p->events != NULL)
+		events_emit(p->events, &about, EVENT_WARNING, "RulesLeftOut", message);
+}
+
+static void write_rules(struct policies *p)
+{
+	struct map cut = { 0 };
+	size_t pos = 0;
+	struct bytes key;
+	void *row;
+
+	policy_rules(&p->rows, false, &p->commands, &cut);
+	if (p->v6)
+		policy_rules(&p->rows, true, &p->commands, &cut);
+	while (map_next(&cut, &pos, &key, &row))
+		report_cut(p, row);
+	map_deinit(&cut);
+}
+
+static void start_transaction(struct policies *p)
+{
+	if (p->busy || p->closing || !p->dirty || !is_known(p))
+		return;
+	p->dirty = false;
+	buf_reset(&p->commands);
+	write_rules(p);
+	mark_all_covered(p);
+	if (!p->lost && bytes_eq(buf_bytes(&p->commands), buf_bytes(&p->applied))) {
+		complete_covered(p);
+		return;
+	}
+	p->lost = false;
+	p->run = (struct nft_run){ .table = NFT_TABLE_POLICIES, .done = on_done };
+	p->run.commands = BYTES(NULL, p->commands.len);
+	buf_add_byte(&p->commands, '\0');
+	p->run.commands.data = p->commands.data;
+	p->busy = true;
+	nft_submit(p->nft, &p->run);
+}
+
+static void on_timer(struct loop_timer *timer)
+{
+	start_transaction(container_of(timer, struct policies, timer));
+}
+
+static void schedule_transaction(struct policies *p, uint64_t ms)
+{
+	if (p->busy || p->closing)
+		return;
+	if (!loop_timer_active(&p->timer) || ms == 0)
+		loop_timer_start(&p->timer, ms);
+}
+
+static void on_rows_changed(struct policies *p)
+{
+	p->dirty = true;
+	schedule_transaction(p, list_empty(&p->waiting) && !p->lost ? PAUSE_MS : 0);
+}
+
+static void restore_table(void *data)
+{
+	struct policies *p = data;
+
+	p->lost = true;
+	on_rows_changed(p);
+}
+
+static void on_done(struct nft_run *run, struct err *err)
+{
+	struct policies *p = container_of(run, struct policies, run);
+
+	p->busy = false;
+	p->commands.len = run->commands.len; /* Without the terminating NUL. */
+	if (err != NULL) {
+		buf_reset(&p->applied);
+		fail_all_requests(p, err);
+	} else {
+		struct buf before = p->applied;
+
+		p->applied = p->commands;
+		p->commands = before;
+		complete_covered(p);
+	}
+	if (p->dirty)
+		on_rows_changed(p);
+	err_free(err);
+	check_closed(p);
+}
+
+/* ---- watches ---- */
+
+static void on_event(struct client_watch *watch, const struct client_event *event);
+
+static void begin_watch(struct policies *p, enum policy_kind kind)
+{
+	static const struct client_target targets[POLICY_KINDS] = {
+		[POLICY_POLICIES] = { "networking.k8s.io", "v1", "networkpolicies", "", "", "" },
+		[POLICY_NAMESPACES] = { "", "v1", "namespaces", "", "", "" },
+		[POLICY_PODS] = { "", "v1", "pods", "", "", "" },
+	};
+	struct watch *w = &p->watches[kind];
+
+	if (w->begun)
+		return;
+	*w = (struct watch){ .watch = { .target = targets[kind],
+					.only_changes_of = policy_row_fields[kind],
+					.on_event = on_event },
+			     .policies = p,
+			     .kind = kind,
+			     .begun = true };
+	client_watch(p->client, &w->watch);
+}
+
+static void end_watch(struct policies *p, enum policy_kind kind)
+{
+	struct watch *w = &p->watches[kind];
+
+	if (!w->begun)
+		return;
+	client_unwatch(p->client, &w->watch);
+	w->begun = w->synced = false;
+	policy_rows_mark(&p->rows, kind);
+	(void)policy_rows_sweep(&p->rows, kind);
+}
+
+/* Watches namespaces and pods only while there are policies. */
+static void update_watches(struct policies *p)
+{
+	if (!p->watches[POLICY_POLICIES].synced)
+		return;
+	for (int kind = POLICY_NAMESPACES; kind < POLICY_KINDS; kind++) {
+		if (p->rows.rows[POLICY_POLICIES].count > 0)
+			begin_watch(p, (enum policy_kind)kind);
+		else
+			end_watch(p, (enum policy_kind)kind);
+	}
+}
+
+static bool put_object(struct policies *p, enum policy_kind kind, const struct client_event *event)
+{
+	struct value object;
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	return client_event_read(&a, event, &object) && policy_rows_put(&p->rows, kind, &object);
+}
+
+static void on_event(struct client_watch *watch, const struct client_event *event)
+{
+	struct watch *w = (struct watch *)watch;
+	struct policies *p = w->policies;
+	bool different = false;
+	char key[512];
+
+	switch (event->type) {
+	case CLIENT_RESET:
+		policy_rows_mark(&p->rows, w->kind);
+		return;
+	case CLIENT_PUT:
+		different = put_object(p, w->kind, event);
+		break;
+	case CLIENT_DELETE:
+		snprintf(key, sizeof(key), "%s%s%s", event->ns, event->ns[0] != '\0' ? "/" : "",
+			 event->name);
+		different = policy_rows_remove(&p->rows, w->kind, BYTES_STR(key));
+		break;
+	case CLIENT_SYNCED:
+		different = policy_rows_sweep(&p->rows, w->kind) || !w->synced;
+		w->synced = true;
+		break;
+	case CLIENT_PROGRESS:
+		return;
+	}
+	if (w->kind == POLICY_POLICIES)
+		update_watches(p);
+	if (different)
+		on_rows_changed(p);
+}
+
+/* ---- interface for pods ---- */
+
+/* The policies did not arrive in time: waiting pods continue with the rules of the previous run.
+ * If there are policies, pods wait for the other lists, which take long in a large cluster. */
+static void on_lists_timeout(struct loop_timer *timer)
+{
+	struct policies *p = container_of(timer, struct policies, unknown);
+
+	if (is_known(p) || p->rows.rows[POLICY_POLICIES].count > 0 || list_empty(&p->waiting))
+		return;
+	log_warn("network policies are not known yet; starting pods with the rules of the previous "
+		 "run",
+		 LOG_STR("why", "no list from the cluster"));
+	mark_all_covered(p);
+	complete_covered(p);
+}
+
+static void on_request(struct pod_network_request *r, struct err *e)
+{
+	struct guarded *g = container_of(r, struct guarded, inner);
+	struct pod_network_request *outer = g->outer;
+	struct policies *p = g->policies;
+	struct ip ips[POD_IPS_MAX];
+	size_t count = 0;
+	bool none; /* Without policies, pods do not wait. */
+
+	p->passed_on--;
+	memcpy(outer->ips, r->ips, sizeof(outer->ips));
+	outer->ip_count = r->ip_count;
+	for (int i = 0; i < r->ip_count && g->add; i++)
+		count += network_ip_parse(BYTES_STR(r->ips[i]), &ips[count]);
+	if (e == NULL)
+		policy_rows_set_local(&p->rows, r->ns, r->name, r->uid, r->pod, ips, count);
+	none = is_known(p) && p->rows.rows[POLICY_POLICIES].count == 0;
+	if (!g->add || e != NULL || p->closing || none) {
+		if (e == NULL && !none && !p->closing)
+			on_rows_changed(p);
+		complete_request(g, e);
+		check_closed(p);
+		return;
+	}
+	list_push_back(&p->waiting, &g->link);
+	if (!is_known(p) && !loop_timer_active(&p->unknown))
+		loop_timer_start(&p->unknown, UNKNOWN_MS);
+	on_rows_changed(p);
+}
+
+static void submit_request(struct pod_network *n, struct pod_network_request *r, bool add)
+{
+	struct policies *p = container_of(n, struct policies, network);
+	struct guarded *g = NEW(struct guarded);
+
+	g->inner = *r;
+	g->inner.done = on_request;
+	g->outer = r;
+	g->policies = p;
+	g->add = add;
+	list_init(&g->link);
+	p->passed_on++;
+	if (add)
+		p->pods->ops->add(p->pods, &g->inner);
+	else
+		p->pods->ops->remove(p->pods, &g->inner);
+}
+
+static void add_pod(struct pod_network *n, struct pod_network_request *r)
+{
+	submit_request(n, r, true);
+}
+
+static void remove_pod(struct pod_network *n, struct pod_network_request *r)
+{
+	submit_request(n, r, false);
+}
+
+/* ---- open and close ---- */
+
+struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
+			       struct nft *nft, struct pod_network *pods, bool v6)
+{
+	static const struct pod_network_ops ops = { .add = add_pod, .remove = remove_pod };
+	struct policies *p = NEW(struct policies);
+
+	p->network.ops = &ops;
+	p->loop = loop;
+	p->client = client;
+	p->events = events;
+	p->nft = nft;
+	p->pods = pods;
+	p->v6 = v6;
+	nft_keep(nft, NFT_TABLE_POLICIES, restore_table, p);
+	list_init(&p->waiting);
+	loop_timer_init(&p->timer, loop, on_timer);
+	loop_timer_init(&p->unknown, loop, on_lists_timeout);
+	begin_watch(p, POLICY_POLICIES);
+	return p;
+}
+
+void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
+			  const struct ip *ips, size_t count)
+{
+	policy_rows_set_local(&p->rows, ns, name, uid, NULL, ips, count);
+}
+
+struct pod_network *policies_pods(struct policies *p)
+{
+	return &p->network;
+}
+
+void policies_close(struct policies *p, void (*closed)(void *data), void *data)
+{
+	static const struct err canceled = ERR_STATIC(ERR_CANCELED, "the network is closed");
+
+	p->closing = true;
+	p->closed = closed;
+	p->closed_data = data;
+	loop_timer_stop(&p->timer);
+	loop_timer_stop(&p->unknown);
+	for (int kind = 0; kind < POLICY_KINDS; kind++)
+		if (p->watches[kind].begun)
+			client_unwatch(p->client, &p->watches[kind].watch);
+	fail_all_requests(p, &canceled);
+	check_closed(p);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Enforces NetworkPolicies on this node. Watches policies, and while there are any, the namespaces
+ * and pods of the whole cluster.
+ *
+ * Requests of pods pass through here to what connects them. Adding a pod completes only after the
+ * rules of all policies that select it are applied, so that none of its processes ever runs without
+ * them.
+ */
+#ifndef AGENT_NETWORK_POLICY_POLICY_H
+#define AGENT_NETWORK_POLICY_POLICY_H
+
+#include "agent/network/nft.h"
+#include "agent/pod/pod.h"
+#include "api/client/events.h"
+
+struct policies;
+/* Borrows all arguments; `events` may be NULL. `pods` connects the pods. v6: they have IPv6 addresses too. */
+struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
+			       struct nft *nft, struct pod_network *pods, bool v6);
+/* Registers a pod that was connected by an earlier run. */
+void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
+			  const struct ip *ips, size_t count);
+/* The interface that pods use in place of `pods`. */
+struct pod_network *policies_pods(struct policies *p);
+/* Leaves the rules in place. Completes pending requests, then calls closed(data) and frees p. */
+void policies_close(struct policies *p, void (*closed)(void *data), void *data);
+
+#endif

@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: compact rows of policies, namespaces and pods. Pods change with every probe, but rarely in
+ * the fields used for rules. policy_rows_put reports whether they changed.
+ *
+ * A pod of this node has two sources: the network, which connects it before the API server knows
+ * its address, and the API object with its labels. The row exists until both have removed it.
+ */
+#include "agent/network/policy/policy_rows.h"
+
+static void row_free(struct policy_row *row)
+{
+	struct arena arena;
+
+	if (row == NULL)
+		return;
+	arena = row->arena;
+	arena_deinit(&arena);
+}
+
+static struct policy_row *row_new(const char *ns, const char *name)
+{
+	struct policy_row *row;
+	struct arena a;
+
+	arena_init(&a, 512);
+	row = ARENA_NEW(&a, struct policy_row);
+	row->arena = a;
+	row->ns = arena_strdup(&row->arena, ns);
+	row->key = ns[0] != '\0' ? arena_printf(&row->arena, "%s/%s", ns, name)
+				 : arena_strdup(&row->arena, name);
+	row->v = value_object();
+	return row;
+}
+
+static void add_ports(struct arena *a, const struct value *containers, bool sidecars,
+		      struct value *ports)
+{
+	for (size_t i = 0; i < value_count(containers); i++) {
+		const struct value *c = value_at(containers, i), *list = value_get(c, "ports");
+
+		if (sidecars && !value_is(value_get(c, "restartPolicy"), "Always"))
+			continue;
+		for (size_t k = 0; k < value_count(list); k++)
+			if (value_bytes(value_get(value_at(list, k), "name")).len > 0)
+				value_append(a, ports, value_copy_deep(a, value_at(list, k)));
+	}
+}
+
+static void set_address(struct policy_row *row, const struct value *text)
+{
+	struct ip ip;
+
+	if (network_ip_parse(value_bytes(text), &ip))
+		(void)network_ip_text(&ip, row->ips[ip.len == 16]);
+}
+
+static void read_pod(struct policy_row *row, const struct value *pod)
+{
+	struct arena *a = &row->arena;
+	const struct value *labels = value_path(pod, "metadata.labels");
+	const struct value *status = value_get(pod, "status"), *phase = value_get(status, "phase");
+	const struct value *ips = value_get(status, "podIPs");
+	struct value ports = value_list();
+
+	if (labels != NULL)
+		value_set(a, &row->v, "labels", value_copy_deep(a, labels));
+	add_ports(a, value_path(pod, "spec.containers"), false, &ports);
+	add_ports(a, value_path(pod, "spec.initContainers"), true, &ports);
+	value_set(a, &row->v, "ports", ports);
+	value_set(a, &row->v, "uid", value_str(value_cstr(a, value_path(pod, "metadata.uid"))));
+	/* The addresses of a terminated pod may already belong to another one. A pod with hostNetwork
+	 * has none of its own. */
+	if (value_is(phase, "Succeeded") || value_is(phase, "Failed") ||
+	    value_true(value_path(pod, "spec.hostNetwork")))
+		return;
+	set_address(row, value_get(status, "podIP"));
+	for (size_t i = 0; i < value_count(ips); i++)
+		set_address(row, value_get(value_at(ips, i), "ip"));
+}
+
+const char *const policy_row_fields[POLICY_KINDS] = {
+	[POLICY_NAMESPACES] = "metadata.labels",
+	[POLICY_PODS] = "metadata.uid,metadata.labels,spec,status.phase,status.podIP,status.podIPs",
+};
+
+static struct policy_row *read_row(enum policy_kind kind, const struct value *object)
+{
+	scoped_arena scratch = { 0 };
+	struct policy_row *row;
+	const struct value *part;
+
+	arena_init(&scratch, 512);
+	row = row_new(value_cstr(&scratch, value_path(object, "metadata.namespace")),
+		      value_cstr(&scratch, value_path(object, "metadata.name")));
+	if (kind == POLICY_PODS) {
+		read_pod(row, object);
+	} else if (kind == POLICY_POLICIES) {
+		row->uid = value_cstr(&row->arena, value_path(object, "metadata.uid"));
+		part = value_get(object, "spec");
+		if (part != NULL)
+			row->v = value_copy_deep(&row->arena, part);
+	} else {
+		part = value_path(object, "metadata.labels");
+		if (part != NULL)
+			value_set(&row->arena, &row->v, "labels",
+				  value_copy_deep(&row->arena, part));
+	}
+	return row;
+}
+
+static bool same_uid(const struct policy_row *row, const char *uid)
+{
+	return value_is(value_get(&row->v, "uid"), uid);
+}
+
+static bool is_same(const struct policy_row *a, const struct policy_row *b)
+{
+	scoped_arena scratch = { 0 };
+
+	arena_init(&scratch, 1024);
+	return strcmp(a->ips[0], b->ips[0]) == 0 && strcmp(a->ips[1], b->ips[1]) == 0 &&
+	       value_equal(&scratch, &a->v, &b->v);
+}
+
+static void replace_row(struct map *rows, struct policy_row *old, struct policy_row *row)
+{
+	if (old != NULL)
+		map_remove(rows, BYTES_STR(old->key));
+	row_free(old);
+	if (row != NULL)
+		map_set(rows, BYTES_STR(row->key), row);
+}
+
+/* A pod that was deleted by force may still run when its successor appears. It stays isolated, under
+ * the key "namespace/name/uid". Returns the row that is to be replaced. */
+static struct policy_row *set_aside(struct map *rows, struct policy_row *old)
+{
+	if (old == NULL || !old->local)
+		return old;
+	map_remove(rows, BYTES_STR(old->key));
+	old->key = arena_printf(&old->arena, "%s/%s", old->key,
+				value_cstr(&old->arena, value_get(&old->v, "uid")));
+	old->listed = false;
+	replace_row(rows, map_get(rows, BYTES_STR(old->key)), old);
+	return NULL;
+}
+
+bool policy_rows_put(struct policy_rows *r, enum policy_kind kind, const struct value *object)
+{
+	struct policy_row *row = read_row(kind, object);
+	struct policy_row *old = map_get(&r->rows[kind], BYTES_STR(row->key));
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 64);
+	if (old != NULL && old->local && same_uid(old, value_cstr(&a, value_get(&row->v, "uid")))) {
+		row->local = true;
+		memcpy(row->ips, old->ips, sizeof(row->ips));
+	} else {
+		old = set_aside(&r->rows[kind], old);
+	}
+	row->listed = row->seen = true;
+	if (old != NULL && is_same(old, row)) {
+		old->listed = old->seen = true;
+		row_free(row);
+		return false;
+	}
+	replace_row(&r->rows[kind], old, row);
+	return true;
+}
+
+/* The API object was deleted. */
+static bool remove_object(struct map *rows, struct policy_row *row)
+{
+	row->listed = false;
+	if (row->local)
+		return false;
+	replace_row(rows, row, NULL);
+	return true;
+}
+
+bool policy_rows_remove(struct policy_rows *r, enum policy_kind kind, struct bytes key)
+{
+	struct policy_row *row = map_get(&r->rows[kind], key);
+
+	return row != NULL && remove_object(&r->rows[kind], row);
+}
+
+void policy_rows_mark(struct policy_rows *r, enum policy_kind kind)
+{
+	size_t pos = 0;
+	struct bytes key;
+	void *p;
+
+	while (map_next(&r->rows[kind], &pos, &key, &p))
+		((struct policy_row *)p)->seen = false;
+}
+
+bool policy_rows_sweep(struct policy_rows *r, enum policy_kind kind)
+{
+	size_t pos = 0;
+	struct bytes key;
+	bool changed = false;
+	void *p;
+
+	while (map_next(&r->rows[kind], &pos, &key, &p))
+		if (!((struct policy_row *)p)->seen)
+			changed |= remove_object(&r->rows[kind], p);
+	return changed;
+}
+
+/* An address belongs to one pod. Another row with the same address is stale. */
+static void clear_stale_address(struct map *rows, bool v6, const char *ip)
+{
+	size_t pos = 0;
+	struct bytes key;
+	void *p;
+
+	while (map_next(rows, &pos, &key, &p)) {
+		struct policy_row *row = p;
+
+		if (row->local && strcmp(row->ips[v6], ip) == 0)
+			row->ips[v6][0] = '\0';
+	}
+}
+
+void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *name, const char *uid,
+			   const struct value *pod, const struct ip *ips, size_t count)
+{
+	struct map *rows = &r->rows[POLICY_PODS];
+	struct policy_row *row = row_new(ns, name), *old = map_get(rows, BYTES_STR(row->key));
+	struct policy_row *aside =
+		map_get(rows, BYTES_STR(arena_printf(&row->arena, "%s/%s", row->key, uid)));
+	bool is_it = old != NULL && same_uid(old, uid);
+
+	if (aside != NULL && is_it) {
+		replace_row(rows, aside, NULL);
+	} else if (aside != NULL) {
+		old = aside;
+		is_it = true;
+	}
+	if (count == 0) {
+		row_free(row);
+		if (!is_it)
+			return;
+		old->local = false;
+		old->ips[0][0] = old->ips[1][0] = '\0';
+		if (!old->listed)
+			replace_row(rows, old, NULL);
+		return;
+	}
+	if (is_it) {
+		row_free(row);
+		row = old;
+		/* The mirror of a static pod has another uid, so the API never gives the labels. */
+		if (!row->listed && pod != NULL)
+			read_pod(row, pod);
+	} else {
+		if (pod != NULL)
+			read_pod(row, pod);
+		value_set(&row->arena, &row->v, "uid", value_str(arena_strdup(&row->arena, uid)));
+		replace_row(rows, set_aside(rows, old), row);
+	}
+	row->ips[0][0] = row->ips[1][0] = '\0';
+	for (size_t i = 0; i < count; i++) {
+		bool v6 = ips[i].len == 16;
+		char text[IP_TEXT_MAX];
+
+		clear_stale_address(rows, v6, network_ip_text(&ips[i], text));
+		memcpy(row->ips[v6], text, sizeof(text));
+	}
+	row->local = true;
+}
+
+void policy_rows_deinit(struct policy_rows *r)
+{
+	for (size_t i = 0; i < POLICY_KINDS; i++) {
+		size_t pos = 0;
+		struct bytes key;
+		void *p;
+
+		while (map_next(&r->rows[i], &pos, &key, &p))
+			row_free(p);
+		map_deinit(&r->rows[i]);
+	}
+}

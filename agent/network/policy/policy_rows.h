@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Compact rows of NetworkPolicies, labels of namespaces, and pods with their addresses, and the
+ * rules derived from them for this node's pods. Pure; one thread.
+ */
+#ifndef AGENT_NETWORK_POLICY_POLICY_ROWS_H
+#define AGENT_NETWORK_POLICY_POLICY_ROWS_H
+
+#include "agent/network/services.h"
+
+enum policy_kind { POLICY_POLICIES, POLICY_NAMESPACES, POLICY_PODS, POLICY_KINDS };
+
+struct policy_row {
+	struct arena arena; /* Owns all other members. */
+	const char *key;    /* "ns/name", or the name of a namespace. */
+	const char *ns;
+	/* The spec of a policy; of others { labels, ports (named ones only), uid }. */
+	const char *uid; /* Of a policy. */
+	bool reported;   /* The policy exceeds a limit, which has been reported. */
+	struct value v;
+	/* Of IPv4 and IPv6; "" = none, or shared with the node. */
+	char ips[2][IP_TEXT_MAX];
+	bool local;        /* Connected on this node; the addresses come from the network. */
+	bool listed, seen; /* The API object exists. */
+};
+
+struct policy_rows {
+	struct map rows[POLICY_KINDS];
+};
+
+/* What rows are made of, as a client_watch names it; NULL: everything. */
+extern const char *const policy_row_fields[POLICY_KINDS];
+/* Returns true if a field changed that rules depend on. */
+bool policy_rows_put(struct policy_rows *r, enum policy_kind kind, const struct value *object);
+bool policy_rows_remove(struct policy_rows *r, enum policy_kind kind, struct bytes key);
+/* Called at the begin and end of a list: sweep removes rows that were not put since mark. Mark
+ * and sweep without a put remove all rows when a watch ends. */
+void policy_rows_mark(struct policy_rows *r, enum policy_kind kind);
+bool policy_rows_sweep(struct policy_rows *r, enum policy_kind kind);
+/* Reports that a pod of this node is connected, or with count 0 that it no longer is. `pod` may
+ * be NULL. */
+void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *name, const char *uid,
+			   const struct value *pod, const struct ip *ips, size_t count);
+void policy_rows_deinit(struct policy_rows *r);
+
+/* ---- policy_rules.c ---- */
+/* Appends the commands that replace the table of policies of an IP family, whatever its previous
+ * content. Equal rows produce equal text. Adds the rows of policies that exceed LIMIT_POLICY_SETS to `cut`, unless that is NULL. */
+void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut);
+
+#endif

@@ -1,0 +1,567 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: NetworkPolicies as an nftables table.
+ *
+ *   forward  egress   source is a pod of this node isolated by a policy -> the pod's chain
+ *            ingress  destination is such a pod                         -> the pod's chain
+ *
+ * A pod's chain accepts packets from the pod to itself, jumps to the chain of each of its policies,
+ * and drops the rest. Lists of pods, networks and ports are sets, so that the size is linear in that of the policies. Each direction has its own base chain, since a packet must pass both.
+ * Established connections are accepted. Packets between a pod and its own node are not forwarded
+ * and thus always allowed, as the API requires. Service addresses are translated before
+ * (proxy_rules.c), so rules see addresses and ports of pods.
+ *
+ * Each IP family has its own table. A change rewrites the whole table in one transaction; it contains only policies that select a
+ * pod of this node. From user input it contains only parsed numbers and addresses.
+ */
+#include <stdio.h>
+
+#include "agent/network/cidr.h"
+#include "agent/network/policy/policy_rows.h"
+#include "api/machinery/selector.h"
+#include "base/limits.h"
+
+#define TABLE "tripod_policy"
+/* With br_netfilter the pods of one node find each other through the forward hook. */
+#define DISCOVERY "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n"
+
+enum direction { INGRESS, EGRESS };
+static const struct {
+	const char *type, *rules, *peers; /* Field names in the API. */
+	const char *own, *peer;           /* The address to match for the pod and for its peers. */
+	const char *chain, *map;
+} words[] = {
+	[INGRESS] = { "Ingress", "ingress", "from", "daddr", "saddr", "in", "to_pod" },
+	[EGRESS] = { "Egress", "egress", "to", "saddr", "daddr", "out", "from_pod" },
+};
+
+struct row_list {
+	const struct policy_row **items;
+	size_t count, cap;
+};
+
+/* The pods of a namespace, as a range of all pods. */
+struct space {
+	const char *ns;
+	size_t begin, end;
+};
+
+/* Match expressions such as "ip saddr @s1 ", of which one must match. */
+struct matches {
+	const char **items;
+	size_t count;
+};
+
+struct policy {
+	const struct policy_row *row;
+	struct selector *selector;
+	bool isolates[2];
+	bool written[2]; /* Its chain exists. */
+};
+
+struct writer {
+	const struct policy_rows *rows;
+	bool v6;
+	const char *ip, *type; /* As nftables spells the family. */
+	struct arena a;
+	struct row_list pods;  /* Pods with an address, sorted by namespace. */
+	struct row_list local; /* Those of this node. */
+	struct space *spaces;
+	struct policy *policies;
+	size_t space_count, policy_count, set_count, chain_count;
+	size_t sets_max; /* For the policy that is being written. */
+	bool is_cut;     /* It has reached sets_max. */
+	struct map *cut;
+	struct buf sets, policy_chains, chains, maps[2];
+};
+
+/* ---- sorted rows ---- */
+
+static int by_key(const void *a, const void *b)
+{
+	return strcmp((*(const struct policy_row *const *)a)->key,
+		      (*(const struct policy_row *const *)b)->key);
+}
+
+static void add_row(struct arena *a, struct row_list *l, const struct policy_row *row)
+{
+	if (l->count == l->cap) {
+		size_t cap = max(2 * l->cap, 16);
+		const struct policy_row **items =
+			arena_alloc(a, cap * sizeof(const struct policy_row *));
+
+		if (l->count > 0)
+			memcpy(items, l->items, l->count * sizeof(const struct policy_row *));
+		l->items = items;
+		l->cap = cap;
+	}
+	l->items[l->count++] = row;
+}
+
+static struct row_list sort_rows(struct arena *a, const struct map *rows)
+{
+	struct row_list l = { 0 };
+	struct bytes key;
+	size_t pos = 0;
+	void *p;
+
+	while (map_next(rows, &pos, &key, &p))
+		add_row(a, &l, p);
+	if (l.count > 1)
+		qsort(l.items, l.count, sizeof(const struct policy_row *), by_key);
+	return l;
+}
+
+static void collect_pods(struct writer *w)
+{
+	struct row_list all = sort_rows(&w->a, &w->rows->rows[POLICY_PODS]);
+
+	w->spaces = arena_alloc(&w->a, (all.count + 1) * sizeof(*w->spaces));
+	for (size_t i = 0; i < all.count; i++) {
+		const struct policy_row *pod = all.items[i];
+
+		if (pod->ips[w->v6][0] == '\0')
+			continue;
+		if (w->space_count == 0 || strcmp(w->spaces[w->space_count - 1].ns, pod->ns) != 0)
+			w->spaces[w->space_count++] = (struct space){ pod->ns, w->pods.count, 0 };
+		add_row(&w->a, &w->pods, pod);
+		if (pod->local)
+			add_row(&w->a, &w->local, pod);
+		w->spaces[w->space_count - 1].end = w->pods.count;
+	}
+}
+
+/* ---- peers ---- */
+
+/* Returns false for an invalid selector, which selects nothing. The API server admits none. */
+static bool read_selector(struct arena *a, const struct value *v, struct selector **ret)
+{
+	struct err *e;
+
+	*ret = NULL; /* An absent selector matches everything. */
+	if (v == NULL)
+		return true;
+	e = selector_from_value(a, v, ret);
+	err_free(e);
+	return e == NULL;
+}
+
+struct peer {
+	bool own_namespace, here; /* here: the peer includes the current namespace. */
+	struct selector *namespaces, *pods;
+};
+
+static bool includes_namespace(const struct writer *w, const struct policy_row *policy,
+			       const struct peer *p, const char *name)
+{
+	const struct policy_row *ns;
+
+	if (p->own_namespace)
+		return strcmp(name, policy->ns) == 0;
+	ns = map_get(&w->rows->rows[POLICY_NAMESPACES], BYTES_STR(name));
+	return ns != NULL && selector_match_labels(p->namespaces, value_get(&ns->v, "labels"));
+}
+
+static size_t read_peers(struct writer *w, const struct value *list, struct peer *peers)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		const struct value *v = value_at(list, i), *ns = value_get(v, "namespaceSelector");
+		struct peer *p = &peers[n];
+
+		p->own_namespace = ns == NULL;
+		n += value_get(v, "ipBlock") == NULL && read_selector(&w->a, ns, &p->namespaces) &&
+		     read_selector(&w->a, value_get(v, "podSelector"), &p->pods);
+	}
+	return n;
+}
+
+static bool selected_by_any(const struct peer *peers, size_t n, const struct policy_row *pod)
+{
+	for (size_t i = 0; i < n; i++)
+		if (peers[i].here &&
+		    selector_match_labels(peers[i].pods, value_get(&pod->v, "labels")))
+			return true;
+	return false;
+}
+
+/* Skips namespaces that no peer selects, since there may be thousands of pods. */
+static struct row_list find_peer_pods(struct writer *w, const struct policy_row *policy,
+				      const struct value *list)
+{
+	struct peer *peers = arena_alloc(&w->a, (value_count(list) + 1) * sizeof(*peers));
+	size_t n = read_peers(w, list, peers);
+	struct row_list found = { 0 };
+
+	if (value_count(list) == 0)
+		return w->pods;
+	for (size_t i = 0; i < w->space_count; i++) {
+		const struct space *s = &w->spaces[i];
+		bool any = false;
+
+		for (size_t k = 0; k < n; k++) {
+			peers[k].here = includes_namespace(w, policy, &peers[k], s->ns);
+			any |= peers[k].here;
+		}
+		for (size_t k = s->begin; any && k < s->end; k++)
+			if (selected_by_any(peers, n, w->pods.items[k]))
+				add_row(&w->a, &found, w->pods.items[k]);
+	}
+	return found;
+}
+
+/* ---- match expressions ---- */
+
+static void add_match(struct matches *m, const char *text)
+{
+	m->items[m->count++] = text;
+}
+
+/* `elements` are separated by commas. Returns the number of the set. */
+static size_t write_set(struct writer *w, const char *type, bool intervals,
+			const struct buf *elements)
+{
+	buf_printf(&w->sets, "set s%zu {\ntype %s\n%selements = { ", w->set_count, type,
+		   intervals ? "flags interval\n" : "");
+	buf_add(&w->sets, elements->data, elements->len);
+	buf_add_str(&w->sets, " }\n}\n");
+	return w->set_count++;
+}
+
+static const char *separator(const struct buf *elements)
+{
+	return elements->len > 0 ? ",\n" : "";
+}
+
+static const char *match_pods(struct writer *w, const struct row_list *pods, const char *side)
+{
+	scoped_buf elements = { 0 };
+
+	for (size_t i = 0; i < pods->count; i++)
+		buf_printf(&elements, "%s%s", separator(&elements), pods->items[i]->ips[w->v6]);
+	return arena_printf(&w->a, "%s %s @s%zu ", w->ip, side,
+			    write_set(w, w->type, false, &elements));
+}
+
+/* Matches addresses in any of the networks, or with `relation` "!= " in none. */
+static const char *match_networks(struct writer *w, const char *side, const char *relation,
+				  const struct cidr *list, size_t count)
+{
+	char text[CIDR_TEXT_MAX];
+	scoped_buf elements = { 0 };
+
+	if (count == 1)
+		return arena_printf(&w->a, "%s %s %s%s ", w->ip, side, relation,
+				    cidr_text(list, text));
+	for (size_t i = 0; i < count; i++)
+		buf_printf(&elements, "%s%s", separator(&elements), cidr_text(&list[i], text));
+	return arena_printf(&w->a, "%s %s %s@s%zu ", w->ip, side, relation,
+			    write_set(w, w->type, true, &elements));
+}
+
+static bool read_network(const struct writer *w, const struct value *text, struct cidr *ret)
+{
+	return network_cidr_parse(value_bytes(text), ret) && ret->ip.len == (w->v6 ? 16 : 4);
+}
+
+static bool has_room(struct writer *w)
+{
+	w->is_cut |= w->set_count >= w->sets_max;
+	return w->set_count < w->sets_max;
+}
+
+/* Blocks without exceptions share one set. */
+static void match_blocks(struct writer *w, const struct value *peers, const char *side,
+			 struct matches *out)
+{
+	struct cidr *whole = arena_alloc(&w->a, (value_count(peers) + 1) * sizeof(*whole));
+	size_t whole_count = 0;
+
+	for (size_t i = 0; i < value_count(peers); i++) {
+		const struct value *block = value_get(value_at(peers, i), "ipBlock"),
+				   *except = value_get(block, "except");
+		struct cidr network, *holes;
+		size_t count = 0;
+
+		if (!read_network(w, value_get(block, "cidr"), &network))
+			continue;
+		holes = arena_alloc(&w->a, (value_count(except) + 1) * sizeof(*holes));
+		for (size_t k = 0; k < value_count(except); k++)
+			count += read_network(w, value_at(except, k), &holes[count]);
+		count = cidr_merge(holes, count);
+		if (count == 0)
+			whole[whole_count++] = network;
+		else if (holes[0].bits > 0 && has_room(w))
+			add_match(out, arena_printf(&w->a, "%s%s",
+						    network.bits == 0 ? ""
+								      : match_networks(w, side, "",
+										       &network, 1),
+						    match_networks(w, side, "!= ", holes, count)));
+	}
+	whole_count = cidr_merge(whole, whole_count);
+	if (whole_count > 0)
+		add_match(out, whole[0].bits == 0
+				       ? ""
+				       : match_networks(w, side, "", whole, whole_count));
+}
+
+static enum protocol read_protocol(const struct value *port)
+{
+	const struct value *p = value_get(port, "protocol");
+
+	return value_is(p, "UDP")    ? PROTOCOL_UDP
+	       : value_is(p, "SCTP") ? PROTOCOL_SCTP
+				     : PROTOCOL_TCP;
+}
+
+struct port_range {
+	int64_t from, to;
+};
+
+static int by_first_port(const void *a, const void *b)
+{
+	return (int)(((const struct port_range *)a)->from - ((const struct port_range *)b)->from);
+}
+
+/* Merges the ranges, since nftables refuses sets with overlaps. */
+static const char *match_numbers(struct writer *w, const char *protocol, struct port_range *list,
+				 size_t count)
+{
+	scoped_buf elements = { 0 };
+	size_t written = 0;
+
+	qsort(list, count, sizeof(*list), by_first_port);
+	for (size_t i = 0; i < count; written++) {
+		struct port_range r = list[i++];
+
+		for (; i < count && list[i].from <= r.to; i++)
+			r.to = max(r.to, list[i].to);
+		buf_printf(&elements, "%s%lld", separator(&elements), (long long)r.from);
+		if (r.to > r.from)
+			buf_printf(&elements, "-%lld", (long long)r.to);
+	}
+	if (written == 1)
+		return arena_printf(&w->a, "%s dport %.*s ", protocol, (int)elements.len,
+				    (const char *)elements.data);
+	return arena_printf(&w->a, "%s dport @s%zu ", protocol,
+			    write_set(w, "inet_service", true, &elements));
+}
+
+/* Each destination may have another number for a name. */
+static void match_names(struct writer *w, enum protocol protocol, const struct map *names,
+			const struct row_list *pods, struct matches *out)
+{
+	scoped_buf elements = { 0 };
+
+	for (size_t i = 0; i < pods->count; i++) {
+		const struct value *list = value_get(&pods->items[i]->v, "ports");
+
+		for (size_t k = 0; k < value_count(list); k++) {
+			const struct value *p = value_at(list, k);
+			int64_t number = value_integer(value_get(p, "containerPort"));
+
+			if (read_protocol(p) == protocol && number > 0 && number <= UINT16_MAX &&
+			    map_get(names, value_bytes(value_get(p, "name"))) != NULL)
+				buf_printf(&elements, "%s%s . %lld", separator(&elements),
+					   pods->items[i]->ips[w->v6], (long long)number);
+		}
+	}
+	if (elements.len > 0)
+		add_match(
+			out,
+			arena_printf(&w->a, "%s daddr . %s dport @s%zu ", w->ip,
+				     protocol_name(protocol),
+				     write_set(w, arena_printf(&w->a, "%s . inet_service", w->type),
+					       false, &elements)));
+}
+
+/* Adds at most two matches. */
+static void match_ports(struct writer *w, const struct value *ports, enum protocol protocol,
+			const struct row_list *destinations, struct matches *out)
+{
+	struct port_range *ranges = arena_alloc(&w->a, value_count(ports) * sizeof(*ranges));
+	struct map names = { 0 };
+	size_t count = 0;
+	bool all = false;
+
+	for (size_t i = 0; i < value_count(ports); i++) {
+		const struct value *port = value_at(ports, i), *number = value_get(port, "port");
+		struct port_range *r = &ranges[count];
+
+		if (read_protocol(port) != protocol)
+			continue;
+		all |= number == NULL;
+		if (number != NULL && number->type != VALUE_INT) {
+			map_set(&names, value_bytes(number), w);
+			continue;
+		}
+		r->from = value_integer(number);
+		r->to = max(r->from, value_integer(value_get(port, "endPort")));
+		count += r->from > 0 && r->to <= UINT16_MAX;
+	}
+	if (all)
+		add_match(out, arena_printf(&w->a, "meta l4proto %s ", protocol_name(protocol)));
+	if (!all && count > 0)
+		add_match(out, match_numbers(w, protocol_name(protocol), ranges, count));
+	if (!all && names.count > 0)
+		match_names(w, protocol, &names, destinations, out);
+	map_deinit(&names);
+}
+
+/* ---- rules ---- */
+
+static bool has_block(const struct value *peers)
+{
+	for (size_t i = 0; i < value_count(peers); i++)
+		if (value_get(value_at(peers, i), "ipBlock") != NULL)
+			return true;
+	return false;
+}
+
+static void write_rule(struct writer *w, const struct policy_row *policy, enum direction d,
+		       const struct value *rule)
+{
+	const struct value *list = value_get(rule, words[d].peers),
+			   *ports = value_get(rule, "ports");
+	const struct row_list pods = find_peer_pods(w, policy, list);
+	const struct row_list *destinations = d == INGRESS      ? &w->local
+					      : has_block(list) ? &w->pods
+								: &pods;
+	const char *port_texts[2 * PROTOCOL_COUNT];
+	struct matches peers = { .items = arena_alloc(&w->a,
+						      (value_count(list) + 1) * sizeof(char *)) },
+		       allowed = { .items = port_texts };
+
+	if (value_count(list) == 0)
+		add_match(&peers, "");
+	else if (pods.count > 0)
+		add_match(&peers, match_pods(w, &pods, words[d].peer));
+	match_blocks(w, list, words[d].peer, &peers);
+	if (value_count(ports) == 0)
+		add_match(&allowed, "");
+	for (int p = 0; p < PROTOCOL_COUNT && value_count(ports) > 0 && peers.count > 0; p++)
+		match_ports(w, ports, (enum protocol)p, destinations, &allowed);
+	for (size_t i = 0; i < peers.count; i++)
+		for (size_t k = 0; k < allowed.count; k++)
+			buf_printf(&w->policy_chains, "%s%saccept\n", peers.items[i],
+				   allowed.items[k]);
+}
+
+/* The kernel's time to create sets grows with the square of their number. */
+static void write_policy(struct writer *w, size_t index, enum direction d)
+{
+	struct policy *p = &w->policies[index];
+	const struct value *list = value_get(&p->row->v, words[d].rules);
+
+	if (p->written[d])
+		return;
+	p->written[d] = true;
+	w->sets_max = w->set_count + LIMIT_POLICY_SETS;
+	w->is_cut = false;
+	buf_printf(&w->policy_chains, "chain %s_policy%zu {\n", words[d].chain, index);
+	for (size_t i = 0; i < value_count(list) && has_room(w); i++)
+		write_rule(w, p->row, d, value_at(list, i));
+	buf_add_str(&w->policy_chains, "}\n");
+	if (w->is_cut && w->cut != NULL)
+		map_set(w->cut, BYTES_STR(p->row->key),
+			map_get(&w->rows->rows[POLICY_POLICIES], BYTES_STR(p->row->key)));
+}
+
+/* ---- pods ---- */
+
+static bool policy_selects(const struct policy *p, enum direction d, const struct policy_row *pod)
+{
+	return p->isolates[d] && strcmp(p->row->ns, pod->ns) == 0 &&
+	       selector_match_labels(p->selector, value_get(&pod->v, "labels"));
+}
+
+static void write_pod(struct writer *w, enum direction d, const struct policy_row *pod)
+{
+	bool isolated = false;
+
+	for (size_t i = 0; i < w->policy_count; i++) {
+		struct policy *p = &w->policies[i];
+
+		if (!policy_selects(p, d, pod))
+			continue;
+		write_policy(w, i, d);
+		if (!isolated)
+			buf_printf(&w->chains, "chain %s%zu {\n%s %s %s accept\n", words[d].chain,
+				   w->chain_count, w->ip, words[d].peer, pod->ips[w->v6]);
+		isolated = true;
+		buf_printf(&w->chains, "jump %s_policy%zu\n", words[d].chain, i);
+	}
+	if (!isolated)
+		return;
+	buf_add_str(&w->chains, "drop\n}\n");
+	buf_printf(&w->maps[d], "%s%s : goto %s%zu", w->maps[d].len > 0 ? ",\n" : "",
+		   pod->ips[w->v6], words[d].chain, w->chain_count++);
+}
+
+/* Without policyTypes, a policy applies to ingress, and to egress if it has egress rules. */
+static void read_policy(struct writer *w, const struct policy_row *row)
+{
+	const struct value *types = value_get(&row->v, "policyTypes");
+	struct policy p = { .row = row };
+
+	if (!read_selector(&w->a, value_get(&row->v, "podSelector"), &p.selector))
+		return;
+	for (int d = INGRESS; d <= EGRESS; d++) {
+		for (size_t i = 0; i < value_count(types); i++)
+			p.isolates[d] |= value_is(value_at(types, i), words[d].type);
+		if (value_count(types) == 0)
+			p.isolates[d] = d == INGRESS || value_get(&row->v, "egress") != NULL;
+	}
+	w->policies[w->policy_count++] = p;
+}
+
+static void write_base_chain(struct writer *w, enum direction d, const char *name, int priority,
+			     struct buf *out)
+{
+	if (w->maps[d].len == 0)
+		return;
+	buf_printf(out, "map %s {\ntype %s : verdict\nelements = { ", words[d].map, w->type);
+	buf_add(out, w->maps[d].data, w->maps[d].len);
+	buf_printf(out,
+		   " }\n}\nchain %s {\ntype filter hook forward priority %d; policy accept;\n"
+		   "%sct state established,related accept\n%s %s vmap @%s\n}\n",
+		   name, priority, w->v6 ? DISCOVERY : "", w->ip, words[d].own, words[d].map);
+}
+
+void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut)
+{
+	struct writer w = { .rows = r,
+			    .cut = cut,
+			    .v6 = v6,
+			    .ip = v6 ? "ip6" : "ip",
+			    .type = v6 ? "ipv6_addr" : "ipv4_addr" };
+	struct row_list policies;
+
+	arena_init(&w.a, 65536);
+	policies = sort_rows(&w.a, &r->rows[POLICY_POLICIES]);
+	w.policies = arena_zalloc(&w.a, (policies.count + 1) * sizeof(*w.policies));
+	for (size_t i = 0; i < policies.count; i++)
+		read_policy(&w, policies.items[i]);
+	collect_pods(&w);
+	for (size_t i = 0; i < w.local.count; i++)
+		for (int d = INGRESS; d <= EGRESS; d++)
+			write_pod(&w, (enum direction)d, w.local.items[i]);
+	/* Adds the table first, so that deleting it cannot fail. */
+	buf_printf(out, "add table %s " TABLE "\ndelete table %s " TABLE "\n", w.ip, w.ip);
+	if (w.chains.len > 0) {
+		buf_printf(out, "table %s " TABLE " {\n", w.ip);
+		buf_add(out, w.sets.data, w.sets.len);
+		buf_add(out, w.policy_chains.data, w.policy_chains.len);
+		buf_add(out, w.chains.data, w.chains.len);
+		write_base_chain(&w, EGRESS, "egress", -4, out);
+		write_base_chain(&w, INGRESS, "ingress", -3, out);
+		buf_add_str(out, "}\n");
+	}
+	buf_deinit(&w.sets);
+	buf_deinit(&w.policy_chains);
+	buf_deinit(&w.chains);
+	buf_deinit(&w.maps[0]);
+	buf_deinit(&w.maps[1]);
+	arena_deinit(&w.a);
+}

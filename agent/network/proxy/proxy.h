@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The service proxy: computes nftables commands from rows of services. Pure; one thread.
+ *
+ * Services and endpoints are map elements; the chains are fixed except for one per number of
+ * endpoints. A change therefore costs a few elements, regardless of the number of services. Chains
+ * and maps are described in proxy_rules.c.
+ *
+ * Each set of commands is one transaction. If it fails, the caller must call proxy_resync, which
+ * replaces everything at once and preserves client affinity.
+ */
+#ifndef AGENT_NETWORK_PROXY_PROXY_H
+#define AGENT_NETWORK_PROXY_PROXY_H
+
+#include "agent/network/services.h"
+
+struct cidr; /* agent/network/cidr.h */
+
+/* The node's DNS server listens here, and port 53 of its address is translated to it. A socket on
+ * port 53 would keep resolvers of the machine from binding the wildcard address. */
+#define PROXY_DNS_PORT 10253
+/* This bit of the connection mark tells other firewalls what the cluster needs: connections of this
+ * node's pods, those to them from pods, nodes and host ports, and those to Services and the DNS. */
+#define PROXY_MARK_ADMITTED "0x1000"
+
+struct proxy_config {
+	bool v6; /* Also proxy IPv6, with a second table. */
+	/* The service CIDRs of IPv4 and IPv6; NULL = unknown, so that unused addresses in it are
+	 * not rejected. */
+	const char *service_cidrs[2];
+	/* Addresses that this node serves itself (DNS); their Services are skipped. */
+	struct ip cluster_dns;
+	/* Addresses of masters, nodes and pods. Services cannot use them as external addresses,
+	 * since they would take over their ports. */
+	const struct cidr *reserved;
+	size_t reserved_count;
+	/* An external address of a Service is not served. Called inside proxy_step, once for a change;
+	 * may be NULL. */
+	void (*on_refused)(void *data, const struct service *row, const struct ip *address,
+			   const char *why);
+	void *data;
+};
+
+struct proxy;
+struct proxy *proxy_new(const struct proxy_config *config); /* Copies the configuration. */
+void proxy_free(struct proxy *p, struct services *s);
+
+/* A changed UDP address and port of a Service or node, with its valid endpoints. Flows to other
+ * endpoints must be deleted, since conntrack would keep sending them to a removed pod. */
+struct proxy_backend {
+	struct ip address;
+	uint16_t port;
+};
+struct proxy_flows {
+	struct ip address; /* len 0: a node port on any address. */
+	uint16_t port;
+	struct proxy_backend *backends;
+	size_t backend_count;
+};
+struct proxy_flow_list {
+	struct proxy_flows *items; /* In the arena passed to the call. */
+	size_t count;
+};
+
+/* Removes at most `max` rows from s->changed and appends the commands for them. Appends nothing
+ * if nothing changed. */
+void proxy_step(struct proxy *p, struct services *s, size_t max, struct buf *commands,
+		struct arena *a, struct proxy_flow_list *ret_flows);
+/*
+ * Appends commands that rebuild everything. recreate: also replaces tables with a different layout,
+ * which loses client affinity.
+ */
+void proxy_resync(struct proxy *p, bool recreate, struct buf *commands);
+/* Adds every UDP frontend to the result of proxy_step, since flows that began while the rules were lost are not translated. */
+void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows);
+
+/* Sets the nodes: pod networks that need no masquerading, the networks of this node's pods, and
+ * the addresses that pods reach with their own source address. */
+void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
+		     const char *const *own_cidrs, size_t own_count,
+		     const char *const *node_addresses, size_t address_count, struct buf *commands);
+
+/* Replaces `reserved` of the configuration, for the next step. */
+void proxy_set_reserved(struct proxy *p, struct services *s, const struct cidr *list, size_t count);
+
+struct proxy_host_port {
+	struct ip host_ip; /* len 0: every address of the node. */
+	enum protocol protocol;
+	uint16_t host_port, port;
+};
+/* Replaces the host ports of a pod with these addresses, at most one of each family; count 0 removes
+ * them. */
+void proxy_set_host_ports(struct proxy *p, const char *uid, const struct ip *pods, size_t pod_count,
+			  const struct proxy_host_port *ports, size_t count, struct buf *commands);
+
+size_t proxy_element_count(const struct proxy *p);
+
+#endif

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: selects the endpoints of a service port that receive traffic on this node.
+ *
+ * The rules are those of kube-proxy (KEP-1669 ProxyTerminatingEndpoints, KEP-2433 and KEP-4444
+ * topology hints): ready endpoints or, if there are none, terminating ones that still serve, so
+ * that a rolling restart of the last pod loses no traffic. Policy Local applies the same to
+ * endpoints on this node. Hints are used only if every ready endpoint has them and at least one
+ * matches this node or zone; otherwise some endpoint would get no traffic, or this node would have
+ * no endpoint.
+ */
+#include <stdio.h>
+
+#include "agent/network/proxy/proxy_impl.h"
+
+enum hints { HINTS_NONE, HINTS_NODE, HINTS_ZONE };
+
+static bool is_usable(const struct endpoint *e, bool ready)
+{
+	return ready ? e->ready : !e->ready && e->serving && e->terminating;
+}
+
+static bool has_zone_hint(const struct services *s, const struct endpoint *e)
+{
+	char word[256];
+
+	if (s->zone == NULL)
+		return false;
+	snprintf(word, sizeof(word), ",%s,", s->zone);
+	return strstr(e->zones, word) != NULL;
+}
+
+/* Finds the port of a slice for a service port by name; NULL = none. Slices of headless
+ * services, which a label excludes from proxies, are found too, since Ingress uses them. */
+static const struct slice_port *find_slice_port(const struct slice *slice,
+						const struct service_port *port)
+{
+	if (slice->other_proxy && !slice->service->spec->headless)
+		return NULL;
+	for (size_t i = 0; i < slice->port_count; i++)
+		if (slice->ports[i].protocol == port->protocol && slice->ports[i].port != 0 &&
+		    strcmp(slice->ports[i].name, port->name) == 0)
+			return &slice->ports[i];
+	return NULL;
+}
+
+static enum hints choose_hints(const struct services *s, const struct service *row,
+			       const struct service_port *port, uint8_t ip_len)
+{
+	bool all_nodes = true, all_zones = true, any_node = false, any_zone = false;
+
+	LIST_FOR(link, &row->slices)
+	{
+		const struct slice *slice = container_of(link, struct slice, link);
+
+		if (slice->ip_len != ip_len || find_slice_port(slice, port) == NULL)
+			continue;
+		for (size_t i = 0; i < slice->endpoint_count; i++) {
+			const struct endpoint *e = &slice->endpoints[i];
+
+			if (!e->ready)
+				continue;
+			all_nodes &= e->hints_nodes;
+			all_zones &= e->zones[0] != '\0';
+			any_node |= e->hint_node;
+			any_zone |= has_zone_hint(s, e);
+		}
+	}
+	if (all_nodes && any_node)
+		return HINTS_NODE;
+	return all_zones && any_zone ? HINTS_ZONE : HINTS_NONE;
+}
+
+static int backend_cmp(const void *a, const void *b)
+{
+	const struct backend *x = a, *y = b;
+	int c = ip_cmp(&x->address, &y->address);
+
+	return c != 0 ? c : (int)x->port - (int)y->port;
+}
+
+/* Sorts and removes duplicates: an endpoint may temporarily be in two slices. */
+static size_t sort_unique(struct backend *list, size_t count)
+{
+	size_t n = 0;
+
+	qsort(list, count, sizeof(*list), backend_cmp);
+	for (size_t i = 0; i < count; i++)
+		if (n == 0 || backend_cmp(&list[n - 1], &list[i]) != 0)
+			list[n++] = list[i];
+	return n;
+}
+
+struct choice {
+	bool ready, local_only;
+	enum hints hints;
+};
+
+static size_t choose_endpoints(const struct services *s, const struct service *row,
+			       const struct service_port *port, uint8_t ip_len, struct choice c,
+			       struct backend *out)
+{
+	size_t n = 0;
+
+	LIST_FOR(link, &row->slices)
+	{
+		const struct slice *slice = container_of(link, struct slice, link);
+		const struct slice_port *p = find_slice_port(slice, port);
+
+		if (slice->ip_len != ip_len || p == NULL)
+			continue;
+		for (size_t i = 0; i < slice->endpoint_count; i++) {
+			const struct endpoint *e = &slice->endpoints[i];
+
+			if (!is_usable(e, c.ready) || (c.local_only && !e->local) ||
+			    (c.hints == HINTS_NODE && !e->hint_node) ||
+			    (c.hints == HINTS_ZONE && !has_zone_hint(s, e)))
+				continue;
+			out[n++] = (struct backend){ .address = e->address,
+						     .port = p->port,
+						     .local = e->local };
+		}
+	}
+	return sort_unique(out, n);
+}
+
+void proxy_backends(const struct services *s, const struct service *row,
+		    const struct service_port *port, uint8_t ip_len, struct arena *a,
+		    struct backends *ret)
+{
+	struct choice c = { .ready = true };
+	size_t max = 0;
+
+	LIST_FOR(link, &row->slices)
+	max += container_of(link, struct slice, link)->endpoint_count;
+	*ret = (struct backends){ .cluster = arena_alloc(a, max * sizeof(struct backend)),
+				  .local = arena_alloc(a, max * sizeof(struct backend)) };
+	c.hints = choose_hints(s, row, port, ip_len);
+	ret->cluster_count = choose_endpoints(s, row, port, ip_len, c, ret->cluster);
+	c = (struct choice){ .ready = true, .local_only = true };
+	ret->local_count = choose_endpoints(s, row, port, ip_len, c, ret->local);
+	if (ret->cluster_count == 0) {
+		c = (struct choice){ .ready = false };
+		ret->cluster_count = choose_endpoints(s, row, port, ip_len, c, ret->cluster);
+	}
+	if (ret->local_count == 0) {
+		c = (struct choice){ .ready = false, .local_only = true };
+		ret->local_count = choose_endpoints(s, row, port, ip_len, c, ret->local);
+	}
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Regular expressions with the syntax of Go (RE2, https://github.com/google/re2/wiki/Syntax) and
+ * its error messages. Extensions of PCRE2 (back references, lookaround) are rejected. */
+#ifndef API_MACHINERY_REGEXP_REGEXP_H
+#define API_MACHINERY_REGEXP_REGEXP_H
+
+#include "base/mem.h"
+
+struct regexp;
+/* ERR_BAD_REQUEST: "error parsing regexp: missing closing ]: `[a`". */
+struct err *regexp_new(struct bytes pattern, struct regexp **ret) MUST_CHECK;
+void regexp_free(struct regexp *r); /* Accepts NULL. */
+/* Whether the text contains a match. Thread-safe. The time is limited by the length of pattern and
+ * text. */
+bool regexp_match(const struct regexp *r, struct bytes text);
+
+struct regexp_range {
+	size_t start, end; /* Byte offsets. */
+};
+/* Finds the first match that starts at or after `from`, which must be the start of a character. */
+bool regexp_find(const struct regexp *r, struct bytes text, size_t from, struct regexp_range *ret);
+
+#endif

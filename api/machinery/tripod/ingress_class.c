@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Step: determines the class of an Ingress. */
+#include "api/machinery/tripod/ingress_class.h"
+
+struct bytes ingress_class_name(const struct value *ingress)
+{
+	const struct value *name = value_path(ingress, "spec.ingressClassName");
+
+	if (name == NULL)
+		name = value_get(value_path(ingress, "metadata.annotations"),
+				 "kubernetes.io/ingress.class");
+	return value_bytes(name);
+}
+
+bool ingress_class_is_ours(struct bytes name, const struct value *ingress_class)
+{
+	if (ingress_class != NULL)
+		return value_is(value_path(ingress_class, "spec.controller"), INGRESS_CONTROLLER);
+	return bytes_eq_str(name, INGRESS_CLASS);
+}
+
+const char *ingress_namespaces_read(struct arena *a, const struct value *object)
+{
+	const struct value *v =
+		value_get(value_path(object, "metadata.annotations"), INGRESS_HOST_NAMESPACES);
+	char *list;
+
+	if (v == NULL)
+		return NULL;
+	list = arena_printf(a, ",%s,",
+			    value_bytes(v).len > INGRESS_NAMESPACES_BYTES ? "" : value_cstr(a, v));
+	for (char *c = strpbrk(list, " \t\r\n"); c != NULL; c = strpbrk(c, " \t\r\n"))
+		*c = ',';
+	return list;
+}
+
+bool ingress_namespaces_have(const char *list, const char *ns)
+{
+	scoped_free char *item = list == NULL ? NULL : mem_printf(",%s,", ns);
+
+	return list != NULL && (strstr(list, item) != NULL || strstr(list, ",*,") != NULL);
+}

@@ -1,0 +1,383 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: the steps of a rotation.
+ *
+ *   a CA:    add -> masters and nodes trust it -> switch -> they have certificates of it -> nobody uses the
+ *            old one -> drop
+ *   tokens:  add -> masters accept it -> switch
+ *
+ * Only machines that can be reached are waited for. A master or node that returns later gets the present files
+ * at once: until then its certificate is of a CA that the others still trust, and the new serving certificates
+ * come with a cross certificate of the old CA. Only masters have to be up when their own CA is dropped.
+ */
+#include "cli/certs/rotation.h"
+
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/encoding.h"
+#include "base/file.h"
+#include "cli/certs/ca_bundles.h"
+#include "cli/verb.h"
+#include "master/keys/key_files.h"
+#include "net/tls/pki.h"
+
+#define SECRETS        "/api/v1/namespaces/kube-system/secrets"
+#define SECRET_TYPE    "tripod.io/cluster-keys"
+#define FILE_BYTES_MAX ((size_t)1024 * 1024)
+#define POLL_MS        500
+#define FOLLOW_MS      (90 * 1000) /* Nodes learn of new keys from answers to heartbeats. */
+#define SA_KEYS_MAX    8
+
+/* ---- the stored keys ---- */
+
+static struct err *open_api(struct rotation *r, const char *address)
+{
+	static const char *const alpn[] = { "http/1.1", NULL };
+	const char *pki = r->masters->pki;
+	struct arena *a = &r->arena;
+	const struct tls_config tls = { .cert_file = arena_printf(a, "%s/admin.crt", pki),
+					.key_file = arena_printf(a, "%s/admin.key", pki),
+					.ca_file = arena_printf(a, "%s/ca.crt", pki),
+					.alpn = alpn };
+
+	tls_unref(r->api.tls);
+	r->api = (struct request_target){ .server_name = arena_strdup(a, address) };
+	TRY(address_from_host(address, r->masters->api_port, &r->api.address));
+	return tls_open(&tls, &r->api.tls);
+}
+
+/* Finds a master to talk to; also after its certificate or ours was replaced. */
+static struct err *find_api(struct rotation *r)
+{
+	struct err *e;
+	struct query q;
+	size_t i;
+
+	e = query_masters(r->masters, &q);
+	for (i = 0; e == NULL && i < q.count; i++) {
+		if (q.masters[i].answer != NULL && q.masters[i].answer->ready)
+			break;
+	}
+	if (e == NULL)
+		e = i < q.count ? open_api(r, q.masters[i].address)
+				: err_new(ERR_UNAVAILABLE, "no master is ready");
+	query_free(&q);
+	return e;
+}
+
+static struct bytes read_data(struct arena *a, const struct value *secret, const char *path)
+{
+	struct bytes coded = value_bytes(value_path(secret, path));
+	uint8_t *data = arena_alloc(a, BASE64_DECODED_MAX(coded.len));
+	size_t len = 0;
+
+	return base64_decode(coded, data, &len) ? BYTES(data, len) : BYTES(NULL, 0);
+}
+
+/* NOT_FOUND: there is none, or it is older than the files, and perhaps sealed with an earlier key. */
+static struct err *read_secret(struct rotation *r)
+{
+	const char *pki = r->masters->pki;
+	struct arena *a = &r->arena;
+	struct value secret;
+	int64_t generation;
+
+	TRY(request_api(&r->api, "GET", SECRETS "/" CLUSTER_KEYS_SECRET, NULL, a, &secret));
+	r->revision = value_cstr(a, value_path(&secret, "metadata.resourceVersion"));
+	generation = cluster_keys_generation_of(&secret);
+	if (generation != 0 && generation < key_files_generation(pki))
+		return err_new(ERR_NOT_FOUND, "the stored keys are older than the files");
+	TRY(key_files_unseal(pki, a, read_data(a, &secret, "data." CLUSTER_KEYS_DATA),
+			     read_data(a, &secret, "data." CLUSTER_KEYS_OLD_DATA), &r->keys));
+	return key_files_complete(pki, a, &r->keys);
+}
+
+static struct err *read_keys(struct rotation *r)
+{
+	const char *pki = r->masters->pki;
+	struct err *e;
+
+	r->revision = "";
+	e = read_secret(r);
+	if (e != NULL && e->code != ERR_NOT_FOUND)
+		return e;
+	/* Never replaced, or the store was restored from a backup of an earlier time. */
+	if (e != NULL || r->keys.generation < key_files_generation(pki)) {
+		err_free(e);
+		return key_files_read(pki, &r->arena, &r->keys);
+	}
+	return NULL;
+}
+
+static void add_data(struct rotation *r, struct value *secret, const char *name,
+		     const char *peer_key)
+{
+	struct arena *a = &r->arena;
+	scoped_buf sealed = { 0 }, coded = { 0 };
+
+	cluster_keys_seal(&r->keys, BYTES_STR(peer_key), &sealed);
+	buf_add_base64(&coded, buf_bytes(&sealed));
+	value_set(a, value_need_object(a, secret, "data"), name,
+		  value_str(arena_text(a, buf_bytes(&coded))));
+}
+
+static struct err *write_keys(struct rotation *r)
+{
+	struct arena *a = &r->arena;
+	struct value secret = value_object(), *meta = value_need_object(a, &secret, "metadata"),
+		     answer;
+	bool exists = r->revision[0] != '\0';
+
+	value_set(a, &secret, "apiVersion", value_str("v1"));
+	value_set(a, &secret, "kind", value_str("Secret"));
+	value_set(a, &secret, "type", value_str(SECRET_TYPE));
+	value_set(a, meta, "name", value_str(CLUSTER_KEYS_SECRET));
+	if (exists)
+		value_set(a, meta, "resourceVersion", value_str(r->revision));
+	value_set(a, value_need_object(a, meta, "annotations"), CLUSTER_KEYS_ANNOTATION,
+		  value_str(arena_printf(a, "%lld", (long long)r->keys.generation)));
+	add_data(r, &secret, CLUSTER_KEYS_DATA, r->keys.ca[KEYS_PEER_CA].key);
+	if (r->keys.peer_old_key[0] != '\0')
+		add_data(r, &secret, CLUSTER_KEYS_OLD_DATA, r->keys.peer_old_key);
+	TRY(err_wrap(request_api(&r->api, exists ? "PUT" : "POST",
+				 exists ? SECRETS "/" CLUSTER_KEYS_SECRET : SECRETS, &secret, a,
+				 &answer),
+		     "cannot store the keys; is another rotation running?"));
+	r->revision = value_cstr(a, value_path(&answer, "metadata.resourceVersion"));
+	return NULL;
+}
+
+/* ---- waiting ---- */
+
+/* A master of an earlier version follows only the CA of the Kubernetes API. */
+static bool has_followed(const struct rotation *r, const Tripod__V1__MemberStatus *master)
+{
+	return master != NULL && master->keys >= r->keys.generation &&
+	       (master->cas == cluster_keys_cas_id(&r->keys) ||
+		(master->cas == 0 && r->ca == KEYS_API_CA));
+}
+
+/* The first reachable master or node that has not followed; "" = none. */
+static const char *find_late(struct rotation *r, const struct query *q, bool nodes)
+{
+	uint64_t ca = ca_file_id(BYTES_STR(r->keys.ca[KEYS_API_CA].certs));
+
+	for (size_t i = 0; i < q->count; i++) {
+		const Tripod__V1__ClusterStatus *c = q->masters[i].answer;
+
+		if (c == NULL)
+			continue;
+		if (!has_followed(r, c->self))
+			return arena_strdup(&r->arena, q->masters[i].name);
+		for (size_t k = 0; nodes && k < c->n_agent; k++) {
+			if (c->agent[k]->ca != ca)
+				return arena_strdup(&r->arena, c->agent[k]->name);
+		}
+	}
+	return "";
+}
+
+static struct err *wait_followed(struct rotation *r, bool nodes)
+{
+	const char *late = "";
+
+	for (int64_t ms = 0; ms < FOLLOW_MS; ms += POLL_MS) {
+		struct query q;
+		struct err *e = query_masters(r->masters, &q);
+
+		late = e == NULL ? find_late(r, &q, nodes) : "";
+		query_free(&q);
+		if (e != NULL || late[0] == '\0')
+			return e != NULL ? e : find_api(r);
+		request_pause(POLL_MS);
+	}
+	return err_new(ERR_TIMEOUT,
+		       "'%s' has not taken over the keys (it may run an earlier version): see its "
+		       "log, and repeat this command",
+		       late);
+}
+
+/* ---- the CA ---- */
+
+static struct err *read_text(struct rotation *r, const char *path, const char **ret)
+{
+	scoped_buf content = { 0 };
+	struct err *e = file_read(path, FILE_BYTES_MAX, &content);
+
+	if (e == NULL)
+		*ret = arena_text(&r->arena, buf_bytes(&content));
+	if (content.data != NULL)
+		explicit_bzero(content.data, content.cap);
+	return e;
+}
+
+/* The files exist only until they are stored. */
+static struct err *create_ca(struct rotation *r, const char *cert_file, const char *key_file)
+{
+	const char *pki = r->masters->pki, *file = keys_ca_names[r->ca].file, *cert, *key;
+	struct arena *a = &r->arena;
+	scoped_buf cross = { 0 };
+	time_t now = time(NULL);
+	char day[32];
+	struct pki_request request = { 0 };
+
+	/* Another name than that of the old one, by which some clients look for the CA. */
+	strftime(day, sizeof(day), "%Y%m%d%H%M%S", gmtime(&now));
+	request.common_name = arena_printf(a, "tripod-%s-%s", file, day);
+	TRY(pki_create_authority(&request, cert_file, key_file));
+	TRY(pki_cross_certify(arena_printf(a, "%s/%s.crt", pki, file),
+			      arena_printf(a, "%s/%s.key", pki, file), cert_file, &cross));
+	TRY(read_text(r, cert_file, &cert));
+	TRY(read_text(r, key_file, &key));
+	cluster_keys_add_ca(a, &r->keys, r->ca, cert, key, arena_text(a, buf_bytes(&cross)));
+	return NULL;
+}
+
+static struct err *add_ca(struct rotation *r)
+{
+	const char *cert = arena_printf(&r->arena, "%s/ca-next.crt", r->masters->pki);
+	const char *key = arena_printf(&r->arena, "%s/ca-next.key", r->masters->pki);
+	struct err *e;
+
+	progress("1/3 adding a new CA: %s will trust it besides the old one",
+		 r->ca == KEYS_API_CA ? "masters and nodes" : "masters");
+	e = create_ca(r, cert, key);
+	unlink(cert);
+	unlink(key);
+	return e != NULL ? e : write_keys(r);
+}
+
+static struct err *switch_ca(struct rotation *r)
+{
+	TRY(wait_followed(r, r->ca == KEYS_API_CA));
+	if (r->ca == KEYS_API_CA)
+		TRY(ca_bundles_extend(&r->api, r->keys.ca[r->ca].certs));
+	progress("2/3 issuing certificates%s from the new CA",
+		 r->ca == KEYS_API_CA ? " and kubeconfigs" : "");
+	cluster_keys_switch_ca(&r->arena, &r->keys, r->ca);
+	return write_keys(r);
+}
+
+static struct err *drop_ca(struct rotation *r)
+{
+	const char *users;
+
+	TRY(wait_followed(r, r->ca == KEYS_API_CA));
+	progress("3/3 dropping the old CA, if nobody uses it for %lld s", (long long)r->quiet_s);
+	for (int64_t s = 0; s < r->quiet_s && !r->force; s++)
+		request_pause(1000);
+	TRY(find_api(r));
+	TRY(rotation_find_ca_users(r, r->ca, &users));
+	if (users[0] != '\0' && !r->force)
+		return err_new(ERR_CONFLICT,
+			       "the old CA stays trusted, since it is still in use:\n"
+			       "%sRepeat this command later, or drop it with --force",
+			       users);
+	cluster_keys_drop_ca(&r->arena, &r->keys, r->ca);
+	TRY(write_keys(r));
+	return wait_followed(r, false);
+}
+
+struct err *rotation_replace_ca(struct rotation *r)
+{
+	do {
+		switch (cluster_keys_ca_phase(&r->keys, r->ca)) {
+		case KEYS_SETTLED:
+			TRY(add_ca(r));
+			break;
+		case KEYS_ADDED:
+			TRY(switch_ca(r));
+			break;
+		case KEYS_SWITCHED:
+			TRY(drop_ca(r));
+			break;
+		}
+	} while (cluster_keys_ca_phase(&r->keys, r->ca) != KEYS_SETTLED);
+	return NULL;
+}
+
+/* ---- the key of tokens ---- */
+
+static struct err *create_sa(struct rotation *r, const char *key_file, const char *public_file)
+{
+	const char *key, *public_key;
+
+	TRY(pki_create_key_pair(key_file, public_file));
+	TRY(read_text(r, key_file, &key));
+	TRY(read_text(r, public_file, &public_key));
+	cluster_keys_add_sa(&r->arena, &r->keys, public_key, key);
+	return NULL;
+}
+
+static struct err *add_sa(struct rotation *r)
+{
+	const char *key = arena_printf(&r->arena, "%s/sa-next.key", r->masters->pki);
+	const char *public_key = arena_printf(&r->arena, "%s/sa-next.pub", r->masters->pki);
+	struct err *e;
+
+	if (pem_count(r->keys.sa_public) >= SA_KEYS_MAX)
+		return err_new(ERR_CONFLICT,
+			       "there are %d keys: drop the earlier ones first with 'tripod certs "
+			       "drop-service-account-keys'",
+			       SA_KEYS_MAX);
+	progress("1/2 adding a new key: masters will accept its tokens");
+	e = create_sa(r, key, public_key);
+	unlink(key);
+	unlink(public_key);
+	return e != NULL ? e : write_keys(r);
+}
+
+struct err *rotation_replace_sa(struct rotation *r)
+{
+	if (cluster_keys_sa_phase(&r->keys) != KEYS_ADDED)
+		TRY(add_sa(r));
+	TRY(wait_followed(r, false));
+	progress("2/2 signing tokens with the new key");
+	cluster_keys_switch_sa(&r->arena, &r->keys, (int64_t)time(NULL));
+	TRY(write_keys(r));
+	return wait_followed(r, false);
+}
+
+struct err *rotation_drop_sa(struct rotation *r)
+{
+	const char *users;
+
+	if (cluster_keys_sa_phase(&r->keys) == KEYS_ADDED)
+		return err_new(ERR_CONFLICT, "the new key does not sign yet: repeat 'tripod certs "
+					     "rotate-service-account-key' first");
+	if (cluster_keys_sa_phase(&r->keys) == KEYS_SETTLED)
+		return err_new(ERR_CONFLICT, "there are no earlier keys");
+	TRY(rotation_find_sa_users(r, &users));
+	if (users[0] != '\0' && !r->force)
+		return err_new(
+			ERR_CONFLICT,
+			"tokens of earlier keys may still be in use:\n%sEnd them with --force",
+			users);
+	cluster_keys_drop_sa(&r->arena, &r->keys);
+	TRY(write_keys(r));
+	return wait_followed(r, false);
+}
+
+/* ---- opening ---- */
+
+struct err *rotation_open(struct masters *m, struct rotation *ret)
+{
+	struct err *e;
+
+	*ret = (struct rotation){ .masters = m, .revision = "" };
+	arena_init(&ret->arena, 0);
+	e = find_api(ret);
+	if (e == NULL)
+		e = read_keys(ret);
+	if (e != NULL)
+		rotation_close(ret);
+	return e;
+}
+
+void rotation_close(struct rotation *r)
+{
+	tls_unref(r->api.tls);
+	arena_deinit(&r->arena);
+}

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: checks of `tripod check` for certificates, and for the masters as seen from this machine. */
+#include <dirent.h>
+#include <time.h>
+
+#include "cli/check/check.h"
+#include "cli/status.h"
+#include "cli/verb.h"
+#include "net/tls/pki.h"
+
+#define DAY_S    86400
+#define EXPIRY_S (30 * DAY_S)
+/* Tokens and Leases are checked with tolerances of some seconds. */
+#define CLOCK_WARN_MS  500
+#define CLOCK_ERROR_MS 5000
+
+static void check_certificate(struct check *c, const char *path, const char *renewal)
+{
+	struct pki_names names;
+	struct err *e = pki_read_certificate(path, &c->arena, &names);
+	int64_t now = (int64_t)time(NULL), left;
+
+	if (e != NULL) {
+		check_add(c, CHECK_ERROR, "certificate", renewal, "%s", e->message);
+		err_free(e);
+		return;
+	}
+	left = names.not_after_s - now;
+	if (names.not_before_s > now)
+		check_add(c, CHECK_ERROR, "certificate", "correct the clock, or issue it again",
+			  "%s is not valid yet", path);
+	else if (left < EXPIRY_S)
+		check_add(c, left < 0 ? CHECK_ERROR : CHECK_WARNING, "certificate", renewal,
+			  left < 0 ? "%s expired %lld days ago" : "%s expires in %lld days", path,
+			  (long long)((left < 0 ? -left : left) / DAY_S));
+}
+
+static bool is_certificate(const char *name)
+{
+	size_t len = strlen(name);
+
+	return len > 4 && strcmp(name + len - 4, ".crt") == 0;
+}
+
+/* Every certificate in the directory. */
+static void check_directory(struct check *c, const char *dir, const char *renewal)
+{
+	DIR *d = opendir(dir);
+	struct dirent *entry;
+	size_t count = 0, before = c->count;
+
+	while (d != NULL && (entry = readdir(d)) != NULL) {
+		if (!is_certificate(entry->d_name))
+			continue;
+		count++;
+		check_certificate(c, arena_printf(&c->arena, "%s/%s", dir, entry->d_name), renewal);
+	}
+	if (d != NULL)
+		closedir(d);
+	if (count == 0)
+		check_add(c, CHECK_ERROR, "certificate", renewal, "%s has no certificates", dir);
+	else if (c->count == before)
+		check_add(c, CHECK_GOOD, "certificate", "",
+			  "%zu in %s are valid for 30 days or more", count, dir);
+}
+
+void check_certificates(struct check *c)
+{
+	if (c->master != NULL)
+		check_directory(
+			c, c->master->pki,
+			"run 'tripod pki' on one master and copy its directory to the others");
+	if (c->agent != NULL)
+		check_directory(
+			c, c->agent->pki,
+			"run 'tripod pki --node' on a master and copy its output to this node");
+}
+
+/* ---- masters ---- */
+
+static void check_offset(struct check *c, const struct master_status *m)
+{
+	int64_t offset = m->answer->time_ms - m->queried_ms;
+	int64_t amount = offset < 0 ? -offset : offset;
+
+	if (m->answer->time_ms == 0) /* An older version. */
+		return;
+	check_add(c,
+		  amount >= CLOCK_ERROR_MS  ? CHECK_ERROR
+		  : amount >= CLOCK_WARN_MS ? CHECK_WARNING
+					    : CHECK_GOOD,
+		  "clock", amount >= CLOCK_WARN_MS ? "synchronize the clocks of both machines" : "",
+		  "%s is %lld ms %s this machine", m->name, (long long)amount,
+		  offset < 0 ? "behind" : "ahead of");
+}
+
+void check_masters(struct check *c)
+{
+	struct masters m;
+	struct query q;
+	struct err *e;
+	size_t up = 0;
+
+	if (c->master == NULL)
+		return;
+	e = masters_find(NULL, c->master_file, &m);
+	if (e == NULL) {
+		e = query_masters(&m, &q);
+		for (size_t i = 0; i < q.count && e == NULL; i++) {
+			const struct master_status *s = &q.masters[i];
+
+			up += s->answer != NULL;
+			if (s->answer != NULL && s->answer->self != NULL &&
+			    s->answer->self->virtual_ip_missing)
+				check_add(c, CHECK_ERROR, "virtual IP", "its log has the reason",
+					  "%s cannot hold it", s->name);
+			if (s->answer != NULL)
+				check_offset(c, s);
+			else
+				check_add(c, CHECK_WARNING, "masters",
+					  "start it, or check the network",
+					  "%s does not answer: %s", s->name,
+					  s->why != NULL ? s->why : "no reason");
+		}
+		if (e == NULL && up * 2 <= q.count)
+			check_add(c, CHECK_ERROR, "quorum",
+				  "start more masters; a new cluster needs all of them once",
+				  "%zu of %zu masters answer, and writes need %zu", up, q.count,
+				  q.count / 2 + 1);
+		else if (e == NULL && !query_has_leader(&q))
+			check_add(c, CHECK_ERROR, "quorum",
+				  "check that the masters reach each other's peer port",
+				  "%zu of %zu masters answer, but they have no leader", up,
+				  q.count);
+		else if (e == NULL)
+			check_add(c, CHECK_GOOD, "quorum", "", "%zu of %zu masters answer", up,
+				  q.count);
+		for (size_t i = 0; i < q.count; i++) {
+			const Tripod__V1__ClusterStatus *s = q.masters[i].answer;
+
+			if (s == NULL || s->n_alarm == 0)
+				continue;
+			check_add(c, CHECK_ERROR, "store", "delete objects, or raise quotaBytes",
+				  "alarm %s: writes are refused", s->alarm[0]);
+			break;
+		}
+		query_free(&q);
+		masters_deinit(&m);
+	}
+	if (e != NULL)
+		check_add(c, CHECK_ERROR, "masters", "correct the configuration", "%s", e->message);
+	err_free(e);
+}

@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: checks of `tripod check` that need no other machine. Nothing is changed; a probe file is removed. */
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/statvfs.h>
+#include <sys/timex.h>
+#include <sys/utsname.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent/network/nft.h"
+#include "agent/network/proxy/health_ports.h"
+#include "agent/runtime/cgroup.h"
+#include "base/file.h"
+#include "base/program.h"
+#include "cli/check/check.h"
+
+/* Linux 5.8 has all that pods use; Debian 12 has 6.1. */
+#define KERNEL_MAJOR 5
+#define KERNEL_MINOR 8
+
+/* ---- kernel ---- */
+
+static void check_kernel_version(struct check *c, const char *release)
+{
+	unsigned major = 0, minor = 0;
+	bool good = sscanf(release, "%u.%u", &major, &minor) == 2 &&
+		    (major > KERNEL_MAJOR || (major == KERNEL_MAJOR && minor >= KERNEL_MINOR));
+
+	check_add(c, good ? CHECK_GOOD : CHECK_ERROR, "kernel",
+		  good ? "" : "install Linux 5.8 or later", "Linux %s", release);
+}
+
+/* Is the module available to modprobe? */
+static bool has_module(const char *release, const char *name)
+{
+	scoped_free char *path = mem_printf("/lib/modules/%s/modules.dep", release);
+	scoped_free char *file = mem_printf("/%s.ko", name);
+	scoped_buf text = { 0 };
+	struct err *e = file_read(path, 16 << 20, &text);
+	bool found = e == NULL && memmem(text.data, text.len, file, strlen(file)) != NULL;
+
+	err_free(e);
+	return found;
+}
+
+static bool has_overlay(void)
+{
+	scoped_buf text = { 0 };
+	struct err *e = file_read("/proc/filesystems", 64 << 10, &text);
+	bool found = e == NULL && memmem(text.data, text.len, "\toverlay\n", 9) != NULL;
+
+	err_free(e);
+	return found;
+}
+
+static bool has_nftables(void)
+{
+	struct nft *n = nft_new(NULL);
+	struct err *e = nft_now(n, BYTES("list tables", sizeof("list tables")));
+	bool works = e == NULL;
+
+	err_free(e);
+	nft_free(n);
+	return works;
+}
+
+/* What is built into the kernel has no module, so each feature is tried first. */
+static void check_features(struct check *c, const char *release)
+{
+	const bool vxlan = c->agent != NULL && (strcmp(c->agent->pod_network, "vxlan") == 0 ||
+						strcmp(c->agent->pod_network, "auto") == 0);
+	const struct {
+		bool works;
+		const char *module, *use;
+		enum check_level level; /* If it is missing. */
+	} features[] = {
+		{ has_overlay(), "overlay", "file systems of containers", CHECK_ERROR },
+		{ has_nftables(), "nf_tables", "Services and network policies", CHECK_ERROR },
+		{ access("/proc/sys/net/bridge", F_OK) == 0, "br_netfilter",
+		  "Services between pods of one node", CHECK_WARNING },
+		{ !vxlan || access("/sys/module/vxlan", F_OK) == 0, "vxlan", "podNetwork vxlan",
+		  CHECK_WARNING },
+	};
+	size_t missing = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(features); i++) {
+		if (features[i].works || has_module(release, features[i].module))
+			continue;
+		missing++;
+		check_add(c, features[i].level, "kernel feature",
+			  geteuid() != 0 ? "run as root, which this check needs"
+					 : "install the kernel's package of modules",
+			  "%s is missing; it is needed for %s", features[i].module,
+			  features[i].use);
+	}
+	if (missing == 0)
+		check_add(c, CHECK_GOOD, "kernel feature", "", "all are available");
+}
+
+static void check_cgroups(struct check *c)
+{
+	struct cgroup_layout layout;
+	struct err *e = cgroup_layout_read(&layout);
+
+	if (e == NULL)
+		check_add(c, CHECK_GOOD, "control groups", "", "version %d", layout.v2 ? 2 : 1);
+	else
+		check_add(c, CHECK_ERROR, "control groups",
+			  "mount them with the controllers cpu, memory and pids", "%s", e->message);
+	err_free(e);
+}
+
+/* ---- programs ---- */
+
+static void check_programs(struct check *c)
+{
+	const struct {
+		const char *name, *package;
+		const char *directories; /* NULL: as for other programs. */
+		enum check_level level;
+	} programs[] = {
+		{ c->agent != NULL ? c->agent->runtime : "runc", "runc", NULL, CHECK_ERROR },
+		{ "conmon", "conmon", NULL, CHECK_ERROR },
+		{ "bridge", "containernetworking-plugins", "/opt/cni/bin:/usr/lib/cni",
+		  CHECK_ERROR },
+		{ "haproxy", "haproxy", NULL, CHECK_WARNING },
+	};
+	size_t missing = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
+		scoped_free char *advice =
+			mem_printf("install the package %s", programs[i].package);
+		scoped_free char *found =
+			programs[i].directories != NULL
+				? program_find_in(programs[i].directories, programs[i].name)
+				: program_find(programs[i].name);
+
+		if (found != NULL)
+			continue;
+		missing++;
+		check_add(c, programs[i].level, "program", advice, "%s is missing%s",
+			  programs[i].name,
+			  programs[i].level == CHECK_ERROR ? ""
+							   : ": this node will serve no Ingress");
+	}
+	if (missing == 0)
+		check_add(c, CHECK_GOOD, "program", "", "all are installed");
+}
+
+/* ---- disk ---- */
+
+#define PROBES    100
+#define PROBE_LEN 4096
+/* A commit waits for one fdatasync on two machines, and the heartbeat is 50 ms. */
+#define LATENCY_WARN_US  25000
+#define LATENCY_ERROR_US 250000
+#define SPACE_ERROR      (UINT64_C(512) << 20)
+
+static int compare_numbers(const void *a, const void *b)
+{
+	const uint64_t *x = a, *y = b;
+
+	return (*x > *y) - (*x < *y);
+}
+
+static uint64_t monotonic_us(void)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+/* Writes and syncs blocks as the log does. Returns false if that is not possible. */
+static bool measure_syncs(const char *dir, uint64_t times[PROBES])
+{
+	scoped_free char *path = mem_printf("%s/.tripod-check.%d", dir, (int)getpid());
+	scoped_fd fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	uint8_t block[PROBE_LEN] = { 0 };
+	size_t n = 0;
+
+	if (fd < 0)
+		return false;
+	unlink(path);
+	for (; n < PROBES; n++) {
+		uint64_t start = monotonic_us();
+
+		if (write(fd, block, sizeof(block)) != sizeof(block) || fdatasync(fd) != 0)
+			break;
+		times[n] = monotonic_us() - start;
+	}
+	return n == PROBES;
+}
+
+/* The directory itself, or the closest one above that exists. */
+static const char *existing_directory(struct arena *a, const char *dir)
+{
+	char *path = arena_strdup(a, dir);
+
+	while (access(path, F_OK) != 0 && strrchr(path, '/') != NULL && path[1] != '\0')
+		strrchr(path, '/')[strrchr(path, '/') == path] = '\0';
+	return path;
+}
+
+static void check_disk(struct check *c, const char *wanted, uint64_t quota)
+{
+	const char *dir = existing_directory(&c->arena, wanted);
+	uint64_t times[PROBES], space;
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) == 0) {
+		space = (uint64_t)fs.f_bavail * fs.f_frsize;
+		check_add(c,
+			  space < SPACE_ERROR ? CHECK_ERROR
+			  : space < quota     ? CHECK_WARNING
+					      : CHECK_GOOD,
+			  "disk space",
+			  space < quota ? "free some space, or choose another directory as 'dir'"
+					: "",
+			  "%s has %llu MiB available; the store may need %llu MiB", dir,
+			  (unsigned long long)space >> 20, (unsigned long long)quota >> 20);
+	}
+	if (!measure_syncs(dir, times)) {
+		check_add(c, CHECK_ERROR, "disk latency", "run as root, and check the disk",
+			  "cannot write to %s: %s", dir, strerrordesc_np(errno));
+		return;
+	}
+	qsort(times, PROBES, sizeof(times[0]), compare_numbers);
+	check_add(c,
+		  times[PROBES - 2] >= LATENCY_ERROR_US  ? CHECK_ERROR
+		  : times[PROBES - 2] >= LATENCY_WARN_US ? CHECK_WARNING
+							 : CHECK_GOOD,
+		  "disk latency",
+		  times[PROBES - 2] >= LATENCY_WARN_US
+			  ? "use a faster disk, or raise heartbeatMs and electionMs on all masters"
+			  : "",
+		  "fdatasync in %s: median %.1f ms, 99%% within %.1f ms", dir,
+		  (double)times[PROBES / 2] / 1000, (double)times[PROBES - 2] / 1000);
+}
+
+/* ---- ports ---- */
+
+/* Does a process run with this configuration file as argument? */
+static bool is_running(const char *config)
+{
+	DIR *d = opendir("/proc");
+	struct dirent *entry;
+	bool found = false;
+
+	while (d != NULL && !found && (entry = readdir(d)) != NULL) {
+		scoped_free char *path = mem_printf("/proc/%s/cmdline", entry->d_name);
+		scoped_buf text = { 0 };
+		struct err *e;
+
+		if (entry->d_name[0] < '0' || entry->d_name[0] > '9' ||
+		    atoi(entry->d_name) == getpid())
+			continue;
+		e = file_read(path, 64 << 10, &text);
+		found = e == NULL &&
+			memmem(text.data, text.len, config, strlen(config) + 1) != NULL;
+		err_free(e);
+	}
+	if (d != NULL)
+		closedir(d);
+	return found;
+}
+
+/* Returns false if `ip` is no address. */
+static bool fill_address(const char *ip, int64_t port, struct sockaddr_in6 *v6,
+			 struct sockaddr_in *v4)
+{
+	*v6 = (struct sockaddr_in6){ .sin6_family = AF_INET6, .sin6_port = htons((uint16_t)port) };
+	*v4 = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons((uint16_t)port) };
+	return inet_pton(AF_INET, ip, &v4->sin_addr) == 1 ||
+	       inet_pton(AF_INET6, ip, &v6->sin6_addr) == 1;
+}
+
+static void check_socket(struct check *c, enum check_level level, const char *ip, int64_t port,
+			 int type, const char *use)
+{
+	bool is_v6 = strchr(ip, ':') != NULL;
+	struct sockaddr_in6 v6;
+	struct sockaddr_in v4;
+	scoped_fd fd = socket(is_v6 ? AF_INET6 : AF_INET, type | SOCK_CLOEXEC, 0);
+	int reuse = type == SOCK_STREAM;
+
+	if (fd < 0 || port == 0 || !fill_address(ip, port, &v6, &v4) ||
+	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) != 0)
+		return;
+	if (bind(fd, is_v6 ? (const struct sockaddr *)&v6 : (const struct sockaddr *)&v4,
+		 is_v6 ? sizeof(v6) : sizeof(v4)) == 0 &&
+	    (type != SOCK_STREAM || listen(fd, 1) == 0))
+		return;
+	check_add(c, level, "port",
+		  errno == EADDRNOTAVAIL ? "correct the address in the configuration"
+		  : errno == EACCES
+			  ? "run as root, which this check needs"
+			  : "stop the program that uses it (ss -ltunp), or choose another port",
+		  "%lld%s on %s%s: %s", (long long)port, type == SOCK_STREAM ? "" : "/UDP", ip, use,
+		  strerrordesc_np(errno));
+}
+
+static void check_port(struct check *c, const char *ip, int64_t port)
+{
+	check_socket(c, CHECK_ERROR, ip, port, SOCK_STREAM, "");
+}
+
+/* The agent starts without all but the first, and opens them when they become free. */
+static void check_agent_ports(struct check *c)
+{
+	const struct config_agent *agent = c->agent;
+	const char *any = agent != NULL && strchr(agent->address, ':') != NULL ? "::" : "0.0.0.0";
+
+	check_port(c, agent != NULL ? agent->address : any, agent != NULL ? agent->port : 10250);
+	for (int udp = 0; udp < 2 && (agent == NULL || agent->cluster_dns[0] != '\0'); udp++)
+		check_socket(c, CHECK_WARNING, any, PROXY_DNS_PORT, udp ? SOCK_DGRAM : SOCK_STREAM,
+			     ", for the cluster DNS");
+	check_socket(c, CHECK_WARNING, any, HEALTH_PROXY_PORT, SOCK_STREAM,
+		     ", for health checks of load balancers");
+	check_socket(c, CHECK_WARNING, any, agent != NULL ? agent->ingress_http : 80, SOCK_STREAM,
+		     ", for Ingress");
+	check_socket(c, CHECK_WARNING, any, agent != NULL ? agent->ingress_https : 443, SOCK_STREAM,
+		     ", for Ingress");
+}
+
+static void check_ports(struct check *c)
+{
+	size_t before = c->count;
+
+	if (c->master != NULL && is_running(c->master_file)) {
+		check_add(c, CHECK_GOOD, "master", "", "is running");
+	} else if (c->master != NULL || c->agent == NULL) {
+		const char *ip = c->master != NULL ? c->master->self->listen : "0.0.0.0";
+
+		check_port(c, ip, c->master != NULL ? c->master->api_port : 6443);
+		check_port(c, ip, c->master != NULL ? c->master->etcd_port : 2379);
+		check_port(c, ip, c->master != NULL ? c->master->peer_port : 2380);
+	}
+	if (c->agent != NULL && is_running(c->agent_file))
+		check_add(c, CHECK_GOOD, "agent", "", "is running");
+	else if (c->agent != NULL || c->master == NULL)
+		check_agent_ports(c);
+	if (c->count == before)
+		check_add(c, CHECK_GOOD, "port", "", "all are free");
+}
+
+/* ---- clock ---- */
+
+static void check_clock(struct check *c)
+{
+	struct timex t = { 0 };
+
+	if (adjtimex(&t) < 0)
+		return;
+	if ((t.status & STA_UNSYNC) != 0)
+		check_add(c, CHECK_WARNING, "clock",
+			  "install chrony, or run 'timedatectl set-ntp true': certificates and "
+			  "leases "
+			  "depend on the time",
+			  "is not synchronized");
+	else
+		check_add(c, CHECK_GOOD, "clock", "", "is synchronized");
+}
+
+void check_machine(struct check *c)
+{
+	const char *dir = c->master != NULL  ? c->master->dir
+			  : c->agent != NULL ? c->agent->dir
+					     : "/var/lib/tripod";
+	uint64_t quota = c->master != NULL && c->master->quota_bytes != 0
+				 ? (uint64_t)c->master->quota_bytes
+				 : UINT64_C(2) << 30;
+	struct utsname name = { 0 };
+
+	(void)uname(&name);
+	check_kernel_version(c, name.release);
+	if (c->agent != NULL || c->master == NULL) {
+		check_features(c, name.release);
+		check_cgroups(c);
+		check_programs(c);
+	}
+	check_disk(c, dir, quota);
+	check_ports(c);
+	check_firewall(c);
+	check_clock(c);
+}

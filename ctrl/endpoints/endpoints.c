@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: the Endpoints of Services with a selector (pkg/controller/endpoint).
+ *
+ * Each Service has one Endpoints object with its name. It contains up to 1000 addresses, ready ones
+ * first; an annotation marks that others are missing.
+ *
+ * Endpoints are deleted with their Service, even if a user created them. Endpoints that never had a
+ * Service stay, so the deletion of a Service has its own key, "gone/<name>".
+ */
+#include <stdlib.h>
+
+#include "ctrl/conditions.h"
+#include "ctrl/controllers.h"
+#include "ctrl/endpoints/endpoint_subsets.h"
+#include "ctrl/endpoints/service_pods.h"
+
+#define ADDRESSES_MAX 1000
+#define OVER_CAPACITY "endpoints.kubernetes.io/over-capacity"
+#define MANAGED_BY    "endpoints.kubernetes.io/managed-by"
+#define MANAGER       "endpoint-controller"
+#define GONE          "gone/"
+
+struct listing {
+	struct reconcile *rc;
+	const struct cache_row *row, *old;
+	struct value *service;
+	struct endpoint_address *items;
+	size_t count, cap;
+	struct service_trigger trigger;
+	int64_t trigger_s; /* 0 if there is none. */
+};
+
+/* ---- addresses ---- */
+
+static struct value make_ports(struct listing *l, const struct value *pod)
+{
+	const struct value *ports = value_path(l->service, "spec.ports");
+	struct arena *a = l->rc->arena;
+	struct value list = value_list();
+
+	for (size_t i = 0; i < value_count(ports); i++) {
+		const struct value *p = value_at(ports, i);
+		struct value v = value_object();
+		int64_t number;
+
+		if (!service_find_port(pod, p, &number))
+			continue;
+		if (!value_empty(value_get(p, "name")))
+			value_set(a, &v, "name", *value_get(p, "name"));
+		value_set(a, &v, "port", value_int(number));
+		value_set(a, &v, "protocol", *value_get(p, "protocol"));
+		if (value_get(p, "appProtocol") != NULL)
+			value_set(a, &v, "appProtocol", *value_get(p, "appProtocol"));
+		value_append(a, &list, v);
+	}
+	return list;
+}
+
+static void add_pod(struct listing *l, const struct cache_row *row)
+{
+	bool publish = value_true(value_path(l->service, "spec.publishNotReadyAddresses"));
+	const struct value *family = value_at(value_path(l->service, "spec.ipFamilies"), 0);
+	struct arena *a = l->rc->arena;
+	struct value *pod = cache_read(a, row), v = value_object();
+	const struct value *hostname;
+	struct endpoint_address *to;
+
+	if (pod == NULL || !service_takes_pod(row, pod, publish) || l->count == l->cap)
+		return;
+	to = &l->items[l->count];
+	*to = (struct endpoint_address){ .uid = row->uid, .ready = publish || row->ready };
+	to->ip = service_pod_address(pod, value_is(family, "IPv6") ? "IPv6" : "IPv4");
+	if (to->ip.len == 0)
+		return;
+	to->ports = make_ports(l, pod);
+	/* Only a headless Service without ports has addresses without a port. */
+	if (value_count(&to->ports) == 0 && (!service_lacks_address(l->service) ||
+					     value_count(value_path(l->service, "spec.ports")) > 0))
+		return;
+	value_set(a, &v, "ip", value_text(to->ip));
+	hostname = service_pod_hostname(l->service, pod);
+	if (hostname != NULL)
+		value_set(a, &v, "hostname", *hostname);
+	if (row->node[0] != '\0')
+		value_set(a, &v, "nodeName", value_str(arena_strdup(a, row->node)));
+	value_set(a, &v, "targetRef", service_target_ref(a, row));
+	to->value = v;
+	l->count++;
+}
+
+static int by_address(const void *x, const void *y)
+{
+	const struct endpoint_address *a = x, *b = y;
+	int diff = bytes_cmp(a->ip, b->ip);
+
+	return diff != 0 ? diff : strcmp(a->uid, b->uid);
+}
+
+static void collect_addresses(struct listing *l)
+{
+	const struct cache_kind *pods = reconcile_kind(l->rc, KIND_POD);
+	struct cache_cursor at;
+
+	for (const struct cache_row *p = service_pods_first(pods, l->row, &at); p != NULL;
+	     p = cache_next(&at))
+		l->cap += service_selects(l->row, p);
+	l->items = arena_zalloc(l->rc->arena, (l->cap + 1) * sizeof(*l->items));
+	for (const struct cache_row *p = service_pods_first(pods, l->row, &at); p != NULL;
+	     p = cache_next(&at)) {
+		if (!service_selects(l->row, p))
+			continue;
+		service_trigger_pod(&l->trigger, p);
+		add_pod(l, p);
+	}
+	qsort(l->items, l->count, sizeof(*l->items), by_address);
+}
+
+/* Keeps ready addresses first. Returns true if some were removed. */
+static bool truncate_addresses(struct listing *l)
+{
+	size_t kept = 0;
+
+	if (l->count <= ADDRESSES_MAX)
+		return false;
+	for (int ready = 1; ready >= 0; ready--) {
+		for (size_t i = kept; i < l->count && kept < ADDRESSES_MAX; i++) {
+			struct endpoint_address found = l->items[i];
+
+			if (found.ready != ready)
+				continue;
+			l->items[i] = l->items[kept];
+			l->items[kept++] = found;
+		}
+	}
+	l->count = kept;
+	qsort(l->items, l->count, sizeof(*l->items), by_address);
+	return true;
+}
+
+/* ---- writes ---- */
+
+static struct value make_labels(struct listing *l)
+{
+	struct arena *a = l->rc->arena;
+	const struct value *from = value_path(l->service, "metadata.labels");
+	struct value labels = from == NULL ? value_object() : value_copy(a, from);
+
+	if (service_lacks_address(l->service))
+		value_set(a, &labels, SERVICE_HEADLESS, value_str(""));
+	else
+		value_remove(&labels, SERVICE_HEADLESS);
+	value_set(a, &labels, MANAGED_BY, value_str(MANAGER));
+	return labels;
+}
+
+static void set_annotations(struct listing *l, struct value *meta, bool truncated)
+{
+	struct arena *a = l->rc->arena;
+	struct value *annotations = value_need_object(a, meta, "annotations");
+
+	if (l->trigger_s != 0)
+		value_set(a, annotations, SERVICE_TRIGGER_TIME, condition_time(a, l->trigger_s));
+	else
+		value_remove(annotations, SERVICE_TRIGGER_TIME);
+	if (truncated)
+		value_set(a, annotations, OVER_CAPACITY, value_str("truncated"));
+	else
+		value_remove(annotations, OVER_CAPACITY);
+}
+
+static void write_endpoints(struct listing *l, bool truncated)
+{
+	struct arena *a = l->rc->arena;
+	struct value *object = ARENA_NEW(a, struct value), *meta;
+	struct value subsets = endpoint_subsets(a, l->items, l->count), labels = make_labels(l);
+	const struct value none = value_list(), *old_subsets;
+	struct plan_op *op;
+
+	*object = value_object();
+	if (l->old != NULL)
+		object = cache_read(a, l->old);
+	if (object == NULL || (l->old == NULL && l->row->deleting))
+		return;
+	old_subsets = value_get(object, "subsets");
+	meta = value_need_object(a, object, "metadata");
+	if (l->old != NULL && value_equal(a, old_subsets == NULL ? &none : old_subsets, &subsets) &&
+	    value_equal(a, value_get(meta, "labels"), &labels) &&
+	    truncated ==
+		    value_is(value_get(value_get(meta, "annotations"), OVER_CAPACITY), "truncated"))
+		return;
+	value_set(a, meta, "name", value_str(l->row->name));
+	value_set(a, meta, "namespace", value_str(l->row->ns));
+	value_set(a, meta, "labels", labels);
+	set_annotations(l, meta, truncated);
+	value_set(a, object, "subsets", subsets);
+	op = l->old == NULL ? plan_create(l->rc->plan, kind_resource(KIND_ENDPOINTS),
+					  kind_message(KIND_ENDPOINTS), object)
+			    : plan_update(l->rc->plan, kind_resource(KIND_ENDPOINTS),
+					  kind_message(KIND_ENDPOINTS), object);
+	op->on_failure = (struct plan_op_event){
+		owner_refs_about(a, l->row, KIND_SERVICE), EVENT_WARNING,
+		l->old == NULL ? "FailedToCreateEndpoint" : "FailedToUpdateEndpoint",
+		arena_printf(a, "Failed to %s endpoint %s/%s: %%s",
+			     l->old == NULL ? "create" : "update", l->row->ns, l->row->name)
+	};
+}
+
+static void delete_with_service(struct reconcile *rc, const char *name)
+{
+	const struct cache_row *endpoints =
+		cache_get(reconcile_kind(rc, KIND_ENDPOINTS), rc->ns, name);
+
+	if (endpoints != NULL && cache_get(reconcile_kind(rc, KIND_SERVICE), rc->ns, name) == NULL)
+		plan_delete(rc->plan, endpoints, NULL);
+}
+
+static struct err *endpoints_reconcile(struct reconcile *rc)
+{
+	struct listing l = { .rc = rc };
+	const struct value *labels;
+	bool truncated;
+
+	if (strncmp(rc->name, GONE, strlen(GONE)) == 0) {
+		delete_with_service(rc, rc->name + strlen(GONE));
+		return NULL;
+	}
+	l.row = cache_get(reconcile_kind(rc, KIND_SERVICE), rc->ns, rc->name);
+	l.old = cache_get(reconcile_kind(rc, KIND_ENDPOINTS), rc->ns, rc->name);
+	if (l.row == NULL) {
+		reconcile_forget(rc);
+		labels = l.old == NULL
+				 ? NULL
+				 : value_path(cache_read(rc->arena, l.old), "metadata.labels");
+		/* The Service may have been deleted while another master was leader. */
+		if (value_is(value_get(labels, MANAGED_BY), MANAGER))
+			plan_delete(rc->plan, l.old, NULL);
+		return NULL;
+	}
+	l.service = cache_read(rc->arena, l.row);
+	if (l.service == NULL || value_count(value_path(l.service, "spec.selector")) == 0 ||
+	    value_is(value_path(l.service, "spec.type"), "ExternalName"))
+		return NULL;
+	service_trigger_begin(&l.trigger, reconcile_memory(rc, struct service_memory));
+	collect_addresses(&l);
+	l.trigger_s =
+		service_trigger_end(&l.trigger, l.row, reconcile_memory(rc, struct service_memory));
+	truncated = truncate_addresses(&l);
+	write_endpoints(&l, truncated);
+	return NULL;
+}
+
+static void enqueue_service(struct enqueue *e, const struct cache_row *old,
+			    const struct cache_row *row)
+{
+	scoped_arena a = { 0 };
+
+	if (row != NULL) {
+		enqueue_self(e, old, row);
+		return;
+	}
+	arena_init(&a, 0);
+	enqueue_key(e, old->ns, arena_printf(&a, GONE "%s", old->name));
+}
+
+const struct controller endpoints_controller = {
+	.name = "endpoint-controller",
+	.account = "endpoint-controller",
+	.watches = { { KIND_SERVICE, enqueue_service },
+		     { KIND_POD, service_enqueue_of_pod },
+		     { KIND_ENDPOINTS, enqueue_self } },
+	.reconcile = endpoints_reconcile,
+};

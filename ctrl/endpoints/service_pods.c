@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: relations between Services and Pods.
+ *
+ * Every change of a Pod requires finding the Services that select it. Therefore selectors and
+ * labels are compared in the stored protobuf: both are maps of strings, with entries of a key (1)
+ * and a value (2).
+ */
+#include "ctrl/endpoints/service_pods.h"
+
+#include "api/machinery/codec/wire.h"
+#include "api/machinery/metadata.h"
+#include "ctrl/pods.h"
+
+bool service_selects(const struct cache_row *service, const struct cache_row *pod)
+{
+	/* Service.spec is 2, ServiceSpec.selector 2. */
+	struct wire w = wire_open(wire_payload(cache_message(service), 2));
+	struct bytes meta = wire_payload(cache_message(pod), 1);
+	struct bytes value;
+	struct wire_field f;
+	bool any = false;
+
+	while (wire_next(&w, &f)) {
+		if (f.number != 2 || f.type != WIRE_BYTES)
+			continue;
+		if (!metadata_find_label(meta, wire_payload(f.payload, 1), &value) ||
+		    !bytes_eq(value, wire_payload(f.payload, 2)))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+const struct cache_row *service_pods_first(const struct cache_kind *pods,
+					   const struct cache_row *service, struct cache_cursor *at)
+{
+	struct wire w = wire_open(wire_payload(cache_message(service), 2));
+	struct selector_key keys[CACHE_KEYS_MAX];
+	struct wire_field f;
+	size_t n = 0;
+
+	while (n < CACHE_KEYS_MAX && wire_next(&w, &f))
+		if (f.number == 2 && f.type == WIRE_BYTES)
+			keys[n++] = selector_label_key(wire_payload(f.payload, 1),
+						       wire_payload(f.payload, 2));
+	return n == 0 ? NULL : cache_with_values(pods, service->ns, keys, n, at);
+}
+
+/*
+ * True if nothing changed that matters for endpoints (podEndpointsChanged). Most updates change
+ * containers and other conditions, and each would require reading all Pods of the Service.
+ */
+static bool same_endpoint(const struct cache_row *old, const struct cache_row *row)
+{
+	struct bytes was = wire_payload(cache_message(old), 3);
+	struct bytes is = wire_payload(cache_message(row), 3);
+
+	/* PodStatus.podIP is 6, podIPs 12. */
+	return strcmp(old->uid, row->uid) == 0 && old->ready == row->ready &&
+	       old->deleting == row->deleting && pod_is_ended(old) == pod_is_ended(row) &&
+	       bytes_eq(wire_payload(was, 6), wire_payload(is, 6)) &&
+	       bytes_eq(wire_payload(was, 12), wire_payload(is, 12)) &&
+	       cache_same_labels_and_spec(old, row);
+}
+
+/* For pod_enqueue_selecting: the first label of the selector. */
+static struct bytes read_label(struct bytes service, struct bytes unused)
+{
+	struct wire w = wire_open(wire_payload(codec_envelope_message(service), 2));
+	struct wire_field f;
+
+	(void)unused;
+	while (wire_next(&w, &f))
+		if (f.number == 2 && f.type == WIRE_BYTES)
+			return f.payload;
+	return BYTES("", 0);
+}
+
+void service_enqueue_of_pod(struct enqueue *e, const struct cache_row *old,
+			    const struct cache_row *row)
+{
+	if (e->all || (old != NULL && row != NULL && same_endpoint(old, row)))
+		return;
+	pod_enqueue_selecting(e, e->kinds[KIND_SERVICE], old, row, read_label, service_selects);
+}
+
+bool service_lacks_address(const struct value *service)
+{
+	const struct value *ip = value_path(service, "spec.clusterIP");
+
+	return value_empty(ip) || value_is(ip, "None");
+}
+
+bool service_takes_pod(const struct cache_row *row, const struct value *pod, bool terminating_too)
+{
+	if (pod_is_ended(row) || (row->deleting && !terminating_too))
+		return false;
+	return !value_empty(value_path(pod, "status.podIP")) ||
+	       value_count(value_path(pod, "status.podIPs")) > 0;
+}
+
+static bool is_of_family(struct bytes address, const char *family)
+{
+	bool six = memchr(address.data, ':', address.len) != NULL;
+
+	return address.len > 0 && six == (strcmp(family, "IPv6") == 0);
+}
+
+struct bytes service_pod_address(const struct value *pod, const char *family)
+{
+	const struct value *list = value_path(pod, "status.podIPs");
+	struct bytes first = value_bytes(value_path(pod, "status.podIP"));
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		struct bytes ip = value_bytes(value_get(value_at(list, i), "ip"));
+
+		if (is_of_family(ip, family))
+			return ip;
+	}
+	return is_of_family(first, family) ? first : BYTES(NULL, 0);
+}
+
+static bool find_named_port(const struct value *containers, bool sidecars_only,
+			    const struct value *name, const struct value *protocol,
+			    int64_t *ret_port)
+{
+	for (size_t i = 0; i < value_count(containers); i++) {
+		const struct value *c = value_at(containers, i), *ports = value_get(c, "ports");
+
+		if (sidecars_only && !value_is(value_get(c, "restartPolicy"), "Always"))
+			continue;
+		for (size_t j = 0; j < value_count(ports); j++) {
+			const struct value *p = value_at(ports, j);
+
+			if (!bytes_eq(value_bytes(value_get(p, "name")), value_bytes(name)) ||
+			    !bytes_eq(value_bytes(value_get(p, "protocol")), value_bytes(protocol)))
+				continue;
+			*ret_port = value_integer(value_get(p, "containerPort"));
+			return true;
+		}
+	}
+	return false;
+}
+
+bool service_find_port(const struct value *pod, const struct value *service_port, int64_t *ret_port)
+{
+	const struct value *target = value_get(service_port, "targetPort");
+	const struct value *protocol = value_get(service_port, "protocol");
+
+	if (target == NULL || target->type != VALUE_STRING) {
+		*ret_port = value_integer(target);
+		return true;
+	}
+	return find_named_port(value_path(pod, "spec.containers"), false, target, protocol,
+			       ret_port) ||
+	       find_named_port(value_path(pod, "spec.initContainers"), true, target, protocol,
+			       ret_port);
+}
+
+const struct value *service_pod_hostname(const struct value *service, const struct value *pod)
+{
+	const struct value *hostname = value_path(pod, "spec.hostname");
+
+	if (value_empty(hostname) || !bytes_eq(value_bytes(value_path(pod, "spec.subdomain")),
+					       value_bytes(value_path(service, "metadata.name"))))
+		return NULL;
+	return hostname;
+}
+
+struct value service_target_ref(struct arena *a, const struct cache_row *pod)
+{
+	struct value v = value_object();
+
+	value_set(a, &v, "kind", value_str("Pod"));
+	value_set(a, &v, "namespace", value_str(arena_strdup(a, pod->ns)));
+	value_set(a, &v, "name", value_str(arena_strdup(a, pod->name)));
+	value_set(a, &v, "uid", value_str(arena_strdup(a, pod->uid)));
+	return v;
+}
+
+void service_trigger_begin(struct service_trigger *t, const struct service_memory *memory)
+{
+	*t = (struct service_trigger){ .known_s = memory->latest_s,
+				       .known_count = memory->latest_count };
+}
+
+void service_trigger_pod(struct service_trigger *t, const struct cache_row *pod)
+{
+	int64_t at_s = pod->ready_since_s;
+
+	if (at_s == 0)
+		return;
+	if (at_s > t->latest_s) {
+		t->latest_s = at_s;
+		t->latest_count = 0;
+	}
+	t->latest_count += at_s == t->latest_s;
+	if (at_s > t->known_s && (t->first_s == 0 || at_s < t->first_s))
+		t->first_s = at_s;
+}
+
+int64_t service_trigger_end(const struct service_trigger *t, const struct cache_row *service,
+			    struct service_memory *memory)
+{
+	bool was_known = memory->known != 0;
+
+	memory->known = 1;
+	memory->latest_s = t->latest_s;
+	memory->latest_count = t->latest_count;
+	if (!was_known)
+		return service->created_s;
+	if (t->first_s == 0 && t->latest_s == t->known_s && t->latest_count > t->known_count)
+		return t->latest_s;
+	return t->first_s;
+}

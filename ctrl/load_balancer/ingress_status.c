@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: publishes the addresses of Ingresses of Tripod's own class: those of all ready nodes that
+ * run its proxy. A key is an Ingress.
+ *
+ * One controller writes the status for all nodes, so that they do not overwrite each other. Agents
+ * mark their nodes with a label. Annotations without effect are reported once, by an event.
+ * Ingresses of other classes belong to their own controllers.
+ */
+#include "api/machinery/tripod/ingress_class.h"
+#include "api/machinery/tripod/ingress_options.h"
+#include "api/machinery/codec/json.h"
+#include "base/limits.h"
+#include "ctrl/controllers.h"
+#include "ctrl/core/owner_refs.h"
+
+static bool is_ingress_node(const struct cache_row *node)
+{
+	return node != NULL && node->ready && !node->deleting &&
+	       bytes_eq_str(cache_label(node, INGRESS_NODE_LABEL), "true");
+}
+
+/* The node's addresses, one of each IP family. Returns their number. */
+static size_t read_addresses(struct arena *a, const struct cache_row *node, struct bytes ret[2])
+{
+	const struct value *list = value_path(cache_read(a, node), "status.addresses");
+	bool has[2] = { false };
+	size_t n = 0;
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		struct bytes address = value_bytes(value_get(value_at(list, i), "address"));
+		bool v6 = address.len > 0 && memchr(address.data, ':', address.len) != NULL;
+
+		if (!value_is(value_get(value_at(list, i), "type"), "InternalIP") ||
+		    address.len == 0 || has[v6])
+			continue;
+		has[v6] = true;
+		ret[n++] = address;
+	}
+	return n;
+}
+
+/* The first ones by name, so that the selection is stable when other nodes come and go. */
+static size_t serving_nodes(const struct cache_kind *nodes, const struct cache_row **first)
+{
+	struct cache_cursor at;
+	size_t n = 0;
+
+	for (const struct cache_row *r = cache_first(nodes, &at); r != NULL; r = cache_next(&at)) {
+		size_t i;
+
+		if (!is_ingress_node(r))
+			continue;
+		for (i = n; i > 0 && strcmp(r->name, first[i - 1]->name) < 0; i--)
+			if (i < (size_t)LIMIT_INGRESS_ADDRESSES)
+				first[i] = first[i - 1];
+		if (i < (size_t)LIMIT_INGRESS_ADDRESSES)
+			first[i] = r;
+		n = min(n + 1, (size_t)LIMIT_INGRESS_ADDRESSES);
+	}
+	return n;
+}
+
+static struct value wanted_addresses(struct reconcile *rc)
+{
+	const struct cache_row **nodes =
+		arena_alloc(rc->arena, (size_t)LIMIT_INGRESS_ADDRESSES * sizeof(*nodes));
+	size_t n = serving_nodes(reconcile_kind(rc, KIND_NODE), nodes);
+	struct value list = value_list();
+
+	for (size_t i = 0; i < n; i++) {
+		struct bytes addresses[2];
+		size_t count = read_addresses(rc->arena, nodes[i], addresses);
+
+		for (size_t j = 0; j < count; j++)
+			value_set(rc->arena, value_append(rc->arena, &list, value_object()), "ip",
+				  value_text(addresses[j]));
+	}
+	return list;
+}
+
+static bool is_ours(struct reconcile *rc, const struct value *ingress)
+{
+	struct bytes name = ingress_class_name(ingress);
+	const struct cache_row *ingress_class =
+		name.len == 0
+			? NULL
+			: cache_get(reconcile_kind(rc, KIND_INGRESS_CLASS), "",
+				    arena_strndup(rc->arena, (const char *)name.data, name.len));
+
+	return ingress_class_is_ours(
+		name, ingress_class == NULL ? NULL : cache_read(rc->arena, ingress_class));
+}
+
+/* Annotations that were reported. */
+struct ingress_memory {
+	uint64_t problems; /* Hash; 0: none. */
+};
+
+static void report_annotations(struct reconcile *rc, const struct cache_row *row,
+			       const struct value *ingress)
+{
+	struct ingress_memory *memory = reconcile_memory(rc, struct ingress_memory);
+	struct ingress_options options;
+	scoped_buf all = { 0 };
+	uint64_t hash;
+
+	ingress_options_read(rc->arena, ingress, &options);
+	for (size_t i = 0; i < options.problem_count; i++)
+		buf_printf(&all, "%s\n", options.problems[i]);
+	hash = all.len == 0 ? 0 : hash_bytes(buf_bytes(&all)) | 1;
+	for (size_t i = 0; i < options.problem_count && hash != memory->problems; i++)
+		plan_event(rc->plan, owner_refs_about(rc->arena, row, KIND_INGRESS), EVENT_WARNING,
+			   "AnnotationIgnored", options.problems[i]);
+	memory->problems = hash;
+}
+
+static struct err *ingress_status_reconcile(struct reconcile *rc)
+{
+	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_INGRESS), rc->ns, rc->name);
+	const struct value *ingress =
+		row == NULL || row->deleting ? NULL : cache_read(rc->arena, row);
+	const struct value *stored = value_path(ingress, "status.loadBalancer.ingress");
+	struct value wanted, patch = value_object();
+	scoped_buf text = { 0 };
+
+	if (ingress == NULL)
+		reconcile_forget(rc);
+	if (ingress == NULL || !is_ours(rc, ingress))
+		return NULL;
+	report_annotations(rc, row, ingress);
+	wanted = wanted_addresses(rc);
+	if (value_count(stored) == 0 ? value_count(&wanted) == 0
+				     : value_equal(rc->arena, stored, &wanted))
+		return NULL;
+	value_set(rc->arena,
+		  value_need_object(rc->arena, value_need_object(rc->arena, &patch, "status"),
+				    "loadBalancer"),
+		  "ingress", wanted);
+	json_write(&text, &patch);
+	plan_patch(rc->plan, row, "status", CLIENT_MERGE_PATCH,
+		   arena_strndup(rc->arena, (const char *)text.data, text.len))
+		->tolerate = ERR_NOT_FOUND;
+	return NULL;
+}
+
+/* ---- keys ---- */
+
+static void enqueue_all(struct enqueue *e)
+{
+	struct cache_cursor at;
+
+	if (e->all)
+		return;
+	for (const struct cache_row *r = cache_first(e->kinds[KIND_INGRESS], &at); r != NULL;
+	     r = cache_next(&at))
+		enqueue_key(e, r->ns, r->name);
+}
+
+static bool same_addresses(const struct cache_row *x, const struct cache_row *y)
+{
+	struct bytes of_x[2], of_y[2];
+	scoped_arena a = { 0 };
+	size_t n;
+
+	arena_init(&a, 0);
+	n = read_addresses(&a, x, of_x);
+	if (read_addresses(&a, y, of_y) != n)
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		if (!bytes_eq(of_x[i], of_y[i]))
+			return false;
+	}
+	return true;
+}
+
+static void enqueue_for_node(struct enqueue *e, const struct cache_row *old,
+			     const struct cache_row *row)
+{
+	if (e->kinds[KIND_INGRESS]->count == 0 || (!is_ingress_node(old) && !is_ingress_node(row)))
+		return;
+	if (!is_ingress_node(old) || !is_ingress_node(row) || !same_addresses(old, row))
+		enqueue_all(e);
+}
+
+static void enqueue_for_class(struct enqueue *e, const struct cache_row *old,
+			      const struct cache_row *row)
+{
+	enqueue_all(e);
+}
+
+const struct controller ingress_status_controller = {
+	.name = "ingress-status-controller",
+	.account = "ingress-status-controller",
+	.watches = { { KIND_INGRESS, enqueue_self },
+		     { KIND_INGRESS_CLASS, enqueue_for_class },
+		     { KIND_NODE, enqueue_for_node } },
+	.reconcile = ingress_status_reconcile,
+};

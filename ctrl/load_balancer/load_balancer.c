@@ -1,0 +1,456 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: assigns addresses of LoadBalancerPools to Services of type LoadBalancer. Agents announce
+ * them (agent/network/balancer/announce.h).
+ *
+ * All Services share one key, so that no address is assigned twice. Served are Services of
+ * Tripod's class, and while there is a pool also those without a class that no other
+ * controller has given an address. A finalizer marks them. It keeps the address reserved until no
+ * node announces it any more.
+ */
+#include "api/machinery/codec/json.h"
+#include "api/machinery/codec/wire.h"
+#include "api/machinery/tripod/load_balancer.h"
+#include "ctrl/controllers.h"
+#include "ctrl/core/owner_refs.h"
+#include "ctrl/load_balancer/load_balancer_pools.h"
+
+#define WRITES_A_RUN 64
+
+struct load_balancer {
+	const struct cache_row *row;
+	struct value *service;
+	struct balancer balancer;
+	bool owned; /* It has our finalizer. */
+	bool served;
+	bool uses_family[2];    /* IPv4, IPv6 */
+	struct ip addresses[2]; /* Valid if `has` is set. */
+	bool has[2];
+	const char *refused; /* Why it gets no address; NULL if it has one. */
+};
+
+struct work {
+	struct reconcile *rc;
+	struct pools *pools;
+	struct load_balancer *list;
+	size_t count, writes;
+};
+
+/* Events about failures are only sent again when the Service or a pool has changed. */
+struct load_balancer_memory {
+	int64_t reported; /* Revision up to which failures were reported. */
+};
+
+/* Service.spec is field 2, ServiceSpec.type 4. */
+static bool has_balancer_type(const struct cache_row *service)
+{
+	return bytes_eq_str(wire_payload(wire_payload(cache_message(service), 2), 4),
+			    "LoadBalancer");
+}
+
+static bool has_finalizer(const struct value *service, const char *name)
+{
+	return value_list_has(value_path(service, "metadata.finalizers"), BYTES_STR(name));
+}
+
+static bool has_class(const struct load_balancer *l)
+{
+	return value_path(l->service, "spec.loadBalancerClass") != NULL;
+}
+
+static const struct value *read_ingress(const struct load_balancer *l)
+{
+	return value_path(l->service, "status.loadBalancer.ingress");
+}
+
+/* ---- writes ---- */
+
+static struct plan_op *patch_service(struct work *w, const struct load_balancer *l,
+				     const struct value *patch)
+{
+	struct reconcile *rc = w->rc;
+	scoped_buf text = { 0 };
+	struct plan_op *op;
+
+	json_write(&text, patch);
+	op = plan_patch(rc->plan, l->row, "status", CLIENT_STRATEGIC_PATCH,
+			arena_strndup(rc->arena, (const char *)text.data, text.len));
+	op->tolerate = ERR_NOT_FOUND;
+	op->alone = true;
+	w->writes++;
+	return op;
+}
+
+/* The finalizers are removed together with the addresses. */
+static void release_service(struct work *w, const struct load_balancer *l)
+{
+	struct arena *a = w->rc->arena;
+	struct value patch = value_object();
+	struct value *meta = value_need_object(a, &patch, "metadata");
+
+	value_append(a, value_need_list(a, meta, "$deleteFromPrimitiveList/finalizers"),
+		     value_str(LOAD_BALANCER_FINALIZER));
+	if (has_finalizer(l->service, LOAD_BALANCER_CLEANUP))
+		value_append(a, value_get(meta, "$deleteFromPrimitiveList/finalizers"),
+			     value_str(LOAD_BALANCER_CLEANUP));
+	if (value_count(read_ingress(l)) > 0)
+		value_set(a, value_need_object(a, &patch, "status"), "loadBalancer", value_null());
+	patch_service(w, l, &patch);
+}
+
+static struct value wanted_ingress(struct arena *a, const struct load_balancer *l)
+{
+	struct value list = value_list();
+
+	for (size_t i = 0; i < 2; i++) {
+		struct value *item;
+
+		if (!l->has[i])
+			continue;
+		item = value_append(a, &list, value_object());
+		value_set(a, item, "ip", value_str(ip_text(a, &l->addresses[i])));
+		value_set(a, item, "ipMode", value_str("VIP"));
+	}
+	return list;
+}
+
+static struct plan_op_event assigned_event(struct work *w, const struct load_balancer *l)
+{
+	struct arena *a = w->rc->arena;
+	scoped_buf text = { 0 };
+
+	for (size_t i = 0; i < 2; i++)
+		if (l->has[i])
+			buf_printf(&text, "%s\"%s\"", text.len > 0 ? " " : "",
+				   ip_text(a, &l->addresses[i]));
+	return (struct plan_op_event){
+		.about = owner_refs_about(a, l->row, KIND_SERVICE),
+		.type = EVENT_NORMAL,
+		.reason = "IPAllocated",
+		.message = arena_printf(a, "Assigned IP [%.*s]", (int)text.len,
+					(const char *)text.data),
+	};
+}
+
+static void add_finalizer(struct arena *a, struct value *patch, const char *name)
+{
+	value_append(a, value_need_list(a, value_need_object(a, patch, "metadata"), "finalizers"),
+		     value_str(name));
+}
+
+static void write_addresses(struct work *w, const struct load_balancer *l)
+{
+	struct arena *a = w->rc->arena;
+	struct value ingress = wanted_ingress(a, l), patch = value_object();
+	const struct value *stored = read_ingress(l);
+	bool same = value_count(stored) == value_count(&ingress) &&
+		    (value_count(stored) == 0 || value_equal(a, stored, &ingress));
+	/* A cloud's controller would take the finalizer on a Service with a class for its own. */
+	bool lacks_cleanup = !has_class(l) && !has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
+	struct plan_op *op;
+
+	if (same && ((l->owned && !lacks_cleanup) || value_count(&ingress) == 0))
+		return;
+	if (!l->owned)
+		add_finalizer(a, &patch, LOAD_BALANCER_FINALIZER);
+	if (lacks_cleanup)
+		add_finalizer(a, &patch, LOAD_BALANCER_CLEANUP);
+	value_set(a, value_need_object(a, value_need_object(a, &patch, "status"), "loadBalancer"),
+		  "ingress", ingress);
+	op = patch_service(w, l, &patch);
+	if (value_count(&ingress) > 0 && !(same && l->owned))
+		op->on_success = assigned_event(w, l);
+}
+
+/* ---- selection of Services ---- */
+
+static void take_foreign_addresses(struct work *w, const struct load_balancer *l)
+{
+	const struct value *ingress = read_ingress(l);
+
+	for (size_t i = 0; i < value_count(ingress); i++) {
+		struct ip ip;
+
+		if (ip_parse(value_bytes(value_get(value_at(ingress, i), "ip")), &ip))
+			pools_take(w->pools, &l->balancer, &ip);
+	}
+}
+
+/* No other controller has begun to serve it. */
+static bool is_unclaimed(const struct load_balancer *l)
+{
+	return value_count(read_ingress(l)) == 0 &&
+	       !has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
+}
+
+static bool is_served(const struct work *w, const struct load_balancer *l)
+{
+	const struct value *class_name = value_path(l->service, "spec.loadBalancerClass");
+
+	if (l->row->deleting || !has_balancer_type(l->row))
+		return false;
+	if (class_name != NULL)
+		return value_is(class_name, LOAD_BALANCER_CLASS);
+	return pools_count(w->pools) > 0 && (l->owned || is_unclaimed(l));
+}
+
+static void read_families(struct load_balancer *l)
+{
+	const struct value *families = value_path(l->service, "spec.ipFamilies");
+
+	for (size_t i = 0; i < value_count(families); i++)
+		l->uses_family[value_is(value_at(families, i), "IPv6")] = true;
+	if (!l->uses_family[0] && !l->uses_family[1])
+		l->uses_family[0] = true;
+}
+
+static int compare_age(const void *x, const void *y)
+{
+	const struct load_balancer *a = x, *b = y;
+	int c = strcmp(a->row->ns, b->row->ns);
+
+	if (a->row->created_s != b->row->created_s)
+		return a->row->created_s < b->row->created_s ? -1 : 1;
+	return c != 0 ? c : strcmp(a->row->name, b->row->name);
+}
+
+static void collect_services(struct work *w)
+{
+	const struct cache_kind *services = reconcile_kind(w->rc, KIND_SERVICE);
+	struct cache_cursor at;
+	size_t max = 0;
+
+	for (const struct cache_row *r = cache_first(services, &at); r != NULL; r = cache_next(&at))
+		max += has_balancer_type(r) || r->has_finalizers;
+	w->list = arena_zalloc(w->rc->arena, max * sizeof(*w->list));
+	for (const struct cache_row *r = cache_first(services, &at); r != NULL;
+	     r = cache_next(&at)) {
+		struct load_balancer *l = &w->list[w->count];
+
+		if (!has_balancer_type(r) && !r->has_finalizers)
+			continue;
+		l->row = r;
+		l->service = cache_read(w->rc->arena, r);
+		l->owned = l->service != NULL && has_finalizer(l->service, LOAD_BALANCER_FINALIZER);
+		w->count += l->service != NULL && (l->owned || has_balancer_type(r));
+	}
+	qsort(w->list, w->count, sizeof(*w->list), compare_age);
+}
+
+static void select_services(struct work *w)
+{
+	for (size_t i = 0; i < w->count; i++) {
+		struct load_balancer *l = &w->list[i];
+		const char *invalid = NULL;
+
+		if (!balancer_read(w->rc->arena, l->service, &l->balancer, &invalid)) {
+			l->refused = arena_printf(w->rc->arena, "invalid IP \"%s\"", invalid);
+			l->balancer.requested_count =
+				0; /* A typing error does not cost it its address. */
+		}
+		read_families(l);
+		l->served = is_served(w, l);
+		if (!l->served && l->owned)
+			release_service(w, l);
+		else if (!l->served)
+			take_foreign_addresses(w, l);
+	}
+}
+
+/* ---- addresses ---- */
+
+static bool is_requested(const struct load_balancer *l, const struct ip *ip)
+{
+	const struct balancer *b = &l->balancer;
+
+	for (size_t i = 0; i < b->requested_count; i++)
+		if (b->requested[i].v6 == ip->v6 &&
+		    memcmp(b->requested[i].bytes, ip->bytes, ip->v6 ? 16 : 4) == 0)
+			return true;
+	return b->requested_count == 0;
+}
+
+static void take_address(struct work *w, struct load_balancer *l, const struct ip *ip)
+{
+	l->addresses[ip->v6] = *ip;
+	l->has[ip->v6] = true;
+	pools_take(w->pools, &l->balancer, ip);
+}
+
+static void keep_addresses(struct work *w, struct load_balancer *l)
+{
+	const struct value *ingress = read_ingress(l);
+
+	for (size_t i = 0; l->served && i < value_count(ingress); i++) {
+		struct ip ip;
+
+		if (ip_parse(value_bytes(value_get(value_at(ingress, i), "ip")), &ip) &&
+		    l->uses_family[ip.v6] && !l->has[ip.v6] && is_requested(l, &ip) &&
+		    pools_refuse(w->pools, &l->balancer, &ip) == NULL)
+			take_address(w, l, &ip);
+	}
+}
+
+static void take_requested(struct work *w, struct load_balancer *l)
+{
+	const struct balancer *b = &l->balancer;
+
+	for (size_t i = 0; i < b->requested_count && l->refused == NULL; i++) {
+		const struct ip *ip = &b->requested[i];
+		const char *why;
+
+		if (l->has[ip->v6] &&
+		    memcmp(l->addresses[ip->v6].bytes, ip->bytes, ip->v6 ? 16 : 4) != 0)
+			l->refused = "it requests two addresses of one IP family";
+		if (l->has[ip->v6])
+			continue;
+		why = l->uses_family[ip->v6] ? pools_refuse(w->pools, b, ip)
+					     : "the Service does not use its IP family";
+		if (why == NULL)
+			take_address(w, l, ip);
+		else
+			l->refused = arena_printf(w->rc->arena, "cannot assign %s: %s",
+						  ip_text(w->rc->arena, ip), why);
+	}
+}
+
+static void assign_addresses(struct work *w, struct load_balancer *l)
+{
+	struct ip ip;
+
+	take_requested(w, l);
+	for (int v6 = 0; v6 < 2 && l->balancer.requested_count == 0 && l->refused == NULL; v6++)
+		if (l->uses_family[v6] && !l->has[v6] &&
+		    pools_choose(w->pools, &l->balancer, v6 != 0, &ip))
+			take_address(w, l, &ip);
+	if (l->refused != NULL)
+		return;
+	if (!l->has[0] && !l->has[1])
+		l->refused = pools_explain(w->pools, &l->balancer);
+	else if (l->has[0] != l->has[1] &&
+		 value_is(value_path(l->service, "spec.ipFamilyPolicy"), "RequireDualStack"))
+		l->refused = l->has[0] ? "it has no IPv6 address" : "it has no IPv4 address";
+}
+
+static void report_failure(struct work *w, const struct load_balancer *l, int64_t reported)
+{
+	struct arena *a = w->rc->arena;
+
+	if (l->refused == NULL || l->row->revision <= reported)
+		return;
+	plan_event(w->rc->plan, owner_refs_about(a, l->row, KIND_SERVICE), EVENT_WARNING,
+		   "AllocationFailed",
+		   arena_printf(a, "Failed to allocate IP for \"%s/%s\": %s", l->row->ns,
+				l->row->name, l->refused));
+}
+
+/* Not a warning, since another controller may be about to serve it. */
+static void report_waiting(struct work *w, const struct load_balancer *l, int64_t reported)
+{
+	const char *message = "there is no LoadBalancerPool; create one, unless another controller "
+			      "serves this Service";
+
+	if (l->owned || l->row->deleting || has_class(l) || value_count(read_ingress(l)) > 0 ||
+	    l->row->revision <= reported || (pools_count(w->pools) == 0 && !is_unclaimed(l)))
+		return;
+	if (pools_count(w->pools) > 0)
+		message = "it gets no address of a LoadBalancerPool while it has a cloud's "
+			  "finalizer " LOAD_BALANCER_CLEANUP;
+	plan_event(w->rc->plan, owner_refs_about(w->rc->arena, l->row, KIND_SERVICE), EVENT_NORMAL,
+		   "WaitingForLoadBalancer", message);
+}
+
+/* ---- pools ---- */
+
+/* Returns the revision of the newest pool. */
+static int64_t read_pools(struct work *w)
+{
+	const struct cache_kind *pools = reconcile_kind(w->rc, KIND_LOAD_BALANCER_POOL);
+	int64_t newest = 0;
+	struct cache_cursor at;
+
+	for (const struct cache_row *r = cache_first(pools, &at); r != NULL; r = cache_next(&at)) {
+		const struct value *pool = cache_read(w->rc->arena, r);
+
+		newest = max(newest, r->revision);
+		if (pool != NULL && !r->deleting)
+			pools_add(w->pools, pool);
+	}
+	return newest;
+}
+
+static void reserve_nodes(struct work *w)
+{
+	const struct cache_kind *nodes = reconcile_kind(w->rc, KIND_NODE);
+	struct cache_cursor at;
+
+	for (const struct cache_row *r = cache_first(nodes, &at); r != NULL; r = cache_next(&at)) {
+		const struct value *list =
+			value_path(cache_read(w->rc->arena, r), "status.addresses");
+		struct ip ip;
+
+		for (size_t i = 0; i < value_count(list); i++)
+			if (ip_parse(value_bytes(value_get(value_at(list, i), "address")), &ip))
+				pools_reserve(w->pools, &ip);
+	}
+}
+
+static struct err *load_balancer_reconcile(struct reconcile *rc)
+{
+	struct load_balancer_memory *memory = reconcile_memory(rc, struct load_balancer_memory);
+	struct work w = { .rc = rc, .pools = pools_new(rc->arena) };
+	int64_t newest = read_pools(&w);
+	int64_t reported = newest > memory->reported ? 0 : memory->reported;
+
+	collect_services(&w);
+	if (w.count > 0 && pools_count(w.pools) > 0)
+		reserve_nodes(&w);
+	plan_group_begin(rc->plan, false);
+	select_services(&w);
+	for (size_t i = 0; i < w.count; i++)
+		keep_addresses(&w, &w.list[i]);
+	for (size_t i = 0; i < w.count && w.writes < WRITES_A_RUN; i++) {
+		struct load_balancer *l = &w.list[i];
+
+		newest = max(newest, l->row->revision);
+		if (!l->served) {
+			report_waiting(&w, l, reported);
+			continue;
+		}
+		assign_addresses(&w, l);
+		write_addresses(&w, l);
+		report_failure(&w, l, reported);
+	}
+	plan_group_end(rc->plan);
+	pools_free(w.pools);
+	if (w.writes >= WRITES_A_RUN)
+		plan_again(rc->plan, 0);
+	else
+		memory->reported = max(reported, newest);
+	return NULL;
+}
+
+/* ---- keys ---- */
+
+static void enqueue_for_service(struct enqueue *e, const struct cache_row *old,
+				const struct cache_row *row)
+{
+	if ((old != NULL && has_balancer_type(old)) ||
+	    (row != NULL && (has_balancer_type(row) || row->has_finalizers)))
+		enqueue_key(e, "", "services");
+}
+
+static void enqueue_for_pool(struct enqueue *e, const struct cache_row *old,
+			     const struct cache_row *row)
+{
+	enqueue_key(e, "", "services");
+}
+
+const struct controller load_balancer_controller = {
+	.name = "service-controller",
+	.account = "service-controller",
+	.watches = { { KIND_SERVICE, enqueue_for_service },
+		     { KIND_LOAD_BALANCER_POOL, enqueue_for_pool },
+		     { KIND_NODE, NULL } },
+	.reconcile = load_balancer_reconcile,
+};

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: chooses addresses of LoadBalancerPools for Services: the lowest free one of the first pool
+ * by name that the Service may use. As in MetalLB, pools for certain namespaces or labels come first.
+ */
+#include "ctrl/load_balancer/load_balancer_pools.h"
+
+#include "api/machinery/selector.h"
+
+struct pool {
+	const char *name;
+	struct address_range *ranges;
+	size_t range_count;
+	bool auto_assign;
+	const struct value *namespaces;
+	bool all_services; /* No selector. */
+	struct selector *selector;
+};
+
+/* A Service that uses an address, or something else if `balancer` is NULL. */
+struct user {
+	const struct balancer *balancer;
+	struct user *next;
+};
+
+struct pools {
+	struct arena *arena;
+	struct pool *pools; /* Sorted by name. */
+	size_t count, cap;
+	struct map users; /* Address -> list of struct user. */
+};
+
+static const char *const address_annotations[] = { "metallb.io/loadBalancerIPs",
+						   "metallb.universe.tf/loadBalancerIPs",
+						   "kube-vip.io/loadbalancerIPs" };
+static const char *const pool_annotations[] = { "metallb.io/address-pool",
+						"metallb.universe.tf/address-pool" };
+static const char *const sharing_annotations[] = { "metallb.io/allow-shared-ip",
+						   "metallb.universe.tf/allow-shared-ip" };
+
+/* ---- requests ---- */
+
+static struct bytes find_annotation(const struct value *service, const char *const *names,
+				    size_t count)
+{
+	const struct value *annotations = value_path(service, "metadata.annotations");
+
+	for (size_t i = 0; i < count; i++) {
+		struct bytes text = value_bytes(value_get(annotations, names[i]));
+
+		if (text.len > 0)
+			return text;
+	}
+	return BYTES(NULL, 0);
+}
+
+static struct bytes trim_spaces(struct bytes b)
+{
+	while (b.len > 0 && *b.data == ' ')
+		b = BYTES(b.data + 1, b.len - 1);
+	while (b.len > 0 && b.data[b.len - 1] == ' ')
+		b.len--;
+	return b;
+}
+
+/* Parses "10.0.0.1,2001:db8::1". */
+static bool read_addresses(struct arena *a, struct bytes list, struct balancer *b)
+{
+	size_t max = 1;
+
+	for (size_t i = 0; i < list.len; i++)
+		max += list.data[i] == ',';
+	b->requested = arena_alloc(a, max * sizeof(*b->requested));
+	while (list.len > 0) {
+		const uint8_t *comma = memchr(list.data, ',', list.len);
+		size_t len = comma == NULL ? list.len : (size_t)(comma - list.data);
+		size_t next = comma == NULL ? len : len + 1;
+
+		if (!ip_parse(trim_spaces(BYTES(list.data, len)),
+			      &b->requested[b->requested_count++]))
+			return false;
+		list = BYTES(list.data + next, list.len - next);
+	}
+	return true;
+}
+
+bool balancer_read(struct arena *a, const struct value *service, struct balancer *ret,
+		   const char **ret_invalid)
+{
+	struct bytes list =
+		find_annotation(service, address_annotations, ARRAY_SIZE(address_annotations));
+
+	*ret = (struct balancer){
+		.service = service,
+		.ns = value_bytes(value_path(service, "metadata.namespace")),
+		.pool = find_annotation(service, pool_annotations, ARRAY_SIZE(pool_annotations)),
+		.sharing = find_annotation(service, sharing_annotations,
+					   ARRAY_SIZE(sharing_annotations)),
+	};
+	if (list.len == 0)
+		list = value_bytes(value_path(service, "spec.loadBalancerIP"));
+	if (read_addresses(a, list, ret))
+		return true;
+	*ret_invalid = arena_strndup(a, (const char *)list.data, list.len);
+	return false;
+}
+
+/* ---- pools ---- */
+
+struct pools *pools_new(struct arena *a)
+{
+	struct pools *p = ARENA_NEW(a, struct pools);
+
+	p->arena = a;
+	return p;
+}
+
+void pools_free(struct pools *p)
+{
+	map_deinit(&p->users);
+}
+
+size_t pools_count(const struct pools *p)
+{
+	return p->count;
+}
+
+static struct pool *insert_pool(struct pools *p, const char *name)
+{
+	size_t i;
+
+	if (p->count == p->cap) {
+		struct pool *more = arena_alloc(p->arena, (2 * p->cap + 4) * sizeof(*more));
+
+		if (p->count > 0)
+			memcpy(more, p->pools, p->count * sizeof(*more));
+		p->pools = more;
+		p->cap = 2 * p->cap + 4;
+	}
+	for (i = p->count++; i > 0 && strcmp(name, p->pools[i - 1].name) < 0; i--)
+		p->pools[i] = p->pools[i - 1];
+	return &p->pools[i];
+}
+
+void pools_add(struct pools *p, const struct value *object)
+{
+	const struct value *spec = value_get(object, "spec"), *list = value_get(spec, "addresses"),
+			   *selector = value_get(spec, "serviceSelector"),
+			   *automatic = value_get(spec, "autoAssign");
+	const char *name = value_cstr(p->arena, value_path(object, "metadata.name"));
+	struct pool *pool = insert_pool(p, name);
+	struct err *e = NULL;
+
+	*pool = (struct pool){
+		.name = name,
+		.ranges = arena_alloc(p->arena, value_count(list) * sizeof(*pool->ranges)),
+		.auto_assign = automatic == NULL || value_true(automatic),
+		.namespaces = value_get(spec, "namespaces"),
+		.all_services = selector == NULL,
+	};
+	for (size_t i = 0; i < value_count(list); i++)
+		if (address_range_parse(value_bytes(value_at(list, i)),
+					&pool->ranges[pool->range_count]))
+			pool->range_count++;
+	if (selector != NULL)
+		e = selector_from_value(p->arena, selector, &pool->selector);
+	if (e != NULL) /* Validation has refused such selectors. */
+		pool->range_count = 0;
+	err_free(e);
+}
+
+static bool is_listed(const struct value *list, struct bytes text)
+{
+	for (size_t i = 0; i < value_count(list); i++)
+		if (bytes_eq(value_bytes(value_at(list, i)), text))
+			return true;
+	return false;
+}
+
+static bool pool_accepts(const struct pool *pool, const struct balancer *b)
+{
+	if (b->pool.len > 0 && !bytes_eq_str(b->pool, pool->name))
+		return false;
+	if (value_count(pool->namespaces) > 0 && !is_listed(pool->namespaces, b->ns))
+		return false;
+	return pool->all_services ||
+	       selector_match_labels(pool->selector, value_path(b->service, "metadata.labels"));
+}
+
+static bool pool_has(const struct pool *pool, const struct ip *ip)
+{
+	for (size_t i = 0; i < pool->range_count; i++)
+		if (address_range_has(&pool->ranges[i], ip))
+			return true;
+	return false;
+}
+
+/* ---- users of addresses ---- */
+
+static struct bytes address_key(const struct ip *ip)
+{
+	return BYTES(ip->bytes, ip->v6 ? 16 : 4);
+}
+
+static void add_user(struct pools *p, const struct balancer *b, const struct ip *ip)
+{
+	struct user *user = ARENA_NEW(p->arena, struct user);
+	struct bytes key = address_key(ip);
+
+	user->balancer = b;
+	user->next = map_get(&p->users, key);
+	map_set(&p->users, BYTES(arena_dup(p->arena, key.data, key.len), key.len), user);
+}
+
+void pools_reserve(struct pools *p, const struct ip *ip)
+{
+	add_user(p, NULL, ip);
+}
+
+void pools_take(struct pools *p, const struct balancer *b, const struct ip *ip)
+{
+	add_user(p, b, ip);
+}
+
+static bool has_port(const struct value *ports, const struct value *port)
+{
+	for (size_t i = 0; i < value_count(ports); i++) {
+		const struct value *other = value_at(ports, i);
+
+		if (value_integer(value_get(other, "port")) ==
+			    value_integer(value_get(port, "port")) &&
+		    bytes_eq(value_bytes(value_get(other, "protocol")),
+			     value_bytes(value_get(port, "protocol"))))
+			return true;
+	}
+	return false;
+}
+
+static bool is_local(const struct balancer *b)
+{
+	return value_is(value_path(b->service, "spec.externalTrafficPolicy"), "Local");
+}
+
+/* One node announces an address. With externalTrafficPolicy Local it must have endpoints of every
+ * Service, which is certain only if they select the same pods. */
+static bool have_same_nodes(struct arena *a, const struct balancer *x, const struct balancer *y)
+{
+	const struct value *s = value_path(x->service, "spec.selector"),
+			   *t = value_path(y->service, "spec.selector");
+
+	return (!is_local(x) && !is_local(y)) || (s != NULL && t != NULL && value_equal(a, s, t));
+}
+
+static const char *refuse_sharing(struct arena *a, const struct balancer *x,
+				  const struct balancer *y)
+{
+	const struct value *ports = value_path(x->service, "spec.ports");
+	bool permitted = x->sharing.len > 0 && bytes_eq(x->sharing, y->sharing);
+
+	if (!permitted && (!bytes_eq(x->ns, y->ns) || x->requested_count + y->requested_count == 0))
+		return "it is used by another Service";
+	for (size_t i = 0; i < value_count(ports); i++)
+		if (has_port(value_path(y->service, "spec.ports"), value_at(ports, i)))
+			return "another Service uses one of the ports";
+	return have_same_nodes(a, x, y) ? NULL
+					: "with externalTrafficPolicy Local only Services with the "
+					  "same selector can share an address";
+}
+
+static const char *refuse_used(const struct pools *p, const struct balancer *b, const struct ip *ip)
+{
+	for (const struct user *u = map_get(&p->users, address_key(ip)); u != NULL; u = u->next) {
+		const char *why = u->balancer == NULL ? "it belongs to a node"
+						      : refuse_sharing(p->arena, b, u->balancer);
+
+		if (why != NULL)
+			return why;
+	}
+	return NULL;
+}
+
+const char *pools_refuse(const struct pools *p, const struct balancer *b, const struct ip *ip)
+{
+	for (size_t i = 0; i < p->count; i++)
+		if (pool_accepts(&p->pools[i], b) && pool_has(&p->pools[i], ip))
+			return refuse_used(p, b, ip);
+	return "no LoadBalancerPool for this Service contains it";
+}
+
+/* Some routers and clients do not accept the first and last address of a former class C network. */
+static bool is_avoided(const struct ip *ip)
+{
+	return !ip->v6 && (ip->bytes[3] == 0 || ip->bytes[3] == 255);
+}
+
+static bool choose_from_range(const struct pools *p, const struct balancer *b,
+			      const struct address_range *r, struct ip *ret)
+{
+	struct ip ip = r->first;
+
+	do {
+		const struct user *u = map_get(&p->users, address_key(&ip));
+		bool shares = b->sharing.len > 0 && refuse_used(p, b, &ip) == NULL;
+
+		if (!is_avoided(&ip) && (u == NULL || shares)) {
+			*ret = ip;
+			return true;
+		}
+	} while (address_next(&ip) && address_range_has(r, &ip));
+	return false;
+}
+
+bool pools_choose(struct pools *p, const struct balancer *b, bool v6, struct ip *ret)
+{
+	for (size_t i = 0; i < 2 * p->count; i++) {
+		const struct pool *pool = &p->pools[i % p->count];
+		bool dedicated = value_count(pool->namespaces) > 0 || !pool->all_services;
+
+		if (dedicated != (i < p->count) || !pool_accepts(pool, b) ||
+		    (!pool->auto_assign && b->pool.len == 0))
+			continue;
+		for (size_t j = 0; j < pool->range_count; j++)
+			if (pool->ranges[j].first.v6 == v6 &&
+			    choose_from_range(p, b, &pool->ranges[j], ret))
+				return true;
+	}
+	return false;
+}
+
+const char *pools_explain(const struct pools *p, const struct balancer *b)
+{
+	for (size_t i = 0; i < p->count; i++)
+		if (pool_accepts(&p->pools[i], b) && (p->pools[i].auto_assign || b->pool.len > 0))
+			return "no available IPs";
+	if (b->pool.len > 0)
+		return arena_printf(
+			p->arena,
+			"the LoadBalancerPool \"%.*s\" does not exist or is for other Services",
+			(int)min(b->pool.len, (size_t)253), (const char *)b->pool.data);
+	return "no LoadBalancerPool assigns addresses to this Service";
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which address of the LoadBalancerPools a Service gets. Pure.
+ *
+ * Addresses that Services have already are added with pools_take, then pools_choose finds addresses
+ * for the others. Services share an address when their ports differ and they permit it (see
+ * pools_refuse). Everything is in the arena.
+ */
+#ifndef CTRL_LOAD_BALANCER_LOAD_BALANCER_POOLS_H
+#define CTRL_LOAD_BALANCER_LOAD_BALANCER_POOLS_H
+
+#include "api/machinery/address_range.h"
+#include "api/machinery/value.h"
+#include "base/map.h"
+
+/* What a Service of type LoadBalancer requests. */
+struct balancer {
+	const struct value *service;
+	struct bytes ns;
+	struct ip *requested; /* Addresses; empty: any. */
+	size_t requested_count;
+	struct bytes pool;    /* Name of the pool; empty: any. */
+	struct bytes sharing; /* Services with the same key may share an address. */
+};
+/* Reads loadBalancerIP and the annotations of MetalLB and kube-vip. Returns false, with the text in
+ * *ret_invalid, if a requested address is none. */
+bool balancer_read(struct arena *a, const struct value *service, struct balancer *ret,
+		   const char **ret_invalid);
+
+struct pools;
+struct pools *pools_new(struct arena *a);
+void pools_free(struct pools *p); /* Call it before the arena ends. */
+/* Adds a LoadBalancerPool. */
+void pools_add(struct pools *p, const struct value *pool);
+size_t pools_count(const struct pools *p);
+/* The address belongs to something else, such as a node. */
+void pools_reserve(struct pools *p, const struct ip *ip);
+/* Returns NULL if the Service may have the address, otherwise the reason. */
+const char *pools_refuse(const struct pools *p, const struct balancer *b, const struct ip *ip);
+void pools_take(struct pools *p, const struct balancer *b, const struct ip *ip);
+/* Finds an address of a family for a Service that requests none. */
+bool pools_choose(struct pools *p, const struct balancer *b, bool v6, struct ip *ret);
+/* Why pools_choose found none. */
+const char *pools_explain(const struct pools *p, const struct balancer *b);
+
+#endif

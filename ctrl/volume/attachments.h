@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fields of VolumeAttachments, read without decoding the object. Pure. */
+#ifndef CTRL_VOLUME_ATTACHMENTS_H
+#define CTRL_VOLUME_ATTACHMENTS_H
+
+#include "api/machinery/codec/wire.h"
+#include "ctrl/core/controller.h"
+
+/* VolumeAttachment: spec 2; its source 2 (persistentVolumeName 1) and nodeName 3. */
+static inline struct bytes attachment_volume(const struct cache_row *row)
+{
+	return wire_payload(wire_payload(wire_payload(cache_message(row), 2), 2), 1);
+}
+
+static inline struct bytes attachment_node(const struct cache_row *row)
+{
+	return wire_payload(wire_payload(cache_message(row), 2), 3);
+}
+
+#endif

@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: provisions and expands local volumes. A key is a claim.
+ *
+ *   the scheduler selects a node -> its agent creates a directory -> PersistentVolume, reserved for
+ *   the claim -> volume_binder completes the binding
+ *
+ * If the node cannot have the volume (no space, not ready, deleted), its selection is withdrawn and
+ * the scheduler chooses again. A directory whose creation was not confirmed may then stay there,
+ * empty, until the node returns (local_path_leftovers.c).
+ */
+#include <strings.h>
+
+#include "api/machinery/codec/json.h"
+#include "ctrl/controllers.h"
+#include "ctrl/volume/local_path.h"
+
+#define SELECTED_NODE "volume.kubernetes.io/selected-node"
+
+struct provision {
+	struct reconcile *rc;
+	const struct cache_row *row; /* The claim. */
+	struct value *claim;
+	const struct value *storage_class;
+	const struct event_about *about;
+	const char *volume, *node;
+	const struct cache_row *node_row;
+};
+
+/* Returns why the claim can never be provisioned here, or NULL. Messages are Rancher's. */
+static const char *find_refusal(const struct provision *p)
+{
+	const struct value *modes = value_path(p->claim, "spec.accessModes");
+
+	for (size_t i = 0; i < value_count(modes); i++)
+		if (!value_is(value_at(modes, i), "ReadWriteOnce") &&
+		    !value_is(value_at(modes, i), "ReadWriteOncePod"))
+			return "NodePath only supports ReadWriteOnce and ReadWriteOncePod (1.22+) "
+			       "access modes";
+	if (value_is(value_path(p->claim, "spec.volumeMode"), "Block"))
+		return "volumeMode Block is not supported";
+	if (value_path(p->claim, "spec.selector") != NULL)
+		return "claim.Spec.Selector is not supported";
+	if (value_path(p->claim, "spec.dataSource") != NULL ||
+	    value_path(p->claim, "spec.dataSourceRef") != NULL)
+		return "a data source is not supported";
+	if (p->node[0] == '\0')
+		return "configuration error, no node was specified";
+	return NULL;
+}
+
+static void report_failure(struct provision *p, const char *why)
+{
+	plan_event(p->rc->plan, p->about, EVENT_WARNING, "ProvisioningFailed",
+		   arena_printf(
+			   p->rc->arena, "failed to provision volume with StorageClass \"%s\": %s",
+			   value_cstr(p->rc->arena, value_path(p->storage_class, "metadata.name")),
+			   why));
+}
+
+/* Settings of Rancher's program that have no effect here. A class that had them before keeps working. */
+static void report_ignored(struct provision *p)
+{
+	const struct value *parameters = value_get(p->storage_class, "parameters");
+	scoped_buf names = { 0 };
+
+	for (size_t i = 0; i < value_count(parameters); i++)
+		buf_printf(&names, ", parameter %s",
+			   arena_text(p->rc->arena, member_key(&parameters->members[i])));
+	if (value_count(value_get(p->storage_class, "mountOptions")) > 0)
+		buf_add_str(&names, ", mountOptions");
+	if (names.len > 0)
+		plan_event(p->rc->plan, p->about, EVENT_WARNING, "SettingIgnored",
+			   arena_printf(p->rc->arena,
+					"the built-in provisioner ignores these settings of the "
+					"StorageClass: %s",
+					arena_text(p->rc->arena, buf_bytes(&names)) + 2));
+}
+
+static void choose_another_node(struct provision *p, const char *why)
+{
+	report_failure(p, arena_printf(p->rc->arena, "node \"%s\": %s", p->node, why));
+	value_remove(value_path(p->claim, "metadata.annotations"), SELECTED_NODE);
+	plan_update(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME_CLAIM),
+		    kind_message(KIND_PERSISTENT_VOLUME_CLAIM), p->claim);
+}
+
+/* ---- the volume ---- */
+
+static struct value make_claim_ref(struct provision *p)
+{
+	struct arena *a = p->rc->arena;
+	struct value ref = value_object();
+
+	value_set(a, &ref, "kind", value_str("PersistentVolumeClaim"));
+	value_set(a, &ref, "namespace", value_str(p->row->ns));
+	value_set(a, &ref, "name", value_str(p->row->name));
+	value_set(a, &ref, "uid", value_str(p->row->uid));
+	value_set(a, &ref, "apiVersion", value_str("v1"));
+	value_set(a, &ref, "resourceVersion",
+		  value_str(arena_printf(a, "%lld", (long long)p->row->revision)));
+	return ref;
+}
+
+static struct value make_affinity(struct provision *p)
+{
+	static const char label[] = "kubernetes.io/hostname";
+	struct bytes host = cache_label(p->node_row, label);
+	struct arena *a = p->rc->arena;
+	struct value affinity = value_object(), *term, *match;
+
+	term = value_append(a,
+			    value_need_list(a, value_need_object(a, &affinity, "required"),
+					    "nodeSelectorTerms"),
+			    value_object());
+	match = value_append(a, value_need_list(a, term, "matchExpressions"), value_object());
+	value_set(a, match, "key", value_str(label));
+	value_set(a, match, "operator", value_str("In"));
+	value_append(a, value_need_list(a, match, "values"),
+		     host.len > 0 ? value_text(host) : value_str(p->node));
+	return affinity;
+}
+
+/* The annotations are those of Rancher's program. */
+static const char *choose_type(const struct provision *p)
+{
+	const struct value *type = volume_note(p->claim, "volumeType");
+
+	if (type == NULL)
+		type = volume_note(p->storage_class, "defaultVolumeType");
+	return strcasecmp(value_cstr(p->rc->arena, type), "local") == 0 ? "local" : "hostPath";
+}
+
+static void create_volume(struct provision *p, const char *path)
+{
+	const struct value *policy = value_get(p->storage_class, "reclaimPolicy");
+	bool deletes = policy == NULL || value_is(policy, "Delete");
+	const struct value *requests = value_path(p->claim, "spec.resources.requests");
+	struct arena *a = p->rc->arena;
+	struct value volume = value_object(), *meta = value_need_object(a, &volume, "metadata");
+	struct value *notes, *spec, *directory;
+	struct plan_op *op;
+
+	value_set(a, meta, "name", value_str(p->volume));
+	notes = value_need_object(a, meta, "annotations");
+	value_set(a, notes, PROVISIONED_BY, value_str(LOCAL_PATH_PROVISIONED_BY));
+	value_set(a, notes, LOCAL_PATH_NODE_NOTE, value_str(p->node));
+	if (deletes)
+		value_append(a, value_need_list(a, meta, "finalizers"),
+			     value_str(LOCAL_PATH_FINALIZER));
+	spec = value_need_object(a, &volume, "spec");
+	value_set(a, value_need_object(a, spec, "capacity"), "storage",
+		  value_copy(a, value_get(requests, "storage")));
+	value_set(a, spec, "accessModes", value_copy(a, value_path(p->claim, "spec.accessModes")));
+	value_set(a, spec, "claimRef", make_claim_ref(p));
+	value_set(a, spec, "persistentVolumeReclaimPolicy",
+		  value_str(deletes ? "Delete" : "Retain"));
+	value_set(a, spec, "storageClassName",
+		  value_copy(a, value_path(p->storage_class, "metadata.name")));
+	value_set(a, spec, "volumeMode", value_str("Filesystem"));
+	/*
+	 * Like Rancher's program, a local volume only on request: kubelet gives those to the fsGroup of each new
+	 * pod, and databases refuse files that a group can write.
+	 */
+	directory = value_need_object(a, spec, choose_type(p));
+	value_set(a, directory, "path", value_str(path));
+	if (value_get(spec, "hostPath") != NULL)
+		value_set(a, directory, "type", value_str("Directory"));
+	value_set(a, spec, "nodeAffinity", make_affinity(p));
+	op = plan_create(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
+			 kind_message(KIND_PERSISTENT_VOLUME), &volume);
+	op->tolerate = ERR_ALREADY_EXISTS;
+	op->on_success =
+		(struct plan_op_event){ p->about, EVENT_NORMAL, "ProvisioningSucceeded",
+					arena_printf(a, "Successfully provisioned volume %s",
+						     p->volume) };
+}
+
+/* The path in the answer of an agent, or NULL. */
+static const char *read_path(struct provision *p, const struct plan_op *made)
+{
+	struct value answer = value_null();
+	const struct value *path;
+	struct err *e = json_parse(p->rc->arena, made->answer, &answer);
+
+	err_free(e);
+	path = e == NULL ? value_get(&answer, "path") : NULL;
+	return value_bytes(path).len > 0 && value_bytes(path).data[0] == '/'
+		       ? value_cstr(p->rc->arena, path)
+		       : NULL;
+}
+
+/* The results have the action as their tag. */
+static void request_directory(struct provision *p, const char *action, const char *directory,
+			      int64_t bytes)
+{
+	local_path_request(p->rc, p->node, action, directory, bytes)->tag = action;
+	p->rc->plan->rerun = true;
+}
+
+/* The claim was deleted while its directory was being created. */
+static void undo_directory(struct reconcile *rc)
+{
+	const struct plan_op *made = plan_result(rc->results, "create");
+
+	if (made != NULL && made->code == ERR_OK)
+		plan_node_call(rc->plan, arena_strdup(rc->arena, made->target.name),
+			       "localVolumes/remove", arena_strdup(rc->arena, made->query));
+}
+
+static void provision_volume(struct provision *p)
+{
+	const struct plan_op *made = plan_result(p->rc->results, "create");
+	const char *why = find_refusal(p), *path;
+
+	if (why != NULL) {
+		report_failure(p, why);
+	} else if (p->node_row == NULL) {
+		choose_another_node(p, "the node does not exist");
+	} else if (!p->node_row->ready) {
+		choose_another_node(p, "the node is not ready");
+	} else if (made == NULL) {
+		plan_event(p->rc->plan, p->about, EVENT_NORMAL, "Provisioning",
+			   arena_printf(p->rc->arena,
+					"provisioning a local volume for claim \"%s/%s\" on node "
+					"\"%s\"",
+					p->row->ns, p->row->name, p->node));
+		request_directory(
+			p, "create",
+			local_path_directory(p->rc->arena, p->volume, p->row->ns, p->row->name),
+			local_path_bytes(value_path(p->claim, "spec.resources.requests.storage")));
+	} else if (made->code == ERR_NO_SPACE || made->code == ERR_NOT_FOUND) {
+		choose_another_node(p, made->message);
+	} else if (made->code != ERR_OK) {
+		report_failure(p, made->message);
+		plan_retry_failed(p->rc->plan, made);
+	} else if ((path = read_path(p, made)) == NULL) {
+		report_failure(p, "the node's agent returned no path");
+		plan_retry(p->rc->plan, "the node's agent returned no path");
+	} else {
+		report_ignored(p);
+		create_volume(p, path);
+	}
+}
+
+/* ---- expansion ---- */
+
+static void finish_expansion(struct provision *p, struct value *volume, const struct value *size)
+{
+	struct arena *a = p->rc->arena;
+	struct value *status = value_need_object(a, p->claim, "status");
+
+	value_set(a, value_need_object(a, value_get(volume, "spec"), "capacity"), "storage",
+		  value_copy(a, size));
+	plan_update(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
+		    kind_message(KIND_PERSISTENT_VOLUME), volume);
+	value_set(a, value_need_object(a, status, "capacity"), "storage", value_copy(a, size));
+	value_set(a, value_need_object(a, status, "allocatedResources"), "storage",
+		  value_copy(a, size));
+	value_remove(status, "conditions");
+	plan_update_status(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME_CLAIM),
+			   kind_message(KIND_PERSISTENT_VOLUME_CLAIM), p->claim)
+		->on_success =
+		(struct plan_op_event){ p->about, EVENT_NORMAL, "VolumeResizeSuccessful",
+					"Resize volume succeeded" };
+}
+
+static void expand_volume(struct provision *p)
+{
+	const struct value *size = value_path(p->claim, "spec.resources.requests.storage");
+	const struct cache_row *row =
+		cache_get(reconcile_kind(p->rc, KIND_PERSISTENT_VOLUME), "", p->volume);
+	struct value *volume = row == NULL ? NULL : cache_read(p->rc->arena, row);
+	const struct plan_op *grown = plan_result(p->rc->results, "grow");
+	int64_t bytes = local_path_bytes(size);
+
+	if (!p->row->ready || volume == NULL || !local_path_made(volume) ||
+	    bytes <= local_path_bytes(value_path(p->claim, "status.capacity.storage")))
+		return;
+	p->node = value_cstr(p->rc->arena, volume_note(volume, LOCAL_PATH_NODE_NOTE));
+	if (grown == NULL) {
+		request_directory(p, "grow", local_path_directory_of(p->rc->arena, volume), bytes);
+	} else if (grown->code != ERR_OK) {
+		plan_event(p->rc->plan, p->about, EVENT_WARNING, "VolumeResizeFailed",
+			   arena_printf(p->rc->arena, "resize volume %s on node \"%s\" failed: %s",
+					p->volume, p->node, grown->message));
+		plan_retry_failed(p->rc->plan, grown);
+	} else {
+		finish_expansion(p, volume, size);
+	}
+}
+
+static struct err *local_path_claim_reconcile(struct reconcile *rc)
+{
+	struct provision p = { .rc = rc };
+	const struct value *bound;
+
+	p.row = cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME_CLAIM), rc->ns, rc->name);
+	p.claim = p.row == NULL ? NULL : cache_read(rc->arena, p.row);
+	p.storage_class = p.claim == NULL ? NULL : local_path_class_of(rc, p.claim);
+	if (p.storage_class == NULL || p.row->deleting) {
+		undo_directory(rc);
+		reconcile_forget(rc);
+		return NULL;
+	}
+	p.about = owner_refs_about(rc->arena, p.row, KIND_PERSISTENT_VOLUME_CLAIM);
+	bound = value_path(p.claim, "spec.volumeName");
+	if (!value_empty(bound)) {
+		p.volume = value_cstr(rc->arena, bound);
+		expand_volume(&p);
+		return NULL;
+	}
+	p.volume = arena_printf(rc->arena, "pvc-%s", p.row->uid);
+	p.node = value_cstr(rc->arena, volume_note(p.claim, SELECTED_NODE));
+	p.node_row = cache_get(reconcile_kind(rc, KIND_NODE), "", p.node);
+	/* Without a node the claim waits for its first pod, unless its class binds immediately. */
+	if ((p.node[0] == '\0' &&
+	     value_is(value_get(p.storage_class, "volumeBindingMode"), "WaitForFirstConsumer")) ||
+	    cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", p.volume) != NULL)
+		return NULL;
+	provision_volume(&p);
+	return NULL;
+}
+
+const struct controller local_path_claim_controller = {
+	.name = "local-path-provisioner",
+	.account = "local-path-provisioner",
+	.watches = { { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_self },
+		     { KIND_PERSISTENT_VOLUME, NULL },
+		     { KIND_STORAGE_CLASS, NULL },
+		     { KIND_NODE, NULL } },
+	/* The pods of the claim wait. */
+	.backoff_ms = 250,
+	.backoff_ms_max = 60000,
+	.runs_max = LOCAL_PATH_RUNS_MAX,
+	.reconcile = local_path_claim_reconcile,
+};

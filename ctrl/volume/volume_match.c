@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: selects the volume for a claim (component-helpers/storage/volume, pv_helpers.go, and the
+ * index of pkg/controller/volume/persistentvolume): of the matching ones, a volume with the fewest
+ * access modes, then one that is reserved for the claim, then the smallest.
+ */
+#include "api/machinery/quantity.h"
+#include "api/machinery/codec/wire.h"
+#include "ctrl/volume/volumes.h"
+
+#define BETA_CLASS "volume.beta.kubernetes.io/storage-class"
+
+const char *volume_class(struct arena *a, const struct value *object)
+{
+	const struct value *beta = volume_note(object, BETA_CLASS);
+
+	return value_cstr(a, beta != NULL ? beta : value_path(object, "spec.storageClassName"));
+}
+
+bool volume_is_for(const struct value *volume, const struct cache_row *claim)
+{
+	const struct value *ref = value_path(volume, "spec.claimRef");
+	const struct value *uid = value_get(ref, "uid");
+
+	return value_is(value_get(ref, "name"), claim->name) &&
+	       value_is(value_get(ref, "namespace"), claim->ns) &&
+	       (value_empty(uid) || value_is(uid, claim->uid));
+}
+
+static struct quantity parse_quantity(const struct value *v)
+{
+	struct quantity q = { 0 };
+
+	/* The API only accepts valid quantities. */
+	if (v != NULL)
+		err_free(quantity_parse(value_bytes(v), &q));
+	return q;
+}
+
+static struct quantity read_capacity(const struct value *volume)
+{
+	return parse_quantity(value_path(volume, "spec.capacity.storage"));
+}
+
+static bool is_big_enough(const struct value *volume, const struct value *claim)
+{
+	struct quantity has = read_capacity(volume);
+	struct quantity requested =
+		parse_quantity(value_path(claim, "spec.resources.requests.storage"));
+
+	return quantity_cmp(&has, &requested) >= 0;
+}
+
+bool volume_mode_differs(const struct value *volume, const struct value *claim)
+{
+	return value_is(value_path(volume, "spec.volumeMode"), "Block") !=
+	       value_is(value_path(claim, "spec.volumeMode"), "Block");
+}
+
+static bool has_modes(const struct value *volume, const struct value *claim)
+{
+	const struct value *wanted = value_path(claim, "spec.accessModes");
+	const struct value *offered = value_path(volume, "spec.accessModes");
+
+	for (size_t i = 0; i < value_count(wanted); i++) {
+		bool found = false;
+
+		for (size_t k = 0; k < value_count(offered); k++)
+			found |= bytes_eq(value_bytes(value_at(wanted, i)),
+					  value_bytes(value_at(offered, k)));
+		if (!found)
+			return false;
+	}
+	return true;
+}
+
+static bool same_attributes(const struct value *volume, const struct value *claim)
+{
+	return bytes_eq(value_bytes(value_path(volume, "spec.volumeAttributesClassName")),
+			value_bytes(value_path(claim, "spec.volumeAttributesClassName")));
+}
+
+const char *volume_mismatch(struct arena *a, const struct value *volume, const struct value *claim)
+{
+	if (value_path(volume, "metadata.deletionTimestamp") != NULL)
+		return arena_printf(a, "the volume is marked for deletion \"%s\"",
+				    value_cstr(a, value_path(volume, "metadata.name")));
+	if (!is_big_enough(volume, claim))
+		return "requested PV is too small";
+	if (strcmp(volume_class(a, volume), volume_class(a, claim)) != 0)
+		return "storageClassName does not match";
+	if (!same_attributes(volume, claim))
+		return "volumeAttributesClassName does not match";
+	if (volume_mode_differs(volume, claim))
+		return "incompatible volumeMode";
+	return has_modes(volume, claim) ? NULL : "incompatible accessMode";
+}
+
+struct candidate {
+	const struct cache_row *row;
+	size_t modes;
+	bool reserved;
+	struct quantity capacity;
+};
+
+static bool is_better(const struct candidate *x, const struct candidate *than)
+{
+	int size;
+
+	if (than->row == NULL)
+		return true;
+	if (x->modes != than->modes)
+		return x->modes < than->modes;
+	if (x->reserved != than->reserved)
+		return x->reserved;
+	size = quantity_cmp(&x->capacity, &than->capacity);
+	return size != 0 ? size < 0 : strcmp(x->row->name, than->row->name) < 0;
+}
+
+/*
+ * The annotation has priority over spec.storageClassName, which is field 6 of a volume and 5 of a
+ * claim.
+ */
+static bool has_beta_class(const struct cache_row *row)
+{
+	struct bytes meta = wire_payload(cache_message(row), 1);
+
+	return memmem(meta.data, meta.len, BETA_CLASS, strlen(BETA_CLASS)) != NULL;
+}
+
+bool volume_may_be_of_class(const struct cache_row *volume, const struct cache_row *claim)
+{
+	return bytes_eq(wire_payload(wire_payload(cache_message(volume), 2), 6),
+			wire_payload(wire_payload(cache_message(claim), 2), 5)) ||
+	       has_beta_class(volume) || has_beta_class(claim);
+}
+
+/*
+ * Excludes most volumes, which are bound or have another class, without decoding them.
+ * PersistentVolume.spec is field 2, PersistentVolumeSpec.claimRef 4, ObjectReference.name 3.
+ */
+static bool is_excluded(const struct cache_row *volume, const struct cache_row *claim, bool delayed)
+{
+	struct bytes ref = wire_payload(wire_payload(cache_message(volume), 2), 4);
+
+	if (ref.len > 0)
+		return !bytes_eq_str(wire_payload(ref, 3), claim->name);
+	return delayed || !volume->ready || !volume_may_be_of_class(volume, claim);
+}
+
+struct err *volume_find(struct reconcile *rc, const struct cache_row *row,
+			const struct value *claim, bool delayed, const struct cache_row **ret)
+{
+	const struct value *labels = value_path(claim, "spec.selector");
+	const char *class_name = volume_class(rc->arena, claim);
+	struct selector *selector = NULL;
+	struct candidate best = { 0 };
+	scoped_arena scratch = { 0 };
+	struct cache_cursor at;
+
+	if (labels != NULL)
+		TRY(selector_from_value(rc->arena, labels, &selector));
+	arena_init(&scratch, 0);
+	for (const struct cache_row *v =
+		     cache_first(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), &at);
+	     v != NULL; v = cache_next(&at), arena_reset(&scratch)) {
+		struct candidate x = { .row = v };
+		const struct value *volume;
+
+		if (v->deleting || is_excluded(v, row, delayed))
+			continue;
+		volume = cache_read(&scratch, v);
+		x.reserved = volume_is_for(volume, row);
+		if ((value_path(volume, "spec.claimRef") != NULL && !x.reserved) ||
+		    !is_big_enough(volume, claim) || volume_mode_differs(volume, claim) ||
+		    !same_attributes(volume, claim) || !has_modes(volume, claim))
+			continue;
+		if (!x.reserved && (delayed || !v->ready ||
+				    strcmp(volume_class(&scratch, volume), class_name) != 0 ||
+				    (selector != NULL && !owner_refs_match(selector, v, &scratch))))
+			continue;
+		x.modes = value_count(value_path(volume, "spec.accessModes"));
+		x.capacity = read_capacity(volume);
+		if (is_better(&x, &best))
+			best = x;
+	}
+	*ret = best.row;
+	return NULL;
+}

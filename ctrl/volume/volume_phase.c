@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: the phase of a PersistentVolume, and its reclaim policy (syncVolume in
+ * pkg/controller/volume/persistentvolume).
+ *
+ *   no claim, or only reserved for one   Available
+ *   its claim is bound to it             Bound
+ *   its claim was deleted                Released; Delete: deleted if possible, otherwise Failed;
+ *                                        Recycle: Failed, since there is no recycler
+ *   its claim is bound to another        unbound
+ *
+ * External provisioners delete their own volumes and all of their CSI driver.
+ * Before a volume is released, the claim is read
+ * live, since the cache of claims may be behind that of volumes.
+ */
+#include "ctrl/volume/volumes.h"
+
+bool volume_set_phase(struct arena *a, struct value *volume, const char *phase, const char *message)
+{
+	struct value *status = value_need_object(a, volume, "status");
+
+	if (value_is(value_get(status, "phase"), phase))
+		return false;
+	value_set(a, status, "phase", value_str(phase));
+	if (message[0] != '\0')
+		value_set(a, status, "message", value_str(message));
+	else
+		value_remove(status, "message");
+	return true;
+}
+
+static void change_phase(struct reconcile *rc, struct value *volume, const char *phase,
+			 const char *message, const struct plan_op_event *event)
+{
+	struct plan_op *op;
+
+	if (!volume_set_phase(rc->arena, volume, phase, message))
+		return;
+	op = plan_update_status(rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
+				kind_message(KIND_PERSISTENT_VOLUME), volume);
+	if (event != NULL)
+		op->on_success = *event;
+}
+
+/* ---- reclaim policy ---- */
+
+/* Like Kubernetes' host path plugin, only deletes paths below /tmp. */
+static bool is_temporary(const struct value *path)
+{
+	struct bytes b = value_bytes(path);
+	const char *at = memmem(b.data, b.len, "/tmp/", 5);
+
+	return at != NULL && at + 5 < (const char *)b.data + b.len;
+}
+
+/* Returns true if the object can be deleted. The data of a host path stays on its node. */
+static bool can_delete(struct reconcile *rc, const struct value *volume, const char *name,
+		       const char **ret_why)
+{
+	const struct value *path = value_path(volume, "spec.hostPath.path");
+
+	*ret_why = NULL;
+	if (path == NULL)
+		*ret_why = arena_printf(rc->arena,
+					"error getting deleter volume plugin for volume \"%s\": no "
+					"deletable volume plugin matched",
+					name);
+	else if (!is_temporary(path))
+		*ret_why = arena_printf(
+			rc->arena,
+			"host_path deleter only supports /tmp/.+ but received provided %s",
+			value_cstr(rc->arena, path));
+	return *ret_why == NULL;
+}
+
+static void reclaim_volume(struct reconcile *rc, const struct cache_row *row, struct value *volume)
+{
+	const struct event_about *about = owner_refs_about(rc->arena, row, KIND_PERSISTENT_VOLUME);
+	const struct value *policy = value_path(volume, "spec.persistentVolumeReclaimPolicy");
+	const struct value *by = volume_note(volume, PROVISIONED_BY);
+	const char *why;
+
+	if (!value_empty(volume_note(volume, "pv.kubernetes.io/migrated-to")))
+		return;
+	if (value_is(policy, "Recycle")) {
+		change_phase(rc, volume, "Failed", "No recycler plugin found for the volume!",
+			     &(struct plan_op_event){ about, EVENT_WARNING, "VolumeFailedRecycle",
+						      "No recycler plugin found for the volume!" });
+		return;
+	}
+	if (!value_is(policy, "Delete") || !value_empty(by) ||
+	    value_path(volume, "spec.csi") != NULL)
+		return;
+	if (!can_delete(rc, volume, row->name, &why))
+		change_phase(
+			rc, volume, "Failed", why,
+			&(struct plan_op_event){ about, EVENT_WARNING, "VolumeFailedDelete", why });
+	else if (!row->deleting)
+		plan_delete(rc->plan, row, NULL);
+}
+
+static void release_volume(struct reconcile *rc, const struct cache_row *row, struct value *volume)
+{
+	const struct value *phase = value_path(volume, "status.phase");
+
+	/* A failed volume keeps its phase until it can be reclaimed. */
+	if (!value_is(phase, "Released") && !value_is(phase, "Failed")) {
+		change_phase(rc, volume, "Released", "", NULL);
+		rc->plan->rerun = true;
+		return;
+	}
+	reclaim_volume(rc, row, volume);
+}
+
+/* Returns true if a live read confirmed that the claim with this uid is gone. */
+static bool claim_is_gone(struct reconcile *rc, const struct value *ref)
+{
+	const struct plan_op *live = plan_result(rc->results, "claim");
+	const struct client_target target = { .group = "",
+					      .version = "v1",
+					      .resource = "persistentvolumeclaims",
+					      .ns = value_cstr(rc->arena,
+							       value_get(ref, "namespace")),
+					      .name = value_cstr(rc->arena, value_get(ref, "name")),
+					      .subresource = "" };
+	struct value claim = value_null();
+	struct type t;
+	struct err *e;
+	bool other;
+
+	if (live == NULL) {
+		plan_get(rc->plan, &target)->tag = "claim";
+		rc->plan->rerun = true;
+		return false;
+	}
+	if (live->code == ERR_NOT_FOUND)
+		return true;
+	if (live->code != ERR_OK) {
+		plan_retry(rc->plan, live->message);
+		return false;
+	}
+	e = codec_storage_read(rc->arena, live->answer, &t, &claim);
+	other = e == NULL && !bytes_eq(value_bytes(value_path(&claim, "metadata.uid")),
+				       value_bytes(value_get(ref, "uid")));
+	err_free(e);
+	return other;
+}
+
+/* ---- volume ---- */
+
+static void unbind_volume(struct reconcile *rc, struct value *volume)
+{
+	struct value *notes = value_path(volume, "metadata.annotations");
+	struct value *ref = value_path(volume, "spec.claimRef");
+
+	if (value_remove(notes, BOUND_BY_BINDER))
+		value_remove(value_get(volume, "spec"), "claimRef");
+	else
+		value_remove(ref, "uid"); /* It was reserved by a user. */
+	plan_update(rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
+		    kind_message(KIND_PERSISTENT_VOLUME), volume);
+	rc->plan->rerun = true;
+}
+
+void volume_reconcile(struct reconcile *rc, const char *name)
+{
+	const struct cache_row *row =
+		cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", name);
+	struct value *volume = row == NULL ? NULL : cache_read(rc->arena, row);
+	const struct value *ref = value_path(volume, "spec.claimRef"), *claim, *bound_to, *phase;
+	const struct cache_row *claim_row;
+
+	if (volume == NULL)
+		return;
+	if (ref == NULL || value_empty(value_get(ref, "uid"))) {
+		change_phase(rc, volume, "Available", "", NULL);
+		return;
+	}
+	claim_row = cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME_CLAIM),
+			      value_cstr(rc->arena, value_get(ref, "namespace")),
+			      value_cstr(rc->arena, value_get(ref, "name")));
+	phase = value_path(volume, "status.phase");
+	if (claim_row == NULL || !value_is(value_get(ref, "uid"), claim_row->uid)) {
+		if (value_is(phase, "Released") || value_is(phase, "Failed") ||
+		    claim_is_gone(rc, ref))
+			release_volume(rc, row, volume);
+		return;
+	}
+	claim = cache_read(rc->arena, claim_row);
+	bound_to = value_path(claim, "spec.volumeName");
+	if (value_is(bound_to, row->name)) {
+		change_phase(rc, volume, "Bound", "", NULL);
+	} else if (!value_empty(bound_to)) {
+		if (volume_note(volume, PROVISIONED_BY) != NULL &&
+		    value_is(value_path(volume, "spec.persistentVolumeReclaimPolicy"), "Delete"))
+			release_volume(rc, row, volume);
+		else
+			unbind_volume(rc, volume);
+	} else if (volume_mode_differs(volume, claim)) {
+		plan_event(
+			rc->plan, owner_refs_about(rc->arena, row, KIND_PERSISTENT_VOLUME),
+			EVENT_WARNING, "VolumeMismatch",
+			arena_printf(rc->arena,
+				     "Cannot bind PersistentVolume to requested "
+				     "PersistentVolumeClaim \"%s\" due to incompatible volumeMode.",
+				     claim_row->name));
+	}
+	/* Otherwise the key of the claim completes the binding. */
+}

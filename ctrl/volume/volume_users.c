@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: finds the Pods that use a claim.
+ *
+ * Each claim that waits or is being deleted checks all Pods of its namespace, so this reads the
+ * stored protobuf without decoding it. v1.Pod: metadata 1, spec 2; PodSpec: volumes 1; Volume: name
+ * 1, volumeSource 2; VolumeSource: persistentVolumeClaim 10 (claimName 1), ephemeral 29.
+ */
+#include "api/machinery/codec/codec.h"
+#include "api/machinery/codec/wire.h"
+#include "ctrl/volume/volumes.h"
+
+/* The claim of an ephemeral volume is named <pod>-<volume>. */
+static bool is_made_for(const struct cache_row *pod, struct bytes volume, const char *claim)
+{
+	size_t len = strlen(pod->name);
+
+	return strncmp(claim, pod->name, len) == 0 && claim[len] == '-' &&
+	       bytes_eq_str(volume, claim + len + 1);
+}
+
+enum claim_use volume_use(const struct cache_row *pod, const char *claim)
+{
+	struct wire w = wire_open(wire_payload(cache_message(pod), 2));
+	struct wire_field f;
+
+	while (wire_next(&w, &f)) {
+		struct bytes source;
+
+		if (f.number != 1 || f.type != WIRE_BYTES)
+			continue;
+		source = wire_payload(f.payload, 2);
+		if (bytes_eq_str(wire_payload(wire_payload(source, 10), 1), claim))
+			return CLAIM_NAMED;
+		if (wire_payload(source, 29).len > 0 &&
+		    is_made_for(pod, wire_payload(f.payload, 1), claim))
+			return CLAIM_EPHEMERAL;
+	}
+	return CLAIM_UNUSED;
+}
+
+/* metav1.ObjectMeta: deletionTimestamp 9, deletionGracePeriodSeconds 10. */
+static bool is_shut_down(struct bytes pod)
+{
+	struct wire w = wire_open(wire_payload(pod, 1));
+	bool deleting = false;
+	struct wire_field f;
+
+	while (wire_next(&w, &f)) {
+		deleting |= f.number == 9;
+		if (f.number == 10 && f.type == WIRE_VARINT)
+			return deleting && f.varint == 0;
+	}
+	return false;
+}
+
+bool volume_pod_is_shut_down(const struct cache_row *pod)
+{
+	return is_shut_down(cache_message(pod));
+}
+
+/* ObjectMeta: name 1. PodSpec: nodeName 10. */
+void volume_claims_held(struct arena *a, struct bytes pod, struct map *held)
+{
+	struct bytes spec = wire_payload(pod, 2), name = wire_payload(wire_payload(pod, 1), 1);
+	struct wire w = wire_open(spec);
+	struct wire_field f;
+
+	if (wire_payload(spec, 10).len == 0)
+		return;
+	while (wire_next(&w, &f)) {
+		struct bytes source, volume, claim;
+
+		if (f.number != 1 || f.type != WIRE_BYTES)
+			continue;
+		source = wire_payload(f.payload, 2);
+		volume = wire_payload(f.payload, 1);
+		claim = wire_payload(wire_payload(source, 10), 1);
+		if (claim.len == 0 && wire_payload(source, 29).len > 0 && !is_shut_down(pod))
+			claim = BYTES_STR(arena_printf(a, "%.*s-%.*s", (int)name.len,
+						       (const char *)name.data, (int)volume.len,
+						       (const char *)volume.data));
+		if (claim.len > 0)
+			map_set(held, claim, held);
+	}
+}
+
+/* v1.PodList: items 2. */
+struct err *volume_claims_held_in_list(struct arena *a, struct bytes list, struct map *held)
+{
+	struct wire w = wire_open(codec_envelope_message(list));
+	struct wire_field f;
+
+	if (!codec_is_envelope(list))
+		return err_new(ERR_INTERNAL, "list of Pods is not in storage encoding");
+	while (wire_next(&w, &f))
+		if (f.number == 2 && f.type == WIRE_BYTES)
+			volume_claims_held(a, f.payload, held);
+	return NULL;
+}

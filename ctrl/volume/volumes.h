@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* PersistentVolumes and their claims, shared by the files of the binder. Pure. */
+#ifndef CTRL_VOLUME_VOLUMES_H
+#define CTRL_VOLUME_VOLUMES_H
+
+#include "ctrl/conditions.h"
+#include "ctrl/core/owner_refs.h"
+
+#define BIND_COMPLETED  "pv.kubernetes.io/bind-completed"
+#define BOUND_BY_BINDER "pv.kubernetes.io/bound-by-controller"
+#define PROVISIONED_BY  "pv.kubernetes.io/provisioned-by"
+
+static inline const struct value *volume_note(const struct value *object, const char *key)
+{
+	return value_get(value_path(object, "metadata.annotations"), key);
+}
+
+/* volume_match.c */
+/* The storage class of a claim or volume; "" for none. */
+const char *volume_class(struct arena *a, const struct value *object);
+/* True if claimRef refers to this claim. Without a uid the volume is only reserved. */
+bool volume_is_for(const struct value *volume, const struct cache_row *claim);
+/* Returns the reason why the claim cannot use the volume that it requests by name, or NULL. */
+const char *volume_mismatch(struct arena *a, const struct value *volume, const struct value *claim);
+bool volume_mode_differs(const struct value *volume, const struct value *claim);
+/*
+ * Finds the best volume for the claim. With `delayed` only a volume that already refers to it. *ret
+ * may be NULL.
+ */
+struct err *volume_find(struct reconcile *rc, const struct cache_row *row,
+			const struct value *claim, bool delayed, const struct cache_row **ret);
+
+/* Compares the classes without decoding the objects; may return true for different ones. */
+bool volume_may_be_of_class(const struct cache_row *volume, const struct cache_row *claim);
+
+/* volume_users.c */
+enum claim_use { CLAIM_UNUSED, CLAIM_NAMED, CLAIM_EPHEMERAL /* Created for the Pod. */ };
+enum claim_use volume_use(const struct cache_row *pod, const char *claim);
+/*
+ * podIsShutDown: the containers have stopped, or need not be waited for; only finalizers are left.
+ */
+bool volume_pod_is_shut_down(const struct cache_row *pod);
+/*
+ * Adds the names of the claims that a Pod (its stored message) protects: those that it uses after
+ * it was bound. The claim of an ephemeral volume is not protected if only finalizers of the Pod are
+ * left, since these may wait for the claim (foreground deletion). Names are borrowed from the
+ * message or the arena; the values of the map have no meaning.
+ */
+void volume_claims_held(struct arena *a, struct bytes pod, struct map *held);
+/* The same for all Pods of a list, from the result of a plan. */
+struct err *volume_claims_held_in_list(struct arena *a, struct bytes list,
+				       struct map *held) MUST_CHECK;
+
+/* volume_phase.c: reconciles a volume. */
+void volume_reconcile(struct reconcile *rc, const char *name);
+/* Sets the phase in the status of a volume. Returns false if it is unchanged. */
+bool volume_set_phase(struct arena *a, struct value *volume, const char *phase,
+		      const char *message);
+
+#endif

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A configuration file as a tree, for commands that read or change single keys. */
+#ifndef DAEMON_CONFIG_CONFIG_FILE_H
+#define DAEMON_CONFIG_CONFIG_FILE_H
+
+#include "api/machinery/value.h"
+
+/* Accepts the same texts as the daemons. Everything is in the arena. NOT_FOUND: there is no such file. */
+struct err *config_file_read(struct arena *a, const char *path, struct value *ret) MUST_CHECK;
+/* Replaces the file durably, with mode 0600. */
+struct err *config_file_write(const char *path, const struct value *config) MUST_CHECK;
+
+/*
+ * What a daemon starts with although it is probably a mistake; NULL = nothing. The messages have a line for
+ * each finding. (config_review.c)
+ */
+struct config_findings {
+	struct err *lost;     /* Keys that are there twice, or unknown within a list. */
+	struct err *doubtful; /* Keys without effect, relative paths. */
+};
+struct config_findings config_file_review(const char *path);
+
+#endif

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: see expiry.h. Certificates that renew themselves never come near the warning. */
+#include "daemon/expiry.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <time.h>
+
+#define LOG_COMPONENT "certificates"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "net/tls/pki.h"
+
+#define DAY_S  (24 * 3600)
+#define WARN_S (30 * DAY_S)
+
+METRIC_GAUGE(expiration, "tripod_certificate_expiration_timestamp_seconds",
+	     "Unix time at which the first certificate of this daemon expires");
+
+struct survey {
+	int64_t now_s, first_s;
+	bool warn;
+};
+
+static void check_file(struct survey *s, const char *path)
+{
+	struct pki_names names;
+	scoped_arena a = { 0 };
+	struct err *e;
+	char until[32];
+	time_t end;
+
+	arena_init(&a, 0);
+	e = pki_read_certificate(path, &a, &names);
+	err_free(e); /* Its user reports the error. */
+	if (e != NULL)
+		return;
+	if (s->first_s == 0 || names.not_after_s < s->first_s)
+		s->first_s = names.not_after_s;
+	if (!s->warn || names.not_after_s > s->now_s + WARN_S)
+		return;
+	end = (time_t)names.not_after_s;
+	strftime(until, sizeof(until), "%Y-%m-%dT%H:%M:%SZ", gmtime(&end));
+	log_warn(names.not_after_s > s->now_s ? "a certificate expires soon"
+					      : "a certificate has expired",
+		 LOG_STR("file", path), LOG_STR("until", until));
+}
+
+static void check_path(struct survey *s, const char *path)
+{
+	DIR *dir = opendir(path);
+	struct dirent *d;
+
+	if (dir == NULL) {
+		check_file(s, path);
+		return;
+	}
+	while ((d = readdir(dir)) != NULL) {
+		size_t len = strlen(d->d_name);
+		scoped_free char *file = mem_printf("%s/%s", path, d->d_name);
+
+		if (len > 4 && strcmp(d->d_name + len - 4, ".crt") == 0)
+			check_file(s, file);
+	}
+	closedir(dir);
+}
+
+int64_t expiry_check(const char *const *paths, size_t n)
+{
+	static int64_t warned_s;
+	struct survey s = { .now_s = (int64_t)time(NULL) };
+
+	s.warn = s.now_s - warned_s >= DAY_S;
+	for (size_t i = 0; i < n; i++)
+		check_path(&s, paths[i]);
+	if (s.warn)
+		warned_s = s.now_s;
+	metric_set(&expiration, s.first_s);
+	return s.first_s;
+}

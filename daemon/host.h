@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What daemons and commands ask of this machine: other programs, and the service manager. Calls block.
+ */
+#ifndef DAEMON_HOST_H
+#define DAEMON_HOST_H
+
+#include "base/mem.h"
+
+/* Runs a program with `input` on its standard input. An exit status other than 0 is an error
+ * with its standard error output. */
+struct err *host_run(const char *const *argv, struct bytes input) MUST_CHECK;
+/* The same without input, and appends the beginning of its output. TIMEOUT: it was killed after this time. */
+struct err *host_run_within(const char *const *argv, unsigned timeout_ms,
+			    struct buf *ret_output) MUST_CHECK;
+/* `ip -batch -`, in a namespace if netns is not NULL. Empty input: nothing is run. */
+struct err *host_ip(const char *netns, const struct buf *commands) MUST_CHECK;
+
+/* Directory of the helper programs (tripod-pause): the build directory if this program runs from
+ * there, else the installed one. In the arena. */
+struct err *host_programs(struct arena *a, const char **ret) MUST_CHECK;
+int64_t host_monotonic_ms(void);
+/* At most max bytes from the end of a file, as text in the arena; "" if it cannot be read. */
+const char *host_tail(struct arena *arena, const char *path, size_t max);
+
+/* For the daemon: removes NOTIFY_SOCKET from the environment, since child processes such as runc
+ * would use it as theirs. Call before any thread starts. */
+void host_notify_take(void);
+/* Sends a message to NOTIFY_SOCKET, if it was set. */
+void host_notify_send(const char *name, const char *state);
+
+#endif

@@ -1,0 +1,55 @@
+# daemon: what the daemons of masters and nodes share: configuration, start, data directory, identity.
+noinst_LIBRARIES += daemon/libdaemon.a
+daemon_libdaemon_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS) -DLIBEXECDIR='"$(libexecdir)"'
+daemon_libdaemon_a_SOURCES = \
+	daemon/config/cloud_settings.h \
+	daemon/config/config.c \
+	daemon/config/config.h \
+	daemon/config/config_cloud.c \
+	daemon/config/config_file.c \
+	daemon/config/config_file.h \
+	daemon/config/config_reader.h \
+	daemon/config/config_review.c \
+	daemon/config/config_site.c \
+	daemon/control_clock.c \
+	daemon/control_clock.h \
+	daemon/daemon.c \
+	daemon/daemon.h \
+	daemon/data_dir.c \
+	daemon/data_dir.h \
+	daemon/expiry.c \
+	daemon/expiry.h \
+	daemon/host.c \
+	daemon/host.h \
+	daemon/identity.c \
+	daemon/identity.h \
+	daemon/memory_trim.c \
+	daemon/memory_trim.h \
+	daemon/memory_trim_step.c \
+	daemon/own_address.c \
+	daemon/own_address.h \
+	daemon/version.c \
+	daemon/version.h
+$(daemon_libdaemon_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+daemon/libdaemon_a-version.$(OBJEXT): daemon/commit.h
+# Libraries to link.
+DAEMON_LIBS = daemon/libdaemon.a $(AGENT_LIBS) api/client/libclient.a $(APISERVER_LIBS) \
+	api/machinery/libmachinery.a proto/libk8s.a store/libstore.a net/libnet.a proto/libproto.a \
+	base/libbase.a $(ZLIB_LIBS) $(YAML_LIBS) $(PCRE2_LIBS) $(NET_LIBS) $(RAFT_LIBS) $(SQLITE_LIBS) \
+	$(YYJSON_LIBS) $(AGENT_LDADD) -lm
+
+# The commit that is built. A tarball has it in a file of its top directory, which may be inside a git tree of something else.
+.PHONY: always
+daemon/commit.h: always
+	@$(MKDIR_P) daemon; commit=`cat $(srcdir)/commit 2>/dev/null || GIT_OPTIONAL_LOCKS=0 git -C $(srcdir) describe --always --dirty --abbrev=12 --exclude='*' 2>/dev/null`; \
+	echo "#define TRIPOD_COMMIT \"$${commit:+-g$$commit}\"" >$@.new; cmp -s $@.new $@ && rm $@.new || mv $@.new $@
+CLEANFILES += daemon/commit.h
+
+check_PROGRAMS += tests/unit/daemon/check-daemon
+tests_unit_daemon_check_daemon_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS)
+tests_unit_daemon_check_daemon_SOURCES = \
+	tests/unit/daemon/config.c \
+	tests/unit/daemon/identity.c \
+	tests/unit/daemon/memory_trim.c
+tests_unit_daemon_check_daemon_LDADD = tests/lib/libtest.a $(DAEMON_LIBS)
+$(tests_unit_daemon_check_daemon_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: returns unused memory to the system. The C library keeps freed memory in the arena of the
+ * thread that allocated it. malloc_trim returns whole free pages, but blocks other threads'
+ * allocations for milliseconds. memory_trim_step.c decides when that is worth it.
+ *
+ * Code that ran only at startup (configuration, certificates, library constructors) or under load
+ * also stays resident. Its pages are released too; the page cache restores them on demand.
+ */
+#include "daemon/memory_trim.h"
+
+#include <link.h>
+#include <malloc.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define CHECK_MS (15 * 1000)
+
+/* 0 if it is unknown. proc(5): statm begins with the size, the resident pages, and those of files
+ * among them. */
+static size_t read_private_bytes(void)
+{
+	unsigned long resident = 0, shared = 0;
+	FILE *f = fopen("/proc/self/statm", "re");
+
+	if (f == NULL)
+		return 0;
+	if (fscanf(f, "%*u %lu %lu", &resident, &shared) != 2 || shared > resident)
+		resident = shared;
+	fclose(f);
+	return (resident - shared) * (size_t)sysconf(_SC_PAGESIZE);
+}
+
+static struct memory_usage measure_usage(void)
+{
+	struct mallinfo2 heap = mallinfo2();
+	size_t allocated = heap.uordblks + heap.hblkhd, resident = read_private_bytes();
+
+	return (struct memory_usage){ .free = heap.fordblks,
+				      .unused = resident > allocated ? resident - allocated : 0 };
+}
+
+/* Segments that are not writable equal the file and can be dropped. */
+static int release_code_pages(struct dl_phdr_info *object, size_t size, void *data)
+{
+	uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+
+	if (strchr(object->dlpi_name, '/') == NULL && object->dlpi_name[0] != '\0')
+		return 0; /* The vDSO. "" is this program. */
+	for (size_t i = 0; i < object->dlpi_phnum; i++) {
+		const ElfW(Phdr) *p = &object->dlpi_phdr[i];
+		uintptr_t begin = object->dlpi_addr + p->p_vaddr;
+
+		if (p->p_type == PT_LOAD && (p->p_flags & PF_W) == 0)
+			madvise((void *)(begin & ~(page - 1)), p->p_memsz + (begin & (page - 1)),
+				MADV_DONTNEED);
+	}
+	return 0;
+}
+
+static void on_timer(struct loop_timer *timer)
+{
+	struct memory_trim *h = container_of(timer, struct memory_trim, timer);
+	enum memory_trim_reason reason = memory_trim_decide(&h->state, measure_usage());
+
+	if (!h->started || reason == MEMORY_TRIM_IDLE)
+		dl_iterate_phdr(release_code_pages, NULL);
+	h->started = true;
+	if (reason != MEMORY_TRIM_NOT) {
+		malloc_trim(0);
+		memory_trim_record(&h->state, measure_usage());
+	}
+	loop_timer_start(timer, CHECK_MS);
+}
+
+void memory_trim_start(struct memory_trim *h, struct loop *loop)
+{
+	*h = (struct memory_trim){ .started = false };
+	loop_timer_init(&h->timer, loop, on_timer);
+	loop_timer_start(&h->timer, CHECK_MS);
+}
+
+void memory_trim_stop(struct memory_trim *h)
+{
+	loop_timer_stop(&h->timer);
+}

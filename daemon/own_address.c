@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: name and addresses of this machine. The kernel's addresses and routes decide; no packet is sent. */
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <errno.h>
+#include <ifaddrs.h>
+#include <limits.h>
+#include <linux/if_addr.h>
+#include <net/if.h>
+#include <net/route.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/encoding.h"
+#include "base/file.h"
+#include "daemon/own_address.h"
+
+#define FILE_BYTES_MAX ((size_t)16 << 20)
+
+const char *own_host_name(struct arena *a)
+{
+	char name[HOST_NAME_MAX + 1] = "";
+
+	gethostname(name, sizeof(name) - 1);
+	for (char *c = name; *c != '\0'; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return arena_strdup(a, name);
+}
+
+/* ---- the kernel's tables ---- */
+
+/* An address that other machines may use. */
+struct own {
+	const char *text;
+	char interface[IF_NAMESIZE + 1];
+	struct own *next;
+};
+
+static void add_own(struct arena *a, struct own **list, const char *interface, int family,
+		    const void *address)
+{
+	struct own *o = ARENA_NEW(a, struct own);
+	char text[INET6_ADDRSTRLEN];
+
+	inet_ntop(family, address, text, sizeof(text));
+	o->text = arena_strdup(a, text);
+	snprintf(o->interface, sizeof(o->interface), "%s", interface);
+	while (*list != NULL)
+		list = &(*list)->next;
+	*list = o;
+}
+
+static struct err *list_v4(struct arena *a, struct own **ret)
+{
+	struct ifaddrs *list = NULL;
+
+	if (getifaddrs(&list) != 0)
+		return err_errno(errno, "cannot read the addresses of this machine");
+	for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
+		const struct sockaddr_in *v4 =
+			(const struct sockaddr_in *)(const void *)i->ifa_addr;
+
+		if (v4 != NULL && v4->sin_family == AF_INET && (i->ifa_flags & IFF_LOOPBACK) == 0 &&
+		    (i->ifa_flags & IFF_UP) != 0)
+			add_own(a, ret, i->ifa_name, AF_INET, &v4->sin_addr);
+	}
+	freeifaddrs(list);
+	return NULL;
+}
+
+/* Reads a file of /proc; empty for a kernel without IPv6. */
+static const char *read_table(struct arena *a, const char *path)
+{
+	scoped_buf text = { 0 };
+
+	err_free(file_read(path, FILE_BYTES_MAX, &text));
+	return arena_strndup(a, (const char *)text.data, text.len);
+}
+
+static const char *next_line(const char *line)
+{
+	line += strcspn(line, "\n");
+	return line + (*line == '\n');
+}
+
+/* Lasting global addresses. */
+static void list_v6(struct arena *a, struct own **ret)
+{
+	char name[IF_NAMESIZE + 1], digits[33];
+	unsigned scope, flags;
+
+	/* Address, interface index, prefix length, scope, flags, name. */
+	for (const char *line = read_table(a, "/proc/net/if_inet6"); line[0] != '\0';
+	     line = next_line(line)) {
+		uint8_t b[16];
+
+		if (sscanf(line, "%32s %*x %*x %x %x %16s", digits, &scope, &flags, name) != 4 ||
+		    scope != 0 || (flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED)) != 0 ||
+		    strcmp(name, "lo") == 0 || strlen(digits) != 32)
+			continue;
+		for (size_t i = 0; i < sizeof(b); i++)
+			b[i] = (uint8_t)(hex_digit_value((uint8_t)digits[2 * i]) << 4 |
+					 hex_digit_value((uint8_t)digits[2 * i + 1]));
+		add_own(a, ret, name, AF_INET6, b);
+	}
+}
+
+static struct err *list_addresses(struct arena *a, bool v6, struct own **ret)
+{
+	*ret = NULL;
+	if (!v6)
+		return list_v4(a, ret);
+	list_v6(a, ret);
+	return NULL;
+}
+
+/* Does a default route lead through the interface? proc(5) describes /proc/net/route. */
+static bool has_default_route(const char *routes, bool v6, const char *interface)
+{
+	char name[IF_NAMESIZE + 1];
+	unsigned long destination;
+	unsigned prefix, flags;
+
+	for (const char *line = routes; line[0] != '\0'; line = next_line(line)) {
+		bool found =
+			v6 ? sscanf(line, "%*s %x %*s %*s %*s %*s %*s %*s %x %16s", &prefix, &flags,
+				    name) == 3 &&
+					prefix == 0 && (flags & RTF_REJECT) == 0
+			   : sscanf(line, "%16s %lx", name, &destination) == 2 && destination == 0;
+
+		if (found && strcmp(name, interface) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* ---- choices ---- */
+
+struct err *own_address_towards(struct arena *a, const struct address *to, const char **ret)
+{
+	struct sockaddr_storage peer = { 0 }, own = { 0 };
+	struct sockaddr_in *v4 = (struct sockaddr_in *)(void *)&peer;
+	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)(void *)&peer;
+	const char *host = arena_host(a, to->text);
+	socklen_t len = sizeof(own);
+	char text[INET6_ADDRSTRLEN];
+	bool is_v6 = host_is_v6(host);
+	scoped_fd fd = -1;
+
+	if (inet_pton(is_v6 ? AF_INET6 : AF_INET, host,
+		      is_v6 ? (void *)&v6->sin6_addr : (void *)&v4->sin_addr) != 1)
+		return err_new(ERR_BAD_REQUEST, "'%s' is not an address", to->text);
+	peer.ss_family = is_v6 ? AF_INET6 : AF_INET;
+	v4->sin_port = htons(1); /* In both structs at the same place. */
+	/* Connecting a datagram socket only selects the route. */
+	fd = socket(peer.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 ||
+	    connect(fd, (const struct sockaddr *)&peer, is_v6 ? sizeof(*v6) : sizeof(*v4)) != 0 ||
+	    getsockname(fd, (struct sockaddr *)&own, &len) != 0)
+		return err_errno(errno, "no route to '%s'", to->text);
+	v4 = (struct sockaddr_in *)(void *)&own;
+	v6 = (struct sockaddr_in6 *)(void *)&own;
+	inet_ntop(own.ss_family, is_v6 ? (void *)&v6->sin6_addr : (void *)&v4->sin_addr, text,
+		  sizeof(text));
+	*ret = arena_strdup(a, text);
+	return NULL;
+}
+
+struct err *own_address_find(struct arena *a, bool v6, const char **ret)
+{
+	const char *routes = read_table(a, v6 ? "/proc/net/ipv6_route" : "/proc/net/route");
+	size_t count = 0, routed = 0;
+	const char *any = NULL;
+	struct own *list;
+
+	TRY(list_addresses(a, v6, &list));
+	for (const struct own *o = list; o != NULL; o = o->next) {
+		count++;
+		any = o->text;
+		if (has_default_route(routes, v6, o->interface)) {
+			routed++;
+			*ret = o->text;
+		}
+	}
+	if (routed == 1)
+		return NULL;
+	if (routed == 0 && count == 1) {
+		*ret = any;
+		return NULL;
+	}
+	return err_new(count == 0 ? ERR_NOT_FOUND : ERR_BAD_REQUEST,
+		       "this machine has %s: choose the one at which the others reach it with "
+		       "--address",
+		       count > 0 ? "several addresses"
+		       : v6      ? "no lasting global IPv6 address"
+				 : "no IPv4 address");
+}
+
+const char *own_address_other(struct arena *a, const char *address)
+{
+	bool v6 = host_is_v6(address);
+	struct own *same, *other;
+	struct err *e = list_addresses(a, v6, &same);
+
+	if (e == NULL)
+		e = list_addresses(a, !v6, &other);
+	if (e != NULL) {
+		err_free(e);
+		return NULL;
+	}
+	while (same != NULL && strcmp(same->text, address) != 0)
+		same = same->next;
+	while (same != NULL && other != NULL && strcmp(same->interface, other->interface) != 0)
+		other = other->next;
+	return same == NULL || other == NULL ? NULL : other->text;
+}
+
+struct err *own_address_interface(const char *address, char ret[IF_NAMESIZE])
+{
+	struct ifaddrs *list = NULL;
+
+	if (getifaddrs(&list) != 0)
+		return err_errno(errno, "cannot read the addresses of this machine");
+	ret[0] = '\0';
+	for (const struct ifaddrs *i = list; i != NULL && ret[0] == '\0'; i = i->ifa_next) {
+		const void *from = i->ifa_addr;
+		char text[INET6_ADDRSTRLEN] = "";
+
+		if (from != NULL && i->ifa_addr->sa_family == AF_INET)
+			inet_ntop(AF_INET, &((const struct sockaddr_in *)from)->sin_addr, text,
+				  sizeof(text));
+		else if (from != NULL && i->ifa_addr->sa_family == AF_INET6)
+			inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)from)->sin6_addr, text,
+				  sizeof(text));
+		if (strcmp(text, address) == 0)
+			snprintf(ret, IF_NAMESIZE, "%s", i->ifa_name);
+	}
+	freeifaddrs(list);
+	return ret[0] != '\0' ? NULL
+			      : err_new(ERR_NOT_FOUND, "this machine has no address '%s'", address);
+}
+
+struct err *own_address_check(struct arena *a, const char **address)
+{
+	char text[MACHINE_ADDRESS_MAX], interface[IF_NAMESIZE];
+	struct err *e = machine_address_parse(*address, text);
+
+	if (e == NULL)
+		e = own_address_interface(text, interface);
+	if (e != NULL)
+		return err_wrap(e, "option '--address'");
+	*address = arena_strdup(a, text);
+	return NULL;
+}

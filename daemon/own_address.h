@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Name and addresses of this machine. Strings are in the arena. */
+#ifndef DAEMON_OWN_ADDRESS_H
+#define DAEMON_OWN_ADDRESS_H
+
+#include <net/if.h>
+
+#include "net/conn/conn.h"
+
+/* The name of this machine in lower case. */
+const char *own_host_name(struct arena *a);
+/* The address from which this machine reaches another one, without sending anything. */
+struct err *own_address_towards(struct arena *a, const struct address *to,
+				const char **ret) MUST_CHECK;
+/* The only IPv4 or IPv6 address of this machine, or the one of its default route. NOT_FOUND: there is none;
+ * BAD_REQUEST: it must be given. */
+struct err *own_address_find(struct arena *a, bool v6, const char **ret) MUST_CHECK;
+/* An address of the other IP family on the interface that has this one; NULL = none. */
+const char *own_address_other(struct arena *a, const char *address);
+/* The interface that has an address in canonical form, lo included. NOT_FOUND: none has it. */
+struct err *own_address_interface(const char *address, char ret[IF_NAMESIZE]) MUST_CHECK;
+/* Checks an option and writes it in canonical form. BAD_REQUEST: no interface of this machine has the address, so
+ * its daemons could not listen there. */
+struct err *own_address_check(struct arena *a, const char **address) MUST_CHECK;
+
+#endif

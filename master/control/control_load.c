@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: a master that can serve agents tells the others how many sessions it has, once in each
+ * interval of heartbeats. Those with many more send agents to it
+ * (api/server/session/session_balance.h).
+ */
+#include "api/server/session/session_table.h"
+#include "master/control/control.h"
+
+struct load_reporter {
+	struct control_lane *lane;
+	struct loop_timer timer;
+	struct loop_later later;
+	void (*closed)(void *data);
+	void *closed_data;
+};
+
+static void on_timer(struct loop_timer *timer)
+{
+	struct load_reporter *r = container_of(timer, struct load_reporter, timer);
+	const struct control_config *config = r->lane->config;
+	struct store_status status;
+	scoped_buf report = { 0 };
+
+	loop_timer_start(timer, session_table_pace(config->sessions).beat_ms);
+	store_status_get(config->store, &status);
+	if (!status.ready || !session_table_admits(config->sessions))
+		return;
+	session_table_pack_load(config->sessions, config->name, (uint32_t)status.member_count,
+				&report);
+	store_broadcast(config->store, buf_bytes(&report));
+}
+
+static void *open_reporter(struct control_lane *l)
+{
+	struct load_reporter *r = NEW(struct load_reporter);
+
+	r->lane = l;
+	loop_timer_init(&r->timer, l->loop, on_timer);
+	loop_timer_start(&r->timer, session_table_pace(l->config->sessions).beat_ms);
+	return r;
+}
+
+static void on_closed(struct loop_later *later)
+{
+	struct load_reporter *r = container_of(later, struct load_reporter, later);
+	void (*closed)(void *data) = r->closed;
+	void *data = r->closed_data;
+
+	free(r);
+	closed(data);
+}
+
+static void close_reporter(void *component, void (*closed)(void *data), void *data)
+{
+	struct load_reporter *r = component;
+
+	loop_timer_stop(&r->timer);
+	r->closed = closed;
+	r->closed_data = data;
+	loop_later(r->lane->loop, &r->later, on_closed);
+}
+
+const struct control_component control_load = { .name = "session-load",
+						.open = open_reporter,
+						.close = close_reporter };

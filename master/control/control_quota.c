@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Wiring: gives the quota controller the API server's rules for counting objects. */
+#include "api/server/admission/quota_usage.h"
+#include "ctrl/core/quota_rules.h"
+#include "master/control/control.h"
+
+struct count {
+	struct arena *a;
+	const struct value *spec;
+	struct amounts total;
+};
+
+static void *begin_count(struct arena *a, const struct value *spec)
+{
+	struct count *c = ARENA_NEW(a, struct count);
+
+	c->a = a;
+	c->spec = spec;
+	c->total.arena = a;
+	return c;
+}
+
+static void add_object(void *count, const char *group, const char *resource,
+		       const struct value *object)
+{
+	struct count *c = count;
+
+	if (quota_matches(c->a, c->spec, group, resource, object))
+		quota_usage(&c->total, group, resource, object);
+}
+
+static struct value end_count(void *count)
+{
+	struct count *c = count;
+	const struct value *hard = value_get(c->spec, "hard");
+	struct value used = value_object();
+
+	for (size_t i = 0; i < value_count(hard); i++) {
+		struct bytes name = member_key(&hard->members[i]);
+		const struct quantity *sum = amounts_find(&c->total, name);
+		struct quantity none = quantity_from_int(0, QUANTITY_DECIMAL_SI);
+		char text[QUANTITY_TEXT_MAX];
+
+		quantity_format(sum == NULL ? &none : sum, text);
+		value_set_key(c->a, &used, name, value_str(arena_strdup(c->a, text)));
+	}
+	value_sort(&used);
+	return used;
+}
+
+const struct quota_rules control_quota_rules = {
+	.concerns = quota_name_concerns, .begin = begin_count, .add = add_object, .end = end_count
+};

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Wiring: signs certificates and service account tokens for the controllers. */
+#include <openssl/evp.h>
+
+#include "api/server/auth/auth.h"
+#include "api/server/auth/token.h"
+#include "ctrl/core/signer.h"
+#include "master/control/control.h"
+#include "net/tls/pki.h"
+
+#define SHA256_LEN 32
+
+static struct err *read_names(struct bytes request, struct arena *a, struct signer_names *ret)
+{
+	struct pki_names n;
+
+	TRY(pki_read_request(request, a, &n));
+	*ret = (struct signer_names){ .common_name = n.common_name,
+				      .organizations = n.organizations,
+				      .organization_count = n.organization_count,
+				      .sans = n.sans,
+				      .san_count = n.san_count };
+	return NULL;
+}
+
+/* Returns a NULL-terminated list, as pki_request requires. */
+static const char *const *terminate_list(struct arena *a, const char *const *items, size_t count)
+{
+	const char **list = arena_zalloc(a, (count + 1) * sizeof(*list));
+
+	for (size_t i = 0; i < count; i++)
+		list[i] = items[i];
+	return list;
+}
+
+static struct err *sign_certificate(const struct signer *s, struct bytes request, bool server,
+				    bool client, int64_t from_s, int64_t to_s, struct buf *ret_cert)
+{
+	const struct control_signer *own = container_of(s, struct control_signer, signer);
+	scoped_free char *cert = mem_printf("%s/ca.crt", own->directory);
+	scoped_free char *key = mem_printf("%s/ca.key", own->directory);
+	struct pki_request approved = {
+		.server = server, .client = client, .not_before_s = from_s, .not_after_s = to_s
+	};
+	scoped_arena a = { 0 };
+	struct pki_names n;
+
+	arena_init(&a, 0);
+	TRY(pki_read_request(request, &a, &n));
+	approved.common_name = n.common_name[0] == '\0' ? NULL : n.common_name;
+	approved.organizations = terminate_list(&a, n.organizations, n.organization_count);
+	approved.sans = terminate_list(&a, n.sans, n.san_count);
+	return pki_sign_request(cert, key, request, &approved, ret_cert);
+}
+
+static struct err *sign_token(const struct signer *s, struct bytes payload, struct buf *ret_token)
+{
+	const struct control_signer *own = container_of(s, struct control_signer, signer);
+	struct token_keys *keys = auth_keys(own->auth);
+	struct err *e = token_keys_sign(keys, payload, ret_token);
+
+	token_keys_unref(keys);
+	return e;
+}
+
+static void sign_text(struct bytes text, const char *id, struct bytes secret, struct buf *ret)
+{
+	uint8_t mac[SHA256_LEN];
+	scoped_buf header = { 0 }, input = { 0 };
+	size_t len = 0;
+
+	buf_printf(&header, "{\"alg\":\"HS256\",\"kid\":\"%s\"}", id);
+	base64url_encode(buf_bytes(&header), &input);
+	buf_add(ret, input.data, input.len);
+	buf_add_str(ret, "..");
+	buf_add_byte(&input, '.');
+	base64url_encode(text, &input);
+	ASSERT(EVP_Q_mac(NULL, "HMAC", NULL, "SHA256", NULL, secret.data, secret.len, input.data,
+			 input.len, mac, sizeof(mac), &len) != NULL);
+	base64url_encode(BYTES(mac, len), ret);
+}
+
+struct control_signer control_signer(const char *directory, struct api_auth *auth)
+{
+	return (struct control_signer){
+		.signer = { .read = read_names,
+			    .sign = sign_certificate,
+			    .sign_text = sign_text,
+			    .sign_token = sign_token },
+		.directory = directory,
+		.auth = auth,
+	};
+}

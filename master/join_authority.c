@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: answers of tripod.v1.Join from the files of this master. */
+#include "master/join_authority.h"
+
+#include "api/machinery/codec/json.h"
+#include "base/file.h"
+#include "daemon/config/config_file.h"
+#include "daemon/identity.h"
+
+#define FILE_BYTES_MAX ((size_t)1024 * 1024)
+
+/* Keys of the configuration file that are the same on all masters. The others describe a machine. */
+static const char *const shared_keys[] = {
+	"virtualIP",
+	"apiPort",
+	"etcdPort",
+	"peerPort",
+	"quotaBytes",
+	"heartbeatMs",
+	"electionMs",
+	"historyMs",
+	"eventTTLMs",
+	"nodeGraceMs",
+	"stallMs",
+	"serviceCIDR",
+	"podCIDR",
+	"nodeCIDRMaskSize",
+	"nodeCIDRMaskSizeIPv6",
+	"serviceNodePortRange",
+	"clusterDomain",
+	"disableAdmissionPlugins",
+	"podSecurity",
+	"defaultNotReadyTolerationSeconds",
+	"defaultUnreachableTolerationSeconds",
+};
+
+static const struct cluster_authority *authority_of(const struct join_authority *j)
+{
+	return container_of(j, struct cluster_authority, join);
+}
+
+static struct err *read_ca(const struct join_authority *j, struct buf *ret)
+{
+	scoped_free char *path = mem_printf("%s/ca.crt", authority_of(j)->config->pki);
+
+	return file_read(path, FILE_BYTES_MAX, ret);
+}
+
+static struct err *sign_node(const struct join_authority *j, const char *node, const char *address,
+			     struct bytes request, struct buf *ret)
+{
+	return identity_sign_node(authority_of(j)->config->pki, node, address, request, ret);
+}
+
+static struct err *add_files(const char *pki, struct arena *a, Tripod__V1__AdmitReply *reply)
+{
+	const char *const *names = identity_shared_files();
+	size_t n = 0;
+
+	while (names[n] != NULL)
+		n++;
+	reply->pki = arena_alloc(a, n * sizeof(*reply->pki));
+	for (size_t i = 0; i < n; i++) {
+		Tripod__V1__SecretFile *file = ARENA_NEW(a, Tripod__V1__SecretFile);
+		scoped_buf content = { 0 };
+
+		TRY(file_read(arena_printf(a, "%s/%s", pki, names[i]), FILE_BYTES_MAX, &content));
+		tripod__v1__secret_file__init(file);
+		file->name = (char *)names[i];
+		file->content.data = arena_dup(a, content.data, content.len);
+		file->content.len = content.len;
+		reply->pki[reply->n_pki++] = file;
+		explicit_bzero(content.data, content.cap);
+	}
+	return NULL;
+}
+
+static struct err *read_settings(const struct join_authority *j, struct buf *ret)
+{
+	const char *path = authority_of(j)->config_file;
+	struct value file, shared = value_object();
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	TRY(config_file_read(&a, path, &file));
+	for (size_t i = 0; i < ARRAY_SIZE(shared_keys); i++)
+		value_take(&a, &shared, &file, shared_keys[i]);
+	json_write(ret, &shared);
+	return NULL;
+}
+
+/* These name files of a machine, or may differ between masters for a time. */
+static struct err *add_other_keys(const char *path, struct arena *a, Tripod__V1__AdmitReply *reply)
+{
+	static const char *const keys[] = {
+		"auditPolicyFile", "auditLogPath",  "auditWebhookConfigFile",
+		"tokenFile",       "runtimeConfig", "featureGates",
+		"cloud",           "manifests",     "storeOnly"
+	};
+	struct value file;
+
+	TRY(config_file_read(a, path, &file));
+	reply->other_key = arena_alloc(a, ARRAY_SIZE(keys) * sizeof(char *));
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		if (!value_empty(value_get(&file, keys[i])))
+			reply->other_key[reply->n_other_key++] = (char *)keys[i];
+	}
+	return NULL;
+}
+
+static struct err *add_master(const struct join_authority *j, struct arena *a,
+			      Tripod__V1__AdmitReply *reply)
+{
+	const struct cluster_authority *own = authority_of(j);
+
+	reply->cluster = arena_strdup(a, own->config->cluster);
+	TRY(add_other_keys(own->config_file, a, reply));
+	return add_files(own->config->pki, a, reply);
+}
+
+struct cluster_authority cluster_authority(const struct config *config, const char *config_file)
+{
+	return (struct cluster_authority){ .join = { .virtual_ips = { config->virtual_ip,
+								      config->other_virtual_ip },
+						     .read_ca = read_ca,
+						     .sign_node = sign_node,
+						     .read_settings = read_settings,
+						     .add_master = add_master },
+					   .config = config,
+					   .config_file = config_file };
+}

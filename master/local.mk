@@ -1,0 +1,77 @@
+# master: the daemon of a master. Its control plane is also simulated (tests/sim/cluster.h).
+noinst_LIBRARIES += master/libmaster.a
+master_libmaster_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS) $(CURL_CFLAGS)
+master_libmaster_a_SOURCES = \
+	master/certificates.c \
+	master/certificates.h \
+	master/cloud/component.c \
+	master/cloud/component.h \
+	master/cloud/cycle.c \
+	master/cloud/cycle.h \
+	master/cloud/http.c \
+	master/cloud/http.h \
+	master/cloud/linode.c \
+	master/cloud/provider.h \
+	master/cloud/static.c \
+	master/control/control.c \
+	master/control/control.h \
+	master/control/control_client.c \
+	master/control/control_client.h \
+	master/control/control_events.c \
+	master/control/control_gc.c \
+	master/control/control_leases.c \
+	master/control/control_load.c \
+	master/control/control_manager.c \
+	master/control/control_manifests.c \
+	master/control/control_quota.c \
+	master/control/control_remote.c \
+	master/control/control_sched.c \
+	master/control/control_service.c \
+	master/control/control_signer.c \
+	master/control/control_token_uses.c \
+	master/control/control_watch.c \
+	master/join_authority.c \
+	master/join_authority.h \
+	master/keys/cluster_keys.c \
+	master/keys/cluster_keys.h \
+	master/keys/key_files.c \
+	master/keys/key_files.h \
+	master/keys/key_reload.c \
+	master/keys/key_reload.h \
+	master/keys/key_sync.c \
+	master/keys/key_sync.h \
+	master/keys/seal.c \
+	master/manifests/manifest.h \
+	master/manifests/next.c \
+	master/manifests/read.c \
+	master/manifests/record.c \
+	master/manifests/scan.c \
+	master/master.c \
+	master/master.h \
+	master/servers.c \
+	master/servers.h \
+	master/vip.c \
+	master/vip.h \
+	master/vip_link.c \
+	master/vip_link.h \
+	master/watchdog.c \
+	master/watchdog.h
+$(master_libmaster_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+# Libraries to link.
+MASTER_LIBS = master/libmaster.a ctrl/gc/libgc.a ctrl/libctrl.a sched/libsched.a $(DAEMON_LIBS)
+
+# What the master's wiring does, over a store of one member.
+check_PROGRAMS += tests/unit/master/check-master
+tests_unit_master_check_master_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS)
+tests_unit_master_check_master_SOURCES = \
+	tests/unit/master/cluster_keys.c \
+	tests/unit/master/control_client.c \
+	tests/unit/master/control_events.c \
+	tests/unit/master/control_leases.c \
+	tests/unit/master/kubernetes_service.c \
+	tests/unit/master/manifests.c \
+	tests/unit/master/session.c \
+	tests/unit/store/etcd_single.c \
+	tests/unit/store/etcd_single.h
+tests_unit_master_check_master_LDADD = tests/lib/libtest.a $(MASTER_LIBS)
+$(tests_unit_master_check_master_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

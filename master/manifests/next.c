@@ -1,0 +1,660 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: decides which call applies or deletes what the manifests require.
+ *
+ *   each file:   resources of its kinds -> record of new objects -> each object -> again after RESYNC_MS,
+ *                or after a back-off those that failed
+ *   each record: objects that no file contains any more -> deleted -> record without them
+ *
+ * Objects are recorded before they are created, so that a leader that fails in between leaves none behind.
+ * Nothing is deleted while a file cannot be read or was never applied: its objects may have moved there. A file
+ * that this master lacks is removed only if it was this master that applied it last, because a file may be on
+ * some masters only. A file without any object keeps those that it had: more often than not, a generator failed.
+ *
+ * New content takes over fields of other managers. Later attempts do not: what a user or an autoscaler has
+ * changed since stays as it is.
+ */
+#include "api/machinery/codec/json.h"
+#include "master/manifests/manifest.h"
+
+#define RESYNC_MS       60000
+#define RETRY_MS        1000
+#define RETRY_MS_MAX    60000
+#define KINDS_MS        60000 /* How long the resources of an API version are valid, */
+#define KINDS_NONE_MS   500   /* for a kind that they lack. */
+#define MISSING_QUIETLY 2     /* Attempts after which a missing kind or namespace is reported. */
+
+/* The resources of an API version. */
+struct manifest_kinds {
+	struct arena arena;
+	char *api_version;
+	struct value resources;
+	const char *problem; /* They could not be read; NULL = none. */
+	uint64_t read_ms;
+};
+
+static uint64_t back_off(unsigned failures)
+{
+	return failures > 6 ? RETRY_MS_MAX
+			    : min((uint64_t)RETRY_MS << failures, (uint64_t)RETRY_MS_MAX);
+}
+
+/* ---- files, records and objects ---- */
+
+static struct manifest_record *find_record(const struct manifest_state *s, const char *path)
+{
+	for (size_t i = 0; i < s->record_count; i++) {
+		if (strcmp(s->records[i]->path, path) == 0)
+			return s->records[i];
+	}
+	return NULL;
+}
+
+static struct manifest_record *need_record(struct manifest_state *s, const char *path)
+{
+	struct manifest_record *r = find_record(s, path);
+
+	if (r != NULL)
+		return r;
+	s->records =
+		mem_realloc(s->records, (s->record_count + 1) * sizeof(struct manifest_record *));
+	r = manifest_record_new(path);
+	s->records[s->record_count++] = r;
+	return r;
+}
+
+static struct manifest_file *find_file(const struct manifest_state *s, const char *path)
+{
+	for (size_t i = 0; i < s->files.count; i++) {
+		if (strcmp(s->files.items[i]->path, path) == 0)
+			return s->files.items[i];
+	}
+	return NULL;
+}
+
+/* "apps/v1" -> "apps" and "v1" */
+static void split_version(struct arena *a, const char *api_version, const char **ret_group,
+			  const char **ret_version)
+{
+	const char *slash = strchr(api_version, '/');
+
+	*ret_group =
+		slash == NULL ? "" : arena_strndup(a, api_version, (size_t)(slash - api_version));
+	*ret_version = slash == NULL ? api_version : slash + 1;
+}
+
+/* Equal for an object in all versions of its API. The lengths keep the parts apart. */
+static struct bytes identify_object(struct arena *a, const char *api_version, const char *kind,
+				    const char *ns, const char *name)
+{
+	const char *group, *version;
+
+	split_version(a, api_version, &group, &version);
+	return BYTES_STR(arena_printf(a, "%s/%s/%zu:%s/%s", group, kind, strlen(ns), ns, name));
+}
+
+static struct bytes identify_entry(struct arena *a, const struct manifest_entry *e)
+{
+	return identify_object(a, e->api_version, e->kind, e->ns, e->name);
+}
+
+static void remove_entry(struct manifest_record *r, size_t i)
+{
+	memmove(&r->entries[i], &r->entries[i + 1], (r->count - i - 1) * sizeof(*r->entries));
+	r->count--;
+	r->dirty = true;
+}
+
+static bool file_has(struct arena *a, const struct manifest_file *f, struct bytes id)
+{
+	for (size_t i = 0; f != NULL && i < f->count; i++) {
+		const struct manifest_object *o = &f->objects[i];
+
+		if (bytes_eq(identify_object(a, o->api_version, o->kind, o->ns, o->name), id))
+			return true;
+	}
+	return false;
+}
+
+struct holding {
+	const struct manifest_file *file;
+	const struct manifest_object *object;
+};
+
+static void hold_objects(struct manifest_state *s)
+{
+	struct arena *a = &s->held_arena;
+
+	if (s->held_valid)
+		return;
+	map_deinit(&s->held);
+	s->held = (struct map){ 0 };
+	arena_reset(a);
+	for (size_t i = 0; i < s->files.count; i++) {
+		struct manifest_file *f = s->files.items[i];
+
+		for (size_t k = 0; k < f->count; k++) {
+			const struct manifest_object *o = &f->objects[k];
+			struct holding *h = ARENA_NEW(a, struct holding);
+
+			*h = (struct holding){ f, o };
+			map_set(&s->held,
+				identify_object(a, o->api_version, o->kind, o->ns, o->name), h);
+			/* Its kind is not known, and may have namespaces. */
+			if (o->resource == NULL && o->ns[0] == '\0')
+				map_set(&s->held,
+					identify_object(a, o->api_version, o->kind, "default",
+							o->name),
+					h);
+		}
+	}
+	s->held_valid = true;
+}
+
+/* ---- kinds ---- */
+
+enum lookup { LOOKUP_FOUND, LOOKUP_NONE, LOOKUP_NEEDED };
+
+static enum lookup find_kind(struct manifest_state *s, const char *api_version, const char *kind,
+			     uint64_t now_ms, const char **ret_resource, bool *ret_namespaced,
+			     const char **ret_problem)
+{
+	const struct manifest_kinds *k = map_get(&s->kinds, BYTES_STR(api_version));
+
+	*ret_problem = NULL;
+	if (k == NULL || now_ms - k->read_ms > KINDS_MS)
+		return LOOKUP_NEEDED;
+	for (size_t i = 0; i < value_count(&k->resources); i++) {
+		const struct value *r = value_at(&k->resources, i), *name = value_get(r, "name");
+
+		if (!value_is(value_get(r, "kind"), kind) ||
+		    memchr(value_bytes(name).data, '/', value_bytes(name).len) != NULL)
+			continue;
+		*ret_resource = value_cstr(&s->arena, name);
+		*ret_namespaced = value_true(value_get(r, "namespaced"));
+		return LOOKUP_FOUND;
+	}
+	if (now_ms - k->read_ms > KINDS_NONE_MS)
+		return LOOKUP_NEEDED;
+	*ret_problem = k->problem;
+	return LOOKUP_NONE;
+}
+
+static struct manifest_action discover_resources(struct manifest_state *s, const char *api_version)
+{
+	struct manifest_action a = { .type = MANIFEST_DISCOVER };
+
+	split_version(&s->arena, api_version, &a.target.group, &a.target.version);
+	return a;
+}
+
+static void take_kinds(struct manifest_state *s, const struct manifest_action *action,
+		       const struct manifest_result *result, uint64_t now_ms)
+{
+	const struct client_target *t = &action->target;
+	char *api_version = t->group[0] != '\0' ? mem_printf("%s/%s", t->group, t->version)
+						: mem_strdup(t->version);
+	struct manifest_kinds *k = map_remove(&s->kinds, BYTES_STR(api_version));
+	struct value list = value_null();
+
+	if (k == NULL)
+		k = NEW(struct manifest_kinds);
+	free(k->api_version);
+	k->api_version = api_version;
+	arena_deinit(&k->arena);
+	arena_init(&k->arena, 4096);
+	k->problem = NULL;
+	k->read_ms = now_ms;
+	k->resources = value_null();
+	if (result->code != ERR_OK && result->code != ERR_NOT_FOUND)
+		k->problem = arena_strdup(&k->arena, result->message);
+	else if (result->code == ERR_OK)
+		err_free(json_parse(
+			&k->arena,
+			BYTES(arena_dup(&k->arena, result->answer.data, result->answer.len),
+			      result->answer.len),
+			&list));
+	if (value_get(&list, "resources") != NULL)
+		k->resources = *value_get(&list, "resources");
+	map_set(&s->kinds, BYTES_STR(k->api_version), k);
+}
+
+/* ---- files ---- */
+
+static void fail_object(struct manifest_object *o, const char *problem, bool missing)
+{
+	o->tried = true;
+	free(o->problem);
+	o->problem = mem_strdup(problem);
+	o->missing = missing;
+	o->reported = false;
+}
+
+static void begin_attempt(struct manifest_state *s, struct manifest_file *f)
+{
+	const struct manifest_record *r = find_record(s, f->path);
+
+	/* After a failure only what failed is repeated, unless that lasts. */
+	bool all = f->applied || back_off(f->failures) == RETRY_MS_MAX;
+
+	f->begun = true;
+	f->recorded = false;
+	f->force = r == NULL || strcmp(r->hash, f->hash) != 0;
+	for (size_t i = 0; i < f->count; i++) {
+		struct manifest_object *o = &f->objects[i];
+
+		o->tried = o->tried && !all && o->problem == NULL;
+		free(o->problem);
+		o->problem = NULL;
+	}
+}
+
+/* Finds the resources of all kinds. False: the action must be carried out first. */
+static bool resolve_objects(struct manifest_state *s, struct manifest_file *f, uint64_t now_ms,
+			    struct manifest_action *ret)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		struct manifest_object *o = &f->objects[i];
+		const char *resource, *problem;
+		bool namespaced;
+
+		if (o->tried || o->resource != NULL)
+			continue;
+		switch (find_kind(s, o->api_version, o->kind, now_ms, &resource, &namespaced,
+				  &problem)) {
+		case LOOKUP_NEEDED:
+			*ret = discover_resources(s, o->api_version);
+			return false;
+		case LOOKUP_NONE:
+			fail_object(o,
+				    problem != NULL
+					    ? problem
+					    : arena_printf(&s->arena,
+							   "no matches for kind \"%s\" in version "
+							   "\"%s\"",
+							   o->kind, o->api_version),
+				    problem == NULL);
+			break;
+		case LOOKUP_FOUND:
+			o->resource = arena_strdup(&f->arena, resource);
+			o->ns = !namespaced ? "" : o->ns[0] != '\0' ? o->ns : "default";
+			s->held_valid = false;
+			break;
+		}
+	}
+	return true;
+}
+
+static struct manifest_action write_record(struct manifest_state *s, struct manifest_file *f,
+					   struct manifest_record *r)
+{
+	scoped_buf body = { 0 };
+
+	manifest_record_write(r, &body);
+	return (struct manifest_action){
+		.type = MANIFEST_RECORD,
+		.target = { .group = "",
+			    .version = "v1",
+			    .resource = "configmaps",
+			    .ns = "kube-system",
+			    .name = r->name,
+			    .subresource = "" },
+		.body = BYTES(arena_dup(&s->arena, body.data, body.len), body.len),
+		.force = true,
+		.file = f,
+		.record = r,
+	};
+}
+
+/* Adds objects to the record that it lacks, and drops those that are to be kept. */
+static struct manifest_record *record_objects(struct manifest_state *s, struct manifest_file *f)
+{
+	struct manifest_record *r = need_record(s, f->path);
+	struct map known = { 0 }, kept = { 0 };
+
+	if (f->recorded)
+		return r;
+	f->recorded = true;
+	for (size_t i = 0; i < r->count; i++)
+		map_set(&known, identify_entry(&s->arena, &r->entries[i]), r);
+	for (size_t i = 0; i < f->count; i++) {
+		const struct manifest_object *o = &f->objects[i];
+		struct bytes id =
+			identify_object(&s->arena, o->api_version, o->kind, o->ns, o->name);
+
+		if (o->kept)
+			map_set(&kept, id, r);
+		else if (o->resource != NULL && map_get(&known, id) == NULL)
+			manifest_record_add(r, o);
+	}
+	for (size_t i = r->count; kept.count > 0 && i-- > 0;) {
+		if (map_get(&kept, identify_entry(&s->arena, &r->entries[i])) != NULL)
+			remove_entry(r, i);
+	}
+	map_deinit(&known);
+	map_deinit(&kept);
+	return r;
+}
+
+static struct manifest_action apply_object(struct manifest_state *s, struct manifest_file *f,
+					   struct manifest_object *o)
+{
+	struct manifest_action a = { .type = MANIFEST_APPLY,
+				     .target = { .resource = o->resource,
+						 .ns = o->ns,
+						 .name = o->name,
+						 .subresource = "" },
+				     .body = o->json,
+				     .force = f->force && !o->applied,
+				     .file = f,
+				     .object = o };
+
+	split_version(&s->arena, o->api_version, &a.target.group, &a.target.version);
+	return a;
+}
+
+static void end_attempt(struct manifest_state *s, struct manifest_file *f, uint64_t now_ms)
+{
+	struct manifest_record *r = need_record(s, f->path);
+	bool failed = false;
+
+	for (size_t i = 0; i < f->count; i++)
+		failed |= f->objects[i].problem != NULL;
+	f->begun = false;
+	f->tried = true;
+	f->applied = !failed;
+	f->failures = failed ? f->failures + 1 : 0;
+	f->next_ms = now_ms + (failed ? back_off(f->failures - 1) : RESYNC_MS);
+	f->has_report = failed || f->force;
+	if (strcmp(r->master, s->master) != 0) {
+		r->master = arena_strdup(&r->arena, s->master);
+		r->dirty = true;
+	}
+	if (!failed && strcmp(r->hash, f->hash) != 0) {
+		r->hash = arena_strdup(&r->arena, f->hash);
+		r->dirty = true;
+	}
+}
+
+/*
+ * Two definitions of an object would replace each other at every attempt. The last one counts, as with
+ * `kubectl apply`.
+ */
+static bool is_overridden(struct manifest_state *s, struct manifest_object *o)
+{
+	const struct holding *last;
+
+	hold_objects(s);
+	last = map_get(&s->held,
+		       identify_object(&s->arena, o->api_version, o->kind, o->ns, o->name));
+	if (last == NULL || bytes_eq(last->object->json, o->json))
+		return false;
+	fail_object(o,
+		    arena_printf(&s->arena,
+				 "a later, different definition in %s is applied instead",
+				 last->file->path),
+		    false);
+	return true;
+}
+
+/* False: nothing to do for this file now. */
+static bool next_of_file(struct manifest_state *s, struct manifest_file *f, uint64_t now_ms,
+			 struct manifest_action *ret)
+{
+	struct manifest_record *r;
+
+	if (f->error != NULL || f->skipped || now_ms < f->next_ms)
+		return false;
+	if (!f->begun)
+		begin_attempt(s, f);
+	if (!resolve_objects(s, f, now_ms, ret))
+		return true;
+	for (size_t i = 0; i < f->count; i++) {
+		if (f->objects[i].tried || is_overridden(s, &f->objects[i]))
+			continue;
+		r = record_objects(s, f);
+		*ret = r->dirty ? write_record(s, f, r) : apply_object(s, f, &f->objects[i]);
+		return true;
+	}
+	end_attempt(s, f, now_ms);
+	return false;
+}
+
+/* ---- records ---- */
+
+static bool may_delete(const struct manifest_state *s)
+{
+	for (size_t i = 0; i < s->files.count; i++) {
+		if (s->files.items[i]->error != NULL || !s->files.items[i]->tried)
+			return false;
+	}
+	return s->files.scan.settled;
+}
+
+/* Deletes in reverse order. False: no entry is left to be deleted. */
+static bool delete_entry(struct manifest_state *s, const struct manifest_file *f,
+			 struct manifest_record *r, uint64_t now_ms, struct manifest_action *ret)
+{
+	for (size_t i = r->count; i-- > 0;) {
+		const struct manifest_entry *e = &r->entries[i];
+		const char *resource, *problem;
+		const struct holding *holder;
+		struct bytes id;
+		bool namespaced;
+
+		id = identify_entry(&s->arena, e);
+		holder = map_get(&s->held, id);
+
+		if (holder != NULL) {
+			if (holder->file != f && !file_has(&s->arena, f, id))
+				remove_entry(r, i); /* It has moved to the other file. */
+			continue;
+		}
+		switch (find_kind(s, e->api_version, e->kind, now_ms, &resource, &namespaced,
+				  &problem)) {
+		case LOOKUP_NEEDED:
+			*ret = discover_resources(s, e->api_version);
+			return true;
+		case LOOKUP_NONE:
+			if (problem == NULL) /* Its kind no longer exists. */
+				remove_entry(r, i);
+			else
+				r->next_ms = now_ms + back_off(r->failures++);
+			continue;
+		case LOOKUP_FOUND:
+			break;
+		}
+		*ret = (struct manifest_action){ .type = MANIFEST_DELETE,
+						 .target = { .resource = resource,
+							     .ns = e->ns,
+							     .name = e->name,
+							     .subresource = "" },
+						 .record = r,
+						 .entry = i };
+		split_version(&s->arena, e->api_version, &ret->target.group, &ret->target.version);
+		return true;
+	}
+	return false;
+}
+
+static bool next_of_record(struct manifest_state *s, struct manifest_record *r, uint64_t now_ms,
+			   struct manifest_action *ret)
+{
+	struct manifest_file *f = find_file(s, r->path);
+
+	if (now_ms < r->next_ms || (f == NULL && strcmp(r->master, s->master) != 0))
+		return false;
+	if (may_delete(s) && (f == NULL || f->count > 0)) {
+		hold_objects(s);
+		if (delete_entry(s, f, r, now_ms, ret))
+			return true;
+		if (f == NULL && r->count == 0) {
+			*ret = write_record(s, NULL, r);
+			ret->type = MANIFEST_FORGET;
+			return true;
+		}
+	}
+	if (!r->dirty || now_ms < r->next_ms)
+		return false;
+	*ret = write_record(s, NULL, r);
+	return true;
+}
+
+struct manifest_action manifest_next(struct manifest_state *s, uint64_t now_ms)
+{
+	struct manifest_action a = { .type = MANIFEST_WAIT };
+
+	arena_reset(&s->arena);
+	for (size_t i = 0; i < s->files.count; i++) {
+		if (next_of_file(s, s->files.items[i], now_ms, &a))
+			return a;
+	}
+	for (size_t i = 0; i < s->record_count; i++) {
+		if (next_of_record(s, s->records[i], now_ms, &a))
+			return a;
+	}
+	return (struct manifest_action){ .type = MANIFEST_WAIT };
+}
+
+/* ---- results ---- */
+
+static void drop_record(struct manifest_state *s, struct manifest_record *r)
+{
+	for (size_t i = 0; i < s->record_count; i++) {
+		if (s->records[i] == r)
+			s->records[i] = s->records[--s->record_count];
+	}
+	manifest_record_free(r);
+}
+
+static void take_applied(const struct manifest_action *action, const struct manifest_result *result)
+{
+	struct manifest_object *o = action->object;
+
+	o->tried = true;
+	/* Without force, fields of other managers stay as they are. */
+	if (result->code == ERR_OK || (result->code == ERR_CONFLICT && !action->force)) {
+		o->applied = true;
+		return;
+	}
+	fail_object(o, result->message, result->code == ERR_NOT_FOUND);
+	if (result->code == ERR_NOT_FOUND)
+		o->resource = NULL; /* The kind may have been replaced. */
+}
+
+void manifest_take_result(struct manifest_state *s, const struct manifest_action *action,
+			  const struct manifest_result *result, uint64_t now_ms)
+{
+	struct manifest_record *r = action->record;
+	bool ok = result->code == ERR_OK;
+
+	switch (action->type) {
+	case MANIFEST_WAIT:
+		return;
+	case MANIFEST_DISCOVER:
+		take_kinds(s, action, result, now_ms);
+		return;
+	case MANIFEST_APPLY:
+		take_applied(action, result);
+		return;
+	case MANIFEST_RECORD:
+		r->dirty = !ok;
+		if (!ok && action->file != NULL)
+			action->file->next_ms = now_ms + back_off(r->failures);
+		break;
+	case MANIFEST_DELETE:
+		ok = ok || result->code == ERR_NOT_FOUND;
+		if (ok)
+			remove_entry(r, action->entry);
+		break;
+	case MANIFEST_FORGET:
+		ok = ok || result->code == ERR_NOT_FOUND;
+		if (ok) {
+			drop_record(s, r);
+			return;
+		}
+		break;
+	}
+	r->next_ms = ok ? 0 : now_ms + back_off(r->failures);
+	r->failures = ok ? 0 : r->failures + 1;
+}
+
+void manifest_files_changed(struct manifest_state *s)
+{
+	s->held_valid = false;
+}
+
+/* ---- reports ---- */
+
+bool manifest_report(struct manifest_state *s, struct manifest_note *ret)
+{
+	for (size_t i = 0; i < s->files.count; i++) {
+		struct manifest_file *f = s->files.items[i];
+		bool quiet = f->failures <= MISSING_QUIETLY;
+
+		if (!f->has_report)
+			continue;
+		*ret = (struct manifest_note){ .path = f->path,
+					       .record = need_record(s, f->path)->name,
+					       .warning = true,
+					       .reason = "FailedApply" };
+		for (size_t k = 0; k < f->count; k++) {
+			struct manifest_object *o = &f->objects[k];
+
+			if (o->problem == NULL || (o->missing && quiet) || o->reported)
+				continue;
+			o->reported = true;
+			ret->message =
+				arena_printf(&s->arena, "%s %s%s%s: %s", o->kind, o->ns,
+					     o->ns[0] != '\0' ? "/" : "", o->name, o->problem);
+			return true;
+		}
+		f->has_report = false;
+		if (f->error != NULL) {
+			ret->message = arena_printf(
+				&s->arena, "%s; meanwhile no manifest deletes objects", f->error);
+			return true;
+		}
+		if (f->skipped) {
+			ret->warning = false;
+			ret->reason = "Skipped";
+			ret->message =
+				"skipped because of its file .skip; its earlier objects stay";
+			return true;
+		}
+		if (f->count == 0 && need_record(s, f->path)->count > 0) {
+			ret->message = "the file has no objects; its earlier ones stay until it is "
+				       "removed";
+			return true;
+		}
+		ret->warning = false;
+		ret->reason = "Applied";
+		ret->message = arena_printf(&s->arena, "applied %zu objects", f->count);
+		if (f->applied)
+			return true;
+	}
+	return false;
+}
+
+void manifest_state_deinit(struct manifest_state *s)
+{
+	struct bytes key;
+	size_t pos = 0;
+	void *entry;
+
+	manifest_files_deinit(&s->files);
+	for (size_t i = 0; i < s->record_count; i++)
+		manifest_record_free(s->records[i]);
+	free(s->records);
+	while (map_next(&s->kinds, &pos, &key, &entry)) {
+		struct manifest_kinds *k = entry;
+
+		arena_deinit(&k->arena);
+		free(k->api_version);
+		free(k);
+	}
+	map_deinit(&s->kinds);
+	map_deinit(&s->held);
+	arena_deinit(&s->arena);
+	arena_deinit(&s->held_arena);
+}

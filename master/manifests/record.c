@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: the record of a manifest, a ConfigMap in kube-system with the objects that the file created. A
+ * later leader compares it with the file and deletes the objects that were removed in between.
+ */
+#include <ctype.h>
+#include <stdio.h>
+
+#include <openssl/evp.h>
+
+#include "api/machinery/codec/json.h"
+#include "master/manifests/manifest.h"
+
+#define NAME_PART_MAX 60
+
+/* "ingress/Nginx_1.yaml" -> "manifest-ingress-nginx-1.yaml-5f0c6d21e3" */
+static const char *name_record(struct arena *a, const char *path)
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	char part[NAME_PART_MAX + 1];
+	size_t n = 0;
+
+	ASSERT(EVP_Digest(path, strlen(path), hash, NULL, EVP_sha256(), NULL) == 1);
+	for (; path[n] != '\0' && n < NAME_PART_MAX; n++) {
+		char c = (char)tolower((unsigned char)path[n]);
+
+		part[n] = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? c : '-';
+	}
+	part[n] = '\0';
+	return arena_printf(a, "manifest-%s-%02x%02x%02x%02x%02x", part, hash[0], hash[1], hash[2],
+			    hash[3], hash[4]);
+}
+
+struct manifest_record *manifest_record_new(const char *path)
+{
+	struct manifest_record *r = NEW(struct manifest_record);
+
+	arena_init(&r->arena, 1024);
+	r->path = arena_strdup(&r->arena, path);
+	r->name = name_record(&r->arena, path);
+	r->master = "";
+	r->hash = "";
+	return r;
+}
+
+void manifest_record_free(struct manifest_record *r)
+{
+	if (r == NULL)
+		return;
+	arena_deinit(&r->arena);
+	free(r);
+}
+
+static void add_entry(struct manifest_record *r, const struct manifest_entry *e)
+{
+	struct arena *a = &r->arena;
+
+	if (r->count == r->cap) {
+		size_t cap = r->cap == 0 ? 16 : 2 * r->cap;
+		struct manifest_entry *more = arena_alloc(a, cap * sizeof(*more));
+
+		if (r->count > 0)
+			memcpy(more, r->entries, r->count * sizeof(*more));
+		r->entries = more;
+		r->cap = cap;
+	}
+	r->entries[r->count++] =
+		(struct manifest_entry){ .api_version = arena_strdup(a, e->api_version),
+					 .kind = arena_strdup(a, e->kind),
+					 .ns = arena_strdup(a, e->ns),
+					 .name = arena_strdup(a, e->name) };
+}
+
+void manifest_record_add(struct manifest_record *r, const struct manifest_object *o)
+{
+	add_entry(r, &(struct manifest_entry){ o->api_version, o->kind, o->ns, o->name });
+	r->dirty = true;
+}
+
+struct manifest_record *manifest_record_read(const struct value *config_map)
+{
+	const struct value *data = value_get(config_map, "data"),
+			   *text = value_get(data, "objects");
+	struct value objects = value_null();
+	struct manifest_record *r;
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	if (value_count(data) == 0 || value_bytes(value_get(data, "file")).len == 0)
+		return NULL;
+	err_free(json_parse(&a, value_bytes(text), &objects));
+	r = manifest_record_new(value_cstr(&a, value_get(data, "file")));
+	r->name = value_cstr(&r->arena, value_path(config_map, "metadata.name"));
+	r->master = value_cstr(&r->arena, value_get(data, "master"));
+	r->hash = value_cstr(&r->arena, value_get(data, "hash"));
+	for (size_t i = 0; i < value_count(&objects); i++) {
+		const struct value *o = value_at(&objects, i);
+
+		add_entry(r, &(struct manifest_entry){
+				     value_cstr(&a, value_get(o, "apiVersion")),
+				     value_cstr(&a, value_get(o, "kind")),
+				     value_cstr(&a, value_get(o, "namespace")),
+				     value_cstr(&a, value_get(o, "name")),
+			     });
+	}
+	return r;
+}
+
+static void write_member(struct buf *out, const char *key, const char *text)
+{
+	json_write_string(out, BYTES_STR(key));
+	buf_add_byte(out, ':');
+	json_write_string(out, BYTES_STR(text));
+}
+
+void manifest_record_write(const struct manifest_record *r, struct buf *out)
+{
+	scoped_buf objects = { 0 };
+
+	for (size_t i = 0; i < r->count; i++) {
+		const struct manifest_entry *e = &r->entries[i];
+
+		buf_add_str(&objects, i == 0 ? "[\n{" : ",\n{");
+		write_member(&objects, "apiVersion", e->api_version);
+		buf_add_byte(&objects, ',');
+		write_member(&objects, "kind", e->kind);
+		if (e->ns[0] != '\0') {
+			buf_add_byte(&objects, ',');
+			write_member(&objects, "namespace", e->ns);
+		}
+		buf_add_byte(&objects, ',');
+		write_member(&objects, "name", e->name);
+		buf_add_byte(&objects, '}');
+	}
+	buf_add_str(&objects, r->count == 0 ? "[]" : "\n]");
+	buf_add_str(out, "{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"metadata\":{");
+	write_member(out, "name", r->name);
+	buf_add_str(out, ",\"namespace\":\"kube-system\",\"labels\":{\"" MANIFEST_LABEL
+			 "\":\"true\"}},\"data\":{");
+	write_member(out, "file", r->path);
+	buf_add_byte(out, ',');
+	write_member(out, "master", r->master);
+	buf_add_byte(out, ',');
+	write_member(out, "hash", r->hash);
+	buf_add_str(out, ",\"objects\":");
+	json_write_string(out, buf_bytes(&objects));
+	buf_add_str(out, "}}");
+}

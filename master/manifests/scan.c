@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: reads the manifests of a directory that are new or have changed. A file that is being written keeps its
+ * previous content meanwhile. One that cannot be read counts as a file with an error, and so does an empty one:
+ * `command > FILE` leaves it while the command works, and when it fails.
+ */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "base/file.h"
+#include "base/limits.h"
+#include "master/manifests/manifest.h"
+
+#define DEPTH_MAX 8 /* Directories within directories. */
+
+#define SKIP ".skip"
+
+static bool has_suffix(struct bytes name, const char *suffix)
+{
+	size_t len = strlen(suffix);
+
+	return name.len > len &&
+	       strncasecmp((const char *)name.data + name.len - len, suffix, len) == 0;
+}
+
+/* Also NAME.skip for such a name. */
+static bool is_manifest(const char *path)
+{
+	struct bytes name = BYTES_STR(path);
+
+	if (has_suffix(name, SKIP))
+		name.len -= strlen(SKIP);
+	return has_suffix(name, ".yaml") || has_suffix(name, ".yml") || has_suffix(name, ".json");
+}
+
+/* ---- files ---- */
+
+void manifest_file_free(struct manifest_file *f)
+{
+	if (f == NULL)
+		return;
+	for (size_t i = 0; i < f->count; i++)
+		free(f->objects[i].problem);
+	arena_deinit(&f->arena);
+	free(f);
+}
+
+static void hash_content(struct bytes content, char ret[65])
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+
+	ASSERT(EVP_Digest(content.data, content.len, hash, NULL, EVP_sha256(), NULL) == 1);
+	for (int i = 0; i < 32; i++)
+		snprintf(ret + 2 * i, 3, "%02x", hash[i]);
+}
+
+static struct err *read_content(const char *path, const struct file_stamp *stamp, struct buf *ret)
+{
+	if (stamp->error == ENOENT)
+		return err_new(ERR_NOT_FOUND, "the target of the symbolic link does not exist");
+	if (stamp->error == ETXTBSY)
+		return err_new(ERR_UNAVAILABLE, "a process is still writing the file");
+	if (stamp->error != 0)
+		return err_errno(stamp->error, "cannot read '%s'", path);
+	TRY(file_read(path, (size_t)LIMIT_MANIFEST_BYTES, ret));
+	if ((int64_t)ret->len != stamp->size)
+		return err_new(ERR_UNAVAILABLE, "the file changed while it was read");
+	if (bytes_trim(buf_bytes(ret), " \t\r\n").len == 0)
+		return err_new(ERR_BAD_REQUEST, "the file is empty");
+	return NULL;
+}
+
+static struct manifest_file *new_file(const char *path)
+{
+	struct manifest_file *f = NEW(struct manifest_file);
+
+	arena_init(&f->arena, 0);
+	f->path = arena_strdup(&f->arena, path);
+	return f;
+}
+
+static struct manifest_file *read_file(const char *directory, const struct dir_file *found)
+{
+	scoped_free char *whole = mem_printf("%s/%s", directory, found->path);
+	struct manifest_file *f = new_file(found->path);
+	scoped_buf content = { 0 };
+	struct err *e;
+
+	f->stamp = found->stamp;
+	e = read_content(whole, &found->stamp, &content);
+	if (e == NULL) {
+		hash_content(buf_bytes(&content), f->hash);
+		e = manifest_read(&f->arena, buf_bytes(&content), &f->objects, &f->count);
+	}
+	if (e != NULL) {
+		f->error = arena_strdup(&f->arena, e->message);
+		f->count = 0;
+		f->has_report = true;
+	}
+	err_free(e);
+	return f;
+}
+
+static struct manifest_file *take_file(struct manifest_files *files, const char *path)
+{
+	for (size_t i = 0; i < files->count; i++) {
+		struct manifest_file *f = files->items[i];
+
+		if (f != NULL && strcmp(f->path, path) == 0) {
+			files->items[i] = NULL;
+			return f;
+		}
+	}
+	return NULL;
+}
+
+static bool has_skip_file(const struct dir_scan *scan, size_t i)
+{
+	const char *path = scan->files[i].path;
+	size_t len = strlen(path);
+
+	while (++i < scan->count && strncmp(scan->files[i].path, path, len) == 0) {
+		if (strcasecmp(scan->files[i].path + len, SKIP) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* As with k3s, NAME.skip stands for a file NAME that is neither applied nor removed. */
+static struct manifest_file *take_skipped(struct manifest_files *files, const char *skip_path)
+{
+	scoped_free char *path = mem_strndup(skip_path, strlen(skip_path) - strlen(SKIP));
+	struct manifest_file *f = take_file(files, path);
+
+	if (f != NULL && f->skipped)
+		return f;
+	manifest_file_free(f);
+	f = new_file(path);
+	f->skipped = f->tried = f->has_report = true;
+	return f;
+}
+
+/* NULL: not settled yet. */
+static struct manifest_file *take_current(struct manifest_files *files, const char *directory,
+					  const struct dir_file *found)
+{
+	struct manifest_file *f = take_file(files, found->path);
+
+	if (!found->settled || (f != NULL && file_stamp_eq(&f->stamp, &found->stamp)))
+		return f;
+	manifest_file_free(f);
+	return read_file(directory, found);
+}
+
+struct err *manifest_files_scan(struct manifest_files *files, const char *directory)
+{
+	struct manifest_file **items;
+	size_t count = 0;
+
+	TRY(dir_scan_run(&files->scan, directory, DEPTH_MAX, (size_t)LIMIT_MANIFEST_FILES,
+			 is_manifest));
+	items = mem_alloc((files->scan.count + 1) * sizeof(struct manifest_file *));
+	for (size_t i = 0; i < files->scan.count; i++) {
+		const struct dir_file *found = &files->scan.files[i];
+		struct manifest_file *f = NULL;
+
+		if (has_suffix(BYTES_STR(found->path), SKIP))
+			f = take_skipped(files, found->path);
+		else if (!has_skip_file(&files->scan, i))
+			f = take_current(files, directory, found);
+		if (f != NULL)
+			items[count++] = f;
+	}
+	for (size_t i = 0; i < files->count; i++)
+		manifest_file_free(files->items[i]);
+	free(files->items);
+	files->items = items;
+	files->count = count;
+	return NULL;
+}
+
+void manifest_files_deinit(struct manifest_files *files)
+{
+	for (size_t i = 0; i < files->count; i++)
+		manifest_file_free(files->items[i]);
+	free(files->items);
+	dir_scan_deinit(&files->scan);
+	*files = (struct manifest_files){ 0 };
+}

@@ -1,0 +1,568 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: the daemon of a master.
+ *
+ * Threads: the store's loop; the loop of the authorizer; those of the API and etcd servers
+ * (servers.h), and of controllers and scheduler (control.h); the main thread, which waits
+ * for signals. SIGTERM and SIGINT start an orderly shutdown: transfer leadership and with it the
+ * virtual IP, stop accepting, drain, close the store. SIGHUP reloads certificates; this master's
+ * own are renewed before they expire. A disk error (in the store) or a hanging thread (watchdog)
+ * ends the process with exit status 70, and the service manager restarts it.
+ */
+#define LOG_COMPONENT "master"
+#include "master/master.h"
+
+#include <errno.h>
+#include <semaphore.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "api/machinery/api_features.h"
+#include "api/server/aggregate/documents.h"
+#include "api/server/audit/log.h"
+#include "api/server/auth/auth.h"
+#include "api/server/auth/bootstrap.h"
+#include "api/server/auth/old_certificates.h"
+#include "api/server/custom_kinds.h"
+#include "api/server/session/session_table.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/progress.h"
+#include "daemon/daemon.h"
+#include "daemon/data_dir.h"
+#include "daemon/host.h"
+#include "daemon/memory_trim.h"
+#include "daemon/version.h"
+#include "master/certificates.h"
+#include "master/cloud/component.h"
+#include "master/control/control.h"
+#include "master/join_authority.h"
+#include "master/keys/key_reload.h"
+#include "master/servers.h"
+#include "master/vip.h"
+#include "master/watchdog.h"
+
+#define HAND_OVER_MS 1000
+/* Every request waits for the store's thread, heartbeats too. */
+#define STORE_NICE (-10)
+
+struct master {
+	struct config config;
+	struct store *store;
+	struct loop *store_loop;
+	struct loop *auth_loop;
+	struct api_auth *auth;
+	struct session_table *sessions; /* Sessions of agents, on all API loops. */
+	struct custom_kinds *kinds;
+	struct aggregate_documents *aggregated;
+	struct old_certificates *old_certificates, *old_etcd_certificates;
+	struct audit_log *audit; /* NULL: none. */
+	/* NULL with storeOnly (a separate kube-apiserver is used), and after closing. */
+	struct bootstrap *bootstrap;
+	struct control *control; /* NULL with storeOnly. */
+	/* PEM, NUL-terminated. The second is empty when there is no front-proxy CA. */
+	struct buf root_ca, front_proxy_ca;
+	struct control_signer signer;
+	struct cluster_authority authority;
+	struct master_certificates certificates;
+	struct master_keys keys;
+	struct master_servers *servers;
+	struct loop_post close_post;
+	struct store_transfer transfer;
+	sem_t transferred;
+	struct memory_trim memory_trim;
+	struct vip *vip;
+	struct loop_post roles_post;
+	/* The initial objects exist and RBAC has loaded the roles. Store's loop. */
+	bool bootstrapped;
+	bool announced;       /* READY=1 was sent. Store's loop. */
+	bool settings_differ; /* The message was logged. Store's loop. */
+	bool restart;         /* --restart */
+	sem_t closed;         /* Posted when a part has closed. */
+};
+
+/* ---- callbacks of the store's state ---- */
+
+/* Another member with other ranges would give addresses that this one refuses, so the difference is logged
+ * until it is gone. */
+static void check_settings(struct master *m, const struct store_status *st)
+{
+	const struct store_member *self = NULL, *other = NULL;
+
+	for (size_t i = 0; i < st->member_count; i++) {
+		if (st->members[i].id == st->member_id)
+			self = &st->members[i];
+	}
+	for (size_t i = 0; i < st->member_count && self != NULL; i++) {
+		const struct store_member *x = &st->members[i];
+
+		/* Older versions do not publish theirs. */
+		if (self->settings[0] != '\0' && x->settings[0] != '\0' &&
+		    strcmp(x->settings, self->settings) != 0)
+			other = x;
+	}
+	if (other != NULL && !m->settings_differ)
+		log_error("settings that must be equal on all masters differ",
+			  LOG_STR("here", self->settings), LOG_STR("master", other->name),
+			  LOG_STR("there", other->settings));
+	m->settings_differ = other != NULL;
+}
+
+static void on_status(void *data)
+{
+	struct master *m = data;
+	struct store_status st;
+
+	store_status_get(m->store, &st);
+	check_settings(m, &st);
+	if (m->vip != NULL)
+		vip_hold(m->vip, st.ready && st.role == STORE_LEADER);
+	/* A new cluster is not ready before its namespaces and roles exist. */
+	if (!m->bootstrapped && auth_has_roles(m->auth) &&
+	    (m->bootstrap != NULL ? api_bootstrap_done(m->bootstrap) : m->config.store_only)) {
+		m->bootstrapped = true;
+		session_table_admit(m->sessions);
+		if (m->control != NULL)
+			control_ready(m->control);
+	}
+	if (st.ready && !m->announced && m->bootstrapped) {
+		m->announced = true;
+		host_notify_send(m->config.name, "READY=1");
+		log_info("ready", LOG_STR("member", m->config.name),
+			 LOG_HEX("raft_id", st.member_id), LOG_UINT("term", st.term));
+	}
+}
+
+static void on_roles_post(struct loop_post *post)
+{
+	on_status(container_of(post, struct master, roles_post));
+}
+
+static void on_broadcast(void *data, struct bytes payload)
+{
+	struct master *m = data;
+	struct err *e = session_table_receive(m->sessions, payload, loop_now_ms(m->store_loop));
+
+	if (e != NULL)
+		log_warn("a broadcast cannot be read", LOG_ERR(e));
+	err_free(e);
+}
+
+/* On the loop of the authorizer. */
+static void on_roles(void *data)
+{
+	struct master *m = data;
+
+	loop_post(m->store_loop, &m->roles_post, on_roles_post);
+}
+
+/* ---- opening ---- */
+
+static struct err *open_store(struct master *m)
+{
+	const struct config *c = &m->config;
+	struct store_peer_config peers[CONFIG_MASTERS_MAX];
+	char *addresses[CONFIG_MASTERS_MAX];
+	scoped_free char *peer_ca = mem_printf("%s/peer-ca.crt", c->pki);
+	scoped_free char *peer_ca_key = mem_printf("%s/peer-ca.key", c->pki);
+	scoped_free char *peer_ca_cross = mem_printf("%s/peer-ca-cross.crt", c->pki);
+	scoped_free char *listen = mem_address(c->self->listen, c->peer_port);
+	scoped_free char *client_url = mem_url(c->self->address, c->etcd_port);
+	scoped_free char *peer_url = mem_url(c->self->address, c->peer_port);
+	scoped_free char *api_url = mem_url(c->self->address, c->api_port);
+	const char *const client_urls[] = { client_url, NULL };
+	const char *const peer_urls[] = { peer_url, NULL };
+	struct store_config config = {
+		.name = c->name,
+		.cluster = c->cluster,
+		.dir = c->dir,
+		.peers = peers,
+		.peer_count = c->master_count,
+		.join_only = config_is_existing(c),
+		.peer_listen = listen,
+		.peer_ca_cert = peer_ca,
+		.peer_ca_key = peer_ca_key,
+		.peer_ca_cross = peer_ca_cross,
+		.client_urls = client_urls,
+		.peer_urls = peer_urls,
+		.api_url = api_url,
+		.version = tripod_version,
+		.heartbeat_ms = (uint32_t)c->heartbeat_ms,
+		.election_ms = (uint32_t)c->election_ms,
+		.quota_bytes = c->quota_bytes,
+		.compact_age_ms = c->history_ms,
+		.loop = m->store_loop,
+	};
+	scoped_arena a = { 0 };
+	struct err *e;
+
+	arena_init(&a, 0);
+	config.settings = cluster_network_text(&a, &c->network);
+	for (size_t i = 0; i < c->master_count; i++) {
+		addresses[i] = mem_address(c->masters[i].address, c->peer_port);
+		peers[i] = (struct store_peer_config){ .name = c->masters[i].name,
+						       .address = addresses[i] };
+	}
+	e = store_open(&config, &m->store);
+	for (size_t i = 0; i < c->master_count; i++)
+		free(addresses[i]);
+	return e;
+}
+
+/*
+ * The authorizer builds its snapshots of roles and bindings on a loop of its own: 16,000 bindings
+ * take 30 ms, in which the store's loop could not commit. The API loops read the snapshots.
+ */
+static struct err *open_auth(struct master *m)
+{
+	scoped_free char *sa_key = mem_printf("%s/sa.key", m->config.pki);
+	scoped_free char *sa_pub = mem_printf("%s/sa.pub", m->config.pki);
+	scoped_free char *address = mem_address(
+		m->config.virtual_ip != NULL ? m->config.virtual_ip : m->config.self->address,
+		m->config.api_port);
+	const char *const public_keys[] = { sa_pub, NULL };
+	const struct api_auth_config config = { .store = m->store,
+						.loop = m->auth_loop,
+						.sa_key_file = sa_key,
+						.sa_public_files = public_keys,
+						.token_file = m->config.token_file,
+						.external_address = address,
+						.on_roles = m->config.store_only ? NULL : on_roles,
+						.on_roles_data = m };
+
+	TRY(auth_open(&config, &m->auth));
+	if (!m->config.store_only)
+		m->bootstrap = api_bootstrap_start(m->store_loop, m->store, on_status, m);
+	return NULL;
+}
+
+/* Opens controllers and scheduler. They publish the cluster's CA to pods. */
+static struct err *open_control(struct master *m)
+{
+	scoped_free char *ca_file = mem_printf("%s/ca.crt", m->config.pki);
+	scoped_free char *front_proxy_file = mem_printf("%s/front-proxy-ca.crt", m->config.pki);
+	struct control_config config = { .store = m->store,
+					 .node_grace_ms = m->config.node_grace_ms,
+					 .event_ttl_ms = m->config.event_ttl_ms,
+					 .manifests = m->config.manifests,
+					 .auth = m->auth,
+					 .sessions = m->sessions,
+					 .kinds = m->kinds,
+					 .agents = m->certificates.tls[CERTIFICATE_AGENT],
+					 .front_proxy_cert = m->certificates.front_proxy_cert,
+					 .front_proxy_key = m->certificates.front_proxy_key,
+					 .aggregated = m->aggregated,
+					 .audit = m->audit,
+					 .name = m->config.name,
+					 .cluster = m->config.cluster,
+					 .version = tripod_version,
+					 .kubernetes_version = KUBERNETES_VERSION,
+					 .endpoint = m->config.virtual_ip,
+					 .api_port = m->config.api_port };
+
+	if (m->config.store_only)
+		return NULL;
+	if (m->config.cloud.provider != NULL) {
+		config.cloud = &cloud_component;
+		config.cloud_settings = &m->config.cloud;
+	}
+	TRY(file_read(ca_file, ROOT_CA_BYTES_MAX, &m->root_ca));
+	buf_add_byte(&m->root_ca, 0);
+	config.root_ca = (const char *)m->root_ca.data;
+	if (access(front_proxy_file, F_OK) == 0) {
+		TRY(file_read(front_proxy_file, ROOT_CA_BYTES_MAX, &m->front_proxy_ca));
+		buf_add_byte(&m->front_proxy_ca, 0);
+		config.front_proxy_ca = (const char *)m->front_proxy_ca.data;
+	}
+	m->signer = control_signer(m->config.pki, m->auth);
+	config.signer = &m->signer.signer;
+	m->control = control_new(&config);
+	return NULL;
+}
+
+static struct err *open_servers(struct master *m)
+{
+	const struct master_servers_config config = {
+		.config = &m->config,
+		.certificates = &m->certificates,
+		.store = m->store,
+		.auth = m->auth,
+		.sessions = m->sessions,
+		.kinds = m->kinds,
+		.aggregated = m->aggregated,
+		.audit = m->audit,
+		.old_certificates = m->old_certificates,
+		.old_etcd_certificates = m->old_etcd_certificates,
+		.join = &m->authority.join,
+		.keys = &m->keys.in_use,
+		.virtual_ip_missing = m->vip != NULL ? vip_missing(m->vip) : NULL
+	};
+
+	return master_servers_open(&config, &m->servers);
+}
+
+static void follow_keys(struct master *m)
+{
+	const struct master_keys_config config = { .pki = m->config.pki,
+						   .store = m->store,
+						   .loop = m->auth_loop,
+						   .auth = m->auth,
+						   .certificates = &m->certificates,
+						   .old_certificates = m->old_certificates,
+						   .old_etcd_certificates =
+							   m->old_etcd_certificates,
+						   .control = m->control };
+
+	master_keys_start(&m->keys, &config);
+}
+
+static void check_secrets(const struct config *c)
+{
+	secret_keys_check(c->pki);
+	if (c->token_file != NULL)
+		secret_file_check(c->token_file);
+}
+
+static struct err *open_all(struct master *m)
+{
+	const struct config *c = &m->config;
+	const struct vip_config vip = { .address = c->virtual_ip,
+					.other_address = c->other_virtual_ip,
+					.interface = c->interface,
+					.own_address = c->self->address };
+
+	TRY(dir_make(c->dir, 0700));
+	TRY(data_dir_check(c->dir, "master"));
+	TRY(data_dir_make_private(c->dir));
+	check_secrets(c);
+	TRY(master_certificates_open(&m->certificates, c));
+	if (c->virtual_ip != NULL)
+		TRY(vip_open(&vip, &m->vip));
+	m->store_loop = loop_new("store");
+	loop_set_nice(m->store_loop, STORE_NICE);
+	m->auth_loop = loop_new("auth");
+	m->sessions = session_table_new((uint32_t)c->node_grace_ms);
+	m->kinds = custom_kinds_new();
+	m->old_certificates = old_certificates_new();
+	m->old_etcd_certificates = old_certificates_new();
+	m->aggregated = aggregate_documents_new();
+	if (c->audit.policy != NULL)
+		TRY(audit_log_open(&c->audit, &m->audit));
+	TRY(open_store(m));
+	store_broadcast_watch(m->store, on_broadcast, m);
+	TRY(open_auth(m));
+	TRY(open_control(m));
+	follow_keys(m);
+	store_status_watch(m->store, m->store_loop, on_status, m);
+	/* Not on the loop of the store, whose pause would delay Raft's heartbeats. */
+	memory_trim_start(&m->memory_trim, m->auth_loop);
+	return open_servers(m);
+}
+
+/* ---- closing ---- */
+
+static void on_store_closed(void *data)
+{
+	struct master *m = data;
+
+	sem_post(&m->closed);
+}
+
+static void on_bootstrap_closed(void *data)
+{
+	struct master *m = data;
+
+	m->bootstrap = NULL;
+	sem_post(&m->closed);
+}
+
+static void on_close_auth(struct loop_post *post)
+{
+	struct master *m = container_of(post, struct master, close_post);
+
+	memory_trim_stop(&m->memory_trim);
+	master_keys_stop(&m->keys);
+	auth_close(m->auth);
+	sem_post(&m->closed);
+}
+
+static void on_close_control(struct loop_post *post)
+{
+	struct master *m = container_of(post, struct master, close_post);
+
+	if (m->bootstrap != NULL)
+		api_bootstrap_close(m->bootstrap, on_bootstrap_closed, m);
+	else
+		on_bootstrap_closed(m);
+}
+
+static void wait_closed(struct master *m)
+{
+	while (sem_wait(&m->closed) != 0)
+		;
+}
+
+static void on_transferred(struct store_transfer *t, const struct err *e)
+{
+	struct master *m = container_of(t, struct master, transfer);
+
+	if (e != NULL && e->code != ERR_NOT_LEADER)
+		log_warn("cannot transfer leadership", LOG_ERR(e));
+	sem_post(&m->transferred);
+}
+
+/*
+ * The first step of a shutdown, because draining may take seconds in which the virtual IP would be
+ * unreachable. The next leader takes the address over; meanwhile this master completes its
+ * requests. If no other member can lead, the shutdown continues.
+ */
+static void transfer_leadership(struct master *m)
+{
+	struct timespec until;
+
+	m->transfer = (struct store_transfer){ .loop = m->store_loop, .done = on_transferred };
+	store_transfer_submit(m->store, &m->transfer);
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += HAND_OVER_MS / 1000;
+	while (sem_clockwait(&m->transferred, CLOCK_MONOTONIC, &until) != 0 && errno == EINTR)
+		;
+}
+
+static bool has_other_members(const struct master *m)
+{
+	struct store_status st;
+
+	store_status_get(m->store, &st);
+	return st.member_count > 1;
+}
+
+static void close_all(struct master *m)
+{
+	log_info("stopping");
+	watchdog_closing();
+	progress_slow_begin(); /* The steps below have their own time limits. */
+	if (has_other_members(m))
+		transfer_leadership(m);
+	control_close(m->control);
+	master_servers_close(m->servers);
+	loop_post(m->store_loop, &m->close_post, on_close_control);
+	wait_closed(m);
+	loop_post(m->auth_loop, &m->close_post, on_close_auth);
+	wait_closed(m);
+	store_close(m->store, on_store_closed, m);
+	wait_closed(m);
+	master_servers_free(m->servers);
+	daemon_loop_end(m->auth_loop);
+	daemon_loop_end(m->store_loop);
+	watchdog_stop();
+	/* Keeps the address until now, so that clients that missed the takeover get "connection
+	 * refused" at once. */
+	vip_close(m->vip);
+	control_free(m->control);
+	buf_deinit(&m->root_ca);
+	buf_deinit(&m->front_proxy_ca);
+	session_table_free(m->sessions);
+	custom_kinds_free(m->kinds);
+	old_certificates_free(m->old_certificates);
+	old_certificates_free(m->old_etcd_certificates);
+	aggregate_documents_free(m->aggregated);
+	audit_log_close(m->audit);
+	master_certificates_deinit(&m->certificates);
+}
+
+/* ---- signals ---- */
+
+static void on_reload(void *data)
+{
+	struct master *m = data;
+	struct err *e = auth_reload(m->auth);
+	bool all = e == NULL;
+
+	check_secrets(&m->config);
+	if (e != NULL)
+		log_error("cannot reload keys and tokens", LOG_ERR(e));
+	err_free(e);
+	master_certificates_renew(&m->certificates, m->store);
+	if (master_certificates_reload(&m->certificates) && all)
+		log_info("certificates and keys reloaded");
+}
+
+static void on_wake(void *data)
+{
+	struct master *m = data;
+
+	master_keys_update(&m->keys);
+}
+
+static void on_minute(void *data)
+{
+	struct master *m = data;
+
+	master_keys_update(&m->keys); /* Again after an error. */
+	master_certificates_renew(&m->certificates, m->store);
+	master_certificates_check_expiry(&m->certificates);
+}
+
+static void run_until_signal(struct master *m)
+{
+	const struct watchdog_config watchdog = { .limit_ms = (uint64_t)m->config.stall_ms,
+						  .store = m->store,
+						  .store_loop = m->store_loop,
+						  .vip = m->vip,
+						  .restart = m->restart };
+	const struct daemon_events events = {
+		.on_reload = on_reload, .on_minute = on_minute, .on_wake = on_wake, .data = m
+	};
+
+	loop_thread_start(m->store_loop);
+	loop_thread_start(m->auth_loop);
+	if (m->control != NULL)
+		control_start(m->control);
+	master_servers_start(m->servers);
+	watchdog_start(&watchdog);
+	daemon_wait(&events);
+}
+
+/* Settings that modules read from their own headers. No other thread runs yet. */
+static void apply_settings(const struct config *c)
+{
+	cluster_network = c->network;
+	admission_settings = c->admission;
+	for (size_t i = 0; i < c->disabled_plugin_count; i++)
+		admission_plugin_disable(c->disabled_plugins[i]);
+	/* They were checked when the configuration was read. */
+	for (size_t i = 0; i < c->api_version_count; i++)
+		err_free(api_version_set(c->api_versions[i].name, c->api_versions[i].on, true));
+	for (size_t i = 0; i < c->gate_count; i++)
+		err_free(feature_gate_set(c->gates[i].name, c->gates[i].on, true));
+}
+
+struct err *master_run(const struct daemon_options *options)
+{
+	struct master *m = NEW(struct master);
+	struct err *e = config_load(options->config, &m->config);
+
+	if (e != NULL) {
+		free(m);
+		return e;
+	}
+	m->restart = options->restart;
+	m->authority = cluster_authority(&m->config, options->config);
+	sem_init(&m->closed, 0, 0);
+	sem_init(&m->transferred, 0, 0);
+	daemon_process_init(options, m->config.log_format, m->config.log_level);
+	apply_settings(&m->config);
+	log_info("starting", LOG_STR("member", m->config.name), LOG_STR("version", tripod_version),
+		 LOG_STR("dir", m->config.dir));
+	e = open_all(m);
+	if (e != NULL)
+		return e; /* The process exits. */
+	run_until_signal(m);
+	host_notify_send(m->config.name, "STOPPING=1");
+	close_all(m);
+	config_deinit(&m->config);
+	sem_destroy(&m->closed);
+	sem_destroy(&m->transferred);
+	free(m);
+	return NULL;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The API and etcd servers of a master, and their event loops:
+ *
+ *  - N loops with a listener each on the API and etcd ports (SO_REUSEPORT);
+ *  - one for administrators on this machine, with a Unix socket and no limits on requests;
+ *  - one without listener for long-running requests that the others hand over.
+ *
+ * All functions are called on the main thread.
+ */
+#ifndef MASTER_SERVERS_H
+#define MASTER_SERVERS_H
+
+#include "api/server/server.h"
+#include "daemon/config/config.h"
+#include "master/certificates.h"
+
+/* Everything is borrowed until master_servers_free. */
+struct master_servers_config {
+	const struct config *config;
+	struct master_certificates *certificates;
+	struct store *store;
+	struct api_auth *auth;
+	struct session_table *sessions;
+	struct custom_kinds *kinds;
+	struct aggregate_documents *aggregated;
+	struct audit_log *audit; /* NULL: none. */
+	struct old_certificates *old_certificates, *old_etcd_certificates;
+	const struct join_authority *join;
+	const struct server_keys *keys;
+	const _Atomic bool *virtual_ip_missing; /* See vip_missing; NULL: none is configured. */
+};
+
+struct master_servers;
+/* Opens the listeners; requests are served after master_servers_start. After an error the process
+ * exits, so nothing is undone. */
+struct err *master_servers_open(const struct master_servers_config *config,
+				struct master_servers **ret) MUST_CHECK;
+/* Starts a thread for each loop. */
+void master_servers_start(struct master_servers *s);
+/* Stops accepting, and waits some seconds for requests in flight. Before auth and store are closed. */
+void master_servers_close(struct master_servers *s);
+/* Ends the threads. After the store is closed, since it posts events to the loops. */
+void master_servers_free(struct master_servers *s);
+
+#endif

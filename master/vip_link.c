@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: makes and checks the setup of the virtual IPs. Network managers undo parts of it when they
+ * restart: they flush addresses, reset an interface's settings, or create the interface anew.
+ */
+#include "master/vip_link.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "daemon/host.h"
+#include "daemon/own_address.h"
+
+/* The kernel answers ARP only for addresses of the interface itself, as it always does for IPv6, and
+ * never sends requests from the virtual IP. */
+static const struct {
+	const char *key;
+	char value;
+} arp_settings[] = { { "arp_ignore", '1' }, { "arp_announce", '2' } };
+
+static struct err *parse_address(struct vip_link *l, const char *text)
+{
+	if (inet_pton(AF_INET, text, l->v4) == 1)
+		inet_ntop(AF_INET, l->v4, l->addresses[0], sizeof(l->addresses[0]));
+	else if (inet_pton(AF_INET6, text, l->v6) == 1)
+		inet_ntop(AF_INET6, l->v6, l->addresses[1], sizeof(l->addresses[1]));
+	else
+		return err_new(ERR_BAD_REQUEST, "the virtual IP '%s' is no IP address", text);
+	return NULL;
+}
+
+struct err *vip_link_init(struct vip_link *l, const struct vip_config *config)
+{
+	*l = (struct vip_link){ .config = *config,
+				.arp.fd = -1,
+				.ndp = { .fd = -1, .group_fd = -1 } };
+	TRY(parse_address(l, config->address));
+	return config->other_address != NULL ? parse_address(l, config->other_address) : NULL;
+}
+
+static struct err *find_interface(const struct vip_link *l, char ret[IF_NAMESIZE])
+{
+	if (l->config.interface == NULL)
+		return own_address_interface(l->config.own_address, ret);
+	snprintf(ret, IF_NAMESIZE, "%s", l->config.interface);
+	return NULL;
+}
+
+static int open_setting(const struct vip_link *l, size_t i, int flags)
+{
+	scoped_free char *path =
+		mem_printf("/proc/sys/net/ipv4/conf/%s/%s", l->interface, arp_settings[i].key);
+
+	return open(path, flags | O_CLOEXEC);
+}
+
+/* ---- making it ---- */
+
+static struct err *add_to_lo(struct vip_link *l, bool v6)
+{
+	scoped_buf commands = { 0 };
+
+	/* Without detection of duplicates, which would delay the first connections. A deprecated address is not
+	 * chosen as the source of this master's own connections. */
+	buf_printf(&commands, "addr replace %s/%d dev lo%s\n", l->addresses[v6], v6 ? 128 : 32,
+		   v6 ? " nodad preferred_lft 0" : "");
+	TRY(host_ip(NULL, &commands));
+	l->on_lo[v6] = true;
+	return NULL;
+}
+
+static struct err *open_v4(struct vip_link *l)
+{
+	TRY(arp_open(l->interface, &l->arp));
+	for (size_t i = 0; i < ARRAY_SIZE(arp_settings); i++) {
+		scoped_fd fd = open_setting(l, i, O_WRONLY);
+
+		if (fd < 0 || write(fd, &arp_settings[i].value, 1) < 0)
+			return err_errno(errno, "cannot set %s of '%s'", arp_settings[i].key,
+					 l->interface);
+	}
+	return add_to_lo(l, false);
+}
+
+static struct err *open_v6(struct vip_link *l)
+{
+	struct arp link = { .fd = -1 };
+	struct err *e;
+
+	TRY(arp_open(l->interface, &link));
+	e = ndp_open(link.interface_index, link.mac, &l->ndp);
+	arp_close(&link);
+	return e != NULL ? e : add_to_lo(l, true);
+}
+
+static void close_sockets(struct vip_link *l)
+{
+	arp_close(&l->arp);
+	ndp_close(&l->ndp);
+}
+
+struct err *vip_link_open(struct vip_link *l)
+{
+	struct err *e;
+
+	close_sockets(l);
+	e = find_interface(l, l->interface);
+	if (e == NULL && l->addresses[0][0] != '\0')
+		e = err_wrap(open_v4(l), "virtual IP %s", l->addresses[0]);
+	if (e == NULL && l->addresses[1][0] != '\0')
+		e = err_wrap(open_v6(l), "virtual IP %s", l->addresses[1]);
+	if (e != NULL)
+		close_sockets(l);
+	return e;
+}
+
+/* ---- checking it ---- */
+
+static struct err *check_interface(const struct vip_link *l)
+{
+	const bool v4 = l->arp.fd >= 0;
+	const int fd = v4 ? l->arp.fd : l->ndp.fd;
+	struct ifreq request = { 0 };
+
+	TRY(find_interface(l, request.ifr_name));
+	if (ioctl(fd, SIOCGIFINDEX, &request) != 0 ||
+	    request.ifr_ifindex != (v4 ? l->arp.interface_index : l->ndp.interface_index))
+		return err_new(ERR_UNAVAILABLE, "the interface is no longer the '%s' of before",
+			       l->interface);
+	if (ioctl(fd, SIOCGIFHWADDR, &request) != 0 ||
+	    memcmp(request.ifr_hwaddr.sa_data, v4 ? l->arp.mac : l->ndp.mac, sizeof(l->arp.mac)) !=
+		    0)
+		return err_new(ERR_UNAVAILABLE, "'%s' has another Ethernet address", l->interface);
+	return NULL;
+}
+
+struct err *vip_link_check(const struct vip_link *l)
+{
+	char interface[IF_NAMESIZE];
+
+	TRY(check_interface(l));
+	for (size_t i = 0; l->arp.fd >= 0 && i < ARRAY_SIZE(arp_settings); i++) {
+		scoped_fd fd = open_setting(l, i, O_RDONLY);
+		char value = 0;
+
+		if (fd < 0 || read(fd, &value, 1) != 1 || value != arp_settings[i].value)
+			return err_new(ERR_UNAVAILABLE, "%s of '%s' was changed",
+				       arp_settings[i].key, l->interface);
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(l->addresses); i++) {
+		if (l->on_lo[i])
+			TRY(own_address_interface(l->addresses[i], interface));
+	}
+	return NULL;
+}
+
+void vip_link_deinit(struct vip_link *l)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(l->addresses); i++) {
+		scoped_buf commands = { 0 };
+
+		if (l->on_lo[i])
+			buf_printf(&commands, "addr delete %s/%d dev lo\n", l->addresses[i],
+				   i == 1 ? 128 : 32);
+		err_free(host_ip(NULL, &commands));
+	}
+	close_sockets(l);
+}

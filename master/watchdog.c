@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: the watchdog's thread.
+ *
+ * Once a second it reads every thread's progress counter. A thread without progress is woken and
+ * checked more often. If it still makes none, the time that it ran or slept is added up
+ * (progress_stall_step). Time in which the whole process was stopped (SIGSTOP, debugger, suspended
+ * machine) is excluded: one check counts at most twice the planned interval.
+ *
+ *   the store hangs STORE_MS    the virtual IP is released; the others elect a leader by themselves
+ *   half of the limit           a warning, /livez fails, leadership is transferred
+ *   the limit                   the process ends
+ *
+ * For a thread in a slow operation, such as fdatasync, the last two limits are SLOW_FACTOR times as
+ * long: a new process would wait for the same disk, and a leader whose log writes hang transfers
+ * leadership earlier (store.c: STALL_MS).
+ *
+ * To end the process it first shuts down the sockets, so that clients and members reconnect
+ * elsewhere even if a thread hangs in the kernel and keeps the process alive. Then it logs which
+ * thread hangs and where, and exits with status 70 or re-executes the program. The hanging thread
+ * may hold any lock, also malloc's, so any step may block; then SIGALRM, which only the main thread
+ * handles, performs the last one.
+ */
+#include "master/watchdog.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <execinfo.h>
+#include <fcntl.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#define LOG_COMPONENT "watchdog"
+#include "base/log.h"
+#include "base/progress.h"
+#include "base/sm.h"
+
+#define CHECK_MS      1000 /* Interval of checks. */
+#define CHECK_FAST_MS 100  /* While a thread makes no progress. */
+#define STORE_MS      1000
+#define SLOW_FACTOR   12
+#define END_WITHIN_S  3
+#define DUMP_MS       1000
+#define EXIT_STATUS   70
+#define FRAMES_MAX    64
+#define ARGUMENTS_MAX 32
+
+static struct {
+	struct watchdog_config config;
+	pthread_t thread;
+	sem_t stop, dumped;
+	atomic_bool dumping, closing;
+	pthread_mutex_t store_lock; /* The store is open, or `closing` is set. */
+	struct store_transfer transfer;
+	atomic_bool transferring;
+	char command[4096]; /* What `arguments` point into. */
+	char *arguments[ARGUMENTS_MAX + 1];
+} w = { .store_lock = PTHREAD_MUTEX_INITIALIZER };
+
+/* Result of one check of all threads. */
+struct check {
+	uint64_t passed_us;
+	bool faster; /* A thread made no progress. */
+	bool late;
+	bool store_hangs;
+	bool hand_over;
+};
+
+/* ---- ending the process ---- */
+
+/* Async-signal-safe. */
+__attribute__((noreturn)) static void end_process(void)
+{
+	sigset_t none;
+
+	if (w.config.restart && !atomic_load(&w.closing) && w.arguments[0] != NULL) {
+		alarm(0); /* It would be delivered to the new program. */
+		sigemptyset(&none);
+		sigprocmask(SIG_SETMASK, &none, NULL);
+		execv("/proc/self/exe", w.arguments);
+	}
+	_exit(EXIT_STATUS);
+}
+
+static void on_alarm(int number)
+{
+	end_process();
+}
+
+/* In the hanging thread: prints its last request and its stack. */
+static void on_dump(int number)
+{
+	const struct progress *p = progress_self();
+	uint32_t count = min(p->note_count, PROGRESS_NOTES);
+	char line[PROGRESS_NOTE_BYTES + 32];
+	void *frames[FRAMES_MAX];
+
+	if (!atomic_load(&w.dumping))
+		return;
+	for (uint32_t i = 1; i <= count; i++) {
+		const char *note = p->notes[(p->note_count - i) % PROGRESS_NOTES];
+		int n = snprintf(line, sizeof(line), "request: %s\n", note);
+
+		(void)!write(STDERR_FILENO, line, (size_t)n);
+	}
+	trace_dump(STDERR_FILENO);
+	backtrace_symbols_fd(frames, backtrace(frames, FRAMES_MAX), STDERR_FILENO);
+	sem_post(&w.dumped);
+	for (;;) /* If it continues, its sockets are already shut down. */
+		pause();
+}
+
+/* shutdown and not close: a new file could get the descriptor's number, and running threads
+ * would write into it. */
+static void shut_sockets(void)
+{
+	int dir = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	_Alignas(struct dirent64) char entries[4096];
+	ssize_t n;
+
+	while ((n = getdents64(dir, entries, sizeof(entries))) > 0) {
+		for (ssize_t at = 0; at < n;) {
+			const struct dirent64 *entry = (const void *)(entries + at);
+			int fd = (int)strtol(entry->d_name, NULL, 10);
+
+			if (fd > STDERR_FILENO)
+				shutdown(fd, SHUT_RDWR);
+			at += entry->d_reclen;
+		}
+	}
+}
+
+static int wait_until(sem_t *sem, uint64_t ms)
+{
+	struct timespec until;
+	int rv;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_nsec += (long)(ms % 1000) * 1000000;
+	until.tv_sec += (time_t)(ms / 1000) + until.tv_nsec / 1000000000;
+	until.tv_nsec %= 1000000000;
+	while ((rv = sem_clockwait(sem, CLOCK_MONOTONIC, &until)) != 0 && errno == EINTR)
+		;
+	return rv;
+}
+
+__attribute__((noreturn)) static void give_up(const struct progress *p, char state)
+{
+	const char text[] = { state, '\0' };
+
+	alarm(END_WITHIN_S);
+	if (w.config.vip != NULL)
+		vip_suspend(w.config.vip, true);
+	shut_sockets();
+	log_error("a thread hangs: ending the process", LOG_STR("thread", p->name),
+		  LOG_UINT("ms", progress_stall_ms(&p->stall)), LOG_STR("state", text),
+		  LOG_BOOL("restarts_itself", w.config.restart && !atomic_load(&w.closing)));
+	atomic_store(&w.dumping, true);
+	if (pthread_kill(p->thread, PROGRESS_SIGNAL) == 0)
+		wait_until(&w.dumped, DUMP_MS);
+	end_process();
+}
+
+/* ---- checks ---- */
+
+/* As in proc(5): R runs or waits for a processor, D waits for a disk, S sleeps. */
+static char thread_state(pid_t tid)
+{
+	char path[64], text[128];
+	const char *end;
+	ssize_t n;
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/self/task/%d/stat", (int)tid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return '?';
+	n = read(fd, text, sizeof(text) - 1);
+	close(fd);
+	text[max(n, 0)] = '\0';
+	end = strrchr(text, ')'); /* Behind the name. */
+	return end != NULL && end[1] == ' ' ? end[2] : '?';
+}
+
+static uint64_t cpu_us(pthread_t thread)
+{
+	struct timespec used = { 0 };
+	clockid_t clock;
+
+	if (pthread_getcpuclockid(thread, &clock) == 0)
+		clock_gettime(clock, &used);
+	return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+}
+
+static void log_thread(struct progress *p, char state, struct check *check)
+{
+	const char text[] = { state, '\0' };
+
+	p->stall.reported = true;
+	check->hand_over = true;
+	log_warn("a thread hangs", LOG_STR("thread", p->name),
+		 LOG_UINT("ms", progress_stall_ms(&p->stall)), LOG_STR("state", text));
+}
+
+static void check_thread(void *data, struct progress *p)
+{
+	struct check *check = data;
+	uint32_t beats = __atomic_load_n(&p->beats, __ATOMIC_RELAXED);
+	bool silent = beats == p->stall.beats, was_reported = p->stall.reported;
+	char state = silent ? thread_state(p->tid) : 'R';
+	bool slow = __atomic_load_n(&p->slow, __ATOMIC_RELAXED) > 0;
+	uint64_t limit_ms = w.config.limit_ms, ms;
+
+	if (__atomic_load_n(&p->unwatched, __ATOMIC_RELAXED) > 0) {
+		p->stall = (struct progress_stall){ .beats = beats, .cpu_us = cpu_us(p->thread) };
+		return;
+	}
+	progress_stall_step(&p->stall, &(struct progress_sample){ .beats = beats,
+								  .cpu_us = cpu_us(p->thread),
+								  .passed_us = check->passed_us,
+								  .runnable = state == 'R' });
+	ms = progress_stall_ms(&p->stall);
+	if (was_reported && !silent)
+		log_info("the thread responds again", LOG_STR("thread", p->name));
+	if (!silent)
+		return;
+	check->faster = true;
+	if (p->wake != NULL)
+		p->wake(p->wake_data);
+	/* A thread that computes endlessly is not waiting for a slow disk. */
+	if (slow && p->stall.ran_us / 1000 < limit_ms / 2)
+		limit_ms *= SLOW_FACTOR;
+	if (ms >= limit_ms)
+		give_up(p, state);
+	check->store_hangs =
+		check->store_hangs || (ms >= STORE_MS && strcmp(p->name, "store") == 0);
+	if (ms >= limit_ms / 2 && !p->stall.reported)
+		log_thread(p, state, check);
+	check->late = check->late || p->stall.reported;
+}
+
+static void on_transferred(struct store_transfer *t, const struct err *e)
+{
+	atomic_store(&w.transferring, false);
+}
+
+/* A hanging store accepts no request, and its leadership expires anyway. */
+static void transfer_leadership(void)
+{
+	pthread_mutex_lock(&w.store_lock);
+	if (!atomic_load(&w.closing) && !atomic_exchange(&w.transferring, true)) {
+		w.transfer = (struct store_transfer){ .loop = w.config.store_loop,
+						      .done = on_transferred };
+		store_transfer_submit(w.config.store, &w.transfer);
+	}
+	pthread_mutex_unlock(&w.store_lock);
+}
+
+static uint64_t now_us(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+static void *watchdog_run(void *data)
+{
+	uint64_t pause_ms = CHECK_MS, last_us = now_us();
+
+	while (wait_until(&w.stop, pause_ms) != 0) {
+		uint64_t now = now_us();
+		struct check check = { .passed_us = min(now - last_us, 2000 * pause_ms) };
+
+		last_us = now;
+		progress_each(check_thread, &check);
+		progress_set_stalled(check.late);
+		if (w.config.vip != NULL)
+			vip_suspend(w.config.vip, check.store_hangs);
+		if (check.hand_over && !check.store_hangs)
+			transfer_leadership();
+		pause_ms = check.faster ? CHECK_FAST_MS : CHECK_MS;
+	}
+	return NULL;
+}
+
+/* ---- starting and stopping ---- */
+
+static void read_arguments(void)
+{
+	int fd = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
+	ssize_t n = read(fd, w.command, sizeof(w.command));
+	size_t count = 0;
+
+	if (fd >= 0)
+		close(fd);
+	if (n <= 0 || n == sizeof(w.command))
+		return;
+	for (char *at = w.command; at < w.command + n; at += strlen(at) + 1) {
+		if (count == ARGUMENTS_MAX) {
+			w.arguments[0] = NULL;
+			return;
+		}
+		w.arguments[count++] = at;
+	}
+}
+
+void watchdog_start(const struct watchdog_config *config)
+{
+	struct sigaction dump = { .sa_handler = on_dump, .sa_flags = SA_RESTART };
+	struct sigaction end = { .sa_handler = on_alarm };
+	sigset_t all, old;
+	int rc;
+
+	w.config = *config;
+	if (config->limit_ms == 0)
+		return;
+	read_arguments();
+	sem_init(&w.stop, 0, 0);
+	sem_init(&w.dumped, 0, 0);
+	sigaction(PROGRESS_SIGNAL, &dump, NULL);
+	sigaction(SIGALRM, &end, NULL);
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &old);
+	rc = pthread_create(&w.thread, NULL, watchdog_run, NULL);
+	ASSERT(rc == 0);
+	pthread_sigmask(SIG_SETMASK, &old, NULL);
+	pthread_setname_np(w.thread, "watchdog");
+}
+
+void watchdog_closing(void)
+{
+	pthread_mutex_lock(&w.store_lock);
+	atomic_store(&w.closing, true);
+	pthread_mutex_unlock(&w.store_lock);
+}
+
+void watchdog_stop(void)
+{
+	if (w.config.limit_ms == 0)
+		return;
+	sem_post(&w.stop);
+	pthread_join(w.thread, NULL);
+	sem_destroy(&w.stop);
+	sem_destroy(&w.dumped);
+}

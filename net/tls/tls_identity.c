@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: validates a certificate and a key from a user before a server loads them.
+ *
+ * They are loaded into a TLS context as a server would do it, so this finds everything that OpenSSL
+ * would refuse there (short keys, keys of another certificate). The output is encoded again,
+ * without text around the PEM blocks and without other blocks.
+ */
+#include <openssl/pem.h>
+
+#include "net/tls/tls_openssl.h"
+
+static struct err *read_key(struct bytes pem, EVP_PKEY **ret)
+{
+	BIO *bio = BIO_new_mem_buf(pem.data, (int)min(pem.len, TLS_FILE_BYTES_MAX));
+
+	ASSERT(bio != NULL);
+	*ret = PEM_read_bio_PrivateKey(bio, NULL, openssl_no_passphrase, NULL);
+	BIO_free(bio);
+	return *ret != NULL ? NULL : openssl_err(ERR_CORRUPT, "no private key could be read");
+}
+
+static struct err *check_key(STACK_OF(X509) * certs, EVP_PKEY *key)
+{
+	SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+	struct err *e = NULL;
+
+	ASSERT(context != NULL);
+	if (SSL_CTX_use_certificate(context, sk_X509_value(certs, 0)) != 1)
+		e = openssl_err(ERR_CORRUPT, "cannot use the certificate");
+	for (int i = 1; e == NULL && i < sk_X509_num(certs); i++) {
+		if (SSL_CTX_add1_chain_cert(context, sk_X509_value(certs, i)) != 1)
+			e = openssl_err(ERR_CORRUPT, "cannot use the certificate's chain");
+	}
+	if (e == NULL &&
+	    (SSL_CTX_use_PrivateKey(context, key) != 1 || SSL_CTX_check_private_key(context) != 1))
+		e = openssl_err(ERR_INVALID, "the key is not the certificate's");
+	SSL_CTX_free(context);
+	return e;
+}
+
+static void write_pem(STACK_OF(X509) * certs, EVP_PKEY *key, struct buf *out)
+{
+	BIO *bio = BIO_new(BIO_s_mem());
+	char *text;
+	long len;
+
+	ASSERT(bio != NULL);
+	for (int i = 0; i < sk_X509_num(certs); i++)
+		PEM_write_bio_X509(bio, sk_X509_value(certs, i));
+	PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL);
+	len = BIO_get_mem_data(bio, &text);
+	buf_add(out, text, (size_t)len);
+	OPENSSL_cleanse(text, (size_t)len);
+	BIO_free(bio);
+}
+
+struct err *tls_identity_write(struct bytes cert, struct bytes key, struct buf *out)
+{
+	STACK_OF(X509) *certs = NULL;
+	EVP_PKEY *pair = NULL;
+	struct err *e;
+
+	if (cert.len == 0 || key.len == 0)
+		return err_new(ERR_CORRUPT, "there is no %s",
+			       cert.len == 0 ? "certificate" : "key");
+	TRY(openssl_text_certs(cert, "the certificate", &certs));
+	e = read_key(key, &pair);
+	if (e == NULL)
+		e = check_key(certs, pair);
+	if (e == NULL)
+		write_pem(certs, pair, out);
+	sk_X509_pop_free(certs, X509_free);
+	EVP_PKEY_free(pair);
+	return e;
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: reads the peer's identity from a verified certificate.
+ *
+ * A string that contains a NUL ("kubernetes-admin\0.evil") would be truncated to another name, so
+ * such a value is ignored. SANs are written as in OpenSSL's configuration: "DNS:x", "IP:10.0.0.1",
+ * "URI:tripod://...".
+ */
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <time.h>
+
+#include <openssl/x509v3.h>
+
+#include "net/tls/tls_openssl.h"
+
+/* UTF-8 text of a string of the certificate, or NULL. */
+static const char *string_dup(struct arena *arena, const ASN1_STRING *string)
+{
+	unsigned char *utf8 = NULL;
+	int len = ASN1_STRING_to_UTF8(&utf8, string);
+	const char *ret = NULL;
+
+	if (len >= 0 && memchr(utf8, '\0', (size_t)len) == NULL)
+		ret = arena_strndup(arena, (const char *)utf8, (size_t)len);
+	if (len >= 0)
+		OPENSSL_free(utf8);
+	return ret;
+}
+
+static const char *subject_value(struct arena *arena, const X509_NAME *subject, int index)
+{
+	return string_dup(arena, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
+}
+
+void tls_peer_fill_subject(struct tls_peer *peer, struct arena *arena, const X509_NAME *subject)
+{
+	const char **organizations;
+	int count = 0;
+	int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+
+	if (index >= 0) {
+		const char *name = subject_value(arena, subject, index);
+
+		if (name != NULL)
+			peer->common_name = name;
+	}
+	for (index = -1;
+	     (index = X509_NAME_get_index_by_NID(subject, NID_organizationName, index)) >= 0;)
+		count++;
+	organizations = arena_alloc(arena, (size_t)count * sizeof(*organizations));
+	peer->organizations = organizations;
+	for (index = -1;
+	     (index = X509_NAME_get_index_by_NID(subject, NID_organizationName, index)) >= 0;) {
+		const char *value = subject_value(arena, subject, index);
+
+		if (value != NULL)
+			organizations[peer->organization_count++] = value;
+	}
+}
+
+static const char *ip_san(struct arena *arena, const ASN1_OCTET_STRING *ip)
+{
+	int len = ASN1_STRING_length(ip);
+	char text[INET6_ADDRSTRLEN];
+
+	if (len != 4 && len != 16)
+		return NULL;
+	inet_ntop(len == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(ip), text, sizeof(text));
+	return arena_printf(arena, "IP:%s", text);
+}
+
+static const char *name_san(struct arena *arena, const char *kind, const ASN1_STRING *name)
+{
+	const char *text = string_dup(arena, name);
+
+	return text == NULL ? NULL : arena_printf(arena, "%s:%s", kind, text);
+}
+
+void tls_peer_fill_sans(struct tls_peer *peer, struct arena *arena, const GENERAL_NAMES *names)
+{
+	int count = names == NULL ? 0 : sk_GENERAL_NAME_num(names);
+	const char **sans = arena_alloc(arena, (size_t)count * sizeof(*sans));
+
+	peer->sans = sans;
+	for (int i = 0; i < count; i++) {
+		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+		const char *san = NULL;
+
+		if (name->type == GEN_DNS)
+			san = name_san(arena, "DNS", name->d.dNSName);
+		else if (name->type == GEN_URI)
+			san = name_san(arena, "URI", name->d.uniformResourceIdentifier);
+		else if (name->type == GEN_IPADD)
+			san = ip_san(arena, name->d.iPAddress);
+		if (san != NULL)
+			sans[peer->san_count++] = san;
+	}
+}
+
+uint64_t tls_key_id(const ASN1_OCTET_STRING *id)
+{
+	uint64_t ret = 0;
+
+	if (id != NULL && ASN1_STRING_length(id) >= (int)sizeof(ret))
+		memcpy(&ret, ASN1_STRING_get0_data(id), sizeof(ret));
+	return ret;
+}
+
+void tls_peer_fill(struct tls_peer *peer, struct arena *arena, X509 *cert)
+{
+	GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+	unsigned int len = sizeof(peer->fingerprint);
+	struct tm until;
+
+	*peer = (struct tls_peer){ .common_name = "" };
+	tls_peer_fill_subject(peer, arena, X509_get_subject_name(cert));
+	tls_peer_fill_sans(peer, arena, names);
+	GENERAL_NAMES_free(names);
+	X509_digest(cert, EVP_sha256(), peer->fingerprint, &len);
+	if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &until) == 1)
+		peer->not_after_s = (int64_t)timegm(&until);
+	peer->authority_id = tls_key_id(X509_get0_authority_key_id(cert));
+}

@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* daemon/config/config.h: values of configuration files, and the messages for wrong ones. */
+#include "daemon/config/config.h"
+
+#include "base/file.h"
+#include "daemon/config/config_file.h"
+#include "tests/lib/test.h"
+
+#define MASTER                                                                                     \
+	"\"cluster\":\"c\",\"name\":\"m\",\"dir\":\"/d\",\"pki\":\"/p\","                          \
+	"\"masters\":[{\"name\":\"m\",\"address\":\"10.0.0.1\"}]"
+#define AGENT                                                                                      \
+	"\"name\":\"n\",\"dir\":\"/d\",\"pki\":\"/p\",\"address\":\"10.0.0.1\","                   \
+	"\"masters\":[\"10.0.0.1:6443\"]"
+
+/* Writes a file in the test's directory, which is the working directory. */
+static const char *write_config(const char *text)
+{
+	CHECK_OK(file_replace("conf", BYTES_STR(text), 0600));
+	return "conf";
+}
+
+static void check_errors(const char *text, const char *want)
+{
+	bool master;
+	struct err *e = config_check(write_config(text), &master);
+
+	CHECK(e != NULL);
+	CHECK_STR(e->message, want);
+	err_free(e);
+}
+
+TEST(config, all_errors_of_a_file_are_reported)
+{
+	CHECK(chdir(test_dir()) == 0);
+	check_errors("{" MASTER ",\"apiPrt\":1,\"zzzzzzzz\":1,\"etcdPort\":0,\"logLevel\":\"all\"}",
+		     "conf: unknown key 'apiPrt'; did you mean 'apiPort'?\n"
+		     "conf: unknown key 'zzzzzzzz'\n"
+		     "conf: etcdPort: must be a number from 1 to 65535\n"
+		     "conf: logLevel: must be debug, info, warn or error");
+	check_errors("{\"masters\":[{\"name\":\"m\",\"address\":\"10.0.0.1\"}],\"dir\":\"d\"}",
+		     "conf: key 'cluster' is missing\nconf: key 'name' is missing\n"
+		     "conf: key 'pki' is missing\nconf: dir: must be an absolute path");
+	check_errors("{" AGENT ",\"maxPods\":0,\"kubeReserved\":{\"cpu\":\"x\"}}",
+		     "conf: maxPods: must be a number from 1 to 10000\n"
+		     "conf: kubeReserved: cpu: quantities must match the regular expression "
+		     "'^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'");
+	check_errors("[]", "conf: must be an object");
+}
+
+TEST(config, syntax_errors_name_line_and_cause)
+{
+	CHECK(chdir(test_dir()) == 0);
+	check_errors("{\n  // the first master\n" MASTER "}",
+		     "conf: line 2, column 3: JSON has no comments");
+	check_errors("{\"name\": \"\xc3\xa4\", \"dir\": \xe2\x80\x9c/d\xe2\x80\x9d}",
+		     "conf: line 1, column 22: typographic quotes: use straight ones (\")");
+	check_errors("cluster: c\n",
+		     "conf: line 1, column 1: the file must be JSON, which begins with '{'");
+	check_errors("\xff\xfe{", "conf: line 1, column 1: the file is UTF-16: save it as UTF-8");
+	check_errors("\n", "conf: the file is empty");
+}
+
+TEST(config, commands_read_what_daemons_read)
+{
+	const char *file;
+	scoped_arena a = { 0 };
+	struct value tree;
+	struct config c;
+
+	arena_init(&a, 0);
+	CHECK(chdir(test_dir()) == 0);
+	file = write_config("\xef\xbb\xbf{" MASTER ",\r\n\"apiPort\":1,\"apiPort\":2,"
+			    "\"podSecurity\":{\"warn\":\"baseline\"},\"podSecurity\":{},}");
+	CHECK_OK(config_load(file, &c));
+	CHECK_OK(config_file_read(&a, file, &tree));
+	CHECK_INT(c.api_port, 2);
+	CHECK(bytes_eq_str(value_bytes(value_get(&tree, "apiPort")), "2"));
+	CHECK_STR(c.admission.warn, "baseline");
+	CHECK(value_is(value_path(&tree, "podSecurity.warn"), "baseline"));
+	config_deinit(&c);
+}
+
+TEST(config, mistakes_that_a_daemon_starts_with_are_found)
+{
+	struct config_findings found;
+	struct config_agent c;
+	const char *file;
+
+	CHECK(chdir(test_dir()) == 0);
+	file = write_config(
+		"{" AGENT ",\"port\":1,\"labels\":{\"a\":\"1\",\"a\":\"2\"},\"port\":2,"
+		"\"registries\":[{\"name\":\"r\",\"cafile\":\"/c\"}],\"hollowMetrics\":true,"
+		"\"podLogs\":\"logs\",\"kubeletDir\":\"\",\"localPath\":\"\"}");
+	CHECK_OK(config_agent_load(file, &c));
+	CHECK_STR(c.kubelet_dir, "");
+	CHECK_STR(c.local_path, "");
+	found = config_file_review(file);
+	CHECK_STR(found.lost->message,
+		  "conf: labels.a: is there twice\nconf: port: is there twice\n"
+		  "conf: registries[0].cafile: unknown key");
+	CHECK_STR(found.doubtful->message,
+		  "conf: hollowMetrics: has no effect without hollow\n"
+		  "conf: podLogs: is relative to the daemon's working directory, not to this file");
+	err_free(found.lost);
+	err_free(found.doubtful);
+	config_agent_deinit(&c);
+}
+
+TEST(config, clouds_and_proxies)
+{
+	struct config c;
+
+	CHECK(chdir(test_dir()) == 0);
+	check_errors("{" MASTER ",\"cloud\":{\"provider\":\"aws\"}}",
+		     "conf: cloud.provider: must be \"static\" or \"linode\"");
+	check_errors("{" MASTER ",\"cloud\":{\"provider\":\"static\",\"region\":\"x\"}}",
+		     "conf: cloud.machines: is missing\n"
+		     "conf: cloud.region: does not apply to the provider \"static\"");
+	check_errors("{" MASTER ",\"cloud\":{\"provider\":\"linode\",\"region\":\"x\","
+		     "\"tokenFile\":\"/t\",\"url\":\"http://x\"}}",
+		     "conf: cloud.url: must begin with https://, since the token is sent there");
+	check_errors("{" MASTER ",\"cloud\":{\"provider\":\"linode\",\"region\":\"x\"}}",
+		     "conf: cloud: needs either tokenFile or tokenSecret");
+	check_errors("{" MASTER ",\"cloud\":{\"provider\":\"linode\",\"region\":\"x\","
+		     "\"tokenSecret\":\"token\"}}",
+		     "conf: cloud.tokenSecret: must be NAMESPACE/NAME");
+	check_errors(
+		"{" AGENT ",\"ingressProxyProtocol\":true,\"cloudProvider\":\"linode\"}",
+		"conf: ingressProxyProtocol: needs ingressProxies, the proxies that send this "
+		"header\n"
+		"conf: cloudProvider: must be \"external\"; the provider itself is a setting of "
+		"masters");
+	check_errors("{" AGENT ",\"ingressAccessLog\":\"/dev/log len 1\"}",
+		     "conf: ingressAccessLog: must be the path of a socket, \"/dev/log\", or the "
+		     "address of a syslog server, \"10.0.0.5:514\"");
+	CHECK_OK(config_load(write_config("{" MASTER ",\"cloud\":{\"provider\":\"static\","
+					  "\"machines\":\"/m\"}}"),
+			     &c));
+	CHECK_STR(c.cloud.machines, "/m");
+	config_deinit(&c);
+}
+
+TEST(config, wrong_names_and_addresses_are_refused)
+{
+	static const struct {
+		const char *keys, *want;
+	} table[] = {
+		{ "{\"cluster\":\"a/b\",\"name\":\"m\",\"dir\":\"/d\",\"pki\":\"/p\","
+		  "\"masters\":[{\"name\":\"m\",\"address\":\"10.0.0.1\"}]}",
+		  "conf: cluster: must have at most 200 characters, and no slashes or control "
+		  "characters" },
+		{ "{\"cluster\":\"c\",\"name\":\"m\",\"dir\":\"/d\",\"pki\":\"/p\","
+		  "\"masters\":[{\"name\":\"m\"}]}",
+		  "conf: masters[0]: key 'address' is missing" },
+		{ "{\"cluster\":\"c\",\"name\":\"m\\n\",\"dir\":\"/d\",\"pki\":\"/p\","
+		  "\"masters\":[{\"name\":\"m\\n\",\"address\":\"10.0.0.1\"}]}",
+		  "conf: masters[0]: name: must have at most 63 characters, and no slashes or "
+		  "control characters" },
+		{ "{\"cluster\":\"c\",\"name\":\"m\",\"dir\":\"/d\",\"pki\":\"/p\","
+		  "\"masters\":[\"10.0.0.1:6443\"]}",
+		  "conf: masters[0]: must be an object" },
+		{ "{" MASTER ",\"interface\":\"eth/0\"}",
+		  "conf: interface: must have at most 15 characters, and no slashes or control "
+		  "characters" },
+		{ "{\"name\":\"N\",\"dir\":\"/d\",\"pki\":\"/p\",\"address\":\"10.0.0.1\","
+		  "\"masters\":[\"10.0.0.1:6443\"]}",
+		  "conf: name: must consist of lower case letters, digits, '-' and '.'" },
+		{ "{\"name\":\"n\",\"dir\":\"/d\",\"pki\":\"/p\",\"address\":\"10.0.0.1\","
+		  "\"masters\":[\"10.0.0.1\"]}",
+		  "conf: masters[0]: must be \"address:port\"" },
+		{ "{" AGENT ",\"clusterDomain\":\"a b\"}",
+		  "conf: clusterDomain: must be a domain such as \"cluster.local\"" },
+		{ "{" AGENT ",\"labels\":{\"zone\":\"a b\"}}",
+		  "conf: labels: zone: must be a valid name with a string as value (letters, "
+		  "digits, '-', '_', '.')" },
+	};
+
+	CHECK(chdir(test_dir()) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++)
+		check_errors(table[i].keys, table[i].want);
+}
+
+TEST(config, ranges_of_the_cluster_must_fit_together)
+{
+	static const struct {
+		const char *keys, *want;
+	} table[] = {
+		{ "\"serviceCIDR\":\"10.96.0.0/8\"",
+		  "conf: serviceCIDR: '10.96.0.0/8' is an address, "
+		  "not a range: bits after the prefix are set" },
+		{ "\"serviceCIDR\":\"10.96.0.0\"",
+		  "conf: serviceCIDR: must be a range such as \"10.96.0.0/16\", or one of each IP "
+		  "family such as \"10.96.0.0/16,fd00:10:96::/112\", not '10.96.0.0'" },
+		{ "\"serviceCIDR\":\"fd00::/108\",\"podCIDR\":\"fd01::/56\"",
+		  "conf: masters[0]: address: must be an IPv6 address, because serviceCIDR begins "
+		  "with fd00::/108" },
+		{ "\"serviceCIDR\":\"10.96.0.0/16,10.97.0.0/16\"",
+		  "conf: serviceCIDR: '10.96.0.0/16,10.97.0.0/16' has two ranges of the same IP "
+		  "family" },
+		{ "\"serviceCIDR\":\"10.96.0.0/16,fd00::/48\"",
+		  "conf: serviceCIDR: the prefix length must be from 64 to 124, not 48" },
+		{ "\"serviceCIDR\":\"10.96.0.0/16,fd00::/112\"",
+		  "conf: podCIDR: needs an IPv6 range too, since serviceCIDR has fd00::/112" },
+		{ "\"podCIDR\":\"10.244.0.0/16,fd00::/40\"",
+		  "conf: nodeCIDRMaskSizeIPv6: must be from 40 to 56 for the podCIDR fd00::/40, "
+		  "not "
+		  "64" },
+		{ "\"serviceCIDR\":\"10.96.0.0/16,fd00::/112\",\"podCIDR\":\"10.244.0.0/16,"
+		  "fd00::/56\"",
+		  "conf: podCIDR: fd00::/56 overlaps with the serviceCIDR fd00::/112" },
+		{ "\"podCIDR\":\"10.96.0.0/15\"",
+		  "conf: podCIDR: 10.96.0.0/15 overlaps with the serviceCIDR 10.96.0.0/16" },
+		{ "\"nodeCIDRMaskSize\":12",
+		  "conf: nodeCIDRMaskSize: must be from 16 to 28 for the "
+		  "podCIDR 10.244.0.0/16, not 12" },
+		{ "\"serviceNodePortRange\":\"9-8\"",
+		  "conf: serviceNodePortRange: must be a range of "
+		  "ports such as \"30000-32767\", not '9-8'" },
+	};
+
+	CHECK(chdir(test_dir()) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_free char *text = mem_printf("{" MASTER ",%s}", table[i].keys);
+
+		check_errors(text, table[i].want);
+	}
+}
+
+TEST(config, a_node_can_have_an_address_of_each_family)
+{
+	static const struct {
+		const char *text, *address, *other; /* other NULL: none. */
+		const char *error;                  /* NULL: valid. */
+	} table[] = {
+		{ "10.0.0.1", "10.0.0.1", NULL, NULL },
+		{ "FD00::0001", "fd00::1", NULL, NULL },
+		{ "10.0.0.1,fd00::1", "10.0.0.1", "fd00::1", NULL },
+		{ "fd00::1,10.0.0.1", "fd00::1", "10.0.0.1", NULL },
+		{ .text = "10.0.0.1,10.0.0.2",
+		  .error = "conf: address: 10.0.0.1 and 10.0.0.2 are of the same IP family: one of "
+			   "each "
+			   "is possible, such as \"10.0.0.1,fd00::1\"" },
+		{ .text = "10.0.0.1,", .error = "conf: address: must be an IP address, not ''" },
+		{ .text = "fe80::1%eth0",
+		  .error =
+			  "conf: address: 'fe80::1%eth0' has a zone, which is valid on one machine "
+			  "only: use an address that is not link-local" },
+	};
+	struct config_agent c;
+
+	CHECK(chdir(test_dir()) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_free char *text =
+			mem_printf("{\"name\":\"n\",\"dir\":\"/d\",\"pki\":\"/p\","
+				   "\"masters\":[\"10.0.0.9:6443\"],\"address\":\"%s\"}",
+				   table[i].text);
+
+		if (table[i].error != NULL) {
+			check_errors(text, table[i].error);
+			continue;
+		}
+		CHECK_OK(config_agent_load(write_config(text), &c));
+		CHECK_STR(c.address, table[i].address);
+		CHECK((c.other_address == NULL) == (table[i].other == NULL));
+		if (table[i].other != NULL)
+			CHECK_STR(c.other_address, table[i].other);
+		config_agent_deinit(&c);
+	}
+}
+
+TEST(config, masters_have_addresses_of_the_first_family_of_services)
+{
+	static const struct {
+		const char *address, *keys, *error; /* error NULL: valid. */
+	} table[] = {
+		{ "2001:DB8::1",
+		  "\"serviceCIDR\":\"fd00:10:96::/112\",\"podCIDR\":\"fd00:10:244::/56\"", NULL },
+		{ "2001:db8::1",
+		  "\"serviceCIDR\":\"fd00:10:96::/112,10.96.0.0/16\",\"podCIDR\":\"fd00:10:244::/"
+		  "56,10.244.0.0/16\",\"virtualIP\":\"2001:db8::a\"",
+		  NULL },
+		{ "2001:db8::1", "\"apiPort\":6443",
+		  "conf: masters[0]: address: must be an IPv4 address, because serviceCIDR begins "
+		  "with 10.96.0.0/16" },
+		{ "2001:db8::1", "\"serviceCIDR\":\"fd00:10:96::/112\"",
+		  "conf: podCIDR: needs an IPv6 range too, since serviceCIDR has "
+		  "fd00:10:96::/112" },
+		{ "[2001:db8::1]:6443", "\"apiPort\":6443",
+		  "conf: masters[0]: address: must be an IP address without brackets and port, not "
+		  "'[2001:db8::1]:6443'" },
+		{ "10.0.0.1", "\"virtualIP\":\"300.1.1.1\"",
+		  "conf: virtualIP: must be an IP address, not '300.1.1.1'" },
+		{ "10.0.0.1", "\"virtualIP\":\"10.0.0.2,10.0.0.3\"",
+		  "conf: virtualIP: 10.0.0.2 and 10.0.0.3 are of the same IP family: one of each "
+		  "is "
+		  "possible, such as \"10.0.0.1,fd00::1\"" },
+	};
+	struct config c;
+
+	CHECK(chdir(test_dir()) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_free char *text = mem_printf(
+			"{\"cluster\":\"c\",\"name\":\"m\",\"dir\":\"/d\",\"pki\":\"/p\","
+			"\"masters\":[{\"name\":\"m\",\"address\":\"%s\"}],%s}",
+			table[i].address, table[i].keys);
+
+		if (table[i].error != NULL) {
+			check_errors(text, table[i].error);
+			continue;
+		}
+		CHECK_OK(config_load(write_config(text), &c));
+		CHECK_STR(c.self->address, "2001:db8::1");
+		config_deinit(&c);
+	}
+}
+
+TEST(config, settings_of_a_master_are_read)
+{
+	struct config c;
+
+	CHECK(chdir(test_dir()) == 0);
+	CHECK_OK(config_load(
+		write_config("{" MASTER
+			     ",\"serviceCIDR\":\"10.50.0.0/20\",\"podCIDR\":\"10.60.0.0/14\","
+			     "\"nodeCIDRMaskSize\":26,\"serviceNodePortRange\":\"4000-5000\","
+			     "\"clusterDomain\":\"k8s.example\",\"podSecurity\":{\"enforce\":"
+			     "\"baseline\",\"exemptNamespaces\":[\"kube-system\"]},"
+			     "\"disableAdmissionPlugins\":[\"DefaultTolerationSeconds\"]}"),
+		&c));
+	CHECK_STR(c.network.services.items[0].text, "10.50.0.0/20");
+	CHECK_INT(c.network.pods.items[0].bits, 14);
+	CHECK_INT(c.network.node_bits, 26);
+	CHECK_INT(c.network.node_port_max, 5000);
+	CHECK_STR(c.network.domain, "k8s.example");
+	CHECK_STR(c.admission.enforce, "baseline");
+	CHECK_STR(c.admission.exempt[0], "kube-system");
+	CHECK_INT(c.admission.not_ready_toleration_s, 300);
+	CHECK_STR(c.disabled_plugins[0], "DefaultTolerationSeconds");
+	config_deinit(&c);
+}
+
+TEST(config, settings_of_an_agent_are_read)
+{
+	struct config_agent c;
+
+	CHECK(chdir(test_dir()) == 0);
+	CHECK_OK(config_agent_load(
+		write_config("{" AGENT ",\"serviceCIDR\":\"10.50.0.0/20\",\"podPidsLimit\":100,"
+			     "\"kubeReserved\":{\"cpu\":\"500m\",\"memory\":\"1Gi\"},"
+			     "\"systemReserved\":{\"cpu\":\"1\"},\"registerWithTaints\":[{\"key\":"
+			     "\"a/b\",\"effect\":\"NoSchedule\"}]}"),
+		&c));
+	CHECK_STR(c.cluster_dns, "10.50.0.10");
+	CHECK_INT(c.reserved_cpu_milli, 1500);
+	CHECK_INT(c.reserved_memory_bytes, 1 << 30);
+	CHECK_INT(c.pod_pids_limit, 100);
+	CHECK_STR(c.taints[0].effect, "NoSchedule");
+	config_agent_deinit(&c);
+	CHECK_OK(config_agent_load(write_config("{" AGENT ",\"clusterDNS\":\"\"}"), &c));
+	CHECK_STR(c.cluster_dns, "");
+	config_agent_deinit(&c);
+}
+
+TEST(config, time_for_the_shutdown_of_a_node_is_read)
+{
+	struct config_agent c;
+
+	CHECK(chdir(test_dir()) == 0);
+	CHECK_OK(config_agent_load(write_config("{" AGENT ",\"shutdownGracePeriod\":\"1m30s\","
+						"\"shutdownGracePeriodCriticalPods\":\"10s\"}"),
+				   &c));
+	CHECK_INT(c.shutdown.groups[0].grace_s, 80);
+	CHECK_INT(c.shutdown.groups[1].grace_s, 10);
+	config_agent_deinit(&c);
+	CHECK_OK(config_agent_load(write_config("{" AGENT "}"), &c));
+	CHECK_INT(c.shutdown.count, 0);
+	config_agent_deinit(&c);
+	check_errors("{" AGENT ",\"shutdownGracePeriod\":\"soon\"}",
+		     "conf: shutdownGracePeriod: must be a time such as \"30s\", at most 86400s");
+	check_errors("{" AGENT ",\"shutdownGracePeriodCriticalPods\":\"10s\"}",
+		     "conf: shutdownGracePeriodCriticalPods: is a part of shutdownGracePeriod and "
+		     "cannot be longer");
+	check_errors(
+		"{" AGENT ",\"shutdownGracePeriodByPodPriority\":[{\"priority\":1,"
+		"\"shutdownGracePeriodSeconds\":5},{\"priority\":1,"
+		"\"shutdownGracePeriodSeconds\":6},{}]}",
+		"conf: shutdownGracePeriodByPodPriority[1]: priority 1 has two entries\n"
+		"conf: shutdownGracePeriodByPodPriority[2]: must have the numbers priority and "
+		"shutdownGracePeriodSeconds");
+}
+
+TEST(config, parts_of_the_api_are_turned_off_by_known_names)
+{
+	struct config c;
+
+	CHECK(chdir(test_dir()) == 0);
+	CHECK_OK(
+		config_load(write_config("{" MASTER ",\"runtimeConfig\":{\"autoscaling/v1\":false},"
+					 "\"featureGates\":{\"EnvFiles\":false}}"),
+			    &c));
+	CHECK_STR(c.api_versions[0].name, "autoscaling/v1");
+	CHECK(!c.gates[0].on);
+	config_deinit(&c);
+	check_errors(
+		"{" MASTER ",\"runtimeConfig\":{\"batch/v9\":true},\"featureGates\":{\"EnvFile\":"
+		"true,\"EnvFiles\":1}}",
+		"conf: runtimeConfig: there is no API version 'batch/v9'; kubectl api-versions "
+		"lists them\n"
+		"conf: featureGates: unknown feature gate 'EnvFile'; did you mean 'EnvFiles'?\n"
+		"conf: featureGates: EnvFiles must be true or false");
+}

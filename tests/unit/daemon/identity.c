@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* daemon/identity.h: certificates that were issued with a wrong clock. */
+#include "daemon/identity.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "base/file.h"
+#include "net/tls/pki.h"
+#include "tests/lib/test.h"
+
+#define HOUR_S INT64_C(3600)
+
+static char *in_dir(const char *name)
+{
+	static char paths[8][512];
+	static int next;
+	char *path = paths[next++ % 8];
+
+	snprintf(path, sizeof(paths[0]), "%s/pki/%s", test_dir(), name);
+	return path;
+}
+
+static void check_valid(const char *cert, bool want)
+{
+	struct err *e = identity_check_certificate(in_dir(cert));
+
+	if ((e == NULL) != want)
+		test_fail(__FILE__, __LINE__, "%s: %s", cert, e == NULL ? "valid" : e->message);
+	err_free(e);
+}
+
+TEST(identity, certificates_from_a_clock_that_was_ahead_are_replaced)
+{
+	const int64_t now_s = (int64_t)time(NULL);
+	const struct pki_request ca = { .common_name = "tripod-ca",
+					.not_before_s = now_s + 2 * HOUR_S,
+					.not_after_s = now_s + 9000 * HOUR_S };
+	const struct pki_request admin = { .common_name = "kubernetes-admin",
+					   .client = true,
+					   .not_before_s = now_s + 2 * HOUR_S };
+	scoped_buf key = { 0 }, key_after = { 0 };
+	scoped_err struct err *e = NULL;
+
+	CHECK_OK(identity_make(in_dir("")));
+	CHECK_OK(pki_create_authority(&ca, in_dir("ca.crt"), in_dir("ca.key")));
+	CHECK_OK(pki_issue(in_dir("ca.crt"), in_dir("ca.key"), &admin, in_dir("admin.crt"),
+			   in_dir("admin.key")));
+	CHECK_OK(file_read(in_dir("ca.key"), 10000, &key));
+	e = identity_check(in_dir(""));
+	CHECK(e != NULL && strstr(e->message, "ca.crt' is not valid before ") != NULL);
+	check_valid("admin.crt", false);
+
+	CHECK_OK(identity_make(in_dir("")));
+	CHECK_OK(identity_check(in_dir("")));
+	check_valid("admin.crt", true);
+	CHECK_OK(file_read(in_dir("ca.key"), 10000, &key_after));
+	CHECK(bytes_eq(buf_bytes(&key), buf_bytes(&key_after)));
+}
+
+TEST(identity, an_expired_ca_is_named_and_renewed)
+{
+	const int64_t now_s = (int64_t)time(NULL);
+	const struct pki_request ca = { .common_name = "tripod-peer-ca",
+					.not_before_s = now_s - 9000 * HOUR_S,
+					.not_after_s = now_s - HOUR_S };
+	scoped_err struct err *e = NULL;
+
+	CHECK_OK(identity_make(in_dir("")));
+	CHECK_OK(pki_create_authority(&ca, in_dir("peer-ca.crt"), in_dir("peer-ca.key")));
+	e = identity_check(in_dir(""));
+	CHECK(e != NULL && strstr(e->message, "peer-ca.crt' expired at ") != NULL);
+	CHECK_OK(identity_make(in_dir("")));
+	CHECK_OK(identity_check(in_dir("")));
+}
+
+TEST(identity, a_node_certificate_that_is_not_yet_valid_is_replaced)
+{
+	const struct pki_request node = { .common_name = "system:node:a",
+					  .sans = (const char *[]){ "DNS:a", "IP:10.0.0.1", NULL },
+					  .not_before_s = (int64_t)time(NULL) + HOUR_S };
+
+	CHECK_OK(identity_make(in_dir("")));
+	CHECK_OK(identity_issue_node(in_dir(""), "a", "10.0.0.1", in_dir("node")));
+	CHECK_OK(pki_issue(in_dir("ca.crt"), in_dir("ca.key"), &node, in_dir("node/a.crt"),
+			   in_dir("node/a.key")));
+	check_valid("node/a.crt", false);
+	CHECK_OK(identity_issue_node(in_dir(""), "a", "10.0.0.1", in_dir("node")));
+	check_valid("node/a.crt", true);
+}

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Manifests: reading files, and the calls that follow from them, against a cluster that is a set of names. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "api/machinery/codec/json.h"
+#include "base/file.h"
+#include "master/manifests/manifest.h"
+#include "tests/lib/test.h"
+
+/* ---- reading ---- */
+
+/* "ConfigMap a/b, Namespace c" or the error. */
+static const char *read_names(struct arena *a, const char *text)
+{
+	struct manifest_object *objects;
+	struct err *e = manifest_read(a, BYTES_STR(text), &objects, &(size_t){ 0 });
+	scoped_buf out = { 0 };
+	size_t count = 0;
+
+	if (e != NULL) {
+		const char *message = arena_strdup(a, e->message);
+
+		err_free(e);
+		return message;
+	}
+	CHECK_OK(manifest_read(a, BYTES_STR(text), &objects, &count));
+	for (size_t i = 0; i < count; i++)
+		buf_printf(&out, "%s%s %s%s%s", i > 0 ? ", " : "", objects[i].kind, objects[i].ns,
+			   objects[i].ns[0] != '\0' ? "/" : "", objects[i].name);
+	return arena_strndup(a, (const char *)out.data, out.len);
+}
+
+TEST(manifest_read, takes_the_forms_that_kubectl_takes)
+{
+	static const struct {
+		const char *text, *names;
+	} cases[] = {
+		{ "", "" },
+		{ "# only a comment\n---\n---\n", "" },
+		{ "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n", "ConfigMap a" },
+		{ "\xef\xbb\xbf"
+		  "apiVersion: v1\r\nkind: ConfigMap\r\nmetadata:\r\n  name: a\r\n---\r\n"
+		  "apiVersion: v1\r\nkind: Secret\r\nmetadata:\r\n  name: b\r\n",
+		  "ConfigMap a, Secret b" },
+		{ "--- # Source: x\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n"
+		  "  text: |\n    ---\n    kind: Secret\n",
+		  "ConfigMap a" },
+		{ "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\"name\":\"a\"}}\n"
+		  "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\"name\":\"}{\"}}",
+		  "Secret a, Secret }{" },
+		{ "{apiVersion: v1, kind: Secret, metadata: {name: a}}", "Secret a" },
+		{ "apiVersion: v1\nkind: List\nitems:\n- {apiVersion: v1, kind: Secret, metadata: "
+		  "{name: a}}\n- {apiVersion: v1, kind: ConfigMapList, items: [{metadata: {name: "
+		  "b}}]}\n",
+		  "Secret a, ConfigMap b" },
+		/* What others need comes first. */
+		{ "{apiVersion: v1, kind: Secret, metadata: {name: a, namespace: shop}}\n---\n"
+		  "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n",
+		  "Namespace shop, Secret shop/a" },
+		{ "\xef\xbb\xbf"
+		  "kind: Secret\napiVersion: v1\nmetadata: {name: a}\n---\n"
+		  "\xef\xbb\xbf"
+		  "kind: Secret\napiVersion: v1\nmetadata: {name: b}\n",
+		  "Secret a, Secret b" },
+		{ "{apiVersion: v1, kind: Secret, metadata: {name: a //b}}", "Secret a //b" },
+		{ "// shop\n{\"kind\":\"Secret\"}", "line 1: JSON has no comments" },
+		{ "{\"a\":\"//\",\"b\":true,\n/* shop */\"kind\":\"Secret\"}",
+		  "line 2: JSON has no comments" },
+		{ "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\n\n"
+		  "apiVersion: v1\nkind: Secret\nmetadata: {name: b}\n",
+		  "document 1: has kind or metadata twice: a line \"---\" must separate objects" },
+		{ "- 1\n", "document 1: is not an object" },
+		{ "apiVersion: v1\nkind: Secret\n---\n",
+		  "document 1: Secret: metadata.name is missing" },
+		{ "---\nkind: Secret\n", "document 1: apiVersion is missing" },
+		{ "apiVersion: v1\n kind: Secret\n",
+		  "yaml: line 2: mapping values are not allowed in this context" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_arena a = { 0 };
+
+		arena_init(&a, 0);
+		CHECK_STR(read_names(&a, cases[i].text), cases[i].names);
+	}
+}
+
+/* ---- files and calls ---- */
+
+struct cluster {
+	const char *dir;
+	struct manifest_state state;
+	uint64_t now_ms;
+	struct map objects;  /* "configmaps default/a" */
+	const char *missing; /* A resource that does not exist. */
+	struct buf calls;
+};
+
+static void write_manifest(struct cluster *c, const char *name, const char *text)
+{
+	scoped_free char *path = mem_printf("%s/%s", c->dir, name);
+
+	CHECK_OK(file_replace(path, BYTES_STR(text), 0644));
+}
+
+static void remove_manifest(struct cluster *c, const char *name)
+{
+	scoped_free char *path = mem_printf("%s/%s", c->dir, name);
+
+	CHECK(unlink(path) == 0);
+}
+
+static void answer_action(struct cluster *c, const struct manifest_action *a)
+{
+	static const char resources[] =
+		"{\"resources\":[{\"name\":\"configmaps\",\"kind\":\"ConfigMap\",\"namespaced\":"
+		"true},{\"name\":\"namespaces\",\"kind\":\"Namespace\"},{\"name\":\"namespaces/"
+		"status\",\"kind\":\"Namespace\"}]}";
+	scoped_free char *name =
+		mem_printf("%s %s/%s", a->target.resource != NULL ? a->target.resource : "",
+			   a->target.ns != NULL ? a->target.ns : "",
+			   a->target.name != NULL ? a->target.name : "");
+	struct manifest_result result = { .message = "refused" };
+
+	if (a->type == MANIFEST_DISCOVER && strcmp(a->target.group, "") != 0 && c->missing != NULL)
+		result.code = ERR_NOT_FOUND;
+	else if (a->type == MANIFEST_DISCOVER)
+		result.answer = BYTES_STR(resources);
+	if (a->type == MANIFEST_APPLY)
+		buf_printf(&c->calls, "%s %s\n", a->force ? "force" : "apply", name);
+	if (a->type == MANIFEST_DELETE)
+		buf_printf(&c->calls, "delete %s\n", name);
+	manifest_take_result(&c->state, a, &result, c->now_ms);
+}
+
+/* Lets time pass, with a scan each second; returns the changes of objects. */
+static const char *run_seconds(struct cluster *c, struct arena *a, int seconds)
+{
+	const char *calls;
+
+	for (int i = 0; i < seconds; i++) {
+		struct manifest_note note;
+		struct manifest_action action;
+
+		CHECK_OK(manifest_files_scan(&c->state.files, c->dir));
+		manifest_files_changed(&c->state);
+		while ((action = manifest_next(&c->state, c->now_ms)).type != MANIFEST_WAIT)
+			answer_action(c, &action);
+		while (manifest_report(&c->state, &note))
+			buf_printf(&c->calls, "%s %s: %s\n", note.reason, note.path, note.message);
+		c->now_ms += 1000;
+	}
+	calls = arena_strndup(a, (const char *)c->calls.data, c->calls.len);
+	buf_reset(&c->calls);
+	return calls;
+}
+
+#define MAP(name) "{apiVersion: v1, kind: ConfigMap, metadata: {name: " name "}}\n---\n"
+
+TEST(manifests, follow_the_files)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one") MAP("two"));
+	write_manifest(&c, "README.txt", "text");
+	CHECK_STR(run_seconds(&c, &a, 1), ""); /* It may still be written. */
+	CHECK_STR(run_seconds(&c, &a, 2),
+		  "force configmaps default/one\nforce configmaps default/two\n"
+		  "Applied a.yaml: applied 2 objects\n");
+	/* Kept applied, without taking fields from others. */
+	CHECK_STR(run_seconds(&c, &a, 60),
+		  "apply configmaps default/one\napply configmaps default/two\n");
+	/* Removed from the file, or moved to another. */
+	write_manifest(&c, "a.yaml", MAP("three"));
+	write_manifest(&c, "b.yaml", MAP("two"));
+	CHECK_STR(run_seconds(&c, &a, 4),
+		  "force configmaps default/three\nforce configmaps default/two\n"
+		  "delete configmaps default/one\nApplied a.yaml: applied 1 objects\n"
+		  "Applied b.yaml: applied 1 objects\n");
+	/* Nothing is deleted while a file cannot be read. */
+	remove_manifest(&c, "b.yaml");
+	write_manifest(&c, "c.yaml", "{");
+	CHECK(strstr(run_seconds(&c, &a, 5), "delete configmaps") == NULL);
+	remove_manifest(&c, "c.yaml");
+	CHECK_STR(run_seconds(&c, &a, 3), "delete configmaps default/two\n");
+	CHECK_INT(c.state.record_count, 2); /* Of a.yaml; and of c.yaml, for its events. */
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+#define NO_DELETION "; meanwhile no manifest deletes objects\n"
+
+TEST(manifests, keep_their_objects_while_a_command_writes_the_file)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_free char *path = mem_printf("%s/a.yaml", c.dir);
+	scoped_arena a = { 0 };
+	int fd;
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one") MAP("two"));
+	run_seconds(&c, &a, 3);
+	write_manifest(&c, "a.yaml", "\n");
+	CHECK_STR(run_seconds(&c, &a, 9), "FailedApply a.yaml: the file is empty" NO_DELETION);
+	write_manifest(&c, "a.yaml", "---\n# Source: a.yaml\n");
+	CHECK_STR(run_seconds(&c, &a, 9), "FailedApply a.yaml: the file has no objects; its "
+					  "earlier ones stay until it is removed\n");
+	fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
+	CHECK_OK(fd_write(fd, BYTES_STR(MAP("one"))));
+	CHECK_STR(run_seconds(&c, &a, 9),
+		  "FailedApply a.yaml: a process is still writing the file" NO_DELETION);
+	close(fd);
+	CHECK_STR(run_seconds(&c, &a, 3),
+		  "force configmaps default/one\ndelete configmaps default/two\n"
+		  "Applied a.yaml: applied 1 objects\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, keep_their_objects_while_a_link_has_no_target)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	CHECK(chdir(c.dir) == 0 && mkdir(".git", 0755) == 0 && mkdir(".git/app", 0755) == 0);
+	write_manifest(&c, ".git/app/a.yaml", MAP("one"));
+	write_manifest(&c, ".git/b.yaml", MAP("two"));
+	CHECK(symlink(".git/app", "app") == 0 && symlink(".git/b.yaml", "b.yaml") == 0);
+	run_seconds(&c, &a, 3);
+	CHECK(rename(".git", ".away") == 0);
+	write_manifest(&c, "c.yaml", MAP("three"));
+	CHECK_STR(run_seconds(&c, &a, 9),
+		  "force configmaps default/three\n"
+		  "FailedApply app: the target of the symbolic link does not exist" NO_DELETION
+		  "FailedApply b.yaml: the target of the symbolic link does not exist" NO_DELETION
+		  "Applied c.yaml: applied 1 objects\n");
+	CHECK(rename(".away", ".git") == 0);
+	CHECK_STR(run_seconds(&c, &a, 9),
+		  "apply configmaps default/one\napply configmaps default/two\n");
+	remove_manifest(&c, "app");
+	CHECK_STR(run_seconds(&c, &a, 3), "delete configmaps default/one\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, wait_for_their_kinds)
+{
+	struct cluster c = {
+		.dir = test_dir(), .state.master = "m1", .now_ms = 1000, .missing = ""
+	};
+	scoped_arena a = { 0 };
+	const char *calls;
+
+	arena_init(&a, 0);
+	write_manifest(
+		&c, "a.yaml",
+		"{apiVersion: example.com/v1, kind: ConfigMap, metadata: {name: x}}\n---\n" MAP(
+			"one"));
+	CHECK_STR(run_seconds(&c, &a, 3), "force configmaps default/one\n");
+	calls = run_seconds(&c, &a, 20);
+	CHECK_STR(calls + strlen(calls) - strlen("in version \"example.com/v1\"\n"),
+		  "in version \"example.com/v1\"\n");
+	CHECK(strstr(calls, "FailedApply a.yaml: ConfigMap x: no matches for kind \"ConfigMap\"") !=
+	      NULL);
+	c.missing = NULL;
+	CHECK_STR(run_seconds(&c, &a, 60),
+		  "force configmaps default/x\nApplied a.yaml: applied 2 objects\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+/* Another master takes over: m2 has the file or not, and m1 had applied it. */
+TEST(manifests, of_another_master_are_deleted_only_by_it)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	struct value map = value_null();
+	scoped_arena a = { 0 };
+	scoped_buf stored = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one"));
+	run_seconds(&c, &a, 3);
+	CHECK_INT(c.state.record_count, 1);
+	manifest_record_write(c.state.records[0], &stored);
+	CHECK_OK(json_parse(&a, buf_bytes(&stored), &map));
+	manifest_state_deinit(&c.state);
+	remove_manifest(&c, "a.yaml");
+
+	for (int master = 2; master >= 1; master--) {
+		c.state = (struct manifest_state){ .master = master == 1 ? "m1" : "m2" };
+		c.state.records = mem_alloc(sizeof(struct manifest_record *));
+		c.state.records[c.state.record_count++] = manifest_record_read(&map);
+		CHECK_STR(run_seconds(&c, &a, 5),
+			  master == 1 ? "delete configmaps default/one\n" : "");
+		CHECK_INT(c.state.record_count, master == 1 ? 0 : 1);
+		manifest_state_deinit(&c.state);
+	}
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, are_found_in_any_letter_case)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "APP.YAML", MAP("one"));
+	CHECK_STR(run_seconds(&c, &a, 3),
+		  "force configmaps default/one\nApplied APP.YAML: applied 1 objects\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, are_suspended_by_a_skip_file)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one"));
+	run_seconds(&c, &a, 3);
+	write_manifest(&c, "a.yaml.skip", "");
+	write_manifest(&c, "a.yaml", MAP("two"));
+	CHECK_STR(run_seconds(&c, &a, 70),
+		  "Skipped a.yaml: skipped because of its file .skip; its earlier objects stay\n");
+	remove_manifest(&c, "a.yaml");
+	CHECK_STR(run_seconds(&c, &a, 5), "");
+	write_manifest(&c, "a.yaml", MAP("two"));
+	remove_manifest(&c, "a.yaml.skip");
+	CHECK_STR(run_seconds(&c, &a, 5),
+		  "force configmaps default/two\ndelete configmaps default/one\n"
+		  "Applied a.yaml: applied 1 objects\n");
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
+
+TEST(manifests, do_not_take_turns_at_one_object)
+{
+	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	write_manifest(&c, "a.yaml", MAP("one, labels: {a: b}") MAP("same"));
+	write_manifest(&c, "b.yaml", MAP("one") MAP("same"));
+	CHECK_STR(run_seconds(&c, &a, 2), "force configmaps default/same\nforce configmaps "
+					  "default/one\nforce configmaps default/same\n"
+					  "FailedApply a.yaml: ConfigMap default/one: a later, "
+					  "different definition in b.yaml is applied instead\n"
+					  "Applied b.yaml: applied 2 objects\n");
+	remove_manifest(&c, "b.yaml");
+	CHECK(strstr(run_seconds(&c, &a, 9), "delete configmaps") == NULL);
+	CHECK(c.state.files.items[0]->applied);
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
+}
