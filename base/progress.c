@@ -91,8 +91,7 @@ const struct progress *progress_self(void)
 void progress_each(void (*fn)(void *data, struct progress *p), void *data)
 {
 	pthread_mutex_lock(&progress.lock);
-	LIST_FOR(l, &progress.threads)
-	{
+	LIST_FOR(l, &progress.threads) {
 		fn(data, container_of(l, struct progress, link));
 	}
 	pthread_mutex_unlock(&progress.lock);

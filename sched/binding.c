@@ -481,8 +481,7 @@ void sched_bindings_continue(struct sched *s)
 	if (!s->bindings_due)
 		return;
 	s->bindings_due = false;
-	LIST_FOR_SAFE(l, &s->bindings)
-	{
+	LIST_FOR_SAFE(l, &s->bindings) {
 		struct binding *b = container_of(l, struct binding, link);
 
 		if (sm_state(&b->sm) == CLAIMS)
@@ -492,8 +491,7 @@ void sched_bindings_continue(struct sched *s)
 
 void sched_bindings_stop(struct sched *s)
 {
-	LIST_FOR_SAFE(l, &s->bindings)
-	{
+	LIST_FOR_SAFE(l, &s->bindings) {
 		struct binding *b = container_of(l, struct binding, link);
 
 		if (sm_state(&b->sm) == CLAIMS)
@@ -503,8 +501,7 @@ void sched_bindings_stop(struct sched *s)
 
 void sched_bindings_free(struct sched *s)
 {
-	LIST_FOR_SAFE(l, &s->bindings)
-	{
+	LIST_FOR_SAFE(l, &s->bindings) {
 		struct binding *b = container_of(l, struct binding, link);
 
 		ASSERT(!b->writing);

@@ -76,8 +76,7 @@ enum verdict sched_cycle_filter(struct cycle *c, struct node_info *n)
 	if (n->nominated_count == 0)
 		return run_filters(c, n);
 	nominated = arena_alloc(c->arena, n->nominated_count * sizeof(struct pod *));
-	LIST_FOR(l, &n->nominated)
-	{
+	LIST_FOR(l, &n->nominated) {
 		struct pod *p = container_of(l, struct pod, nominated_link);
 
 		if (p != c->pod && p->node == NULL && p->priority >= c->pod->priority)

@@ -153,8 +153,7 @@ static void clear_lower_nominations(struct sched *s, const struct pod *preemptor
 {
 	uint64_t now = clock_now_ms(s->clock);
 
-	LIST_FOR_SAFE(l, &n->nominated)
-	{
+	LIST_FOR_SAFE(l, &n->nominated) {
 		struct pod *p = container_of(l, struct pod, nominated_link);
 
 		if (p->priority >= preemptor->priority)

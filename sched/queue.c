@@ -179,7 +179,7 @@ void sched_queue_deinit(struct queue *q)
 		free_entry(q, q->backoff.items[0]);
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		LIST_FOR_SAFE(e, lists[i])
-		free_entry(q, container_of(e, struct queued, link));
+			free_entry(q, container_of(e, struct queued, link));
 	}
 	free(q->active.items);
 	free(q->backoff.items);
@@ -353,8 +353,7 @@ static bool may_help(const struct queue *q, const struct queued *w, const struct
 
 void sched_queue_event(struct queue *q, const struct event *e, uint64_t now_ms)
 {
-	LIST_FOR_SAFE(l, &q->unschedulable)
-	{
+	LIST_FOR_SAFE(l, &q->unschedulable) {
 		struct queued *w = container_of(l, struct queued, link);
 
 		if (!w->woken && may_help(q, w, e))
@@ -366,8 +365,7 @@ void sched_queue_tick(struct queue *q, uint64_t now_ms)
 {
 	while (q->backoff.count > 0 && !is_backing_off(q->backoff.items[0], now_ms))
 		move_to_queue(q, q->backoff.items[0], QUEUE_ACTIVE);
-	LIST_FOR_SAFE(l, &q->unschedulable)
-	{
+	LIST_FOR_SAFE(l, &q->unschedulable) {
 		struct queued *w = container_of(l, struct queued, link);
 
 		if (w->since_ms + UNSCHEDULABLE_MAX_MS > now_ms)
@@ -382,8 +380,7 @@ uint64_t sched_queue_next_ms(const struct queue *q)
 
 	if (q->backoff.count > 0)
 		next = q->backoff.items[0]->retry_ms / BACKOFF_WINDOW_MS * BACKOFF_WINDOW_MS;
-	LIST_FOR(l, &q->unschedulable)
-	{
+	LIST_FOR(l, &q->unschedulable) {
 		const struct queued *w = container_of(l, struct queued, link);
 
 		/* A pod with evictions in progress is woken by their end. */

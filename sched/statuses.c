@@ -88,8 +88,7 @@ static void remove_from_list(struct sched *s, struct status_write *x)
 
 static void start_next(struct sched *s)
 {
-	LIST_FOR_SAFE(l, &s->statuses)
-	{
+	LIST_FOR_SAFE(l, &s->statuses) {
 		struct status_write *x = container_of(l, struct status_write, link);
 		const struct pod *p;
 

@@ -102,8 +102,7 @@ void lease_turn(struct store *s)
 	struct store_peer *leader = s->leader != 0 ? store_peer_by_id(s, s->leader) : NULL;
 	bool here = store_leads(s) && s->applied >= s->floor;
 
-	LIST_FOR_SAFE(l, &s->lease.waiting)
-	{
+	LIST_FOR_SAFE(l, &s->lease.waiting) {
 		struct pending *p = container_of(l, struct pending, link);
 
 		if (here || (leader != NULL && lease_request_of(p)->type == STORE_LEASE_LIST)) {
@@ -135,8 +134,7 @@ void lease_tick(struct store *s)
 		raft_loop_turn(s);
 	if (leader == NULL)
 		return;
-	LIST_FOR(l, &s->lease.sent)
-	{
+	LIST_FOR(l, &s->lease.sent) {
 		struct pending *p = container_of(l, struct pending, link);
 
 		if (now - p->sent_ms >= ASK_AGAIN_MS)
@@ -250,8 +248,7 @@ static void unpack_info(struct pending *p, const Tripod__Peer__LeaseResult *r)
 
 static void on_result(struct store *s, struct store_peer *p, const Tripod__Peer__LeaseResult *r)
 {
-	LIST_FOR(l, &s->lease.sent)
-	{
+	LIST_FOR(l, &s->lease.sent) {
 		struct pending *request = container_of(l, struct pending, link);
 
 		if (request->sequence != r->sequence)

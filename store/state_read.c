@@ -62,8 +62,7 @@ void query_begin(struct state *st, struct query *a)
 
 void state_queries_stop(struct state *st)
 {
-	LIST_FOR_SAFE(link, &st->queries)
-	{
+	LIST_FOR_SAFE(link, &st->queries) {
 		struct query *a = container_of(link, struct query, link);
 
 		if (a->submitted)

@@ -162,7 +162,7 @@ void store_maintenance_leader_changed(struct store *s)
 	if (s->leader == 0 || store_leads(s))
 		return;
 	LIST_FOR_SAFE(l, &s->maintenance.transfers)
-	pending_answer(container_of(l, struct pending, link), NULL);
+		pending_answer(container_of(l, struct pending, link), NULL);
 }
 
 /* ---- defragmentation ---- */
@@ -178,7 +178,7 @@ static void answer_defragments(struct store *s)
 	if (state_is_shrinking(s->state))
 		return;
 	LIST_FOR_SAFE(l, &s->maintenance.defragments)
-	pending_answer(container_of(l, struct pending, link), NULL);
+		pending_answer(container_of(l, struct pending, link), NULL);
 }
 
 /* ---- requests ---- */

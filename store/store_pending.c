@@ -353,7 +353,7 @@ void pending_fail_all(struct store *s, const struct err *e)
 	pthread_mutex_lock(&s->requests.inbox_lock);
 	s->requests.inbox_closed = true;
 	LIST_FOR(l, &s->requests.inbox)
-	list_push_back(&s->requests.all, &container_of(l, struct pending, link)->all);
+		list_push_back(&s->requests.all, &container_of(l, struct pending, link)->all);
 	pthread_mutex_unlock(&s->requests.inbox_lock);
 	while ((link = list_first(&s->requests.all)) != NULL)
 		pending_answer(container_of(link, struct pending, all), e);

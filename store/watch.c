@@ -490,8 +490,7 @@ static struct watch_loop *get_watch_loop(struct watch_hub *hub, struct loop *loo
 {
 	struct watch_loop *wl;
 
-	LIST_FOR(link, &hub->loops)
-	{
+	LIST_FOR(link, &hub->loops) {
 		wl = container_of(link, struct watch_loop, link);
 		if (wl->loop == loop)
 			return wl;

@@ -35,7 +35,7 @@ struct watch_hub *watch_hub_new(struct history *h, int64_t window_bytes_max, uin
 static void hub_free(struct watch_hub *hub)
 {
 	LIST_FOR_SAFE(link, &hub->loops)
-	free(container_of(link, struct watch_loop, link));
+		free(container_of(link, struct watch_loop, link));
 	windows_deinit(&hub->windows);
 	watch_index_deinit(&hub->index);
 	watch_memo_deinit(&hub->memo);
@@ -189,8 +189,7 @@ void watch_hub_trim(struct watch_hub *hub)
 
 static void cancel_all(struct watch_hub *hub, const struct err *e)
 {
-	LIST_FOR(link, &hub->watches)
-	{
+	LIST_FOR(link, &hub->watches) {
 		struct store_watch *w = container_of(link, struct store_watch, all);
 
 		if (w->mode == WATCH_LIVE && w->next_id == 0)
@@ -242,8 +241,7 @@ void watch_hub_close(struct watch_hub *hub)
 
 void watch_hub_kill(struct watch_hub *hub)
 {
-	LIST_FOR_SAFE(link, &hub->watches)
-	{
+	LIST_FOR_SAFE(link, &hub->watches) {
 		struct store_watch *w = container_of(link, struct store_watch, all);
 
 		watch_index_remove(&hub->index, &w->entry);
@@ -252,6 +250,6 @@ void watch_hub_kill(struct watch_hub *hub)
 		watch_free(w);
 	}
 	LIST_FOR_SAFE(link, &hub->orphans)
-	watch_scan_free(container_of(link, struct scan_job, job.link));
+		watch_scan_free(container_of(link, struct scan_job, job.link));
 	hub_free(hub);
 }

@@ -199,7 +199,7 @@ static void call_for_watches(const struct list *watches, void *data)
 	const struct match *m = data;
 
 	LIST_FOR(link, watches)
-	m->fn(container_of(link, struct watch_entry, link), m->data);
+		m->fn(container_of(link, struct watch_entry, link), m->data);
 }
 
 static void match_node(const struct watch_node *n, struct match *m)

@@ -74,8 +74,7 @@ void csi_call_cancel(struct csi_call *call)
 
 void csi_calls_cancel(struct list *running)
 {
-	LIST_FOR_SAFE(l, running)
-	{
+	LIST_FOR_SAFE(l, running) {
 		csi_call_cancel(container_of(l, struct csi_call, link));
 	}
 }

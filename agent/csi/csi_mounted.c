@@ -270,8 +270,7 @@ static void on_tick(struct loop_timer *timer)
 {
 	struct csi_mounts *m = container_of(timer, struct csi_mounts, tick);
 
-	LIST_FOR_SAFE(l, &m->mounted)
-	{
+	LIST_FOR_SAFE(l, &m->mounted) {
 		tick_volume(container_of(l, struct mounted, link), loop_now_ms(m->config.loop));
 	}
 	loop_timer_start(timer, TICK_MS);
@@ -279,8 +278,7 @@ static void on_tick(struct loop_timer *timer)
 
 static struct mounted *find_mounted(const struct csi_mounts *m, const char *pod, const char *name)
 {
-	LIST_FOR(l, &m->mounted)
-	{
+	LIST_FOR(l, &m->mounted) {
 		struct mounted *v = container_of(l, struct mounted, link);
 
 		if (!v->gone && strcmp(v->volume.pod, pod) == 0 &&
@@ -366,8 +364,7 @@ void csi_mounted_open(struct csi_mounts *m)
 void csi_mounted_close(struct csi_mounts *m)
 {
 	loop_timer_stop(&m->tick);
-	LIST_FOR_SAFE(l, &m->mounted)
-	{
+	LIST_FOR_SAFE(l, &m->mounted) {
 		struct mounted *v = container_of(l, struct mounted, link);
 
 		v->gone = true;

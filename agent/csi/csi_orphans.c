@@ -57,8 +57,7 @@ static void on_timer(struct loop_timer *timer)
 
 static bool is_listed(const struct csi_mounts *m, const char *pod)
 {
-	LIST_FOR(l, &m->orphans)
-	{
+	LIST_FOR(l, &m->orphans) {
 		if (strcmp(container_of(l, struct orphan, link)->pod, pod) == 0)
 			return true;
 	}
@@ -92,8 +91,7 @@ void csi_orphans_unmount(struct csi_mounts *m, bool (*is_known)(void *data, cons
 
 void csi_orphans_close(struct csi_mounts *m)
 {
-	LIST_FOR_SAFE(l, &m->orphans)
-	{
+	LIST_FOR_SAFE(l, &m->orphans) {
 		struct orphan *o = container_of(l, struct orphan, link);
 
 		if (!o->busy)

@@ -585,8 +585,7 @@ static void add_socket(struct csi_plugins *p, const char *directory, const char 
 		return;
 	identity = (uint64_t)st.st_ino ^ (uint64_t)st.st_ctim.tv_sec << 20 ^
 		   (uint64_t)st.st_ctim.tv_nsec;
-	LIST_FOR(l, &p->plugins)
-	{
+	LIST_FOR(l, &p->plugins) {
 		g = container_of(l, struct plugin, link);
 		if (strcmp(g->path, path) != 0 || g->gone)
 			continue;
@@ -618,8 +617,7 @@ static void on_scan(struct loop_timer *timer)
 	DIR *dir = opendir(directory);
 	struct dirent *d;
 
-	LIST_FOR(l, &p->plugins)
-	{
+	LIST_FOR(l, &p->plugins) {
 		container_of(l, struct plugin, link)->present = false;
 	}
 	while (dir != NULL && (d = readdir(dir)) != NULL)
@@ -627,8 +625,7 @@ static void on_scan(struct loop_timer *timer)
 			add_socket(p, directory, d->d_name);
 	if (dir != NULL)
 		closedir(dir);
-	LIST_FOR_SAFE(l, &p->plugins)
-	{
+	LIST_FOR_SAFE(l, &p->plugins) {
 		struct plugin *g = container_of(l, struct plugin, link);
 
 		g->gone |= !g->present;
@@ -639,8 +636,7 @@ static void on_scan(struct loop_timer *timer)
 
 const struct csi_driver *csi_plugins_find(const struct csi_plugins *p, const char *driver)
 {
-	LIST_FOR(l, &p->plugins)
-	{
+	LIST_FOR(l, &p->plugins) {
 		const struct plugin *g = container_of(l, struct plugin, link);
 
 		if (g->state == READY && !g->gone && strcmp(g->name, driver) == 0)
@@ -692,8 +688,7 @@ static void on_close(struct loop_post *post)
 	void (*closed)(void *) = p->closed;
 	void *data = p->closed_data;
 
-	LIST_FOR_SAFE(l, &p->plugins)
-	{
+	LIST_FOR_SAFE(l, &p->plugins) {
 		plugin_free(container_of(l, struct plugin, link));
 	}
 	buf_deinit(&p->body);
@@ -708,8 +703,7 @@ static void try_close(struct csi_plugins *p)
 {
 	if (!p->closing || p->api_busy || p->close_post.fn != NULL)
 		return;
-	LIST_FOR(l, &p->plugins)
-	{
+	LIST_FOR(l, &p->plugins) {
 		if (container_of(l, struct plugin, link)->busy)
 			return;
 	}

@@ -126,8 +126,7 @@ static void add_unstage(struct csi_mounts *m, const struct csi_volume *v)
 
 static struct unstage *find_unstage(const struct csi_mounts *m, const char *unique_name)
 {
-	LIST_FOR(l, &m->unstages)
-	{
+	LIST_FOR(l, &m->unstages) {
 		struct unstage *u = container_of(l, struct unstage, link);
 
 		if (strcmp(u->unique_name, unique_name) == 0)
@@ -165,8 +164,7 @@ void csi_unstages_open(struct csi_mounts *m, const struct csi_volume *volumes, s
 
 void csi_unstages_close(struct csi_mounts *m)
 {
-	LIST_FOR_SAFE(l, &m->unstages)
-	{
+	LIST_FOR_SAFE(l, &m->unstages) {
 		struct unstage *u = container_of(l, struct unstage, link);
 
 		if (loop_timer_active(&u->timer))

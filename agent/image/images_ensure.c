@@ -150,8 +150,7 @@ static void report_joined(struct pull *p, const struct err *e, struct image *i)
 	struct images *m = p->images;
 	bool canceled = e != NULL && e->code == ERR_CANCELED;
 
-	LIST_FOR_SAFE(link, &m->pulls)
-	{
+	LIST_FOR_SAFE(link, &m->pulls) {
 		struct pull *q = container_of(link, struct pull, link);
 
 		if (!q->joined || !same_pull(p, q))
@@ -315,8 +314,7 @@ static void start_pull(struct pull *p)
 	struct images *m = p->images;
 	const struct image *present = image_index_find(&m->index, &p->ref);
 
-	LIST_FOR(link, &m->pulls)
-	{
+	LIST_FOR(link, &m->pulls) {
 		const struct pull *q = container_of(link, struct pull, link);
 
 		p->joined |= q->running && same_pull(p, q);
@@ -453,8 +451,7 @@ static void on_start(struct loop_post *post)
 
 void images_run_held(struct images *m)
 {
-	LIST_FOR_SAFE(link, &m->pulls)
-	{
+	LIST_FOR_SAFE(link, &m->pulls) {
 		struct pull *p = container_of(link, struct pull, link);
 
 		if (!p->held)
@@ -512,8 +509,7 @@ void images_cancel(struct pod_images *base, struct pod_image_request *r)
 
 void images_cancel_all(struct images *m)
 {
-	LIST_FOR_SAFE(link, &m->pulls)
-	{
+	LIST_FOR_SAFE(link, &m->pulls) {
 		cancel_pull(container_of(link, struct pull, link));
 	}
 }

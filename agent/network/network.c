@@ -222,8 +222,7 @@ static size_t list_masters(const struct network *n, struct cidr *out)
 	}
 	if (row == NULL)
 		return count;
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		for (size_t i = 0; i < slice->endpoint_count; i++, count++)

@@ -36,8 +36,7 @@ void setup_deinit(struct setup *s)
 
 static struct part *find_part(const struct setup *s, const char *name)
 {
-	LIST_FOR(link, &s->missing)
-	{
+	LIST_FOR(link, &s->missing) {
 		struct part *p = container_of(link, struct part, link);
 
 		if (strcmp(p->name, name) == 0)
@@ -91,8 +90,7 @@ const char *setup_message(const struct setup *s, struct arena *a)
 	const char *text = NULL;
 	size_t count = 0;
 
-	LIST_FOR(link, &s->missing)
-	{
+	LIST_FOR(link, &s->missing) {
 		const struct part *p = container_of(link, struct part, link);
 
 		if (++count <= SHOWN_PARTS_MAX)

@@ -138,8 +138,7 @@ static void on_removed(struct runtime_op *op, struct err *e)
 
 bool instance_cleanup_runs(const struct pod_worker *w, const char *bundle)
 {
-	LIST_FOR(link, &w->cleanups)
-	{
+	LIST_FOR(link, &w->cleanups) {
 		if (strcmp(container_of(link, struct cleanup, link)->rc.bundle, bundle) == 0)
 			return true;
 	}

@@ -244,8 +244,7 @@ static struct pair *get_pair(struct forward *f, const char *id, const char *port
 
 	if (id[0] == '\0' || *end != '\0' || n < 1 || n > 65535)
 		return NULL;
-	LIST_FOR(l, &f->pairs)
-	{
+	LIST_FOR(l, &f->pairs) {
 		p = container_of(l, struct pair, link);
 		if (!p->over && strcmp(p->id, id) == 0)
 			return p->port == n ? p : NULL;
@@ -314,8 +313,7 @@ static void on_writable(void *data)
 {
 	struct forward *f = data;
 
-	LIST_FOR(l, &f->pairs)
-	{
+	LIST_FOR(l, &f->pairs) {
 		struct pair *p = container_of(l, struct pair, link);
 
 		if (p->connected && !p->over)
@@ -330,8 +328,7 @@ static void on_end(void *data)
 
 	f->over = true;
 	/* Keeps f allocated until pairs without a job are freed. */
-	LIST_FOR(e, &f->pairs)
-	{
+	LIST_FOR(e, &f->pairs) {
 		struct pair *p = container_of(e, struct pair, link);
 
 		p->over = true;

@@ -327,8 +327,7 @@ void agent_server_close(struct agent_server *s, void (*closed)(void *data), void
 	s->closing = true;
 	s->closed = closed;
 	s->closed_data = data;
-	LIST_FOR_SAFE(l, &s->streams)
-	{
+	LIST_FOR_SAFE(l, &s->streams) {
 		struct server_stream *stream = container_of(l, struct server_stream, link);
 
 		stream->abort(stream);

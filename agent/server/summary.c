@@ -199,8 +199,7 @@ static void on_measured(struct loop_job *job)
 	all->before = s;
 	all->now = NULL;
 	list_init(&done);
-	LIST_FOR_SAFE(link, &all->waiting)
-	{
+	LIST_FOR_SAFE(link, &all->waiting) {
 		struct request *r = container_of(link, struct request, link);
 
 		if (r->x != NULL && !r->only && !s->disks) {
@@ -214,8 +213,7 @@ static void on_measured(struct loop_job *job)
 	if (more)
 		begin_summary(all, true);
 	/* The server may be freed with its last request. */
-	LIST_FOR_SAFE(link, &done)
-	{
+	LIST_FOR_SAFE(link, &done) {
 		struct request *r = container_of(link, struct request, link);
 
 		server_stream_end(server, &r->stream);

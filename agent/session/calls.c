@@ -112,8 +112,7 @@ void session_call(struct client *client, struct client_call *call)
 
 void session_call_start_deadlines(struct session *s)
 {
-	LIST_FOR(l, &s->queue)
-	{
+	LIST_FOR(l, &s->queue) {
 		struct outgoing *o = container_of(l, struct outgoing, link);
 
 		if (!o->is_watch)

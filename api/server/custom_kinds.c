@@ -85,8 +85,7 @@ void custom_kinds_free(struct custom_kinds *k)
 
 	if (k == NULL)
 		return;
-	LIST_FOR_SAFE(l, &k->used)
-	{
+	LIST_FOR_SAFE(l, &k->used) {
 		free_kept(k, container_of(l, struct kept_kind, link));
 	}
 	while (map_next(&k->definitions, &at, &name, &d))

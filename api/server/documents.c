@@ -98,8 +98,7 @@ static struct document *find_document(struct api_server *s, const struct documen
 {
 	struct document *d;
 
-	LIST_FOR(e, &s->documents)
-	{
+	LIST_FOR(e, &s->documents) {
 		d = container_of(e, struct document, node);
 		if (strcmp(d->name, source->name) != 0)
 			continue;

@@ -214,8 +214,7 @@ static void run_key(struct instance *s, struct queue_key *k)
 
 static void finish_parked_keys(struct instance *s)
 {
-	LIST_FOR_SAFE(l, &s->parked)
-	{
+	LIST_FOR_SAFE(l, &s->parked) {
 		struct queue_key *k = container_of(l, struct queue_key, link);
 		struct run *run = k->run;
 

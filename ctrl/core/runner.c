@@ -437,8 +437,7 @@ bool run_seen(struct run *r)
 void run_abandon(struct run *r)
 {
 	r->abandoned = true;
-	LIST_FOR_SAFE(l, &r->calls)
-	{
+	LIST_FOR_SAFE(l, &r->calls) {
 		struct run_call *c = container_of(l, struct run_call, link);
 
 		if (!c->in_flight) {

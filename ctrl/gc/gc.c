@@ -468,8 +468,7 @@ void gc_stop_leading(struct gc *gc)
 	struct list *e;
 
 	gc->term = 0;
-	LIST_FOR(l, &gc->checks)
-	{
+	LIST_FOR(l, &gc->checks) {
 		container_of(l, struct check, link)->abandoned = true;
 	}
 	while ((e = list_first(&gc->waiting)) != NULL) {

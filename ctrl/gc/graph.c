@@ -330,8 +330,7 @@ static void report_dependents(struct gc_graph *g, const char *uid)
 
 	if (b == NULL)
 		return;
-	LIST_FOR(l, &b->edges)
-	{
+	LIST_FOR(l, &b->edges) {
 		report_due(g, container_of(l, struct gc_edge, link)->node);
 	}
 }

@@ -241,8 +241,7 @@ void control_client_close(struct client *client, void (*closed)(void *data), voi
 	while ((l = list_first(&c->watches)) != NULL)
 		control_watch_end(client, container_of(l, struct client_watch, link));
 	control_remote_end_all(c);
-	LIST_FOR(e, &c->calls)
-	{
+	LIST_FOR(e, &c->calls) {
 		struct client_call *call = container_of(e, struct client_call, link);
 		struct call_run *run = call->internal;
 

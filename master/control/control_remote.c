@@ -331,8 +331,7 @@ void control_remote_end(struct client *client, struct client_watch *watch)
 
 void control_remote_end_all(struct control_client *c)
 {
-	LIST_FOR(l, &c->remotes)
-	{
+	LIST_FOR(l, &c->remotes) {
 		struct remote_run *run = container_of(l, struct remote_run, link);
 
 		if (run->watch != NULL)

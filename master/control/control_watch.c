@@ -395,8 +395,7 @@ static void deliver_waiting(struct watch_run *run)
 
 static struct watch_run *find_waiting(const struct control_client *c)
 {
-	LIST_FOR(l, &c->watches)
-	{
+	LIST_FOR(l, &c->watches) {
 		struct watch_run *run = container_of(l, struct client_watch, link)->internal;
 
 		if (loop_timer_active(&run->lag))
@@ -418,8 +417,7 @@ void control_client_set_lag(struct client *client, uint64_t ms)
 
 void control_watch_progress(struct control_client *c)
 {
-	LIST_FOR(l, &c->watches)
-	{
+	LIST_FOR(l, &c->watches) {
 		struct client_watch *watch = container_of(l, struct client_watch, link);
 
 		work_soon(watch->internal);
@@ -430,8 +428,7 @@ void control_client_wake(struct client *client)
 {
 	struct control_client *c = container_of(client, struct control_client, client);
 
-	LIST_FOR(l, &c->watches)
-	{
+	LIST_FOR(l, &c->watches) {
 		struct watch_run *run = container_of(l, struct client_watch, link)->internal;
 
 		if (loop_timer_active(&run->rest)) {

@@ -206,8 +206,7 @@ static bool is_shared(const struct listener_config *config, const struct address
 	char text[sizeof(config->address.text)];
 
 	address_from_socket(&address->any, text, sizeof(text));
-	LIST_FOR(e, &shared_listeners)
-	{
+	LIST_FOR(e, &shared_listeners) {
 		const struct listener *l = container_of(e, struct listener, shared);
 
 		if (l->config.tls == config->tls && strcmp(l->address.text, text) == 0)

@@ -112,8 +112,7 @@ void splice_begin(struct splices *s, struct conn *a, struct conn *b, struct byte
 
 void splice_abort_all(struct splices *s)
 {
-	LIST_FOR(l, &s->all)
-	{
+	LIST_FOR(l, &s->all) {
 		struct splice *p = container_of(l, struct splice, link);
 
 		for (size_t i = 0; i < 2; i++) {

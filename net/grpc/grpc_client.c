@@ -110,9 +110,9 @@ static void on_later(struct loop_later *later)
 
 	if (c->closing) {
 		LIST_FOR_SAFE(l, &c->calls)
-		grpc_client_call_fail(container_of(l, struct grpc_client_call, link),
-				      err_code_grpc(ERR_CANCELED),
-				      err_new(ERR_CANCELED, "the client was closed"));
+			grpc_client_call_fail(container_of(l, struct grpc_client_call, link),
+					      err_code_grpc(ERR_CANCELED),
+					      err_new(ERR_CANCELED, "the client was closed"));
 	}
 	if (c->open)
 		flush_output(c);
@@ -170,8 +170,7 @@ static void on_close(struct conn *conn, const struct err *e)
 					     : "the server closed it";
 
 	c->gone = true;
-	LIST_FOR_SAFE(l, &c->calls)
-	{
+	LIST_FOR_SAFE(l, &c->calls) {
 		struct grpc_client_call *call = container_of(l, struct grpc_client_call, link);
 
 		if (c->closing)

@@ -97,8 +97,7 @@ void grpc_health_set(struct grpc_health *h, const char *service, bool serving)
 		(void)map_set(&h->services, BYTES_STR(e->name), e);
 	}
 	e->status = serving ? SERVING : NOT_SERVING;
-	LIST_FOR(l, &h->watchers)
-	{
+	LIST_FOR(l, &h->watchers) {
 		struct watcher *w = container_of(l, struct watcher, link);
 
 		if (!w->posted && strcmp(w->service, service) == 0) {

@@ -122,8 +122,7 @@ static void release_charge(struct exchange *x)
 
 static void displace_connection(struct http_connection *c)
 {
-	LIST_FOR(l, &c->exchanges)
-	{
+	LIST_FOR(l, &c->exchanges) {
 		release_charge(container_of(l, struct exchange, link));
 	}
 	metric_add(&displaced, 1);
@@ -151,8 +150,7 @@ void guard_charge(struct exchange *x)
 
 bool guard_make_room(struct http_guard *g, uint64_t source)
 {
-	LIST_FOR(l, &g->unclaimed)
-	{
+	LIST_FOR(l, &g->unclaimed) {
 		struct http_connection *c = container_of(l, struct exchange, unclaimed)->connection;
 
 		if (c->conn != NULL && !c->closing &&

@@ -103,8 +103,7 @@ void http_pool_put(struct http_pool *p, struct tls *tls, const char *key, struct
 
 struct conn *http_pool_take(struct http_pool *p, const struct tls *tls, const char *key)
 {
-	LIST_FOR(link, &p->idle)
-	{
+	LIST_FOR(link, &p->idle) {
 		struct idle_connection *c = container_of(link, struct idle_connection, link);
 		struct conn *conn = c->conn;
 

@@ -229,8 +229,7 @@ void http_connection_close(struct http_connection *c)
  * nothing. */
 static void finish_all(struct http_connection *c, const char *why, const struct err *e)
 {
-	LIST_FOR(l, &c->exchanges)
-	{
+	LIST_FOR(l, &c->exchanges) {
 		struct exchange *x = container_of(l, struct exchange, link);
 
 		exchange_finish(x, err_new(ERR_CLOSED, "%s%s%s", why, e != NULL ? ": " : "",
@@ -433,8 +432,7 @@ static bool close_idle_connection(void *data, uint64_t source)
 	struct http_server *s = data;
 	struct http_connection *longest = NULL;
 
-	LIST_FOR(l, &s->connections)
-	{
+	LIST_FOR(l, &s->connections) {
 		struct http_connection *c = container_of(l, struct http_connection, link);
 
 		if (c->conn == NULL || c->closing || !list_empty(&c->exchanges) ||
@@ -479,8 +477,7 @@ static void on_grace_end(struct loop_timer *timer)
 	struct http_server *s = container_of(timer, struct http_server, grace);
 	size_t cut = 0;
 
-	LIST_FOR(l, &s->connections)
-	{
+	LIST_FOR(l, &s->connections) {
 		http_connection_abort(container_of(l, struct http_connection, link));
 		cut += 1;
 	}
@@ -570,8 +567,7 @@ void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(
 			listener_close(s->also[i], on_listener_closed, s);
 	}
 	loop_timer_start(&s->grace, grace_ms);
-	LIST_FOR(l, &s->connections)
-	{
+	LIST_FOR(l, &s->connections) {
 		struct http_connection *c = container_of(l, struct http_connection, link);
 
 		c->draining = true;

@@ -262,8 +262,7 @@ void history_run_waits(struct history *h)
 	struct list ready;
 
 	list_init(&ready);
-	LIST_FOR_SAFE(link, &h->waits)
-	{
+	LIST_FOR_SAFE(link, &h->waits) {
 		struct history_wait *w = container_of(link, struct history_wait, link);
 
 		if (w->index > h->committed_index)

@@ -166,8 +166,7 @@ static void find_overwritten(struct store *s)
 	struct list *link;
 
 	list_init(&lost);
-	LIST_FOR_SAFE(l, &s->forward.proposed)
-	{
+	LIST_FOR_SAFE(l, &s->forward.proposed) {
 		if (!is_overwritten(s, container_of(l, struct pending, link)))
 			continue;
 		list_remove(l);
@@ -278,8 +277,7 @@ static bool batch_take(struct batch *b, size_t bytes_max)
 /* Adds waiting commands to b; false if it is full. */
 static bool gather_own(struct store *s, struct batch *b, size_t bytes_max)
 {
-	LIST_FOR_SAFE(l, &s->forward.queue)
-	{
+	LIST_FOR_SAFE(l, &s->forward.queue) {
 		struct pending *p = container_of(l, struct pending, link);
 		struct piece *piece;
 
@@ -320,8 +318,7 @@ static bool gather_foreign(struct store *s, struct batch *b, size_t bytes_max)
 	if (list_empty(&s->forward.proposals))
 		return true;
 	raft_core_conf(s->core, &conf);
-	LIST_FOR_SAFE(l, &s->forward.proposals)
-	{
+	LIST_FOR_SAFE(l, &s->forward.proposals) {
 		struct proposal *p = container_of(l, struct proposal, link);
 		struct piece *piece;
 
@@ -406,8 +403,7 @@ static bool disk_is_full(const struct store *s)
 
 static void refuse_all_for_space(struct store *s)
 {
-	LIST_FOR_SAFE(l, &s->forward.queue)
-	{
+	LIST_FOR_SAFE(l, &s->forward.queue) {
 		struct pending *p = container_of(l, struct pending, link);
 
 		if (p->tries == 0)
@@ -464,8 +460,7 @@ static bool forward_batch(struct store *s, struct store_peer *leader)
 	bool sent = false;
 
 	list_init(&b.own);
-	LIST_FOR_SAFE(l, &s->forward.queue)
-	{
+	LIST_FOR_SAFE(l, &s->forward.queue) {
 		struct pending *p = container_of(l, struct pending, link);
 		struct piece *piece;
 

@@ -389,8 +389,7 @@ static void set_hello(struct transport *transport, struct bytes hello)
 		return;
 	blob_unref(t->hello);
 	t->hello = blob_new(hello.data, hello.len);
-	LIST_FOR_SAFE(link, &t->conns)
-	{
+	LIST_FOR_SAFE(link, &t->conns) {
 		struct peer_conn *pc = container_of(link, struct peer_conn, link);
 
 		if (pc->kind != PEER_MESSAGES || pc->state == PEER_CONN_CLOSING ||
@@ -486,7 +485,7 @@ static void stop_transport(struct transport *transport, void (*stopped)(void *da
 			loop_timer_stop(&t->peers[i].retry);
 	}
 	LIST_FOR(link, &t->conns)
-	peer_conn_close(container_of(link, struct peer_conn, link));
+		peer_conn_close(container_of(link, struct peer_conn, link));
 	peer_stop_check(t);
 }
 
@@ -495,8 +494,7 @@ static void set_dead_after(struct transport *transport, uint32_t ms)
 	struct peer_tls *t = peer_tls_of(transport);
 
 	t->dead_after_ms = ms;
-	LIST_FOR(link, &t->conns)
-	{
+	LIST_FOR(link, &t->conns) {
 		struct peer_conn *pc = container_of(link, struct peer_conn, link);
 
 		if (pc->state != PEER_CONN_OPENING && pc->state != PEER_CONN_CLOSING)
@@ -568,8 +566,7 @@ static bool remove_peer(struct transport *transport, const char *name)
 		return true;
 	if (peer->out != NULL || peer->incoming != NULL)
 		return false;
-	LIST_FOR(link, &t->conns)
-	{
+	LIST_FOR(link, &t->conns) {
 		if (container_of(link, struct peer_conn, link)->peer == peer)
 			return false;
 	}

@@ -121,8 +121,7 @@ static void requeue_reads(struct store *s, struct list *reads)
 
 static void refuse_foreign_reads(struct store *s)
 {
-	LIST_FOR_SAFE(l, &s->read.waiting)
-	{
+	LIST_FOR_SAFE(l, &s->read.waiting) {
 		struct pending *p = container_of(l, struct pending, link);
 
 		if (p->kind == PENDING_FOREIGN_READ)
@@ -203,7 +202,7 @@ void read_tick(struct store *s)
 		/* Refused peers try another member, which may know a leader. */
 		requeue_reads(s, &s->read.sent);
 		LIST_FOR_SAFE(l, &s->read.waiting)
-		pending_answer(container_of(l, struct pending, link), &store_err_no_leader);
+			pending_answer(container_of(l, struct pending, link), &store_err_no_leader);
 		return;
 	}
 	if (loop_now_ms(s->loop) - s->read.sent_ms < AGAIN_MS)
@@ -230,8 +229,7 @@ static void on_read_index(struct store *s, struct store_peer *p, const Tripod__P
 {
 	struct pending *read;
 
-	LIST_FOR(l, &s->read.waiting)
-	{
+	LIST_FOR(l, &s->read.waiting) {
 		read = container_of(l, struct pending, link);
 		if (read->kind == PENDING_FOREIGN_READ && read->peer == p) {
 			read->index = r->sequence; /* A repeated request. */

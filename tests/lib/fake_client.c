@@ -74,8 +74,7 @@ static void queue_event(struct fake_watch *w, enum client_event_type type, const
 
 static void publish(struct fake_client *c, const struct fake_object *o, enum client_event_type type)
 {
-	LIST_FOR(l, &c->watches)
-	{
+	LIST_FOR(l, &c->watches) {
 		struct fake_watch *w = container_of(l, struct fake_watch, link);
 
 		if (strcmp(w->resource, o->resource) == 0)
@@ -631,8 +630,7 @@ static void on_release(struct client *client, void *owner)
 
 static bool give_event(struct fake_client *c)
 {
-	LIST_FOR(l, &c->watches)
-	{
+	LIST_FOR(l, &c->watches) {
 		struct fake_watch *w = container_of(l, struct fake_watch, link);
 		struct queued *q;
 		struct client_event event;

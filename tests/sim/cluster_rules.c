@@ -447,8 +447,7 @@ static int64_t pod_ordinal(const struct object *pod)
 
 static void count_group(const struct object *w, const struct group *g, struct counts *n)
 {
-	LIST_FOR(l, &g->pods)
-	{
+	LIST_FOR(l, &g->pods) {
 		const struct object *pod = container_of(l, struct object, of_owner);
 
 		if (pod->deleting)
@@ -469,8 +468,7 @@ static struct counts count_pods(const struct object *w)
 	struct counts n = { 0 };
 
 	count_group(w, w->own, &n);
-	LIST_FOR(l, &w->own->sets)
-	{
+	LIST_FOR(l, &w->own->sets) {
 		const struct object *set = container_of(l, struct object, of_owner);
 
 		if (w->kind == DEPLOYMENT && set->own != NULL)
@@ -492,8 +490,7 @@ static bool is_whole(const struct rules *r, struct object *w, const struct count
 /* Whether it is being deleted, by itself or with its namespace. */
 static bool is_leaving(const struct rules *r, const struct object *w)
 {
-	LIST_FOR(l, &r->namespaces)
-	{
+	LIST_FOR(l, &r->namespaces) {
 		const struct object *ns = container_of(l, struct object, link);
 		size_t len = strlen(ns->path);
 
@@ -540,8 +537,7 @@ static bool has_twin(const struct object *pod)
 
 	if (owner == NULL || owner->kind != DAEMON_SET || pod->deleting || pod->ended)
 		return false;
-	LIST_FOR(l, &pod->place->pods)
-	{
+	LIST_FOR(l, &pod->place->pods) {
 		const struct object *o = container_of(l, struct object, on_node);
 
 		if (o != pod && !o->deleting && !o->ended && o->parent == pod->parent)
@@ -554,8 +550,7 @@ static void check_node(struct rules *r, const struct object *node)
 {
 	int64_t cpu = 0, pods = 0;
 
-	LIST_FOR(l, &node->own->pods)
-	{
+	LIST_FOR(l, &node->own->pods) {
 		const struct object *pod = container_of(l, struct object, on_node);
 
 		if (pod->ended)
@@ -595,8 +590,7 @@ static const char *find_incomplete(struct rules *r, bool deployments)
 {
 	static char text[256];
 
-	LIST_FOR(l, &r->workloads)
-	{
+	LIST_FOR(l, &r->workloads) {
 		struct object *w = container_of(l, struct object, link);
 		struct counts n = count_pods(w);
 
@@ -624,8 +618,7 @@ const char *rules_unsettled(struct rules *r)
 
 	if (incomplete != NULL)
 		return incomplete;
-	LIST_FOR(l, &r->pods)
-	{
+	LIST_FOR(l, &r->pods) {
 		const struct object *pod = container_of(l, struct object, link);
 
 		snprintf(text, sizeof(text), "pod %s is being deleted", pod->path);
@@ -640,8 +633,7 @@ static const char *choose_pod(const struct rules *r, uint64_t which, bool of_job
 	for (int round = 0; round < 2; round++) {
 		uint64_t n = 0;
 
-		LIST_FOR(l, &r->pods)
-		{
+		LIST_FOR(l, &r->pods) {
 			const struct object *pod = container_of(l, struct object, link);
 			const struct object *owner = owner_of(pod);
 
@@ -680,8 +672,7 @@ size_t rules_pods_on(const struct rules *r, const char *node)
 
 	if (g == NULL)
 		return 0;
-	LIST_FOR(l, &g->pods)
-	{
+	LIST_FOR(l, &g->pods) {
 		n += !container_of(l, struct object, on_node)->ended;
 	}
 	return n;

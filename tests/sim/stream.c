@@ -411,8 +411,7 @@ static struct listener *listener_at(const char *address, struct stream_host **re
 	if (host == NULL)
 		return NULL;
 	*ret_host = host;
-	LIST_FOR(l, &host->listeners)
-	{
+	LIST_FOR(l, &host->listeners) {
 		struct listener *listener = container_of(l, struct listener, link);
 
 		if (strcmp(listener->config.address.text, address) == 0)

@@ -22,8 +22,7 @@ static enum election_rank rank_service(const struct service *row, uint8_t ip_len
 {
 	enum election_rank rank = ELECTION_NOT;
 
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		if (slice->ip_len != ip_len || slice->other_proxy)

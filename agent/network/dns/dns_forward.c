@@ -336,8 +336,7 @@ static void on_close(struct loop_later *later)
 	struct dns_forward *f = container_of(later, struct dns_forward, later);
 
 	f->query_count++; /* Keeps f alive while the loop completes its queries. */
-	LIST_FOR_SAFE(link, &f->queries)
-	{
+	LIST_FOR_SAFE(link, &f->queries) {
 		struct dns_forward_query *q = container_of(link, struct dns_forward_query, link);
 
 		if (q->conn != NULL)

@@ -126,8 +126,7 @@ static size_t endpoint_addresses(struct query *q, const struct service *row, con
 	struct map seen = { 0 }; /* Several slices of a service may contain the same address. */
 	size_t found = 0;
 
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		for (size_t i = 0; i < slice->endpoint_count; i++) {
@@ -168,8 +167,7 @@ static size_t endpoint_srv(struct query *q, const struct service *row, const cha
 	struct map seen = { 0 };
 	size_t found = 0;
 
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		for (size_t i = 0; i < slice->endpoint_count * slice->port_count; i++) {
@@ -427,8 +425,7 @@ static void reverse_service(struct query *q, const struct service *row, const st
 		if (ip_cmp(&spec->cluster_ips[i], ip) == 0)
 			add_answer(q, (struct dns_record){ .type = DNS_PTR,
 							   .target = service_name(q, row) });
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		for (size_t i = 0; i < slice->endpoint_count; i++)

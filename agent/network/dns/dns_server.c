@@ -384,8 +384,7 @@ void dns_server_close(struct dns_server *s, void (*closed)(void *data), void *da
 	loop_unwatch_fd(&s->udp.watch);
 	if (s->listener != NULL)
 		listener_close(s->listener, on_listener_closed, s);
-	LIST_FOR_SAFE(link, &s->clients)
-	{
+	LIST_FOR_SAFE(link, &s->clients) {
 		struct tcp_client *c = container_of(link, struct tcp_client, link);
 
 		if (c->conn != NULL)

@@ -488,8 +488,8 @@ static void begin_request(struct attachment *m)
 static bool is_running(const struct attach *t, const char *uid)
 {
 	LIST_FOR(link, &t->running)
-	if (strcmp(container_of(link, struct attachment, link)->request->uid, uid) == 0)
-		return true;
+		if (strcmp(container_of(link, struct attachment, link)->request->uid, uid) == 0)
+			return true;
 	return false;
 }
 
@@ -503,8 +503,7 @@ static bool must_wait(const struct attach *t, const struct attachment *m)
 
 static void start_waiting(struct attach *t)
 {
-	LIST_FOR_SAFE(link, &t->waiting)
-	{
+	LIST_FOR_SAFE(link, &t->waiting) {
 		struct attachment *m = container_of(link, struct attachment, link);
 
 		if (t->running_count == RUNNING_MAX)

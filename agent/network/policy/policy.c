@@ -101,8 +101,7 @@ static void complete_covered(struct policies *p)
 
 	/* The callback may submit new requests. */
 	list_init(&covered);
-	LIST_FOR_SAFE(link, &p->waiting)
-	{
+	LIST_FOR_SAFE(link, &p->waiting) {
 		if (!container_of(link, struct guarded, link)->covered)
 			continue;
 		list_remove(link);
@@ -114,8 +113,7 @@ static void complete_covered(struct policies *p)
 
 static void mark_all_covered(struct policies *p)
 {
-	LIST_FOR(link, &p->waiting)
-	{
+	LIST_FOR(link, &p->waiting) {
 		container_of(link, struct guarded, link)->covered = true;
 	}
 }
@@ -125,8 +123,7 @@ static void fail_all_requests(struct policies *p, const struct err *e)
 	struct list all;
 
 	list_init(&all);
-	LIST_FOR_SAFE(link, &p->waiting)
-	{
+	LIST_FOR_SAFE(link, &p->waiting) {
 		list_remove(link);
 		list_push_back(&all, link);
 	}

@@ -49,8 +49,7 @@ static size_t local_endpoints(const struct service *row)
 	struct map seen[2] = { 0 };
 	size_t n;
 
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		for (size_t i = 0; i < slice->endpoint_count && !slice->other_proxy; i++) {
@@ -230,8 +229,7 @@ static void open_port(struct health_ports *h, uint16_t number, const char *key)
 
 static void keep_port(struct health_ports *h, uint16_t number, const char *key)
 {
-	LIST_FOR(link, &h->ports)
-	{
+	LIST_FOR(link, &h->ports) {
 		struct port *port = container_of(link, struct port, link);
 
 		if (port->number == number && strcmp(port->key, key) == 0) {
@@ -252,7 +250,7 @@ static void update_ports(struct loop_later *later)
 	err_free(h->failure);
 	h->failure = NULL;
 	LIST_FOR(link, &h->ports)
-	container_of(link, struct port, link)->wanted = false;
+		container_of(link, struct port, link)->wanted = false;
 	while (map_next(&h->services->services, &pos, &key, &p)) {
 		const struct service *row = p;
 
@@ -263,8 +261,7 @@ static void update_ports(struct loop_later *later)
 	keep_port(h, HEALTH_PROXY_PORT, "");
 	keep_port(h, STATUS_PORT, "");
 	setup_report(h->setup, PART, h->failure == NULL ? NULL : h->failure->message);
-	LIST_FOR_SAFE(link, &h->ports)
-	{
+	LIST_FOR_SAFE(link, &h->ports) {
 		struct port *port = container_of(link, struct port, link);
 
 		if (!port->wanted)

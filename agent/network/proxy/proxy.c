@@ -341,8 +341,7 @@ static void mark_changed(struct services *s, struct service *row)
 
 static void retry_contested(struct proxy *p, struct services *s)
 {
-	LIST_FOR_SAFE(link, &p->contested)
-	{
+	LIST_FOR_SAFE(link, &p->contested) {
 		mark_changed(s, container_of(link, struct proxied, contested)->row);
 	}
 }
@@ -414,8 +413,7 @@ static void update_service(struct proxy *p, struct services *s, struct service *
  * port. */
 static void add_host_port_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows)
 {
-	LIST_FOR(link, &p->host_ports)
-	{
+	LIST_FOR(link, &p->host_ports) {
 		struct host_ports *h = container_of(link, struct host_ports, link);
 
 		for (size_t i = 0; h->flows_due && i < h->count; i++) {
@@ -443,8 +441,7 @@ void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_lis
 	*server = (struct proxy_backend){ p->config.cluster_dns, PROXY_DNS_PORT };
 	if (server->address.len != 0)
 		append_flows(a, flows, &(struct proxy_flows){ server->address, 53, server, 1 }, 1);
-	LIST_FOR(link, &p->services)
-	{
+	LIST_FOR(link, &p->services) {
 		struct proxy_flow_list mine;
 
 		proxy_flows_of(&none, &container_of(link, struct proxied, link)->elements, a,
@@ -452,7 +449,7 @@ void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_lis
 		append_flows(a, flows, mine.items, mine.count);
 	}
 	LIST_FOR(link, &p->host_ports)
-	container_of(link, struct host_ports, link)->flows_due = true;
+		container_of(link, struct host_ports, link)->flows_due = true;
 	add_host_port_flows(p, a, flows);
 }
 
@@ -505,9 +502,9 @@ void proxy_resync(struct proxy *p, bool recreate, struct buf *commands)
 		proxy_table_commands(&p->config, true, recreate, commands);
 	queue_all_elements(p, &p->nodes);
 	LIST_FOR(link, &p->host_ports)
-	queue_all_elements(p, &container_of(link, struct host_ports, link)->elements);
+		queue_all_elements(p, &container_of(link, struct host_ports, link)->elements);
 	LIST_FOR(link, &p->services)
-	queue_all_elements(p, &container_of(link, struct proxied, link)->elements);
+		queue_all_elements(p, &container_of(link, struct proxied, link)->elements);
 	flush_commands(p, commands);
 }
 
@@ -578,8 +575,7 @@ void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_
 
 static struct host_ports *host_ports_find(struct proxy *p, const char *uid)
 {
-	LIST_FOR(link, &p->host_ports)
-	{
+	LIST_FOR(link, &p->host_ports) {
 		struct host_ports *h = container_of(link, struct host_ports, link);
 
 		if (strcmp(h->uid, uid) == 0)
@@ -650,8 +646,7 @@ void proxy_set_host_ports(struct proxy *p, const char *uid, const struct ip *pod
 	host_ports_replace(p, h);
 	if (count == 0)
 		host_ports_free(h);
-	LIST_FOR(link, &p->host_ports)
-	{
+	LIST_FOR(link, &p->host_ports) {
 		struct host_ports *other = container_of(link, struct host_ports, link);
 
 		if (other->elements.contested)

@@ -49,8 +49,7 @@ static enum hints choose_hints(const struct services *s, const struct service *r
 {
 	bool all_nodes = true, all_zones = true, any_node = false, any_zone = false;
 
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
 		if (slice->ip_len != ip_len || find_slice_port(slice, port) == NULL)
@@ -102,8 +101,7 @@ static size_t choose_endpoints(const struct services *s, const struct service *r
 {
 	size_t n = 0;
 
-	LIST_FOR(link, &row->slices)
-	{
+	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 		const struct slice_port *p = find_slice_port(slice, port);
 
@@ -132,7 +130,7 @@ void proxy_backends(const struct services *s, const struct service *row,
 	size_t max = 0;
 
 	LIST_FOR(link, &row->slices)
-	max += container_of(link, struct slice, link)->endpoint_count;
+		max += container_of(link, struct slice, link)->endpoint_count;
 	*ret = (struct backends){ .cluster = arena_alloc(a, max * sizeof(struct backend)),
 				  .local = arena_alloc(a, max * sizeof(struct backend)) };
 	c.hints = choose_hints(s, row, port, ip_len);

@@ -97,8 +97,7 @@ static void free_if_removed(struct watched *w)
 
 static struct watched *find_watched(struct aggregate_monitor *m, const char *name)
 {
-	LIST_FOR(l, &m->watched)
-	{
+	LIST_FOR(l, &m->watched) {
 		struct watched *w = container_of(l, struct watched, link);
 
 		if (!w->removed && strcmp(w->name, name) == 0)
@@ -148,7 +147,7 @@ static void read_services(struct aggregate_monitor *m)
 
 	arena_init(&a, 0);
 	LIST_FOR(l, &m->watched)
-	container_of(l, struct watched, link)->seen = false;
+		container_of(l, struct watched, link)->seen = false;
 	prefix_range(api_store(m->server), &a, API_SERVICES, &found);
 	for (size_t i = 0; i < found.kv_count; i++) {
 		struct value object;
@@ -159,8 +158,7 @@ static void read_services(struct aggregate_monitor *m)
 		err_free(e);
 		store_kv_unref(found.kvs[i]);
 	}
-	LIST_FOR_SAFE(l, &m->watched)
-	{
+	LIST_FOR_SAFE(l, &m->watched) {
 		struct watched *w = container_of(l, struct watched, link);
 
 		if (w->seen || w->removed)
@@ -183,11 +181,10 @@ static void publish_documents(struct aggregate_monitor *m)
 	m->changed = false;
 	arena_init(&a, 0);
 	LIST_FOR(l, &m->watched)
-	count++;
+		count++;
 	items = arena_alloc(&a, (count + 1) * sizeof(*items));
 	count = 0;
-	LIST_FOR(l, &m->watched)
-	{
+	LIST_FOR(l, &m->watched) {
 		const struct watched *w = container_of(l, struct watched, link);
 
 		if (!w->removed)
@@ -546,8 +543,7 @@ static void on_tick(struct loop_timer *timer)
 		read_services(m);
 	}
 	new_leader = is_new_leader(m);
-	LIST_FOR_SAFE(l, &m->watched)
-	{
+	LIST_FOR_SAFE(l, &m->watched) {
 		struct watched *w = container_of(l, struct watched, link);
 
 		w->next_ms = new_leader ? 0 : w->next_ms;
@@ -584,8 +580,7 @@ void aggregate_monitor_free(struct aggregate_monitor *m)
 {
 	if (m == NULL)
 		return;
-	LIST_FOR_SAFE(l, &m->watched)
-	{
+	LIST_FOR_SAFE(l, &m->watched) {
 		struct watched *w = container_of(l, struct watched, link);
 
 		w->removed = true;

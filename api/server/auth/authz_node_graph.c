@@ -295,8 +295,7 @@ static bool has_pod_ref(struct node_graph *g, const char *node, enum node_object
 		return false;
 	buf_printf(&secret, "%s/%s", ns, name);
 	buf_add_byte(&secret, '\0');
-	LIST_FOR(link, &pods->entries)
-	{
+	LIST_FOR(link, &pods->entries) {
 		const struct entry *e = container_of(link, struct entry, link);
 
 		if (strcmp(e->ns, ns) == 0 &&

@@ -212,8 +212,7 @@ bool node_ingresses_name(const struct node_ingresses *g, bool config_map, const 
 	s = map_get(&g->by_secret, buf_bytes(&name));
 	if (s == NULL)
 		return false;
-	LIST_FOR(link, &s->uses)
-	{
+	LIST_FOR(link, &s->uses) {
 		const struct ingress *in = container_of(link, struct use, link)->ingress;
 
 		if (in->is_peer || is_own_class(g, in->ingress_class))

@@ -247,8 +247,7 @@ static void on_done(struct grpc_call *call)
 
 void session_end_all(struct api_server *s)
 {
-	LIST_FOR_SAFE(l, &s->sessions)
-	{
+	LIST_FOR_SAFE(l, &s->sessions) {
 		struct session *session = container_of(l, struct session, link);
 
 		grpc_finish(session->call, err_new(ERR_UNAVAILABLE, "this master is stopping"));

@@ -199,8 +199,7 @@ struct err *session_request_begin(struct session *s, const Tripod__V1__Request *
 
 void session_request_cancel(struct session *s, uint64_t id)
 {
-	LIST_FOR(l, &s->requests)
-	{
+	LIST_FOR(l, &s->requests) {
 		struct session_request *r = container_of(l, struct session_request, link);
 
 		if (r->id == id) {
@@ -212,16 +211,14 @@ void session_request_cancel(struct session *s, uint64_t id)
 
 void session_request_cancel_all(struct session *s)
 {
-	LIST_FOR_SAFE(l, &s->requests)
-	{
+	LIST_FOR_SAFE(l, &s->requests) {
 		api_local_cancel(&container_of(l, struct session_request, link)->local);
 	}
 }
 
 void session_request_hold(struct session *s)
 {
-	LIST_FOR(l, &s->requests)
-	{
+	LIST_FOR(l, &s->requests) {
 		struct session_request *r = container_of(l, struct session_request, link);
 
 		if (s->blocked)
@@ -236,8 +233,7 @@ void session_request_check(struct session *s)
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
-	LIST_FOR(l, &s->requests)
-	{
+	LIST_FOR(l, &s->requests) {
 		struct session_request *r = container_of(l, struct session_request, link);
 
 		if (strcmp(r->at.verb, "watch") != 0 || r->end_reason != NULL ||

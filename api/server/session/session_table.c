@@ -214,8 +214,7 @@ const char **session_table_take_beaten(struct session_table *t, struct arena *a,
 
 	pthread_mutex_lock(&t->lock);
 	names = arena_alloc(a, (t->count + 1) * sizeof(*names));
-	LIST_FOR(l, &t->entries)
-	{
+	LIST_FOR(l, &t->entries) {
 		struct session_entry *e = container_of(l, struct session_entry, link);
 
 		if (e->beaten)
@@ -235,8 +234,7 @@ struct session_entry *session_table_copy(struct session_table *t, struct arena *
 
 	pthread_mutex_lock(&t->lock);
 	copy = arena_alloc(a, (t->count + 1) * sizeof(*copy));
-	LIST_FOR(l, &t->entries)
-	{
+	LIST_FOR(l, &t->entries) {
 		const struct session_entry *e = container_of(l, struct session_entry, link);
 
 		copy[n] = *e;

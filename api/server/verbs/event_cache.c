@@ -51,7 +51,7 @@ static void on_turn_end(struct loop_later *later)
 	struct event_cache *c = container_of(later, struct event_cache, end);
 
 	LIST_FOR_SAFE(link, &c->turn)
-	remove_event(c, container_of(link, struct event, link));
+		remove_event(c, container_of(link, struct event, link));
 }
 
 static void free_unused(struct loop_timer *timer)
@@ -86,7 +86,7 @@ void event_cache_free(struct event_cache *c)
 		return;
 	on_turn_end(&c->end);
 	LIST_FOR_SAFE(link, &c->initial)
-	remove_event(c, container_of(link, struct event, link));
+		remove_event(c, container_of(link, struct event, link));
 	loop_later_cancel(c->loop, &c->end);
 	loop_timer_stop(&c->timer);
 	map_deinit(&c->events);

@@ -452,7 +452,7 @@ static void on_socket_close(struct websocket *socket, const struct err *e)
 void watch_abort_sockets(struct api_server *s)
 {
 	LIST_FOR_SAFE(e, &s->watch_sockets)
-	websocket_abort(container_of(e, struct watch, open)->socket);
+		websocket_abort(container_of(e, struct watch, open)->socket);
 }
 
 /* ---- opening ---- */

@@ -48,8 +48,7 @@ static struct converter *converter_ref(struct api_request *r)
 	struct custom *custom = r->custom;
 	struct converter *c;
 
-	LIST_FOR(l, all)
-	{
+	LIST_FOR(l, all) {
 		c = container_of(l, struct converter, link);
 		if (c->custom->revision == custom->revision &&
 		    strcmp(crd_name(c->custom), crd_name(custom)) == 0) {

@@ -160,8 +160,7 @@ static size_t watches_of(const char *resource, struct client_watch *ret[WATCHES_
 {
 	size_t count = 0;
 
-	LIST_FOR(link, &fake.watches)
-	{
+	LIST_FOR(link, &fake.watches) {
 		struct fake_watch *f = container_of(link, struct fake_watch, link);
 
 		if (strcmp(f->watch->target.resource, resource) == 0 && count < WATCHES_MAX)
@@ -172,8 +171,7 @@ static size_t watches_of(const char *resource, struct client_watch *ret[WATCHES_
 
 static void fake_unwatch(struct client *c, struct client_watch *watch)
 {
-	LIST_FOR_SAFE(link, &fake.watches)
-	{
+	LIST_FOR_SAFE(link, &fake.watches) {
 		struct fake_watch *f = container_of(link, struct fake_watch, link);
 
 		if (f->watch == watch) {
@@ -305,8 +303,7 @@ static void on_network_closed(void *data)
 {
 	ending = true;
 	listener_close(listener, on_listener_closed, NULL);
-	LIST_FOR(link, &controls)
-	{
+	LIST_FOR(link, &controls) {
 		struct control *c = container_of(link, struct control, link);
 
 		if (c->conn != NULL)

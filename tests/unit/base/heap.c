@@ -103,7 +103,7 @@ static int sum_in_order(const struct list *head)
 	int digits = 0;
 
 	LIST_FOR(e, head)
-	digits = digits * 10 + container_of(e, struct item, link)->number;
+		digits = digits * 10 + container_of(e, struct item, link)->number;
 	return digits;
 }
 
@@ -156,8 +156,7 @@ TEST(list, body_of_a_safe_loop_may_remove_the_element)
 	list_init(&head);
 	for (size_t i = 0; i < ARRAY_SIZE(items); i++)
 		list_push_back(&head, &items[i].link);
-	LIST_FOR_SAFE(e, &head)
-	{
+	LIST_FOR_SAFE(e, &head) {
 		if (container_of(e, struct item, link)->number % 2 == 0)
 			list_remove(e);
 	}

@@ -79,8 +79,7 @@ static size_t count_node_calls(const struct world *w)
 {
 	size_t n = 0;
 
-	LIST_FOR(link, &w->client.calls)
-	{
+	LIST_FOR(link, &w->client.calls) {
 		n += strcmp(container_of(link, struct client_call, link)->target.resource,
 			    "nodes") == 0;
 	}

@@ -250,8 +250,7 @@ TEST(volume_protection, a_claim_is_kept_for_a_pod_missing_in_the_cache)
 
 static bool is_listing_pods(const struct fake_client *c)
 {
-	LIST_FOR(link, &c->calls)
-	{
+	LIST_FOR(link, &c->calls) {
 		const struct client_call *call = container_of(link, struct client_call, link);
 
 		if (strcmp(call->verb, "list") == 0 && strcmp(call->target.resource, "pods") == 0)

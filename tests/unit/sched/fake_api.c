@@ -160,8 +160,7 @@ static void event_free(struct fake_event *e)
 static void queue_event_for_all(struct fake_api *f, enum client_event_type type,
 				const struct fake_object *o)
 {
-	LIST_FOR(l, &f->watches)
-	{
+	LIST_FOR(l, &f->watches) {
 		struct fake_watch *w = container_of(l, struct fake_watch, link);
 
 		if (w->listed && selected(w, o))
@@ -272,8 +271,7 @@ static void on_unwatch(struct client *c, struct client_watch *watch)
 {
 	struct fake_watch *w = watch->internal;
 
-	LIST_FOR_SAFE(l, &of_client(c)->events)
-	{
+	LIST_FOR_SAFE(l, &of_client(c)->events) {
 		struct fake_event *e = container_of(l, struct fake_event, link);
 
 		if (e->to == w)
@@ -460,8 +458,7 @@ static bool deliver_events(struct fake_api *f)
 {
 	bool any = false;
 
-	LIST_FOR(l, &f->watches)
-	{
+	LIST_FOR(l, &f->watches) {
 		struct fake_watch *w = container_of(l, struct fake_watch, link);
 
 		if (!w->listed)
