@@ -1,5 +1,6 @@
 # dist: what is installed beside the programs, and packages.
-EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/manual-page dist/tripod-master.service.in dist/tripod-agent.service.in
+EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/manual-page dist/commands-page dist/tripod-master.service.in dist/tripod-agent.service.in
+EXTRA_DIST += SECURITY.md $(wildcard $(srcdir)/[a-z]*/README.md)
 
 systemdsystemunitdir = $(prefix)/lib/systemd/system
 nodist_systemdsystemunit_DATA = dist/tripod-master.service dist/tripod-agent.service
@@ -7,9 +8,11 @@ nodist_systemdsystemunit_DATA = dist/tripod-master.service dist/tripod-agent.ser
 $(nodist_systemdsystemunit_DATA): %: %.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed -e 's,[@]bindir[@],$(bindir),g' -e 's,[@]docdir[@],$(docdir),g' $< >$@.new && mv $@.new $@
 
-doc_DATA = $(srcdir)/README.md $(srcdir)/LICENSE
+doc_DATA = $(srcdir)/README.md $(srcdir)/SECURITY.md $(srcdir)/LICENSE
 manualdir = $(docdir)/docs
 dist_manual_DATA = $(wildcard $(srcdir)/docs/*.md)
+internalsdir = $(manualdir)/internals
+dist_internals_DATA = $(wildcard $(srcdir)/docs/internals/*.md)
 examplesdir = $(docdir)/examples
 examples_DATA = $(wildcard $(srcdir)/examples/*.yaml)
 

@@ -1,4 +1,4 @@
-# sched: the scheduler. See docs/ARCHITECTURE.md
+# sched: the scheduler. See README.md
 noinst_LIBRARIES += sched/libsched.a
 sched_libsched_a_SOURCES = \
 	sched/binding.c \

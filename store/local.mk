@@ -1,4 +1,4 @@
-# store: see docs/ARCHITECTURE.md
+# store: see README.md
 noinst_LIBRARIES += store/libstore.a
 store_libstore_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(SQLITE_CFLAGS) $(URCU_CFLAGS) $(RAFT_CFLAGS) $(OPENSSL_CFLAGS)
 store_libstore_a_SOURCES = store/store.h
