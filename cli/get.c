@@ -336,8 +336,7 @@ static struct err *run_get(int argc, char **argv, int *ret_status)
 const struct command verb_get_objects = {
 	.name = "get",
 	.summary = "show objects of the cluster",
-	.usage = "usage: tripod get KIND [NAME] [-n NAMESPACE | -A] [-o table|wide|name|json] [-w] "
-		 "[--dir DIR | --config FILE]\n\n"
+	.usage = "usage: tripod get KIND [NAME] [-n NAMESPACE | -A] [-o FORMAT] [-w]\n\n"
 		 "Reads over gRPC (tripod.v1.State). KIND is a kind, a plural or a short name:\n"
 		 "Pod, pods, po, deployments.apps. The first master that responds is used.\n\n"
 		 "  -n, --namespace NS     namespace (default: default)\n"
