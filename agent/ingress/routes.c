@@ -329,6 +329,22 @@ static void begin_pattern(struct buf *key, const struct ingress_host *host, int6
 	buf_add_str(key, "\\|");
 }
 
+/*
+ * Expressions ignore case. So beside them a guarded literal path must too, as in ingress-nginx, or "/ADMIN" would
+ * pass the guard of "/admin" by the open rule "/(.*)".
+ */
+static void add_other_cases(struct maker *m, const struct ingress_rule *r, const char *route)
+{
+	bool prefix = r->match == INGRESS_PREFIX;
+	scoped_buf key = { 0 }, quoted = { 0 };
+
+	ingress_regex_quote(&quoted, BYTES(r->path, strlen(r->path) - prefix));
+	begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS);
+	ingress_path_write(&key, buf_bytes(&quoted), true);
+	buf_add_str(&key, prefix ? "(?:/|$)" : "$");
+	add_entry(m, FILE_PATTERNS, buf_bytes(&key), route);
+}
+
 static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place)
 {
 	static const enum file files[] = { [INGRESS_EXACT] = FILE_EXACT,
@@ -343,8 +359,11 @@ static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place
 	} else {
 		buf_printf(&key, "%s%s", r->host->name, r->path);
 	}
-	add_entry(m, files[r->match], buf_bytes(&key),
-		  r->host->patterns > 0 ? arena_printf(m->a, "%s@%zu", route, place) : route);
+	if (r->host->patterns > 0)
+		route = arena_printf(m->a, "%s@%zu", route, place);
+	add_entry(m, files[r->match], buf_bytes(&key), route);
+	if (r->host->patterns > 0 && r->match != INGRESS_PATTERN && r->row->options.guarded)
+		add_other_cases(m, r, route);
 }
 
 /*

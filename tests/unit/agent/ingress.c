@@ -225,6 +225,32 @@ TEST(ingress_routes, regular_expressions_and_their_groups)
 	teardown(&f);
 }
 
+TEST(ingress_routes, beside_expressions_a_guard_ignores_case)
+{
+	struct fixture f;
+	struct value guarded;
+
+	setup(&f);
+	guarded = proxy_world_json(
+		&f.world.arena,
+		"{'metadata':{'namespace':'n','name':'g','creationTimestamp':'2026-01-01T00:00:00Z'"
+		",'annotations':{'" INGRESS_ANNOTATIONS
+		"allowlist-source-range':'10.0.0.0/8'}},'spec':{" RULES(
+			RULE("a.example",
+			     "{'pathType':'Prefix','path':'/a.b c'," TO(
+				     "s") "},{'pathType':'Exact','path':'/e'," TO("s") "}")) "}}");
+	ingress_rows_put(&f.rows, &guarded);
+	make(&f);
+	CHECK_STR(file(&f, "patterns.map"), "");
+	put_rewrite(&f, "/$1", "/(.*)");
+	make(&f);
+	CHECK_STR(file(&f, "patterns.map"), STEPS
+		  "^a\\.example\\|(?i:/e)$ n:s:80|n/g|1@0\n" STEPS
+		  "^a\\.example\\|(?i:/a\\.b\\x20c)(?:/|$) n:s:80|n/g|0@1\n" STEPS
+		  "^a\\.example\\|(?i:/(.*)) n:s:80|n/i|0@2\n" STEPS "^a\\.example\\| none@3\n");
+	teardown(&f);
+}
+
 /* HAProxy treats the rest of an overlong line as another line. */
 TEST(ingress_routes, long_paths_are_omitted)
 {
