@@ -685,7 +685,7 @@ static void open_policies(struct network *n)
 	if (n->config.backend != NETWORK_NONE || n->config.cni_conf_dir == NULL)
 		n->policies = policies_open(n->config.loop, n->config.client, n->events,
 					    rules_nft(n->rules), attach_pods(n->attach),
-					    n->config.node_address_v6 != NULL);
+					    n->config.dir, n->config.node_address_v6 != NULL);
 	attach_each(n->attach, add_running_pod, n);
 }
 

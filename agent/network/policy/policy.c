@@ -7,14 +7,17 @@
  *   connected pods that wait for it are reported as ready  <------------------+
  *
  * Without policies no pod waits, and only policies are watched. Until the first lists arrive, the
- * rules of the previous run stay in place and pods wait. That wait is limited as long as no policy
- * was seen, since an agent that cannot reach the cluster must still restart the pods it has.
+ * rules of the previous run stay in place and pods wait. That wait is limited if the cluster had no
+ * policy when it was last heard, since an agent that cannot reach it must still restart its pods. A file
+ * remembers this, because the kernel's rules do not survive a reboot.
  */
 #include "agent/network/policy/policy.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "agent/network/policy/policy_rows.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
 
@@ -47,6 +50,8 @@ struct policies {
 	struct nft *nft;
 	struct pod_network *pods;
 	bool v6;
+	char *marker; /* Path of the file that exists while there are policies. */
+	bool marked;
 	struct policy_rows rows;
 	struct watch watches[POLICY_KINDS];
 	struct nft_run run;
@@ -73,6 +78,7 @@ static void on_closed(struct loop_later *later)
 	policy_rows_deinit(&p->rows);
 	buf_deinit(&p->commands);
 	buf_deinit(&p->applied);
+	free(p->marker);
 	free(p);
 	closed(data);
 }
@@ -285,6 +291,22 @@ static void end_watch(struct policies *p, enum policy_kind kind)
 	(void)policy_rows_sweep(&p->rows, kind);
 }
 
+static void update_marker(struct policies *p)
+{
+	bool some = p->rows.rows[POLICY_POLICIES].count > 0;
+	scoped_err struct err *e = NULL;
+
+	if (some == p->marked || (!some && !p->watches[POLICY_POLICIES].synced))
+		return;
+	if (some)
+		e = file_replace_durably(p->marker, BYTES_STR(""), 0644);
+	else
+		unlink(p->marker);
+	if (e != NULL)
+		log_warn("cannot note that the cluster has network policies", LOG_ERR(e));
+	p->marked = some && e == NULL;
+}
+
 /* Watches namespaces and pods only while there are policies. */
 static void update_watches(struct policies *p)
 {
@@ -333,8 +355,10 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 	case CLIENT_PROGRESS:
 		return;
 	}
-	if (w->kind == POLICY_POLICIES)
+	if (w->kind == POLICY_POLICIES) {
+		update_marker(p);
 		update_watches(p);
+	}
 	if (different)
 		on_rows_changed(p);
 }
@@ -349,6 +373,10 @@ static void on_lists_timeout(struct loop_timer *timer)
 
 	if (is_known(p) || p->rows.rows[POLICY_POLICIES].count > 0 || list_empty(&p->waiting))
 		return;
+	if (p->marked) {
+		log_warn("pods wait for a master, since the cluster had network policies");
+		return;
+	}
 	log_warn("network policies are not known yet; starting pods with the rules of the previous "
 		 "run",
 		 LOG_STR("why", "no list from the cluster"));
@@ -417,7 +445,7 @@ static void remove_pod(struct pod_network *n, struct pod_network_request *r)
 /* ---- open and close ---- */
 
 struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
-			       struct nft *nft, struct pod_network *pods, bool v6)
+			       struct nft *nft, struct pod_network *pods, const char *dir, bool v6)
 {
 	static const struct pod_network_ops ops = { .add = add_pod, .remove = remove_pod };
 	struct policies *p = NEW(struct policies);
@@ -429,6 +457,8 @@ struct policies *policies_open(struct loop *loop, struct client *client, struct 
 	p->nft = nft;
 	p->pods = pods;
 	p->v6 = v6;
+	p->marker = mem_printf("%s/has-policies", dir);
+	p->marked = access(p->marker, F_OK) == 0;
 	nft_keep(nft, NFT_TABLE_POLICIES, restore_table, p);
 	list_init(&p->waiting);
 	loop_timer_init(&p->timer, loop, on_timer);

@@ -15,9 +15,12 @@
 #include "api/client/events.h"
 
 struct policies;
-/* Borrows all arguments; `events` may be NULL. `pods` connects the pods. v6: they have IPv6 addresses too. */
+/*
+ * Borrows all arguments; `events` may be NULL. `pods` connects the pods. v6: they have IPv6 addresses too.
+ * dir: an existing directory that survives a reboot.
+ */
 struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
-			       struct nft *nft, struct pod_network *pods, bool v6);
+			       struct nft *nft, struct pod_network *pods, const char *dir, bool v6);
 /* Registers a pod that was connected by an earlier run. */
 void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
 			  const struct ip *ips, size_t count);

@@ -44,7 +44,9 @@ static void on_closed(void *data)
 	((struct rig *)data)->closed = true;
 }
 
-static void list_one_policy(struct client_watch *watch)
+enum listed { NO_ANSWER, ONE_POLICY, NO_POLICY };
+
+static void list_policies(struct client_watch *watch, enum listed listed)
 {
 	struct client_event put = { .type = CLIENT_PUT, .ns = "a", .name = "p" },
 			    synced = { .type = CLIENT_SYNCED, .ns = "", .name = "" };
@@ -58,12 +60,14 @@ static void list_one_policy(struct client_watch *watch)
 	codec_storage_write(schema_type("networking.k8s.io", "v1", "NetworkPolicy"), NULL, &v,
 			    &stored);
 	put.object = buf_bytes(&stored);
-	watch->on_event(watch, &put);
-	watch->on_event(watch, &synced);
+	if (listed == ONE_POLICY)
+		watch->on_event(watch, &put);
+	if (listed != NO_ANSWER)
+		watch->on_event(watch, &synced);
 }
 
-/* Namespaces and pods are never listed. */
-static bool pod_starts(bool with_policy)
+/* One run of the agent. Namespaces and pods are never listed. */
+static bool pod_starts(enum listed listed)
 {
 	static const struct client_ops client_ops = { .watch = on_watch, .unwatch = on_unwatch };
 	static const struct pod_network_ops pod_ops = { .add = connect_pod };
@@ -72,15 +76,15 @@ static bool pod_starts(bool with_policy)
 	struct pod_network bridge = { &pod_ops };
 	struct world *w = world_new(test_seed());
 	struct nft *nft = nft_new(NULL);
-	struct policies *p =
-		policies_open(world_loop_new(w, "test"), &r.client, NULL, nft, &bridge, false);
+	struct policies *p = policies_open(world_loop_new(w, "test"), &r.client, NULL, nft, &bridge,
+					   test_dir(), false);
 	bool started;
 
-	if (with_policy)
-		list_one_policy(r.policy_watch);
+	list_policies(r.policy_watch, listed);
 	policies_pods(p)->ops->add(policies_pods(p), &r.request);
-	CHECK(!r.started);
-	world_run_until(w, world_now_ms(w) + LATE_MS);
+	CHECK(r.started == (listed == NO_POLICY));
+	if (!r.started)
+		world_run_until(w, world_now_ms(w) + LATE_MS);
 	started = r.started;
 	policies_close(p, on_closed, &r);
 	while (!r.closed)
@@ -92,10 +96,18 @@ static bool pod_starts(bool with_policy)
 
 TEST(policy_wait, a_pod_starts_if_no_master_answers)
 {
-	CHECK(pod_starts(false));
+	CHECK(pod_starts(NO_ANSWER));
 }
 
 TEST(policy_wait, a_pod_waits_for_all_lists_if_there_is_a_policy)
 {
-	CHECK(!pod_starts(true));
+	CHECK(!pod_starts(ONE_POLICY));
+}
+
+TEST(policy_wait, policies_of_an_earlier_run_keep_a_pod_waiting_for_a_master)
+{
+	CHECK(!pod_starts(ONE_POLICY));
+	CHECK(!pod_starts(NO_ANSWER));
+	CHECK(pod_starts(NO_POLICY));
+	CHECK(pod_starts(NO_ANSWER));
 }
