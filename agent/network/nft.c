@@ -30,6 +30,8 @@ METRIC_COUNTER(flows_forgotten, "tripod_proxy_udp_flows_deleted_total",
 #define MESSAGE_MAX   500
 #define PAUSE_MS      250
 #define RETRY_MS      3000
+/* A large table that the kernel refuses is tried less often: the pause is this many times its transaction. */
+#define RETRY_FACTOR 10
 /* Above this size the memory used for parsing is returned to the system. */
 #define LARGE_BYTES (256 * 1024)
 
@@ -115,11 +117,11 @@ struct err *nft_list(struct nft *n, struct buf *out)
 
 /* ---- restoring tables ---- */
 
-static void restore_later(struct nft *n, struct owner *owner)
+static void restore_later(struct nft *n, struct owner *owner, uint64_t delay_ms)
 {
 	owner->due = true;
 	if (n->closed == NULL && !loop_timer_active(&n->retry))
-		loop_timer_start(&n->retry, RETRY_MS);
+		loop_timer_start(&n->retry, delay_ms);
 }
 
 static void on_retry(struct loop_timer *timer)
@@ -150,7 +152,7 @@ static void handle_changes(struct nft *n, const struct nft_changes *changes)
 				     "another program changed or deleted the nftables table");
 			o->restore(o->data);
 		} else if (changes->unknown) {
-			restore_later(n, o);
+			restore_later(n, o, RETRY_MS);
 		}
 	}
 	if (changes->iptables || changes->unknown)
@@ -268,7 +270,8 @@ static void on_transaction_done(struct loop_job *job)
 	setup_report(n->setup, parts[run->table], run->err == NULL ? NULL : run->err->message);
 	if (run->err != NULL) {
 		metric_add(&sync_failures, 1);
-		restore_later(n, &n->owners[run->table]);
+		restore_later(n, &n->owners[run->table],
+			      max((uint64_t)RETRY_MS, RETRY_FACTOR * run->took_us / 1000));
 	}
 	handle_changes(n, &run->changes);
 	run->done(run, run->err);
