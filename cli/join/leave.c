@@ -280,6 +280,22 @@ static struct err *check_majority(const Tripod__V1__ClusterStatus *s)
 				 alive, voters);
 }
 
+/* The note of a call that timed out is void if the master has joined again since, which gave it another id. */
+static bool has_joined_again(struct installation *m)
+{
+	Tripod__V1__ClusterStatus *s = NULL;
+	struct request_target to;
+	scoped_err struct err *e = installation_master(m, &to);
+	bool again;
+
+	if (e == NULL)
+		e = members_fetch(&to, &s);
+	again = e == NULL && s->self != NULL && s->self->id != 0 &&
+		s->self->id != strtoull(installation_removal(m), NULL, 16);
+	members_free(s);
+	return again;
+}
+
 static struct err *remove_master(struct leaving *l, const struct config *c)
 {
 	struct installation *m = &l->machine;
@@ -290,7 +306,7 @@ static struct err *remove_master(struct leaving *l, const struct config *c)
 	size_t others;
 
 	TRY(ask_removed(m, c, &removed));
-	if (removed)
+	if (removed && !has_joined_again(m))
 		return NULL;
 	TRY(installation_master(m, &to));
 	TRY(err_wrap(members_fetch(&to, &status), "the master of this machine does not answer"));
