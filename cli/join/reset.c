@@ -230,7 +230,7 @@ static struct err *remove_agent(struct installation *m)
 }
 
 /* Removes the agent's data except volumes of the class local-path that are not empty. */
-static struct err *remove_agent_data(const char *path)
+static struct err *remove_agent_data(const struct installation *m, const char *path)
 {
 	DIR *dir = opendir(path);
 	struct err *e = NULL;
@@ -247,8 +247,8 @@ static struct err *remove_agent_data(const char *path)
 	closedir(dir);
 	if (e == NULL && rmdir(path) != 0)
 		progress("volumes are kept in %s/" LOCAL_PATH_CLASS
-			 "; 'tripod reset --delete-volumes' deletes them",
-			 path);
+			 "; 'tripod reset --delete-volumes --data-dir %s' deletes them",
+			 path, m->data_dir);
 	return e;
 }
 
@@ -295,7 +295,7 @@ static struct err *remove_data(struct installation *m, enum installation_daemon 
 		return NULL;
 	remove_matching(installation_data(m, "run"), run);
 	remove_matching(installation_data(m, "log"), log);
-	return d == INSTALLATION_AGENT && !delete_volumes ? remove_agent_data(path)
+	return d == INSTALLATION_AGENT && !delete_volumes ? remove_agent_data(m, path)
 							  : disk_remove(path);
 }
 
