@@ -481,6 +481,15 @@ static struct err *write_client_files(struct cluster *c)
 					 API_PORT, endpoints, c->topology.master_count + 1);
 }
 
+/* The option --store-only stays in the configuration, like the others. */
+static bool was_store_only(struct cluster *c)
+{
+	struct value config = value_object();
+
+	err_free(config_file_read(&c->arena, cluster_path(c, "conf/master-1.json"), &config));
+	return value_true(value_get(&config, "storeOnly"));
+}
+
 static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 				 const struct up_tuning *tuning)
 {
@@ -574,7 +583,13 @@ static struct err *run_up(int argc, char **argv, int *ret_status)
 		return err_new(ERR_FORBIDDEN,
 			       "must run as root, because it creates network namespaces");
 	TRY(cluster_open(&c, dir, true));
-	e = start_cluster(&c, &size, &tuning);
+	tuning.store_only |= was_store_only(&c);
+	if (tuning.store_only && (size.agents > 0 || size.hollow > 0))
+		e = err_new(
+			ERR_CONFLICT,
+			"this cluster was started with '--store-only', so it cannot have nodes");
+	else
+		e = start_cluster(&c, &size, &tuning);
 	if (e == NULL)
 		print_next_steps(&c, tuning.store_only);
 	cluster_close(&c);
