@@ -484,6 +484,14 @@ void agent_pods_set_mirror(struct pods *p, const char *uid, const char *mirror_u
 		report_again(w);
 }
 
+void agent_pods_observe_mirror(struct pods *p, const char *uid, const struct value *status)
+{
+	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
+
+	if (w != NULL && !w->dead && w->is_static)
+		report_observe(w, status);
+}
+
 /* ---- Queries ---- */
 
 size_t agent_pods_count(const struct pods *p)

@@ -263,5 +263,7 @@ void agent_pods_refuse(struct pods *p, bool refuse);
 bool agent_pod_is_static(const struct value *pod);
 /* The uid of the pod in the API that shows a static one, and gets its status; NULL: there is none. */
 void agent_pods_set_mirror(struct pods *p, const char *uid, const char *mirror_uid);
+/* That pod has changed, and has this status. */
+void agent_pods_observe_mirror(struct pods *p, const char *uid, const struct value *status);
 
 #endif

@@ -235,6 +235,8 @@ char *pod_limits_text(struct arena *a, const struct runtime_limits *limits);
 void report_soon(struct pod_worker *w);
 /* Another object shows the pod: its whole status is sent. */
 void report_again(struct pod_worker *w);
+/* The pod, or its mirror, has this status in the cluster. */
+void report_observe(struct pod_worker *w, const struct value *status);
 /* Sends the last status, then deletes the object with grace period 0. */
 void report_delete(struct pod_worker *w);
 void report_free(struct pod_worker *w);

@@ -43,7 +43,8 @@ struct pod_report {
 	uint64_t delay_ms;
 	struct client_call call;
 	bool in_flight, stopped;
-	bool deleting; /* The object is to be deleted. */
+	bool overwritten; /* The cluster no longer has the accepted status. */
+	bool deleting;    /* The object is to be deleted. */
 	struct buf body;
 	/* The status being sent and the last one that was accepted, in two arenas that are
 	 * swapped. */
@@ -110,6 +111,17 @@ void report_soon(struct pod_worker *w)
 void report_again(struct pod_worker *w)
 {
 	w->report->sent = -1;
+	report_soon(w);
+}
+
+/* The node controller marks the pods of a node that it cannot reach as not ready. Only the node can undo that. */
+void report_observe(struct pod_worker *w, const struct value *status)
+{
+	struct pod_report *r = w->report;
+
+	if (r->sent < 0 || pod_status_is_ready(status) || !pod_status_is_ready(&r->status[r->sent]))
+		return;
+	r->overwritten = true;
 	report_soon(w);
 }
 
@@ -277,7 +289,8 @@ static bool make_status(struct pod_report *r)
 		r->status[to] = value_copy_deep(&r->arenas[to], &made);
 	}
 	r->made = to;
-	return r->sent < 0 || !value_equal(&scratch, &r->status[r->sent], &r->status[to]);
+	return r->sent < 0 || r->overwritten ||
+	       !value_equal(&scratch, &r->status[r->sent], &r->status[to]);
 }
 
 static void send_next(struct pod_report *r)
@@ -307,6 +320,7 @@ static void send_next(struct pod_report *r)
 		buf_reset(&r->body);
 		pod_status_patch(&a, w->is_static ? w->mirror_uid : w->uid, known_status(r),
 				 &r->status[r->made], &r->body);
+		r->overwritten = false;
 		send_call(r, "patch", "status", CLIENT_STRATEGIC_PATCH, on_patched);
 		return;
 	}

@@ -620,6 +620,16 @@ static void delete_conditions(struct arena *a, const struct value *before, struc
 	}
 }
 
+bool pod_status_is_ready(const struct value *status)
+{
+	const struct value *list = value_get(status, "conditions");
+
+	for (size_t i = 0; i < value_count(list); i++)
+		if (value_is(value_get(value_at(list, i), "type"), "Ready"))
+			return value_is(value_get(value_at(list, i), "status"), "True");
+	return false;
+}
+
 void pod_status_patch(struct arena *a, const char *uid, const struct value *before,
 		      const struct value *status, struct buf *out)
 {

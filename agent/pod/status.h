@@ -26,6 +26,8 @@ struct pod_status_input {
 struct value pod_status(struct arena *a, const struct pod_status_input *in);
 /* "Pending", "Running", "Succeeded", "Failed" */
 const char *pod_phase(const struct value *pod, const struct pod_record *r);
+/* Whether the condition Ready of a v1.PodStatus is true. Accepts NULL. */
+bool pod_status_is_ready(const struct value *status);
 /* Writes a strategic merge patch that changes the object's status to this one. Fields of `before`
  * that are no longer set (reason, message, conditions) are removed. */
 void pod_status_patch(struct arena *a, const char *uid, const struct value *before,

@@ -359,6 +359,8 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 	pod_worker_allocate_desired(w);
 	for (size_t i = 0; i < w->run_count; i++)
 		probes_wake(w->runs[i]);
+	if (!w->is_static)
+		report_observe(w, value_get(&tree->pod, "status"));
 	report_soon(w); /* The conditions of readiness gates may have changed. */
 	pod_worker_tick_soon(w);
 }

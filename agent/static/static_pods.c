@@ -435,6 +435,7 @@ bool static_pods_event(struct static_pods *s, const struct client_event *event)
 	if (hash == NULL)
 		return false;
 	put_mirror(s, event, &pod, hash);
+	agent_pods_observe_mirror(s->config.pods, hash, value_get(&pod, "status"));
 	reconcile_mirrors(s);
 	return true;
 }
