@@ -174,7 +174,7 @@ static void open_bgp(struct machine *m)
 		const char *address = find_address(c, v6);
 
 		if (address != NULL)
-			network_ip_parse(BYTES_STR(address), &config.node.addresses[v6]);
+			ip_parse(BYTES_STR(address), &config.node.addresses[v6]);
 		config.node.links[v6] = *network_link(m->network, v6);
 	}
 	m->bgp = bgp_open(&config);

@@ -2,7 +2,7 @@
 /* Addresses as text, see address.h. */
 #include "base/address.h"
 
-#include <arpa/inet.h>
+#include "base/ip.h"
 
 bool host_is_v6(const char *host)
 {
@@ -103,20 +103,15 @@ static struct err *explain_invalid(const char *text)
 
 struct err *machine_address_parse(const char *text, char ret[MACHINE_ADDRESS_MAX])
 {
-	struct in6_addr v6;
-	struct in_addr v4;
+	struct ip ip;
 
-	if (inet_pton(AF_INET, text, &v4) == 1) {
-		inet_ntop(AF_INET, &v4, ret, MACHINE_ADDRESS_MAX);
-		return NULL;
-	}
-	if (inet_pton(AF_INET6, text, &v6) != 1)
+	if (!ip_parse(BYTES_STR(text), &ip))
 		return explain_invalid(text);
-	inet_ntop(AF_INET6, &v6, ret, MACHINE_ADDRESS_MAX);
-	if (IN6_IS_ADDR_V4MAPPED(&v6))
+	if (ip_unmap(&ip))
 		return err_new(ERR_BAD_REQUEST, "'%s' is an IPv4 address: write it as '%s'", text,
-			       strrchr(ret, ':') + 1);
-	if (IN6_IS_ADDR_LINKLOCAL(&v6))
+			       ip_text(&ip, ret));
+	ip_text(&ip, ret);
+	if (ip_is_v6(&ip) && ip_is_link_local(&ip))
 		return err_new(
 			ERR_BAD_REQUEST,
 			"'%s' is a link-local address, which other machines cannot use without "

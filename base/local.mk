@@ -20,6 +20,8 @@ base_libbase_a_SOURCES = \
 	base/file.h \
 	base/heap.c \
 	base/heap.h \
+	base/ip.c \
+	base/ip.h \
 	base/library.c \
 	base/library.h \
 	base/limits.h \

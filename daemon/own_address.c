@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: name and addresses of this machine. The kernel's addresses and routes decide; no packet is sent. */
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <ifaddrs.h>
@@ -14,6 +13,7 @@
 
 #include "base/encoding.h"
 #include "base/file.h"
+#include "base/ip.h"
 #include "daemon/own_address.h"
 
 #define FILE_BYTES_MAX ((size_t)16 << 20)
@@ -37,14 +37,11 @@ struct own {
 	struct own *next;
 };
 
-static void add_own(struct arena *a, struct own **list, const char *interface, int family,
-		    const void *address)
+static void add_own(struct arena *a, struct own **list, const char *interface, const struct ip *ip)
 {
 	struct own *o = ARENA_NEW(a, struct own);
-	char text[INET6_ADDRSTRLEN];
 
-	inet_ntop(family, address, text, sizeof(text));
-	o->text = arena_strdup(a, text);
+	o->text = arena_ip_text(a, ip);
 	snprintf(o->interface, sizeof(o->interface), "%s", interface);
 	while (*list != NULL)
 		list = &(*list)->next;
@@ -58,12 +55,11 @@ static struct err *list_v4(struct arena *a, struct own **ret)
 	if (getifaddrs(&list) != 0)
 		return err_errno(errno, "cannot read the addresses of this machine");
 	for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-		const struct sockaddr_in *v4 =
-			(const struct sockaddr_in *)(const void *)i->ifa_addr;
+		struct ip ip;
 
-		if (v4 != NULL && v4->sin_family == AF_INET && (i->ifa_flags & IFF_LOOPBACK) == 0 &&
-		    (i->ifa_flags & IFF_UP) != 0)
-			add_own(a, ret, i->ifa_name, AF_INET, &v4->sin_addr);
+		if (ip_from_socket(i->ifa_addr, &ip) && !ip_is_v6(&ip) &&
+		    (i->ifa_flags & IFF_LOOPBACK) == 0 && (i->ifa_flags & IFF_UP) != 0)
+			add_own(a, ret, i->ifa_name, &ip);
 	}
 	freeifaddrs(list);
 	return NULL;
@@ -93,16 +89,16 @@ static void list_v6(struct arena *a, struct own **ret)
 	/* Address, interface index, prefix length, scope, flags, name. */
 	for (const char *line = read_table(a, "/proc/net/if_inet6"); line[0] != '\0';
 	     line = next_line(line)) {
-		uint8_t b[16];
+		struct ip ip = { .len = 16 };
 
 		if (sscanf(line, "%32s %*x %*x %x %x %16s", digits, &scope, &flags, name) != 4 ||
 		    scope != 0 || (flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED)) != 0 ||
 		    strcmp(name, "lo") == 0 || strlen(digits) != 32)
 			continue;
-		for (size_t i = 0; i < sizeof(b); i++)
-			b[i] = (uint8_t)(hex_digit_value((uint8_t)digits[2 * i]) << 4 |
-					 hex_digit_value((uint8_t)digits[2 * i + 1]));
-		add_own(a, ret, name, AF_INET6, b);
+		for (size_t i = 0; i < ip.len; i++)
+			ip.bytes[i] = (uint8_t)(hex_digit_value((uint8_t)digits[2 * i]) << 4 |
+						hex_digit_value((uint8_t)digits[2 * i + 1]));
+		add_own(a, ret, name, &ip);
 	}
 }
 
@@ -139,31 +135,21 @@ static bool has_default_route(const char *routes, bool v6, const char *interface
 
 struct err *own_address_towards(struct arena *a, const struct address *to, const char **ret)
 {
-	struct sockaddr_storage peer = { 0 }, own = { 0 };
-	struct sockaddr_in *v4 = (struct sockaddr_in *)(void *)&peer;
-	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)(void *)&peer;
-	const char *host = arena_host(a, to->text);
-	socklen_t len = sizeof(own);
-	char text[INET6_ADDRSTRLEN];
-	bool is_v6 = host_is_v6(host);
+	struct sockaddr_storage peer, own = { 0 };
+	socklen_t peer_len, len = sizeof(own);
 	scoped_fd fd = -1;
+	struct ip ip;
 
-	if (inet_pton(is_v6 ? AF_INET6 : AF_INET, host,
-		      is_v6 ? (void *)&v6->sin6_addr : (void *)&v4->sin_addr) != 1)
+	if (!ip_parse(BYTES_STR(arena_host(a, to->text)), &ip))
 		return err_new(ERR_BAD_REQUEST, "'%s' is not an address", to->text);
-	peer.ss_family = is_v6 ? AF_INET6 : AF_INET;
-	v4->sin_port = htons(1); /* In both structs at the same place. */
+	peer_len = ip_to_socket(&ip, 1, &peer);
 	/* Connecting a datagram socket only selects the route. */
 	fd = socket(peer.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 ||
-	    connect(fd, (const struct sockaddr *)&peer, is_v6 ? sizeof(*v6) : sizeof(*v4)) != 0 ||
+	if (fd < 0 || connect(fd, (const struct sockaddr *)&peer, peer_len) != 0 ||
 	    getsockname(fd, (struct sockaddr *)&own, &len) != 0)
 		return err_errno(errno, "no route to '%s'", to->text);
-	v4 = (struct sockaddr_in *)(void *)&own;
-	v6 = (struct sockaddr_in6 *)(void *)&own;
-	inet_ntop(own.ss_family, is_v6 ? (void *)&v6->sin6_addr : (void *)&v4->sin_addr, text,
-		  sizeof(text));
-	*ret = arena_strdup(a, text);
+	ip_from_socket((const struct sockaddr *)&own, &ip);
+	*ret = arena_ip_text(a, &ip);
 	return NULL;
 }
 
@@ -224,16 +210,10 @@ struct err *own_address_interface(const char *address, char ret[IF_NAMESIZE])
 		return err_errno(errno, "cannot read the addresses of this machine");
 	ret[0] = '\0';
 	for (const struct ifaddrs *i = list; i != NULL && ret[0] == '\0'; i = i->ifa_next) {
-		const void *from = i->ifa_addr;
-		char text[INET6_ADDRSTRLEN] = "";
+		char text[IP_TEXT_MAX];
+		struct ip ip;
 
-		if (from != NULL && i->ifa_addr->sa_family == AF_INET)
-			inet_ntop(AF_INET, &((const struct sockaddr_in *)from)->sin_addr, text,
-				  sizeof(text));
-		else if (from != NULL && i->ifa_addr->sa_family == AF_INET6)
-			inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)from)->sin6_addr, text,
-				  sizeof(text));
-		if (strcmp(text, address) == 0)
+		if (ip_from_socket(i->ifa_addr, &ip) && strcmp(ip_text(&ip, text), address) == 0)
 			snprintf(ret, IF_NAMESIZE, "%s", i->ifa_name);
 	}
 	freeifaddrs(list);

@@ -5,13 +5,13 @@
  */
 #include "master/vip_link.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/ip.h"
 #include "daemon/host.h"
 #include "daemon/own_address.h"
 
@@ -24,12 +24,12 @@ static const struct {
 
 static struct err *parse_address(struct vip_link *l, const char *text)
 {
-	if (inet_pton(AF_INET, text, l->v4) == 1)
-		inet_ntop(AF_INET, l->v4, l->addresses[0], sizeof(l->addresses[0]));
-	else if (inet_pton(AF_INET6, text, l->v6) == 1)
-		inet_ntop(AF_INET6, l->v6, l->addresses[1], sizeof(l->addresses[1]));
-	else
+	struct ip ip;
+
+	if (!ip_parse(BYTES_STR(text), &ip))
 		return err_new(ERR_BAD_REQUEST, "the virtual IP '%s' is no IP address", text);
+	memcpy(ip_is_v6(&ip) ? l->v6 : l->v4, ip.bytes, ip.len);
+	ip_text(&ip, l->addresses[ip_is_v6(&ip)]);
 	return NULL;
 }
 

@@ -53,6 +53,7 @@ tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/err.c \
 	tests/unit/base/file.c \
 	tests/unit/base/heap.c \
+	tests/unit/base/ip.c \
 	tests/unit/base/log.c \
 	tests/unit/base/map.c \
 	tests/unit/base/mem.c \

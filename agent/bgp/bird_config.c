@@ -42,10 +42,10 @@ static void write_router_id(const struct bgp_node *node, struct buf *out)
 	if (v4->len == 0) {
 		id = (struct ip){ .len = 4 };
 		for (size_t i = 0; i < 16; i++)
-			id.b[i % 4] ^= v6->b[i];
-		id.b[0] |= 1;
+			id.bytes[i % 4] ^= v6->bytes[i];
+		id.bytes[0] |= 1;
 	}
-	buf_printf(out, "router id %s;\n", network_ip_text(&id, text));
+	buf_printf(out, "router id %s;\n", ip_text(&id, text));
 }
 
 static void write_routes(const struct ip *addresses, size_t count, uint8_t ip_len, struct buf *out)
@@ -56,8 +56,8 @@ static void write_routes(const struct ip *addresses, size_t count, uint8_t ip_le
 	buf_printf(out, "protocol static addresses%d {\n\tipv%d;\n", version, version);
 	for (size_t i = 0; i < count; i++)
 		if (addresses[i].len == ip_len)
-			buf_printf(out, "\troute %s/%d blackhole;\n",
-				   network_ip_text(&addresses[i], text), ip_len * 8);
+			buf_printf(out, "\troute %s/%d blackhole;\n", ip_text(&addresses[i], text),
+				   ip_len * 8);
 	buf_printf(out, "}\n");
 }
 
@@ -69,7 +69,7 @@ static void write_channels(const struct bgp_node *node, struct buf *out)
 		if (node->addresses[v6].len != 0)
 			buf_printf(out,
 				   "\tipv%d { import none; export all; next hop address %s; };\n",
-				   v6 ? 6 : 4, network_ip_text(&node->addresses[v6], text));
+				   v6 ? 6 : 4, ip_text(&node->addresses[v6], text));
 }
 
 static void write_session(const struct bgp_node *node, const struct bgp_session *s, struct buf *out)
@@ -79,9 +79,9 @@ static void write_session(const struct bgp_node *node, const struct bgp_session 
 	char name[NAME_MAX_TEXT], own[IP_TEXT_MAX], peer[IP_TEXT_MAX];
 
 	buf_printf(out, "protocol bgp %s {\n", name_session(p, name));
-	buf_printf(out, "\tlocal %s as %u;\n", network_ip_text(&node->addresses[v6], own),
+	buf_printf(out, "\tlocal %s as %u;\n", ip_text(&node->addresses[v6], own),
 		   (unsigned)p->local_asn);
-	buf_printf(out, "\tneighbor %s port %u as %u;\n", network_ip_text(&p->address, peer),
+	buf_printf(out, "\tneighbor %s port %u as %u;\n", ip_text(&p->address, peer),
 		   (unsigned)p->port, (unsigned)p->peer_asn);
 	buf_printf(out, "\t%s;\n", cidr_has(&node->links[v6], &p->address) ? "direct" : "multihop");
 	buf_printf(out, "\thold time %u;\n", (unsigned)p->hold_s);

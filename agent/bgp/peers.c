@@ -38,7 +38,7 @@ struct bgp_peer *bgp_peer_new(const struct value *object)
 	p->secret_ns = value_cstr(&p->arena, value_get(secret, "namespace"));
 	p->secret_name = value_cstr(&p->arena, value_get(secret, "name"));
 	p->seen = true;
-	if (network_ip_parse(value_bytes(value_get(spec, "peerAddress")), &p->address) &&
+	if (ip_parse(value_bytes(value_get(spec, "peerAddress")), &p->address) &&
 	    read_nodes(p, value_get(spec, "nodeSelector")))
 		return p;
 	bgp_peer_free(p);

@@ -3,8 +3,8 @@
 #ifndef AGENT_BGP_PEERS_H
 #define AGENT_BGP_PEERS_H
 
-#include "agent/network/cidr.h"
 #include "api/machinery/selector.h"
+#include "base/ip.h"
 
 struct bgp_peer {
 	struct arena arena; /* Owns all other members. */

@@ -39,7 +39,7 @@ const char *hollow_address(struct arena *a, const char *cidr, uint32_t n)
 		err_free(e);
 		return "";
 	}
-	bits = (r.v6 ? 128 : 32) - r.bits;
+	bits = ip_bits(&r.net.ip) - r.net.bits;
 	if (bits < 2 || bits > 64)
 		return "";
 	/* The network address, the bridge (.1) and the broadcast address are not used. */

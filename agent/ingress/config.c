@@ -190,8 +190,8 @@ static void write_pool(const struct ingress_routes *routes, const struct ingress
 			buf_printf(out,
 				   slot->address.len == 4 ? "\tserver s%zu %s:%u%s%s\n"
 							  : "\tserver s%zu [%s]:%u%s%s\n",
-				   i + 1, network_ip_text(&slot->address, text),
-				   (unsigned)slot->port, protocol, header);
+				   i + 1, ip_text(&slot->address, text), (unsigned)slot->port,
+				   protocol, header);
 	}
 }
 

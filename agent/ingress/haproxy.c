@@ -200,7 +200,7 @@ bool ingress_haproxy_continue(const struct haproxy *h)
 bool ingress_haproxy_port_is_free(uint16_t port, bool v6)
 {
 	struct sockaddr_storage address;
-	socklen_t len = network_ip_to_socket(&(struct ip){ .len = v6 ? 16 : 4 }, port, &address);
+	socklen_t len = ip_to_socket(&(struct ip){ .len = v6 ? 16 : 4 }, port, &address);
 	scoped_fd fd = socket(v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	const int on = 1;
 

@@ -127,7 +127,7 @@ static void set_slot(struct line *l, const struct ingress_pool_slots *p, size_t 
 		buf_printf(&command, "set server %s/s%zu state maint", name, i + 1);
 	} else {
 		buf_printf(&command, "set server %s/s%zu addr %s port %u", name, i + 1,
-			   network_ip_text(&to->address, text), (unsigned)to->port);
+			   ip_text(&to->address, text), (unsigned)to->port);
 		if (p->slots[i].address.len == 0)
 			buf_printf(&command, ";set server %s/s%zu state ready", name, i + 1);
 	}

@@ -12,8 +12,6 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/balancer/balancers.h \
 	agent/network/balancer/election.c \
 	agent/network/balancer/election.h \
-	agent/network/cidr.c \
-	agent/network/cidr.h \
 	agent/network/dns/dns.h \
 	agent/network/dns/dns_forward.c \
 	agent/network/dns/dns_forward.h \

@@ -27,7 +27,6 @@
 #include <unistd.h>
 
 #include "agent/network/balancer/balancers.h"
-#include "agent/network/cidr.h"
 #include "agent/network/dns/dns_server.h"
 #include "agent/network/firewall.h"
 #include "agent/network/network.h"
@@ -41,6 +40,7 @@
 #include "agent/network/proxy/rules.h"
 #include "agent/network/sysctl.h"
 #include "api/client/events.h"
+#include "base/ip.h"
 #include "base/log.h"
 #include "net/conn/conn.h"
 
@@ -198,11 +198,6 @@ static void report_ready(struct network *n)
 
 /* ---- addresses ---- */
 
-static struct cidr cidr_of(const struct ip *ip)
-{
-	return (struct cidr){ .ip = *ip, .bits = (uint8_t)(ip->len * 8) };
-}
-
 /* The masters are the endpoints of the Service `kubernetes`, their virtual IPs and the configured
  * addresses. Returns their number; `out` NULL only counts. */
 static size_t list_masters(const struct network *n, struct cidr *out)
@@ -217,7 +212,7 @@ static size_t list_masters(const struct network *n, struct cidr *out)
 		if (n->virtual_ips[i].len == 0)
 			continue;
 		if (out != NULL)
-			out[count] = cidr_of(&n->virtual_ips[i]);
+			out[count] = cidr_of_ip(&n->virtual_ips[i]);
 		count++;
 	}
 	if (row == NULL)
@@ -227,7 +222,7 @@ static size_t list_masters(const struct network *n, struct cidr *out)
 
 		for (size_t i = 0; i < slice->endpoint_count; i++, count++)
 			if (out != NULL)
-				out[count] = cidr_of(&slice->endpoints[i].address);
+				out[count] = cidr_of_ip(&slice->endpoints[i].address);
 	}
 	return count;
 }
@@ -244,14 +239,14 @@ static void set_neighbours(struct network *n, const struct node_lists *l)
 	max += list_masters(n, NULL);
 	n->neighbours = mem_realloc(n->neighbours, max * sizeof(*n->neighbours));
 	for (size_t i = 0; i < l->cidr_count; i++)
-		count += network_cidr_parse(BYTES_STR(l->cidrs[i]), &n->neighbours[count]);
+		count += cidr_parse_network(BYTES_STR(l->cidrs[i]), &n->neighbours[count]);
 	for (size_t i = 0; i < l->address_count; i++)
-		count += network_cidr_parse(BYTES_STR(l->addresses[i]), &n->neighbours[count]);
+		count += cidr_parse_network(BYTES_STR(l->addresses[i]), &n->neighbours[count]);
 	while (map_next(&n->nodes.rows, &pos, &key, &p)) {
 		const struct node_row *row = p;
 
 		for (size_t i = 0; i < row->ip_count; i++)
-			n->neighbours[count++] = cidr_of(&row->ips[i]);
+			n->neighbours[count++] = cidr_of_ip(&row->ips[i]);
 	}
 	n->neighbour_count = cidr_merge(n->neighbours, count);
 	n->reserved_count =
@@ -275,7 +270,7 @@ static bool is_neighbour(void *data, const struct ip *ip)
 	struct bytes key;
 	void *p;
 
-	if (ip->len == 4 && ip->b[0] == 127)
+	if (ip->len == 4 && ip->bytes[0] == 127)
 		return true;
 	for (size_t i = 0; i < n->neighbour_count; i++)
 		if (cidr_has(&n->neighbours[i], ip))
@@ -288,7 +283,7 @@ static bool is_neighbour(void *data, const struct ip *ip)
 				return true;
 	}
 	own = get_node_address(n, ip->len == 16);
-	network_ip_text(ip, text);
+	ip_text(ip, text);
 	return (own != NULL && strcmp(own, text) == 0) ||
 	       strcmp(n->config.cluster_dns, text) == 0 || strcmp(text, "::1") == 0;
 }
@@ -379,7 +374,7 @@ void network_set_virtual_ips(struct network *n, const char *ip, const char *othe
 	struct ip ips[ARRAY_SIZE(n->virtual_ips)] = { 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
-		(void)network_ip_parse(BYTES_STR(texts[i]), &ips[i]);
+		(void)ip_parse(BYTES_STR(texts[i]), &ips[i]);
 	if (n->closing > 0 || memcmp(ips, n->virtual_ips, sizeof(ips)) == 0)
 		return;
 	memcpy(n->virtual_ips, ips, sizeof(ips));
@@ -510,12 +505,12 @@ static void read_link(const struct sockaddr *mask, const struct ip *address, str
 	struct ip bits;
 
 	*ret = (struct cidr){ 0 };
-	if (!network_ip_from_socket(mask, &bits) || bits.len != address->len)
+	if (!ip_from_socket(mask, &bits) || bits.len != address->len)
 		return;
 	ret->ip = *address;
 	for (size_t i = 0; i < bits.len; i++) {
-		ret->ip.b[i] &= bits.b[i];
-		ret->bits = (uint8_t)(ret->bits + __builtin_popcount(bits.b[i]));
+		ret->ip.bytes[i] &= bits.bytes[i];
+		ret->bits = (uint8_t)(ret->bits + __builtin_popcount(bits.bytes[i]));
 	}
 }
 
@@ -526,12 +521,12 @@ static struct err *find_device(const char *address, char device[IF_NAMESIZE], st
 	struct ip expected, found;
 
 	device[0] = '\0';
-	if (!network_ip_parse(BYTES_STR(address), &expected))
+	if (!ip_parse(BYTES_STR(address), &expected))
 		return err_new(ERR_INVALID, "'%s' is not an IP address", address);
 	if (getifaddrs(&list) != 0)
 		return err_errno(errno, "cannot list the addresses of this node");
 	for (i = list; i != NULL; i = i->ifa_next)
-		if (network_ip_from_socket(i->ifa_addr, &found) && ip_cmp(&found, &expected) == 0 &&
+		if (ip_from_socket(i->ifa_addr, &found) && ip_cmp(&found, &expected) == 0 &&
 		    strcmp(i->ifa_name, "lo") != 0)
 			break;
 	if (i != NULL) {
@@ -646,8 +641,7 @@ static void open_balancers(struct network *n)
 					   .on_addresses = n->config.on_balancers,
 					   .data = n->config.data };
 
-	network_ip_parse(BYTES_STR(get_node_address(n, n->config.node_address == NULL)),
-			 &config.node);
+	ip_parse(BYTES_STR(get_node_address(n, n->config.node_address == NULL)), &config.node);
 	n->balancers = balancers_new(&config);
 }
 
@@ -707,8 +701,7 @@ static void on_address_refused(void *data, const struct service *row, const stru
 	const struct network *n = data;
 	char text[IP_TEXT_MAX];
 	scoped_free char *ns = mem_strndup(row->key, row->ns_len);
-	scoped_free char *message =
-		mem_printf("%s is not served: %s", network_ip_text(address, text), why);
+	scoped_free char *message = mem_printf("%s is not served: %s", ip_text(address, text), why);
 	const struct event_about about = { .api_version = "v1",
 					   .kind = "Service",
 					   .ns = ns,
@@ -735,7 +728,7 @@ static void open_rules(struct network *n)
 	for (size_t i = 0; i < 2; i++)
 		config.service_cidrs[i] =
 			n->service_cidrs[i][0] == '\0' ? NULL : n->service_cidrs[i];
-	network_ip_parse(BYTES_STR(n->config.cluster_dns), &config.cluster_dns);
+	ip_parse(BYTES_STR(n->config.cluster_dns), &config.cluster_dns);
 	n->worker = worker_new(n->config.loop, "nftables");
 	n->rules = rules_new(n->config.loop, n->worker, &config, &n->services);
 	nft_watch(rules_nft(n->rules), n->config.loop, n->config.setup, on_iptables, n);
@@ -753,9 +746,8 @@ static void read_masters(struct network *n, const struct network_config *config)
 		struct bytes host, port;
 		struct ip ip;
 
-		if (address_split(config->masters[i].text, &host, &port) &&
-		    network_ip_parse(host, &ip))
-			n->masters[n->master_count++] = cidr_of(&ip);
+		if (address_split(config->masters[i].text, &host, &port) && ip_parse(host, &ip))
+			n->masters[n->master_count++] = cidr_of_ip(&ip);
 	}
 }
 

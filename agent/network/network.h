@@ -14,10 +14,10 @@
 #ifndef AGENT_NETWORK_NETWORK_H
 #define AGENT_NETWORK_NETWORK_H
 
-#include "agent/network/cidr.h"
 #include "agent/network/setup.h"
 #include "agent/pod/pod.h"
 #include "api/client/client.h"
+#include "base/ip.h"
 #include "net/loop/loop.h"
 
 /* How packets reach pods on other nodes. */

@@ -5,7 +5,7 @@
  */
 #include "agent/network/node_rows.h"
 
-#include "agent/network/cidr.h"
+#include "base/ip.h"
 
 static void row_free(struct node_row *row)
 {
@@ -26,8 +26,7 @@ static const char *find_internal_ip(struct arena *a, const struct value *node, u
 		struct ip ip;
 
 		if (value_is(value_get(item, "type"), "InternalIP") &&
-		    network_ip_parse(value_bytes(value_get(item, "address")), &ip) &&
-		    ip.len == ip_len)
+		    ip_parse(value_bytes(value_get(item, "address")), &ip) && ip.len == ip_len)
 			return value_cstr(a, value_get(item, "address"));
 	}
 	return "";
@@ -38,8 +37,8 @@ static void read_ips(const struct value *node, struct node_row *row)
 	const struct value *list = value_path(node, "status.addresses");
 
 	for (size_t i = 0; i < value_count(list) && row->ip_count < NODE_IPS_MAX; i++)
-		if (network_ip_parse(value_bytes(value_get(value_at(list, i), "address")),
-				     &row->ips[row->ip_count]))
+		if (ip_parse(value_bytes(value_get(value_at(list, i), "address")),
+			     &row->ips[row->ip_count]))
 			row->ip_count++;
 }
 
@@ -49,8 +48,9 @@ static void add_cidr(struct node_row *row, const struct value *v)
 	char text[CIDR_TEXT_MAX];
 	struct cidr c;
 
-	if (network_cidr_parse(value_bytes(v), &c))
-		row->cidrs[row->cidr_count++] = arena_strdup(&row->arena, cidr_text(&c, text));
+	if (cidr_parse_network(value_bytes(v), &c))
+		row->cidrs[row->cidr_count++] =
+			arena_strdup(&row->arena, cidr_text_short(&c, text));
 }
 
 /* Same conditions as kube-proxy (pkg/proxy/healthcheck/proxy_health.go, SyncNode). */

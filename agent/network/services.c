@@ -5,7 +5,6 @@
  * DNS answers and rules must not decode API objects, and need about a tenth of their content. Each
  * row owns a small arena that is freed when the object changes.
  */
-#include <arpa/inet.h>
 
 #include "agent/network/services.h"
 #include "api/machinery/timestamp.h"
@@ -13,66 +12,6 @@
 
 #define ROW_BYTES   512
 #define WHITE_SPACE " \t\r\n\v\f"
-
-bool network_ip_parse(struct bytes text, struct ip *ret)
-{
-	char copy[IP_TEXT_MAX];
-	struct ip ip = { 0 };
-
-	if (text.len == 0 || text.len >= sizeof(copy))
-		return false;
-	memcpy(copy, text.data, text.len);
-	copy[text.len] = '\0';
-	if (inet_pton(AF_INET, copy, ip.b) == 1)
-		ip.len = 4;
-	else if (inet_pton(AF_INET6, copy, ip.b) == 1)
-		ip.len = 16;
-	else
-		return false;
-	*ret = ip;
-	return true;
-}
-
-const char *network_ip_text(const struct ip *ip, char text[IP_TEXT_MAX])
-{
-	text[0] = '\0';
-	inet_ntop(ip->len == 4 ? AF_INET : AF_INET6, ip->b, text, IP_TEXT_MAX);
-	return text;
-}
-
-socklen_t network_ip_to_socket(const struct ip *ip, uint16_t port, struct sockaddr_storage *ret)
-{
-	struct sockaddr_in *v4 = (struct sockaddr_in *)(void *)ret;
-	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)(void *)ret;
-
-	*ret = (struct sockaddr_storage){ .ss_family = ip->len == 4 ? AF_INET : AF_INET6 };
-	v4->sin_port = htons(port); /* In both structs at the same place. */
-	if (ip->len == 4)
-		memcpy(&v4->sin_addr, ip->b, 4);
-	else
-		memcpy(&v6->sin6_addr, ip->b, 16);
-	return ip->len == 4 ? sizeof(*v4) : sizeof(*v6);
-}
-
-bool network_ip_from_socket(const struct sockaddr *from, struct ip *ret)
-{
-	*ret = (struct ip){ 0 };
-	if (from != NULL && from->sa_family == AF_INET) {
-		ret->len = 4;
-		memcpy(ret->b, &((const struct sockaddr_in *)(const void *)from)->sin_addr, 4);
-	} else if (from != NULL && from->sa_family == AF_INET6) {
-		ret->len = 16;
-		memcpy(ret->b, &((const struct sockaddr_in6 *)(const void *)from)->sin6_addr, 16);
-	}
-	return ret->len != 0;
-}
-
-int ip_cmp(const struct ip *a, const struct ip *b)
-{
-	if (a->len != b->len)
-		return a->len < b->len ? -1 : 1;
-	return memcmp(a->b, b->b, a->len);
-}
 
 const char *protocol_name(enum protocol p)
 {
@@ -187,7 +126,7 @@ static size_t read_ips(struct arena *a, const struct value *list, const char *me
 
 		if (member != NULL)
 			item = value_get(item, member);
-		if (network_ip_parse(value_bytes(item), &(*ret)[n]))
+		if (ip_parse(value_bytes(item), &(*ret)[n]))
 			n++;
 	}
 	return n;
@@ -204,8 +143,8 @@ static void read_ingress(const struct value *service, struct service_spec *spec)
 		const struct value *item = value_at(list, i);
 
 		if (!value_is(value_get(item, "ipMode"), "Proxy") &&
-		    network_ip_parse(value_bytes(value_get(item, "ip")),
-				     &spec->ingress_ips[spec->ingress_ip_count]))
+		    ip_parse(value_bytes(value_get(item, "ip")),
+			     &spec->ingress_ips[spec->ingress_ip_count]))
 			spec->ingress_ip_count++;
 	}
 }
@@ -403,7 +342,7 @@ static bool read_endpoint(const struct services *s, struct slice *slice, const s
 	struct endpoint e = { 0 };
 
 	/* Only the first address may be used (API documentation of `addresses`). */
-	if (!network_ip_parse(value_bytes(value_at(value_get(v, "addresses"), 0)), &e.address) ||
+	if (!ip_parse(value_bytes(value_at(value_get(v, "addresses"), 0)), &e.address) ||
 	    e.address.len != slice->ip_len)
 		return false;
 	read_conditions(value_get(v, "conditions"), &e);

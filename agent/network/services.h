@@ -11,24 +11,10 @@
 #ifndef AGENT_NETWORK_SERVICES_H
 #define AGENT_NETWORK_SERVICES_H
 
-#include <sys/socket.h>
-
 #include "api/machinery/value.h"
+#include "base/ip.h"
 #include "base/list.h"
 #include "base/map.h"
-
-/* 4 or 16; 0 = none. */
-struct ip {
-	uint8_t len;
-	uint8_t b[16];
-};
-bool network_ip_parse(struct bytes text, struct ip *ret);
-#define IP_TEXT_MAX 46
-const char *network_ip_text(const struct ip *ip, char text[IP_TEXT_MAX]); /* Returns text. */
-int ip_cmp(const struct ip *a, const struct ip *b);
-/* Socket addresses. The first function returns the length, the second one false for another family. */
-socklen_t network_ip_to_socket(const struct ip *ip, uint16_t port, struct sockaddr_storage *ret);
-bool network_ip_from_socket(const struct sockaddr *from, struct ip *ret);
 
 enum protocol { PROTOCOL_TCP, PROTOCOL_UDP, PROTOCOL_SCTP, PROTOCOL_COUNT };
 const char *protocol_name(enum protocol p); /* Returns "tcp" etc., as nftables and DNS spell it. */

@@ -3,7 +3,7 @@
 #ifndef API_MACHINERY_ADDRESS_RANGE_H
 #define API_MACHINERY_ADDRESS_RANGE_H
 
-#include "api/machinery/text_format.h"
+#include "base/ip.h"
 
 struct address_range {
 	struct ip first, last; /* Of one family; first <= last. */
@@ -11,7 +11,5 @@ struct address_range {
 /* Accepts "10.0.0.1-10.0.0.9", "10.0.0.0/28" and a single address. */
 bool address_range_parse(struct bytes text, struct address_range *ret);
 bool address_range_has(const struct address_range *r, const struct ip *ip);
-/* Moves to the next address; false after the last one of the family. */
-bool address_next(struct ip *ip);
 
 #endif

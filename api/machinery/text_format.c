@@ -6,8 +6,9 @@
  */
 #include "api/machinery/text_format.h"
 
-#include <arpa/inet.h>
 #include <string.h>
+
+#include "base/ip.h"
 
 #define DNS_LABEL     "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 #define DNS_SUBDOMAIN DNS_LABEL "(\\." DNS_LABEL ")*"
@@ -291,194 +292,63 @@ static void local_path(struct bytes t, bool reserved, struct format_messages *m)
 
 /* ---- addresses ---- */
 
-/* Like Go's ParseIPSloppy: accepts leading zeros in IPv4 addresses. */
-static bool ipv4_parse(struct bytes t, struct ip *ret)
-{
-	size_t at = 0;
-
-	for (int part = 0; part < 4; part++) {
-		size_t start = at;
-		unsigned n = 0;
-
-		while (at < t.len && is_of_class(t.data[at], DIGIT) && n < 256)
-			n = n * 10 + (unsigned)(t.data[at++] - '0');
-		if (at == start || n > 255)
-			return false;
-		if (at - start > 1 && t.data[start] == '0')
-			ret->leading_zeros = true;
-		ret->bytes[part] = (uint8_t)n;
-		if (part < 3 && (at == t.len || t.data[at++] != '.'))
-			return false;
-	}
-	return at == t.len;
-}
-
-bool ip_parse(struct bytes text, struct ip *ret)
-{
-	static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
-	char copy[INET6_ADDRSTRLEN];
-	struct ip ip = { 0 };
-
-	if (text.len == 0 || text.len >= sizeof(copy))
-		return false;
-	if (memchr(text.data, ':', text.len) == NULL) {
-		if (!ipv4_parse(text, &ip))
-			return false;
-		*ret = ip;
-		return true;
-	}
-	memcpy(copy, text.data, text.len);
-	copy[text.len] = '\0';
-	if (strlen(copy) != text.len || inet_pton(AF_INET6, copy, ip.bytes) != 1)
-		return false;
-	ip.v6 = memcmp(ip.bytes, mapped, sizeof(mapped)) != 0;
-	ip.mapped = !ip.v6;
-	if (ip.mapped)
-		memmove(ip.bytes, ip.bytes + 12, 4);
-	*ret = ip;
-	return true;
-}
-
-const char *ip_text(struct arena *a, const struct ip *ip)
-{
-	char text[INET6_ADDRSTRLEN];
-
-	inet_ntop(ip->v6 ? AF_INET6 : AF_INET, ip->bytes, text, sizeof(text));
-	return arena_strdup(a, text);
-}
-
-bool cidr_parse(struct bytes text, struct ip *ret, unsigned *ret_bits)
-{
-	const uint8_t *slash = text.len > 0 ? memchr(text.data, '/', text.len) : NULL;
-	struct bytes prefix;
-	unsigned n = 0;
-	struct ip ip;
-
-	if (slash == NULL || !ip_parse(BYTES(text.data, (size_t)(slash - text.data)), &ip))
-		return false;
-	prefix = BYTES(slash + 1, (size_t)(text.data + text.len - slash - 1));
-	if (prefix.len > 3 || !consists_of(prefix, DIGIT, ""))
-		return false;
-	for (size_t i = 0; i < prefix.len; i++)
-		n = n * 10 + (unsigned)(prefix.data[i] - '0');
-	if (n > (ip.v6 || ip.mapped ? 128u : 32u))
-		return false;
-	if (prefix.len > 1 && prefix.data[0] == '0')
-		ip.leading_zeros = true;
-	*ret = ip;
-	*ret_bits = n;
-	return true;
-}
-
-bool cidr_contains(const struct ip *net, unsigned bits, const struct ip *ip)
-{
-	if (net->v6 != ip->v6)
-		return false;
-	for (unsigned i = 0; i < bits; i += 8) {
-		uint8_t mask = bits - i >= 8 ? 0xff : (uint8_t)(0xff << (8 - (bits - i)));
-
-		if (((net->bytes[i / 8] ^ ip->bytes[i / 8]) & mask) != 0)
-			return false;
-	}
-	return true;
-}
-
 static void ip_address(struct arena *a, struct bytes t, bool strict, struct format_messages *m)
 {
 	struct ip ip;
 
-	if (!ip_parse(t, &ip)) {
+	if (!ip_parse_sloppy(t, &ip)) {
 		add_message(m, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)");
 		return;
 	}
-	if (ip.leading_zeros)
+	if ((ip_ambiguities(t) & IP_LEADING_ZEROS) != 0)
 		add_message(m, "must not have leading 0s");
-	if (ip.mapped)
+	if ((ip_ambiguities(t) & IP_MAPPED) != 0)
 		add_message(m, "must not be an IPv4-mapped IPv6 address");
-	if (strict && m->count == 0 && !bytes_eq_str(t, ip_text(a, &ip)))
-		add_message(m,
-			    arena_printf(a, "must be in canonical form (\"%s\")", ip_text(a, &ip)));
-}
-
-static bool host_bits_set(const struct ip *ip, unsigned bits)
-{
-	for (unsigned i = bits; i < (ip->v6 ? 128u : 32u); i++) {
-		if ((ip->bytes[i / 8] & (0x80 >> (i % 8))) != 0)
-			return true;
-	}
-	return false;
+	if (strict && m->count == 0 && !bytes_eq_str(t, arena_ip_text(a, &ip)))
+		add_message(m, arena_printf(a, "must be in canonical form (\"%s\")",
+					    arena_ip_text(a, &ip)));
 }
 
 static void check_cidr(struct arena *a, struct bytes t, bool strict, struct format_messages *m)
 {
 	const char *canonical;
-	unsigned bits;
-	struct ip ip;
+	struct ip first;
+	struct cidr c;
 
-	if (!cidr_parse(t, &ip, &bits)) {
+	if (!cidr_parse_sloppy(t, &c)) {
 		add_message(m, "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");
 		return;
 	}
-	if (ip.leading_zeros)
+	first = cidr_first(&c);
+	if ((ip_ambiguities(t) & IP_LEADING_ZEROS) != 0)
 		add_message(m, "must not have leading 0s in IP or prefix length");
-	if (ip.mapped)
+	if ((ip_ambiguities(t) & IP_MAPPED) != 0)
 		add_message(m, "must not have an IPv4-mapped IPv6 address");
-	else if (host_bits_set(&ip, bits))
+	else if (!ip_eq(&first, &c.ip))
 		add_message(m, "must not have bits set beyond the prefix length");
 	if (!strict || m->count > 0)
 		return;
-	canonical = arena_printf(a, "%s/%u", ip_text(a, &ip), bits);
+	canonical = arena_cidr_text(a, &c);
 	if (!bytes_eq_str(t, canonical))
 		add_message(m, arena_printf(a, "must be in canonical form (\"%s\")", canonical));
 }
 
-static bool all_zero(const uint8_t *p, size_t n)
-{
-	for (size_t i = 0; i < n; i++) {
-		if (p[i] != 0)
-			return false;
-	}
-	return true;
-}
-
-bool ip_is_loopback(const struct ip *ip)
-{
-	return ip->v6 ? all_zero(ip->bytes, 15) && ip->bytes[15] == 1 : ip->bytes[0] == 127;
-}
-
-bool ip_is_link_local(const struct ip *ip)
-{
-	return ip->v6 ? ip->bytes[0] == 0xfe && (ip->bytes[1] & 0xc0) == 0x80
-		      : ip->bytes[0] == 169 && ip->bytes[1] == 254;
-}
-
-bool ip_is_global_unicast(const struct ip *ip)
-{
-	static const uint8_t broadcast[] = { 255, 255, 255, 255 };
-	bool multicast = ip->v6 ? ip->bytes[0] == 0xff : (ip->bytes[0] & 0xf0) == 0xe0;
-
-	return !multicast && !all_zero(ip->bytes, ip->v6 ? 16 : 4) && !ip_is_loopback(ip) &&
-	       !ip_is_link_local(ip) && (ip->v6 || memcmp(ip->bytes, broadcast, 4) != 0);
-}
-
 static void endpoint_ip(struct arena *a, struct bytes t, struct format_messages *m)
 {
-	const uint8_t *b;
 	struct ip ip;
 
-	if (!ip_parse(t, &ip)) {
+	if (!ip_parse_sloppy(t, &ip)) {
 		add_message(m, "must be a valid IP address");
 		return;
 	}
-	b = ip.bytes;
-	if (all_zero(b, ip.v6 ? 16 : 4))
+	if (ip_is_unspecified(&ip))
 		add_message(m, arena_printf(a, "may not be unspecified (%.*s)", (int)t.len,
 					    (const char *)t.data));
 	if (ip_is_loopback(&ip))
 		add_message(m, "may not be in the loopback range (127.0.0.0/8, ::1/128)");
 	if (ip_is_link_local(&ip))
 		add_message(m, "may not be in the link-local range (169.254.0.0/16, fe80::/10)");
-	if (ip.v6 ? b[0] == 0xff && (b[1] & 0x0f) == 0x02 : b[0] == 224 && b[1] == 0 && b[2] == 0)
+	if (ip_is_link_local_multicast(&ip))
 		add_message(
 			m,
 			"may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)");

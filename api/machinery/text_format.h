@@ -44,21 +44,4 @@ bool format_ok(enum format format, struct bytes text);
 const char *format_joined(struct arena *a, enum format format, struct bytes text,
 			  const char *between);
 
-/* An IP address; IPv4 in the first four bytes. */
-struct ip {
-	bool v6;
-	bool leading_zeros; /* Written as "010.0.0.1". */
-	bool mapped;        /* Written as "::ffff:10.0.0.1"; v6 is then false, as in Go. */
-	uint8_t bytes[16];
-};
-bool ip_parse(struct bytes text, struct ip *ret);
-/* Semantics of Go's netip.Addr. */
-bool ip_is_loopback(const struct ip *ip);
-bool ip_is_link_local(const struct ip *ip);
-bool ip_is_global_unicast(const struct ip *ip);            /* Includes private networks. */
-const char *ip_text(struct arena *a, const struct ip *ip); /* Canonical form. */
-/* Parses "10.0.0.0/8" to the address as written and the prefix length. */
-bool cidr_parse(struct bytes text, struct ip *ret, unsigned *ret_bits);
-bool cidr_contains(const struct ip *net, unsigned bits, const struct ip *ip);
-
 #endif

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: checks of `tripod check` that need no other machine. Nothing is changed; a probe file is removed. */
-#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +16,7 @@
 #include "agent/network/proxy/health_ports.h"
 #include "agent/runtime/cgroup.h"
 #include "base/file.h"
+#include "base/ip.h"
 #include "base/program.h"
 #include "cli/check/check.h"
 
@@ -271,30 +271,22 @@ static bool is_running(const char *config)
 	return found;
 }
 
-/* Returns false if `ip` is no address. */
-static bool fill_address(const char *ip, int64_t port, struct sockaddr_in6 *v6,
-			 struct sockaddr_in *v4)
-{
-	*v6 = (struct sockaddr_in6){ .sin6_family = AF_INET6, .sin6_port = htons((uint16_t)port) };
-	*v4 = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons((uint16_t)port) };
-	return inet_pton(AF_INET, ip, &v4->sin_addr) == 1 ||
-	       inet_pton(AF_INET6, ip, &v6->sin6_addr) == 1;
-}
-
 static void check_socket(struct check *c, enum check_level level, const char *ip, int64_t port,
 			 int type, const char *use)
 {
-	bool is_v6 = strchr(ip, ':') != NULL;
-	struct sockaddr_in6 v6;
-	struct sockaddr_in v4;
-	scoped_fd fd = socket(is_v6 ? AF_INET6 : AF_INET, type | SOCK_CLOEXEC, 0);
 	int reuse = type == SOCK_STREAM;
+	struct sockaddr_storage at;
+	scoped_fd fd = -1;
+	struct ip parsed;
+	socklen_t len;
 
-	if (fd < 0 || port == 0 || !fill_address(ip, port, &v6, &v4) ||
-	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) != 0)
+	if (port == 0 || !ip_parse(BYTES_STR(ip), &parsed))
 		return;
-	if (bind(fd, is_v6 ? (const struct sockaddr *)&v6 : (const struct sockaddr *)&v4,
-		 is_v6 ? sizeof(v6) : sizeof(v4)) == 0 &&
+	len = ip_to_socket(&parsed, (uint16_t)port, &at);
+	fd = socket(at.ss_family, type | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) != 0)
+		return;
+	if (bind(fd, (const struct sockaddr *)&at, len) == 0 &&
 	    (type != SOCK_STREAM || listen(fd, 1) == 0))
 		return;
 	check_add(c, level, "port",

@@ -43,7 +43,7 @@ static struct err *choose_address(struct arena *a, struct init_options *o)
 	if (o->service_cidr != NULL) {
 		TRY(err_wrap(ip_ranges_parse(a, o->service_cidr, &services),
 			     "option '--service-cidr'"));
-		return own_address_find(a, services.items[0].v6, address);
+		return own_address_find(a, ip_range_is_v6(&services.items[0]), address);
 	}
 	e = own_address_find(a, false, address);
 	if (e == NULL || e->code != ERR_NOT_FOUND)

@@ -2,10 +2,11 @@
 /* io: the network namespaces and addresses of this machine. */
 #include "cli/up/host.h"
 
-#include <arpa/inet.h>
 #include <dirent.h>
 #include <ifaddrs.h>
 #include <unistd.h>
+
+#include "base/ip.h"
 
 #define NETNS_DIR "/run/netns"
 
@@ -25,16 +26,12 @@ bool host_network_used(const char *prefix, const char *except)
 	if (getifaddrs(&list) != 0)
 		return true;
 	for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-		const struct sockaddr_in *v4 = (const void *)i->ifa_addr;
-		const struct sockaddr_in6 *v6 = (const void *)i->ifa_addr;
-		char text[INET6_ADDRSTRLEN] = "";
+		char text[IP_TEXT_MAX];
+		struct ip ip;
 
-		if (v4 == NULL || strcmp(i->ifa_name, except) == 0)
+		if (!ip_from_socket(i->ifa_addr, &ip) || strcmp(i->ifa_name, except) == 0)
 			continue;
-		if (v4->sin_family == AF_INET)
-			inet_ntop(AF_INET, &v4->sin_addr, text, sizeof(text));
-		else if (v4->sin_family == AF_INET6)
-			inet_ntop(AF_INET6, &v6->sin6_addr, text, sizeof(text));
+		ip_text(&ip, text);
 		if (strncmp(text, prefix, len) == 0 && (text[len] == '.' || text[len] == ':'))
 			used = true;
 	}

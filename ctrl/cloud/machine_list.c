@@ -3,6 +3,7 @@
 #include "ctrl/cloud/machine_list.h"
 
 #include "api/machinery/text_format.h"
+#include "base/ip.h"
 
 #define MACHINES_MAX  10000
 #define ADDRESSES_MAX 32
@@ -33,7 +34,7 @@ static struct err *read_static_addresses(struct arena *a, const struct value *li
 			return err_new(ERR_INVALID,
 				       "%s: addresses[%zu].type: must be InternalIP or ExternalIP",
 				       name, i);
-		if (!ip_parse(BYTES_STR(x->address), &ip))
+		if (!ip_parse_sloppy(BYTES_STR(x->address), &ip))
 			return err_new(ERR_INVALID,
 				       "%s: addresses[%zu].address: must be an IP address", name,
 				       i);
@@ -77,7 +78,9 @@ struct err *static_machines_read(struct arena *a, const struct value *file,
 /* Private addresses of Linodes are in 192.168.128.0/17. */
 static bool is_private(const struct ip *ip)
 {
-	return !ip->v6 && ip->bytes[0] == 192 && ip->bytes[1] == 168 && ip->bytes[2] >= 128;
+	static const struct cidr private_range = { { 4, { 192, 168, 128 } }, 17 };
+
+	return cidr_has(&private_range, ip);
 }
 
 static void read_linode_addresses(struct arena *a, const struct value *v, struct cloud_machine *ret)
@@ -91,13 +94,13 @@ static void read_linode_addresses(struct arena *a, const struct value *v, struct
 	for (size_t i = 0; i < count; i++) {
 		const char *text = value_cstr(a, value_at(v4, i));
 
-		if (ip_parse(BYTES_STR(text), &ip))
+		if (ip_parse_sloppy(BYTES_STR(text), &ip))
 			list[ret->address_count++] = (struct cloud_address){
 				is_private(&ip) ? "InternalIP" : "ExternalIP", text
 			};
 	}
 	v6[strcspn(v6, "/")] = '\0'; /* "2600:3c03::1/128" */
-	if (ip_parse(BYTES_STR(v6), &ip))
+	if (ip_parse_sloppy(BYTES_STR(v6), &ip))
 		list[ret->address_count++] = (struct cloud_address){ "ExternalIP", v6 };
 	ret->addresses = list;
 }

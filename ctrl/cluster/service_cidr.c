@@ -4,8 +4,8 @@
  * finalizer, which prevents its deletion while one of its addresses is used and belongs to no other
  * ServiceCIDR.
  */
-#include <arpa/inet.h>
 
+#include "base/ip.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 
@@ -14,33 +14,16 @@
 	"There are still IPAddresses referencing the ServiceCIDR, please remove them or create a " \
 	"new ServiceCIDR"
 
-static bool cidr_contains(const char *cidr, const char *address)
-{
-	const char *slash = strchr(cidr, '/');
-	int family = strchr(cidr, ':') != NULL ? AF_INET6 : AF_INET;
-	uint8_t net[16], ip[16];
-	char text[INET6_ADDRSTRLEN];
-	long bits;
-
-	if (slash == NULL || (size_t)(slash - cidr) >= sizeof(text))
-		return false;
-	memcpy(text, cidr, (size_t)(slash - cidr));
-	text[slash - cidr] = '\0';
-	bits = strtol(slash + 1, NULL, 10);
-	if (inet_pton(family, text, net) != 1 || inet_pton(family, address, ip) != 1)
-		return false;
-	for (long i = 0; i < bits; i++)
-		if (((net[i / 8] ^ ip[i / 8]) >> (7 - i % 8) & 1) != 0)
-			return false;
-	return true;
-}
-
 static bool row_contains(struct reconcile *rc, const struct cache_row *row, const char *address)
 {
 	const struct value *cidrs = value_path(cache_read(rc->arena, row), "spec.cidrs");
+	struct cidr range;
+	struct ip ip;
 
+	if (!ip_parse(BYTES_STR(address), &ip))
+		return false;
 	for (size_t i = 0; i < value_count(cidrs); i++)
-		if (cidr_contains(value_cstr(rc->arena, value_at(cidrs, i)), address))
+		if (cidr_parse(value_bytes(value_at(cidrs, i)), &range) && cidr_has(&range, &ip))
 			return true;
 	return false;
 }

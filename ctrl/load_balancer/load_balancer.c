@@ -11,6 +11,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/tripod/load_balancer.h"
+#include "base/ip.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
 #include "ctrl/load_balancer/load_balancer_pools.h"
@@ -108,7 +109,7 @@ static struct value wanted_ingress(struct arena *a, const struct load_balancer *
 		if (!l->has[i])
 			continue;
 		item = value_append(a, &list, value_object());
-		value_set(a, item, "ip", value_str(ip_text(a, &l->addresses[i])));
+		value_set(a, item, "ip", value_str(arena_ip_text(a, &l->addresses[i])));
 		value_set(a, item, "ipMode", value_str("VIP"));
 	}
 	return list;
@@ -122,7 +123,7 @@ static struct plan_op_event assigned_event(struct work *w, const struct load_bal
 	for (size_t i = 0; i < 2; i++)
 		if (l->has[i])
 			buf_printf(&text, "%s\"%s\"", text.len > 0 ? " " : "",
-				   ip_text(a, &l->addresses[i]));
+				   arena_ip_text(a, &l->addresses[i]));
 	return (struct plan_op_event){
 		.about = owner_refs_about(a, l->row, KIND_SERVICE),
 		.type = EVENT_NORMAL,
@@ -171,7 +172,7 @@ static void take_foreign_addresses(struct work *w, const struct load_balancer *l
 	for (size_t i = 0; i < value_count(ingress); i++) {
 		struct ip ip;
 
-		if (ip_parse(value_bytes(value_get(value_at(ingress, i), "ip")), &ip))
+		if (ip_parse_sloppy(value_bytes(value_get(value_at(ingress, i), "ip")), &ip))
 			pools_take(w->pools, &l->balancer, &ip);
 	}
 }
@@ -264,16 +265,15 @@ static bool is_requested(const struct load_balancer *l, const struct ip *ip)
 	const struct balancer *b = &l->balancer;
 
 	for (size_t i = 0; i < b->requested_count; i++)
-		if (b->requested[i].v6 == ip->v6 &&
-		    memcmp(b->requested[i].bytes, ip->bytes, ip->v6 ? 16 : 4) == 0)
+		if (ip_eq(&b->requested[i], ip))
 			return true;
 	return b->requested_count == 0;
 }
 
 static void take_address(struct work *w, struct load_balancer *l, const struct ip *ip)
 {
-	l->addresses[ip->v6] = *ip;
-	l->has[ip->v6] = true;
+	l->addresses[ip_is_v6(ip)] = *ip;
+	l->has[ip_is_v6(ip)] = true;
 	pools_take(w->pools, &l->balancer, ip);
 }
 
@@ -284,9 +284,9 @@ static void keep_addresses(struct work *w, struct load_balancer *l)
 	for (size_t i = 0; l->served && i < value_count(ingress); i++) {
 		struct ip ip;
 
-		if (ip_parse(value_bytes(value_get(value_at(ingress, i), "ip")), &ip) &&
-		    l->uses_family[ip.v6] && !l->has[ip.v6] && is_requested(l, &ip) &&
-		    pools_refuse(w->pools, &l->balancer, &ip) == NULL)
+		if (ip_parse_sloppy(value_bytes(value_get(value_at(ingress, i), "ip")), &ip) &&
+		    l->uses_family[ip_is_v6(&ip)] && !l->has[ip_is_v6(&ip)] &&
+		    is_requested(l, &ip) && pools_refuse(w->pools, &l->balancer, &ip) == NULL)
 			take_address(w, l, &ip);
 	}
 }
@@ -299,18 +299,17 @@ static void take_requested(struct work *w, struct load_balancer *l)
 		const struct ip *ip = &b->requested[i];
 		const char *why;
 
-		if (l->has[ip->v6] &&
-		    memcmp(l->addresses[ip->v6].bytes, ip->bytes, ip->v6 ? 16 : 4) != 0)
+		if (l->has[ip_is_v6(ip)] && !ip_eq(&l->addresses[ip_is_v6(ip)], ip))
 			l->refused = "it requests two addresses of one IP family";
-		if (l->has[ip->v6])
+		if (l->has[ip_is_v6(ip)])
 			continue;
-		why = l->uses_family[ip->v6] ? pools_refuse(w->pools, b, ip)
-					     : "the Service does not use its IP family";
+		why = l->uses_family[ip_is_v6(ip)] ? pools_refuse(w->pools, b, ip)
+						   : "the Service does not use its IP family";
 		if (why == NULL)
 			take_address(w, l, ip);
 		else
 			l->refused = arena_printf(w->rc->arena, "cannot assign %s: %s",
-						  ip_text(w->rc->arena, ip), why);
+						  arena_ip_text(w->rc->arena, ip), why);
 	}
 }
 
@@ -390,7 +389,8 @@ static void reserve_nodes(struct work *w)
 		struct ip ip;
 
 		for (size_t i = 0; i < value_count(list); i++)
-			if (ip_parse(value_bytes(value_get(value_at(list, i), "address")), &ip))
+			if (ip_parse_sloppy(value_bytes(value_get(value_at(list, i), "address")),
+					    &ip))
 				pools_reserve(w->pools, &ip);
 	}
 }

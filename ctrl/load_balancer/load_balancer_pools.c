@@ -76,8 +76,8 @@ static bool read_addresses(struct arena *a, struct bytes list, struct balancer *
 		size_t len = comma == NULL ? list.len : (size_t)(comma - list.data);
 		size_t next = comma == NULL ? len : len + 1;
 
-		if (!ip_parse(trim_spaces(BYTES(list.data, len)),
-			      &b->requested[b->requested_count++]))
+		if (!ip_parse_sloppy(trim_spaces(BYTES(list.data, len)),
+				     &b->requested[b->requested_count++]))
 			return false;
 		list = BYTES(list.data + next, list.len - next);
 	}
@@ -197,15 +197,10 @@ static bool pool_has(const struct pool *pool, const struct ip *ip)
 
 /* ---- users of addresses ---- */
 
-static struct bytes address_key(const struct ip *ip)
-{
-	return BYTES(ip->bytes, ip->v6 ? 16 : 4);
-}
-
 static void add_user(struct pools *p, const struct balancer *b, const struct ip *ip)
 {
 	struct user *user = ARENA_NEW(p->arena, struct user);
-	struct bytes key = address_key(ip);
+	struct bytes key = ip_bytes(ip);
 
 	user->balancer = b;
 	user->next = map_get(&p->users, key);
@@ -269,7 +264,7 @@ static const char *refuse_sharing(struct arena *a, const struct balancer *x,
 
 static const char *refuse_used(const struct pools *p, const struct balancer *b, const struct ip *ip)
 {
-	for (const struct user *u = map_get(&p->users, address_key(ip)); u != NULL; u = u->next) {
+	for (const struct user *u = map_get(&p->users, ip_bytes(ip)); u != NULL; u = u->next) {
 		const char *why = u->balancer == NULL ? "it belongs to a node"
 						      : refuse_sharing(p->arena, b, u->balancer);
 
@@ -290,7 +285,7 @@ const char *pools_refuse(const struct pools *p, const struct balancer *b, const 
 /* Some routers and clients do not accept the first and last address of a former class C network. */
 static bool is_avoided(const struct ip *ip)
 {
-	return !ip->v6 && (ip->bytes[3] == 0 || ip->bytes[3] == 255);
+	return !ip_is_v6(ip) && (ip->bytes[3] == 0 || ip->bytes[3] == 255);
 }
 
 static bool choose_from_range(const struct pools *p, const struct balancer *b,
@@ -299,14 +294,14 @@ static bool choose_from_range(const struct pools *p, const struct balancer *b,
 	struct ip ip = r->first;
 
 	do {
-		const struct user *u = map_get(&p->users, address_key(&ip));
+		const struct user *u = map_get(&p->users, ip_bytes(&ip));
 		bool shares = b->sharing.len > 0 && refuse_used(p, b, &ip) == NULL;
 
 		if (!is_avoided(&ip) && (u == NULL || shares)) {
 			*ret = ip;
 			return true;
 		}
-	} while (address_next(&ip) && address_range_has(r, &ip));
+	} while (ip_next(&ip) && address_range_has(r, &ip));
 	return false;
 }
 
@@ -320,7 +315,7 @@ bool pools_choose(struct pools *p, const struct balancer *b, bool v6, struct ip 
 		    (!pool->auto_assign && b->pool.len == 0))
 			continue;
 		for (size_t j = 0; j < pool->range_count; j++)
-			if (pool->ranges[j].first.v6 == v6 &&
+			if (ip_is_v6(&pool->ranges[j].first) == v6 &&
 			    choose_from_range(p, b, &pool->ranges[j], ret))
 				return true;
 	}

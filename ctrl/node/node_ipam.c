@@ -9,8 +9,8 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
-#include "api/machinery/text_format.h"
 #include "api/machinery/tripod/cluster_network.h"
+#include "base/ip.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
 
@@ -38,19 +38,18 @@ static void mark_used(struct arena *a, struct pool *p, struct bytes cidr)
 	struct ip_range theirs = { 0 };
 	uint64_t first, count;
 	struct err *e = ip_range_parse(a, cidr, &theirs);
-	struct ip ip;
 
-	if (e != NULL || !ip_ranges_overlap(&theirs, p->range)) {
+	if (e != NULL || !cidr_overlaps(&theirs.net, &p->range->net)) {
 		err_free(e);
 		return;
 	}
-	if (theirs.bits <= p->range->bits) {
+	if (theirs.net.bits <= p->range->net.bits) {
 		memset(p->used, true, p->count);
 		return;
 	}
-	ip_range_at(&theirs, theirs.bits, 0, &ip);
-	first = ip_range_number(p->range, p->node_bits, &ip);
-	count = theirs.bits >= p->node_bits ? 1 : UINT64_C(1) << (p->node_bits - theirs.bits);
+	first = ip_range_number(p->range, p->node_bits, &theirs.net.ip);
+	count = theirs.net.bits >= p->node_bits ? 1
+						: UINT64_C(1) << (p->node_bits - theirs.net.bits);
 	memset(p->used + first, true, count);
 }
 
@@ -75,7 +74,7 @@ static void open_pools(struct arena *a, struct pool *pools)
 
 		p->range = &cluster_network.pods.items[i];
 		p->node_bits = cluster_network_node_bits(&cluster_network, p->range);
-		p->count = UINT32_C(1) << (p->node_bits - p->range->bits);
+		p->count = UINT32_C(1) << (p->node_bits - p->range->net.bits);
 		p->used = arena_zalloc(a, p->count);
 	}
 }
@@ -92,8 +91,9 @@ static bool take_ranges(struct arena *a, struct pool *pools, struct value *cidrs
 		if (p->next == p->count)
 			return false;
 		ip_range_at(p->range, p->node_bits, p->next, &ip);
-		value_append(a, cidrs,
-			     value_str(arena_printf(a, "%s/%u", ip_text(a, &ip), p->node_bits)));
+		value_append(
+			a, cidrs,
+			value_str(arena_printf(a, "%s/%u", arena_ip_text(a, &ip), p->node_bits)));
 	}
 	for (size_t i = 0; i < cluster_network.pods.count; i++)
 		pools[i].next++;

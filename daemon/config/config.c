@@ -6,11 +6,11 @@
  */
 #include "daemon/config/config_reader.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <net/if.h>
 
 #include "api/machinery/text_format.h"
+#include "base/ip.h"
 #include "daemon/daemon.h"
 #include "net/conn/conn.h"
 
@@ -237,9 +237,9 @@ static const struct key master_keys[] = {
 
 static bool is_address(const char *text)
 {
-	uint8_t out[16];
+	struct ip ip;
 
-	return inet_pton(AF_INET, text, out) == 1 || inet_pton(AF_INET6, text, out) == 1;
+	return ip_parse(BYTES_STR(text), &ip);
 }
 
 /* Writes an address in canonical form. NULL: it was not given. */
@@ -401,11 +401,12 @@ static struct err *check_families(const struct config *c, const char *file)
 	const struct ip_range *services = &c->network.services.items[0];
 
 	for (size_t i = 0; i < c->master_count && !c->store_only; i++) {
-		if (host_is_v6(c->masters[i].address) != services->v6)
+		if (host_is_v6(c->masters[i].address) != ip_range_is_v6(services))
 			return err_new(ERR_BAD_REQUEST,
 				       "%s: masters[%zu]: address: must be an %s address, because "
 				       "serviceCIDR begins with %s",
-				       file, i, services->v6 ? "IPv6" : "IPv4", services->text);
+				       file, i, ip_range_is_v6(services) ? "IPv6" : "IPv4",
+				       services->text);
 	}
 	return NULL;
 }
@@ -628,17 +629,9 @@ static struct err *read_registries(struct config_agent *c, yyjson_val *list, con
 
 static bool is_network(const char *text)
 {
-	const char *slash = strchr(text, '/');
-	scoped_free char *address =
-		mem_strndup(text, slash == NULL ? strlen(text) : (size_t)(slash - text));
-	char *end;
-	long bits;
+	struct cidr c;
 
-	if (!is_address(address) || slash == NULL)
-		return slash == NULL && is_address(address);
-	bits = strtol(slash + 1, &end, 10);
-	return end != slash + 1 && *end == '\0' && bits >= 0 &&
-	       bits <= (strchr(address, ':') != NULL ? 128 : 32);
+	return cidr_parse_network(BYTES_STR(text), &c);
 }
 
 static struct err *read_proxies(struct config_agent *c, yyjson_val *list, const char *file)

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
+#include "base/ip.h"
 #include "net/conn/conn_impl.h"
 
 #define UNIX_PREFIX "unix:"
@@ -44,14 +45,16 @@ static struct err *parse_v6(const char *text, struct address_socket *ret)
 {
 	struct address_socket s = { .v6.sin6_family = AF_INET6, .len = sizeof(s.v6) };
 	const char *end = strchr(text, ']');
-	char host[INET6_ADDRSTRLEN];
+	char host[IP_TEXT_MAX];
+	struct ip ip;
 
 	if (end == NULL || end[1] != ':' || (size_t)(end - text) > sizeof(host))
 		return err_new(ERR_INVALID, "'%s' is not [address]:port", text);
 	memcpy(host, text + 1, (size_t)(end - text) - 1);
 	host[end - text - 1] = '\0';
-	if (inet_pton(AF_INET6, host, &s.v6.sin6_addr) != 1)
+	if (!ip_parse(BYTES_STR(host), &ip) || !ip_is_v6(&ip))
 		return err_new(ERR_INVALID, "'%s' is no IPv6 address", host);
+	memcpy(&s.v6.sin6_addr, ip.bytes, ip.len);
 	TRY(parse_port(end + 2, &s.v6.sin6_port));
 	*ret = s;
 	return NULL;
@@ -62,13 +65,15 @@ static struct err *parse_v4(const char *text, struct address_socket *ret)
 	struct address_socket s = { .v4.sin_family = AF_INET, .len = sizeof(s.v4) };
 	const char *colon = strrchr(text, ':');
 	char host[INET_ADDRSTRLEN];
+	struct ip ip;
 
 	if (colon == NULL || (size_t)(colon - text) >= sizeof(host))
 		return err_new(ERR_INVALID, "'%s' is not address:port", text);
 	memcpy(host, text, (size_t)(colon - text));
 	host[colon - text] = '\0';
-	if (inet_pton(AF_INET, host, &s.v4.sin_addr) != 1)
+	if (!ip_parse(BYTES_STR(host), &ip) || ip_is_v6(&ip))
 		return err_new(ERR_INVALID, "'%s' is no IPv4 address", host);
+	memcpy(&s.v4.sin_addr, ip.bytes, ip.len);
 	TRY(parse_port(colon + 1, &s.v4.sin_port));
 	*ret = s;
 	return NULL;
@@ -104,23 +109,16 @@ struct err *address_to_socket(const struct address *address, struct address_sock
 
 void address_from_socket(const struct sockaddr *socket, char *text, size_t cap)
 {
-	char host[INET6_ADDRSTRLEN] = "";
+	char host[IP_TEXT_MAX];
+	struct ip ip;
 
-	if (socket->sa_family == AF_INET) {
-		const struct sockaddr_in *v4 = (const struct sockaddr_in *)socket;
+	if (ip_from_socket(socket, &ip)) {
+		in_port_t port = ip_is_v6(&ip) ? ((const struct sockaddr_in6 *)socket)->sin6_port
+					       : ((const struct sockaddr_in *)socket)->sin_port;
 
-		inet_ntop(AF_INET, &v4->sin_addr, host, sizeof(host));
-		snprintf(text, cap, "%s:%u", host, ntohs(v4->sin_port));
-	} else if (socket->sa_family == AF_INET6) {
-		const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)socket;
-		/* A client with IPv4 of a socket for both families. */
-		bool mapped = IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr);
-
-		if (mapped)
-			inet_ntop(AF_INET, v6->sin6_addr.s6_addr + 12, host, sizeof(host));
-		else
-			inet_ntop(AF_INET6, &v6->sin6_addr, host, sizeof(host));
-		snprintf(text, cap, mapped ? "%s:%u" : "[%s]:%u", host, ntohs(v6->sin6_port));
+		ip_unmap(&ip); /* A client with IPv4 of a socket for both families. */
+		snprintf(text, cap, ip_is_v6(&ip) ? "[%s]:%u" : "%s:%u", ip_text(&ip, host),
+			 ntohs(port));
 	} else if (((const struct sockaddr_un *)socket)->sun_path[0] == '\0') {
 		const char *name = ((const struct sockaddr_un *)socket)->sun_path + 1;
 

@@ -14,7 +14,6 @@
  */
 #include "net/tls/pki.h"
 
-#include <arpa/inet.h>
 #include <limits.h>
 #include <netinet/in.h>
 #include <time.h>
@@ -25,6 +24,7 @@
 #include <openssl/pem.h>
 
 #include "base/file.h"
+#include "base/ip.h"
 #include "base/rand.h"
 #include "net/tls/tls_openssl.h"
 
@@ -152,16 +152,13 @@ static struct err *fill_subject(X509_NAME *name, const struct pki_request *reque
 
 static struct err *add_ip(GENERAL_NAME *name, const char *text)
 {
-	uint8_t address[16];
-	int len = inet_pton(AF_INET, text, address) == 1    ? 4
-		  : inet_pton(AF_INET6, text, address) == 1 ? 16
-							    : 0;
 	ASN1_OCTET_STRING *value;
+	struct ip ip;
 
-	if (len == 0)
+	if (!ip_parse(BYTES_STR(text), &ip))
 		return err_new(ERR_INVALID, "'%s' is no IP address", text);
 	value = ASN1_OCTET_STRING_new();
-	ASN1_OCTET_STRING_set(value, address, len);
+	ASN1_OCTET_STRING_set(value, ip.bytes, ip.len);
 	GENERAL_NAME_set0_value(name, GEN_IPADD, value);
 	return NULL;
 }

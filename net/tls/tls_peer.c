@@ -6,12 +6,12 @@
  * such a value is ignored. SANs are written as in OpenSSL's configuration: "DNS:x", "IP:10.0.0.1",
  * "URI:tripod://...".
  */
-#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <time.h>
 
 #include <openssl/x509v3.h>
 
+#include "base/ip.h"
 #include "net/tls/tls_openssl.h"
 
 /* UTF-8 text of a string of the certificate, or NULL. */
@@ -59,15 +59,14 @@ void tls_peer_fill_subject(struct tls_peer *peer, struct arena *arena, const X50
 	}
 }
 
-static const char *ip_san(struct arena *arena, const ASN1_OCTET_STRING *ip)
+static const char *ip_san(struct arena *arena, const ASN1_OCTET_STRING *raw)
 {
-	int len = ASN1_STRING_length(ip);
-	char text[INET6_ADDRSTRLEN];
+	char text[IP_TEXT_MAX];
+	struct ip ip;
 
-	if (len != 4 && len != 16)
+	if (!ip_from_bytes(BYTES(ASN1_STRING_get0_data(raw), (size_t)ASN1_STRING_length(raw)), &ip))
 		return NULL;
-	inet_ntop(len == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(ip), text, sizeof(text));
-	return arena_printf(arena, "IP:%s", text);
+	return arena_printf(arena, "IP:%s", ip_text(&ip, text));
 }
 
 static const char *name_san(struct arena *arena, const char *kind, const ASN1_STRING *name)

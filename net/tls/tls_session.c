@@ -8,7 +8,6 @@
  * that does not verify, in either direction, is ERR_UNAUTHORIZED with OpenSSL's reason; what is not
  * TLS, or breaks its rules, is ERR_PROTOCOL.
  */
-#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <time.h>
@@ -16,6 +15,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "base/ip.h"
 #include "base/metrics.h"
 #include "net/tls/tls_openssl.h"
 #include "net/tls/tls_session.h"
@@ -93,14 +93,12 @@ static __attribute__((destructor)) void bio_method_free(void)
 
 static struct err *expect_name(SSL *ssl, const char *server_name)
 {
-	struct in6_addr address;
-	bool is_address = inet_pton(AF_INET, server_name, &address) == 1 ||
-			  inet_pton(AF_INET6, server_name, &address) == 1;
+	struct ip ip;
 	int ok;
 
 	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS |
 				       X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-	if (is_address)
+	if (ip_parse(BYTES_STR(server_name), &ip))
 		ok = X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), server_name);
 	else /* SNI has DNS names only, RFC 6066 section 3. */
 		ok = SSL_set1_host(ssl, server_name) == 1 &&

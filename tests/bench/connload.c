@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "tests/lib/histogram.h"
 
@@ -118,29 +119,21 @@ static void drop_late(int count)
 
 int main(int argc, char **argv)
 {
-	struct sockaddr_in *v4 = (struct sockaddr_in *)&server;
-	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)&server;
 	int count = argc == 5 ? atoi(argv[3]) : 0;
 	uint64_t end_us, checked_us;
 	double seconds;
+	struct ip ip;
 
 	if (count < 1 || count > CLIENTS_MAX) {
 		fprintf(stderr, "usage: connload ADDRESS PORT CLIENTS SECONDS (CLIENTS: 1 to %d)\n",
 			CLIENTS_MAX);
 		return 2;
 	}
-	if (inet_pton(AF_INET, argv[1], &v4->sin_addr) == 1) {
-		v4->sin_family = AF_INET;
-		v4->sin_port = htons((uint16_t)atoi(argv[2]));
-		server_len = sizeof(*v4);
-	} else if (inet_pton(AF_INET6, argv[1], &v6->sin6_addr) == 1) {
-		v6->sin6_family = AF_INET6;
-		v6->sin6_port = htons((uint16_t)atoi(argv[2]));
-		server_len = sizeof(*v6);
-	} else {
+	if (!ip_parse(BYTES_STR(argv[1]), &ip)) {
 		fprintf(stderr, "connload: '%s' is no IP address\n", argv[1]);
 		return 2;
 	}
+	server_len = ip_to_socket(&ip, (uint16_t)atoi(argv[2]), &server);
 	seconds = atof(argv[4]);
 	poll_fd = epoll_create1(EPOLL_CLOEXEC);
 	checked_us = now_us();

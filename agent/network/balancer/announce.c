@@ -93,7 +93,7 @@ static struct err *open_claims(struct announce *a)
 {
 	const struct claim_protocol *p = get_protocol(a);
 	struct sockaddr_storage any;
-	socklen_t len = network_ip_to_socket(&p->any, ANNOUNCE_PORT, &any);
+	socklen_t len = ip_to_socket(&p->any, ANNOUNCE_PORT, &any);
 	int on = 1, ttl = LINK_TTL;
 	int fd = socket(any.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
@@ -143,10 +143,8 @@ static void receive_claims(struct announce *a, const struct ip *from, struct byt
 		const Tripod__V1__Claim *c = message->claim[i];
 		struct election_claim claim = { .term = c->term, .released = c->released != 0 };
 
-		if (c->address.len != 4 && c->address.len != 16)
+		if (!ip_from_bytes(BYTES(c->address.data, c->address.len), &claim.ip))
 			continue;
-		claim.ip.len = (uint8_t)c->address.len;
-		memcpy(claim.ip.b, c->address.data, c->address.len);
 		election_receive(&a->election, from, &claim, now_ms);
 	}
 	if (message != NULL)
@@ -185,7 +183,7 @@ static bool read_claims(struct announce *a, uint64_t now_ms)
 	if (n < 0)
 		return false;
 	/* Broadcasts are also delivered to their sender. */
-	if (network_ip_from_socket((const struct sockaddr *)&from, &sender) &&
+	if (ip_from_socket((const struct sockaddr *)&from, &sender) &&
 	    received_ttl(get_protocol(a), &m) == LINK_TTL && ip_cmp(&sender, &a->config.node) != 0)
 		receive_claims(a, &sender, BYTES(data, (size_t)n), now_ms);
 	return true;
@@ -200,7 +198,7 @@ static void send_datagram(struct announce *a, struct bytes data)
 	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(struct in6_pktinfo))] = { 0 };
 	struct iovec part = { .iov_base = (void *)(uintptr_t)data.data, .iov_len = data.len };
 	struct msghdr m = { .msg_name = &to,
-			    .msg_namelen = network_ip_to_socket(&p->all, ANNOUNCE_PORT, &to),
+			    .msg_namelen = ip_to_socket(&p->all, ANNOUNCE_PORT, &to),
 			    .msg_iov = &part,
 			    .msg_iovlen = 1,
 			    .msg_control = control,
@@ -211,8 +209,8 @@ static void send_datagram(struct announce *a, struct bytes data)
 	bool v6 = a->config.node.len == 16;
 	size_t len = v6 ? sizeof(info_v6) : sizeof(info);
 
-	memcpy(&info.ipi_spec_dst, a->config.node.b, 4);
-	memcpy(&info_v6.ipi6_addr, a->config.node.b, 16);
+	memcpy(&info.ipi_spec_dst, a->config.node.bytes, 4);
+	memcpy(&info_v6.ipi6_addr, a->config.node.bytes, 16);
 	c->cmsg_level = p->level;
 	c->cmsg_type = v6 ? IPV6_PKTINFO : IP_PKTINFO;
 	c->cmsg_len = CMSG_LEN(len);
@@ -235,7 +233,7 @@ static void send_claims(struct announce *a)
 			struct election_claim *claim = &effects->claims[first + i];
 
 			tripod__v1__claim__init(&claims[i]);
-			claims[i].address.data = claim->ip.b;
+			claims[i].address.data = claim->ip.bytes;
 			claims[i].address.len = claim->ip.len;
 			claims[i].term = claim->term;
 			claims[i].released = claim->released;
@@ -338,7 +336,7 @@ static void answer_solicitations(struct announce *a)
 
 		if (!ndp_read_solicitation(&a->ndp, &s))
 			continue;
-		memcpy(target.b, s.target, 16);
+		memcpy(target.bytes, s.target, 16);
 		if (election_holds(&a->election, &target))
 			ndp_reply(&a->ndp, &s);
 	}
@@ -349,7 +347,7 @@ static void announce_address(struct announce *a, const struct ip *ip)
 	struct err *e = NULL;
 
 	if (ip->len == 4) {
-		arp_announce(&a->arp, ip->b);
+		arp_announce(&a->arp, ip->bytes);
 		return;
 	}
 	if (a->ndp.fd < 0)
@@ -357,7 +355,7 @@ static void announce_address(struct announce *a, const struct ip *ip)
 	if (e != NULL)
 		log_warn("cannot announce IPv6 addresses of load balancers", LOG_ERR(e));
 	else
-		ndp_announce(&a->ndp, ip->b);
+		ndp_announce(&a->ndp, ip->bytes);
 	err_free(e);
 }
 
@@ -371,7 +369,7 @@ static void answer_requests(struct announce *a)
 
 		if (!arp_read_request(&a->arp, &request))
 			continue;
-		memcpy(target.b, request.target, 4);
+		memcpy(target.bytes, request.target, 4);
 		if (election_holds(&a->election, &target))
 			arp_reply(&a->arp, &request);
 	}

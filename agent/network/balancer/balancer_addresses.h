@@ -4,7 +4,7 @@
 #define AGENT_NETWORK_BALANCER_BALANCER_ADDRESSES_H
 
 #include "agent/network/balancer/election.h"
-#include "agent/network/cidr.h"
+#include "base/ip.h"
 
 struct balancer_node {
 	bool excluded; /* This node must not receive traffic of load balancers. */

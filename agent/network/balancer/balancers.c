@@ -119,7 +119,7 @@ static void on_taken(void *data, const struct ip *ip)
 	void *p;
 
 	log_info("announcing the address of a load balancer",
-		 LOG_STR("address", network_ip_text(ip, text)));
+		 LOG_STR("address", ip_text(ip, text)));
 	while (b->events != NULL && map_next(&b->config.services->services, &pos, &key, &p))
 		if (has_ingress_ip(p, ip))
 			emit_assigned(b, p);

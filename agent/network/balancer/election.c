@@ -142,9 +142,9 @@ static uint64_t takeover_ms(const struct election *e, const struct election_addr
 	uint32_t h = 2166136261u;
 
 	for (size_t i = 0; i < e->node.len; i++)
-		h = (h ^ e->node.b[i]) * 16777619u;
+		h = (h ^ e->node.bytes[i]) * 16777619u;
 	for (size_t i = 0; i < a->ip.len; i++)
-		h = (h ^ a->ip.b[i]) * 16777619u;
+		h = (h ^ a->ip.bytes[i]) * 16777619u;
 	h ^= h >> 15;
 	return a->free_ms + h % DELAY_MS + (a->rank == ELECTION_PREFERRED ? 0 : DELAY_POSSIBLE_MS);
 }

@@ -10,7 +10,6 @@
  * The server that answered last is tried first. This server's own address is skipped, since it
  * would cause a forwarding loop.
  */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -66,8 +65,8 @@ static void add_server(struct dns_forward *f, const struct ip *ip)
 	char text[IP_TEXT_MAX];
 
 	*s = (struct server){ 0 };
-	s->len = network_ip_to_socket(ip, 53, &s->address);
-	err_free(address_from_host(network_ip_text(ip, text), 53, &s->tcp));
+	s->len = ip_to_socket(ip, 53, &s->address);
+	err_free(address_from_host(ip_text(ip, text), 53, &s->tcp));
 }
 
 static void read_servers(struct dns_forward *f)
@@ -86,7 +85,7 @@ static void read_servers(struct dns_forward *f)
 	     i < count; i++) {
 		struct ip ip;
 
-		if (!network_ip_parse(BYTES_STR(names[i]), &ip))
+		if (!ip_parse(BYTES_STR(names[i]), &ip))
 			log_warn("ignoring a nameserver that is not an IP address",
 				 LOG_STR("nameserver", names[i]));
 		else if (ip_cmp(&f->own, &ip) == 0)

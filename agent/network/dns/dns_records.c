@@ -87,7 +87,7 @@ static const char *endpoint_label(const struct endpoint *e, char text[IP_TEXT_MA
 
 	if (e->hostname[0] != '\0')
 		return e->hostname;
-	for (network_ip_text(&e->address, text); *c != '\0'; c++)
+	for (ip_text(&e->address, text); *c != '\0'; c++)
 		if (*c == '.' || *c == ':')
 			*c = '-';
 	if (c[-1] == '-') /* No host name ends so. */
@@ -135,7 +135,7 @@ static size_t endpoint_addresses(struct query *q, const struct service *row, con
 			if (!is_visible(row, e) || (label != NULL && !has_label(e, label)))
 				continue;
 			found++;
-			if (map_set(&seen, BYTES(e->address.b, e->address.len), e) == NULL)
+			if (map_set(&seen, ip_bytes(&e->address), e) == NULL)
 				add_address(q, &e->address);
 		}
 	}
@@ -190,7 +190,7 @@ static size_t endpoint_srv(struct query *q, const struct service *row, const cha
 				add_answer(q, (struct dns_record){ .type = DNS_SRV,
 								   .port = p->port,
 								   .target = target });
-			if (is_new(q, &seen, target, network_ip_text(&e->address, text)))
+			if (is_new(q, &seen, target, ip_text(&e->address, text)))
 				add_additional(q, target, &e->address);
 		}
 	}
@@ -348,7 +348,7 @@ static void resolve_pod(struct query *q)
 		for (char *c = text; *c != '\0'; c++)
 			if (*c == '-')
 				*c = separator == 0 ? '.' : ':';
-		v4 = network_ip_parse(BYTES_STR(text), &ip);
+		v4 = ip_parse(BYTES_STR(text), &ip);
 	}
 	if (v4)
 		add_address(q, &ip);
@@ -394,8 +394,9 @@ static bool reverse_v4(const char *name, struct ip *ret)
 	if (sscanf(name, "%3u.%3u.%3u.%3u%n", &b[0], &b[1], &b[2], &b[3], &used) != 4 ||
 	    strcmp(name + used, ".in-addr.arpa") != 0 || (b[0] | b[1] | b[2] | b[3]) > 255)
 		return false;
-	*ret = (struct ip){ .len = 4,
-			    .b = { (uint8_t)b[3], (uint8_t)b[2], (uint8_t)b[1], (uint8_t)b[0] } };
+	*ret = (struct ip){
+		.len = 4, .bytes = { (uint8_t)b[3], (uint8_t)b[2], (uint8_t)b[1], (uint8_t)b[0] }
+	};
 	return true;
 }
 
@@ -410,7 +411,7 @@ static bool reverse_v6(const char *name, struct ip *ret)
 
 		if (digit < 0 || name[2 * i + 1] != '.')
 			return false;
-		ip.b[15 - i / 2] |= (uint8_t)(i % 2 == 0 ? digit : digit << 4);
+		ip.bytes[15 - i / 2] |= (uint8_t)(i % 2 == 0 ? digit : digit << 4);
 	}
 	*ret = ip;
 	return true;

@@ -190,7 +190,7 @@ static bool is_client_allowed(const struct udp *u, const struct sockaddr_storage
 	const struct dns_server_config *config = &u->server->config;
 	struct ip ip;
 
-	return network_ip_from_socket((const struct sockaddr *)from, &ip) &&
+	return ip_from_socket((const struct sockaddr *)from, &ip) &&
 	       config->is_allowed(config->data, &ip);
 }
 
@@ -246,9 +246,9 @@ static struct err *open_udp(struct dns_server *s, const char *address, uint16_t 
 	socklen_t len;
 	struct ip ip;
 
-	if (!network_ip_parse(BYTES_STR(address), &ip))
+	if (!ip_parse(BYTES_STR(address), &ip))
 		return err_new(ERR_INVALID, "'%s' is not an IP address", address);
-	len = network_ip_to_socket(&ip, port, &to);
+	len = ip_to_socket(&ip, port, &to);
 	u->server = s;
 	u->watch = (struct loop_fd_watch){ .on_readable = on_udp_readable };
 	u->fd = socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -339,8 +339,8 @@ static bool on_accept(void *data, struct conn *conn)
 	struct bytes host, port;
 	struct tcp_client *c;
 	struct ip ip;
-	bool allowed = address_split(conn_remote(conn), &host, &port) &&
-		       network_ip_parse(host, &ip) && s->config.is_allowed(s->config.data, &ip);
+	bool allowed = address_split(conn_remote(conn), &host, &port) && ip_parse(host, &ip) &&
+		       s->config.is_allowed(s->config.data, &ip);
 
 	if (s->closing || (!allowed && s->refused_count == TCP_REFUSED_MAX))
 		return false;
@@ -402,7 +402,7 @@ struct err *dns_server_open(const struct dns_server_config *config, struct dns_s
 	s->config = *config;
 	s->domain = mem_strdup(config->domain);
 	s->dns = (struct dns_config){ .services = config->services, .domain = s->domain };
-	network_ip_parse(BYTES_STR(config->address), &s->dns.server);
+	ip_parse(BYTES_STR(config->address), &s->dns.server);
 	list_init(&s->clients);
 	arena_init(&s->arena, 0);
 	s->open = 1;

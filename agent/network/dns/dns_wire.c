@@ -95,10 +95,11 @@ static ldns_rr *make_record(const struct dns_record *r, const ldns_rdf *qname, c
 	ldns_rdf_deep_free(owner);
 	switch (r->type) {
 	case DNS_A:
-		ldns_rr_push_rdf(rr, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_A, 4, r->address.b));
+		ldns_rr_push_rdf(rr, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_A, 4, r->address.bytes));
 		break;
 	case DNS_AAAA:
-		ldns_rr_push_rdf(rr, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_AAAA, 16, r->address.b));
+		ldns_rr_push_rdf(rr,
+				 ldns_rdf_new_frm_data(LDNS_RDF_TYPE_AAAA, 16, r->address.bytes));
 		break;
 	case DNS_SRV:
 		ldns_rr_push_rdf(rr, get_u16(LDNS_RDF_TYPE_INT16, r->priority));

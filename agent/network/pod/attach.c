@@ -128,8 +128,7 @@ static size_t collect_host_ports(const struct attach_record *record, struct prox
 		port->protocol = strcmp(p->protocol, "udp") == 0    ? PROTOCOL_UDP
 				 : strcmp(p->protocol, "sctp") == 0 ? PROTOCOL_SCTP
 								    : PROTOCOL_TCP;
-		if (network_ip_parse(BYTES_STR(p->host_ip), &port->host_ip) &&
-		    port->host_ip.b[0] == 0)
+		if (ip_parse(BYTES_STR(p->host_ip), &port->host_ip) && port->host_ip.bytes[0] == 0)
 			port->host_ip.len = 0; /* 0.0.0.0, :: */
 	}
 	return n;
@@ -148,7 +147,7 @@ static struct err *report_addresses(struct attachment *m)
 		char text[IP_TEXT_MAX];
 
 		snprintf(m->request->ips[i], sizeof(m->request->ips[i]), "%s",
-			 network_ip_text(&m->ips[i], text));
+			 ip_text(&m->ips[i], text));
 	}
 	m->request->ip_count = (int)m->ip_count;
 	t->config.set_host_ports(t->config.data, m->request->uid, m->ips, m->ip_count, ports,

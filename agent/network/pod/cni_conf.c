@@ -178,7 +178,7 @@ static struct err *parse_address(struct bytes text, struct ip *ret)
 
 	if (slash != NULL)
 		text.len = (size_t)(slash - text.data);
-	if (!network_ip_parse(text, ret))
+	if (!ip_parse(text, ret))
 		return err_new(ERR_PROTOCOL, "a CNI result has the invalid address '%.*s'",
 			       (int)text.len, (const char *)text.data);
 	return NULL;

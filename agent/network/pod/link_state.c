@@ -63,11 +63,10 @@ static void on_address(void *data, uint16_t type, struct bytes body)
 	const unsigned indexes[] = { r->loopback, r->vxlan, r->bridge };
 	struct ifaddrmsg h;
 	struct bytes address = netlink_attribute(body, sizeof(h), IFA_ADDRESS);
-	struct ip ip = { .len = (uint8_t)address.len };
+	struct ip ip;
 
-	if (!read_header(body, &h, sizeof(h)) || (address.len != 4 && address.len != 16))
+	if (!read_header(body, &h, sizeof(h)) || !ip_from_bytes(address, &ip))
 		return;
-	memcpy(ip.b, address.data, address.len);
 	for (size_t i = 0; i < ARRAY_SIZE(indexes); i++)
 		if (h.ifa_index == indexes[i])
 			buf_add(&r->addresses[i], &ip, sizeof(ip));

@@ -16,9 +16,9 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-#include "agent/network/cidr.h"
 #include "agent/network/pod/cni.h"
 #include "agent/network/sysctl.h"
+#include "base/ip.h"
 #include "base/log.h"
 
 #define LOG_COMPONENT "network"

@@ -88,7 +88,7 @@ static void write_set(const char *name, const char *type, size_t family,
 				continue;
 			buf_printf(out, "%s\"%s\" . %s%s%s", any ? ", " : " elements = { ",
 				   list[i]->port, list[i]->mac, family == 0 ? "" : " . ",
-				   family == 0 ? "" : network_ip_text(&list[i]->ips[j], text));
+				   family == 0 ? "" : ip_text(&list[i]->ips[j], text));
 			any = true;
 		}
 	}
@@ -112,7 +112,8 @@ static void write_prefixes(const char *name, const char *type, uint8_t family,
 			if (allowed->list[j].ip.len != family)
 				continue;
 			buf_printf(out, "%s\"%s\" . %s . %s", any ? ", " : " elements = { ",
-				   list[i]->port, list[i]->mac, cidr_text(&allowed->list[j], text));
+				   list[i]->port, list[i]->mac,
+				   cidr_text_short(&allowed->list[j], text));
 			any = true;
 		}
 	}

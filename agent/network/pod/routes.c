@@ -34,9 +34,9 @@ static bool copy_network_address(const char *cidr, struct ip *ret, char text[IP_
 {
 	const char *slash = strchr(cidr, '/');
 
-	if (slash == NULL || !network_ip_parse(BYTES(cidr, (size_t)(slash - cidr)), ret))
+	if (slash == NULL || !ip_parse(BYTES(cidr, (size_t)(slash - cidr)), ret))
 		return false;
-	network_ip_text(ret, text);
+	ip_text(ret, text);
 	return true;
 }
 
@@ -44,7 +44,8 @@ static bool copy_network_address(const char *cidr, struct ip *ret, char text[IP_
 static void format_mac(const char *cidr, const struct ip *ip, char mac[18])
 {
 	unsigned bits = (unsigned)atoi(strchr(cidr, '/') + 1);
-	const uint8_t *b = ip->b + (ip->len == 4 || bits < 32 ? 0 : (min(bits, 128u) + 7) / 8 - 4);
+	const uint8_t *b =
+		ip->bytes + (ip->len == 4 || bits < 32 ? 0 : (min(bits, 128u) + 7) / 8 - 4);
 
 	snprintf(mac, 18, "0a:58:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3]);
 }
@@ -97,8 +98,7 @@ static bool is_on_link(const struct route_config *config, const char *address)
 
 	if (config->backend != NETWORK_AUTO)
 		return config->backend == NETWORK_HOST_GW;
-	return network_ip_parse(BYTES_STR(address), &ip) &&
-	       cidr_has(&config->links[ip.len == 16], &ip);
+	return ip_parse(BYTES_STR(address), &ip) && cidr_has(&config->links[ip.len == 16], &ip);
 }
 
 static void add_route(const struct route_config *config, const struct route_node *node,
@@ -242,9 +242,9 @@ static bool has_address(const struct route_device *d, const struct ip *ip)
 static bool find_own_address(const struct route_config *config, bool v6, uint8_t offset,
 			     struct cidr *ret)
 {
-	if (!network_cidr_parse(BYTES_STR(v6 ? config->own_cidr_v6 : config->own_cidr), ret))
+	if (!cidr_parse_network(BYTES_STR(v6 ? config->own_cidr_v6 : config->own_cidr), ret))
 		return false;
-	ret->ip.b[ret->ip.len - 1] |= offset;
+	ret->ip.bytes[ret->ip.len - 1] |= offset;
 	return true;
 }
 
@@ -270,13 +270,12 @@ const char *routes_missing(const struct routes *r, const struct route_config *co
 	void *p;
 
 	while (map_next(&r->known, &pos, &key, &p)) {
-		if (!network_ip_parse(BYTES_STR(((struct known *)p)->address), &ip))
+		if (!ip_parse(BYTES_STR(((struct known *)p)->address), &ip))
 			continue;
 		routes++;
 		entries += 1 + is_tunnel_family(config, &ip);
 	}
-	if (network_ip_parse(BYTES_STR(config->cluster_dns), &ip) &&
-	    !has_address(&state->loopback, &ip))
+	if (ip_parse(BYTES_STR(config->cluster_dns), &ip) && !has_address(&state->loopback, &ip))
 		return "lo lacks the address of the cluster DNS";
 	if (state->has_pods && !is_device_whole(config, &state->bridge, 1))
 		return "the bridge " CNI_BRIDGE " is missing, down or without its address";
@@ -306,8 +305,7 @@ static void restore_bridge(const struct route_config *config, const struct route
 		if (find_own_address(config, v6, 1, &gateway) &&
 		    !has_address(&state->bridge, &gateway.ip))
 			buf_printf(out, "addr replace %s/%u dev " CNI_BRIDGE "%s\n",
-				   network_ip_text(&gateway.ip, text), gateway.bits,
-				   v6 ? " nodad" : "");
+				   ip_text(&gateway.ip, text), gateway.bits, v6 ? " nodad" : "");
 	for (size_t i = 0; i < state->loose_count; i++)
 		buf_printf(out,
 			   "link set dev %s master " CNI_BRIDGE " up\n"

@@ -7,9 +7,9 @@
 #ifndef AGENT_NETWORK_POD_ROUTES_H
 #define AGENT_NETWORK_POD_ROUTES_H
 
-#include "agent/network/cidr.h"
 #include "agent/network/network.h"
 #include "agent/network/services.h"
+#include "base/ip.h"
 
 #define ROUTES_PROTOCOL        "84"
 #define ROUTES_PROTOCOL_NUMBER 84

@@ -26,7 +26,7 @@ static struct source_prefix_list *read_list(const char *ns, struct bytes text,
 		struct bytes part = bytes_trim(BYTES(text.data, len), " ");
 
 		text = BYTES(text.data + len + (comma != NULL), text.len - len - (comma != NULL));
-		if (l->count < SOURCE_PREFIXES_MAX && network_cidr_parse(part, &l->list[l->count]))
+		if (l->count < SOURCE_PREFIXES_MAX && cidr_parse_network(part, &l->list[l->count]))
 			l->count++;
 		else if (part.len > 0 && ret_invalid->len == 0)
 			*ret_invalid = part;

@@ -6,7 +6,8 @@
 #ifndef AGENT_NETWORK_POD_SOURCE_PREFIXES_H
 #define AGENT_NETWORK_POD_SOURCE_PREFIXES_H
 
-#include "agent/network/cidr.h"
+#include "api/machinery/value.h"
+#include "base/ip.h"
 #include "base/map.h"
 
 /* "10.8.0.0/24,fd00:8::/64" */

@@ -397,7 +397,7 @@ static void on_request(struct pod_network_request *r, struct err *e)
 	memcpy(outer->ips, r->ips, sizeof(outer->ips));
 	outer->ip_count = r->ip_count;
 	for (int i = 0; i < r->ip_count && g->add; i++)
-		count += network_ip_parse(BYTES_STR(r->ips[i]), &ips[count]);
+		count += ip_parse(BYTES_STR(r->ips[i]), &ips[count]);
 	if (e == NULL)
 		policy_rows_set_local(&p->rows, r->ns, r->name, r->uid, r->pod, ips, count);
 	none = is_known(p) && p->rows.rows[POLICY_POLICIES].count == 0;

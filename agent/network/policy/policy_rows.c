@@ -51,8 +51,8 @@ static void set_address(struct policy_row *row, const struct value *text)
 {
 	struct ip ip;
 
-	if (network_ip_parse(value_bytes(text), &ip))
-		(void)network_ip_text(&ip, row->ips[ip.len == 16]);
+	if (ip_parse(value_bytes(text), &ip))
+		(void)ip_text(&ip, row->ips[ip.len == 16]);
 }
 
 static void read_pod(struct policy_row *row, const struct value *pod)
@@ -266,7 +266,7 @@ void policy_rows_set_local(struct policy_rows *r, const char *ns, const char *na
 		bool v6 = ips[i].len == 16;
 		char text[IP_TEXT_MAX];
 
-		clear_stale_address(rows, v6, network_ip_text(&ips[i], text));
+		clear_stale_address(rows, v6, ip_text(&ips[i], text));
 		memcpy(row->ips[v6], text, sizeof(text));
 	}
 	row->local = true;

@@ -16,9 +16,9 @@
  */
 #include <stdio.h>
 
-#include "agent/network/cidr.h"
 #include "agent/network/policy/policy_rows.h"
 #include "api/machinery/selector.h"
+#include "base/ip.h"
 #include "base/limits.h"
 
 #define TABLE "tripod_policy"
@@ -253,16 +253,17 @@ static const char *match_networks(struct writer *w, const char *side, const char
 
 	if (count == 1)
 		return arena_printf(&w->a, "%s %s %s%s ", w->ip, side, relation,
-				    cidr_text(list, text));
+				    cidr_text_short(list, text));
 	for (size_t i = 0; i < count; i++)
-		buf_printf(&elements, "%s%s", separator(&elements), cidr_text(&list[i], text));
+		buf_printf(&elements, "%s%s", separator(&elements),
+			   cidr_text_short(&list[i], text));
 	return arena_printf(&w->a, "%s %s %s@s%zu ", w->ip, side, relation,
 			    write_set(w, w->type, true, &elements));
 }
 
 static bool read_network(const struct writer *w, const struct value *text, struct cidr *ret)
 {
-	return network_cidr_parse(value_bytes(text), ret) && ret->ip.len == (w->v6 ? 16 : 4);
+	return cidr_parse_network(value_bytes(text), ret) && ret->ip.len == (w->v6 ? 16 : 4);
 }
 
 static bool has_room(struct writer *w)

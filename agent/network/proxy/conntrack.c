@@ -29,7 +29,7 @@ static struct ip read_ip(const struct nf_conntrack *ct, bool reply)
 		attribute = reply ? ATTR_REPL_IPV6_SRC : ATTR_ORIG_IPV6_DST;
 	address = nfct_get_attr(ct, attribute);
 	if (address != NULL)
-		memcpy(ip.b, address, ip.len);
+		memcpy(ip.bytes, address, ip.len);
 	return ip;
 }
 

@@ -56,8 +56,7 @@ static size_t local_endpoints(const struct service *row)
 			struct endpoint *e = &slice->endpoints[i];
 
 			if (e->local && e->ready)
-				map_set(&seen[e->address.len == 16],
-					BYTES(e->address.b, e->address.len), e);
+				map_set(&seen[e->address.len == 16], ip_bytes(&e->address), e);
 		}
 	}
 	n = max(seen[0].count, seen[1].count);

@@ -14,8 +14,8 @@
  */
 #include <stdio.h>
 
-#include "agent/network/cidr.h"
 #include "agent/network/proxy/proxy_impl.h"
+#include "base/ip.h"
 
 struct claim {
 	size_t refs;
@@ -527,14 +527,14 @@ static void add_networks(struct element_list *l, enum proxy_map set, const struc
 	all = arena_alloc(&a, max * sizeof(*all));
 	for (size_t i = 0; i < list_count; i++)
 		for (size_t j = 0; j < lists[i].count; j++)
-			if (network_cidr_parse(BYTES_STR(lists[i].items[j]), &all[n]) &&
+			if (cidr_parse_network(BYTES_STR(lists[i].items[j]), &all[n]) &&
 			    (all[n].ip.len == 4 || v6_too))
 				n++;
 	n = cidr_merge(all, n);
 	for (size_t i = 0; i < n; i++) {
 		char text[CIDR_TEXT_MAX];
 
-		element_add(l, all[i].ip.len == 16, set, cidr_text(&all[i], text), "");
+		element_add(l, all[i].ip.len == 16, set, cidr_text_short(&all[i], text), "");
 	}
 }
 
@@ -545,9 +545,9 @@ static void add_global(struct element_list *l, const char *const *cidrs, size_t 
 	struct cidr c;
 
 	for (size_t i = 0; i < count; i++)
-		if (network_cidr_parse(BYTES_STR(cidrs[i]), &c) && c.ip.len == 16 &&
-		    (c.ip.b[0] & 0xe0) == 0x20)
-			element_add(l, true, SET_GLOBAL_PODS, cidr_text(&c, text), "");
+		if (cidr_parse_network(BYTES_STR(cidrs[i]), &c) && c.ip.len == 16 &&
+		    (c.ip.bytes[0] & 0xe0) == 0x20)
+			element_add(l, true, SET_GLOBAL_PODS, cidr_text_short(&c, text), "");
 }
 
 void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
@@ -591,11 +591,10 @@ static void host_port_element(const struct ip *pod, const struct proxy_host_port
 	size_t n = 0;
 
 	if (port->host_ip.len != 0)
-		n = (size_t)snprintf(key, sizeof(key), "%s . ",
-				     network_ip_text(&port->host_ip, text));
+		n = (size_t)snprintf(key, sizeof(key), "%s . ", ip_text(&port->host_ip, text));
 	snprintf(key + n, sizeof(key) - n, "%s . %u", protocol_name(port->protocol),
 		 port->host_port);
-	snprintf(value, sizeof(value), "%s . %u", network_ip_text(pod, text), port->port);
+	snprintf(value, sizeof(value), "%s . %u", ip_text(pod, text), port->port);
 	element_add(out, pod->len == 16, n > 0 ? MAP_HOST_IP_PORTS : MAP_HOST_PORTS, key, value);
 }
 
@@ -614,7 +613,7 @@ static void host_ports_replace(struct proxy *p, struct host_ports *h)
 		for (size_t i = 0; i < h->count; i++)
 			if (h->ports[i].host_ip.len == 0 || h->ports[i].host_ip.len == pod->len)
 				host_port_element(pod, &h->ports[i], &after);
-		network_ip_text(pod, text);
+		ip_text(pod, text);
 		snprintf(key, sizeof(key), "%s . %s", text, text);
 		element_add(&after, pod->len == 16, SET_HAIRPIN, key, "");
 	}

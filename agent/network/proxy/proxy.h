@@ -13,8 +13,7 @@
 #define AGENT_NETWORK_PROXY_PROXY_H
 
 #include "agent/network/services.h"
-
-struct cidr; /* agent/network/cidr.h */
+#include "base/ip.h"
 
 /* The node's DNS server listens here, and port 53 of its address is translated to it. A socket on
  * port 53 would keep resolvers of the machine from binding the wildcard address. */

@@ -9,8 +9,8 @@
  */
 #include <stdio.h>
 
-#include "agent/network/cidr.h"
 #include "agent/network/proxy/proxy_impl.h"
+#include "base/ip.h"
 #include "base/limits.h"
 
 #define ADDRESSES_ALWAYS 2 /* Of each kind, whatever the number of ports. */
@@ -29,7 +29,7 @@ static bool is_reserved(const struct proxy_config *config, const struct ip *ip)
 
 	for (size_t i = 0; i < 2; i++)
 		if (config->service_cidrs[i] != NULL &&
-		    network_cidr_parse(BYTES_STR(config->service_cidrs[i]), &range) &&
+		    cidr_parse_network(BYTES_STR(config->service_cidrs[i]), &range) &&
 		    cidr_has(&range, ip))
 			return true;
 	for (size_t i = 0; i < config->reserved_count; i++)
@@ -50,7 +50,7 @@ static const char *claim_address(struct owners *o, struct service *row, const st
 {
 	const struct service_spec *spec = row->spec;
 	char text[IP_TEXT_MAX];
-	const char *address = arena_strdup(&o->arena, network_ip_text(ip, text));
+	const char *address = arena_strdup(&o->arena, ip_text(ip, text));
 	struct bytes sharer =
 		BYTES_STR(arena_printf(&o->arena, "%s %.*s", address, (int)row->ns_len, row->key));
 

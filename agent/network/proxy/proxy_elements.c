@@ -16,8 +16,8 @@
  */
 #include <stdio.h>
 
-#include "agent/network/cidr.h"
 #include "agent/network/proxy/proxy_impl.h"
+#include "base/ip.h"
 
 struct frontend {
 	bool v6, node_port;
@@ -32,10 +32,10 @@ static uint32_t mark_of(const struct backend *b)
 	uint32_t h = 2166136261u;
 
 	if (b->address.len == 4)
-		return (uint32_t)b->address.b[0] << 24 | (uint32_t)b->address.b[1] << 16 |
-		       (uint32_t)b->address.b[2] << 8 | b->address.b[3];
+		return (uint32_t)b->address.bytes[0] << 24 | (uint32_t)b->address.bytes[1] << 16 |
+		       (uint32_t)b->address.bytes[2] << 8 | b->address.bytes[3];
 	for (size_t i = 0; i < 16; i++)
-		h = (h ^ b->address.b[i]) * 16777619u;
+		h = (h ^ b->address.bytes[i]) * 16777619u;
 	return h | UINT32_C(0x80000000);
 }
 
@@ -45,7 +45,7 @@ static void add_endpoint(struct element_list *out, const struct frontend *f, uin
 	char key[128], value[64], text[IP_TEXT_MAX];
 
 	snprintf(key, sizeof(key), "%s . 0x%x", f->key, mark);
-	snprintf(value, sizeof(value), "%s . %u", network_ip_text(&b->address, text), b->port);
+	snprintf(value, sizeof(value), "%s . %u", ip_text(&b->address, text), b->port);
 	element_add(out, f->v6, f->node_port ? MAP_NODE_PORT_ENDPOINTS : MAP_ENDPOINTS, key, value);
 }
 
@@ -126,7 +126,7 @@ static void ip_frontend(const struct service *row, const struct ip *ip,
 	char text[IP_TEXT_MAX];
 
 	*ret = (struct frontend){ .v6 = ip->len == 16, .affinity_s = row->spec->affinity_s };
-	snprintf(ret->key, sizeof(ret->key), "%s . %s . %u", network_ip_text(ip, text),
+	snprintf(ret->key, sizeof(ret->key), "%s . %s . %u", ip_text(ip, text),
 		 protocol_name(port->protocol), port->port);
 }
 
@@ -154,7 +154,7 @@ static void add_ips(struct element_list *out, const struct service *row, const s
 		ip_frontend(row, &ips[i], port, &f);
 		add_frontend(out, row, &f, cluster_ip, b);
 		if (cluster_ip)
-			element_add(out, f.v6, SET_CLUSTER_IPS, network_ip_text(&ips[i], text), "");
+			element_add(out, f.v6, SET_CLUSTER_IPS, ip_text(&ips[i], text), "");
 	}
 }
 
@@ -175,7 +175,7 @@ static void add_firewall(struct element_list *out, const struct service *row,
 	arena_init(&a, 0);
 	ranges = arena_alloc(&a, spec->source_range_count * sizeof(*ranges));
 	for (size_t i = 0; i < spec->source_range_count; i++)
-		if (network_cidr_parse(BYTES_STR(spec->source_ranges[i]), &ranges[count]) &&
+		if (cidr_parse_network(BYTES_STR(spec->source_ranges[i]), &ranges[count]) &&
 		    ranges[count].ip.len == ip_len)
 			count++;
 	count = cidr_merge(ranges, count);
@@ -189,7 +189,8 @@ static void add_firewall(struct element_list *out, const struct service *row,
 		for (size_t j = 0; j < count; j++) {
 			char key[192], text[CIDR_TEXT_MAX];
 
-			snprintf(key, sizeof(key), "%s . %s", f.key, cidr_text(&ranges[j], text));
+			snprintf(key, sizeof(key), "%s . %s", f.key,
+				 cidr_text_short(&ranges[j], text));
 			element_add(out, f.v6, SET_FIREWALL_ALLOWED, key, "");
 		}
 	}
@@ -200,7 +201,7 @@ static void add_hairpins(struct element_list *out, const struct backend *list, s
 	for (size_t i = 0; i < count; i++) {
 		char text[IP_TEXT_MAX], key[2 * IP_TEXT_MAX + 4];
 
-		network_ip_text(&list[i].address, text);
+		ip_text(&list[i].address, text);
 		snprintf(key, sizeof(key), "%s . %s", text, text);
 		element_add(out, list[i].address.len == 16, SET_HAIRPIN, key, "");
 	}

@@ -19,7 +19,7 @@ static size_t udp_key(const char *key, struct ip *ret_address, uint16_t *ret_por
 
 	*ret_address = (struct ip){ 0 };
 	if (udp == NULL ||
-	    (udp != key && !network_ip_parse(BYTES(key, (size_t)(udp - key) - 3), ret_address)))
+	    (udp != key && !ip_parse(BYTES(key, (size_t)(udp - key) - 3), ret_address)))
 		return 0;
 	if (sscanf(udp, "udp . %5u%n", &port, &used) != 1)
 		return 0;
@@ -57,7 +57,7 @@ static void add_backends(const struct element_list *l, const char *key, size_t k
 		if ((map_of(e) != MAP_ENDPOINTS && map_of(e) != MAP_NODE_PORT_ENDPOINTS) ||
 		    strncmp(element_key(e), key, key_len) != 0 || element_key(e)[key_len] != ' ' ||
 		    dot == NULL ||
-		    !network_ip_parse(BYTES(e->value, (size_t)(dot - e->value)), &b->address))
+		    !ip_parse(BYTES(e->value, (size_t)(dot - e->value)), &b->address))
 			continue;
 		b->port = (uint16_t)strtoul(dot + 3, NULL, 10);
 		f->backend_count++;

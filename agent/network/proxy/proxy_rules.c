@@ -150,7 +150,7 @@ static void add_translate(const struct proxy_config *config, const struct words 
 	bool v6 = w == &words[1], serves_dns = config->cluster_dns.len == (v6 ? 16 : 4);
 	char dns[IP_TEXT_MAX];
 
-	network_ip_text(&config->cluster_dns, dns);
+	ip_text(&config->cluster_dns, dns);
 	add_chain(out, w, "translate", NULL);
 	add_rule(out, w, "translate", "%s vmap @service_ips", w->key_ip);
 	for (int udp = 0; udp < 2 && serves_dns; udp++)
@@ -220,7 +220,7 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	add_rule(out, w, "refuse", "fib daddr type local " KEY_PORT " @refused_ports reject");
 	if (config->cluster_dns.len == (v6 ? 16 : 4))
 		add_rule(out, w, "refuse", "%s daddr %s return", w->ip,
-			 network_ip_text(&config->cluster_dns, dns));
+			 ip_text(&config->cluster_dns, dns));
 	/* Ports that a Service does not have, then unused cluster IPs. */
 	add_rule(out, w, "refuse", "%s daddr @cluster_ips reject", w->ip);
 	if (config->service_cidrs[v6] != NULL)

@@ -3,13 +3,8 @@
 #include "api/machinery/cel/cel_ast.h"
 #include "api/machinery/cel/cel_opaque.h"
 #include "api/machinery/status.h"
-#include "api/machinery/text_format.h"
 #include "base/encoding.h"
-
-struct range {
-	struct ip ip;
-	unsigned bits;
-};
+#include "base/ip.h"
 
 struct url {
 	const char *text;
@@ -36,12 +31,12 @@ static const char *read_ip(struct cel_run *run, const struct cel_value *text, st
 	if (memchr(text->text, '%', text->len) != NULL && text->len > 0)
 		return arena_printf(run->arena, "IP address %s with zone value is not allowed",
 				    shown);
-	if (!ip_parse(cel_bytes_of(text), ret) || ret->leading_zeros)
+	if (!ip_parse(cel_bytes_of(text), ret))
 		return arena_printf(run->arena,
 				    "IP Address %s parse error during conversion from string: "
 				    "ParseAddr(%s): unable to parse IP",
 				    shown, shown);
-	if (ret->mapped)
+	if (ip_ambiguities(cel_bytes_of(text)) == IP_MAPPED)
 		return arena_printf(run->arena, "IPv4-mapped IPv6 address %s is not allowed",
 				    shown);
 	return NULL;
@@ -54,24 +49,16 @@ static struct cel_value to_ip(struct cel_run *run, const struct cel_node *n,
 	const char *wrong;
 
 	if (is_a(&args[0], &cel_cidr_type))
-		return make_opaque(&cel_ip_type, &((const struct range *)args[0].opaque)->ip);
+		return make_opaque(&cel_ip_type, &((const struct cidr *)args[0].opaque)->ip);
 	wrong = read_ip(run, &args[0], ip);
 	if (strcmp(n->name, "isIP") == 0)
 		return cel_from_bool(wrong == NULL);
 	if (wrong != NULL)
 		return cel_failure(run, "%s", wrong);
 	if (strcmp(n->name, "ip.isCanonical") == 0)
-		return cel_from_bool(bytes_eq_str(cel_bytes_of(&args[0]), ip_text(run->arena, ip)));
+		return cel_from_bool(
+			bytes_eq_str(cel_bytes_of(&args[0]), arena_ip_text(run->arena, ip)));
 	return make_opaque(&cel_ip_type, ip);
-}
-
-static bool all_zero(const uint8_t *p, size_t n)
-{
-	while (n > 0 && *p == 0) {
-		p++;
-		n--;
-	}
-	return n == 0;
 }
 
 static struct cel_value call_ip_method(struct cel_run *run, const struct cel_node *n,
@@ -80,15 +67,13 @@ static struct cel_value call_ip_method(struct cel_run *run, const struct cel_nod
 	const struct ip *ip = args[0].opaque;
 
 	if (strcmp(n->name, "family") == 0)
-		return cel_from_int(ip->v6 ? 6 : 4);
+		return cel_from_int(ip_is_v6(ip) ? 6 : 4);
 	if (strcmp(n->name, "isUnspecified") == 0)
-		return cel_from_bool(all_zero(ip->bytes, ip->v6 ? 16 : 4));
+		return cel_from_bool(ip_is_unspecified(ip));
 	if (strcmp(n->name, "isLoopback") == 0)
 		return cel_from_bool(ip_is_loopback(ip));
 	if (strcmp(n->name, "isLinkLocalMulticast") == 0)
-		return cel_from_bool(ip->v6 ? ip->bytes[0] == 0xff && (ip->bytes[1] & 0x0f) == 2
-					    : ip->bytes[0] == 224 && ip->bytes[1] == 0 &&
-						      ip->bytes[2] == 0);
+		return cel_from_bool(ip_is_link_local_multicast(ip));
 	if (strcmp(n->name, "isLinkLocalUnicast") == 0)
 		return cel_from_bool(ip_is_link_local(ip));
 	return cel_from_bool(ip_is_global_unicast(ip));
@@ -96,23 +81,25 @@ static struct cel_value call_ip_method(struct cel_run *run, const struct cel_nod
 
 /* ---- ranges ---- */
 
-static const char *read_range(struct cel_run *run, const struct cel_value *text, struct range *ret)
+static const char *read_range(struct cel_run *run, const struct cel_value *text, struct cidr *ret)
 {
 	const char *shown = go_quoted(run->arena, cel_bytes_of(text));
+	unsigned ambiguities = ip_ambiguities(cel_bytes_of(text));
 
 	if (text->len == 0 || memchr(text->text, '/', text->len) == NULL)
 		return arena_printf(run->arena, "netip.ParsePrefix(%s): no '/'", shown);
-	if (!cidr_parse(cel_bytes_of(text), &ret->ip, &ret->bits) || ret->ip.leading_zeros)
+	if (!cidr_parse(cel_bytes_of(text), ret) || (ambiguities & IP_LEADING_ZEROS) != 0)
 		return arena_printf(run->arena, "netip.ParsePrefix(%s): unable to parse IP", shown);
-	return ret->ip.mapped ? arena_printf(run->arena,
-					     "IPv4-mapped IPv6 address %s is not allowed", shown)
-			      : NULL;
+	return ambiguities == IP_MAPPED
+		       ? arena_printf(run->arena, "IPv4-mapped IPv6 address %s is not allowed",
+				      shown)
+		       : NULL;
 }
 
 static struct cel_value to_range(struct cel_run *run, const struct cel_node *n,
 				 const struct cel_value *args, size_t count)
 {
-	struct range *r = ARENA_NEW(run->arena, struct range);
+	struct cidr *r = ARENA_NEW(run->arena, struct cidr);
 	const char *wrong;
 
 	wrong = read_range(run, &args[0], r);
@@ -127,36 +114,23 @@ static struct cel_value to_range(struct cel_run *run, const struct cel_node *n,
 				 wrong);
 }
 
-/* The address with the host bits cleared. */
-static struct ip mask_address(const struct range *r)
-{
-	struct ip ip = r->ip;
-
-	for (unsigned i = 0; i < (ip.v6 ? 16U : 4U); i++) {
-		unsigned kept = r->bits <= 8 * i ? 0 : min(r->bits - 8 * i, 8U);
-
-		ip.bytes[i] &= (uint8_t)(0xff00 >> kept);
-	}
-	return ip;
-}
-
 static struct cel_value call_cidr_method(struct cel_run *run, const struct cel_node *n,
 					 const struct cel_value *args, size_t count)
 {
-	const struct range *r = args[0].opaque;
-	struct range *whole;
+	const struct cidr *r = args[0].opaque;
+	struct cidr *whole;
 
 	if (strcmp(n->name, "prefixLength") == 0)
 		return cel_from_int(r->bits);
-	whole = ARENA_NEW(run->arena, struct range);
-	*whole = (struct range){ mask_address(r), r->bits };
+	whole = ARENA_NEW(run->arena, struct cidr);
+	*whole = cidr_masked(r);
 	return make_opaque(&cel_cidr_type, whole);
 }
 
 static struct cel_value contains_ip(struct cel_run *run, const struct cel_node *n,
 				    const struct cel_value *args, size_t count)
 {
-	const struct range *r = args[0].opaque;
+	const struct cidr *r = args[0].opaque;
 	struct ip read;
 	const struct ip *ip = &read;
 	const char *wrong;
@@ -168,14 +142,14 @@ static struct cel_value contains_ip(struct cel_run *run, const struct cel_node *
 		if (wrong != NULL)
 			return cel_failure(run, "%s", wrong);
 	}
-	return cel_from_bool(cidr_contains(&r->ip, r->bits, ip));
+	return cel_from_bool(cidr_has(r, ip));
 }
 
 static struct cel_value contains_range(struct cel_run *run, const struct cel_node *n,
 				       const struct cel_value *args, size_t count)
 {
-	const struct range *r = args[0].opaque, *other = args[1].opaque;
-	struct range read;
+	const struct cidr *r = args[0].opaque, *other = args[1].opaque;
+	struct cidr read;
 	const char *wrong;
 
 	if (args[1].kind == CEL_STRING) {
@@ -184,7 +158,7 @@ static struct cel_value contains_range(struct cel_run *run, const struct cel_nod
 			return cel_failure(run, "%s", wrong);
 		other = &read;
 	}
-	return cel_from_bool(r->bits <= other->bits && cidr_contains(&r->ip, r->bits, &other->ip));
+	return cel_from_bool(cidr_contains(r, other));
 }
 
 /* ---- URLs ---- */
@@ -365,28 +339,21 @@ static struct cel_value get_query(struct cel_run *run, const struct cel_node *n,
 
 const char *cel_opaque_text(struct cel_run *run, const struct cel_value *v)
 {
-	const struct range *r = v->opaque;
-
 	if (v->type == &cel_ip_type)
-		return ip_text(run->arena, v->opaque);
+		return arena_ip_text(run->arena, v->opaque);
 	if (v->type == &cel_cidr_type)
-		return arena_printf(run->arena, "%s/%u", ip_text(run->arena, &r->ip), r->bits);
+		return arena_cidr_text(run->arena, v->opaque);
 	return v->type == &cel_url_type ? ((const struct url *)v->opaque)->text : "";
-}
-
-static bool same_ip(const struct ip *a, const struct ip *b)
-{
-	return a->v6 == b->v6 && memcmp(a->bytes, b->bytes, a->v6 ? 16 : 4) == 0;
 }
 
 bool cel_address_equal(const struct cel_value *a, const struct cel_value *b)
 {
-	const struct range *x = a->opaque, *y = b->opaque;
+	const struct cidr *x = a->opaque, *y = b->opaque;
 
 	if (a->type == &cel_ip_type)
-		return same_ip(a->opaque, b->opaque);
+		return ip_eq(a->opaque, b->opaque);
 	if (a->type == &cel_cidr_type)
-		return x->bits == y->bits && same_ip(&x->ip, &y->ip);
+		return x->bits == y->bits && ip_eq(&x->ip, &y->ip);
 	return strcmp(((const struct url *)a->opaque)->text,
 		      ((const struct url *)b->opaque)->text) == 0;
 }

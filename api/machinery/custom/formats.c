@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: string formats of schemas (kube-openapi, pkg/validation/strfmt). Most are regular
  * expressions; dashes in their names are ignored. Unknown formats accept any string. */
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
 
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/timestamp.h"
+#include "base/ip.h"
 
 typedef bool format_function(struct bytes text);
 
@@ -40,55 +40,23 @@ static bool match_cached(struct regexp **made, const char *pattern, struct bytes
 /* Accepts leading zeros, as Go did before 1.17. */
 static bool is_ipv4(struct bytes text)
 {
-	size_t parts = 1, digits = 0;
-	unsigned number = 0;
+	struct ip ip;
 
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-
-		if (c == '.') {
-			if (digits == 0 || ++parts > 4)
-				return false;
-			digits = number = 0;
-		} else if (isdigit(c)) {
-			number = number * 10 + (c - '0');
-			if (++digits > 12 || number > 255)
-				return false;
-		} else {
-			return false;
-		}
-	}
-	return parts == 4 && digits > 0;
+	return ip_parse_sloppy(text, &ip) && memchr(text.data, ':', text.len) == NULL;
 }
 
 static bool is_ipv6(struct bytes text)
 {
-	char copy[64];
-	uint8_t address[16];
+	struct ip ip;
 
-	if (text.len >= sizeof(copy) || memchr(text.data, ':', text.len) == NULL)
-		return false;
-	snprintf(copy, sizeof(copy), "%.*s", (int)text.len, (const char *)text.data);
-	return inet_pton(AF_INET6, copy, address) == 1;
+	return ip_parse(text, &ip) && ip_is_v6(&ip);
 }
 
 static bool is_cidr(struct bytes text)
 {
-	const uint8_t *slash = text.len == 0 ? NULL : memchr(text.data, '/', text.len);
-	size_t at = slash == NULL ? 0 : (size_t)(slash - text.data);
-	struct bytes address = BYTES(text.data, at);
-	unsigned bits = 0;
-	bool v4;
+	struct cidr c;
 
-	if (slash == NULL || at + 1 == text.len || text.len - at > 4)
-		return false;
-	for (size_t i = at + 1; i < text.len; i++) {
-		if (!isdigit(text.data[i]))
-			return false;
-		bits = bits * 10 + (text.data[i] - '0');
-	}
-	v4 = is_ipv4(address);
-	return (v4 && bits <= 32) || (is_ipv6(address) && bits <= 128);
+	return cidr_parse_sloppy(text, &c);
 }
 
 static bool is_date(struct bytes text)

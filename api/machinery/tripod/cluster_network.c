@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "api/machinery/text_format.h"
+#include "base/ip.h"
 
 /* As kube-apiserver and kube-controller-manager: a larger range would need too much memory there, and here
  * too long a search. */
@@ -14,8 +14,8 @@ static const struct limits {
 #define NODES_BITS_MAX 16 /* Of the number of nodes. */
 
 struct cluster_network cluster_network = {
-	.services = { { { false, { 10, 96 }, 16, "10.96.0.0/16" } }, 1, "10.96.0.0/16" },
-	.pods = { { { false, { 10, 244 }, 16, "10.244.0.0/16" } }, 1, "10.244.0.0/16" },
+	.services = { { { { { 4, { 10, 96 } }, 16 }, "10.96.0.0/16" } }, 1, "10.96.0.0/16" },
+	.pods = { { { { { 4, { 10, 244 } }, 16 }, "10.244.0.0/16" } }, 1, "10.244.0.0/16" },
 	.node_bits = 24,
 	.node_bits_v6 = 64,
 	.node_port_min = 30000,
@@ -26,23 +26,19 @@ struct cluster_network cluster_network = {
 struct err *ip_range_parse(struct arena *a, struct bytes text, struct ip_range *ret)
 {
 	struct ip_range r = { .text = arena_strndup(a, (const char *)text.data, text.len) };
-	struct ip ip;
+	struct ip first;
 
-	if (!cidr_parse(text, &ip, &r.bits) || ip.leading_zeros || ip.mapped)
+	if (!cidr_parse(text, &r.net) || ip_ambiguities(text) != 0)
 		return err_new(ERR_BAD_REQUEST,
 			       "must be a range such as \"10.96.0.0/16\", or one of each IP family "
 			       "such as "
 			       "\"10.96.0.0/16,fd00:10:96::/112\", not '%s'",
 			       r.text);
-	r.v6 = ip.v6;
-	memcpy(r.bytes, ip.bytes, sizeof(r.bytes));
-	for (unsigned i = r.bits; i < (r.v6 ? 128u : 32u); i++) {
-		if ((r.bytes[i / 8] & (0x80 >> (i % 8))) != 0)
-			return err_new(
-				ERR_BAD_REQUEST,
-				"'%s' is an address, not a range: bits after the prefix are set",
-				r.text);
-	}
+	first = cidr_first(&r.net);
+	if (!ip_eq(&first, &r.net.ip))
+		return err_new(ERR_BAD_REQUEST,
+			       "'%s' is an address, not a range: bits after the prefix are set",
+			       r.text);
 	*ret = r;
 	return NULL;
 }
@@ -56,7 +52,7 @@ struct err *ip_ranges_parse(struct arena *a, const char *text, struct ip_ranges 
 			   &r.items[0]));
 	if (comma != NULL)
 		TRY(ip_range_parse(a, BYTES_STR(comma + 1), &r.items[1]));
-	if (comma != NULL && r.items[0].v6 == r.items[1].v6)
+	if (comma != NULL && ip_range_is_v6(&r.items[0]) == ip_range_is_v6(&r.items[1]))
 		return err_new(ERR_BAD_REQUEST, "'%s' has two ranges of the same IP family", text);
 	*ret = r;
 	return NULL;
@@ -76,32 +72,15 @@ struct err *node_ports_parse(const char *text, unsigned *ret_min, unsigned *ret_
 const struct ip_range *ip_ranges_find(const struct ip_ranges *r, bool v6)
 {
 	for (size_t i = 0; i < r->count; i++) {
-		if (r->items[i].v6 == v6)
+		if (ip_range_is_v6(&r->items[i]) == v6)
 			return &r->items[i];
 	}
 	return NULL;
 }
 
-bool ip_range_has(const struct ip_range *r, const struct ip *ip)
-{
-	struct ip first;
-
-	ip_range_at(r, r->bits, 0, &first);
-	return cidr_contains(&first, r->bits, ip);
-}
-
-bool ip_ranges_overlap(const struct ip_range *a, const struct ip_range *b)
-{
-	struct ip x, y;
-
-	ip_range_at(a, a->bits, 0, &x);
-	ip_range_at(b, b->bits, 0, &y);
-	return ip_range_has(a, &y) || ip_range_has(b, &x);
-}
-
 unsigned cluster_network_node_bits(const struct cluster_network *n, const struct ip_range *pods)
 {
-	return pods->v6 ? n->node_bits_v6 : n->node_bits;
+	return ip_range_is_v6(pods) ? n->node_bits_v6 : n->node_bits;
 }
 
 /* ---- checks ---- */
@@ -109,14 +88,14 @@ unsigned cluster_network_node_bits(const struct cluster_network *n, const struct
 static struct err *check_services(const struct ip_ranges *r)
 {
 	for (size_t i = 0; i < r->count; i++) {
-		const struct limits *l = &limits[r->items[i].v6];
+		const struct limits *l = &limits[ip_range_is_v6(&r->items[i])];
 
-		if (r->items[i].bits < l->service_bits_min ||
-		    r->items[i].bits > l->service_bits_max)
+		if (r->items[i].net.bits < l->service_bits_min ||
+		    r->items[i].net.bits > l->service_bits_max)
 			return err_new(
 				ERR_BAD_REQUEST,
 				"serviceCIDR: the prefix length must be from %u to %u, not %u",
-				l->service_bits_min, l->service_bits_max, r->items[i].bits);
+				l->service_bits_min, l->service_bits_max, r->items[i].net.bits);
 	}
 	return NULL;
 }
@@ -126,13 +105,15 @@ static struct err *check_pods(const struct cluster_network *n)
 	for (size_t i = 0; i < n->pods.count; i++) {
 		const struct ip_range *r = &n->pods.items[i];
 		const unsigned bits = cluster_network_node_bits(n, r),
-			       most = limits[r->v6].node_bits_max;
+			       most = limits[ip_range_is_v6(r)].node_bits_max;
 
-		if (bits < r->bits || bits > most || bits - r->bits > NODES_BITS_MAX)
+		if (bits < r->net.bits || bits > most || bits - r->net.bits > NODES_BITS_MAX)
 			return err_new(ERR_BAD_REQUEST,
 				       "%s: must be from %u to %u for the podCIDR %s, not %u",
-				       r->v6 ? "nodeCIDRMaskSizeIPv6" : "nodeCIDRMaskSize", r->bits,
-				       min(r->bits + NODES_BITS_MAX, most), r->text, bits);
+				       ip_range_is_v6(r) ? "nodeCIDRMaskSizeIPv6"
+							 : "nodeCIDRMaskSize",
+				       r->net.bits, min(r->net.bits + NODES_BITS_MAX, most),
+				       r->text, bits);
 	}
 	return NULL;
 }
@@ -143,13 +124,13 @@ struct err *cluster_network_check(const struct cluster_network *n)
 	TRY(check_pods(n));
 	for (size_t i = 0; i < n->services.count; i++) {
 		const struct ip_range *services = &n->services.items[i],
-				      *pods = ip_ranges_find(&n->pods, services->v6);
+				      *pods = ip_ranges_find(&n->pods, ip_range_is_v6(services));
 
 		if (pods == NULL)
 			return err_new(ERR_BAD_REQUEST,
 				       "podCIDR: needs an %s range too, since serviceCIDR has %s",
-				       services->v6 ? "IPv6" : "IPv4", services->text);
-		if (ip_ranges_overlap(pods, services))
+				       ip_range_is_v6(services) ? "IPv6" : "IPv4", services->text);
+		if (cidr_overlaps(&pods->net, &services->net))
 			return err_new(ERR_BAD_REQUEST,
 				       "podCIDR: %s overlaps with the serviceCIDR %s", pods->text,
 				       services->text);
@@ -175,10 +156,9 @@ const char *cluster_network_text(struct arena *a, const struct cluster_network *
 
 void ip_range_at(const struct ip_range *r, unsigned bits, uint64_t n, struct ip *ret)
 {
-	struct ip ip = { .v6 = r->v6 };
+	struct ip ip = r->net.ip;
 
-	memcpy(ip.bytes, r->bytes, sizeof(ip.bytes));
-	for (unsigned i = bits; i > r->bits && n != 0; i--, n >>= 1) {
+	for (unsigned i = bits; i > r->net.bits && n != 0; i--, n >>= 1) {
 		if ((n & 1) != 0)
 			ip.bytes[(i - 1) / 8] |= (uint8_t)(0x80 >> ((i - 1) % 8));
 	}
@@ -189,7 +169,7 @@ uint64_t ip_range_number(const struct ip_range *r, unsigned bits, const struct i
 {
 	uint64_t n = 0;
 
-	for (unsigned i = r->bits; i < bits; i++)
+	for (unsigned i = r->net.bits; i < bits; i++)
 		n = n << 1 | (ip->bytes[i / 8] >> (7 - i % 8) & 1);
 	return n;
 }
@@ -198,6 +178,6 @@ const char *ip_range_address(struct arena *a, const struct ip_range *r, uint64_t
 {
 	struct ip ip;
 
-	ip_range_at(r, r->v6 ? 128 : 32, n, &ip);
-	return ip_text(a, &ip);
+	ip_range_at(r, ip_bits(&r->net.ip), n, &ip);
+	return arena_ip_text(a, &ip);
 }

@@ -7,15 +7,12 @@
 #define API_MACHINERY_TRIPOD_CLUSTER_NETWORK_H
 
 #include "base/err.h"
+#include "base/ip.h"
 #include "base/mem.h"
 
-struct ip; /* api/machinery/text_format.h */
-
 struct ip_range {
-	bool v6;
-	uint8_t bytes[16]; /* The first address; IPv4 in the first four bytes. */
-	unsigned bits;     /* Of the prefix. */
-	const char *text;  /* "10.96.0.0/16" */
+	struct cidr net;  /* Host bits are clear. */
+	const char *text; /* "10.96.0.0/16" */
 };
 
 /* One range, or one of each IP family. The first is that of objects that request no family. */
@@ -56,10 +53,14 @@ const char *cluster_network_text(struct arena *a, const struct cluster_network *
 /* The prefix length of a node's part of this pod range. */
 unsigned cluster_network_node_bits(const struct cluster_network *n, const struct ip_range *pods);
 
+static inline bool ip_range_is_v6(const struct ip_range *r)
+{
+	return ip_is_v6(&r->net.ip);
+}
+
 /* The range of this family; NULL = none. */
 const struct ip_range *ip_ranges_find(const struct ip_ranges *r, bool v6);
-bool ip_range_has(const struct ip_range *r, const struct ip *ip);
-bool ip_ranges_overlap(const struct ip_range *a, const struct ip_range *b);
+
 /*
  * Networks with `bits` in a range are numbered from 0; with the length of an address these are its addresses.
  * At most 64 bits may lie between both prefixes.

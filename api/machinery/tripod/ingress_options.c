@@ -7,6 +7,7 @@
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
+#include "base/ip.h"
 #include "base/limits.h"
 
 #define VALUE_BYTES_MAX 4096
@@ -370,20 +371,20 @@ static const char *read_rate(struct ingress_reader *r, const char *text, const c
 
 static const char *read_range(struct ingress_reader *r, const char *text, const char *argument)
 {
-	unsigned bits;
-	struct ip ip;
+	const struct bytes given = BYTES_STR(text);
+	struct cidr c;
 
-	if (ip_parse(BYTES_STR(text), &ip))
-		bits = ip.v6 ? 128 : 32;
-	else if (!cidr_parse(BYTES_STR(text), &ip, &bits))
+	if ((ip_ambiguities(given) & IP_MAPPED) != 0)
 		return "must be a list of networks such as 10.0.0.0/8";
-	if (ip.mapped)
+	if (ip_parse_sloppy(given, &c.ip))
+		c = cidr_of_ip(&c.ip);
+	else if (!cidr_parse_sloppy(given, &c))
 		return "must be a list of networks such as 10.0.0.0/8";
-	for (unsigned i = bits; i < (ip.v6 ? 128 : 32); i++)
-		ip.bytes[i / 8] &= (uint8_t) ~(0x80 >> (i % 8));
-	*(ip.v6 ? &r->o->prefixes.v6[bits] : &r->o->prefixes.v4[bits]) = true;
-	ingress_option_add(r, arena_printf(r->a, "%s:%u:%s", argument, bits, ip_text(r->a, &ip)),
-			   "1");
+	c = cidr_masked(&c);
+	*(ip_is_v6(&c.ip) ? &r->o->prefixes.v6[c.bits] : &r->o->prefixes.v4[c.bits]) = true;
+	ingress_option_add(
+		r, arena_printf(r->a, "%s:%u:%s", argument, c.bits, arena_ip_text(r->a, &c.ip)),
+		"1");
 	return NULL;
 }
 

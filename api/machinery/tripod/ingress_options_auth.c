@@ -9,6 +9,7 @@
  */
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
+#include "base/ip.h"
 
 const char *ingress_option_close(struct ingress_reader *r, const char *why)
 {
@@ -112,7 +113,6 @@ static bool is_url(const char *text, bool *ret_host)
  * when they are resolved (agent/ingress/config_options.c). */
 static bool is_own_address(struct ingress_reader *r, const char *url)
 {
-	static const uint8_t unspecified[16];
 	const char *host = strstr(url, "://") + 3;
 	bool v6 = host[0] == '[';
 	size_t len = strcspn(host += v6, v6 ? "]" : ":/?#");
@@ -120,10 +120,9 @@ static bool is_own_address(struct ingress_reader *r, const char *url)
 
 	if (memchr(host, '@', strcspn(host, "/?#")) != NULL)
 		return true; /* The host is behind the "@". */
-	if (ip_parse(BYTES(host, len), &ip))
+	if (ip_parse_sloppy(BYTES(host, len), &ip))
 		return ip_is_loopback(&ip) || ip_is_link_local(&ip) ||
-		       (ip.v6 ? memcmp(ip.bytes, unspecified, sizeof(unspecified)) == 0
-			      : ip.bytes[0] == 0);
+		       (ip_is_v6(&ip) ? ip_is_unspecified(&ip) : ip.bytes[0] == 0);
 	return strcasecmp(arena_strndup(r->a, host, len), "localhost") == 0;
 }
 

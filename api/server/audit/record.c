@@ -12,8 +12,6 @@
  */
 #include "api/server/audit/record.h"
 
-#include <arpa/inet.h>
-
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/metadata.h"
@@ -23,6 +21,7 @@
 #include "api/server/gzip.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
+#include "base/ip.h"
 #include "base/limits.h"
 #include "base/rand.h"
 
@@ -167,9 +166,9 @@ static void on_part(const struct http_observer *o, struct bytes part)
 static void add_address(struct arena *a, struct value *list, struct bytes text)
 {
 	char *copy = arena_text(a, bytes_trim(text, " "));
-	uint8_t address[16];
+	struct ip ip;
 
-	if ((inet_pton(AF_INET, copy, address) == 1 || inet_pton(AF_INET6, copy, address) == 1) &&
+	if (ip_parse(BYTES_STR(copy), &ip) &&
 	    !value_is(value_at(list, value_count(list) - 1), copy))
 		value_append(a, list, value_str(copy));
 }

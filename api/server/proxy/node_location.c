@@ -8,9 +8,9 @@
 
 #include "api/machinery/defaults.h"
 #include "api/machinery/status.h"
-#include "api/machinery/text_format.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/proxy/node_proxy.h"
+#include "base/ip.h"
 
 #define AGENT_PORT 10250
 
@@ -248,7 +248,7 @@ static bool is_proxyable(struct bytes host)
 {
 	struct ip ip;
 
-	return ip_parse(host, &ip) && ip_is_global_unicast(&ip);
+	return ip_parse_sloppy(host, &ip) && ip_is_global_unicast(&ip);
 }
 
 struct err *node_location_of(struct arena *a, const struct value *node, const char **ret_host,

@@ -2,16 +2,16 @@
 /* Step: compares the name and address of a machine with those that are taken. */
 #include "api/server/session/join_names.h"
 
-#include "api/machinery/text_format.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "base/address.h"
+#include "base/ip.h"
 
 static bool is_address(const struct join_claim *c, struct bytes text)
 {
 	struct ip own, other;
 
-	return ip_parse(BYTES_STR(c->address), &own) && ip_parse(text, &other) &&
-	       own.v6 == other.v6 && memcmp(own.bytes, other.bytes, own.v6 ? 16 : 4) == 0;
+	return ip_parse_sloppy(BYTES_STR(c->address), &own) && ip_parse_sloppy(text, &other) &&
+	       ip_eq(&own, &other);
 }
 
 static bool is_in_ranges(const struct join_claim *c, const struct ip_ranges *ranges)
@@ -19,10 +19,10 @@ static bool is_in_ranges(const struct join_claim *c, const struct ip_ranges *ran
 	const struct ip_range *range;
 	struct ip ip;
 
-	if (!ip_parse(BYTES_STR(c->address), &ip))
+	if (!ip_parse_sloppy(BYTES_STR(c->address), &ip))
 		return false;
-	range = ip_ranges_find(ranges, ip.v6);
-	return range != NULL && ip_range_has(range, &ip);
+	range = ip_ranges_find(ranges, ip_is_v6(&ip));
+	return range != NULL && cidr_has(&range->net, &ip);
 }
 
 static bool is_in_domain(const char *name, const char *domain)
@@ -65,7 +65,7 @@ struct err *join_claim_check_reserved(const struct join_claim *c)
 		return refuse_name(c, "the cluster's API");
 	if (strcmp(c->name, "localhost") == 0)
 		return refuse_name(c, "every machine");
-	if (!ip_parse(BYTES_STR(c->address), &ip) || ip_is_loopback(&ip) ||
+	if (!ip_parse_sloppy(BYTES_STR(c->address), &ip) || ip_is_loopback(&ip) ||
 	    !(ip_is_global_unicast(&ip) || ip_is_link_local(&ip)))
 		return refuse_address(c, "no single machine");
 	return is_in_ranges(c, &cluster_network.pods) ? refuse_address(c, "pods") : NULL;

@@ -101,10 +101,11 @@ static void handle_authority(struct grpc_call *call, const ProtobufCMessage *mes
 static struct err *check_address(const char *address, bool master, char text[MACHINE_ADDRESS_MAX])
 {
 	const struct ip_ranges *services = &cluster_network.services;
-	const char *family = services->items[0].v6 ? "IPv6" : "IPv4";
+	const char *family = ip_range_is_v6(&services->items[0]) ? "IPv6" : "IPv4";
 
 	TRY(machine_address_parse(address, text));
-	if (host_is_v6(text) == services->items[0].v6 || (!master && services->count > 1))
+	if (host_is_v6(text) == ip_range_is_v6(&services->items[0]) ||
+	    (!master && services->count > 1))
 		return NULL;
 	return err_new(ERR_BAD_REQUEST,
 		       "%s of this cluster need an %s address, not '%s': choose one with --address",

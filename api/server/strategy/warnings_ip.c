@@ -6,34 +6,35 @@
  */
 #include "api/machinery/go_print.h"
 #include "api/server/strategy/warnings.h"
+#include "base/ip.h"
 
 void warn_of_ip(struct api_request *r, const struct field_path *p, struct bytes text)
 {
 	struct ip ip;
 	const char *canonical;
 
-	if (!ip_parse(text, &ip))
+	if (!ip_parse_sloppy(text, &ip))
 		return;
-	canonical = ip_text(r->a, &ip);
-	if (ip.mapped || ip.leading_zeros)
+	canonical = arena_ip_text(r->a, &ip);
+	if (ip_ambiguities(text) != 0)
 		warn_at(r, p,
 			"non-standard IP address %s will be considered invalid in a future "
 			"Kubernetes release: use \"%s\"",
 			go_quoted(r->a, text), canonical);
-	else if (ip.v6 && !bytes_eq_str(text, canonical))
+	else if (ip_is_v6(&ip) && !bytes_eq_str(text, canonical))
 		warn_at(r, p, "IPv6 address %s should be in RFC 5952 canonical format (\"%s\")",
 			go_quoted(r->a, text), canonical);
 }
 
 void warn_of_cidr(struct api_request *r, const struct field_path *p, struct bytes text)
 {
-	struct ip ip;
-	unsigned bits;
+	struct cidr c;
 	const char *canonical;
 
-	if (!cidr_parse(text, &ip, &bits) || !ip.v6)
+	if (!cidr_parse_sloppy(text, &c) || !ip_is_v6(&c.ip) ||
+	    (ip_ambiguities(text) & IP_MAPPED) != 0)
 		return;
-	canonical = arena_printf(r->a, "%s/%u", ip_text(r->a, &ip), bits);
+	canonical = arena_cidr_text(r->a, &c);
 	if (!bytes_eq_str(text, canonical))
 		warn_at(r, p, "IPv6 CIDR value %s should be in RFC 5952 canonical format (\"%s\")",
 			go_quoted(r->a, text), canonical);

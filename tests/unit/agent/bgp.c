@@ -22,7 +22,7 @@ static struct ip parse_ip(const char *text)
 {
 	struct ip ip;
 
-	CHECK(network_ip_parse(BYTES_STR(text), &ip));
+	CHECK(ip_parse(BYTES_STR(text), &ip));
 	return ip;
 }
 
@@ -69,8 +69,8 @@ TEST(bgp, configuration_for_both_ip_families)
 	scoped_buf out = { 0 };
 
 	arena_init(&a, 0);
-	CHECK(network_cidr_parse(BYTES_STR("10.0.0.0/24"), &node.links[0]));
-	CHECK(network_cidr_parse(BYTES_STR("fd00::/64"), &node.links[1]));
+	CHECK(cidr_parse_network(BYTES_STR("10.0.0.0/24"), &node.links[0]));
+	CHECK(cidr_parse_network(BYTES_STR("fd00::/64"), &node.links[1]));
 	sessions[0].peer = make_peer(&a, "near", "'peerAddress':'10.0.0.1'");
 	sessions[0].password = BYTES_STR("a;b}");
 	sessions[1].peer =

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network: CNI configurations, routes, rows of nodes, CIDRs. Mostly tables of input and
  * expected output. */
-#include "agent/network/cidr.h"
 #include "agent/network/node_rows.h"
 #include "agent/network/pod/cni.h"
 #include "agent/network/pod/pod_bridge.h"
 #include "agent/network/pod/routes.h"
 #include "api/machinery/codec/json.h"
+#include "base/ip.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 
@@ -147,12 +147,12 @@ TEST(cni_conf, results_and_errors)
 	v = proxy_world_json(&a, "{'ips':[{'address':'10.244.1.2/24'},{'address':'fd00::2/64'}]}");
 	CHECK_OK(cni_result_ips(&v, ips, 2, &n));
 	CHECK_INT(n, 2);
-	CHECK_STR(network_ip_text(&ips[0], out), "10.244.1.2");
-	CHECK_STR(network_ip_text(&ips[1], out), "fd00::2");
+	CHECK_STR(ip_text(&ips[0], out), "10.244.1.2");
+	CHECK_STR(ip_text(&ips[1], out), "fd00::2");
 	v = proxy_world_json(&a, "{'cniVersion':'0.2.0','ip4':{'ip':'10.244.1.3/24'}}");
 	CHECK_OK(cni_result_ips(&v, ips, 2, &n));
 	CHECK_INT(n, 1);
-	CHECK_STR(network_ip_text(&ips[0], out), "10.244.1.3");
+	CHECK_STR(ip_text(&ips[0], out), "10.244.1.3");
 	v = proxy_world_json(&a, "{'ips':[{'address':'nonsense'}]}");
 	CHECK_ERR(cni_result_ips(&v, ips, 2, &n), ERR_PROTOCOL);
 	v = proxy_world_json(&a, "{}");
@@ -259,7 +259,7 @@ TEST(routes, direct_within_a_subnet)
 
 	arena_init(&a, 0);
 	config.backend = NETWORK_AUTO;
-	CHECK(network_cidr_parse(BYTES_STR("192.0.2.0/24"), &config.links[0]));
+	CHECK(cidr_parse_network(BYTES_STR("192.0.2.0/24"), &config.links[0]));
 	CHECK_STR(
 		update(&a, &r, &config, nodes, 2),
 		"route replace 10.244.2.0/24 via 192.0.2.2 dev eth0 proto 84\n"
@@ -427,48 +427,6 @@ TEST(pod_bridge, frames_between_pods_are_routed)
 		     "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n"
 		     "ip6 saddr fd00::/64 ip6 daddr fd00::/64 ether daddr "
 		     "set 0a:58:0a:f4:01:01 meta pkttype set host\n") != NULL);
-}
-
-TEST(cidr, parse_and_format)
-{
-	static const struct {
-		const char *given, *want;
-	} cases[] = {
-		{ "10.1.2.3/8", "10.0.0.0/8" }, { "10.1.2.3", "10.1.2.3" },
-		{ "10.1.2.3/32", "10.1.2.3" },  { "10.1.2.3/31", "10.1.2.2/31" },
-		{ "0.0.0.0/0", "0.0.0.0/0" },   { "fd00::1/64", "fd00::/64" },
-		{ "10.0.0.0/33", NULL },        { "10.0.0.0/", NULL },
-		{ "10.0.0/8", NULL },           { "10.0.0.0/8x", NULL },
-		{ "fd00::/129", NULL },         { "", NULL },
-		{ "10.0.0.0/-1", NULL },        { "fd00::1/128", "fd00::1" },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		char out[CIDR_TEXT_MAX];
-		struct cidr c;
-		bool read = network_cidr_parse(BYTES_STR(cases[i].given), &c);
-
-		if (read != (cases[i].want != NULL))
-			test_fail(__FILE__, __LINE__, "%s", cases[i].given);
-		if (read)
-			CHECK_STR(cidr_text(&c, out), cases[i].want);
-	}
-}
-
-TEST(cidr, merge_removes_nested_networks)
-{
-	static const char *const given[] = { "10.1.0.0/16",  "192.0.2.1",  "10.0.0.0/8", "10.1.2.3",
-					     "192.0.2.1/32", "11.0.0.0/8", "fd00::/8" };
-	struct cidr list[ARRAY_SIZE(given)];
-	char out[CIDR_TEXT_MAX];
-
-	for (size_t i = 0; i < ARRAY_SIZE(given); i++)
-		CHECK(network_cidr_parse(BYTES_STR(given[i]), &list[i]));
-	CHECK_INT(cidr_merge(list, ARRAY_SIZE(given)), 4);
-	CHECK_STR(cidr_text(&list[0], out), "10.0.0.0/8");
-	CHECK_STR(cidr_text(&list[1], out), "11.0.0.0/8");
-	CHECK_STR(cidr_text(&list[2], out), "192.0.2.1");
-	CHECK_STR(cidr_text(&list[3], out), "fd00::/8");
 }
 
 TEST(services, a_new_list_removes_absent_objects)

@@ -69,7 +69,7 @@ static const char *text_of(struct arena *a, const struct dns_result *r)
 		if (d->owner != NULL)
 			buf_printf(&text, "(%s) ", d->owner);
 		if (d->address.len > 0)
-			buf_add_str(&text, network_ip_text(&d->address, ip));
+			buf_add_str(&text, ip_text(&d->address, ip));
 		else if (d->type == DNS_SRV)
 			buf_printf(&text, "%u %u %u %s", d->priority, d->weight, d->port,
 				   d->target);
@@ -152,7 +152,7 @@ TEST(dns_records, names)
 	proxy_world_init(&w, NULL);
 	put_objects(&w);
 	config.services = &w.services;
-	CHECK(network_ip_parse(BYTES_STR("10.96.0.10"), &config.server));
+	CHECK(ip_parse(BYTES_STR("10.96.0.10"), &config.server));
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		struct dns_result r;
 		const char *got;

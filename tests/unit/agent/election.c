@@ -27,12 +27,12 @@ struct link {
 
 static struct ip node_ip(size_t i)
 {
-	return (struct ip){ .len = 4, .b = { 10, 0, 0, (uint8_t)(i + 1) } };
+	return (struct ip){ .len = 4, .bytes = { 10, 0, 0, (uint8_t)(i + 1) } };
 }
 
 static struct ip balanced_ip(size_t i)
 {
-	return (struct ip){ .len = 4, .b = { 10, 0, 1, (uint8_t)i } };
+	return (struct ip){ .len = 4, .bytes = { 10, 0, 1, (uint8_t)i } };
 }
 
 static void set_rank(struct link *l, size_t node, enum election_rank rank)
@@ -266,7 +266,7 @@ TEST(balancer_addresses, ranks_of_this_node)
 	};
 	struct cidr reserved;
 
-	CHECK(network_cidr_parse(BYTES_STR("10.0.1.0/24"), &reserved));
+	CHECK(cidr_parse_network(BYTES_STR("10.0.1.0/24"), &reserved));
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		struct balancer_node node = { 0 };
 		struct election_address *list;

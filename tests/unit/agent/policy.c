@@ -38,9 +38,9 @@ static void set_local(struct policy_rows *r, const char *name, const char *uid,
 	size_t count = 0;
 
 	if (address != NULL)
-		CHECK(network_ip_parse(BYTES_STR(address), &ips[count++]));
+		CHECK(ip_parse(BYTES_STR(address), &ips[count++]));
 	if (more != NULL)
-		CHECK(network_ip_parse(BYTES_STR(more), &ips[count++]));
+		CHECK(ip_parse(BYTES_STR(more), &ips[count++]));
 	policy_rows_set_local(r, "a", name, uid, pod, ips, count);
 }
 

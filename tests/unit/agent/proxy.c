@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* agent/network/proxy*.c: the map elements of a Service, and the commands after a change. */
-#include "agent/network/cidr.h"
 #include "agent/network/proxy/proxy_impl.h"
+#include "base/ip.h"
 #include "tests/unit/agent/proxy_world.h"
 #include "tests/lib/test.h"
 
@@ -194,8 +194,8 @@ TEST(proxy, external_addresses_cannot_be_those_of_masters_nodes_or_pods)
 	struct proxy_world w;
 	const char *commands;
 
-	CHECK(network_cidr_parse(BYTES_STR("198.18.0.1"), &reserved[0]));
-	CHECK(network_cidr_parse(BYTES_STR("10.244.0.0/16"), &reserved[1]));
+	CHECK(cidr_parse_network(BYTES_STR("198.18.0.1"), &reserved[0]));
+	CHECK(cidr_parse_network(BYTES_STR("10.244.0.0/16"), &reserved[1]));
 	proxy_world_init(&w, NULL);
 	proxy_set_reserved(w.proxy, &w.services, reserved, 2);
 	proxy_world_put(&w, service);
@@ -203,7 +203,7 @@ TEST(proxy, external_addresses_cannot_be_those_of_masters_nodes_or_pods)
 	CHECK_STR(part(&w.arena, proxy_world_step(&w), "add", "service_ips"),
 		  "10.96.0.7 . tcp . 6443 : goto ip_c1, 192.0.2.9 . tcp . 6443 : goto ip_a1");
 	/* A new node takes its address back immediately, a removed one releases it. */
-	CHECK(network_cidr_parse(BYTES_STR("192.0.2.9"), &reserved[1]));
+	CHECK(cidr_parse_network(BYTES_STR("192.0.2.9"), &reserved[1]));
 	proxy_set_reserved(w.proxy, &w.services, reserved, 2);
 	commands = proxy_world_step(&w);
 	CHECK_STR(part(&w.arena, commands, "delete", "service_ips"), "192.0.2.9 . tcp . 6443");
@@ -435,8 +435,7 @@ TEST(proxy, host_ports)
 	};
 
 	proxy_world_init(&w, NULL);
-	CHECK(network_ip_parse(BYTES_STR("10.244.1.5"), &pod) &&
-	      network_ip_parse(BYTES_STR("192.0.2.1"), &host));
+	CHECK(ip_parse(BYTES_STR("10.244.1.5"), &pod) && ip_parse(BYTES_STR("192.0.2.1"), &host));
 	ports[1] = (struct proxy_host_port){ host, PROTOCOL_UDP, 53, 5353 };
 	proxy_set_host_ports(w.proxy, "uid", &pod, 1, ports, 2, &w.commands);
 	buf_add_byte(&w.commands, 0);
@@ -460,8 +459,8 @@ TEST(proxy, a_host_port_passes_to_the_replacement_pod)
 	struct ip before, after;
 
 	proxy_world_init(&w, NULL);
-	CHECK(network_ip_parse(BYTES_STR("10.244.1.5"), &before) &&
-	      network_ip_parse(BYTES_STR("10.244.1.6"), &after));
+	CHECK(ip_parse(BYTES_STR("10.244.1.5"), &before) &&
+	      ip_parse(BYTES_STR("10.244.1.6"), &after));
 	proxy_set_host_ports(w.proxy, "before", &before, 1, &port, 1, &w.commands);
 	proxy_world_step(&w);
 	proxy_set_host_ports(w.proxy, "after", &after, 1, &port, 1, &w.commands);
@@ -548,9 +547,9 @@ TEST(proxy, host_ports_lead_to_the_address_of_the_same_family)
 	proxy_world_init(&w, NULL);
 	proxy_free(w.proxy, &w.services);
 	w.proxy = proxy_new(&config);
-	CHECK(network_ip_parse(BYTES_STR("10.244.1.5"), &pods[0]) &&
-	      network_ip_parse(BYTES_STR("fd00:1::5"), &pods[1]) &&
-	      network_ip_parse(BYTES_STR("fd00::1"), &ports[1].host_ip));
+	CHECK(ip_parse(BYTES_STR("10.244.1.5"), &pods[0]) &&
+	      ip_parse(BYTES_STR("fd00:1::5"), &pods[1]) &&
+	      ip_parse(BYTES_STR("fd00::1"), &ports[1].host_ip));
 	proxy_set_host_ports(w.proxy, "uid", pods, 2, ports, 2, &w.commands);
 	buf_add_byte(&w.commands, 0);
 	text = (const char *)w.commands.data;

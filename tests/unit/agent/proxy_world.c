@@ -26,7 +26,7 @@ void proxy_world_init(struct proxy_world *w, const char *cluster_dns)
 	services_init(&w->services, "node-1");
 	w->services.known = true;
 	if (cluster_dns != NULL)
-		CHECK(network_ip_parse(BYTES_STR(cluster_dns), &config.cluster_dns));
+		CHECK(ip_parse(BYTES_STR(cluster_dns), &config.cluster_dns));
 	w->proxy = proxy_new(&config);
 }
 

@@ -31,19 +31,8 @@ TEST(address_range, parse)
 			test_fail(__FILE__, __LINE__, "%s", cases[i].text);
 		if (cases[i].first == NULL)
 			continue;
-		CHECK_STR(ip_text(&a, &r.first), cases[i].first);
-		CHECK_STR(ip_text(&a, &r.last), cases[i].last);
+		CHECK_STR(arena_ip_text(&a, &r.first), cases[i].first);
+		CHECK_STR(arena_ip_text(&a, &r.last), cases[i].last);
 		CHECK(address_range_has(&r, &r.first) && address_range_has(&r, &r.last));
 	}
-}
-
-TEST(address_range, next_address)
-{
-	struct address_range r;
-
-	CHECK(address_range_parse(BYTES_STR("10.0.0.255-10.0.1.0"), &r));
-	CHECK(address_next(&r.first));
-	CHECK_INT(memcmp(r.first.bytes, r.last.bytes, 4), 0);
-	CHECK(address_range_parse(BYTES_STR("255.255.255.255"), &r));
-	CHECK(!address_next(&r.first));
 }

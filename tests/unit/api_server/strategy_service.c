@@ -2,6 +2,7 @@
 /* Services: validation, derived fields, and addresses and node ports in the transaction. */
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/server/strategy/strategies.h"
+#include "base/ip.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api_server/strategy_case.h"
 #include "tests/unit/api_server/strategy_world.h"
@@ -259,7 +260,7 @@ TEST(strategy_service, picked_numbers_are_in_the_upper_band)
 		arena_init(&a, 0);
 		allocate(&a, &c, &r);
 		spec = value_get(&r.object, "spec");
-		CHECK(ip_parse(value_bytes(value_get(spec, "clusterIP")), &ip));
+		CHECK(ip_parse_sloppy(value_bytes(value_get(spec, "clusterIP")), &ip));
 		CHECK(value_is(value_at(value_get(spec, "clusterIPs"), 0),
 			       value_cstr(&a, value_get(spec, "clusterIP"))));
 		CHECK(ip.bytes[0] == 10 && ip.bytes[1] == 96 &&
@@ -389,12 +390,12 @@ TEST(strategy_service, picked_addresses_are_in_the_range_of_their_family)
 		allocate(&a, &c, &r);
 		ips = value_path(&r.object, "spec.clusterIPs");
 		CHECK_INT(value_count(ips), 2);
-		CHECK(ip_parse(value_bytes(value_at(ips, 0)), &v4) &&
-		      ip_range_has(&cluster_network.services.items[0], &v4));
-		CHECK(ip_parse(value_bytes(value_at(ips, 1)), &v6) &&
-		      ip_range_has(&cluster_network.services.items[1], &v6));
+		CHECK(ip_parse_sloppy(value_bytes(value_at(ips, 0)), &v4) &&
+		      cidr_has(&cluster_network.services.items[0].net, &v4));
+		CHECK(ip_parse_sloppy(value_bytes(value_at(ips, 1)), &v6) &&
+		      cidr_has(&cluster_network.services.items[1].net, &v6));
 		CHECK_STR(value_cstr(&a, value_path(&r.object, "spec.clusterIP")),
-			  ip_text(&a, &v4));
+			  arena_ip_text(&a, &v4));
 	}
 }
 

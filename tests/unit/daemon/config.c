@@ -329,7 +329,7 @@ TEST(config, settings_of_a_master_are_read)
 			     "\"disableAdmissionPlugins\":[\"DefaultTolerationSeconds\"]}"),
 		&c));
 	CHECK_STR(c.network.services.items[0].text, "10.50.0.0/20");
-	CHECK_INT(c.network.pods.items[0].bits, 14);
+	CHECK_INT(c.network.pods.items[0].net.bits, 14);
 	CHECK_INT(c.network.node_bits, 26);
 	CHECK_INT(c.network.node_port_max, 5000);
 	CHECK_STR(c.network.domain, "k8s.example");

@@ -4,6 +4,7 @@
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/strategy/warnings.h"
+#include "base/ip.h"
 
 /* Returns true if an earlier item of the list has the same two values. */
 static bool is_repeated(struct arena *a, struct value *seen, const struct value *item,
@@ -114,13 +115,12 @@ static void check_cidrs(struct field_errors *e, const struct value *cidrs)
 	size_t families[2] = { 0 };
 
 	for (EACH(i, cidrs)) {
-		unsigned bits;
-		struct ip ip;
+		struct cidr c;
 
 		check_text(e, AT(ROOT("spec.podCIDRs"), i), value_bytes(value_at(cidrs, i)),
 			   FORMAT_CIDR);
-		if (cidr_parse(value_bytes(value_at(cidrs, i)), &ip, &bits))
-			families[ip.v6]++;
+		if (cidr_parse_sloppy(value_bytes(value_at(cidrs, i)), &c))
+			families[ip_is_v6(&c.ip)]++;
 	}
 	if (families[0] > 1 || families[1] > 1)
 		bad_value(e, ROOT("spec.podCIDRs"), cidrs,

@@ -4,6 +4,7 @@
  * policy allows it.
  */
 #include "api/server/strategy/core/pod_rules.h"
+#include "base/ip.h"
 
 static void check_pod_conditions(struct field_errors *e, const struct value *list)
 {
@@ -116,8 +117,8 @@ static void check_ips(struct field_errors *e, const struct field_path *p, const 
 		struct ip ip;
 
 		check_text(e, AT(p, i), text, FORMAT_IP);
-		if (ip_parse(text, &ip))
-			families[ip.v6]++;
+		if (ip_parse_sloppy(text, &ip))
+			families[ip_is_v6(&ip)]++;
 	}
 	if (value_count(list) > 1 && (families[0] > 1 || families[1] > 1))
 		bad_value(e, p, list, "may specify no more than one IP for each IP family");

@@ -20,6 +20,7 @@
 #include "api/server/admission.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/verbs/verbs.h"
+#include "base/ip.h"
 #include "base/rand.h"
 
 #define PORT_PREFIX    "/registry/ranges/servicenodeports/"
@@ -41,12 +42,12 @@ struct allocation {
 /* The number of the last address. The first one, 0, is not usable, nor is the last one of IPv4. */
 static uint64_t last_number(const struct ip_range *r)
 {
-	return UINT64_MAX >> (64 - ((r->v6 ? 128 : 32) - r->bits));
+	return UINT64_MAX >> (64 - (ip_bits(&r->net.ip) - r->net.bits));
 }
 
 static uint64_t last_usable(const struct ip_range *r)
 {
-	return last_number(r) - !r->v6;
+	return last_number(r) - !ip_range_is_v6(r);
 }
 
 /* calculateRangeOffset */
@@ -92,7 +93,7 @@ static bool add_range(void *data, const char *key, int64_t revision, struct valu
 		struct err *e = ip_range_parse(to->a, value_bytes(value_at(list, i)), &r);
 
 		err_free(e);
-		if (e != NULL || r.v6 != to->v6)
+		if (e != NULL || ip_range_is_v6(&r) != to->v6)
 			continue;
 		if (strcmp(r.text, to->items[0].text) == 0) {
 			to->leaving |= leaving;
@@ -183,8 +184,7 @@ static bool is_of_kubernetes(const struct ip_range *r, uint64_t number)
 {
 	const struct ip_range *first = &cluster_network.services.items[0];
 
-	return number == 1 && r->v6 == first->v6 &&
-	       memcmp(r->bytes, first->bytes, sizeof(r->bytes)) == 0;
+	return number == 1 && ip_eq(&r->net.ip, &first->net.ip);
 }
 
 /* Returns the range that provides the address; NULL = none. */
@@ -194,8 +194,8 @@ static const struct ip_range *find_range(const struct ranges *ranges, const stru
 	for (size_t i = 0; i < ranges->count; i++) {
 		const struct ip_range *r = &ranges->items[i];
 
-		*ret_number = ip_range_number(r, ip->v6 ? 128 : 32, ip);
-		if (ip_range_has(r, ip) && *ret_number > 0 && *ret_number <= last_usable(r))
+		*ret_number = ip_range_number(r, ip_bits(ip), ip);
+		if (cidr_has(&r->net, ip) && *ret_number > 0 && *ret_number <= last_usable(r))
 			return r;
 	}
 	return NULL;
@@ -211,9 +211,9 @@ static struct err *take_named_address(struct allocation *al, const struct value 
 	uint64_t number = 0;
 	struct ip ip;
 
-	if (!ip_parse(value_bytes(text), &ip))
+	if (!ip_parse_sloppy(value_bytes(text), &ip))
 		return NULL;
-	TRY(list_ranges(r, ip.v6, &ranges));
+	TRY(list_ranges(r, ip_is_v6(&ip), &ranges));
 	n = find_range(ranges, &ip, &number);
 	if (n == NULL && !dry_run)
 		refuse_address(al, address,
@@ -221,16 +221,17 @@ static struct err *take_named_address(struct allocation *al, const struct value 
 	else if (n == NULL)
 		refuse_address(
 			al, address,
-			arena_printf(r->a,
-				     "the provided IP (%s) is not in the valid range. The "
-				     "range of valid IPs is %s",
-				     address,
-				     ip_ranges_find(&cluster_network.services, ip.v6)->text));
-	else if (!dry_run && (api_key_exists(r, address_key(r->a, ip_text(r->a, &ip))) ||
+			arena_printf(
+				r->a,
+				"the provided IP (%s) is not in the valid range. The "
+				"range of valid IPs is %s",
+				address,
+				ip_ranges_find(&cluster_network.services, ip_is_v6(&ip))->text));
+	else if (!dry_run && (api_key_exists(r, address_key(r->a, arena_ip_text(r->a, &ip))) ||
 			      (is_of_kubernetes(n, number) && !is_kubernetes(r))))
 		refuse_address(al, address, "provided IP is already allocated");
 	else
-		take_address(al, ip_text(r->a, &ip));
+		take_address(al, arena_ip_text(r->a, &ip));
 	return NULL;
 }
 

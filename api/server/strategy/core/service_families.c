@@ -7,6 +7,7 @@
  */
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/server/strategy/core/service.h"
+#include "base/ip.h"
 
 #define SINGLE  "SingleStack"
 #define PREFER  "PreferDualStack"
@@ -24,7 +25,7 @@ static bool is_configured(const struct value *family)
 
 static struct value default_family(void)
 {
-	return value_str(cluster_network.services.items[0].v6 ? "IPv6" : "IPv4");
+	return value_str(ip_range_is_v6(&cluster_network.services.items[0]) ? "IPv6" : "IPv4");
 }
 
 static struct value other_family(const struct value *family)
@@ -127,12 +128,13 @@ static void add_families_of_ips(struct field_errors *e, struct value *spec)
 		struct value family;
 		struct ip ip;
 
-		if (!ip_parse(value_bytes(value_at(ips, i)), &ip))
+		if (!ip_parse_sloppy(value_bytes(value_at(ips, i)), &ip))
 			return;
-		family = value_str(ip.v6 ? "IPv6" : "IPv4");
+		family = value_str(ip_is_v6(&ip) ? "IPv6" : "IPv4");
 		if (!is_configured(&family))
 			bad_value(e, AT(ROOT("spec.clusterIPs"), i), ips,
-				  "%s is not configured on this cluster", ip.v6 ? "IPv6" : "IPv4");
+				  "%s is not configured on this cluster",
+				  ip_is_v6(&ip) ? "IPv6" : "IPv4");
 		else if (e->count == before)
 			add_family(e->arena, spec, family);
 	}

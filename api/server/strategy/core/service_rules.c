@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: validation of a Service, in the order of ValidateService in Kubernetes. */
 #include "api/server/strategy/core/service.h"
+#include "base/ip.h"
 
 #define ONLY_BALANCER "may only be used when `type` is 'LoadBalancer'"
 
@@ -201,8 +202,8 @@ static void check_ip_families(struct field_errors *e, const struct value *ips,
 	for (EACH(i, ips)) {
 		struct ip ip;
 
-		if (ip_parse(value_bytes(value_at(ips, i)), &ip))
-			of_family[ip.v6]++;
+		if (ip_parse_sloppy(value_bytes(value_at(ips, i)), &ip))
+			of_family[ip_is_v6(&ip)]++;
 	}
 	if (of_family[0] > 1 || of_family[1] > 1)
 		bad_value(e, ROOT("spec.clusterIPs"), ips,
@@ -211,8 +212,8 @@ static void check_ip_families(struct field_errors *e, const struct value *ips,
 		const struct value *family = value_at(families, i);
 		struct ip ip;
 
-		if (ip_parse(value_bytes(value_at(ips, i)), &ip) &&
-		    value_is(family, ip.v6 ? "IPv4" : "IPv6"))
+		if (ip_parse_sloppy(value_bytes(value_at(ips, i)), &ip) &&
+		    value_is(family, ip_is_v6(&ip) ? "IPv4" : "IPv6"))
 			bad_value(e, AT(ROOT("spec.clusterIPs"), i), value_at(ips, i),
 				  "expected an %s value as indicated by `ipFamilies[%zu]`",
 				  value_cstr(e->arena, family), i);

@@ -4,6 +4,7 @@
  * second one can be added or removed.
  */
 #include "api/server/strategy/core/service.h"
+#include "base/ip.h"
 
 #define ONCE "may not change once set"
 
@@ -95,7 +96,7 @@ static void check_ingress(struct field_errors *e, const struct field_path *p,
 	if (value_empty(host))
 		return;
 	check_text(e, IN(p, "hostname"), value_bytes(host), FORMAT_DNS1123_SUBDOMAIN);
-	if (ip_parse(value_bytes(host), &parsed))
+	if (ip_parse_sloppy(value_bytes(host), &parsed))
 		bad_value(e, IN(p, "hostname"), host, "must be a DNS name, not an IP address");
 }
 

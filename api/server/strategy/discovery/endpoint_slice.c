@@ -2,6 +2,7 @@
 /* Step: EndpointSlice. */
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
+#include "base/ip.h"
 
 #define PORTS_MAX     20000
 #define ENDPOINTS_MAX 1000
@@ -59,7 +60,7 @@ static void check_address(struct field_errors *e, const struct field_path *p, st
 		return;
 	if (!check_text(e, AT(p, i), address, v4 ? FORMAT_IP : FORMAT_IP_STRICT))
 		return;
-	if (ip_parse(address, &ip) && ip.v6 == v4)
+	if (ip_parse_sloppy(address, &ip) && ip_is_v6(&ip) == v4)
 		bad_text(e, p, address, "must be an %s address", v4 ? "IPv4" : "IPv6");
 	check_text(e, AT(p, i), address, FORMAT_ENDPOINT_IP);
 }

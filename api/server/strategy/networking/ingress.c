@@ -2,6 +2,7 @@
 /* Step: Ingress and IngressClass. */
 #include "api/server/strategy/core/service.h"
 #include "api/server/strategy/strategies.h"
+#include "base/ip.h"
 
 /* ---- backends ---- */
 
@@ -102,7 +103,7 @@ static void check_rule(struct field_errors *e, const struct field_path *p, const
 	struct ip ip;
 
 	if (!value_empty(host)) {
-		if (ip_parse(value_bytes(host), &ip))
+		if (ip_parse_sloppy(value_bytes(host), &ip))
 			bad_value(e, IN(p, "host"), host, "must be a DNS name, not an IP address");
 		check_host(e, IN(p, "host"), host);
 	}

@@ -3,6 +3,7 @@
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/strategy/warnings.h"
+#include "base/ip.h"
 
 static void check_policy_port(struct field_errors *e, const struct field_path *p,
 			      const struct value *item)
@@ -39,21 +40,20 @@ static void check_block(struct field_errors *e, const struct field_path *p,
 			const struct value *block)
 {
 	const struct value *cidr = value_get(block, "cidr"), *except = value_get(block, "except");
-	struct ip net, inner;
-	unsigned bits, inner_bits;
+	struct cidr net, inner;
 
 	if (!check_required(e, p, block, "cidr"))
 		return;
 	check_text(e, IN(p, "cidr"), value_bytes(cidr), FORMAT_CIDR);
-	if (!cidr_parse(value_bytes(cidr), &net, &bits))
+	if (!cidr_parse_sloppy(value_bytes(cidr), &net))
 		return;
 	for (EACH(i, except)) {
 		const struct field_path *at = AT(IN(p, "except"), i);
 		struct bytes text = value_bytes(value_at(except, i));
 
 		check_text(e, at, text, FORMAT_CIDR);
-		if (cidr_parse(text, &inner, &inner_bits) &&
-		    (!cidr_contains(&net, bits, &inner) || inner_bits <= bits))
+		if (cidr_parse_sloppy(text, &inner) &&
+		    (!cidr_contains(&net, &inner) || inner.bits == net.bits))
 			bad_text(e, at, text, "must be a strict subset of `cidr`");
 	}
 }
@@ -191,13 +191,12 @@ static void check_cidrs(struct field_errors *e, const struct value *spec)
 		return;
 	}
 	for (EACH(i, list)) {
-		unsigned bits;
-		struct ip ip;
+		struct cidr c;
 
 		check_text(e, AT(ROOT("spec.cidrs"), i), value_bytes(value_at(list, i)),
 			   FORMAT_CIDR_STRICT);
-		if (cidr_parse(value_bytes(value_at(list, i)), &ip, &bits))
-			of_family[ip.v6]++;
+		if (cidr_parse_sloppy(value_bytes(value_at(list, i)), &c))
+			of_family[ip_is_v6(&c.ip)]++;
 	}
 	if (of_family[0] > 1 || of_family[1] > 1)
 		bad_value(e, ROOT("spec.cidrs"), list, "%s", families);

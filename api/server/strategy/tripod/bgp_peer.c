@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: BGPPeer, a router that learns the addresses of load balancers. */
 #include "api/server/strategy/strategies.h"
+#include "base/ip.h"
 
 #define ASN_MAX    4294967294 /* RFC 7300 */
 #define HOLD_MIN_S 3          /* RFC 4271, section 4.2 */
@@ -13,7 +14,7 @@ static void check_peer_address(struct field_errors *e, const struct value *spec)
 	struct ip ip;
 
 	check_required_format(e, ROOT("spec"), spec, "peerAddress", FORMAT_IP);
-	if (ip_parse(text, &ip) && !ip_is_global_unicast(&ip))
+	if (ip_parse_sloppy(text, &ip) && !ip_is_global_unicast(&ip))
 		bad_text(e, p, text, "must be the unicast address of a router");
 }
 
