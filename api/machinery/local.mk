@@ -146,6 +146,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/selector_stored.c \
 	api/machinery/status.c \
 	api/machinery/status.h \
+	api/machinery/storage_keys.h \
 	api/machinery/stored_pod.h \
 	api/machinery/table/table.c \
 	api/machinery/table/table.h \
@@ -184,6 +185,7 @@ $(api_machinery_libmachinery_a_OBJECTS): proto/out/k8s.stamp
 check_PROGRAMS += tests/unit/api_machinery/check-api-machinery
 tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/address_range.c \
+	tests/unit/api_machinery/storage_keys.c \
 	tests/unit/api_machinery/api_features.c \
 	tests/unit/api_machinery/cel.c \
 	tests/unit/api_machinery/cel_cost.c \

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/machinery/schema.h"
+#include "api/machinery/storage_keys.h"
 
 bool schema_list_has(const struct schema *s, uint32_t list, const char *text)
 {
@@ -222,7 +223,7 @@ const struct schema_sub *kind_sub(const struct schema *s, const struct schema_ki
 void kind_storage_key(const struct schema *s, const struct schema_kind *k, const char *ns,
 		      const char *name, struct buf *out)
 {
-	buf_add_str(out, "/registry/");
+	buf_add_str(out, KEYS_ROOT);
 	buf_add_str(out, schema_string(s, k->prefix));
 	buf_add_byte(out, '/');
 	if (ns != NULL && ns[0] != '\0') {

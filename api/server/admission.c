@@ -8,6 +8,7 @@
 #include "api/server/admission.h"
 
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission_settings.h"
 #include "api/server/policy/policy.h"
 #include "api/server/webhook/webhook.h"
@@ -166,13 +167,13 @@ static struct err *read_stored_copy(struct api_request *r, const struct store_kv
 static PRINTF_LIKE(2, 0) struct store_kv *find_stored(struct admission *ad, const char *key_fmt,
 						      va_list args)
 {
-	char key[512] = "/registry/";
-	size_t len = strlen(key);
-	int n = vsnprintf(key + len, sizeof(key) - len, key_fmt, args);
+	char key[512];
+	int n = vsnprintf(key, sizeof(key), key_fmt, args);
 
 	/* No name is that long. */
-	if (n < 0 || (size_t)n >= sizeof(key) - len)
+	if (n < 0 || (size_t)n >= sizeof(key))
 		return NULL;
+	ASSERT(bytes_has_prefix(BYTES_STR(key), BYTES_STR(KEYS_ROOT)));
 	return store_get_now(api_store(ad->r->server), BYTES_STR(key), NULL);
 }
 
@@ -222,13 +223,13 @@ struct err *admission_each(struct admission *ad, const char *prefix,
 	struct api_request *r = ad->r;
 	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
 	struct store_range_result result = { 0 };
-	const char *start = arena_printf(r->a, "/registry/%s", prefix);
-	char *end = arena_strdup(r->a, start);
+	char *end = arena_strdup(r->a, prefix);
 	struct err *e = NULL;
 	bool more = true;
 
+	ASSERT(bytes_has_prefix(BYTES_STR(prefix), BYTES_STR(KEYS_ROOT)));
 	end[strlen(end) - 1]++;
-	range.key = (ProtobufCBinaryData){ .len = strlen(start), .data = (uint8_t *)start };
+	range.key = (ProtobufCBinaryData){ .len = strlen(prefix), .data = (uint8_t *)prefix };
 	range.range_end = (ProtobufCBinaryData){ .len = strlen(end), .data = (uint8_t *)end };
 	range.serializable = true;
 	store_range_now(api_store(r->server), &range, r->a, &result);

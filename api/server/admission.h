@@ -12,7 +12,7 @@
 /* Is this the given operation on the resource itself, not on a subresource? */
 bool admission_is(const struct admission *ad, enum operation operation, const char *group,
 		  const char *resource);
-/* Reads an object by its key below /registry/ from this member's memory, as a tree of its own type.
+/* Reads an object by its key (storage_keys.h) from this member's memory, as a tree of its own type.
  * False: there is none. */
 bool admission_lookup(struct admission *ad, struct value *ret, const char *key_fmt, ...)
 	PRINTF_LIKE(3, 4);
@@ -20,7 +20,7 @@ bool admission_lookup(struct admission *ad, struct value *ret, const char *key_f
  * stored as protobuf. */
 bool admission_lookup_metadata(struct admission *ad, struct value *ret, const char *key_fmt, ...)
 	PRINTF_LIKE(3, 4);
-/* Visits each object whose key below /registry/ has the prefix, in key order, until visit returns
+/* Visits each object whose key has the prefix, in key order, until visit returns
  * false. */
 struct err *admission_each(struct admission *ad, const char *prefix,
 			   bool (*visit)(void *data, const char *key, int64_t revision,

@@ -8,6 +8,7 @@
 #include <pthread.h>
 
 #define LOG_COMPONENT "api"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/machinery/codec/json.h"
@@ -161,7 +162,7 @@ static struct custom *find_kept(struct custom_kinds *k, struct bytes name, int64
 
 static struct store_kv *get_definition(struct store *store, const char *resource, const char *group)
 {
-	scoped_free char *key = mem_printf(DEFINITIONS "%s.%s", resource, group);
+	scoped_free char *key = mem_printf(KEYS_CRDS "%s.%s", resource, group);
 
 	return store_get_now(store, BYTES_STR(key), NULL);
 }
@@ -284,7 +285,7 @@ static void remove_deleted(struct custom_kinds *k, struct store *store)
 	void *d;
 
 	while (map_next(&k->definitions, &at, &name, &d)) {
-		scoped_free char *key = mem_printf(DEFINITIONS "%.*s", (int)name.len, name.data);
+		scoped_free char *key = mem_printf(KEYS_CRDS "%.*s", (int)name.len, name.data);
 		struct store_kv *kv = store_get_now(store, BYTES_STR(key), NULL);
 
 		if (kv == NULL) {
@@ -302,8 +303,7 @@ static void append_heads(struct custom_kinds *k, struct store *store, const stru
 			 const char *version, struct custom_heads *ret)
 {
 	const struct bytes key = store_kv_key(kv);
-	const struct bytes name =
-		BYTES(key.data + strlen(DEFINITIONS), key.len - strlen(DEFINITIONS));
+	const struct bytes name = BYTES(key.data + strlen(KEYS_CRDS), key.len - strlen(KEYS_CRDS));
 	struct definition *d, *made = NULL;
 
 	pthread_mutex_lock(&k->lock);
@@ -372,12 +372,12 @@ struct custom *custom_kinds_named(struct custom_kinds *k, struct store *store,
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
-	prefix_range(store, &a, DEFINITIONS, &result);
+	prefix_range(store, &a, KEYS_CRDS, &result);
 	for (size_t i = 0; i < result.kv_count; i++) {
 		/* "widgets.example.com" */
 		const struct bytes key = store_kv_key(result.kvs[i]);
-		char *resource = arena_strndup(&a, (const char *)key.data + strlen(DEFINITIONS),
-					       key.len - strlen(DEFINITIONS));
+		char *resource = arena_strndup(&a, (const char *)key.data + strlen(KEYS_CRDS),
+					       key.len - strlen(KEYS_CRDS));
 		char *dot = strchr(resource, '.');
 
 		store_kv_unref(result.kvs[i]);
@@ -399,7 +399,7 @@ void custom_heads_open(struct custom_kinds *k, struct store *store, struct custo
 
 	*ret = (struct custom_heads){ 0 };
 	arena_init(&a, 0);
-	prefix_range(store, &a, DEFINITIONS, &result);
+	prefix_range(store, &a, KEYS_CRDS, &result);
 	for (size_t i = 0; i < result.kv_count; i++) {
 		append_heads(k, store, result.kvs[i], NULL, ret);
 		store_kv_unref(result.kvs[i]);
@@ -438,7 +438,7 @@ void custom_heads_close(struct custom_heads *h)
 
 uint64_t custom_kinds_state(struct store *store)
 {
-	return prefix_state(store, DEFINITIONS);
+	return prefix_state(store, KEYS_CRDS);
 }
 
 static size_t count_definitions(struct store *store)
@@ -447,7 +447,7 @@ static size_t count_definitions(struct store *store)
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
-	prefix_range(store, &a, DEFINITIONS, &result);
+	prefix_range(store, &a, KEYS_CRDS, &result);
 	for (size_t i = 0; i < result.kv_count; i++)
 		store_kv_unref(result.kvs[i]);
 	return result.kv_count;

@@ -16,8 +16,6 @@
 #include "api/machinery/custom/custom.h"
 #include "store/store.h"
 
-#define DEFINITIONS "/registry/apiextensions.k8s.io/customresourcedefinitions/"
-
 struct custom_kinds;
 struct custom_kinds *custom_kinds_new(void);
 void custom_kinds_free(struct custom_kinds *k); /* NULL is fine. */

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "api/machinery/status.h"
+#include "api/machinery/storage_keys.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
@@ -75,33 +76,33 @@ static bool has_object(const struct api_server *s, const char *key)
 
 static bool check_namespaces(const struct api_server *s, const struct store_status *st)
 {
-	return has_object(s, "/registry/namespaces/kube-system");
+	return has_object(s, KEYS_NAMESPACES "kube-system");
 }
 
 static bool check_priorities(const struct api_server *s, const struct store_status *st)
 {
-	return has_object(s, "/registry/priorityclasses/system-cluster-critical");
+	return has_object(s, KEYS_PRIORITY_CLASSES "system-cluster-critical");
 }
 
 static bool check_service(const struct api_server *s, const struct store_status *st)
 {
-	return has_object(s, "/registry/services/specs/default/kubernetes");
+	return has_object(s, KEYS_SERVICES "default/kubernetes");
 }
 
 static bool check_service_range(const struct api_server *s, const struct store_status *st)
 {
-	return has_object(s, "/registry/servicecidrs/kubernetes");
+	return has_object(s, KEYS_SERVICE_CIDRS "kubernetes");
 }
 
 static bool check_authentication_info(const struct api_server *s, const struct store_status *st)
 {
-	return has_object(s, "/registry/configmaps/kube-system/extension-apiserver-authentication");
+	return has_object(s, KEYS_CONFIG_MAPS "kube-system/extension-apiserver-authentication");
 }
 
 /* Local APIServices are created with the condition Available. */
 static bool check_api_services(const struct api_server *s, const struct store_status *st)
 {
-	return has_object(s, API_SERVICES "v1.") && has_object(s, API_SERVICES "v1.apps");
+	return has_object(s, KEYS_API_SERVICES "v1.") && has_object(s, KEYS_API_SERVICES "v1.apps");
 }
 
 /* The monitor of aggregated servers reads the store and runs on a thread of its own. */

@@ -5,10 +5,11 @@
 #include <pthread.h>
 
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/auth/auth_watch.h"
 #include "master/keys/key_files.h"
 
-static const char stored_key[] = "/registry/secrets/kube-system/" CLUSTER_KEYS_SECRET;
+static const char stored_key[] = KEYS_SECRETS "kube-system/" CLUSTER_KEYS_SECRET;
 
 struct key_sync {
 	struct store *store;

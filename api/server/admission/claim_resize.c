@@ -4,6 +4,7 @@
 #include "api/server/admission.h"
 
 #include "api/machinery/quantity.h"
+#include "api/machinery/storage_keys.h"
 
 static bool is_larger(const struct value *size, const struct value *old)
 {
@@ -36,7 +37,8 @@ static bool class_allows_expansion(struct admission *ad)
 	struct value found;
 
 	return !value_empty(class_name) && bytes_eq(value_bytes(class_name), value_bytes(old)) &&
-	       admission_lookup(ad, &found, "storageclasses/%s", value_cstr(r->a, class_name)) &&
+	       admission_lookup(ad, &found, KEYS_STORAGE_CLASSES "%s",
+				value_cstr(r->a, class_name)) &&
 	       value_true(value_get(&found, "allowVolumeExpansion"));
 }
 

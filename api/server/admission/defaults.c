@@ -3,6 +3,7 @@
  * Step: plugins that only set defaults: DefaultTolerationSeconds, TaintNodesByCondition,
  * DefaultStorageClass, StorageObjectInUseProtection, DefaultIngressClass.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/admission_settings.h"
 
@@ -119,7 +120,7 @@ struct err *default_storage_class_mutate(struct admission *ad)
 	    value_get(value_path(&r->object, "metadata.annotations"),
 		      "volume.beta.kubernetes.io/storage-class") != NULL)
 		return NULL;
-	TRY(admission_each(ad, "storageclasses/", visit_class, &newest));
+	TRY(admission_each(ad, KEYS_STORAGE_CLASSES, visit_class, &newest));
 	if (newest.name != NULL)
 		value_set(r->a, value_need_object(r->a, &r->object, "spec"), "storageClassName",
 			  value_str(newest.name));
@@ -137,7 +138,7 @@ struct err *default_ingress_class_mutate(struct admission *ad)
 	    value_get(value_path(&r->object, "metadata.annotations"),
 		      "kubernetes.io/ingress.class") != NULL)
 		return NULL;
-	TRY(admission_each(ad, "ingressclasses/", visit_class, &newest));
+	TRY(admission_each(ad, KEYS_INGRESS_CLASSES, visit_class, &newest));
 	if (newest.name != NULL)
 		value_set(r->a, value_need_object(r->a, &r->object, "spec"), "ingressClassName",
 			  value_str(newest.name));

@@ -4,6 +4,7 @@
  * containers of new pods, and enforces minimums and maximums for pods and claims. Updates of pods
  * are skipped, since resources only change through the subresource resize.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_resources.h"
 #include "api/server/strategy/resource_rules.h"
@@ -39,8 +40,8 @@ static struct err *each_range(struct admission *ad,
 					    struct value *object),
 			      struct limit_run *run)
 {
-	return admission_each(ad, arena_printf(ad->r->a, "limitranges/%s/", ad->r->at.ns), visit,
-			      run);
+	return admission_each(ad, arena_printf(ad->r->a, KEYS_LIMIT_RANGES "%s/", ad->r->at.ns),
+			      visit, run);
 }
 
 /* ---- defaults ---- */

@@ -4,6 +4,7 @@
  * and deletion of namespaces that the cluster needs.
  */
 #include "api/machinery/metadata.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/verbs/verbs.h"
 
@@ -22,7 +23,7 @@ static struct err *check_delete(struct admission *ad)
 /* Reads only the metadata, since every create comes here. */
 static bool find_namespace(struct api_request *r, bool *ret_deleting)
 {
-	const char *key = arena_printf(r->a, "/registry/namespaces/%s", r->at.ns);
+	const char *key = arena_printf(r->a, KEYS_NAMESPACES "%s", r->at.ns);
 	struct store_kv *kv = store_get_now(api_store(r->server), BYTES_STR(key), NULL);
 	struct metadata meta;
 	struct err *e;

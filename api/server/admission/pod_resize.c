@@ -3,6 +3,7 @@
  * Step: plugins that refuse a change of a bound pod which its node could never carry out:
  * NodeDeclaredFeatureValidator (KEP-5328) and PodResizeValidator.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_resources.h"
 #include "api/server/strategy/resource_rules.h"
@@ -22,7 +23,7 @@ static bool is_resize(const struct admission *ad)
 static struct err *find_node(struct admission *ad, const char **ret_name, struct value *ret)
 {
 	*ret_name = value_cstr(ad->r->a, value_path(&ad->r->object, "spec.nodeName"));
-	return admission_lookup(ad, ret, "minions/%s", *ret_name)
+	return admission_lookup(ad, ret, KEYS_NODES "%s", *ret_name)
 		       ? NULL
 		       : admission_forbid(ad, "node \"%s\" not found", *ret_name);
 }

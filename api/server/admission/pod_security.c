@@ -4,6 +4,7 @@
  * for its pods, and those that only cause warnings or audit annotations, also for objects with a pod template. Validates
  * these labels, and warns of existing pods that violate a stricter level.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/admission_settings.h"
 #include "api/server/admission/pod_security_checks.h"
@@ -164,7 +165,7 @@ static struct err *warn_about_pods(struct admission *ad, const struct policy *po
 	struct api_request *r = ad->r;
 	struct existing x = { .ad = ad, .policy = policy };
 
-	TRY(admission_each(ad, arena_printf(r->a, "pods/%s/", r->at.name), visit_pod, &x));
+	TRY(admission_each(ad, arena_printf(r->a, KEYS_PODS "%s/", r->at.name), visit_pod, &x));
 	if (x.pods > EXISTING_PODS_MAX)
 		request_warn(r,
 			     "new PodSecurity enforce level only checked against the first %d "
@@ -313,7 +314,7 @@ static struct err *check_pods(struct admission *ad, const struct value *holder, 
 		audit_annotate(r, PREFIX "exempt", "namespace");
 		return NULL;
 	}
-	if (!admission_lookup(ad, &ns, "namespaces/%s", r->at.ns))
+	if (!admission_lookup(ad, &ns, KEYS_NAMESPACES "%s", r->at.ns))
 		return NULL;
 	read_policies(r->a, value_path(&ns, "metadata.labels"), policies, &errors);
 	if (errors.count > 0)

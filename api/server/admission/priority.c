@@ -3,6 +3,7 @@
  * Step: Priority. Sets priority and preemptionPolicy of a pod from its PriorityClass or the global
  * default, and allows only one global default.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 
 struct chosen {
@@ -45,8 +46,8 @@ static struct err *find_class(struct admission *ad, const char *name, struct cho
 	struct value priority_class;
 
 	if (name[0] == '\0')
-		return admission_each(ad, "priorityclasses/", visit_class, &search);
-	if (!admission_lookup(ad, &priority_class, "priorityclasses/%s", name))
+		return admission_each(ad, KEYS_PRIORITY_CLASSES, visit_class, &search);
+	if (!admission_lookup(ad, &priority_class, KEYS_PRIORITY_CLASSES "%s", name))
 		return admission_forbid(ad, "no PriorityClass with name %s was found", name);
 	select_class(ad, c, &priority_class);
 	return NULL;
@@ -130,7 +131,7 @@ struct err *priority_validate(struct admission *ad)
 	    ad->operation == OPERATION_DELETE ||
 	    !value_true(value_get(&r->object, "globalDefault")))
 		return NULL;
-	TRY(admission_each(ad, "priorityclasses/", visit_default, &others));
+	TRY(admission_each(ad, KEYS_PRIORITY_CLASSES, visit_default, &others));
 	if (others.name != NULL)
 		return admission_forbid(
 			ad,

@@ -8,11 +8,10 @@
  * usage yet, it is calculated here from this member's memory.
  */
 #include "api/machinery/patch/managed_fields.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/admission/quota_usage.h"
 #include "api/server/strategy/resource_rules.h"
-
-#define REGISTRY (sizeof("/registry/") - 1)
 
 struct quota_run {
 	struct admission *ad;
@@ -83,12 +82,12 @@ static const char *counted_prefix(struct admission *ad, struct bytes name)
 		    strcmp(type_group(kind_type(&schema_builtin, k)), group) != 0)
 			continue;
 		kind_storage_key(&schema_builtin, k, ad->r->at.ns, NULL, &prefix);
-		return arena_strndup(a, (const char *)prefix.data + REGISTRY,
-				     prefix.len - REGISTRY);
+		return arena_text(a, buf_bytes(&prefix));
 	}
 	/* Custom resources are stored by group. For an unknown kind no object is found. */
-	return group[0] == '\0' ? NULL
-				: arena_printf(a, "%s/%s/%s/", group, resource, ad->r->at.ns);
+	return group[0] == '\0'
+		       ? NULL
+		       : arena_printf(a, KEYS_ROOT "%s/%s/%s/", group, resource, ad->r->at.ns);
 }
 
 static bool visit_number(void *data, const char *key, int64_t revision, struct value *object)
@@ -101,13 +100,13 @@ static bool visit_number(void *data, const char *key, int64_t revision, struct v
 static const struct {
 	const char *resource, *prefix;
 } sources[] = {
-	{ "pods", "pods" },
-	{ "services", "services/specs" },
-	{ "persistentvolumeclaims", "persistentvolumeclaims" },
-	{ "configmaps", "configmaps" },
-	{ "secrets", "secrets" },
-	{ "replicationcontrollers", "controllers" },
-	{ "resourcequotas", "resourcequotas" },
+	{ "pods", KEYS_PODS },
+	{ "services", KEYS_SERVICES },
+	{ "persistentvolumeclaims", KEYS_CLAIMS },
+	{ "configmaps", KEYS_CONFIG_MAPS },
+	{ "secrets", KEYS_SECRETS },
+	{ "replicationcontrollers", KEYS_REPLICATION_CONTROLLERS },
+	{ "resourcequotas", KEYS_RESOURCE_QUOTAS },
 };
 
 static struct err *count_usage(struct admission *ad, const struct value *spec, struct bytes name,
@@ -127,7 +126,7 @@ static struct err *count_usage(struct admission *ad, const struct value *spec, s
 
 		if (!quota_name_concerns(name, "", sources[i].resource))
 			continue;
-		TRY(admission_each(ad, arena_printf(a, "%s/%s/", sources[i].prefix, ad->r->at.ns),
+		TRY(admission_each(ad, arena_printf(a, "%s%s/", sources[i].prefix, ad->r->at.ns),
 				   visit_counted, &c));
 		found = amounts_find(&c.total, name);
 		if (found != NULL)
@@ -307,7 +306,7 @@ struct err *resource_quota_validate(struct admission *ad)
 
 	if (!is_counted(ad))
 		return NULL;
-	TRY(admission_each(ad, arena_printf(ad->r->a, "resourcequotas/%s/", ad->r->at.ns),
+	TRY(admission_each(ad, arena_printf(ad->r->a, KEYS_RESOURCE_QUOTAS "%s/", ad->r->at.ns),
 			   visit_quota, &run));
 	if (run.err != NULL)
 		return run.err;

@@ -3,6 +3,7 @@
  * Step: RuntimeClass. Sets overhead, node selector and tolerations of a pod from its RuntimeClass
  * (KEP-585, KEP-688), and rejects a different overhead.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 
 static bool is_pod_with_class(const struct admission *ad)
@@ -16,7 +17,7 @@ static struct err *find_class(struct admission *ad, struct value *ret)
 	struct api_request *r = ad->r;
 	const char *name = value_cstr(r->a, value_path(&r->object, "spec.runtimeClassName"));
 
-	if (admission_lookup(ad, ret, "runtimeclasses/%s", name))
+	if (admission_lookup(ad, ret, KEYS_RUNTIME_CLASSES "%s", name))
 		return NULL;
 	return admission_forbid(ad, "pod rejected: RuntimeClass \"%s\" not found", name);
 }

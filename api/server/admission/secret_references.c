@@ -3,6 +3,7 @@
  * Step: the validating half of ServiceAccount. A mirror pod must not refer to API objects, and a service
  * account with the annotation kubernetes.io/enforce-mountable-secrets limits its pods to its own Secrets.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_rules.h"
 
@@ -168,7 +169,7 @@ struct err *service_account_find(struct admission *ad, const char *name, struct 
 {
 	const char *ns = ad->r->at.ns;
 
-	if (admission_lookup(ad, ret, "serviceaccounts/%s/%s", ns, name))
+	if (admission_lookup(ad, ret, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name))
 		return NULL;
 	return admission_forbid(
 		ad, "error looking up service account %s/%s: serviceaccount \"%s\" not found", ns,

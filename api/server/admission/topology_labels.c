@@ -3,6 +3,7 @@
  * Step: PodTopologyLabels (KEP-4742). Copies the zone and region labels of the node to a pod when
  * it is bound or created with a nodeName.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 
 static void copy_labels(struct admission *ad, const char *node_name, struct value *meta)
@@ -13,7 +14,7 @@ static void copy_labels(struct admission *ad, const char *node_name, struct valu
 	const struct value *labels;
 	struct value node;
 
-	if (!admission_lookup_metadata(ad, &node, "minions/%s", node_name))
+	if (!admission_lookup_metadata(ad, &node, KEYS_NODES "%s", node_name))
 		return;
 	labels = value_get(&node, "labels");
 	for (size_t i = 0; i < ARRAY_SIZE(copied); i++) {

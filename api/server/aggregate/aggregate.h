@@ -14,8 +14,6 @@
 
 #include "api/server/request.h"
 
-#define API_SERVICES "/registry/apiregistration.k8s.io/apiservices/"
-
 /* ---- which server provides a group and version (backend.c) ---- */
 
 struct tls;

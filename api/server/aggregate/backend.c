@@ -6,6 +6,7 @@
  */
 #include "api/server/aggregate/aggregate.h"
 
+#include "api/machinery/storage_keys.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "net/tls/tls.h"
@@ -97,7 +98,7 @@ static struct backend *read_backend(struct api_server *s, const char *name, stru
 
 struct backend *backend_of_service(struct api_server *s, const char *api_service)
 {
-	scoped_free char *key = mem_printf(API_SERVICES "%s", api_service);
+	scoped_free char *key = mem_printf(KEYS_API_SERVICES "%s", api_service);
 	struct store_kv *kv = store_get_now(api_store(s), BYTES_STR(key), NULL);
 	struct backend *b = map_get(&s->backends, BYTES_STR(api_service));
 

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/server_impl.h"
 #include "base/metrics.h"
 
@@ -34,7 +35,7 @@ static void write_one(struct arena *a, const struct store_kv *kv, struct buf *ou
 
 void aggregate_write_metrics(const struct api_server *s, struct buf *out)
 {
-	static char from[] = API_SERVICES, to[] = API_SERVICES;
+	static char from[] = KEYS_API_SERVICES, to[] = KEYS_API_SERVICES;
 	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
 	struct store_range_result result = { 0 };
 	scoped_arena a = { 0 };

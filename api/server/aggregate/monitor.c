@@ -25,6 +25,7 @@
 #include "base/limits.h"
 
 #define LOG_COMPONENT "api"
+#include "api/machinery/storage_keys.h"
 #include "base/log.h"
 
 #define TICK_MS       1000
@@ -148,7 +149,7 @@ static void read_services(struct aggregate_monitor *m)
 	arena_init(&a, 0);
 	LIST_FOR(l, &m->watched)
 		container_of(l, struct watched, link)->seen = false;
-	prefix_range(api_store(m->server), &a, API_SERVICES, &found);
+	prefix_range(api_store(m->server), &a, KEYS_API_SERVICES, &found);
 	for (size_t i = 0; i < found.kv_count; i++) {
 		struct value object;
 		struct err *e = read_stored(&a, found.kvs[i], &object);
@@ -278,7 +279,7 @@ static void write_condition(struct watched *w, struct arena *a, const struct val
 static bool read_service(const struct watched *w, struct arena *a, struct value *ret,
 			 int64_t *ret_revision)
 {
-	const char *key = arena_printf(a, API_SERVICES "%s", w->name);
+	const char *key = arena_printf(a, KEYS_API_SERVICES "%s", w->name);
 	struct store_kv *kv = store_get_now(api_store(w->monitor->server), BYTES_STR(key), NULL);
 	struct err *e;
 
@@ -324,7 +325,7 @@ static const char *find_failure(struct arena *a, int status, struct bytes body, 
 static struct value read_cluster_service(struct watched *w, struct arena *a,
 					 const struct value *object)
 {
-	const char *key = arena_printf(a, "/registry/services/specs/%s/%s",
+	const char *key = arena_printf(a, KEYS_SERVICES "%s/%s",
 				       value_cstr(a, value_path(object, "spec.service.namespace")),
 				       value_cstr(a, value_path(object, "spec.service.name")));
 	struct store_kv *kv = store_get_now(api_store(w->monitor->server), BYTES_STR(key), NULL);
@@ -486,9 +487,8 @@ static void check_service(struct watched *w)
 		return;
 	ns = value_cstr(&a, value_path(&object, "spec.service.namespace"));
 	name = value_cstr(&a, value_path(&object, "spec.service.name"));
-	slice_prefix = arena_printf(&a, "/registry/endpointslices/%s/", ns);
-	kv = store_get_now(store,
-			   BYTES_STR(arena_printf(&a, "/registry/services/specs/%s/%s", ns, name)),
+	slice_prefix = arena_printf(&a, KEYS_ENDPOINT_SLICES "%s/", ns);
+	kv = store_get_now(store, BYTES_STR(arena_printf(&a, KEYS_SERVICES "%s/%s", ns, name)),
 			   NULL);
 	json_write(&spec, value_get(&object, "spec"));
 	state = add_state(hash_bytes(buf_bytes(&spec)),
@@ -535,7 +535,7 @@ static bool is_new_leader(struct aggregate_monitor *m)
 static void on_tick(struct loop_timer *timer)
 {
 	struct aggregate_monitor *m = container_of(timer, struct aggregate_monitor, tick);
-	uint64_t state = prefix_state(api_store(m->server), API_SERVICES);
+	uint64_t state = prefix_state(api_store(m->server), KEYS_API_SERVICES);
 	bool new_leader;
 
 	if (state != m->api_services) {

@@ -23,6 +23,7 @@
 #include "api/server/server_impl.h"
 
 #define LOG_COMPONENT "api"
+#include "api/machinery/storage_keys.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -31,15 +32,14 @@
 #define SNAPSHOT_DELAY_FACTOR 4
 
 static const char *const rbac_prefixes[] = {
-	"/registry/clusterroles/",
-	"/registry/clusterrolebindings/",
-	"/registry/roles/",
-	"/registry/rolebindings/",
+	KEYS_CLUSTER_ROLES,
+	KEYS_CLUSTER_ROLE_BINDINGS,
+	KEYS_ROLES,
+	KEYS_ROLE_BINDINGS,
 };
 static const char *const node_prefixes[] = {
-	"/registry/pods/",           "/registry/persistentvolumes/", "/registry/volumeattachments/",
-	"/registry/resourceslices/", "/registry/ingress/",           "/registry/ingressclasses/",
-	"/registry/bgppeers/",
+	KEYS_PODS,      KEYS_VOLUMES,         KEYS_VOLUME_ATTACHMENTS, KEYS_RESOURCE_SLICES,
+	KEYS_INGRESSES, KEYS_INGRESS_CLASSES, KEYS_BGP_PEERS,
 };
 
 /* Contents of the files. Immutable. */
@@ -250,7 +250,7 @@ static struct store_watch_value select_changes(struct api_auth *auth, const char
 {
 	const struct schema_kind *pod = schema_resource("", "v1", "pods");
 
-	if (strcmp(prefix, "/registry/pods/") != 0)
+	if (strcmp(prefix, KEYS_PODS) != 0)
 		return (struct store_watch_value){ 0 };
 	return (struct store_watch_value){
 		.equal = field_mask_equal,

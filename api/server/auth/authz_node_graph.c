@@ -13,6 +13,7 @@
  */
 #include <pthread.h>
 
+#include "api/machinery/storage_keys.h"
 #include "api/machinery/stored_pod.h"
 #include "api/server/auth/authz_node.h"
 #include "api/server/auth/authz_node_ingress.h"
@@ -191,7 +192,7 @@ static void add_entry(struct node_graph *g, struct entry *e)
 
 static bool is_unbound_pod(struct bytes key, struct bytes stored)
 {
-	return bytes_has_prefix(key, BYTES_STR("/registry/pods/")) && codec_is_envelope(stored) &&
+	return bytes_has_prefix(key, BYTES_STR(KEYS_PODS)) && codec_is_envelope(stored) &&
 	       stored_pod_node_name(stored).len == 0;
 }
 
@@ -317,7 +318,7 @@ static const struct entry *find_entry(struct node_graph *g, const char *prefix, 
 
 static bool is_volume_used(struct node_graph *g, const char *node, const char *name)
 {
-	const struct entry *volume = find_entry(g, "/registry/persistentvolumes/", name);
+	const struct entry *volume = find_entry(g, KEYS_VOLUMES, name);
 	const char *slash = volume == NULL ? NULL : strchr(volume->claim, '/');
 	char *ns;
 	bool reaches;
@@ -345,9 +346,9 @@ static bool is_reachable(struct node_graph *g, const char *node, enum node_objec
 	case NODE_VOLUME:
 		return is_volume_used(g, node, name);
 	case NODE_ATTACHMENT:
-		return belongs_to_node(g, node, "/registry/volumeattachments/", name);
+		return belongs_to_node(g, node, KEYS_VOLUME_ATTACHMENTS, name);
 	case NODE_SLICE:
-		return belongs_to_node(g, node, "/registry/resourceslices/", name);
+		return belongs_to_node(g, node, KEYS_RESOURCE_SLICES, name);
 	case NODE_SECRET:
 	case NODE_CONFIG_MAP:
 	case NODE_CLAIM:

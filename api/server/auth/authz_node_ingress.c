@@ -9,11 +9,10 @@
  */
 #include "api/server/auth/authz_node_ingress.h"
 
+#include "api/machinery/storage_keys.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "base/list.h"
-
-#define CLASS_PREFIX "/registry/ingressclasses/"
 
 struct secret {
 	struct list uses;
@@ -196,7 +195,7 @@ static bool is_own_class(const struct node_ingresses *g, struct bytes name)
 	scoped_buf key = { 0 };
 	const struct ingress_class *ingress_class;
 
-	buf_add_str(&key, CLASS_PREFIX);
+	buf_add_str(&key, KEYS_INGRESS_CLASSES);
 	buf_add(&key, name.data, name.len);
 	ingress_class = map_get(&g->classes, buf_bytes(&key));
 	return ingress_class != NULL ? ingress_class->ours : ingress_class_is_ours(name, NULL);

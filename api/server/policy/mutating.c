@@ -6,6 +6,7 @@
  */
 #include "api/machinery/defaults.h"
 #include "api/machinery/patch/patch.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/policy/policy.h"
 
@@ -174,7 +175,7 @@ struct err *mutating_policies_mutate(struct admission *ad, bool again, bool *ret
 		return NULL;
 	before = r->object;
 	if (r->at.ns[0] != '\0' && strcmp(r->at.resource, "namespaces") != 0 &&
-	    admission_lookup(ad, &ns, "namespaces/%s", r->at.ns))
+	    admission_lookup(ad, &ns, KEYS_NAMESPACES "%s", r->at.ns))
 		m.ns = &ns;
 	for (size_t i = 0; i < p->binding_count; i++) {
 		const struct policy_binding *b = &p->bindings[i];

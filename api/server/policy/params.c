@@ -59,8 +59,7 @@ static struct err *search_objects(struct search *s, const struct schema *schema,
 	const char *at;
 
 	kind_storage_key(schema, k, ns, value_empty(name) ? NULL : value_cstr(a, name), &key);
-	at = arena_strndup(a, (const char *)key.data + strlen("/registry/"),
-			   key.len - strlen("/registry/"));
+	at = arena_text(a, buf_bytes(&key));
 	s->type = kind_type(schema, k);
 	if (!value_empty(name)) {
 		if (admission_lookup(s->ad, &one, "%s", at))

@@ -3,6 +3,7 @@
  * Wiring: the set of policies and bindings. It is compiled on first use after a change and cached
  * for each event loop. Without policies, a write costs four lookups in the store's memory.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/policy/policy.h"
 #include "api/server/verbs/prefix_state.h"
@@ -63,13 +64,11 @@ static bool add_binding(void *data, const char *key, int64_t revision, struct va
 	return true;
 }
 
-#define REGISTRY strlen("/registry/") /* admission_each() adds it. */
 static const struct {
 	const char *policies, *bindings;
 } prefixes[] = {
-	{ "/registry/validatingadmissionpolicies/",
-	  "/registry/validatingadmissionpolicybindings/" },
-	{ "/registry/mutatingadmissionpolicies/", "/registry/mutatingadmissionpolicybindings/" },
+	{ KEYS_VALIDATING_POLICIES, KEYS_VALIDATING_BINDINGS },
+	{ KEYS_MUTATING_POLICIES, KEYS_MUTATING_BINDINGS },
 };
 
 struct err *policies_of(struct admission *ad, bool mutating, struct policies **ret)
@@ -91,10 +90,9 @@ struct err *policies_of(struct admission *ad, bool mutating, struct policies **r
 		p = NEW(struct policies);
 		arena_init(&p->arena, 0);
 		memcpy(p->state, state, sizeof(state));
-		e = admission_each(ad, prefixes[mutating].policies + REGISTRY, add_policy, p);
+		e = admission_each(ad, prefixes[mutating].policies, add_policy, p);
 		if (e == NULL)
-			e = admission_each(ad, prefixes[mutating].bindings + REGISTRY, add_binding,
-					   p);
+			e = admission_each(ad, prefixes[mutating].bindings, add_binding, p);
 		if (e != NULL) { /* The set is incomplete. */
 			policies_free(p);
 			return e;

@@ -8,6 +8,7 @@
  */
 #define LOG_COMPONENT "policy"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/audit/record.h"
 #include "api/server/policy/policy.h"
@@ -167,7 +168,7 @@ struct err *validating_policies_validate(struct admission *ad)
 	if (p == NULL)
 		return NULL;
 	has_ns = ad->r->at.ns[0] != '\0' && strcmp(ad->r->at.resource, "namespaces") != 0 &&
-		 admission_lookup(ad, &ns, "namespaces/%s", ad->r->at.ns);
+		 admission_lookup(ad, &ns, KEYS_NAMESPACES "%s", ad->r->at.ns);
 	for (size_t i = 0; i < p->binding_count; i++) {
 		const struct policy_binding *b = &p->bindings[i];
 

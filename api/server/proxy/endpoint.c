@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "api/machinery/status.h"
+#include "api/machinery/storage_keys.h"
 #include "api/machinery/text_format.h"
 #include "api/server/proxy/node_proxy.h"
 #include "api/server/verbs/prefix_state.h"
@@ -118,7 +119,7 @@ struct err *endpoint_find(struct api_request *r, const struct endpoint_search *s
 	struct err *e = NULL;
 
 	prefix_range(api_store(r->server), r->a,
-		     arena_printf(r->a, "/registry/endpointslices/%s/", search->ns), &slices);
+		     arena_printf(r->a, KEYS_ENDPOINT_SLICES "%s/", search->ns), &slices);
 	for (size_t i = 0; i < slices.kv_count; i++) {
 		struct bytes stored = store_kv_value(slices.kvs[i]);
 		struct value slice;

@@ -9,6 +9,7 @@
  * evictions cannot both use the last one.
  */
 #include "api/machinery/selector.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/options.h"
 #include "api/server/verbs/subresource.h"
 
@@ -49,7 +50,7 @@ static struct err *find_budgets(struct api_request *r, struct budget budgets[2],
 {
 	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
 	struct store_range_result result = { 0 };
-	const char *prefix = arena_printf(r->a, "/registry/poddisruptionbudgets/%s/", r->at.ns);
+	const char *prefix = arena_printf(r->a, KEYS_DISRUPTION_BUDGETS "%s/", r->at.ns);
 	char *end = arena_strdup(r->a, prefix);
 	struct err *e = NULL;
 

@@ -6,14 +6,13 @@
  */
 #include "api/server/verbs/pod_index.h"
 
+#include "api/machinery/storage_keys.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/pods_by_node.h"
 #include "api/server/verbs/verbs.h"
 
 #define IDLE_MS        60000
 #define EVENTS_AT_ONCE 64
-#define PODS_BEGIN     "/registry/pods/"
-#define PODS_END       "/registry/pods0"
 
 struct pod_index {
 	struct api_server *server;
@@ -88,8 +87,8 @@ static void add_all_pods(struct pod_index *index)
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
-	range.key = (ProtobufCBinaryData){ strlen(PODS_BEGIN), (uint8_t *)PODS_BEGIN };
-	range.range_end = (ProtobufCBinaryData){ strlen(PODS_END), (uint8_t *)PODS_END };
+	range.key = (ProtobufCBinaryData){ strlen(KEYS_PODS), (uint8_t *)KEYS_PODS };
+	range.range_end = (ProtobufCBinaryData){ strlen(KEYS_PODS_END), (uint8_t *)KEYS_PODS_END };
 	store_range_now(api_store(index->server), &range, &a, &all);
 	for (size_t i = 0; i < all.kv_count; i++) {
 		pods_by_node_add(&index->pods, all.kvs[i]);
@@ -102,8 +101,8 @@ static struct pod_index *create_index(struct api_server *s)
 {
 	static const struct store_watch_ops ops = { .on_ready = on_ready, .on_cancel = on_cancel };
 	struct pod_index *index = NEW(struct pod_index);
-	struct store_watch_config config = { .key = BYTES_STR(PODS_BEGIN),
-					     .range_end = BYTES_STR(PODS_END),
+	struct store_watch_config config = { .key = BYTES_STR(KEYS_PODS),
+					     .range_end = BYTES_STR(KEYS_PODS_END),
 					     .prev = true,
 					     .loop = s->loop,
 					     .ops = &ops,
@@ -144,7 +143,7 @@ void pod_index_read(struct api_request *r, const struct selector *selector,
 	struct store_kv *const *pods;
 
 	if (node != NULL && node[0] != '\0' && range->revision == 0 && high.len > 0 &&
-	    bytes_has_prefix(low, BYTES_STR(PODS_BEGIN)))
+	    bytes_has_prefix(low, BYTES_STR(KEYS_PODS)))
 		index = get_current_index(r->server);
 	if (index == NULL) {
 		store_range_now(api_store(r->server), range, a, ret);

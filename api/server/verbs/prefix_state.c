@@ -3,6 +3,8 @@
  * objects, which shrinks with a deletion. */
 #include "api/server/verbs/prefix_state.h"
 
+#include "api/machinery/storage_keys.h"
+
 void prefix_range(struct store *store, struct arena *a, const char *prefix,
 		  struct store_range_result *ret)
 {
@@ -22,7 +24,7 @@ void prefix_range(struct store *store, struct arena *a, const char *prefix,
 
 int64_t first_known_revision(struct store *store)
 {
-	static char key[] = "/registry/namespaces/default";
+	static char key[] = KEYS_NAMESPACES "default";
 	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
 	struct store_range_result result = { 0 };
 	int64_t first = 0;

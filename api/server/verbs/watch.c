@@ -22,6 +22,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
 #include "api/server/negotiate.h"
@@ -520,7 +521,7 @@ static struct store_watch *watch_definition(struct watch *w)
 
 	if (r->custom == NULL)
 		return NULL;
-	key = arena_printf(r->a, DEFINITIONS "%s.%s", r->at.resource, r->at.group);
+	key = arena_printf(r->a, KEYS_CRDS "%s.%s", r->at.resource, r->at.group);
 	return store_watch_open(
 		api_store(r->server),
 		&(struct store_watch_config){

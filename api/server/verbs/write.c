@@ -19,6 +19,7 @@
  * If a webhook converts between versions of a custom kind, the stored object is converted before a
  * round (which then starts again) and the new one before the commit.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/audit/record.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
@@ -126,10 +127,10 @@ static void submit_commit(struct write_run *w)
 
 	/* Objects are only stored under the definition by which they were validated. */
 	if (w->r->custom != NULL && !w->r->gone)
-		commit_expect_revision(w->r->a, &w->r->commit,
-				       arena_printf(w->r->a, DEFINITIONS "%s.%s", w->r->at.resource,
-						    w->r->at.group),
-				       w->r->custom->revision);
+		commit_expect_revision(
+			w->r->a, &w->r->commit,
+			arena_printf(w->r->a, KEYS_CRDS "%s.%s", w->r->at.resource, w->r->at.group),
+			w->r->custom->revision);
 	command.body_case = TRIPOD__LOG__COMMAND__BODY_TXN;
 	command.txn = &w->r->commit.txn;
 	command.leader_term = w->r->fence;

@@ -13,6 +13,7 @@
  */
 #define LOG_COMPONENT "webhook"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/audit/record.h"
 #include "api/server/flow.h"
@@ -66,7 +67,7 @@ static void find_namespace(struct admission *ad, struct value *ret)
 {
 	*ret = value_null();
 	if (ad->r->at.ns[0] != '\0' && strcmp(ad->r->at.resource, "namespaces") != 0)
-		(void)admission_lookup(ad, ret, "namespaces/%s", ad->r->at.ns);
+		(void)admission_lookup(ad, ret, KEYS_NAMESPACES "%s", ad->r->at.ns);
 }
 
 /* Returns an error if match conditions cannot be evaluated and failurePolicy is Fail. */

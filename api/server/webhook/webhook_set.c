@@ -3,6 +3,7 @@
  * Wiring: the set of configured webhooks. It is read on first use after a change and cached for
  * each event loop.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
@@ -77,8 +78,7 @@ static bool add_configuration(void *data, const char *key, int64_t revision, str
 
 struct err *webhooks_of(struct admission *ad, bool mutating, struct webhooks **ret)
 {
-	static const char *const prefixes[] = { "/registry/validatingwebhookconfigurations/",
-						"/registry/mutatingwebhookconfigurations/" };
+	static const char *const prefixes[] = { KEYS_VALIDATING_WEBHOOKS, KEYS_MUTATING_WEBHOOKS };
 	struct api_server *s = ad->r->server;
 	struct webhooks **kept = &s->webhooks[mutating];
 	uint64_t state = prefix_state(api_store(s), prefixes[mutating]);
@@ -95,8 +95,7 @@ struct err *webhooks_of(struct admission *ad, bool mutating, struct webhooks **r
 		to.set->refs = 1;
 		to.set->state = state;
 		arena_init(&to.set->arena, 0);
-		e = admission_each(ad, prefixes[mutating] + strlen("/registry/"), add_configuration,
-				   &to);
+		e = admission_each(ad, prefixes[mutating], add_configuration, &to);
 		if (e != NULL) {
 			webhooks_unref(to.set);
 			return e;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/admission/quota_usage.h"
 #include "api/server/admission_settings.h"
@@ -47,6 +48,13 @@ bool admission_is(const struct admission *ad, enum operation operation, const ch
 	       strcmp(at->group, group) == 0 && strcmp(at->resource, resource) == 0;
 }
 
+/* The keys of the test's objects omit the root. */
+static const char *below_root(const char *key)
+{
+	CHECK(bytes_has_prefix(BYTES_STR(key), BYTES_STR(KEYS_ROOT)));
+	return key + strlen(KEYS_ROOT);
+}
+
 bool admission_lookup(struct admission *ad, struct value *ret, const char *key_fmt, ...)
 {
 	char key[256];
@@ -56,7 +64,7 @@ bool admission_lookup(struct admission *ad, struct value *ret, const char *key_f
 	vsnprintf(key, sizeof(key), key_fmt, args);
 	va_end(args);
 	for (size_t i = 0; i < stored_count; i++) {
-		if (strcmp(stored[i].key, key) == 0) {
+		if (strcmp(stored[i].key, below_root(key)) == 0) {
 			*ret = read_yaml(ad->r->a, stored[i].gvk, stored[i].yaml);
 			return true;
 		}
@@ -84,6 +92,7 @@ struct err *admission_each(struct admission *ad, const char *prefix,
 					 struct value *object),
 			   void *data)
 {
+	prefix = below_root(prefix);
 	for (size_t i = 0; i < stored_count; i++) {
 		struct value v;
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/audit/record.h"
 #include "base/rand.h"
 #include "tests/lib/test.h"
@@ -103,6 +104,13 @@ bool admission_is(const struct admission *ad, enum operation operation, const ch
 	       strcmp(at->group, group) == 0 && strcmp(at->resource, resource) == 0;
 }
 
+/* The keys of the test's objects omit the root. */
+static const char *below_root(const char *key)
+{
+	CHECK(bytes_has_prefix(BYTES_STR(key), BYTES_STR(KEYS_ROOT)));
+	return key + strlen(KEYS_ROOT);
+}
+
 bool admission_lookup(struct admission *ad, struct value *ret, const char *key_fmt, ...)
 {
 	struct err *key;
@@ -141,6 +149,7 @@ struct err *admission_each(struct admission *ad, const char *prefix,
 					 struct value *object),
 			   void *data)
 {
+	prefix = below_root(prefix);
 	for (size_t i = 0; i < world_count; i++) {
 		struct value object;
 

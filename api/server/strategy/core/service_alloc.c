@@ -15,6 +15,7 @@
  */
 #include "api/server/strategy/core/service.h"
 
+#include "api/machinery/storage_keys.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/server/admission.h"
@@ -22,9 +23,6 @@
 #include "api/server/verbs/verbs.h"
 #include "base/ip.h"
 #include "base/rand.h"
-
-#define PORT_PREFIX    "/registry/ranges/servicenodeports/"
-#define ADDRESS_PREFIX "/registry/ipaddresses/"
 
 struct allocation {
 	struct api_request *r;
@@ -113,7 +111,7 @@ static struct err *list_ranges(struct api_request *r, bool v6, struct ranges **r
 
 	*found = (struct ranges){ .a = r->a, .v6 = v6, .count = 1 };
 	found->items[0] = *ip_ranges_find(&cluster_network.services, v6);
-	TRY(admission_each(&ad, "servicecidrs/", add_range, found));
+	TRY(admission_each(&ad, KEYS_SERVICE_CIDRS, add_range, found));
 	if (found->leaving && !found->kept)
 		found->items[0] = found->items[--found->count];
 	*ret = found;
@@ -153,7 +151,7 @@ static struct bytes address_object(struct api_request *r, const char *address)
 
 static const char *address_key(struct arena *a, const char *address)
 {
-	return arena_printf(a, ADDRESS_PREFIX "%s", address);
+	return arena_printf(a, KEYS_IP_ADDRESSES "%s", address);
 }
 
 static void take_address(struct allocation *al, const char *address)
@@ -352,7 +350,7 @@ static void release_addresses(struct allocation *al, const struct value *spec)
 
 static const char *port_key(struct arena *a, int64_t port)
 {
-	return arena_printf(a, PORT_PREFIX "%lld", (long long)port);
+	return arena_printf(a, KEYS_NODE_PORTS "%lld", (long long)port);
 }
 
 /* A LoadBalancer with allocateLoadBalancerNodePorts false can still request node ports. */

@@ -3,6 +3,7 @@
  * Step: FlowSchema and PriorityLevelConfiguration (pkg/apis/flowcontrol/validation). They have no
  * effect, since Tripod has its own limits (flow.c), but clients can create them.
  */
+#include "api/machinery/storage_keys.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/verbs/verbs.h"
@@ -285,10 +286,8 @@ static void set_dangling_condition(struct api_request *r)
 		value_need_list(r->a, value_need_object(r->a, &r->object, "status"), "conditions");
 	struct value condition = value_object(),
 		     *old = list_find(list, "type", BYTES_STR("Dangling"));
-	bool found =
-		level[0] != '\0' &&
-		api_key_exists(
-			r, arena_printf(r->a, "/registry/prioritylevelconfigurations/%s", level));
+	bool found = level[0] != '\0' &&
+		     api_key_exists(r, arena_printf(r->a, KEYS_PRIORITY_LEVELS "%s", level));
 	const char *message = arena_printf(
 		r->a,
 		"This FlowSchema references the PriorityLevelConfiguration object named \"%s\" %s",
