@@ -48,4 +48,6 @@ base_libbase_a_SOURCES = \
 	base/rand.h \
 	base/sm.c \
 	base/sm.h \
+	base/system_clock.c \
+	base/system_clock.h \
 	base/uuid.c

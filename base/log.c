@@ -16,6 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/system_clock.h"
+
 #define VALUE_MAX_BYTES 1024
 #define WAIT_MS         100
 
@@ -170,15 +172,15 @@ static void add_field(struct buf *out, int format, const struct log_field *f)
 static void add_time(struct buf *out, int format)
 {
 	const char *quote = format == LOG_JSON ? "\"" : "";
-	struct timespec now;
+	const int64_t now_ms = system_wall_ms();
+	const time_t now_s = (time_t)(now_ms / 1000);
 	struct tm tm;
 
-	clock_gettime(CLOCK_REALTIME, &now);
-	gmtime_r(&now.tv_sec, &tm);
+	gmtime_r(&now_s, &tm);
 	add_key(out, format, "ts");
 	buf_printf(out, "%s%04d-%02d-%02dT%02d:%02d:%02d.%03dZ%s", quote, tm.tm_year + 1900,
 		   tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
-		   (int)(now.tv_nsec / 1000000), quote);
+		   (int)(now_ms % 1000), quote);
 }
 
 /* A full pipe would block the thread until it is read. */

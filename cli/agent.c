@@ -12,7 +12,6 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #define LOG_COMPONENT "agent"
@@ -24,6 +23,7 @@
 #include "agent/session/connect_limit.h"
 #include "agent/session/masters_file.h"
 #include "base/file.h"
+#include "base/system_clock.h"
 #include "daemon/config/config.h"
 #include "daemon/control_clock.h"
 #include "daemon/daemon.h"
@@ -99,11 +99,8 @@ METRIC_WITH(server_renewal_errors, .name = "kubelet_server_expiration_renew_erro
 static void report_progress(struct daemon *d, const char *what, size_t done)
 {
 	scoped_free char *state = NULL;
-	struct timespec t;
-	int64_t now_ms;
+	int64_t now_ms = (int64_t)system_monotonic_ms();
 
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	now_ms = (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 	if (d->config.hollow == 0 || now_ms < d->progress_ms + PROGRESS_MS)
 		return;
 	d->progress_ms = now_ms;
@@ -438,7 +435,7 @@ static void measure_certificate(const struct daemon *d)
 	arena_init(&a, 0);
 	e = pki_read_certificate(cert, &a, &names);
 	if (e == NULL) {
-		int64_t left_s = names.not_after_s - (int64_t)time(NULL);
+		int64_t left_s = names.not_after_s - system_wall_s();
 
 		metric_set(&client_ttl, left_s);
 		metric_set(&server_ttl, left_s);
@@ -455,7 +452,7 @@ static void on_minute(void *data)
 	if (d->config.hollow > 0)
 		return;
 	expiry_check(paths, ARRAY_SIZE(paths));
-	if (d->minutes++ % CA_CHECK_MINUTES == 0 || pki_is_due(cert, (int64_t)time(NULL)))
+	if (d->minutes++ % CA_CHECK_MINUTES == 0 || pki_is_due(cert, system_wall_s()))
 		renew_certificates(d);
 	measure_certificate(d);
 }

@@ -6,10 +6,10 @@
 #include "cli/get.h"
 
 #include <stdio.h>
-#include <time.h>
 #include <yyjson.h>
 
 #include "api/machinery/table/table.h"
+#include "base/system_clock.h"
 
 static struct type printer_type(const struct get_printer *p)
 {
@@ -47,14 +47,6 @@ static struct err *print_json(struct get_printer *p, const Tripod__V1__Object *o
 }
 
 /* ---- tables ---- */
-
-static int64_t now_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_REALTIME, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 static void print_cells(const struct get_printer *p, yyjson_val *columns, yyjson_val *row,
 			int widths[], bool measure)
@@ -133,7 +125,7 @@ static struct err *add_row(struct get_printer *p, const Tripod__V1__Object *obje
 					 .kind = p->kind,
 					 .type = printer_type(p),
 					 .version = "v1",
-					 .now_ms = now_ms() };
+					 .now_ms = system_wall_ms() };
 	struct value v;
 	struct arena a;
 	struct err *e;

@@ -7,6 +7,7 @@
 #include <time.h>
 #include <yyjson.h>
 
+#include "base/system_clock.h"
 #include "cli/status.h"
 #include "cli/up/cluster.h"
 #include "cli/verb.h"
@@ -24,21 +25,13 @@ static void on_down(void *data, const struct err *e)
 		loop_stop(a->query->loop);
 }
 
-static int64_t wall_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_REALTIME, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
-
 static void on_answer(struct grpc_client_call *call, struct bytes packed)
 {
 	struct master_status *a = grpc_client_call_data(call);
 
 	if (a->answer == NULL)
 		a->answer = tripod__v1__cluster_status__unpack(NULL, packed.len, packed.data);
-	a->queried_ms += (wall_ms() - a->queried_ms) / 2;
+	a->queried_ms += (system_wall_ms() - a->queried_ms) / 2;
 }
 
 static void on_done(struct grpc_client_call *call, int grpc_status, const struct err *e)
@@ -72,7 +65,7 @@ static struct err *start_query(struct query *q, struct master_status *a)
 	a->query = q;
 	TRY(grpc_client_open(q->loop, &config, &a->client));
 	q->waiting++;
-	a->queried_ms = wall_ms();
+	a->queried_ms = system_wall_ms();
 	call = grpc_client_call(a->client, "/tripod.v1.State/Status", ASK_TIMEOUT_MS, &ops, a);
 	grpc_client_send(call, &request.base);
 	grpc_client_half_close(call);

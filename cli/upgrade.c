@@ -9,9 +9,9 @@
  * restarted when a step before it fails.
  */
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/system_clock.h"
 #include "cli/etcd_lock.h"
 #include "cli/status.h"
 #include "cli/up/cluster.h"
@@ -32,14 +32,6 @@ struct upgrade {
 	const char *restart_command;
 	int64_t deadline_s;
 };
-
-static int64_t now_s(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return t.tv_sec;
-}
 
 static void on_pause_end(struct loop_timer *timer)
 {
@@ -99,7 +91,7 @@ static struct err *wait_healthy(struct upgrade *u, int64_t deadline_s)
 	for (;;) {
 		struct err *e = check_cluster(u, false);
 
-		if (e == NULL || now_s() >= deadline_s)
+		if (e == NULL || system_monotonic_s() >= deadline_s)
 			return e;
 		err_free(e);
 		pause_ms(POLL_MS);
@@ -113,7 +105,7 @@ static struct err *wait_lock(struct upgrade *u, struct etcd_lock *lock)
 	for (;;) {
 		struct err *e = etcd_lock_take(&u->masters, LOCK_KEY, u->name, LOCK_TTL_S, lock);
 
-		if (e == NULL || e->code != ERR_CONFLICT || now_s() >= u->deadline_s)
+		if (e == NULL || e->code != ERR_CONFLICT || system_monotonic_s() >= u->deadline_s)
 			return e != NULL && e->code == ERR_CONFLICT
 				       ? err_wrap(e, "another machine is being upgraded")
 				       : e;
@@ -142,7 +134,7 @@ static struct err *restart_locked(struct upgrade *u)
 	TRY(check_cluster(u, true));
 	TRY(run_restart(u->restart_command, "master"));
 	return err_wrap(
-		wait_healthy(u, now_s() + HEALTHY_S_MAX),
+		wait_healthy(u, system_monotonic_s() + HEALTHY_S_MAX),
 		"the cluster is not healthy after the restart; do not upgrade other machines");
 }
 
@@ -202,7 +194,7 @@ static struct err *run_upgrade(int argc, char **argv, int *ret_status)
 	has_agent = access(agent, F_OK) == 0;
 	if (!has_master && !has_agent)
 		return err_new(ERR_NOT_FOUND, "neither '%s' nor '%s' exists", master, agent);
-	u.deadline_s = now_s() + wait_s;
+	u.deadline_s = system_monotonic_s() + wait_s;
 	if (has_master)
 		TRY(upgrade_master(&u, master));
 	if (has_agent)

@@ -17,10 +17,10 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/progress.h"
+#include "base/system_clock.h"
 #include "daemon/config/config_file.h"
 
 #define MINUTE_MS 60000
@@ -131,20 +131,12 @@ static int wait_signal(int signal_fd, int wake_fd, int64_t timeout_ms)
 	return 0;
 }
 
-static int64_t monotonic_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
-
 void daemon_wait(const struct daemon_events *events)
 {
 	sigset_t signals = handled_signals();
 	int signal_fd = signalfd(-1, &signals, SFD_CLOEXEC);
 	int wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	int64_t minute_ms = monotonic_ms() + MINUTE_MS;
+	int64_t minute_ms = (int64_t)system_monotonic_ms() + MINUTE_MS;
 
 	ASSERT(signal_fd >= 0 && wake_fd >= 0);
 	progress_register("main");
@@ -152,7 +144,8 @@ void daemon_wait(const struct daemon_events *events)
 	atomic_store(&main_fd, wake_fd);
 	for (;;) {
 		/* Woken before the descriptor was known: does not wait. */
-		int64_t wait_ms = atomic_load(&woken) ? 0 : minute_ms - monotonic_ms();
+		int64_t wait_ms =
+			atomic_load(&woken) ? 0 : minute_ms - (int64_t)system_monotonic_ms();
 		int number = wait_signal(signal_fd, wake_fd, wait_ms);
 
 		if (number != 0 && number != SIGHUP)
@@ -162,10 +155,10 @@ void daemon_wait(const struct daemon_events *events)
 			events->on_reload(events->data);
 		if (atomic_exchange(&woken, false) && events->on_wake != NULL)
 			events->on_wake(events->data);
-		if (monotonic_ms() >= minute_ms) {
+		if ((int64_t)system_monotonic_ms() >= minute_ms) {
 			if (events->on_minute != NULL)
 				events->on_minute(events->data);
-			minute_ms = monotonic_ms() + MINUTE_MS;
+			minute_ms = (int64_t)system_monotonic_ms() + MINUTE_MS;
 		}
 		progress_slow_end();
 	}

@@ -9,6 +9,7 @@
 #define LOG_COMPONENT "certificates"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/system_clock.h"
 #include "net/tls/pki.h"
 
 #define DAY_S  (24 * 3600)
@@ -68,7 +69,7 @@ static void check_path(struct survey *s, const char *path)
 int64_t expiry_check(const char *const *paths, size_t n)
 {
 	static int64_t warned_s;
-	struct survey s = { .now_s = (int64_t)time(NULL) };
+	struct survey s = { .now_s = system_wall_s() };
 
 	s.warn = s.now_s - warned_s >= DAY_S;
 	for (size_t i = 0; i < n; i++)

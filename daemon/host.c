@@ -17,18 +17,11 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/system_clock.h"
+
 #define OUTPUT_MAX ((size_t)2000)
-
-int64_t host_monotonic_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 /* In the child: connects the pipes and runs the program. */
 __attribute__((noreturn)) static void exec_child(const char *const *argv, int in, int err)
@@ -51,11 +44,11 @@ __attribute__((noreturn)) static void exec_child(const char *const *argv, int in
  * not block. `timeout_ms` 0 = none. */
 static struct err *read_output(int fd, unsigned timeout_ms, struct buf *out)
 {
-	int64_t deadline_ms = host_monotonic_ms() + timeout_ms;
+	int64_t deadline_ms = (int64_t)system_monotonic_ms() + timeout_ms;
 
 	for (;;) {
 		struct pollfd readable = { .fd = fd, .events = POLLIN };
-		int64_t left_ms = max(deadline_ms - host_monotonic_ms(), INT64_C(0));
+		int64_t left_ms = max(deadline_ms - (int64_t)system_monotonic_ms(), INT64_C(0));
 		uint8_t chunk[1024];
 		ssize_t n = poll(&readable, 1, timeout_ms == 0 ? -1 : (int)left_ms);
 

@@ -19,7 +19,6 @@ struct err *host_ip(const char *netns, const struct buf *commands) MUST_CHECK;
 /* Directory of the helper programs (tripod-pause): the build directory if this program runs from
  * there, else the installed one. In the arena. */
 struct err *host_programs(struct arena *a, const char **ret) MUST_CHECK;
-int64_t host_monotonic_ms(void);
 /* At most max bytes from the end of a file, as text in the arena; "" if it cannot be read. */
 const char *host_tail(struct arena *arena, const char *path, size_t max);
 

@@ -17,6 +17,7 @@
 #include "base/encoding.h"
 #include "base/file.h"
 #include "base/parallel.h"
+#include "base/system_clock.h"
 #include "net/tls/pki.h"
 
 #define YEAR_S         (INT64_C(365) * 24 * 3600)
@@ -54,7 +55,7 @@ bool identity_is_due(const char *pki, const char *ca, const char *cert)
 {
 	scoped_free char *ca_cert = mem_printf("%s/%s.crt", pki, ca);
 
-	return pki_is_due(cert, (int64_t)time(NULL)) || !pki_is_signed_by(cert, ca_cert);
+	return pki_is_due(cert, system_wall_s()) || !pki_is_signed_by(cert, ca_cert);
 }
 
 /* True if the pair exists, is of this CA, does not expire soon and names `san` (NULL: any). */
@@ -62,7 +63,7 @@ static bool pair_is_usable(const char *ca_cert, const char *cert, const char *ke
 {
 	struct pki_names names = { 0 };
 	scoped_arena a = { 0 };
-	int64_t now_s = (int64_t)time(NULL);
+	int64_t now_s = system_wall_s();
 	struct err *e;
 	bool named = san == NULL;
 
@@ -86,7 +87,7 @@ static void format_time(int64_t unix_s, char text[static 32])
 
 struct err *identity_check_certificate(const char *cert)
 {
-	int64_t now_s = (int64_t)time(NULL);
+	int64_t now_s = system_wall_s();
 	struct pki_names names = { 0 };
 	scoped_arena a = { 0 };
 	char limit[32], now[32];
@@ -123,7 +124,7 @@ struct err *identity_check(const char *pki)
 
 static struct err *check_clock(void)
 {
-	int64_t now_s = (int64_t)time(NULL);
+	int64_t now_s = system_wall_s();
 	char now[32];
 
 	if (now_s >= CLOCK_MIN_S)
@@ -224,7 +225,7 @@ struct err *identity_issue_server(const char *pki, const char *ca, const char *c
 					     .server = true,
 					     .client = true,
 					     .cross_file = cross,
-					     .not_after_s = (int64_t)time(NULL) + YEAR_S };
+					     .not_after_s = system_wall_s() + YEAR_S };
 
 	return pki_issue(ca_cert, ca_key, &request, cert_path, key_path);
 }
@@ -251,7 +252,7 @@ static struct pki_request node_request(struct arena *a, const char *node, const 
 				     .sans = sans,
 				     .server = true,
 				     .client = true,
-				     .not_after_s = (int64_t)time(NULL) + YEAR_S };
+				     .not_after_s = system_wall_s() + YEAR_S };
 }
 
 /* Issues certificates of nodes into the directory `out`. */

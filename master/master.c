@@ -28,6 +28,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/progress.h"
+#include "base/system_clock.h"
 #include "daemon/daemon.h"
 #include "daemon/data_dir.h"
 #include "daemon/host.h"
@@ -422,8 +423,7 @@ static void transfer_leadership(struct master *m)
 
 	m->transfer = (struct store_transfer){ .loop = m->store_loop, .done = on_transferred };
 	store_transfer_submit(m->store, &m->transfer);
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += HAND_OVER_MS / 1000;
+	until = system_deadline(HAND_OVER_MS);
 	while (sem_clockwait(&m->transferred, CLOCK_MONOTONIC, &until) != 0 && errno == EINTR)
 		;
 }

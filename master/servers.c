@@ -2,11 +2,11 @@
 /* Wiring: the API and etcd servers of a master. */
 #include <semaphore.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "api/server/aggregate/documents.h"
 #include "api/server/auth/old_certificates.h"
 #include "api/server/long_request.h"
+#include "base/system_clock.h"
 #include "daemon/daemon.h"
 #include "daemon/version.h"
 #include "master/servers.h"
@@ -92,7 +92,7 @@ static struct err *set_api_addresses(const struct master_servers_config *s,
 /* Clients of the etcd API with certificates of an earlier CA. */
 static void on_etcd_client(void *data, const struct tls_peer *peer)
 {
-	old_certificates_note(data, peer, (int64_t)time(NULL));
+	old_certificates_note(data, peer, system_wall_s());
 }
 
 static struct err *open_client_loop(struct master_servers *s, struct server_loop *l)

@@ -14,11 +14,11 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/progress.h"
+#include "base/system_clock.h"
 #include "master/vip_link.h"
 
 #define LOG_COMPONENT "vip"
@@ -96,11 +96,8 @@ static void set_up(struct vip *v)
 
 static void check_setup(struct vip *v)
 {
-	struct timespec now;
-	uint64_t now_ms;
+	uint64_t now_ms = system_monotonic_ms();
 
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	if (now_ms < v->check_ms)
 		return;
 	v->check_ms = now_ms + CHECK_MS;

@@ -38,6 +38,7 @@
 #include "base/log.h"
 #include "base/progress.h"
 #include "base/sm.h"
+#include "base/system_clock.h"
 
 #define CHECK_MS      1000 /* Interval of checks. */
 #define CHECK_FAST_MS 100  /* While a thread makes no progress. */
@@ -136,13 +137,9 @@ static void shut_sockets(void)
 
 static int wait_until(sem_t *sem, uint64_t ms)
 {
-	struct timespec until;
+	const struct timespec until = system_deadline(ms);
 	int rv;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_nsec += (long)(ms % 1000) * 1000000;
-	until.tv_sec += (time_t)(ms / 1000) + until.tv_nsec / 1000000000;
-	until.tv_nsec %= 1000000000;
 	while ((rv = sem_clockwait(sem, CLOCK_MONOTONIC, &until)) != 0 && errno == EINTR)
 		;
 	return rv;
@@ -186,16 +183,6 @@ static char thread_state(pid_t tid)
 	return end != NULL && end[1] == ' ' ? end[2] : '?';
 }
 
-static uint64_t cpu_us(pthread_t thread)
-{
-	struct timespec used = { 0 };
-	clockid_t clock;
-
-	if (pthread_getcpuclockid(thread, &clock) == 0)
-		clock_gettime(clock, &used);
-	return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
-}
-
 static void log_thread(struct progress *p, char state, struct check *check)
 {
 	const char text[] = { state, '\0' };
@@ -216,13 +203,15 @@ static void check_thread(void *data, struct progress *p)
 	uint64_t limit_ms = w.config.limit_ms, ms;
 
 	if (__atomic_load_n(&p->unwatched, __ATOMIC_RELAXED) > 0) {
-		p->stall = (struct progress_stall){ .beats = beats, .cpu_us = cpu_us(p->thread) };
+		p->stall = (struct progress_stall){ .beats = beats,
+						    .cpu_us = system_thread_cpu_us(p->thread) };
 		return;
 	}
-	progress_stall_step(&p->stall, &(struct progress_sample){ .beats = beats,
-								  .cpu_us = cpu_us(p->thread),
-								  .passed_us = check->passed_us,
-								  .runnable = state == 'R' });
+	progress_stall_step(&p->stall,
+			    &(struct progress_sample){ .beats = beats,
+						       .cpu_us = system_thread_cpu_us(p->thread),
+						       .passed_us = check->passed_us,
+						       .runnable = state == 'R' });
 	ms = progress_stall_ms(&p->stall);
 	if (was_reported && !silent)
 		log_info("the thread responds again", LOG_STR("thread", p->name));
@@ -260,20 +249,12 @@ static void transfer_leadership(void)
 	pthread_mutex_unlock(&w.store_lock);
 }
 
-static uint64_t now_us(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 static void *watchdog_run(void *data)
 {
-	uint64_t pause_ms = CHECK_MS, last_us = now_us();
+	uint64_t pause_ms = CHECK_MS, last_us = system_monotonic_us();
 
 	while (wait_until(&w.stop, pause_ms) != 0) {
-		uint64_t now = now_us();
+		uint64_t now = system_monotonic_us();
 		struct check check = { .passed_us = min(now - last_us, 2000 * pause_ms) };
 
 		last_us = now;

@@ -6,8 +6,8 @@
  * It is renewed at each start, and while the member runs whenever it is due, because a member that
  * is not restarted for a year must still be able to connect. Existing connections keep the old one.
  */
-#include <time.h>
 
+#include "base/system_clock.h"
 #include "net/tls/pki.h"
 #include "store/store_private.h"
 
@@ -70,8 +70,7 @@ static struct err *issue_if_due(struct store *s, bool *ret_issued)
 
 	arena_init(&a, 0);
 	cert = pem_path(c, &a, "peer.crt");
-	*ret_issued =
-		pki_is_due(cert, (int64_t)time(NULL)) || !pki_is_signed_by(cert, c->peer_ca_cert);
+	*ret_issued = pki_is_due(cert, system_wall_s()) || !pki_is_signed_by(cert, c->peer_ca_cert);
 	return *ret_issued ? issue_certificate(c, s->meta.raft_id) : NULL;
 }
 

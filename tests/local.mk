@@ -62,7 +62,8 @@ tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/processes.c \
 	tests/unit/base/progress.c \
 	tests/unit/base/rand.c \
-	tests/unit/base/sm.c
+	tests/unit/base/sm.c \
+	tests/unit/base/system_clock.c
 tests_unit_base_check_base_LDADD = tests/lib/libtest.a base/libbase.a
 
 # --- the simulator (tests/sim): its libraries, and the tests of its parts ---

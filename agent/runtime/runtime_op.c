@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: metrics of the runtime's operations, with kubelet's names and types of operations. */
-#include <time.h>
 
 #include "agent/runtime/runtime_impl.h"
 #include "base/metrics.h"
+#include "base/system_clock.h"
 
 struct op_metrics {
 	struct metric count, errors, seconds;
@@ -64,18 +64,10 @@ __attribute__((constructor)) static void register_metrics(void)
 	}
 }
 
-static uint64_t now_us(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 void runtime_op_begin(struct runtime_op *op, enum runtime_op_kind kind)
 {
 	op->kind = kind;
-	op->begin_us = now_us();
+	op->begin_us = system_monotonic_us();
 	metric_add(&metrics[kind].count, 1);
 }
 
@@ -83,17 +75,17 @@ void runtime_op_end(struct runtime_op *op, struct err *e)
 {
 	struct op_metrics *m = &metrics[op->kind];
 
-	metric_observe_us(&m->seconds, now_us() - op->begin_us);
+	metric_observe_us(&m->seconds, system_monotonic_us() - op->begin_us);
 	metric_add(&m->errors, e != NULL);
 	op->done(op, e);
 }
 
 uint64_t runtime_cgroup_begin(void)
 {
-	return now_us();
+	return system_monotonic_us();
 }
 
 void runtime_cgroup_end(enum runtime_cgroup_kind kind, uint64_t begin_us)
 {
-	metric_observe_us(&cgroup_metrics[kind], now_us() - begin_us);
+	metric_observe_us(&cgroup_metrics[kind], system_monotonic_us() - begin_us);
 }

@@ -8,9 +8,8 @@
  */
 #include "agent/usage/node_usage.h"
 
-#include <time.h>
-
 #include "agent/server/summary.h"
+#include "base/system_clock.h"
 
 #define INTERVAL_MS 10000
 
@@ -60,10 +59,8 @@ static void measure_work(struct loop_job *job)
 	struct node_usage_sample *s = &u->samples[u->now].s;
 	struct runtime *r = u->config.runtime;
 	struct runtime_stats stats;
-	struct timespec at;
 
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	s->at_ns = (uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec;
+	s->at_ns = system_monotonic_ns();
 	summary_node_stats(&stats);
 	s->cpu_ns = stats.cpu_usage_ns;
 	s->memory_bytes = stats.memory_working_set_bytes;

@@ -6,6 +6,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/token.h"
 #include "base/encoding.h"
+#include "base/system_clock.h"
 #include "cli/certs/rotation.h"
 
 /* Longest time for which Kubernetes extends the token of a pod. */
@@ -153,7 +154,7 @@ struct err *rotation_find_sa_users(struct rotation *r, const char **ret)
 	char day[16];
 
 	strftime(day, sizeof(day), "%Y-%m-%d", gmtime(&until));
-	if (time(NULL) < until)
+	if (system_wall_s() < until)
 		buf_printf(&out, "  tokens of pods, which expire until %s\n", day);
 	TRY(add_secrets(r, &out));
 	*ret = arena_text(&r->arena, buf_bytes(&out));

@@ -18,6 +18,7 @@
 
 #include "base/encoding.h"
 #include "base/file.h"
+#include "base/system_clock.h"
 #include "cli/certs/ca_bundles.h"
 #include "cli/verb.h"
 #include "master/keys/key_files.h"
@@ -219,7 +220,7 @@ static struct err *create_ca(struct rotation *r, const char *cert_file, const ch
 	const char *pki = r->masters->pki, *file = keys_ca_names[r->ca].file, *cert, *key;
 	struct arena *a = &r->arena;
 	scoped_buf cross = { 0 };
-	time_t now = time(NULL);
+	time_t now = system_wall_s();
 	char day[32];
 	struct pki_request request = { 0 };
 
@@ -335,7 +336,7 @@ struct err *rotation_replace_sa(struct rotation *r)
 		TRY(add_sa(r));
 	TRY(wait_followed(r, false));
 	progress("2/2 signing tokens with the new key");
-	cluster_keys_switch_sa(&r->arena, &r->keys, (int64_t)time(NULL));
+	cluster_keys_switch_sa(&r->arena, &r->keys, system_wall_s());
 	TRY(write_keys(r));
 	return wait_followed(r, false);
 }

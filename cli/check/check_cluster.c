@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <time.h>
 
+#include "base/system_clock.h"
 #include "cli/check/check.h"
 #include "cli/status.h"
 #include "cli/verb.h"
@@ -18,7 +19,7 @@ static void check_certificate(struct check *c, const char *path, const char *ren
 {
 	struct pki_names names;
 	struct err *e = pki_read_certificate(path, &c->arena, &names);
-	int64_t now = (int64_t)time(NULL), left;
+	int64_t now = system_wall_s(), left;
 
 	if (e != NULL) {
 		check_add(c, CHECK_ERROR, "certificate", renewal, "%s", e->message);

@@ -9,7 +9,6 @@
 #include <sys/statvfs.h>
 #include <sys/timex.h>
 #include <sys/utsname.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/network/nft.h"
@@ -18,6 +17,7 @@
 #include "base/file.h"
 #include "base/ip.h"
 #include "base/program.h"
+#include "base/system_clock.h"
 #include "cli/check/check.h"
 
 /* Linux 5.8 has all that pods use; Debian 12 has 6.1. */
@@ -169,14 +169,6 @@ static int compare_numbers(const void *a, const void *b)
 	return (*x > *y) - (*x < *y);
 }
 
-static uint64_t monotonic_us(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 /* Writes and syncs blocks as the log does. Returns false if that is not possible. */
 static bool measure_syncs(const char *dir, uint64_t times[PROBES])
 {
@@ -189,11 +181,11 @@ static bool measure_syncs(const char *dir, uint64_t times[PROBES])
 		return false;
 	unlink(path);
 	for (; n < PROBES; n++) {
-		uint64_t start = monotonic_us();
+		uint64_t start = system_monotonic_us();
 
 		if (write(fd, block, sizeof(block)) != sizeof(block) || fdatasync(fd) != 0)
 			break;
-		times[n] = monotonic_us() - start;
+		times[n] = system_monotonic_us() - start;
 	}
 	return n == PROBES;
 }

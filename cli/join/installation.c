@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/system_clock.h"
 #include "cli/up/host.h"
 #include "cli/verb.h"
 #include "daemon/config/config.h"
@@ -296,7 +297,7 @@ static struct err *wait_briefly(struct start *s, unsigned timeout_ms)
 static struct err *wait_ready(struct start *s)
 {
 	struct installation *m = s->machine;
-	int64_t begun_ms = host_monotonic_ms(), limit_ms = (int64_t)m->ready_s * 1000,
+	int64_t begun_ms = (int64_t)system_monotonic_ms(), limit_ms = (int64_t)m->ready_s * 1000,
 		waited_ms = 0;
 	struct err *e;
 
@@ -306,7 +307,7 @@ static struct err *wait_ready(struct start *s)
 		const char *log, *last;
 
 		err_free(e);
-		waited_ms = host_monotonic_ms() - begun_ms;
+		waited_ms = (int64_t)system_monotonic_ms() - begun_ms;
 		if (waited_ms >= limit_ms) {
 			e = give_up(m, s->daemon);
 			break;

@@ -14,6 +14,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "base/file.h"
+#include "base/system_clock.h"
 #include "cli/join/join_token.h"
 #include "cli/join/members.h"
 #include "cli/join/setup.h"
@@ -79,7 +80,7 @@ static struct err *find_server(struct joiner *j, const char *text)
 
 static struct err *check_clock(int64_t master_s)
 {
-	int64_t ahead_s = (int64_t)time(NULL) - master_s;
+	int64_t ahead_s = system_wall_s() - master_s;
 
 	if (ahead_s <= CLOCK_DIFFERENCE_S && ahead_s >= -CLOCK_DIFFERENCE_S)
 		return NULL;
@@ -180,14 +181,14 @@ static struct err *request_any_role(struct joiner *j, bool given, ProtobufCMessa
  * Admission changes nothing in the cluster, so the request can be repeated. */
 static struct err *wait_for_admission(struct joiner *j, bool role_given, ProtobufCMessage **ret)
 {
-	int64_t deadline_ms = host_monotonic_ms() + ADMISSION_WITHIN_MS;
+	int64_t deadline_ms = (int64_t)system_monotonic_ms() + ADMISSION_WITHIN_MS;
 
 	for (bool first = true;; first = false) {
 		struct err *e = request_any_role(j, role_given, ret);
 
 		if (e == NULL || (e->code != ERR_UNAVAILABLE && e->code != ERR_TIMEOUT))
 			return e;
-		if (host_monotonic_ms() >= deadline_ms)
+		if ((int64_t)system_monotonic_ms() >= deadline_ms)
 			return err_wrap(e, "the cluster admits no machine now, see 'tripod status' "
 					   "on a master");
 		if (first)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/session/masters_file.h"
+#include "base/system_clock.h"
 #include "cli/join/drain.h"
 #include "cli/join/installation.h"
 #include "cli/join/members.h"
@@ -230,7 +231,7 @@ static struct err *ask_removed(struct installation *m, const struct config *c, b
 
 static struct err *wait_removed(struct installation *m, const struct config *c)
 {
-	int64_t deadline_ms = host_monotonic_ms() + REMOVED_WITHIN_S * 1000;
+	int64_t deadline_ms = (int64_t)system_monotonic_ms() + REMOVED_WITHIN_S * 1000;
 
 	do {
 		bool removed;
@@ -239,7 +240,7 @@ static struct err *wait_removed(struct installation *m, const struct config *c)
 		if (removed)
 			return NULL;
 		request_pause(POLL_MS);
-	} while (host_monotonic_ms() < deadline_ms);
+	} while ((int64_t)system_monotonic_ms() < deadline_ms);
 	return err_new(ERR_TIMEOUT,
 		       "the other masters have not removed this one after %d s: see "
 		       "'tripod status', then call 'tripod leave' again",

@@ -2,6 +2,7 @@
 /* io: see members.h. */
 #include "cli/join/members.h"
 
+#include "base/system_clock.h"
 #include "cli/verb.h"
 #include "daemon/host.h"
 
@@ -45,11 +46,11 @@ static struct err *check_voter(const struct request_target *to, size_t *ret_coun
 
 struct err *members_wait_voter(const struct request_target *to, long timeout_s, size_t *ret_count)
 {
-	int64_t begun_ms = host_monotonic_ms(), shown_s = 0;
+	int64_t begun_ms = (int64_t)system_monotonic_ms(), shown_s = 0;
 	struct err *e;
 
 	while ((e = check_voter(to, ret_count)) != NULL) {
-		int64_t waited_s = (host_monotonic_ms() - begun_ms) / 1000;
+		int64_t waited_s = ((int64_t)system_monotonic_ms() - begun_ms) / 1000;
 
 		if (waited_s >= timeout_s)
 			return err_wrap(e,

@@ -7,9 +7,8 @@
  */
 #include "cli/join/renew.h"
 
-#include <time.h>
-
 #include "base/file.h"
+#include "base/system_clock.h"
 #include "cli/request.h"
 #include "master/keys/cluster_keys.h"
 #include "net/tls/pki.h"
@@ -47,7 +46,7 @@ static struct err *update_file(const char *path, ProtobufCBinaryData content, bo
 
 static bool is_certificate_due(const char *cert, const char *ca)
 {
-	return pki_is_due(cert, (int64_t)time(NULL)) || !pki_is_signed_by(cert, ca);
+	return pki_is_due(cert, system_wall_s()) || !pki_is_signed_by(cert, ca);
 }
 
 /* Requests the CA, and a certificate if `renew`. */

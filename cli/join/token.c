@@ -4,9 +4,9 @@
  * bootstrap tokens, so that kubeadm's and kubectl's commands work on them as well.
  */
 #include <stdio.h>
-#include <time.h>
 
 #include "api/machinery/timestamp.h"
+#include "base/system_clock.h"
 #include "cli/join/token_secret.h"
 #include "cli/masters.h"
 #include "cli/verb.h"
@@ -88,11 +88,11 @@ static const char *expiry_of(struct arena *a, const struct value *secret)
 	if (text[0] == '\0')
 		return "never";
 	e = timestamp_parse(BYTES_STR(text), false, &until);
-	if (e != NULL || until.seconds <= (int64_t)time(NULL)) {
+	if (e != NULL || until.seconds <= system_wall_s()) {
 		err_free(e);
 		return "expired";
 	}
-	duration_human(until.seconds - (int64_t)time(NULL), left);
+	duration_human(until.seconds - system_wall_s(), left);
 	return arena_printf(a, "in %s", left);
 }
 

@@ -2,15 +2,14 @@
 /* io: the Secrets of bootstrap tokens. */
 #include "cli/join/token_secret.h"
 
-#include <time.h>
-
 #include "api/machinery/timestamp.h"
 #include "base/encoding.h"
 #include "base/rand.h"
+#include "base/system_clock.h"
 
 static void set_expiration(struct arena *a, struct value *data, int64_t ttl_s)
 {
-	const struct timestamp until = { .seconds = (int64_t)time(NULL) + ttl_s };
+	const struct timestamp until = { .seconds = system_wall_s() + ttl_s };
 	char text[TIMESTAMP_TEXT_MAX];
 
 	if (ttl_s == 0)

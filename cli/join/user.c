@@ -4,10 +4,10 @@
  * gives to its name and groups. A certificate cannot be revoked, so it is valid for a limited time.
  */
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "api/machinery/timestamp.h"
+#include "base/system_clock.h"
 #include "cli/masters.h"
 #include "cli/verb.h"
 #include "daemon/identity.h"
@@ -64,7 +64,7 @@ static struct err *issue_identity(const struct config *c, const struct user_opti
 	TRY(err_wrap(duration_parse(BYTES_STR(o->ttl), &nanos), "option '--ttl'"));
 	if (nanos < NANOS_PER_S)
 		return err_new(ERR_BAD_REQUEST, "option '--ttl' must be a duration such as 720h");
-	request.not_after_s = (int64_t)time(NULL) + nanos / NANOS_PER_S;
+	request.not_after_s = system_wall_s() + nanos / NANOS_PER_S;
 	return pki_issue(ca_cert, ca_key, &request, user->cert, user->key);
 }
 

@@ -17,10 +17,10 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/system_clock.h"
 #include "cli/verb.h"
 #include "daemon/daemon.h"
 
@@ -135,7 +135,7 @@ static bool wait_ends(struct pollfd *fds, size_t n, int64_t deadline_ms)
 {
 	for (;;) {
 		size_t alive = 0;
-		int64_t left = deadline_ms - host_monotonic_ms();
+		int64_t left = deadline_ms - (int64_t)system_monotonic_ms();
 
 		for (size_t i = 0; i < n; i++)
 			alive += fds[i].fd >= 0;
@@ -168,12 +168,12 @@ struct err *host_daemons_stop(const struct host_daemon *daemons, size_t n, unsig
 		if (pids[i] != 0)
 			kill(pids[i], SIGTERM);
 	}
-	if (!wait_ends(fds, n, host_monotonic_ms() + grace_ms)) {
+	if (!wait_ends(fds, n, (int64_t)system_monotonic_ms() + grace_ms)) {
 		for (size_t i = 0; i < n; i++) {
 			if (fds[i].fd >= 0)
 				kill(pids[i], SIGKILL);
 		}
-		if (!wait_ends(fds, n, host_monotonic_ms() + 10000))
+		if (!wait_ends(fds, n, (int64_t)system_monotonic_ms() + 10000))
 			e = err_new(ERR_TIMEOUT, "a process still runs after SIGKILL");
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -242,7 +242,7 @@ static void read_status(const char *name, const char *text, int64_t *deadline)
 	if (extend != NULL) {
 		long long us = strtoll(extend + strlen("EXTEND_TIMEOUT_USEC="), NULL, 10);
 
-		*deadline = max(*deadline, host_monotonic_ms() + us / 1000);
+		*deadline = max(*deadline, (int64_t)system_monotonic_ms() + us / 1000);
 	}
 }
 
@@ -274,7 +274,7 @@ struct err *host_notify_wait(int fd, const char *const *names, const pid_t *pids
 {
 	struct pollfd fds[DAEMONS_MAX + 1];
 	bool ready[DAEMONS_MAX] = { false };
-	int64_t begun = host_monotonic_ms(), deadline = begun + timeout_ms;
+	int64_t begun = (int64_t)system_monotonic_ms(), deadline = begun + timeout_ms;
 	struct err *e = NULL;
 	size_t waiting;
 
@@ -286,7 +286,7 @@ struct err *host_notify_wait(int fd, const char *const *names, const pid_t *pids
 	}
 	fds[n] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	for (;;) {
-		int64_t left = deadline - host_monotonic_ms();
+		int64_t left = deadline - (int64_t)system_monotonic_ms();
 		const char *late = NULL;
 
 		waiting = 0;
@@ -300,7 +300,7 @@ struct err *host_notify_wait(int fd, const char *const *names, const pid_t *pids
 			break;
 		if (left <= 0) {
 			e = err_new(ERR_TIMEOUT, "%s is not ready after %lld s", late,
-				    (long long)(host_monotonic_ms() - begun) / 1000);
+				    (long long)((int64_t)system_monotonic_ms() - begun) / 1000);
 			break;
 		}
 		if (poll(fds, n + 1, (int)left) < 0 && errno != EINTR) {

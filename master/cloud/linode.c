@@ -12,10 +12,10 @@
  * for lists a minute. Therefore a NodeBalancer is only compared when its Service or the nodes have changed,
  * and every VERIFY_S.
  */
-#include <time.h>
 
 #include "api/machinery/codec/json.h"
 #include "base/map.h"
+#include "base/system_clock.h"
 #include "ctrl/cloud/linode_balancer.h"
 #include "ctrl/cloud/linode_routes.h"
 #include "ctrl/cloud/machine_list.h"
@@ -37,14 +37,6 @@ struct linode {
 	struct map applied; /* Label -> struct applied. */
 	int64_t vpc;        /* Id of the VPC; 0 = not known yet. */
 };
-
-static int64_t now_s(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return t.tv_sec;
-}
 
 static void *open_linode(const struct cloud_provider_config *config)
 {
@@ -292,7 +284,7 @@ static void remember_balancer(struct linode *l, const char *label, uint64_t hash
 	forget_balancer(l, label);
 	*x = (struct applied){ .label = mem_strdup(label),
 			       .hash = hash,
-			       .since_s = now_s(),
+			       .since_s = system_monotonic_s(),
 			       .ip = mem_strdup(front->ip),
 			       .host = mem_strdup(front->host) };
 	map_set(&l->applied, BYTES_STR(x->label), x);
@@ -334,7 +326,8 @@ static struct err *balance(void *provider, struct arena *a, const struct cloud_b
 	json_write(&text, &body);
 	buf_add_str(&text, ignored == NULL ? "" : ignored);
 	hash = hash_bytes(buf_bytes(&text));
-	if (known != NULL && known->hash == hash && now_s() - known->since_s < VERIFY_S) {
+	if (known != NULL && known->hash == hash &&
+	    system_monotonic_s() - known->since_s < VERIFY_S) {
 		*ret = (struct cloud_front){ arena_strdup(a, known->ip),
 					     arena_strdup(a, known->host) };
 		linode_front_adjust(a, b, ret);

@@ -31,10 +31,10 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/progress.h"
+#include "base/system_clock.h"
 #include "net/loop/loop_impl.h"
 #include "net/loop/loop_uv.h"
 
@@ -105,10 +105,7 @@ static uint64_t real_now_ms(const struct loop *loop)
 
 static int64_t real_wall_ms(const struct loop *loop)
 {
-	struct timespec ts;
-
-	clock_gettime(CLOCK_REALTIME, &ts);
-	return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+	return system_wall_ms();
 }
 
 /* ---- a turn ---- */

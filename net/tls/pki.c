@@ -26,6 +26,7 @@
 #include "base/file.h"
 #include "base/ip.h"
 #include "base/rand.h"
+#include "base/system_clock.h"
 #include "net/tls/tls_openssl.h"
 
 #define YEAR_S INT64_C(31536000)
@@ -282,7 +283,7 @@ static void set_serial(X509 *cert)
 
 static struct err *set_times(X509 *cert, X509 *issuer, const struct pki_request *request)
 {
-	int64_t now_s = time(NULL);
+	int64_t now_s = system_wall_s();
 	int64_t years = issuer == cert ? AUTHORITY_YEARS : 1;
 	int64_t backdate_s = issuer == cert ? AUTHORITY_BACKDATE_S : BACKDATE_S;
 	int64_t from_s = request->not_before_s != 0 ? request->not_before_s : now_s - backdate_s;

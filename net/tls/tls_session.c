@@ -10,13 +10,13 @@
  */
 #include <netinet/in.h>
 #include <pthread.h>
-#include <time.h>
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
 #include "base/ip.h"
 #include "base/metrics.h"
+#include "base/system_clock.h"
 #include "net/tls/tls_openssl.h"
 #include "net/tls/tls_session.h"
 
@@ -304,7 +304,7 @@ struct err *tls_session_write(struct tls_session *s, struct bytes plain, struct 
 {
 	struct err *e = NULL;
 
-	if (s->ticket_due_s != 0 && time(NULL) >= s->ticket_due_s)
+	if (s->ticket_due_s != 0 && system_wall_s() >= s->ticket_due_s)
 		renew_ticket(s);
 	enter_session(s, NULL, out);
 	while (plain.len > 0 && e == NULL) {

@@ -25,11 +25,11 @@
  */
 #include <endian.h>
 #include <pthread.h>
-#include <time.h>
 
 #include <openssl/core_names.h>
 #include <openssl/rand.h>
 
+#include "base/system_clock.h"
 #include "net/tls/tls_openssl.h"
 
 #define PERIOD_S   (12 * 3600)
@@ -167,7 +167,7 @@ static int on_ticket_key(SSL *ssl, unsigned char *name, unsigned char *iv, EVP_C
 {
 	const struct ticket_secret *secret =
 		SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), secret_index);
-	uint64_t now = (uint64_t)time(NULL) / PERIOD_S;
+	uint64_t now = (uint64_t)system_wall_s() / PERIOD_S;
 	uint8_t expected[NAME_BYTES];
 	uint64_t period;
 
@@ -248,5 +248,5 @@ struct err *tls_tickets_issue(SSL_CTX *context, const char *secret_file)
 
 int64_t tls_ticket_due_s(SSL *ssl)
 {
-	return SSL_is_server(ssl) && SSL_get_num_tickets(ssl) > 0 ? time(NULL) + PERIOD_S : 0;
+	return SSL_is_server(ssl) && SSL_get_num_tickets(ssl) > 0 ? system_wall_s() + PERIOD_S : 0;
 }

@@ -18,9 +18,8 @@
  */
 #include "store/history/history_sql.h"
 
-#include <time.h>
-
 #include "base/metrics.h"
+#include "base/system_clock.h"
 
 #define CHECKPOINT_PAGES 1000
 #define RETRY_MS         500
@@ -135,17 +134,9 @@ struct err *history_rollback(struct sql *s, struct err *e)
 	return e;
 }
 
-static uint64_t now_us(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 struct err *history_write(struct history *h, struct history_batch *b, bool durable)
 {
-	uint64_t from = now_us();
+	uint64_t from = system_monotonic_us();
 	struct err *e;
 
 	if (durable)
@@ -153,7 +144,7 @@ struct err *history_write(struct history *h, struct history_batch *b, bool durab
 	e = history_rollback(&h->sql, write_all(&h->sql, b));
 	if (durable && e == NULL)
 		e = sql_exec(&h->sql, "PRAGMA synchronous = NORMAL");
-	metric_observe_us(&commit_seconds, now_us() - from);
+	metric_observe_us(&commit_seconds, system_monotonic_us() - from);
 	if (e == NULL)
 		h->floor = b->meta.compact_revision;
 	return e;

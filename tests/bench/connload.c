@@ -18,6 +18,7 @@
 
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/system_clock.h"
 #include "tests/lib/histogram.h"
 
 #define CLIENTS_MAX 1024
@@ -38,14 +39,6 @@ static struct sockaddr_storage server;
 static socklen_t server_len;
 static int poll_fd;
 
-static uint64_t now_us(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 static uint64_t cpu_us(void)
 {
 	struct timespec t;
@@ -58,7 +51,7 @@ static void open_connection(struct client *c)
 {
 	struct epoll_event events = { .events = EPOLLOUT, .data.ptr = c };
 
-	*c = (struct client){ .begin_us = now_us() };
+	*c = (struct client){ .begin_us = system_monotonic_us() };
 	c->fd = socket(server.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (c->fd < 0 || epoll_ctl(poll_fd, EPOLL_CTL_ADD, c->fd, &events) != 0 ||
 	    (connect(c->fd, (const struct sockaddr *)&server, server_len) != 0 &&
@@ -72,7 +65,7 @@ static void open_connection(struct client *c)
 static void finish_connection(struct client *c, bool ok)
 {
 	finished += ok;
-	if (now_us() >= warm_us) {
+	if (system_monotonic_us() >= warm_us) {
 		measured += ok;
 		errors += !ok;
 	}
@@ -100,8 +93,8 @@ static void on_readable(struct client *c)
 		return;
 	if (n > 0 && !c->answered) {
 		c->answered = true;
-		if (now_us() >= warm_us)
-			histogram_add(&latency, now_us() - c->begin_us);
+		if (system_monotonic_us() >= warm_us)
+			histogram_add(&latency, system_monotonic_us() - c->begin_us);
 	}
 	if (n <= 0)
 		finish_connection(c, n == 0 && c->answered);
@@ -109,7 +102,7 @@ static void on_readable(struct client *c)
 
 static void drop_late(int count)
 {
-	uint64_t now = now_us();
+	uint64_t now = system_monotonic_us();
 
 	for (int i = 0; i < count; i++) {
 		if (now - clients[i].begin_us > TIMEOUT_MS * UINT64_C(1000))
@@ -136,12 +129,12 @@ int main(int argc, char **argv)
 	server_len = ip_to_socket(&ip, (uint16_t)atoi(argv[2]), &server);
 	seconds = atof(argv[4]);
 	poll_fd = epoll_create1(EPOLL_CLOEXEC);
-	checked_us = now_us();
+	checked_us = system_monotonic_us();
 	warm_us = checked_us + WARMUP_US;
 	end_us = warm_us + (uint64_t)(seconds * 1e6);
 	for (int i = 0; i < count; i++)
 		open_connection(&clients[i]);
-	while (now_us() < end_us) {
+	while (system_monotonic_us() < end_us) {
 		struct epoll_event events[64];
 		int n = epoll_wait(poll_fd, events, ARRAY_SIZE(events), 100);
 
@@ -153,9 +146,9 @@ int main(int argc, char **argv)
 			else
 				on_writable(c);
 		}
-		if (now_us() - checked_us > 500000) {
+		if (system_monotonic_us() - checked_us > 500000) {
 			drop_late(count);
-			checked_us = now_us();
+			checked_us = system_monotonic_us();
 		}
 	}
 	printf("{\"rate\": %.0f, \"p50_us\": %llu, \"p99_us\": %llu, \"errors\": %llu, "

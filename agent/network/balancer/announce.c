@@ -13,12 +13,12 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/network/balancer/announce.h"
 #include "base/log.h"
 #include "base/progress.h"
+#include "base/system_clock.h"
 #include "net/arp.h"
 #include "net/ndp.h"
 #include "proto/out/tripod/claim.pb-c.h"
@@ -59,14 +59,6 @@ struct announce {
 	struct election election;
 	struct election_effects effects;
 };
-
-static uint64_t read_clock_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
 
 /* ---- sockets ---- */
 
@@ -435,17 +427,17 @@ static void *announce_run(void *data)
 		uint64_t wakes;
 
 		progress_beat();
-		if (poll(fds, ARRAY_SIZE(fds), wait_ms(a, read_clock_ms())) > 0) {
+		if (poll(fds, ARRAY_SIZE(fds), wait_ms(a, system_monotonic_ms())) > 0) {
 			if (fds[0].revents != 0)
 				(void)!read(a->wake_fd, &wakes, sizeof(wakes));
 			/* The interface is down or was removed. */
 			if (((fds[1].revents | fds[2].revents | fds[3].revents) &
 			     (POLLERR | POLLNVAL)) != 0) {
 				close_sockets(a);
-				a->reopen_ms = read_clock_ms() + REOPEN_MS;
+				a->reopen_ms = system_monotonic_ms() + REOPEN_MS;
 			}
 		}
-		run_turn(a, read_clock_ms());
+		run_turn(a, system_monotonic_ms());
 	}
 	a->effects.claim_count = 0;
 	election_release_all(&a->election, &a->effects);

@@ -12,6 +12,7 @@
 
 #define LOG_COMPONENT "audit"
 #include "base/log.h"
+#include "base/system_clock.h"
 
 #define DAY_S (24 * 3600)
 
@@ -51,11 +52,8 @@ struct err *audit_backup_make(const char *path)
 {
 	struct parts p = split_path(path);
 	scoped_free char *to = NULL;
-	struct timespec now;
-	int64_t ms;
+	int64_t ms = system_wall_ms();
 
-	clock_gettime(CLOCK_REALTIME, &now);
-	ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 	to = format_name(&p, ms);
 	/* Two files may become full within a millisecond, and the clock may go back. */
 	while (access(to, F_OK) == 0) {
@@ -93,7 +91,7 @@ static void delete_backup(const struct audit_file_config *config, const char *pa
 	struct stat st;
 	bool many = config->backups_max > 0 && (int64_t)rank >= config->backups_max;
 	bool old = config->backup_days > 0 && stat(path, &st) == 0 &&
-		   (int64_t)st.st_mtime + config->backup_days * DAY_S < (int64_t)time(NULL);
+		   (int64_t)st.st_mtime + config->backup_days * DAY_S < system_wall_s();
 
 	if ((many || old) && unlink(path) != 0)
 		log_warn("cannot delete an old audit log", LOG_STR("file", path));

@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -22,6 +21,7 @@
 
 #define LOG_COMPONENT "audit"
 #include "base/log.h"
+#include "base/system_clock.h"
 
 #define REPORT_S 60 /* Between messages about lost events. */
 
@@ -73,7 +73,7 @@ static void close_file(struct audit_file *f)
 
 static void count_lost(struct audit_file *f, struct bytes lines, const char *why)
 {
-	int64_t now_s = (int64_t)time(NULL);
+	int64_t now_s = system_wall_s();
 	int64_t n = 0;
 
 	for (size_t i = 0; i < lines.len; i++)

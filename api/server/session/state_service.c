@@ -7,13 +7,12 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include <time.h>
-
 #include "api/server/auth/old_certificates.h"
 #include "base/limits.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/session_table.h"
 #include "api/server/session/state_call.h"
+#include "base/system_clock.h"
 #include "proto/out/tripod/state.desc.h"
 
 static void fill_member(Tripod__V1__MemberStatus *out, const struct store_member *m,
@@ -27,14 +26,6 @@ static void fill_member(Tripod__V1__MemberStatus *out, const struct store_member
 	out->etcd = (char *)m->client_url;
 	out->peer = (char *)m->peer_url;
 	out->version = (char *)m->version;
-}
-
-static int64_t wall_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_REALTIME, &t);
-	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
 static void fill_agents(struct grpc_call *call, struct session_table *t,
@@ -137,7 +128,7 @@ static void handle_status(struct grpc_call *call, const ProtobufCMessage *messag
 	reply.n_member = st.member_count;
 	reply.ready = st.ready;
 	reply.store_bytes = st.used_bytes;
-	reply.time_ms = (int64_t)wall_ms();
+	reply.time_ms = (int64_t)system_wall_ms();
 	reply.quota_bytes = st.quota_bytes;
 	fill_agents(call, s->config.sessions, &reply);
 	fill_old_certificates(call, &s->config, &reply);
