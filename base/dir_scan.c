@@ -11,6 +11,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 struct finding {
 	const char *directory;
 	int depth_max;
@@ -38,10 +40,7 @@ static struct file_stamp make_stamp(const struct stat *st)
 
 static void add_file(struct finding *f, const struct dir_file *file)
 {
-	if (f->count == f->cap) {
-		f->cap = f->cap == 0 ? 16 : 2 * f->cap;
-		f->files = mem_realloc(f->files, f->cap * sizeof(*f->files));
-	}
+	ARRAY_GROW(f->files, f->count, f->cap);
 	f->files[f->count++] = *file;
 }
 

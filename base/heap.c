@@ -6,6 +6,8 @@
  */
 #include "base/heap.h"
 
+#include "base/array.h"
+
 static bool is_before(struct heap_slot a, struct heap_slot b)
 {
 	return a.key != b.key ? a.key < b.key : a.node->seq < b.node->seq;
@@ -58,10 +60,7 @@ void heap_deinit(struct heap *h)
 void heap_push(struct heap *h, struct heap_node *n, uint64_t key)
 {
 	ASSERT(!heap_contains(n));
-	if (h->count == h->cap) {
-		h->cap = h->cap > 0 ? 2 * h->cap : 16;
-		h->slots = mem_realloc(h->slots, h->cap * sizeof(*h->slots));
-	}
+	ARRAY_GROW(h->slots, h->count, h->cap);
 	n->key = key;
 	n->seq = h->seq++;
 	sift_up(h, h->count++, (struct heap_slot){ key, n });

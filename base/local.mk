@@ -5,6 +5,8 @@ base_libbase_a_SOURCES = \
 	base/address.h \
 	base/architecture.h \
 	base/arena.c \
+	base/array.c \
+	base/array.h \
 	base/blob.c \
 	base/buf.c \
 	base/crc32c.c \

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/file.h"
 
 #define PROC_FILE_BYTES_MAX ((size_t)1 << 20)
@@ -52,7 +53,7 @@ struct processes processes_find(const char *name, const char *prefix)
 
 		if (pid <= 1 || pid == getpid() || !processes_match(pid, name, prefix))
 			continue;
-		ret.pids = mem_realloc(ret.pids, (ret.count + 1) * sizeof(*ret.pids));
+		ARRAY_RESIZE(ret.pids, ret.count + 1);
 		ret.pids[ret.count++] = pid;
 	}
 	closedir(proc);

@@ -6,6 +6,8 @@
  */
 #include "sched/cache.h"
 
+#include "base/array.h"
+
 #define KNOWN(c, text) sched_symbol_get(&(c)->symbols, BYTES_STR(text))
 
 void sched_cache_init(struct cache *c)
@@ -383,7 +385,7 @@ void sched_cache_order_nodes(struct cache *c)
 	}
 	if (c->node_count > c->node_cap) {
 		c->node_cap = c->node_count + c->node_count / 2;
-		c->nodes = mem_realloc(c->nodes, c->node_cap * sizeof(struct node_info *));
+		ARRAY_RESIZE(c->nodes, c->node_cap);
 	}
 	qsort(sorted, c->node_count, sizeof(struct node_info *), compare_zone);
 	order_round_robin(c, sorted);

@@ -3,6 +3,7 @@
  * Step: functions that plugins share: the table of plugins, reasons of rejections and their text,
  * normalization of scores, matching of pods and nodes.
  */
+#include "base/array.h"
 #include "sched/plugin.h"
 
 const struct plugin *const sched_plugins[PLUGIN_COUNT] = {
@@ -37,14 +38,7 @@ static struct reason *find_reason(struct arena *a, struct reasons *r, const char
 			    : x->symbol == NULL && (x->text == text || strcmp(x->text, text) == 0))
 			return x;
 	}
-	if (r->count == r->cap) {
-		struct reason *grown = arena_alloc(a, (r->cap * 2 + 8) * sizeof(*grown));
-
-		if (r->count > 0)
-			memcpy(grown, r->items, r->count * sizeof(*grown));
-		r->items = grown;
-		r->cap = r->cap * 2 + 8;
-	}
+	ARENA_GROW(a, r->items, r->count, r->cap);
 	r->items[r->count] = (struct reason){
 		.text = symbol == NULL ? text : arena_printf(a, "Insufficient %s", symbol->text),
 		.symbol = symbol,

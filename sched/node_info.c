@@ -3,6 +3,7 @@
  * Step: the requested resources and used host ports of a node. Adding and removing a pod uses the
  * same numbers, so that the sums stay exact.
  */
+#include "base/array.h"
 #include "sched/cache.h"
 
 int64_t sched_resources_scalar(const struct resources *r, const struct symbol *name)
@@ -39,8 +40,7 @@ static void add_scalar(struct node_info *n, const struct scalar *s, int64_t sign
 	}
 	if (s->value == 0)
 		return;
-	n->used_scalars =
-		mem_realloc(n->used_scalars, (n->scalar_count + 1) * sizeof(*n->used_scalars));
+	ARRAY_RESIZE(n->used_scalars, n->scalar_count + 1);
 	n->used_scalars[n->scalar_count++] =
 		(struct scalar){ .name = s->name, .value = sign * s->value };
 }
@@ -72,7 +72,7 @@ static void add_ports(struct node_info *n, const struct pod *p)
 {
 	if (n->port_count + p->port_count > n->port_cap) {
 		n->port_cap = n->port_count + p->port_count + 4;
-		n->ports = mem_realloc(n->ports, n->port_cap * sizeof(*n->ports));
+		ARRAY_RESIZE(n->ports, n->port_cap);
 	}
 	for (uint32_t i = 0; i < p->port_count; i++)
 		n->ports[n->port_count++] = (struct used_port){ .port = p->ports[i], .pod = p };
@@ -91,10 +91,7 @@ static void remove_ports(struct node_info *n, const struct pod *p)
 void sched_cache_node_add(struct cache *c, struct node_info *n, struct pod *p)
 {
 	ASSERT(p->node == NULL);
-	if (n->pod_count == n->pod_cap) {
-		n->pod_cap = n->pod_cap == 0 ? 8 : n->pod_cap * 2;
-		n->pods = mem_realloc(n->pods, n->pod_cap * sizeof(*n->pods));
-	}
+	ARRAY_GROW(n->pods, n->pod_count, n->pod_cap);
 	p->node = n;
 	p->slot = n->pod_count;
 	n->pods[n->pod_count++] = p;

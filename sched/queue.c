@@ -11,6 +11,8 @@
  */
 #include "sched/queue.h"
 
+#include "base/array.h"
+
 #define BACKOFF_INITIAL_MS UINT64_C(1000)
 #define BACKOFF_MAX_MS     UINT64_C(10000)
 /* Retry times are rounded down to this, so that pods within a window are sorted by priority. */
@@ -57,10 +59,7 @@ static void heap_down(struct queue_heap *h, size_t i)
 
 static void heap_add(struct queue_heap *h, struct queued *w)
 {
-	if (h->count == h->cap) {
-		h->cap = h->cap == 0 ? 64 : h->cap * 2;
-		h->items = mem_realloc(h->items, h->cap * sizeof(struct queued *));
-	}
+	ARRAY_GROW(h->items, h->count, h->cap);
 	h->items[h->count++] = w;
 	heap_up(h, h->count - 1);
 }

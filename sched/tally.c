@@ -5,6 +5,7 @@
  */
 #include "sched/tally.h"
 
+#include "base/array.h"
 #include "sched/plugin.h"
 
 struct tally {
@@ -103,7 +104,7 @@ static void update_counts(struct cache *c, struct tally *t)
 	bool all = t->counts == NULL || t->order != c->order;
 
 	if (all)
-		t->counts = mem_realloc(t->counts, (c->node_count + 1) * sizeof(*t->counts));
+		ARRAY_RESIZE(t->counts, c->node_count + 1);
 	for (uint32_t i = 0; i < c->node_count; i++) {
 		const struct node_info *n = c->nodes[i];
 

@@ -13,6 +13,7 @@
  */
 #include "store/state_machine.h"
 
+#include "base/array.h"
 #include "base/encoding.h"
 #include "store/etcd/etcd_error.h"
 
@@ -169,10 +170,7 @@ static void lease_changed(struct machine *m, int64_t id, int64_t ttl)
 {
 	struct effects *fx = &m->effects;
 
-	if (fx->lease_count == fx->lease_cap) {
-		fx->lease_cap = fx->lease_cap > 0 ? 2 * fx->lease_cap : 8;
-		fx->leases = mem_realloc(fx->leases, fx->lease_cap * sizeof(fx->leases[0]));
-	}
+	ARRAY_GROW(fx->leases, fx->lease_count, fx->lease_cap);
 	fx->leases[fx->lease_count++] = (struct lease_change){ id, ttl };
 }
 
@@ -333,11 +331,7 @@ void machine_member_forget(struct machine *m, uint64_t member)
 	}
 	if (!found && !known)
 		return;
-	if (fx->member_count == fx->member_cap) {
-		fx->member_cap = fx->member_cap > 0 ? 2 * fx->member_cap : 4;
-		fx->members_gone =
-			mem_realloc(fx->members_gone, fx->member_cap * sizeof(fx->members_gone[0]));
-	}
+	ARRAY_GROW(fx->members_gone, fx->member_count, fx->member_cap);
 	fx->members_gone[fx->member_count++] = member;
 }
 

@@ -15,6 +15,7 @@
  * come from another version) fail in step 2 or have some defined result, equal on every member, and
  * never crash.
  */
+#include "base/array.h"
 #include "store/etcd/etcd_error.h"
 #include "store/state_machine.h"
 #include "store/range.h"
@@ -175,10 +176,7 @@ static struct err *check_path(struct run *x, const Tripod__Log__Txn *txn, bool p
 
 static void result_hold(struct result *r, struct store_kv *kv)
 {
-	if (r->kv_count == r->kv_cap) {
-		r->kv_cap = r->kv_cap > 0 ? 2 * r->kv_cap : 8;
-		r->kvs = mem_realloc(r->kvs, r->kv_cap * sizeof(struct store_kv *));
-	}
+	ARRAY_GROW(r->kvs, r->kv_count, r->kv_cap);
 	r->kvs[r->kv_count++] = store_kv_ref(kv);
 }
 
@@ -186,10 +184,7 @@ static void change_add(struct machine *m, struct store_kv *kv, struct store_kv *
 {
 	struct effects *fx = &m->effects;
 
-	if (fx->change_count == fx->change_cap) {
-		fx->change_cap = fx->change_cap > 0 ? 2 * fx->change_cap : 32;
-		fx->changes = mem_realloc(fx->changes, fx->change_cap * sizeof(fx->changes[0]));
-	}
+	ARRAY_GROW(fx->changes, fx->change_count, fx->change_cap);
 	fx->changes[fx->change_count++] = (struct change){
 		.id = m->next_id++,
 		.kv = store_kv_ref(kv),

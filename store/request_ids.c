@@ -13,6 +13,7 @@
 
 #include <endian.h>
 
+#include "base/array.h"
 #include "store/kv.h"
 
 /* Position of the member, or where to insert it. */
@@ -74,10 +75,7 @@ static void low_water_raise(struct request_member *m, uint64_t low_water)
 
 static void range_insert(struct request_member *m, size_t i, uint64_t sequence)
 {
-	if (m->count == m->cap) {
-		m->cap = m->cap > 0 ? 2 * m->cap : 4;
-		m->ranges = mem_realloc(m->ranges, m->cap * sizeof(m->ranges[0]));
-	}
+	ARRAY_GROW(m->ranges, m->count, m->cap);
 	memmove(m->ranges + i + 1, m->ranges + i, (m->count - i) * sizeof(m->ranges[0]));
 	m->ranges[i] = (struct request_range){ sequence, sequence };
 	m->count++;
@@ -209,7 +207,7 @@ struct err *request_ids_load(struct request_ids *r, uint64_t member, struct byte
 	session_begin(m, read_u64(row, 0));
 	m->low_water = read_u64(row, 1);
 	m->dirty = false;
-	m->ranges = mem_realloc(m->ranges, n * sizeof(m->ranges[0]));
+	ARRAY_RESIZE(m->ranges, n);
 	m->cap = n;
 	before = m->low_water - 1;
 	for (size_t i = 0; i + 1 < n; i++) {

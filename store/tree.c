@@ -11,6 +11,7 @@
  * still reach (older nodes, replaced key-values, the old root) is collected and freed by one
  * call_rcu for each batch. There is no failure mode; out of memory aborts.
  */
+#include "base/array.h"
 #include "store/tree_node.h"
 
 /* Freed together after a grace period. Not linked to a tree, since it may outlive its own. */
@@ -41,10 +42,7 @@ static void garbage_add(struct tree *t, void *p)
 {
 	struct tree_garbage *g = get_garbage(t);
 
-	if (g->freed_count == g->freed_cap) {
-		g->freed_cap = g->freed_cap > 0 ? 2 * g->freed_cap : 8;
-		g->freed = mem_realloc(g->freed, g->freed_cap * sizeof(*g->freed));
-	}
+	ARRAY_GROW(g->freed, g->freed_count, g->freed_cap);
 	g->freed[g->freed_count++] = p;
 }
 
@@ -52,10 +50,7 @@ static void garbage_add_kv(struct tree *t, struct store_kv *kv)
 {
 	struct tree_garbage *g = get_garbage(t);
 
-	if (g->kv_count == g->kv_cap) {
-		g->kv_cap = g->kv_cap > 0 ? 2 * g->kv_cap : 8;
-		g->kvs = mem_realloc(g->kvs, g->kv_cap * sizeof(struct store_kv *));
-	}
+	ARRAY_GROW(g->kvs, g->kv_count, g->kv_cap);
 	g->kvs[g->kv_count++] = kv;
 }
 

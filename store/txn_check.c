@@ -12,6 +12,7 @@
  * In addition to etcd: at most TOTAL_MAX operations in all levels together, because nesting
  * multiplies.
  */
+#include "base/array.h"
 #include "base/map.h"
 #include "store/etcd/etcd_error.h"
 #include "store/range.h"
@@ -95,10 +96,7 @@ static void written_deinit(struct written *w)
 
 static void add_delete(struct written *w, struct key_range r)
 {
-	if (w->delete_count == w->delete_cap) {
-		w->delete_cap = w->delete_cap > 0 ? 2 * w->delete_cap : 8;
-		w->deletes = mem_realloc(w->deletes, w->delete_cap * sizeof(w->deletes[0]));
-	}
+	ARRAY_GROW(w->deletes, w->delete_count, w->delete_cap);
 	w->deletes[w->delete_count++] = r;
 }
 

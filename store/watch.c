@@ -26,6 +26,7 @@
  */
 #include "store/watch_impl.h"
 
+#include "base/array.h"
 #include "store/etcd/etcd_error.h"
 
 #define SCAN_EVENTS_MAX 1000
@@ -52,10 +53,7 @@ struct collector {
 
 static void hold_kv(struct store_watch *w, struct store_kv *kv)
 {
-	if (w->held_count == w->held_cap) {
-		w->held_cap = w->held_cap > 0 ? 2 * w->held_cap : 16;
-		w->held = mem_realloc(w->held, w->held_cap * sizeof(struct store_kv *));
-	}
+	ARRAY_GROW(w->held, w->held_count, w->held_cap);
 	w->held[w->held_count++] = kv;
 }
 

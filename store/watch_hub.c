@@ -7,6 +7,7 @@
  * The lock is not held during callbacks, which may open and close watches. The hub is freed when it
  * is closed, its last watch is closed and its last post has run.
  */
+#include "base/array.h"
 #include "store/watch_impl.h"
 
 /* Recorded changes of a watch; after more it examines its window. */
@@ -138,10 +139,7 @@ static void mark_later(struct store_watch *w, const struct change *c)
 		w->scan = true;
 		return;
 	}
-	if (w->later_count == w->later_cap) {
-		w->later_cap = w->later_cap > 0 ? 2 * w->later_cap : 4;
-		w->later = mem_realloc(w->later, w->later_cap * sizeof(*w->later));
-	}
+	ARRAY_GROW(w->later, w->later_count, w->later_cap);
 	w->later[w->later_count++] =
 		(struct watch_mark){ .id = c->id, .revision = c->kv->mod_revision };
 }

@@ -10,6 +10,8 @@
  */
 #include "store/window.h"
 
+#include "base/array.h"
+
 #define RING_MIN 16
 
 static const struct bytes registry = { (const uint8_t *)"/registry/", 10 };
@@ -103,10 +105,7 @@ static struct window *kind_add(struct windows *ws, struct bytes prefix)
 	w->prefix = BYTES(mem_strndup((const char *)prefix.data, prefix.len), prefix.len);
 	w->floor_id = ws->start_id;
 	w->floor_revision = ws->start_revision;
-	if (ws->count == ws->cap) {
-		ws->cap = ws->cap > 0 ? 2 * ws->cap : 16;
-		ws->kinds = mem_realloc(ws->kinds, ws->cap * sizeof(struct window *));
-	}
+	ARRAY_GROW(ws->kinds, ws->count, ws->cap);
 	ws->kinds[ws->count++] = w;
 	map_set(&ws->by_prefix, w->prefix, w);
 	return w;

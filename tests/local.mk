@@ -47,6 +47,7 @@ check_PROGRAMS += tests/unit/base/check-base
 tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/address.c \
 	tests/unit/base/arena.c \
+	tests/unit/base/array.c \
 	tests/unit/base/buf.c \
 	tests/unit/base/dir_scan.c \
 	tests/unit/base/encoding.c \

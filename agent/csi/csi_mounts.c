@@ -8,6 +8,7 @@
 
 #define LOG_COMPONENT "csi"
 #include "agent/csi/csi_mounted.h"
+#include "base/array.h"
 #include "base/file.h"
 #include "base/log.h"
 
@@ -82,14 +83,7 @@ static void read_record(struct records *r, const char *directory)
 		err_free(e);
 		return;
 	}
-	if (r->count == r->cap) {
-		struct csi_volume *more =
-			arena_alloc(r->a, (r->cap = max(r->cap * 2, (size_t)8)) * sizeof(*more));
-
-		if (r->count > 0)
-			memcpy(more, r->items, r->count * sizeof(*more));
-		r->items = more;
-	}
+	ARENA_GROW(r->a, r->items, r->count, r->cap);
 	r->items[r->count++] = v;
 }
 

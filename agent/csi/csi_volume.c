@@ -7,6 +7,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"
+#include "base/array.h"
 
 #define PLUGIN "kubernetes.io/csi"
 
@@ -121,15 +122,7 @@ static void add_entry(struct arena *a, struct csi_entries *e, char *key, char *v
 {
 	Csi__V1__Entry *entry = arena_alloc(a, sizeof(*entry));
 
-	if (e->count == e->cap) {
-		Csi__V1__Entry **items;
-
-		e->cap = e->cap * 2 + 8;
-		items = arena_alloc(a, e->cap * sizeof(Csi__V1__Entry *));
-		if (e->count > 0)
-			memcpy(items, e->items, e->count * sizeof(Csi__V1__Entry *));
-		e->items = items;
-	}
+	ARENA_GROW(a, e->items, e->count, e->cap);
 	csi__v1__entry__init(entry);
 	entry->key = key;
 	entry->value = value;

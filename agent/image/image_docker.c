@@ -12,6 +12,7 @@
 
 #include "agent/image/image_ref.h"
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 
 #define FILES_MAX  4096
 #define IMAGES_MAX 1024
@@ -35,10 +36,7 @@ static struct err *add_file(struct docker_archive *d, const struct docker_file *
 {
 	if (d->count == FILES_MAX)
 		return err_new(ERR_TOO_LARGE, "the archive has more than %d files", FILES_MAX);
-	if (d->count == d->cap) {
-		d->cap = max(d->cap * 2, 32);
-		d->files = mem_realloc(d->files, d->cap * sizeof(*d->files));
-	}
+	ARRAY_GROW(d->files, d->count, d->cap);
 	d->files[d->count++] = *file;
 	return NULL;
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 
 static void image_free(struct image *i)
 {
@@ -43,10 +44,7 @@ static struct image *add_image(struct image_index *x, const struct image *like)
 	i->is_parsed = false;
 	i->containers = 0;
 	arena_init(&i->arena, 1024);
-	if (x->count == x->cap) {
-		x->cap = max(x->cap * 2, 16);
-		x->items = mem_realloc(x->items, x->cap * sizeof(*x->items));
-	}
+	ARRAY_GROW(x->items, x->count, x->cap);
 	x->items[x->count++] = i;
 	return i;
 }
@@ -72,7 +70,7 @@ void image_allow(struct image *i, const char *key)
 			free(i->keys[0]);
 			memmove(i->keys, i->keys + 1, --i->key_count * sizeof(*i->keys));
 		}
-		i->keys = mem_realloc(i->keys, (i->key_count + 1) * sizeof(*i->keys));
+		ARRAY_RESIZE(i->keys, i->key_count + 1);
 		i->keys[i->key_count++] = mem_strdup(key);
 		return;
 	}
@@ -96,7 +94,7 @@ static void add_text(char ***texts, size_t *count, const char *text)
 {
 	if (has_text(*texts, *count, text))
 		return;
-	*texts = mem_realloc(*texts, (*count + 1) * sizeof(char *));
+	ARRAY_RESIZE(*texts, *count + 1);
 	(*texts)[(*count)++] = mem_strdup(text);
 }
 
@@ -211,11 +209,7 @@ void image_index_note_archive(struct image_index *x, const char *file, int64_t m
 	struct image_archive_seen *s = find_archive(x, file);
 
 	if (s == NULL) {
-		if (x->archive_count == x->archive_cap) {
-			x->archive_cap = max(x->archive_cap * 2, 8);
-			x->archives =
-				mem_realloc(x->archives, x->archive_cap * sizeof(*x->archives));
-		}
+		ARRAY_GROW(x->archives, x->archive_count, x->archive_cap);
 		s = &x->archives[x->archive_count++];
 		s->file = mem_strdup(file);
 	}

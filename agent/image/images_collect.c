@@ -11,6 +11,7 @@
 #include <sys/statvfs.h>
 
 #define LOG_COMPONENT "image"
+#include "base/array.h"
 #include "base/log.h"
 
 #define AGE_MIN_MS (2 * 60 * 1000)
@@ -34,8 +35,7 @@ size_t images_list(struct pod_images *base, struct image_view *ret, size_t max)
 		struct image *image = m->index.items[i];
 
 		/* NULL-terminated. */
-		image->names =
-			mem_realloc(image->names, (image->name_count + 1) * sizeof(*image->names));
+		ARRAY_RESIZE(image->names, image->name_count + 1);
 		image->names[image->name_count] = NULL;
 		ret[i] = (struct image_view){ (const char *const *)image->names, image->size };
 	}

@@ -19,6 +19,7 @@
 #include "agent/image/image_archive.h"
 #include "agent/image/image_library.h"
 #define LOG_COMPONENT "image"
+#include "base/array.h"
 #include "base/log.h"
 
 struct import {
@@ -61,10 +62,7 @@ static bool install_images(struct import *im, const struct image_archive_entry *
 	strcpy(f.like.config, install.config);
 	f.like.size = install.size;
 	f.name = mem_strdup(entry->name);
-	if (im->count == im->cap) {
-		im->cap = max(im->cap * 2, 16);
-		im->found = mem_realloc(im->found, im->cap * sizeof(*im->found));
-	}
+	ARRAY_GROW(im->found, im->count, im->cap);
 	im->found[im->count++] = f;
 	return true;
 }

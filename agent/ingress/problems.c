@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/array.h"
+
 #define PROBLEMS_MAX  8 /* Of one Ingress. */
 #define MESSAGE_BYTES 1024
 
@@ -35,6 +37,6 @@ void ingress_problems_add(struct ingress_problems *p, const struct ingress_row *
 		if ((uint8_t)*c < 0x20 || (uint8_t)*c > 0x7e)
 			*c = '?';
 	if ((p->count & (p->count - 1)) == 0)
-		p->items = mem_realloc(p->items, 2 * (p->count + 1) * sizeof(*p->items));
+		ARRAY_RESIZE(p->items, 2 * (p->count + 1));
 	p->items[p->count++] = (struct ingress_problem){ row, reason, arena_strdup(p->a, message) };
 }

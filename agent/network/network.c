@@ -40,6 +40,7 @@
 #include "agent/network/proxy/rules.h"
 #include "agent/network/sysctl.h"
 #include "api/client/events.h"
+#include "base/array.h"
 #include "base/ip.h"
 #include "base/log.h"
 #include "net/conn/conn.h"
@@ -237,7 +238,7 @@ static void set_neighbours(struct network *n, const struct node_lists *l)
 		max += ((const struct node_row *)p)->ip_count;
 	pos = 0;
 	max += list_masters(n, NULL);
-	n->neighbours = mem_realloc(n->neighbours, max * sizeof(*n->neighbours));
+	ARRAY_RESIZE(n->neighbours, max);
 	for (size_t i = 0; i < l->cidr_count; i++)
 		count += cidr_parse_network(BYTES_STR(l->cidrs[i]), &n->neighbours[count]);
 	for (size_t i = 0; i < l->address_count; i++)

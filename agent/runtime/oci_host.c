@@ -13,6 +13,7 @@
 
 #include "agent/runtime/cgroup.h"
 #include "agent/runtime/oci_spec.h"
+#include "base/array.h"
 
 #define CAPABILITY_SYS_RESOURCE 24
 
@@ -128,15 +129,7 @@ static struct err *read_devices(struct arena *a, const char *dir, int depth,
 		}
 		if (!S_ISCHR(st.st_mode) && !S_ISBLK(st.st_mode))
 			continue;
-		if (*count == *cap) {
-			struct oci_device *more =
-				arena_alloc(a, (*cap * 2 + 64) * sizeof(struct oci_device));
-
-			if (*count > 0)
-				memcpy(more, *list, *count * sizeof(struct oci_device));
-			*list = more;
-			*cap = *cap * 2 + 64;
-		}
+		ARENA_GROW(a, *list, *count, *cap);
 		(*list)[(*count)++] = (struct oci_device){
 			.path = path,
 			.type = S_ISBLK(st.st_mode) ? 'b' : 'c',

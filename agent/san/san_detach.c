@@ -14,6 +14,7 @@
 #include "agent/disk/program.h"
 #include "agent/disk/remove.h"
 #include "agent/san/san.h"
+#include "base/array.h"
 #include "base/file.h"
 #include "base/log.h"
 
@@ -34,14 +35,7 @@ struct records {
 
 static void add_record(struct records *r, const char *path, const struct san_disk *d)
 {
-	if (r->count == r->cap) {
-		struct record *more =
-			arena_alloc(r->a, (r->cap = max(r->cap * 2, (size_t)8)) * sizeof(*more));
-
-		if (r->count > 0)
-			memcpy(more, r->items, r->count * sizeof(*more));
-		r->items = more;
-	}
+	ARENA_GROW(r->a, r->items, r->count, r->cap);
 	r->items[r->count++] = (struct record){ .path = path, .disk = *d };
 }
 

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/array.h"
 #include "base/file.h"
 
 #define TEXT_MAX 4096
@@ -35,14 +36,7 @@ static size_t list_names(struct arena *a, const char *directory, const char *pre
 	while (dir != NULL && (d = readdir(dir)) != NULL) {
 		if (d->d_name[0] == '.' || strncmp(d->d_name, prefix, strlen(prefix)) != 0)
 			continue;
-		if (count == cap) {
-			const char **more =
-				arena_alloc(a, (cap = max(cap * 2, (size_t)8)) * sizeof(*more));
-
-			if (count > 0)
-				memcpy(more, names, count * sizeof(*more));
-			names = more;
-		}
+		ARENA_GROW(a, names, count, cap);
 		names[count++] = arena_strdup(a, d->d_name);
 	}
 	if (dir != NULL)

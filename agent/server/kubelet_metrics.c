@@ -7,6 +7,7 @@
 
 #include "agent/server/server_impl.h"
 #include "agent/volume/volume.h"
+#include "base/array.h"
 #include "base/metrics.h"
 
 /* ---- pods and containers ---- */
@@ -73,14 +74,7 @@ static void list_claim(void *data, const struct volume_usage *u)
 	for (size_t i = 0; i < l->count; i++)
 		if (strcmp(l->items[i].claim, u->claim) == 0 && strcmp(l->items[i].ns, u->ns) == 0)
 			return;
-	if (l->count == l->cap) {
-		struct volume_usage *items = arena_alloc(&l->a, (l->cap * 2 + 16) * sizeof(*items));
-
-		if (l->count > 0)
-			memcpy(items, l->items, l->count * sizeof(*items));
-		l->items = items;
-		l->cap = l->cap * 2 + 16;
-	}
+	ARENA_GROW(&l->a, l->items, l->count, l->cap);
 	l->items[l->count++] = *u;
 }
 

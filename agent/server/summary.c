@@ -13,6 +13,7 @@
 #include "agent/server/server_impl.h"
 #include "agent/server/summary.h"
 #include "agent/volume/volume.h"
+#include "base/array.h"
 
 #define LAYERS_MS 60000
 
@@ -111,15 +112,7 @@ static void add_claim(void *data, const struct volume_usage *u)
 			p = &s->pods[i];
 	if (p == NULL)
 		return;
-	if (p->claim_count == p->claim_capacity) {
-		struct summary_claim *more;
-
-		p->claim_capacity = p->claim_capacity * 2 + 4;
-		more = arena_alloc(&s->a, p->claim_capacity * sizeof(*more));
-		if (p->claim_count > 0)
-			memcpy(more, p->claims, p->claim_count * sizeof(*more));
-		p->claims = more;
-	}
+	ARENA_GROW(&s->a, p->claims, p->claim_count, p->claim_capacity);
 	p->claims[p->claim_count++] =
 		(struct summary_claim){ .volume = arena_strdup(&s->a, u->volume),
 					.claim = arena_strdup(&s->a, u->claim),

@@ -13,6 +13,7 @@
 
 #include "agent/disk/mount.h"
 #include "agent/server/summary.h"
+#include "base/array.h"
 #include "base/file.h"
 
 #define TREE_HOLDS_MS    (60 * 1000)
@@ -136,15 +137,7 @@ static void find_volumes(struct arena *a, struct summary_pod *p)
 
 			if (volume->d_name[0] == '.')
 				continue;
-			if (p->volume_count == capacity) {
-				struct summary_volume *more =
-					arena_zalloc(a, (capacity * 2 + 8) * sizeof(*more));
-
-				if (capacity > 0)
-					memcpy(more, p->volumes, capacity * sizeof(*more));
-				p->volumes = more;
-				capacity = capacity * 2 + 8;
-			}
+			ARENA_GROW(a, p->volumes, p->volume_count, capacity);
 			p->volumes[p->volume_count++] =
 				(struct summary_volume){ .name = arena_strdup(a, volume->d_name),
 							 .memory = disk_is_mount(path),

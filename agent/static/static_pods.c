@@ -13,6 +13,7 @@
 #define LOG_COMPONENT "static"
 #include "agent/static/static_pods.h"
 #include "api/machinery/codec/codec.h"
+#include "base/array.h"
 #include "base/dir_scan.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -391,7 +392,7 @@ static void put_mirror(struct static_pods *s, const struct client_event *event,
 	struct mirror *m = find_mirror(s, event->ns, event->name);
 
 	if (m == NULL) {
-		s->mirrors = mem_realloc(s->mirrors, (s->mirror_count + 1) * sizeof(*s->mirrors));
+		ARRAY_RESIZE(s->mirrors, s->mirror_count + 1);
 		m = &s->mirrors[s->mirror_count++];
 	} else {
 		free_mirror(m);

@@ -24,6 +24,7 @@
 #define LOG_COMPONENT "volume"
 #include "agent/disk/mount.h"
 #include "agent/disk/remove.h"
+#include "base/array.h"
 #include "base/file.h"
 #include "base/log.h"
 
@@ -105,14 +106,7 @@ static size_t list_mounts(struct arena *a, const char *dir, const char ***ret)
 		if (strncmp(m.mnt_dir, dir, len) != 0 ||
 		    (m.mnt_dir[len] != '/' && m.mnt_dir[len] != '\0'))
 			continue;
-		if (count == cap) {
-			const char **more =
-				arena_alloc(a, (cap = max(cap * 2, 16)) * sizeof(*more));
-
-			if (count > 0)
-				memcpy(more, list, count * sizeof(*more));
-			list = more;
-		}
+		ARENA_GROW(a, list, count, cap);
 		list[count++] = arena_strdup(a, m.mnt_dir);
 	}
 	if (f != NULL)

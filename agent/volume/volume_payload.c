@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/limits.h"
 #include "base/map.h"
 
@@ -31,15 +32,7 @@ static struct err *add_file(struct arena *a, struct volume_files *files, const c
 			    struct bytes data, uint32_t mode, int64_t user)
 {
 	TRY(count_file(files, path, data));
-	if (files->count == files->cap) {
-		size_t cap = max(files->cap * 2, 8);
-		struct volume_file *items = arena_alloc(a, cap * sizeof(*items));
-
-		if (files->count > 0)
-			memcpy(items, files->items, files->count * sizeof(*items));
-		files->items = items;
-		files->cap = cap;
-	}
+	ARENA_GROW(a, files->items, files->count, files->cap);
 	files->items[files->count++] = (struct volume_file){ path, data, mode, user };
 	return NULL;
 }

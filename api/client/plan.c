@@ -9,6 +9,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/generated_name.h"
+#include "base/array.h"
 #include "base/map.h"
 #include "base/rand.h"
 
@@ -17,22 +18,9 @@ void plan_init(struct plan *p, struct arena *a, uint64_t seed)
 	*p = (struct plan){ .arena = a, .seed = seed, .again_ms = UINT64_MAX };
 }
 
-static void *grow_array(struct arena *a, void *items, uint32_t count, uint32_t *cap, size_t size)
-{
-	void *bigger;
-
-	if (count < *cap)
-		return items;
-	*cap = *cap == 0 ? 8 : *cap * 2;
-	bigger = arena_alloc(a, *cap * size);
-	if (count > 0)
-		memcpy(bigger, items, count * size);
-	return bigger;
-}
-
 static struct plan_step *add_step(struct plan *p, bool slow_start)
 {
-	p->steps = grow_array(p->arena, p->steps, p->step_count, &p->step_cap, sizeof(*p->steps));
+	ARENA_GROW(p->arena, p->steps, p->step_count, p->step_cap);
 	p->steps[p->step_count] =
 		(struct plan_step){ .first = p->op_count, .slow_start = slow_start };
 	return &p->steps[p->step_count++];
@@ -59,7 +47,7 @@ static struct plan_op *add_op(struct plan *p, enum plan_op_type type)
 
 	if (!p->in_group)
 		add_step(p, false);
-	p->ops = grow_array(p->arena, p->ops, p->op_count, &p->op_cap, sizeof(*p->ops));
+	ARENA_GROW(p->arena, p->ops, p->op_count, p->op_cap);
 	p->steps[p->step_count - 1].count++;
 	op = &p->ops[p->op_count++];
 	*op = (struct plan_op){ .type = type,
@@ -236,8 +224,7 @@ struct plan_op *plan_node_call(struct plan *p, const char *node, const char *pat
 void plan_event(struct plan *p, const struct event_about *about, const char *type,
 		const char *reason, const char *message)
 {
-	p->events =
-		grow_array(p->arena, p->events, p->event_count, &p->event_cap, sizeof(*p->events));
+	ARENA_GROW(p->arena, p->events, p->event_count, p->event_cap);
 	p->events[p->event_count++] = (struct plan_event){ about, type, reason, message };
 }
 

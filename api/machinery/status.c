@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 #define BODY_SHOWN 2048 /* client-go's maxUnstructuredResponseTextBytes. */
@@ -83,7 +84,7 @@ struct err *status_add_cause(struct err *e, const char *reason, const char *mess
 {
 	struct details *d = need_details(e);
 
-	d->causes = mem_realloc(d->causes, (d->cause_count + 1) * sizeof(*d->causes));
+	ARRAY_RESIZE(d->causes, d->cause_count + 1);
 	d->causes[d->cause_count++] =
 		(struct cause){ mem_strdup(reason), mem_strdup(message), mem_strdup(field) };
 	return e;
@@ -223,15 +224,7 @@ void field_error_add(struct field_errors *e, enum field_error_type type, const c
 	if (field_errors_full(e))
 		return;
 	e->bytes += strlen(path) + (value == NULL ? 0 : strlen(value)) + strlen(detail);
-	if (e->count == e->cap) {
-		size_t cap = e->cap == 0 ? 4 : 2 * e->cap;
-		struct field_error *items = arena_alloc(e->arena, cap * sizeof(*items));
-
-		if (e->count > 0)
-			memcpy(items, e->items, e->count * sizeof(*items));
-		e->items = items;
-		e->cap = cap;
-	}
+	ARENA_GROW(e->arena, e->items, e->count, e->cap);
 	e->items[e->count++] =
 		(struct field_error){ type, arena_strdup(e->arena, path),
 				      value == NULL ? NULL : arena_strdup(e->arena, value),

@@ -12,6 +12,7 @@
 #include "api/server/admission.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/list.h"
@@ -248,7 +249,7 @@ static void add_head(struct definition *d, const struct value *definition,
 		json_write(&text, accepted);
 	buf_add(&text, hashes.data, hashes.len);
 	document_hash(buf_bytes(&text), custom->published);
-	d->heads = mem_realloc(d->heads, (d->count + 1) * sizeof(struct custom *));
+	ARRAY_RESIZE(d->heads, d->count + 1);
 	d->heads[d->count++] = custom;
 }
 
@@ -324,7 +325,7 @@ static void append_heads(struct custom_kinds *k, struct store *store, const stru
 		if (version == NULL ? !d->established
 				    : strcmp(type_version(kind_type(s, s->kinds)), version) != 0)
 			continue;
-		ret->items = mem_realloc(ret->items, (ret->count + 1) * sizeof(struct custom *));
+		ARRAY_RESIZE(ret->items, ret->count + 1);
 		ret->items[ret->count++] = custom_ref(d->heads[i]);
 	}
 	pthread_mutex_unlock(&k->lock);

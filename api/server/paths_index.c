@@ -9,6 +9,7 @@
 #include "api/server/auth/auth.h"
 #include "api/server/respond.h"
 #include "api/server/server_impl.h"
+#include "base/array.h"
 
 static int compare_texts(const void *a, const void *b)
 {
@@ -23,14 +24,7 @@ struct path_list {
 
 static void add_path(struct path_list *l, const char *path)
 {
-	if (l->count == l->cap) {
-		const char **items = arena_alloc(l->a, (l->cap * 2 + 64) * sizeof(*items));
-
-		if (l->count > 0)
-			memcpy(items, l->items, l->count * sizeof(*items));
-		l->items = items;
-		l->cap = l->cap * 2 + 64;
-	}
+	ARENA_GROW(l->a, l->items, l->count, l->cap);
 	l->items[l->count++] = path;
 }
 

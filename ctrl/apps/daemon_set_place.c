@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "api/machinery/node_match.h"
+#include "base/array.h"
 #include "ctrl/apps/daemon_set.h"
 #include "ctrl/pods.h"
 #include "ctrl/taints.h"
@@ -190,15 +191,7 @@ static struct daemon_node *find_node(struct daemons *d, struct bytes name)
 
 static void add_pod(struct daemons *d, struct daemon_node *n, const struct cache_row *pod)
 {
-	if (n->count == n->cap) {
-		const struct cache_row **bigger;
-
-		n->cap = max(n->cap * 2, (size_t)2);
-		bigger = arena_alloc(d->rc->arena, n->cap * sizeof(*bigger));
-		if (n->count > 0)
-			memcpy(bigger, n->pods, n->count * sizeof(*bigger));
-		n->pods = bigger;
-	}
+	ARENA_GROW(d->rc->arena, n->pods, n->count, n->cap);
 	n->pods[n->count++] = pod;
 }
 

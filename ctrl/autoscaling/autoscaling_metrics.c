@@ -6,6 +6,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
+#include "base/array.h"
 #include "ctrl/autoscaling/autoscaling.h"
 #include "ctrl/conditions.h"
 #include "ctrl/core/controller.h"
@@ -52,15 +53,7 @@ static void add_pods(struct autoscaling_pods *w)
 	     p != NULL; p = cache_next(&at), arena_reset(&scratch)) {
 		if (!owner_refs_match(w->in->selector, p, &scratch))
 			continue;
-		if (w->count == capacity) {
-			struct surveyed_pod *more;
-
-			capacity = capacity == 0 ? 16 : 2 * capacity;
-			more = arena_alloc(w->a, capacity * sizeof(*more));
-			if (w->count > 0)
-				memcpy(more, w->pods, w->count * sizeof(*more));
-			w->pods = more;
-		}
+		ARENA_GROW(w->a, w->pods, w->count, capacity);
 		w->pods[w->count++] = (struct surveyed_pod){ .row = p, .pod = cache_read(w->a, p) };
 	}
 }

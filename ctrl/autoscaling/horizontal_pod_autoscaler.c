@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "api/machinery/codec/wire.h"
+#include "base/array.h"
 #include "base/limits.h"
 #include "ctrl/autoscaling/autoscaling.h"
 #include "ctrl/conditions.h"
@@ -151,15 +152,7 @@ struct names {
 
 static void add_name(struct arena *a, struct names *to, const char *name)
 {
-	if (to->count == to->cap) {
-		const char **more;
-
-		to->cap = to->cap == 0 ? 16 : 2 * to->cap;
-		more = arena_alloc(a, to->cap * sizeof(*more));
-		if (to->count > 0)
-			memcpy(more, to->items, to->count * sizeof(*more));
-		to->items = more;
-	}
+	ARENA_GROW(a, to->items, to->count, to->cap);
 	to->items[to->count++] = arena_strdup(a, name);
 }
 

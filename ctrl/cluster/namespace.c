@@ -17,6 +17,7 @@
  */
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/aggregated.h"
@@ -153,15 +154,7 @@ static void count_finalizer(struct deletion *d, const char *name)
 			return;
 		}
 	}
-	if (d->finalizer_count == d->finalizer_cap) {
-		size_t cap = d->finalizer_cap == 0 ? 8 : 2 * d->finalizer_cap;
-		struct finalizer_count *more = arena_alloc(d->rc->arena, cap * sizeof(*more));
-
-		if (d->finalizer_count > 0)
-			memcpy(more, d->finalizers, d->finalizer_count * sizeof(*more));
-		d->finalizers = more;
-		d->finalizer_cap = cap;
-	}
+	ARENA_GROW(d->rc->arena, d->finalizers, d->finalizer_count, d->finalizer_cap);
 	d->finalizers[d->finalizer_count++] = (struct finalizer_count){ name, 1 };
 }
 

@@ -9,6 +9,8 @@
  */
 #include "ctrl/core/owner_refs.h"
 
+#include "base/array.h"
+
 bool owner_refs_match(const struct selector *s, const struct cache_row *row, struct arena *scratch)
 {
 	const struct cache_resource *r = &row->kind->resource;
@@ -102,15 +104,7 @@ struct rows {
 
 static void rows_add(struct rows *r, const struct cache_row *row)
 {
-	if (r->count == r->cap) {
-		const struct cache_row **bigger;
-
-		r->cap = max(r->cap * 2, (size_t)16);
-		bigger = arena_alloc(r->arena, r->cap * sizeof(*bigger));
-		if (r->count > 0)
-			memcpy(bigger, r->items, r->count * sizeof(*bigger));
-		r->items = bigger;
-	}
+	ARENA_GROW(r->arena, r->items, r->count, r->cap);
 	r->items[r->count++] = row;
 }
 

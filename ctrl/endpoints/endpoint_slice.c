@@ -17,6 +17,7 @@
 #include "ctrl/endpoints/endpoint_slice_stray.h"
 #include "ctrl/endpoints/endpoint_slice.h"
 
+#include "base/array.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/endpoints/endpoint_subsets.h"
@@ -135,8 +136,7 @@ static struct port_group *find_or_add_group(struct slicing *s, const char *famil
 		if (strcmp(g->family, family) == 0 && value_equal(s->rc->arena, &g->ports, ports))
 			return g;
 	}
-	s->groups = slicing_grow(s->rc->arena, s->groups, s->group_count, &s->group_cap,
-				 sizeof(*s->groups));
+	ARENA_GROW(s->rc->arena, s->groups, s->group_count, s->group_cap);
 	g = &s->groups[s->group_count++];
 	*g = (struct port_group){ .family = family, .ports = *ports };
 	return g;
@@ -147,8 +147,7 @@ static void add_endpoint(struct slicing *s, const char *family, const struct val
 {
 	struct port_group *g = find_or_add_group(s, family, ports);
 
-	g->endpoints =
-		slicing_grow(s->rc->arena, g->endpoints, g->count, &g->cap, sizeof(*g->endpoints));
+	ARENA_GROW(s->rc->arena, g->endpoints, g->count, g->cap);
 	g->endpoints[g->count++] = endpoint;
 }
 

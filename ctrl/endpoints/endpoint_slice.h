@@ -33,8 +33,6 @@ struct slicing {
 	int64_t trigger_s; /* 0 if there is none. */
 };
 
-/* Returns an array with room for one more item. */
-void *slicing_grow(struct arena *a, void *items, size_t count, size_t *cap, size_t size);
 struct slice *slicing_add(struct slicing *s);
 /*
  * True if the annotation topology-mode requests hints. It has priority over

@@ -4,28 +4,15 @@
  * (k8s.io/endpointslice/reconciler.go). The steps are described in endpoint_slice.c. Nothing can
  * fail.
  */
+#include "base/array.h"
 #include "base/map.h"
 #include "ctrl/endpoints/endpoint_slice.h"
 
 #define ENDPOINTS_MAX 100 /* --max-endpoints-per-slice */
 
-void *slicing_grow(struct arena *a, void *items, size_t count, size_t *cap, size_t size)
-{
-	void *bigger;
-
-	if (count < *cap)
-		return items;
-	*cap = *cap == 0 ? 8 : *cap * 2;
-	bigger = arena_zalloc(a, *cap * size);
-	if (count > 0)
-		memcpy(bigger, items, count * size);
-	return bigger;
-}
-
 struct slice *slicing_add(struct slicing *s)
 {
-	s->slices = slicing_grow(s->rc->arena, s->slices, s->slice_count, &s->slice_cap,
-				 sizeof(*s->slices));
+	ARENA_GROW(s->rc->arena, s->slices, s->slice_count, s->slice_cap);
 	s->slices[s->slice_count] = (struct slice){ .endpoints = value_list() };
 	return &s->slices[s->slice_count++];
 }

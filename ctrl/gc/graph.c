@@ -17,6 +17,8 @@
 
 #include <assert.h>
 
+#include "base/array.h"
+
 struct gc_uid {
 	uint8_t b[16];
 };
@@ -203,10 +205,7 @@ struct gc_kind *gc_graph_add_kind(struct gc_graph *g, const char *group, const c
 	if (g->kind_count == UINT16_MAX)
 		return NULL;
 	k = NEW(struct gc_kind);
-	if (g->kind_count == g->kind_cap) {
-		g->kind_cap = g->kind_cap == 0 ? 64 : 2 * g->kind_cap;
-		g->kinds = mem_realloc(g->kinds, g->kind_cap * sizeof(struct gc_kind *));
-	}
+	ARRAY_GROW(g->kinds, g->kind_count, g->kind_cap);
 	k->group = mem_strdup(group);
 	k->version = mem_strdup(version);
 	k->resource = mem_strdup(resource);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #define LOG_COMPONENT "gc"
+#include "base/array.h"
 #include "base/log.h"
 #include "ctrl/core/custom_resource.h"
 #include "ctrl/core/deletable.h"
@@ -31,8 +32,7 @@ static struct gc_watch *watch_kind(struct gc *gc, const struct custom_resource *
 		w = gc->watches[i]->kind == kind ? gc->watches[i] : NULL;
 	if (w == NULL) {
 		w = NEW(struct gc_watch);
-		gc->watches =
-			mem_realloc(gc->watches, (gc->watch_count + 1) * sizeof(struct gc_watch *));
+		ARRAY_RESIZE(gc->watches, gc->watch_count + 1);
 		gc->watches[gc->watch_count++] = w;
 	}
 	w->gc = gc;

@@ -6,6 +6,7 @@
 #include "ctrl/load_balancer/load_balancer_pools.h"
 
 #include "api/machinery/selector.h"
+#include "base/array.h"
 
 struct pool {
 	const char *name;
@@ -129,14 +130,7 @@ static struct pool *insert_pool(struct pools *p, const char *name)
 {
 	size_t i;
 
-	if (p->count == p->cap) {
-		struct pool *more = arena_alloc(p->arena, (2 * p->cap + 4) * sizeof(*more));
-
-		if (p->count > 0)
-			memcpy(more, p->pools, p->count * sizeof(*more));
-		p->pools = more;
-		p->cap = 2 * p->cap + 4;
-	}
+	ARENA_GROW(p->arena, p->pools, p->count, p->cap);
 	for (i = p->count++; i > 0 && strcmp(name, p->pools[i - 1].name) < 0; i--)
 		p->pools[i] = p->pools[i - 1];
 	return &p->pools[i];

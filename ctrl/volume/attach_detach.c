@@ -14,6 +14,7 @@
  */
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/csi_attachment.h"
+#include "base/array.h"
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
 #include "ctrl/taints.h"
@@ -58,14 +59,7 @@ static void add_user(struct attach *a, const struct cache_row *pod)
 	for (size_t i = 0; i < a->count; i++)
 		if (strcmp(a->users[i].node, pod->node) == 0)
 			return;
-	if (a->count == a->cap) {
-		struct user *more = arena_alloc(
-			a->rc->arena, (a->cap = max(a->cap * 2, (size_t)8)) * sizeof(*more));
-
-		if (a->count > 0)
-			memcpy(more, a->users, a->count * sizeof(*more));
-		a->users = more;
-	}
+	ARENA_GROW(a->rc->arena, a->users, a->count, a->cap);
 	a->users[a->count++] = (struct user){ .node = pod->node, .pod = pod };
 }
 

@@ -18,6 +18,7 @@
 
 #define LOG_COMPONENT "control"
 #include "base/architecture.h"
+#include "base/array.h"
 #include "base/log.h"
 #include "ctrl/core/manager.h"
 #include "master/control/control_client.h"
@@ -137,10 +138,7 @@ struct client *control_lane_client(struct control_lane *lane, const char *user,
 						      .groups = groups,
 						      .user_agent = user_agent };
 
-	if (l->client_count == l->client_cap) {
-		l->client_cap = l->client_cap == 0 ? 8 : 2 * l->client_cap;
-		l->clients = mem_realloc(l->clients, l->client_cap * sizeof(struct client *));
-	}
+	ARRAY_GROW(l->clients, l->client_count, l->client_cap);
 	l->clients[l->client_count] = control_client_new(&config);
 	return l->clients[l->client_count++];
 }

@@ -15,6 +15,7 @@
  * changed since stays as it is.
  */
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 #include "master/manifests/manifest.h"
 
 #define RESYNC_MS       60000
@@ -56,8 +57,7 @@ static struct manifest_record *need_record(struct manifest_state *s, const char 
 
 	if (r != NULL)
 		return r;
-	s->records =
-		mem_realloc(s->records, (s->record_count + 1) * sizeof(struct manifest_record *));
+	ARRAY_RESIZE(s->records, s->record_count + 1);
 	r = manifest_record_new(path);
 	s->records[s->record_count++] = r;
 	return r;

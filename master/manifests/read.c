@@ -5,6 +5,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
+#include "base/array.h"
 #include "base/limits.h"
 #include "master/manifests/manifest.h"
 
@@ -200,15 +201,7 @@ static struct err *add_object(struct reading *r, const struct value *v, const ch
 		return err_new(ERR_TOO_LARGE, "more than %d objects in one file",
 			       (int)LIMIT_MANIFEST_OBJECTS);
 	encode_object(r, v, &o);
-	if (r->count == r->cap) {
-		size_t cap = r->cap == 0 ? 16 : 2 * r->cap;
-		struct manifest_object *more = arena_alloc(r->arena, cap * sizeof(*more));
-
-		if (r->count > 0)
-			memcpy(more, r->objects, r->count * sizeof(*more));
-		r->objects = more;
-		r->cap = cap;
-	}
+	ARENA_GROW(r->arena, r->objects, r->count, r->cap);
 	r->objects[r->count++] = o;
 	return NULL;
 }

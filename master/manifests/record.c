@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 #include "master/manifests/manifest.h"
 
 #define NAME_PART_MAX 60
@@ -55,15 +56,7 @@ static void add_entry(struct manifest_record *r, const struct manifest_entry *e)
 {
 	struct arena *a = &r->arena;
 
-	if (r->count == r->cap) {
-		size_t cap = r->cap == 0 ? 16 : 2 * r->cap;
-		struct manifest_entry *more = arena_alloc(a, cap * sizeof(*more));
-
-		if (r->count > 0)
-			memcpy(more, r->entries, r->count * sizeof(*more));
-		r->entries = more;
-		r->cap = cap;
-	}
+	ARENA_GROW(a, r->entries, r->count, r->cap);
 	r->entries[r->count++] =
 		(struct manifest_entry){ .api_version = arena_strdup(a, e->api_version),
 					 .kind = arena_strdup(a, e->kind),

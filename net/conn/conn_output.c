@@ -4,6 +4,7 @@
  * output of a turn becomes one TLS record; large blobs are referenced. Without blobs, the common
  * case, there are no segments.
  */
+#include "base/array.h"
 #include "net/conn/conn_impl.h"
 
 #define COMPACT_MIN   (32 * 1024)
@@ -22,10 +23,7 @@ static void push_segment(struct output *o, struct output_segment segment)
 		memmove(o->segments, o->segments + o->first, o->count * sizeof(*o->segments));
 		o->first = 0;
 	}
-	if (o->count == o->cap) {
-		o->cap = o->cap == 0 ? 8 : o->cap * 2;
-		o->segments = mem_realloc(o->segments, o->cap * sizeof(*o->segments));
-	}
+	ARRAY_GROW(o->segments, o->count, o->cap);
 	o->segments[o->count++] = segment;
 }
 

@@ -6,6 +6,7 @@
  * A file is sent with all its imports, so that one request is enough. A failed lookup is reported
  * inside the stream, which stays open.
  */
+#include "base/array.h"
 #include "net/grpc/grpc_server.h"
 #include "proto/out/grpc/grpc.desc.h"
 #include "proto/out/grpc/reflection_v1.pb-c.h"
@@ -65,16 +66,8 @@ static void add_file(struct answer *a, struct bytes file)
 {
 	Files *f = &a->files;
 
-	if (f->n_file_descriptor_proto == a->file_capacity) {
-		size_t capacity = a->file_capacity == 0 ? 8 : a->file_capacity * 2;
-		ProtobufCBinaryData *more = arena_alloc(a->arena, capacity * sizeof(*more));
-
-		if (f->n_file_descriptor_proto > 0)
-			memcpy(more, f->file_descriptor_proto,
-			       f->n_file_descriptor_proto * sizeof(*more));
-		f->file_descriptor_proto = more;
-		a->file_capacity = capacity;
-	}
+	ARENA_GROW(a->arena, f->file_descriptor_proto, f->n_file_descriptor_proto,
+		   a->file_capacity);
 	f->file_descriptor_proto[f->n_file_descriptor_proto++] =
 		(ProtobufCBinaryData){ .len = file.len, .data = (uint8_t *)file.data };
 }

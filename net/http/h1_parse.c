@@ -4,6 +4,7 @@
  * h1.c acts on the result. HPE_PAUSED makes llhttp_execute return after the header, after the
  * request, and when the handler paused.
  */
+#include "base/array.h"
 #include "net/http/h1.h"
 
 enum {
@@ -66,12 +67,7 @@ static int on_header_field(llhttp_t *parser, const char *at, size_t len)
 	if (!h1->in_name) {
 		if (h1->field_count >= (uint32_t)LIMIT_HTTP_HEADERS)
 			return stop_with_status(h1, 431);
-		if (h1->field_count == h1->field_capacity) {
-			h1->field_capacity =
-				h1->field_capacity == 0 ? FIELDS_FIRST : h1->field_capacity * 2;
-			h1->fields =
-				mem_realloc(h1->fields, h1->field_capacity * sizeof(*h1->fields));
-		}
+		ARRAY_GROW(h1->fields, h1->field_count, h1->field_capacity);
 		h1->fields[h1->field_count++] = (struct h1_field){ .name = (uint32_t)start };
 		h1->in_name = true;
 	}

@@ -17,6 +17,7 @@
  */
 #include <assert.h>
 
+#include "base/array.h"
 #include "net/loop/loop_impl.h"
 #include "net/loop/loop_world.h"
 
@@ -263,7 +264,7 @@ static uint64_t *last_key(struct loop_virtual *loop, size_t source)
 	if (source >= loop->last_key_count) {
 		size_t count = loop->world->source_count;
 
-		loop->last_keys = mem_realloc(loop->last_keys, count * sizeof(uint64_t));
+		ARRAY_RESIZE(loop->last_keys, count);
 		memset(loop->last_keys + loop->last_key_count, 0,
 		       (count - loop->last_key_count) * sizeof(uint64_t));
 		loop->last_key_count = count;

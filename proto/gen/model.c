@@ -14,6 +14,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/array.h"
 #include "google/protobuf/descriptor.pb-c.h"
 #include "options.pb-c.h"
 #include "proto/gen/model.h"
@@ -113,9 +114,7 @@ static ProtobufCMessage *option_one(struct arena *a, const ProtobufCMessage *opt
 #define GROW(m, array, count)                                                                      \
 	do {                                                                                       \
 		if (((count) & ((count)-1)) == 0)                                                  \
-			(m)->array =                                                               \
-				mem_realloc((m)->array, sizeof(*(m)->array) *                      \
-								((count) == 0 ? 1 : 2 * (count))); \
+			ARRAY_RESIZE((m)->array, (count) == 0 ? 1 : 2 * (count));                  \
 		memset(&(m)->array[count], 0, sizeof(*(m)->array));                                \
 	} while (0)
 

@@ -6,6 +6,7 @@
  */
 #include <stdio.h>
 
+#include "base/array.h"
 #include "sched/plugins/volume_binding.h"
 
 #define CLAIM_KEY_MAX 330 /* Namespace and name of a claim. */
@@ -52,15 +53,7 @@ static void add_use(struct cycle *c, struct volume_uses *uses, struct volume_use
 {
 	if (u.driver.len == 0 || contains_use(uses->items, uses->count, &u))
 		return;
-	if (uses->count == uses->cap) {
-		struct volume_use *items =
-			arena_alloc(c->arena, (uses->cap * 2 + 16) * sizeof(*items));
-
-		if (uses->count > 0)
-			memcpy(items, uses->items, uses->count * sizeof(*items));
-		uses->items = items;
-		uses->cap = uses->cap * 2 + 16;
-	}
+	ARENA_GROW(c->arena, uses->items, uses->count, uses->cap);
 	uses->items[uses->count++] = u;
 }
 

@@ -6,6 +6,7 @@
  * Rows are appended, since every revision is kept. Rows that exist once for each member (request
  * ids, description) are replaced, so that a batch of a thousand commands writes them once.
  */
+#include "base/array.h"
 #include "store/history/history_sql.h"
 
 void history_batch_free(struct history_batch *b)
@@ -25,20 +26,12 @@ void history_batch_free(struct history_batch *b)
 	free(b);
 }
 
-#define GROW(array, count, cap)                                                                    \
-	do {                                                                                       \
-		if ((count) == (cap)) {                                                            \
-			(cap) = (cap) > 0 ? 2 * (cap) : 16;                                        \
-			(array) = mem_realloc((array), (cap) * sizeof((array)[0]));                \
-		}                                                                                  \
-	} while (0)
-
 static struct member_row *member_row(struct history_batch *b, uint64_t member)
 {
 	for (size_t i = 0; i < b->member_count; i++)
 		if (b->members[i].member == member)
 			return &b->members[i];
-	GROW(b->members, b->member_count, b->member_cap);
+	ARRAY_GROW(b->members, b->member_count, b->member_cap);
 	b->members[b->member_count] = (struct member_row){ .member = member };
 	return &b->members[b->member_count++];
 }
@@ -82,13 +75,13 @@ static void add_effects(struct history_batch *b, struct machine *m)
 	struct effects *fx = &m->effects;
 
 	for (size_t i = 0; i < fx->change_count; i++) {
-		GROW(b->rows, b->row_count, b->row_cap);
+		ARRAY_GROW(b->rows, b->row_count, b->row_cap);
 		b->rows[b->row_count++] = fx->changes[i];
 		b->bytes += (int64_t)kv_bytes(fx->changes[i].kv) + (int64_t)sizeof(struct change);
 		store_kv_unref(fx->changes[i].prev);
 	}
 	for (size_t i = 0; i < fx->lease_count; i++) {
-		GROW(b->leases, b->lease_count, b->lease_cap);
+		ARRAY_GROW(b->leases, b->lease_count, b->lease_cap);
 		b->leases[b->lease_count++] = fx->leases[i];
 		b->bytes += (int64_t)sizeof(struct lease_change);
 	}

@@ -10,6 +10,7 @@
  * There are at most READERS_MAX connections, opened when first needed and kept open; a job waits
  * for a free one.
  */
+#include "base/array.h"
 #include "store/etcd/etcd_error.h"
 #include "store/history/history_sql.h"
 
@@ -238,10 +239,7 @@ struct kv_array {
 
 static void kv_array_add(struct kv_array *a, struct store_kv *kv)
 {
-	if (a->count == a->cap) {
-		a->cap = a->cap > 0 ? 2 * a->cap : 64;
-		a->kvs = mem_realloc(a->kvs, a->cap * sizeof(struct store_kv *));
-	}
+	ARRAY_GROW(a->kvs, a->count, a->cap);
 	a->kvs[a->count++] = kv;
 }
 
@@ -359,10 +357,7 @@ static struct err *scan_event(struct sql *s, struct history_scan *scan, uint64_t
 		store_kv_unref(c.kv);
 		return e;
 	}
-	if (scan->event_count == *cap) {
-		*cap = *cap > 0 ? 2 * *cap : 32;
-		scan->events = mem_realloc(scan->events, *cap * sizeof(scan->events[0]));
-	}
+	ARRAY_GROW(scan->events, scan->event_count, *cap);
 	scan->events[scan->event_count++] = c;
 	*bytes += kv_bytes(c.kv) + (c.prev != NULL ? kv_bytes(c.prev) : 0);
 	return NULL;

@@ -17,6 +17,7 @@
  * the log. A fenced command belongs to one term of this member and is neither forwarded nor sent
  * again. If a command times out after it was sent, its outcome is unknown (TIMEOUT).
  */
+#include "base/array.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -256,10 +257,7 @@ struct batch {
 
 static struct piece *batch_next(struct batch *b)
 {
-	if (b->count == b->cap) {
-		b->cap = b->cap > 0 ? 2 * b->cap : 64;
-		b->pieces = mem_realloc(b->pieces, b->cap * sizeof(*b->pieces));
-	}
+	ARRAY_GROW(b->pieces, b->count, b->cap);
 	return &b->pieces[b->count];
 }
 

@@ -32,6 +32,7 @@
  * (commit_previous_conf), and a sole voter starts in a new term (is_sole_voter). Callers change at
  * most one voter at a time. A timeout may be reported late, never early.
  */
+#include "base/array.h"
 #include "store/raft/raft_message.h"
 
 _Static_assert(RAFT_VERSION_NUMBER >= 2201 && RAFT_VERSION_NUMBER < 2300,
@@ -139,7 +140,7 @@ static struct raft_entry *translate_entries(struct raft_core *c, const struct lo
 {
 	if (n > c->entry_cap) {
 		c->entry_cap = max(n, 2 * c->entry_cap);
-		c->entries = mem_realloc(c->entries, c->entry_cap * sizeof(*c->entries));
+		ARRAY_RESIZE(c->entries, c->entry_cap);
 	}
 	for (size_t i = 0; i < n; i++) {
 		const struct log_entry *from = &entries[i];
@@ -209,7 +210,7 @@ static void reserve_messages(struct raft_core *c, size_t n)
 	if (n + 1 <= c->message_cap)
 		return;
 	c->message_cap = n + 1;
-	c->messages = mem_realloc(c->messages, c->message_cap * sizeof(*c->messages));
+	ARRAY_RESIZE(c->messages, c->message_cap);
 }
 
 static void translate_messages(struct raft_core *c, const struct raft_update *update,

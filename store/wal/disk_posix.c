@@ -23,6 +23,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 struct posix_disk {
 	struct disk super;
 	int dir;
@@ -233,14 +235,7 @@ static struct err *posix_list(struct disk *d, struct arena *a, const char ***ret
 	while ((entry = readdir(dir)) != NULL) {
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
-		if (count == cap) {
-			const char **more = arena_alloc(a, (2 * cap + 16) * sizeof(*more));
-
-			if (count > 0)
-				memcpy(more, names, count * sizeof(*names));
-			names = more;
-			cap = 2 * cap + 16;
-		}
+		ARENA_GROW(a, names, count, cap);
 		names[count++] = arena_strdup(a, entry->d_name);
 	}
 	closedir(dir);

@@ -19,6 +19,7 @@
 
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/limits.h"
 #include "store/wal/wal_private.h"
 
@@ -48,11 +49,7 @@ struct wal_segment *wal_segment_add(struct wal *w, uint64_t number, struct disk_
 	if (w->segment_count == 0)
 		w->segment_base = number;
 	ASSERT(number == w->segment_base + w->segment_count);
-	if (w->segment_count == w->segment_cap) {
-		w->segment_cap = w->segment_cap > 0 ? 2 * w->segment_cap : 16;
-		w->segments =
-			mem_realloc(w->segments, w->segment_cap * sizeof(struct wal_segment *));
-	}
+	ARRAY_GROW(w->segments, w->segment_count, w->segment_cap);
 	w->segments[w->segment_count++] = s;
 	return s;
 }

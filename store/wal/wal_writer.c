@@ -20,6 +20,7 @@
 
 #include "store/wal/wal_private.h"
 
+#include "base/array.h"
 #include "base/metrics.h"
 
 #define BUFFER_BYTES (512u * 1024)
@@ -36,10 +37,7 @@ struct wal_op *wal_op_add(struct wal *w)
 {
 	struct wal_batch *b = &w->collecting;
 
-	if (b->count == b->cap) {
-		b->cap = b->cap > 0 ? 2 * b->cap : 64;
-		b->ops = mem_realloc(b->ops, b->cap * sizeof(*b->ops));
-	}
+	ARRAY_GROW(b->ops, b->count, b->cap);
 	b->ops[b->count] = (struct wal_op){ 0 };
 	return &b->ops[b->count++];
 }

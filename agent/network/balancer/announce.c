@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "agent/network/balancer/announce.h"
+#include "base/array.h"
 #include "base/log.h"
 #include "base/progress.h"
 #include "base/system_clock.h"
@@ -294,7 +295,7 @@ static void report_taken(struct announce *a)
 		if (effects->claims[i].released)
 			continue;
 		pthread_mutex_lock(&a->lock);
-		a->taken = mem_realloc(a->taken, (a->taken_count + 1) * sizeof(*a->taken));
+		ARRAY_RESIZE(a->taken, a->taken_count + 1);
 		a->taken[a->taken_count++] = effects->claims[i].ip;
 		post_once(a);
 		pthread_mutex_unlock(&a->lock);

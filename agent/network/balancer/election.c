@@ -10,6 +10,8 @@
  */
 #include "agent/network/balancer/election.h"
 
+#include "base/array.h"
+
 #define ANNOUNCEMENTS 3
 #define ANNOUNCE_MS   100
 /* The delay before a takeover: at random for each node and address, which also spreads addresses
@@ -60,21 +62,14 @@ bool election_holds(const struct election *e, const struct ip *ip)
 
 static void add_claim(struct election_effects *out, const struct election_address *a)
 {
-	if (out->claim_count == out->claim_cap) {
-		out->claim_cap = 2 * out->claim_cap + 8;
-		out->claims = mem_realloc(out->claims, out->claim_cap * sizeof(*out->claims));
-	}
+	ARRAY_GROW(out->claims, out->claim_count, out->claim_cap);
 	out->claims[out->claim_count++] =
 		(struct election_claim){ .ip = a->ip, .term = a->term, .released = !a->held };
 }
 
 static void add_announcement(struct election_effects *out, const struct ip *ip)
 {
-	if (out->announce_count == out->announce_cap) {
-		out->announce_cap = 2 * out->announce_cap + 8;
-		out->announce =
-			mem_realloc(out->announce, out->announce_cap * sizeof(*out->announce));
-	}
+	ARRAY_GROW(out->announce, out->announce_count, out->announce_cap);
 	out->announce[out->announce_count++] = *ip;
 }
 

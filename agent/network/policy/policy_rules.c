@@ -18,6 +18,7 @@
 
 #include "agent/network/policy/policy_rows.h"
 #include "api/machinery/selector.h"
+#include "base/array.h"
 #include "base/ip.h"
 #include "base/limits.h"
 
@@ -85,16 +86,7 @@ static int by_key(const void *a, const void *b)
 
 static void add_row(struct arena *a, struct row_list *l, const struct policy_row *row)
 {
-	if (l->count == l->cap) {
-		size_t cap = max(2 * l->cap, 16);
-		const struct policy_row **items =
-			arena_alloc(a, cap * sizeof(const struct policy_row *));
-
-		if (l->count > 0)
-			memcpy(items, l->items, l->count * sizeof(const struct policy_row *));
-		l->items = items;
-		l->cap = cap;
-	}
+	ARENA_GROW(a, l->items, l->count, l->cap);
 	l->items[l->count++] = row;
 }
 

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "agent/network/proxy/proxy_impl.h"
+#include "base/array.h"
 #include "base/ip.h"
 
 struct claim {
@@ -72,10 +73,7 @@ void element_list_deinit(struct element_list *l)
 void element_add(struct element_list *l, bool v6, enum proxy_map map, const char *key,
 		 const char *value)
 {
-	if (l->count == l->cap) {
-		l->cap = l->cap == 0 ? 8 : l->cap * 2;
-		l->items = mem_realloc(l->items, l->cap * sizeof(*l->items));
-	}
+	ARRAY_GROW(l->items, l->count, l->cap);
 	l->items[l->count++] = (struct element){
 		.id = arena_printf(&l->arena, "%c%c%s", v6 ? '6' : '4', 'A' + map, key),
 		.value = value[0] == '\0' ? "" : arena_strdup(&l->arena, value),
@@ -111,7 +109,7 @@ static enum proxy_map element_map(const struct element *e)
 
 static void copy_reserved(struct proxy *p, const struct cidr *list, size_t count)
 {
-	p->reserved = mem_realloc(p->reserved, (count + 1) * sizeof(*list));
+	ARRAY_RESIZE(p->reserved, count + 1);
 	if (count > 0)
 		memcpy(p->reserved, list, count * sizeof(*list));
 	p->config.reserved = p->reserved;
@@ -639,7 +637,7 @@ void proxy_set_host_ports(struct proxy *p, const char *uid, const struct ip *pod
 	if (h->pod_count > 0)
 		memcpy(h->pods, pods, h->pod_count * sizeof(*pods));
 	h->count = count;
-	h->ports = mem_realloc(h->ports, (count + 1) * sizeof(*ports));
+	ARRAY_RESIZE(h->ports, count + 1);
 	if (count > 0)
 		memcpy(h->ports, ports, count * sizeof(*ports));
 	host_ports_replace(p, h);

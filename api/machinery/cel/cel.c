@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "api/machinery/cel/cel_ast.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 #define SHOWN_MAX    16384 /* Longer source lines are not quoted in error messages. */
@@ -25,15 +26,7 @@ void cel_find(struct cel_findings *f, uint32_t at, const char *fmt, ...)
 	if (vasprintf(&text, fmt, args) < 0)
 		text = mem_strdup("");
 	va_end(args);
-	if (f->count == f->cap) {
-		size_t cap = f->cap == 0 ? 4 : 2 * f->cap;
-		struct cel_finding *more = arena_alloc(f->arena, cap * sizeof(*more));
-
-		if (f->count > 0)
-			memcpy(more, f->items, f->count * sizeof(*more));
-		f->items = more;
-		f->cap = cap;
-	}
+	ARENA_GROW(f->arena, f->items, f->count, f->cap);
 	f->items[f->count++] = (struct cel_finding){ at, arena_strdup(f->arena, text) };
 }
 

@@ -6,6 +6,7 @@
  */
 #include "api/machinery/cel/cel_ast.h"
 #include "api/machinery/timestamp.h"
+#include "base/array.h"
 
 struct scope {
 	const struct scope *outer;
@@ -335,15 +336,7 @@ static void keep_regexp(struct checker *c, struct regexp *r)
 {
 	struct cel_program *p = c->program;
 
-	if (p->regexp_count == c->regexp_cap) {
-		size_t cap = c->regexp_cap == 0 ? 4 : 2 * c->regexp_cap;
-		struct regexp **more = arena_alloc(c->arena, cap * sizeof(*more));
-
-		if (p->regexp_count > 0)
-			memcpy(more, p->regexps, p->regexp_count * sizeof(*more));
-		p->regexps = more;
-		c->regexp_cap = cap;
-	}
+	ARENA_GROW(c->arena, p->regexps, p->regexp_count, c->regexp_cap);
 	p->regexps[p->regexp_count++] = r;
 }
 

@@ -2,6 +2,7 @@
 /* Step: evaluates a program by walking its tree. The compiler limits the depth, the cost budget
  * limits the work: every node is charged. */
 #include "api/machinery/cel/cel_ast.h"
+#include "base/array.h"
 
 #define ARGS_MAX  6
 #define DEPTH_MAX 2000 /* Nesting depth in nodes, including programs that call other programs. */
@@ -278,15 +279,7 @@ struct fold {
 
 static void append_result(struct fold *f, struct cel_value v)
 {
-	if (f->count == f->cap) {
-		size_t cap = f->cap == 0 ? 8 : 2 * f->cap;
-		struct cel_value *more = arena_alloc(f->run->arena, cap * sizeof(*more));
-
-		if (f->count > 0)
-			memcpy(more, f->out, f->count * sizeof(*more));
-		f->out = more;
-		f->cap = cap;
-	}
+	ARENA_GROW(f->run->arena, f->out, f->count, f->cap);
 	f->out[f->count++] = v;
 }
 

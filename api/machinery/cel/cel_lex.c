@@ -2,6 +2,7 @@
 /* Step: lexer (cel-spec, doc/langdef.md, "Syntax"). Reports characters that belong to no token and
  * continues after them. */
 #include "api/machinery/cel/cel_ast.h"
+#include "base/array.h"
 #include "base/encoding.h"
 
 struct lexer {
@@ -30,15 +31,7 @@ static uint8_t peek_byte(const struct lexer *l, uint32_t at)
 
 static void add_token(struct lexer *l, enum cel_token_type type, uint32_t len)
 {
-	if (l->count == l->cap) {
-		size_t cap = l->cap == 0 ? 32 : 2 * l->cap;
-		struct cel_token *more = arena_alloc(l->arena, cap * sizeof(*more));
-
-		if (l->count > 0)
-			memcpy(more, l->tokens, l->count * sizeof(*more));
-		l->tokens = more;
-		l->cap = cap;
-	}
+	ARENA_GROW(l->arena, l->tokens, l->count, l->cap);
 	l->tokens[l->count++] = (struct cel_token){ (uint8_t)type, l->at, len };
 	l->at += len;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: list functions of Kubernetes (sum, min, isSorted ...) and cel-go (ext.Lists, ext.Sets). */
 #include "api/machinery/cel/cel_ast.h"
+#include "base/array.h"
 
 #define RANGE_MAX 1000000
 #define FLAT_MAX  64
@@ -114,15 +115,7 @@ static bool flatten_into(struct cel_run *run, struct flat *f, const struct cel_v
 				return false;
 			continue;
 		}
-		if (f->count == f->cap) {
-			size_t cap = f->cap == 0 ? 8 : 2 * f->cap;
-			struct cel_value *more = arena_alloc(run->arena, cap * sizeof(*more));
-
-			if (f->count > 0)
-				memcpy(more, f->items, f->count * sizeof(*more));
-			f->items = more;
-			f->cap = cap;
-		}
+		ARENA_GROW(run->arena, f->items, f->count, f->cap);
 		f->items[f->count++] = v;
 	}
 	return true;

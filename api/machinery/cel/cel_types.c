@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "api/machinery/cel/cel_ast.h"
+#include "base/array.h"
 
 #define WEIGHT_MAX 500
 #define STEPS_MAX  10000000
@@ -184,15 +185,7 @@ const struct cel_type *cel_fresh_param(struct cel_bindings *b)
 {
 	struct cel_type *t = ARENA_NEW(b->arena, struct cel_type);
 
-	if (b->count == b->cap) {
-		size_t cap = b->cap == 0 ? 16 : 2 * b->cap;
-		const struct cel_type **more = arena_alloc(b->arena, cap * sizeof(*more));
-
-		if (b->count > 0)
-			memcpy(more, b->to, b->count * sizeof(*more));
-		b->to = more;
-		b->cap = cap;
-	}
+	ARENA_GROW(b->arena, b->to, b->count, b->cap);
 	t->kind = CEL_PARAM;
 	t->name = arena_printf(b->arena, "_var%zu", b->count);
 	t->number = (uint32_t)b->count;
@@ -203,15 +196,7 @@ const struct cel_type *cel_fresh_param(struct cel_bindings *b)
 static void bind_param(struct cel_bindings *b, const struct cel_type *param,
 		       const struct cel_type *to)
 {
-	if (b->log_count == b->log_cap) {
-		size_t cap = b->log_cap == 0 ? 8 : 2 * b->log_cap;
-		struct cel_binding *more = arena_alloc(b->arena, cap * sizeof(*more));
-
-		if (b->log_count > 0)
-			memcpy(more, b->log, b->log_count * sizeof(*more));
-		b->log = more;
-		b->log_cap = cap;
-	}
+	ARENA_GROW(b->arena, b->log, b->log_count, b->log_cap);
 	b->log[b->log_count++] = (struct cel_binding){ param, b->to[param->number] };
 	b->to[param->number] = to;
 }

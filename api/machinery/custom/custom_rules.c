@@ -8,6 +8,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/field_path.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 #define MESSAGE_MAX   5120
@@ -114,8 +115,7 @@ static void report_finding(const struct compiler *c, const char *path, const str
 
 static void keep_program(struct structural_set *set, struct cel_program *p)
 {
-	set->programs =
-		mem_realloc(set->programs, (set->program_count + 1) * sizeof(struct cel_program *));
+	ARRAY_RESIZE(set->programs, set->program_count + 1);
 	set->programs[set->program_count++] = p;
 }
 

@@ -18,6 +18,7 @@
 #include "api/machinery/double_text.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/field_path.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 #define TEXT_PART 64 /* String length that counts as one more check. */
@@ -69,15 +70,7 @@ static void add_finding(struct check *c, struct finding f)
 		if (strcmp(c->items[i].text, f.text) == 0)
 			return;
 	}
-	if (c->count == c->cap) {
-		size_t cap = c->cap == 0 ? 4 : 2 * c->cap;
-		struct finding *items = arena_alloc(c->arena, cap * sizeof(*items));
-
-		if (c->count > 0)
-			memcpy(items, c->items, c->count * sizeof(*items));
-		c->items = items;
-		c->cap = cap;
-	}
+	ARENA_GROW(c->arena, c->items, c->count, c->cap);
 	c->items[c->count++] = f;
 	c->bytes += strlen(f.text) + (f.value == NULL ? 0 : strlen(f.value));
 }

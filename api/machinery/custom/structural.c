@@ -9,6 +9,7 @@
 #include "api/machinery/cel/cel.h"
 
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 static const char *const type_names[] = { "",        "object", "array",  "string",
@@ -84,7 +85,7 @@ static struct regexp *compile_pattern(struct structural_set *set, const char *pa
 		err_free(e);
 		return NULL;
 	}
-	set->regexps = mem_realloc(set->regexps, (set->regexp_count + 1) * sizeof(struct regexp *));
+	ARRAY_RESIZE(set->regexps, set->regexp_count + 1);
 	set->regexps[set->regexp_count++] = r;
 	return r;
 }

@@ -13,6 +13,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/openapi/discovery.h"
 #include "api/machinery/codec/json.h"
+#include "base/array.h"
 
 bool discovery_lists(const struct discovery *d, const struct schema *s,
 		     const struct schema_package *p)
@@ -123,7 +124,7 @@ static struct served_version *list_versions(const struct discovery *d, size_t *r
 	for (size_t i = 0; discovery_schema(d, i) != NULL; i++) {
 		const struct schema *s = discovery_schema(d, i);
 
-		list = mem_realloc(list, (n + s->package_count + 1) * sizeof(*list));
+		ARRAY_RESIZE(list, n + s->package_count + 1);
 		for (size_t j = 0; j < s->package_count; j++) {
 			const struct schema_package *p = &s->packages[j];
 			struct served_version found = { .group = schema_string(s, p->group),
@@ -160,7 +161,7 @@ static struct resource *list_resources(const struct discovery *d, const char *gr
 	for (size_t i = 0; discovery_schema(d, i) != NULL; i++) {
 		const struct schema *s = discovery_schema(d, i);
 
-		list = mem_realloc(list, (n + s->kind_count + 1) * sizeof(*list));
+		ARRAY_RESIZE(list, n + s->kind_count + 1);
 		for (size_t j = 0; j < s->kind_count; j++) {
 			struct type t = kind_type(s, &s->kinds[j]);
 

@@ -10,15 +10,14 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/openapi/openapi_schema.h"
 #include "api/machinery/openapi/openapi_texts.h"
+#include "base/array.h"
 
 void openapi_need(struct openapi *o, struct type t)
 {
 	if (map_get_u64(&o->seen, (uint64_t)(uintptr_t)t.message) != NULL)
 		return;
 	map_set_u64(&o->seen, (uint64_t)(uintptr_t)t.message, (void *)(uintptr_t)1);
-	if ((o->count & (o->count - 1)) == 0)
-		o->types = mem_realloc(o->types,
-				       sizeof(*o->types) * (o->count == 0 ? 1 : 2 * o->count));
+	ARRAY_GROW(o->types, o->count, o->cap);
 	o->types[o->count++] = t;
 }
 

@@ -18,7 +18,7 @@ struct openapi {
 	char tag[256];   /* "apps_v1" */
 	struct map seen; /* Message address -> non-NULL. */
 	struct type *types;
-	size_t count;
+	size_t count, cap;
 };
 
 void openapi_need(struct openapi *o, struct type t);

@@ -3,6 +3,8 @@
  * are short, so searches are linear. Lists of clients may be long and are only sorted. */
 #include "api/machinery/patch/managed_entries.h"
 
+#include "base/array.h"
+
 static bool is_operation(struct bytes b)
 {
 	return bytes_eq_str(b, "Apply") || bytes_eq_str(b, "Update");
@@ -41,15 +43,7 @@ struct managed_entry *managed_entries_need(struct arena *a, struct managed_entri
 struct managed_entry *managed_entries_add(struct arena *a, struct managed_entries *s,
 					  const struct managed_entry *entry)
 {
-	if (s->count == s->cap) {
-		size_t cap = s->cap == 0 ? 8 : s->cap * 2;
-		struct managed_entry *more = arena_alloc(a, cap * sizeof(*more));
-
-		if (s->count > 0)
-			memcpy(more, s->items, s->count * sizeof(*more));
-		s->items = more;
-		s->cap = cap;
-	}
+	ARENA_GROW(a, s->items, s->count, s->cap);
 	s->items[s->count] = *entry;
 	return &s->items[s->count++];
 }

@@ -10,6 +10,8 @@
  */
 #include "api/machinery/regexp/regexp_states.h"
 
+#include "base/array.h"
+
 #define INSTRUCTIONS_MAX 20000
 #define ENDLESS          (-1)
 
@@ -142,7 +144,7 @@ static struct node *of_set(struct parser *p, const struct set *s)
 {
 	struct regexp_states *states = p->states;
 
-	states->sets = mem_realloc(states->sets, (states->set_count + 1) * sizeof(*s));
+	ARRAY_RESIZE(states->sets, states->set_count + 1);
 	states->sets[states->set_count] = *s;
 	return make_matcher(p, OP_SET, (uint32_t)states->set_count++);
 }
@@ -479,10 +481,7 @@ static struct node *parse_choice(struct parser *p)
 
 static uint32_t add_instruction(struct regexp_states *s, enum op op, uint32_t x, uint32_t y)
 {
-	if (s->count == s->cap) {
-		s->cap = s->cap == 0 ? 16 : 2 * s->cap;
-		s->code = mem_realloc(s->code, s->cap * sizeof(*s->code));
-	}
+	ARRAY_GROW(s->code, s->count, s->cap);
 	s->code[s->count] = (struct instruction){ (uint8_t)op, x, y };
 	return (uint32_t)s->count++;
 }

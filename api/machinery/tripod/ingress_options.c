@@ -7,6 +7,7 @@
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
+#include "base/array.h"
 #include "base/ip.h"
 #include "base/limits.h"
 
@@ -65,15 +66,7 @@ void ingress_option_add(struct ingress_reader *r, const char *name, const char *
 {
 	struct ingress_options *o = r->o;
 
-	if (o->count == o->cap) {
-		size_t cap = 2 * o->cap + 4;
-		struct ingress_option *more = arena_alloc(r->a, cap * sizeof(*more));
-
-		if (o->count > 0)
-			memcpy(more, o->items, o->count * sizeof(*more));
-		o->items = more;
-		o->cap = cap;
-	}
+	ARENA_GROW(r->a, o->items, o->count, o->cap);
 	o->items[o->count++] = (struct ingress_option){ name, value };
 }
 

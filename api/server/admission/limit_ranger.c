@@ -8,6 +8,7 @@
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_resources.h"
 #include "api/server/strategy/resource_rules.h"
+#include "base/array.h"
 
 #define ANNOTATION "kubernetes.io/limit-ranger"
 
@@ -131,15 +132,7 @@ static void add_problem(struct limit_run *run, const char *text)
 {
 	if (!text_once(run->ad->r->a, &run->reported, BYTES_STR(text)))
 		return;
-	if (run->problem_count == run->problem_cap) {
-		const char **list;
-
-		run->problem_cap = run->problem_cap == 0 ? 8 : 2 * run->problem_cap;
-		list = arena_alloc(run->ad->r->a, run->problem_cap * sizeof(*list));
-		if (run->problem_count > 0)
-			memcpy(list, run->problems, run->problem_count * sizeof(*list));
-		run->problems = list;
-	}
+	ARENA_GROW(run->ad->r->a, run->problems, run->problem_count, run->problem_cap);
 	run->problems[run->problem_count++] = text;
 }
 

@@ -11,6 +11,7 @@
 #include "api/server/audit/file.h"
 
 #define LOG_COMPONENT "audit"
+#include "base/array.h"
 #include "base/log.h"
 #include "base/system_clock.h"
 
@@ -108,7 +109,7 @@ void audit_backups_delete(const struct audit_file_config *config)
 	while (dir != NULL && (entry = readdir(dir)) != NULL) {
 		if (!is_backup(&p, entry->d_name))
 			continue;
-		paths = mem_realloc(paths, (count + 1) * sizeof(*paths));
+		ARRAY_RESIZE(paths, count + 1);
 		paths[count++] = mem_printf("%s%s", p.dir, entry->d_name);
 	}
 	if (dir != NULL)

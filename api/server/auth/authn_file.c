@@ -10,6 +10,7 @@
 
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/map.h"
 
 struct entry {
@@ -152,15 +153,7 @@ static void read_groups(struct arena *a, const struct value *fields, struct entr
 
 static void add_entry(struct token_file *f, const struct entry *e)
 {
-	if (f->count == f->cap) {
-		struct entry *items;
-
-		f->cap = f->cap == 0 ? 8 : 2 * f->cap;
-		items = arena_alloc(&f->arena, f->cap * sizeof(*items));
-		if (f->count > 0)
-			memcpy(items, f->items, f->count * sizeof(*items));
-		f->items = items;
-	}
+	ARENA_GROW(&f->arena, f->items, f->count, f->cap);
 	f->items[f->count++] = *e;
 }
 

@@ -17,6 +17,7 @@
 #include <openssl/x509.h>
 #include <pthread.h>
 
+#include "base/array.h"
 #include "base/file.h"
 
 #define KEY_FILE_BYTES_MAX (64 * 1024)
@@ -136,7 +137,7 @@ static struct err *add_public(struct token_keys *keys, EVP_PKEY *pkey, const cha
 		EVP_PKEY_free(pkey);
 		return algorithm_error(path);
 	}
-	keys->items = mem_realloc(keys->items, (keys->count + 1) * sizeof(*keys->items));
+	ARRAY_RESIZE(keys->items, keys->count + 1);
 	keys->items[keys->count++] = (struct key){ pkey, algorithm, make_id(pkey) };
 	return NULL;
 }

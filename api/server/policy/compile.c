@@ -2,6 +2,7 @@
 /* Step: compiles the expressions of a policy. Each variable can use those defined before it. */
 #include "api/machinery/text_format.h"
 #include "api/server/policy/policy.h"
+#include "base/array.h"
 
 /* The variables defined so far, sorted by name. */
 #define VARIABLES_MAX 1000
@@ -55,8 +56,7 @@ static void report_error(struct compiler *c, const char *path, const char *text,
 
 static void keep_program(struct policy *policy, struct cel_program *p)
 {
-	policy->programs = mem_realloc(policy->programs,
-				       (policy->program_count + 1) * sizeof(struct cel_program *));
+	ARRAY_RESIZE(policy->programs, policy->program_count + 1);
 	policy->programs[policy->program_count++] = p;
 }
 

@@ -7,6 +7,7 @@
 #include "api/server/admission.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/policy/policy.h"
+#include "base/array.h"
 
 struct search {
 	struct admission *ad;
@@ -26,15 +27,7 @@ static bool add_param(void *data, const char *key, int64_t revision, struct valu
 
 	if (!selector_match_labels(s->selector, value_path(object, "metadata.labels")))
 		return true;
-	if (p->count == s->cap) {
-		struct cel_value *more;
-
-		s->cap = s->cap == 0 ? 4 : 2 * s->cap;
-		more = arena_alloc(a, s->cap * sizeof(*more));
-		if (p->count > 0)
-			memcpy(more, p->items, p->count * sizeof(*more));
-		p->items = more;
-	}
+	ARENA_GROW(a, p->items, p->count, s->cap);
 	kept = arena_dup(a, object, sizeof(*object));
 	if (s->type.schema->custom !=
 	    NULL) /* The object was decoded without the schema of its definition. */

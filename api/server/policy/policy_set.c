@@ -8,6 +8,7 @@
 #include "api/server/policy/policy.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
+#include "base/array.h"
 
 void policies_free(struct policies *p)
 {
@@ -36,10 +37,7 @@ static bool add_policy(void *data, const char *key, int64_t revision, struct val
 {
 	struct policies *p = data;
 
-	if (p->count == p->cap) {
-		p->cap = p->cap == 0 ? 8 : 2 * p->cap;
-		p->items = mem_realloc(p->items, p->cap * sizeof(*p->items));
-	}
+	ARRAY_GROW(p->items, p->count, p->cap);
 	policy_compile(&p->arena, copy_object(p, object), NULL, NULL, &p->items[p->count]);
 	p->count++;
 	return true;
@@ -56,10 +54,7 @@ static bool add_binding(void *data, const char *key, int64_t revision, struct va
 		if (value_is(value_get(spec, "policyName"), p->items[i].name))
 			b.policy = &p->items[i];
 	}
-	if (p->binding_count == p->binding_cap) {
-		p->binding_cap = p->binding_cap == 0 ? 8 : 2 * p->binding_cap;
-		p->bindings = mem_realloc(p->bindings, p->binding_cap * sizeof(*p->bindings));
-	}
+	ARRAY_GROW(p->bindings, p->binding_count, p->binding_cap);
 	p->bindings[p->binding_count++] = b;
 	return true;
 }

@@ -4,6 +4,7 @@
  * store has encoded them.
  */
 #include "api/server/request.h"
+#include "base/array.h"
 
 static void add_compare(struct arena *a, struct commit *c, Tripod__Log__Compare__Target target,
 			const char *key, int64_t number)
@@ -15,15 +16,7 @@ static void add_compare(struct arena *a, struct commit *c, Tripod__Log__Compare_
 	compare->key = (ProtobufCBinaryData){ .len = strlen(key),
 					      .data = (uint8_t *)arena_strdup(a, key) };
 	compare->number = number;
-	if (c->txn.n_compare == c->compare_cap) {
-		size_t cap = c->compare_cap == 0 ? 4 : 2 * c->compare_cap;
-		Tripod__Log__Compare **list = arena_alloc(a, cap * sizeof(*list));
-
-		for (size_t i = 0; i < c->txn.n_compare; i++)
-			list[i] = c->txn.compare[i];
-		c->txn.compare = list;
-		c->compare_cap = cap;
-	}
+	ARENA_GROW(a, c->txn.compare, c->txn.n_compare, c->compare_cap);
 	c->txn.compare[c->txn.n_compare++] = compare;
 }
 
@@ -32,15 +25,7 @@ static Tripod__Log__Op *add_op(struct arena *a, struct commit *c)
 	Tripod__Log__Op *op = ARENA_NEW(a, Tripod__Log__Op);
 
 	tripod__log__op__init(op);
-	if (c->txn.n_success == c->op_cap) {
-		size_t cap = c->op_cap == 0 ? 4 : 2 * c->op_cap;
-		Tripod__Log__Op **list = arena_alloc(a, cap * sizeof(*list));
-
-		for (size_t i = 0; i < c->txn.n_success; i++)
-			list[i] = c->txn.success[i];
-		c->txn.success = list;
-		c->op_cap = cap;
-	}
+	ARENA_GROW(a, c->txn.success, c->txn.n_success, c->op_cap);
 	c->txn.success[c->txn.n_success++] = op;
 	return op;
 }

@@ -3,6 +3,7 @@
 #include "api/server/verbs/pods_by_node.h"
 
 #include "api/machinery/stored_pod.h"
+#include "base/array.h"
 
 struct node_pods {
 	struct store_kv **pods;
@@ -72,10 +73,7 @@ void pods_by_node_add(struct pods_by_node *index, struct store_kv *pod)
 		memcpy(n->name, name.data, name.len);
 		map_set(&index->nodes, BYTES(n->name, name.len), n);
 	}
-	if (n->count == n->cap) {
-		n->cap = max(2 * n->cap, (size_t)4);
-		n->pods = mem_realloc(n->pods, n->cap * sizeof(struct store_kv *));
-	}
+	ARRAY_GROW(n->pods, n->count, n->cap);
 	at = count_smaller_keys(n, store_kv_key(pod));
 	memmove(n->pods + at + 1, n->pods + at, (n->count - at) * sizeof(struct store_kv *));
 	n->pods[at] = store_kv_ref(pod);

@@ -8,6 +8,7 @@
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/webhook.h"
+#include "base/array.h"
 #include "net/tls/tls.h"
 
 #define TIMEOUT_S 10
@@ -43,10 +44,7 @@ static void add_webhook(struct adding *to, const struct value *spec)
 	const struct value *timeout = value_get(spec, "timeoutSeconds");
 	struct webhook *w;
 
-	if (set->count == set->cap) {
-		set->cap = set->cap == 0 ? 8 : 2 * set->cap;
-		set->items = mem_realloc(set->items, set->cap * sizeof(*set->items));
-	}
+	ARRAY_GROW(set->items, set->count, set->cap);
 	w = &set->items[set->count++];
 	*w = (struct webhook){
 		.name = value_cstr(&set->arena, value_get(spec, "name")),

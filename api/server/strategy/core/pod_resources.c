@@ -4,6 +4,7 @@
 
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/resource_rules.h"
+#include "base/array.h"
 
 #define INDEXED_FROM 16 /* Shorter lists are searched linearly. */
 
@@ -39,15 +40,7 @@ struct quantity *amounts_need(struct amounts *list, struct bytes name)
 
 	if (found != NULL)
 		return found;
-	if (list->count == list->cap) {
-		struct amount *items;
-
-		list->cap = list->cap == 0 ? 8 : 2 * list->cap;
-		items = arena_alloc(list->arena, list->cap * sizeof(*items));
-		if (list->count > 0)
-			memcpy(items, list->items, list->count * sizeof(*items));
-		list->items = items;
-	}
+	ARENA_GROW(list->arena, list->items, list->count, list->cap);
 	list->items[list->count] =
 		(struct amount){ name, quantity_from_int(0, QUANTITY_DECIMAL_SI) };
 	list->count++;

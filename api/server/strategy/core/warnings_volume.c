@@ -7,6 +7,7 @@
  * previous source.
  */
 #include "api/server/strategy/warnings.h"
+#include "base/array.h"
 
 #define PAIRS_MAX 100000
 
@@ -51,15 +52,7 @@ static void add_file(struct volume *v, struct file f)
 			request_warn(v->r, "volume %s (%s): overlapping paths: %s with %s", v->name,
 				     v->kind, print_file(a, &f), print_file(a, &v->files[i]));
 	}
-	if (v->count == v->capacity) {
-		struct file *more;
-
-		v->capacity = max(2 * v->capacity, 8);
-		more = arena_alloc(a, v->capacity * sizeof(*more));
-		if (v->count > 0)
-			memcpy(more, v->files, v->count * sizeof(*more));
-		v->files = more;
-	}
+	ARENA_GROW(a, v->files, v->count, v->capacity);
 	v->files[v->count++] = f;
 }
 
