@@ -3,6 +3,7 @@
 #include "ctrl/pods.h"
 
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/metadata.h"
 
 bool pod_is_ended(const struct cache_row *pod)
 {
@@ -40,7 +41,7 @@ bool pod_is_available(const struct cache_row *pod, int64_t min_ready_s, int64_t 
 
 bool pod_is_selected(const struct selector *s, const struct value *object)
 {
-	return selector_match_labels(s, value_path(object, "metadata.labels"));
+	return selector_match_labels(s, metadata_labels(object));
 }
 
 static void copy_member(struct arena *a, const struct value *from, struct value *to,

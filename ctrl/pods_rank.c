@@ -13,6 +13,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "base/map.h"
 #include "ctrl/pods.h"
 
@@ -52,8 +53,7 @@ static int64_t restarts_max(const struct value *pod, const char *statuses, const
 /* Returns 0 for anything but an int32, which the API rejects. */
 static int64_t read_deletion_cost(struct arena *a, const struct value *pod)
 {
-	const char *text =
-		value_cstr(a, value_get(value_path(pod, "metadata.annotations"), DELETION_COST));
+	const char *text = value_cstr(a, metadata_annotation(pod, DELETION_COST));
 	char *end;
 	long long n = strtoll(text, &end, 10);
 

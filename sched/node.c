@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: parses the fields of a stored node that the scheduler needs. */
+#include "api/machinery/metadata.h"
 #include "sched/parse.h"
 
 #define NODE_BLOCK      1024
@@ -64,7 +65,7 @@ struct node *sched_node_new(struct symbols *symbols, const struct value *object)
 {
 	const struct value *spec = value_get(object, "spec");
 	const struct value *status = value_get(object, "status");
-	const struct value *labels = value_path(object, "metadata.labels");
+	const struct value *labels = metadata_labels(object);
 	struct parser p = { .symbols = symbols };
 	struct arena arena;
 	struct node *n;

@@ -245,7 +245,7 @@ static void parse_kind(struct parser *p, enum object_kind kind, const struct val
 		parse_budget(p, tree, x);
 		break;
 	case OBJECT_NAMESPACE:
-		x->labels = sched_parse_labels(p, value_path(tree, "metadata.labels"));
+		x->labels = sched_parse_labels(p, metadata_labels(tree));
 		break;
 	case OBJECT_SERVICE:
 	case OBJECT_REPLICATION_CONTROLLER:

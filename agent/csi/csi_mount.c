@@ -23,6 +23,7 @@
 #include "agent/disk/mount.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"
+#include "api/machinery/metadata.h"
 #include "base/file.h"
 
 #define ATTACH_MS      120000
@@ -177,7 +178,7 @@ static void on_attachment(struct client_call *call, const struct client_answer *
 	err_free(client_answer_read(&a, answer, &object));
 	/* One that is being deleted is still attached, but will not be for long. */
 	if (value_true(value_path(&object, "status.attached")) &&
-	    (value_path(&object, "metadata.deletionTimestamp") == NULL || disk_is_mount(c->path))) {
+	    (!metadata_is_deleting(&object) || disk_is_mount(c->path))) {
 		c->attachment =
 			csi_entries_of(&c->arena, value_path(&object, "status.attachmentMetadata"));
 		c->state = POLICY;
@@ -260,7 +261,7 @@ static void request_token(struct csi_mount *c, const struct value *wanted)
 		.group = "",
 		.version = "v1",
 		.resource = "serviceaccounts",
-		.ns = value_cstr(a, value_path(c->pod, "metadata.namespace")),
+		.ns = metadata_namespace(a, c->pod),
 		.name = value_empty(account) ? "default" : value_cstr(a, account),
 		.subresource = "token",
 	};
@@ -684,7 +685,7 @@ void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct val
 	c->volume = (struct csi_volume){
 		.name = arena_strdup(a, name),
 		.driver = value_cstr(a, value_get(c->source, "driver")),
-		.pod = value_cstr(a, value_path(c->pod, "metadata.uid")),
+		.pod = metadata_uid(a, c->pod),
 		.block = value_is(value_get(&c->spec, "volumeMode"), "Block"),
 		.inlined = inlined != NULL,
 	};

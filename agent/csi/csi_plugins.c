@@ -19,6 +19,7 @@
 #include "agent/csi/csi_call.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "proto/out/csi/node.pb-c.h"
@@ -647,8 +648,8 @@ const struct csi_driver *csi_plugins_find(const struct csi_plugins *p, const cha
 
 void csi_plugins_set_node(struct csi_plugins *p, const struct value *node)
 {
-	struct bytes uid = value_bytes(value_path(node, "metadata.uid"));
-	const struct value *labels = value_path(node, "metadata.labels");
+	struct bytes uid = metadata_uid_bytes(node);
+	const struct value *labels = metadata_labels(node);
 
 	arena_reset(&p->label_arena);
 	p->labels = labels != NULL ? value_copy_deep(&p->label_arena, labels) : value_null();

@@ -21,6 +21,7 @@
 #include "agent/image/image.h"
 #include "agent/pod/admit.h"
 #include "api/client/events.h"
+#include "api/machinery/metadata.h"
 #include "base/log.h"
 #include "base/metrics.h"
 
@@ -120,11 +121,10 @@ static void evict_pod(struct eviction *e)
 			 LOG_STR("resource", eviction_resource(e->signal)));
 		return;
 	}
-	uid = value_cstr(a, value_path(p->pod, "metadata.uid"));
+	uid = metadata_uid(a, p->pod);
 	message = eviction_message(a, e->signal, hard ? &t->of[e->signal] : &t->soft[e->signal],
 				   &e->seen[e->signal], p);
-	log_warn("evicting a pod",
-		 LOG_STR("pod", value_cstr(a, value_path(p->pod, "metadata.name"))),
+	log_warn("evicting a pod", LOG_STR("pod", metadata_name(a, p->pod)),
 		 LOG_STR("why", message));
 	err = agent_pods_evict(e->config.pods, uid, message, true, hard ? GRACE_S : t->pod_grace_s);
 	metric_add(&evictions[e->signal], err == NULL);

@@ -15,6 +15,8 @@
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 
+#include "api/machinery/metadata.h"
+
 /* ---- Node ---- */
 
 /* Reads the number after `key` at the beginning of a line. */
@@ -114,7 +116,7 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 		return;
 	p = &s->pods[s->pod_count++];
 	p->pod = value_copy_deep(&s->arena, pod);
-	p->uid = value_cstr(&s->arena, value_path(&p->pod, "metadata.uid"));
+	p->uid = metadata_uid(&s->arena, &p->pod);
 	add_volumes(s, p);
 	p->containers =
 		arena_zalloc(&s->arena, (value_count(value_path(pod, "spec.containers")) +

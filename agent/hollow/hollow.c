@@ -207,7 +207,7 @@ static void process_pod(struct pod *p)
 		return;
 	}
 	buf_reset(&p->body);
-	if (value_path(&pod, "metadata.deletionTimestamp") != NULL) {
+	if (metadata_is_deleting(&pod)) {
 		buf_printf(&p->body,
 			   "{\"kind\":\"DeleteOptions\",\"apiVersion\":\"v1\","
 			   "\"gracePeriodSeconds\":0,\"preconditions\":{\"uid\":\"%s\"}}",

@@ -7,6 +7,7 @@
 
 #include "agent/hollow/hollow.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/cluster_network.h"
 
@@ -95,7 +96,7 @@ static void add_containers(struct arena *a, const struct value *pod, struct valu
 static void add_start(struct arena *a, const struct value *pod, struct value *status,
 		      const char *pod_ip, const char *host_ip, const char *now)
 {
-	const char *uid = value_cstr(a, value_path(pod, "metadata.uid"));
+	const char *uid = metadata_uid(a, pod);
 	bool host = value_true(value_path(pod, "spec.hostNetwork"));
 
 	add_containers(a, pod, status, "spec.initContainers", "initContainerStatuses", now, uid);
@@ -125,8 +126,7 @@ void hollow_status_patch(struct arena *a, const struct value *pod, const char *p
 		if (!is_condition_true(pod, conditions[i]))
 			add_condition(a, &list, conditions[i], now);
 	}
-	value_set_str(a, value_need_object(a, &patch, "metadata"), "uid",
-		      value_cstr(a, value_path(pod, "metadata.uid")));
+	value_set_str(a, value_need_object(a, &patch, "metadata"), "uid", metadata_uid(a, pod));
 	/* Does not start a pod that has finished meanwhile. */
 	if (version != NULL)
 		value_set(a, value_get(&patch, "metadata"), "resourceVersion", *version);

@@ -7,6 +7,8 @@
  */
 #include "agent/ingress/rows.h"
 
+#include "api/machinery/metadata.h"
+
 #define ROW_BYTES      512
 #define PATH_BYTES     128 /* Count as one path. */
 #define NAMES_PER_PATH 8   /* Hosts and options that count as one path. */
@@ -101,14 +103,13 @@ static struct ingress_row *read_row(const struct value *ingress)
 	row = ARENA_NEW(&arena, struct ingress_row);
 	row->arena = arena;
 	a = &row->arena;
-	row->ns = value_cstr(a, value_path(ingress, "metadata.namespace"));
-	key = arena_printf(a, "%s/%s", row->ns,
-			   value_cstr(a, value_path(ingress, "metadata.name")));
+	row->ns = metadata_namespace(a, ingress);
+	key = arena_printf(a, "%s/%s", row->ns, metadata_name(a, ingress));
 	row->key = BYTES_STR(key);
 	row->created = value_cstr(a, value_path(ingress, "metadata.creationTimestamp"));
 	row->ingress_class =
 		BYTES(arena_dup(a, ingress_class.data, ingress_class.len), ingress_class.len);
-	row->uid = value_cstr(a, value_path(ingress, "metadata.uid"));
+	row->uid = metadata_uid(a, ingress);
 	row->first_address = value_count(addresses) == 0
 				     ? ""
 				     : value_cstr(a, value_get(value_at(addresses, 0), "ip"));
@@ -175,7 +176,7 @@ void ingress_rows_remove_class(struct ingress_rows *r, struct bytes name)
 
 void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_class)
 {
-	struct bytes name = value_bytes(value_path(ingress_class, "metadata.name"));
+	struct bytes name = metadata_name_bytes(ingress_class);
 	struct ingress_class *c = mem_alloc(sizeof(*c) + name.len);
 	const char *namespaces;
 	scoped_arena a = { 0 };

@@ -5,6 +5,7 @@
  */
 #include "agent/network/node_rows.h"
 
+#include "api/machinery/metadata.h"
 #include "base/ip.h"
 
 static void row_free(struct node_row *row)
@@ -62,20 +63,20 @@ static bool is_leaving(const struct value *node)
 		if (value_is(value_get(value_at(taints, i), "key"),
 			     "ToBeDeletedByClusterAutoscaler"))
 			return true;
-	return value_path(node, "metadata.deletionTimestamp") != NULL;
+	return metadata_is_deleting(node);
 }
 
 static struct node_row *read_row(const struct value *node)
 {
 	const struct value *cidrs = value_path(node, "spec.podCIDRs"),
-			   *labels = value_path(node, "metadata.labels");
+			   *labels = metadata_labels(node);
 	struct node_row *row;
 	struct arena a;
 
 	arena_init(&a, 256);
 	row = ARENA_NEW(&a, struct node_row);
 	row->arena = a;
-	row->name = value_cstr(&row->arena, value_path(node, "metadata.name"));
+	row->name = metadata_name(&row->arena, node);
 	row->addresses[0] = find_internal_ip(&row->arena, node, 4);
 	row->addresses[1] = find_internal_ip(&row->arena, node, 16);
 	row->zone = value_cstr(&row->arena, value_get(labels, "topology.kubernetes.io/zone"));

@@ -7,6 +7,7 @@
  */
 
 #include "agent/network/services.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/load_balancer.h"
 
@@ -220,7 +221,7 @@ static bool has_addresses(const struct service_spec *spec)
 static struct service_spec *read_spec(const struct value *service)
 {
 	const struct value *v = value_get(service, "spec"), *type = value_get(v, "type"),
-			   *labels = value_path(service, "metadata.labels");
+			   *labels = metadata_labels(service);
 	struct service_spec *spec;
 	struct arena a;
 
@@ -253,7 +254,7 @@ static struct service_spec *read_spec(const struct value *service)
 		spec->health_port = (uint16_t)value_integer(value_get(v, "healthCheckNodePort"));
 	}
 	if (has_addresses(spec)) {
-		spec->uid = value_cstr(&spec->arena, value_path(service, "metadata.uid"));
+		spec->uid = metadata_uid(&spec->arena, service);
 		spec->created_s = read_time(value_path(service, "metadata.creationTimestamp"));
 		spec->external_refused = arena_zalloc(&spec->arena, spec->external_ip_count);
 		spec->ingress_refused = arena_zalloc(&spec->arena, spec->ingress_ip_count);
@@ -264,9 +265,8 @@ static struct service_spec *read_spec(const struct value *service)
 
 static struct bytes key_of(struct arena *a, const struct value *object)
 {
-	return BYTES_STR(arena_printf(a, "%s/%s",
-				      value_cstr(a, value_path(object, "metadata.namespace")),
-				      value_cstr(a, value_path(object, "metadata.name"))));
+	return BYTES_STR(
+		arena_printf(a, "%s/%s", metadata_namespace(a, object), metadata_name(a, object)));
 }
 
 void services_put(struct services *s, const struct value *service)
@@ -361,8 +361,8 @@ static bool read_endpoint(const struct services *s, struct slice *slice, const s
 /* The controller removes the annotation when a slice changes for another reason. */
 static int64_t read_trigger_time(const struct value *v)
 {
-	return read_time(value_get(value_path(v, "metadata.annotations"),
-				   "endpoints.kubernetes.io/last-change-trigger-time"));
+	return read_time(
+		metadata_annotation(v, "endpoints.kubernetes.io/last-change-trigger-time"));
 }
 
 static struct slice *read_slice(const struct services *s, const struct value *v)
@@ -378,7 +378,7 @@ static struct slice *read_slice(const struct services *s, const struct value *v)
 	list_init(&slice->link);
 	slice->key = (const char *)key_of(&slice->arena, v).data;
 	slice->trigger_s = read_trigger_time(v);
-	slice->other_proxy = is_for_other_proxy(value_path(v, "metadata.labels"));
+	slice->other_proxy = is_for_other_proxy(metadata_labels(v));
 	slice->ip_len = value_is(type, "IPv4") ? 4 : value_is(type, "IPv6") ? 16 : 0;
 	slice->ports = arena_zalloc(&slice->arena, value_count(ports) * sizeof(*slice->ports));
 	for (size_t i = 0; i < value_count(ports); i++) {
@@ -419,7 +419,7 @@ void services_remove_slice(struct services *s, struct bytes key)
 /* A slice belongs to the Service in its label. Slices without the label are ignored. */
 int64_t services_put_slice(struct services *s, const struct value *v)
 {
-	const struct value *labels = value_path(v, "metadata.labels");
+	const struct value *labels = metadata_labels(v);
 	struct bytes name = value_bytes(value_get(labels, "kubernetes.io/service-name"));
 	struct slice *slice, *old;
 	struct service *row;
@@ -433,10 +433,8 @@ int64_t services_put_slice(struct services *s, const struct value *v)
 		slice_drop(s, old);
 	if (name.len == 0)
 		return 0;
-	row = get_or_add(s,
-			 BYTES_STR(arena_printf(&a, "%s/%.*s",
-						value_cstr(&a, value_path(v, "metadata.namespace")),
-						(int)name.len, (const char *)name.data)));
+	row = get_or_add(s, BYTES_STR(arena_printf(&a, "%s/%.*s", metadata_namespace(&a, v),
+						   (int)name.len, (const char *)name.data)));
 	slice = read_slice(s, v);
 	slice->service = row;
 	list_push_back(&row->slices, &slice->link);

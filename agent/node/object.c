@@ -13,6 +13,7 @@
 
 #include "agent/node/node.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/cloud_names.h"
@@ -419,7 +420,7 @@ bool node_object_status(struct arena *a, const struct value *node, const struct 
 	struct value patch = value_object(),
 		     status = build_status(a, node, id, facts, state, now_ms);
 	struct value *addresses = value_get(&status, "addresses"), replace = value_object();
-	const struct value *notes = value_path(node, "metadata.annotations");
+	const struct value *notes = metadata_annotations(node);
 	bool free_is_current =
 		free_bytes_are_current(value_get(notes, LOCAL_PATH_FREE_NOTE), state);
 
@@ -428,8 +429,7 @@ bool node_object_status(struct arena *a, const struct value *node, const struct 
 	value_set_str(a, &replace, "$patch", "replace");
 	if (addresses != NULL)
 		value_append(a, addresses, replace);
-	value_set_str(a, value_need_object(a, &patch, "metadata"), "uid",
-		      value_cstr(a, value_path(node, "metadata.uid")));
+	value_set_str(a, value_need_object(a, &patch, "metadata"), "uid", metadata_uid(a, node));
 	if (!free_is_current)
 		value_set(a, value_need_object(a, value_get(&patch, "metadata"), "annotations"),
 			  LOCAL_PATH_FREE_NOTE,
@@ -514,7 +514,7 @@ bool node_object_labels(struct arena *a, const struct value *node, const struct 
 			const struct node_facts *facts, struct buf *out)
 {
 	struct value wanted = build_labels(a, id, facts), patch = value_object(), *labels;
-	const struct value *have = value_path(node, "metadata.labels");
+	const struct value *have = metadata_labels(node);
 
 	labels = value_need_object(a, value_need_object(a, &patch, "metadata"), "labels");
 	for (size_t i = 0; i < value_count(&wanted); i++) {

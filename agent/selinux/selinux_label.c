@@ -3,6 +3,8 @@
  * with a label is kubelet's decision (pkg/volume/util/selinux.go). */
 #include "agent/selinux/selinux_label.h"
 
+#include "api/machinery/metadata.h"
+
 #define CATEGORIES 1024
 
 enum part { USER, ROLE, TYPE, LEVEL, PARTS };
@@ -58,7 +60,7 @@ static const char *join_label(struct arena *a, const char *const parts[PARTS])
 /* Two different categories, from the pod's uid. */
 static const char *make_level(struct arena *a, const struct value *pod)
 {
-	struct bytes uid = value_bytes(value_path(pod, "metadata.uid"));
+	struct bytes uid = metadata_uid_bytes(pod);
 	uint64_t hash = UINT64_C(0xcbf29ce484222325);
 	unsigned first, second;
 

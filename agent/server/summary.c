@@ -13,6 +13,7 @@
 #include "agent/server/server_impl.h"
 #include "agent/server/summary.h"
 #include "agent/volume/volume.h"
+#include "api/machinery/metadata.h"
 #include "base/array.h"
 
 #define LAYERS_MS 60000
@@ -47,9 +48,9 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 		return;
 	s->pod_count++;
 	p->object = pod;
-	p->ns = value_cstr(a, value_path(pod, "metadata.namespace"));
-	p->name = value_cstr(a, value_path(pod, "metadata.name"));
-	p->uid = value_cstr(a, value_path(pod, "metadata.uid"));
+	p->ns = metadata_namespace(a, pod);
+	p->name = metadata_name(a, pod);
+	p->uid = metadata_uid(a, pod);
 	p->started = value_cstr(a, value_get(status, "startTime"));
 	p->volumes_dir = arena_printf(a, "%s/pods/%s/volumes", s->dir, p->uid);
 	p->use.cgroup = arena_strdup(a, cgroup);

@@ -6,6 +6,7 @@
 #define LOG_COMPONENT "shutdown"
 #include "agent/shutdown/shutdown.h"
 #include "agent/shutdown/logind.h"
+#include "api/machinery/metadata.h"
 #include "base/log.h"
 
 #define STEP_MS       100
@@ -37,7 +38,7 @@ static void survey_pod(void *data, const struct value *pod, const struct value *
 	const struct value *phase = value_get(status, "phase");
 	bool is_static = agent_pod_is_static(pod);
 
-	v->uids[v->count] = value_cstr(&v->arena, value_path(pod, "metadata.uid"));
+	v->uids[v->count] = metadata_uid(&v->arena, pod);
 	v->is_static[v->count] = is_static;
 	v->pods[v->count++] = (struct shutdown_pod){
 		.priority =

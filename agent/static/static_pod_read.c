@@ -11,6 +11,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/defaults.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 
 #define MIRROR_KEY "kubernetes.io/config.mirror"
@@ -223,7 +224,7 @@ struct err *static_pod_read(struct arena *a, struct bytes text, const char *path
 
 const struct value *static_pod_file(const struct value *pod)
 {
-	return value_get(value_path(pod, "metadata.annotations"), FILE_KEY);
+	return metadata_annotation(pod, FILE_KEY);
 }
 
 /* ---- the mirror ---- */
@@ -250,7 +251,7 @@ void static_pod_mirror(struct arena *a, const struct value *pod, const char *nod
 
 const char *static_pod_mirror_hash(struct arena *a, const struct value *pod)
 {
-	const struct value *hash = value_get(value_path(pod, "metadata.annotations"), MIRROR_KEY);
+	const struct value *hash = metadata_annotation(pod, MIRROR_KEY);
 
 	return hash == NULL ? NULL : value_cstr(a, hash);
 }

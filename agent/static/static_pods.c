@@ -13,6 +13,7 @@
 #define LOG_COMPONENT "static"
 #include "agent/static/static_pods.h"
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "base/dir_scan.h"
 #include "base/file.h"
@@ -93,9 +94,9 @@ static struct err *read_pod(struct static_pods *s, struct static_file *f)
 	f->is_unreadable = false;
 	TRY(static_pod_read(&f->arena, buf_bytes(&text), f->path, s->config.node_name, &f->stored));
 	TRY(codec_storage_read(&f->arena, f->stored, &t, &f->pod));
-	f->uid = value_cstr(&f->arena, value_path(&f->pod, "metadata.uid"));
-	f->ns = value_cstr(&f->arena, value_path(&f->pod, "metadata.namespace"));
-	f->name = value_cstr(&f->arena, value_path(&f->pod, "metadata.name"));
+	f->uid = metadata_uid(&f->arena, &f->pod);
+	f->ns = metadata_namespace(&f->arena, &f->pod);
+	f->name = metadata_name(&f->arena, &f->pod);
 	return NULL;
 }
 
@@ -205,7 +206,7 @@ static void find_leftover(void *data, const struct value *pod, const struct valu
 			  const char *cgroup)
 {
 	struct leftovers *l = data;
-	const char *uid = value_cstr(&l->arena, value_path(pod, "metadata.uid"));
+	const char *uid = metadata_uid(&l->arena, pod);
 
 	if (agent_pod_is_static(pod) && find_file(l->owner, uid) == NULL &&
 	    !has_invalid_file(l->owner, pod))
@@ -400,9 +401,9 @@ static void put_mirror(struct static_pods *s, const struct client_event *event,
 	*m = (struct mirror){
 		.ns = mem_strdup(event->ns),
 		.name = mem_strdup(event->name),
-		.uid = mem_text(value_bytes(value_path(pod, "metadata.uid"))),
+		.uid = mem_text(metadata_uid_bytes(pod)),
 		.hash = mem_strdup(hash),
-		.deleting = value_path(pod, "metadata.deletionTimestamp") != NULL,
+		.deleting = metadata_is_deleting(pod),
 	};
 }
 
@@ -444,7 +445,7 @@ bool static_pods_event(struct static_pods *s, const struct client_event *event)
 void static_pods_set_node(struct static_pods *s, const struct value *node)
 {
 	free(s->node_uid);
-	s->node_uid = mem_text(value_bytes(value_path(node, "metadata.uid")));
+	s->node_uid = mem_text(metadata_uid_bytes(node));
 }
 
 /* ---- open and close ---- */

@@ -474,7 +474,7 @@ static struct err *read_claim(struct claim *k, struct bytes body)
 	free(k->pv);
 	free(k->uid);
 	k->pv = mem_text(value_bytes(value_path(&object, "spec.volumeName")));
-	k->uid = mem_text(value_bytes(value_path(&object, "metadata.uid")));
+	k->uid = mem_text(metadata_uid_bytes(&object));
 	return NULL;
 }
 

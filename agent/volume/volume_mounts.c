@@ -9,6 +9,7 @@
 
 #include "agent/disk/mount.h"
 #include "agent/volume/volume_host.h"
+#include "api/machinery/metadata.h"
 #include "base/file.h"
 
 static bool is_read_only(enum volume_kind kind)
@@ -73,7 +74,7 @@ struct err *volume_mount_of(struct pod_volumes *base, const struct value *pod, c
 	struct volumes *v = volumes_of(base);
 	const char *name = value_cstr(a, value_get(mount, "name"));
 	const char *destination = value_cstr(a, value_get(mount, "mountPath"));
-	const char *uid = value_cstr(a, value_path(pod, "metadata.uid"));
+	const char *uid = metadata_uid(a, pod);
 	struct volume_pod *p = map_get(&v->pods, BYTES_STR(uid));
 	const struct volume *found = p != NULL ? volume_plan_find(&p->plan, name) : NULL;
 	struct pod_mount m = { .image = ret->image, .container = ret->container };
@@ -106,7 +107,7 @@ struct err *volume_mount_of(struct pod_volumes *base, const struct value *pod, c
 struct err *volume_device_of(struct pod_volumes *base, const struct value *pod, const char *name,
 			     struct arena *a, const char **ret_path, bool *ret_read_only)
 {
-	const char *uid = value_cstr(a, value_path(pod, "metadata.uid"));
+	const char *uid = metadata_uid(a, pod);
 	struct volume_pod *p = map_get(&volumes_of(base)->pods, BYTES_STR(uid));
 	const struct volume *found = p != NULL ? volume_plan_find(&p->plan, name) : NULL;
 

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "base/limits.h"
 
@@ -226,9 +227,8 @@ static void set_claim_name(struct arena *a, const struct value *pod, const struc
 	v->claim = value_cstr(a, value_get(v->value, "claimName"));
 	if (value_get(spec, "ephemeral") == NULL)
 		return;
-	v->claim =
-		arena_printf(a, "%s-%s", value_cstr(a, value_path(pod, "metadata.name")), v->name);
-	v->claim_owner = value_cstr(a, value_path(pod, "metadata.uid"));
+	v->claim = arena_printf(a, "%s-%s", metadata_name(a, pod), v->name);
+	v->claim_owner = metadata_uid(a, pod);
 }
 
 /* kubelet's FsUserFrom: the user that all containers share, or none. */

@@ -15,6 +15,7 @@
 #define LOG_COMPONENT "volume"
 #include "agent/san/san.h"
 #include "agent/volume/volume_host.h"
+#include "api/machinery/metadata.h"
 #include "base/log.h"
 
 #define SOURCES_WAIT_MS 30000
@@ -451,8 +452,8 @@ static struct volume_pod *pod_new(struct volumes *v, const struct pod_volumes_re
 	p->all = v;
 	sm_init(&p->sm, &pod_conf, POD_IDLE);
 	p->uid = mem_strdup(r->uid);
-	p->ns = mem_strdup(value_cstr(&a, value_path(r->pod, "metadata.namespace")));
-	p->name = mem_strdup(value_cstr(&a, value_path(r->pod, "metadata.name")));
+	p->ns = mem_strdup(metadata_namespace(&a, r->pod));
+	p->name = mem_strdup(metadata_name(&a, r->pod));
 	p->dir = mem_strdup(r->dir);
 	p->group_is_set = volume_files_group_is_set(p);
 	arena_init(&p->arena, 0);

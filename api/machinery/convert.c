@@ -6,6 +6,7 @@
  */
 #include "api/machinery/convert.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 
 #define METRICS         "autoscaling.alpha.kubernetes.io/metrics"
 #define CURRENT_METRICS "autoscaling.alpha.kubernetes.io/current-metrics"
@@ -155,7 +156,7 @@ static void metric_to_v2(struct arena *a, struct value *metric, const struct met
 /* Parses a JSON list from an annotation; invalid annotations are left unchanged. */
 static bool take_annotation(struct arena *a, struct value *v, const char *name, struct value *ret)
 {
-	struct value *annotations = value_path(v, "metadata.annotations");
+	struct value *annotations = metadata_annotations(v);
 	struct value *text = value_get(annotations, name);
 	struct value parsed;
 	struct err *e;

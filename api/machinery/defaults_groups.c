@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "api/machinery/defaults.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 
 static bool is_absent(const struct value *v, const char *key)
@@ -63,7 +64,7 @@ void defaults_apps_v1_stateful_set_update_strategy(const struct defaults *d, str
 
 void defaults_autoscaling_v1_horizontal_pod_autoscaler(const struct defaults *d, struct value *v)
 {
-	const struct value *annotations = value_path(v, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(v);
 
 	if (value_get(annotations, "autoscaling.alpha.kubernetes.io/metrics") == NULL)
 		set_if_absent(d, value_need_object(d->arena, v, "spec"),

@@ -267,9 +267,84 @@ struct err *metadata_read(struct arena *a, struct bytes object, struct metadata 
 
 /* ---- decoded objects ---- */
 
+static struct value *get_field(const struct value *object, const char *name)
+{
+	return value_get(value_get(object, "metadata"), name);
+}
+
+char *metadata_name(struct arena *a, const struct value *object)
+{
+	return value_cstr(a, get_field(object, "name"));
+}
+
+char *metadata_namespace(struct arena *a, const struct value *object)
+{
+	return value_cstr(a, get_field(object, "namespace"));
+}
+
+char *metadata_uid(struct arena *a, const struct value *object)
+{
+	return value_cstr(a, get_field(object, "uid"));
+}
+
+char *metadata_resource_version(struct arena *a, const struct value *object)
+{
+	return value_cstr(a, get_field(object, "resourceVersion"));
+}
+
+struct bytes metadata_name_bytes(const struct value *object)
+{
+	return value_bytes(get_field(object, "name"));
+}
+
+struct bytes metadata_namespace_bytes(const struct value *object)
+{
+	return value_bytes(get_field(object, "namespace"));
+}
+
+struct bytes metadata_uid_bytes(const struct value *object)
+{
+	return value_bytes(get_field(object, "uid"));
+}
+
+struct value *metadata_labels(const struct value *object)
+{
+	return get_field(object, "labels");
+}
+
+struct value *metadata_label(const struct value *object, const char *key)
+{
+	return value_get(metadata_labels(object), key);
+}
+
+struct value *metadata_annotations(const struct value *object)
+{
+	return get_field(object, "annotations");
+}
+
+struct value *metadata_annotation(const struct value *object, const char *key)
+{
+	return value_get(metadata_annotations(object), key);
+}
+
+int64_t metadata_generation(const struct value *object)
+{
+	return value_integer(get_field(object, "generation"));
+}
+
+bool metadata_is_deleting(const struct value *object)
+{
+	return get_field(object, "deletionTimestamp") != NULL;
+}
+
+bool metadata_has_finalizer(const struct value *object, const char *finalizer)
+{
+	return value_list_has(get_field(object, "finalizers"), BYTES_STR(finalizer));
+}
+
 const struct value *metadata_controller(const struct value *object)
 {
-	const struct value *owners = value_path(object, "metadata.ownerReferences");
+	const struct value *owners = get_field(object, "ownerReferences");
 
 	for (size_t i = 0; i < value_count(owners); i++) {
 		if (value_true(value_get(value_at(owners, i), "controller")))

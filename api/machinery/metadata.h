@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * metav1.ObjectMeta: read from encoded objects without decoding them. Pure.
- *
- * Code that has decoded an object gets the fields with value_get().
- */
+/* metav1.ObjectMeta: read from encoded objects without decoding them, and from trees. Pure. */
 #ifndef API_MACHINERY_METADATA_H
 #define API_MACHINERY_METADATA_H
 
@@ -15,6 +11,8 @@
 #define FINALIZER_FOREGROUND "foregroundDeletion"
 #define INITIAL_EVENTS_END   "k8s.io/initial-events-end"
 #define METADATA_OWNERS_MAX  64 /* Further owners are left out. */
+
+/* ---- encoded objects ---- */
 
 struct metadata_owner {
 	struct bytes api_version, kind, name, uid;
@@ -45,7 +43,30 @@ struct err *metadata_read_message(struct bytes meta, struct metadata *ret) MUST_
 /* Finds a label in an encoded ObjectMeta. The data of an empty value is not NULL. */
 bool metadata_find_label(struct bytes meta, struct bytes key, struct bytes *ret_value);
 
-/* The owner reference of a decoded object with "controller": true; NULL if there is none. */
+/* ---- decoded objects ---- */
+
+/* The argument is a whole object or a template, or NULL. What is absent reads as "", 0, false or NULL. */
+
+/* Copies in the arena. */
+char *metadata_name(struct arena *a, const struct value *object);
+char *metadata_namespace(struct arena *a, const struct value *object);
+char *metadata_uid(struct arena *a, const struct value *object);
+char *metadata_resource_version(struct arena *a, const struct value *object);
+/* Views of the object's own strings. */
+struct bytes metadata_name_bytes(const struct value *object);
+struct bytes metadata_namespace_bytes(const struct value *object);
+struct bytes metadata_uid_bytes(const struct value *object);
+
+/* Parts of the object, as from value_get(). */
+struct value *metadata_labels(const struct value *object);
+struct value *metadata_label(const struct value *object, const char *key);
+struct value *metadata_annotations(const struct value *object);
+struct value *metadata_annotation(const struct value *object, const char *key);
+
+int64_t metadata_generation(const struct value *object);
+bool metadata_is_deleting(const struct value *object); /* It has a deletionTimestamp. */
+bool metadata_has_finalizer(const struct value *object, const char *finalizer);
+/* The owner reference with "controller": true; NULL if there is none. */
 const struct value *metadata_controller(const struct value *object);
 
 #endif

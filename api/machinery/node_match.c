@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
+
 #define REQUIRED "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"
 
 static bool contains_text(const struct value *values, struct bytes text)
@@ -44,7 +46,7 @@ static bool expression_matches(struct arena *a, const struct value *e, const str
 
 static bool term_matches(struct arena *a, const struct value *term, const struct value *node)
 {
-	const struct value *labels = value_path(node, "metadata.labels");
+	const struct value *labels = metadata_labels(node);
 	const struct value *expressions = value_get(term, "matchExpressions");
 	const struct value *fields = value_get(term, "matchFields");
 
@@ -79,7 +81,7 @@ bool node_selected(struct arena *a, const struct value *node, const struct value
 
 bool node_matches(struct arena *a, const struct value *node, const struct value *pod_spec)
 {
-	const struct value *labels = value_path(node, "metadata.labels");
+	const struct value *labels = metadata_labels(node);
 	const struct value *selector = value_get(pod_spec, "nodeSelector");
 	const struct value *required = value_path(pod_spec, REQUIRED);
 

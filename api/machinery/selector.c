@@ -7,6 +7,7 @@
  */
 #include <stdio.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector_fields.h"
 #include "api/machinery/selector_impl.h"
 #include "api/machinery/status.h"
@@ -88,7 +89,7 @@ bool selector_match_labels(const struct selector *sel, const struct value *label
 
 bool selector_match_value(const struct selector *sel, const struct value *object)
 {
-	const struct value *labels = value_path(object, "metadata.labels");
+	const struct value *labels = metadata_labels(object);
 
 	if (sel == NULL)
 		return true;

@@ -8,6 +8,7 @@
 #include "api/server/admission.h"
 
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission_settings.h"
 #include "api/server/policy/policy.h"
@@ -259,7 +260,7 @@ struct err *admission_each(struct admission *ad, const char *prefix,
 bool admission_name_is_made(const struct admission *ad)
 {
 	struct api_request *r = ad->r;
-	const char *name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+	const char *name = metadata_name(r->a, &r->object);
 	const char *base = value_cstr(r->a, value_path(&r->object, "metadata.generateName"));
 
 	return ad->mutating && ad->operation == OPERATION_CREATE && base[0] != '\0' &&
@@ -269,7 +270,7 @@ bool admission_name_is_made(const struct admission *ad)
 static const char *name_for_message(const struct admission *ad)
 {
 	struct api_request *r = ad->r;
-	const char *name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+	const char *name = metadata_name(r->a, &r->object);
 
 	if (admission_name_is_made(ad))
 		return value_cstr(r->a, value_path(&r->object, "metadata.generateName"));

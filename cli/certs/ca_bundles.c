@@ -2,6 +2,7 @@
 /* io: updates copies of the cluster's CA in objects of the API. See ca_bundles.h. */
 #include "cli/certs/ca_bundles.h"
 
+#include "api/machinery/metadata.h"
 #include "base/encoding.h"
 #include "master/keys/cluster_keys.h"
 
@@ -62,7 +63,7 @@ static struct err *extend_list(const struct request_target *to, const char *path
 	TRY(request_api(to, "GET", path, NULL, &a, &list));
 	for (size_t i = 0; i < value_count(value_get(&list, "items")); i++) {
 		struct value *object = value_at(value_get(&list, "items"), i);
-		const char *name = value_cstr(&a, value_path(object, "metadata.name"));
+		const char *name = metadata_name(&a, object);
 
 		if (!extend_object(&a, object, ca_certs))
 			continue;

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/server/auth/token.h"
 #include "base/encoding.h"
 #include "base/system_clock.h"
@@ -51,7 +52,7 @@ static struct err *add_nodes(struct rotation *r, const struct query *q, struct b
 	TRY(request_api(&r->api, "GET", "/api/v1/nodes", NULL, &r->arena, &list));
 	for (size_t i = 0; i < value_count(value_get(&list, "items")); i++) {
 		const struct value *node = value_at(value_get(&list, "items"), i);
-		const char *name = value_cstr(&r->arena, value_path(node, "metadata.name"));
+		const char *name = metadata_name(&r->arena, node);
 
 		if (runs_agent(&r->arena, node) && !has_current_ca(q, name, ca))
 			buf_printf(out, "  node %s, which is down and would have to join again\n",
@@ -141,8 +142,8 @@ static struct err *add_secrets(struct rotation *r, struct buf *out)
 			buf_printf(
 				out,
 				"  Secret %s/%s: delete it, and create it again for a new token\n",
-				value_cstr(&r->arena, value_path(secret, "metadata.namespace")),
-				value_cstr(&r->arena, value_path(secret, "metadata.name")));
+				metadata_namespace(&r->arena, secret),
+				metadata_name(&r->arena, secret));
 	}
 	return NULL;
 }

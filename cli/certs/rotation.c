@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "api/machinery/metadata.h"
 #include "base/encoding.h"
 #include "base/file.h"
 #include "base/system_clock.h"
@@ -86,7 +87,7 @@ static struct err *read_secret(struct rotation *r)
 	int64_t generation;
 
 	TRY(request_api(&r->api, "GET", SECRETS "/" CLUSTER_KEYS_SECRET, NULL, a, &secret));
-	r->revision = value_cstr(a, value_path(&secret, "metadata.resourceVersion"));
+	r->revision = metadata_resource_version(a, &secret);
 	generation = cluster_keys_generation_of(&secret);
 	if (generation != 0 && generation < key_files_generation(pki))
 		return err_new(ERR_NOT_FOUND, "the stored keys are older than the files");
@@ -146,7 +147,7 @@ static struct err *write_keys(struct rotation *r)
 				 exists ? SECRETS "/" CLUSTER_KEYS_SECRET : SECRETS, &secret, a,
 				 &answer),
 		     "cannot store the keys; is another rotation running?"));
-	r->revision = value_cstr(a, value_path(&answer, "metadata.resourceVersion"));
+	r->revision = metadata_resource_version(a, &answer);
 	return NULL;
 }
 

@@ -2,6 +2,8 @@
 /* io: empties a node by the eviction API, like `kubectl drain`. */
 #include "cli/join/drain.h"
 
+#include "api/machinery/metadata.h"
+
 #define WAIT_MS 500
 
 /* What becomes of a pod of a drained node. */
@@ -25,8 +27,8 @@ static enum drain_fate fate_of(struct arena *a, const struct value *pod)
 	const struct value *phase = value_path(pod, "status.phase");
 	const char *kind = controller_kind(a, pod);
 
-	if (strcmp(kind, "DaemonSet") == 0 || value_get(value_path(pod, "metadata.annotations"),
-							"kubernetes.io/config.mirror") != NULL)
+	if (strcmp(kind, "DaemonSet") == 0 ||
+	    metadata_annotation(pod, "kubernetes.io/config.mirror") != NULL)
 		return DRAIN_STAYS;
 	if (kind[0] != '\0' || value_is(phase, "Succeeded") || value_is(phase, "Failed"))
 		return DRAIN_EVICT;
@@ -36,8 +38,8 @@ static enum drain_fate fate_of(struct arena *a, const struct value *pod)
 static struct err *evict_pod(const struct request_target *to, struct arena *a,
 			     const struct value *pod)
 {
-	const char *ns = value_cstr(a, value_path(pod, "metadata.namespace"));
-	const char *name = value_cstr(a, value_path(pod, "metadata.name"));
+	const char *ns = metadata_namespace(a, pod);
+	const char *name = metadata_name(a, pod);
 	struct value eviction = value_object(), *meta, answer;
 	struct err *e;
 
@@ -77,8 +79,8 @@ static struct err *list_pods(const struct request_target *to, const struct drain
 				ERR_CONFLICT,
 				"pod %s/%s has no controller that replaces it: delete it, or "
 				"use --force",
-				value_cstr(a, value_path(value_at(pods, i), "metadata.namespace")),
-				value_cstr(a, value_path(value_at(pods, i), "metadata.name")));
+				metadata_namespace(a, value_at(pods, i)),
+				metadata_name(a, value_at(pods, i)));
 	}
 	*ret = pods;
 	return NULL;

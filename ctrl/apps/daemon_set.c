@@ -11,6 +11,7 @@
  */
 #include "ctrl/apps/daemon_set.h"
 
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
 #include "ctrl/pods.h"
@@ -132,7 +133,7 @@ static void plan_creates(struct daemons *d)
 	plan_group_begin(d->rc->plan, true);
 	for (size_t i = 0; i < min(d->create_count, (size_t)BURST); i++) {
 		struct value pod = daemons_pod(d, d->create[i]);
-		const char *name = value_cstr(a, value_path(&pod, "metadata.name"));
+		const char *name = metadata_name(a, &pod);
 		struct plan_op *op = plan_create(d->rc->plan, kind_resource(KIND_POD),
 						 kind_message(KIND_POD), &pod);
 

@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/node_match.h"
 #include "base/array.h"
 #include "ctrl/apps/daemon_set.h"
@@ -80,8 +81,8 @@ struct value daemons_pod(struct daemons *d, const struct cache_row *node)
 	struct arena *a = d->rc->arena;
 	struct value pod = pod_from_template(d->rc, value_get(d->spec, "template"), d->row,
 					     KIND_DAEMON_SET, NULL);
-	const struct value *generation = value_get(value_path(d->object, "metadata.annotations"),
-						   "deprecated.daemonset.template.generation");
+	const struct value *generation =
+		metadata_annotation(d->object, "deprecated.daemonset.template.generation");
 	struct value *labels =
 		value_need_object(a, value_need_object(a, &pod, "metadata"), "labels");
 	struct value *spec = value_need_object(a, &pod, "spec");

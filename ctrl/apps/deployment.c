@@ -17,6 +17,7 @@
 
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 
 /* ---- ReplicaSets ---- */
@@ -52,10 +53,8 @@ static void read_set(struct rollout *r, const struct cache_row *row)
 		.terminating_known = value_get(status, "terminatingReplicas") != NULL,
 		.observed =
 			value_integer(value_get(status, "observedGeneration")) >= row->generation,
-		.revision =
-			strtoll(value_cstr(a, value_get(value_path(object, "metadata.annotations"),
-							DEPLOYMENT_REVISION)),
-				NULL, 10),
+		.revision = strtoll(value_cstr(a, metadata_annotation(object, DEPLOYMENT_REVISION)),
+				    NULL, 10),
 	};
 	r->count++;
 }

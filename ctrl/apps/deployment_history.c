@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "api/machinery/generated_name.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/apps/deployment.h"
 #include "ctrl/namespaces.h"
 #include "ctrl/pods.h"
@@ -97,7 +98,7 @@ static bool is_not_copied(struct bytes key)
 
 static bool copy_annotations(struct rollout *r, struct value *to)
 {
-	const struct value *from = value_path(r->object, "metadata.annotations");
+	const struct value *from = metadata_annotations(r->object);
 	bool changed = false;
 
 	for (size_t i = 0; i < value_count(from); i++) {
@@ -168,7 +169,7 @@ static int64_t next_revision(const struct rollout *r)
 
 static void set_deployment_revision(struct rollout *r, int64_t revision)
 {
-	struct value *annotations = value_path(r->object, "metadata.annotations");
+	struct value *annotations = metadata_annotations(r->object);
 
 	if (set_annotation(r->rc->arena, annotations, DEPLOYMENT_REVISION,
 			   arena_printf(r->rc->arena, "%lld", (long long)revision)))
@@ -258,8 +259,7 @@ void rollout_create_current(struct rollout *r)
 		return;
 	set = make_current_set(r, template_hash(r));
 	if (!pod_is_selected(r->selector, &set)) {
-		report_create_error(r, value_cstr(r->rc->arena, value_path(&set, "metadata.name")),
-				    POD_NOT_SELECTED);
+		report_create_error(r, metadata_name(r->rc->arena, &set), POD_NOT_SELECTED);
 		return;
 	}
 	op = plan_create(r->rc->plan, kind_resource(KIND_REPLICA_SET),

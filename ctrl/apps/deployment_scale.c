@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "ctrl/apps/deployment.h"
 #include "ctrl/apps/int_or_percent.h"
 
@@ -112,8 +113,7 @@ bool rollout_annotate_size(const struct rollout *r, struct value *set)
 static int64_t read_annotation(const struct rollout *r, const struct rollout_set *s,
 			       const char *key, int64_t otherwise)
 {
-	const char *text = value_cstr(
-		r->rc->arena, value_get(value_path(s->object, "metadata.annotations"), key));
+	const char *text = value_cstr(r->rc->arena, metadata_annotation(s->object, key));
 	char *end;
 	long long n = strtoll(text, &end, 10);
 

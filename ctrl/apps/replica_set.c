@@ -11,6 +11,7 @@
  * names and are repeated with the same names (ctrl/core/runner.c); and after a change of leader no
  * write of the old one can be applied (ctrl/core/manager.h).
  */
+#include "api/machinery/metadata.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
@@ -39,7 +40,7 @@ static void create_pods(struct replicas *r, size_t count)
 	plan_group_begin(rc->plan, true);
 	for (size_t i = 0; i < count; i++) {
 		struct value pod = pod_from_template(rc, pod_template, r->row, r->kind, NULL);
-		const char *name = value_cstr(rc->arena, value_path(&pod, "metadata.name"));
+		const char *name = metadata_name(rc->arena, &pod);
 		struct plan_op *op = plan_create(rc->plan, kind_resource(KIND_POD),
 						 kind_message(KIND_POD), &pod);
 

@@ -14,6 +14,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/defaults.h"
 #include "api/machinery/generated_name.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/namespaces.h"
 
 #define CREATE               "create-revision"
@@ -148,8 +149,7 @@ static bool add_revision(struct revisions *r, const struct cache_row *row)
 		.row = row,
 		.object = object,
 		.number = value_integer(value_get(object, "revision")),
-		.hash = value_cstr(r->rc->arena,
-				   value_get(value_path(object, "metadata.labels"), label)),
+		.hash = value_cstr(r->rc->arena, metadata_label(object, label)),
 	};
 	return true;
 }
@@ -201,7 +201,7 @@ static void plan_create_revision(struct revisions *r, struct bytes data)
 	const char *hash = revision_hash(r, data);
 	struct value v = value_object(), *meta = value_need_object(a, &v, "metadata"), *labels;
 	const struct value *from = value_path(r->object, "spec.template.metadata.labels");
-	const struct value *annotations = value_path(r->object, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(r->object);
 	struct plan_op *op;
 
 	value_set(a, meta, "name", value_str(revision_name(r, hash)));

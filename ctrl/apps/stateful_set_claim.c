@@ -8,13 +8,13 @@
  * they will be deleted.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/apps/stateful_set.h"
 
 static const char *claim_name(struct stateful *s, const struct value *claim_template,
 			      int64_t ordinal)
 {
-	return arena_printf(s->rc->arena, "%s-%s",
-			    value_cstr(s->rc->arena, value_path(claim_template, "metadata.name")),
+	return arena_printf(s->rc->arena, "%s-%s", metadata_name(s->rc->arena, claim_template),
 			    stateful_pod_name(s, ordinal));
 }
 
@@ -101,9 +101,8 @@ void stateful_add_volumes(struct stateful *s, struct value *pod_spec, int64_t or
 		bool replaced = false;
 
 		for (size_t j = 0; j < value_count(templates); j++)
-			replaced |= bytes_eq(
-				value_bytes(name),
-				value_bytes(value_path(value_at(templates, j), "metadata.name")));
+			replaced |= bytes_eq(value_bytes(name),
+					     metadata_name_bytes(value_at(templates, j)));
 		if (!replaced)
 			value_append(a, &volumes, *value_at(old, i));
 	}

@@ -6,6 +6,7 @@
  *   data.kubeconfig                what is signed
  *   data["jws-kubeconfig-" + id]   one signature for each token that may sign and has not expired
  */
+#include "api/machinery/metadata.h"
 #include "ctrl/auth/bootstrap_tokens.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/signer.h"
@@ -25,7 +26,7 @@ static void add_signature(struct reconcile *rc, const struct value *secret, stru
 {
 	const char *id = read_text(rc->arena, secret, "token-id");
 	const char *password = read_text(rc->arena, secret, "token-secret");
-	const char *name = value_cstr(rc->arena, value_path(secret, "metadata.name"));
+	const char *name = metadata_name(rc->arena, secret);
 	int64_t left_s = bootstrap_token_left_s(secret, reconcile_now_s(rc));
 	scoped_buf signature = { 0 };
 

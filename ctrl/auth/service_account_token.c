@@ -12,6 +12,7 @@
  */
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/signer.h"
 
@@ -29,7 +30,7 @@ static struct value bytes_value(const char *text)
 
 static const char *read_annotation(struct arena *a, const struct value *secret, const char *key)
 {
-	return value_cstr(a, value_get(value_path(secret, "metadata.annotations"), key));
+	return value_cstr(a, metadata_annotation(secret, key));
 }
 
 /*

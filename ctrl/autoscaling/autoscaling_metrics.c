@@ -4,6 +4,7 @@
  * and writes status and messages like Kubernetes (horizontal.go, "computeStatusFor...").
  */
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
 #include "base/array.h"
@@ -83,8 +84,7 @@ static void add_metrics(struct autoscaling_pods *w)
 	if (w->metrics_count == 0)
 		w->failure = "no metrics returned from resource metrics API";
 	for (uint32_t i = 0; i < value_count(items); i++)
-		map_set(&by_name, value_bytes(value_path(&items->items[i], "metadata.name")),
-			&items->items[i]);
+		map_set(&by_name, metadata_name_bytes(&items->items[i]), &items->items[i]);
 	for (size_t i = 0; i < w->count; i++)
 		w->pods[i].metrics = map_get(&by_name, BYTES_STR(w->pods[i].row->name));
 	map_deinit(&by_name);

@@ -14,6 +14,8 @@
 
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
+
 #define UNCOUNTED_MAX 500 /* MaxUncountedPods: further Pods are added when these are counted. */
 
 /* ---- Pods ---- */
@@ -72,8 +74,7 @@ static int64_t find_end_time(const struct value *pod, const struct cache_row *ro
 static int64_t read_failure_count(const struct value *pod, const char *annotation,
 				  struct arena *scratch)
 {
-	const char *text =
-		value_cstr(scratch, value_get(value_path(pod, "metadata.annotations"), annotation));
+	const char *text = value_cstr(scratch, metadata_annotation(pod, annotation));
 	char *end;
 	long long n = strtoll(text, &end, 10);
 

@@ -5,6 +5,7 @@
  * deleted it.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "ctrl/cloud/cloud.h"
 
@@ -15,7 +16,7 @@ static bool is_wanted(const struct value *service, bool has_pools)
 	const struct value *class_name = value_path(service, "spec.loadBalancerClass");
 
 	if (!value_is(value_path(service, "spec.type"), "LoadBalancer") ||
-	    value_path(service, "metadata.deletionTimestamp") != NULL)
+	    metadata_is_deleting(service))
 		return false;
 	return class_name != NULL ? value_is(class_name, CLOUD_BALANCER_CLASS) : !has_pools;
 }
@@ -43,20 +44,18 @@ bool cloud_balancer_read(struct arena *a, const struct value *service, bool has_
 			 struct cloud_balancer *ret)
 {
 	*ret = (struct cloud_balancer){
-		.ns = value_cstr(a, value_path(service, "metadata.namespace")),
-		.name = value_cstr(a, value_path(service, "metadata.name")),
-		.uid = value_cstr(a, value_path(service, "metadata.uid")),
+		.ns = metadata_namespace(a, service),
+		.name = metadata_name(a, service),
+		.uid = metadata_uid(a, service),
 		.service = service,
 		.wanted = is_wanted(service, has_pools),
-		.marked = value_list_has(value_path(service, "metadata.finalizers"),
-					 BYTES_STR(LOAD_BALANCER_CLEANUP)),
+		.marked = metadata_has_finalizer(service, LOAD_BALANCER_CLEANUP),
 		.health_port =
 			(uint16_t)value_integer(value_path(service, "spec.healthCheckNodePort")),
 	};
 	read_ports(a, service, ret);
 	/* The controller of the pools releases it first. */
-	if (value_list_has(value_path(service, "metadata.finalizers"),
-			   BYTES_STR(LOAD_BALANCER_FINALIZER)))
+	if (metadata_has_finalizer(service, LOAD_BALANCER_FINALIZER))
 		ret->wanted = ret->marked = false;
 	return ret->wanted || ret->marked;
 }
@@ -67,8 +66,7 @@ static bool gets_connections(const struct value *node)
 {
 	const struct value *taints = value_path(node, "spec.taints");
 
-	if (value_get(value_path(node, "metadata.labels"), EXCLUDED) != NULL ||
-	    value_path(node, "metadata.deletionTimestamp") != NULL)
+	if (metadata_label(node, EXCLUDED) != NULL || metadata_is_deleting(node))
 		return false;
 	for (size_t i = 0; i < value_count(taints); i++)
 		if (value_is(value_get(value_at(taints, i), "key"), CLOUD_UNINITIALIZED) ||
@@ -109,9 +107,7 @@ void cloud_targets_read(struct arena *a, const struct value *const *nodes, size_
 			find_address(a, nodes[i], cloud_machine_of(machines, nodes[i]));
 
 		if (address != NULL && gets_connections(nodes[i]))
-			list[n++] = (struct cloud_target){
-				value_cstr(a, value_path(nodes[i], "metadata.name")), address
-			};
+			list[n++] = (struct cloud_target){ metadata_name(a, nodes[i]), address };
 	}
 	if (n > 0)
 		qsort(list, n, sizeof(*list), by_name);

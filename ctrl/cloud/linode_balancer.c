@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "base/map.h"
 
 #define LABEL_MAX   32 /* Of NodeBalancers and their nodes. */
@@ -66,8 +67,8 @@ static const char *check_setting(struct arena *a, const char *name, const char *
 
 static const char *get_annotation(struct arena *a, const struct cloud_balancer *b, const char *name)
 {
-	const struct value *v = value_get(value_path(b->service, "metadata.annotations"),
-					  arena_printf(a, LINODE_ANNOTATIONS "%s", name));
+	const struct value *v =
+		metadata_annotation(b->service, arena_printf(a, LINODE_ANNOTATIONS "%s", name));
 
 	return v == NULL ? "" : value_cstr(a, v);
 }
@@ -133,7 +134,7 @@ static bool protects(const char *name, const char *text)
 const char *linode_balancer_ignored(struct arena *a, const struct cloud_balancer *b,
 				    bool *ret_unsafe)
 {
-	const struct value *all = value_path(b->service, "metadata.annotations");
+	const struct value *all = metadata_annotations(b->service);
 	const size_t prefix = strlen(LINODE_ANNOTATIONS);
 	scoped_buf names = { 0 };
 

@@ -8,6 +8,7 @@
  *   machine gone and node not ready -> the Node is deleted
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/cloud/cloud.h"
 
 #define LABEL_TYPE   "node.kubernetes.io/instance-type"
@@ -62,8 +63,7 @@ static bool is_ready(const struct value *node)
 static void set_label(struct arena *a, const struct value *node, const char *key, const char *value,
 		      struct value *patch)
 {
-	if (value[0] != '\0' &&
-	    !value_is(value_get(value_path(node, "metadata.labels"), key), value))
+	if (value[0] != '\0' && !value_is(metadata_label(node, key), value))
 		value_set(a,
 			  value_need_object(a, value_need_object(a, patch, "metadata"), "labels"),
 			  key, value_str(value));
@@ -131,8 +131,7 @@ static bool has_same_addresses(const struct value *stored, const struct value *w
 static void set_addresses(struct arena *a, const struct value *node, const struct cloud_machine *m,
 			  struct buf *status)
 {
-	const struct value *own =
-		value_get(value_path(node, "metadata.annotations"), CLOUD_ADDRESS_NOTE);
+	const struct value *own = metadata_annotation(node, CLOUD_ADDRESS_NOTE);
 	struct value list = value_list(), patch = value_object(), replace = value_object();
 
 	if (own == NULL)
@@ -140,7 +139,7 @@ static void set_addresses(struct arena *a, const struct value *node, const struc
 	add_address(a, &list, "InternalIP", value_cstr(a, own));
 	for (size_t i = 0; i < m->address_count; i++)
 		add_address(a, &list, m->addresses[i].type, m->addresses[i].address);
-	add_address(a, &list, "Hostname", value_cstr(a, value_path(node, "metadata.name")));
+	add_address(a, &list, "Hostname", metadata_name(a, node));
 	if (has_same_addresses(value_path(node, "status.addresses"), &list))
 		return;
 	value_set(a, &replace, "$patch", value_str("replace"));

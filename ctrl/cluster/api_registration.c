@@ -12,6 +12,7 @@
  * v1beta1.metrics.k8s.io is created when there is none. It has no such label, which would remain
  * when a metrics-server is installed by `kubectl apply`, and let us overwrite its APIService.
  */
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/custom_resource.h"
 
@@ -39,7 +40,7 @@ static bool is_managed(const struct cache_row *row)
 
 	arena_init(&a, 0);
 	object = cache_read(&a, row);
-	return value_is(value_get(value_path(object, "metadata.labels"), MANAGED), "true");
+	return value_is(metadata_label(object, MANAGED), "true");
 }
 
 /* Names of the group's served versions, without duplicates: a set. */

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/custom_resource.h"
@@ -221,7 +222,7 @@ static bool is_url(struct bytes text)
 static void check_approval(struct group *g, const struct value *object, struct value *status)
 {
 	struct arena *a = g->rc->arena;
-	const struct value *v = value_get(value_path(object, "metadata.annotations"), APPROVAL);
+	const struct value *v = metadata_annotation(object, APPROVAL);
 	struct bytes text = value_bytes(v);
 	struct condition c = { .type = "KubernetesAPIApprovalPolicyConformant",
 			       .status = "False",

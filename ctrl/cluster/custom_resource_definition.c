@@ -9,6 +9,7 @@
  * Each arrow is a run with the results of the previous one. No objects can be created meanwhile:
  * the API server checks the definition in the transaction of each write.
  */
+#include "api/machinery/metadata.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/custom_resource.h"
@@ -28,17 +29,6 @@ struct cleanup {
 	struct value *object;
 	struct custom_resource resource;
 };
-
-static bool has_finalizer(const struct value *object)
-{
-	const struct value *list = value_path(object, "metadata.finalizers");
-
-	for (size_t i = 0; i < value_count(list); i++) {
-		if (value_is(value_at(list, i), FINALIZER))
-			return true;
-	}
-	return false;
-}
 
 static struct client_target make_target(const struct cleanup *c, const char *ns)
 {
@@ -109,8 +99,7 @@ static void plan_deletes(struct cleanup *c, const struct value *items)
 
 	plan_group_begin(c->rc->plan, false);
 	for (size_t i = 0; i < value_count(items); i++) {
-		const char *ns =
-			value_cstr(a, value_path(value_at(items, i), "metadata.namespace"));
+		const char *ns = metadata_namespace(a, value_at(items, i));
 		struct client_target target = make_target(c, ns);
 		size_t j = 0;
 
@@ -172,7 +161,7 @@ static struct err *custom_resource_definition_reconcile(struct reconcile *rc)
 
 	if (c.row != NULL && c.row->deleting)
 		c.object = cache_read(rc->arena, c.row);
-	if (c.object == NULL || !has_finalizer(c.object)) {
+	if (c.object == NULL || !metadata_has_finalizer(c.object, FINALIZER)) {
 		reconcile_memory(rc, struct cleanup_memory)->retry_ms = 0;
 		return NULL;
 	}

@@ -6,6 +6,7 @@
 #include "ctrl/core/custom_resource.h"
 
 #include "api/machinery/custom/custom.h"
+#include "api/machinery/metadata.h"
 
 static bool is_established(const struct value *definition)
 {
@@ -36,7 +37,7 @@ struct value *custom_definition_head(struct arena *a, struct bytes stored)
 static const struct value *choose_version(const struct value *definition)
 {
 	const struct value *versions = value_path(definition, "spec.versions"), *served = NULL;
-	bool deleting = value_path(definition, "metadata.deletionTimestamp") != NULL;
+	bool deleting = metadata_is_deleting(definition);
 
 	for (size_t i = 0; i < value_count(versions); i++) {
 		const struct value *v = value_at(versions, i);

@@ -17,6 +17,7 @@
 #include "ctrl/endpoints/endpoint_slice_stray.h"
 #include "ctrl/endpoints/endpoint_slice.h"
 
+#include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
@@ -203,7 +204,7 @@ static void read_slices(struct slicing *s)
 		     cache_owned(reconcile_kind(s->rc, KIND_ENDPOINT_SLICE), s->row->uid, &at);
 	     r != NULL; r = cache_next(&at)) {
 		struct value *object = r->deleting ? NULL : cache_read(s->rc->arena, r);
-		const struct value *labels = value_path(object, "metadata.labels");
+		const struct value *labels = metadata_labels(object);
 		struct slice *slice;
 
 		if (object == NULL || !value_is(value_get(labels, MANAGED_BY), MANAGER) ||
@@ -225,7 +226,7 @@ static bool is_reserved_label(struct bytes key)
 
 static struct value make_labels(struct slicing *s)
 {
-	const struct value *from = value_path(s->service, "metadata.labels");
+	const struct value *from = metadata_labels(s->service);
 	struct arena *a = s->rc->arena;
 	struct value labels = value_object();
 

@@ -10,6 +10,7 @@
  * its share or if a zone is unknown; proxies then use all endpoints. Endpoints are sorted by the
  * uids of their Pods, so that a change affects few hints.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/codec/wire.h"
 #include "base/map.h"
@@ -280,7 +281,7 @@ static bool has_hints(const struct slicing *s, const char *family)
 
 bool slicing_has_auto_mode(const struct value *service)
 {
-	const struct value *annotations = value_path(service, "metadata.annotations"),
+	const struct value *annotations = metadata_annotations(service),
 			   *mode = value_get(annotations, MODE);
 
 	if (mode == NULL)

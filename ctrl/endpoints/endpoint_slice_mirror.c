@@ -8,6 +8,7 @@
  * labels and annotations of the Endpoints. When the Endpoints are deleted, the garbage collector
  * deletes the slices.
  */
+#include "api/machinery/metadata.h"
 #include "ctrl/endpoints/endpoint_slice_stray.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
@@ -71,11 +72,10 @@ static struct value empty_slice(struct mirroring *m, const char *family, const s
 {
 	struct arena *a = m->rc->arena;
 	struct value slice = value_object(), *meta = value_need_object(a, &slice, "metadata");
-	const struct value *notes = value_path(m->endpoints, "metadata.annotations");
+	const struct value *notes = metadata_annotations(m->endpoints);
 
 	value_set(a, meta, "namespace", value_str(m->row->ns));
-	copy_metadata(a, value_path(m->endpoints, "metadata.labels"),
-		      value_need_object(a, meta, "labels"));
+	copy_metadata(a, metadata_labels(m->endpoints), value_need_object(a, meta, "labels"));
 	value_set(a, value_get(meta, "labels"), SERVICE_NAME, value_str(m->row->name));
 	value_set(a, value_get(meta, "labels"), MANAGED_BY, value_str(MANAGER));
 	copy_metadata(a, notes, value_need_object(a, meta, "annotations"));

@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/endpoints/endpoint_subsets.h"
@@ -143,7 +144,7 @@ static bool truncate_addresses(struct listing *l)
 static struct value make_labels(struct listing *l)
 {
 	struct arena *a = l->rc->arena;
-	const struct value *from = value_path(l->service, "metadata.labels");
+	const struct value *from = metadata_labels(l->service);
 	struct value labels = from == NULL ? value_object() : value_copy(a, from);
 
 	if (service_lacks_address(l->service))
@@ -229,9 +230,7 @@ static struct err *endpoints_reconcile(struct reconcile *rc)
 	l.old = cache_get(reconcile_kind(rc, KIND_ENDPOINTS), rc->ns, rc->name);
 	if (l.row == NULL) {
 		reconcile_forget(rc);
-		labels = l.old == NULL
-				 ? NULL
-				 : value_path(cache_read(rc->arena, l.old), "metadata.labels");
+		labels = l.old == NULL ? NULL : metadata_labels(cache_read(rc->arena, l.old));
 		/* The Service may have been deleted while another master was leader. */
 		if (value_is(value_get(labels, MANAGED_BY), MANAGER))
 			plan_delete(rc->plan, l.old, NULL);

@@ -162,8 +162,8 @@ const struct value *service_pod_hostname(const struct value *service, const stru
 {
 	const struct value *hostname = value_path(pod, "spec.hostname");
 
-	if (value_empty(hostname) || !bytes_eq(value_bytes(value_path(pod, "spec.subdomain")),
-					       value_bytes(value_path(service, "metadata.name"))))
+	if (value_empty(hostname) ||
+	    !bytes_eq(value_bytes(value_path(pod, "spec.subdomain")), metadata_name_bytes(service)))
 		return NULL;
 	return hostname;
 }

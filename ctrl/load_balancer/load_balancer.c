@@ -10,6 +10,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/ip.h"
 #include "ctrl/controllers.h"
@@ -49,11 +50,6 @@ static bool has_balancer_type(const struct cache_row *service)
 			    "LoadBalancer");
 }
 
-static bool has_finalizer(const struct value *service, const char *name)
-{
-	return value_list_has(value_path(service, "metadata.finalizers"), BYTES_STR(name));
-}
-
 static bool has_class(const struct load_balancer *l)
 {
 	return value_path(l->service, "spec.loadBalancerClass") != NULL;
@@ -91,7 +87,7 @@ static void release_service(struct work *w, const struct load_balancer *l)
 
 	value_append(a, value_need_list(a, meta, "$deleteFromPrimitiveList/finalizers"),
 		     value_str(LOAD_BALANCER_FINALIZER));
-	if (has_finalizer(l->service, LOAD_BALANCER_CLEANUP))
+	if (metadata_has_finalizer(l->service, LOAD_BALANCER_CLEANUP))
 		value_append(a, value_get(meta, "$deleteFromPrimitiveList/finalizers"),
 			     value_str(LOAD_BALANCER_CLEANUP));
 	if (value_count(read_ingress(l)) > 0)
@@ -147,7 +143,8 @@ static void write_addresses(struct work *w, const struct load_balancer *l)
 	bool same = value_count(stored) == value_count(&ingress) &&
 		    (value_count(stored) == 0 || value_equal(a, stored, &ingress));
 	/* A cloud's controller would take the finalizer on a Service with a class for its own. */
-	bool lacks_cleanup = !has_class(l) && !has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
+	bool lacks_cleanup =
+		!has_class(l) && !metadata_has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
 	struct plan_op *op;
 
 	if (same && ((l->owned && !lacks_cleanup) || value_count(&ingress) == 0))
@@ -181,7 +178,7 @@ static void take_foreign_addresses(struct work *w, const struct load_balancer *l
 static bool is_unclaimed(const struct load_balancer *l)
 {
 	return value_count(read_ingress(l)) == 0 &&
-	       !has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
+	       !metadata_has_finalizer(l->service, LOAD_BALANCER_CLEANUP);
 }
 
 static bool is_served(const struct work *w, const struct load_balancer *l)
@@ -232,7 +229,8 @@ static void collect_services(struct work *w)
 			continue;
 		l->row = r;
 		l->service = cache_read(w->rc->arena, r);
-		l->owned = l->service != NULL && has_finalizer(l->service, LOAD_BALANCER_FINALIZER);
+		l->owned = l->service != NULL &&
+			   metadata_has_finalizer(l->service, LOAD_BALANCER_FINALIZER);
 		w->count += l->service != NULL && (l->owned || has_balancer_type(r));
 	}
 	qsort(w->list, w->count, sizeof(*w->list), compare_age);

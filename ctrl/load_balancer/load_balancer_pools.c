@@ -5,6 +5,7 @@
  */
 #include "ctrl/load_balancer/load_balancer_pools.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "base/array.h"
 
@@ -44,7 +45,7 @@ static const char *const sharing_annotations[] = { "metallb.io/allow-shared-ip",
 static struct bytes find_annotation(const struct value *service, const char *const *names,
 				    size_t count)
 {
-	const struct value *annotations = value_path(service, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(service);
 
 	for (size_t i = 0; i < count; i++) {
 		struct bytes text = value_bytes(value_get(annotations, names[i]));
@@ -93,7 +94,7 @@ bool balancer_read(struct arena *a, const struct value *service, struct balancer
 
 	*ret = (struct balancer){
 		.service = service,
-		.ns = value_bytes(value_path(service, "metadata.namespace")),
+		.ns = metadata_namespace_bytes(service),
 		.pool = find_annotation(service, pool_annotations, ARRAY_SIZE(pool_annotations)),
 		.sharing = find_annotation(service, sharing_annotations,
 					   ARRAY_SIZE(sharing_annotations)),
@@ -141,7 +142,7 @@ void pools_add(struct pools *p, const struct value *object)
 	const struct value *spec = value_get(object, "spec"), *list = value_get(spec, "addresses"),
 			   *selector = value_get(spec, "serviceSelector"),
 			   *automatic = value_get(spec, "autoAssign");
-	const char *name = value_cstr(p->arena, value_path(object, "metadata.name"));
+	const char *name = metadata_name(p->arena, object);
 	struct pool *pool = insert_pool(p, name);
 	struct err *e = NULL;
 
@@ -178,7 +179,7 @@ static bool pool_accepts(const struct pool *pool, const struct balancer *b)
 	if (value_count(pool->namespaces) > 0 && !is_listed(pool->namespaces, b->ns))
 		return false;
 	return pool->all_services ||
-	       selector_match_labels(pool->selector, value_path(b->service, "metadata.labels"));
+	       selector_match_labels(pool->selector, metadata_labels(b->service));
 }
 
 static bool pool_has(const struct pool *pool, const struct ip *ip)

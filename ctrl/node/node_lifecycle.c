@@ -16,6 +16,7 @@
  * When the Lease of a settled node is renewed, no object is decoded.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/node/node_returns.h"
@@ -353,7 +354,7 @@ static void update_beta_labels(struct node *n, struct value *labels)
 		{ "kubernetes.io/os", "beta.kubernetes.io/os" },
 		{ "kubernetes.io/arch", "beta.kubernetes.io/arch" },
 	};
-	const struct value *is = value_path(n->object, "metadata.labels");
+	const struct value *is = metadata_labels(n->object);
 
 	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
 		const struct value *from = value_get(is, pairs[i][0]);

@@ -8,6 +8,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 
 #define ANNOTATION "node.alpha.kubernetes.io/ttl"
@@ -45,7 +46,7 @@ static struct err *ttl_reconcile(struct reconcile *rc)
 
 	if (node == NULL)
 		return NULL;
-	stored = value_get(value_path(node, "metadata.annotations"), ANNOTATION);
+	stored = metadata_annotation(node, ANNOTATION);
 	current = stored == NULL ? -1 : strtoll(value_cstr(rc->arena, stored), NULL, 10);
 	expected = find_ttl(nodes->count, current);
 	if (current != expected)

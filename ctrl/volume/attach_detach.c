@@ -14,6 +14,7 @@
  */
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/csi_attachment.h"
+#include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
@@ -115,7 +116,7 @@ static bool is_mounted(struct attach *a, const char *attachment, const struct va
 {
 	const struct value *list = value_path(node, "status.volumesInUse");
 	const char *volume = attachable_name(a->rc->arena, &a->volume);
-	const char *name = value_cstr(a->rc->arena, value_path(node, "metadata.name"));
+	const char *name = metadata_name(a->rc->arena, node);
 
 	for (size_t i = 0; i < value_count(list); i++) {
 		const char *text = value_cstr(a->rc->arena, value_at(list, i));

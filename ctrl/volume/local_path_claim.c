@@ -12,6 +12,7 @@
 #include <strings.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/local_path.h"
 
@@ -52,10 +53,9 @@ static const char *find_refusal(const struct provision *p)
 static void report_failure(struct provision *p, const char *why)
 {
 	plan_event(p->rc->plan, p->about, EVENT_WARNING, "ProvisioningFailed",
-		   arena_printf(
-			   p->rc->arena, "failed to provision volume with StorageClass \"%s\": %s",
-			   value_cstr(p->rc->arena, value_path(p->storage_class, "metadata.name")),
-			   why));
+		   arena_printf(p->rc->arena,
+				"failed to provision volume with StorageClass \"%s\": %s",
+				metadata_name(p->rc->arena, p->storage_class), why));
 }
 
 /* Settings of Rancher's program that have no effect here. A class that had them before keeps working. */
@@ -80,7 +80,7 @@ static void report_ignored(struct provision *p)
 static void choose_another_node(struct provision *p, const char *why)
 {
 	report_failure(p, arena_printf(p->rc->arena, "node \"%s\": %s", p->node, why));
-	value_remove(value_path(p->claim, "metadata.annotations"), SELECTED_NODE);
+	value_remove(metadata_annotations(p->claim), SELECTED_NODE);
 	plan_update(p->rc->plan, kind_resource(KIND_PERSISTENT_VOLUME_CLAIM),
 		    kind_message(KIND_PERSISTENT_VOLUME_CLAIM), p->claim);
 }

@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 #include "ctrl/volume/local_path.h"
 
@@ -134,9 +135,8 @@ static void put_capacity(struct reconcile *rc, const struct cache_row *node,
 			 const struct cache_row *storage_class, const char *bytes)
 {
 	struct value wanted = make_capacity(rc, node, storage_class->name, bytes);
-	const struct cache_row *row =
-		cache_get(reconcile_kind(rc, KIND_STORAGE_CAPACITY), SYSTEM,
-			  value_cstr(rc->arena, value_path(&wanted, "metadata.name")));
+	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_STORAGE_CAPACITY), SYSTEM,
+						metadata_name(rc->arena, &wanted));
 	struct value *stored = row == NULL ? NULL : cache_read(rc->arena, row);
 
 	if (stored == NULL) {

@@ -4,6 +4,7 @@
  * index of pkg/controller/volume/persistentvolume): of the matching ones, a volume with the fewest
  * access modes, then one that is reserved for the claim, then the smallest.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/codec/wire.h"
 #include "ctrl/volume/volumes.h"
@@ -82,9 +83,9 @@ static bool same_attributes(const struct value *volume, const struct value *clai
 
 const char *volume_mismatch(struct arena *a, const struct value *volume, const struct value *claim)
 {
-	if (value_path(volume, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(volume))
 		return arena_printf(a, "the volume is marked for deletion \"%s\"",
-				    value_cstr(a, value_path(volume, "metadata.name")));
+				    metadata_name(a, volume));
 	if (!is_big_enough(volume, claim))
 		return "requested PV is too small";
 	if (strcmp(volume_class(a, volume), volume_class(a, claim)) != 0)

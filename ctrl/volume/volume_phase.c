@@ -13,6 +13,7 @@
  * Before a volume is released, the claim is read
  * live, since the cache of claims may be behind that of volumes.
  */
+#include "api/machinery/metadata.h"
 #include "ctrl/volume/volumes.h"
 
 bool volume_set_phase(struct arena *a, struct value *volume, const char *phase, const char *message)
@@ -140,8 +141,8 @@ static bool claim_is_gone(struct reconcile *rc, const struct value *ref)
 		return false;
 	}
 	e = codec_storage_read(rc->arena, live->answer, &t, &claim);
-	other = e == NULL && !bytes_eq(value_bytes(value_path(&claim, "metadata.uid")),
-				       value_bytes(value_get(ref, "uid")));
+	other = e == NULL &&
+		!bytes_eq(metadata_uid_bytes(&claim), value_bytes(value_get(ref, "uid")));
 	err_free(e);
 	return other;
 }
@@ -150,7 +151,7 @@ static bool claim_is_gone(struct reconcile *rc, const struct value *ref)
 
 static void unbind_volume(struct reconcile *rc, struct value *volume)
 {
-	struct value *notes = value_path(volume, "metadata.annotations");
+	struct value *notes = metadata_annotations(volume);
 	struct value *ref = value_path(volume, "spec.claimRef");
 
 	if (value_remove(notes, BOUND_BY_BINDER))

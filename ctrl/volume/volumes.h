@@ -3,6 +3,7 @@
 #ifndef CTRL_VOLUME_VOLUMES_H
 #define CTRL_VOLUME_VOLUMES_H
 
+#include "api/machinery/metadata.h"
 #include "ctrl/conditions.h"
 #include "ctrl/core/owner_refs.h"
 
@@ -12,7 +13,7 @@
 
 static inline const struct value *volume_note(const struct value *object, const char *key)
 {
-	return value_get(value_path(object, "metadata.annotations"), key);
+	return metadata_annotation(object, key);
 }
 
 /* volume_match.c */

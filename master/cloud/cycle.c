@@ -10,6 +10,7 @@
 #include "master/cloud/cycle.h"
 
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/metadata.h"
 
 static const struct value *read_object(struct cloud_cycle *c, const struct cloud_object *o)
 {
@@ -58,7 +59,7 @@ static void compare_node(struct cloud_cycle *c, const struct value *node,
 		.version = "v1",
 		.resource = "nodes",
 		.ns = "",
-		.name = value_cstr(&c->arena, value_path(node, "metadata.name")),
+		.name = metadata_name(&c->arena, node),
 		.subresource = "",
 	};
 	struct cloud_node_plan plan;

@@ -5,6 +5,8 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
+
 const struct keys_ca_name keys_ca_names[KEYS_CAS] = {
 	[KEYS_API_CA] = { "ca", "kubernetes" },
 	[KEYS_ETCD_CA] = { "etcd-ca", "etcd" },
@@ -108,8 +110,7 @@ static const char *rotate_blocks(struct arena *a, const char *text)
 
 int64_t cluster_keys_generation_of(const struct value *secret)
 {
-	struct bytes text = value_bytes(
-		value_get(value_path(secret, "metadata.annotations"), CLUSTER_KEYS_ANNOTATION));
+	struct bytes text = value_bytes(metadata_annotation(secret, CLUSTER_KEYS_ANNOTATION));
 	char digits[24] = { 0 };
 
 	memcpy(digits, text.data, min(text.len, sizeof(digits) - 1));

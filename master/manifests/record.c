@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "master/manifests/manifest.h"
 
@@ -83,7 +84,7 @@ struct manifest_record *manifest_record_read(const struct value *config_map)
 		return NULL;
 	err_free(json_parse(&a, value_bytes(text), &objects));
 	r = manifest_record_new(value_cstr(&a, value_get(data, "file")));
-	r->name = value_cstr(&r->arena, value_path(config_map, "metadata.name"));
+	r->name = metadata_name(&r->arena, config_map);
 	r->master = value_cstr(&r->arena, value_get(data, "master"));
 	r->hash = value_cstr(&r->arena, value_get(data, "hash"));
 	for (size_t i = 0; i < value_count(&objects); i++) {

@@ -8,6 +8,8 @@
  */
 #include "agent/network/dns/resolv_conf.h"
 
+#include "api/machinery/metadata.h"
+
 /* Limits of pkg/apis/core/validation. */
 #define NAMESERVERS_MAX  3
 #define SEARCH_PATHS_MAX 32
@@ -168,7 +170,7 @@ static void cluster_first(const struct value *pod, const struct resolv_conf_inpu
 			  struct arena *a, struct settings *s)
 {
 	struct settings host = { 0 };
-	const char *ns = value_cstr(a, value_path(pod, "metadata.namespace"));
+	const char *ns = metadata_namespace(a, pod);
 
 	read_file(in->host, &host);
 	words_add(&s->servers, BYTES_STR(in->cluster_dns));

@@ -28,6 +28,7 @@
 #include "agent/network/pod/attach_record.h"
 #include "agent/network/sysctl.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -316,8 +317,7 @@ static struct err *read_ports(struct attachment *m)
 /* Same annotations and limits as in kubelet (pkg/util/bandwidth). */
 static struct err *read_bandwidth(const struct attachment *m, const char *annotation, int64_t *ret)
 {
-	struct bytes text = value_bytes(
-		value_get(value_path(m->request->pod, "metadata.annotations"), annotation));
+	struct bytes text = value_bytes(metadata_annotation(m->request->pod, annotation));
 	struct quantity q;
 
 	*ret = 0;

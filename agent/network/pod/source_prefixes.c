@@ -6,6 +6,8 @@
  */
 #include "agent/network/pod/source_prefixes.h"
 
+#include "api/machinery/metadata.h"
+
 static void list_free(struct source_prefix_list *l)
 {
 	if (l != NULL)
@@ -54,7 +56,7 @@ static bool is_same(const struct source_prefix_list *a, const struct source_pref
 bool source_prefixes_put(struct source_prefixes *p, const struct value *ns,
 			 struct bytes *ret_invalid)
 {
-	const struct value *notes = value_path(ns, "metadata.annotations");
+	const struct value *notes = metadata_annotations(ns);
 	struct source_prefix_list *old, *new;
 	scoped_arena a = { 0 };
 	const char *name;
@@ -62,7 +64,7 @@ bool source_prefixes_put(struct source_prefixes *p, const struct value *ns,
 
 	arena_init(&a, 64);
 	*ret_invalid = BYTES(NULL, 0);
-	name = value_cstr(&a, value_path(ns, "metadata.name"));
+	name = metadata_name(&a, ns);
 	old = map_remove(&p->namespaces, BYTES_STR(name));
 	new = read_list(name, value_bytes(value_get(notes, SOURCE_PREFIXES_NOTE)), ret_invalid);
 	if (new != NULL)

@@ -8,6 +8,8 @@
  */
 #include "agent/network/policy/policy_rows.h"
 
+#include "api/machinery/metadata.h"
+
 static void row_free(struct policy_row *row)
 {
 	struct arena arena;
@@ -58,7 +60,7 @@ static void set_address(struct policy_row *row, const struct value *text)
 static void read_pod(struct policy_row *row, const struct value *pod)
 {
 	struct arena *a = &row->arena;
-	const struct value *labels = value_path(pod, "metadata.labels");
+	const struct value *labels = metadata_labels(pod);
 	const struct value *status = value_get(pod, "status"), *phase = value_get(status, "phase");
 	const struct value *ips = value_get(status, "podIPs");
 	struct value ports = value_list();
@@ -68,7 +70,7 @@ static void read_pod(struct policy_row *row, const struct value *pod)
 	add_ports(a, value_path(pod, "spec.containers"), false, &ports);
 	add_ports(a, value_path(pod, "spec.initContainers"), true, &ports);
 	value_set(a, &row->v, "ports", ports);
-	value_set(a, &row->v, "uid", value_str(value_cstr(a, value_path(pod, "metadata.uid"))));
+	value_set(a, &row->v, "uid", value_str(metadata_uid(a, pod)));
 	/* The addresses of a terminated pod may already belong to another one. A pod with hostNetwork
 	 * has none of its own. */
 	if (value_is(phase, "Succeeded") || value_is(phase, "Failed") ||
@@ -91,17 +93,16 @@ static struct policy_row *read_row(enum policy_kind kind, const struct value *ob
 	const struct value *part;
 
 	arena_init(&scratch, 512);
-	row = row_new(value_cstr(&scratch, value_path(object, "metadata.namespace")),
-		      value_cstr(&scratch, value_path(object, "metadata.name")));
+	row = row_new(metadata_namespace(&scratch, object), metadata_name(&scratch, object));
 	if (kind == POLICY_PODS) {
 		read_pod(row, object);
 	} else if (kind == POLICY_POLICIES) {
-		row->uid = value_cstr(&row->arena, value_path(object, "metadata.uid"));
+		row->uid = metadata_uid(&row->arena, object);
 		part = value_get(object, "spec");
 		if (part != NULL)
 			row->v = value_copy_deep(&row->arena, part);
 	} else {
-		part = value_path(object, "metadata.labels");
+		part = metadata_labels(object);
 		if (part != NULL)
 			value_set(&row->arena, &row->v, "labels",
 				  value_copy_deep(&row->arena, part));

@@ -12,6 +12,7 @@
 #include "api/machinery/custom/custom_tables.h"
 #include "api/machinery/custom/json_path.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "base/map.h"
 
 struct custom *custom_ref(struct custom *c)
@@ -338,7 +339,7 @@ static struct err *fill_custom(struct custom *c, const struct value *definition,
 		   *kind = value_cstr(a, value_get(names, "kind"));
 	struct tables t;
 
-	c->terminating = value_path(definition, "metadata.deletionTimestamp") != NULL;
+	c->terminating = metadata_is_deleting(definition);
 	/* The garbage collector needs a version to delete the last objects. */
 	if (version == NULL || (!value_true(value_get(version, "served")) &&
 				!(c->terminating && value_true(value_get(version, "storage")))))

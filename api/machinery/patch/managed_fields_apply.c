@@ -16,6 +16,7 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_rules.h"
 #include "api/machinery/status.h"
 #include "base/limits.h"
@@ -104,8 +105,7 @@ static struct err *conflict_error(struct arena *a, const struct conflicts *c)
  */
 static const struct field_set *client_side_set(const struct apply *p)
 {
-	const struct value *text =
-		value_get(value_path(p->live, "metadata.annotations"), LAST_APPLIED);
+	const struct value *text = metadata_annotation(p->live, LAST_APPLIED);
 	char version[API_VERSION_MAX];
 	struct apply_difference d;
 	const struct field_set *set;
@@ -268,7 +268,7 @@ static size_t annotation_bytes(const struct value *annotations)
 
 static void sync_annotation(const struct apply *p, struct value *object)
 {
-	struct value *annotations = value_path(object, "metadata.annotations");
+	struct value *annotations = metadata_annotations(object);
 	scoped_buf text = { 0 };
 	struct value applied;
 
@@ -276,7 +276,7 @@ static void sync_annotation(const struct apply *p, struct value *object)
 	    value_bytes(value_get(annotations, LAST_APPLIED)).len == 0)
 		return;
 	applied = value_copy(p->arena, p->applied);
-	value_remove(value_path(&applied, "metadata.annotations"), LAST_APPLIED);
+	value_remove(metadata_annotations(&applied), LAST_APPLIED);
 	sort_all(&applied);
 	json_write(&text, &applied);
 	buf_add_byte(&text, '\n');

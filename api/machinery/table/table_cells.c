@@ -2,6 +2,7 @@
 /* Step: cell functions used by many kinds: ages, joins, labels, selectors, counts. */
 #include <ctype.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/machinery/table/table_cells.h"
 #include "api/machinery/timestamp.h"
@@ -144,7 +145,7 @@ static void write_trimmed(struct cell *c, const char *argument)
 
 static void write_phase(struct cell *c, const char *argument)
 {
-	if (value_path(c->object, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(c->object))
 		cell_text(c, "Terminating");
 	else
 		cell_bytes(c, value_bytes(value_path(c->object, "status.phase")));
@@ -160,7 +161,7 @@ static void write_condition(struct cell *c, const char *argument)
 /* The name, followed by " (default)" if the annotation says so. */
 static void default_name(struct cell *c, const char *argument)
 {
-	const struct value *annotations = value_path(c->object, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(c->object);
 	bool is_default =
 		value_is(value_get(annotations, argument), "true") ||
 		value_is(value_get(annotations, "storageclass.beta.kubernetes.io/is-default-class"),

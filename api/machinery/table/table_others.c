@@ -289,7 +289,7 @@ static void claim_state(struct cell *c, const char *argument)
 {
 	struct cell_list l = { 0 };
 
-	if (value_path(c->object, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(c->object))
 		cell_list_add(&l, "deleted");
 	if (value_path(c->object, "status.allocation") != NULL)
 		cell_list_add(&l, "allocated");

@@ -6,6 +6,7 @@
  */
 #include <stdio.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/table/table_cells.h"
 #include "api/machinery/timestamp.h"
 
@@ -155,7 +156,7 @@ static void read_pod_state(const struct value *object, struct pod_state *p)
 		p->last_restart = sidecars.last_restart;
 		summarize_containers(p, object);
 	}
-	if (value_path(object, "metadata.deletionTimestamp") == NULL)
+	if (!metadata_is_deleting(object))
 		return;
 	if (value_is(reason, "NodeLost"))
 		snprintf(p->reason, sizeof(p->reason), "Unknown");
@@ -225,7 +226,7 @@ static void job_status(struct cell *c, const char *argument)
 		text = "Complete";
 	else if (has_job_condition(o, "Failed"))
 		text = "Failed";
-	else if (value_path(o, "metadata.deletionTimestamp") != NULL)
+	else if (metadata_is_deleting(o))
 		text = "Terminating";
 	else if (has_job_condition(o, "Suspended"))
 		text = "Suspended";
@@ -288,7 +289,7 @@ static void node_status(struct cell *c, const char *argument)
 static void node_roles(struct cell *c, const char *argument)
 {
 	static const char prefix[] = "node-role.kubernetes.io/";
-	const struct value *labels = value_path(c->object, "metadata.labels");
+	const struct value *labels = metadata_labels(c->object);
 	struct value roles = value_object();
 	struct cell_list l = { 0 };
 

@@ -2,13 +2,14 @@
 /* Step: determines the class of an Ingress. */
 #include "api/machinery/tripod/ingress_class.h"
 
+#include "api/machinery/metadata.h"
+
 struct bytes ingress_class_name(const struct value *ingress)
 {
 	const struct value *name = value_path(ingress, "spec.ingressClassName");
 
 	if (name == NULL)
-		name = value_get(value_path(ingress, "metadata.annotations"),
-				 "kubernetes.io/ingress.class");
+		name = metadata_annotation(ingress, "kubernetes.io/ingress.class");
 	return value_bytes(name);
 }
 
@@ -21,8 +22,7 @@ bool ingress_class_is_ours(struct bytes name, const struct value *ingress_class)
 
 const char *ingress_namespaces_read(struct arena *a, const struct value *object)
 {
-	const struct value *v =
-		value_get(value_path(object, "metadata.annotations"), INGRESS_HOST_NAMESPACES);
+	const struct value *v = metadata_annotation(object, INGRESS_HOST_NAMESPACES);
 	char *list;
 
 	if (v == NULL)

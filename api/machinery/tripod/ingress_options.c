@@ -4,6 +4,7 @@
  * that reads its value. What is refused or unknown becomes a problem, which the user sees as an
  * event.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
@@ -55,7 +56,7 @@ static const char *read_text(struct arena *a, const struct value *v)
 
 const char *ingress_option_other(struct ingress_reader *r, const char *name)
 {
-	const struct value *annotations = value_path(r->ingress, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(r->ingress);
 	const char *key = arena_printf(r->a, INGRESS_ANNOTATIONS "%s", name);
 	const struct value *v = value_get(annotations, key);
 
@@ -710,7 +711,7 @@ static void read_annotation(struct ingress_reader *r, const char *name, const ch
 
 void ingress_options_read(struct arena *a, const struct value *ingress, struct ingress_options *ret)
 {
-	const struct value *list = value_path(ingress, "metadata.annotations");
+	const struct value *list = metadata_annotations(ingress);
 	struct ingress_reader r = { .a = a, .ingress = ingress, .o = ret };
 	size_t prefix = strlen(INGRESS_ANNOTATIONS);
 

@@ -7,6 +7,7 @@
  *
  * If an annotation is invalid or has no counterpart, all requests to the Ingress are refused.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
 #include "base/ip.h"
@@ -32,7 +33,7 @@ const char *ingress_option_secret(struct ingress_reader *r, const char *annotati
 	const char *name = ingress_option_other(r, annotation), *slash = strchr(name, '/');
 
 	if (slash != NULL) {
-		struct bytes ns = value_bytes(value_path(r->ingress, "metadata.namespace"));
+		struct bytes ns = metadata_namespace_bytes(r->ingress);
 
 		if (!bytes_eq(BYTES(name, (size_t)(slash - name)), ns))
 			return NULL;

@@ -7,6 +7,7 @@
 #ifndef API_MACHINERY_TRIPOD_LOCAL_PATH_H
 #define API_MACHINERY_TRIPOD_LOCAL_PATH_H
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/value.h"
 
 #define LOCAL_PATH_CLASS       "local-path"
@@ -26,7 +27,7 @@
 
 static inline bool local_path_serves(const struct value *storage_class)
 {
-	const struct value *notes = value_path(storage_class, "metadata.annotations");
+	const struct value *notes = metadata_annotations(storage_class);
 
 	return value_is(value_get(storage_class, "provisioner"), LOCAL_PATH_PROVISIONER) &&
 	       value_is(value_get(notes, LOCAL_PATH_CLASS_NOTE), LOCAL_PATH_CLASS_VALUE);

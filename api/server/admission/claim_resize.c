@@ -3,6 +3,7 @@
  * allows expansion. */
 #include "api/server/admission.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/storage_keys.h"
 
@@ -22,8 +23,8 @@ static bool is_larger(const struct value *size, const struct value *old)
 
 static const struct value *class_of(const struct value *claim)
 {
-	const struct value *beta = value_get(value_path(claim, "metadata.annotations"),
-					     "volume.beta.kubernetes.io/storage-class");
+	const struct value *beta =
+		metadata_annotation(claim, "volume.beta.kubernetes.io/storage-class");
 
 	return beta != NULL ? beta : value_path(claim, "spec.storageClassName");
 }

@@ -3,6 +3,7 @@
  * Step: plugins that only set defaults: DefaultTolerationSeconds, TaintNodesByCondition,
  * DefaultStorageClass, StorageObjectInUseProtection, DefaultIngressClass.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/admission_settings.h"
@@ -94,14 +95,14 @@ static bool visit_class(void *data, const char *key, int64_t revision, struct va
 {
 	struct newest *n = data;
 	const char *created = value_cstr(n->a, value_path(object, "metadata.creationTimestamp"));
-	const struct value *annotations = value_path(object, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(object);
 
 	if (!value_is(value_get(annotations, n->annotation), "true") &&
 	    (n->beta_annotation == NULL ||
 	     !value_is(value_get(annotations, n->beta_annotation), "true")))
 		return true;
 	if (n->name == NULL || strcmp(created, n->created) > 0) {
-		n->name = value_cstr(n->a, value_path(object, "metadata.name"));
+		n->name = metadata_name(n->a, object);
 		n->created = created;
 	}
 	return true;
@@ -117,8 +118,7 @@ struct err *default_storage_class_mutate(struct admission *ad)
 
 	if (!admission_is(ad, OPERATION_CREATE, "", "persistentvolumeclaims") ||
 	    value_path(&r->object, "spec.storageClassName") != NULL ||
-	    value_get(value_path(&r->object, "metadata.annotations"),
-		      "volume.beta.kubernetes.io/storage-class") != NULL)
+	    metadata_annotation(&r->object, "volume.beta.kubernetes.io/storage-class") != NULL)
 		return NULL;
 	TRY(admission_each(ad, KEYS_STORAGE_CLASSES, visit_class, &newest));
 	if (newest.name != NULL)
@@ -135,8 +135,7 @@ struct err *default_ingress_class_mutate(struct admission *ad)
 
 	if (!admission_is(ad, OPERATION_CREATE, "networking.k8s.io", "ingresses") ||
 	    value_path(&r->object, "spec.ingressClassName") != NULL ||
-	    value_get(value_path(&r->object, "metadata.annotations"),
-		      "kubernetes.io/ingress.class") != NULL)
+	    metadata_annotation(&r->object, "kubernetes.io/ingress.class") != NULL)
 		return NULL;
 	TRY(admission_each(ad, KEYS_INGRESS_CLASSES, visit_class, &newest));
 	if (newest.name != NULL)

@@ -4,6 +4,7 @@
  * containers of new pods, and enforces minimums and maximums for pods and claims. Updates of pods
  * are skipped, since resources only change through the subresource resize.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_resources.h"
@@ -301,7 +302,7 @@ struct err *limit_ranger_validate(struct admission *ad)
 
 	if (!is_pod(ad) && !is_claim(ad))
 		return NULL;
-	if (value_path(&ad->r->old, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(&ad->r->old))
 		return NULL;
 	if (is_claim(ad))
 		run.resources = value_path(&ad->r->object, "spec.resources") != NULL

@@ -3,6 +3,7 @@
  * Step: plugins that refuse a change of a bound pod which its node could never carry out:
  * NodeDeclaredFeatureValidator (KEP-5328) and PodResizeValidator.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_resources.h"
@@ -16,8 +17,7 @@ static bool is_resize(const struct admission *ad)
 	return ad->operation == OPERATION_UPDATE && r->at.group[0] == '\0' &&
 	       strcmp(r->at.resource, "pods") == 0 && strcmp(r->at.subresource, "resize") == 0 &&
 	       !value_empty(value_path(&r->object, "spec.nodeName")) &&
-	       value_integer(value_path(&r->object, "metadata.generation")) !=
-		       value_integer(value_path(&r->old, "metadata.generation"));
+	       metadata_generation(&r->object) != metadata_generation(&r->old);
 }
 
 static struct err *find_node(struct admission *ad, const char **ret_name, struct value *ret)
@@ -121,7 +121,7 @@ struct err *pod_resize_validate(struct admission *ad)
 	if (!is_resize(ad))
 		return NULL;
 	TRY(find_node(ad, &name, &node));
-	os = value_get(value_path(&node, "metadata.labels"), "kubernetes.io/os");
+	os = metadata_label(&node, "kubernetes.io/os");
 	if (os != NULL && !value_is(os, "linux"))
 		return status_add_cause(admission_forbid(ad,
 							 "pod resize is only supported on linux "

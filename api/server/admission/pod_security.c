@@ -4,6 +4,7 @@
  * for its pods, and those that only cause warnings or audit annotations, also for objects with a pod template. Validates
  * these labels, and warns of existing pods that violate a stricter level.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/admission_settings.h"
@@ -137,7 +138,7 @@ static bool visit_pod(void *data, const char *key, int64_t revision, struct valu
 {
 	struct existing *x = data;
 	struct pod_security_findings found = { .arena = x->ad->r->a };
-	const char *name = value_cstr(x->ad->r->a, value_path(pod, "metadata.name"));
+	const char *name = metadata_name(x->ad->r->a, pod);
 
 	if (++x->pods > EXISTING_PODS_MAX)
 		return false;
@@ -217,14 +218,14 @@ static void warn_of_exemption(struct api_request *r, const char *name, const str
 static struct err *check_namespace(struct admission *ad)
 {
 	struct api_request *r = ad->r;
-	const struct value *labels = value_path(&r->object, "metadata.labels");
-	const char *name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+	const struct value *labels = metadata_labels(&r->object);
+	const char *name = metadata_name(r->a, &r->object);
 	struct field_errors errors = { .arena = r->a }, old_errors = { .arena = r->a };
 	struct policy mine[MODES], old[MODES];
 	bool stricter;
 
 	read_policies(r->a, labels, mine, &errors);
-	read_policies(r->a, value_path(&r->old, "metadata.labels"), old, &old_errors);
+	read_policies(r->a, metadata_labels(&r->old), old, &old_errors);
 	/* Existing invalid labels are accepted, but no further ones. */
 	if (errors.count > 0 &&
 	    (old_errors.count == 0 ||
@@ -316,7 +317,7 @@ static struct err *check_pods(struct admission *ad, const struct value *holder, 
 	}
 	if (!admission_lookup(ad, &ns, KEYS_NAMESPACES "%s", r->at.ns))
 		return NULL;
-	read_policies(r->a, value_path(&ns, "metadata.labels"), policies, &errors);
+	read_policies(r->a, metadata_labels(&ns), policies, &errors);
 	if (errors.count > 0)
 		audit_annotate(r, PREFIX "error",
 			       arena_printf(r->a, "Failed to parse policy: %s",

@@ -3,6 +3,7 @@
  * Step: Priority. Sets priority and preemptionPolicy of a pod from its PriorityClass or the global
  * default, and allows only one global default.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 
@@ -18,7 +19,7 @@ static void select_class(struct admission *ad, struct chosen *c, const struct va
 	const struct value *policy = value_get(priority_class, "preemptionPolicy");
 
 	c->found = true;
-	c->name = value_cstr(ad->r->a, value_path(priority_class, "metadata.name"));
+	c->name = metadata_name(ad->r->a, priority_class);
 	c->value = value_integer(value_get(priority_class, "value"));
 	c->policy = value_empty(policy) ? "PreemptLowerPriority" : value_cstr(ad->r->a, policy);
 }
@@ -116,8 +117,7 @@ static bool visit_default(void *data, const char *key, int64_t revision,
 	const struct value *name = value_path(priority_class, "metadata.name");
 
 	if (value_true(value_get(priority_class, "globalDefault")) &&
-	    !bytes_eq(value_bytes(name),
-		      value_bytes(value_path(&o->ad->r->object, "metadata.name"))))
+	    !bytes_eq(value_bytes(name), metadata_name_bytes(&o->ad->r->object)))
 		o->name = value_cstr(o->ad->r->a, name);
 	return true;
 }

@@ -5,6 +5,7 @@
  */
 #include "api/server/admission/quota_usage.h"
 
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/core/service.h"
@@ -95,8 +96,8 @@ static void claim_usage(struct amounts *list, const struct value *claim)
 {
 	const struct value *storage = value_path(claim, "spec.resources.requests.storage"),
 			   *class_name = value_path(claim, "spec.storageClassName");
-	const struct value *annotation = value_get(value_path(claim, "metadata.annotations"),
-						   "volume.beta.kubernetes.io/storage-class");
+	const struct value *annotation =
+		metadata_annotation(claim, "volume.beta.kubernetes.io/storage-class");
 	struct quantity q = amount(storage),
 			allocated = amount(value_path(claim, "status.allocatedResources.storage"));
 	const char *name = value_cstr(list->arena, annotation != NULL ? annotation : class_name);

@@ -7,6 +7,7 @@
  * If the quota controller, which also corrects the usage after deletions, has not calculated the
  * usage yet, it is calculated here from this member's memory.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
@@ -246,7 +247,7 @@ static bool visit_quota(void *data, const char *key, int64_t revision, struct va
 	struct quota_run *run = data;
 	struct api_request *r = run->ad->r;
 	const struct type t = type_builtin(K8S_CORE_V1_RESOURCE_QUOTA);
-	const char *name = value_cstr(r->a, value_path(quota, "metadata.name")), *missing = NULL;
+	const char *name = metadata_name(r->a, quota), *missing = NULL;
 	const struct value *spec = value_get(quota, "spec"), before = value_copy(r->a, quota);
 	const struct managed_update update = { .manager = "kube-apiserver",
 					       .operation = "Update",

@@ -3,6 +3,7 @@
  * Step: the validating half of ServiceAccount. A mirror pod must not refer to API objects, and a service
  * account with the annotation kubernetes.io/enforce-mountable-secrets limits its pods to its own Secrets.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/strategy/core/pod_rules.h"
@@ -116,8 +117,8 @@ static bool limits_secrets(const struct value *account)
 	/* What Go's ParseBool takes for true. */
 	static const char *const yes[] = { "1", "t", "T", "true", "True", "TRUE", NULL };
 
-	return text_in(value_bytes(value_get(value_path(account, "metadata.annotations"),
-					     "kubernetes.io/enforce-mountable-secrets")),
+	return text_in(value_bytes(metadata_annotation(account,
+						       "kubernetes.io/enforce-mountable-secrets")),
 		       yes);
 }
 
@@ -198,7 +199,7 @@ struct err *service_account_validate(struct admission *ad)
 	name = value_cstr(r->a, value_get(spec, "serviceAccountName"));
 	if (name[0] == '\0')
 		return admission_forbid(ad, "no service account specified for pod %s/%s", r->at.ns,
-					value_cstr(r->a, value_path(&r->object, "metadata.name")));
+					metadata_name(r->a, &r->object));
 	TRY(service_account_find(ad, name, &account));
 	if (!limits_secrets(&account))
 		return NULL;

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/server_impl.h"
 #include "base/metrics.h"
@@ -28,8 +29,7 @@ static void write_one(struct arena *a, const struct store_kv *kv, struct buf *ou
 
 	if (e == NULL)
 		buf_printf(out, "aggregator_unavailable_apiservice{name=\"%s\"} %d\n",
-			   value_cstr(a, value_path(&object, "metadata.name")),
-			   !aggregate_is_available(&object));
+			   metadata_name(a, &object), !aggregate_is_available(&object));
 	err_free(e);
 }
 

@@ -25,6 +25,7 @@
 #include "base/limits.h"
 
 #define LOG_COMPONENT "api"
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "base/log.h"
 
@@ -109,7 +110,7 @@ static struct watched *find_watched(struct aggregate_monitor *m, const char *nam
 
 static void watch_service(struct aggregate_monitor *m, struct arena *a, const struct value *object)
 {
-	const char *name = value_cstr(a, value_path(object, "metadata.name"));
+	const char *name = metadata_name(a, object);
 	const struct value *spec = value_get(object, "spec");
 	int64_t group_priority = value_integer(value_get(spec, "groupPriorityMinimum")),
 		version_priority = value_integer(value_get(spec, "versionPriority"));
@@ -455,9 +456,8 @@ static struct value read_slices(struct watched *w, struct arena *a, const char *
 		struct value slice;
 		struct err *e = read_stored(a, found.kvs[i], &slice);
 
-		if (e == NULL && value_is(value_get(value_path(&slice, "metadata.labels"),
-						    "kubernetes.io/service-name"),
-					  service))
+		if (e == NULL &&
+		    value_is(metadata_label(&slice, "kubernetes.io/service-name"), service))
 			value_append(a, &list, slice);
 		err_free(e);
 		store_kv_unref(found.kvs[i]);

@@ -353,7 +353,7 @@ static void complete_record(struct audit_record *a)
 	arena_init(&arena, 0);
 	/* YAML was not read for its name. */
 	if (a->request.yaml && value_empty(value_path(&r->object, "metadata.generateName")))
-		a->event.name = value_cstr(&arena, value_path(&r->object, "metadata.name"));
+		a->event.name = metadata_name(&arena, &r->object);
 	a->response.yaml = r->out == MEDIA_YAML;
 	if ((a->choice.omitted & stage) == 0) {
 		add_bodies(a, &arena);

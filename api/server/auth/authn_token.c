@@ -9,6 +9,7 @@
  * Legacy tokens, which kube-controller-manager signs with the same key, are valid for the API
  * server itself while their Secret contains them.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/auth/auth.h"
 
@@ -93,7 +94,7 @@ static struct err *check_legacy(struct api_auth *auth, struct arena *a, struct b
 		look_up_ref(auth, a, &c->service_account, "serviceaccounts", c->ns);
 	const struct value *v =
 		c->secret.given ? auth_object(auth, a, "", "secrets", c->ns, c->secret.name) : NULL;
-	const struct value *labels = value_path(v, "metadata.labels");
+	const struct value *labels = metadata_labels(v);
 	struct token_secret secret = {
 		.object = describe_object(a, value_get(v, "metadata")),
 		.token = value_bytes(value_path(v, "data.token")),

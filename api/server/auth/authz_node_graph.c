@@ -13,6 +13,7 @@
  */
 #include <pthread.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/stored_pod.h"
 #include "api/server/auth/authz_node.h"
@@ -112,8 +113,7 @@ static struct entry *entry_new(enum entry_type type, struct bytes key, struct by
 
 static struct entry *create_entry(struct bytes key, struct type t, const struct value *v)
 {
-	struct bytes ns = value_bytes(value_path(v, "metadata.namespace")),
-		     name = value_bytes(value_path(v, "metadata.name"));
+	struct bytes ns = metadata_namespace_bytes(v), name = metadata_name_bytes(v);
 	struct bytes node = value_bytes(value_path(v, "spec.nodeName"));
 	scoped_buf refs = { 0 };
 	scoped_buf claim = { 0 };
@@ -122,8 +122,7 @@ static struct entry *create_entry(struct bytes key, struct type t, const struct 
 		if (node.len == 0)
 			return NULL;
 		/* Mirror pods grant nothing, since the node itself creates them. */
-		if (value_get(value_path(v, "metadata.annotations"),
-			      "kubernetes.io/config.mirror") == NULL)
+		if (metadata_annotation(v, "kubernetes.io/config.mirror") == NULL)
 			node_refs_of_pod(v, add_ref, &refs);
 		return entry_new(ENTRY_POD, key, ns, name, node, &refs);
 	}

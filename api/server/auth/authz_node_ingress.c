@@ -9,6 +9,7 @@
  */
 #include "api/server/auth/authz_node_ingress.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
@@ -97,7 +98,7 @@ static void put_ingress(struct node_ingresses *g, struct bytes key, const struct
 	in->ingress_class = BYTES(arena_dup(&in->arena, ingress_class.data, ingress_class.len),
 				  ingress_class.len);
 	in->uses = arena_zalloc(&in->arena, (value_count(tls) + 3) * sizeof(*in->uses));
-	ns = value_cstr(&in->arena, value_path(object, "metadata.namespace"));
+	ns = metadata_namespace(&in->arena, object);
 	for (size_t i = 0; i < value_count(tls); i++) {
 		const struct value *name = value_get(value_at(tls, i), "secretName");
 

@@ -3,6 +3,7 @@
  * Step: the references of pods and volumes (Kubernetes: the name visitors in api/v1/pod and
  * api/v1/persistentvolume).
  */
+#include "api/machinery/metadata.h"
 #include "api/server/auth/authz_node.h"
 
 static void report_ref(node_ref_fn *fn, void *data, enum node_object type, const struct value *name)
@@ -57,7 +58,7 @@ static void visit_volume(const struct value *pod, const struct value *v, node_re
 	}
 	report_ref(fn, data, NODE_CLAIM, value_path(v, "persistentVolumeClaim.claimName"));
 	if (value_get(v, "ephemeral") != NULL) {
-		struct bytes pod_name = value_bytes(value_path(pod, "metadata.name")),
+		struct bytes pod_name = metadata_name_bytes(pod),
 			     name = value_bytes(value_get(v, "name"));
 		scoped_buf claim = { 0 };
 

@@ -7,6 +7,7 @@
  * restricts it to its own ones. Objects that are not in the request (the pod that a token is bound
  * to, the pod that is evicted) are read from this member's memory.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
 #include "net/tls/pki.h"
@@ -30,7 +31,7 @@ static struct err *restriction_error(const struct node_write *run, const char *w
 	va_list args;
 
 	if (name[0] == '\0')
-		name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+		name = metadata_name(r->a, &r->object);
 	if (name[0] == '\0')
 		name = value_cstr(r->a, value_path(&r->object, "metadata.generateName"));
 	va_start(args, why_fmt);
@@ -102,7 +103,7 @@ static struct err *check_owner(const struct node_write *run, const struct value 
 	if (node == NULL)
 		return status_not_found("", "nodes", run->node);
 	expected = value_cstr(run->r->a, value_get(owner, "uid"));
-	got = value_cstr(run->r->a, value_path(node, "metadata.uid"));
+	got = metadata_uid(run->r->a, node);
 	if (strcmp(expected, got) != 0)
 		return restriction_error(run, "node %s UID mismatch: expected %s got %s", run->node,
 					 expected, got);
@@ -129,7 +130,7 @@ static struct err *create_pod(const struct node_write *run)
 	const struct value *pod = &run->r->object;
 	struct found_refs found = { 0 };
 
-	if (value_get(value_path(pod, "metadata.annotations"), MIRROR) == NULL)
+	if (metadata_annotation(pod, MIRROR) == NULL)
 		return restriction_error(run,
 					 "pod does not have \"" MIRROR
 					 "\" annotation, node \"%s\" can only create mirror pods",
@@ -228,7 +229,7 @@ static struct err *admit_eviction(const struct node_write *run)
 	if (run->ad->operation != OPERATION_CREATE && run->ad->operation != OPERATION_DELETE)
 		return restriction_error(run, "unexpected operation %s", operation_name(run));
 	if (name[0] == '\0')
-		name = value_cstr(run->r->a, value_path(&run->r->object, "metadata.name"));
+		name = metadata_name(run->r->a, &run->r->object);
 	if (name[0] == '\0')
 		return restriction_error(run, "could not determine pod from request data");
 	pod = auth_object(auth_of(run->r->server), run->r->a, "", "pods", run->r->at.ns, name);
@@ -302,8 +303,8 @@ static void add_forbidden_changes(const struct node_write *run, const struct val
 /* Forbidden labels that were changed, sorted and joined; NULL: none. */
 static const char *changed_labels(const struct node_write *run)
 {
-	const struct value *now = value_path(&run->r->object, "metadata.labels"),
-			   *old = value_path(&run->r->old, "metadata.labels");
+	const struct value *now = metadata_labels(&run->r->object),
+			   *old = metadata_labels(&run->r->old);
 	struct value changed = value_object();
 	scoped_buf text = { 0 };
 
@@ -324,7 +325,7 @@ static struct err *admit_node(const struct node_write *run)
 	const char *name = run->r->at.name, *labels;
 
 	if (name[0] == '\0')
-		name = value_cstr(run->r->a, value_path(object, "metadata.name"));
+		name = metadata_name(run->r->a, object);
 	if (strcmp(name, run->node) != 0)
 		return restriction_error(run, "node \"%s\" is not allowed to modify node \"%s\"",
 					 run->node, name);
@@ -433,7 +434,7 @@ static const char *find_driver(const struct node_write *run, const struct value 
 	if (value_get(volume, "csi") != NULL)
 		return value_cstr(a, value_path(volume, "csi.driver"));
 	if (value_get(volume, "ephemeral") != NULL)
-		name = arena_printf(a, "%s-%s", value_cstr(a, value_path(pod, "metadata.name")),
+		name = arena_printf(a, "%s-%s", metadata_name(a, pod),
 				    value_cstr(a, value_get(volume, "name")));
 	else
 		name = value_cstr(a, value_path(volume, "persistentVolumeClaim.claimName"));

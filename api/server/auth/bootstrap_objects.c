@@ -7,6 +7,7 @@
  * Reconciliation only adds, so that everything an administrator allowed stays allowed. Setting the
  * annotation autoupdate to "false" disables it. Aggregated roles keep their aggregated rules.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/machinery/defaults.h"
 #include "api/machinery/codec/json.h"
@@ -72,9 +73,8 @@ static void read_line(struct arena *a, struct bytes line, struct bootstrap_objec
 		value_set(a, spec, "cidrs", cidrs);
 	}
 	defaults_apply(&defaults, t, &ret->value);
-	kind_storage_key(t.schema, kind,
-			 value_cstr(a, value_path(&ret->value, "metadata.namespace")),
-			 value_cstr(a, value_path(&ret->value, "metadata.name")), &key);
+	kind_storage_key(t.schema, kind, metadata_namespace(a, &ret->value),
+			 metadata_name(a, &ret->value), &key);
 	ret->key = arena_dup(a, key.data, key.len);
 	ret->type = kind_storage_type(t.schema, kind);
 	ASSERT(type_eq(ret->type, t));
@@ -113,7 +113,7 @@ struct rbac_rules bootstrap_role_rules(struct arena *a, const char *name)
 
 static bool may_update(const struct value *stored, const char *annotation)
 {
-	return value_is(value_get(value_path(stored, "metadata.annotations"), annotation), "true");
+	return value_is(metadata_annotation(stored, annotation), "true");
 }
 
 /* Adds missing and different members to a map. */
@@ -140,11 +140,9 @@ static bool add_labels_and_annotations(struct arena *a, const struct bootstrap_o
 				       struct value *object)
 {
 	struct value *meta = value_need_object(a, object, "metadata");
-	bool labels = add_members(a, meta, "labels", value_path(&wanted->value, "metadata.labels"));
+	bool labels = add_members(a, meta, "labels", metadata_labels(&wanted->value));
 
-	return add_members(a, meta, "annotations",
-			   value_path(&wanted->value, "metadata.annotations")) ||
-	       labels;
+	return add_members(a, meta, "annotations", metadata_annotations(&wanted->value)) || labels;
 }
 
 static void append_rule(struct arena *a, struct value *rules, const struct rbac_rule *rule)
@@ -273,11 +271,11 @@ bool bootstrap_reconcile(struct arena *a, const struct bootstrap_object *wanted,
 			return false;
 		value_set(a, &v, "spec", *value_get(&wanted->value, "spec"));
 		value_set(a, value_need_object(a, &v, "metadata"), "generation",
-			  value_int(value_integer(value_path(stored, "metadata.generation")) + 1));
+			  value_int(metadata_generation(stored) + 1));
 		changed = true;
 	} else if (strcmp(kind, "APIService") == 0) {
 		/* One that a user has taken over has no such label. */
-		if (value_get(value_path(stored, "metadata.labels"), AUTOMANAGED) == NULL ||
+		if (metadata_label(stored, AUTOMANAGED) == NULL ||
 		    has_same_spec(a, stored, &wanted->value))
 			return false;
 		value_set(a, &v, "spec", *value_get(&wanted->value, "spec"));

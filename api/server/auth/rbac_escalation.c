@@ -7,6 +7,7 @@
  * binding requires the verb "bind" on its role or every permission of that role. An aggregation
  * rule can collect any permission, so it requires all of them.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/auth/auth.h"
 #include "base/limits.h"
 
@@ -90,7 +91,7 @@ static void write_rules(struct arena *a, const struct rbac_rules *rules, struct 
 
 static struct err *forbidden_grant(struct api_request *r, const char *text)
 {
-	const char *name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+	const char *name = metadata_name(r->a, &r->object);
 
 	return status_forbidden(RBAC_GROUP, r->at.resource, name, "%s", text);
 }

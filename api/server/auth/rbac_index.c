@@ -13,6 +13,7 @@
  */
 #include "api/server/auth/rbac.h"
 
+#include "api/machinery/metadata.h"
 #include "base/map.h"
 
 /* A role, or a binding with its roleRef. */
@@ -103,8 +104,8 @@ static struct rbac_object *parse_object(struct bytes key, struct bytes stored)
 	o->is_role = role;
 	arena_init(&o->arena, 512);
 	o->key = arena_strndup(&o->arena, (const char *)key.data, key.len);
-	o->ns = value_cstr(&o->arena, value_path(&v, "metadata.namespace"));
-	o->name = value_cstr(&o->arena, value_path(&v, "metadata.name"));
+	o->ns = metadata_namespace(&o->arena, &v);
+	o->name = metadata_name(&o->arena, &v);
 	o->rules = rbac_rules_read(&o->arena, value_get(&v, "rules"));
 	o->role_kind = role ? type_name(t) : value_cstr(&o->arena, value_path(&v, "roleRef.kind"));
 	o->role_name = value_cstr(&o->arena, value_path(&v, "roleRef.name"));

@@ -3,6 +3,7 @@
  * Wiring: TokenReview (authenticates a token) and TokenRequest (issues a token for a service
  * account).
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
@@ -101,8 +102,7 @@ static struct err *check_expiry(struct api_request *r, int64_t seconds)
 
 static struct token_ref make_ref(struct arena *a, const struct value *object)
 {
-	return (struct token_ref){ true, value_cstr(a, value_path(object, "metadata.name")),
-				   value_cstr(a, value_path(object, "metadata.uid")) };
+	return (struct token_ref){ true, metadata_name(a, object), metadata_uid(a, object) };
 }
 
 static struct err *bind_pod(struct api_request *r, const struct value *pod,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: compiles the expressions of a policy. Each variable can use those defined before it. */
+#include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/server/policy/policy.h"
 #include "base/array.h"
@@ -266,7 +267,7 @@ void policy_compile(struct arena *a, const struct value *definition,
 			      .has_params = value_get(spec, "paramKind") != NULL };
 
 	*ret = (struct policy){ .arena = a,
-				.name = value_cstr(a, value_path(definition, "metadata.name")),
+				.name = metadata_name(a, definition),
 				.spec = spec,
 				.ignores_failures =
 					value_is(value_get(spec, "failurePolicy"), "Ignore"),

@@ -3,6 +3,7 @@
  * Step: inputs of expressions: the objects as JSON, the request as an AdmissionRequest, and the
  * namespace with the fields that Kubernetes exposes.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/options.h"
 #include "api/server/policy/policy.h"
 #include "api/server/verbs/subresource.h"
@@ -109,7 +110,7 @@ struct value *policy_describe(const struct admission *ad)
 	const char *name = r->at.name, *ns = r->at.ns;
 
 	if (name[0] == '\0')
-		name = value_cstr(a, value_path(&r->object, "metadata.name"));
+		name = metadata_name(a, &r->object);
 	if (r->at.group[0] == '\0' && strcmp(r->at.resource, "namespaces") == 0)
 		ns = name;
 	*v = value_object();

@@ -5,6 +5,7 @@
  * the request is rejected after all have run, unless failurePolicy is Ignore.
  */
 #include "api/machinery/defaults.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/patch.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
@@ -95,8 +96,7 @@ static void record_error(struct mutating *m, const struct policy_binding *b, con
 	if (m->refusal == NULL)
 		m->refusal = status_set_details(
 			status_new(ERR_FORBIDDEN, 403, reason, 0, "%s", text), r->at.group,
-			r->at.resource, value_cstr(r->a, value_path(&r->object, "metadata.name")),
-			"");
+			r->at.resource, metadata_name(r->a, &r->object), "");
 	m->refusal = status_add_cause(m->refusal, "", text, "");
 }
 

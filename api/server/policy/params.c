@@ -3,6 +3,7 @@
  * Step: finds the objects that a binding selects as parameters of its policy (CollectParams in
  * pkg/admission/plugin/policy/generic), of built-in and custom kinds.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/server/admission.h"
 #include "api/server/custom_kinds.h"
@@ -25,7 +26,7 @@ static bool add_param(void *data, const char *key, int64_t revision, struct valu
 	struct value *kept;
 	struct err *e;
 
-	if (!selector_match_labels(s->selector, value_path(object, "metadata.labels")))
+	if (!selector_match_labels(s->selector, metadata_labels(object)))
 		return true;
 	ARENA_GROW(a, p->items, p->count, s->cap);
 	kept = arena_dup(a, object, sizeof(*object));

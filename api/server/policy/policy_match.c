@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: checks whether a policy or binding matches a request
  * (pkg/admission/plugin/policy/matching). */
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/server/policy/policy.h"
 
@@ -68,7 +69,7 @@ static bool rule_matches(const struct admission *ad, const struct value *rule, c
 	const char *name = r->at.name;
 
 	if (name[0] == '\0')
-		name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+		name = metadata_name(r->a, &r->object);
 	return list_matches(value_get(rule, "operations"), operations[ad->operation]) &&
 	       list_matches(value_get(rule, "apiGroups"), r->at.group) &&
 	       (version == NULL || list_matches(value_get(rule, "apiVersions"), version)) &&
@@ -91,7 +92,7 @@ static bool selector_matches(struct arena *a, const struct value *selector,
 {
 	struct selector *s = NULL;
 	struct err *e = selector_from_value(a, selector, &s);
-	bool matches = e == NULL && selector_match_labels(s, value_path(object, "metadata.labels"));
+	bool matches = e == NULL && selector_match_labels(s, metadata_labels(object));
 
 	err_free(e);
 	return matches;

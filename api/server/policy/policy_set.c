@@ -3,6 +3,7 @@
  * Wiring: the set of policies and bindings. It is compiled on first use after a change and cached
  * for each event loop. Without policies, a write costs four lookups in the store's memory.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/policy/policy.h"
@@ -47,8 +48,7 @@ static bool add_binding(void *data, const char *key, int64_t revision, struct va
 {
 	struct policies *p = data;
 	const struct value *kept = copy_object(p, object), *spec = value_get(kept, "spec");
-	struct policy_binding b = { value_cstr(&p->arena, value_path(kept, "metadata.name")), spec,
-				    NULL };
+	struct policy_binding b = { metadata_name(&p->arena, kept), spec, NULL };
 
 	for (size_t i = 0; i < p->count; i++) {
 		if (value_is(value_get(spec, "policyName"), p->items[i].name))

@@ -8,6 +8,7 @@
  */
 #define LOG_COMPONENT "policy"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/audit/record.h"
@@ -148,8 +149,7 @@ static struct err *reject_request(struct admission *ad, const struct verdict *v)
 		       forbidden->message);
 	err_free(forbidden);
 	e = status_set_details(e, ad->r->at.group, ad->r->at.resource,
-			       value_cstr(ad->r->a, value_path(&ad->r->object, "metadata.name")),
-			       "");
+			       metadata_name(ad->r->a, &ad->r->object), "");
 	return status_add_cause(e, "", text, "");
 }
 

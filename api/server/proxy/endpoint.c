@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/status.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/text_format.h"
@@ -36,7 +37,7 @@ struct err *endpoint_port_name(struct arena *a, const struct value *service, int
 		return NULL;
 	}
 	return err_new(ERR_UNAVAILABLE, "no service port %lld found for service \"%s\"",
-		       (long long)number, value_cstr(a, value_path(service, "metadata.name")));
+		       (long long)number, metadata_name(a, service));
 }
 
 static int64_t slice_port(const struct value *slice, const char *name)
@@ -129,9 +130,8 @@ struct err *endpoint_find(struct api_request *r, const struct endpoint_search *s
 			e = codec_storage_read(
 				r->a, BYTES(arena_dup(r->a, stored.data, stored.len), stored.len),
 				&t, &slice);
-		if (e == NULL && value_is(value_get(value_path(&slice, "metadata.labels"),
-						    "kubernetes.io/service-name"),
-					  search->service))
+		if (e == NULL &&
+		    value_is(metadata_label(&slice, "kubernetes.io/service-name"), search->service))
 			e = choose_endpoint(r, search, &slice, &seen, ret);
 		store_kv_unref(slices.kvs[i]);
 	}
@@ -155,10 +155,8 @@ struct err *endpoint_service(struct api_request *r, const char *ns, const char *
 struct err *endpoint_of_service(struct api_request *r, const struct value *service, int64_t port,
 				struct endpoint *ret)
 {
-	struct endpoint_search search = {
-		.ns = value_cstr(r->a, value_path(service, "metadata.namespace")),
-		.service = value_cstr(r->a, value_path(service, "metadata.name"))
-	};
+	struct endpoint_search search = { .ns = metadata_namespace(r->a, service),
+					  .service = metadata_name(r->a, service) };
 
 	TRY(endpoint_port_name(r->a, service, port, &search.port));
 	return endpoint_find(r, &search, ret);

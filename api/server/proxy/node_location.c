@@ -7,6 +7,7 @@
 #include <ctype.h>
 
 #include "api/machinery/defaults.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/status.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/proxy/node_proxy.h"
@@ -64,7 +65,7 @@ static struct err *choose_container(struct arena *a, const struct value *pod,
 	const struct value *spec = value_get(pod, "spec");
 	const struct value *containers = value_get(spec, "containers"),
 			   *init = value_get(spec, "initContainers");
-	const char *name = value_cstr(a, value_path(pod, "metadata.name")), *more = "";
+	const char *name = metadata_name(a, pod), *more = "";
 
 	if ((*container)[0] != '\0')
 		return has_container(pod, *container)
@@ -159,8 +160,7 @@ static void add_stream_options(const struct query *q, bool command, struct buf *
 struct err *node_location_pod(struct arena *a, const struct value *pod, const char *subresource,
 			      const struct query *q, const char **ret_node, const char **ret_path)
 {
-	const char *ns = value_cstr(a, value_path(pod, "metadata.namespace")),
-		   *name = value_cstr(a, value_path(pod, "metadata.name")),
+	const char *ns = metadata_namespace(a, pod), *name = metadata_name(a, pod),
 		   *container = query_get(q, "container");
 	bool log = strcmp(subresource, "log") == 0,
 	     forward = strcmp(subresource, "portforward") == 0;

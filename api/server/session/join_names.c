@@ -2,6 +2,7 @@
 /* Step: compares the name and address of a machine with those that are taken. */
 #include "api/server/session/join_names.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "base/address.h"
 #include "base/ip.h"
@@ -87,7 +88,7 @@ struct err *join_claim_check_master(const struct join_claim *c, const char *name
 struct err *join_claim_check_node(const struct join_claim *c, const struct value *node)
 {
 	const struct value *addresses = value_path(node, "status.addresses");
-	struct bytes name = value_bytes(value_path(node, "metadata.name"));
+	struct bytes name = metadata_name_bytes(node);
 
 	for (size_t i = 0; i < value_count(addresses); i++) {
 		const struct value *address = value_get(value_at(addresses, i), "address");

@@ -14,6 +14,7 @@
  */
 #include "api/server/session/join_service.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/server/auth/auth.h"
 #include "api/server/local.h"
@@ -414,7 +415,7 @@ static struct err *check_leaving(struct grpc_call *call, const char *name)
 	const struct api_server *s = call->user;
 	const struct value *node = auth_object(s->config.auth, call->arena, "", "nodes", "", name);
 	const struct value *taints = value_path(node, "spec.taints");
-	const struct value *labels = value_path(node, "metadata.labels");
+	const struct value *labels = metadata_labels(node);
 	const char *held = NULL;
 
 	for (size_t i = 0; i < value_count(taints); i++) {

@@ -7,6 +7,8 @@
 
 #include <stdarg.h>
 
+#include "api/machinery/metadata.h"
+
 void warn_at(struct api_request *r, const struct field_path *p, const char *fmt, ...)
 {
 	struct err *text;
@@ -26,14 +28,13 @@ static bool is_new(const struct api_request *r)
 
 static bool is_spec_changed(const struct api_request *r)
 {
-	return is_new(r) || value_integer(value_path(&r->object, "metadata.generation")) !=
-				    value_integer(value_path(&r->old, "metadata.generation"));
+	return is_new(r) || metadata_generation(&r->object) != metadata_generation(&r->old);
 }
 
 /* For kinds whose name becomes part of pod names. */
 static void warn_of_name(struct api_request *r, const char *use)
 {
-	struct bytes name = value_bytes(value_path(&r->object, "metadata.name"));
+	struct bytes name = metadata_name_bytes(&r->object);
 
 	if (is_new(r) && !format_ok(FORMAT_DNS1123_LABEL, name))
 		warn_at(r, ROOT("metadata.name"),
@@ -162,7 +163,7 @@ void warn_persistent_volume(struct api_request *r)
 		{ "spec.rbd", "spec.rbd", "deprecated in v1.28, non-functional in v1.31+" },
 		{ "spec.cephfs", "spec.cephfs", "deprecated in v1.28, non-functional in v1.31+" },
 	};
-	const struct value *annotations = value_path(&r->object, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(&r->object);
 	const struct field_path *spec = ROOT("spec");
 
 	for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
@@ -184,7 +185,7 @@ void warn_persistent_volume(struct api_request *r)
 
 void warn_persistent_volume_claim(struct api_request *r)
 {
-	if (value_get(value_path(&r->object, "metadata.annotations"), BETA_CLASS) != NULL)
+	if (metadata_annotation(&r->object, BETA_CLASS) != NULL)
 		warn_at(r, KEY(ROOT("metadata.annotations"), BYTES_STR(BETA_CLASS)),
 			"deprecated since v1.8; use \"storageClassName\" attribute instead");
 	warn_of_claim_spec(r, ROOT("spec"), value_get(&r->object, "spec"));
@@ -193,8 +194,8 @@ void warn_persistent_volume_claim(struct api_request *r)
 void warn_service_account(struct api_request *r)
 {
 	static const char key[] = "kubernetes.io/enforce-mountable-secrets";
-	const struct value *now = value_get(value_path(&r->object, "metadata.annotations"), key),
-			   *before = value_get(value_path(&r->old, "metadata.annotations"), key);
+	const struct value *now = metadata_annotation(&r->object, key),
+			   *before = metadata_annotation(&r->old, key);
 
 	if (now != NULL && before == NULL)
 		warn_at(r, KEY(ROOT("metadata.annotations"), BYTES_STR(key)),

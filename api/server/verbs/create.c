@@ -3,6 +3,7 @@
  * Wiring: POST to a collection.
  */
 #include "api/machinery/generated_name.h"
+#include "api/machinery/metadata.h"
 #include "api/server/options.h"
 #include "api/server/verbs/verbs.h"
 
@@ -37,7 +38,7 @@ static struct err *set_name(struct api_request *r)
 /* An object that was read from a cluster still contains its resourceVersion. */
 static bool has_revision(struct api_request *r)
 {
-	const char *text = value_cstr(r->a, value_path(&r->object, "metadata.resourceVersion"));
+	const char *text = metadata_resource_version(r->a, &r->object);
 	int64_t revision = 0;
 
 	return api_parse_revision(r->a, text, &revision) == NULL && revision != 0;
@@ -53,7 +54,7 @@ static bool is_deleting(struct api_request *r, const char *key)
 	if (kv == NULL)
 		return false;
 	e = decode_stored(r, store_kv_value(kv), &v);
-	deleting = e == NULL && value_path(&v, "metadata.deletionTimestamp") != NULL;
+	deleting = e == NULL && metadata_is_deleting(&v);
 	err_free(e);
 	store_kv_unref(kv);
 	return deleting;
@@ -80,7 +81,7 @@ static struct err *prepare_create(struct api_request *r, bool *ret_done)
 	if (was_stored && !r->options.dry_run)
 		return status_new(ERR_INTERNAL, 500, "", 0,
 				  "resourceVersion should not be set on objects to be created");
-	name = value_cstr(r->a, value_path(&r->object, "metadata.name"));
+	name = metadata_name(r->a, &r->object);
 	key = request_key(r, name);
 	if (api_key_exists(r, key))
 		return name_taken_error(r, name, key);

@@ -27,7 +27,7 @@ struct err *api_commit_delete(struct api_request *r, const char *key)
 
 static struct err *check_preconditions(struct api_request *r)
 {
-	const char *uid = value_cstr(r->a, value_path(&r->old, "metadata.uid"));
+	const char *uid = metadata_uid(r->a, &r->old);
 	const struct request_options *o = &r->options;
 	const char *revision = arena_printf(r->a, "%lld", (long long)r->old_revision);
 
@@ -104,8 +104,7 @@ static bool is_terminating(struct api_request *r)
 	int64_t running = value_integer(value_path(&r->old, "metadata.deletionGracePeriodSeconds"));
 	int64_t grace = r->options.grace_period_s;
 
-	return is_pod(r) && running > 0 &&
-	       value_path(&r->old, "metadata.deletionTimestamp") != NULL &&
+	return is_pod(r) && running > 0 && metadata_is_deleting(&r->old) &&
 	       (grace < 0 || grace >= running);
 }
 
@@ -117,7 +116,7 @@ static int64_t get_grace_period(struct api_request *r)
 
 	if (!is_pod(r))
 		return 0;
-	if (value_path(&r->old, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(&r->old))
 		return value_integer(value_path(&r->old, "metadata.deletionGracePeriodSeconds")) > 0
 			       ? grace
 			       : 0;

@@ -8,6 +8,7 @@
  * adds the pod to status.disruptedPods and decrements disruptionsAllowed, so that two concurrent
  * evictions cannot both use the last one.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/options.h"
@@ -21,8 +22,7 @@ static bool may_ignore_budgets(struct api_request *r)
 	const struct value *phase = value_path(&r->old, "status.phase");
 
 	return value_is(phase, "Succeeded") || value_is(phase, "Failed") ||
-	       value_is(phase, "Pending") || value_empty(phase) ||
-	       value_path(&r->old, "metadata.deletionTimestamp") != NULL;
+	       value_is(phase, "Pending") || value_empty(phase) || metadata_is_deleting(&r->old);
 }
 
 static bool pod_is_ready(const struct value *pod)
@@ -74,9 +74,9 @@ static struct err *find_budgets(struct api_request *r, struct budget budgets[2],
 		if (e == NULL)
 			e = selector_from_value(r->a, value_path(&b.object, "spec.selector"),
 						&selector);
-		b.name = value_cstr(r->a, value_path(&b.object, "metadata.name"));
+		b.name = metadata_name(r->a, &b.object);
 		if (e == NULL && *ret_count < 2 &&
-		    selector_match_labels(selector, value_path(&r->old, "metadata.labels")))
+		    selector_match_labels(selector, metadata_labels(&r->old)))
 			budgets[(*ret_count)++] = b;
 		store_kv_unref(kv);
 	}
@@ -96,7 +96,7 @@ static struct err *charge_budget(struct api_request *r, struct budget *b)
 {
 	struct value *status = value_need_object(r->a, &b->object, "status");
 	struct value *disrupted = value_need_object(r->a, status, "disruptedPods");
-	int64_t generation = value_integer(value_path(&b->object, "metadata.generation"));
+	int64_t generation = metadata_generation(&b->object);
 	int64_t observed = value_integer(value_get(status, "observedGeneration"));
 	int64_t allowed = value_integer(value_get(status, "disruptionsAllowed"));
 	struct type t = type_builtin(K8S_POLICY_V1_POD_DISRUPTION_BUDGET);
@@ -219,7 +219,7 @@ static struct err *prepare_eviction(struct api_request *r, bool *ret_done)
 	if (r->old.type == VALUE_NULL)
 		return status_not_found("", "pods", r->at.name);
 	TRY(check_budgets(r));
-	if (!r->options.dry_run && value_path(&r->old, "metadata.deletionTimestamp") == NULL)
+	if (!r->options.dry_run && !metadata_is_deleting(&r->old))
 		add_disruption_condition(r);
 	return api_prepare_delete(r, ret_done, &gone);
 }

@@ -20,6 +20,7 @@
 #include "api/machinery/defaults.h"
 #include "api/machinery/gates.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/server/auth/rbac.h"
 #include "api/server/verbs/ownership.h"
 #include "api/server/strategy/apiextensions/custom_resource.h"
@@ -60,8 +61,8 @@ static void fill_system_fields(struct api_request *r, struct value *meta)
 
 static struct err *refuse_if_invalid(struct api_request *r, const struct field_errors *errors)
 {
-	const char *name = value_cstr(r->a, value_path(&r->object, "metadata.name")),
-		   *kind = type_name(r->resource_type), *group = type_group(r->resource_type);
+	const char *name = metadata_name(r->a, &r->object), *kind = type_name(r->resource_type),
+		   *group = type_group(r->resource_type);
 
 	/* In Kubernetes, Events of both groups are one internal kind of the core group. */
 	if (strcmp(group, "events.k8s.io") == 0)
@@ -141,8 +142,7 @@ struct err *object_create(struct api_request *r)
 
 	if (r->custom != NULL && r->custom->terminating)
 		return status_forbidden(
-			r->at.group, r->at.resource,
-			value_cstr(r->a, value_path(&r->object, "metadata.name")),
+			r->at.group, r->at.resource, metadata_name(r->a, &r->object),
 			"create not allowed while custom resource definition is terminating");
 	TRY(complete_written(r));
 	TRY(api_admit_mutate(&ad));

@@ -7,6 +7,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/go_print.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/machinery/patch/patch.h"
 #include "api/machinery/codec/yaml.h"
@@ -362,7 +363,7 @@ static struct err *apply_new(struct api_request *r)
 		return status_conflict(r->at.group, r->at.resource, r->at.name,
 				       "uid mismatch: the provided object specified uid %s, and no "
 				       "existing object was found",
-				       value_cstr(r->a, value_path(&r->object, "metadata.uid")));
+				       metadata_uid(r->a, &r->object));
 	TRY(api_check_may_create(r));
 	TRY(object_create(r));
 	commit_expect_absent(r->a, &r->commit, key);

@@ -4,6 +4,7 @@
  * Scale is derived from the object and changed like any object (PUT, patch, apply). Its replicas,
  * their field manager and its resourceVersion are then copied to the object, which is updated.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_scale.h"
 #include "api/machinery/selector.h"
 #include "api/server/options.h"
@@ -88,8 +89,8 @@ static struct err *check_scale(struct api_request *r, const struct value *scale)
 {
 	struct field_errors errors = { .arena = r->a };
 	int64_t wanted = value_integer(value_path(scale, "spec.replicas"));
-	const char *uid = value_cstr(r->a, value_path(scale, "metadata.uid"));
-	const char *old_uid = value_cstr(r->a, value_path(&r->old, "metadata.uid"));
+	const char *uid = metadata_uid(r->a, scale);
+	const char *old_uid = metadata_uid(r->a, &r->old);
 
 	if (wanted < 0) {
 		field_invalid_int(&errors, "spec.replicas", wanted,

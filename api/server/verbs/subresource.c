@@ -4,6 +4,7 @@
  */
 #include "api/server/verbs/subresource.h"
 
+#include "api/machinery/metadata.h"
 #include "api/server/admission.h"
 #include "api/server/proxy/node_proxy.h"
 #include "api/server/options.h"
@@ -49,7 +50,7 @@ static struct err *check_target(struct api_request *r, const struct value *bindi
 
 static struct err *check_pod_unbound(struct api_request *r)
 {
-	if (value_path(&r->old, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(&r->old))
 		return status_conflict("", "pods/binding", r->at.name,
 				       "pod %s is being deleted, cannot be assigned to a host",
 				       r->at.name);
@@ -91,12 +92,12 @@ static struct err *prepare_binding(struct api_request *r, bool *ret_done)
 	TRY(check_target(r, &r->object));
 	if (r->old.type == VALUE_NULL)
 		return status_not_found("", "pods", r->at.name);
-	uid = value_cstr(r->a, value_path(&r->object, "metadata.uid"));
+	uid = metadata_uid(r->a, &r->object);
 	if (uid[0] != '\0' && !value_is(value_path(&r->old, "metadata.uid"), uid))
 		return status_conflict(
 			"", "pods/binding", r->at.name,
 			"Precondition failed: UID in precondition: %s, UID in object meta: %s", uid,
-			value_cstr(r->a, value_path(&r->old, "metadata.uid")));
+			metadata_uid(r->a, &r->old));
 	TRY(check_pod_unbound(r));
 	pod = value_copy(r->a, &r->old);
 	value_set(r->a, value_need_object(r->a, &pod, "spec"), "nodeName",
@@ -135,7 +136,7 @@ void bindings_run(struct api_request *r)
 {
 	struct value binding;
 	struct err *e = api_decode_body(r, r->type, &binding);
-	const char *name = e != NULL ? "" : value_cstr(r->a, value_path(&binding, "metadata.name"));
+	const char *name = e != NULL ? "" : metadata_name(r->a, &binding);
 
 	if (e == NULL && name[0] == '\0')
 		e = err_new(ERR_BAD_REQUEST, "name must be provided");
@@ -174,7 +175,7 @@ static struct err *prepare_finalize(struct api_request *r, bool *ret_done)
 		   "finalizers");
 	TRY(api_admit_validate(&ad));
 	commit_expect_revision(r->a, &r->commit, key, r->old_revision);
-	if (value_path(&r->object, "metadata.deletionTimestamp") != NULL &&
+	if (metadata_is_deleting(&r->object) &&
 	    value_count(value_path(&r->object, "spec.finalizers")) == 0 &&
 	    value_count(value_path(&r->object, "metadata.finalizers")) == 0)
 		return api_commit_delete(r, key);

@@ -2,6 +2,7 @@
 /*
  * Wiring: PUT of an object or of its status.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/options.h"
 #include "api/server/verbs/verbs.h"
 
@@ -43,8 +44,7 @@ struct err *api_check_url_name(struct api_request *r, const struct value *body)
 
 struct err *api_check_uid(struct api_request *r)
 {
-	const char *uid = value_cstr(r->a, value_path(&r->object, "metadata.uid")),
-		   *old_uid = value_cstr(r->a, value_path(&r->old, "metadata.uid"));
+	const char *uid = metadata_uid(r->a, &r->object), *old_uid = metadata_uid(r->a, &r->old);
 
 	if (uid[0] == '\0' || strcmp(uid, old_uid) == 0)
 		return NULL;
@@ -58,7 +58,7 @@ struct err *api_check_uid(struct api_request *r)
 
 struct err *api_check_revision(struct api_request *r, bool must_name_it)
 {
-	const char *revision = value_cstr(r->a, value_path(&r->object, "metadata.resourceVersion"));
+	const char *revision = metadata_resource_version(r->a, &r->object);
 	struct field_errors errors = { .arena = r->a };
 	int64_t number = 0;
 	const char *why;

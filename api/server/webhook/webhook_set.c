@@ -3,6 +3,7 @@
  * Wiring: the set of configured webhooks. It is read on first use after a change and cached for
  * each event loop.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/verbs/prefix_state.h"
@@ -67,7 +68,7 @@ static bool add_configuration(void *data, const char *key, int64_t revision, str
 	const struct value *list;
 
 	*kept = value_copy_deep(&to->set->arena, object);
-	to->configuration = value_cstr(&to->set->arena, value_path(kept, "metadata.name"));
+	to->configuration = metadata_name(&to->set->arena, kept);
 	list = value_get(kept, "webhooks");
 	for (size_t i = 0; i < value_count(list); i++)
 		add_webhook(to, value_at(list, i));

@@ -88,3 +88,42 @@ TEST(metadata, labels_are_found_in_encoded_metadata)
 	CHECK(value.data != NULL && value.len == 0);
 	CHECK(!metadata_find_label(meta, BYTES_STR("ap"), &value));
 }
+
+TEST(metadata, fields_are_read_from_a_tree)
+{
+	scoped_arena a = { 0 };
+	struct value v;
+
+	CHECK_OK(codec_json_read(&a, schema_type("", "v1", "ConfigMap"), BYTES_STR(object), NULL,
+				 &v));
+	CHECK_STR(metadata_name(&a, &v), "c");
+	CHECK_STR(metadata_namespace(&a, &v), "a");
+	CHECK_STR(metadata_uid(&a, &v), "u");
+	CHECK_STR(metadata_resource_version(&a, &v), "12");
+	CHECK(bytes_eq_str(metadata_name_bytes(&v), "c") &&
+	      bytes_eq_str(metadata_namespace_bytes(&v), "a") &&
+	      bytes_eq_str(metadata_uid_bytes(&v), "u"));
+	CHECK_INT(value_count(metadata_labels(&v)), 2);
+	CHECK(value_is(metadata_label(&v, "app"), "web") && metadata_annotation(&v, "app") == NULL);
+	value_set_str(&a, value_need_object(&a, value_get(&v, "metadata"), "annotations"), "a.b/c",
+		      "d");
+	CHECK(value_is(metadata_annotation(&v, "a.b/c"), "d"));
+	CHECK_INT(metadata_generation(&v), 3);
+	CHECK(metadata_is_deleting(&v));
+	CHECK(metadata_has_finalizer(&v, "x/y") && !metadata_has_finalizer(&v, "x"));
+}
+
+TEST(metadata, absent_fields_of_a_tree_are_empty)
+{
+	const struct value empty = value_object(), *objects[] = { NULL, &empty };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(objects); i++) {
+		CHECK_STR(metadata_name(&a, objects[i]), "");
+		CHECK_INT(metadata_uid_bytes(objects[i]).len, 0);
+		CHECK(metadata_label(objects[i], "app") == NULL &&
+		      metadata_annotations(objects[i]) == NULL);
+		CHECK(!metadata_is_deleting(objects[i]) &&
+		      !metadata_has_finalizer(objects[i], "x/y"));
+	}
+}

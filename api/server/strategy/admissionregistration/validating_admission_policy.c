@@ -3,6 +3,7 @@
  * Step: ValidatingAdmissionPolicy and its binding (pkg/apis/admissionregistration/validation). The
  * policy compiler reports errors in expressions.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/server/policy/policy.h"
 #include "api/server/strategy/admissionregistration/admission_rules.h"
@@ -157,7 +158,7 @@ static void prepare_policy(struct api_request *r)
 
 static void prepare_policy_update(struct api_request *r)
 {
-	int64_t generation = value_integer(value_path(&r->old, "metadata.generation"));
+	int64_t generation = metadata_generation(&r->old);
 	const struct value *old = value_get(&r->old, "spec"), *spec = value_get(&r->object, "spec");
 
 	if (old != NULL && spec != NULL && !value_equal(r->a, old, spec))

@@ -7,6 +7,7 @@
  * versions moves to the spec, and errors have that path ("spec.validation.openAPIV3Schema").
  */
 #include "api/machinery/custom/custom.h"
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/apiextensions/custom_schema.h"
 #include "api/server/strategy/object_meta.h"
 #include "api/server/strategy/strategies.h"
@@ -498,8 +499,8 @@ static void check_approval(struct field_errors *e, const struct value *object,
 			   const struct value *old)
 {
 	const char *group = value_cstr(e->arena, value_path(object, "spec.group"));
-	const struct value *text = value_get(value_path(object, "metadata.annotations"), APPROVED),
-			   *before = value_get(value_path(old, "metadata.annotations"), APPROVED);
+	const struct value *text = metadata_annotation(object, APPROVED),
+			   *before = metadata_annotation(old, APPROVED);
 	const char *approval = value_cstr(e->arena, text);
 	const char *scheme = strstr(approval, "://");
 	static const char path[] = "metadata.annotations[" APPROVED "]";

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
@@ -113,8 +114,7 @@ static void set_generation(struct api_request *r, int64_t n)
 
 static int64_t read_generation(struct api_request *r)
 {
-	return atoll(value_cstr(
-		r->a, value_get(value_path(&r->old, "metadata.annotations"), GENERATION)));
+	return atoll(value_cstr(r->a, metadata_annotation(&r->old, GENERATION)));
 }
 
 /* In Kubernetes the conversion writes the annotation, so the client becomes its field manager. */

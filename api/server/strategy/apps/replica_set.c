@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: ReplicaSet, ReplicationController (whose selector is a map of labels) and PodTemplate. */
+#include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/strategies.h"
@@ -104,7 +105,7 @@ static void check_controller(struct field_errors *e, const struct value *spec,
 {
 	const struct value *selector = value_get(spec, "selector"),
 			   *pod_template = value_get(spec, "template");
-	const struct value *labels = value_path(pod_template, "metadata.labels");
+	const struct value *labels = metadata_labels(pod_template);
 
 	check_not_negative(e, ROOT("spec"), spec, "minReadySeconds");
 	if (value_count(selector) == 0)

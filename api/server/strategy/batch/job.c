@@ -3,6 +3,7 @@
  * Step: Job. Unless the client sets manualSelector, the server generates a selector from the Job's
  * uid and adds the labels to the template.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/batch/job_rules.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/semantic.h"
@@ -36,7 +37,7 @@ static void write_selector(struct api_request *r, struct value *spec)
 	struct value *labels = value_need_object(r->a, meta, "labels");
 	struct value *selector =
 		value_need_object(r->a, value_need_object(r->a, spec, "selector"), "matchLabels");
-	bool defaulted = are_labels_defaulted(value_path(&r->object, "metadata.labels"), labels);
+	bool defaulted = are_labels_defaulted(metadata_labels(&r->object), labels);
 
 	set_if_absent(r->a, labels, "job-name", name);
 	set_if_absent(r->a, labels, NAME_LABEL, name);
@@ -78,8 +79,7 @@ static void check_written_selector(struct field_errors *e, const struct value *o
 			   *selector = value_get(spec, "selector");
 	const struct value *uid = value_path(object, "metadata.uid"),
 			   *labels = value_path(spec, "template.metadata.labels");
-	const char *uid_text = value_cstr(e->arena, uid),
-		   *name = value_cstr(e->arena, value_path(object, "metadata.name"));
+	const char *uid_text = value_cstr(e->arena, uid), *name = metadata_name(e->arena, object);
 	struct value expected = value_object();
 
 	if (value_true(value_get(spec, "manualSelector")) || selector == NULL)

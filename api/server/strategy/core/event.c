@@ -3,6 +3,7 @@
  * Step: Event of the core group and of events.k8s.io. Errors have the field names of the core group
  * for both.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
 
@@ -64,7 +65,7 @@ static void check_old_shape(struct field_errors *e, const struct value *object,
 	check_namespaces(e, object, names);
 	if (value_get(object, "eventTime") != NULL)
 		check_timed(e, object, names);
-	check_text(e, ROOT("namespace"), value_bytes(value_path(object, "metadata.namespace")),
+	check_text(e, ROOT("namespace"), metadata_namespace_bytes(object),
 		   FORMAT_DNS1123_SUBDOMAIN);
 }
 

@@ -4,6 +4,7 @@
  * namespace controller removes that when the namespace is empty; spec.finalizers can only be
  * changed through the subresource finalize.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/strategies.h"
 
 static void prepare_namespace_create(struct api_request *r)
@@ -48,7 +49,7 @@ static void validate_namespace_status(const struct value *object, const struct v
 	const struct value *phase = value_path(object, "status.phase");
 
 	check_object_meta_update(e, object, old);
-	if (value_path(object, "metadata.deletionTimestamp") == NULL) {
+	if (!metadata_is_deleting(object)) {
 		if (!value_is(phase, "Active"))
 			bad_text(e, ROOT("status.Phase"), value_bytes(phase),
 				 "may only be 'Active' if `deletionTimestamp` is empty");

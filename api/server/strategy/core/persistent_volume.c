@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: PersistentVolume: its source (volume_source.c has the rules shared with pods) and its
  * immutable fields. */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/claim_rules.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/semantic.h"
@@ -207,7 +208,7 @@ static void validate_persistent_volume(const struct value *object, struct field_
 	check_capacity(e, IN(p, "capacity"), value_get(spec, "capacity"));
 	check_enum(e, p, spec, "persistentVolumeReclaimPolicy", policies);
 	check_affinity_of(e, IN(p, "nodeAffinity"), value_get(spec, "nodeAffinity"));
-	check_source(e, p, spec, value_cstr(e->arena, value_path(object, "metadata.name")));
+	check_source(e, p, spec, metadata_name(e->arena, object));
 	if (value_is(value_path(spec, "hostPath.path"), "/") &&
 	    value_is(value_get(spec, "persistentVolumeReclaimPolicy"), "Recycle"))
 		bad_forbidden(e, IN(p, "persistentVolumeReclaimPolicy"),

@@ -3,6 +3,7 @@
  * Step: PersistentVolumeClaim. A new one has the phase Pending. Its spec is immutable, except for
  * fields that binding sets and for a larger size.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/claim_rules.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/semantic.h"
@@ -175,8 +176,8 @@ static void validate_claim_update(const struct value *object, const struct value
 	check_claim(e, object, false);
 	munged = reset_mutable_fields(e->arena, spec, old_spec, bound);
 	check_immutable_text(e, IN(ROOT("metadata.annotations"), BETA_CLASS),
-			     value_get(value_path(object, "metadata.annotations"), BETA_CLASS),
-			     value_get(value_path(old, "metadata.annotations"), BETA_CLASS));
+			     metadata_annotation(object, BETA_CLASS),
+			     metadata_annotation(old, BETA_CLASS));
 	if (!semantic_equal(type_builtin(K8S_CORE_V1_PERSISTENT_VOLUME_CLAIM_SPEC), &munged,
 			    old_spec))
 		bad_forbidden(e, ROOT("spec"),

@@ -4,6 +4,7 @@
  * and AppArmor profiles.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/warnings.h"
 
@@ -211,7 +212,7 @@ static bool app_armor_field(struct arena *a, struct bytes text, struct value *re
 
 void pod_take_app_armor(struct api_request *r)
 {
-	const struct value *annotations = value_path(&r->object, "metadata.annotations"),
+	const struct value *annotations = metadata_annotations(&r->object),
 			   *spec = value_get(&r->object, "spec");
 	const struct value *of_pod = value_path(spec, "securityContext.appArmorProfile");
 

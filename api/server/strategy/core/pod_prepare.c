@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: fields of a pod spec that the server sets before validation. */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/pod_rules.h"
 
 /* ---- matchLabelKeys ---- */
@@ -53,8 +54,7 @@ static void merge_affinity(struct arena *a, const struct value *affinity,
 
 void pod_merge_label_keys(struct arena *a, struct value *pod)
 {
-	const struct value *labels = value_path(pod, "metadata.labels"),
-			   *spec = value_get(pod, "spec");
+	const struct value *labels = metadata_labels(pod), *spec = value_get(pod, "spec");
 	const struct value *constraints = value_get(spec, "topologySpreadConstraints");
 
 	merge_affinity(a, value_path(spec, "affinity.podAffinity"), labels);

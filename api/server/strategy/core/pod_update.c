@@ -4,6 +4,7 @@
  * gates are allowed, and a narrower node selection while the pod is gated. To check all other
  * fields, the new spec with these fields reset must equal the old one.
  */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/spec_diff.h"
@@ -16,8 +17,7 @@ static bool is_same(const struct value *a, const struct value *b)
 void check_pod_annotation_changes(struct field_errors *e, const struct value *pod,
 				  const struct value *old)
 {
-	const struct value *mine = value_path(pod, "metadata.annotations"),
-			   *before = value_path(old, "metadata.annotations");
+	const struct value *mine = metadata_annotations(pod), *before = metadata_annotations(old);
 	const struct field_path *p = ROOT("metadata.annotations");
 
 	for (EACH(i, before)) {

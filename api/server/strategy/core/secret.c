@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: Secret: its keys, and the required data of each type. */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/strategy/warnings.h"
 
@@ -45,7 +46,7 @@ static void check_type(struct field_errors *e, const struct value *object)
 	const struct value *type = value_get(object, "type"), *data = value_get(object, "data");
 
 	if (value_is(type, "kubernetes.io/service-account-token")) {
-		if (value_empty(value_get(value_path(object, "metadata.annotations"), account)))
+		if (value_empty(metadata_annotation(object, account)))
 			bad_required(e, KEY(ROOT("metadata.annotations"), BYTES_STR(account)), "");
 	} else if (value_is(type, "kubernetes.io/dockercfg")) {
 		require_json(e, data, ".dockercfg");

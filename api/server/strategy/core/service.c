@@ -5,6 +5,7 @@
  */
 #include "api/server/strategy/core/service.h"
 
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/strategies.h"
 #include "api/server/strategy/warnings.h"
 
@@ -95,7 +96,7 @@ static void warn_service(struct api_request *r)
 	const struct value *spec = value_get(&r->object, "spec");
 	bool external_name = service_is(spec, "ExternalName");
 
-	if (value_get(value_path(&r->object, "metadata.annotations"), hints) != NULL)
+	if (metadata_annotation(&r->object, hints) != NULL)
 		request_warn(r, "annotation %s is deprecated, please use %s instead", hints, mode);
 	if (service_is_headless(spec))
 		warn_of_headless(r, spec);

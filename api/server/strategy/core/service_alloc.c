@@ -15,6 +15,7 @@
  */
 #include "api/server/strategy/core/service.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/cluster_network.h"
@@ -81,7 +82,7 @@ struct ranges {
 static bool add_range(void *data, const char *key, int64_t revision, struct value *cidr)
 {
 	const struct value *list = value_path(cidr, "spec.cidrs");
-	const bool leaving = value_path(cidr, "metadata.deletionTimestamp") != NULL;
+	const bool leaving = metadata_is_deleting(cidr);
 	struct ranges *to = data;
 
 	(void)key;

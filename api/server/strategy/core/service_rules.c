@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: validation of a Service, in the order of ValidateService in Kubernetes. */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/service.h"
 #include "base/ip.h"
 
@@ -9,7 +10,7 @@ static void check_topology(struct field_errors *e, const struct value *object)
 {
 	static const char mode[] = "service.kubernetes.io/topology-mode",
 			  hints[] = "service.kubernetes.io/topology-aware-hints";
-	const struct value *annotations = value_path(object, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(object);
 	const struct value *x = value_get(annotations, mode), *y = value_get(annotations, hints);
 
 	if (x != NULL && y != NULL && !bytes_eq(value_bytes(x), value_bytes(y)))
@@ -268,7 +269,7 @@ static void check_annotated_ranges(struct field_errors *e, const struct value *o
 				   const struct value *spec)
 {
 	static const char key[] = "service.beta.kubernetes.io/load-balancer-source-ranges";
-	const struct value *annotation = value_get(value_path(object, "metadata.annotations"), key);
+	const struct value *annotation = metadata_annotation(object, key);
 	const struct field_path *p = KEY(ROOT("metadata.annotations"), BYTES_STR(key));
 	struct bytes rest = trim_blanks(value_bytes(annotation));
 

@@ -6,6 +6,7 @@
  * The search for duplicates stops after a maximum number of comparisons, since warnings are
  * optional.
  */
+#include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/warnings.h"
@@ -129,7 +130,7 @@ static void warn_of_annotations(struct api_request *r, const struct field_path *
 		{ "security.alpha.kubernetes.io/unsafe-sysctls",
 		  "non-functional in v1.11+; use the \"sysctls\" field instead" },
 	};
-	const struct value *annotations = value_path(pod, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(pod);
 
 	for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
 		if (value_get(annotations, old[i].key) != NULL)
@@ -261,7 +262,7 @@ static void warn_of_containers(struct search *s, const struct field_path *at,
 {
 	static const char *const amounts[] = { "limits", "requests" };
 	const struct value *pod = value_get(object, "spec"),
-			   *annotations = value_path(object, "metadata.annotations");
+			   *annotations = metadata_annotations(object);
 	const struct field_path *spec = IN(at, "spec");
 
 	for (size_t l = 0; l < ARRAY_SIZE(container_lists); l++) {
@@ -451,8 +452,8 @@ void warn_of_pod(struct api_request *r, const struct field_path *at, const struc
 	}
 	warn_of_fraction(r, IN(p, "overhead"), value_get(spec, "overhead"), "memory");
 	warn_of_fraction(r, IN(p, "overhead"), value_get(spec, "overhead"), "ephemeral-storage");
-	warn_of_profiles(r, at, value_path(pod, "metadata.annotations"),
-			 value_get(spec, "securityContext"), NULL);
+	warn_of_profiles(r, at, metadata_annotations(pod), value_get(spec, "securityContext"),
+			 NULL);
 	warn_of_containers(&s, at, pod);
 	warn_of_ports(&s, p, spec);
 	if (grace != NULL && value_integer(grace) < 0)

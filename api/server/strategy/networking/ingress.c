@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: Ingress and IngressClass. */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/core/service.h"
 #include "api/server/strategy/strategies.h"
 #include "base/ip.h"
@@ -168,7 +169,7 @@ static void check_ingress(struct field_errors *e, const struct value *object,
 static void validate_ingress(const struct value *object, struct field_errors *e)
 {
 	static const char key[] = "kubernetes.io/ingress.class";
-	const struct value *annotation = value_get(value_path(object, "metadata.annotations"), key);
+	const struct value *annotation = metadata_annotation(object, key);
 	const struct value *class_name = value_path(object, "spec.ingressClassName");
 
 	check_ingress(e, object, NULL);
@@ -194,8 +195,7 @@ static void validate_ingress_status(const struct value *object, const struct val
 
 static void warn_ingress(struct api_request *r)
 {
-	if (value_get(value_path(&r->object, "metadata.annotations"),
-		      "kubernetes.io/ingress.class") != NULL &&
+	if (metadata_annotation(&r->object, "kubernetes.io/ingress.class") != NULL &&
 	    r->old.type == VALUE_NULL)
 		request_warn(r, "annotation \"kubernetes.io/ingress.class\" is deprecated, please "
 				"use 'spec.ingressClassName' instead");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: PriorityClass. Names with the prefix "system-" are reserved for the two built-in
  * classes. */
+#include "api/machinery/metadata.h"
 #include "api/server/strategy/strategies.h"
 
 #define USER_MAX 1000000000
@@ -16,7 +17,7 @@ static const struct {
 /* Returns NULL if the object equals one of the built-in classes, else the error. */
 static const char *check_system_class(struct arena *a, const struct value *object)
 {
-	const char *name = value_cstr(a, value_path(object, "metadata.name"));
+	const char *name = metadata_name(a, object);
 
 	for (size_t i = 0; i < ARRAY_SIZE(system_classes); i++) {
 		if (strcmp(system_classes[i].name, name) != 0)
