@@ -15,9 +15,9 @@
 
 #include "base/file.h"
 #include "cli/masters.h"
+#include "cli/rpc.h"
 #include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/grpc/grpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "store/history/backup.h"
 
@@ -25,96 +25,43 @@
 #define SILENCE_MS 600000 /* A master copies its database before it sends the first byte. */
 
 struct saver {
-	struct loop *loop;
-	struct grpc_client *client;
-	struct grpc_client_call *call;
-	struct loop_timer silence;
+	struct rpc rpc;
 	int fd;
 	int64_t bytes;
-	struct err *error;
 };
 
-static void on_down(void *data, const struct err *e)
+static struct err *on_piece(struct rpc *r, struct bytes packed)
 {
-	struct saver *s = data;
-
-	s->client = NULL;
-	loop_timer_stop(&s->silence);
-	if (e != NULL && s->error == NULL)
-		s->error = err_new(e->code, "%s", e->message);
-	loop_stop(s->loop);
-}
-
-static void on_silence(struct loop_timer *timer)
-{
-	struct saver *s = container_of(timer, struct saver, silence);
-
-	if (s->error == NULL)
-		s->error = err_new(ERR_TIMEOUT, "nothing was sent for %d s", SILENCE_MS / 1000);
-	grpc_client_cancel(s->call);
-}
-
-static void on_message(struct grpc_client_call *call, struct bytes packed)
-{
-	struct saver *s = grpc_client_call_data(call);
+	struct saver *s = container_of(r, struct saver, rpc);
 	Etcdserverpb__SnapshotResponse *piece =
 		etcdserverpb__snapshot_response__unpack(NULL, packed.len, packed.data);
-
-	loop_timer_start(&s->silence, SILENCE_MS);
-	if (piece == NULL)
-		return;
-	if (s->error == NULL) {
-		s->error = fd_write(s->fd, BYTES(piece->blob.data, piece->blob.len));
-		s->bytes += (int64_t)piece->blob.len;
-		if (s->error != NULL)
-			grpc_client_cancel(call);
-	}
-	etcdserverpb__snapshot_response__free_unpacked(piece, NULL);
-}
-
-static void on_done(struct grpc_client_call *call, int status, const struct err *e)
-{
-	struct saver *s = grpc_client_call_data(call);
-
-	if (e != NULL && s->error == NULL)
-		s->error = err_new(e->code, "%s", e->message);
-	loop_timer_stop(&s->silence);
-	if (s->client != NULL)
-		grpc_client_close(s->client);
-}
-
-static struct err *start_snapshot(struct saver *s, const char *host, int64_t port, struct tls *tls)
-{
-	static const struct grpc_client_call_ops ops = { .on_message = on_message,
-							 .on_done = on_done };
-	scoped_free char *address = mem_address(host, port);
-	struct grpc_client_config config = { .tls = tls,
-					     .server_name = host,
-					     .connect_timeout_ms = CONNECT_MS,
-					     .on_down = on_down,
-					     .data = s };
-	Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
 	struct err *e;
 
-	TRY(address_parse(address, &config.address));
-	TRY(grpc_client_open(s->loop, &config, &s->client));
-	s->call = grpc_client_call(s->client, "/etcdserverpb.Maintenance/Snapshot", 0, &ops, s);
-	grpc_client_send(s->call, &request.base);
-	grpc_client_half_close(s->call);
-	loop_timer_start(&s->silence, SILENCE_MS);
-	loop_run(s->loop);
-	e = s->error;
-	s->error = NULL;
-	return err_wrap(e, "%s", address);
+	if (piece == NULL)
+		return NULL;
+	e = fd_write(s->fd, BYTES(piece->blob.data, piece->blob.len));
+	s->bytes += (int64_t)piece->blob.len;
+	etcdserverpb__snapshot_response__free_unpacked(piece, NULL);
+	return e;
+}
+
+static struct err *fetch_snapshot(struct saver *s, const char *host, int64_t port, struct tls *tls)
+{
+	struct rpc_target to = { .tls = tls, .server_name = host, .connect_ms = CONNECT_MS };
+	Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
+
+	TRY(address_from_host(host, port, &to.address));
+	return err_wrap(
+		rpc_call(&s->rpc, &to, "/etcdserverpb.Maintenance/Snapshot", 0, &request.base),
+		"%s", to.address.text);
 }
 
 static struct err *save_snapshot(const struct masters *m, struct tls *tls, const char *part, int fd,
 				 int64_t *ret_bytes)
 {
-	struct saver s = { .loop = loop_new("backup"), .fd = fd };
+	struct saver s = { .rpc = { .on_response = on_piece, .silence_ms = SILENCE_MS }, .fd = fd };
 	struct err *e = NULL;
 
-	loop_timer_init(&s.silence, s.loop, on_silence);
 	for (size_t i = 0; i < m->count; i++) {
 		err_free(e);
 		s.bytes = 0;
@@ -122,11 +69,10 @@ static struct err *save_snapshot(const struct masters *m, struct tls *tls, const
 			e = err_errno(errno, "cannot write '%s'", part);
 			break;
 		}
-		e = start_snapshot(&s, m->addresses[i], m->etcd_port, tls);
+		e = fetch_snapshot(&s, m->addresses[i], m->etcd_port, tls);
 		if (e == NULL)
 			break;
 	}
-	loop_free(s.loop);
 	*ret_bytes = s.bytes;
 	if (e == NULL && fsync(fd) != 0)
 		e = err_errno(errno, "cannot sync '%s'", part);

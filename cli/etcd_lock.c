@@ -5,74 +5,32 @@
  */
 #include "cli/etcd_lock.h"
 
-#include "net/grpc/grpc.h"
+#include "cli/rpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 
 #define CONNECT_MS 5000
 #define CALL_MS    15000
 
 struct request {
-	struct loop *loop;
-	struct grpc_client *client;
+	struct rpc rpc;
 	struct buf *answer;
-	struct err *error;
 };
 
-static void on_down(void *data, const struct err *e)
+static struct err *on_answer(struct rpc *r, struct bytes packed)
 {
-	struct request *r = data;
-
-	r->client = NULL;
-	if (e != NULL && r->error == NULL)
-		r->error = err_new(e->code, "%s", e->message);
-	loop_stop(r->loop);
-}
-
-static void on_message(struct grpc_client_call *call, struct bytes packed)
-{
-	struct request *r = grpc_client_call_data(call);
-
-	buf_add(r->answer, packed.data, packed.len);
-}
-
-static void on_done(struct grpc_client_call *call, int status, const struct err *e)
-{
-	struct request *r = grpc_client_call_data(call);
-
-	if (e != NULL && r->error == NULL)
-		r->error = err_new(e->code, "%s", e->message);
-	if (r->client != NULL)
-		grpc_client_close(r->client);
+	buf_add(container_of(r, struct request, rpc)->answer, packed.data, packed.len);
+	return NULL;
 }
 
 static struct err *send_to_master(const char *host, int64_t port, struct tls *tls,
 				  const char *method, const ProtobufCMessage *message,
 				  struct buf *ret_answer)
 {
-	static const struct grpc_client_call_ops ops = { .on_message = on_message,
-							 .on_done = on_done };
-	scoped_free char *address = mem_address(host, port);
-	struct request r = { .answer = ret_answer };
-	struct grpc_client_config config = { .tls = tls,
-					     .server_name = host,
-					     .connect_timeout_ms = CONNECT_MS,
-					     .on_down = on_down,
-					     .data = &r };
-	struct grpc_client_call *call;
-	struct err *e;
+	struct rpc_target to = { .tls = tls, .server_name = host, .connect_ms = CONNECT_MS };
+	struct request r = { .rpc.on_response = on_answer, .answer = ret_answer };
 
-	TRY(address_parse(address, &config.address));
-	r.loop = loop_new("request");
-	e = grpc_client_open(r.loop, &config, &r.client);
-	if (e == NULL) {
-		call = grpc_client_call(r.client, method, CALL_MS, &ops, &r);
-		grpc_client_send(call, message);
-		grpc_client_half_close(call);
-		loop_run(r.loop);
-		e = r.error;
-	}
-	loop_free(r.loop);
-	return err_wrap(e, "%s", address);
+	TRY(address_from_host(host, port, &to.address));
+	return err_wrap(rpc_call(&r.rpc, &to, method, CALL_MS, message), "%s", to.address.text);
 }
 
 static struct err *send_request(const struct masters *m, const char *method,

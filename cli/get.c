@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "cli/masters.h"
+#include "cli/rpc.h"
 #include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/grpc/grpc.h"
 
 #define CONNECT_MS 5000
 #define ANSWER_MS  60000
@@ -26,13 +26,12 @@ struct getter {
 	/* In the order in which they are tried. */
 	struct address addresses[CONFIG_MASTERS_MAX + 1];
 	const char *hosts[CONFIG_MASTERS_MAX + 1]; /* The masters'. */
-	size_t address_count, at;
-	struct grpc_client *client;
+	size_t address_count;
+	struct rpc rpc;
 	struct get_printer printer;
 	Tripod__V1__ResourceName name;
 	char *token, *revision;
 	bool watch, answered, more;
-	struct err *error;
 };
 
 static void set_string(char **to, const char *text)
@@ -41,91 +40,48 @@ static void set_string(char **to, const char *text)
 	*to = mem_strdup(text);
 }
 
-static void print_object(struct getter *g, const Tripod__V1__Object *object)
+static struct err *on_objects(struct rpc *r, struct bytes packed)
 {
-	if (g->error == NULL)
-		g->error = get_print(&g->printer, object);
-}
-
-static void on_down(void *data, const struct err *e)
-{
-	struct getter *g = data;
-
-	g->client = NULL;
-	if (e != NULL && g->error == NULL && !g->answered)
-		g->error = err_new(e->code, "%s: %s", g->addresses[g->at].text, e->message);
-	loop_stop(g->loop);
-}
-
-static void on_message(struct grpc_client_call *call, struct bytes packed)
-{
-	struct getter *g = grpc_client_call_data(call);
+	struct getter *g = container_of(r, struct getter, rpc);
 	Tripod__V1__Object *one;
 	Tripod__V1__ListResponse *page;
+	struct err *e = NULL;
 
 	g->answered = true;
 	if (g->name.name[0] != '\0') {
 		one = tripod__v1__object__unpack(NULL, packed.len, packed.data);
 		if (one != NULL) {
-			print_object(g, one);
+			e = get_print(&g->printer, one);
 			set_string(&g->revision, one->resource_version);
 			tripod__v1__object__free_unpacked(one, NULL);
 		}
-		return;
+		return e;
 	}
 	page = tripod__v1__list_response__unpack(NULL, packed.len, packed.data);
 	if (page == NULL)
-		return;
-	for (size_t i = 0; i < page->n_object; i++)
-		print_object(g, page->object[i]);
+		return NULL;
+	for (size_t i = 0; i < page->n_object && e == NULL; i++)
+		e = get_print(&g->printer, page->object[i]);
 	set_string(&g->token, page->continue_token);
 	set_string(&g->revision, page->resource_version);
 	g->more = page->continue_token[0] != '\0';
 	tripod__v1__list_response__free_unpacked(page, NULL);
+	return e;
 }
 
-static void on_event(struct grpc_client_call *call, struct bytes packed)
+static struct err *on_event(struct rpc *r, struct bytes packed)
 {
-	struct getter *g = grpc_client_call_data(call);
+	struct getter *g = container_of(r, struct getter, rpc);
 	Tripod__V1__WatchEvent *event =
 		tripod__v1__watch_event__unpack(NULL, packed.len, packed.data);
+	struct err *e = NULL;
 
 	if (event == NULL)
-		return;
+		return NULL;
 	if (event->type != TRIPOD__V1__WATCH_EVENT__TYPE__BOOKMARK && event->object != NULL)
-		print_object(g, event->object);
+		e = get_print(&g->printer, event->object);
 	tripod__v1__watch_event__free_unpacked(event, NULL);
-}
-
-static void request_next(struct getter *g);
-
-static void on_done(struct grpc_client_call *call, int status, const struct err *e)
-{
-	struct getter *g = grpc_client_call_data(call);
-
-	if (e != NULL && g->error == NULL)
-		g->error = err_new(e->code, "%s", e->message);
-	if (g->client == NULL)
-		return;
-	if (g->error == NULL && (g->more || (g->watch && !g->printer.stream)))
-		request_next(g);
-	else
-		grpc_client_close(g->client);
-}
-
-static const struct grpc_client_call_ops read_ops = { .on_message = on_message,
-						      .on_done = on_done };
-static const struct grpc_client_call_ops watch_ops = { .on_message = on_event, .on_done = on_done };
-
-static void send_call(struct getter *g, const char *path, uint64_t timeout_ms,
-		      const struct grpc_client_call_ops *ops, const ProtobufCMessage *message)
-{
-	struct grpc_client_call *call = grpc_client_call(g->client, path, timeout_ms, ops, g);
-
-	if (call == NULL)
-		return;
-	grpc_client_send(call, message);
-	grpc_client_half_close(call);
+	return e;
 }
 
 /* Sends the next request: the object, a page of the list, or the watch. */
@@ -144,45 +100,49 @@ static void request_next(struct getter *g)
 		watch.resource_version = g->revision;
 		if (g->name.name[0] != '\0')
 			watch.field_selector = selector;
-		send_call(g, "/tripod.v1.State/Watch", 0, &watch_ops, &watch.base);
+		g->rpc.on_response = on_event;
+		rpc_send(&g->rpc, "/tripod.v1.State/Watch", 0, &watch.base);
 	} else if (g->name.name[0] != '\0') {
 		get.name = &g->name;
-		send_call(g, "/tripod.v1.State/Get", ANSWER_MS, &read_ops, &get.base);
+		rpc_send(&g->rpc, "/tripod.v1.State/Get", ANSWER_MS, &get.base);
 	} else {
 		g->more = false;
 		list.name = &g->name;
 		if (g->token != NULL)
 			list.continue_token = g->token;
-		send_call(g, "/tripod.v1.State/List", ANSWER_MS, &read_ops, &list.base);
+		rpc_send(&g->rpc, "/tripod.v1.State/List", ANSWER_MS, &list.base);
 	}
+}
+
+static void on_success(struct rpc *r)
+{
+	struct getter *g = container_of(r, struct getter, rpc);
+
+	if (g->more || (g->watch && !g->printer.stream))
+		request_next(g);
 }
 
 static struct err *connect_next_master(struct getter *g)
 {
 	struct err *e = NULL;
 
-	for (g->at = 0; g->at < g->address_count; g->at++) {
-		bool local = strncmp(g->addresses[g->at].text, "unix:", 5) == 0;
-		struct grpc_client_config config = { .address = g->addresses[g->at],
-						     .tls = local ? NULL : g->tls,
-						     .server_name =
-							     local ? "localhost" : g->hosts[g->at],
-						     .connect_timeout_ms = CONNECT_MS,
-						     .on_down = on_down,
-						     .data = g };
+	for (size_t i = 0; i < g->address_count; i++) {
+		bool local = strncmp(g->addresses[i].text, "unix:", 5) == 0;
+		const struct rpc_target to = { .address = g->addresses[i],
+					       .tls = local ? NULL : g->tls,
+					       .server_name = g->hosts[i],
+					       .connect_ms = CONNECT_MS };
 
-		err_free(g->error);
-		g->error = NULL;
-		TRY(grpc_client_open(g->loop, &config, &g->client));
+		err_free(e);
+		g->rpc = (struct rpc){ .on_response = on_objects, .on_success = on_success };
+		TRY(rpc_open(&g->rpc, g->loop, &to));
 		request_next(g);
-		loop_run(g->loop);
-		e = g->error;
+		e = rpc_wait(&g->rpc);
 		if (e == NULL || g->answered)
 			break;
 		if (e->code != ERR_UNAVAILABLE && e->code != ERR_CLOSED && e->code != ERR_TIMEOUT)
 			break;
 	}
-	g->error = NULL;
 	return e;
 }
 

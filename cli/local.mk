@@ -52,6 +52,8 @@ cli_libcli_a_SOURCES = \
 	cli/request.h \
 	cli/restore.c \
 	cli/status.c \
+	cli/rpc.c \
+	cli/rpc.h \
 	cli/status.h \
 	cli/up/cluster.c \
 	cli/up/cluster.h \
@@ -80,10 +82,14 @@ tripod_LDADD = $(CLI_LIBS)
 $(tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 check_PROGRAMS += tests/unit/cli/check-cli
-tests_unit_cli_check_cli_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS)
+tests_unit_cli_check_cli_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS) $(net_libnet_a_CPPFLAGS)
 tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/daemon.c \
 	tests/unit/cli/join_token.c \
-	tests/unit/cli/usage.c
+	tests/unit/cli/rpc.c \
+	tests/unit/cli/usage.c \
+	tests/unit/net/fixture.c \
+	tests/unit/net/grpc_service.c \
+	tests/unit/net/http_fixture.c
 tests_unit_cli_check_cli_LDADD = tests/lib/libtest.a $(CLI_LIBS)
-$(tests_unit_cli_check_cli_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+$(tests_unit_cli_check_cli_OBJECTS): proto/out/k8s.stamp | $(pb_c_h) proto/out/grpc/grpc.desc.h proto/out/etcd/rpc.desc.h

@@ -3,7 +3,7 @@
 #include "cli/request.h"
 
 #include "api/machinery/codec/json.h"
-#include "net/grpc/grpc.h"
+#include "cli/rpc.h"
 #include "net/http/http_client.h"
 
 #define CONNECT_MS   10000
@@ -34,71 +34,32 @@ void request_pause(uint64_t ms)
 /* ---- gRPC ---- */
 
 struct grpc_request {
-	struct loop *loop;
-	struct grpc_client *client;
+	struct rpc rpc;
 	const ProtobufCMessageDescriptor *reply;
 	ProtobufCMessage *answer;
-	struct err *error;
 };
 
-static void on_down(void *data, const struct err *e)
+static struct err *on_answer(struct rpc *r, struct bytes packed)
 {
-	struct grpc_request *q = data;
-
-	if (e != NULL && q->error == NULL && q->answer == NULL)
-		q->error = err_new(e->code, "%s", e->message);
-	loop_stop(q->loop);
-}
-
-static void on_message(struct grpc_client_call *call, struct bytes packed)
-{
-	struct grpc_request *q = grpc_client_call_data(call);
+	struct grpc_request *q = container_of(r, struct grpc_request, rpc);
 
 	if (q->answer == NULL)
 		q->answer = protobuf_c_message_unpack(q->reply, NULL, packed.len, packed.data);
-}
-
-static void on_done(struct grpc_client_call *call, int status, const struct err *e)
-{
-	struct grpc_request *q = grpc_client_call_data(call);
-
-	if (e != NULL && q->error == NULL)
-		q->error = err_new(e->code, "%s", e->message);
-	grpc_client_close(q->client);
+	return NULL;
 }
 
 struct err *request_grpc(const struct request_target *to, const char *path,
 			 const ProtobufCMessage *message, const ProtobufCMessageDescriptor *reply,
 			 ProtobufCMessage **ret)
 {
-	static const struct grpc_client_call_ops ops = { .on_message = on_message,
-							 .on_done = on_done };
-	scoped_free char *bearer = to->bearer == NULL ? NULL : mem_printf("Bearer %s", to->bearer);
-	struct grpc_request q = { .reply = reply };
-	const struct grpc_client_config config = {
-		.address = to->address,
-		.tls = to->tls,
-		/* The path of a socket is no valid authority. */
-		.server_name = to->tls == NULL ? "localhost" : to->server_name,
-		.connect_timeout_ms = CONNECT_MS,
-		.metadata_name = bearer == NULL ? NULL : "authorization",
-		.metadata_value = bearer,
-		.on_down = on_down,
-		.data = &q,
-	};
-	struct grpc_client_call *call;
-	struct err *e;
+	const struct rpc_target target = { .address = to->address,
+					   .tls = to->tls,
+					   .server_name = to->server_name,
+					   .bearer = to->bearer,
+					   .connect_ms = CONNECT_MS };
+	struct grpc_request q = { .rpc.on_response = on_answer, .reply = reply };
+	struct err *e = rpc_call(&q.rpc, &target, path, ANSWER_MS, message);
 
-	q.loop = loop_new("request");
-	e = grpc_client_open(q.loop, &config, &q.client);
-	if (e == NULL) {
-		call = grpc_client_call(q.client, path, ANSWER_MS, &ops, &q);
-		grpc_client_send(call, message);
-		grpc_client_half_close(call);
-		loop_run(q.loop);
-		e = q.error;
-	}
-	loop_free(q.loop);
 	if (e == NULL && q.answer == NULL)
 		e = err_new(ERR_PROTOCOL, "%s sent no valid answer", to->address.text);
 	if (e != NULL && q.answer != NULL)

@@ -11,64 +11,35 @@
 #include "cli/status.h"
 #include "cli/up/cluster.h"
 #include "cli/verb.h"
-#include "net/grpc/grpc.h"
 
 #define ASK_TIMEOUT_MS 2000
 
-static void on_down(void *data, const struct err *e)
+static struct err *on_answer(struct rpc *r, struct bytes packed)
 {
-	struct master_status *a = data;
-
-	if (e != NULL && a->why == NULL)
-		a->why = mem_strdup(e->message);
-	if (--a->query->waiting == 0)
-		loop_stop(a->query->loop);
-}
-
-static void on_answer(struct grpc_client_call *call, struct bytes packed)
-{
-	struct master_status *a = grpc_client_call_data(call);
+	struct master_status *a = container_of(r, struct master_status, rpc);
 
 	if (a->answer == NULL)
 		a->answer = tripod__v1__cluster_status__unpack(NULL, packed.len, packed.data);
 	a->queried_ms += (system_wall_ms() - a->queried_ms) / 2;
+	return NULL;
 }
 
-static void on_done(struct grpc_client_call *call, int grpc_status, const struct err *e)
+static struct err *start_query(const struct query *q, struct loop *loop, struct master_status *a)
 {
-	struct master_status *a = grpc_client_call_data(call);
-
-	if (e != NULL && a->why == NULL)
-		a->why = mem_strdup(e->message);
-	if (a->client != NULL)
-		grpc_client_close(a->client);
-	a->client = NULL;
-}
-
-static struct err *start_query(struct query *q, struct master_status *a)
-{
-	static const struct grpc_client_call_ops ops = { .on_message = on_answer,
-							 .on_done = on_done };
-	struct grpc_client_config config = { .tls = q->tls,
-					     .server_name = a->address,
-					     .connect_timeout_ms = ASK_TIMEOUT_MS,
-					     .on_down = on_down,
-					     .data = a };
+	struct rpc_target to = { .tls = q->tls,
+				 .server_name = a->address,
+				 .connect_ms = ASK_TIMEOUT_MS };
 	Tripod__V1__StatusRequest request = TRIPOD__V1__STATUS_REQUEST__INIT;
-	struct grpc_client_call *call;
 
 	if (a->address == NULL) {
 		a->why = mem_strdup("it has not told the cluster its address yet");
 		return NULL;
 	}
-	TRY(address_from_host(a->address, q->port, &config.address));
-	a->query = q;
-	TRY(grpc_client_open(q->loop, &config, &a->client));
-	q->waiting++;
+	TRY(address_from_host(a->address, q->port, &to.address));
+	a->rpc.on_response = on_answer;
+	TRY(rpc_open(&a->rpc, loop, &to));
 	a->queried_ms = system_wall_ms();
-	call = grpc_client_call(a->client, "/tripod.v1.State/Status", ASK_TIMEOUT_MS, &ops, a);
-	grpc_client_send(call, &request.base);
-	grpc_client_half_close(call);
+	rpc_send(&a->rpc, "/tripod.v1.State/Status", ASK_TIMEOUT_MS, &request.base);
 	return NULL;
 }
 
@@ -88,14 +59,18 @@ static const Tripod__V1__ClusterStatus *find_newest(const struct query *q)
 
 static struct err *query_from(struct query *q, size_t first)
 {
+	struct loop *loop = loop_new("status");
 	struct err *e = NULL;
 
-	q->loop = loop_new("status");
 	for (size_t i = first; i < q->count && e == NULL; i++)
-		e = start_query(q, &q->masters[i]);
-	if (q->waiting > 0)
-		loop_run(q->loop);
-	loop_free(q->loop);
+		e = start_query(q, loop, &q->masters[i]);
+	for (size_t i = first; i < q->count; i++) {
+		scoped_err struct err *failure = rpc_wait(&q->masters[i].rpc);
+
+		if (failure != NULL)
+			q->masters[i].why = mem_strdup(failure->message);
+	}
+	loop_free(loop);
 	return e;
 }
 

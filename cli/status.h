@@ -4,14 +4,13 @@
 #define CLI_STATUS_H
 
 #include "cli/masters.h"
+#include "cli/rpc.h"
 #include "proto/out/tripod/state.pb-c.h"
 
-struct query;
 struct master_status {
-	struct query *query;
 	const char *name;
 	const char *address;
-	struct grpc_client *client;
+	struct rpc rpc;
 	Tripod__V1__ClusterStatus *answer; /* NULL = down. */
 	char *why;                         /* Of a member that is down. */
 	/* Wall clock of this machine at the middle of the request, in ms. */
@@ -19,13 +18,11 @@ struct master_status {
 };
 
 struct query {
-	struct loop *loop;
 	struct tls *tls;
 	const char *cluster;
 	int64_t port;
 	struct master_status masters[CONFIG_MASTERS_MAX];
 	size_t count;
-	size_t waiting; /* Clients whose on_down has not fired. */
 };
 
 /* Queries all masters at once, also members that are not in the configuration file, in at most 4 s. Strings belong
