@@ -3,15 +3,18 @@
 #
 #   . "$(dirname "$0")/../lib/cluster.sh"
 #   cluster_up            DIR, MASTERS, ETCDCTL_*, TLS_ARGS and ENDPOINTS are set
-#   check "text" command  one PASS or FAIL line
+#   k get nodes           KUBECTL as the administrator, with K_OPTIONS
+#   check NAME COMMAND    one PASS or FAIL line; see check.sh
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-. "$tree/tests/lib/wait.sh"
+. "$tree/tests/lib/check.sh"
 BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
 PATH=$BUILD:$TOOLS:$PATH
 DIR=$(mktemp -d /tmp/tripod-e2e.XXXXXX)
-failed=0
+export KUBECACHEDIR=$DIR.cache # Not the user's: kubectl finds it by address, which an earlier cluster may have had.
+KUBECTL=$TOOLS/kubectl-1.36
+K_OPTIONS=()
 
 cluster_end() {
 	local status=$?
@@ -26,31 +29,12 @@ cluster_end() {
 		done
 	fi
 	umount "$DIR"/master-* "$DIR"/agent-* 2>/dev/null
-	rm -rf "$DIR"
+	rm -rf "$DIR" "$DIR.cache"
 	[ $failed -eq 0 ] || exit 1
 	exit $status
 }
 trap cluster_end EXIT
 trap 'exit 1' INT TERM
-
-pass() {
-	echo "PASS $1"
-}
-fail() {
-	echo "FAIL $1${2:+: $2}"
-	failed=1
-}
-# check NAME COMMAND...: the command's end decides; its output is shown when it fails.
-check() {
-	local name=$1 out
-
-	shift
-	if out=$("$@" 2>&1); then
-		pass "$name"
-	else
-		fail "$name" "$(printf %s "$out" | tail -n 5 | tr '\n' ' ')"
-	fi
-}
 
 cluster_up() {
 	tripod up --agents 0 --dir "$DIR" "$@" >"$DIR.up" 2>&1 || {
@@ -67,6 +51,9 @@ cluster_up() {
 	TLS_ARGS=(--ca "$ETCDCTL_CACERT" --cert "$ETCDCTL_CERT" --key "$ETCDCTL_KEY")
 	TAG=$(jq -r .tag "$DIR/cluster.json")
 	MASTERS=(master-1 master-2 master-3)
+}
+k() {
+	timeout --foreground 300 "$KUBECTL" --kubeconfig "$DIR/admin.conf" "${K_OPTIONS[@]}" "$@"
 }
 pid_of() {
 	cat "$DIR/run/$1.pid"
@@ -103,12 +90,13 @@ ctl_at() {
 converged() {
 	status_json | jq -en 'input | .members | (map(.role) | sort) == ["follower","follower","leader"] and (map(.lag) | max) == 0' >/dev/null
 }
-# The three have equal hashes of all keys at one revision.
+# Every master answers, and all have the same hash of all keys at one revision.
 equal_hashes() {
-	local hashes
+	local answers
 
-	hashes=$(etcdctl endpoint hashkv --command-timeout=30s -w json | jq -r '.[].HashKV | "\(.hash)/\(.header.revision)"' | sort -u)
-	[ "$(echo "$hashes" | wc -l)" = 1 ] || { echo "$hashes"; return 1; }
+	answers=$(etcdctl endpoint hashkv --command-timeout=30s -w json) || return
+	jq -en --argjson count ${#MASTERS[@]} 'input | map(.HashKV) | (map(.header.member_id) | unique | length) == $count and
+		all(.hash != null) and (map([.hash, .header.revision]) | unique | length) == 1' <<<"$answers" || { echo "$answers"; return 1; }
 }
 # The virtual IP answers: kubectl itself does not try again when the master that it speaks to is killed.
 api_answers() {
@@ -118,7 +106,8 @@ api_answers() {
 answer_pods() {
 	local range address
 
-	kubectl-1.36 --kubeconfig "$DIR/admin.conf" get nodes -o 'jsonpath={range .items[*]}{.spec.podCIDR} {.status.addresses[0].address}{"\n"}{end}' |
+	needs_exclusive pod-routes # All clusters have the same range for pods.
+	k get nodes -o 'jsonpath={range .items[*]}{.spec.podCIDR} {.status.addresses[0].address}{"\n"}{end}' |
 		while read -r range address; do
 			ip route replace "$range" via "$address"
 		done

@@ -2,14 +2,11 @@
 # For end-to-end tests with the driver of check/csidriver.c, after cluster.sh. The test does what the driver's external-attacher and
 # external-resizer would do.
 
-k() {
-	KUBECONFIG=$DIR/admin.conf kubectl "$@"
-}
 field() { # KIND NAME JSONPATH
 	k get "$1" "$2" -o "jsonpath={$3}"
 }
 is() { # KIND NAME JSONPATH TEXT
-	[ "$(field "$1" "$2" "$3")" = "$4" ]
+	prints "$4" field "$1" "$2" "$3"
 }
 has_event() { # NAME TEXT
 	k get events --field-selector "involvedObject.name=$1" -o 'jsonpath={range .items[*]}{.reason}: {.message}{"\n"}{end}' | grep -qF -- "$2"
@@ -58,7 +55,7 @@ attach() { # VOLUME: like the external-attacher
 	[ -n "$name" ] && k patch volumeattachment "$name" --subresource=status --type=merge -p '{"status": {"attached": true}}'
 }
 no_mount() { # NODE
-	! grep -q "$DIR/$1/kubelet" /proc/mounts
+	finds_nothing grep "$DIR/$1/kubelet" /proc/mounts
 }
 
 # ---- volumes at different steps ----
@@ -85,7 +82,7 @@ each_runs() { # POD...
 	[ "$(k get pods "$@" -o 'jsonpath={.items[*].status.phase}' | tr ' ' '\n' | grep -c Running)" = $# ]
 }
 is_unmounted() { # VOLUME NODE: neither mounts nor records
-	! grep -q "/$2.data/id-$1 " /proc/self/mountinfo && ! grep -rqs "id-$1\"" "$DIR/$2/kubelet/pods" && [ -z "$(attachment "$1")" ]
+	! grep -q "/$2.data/id-$1 " /proc/self/mountinfo && ! grep -rqs "id-$1\"" "$DIR/$2/kubelet/pods" && prints "" attachment "$1"
 }
 # Brings every volume to its step.
 begin_steps() { # ROUND

@@ -10,14 +10,14 @@
 #   kube 1 get nodes                kubectl with the kubeconfig of machine 1
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-. "$tree/tests/lib/wait.sh"
+. "$tree/tests/lib/check.sh"
 BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
 PATH=$BUILD:$TOOLS:$PATH
 DIR=$(mktemp -d /tmp/tripod-e2e.XXXXXX)
+export KUBECACHEDIR=$DIR/kubectl-cache
 TAG=tm$$
 MACHINES=0
-failed=0
 
 machines_end() {
 	local status=$? m pid
@@ -45,6 +45,7 @@ trap 'failed=1; exit 1' INT TERM
 machines_up() {
 	local m
 
+	needs_exclusive node-cgroups # Nodes of the same name have the same cgroup, which `tripod reset` empties.
 	ip netns add "$TAG-bridge"
 	ip -n "$TAG-bridge" link add br0 type bridge
 	ip -n "$TAG-bridge" link set br0 up
@@ -78,33 +79,5 @@ kube() {
 	local m=$1
 
 	shift
-	on "$m" kubectl-latest --kubeconfig "$DIR/$m/etc/admin.conf" "$@"
-}
-
-# check NAME COMMAND...: passes if the command succeeds; otherwise prints the end of its output.
-check() {
-	local name=$1 out
-
-	shift
-	if out=$("$@" 2>&1); then
-		echo "PASS $name"
-	else
-		echo "FAIL $name: $(printf %s "$out" | tail -n 5 | tr '\n' ' ')"
-		failed=1
-	fi
-}
-# refuses NAME TEXT COMMAND...: passes if the command fails with this text in its output.
-refuses() {
-	local name=$1 text=$2 out
-
-	shift 2
-	if out=$("$@" 2>&1); then
-		echo "FAIL $name: succeeded"
-		failed=1
-	elif grep -qF -- "$text" <<<"$out"; then
-		echo "PASS $name"
-	else
-		echo "FAIL $name: $(printf %s "$out" | tail -n 5 | tr '\n' ' ')"
-		failed=1
-	fi
+	on "$m" kubectl-1.36 --kubeconfig "$DIR/$m/etc/admin.conf" "$@"
 }

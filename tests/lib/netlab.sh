@@ -9,11 +9,10 @@
 #   outside                          198.18.200.254 in the namespace of the fabric: a client that is no node
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-. "$tree/tests/lib/wait.sh"
+. "$tree/tests/lib/check.sh"
 BUILD=${BUILD:-$tree/build/release}
 TAG=tpnet$$
 DIR=$(mktemp -d /tmp/tripod-netlab.XXXXXX)
-failed=0
 declare -A ip node_pid pids
 
 netlab_end() {
@@ -35,39 +34,6 @@ netlab_end() {
 }
 trap netlab_end EXIT
 trap 'exit 1' INT TERM
-
-pass() {
-	echo "PASS $1"
-}
-fail() {
-	echo "FAIL $1${2:+: $2}"
-	failed=1
-}
-check() {
-	local name=$1 out
-
-	shift
-	if out=$("$@" 2>&1); then
-		pass "$name"
-	else
-		fail "$name" "$(printf %s "$out" | tail -n 5 | tr '\n' ' ')"
-	fi
-}
-# same NAME WANT COMMAND...: the output of the command is WANT.
-same() {
-	local name=$1 want=$2 out
-
-	shift 2
-	out=$("$@" 2>&1)
-	if [ "$out" = "$want" ]; then
-		pass "$name"
-	else
-		fail "$name" "got '$(printf %s "$out" | tr '\n' '|')', want '$(printf %s "$want" | tr '\n' '|')'"
-	fi
-}
-pause() {
-	read -r -t "$1" _ <> <(:) || true
-}
 
 # in_ns NAME COMMAND...: inside a namespace of the lab: fabric, node-1, pod names.
 in_ns() {
@@ -197,6 +163,9 @@ for i in range(int(sys.argv[3])):
         print("refused")
     except OSError as e:
         print("silence" if isinstance(e, TimeoutError) else e)' "$2" "$3" "${4:-1}" "${SOURCE_PORT:-0}"
+}
+distinct() {
+	"$@" | sort -u | paste -sd'|'
 }
 names() {
 	"$@" | cut -d' ' -f1 | sort -u | tr '\n' ' ' | sed 's/ $//'

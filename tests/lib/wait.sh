@@ -1,14 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
-# Waiting for the scripts of tests/e2e.
+# Waiting for the scripts of tests/e2e. Local variables have a prefix, since the commands that these
+# functions run would see them instead of the script's own.
 
-# until_ok SECONDS COMMAND...: repeats the command until it succeeds or the time is over; then it runs once more and its output is shown.
-# SECONDS is enough on an idle machine. Three times as long is allowed, because tests run in parallel with compilers and sanitizers.
-until_ok() {
-	local end=$((SECONDS + 3 * $1))
+pause() { # SECONDS
+	read -r -t "$1" _ <> <(:) || true
+}
+
+# repeat_for SECONDS COMMAND...: succeeds if the command does, and has ended, within that time.
+# Starting kubectl takes a tenth of a second of CPU, so the pauses grow to three times the duration
+# of an attempt, but not beyond half of the time so far, and stay between 0.1 and 1 second.
+repeat_for() {
+	local wait_begin=${EPOCHREALTIME//[!0-9]/} wait_limit=$(($1 * 1000000)) wait_from wait_now wait_us
 
 	shift
-	until "$@" >/dev/null 2>&1; do
-		[ $SECONDS -lt $end ] || { "$@"; return; }
-		read -r -t 0.1 _ <> <(:) || true
+	while wait_from=${EPOCHREALTIME//[!0-9]/}; ! "$@" >/dev/null 2>&1; do
+		wait_now=${EPOCHREALTIME//[!0-9]/}
+		((wait_now - wait_begin < wait_limit)) || return 1
+		wait_us=$((3 * (wait_now - wait_from)))
+		((wait_us < (wait_now - wait_begin) / 2)) || wait_us=$(((wait_now - wait_begin) / 2))
+		((wait_us > 100000)) || wait_us=100000
+		((wait_us < 999999)) || wait_us=999999
+		pause "0.$wait_us"
 	done
+	((${EPOCHREALTIME//[!0-9]/} - wait_begin <= wait_limit)) || return 2
+}
+
+# until_ok SECONDS COMMAND...: waits for a condition and says nothing about time. SECONDS is enough
+# on an idle machine; it gives up after three times as long, with the output of a last attempt.
+until_ok() {
+	repeat_for $((3 * $1)) "${@:2}"
+	[ $? != 1 ] || "${@:2}"
+}
+
+# within SECONDS COMMAND...: for a check whose subject is time. The limit is the one that is written.
+within() {
+	repeat_for "$@" && return
+	"${@:2}"
+	echo "not within $1 s"
+	return 1
 }

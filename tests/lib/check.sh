@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+# Results and conditions for the scripts of tests/e2e; tests/lib/test-checks shows that each of them
+# fails when it should. Local variables have a prefix, since the commands that these functions run
+# would see them instead of the script's own.
+# shellcheck source=tests/lib/wait.sh
+. "$(dirname "${BASH_SOURCE[0]}")/wait.sh"
+
+# ---- results: each prints one line ----
+
+# shellcheck disable=SC2034 # Scripts end with it as their status.
+failed=0
+
+pass() { # NAME
+	echo "PASS $1"
+}
+fail() { # NAME [WHY]
+	echo "FAIL $1${2:+: $2}"
+	# shellcheck disable=SC2034
+	failed=1
+}
+# check NAME COMMAND...: passes if the command succeeds; otherwise shows the end of its output.
+check() {
+	local check_output
+
+	if [ $# -lt 2 ]; then
+		fail "$1" "no command"
+	elif check_output=$("${@:2}" 2>&1); then
+		pass "$1"
+	else
+		fail "$1" "$(printf %s "$check_output" | tail -n 5 | tr '\n' ' ')"
+	fi
+}
+refuses() { # NAME TEXT COMMAND...
+	check "$1" fails_with "${@:2}"
+}
+# same NAME TEXT COMMAND...: the output and errors of the command are the text, whatever its status.
+same() {
+	local check_output
+
+	check_output=$("${@:3}" 2>&1)
+	if [ "$check_output" = "$2" ]; then
+		pass "$1"
+	else
+		fail "$1" "got '${check_output//$'\n'/|}', want '${2//$'\n'/|}'"
+	fi
+}
+# needs_exclusive RESOURCE: ends a script that uses something of the whole machine without saying so.
+needs_exclusive() {
+	grep -qE "^# exclusive:.* $1( |$)" "$0" && return
+	fail declaration "the script needs a line '# exclusive: $1'"
+	exit 1
+}
+
+# ---- conditions, for check, until_ok and within ----
+#
+# `! COMMAND` and `[ -z "$(COMMAND)" ]` also hold when the server is down or the command is
+# misspelled. These do not.
+
+# fails_with TEXT COMMAND...: the command fails, with the text in its output or errors.
+fails_with() {
+	local check_output
+
+	if check_output=$("${@:2}" 2>&1); then
+		echo "succeeded: $check_output"
+		return 1
+	fi
+	[[ $check_output == *"$1"* ]] || { echo "got '$check_output', want '$1'"; return 1; }
+}
+# not_found COMMAND...: kubectl reports that the server has no such object.
+not_found() {
+	fails_with '(NotFound)' "$@"
+}
+# prints TEXT COMMAND...: the command succeeds, and its output is the text.
+prints() {
+	local check_output
+
+	check_output=$("${@:2}") || return
+	[ "$check_output" = "$1" ] || { echo "got '$check_output', want '$1'"; return 1; }
+}
+# output_has PATTERN COMMAND...: the command succeeds, and a line matches the extended expression.
+output_has() {
+	local check_output
+
+	check_output=$("${@:2}") || return
+	grep -qE -- "$1" <<<"$check_output" || { echo "no '$1' in: $check_output"; return 1; }
+}
+# output_lacks PATTERN COMMAND...: the command succeeds, and no line matches.
+output_lacks() {
+	local check_output
+
+	check_output=$("${@:2}") || return
+	finds_nothing grep -E -- "$1" <<<"$check_output"
+}
+# finds_nothing COMMAND...: grep or pgrep has searched without an error and without a match.
+finds_nothing() {
+	"$@"
+	[ $? = 1 ]
+}
