@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Installs what the tests need, builds, and runs them. Run it as root: the end-to-end tests make
+network namespaces. All tests take about 20 minutes on two cores.
+
+Each test prints "PASS name", "FAIL name: why" or "SKIP name: why". The last line counts them, and
+the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/testing.md.
+"""
+import argparse
+import contextlib
+import fcntl
+import math
+import os
+import shutil
+import sys
+
+from tests.runner import builds, catalog, selection
+from tests.runner.builds import BUILD, CORES, TREE
+from tests.runner.job import Pool
+from tests.runner.report import Report
+from tests.runner.scheduler import Interrupted, Scheduler
+
+TOTAL_S = 4800  # Without long tests: a result is printed even if many tests hang.
+EXAMPLES = """examples:
+  ./runtests store agent/network     the tests of these directories
+  ./runtests e2e/api/watches         one script
+  ./runtests --long --list           the names of all jobs
+  ./runtests long/sim/store/3        one part of --long
+
+CONFIGURE_OPTIONS has further options of configure for build/release.
+"""
+
+
+def positive(text: str) -> int:
+    if int(text) < 1:
+        raise ValueError(text)
+    return int(text)
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        "./runtests", description=__doc__, epilog=EXAMPLES,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    add = parser.add_argument
+    add("names", nargs="*", metavar="NAME", help="a directory of sources or tests, or of job names")
+    extent = parser.add_mutually_exclusive_group().add_argument
+    extent("--quick", action="store_true", help="rules of the tree, unit tests and a few scripts")
+    extent("--long", action="store_true", help="also the long tests, which take hours")
+    add("--filter", default="", metavar="TEXT", help="only jobs and unit tests with such a name")
+    add("--list", action="store_true", help="print the names of the selected jobs and run none")
+    add("--scripts", type=positive, default=min(2 * CORES + 1, 12), metavar="N",
+        help="end-to-end scripts at the same time (here: %(default)s)")
+    return parser.parse_intermixed_args()
+
+
+def set_environment(long: bool) -> None:
+    tools = BUILD / "tools/bin"
+    # Scripts get the Python that has Debian's packages. They start it thousands of times, and the
+    # wrapper of a version manager takes eight times as long as Python itself.
+    python = BUILD / "tools/python"
+    python.mkdir(parents=True, exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        (python / "python3").symlink_to("/usr/bin/python3")
+    os.environ.update(
+        BUILD=str(BUILD / "release"), TOOLS=str(tools), LONG="yes" if long else "no",
+        PATH=f"{tools}:{python}:{os.environ['PATH']}",
+        # kubectl exits before garbage collection matters; this saves a quarter of its time.
+        GOGC="off", GOMEMLIMIT="512MiB",
+        # ccache then does not preprocess a file before the compiler does.
+        CCACHE_DEPEND="1",
+    )
+
+
+def run(options: argparse.Namespace, report: Report) -> int:
+    long = options.long or any(map(selection.names_long_tests, options.names))
+    places = {Pool.WAITING: options.scripts, Pool.COMPUTING: CORES}
+    scheduler = Scheduler(report, places, math.inf if long else TOTAL_S)
+    with contextlib.redirect_stdout(sys.stderr if options.list else sys.stdout):
+        scheduler.run(builds.preparation(long and not options.list))
+    if report.counts["FAIL"]:
+        return report.finish()
+    tests = selection.select(
+        catalog.all_tests(), TREE, options.names, options.filter, options.quick, options.long
+    )
+    if options.list:
+        print(*(test.job.name for test in tests), sep="\n")
+        return 0
+    jobs = catalog.jobs_of(tests)
+    catalog.set_expected_times(jobs)
+    scheduler.run(jobs)
+    return report.finish()
+
+
+def main() -> int:
+    options = parse_arguments()
+    set_environment(options.long)
+    with (BUILD / "runtests.lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            print("runtests: it runs already in this tree", file=sys.stderr)
+            return 2
+        if not options.list:
+            shutil.rmtree(catalog.LOGS, ignore_errors=True)
+        catalog.LOGS.mkdir(exist_ok=True)
+        try:
+            return run(options, Report(catalog.LOGS))
+        except selection.NoMatch as error:
+            print(f"runtests: no test matches '{error}'; --list shows the names", file=sys.stderr)
+            return 2
+        except (Interrupted, KeyboardInterrupt):
+            print("runtests: interrupted", file=sys.stderr)
+            return 130
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The jobs that install packages, configure build directories and build in them."""
+import os
+import shlex
+import subprocess
+from pathlib import Path
+
+from tests.runner.job import Job, Kind
+
+TREE = Path(__file__).resolve().parents[2]
+BUILD = TREE / "build"
+CORES = len(os.sched_getaffinity(0))
+BACKGROUND = 10  # Niceness of what computes, so that it does not slow the clusters of scripts down.
+
+# -g1 has the functions and lines that reports name, and saves a fifth of the compile time. With
+# sanitizers, -Og compiles in 60% of the time of -O1. Flow-sensitive warnings are unreliable there.
+INSTRUMENTED = (
+    "CFLAGS=-Og -g1 -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized"
+    " -Wno-stringop-overflow -Wno-stringop-overread -Wno-stringop-truncation -Wno-array-bounds"
+)
+FUZZED = "CFLAGS=-O1 -g -DTRIPOD_FUZZER -fsanitize=fuzzer-no-link,address,undefined"
+FURTHER = shlex.split(os.environ.get("CONFIGURE_OPTIONS", ""))
+OPTIONS = {
+    "release": ["CC=ccache gcc", "CFLAGS=-O2 -g1", *FURTHER],
+    "asan": ["CC=ccache gcc", INSTRUMENTED, "--enable-sanitize"],
+    "tsan": ["CC=ccache gcc", INSTRUMENTED, "--enable-sanitize=thread"],
+    "clang": ["CC=ccache clang", "--enable-werror"],
+    "fuzz": ["CC=ccache clang", FUZZED],
+}
+RELEASE = "build/release"  # The job that builds tripod and the programs that scripts use.
+
+
+def configuration(directory: str) -> list[Job]:
+    """Only the first time; afterwards make keeps the directory up to date."""
+    if (BUILD / directory / "Makefile").exists():
+        return []
+    command = [str(TREE / "configure"), *OPTIONS[directory]]
+    return [Job(f"configure/{directory}", command, Kind.STEP, directory=BUILD / directory)]
+
+
+def preparation(long: bool) -> list[Job]:
+    """What must be done, in this order, before make can list the test programs."""
+    jobs = [Job("packages", ["dist/packages", "--test", *(["--long"] if long else [])], Kind.STEP)]
+    if not (TREE / "configure").exists():
+        jobs.append(Job("autoreconf", ["autoreconf", "--install"], Kind.STEP))
+    jobs += configuration("release")
+    # Here, since makes in several directories would all run automake at once.
+    jobs.append(Job("makefile", ["make", "-C", str(BUILD / "release"), "Makefile"], Kind.STEP))
+    for earlier, job in zip(jobs, jobs[1:]):
+        job.after = [earlier.name]
+    return jobs
+
+
+def programs(target: str) -> list[str]:
+    """The list that a print-... target of tests/local.mk prints."""
+    command = ["make", "-s", "--no-print-directory", "-C", str(BUILD / "release"), target]
+    return subprocess.run(command, check=True, capture_output=True, text=True).stdout.split()
+
+
+def make(name: str, directory: str, arguments: list[str]) -> Job:
+    command = ["make", "-C", str(BUILD / directory), f"-j{CORES}", "--keep-going", *arguments]
+    one_make = frozenset([f"build/{directory}"])
+    return Job(name, command, Kind.BUILD, exclusive=one_make, limit_s=3600, niceness=BACKGROUND)
+
+
+def release() -> Job:
+    job = make(RELEASE, "release", ["all", "extra-programs"])
+    job.niceness = 0  # All scripts wait for it.
+    return job
+
+
+def name_of(directory: str) -> str:
+    """Of the job that builds test programs in this directory."""
+    return "build/simulators" if directory == "release" else f"build/{directory}"
+
+
+def test_programs(directory: str, paths: list[str]) -> list[Job]:
+    """Builds just these programs. One that does not build leaves the others to run."""
+    arguments = ["check-programs", "check_LIBRARIES=", f"check_PROGRAMS={' '.join(paths)}"]
+    if directory == "fuzz":
+        arguments.append("FUZZ_LDFLAGS=-fsanitize=fuzzer")
+    first = configuration(directory)
+    job = make(name_of(directory), directory, arguments)
+    job.after = [j.name for j in first]
+    job.is_partial = True
+    return [*first, job]

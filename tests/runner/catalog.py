@@ -1,0 +1,203 @@
+# SPDX-License-Identifier: Apache-2.0
+"""All tests of the tree, and the jobs that run a selection of them."""
+import os
+import re
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from tests.runner import builds
+from tests.runner.builds import BACKGROUND, BUILD, CORES, TREE
+from tests.runner.job import Job, Pool
+
+LOGS = BUILD / "test-logs"
+SIM = "tests/sim/sim"
+CLUSTER = "tests/sim/cluster"
+SCRIPT_LIMIT_S = 600
+# The source directories that scripts test, by the beginning of their path in tests/e2e. Without a
+# row it is the directory of the same name.
+SCRIPT_SUBJECTS = {
+    "net/ingress": ["agent/ingress"],
+    "net/": ["agent/network"],
+    "volume/": ["agent/volume", "agent/csi"],
+    "install/": ["cli", "daemon"],
+    "ctrl/scheduler": ["sched"],
+}
+
+
+@dataclass
+class Test:
+    job: Job
+    subjects: list[str] = field(default_factory=list)  # Directories by which it is selected.
+    program: tuple[str, str] | None = None  # Build directory and path of what must be built for it.
+    is_quick: bool = False
+    is_unit: bool = False  # Its program takes --filter.
+
+    @property
+    def is_long(self) -> bool:
+        return self.job.name.startswith("long/")
+
+
+def declarations(script: Path) -> dict[str, str]:
+    """The lines "# key: value" of the comment at the top of a script."""
+    found = {}
+    for line in script.read_text(errors="replace").split("\n"):
+        if not line.startswith("#"):
+            break
+        if match := re.fullmatch(r"# (exclusive|quick|time-limit): *(.+)", line):
+            found[match[1]] = match[2].strip()
+    return found
+
+
+def script_test(script: Path, top: Path) -> Test:
+    path = script.relative_to(top).as_posix()
+    declared = declarations(script)
+    job = Job(
+        f"e2e/{path}", [str(script)], pool=Pool.WAITING, after=[builds.RELEASE],
+        exclusive=frozenset(declared.get("exclusive", "").split()),
+        limit_s=int(declared.get("time-limit", SCRIPT_LIMIT_S)),
+    )
+    if script.parent.name == "long":
+        # They build packages, boot machines and measure.
+        job.name, job.pool = f"long/e2e/{script.name}", Pool.ALONE
+    rows = (subjects for start, subjects in SCRIPT_SUBJECTS.items() if path.startswith(start))
+    subjects = [f"tests/e2e/{path}", *next(rows, [script.parent.name])]
+    return Test(job, subjects, is_quick=declared.get("quick") == "yes")
+
+
+def script_tests(top: Path) -> list[Test]:
+    """Also a script that is not executable, which then fails instead of being left out."""
+    paths = [p for p in sorted(top.glob("*/*")) if p.parent.name not in ("check", "data")]
+    return [script_test(p, top) for p in paths if p.is_file() and not p.name.endswith("~")]
+
+
+def program_test(name: str, directory: str, path: str, arguments: list[str]) -> Test:
+    command = [str(BUILD / directory / path), *arguments]
+    job = Job(name, command, after=[builds.name_of(directory)], niceness=BACKGROUND)
+    return Test(job, [os.path.dirname(path)], (directory, path))
+
+
+def declaring_directories() -> dict[str, str]:
+    """The directory of the local.mk that names a check program, by the path of the program."""
+    found = {}
+    for file in [*TREE.glob("*/local.mk"), *TREE.glob("*/*/local.mk")]:
+        for path in re.findall(r"^check_PROGRAMS \+= (\S+)", file.read_text(), re.M):
+            found[path] = file.parent.relative_to(TREE).as_posix()
+    return found
+
+
+def unit_tests(directory: str, paths: list[str]) -> list[Test]:
+    tests = []
+    declared_in = declaring_directories()
+    for path in paths:
+        if not path.startswith("tests/unit/"):
+            continue
+        group, program = os.path.split(path.removeprefix("tests/unit/"))
+        part = program.removeprefix("check-")
+        name = group if part == group else f"{group}/{part}"
+        test = program_test(f"{directory}/{name}", directory, path, [])
+        test.subjects += [name.replace("_", "/"), declared_in.get(path, "tests")]
+        test.is_quick, test.is_unit = directory == "asan", True
+        tests.append(test)
+    return tests
+
+
+def fuzz_tests(paths: list[str]) -> list[Test]:
+    tests = []
+    for path in paths:
+        name = path.rpartition("/fuzz-")[2]
+        corpus = TREE / "tests/fuzz/corpus" / name
+        replay = program_test(f"fuzz/{name}", "asan", path, sorted(map(str, corpus.glob("*"))))
+        replay.is_quick = True
+        search = program_test(f"long/fuzz/{name}", "fuzz", path, [".", str(corpus)])
+        search.job.command.insert(0, str(TREE / "tests/fuzz/minute"))
+        search.job.directory = LOGS / f"long-fuzz-{name}"  # For the inputs that it finds.
+        tests += [replay, search]
+    return tests
+
+
+def seeds(first: int, count: int) -> list[str]:
+    return ["--seed", str(first), "--seeds", str(count)]
+
+
+def simulations() -> list[Test]:
+    """They are several times slower with sanitizers, so most seeds run without."""
+    rows = [
+        ("sim/store/self-test", "release", SIM, ["--self-test"]),
+        ("sim/store/release", "release", SIM, seeds(100000, 40)),
+        ("sim/store/asan", "asan", SIM, seeds(1, 8)),
+        ("sim/membership/release", "release", SIM, ["--membership", *seeds(1, 20)]),
+        ("sim/membership/asan", "asan", SIM, ["--membership", *seeds(100, 2)]),
+        ("sim/cluster/self-test", "release", CLUSTER, []),
+        ("sim/cluster/release", "release", CLUSTER, seeds(2, 2)),
+        ("sim/cluster/asan", "asan", CLUSTER, seeds(1, 1)),
+        ("sim/cluster/large", "release", CLUSTER, ["--nodes", "100"]),
+    ]
+    cores = ["--jobs", str(CORES)]
+    # Name, build, program, arguments, first seed, number of parts, seeds of a part.
+    for name, directory, path, arguments, first, parts, size in [
+        ("store", "release", SIM, cores, 200000, 7, 150),
+        ("store-asan", "asan", SIM, cores, 1000, 2, 36),
+        ("membership", "release", SIM, [*cores, "--membership"], 1000, 5, 125),
+        ("cluster", "release", CLUSTER, [*cores, "--long"], 100000, 10, 5),
+        ("cluster-asan", "asan", CLUSTER, cores, 1000, 2, 4),
+        ("cluster-large", "release", CLUSTER, ["--nodes", "1000"], 1, 2, 1),
+    ]:
+        for part in range(parts):
+            chosen = seeds(first + part * size, size)
+            rows.append((f"long/sim/{name}/{part + 1}", directory, path, arguments + chosen))
+    tests = [program_test(*row) for row in rows]
+    for test, (_, _, path, _) in zip(tests, rows):
+        test.subjects += ["store"] if path == SIM else ["ctrl", "sched"]
+        if test.is_long:
+            test.job.exclusive = frozenset(["simulator"])  # A part uses all cores.
+    return tests
+
+
+def tool_tests() -> list[Test]:
+    """Of the tree and of the tests' own tools."""
+    tidy = Job("tidy", ["tests/tidy"], niceness=BACKGROUND)
+    lint = Job("lint", ["tests/lint", "--build", str(BUILD / "release")], niceness=BACKGROUND)
+    lint.after, lint.limit_s = [builds.RELEASE], 1800
+    clang = builds.make("long/build/clang", "clang", ["all", "check-programs"])
+    clang.after = [job.name for job in builds.configuration("clang")]
+    tests = [Test(tidy, ["tests/tidy"], is_quick=True), Test(lint, ["tests/lint"]), Test(clang)]
+    for path in sorted(TREE.glob("tests/*/test-*")):
+        job = Job(f"tools/{path.name.removeprefix('test-')}", [str(path)], pool=Pool.WAITING)
+        tests.append(Test(job, [path.relative_to(TREE).as_posix()], is_quick=True))
+    return tests
+
+
+def all_tests() -> list[Test]:
+    return [
+        *tool_tests(),
+        *unit_tests("asan", builds.programs("print-check-programs")),
+        *unit_tests("tsan", builds.programs("print-thread-check-programs")),
+        *fuzz_tests(builds.programs("print-fuzz-programs")),
+        *simulations(),
+        *script_tests(TREE / "tests/e2e"),
+    ]
+
+
+def jobs_of(tests: list[Test]) -> list[Job]:
+    """Those of the tests, and the builds that they need."""
+    jobs = [test.job for test in tests]
+    needed = {name for job in jobs for name in job.after}
+    if builds.RELEASE in needed:
+        jobs.append(builds.release())
+    if "configure/clang" in needed:
+        jobs += builds.configuration("clang")
+    programs = sorted({test.program for test in tests if test.program})
+    for directory in sorted({directory for directory, _ in programs}):
+        jobs += builds.test_programs(directory, [path for d, path in programs if d == directory])
+    for job in jobs:
+        if job.name == builds.name_of("release") and builds.RELEASE in needed:
+            job.after.append(builds.RELEASE)  # Otherwise the scripts might wait for it.
+    return jobs
+
+
+def set_expected_times(jobs: list[Job]) -> None:
+    lines = (TREE / "tests/runner/times").read_text().splitlines()
+    rows = [line.split() for line in lines if not line.startswith("#")]
+    seconds = {name: float(elapsed) for elapsed, _, name in rows}
+    for job in jobs:
+        job.expected_s = seconds.get(job.name, 300 if job.name.startswith("long/") else 30)

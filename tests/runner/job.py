@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the runner queues: a command, with what it needs and what may run beside it."""
+import enum
+from dataclasses import dataclass, field
+from pathlib import Path
+
+
+class Kind(enum.Enum):
+    STEP = enum.auto()  # Only its exit status counts.
+    BUILD = enum.auto()  # A step that fails on a warning too.
+    TEST = enum.auto()  # Prints PASS, FAIL and SKIP lines.
+
+
+class Pool(enum.Enum):
+    WAITING = enum.auto()  # Scripts, which mostly wait for their cluster.
+    COMPUTING = enum.auto()  # Keeps a core busy.
+    ALONE = enum.auto()  # Nothing runs beside it.
+
+
+@dataclass
+class Job:
+    name: str
+    command: list[str]
+    kind: Kind = Kind.TEST
+    pool: Pool = Pool.COMPUTING
+    after: list[str] = field(default_factory=list)  # Names of jobs that must have succeeded.
+    exclusive: frozenset[str] = frozenset()  # Resources that one job at a time may use.
+    limit_s: float = 1200  # Ends a job that hangs; no statement about speed.
+    expected_s: float = 30
+    directory: Path | None = None  # Working directory, made if necessary.
+    niceness: int = 0
+    may_be_empty: bool = False  # A test that prints no result has not failed.
+    is_partial: bool = False  # Later jobs run although it has failed.
+
+
+@dataclass
+class Ending:
+    """How the command of a job ended."""
+
+    status: int  # 128 + N after signal N.
+    timed_out: bool
+    seconds: float
+    cpu_seconds: float  # Of all processes that it started, daemons too.

@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One queue of jobs: whenever a place is free, the most urgent job that may run starts."""
+import functools
+import math
+import os
+import signal
+import time
+from dataclasses import dataclass
+
+from tests.runner import process
+from tests.runner.job import Ending, Job, Pool
+from tests.runner.report import Report
+
+
+def by_urgency(jobs: list[Job]) -> list[Job]:
+    """Longest first. To a job's time counts that of the jobs which must follow it: those that need
+    it, and those that use the same resource."""
+
+    @functools.cache
+    def span(index: int) -> float:
+        job = jobs[index]
+        rivals = sum(j.expected_s for j in jobs if j is not job and j.exclusive & job.exclusive)
+        later = [span(i) for i, j in enumerate(jobs) if job.name in j.after]
+        return job.expected_s + rivals + max(later, default=0)
+
+    return [jobs[i] for i in sorted(range(len(jobs)), key=lambda i: -span(i))]
+
+
+def fits(job: Job, running: list[Job], places: dict[Pool, int]) -> bool:
+    if job.pool is Pool.ALONE or any(j.pool is Pool.ALONE for j in running):
+        return not running
+    if any(j.exclusive & job.exclusive for j in running):
+        return False
+    return sum(j.pool is job.pool for j in running) < places[job.pool]
+
+
+@dataclass
+class Run:
+    job: Job
+    begin: float
+    deadline: float
+    timed_out: bool = False
+
+
+class Interrupted(Exception):
+    """By a signal; all jobs have ended."""
+
+
+class Scheduler:
+    def __init__(
+        self, report: Report, places: dict[Pool, int], total_s: float = math.inf,
+        grace_s: float = 60,
+    ) -> None:
+        self.report = report
+        self.places = places
+        self.deadline = time.monotonic() + total_s
+        self.grace_s = grace_s
+        self.runs: dict[int, Run] = {}  # By process id.
+        self.usable: dict[str, bool] = {}  # Of ended jobs: whether those that need them can run.
+
+    def run(self, jobs: list[Job]) -> None:
+        waiting = by_urgency(jobs)
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, process.SIGNALS)
+        try:
+            while waiting or self.runs:
+                count = len(waiting)
+                waiting = [job for job in waiting if not self.take(job)]
+                if self.runs:
+                    self.wait()
+                elif len(waiting) == count:
+                    raise ValueError(f"{waiting[0].name} needs a job that never runs")
+        finally:
+            self.stop_all()
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+    def take(self, job: Job) -> bool:
+        """Starts the job or gives it up; False if it has to wait."""
+        if any(name not in self.usable for name in job.after):
+            return False
+        now = time.monotonic()
+        broken = [name for name in job.after if not self.usable[name]]
+        if broken or now >= self.deadline:
+            why = f"{broken[0]} has failed" if broken else "the time for all tests is over"
+            self.report.fail(f"{job.name}: not run, {why}")
+            self.usable[job.name] = False
+            return True
+        if not fits(job, [run.job for run in self.runs.values()], self.places):
+            return False
+        self.report.started(job)
+        pid = process.start(job, self.report.log_of(job), self.grace_s)
+        self.runs[pid] = Run(job, now, min(now + job.limit_s, self.deadline))
+        return True
+
+    def wait(self) -> None:
+        received = signal.sigtimedwait(process.SIGNALS, 0.5)
+        if received and received.si_signo in process.STOP_SIGNALS:
+            raise Interrupted()
+        now = time.monotonic()
+        for pid, run in list(self.runs.items()):
+            ended, status, usage = os.wait4(pid, os.WNOHANG)
+            if ended:
+                del self.runs[pid]
+                code = os.waitstatus_to_exitcode(status)
+                cpu_seconds = usage.ru_utime + usage.ru_stime
+                ending = Ending(code, run.timed_out, now - run.begin, cpu_seconds)
+                self.usable[run.job.name] = self.report.ended(run.job, ending) or run.job.is_partial
+            elif now >= run.deadline and not run.timed_out:
+                run.timed_out = True
+                os.kill(pid, signal.SIGTERM)
+
+    def stop_all(self) -> None:
+        for pid in self.runs:
+            os.kill(pid, signal.SIGTERM)
+        for pid in self.runs:
+            os.waitpid(pid, 0)
+        self.runs.clear()
