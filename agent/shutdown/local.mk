@@ -1,7 +1,9 @@
 # agent/shutdown: graceful node shutdown.
 noinst_LIBRARIES += agent/shutdown/libshutdown.a
-agent_shutdown_libshutdown_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+agent_shutdown_libshutdown_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(SYSTEMD_CFLAGS)
 agent_shutdown_libshutdown_a_SOURCES = \
+	agent/shutdown/bus_library.c \
+	agent/shutdown/bus_library.h \
 	agent/shutdown/logind.c \
 	agent/shutdown/logind.h \
 	agent/shutdown/shutdown.c \

@@ -1,20 +1,27 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""org.freedesktop.login1 on the bus DBUS_SYSTEM_BUS_ADDRESS, for tests of delay locks.
+"""logind.py DIRECTORY: logind and systemd on the bus DBUS_SYSTEM_BUS_ADDRESS, for tests of delay locks.
 
-Prints "lock" and "released" with a time stamp; a line "shutdown" or "cancel" on standard input sends the signal
-PrepareForShutdown. Needs Debian's python3-dbus and python3-gi.
+DIRECTORY stands for logind.conf.d and is read after SIGHUP. Prints "lock", "released" and "delay"
+with a time stamp. A line "shutdown" or "cancel" on standard input sends the signal
+PrepareForShutdown; after "impostor" another client announces a shutdown. Needs Debian's
+python3-dbus and python3-gi.
 """
+import glob
 import os
+import re
+import signal
 import sys
 import time
 
 import dbus
+import dbus.lowlevel
 import dbus.mainloop.glib
 import dbus.service
 from gi.repository import GLib
 
 MANAGER = "org.freedesktop.login1.Manager"
+PATH = "/org/freedesktop/login1"
 
 
 def print_event(text):
@@ -22,6 +29,8 @@ def print_event(text):
 
 
 class Manager(dbus.service.Object):
+    delay_s = 5  # The default of systemd.
+
     @dbus.service.method(MANAGER, in_signature="ssss", out_signature="h")
     def Inhibit(self, what, who, why, mode):
         read, write = os.pipe()
@@ -42,18 +51,48 @@ class Manager(dbus.service.Object):
 
     @dbus.service.method(dbus.PROPERTIES_IFACE, in_signature="ss", out_signature="v")
     def Get(self, interface, name):
-        return dbus.UInt64(5000000)  # InhibitDelayMaxUSec: systemd's default.
+        assert (interface, name) == (MANAGER, "InhibitDelayMaxUSec")
+        return dbus.UInt64(self.delay_s * 1000000)
+
+
+class Systemd(dbus.service.Object):
+    @dbus.service.method("org.freedesktop.systemd1.Manager", in_signature="ssi")
+    def KillUnit(self, unit, whom, number):
+        assert (unit, whom, number) == ("systemd-logind.service", "all", signal.SIGHUP)
+        for path in sorted(glob.glob(f"{sys.argv[1]}/*.conf")):
+            with open(path) as file:
+                found = re.search(r"^\[Login\]\nInhibitDelayMaxSec=(\d+)$", file.read(), re.M)
+            Manager.delay_s = int(found[1])
+        print_event(f"delay {Manager.delay_s}")
+
+
+def announce_as_impostor():
+    """To everybody, and to each client."""
+    other = dbus.SystemBus(private=True)
+    for destination in [None, *(name for name in other.list_names() if name.startswith(":"))]:
+        message = dbus.lowlevel.SignalMessage(PATH, MANAGER, "PrepareForShutdown")
+        message.append(True, signature="b")
+        if destination:
+            message.set_destination(destination)
+        other.send_message(message)
+    other.list_names()  # The bus has passed the signals on when it answers.
+    print_event("impostor")
 
 
 def read_command(stream, condition, manager):
-    line = stream.readline()
-    if line.strip() in ("shutdown", "cancel"):
-        manager.PrepareForShutdown(line.strip() == "shutdown")
-    return line != ""
+    commands = os.read(stream.fileno(), 4096).decode().split()
+    for command in commands:
+        if command == "impostor":
+            announce_as_impostor()
+        else:
+            manager.PrepareForShutdown(command == "shutdown")
+    return commands != []
 
 
 dbus.mainloop.glib.DBusGMainLoop(set_as_default=True)
 name = dbus.service.BusName("org.freedesktop.login1", dbus.SystemBus())
-GLib.io_add_watch(sys.stdin, GLib.IO_IN, read_command, Manager(name, "/org/freedesktop/login1"))
+systemd = Systemd(dbus.service.BusName("org.freedesktop.systemd1", dbus.SystemBus()),
+                  "/org/freedesktop/systemd1")
+GLib.io_add_watch(sys.stdin, GLib.IO_IN, read_command, Manager(name, PATH))
 print_event("ready")
 GLib.MainLoop().run()
