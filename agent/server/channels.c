@@ -4,6 +4,8 @@
 
 #include <openssl/evp.h>
 
+#include "base/encoding.h"
+
 const struct channels *channels_choose(const struct http_exchange *x, const struct channels *list,
 				       size_t count)
 {
@@ -58,41 +60,22 @@ void channels_input_deinit(struct channels_input *in)
 	*in = (struct channels_input){ 0 };
 }
 
-static bool decode_base64(struct channels_input *in, const uint8_t *text, size_t len)
-{
-	int n = EVP_DecodeBlock(buf_reserve(&in->decoded, len / 4 * 3 + 1), text, (int)len);
-
-	if (n < 0)
-		return false;
-	/* Includes the bytes for which "=" stands. */
-	for (size_t i = len; i > 0 && text[i - 1] == '=' && n > 0; i--)
-		n--;
-	in->decoded.len += (size_t)n;
-	return true;
-}
-
-/* Decodes complete groups of four characters and keeps the rest for the next part. */
+/* Decodes each group of four characters by itself, so that the result does not depend on where parts
+ * end, and keeps the rest for the next part. */
 static bool decode_part(struct channels_input *in, struct bytes part, bool last)
 {
-	bool good = true;
-
 	buf_reset(&in->decoded);
-	while (part.len > 0 && (in->text_len > 0 || part.len < 4)) {
-		in->text[in->text_len++] = part.data[0];
-		part = BYTES(part.data + 1, part.len - 1);
-		if (in->text_len == 4) {
-			good = good && decode_base64(in, in->text, 4);
-			in->text_len = 0;
-		}
+	for (size_t i = 0, len; i < part.len; i++) {
+		in->text[in->text_len++] = part.data[i];
+		if (in->text_len < 4)
+			continue;
+		in->text_len = 0;
+		if (!base64_decode(BYTES(in->text, 4),
+				   buf_reserve(&in->decoded, BASE64_DECODED_MAX(4)), &len))
+			return false;
+		in->decoded.len += len;
 	}
-	if (part.len >= 4) {
-		size_t whole = part.len / 4 * 4;
-
-		good = good && decode_base64(in, part.data, whole);
-		in->text_len = part.len - whole;
-		memcpy(in->text, part.data + whole, in->text_len);
-	}
-	return good && (!last || in->text_len == 0);
+	return !last || in->text_len == 0;
 }
 
 bool channels_read(const struct channels *c, struct channels_input *in, struct bytes part,

@@ -249,7 +249,7 @@ static void begin_data(struct spdy *s, struct bytes head)
 	s->data_left = number_at(head, 4) & 0xffffff;
 	s->data_fin = (head.data[4] & FLAG_FIN) != 0;
 	if (s->data_left == 0)
-		(void)handle_data(s, BYTES(NULL, 0));
+		(void)handle_data(s, BYTES(head.data, 0));
 }
 
 /* Processes one frame or a part of it, and advances `rest`. Returns false if more data is

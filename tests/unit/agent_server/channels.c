@@ -29,11 +29,17 @@ TEST(channels, binary_and_text_messages)
 		int channel; /* -1: invalid message. */
 		const char *part;
 	} table[] = {
-		{ false, "\1abc", 4, 1, "abc" }, { false, "\2", 1, 2, "" },
-		{ false, "", 0, -1, NULL },      { true, "1YWJj", 5, 1, "abc" },
-		{ true, "0YWI=", 5, 0, "ab" },   { true, "4YQ==", 5, 4, "a" },
-		{ true, "3", 1, 3, "" },         { true, "1YWJ", 4, -1, NULL },
+		{ false, "\1abc", 4, 1, "abc" },
+		{ false, "\2", 1, 2, "" },
+		{ false, "", 0, -1, NULL },
+		{ true, "1YWJj", 5, 1, "abc" },
+		{ true, "0YWI=", 5, 0, "ab" },
+		{ true, "4YQ==", 5, 4, "a" },
+		{ true, "3", 1, 3, "" },
+		{ true, "1YWJ", 4, -1, NULL },
 		{ true, "1****", 5, -1, NULL },
+		{ true, "1Y=Jj", 5, -1, NULL },
+		{ true, "1YWJj    ", 9, -1, NULL },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
