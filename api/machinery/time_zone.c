@@ -15,13 +15,14 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-
 #define ZONES     "/usr/share/zoneinfo"
 #define FILE_MAX  (64 * 1024)
 #define HEADER    44
 #define CYCLE_S   INT64_C(883612800) /* 28 years: the calendar repeats. */
 #define TIMES_MAX 4096
+/* RFC 8536, 3.2. */
+#define OFFSET_MIN_S (-89999)
+#define OFFSET_MAX_S 93599
 /* A last transition after this time means that transitions continue. */
 #define STILL_S INT64_C(2100000000)
 
@@ -66,7 +67,7 @@ static const uint8_t *read_block(const uint8_t *p, const uint8_t *end, int time_
 static bool offset_in(const struct block *b, int64_t utc_s, int64_t *ret)
 {
 	const uint8_t *kinds = b->data + b->times * 8, *types = kinds + b->times;
-	int64_t last = -1, kind;
+	int64_t last = -1, kind, offset;
 	int64_t end = b->times == 0 ? 0 : big_endian(b->data + (b->times - 1) * 8, 8);
 
 	/* Zones without daylight saving time had their last transition long ago. */
@@ -77,8 +78,24 @@ static bool offset_in(const struct block *b, int64_t utc_s, int64_t *ret)
 	kind = last < 0 ? 0 : kinds[last];
 	if (kind >= b->types)
 		return false;
-	*ret = big_endian(types + kind * 6, 4);
+	offset = big_endian(types + kind * 6, 4);
+	if (offset < OFFSET_MIN_S || offset > OFFSET_MAX_S)
+		return false;
+	*ret = offset;
 	return true;
+}
+
+bool time_zone_file_offset(struct bytes file, int64_t utc_s, int64_t *ret_offset_s)
+{
+	struct block first, second;
+	const uint8_t *at;
+
+	if (file.len <= HEADER || file.data[4] < '2')
+		return false;
+	at = read_block(file.data, file.data + file.len, 4, &first);
+	if (at == NULL || read_block(at, file.data + file.len, 8, &second) == NULL)
+		return false;
+	return offset_in(&second, utc_s, ret_offset_s);
 }
 
 bool time_zone_offset(const char *zone, int64_t utc_s, int64_t *ret_offset_s)
@@ -87,8 +104,6 @@ bool time_zone_offset(const char *zone, int64_t utc_s, int64_t *ret_offset_s)
 				      "0123456789_+-/";
 	scoped_free uint8_t *data = NULL;
 	scoped_fd fd = -1;
-	struct block first, second;
-	const uint8_t *at;
 	char path[256];
 	ssize_t n;
 
@@ -100,12 +115,7 @@ bool time_zone_offset(const char *zone, int64_t utc_s, int64_t *ret_offset_s)
 		return false;
 	data = mem_alloc(FILE_MAX);
 	n = read(fd, data, FILE_MAX);
-	if (n <= HEADER || data[4] < '2')
-		return false;
-	at = read_block(data, data + n, 4, &first);
-	if (at == NULL || read_block(at, data + n, 8, &second) == NULL)
-		return false;
-	return offset_in(&second, utc_s, ret_offset_s);
+	return n > 0 && time_zone_file_offset(BYTES(data, (size_t)n), utc_s, ret_offset_s);
 }
 
 bool time_zone_exists(const char *name)
