@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fuzz driver: what administrators write. The first byte selects 'j' a join token, 't' the token
+ * file, 'a' the configuration of an agent, or else that of a master. Files mean the same with a
+ * byte order mark and CRLF line ends, and a configuration that starts a daemon still does after a
+ * command has rewritten it.
+ */
+#include <strings.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "api/machinery/codec/json.h"
+#include "api/server/auth/authn_file.h"
+#include "cli/join/join_token.h"
+#include "daemon/config/config.h"
+#include "daemon/config/config_file.h"
+#include "tests/fuzz/fuzz.h"
+
+static void check_join_token(const char *text)
+{
+	char written[JOIN_TOKEN_TEXT_MAX];
+	struct join_token t;
+	scoped_err struct err *e = join_token_parse(text, &t);
+
+	if (e != NULL)
+		return;
+	join_token_format(&t, written);
+	ASSERT(strcasestr(text, written) != NULL);
+}
+
+/* Returns the name of the token's user, "" if there is none, NULL if the file is refused. */
+static const char *find_user(struct arena *a, struct bytes text, const char *token)
+{
+	struct token_file *f;
+	scoped_err struct err *e = token_file_parse(text, &f);
+	struct user u;
+	bool found;
+
+	if (e != NULL)
+		return NULL;
+	found = token_file_find(f, BYTES_STR(token), a, &u);
+	token_file_free(f);
+	return found ? u.name : "";
+}
+
+static void check_token_file(struct arena *a, struct bytes text, struct bytes other)
+{
+	const char *name = find_user(a, text, "secret"),
+		   *other_name = find_user(a, other, "secret");
+
+	ASSERT((name == NULL) == (other_name == NULL));
+	ASSERT(name == NULL ||
+	       (strcmp(name, other_name) == 0 && find_user(a, text, "")[0] == '\0'));
+}
+
+/* Returns whether the daemon starts. */
+static bool load_config(struct arena *a, bool agent, struct bytes text, struct value *ret_tree)
+{
+	scoped_fd fd = memfd_create("config", MFD_CLOEXEC);
+	const char *path = arena_printf(a, "/proc/self/fd/%d", fd);
+	scoped_err struct err *e = NULL;
+	struct config_findings findings;
+	struct config_agent node;
+	struct config master;
+
+	ASSERT(fd >= 0 && write(fd, text.data, text.len) == (ssize_t)text.len);
+	e = agent ? config_agent_load(path, &node) : config_load(path, &master);
+	if (e != NULL) {
+		ASSERT(strstr(e->message, path) != NULL);
+		return false;
+	}
+	if (agent)
+		config_agent_deinit(&node);
+	else
+		config_deinit(&master);
+	findings = config_file_review(path);
+	err_free(findings.lost);
+	err_free(findings.doubtful);
+	ASSERT(config_file_read(a, path, ret_tree) == NULL);
+	return true;
+}
+
+static void check_config(struct arena *a, bool agent, struct bytes text, struct bytes other)
+{
+	scoped_buf written = { 0 };
+	struct value tree;
+	const bool starts = load_config(a, agent, text, &tree);
+
+	ASSERT(load_config(a, agent, other, &tree) == starts);
+	if (!starts)
+		return;
+	json_write(&written, &tree);
+	ASSERT(load_config(a, agent, buf_bytes(&written), &tree));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	scoped_arena a = { 0 };
+	scoped_buf other = { 0 };
+	struct bytes text;
+
+	if (size < 2)
+		return 0;
+	arena_init(&a, 0);
+	text = BYTES(data + 1, size - 1);
+	if (text.data[0] >= 0xef) { /* It may have a byte order mark already. */
+		buf_add(&other, text.data, text.len);
+	} else {
+		buf_add_str(&other, "\xef\xbb\xbf");
+		fuzz_add_with_crlf(&other, text);
+	}
+	if (data[0] == 'j')
+		check_join_token(arena_text(&a, text));
+	else if (data[0] == 't')
+		check_token_file(&a, text, buf_bytes(&other));
+	else
+		check_config(&a, data[0] == 'a', text, buf_bytes(&other));
+	return 0;
+}

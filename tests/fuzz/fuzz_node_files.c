@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fuzz driver: text files that an agent reads. The first byte selects 'r' resolv.conf, 'h'
+ * htpasswd, 'u' /etc/passwd and /etc/group of an image, 'm' /proc/self/mounts, 's' lxc_contexts, or
+ * else an environment file. Files that people write mean the same with CRLF line ends.
+ */
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/ingress/password.h"
+#include "agent/network/dns/resolv_conf.h"
+#include "agent/pod/env.h"
+#include "agent/pod/user.h"
+#include "agent/runtime/cgroup.h"
+#include "agent/selinux/selinux_label.h"
+#include "api/machinery/codec/json.h"
+#include "base/file.h"
+#include "tests/fuzz/fuzz.h"
+
+static void write_resolv_conf(struct arena *a, struct bytes node, struct buf *out)
+{
+	const struct resolv_conf_input in = { .host = node };
+	struct value pod;
+
+	ASSERT(json_parse(a, BYTES_STR("{\"spec\":{\"dnsPolicy\":\"Default\"}}"), &pod) == NULL);
+	resolv_conf_for_pod(&pod, &in, out, NULL);
+}
+
+/* The file of a pod is within the limits, and could be that of a node. */
+static void check_resolv_conf(struct arena *a, struct bytes file, struct bytes crlf)
+{
+	scoped_buf first = { 0 }, other = { 0 }, again = { 0 };
+	const char *servers[4];
+
+	write_resolv_conf(a, file, &first);
+	write_resolv_conf(a, crlf, &other);
+	write_resolv_conf(a, buf_bytes(&first), &again);
+	ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&other)));
+	ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&again)));
+	ASSERT(resolv_conf_nameservers(a, buf_bytes(&first), servers, ARRAY_SIZE(servers)) <= 3);
+}
+
+/* A user of a file without findings has a usable hash. */
+static void check_htpasswd(struct arena *a, struct bytes file, struct bytes crlf)
+{
+	const struct bytes hash = password_find(file, BYTES_STR("ann"));
+	const char *text = arena_text(a, hash);
+	bool usable;
+
+	ASSERT(bytes_eq(hash, password_find(crlf, BYTES_STR("ann"))));
+	ASSERT(strpbrk(text, ":\n") == NULL);
+	if (password_check_file(a, file, &usable) == NULL && hash.len > 0)
+		ASSERT(usable && password_check(text) == NULL);
+	if (text[0] == '{') /* The other formats are slow by design. */
+		ASSERT(!password_matches(text, "a:b"));
+}
+
+/* The file is both of those of the image. */
+static bool find_user(struct arena *a, struct bytes file, struct container_user *ret)
+{
+	char root[] = "/tmp/tripod-fuzz.XXXXXX";
+	const char *etc, *passwd, *group;
+	const struct value none = value_object();
+	scoped_err struct err *e = NULL;
+
+	ASSERT(mkdtemp(root) != NULL);
+	etc = arena_printf(a, "%s/etc", root);
+	passwd = arena_printf(a, "%s/passwd", etc);
+	group = arena_printf(a, "%s/group", etc);
+	ASSERT(mkdir(etc, 0700) == 0 && file_replace(passwd, file, 0600) == NULL);
+	ASSERT(link(passwd, group) == 0);
+	e = container_user(&none, &none, "ann", root, ret);
+	ASSERT(unlink(passwd) == 0 && unlink(group) == 0 && rmdir(etc) == 0 && rmdir(root) == 0);
+	return e == NULL;
+}
+
+/* No id is -1, which means "unchanged" to the kernel. Groups are sorted and include the primary. */
+static void check_users(struct arena *a, struct bytes file, struct bytes crlf)
+{
+	struct container_user u, other;
+	const bool found = find_user(a, file, &u);
+	bool has_primary = false;
+
+	ASSERT(find_user(a, crlf, &other) == found);
+	if (!found)
+		return;
+	ASSERT(u.uid == other.uid && u.gid == other.gid && u.group_count == other.group_count);
+	ASSERT(u.uid != UINT32_MAX);
+	for (size_t i = 0; i < u.group_count; i++) {
+		ASSERT(u.groups[i] != UINT32_MAX && (i == 0 || u.groups[i - 1] < u.groups[i]));
+		has_primary |= u.groups[i] == u.gid;
+	}
+	ASSERT(has_primary);
+}
+
+/* An accepted layout has a place for the memory controller. */
+static void check_mounts(const char *text)
+{
+	struct cgroup_layout l;
+	scoped_err struct err *e = cgroup_layout_parse(text, &l);
+
+	if (e != NULL)
+		return;
+	ASSERT(l.v1_count <= CGROUP_MOUNTS_MAX && l.options[CGROUP_OPTIONS_MAX - 1] == NULL);
+	ASSERT(l.v2 ? l.unified[0] != '\0' : cgroup_v1_mount(&l, "memory") != NULL);
+}
+
+static void check_contexts(struct arena *a, struct bytes file)
+{
+	const struct selinux_policy p = selinux_policy_read(a, file);
+
+	ASSERT(strchr(p.process, '\n') == NULL && strchr(p.file, '\n') == NULL);
+	ASSERT(memmem(file.data, file.len, p.process, strlen(p.process)) != NULL);
+	ASSERT(memmem(file.data, file.len, p.file, strlen(p.file)) != NULL);
+}
+
+/* Quoted values may span lines, and keep their line ends. */
+static void check_environment(struct arena *a, struct bytes file, struct bytes crlf)
+{
+	const char *value = NULL, *other = NULL;
+	scoped_err struct err *e = env_file_get(a, file, "KEY", &value);
+	scoped_err struct err *other_e = env_file_get(a, crlf, "KEY", &other);
+
+	ASSERT((e == NULL) == (other_e == NULL) && (value == NULL) == (other == NULL));
+	if (value != NULL && strchr(value, '\n') == NULL)
+		ASSERT(strcmp(value, other) == 0);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	scoped_arena a = { 0 };
+	scoped_buf crlf = { 0 };
+	struct bytes file;
+
+	if (size == 0)
+		return 0;
+	arena_init(&a, 0);
+	file = BYTES(data + 1, size - 1);
+	fuzz_add_with_crlf(&crlf, file);
+	switch (data[0]) {
+	case 'r':
+		check_resolv_conf(&a, file, buf_bytes(&crlf));
+		break;
+	case 'h':
+		check_htpasswd(&a, file, buf_bytes(&crlf));
+		break;
+	case 'u':
+		check_users(&a, file, buf_bytes(&crlf));
+		break;
+	case 'm':
+		check_mounts(arena_text(&a, file));
+		break;
+	case 's':
+		check_contexts(&a, file);
+		break;
+	default:
+		check_environment(&a, file, buf_bytes(&crlf));
+	}
+	return 0;
+}

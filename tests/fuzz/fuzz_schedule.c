@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fuzz driver: 'z' a TZif file, 'd' a duration, or else a cron schedule. An offset is in the range
+ * of RFC 8536, and a truncated file gives no other one. A duration keeps its value when it is
+ * written and read. The next time of a schedule matches it, and no earlier one does.
+ */
+#include <time.h>
+
+#include "api/machinery/time_zone.h"
+#include "api/machinery/timestamp.h"
+#include "ctrl/batch/cron_schedule.h"
+#include "tests/fuzz/fuzz.h"
+
+static void check_zone(struct bytes file)
+{
+	static const int64_t times[] = { TIMESTAMP_ZERO_SECONDS, 0, 1783000000, 253402300799 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(times); i++) {
+		int64_t offset, again;
+
+		if (!time_zone_file_offset(file, times[i], &offset))
+			continue;
+		ASSERT(offset > -25 * 3600 && offset < 26 * 3600);
+		if (time_zone_file_offset(BYTES(file.data, file.len * 7 / 8), times[i], &again))
+			ASSERT(again == offset);
+	}
+}
+
+static void check_duration(struct bytes text)
+{
+	char written[TIMESTAMP_TEXT_MAX];
+	int64_t nanos, again;
+	scoped_err struct err *e = duration_parse(text, &nanos);
+	size_t len;
+
+	if (e != NULL)
+		return;
+	len = duration_format(nanos, written);
+	ASSERT(duration_parse(BYTES(written, len), &again) == NULL && again == nanos);
+}
+
+static bool matches_time(const struct cron_schedule *c, time_t at)
+{
+	bool by_day, by_weekday;
+	struct tm t;
+
+	ASSERT(gmtime_r(&at, &t) != NULL);
+	by_day = c->days >> t.tm_mday & 1;
+	by_weekday = c->weekdays >> t.tm_wday & 1;
+	return t.tm_sec == 0 && (c->minutes >> t.tm_min & 1) && (c->hours >> t.tm_hour & 1) &&
+	       (c->months >> (t.tm_mon + 1) & 1) &&
+	       (c->any_day || c->any_weekday ? by_day && by_weekday : by_day || by_weekday);
+}
+
+static void check_schedule(struct bytes text)
+{
+	const int64_t now = 1783000000 + (int64_t)text.len * 1000003;
+	const struct cron_zone utc = { 0 };
+	struct cron_schedule c;
+	scoped_arena a = { 0 };
+	int64_t next;
+
+	arena_init(&a, 0);
+	if (cron_parse(&a, arena_text(&a, text), &c) != NULL)
+		return;
+	next = cron_schedule_next(&c, &utc, now);
+	if (next == 0)
+		return;
+	ASSERT(next > now && (c.every_s > 0 || matches_time(&c, next)));
+	ASSERT(cron_schedule_last(&c, &utc, now, next) == next);
+	ASSERT(cron_schedule_last(&c, &utc, now, next - 1) == 0);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	if (size == 0)
+		return 0;
+	if (data[0] == 'z')
+		check_zone(BYTES(data + 1, size - 1));
+	else if (data[0] == 'd')
+		check_duration(BYTES(data + 1, size - 1));
+	else
+		check_schedule(BYTES(data + 1, size - 1));
+	return 0;
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fuzz driver: a segment of the write-ahead log. Random bytes never have a valid checksum, so the
+ * input describes records, four bytes each, after four of its own.
+ *
+ * 'd': a correct log, in which the next two bytes select a byte and the third changes it. Damage
+ * before the last write is reported; otherwise the entries before the damage are there.
+ * Else: records in any order. The log is refused as corrupt, or all its entries can be read, and
+ * are the same when it is opened again.
+ */
+#include "store/wal/wal_private.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/sim/fs.h"
+
+#define RAFT_ID     7
+#define RECORDS_MAX 200
+
+struct segment {
+	struct buf bytes;
+	struct wal_record last;
+};
+
+/* The bytes of an entry repeat its term. */
+static void add_record(struct segment *s, struct wal_record r)
+{
+	uint8_t data[UINT8_MAX];
+
+	memset(data, (int)r.term, r.len);
+	wal_record_encode(buf_reserve(&s->bytes, wal_record_bytes(r.len)), wal_salt(1, RAFT_ID), &r,
+			  data);
+	s->bytes.len += wal_record_bytes(r.len);
+	s->last = r;
+}
+
+static struct sim_fs *write_segment(const struct segment *s)
+{
+	struct sim_fs *fs = sim_fs_new(1, 1 << 30);
+	char path[40] = "/w/";
+	struct sim_file *f;
+
+	wal_segment_name(path + strlen(path), 1);
+	f = sim_file_open(fs, path, true);
+	ASSERT(sim_file_write(f, 0, s->bytes.data, s->bytes.len) == NULL);
+	ASSERT(sim_file_truncate(f, s->bytes.len + 256) == NULL);
+	sim_file_close(f);
+	return fs;
+}
+
+/* Appends index and term of each entry. Returns false if the log is corrupt. */
+static bool read_log(struct sim_fs *fs, struct buf *out)
+{
+	struct world *world = world_new(1);
+	const struct wal_config config = { .disk = sim_disk_new(fs, "/w"),
+					   .loop = world_loop_new(world, "wal"),
+					   .raft_id = RAFT_ID,
+					   .segment_bytes = 64 * 1024 };
+	struct wal *w;
+	scoped_err struct err *e = wal_open(&config, &w);
+
+	ASSERT(e == NULL || e->code == ERR_CORRUPT);
+	for (uint64_t i = e == NULL ? max(wal_first(w), UINT64_C(1)) : 0;
+	     e == NULL && i <= wal_last(w); i++) {
+		struct log_entry entry;
+
+		ASSERT(wal_get(w, i, &entry) == NULL && wal_is_entry(entry.kind));
+		for (size_t at = 0; at < blob_bytes(entry.data).len; at++)
+			ASSERT(entry.data->data[at] == (uint8_t)entry.term);
+		buf_add(out, (uint64_t[]){ i, entry.term }, 2 * sizeof(uint64_t));
+		blob_unref(entry.data);
+	}
+	world_loop_kill(config.loop);
+	if (e == NULL)
+		wal_kill(w);
+	config.disk->ops->free(config.disk);
+	world_free(world);
+	return e == NULL;
+}
+
+/* p[0] says whether a write begins. */
+static struct wal_record next_record(const struct segment *s, const uint8_t *p)
+{
+	const bool begins = p[0] & 1;
+
+	return (struct wal_record){ .kind = WAL_COMMAND,
+				    .len = p[1],
+				    .index = s->last.kind == WAL_HEADER ? 1 : s->last.index + 1,
+				    .term = p[2],
+				    .batch = s->last.batch + begins,
+				    .start = begins ? (uint32_t)s->bytes.len : s->last.start };
+}
+
+static void check_damage(struct segment *s, const uint8_t *input, size_t count)
+{
+	const size_t at = (size_t)input[1] << 8 | input[2];
+	scoped_buf before = { 0 }, got = { 0 };
+	bool is_padding = false;
+	struct sim_fs *fs;
+
+	for (size_t i = 1; i <= count; i++) {
+		const struct wal_record r = next_record(s, input + 4 * i);
+		const size_t end = s->bytes.len + WAL_RECORD_HEADER + r.len;
+
+		add_record(s, r);
+		is_padding |= at >= end && at < s->bytes.len;
+		if (at >= s->bytes.len)
+			buf_add(&before, (uint64_t[]){ r.index, r.term }, 2 * sizeof(uint64_t));
+	}
+	if (is_padding)
+		return;
+	if (at < s->bytes.len)
+		s->bytes.data[at] ^= max(input[3], (uint8_t)1);
+	fs = write_segment(s);
+	ASSERT(read_log(fs, &got) == (at >= s->last.start));
+	ASSERT(at < s->last.start || bytes_eq(buf_bytes(&got), buf_bytes(&before)));
+	sim_fs_free(fs);
+}
+
+static void check_any_order(struct segment *s, const uint8_t *input, size_t count)
+{
+	scoped_buf first = { 0 }, second = { 0 };
+	struct sim_fs *fs;
+	bool opens;
+
+	for (size_t i = 1; i <= count; i++) {
+		const uint8_t *p = input + 4 * i;
+		struct wal_record r = next_record(s, p);
+
+		r.kind = (uint8_t)(WAL_COMMAND + (p[0] >> 1 & 7) % WAL_HEADER);
+		r.batch -= p[0] >> 4 & 3;
+		r.start += 8 * (p[0] >> 6);
+		r.index = (uint64_t)max((int64_t)r.index + (int8_t)p[3], (int64_t)1);
+		add_record(s, r);
+	}
+	fs = write_segment(s);
+	opens = read_log(fs, &first);
+	ASSERT(read_log(fs, &second) == opens);
+	ASSERT(bytes_eq(buf_bytes(&first), buf_bytes(&second)));
+	sim_fs_free(fs);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct segment s = { 0 };
+
+	if (size < 4 || size / 4 > RECORDS_MAX)
+		return 0;
+	add_record(&s, (struct wal_record){
+			       .kind = WAL_HEADER, .index = 1, .term = RAFT_ID, .batch = 1 });
+	if (data[0] == 'd')
+		check_damage(&s, data, size / 4 - 1);
+	else
+		check_any_order(&s, data, size / 4 - 1);
+	buf_deinit(&s.bytes);
+	return 0;
+}

@@ -1,0 +1,136 @@
+# Fuzz drivers. ./runtests replays their corpus; fuzz_jwt.c says how to run one under libFuzzer.
+fuzz_programs = \
+	tests/fuzz/fuzz-cel \
+	tests/fuzz/fuzz-config \
+	tests/fuzz/fuzz-dns \
+	tests/fuzz/fuzz-firewall \
+	tests/fuzz/fuzz-html \
+	tests/fuzz/fuzz-image \
+	tests/fuzz/fuzz-ingress-path \
+	tests/fuzz/fuzz-json \
+	tests/fuzz/fuzz-jwt \
+	tests/fuzz/fuzz-manifest \
+	tests/fuzz/fuzz-node-files \
+	tests/fuzz/fuzz-patch \
+	tests/fuzz/fuzz-probe \
+	tests/fuzz/fuzz-protobuf \
+	tests/fuzz/fuzz-request \
+	tests/fuzz/fuzz-scalar \
+	tests/fuzz/fuzz-schedule \
+	tests/fuzz/fuzz-selector \
+	tests/fuzz/fuzz-stream \
+	tests/fuzz/fuzz-wal \
+	tests/fuzz/fuzz-wire \
+	tests/fuzz/fuzz-yaml
+EXTRA_PROGRAMS += $(fuzz_programs)
+EXTRA_DIST += tests/fuzz/corpus
+.PHONY: fuzz-programs print-fuzz-programs
+fuzz-programs: $(filter all check-programs,$(MAKECMDGOALS))
+	-$(MAKE) $(AM_MAKEFLAGS) $(BUILT_SOURCES)
+	$(MAKE) $(AM_MAKEFLAGS) $(fuzz_programs)
+print-fuzz-programs:
+	@echo $(fuzz_programs)
+fuzz_sources = tests/fuzz/fuzz.h tests/fuzz/fuzz_types.h tests/fuzz/replay.c
+tests_fuzz_fuzz_cel_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_cel_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_cel.c
+tests_fuzz_fuzz_cel_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_cel_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_cel_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_ingress_path_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(PCRE2_CFLAGS)
+tests_fuzz_fuzz_ingress_path_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_ingress_path.c
+tests_fuzz_fuzz_ingress_path_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_ingress_path_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_ingress_path_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_json_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_json_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_json.c
+tests_fuzz_fuzz_json_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_json_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_json_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_jwt_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_jwt_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_jwt.c
+tests_fuzz_fuzz_jwt_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_jwt_LDADD = api/server/libauth.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
+$(tests_fuzz_fuzz_jwt_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_manifest_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_manifest_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_manifest.c master/manifests/read.c
+tests_fuzz_fuzz_manifest_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_manifest_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_manifest_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_patch_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_patch_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_patch.c
+tests_fuzz_fuzz_patch_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_patch_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_patch_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_probe_CPPFLAGS = $(AM_CPPFLAGS)
+tests_fuzz_fuzz_probe_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_probe.c agent/pod/handler_answer.c
+tests_fuzz_fuzz_probe_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_probe_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+tests_fuzz_fuzz_protobuf_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_protobuf_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_protobuf.c
+tests_fuzz_fuzz_protobuf_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_protobuf_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_protobuf_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_request_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_request_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_request.c api/server/verbs/continue_token.c api/server/query.c api/server/request_info.c
+tests_fuzz_fuzz_request_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_request_LDADD = api/machinery/libmachinery.a proto/libproto.a $(MACHINERY_LIBS) $(PROTOBUF_C_LIBS)
+$(tests_fuzz_fuzz_request_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_scalar_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_scalar_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_scalar.c
+tests_fuzz_fuzz_scalar_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_scalar_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_scalar_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_selector_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_selector_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_selector.c
+tests_fuzz_fuzz_selector_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_selector_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_selector_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+tests_fuzz_fuzz_yaml_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_yaml_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_yaml.c
+tests_fuzz_fuzz_yaml_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_yaml_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_yaml_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_config_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(YYJSON_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_config_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_config.c cli/join/join_token.c
+tests_fuzz_fuzz_config_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_config_LDADD = $(DAEMON_LIBS)
+$(tests_fuzz_fuzz_config_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_html_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_html_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_html.c api/server/proxy/proxy_headers.c \
+	api/server/proxy/proxy_html.c api/server/webhook/url.c
+tests_fuzz_fuzz_html_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_html_LDADD = net/libnet.a api/machinery/libmachinery.a $(MACHINERY_LIBS) $(NET_LIBS)
+$(tests_fuzz_fuzz_html_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_node_files_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_node_files_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_node_files.c
+tests_fuzz_fuzz_node_files_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_node_files_LDADD = $(DAEMON_LIBS)
+$(tests_fuzz_fuzz_node_files_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_schedule_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_schedule_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_schedule.c ctrl/batch/cron_schedule.c
+tests_fuzz_fuzz_schedule_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_schedule_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_schedule_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_stream_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_stream_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_stream.c
+tests_fuzz_fuzz_stream_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=http_upgrade,--wrap=conn_set,--wrap=conn_data,--wrap=loop_later_cancel \
+	-Wl,--wrap=conn_write,--wrap=conn_write_pending,--wrap=conn_close,--wrap=conn_abort
+tests_fuzz_fuzz_stream_LDADD = $(DAEMON_LIBS)
+$(tests_fuzz_fuzz_stream_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_wal_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_wal_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_wal.c tests/sim/fs.c
+tests_fuzz_fuzz_wal_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_wal_LDADD = store/libstore.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS)
+$(tests_fuzz_fuzz_wal_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_wire_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_wire_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_wire.c
+tests_fuzz_fuzz_wire_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_wire_LDADD = store/libstore.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS)
+$(tests_fuzz_fuzz_wire_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
