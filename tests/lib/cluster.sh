@@ -19,6 +19,7 @@ K_OPTIONS=()
 cluster_end() {
 	local status=$?
 
+	trap '' INT TERM
 	jobs -p | xargs -r kill 2>/dev/null
 	wait 2>/dev/null
 	[ ! -e "$DIR/cluster.json" ] || tripod down --dir "$DIR" >/dev/null

@@ -22,6 +22,7 @@ MACHINES=0
 machines_end() {
 	local status=$? m pid
 
+	trap '' INT TERM
 	jobs -p | xargs -r kill 2>/dev/null
 	wait 2>/dev/null
 	for ((m = 1; m <= MACHINES; m++)); do

@@ -18,6 +18,7 @@ declare -A ip node_pid pids
 netlab_end() {
 	local status=$? ns
 
+	trap '' INT TERM
 	for p in "${node_pid[@]}" "${pids[@]}"; do
 		kill -9 "$p" 2>/dev/null
 	done

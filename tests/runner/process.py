@@ -5,6 +5,7 @@ Daemons and containers leave the process group of their script. Since the superv
 subreaper, their CPU time counts for the job, and none of them outlives it.
 """
 import ctypes
+import math
 import os
 import signal
 import time
@@ -66,17 +67,22 @@ def supervise(job: Job, grace_s: float) -> int:
 
 
 def wait_for(command: int, grace_s: float) -> int:
-    deadline = None
-    while deadline is None or time.monotonic() < deadline:
+    """bash 5.2 loses a signal that arrives between two command substitutions of one word, so the
+    interrupt is repeated. The libraries of the scripts ignore it while they clean up."""
+    deadline = next_interrupt = math.inf
+    while time.monotonic() < deadline:
         pid, status = os.waitpid(-1, os.WNOHANG)
         if pid == command:
             code = os.waitstatus_to_exitcode(status)
             return code if code >= 0 else 128 - code
         if pid != 0:
             continue
-        received = signal.sigtimedwait(SIGNALS, min(grace_s, 1))
-        if received and received.si_signo in STOP_SIGNALS and deadline is None:
-            deadline = time.monotonic() + grace_s
+        received = signal.sigtimedwait(SIGNALS, min(grace_s / 4, 1))
+        now = time.monotonic()
+        if received and received.si_signo in STOP_SIGNALS and deadline == math.inf:
+            deadline, next_interrupt = now + grace_s, now
+        if now >= next_interrupt:
+            next_interrupt = now + grace_s / 4
             os.killpg(command, signal.SIGINT)
     return 128 + signal.SIGKILL
 
