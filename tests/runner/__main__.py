@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Installs what the tests need, builds, and runs them. Run it as root: the end-to-end tests make
-network namespaces. All tests take about 20 minutes on two cores.
+network namespaces.
 
 Each test prints "PASS name", "FAIL name: why" or "SKIP name: why". The last line counts them, and
 the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/testing.md.
