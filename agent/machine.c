@@ -516,80 +516,51 @@ static void on_closed(void *data)
 	close_next(data);
 }
 
-/* Closes the subsystem that was opened last. */
-static void close_next(struct machine *m)
+static void finish_close(struct machine *m)
 {
-	struct agent_server *server = m->server;
-	struct node_usage *usage = m->usage;
-	struct shutdown *shutdown = m->shutdown;
-	struct eviction *eviction = m->eviction;
-	struct static_pods *static_pods = m->static_pods;
-	struct pods *pods = m->pods;
-	struct local_paths *local_paths = m->local_paths;
-	struct pod_volumes *volumes = m->volumes;
-	struct csi_mounts *csi_mounts = m->csi_mounts;
-	struct csi_plugins *csi_plugins = m->csi_plugins;
-	struct pod_images *images = m->images;
-	struct ingress *ingress = m->ingress;
-	struct bgp *bgp = m->bgp;
-	struct network *network = m->network;
 	void (*closed)(void *) = m->closed;
 	void *data = m->closed_data;
 
-	if (server != NULL) {
-		m->server = NULL;
-		agent_server_close(server, on_closed, m);
-	} else if (usage != NULL) {
-		m->usage = NULL;
-		node_usage_close(usage, on_closed, m);
-	} else if (shutdown != NULL) {
-		m->shutdown = NULL;
-		shutdown_close(shutdown, on_closed, m);
-	} else if (eviction != NULL) {
-		m->eviction = NULL;
-		eviction_close(eviction, on_closed, m);
-	} else if (static_pods != NULL) {
-		m->static_pods = NULL;
-		static_pods_close(static_pods, on_closed, m);
-	} else if (pods != NULL) {
-		m->pods = NULL;
-		agent_pods_close(pods, on_closed, m);
-	} else if (local_paths != NULL) {
-		m->local_paths = NULL;
-		local_paths_close(local_paths, on_closed, m);
-	} else if (volumes != NULL) {
-		m->volumes = NULL;
-		volumes_close(volumes, on_closed, m);
-	} else if (csi_mounts != NULL) {
-		m->csi_mounts = NULL;
-		csi_mounts_close(csi_mounts, on_closed, m);
-	} else if (csi_plugins != NULL) {
-		m->csi_plugins = NULL;
-		csi_plugins_close(csi_plugins, on_closed, m);
-	} else if (images != NULL) {
-		m->images = NULL;
-		clock_timer_stop(&m->collect);
-		images_close(images, on_closed, m);
-	} else if (ingress != NULL) {
-		m->ingress = NULL;
-		ingress_close(ingress, on_closed, m);
-	} else if (bgp != NULL) {
-		m->bgp = NULL;
-		bgp_close(bgp, on_closed, m);
-	} else if (network != NULL) {
-		m->network = NULL;
-		network_close(network, on_closed, m);
-	} else {
-		if (m->runtime != NULL)
-			m->runtime->ops->free(m->runtime);
-		setup_deinit(&m->setup);
-		worker_free(m->counter);
-		worker_free(m->remover);
-		arena_deinit(&m->arena);
-		arena_deinit(&m->state);
-		free(m);
-		closed(data);
-	}
+	if (m->runtime != NULL)
+		m->runtime->ops->free(m->runtime);
+	setup_deinit(&m->setup);
+	worker_free(m->counter);
+	worker_free(m->remover);
+	arena_deinit(&m->arena);
+	arena_deinit(&m->state);
+	free(m);
+	closed(data);
+}
+
+/* Begins to close a subsystem that is open, and returns from the calling function. */
+#define CLOSE_IF_OPEN(m, member, close_fn)                                                         \
+	do {                                                                                       \
+		__typeof__((m)->member) part = (m)->member;                                        \
+		(m)->member = NULL;                                                                \
+		if (part != NULL) {                                                                \
+			close_fn(part, on_closed, (m));                                            \
+			return;                                                                    \
+		}                                                                                  \
+	} while (0)
+
+/* Closes the subsystem that was opened last; on_closed continues with the next. */
+static void close_next(struct machine *m)
+{
+	CLOSE_IF_OPEN(m, server, agent_server_close);
+	CLOSE_IF_OPEN(m, usage, node_usage_close);
+	CLOSE_IF_OPEN(m, shutdown, shutdown_close);
+	CLOSE_IF_OPEN(m, eviction, eviction_close);
+	CLOSE_IF_OPEN(m, static_pods, static_pods_close);
+	CLOSE_IF_OPEN(m, pods, agent_pods_close);
+	CLOSE_IF_OPEN(m, local_paths, local_paths_close);
+	CLOSE_IF_OPEN(m, volumes, volumes_close);
+	CLOSE_IF_OPEN(m, csi_mounts, csi_mounts_close);
+	CLOSE_IF_OPEN(m, csi_plugins, csi_plugins_close);
+	CLOSE_IF_OPEN(m, images, images_close);
+	CLOSE_IF_OPEN(m, ingress, ingress_close);
+	CLOSE_IF_OPEN(m, bgp, bgp_close);
+	CLOSE_IF_OPEN(m, network, network_close);
+	finish_close(m);
 }
 
 struct err *machine_open(const struct machine_config *config, struct machine **ret)
@@ -607,6 +578,8 @@ void machine_close(struct machine *m, void (*closed)(void *data), void *data)
 {
 	m->closed = closed;
 	m->closed_data = data;
+	if (m->images != NULL)
+		clock_timer_stop(&m->collect);
 	close_next(m);
 }
 
@@ -683,7 +656,6 @@ static const struct value *list_images(struct machine *m)
 	return list;
 }
 
-/* Message as in kubelet.go, runtimeErrors ("container runtime network not ready"). */
 static const struct value *list_volumes(struct machine *m)
 {
 	struct value *list = ARENA_NEW(&m->state, struct value);
@@ -709,7 +681,7 @@ void machine_state(struct machine *m, struct node_state *ret)
 		ret->local_free_bytes = local_paths_free_bytes(m->local_paths);
 		ret->has_local_paths = ret->local_free_bytes >= 0;
 	}
-	if (!network_ready(m->network, &why))
+	if (!network_ready(m->network, &why)) /* The message is that of kubelet's runtimeErrors. */
 		ret->not_ready = arena_printf(&m->state,
 					      "container runtime network not ready: "
 					      "NetworkReady=false reason:NetworkPluginNotReady "
