@@ -15,6 +15,7 @@
 
 #include "base/file.h"
 #include "base/program.h"
+#include "base/sm.h"
 #include "net/loop/loop_process.h"
 
 #define COMMAND_MS 10000
@@ -22,16 +23,45 @@
 #define CONF       "bird.conf"
 #define SOCKET     "bird.ctl"
 
+/* The process and the request are independent: BIRD may end at any time. */
+enum {
+	PROCESS_ABSENT,
+	PROCESS_RUNNING,
+	PROCESS_STOPPING, /* After bird_stop, so its end is not reported. */
+};
+static const struct sm_state process_states[] = {
+	[PROCESS_ABSENT] = { "absent", SM_TO(PROCESS_RUNNING) },
+	[PROCESS_RUNNING] = { "running", SM_TO(PROCESS_STOPPING) | SM_TO(PROCESS_ABSENT) },
+	[PROCESS_STOPPING] = { "stopping", SM_TO(PROCESS_ABSENT) },
+};
+static const struct sm_conf process_conf = { "bird", process_states, ARRAY_SIZE(process_states) };
+
+enum {
+	REQUEST_NONE,
+	REQUEST_WRITING, /* A job writes bird.conf. */
+	REQUEST_COMMAND, /* birdc runs. */
+	REQUEST_ENDING,  /* Completes at the end of the loop iteration, outside the caller. */
+};
+static const struct sm_state request_states[] = {
+	[REQUEST_NONE] = { "none", SM_TO(REQUEST_WRITING) | SM_TO(REQUEST_COMMAND) |
+					   SM_TO(REQUEST_ENDING) },
+	[REQUEST_WRITING] = { "writing", SM_TO(REQUEST_COMMAND) | SM_TO(REQUEST_NONE) },
+	[REQUEST_COMMAND] = { "command", SM_TO(REQUEST_ENDING) | SM_TO(REQUEST_NONE) },
+	[REQUEST_ENDING] = { "ending", SM_TO(REQUEST_NONE) },
+};
+static const struct sm_conf request_conf = { "bird request", request_states,
+					     ARRAY_SIZE(request_states) };
+
 struct bird {
 	struct bird_config config;
 	char *program, *client, *dir, *conf_path;
 	struct loop_process daemon, command;
-	bool runs, stopping, busy;
+	struct sm process, request;
 	struct loop_job job;
 	struct loop_later later;
 	struct buf text; /* The configuration that is written. */
 	struct err *error;
-	void (*closed)(void *data);
+	void (*closed)(void *data); /* Not NULL after bird_close. */
 	void *closed_data;
 };
 
@@ -44,6 +74,8 @@ struct bird *bird_new(const struct bird_config *config)
 		return NULL;
 	b = NEW(struct bird);
 	b->config = *config;
+	sm_init(&b->process, &process_conf, PROCESS_ABSENT);
+	sm_init(&b->request, &request_conf, REQUEST_NONE);
 	b->program = mem_strdup(program);
 	b->client = mem_strdup(client);
 	b->dir = mem_strdup(config->dir);
@@ -53,12 +85,17 @@ struct bird *bird_new(const struct bird_config *config)
 
 bool bird_runs(const struct bird *b)
 {
-	return b->runs && !b->stopping;
+	return sm_state(&b->process) == PROCESS_RUNNING;
 }
 
 bool bird_busy(const struct bird *b)
 {
-	return b->busy;
+	return sm_state(&b->request) != REQUEST_NONE;
+}
+
+static bool is_idle(const struct bird *b)
+{
+	return sm_state(&b->process) == PROCESS_ABSENT && !bird_busy(b);
 }
 
 static void free_if_idle(struct bird *b)
@@ -66,7 +103,7 @@ static void free_if_idle(struct bird *b)
 	void (*closed)(void *data) = b->closed;
 	void *data = b->closed_data;
 
-	if (closed == NULL || b->runs || b->busy)
+	if (closed == NULL || !is_idle(b))
 		return;
 	free(b->program);
 	free(b->client);
@@ -93,16 +130,22 @@ static void complete_request(struct bird *b, struct bytes text)
 	struct err *e = b->error;
 
 	b->error = NULL;
-	b->busy = false;
+	sm_move(&b->request, REQUEST_NONE);
 	if (b->closed == NULL)
 		b->config.on_done(b->config.data, e, text);
 	err_free(e);
 	free_if_idle(b);
 }
 
-static void on_failed_later(struct loop_later *later)
+static void on_later(struct loop_later *later)
 {
 	complete_request(container_of(later, struct bird, later), BYTES(NULL, 0));
+}
+
+static void complete_later(struct bird *b)
+{
+	sm_move(&b->request, REQUEST_ENDING);
+	loop_later(b->config.loop, &b->later, on_later);
 }
 
 /* ---- commands ---- */
@@ -143,15 +186,15 @@ static void run_command(struct bird *b, const char *const *words,
 					    .output_max = STATE_MAX,
 					    .timeout_ms = COMMAND_MS,
 					    .done = done };
+	sm_move(&b->request, REQUEST_COMMAND);
 	b->error = loop_process_start(b->config.loop, &b->command);
 	if (b->error != NULL)
-		loop_later(b->config.loop, &b->later, on_failed_later);
+		complete_later(b);
 }
 
 void bird_query(struct bird *b)
 {
-	ASSERT(!b->busy);
-	b->busy = true;
+	ASSERT(!bird_busy(b));
 	run_command(b, (const char *const[]){ "show", "protocols", NULL }, on_command_end);
 }
 
@@ -161,11 +204,11 @@ static void on_daemon_end(struct loop_process *p, const struct loop_process_end 
 {
 	struct bird *b = container_of(p, struct bird, daemon);
 	struct err *e = command_error("bird ended", end);
+	bool is_unexpected = bird_runs(b) && b->closed == NULL;
 
-	b->runs = false;
-	if (!b->stopping && b->closed == NULL)
+	sm_move(&b->process, PROCESS_ABSENT);
+	if (is_unexpected)
 		b->config.on_end(b->config.data, e);
-	b->stopping = false;
 	err_free(e);
 	free_if_idle(b);
 }
@@ -184,7 +227,7 @@ static struct err *start_daemon(struct bird *b)
 					   .extra_fds = { -1, -1 },
 					   .done = on_daemon_end };
 	TRY(loop_process_start(b->config.loop, &b->daemon));
-	b->runs = true;
+	sm_move(&b->process, PROCESS_RUNNING);
 	return NULL;
 }
 
@@ -201,21 +244,27 @@ static void on_written(struct loop_job *job)
 {
 	struct bird *b = container_of(job, struct bird, job);
 
-	if (b->error == NULL && b->stopping)
-		b->error = err_new(ERR_UNAVAILABLE, "the previous bird is still ending");
-	if (b->error == NULL && b->runs && b->closed == NULL) {
-		run_command(b, (const char *const[]){ "configure", NULL }, on_configured);
+	if (b->error != NULL || b->closed != NULL) {
+		complete_request(b, BYTES(NULL, 0));
 		return;
 	}
-	if (b->error == NULL && b->closed == NULL)
+	switch (sm_state(&b->process)) {
+	case PROCESS_RUNNING:
+		run_command(b, (const char *const[]){ "configure", NULL }, on_configured);
+		return;
+	case PROCESS_STOPPING:
+		b->error = err_new(ERR_UNAVAILABLE, "the previous bird is still ending");
+		break;
+	case PROCESS_ABSENT:
 		b->error = start_daemon(b);
+		break;
+	}
 	complete_request(b, BYTES(NULL, 0));
 }
 
 void bird_load(struct bird *b, struct bytes configuration)
 {
-	ASSERT(!b->busy);
-	b->busy = true;
+	sm_move(&b->request, REQUEST_WRITING);
 	buf_reset(&b->text);
 	buf_add(&b->text, configuration.data, configuration.len);
 	loop_job_submit(b->config.loop, &b->job, write_work, on_written);
@@ -225,7 +274,7 @@ void bird_stop(struct bird *b)
 {
 	if (!bird_runs(b))
 		return;
-	b->stopping = true;
+	sm_move(&b->process, PROCESS_STOPPING);
 	loop_process_kill(&b->daemon, SIGTERM);
 }
 
@@ -235,8 +284,6 @@ void bird_close(struct bird *b, void (*closed)(void *data), void *data)
 	b->closed_data = data;
 	loop_process_kill(&b->daemon, SIGKILL);
 	loop_process_kill(&b->command, SIGKILL);
-	if (!b->runs && !b->busy) {
-		b->busy = true;
-		loop_later(b->config.loop, &b->later, on_failed_later);
-	}
+	if (is_idle(b)) /* Nothing else would call free_if_idle. */
+		complete_later(b);
 }
