@@ -2,11 +2,10 @@
 /*
  * Wiring: makes an image available for a pod.
  *
- *   HELD (while archives are imported or images collected) -> present and allowed? done
- *   -> read the pod's pull secrets -> present, and accessible with one of them? done
- *   -> same pull with the same credentials in progress? JOINED
- *   -> the registry's worker: pull, install -> save the index -> done, with all joined requests
- *                             ^-- delay <-- registry overloaded, or connection lost
+ *   STARTING <-> HELD
+ *      '-> SECRETS -> PULLING <-> PAUSED       every state but PAUSED can lead to ANSWERED
+ *             |        ^   '-> SAVING
+ *             '---> JOINED
  *
  * An image that a registry provided for certain credentials is available only to pods that have
  * them (KEP-2535). For other pods the registry decides again, without downloading existing
@@ -21,10 +20,38 @@
 #include "api/machinery/codec/codec.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
+#include "base/sm.h"
 
 #define UNUSED_BYTES_MAX 512
 
 /* ---- requests ---- */
+
+enum {
+	PULL_STARTING, /* on_start is posted. An image that needs no credentials is answered there. */
+	PULL_HELD,     /* Waits for the import of archives or for a collection. */
+	PULL_SECRETS,  /* Reads the pod's pull secrets, one after the other. */
+	PULL_JOINED,   /* Waits for the pull of the same name with the same credentials. */
+	PULL_PULLING,  /* The registry's worker downloads and unpacks. */
+	PULL_PAUSED,   /* The registry is overloaded, or the connection was lost. */
+	PULL_SAVING,   /* The image is in the index, which is being written. */
+	PULL_ANSWERED, /* report_result is posted. */
+};
+static const struct sm_state pull_states[] = {
+	[PULL_STARTING] = { "starting",
+			    SM_TO(PULL_HELD) | SM_TO(PULL_SECRETS) | SM_TO(PULL_ANSWERED) },
+	[PULL_HELD] = { "held", SM_TO(PULL_STARTING) | SM_TO(PULL_ANSWERED) },
+	[PULL_SECRETS] = { "secrets",
+			   SM_TO(PULL_JOINED) | SM_TO(PULL_PULLING) | SM_TO(PULL_ANSWERED) },
+	/* When the other pull is canceled, this one replaces it or joins the one that does. */
+	[PULL_JOINED] = { "joined",
+			  SM_TO(PULL_PULLING) | SM_TO(PULL_JOINED) | SM_TO(PULL_ANSWERED) },
+	[PULL_PULLING] = { "pulling",
+			   SM_TO(PULL_PAUSED) | SM_TO(PULL_SAVING) | SM_TO(PULL_ANSWERED) },
+	[PULL_PAUSED] = { "paused", SM_TO(PULL_PULLING) },
+	[PULL_SAVING] = { "saving", SM_TO(PULL_ANSWERED) },
+	[PULL_ANSWERED] = { "answered", 0, .final = true },
+};
+static const struct sm_conf pull_conf = { "pull", pull_states, ARRAY_SIZE(pull_states) };
 
 struct pull {
 	struct images *images;
@@ -32,16 +59,14 @@ struct pull {
 	struct pod_image_request *request;
 	struct arena a;
 	struct image_ref ref;
-	bool held;    /* Waits for the import or collection. */
-	bool running; /* Submitted to the worker. */
-	bool joined;  /* Waits for an identical pull. */
-	bool stop;    /* Relaxed atomic. */
+	struct sm sm;
+	bool stop; /* The request is canceled. Relaxed atomic, read by the job. */
 	/* Reading pull secrets. */
 	struct client_call call;
 	size_t next_secret;
 	struct image_auths auths;
-	struct buf
-		unused; /* Which of them provide nothing, and why: for the message of a failure. */
+	/* Which of them provide nothing, and why: for the message of a failure. */
+	struct buf unused;
 	/* State of the worker's job. */
 	struct image_puller *puller;
 	struct loop_job job;
@@ -85,9 +110,15 @@ static void report_result(struct loop_post *post)
 /* Reports the result later, since nothing is called back inside `ensure`. */
 static void report_later(struct pull *p, const char *reason, struct err *e)
 {
+	sm_move(&p->sm, PULL_ANSWERED);
 	p->reason = reason;
 	p->answer = e;
 	loop_post(p->images->config.loop, &p->post, report_result);
+}
+
+static void report_canceled(struct pull *p)
+{
+	report_later(p, "", err_new(ERR_CANCELED, "canceled"));
 }
 
 static void report_present(struct pull *p, struct image *i, bool pulled)
@@ -122,6 +153,13 @@ static bool same_pull(const struct pull *p, const struct pull *q)
 	       same_credentials(&p->auths, &q->auths);
 }
 
+static bool can_be_joined(const struct pull *p)
+{
+	int state = sm_state(&p->sm);
+
+	return state == PULL_PULLING || state == PULL_PAUSED || state == PULL_SAVING;
+}
+
 static void start_pull(struct pull *p);
 
 /* kubelet's format for errors of containerd. */
@@ -136,15 +174,15 @@ static void report_failure(struct pull *p, const struct err *e)
 			: "";
 
 	if (e->code == ERR_CANCELED)
-		report_later(p, "", err_new(ERR_CANCELED, "canceled"));
+		report_canceled(p);
 	else
 		report_later(p, "ErrImagePull",
 			     err_new(e->code, "failed to pull and unpack image \"%s\": %s%s", name,
 				     e->message, hint));
 }
 
-/* Reports the result of p to all requests that joined it. If p was canceled, the next one starts
- * its own pull. */
+/* Gives the answer of p to all requests that joined it. If p was canceled, the next one starts its
+ * own pull. */
 static void report_joined(struct pull *p, const struct err *e, struct image *i)
 {
 	struct images *m = p->images;
@@ -153,9 +191,8 @@ static void report_joined(struct pull *p, const struct err *e, struct image *i)
 	LIST_FOR_SAFE(link, &m->pulls) {
 		struct pull *q = container_of(link, struct pull, link);
 
-		if (!q->joined || !same_pull(p, q))
+		if (sm_state(&q->sm) != PULL_JOINED || !same_pull(p, q))
 			continue;
-		q->joined = false;
 		if (canceled && !m->closing && !q->stop)
 			start_pull(q);
 		else if (e != NULL)
@@ -168,8 +205,8 @@ static void report_joined(struct pull *p, const struct err *e, struct image *i)
 static void fail_pull(struct pull *p, struct err *e)
 {
 	log_info("cannot pull an image", LOG_STR("image", p->ref.name), LOG_ERR(e));
-	report_joined(p, e, NULL);
 	report_failure(p, e);
+	report_joined(p, e, NULL);
 	err_free(e);
 }
 
@@ -183,13 +220,12 @@ static void on_pull_saved(struct change *c)
 		log_error("cannot save the list of images", LOG_ERR(c->error));
 	err_free(c->error);
 	free(c);
-	p->running = false;
 	if (i == NULL) {
 		fail_pull(p, err_new(ERR_INTERNAL, "the image was removed again"));
 		return;
 	}
-	report_joined(p, NULL, i);
 	report_present(p, i, true);
+	report_joined(p, NULL, i);
 }
 
 /* ---- pulling ---- */
@@ -257,13 +293,13 @@ static void on_pulled(struct loop_job *job)
 			 LOG_STR("image", p->ref.name), LOG_INT("pause_ms", p->pull.again_ms),
 			 LOG_ERR(e));
 		err_free(e);
+		sm_move(&p->sm, PULL_PAUSED);
 		loop_timer_start(&p->pause, p->stop ? 0 : (uint64_t)p->pull.again_ms);
 		return;
 	}
 	m->jobs--;
 	p->puller->pulls--;
 	if (e != NULL) {
-		p->running = false;
 		fail_pull(p, e);
 		return;
 	}
@@ -277,14 +313,19 @@ static void on_pulled(struct loop_job *job)
 		image_auth_key(p->pull.used, key);
 		image_allow(image, key);
 	}
+	sm_move(&p->sm, PULL_SAVING);
 	images_save(m, on_pull_saved, p);
+}
+
+static void submit_pull(struct pull *p)
+{
+	sm_move(&p->sm, PULL_PULLING);
+	worker_submit(p->puller->worker, &p->job, pull_image, on_pulled);
 }
 
 static void on_delay_end(struct loop_timer *timer)
 {
-	struct pull *p = container_of(timer, struct pull, pause);
-
-	worker_submit(p->puller->worker, &p->job, pull_image, on_pulled);
+	submit_pull(container_of(timer, struct pull, pause));
 }
 
 /* Returns the worker that already serves this registry, a free one, or one of
@@ -317,11 +358,11 @@ static void start_pull(struct pull *p)
 	LIST_FOR(link, &m->pulls) {
 		const struct pull *q = container_of(link, struct pull, link);
 
-		p->joined |= q->running && same_pull(p, q);
+		if (can_be_joined(q) && same_pull(p, q)) {
+			sm_move(&p->sm, PULL_JOINED);
+			return;
+		}
 	}
-	if (p->joined)
-		return;
-	p->running = true;
 	p->pull = (struct image_pull){ .dir = m->config.dir,
 				       .ref = &p->ref,
 				       .auths = &p->auths,
@@ -334,7 +375,7 @@ static void start_pull(struct pull *p)
 	m->jobs++;
 	loop_timer_init(&p->pause, m->config.loop, on_delay_end);
 	p->puller = choose_puller(m, &p->ref);
-	worker_submit(p->puller->worker, &p->job, pull_image, on_pulled);
+	submit_pull(p);
 }
 
 static void refuse_to_pull(struct pull *p, const char *why)
@@ -388,7 +429,7 @@ static void on_secret(struct client_call *call, const struct client_answer *got)
 	if (why != NULL && p->unused.len < UNUSED_BYTES_MAX)
 		buf_printf(&p->unused, "; the pull secret \"%.253s\" %s", call->target.name, why);
 	if (p->stop || p->images->closing)
-		report_later(p, "", err_new(ERR_CANCELED, "canceled"));
+		report_canceled(p);
 	else
 		read_next_secret(p);
 }
@@ -429,12 +470,14 @@ static void check_policy(struct pull *p)
 	struct image *i = image_index_find(&m->index, &p->ref);
 
 	if (i != NULL && (image_is_provided_as(i, p->ref.name) ||
-			  (strcmp(r->policy, "Always") != 0 && i->key_count == 0)))
+			  (strcmp(r->policy, "Always") != 0 && i->key_count == 0))) {
 		report_present(p, i, false);
-	else if (i == NULL && strcmp(r->policy, "Never") == 0)
+	} else if (i == NULL && strcmp(r->policy, "Never") == 0) {
 		refuse_to_pull(p, "not present with pull policy of Never");
-	else
+	} else {
+		sm_move(&p->sm, PULL_SECRETS);
 		read_next_secret(p);
+	}
 }
 
 static void on_start(struct loop_post *post)
@@ -442,11 +485,11 @@ static void on_start(struct loop_post *post)
 	struct pull *p = container_of(post, struct pull, post);
 
 	if (p->stop || p->images->closing)
-		report_later(p, "", err_new(ERR_CANCELED, "canceled"));
+		report_canceled(p);
 	else if (p->images->imported && !p->images->collecting)
 		check_policy(p);
 	else
-		p->held = true;
+		sm_move(&p->sm, PULL_HELD);
 }
 
 void images_run_held(struct images *m)
@@ -454,9 +497,9 @@ void images_run_held(struct images *m)
 	LIST_FOR_SAFE(link, &m->pulls) {
 		struct pull *p = container_of(link, struct pull, link);
 
-		if (!p->held)
+		if (sm_state(&p->sm) != PULL_HELD)
 			continue;
-		p->held = false;
+		sm_move(&p->sm, PULL_STARTING);
 		loop_post(m->config.loop, &p->post, on_start);
 	}
 }
@@ -470,6 +513,7 @@ void images_ensure(struct pod_images *base, struct pod_image_request *r)
 	p->images = m;
 	p->request = r;
 	r->internal = p;
+	sm_init(&p->sm, &pull_conf, PULL_STARTING);
 	arena_init(&p->a, 4096);
 	list_push_back(&m->pulls, &p->link);
 	e = image_ref_parse(&p->a, r->image, &p->ref);
@@ -479,8 +523,7 @@ void images_ensure(struct pod_images *base, struct pod_image_request *r)
 			p, "InvalidImageName",
 			err_new(ERR_BAD_REQUEST,
 				"Failed to apply default image tag \"%s\": couldn't parse image "
-				"name "
-				"\"%s\": %s",
+				"name \"%s\": %s",
 				r->image, r->image, e->message));
 		err_free(e);
 		return;
@@ -491,12 +534,16 @@ void images_ensure(struct pod_images *base, struct pod_image_request *r)
 static void cancel_pull(struct pull *p)
 {
 	__atomic_store_n(&p->stop, true, __ATOMIC_RELAXED);
-	if (p->running && loop_timer_active(&p->pause))
-		loop_timer_start(&p->pause, 0); /* The job stops by itself. */
-	if (p->held || p->joined) {
-		p->held = false;
-		p->joined = false;
-		loop_post(p->images->config.loop, &p->post, on_start);
+	switch (sm_state(&p->sm)) {
+	case PULL_HELD:
+	case PULL_JOINED:
+		report_canceled(p);
+		break;
+	case PULL_PAUSED:
+		loop_timer_start(&p->pause, 0); /* The job then sees `stop`. */
+		break;
+	default: /* The operation in progress ends first. */
+		break;
 	}
 }
 
