@@ -94,7 +94,7 @@ void session_call(struct client *client, struct client_call *call)
 	loop_timer_init(&c->deadline, s->loop, on_deadline);
 	list_init(&c->out.link);
 	s->calls++;
-	if (s->closing)
+	if (session_is(s, SESSION_CLOSING))
 		c->error = err_new(ERR_CLOSED, "the session is closed");
 	else if (s->calls > LIMIT_SESSION_CALLS)
 		c->error = err_new(ERR_TOO_MANY_REQUESTS, "too many calls wait for a master");
@@ -104,7 +104,7 @@ void session_call(struct client *client, struct client_call *call)
 		list_push_back(&s->due, &c->out.link);
 	} else {
 		list_push_back(&s->queue, &c->out.link);
-		if (s->has_tried)
+		if (!session_is(s, SESSION_NEW))
 			start_deadline(c);
 	}
 	session_work_soon(s);
@@ -202,8 +202,8 @@ void session_call_lost(struct session *s, struct outgoing *o)
 	struct call *c = container_of(o, struct call, out);
 
 	s->sent_calls--;
-	if (s->closing || strcmp(c->method, "GET") != 0) {
-		fail_call(c, s->closing ? &closed : &unavailable);
+	if (session_is(s, SESSION_CLOSING) || strcmp(c->method, "GET") != 0) {
+		fail_call(c, session_is(s, SESSION_CLOSING) ? &closed : &unavailable);
 		return;
 	}
 	buf_reset(&c->body);

@@ -3,9 +3,7 @@
  * Wiring: the session of an agent: the link to one master, its heartbeats, and failover to the next
  * master.
  *
- *   connect -> Hello -> (Welcome) -> requests and heartbeats -> down -> wait -> connect
- *
- * The link is closed and the next master tried (choice.c) if there is no connection or Welcome in
+ * session_impl.h has the states. The link is closed and the next master tried (choice.c) if there is no connection or Welcome in
  * time, if a heartbeat is not answered, if the master has no contact with the leader, or if it
  * names one with fewer sessions. calls.c and watches.c handle the loss for their requests.
  */
@@ -27,6 +25,17 @@
  * asking. */
 #define MOVE_PAUSE_MS (10 * 60 * 1000)
 
+static const struct sm_state session_states[] = {
+	[SESSION_NEW] = { "new", SM_TO(SESSION_GREETING) | SM_TO(SESSION_CLOSING) },
+	[SESSION_WAITING] = { "waiting", SM_TO(SESSION_GREETING) | SM_TO(SESSION_CLOSING) },
+	[SESSION_GREETING] = { "greeting", SM_TO(SESSION_CONNECTED) | SM_TO(SESSION_WAITING) |
+						   SM_TO(SESSION_CLOSING) },
+	[SESSION_CONNECTED] = { "connected", SM_TO(SESSION_WAITING) | SM_TO(SESSION_CLOSING) },
+	[SESSION_CLOSING] = { "closing", 0, .final = true },
+};
+static const struct sm_conf session_conf = { "session", session_states,
+					     ARRAY_SIZE(session_states) };
+
 static void run_queue(struct loop_later *later);
 
 void session_work_soon(struct session *s)
@@ -36,7 +45,7 @@ void session_work_soon(struct session *s)
 
 static void notify_change(struct session *s)
 {
-	if (s->on_change != NULL && !s->closing)
+	if (s->on_change != NULL && !session_is(s, SESSION_CLOSING))
 		s->on_change(s->data);
 }
 
@@ -79,7 +88,7 @@ void session_send_cancel(struct session *s, uint64_t id)
 	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
 	Tripod__V1__Cancel cancel = TRIPOD__V1__CANCEL__INIT;
 
-	if (id == 0 || !s->welcomed)
+	if (id == 0 || !session_is(s, SESSION_CONNECTED))
 		return;
 	cancel.id = id;
 	m.cancel = &cancel;
@@ -96,8 +105,8 @@ static void send_heartbeat(struct session *s)
 	beat.pods = s->pods;
 	beat.ca = s->ca == NULL ? 0 : atomic_load(s->ca);
 	m.heartbeat = &beat;
-	s->beaten = true;
-	s->beaten_ms = loop_now_ms(s->loop);
+	s->heartbeat = HEARTBEAT_SENT;
+	s->heartbeat_sent_ms = loop_now_ms(s->loop);
 	send_message(s, &m);
 }
 
@@ -108,7 +117,7 @@ static void run_queue(struct loop_later *later)
 	struct list again;
 
 	list_init(&again);
-	while (s->welcomed && !s->blocked && !list_empty(&s->queue)) {
+	while (session_is(s, SESSION_CONNECTED) && !s->blocked && !list_empty(&s->queue)) {
 		struct outgoing *o = container_of(list_pop_front(&s->queue), struct outgoing, link);
 
 		if (o->is_watch)
@@ -201,7 +210,7 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 	bool contact = update_view(s, m->view);
 
 	set_text(&s->master, m->master);
-	if (s->welcomed)
+	if (session_is(s, SESSION_CONNECTED))
 		return;
 	if (!contact) {
 		close_link(s, "it has no contact with a leader");
@@ -214,13 +223,13 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 		s->stay_until_ms = loop_now_ms(s->loop) + MOVE_PAUSE_MS;
 	s->moving = false;
 	choice_succeeded(&s->choice);
-	s->welcomed = true;
+	sm_move(&s->sm, SESSION_CONNECTED);
 	s->moves++;
 	s->beat_ms = m->heartbeat_ms != 0 ? m->heartbeat_ms : BEAT_MS;
 	/* The heartbeat of a node that is known to be ready followed the Hello; others send it when
 	 * they become ready (session_report). After that, a random delay distributes the heartbeats
 	 * of nodes that connected together. */
-	if (s->ready && !s->beaten)
+	if (s->ready && s->heartbeat == HEARTBEAT_ANSWERED)
 		send_heartbeat(s);
 	loop_timer_start(&s->beat, rng_range(loop_rng(s->loop), s->beat_ms / 2, s->beat_ms));
 	log_info("connected", LOG_STR("node", s->node), LOG_STR("master", s->master));
@@ -231,8 +240,8 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 /* Not during a call: the outcome of a write would be unknown. The master then asks other agents. */
 static void move_to_master(struct session *s, const char *master)
 {
-	if (!s->welcomed || s->moving || s->calls > 0 || loop_now_ms(s->loop) < s->stay_until_ms ||
-	    !choice_prefer(&s->choice, master))
+	if (!session_is(s, SESSION_CONNECTED) || s->moving || s->calls > 0 ||
+	    loop_now_ms(s->loop) < s->stay_until_ms || !choice_prefer(&s->choice, master))
 		return;
 	s->moving = true;
 	s->blocked = true; /* New calls wait for the next link. */
@@ -255,18 +264,19 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 {
 	struct session *s = data;
 
-	if (s->closing)
+	if (session_is(s, SESSION_CLOSING))
 		return;
 	if (m->welcome != NULL)
 		on_welcome(s, m->welcome);
 	if (m->heartbeat != NULL) {
-		s->beaten = s->beaten && m->heartbeat->sequence != s->beat_sequence;
+		if (m->heartbeat->sequence == s->beat_sequence)
+			s->heartbeat = HEARTBEAT_ANSWERED;
 		if (!update_view(s, m->heartbeat->view))
 			close_link(s, "it has no contact with a leader");
 		else if (m->heartbeat->move_to[0] != '\0')
 			move_to_master(s, m->heartbeat->move_to);
 	}
-	if (m->answer != NULL && s->welcomed)
+	if (m->answer != NULL && session_is(s, SESSION_CONNECTED))
 		on_answer(s, m->answer);
 }
 
@@ -300,21 +310,23 @@ static void finish_close(struct session *s)
 static void on_down(void *data, const struct err *e)
 {
 	struct session *s = data;
-	bool was = s->welcomed;
+	bool was_connected = session_is(s, SESSION_CONNECTED);
 	struct list lost;
 	uint64_t wait;
 
 	s->link = NULL;
-	s->welcomed = s->blocked = s->beaten = s->overdue = s->usage_sent = false;
+	s->blocked = s->usage_sent = false;
+	s->heartbeat = HEARTBEAT_ANSWERED;
 	connect_limit_leave(s->connects, &s->connecting);
 	loop_timer_stop(&s->beat);
 	loop_timer_stop(&s->connect);
-	if (s->closing) {
+	if (session_is(s, SESSION_CLOSING)) {
 		finish_close(s);
 		return;
 	}
+	sm_move(&s->sm, SESSION_WAITING);
 	choice_failed(&s->choice, rng_u64(loop_rng(s->loop)), &wait);
-	if (e != NULL && ((was && !s->moving) || s->choice.failed == s->choice.count))
+	if (e != NULL && ((was_connected && !s->moving) || s->choice.failed == s->choice.count))
 		log_warn("no connection to a master", LOG_STR("node", s->node),
 			 LOG_STR("master", s->master), LOG_ERR(e));
 	loop_timer_start(&s->connect, wait);
@@ -330,7 +342,7 @@ static void on_down(void *data, const struct err *e)
 		else
 			session_call_lost(s, o);
 	}
-	if (was)
+	if (was_connected)
 		notify_change(s);
 }
 
@@ -345,9 +357,9 @@ static void connect_next(struct session *s)
 	uint64_t welcome_ms = choice_welcome_ms(&s->choice);
 	struct err *e;
 
-	if (!s->has_tried)
+	if (session_is(s, SESSION_NEW))
 		session_call_start_deadlines(s);
-	s->has_tried = true;
+	sm_move(&s->sm, SESSION_GREETING);
 	s->grpc.tcp_timeout_ms = choice_connect_ms(&s->choice);
 	s->grpc.connect_timeout_ms = welcome_ms;
 	e = s->links->open(s->links, s->loop, &to->address, &ops, s, &s->link);
@@ -357,6 +369,7 @@ static void connect_next(struct session *s)
 		log_warn("cannot connect", LOG_STR("node", s->node), LOG_ERR(e));
 		err_free(e);
 		s->link = NULL;
+		sm_move(&s->sm, SESSION_WAITING);
 		connect_limit_leave(s->connects, &s->connecting);
 		choice_failed(&s->choice, rng_u64(loop_rng(s->loop)), &wait);
 		loop_timer_start(&s->connect, wait + 1);
@@ -383,29 +396,32 @@ static void on_connect_timer(struct loop_timer *t)
 	struct session *s = container_of(t, struct session, connect);
 
 	s->connecting.urgent = s->ready;
-	if (s->link == NULL && connect_limit_enter(s->connects, &s->connecting))
-		connect_next(s);
-	else if (s->link != NULL)
+	if (session_is(s, SESSION_GREETING))
 		close_link(s, "the master did not answer the Hello");
+	else if (connect_limit_enter(s->connects, &s->connecting))
+		connect_next(s);
 }
 
 static void on_heartbeat_timer(struct loop_timer *t)
 {
 	struct session *s = container_of(t, struct session, beat);
 
-	if (s->beaten && loop_now_ms(s->loop) - s->beaten_ms >= ANSWER_MS) {
+	switch (s->heartbeat) {
+	case HEARTBEAT_ANSWERED:
+		send_heartbeat(s);
+		break;
+	case HEARTBEAT_SENT:
+		if (loop_now_ms(s->loop) - s->heartbeat_sent_ms < ANSWER_MS)
+			break;
 		/* If this process was stopped or had no CPU, the answer may be there, but unread: the
 		 * timer fires again after the next poll. */
-		if (s->overdue)
-			close_link(s, "a heartbeat was not answered");
-		else
-			loop_timer_start(t, 0);
-		s->overdue = true;
+		s->heartbeat = HEARTBEAT_OVERDUE;
+		loop_timer_start(t, 0);
+		return;
+	case HEARTBEAT_OVERDUE:
+		close_link(s, "a heartbeat was not answered");
 		return;
 	}
-	s->overdue = false;
-	if (!s->beaten)
-		send_heartbeat(s);
 	loop_timer_start(t, s->beat_ms);
 }
 
@@ -428,6 +444,7 @@ struct err *session_open(const struct session_config *config, struct session **r
 			       SESSION_MASTERS_MAX, config->master_count);
 	s = NEW(struct session);
 	s->client.ops = &client_ops;
+	sm_init(&s->sm, &session_conf, SESSION_NEW);
 	s->loop = config->loop;
 	s->node = mem_strdup(config->node);
 	s->version = mem_strdup(config->version);
@@ -466,7 +483,7 @@ static void on_closed(struct loop_later *later)
 void session_close(struct session *s, void (*closed)(void *data), void *data)
 {
 	ASSERT(list_empty(&s->watches));
-	s->closing = true;
+	sm_move(&s->sm, SESSION_CLOSING);
 	s->closed = closed;
 	s->closed_data = data;
 	loop_timer_stop(&s->connect);
@@ -487,8 +504,10 @@ struct client *session_client(struct session *s)
 
 void session_status_get(const struct session *s, struct session_status *ret)
 {
-	*ret = (struct session_status){ .connected = s->welcomed,
-					.master = s->welcomed ? s->master : "",
+	bool connected = session_is(s, SESSION_CONNECTED);
+
+	*ret = (struct session_status){ .connected = connected,
+					.master = connected ? s->master : "",
 					.cluster = s->cluster,
 					.virtual_ip = s->virtual_ip,
 					.other_virtual_ip = s->other_virtual_ip,
@@ -501,7 +520,7 @@ void session_report(struct session *s, bool ready, uint32_t pods)
 
 	s->ready = ready;
 	s->pods = pods;
-	if (changed && s->welcomed && !s->beaten)
+	if (changed && session_is(s, SESSION_CONNECTED) && s->heartbeat == HEARTBEAT_ANSWERED)
 		send_heartbeat(s);
 }
 
@@ -519,7 +538,7 @@ void session_send_usage(struct session *s, Tripod__V1__Usage *usage)
 	Tripod__V1__AgentMessage m = TRIPOD__V1__AGENT_MESSAGE__INIT;
 	uint64_t names = hash_names(usage);
 
-	if (!s->welcomed || s->blocked)
+	if (!session_is(s, SESSION_CONNECTED) || s->blocked)
 		return;
 	if (s->usage_sent && s->usage_names == names)
 		usage->n_container = 0;

@@ -8,6 +8,7 @@
 #include "agent/session/link.h"
 #include "base/limits.h"
 #include "base/map.h"
+#include "base/sm.h"
 #include "net/loop/loop.h"
 
 /* A request on the session, by a call or a watch. */
@@ -15,6 +16,26 @@ struct outgoing {
 	struct list link; /* In the session's queue, or in `sent`. */
 	uint64_t id;      /* 0 = not sent over the current link. */
 	bool is_watch;
+};
+
+/*
+ *   NEW -> GREETING -> CONNECTED -> WAITING -> GREETING ...; every state can lead to CLOSING
+ */
+enum {
+	/* It has not tried to connect yet. Calls do not time out: thousands of hollow nodes wait for
+	 * each other. */
+	SESSION_NEW,
+	SESSION_WAITING, /* No link: for the back-off, then for a place in `connects`. */
+	SESSION_GREETING, /* The Hello is sent; the timer `connect` limits the wait for the Welcome. */
+	SESSION_CONNECTED, /* Requests may be sent. It stays so until the link reports its end. */
+	SESSION_CLOSING,   /* After session_close, until the link has ended. */
+};
+
+/* The last heartbeat on the current link. */
+enum heartbeat_state {
+	HEARTBEAT_ANSWERED, /* Or there was none. */
+	HEARTBEAT_SENT,
+	HEARTBEAT_OVERDUE, /* The link is closed unless the next poll brings the answer. */
 };
 
 struct session {
@@ -27,15 +48,13 @@ struct session {
 	uint64_t wanted_ca;   /* For which on_ca was called last, */
 	uint64_t ca_asked_ms; /* and when. */
 	void *data;
-	uint64_t
-		interruptions_quiet_ms; /* Watches that the master ends are not logged until then. */
+	struct sm sm;
+	/* Watches that the master ends are not logged until then. */
+	uint64_t interruptions_quiet_ms;
 	struct link_grpc grpc;
 	const struct link_maker *links;
 	struct connect_limit *connects;
 	struct connect_place connecting;
-	/* It has begun to connect once. Calls do not time out before: thousands of hollow nodes
-	 * wait for each other. */
-	bool has_tried;
 	char *masters_file; /* NULL = none. */
 	bool masters_saved; /* Since the start. */
 	struct choice choice;
@@ -43,16 +62,15 @@ struct session {
 	uint64_t stay_until_ms; /* No further moves before. */
 	/* State of the link. */
 	struct link *link;
-	bool welcomed; /* Welcome was received: requests may be sent. */
-	bool blocked;  /* The link's queue is full. */
-	bool beaten;   /* A heartbeat has not been answered yet. */
+	bool blocked; /* The link's queue is full. */
 	char *master, *cluster, *virtual_ip, *other_virtual_ip;
 	uint64_t beat_sequence, moves;
-	uint64_t beaten_ms;        /* When the last heartbeat was sent. */
-	bool overdue;              /* Its answer is late. */
+	enum heartbeat_state heartbeat;
+	uint64_t heartbeat_sent_ms;
 	uint32_t beat_ms;          /* Interval of heartbeats, set by the master. */
 	struct loop_timer connect; /* Delay before connecting, and timeout of the Welcome. */
 	struct loop_timer beat;
+	/* What heartbeats say about the node. */
 	bool ready;
 	uint32_t pods;
 	/* Hash of the names in the last Usage on this link. */
@@ -69,10 +87,14 @@ struct session {
 	struct list watches;
 	struct loop_later work;
 	/* Set by session_close. */
-	bool closing;
 	void (*closed)(void *data);
 	void *closed_data;
 };
+
+static inline bool session_is(const struct session *s, int state)
+{
+	return sm_state(&s->sm) == state;
+}
 
 /* session.c */
 void session_work_soon(struct session *s);
@@ -85,7 +107,7 @@ void session_call_send(struct session *s, struct outgoing *o);
 void session_call_answer(struct session *s, struct outgoing *o, const Tripod__V1__Answer *a);
 /* The link was lost: queues the call again, or fails it. */
 void session_call_lost(struct session *s, struct outgoing *o);
-/* For the calls that were made before has_tried. */
+/* For the calls that were made in SESSION_NEW. */
 void session_call_start_deadlines(struct session *s);
 void session_call_run_due(struct session *s);
 void session_call_close_all(struct session *s);
