@@ -178,7 +178,7 @@ static int64_t get_grace_ms(const struct pod_worker *w, const struct pod_contain
 	const struct value *grace = value_path(&w->tree->pod, "spec.terminationGracePeriodSeconds");
 	const struct value *own = NULL;
 
-	if (w->record.terminating)
+	if (pod_is_deleted(&w->record))
 		return w->record.terminate_by_ms - pod_worker_clock(w);
 	if (w->record.restart_all) /* preStop hooks are skipped as well (KEP-5532). */
 		return 0;

@@ -75,7 +75,7 @@ static void adopt_pod(struct pods *p, const char *uid)
 		err_free(e);
 		return;
 	}
-	w = pod_worker_new(p, tree);
+	w = pod_worker_new(p, tree, OBJECT_SAVED);
 	pod_tree_unref(tree);
 	e = file_read(arena_printf(&a, "%s/record.json", dir), POD_FILE_BYTES_MAX, &record);
 	if (e == NULL)
@@ -83,10 +83,11 @@ static void adopt_pod(struct pods *p, const char *uid)
 	if (e != NULL)
 		log_warn("cannot read the record of a pod", LOG_STR("pod", w->name), LOG_ERR(e));
 	err_free(e);
-	w->record.terminating |= value_path(&w->tree->pod, "metadata.deletionTimestamp") != NULL;
+	if (value_path(&w->tree->pod, "metadata.deletionTimestamp") != NULL)
+		w->record.stage = POD_STAGE_TERMINATING;
 	adopt_logs(w, &a);
 	pod_worker_adopt(w);
-	if (w->record.terminating)
+	if (pod_is_deleted(&w->record))
 		pod_worker_terminate(w);
 }
 
@@ -295,8 +296,8 @@ void agent_pods_close(struct pods *p, void (*closed)(void *data), void *data)
  * so that their replacements are admitted (as in kubelet's podManager). */
 static bool counts_for_admission(const struct pod_worker *w)
 {
-	return !w->removed && !w->inert && !w->record.rejected && !w->record.gone &&
-	       !pod_is_finished(&w->tree->pod, &w->record);
+	return pod_worker_is(w, WORKER_MANAGING) && !pod_object_is(w, OBJECT_DELETED) &&
+	       w->record.stage != POD_STAGE_CLEARED && !pod_is_finished(&w->tree->pod, &w->record);
 }
 
 const struct value **pods_admitted(struct pods *p, const struct pod_worker *but, struct arena *a,
@@ -334,7 +335,7 @@ static void admit_pod(struct pods *p, struct pod_worker *w)
 						"Pod was rejected as the node is shutting down." };
 	else if (pod_admit(&a, &w->tree->pod, node, others, count, &refusal))
 		return;
-	w->record.rejected = true;
+	w->record.failure = POD_FAILURE_REJECTED;
 	w->record.start_ms = pod_worker_now(w);
 	record_set(&w->record.fail_reason, refusal.reason);
 	record_set(&w->record.fail_message,
@@ -344,15 +345,11 @@ static void admit_pod(struct pods *p, struct pod_worker *w)
 
 static void add_pod(struct pods *p, struct pod_tree *tree)
 {
-	struct pod_worker *w = pod_worker_new(p, tree);
-	const struct value *phase = value_path(&tree->pod, "status.phase");
+	struct pod_worker *w = pod_worker_new(p, tree, OBJECT_CURRENT);
 
-	w->seen = true;
-	w->current = true;
-	w->inert = value_is(phase, "Succeeded") || value_is(phase, "Failed");
 	if (value_path(&tree->pod, "metadata.deletionTimestamp") != NULL)
 		pod_worker_terminate(w);
-	else if (!w->inert)
+	else if (pod_worker_is(w, WORKER_MANAGING))
 		admit_pod(p, w);
 	pod_worker_changed(w);
 }
@@ -371,19 +368,19 @@ void agent_pods_set(struct pods *p, struct bytes stored)
 	w = map_get(&p->workers, value_bytes(value_path(&tree->pod, "metadata.uid")));
 	if (w == NULL)
 		add_pod(p, tree);
-	else if (!w->dead) {
-		w->seen = true;
+	else if (!pod_worker_is(w, WORKER_DETACHED))
 		pod_worker_set_tree(w, tree);
-	}
 	pod_tree_unref(tree);
 }
 
 static void remove_worker(struct pod_worker *w)
 {
-	w->removed = true;
-	if (w->dead)
+	if (!pod_object_is(w, OBJECT_DELETED))
+		sm_move(&w->object, OBJECT_DELETED);
+	if (pod_worker_is(w, WORKER_DETACHED))
 		return;
-	if (w->record.gone || (w->inert && !w->has_dir))
+	if (w->record.stage == POD_STAGE_CLEARED ||
+	    (pod_worker_is(w, WORKER_PASSIVE) && !w->has_dir))
 		pod_worker_detach(w);
 	else
 		pod_worker_terminate(w);
@@ -403,8 +400,12 @@ void agent_pods_begin_sync(struct pods *p)
 	void *entry;
 	size_t pos = 0;
 
-	while (map_next(&p->workers, &pos, &key, &entry))
-		((struct pod_worker *)entry)->seen = false;
+	while (map_next(&p->workers, &pos, &key, &entry)) {
+		struct pod_worker *w = entry;
+
+		if (!w->is_static && pod_object_is(w, OBJECT_CURRENT))
+			sm_move(&w->object, OBJECT_RELISTING);
+	}
 }
 
 void agent_pods_synced(struct pods *p)
@@ -413,7 +414,7 @@ void agent_pods_synced(struct pods *p)
 	scoped_free struct pod_worker **list = copy_workers(p, &count);
 
 	for (size_t i = 0; i < count; i++)
-		if (!list[i]->seen && !list[i]->is_static)
+		if (!list[i]->is_static && !pod_object_is(list[i], OBJECT_CURRENT))
 			remove_worker(list[i]);
 }
 
@@ -431,16 +432,17 @@ static struct err *end_pod(struct pods *p, const char *uid, const char *reason, 
 	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
 	const struct value *own;
 
-	if (w == NULL || w->dead)
+	if (w == NULL || pod_worker_is(w, WORKER_DETACHED))
 		return err_new(ERR_NOT_FOUND, "no pod %s", uid);
 	if (pod_is_finished(&w->tree->pod, &w->record))
 		return NULL; /* It is ending already for another reason. */
 	record_set(&w->record.fail_reason, reason);
 	record_set(&w->record.fail_message, message);
-	w->record.disrupted = disruption;
+	w->record.failure = disruption ? POD_FAILURE_DISRUPTED : POD_FAILURE_OWN;
 	own = value_path(&w->tree->pod, "spec.terminationGracePeriodSeconds");
 	w->grace_s = own != NULL ? min(grace_s, max(value_integer(own), 1)) : grace_s;
-	if (w->record.terminating) /* Applies this grace period if the pod's own is longer. */
+	/* Applies this grace period if the pod's own is longer. */
+	if (pod_is_deleted(&w->record))
 		pod_worker_terminate(w);
 	pod_worker_changed(w);
 	return NULL;
@@ -450,7 +452,8 @@ struct err *agent_pods_evict(struct pods *p, const char *uid, const char *messag
 			     int64_t grace_s)
 {
 	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
-	bool ends = w != NULL && !w->dead && !pod_is_finished(&w->tree->pod, &w->record);
+	bool ends = w != NULL && !pod_worker_is(w, WORKER_DETACHED) &&
+		    !pod_is_finished(&w->tree->pod, &w->record);
 
 	TRY(end_pod(p, uid, "Evicted", message, disruption, grace_s));
 	if (ends)
@@ -474,7 +477,7 @@ void agent_pods_set_mirror(struct pods *p, const char *uid, const char *mirror_u
 {
 	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
 
-	if (w == NULL || w->dead || !w->is_static)
+	if (w == NULL || pod_worker_is(w, WORKER_DETACHED) || !w->is_static)
 		return;
 	if (w->mirror_uid != NULL && mirror_uid != NULL && strcmp(w->mirror_uid, mirror_uid) == 0)
 		return;
@@ -488,7 +491,7 @@ void agent_pods_observe_mirror(struct pods *p, const char *uid, const struct val
 {
 	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
 
-	if (w != NULL && !w->dead && w->is_static)
+	if (w != NULL && !pod_worker_is(w, WORKER_DETACHED) && w->is_static)
 		report_observe(w, status);
 }
 
@@ -607,8 +610,9 @@ static struct pod_worker *find_pod(struct pods *p, const char *ns, const char *n
 	while (map_next(&p->workers, &pos, &key, &entry)) {
 		struct pod_worker *w = entry;
 
-		if (!w->dead && strcmp(w->ns, ns) == 0 && strcmp(w->name, name) == 0 &&
-		    (found == NULL || found->removed))
+		if (!pod_worker_is(w, WORKER_DETACHED) && strcmp(w->ns, ns) == 0 &&
+		    strcmp(w->name, name) == 0 &&
+		    (found == NULL || pod_object_is(found, OBJECT_DELETED)))
 			found = w;
 	}
 	return found;

@@ -30,6 +30,7 @@
 #include "api/client/known.h"
 #include "base/file.h"
 #include "base/map.h"
+#include "base/sm.h"
 
 /* Maximum size of an object, a record or a seccomp profile. */
 #define POD_FILE_BYTES_MAX ((size_t)4 * 1024 * 1024)
@@ -100,8 +101,30 @@ struct container_run {
 	uint32_t oom_kills; /* Instances that ended so, since the agent started. */
 };
 
+/*
+ * A worker has three states that change independently: what it does (below), what is known of the
+ * pod's object in the cluster (below), and how far the pod is on this node (record.stage).
+ */
+enum worker_state {
+	WORKER_MANAGING, /* Runs the pod and reports its status. */
+	WORKER_PASSIVE, /* The pod had finished before this node saw it: only completes its deletion. */
+	WORKER_DETACHED, /* The pod is gone, or the agent closes. Freed with the last hold. */
+};
+
+/*
+ *   SAVED -> CURRENT <-> RELISTING; each can lead to DELETED
+ */
+enum object_state {
+	OBJECT_SAVED,     /* Read from disk, and not received yet. No status is sent. */
+	OBJECT_CURRENT,   /* Received from the cluster, or from the file of a static pod. */
+	OBJECT_RELISTING, /* A new list of the node's pods has begun, and has not had it yet. */
+	OBJECT_DELETED,   /* By an event, or because a complete list lacked it. */
+};
+
 struct pod_worker {
 	struct pods *pods;
+	struct sm sm;     /* enum worker_state */
+	struct sm object; /* enum object_state */
 	char *uid, *ns, *name;
 	struct pod_tree *tree;
 	struct pod_record record;
@@ -111,24 +134,30 @@ struct pod_worker {
 	struct loop_timer wake;
 	/* Number of operations that need the worker; pod_worker_release ends one. */
 	size_t holds;
-	struct list cleanups; /* Exited instances that are being cleaned up. */
-	bool changed;         /* The record must be saved and the status reported. */
-	bool is_static;       /* See agent_pod_is_static(). */
-	char *mirror_uid;     /* NULL = none. */
-	bool seen;            /* agent_pods_set was called since the last agent_pods_begin_sync. */
-	bool current;         /* The object came from the cluster, not from disk. */
-	bool inert;           /* The pod had finished before this node knew it. */
-	bool removed;         /* The object was deleted from the cluster. */
-	bool has_dir;         /* The pod's directory exists. */
-	bool dead;            /* Freed with the last hold. */
-	int64_t grace_s;      /* Grace period of an eviction; -1 = the pod's own. */
+	struct list cleanups;      /* Exited instances that are being cleaned up. */
+	bool changed;              /* The record must be saved and the status reported. */
+	bool is_static;            /* See agent_pod_is_static(). */
+	char *mirror_uid;          /* NULL = none. */
+	bool has_dir;              /* The pod's directory exists. */
+	int64_t grace_s;           /* Grace period of an eviction; -1 = the pod's own. */
 	struct pod_resize *resize; /* A resize is in progress. */
 	int64_t resize_retry_ms;   /* When to retry a failed resize; 0 = none failed. */
 	struct pod_report *report;
 };
 
+static inline bool pod_worker_is(const struct pod_worker *w, enum worker_state state)
+{
+	return sm_state(&w->sm) == (int)state;
+}
+
+static inline bool pod_object_is(const struct pod_worker *w, enum object_state state)
+{
+	return sm_state(&w->object) == (int)state;
+}
+
 /* ---- worker.c ---- */
-struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree);
+/* object: OBJECT_SAVED or OBJECT_CURRENT. */
+struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum object_state object);
 void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree);
 /* The record changed: saves it, reports the status and runs pod_step, once, at the end of the loop
  * iteration. */

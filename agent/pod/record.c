@@ -233,9 +233,9 @@ void pod_record_save(struct arena *a, const struct pod_record *r, struct buf *ou
 	write_int(a, &root, "initialized", r->initialized);
 	write_int(a, &root, "restartAll", r->restart_all);
 	write_int(a, &root, "anew", r->restarted_all);
-	write_int(a, &root, "rejected", r->rejected);
-	write_int(a, &root, "disrupted", r->disrupted);
-	write_int(a, &root, "terminating", r->terminating);
+	write_int(a, &root, "rejected", r->failure == POD_FAILURE_REJECTED);
+	write_int(a, &root, "disrupted", r->failure == POD_FAILURE_DISRUPTED);
+	write_int(a, &root, "terminating", pod_is_deleted(r));
 	write_str(a, &root, "failReason", r->fail_reason);
 	write_str(a, &root, "failMessage", r->fail_message);
 	write_str(a, &root, "declaredPhase", r->declared_phase);
@@ -334,9 +334,10 @@ struct err *pod_record_load(struct pod_record *r, struct bytes text)
 	r->initialized = read_int(&root, "initialized") != 0;
 	r->restart_all = read_int(&root, "restartAll") != 0;
 	r->restarted_all = read_int(&root, "anew") != 0;
-	r->rejected = read_int(&root, "rejected") != 0;
-	r->disrupted = read_int(&root, "disrupted") != 0;
-	r->terminating = read_int(&root, "terminating") != 0;
+	r->failure = read_int(&root, "rejected") != 0    ? POD_FAILURE_REJECTED
+		     : read_int(&root, "disrupted") != 0 ? POD_FAILURE_DISRUPTED
+							 : POD_FAILURE_OWN;
+	r->stage = read_int(&root, "terminating") != 0 ? POD_STAGE_TERMINATING : POD_STAGE_ACTIVE;
 	read_str(&root, "failReason", &r->fail_reason);
 	read_str(&root, "failMessage", &r->fail_message);
 	read_str(&root, "declaredPhase", &r->declared_phase);

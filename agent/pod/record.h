@@ -67,6 +67,20 @@ struct pod_container {
 
 enum sandbox_phase { SANDBOX_NONE, SANDBOX_READY };
 
+/* A pod only moves forward. One that has finished or failed is still ACTIVE until it is deleted. */
+enum pod_stage {
+	POD_STAGE_ACTIVE,
+	POD_STAGE_TERMINATING, /* It has a deletionTimestamp, or the cluster no longer has it. */
+	POD_STAGE_CLEARED,     /* Its containers, sandbox and volumes are removed from the node. */
+};
+
+/* What kind of failure fail_reason is. */
+enum pod_failure {
+	POD_FAILURE_OWN,       /* The pod exceeded a deadline or limit, or cannot start. */
+	POD_FAILURE_REJECTED,  /* By admission: its status has no containers. */
+	POD_FAILURE_DISRUPTED, /* The node ended it: condition DisruptionTarget. */
+};
+
 struct pod_record {
 	struct pod_container *containers;
 	size_t count;
@@ -85,6 +99,7 @@ struct pod_record {
 	/* Reason why the pod failed as a whole: rejected, evicted, deadline exceeded. NULL = it has
 	 * not. */
 	char *fail_reason, *fail_message;
+	enum pod_failure failure;
 	/* Someone else set the pod's phase to Failed or Succeeded. NULL = no. */
 	char *declared_phase;
 	/* In-place resize (resize.c). */
@@ -96,13 +111,14 @@ struct pod_record {
 	int64_t resize_since_ms; /* Since when they cannot, on the loop's clock. */
 	bool resizing;           /* Newly allocated resources are being applied. */
 	char *resize_error;
-	bool disrupted;   /* Evicted for a reason outside the pod: condition DisruptionTarget. */
-	bool rejected;    /* Rejected by admission: it has no containers. */
-	bool terminating; /* Deleted, or removed from the cluster. */
-	int64_t terminate_by_ms; /* End of the grace period, in time of the loop's monotonic
-				  * clock. */
-	bool gone;               /* All containers, volumes and the sandbox have been removed. */
+	enum pod_stage stage;
+	int64_t terminate_by_ms; /* End of the grace period, on the loop's clock. */
 };
+
+static inline bool pod_is_deleted(const struct pod_record *r)
+{
+	return r->stage != POD_STAGE_ACTIVE;
+}
 
 void container_end_clear(struct container_end *e);
 void pod_record_deinit(struct pod_record *r);

@@ -104,7 +104,7 @@ void report_soon(struct pod_worker *w)
 {
 	struct pod_report *r = w->report;
 
-	if (!r->stopped && !w->inert)
+	if (!r->stopped && !pod_worker_is(w, WORKER_PASSIVE))
 		loop_later(w->pods->config.loop, &r->later, on_later);
 }
 
@@ -129,7 +129,7 @@ void report_delete(struct pod_worker *w)
 {
 	w->report->deleting = true;
 	report_soon(w);
-	if (w->inert)
+	if (pod_worker_is(w, WORKER_PASSIVE))
 		send_next(w->report);
 }
 
@@ -301,21 +301,17 @@ static void send_next(struct pod_report *r)
 	if (r->in_flight || r->stopped)
 		return;
 	loop_timer_stop(&r->retry);
-	if (w->removed) {
+	if (pod_object_is(w, OBJECT_DELETED)) {
 		if (r->deleting)
 			pod_worker_detach(w);
 		return;
 	}
-	if (w->is_static && w->mirror_uid == NULL) {
+	/* There is no object to patch, or the times of its conditions are not known yet. */
+	if ((w->is_static && w->mirror_uid == NULL) || pod_object_is(w, OBJECT_SAVED)) {
 		(void)make_status(r);
 		return;
 	}
-	if (!w->current) { /* The times of conditions are taken from the cluster's status, which
-			    * is not known yet. */
-		(void)make_status(r);
-		return;
-	}
-	if (!w->inert && make_status(r)) {
+	if (!pod_worker_is(w, WORKER_PASSIVE) && make_status(r)) {
 		arena_init(&a, 0);
 		buf_reset(&r->body);
 		pod_status_patch(&a, w->is_static ? w->mirror_uid : w->uid, known_status(r),

@@ -366,7 +366,7 @@ static bool awaits_allocation(const struct pod_worker *w)
 	const struct pod_record *r = &w->record;
 
 	return (r->resize_reason != NULL || strcmp(w->tree->desired, r->allocated) != 0) &&
-	       !w->inert && !r->terminating && !pod_worker_closing(w) &&
+	       pod_worker_is(w, WORKER_MANAGING) && !pod_is_deleted(r) && !pod_worker_closing(w) &&
 	       !pod_is_finished(&w->tree->pod, r);
 }
 
@@ -454,7 +454,7 @@ int64_t pod_worker_resize(struct pod_worker *w)
 	scoped_arena a = { 0 };
 
 	pod_worker_allocate_desired(w);
-	if (w->resize != NULL || r->busy || r->terminating || r->sandbox != SANDBOX_READY ||
+	if (w->resize != NULL || r->busy || pod_is_deleted(r) || r->sandbox != SANDBOX_READY ||
 	    pod_is_finished(&w->tree->pod, r))
 		return 0;
 	arena_init(&a, 0);

@@ -156,7 +156,7 @@ static void record_success(struct sandbox_flow *f)
 		r->volumes_ready = false;
 		break;
 	case POD_REMOVE:
-		r->gone = true;
+		r->stage = POD_STAGE_CLEARED;
 		w->has_dir = false;
 		report_delete(w);
 		break;

@@ -114,7 +114,7 @@ static bool was_initialized(const struct pod_record *r)
 const char *pod_phase(const struct value *pod, const struct pod_record *r)
 {
 	struct phase_counts n = { 0 };
-	bool finished = pod_is_finished(pod, r) || r->gone;
+	bool finished = pod_is_finished(pod, r) || r->stage == POD_STAGE_CLEARED;
 
 	if (r->declared_phase != NULL)
 		return r->declared_phase;
@@ -509,7 +509,7 @@ static void add_conditions(struct arena *a, const struct pod_status_input *in, c
 			      arena_printf(a, "containers with incomplete status: %s", incomplete));
 	add_ready(a, in, phase, status);
 	add_condition(a, in, status, "PodScheduled", true, "", "");
-	if (r->disrupted && has_failed(r))
+	if (r->failure == POD_FAILURE_DISRUPTED && has_failed(r))
 		add_condition(a, in, status, "DisruptionTarget", true, "TerminationByKubelet",
 			      r->fail_message);
 }
@@ -586,7 +586,7 @@ struct value pod_status(struct arena *a, const struct pod_status_input *in)
 	}
 	set_time(a, &s, "startTime", r->start_ms);
 	value_set(a, &s, "qosClass", value_str(oci_qos_class(in->pod)));
-	if (r->rejected)
+	if (r->failure == POD_FAILURE_REJECTED)
 		return s;
 	add_ips(a, &s, "hostIP", "hostIPs", in->host_ips, POD_IPS_MAX);
 	for (int i = 0; i < r->ip_count; i++)

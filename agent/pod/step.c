@@ -378,9 +378,9 @@ static void step_end(const struct pod_record *r, int64_t now_ms, struct pod_acti
 	}
 	if (r->sandbox != SANDBOX_NONE)
 		add_action(out, POD_REMOVE_SANDBOX, NULL, NULL);
-	else if (r->volumes_ready || (r->volumes_begun && !r->terminating))
+	else if (r->volumes_ready || (r->volumes_begun && !pod_is_deleted(r)))
 		add_action(out, POD_TEAR_DOWN_VOLUMES, NULL, NULL);
-	else if (r->terminating && !r->gone)
+	else if (r->stage == POD_STAGE_TERMINATING)
 		add_action(out, POD_REMOVE, NULL, NULL);
 }
 
@@ -435,7 +435,7 @@ void pod_step(const struct value *pod, const struct pod_record *r, int64_t now_m
 {
 	ret->count = 0;
 	ret->wake_ms = 0;
-	if (r->terminating || pod_is_finished(pod, r)) {
+	if (pod_is_deleted(r) || pod_is_finished(pod, r)) {
 		step_end(r, now_ms, ret);
 		return;
 	}

@@ -22,6 +22,22 @@
 
 #define GRACE_DEFAULT_S 30
 
+static const struct sm_state worker_states[] = {
+	[WORKER_MANAGING] = { "managing", SM_TO(WORKER_DETACHED) },
+	[WORKER_PASSIVE] = { "passive", SM_TO(WORKER_DETACHED) },
+	[WORKER_DETACHED] = { "detached", 0, .final = true },
+};
+static const struct sm_conf worker_conf = { "pod", worker_states, ARRAY_SIZE(worker_states) };
+
+static const struct sm_state object_states[] = {
+	[OBJECT_SAVED] = { "saved", SM_TO(OBJECT_CURRENT) | SM_TO(OBJECT_DELETED) },
+	[OBJECT_CURRENT] = { "current", SM_TO(OBJECT_RELISTING) | SM_TO(OBJECT_DELETED) },
+	[OBJECT_RELISTING] = { "relisting", SM_TO(OBJECT_CURRENT) | SM_TO(OBJECT_DELETED) },
+	[OBJECT_DELETED] = { "deleted", 0, .final = true },
+};
+static const struct sm_conf object_conf = { "pod object", object_states,
+					    ARRAY_SIZE(object_states) };
+
 /* ---- Pod objects ---- */
 
 struct pod_tree *pod_tree_ref(struct pod_tree *t)
@@ -73,7 +89,7 @@ int64_t pod_worker_clock(const struct pod_worker *w)
 
 bool pod_worker_closing(const struct pod_worker *w)
 {
-	return w->pods->closing || w->dead;
+	return w->pods->closing || pod_worker_is(w, WORKER_DETACHED);
 }
 
 struct pod_container *pod_worker_container(const struct container_run *c)
@@ -143,7 +159,7 @@ static void free_worker(struct pod_worker *w)
 {
 	struct pods *p = w->pods;
 
-	if (w->record.gone && !p->closing)
+	if (w->record.stage == POD_STAGE_CLEARED && !p->closing)
 		remove_dir(w);
 	loop_later_cancel(p->config.loop, &w->later);
 	loop_timer_stop(&w->wake);
@@ -168,7 +184,7 @@ void pod_worker_release(struct pod_worker *w)
 {
 	ASSERT(w->holds > 0);
 	w->holds--;
-	if (w->dead && w->holds == 0)
+	if (pod_worker_is(w, WORKER_DETACHED) && w->holds == 0)
 		free_worker(w);
 }
 
@@ -176,10 +192,10 @@ void pod_worker_detach(struct pod_worker *w)
 {
 	struct runtime *r = w->pods->config.runtime;
 
-	if (w->dead)
+	if (pod_worker_is(w, WORKER_DETACHED))
 		return;
 	pod_worker_hold(w);
-	w->dead = true;
+	sm_move(&w->sm, WORKER_DETACHED);
 	report_stop(w);
 	for (size_t i = 0; i < w->run_count; i++) {
 		struct container_run *c = w->runs[i];
@@ -238,11 +254,21 @@ static char *copy_member(const struct pod_tree *t, const char *path)
 	return mem_text(value_bytes(value_path(&t->pod, path)));
 }
 
-struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree)
+static bool has_final_phase(const struct pod_tree *t)
+{
+	const struct value *phase = value_path(&t->pod, "status.phase");
+
+	return value_is(phase, "Succeeded") || value_is(phase, "Failed");
+}
+
+struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum object_state object)
 {
 	struct pod_worker *w = NEW(struct pod_worker);
+	bool is_passive = object == OBJECT_CURRENT && has_final_phase(tree);
 
 	w->pods = p;
+	sm_init(&w->sm, &worker_conf, is_passive ? WORKER_PASSIVE : WORKER_MANAGING);
+	sm_init(&w->object, &object_conf, (int)object);
 	w->tree = pod_tree_ref(tree);
 	w->uid = copy_member(tree, "metadata.uid");
 	w->ns = copy_member(tree, "metadata.namespace");
@@ -312,8 +338,8 @@ static void check_declared_phase(struct pod_worker *w)
 {
 	const struct value *phase = value_path(&w->tree->pod, "status.phase");
 
-	if (w->inert || w->record.terminating || pod_is_finished(&w->tree->pod, &w->record) ||
-	    (!value_is(phase, "Failed") && !value_is(phase, "Succeeded")))
+	if (pod_worker_is(w, WORKER_PASSIVE) || pod_is_deleted(&w->record) ||
+	    pod_is_finished(&w->tree->pod, &w->record) || !has_final_phase(w->tree))
 		return;
 	record_set(&w->record.declared_phase, value_is(phase, "Failed") ? "Failed" : "Succeeded");
 	pod_worker_changed(w);
@@ -349,7 +375,8 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 	pod_back_offs_reset(&w->record, &tree->pod);
 	pod_tree_unref(w->tree);
 	w->tree = pod_tree_ref(tree);
-	w->current = true;
+	if (pod_object_is(w, OBJECT_SAVED) || pod_object_is(w, OBJECT_RELISTING))
+		sm_move(&w->object, OBJECT_CURRENT);
 	update_containers(w);
 	if (changed)
 		save_object(w);
@@ -378,7 +405,7 @@ void pod_worker_terminate(struct pod_worker *w)
 	if (w->grace_s >= 0)
 		grace_s = min(w->grace_s, grace_s);
 	by_ms = pod_worker_clock(w) + grace_s * 1000;
-	if (w->record.terminating && w->record.terminate_by_ms != 0 &&
+	if (pod_is_deleted(&w->record) && w->record.terminate_by_ms != 0 &&
 	    by_ms >= w->record.terminate_by_ms)
 		return;
 	w->record.terminate_by_ms = by_ms;
@@ -386,7 +413,8 @@ void pod_worker_terminate(struct pod_worker *w)
 	 * longer. */
 	for (size_t i = 0; i < w->run_count; i++)
 		container_stop_shorten(w->runs[i]);
-	w->record.terminating = true;
+	if (w->record.stage == POD_STAGE_ACTIVE)
+		w->record.stage = POD_STAGE_TERMINATING;
 	pod_worker_changed(w);
 }
 
@@ -529,7 +557,7 @@ static void update_restart_all(struct pod_worker *w)
 {
 	struct pod_record *r = &w->record;
 
-	if (r->restart_all || r->terminating || pod_restart_all_source(r) == NULL)
+	if (r->restart_all || pod_is_deleted(r) || pod_restart_all_source(r) == NULL)
 		return;
 	r->restart_all = true;
 	w->changed = true;
@@ -541,7 +569,7 @@ static void cancel_volumes(struct pod_worker *w)
 	struct pod_volumes *v = w->pods->config.volumes;
 
 	if (w->record.busy && !w->record.volumes_ready && v->ops->cancel != NULL &&
-	    (w->record.terminating || pod_is_finished(&w->tree->pod, &w->record)))
+	    (pod_is_deleted(&w->record) || pod_is_finished(&w->tree->pod, &w->record)))
 		v->ops->cancel(v, w->uid);
 }
 
@@ -571,11 +599,12 @@ static void on_later(struct loop_later *later)
 	if (w->changed) {
 		w->changed = false;
 		save_record(w);
-		if (w->record.gone || pod_is_finished(&w->tree->pod, &w->record))
+		if (w->record.stage == POD_STAGE_CLEARED ||
+		    pod_is_finished(&w->tree->pod, &w->record))
 			pods_capacity_changed(w->pods);
 		report_soon(w);
 	}
-	if (w->inert && !w->record.terminating)
+	if (pod_worker_is(w, WORKER_PASSIVE) && !pod_is_deleted(&w->record))
 		return;
 	cancel_volumes(w);
 	resize_ms = pod_worker_resize(w);
@@ -715,7 +744,7 @@ void pod_worker_adopt(struct pod_worker *w)
 	} else if (sandbox_exists) {
 		w->record.sandbox = SANDBOX_READY;
 		flow_start(w, POD_CREATE_SANDBOX);
-	} else if (!w->record.terminating) {
+	} else if (!pod_is_deleted(&w->record)) {
 		adopt_without_sandbox(w);
 	}
 	pod_worker_changed(w);

@@ -420,7 +420,7 @@ TEST(pod_status, a_rejected_pod_has_a_reason_and_no_containers)
 	struct pod_record r = { 0 };
 
 	pod_of(&a, "Always", &pod, &r);
-	r.rejected = true;
+	r.failure = POD_FAILURE_REJECTED;
 	record_set(&r.fail_reason, "OutOfcpu");
 	record_set(&r.fail_message, "Pod was rejected: x");
 	CHECK_STR(status_text(&a, &pod, &r, NULL),

@@ -194,8 +194,7 @@ TEST(pod_step, terminates_apps_then_sidecars_then_everything_else)
 		struct value pod;
 		struct pod_record r = record_of(&a, &pod, "{" INITS "}", table[i].known);
 
-		r.terminating = true;
-		r.gone = table[i].gone;
+		r.stage = table[i].gone ? POD_STAGE_CLEARED : POD_STAGE_TERMINATING;
 		if (table[i].no_sandbox)
 			r.sandbox = SANDBOX_NONE;
 		if (table[i].no_volumes)
@@ -215,7 +214,7 @@ TEST(pod_step, stops_sidecars_in_reverse_order)
 			  "{\"name\":\"b\",\"restartPolicy\":\"Always\"}]," ONE "}",
 			  "a:stop b:stop c:exit0");
 
-	r.terminating = true;
+	r.stage = POD_STAGE_TERMINATING;
 	CHECK_STR(actions_of(&a, &pod, &r), "now b");
 	pod_record_find(&r, "b")->phase = CONTAINER_EXITED;
 	CHECK_STR(actions_of(&a, &pod, &r), "now a");
@@ -484,7 +483,7 @@ TEST(pod_step, the_record_survives_saving_and_loading)
 	record_set(&c->last.reason, "Error");
 	c->crash_delay_ms = 40000;
 	r.initialized = true;
-	r.terminating = true;
+	r.stage = POD_STAGE_TERMINATING;
 	r.ip_count = 1;
 	snprintf(r.ips[0], sizeof(r.ips[0]), "10.1.2.3");
 	pod_record_save(&a, &r, &text);
@@ -498,7 +497,7 @@ TEST(pod_step, the_record_survives_saving_and_loading)
 	CHECK_INT(pod_record_find(&s, "i")->phase, CONTAINER_EXITED);
 	CHECK_INT(pod_record_find(&s, "j")->phase, CONTAINER_NONE);
 	CHECK_STR(s.ips[0], "10.1.2.3");
-	CHECK(s.terminating);
+	CHECK_INT(s.stage, POD_STAGE_TERMINATING);
 	pod_record_save(&a, &s, &again);
 	CHECK(bytes_eq(buf_bytes(&text), buf_bytes(&again)));
 	CHECK_ERR(pod_record_load(&s, BYTES_STR("{\"a")), ERR_CORRUPT);
