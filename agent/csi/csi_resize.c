@@ -27,22 +27,34 @@ static bool is_shared(const struct value *claim)
 	return false;
 }
 
+/* The decision for a claim without a resize status, whose volume is too small on this node. */
+static enum csi_resize decide_without_status(const struct value *claim,
+					     const struct quantity *wanted)
+{
+	struct quantity shown = csi_resize_read(claim, "status.capacity.storage");
+
+	/* The expansion counts as complete, but each node of a shared volume has to do its part. */
+	if (quantity_cmp(&shown, wanted) >= 0)
+		return is_shared(claim) ? CSI_RESIZE_ANOTHER : CSI_RESIZE_NONE;
+	/* An external-resizer that sets allocatedResources also sets a status when it is the node's
+	 * turn. */
+	if (value_path(claim, "status.allocatedResources.storage") != NULL)
+		return CSI_RESIZE_NONE;
+	return CSI_RESIZE_OLD;
+}
+
 enum csi_resize csi_resize_decide(const struct value *claim, const struct quantity *wanted,
 				  const struct quantity *known)
 {
 	const struct value *status = value_path(claim, "status." STATUSES ".storage");
-	struct quantity shown = csi_resize_read(claim, "status.capacity.storage");
 
 	if (quantity_cmp(wanted, known) <= 0)
 		return CSI_RESIZE_NONE;
+	if (value_empty(status))
+		return decide_without_status(claim, wanted);
 	if (value_is(status, "NodeResizePending") || value_is(status, "NodeResizeInProgress"))
 		return CSI_RESIZE_FIRST;
-	if (!value_empty(status))
-		return CSI_RESIZE_NONE;
-	if (quantity_cmp(&shown, wanted) >= 0)
-		return is_shared(claim) ? CSI_RESIZE_ANOTHER : CSI_RESIZE_NONE;
-	return value_path(claim, "status.allocatedResources.storage") == NULL ? CSI_RESIZE_OLD
-									      : CSI_RESIZE_NONE;
+	return CSI_RESIZE_NONE; /* It is the external-resizer's turn. */
 }
 
 static struct value make_patch(struct arena *a, struct value **status)
@@ -135,6 +147,8 @@ bool csi_error_is_final(const struct err *e)
 
 bool csi_error_is_infeasible(const struct err *e)
 {
-	/* InvalidArgument, OutOfRange, NotFound. */
-	return e->code == ERR_BAD_REQUEST || e->code == ERR_COMPACTED || e->code == ERR_NOT_FOUND;
+	/* Our codes for these statuses of gRPC. etcd uses OutOfRange for a compacted revision. */
+	const enum err_code invalid_argument = ERR_BAD_REQUEST, out_of_range = ERR_COMPACTED;
+
+	return e->code == invalid_argument || e->code == out_of_range || e->code == ERR_NOT_FOUND;
 }
