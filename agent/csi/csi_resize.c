@@ -17,14 +17,12 @@ struct quantity csi_resize_read(const struct value *object, const char *path)
 	return q;
 }
 
-static bool is_shared(const struct value *claim)
+/* The external-resizer sets the annotation if the driver's controller has done everything. */
+static bool needs_every_node(const struct value *claim)
 {
-	const struct value *modes = value_path(claim, "spec.accessModes");
-
-	for (size_t i = 0; i < value_count(modes); i++)
-		if (value_is(value_at(modes, i), "ReadWriteMany"))
-			return true;
-	return false;
+	return value_list_has(value_path(claim, "spec.accessModes"), BYTES_STR("ReadWriteMany")) &&
+	       value_get(value_path(claim, "metadata.annotations"),
+			 "volume.kubernetes.io/node-expansion-not-required") == NULL;
 }
 
 /* The decision for a claim without a resize status, whose volume is too small on this node. */
@@ -35,7 +33,7 @@ static enum csi_resize decide_without_status(const struct value *claim,
 
 	/* The expansion counts as complete, but each node of a shared volume has to do its part. */
 	if (quantity_cmp(&shown, wanted) >= 0)
-		return is_shared(claim) ? CSI_RESIZE_ANOTHER : CSI_RESIZE_NONE;
+		return needs_every_node(claim) ? CSI_RESIZE_ANOTHER : CSI_RESIZE_NONE;
 	/* An external-resizer that sets allocatedResources also sets a status when it is the node's
 	 * turn. */
 	if (value_path(claim, "status.allocatedResources.storage") != NULL)

@@ -42,6 +42,11 @@ TEST(csi_resize, follows_the_status_of_the_claim)
 		  CSI_RESIZE_ANOTHER },
 		{ CLAIM("ReadWriteOnce", SHOWS("2Gi") ALLOCATED), "2Gi", "1Gi", CSI_RESIZE_NONE },
 		{ CLAIM("ReadWriteMany", SHOWS("2Gi") ALLOCATED), "2Gi", "2Gi", CSI_RESIZE_NONE },
+		{ "{\"metadata\":{\"annotations\":{\"volume.kubernetes.io/"
+		  "node-expansion-not-required\":\"true\"}},"
+		  "\"spec\":{\"accessModes\":[\"ReadWriteMany\"]},\"status\":{" SHOWS("2Gi")
+			  ALLOCATED "}}",
+		  "2Gi", "1Gi", CSI_RESIZE_NONE },
 	};
 	struct arena a;
 
