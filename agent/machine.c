@@ -360,15 +360,15 @@ static struct err *limit_pods(struct machine *m)
 	const uint64_t threshold =
 		eviction_threshold_amount(&c->eviction->of[EVICTION_MEMORY], total);
 	const uint64_t reserved = c->facts->reserved_memory_bytes - threshold;
-	struct runtime_limits limits = { .cpu_shares = oci_cpu_shares(
-						 node_allocatable_cpu_milli(c->facts)) };
+	const int64_t limit = reserved > 0 && reserved < total ? (int64_t)(total - reserved) : 0;
+	const uint64_t shares = oci_cpu_shares(node_allocatable_cpu_milli(c->facts));
+	struct runtime *r = m->runtime;
 
 	/* Shares count among siblings, and by default the system's slices are those of /tripod. */
 	if (strncmp(c->cgroup, "/tripod/", strlen("/tripod/")) == 0)
-		TRY(m->runtime->ops->cgroup_set(m->runtime, "/tripod", &limits));
-	limits.memory_bytes = reserved > 0 && reserved < total ? (int64_t)(total - reserved) : 0;
-	TRY(check_pods_fit(m, (uint64_t)limits.memory_bytes, threshold));
-	return m->runtime->ops->cgroup_set(m->runtime, c->cgroup, &limits);
+		TRY(r->ops->cgroup_set_share(r, "/tripod", shares, NULL));
+	TRY(check_pods_fit(m, (uint64_t)limit, threshold));
+	return r->ops->cgroup_set_share(r, c->cgroup, shares, &limit);
 }
 
 static const char *kubelet_seccomp_dir(struct machine *m)

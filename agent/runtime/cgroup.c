@@ -322,29 +322,60 @@ static struct err *set_huge_pages(const char *dir, const char *suffix,
 	return NULL;
 }
 
+/* The cgroup's directory for each controller that limits pods; "" = not mounted. */
+struct dirs_v1 {
+	char cpu[1024], memory[1024], pids[1024], cpuset[1024], hugetlb[1024];
+};
+
+static struct err *make_dir_v1(const struct cgroup_layout *l, const char *controller,
+			       const char *path, char ret[1024])
+{
+	const char *mount = cgroup_v1_mount(l, controller);
+
+	ret[0] = '\0';
+	if (mount == NULL)
+		return NULL;
+	snprintf(ret, 1024, "%s%s", mount, path);
+	return make_dirs(mount, path, false, strcmp(controller, "cpuset") == 0);
+}
+
+static struct err *make_dirs_v1(const struct cgroup_layout *l, const char *path,
+				struct dirs_v1 *ret)
+{
+	TRY(make_dir_v1(l, "cpu", path, ret->cpu));
+	TRY(make_dir_v1(l, "memory", path, ret->memory));
+	TRY(make_dir_v1(l, "pids", path, ret->pids));
+	TRY(make_dir_v1(l, "cpuset", path, ret->cpuset));
+	return make_dir_v1(l, "hugetlb", path, ret->hugetlb);
+}
+
 static struct err *set_limits_v1(const struct cgroup_layout *l, const char *path,
 				 const struct runtime_limits *limits)
 {
-	static const char *const controllers[] = { "cpu", "memory", "pids", "cpuset", "hugetlb" };
-	char dir[ARRAY_SIZE(controllers)][1024] = { { 0 } };
+	struct dirs_v1 dirs;
 
-	for (size_t i = 0; i < ARRAY_SIZE(controllers); i++) {
-		const char *mount = cgroup_v1_mount(l, controllers[i]);
-
-		if (mount == NULL)
-			continue;
-		TRY(make_dirs(mount, path, false, strcmp(controllers[i], "cpuset") == 0));
-		snprintf(dir[i], sizeof(dir[i]), "%s%s", mount, path);
-	}
+	TRY(make_dirs_v1(l, path, &dirs));
 	if (limits->cpu_shares != 0)
-		TRY(write_number(dir[0], "cpu.shares", (int64_t)limits->cpu_shares));
-	TRY(write_number(dir[0], "cpu.cfs_quota_us",
+		TRY(write_number(dirs.cpu, "cpu.shares", (int64_t)limits->cpu_shares));
+	TRY(write_number(dirs.cpu, "cpu.cfs_quota_us",
 			 limits->cpu_quota_us != 0 ? limits->cpu_quota_us : -1));
-	TRY(set_memory_v1(dir[1], limits->memory_bytes != 0 ? limits->memory_bytes : -1,
+	TRY(set_memory_v1(dirs.memory, limits->memory_bytes != 0 ? limits->memory_bytes : -1,
 			  limits->no_swap));
 	if (limits->pids != 0)
-		TRY(write_number(dir[2], "pids.max", limits->pids));
-	return set_huge_pages(dir[4], "limit_in_bytes", limits);
+		TRY(write_number(dirs.pids, "pids.max", limits->pids));
+	return set_huge_pages(dirs.hugetlb, "limit_in_bytes", limits);
+}
+
+/* KEP-2254: converts shares (2 to 262144) to weight (1 to 10000). */
+static struct err *set_weight_v2(const char *dir, uint64_t shares)
+{
+	return write_number(dir, "cpu.weight", (int64_t)(1 + (shares - 2) * 9999 / 262142));
+}
+
+/* 0 = no limit. */
+static struct err *set_max_v2(const char *dir, const char *file, int64_t limit)
+{
+	return limit != 0 ? write_number(dir, file, limit) : write_file(dir, file, "max");
 }
 
 /* Pods never swap (KEP-2400, NoSwap), with or without a memory limit. */
@@ -365,22 +396,16 @@ static struct err *set_limits_v2(const struct cgroup_layout *l, const char *path
 
 	TRY(make_dirs(l->unified, path, true, false));
 	snprintf(dir, sizeof(dir), "%s%s", l->unified, path);
-	if (limits->cpu_shares != 0) {
-		/* KEP-2254: converts shares (2 to 262144) to weight (1 to 10000). */
-		uint64_t weight = 1 + (limits->cpu_shares - 2) * 9999 / 262142;
-
-		TRY(write_number(dir, "cpu.weight", (int64_t)weight));
-	}
+	if (limits->cpu_shares != 0)
+		TRY(set_weight_v2(dir, limits->cpu_shares));
 	if (limits->cpu_quota_us != 0)
 		snprintf(text, sizeof(text), "%lld 100000", (long long)limits->cpu_quota_us);
 	else
 		strcpy(text, "max 100000");
 	TRY(write_file(dir, "cpu.max", text));
-	snprintf(text, sizeof(text), "%lld", (long long)limits->memory_bytes);
-	TRY(write_file(dir, "memory.max", limits->memory_bytes != 0 ? text : "max"));
+	TRY(set_max_v2(dir, "memory.max", limits->memory_bytes));
 	TRY(forbid_swap_v2(dir));
-	snprintf(text, sizeof(text), "%lld", (long long)limits->pids);
-	TRY(write_file(dir, "pids.max", limits->pids != 0 ? text : "max"));
+	TRY(set_max_v2(dir, "pids.max", limits->pids));
 	return set_huge_pages(dir, "max", limits);
 }
 
@@ -397,6 +422,35 @@ struct err *cgroup_set(const struct cgroup_layout *l, const char *path,
 		       const struct runtime_limits *limits)
 {
 	return l->v2 ? set_limits_v2(l, path, limits) : set_limits_v1(l, path, limits);
+}
+
+static struct err *set_share_v1(const struct cgroup_layout *l, const char *path,
+				uint64_t cpu_shares, const int64_t *memory_bytes)
+{
+	struct dirs_v1 dirs;
+
+	TRY(make_dirs_v1(l, path, &dirs));
+	TRY(write_number(dirs.cpu, "cpu.shares", (int64_t)cpu_shares));
+	if (memory_bytes == NULL)
+		return NULL;
+	return set_memory_v1(dirs.memory, *memory_bytes != 0 ? *memory_bytes : -1, false);
+}
+
+static struct err *set_share_v2(const struct cgroup_layout *l, const char *path,
+				uint64_t cpu_shares, const int64_t *memory_bytes)
+{
+	scoped_free char *dir = mem_printf("%s%s", l->unified, path);
+
+	TRY(make_dirs(l->unified, path, true, false));
+	TRY(set_weight_v2(dir, cpu_shares));
+	return memory_bytes != NULL ? set_max_v2(dir, "memory.max", *memory_bytes) : NULL;
+}
+
+struct err *cgroup_set_share(const struct cgroup_layout *l, const char *path, uint64_t cpu_shares,
+			     const int64_t *memory_bytes)
+{
+	return l->v2 ? set_share_v2(l, path, cpu_shares, memory_bytes)
+		     : set_share_v1(l, path, cpu_shares, memory_bytes);
 }
 
 struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from, const char *to)

@@ -43,6 +43,10 @@ bool cgroup_exists(const struct cgroup_layout *l, const char *path);
 /* Creates the cgroup if necessary and sets its limits. */
 struct err *cgroup_set(const struct cgroup_layout *l, const char *path,
 		       const struct runtime_limits *limits) MUST_CHECK;
+/* For a cgroup above pods, on which an administrator may have put limits: creates it if necessary
+ * and changes only its CPU weight and, unless memory_bytes is NULL, its memory limit (0 = none). */
+struct err *cgroup_set_share(const struct cgroup_layout *l, const char *path, uint64_t cpu_shares,
+			     const int64_t *memory_bytes) MUST_CHECK;
 /* NOT_FOUND: the cgroup does not exist. */
 struct err *cgroup_stats(const struct cgroup_layout *l, const char *path,
 			 struct runtime_stats *ret) MUST_CHECK;

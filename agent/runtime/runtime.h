@@ -175,6 +175,9 @@ struct runtime_ops {
 			size_t max);
 	struct err *(*cgroup_set)(struct runtime *r, const char *cgroup,
 				  const struct runtime_limits *limits);
+	/* For a cgroup above pods, see cgroup_set_share in cgroup.h. */
+	struct err *(*cgroup_set_share)(struct runtime *r, const char *cgroup, uint64_t cpu_shares,
+					const int64_t *memory_bytes);
 	/* Kills all processes in the cgroup and removes it with its children. May block for some
 	 * ms. */
 	struct err *(*cgroup_remove)(struct runtime *r, const char *cgroup);

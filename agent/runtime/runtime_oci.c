@@ -340,6 +340,12 @@ static size_t oci_disks(struct runtime *r, const char *cgroup, struct runtime_di
 	return cgroup_disks(&runtime_oci_of(r)->cgroups, cgroup, ret, max);
 }
 
+static struct err *oci_cgroup_set_share(struct runtime *r, const char *cgroup, uint64_t cpu_shares,
+					const int64_t *memory_bytes)
+{
+	return cgroup_set_share(&runtime_oci_of(r)->cgroups, cgroup, cpu_shares, memory_bytes);
+}
+
 static struct err *oci_cgroup_set(struct runtime *r, const char *cgroup,
 				  const struct runtime_limits *limits)
 {
@@ -469,6 +475,7 @@ static const struct runtime_ops oci_ops = {
 	.stats = oci_stats,
 	.disks = oci_disks,
 	.cgroup_set = oci_cgroup_set,
+	.cgroup_set_share = oci_cgroup_set_share,
 	.cgroup_remove = oci_cgroup_remove,
 	.leave_unit = oci_leave_unit,
 	.attach = oci_attach,

@@ -131,6 +131,51 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 	CHECK_OK(cgroup_set(&l, "/pods/a", &(struct runtime_limits){ 0 }));
 }
 
+TEST(cgroup, a_share_of_version_2_keeps_the_limits_of_an_administrator)
+{
+	static const char *const kept[][2] = { { "cpu.max", "5000 10000" },
+					       { "pids.max", "500" },
+					       { "memory.swap.max", "4096" },
+					       { "memory.max", "8192" } };
+	const char *root = test_dir();
+	scoped_free char *pods = mem_printf("%s/pods", root);
+	struct cgroup_layout l;
+
+	layout_at(root, true, &l);
+	write_test_file(root, "cgroup.controllers", "");
+	make_dir(root, "pods");
+	write_test_file(pods, "cpu.weight", "");
+	for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
+		write_test_file(pods, kept[i][0], kept[i][1]);
+	CHECK_OK(cgroup_set_share(&l, "/pods", 2048, NULL));
+	check_file(pods, "cpu.weight", "79");
+	for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
+		check_file(pods, kept[i][0], kept[i][1]);
+	CHECK_OK(cgroup_set_share(&l, "/pods", 2048, &(int64_t){ 1 << 20 }));
+	check_file(pods, "memory.max", "1048576");
+	check_file(pods, "cpu.max", "5000 10000");
+}
+
+TEST(cgroup, a_share_of_version_1_keeps_the_limits_of_an_administrator)
+{
+	static const char *const dirs[] = { "cpu", "cpu/pods", "memory", "memory/pods", "pids" };
+	const char *root = test_dir();
+	struct cgroup_layout l;
+
+	layout_at(root, false, &l);
+	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
+		make_dir(root, dirs[i]);
+	write_test_file(root, "cpu/pods/cpu.shares", "");
+	write_test_file(root, "cpu/pods/cpu.cfs_quota_us", "5000");
+	write_test_file(root, "memory/pods/memory.limit_in_bytes", "8192");
+	CHECK_OK(cgroup_set_share(&l, "/pods", 2048, NULL));
+	check_file(root, "cpu/pods/cpu.shares", "2048");
+	check_file(root, "memory/pods/memory.limit_in_bytes", "8192");
+	CHECK_OK(cgroup_set_share(&l, "/pods", 2048, &(int64_t){ 1 << 20 }));
+	check_file(root, "memory/pods/memory.limit_in_bytes", "1048576");
+	check_file(root, "cpu/pods/cpu.cfs_quota_us", "5000");
+}
+
 TEST(cgroup, reads_statistics_of_version_2)
 {
 	const char *root = test_dir();
