@@ -59,9 +59,34 @@ char *pod_log_path(struct arena *a, const struct pod_worker *w, const char *cont
 	return arena_printf(a, "%s/%s/%d.log", pod_log_dir(a, w), container, restart);
 }
 
+char *pod_cgroup_parent(struct arena *a, const struct pod_worker *w)
+{
+	return arena_printf(a, "%s%s", w->pods->config.cgroup,
+			    w->in_best_effort ? "/besteffort" : "");
+}
+
 char *pod_cgroup(struct arena *a, const struct pod_worker *w)
 {
-	return arena_printf(a, "%s/pod%s", w->pods->config.cgroup, w->uid);
+	return arena_printf(a, "%s/pod%s", pod_cgroup_parent(a, w), w->uid);
+}
+
+/*
+ * The least CPU weight of cgroup v2 equals a request of 26m, so forty BestEffort pods side by side
+ * would take as much as a pod that requests one CPU. They share one such weight instead, as with
+ * kubelet. A pod that an earlier version has started stays where it is.
+ */
+void pod_cgroup_choose(struct pod_worker *w)
+{
+	struct runtime *r = w->pods->config.runtime;
+	scoped_err struct err *e = NULL;
+	struct runtime_stats stats;
+	scoped_arena a = { 0 };
+
+	w->in_best_effort = false;
+	if (strcmp(oci_qos_class(&w->tree->pod), "BestEffort") != 0)
+		return;
+	e = r->ops->stats(r, pod_cgroup(&a, w), &stats);
+	w->in_best_effort = e != NULL && e->code == ERR_NOT_FOUND;
 }
 
 char *pod_image_volume_id(struct arena *a, const struct pod_worker *w, const char *volume)

@@ -126,6 +126,8 @@ struct pod_worker {
 	struct sm sm;     /* enum worker_state */
 	struct sm object; /* enum object_state */
 	char *uid, *ns, *name;
+	/* Its cgroup is below that of all BestEffort pods. Fixed for the life of the pod. */
+	bool in_best_effort;
 	struct pod_tree *tree;
 	struct pod_record record;
 	struct container_run **runs; /* In the order of the record. */
@@ -284,6 +286,8 @@ char *pod_log_path(struct arena *a, const struct pod_worker *w, const char *cont
 char *pod_log_link(struct arena *a, const struct pod_worker *w, const char *container,
 		   const char *id);
 char *pod_cgroup(struct arena *a, const struct pod_worker *w);
+char *pod_cgroup_parent(struct arena *a, const struct pod_worker *w);
+void pod_cgroup_choose(struct pod_worker *w); /* Sets in_best_effort. */
 /* Id of an image volume's root file system in the image module. */
 char *pod_image_volume_id(struct arena *a, const struct pod_worker *w, const char *volume);
 /* Reads at most the last max bytes of a file. */

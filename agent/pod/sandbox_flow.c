@@ -58,6 +58,7 @@ struct sandbox_flow {
 	struct err *err; /* Result of the job. */
 	/* Input of the job, which must not access the worker. */
 	char *dir, *cgroup, *logs;
+	char *best_effort_cgroup; /* The parent of `cgroup`; NULL for other classes. */
 	struct buf hosts, resolv;
 	const char *hostname;
 	struct runtime_limits limits;
@@ -347,6 +348,9 @@ static void run_write_files(struct loop_job *job)
 
 	arena_init(&a, 0);
 	f->err = write_etc(f, &a);
+	if (f->err == NULL && f->best_effort_cgroup != NULL)
+		f->err =
+			r->ops->cgroup_set_share(r, f->best_effort_cgroup, oci_cpu_shares(0), NULL);
 	if (f->err == NULL)
 		f->err = r->ops->cgroup_set(r, f->cgroup, &f->limits);
 }
@@ -572,6 +576,7 @@ void flow_start(struct pod_worker *w, enum pod_action_type type)
 	pod_worker_sandbox(w, &f->sandbox, &f->a);
 	f->dir = pod_dir(&f->a, w);
 	f->cgroup = pod_cgroup(&f->a, w);
+	f->best_effort_cgroup = w->in_best_effort ? pod_cgroup_parent(&f->a, w) : NULL;
 	f->logs = pod_log_dir(&f->a, w);
 	f->hostname = f->sandbox.hostname;
 	f->limits = pod_worker_limits(w);

@@ -274,6 +274,7 @@ struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum ob
 	w->ns = copy_member(tree, "metadata.namespace");
 	w->name = copy_member(tree, "metadata.name");
 	w->is_static = agent_pod_is_static(&tree->pod);
+	pod_cgroup_choose(w);
 	w->grace_s = -1;
 	list_init(&w->cleanups);
 	w->later.fn = on_later;
