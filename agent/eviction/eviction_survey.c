@@ -142,6 +142,7 @@ static void add_container(void *data, const struct pod_container_view *view)
 	c = &p->containers[p->container_count++];
 	c->usage.name = arena_strdup(&s->arena, view->name);
 	c->layer = arena_printf(&s->arena, "%s/images/c/%s/upper", s->dir, view->id);
+	c->bundle = arena_strdup(&s->arena, view->bundle);
 	logs = arena_strdup(&s->arena, view->log_path);
 	if (logs[0] != '\0')
 		*strrchr(logs, '/') = '\0';
@@ -199,6 +200,7 @@ static void run_measure(struct loop_job *job)
 			struct surveyed_container *c = &p->containers[k];
 
 			disk_usage_add(c->layer, &c->usage.disk);
+			disk_usage_add_growth(c->bundle, &c->usage.disk);
 			disk_usage_add(c->logs, &c->usage.disk);
 			p->disk.bytes += c->usage.disk.bytes;
 			p->disk.inodes += c->usage.disk.inodes;

@@ -12,6 +12,7 @@ void eviction_measure(const char *dir, struct eviction_observation ret[EVICTION_
 struct surveyed_container {
 	struct eviction_container usage;
 	const char *layer, *logs; /* Directories; "" = none. */
+	const char *bundle;       /* Has the VOLUMEs of its image. */
 };
 struct surveyed_pod {
 	const char *uid;

@@ -10,6 +10,7 @@
 
 #include "agent/disk/inside.h"
 #include "agent/disk/remove.h"
+#include "agent/disk/usage.h"
 #include "agent/image/image_volume.h"
 #include "agent/pod/container_start.h"
 #include "base/limits.h"
@@ -113,6 +114,8 @@ struct err *container_image_volumes_copy(struct container_start *s)
 		TRY(disk_remove(m.source)); /* That of an interrupted start. */
 		TRY(err_wrap(image_volume_create(from, m.source, s->rootfs.label ?: ""),
 			     "cannot copy the volume %s of the image", m.destination));
+		/* As in the root file system, only what the container adds is ephemeral storage. */
+		TRY(disk_usage_mark(m.source));
 		s->own_volumes[s->own_volume_count++] = m;
 	}
 	return NULL;

@@ -94,6 +94,7 @@ static void add_container(void *data, const struct pod_container_view *view)
 	c->limits = oci_container_limits(p->object, find_spec(p->object, view->name));
 	c->use.cgroup = arena_strdup(&s->a, view->cgroup);
 	c->layer.path = arena_printf(&s->a, "%s/images/c/%s/upper", s->dir, view->id);
+	c->layer.bundle = arena_strdup(&s->a, view->bundle);
 	logs = arena_strdup(&s->a, view->log_path);
 	if (logs[0] != '\0')
 		*strrchr(logs, '/') = '\0';
@@ -271,9 +272,10 @@ void summary_add_layers(struct agent_server *server, struct summary *s)
 			const struct summary_tree *was =
 				map_get(&all->before->trees, BYTES_STR(layer->path));
 
-			if (was != NULL)
-				*layer = (struct summary_tree){ layer->path, was->at_ms,
-								was->usage };
+			if (was == NULL)
+				continue;
+			layer->at_ms = was->at_ms;
+			layer->usage = was->usage;
 		}
 	}
 	if (all->now != NULL || now_ms < all->layers_ms)

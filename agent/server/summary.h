@@ -26,6 +26,7 @@ struct summary_tree {
 	const char *path;
 	int64_t at_ms;
 	struct disk_usage usage;
+	const char *bundle; /* Of a writable layer: has the image's VOLUMEs, which count too. */
 };
 
 #define SUMMARY_DEVICES_MAX 8

@@ -101,6 +101,8 @@ static void measure_tree(struct summary *s, const struct summary *before, struct
 	} else if (s->disks) {
 		t->at_ms = s->now_ms;
 		disk_usage_add(t->path, &t->usage);
+		if (t->bundle != NULL)
+			disk_usage_add_growth(t->bundle, &t->usage);
 	} else {
 		return;
 	}

@@ -15,6 +15,8 @@
 
 #include "agent/disk/mount.h"
 #include "agent/disk/remove.h"
+#include "agent/disk/usage.h"
+#include "base/file.h"
 #include "agent/image/image.h"
 #include "agent/image/image_archive.h"
 #include "agent/image/image_index.h"
@@ -382,6 +384,33 @@ TEST(disk_remove, removes_trees_deeper_than_path_max)
 	CHECK_OK(disk_remove(top));
 	CHECK(access(top, F_OK) != 0);
 	CHECK_OK(disk_remove(top));
+}
+
+TEST(disk_usage, counts_the_growth_of_marked_trees_and_a_linked_file_once)
+{
+	static uint8_t data[1 << 20];
+	struct disk_usage usage = { 0 };
+
+	for (size_t i = 0; i < sizeof(data); i++) /* A file system may compress. */
+		data[i] = (uint8_t)hash_bytes(BYTES(&i, sizeof(i)));
+	CHECK(chdir(test_dir()) == 0 && mkdir("marked", 0755) == 0 && mkdir("other", 0755) == 0);
+	CHECK_OK(file_write("marked/old", BYTES(data, sizeof(data)), 0600));
+	CHECK_OK(file_write("other/file", BYTES(data, sizeof(data)), 0600));
+	CHECK_OK(disk_usage_mark("marked"));
+	disk_usage_add_growth(".", &usage);
+	CHECK_INT(usage.bytes, 0);
+
+	CHECK_OK(file_write("marked/new", BYTES(data, sizeof(data)), 0600));
+	CHECK(link("marked/new", "marked/again") == 0);
+	disk_usage_add_growth(".", &usage);
+	CHECK_INT(usage.inodes, 1);
+	CHECK(usage.bytes >= sizeof(data) && usage.bytes < 2 * sizeof(data));
+
+	CHECK(unlink("marked/old") == 0 && unlink("marked/new") == 0 &&
+	      unlink("marked/again") == 0);
+	usage = (struct disk_usage){ 0 };
+	disk_usage_add_growth(".", &usage);
+	CHECK_INT(usage.bytes, 0);
 }
 
 TEST(disk_remove, does_not_cross_mounts)
