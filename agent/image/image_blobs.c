@@ -417,6 +417,12 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 		if (!is_repeated(&layers, i))
 			TRY(add_layer_dir(o, o->count == 0 ? "lowerdir=" : ":", layer));
 	}
+	if (layers.count == 0) { /* overlayfs needs a lower directory. */
+		scoped_free char *empty = mem_printf("%s/empty", base);
+
+		TRY(make_dir(empty));
+		TRY(add_layer_dir(o, "lowerdir=", empty));
+	}
 	TRY(add_layer_dir(o, ",upperdir=", base));
 	buf_printf(&o->options, "/upper,workdir=/proc/self/fd/%d/work",
 		   o->directories[o->count - 1]);
@@ -441,7 +447,7 @@ static struct err *mount_layers(const char *dir, const struct image_config *conf
 	struct overlay o = { 0 };
 	struct err *e;
 
-	if (config->diff_count == 0 || config->diff_count > IMAGE_LAYERS_MAX)
+	if (config->diff_count > IMAGE_LAYERS_MAX)
 		return err_new(ERR_BAD_REQUEST, "the image has %zu layers", config->diff_count);
 	e = overlay_mount(&o, dir, config, base, label, rootfs);
 	for (size_t i = 0; i < o.count; i++)
@@ -456,6 +462,7 @@ struct err *image_rootfs_mount(const char *dir, const struct image_config *confi
 	static const char *const directories[] = { "", "/upper", "/work", "/rootfs" };
 	scoped_free char *base = mem_printf("%s/c/%s", dir, container_id);
 	scoped_free char *rootfs = mem_printf("%s/rootfs", base);
+	scoped_free char *upper = mem_printf("%s/upper", base);
 	scoped_fd lock = -1;
 
 	for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
@@ -464,12 +471,8 @@ struct err *image_rootfs_mount(const char *dir, const struct image_config *confi
 		TRY(make_dir(path));
 	}
 	/* The mode of the upper directory becomes that of the container's "/". */
-	if (config->diff_count > 0) {
-		scoped_free char *upper = mem_printf("%s/upper", base);
-
-		if (chmod(upper, 0755) != 0)
-			return path_error("set the mode of", upper);
-	}
+	if (chmod(upper, 0755) != 0)
+		return path_error("set the mode of", upper);
 	/* Two containers of a pod may mount the same image volume concurrently. */
 	lock = open(base, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (lock < 0 || flock(lock, LOCK_EX) != 0)

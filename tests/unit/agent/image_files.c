@@ -534,6 +534,21 @@ TEST(image_blobs, mounts_many_and_repeated_layers)
 	CHECK_OK(image_rootfs_remove(dir, "c1"));
 }
 
+TEST(image_blobs, an_image_without_layers_is_an_empty_directory)
+{
+	scoped_free char *dir = path_in_test_dir("images");
+	scoped_free char *rootfs = NULL;
+	struct stat st;
+
+	if (geteuid() != 0)
+		return;
+	CHECK_OK(image_blobs_open(dir));
+	CHECK_OK(image_rootfs_mount(dir, &(struct image_config){ 0 }, "c1", "", &rootfs));
+	CHECK(disk_is_mount(rootfs));
+	CHECK(stat(rootfs, &st) == 0 && st.st_mode == (S_IFDIR | 0755));
+	CHECK_OK(image_rootfs_remove(dir, "c1"));
+}
+
 struct mounter {
 	pthread_t thread;
 	pthread_barrier_t *start;
