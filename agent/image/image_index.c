@@ -28,7 +28,8 @@ void image_index_deinit(struct image_index *x)
 {
 	for (size_t i = 0; i < x->count; i++)
 		image_free(x->items[i]);
-	image_index_forget_archives(x);
+	while (x->archive_count > 0)
+		image_index_drop_archive(x, 0);
 	free(x->items);
 	free(x->archives);
 	*x = (struct image_index){ 0 };
@@ -188,11 +189,33 @@ static struct image_archive_seen *find_archive(const struct image_index *x, cons
 	return NULL;
 }
 
-void image_index_forget_archives(struct image_index *x)
+void image_index_drop_archive(struct image_index *x, size_t place)
+{
+	struct image_archive_seen *s = &x->archives[place];
+
+	for (size_t n = 0; n < s->digest_count; n++)
+		free(s->digests[n]);
+	free(s->digests);
+	free(s->file);
+	*s = x->archives[--x->archive_count];
+}
+
+void image_index_outdate_archives(struct image_index *x)
 {
 	for (size_t i = 0; i < x->archive_count; i++)
-		free(x->archives[i].file);
-	x->archive_count = 0;
+		x->archives[i].mtime_ns = x->archives[i].size = 0;
+}
+
+bool image_is_pinned(const struct image_index *x, const struct image *i)
+{
+	for (size_t n = 0; i->provided && n < x->archive_count; n++) {
+		const struct image_archive_seen *s = &x->archives[n];
+
+		if (!s->has_digests || has_text(s->digests, s->digest_count, i->digest) ||
+		    has_text(s->digests, s->digest_count, i->manifest))
+			return true;
+	}
+	return false;
 }
 
 bool image_index_knows_archive(const struct image_index *x, const char *file, int64_t mtime_ns,
@@ -203,18 +226,20 @@ bool image_index_knows_archive(const struct image_index *x, const char *file, in
 	return s != NULL && s->mtime_ns == mtime_ns && s->size == size;
 }
 
-void image_index_note_archive(struct image_index *x, const char *file, int64_t mtime_ns,
-			      int64_t size)
+void image_index_note_archive(struct image_index *x, const struct image_archive_seen *archive)
 {
-	struct image_archive_seen *s = find_archive(x, file);
+	struct image_archive_seen *s = find_archive(x, archive->file);
 
-	if (s == NULL) {
-		ARRAY_GROW(x->archives, x->archive_count, x->archive_cap);
-		s = &x->archives[x->archive_count++];
-		s->file = mem_strdup(file);
-	}
-	s->mtime_ns = mtime_ns;
-	s->size = size;
+	if (s != NULL)
+		image_index_drop_archive(x, (size_t)(s - x->archives));
+	ARRAY_GROW(x->archives, x->archive_count, x->archive_cap);
+	s = &x->archives[x->archive_count++];
+	*s = (struct image_archive_seen){ .file = mem_strdup(archive->file),
+					  .mtime_ns = archive->mtime_ns,
+					  .size = archive->size,
+					  .has_digests = archive->has_digests };
+	for (size_t n = 0; n < archive->digest_count; n++)
+		add_text(&s->digests, &s->digest_count, archive->digests[n]);
 }
 
 /* ---- JSON ---- */
@@ -266,6 +291,21 @@ static void read_image(struct arena *a, struct image_index *x, const struct valu
 		image_allow(i, value_cstr(a, value_at(keys, n)));
 }
 
+static void read_archive(struct arena *a, struct image_index *x, const struct value *v)
+{
+	const struct value *digests = value_get(v, "digests");
+	struct image_archive_seen s = { .file = value_cstr(a, value_get(v, "file")),
+					.mtime_ns = read_number(v, "mtimeNs"),
+					.size = read_number(v, "size"),
+					.digests = arena_alloc(a, (value_count(digests) + 1) *
+									  sizeof(char *)),
+					.has_digests = digests != NULL };
+
+	for (size_t n = 0; n < value_count(digests); n++)
+		s.digests[s.digest_count++] = value_cstr(a, value_at(digests, n));
+	image_index_note_archive(x, &s);
+}
+
 struct err *image_index_parse(struct image_index *x, struct bytes json)
 {
 	const struct value *images, *archives;
@@ -278,12 +318,8 @@ struct err *image_index_parse(struct image_index *x, struct bytes json)
 	archives = value_get(&root, "archives");
 	for (size_t i = 0; i < value_count(images); i++)
 		read_image(&a, x, value_at(images, i));
-	for (size_t i = 0; i < value_count(archives); i++) {
-		const struct value *v = value_at(archives, i);
-
-		image_index_note_archive(x, value_cstr(&a, value_get(v, "file")),
-					 read_number(v, "mtimeNs"), read_number(v, "size"));
-	}
+	for (size_t i = 0; i < value_count(archives); i++)
+		read_archive(&a, x, value_at(archives, i));
 	return NULL;
 }
 
@@ -316,10 +352,18 @@ void image_index_format(const struct image_index *x, struct buf *out)
 	}
 	buf_add_str(out, "],\"archives\":[");
 	for (size_t i = 0; i < x->archive_count; i++) {
+		const struct image_archive_seen *s = &x->archives[i];
+
 		buf_add_str(out, i > 0 ? ",\n{\"file\":" : "\n{\"file\":");
-		json_write_string(out, BYTES_STR(x->archives[i].file));
-		buf_printf(out, ",\"mtimeNs\":%lld,\"size\":%lld}",
-			   (long long)x->archives[i].mtime_ns, (long long)x->archives[i].size);
+		json_write_string(out, BYTES_STR(s->file));
+		buf_printf(out, ",\"mtimeNs\":%lld,\"size\":%lld", (long long)s->mtime_ns,
+			   (long long)s->size);
+		if (s->has_digests) {
+			buf_add_str(out, ",\"digests\":[");
+			write_texts(out, s->digests, s->digest_count);
+			buf_add_byte(out, ']');
+		}
+		buf_add_byte(out, '}');
 	}
 	buf_add_str(out, "]}\n");
 }

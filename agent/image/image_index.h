@@ -31,7 +31,10 @@ struct image {
 };
 struct image_archive_seen {
 	char *file;
-	int64_t mtime_ns, size;
+	int64_t mtime_ns, size; /* Both 0: it has to be read again. */
+	char **digests;         /* Of its images, which it pins. */
+	size_t digest_count;
+	bool has_digests; /* False if an earlier version has read it: it pins every provided image. */
 };
 struct image_index {
 	struct image **items;
@@ -60,10 +63,15 @@ void image_index_remove(struct image_index *x, struct image *image);
 /* Records that the registry gave access with these credentials; NULL: to everyone. */
 void image_allow(struct image *i, const char *key);
 
-void image_index_forget_archives(struct image_index *x);
+/* Whether an archive that still exists has the image, so that it is never collected. */
+bool image_is_pinned(const struct image_index *x, const struct image *i);
+
 bool image_index_knows_archive(const struct image_index *x, const char *file, int64_t mtime_ns,
 			       int64_t size);
-void image_index_note_archive(struct image_index *x, const char *file, int64_t mtime_ns,
-			      int64_t size);
+/* Adds or replaces an archive. Everything is copied. */
+void image_index_note_archive(struct image_index *x, const struct image_archive_seen *archive);
+void image_index_drop_archive(struct image_index *x, size_t place); /* Moves the last one there. */
+/* All archives have to be read again; they pin their images meanwhile. */
+void image_index_outdate_archives(struct image_index *x);
 
 #endif

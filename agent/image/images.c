@@ -107,7 +107,7 @@ static void drop_broken(struct images *m)
 		    !image_layers_find(m->config.dir, c, &layers)) {
 			log_warn("ignoring an incomplete image", LOG_STR("image", i->digest));
 			if (i->provided) /* Imports its archive again. */
-				image_index_forget_archives(&m->index);
+				image_index_outdate_archives(&m->index);
 			image_index_remove(&m->index, i);
 		}
 	}

@@ -84,7 +84,7 @@ static struct image *find_least_recently_used(const struct images *m)
 	for (size_t i = 0; i < m->index.count; i++) {
 		struct image *image = m->index.items[i];
 
-		if (image->containers == 0 && !image->provided &&
+		if (image->containers == 0 && !image_is_pinned(&m->index, image) &&
 		    (image->used_ms == 0 || now_ms - image->used_ms >= AGE_MIN_MS) &&
 		    (oldest == NULL || image->used_ms < oldest->used_ms))
 			oldest = image;

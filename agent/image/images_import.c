@@ -6,7 +6,8 @@
  *   -> save the index -> call ready and continue held requests
  *
  * Archives are read in the order of their names. If two contain the same image name, the later one
- * is used. Invalid archives and images are logged and skipped.
+ * is used. Invalid archives and images are logged and skipped. The images of an archive that was
+ * removed stay, but may be collected.
  */
 #include "agent/image/images_impl.h"
 
@@ -27,6 +28,7 @@ struct import {
 	struct loop_job job;
 	/* Contains the known archives, and afterwards those that were read. */
 	struct image_index known;
+	bool known_changed;
 	struct found *found;
 	size_t count, cap;
 	/* Keeps the library loaded while several archives are read. */
@@ -83,6 +85,25 @@ static void remove_layer_blobs(const char *dir, const char *manifest)
 	}
 }
 
+static void note_archive(struct import *im, struct image_archive_seen seen,
+			 const struct image_archive_entry *entries, size_t count)
+{
+	scoped_free char **digests = mem_alloc((count + 1) * sizeof(char *));
+
+	for (size_t i = 0; i < count; i++)
+		digests[i] = (char *)entries[i].digest;
+	seen.digests = digests;
+	seen.digest_count = count;
+	seen.has_digests = true;
+	image_index_note_archive(&im->known, &seen);
+	im->known_changed = true;
+}
+
+static int64_t modification_ns(const struct stat *st)
+{
+	return (int64_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec;
+}
+
 static void import_archive(struct import *im, const char *file)
 {
 	const struct images_config *config = &im->images->config;
@@ -92,14 +113,13 @@ static void import_archive(struct import *im, const char *file)
 	struct err *e;
 	struct stat st;
 	size_t count;
-	int64_t mtime_ns;
+	struct image_archive_seen seen = { .file = (char *)file };
 	bool all = true;
 
 	arena_init(&a, 8192);
 	if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
 		return;
-	mtime_ns = (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
-	if (image_index_knows_archive(&im->known, file, mtime_ns, st.st_size))
+	if (image_index_knows_archive(&im->known, file, modification_ns(&st), st.st_size))
 		return;
 	if (im->library == NULL) {
 		e = archive_library_load(&im->library);
@@ -118,8 +138,11 @@ static void import_archive(struct import *im, const char *file)
 	/* Only now, since its images may have the same layer on different bases. */
 	for (size_t i = 0; i < count; i++)
 		remove_layer_blobs(config->dir, entries[i].manifest);
-	if (all)
-		image_index_note_archive(&im->known, file, mtime_ns, st.st_size);
+	if (all) {
+		seen.mtime_ns = modification_ns(&st);
+		seen.size = st.st_size;
+	}
+	note_archive(im, seen, entries, count);
 	log_info("image archive imported", LOG_STR("file", file), LOG_UINT("images", count));
 }
 
@@ -142,6 +165,32 @@ static int by_name(const struct dirent **a, const struct dirent **b)
 	return strcmp((*a)->d_name, (*b)->d_name);
 }
 
+/* One that cannot be inspected is not removed. */
+static bool is_removed(const char *dir, const char *file)
+{
+	scoped_free char *path = dir != NULL ? mem_printf("%s/%s", dir, file) : NULL;
+
+	return path == NULL || (access(path, F_OK) != 0 && errno == ENOENT);
+}
+
+static void drop_removed_archives(struct import *im)
+{
+	struct image_index *known = &im->known;
+
+	for (size_t i = known->archive_count; i-- > 0;) {
+		if (!is_removed(im->images->config.archives_dir, known->archives[i].file))
+			continue;
+		log_info("an image archive was removed; its images may be collected",
+			 LOG_STR("file", known->archives[i].file));
+		image_index_drop_archive(known, i);
+		im->known_changed = true;
+	}
+	/* Which images those of an earlier version have is needed only now. */
+	for (size_t i = 0; im->known_changed && i < known->archive_count; i++)
+		if (!known->archives[i].has_digests)
+			known->archives[i].mtime_ns = known->archives[i].size = 0;
+}
+
 static void import_archives(struct loop_job *job)
 {
 	struct import *im = container_of(job, struct import, job);
@@ -152,6 +201,7 @@ static void import_archives(struct loop_job *job)
 	if (count < 0 && errno != ENOENT)
 		log_warn("cannot read the directory of image archives", LOG_STR("dir", dir),
 			 LOG_STR("error", strerror(errno)));
+	drop_removed_archives(im);
 	for (int i = 0; i < count; i++) {
 		if (!__atomic_load_n(&im->images->stop, __ATOMIC_RELAXED))
 			import_archive(im, files[i]->d_name);
@@ -159,6 +209,14 @@ static void import_archives(struct loop_job *job)
 	}
 	free(files);
 	archive_library_release(&im->library);
+}
+
+static void copy_archives(struct image_index *to, const struct image_index *from)
+{
+	while (to->archive_count > 0)
+		image_index_drop_archive(to, 0);
+	for (size_t i = 0; i < from->archive_count; i++)
+		image_index_note_archive(to, &from->archives[i]);
 }
 
 static void finish_import(struct images *m)
@@ -184,17 +242,14 @@ static void on_imported(struct loop_job *job)
 {
 	struct import *im = container_of(job, struct import, job);
 	struct images *m = im->images;
-	bool changed = im->known.archive_count > m->index.archive_count || im->count > 0;
+	bool changed = im->known_changed;
 
 	m->jobs--;
 	for (size_t i = 0; i < im->count; i++) {
 		images_adopt(m, &im->found[i]);
 		free(im->found[i].name);
 	}
-	for (size_t i = 0; i < im->known.archive_count; i++)
-		image_index_note_archive(&m->index, im->known.archives[i].file,
-					 im->known.archives[i].mtime_ns,
-					 im->known.archives[i].size);
+	copy_archives(&m->index, &im->known);
 	image_index_deinit(&im->known);
 	free(im->found);
 	free(im);
@@ -220,9 +275,7 @@ void images_import_begin(struct images *m)
 	struct import *im = NEW(struct import);
 
 	im->images = m;
-	for (size_t i = 0; i < m->index.archive_count; i++)
-		image_index_note_archive(&im->known, m->index.archives[i].file,
-					 m->index.archives[i].mtime_ns, m->index.archives[i].size);
+	copy_archives(&im->known, &m->index);
 	/* Pods may be running, and a node that is not ready would lose them. */
 	if (m->index.count > 0) {
 		m->jobs++;

@@ -396,7 +396,8 @@ TEST(image_index, a_name_moves_between_images_and_is_saved)
 	CHECK_STR(image_index_find(&x, &ref)->digest, two.digest);
 	CHECK_STR(image_index_find(&x, &other)->digest, one.digest);
 	image_allow(image_index_find(&x, &other), "sha256:key");
-	image_index_note_archive(&x, "b.tar", 7, 8);
+	image_index_note_archive(&x, &(struct image_archive_seen){
+					     .file = (char *)"b.tar", .mtime_ns = 7, .size = 8 });
 	image_index_format(&x, &text);
 	CHECK_OK(image_index_parse(&y, buf_bytes(&text)));
 	CHECK_INT(y.count, 2);

@@ -233,11 +233,10 @@ static void reclaim(struct run *r)
 	CHECK(done);
 }
 
-/* Rewrites the index so that the images appear to be pulled, not provided. */
-static void forget_archives(void)
+/* Replaces texts of the same length. */
+static void edit_index(const char *was, const char *is)
 {
 	scoped_free char *file = path_in_test_dir("images/images.json");
-	static const char was[] = "\"provided\":true", is[] = "\"provided\":null";
 	char text[65536];
 	int fd = open(file, O_RDWR);
 	ssize_t n = read(fd, text, sizeof(text));
@@ -247,6 +246,65 @@ static void forget_archives(void)
 		memcpy(at, is, strlen(is));
 	CHECK(pwrite(fd, text, (size_t)n, 0) == n);
 	close(fd);
+}
+
+/* Rewrites the index so that the images appear to be pulled, not provided. */
+static void forget_archives(void)
+{
+	edit_index("\"provided\":true", "\"provided\":null");
+}
+
+static void check_removal_of_an_archive(bool by_earlier_version)
+{
+	scoped_free char *archives = path_in_test_dir("archives");
+	scoped_free char *kept = path_in_test_dir("archives/kept.tar");
+	scoped_free char *removed = path_in_test_dir("archives/removed.tar");
+	struct image_build other = hello;
+	struct run r;
+
+	other.names = (const char *const[]){ "other:1", NULL };
+	other.file_count = 2;
+	CHECK(mkdir(archives, 0755) == 0);
+	CHECK_OK(image_archive_write(kept, &hello));
+	CHECK_OK(image_archive_write(removed, &other));
+	begin(&r);
+	settle(&r);
+	end(&r);
+	if (by_earlier_version)
+		edit_index("\"digests\"", "\"unknown\"");
+
+	begin(&r);
+	settle(&r);
+	reclaim(&r);
+	ensure(&r, "other:1", "Never");
+	CHECK_OK(r.error);
+	end(&r);
+
+	CHECK(unlink(removed) == 0);
+	begin(&r);
+	settle(&r);
+	ensure(&r, "other:1", "Always"); /* No registry may have it. */
+	CHECK_OK(r.error);
+	end(&r);
+
+	begin(&r);
+	settle(&r);
+	reclaim(&r);
+	ensure(&r, "other:1", "Never");
+	CHECK_STR(r.reason, "ErrImageNeverPull");
+	ensure(&r, "hello", "Never");
+	CHECK_OK(r.error);
+	end(&r);
+}
+
+TEST(images, only_an_archive_that_exists_pins_its_images)
+{
+	check_removal_of_an_archive(false);
+}
+
+TEST(images, an_archive_that_an_earlier_version_has_read_can_be_removed)
+{
+	check_removal_of_an_archive(true);
 }
 
 TEST(images, a_full_disk_removes_unused_images)
