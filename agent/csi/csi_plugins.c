@@ -25,11 +25,12 @@
 #include "proto/out/csi/node.pb-c.h"
 #include "proto/out/csi/registration.pb-c.h"
 
-#define SCAN_MS      1000
-#define RETRY_MS     2000 /* At first; doubled after each failure. */
-#define RETRY_MS_MAX 120000
-#define PLUGINS_MAX  64
-#define NODE_IDS     "csi.volume.kubernetes.io/nodeid"
+#define SCAN_MS              1000
+#define RETRY_MS             2000 /* At first; doubled after each failure. */
+#define RETRY_MS_MAX         120000
+#define PLUGINS_MAX          64
+#define SCAN_DIRECTORIES_MAX 64 /* plugins_registry and those below it. */
+#define NODE_IDS             "csi.volume.kubernetes.io/nodeid"
 /* Interval at which nodeAllocatableUpdatePeriodSeconds of the CSIDriver is read, and its least value. */
 #define LIMIT_READ_MS 60000
 #define LIMIT_MS_MIN  10000
@@ -575,14 +576,13 @@ static void tick_plugin(struct plugin *g)
 	}
 }
 
-static void add_socket(struct csi_plugins *p, const char *directory, const char *name)
+static void add_socket(struct csi_plugins *p, const char *path)
 {
-	scoped_free char *path = mem_printf("%s/%s", directory, name);
 	uint64_t identity;
 	struct plugin *g;
 	struct stat st;
 
-	if (lstat(path, &st) != 0 || !S_ISSOCK(st.st_mode))
+	if (stat(path, &st) != 0 || !S_ISSOCK(st.st_mode))
 		return;
 	identity = (uint64_t)st.st_ino ^ (uint64_t)st.st_ctim.tv_sec << 20 ^
 		   (uint64_t)st.st_ctim.tv_nsec;
@@ -611,21 +611,43 @@ static void add_socket(struct csi_plugins *p, const char *directory, const char 
 	p->count++;
 }
 
+/* Like kubelet, also in subdirectories. Upper levels come first, so that a large tree hides no socket
+ * above it. Links to directories are not followed. */
+static void find_sockets(struct csi_plugins *p)
+{
+	const char *directories[SCAN_DIRECTORIES_MAX];
+	scoped_arena a = { 0 };
+	size_t count = 0;
+
+	directories[count++] = arena_printf(&a, "%s/plugins_registry", p->config.kubelet);
+	for (size_t i = 0; i < count; i++) {
+		DIR *dir = opendir(directories[i]);
+		struct dirent *d;
+
+		while (dir != NULL && (d = readdir(dir)) != NULL) {
+			scoped_free char *path = mem_printf("%s/%s", directories[i], d->d_name);
+			struct stat st;
+
+			if (d->d_name[0] == '.' || lstat(path, &st) != 0)
+				continue;
+			if (!S_ISDIR(st.st_mode))
+				add_socket(p, path);
+			else if (count < ARRAY_SIZE(directories))
+				directories[count++] = arena_strdup(&a, path);
+		}
+		if (dir != NULL)
+			closedir(dir);
+	}
+}
+
 static void on_scan(struct loop_timer *timer)
 {
 	struct csi_plugins *p = container_of(timer, struct csi_plugins, scan);
-	scoped_free char *directory = mem_printf("%s/plugins_registry", p->config.kubelet);
-	DIR *dir = opendir(directory);
-	struct dirent *d;
 
 	LIST_FOR(l, &p->plugins) {
 		container_of(l, struct plugin, link)->present = false;
 	}
-	while (dir != NULL && (d = readdir(dir)) != NULL)
-		if (d->d_name[0] != '.')
-			add_socket(p, directory, d->d_name);
-	if (dir != NULL)
-		closedir(dir);
+	find_sockets(p);
 	LIST_FOR_SAFE(l, &p->plugins) {
 		struct plugin *g = container_of(l, struct plugin, link);
 
