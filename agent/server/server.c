@@ -16,6 +16,7 @@
 #include "api/machinery/codec/codec.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "net/http/http_guard.h"
 
 struct pending {
 	struct agent_server *server;
@@ -23,6 +24,7 @@ struct pending {
 	struct server_target target;
 	struct server_review *review; /* NULL: answered. */
 	void (*run)(struct agent_server *s, struct http_exchange *x, const struct server_target *t);
+	bool is_stream;
 	struct err *no_route; /* Used instead of `run`. */
 };
 
@@ -161,20 +163,22 @@ static const struct {
 	/* The request has effects, so it requires the verb create, whatever its method. */
 	bool has_effects;
 	void (*run)(struct agent_server *s, struct http_exchange *x, const struct server_target *t);
+	/* The handler sends only as fast as the client reads, which may pause for any time. */
+	bool is_stream;
 } routes[] = {
 	{ "GET", "healthz", 1, "healthz", false, answer_healthz },
-	{ "GET", "containerLogs", 4, "proxy", false, server_log },
-	{ NULL, "exec", 4, "proxy", true, server_exec },
-	{ NULL, "attach", 4, "proxy", true, server_attach },
-	{ NULL, "portForward", 3, "proxy", true, server_port_forward },
-	{ "GET", "tunnel", 4, "proxy", true, server_tunnel },
+	{ "GET", "containerLogs", 4, "proxy", false, server_log, .is_stream = true },
+	{ NULL, "exec", 4, "proxy", true, server_exec, .is_stream = true },
+	{ NULL, "attach", 4, "proxy", true, server_attach, .is_stream = true },
+	{ NULL, "portForward", 3, "proxy", true, server_port_forward, .is_stream = true },
+	{ "GET", "tunnel", 4, "proxy", true, server_tunnel, .is_stream = true },
 	{ "GET", "pods", 1, "pods", false, answer_pods },
 	{ "GET", "runningpods", 1, "pods", false, answer_pods },
 	{ "GET", "configz", 1, "configz", false, answer_configz },
 	{ "GET", "stats", 2, "stats", false, server_summary },
 	{ "GET", "metrics", 1, "metrics", false, server_metrics },
 	{ "GET", "metrics", 2, "metrics", false, server_metrics },
-	{ "GET", "logs", 0, "log", false, server_node_log },
+	{ "GET", "logs", 0, "log", false, server_node_log, .is_stream = true },
 	{ "POST", "localVolumes", 2, "proxy", true, server_local_volume },
 };
 
@@ -213,6 +217,7 @@ static void find_route(struct pending *p, const char **subresource, const char *
 			continue;
 		*verb = routes[i].has_effects ? "create" : "get";
 		p->run = routes[i].run;
+		p->is_stream = routes[i].is_stream;
 	}
 	if (p->run == NULL)
 		p->no_route = found ? err_new(ERR_METHOD_NOT_ALLOWED, "405: Method Not Allowed")
@@ -234,10 +239,14 @@ static void on_reviewed(void *data, struct err *e)
 		p->no_route = NULL;
 	}
 	err_free(p->no_route);
-	if (e != NULL)
+	if (e != NULL) {
 		server_fail(x, e);
-	else
-		p->run(p->server, x, &p->target);
+		return;
+	}
+	/* Other responses to clients with a token stay within the limits for unknown clients. */
+	if (p->is_stream)
+		http_claim(x, HTTP_READER_PATIENT);
+	p->run(p->server, x, &p->target);
 }
 
 static void on_done(struct http_exchange *x, const struct err *e)
