@@ -256,12 +256,13 @@ static void on_driver_refused(void *data, const char *message)
 		agent_pods_warn(m->pods, NULL, "CSIDriverRefused", message);
 }
 
-static void on_volume_outdated(void *data, const char *pod_uid, const char *message)
+static void on_volume_warning(void *data, const char *pod_uid, const char *reason,
+			      const char *message)
 {
 	struct machine *m = data;
 
 	if (m->pods != NULL)
-		agent_pods_warn(m->pods, pod_uid, "FailedMount", message);
+		agent_pods_warn(m->pods, pod_uid, reason, message);
 }
 
 static void on_attach_limit(void *data, const char *pod_uid, const char *message)
@@ -322,7 +323,7 @@ static struct err *open_storage(struct machine *m)
 				 .ephemeral_bytes = (int64_t)node_allocatable_storage(c->facts) },
 		.remover = m->remover,
 		.csi = m->csi_mounts,
-		.on_outdated = on_volume_outdated,
+		.on_warning = on_volume_warning,
 		.selinux = &m->selinux,
 		.on_change = on_change,
 		.data = m });

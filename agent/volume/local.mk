@@ -27,6 +27,8 @@ agent_volume_libvolume_a_SOURCES = \
 	agent/volume/volume_payload.h \
 	agent/volume/volume_plan.c \
 	agent/volume/volume_plan.h \
+	agent/volume/volume_share.c \
+	agent/volume/volume_share.h \
 	agent/volume/volume_token.c \
 	agent/volume/volume_token.h \
 	agent/volume/volume_usage.c \

@@ -37,8 +37,9 @@ struct volumes_config {
 	const struct scsi_roots *disks;
 	const struct selinux_policy *selinux; /* NULL = off. */
 	void (*on_change)(void *data); /* san_add_in_use returns something else. May be NULL. */
-	/* A volume keeps its old files, since new ones cannot be made. May be NULL. */
-	void (*on_outdated)(void *data, const char *pod_uid, const char *message);
+	/* An event about a volume that the pod can use nevertheless. May be NULL. */
+	void (*on_warning)(void *data, const char *pod_uid, const char *reason,
+			   const char *message);
 	void *data;
 };
 struct pod_volumes *volumes_open(const struct volumes_config *config);

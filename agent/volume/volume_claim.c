@@ -646,6 +646,13 @@ bool volume_claims_sets_group(const struct volume_claims *c, const char *volume)
 	return k != NULL && !k->block && !k->read_only && (k->local || k->disk != NULL);
 }
 
+const char *volume_claims_local_source(const struct volume_claims *c, const char *volume)
+{
+	const struct claim *k = find_claim(c, volume);
+
+	return k != NULL && k->local && !k->block ? k->path : NULL;
+}
+
 bool volume_claims_sets_label(const struct volume_claims *c, const char *volume)
 {
 	const struct claim *k = find_claim(c, volume);

@@ -59,6 +59,8 @@ const char *volume_claims_plugin(const struct volume_claims *c, const char *volu
 bool volume_claims_are_slow(const struct volume_claims *c);
 /* Whether the pod's fsGroup gets the volume. Like kubelet: for local volumes, not for hostPath. */
 bool volume_claims_sets_group(const struct volume_claims *c, const char *volume);
+/* local.path of a local PersistentVolume with a file system; NULL for other kinds. */
+const char *volume_claims_local_source(const struct volume_claims *c, const char *volume);
 /* Whether the files get the SELinux label of the containers one by one. */
 bool volume_claims_sets_label(const struct volume_claims *c, const char *volume);
 /* Checks that the volume exists and has its type, and mounts a device's file system at `dir`.

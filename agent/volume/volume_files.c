@@ -18,6 +18,7 @@
 #include "agent/volume/atomic_writer.h"
 #include "agent/volume/volume_host.h"
 #include "agent/volume/volume_metrics.h"
+#include "agent/volume/volume_share.h"
 #include "api/machinery/codec/codec.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -77,8 +78,8 @@ static bool keep_files(struct volume_pod *p, const struct volume *v, const struc
 
 	if (access(data, F_OK) != 0)
 		return false;
-	if (config->on_outdated != NULL)
-		config->on_outdated(config->data, p->uid, e->message);
+	if (config->on_warning != NULL)
+		config->on_warning(config->data, p->uid, "FailedMount", e->message);
 	return true;
 }
 
@@ -129,6 +130,29 @@ bool volume_files_group_is_set(const struct volume_pod *p)
 	return access(marker, F_OK) == 0;
 }
 
+static struct err *set_claim_group(struct volume_pod *p, const struct volume *v)
+{
+	const bool sets_group = !p->group_is_set && volume_claims_sets_group(p->claims, v->name);
+	const struct volume_share share = { .pod_dir = p->dir,
+					    .source =
+						    volume_claims_local_source(p->claims, v->name),
+					    .path = volume_claims_path(p->claims, v->name),
+					    .group = sets_group ? p->plan.fs_group : -1,
+					    .root_only = !p->plan.fs_group_change };
+	int64_t kept;
+
+	if (share.source == NULL)
+		return share.group < 0 ? NULL
+				       : host_set_group(share.path, share.group, share.root_only);
+	TRY(volume_share_join(&share, &kept));
+	if (kept >= 0)
+		p->group_warning = arena_printf(&p->work,
+						"The requested fsGroup is %lld, but the volume %s "
+						"has GID %lld. The volume may not be shareable.",
+						(long long)share.group, v->name, (long long)kept);
+	return NULL;
+}
+
 static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 				const struct volume_files *files)
 {
@@ -160,10 +184,7 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 				       value_cstr(&a, value_get(v->value, "type")));
 	case VOLUME_CLAIM:
 		TRY(volume_claims_mount(p->claims, v->name, path));
-		if (group < 0 || group_is_set || !volume_claims_sets_group(p->claims, v->name))
-			return NULL;
-		return host_set_group(volume_claims_path(p->claims, v->name), group,
-				      !p->plan.fs_group_change);
+		return set_claim_group(p, v);
 	case VOLUME_CONFIG_MAP:
 	case VOLUME_SECRET:
 	case VOLUME_DOWNWARD_API:

@@ -12,36 +12,54 @@
 #include "agent/volume/volume_host.h"
 #include "base/file.h"
 
-static struct err *check_other_pods(const char *pod_dir, const char *file)
+static bool has_mark(const char *pod_dir, const char *mark)
 {
-	scoped_free char *pods = mem_printf("%s/..", pod_dir);
+	scoped_free char *path = mem_printf("%s/volumes/%s", pod_dir, mark);
+
+	return access(path, F_OK) == 0;
+}
+
+struct err *volume_mark_write(const char *pod_dir, const char *mark)
+{
+	scoped_free char *directory = mem_printf("%s/volumes", pod_dir);
+	scoped_free char *path = mem_printf("%s/%s", directory, mark);
+
+	if (has_mark(pod_dir, mark))
+		return NULL;
+	TRY(dir_make(directory, 0755));
+	return file_write(path, BYTES(NULL, 0), 0600);
+}
+
+struct err *volume_mark_find(const char *pod_dir, const char *mark, bool *ret)
+{
+	const char *slash = strrchr(pod_dir, '/');
+	scoped_free char *pods = mem_strndup(pod_dir, (size_t)(slash - pod_dir));
 	DIR *dir = opendir(pods);
-	bool is_held = false;
 	struct dirent *d;
 
 	if (dir == NULL)
 		return err_errno(errno, "cannot read %s", pods);
-	while (!is_held && (d = readdir(dir)) != NULL) {
-		scoped_free char *path = mem_printf("%s/%s/%s", pods, d->d_name, file);
+	*ret = false;
+	while (!*ret && (d = readdir(dir)) != NULL) {
+		scoped_free char *other = mem_printf("%s/%s", pods, d->d_name);
 
-		is_held = d->d_name[0] != '.' && access(path, F_OK) == 0;
+		*ret = d->d_name[0] != '.' && strcmp(other, pod_dir) != 0 && has_mark(other, mark);
 	}
 	closedir(dir);
-	return is_held ? err_new(ERR_CONFLICT, "volume uses the ReadWriteOncePod access mode and "
-					       "is already in use by another pod")
-		       : NULL;
+	return NULL;
 }
 
 struct err *volume_holder_take(const char *pod_dir, const char *volume)
 {
-	scoped_free char *file =
-		mem_printf("volumes/held-%016llx", (unsigned long long)volume_path_hash(volume));
-	scoped_free char *directory = mem_printf("%s/volumes", pod_dir);
-	scoped_free char *own = mem_printf("%s/%s", pod_dir, file);
+	scoped_free char *mark =
+		mem_printf("held-%016llx", (unsigned long long)volume_path_hash(volume));
+	bool is_held = false;
 
-	if (access(own, F_OK) == 0)
+	if (has_mark(pod_dir, mark))
 		return NULL;
-	TRY(check_other_pods(pod_dir, file));
-	TRY(dir_make(directory, 0755));
-	return file_write(own, BYTES(NULL, 0), 0600);
+	TRY(volume_mark_find(pod_dir, mark, &is_held));
+	if (is_held)
+		return err_new(ERR_CONFLICT, "volume uses the ReadWriteOncePod access mode and is "
+					     "already in use by another pod");
+	return volume_mark_write(pod_dir, mark);
 }

@@ -14,4 +14,9 @@
  */
 struct err *volume_holder_take(const char *pod_dir, const char *volume) MUST_CHECK;
 
+/* Marks are empty files that say which volumes a pod has. They are removed with its volumes. Any thread. */
+struct err *volume_mark_write(const char *pod_dir, const char *mark) MUST_CHECK;
+/* Whether a pod beside this one has the mark. */
+struct err *volume_mark_find(const char *pod_dir, const char *mark, bool *ret) MUST_CHECK;
+
 #endif

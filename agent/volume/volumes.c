@@ -119,14 +119,18 @@ static void free_job_output(struct volume_pod *p)
 		blob_unref(p->objects[i]);
 	p->objects = NULL;
 	p->files = NULL;
+	p->group_warning = NULL;
 	arena_reset(&p->work);
 }
 
 static void on_files_written(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
+	const struct volumes_config *config = &p->all->config;
 	struct err *e = p->error;
 
+	if (p->group_warning != NULL && config->on_warning != NULL)
+		config->on_warning(config->data, p->uid, "AlreadyMountedVolume", p->group_warning);
 	if (p->worker != NULL)
 		worker_free(p->worker);
 	p->worker = NULL;

@@ -47,6 +47,7 @@ struct volume_pod {
 	struct volume_files *files;
 	struct blob **objects;
 	int64_t wall_ms;
+	const char *group_warning; /* Of a volume that keeps another group; NULL = none. */
 	struct err *error;
 };
 

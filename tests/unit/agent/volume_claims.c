@@ -180,6 +180,57 @@ TEST(volumes, read_write_once_pod_is_for_one_pod_also_after_a_restart)
 	finish_test(&r);
 }
 
+static struct stat stat_of(const char *path)
+{
+	struct stat st;
+
+	CHECK(stat(path, &st) == 0);
+	return st;
+}
+
+TEST(volumes, a_local_volume_in_use_keeps_its_group_also_after_a_restart)
+{
+	scoped_free char *disk = mem_printf("%s/disk", test_dir());
+	struct run r;
+
+	if (!start_test(&r))
+		return;
+	CHECK(mkdir(disk, 0755) == 0 && chown(disk, 0, 1000) == 0);
+	put_local(&r, disk, "", "");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	finish_test(&r);
+
+	CHECK(start_test(&r));
+	put_local(&r, arena_printf(&r.a, "%s/", disk), "", "");
+	r.grouped = true;
+	switch_pod(&r, "second");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK_INT(stat_of(disk).st_gid, 1000);
+	CHECK_STR(r.warning, "AlreadyMountedVolume: The requested fsGroup is 2000, but the volume "
+			     "v has GID 1000. The volume may not be shareable.");
+	request_volumes(&r, false);
+	settle(&r);
+	switch_pod(&r, "pod");
+	request_volumes(&r, false);
+	settle(&r);
+
+	r.warning = NULL;
+	switch_pod(&r, "third");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK_INT(stat_of(disk).st_gid, 2000);
+	/* The program of a pod may have changed modes; a pod with the same group leaves them. */
+	CHECK(chmod(disk, 0700) == 0);
+	switch_pod(&r, "pod");
+	set_up(&r, local_claim);
+	CHECK_OK(r.error);
+	CHECK(r.warning == NULL);
+	CHECK_INT(stat_of(disk).st_mode & 07777, 0700);
+	finish_test(&r);
+}
+
 TEST(volumes, uses_an_existing_local_volume_but_never_creates_one)
 {
 	static const char in_zone_a[] =

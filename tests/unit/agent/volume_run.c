@@ -84,6 +84,13 @@ void settle(struct run *r)
 	settle_ms(r, 1000);
 }
 
+static void on_warning(void *data, const char *pod_uid, const char *reason, const char *message)
+{
+	struct run *r = data;
+
+	r->warning = arena_printf(&r->a, "%s: %s", reason, message);
+}
+
 bool start_test(struct run *r)
 {
 	if (geteuid() != 0)
@@ -105,7 +112,9 @@ bool start_test(struct run *r)
 	r->volumes = volumes_open(&(struct volumes_config){ .loop = r->loop,
 							    .client = &r->tokens.client,
 							    .disks = &r->disks,
-							    .selinux = &r->selinux });
+							    .selinux = &r->selinux,
+							    .on_warning = on_warning,
+							    .data = r });
 	return true;
 }
 

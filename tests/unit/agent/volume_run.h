@@ -54,6 +54,7 @@ struct run {
 	struct scsi_roots disks;
 	struct selinux_policy selinux;
 	bool done, closed, grouped;
+	const char *warning; /* The last one: "reason: message". */
 	struct err *error;
 	struct value pod;
 	struct pod_volumes_request request;
