@@ -53,13 +53,60 @@ static bool check_size(struct arena *a, const struct value *pod, struct admit_re
 
 /* ---- Resources ---- */
 
-static bool check_resource(struct arena *a, const struct value *pod, const struct value *node,
-			   const struct value *const *others, size_t count, struct bytes name,
-			   struct admit_refusal *ret)
+static int64_t to_amount(const struct quantity *q, struct bytes resource)
+{
+	return bytes_eq_str(resource, "cpu") ? quantity_milli(q) : quantity_value(q);
+}
+
+int64_t admit_request(const struct value *pod, struct bytes resource)
+{
+	struct quantity request = oci_pod_resource(pod, "requests", resource);
+
+	return to_amount(&request, resource);
+}
+
+static void add_requested_names(struct arena *a, const struct value *holder, struct map *seen,
+				struct value *names)
+{
+	const struct value *requests = value_path(holder, "resources.requests");
+
+	for (size_t i = 0; i < value_count(requests); i++) {
+		struct bytes name = member_key(&requests->members[i]);
+
+		if (map_set(seen, name, names) == NULL)
+			value_append(a, names, value_text(name));
+	}
+}
+
+/* The resources that the pod itself (KEP-2837) or a container requests. */
+static struct value list_requested_names(struct arena *a, const struct value *pod)
+{
+	static const char *const lists[] = { "containers", "initContainers" };
+	const struct value *spec = value_get(pod, "spec");
+	struct value names = value_list();
+	struct map seen = { 0 };
+
+	value_append(a, &names, value_str("pods"));
+	add_requested_names(a, spec, &seen, &names);
+	for (size_t l = 0; l < ARRAY_SIZE(lists); l++)
+		for (size_t i = 0; i < value_count(value_get(spec, lists[l])); i++)
+			add_requested_names(a, value_at(value_get(spec, lists[l]), i), &seen,
+					    &names);
+	map_deinit(&seen);
+	return names;
+}
+
+struct balance {
+	int64_t requested, used, capacity;
+};
+
+/* Returns true, without a balance, if the node has room for the pod's request of this resource. */
+static bool has_room(const struct value *pod, const struct value *node,
+		     const struct value *const *others, size_t count, struct bytes name,
+		     struct balance *ret)
 {
 	const struct value *v = value_get_key(value_path(node, "status.allocatable"), name);
 	struct quantity request, used = { 0 }, capacity = { 0 }, sum;
-	bool cpu = bytes_eq_str(name, "cpu");
 
 	/* An extended resource that the node does not know is managed by a scheduler extender. */
 	if (v == NULL && memchr(name.data, '/', name.len) != NULL)
@@ -78,51 +125,47 @@ static bool check_resource(struct arena *a, const struct value *pod, const struc
 	quantity_add(&sum, &request);
 	if (quantity_cmp(&sum, &capacity) <= 0)
 		return true;
-	ret->reason = arena_printf(a, "OutOf%.*s", (int)name.len, (const char *)name.data);
-	ret->message = arena_printf(
-		a,
-		"Node didn't have enough resource: %.*s, requested: %lld, used: %lld, capacity: "
-		"%lld",
-		(int)name.len, (const char *)name.data,
-		(long long)(cpu ? quantity_milli(&request) : quantity_value(&request)),
-		(long long)(cpu ? quantity_milli(&used) : quantity_value(&used)),
-		(long long)(cpu ? quantity_milli(&capacity) : quantity_value(&capacity)));
+	*ret = (struct balance){ to_amount(&request, name), to_amount(&used, name),
+				 to_amount(&capacity, name) };
 	return false;
 }
 
+/* The reason and the message are about the first resource that is lacking. */
 static bool check_resources(struct arena *a, const struct value *pod, const struct value *node,
 			    const struct value *const *others, size_t count,
 			    struct admit_refusal *ret)
 {
-	static const char *const lists[] = { "containers", "initContainers" };
-	const struct value *spec = value_get(pod, "spec");
-	/* Every object with `resources`, including the pod itself (KEP-2837). */
-	size_t max =
-		1 + value_count(value_get(spec, lists[0])) + value_count(value_get(spec, lists[1]));
-	const struct value **holders = arena_alloc(a, max * sizeof(const struct value *));
-	struct value checked = value_object();
+	const struct value names = list_requested_names(a, pod);
+	struct admit_shortage *shortages =
+		arena_alloc(a, value_count(&names) * sizeof(struct admit_shortage));
 	size_t n = 0;
 
-	if (!check_resource(a, pod, node, others, count, BYTES_STR("pods"), ret))
-		return false;
-	holders[n++] = spec;
-	for (size_t l = 0; l < ARRAY_SIZE(lists); l++)
-		for (size_t i = 0; i < value_count(value_get(spec, lists[l])); i++)
-			holders[n++] = value_at(value_get(spec, lists[l]), i);
-	for (size_t i = 0; i < n; i++) {
-		const struct value *requests = value_path(holders[i], "resources.requests");
+	for (size_t i = 0; i < value_count(&names); i++) {
+		struct bytes name = value_bytes(value_at(&names, i));
+		struct balance b;
 
-		for (size_t k = 0; k < value_count(requests); k++) {
-			struct bytes name = member_key(&requests->members[k]);
-
-			if (value_get_key(&checked, name) != NULL)
-				continue;
-			value_set_key(a, &checked, name, value_bool(true));
-			if (!check_resource(a, pod, node, others, count, name, ret))
-				return false;
+		if (has_room(pod, node, others, count, name, &b))
+			continue;
+		if (n == 0) {
+			ret->reason = arena_printf(a, "OutOf%s", arena_text(a, name));
+			ret->message = arena_printf(a,
+						    "Node didn't have enough resource: %s, "
+						    "requested: %lld, used: %lld, capacity: %lld",
+						    arena_text(a, name), (long long)b.requested,
+						    (long long)b.used, (long long)b.capacity);
 		}
+		if (b.requested >
+		    b.capacity) { /* No set of pods can make room, so the list ends. */
+			shortages[n++] = (struct admit_shortage){ name, INT64_MAX };
+			break;
+		}
+		shortages[n++] =
+			(struct admit_shortage){ name,
+						 max(b.used - (b.capacity - b.requested), 1) };
 	}
-	return true;
+	ret->shortages = shortages;
+	ret->shortage_count = n;
+	return n == 0;
 }
 
 /* ---- Host ports ---- */
@@ -375,7 +418,6 @@ bool pod_admit_resize(struct arena *a, const struct value *pod, const struct val
 		const struct value *v = value_get(value_path(node, "status.allocatable"), names[i]);
 		struct quantity request = oci_pod_resource(pod, "requests", BYTES_STR(names[i]));
 		struct quantity capacity = { 0 };
-		bool cpu = strcmp(names[i], "cpu") == 0;
 
 		if (v == NULL)
 			continue;
@@ -385,9 +427,8 @@ bool pod_admit_resize(struct arena *a, const struct value *pod, const struct val
 		ret->reason = "Infeasible";
 		ret->message = arena_printf(
 			a, "Node didn't have enough capacity: %s, requested: %lld, capacity: %lld",
-			names[i],
-			(long long)(cpu ? quantity_milli(&request) : quantity_value(&request)),
-			(long long)(cpu ? quantity_milli(&capacity) : quantity_value(&capacity)));
+			names[i], (long long)to_amount(&request, BYTES_STR(names[i])),
+			(long long)to_amount(&capacity, BYTES_STR(names[i])));
 		return false;
 	}
 	if (node == NULL || check_resources(a, pod, node, others, other_count, ret))
@@ -439,25 +480,41 @@ bool admit_is_critical(const struct value *pod)
 	       agent_pod_is_static(pod);
 }
 
+static bool refuse_by_predicate(struct arena *a, const char *name, const char *why,
+				struct admit_refusal *ret)
+{
+	ret->reason = name;
+	ret->message = arena_printf(a, "Predicate %s failed: %s", name, why);
+	return false;
+}
+
+static bool check_placement(struct arena *a, const struct value *pod, const struct value *node,
+			    const struct value *const *others, size_t count,
+			    struct admit_refusal *ret)
+{
+	if (node != NULL && !node_matches(a, node, value_get(pod, "spec")))
+		return refuse_by_predicate(a, "NodeAffinity",
+					   "node(s) didn't match Pod's node affinity/selector",
+					   ret);
+	if (!host_ports_free(a, pod, others, count))
+		return refuse_by_predicate(
+			a, "NodePorts",
+			"node(s) didn't have free ports for the requested pod ports", ret);
+	return true;
+}
+
 bool pod_admit(struct arena *a, const struct value *pod, const struct value *node,
 	       const struct value *const *others, size_t other_count, struct admit_refusal *ret)
 {
 	if (!check_size(a, pod, ret) || !check_supported(pod, ret) || !check_sysctls(a, pod, ret) ||
 	    !check_pressure(a, pod, node, ret))
 		return false;
-	if (node != NULL && !check_resources(a, pod, node, others, other_count, ret))
-		return false;
-	if (node != NULL && !node_matches(a, node, value_get(pod, "spec"))) {
-		ret->reason = "NodeAffinity";
-		ret->message = "Predicate NodeAffinity failed: node(s) didn't match Pod's node "
-			       "affinity/selector";
-		return false;
-	}
-	if (!host_ports_free(a, pod, others, other_count)) {
-		ret->reason = "NodePorts";
-		ret->message = "Predicate NodePorts failed: node(s) didn't have free ports for "
-			       "the requested pod ports";
-		return false;
-	}
-	return true;
+	if (node == NULL)
+		return check_placement(a, pod, node, others, other_count, ret);
+	/* No pod is preempted for one that cannot run here anyway. */
+	if (admit_is_critical(pod))
+		return check_placement(a, pod, node, others, other_count, ret) &&
+		       check_resources(a, pod, node, others, other_count, ret);
+	return check_resources(a, pod, node, others, other_count, ret) &&
+	       check_placement(a, pod, node, others, other_count, ret);
 }

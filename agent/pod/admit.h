@@ -5,14 +5,26 @@
 
 #include "agent/pod/pod.h"
 
+/* How much of a resource the node lacks for a pod. */
+struct admit_shortage {
+	struct bytes resource;
+	int64_t amount; /* In the unit of admit_request. */
+};
+
 struct admit_refusal {
 	const char *reason;  /* status.reason: "OutOfcpu", "NodePorts", "NodeAffinity", ... */
 	const char *message; /* Without the prefix "Pod was rejected: ". In the arena. */
+	/* With a reason OutOf<resource>. A critical pod gets that only if nothing else is wrong. */
+	const struct admit_shortage *shortages;
+	size_t shortage_count;
 };
 
 /* Priority of system-cluster-critical or above: neither rejected nor evicted because of node
  * pressure. */
 bool admit_is_critical(const struct value *pod);
+
+/* The pod's request of a resource: millicores of CPU, whole units of others. */
+int64_t admit_request(const struct value *pod, struct bytes resource);
 
 /* node: the Node object; NULL = not known. others: admitted pods that have not finished. Returns
  * false with *ret set when the pod is rejected. */

@@ -31,6 +31,8 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/pod.h \
 	agent/pod/pod_files.c \
 	agent/pod/pods_impl.h \
+	agent/pod/preempt.c \
+	agent/pod/preempt.h \
 	agent/pod/probe.c \
 	agent/pod/probe_step.c \
 	agent/pod/probe_step.h \
@@ -72,6 +74,7 @@ check_PROGRAMS += tests/unit/agent/check-pod
 tests_unit_agent_check_pod_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/pod_allocation.c \
+	tests/unit/agent/pod_preempt.c \
 	tests/unit/agent/pod_pure.c \
 	tests/unit/agent/pod_size.c \
 	tests/unit/agent/pod_status.c \

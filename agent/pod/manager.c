@@ -17,10 +17,14 @@
 #include "agent/pod/admit.h"
 #include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/pod/preempt.h"
 #include "agent/pod/status.h"
 #include "base/log.h"
 
 #define LOG_CHECK_MS (10 * 1000) /* kubelet's containerLogMonitorInterval. */
+
+/* The reason in the status and the event of a pod that made room for a critical one. */
+#define PREEMPTED "Preempting"
 
 /* ---- Pods on disk ---- */
 
@@ -319,6 +323,84 @@ const struct value **pods_admitted(struct pods *p, const struct pod_worker *but,
 	return list;
 }
 
+/* Ends a pod because of the node: its phase becomes Failed. grace_s -1 = its own. */
+static struct err *end_pod(struct pods *p, const char *uid, const char *reason, const char *message,
+			   bool disruption, int64_t grace_s)
+{
+	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
+	const struct value *own;
+
+	if (w == NULL || pod_worker_is(w, WORKER_DETACHED))
+		return err_new(ERR_NOT_FOUND, "no pod %s", uid);
+	if (pod_is_finished(&w->tree->pod, &w->record))
+		return NULL; /* It is ending already for another reason. */
+	record_set(&w->record.fail_reason, reason);
+	record_set(&w->record.fail_message, message);
+	w->record.failure = disruption ? POD_FAILURE_DISRUPTED : POD_FAILURE_OWN;
+	own = value_path(&w->tree->pod, "spec.terminationGracePeriodSeconds");
+	w->grace_s = own != NULL ? min(grace_s, max(value_integer(own), 1)) : grace_s;
+	/* Applies this grace period if the pod's own is longer. */
+	if (pod_is_deleted(&w->record))
+		pod_worker_terminate(w);
+	pod_worker_changed(w);
+	return NULL;
+}
+
+/* Returns false, and changes the refusal, if no set of pods makes room. */
+static bool preempt_for(struct pod_worker *w, struct arena *a, const struct value *const *others,
+			size_t count, struct admit_refusal *refusal)
+{
+	static const char message[] = "Preempted in order to admit critical pod";
+	const bool *victims = preempt_choose(a, &w->tree->pod, refusal, others, count);
+
+	if (victims == NULL) {
+		refusal->reason = "UnexpectedAdmissionError";
+		refusal->message = arena_printf(
+			a, "preemption: no set of running pods found to reclaim resources: %s",
+			refusal->message);
+		return false;
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct pod_worker *victim = map_get(
+			&w->pods->workers, value_bytes(value_path(others[i], "metadata.uid")));
+
+		if (!victims[i])
+			continue;
+		log_info("preempting a pod for a critical one", LOG_STR("pod", victim->name),
+			 LOG_STR("namespace", victim->ns), LOG_STR("for", w->name));
+		pod_worker_event(victim, NULL, EVENT_WARNING, PREEMPTED, "%s", message);
+		err_free(end_pod(w->pods, victim->uid, PREEMPTED, message, true, -1));
+	}
+	return true;
+}
+
+static bool is_running_victim(const struct pod_record *r)
+{
+	if (r->fail_reason == NULL || strcmp(r->fail_reason, PREEMPTED) != 0)
+		return false;
+	for (size_t i = 0; i < r->count; i++)
+		if (r->containers[i].phase != CONTAINER_NONE &&
+		    r->containers[i].phase != CONTAINER_EXITED)
+			return true;
+	return false;
+}
+
+/* Derived from the records of the victims, so that it holds after a restart of the agent too. */
+bool pod_worker_awaits_victims(const struct pod_worker *w)
+{
+	struct bytes key;
+	void *entry;
+	size_t pos = 0;
+
+	if (w->record.start_ms != 0 || pod_is_deleted(&w->record) ||
+	    !admit_is_critical(&w->tree->pod))
+		return false;
+	while (map_next(&w->pods->workers, &pos, &key, &entry))
+		if (is_running_victim(&((const struct pod_worker *)entry)->record))
+			return true;
+	return false;
+}
+
 static void admit_pod(struct pods *p, struct pod_worker *w)
 {
 	struct admit_refusal refusal = { 0 };
@@ -334,6 +416,9 @@ static void admit_pod(struct pods *p, struct pod_worker *w)
 			(struct admit_refusal){ "NodeShutdown",
 						"Pod was rejected as the node is shutting down." };
 	else if (pod_admit(&a, &w->tree->pod, node, others, count, &refusal))
+		return;
+	if (refusal.shortage_count > 0 && admit_is_critical(&w->tree->pod) &&
+	    preempt_for(w, &a, others, count, &refusal))
 		return;
 	w->record.failure = POD_FAILURE_REJECTED;
 	w->record.start_ms = pod_worker_now(w);
@@ -423,29 +508,6 @@ void agent_pods_set_node(struct pods *p, const struct value *node)
 	arena_reset(&p->node_arena);
 	p->node = value_copy_deep(&p->node_arena, node);
 	pods_capacity_changed(p);
-}
-
-/* Ends a pod because of the node: its phase becomes Failed. */
-static struct err *end_pod(struct pods *p, const char *uid, const char *reason, const char *message,
-			   bool disruption, int64_t grace_s)
-{
-	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
-	const struct value *own;
-
-	if (w == NULL || pod_worker_is(w, WORKER_DETACHED))
-		return err_new(ERR_NOT_FOUND, "no pod %s", uid);
-	if (pod_is_finished(&w->tree->pod, &w->record))
-		return NULL; /* It is ending already for another reason. */
-	record_set(&w->record.fail_reason, reason);
-	record_set(&w->record.fail_message, message);
-	w->record.failure = disruption ? POD_FAILURE_DISRUPTED : POD_FAILURE_OWN;
-	own = value_path(&w->tree->pod, "spec.terminationGracePeriodSeconds");
-	w->grace_s = own != NULL ? min(grace_s, max(value_integer(own), 1)) : grace_s;
-	/* Applies this grace period if the pod's own is longer. */
-	if (pod_is_deleted(&w->record))
-		pod_worker_terminate(w);
-	pod_worker_changed(w);
-	return NULL;
 }
 
 struct err *agent_pods_evict(struct pods *p, const char *uid, const char *message, bool disruption,

@@ -189,6 +189,8 @@ int64_t pod_worker_clock(const struct pod_worker *w);
 bool pod_worker_closing(const struct pod_worker *w);
 /* ---- manager.c ---- */
 void pods_worker_gone(struct pods *p);
+/* Whether this is a critical pod that may not begin yet, since containers of preempted pods still run. */
+bool pod_worker_awaits_victims(const struct pod_worker *w);
 /* The other pods that count for admission; in the arena. */
 const struct value **pods_admitted(struct pods *p, const struct pod_worker *but, struct arena *a,
 				   size_t *ret_count);
@@ -255,7 +257,7 @@ void pod_worker_allocate_desired(struct pod_worker *w);
 /* Applies the allocated resources to a running pod. Returns when to call again without a change; 0
  * = never. */
 int64_t pod_worker_resize(struct pod_worker *w);
-/* Resources became available: retries pending resizes. */
+/* Resources became available: wakes critical pods that wait for them, and retries pending resizes. */
 void pods_capacity_changed(struct pods *p);
 /* Limits of the pod's cgroup. */
 struct runtime_limits pod_worker_limits(const struct pod_worker *w);

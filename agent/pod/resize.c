@@ -472,11 +472,16 @@ void pods_capacity_changed(struct pods *p)
 	struct bytes key;
 	void *entry;
 	size_t pos = 0;
+	bool woke_resize = false;
 
-	while (map_next(&p->workers, &pos, &key, &entry))
-		if (((struct pod_worker *)entry)->record.resize_reason != NULL &&
-		    awaits_allocation(entry)) {
-			pod_worker_tick_soon(entry); /* It decides for the others too. */
-			return;
+	while (map_next(&p->workers, &pos, &key, &entry)) {
+		struct pod_worker *w = entry;
+
+		if (w->record.start_ms == 0 && admit_is_critical(&w->tree->pod))
+			pod_worker_tick_soon(w);
+		if (!woke_resize && w->record.resize_reason != NULL && awaits_allocation(w)) {
+			pod_worker_tick_soon(w); /* It decides for the others too. */
+			woke_resize = true;
 		}
+	}
 }

@@ -607,6 +607,8 @@ static void on_later(struct loop_later *later)
 	}
 	if (pod_worker_is(w, WORKER_PASSIVE) && !pod_is_deleted(&w->record))
 		return;
+	if (pod_worker_awaits_victims(w)) /* pods_capacity_changed wakes it. */
+		return;
 	cancel_volumes(w);
 	resize_ms = pod_worker_resize(w);
 	pod_step(&w->tree->pod, &w->record, now, &actions);
