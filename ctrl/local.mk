@@ -129,8 +129,6 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/pods_rank.c \
 	ctrl/scales.c \
 	ctrl/scales.h \
-	ctrl/taints.c \
-	ctrl/taints.h \
 	ctrl/volume/attach_detach.c \
 	ctrl/volume/attachments.h \
 	ctrl/volume/ephemeral_volume.c \

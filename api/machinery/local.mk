@@ -154,6 +154,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/table/table_cells.h \
 	api/machinery/table/table_others.c \
 	api/machinery/table/table_workloads.c \
+	api/machinery/taints.c \
+	api/machinery/taints.h \
 	api/machinery/text_format.c \
 	api/machinery/text_format.h \
 	api/machinery/time_zone.c \

@@ -14,7 +14,7 @@
 #include "base/array.h"
 #include "ctrl/apps/daemon_set.h"
 #include "ctrl/pods.h"
-#include "ctrl/taints.h"
+#include "api/machinery/taints.h"
 
 /* ---- Pod ---- */
 

@@ -22,7 +22,7 @@
 #include "ctrl/node/node_returns.h"
 #include "ctrl/node/node_zones.h"
 #include "ctrl/pods.h"
-#include "ctrl/taints.h"
+#include "api/machinery/taints.h"
 
 #define LEASE_NAMESPACE "kube-node-lease"
 

@@ -9,7 +9,7 @@
  */
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
-#include "ctrl/taints.h"
+#include "api/machinery/taints.h"
 
 #define REASON "TaintManagerEviction"
 

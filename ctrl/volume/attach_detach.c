@@ -18,7 +18,7 @@
 #include "base/array.h"
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
-#include "ctrl/taints.h"
+#include "api/machinery/taints.h"
 #include "ctrl/volume/attachments.h"
 #include "ctrl/volume/volumes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: matching of taints and tolerations (k8s.io/component-helpers scheduling/corev1). */
-#include "ctrl/taints.h"
+#include "api/machinery/taints.h"
 
 #include <stdlib.h>
 

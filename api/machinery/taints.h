@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taints of nodes and tolerations of Pods. Pure. */
-#ifndef CTRL_TAINTS_H
-#define CTRL_TAINTS_H
+#ifndef API_MACHINERY_TAINTS_H
+#define API_MACHINERY_TAINTS_H
 
 #include "api/machinery/value.h"
 
