@@ -7,6 +7,7 @@
  * - size: containers, volumes and readiness gates (PodTooLarge)
  * - resources: requests fit beside those of the other pods (OutOf<resource>)
  * - nodeSelector and required node affinity (NodeAffinity)
+ * - NoExecute taints, except for static pods (TaintToleration)
  * - node pressure (Evicted)
  * - host ports: one pod for each address, protocol and port (NodePorts)
  * - sysctls outside the pod's own namespaces (SysctlForbidden), since the agent sets them as root
@@ -15,6 +16,7 @@
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/node_match.h"
+#include "api/machinery/taints.h"
 #include "base/limits.h"
 #include "base/map.h"
 
@@ -488,6 +490,20 @@ static bool refuse_by_predicate(struct arena *a, const char *name, const char *w
 	return false;
 }
 
+static bool tolerates_no_execute(const struct value *pod, const struct value *node)
+{
+	const struct value *taints = value_path(node, "spec.taints");
+
+	for (size_t i = 0; i < value_count(taints); i++) {
+		const struct value *taint = value_at(taints, i);
+
+		if (value_is(value_get(taint, "effect"), TAINT_NO_EXECUTE) &&
+		    taint_toleration(taint, value_path(pod, "spec.tolerations")) == NULL)
+			return false;
+	}
+	return true;
+}
+
 static bool check_placement(struct arena *a, const struct value *pod, const struct value *node,
 			    const struct value *const *others, size_t count,
 			    struct admit_refusal *ret)
@@ -500,6 +516,9 @@ static bool check_placement(struct arena *a, const struct value *pod, const stru
 		return refuse_by_predicate(
 			a, "NodePorts",
 			"node(s) didn't have free ports for the requested pod ports", ret);
+	if (node != NULL && !agent_pod_is_static(pod) && !tolerates_no_execute(pod, node))
+		return refuse_by_predicate(a, "TaintToleration",
+					   "node(s) had taints that the pod didn't tolerate", ret);
 	return true;
 }
 

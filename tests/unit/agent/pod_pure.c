@@ -539,6 +539,39 @@ TEST(admit, refusals)
 	}
 }
 
+TEST(admit, only_no_execute_taints_have_to_be_tolerated)
+{
+	static const struct {
+		const char *pod;
+		bool is_admitted;
+	} table[] = {
+		{ POD(""), false },
+		{ POD("\"priority\":2000001000"), false },
+		{ POD("\"tolerations\":[{\"key\":\"b\",\"value\":\"2\"}]"), false },
+		{ POD("\"tolerations\":[{\"operator\":\"Exists\",\"effect\":\"NoSchedule\"}]"),
+		  false },
+		{ POD("\"tolerations\":[{\"key\":\"b\",\"value\":\"1\",\"tolerationSeconds\":0}]"),
+		  true },
+		{ POD("\"tolerations\":[{\"operator\":\"Exists\"}]"), true },
+		{ "{\"metadata\":{\"annotations\":{\"kubernetes.io/config.source\":\"file\"}}}",
+		  true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		scoped_arena a = { 0 };
+		struct admit_refusal refusal = { 0 };
+		const struct value *node = parse(
+			&a, "{\"spec\":{\"taints\":[{\"key\":\"a\",\"effect\":\"NoSchedule\"},"
+			    "{\"key\":\"b\",\"value\":\"1\",\"effect\":\"NoExecute\"}]},\"status\":"
+			    "{\"allocatable\":{\"pods\":\"1\"}}}");
+
+		CHECK_INT(pod_admit(&a, parse(&a, table[i].pod), node, NULL, 0, &refusal),
+			  table[i].is_admitted);
+		if (!table[i].is_admitted)
+			CHECK_STR(refusal.reason, "TaintToleration");
+	}
+}
+
 TEST(admit, checks_a_resize)
 {
 	static const struct {
