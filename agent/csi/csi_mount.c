@@ -368,6 +368,7 @@ static void on_published(struct csi_call *call, struct bytes answer, const struc
 		fail_mount(c, "MountVolume.SetUp failed", e);
 		return;
 	}
+	c->has_published = true;
 	c->state = EXPAND_PUBLISHED;
 	tick_mount(c);
 }

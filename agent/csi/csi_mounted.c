@@ -323,7 +323,8 @@ void csi_mounted_add(struct csi_mounts *m, const struct csi_mount *c)
 	v->read_only = c->read_only;
 	v->path = arena_strdup(a, c->path);
 	v->republishes = value_true(value_path(&c->driver, "spec.requiresRepublish"));
-	v->publish_ms = now_ms + REPUBLISH_MS;
+	/* After a restart of the agent, the age of the driver's tokens is not known. */
+	v->publish_ms = c->has_published ? now_ms + REPUBLISH_MS : now_ms;
 	v->claim_ms = now_ms + CLAIM_MS;
 	list_push_back(&m->mounted, &v->link);
 }

@@ -81,7 +81,8 @@ struct csi_mount {
 	size_t tokens; /* Number of tokens that were requested. */
 	struct value token_list;
 	uint64_t since_ms, driver_ms; /* When the mount began, and the CSIDriver was read. */
-	bool had_record;              /* An earlier attempt has called the driver. */
+	bool has_published; /* The driver was called; otherwise the mount is that of an earlier run. */
+	bool had_record;    /* An earlier attempt has called the driver. */
 	struct csi_turn turn;
 	struct csi_call call;
 	struct csi_expand expand;
