@@ -58,7 +58,9 @@ def is_shared_variable(tree: Path, finding: Finding) -> bool:
     found = re.match(r"warning: (\w+) .*\[SC(2034|2154)\]$", finding.message)
     if not found:
         return False
-    other_side = rf"\$\{{?#?{found[1]}\b" if found[2] == "2034" else rf"\b{found[1]}\+?="
+    use = rf"\$\{{?#?{found[1]}\b"
+    assignment = rf"\b{found[1]}(\[.*\])?\+?=|\b(declare|mapfile|read) [-\w ]*\b{found[1]}\b"
+    other_side = use if found[2] == "2034" else assignment
     scripts = shell_scripts()
     is_sourced = not read_text(tree / finding.path).startswith("#!")
     return any(re.search(other_side, text) for path, text in scripts.items()
