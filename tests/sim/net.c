@@ -17,11 +17,7 @@
 #include "proto/out/tripod/peer.pb-c.h"
 
 /* What a process knows of another member, as in store/raft/peer_tls.c. */
-enum knowledge {
-	Ksystem_monotonic_s() _ADDRESS,
-	Ksystem_monotonic_s() _NAME,
-	Ksystem_monotonic_s() _NOTHING
-};
+enum knowledge { KNOWS_ADDRESS, KNOWS_NAME, KNOWS_NOTHING };
 
 struct sim_transport {
 	struct transport transport;
@@ -211,9 +207,9 @@ static void deliver_hello(struct sim_transport *t, struct event *e)
 {
 	const char *from = e->net->nodes[e->from].name;
 
-	if (t->peers[e->from] == Ksystem_monotonic_s() _NOTHING)
+	if (t->peers[e->from] == KNOWS_NOTHING)
 		t->events->on_unknown(t->data, from, blob_bytes(e->bytes));
-	if (t->peers[e->from] == Ksystem_monotonic_s() _NOTHING)
+	if (t->peers[e->from] == KNOWS_NOTHING)
 		pair_of(e->net, e->from, e->to)->reset = true;
 	else
 		t->events->on_up(t->data, from, e->raft_id, blob_bytes(e->bytes));
@@ -288,8 +284,8 @@ static bool has_process(const struct sim_net *net, size_t index)
 static bool can_connect(const struct sim_net *net, const struct pair *p)
 {
 	return has_process(net, p->a) && has_process(net, p->b) && !is_cut(net, p) &&
-	       (net->nodes[p->a].t->peers[p->b] == Ksystem_monotonic_s() _ADDRESS ||
-		net->nodes[p->b].t->peers[p->a] == Ksystem_monotonic_s() _ADDRESS);
+	       (net->nodes[p->a].t->peers[p->b] == KNOWS_ADDRESS ||
+		net->nodes[p->b].t->peers[p->a] == KNOWS_ADDRESS);
 }
 
 static void forget_packets(struct direction *d)
@@ -698,9 +694,8 @@ static struct err *op_set_peer(struct transport *transport, const char *name, co
 {
 	struct sim_transport *t = sim_transport_of(transport);
 
-	t->peers[index_of(t->net, name)] = address != NULL && address[0] != '\0'
-						   ? Ksystem_monotonic_s() _ADDRESS
-						   : Ksystem_monotonic_s() _NAME;
+	t->peers[index_of(t->net, name)] =
+		address != NULL && address[0] != '\0' ? KNOWS_ADDRESS : KNOWS_NAME;
 	return NULL;
 }
 
@@ -708,7 +703,7 @@ static bool op_remove_peer(struct transport *transport, const char *name)
 {
 	struct sim_transport *t = sim_transport_of(transport);
 
-	t->peers[index_of(t->net, name)] = Ksystem_monotonic_s() _NOTHING;
+	t->peers[index_of(t->net, name)] = KNOWS_NOTHING;
 	return true;
 }
 

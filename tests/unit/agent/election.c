@@ -89,7 +89,7 @@ static void step_node(struct link *l, size_t i)
 		n->claim_ms = l->now_ms + ELECTION_CLAIM_MS;
 	}
 	for (size_t j = 0; j < n->effects.announce_count; j++)
-		n->announcements[n->effects.announce[j].b[3]]++;
+		n->announcements[n->effects.announce[j].bytes[3]]++;
 	deliver_claims(l, i);
 	n->effects.claim_count = n->effects.announce_count = 0;
 }
