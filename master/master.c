@@ -195,17 +195,18 @@ static struct err *open_store(struct master *m)
 		.loop = m->store_loop,
 	};
 	scoped_arena a = { 0 };
+	const size_t count = c->master_count;
 	struct err *e;
 
 	arena_init(&a, 0);
 	config.settings = cluster_network_text(&a, &c->network);
-	for (size_t i = 0; i < c->master_count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		addresses[i] = mem_address(c->masters[i].address, c->peer_port);
 		peers[i] = (struct store_peer_config){ .name = c->masters[i].name,
 						       .address = addresses[i] };
 	}
 	e = store_open(&config, &m->store);
-	for (size_t i = 0; i < c->master_count; i++)
+	for (size_t i = 0; i < count; i++)
 		free(addresses[i]);
 	return e;
 }

@@ -30,7 +30,7 @@ size_t images_list(struct pod_images *base, struct image_view *ret, size_t max)
 	size_t count = min(max, m->index.count);
 
 	if (m->index.count > 1)
-		qsort(m->index.items, m->index.count, sizeof(*m->index.items), by_size);
+		qsort(m->index.items, m->index.count, sizeof(struct image *), by_size);
 	for (size_t i = 0; i < count; i++) {
 		struct image *image = m->index.items[i];
 

@@ -296,7 +296,7 @@ static void drop_mirror(struct static_pods *s, struct mirror *m)
 {
 	agent_pods_set_mirror(s->config.pods, m->hash, NULL);
 	free_mirror(m);
-	*m = s->mirrors[--s->mirror_count];
+	memmove(m, &s->mirrors[--s->mirror_count], sizeof(*m));
 }
 
 static void reconcile_mirrors(struct static_pods *s);

@@ -104,15 +104,16 @@ static struct err *remove_node(struct leaving *l, const struct config_agent *c)
 	const struct drain_options options = { .node = c->name,
 					       .force = l->force,
 					       .timeout_s = l->timeout_s };
-	struct err *e = err_new(ERR_UNAVAILABLE, "no master is known");
 	struct address masters[CONFIG_AGENT_MASTERS_MAX];
 	scoped_free char *file = mem_printf("%s/masters", c->dir);
 	/* The present ones first. */
 	size_t n = masters_file_read(file, masters, 0, ARRAY_SIZE(masters));
+	struct err *e;
 
 	for (size_t i = 0; i < c->master_count && n < ARRAY_SIZE(masters); i++)
 		TRY(address_parse(c->masters[i], &masters[n++]));
 	progress("moving the pods of node %s to other nodes", c->name);
+	e = err_new(ERR_UNAVAILABLE, "no master is known");
 	for (size_t i = 0; i < n && is_unreachable(e); i++) {
 		err_free(e);
 		e = leave_by_master(l, c, masters[i].text, &options);

@@ -46,7 +46,7 @@ static bool runs_with(pid_t pid, const char *argument)
 	ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
 	size_t len = strlen(argument);
 
-	return n > (ssize_t)len && text[n - 1] == '\0' &&
+	return n > 0 && (size_t)n > len && text[n - 1] == '\0' &&
 	       memcmp(text + n - 1 - len, argument, len) == 0;
 }
 

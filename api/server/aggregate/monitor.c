@@ -543,6 +543,7 @@ static void on_tick(struct loop_timer *timer)
 		read_services(m);
 	}
 	new_leader = is_new_leader(m);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): what read_services frees has left the list. */
 	LIST_FOR_SAFE(l, &m->watched) {
 		struct watched *w = container_of(l, struct watched, link);
 

@@ -105,7 +105,7 @@ static void handle_status(struct grpc_call *call, const ProtobufCMessage *messag
 	}
 	store_status_get(s->config.store, &st);
 	members = arena_alloc(call->arena, (st.member_count + 1) * sizeof(*members));
-	list = arena_alloc(call->arena, (st.member_count + 1) * sizeof(*list));
+	list = arena_alloc(call->arena, (st.member_count + 1) * sizeof(Tripod__V1__MemberStatus *));
 	for (size_t i = 0; i < st.member_count; i++) {
 		list[i] = &members[i];
 		fill_member(&members[i], &st.members[i], store_member_role(&st, &st.members[i]));

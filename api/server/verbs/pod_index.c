@@ -127,6 +127,7 @@ static const struct pod_index *get_current_index(struct api_server *s)
 	loop_timer_start(&s->pod_index->idle, IDLE_MS);
 	apply_changes(s->pod_index);
 	index = s->pod_index;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): pod_index_free clears s->pod_index. */
 	if (index == NULL || index->revision < newest || index->pods.unreadable > 0)
 		return NULL;
 	return index;

@@ -41,6 +41,7 @@ struct quantity *amounts_need(struct amounts *list, struct bytes name)
 	if (found != NULL)
 		return found;
 	ARENA_GROW(list->arena, list->items, list->count, list->cap);
+	ASSERT(list->items != NULL);
 	list->items[list->count] =
 		(struct amount){ name, quantity_from_int(0, QUANTITY_DECIMAL_SI) };
 	list->count++;
