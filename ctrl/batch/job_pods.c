@@ -21,6 +21,7 @@
 #define BACKOFF_MS_MAX (10 * 60 * 1000)
 #define INDEX_ENV      "JOB_COMPLETION_INDEX"
 #define PREFIX_MAX     58 /* names.MaxGeneratedNameLength */
+#define HOSTNAME_MAX   63 /* A DNS label. */
 
 /* ---- creation ---- */
 
@@ -69,6 +70,7 @@ static void add_index(struct job *j, struct value *pod, int64_t index)
 	struct value *meta = value_get(pod, "metadata"), *part, *spec;
 	/* podGenerateNameWithIndex: truncates long names, but not the index. */
 	int name_len = (int)(PREFIX_MAX - strlen("--") - strlen(text));
+	int hostname_len = (int)(HOSTNAME_MAX - strlen("-") - strlen(text));
 	const char *prefix = arena_printf(a, "%.*s-%s-", name_len, j->row->name, text);
 
 	value_set(a, meta, "generateName", value_str(prefix));
@@ -81,8 +83,7 @@ static void add_index(struct job *j, struct value *pod, int64_t index)
 		add_failures(j, part, find_awaited_pod(j, index));
 	spec = value_need_object(a, pod, "spec");
 	value_set(a, spec, "hostname",
-		  value_str(arena_printf(a, "%.*s-%s", (int)(62 - strlen(text)), j->row->name,
-					 text)));
+		  value_str(arena_printf(a, "%.*s-%s", hostname_len, j->row->name, text)));
 	for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
 		for (size_t i = 0; i < value_count(value_get(spec, lists[k])); i++)
 			add_index_env(a, value_at(value_get(spec, lists[k]), i));
@@ -294,7 +295,7 @@ void job_end_pods(struct job *j)
 static size_t find_surplus_pods(struct job *j, const struct cache_row **active, size_t count)
 {
 	const struct cache_row **kept = arena_alloc(j->rc->arena, (count + 1) * sizeof(*kept));
-	size_t gone = 0, keep = 0;
+	size_t surplus_count = 0, kept_count = 0;
 	struct map seen = { 0 };
 
 	for (size_t i = 0; i < count; i++) {
@@ -305,15 +306,15 @@ static size_t find_surplus_pods(struct job *j, const struct cache_row **active, 
 
 		if (index.len > 0 && strtoll(text, NULL, 10) < j->completions &&
 		    map_set(&seen, BYTES_STR(text), (void *)row) == NULL)
-			kept[keep++] = row;
+			kept[kept_count++] = row;
 		else
-			active[count - ++gone] = row;
+			active[count - ++surplus_count] = row;
 	}
 	map_deinit(&seen);
-	memmove(active, active + count - gone, gone * sizeof(*active));
-	for (size_t i = 0; i < keep; i++)
-		active[gone + i] = kept[keep - 1 - i];
-	return gone;
+	memmove(active, active + count - surplus_count, surplus_count * sizeof(*active));
+	for (size_t i = 0; i < kept_count; i++)
+		active[surplus_count + i] = kept[kept_count - 1 - i];
+	return surplus_count;
 }
 
 /* True if every active Pod has a valid index of its own. */
@@ -338,28 +339,28 @@ static bool indexes_are_unique(struct job *j)
 static bool remove_pods(struct job *j, int64_t at_least)
 {
 	const struct cache_row **active;
-	size_t n = 0, go = at_least > 0 ? (size_t)at_least : 0;
+	size_t active_count = 0, delete_count = at_least > 0 ? (size_t)at_least : 0;
 
-	if (go == 0 && (!j->indexed || indexes_are_unique(j)))
+	if (delete_count == 0 && (!j->indexed || indexes_are_unique(j)))
 		return false;
 	active = arena_alloc(j->rc->arena, (j->count + 1) * sizeof(*active));
 	for (size_t i = 0; i < j->count; i++)
 		if (pod_is_active(j->pods[i].row))
-			active[n++] = j->pods[i].row;
-	pods_rank(j->rc->arena, active, n, NULL, 0, j->rc->now_ms);
+			active[active_count++] = j->pods[i].row;
+	pods_rank(j->rc->arena, active, active_count, NULL, 0, j->rc->now_ms);
 	if (j->indexed)
-		go = max(go, find_surplus_pods(j, active, n));
-	go = min(min(go, n), (size_t)BURST);
+		delete_count = max(delete_count, find_surplus_pods(j, active, active_count));
+	delete_count = min(min(delete_count, active_count), (size_t)BURST);
 	plan_group_begin(j->rc->plan, false);
-	for (size_t i = 0; i < go; i++)
+	for (size_t i = 0; i < delete_count; i++)
 		job_release_pod(j->rc, active[i]);
 	plan_group_end(j->rc->plan);
 	plan_group_begin(j->rc->plan, false);
-	for (size_t i = 0; i < go; i++)
+	for (size_t i = 0; i < delete_count; i++)
 		delete_pod(j, active[i]);
 	plan_group_end(j->rc->plan);
 	/* They must not be counted. */
-	for (size_t i = 0; i < go; i++)
+	for (size_t i = 0; i < delete_count; i++)
 		for (size_t k = 0; k < j->count; k++)
 			if (j->pods[k].row == active[i])
 				j->pods[k].tracked = false;

@@ -100,43 +100,41 @@ struct manifest_record *manifest_record_read(const struct value *config_map)
 	return r;
 }
 
-static void write_member(struct buf *out, const char *key, const char *text)
+/* A JSON list with one object on each line, so that people can read the ConfigMap. */
+static void write_entries(struct arena *a, const struct manifest_record *r, struct buf *out)
 {
-	json_write_string(out, BYTES_STR(key));
-	buf_add_byte(out, ':');
-	json_write_string(out, BYTES_STR(text));
+	for (size_t i = 0; i < r->count; i++) {
+		const struct manifest_entry *e = &r->entries[i];
+		struct value entry = value_object();
+
+		value_set_str(a, &entry, "apiVersion", e->api_version);
+		value_set_str(a, &entry, "kind", e->kind);
+		if (e->ns[0] != '\0')
+			value_set_str(a, &entry, "namespace", e->ns);
+		value_set_str(a, &entry, "name", e->name);
+		buf_add_str(out, i == 0 ? "[\n" : ",\n");
+		json_write(out, &entry);
+	}
+	buf_add_str(out, r->count == 0 ? "[]" : "\n]");
 }
 
 void manifest_record_write(const struct manifest_record *r, struct buf *out)
 {
-	scoped_buf objects = { 0 };
+	struct value config_map = value_object(), *meta, *data;
+	scoped_buf entries = { 0 };
+	scoped_arena a = { 0 };
 
-	for (size_t i = 0; i < r->count; i++) {
-		const struct manifest_entry *e = &r->entries[i];
-
-		buf_add_str(&objects, i == 0 ? "[\n{" : ",\n{");
-		write_member(&objects, "apiVersion", e->api_version);
-		buf_add_byte(&objects, ',');
-		write_member(&objects, "kind", e->kind);
-		if (e->ns[0] != '\0') {
-			buf_add_byte(&objects, ',');
-			write_member(&objects, "namespace", e->ns);
-		}
-		buf_add_byte(&objects, ',');
-		write_member(&objects, "name", e->name);
-		buf_add_byte(&objects, '}');
-	}
-	buf_add_str(&objects, r->count == 0 ? "[]" : "\n]");
-	buf_add_str(out, "{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"metadata\":{");
-	write_member(out, "name", r->name);
-	buf_add_str(out, ",\"namespace\":\"kube-system\",\"labels\":{\"" MANIFEST_LABEL
-			 "\":\"true\"}},\"data\":{");
-	write_member(out, "file", r->path);
-	buf_add_byte(out, ',');
-	write_member(out, "master", r->master);
-	buf_add_byte(out, ',');
-	write_member(out, "hash", r->hash);
-	buf_add_str(out, ",\"objects\":");
-	json_write_string(out, buf_bytes(&objects));
-	buf_add_str(out, "}}");
+	write_entries(&a, r, &entries);
+	value_set_str(&a, &config_map, "apiVersion", "v1");
+	value_set_str(&a, &config_map, "kind", "ConfigMap");
+	meta = value_need_object(&a, &config_map, "metadata");
+	value_set_str(&a, meta, "name", r->name);
+	value_set_str(&a, meta, "namespace", "kube-system");
+	value_set_str(&a, value_need_object(&a, meta, "labels"), MANIFEST_LABEL, "true");
+	data = value_need_object(&a, &config_map, "data");
+	value_set_str(&a, data, "file", r->path);
+	value_set_str(&a, data, "master", r->master);
+	value_set_str(&a, data, "hash", r->hash);
+	value_set(&a, data, "objects", value_text(buf_bytes(&entries)));
+	json_write(out, &config_map);
 }

@@ -124,8 +124,9 @@ static void read_policies(struct arena *a, const struct value *labels, struct po
 
 /* ---- namespaces ---- */
 
-struct existing {
-	struct admission *ad;
+/* The pods of a namespace that violate a policy, grouped by their reasons. */
+struct existing_pods {
+	struct arena *arena;
 	const struct policy *policy;
 	struct {
 		const char *reasons, *pod;
@@ -136,26 +137,26 @@ struct existing {
 
 static bool visit_pod(void *data, const char *key, int64_t revision, struct value *pod)
 {
-	struct existing *x = data;
-	struct pod_security_findings found = { .arena = x->ad->r->a };
-	const char *name = metadata_name(x->ad->r->a, pod);
+	struct existing_pods *existing = data;
+	struct pod_security_findings found = { .arena = existing->arena };
+	const char *name = metadata_name(existing->arena, pod);
 
-	if (++x->pods > EXISTING_PODS_MAX)
+	if (++existing->pods > EXISTING_PODS_MAX)
 		return false;
-	pod_security_check(x->policy->level, x->policy->minor, value_get(pod, "metadata"),
-			   value_get(pod, "spec"), &found);
+	pod_security_check(existing->policy->level, existing->policy->minor,
+			   value_get(pod, "metadata"), value_get(pod, "spec"), &found);
 	if (found.reasons[0] == '\0')
 		return true;
-	for (size_t i = 0; i < x->group_count; i++) {
-		if (strcmp(x->groups[i].reasons, found.reasons) == 0) {
-			x->groups[i].count++;
+	for (size_t i = 0; i < existing->group_count; i++) {
+		if (strcmp(existing->groups[i].reasons, found.reasons) == 0) {
+			existing->groups[i].count++;
 			return true;
 		}
 	}
-	if (x->group_count < ARRAY_SIZE(x->groups)) {
-		x->groups[x->group_count].reasons = found.reasons;
-		x->groups[x->group_count].pod = name;
-		x->groups[x->group_count++].count = 1;
+	if (existing->group_count < ARRAY_SIZE(existing->groups)) {
+		existing->groups[existing->group_count].reasons = found.reasons;
+		existing->groups[existing->group_count].pod = name;
+		existing->groups[existing->group_count++].count = 1;
 	}
 	return true;
 }
@@ -164,30 +165,32 @@ static bool visit_pod(void *data, const char *key, int64_t revision, struct valu
 static struct err *warn_about_pods(struct admission *ad, const struct policy *policy)
 {
 	struct api_request *r = ad->r;
-	struct existing x = { .ad = ad, .policy = policy };
+	struct existing_pods existing = { .arena = r->a, .policy = policy };
 
-	TRY(admission_each(ad, arena_printf(r->a, KEYS_PODS "%s/", r->at.name), visit_pod, &x));
-	if (x.pods > EXISTING_PODS_MAX)
+	TRY(admission_each(ad, arena_printf(r->a, KEYS_PODS "%s/", r->at.name), visit_pod,
+			   &existing));
+	if (existing.pods > EXISTING_PODS_MAX)
 		request_warn(r,
 			     "new PodSecurity enforce level only checked against the first %d "
 			     "existing pods",
 			     EXISTING_PODS_MAX);
-	if (x.group_count > 0)
+	if (existing.group_count > 0)
 		request_warn(r,
 			     "existing pods in namespace \"%s\" violate the new PodSecurity "
 			     "enforce level \"%s\"",
 			     r->at.name, policy->text);
-	for (size_t i = 0; i < x.group_count; i++) {
-		size_t others = x.groups[i].count - 1;
+	for (size_t i = 0; i < existing.group_count; i++) {
+		size_t others = existing.groups[i].count - 1;
 
 		if (others == 0)
-			request_warn(r, "%s: %s", x.groups[i].pod, x.groups[i].reasons);
+			request_warn(r, "%s: %s", existing.groups[i].pod,
+				     existing.groups[i].reasons);
 		else if (others == 1)
-			request_warn(r, "%s (and 1 other pod): %s", x.groups[i].pod,
-				     x.groups[i].reasons);
+			request_warn(r, "%s (and 1 other pod): %s", existing.groups[i].pod,
+				     existing.groups[i].reasons);
 		else
-			request_warn(r, "%s (and %zu other pods): %s", x.groups[i].pod, others,
-				     x.groups[i].reasons);
+			request_warn(r, "%s (and %zu other pods): %s", existing.groups[i].pod,
+				     others, existing.groups[i].reasons);
 	}
 	return NULL;
 }
@@ -221,23 +224,23 @@ static struct err *check_namespace(struct admission *ad)
 	const struct value *labels = metadata_labels(&r->object);
 	const char *name = metadata_name(r->a, &r->object);
 	struct field_errors errors = { .arena = r->a }, old_errors = { .arena = r->a };
-	struct policy mine[MODES], old[MODES];
+	struct policy policies[MODES], old_policies[MODES];
 	bool stricter;
 
-	read_policies(r->a, labels, mine, &errors);
-	read_policies(r->a, metadata_labels(&r->old), old, &old_errors);
+	read_policies(r->a, labels, policies, &errors);
+	read_policies(r->a, metadata_labels(&r->old), old_policies, &old_errors);
 	/* Existing invalid labels are accepted, but no further ones. */
 	if (errors.count > 0 &&
 	    (old_errors.count == 0 ||
 	     strcmp(field_errors_text(&errors), field_errors_text(&old_errors)) != 0))
 		return status_invalid("", "Namespace", name, &errors);
-	stricter = mine[ENFORCE].level != POD_SECURITY_PRIVILEGED &&
-		   (mine[ENFORCE].level > old[ENFORCE].level ||
-		    mine[ENFORCE].minor != old[ENFORCE].minor);
+	stricter = policies[ENFORCE].level != POD_SECURITY_PRIVILEGED &&
+		   (policies[ENFORCE].level > old_policies[ENFORCE].level ||
+		    policies[ENFORCE].minor != old_policies[ENFORCE].minor);
 	if (is_exempt(name) && (stricter || ad->operation == OPERATION_CREATE))
-		warn_of_exemption(r, name, labels, mine);
+		warn_of_exemption(r, name, labels, policies);
 	else if (stricter && ad->operation == OPERATION_UPDATE)
-		return warn_about_pods(ad, &mine[ENFORCE]);
+		return warn_about_pods(ad, &policies[ENFORCE]);
 	return NULL;
 }
 
@@ -246,7 +249,7 @@ static struct err *check_namespace(struct admission *ad)
 static const struct {
 	const char *group, *resource;
 	const char *template_path; /* Path of the pod template; "": the object itself. */
-} makers[] = {
+} pod_holders[] = {
 	{ "", "pods", "" },
 	{ "", "replicationcontrollers", "spec.template" },
 	{ "", "podtemplates", "template" },
@@ -348,15 +351,17 @@ struct err *pod_security_validate(struct admission *ad)
 	if (admission_is(ad, OPERATION_CREATE, "", "namespaces") ||
 	    admission_is(ad, OPERATION_UPDATE, "", "namespaces"))
 		return check_namespace(ad);
-	for (size_t i = 0; i < ARRAY_SIZE(makers); i++) {
-		bool is_pod = makers[i].template_path[0] == '\0';
+	for (size_t i = 0; i < ARRAY_SIZE(pod_holders); i++) {
+		bool is_pod = pod_holders[i].template_path[0] == '\0';
 
-		if (strcmp(makers[i].group, r->at.group) != 0 ||
-		    strcmp(makers[i].resource, r->at.resource) != 0 || !is_relevant(ad, is_pod))
+		if (strcmp(pod_holders[i].group, r->at.group) != 0 ||
+		    strcmp(pod_holders[i].resource, r->at.resource) != 0 ||
+		    !is_relevant(ad, is_pod))
 			continue;
-		return check_pods(
-			ad, is_pod ? &r->object : value_path(&r->object, makers[i].template_path),
-			is_pod);
+		return check_pods(ad,
+				  is_pod ? &r->object
+					 : value_path(&r->object, pod_holders[i].template_path),
+				  is_pod);
 	}
 	return NULL;
 }

@@ -44,7 +44,7 @@ struct watched {
 	char *name, *group, *version;
 	int64_t group_priority, version_priority;
 	bool removed; /* The APIService is gone; freed when no call is in flight. */
-	bool seen;    /* By read_services. */
+	bool seen;    /* By watch_api_services. */
 	/* The state of everything that the last check was based on. */
 	uint64_t checked;
 	uint64_t next_ms, retry_ms;
@@ -108,7 +108,8 @@ static struct watched *find_watched(struct aggregate_monitor *m, const char *nam
 	return NULL;
 }
 
-static void watch_service(struct aggregate_monitor *m, struct arena *a, const struct value *object)
+static void watch_api_service(struct aggregate_monitor *m, struct arena *a,
+			      const struct value *object)
 {
 	const char *name = metadata_name(a, object);
 	const struct value *spec = value_get(object, "spec");
@@ -142,7 +143,8 @@ static struct err *read_stored(struct arena *a, struct store_kv *kv, struct valu
 		&type, ret);
 }
 
-static void read_services(struct aggregate_monitor *m)
+/* Brings the list of watched APIServices up to date with the store. */
+static void watch_api_services(struct aggregate_monitor *m)
 {
 	struct store_range_result found;
 	scoped_arena a = { 0 };
@@ -156,7 +158,7 @@ static void read_services(struct aggregate_monitor *m)
 		struct err *e = read_stored(&a, found.kvs[i], &object);
 
 		if (e == NULL && value_path(&object, "spec.service") != NULL)
-			watch_service(m, &a, &object);
+			watch_api_service(m, &a, &object);
 		err_free(e);
 		store_kv_unref(found.kvs[i]);
 	}
@@ -276,9 +278,9 @@ static void write_condition(struct watched *w, struct arena *a, const struct val
 	api_local_call(m->server, &w->status_call);
 }
 
-/* Reads the APIService. Returns false if it does not exist. */
-static bool read_service(const struct watched *w, struct arena *a, struct value *ret,
-			 int64_t *ret_revision)
+/* Returns false if it does not exist, or has become local. */
+static bool read_api_service(const struct watched *w, struct arena *a, struct value *ret,
+			     int64_t *ret_revision)
 {
 	const char *key = arena_printf(a, KEYS_API_SERVICES "%s", w->name);
 	struct store_kv *kv = store_get_now(api_store(w->monitor->server), BYTES_STR(key), NULL);
@@ -323,7 +325,8 @@ static const char *find_failure(struct arena *a, int status, struct bytes body, 
 			    (const char *)body.data + mark.len);
 }
 
-static struct value read_cluster_service(struct watched *w, struct arena *a,
+/* The Service that an APIService refers to; null if it does not exist. */
+static struct value read_backend_service(struct watched *w, struct arena *a,
 					 const struct value *object)
 {
 	const char *key = arena_printf(a, KEYS_SERVICES "%s/%s",
@@ -350,12 +353,12 @@ static void judge_answer(struct watched *w, int status, struct bytes body, const
 	bool available;
 
 	arena_init(&a, 0);
-	if (w->monitor->stopped || !read_service(w, &a, &object, &revision)) {
+	if (w->monitor->stopped || !read_api_service(w, &a, &object, &revision)) {
 		finish_check(w, false);
 		return;
 	}
 	failure = find_failure(&a, status, body, e);
-	service = read_cluster_service(w, &a, &object);
+	service = read_backend_service(w, &a, &object);
 	verdict = aggregate_check_answer(&a, &object, &service, failure == NULL ? status : 0,
 					 failure);
 	available = strcmp(verdict.status, "True") == 0;
@@ -470,7 +473,7 @@ static uint64_t add_state(uint64_t sum, uint64_t state)
 	return (sum ^ state) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-static void check_service(struct watched *w)
+static void check_api_service(struct watched *w)
 {
 	struct store *store = api_store(w->monitor->server);
 	struct value object, service, slices;
@@ -483,7 +486,7 @@ static void check_service(struct watched *w)
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
-	if (!read_service(w, &a, &object, &revision))
+	if (!read_api_service(w, &a, &object, &revision))
 		return;
 	ns = value_cstr(&a, value_path(&object, "spec.service.namespace"));
 	name = value_cstr(&a, value_path(&object, "spec.service.name"));
@@ -540,7 +543,7 @@ static void on_tick(struct loop_timer *timer)
 
 	if (state != m->api_services) {
 		m->api_services = state;
-		read_services(m);
+		watch_api_services(m);
 	}
 	new_leader = is_new_leader(m);
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): what read_services frees has left the list. */
@@ -549,7 +552,7 @@ static void on_tick(struct loop_timer *timer)
 
 		w->next_ms = new_leader ? 0 : w->next_ms;
 		if (w->step == STEP_IDLE && !w->removed)
-			check_service(w);
+			check_api_service(w);
 	}
 	publish_documents(m);
 	loop_timer_start(&m->tick, TICK_MS);
