@@ -164,7 +164,15 @@ unsigned ip_ambiguities(struct bytes text)
 
 const char *ip_text(const struct ip *ip, char text[IP_TEXT_MAX])
 {
-	inet_ntop(ip->len == 4 ? AF_INET : AF_INET6, ip->bytes, text, IP_TEXT_MAX);
+	static const struct cidr compatible = { { 16, { 0 } }, 96 };
+	const uint8_t *last = ip->bytes + 12;
+
+	/* The C library writes these as "::1.2.3.4", which Kubernetes does not accept as canonical. */
+	if (cidr_has(&compatible, ip) && (last[0] | last[1]) != 0)
+		snprintf(text, IP_TEXT_MAX, "::%x:%x", last[0] << 8 | last[1],
+			 last[2] << 8 | last[3]);
+	else
+		inet_ntop(ip->len == 4 ? AF_INET : AF_INET6, ip->bytes, text, IP_TEXT_MAX);
 	return text;
 }
 

@@ -322,7 +322,7 @@ static void check_cidr(struct arena *a, struct bytes t, bool strict, struct form
 	first = cidr_first(&c);
 	if ((ip_ambiguities(t) & IP_LEADING_ZEROS) != 0)
 		add_message(m, "must not have leading 0s in IP or prefix length");
-	if ((ip_ambiguities(t) & IP_MAPPED) != 0)
+	else if ((ip_ambiguities(t) & IP_MAPPED) != 0)
 		add_message(m, "must not have an IPv4-mapped IPv6 address");
 	else if (!ip_eq(&first, &c.ip))
 		add_message(m, "must not have bits set beyond the prefix length");

@@ -37,12 +37,12 @@ static bool match_cached(struct regexp **made, const char *pattern, struct bytes
 		match_cached(&made_, (pattern), (text));                                           \
 	})
 
-/* Accepts leading zeros, as Go did before 1.17. */
+/* As kube-openapi: accepts leading zeros, and IPv6 addresses that end in this form. */
 static bool is_ipv4(struct bytes text)
 {
 	struct ip ip;
 
-	return ip_parse_sloppy(text, &ip) && memchr(text.data, ':', text.len) == NULL;
+	return ip_parse_sloppy(text, &ip) && memchr(text.data, '.', text.len) != NULL;
 }
 
 static bool is_ipv6(struct bytes text)

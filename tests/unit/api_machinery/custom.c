@@ -94,6 +94,13 @@ TEST(custom, values_are_validated)
 		  "spec: Invalid value: \"ab\": spec in body should match '^a+$'" },
 		{ "{\"type\":\"string\",\"enum\":[\"a\",\"b\"]}", "\"c\"", NULL,
 		  "spec: Unsupported value: \"c\": supported values: \"a\", \"b\"" },
+		{ "{\"type\":\"string\",\"format\":\"ipv4\"}", "\"010.1.2.3\"", NULL, "" },
+		{ "{\"type\":\"string\",\"format\":\"ipv4\"}", "\"::ffff:10.1.2.3\"", NULL, "" },
+		{ "{\"type\":\"string\",\"format\":\"ipv4\"}", "\"fd00::1\"", NULL,
+		  "spec: Invalid value: \"fd00::1\": spec in body must be of type ipv4: "
+		  "\"fd00::1\"" },
+		{ "{\"type\":\"string\",\"format\":\"ipv6\"}", "\"::ffff:10.1.2.3\"", NULL, "" },
+		{ "{\"type\":\"string\",\"format\":\"cidr\"}", "\"010.1.2.3/08\"", NULL, "" },
 		{ "{\"type\":\"string\",\"format\":\"date\"}", "\"2024-02-30\"", NULL,
 		  "spec: Invalid value: \"2024-02-30\": spec in body must be of type date: "
 		  "\"2024-02-30\"" },

@@ -363,6 +363,13 @@ static const struct strategy_case others[] = {
 	{ "apps/v1 ControllerRevision", NULL, "{revision: 1, data: [1]}",
 	  "data: Required value: data must be a valid JSON object", NULL },
 	{ "networking.k8s.io/v1 IPAddress", NULL,
+	  "{metadata: {name: '::a01:203'}, spec: {parentRef: {resource: services, name: s}}}", "",
+	  NULL },
+	{ "networking.k8s.io/v1 ServiceCIDR", NULL, "{spec: {cidrs: [010.0.0.1/8]}}",
+	  "spec.cidrs[0]: Invalid value: \"010.0.0.1/8\": must not have leading 0s in IP or prefix "
+	  "length",
+	  NULL },
+	{ "networking.k8s.io/v1 IPAddress", NULL,
 	  "{metadata: {name: 010.0.0.1}, spec: {parentRef: {resource: services, name: s}}}",
 	  "metadata.name: Invalid value: \"010.0.0.1\": must not have leading 0s", NULL },
 };
