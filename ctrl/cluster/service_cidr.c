@@ -14,6 +14,14 @@
 	"There are still IPAddresses referencing the ServiceCIDR, please remove them or create a " \
 	"new ServiceCIDR"
 
+/* The first address of a range is never allocated from it, nor is the last one of IPv4. */
+static bool provides_address(const struct cidr *range, const struct ip *ip)
+{
+	const struct ip first = cidr_first(range), last = cidr_last(range);
+
+	return cidr_has(range, ip) && !ip_eq(ip, &first) && (ip_is_v6(ip) || !ip_eq(ip, &last));
+}
+
 static bool row_contains(struct reconcile *rc, const struct cache_row *row, const char *address)
 {
 	const struct value *cidrs = value_path(cache_read(rc->arena, row), "spec.cidrs");
@@ -23,7 +31,8 @@ static bool row_contains(struct reconcile *rc, const struct cache_row *row, cons
 	if (!ip_parse(BYTES_STR(address), &ip))
 		return false;
 	for (size_t i = 0; i < value_count(cidrs); i++)
-		if (cidr_parse(value_bytes(value_at(cidrs, i)), &range) && cidr_has(&range, &ip))
+		if (cidr_parse(value_bytes(value_at(cidrs, i)), &range) &&
+		    provides_address(&range, &ip))
 			return true;
 	return false;
 }

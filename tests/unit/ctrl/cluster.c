@@ -231,6 +231,9 @@ static const struct {
 	  "{\"conditions\":[{\"type\":\"Ready\",\"status\":\"False\",\"lastTransitionTime\":\"2026-"
 	  "01-01T00:00:00Z\",\"reason\":\"Terminating\",\"message\":\"There are still IPAddresses "
 	  "referencing the ServiceCIDR, please remove them or create a new ServiceCIDR\"}]}\n" },
+	{ "its first and last address belong to a larger range", &service_cidr_controller,
+	  RANGE(HELD GOING, "") ADDRESS("10.1.0.0") ADDRESS("10.1.255.255"), "", "c",
+	  "metadata.finalizers", "update servicecidrs c\n  servicecidrs c: \n" },
 	{ "after that it goes", &service_cidr_controller, RANGE(HELD GOING, "") ADDRESS("10.2.0.9"),
 	  "", "c", "metadata.finalizers", "update servicecidrs c\n  servicecidrs c: \n" },
 	{ "an approved request is signed for as long as it asks", &certificate_signing_controller,
