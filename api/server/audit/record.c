@@ -163,14 +163,20 @@ static void on_part(const struct http_observer *o, struct bytes part)
 
 /* ---- the request ---- */
 
-static void add_address(struct arena *a, struct value *list, struct bytes text)
+/* Adds an address in canonical form, unless it is among the last `compared` ones. */
+static void add_address(struct arena *a, struct value *list, struct bytes text, size_t compared)
 {
-	char *copy = arena_text(a, bytes_trim(text, " "));
+	const char *canonical;
 	struct ip ip;
 
-	if (ip_parse(BYTES_STR(copy), &ip) &&
-	    !value_is(value_at(list, value_count(list) - 1), copy))
-		value_append(a, list, value_str(copy));
+	if (!ip_parse_sloppy(bytes_trim(text, " \t"), &ip))
+		return;
+	canonical = arena_ip_text(a, &ip);
+	for (size_t i = 1; i <= min(compared, value_count(list)); i++) {
+		if (value_is(value_at(list, value_count(list) - i), canonical))
+			return;
+	}
+	value_append(a, list, value_str(canonical));
 }
 
 /* Those that proxies have added, then the peer's. Without one: a request of this master. */
@@ -187,13 +193,12 @@ static struct value read_addresses(struct api_request *r)
 		size_t len = comma == NULL ? forwarded.len : (size_t)(comma - forwarded.data);
 		size_t used = min(len + 1, forwarded.len);
 
-		add_address(&r->arena, &list, BYTES(forwarded.data, len));
+		add_address(&r->arena, &list, BYTES(forwarded.data, len), 0);
 		forwarded = BYTES(forwarded.data + used, forwarded.len - used);
 	}
-	if (real.len > 0 && !value_list_has(&list, real))
-		add_address(&r->arena, &list, real);
+	add_address(&r->arena, &list, real, SIZE_MAX);
 	if (remote != NULL && address_split(remote, &host, &port))
-		add_address(&r->arena, &list, host);
+		add_address(&r->arena, &list, host, 1);
 	return list;
 }
 
