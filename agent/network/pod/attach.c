@@ -129,8 +129,9 @@ static size_t collect_host_ports(const struct attach_record *record, struct prox
 		port->protocol = strcmp(p->protocol, "udp") == 0    ? PROTOCOL_UDP
 				 : strcmp(p->protocol, "sctp") == 0 ? PROTOCOL_SCTP
 								    : PROTOCOL_TCP;
-		if (ip_parse(BYTES_STR(p->host_ip), &port->host_ip) && port->host_ip.bytes[0] == 0)
-			port->host_ip.len = 0; /* 0.0.0.0, :: */
+		if (ip_parse(BYTES_STR(p->host_ip), &port->host_ip) &&
+		    ip_is_unspecified(&port->host_ip))
+			port->host_ip.len = 0;
 	}
 	return n;
 }
