@@ -411,7 +411,10 @@ static struct err *open_pods(struct machine *m)
 			       &m->pods);
 }
 
-/* The settings that have a field in kubelet's configuration. */
+/*
+ * The settings that have a field in kubelet's configuration. The kubelet's configuration is not an
+ * API object.
+ */
 static void write_kubelet_config(const struct machine_config *c, struct buf *out)
 {
 	struct value v = value_object();

@@ -75,6 +75,7 @@ static struct err *add_files(const char *pki, struct arena *a, Tripod__V1__Admit
 	return NULL;
 }
 
+/* The configuration is not an API object. */
 static struct err *read_settings(const struct join_authority *j, struct buf *ret)
 {
 	const char *path = authority_of(j)->config_file;
@@ -89,7 +90,10 @@ static struct err *read_settings(const struct join_authority *j, struct buf *ret
 	return NULL;
 }
 
-/* These name files of a machine, or may differ between masters for a time. */
+/*
+ * These name files of a machine, or may differ between masters for a time. The configuration is not
+ * an API object.
+ */
 static struct err *add_other_keys(const char *path, struct arena *a, Tripod__V1__AdmitReply *reply)
 {
 	static const char *const keys[] = {

@@ -76,6 +76,7 @@ const char *csi_inline_handle(struct arena *a, const char *pod_uid, const char *
 
 /* ---- the record ---- */
 
+/* The record on disk is not an API object. */
 void csi_record_write(struct buf *out, const struct csi_volume *v, const char *node)
 {
 	struct value object = value_object();
@@ -96,6 +97,7 @@ void csi_record_write(struct buf *out, const struct csi_volume *v, const char *n
 	json_write(out, &object);
 }
 
+/* The record on disk is not an API object. */
 struct err *csi_record_read(struct arena *a, struct bytes json, struct csi_volume *ret)
 {
 	struct value object;

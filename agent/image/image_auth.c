@@ -4,7 +4,7 @@
  *
  * kubernetes.io/dockerconfigjson has
  * {"auths":{"https://index.docker.io/v1/":{"auth":"base64(user:password)"}}}, dockercfg only the
- * inner object. Docker Hub has several host names.
+ * inner object. Docker Hub has several host names. Docker's config.json is not an API object.
  */
 #include "agent/image/image_auth.h"
 

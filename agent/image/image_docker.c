@@ -7,6 +7,7 @@
  *
  * manifest.json is at the end of the archive. Files that it does not name, such as "json" and
  * "VERSION" of the old format, are therefore stored too, and removed as garbage at the next start.
+ * An archive's manifest is not an API object.
  */
 #include "agent/image/image_docker.h"
 

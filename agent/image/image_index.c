@@ -2,7 +2,8 @@
 /*
  * Step: the list of a node's images.
  *
- * A node has tens of images, so lists are searched linearly.
+ * A node has tens of images, so lists are searched linearly. The index on disk is not an API
+ * object.
  */
 #include "agent/image/image_index.h"
 

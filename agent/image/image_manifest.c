@@ -3,7 +3,7 @@
  * Step: parses the documents of an image.
  *
  * Keeps digests, sizes and the few fields that containers need. Documents from registries and
- * archives are not trusted: every field is checked.
+ * archives are not trusted: every field is checked. A document of an image is not an API object.
  */
 #include "agent/image/image_manifest.h"
 

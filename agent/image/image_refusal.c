@@ -7,7 +7,7 @@
  *   {"error_description": "..."}                         RFC 6749, 5.2
  *
  * Other bodies are not shown. The text goes into events, and an image name can lead to any server
- * that the node reaches.
+ * that the node reaches. A registry's response is not an API object.
  */
 #include "agent/image/image_refusal.h"
 

@@ -437,6 +437,7 @@ static void write_token_url(const struct registry *r, const struct image_challen
 	buf_add_byte(url, '\0');
 }
 
+/* A token response is not an API object. */
 static struct err *fetch_token(struct registry *r, struct login *l)
 {
 	scoped_buf url = { 0 };

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: the record of a pod and its JSON encoding. See the header. */
+/*
+ * Step: the record of a pod and its JSON encoding. See the header. The record is not an API object.
+ */
 #include "agent/pod/record.h"
 #include "api/machinery/codec/json.h"
 #include "base/limits.h"

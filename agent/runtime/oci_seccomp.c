@@ -4,7 +4,7 @@
  * config (OCI runtime-spec config-linux.md, "Seccomp").
  *
  * The container runtime defines this profile, and runc has none. It blocks the same calls as those
- * of Docker and containerd.
+ * of Docker and containerd. The profile is not an API object.
  */
 #include "agent/runtime/oci_spec.h"
 

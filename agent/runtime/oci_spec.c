@@ -5,7 +5,8 @@
  *
  * Capabilities, masked paths, shares, quotas and OOM scores are those of kubelet with containerd,
  * so that images behave the same. If this process lacks a privilege (oci_host), default settings
- * are reduced, but explicit requests of the pod are rejected.
+ * are reduced, but explicit requests of the pod are rejected. The OCI configuration is not an API
+ * object.
  */
 #include "agent/runtime/oci_spec.h"
 

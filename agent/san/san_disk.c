@@ -145,7 +145,10 @@ static void add_names(struct arena *a, struct value *object, const char *key,
 		value_append(a, list, value_str(names[i]));
 }
 
-/* The members are those of the API, so that san_disk_read reads them again. */
+/*
+ * The members are those of the API, so that san_disk_read reads them again. The record on disk is
+ * not an API object.
+ */
 void san_record_write(struct buf *out, const struct san_disk *d)
 {
 	struct value object = value_object(), *source;
@@ -169,6 +172,7 @@ void san_record_write(struct buf *out, const struct san_disk *d)
 	json_write(out, &object);
 }
 
+/* The record on disk is not an API object. */
 struct err *san_record_read(struct arena *a, struct bytes json, struct san_disk *ret)
 {
 	struct value object;

@@ -30,6 +30,7 @@ void remote_status_error(const char *message, struct buf *out)
 	buf_add_str(out, "}]},\"code\":500}");
 }
 
+/* A terminal size is not an API object. */
 bool remote_size_parse(struct bytes json, int *ret_rows, int *ret_columns)
 {
 	scoped_arena a = { 0 };

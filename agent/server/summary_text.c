@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: a summary as JSON with the field names of kubelet's stats/v1alpha1. */
+/*
+ * Step: a summary as JSON with the field names of kubelet's stats/v1alpha1. The summary is not an
+ * API object.
+ */
 #include "agent/server/summary.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"

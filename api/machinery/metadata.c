@@ -267,49 +267,44 @@ struct err *metadata_read(struct arena *a, struct bytes object, struct metadata 
 
 /* ---- decoded objects ---- */
 
-static struct value *get_field(const struct value *object, const char *name)
-{
-	return value_get(value_get(object, "metadata"), name);
-}
-
 char *metadata_name(struct arena *a, const struct value *object)
 {
-	return value_cstr(a, get_field(object, "name"));
+	return value_cstr(a, value_path(object, "metadata.name"));
 }
 
 char *metadata_namespace(struct arena *a, const struct value *object)
 {
-	return value_cstr(a, get_field(object, "namespace"));
+	return value_cstr(a, value_path(object, "metadata.namespace"));
 }
 
 char *metadata_uid(struct arena *a, const struct value *object)
 {
-	return value_cstr(a, get_field(object, "uid"));
+	return value_cstr(a, value_path(object, "metadata.uid"));
 }
 
 char *metadata_resource_version(struct arena *a, const struct value *object)
 {
-	return value_cstr(a, get_field(object, "resourceVersion"));
+	return value_cstr(a, value_path(object, "metadata.resourceVersion"));
 }
 
 struct bytes metadata_name_bytes(const struct value *object)
 {
-	return value_bytes(get_field(object, "name"));
+	return value_bytes(value_path(object, "metadata.name"));
 }
 
 struct bytes metadata_namespace_bytes(const struct value *object)
 {
-	return value_bytes(get_field(object, "namespace"));
+	return value_bytes(value_path(object, "metadata.namespace"));
 }
 
 struct bytes metadata_uid_bytes(const struct value *object)
 {
-	return value_bytes(get_field(object, "uid"));
+	return value_bytes(value_path(object, "metadata.uid"));
 }
 
 struct value *metadata_labels(const struct value *object)
 {
-	return get_field(object, "labels");
+	return value_path(object, "metadata.labels");
 }
 
 struct value *metadata_label(const struct value *object, const char *key)
@@ -319,7 +314,7 @@ struct value *metadata_label(const struct value *object, const char *key)
 
 struct value *metadata_annotations(const struct value *object)
 {
-	return get_field(object, "annotations");
+	return value_path(object, "metadata.annotations");
 }
 
 struct value *metadata_annotation(const struct value *object, const char *key)
@@ -329,22 +324,22 @@ struct value *metadata_annotation(const struct value *object, const char *key)
 
 int64_t metadata_generation(const struct value *object)
 {
-	return value_integer(get_field(object, "generation"));
+	return value_integer(value_path(object, "metadata.generation"));
 }
 
 bool metadata_is_deleting(const struct value *object)
 {
-	return get_field(object, "deletionTimestamp") != NULL;
+	return value_path(object, "metadata.deletionTimestamp") != NULL;
 }
 
 bool metadata_has_finalizer(const struct value *object, const char *finalizer)
 {
-	return value_list_has(get_field(object, "finalizers"), BYTES_STR(finalizer));
+	return value_list_has(value_path(object, "metadata.finalizers"), BYTES_STR(finalizer));
 }
 
 const struct value *metadata_controller(const struct value *object)
 {
-	const struct value *owners = get_field(object, "ownerReferences");
+	const struct value *owners = value_path(object, "metadata.ownerReferences");
 
 	for (size_t i = 0; i < value_count(owners); i++) {
 		if (value_true(value_get(value_at(owners, i), "controller")))

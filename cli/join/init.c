@@ -85,6 +85,7 @@ static struct err *choose_names(struct installation *m, struct init_options *o)
 	return NULL;
 }
 
+/* The configuration is not an API object. */
 static struct setup_cluster plan_cluster(struct installation *m, const struct init_options *o)
 {
 	struct setup_cluster c = { .name = o->cluster,
@@ -118,7 +119,10 @@ static struct err *check_ranges(struct arena *a, const struct init_options *o)
 	return cluster_network_check(&n);
 }
 
-/* Reads the cluster from the configuration of a machine that was set up before. */
+/*
+ * Reads the cluster from the configuration of a machine that was set up before. The configuration
+ * is not an API object.
+ */
 static struct err *read_cluster(struct installation *m, struct init_options *o,
 				struct setup_cluster *c)
 {
@@ -172,8 +176,10 @@ static struct err *write_files(struct installation *m, const struct setup *s,
 	return setup_write_configs(m, &lacking, c);
 }
 
-/* A new cluster may be formed only once: afterwards a master that lost its data must not found
- * another one. */
+/*
+ * A new cluster may be formed only once: afterwards a master that lost its data must not found
+ * another one. The configuration is not an API object.
+ */
 static struct err *start_master(struct installation *m)
 {
 	const char *path = installation_config(m, "master.json");

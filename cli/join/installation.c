@@ -64,7 +64,10 @@ static struct err *make_directory(struct installation *m, const char *path, cons
 	return NULL;
 }
 
-/* The parent of a daemon's directory, if that is laid out as by `init` and `join`. */
+/*
+ * The parent of a daemon's directory, if that is laid out as by `init` and `join`. The
+ * configuration is not an API object.
+ */
 static const char *find_data_dir(struct installation *m)
 {
 	for (enum installation_daemon d = 0; d < INSTALLATION_DAEMONS; d++) {
@@ -398,6 +401,7 @@ struct err *installation_stop(struct installation *m, enum installation_daemon d
 	return m->systemd ? stop_unit(m, d) : host_daemons_stop(&process, 1, STOP_GRACE_MS);
 }
 
+/* The configuration is not an API object. */
 struct err *installation_master(struct installation *m, struct request_target *ret)
 {
 	const char *dir;

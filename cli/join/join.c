@@ -358,7 +358,10 @@ static struct err *join_cluster(struct joiner *j, const struct join_options *o, 
 	return e;
 }
 
-/* A second call: it must not succeed for another cluster than that of the token. */
+/*
+ * A second call: it must not succeed for another cluster than that of the token. The configuration
+ * is not an API object.
+ */
 static struct err *check_repeated(struct joiner *j, const struct join_options *o)
 {
 	struct installation *m = &j->machine;

@@ -27,7 +27,7 @@ struct err *setup_name_check(const char *name)
 				 name);
 }
 
-/* The first one, if there is one of each IP family. */
+/* The first one, if there is one of each IP family. The configuration is not an API object. */
 static const char *virtual_ip_of(struct arena *a, const struct setup_cluster *c)
 {
 	const struct value *ip = value_get(&c->settings, "virtualIP");
@@ -36,6 +36,7 @@ static const char *virtual_ip_of(struct arena *a, const struct setup_cluster *c)
 	return text == NULL ? NULL : arena_strndup(a, text, strcspn(text, ","));
 }
 
+/* The configuration is not an API object. */
 static struct value describe_master(struct installation *m, const struct setup *s,
 				    const struct setup_cluster *c)
 {
@@ -64,7 +65,10 @@ static struct value describe_master(struct installation *m, const struct setup *
 	return config;
 }
 
-/* In a dual-stack cluster both addresses: "192.168.1.11,fd00:1::11". */
+/*
+ * In a dual-stack cluster both addresses: "192.168.1.11,fd00:1::11". The configuration is not an
+ * API object.
+ */
 static const char *node_address(struct arena *a, const struct setup *s,
 				const struct setup_cluster *c)
 {
@@ -76,6 +80,7 @@ static const char *node_address(struct arena *a, const struct setup *s,
 	return other == NULL ? s->address : arena_printf(a, "%s,%s", s->address, other);
 }
 
+/* The configuration is not an API object. */
 static struct value describe_agent(struct installation *m, const struct setup *s,
 				   const struct setup_cluster *c)
 {

@@ -204,7 +204,7 @@ static bool is_own_key(struct bytes key, bool moved)
 
 /*
  * Writes the file of a daemon: `config`, then what a user has put into the present file, then `options`.
- * *ret_restart: the options change the file.
+ * *ret_restart: the options change the file. The configuration is not an API object.
  */
 static struct err *update_config(struct cluster *c, const struct topology_node *n,
 				 struct value config, const struct value *options,
@@ -261,6 +261,7 @@ static const char *join_addresses(struct cluster *c, const char *address, const 
 	return other[0] == '\0' ? address : arena_printf(&c->arena, "%s,%s", address, other);
 }
 
+/* The configuration is not an API object. */
 static struct err *write_master_config(struct cluster *c, const struct topology_node *n,
 				       const char *pod_range, const struct up_tuning *tuning,
 				       bool *ret_restart)
@@ -337,6 +338,7 @@ static struct value choose_thresholds(struct cluster *c)
 	return thresholds;
 }
 
+/* The configuration is not an API object. */
 static struct err *write_agent_config(struct cluster *c, const struct topology_node *n,
 				      size_t hollow_before, bool *ret_restart)
 {

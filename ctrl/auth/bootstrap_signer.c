@@ -41,6 +41,7 @@ static void add_signature(struct reconcile *rc, const struct value *secret, stru
 		  value_str(arena_text(rc->arena, buf_bytes(&signature))));
 }
 
+/* A ConfigMap's data is not an API object. */
 static struct value sign_info(struct reconcile *rc, const struct value *data)
 {
 	struct bytes text = value_bytes(value_get(data, "kubeconfig"));

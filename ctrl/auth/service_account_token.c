@@ -71,7 +71,10 @@ static bool check_account(struct reconcile *rc, const char *name, const char *ui
 	return true;
 }
 
-/* pkg/serviceaccount/legacy.go. Returns NULL after a failure; the key is retried. */
+/*
+ * pkg/serviceaccount/legacy.go. Returns NULL after a failure; the key is retried. A set of claims
+ * is not an API object.
+ */
 static const char *make_token(struct reconcile *rc, const struct cache_row *secret,
 			      const struct cache_row *account)
 {

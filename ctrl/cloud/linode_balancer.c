@@ -181,6 +181,7 @@ static const char *node_label(struct arena *a, const char *name)
 	return strlen(label) < LABEL_MIN ? arena_printf(a, "node-%s", label) : label;
 }
 
+/* A document of Linode is not an API object. */
 static void set_checks(struct arena *a, const struct cloud_balancer *b, bool udp,
 		       struct value *config)
 {
@@ -204,6 +205,7 @@ static bool is_http(struct arena *a, const struct cloud_balancer *b, const struc
 	return !port->udp && strcmp(get_port_setting(a, b, port, "protocol", "tcp"), "http") == 0;
 }
 
+/* A document of Linode is not an API object. */
 struct value linode_config_make(struct arena *a, const struct cloud_balancer *b,
 				const struct cloud_port *port, const struct cloud_target *targets,
 				size_t target_count)
@@ -236,6 +238,7 @@ struct value linode_config_make(struct arena *a, const struct cloud_balancer *b,
 	return config;
 }
 
+/* A document of Linode is not an API object. */
 struct value linode_balancer_make(struct arena *a, const struct cloud_balancer *b,
 				  const char *region, const struct cloud_target *targets,
 				  size_t target_count)
@@ -269,6 +272,7 @@ static bool has_members(struct arena *a, const struct value *have, const struct 
 	return true;
 }
 
+/* A document of Linode is not an API object. */
 bool linode_config_compare(struct arena *a, struct value *wanted, const struct value *config,
 			   const struct value *const *nodes, size_t node_count)
 {

@@ -3,7 +3,7 @@
  * Step: compares the routes of pods with the ranges in a VPC of Linode.
  *
  * The list of a VPC has an item for the address of each interface, and one for each of its ranges. The API sets
- * all ranges of an interface at once.
+ * all ranges of an interface at once. A document of Linode is not an API object.
  */
 #include "ctrl/cloud/linode_routes.h"
 

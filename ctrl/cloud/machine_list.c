@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: reads machines from the JSON of the providers. Unknown members are ignored. */
+/*
+ * Step: reads machines from the JSON of the providers. Unknown members are ignored. A provider's
+ * list is not an API object.
+ */
 #include "ctrl/cloud/machine_list.h"
 
 #include "api/machinery/text_format.h"

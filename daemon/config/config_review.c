@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: finds mistakes in a configuration file that do not keep its daemon from starting: a file that worked must
- * still work after an upgrade. Daemons log them, and `tripod config check` prints them.
+ * still work after an upgrade. Daemons log them, and `tripod config check` prints them. The
+ * configuration is not an API object.
  */
 #include "daemon/config/config_file.h"
 #include "daemon/config/config_reader.h"

@@ -78,6 +78,7 @@ static void derive_key(struct bytes secret, uint8_t ret[KEY_LEN])
 	ASSERT(mac != NULL && len == KEY_LEN);
 }
 
+/* The sealed document is not an API object. */
 void cluster_keys_seal(const struct cluster_keys *k, struct bytes secret, struct buf *out)
 {
 	EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
@@ -144,6 +145,7 @@ static int64_t read_number(const struct value *object, const char *name)
 	return value_integer(&n);
 }
 
+/* The sealed document is not an API object. */
 struct err *cluster_keys_unseal(struct arena *a, struct bytes sealed, struct bytes secret,
 				struct cluster_keys *ret)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: reads and writes attachment records and finds CNI configuration files.
+ * io: reads and writes attachment records and finds CNI configuration files. The record is not an
+ * API object.
  */
 #include <dirent.h>
 #include <errno.h>

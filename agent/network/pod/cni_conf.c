@@ -2,7 +2,8 @@
 /*
  * Step: the JSON of CNI: network configurations, plugin input and results.
  *
- * The plugins' own settings are not interpreted but passed on unchanged.
+ * The plugins' own settings are not interpreted but passed on unchanged. A CNI document is not an
+ * API object.
  */
 #include "agent/network/pod/cni.h"
 #include "api/machinery/codec/json.h"

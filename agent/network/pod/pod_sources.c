@@ -45,6 +45,7 @@ static bool copy_plain(struct bytes text, const char *characters, char *ret, siz
 	return ret[strspn(ret, characters)] == '\0';
 }
 
+/* A CNI result is not an API object. */
 struct pod_source *pod_source_read(const char *ns, const char *uid, const struct value *result)
 {
 	const struct value *interfaces = value_get(result, "interfaces");

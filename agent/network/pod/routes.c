@@ -170,6 +170,7 @@ static struct known *remember_route(struct routes *r, const char *cidr, const ch
 	return k;
 }
 
+/* The output of ip is not an API object. */
 void routes_learn(struct routes *r, const struct value *list, const struct route_config *config)
 {
 	scoped_arena a = { 0 };

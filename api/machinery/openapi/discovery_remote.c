@@ -162,6 +162,7 @@ static void use_definitions(struct arena *a, struct definitions *d, const struct
 	}
 }
 
+/* An OpenAPI document is not an API object. */
 bool discovery_remote_openapi(struct bytes document, const char *group, const char *version,
 			      struct buf *paths, struct buf *definitions)
 {
@@ -199,6 +200,7 @@ bool discovery_remote_openapi(struct bytes document, const char *group, const ch
 	return true;
 }
 
+/* An OpenAPI document is not an API object. */
 const char *discovery_remote_hash(struct arena *a, struct bytes index, const char *group,
 				  const char *version)
 {

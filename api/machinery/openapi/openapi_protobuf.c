@@ -7,7 +7,7 @@
  * become vendor extensions, whose values are YAML; JSON is valid YAML.
  *
  * Paths and definitions are one message each, written in parts, because decoders merge repeated
- * occurrences of a message field.
+ * occurrences of a message field. An OpenAPI document is not an API object.
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/openapi/openapi.h"

@@ -410,6 +410,7 @@ static struct err *charge_path(struct patch_cost *cost, struct value *v, const s
 				 "the patch has too many operations on large lists or objects");
 }
 
+/* An operation of a JSON patch is not an API object. */
 static struct err *run_operation(struct arena *a, struct value *document,
 				 const struct value *operation, struct patch_cost *cost)
 {

@@ -21,6 +21,7 @@ static void add_time(struct arena *a, struct value *to, const char *member, int6
 	value_set(a, to, member, value_str(arena_strdup(a, text)));
 }
 
+/* An audit event is not an API object. */
 static void add_reference(struct arena *a, const struct audit_event *e, struct value *to)
 {
 	const struct attributes *at = e->at;
@@ -39,6 +40,7 @@ static void add_reference(struct arena *a, const struct audit_event *e, struct v
 	value_set(a, to, "objectRef", v);
 }
 
+/* An audit event is not an API object. */
 static void add_status(struct arena *a, const struct audit_event *e, struct value *to)
 {
 	static const char *const copied[] = { "status", "message", "reason", "details" };
@@ -81,6 +83,7 @@ static void add_annotations(struct arena *a, const struct audit_event *e, struct
 		value_set(a, to, "annotations", v);
 }
 
+/* An audit event is not an API object. */
 void audit_event_write(const struct audit_event *e, struct buf *out)
 {
 	struct value v = value_object();

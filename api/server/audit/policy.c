@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: checks and evaluates an audit policy (k8s.io/apiserver/pkg/audit/policy). */
+/*
+ * Step: checks and evaluates an audit policy (k8s.io/apiserver/pkg/audit/policy). An audit policy
+ * is not an API object.
+ */
 #include "api/server/audit/policy.h"
 
 #include "api/machinery/text_format.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: reads the server and the credentials of an audit webhook from a kubeconfig. */
+/*
+ * Step: reads the server and the credentials of an audit webhook from a kubeconfig. A kubeconfig is
+ * not an API object.
+ */
 #include "api/server/audit/webhook.h"
 #include "base/encoding.h"
 

@@ -4,7 +4,8 @@
  * pkg/serviceaccount/claims.go).
  *
  * A token is valid until it expires, and while its service account and each bound object exist:
- * with the same uid, and not terminating for more than a minute.
+ * with the same uid, and not terminating for more than a minute. A set of claims is not an API
+ * object.
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/token.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: documents by which others verify our tokens: OpenID Connect Discovery 1.0, section 3, with
- * the members that Kubernetes provides, and the JSON Web Key Set (RFC 7517, section 5).
+ * the members that Kubernetes provides, and the JSON Web Key Set (RFC 7517, section 5). An OpenID
+ * document is not an API object.
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/token.h"

@@ -5,7 +5,7 @@
  *
  * Three parts of strict base64url, the first two are JSON objects. The caller must verify the
  * signature of signed_part before it uses a claim. A header with "crit" is refused, since no
- * extension is supported (RFC 7515, 4.1.11).
+ * extension is supported (RFC 7515, 4.1.11). A JWT is not an API object.
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/token.h"

@@ -23,6 +23,7 @@ struct verdict {
 	bool unbound; /* The error concerns only the policy. */
 };
 
+/* The audit annotation is not an API object. */
 static void record_failure(struct api_request *r, const struct policy_binding *b,
 			   const struct policy_decision *d)
 {

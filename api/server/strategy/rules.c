@@ -442,6 +442,7 @@ struct value *list_seek(struct field_errors *e, const struct value *list, const 
 
 	if (value_count(list) < INDEXED_FROM)
 		return list_find(list, key, text);
+	/* The index is not an API object. */
 	place = value_get_key(&index_of(e, list, key)->places, text);
 	return place == NULL ? NULL : value_at(list, (size_t)place->integer);
 }

@@ -312,6 +312,7 @@ static void add_internal(struct arena *a, struct value *out, struct type t, cons
 		value_set(a, out, go_name(a, name), internal_field(a, t, f, value_get(v, name)));
 }
 
+/* The result, with Go's field names, is not an API object. */
 static struct value internal_pod_spec(struct arena *a, struct type t, const struct value *v)
 {
 	const struct type context_type = type_builtin(K8S_CORE_V1_POD_SECURITY_CONTEXT);
@@ -349,6 +350,7 @@ static void move_after(struct value *v, const char *name, const char *before)
 	value_moved(v);
 }
 
+/* The result, with Go's field names, is not an API object. */
 struct value semantic_internal(struct arena *a, struct type t, const struct value *v)
 {
 	struct value out = value_object();

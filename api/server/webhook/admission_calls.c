@@ -268,6 +268,7 @@ static void annotate_call(const struct review_call *q, const char *topic, const 
 		       value);
 }
 
+/* The audit annotation is not an API object. */
 static const char *describe_call(const struct review_call *q, const char *key, struct value v)
 {
 	struct arena *a = q->run->r->a;
@@ -283,7 +284,10 @@ static const char *describe_call(const struct review_call *q, const char *key, s
 	return arena_text(a, buf_bytes(&text));
 }
 
-/* A patch may contain Secrets, so it is recorded only together with the request. */
+/*
+ * A patch may contain Secrets, so it is recorded only together with the request. The audit
+ * annotation is not an API object.
+ */
 static void annotate_mutation(const struct review_call *q, bool changed)
 {
 	enum audit_level level = audit_request_level(q->run->r);

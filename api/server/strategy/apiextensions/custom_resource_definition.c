@@ -239,7 +239,10 @@ static void check_parts(struct field_errors *e, const struct versions *versions,
 				 value_get(v, "selectableFields"), schema);
 }
 
-/* The versions in the internal form: without shared parts. */
+/*
+ * The versions in the internal form: without shared parts. The result, with Go's field names, is
+ * not an API object.
+ */
 static struct value internal_versions(struct arena *a, const struct versions *all)
 {
 	static const char *const members[][2] = { { "Name", "name" },

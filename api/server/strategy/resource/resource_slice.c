@@ -186,6 +186,7 @@ static bool is_version(struct bytes text)
 	return s == end;
 }
 
+/* The value in the message, with Go's field names, is not an API object. */
 static void check_attribute(struct field_errors *e, const struct field_path *p,
 			    const struct value *v)
 {

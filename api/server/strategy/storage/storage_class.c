@@ -81,6 +81,7 @@ static struct bytes term_key(struct arena *a, const struct value *expressions)
 	return BYTES(arena_dup(a, out.data, out.len), out.len);
 }
 
+/* The table of known terms is not an API object. */
 static void check_topologies(struct field_errors *e, const struct value *list)
 {
 	const struct value empty = value_str("");
