@@ -121,7 +121,7 @@ bool admission_lookup(struct admission *ad, struct value *ret, const char *key_f
 	key = err_newv(ERR_INVALID, key_fmt, args);
 	va_end(args);
 	for (size_t i = 0; i < world_count && !found; i++) {
-		found = strcmp(world[i].key, key->message) == 0;
+		found = strcmp(world[i].key, below_root(key->message)) == 0;
 		if (found)
 			*ret = world_object(ad->r->a, i);
 	}
