@@ -483,7 +483,10 @@ static struct err *write_client_files(struct cluster *c)
 					 API_PORT, endpoints, c->topology.master_count + 1);
 }
 
-/* The option --store-only stays in the configuration, like the others. */
+/*
+ * The option --store-only stays in the configuration, like the others. The configuration is not an
+ * API object.
+ */
 static bool was_store_only(struct cluster *c)
 {
 	struct value config = value_object();
