@@ -13,7 +13,7 @@ tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${BUILD:-$tree/build/release}
 TAG=tpnet$$
 DIR=$(mktemp -d /tmp/tripod-netlab.XXXXXX)
-declare -A ip node_pid pids
+declare -A ip=() node_pid=() pids=()
 
 netlab_end() {
 	local status=$? ns
