@@ -198,7 +198,7 @@ void image_index_drop_archive(struct image_index *x, size_t place)
 		free(s->digests[n]);
 	free(s->digests);
 	free(s->file);
-	*s = x->archives[--x->archive_count];
+	memmove(s, &x->archives[--x->archive_count], sizeof(*s));
 }
 
 void image_index_outdate_archives(struct image_index *x)

@@ -495,9 +495,11 @@ static void execute_action(struct pod_worker *w, const struct pod_action *action
 		container_stop_now(run);
 		break;
 	case POD_WAIT_CRASH:
+		ASSERT(c != NULL);
 		wait_crash(w, c);
 		break;
 	case POD_WAIT_PULL:
+		ASSERT(c != NULL);
 		wait_pull(w, c);
 		break;
 	case POD_FAIL:
