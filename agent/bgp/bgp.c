@@ -15,6 +15,8 @@
 #include "agent/volume/sources.h"
 #include "api/client/events.h"
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/metadata.h"
+#include "base/array.h"
 #include "base/log.h"
 #include "base/metrics.h"
 
@@ -472,7 +474,7 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 
 void bgp_set_node(struct bgp *b, const struct value *node)
 {
-	const struct value *labels = value_path(node, "metadata.labels");
+	const struct value *labels = metadata_labels(node);
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
@@ -492,7 +494,7 @@ void bgp_set_addresses(struct bgp *b, const struct ip *addresses, size_t count)
 		same = ip_cmp(&addresses[i], &b->addresses[i]) == 0;
 	if (same)
 		return;
-	b->addresses = mem_realloc(b->addresses, (count + 1) * sizeof(*addresses));
+	ARRAY_RESIZE(b->addresses, count + 1);
 	if (count > 0)
 		memcpy(b->addresses, addresses, count * sizeof(*addresses));
 	b->address_count = count;

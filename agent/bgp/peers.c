@@ -4,6 +4,8 @@
 
 #include <ctype.h>
 
+#include "api/machinery/metadata.h"
+
 #define PASSWORD_BYTES_MAX 80 /* TCP_MD5SIG_MAXKEYLEN */
 
 static bool read_nodes(struct bgp_peer *p, const struct value *selector)
@@ -28,8 +30,8 @@ struct bgp_peer *bgp_peer_new(const struct value *object)
 	arena_init(&a, 256);
 	p = ARENA_NEW(&a, struct bgp_peer);
 	p->arena = a;
-	p->name = value_cstr(&p->arena, value_path(object, "metadata.name"));
-	p->uid = value_cstr(&p->arena, value_path(object, "metadata.uid"));
+	p->name = metadata_name(&p->arena, object);
+	p->uid = metadata_uid(&p->arena, object);
 	p->local_asn = (uint32_t)value_integer(value_get(spec, "localASN"));
 	p->peer_asn = (uint32_t)value_integer(value_get(spec, "peerASN"));
 	p->port = (uint16_t)value_integer(value_get(spec, "peerPort"));

@@ -2,6 +2,7 @@
 /* Step: see csi_resize.h. */
 #include "agent/csi/csi_resize.h"
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 
 #define STATUSES "allocatedResourceStatuses"
@@ -21,8 +22,8 @@ struct quantity csi_resize_read(const struct value *object, const char *path)
 static bool needs_every_node(const struct value *claim)
 {
 	return value_list_has(value_path(claim, "spec.accessModes"), BYTES_STR("ReadWriteMany")) &&
-	       value_get(value_path(claim, "metadata.annotations"),
-			 "volume.kubernetes.io/node-expansion-not-required") == NULL;
+	       metadata_annotation(claim, "volume.kubernetes.io/node-expansion-not-required") ==
+		       NULL;
 }
 
 /* The decision for a claim without a resize status, whose volume is too small on this node. */

@@ -19,6 +19,7 @@
 #include "agent/image/image_library.h"
 #include "api/machinery/codec/codec.h"
 #define LOG_COMPONENT "image"
+#include "api/machinery/metadata.h"
 #include "base/log.h"
 #include "base/sm.h"
 
@@ -453,7 +454,7 @@ static void read_next_secret(struct pull *p)
 		.target = { .group = "",
 			    .version = "v1",
 			    .resource = "secrets",
-			    .ns = value_cstr(&p->a, value_path(pod, "metadata.namespace")),
+			    .ns = metadata_namespace(&p->a, pod),
 			    .name = value_cstr(&p->a, value_get(item, "name")),
 			    .subresource = "" },
 		.done = on_secret,

@@ -15,6 +15,7 @@
  */
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_spec.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/node_match.h"
 #include "api/machinery/taints.h"
 #include "base/limits.h"
@@ -470,7 +471,7 @@ int resize_rank_compare(const struct resize_rank *a, const struct resize_rank *b
 
 bool agent_pod_is_static(const struct value *pod)
 {
-	const struct value *annotations = value_path(pod, "metadata.annotations");
+	const struct value *annotations = metadata_annotations(pod);
 
 	return value_is(value_get(annotations, "kubernetes.io/config.source"), "file") &&
 	       value_get(annotations, "kubernetes.io/config.mirror") == NULL;

@@ -8,6 +8,7 @@
 #include "agent/pod/env.h"
 #include "agent/runtime/oci_spec.h"
 #include "agent/volume/downward.h"
+#include "api/machinery/metadata.h"
 #include "base/limits.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -141,7 +142,7 @@ static struct err *resolve_key_ref(struct arena *a, const struct env_input *in,
 	char *name = value_cstr(a, value_get(ref, "name"));
 	bool optional = value_true(value_get(ref, "optional"));
 	const struct value *object = in->object(in->data, resource, name);
-	const char *ns = value_cstr(a, value_path(in->pod, "metadata.namespace"));
+	const char *ns = metadata_namespace(a, in->pod);
 	struct bytes key = value_bytes(value_get(ref, "key"));
 
 	if (object == NULL)

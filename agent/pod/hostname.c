@@ -6,6 +6,8 @@
  */
 #include "agent/pod/hostname.h"
 
+#include "api/machinery/metadata.h"
+
 #define LABEL_MAX 63 /* Maximum length of a user's name, as in kubelet. */
 
 /* Truncates a name and removes trailing '-' and '.'. */
@@ -38,7 +40,7 @@ struct pod_hostname pod_hostname_of(struct arena *a, const struct value *pod,
 		return ret;
 	ret.domain =
 		arena_printf(a, "%s.%s.svc.%s", value_cstr(a, value_path(pod, "spec.subdomain")),
-			     value_cstr(a, value_path(pod, "metadata.namespace")), cluster_domain);
+			     metadata_namespace(a, pod), cluster_domain);
 	if (value_true(value_path(pod, "spec.setHostnameAsFQDN")))
 		ret.kernel = arena_printf(a, "%s.%s", ret.host, ret.domain);
 	return ret;

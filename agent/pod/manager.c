@@ -19,6 +19,7 @@
 #include "agent/pod/pods_impl.h"
 #include "agent/pod/preempt.h"
 #include "agent/pod/status.h"
+#include "api/machinery/metadata.h"
 #include "base/log.h"
 
 #define LOG_CHECK_MS (10 * 1000) /* kubelet's containerLogMonitorInterval. */
@@ -87,7 +88,7 @@ static void adopt_pod(struct pods *p, const char *uid)
 	if (e != NULL)
 		log_warn("cannot read the record of a pod", LOG_STR("pod", w->name), LOG_ERR(e));
 	err_free(e);
-	if (value_path(&w->tree->pod, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(&w->tree->pod))
 		w->record.stage = POD_STAGE_TERMINATING;
 	adopt_logs(w, &a);
 	pod_worker_adopt(w);
@@ -361,8 +362,8 @@ static bool preempt_for(struct pod_worker *w, struct arena *a, const struct valu
 		return false;
 	}
 	for (size_t i = 0; i < count; i++) {
-		struct pod_worker *victim = map_get(
-			&w->pods->workers, value_bytes(value_path(others[i], "metadata.uid")));
+		struct pod_worker *victim =
+			map_get(&w->pods->workers, metadata_uid_bytes(others[i]));
 
 		if (!victims[i])
 			continue;
@@ -432,7 +433,7 @@ static void add_pod(struct pods *p, struct pod_tree *tree)
 {
 	struct pod_worker *w = pod_worker_new(p, tree, OBJECT_CURRENT);
 
-	if (value_path(&tree->pod, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(&tree->pod))
 		pod_worker_terminate(w);
 	else if (pod_worker_is(w, WORKER_MANAGING))
 		admit_pod(p, w);
@@ -450,7 +451,7 @@ void agent_pods_set(struct pods *p, struct bytes stored)
 		err_free(e);
 		return;
 	}
-	w = map_get(&p->workers, value_bytes(value_path(&tree->pod, "metadata.uid")));
+	w = map_get(&p->workers, metadata_uid_bytes(&tree->pod));
 	if (w == NULL)
 		add_pod(p, tree);
 	else if (!pod_worker_is(w, WORKER_DETACHED))
@@ -698,9 +699,9 @@ struct err *agent_pods_find(struct pods *p, const char *ns, const char *name, co
 	if (w == NULL)
 		return err_new(ERR_NOT_FOUND, "pod \"%s\" does not exist", name);
 	if (container == NULL || container[0] == '\0')
-		container =
-			value_cstr(&a, value_get(value_path(&w->tree->pod, "metadata.annotations"),
-						 "kubectl.kubernetes.io/default-container"));
+		container = value_cstr(
+			&a, metadata_annotation(&w->tree->pod,
+						"kubectl.kubernetes.io/default-container"));
 	for (size_t i = 0; i < w->record.count; i++) {
 		const struct pod_container *c = &w->record.containers[i];
 

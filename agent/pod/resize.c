@@ -21,6 +21,7 @@
 #include "agent/pod/admit.h"
 #include "agent/pod/pods_impl.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 
 #define RETRY_MS (10 * 1000)
 
@@ -171,8 +172,7 @@ static void emit_resize_event(struct pod_worker *w, const char *type, const char
 	buf_add_byte(&more, '\0');
 	pod_worker_event(w, NULL, type, reason, "Pod resize %s: {%s,\"generation\":%lld%s}", what,
 			 pod_container_resources_text(&a, pod),
-			 (long long)value_integer(value_path(&w->tree->pod, "metadata.generation")),
-			 more.data);
+			 (long long)metadata_generation(&w->tree->pod), more.data);
 }
 
 /* ---- Cgroups ---- */

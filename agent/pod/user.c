@@ -11,6 +11,7 @@
 #include "agent/disk/inside.h"
 #include "agent/pod/user.h"
 #include "agent/runtime/oci_spec.h"
+#include "api/machinery/metadata.h"
 
 #define FILE_BYTES_MAX (16 * 1024 * 1024)
 
@@ -192,10 +193,10 @@ struct err *container_user_check(const struct value *pod, const struct value *co
 				 const char *image_user, const struct container_user *user)
 {
 	const struct value *run_as_user = oci_security(pod, container, "runAsUser");
-	struct bytes pod_name = value_bytes(value_path(pod, "metadata.name"));
-	struct bytes ns = value_bytes(value_path(pod, "metadata.namespace"));
+	struct bytes pod_name = metadata_name_bytes(pod);
+	struct bytes ns = metadata_namespace_bytes(pod);
 	struct bytes name = value_bytes(value_get(container, "name"));
-	struct bytes uid = value_bytes(value_path(pod, "metadata.uid"));
+	struct bytes uid = metadata_uid_bytes(pod);
 
 	if (!value_true(oci_security(pod, container, "runAsNonRoot")))
 		return NULL;

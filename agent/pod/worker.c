@@ -16,6 +16,7 @@
 #include "agent/disk/remove.h"
 #include "agent/pod/pods_impl.h"
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -381,7 +382,7 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 	update_containers(w);
 	if (changed)
 		save_object(w);
-	if (value_path(&tree->pod, "metadata.deletionTimestamp") != NULL)
+	if (metadata_is_deleting(&tree->pod))
 		pod_worker_terminate(w);
 	check_declared_phase(w);
 	pod_worker_allocate_desired(w);
