@@ -13,6 +13,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/value.h"
+#include "base/limits.h"
 #include "base/map.h"
 
 #define INDEX_FROM 24 /* Number of members from which an object gets an index. */
@@ -254,6 +255,14 @@ bool value_empty(const struct value *v)
 	default:
 		return v->len == 0;
 	}
+}
+
+struct err *value_check_count(size_t values)
+{
+	if (values <= (size_t)LIMIT_OBJECT_VALUES)
+		return NULL;
+	return err_new(ERR_TOO_LARGE, "the object has more than %lld values",
+		       (long long)LIMIT_OBJECT_VALUES);
 }
 
 bool value_deeper_than(const struct value *v, size_t levels)

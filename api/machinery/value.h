@@ -139,6 +139,11 @@ static inline size_t value_count(const struct value *v)
 bool value_empty(const struct value *v);
 /* Whether lists and objects are nested deeper than `levels`. Does not recurse any deeper. */
 bool value_deeper_than(const struct value *v, size_t levels);
+/*
+ * ERR_TOO_LARGE beyond LIMIT_OBJECT_VALUES. A value takes two bytes in a request and 16 to 150 in each
+ * copy of its tree, so a limit in bytes alone does not bound memory.
+ */
+struct err *value_check_count(size_t values) MUST_CHECK;
 /* A C string in the arena; "" if v is not a string. */
 char *value_cstr(struct arena *a, const struct value *v);
 

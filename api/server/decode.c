@@ -154,9 +154,10 @@ static void set_type_meta(struct arena *a, struct type t, struct value *object)
 /* "ConfigMap in version "v1" cannot be handled as a ConfigMap: ..." */
 static struct err *not_handled_error(struct type t, struct err *e)
 {
-	return is_options(t) ? e
-			     : err_wrap(e, "%s in version \"%s\" cannot be handled as a %s",
-					type_name(t), type_version(t), type_name(t));
+	return is_options(t) || e->code == ERR_TOO_LARGE
+		       ? e
+		       : err_wrap(e, "%s in version \"%s\" cannot be handled as a %s", type_name(t),
+				  type_version(t), type_name(t));
 }
 
 static struct err *report_problems(struct api_request *r, struct type t,
@@ -205,6 +206,7 @@ struct err *api_decode_json(struct api_request *r, struct type t, struct bytes j
 	struct arena scratch;
 	struct err *e;
 
+	TRY(json_check_values(json));
 	/* A large body is not kept as two trees. */
 	arena_init(&scratch, 0);
 	e = check_json_type(r, json.len > LARGE_BODY_BYTES ? &scratch : r->a, t, json);
@@ -230,7 +232,7 @@ static struct err *decode_protobuf(struct api_request *r, struct type t, struct 
 		return shown;
 	}
 	TRY(check_type_meta(r->a, t, envelope.api_version, envelope.kind));
-	e = codec_protobuf_read(r->a, t, envelope.raw, false, ret);
+	e = codec_protobuf_read_request(r->a, t, envelope.raw, ret);
 	if (e != NULL)
 		return not_handled_error(t, e);
 	set_type_meta(r->a, t, ret);
@@ -266,10 +268,32 @@ static struct err *count_items(const struct value *v, size_t *items)
 	return NULL;
 }
 
+/* Without managedFields, which are the server's and at most as many for each manager. */
+static size_t count_values(const struct value *v, const struct value *managed)
+{
+	size_t count = 1;
+
+	if (v == managed)
+		return 0;
+	for (uint32_t i = 0; v->type == VALUE_LIST && i < v->len; i++)
+		count += count_values(&v->items[i], managed);
+	for (uint32_t i = 0; v->type == VALUE_OBJECT && i < v->len; i++)
+		count += count_values(&v->members[i].value, managed);
+	return v->type == VALUE_RAW ? json_count_values(value_bytes(v)) : count;
+}
+
+static size_t count_own_values(const struct value *object)
+{
+	return count_values(object, value_path(object, "metadata.managedFields"));
+}
+
 struct err *api_check_size(const struct api_request *r)
 {
-	size_t items = 0;
+	size_t items = 0, values = count_own_values(&r->object);
 
+	/* Patches could add values without end. An object from before the limit may still be changed. */
+	if (values > (size_t)LIMIT_OBJECT_VALUES && values > count_own_values(&r->old))
+		return value_check_count(values);
 	return r->custom != NULL ? NULL : count_items(&r->object, &items);
 }
 
@@ -292,6 +316,8 @@ struct err *api_decode_body(struct api_request *r, struct type t, struct value *
 		struct codec_problems repeated = { 0 };
 		scoped_err struct err *e = yaml_to_json_strict(r->a, body, &repeated, &json);
 
+		if (e != NULL && e->code == ERR_TOO_LARGE)
+			return err_new(e->code, "%s", e->message);
 		if (e != NULL)
 			return unrecognized_error(r, t, e->message);
 		if (repeated.count > 0 && r->options.field_validation == VALIDATION_STRICT)

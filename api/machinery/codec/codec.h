@@ -90,6 +90,9 @@ struct bytes codec_envelope_message(struct bytes b);
  * from b. `trusted`: skip the validation of UTF-8 and raw JSON, for bytes that we encoded. */
 struct err *codec_protobuf_read(struct arena *a, struct type t, struct bytes b, bool trusted,
 				struct value *ret) MUST_CHECK;
+/* The same for the body of a request: not trusted, and limited by value_check_count. */
+struct err *codec_protobuf_read_request(struct arena *a, struct type t, struct bytes b,
+					struct value *ret) MUST_CHECK;
 /* Decodes stored bytes (an envelope, or JSON for custom resources). *ret_type is the type named in
  * them. */
 struct err *codec_storage_read(struct arena *a, struct bytes b, struct type *ret_type,

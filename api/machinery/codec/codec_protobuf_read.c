@@ -19,11 +19,19 @@ struct reader {
 	struct arena *arena;
 	bool trusted;
 	int depth;
+	bool limits_values; /* See value_check_count. */
+	size_t values;
 };
 
 static struct err *corrupt_error(struct type t, const char *what)
 {
 	return err_new(ERR_BAD_REQUEST, "proto: %s: %s", type_name(t), what);
+}
+
+static struct err *count_values(struct reader *r, size_t more)
+{
+	r->values += more;
+	return r->limits_values ? value_check_count(r->values) : NULL;
 }
 
 static struct err *read_message(struct reader *r, struct type t, struct bytes b,
@@ -134,9 +142,10 @@ static struct err *read_raw(struct reader *r, struct type t, struct bytes b, str
 	if (wire_bad(&w))
 		return corrupt_error(t, "bad raw value");
 	*ret = raw.len == 0 ? value_null() : value_raw(raw);
-	if (raw.len > 0 && !r->trusted)
-		return value_expand(r->arena, ret);
-	return NULL;
+	if (raw.len == 0 || r->trusted)
+		return NULL;
+	TRY(count_values(r, json_count_values(raw) - 1));
+	return value_expand(r->arena, ret);
 }
 
 static struct err *read_schema_or(struct reader *r, struct type t, const struct schema_field *f,
@@ -174,6 +183,7 @@ static struct err *read_element(struct reader *r, struct type t, const struct sc
 
 	if (w->type != expected)
 		return corrupt_error(t, "wrong wire type");
+	TRY(count_values(r, 1));
 	switch (f->type) {
 	case FIELD_BOOL:
 		*ret = value_bool(w->varint != 0);
@@ -401,15 +411,26 @@ static struct err *read_message(struct reader *r, struct type t, struct bytes b,
 	return read_fields(r, t, b, 0, false, object);
 }
 
-struct err *codec_protobuf_read(struct arena *a, struct type t, struct bytes b, bool trusted,
-				struct value *ret)
+static struct err *read_root(struct reader r, struct type t, struct bytes b, struct value *ret)
 {
-	struct reader r = { .arena = a, .trusted = trusted, .depth = (int)LIMIT_JSON_DEPTH };
 	struct value v = value_object();
 
+	r.depth = (int)LIMIT_JSON_DEPTH;
 	TRY(read_message(&r, t, b, &v));
 	*ret = v;
 	return NULL;
+}
+
+struct err *codec_protobuf_read(struct arena *a, struct type t, struct bytes b, bool trusted,
+				struct value *ret)
+{
+	return read_root((struct reader){ .arena = a, .trusted = trusted }, t, b, ret);
+}
+
+struct err *codec_protobuf_read_request(struct arena *a, struct type t, struct bytes b,
+					struct value *ret)
+{
+	return read_root((struct reader){ .arena = a, .limits_values = true }, t, b, ret);
 }
 
 bool codec_is_envelope(struct bytes b)

@@ -13,6 +13,10 @@
  * an error.
  */
 struct err *json_parse(struct arena *a, struct bytes text, struct value *ret) MUST_CHECK;
+/* The number of scalars, lists and objects that json_parse would make of valid text. Allocates nothing. */
+size_t json_count_values(struct bytes text);
+/* For the text of a client, before it is parsed: see value_check_count. */
+struct err *json_check_values(struct bytes text) MUST_CHECK;
 
 /* Appends the tree, with members in their current order. */
 void json_write(struct buf *out, const struct value *v);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: parses JSON to a tree with yyjson. Numbers are kept as text, because Kubernetes keeps it in
- * raw fields and quotes it in errors. yyjson's values are copied to struct value; their strings
- * stay in the arena.
+ * raw fields and quotes it in errors. yyjson's values are copied to struct value and freed; their
+ * strings stay in a copy of the text in the arena.
  */
 #include <errno.h>
 #include <math.h>
@@ -11,6 +11,9 @@
 
 #include "api/machinery/codec/json.h"
 #include "base/limits.h"
+
+/* yyjson's values for a longer text are on the heap: in the arena they would double the tree. */
+#define IN_ARENA_BYTES_MAX 4096
 
 static void *alc_malloc(void *ctx, size_t size)
 {
@@ -102,16 +105,50 @@ struct err *json_parse(struct arena *a, struct bytes text, struct value *ret)
 	const yyjson_alc alc = {
 		.malloc = alc_malloc, .realloc = alc_realloc, .free = alc_free, .ctx = a
 	};
+	char *copy = arena_alloc(a, text.len + YYJSON_PADDING_SIZE);
 	struct value out;
 	yyjson_doc *doc;
+	struct err *e;
 
-	doc = yyjson_read_opts((char *)(uintptr_t)text.data, text.len, YYJSON_READ_NUMBER_AS_RAW,
-			       &alc, NULL);
+	if (text.len > 0)
+		memcpy(copy, text.data, text.len);
+	memset(copy + text.len, 0, YYJSON_PADDING_SIZE);
+	doc = yyjson_read_opts(copy, text.len, YYJSON_READ_NUMBER_AS_RAW | YYJSON_READ_INSITU,
+			       text.len <= IN_ARENA_BYTES_MAX ? &alc : NULL, NULL);
 	if (doc == NULL)
 		return json_syntax_error(text);
-	TRY(convert_value(a, yyjson_doc_get_root(doc), (int)LIMIT_JSON_DEPTH, &out));
-	*ret = out;
-	return NULL;
+	e = convert_value(a, yyjson_doc_get_root(doc), (int)LIMIT_JSON_DEPTH, &out);
+	yyjson_doc_free(doc);
+	if (e == NULL)
+		*ret = out;
+	return e;
+}
+
+size_t json_count_values(struct bytes text)
+{
+	size_t count = 1;
+	bool opened = false;
+
+	/* Each further value follows a comma or is the first of its list or object. */
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i];
+
+		if (c <= ' ')
+			continue;
+		count += c == ',' || (opened && c != ']' && c != '}');
+		opened = c == '[' || c == '{';
+		if (c != '"')
+			continue;
+		for (i++; i < text.len && text.data[i] != '"'; i++)
+			i += text.data[i] == '\\';
+	}
+	return count;
+}
+
+struct err *json_check_values(struct bytes text)
+{
+	return text.len <= (size_t)LIMIT_OBJECT_VALUES ? NULL
+						       : value_check_count(json_count_values(text));
 }
 
 struct value json_number(struct bytes text)

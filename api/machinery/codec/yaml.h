@@ -9,9 +9,10 @@
 
 #include "api/machinery/value.h"
 
-/* ERR_BAD_REQUEST: "yaml: line 4: did not find expected key". Keeps duplicate keys. */
+/* ERR_BAD_REQUEST: "yaml: line 4: did not find expected key". ERR_TOO_LARGE: see
+ * value_check_count. Keeps duplicate keys. */
 struct err *yaml_parse(struct arena *a, struct bytes text, struct value *ret) MUST_CHECK;
-/* The same for all documents of the text: a list, with null for an empty document. */
+/* The same for all documents of a file, of any number of values: a list, with null for an empty document. */
 struct err *yaml_parse_all(struct arena *a, struct bytes text, struct value *ret) MUST_CHECK;
 /* For a file of which nothing may be ignored: refuses duplicate keys and a second document that is not
  * empty. */

@@ -37,6 +37,8 @@ struct reader {
 	struct size all;     /* So far. */
 	struct size aliased; /* Of these, copied for aliases. */
 	size_t merged;       /* Members copied for merge keys. */
+	size_t keys;         /* Nodes that are keys of mappings. */
+	bool limits_values;  /* See value_check_count. */
 	int depth;
 	struct codec_problems *repeated; /* NULL: keep duplicate keys. */
 };
@@ -334,6 +336,7 @@ static struct err *mapping_into(struct reader *r, struct map *places, struct val
 		struct value key;
 		struct value v;
 
+		r->keys++;
 		TRY(read_node(r, &key));
 		if (key.type == VALUE_LIST || key.type == VALUE_OBJECT)
 			return err_new(ERR_BAD_REQUEST, "yaml: invalid map key");
@@ -404,6 +407,8 @@ static struct err *read_node(struct reader *r, struct value *ret)
 	struct err *e;
 
 	r->all.nodes++;
+	if (r->limits_values)
+		TRY(value_check_count(r->all.nodes - r->keys));
 	if (r->depth-- == 0)
 		return err_new(ERR_BAD_REQUEST, "exceeded max depth");
 	switch (r->event.type) {
@@ -468,7 +473,10 @@ static void close_reader(struct reader *r)
 static struct err *parse_yaml(struct arena *a, struct bytes text, struct codec_problems *repeated,
 			      struct value *ret)
 {
-	struct reader r = { .arena = a, .depth = (int)LIMIT_JSON_DEPTH, .repeated = repeated };
+	struct reader r = { .arena = a,
+			    .limits_values = true,
+			    .depth = (int)LIMIT_JSON_DEPTH,
+			    .repeated = repeated };
 	struct value v;
 	struct err *e;
 	bool end;

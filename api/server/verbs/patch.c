@@ -204,6 +204,7 @@ static struct err *patch_object(struct api_request *r, enum patch_form form,
 	scoped_buf shown = { 0 };
 	struct err *e;
 
+	TRY(json_check_values(buf_bytes(&r->body)));
 	api_set_revision(r, &v, (uint64_t)revision);
 	TRY(codec_json_form(r->a, r->type, &v));
 	e = apply_patch(r, form, r->type, &v);

@@ -3,6 +3,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/yaml.h"
+#include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api_machinery/sample.h"
 
@@ -351,4 +352,44 @@ TEST(yaml, indentation_does_not_multiply_deep_values)
 	CHECK(bytes_eq(again, buf_bytes(&json)));
 	CHECK_OK(yaml_to_json(&a, buf_bytes(&pretty), &again));
 	CHECK(bytes_eq(again, buf_bytes(&json)));
+}
+
+TEST(json, values_are_counted_without_parsing)
+{
+	static const struct {
+		const char *text;
+		size_t count;
+	} rows[] = {
+		{ "1", 1 },
+		{ "[ ]", 1 },
+		{ "[0,0]", 3 },
+		{ "[{},[[]]]", 4 },
+		{ "{\"a,[\":\"\\\",{\", \"b\":[\"\\\\\",1]}", 5 },
+		{ "[\"open\\", 2 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		CHECK_INT(json_count_values(BYTES_STR(rows[i].text)), rows[i].count);
+}
+
+TEST(yaml, has_the_same_limit_of_values_as_json)
+{
+	for (int beyond = 0; beyond < 2; beyond++) {
+		scoped_buf text = { 0 };
+		scoped_arena a = { 0 };
+		struct value v;
+		struct err *as_json, *as_yaml;
+
+		arena_init(&a, 0);
+		buf_add_str(&text, "{\"a\": [0");
+		for (int64_t values = 3; values < LIMIT_OBJECT_VALUES + beyond; values++)
+			buf_add_str(&text, ",0");
+		buf_add_str(&text, "]}");
+		as_json = json_check_values(buf_bytes(&text));
+		as_yaml = yaml_parse(&a, buf_bytes(&text), &v);
+		CHECK_INT(as_json != NULL && as_json->code == ERR_TOO_LARGE, beyond);
+		CHECK_INT(as_yaml != NULL && as_yaml->code == ERR_TOO_LARGE, beyond);
+		err_free(as_json);
+		err_free(as_yaml);
+	}
 }
