@@ -26,8 +26,10 @@
 #include "api/machinery/codec/json.h"
 #include "base/log.h"
 #include "base/sm.h"
+#include "sched/plugins/volume_binding.h"
 
 #define CLAIMS_MS UINT64_C(600 * 1000) /* volumeBinding bindTimeoutSeconds. */
+#define PRE_BIND  "PreBind plugin \"VolumeBinding\""
 #define PAUSE_MS  UINT64_C(1000)
 
 enum state { VOLUMES, CLAIMS, BINDING, VERIFYING, PAUSED, ENDED };
@@ -44,7 +46,9 @@ static const struct sm_conf conf = { "binding", states, ARRAY_SIZE(states) };
 struct choice {
 	char *claim; /* Its key. */
 	char *volume;
-	bool selected; /* The claim has shown the selected node. */
+	bool shared;      /* The binding of another pod writes it. */
+	int64_t revision; /* Of the volume, or else the claim: the precondition of the write. */
+	bool shown;       /* The object has shown the choice. */
 };
 
 struct binding {
@@ -77,12 +81,22 @@ static struct pod *find_pod(const struct binding *b)
 	return p != NULL && bytes_eq_str(p->uid, b->uid) ? p : NULL;
 }
 
+static struct promise *promise_of(const struct binding *b, const struct choice *c)
+{
+	return map_get(&b->sched->cache.promised_claims, BYTES_STR(c->claim));
+}
+
 static void binding_free(struct binding *b)
 {
 	clock_timer_stop(&b->timer);
 	list_remove(&b->link);
 	b->sched->binding_count -= !b->is_parked;
 	for (uint32_t i = 0; i < b->choice_count; i++) {
+		struct promise *promise = promise_of(b, &b->choices[i]);
+
+		promise->abandoned |= !b->choices[i].shared;
+		b->sched->bindings_due |= promise->refs > 1;
+		sched_cache_release_promise(&b->sched->cache, promise->claim_key);
 		free(b->choices[i].claim);
 		free(b->choices[i].volume);
 	}
@@ -100,11 +114,6 @@ static void binding_free(struct binding *b)
 static void end_binding(struct binding *b)
 {
 	sm_move(&b->sm, ENDED);
-	for (uint32_t i = 0; i < b->choice_count; i++) {
-		if (b->error != NULL && b->choices[i].volume != NULL)
-			sched_cache_release_volume(&b->sched->cache,
-						   BYTES_STR(b->choices[i].volume));
-	}
 	sched_wake(b->sched);
 	binding_free(b);
 }
@@ -134,8 +143,6 @@ static void end_failed(struct binding *b, const char *plugin, const char *why)
 
 	log_warn("cannot bind a pod", LOG_STR("pod", b->key), LOG_STR("node", b->node),
 		 LOG_STR("err", why));
-	if (b->error == NULL)
-		b->error = mem_strdup(why);
 	if (p != NULL && p->assumed) {
 		scoped_free char *message = mem_printf("running %s: %s", plugin, why);
 		const struct event gone = { .kind = EVENT_POD_GONE, .pod = p };
@@ -198,9 +205,11 @@ static void write_volume(struct binding *b, const struct choice *choice)
 	};
 
 	begin_write(b);
+	/* The volume may have got another claim since the decision, or the claim a volume. */
+	buf_printf(body, "{\"metadata\":{\"resourceVersion\":\"%lld\",\"annotations\":{",
+		   (long long)choice->revision);
 	if (choice->volume != NULL) {
-		buf_add_str(body, "{\"metadata\":{\"annotations\":{\"pv.kubernetes.io/"
-				  "bound-by-controller\":\"yes\"}},"
+		buf_add_str(body, "\"pv.kubernetes.io/bound-by-controller\":\"yes\"}},"
 				  "\"spec\":{\"claimRef\":{\"kind\":\"PersistentVolumeClaim\","
 				  "\"apiVersion\":\"v1\","
 				  "\"namespace\":");
@@ -213,9 +222,7 @@ static void write_volume(struct binding *b, const struct choice *choice)
 	} else {
 		t.ns = claim->ns->text;
 		t.name = claim->name;
-		buf_add_str(
-			body,
-			"{\"metadata\":{\"annotations\":{\"volume.kubernetes.io/selected-node\":");
+		buf_add_str(body, "\"volume.kubernetes.io/selected-node\":");
 		json_write_string(body, BYTES_STR(b->node));
 		buf_add_str(body, "}}}");
 	}
@@ -237,63 +244,96 @@ static void write_binding(struct binding *b, const struct pod *p)
 
 /* ---- state machine ---- */
 
-/* All claims of the pod are bound. */
-static bool all_claims_bound(const struct binding *b)
+static const struct object *find_claim(const struct binding *b, const struct choice *c)
 {
-	for (uint32_t i = 0; i < b->choice_count; i++) {
-		const struct object *x = sched_objects_get(&b->sched->cache.objects, OBJECT_CLAIM,
-							   BYTES_STR(b->choices[i].claim));
-
-		if (x == NULL || x->claim.volume.len == 0 || !x->claim.bound_completely ||
-		    !x->claim.has_phase_bound)
-			return false;
-	}
-	return true;
+	return sched_objects_get(&b->sched->cache.objects, OBJECT_CLAIM, BYTES_STR(c->claim));
 }
 
-/* A provisioner that cannot use the node withdraws the claim's selected node. */
-static bool selection_withdrawn(struct binding *b)
+static const struct object *find_volume(const struct binding *b, struct bytes name)
 {
-	for (uint32_t i = 0; i < b->choice_count; i++) {
-		struct choice *c = &b->choices[i];
-		const struct object *x = sched_objects_get(&b->sched->cache.objects, OBJECT_CLAIM,
-							   BYTES_STR(c->claim));
-		bool selected = x != NULL && (x->claim.volume.len > 0 ||
-					      bytes_eq_str(x->claim.selected_node, b->node));
-
-		if (c->selected && !selected)
-			return true;
-		c->selected |= selected;
-	}
-	return false;
+	return sched_objects_get(&b->sched->cache.objects, OBJECT_VOLUME, name);
 }
 
 static bool claims_exist(const struct binding *b)
 {
 	for (uint32_t i = 0; i < b->choice_count; i++) {
-		if (sched_objects_get(&b->sched->cache.objects, OBJECT_CLAIM,
-				      BYTES_STR(b->choices[i].claim)) == NULL)
+		if (find_claim(b, &b->choices[i]) == NULL)
 			return false;
 	}
 	return true;
 }
 
+/* All claims of the pod are bound, and their volumes are known. The claims must exist. */
+static bool all_claims_bound(const struct binding *b)
+{
+	for (uint32_t i = 0; i < b->choice_count; i++) {
+		const struct claim *x = &find_claim(b, &b->choices[i])->claim;
+
+		if (!x->bound_completely || !x->has_phase_bound ||
+		    find_volume(b, x->volume) == NULL)
+			return false;
+	}
+	return true;
+}
+
+/* Do the objects show the choice? The claim must exist. */
+static bool is_shown(const struct binding *b, const struct choice *c)
+{
+	const struct object *claim = find_claim(b, c), *volume;
+
+	if (c->volume == NULL)
+		return bytes_eq_str(claim->claim.selected_node, b->node);
+	volume = find_volume(b, BYTES_STR(c->volume));
+	return volume != NULL && bytes_eq(volume->volume.claim_key, claim->key) &&
+	       volume->volume.claim_uid.len > 0;
+}
+
+/* Returns why the pod cannot get its volumes on its node any more, or NULL (checkBindings). */
+static const char *find_volume_problem(struct binding *b)
+{
+	const struct node_info *n = sched_cache_node(&b->sched->cache, BYTES_STR(b->node));
+
+	if (!claims_exist(b))
+		return "binding volumes: a claim was deleted";
+	if (n == NULL || n->node == NULL)
+		return "binding volumes: the node was deleted";
+	for (uint32_t i = 0; i < b->choice_count; i++) {
+		struct choice *c = &b->choices[i];
+		const struct claim *claim = &find_claim(b, c)->claim;
+		const struct object *volume = find_volume(b, claim->volume);
+		bool shown = claim->volume.len > 0 || is_shown(b, c);
+
+		if (!shown && c->shared && promise_of(b, c)->abandoned)
+			return "binding volumes: the binding of another pod with the same claim "
+			       "has failed";
+		if (volume != NULL && !sched_volume_is_accessible(volume, n->node))
+			return "binding volumes: the node affinity of a volume doesn't match the "
+			       "node";
+		/* A provisioner that cannot use the node withdraws the claim's selected node. */
+		if (c->shown && !shown)
+			return c->volume != NULL
+				       ? "binding volumes: the claimRef of a volume was reset"
+				       : "binding volumes: provisioning failed, the selected node "
+					 "of a claim was reset";
+		c->shown |= shown;
+	}
+	return NULL;
+}
+
 static void tick_volumes(struct binding *b)
 {
 	if (b->error != NULL) {
-		end_failed(b, "PreBind plugin \"VolumeBinding\"", b->error);
+		end_failed(b, PRE_BIND, b->error);
 		return;
 	}
 	if (!claims_exist(b)) {
-		end_failed(b, "PreBind plugin \"VolumeBinding\"", "a claim was deleted");
+		end_failed(b, PRE_BIND, "a claim was deleted");
 		return;
 	}
 	while (b->written < b->choice_count) {
 		const struct choice *c = &b->choices[b->written++];
-		const struct object *claim = sched_objects_get(&b->sched->cache.objects,
-							       OBJECT_CLAIM, BYTES_STR(c->claim));
 
-		if (c->volume == NULL && bytes_eq_str(claim->claim.selected_node, b->node))
+		if (c->shared || is_shown(b, c))
 			continue;
 		write_volume(b, c);
 		return;
@@ -332,31 +372,27 @@ static bool take_slot(struct binding *b)
 static void tick_claims(struct binding *b)
 {
 	struct pod *p = find_pod(b);
+	const char *problem;
 
-	if (b->choice_count > 0 && !claims_exist(b)) {
-		end_failed(b, "PreBind plugin \"VolumeBinding\"",
-			   "binding volumes: a claim was deleted");
-		return;
-	}
-	if (p != NULL && b->choice_count > 0 && !all_claims_bound(b)) {
-		if (selection_withdrawn(b))
-			end_failed(b, "PreBind plugin \"VolumeBinding\"",
-				   "binding volumes: provisioning failed, the selected node of a "
-				   "claim was reset");
-		else if (clock_timer_active(&b->timer))
-			park_binding(b);
-		else
-			end_failed(b, "PreBind plugin \"VolumeBinding\"",
-				   "binding volumes: context deadline exceeded");
-		return;
-	}
-	if (p != NULL && (!sched_status_settled(b->sched, b->key) || !take_slot(b)))
-		return;
-	clock_timer_stop(&b->timer);
 	if (p == NULL || !p->assumed) {
 		end_binding(b);
 		return;
 	}
+	problem = b->choice_count == 0 ? NULL : find_volume_problem(b);
+	if (problem == NULL && !all_claims_bound(b)) {
+		if (clock_timer_active(&b->timer)) {
+			park_binding(b);
+			return;
+		}
+		problem = "binding volumes: context deadline exceeded";
+	}
+	if (problem != NULL) {
+		end_failed(b, PRE_BIND, problem);
+		return;
+	}
+	if (!sched_status_settled(b->sched, b->key) || !take_slot(b))
+		return;
+	clock_timer_stop(&b->timer);
 	sm_move(&b->sm, BINDING);
 	write_binding(b, p);
 }
@@ -441,6 +477,7 @@ static void on_timer(struct clock_timer *timer)
 
 void sched_binding_start(struct sched *s, struct pod *p, const struct decision *d)
 {
+	const struct bytes none = BYTES("", 0);
 	struct binding *b = NEW(struct binding);
 
 	b->sched = s;
@@ -466,12 +503,15 @@ void sched_binding_start(struct sched *s, struct pod *p, const struct decision *
 	for (uint32_t i = 0; i < d->volume_count; i++) {
 		const struct volume_choice *v = &d->volumes[i];
 
-		b->choices[i].claim =
-			mem_strndup((const char *)v->claim->key.data, v->claim->key.len);
-		if (v->volume == NULL)
-			continue;
-		b->choices[i].volume = mem_strdup(v->volume->name);
-		sched_cache_promise_volume(&s->cache, v->volume->key, v->claim->key);
+		b->choices[i] = (struct choice){
+			.claim = mem_text(v->claim->key),
+			.volume = v->volume == NULL ? NULL : mem_strdup(v->volume->name),
+			.revision = v->volume == NULL ? v->claim->revision : v->volume->revision,
+			.shared = v->volume == NULL ? !sched_cache_promise(&s->cache, v->claim->key,
+									   none, BYTES_STR(b->node))
+						    : !sched_cache_promise(&s->cache, v->claim->key,
+									   v->volume->key, none),
+		};
 	}
 	continue_binding(b);
 }
@@ -489,13 +529,26 @@ void sched_bindings_continue(struct sched *s)
 	}
 }
 
+bool sched_binding_cancel(struct sched *s, const struct pod *p)
+{
+	LIST_FOR(l, &s->bindings) {
+		struct binding *b = container_of(l, struct binding, link);
+
+		if (b->is_parked && bytes_eq_str(p->uid, b->uid)) {
+			end_failed(b, PRE_BIND, "preempted by DefaultPreemption");
+			return true;
+		}
+	}
+	return false;
+}
+
 void sched_bindings_stop(struct sched *s)
 {
 	LIST_FOR_SAFE(l, &s->bindings) {
 		struct binding *b = container_of(l, struct binding, link);
 
 		if (sm_state(&b->sm) == CLAIMS)
-			end_failed(b, "PreBind plugin \"VolumeBinding\"", "no longer the leader");
+			end_failed(b, PRE_BIND, "no longer the leader");
 	}
 }
 

@@ -88,8 +88,8 @@ void sched_cache_deinit(struct cache *c)
 	}
 	map_deinit(&c->nodes_by_name);
 	map_deinit(&c->images);
-	for (pos = 0; map_next(&c->promised_volumes, &pos, &key, &x);)
-		sched_cache_release_volume(c, key);
+	ASSERT(c->promised_claims.count == 0);
+	map_deinit(&c->promised_claims);
 	map_deinit(&c->promised_volumes);
 	free(c->nodes);
 	sched_tallies_deinit(&c->tallies, &c->symbols);
@@ -246,22 +246,38 @@ void sched_cache_nominate(struct cache *c, struct pod *p, struct node_info *n)
 		free_if_unused(c, old);
 }
 
-void sched_cache_promise_volume(struct cache *c, struct bytes volume_key, struct bytes claim_key)
+bool sched_cache_promise(struct cache *c, struct bytes claim_key, struct bytes volume_key,
+			 struct bytes node)
 {
-	struct promise *p = mem_alloc(sizeof(*p) + volume_key.len + claim_key.len);
-	uint8_t *text = (uint8_t *)(p + 1);
+	struct promise *p = map_get(&c->promised_claims, claim_key);
+	char *text;
 
-	memcpy(text, volume_key.data, volume_key.len);
-	memcpy(text + volume_key.len, claim_key.data, claim_key.len);
-	p->volume_key = BYTES(text, volume_key.len);
-	p->claim_key = BYTES(text + volume_key.len, claim_key.len);
-	sched_cache_release_volume(c, volume_key);
-	map_set(&c->promised_volumes, p->volume_key, p);
+	if (p != NULL) {
+		p->refs++;
+		return false;
+	}
+	p = mem_alloc(sizeof(struct promise) + claim_key.len + volume_key.len + node.len + 3);
+	text = (char *)(p + 1);
+	p->claim_key = BYTES(bytes_put_text(&text, claim_key), claim_key.len);
+	p->volume_key = BYTES(bytes_put_text(&text, volume_key), volume_key.len);
+	p->node = BYTES(bytes_put_text(&text, node), node.len);
+	p->refs = 1;
+	p->abandoned = false;
+	map_set(&c->promised_claims, p->claim_key, p);
+	if (volume_key.len > 0)
+		map_set(&c->promised_volumes, p->volume_key, p);
+	return true;
 }
 
-void sched_cache_release_volume(struct cache *c, struct bytes volume_key)
+void sched_cache_release_promise(struct cache *c, struct bytes claim_key)
 {
-	free(map_remove(&c->promised_volumes, volume_key));
+	struct promise *p = map_get(&c->promised_claims, claim_key);
+
+	if (--p->refs > 0)
+		return;
+	map_remove(&c->promised_claims, p->claim_key);
+	map_remove(&c->promised_volumes, p->volume_key);
+	free(p);
 }
 
 struct pod *sched_cache_pod(const struct cache *c, struct bytes key)

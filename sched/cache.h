@@ -59,11 +59,8 @@ struct cache {
 	struct map nodes_by_name; /* struct node_info, including those of missing nodes. */
 	struct map pods;          /* struct pod by key; without finished pods. */
 	struct map images;        /* struct image_state by the address of its symbol. */
-	/*
-	 * struct promise: volumes that were assigned to claims, but whose objects do not show it
-	 * yet.
-	 */
-	struct map promised_volumes;
+	/* struct promise by the key of its claim, and by that of its volume. */
+	struct map promised_claims, promised_volumes;
 	/*
 	 * Round robin over the zones (kube-scheduler's node tree): adjacent nodes are in different
 	 * zones, so that a search that ends early has covered all zones.
@@ -120,13 +117,21 @@ void sched_cache_nominate(struct cache *c, struct pod *p, struct node_info *n);
 /* Sorts c->nodes if nodes were added or removed. Call it before every cycle. */
 void sched_cache_order_nodes(struct cache *c);
 
-/* Reserves a volume until sched_cache_release_volume. Both keys are copied. */
+/*
+ * What was decided for a claim, while the objects may not show it yet: a volume, or the node for which
+ * one is provisioned. Further pods with this claim get the same.
+ */
 struct promise {
-	struct bytes volume_key, claim_key;
+	struct bytes claim_key;
+	struct bytes volume_key, node; /* One of them is empty. */
+	uint32_t refs;                 /* Bindings that rely on it. */
+	bool abandoned;                /* The binding that writes it has ended. */
 };
-void sched_cache_promise_volume(struct cache *c, struct bytes volume_key, struct bytes claim_key);
-/* Does nothing if the volume is not reserved. */
-void sched_cache_release_volume(struct cache *c, struct bytes volume_key);
+/* Copies the bytes. Returns false if the claim has a promise already, which is then shared. */
+bool sched_cache_promise(struct cache *c, struct bytes claim_key, struct bytes volume_key,
+			 struct bytes node);
+/* Once for each call of sched_cache_promise. */
+void sched_cache_release_promise(struct cache *c, struct bytes claim_key);
 
 /*
  * Temporary changes: add or remove a pod without changing the generation of the node. `p` must be

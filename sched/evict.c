@@ -66,8 +66,10 @@ static void end_eviction(struct eviction *e, const struct err *failure)
 			 LOG_STR("for", e->preemptor), LOG_ERR(failure));
 	if (preemptor != NULL && preemptor->queued != NULL && preemptor->queued->preempting > 0) {
 		/* Without the deletion of the victim, no event would wake the preemptor. */
-		if (failure != NULL)
+		if (failure != NULL) {
 			preemptor->queued->woken = true;
+			preemptor->queued->error_count++; /* So that it keeps its back-off. */
+		}
 		sched_queue_preempting(&s->queue, preemptor->queued, -1, clock_now_ms(s->clock));
 	}
 	sched_wake(s);
@@ -172,6 +174,16 @@ void sched_evict_victims(struct sched *s, struct pod *preemptor, const struct de
 		/* It ends for another reason, and its removal wakes the preemptor. */
 		if (d->victims[i]->deleting)
 			continue;
+		if (d->victims[i]->assumed && sched_binding_cancel(s, d->victims[i])) {
+			sched_emit(s, d->victims[i], EVENT_NORMAL, "Preempted", "Preempting",
+				   arena_printf(&s->cycle_arena,
+						"Preempted by pod %.*s on node %s (in "
+						"kube-scheduler memory).",
+						(int)preemptor->uid.len,
+						(const char *)preemptor->uid.data,
+						d->nominated->name->text));
+			continue;
+		}
 		sched_queue_preempting(&s->queue, preemptor->queued, 1, clock_now_ms(s->clock));
 		evict_pod(s, preemptor, d->victims[i], d->nominated);
 	}

@@ -46,7 +46,7 @@ static uint32_t find_changes(const struct pod *old, const struct pod *p)
  */
 static void update_nomination(struct follow *f, bool was_nominated, struct pod *p)
 {
-	if (p->node != NULL || p->terminal)
+	if (p->node != NULL || p->terminal || p->deleting)
 		sched_cache_nominate(f->cache, p, NULL);
 	else if (p->nominated_node != NULL)
 		sched_cache_nominate(
@@ -62,6 +62,9 @@ static void update_pod(struct follow *f, struct pod *old, struct pod *p)
 	bool was_nominated = old != NULL && old->nominated_node != NULL;
 	bool had_node = old != NULL && old->node_name != NULL;
 	uint32_t kinds = old != NULL && old->node != NULL ? find_changes(old, p) : 0;
+	const struct node_info *reserved = old == NULL || had_node ? NULL
+					   : old->assumed          ? old->node
+								   : old->nominated;
 
 	if (old != NULL && old->queued != NULL) {
 		if (waits)
@@ -70,7 +73,13 @@ static void update_pod(struct follow *f, struct pod *old, struct pod *p)
 			sched_queue_remove(f->queue, old);
 	}
 	sched_cache_put_pod(f->cache, p);
+	/* It cannot be bound any more, and a finalizer may keep it for long. */
+	if (p->deleting)
+		sched_cache_forget(f->cache, p);
 	update_nomination(f, was_nominated, p);
+	/* What was reserved for it on a node is free again. */
+	if (reserved != NULL && reserved != p->node && reserved != p->nominated)
+		kinds |= EVENT_POD_GONE;
 	if (waits && p->queued == NULL && !p->assumed)
 		sched_queue_add(f->queue, p, f->now_ms);
 	if (p->node_name != NULL && !had_node)
@@ -209,14 +218,12 @@ static enum event_kind event_kind_of(enum object_kind kind)
 	}
 }
 
-void sched_follow_object_put(struct follow *f, enum object_kind kind, const struct value *tree)
+void sched_follow_object_put(struct follow *f, enum object_kind kind, const struct value *tree,
+			     int64_t revision)
 {
-	const struct object *x = sched_objects_put(&f->cache->objects, kind, tree);
+	const struct object *x = sched_objects_put(&f->cache->objects, kind, tree, revision);
 	const struct event e = { .kind = event_kind_of(kind), .object = x };
 
-	/* Now the object itself shows its claim. */
-	if (kind == OBJECT_VOLUME && x->volume.claim_key.len > 0)
-		sched_cache_release_volume(f->cache, x->key);
 	if (e.kind != 0)
 		wake_pods(f, &e);
 }

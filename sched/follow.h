@@ -26,7 +26,8 @@ void sched_follow_node_delete(struct follow *f, struct bytes name);
 void sched_follow_nodes_begin(struct follow *f);
 void sched_follow_nodes_complete(struct follow *f);
 
-void sched_follow_object_put(struct follow *f, enum object_kind kind, const struct value *tree);
+void sched_follow_object_put(struct follow *f, enum object_kind kind, const struct value *tree,
+			     int64_t revision);
 void sched_follow_object_delete(struct follow *f, enum object_kind kind, struct bytes key);
 void sched_follow_objects_complete(struct follow *f, enum object_kind kind);
 

@@ -69,6 +69,12 @@ struct claim_ref {
 	bool ephemeral; /* Created for this pod by the ephemeral volume controller. */
 };
 
+/* A disk that a volume of the pod names itself: iscsi, rbd, gcePersistentDisk, awsElasticBlockStore. */
+struct disk {
+	uint64_t id; /* A hash of the type of the volume and of what names the disk. */
+	bool shared; /* Read-only, and of a type that several pods can use then. */
+};
+
 /* The condition PodScheduled of the object. */
 struct scheduled_condition {
 	struct bytes status, reason, message; /* "" if there is no condition. */
@@ -110,8 +116,9 @@ struct pod {
 	/* Normalized names, of init containers, containers and image volumes. */
 	struct symbol **images;
 	struct claim_ref *claims;
+	struct disk *disks; /* Sorted by id; of equal ones, those that are not shared come first. */
 	uint32_t preferred_node_count, toleration_count, port_count, spread_count, image_count,
-		claim_count;
+		container_count, claim_count, disk_count;
 	struct pod_terms required_affinity, required_anti_affinity;
 	struct pod_terms preferred_affinity, preferred_anti_affinity;
 

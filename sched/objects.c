@@ -56,19 +56,25 @@ static uint8_t parse_access(const struct value *list)
 	return access;
 }
 
+/* Of a claim or a volume. */
+static struct bytes parse_class_name(struct parser *p, const struct value *tree)
+{
+	const struct value *older =
+		metadata_annotation(tree, "volume.beta.kubernetes.io/storage-class");
+
+	return sched_parse_text(p,
+				older != NULL ? older : value_path(tree, "spec.storageClassName"));
+}
+
 static void parse_claim(struct parser *p, const struct value *tree, struct object *x)
 {
 	const struct value *meta = value_get(tree, "metadata");
 	const struct value *spec = value_get(tree, "spec");
 	const struct value *notes = value_get(meta, "annotations");
-	const struct value *storage_class =
-		value_get(notes, "volume.beta.kubernetes.io/storage-class");
 
 	x->claim = (struct claim){
 		.uid = sched_parse_text(p, value_get(meta, "uid")),
-		.class_name = sched_parse_text(p, storage_class != NULL
-							  ? storage_class
-							  : value_get(spec, "storageClassName")),
+		.class_name = parse_class_name(p, tree),
 		.attributes = sched_parse_text(p, value_get(spec, "volumeAttributesClassName")),
 		.volume = sched_parse_text(p, value_get(spec, "volumeName")),
 		.selected_node =
@@ -98,7 +104,7 @@ static void parse_volume(struct parser *p, const struct value *tree, struct obje
 
 	x->labels = sched_parse_labels(p, value_get(meta, "labels"));
 	x->volume = (struct volume){
-		.class_name = sched_parse_text(p, value_get(spec, "storageClassName")),
+		.class_name = parse_class_name(p, tree),
 		.attributes = sched_parse_text(p, value_get(spec, "volumeAttributesClassName")),
 		.claim_uid = sched_parse_text(p, value_get(claim, "uid")),
 		.nodes = sched_parse_node_selector(p, nodes),
@@ -109,9 +115,9 @@ static void parse_volume(struct parser *p, const struct value *tree, struct obje
 		.access = parse_access(value_get(spec, "accessModes")),
 		.mode = value_is(value_get(spec, "volumeMode"), "Block") ? MODE_BLOCK
 									 : MODE_FILESYSTEM,
-		.available = (phase == NULL || value_is(phase, "Available") ||
-			      value_is(phase, "Pending")) &&
-			     value_get(meta, "deletionTimestamp") == NULL,
+		.available =
+			phase == NULL || value_is(phase, "Available") || value_is(phase, "Pending"),
+		.deleting = value_get(meta, "deletionTimestamp") != NULL,
 	};
 	if (claim != NULL) {
 		struct bytes ns = value_bytes(value_get(claim, "namespace"));
@@ -319,10 +325,11 @@ static void unlink_object(struct map *first, struct object *x)
 }
 
 const struct object *sched_objects_put(struct objects *o, enum object_kind kind,
-				       const struct value *tree)
+				       const struct value *tree, int64_t revision)
 {
 	struct object *x = object_new(o, kind, tree);
 
+	x->revision = revision;
 	x->epoch = o->epoch[kind];
 	/* The map keeps the key of the old object, so that must be removed first. */
 	sched_objects_remove(o, kind, x->key);

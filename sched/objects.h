@@ -56,7 +56,8 @@ struct volume {
 	struct bytes driver, handle; /* Of a CSI volume, otherwise "". */
 	int64_t capacity;
 	uint8_t access, mode;
-	bool available; /* Phase Available or Pending, and not being deleted. */
+	bool available; /* Phase Available or Pending. */
+	bool deleting;
 };
 /* StorageClass. */
 struct storage_class {
@@ -105,6 +106,7 @@ struct object {
 	struct bytes key; /* "namespace/name", or "name" if it is cluster-scoped; NUL-terminated. */
 	struct symbol *ns; /* NULL if cluster-scoped. */
 	const char *name;
+	int64_t revision;
 	uint32_t epoch;
 	/* Linked list of the Services in a namespace, or of the attachments of a node. */
 	struct object *next, *previous;
@@ -138,7 +140,7 @@ void sched_objects_deinit(struct objects *o);
 void sched_objects_begin(struct objects *o, enum object_kind kind);
 /* Parses and stores an object; the tree is only needed during the call. */
 const struct object *sched_objects_put(struct objects *o, enum object_kind kind,
-				       const struct value *tree);
+				       const struct value *tree, int64_t revision);
 void sched_objects_remove(struct objects *o, enum object_kind kind, struct bytes key);
 /* Ends a list. Returns the number of removed objects. */
 size_t sched_objects_complete(struct objects *o, enum object_kind kind);

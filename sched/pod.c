@@ -118,6 +118,7 @@ static void parse_images(struct parser *p, const struct value *spec, struct pod 
 			pod->images[pod->image_count++] =
 				parse_image(p, value_get(value_at(list, i), "image"));
 	}
+	pod->container_count = pod->image_count;
 	for (size_t i = 0; i < value_count(volumes); i++) {
 		const struct value *image = value_path(value_at(volumes, i), "image.reference");
 
@@ -153,6 +154,60 @@ static void parse_claims(struct parser *p, const struct value *spec, struct pod 
 		}
 		pod->claims[pod->claim_count++] = ref;
 	}
+}
+
+static const struct disk_type {
+	const char *source, *id; /* Members of a volume, and of its source. */
+	bool sharable;
+} disk_types[] = {
+	{ "iscsi", "iqn", true },
+	{ "rbd", "image", true },
+	{ "gcePersistentDisk", "pdName", true },
+	{ "awsElasticBlockStore", "volumeID", false },
+};
+
+/* An image of Ceph gets an id for each monitor: one common monitor means the same cluster. */
+static void parse_disk(const struct disk_type *type, const struct value *source, struct buf *disks)
+{
+	const struct value *monitors = value_get(source, "monitors");
+	bool shared = type->sharable && value_true(value_get(source, "readOnly"));
+	uint64_t id = hash_bytes(BYTES_STR(type->source));
+
+	id = id * 31 + hash_bytes(value_bytes(value_get(source, type->id)));
+	id = id * 31 + hash_bytes(value_bytes(value_get(source, "pool")));
+	for (size_t i = 0; i < max(value_count(monitors), (size_t)1); i++) {
+		const struct disk disk = { id * 31 + hash_bytes(value_bytes(value_at(monitors, i))),
+					   shared };
+
+		buf_add(disks, &disk, sizeof(disk));
+	}
+}
+
+static int compare_disks(const void *a, const void *b)
+{
+	const struct disk *x = a, *y = b;
+
+	return x->id != y->id ? (x->id < y->id ? -1 : 1) : x->shared - y->shared;
+}
+
+static void parse_disks(struct parser *p, const struct value *volumes, struct pod *pod)
+{
+	scoped_buf disks = { 0 };
+
+	for (size_t i = 0; i < value_count(volumes); i++) {
+		for (size_t k = 0; k < ARRAY_SIZE(disk_types); k++) {
+			const struct value *source =
+				value_get(value_at(volumes, i), disk_types[k].source);
+
+			if (source != NULL)
+				parse_disk(&disk_types[k], source, &disks);
+		}
+	}
+	if (disks.len == 0)
+		return;
+	pod->disks = arena_dup(p->arena, disks.data, disks.len);
+	pod->disk_count = (uint32_t)(disks.len / sizeof(struct disk));
+	qsort(pod->disks, pod->disk_count, sizeof(struct disk), compare_disks);
 }
 
 static struct pod_term parse_term(struct parser *p, const struct value *v, const struct pod *pod)
@@ -344,6 +399,7 @@ static void parse_spec(struct parser *p, const struct value *spec, const char *s
 	parse_ports(p, spec, pod);
 	parse_images(p, spec, pod);
 	parse_claims(p, spec, pod);
+	parse_disks(p, value_get(spec, "volumes"), pod);
 	parse_affinity(p, value_get(spec, "affinity"), pod);
 	parse_spread(p, value_get(spec, "topologySpreadConstraints"), pod);
 }

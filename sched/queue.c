@@ -238,8 +238,9 @@ static uint32_t affected_plugins(const struct pod *old, const struct pod *p)
 
 	/* Tolerations can only be added. */
 	if (old->toleration_count != p->toleration_count)
-		plugins |=
-			PLUGIN_BIT(PLUGIN_TAINT_TOLERATION) | PLUGIN_BIT(PLUGIN_NODE_UNSCHEDULABLE);
+		plugins |= PLUGIN_BIT(PLUGIN_TAINT_TOLERATION) |
+			   PLUGIN_BIT(PLUGIN_NODE_UNSCHEDULABLE) |
+			   PLUGIN_BIT(PLUGIN_POD_TOPOLOGY_SPREAD);
 	if (!sched_labels_equal(&old->labels, &p->labels))
 		plugins |= PLUGIN_BIT(PLUGIN_POD_TOPOLOGY_SPREAD) |
 			   PLUGIN_BIT(PLUGIN_INTER_POD_AFFINITY);
@@ -355,7 +356,7 @@ void sched_queue_event(struct queue *q, const struct event *e, uint64_t now_ms)
 	LIST_FOR_SAFE(l, &q->unschedulable) {
 		struct queued *w = container_of(l, struct queued, link);
 
-		if (!w->woken && may_help(q, w, e))
+		if (!w->woken && w->pod != e->pod && may_help(q, w, e))
 			sched_queue_activate(q, w, now_ms);
 	}
 }

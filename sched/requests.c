@@ -97,16 +97,29 @@ static bool resize_infeasible(const struct value *status)
 	return false;
 }
 
+/* state: the status of the container or pod whose spec has `requests`. */
+static void consider_resize(struct parser *p, const struct value *object, const struct value *state,
+			    struct resources *requests)
+{
+	const struct value *const lists[] = { value_path(state, "resources.requests"),
+					      value_get(state, "allocatedResources") };
+
+	if (lists[0] != NULL && resize_infeasible(value_get(object, "status")))
+		*requests = (struct resources){ 0 };
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		struct resources r = sched_parse_resources(p, lists[i], NULL);
+
+		raise_resources(p, requests, &r);
+	}
+}
+
 static struct resources container_request(struct parser *p, const struct value *object,
 					  const struct value *container, const char *statuses,
 					  bool defaults)
 {
-	const struct value *status = value_get(object, "status");
 	const struct value *requests = value_path(container, "resources.requests");
-	const struct value *state =
-		find_by_name(value_get(status, statuses), value_get(container, "name"));
-	const struct value *in_force = value_path(state, "resources.requests");
-	const struct value *allocated = value_get(state, "allocatedResources");
+	const struct value *state = find_by_name(value_get(value_get(object, "status"), statuses),
+						 value_get(container, "name"));
 	struct resources result = sched_parse_resources(p, requests, NULL);
 
 	if (defaults) {
@@ -115,18 +128,8 @@ static struct resources container_request(struct parser *p, const struct value *
 		if (value_get(requests, "memory") == NULL)
 			result.memory = NONZERO_MEMORY;
 	}
-	if (in_force != NULL && resize_infeasible(status))
-		result = (struct resources){ 0 };
-	if (in_force != NULL) {
-		struct resources r = sched_parse_resources(p, in_force, NULL);
-
-		raise_resources(p, &result, &r);
-	}
-	if (allocated != NULL) {
-		struct resources r = sched_parse_resources(p, allocated, NULL);
-
-		raise_resources(p, &result, &r);
-	}
+	if (state != NULL)
+		consider_resize(p, object, state, &result);
 	return result;
 }
 
@@ -163,11 +166,14 @@ static struct resources pod_request(struct parser *p, const struct value *object
 	return total;
 }
 
-/* KEP-2837: spec.resources.requests replaces the sums of the containers. */
-static void replace_by_pod_level(struct parser *p, const struct value *list, struct resources *sum)
+/* KEP-2837: spec.resources.requests replaces the sums of the containers. It can be resized like them. */
+static void replace_by_pod_level(struct parser *p, const struct value *object,
+				 struct resources *sum)
 {
+	const struct value *list = value_path(object, "spec.resources.requests");
 	struct resources r = sched_parse_resources(p, list, NULL);
 
+	consider_resize(p, object, value_get(object, "status"), &r);
 	if (value_get(list, "cpu") != NULL)
 		sum->milli_cpu = r.milli_cpu;
 	if (value_get(list, "memory") != NULL)
@@ -189,8 +195,8 @@ void sched_parse_pod_requests(struct parser *p, const struct value *object, stru
 	pod->requests = pod_request(p, object, false);
 	nonzero = pod_request(p, object, true);
 	if (pod_level != NULL) {
-		replace_by_pod_level(p, pod_level, &pod->requests);
-		replace_by_pod_level(p, pod_level, &nonzero);
+		replace_by_pod_level(p, object, &pod->requests);
+		replace_by_pod_level(p, object, &nonzero);
 	}
 	add_resources(p, &pod->requests, &overhead);
 	add_resources(p, &nonzero, &overhead);

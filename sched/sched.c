@@ -63,6 +63,17 @@ void sched_failed(struct sched *s, struct pod *p, const char *message)
 	sched_status_write(s, p, "SchedulerError", message, "");
 }
 
+/* What was reserved on the node that was nominated before is free again. */
+static void change_nomination(struct sched *s, struct pod *p, struct node_info *n)
+{
+	const struct event freed = { .kind = EVENT_POD_GONE, .pod = p };
+	bool moved = p->nominated != NULL && p->nominated != n;
+
+	sched_cache_nominate(&s->cache, p, n);
+	if (moved)
+		sched_queue_event(&s->queue, &freed, clock_now_ms(s->clock));
+}
+
 static void handle_rejection(struct sched *s, struct queued *w, const struct decision *d)
 {
 	struct pod *p = w->pod;
@@ -77,7 +88,7 @@ static void handle_rejection(struct sched *s, struct queued *w, const struct dec
 	if (d->nominated != NULL)
 		sched_evict_victims(s, p, d);
 	if (d->nominated != NULL || d->clear_nomination)
-		sched_cache_nominate(&s->cache, p, d->nominated);
+		change_nomination(s, p, d->nominated);
 	sched_status_write(s, p, "Unschedulable", d->message, nominated);
 }
 

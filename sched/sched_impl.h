@@ -126,6 +126,8 @@ void sched_measure_pod(const struct sched *s, uint32_t attempt, uint64_t first_m
 void sched_binding_start(struct sched *s, struct pod *p, const struct decision *d);
 /* Continues the bindings that wait for claims, status writes or a free slot (bindings_due). */
 void sched_bindings_continue(struct sched *s);
+/* Returns a pod that waits for its claims to the queue. False: it does not wait for any. */
+bool sched_binding_cancel(struct sched *s, const struct pod *p);
 /* Abandons the bindings that wait for claims, after a loss of leadership. */
 void sched_bindings_stop(struct sched *s);
 void sched_bindings_free(struct sched *s);

@@ -68,7 +68,7 @@ static void on_put(struct sched *s, int kind, const struct client_event *event)
 	else if (kind == WATCH_NODES)
 		sched_follow_node_put(&s->follow, &tree);
 	else
-		sched_follow_object_put(&s->follow, (enum object_kind)kind, &tree);
+		sched_follow_object_put(&s->follow, (enum object_kind)kind, &tree, event->revision);
 }
 
 static void on_delete(struct sched *s, int kind, const struct client_event *event)
@@ -109,7 +109,8 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 	case CLIENT_PROGRESS:
 		return;
 	}
-	s->bindings_due |= w->kind == OBJECT_CLAIM;
+	s->bindings_due |=
+		w->kind == OBJECT_CLAIM || w->kind == OBJECT_VOLUME || event->type != CLIENT_PUT;
 	sched_wake(s);
 }
 

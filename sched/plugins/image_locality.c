@@ -30,7 +30,7 @@ static const struct image_state *find_image(const struct node_info *n, const str
 
 static int64_t score(struct cycle *c, const struct node_info *n)
 {
-	int64_t most = SUM_MAX_CONTAINER * c->pod->image_count;
+	int64_t most = SUM_MAX_CONTAINER * max(c->pod->container_count, 1);
 	int64_t sum = 0;
 
 	for (uint32_t i = 0; i < c->pod->image_count; i++) {

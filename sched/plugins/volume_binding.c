@@ -47,9 +47,35 @@ static const struct object *find_class(const struct cycle *c, const struct objec
 	return sched_objects_get(&c->cache->objects, OBJECT_CLASS, claim->claim.class_name);
 }
 
+static bool is_reserved_for(const struct cycle *c, const struct object *volume,
+			    const struct object *claim)
+{
+	const struct promise *promise = map_get(&c->cache->promised_volumes, volume->key);
+
+	if (volume->volume.claim_key.len == 0)
+		return promise != NULL && bytes_eq(promise->claim_key, claim->key);
+	return bytes_eq(volume->volume.claim_key, claim->key) &&
+	       (volume->volume.claim_uid.len == 0 ||
+		bytes_eq(volume->volume.claim_uid, claim->claim.uid));
+}
+
+static bool is_free(const struct cycle *c, const struct object *volume)
+{
+	return volume->volume.available && volume->volume.claim_key.len == 0 &&
+	       map_get(&c->cache->promised_volumes, volume->key) == NULL;
+}
+
+/* What also a reserved volume needs. */
+static bool suffices(const struct object *v, const struct object *claim)
+{
+	return bytes_eq(v->volume.class_name, claim->claim.class_name) &&
+	       bytes_eq(v->volume.attributes, claim->claim.attributes) &&
+	       v->volume.mode == claim->claim.mode && v->volume.capacity >= claim->claim.request;
+}
+
 /*
- * Lists the available volumes once, since most volumes are bound and the filter runs for every
- * node.
+ * Lists the free volumes and finds the reserved ones once, since most volumes are bound and the filter
+ * runs for every node.
  */
 static void list_available(struct cycle *c, struct volumes_state *s)
 {
@@ -58,10 +84,30 @@ static void list_available(struct cycle *c, struct volumes_state *s)
 	size_t pos = 0;
 	void *x;
 
-	s->free = arena_alloc(c->arena, all->count * sizeof(*s->free));
-	while (map_next(all, &pos, &key, &x))
-		if (((const struct object *)x)->volume.available)
-			s->free[s->free_count++] = x;
+	s->free = arena_alloc(c->arena, all->count * sizeof(const struct object *));
+	s->reserved = arena_zalloc(c->arena, s->delayed_count * sizeof(const struct object *));
+	while (map_next(all, &pos, &key, &x)) {
+		const struct object *v = x;
+
+		if (v->volume.deleting)
+			continue;
+		if (is_free(c, v))
+			s->free[s->free_count++] = v;
+		for (uint32_t i = 0; i < s->delayed_count; i++) {
+			if (is_reserved_for(c, v, s->delayed[i]) && suffices(v, s->delayed[i]))
+				s->reserved[i] = v;
+		}
+	}
+}
+
+/* Several volumes of a pod may name one claim. */
+static void add_delayed(struct volumes_state *s, const struct object *claim)
+{
+	for (uint32_t i = 0; i < s->delayed_count; i++) {
+		if (s->delayed[i] == claim)
+			return;
+	}
+	s->delayed[s->delayed_count++] = claim;
 }
 
 static void list_capacities(struct cycle *c, struct volumes_state *s)
@@ -106,7 +152,7 @@ static enum verdict pre_filter(struct cycle *c)
 				&c->cache->objects, OBJECT_VOLUME, x->claim.volume);
 		else if (x->claim.volume.len == 0 && storage_class != NULL &&
 			 storage_class->storage_class.waits)
-			s->delayed[s->delayed_count++] = x;
+			add_delayed(s, x);
 		else
 			return sched_cycle_refuse_pod(
 				c, "pod has unbound immediate PersistentVolumeClaims");
@@ -118,26 +164,20 @@ static enum verdict pre_filter(struct cycle *c)
 	return VERDICT_FITS;
 }
 
-static bool is_accessible(const struct object *volume, const struct node *n)
+bool sched_volume_is_accessible(const struct object *volume, const struct node *n)
 {
 	return !volume->volume.has_nodes ||
 	       sched_node_selector_match(&volume->volume.nodes, &n->labels, n->name);
 }
 
-static bool is_taken(const struct cycle *c, const struct object *volume, const struct object *claim,
-		     const struct volume_choice *chosen, uint32_t count)
+static bool is_chosen(const struct object *volume, const struct volume_choice *chosen,
+		      uint32_t count)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		if (chosen[i].volume == volume)
 			return true;
 	}
-	if (map_get(&c->cache->promised_volumes, volume->key) != NULL)
-		return true;
-	if (volume->volume.claim_key.len == 0)
-		return false;
-	return !bytes_eq(volume->volume.claim_key, claim->key) ||
-	       (volume->volume.claim_uid.len > 0 &&
-		!bytes_eq(volume->volume.claim_uid, claim->claim.uid));
+	return false;
 }
 
 /*
@@ -146,14 +186,11 @@ static bool is_taken(const struct cycle *c, const struct object *volume, const s
  */
 static bool matches_claim(const struct object *v, const struct object *claim, const struct node *n)
 {
-	return bytes_eq(v->volume.class_name, claim->claim.class_name) &&
-	       bytes_eq(v->volume.attributes, claim->claim.attributes) &&
-	       v->volume.mode == claim->claim.mode &&
+	return suffices(v, claim) &&
 	       (v->volume.access & claim->claim.access) == claim->claim.access &&
-	       v->volume.capacity >= claim->claim.request &&
 	       (claim->claim.selector.nothing ||
 		sched_label_selector_match(&claim->claim.selector, &v->labels)) &&
-	       is_accessible(v, n);
+	       sched_volume_is_accessible(v, n);
 }
 
 static const struct object *find_smallest_volume(const struct cycle *c, const struct object *claim,
@@ -165,11 +202,8 @@ static const struct object *find_smallest_volume(const struct cycle *c, const st
 	for (uint32_t i = 0; i < c->volumes->free_count; i++) {
 		const struct object *v = c->volumes->free[i];
 
-		if (!matches_claim(v, claim, n) || is_taken(c, v, claim, chosen, count))
+		if (!matches_claim(v, claim, n) || is_chosen(v, chosen, count))
 			continue;
-		/* A volume that is reserved for this claim has priority. */
-		if (v->volume.claim_key.len > 0)
-			return v;
 		if (best == NULL || v->volume.capacity < best->volume.capacity ||
 		    (v->volume.capacity == best->volume.capacity &&
 		     bytes_cmp(v->key, best->key) < 0))
@@ -182,9 +216,10 @@ static bool can_provision(const struct object *storage_class, const struct objec
 			  const struct node *n)
 {
 	if (storage_class == NULL || storage_class->storage_class.provisioner.len == 0 ||
-	    bytes_eq_str(storage_class->storage_class.provisioner,
-			 "kubernetes.io/no-provisioner") ||
-	    !claim->claim.selector.nothing)
+	    bytes_eq_str(storage_class->storage_class.provisioner, "kubernetes.io/no-provisioner"))
+		return false;
+	/* Other provisioners decide that themselves. The claim stays free for a volume that matches. */
+	if (storage_class->storage_class.is_built_in && !claim->claim.selector.nothing)
 		return false;
 	return !storage_class->storage_class.has_topologies ||
 	       sched_node_selector_match(&storage_class->storage_class.topologies, &n->labels,
@@ -222,14 +257,21 @@ const char *sched_volume_choose(struct cycle *c, const struct node_info *n,
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct object *claim = s->delayed[i], *storage_class = find_class(c, claim);
-		bool selected = claim->claim.selected_node.len > 0;
+		const struct promise *promise = map_get(&c->cache->promised_claims, claim->key);
+		struct bytes node = promise != NULL ? promise->node : claim->claim.selected_node;
+		bool selected = node.len > 0;
 
 		/* Already being provisioned for a node: no other node is possible. */
-		if (selected && !bytes_eq(claim->claim.selected_node, sched_symbol_bytes(n->name)))
+		if (selected && !bytes_eq(node, sched_symbol_bytes(n->name)))
 			return none;
-		chosen[i].claim = claim;
-		chosen[i].volume =
-			selected ? NULL : find_smallest_volume(c, claim, n->node, chosen, i);
+		chosen[i] = (struct volume_choice){ .claim = claim };
+		if (!selected && s->reserved[i] != NULL) {
+			if (!sched_volume_is_accessible(s->reserved[i], n->node))
+				return none;
+			chosen[i].volume = s->reserved[i];
+		} else if (!selected) {
+			chosen[i].volume = find_smallest_volume(c, claim, n->node, chosen, i);
+		}
 		if (chosen[i].volume != NULL)
 			continue;
 		if (!can_provision(storage_class, claim, n->node))
@@ -252,7 +294,7 @@ static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 
 	for (uint32_t i = 0; i < s->bound_count; i++) {
 		missing |= s->bound[i] == NULL;
-		far |= s->bound[i] != NULL && !is_accessible(s->bound[i], n->node);
+		far |= s->bound[i] != NULL && !sched_volume_is_accessible(s->bound[i], n->node);
 	}
 	if (missing)
 		return sched_cycle_refuse(c, VERDICT_UNRESOLVABLE,
@@ -281,6 +323,9 @@ static bool is_helpful(const struct cache *cache, const struct pod *pod, const s
 	(void)cache;
 	if (e->kind == EVENT_NODE)
 		return (e->change & (NODE_ADDED | NODE_LABELS_CHANGED)) != 0;
+	/* A binding that has failed gives up what was promised to its claims. */
+	if (e->kind == EVENT_POD_GONE)
+		return e->pod->claim_count > 0 && e->pod->node_name == NULL;
 	return e->kind != EVENT_CLAIM || sched_pod_names_claim(pod, e->object);
 }
 
@@ -289,6 +334,7 @@ const struct plugin sched_plugin_volume_binding = {
 	.name = "VolumeBinding",
 	.pre_filter = pre_filter,
 	.filter = filter_node,
-	.events = EVENT_NODE | EVENT_CLAIM | EVENT_VOLUME | EVENT_CLASS | EVENT_CAPACITY,
+	.events = EVENT_NODE | EVENT_CLAIM | EVENT_VOLUME | EVENT_CLASS | EVENT_CAPACITY |
+		  EVENT_POD_GONE,
 	.is_helpful = is_helpful,
 };

@@ -18,6 +18,8 @@ struct volume_uses { /* Without duplicates. */
 };
 
 struct volumes_state {
+	/* For each delayed claim: the volume that names it or was promised to it; NULL: none. */
+	const struct object **reserved;
 	/* For NodeVolumeLimits: of the pod, and of the node that is being checked. */
 	struct volume_uses wanted, present;
 	/* Volumes of bound claims; NULL if a volume does not exist. */
@@ -54,5 +56,7 @@ const char *sched_volume_choose(struct cycle *c, const struct node_info *n,
 const struct object *sched_pod_claim(struct cycle *c, uint32_t i);
 
 bool sched_pod_names_claim(const struct pod *pod, const struct object *claim);
+
+bool sched_volume_is_accessible(const struct object *volume, const struct node *n);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: VolumeRestrictions: a claim with access mode ReadWriteOncePod can be used by one pod in the
- * cluster (KEP-2485). Evicting that pod would help, so the node is UNSCHEDULABLE, not UNRESOLVABLE.
+ * cluster (KEP-2485). A disk that pods name themselves can be used by one pod of a node, unless all
+ * only read it. Evicting that pod would help, so the node is UNSCHEDULABLE, not UNRESOLVABLE.
  */
 #include "sched/plugins/volume_binding.h"
 
@@ -52,11 +53,11 @@ static enum verdict pre_filter(struct cycle *c)
 					     (int)ref->name.len, (const char *)ref->name.data));
 		exclusive |= claim != NULL && (claim->claim.access & ACCESS_RWOP) != 0;
 	}
-	if (!exclusive) {
+	if (!exclusive && c->pod->disk_count == 0) {
 		c->skip_filter |= PLUGIN_BIT(PLUGIN_VOLUME_RESTRICTIONS);
 		return VERDICT_FITS;
 	}
-	for (uint32_t i = 0; i < c->cache->node_count; i++) {
+	for (uint32_t i = 0; exclusive && i < c->cache->node_count; i++) {
 		const struct node_info *n = c->cache->nodes[i];
 
 		for (uint32_t k = 0; k < n->pod_count; k++)
@@ -72,9 +73,28 @@ static void update_conflicts(struct cycle *c, const struct pod *pod, const struc
 	get_state(c)->conflicts += (uint32_t)sign * count_shared_claims(c, pod);
 }
 
+static bool has_disk_conflict(const struct pod *a, const struct pod *b)
+{
+	for (uint32_t i = 0, k = 0; i < a->disk_count && k < b->disk_count;) {
+		const struct disk *x = &a->disks[i], *y = &b->disks[k];
+
+		if (x->id == y->id && !(x->shared && y->shared))
+			return true;
+		if (x->id <= y->id)
+			i++;
+		else
+			k++;
+	}
+	return false;
+}
+
 static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 {
-	(void)n;
+	for (uint32_t i = 0; c->pod->disk_count > 0 && i < n->pod_count; i++) {
+		if (has_disk_conflict(c->pod, n->pods[i]))
+			return sched_cycle_refuse(c, VERDICT_UNSCHEDULABLE,
+						  "node(s) had no available disk");
+	}
 	if (get_state(c)->conflicts == 0)
 		return VERDICT_FITS;
 	return sched_cycle_refuse(c, VERDICT_UNSCHEDULABLE,
@@ -96,8 +116,11 @@ static bool has_common_claim(const struct pod *a, const struct pod *b)
 static bool is_helpful(const struct cache *cache, const struct pod *pod, const struct event *e)
 {
 	(void)cache;
-	return e->kind == EVENT_CLAIM ? sched_pod_names_claim(pod, e->object)
-				      : has_common_claim(pod, e->pod);
+	if (e->kind == EVENT_NODE)
+		return (e->change & NODE_ADDED) != 0 && pod->disk_count > 0;
+	if (e->kind == EVENT_CLAIM)
+		return sched_pod_names_claim(pod, e->object);
+	return has_common_claim(pod, e->pod) || has_disk_conflict(pod, e->pod);
 }
 
 const struct plugin sched_plugin_volume_restrictions = {
@@ -106,6 +129,6 @@ const struct plugin sched_plugin_volume_restrictions = {
 	.pre_filter = pre_filter,
 	.filter = filter_node,
 	.move = update_conflicts,
-	.events = EVENT_POD_GONE | EVENT_CLAIM,
+	.events = EVENT_NODE | EVENT_POD_GONE | EVENT_CLAIM,
 	.is_helpful = is_helpful,
 };

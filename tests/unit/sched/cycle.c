@@ -422,3 +422,84 @@ TEST(cycle, a_search_ends_with_enough_nodes_and_the_next_continues_there)
 	CHECK(w.cache.nodes[0]->node->zone != w.cache.nodes[1]->node->zone);
 	world_deinit(&w);
 }
+
+static void open_with_class(struct world *w, const char *provisioner)
+{
+	world_init(w);
+	world_node(w, "a", "", "");
+	world_node(w, "b", "", "");
+	world_object(w, OBJECT_CLASS, "storage.k8s.io", "StorageClass",
+		     arena_printf(&w->arena,
+				  "{'metadata':{'name':'s'},'provisioner':'%s',"
+				  "'volumeBindingMode':'WaitForFirstConsumer'}",
+				  provisioner));
+}
+
+TEST(cycle, a_provisioner_decides_about_a_claim_with_a_selector)
+{
+	struct world w;
+
+	open_with_class(&w, "x.io/p");
+	claim(&w, "c", "'storageClassName':'s','selector':{'matchLabels':{'a':'b'}}", "");
+	world_pod(&w, "p", USES("c") ",'nodeSelector':{'kubernetes.io/hostname':'a'}");
+	CHECK_STR(world_schedule(&w, "p", NULL), "-> a");
+	world_deinit(&w);
+}
+
+TEST(cycle, a_reserved_volume_is_the_only_one_for_its_claim)
+{
+	static const char *const phases[] = { "Available", "Bound" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(phases); i++) {
+		struct world w;
+		struct pod *p;
+
+		open_with_class(&w, "kubernetes.io/no-provisioner");
+		claim(&w, "c", "'storageClassName':'s'", "");
+		world_object(&w, OBJECT_VOLUME, "", "PersistentVolume",
+			     "{'metadata':{'name':'any'},'spec':{'storageClassName':'s'}}");
+		world_object(
+			&w, OBJECT_VOLUME, "", "PersistentVolume",
+			arena_printf(&w.arena,
+				     "{'metadata':{'name':'own'},'spec':{'storageClassName':'s',"
+				     "'claimRef':{'namespace':'default','name':'c'},"
+				     "'nodeAffinity':{'required':{'nodeSelectorTerms':[{"
+				     "'matchExpressions':[{'key':'kubernetes.io/hostname',"
+				     "'operator':'In','values':['b']}]}]}}},"
+				     "'status':{'phase':'%s'}}",
+				     phases[i]));
+		p = world_pod(&w, "p", USES("c"));
+		CHECK(world_filter(&w, PLUGIN_VOLUME_BINDING, p, "a")[0] != '\0');
+		CHECK_STR(world_filter(&w, PLUGIN_VOLUME_BINDING, p, "b"), "");
+		world_deinit(&w);
+	}
+}
+
+TEST(cycle, a_claim_that_a_pod_names_twice_needs_one_volume)
+{
+	struct world w;
+
+	open_with_class(&w, "kubernetes.io/no-provisioner");
+	claim(&w, "c", "'storageClassName':'s'", "");
+	world_object(&w, OBJECT_VOLUME, "", "PersistentVolume",
+		     "{'metadata':{'name':'v'},'spec':{'storageClassName':'s'}}");
+	world_pod(&w, "p",
+		  "'volumes':[{'name':'x','persistentVolumeClaim':{'claimName':'c'}},"
+		  "{'name':'y','persistentVolumeClaim':{'claimName':'c'}}]");
+	CHECK(strncmp(world_schedule(&w, "p", NULL), "-> ", 3) == 0);
+	world_deinit(&w);
+}
+
+TEST(cycle, a_volume_may_name_its_class_by_the_beta_annotation)
+{
+	struct world w;
+
+	open_with_class(&w, "kubernetes.io/no-provisioner");
+	claim(&w, "c", "'storageClassName':'s'", "");
+	world_object(&w, OBJECT_VOLUME, "", "PersistentVolume",
+		     "{'metadata':{'name':'v','annotations':{"
+		     "'volume.beta.kubernetes.io/storage-class':'s'}}}");
+	world_pod(&w, "p", USES("c"));
+	CHECK(strncmp(world_schedule(&w, "p", NULL), "-> ", 3) == 0);
+	world_deinit(&w);
+}

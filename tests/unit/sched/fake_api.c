@@ -4,6 +4,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/metadata.h"
 #include "api/machinery/patch/patch.h"
 
 struct fake_object {
@@ -349,6 +350,7 @@ static struct outcome patch_object(struct fake_api *f, struct arena *a, struct f
 				   const struct client_call *call)
 {
 	struct value *tree = fake_api_get(f, a, o->resource, o->ns, o->name);
+	const char *revision;
 
 	assert_ok(codec_json_form(a, o->type, tree));
 	if (strcmp(call->content_type, CLIENT_STRATEGIC_PATCH) == 0)
@@ -356,6 +358,10 @@ static struct outcome patch_object(struct fake_api *f, struct arena *a, struct f
 	else
 		assert_ok(merge_patch_apply(a, tree, call->body));
 	assert_ok(codec_normalize(a, o->type, tree, NULL));
+	revision = metadata_resource_version(a, tree);
+	if (revision[0] != '\0' && strtoll(revision, NULL, 10) != o->revision)
+		return (struct outcome){ ERR_CONFLICT, "the object has been modified", NULL };
+	value_remove(value_get(tree, "metadata"), "resourceVersion");
 	fake_api_put(f, o->resource, o->type, tree);
 	return (struct outcome){ .object = o };
 }

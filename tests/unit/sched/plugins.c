@@ -341,3 +341,62 @@ TEST(node_affinity, scores_by_weights_of_preferred_terms)
 	CHECK_INT(world_score(&w, PLUGIN_NODE_AFFINITY, p, "c"), 0);
 	world_deinit(&w);
 }
+
+TEST(image_locality, image_volumes_count_but_do_not_widen_the_range)
+{
+	struct world w;
+	struct pod *p;
+
+	world_init(&w);
+	world_node_object(&w, "{'metadata':{'name':'a'},'status':{'images':[{'names':['big:v1'],"
+			      "'sizeBytes':1048576000}]}}");
+	p = world_pod(&w, "p",
+		      "'containers':[{'name':'c','image':'other'}],"
+		      "'volumes':[{'name':'v','image':{'reference':'big:v1'}}]");
+	CHECK_INT(world_score(&w, PLUGIN_IMAGE_LOCALITY, p, "a"), 100);
+	world_deinit(&w);
+}
+
+#define ISCSI(iqn, more)     "'iscsi':{'targetPortal':'10.0.0.1','iqn':'" iqn "'" more "}"
+#define RBD(monitors, image) "'rbd':{'monitors':[" monitors "],'pool':'p','image':'" image "'}"
+#define READ_ONLY            ",'readOnly':true"
+
+TEST(volume_restrictions, pods_of_a_node_share_a_disk_only_to_read_it)
+{
+	static const struct {
+		const char *there, *wanted;
+		bool conflict;
+	} cases[] = {
+		{ ISCSI("a", ""), ISCSI("a", ""), true },
+		{ ISCSI("a", ""), ISCSI("b", ""), false },
+		{ ISCSI("a", READ_ONLY), ISCSI("a", ""), true },
+		{ ISCSI("a", READ_ONLY), ISCSI("a", READ_ONLY), false },
+		{ ISCSI("a", ""), "'gcePersistentDisk':{'pdName':'a'}", false },
+		{ "'gcePersistentDisk':{'pdName':'a'}", "'gcePersistentDisk':{'pdName':'a'}",
+		  true },
+		{ "'awsElasticBlockStore':{'volumeID':'a'" READ_ONLY "}",
+		  "'awsElasticBlockStore':{'volumeID':'a'" READ_ONLY "}", true },
+		{ RBD("'x','y'", "i"), RBD("'y','z'", "i"), true },
+		{ RBD("'x'", "i"), RBD("'z'", "i"), false },
+		{ RBD("'x'", "i"), RBD("'x'", "j"), false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct world w;
+		struct pod *p;
+
+		world_init(&w);
+		world_node(&w, "a", "", "");
+		world_node(&w, "b", "", "");
+		world_pod(&w, "there",
+			  arena_printf(&w.arena, "'nodeName':'a','volumes':[{'name':'v',%s}]",
+				       cases[i].there));
+		p = world_pod(
+			&w, "p",
+			arena_printf(&w.arena, "'volumes':[{'name':'v',%s}]", cases[i].wanted));
+		CHECK_STR(world_filter(&w, PLUGIN_VOLUME_RESTRICTIONS, p, "a"),
+			  cases[i].conflict ? "node(s) had no available disk" : "");
+		CHECK_STR(world_filter(&w, PLUGIN_VOLUME_RESTRICTIONS, p, "b"), "");
+		world_deinit(&w);
+	}
+}

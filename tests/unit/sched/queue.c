@@ -300,3 +300,34 @@ TEST(follow, late_watch_events_do_not_remove_a_pod_from_its_node)
 	CHECK_INT(n->pod_count, 1);
 	world_deinit(&w);
 }
+
+TEST(queue, a_new_toleration_may_change_the_domains_of_a_spread_constraint)
+{
+	struct world w;
+
+	world_init(&w);
+	world_pod(&w, "p", CONTAINER);
+	CHECK_STR(pop_all(&w, 0, PLUGIN_BIT(PLUGIN_POD_TOPOLOGY_SPREAD)), "p");
+	w.follow.now_ms = 5000;
+	CHECK_STR(place_of(world_pod(&w, "p", CONTAINER ",'tolerations':[{'operator':'Exists'}]")),
+		  "active");
+	world_deinit(&w);
+}
+
+TEST(follow, a_nomination_that_is_removed_from_the_object_wakes_others)
+{
+	struct world w;
+	struct pod *p;
+
+	world_init(&w);
+	world_node(&w, "a", "", "");
+	world_pod_object(&w, "promised",
+			 "'spec':{" CONTAINER "},'status':{'nominatedNodeName':'a'}");
+	CHECK(sched_queue_pop(&w.queue, 0) != NULL);
+	p = world_pod(&w, "p", CONTAINER);
+	CHECK_STR(pop_all(&w, 0, BY_FIT), "p");
+	w.follow.now_ms = 2000;
+	world_pod(&w, "promised", CONTAINER);
+	CHECK_STR(place_of(p), "active");
+	world_deinit(&w);
+}

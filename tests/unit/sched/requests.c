@@ -182,3 +182,17 @@ TEST(sched_pod, a_pod_of_a_deployment_takes_one_block)
 	CHECK_INT(p->node_selector.count, 4);
 	world_deinit(&w);
 }
+
+TEST(requests, a_resize_of_the_whole_pod_counts_with_its_larger_side)
+{
+	struct world w;
+	struct pod *p;
+
+	world_init(&w);
+	p = world_pod_object(&w, "p",
+			     "'spec':{'resources':{'requests':{'cpu':'1','memory':'2Mi'}}},"
+			     "'status':{'resources':{'requests':{'cpu':'3','memory':'1Mi'}}}");
+	CHECK_INT(p->requests.milli_cpu, 3000);
+	CHECK_INT(p->requests.memory, 2 * MI);
+	world_deinit(&w);
+}

@@ -32,13 +32,11 @@ static void put_object(struct rig *r, const char *resource, const char *group, c
 
 static void put_node(struct rig *r, const char *name, const char *spec)
 {
-	put_object(
-		r, "nodes", "", "Node",
-		arena_printf(
-			&r->arena,
-			"{'metadata':{'name':'%s'},'spec':{%s},'status':{'allocatable':{'cpu':'4',"
-			"'memory':'8Gi','pods':'9'}}}",
-			name, spec));
+	put_object(r, "nodes", "", "Node",
+		   arena_printf(&r->arena,
+				"{'metadata':{'name':'%s','labels':{'host':'%s'}},'spec':{%s},"
+				"'status':{'allocatable':{'cpu':'4','memory':'8Gi','pods':'9'}}}",
+				name, name, spec));
 }
 
 static void put_pod(struct rig *r, const char *name, const char *cpu, const char *more)
@@ -473,6 +471,20 @@ TEST(sched, long_cycles_run_in_separate_iterations)
 	CHECK(count_turns(5000) >= count_turns(0) + 2);
 }
 
+#define USES_CLAIM ",'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}}]"
+
+/* The volume is accessible from this node only. */
+static void put_volume(struct rig *r, const char *name, const char *node, const char *more)
+{
+	put_object(r, "persistentvolumes", "", "PersistentVolume",
+		   arena_printf(&r->arena,
+				"{'metadata':{'name':'%s'},'spec':{'storageClassName':'s'%s,"
+				"'nodeAffinity':{'required':{'nodeSelectorTerms':[{"
+				"'matchExpressions':[{'key':'host','operator':'In',"
+				"'values':['%s']}]}]}}},'status':{'phase':'Available'}}",
+				name, more, node));
+}
+
 /* The pod p, whose claim waits for its first consumer. */
 static void put_pod_with_claim(struct rig *r)
 {
@@ -483,7 +495,7 @@ static void put_pod_with_claim(struct rig *r)
 		   "{'metadata':{'name':'c','namespace':'default','uid':'u'},'spec':{'"
 		   "storageClassName':'"
 		   "s'}}");
-	put_pod(r, "p", "1", ",'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}}]");
+	put_pod(r, "p", "1", USES_CLAIM);
 }
 
 #define CLAIM_IN_PHASE(phase)                                                                      \
@@ -494,6 +506,7 @@ static void put_pod_with_claim(struct rig *r)
 
 static void bind_claim(struct rig *r)
 {
+	put_volume(r, "v", "n", ",'claimRef':{'namespace':'default','name':'c','uid':'u'}");
 	put_object(r, "persistentvolumeclaims", "", "PersistentVolumeClaim",
 		   CLAIM_IN_PHASE("Bound"));
 }
@@ -506,10 +519,12 @@ TEST(sched, claims_are_bound_before_the_pod)
 	put_node(&r, "n", "");
 	put_pod_with_claim(&r);
 	sched_lead(r.sched, 7);
-	check_calls(&r, "patch pods/status default/p {\"metadata\":{\"uid\":\"u-p\"},\"status\":{"
-			"\"nominatedNodeName\":\"n\"}}\n"
-			"patch persistentvolumeclaims default/c {\"metadata\":{\"annotations\":{"
-			"\"volume.kubernetes.io/selected-node\":\"n\"}}}\n");
+	check_calls(
+		&r,
+		"patch pods/status default/p {\"metadata\":{\"uid\":\"u-p\"},\"status\":{"
+		"\"nominatedNodeName\":\"n\"}}\n"
+		"patch persistentvolumeclaims default/c {\"metadata\":{\"resourceVersion\":\"3\","
+		"\"annotations\":{\"volume.kubernetes.io/selected-node\":\"n\"}}}\n");
 	/* The node would refuse it now and try again a second later. */
 	put_object(&r, "persistentvolumeclaims", "", "PersistentVolumeClaim",
 		   CLAIM_IN_PHASE("Pending"));
@@ -545,5 +560,195 @@ TEST(sched, a_pod_waiting_for_its_volume_does_not_delay_others)
 			"event Scheduled: Successfully assigned default/q2 to n\n"
 			"create pods/binding default/p -> n\n"
 			"event Scheduled: Successfully assigned default/p to n\n");
+	rig_close(&r);
+}
+
+static const char *read_field(struct rig *r, const char *resource, const char *ns, const char *name,
+			      const char *path)
+{
+	fake_api_settle(&r->api);
+	return value_cstr(&r->arena,
+			  value_path(fake_api_get(&r->api, &r->arena, resource, ns, name), path));
+}
+
+static const char *node_of(struct rig *r, const char *pod)
+{
+	return read_field(r, "pods", "default", pod, "spec.nodeName");
+}
+
+static size_t take_calls(struct rig *r, const char *call)
+{
+	size_t count = 0;
+
+	fake_api_settle(&r->api);
+	for (const char *at = fake_api_take_transcript(&r->api); (at = strstr(at, call)) != NULL;
+	     at++)
+		count++;
+	return count;
+}
+
+/* The pod p waits on node n until its volume is provisioned. */
+static void open_with_waiting_pod(struct rig *r)
+{
+	rig_open(r);
+	put_node(r, "n", "");
+	put_pod_with_claim(r);
+	sched_lead(r->sched, 7);
+	CHECK_INT(take_calls(r, "selected-node"), 1);
+}
+
+/* The scores alone would put the second pod on the other node. */
+TEST(sched, pods_that_share_an_unbound_claim_get_one_node_and_one_volume)
+{
+	for (int provisioned = 0; provisioned < 2; provisioned++) {
+		struct rig r;
+
+		rig_open(&r);
+		put_node(&r, "m", "");
+		put_node(&r, "n", "");
+		if (!provisioned) {
+			put_volume(&r, "on-m", "m", "");
+			put_volume(&r, "on-n", "n", "");
+		}
+		put_pod_with_claim(&r);
+		put_pod(&r, "q", "1", USES_CLAIM);
+		sched_lead(r.sched, 7);
+		CHECK_INT(take_calls(&r, "patch persistentvolume"), 1);
+		CHECK(read_field(&r, "pods", "default", "p", "status.nominatedNodeName")[0] !=
+		      '\0');
+		CHECK_STR(read_field(&r, "pods", "default", "p", "status.nominatedNodeName"),
+			  read_field(&r, "pods", "default", "q", "status.nominatedNodeName"));
+		rig_close(&r);
+	}
+}
+
+TEST(sched, a_volume_that_another_claim_got_meanwhile_is_not_taken_from_it)
+{
+	struct rig r;
+
+	rig_open(&r);
+	put_node(&r, "n", "");
+	put_volume(&r, "v", "n", "");
+	put_pod_with_claim(&r);
+	r.api.hold = true;
+	sched_lead(r.sched, 7);
+	fake_api_settle(&r.api);
+	put_volume(&r, "v", "n", ",'claimRef':{'namespace':'default','name':'other','uid':'o'}");
+	r.api.hold = false;
+	CHECK_STR(read_field(&r, "persistentvolumes", "", "v", "spec.claimRef.name"), "other");
+	rig_close(&r);
+}
+
+TEST(sched, a_pod_whose_volume_is_withdrawn_is_scheduled_again)
+{
+	struct rig r;
+
+	rig_open(&r);
+	put_node(&r, "n", "");
+	put_volume(&r, "v", "n", "");
+	put_pod_with_claim(&r);
+	sched_lead(r.sched, 7);
+	CHECK_STR(read_field(&r, "persistentvolumes", "", "v", "spec.claimRef.name"), "c");
+	put_volume(&r, "v", "n", "");
+	fake_api_settle(&r.api);
+	fake_api_advance(&r.api, 2000);
+	CHECK_STR(read_field(&r, "persistentvolumes", "", "v", "spec.claimRef.name"), "c");
+	rig_close(&r);
+}
+
+TEST(sched, a_pod_follows_a_volume_that_was_provisioned_on_another_node)
+{
+	struct rig r;
+
+	open_with_waiting_pod(&r);
+	put_node(&r, "m", "");
+	put_volume(&r, "v", "m", ",'claimRef':{'namespace':'default','name':'c','uid':'u'}");
+	put_object(&r, "persistentvolumeclaims", "", "PersistentVolumeClaim",
+		   CLAIM_IN_PHASE("Bound"));
+	fake_api_settle(&r.api);
+	fake_api_advance(&r.api, 2000);
+	CHECK_STR(node_of(&r, "p"), "m");
+	rig_close(&r);
+}
+
+TEST(sched, a_pod_is_not_bound_to_a_node_that_was_deleted_while_it_waited)
+{
+	struct rig r;
+
+	open_with_waiting_pod(&r);
+	fake_api_delete(&r.api, "nodes", "", "n");
+	bind_claim(&r);
+	CHECK_STR(node_of(&r, "p"), "");
+	rig_close(&r);
+}
+
+TEST(sched, a_terminating_pod_that_waits_for_its_volume_frees_its_node)
+{
+	struct rig r;
+
+	open_with_waiting_pod(&r);
+	put_pod(&r, "q", "4", "");
+	CHECK_STR(node_of(&r, "q"), "");
+	put_object(&r, "pods", "", "Pod",
+		   "{'metadata':{'name':'p','namespace':'default','uid':'u-p','finalizers':['x/y'],"
+		   "'deletionTimestamp':'2026-01-01T00:00:00Z'},'spec':{'containers':[{'name':'c',"
+		   "'resources':{'requests':{'cpu':'1'}}}]},'status':{'nominatedNodeName':'n'}}");
+	CHECK_STR(node_of(&r, "q"), "n");
+	rig_close(&r);
+}
+
+TEST(sched, a_victim_that_waits_for_its_volume_returns_to_the_queue)
+{
+	struct rig r;
+
+	open_with_waiting_pod(&r);
+	put_pod(&r, "high", "4", ",'priority':9");
+	CHECK_INT(take_calls(&r, "delete pods"), 0);
+	fake_api_advance(&r.api, 2000);
+	CHECK_STR(node_of(&r, "high"), "n");
+	bind_claim(&r);
+	CHECK_STR(node_of(&r, "p"), "");
+	rig_close(&r);
+}
+
+TEST(sched, a_refused_eviction_is_repeated_after_a_backoff)
+{
+	struct rig r;
+
+	rig_open(&r);
+	put_node(&r, "n", "");
+	put_pod(&r, "low", "4", ",'nodeName':'n'");
+	put_pod(&r, "high", "2", ",'priority':9");
+	r.api.fail_at = "delete pods";
+	r.api.fail_code = ERR_FORBIDDEN;
+	r.api.fail_message = "denied";
+	r.api.fail_times = 2;
+	sched_lead(r.sched, 7);
+	CHECK_INT(take_calls(&r, "delete pods"), 1);
+	fake_api_advance(&r.api, 10000);
+	CHECK_STR(node_of(&r, "high"), "n");
+	rig_close(&r);
+}
+
+/* The nominated pod is tried again after a change, and its node has a taint by then. */
+TEST(sched, the_end_of_a_nomination_wakes_the_pods_that_it_kept_out)
+{
+	struct rig r;
+
+	rig_open(&r);
+	put_node(&r, "n", "");
+	put_object(&r, "pods", "", "Pod",
+		   "{'metadata':{'name':'low','namespace':'default','uid':'u-low',"
+		   "'deletionTimestamp':'2026-01-01T00:00:00Z'},'spec':{'nodeName':'n',"
+		   "'containers':[{'name':'c','resources':{'requests':{'cpu':'2'}}}]}}");
+	put_pod(&r, "high", "4", ",'priority':9");
+	put_pod(&r, "q", "1", ",'tolerations':[{'operator':'Exists'}]");
+	sched_lead(r.sched, 7);
+	CHECK_STR(node_of(&r, "q"), "");
+	put_node(&r, "n", "'taints':[{'key':'k','effect':'NoSchedule'}]");
+	put_pod(&r, "high", "3", ",'priority':9");
+	fake_api_settle(&r.api);
+	fake_api_advance(&r.api, 11000);
+	CHECK_STR(node_of(&r, "q"), "n");
 	rig_close(&r);
 }

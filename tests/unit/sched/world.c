@@ -85,7 +85,7 @@ struct node_info *world_node(struct world *w, const char *name, const char *labe
 void world_object(struct world *w, enum object_kind kind, const char *group, const char *name,
 		  const char *json)
 {
-	sched_follow_object_put(&w->follow, kind, world_tree(w, group, name, json));
+	sched_follow_object_put(&w->follow, kind, world_tree(w, group, name, json), 1);
 }
 
 const char *world_schedule(struct world *w, const char *name, struct decision *ret)
