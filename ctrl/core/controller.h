@@ -118,6 +118,8 @@ struct controller {
 	 * aggregated API was created there. May be NULL.
 	 */
 	void (*on_count_change)(struct enqueue *e, const char *ns);
+	/* Frees what the controller's shared state points to, before that is zeroed. May be NULL. */
+	void (*free_shared)(void *shared);
 	/* First and longest back-off after a failure; 0 means 5 ms and 1000 s. */
 	uint64_t backoff_ms, backoff_ms_max;
 	size_t runs_max;   /* Keys that run at once; 0 means CONTROLLER_RUNS of limits.tbl. */

@@ -133,8 +133,7 @@ static void end_key(struct instance *s, struct queue_key *k)
 	s->running--;
 	if (p->rerun && run->has_results) {
 		measure_key(s, k);
-		/* Counted objects are not in the cache: the rerun has only lists from before. */
-		queue_rerun(&s->queue, k, s->controller->on_count_change == NULL);
+		queue_rerun(&s->queue, k);
 		return;
 	}
 	if (run_failed(run) && !plan_failed_for_good(failure)) {
@@ -483,6 +482,8 @@ static void clear_instance(struct instance *s)
 	metric_set(&s->metrics->depth, 0);
 	list_init(&s->parked);
 	s->running = 0;
+	if (s->controller->free_shared != NULL)
+		s->controller->free_shared(s->shared);
 	memset(s->shared, 0, sizeof(s->shared));
 }
 

@@ -164,9 +164,9 @@ void queue_done(struct queue *q, struct queue_key *k, uint64_t again_at)
 	end_run(q, k, again_at);
 }
 
-void queue_rerun(struct queue *q, struct queue_key *k, bool sees_changes)
+void queue_rerun(struct queue *q, struct queue_key *k)
 {
-	k->missed = k->missed || (k->dirty && !sees_changes);
+	k->missed = k->missed || k->dirty;
 	k->dirty = true;
 	end_run(q, k, UINT64_MAX);
 }

@@ -64,10 +64,11 @@ struct queue_key *queue_pop(struct queue *q);
  */
 void queue_done(struct queue *q, struct queue_key *k, uint64_t again_at);
 /*
- * Runs the key again immediately, as a part of the same attempt: its failures are kept. sees_changes:
- * that run also serves for an add during this one. Otherwise a new attempt follows a successful one.
+ * Runs the key again immediately, as a part of the same attempt: its failures are kept. That run
+ * does not serve for an add during this one, since it works with answers from before: a new attempt
+ * follows a successful one.
  */
-void queue_rerun(struct queue *q, struct queue_key *k, bool sees_changes);
+void queue_rerun(struct queue *q, struct queue_key *k);
 /*
  * The key failed and is delayed by its back-off, but not beyond again_at (or one second, if that is
  * later). Returns the delay in ms.

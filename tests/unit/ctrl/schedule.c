@@ -296,28 +296,24 @@ TEST(queue, a_failed_key_may_run_earlier_but_not_immediately)
 	queue_deinit(&q);
 }
 
-TEST(queue, an_add_that_a_rerun_cannot_see_causes_another_attempt)
+TEST(queue, an_add_before_a_rerun_causes_another_attempt)
 {
-	static const struct {
-		bool added, sees_changes, again;
-	} cases[] = { { true, false, true }, { true, true, false }, { false, false, false } };
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+	for (int added = 0; added < 2; added++) {
 		struct queue_key *k;
 		struct queue q;
 
 		queue_init(&q);
 		queue_add(&q, "n", "a");
 		k = queue_pop(&q);
-		if (cases[i].added)
+		if (added)
 			queue_add(&q, "n", "a");
 		for (int rerun = 0; rerun < 2; rerun++) {
-			queue_rerun(&q, k, cases[i].sees_changes);
+			queue_rerun(&q, k);
 			CHECK(queue_pop(&q) == k);
 		}
 		queue_done(&q, k, UINT64_MAX);
-		CHECK_INT(q.ready_count, cases[i].again);
-		if (cases[i].again)
+		CHECK_INT(q.ready_count, added);
+		if (added)
 			queue_done(&q, queue_pop(&q), UINT64_MAX);
 		CHECK_INT(q.keys.count, 0);
 		queue_deinit(&q);
