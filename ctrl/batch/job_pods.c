@@ -132,36 +132,52 @@ static uint64_t remaining_backoff(const struct job *j, int64_t failures, int64_t
 /*
  * Failures since the last success (backoffStore). Kept in memory, since failed Pods may be deleted
  * before they are replaced, and lost after a change of leader, as in Kubernetes. uid_hash detects a
- * new Job with the same name.
+ * new Job with the same name. The key's history has the hashes of the uids of failed Pods that count
+ * here but not in the status yet, since a failed write makes the next run see them again.
  */
 struct job_memory {
 	int64_t failures, last_failure_s;
 	uint64_t uid_hash;
 };
 
-static uint64_t remaining_job_backoff(struct job *j)
+static bool is_new_result(const struct job_pod *p)
+{
+	return p->tracked && !p->noted;
+}
+
+static void record_failures(struct job *j)
 {
 	struct job_memory *memory = reconcile_memory(j->rc, struct job_memory);
 	uint64_t uid_hash = hash_bytes(BYTES_STR(j->row->uid)) | 1;
+	struct buf *history = j->rc->history;
+	struct map counted = { 0 };
 	int64_t success_s = -1;
 
-	if (memory->uid_hash != uid_hash)
-		reconcile_forget(j->rc);
 	for (size_t i = 0; i < j->count; i++)
-		if (j->pods[i].tracked && !j->pods[i].noted && j->pods[i].succeeded)
+		if (is_new_result(&j->pods[i]) && j->pods[i].succeeded)
 			success_s = max(success_s, j->pods[i].ended_s);
-	if (success_s >= 0)
+	if (memory->uid_hash != uid_hash || success_s >= 0)
 		reconcile_forget(j->rc);
+	for (size_t at = 0; at < history->len; at += sizeof(uint64_t)) {
+		uint64_t pod;
+
+		memcpy(&pod, history->data + at, sizeof(pod));
+		map_set_u64(&counted, pod, j);
+	}
+	buf_deinit(history);
 	for (size_t i = 0; i < j->count; i++) {
 		const struct job_pod *p = &j->pods[i];
+		uint64_t pod;
 
-		if (!p->tracked || p->noted || !p->failed || p->ended_s <= success_s)
+		if (!is_new_result(p) || !p->failed || p->ended_s <= success_s)
 			continue;
+		pod = hash_bytes(BYTES_STR(p->row->uid));
+		buf_add(history, &pod, sizeof(pod));
 		memory->uid_hash = uid_hash;
-		memory->failures++;
+		memory->failures += map_get_u64(&counted, pod) == NULL;
 		memory->last_failure_s = max(memory->last_failure_s, p->ended_s);
 	}
-	return remaining_backoff(j, memory->failures, memory->last_failure_s);
+	map_deinit(&counted);
 }
 
 /* ---- indexes ---- */
@@ -246,7 +262,8 @@ static void create_indexes(struct job *j, int64_t count)
 
 static void create_pods(struct job *j, int64_t count)
 {
-	uint64_t left = j->per_index ? 0 : remaining_job_backoff(j);
+	const struct job_memory *memory = reconcile_memory(j->rc, struct job_memory);
+	uint64_t left = remaining_backoff(j, memory->failures, memory->last_failure_s);
 
 	if (namespace_ends(j->rc))
 		return;
@@ -372,9 +389,11 @@ void job_manage(struct job *j, bool change_pods)
 	int64_t expected = j->parallelism, missing;
 	uint32_t before = j->rc->plan->op_count;
 
-	/* Also when no Pod can be created: the failures of an index would be forgotten. */
+	/* Also when no Pod can be created: the failures would be forgotten. */
 	if (j->per_index)
 		mark_awaited_pods(j);
+	else
+		record_failures(j);
 	if (j->completions >= 0)
 		expected = min(expected, j->completions - j->succeeded);
 	else if (j->succeeded > 0)

@@ -21,6 +21,9 @@ static struct err *ttl_after_finished_reconcile(struct reconcile *rc)
 		c = condition_find(status, "Failed");
 	if (ttl == NULL || row->deleting || !value_is(value_get(c, "status"), "True"))
 		return NULL;
+	/* Another controller may manage the Job and leave the time out. */
+	if (value_empty(value_get(c, "lastTransitionTime")))
+		return NULL;
 	end_ms =
 		(condition_seconds(value_get(c, "lastTransitionTime")) + value_integer(ttl)) * 1000;
 	if (end_ms > rc->now_ms) {

@@ -310,3 +310,33 @@ TEST(cron_job, forbids_concurrent_jobs_although_old_ones_cannot_be_deleted)
 	CHECK_INT(fake_client_count(&w.client, "jobs.batch"), 2);
 	world_deinit(&w);
 }
+
+TEST(ttl_after_finished, waits_from_the_end_of_a_job_and_keeps_one_whose_end_is_unknown)
+{
+	static const struct {
+		const char *condition, *want;
+	} jobs[] = {
+		{ "'type':'Complete','status':'True','lastTransitionTime':'2025-12-31T23:59:00Z'",
+		  "delete jobs n/j" },
+		{ "'type':'Failed','status':'True','lastTransitionTime':'2025-12-31T23:59:30Z'",
+		  "again in 30000 ms" },
+		{ "'type':'Failed','status':'False','lastTransitionTime':'2025-01-01T00:00:00Z'",
+		  "" },
+		{ "'type':'Complete','status':'True'", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(jobs); i++) {
+		struct world w;
+		const char *got;
+
+		world_init(&w);
+		world_put(&w,
+			  "{'apiVersion':'batch/"
+			  "v1','kind':'Job','metadata':{'name':'j','namespace':'n'},"
+			  "'spec':{'ttlSecondsAfterFinished':60},'status':{'conditions':[{%s}]}}",
+			  jobs[i].condition);
+		got = world_plan(&w, &ttl_after_finished_controller, "", "n", "j", "");
+		CHECK_STR(arena_strndup(&w.arena, got, strcspn(got, "{\n")), jobs[i].want);
+		world_deinit(&w);
+	}
+}

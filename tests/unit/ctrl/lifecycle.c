@@ -778,3 +778,42 @@ TEST(endpoints, are_deleted_with_their_service_even_if_a_user_created_them)
 	CHECK_INT(fake_client_count(&w.client, "endpoints"), 0);
 	world_deinit(&w);
 }
+
+TEST(job, a_failure_delays_the_next_pod_once_although_the_status_is_written_late)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, JOB("\"completions\":1"));
+	world_run(&w, 1000);
+	fake_client_fail(&w.client, &(struct fake_fault){ .verb = "update",
+							  .resource = "jobs",
+							  .code = ERR_CONFLICT,
+							  .message = "modified",
+							  .times = 2 });
+	fake_client_each(&w.client, "pods", fail_pod, &w);
+	world_run(&w, 8000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	world_run(&w, 4000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	CHECK_STR(world_field(&w, "jobs.batch", "n", "j", "status.failed"), "1");
+	world_deinit(&w);
+}
+
+TEST(job, a_failure_during_a_suspension_delays_the_next_pod)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, JOB("\"completions\":1"));
+	world_run(&w, 1000);
+	fake_client_each(&w.client, "pods", fail_pod, &w);
+	world_change(&w, "jobs.batch", "j", "{'spec':{'suspend':true}}");
+	world_run(&w, 1000);
+	world_change(&w, "jobs.batch", "j", "{'spec':{'suspend':false}}");
+	world_run(&w, 5000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	world_run(&w, 6000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	world_deinit(&w);
+}
