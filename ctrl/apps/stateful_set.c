@@ -94,6 +94,7 @@ static void read_pods(struct stateful *s)
 /* ---- status ---- */
 
 struct counts {
+	const char *current_name, *update_name; /* Of the revisions. */
 	int64_t replicas, ready, available, current, updated;
 };
 
@@ -104,8 +105,8 @@ static void count_pod(struct stateful *s, const struct cache_row *pod, struct co
 	c->available += is_available(s, pod);
 	if (pod->deleting)
 		return;
-	c->current += is_revision(s, pod, s->current);
-	c->updated += is_revision(s, pod, s->update);
+	c->current += bytes_eq_str(cache_label(pod, REVISION_HASH), c->current_name);
+	c->updated += bytes_eq_str(cache_label(pod, REVISION_HASH), c->update_name);
 }
 
 static void set_status_count(struct stateful *s, const char *key, int64_t n, bool always)
@@ -116,9 +117,19 @@ static void set_status_count(struct stateful *s, const char *key, int64_t n, boo
 		value_remove(s->status, key);
 }
 
+static void write_counts(struct stateful *s, const struct counts *c)
+{
+	set_status_count(s, "observedGeneration", s->row->generation, false);
+	set_status_count(s, "replicas", c->replicas, true);
+	set_status_count(s, "readyReplicas", c->ready, false);
+	set_status_count(s, "availableReplicas", c->available, true);
+	set_status_count(s, "currentReplicas", c->current, false);
+	set_status_count(s, "updatedReplicas", c->updated, false);
+}
+
 static void count_status(struct stateful *s)
 {
-	struct counts c = { 0 };
+	struct counts c = { s->current->row->name, s->update->row->name };
 	const struct value *strategy = value_path(s->spec, "updateStrategy.type");
 
 	for (size_t i = 0; i < s->pods.count; i++)
@@ -133,12 +144,7 @@ static void count_status(struct stateful *s)
 		s->current = s->update;
 		c.current = c.updated;
 	}
-	set_status_count(s, "observedGeneration", s->row->generation, false);
-	set_status_count(s, "replicas", c.replicas, true);
-	set_status_count(s, "readyReplicas", c.ready, false);
-	set_status_count(s, "availableReplicas", c.available, true);
-	set_status_count(s, "currentReplicas", c.current, false);
-	set_status_count(s, "updatedReplicas", c.updated, false);
+	write_counts(s, &c);
 	value_set(s->rc->arena, s->status, "currentRevision", value_str(s->current->row->name));
 	value_set(s->rc->arena, s->status, "updateRevision", value_str(s->update->row->name));
 	if (value_get(s->status, "collisionCount") == NULL)
@@ -295,6 +301,19 @@ static void sync_pods(struct stateful *s)
 	revisions_prune(&s->revisions, is_in_use, s);
 }
 
+/* Its revisions may be gone, and new ones would delay a deletion in the foreground. */
+static void count_while_deleting(struct stateful *s)
+{
+	struct counts c = { value_cstr(s->rc->arena, value_get(s->status, "currentRevision")),
+			    value_cstr(s->rc->arena, value_get(s->status, "updateRevision")) };
+
+	read_pods(s);
+	for (size_t i = 0; i < s->pods.count; i++)
+		count_pod(s, s->pods.rows[i], &c);
+	write_counts(s, &c);
+	write_status(s);
+}
+
 static struct err *stateful_set_reconcile(struct reconcile *rc)
 {
 	struct stateful s = { .rc = rc };
@@ -321,8 +340,10 @@ static struct err *stateful_set_reconcile(struct reconcile *rc)
 					  .kind = KIND_STATEFUL_SET,
 					  .selector = s.selector,
 					  .object = s.object };
-	if (s.row->deleting)
+	if (s.row->deleting) {
+		count_while_deleting(&s);
 		return NULL;
+	}
 	if (!revisions_sync(&s.revisions)) {
 		write_status(&s);
 		return NULL;

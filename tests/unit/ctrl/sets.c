@@ -703,3 +703,26 @@ TEST(revisions, one_that_only_lacks_defaults_is_still_current)
 	CHECK_STR(world_only(&w, "controllerrevisions.apps"), name);
 	world_deinit(&w);
 }
+
+TEST(stateful_set, counts_its_pods_while_it_is_being_deleted)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client,
+			WORKLOAD("StatefulSet", "s",
+				 "\"replicas\":2,\"podManagementPolicy\":\"Parallel\","));
+	world_run(&w, 1000);
+	world_change(&w, "statefulsets.apps", "s",
+		     "{'metadata':{'finalizers':['x.io/"
+		     "y'],'deletionTimestamp':'2026-01-01T00:00:00Z'}}");
+	fake_client_remove(&w.client, "controllerrevisions.apps", "n",
+			   world_only(&w, "controllerrevisions.apps"));
+	fake_client_remove(&w.client, "pods", "n", "s-1");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "statefulsets.apps", "n", "s", "status.replicas"), "1");
+	CHECK_STR(world_field(&w, "statefulsets.apps", "n", "s", "status.updatedReplicas"), "1");
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	CHECK_INT(fake_client_count(&w.client, "controllerrevisions.apps"), 0);
+	world_deinit(&w);
+}
