@@ -115,9 +115,7 @@ static const char *read_zones(struct spread *p)
 	}
 	map_deinit(&known);
 	qsort(p->zones, p->zone_count, sizeof(*p->zones), by_name);
-	return why != NULL         ? why
-	       : p->zone_count < 2 ? "Insufficient Node information: nodes only ready in one zone"
-				   : NULL;
+	return why != NULL ? why : p->zone_count < 2 ? "Nodes only ready in one zone" : NULL;
 }
 
 /* ---- endpoints ---- */
@@ -185,8 +183,12 @@ static const char *calculate_surplus(struct spread *p)
 		least += minimum;
 		z->spare = z->have * p->unit - max(z->cpu_milli * n, minimum * p->unit);
 	}
-	return least > n ? "Minimum allocation of required endpoints exceeds the overload threshold"
-			 : NULL;
+	if (least <= n)
+		return NULL;
+	return arena_printf(p->s->rc->arena,
+			    "Unable to allocate minimum required endpoints to each zone without "
+			    "exceeding overload threshold (%zu endpoints, %zu zones)",
+			    p->count, p->zone_count);
 }
 
 /* Returns the zone with the largest surplus (sign 1) or deficit (sign -1), or NULL. */
@@ -282,10 +284,10 @@ static bool has_hints(const struct slicing *s, const char *family)
 bool slicing_has_auto_mode(const struct value *service)
 {
 	const struct value *annotations = metadata_annotations(service),
-			   *mode = value_get(annotations, MODE);
+			   *mode = value_get(annotations, MODE_OLDER);
 
 	if (mode == NULL)
-		mode = value_get(annotations, MODE_OLDER);
+		mode = value_get(annotations, MODE);
 	return value_is(mode, "Auto") || value_is(mode, "auto");
 }
 
@@ -297,14 +299,13 @@ void slicing_add_zone_hints(struct slicing *s, const char *family)
 
 	list_endpoints(&p);
 	why = assign_hints(&p);
-	/* Only reports changes, and the first result for a new Service. */
 	if (why == NULL && !before)
 		plan_event(s->rc->plan, owner_refs_about(s->rc->arena, s->row, KIND_SERVICE),
 			   EVENT_NORMAL, "TopologyAwareHintsEnabled",
 			   arena_printf(s->rc->arena,
 					"Topology Aware Hints has been enabled, addressType: %s",
 					family));
-	else if (why != NULL && (before || s->slice_count == 0))
+	else if (why != NULL)
 		plan_event(s->rc->plan, owner_refs_about(s->rc->arena, s->row, KIND_SERVICE),
 			   EVENT_WARNING, "TopologyAwareHintsDisabled",
 			   arena_printf(s->rc->arena, "%s, addressType: %s", why, family));

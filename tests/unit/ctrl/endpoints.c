@@ -118,3 +118,28 @@ TEST(endpoint_slice_mirror, one_without_its_owner_is_replaced)
 	CHECK(strcmp(world_only(&w, SLICES), first) != 0);
 	world_deinit(&w);
 }
+
+TEST(endpoint_slice, the_older_annotation_for_hints_has_precedence)
+{
+	struct world w;
+
+	start_with_service(&w,
+			   ",'annotations':{'service.kubernetes.io/topology-mode':'Auto',"
+			   "'service.kubernetes.io/topology-aware-hints':'disabled'}",
+			   "'clusterIP':'10.96.0.9','trafficDistribution':'PreferSameNode'," HTTP);
+	CHECK(strstr(sliced(&w), "forNodes") != NULL);
+	world_deinit(&w);
+}
+
+TEST(endpoint_slice, says_why_a_service_that_is_annotated_later_gets_no_hints)
+{
+	struct world w;
+
+	start_with_service(&w, "", "'clusterIP':'10.96.0.9'," HTTP);
+	world_change(&w, "services", "s",
+		     "{'metadata':{'annotations':{'service.kubernetes.io/topology-mode':'Auto'}}}");
+	world_run(&w, 1000);
+	CHECK(strstr(world_events(&w),
+		     "TopologyAwareHintsDisabled: Nodes only ready in one zone") != NULL);
+	world_deinit(&w);
+}

@@ -699,12 +699,15 @@ TEST(workloads, zones_get_endpoints_in_proportion_to_their_cpus)
 		{ { "a2", "b6" }, "aabb", "babb", "TopologyAwareHintsEnabled" },
 		{ { "a4", "b4", "c4" }, "aaaaabb", "ccaaabb", "TopologyAwareHintsEnabled" },
 		{ { "a4", "b4" }, "a", ".", "(1 endpoints, 2 zones)" },
-		{ { "a4" }, "aaa", "...", "nodes only ready in one zone" },
+		{ { "a4" }, "aaa", "...", "Nodes only ready in one zone" },
 		{ { "a4", "b4", "-4" }, "aabb", "....", "allocatable CPU or zone not specified" },
 		/*
 		 * With two of three endpoints in one half of the CPUs, the other half has too few.
 		 */
-		{ { "a4", "b4" }, "aab", "...", "exceeds the overload threshold" },
+		{ { "a4", "b4" },
+		  "aab",
+		  "...",
+		  "exceeding overload threshold (3 endpoints, 2 zones)" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(spreads); i++) {
