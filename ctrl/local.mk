@@ -35,6 +35,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/autoscaling/autoscaling_limits.c \
 	ctrl/autoscaling/autoscaling_metrics.c \
 	ctrl/autoscaling/autoscaling_replicas.c \
+	ctrl/autoscaling/autoscaling_selectors.c \
+	ctrl/autoscaling/autoscaling_selectors.h \
 	ctrl/autoscaling/horizontal_pod_autoscaler.c \
 	ctrl/autoscaling/no_metrics.c \
 	ctrl/autoscaling/no_metrics.h \

@@ -161,6 +161,15 @@ struct plan_op *plan_delete(struct plan *p, const struct cache_row *row,
 	return op;
 }
 
+struct plan_op *plan_delete_target(struct plan *p, const struct client_target *target)
+{
+	struct plan_op *op = add_op(p, PLAN_DELETE);
+
+	op->target = *target;
+	op->tolerate = ERR_NOT_FOUND;
+	return op;
+}
+
 struct plan_op *plan_check(struct plan *p, const struct cache_row *row)
 {
 	return add_row(p, PLAN_CHECK, row, "");

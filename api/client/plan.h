@@ -145,6 +145,8 @@ struct plan_delete_options {
 /* NOT_FOUND is tolerated. o may be NULL. */
 struct plan_op *plan_delete(struct plan *p, const struct cache_row *row,
 			    const struct plan_delete_options *o);
+/* The same without a precondition, for an object of a kind that is in no cache. */
+struct plan_op *plan_delete_target(struct plan *p, const struct client_target *target);
 struct plan_op *plan_check(struct plan *p, const struct cache_row *row);
 struct plan_op *plan_get(struct plan *p, const struct client_target *target);
 /*

@@ -23,7 +23,7 @@
 /* A controller whose kind is not in the cache. */
 struct foreign {
 	const struct cache_owner *owner;
-	bool is_known; /* The kind exists. */
+	enum scale_search search;
 	struct scale_place place;
 	const struct plan_op *answer; /* Its scale. */
 };
@@ -130,11 +130,11 @@ static void find_scale_of_kind(struct budget *b, struct foreign *f, struct map *
 	const struct foreign *same = map_get(kinds, BYTES_STR(kind));
 
 	if (same == NULL) {
-		f->is_known = scale_find(b->rc, o->api_version, o->kind, o->name, &f->place);
+		f->search = scale_find(b->rc, o->api_version, o->kind, o->name, &f->place);
 		map_set(kinds, BYTES_STR(kind), f);
 		return;
 	}
-	f->is_known = same->is_known;
+	f->search = same->search;
 	f->place = same->place;
 	f->place.target.name = arena_strdup(b->rc->arena, o->name);
 }
@@ -162,7 +162,7 @@ static void collect_foreign(struct budget *b)
 /* Objects without a scale subresource need no request. */
 static bool has_scale(const struct foreign *f)
 {
-	return f->is_known && f->place.is_served;
+	return f->search != SCALE_NO_KIND && f->place.is_served;
 }
 
 static void find_answers(struct budget *b)
@@ -188,13 +188,10 @@ static bool request_scales(struct budget *b)
 		missing |= has_scale(&b->foreign[i]) && b->foreign[i].answer == NULL;
 	for (size_t i = 0; i < b->foreign_count && missing; i++) {
 		const struct foreign *f = &b->foreign[i];
-		struct plan_op *op;
 
-		if (!has_scale(f))
-			continue;
-		op = plan_get(b->rc->plan, &f->place.target);
-		op->tag = arena_strdup(b->rc->arena, f->owner->uid);
-		op->alone = true;
+		/* Also the discovery of a kind that was not found, or the rerun would ask for it again. */
+		if (f->place.is_served)
+			scale_plan_get(b->rc, &f->place, arena_strdup(b->rc->arena, f->owner->uid));
 	}
 	b->rc->plan->rerun = missing;
 	return missing;
@@ -207,7 +204,8 @@ static void count_foreign(struct budget *b, const struct cache_row *pod)
 	struct type type;
 	struct err *e;
 
-	if (!f->is_known) {
+	if (f->search != SCALE_FOUND) {
+		b->failure_may_pass = f->place.is_aggregated;
 		b->failure =
 			arena_printf(b->rc->arena, "no matches for kind \"%s\" in version \"%s\"",
 				     f->owner->kind, f->owner->api_version);
@@ -522,6 +520,7 @@ const struct controller disruption_controller = {
 		     { KIND_REPLICA_SET, enqueue_of_owner },
 		     { KIND_REPLICATION_CONTROLLER, enqueue_of_owner },
 		     { KIND_STATEFUL_SET, enqueue_of_owner },
-		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL } },
+		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL },
+		     { KIND_API_SERVICE, NULL } },
 	.reconcile = disruption_reconcile,
 };

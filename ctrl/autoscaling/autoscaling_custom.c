@@ -62,8 +62,8 @@ static const char *find_resource(struct reconcile *rc, const struct value *about
 	struct scale_place place;
 	const char *kind = value_cstr(rc->arena, value_get(about, "kind"));
 
-	if (!scale_find(rc, value_cstr(rc->arena, value_get(about, "apiVersion")), kind, "",
-			&place))
+	if (scale_find(rc, value_cstr(rc->arena, value_get(about, "apiVersion")), kind, "",
+		       &place) != SCALE_FOUND)
 		return NULL;
 	return arena_printf(rc->arena, "%s%s%s", place.target.resource,
 			    place.target.group[0] == '\0' ? "" : ".", place.target.group);

@@ -11,12 +11,10 @@
  * Earlier recommendations and changes are in the key's history. They are lost with leadership, as
  * in Kubernetes: then the current size counts as the first recommendation.
  */
-#include <stdlib.h>
-
-#include "api/machinery/codec/wire.h"
 #include "base/array.h"
 #include "base/limits.h"
 #include "ctrl/autoscaling/autoscaling.h"
+#include "ctrl/autoscaling/autoscaling_selectors.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/owner_refs.h"
@@ -29,6 +27,7 @@
 /* From so many autoscalers in a namespace on, they share one list of its metrics. For fewer, the API
  * server selects their pods with less work than it needs for the list. */
 #define AUTOSCALERS_SHARING 10
+#define COMPETITORS_SHOWN   20
 
 struct autoscaling {
 	struct reconcile *rc;
@@ -92,6 +91,7 @@ static void set_replicas(struct autoscaling *h, int64_t desired)
 
 static void report_no_scale(struct autoscaling *h, const char *why)
 {
+	autoscaling_selectors_set(h->rc, "");
 	plan_event(h->rc->plan, h->about, EVENT_WARNING, "FailedGetScale", why);
 	set_condition(h, "AbleToScale", "False", "FailedGetScale",
 		      arena_printf(h->rc->arena,
@@ -102,28 +102,29 @@ static void report_no_scale(struct autoscaling *h, const char *why)
 }
 
 /* Returns NULL, after reporting it, if the kind does not exist. */
-static const struct client_target *find_target(struct autoscaling *h)
+static const struct scale_place *find_target(struct autoscaling *h)
 {
 	struct arena *a = h->rc->arena;
 	struct scale_place *place = ARENA_NEW(a, struct scale_place);
 	const char *version = value_cstr(a, value_get(h->target, "apiVersion"));
 	const char *kind = value_cstr(a, value_get(h->target, "kind"));
 
-	if (scale_find(h->rc, version, kind, value_cstr(a, value_get(h->target, "name")), place))
-		return &place->target;
+	if (scale_find(h->rc, version, kind, value_cstr(a, value_get(h->target, "name")), place) !=
+	    SCALE_NO_KIND)
+		return place;
 	report_no_scale(h, arena_printf(a, "no matches for kind \"%s\" in group \"%s\"", kind,
 					scale_group(a, version)));
 	return NULL;
 }
 
-/* Reads the scale of the target, and runs again with it. */
+/* Reads the scale of the target, or first where it is, and runs again with it. */
 static void read_scale(struct autoscaling *h)
 {
-	const struct client_target *t = find_target(h);
+	const struct scale_place *place = find_target(h);
 
-	if (t == NULL)
+	if (place == NULL)
 		return;
-	plan_get(h->rc->plan, t)->tag = SCALE;
+	scale_plan_get(h->rc, place, SCALE);
 	h->rc->plan->rerun = true;
 }
 
@@ -137,13 +138,6 @@ static void report_failure(struct autoscaling *h, const char *reason, const char
 }
 
 /* ---- conflicting autoscalers ---- */
-
-static int by_name(const void *x, const void *y)
-{
-	const char *const *a = x, *const *b = y;
-
-	return strcmp(*a, *b);
-}
 
 struct names {
 	const char **items; /* In the arena. */
@@ -171,56 +165,23 @@ static struct names find_pods(struct autoscaling *h, const struct selector *sele
 	return found;
 }
 
-/* HorizontalPodAutoscaler.spec is field 2, its scaleTargetRef 1. */
-static struct bytes read_target(struct bytes stored)
-{
-	return wire_payload(wire_payload(codec_envelope_message(stored), 2), 1);
-}
-
-/* For struct selector_key. The reference has kind 1, name 2 and apiVersion 3. */
-static struct bytes read_target_name(struct bytes stored, struct bytes unused)
-{
-	(void)unused;
-	return wire_payload(read_target(stored), 2);
-}
-
-/* "group/kind/name": all versions have the same objects. */
-static const char *identify_target(struct arena *a, const struct cache_row *autoscaler)
-{
-	struct bytes target = read_target(autoscaler->object);
-	struct bytes kind = wire_payload(target, 1), name = wire_payload(target, 2),
-		     version = wire_payload(target, 3);
-
-	return arena_printf(a, "%s/%s/%s", scale_group(a, arena_dup(a, version.data, version.len)),
-			    (const char *)arena_dup(a, kind.data, kind.len),
-			    (const char *)arena_dup(a, name.data, name.len));
-}
-
 /*
- * Autoscalers with the same target would revert each other. Returns true if there are several; then
- * none acts.
+ * Autoscalers with a common Pod would revert each other. Returns true if there are several; then none
+ * acts.
  */
 static bool has_competitor(struct autoscaling *h, const struct selector *selector,
 			   const char *selector_text)
 {
-	const struct cache_kind *all = reconcile_kind(h->rc, KIND_HORIZONTAL_POD_AUTOSCALER);
-	const struct selector_key key = { read_target_name, BYTES("", 0),
-					  value_bytes(value_get(h->target, "name")) };
 	struct arena *a = h->rc->arena;
-	const char *own = identify_target(a, h->row), *list = "", *why;
-	struct names found = { 0 };
-	struct cache_cursor at;
+	struct value names = autoscaling_selectors_find(h->rc, selector);
+	const char *list = "", *why;
 
-	for (const struct cache_row *r = cache_with_values(all, h->row->ns, &key, 1, &at);
-	     r != NULL; r = cache_next(&at))
-		if (strcmp(identify_target(a, r), own) == 0)
-			add_name(a, &found, r->name);
-	if (found.count < 2 || find_pods(h, selector).count == 0)
+	if (names.len < 2)
 		return false;
-	qsort(found.items, found.count, sizeof(*found.items), by_name);
-	for (size_t i = 0; i < found.count; i++)
+	value_sort(&names);
+	for (size_t i = 0; i < min(names.len, COMPETITORS_SHOWN); i++)
 		list = arena_printf(a, "%s%s%s/%s", list, i > 0 ? " " : "", h->row->ns,
-				    found.items[i]);
+				    names.members[i].key);
 	why = arena_printf(a, "pods by selector %s are controlled by multiple HPAs: [%s]",
 			   selector_text, list);
 	plan_event(h->rc->plan, h->about, EVENT_WARNING, "AmbiguousSelector", why);
@@ -233,17 +194,17 @@ static bool has_competitor(struct autoscaling *h, const struct selector *selecto
 static void rescale_target(struct autoscaling *h, int64_t desired, const char *reason)
 {
 	struct arena *a = h->rc->arena;
-	const struct client_target *t = find_target(h);
-	struct cache_resource resource;
+	const struct scale_place *place = find_target(h);
 	struct plan_op *op;
 
-	if (t == NULL)
+	if (place == NULL)
 		return;
-	resource = (struct cache_resource){ t->group, t->version, t->resource };
+	if (place->target.resource == NULL) { /* The target was changed since its scale was read. */
+		read_scale(h);
+		return;
+	}
 	value_set(a, value_need_object(a, &h->scale, "spec"), "replicas", value_int(desired));
-	op = plan_update(h->rc->plan, &resource, schema_type("autoscaling", "v1", "Scale"),
-			 &h->scale);
-	op->target.subresource = "scale";
+	op = scale_plan_update(h->rc, place, &h->scale);
 	op->tag = RESCALE;
 	h->rc->plan->rerun = true;
 	op->on_success = (struct plan_op_event){ h->about, EVENT_NORMAL, "SuccessfulRescale",
@@ -481,6 +442,7 @@ static bool calculate_replicas(struct autoscaling *h)
 {
 	const char *selector = value_cstr(h->rc->arena, value_path(&h->scale, "status.selector"));
 
+	autoscaling_selectors_set(h->rc, selector);
 	if (h->current == 0 && h->min != 0) {
 		value_remove(h->status, "currentMetrics");
 		set_replicas(h, 0);
@@ -532,6 +494,16 @@ static void process_scale(struct autoscaling *h, const struct plan_op *op)
 		write_status(h);
 }
 
+static bool has_requested_metrics(const struct plan *results)
+{
+	for (uint32_t i = 0; results != NULL && i < results->op_count; i++) {
+		if (strcmp(results->ops[i].tag, SCALE) != 0 &&
+		    results->ops[i].type != PLAN_DISCOVER)
+			return true;
+	}
+	return false;
+}
+
 static struct err *horizontal_pod_autoscaler_reconcile(struct reconcile *rc)
 {
 	struct autoscaling h = { .rc = rc };
@@ -542,6 +514,7 @@ static struct err *horizontal_pod_autoscaler_reconcile(struct reconcile *rc)
 	h.row = cache_get(reconcile_kind(rc, KIND_HORIZONTAL_POD_AUTOSCALER), rc->ns, rc->name);
 	h.object = h.row == NULL ? NULL : cache_read(rc->arena, h.row);
 	if (h.object == NULL) {
+		autoscaling_selectors_set(rc, "");
 		reconcile_forget(rc);
 		return NULL;
 	}
@@ -557,7 +530,7 @@ static struct err *horizontal_pod_autoscaler_reconcile(struct reconcile *rc)
 	h.max = value_integer(value_get(spec, "maxReplicas"));
 	h.behavior = value_get(spec, "behavior");
 	h.measured = plan_result(rc->results, METRICS);
-	h.has_metrics = rc->results != NULL && rc->results->op_count > 1;
+	h.has_metrics = has_requested_metrics(rc->results);
 	if (scale != NULL) {
 		process_scale(&h, scale);
 		return NULL;
@@ -574,8 +547,8 @@ static struct err *horizontal_pod_autoscaler_reconcile(struct reconcile *rc)
 static void enqueue_of_change(struct enqueue *e, const struct cache_row *old,
 			      const struct cache_row *row)
 {
-	if (row != NULL && (old == NULL || !cache_same_labels_and_spec(old, row)))
-		enqueue_key(e, row->ns, row->name);
+	if (row == NULL || old == NULL || !cache_same_labels_and_spec(old, row))
+		enqueue_self(e, old, row);
 }
 
 const struct controller horizontal_pod_autoscaler_controller = {
@@ -585,6 +558,7 @@ const struct controller horizontal_pod_autoscaler_controller = {
 		     { KIND_POD, NULL },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL },
 		     { KIND_API_SERVICE, NULL } },
+	.free_shared = autoscaling_selectors_free,
 	.runs_max = LIMIT_AUTOSCALER_RUNS,
 	.reconcile = horizontal_pod_autoscaler_reconcile,
 };

@@ -2,8 +2,8 @@
 /*
  * Step: finds the resources of aggregated APIs.
  *
- * rc->history holds group, version and name of each resource, terminated by NUL. An empty name
- * stands for a version whose server did not respond.
+ * rc->history holds group, version, name and "deletecollection" or "" of each resource, each
+ * terminated by NUL. An empty name stands for a version whose server did not respond.
  */
 #include "ctrl/core/aggregated.h"
 
@@ -54,6 +54,8 @@ size_t aggregated_resources(struct arena *a, const char *group, const char *vers
 				.name = name,
 				.kind = value_cstr(a, value_get(r, "kind")),
 				.namespaced = value_true(value_get(r, "namespaced")),
+				.deletes_collections = value_list_has(
+					value_get(r, "verbs"), BYTES_STR("deletecollection")),
 			};
 	}
 	return count;
@@ -88,9 +90,10 @@ bool aggregated_discover(struct reconcile *rc,
 }
 
 static void keep_resource(struct buf *history, const char *group, const char *version,
-			  const char *name)
+			  const char *name, bool deletes_collections)
 {
-	const char *const parts[] = { group, version, name };
+	const char *const parts[] = { group, version, name,
+				      deletes_collections ? "deletecollection" : "" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
 		buf_add(history, parts[i], strlen(parts[i]) + 1);
@@ -104,7 +107,8 @@ static void keep_resources(struct reconcile *rc, const struct plan_op *op, const
 
 	for (size_t i = 0; i < count; i++) {
 		if (list[i].namespaced)
-			keep_resource(rc->history, list[i].group, list[i].version, list[i].name);
+			keep_resource(rc->history, list[i].group, list[i].version, list[i].name,
+				      list[i].deletes_collections);
 	}
 }
 
@@ -122,7 +126,7 @@ bool aggregated_keep(struct reconcile *rc, const char *const *verbs)
 		if (op->done && op->code == ERR_OK)
 			keep_resources(rc, op, verbs);
 		else
-			keep_resource(rc->history, op->target.group, op->target.version, "");
+			keep_resource(rc->history, op->target.group, op->target.version, "", false);
 	}
 	return any;
 }
@@ -151,6 +155,7 @@ struct aggregated aggregated_kept(const struct reconcile *rc)
 		r.group = take_text(rc->arena, &at);
 		r.version = take_text(rc->arena, &at);
 		r.name = take_text(rc->arena, &at);
+		r.deletes_collections = take_text(rc->arena, &at)[0] != '\0';
 		if (r.name[0] != '\0')
 			all.resources[all.count++] = r;
 		else

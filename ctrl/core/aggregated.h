@@ -11,6 +11,7 @@
 struct aggregated_resource {
 	const char *group, *version, *name, *kind;
 	bool namespaced;
+	bool deletes_collections; /* Has the verb deletecollection. */
 };
 
 /*

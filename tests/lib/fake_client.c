@@ -357,7 +357,7 @@ static struct reply scale(struct fake_client *c, struct arena *a, const struct c
 	return r;
 }
 
-static struct reply custom_scale(struct fake_client *c, struct arena *a)
+static struct reply custom_scale(struct fake_client *c, struct arena *a, const char *name)
 {
 	struct type t = schema_type("autoscaling", "v1", "Scale");
 	struct reply r = { .revision = c->revision };
@@ -368,6 +368,9 @@ static struct reply custom_scale(struct fake_client *c, struct arena *a)
 		return refuse(ERR_NOT_FOUND, "the server could not find the requested resource");
 	e = codec_json_read(a, t, BYTES_STR(c->custom_scale), NULL, &v);
 	ASSERT(e == NULL);
+	if (value_is(value_path(&v, "status.selector"), "a=NAME"))
+		value_set_str(a, value_get(&v, "status"), "selector",
+			      arena_printf(a, "a=%s", name));
 	r.body = codec_storage_blob(t, NULL, &v);
 	return r;
 }
@@ -457,7 +460,7 @@ static struct reply serve(struct fake_client *c, struct arena *a, const struct c
 	if (call->fence != 0 && call->fence != c->term)
 		return refuse(ERR_CONFLICT, "the fence is of another term");
 	if (k == NULL && strcmp(t->subresource, "scale") == 0)
-		return custom_scale(c, a);
+		return custom_scale(c, a, t->name);
 	if (is_metrics(t))
 		return read_metrics(c, call);
 	if (strcmp(call->verb, "discover") == 0)

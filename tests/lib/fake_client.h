@@ -41,7 +41,8 @@ struct fake_client {
 	struct fake_fault faults[16];
 	size_t fault_count;
 	const char *held; /* Resource whose watch events wait; NULL = none. */
-	/* JSON: the scale of objects of custom kinds; NULL = they have none. */
+	/* JSON: the scale of objects of custom kinds; NULL = they have none. In the selector
+ * "a=NAME", the name of the object is filled in. */
 	const char *custom_scale;
 	/* JSON: what agents answer to requests over nodes/proxy; NULL = they cannot be reached. */
 	const char *node_answer;

@@ -95,7 +95,8 @@ void rights_check(const char *account, const char *verb, const struct client_tar
 				       .subresource = target->subresource,
 				       .name = target->name };
 
-	if (!is_allowed(find_guard(account), &at))
+	/* system:discovery is bound to all authenticated users. */
+	if (strcmp(verb, "discover") != 0 && !is_allowed(find_guard(account), &at))
 		test_fail(__FILE__, __LINE__, "\"%s\" may not %s %s/%s %s", account, verb,
 			  target->group, target->resource, target->subresource);
 }

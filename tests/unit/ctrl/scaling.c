@@ -68,6 +68,9 @@ TEST(horizontal_pod_autoscaler, keeps_replicas_within_limits)
 #define SCALE(replicas)                                                                            \
 	"{\"metadata\":{\"name\":\"t\",\"namespace\":\"n\",\"uid\":\"u-t\"},\"spec\":{"            \
 	"\"replicas\":" replicas "},\"status\":{\"selector\":\"a=b\"}}"
+#define SCALE_BY_NAME                                                                              \
+	"{\"metadata\":{\"name\":\"t\",\"namespace\":\"n\",\"uid\":\"u-t\"},\"spec\":{"            \
+	"\"replicas\":2},\"status\":{\"selector\":\"a=NAME\"}}"
 
 TEST(horizontal_pod_autoscaler, scales_custom_kinds)
 {
@@ -126,39 +129,48 @@ TEST(disruption, reads_the_scale_of_custom_kinds)
 	"\"AverageValue\",\"averageValue\":\"200m\"}}}"
 
 /* Sets the usage of all pods of the deployment, now. */
-static void set_usage(struct world *w, const char *cpu)
+static void set_usage_of(struct world *w, const char *prefix, const char *label, const char *cpu)
 {
-	static const char *const names[] = { "p1", "p2" };
 	char now[TIMESTAMP_TEXT_MAX];
 
 	timestamp_format(&(struct timestamp){ clock_wall_ms(&w->clock.clock) / 1000, 0 }, false,
 			 now);
-	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+	for (int i = 1; i <= 2; i++)
 		fake_client_put(&w->client,
 				arena_printf(&w->arena,
 					     "{\"apiVersion\":\"metrics.k8s.io/v1beta1\",\"kind\":"
-					     "\"PodMetrics\",\"metadata\":{\"name\":\"%s\","
-					     "\"namespace\":\"n\",\"labels\":{\"a\":\"b\"}},"
+					     "\"PodMetrics\",\"metadata\":{\"name\":\"%s%d\","
+					     "\"namespace\":\"n\",\"labels\":{\"a\":\"%s\"}},"
 					     "\"timestamp\":\"%s\",\"window\":\"10s\","
 					     "\"containers\":[{\"name\":\"c\",\"usage\":{"
 					     "\"cpu\":\"%s\"}}]}",
-					     names[i], now, cpu));
+					     prefix, i, label, now, cpu));
 }
 
-static void put_ready_pods(struct world *w)
+static void set_usage(struct world *w, const char *cpu)
+{
+	set_usage_of(w, "p", "b", cpu);
+}
+
+static void put_two_pods(struct world *w, const char *prefix, const char *label)
 {
 	for (int i = 1; i <= 2; i++)
 		fake_client_put(
 			&w->client,
 			arena_printf(&w->arena,
 				     "{\"apiVersion\":\"v1\",\"kind\":\"Pod\",\"metadata\":{"
-				     "\"name\":\"p%d\",\"namespace\":\"n\",\"labels\":{"
-				     "\"a\":\"b\"}},\"spec\":{\"containers\":[{"
+				     "\"name\":\"%s%d\",\"namespace\":\"n\",\"labels\":{"
+				     "\"a\":\"%s\"}},\"spec\":{\"containers\":[{"
 				     "\"name\":\"c\",\"image\":\"i\"}]},\"status\":{\"phase\":"
 				     "\"Running\",\"startTime\":\"2020-01-01T00:00:00Z\","
 				     "\"conditions\":[{\"type\":\"Ready\",\"status\":\"True\","
 				     "\"lastTransitionTime\":\"2020-01-01T00:00:00Z\"}]}}",
-				     i));
+				     prefix, i, label));
+}
+
+static void put_ready_pods(struct world *w)
+{
+	put_two_pods(w, "p", "b");
 }
 
 TEST(horizontal_pod_autoscaler, follows_the_load)
@@ -196,7 +208,7 @@ TEST(horizontal_pod_autoscaler, follows_the_load)
 }
 
 /*
- * Runs autoscalers whose targets have the pods p1 and p2, for four periods beside other pods. Returns
+ * Runs autoscalers whose targets have two pods each, for four periods beside other pods. Returns
  * how many objects the controller visited.
  */
 static int64_t visit_objects(int autoscalers, int others)
@@ -206,10 +218,15 @@ static int64_t visit_objects(int autoscalers, int others)
 	struct world w;
 
 	world_start(&w);
-	w.client.custom_scale = SCALE("2");
+	w.client.custom_scale = SCALE_BY_NAME;
 	fake_client_put(&w.client, THINGS);
-	put_ready_pods(&w);
-	set_usage(&w, "200m");
+	for (int i = 0; i < autoscalers; i++) {
+		const char *target = arena_printf(&w.arena, "t%d", i),
+			   *prefix = arena_printf(&w.arena, "t%d-", i);
+
+		put_two_pods(&w, prefix, target);
+		set_usage_of(&w, prefix, target, "200m");
+	}
 	for (int i = 0; i < others; i++)
 		fake_client_put(
 			&w.client,
@@ -247,8 +264,8 @@ TEST(horizontal_pod_autoscaler, costs_only_the_pods_of_its_target)
 {
 	int64_t few = visit_objects(3, 10), many = visit_objects(20, 10);
 
-	/* Four passes: itself among the autoscalers of its target, and its pods. */
-	CHECK(few >= 3 * 4 * 3);
+	/* Four passes over its pods. */
+	CHECK(few >= 3 * 4 * 2);
 	CHECK_INT(visit_objects(3, 300), few);
 	CHECK_INT(visit_objects(20, 300), many);
 	CHECK_INT(visit_objects(40, 10), 2 * many);
@@ -378,7 +395,7 @@ TEST(horizontal_pod_autoscaler, many_do_not_ask_a_server_all_at_once)
 	struct world w;
 
 	world_start(&w);
-	w.client.custom_scale = SCALE("2");
+	w.client.custom_scale = SCALE_BY_NAME;
 	w.client.metrics = VALUES("{\"value\":\"20\"}");
 	fake_client_put(&w.client, THINGS);
 	fake_client_put(&w.client, PROVIDER("v1beta1", "external.metrics.k8s.io"));
@@ -603,5 +620,99 @@ TEST(horizontal_pod_autoscaler, two_that_name_one_target_by_different_versions_c
 	put_autoscaler(&w, "g", "", "v1beta1", CPU_VALUE);
 	world_run(&w, 1000);
 	CHECK(strstr(get_scale_result(&w, "status.conditions"), "AmbiguousSelector") != NULL);
+	world_deinit(&w);
+}
+
+static void put_scaled(struct world *w, const char *name, const char *selector, const char *labels)
+{
+	world_put(w,
+		  "{'apiVersion':'apps/v1','kind':'ReplicaSet','metadata':{'name':'%s',"
+		  "'namespace':'n'},'spec':{'replicas':2,'selector':{'matchLabels':{%s}},"
+		  "'template':{'metadata':{'labels':{%s}},'spec':{'containers':[{'name':'c'}]}}}}",
+		  name, selector, labels);
+	world_put(w,
+		  "{'apiVersion':'autoscaling/v2','kind':'HorizontalPodAutoscaler','metadata':{"
+		  "'name':'%s','namespace':'n'},'spec':{'scaleTargetRef':{'apiVersion':'apps/v1',"
+		  "'kind':'ReplicaSet','name':'%s'},'maxReplicas':4,'metrics':[" CPU "]}}",
+		  name, name);
+}
+
+static bool is_ambiguous(struct world *w, const char *name)
+{
+	return strstr(world_field(w, "horizontalpodautoscalers.autoscaling", "n", name,
+				  "status.conditions"),
+		      "AmbiguousSelector") != NULL;
+}
+
+TEST(horizontal_pod_autoscaler, two_whose_selectors_share_a_pod_conflict)
+{
+	struct world w;
+
+	world_start(&w);
+	put_scaled(&w, "all", "'app':'web'", "'app':'web'");
+	put_scaled(&w, "canary", "'app':'web','track':'canary'", "'app':'web','track':'canary'");
+	put_scaled(&w, "other", "'app':'db','track':'canary'", "'app':'db','track':'canary'");
+	world_run(&w, 16000);
+	CHECK(is_ambiguous(&w, "all") && is_ambiguous(&w, "canary") && !is_ambiguous(&w, "other"));
+	fake_client_remove(&w.client, "horizontalpodautoscalers.autoscaling", "n", "all");
+	world_run(&w, 16000);
+	CHECK(!is_ambiguous(&w, "canary"));
+	world_deinit(&w);
+}
+
+static void put_aggregated_things(struct world *w)
+{
+	world_put(w, "{'apiVersion':'apiregistration.k8s.io/v1','kind':'APIService','metadata':{"
+		     "'name':'v1.x.io'},'spec':{'group':'x.io','version':'v1',"
+		     "'service':{'name':'s','namespace':'n'}}}");
+	w->client.resources = "{\"resources\":[{\"name\":\"things\",\"kind\":\"Thing\"},"
+			      "{\"name\":\"things/scale\",\"kind\":\"Scale\"}]}";
+}
+
+TEST(horizontal_pod_autoscaler, scales_kinds_of_aggregated_apis)
+{
+	struct world w;
+
+	world_start(&w);
+	put_aggregated_things(&w);
+	w.client.custom_scale = SCALE("1");
+	world_put(&w,
+		  "{'apiVersion':'autoscaling/v2','kind':'HorizontalPodAutoscaler','metadata':{"
+		  "'name':'h','namespace':'n'},'spec':{'scaleTargetRef':{'apiVersion':'x.io/v1',"
+		  "'kind':'Thing','name':'t'},'minReplicas':2,'maxReplicas':4,'metrics':[" CPU
+		  "]}}");
+	world_run(&w, 1000);
+	CHECK(strstr((const char *)w.client.transcript.data, "update things/scale n/t\n") != NULL);
+	w.client.custom_scale = SCALE("2");
+	world_run(&w, 16000);
+	CHECK(strstr(get_scale_result(&w, "status.conditions"), "FailedGetResourceMetric") != NULL);
+	w.client.resources = NULL;
+	world_run(&w, 16000);
+	CHECK(strstr(get_scale_result(&w, "status.conditions"), "FailedGetScale") != NULL);
+	world_deinit(&w);
+}
+
+static void put_budget_of_a_thing(struct world *w)
+{
+	put_aggregated_things(w);
+	w->client.custom_scale = SCALE("3");
+	world_put(w, "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p','namespace':'n',"
+		     "'labels':{'a':'b'},'ownerReferences':[{'apiVersion':'x.io/v1','kind':'Thing',"
+		     "'name':'t','uid':'u-t','controller':true}]}}");
+	world_put(w,
+		  "{'apiVersion':'policy/v1','kind':'PodDisruptionBudget','metadata':{'name':'b',"
+		  "'namespace':'n'},'spec':{'maxUnavailable':1,'selector':{'matchLabels':{'a':'b'}}"
+		  "}}");
+}
+
+TEST(disruption, reads_the_scale_of_kinds_of_aggregated_apis)
+{
+	struct world w;
+
+	world_start(&w);
+	put_budget_of_a_thing(&w);
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "poddisruptionbudgets.policy", "n", "b", "status.expectedPods"),
+		  "3");
 	world_deinit(&w);
 }

@@ -335,6 +335,8 @@ const char *world_plan(struct world *w, const struct controller *c, const char *
 		.history = &w->history,
 		.shared = shared,
 	}));
+	if (c->free_shared != NULL)
+		c->free_shared(shared);
 	for (uint32_t i = 0; i < plan.op_count; i++)
 		rights_check(c->account, verb_of(&plan.ops[i]), &plan.ops[i].target);
 	plan_print(&plan, &out);
