@@ -20,6 +20,11 @@ static const char *read_text(struct arena *a, const struct value *secret, const 
 	return arena_text(a, value_bytes(value_get(value_get(secret, "data"), key)));
 }
 
+static bool is_token_id(const char *id)
+{
+	return strlen(id) == 6 && strspn(id, "abcdefghijklmnopqrstuvwxyz0123456789") == 6;
+}
+
 /* Adds the token's signature. Its end changes the result, so the key is reconciled again then. */
 static void add_signature(struct reconcile *rc, const struct value *secret, struct bytes text,
 			  struct value *signatures)
@@ -30,7 +35,7 @@ static void add_signature(struct reconcile *rc, const struct value *secret, stru
 	int64_t left_s = bootstrap_token_left_s(secret, reconcile_now_s(rc));
 	scoped_buf signature = { 0 };
 
-	if (left_s == 0 || password[0] == '\0' ||
+	if (left_s == 0 || password[0] == '\0' || !is_token_id(id) ||
 	    strcmp(name, arena_printf(rc->arena, "bootstrap-token-%s", id)) != 0 ||
 	    strcmp(read_text(rc->arena, secret, "usage-bootstrap-signing"), "true") != 0)
 		return;
@@ -56,7 +61,7 @@ static struct value sign_info(struct reconcile *rc, const struct value *data)
 	}
 	for (const struct cache_row *row = cache_in_ns(reconcile_kind(rc, KIND_BOOTSTRAP_TOKEN),
 						       BOOTSTRAP_TOKENS_NAMESPACE, &at);
-	     row != NULL && text.len > 0; row = cache_next(&at)) {
+	     row != NULL; row = cache_next(&at)) {
 		const struct value *secret = row->deleting ? NULL : cache_read(rc->arena, row);
 
 		if (secret != NULL)
@@ -73,7 +78,7 @@ static struct err *bootstrap_signer_reconcile(struct reconcile *rc)
 	struct value *info = row == NULL || row->deleting ? NULL : cache_read(rc->arena, row);
 	struct value data;
 
-	if (info == NULL || rc->signer == NULL)
+	if (value_path(info, "data.kubeconfig") == NULL || rc->signer == NULL)
 		return NULL;
 	data = sign_info(rc, value_get(info, "data"));
 	if (value_equal(rc->arena, value_get(info, "data"), &data))

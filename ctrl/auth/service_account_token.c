@@ -7,6 +7,8 @@
  *   account not in the cache: live read -> does not exist: delete the Secret
  *   no token: sign one -> update the Secret
  *
+ * The key "SECRET/ACCOUNT/UID" removes a deleted Secret from the list of its account.
+ *
  * These legacy tokens do not expire. They are valid while the Secret contains them and the account
  * exists.
  */
@@ -138,6 +140,33 @@ static void fill_secret(struct reconcile *rc, const struct cache_row *row, struc
 			    kind_message(KIND_TOKEN_SECRET), secret);
 }
 
+static void remove_reference(struct reconcile *rc)
+{
+	char *secret = arena_strdup(rc->arena, rc->name), *name = strchr(secret, '/'), *uid;
+	const struct cache_row *row;
+	struct value *account, *list;
+	size_t before;
+
+	*name++ = '\0';
+	uid = strchr(name, '/');
+	*uid++ = '\0';
+	row = cache_get(reconcile_kind(rc, KIND_SERVICE_ACCOUNT), rc->ns, name);
+	if (row == NULL || (uid[0] != '\0' && strcmp(row->uid, uid) != 0) ||
+	    cache_get(reconcile_kind(rc, KIND_TOKEN_SECRET), rc->ns, secret) != NULL)
+		return;
+	account = cache_read(rc->arena, row);
+	list = value_get(account, "secrets");
+	before = value_count(list);
+	for (size_t i = before; i-- > 0;) {
+		if (value_is(value_get(value_at(list, i), "name"), secret))
+			value_remove_at(list, i);
+	}
+	if (value_count(list) < before)
+		plan_update(rc->plan, kind_resource(KIND_SERVICE_ACCOUNT),
+			    kind_message(KIND_SERVICE_ACCOUNT), account)
+			->tolerate = ERR_NOT_FOUND;
+}
+
 static struct err *service_account_token_reconcile(struct reconcile *rc)
 {
 	const struct cache_row *row =
@@ -147,6 +176,8 @@ static struct err *service_account_token_reconcile(struct reconcile *rc)
 	const char *name, *uid;
 	bool gone = false;
 
+	if (strchr(rc->name, '/') != NULL)
+		remove_reference(rc);
 	if (secret == NULL || rc->signer == NULL)
 		return NULL;
 	name = read_annotation(rc->arena, secret, ACCOUNT_NAME);
@@ -169,6 +200,23 @@ static struct err *service_account_token_reconcile(struct reconcile *rc)
 	return NULL;
 }
 
+static void enqueue_of_secret(struct enqueue *e, const struct cache_row *old,
+			      const struct cache_row *row)
+{
+	scoped_arena a = { 0 };
+	const struct value *secret;
+
+	enqueue_self(e, old, row);
+	if (row != NULL)
+		return;
+	arena_init(&a, 0);
+	secret = cache_read(&a, old);
+	enqueue_key(e, old->ns,
+		    arena_printf(&a, "%s/%s/%s", old->name,
+				 read_annotation(&a, secret, ACCOUNT_NAME),
+				 read_annotation(&a, secret, ACCOUNT_UID)));
+}
+
 /* Enqueues the Secrets of a new or deleted account. */
 static void enqueue_secrets(struct enqueue *e, const struct cache_row *old,
 			    const struct cache_row *row)
@@ -186,7 +234,7 @@ static void enqueue_secrets(struct enqueue *e, const struct cache_row *old,
 const struct controller service_account_token_controller = {
 	.name = "serviceaccount-token-controller",
 	.account = "", /* Like Kubernetes, runs as kube-controller-manager itself. */
-	.watches = { { KIND_TOKEN_SECRET, enqueue_self },
+	.watches = { { KIND_TOKEN_SECRET, enqueue_of_secret },
 		     { KIND_SERVICE_ACCOUNT, enqueue_secrets } },
 	.reconcile = service_account_token_reconcile,
 	.uses_root_ca = true,

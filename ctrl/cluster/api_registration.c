@@ -141,7 +141,7 @@ static struct err *api_registration_reconcile(struct reconcile *rc)
 	     r != NULL; r = cache_next(&at)) {
 		size_t version_len = strcspn(r->name, ".");
 
-		if (is_managed(r) && strcmp(group_of(r), rc->name) == 0 &&
+		if (strcmp(group_of(r), rc->name) == 0 && is_managed(r) &&
 		    value_get_key(&versions, BYTES(r->name, version_len)) == NULL)
 			plan_delete(rc->plan, r, NULL);
 	}

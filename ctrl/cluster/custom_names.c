@@ -20,8 +20,9 @@
 
 struct definition {
 	const struct cache_row *row;
-	struct value *object;         /* Without schemas. */
-	const struct value *accepted; /* Updated during this run. */
+	struct value *object; /* Without schemas. */
+	/* Its accepted names as stored, and as decided in this run. Both count as used, since the write may fail. */
+	struct value stored, decided;
 };
 
 struct group {
@@ -61,9 +62,11 @@ static void find_definitions(struct group *g)
 			continue;
 		object = custom_definition_head(g->rc->arena, r->object);
 		if (object != NULL)
-			g->items[g->count++] =
-				(struct definition){ r, object,
-						     value_path(object, "status.acceptedNames") };
+			g->items[g->count++] = (struct definition){
+				r, object,
+				value_copy(g->rc->arena,
+					   value_path(object, "status.acceptedNames"))
+			};
 	}
 	qsort(g->items, g->count, sizeof(*g->items), compare_age);
 }
@@ -95,7 +98,8 @@ static bool is_used(const struct group *g, bool of_kind, struct bytes text)
 	};
 
 	for (size_t i = 0; i < g->count; i++) {
-		if (has_name(g->items[i].accepted, of_kind ? kinds : resources, text))
+		if (has_name(&g->items[i].stored, of_kind ? kinds : resources, text) ||
+		    has_name(&g->items[i].decided, of_kind ? kinds : resources, text))
 			return true;
 	}
 	return false;
@@ -257,13 +261,15 @@ static void check_approval(struct group *g, const struct value *object, struct v
 static void write_status(struct group *g, const struct definition *d, const struct value *status)
 {
 	struct value *whole = cache_read(g->rc->arena, d->row);
+	struct plan_op *op;
 
 	if (whole == NULL)
 		return;
 	value_set(g->rc->arena, whole, "status", *status);
-	plan_update_status(g->rc->plan, kind_resource(KIND_CUSTOM_RESOURCE_DEFINITION),
-			   kind_message(KIND_CUSTOM_RESOURCE_DEFINITION), whole)
-		->tolerate = ERR_NOT_FOUND;
+	op = plan_update_status(g->rc->plan, kind_resource(KIND_CUSTOM_RESOURCE_DEFINITION),
+				kind_message(KIND_CUSTOM_RESOURCE_DEFINITION), whole);
+	op->tolerate = ERR_NOT_FOUND;
+	op->alone = true;
 }
 
 static void update_status(struct group *g, struct definition *d)
@@ -272,7 +278,7 @@ static void update_status(struct group *g, struct definition *d)
 	struct value *status = value_need_object(a, d->object, "status");
 	struct value before = value_copy(a, status), accepted = value_object();
 	struct condition names =
-		accept_names(g, value_path(d->object, "spec.names"), d->accepted, &accepted);
+		accept_names(g, value_path(d->object, "spec.names"), &d->stored, &accepted);
 	struct condition established = { .type = "Established",
 					 .status = "False",
 					 .reason = "NotAccepted",
@@ -280,7 +286,7 @@ static void update_status(struct group *g, struct definition *d)
 					 .now_s = names.now_s };
 
 	value_set(a, status, "acceptedNames", accepted);
-	d->accepted = value_get(status, "acceptedNames");
+	d->decided = accepted;
 	check_approval(g, d->object, status);
 	set_condition(g, status, &names);
 	if (!condition_is(status, "Established", "True")) {

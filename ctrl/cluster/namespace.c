@@ -10,8 +10,8 @@
  * If there are aggregated APIs, a run before these reads their resources. One whose server does not
  * respond blocks the last step only, as does a kind that cannot be listed or deleted.
  *
- * Each arrow is a run with the results of the previous one. Tags distinguish the lists: "l0", "l1"
- * ... before a deletion, "a0" ... after it, "p0" ... after the deletion of Pods. Pods are deleted
+ * Each arrow is a run with the results of the previous one. Tags distinguish the lists: they begin
+ * with "l" before a deletion, "a" after it, "p" after the deletion of Pods. Pods are deleted
  * first, so that nothing that they use is removed while they run (KEP-5080, ordered namespace
  * deletion). The order of the conditions, their reasons and messages are those of Kubernetes.
  */
@@ -36,6 +36,7 @@
 struct resource {
 	const char *group, *version, *name;
 	bool remote;   /* Of an aggregated API. */
+	bool singly;   /* Its server has no deletecollection. */
 	bool unlisted; /* Its list in the previous run failed. */
 };
 
@@ -43,6 +44,7 @@ struct resource {
 struct remains {
 	const struct resource *resource;
 	int64_t count;
+	const struct value *items; /* The first of them. */
 };
 struct finalizer_count {
 	const char *name;
@@ -87,7 +89,8 @@ static void find_remote_resources(struct deletion *d, const struct aggregated *a
 		const struct aggregated_resource *r = &all->resources[i];
 
 		d->resources[d->resource_count++] =
-			(struct resource){ r->group, r->version, r->name, true };
+			(struct resource){ r->group, r->version, r->name, true,
+					   !r->deletes_collections };
 	}
 	for (size_t i = 0; i < all->silent_count; i++) {
 		const struct aggregated_resource *r = &all->silent[i];
@@ -176,7 +179,7 @@ static void read_list(struct deletion *d, const struct resource *r, struct bytes
 		value_integer(value_path(&list, "metadata.remainingItemCount"));
 	if (count == 0)
 		return;
-	d->remains[d->remains_count++] = (struct remains){ r, count };
+	d->remains[d->remains_count++] = (struct remains){ r, count, items };
 	for (size_t i = 0; i < value_count(items); i++) {
 		const struct value *f = value_path(value_at(items, i), "metadata.finalizers");
 
@@ -187,7 +190,29 @@ static void read_list(struct deletion *d, const struct resource *r, struct bytes
 
 static const char *make_tag(const struct deletion *d, const char *which, size_t i)
 {
-	return arena_printf(d->rc->arena, "%s%zu", which, i);
+	const struct resource *r = &d->resources[i];
+
+	/* Not the index: definitions may come and go between two runs. */
+	return arena_printf(d->rc->arena, "%s %s/%s/%s", which, r->group,
+			    r->remote ? r->version : "", r->name);
+}
+
+/* An aggregated server may announce a resource that it cannot list; there is nothing to delete then. */
+static bool is_failure(const struct plan_op *op)
+{
+	bool no_list = op->type == PLAN_LIST && op->json &&
+		       (op->code == ERR_NOT_FOUND || op->code == ERR_METHOD_NOT_ALLOWED);
+
+	return op->done && op->code != ERR_OK && !no_list;
+}
+
+static const struct plan_op *find_failure(const struct plan *results)
+{
+	for (uint32_t i = 0; results != NULL && i < results->op_count; i++) {
+		if (is_failure(&results->ops[i]))
+			return &results->ops[i];
+	}
+	return NULL;
 }
 
 /* Reads the lists of the previous run. Returns false if it had none with this tag. */
@@ -201,7 +226,7 @@ static bool read_lists(struct deletion *d, const char *which)
 		if (op == NULL || !op->done)
 			continue;
 		any = true;
-		d->resources[i].unlisted = op->code != ERR_OK;
+		d->resources[i].unlisted = is_failure(op);
 		if (op->code == ERR_OK)
 			read_list(d, &d->resources[i], op->answer);
 	}
@@ -252,6 +277,26 @@ static bool may_have_pods(const struct deletion *d)
 	return false;
 }
 
+static void plan_single_deletes(struct deletion *d, const struct remains *remains)
+{
+	struct client_target target = make_target(d, remains->resource);
+
+	for (size_t i = 0, planned = 0; i < value_count(remains->items) && planned < LIST_ITEMS;
+	     i++) {
+		const struct value *meta = value_get(value_at(remains->items, i), "metadata");
+		struct plan_op *op;
+
+		target.name = value_cstr(d->rc->arena, value_get(meta, "name"));
+		if (target.name[0] == '\0' || !value_empty(value_get(meta, "deletionTimestamp")))
+			continue;
+		op = plan_delete_target(d->rc->plan, &target);
+		op->query = "propagationPolicy=Background";
+		op->json = true;
+		op->alone = true;
+		planned++;
+	}
+}
+
 static void plan_deletes(struct deletion *d)
 {
 	bool pods = may_have_pods(d);
@@ -263,6 +308,10 @@ static void plan_deletes(struct deletion *d)
 
 		if (pods && !is_pods(d->remains[i].resource))
 			continue;
+		if (d->remains[i].resource->singly) {
+			plan_single_deletes(d, &d->remains[i]);
+			continue;
+		}
 		op = plan_delete_collection(d->rc->plan, &target);
 		op->query = "propagationPolicy=Background";
 		op->alone = true;
@@ -395,7 +444,7 @@ static void write_conditions(struct deletion *d)
 
 static void finish_deletion_run(struct deletion *d)
 {
-	const struct plan_op *failure = plan_failure(d->rc->results);
+	const struct plan_op *failure = find_failure(d->rc->results);
 
 	if (failure != NULL)
 		d->failure = failure->message;
@@ -424,7 +473,7 @@ static bool wait_for_grace_period(const struct deletion *d)
 
 static struct err *namespace_reconcile(struct reconcile *rc)
 {
-	static const char *const needed[] = { "list", "deletecollection", NULL };
+	static const char *const needed[] = { "list", "delete", NULL };
 	struct deletion *d = ARENA_NEW(rc->arena, struct deletion);
 	bool discovered, after_pods;
 
@@ -458,14 +507,14 @@ static struct err *namespace_reconcile(struct reconcile *rc)
 		return NULL;
 	}
 	if (!read_lists(d, "l")) {
-		if (plan_failure(rc->results) != NULL)
+		if (find_failure(rc->results) != NULL)
 			return err_new(ERR_UNAVAILABLE, "cannot list the content of the namespace");
 		plan_lists(d, "l");
 		return NULL;
 	}
 	if (d->failure == NULL && d->remains_count > 0)
 		plan_deletes(d);
-	else if (d->failure != NULL || plan_failure(rc->results) != NULL || d->undiscovered != NULL)
+	else if (d->failure != NULL || find_failure(rc->results) != NULL || d->undiscovered != NULL)
 		finish_deletion_run(d);
 	else
 		remove_finalizer(d);

@@ -9,7 +9,11 @@
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 
-#define FINALIZER "networking.k8s.io/service-cidr-finalizer"
+#define FINALIZER  "networking.k8s.io/service-cidr-finalizer"
+#define MANAGED_BY "ipaddress.kubernetes.io/managed-by"
+#define ALLOCATOR  "ipallocator.k8s.io"
+/* deletionGracePeriod: the time for all API servers to stop allocating from a deleted range. */
+#define GRACE_S 10
 #define STILL_USED                                                                                 \
 	"There are still IPAddresses referencing the ServiceCIDR, please remove them or create a " \
 	"new ServiceCIDR"
@@ -45,7 +49,8 @@ static bool is_used(struct reconcile *rc, const struct cache_row *row)
 	     ip != NULL; ip = cache_next(&at)) {
 		bool elsewhere = false;
 
-		if (!row_contains(rc, row, ip->name))
+		if (!bytes_eq_str(cache_label(ip, MANAGED_BY), ALLOCATOR) ||
+		    !row_contains(rc, row, ip->name))
 			continue;
 		for (const struct cache_row *o =
 			     cache_first(reconcile_kind(rc, KIND_SERVICE_CIDR), &other);
@@ -90,6 +95,11 @@ static struct err *service_cidr_reconcile(struct reconcile *rc)
 		set_ready_condition(rc, object, "False", "Terminating", STILL_USED);
 		return NULL;
 	}
+	if (row->deleting && reconcile_now_s(rc) < row->deleted_s + GRACE_S) {
+		plan_again(rc->plan,
+			   (uint64_t)(row->deleted_s + GRACE_S - reconcile_now_s(rc)) * 1000);
+		return NULL;
+	}
 	if (row->deleting == (value_count(&finalizers) == value_count(old))) {
 		if (!row->deleting)
 			set_ready_condition(rc, object, "True", "",
@@ -104,24 +114,38 @@ static struct err *service_cidr_reconcile(struct reconcile *rc)
 	return NULL;
 }
 
-/* The deleted address may have been the last one in use. */
-static void enqueue_of_address(struct enqueue *e, const struct cache_row *old,
-			       const struct cache_row *row)
+static void enqueue_terminating(struct enqueue *e)
 {
 	struct cache_cursor at;
 
-	(void)old;
-	if (row != NULL)
-		return;
 	for (const struct cache_row *c = cache_first(e->kinds[KIND_SERVICE_CIDR], &at); c != NULL;
 	     c = cache_next(&at))
 		if (c->deleting)
 			enqueue_key(e, "", c->name);
 }
 
+/* A new range may contain the addresses that a terminating one waits for. */
+static void enqueue_of_range(struct enqueue *e, const struct cache_row *old,
+			     const struct cache_row *row)
+{
+	enqueue_self(e, old, row);
+	if (row != NULL && !row->deleting)
+		enqueue_terminating(e);
+}
+
+/* The deleted address may have been the last one in use. */
+static void enqueue_of_address(struct enqueue *e, const struct cache_row *old,
+			       const struct cache_row *row)
+{
+	(void)old;
+	if (row == NULL)
+		enqueue_terminating(e);
+}
+
 const struct controller service_cidr_controller = {
 	.name = "service-cidr-controller",
 	.account = "service-cidrs-controller",
-	.watches = { { KIND_SERVICE_CIDR, enqueue_self }, { KIND_IP_ADDRESS, enqueue_of_address } },
+	.watches = { { KIND_SERVICE_CIDR, enqueue_of_range },
+		     { KIND_IP_ADDRESS, enqueue_of_address } },
 	.reconcile = service_cidr_reconcile,
 };

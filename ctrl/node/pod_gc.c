@@ -6,12 +6,14 @@
  *                       read; or terminating Pods of a node that is out of service
  *   key (ns, name)      a Pod that is being deleted and was never bound, after one interval, so
  *                       that users can see it and finalizers can be removed
- *   key ("", "/ended")  the oldest finished Pods beyond 12,500 (no node can have this name)
+ *   key ("", "/ended")  finished Pods beyond 12,500: evicted ones, then the oldest (no node can
+ *                       have this name)
  *
  * A Pod that is not finished is marked as failed first, so that its controller sees the result.
  */
 #include <stdlib.h>
 
+#include "api/machinery/codec/wire.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/pods.h"
@@ -160,38 +162,51 @@ static struct err *reconcile_pod(struct reconcile *rc)
 
 /* ---- finished Pods ---- */
 
-static int compare_age(const void *a, const void *b)
-{
-	const struct cache_row *x = *(const struct cache_row *const *)a;
-	const struct cache_row *y = *(const struct cache_row *const *)b;
+struct ended_pod {
+	const struct cache_row *row;
+	bool evicted;
+};
 
-	if (x->created_s != y->created_s)
-		return x->created_s < y->created_s ? -1 : 1;
-	return strcmp(x->name, y->name);
+/* Pod.status is field 3, its reason 4. */
+static bool is_evicted(const struct cache_row *pod)
+{
+	return pod->phase == POD_FAILED &&
+	       bytes_eq_str(wire_payload(wire_payload(cache_message(pod), 3), 4), "Evicted");
+}
+
+static int compare_ended(const void *a, const void *b)
+{
+	const struct ended_pod *x = a, *y = b;
+
+	if (x->evicted != y->evicted)
+		return x->evicted ? -1 : 1;
+	if (x->row->created_s != y->row->created_s)
+		return x->row->created_s < y->row->created_s ? -1 : 1;
+	return strcmp(x->row->name, y->row->name);
 }
 
 static struct err *reconcile_finished(struct reconcile *rc)
 {
 	static const struct plan_delete_options now = { .grace_s = 0 };
 	const struct cache_kind *pods = reconcile_kind(rc, KIND_POD);
-	const struct cache_row **ended;
+	struct ended_pod *ended;
 	struct cache_cursor at;
 	size_t n = 0, extra;
 
 	if (pods->count <= ENDED_MAX)
 		return NULL;
-	ended = arena_alloc(rc->arena, pods->count * sizeof(*ended));
+	ended = arena_alloc(rc->arena, pods->count * sizeof(struct ended_pod));
 	for (const struct cache_row *p = cache_first(pods, &at); p != NULL; p = cache_next(&at)) {
 		if (pod_is_ended(p) && !p->deleting)
-			ended[n++] = p;
+			ended[n++] = (struct ended_pod){ p, is_evicted(p) };
 	}
 	if (n <= ENDED_MAX)
 		return NULL;
 	extra = n - ENDED_MAX;
-	qsort(ended, n, sizeof(*ended), compare_age);
+	qsort(ended, n, sizeof(struct ended_pod), compare_ended);
 	plan_group_begin(rc->plan, false);
 	for (size_t i = 0; i < min(extra, (size_t)PODS_A_RUN); i++)
-		plan_delete(rc->plan, ended[i], &now);
+		plan_delete(rc->plan, ended[i].row, &now)->alone = true;
 	plan_group_end(rc->plan);
 	plan_again(rc->plan, extra > PODS_A_RUN ? 0 : rc->periods->pod_gc_ms);
 	return NULL;

@@ -49,7 +49,7 @@ static struct err *ttl_reconcile(struct reconcile *rc)
 	stored = metadata_annotation(node, ANNOTATION);
 	current = stored == NULL ? -1 : strtoll(value_cstr(rc->arena, stored), NULL, 10);
 	expected = find_ttl(nodes->count, current);
-	if (current != expected)
+	if (!value_is(stored, arena_printf(rc->arena, "%lld", (long long)expected)))
 		plan_patch(rc->plan, row, "", CLIENT_STRATEGIC_PATCH,
 			   arena_printf(rc->arena,
 					"{\"metadata\":{\"annotations\":{\"" ANNOTATION

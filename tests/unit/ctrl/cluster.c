@@ -59,7 +59,9 @@
 #define HELD ",\"finalizers\":[\"networking.k8s.io/service-cidr-finalizer\"]"
 #define ADDRESS(name)                                                                              \
 	"{\"apiVersion\":\"networking.k8s.io/"                                                     \
-	"v1\",\"kind\":\"IPAddress\",\"metadata\":{\"name\":\"" name "\"}}\n"
+	"v1\",\"kind\":\"IPAddress\",\"metadata\":{\"name\":\"" name "\",\"labels\":{"             \
+	"\"ipaddress.kubernetes.io/managed-by\":\"ipallocator.k8s.io\"}}}\n"
+#define LONG_GOING ",\"deletionTimestamp\":\"2025-12-31T23:59:50Z\""
 #define APPROVED                                                                                   \
 	"{\"type\":\"Approved\",\"status\":\"True\",\"lastUpdateTime\":\"2026-01-01T00:00:00Z\"}"
 #define CSR(request, signer, usages, more, condition)                                              \
@@ -232,10 +234,11 @@ static const struct {
 	  "01-01T00:00:00Z\",\"reason\":\"Terminating\",\"message\":\"There are still IPAddresses "
 	  "referencing the ServiceCIDR, please remove them or create a new ServiceCIDR\"}]}\n" },
 	{ "its first and last address belong to a larger range", &service_cidr_controller,
-	  RANGE(HELD GOING, "") ADDRESS("10.1.0.0") ADDRESS("10.1.255.255"), "", "c",
+	  RANGE(HELD LONG_GOING, "") ADDRESS("10.1.0.0") ADDRESS("10.1.255.255"), "", "c",
 	  "metadata.finalizers", "update servicecidrs c\n  servicecidrs c: \n" },
-	{ "after that it goes", &service_cidr_controller, RANGE(HELD GOING, "") ADDRESS("10.2.0.9"),
-	  "", "c", "metadata.finalizers", "update servicecidrs c\n  servicecidrs c: \n" },
+	{ "after that it goes", &service_cidr_controller,
+	  RANGE(HELD LONG_GOING, "") ADDRESS("10.2.0.9"), "", "c", "metadata.finalizers",
+	  "update servicecidrs c\n  servicecidrs c: \n" },
 	{ "an approved request is signed for as long as it asks", &certificate_signing_controller,
 	  CSR("amFuZS9kZXY=", "kube-apiserver-client", "\"client auth\"",
 	      ",\"expirationSeconds\":60", APPROVED),
@@ -726,4 +729,241 @@ TEST(custom_resource_definition, says_why_its_objects_are_not_deleted)
 		     "\"InstanceDeletionFailed\",\"message\":\"could not list instances: "
 		     "denied\"") != NULL);
 	world_deinit(&w);
+}
+
+TEST(ttl, an_annotation_that_is_no_number_is_replaced)
+{
+	struct world w;
+
+	world_init(&w);
+	CHECK(strstr(world_plan(&w, &ttl_controller,
+				NODE("n",
+				     ",\"annotations\":{\"node.alpha.kubernetes.io/ttl\":\"soon\"}",
+				     ""),
+				"", "n", ""),
+		     "ttl\":\"0\"") != NULL);
+	world_deinit(&w);
+}
+
+TEST(bootstrap_signer, leaves_a_config_map_without_a_kubeconfig_alone)
+{
+	struct world w;
+
+	world_init(&w);
+	world_put(&w, "{'apiVersion':'v1','kind':'ConfigMap','metadata':{'name':'cluster-info',"
+		      "'namespace':'kube-public'},'data':{'jws-kubeconfig-abcdef':'x'}}");
+	CHECK_STR(world_plan(&w, &bootstrap_signer_controller, TOKEN(SIGNS), "kube-public",
+			     "cluster-info", "data"),
+		  "");
+	world_deinit(&w);
+}
+
+/* The id is "abc". */
+TEST(bootstrap_signer, a_token_with_a_malformed_id_does_not_sign)
+{
+	struct world w;
+
+	world_init(&w);
+	world_put(&w, "{'apiVersion':'v1','kind':'Secret','type':'bootstrap.kubernetes.io/token',"
+		      "'metadata':{'name':'bootstrap-token-abc','namespace':'kube-system'},"
+		      "'data':{'token-id':'YWJj','token-secret':'cw=='" SIGNS "}}");
+	CHECK_STR(world_plan(&w, &bootstrap_signer_controller, INFO(""), "kube-public",
+			     "cluster-info", "data"),
+		  "");
+	world_deinit(&w);
+}
+
+#define RANGES "servicecidrs.networking.k8s.io"
+
+TEST(service_cidr, goes_when_a_new_one_contains_its_addresses)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, ADDRESS("10.1.0.9"));
+	fake_client_put(&w.client, RANGE(HELD LONG_GOING, ""));
+	world_run(&w, 20000);
+	CHECK_INT(fake_client_count(&w.client, RANGES), 1);
+	world_put(&w, "{'apiVersion':'networking.k8s.io/v1','kind':'ServiceCIDR',"
+		      "'metadata':{'name':'new'},'spec':{'cidrs':['10.1.0.0/24']}}");
+	world_run(&w, 1000);
+	CHECK_STR(world_only(&w, RANGES), "new");
+	world_deinit(&w);
+}
+
+TEST(service_cidr, stays_for_ten_seconds)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_put(&w.client, RANGE(HELD GOING, ""));
+	world_run(&w, 9000);
+	CHECK_INT(fake_client_count(&w.client, RANGES), 1);
+	world_run(&w, 2000);
+	CHECK_INT(fake_client_count(&w.client, RANGES), 0);
+	world_deinit(&w);
+}
+
+TEST(service_cidr, does_not_wait_for_addresses_of_other_allocators)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, "{'apiVersion':'networking.k8s.io/"
+		      "v1','kind':'IPAddress','metadata':{'name':'10.1.0.9'}}");
+	fake_client_put(&w.client, RANGE(HELD LONG_GOING, ""));
+	world_run(&w, 1000);
+	CHECK_INT(fake_client_count(&w.client, RANGES), 0);
+	world_deinit(&w);
+}
+
+#define DEFINITIONS "customresourcedefinitions.apiextensions.k8s.io"
+
+static void put_definition(struct world *w, const char *plural, const char *kind)
+{
+	world_put(w,
+		  "{'apiVersion':'apiextensions.k8s.io/v1','kind':'CustomResourceDefinition',"
+		  "'metadata':{'name':'%s.x.io'},'spec':{'group':'x.io','scope':'Cluster',"
+		  "'names':{'plural':'%s','singular':'one-of-%s','kind':'%s'},"
+		  "'versions':[{'name':'v1','served':true,'storage':true}]}}",
+		  plural, plural, plural, kind);
+}
+
+static const char *accepted_kind(struct world *w, const char *name)
+{
+	return world_field(w, DEFINITIONS, "", name, "status.acceptedNames.kind");
+}
+
+TEST(custom_names, a_definition_whose_status_is_refused_does_not_stop_its_group)
+{
+	struct world w;
+
+	world_start(&w);
+	fake_client_fail(&w.client, &(struct fake_fault){ .verb = "update",
+							  .resource = "customresourcedefinitions",
+							  .code = ERR_FORBIDDEN,
+							  .message = "denied",
+							  .times = 1 });
+	put_definition(&w, "as", "A");
+	put_definition(&w, "bs", "B");
+	world_run(&w, 1);
+	CHECK_STR(accepted_kind(&w, "bs.x.io"), "\"B\"");
+	world_deinit(&w);
+}
+
+TEST(custom_names, a_name_passes_on_only_after_its_holder_has_given_it_up)
+{
+	struct world w;
+
+	world_start(&w);
+	put_definition(&w, "as", "A");
+	put_definition(&w, "bs", "A");
+	world_run(&w, 1000);
+	CHECK_STR(accepted_kind(&w, "bs.x.io"), "");
+	fake_client_fail(&w.client, &(struct fake_fault){ .verb = "update",
+							  .resource = "customresourcedefinitions",
+							  .code = ERR_FORBIDDEN,
+							  .message = "denied",
+							  .times = 1 });
+	fake_client_change(&w.client, DEFINITIONS, "", "as.x.io",
+			   "{\"spec\":{\"names\":{\"kind\":\"C\",\"listKind\":\"CList\"}}}");
+	world_run(&w, 1);
+	CHECK_STR(accepted_kind(&w, "bs.x.io"), "");
+	world_run(&w, 1000);
+	CHECK_STR(accepted_kind(&w, "bs.x.io"), "\"A\"");
+	world_deinit(&w);
+}
+
+TEST(service_account_token, a_deleted_secret_leaves_the_list_of_its_account)
+{
+	struct world w;
+
+	world_start(&w);
+	world_put(&w, "{'apiVersion':'v1','kind':'ServiceAccount','metadata':{'name':'default',"
+		      "'namespace':'a'},'secrets':[{'name':'t'},{'name':'later'}]}");
+	fake_client_put(&w.client, SECRET(""));
+	world_run(&w, 1000);
+	fake_client_remove(&w.client, "secrets", "a", "t");
+	world_run(&w, 1000);
+	CHECK_STR(world_field(&w, "serviceaccounts", "a", "default", "secrets"),
+		  "[{\"name\":\"later\"}]");
+	world_deinit(&w);
+}
+
+TEST(pod_gc, of_too_many_finished_pods_the_evicted_go_first)
+{
+	struct world w;
+
+	world_init(&w);
+	for (int i = 0; i < 12500; i++)
+		world_put(&w,
+			  "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p%05d',"
+			  "'namespace':'a'},'status':{'phase':'Failed'}}",
+			  i);
+	CHECK_STR(world_plan(&w, &pod_gc_controller,
+			     POD("y", "", "", "\"phase\":\"Succeeded\"") POD(
+				     "z", "", "", "\"phase\":\"Failed\",\"reason\":\"Evicted\""),
+			     "", "/ended", ""),
+		  "2 in parallel:\ndelete pods a/z\ndelete pods a/p00000\nagain in 20000 ms\n");
+	world_deinit(&w);
+}
+
+#define NOTES_API                                                                                  \
+	"{\"apiVersion\":\"apiregistration.k8s.io/v1\",\"kind\":\"APIService\",\"metadata\":{"     \
+	"\"name\":\"v1.x.io\"},\"spec\":{\"group\":\"x.io\",\"version\":\"v1\","                   \
+	"\"service\":{\"name\":\"s\",\"namespace\":\"n\"}}}"
+
+/* The answer of the server of notes to a list. */
+static struct plan *list_notes(struct steps *s, const char *verbs, enum err_code code,
+			       const char *items)
+{
+	struct plan *p;
+
+	steps_open(s, NS("a", GOING));
+	fake_client_put(&s->w.client, NOTES_API);
+	while (fake_client_step(&s->w.client))
+		;
+	p = reconcile_again(s);
+	p->ops[0].done = true;
+	p->ops[0].answer = BYTES_STR(arena_printf(
+		&s->w.arena,
+		"{\"resources\":[{\"name\":\"notes\",\"namespaced\":true,\"verbs\":[%s]}]}",
+		verbs));
+	p = reconcile_again(s);
+	execute_plan(&s->w.arena, p, nothing);
+	CHECK_STR(p->ops[p->op_count - 1].target.resource, "notes");
+	p->ops[p->op_count - 1].code = code;
+	p->ops[p->op_count - 1].message = "not found";
+	p->ops[p->op_count - 1].answer = BYTES_STR(arena_printf(
+		&s->w.arena, "{\"kind\":\"NoteList\",\"apiVersion\":\"x.io/v1\",\"items\":[%s]}",
+		items));
+	return reconcile_again(s);
+}
+
+TEST(namespace, objects_of_an_aggregated_kind_without_deletecollection_are_deleted_one_by_one)
+{
+	static const char items[] =
+		ITEM("one", "") "," ITEM("going", GOING) "," ITEM("", "") "," ITEM("two", "");
+	struct steps s;
+	struct plan *p = list_notes(&s, "\"list\",\"delete\"", ERR_OK, items);
+
+	CHECK_INT(count_ops(p, PLAN_DELETE), 2);
+	CHECK_INT(count_ops(p, PLAN_DELETE_COLLECTION), 0);
+	CHECK_STR(p->ops[0].target.name, "one");
+	CHECK_STR(p->ops[1].target.name, "two");
+	steps_close(&s);
+	p = list_notes(&s, "\"list\",\"delete\",\"deletecollection\"", ERR_OK, items);
+	CHECK_INT(count_ops(p, PLAN_DELETE), 0);
+	CHECK_INT(count_ops(p, PLAN_DELETE_COLLECTION), 1);
+	steps_close(&s);
+}
+
+TEST(namespace, an_aggregated_kind_whose_list_does_not_exist_has_no_objects)
+{
+	struct steps s;
+	struct plan *p =
+		list_notes(&s, "\"list\",\"delete\",\"deletecollection\"", ERR_NOT_FOUND, "");
+
+	CHECK_STR(p->ops[0].target.subresource, "finalize");
+	steps_close(&s);
 }
