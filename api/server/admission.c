@@ -142,6 +142,18 @@ struct err *admission_of_subresource(struct api_request *r)
 	return api_admit_validate(&ad);
 }
 
+struct err *admission_of_review(struct api_request *r)
+{
+	struct admission ad = { .r = r, .operation = OPERATION_CREATE, .mutating = true };
+
+	if (!disabled[WEBHOOKS])
+		TRY(webhooks_mutate(&ad, run_mutating_plugins));
+	ad.mutating = false;
+	return disabled[find_optional_plugin("ValidatingAdmissionWebhook")]
+		       ? NULL
+		       : webhooks_validate(&ad);
+}
+
 /* ---- for plugins ---- */
 
 bool admission_is(const struct admission *ad, enum operation operation, const char *group,

@@ -33,6 +33,8 @@ struct err *admission_forbid(struct admission *ad, const char *why_fmt, ...)
 /* Both phases for r->object, the body of a subresource that is not stored itself: a Binding, a
  * TokenRequest. */
 struct err *admission_of_subresource(struct api_request *r) MUST_CHECK;
+/* For a TokenReview or a review of access: only webhooks see these, policies do not. */
+struct err *admission_of_review(struct api_request *r) MUST_CHECK;
 
 /* In the mutating phase: was the name generated from generateName? */
 bool admission_name_is_made(const struct admission *ad);
@@ -62,9 +64,6 @@ struct err *certificate_approval_validate(struct admission *ad) MUST_CHECK;
 struct err *certificate_signing_validate(struct admission *ad) MUST_CHECK;
 struct err *certificate_subject_validate(struct admission *ad) MUST_CHECK;
 struct err *default_ingress_class_mutate(struct admission *ad) MUST_CHECK;
-/* Restores what a mutation must not change in r->object: name, namespace, managedFields.
- * (webhook/review_request.c) */
-struct err *admission_settle(const struct admission *ad, struct value *patched) MUST_CHECK;
 struct err *topology_labels_mutate(struct admission *ad) MUST_CHECK;
 /* Enforces LIMIT_CUSTOM_KINDS. (custom_kinds.c) */
 struct err *custom_kinds_validate(struct admission *ad) MUST_CHECK;

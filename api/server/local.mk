@@ -11,6 +11,7 @@ api_server_librest_a_SOURCES = \
 	api/server/policy/params.c \
 	api/server/policy/policy_set.c \
 	api/server/policy/validating.c \
+	api/server/policy/view.c \
 	api/server/verbs/pod_index.c \
 	api/server/verbs/pod_index.h \
 	api/server/verbs/pods_by_node.c \
@@ -169,7 +170,6 @@ api_server_librest_a_SOURCES = \
 	api/server/webhook/conversion_review.c \
 	api/server/webhook/conversion.h \
 	api/server/webhook/conversion_calls.c \
-	api/server/webhook/webhook_match.c \
 	api/server/webhook/review_request.c \
 	api/server/webhook/webhook_set.c \
 	api/server/webhook/conversion_retry.c \
@@ -328,7 +328,6 @@ tests_unit_api_server_check_api_strategy_SOURCES = \
 	api/server/query.c \
 	api/server/webhook/review_response.c \
 	api/server/webhook/conversion_review.c \
-	api/server/webhook/webhook_match.c \
 	tests/unit/api_server/conversion.c \
 	tests/unit/api_server/aggregate.c \
 	tests/unit/api_server/proxy.c \

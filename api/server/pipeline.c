@@ -565,6 +565,9 @@ static void route_request(struct api_request *r, struct err *refusal, struct err
 		flow_release(r);
 	if (e == NULL && aggregate_take(r))
 		return;
+	if (e == NULL && r->x->content_length > LIMIT_HTTP_BODY_BYTES)
+		e = err_new(ERR_TOO_LARGE, "Request entity too large: limit is %lld",
+			    (long long)LIMIT_HTTP_BODY_BYTES);
 	r->is_long = e == NULL && long_request_is(r);
 	if (r->is_long)
 		return;
@@ -647,10 +650,13 @@ void api_request_begin(struct api_server *s, struct http_exchange *x)
 	attributes_parse(r->a, x->method, path, &r->query, &r->at);
 	r->pretty = negotiate_pretty(&r->query, http_header_get(x, "user-agent"));
 	e = check_url(r, valid);
-	if (e == NULL)
+	if (e == NULL) {
 		start_request(r);
-	else
+	} else {
+		r->user = (struct user){ .name = "", .uid = "" };
+		audit_request_begin(r, false);
 		respond_error(r, e);
+	}
 	/* The body of a read means nothing, unless it is for another server. */
 	r->ignores_body = is_read(r) && r->on_part == NULL && !is_proxied(&r->at) &&
 			  x->conn != NULL && http_body_follows(x);

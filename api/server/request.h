@@ -154,10 +154,12 @@ struct api_request {
 	struct value old;    /* The stored object; VALUE_NULL for creates. */
 	int64_t old_revision;
 	struct commit commit;
-	unsigned attempt;               /* 1 in the first round. */
-	bool owned;                     /* managedFields are already updated (apply, scale). */
-	bool gone;                      /* The write deletes the object. */
-	uint64_t fence;                 /* Leader term that the write requires; 0 = any. */
+	unsigned attempt; /* 1 in the first round. */
+	bool owned;       /* managedFields are already updated (apply, scale). */
+	bool gone;        /* The write deletes the object. */
+	uint64_t fence;   /* Leader term that the write requires; 0 = any. */
+	/* Set with a refusal that only holds until this key exists: the write waits briefly for it. */
+	const char *awaited_key;
 	struct webhook_run *webhooks;   /* To be called; NULL = none. (webhook/admission_calls.c) */
 	struct known_version *versions; /* Converted by webhooks. (webhook/versions.c) */
 
@@ -180,6 +182,7 @@ struct api_request {
 	/* The audit log (audit/record.c) */
 	struct audit_record *audit; /* NULL: the request is not recorded. */
 	const char *authorization;  /* Why it was allowed or forbidden; only if it is recorded. */
+	struct value token_notes;   /* Annotations about its token; null: none. */
 
 	struct request_flow flow;
 

@@ -12,7 +12,12 @@ const char *api_time_text(struct api_request *r, int64_t seconds)
 	return arena_strndup(r->a, text, len);
 }
 
+int64_t api_now_s(const struct api_request *r)
+{
+	return loop_wall_ms(r->loop) / 1000;
+}
+
 const char *api_now_text(struct api_request *r)
 {
-	return api_time_text(r, loop_wall_ms(r->loop) / 1000);
+	return api_time_text(r, api_now_s(r));
 }

@@ -140,6 +140,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 		.claims = true,
 		.data = s,
 		.too_large_json = s->too_large,
+		.sees_too_large = true, /* For the audit log. */
 		.name = config->local_only ? "local" : "api",
 	};
 	struct err *e;

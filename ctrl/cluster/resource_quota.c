@@ -13,6 +13,7 @@
  * Objects of aggregated APIs do not pass admission, as in Kubernetes: they are counted here only.
  * While a resource cannot be listed, its last count remains.
  */
+#include "api/machinery/codec/wire.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/aggregated.h"
 #include "ctrl/core/custom_resource.h"
@@ -233,7 +234,7 @@ static struct err *update_use(struct counting *c)
 	const struct value *spec = value_get(c->quota, "spec"), *hard = value_get(spec, "hard");
 	struct value *status = value_need_object(a, c->quota, "status");
 	struct value before = value_copy(a, status);
-	void *count = c->rc->quota_rules->begin(a, spec);
+	void *count = c->rc->quota_rules->begin(a, spec, reconcile_now_s(c->rc));
 	struct value used;
 
 	for (size_t i = 0; i < c->count; i++)
@@ -328,12 +329,41 @@ static void enqueue_quota(struct enqueue *e, const struct cache_row *old,
 		enqueue_key(e, row->ns, row->name);
 }
 
+/* Pod.status is field 3, with containerStatuses 8 and initContainerStatuses 10; of these, allocatedResources
+ * is 10 and resources 11. */
+static void write_status_resources(const struct cache_row *pod, struct buf *out)
+{
+	struct wire status = wire_open(wire_payload(cache_message(pod), 3));
+	struct wire_field state, f;
+
+	while (wire_next(&status, &state)) {
+		struct wire w = wire_open(state.payload);
+
+		while ((state.number == 8 || state.number == 10) && wire_next(&w, &f)) {
+			if (f.number == 10 || f.number == 11)
+				buf_add(out, f.payload.data, f.payload.len);
+		}
+	}
+}
+
+static bool was_resized(const struct cache_row *old, const struct cache_row *row)
+{
+	scoped_buf before = { 0 }, after = { 0 };
+
+	if (row->generation <= 1)
+		return false;
+	write_status_resources(old, &before);
+	write_status_resources(row, &after);
+	return !bytes_eq(buf_bytes(&before), buf_bytes(&after));
+}
+
 static void enqueue_of_pod(struct enqueue *e, const struct cache_row *old,
 			   const struct cache_row *row)
 {
 	/* A new spec may have other resources, or a deadline that changes its scope. */
 	if (old != NULL && !pod_is_ended(old) &&
-	    (row == NULL || pod_is_ended(row) || row->generation != old->generation))
+	    (row == NULL || pod_is_ended(row) || row->generation != old->generation ||
+	     was_resized(old, row)))
 		enqueue_quotas(e, old->ns);
 }
 

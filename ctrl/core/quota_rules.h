@@ -12,7 +12,7 @@ struct quota_rules {
 	/* Can objects of this resource use this entry of a quota? */
 	bool (*concerns)(struct bytes name, const char *group, const char *resource);
 	/* Starts the calculation for a quota with this spec. Memory is in the arena. */
-	void *(*begin)(struct arena *a, const struct value *spec);
+	void *(*begin)(struct arena *a, const struct value *spec, int64_t now_s);
 	/* Adds an object of the quota's namespace, if the quota's scopes select it. */
 	void (*add)(void *count, const char *group, const char *resource,
 		    const struct value *object);

@@ -8,13 +8,15 @@ struct count {
 	struct arena *a;
 	const struct value *spec;
 	struct amounts total;
+	int64_t now_s;
 };
 
-static void *begin_count(struct arena *a, const struct value *spec)
+static void *begin_count(struct arena *a, const struct value *spec, int64_t now_s)
 {
 	struct count *c = ARENA_NEW(a, struct count);
 
 	c->a = a;
+	c->now_s = now_s;
 	c->spec = spec;
 	c->total.arena = a;
 	return c;
@@ -26,7 +28,7 @@ static void add_object(void *count, const char *group, const char *resource,
 	struct count *c = count;
 
 	if (quota_matches(c->a, c->spec, group, resource, object))
-		quota_usage(&c->total, group, resource, object);
+		quota_usage(&c->total, group, resource, object, c->now_s);
 }
 
 static struct value end_count(void *count)

@@ -111,7 +111,9 @@ struct http_server_config {
 	int64_t body_bytes_max;     /* a larger content-length gets 413 before the body is read; 0 =
 				       LIMIT_HTTP_BODY_BYTES; -1 = no limit (streams). */
 	const char *too_large_json; /* The body of such a 413; NULL = a line of text. */
-	uint64_t idle_ms;           /* 0 = LIMIT_CONNECTION_IDLE_MS. */
+	/* on_request also gets a request with a larger content-length and refuses it itself. The body is limited all the same. */
+	bool sees_too_large;
+	uint64_t idle_ms;   /* 0 = LIMIT_CONNECTION_IDLE_MS. */
 	uint64_t header_ms; /* Time limit for a request's header, and for the first bytes; 0 =
 				       LIMIT_HANDSHAKE_MS. */
 	uint64_t

@@ -144,7 +144,7 @@ void http_server_request(struct exchange *x)
 	if (x->body_max >= 0 && (x->x.content_length < 0 || x->x.content_length > x->body_max) &&
 	    s->config.is_streamed != NULL && s->config.is_streamed(s->config.data, &x->x))
 		x->body_max = -1;
-	if (x->body_max >= 0 && x->x.content_length > x->body_max) {
+	if (x->body_max >= 0 && x->x.content_length > x->body_max && !s->config.sees_too_large) {
 		exchange_refuse(x, 413);
 		return;
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: LimitRanger. Sets default requests and limits of the namespace's LimitRanges in the
- * containers of new pods, and enforces minimums and maximums for pods and claims. Updates of pods
+ * containers of new and resized pods, and enforces minimums and maximums for pods and claims. Updates of pods
  * are skipped, since resources only change through the subresource resize.
  */
 #include "api/machinery/metadata.h"
@@ -122,7 +122,7 @@ struct err *limit_ranger_mutate(struct admission *ad)
 {
 	struct limit_run run = { .ad = ad, .pod = &ad->r->object };
 
-	if (!admission_is(ad, OPERATION_CREATE, "", "pods"))
+	if (!is_pod(ad) || metadata_is_deleting(&ad->r->old))
 		return NULL;
 	return each_range(ad, visit_defaults, &run);
 }

@@ -6,6 +6,7 @@
 #include "api/server/admission/quota_usage.h"
 
 #include "api/machinery/metadata.h"
+#include "api/machinery/timestamp.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/core/service.h"
@@ -58,15 +59,31 @@ static bool has_ended(const struct value *pod)
 	return value_is(phase, "Succeeded") || value_is(phase, "Failed");
 }
 
-static void pod_usage(struct amounts *list, const struct value *pod)
+/* Its node may be lost. Like Kubernetes, adds the grace period to a time that contains it already. */
+static bool is_past_grace_period(const struct value *pod, int64_t now_s)
+{
+	const struct value *grace = value_path(pod, "metadata.deletionGracePeriodSeconds");
+	struct bytes text = value_bytes(value_path(pod, "metadata.deletionTimestamp"));
+	scoped_err struct err *e = NULL;
+	struct timestamp deleted;
+
+	if (grace == NULL || text.len == 0)
+		return false;
+	e = timestamp_parse(text, false, &deleted);
+	return e == NULL && now_s - deleted.seconds > value_integer(grace);
+}
+
+static void pod_usage(struct amounts *list, const struct value *pod, int64_t now_s)
 {
 	struct amounts requests = { .arena = list->arena }, limits = { .arena = list->arena };
+	struct value spec;
 
-	if (has_ended(pod))
+	if (has_ended(pod) || is_past_grace_period(pod, now_s))
 		return;
 	add_number(list, "pods", 1);
-	pod_total(&requests, value_get(pod, "spec"), "requests");
-	pod_total(&limits, value_get(pod, "spec"), "limits");
+	spec = pod_spec_during_resize(list->arena, pod);
+	pod_total(&requests, &spec, "requests");
+	pod_total(&limits, &spec, "limits");
 	add_compute(list, &requests, &limits);
 }
 
@@ -130,14 +147,14 @@ static const char *count_name(struct arena *a, const char *group, const char *re
 }
 
 void quota_usage(struct amounts *list, const char *group, const char *resource,
-		 const struct value *object)
+		 const struct value *object, int64_t now_s)
 {
 	static const char *const counted[] = { "configmaps", "secrets", "replicationcontrollers",
 					       "resourcequotas" };
 
 	add_number(list, count_name(list->arena, group, resource), 1);
 	if (is_core(group, resource, "pods"))
-		pod_usage(list, object);
+		pod_usage(list, object, now_s);
 	else if (is_core(group, resource, "services"))
 		service_usage(list, object);
 	else if (is_core(group, resource, "persistentvolumeclaims"))

@@ -8,9 +8,10 @@
 /* Returns true if the update can change the usage. Creation always does. */
 bool quota_counts_update(const char *group, const char *resource, const struct value *old,
 			 const struct value *object);
-/* Adds the usage of the object for each resource name of quotas. Finished pods use nothing. */
+/* Adds the usage of the object for each resource name of quotas. Finished pods use nothing, nor do
+ * those that should have terminated long before now_s (Unix time). */
 void quota_usage(struct amounts *list, const char *group, const char *resource,
-		 const struct value *object);
+		 const struct value *object, int64_t now_s);
 /* Returns true if the object matches scopes and scopeSelector of the quota. */
 bool quota_matches(struct arena *a, const struct value *quota_spec, const char *group,
 		   const char *resource, const struct value *object);

@@ -54,7 +54,7 @@ static bool visit_counted(void *data, const char *key, int64_t revision, struct 
 	struct census *c = data;
 
 	if (quota_matches(c->total.arena, c->spec, "", c->resource, object))
-		quota_usage(&c->total, "", c->resource, object);
+		quota_usage(&c->total, "", c->resource, object, api_now_s(c->ad->r));
 	return true;
 }
 
@@ -196,9 +196,9 @@ static void find_delta(struct quota_run *run, const struct value *spec)
 	if (run->measured)
 		return;
 	run->measured = true;
-	quota_usage(&now, r->at.group, r->at.resource, &r->object);
+	quota_usage(&now, r->at.group, r->at.resource, &r->object, api_now_s(r));
 	if (r->old.type != VALUE_NULL)
-		quota_usage(&before, r->at.group, r->at.resource, &r->old);
+		quota_usage(&before, r->at.group, r->at.resource, &r->old, api_now_s(r));
 	add_increase(&run->whole, &now, &none);
 	add_increase(&run->more, &now, &before);
 }

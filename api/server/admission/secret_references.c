@@ -172,6 +172,10 @@ struct err *service_account_find(struct admission *ad, const char *name, struct 
 
 	if (admission_lookup(ad, ret, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name))
 		return NULL;
+	/* Its controller creates it a moment after the namespace. */
+	if (strcmp(name, "default") == 0)
+		ad->r->awaited_key =
+			arena_printf(ad->r->a, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name);
 	return admission_forbid(
 		ad, "error looking up service account %s/%s: serviceaccount \"%s\" not found", ns,
 		name, name);

@@ -14,8 +14,10 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
+#include "api/machinery/timestamp.h"
 #include "api/server/audit/event.h"
 #include "api/server/audit/log.h"
 #include "api/server/gzip.h"
@@ -26,6 +28,7 @@
 #include "base/rand.h"
 
 #define USER_AGENT_BYTES_MAX 1024
+#define SLOW_MS              500 /* Slower requests have their duration in an annotation. */
 
 struct body {
 	struct buf text;
@@ -83,15 +86,26 @@ static void unpack_body(struct body *b)
 	b->text = plain;
 }
 
-/* From protobuf in its envelope. */
+/* From protobuf in its envelope, which may be a client's. */
 static struct err *read_message(struct arena *a, struct bytes text, struct value *ret)
 {
+	struct codec_envelope envelope;
 	scoped_buf json = { 0 };
 	struct type t;
 
-	TRY(codec_storage_read(a, text, &t, ret));
+	TRY(codec_envelope_open(text, &envelope));
+	t = schema_type_gvk(envelope.api_version, envelope.kind);
+	if (t.message == NULL)
+		return err_new(ERR_BAD_REQUEST, "the kind is unknown");
+	TRY(codec_protobuf_read_request(a, t, envelope.raw, ret));
 	codec_json_write(t, ret, NULL, &json);
-	return json_parse(a, BYTES(arena_dup(a, json.data, json.len), json.len), ret);
+	return json_parse(a, buf_bytes(&json), ret);
+}
+
+static struct err *read_json(struct arena *a, struct bytes text, struct value *ret)
+{
+	TRY(json_check_values(text));
+	return json_parse(a, text, ret);
 }
 
 /* Returns null for what is not an object or a patch, such as the text of a page. */
@@ -106,7 +120,7 @@ static struct value read_body(const struct audit_record *a, struct arena *arena,
 	if (codec_is_envelope(text))
 		e = read_message(arena, text, &v);
 	else
-		e = b->yaml ? yaml_parse(arena, text, &v) : json_parse(arena, text, &v);
+		e = b->yaml ? yaml_parse(arena, text, &v) : read_json(arena, text, &v);
 	if (e != NULL || (v.type != VALUE_OBJECT && v.type != VALUE_LIST))
 		v = value_null();
 	err_free(e);
@@ -223,6 +237,12 @@ static const char *read_user_agent(struct api_request *r)
 				      (const char *)text.data);
 }
 
+static struct value first_annotations(struct api_request *r)
+{
+	return r->token_notes.type == VALUE_OBJECT ? value_copy(&r->arena, &r->token_notes)
+						   : value_object();
+}
+
 void audit_request_begin(struct api_request *r, bool authenticated)
 {
 	const struct api_local *local = api_local_of(r);
@@ -250,7 +270,7 @@ void audit_request_begin(struct api_request *r, bool authenticated)
 		.source_ips = read_addresses(r),
 		.user = &r->user,
 		.at = &r->at,
-		.annotations = value_object(),
+		.annotations = first_annotations(r),
 		.received_ms = loop_wall_ms(r->loop),
 	};
 	a->observer = (struct http_observer){ on_header, on_part };
@@ -302,7 +322,7 @@ void audit_request_repeat(struct api_request *r)
 {
 	if (r->audit == NULL)
 		return;
-	r->audit->event.annotations = value_object();
+	r->audit->event.annotations = first_annotations(r);
 	r->audit->annotation_bytes = 0;
 }
 
@@ -324,10 +344,14 @@ static void read_reference(struct audit_record *a, struct bytes body)
 {
 	struct arena *arena = &a->r->arena;
 	struct metadata meta = { 0 };
+	scoped_arena scratch = { 0 };
 
 	if (strcmp(a->r->at.verb, "create") != 0 && strcmp(a->r->at.verb, "update") != 0)
 		return;
-	err_free(metadata_read(arena, body, &meta));
+	if (!codec_is_envelope(body) && json_count_values(body) > (size_t)LIMIT_OBJECT_VALUES)
+		return;
+	arena_init(&scratch, 0);
+	err_free(metadata_read(&scratch, body, &meta));
 	a->event.name = arena_text(arena, meta.name);
 	a->event.uid = arena_text(arena, meta.uid);
 	if (meta.revision != 0)
@@ -348,6 +372,21 @@ void audit_request_read(struct api_request *r)
 		keep_part(&a->request, buf_bytes(&r->body));
 }
 
+static void annotate_end(struct audit_record *a)
+{
+	struct api_request *r = a->r;
+	int64_t took_ms = loop_wall_ms(r->loop) - a->event.received_ms;
+	char text[TIMESTAMP_TEXT_MAX];
+
+	if (r->custom != NULL ? r->custom->warning != NULL
+			      : r->kind != NULL && r->kind->warning != 0)
+		value_set_str(&r->arena, &a->event.annotations, "k8s.io/deprecated", "true");
+	if (took_ms <= SLOW_MS || a->streams)
+		return;
+	value_set_str(&r->arena, &a->event.annotations, "apiserver.latency.k8s.io/total",
+		      arena_strndup(&r->arena, text, duration_format(took_ms * 1000000, text)));
+}
+
 static void complete_record(struct audit_record *a)
 {
 	struct api_request *r = a->r;
@@ -361,6 +400,7 @@ static void complete_record(struct audit_record *a)
 		a->event.name = metadata_name(&arena, &r->object);
 	a->response.yaml = r->out == MEDIA_YAML;
 	if ((a->choice.omitted & stage) == 0) {
+		annotate_end(a);
 		add_bodies(a, &arena);
 		send_event(a, stage);
 	}

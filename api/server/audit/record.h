@@ -25,7 +25,7 @@ enum audit_level audit_request_level(const struct api_request *r);
  * of a key stays, and a key that is no qualified name with a prefix is ignored.
  */
 void audit_annotate(struct api_request *r, const char *key, const char *value);
-/* Removes them: the write starts over. */
+/* Removes those of admission: the write starts over. */
 void audit_request_repeat(struct api_request *r);
 /* The result of a gRPC call, whose HTTP status is always 200. e is borrowed. */
 void audit_request_fail(struct api_request *r, const struct err *e);

@@ -97,6 +97,7 @@ struct token_result {
 	struct user user;
 	struct rbac_texts audiences; /* Requested audiences for which the token is valid. */
 	const char *warning;         /* For the client; NULL = none. */
+	struct value notes;          /* Annotations for the audit log, also of a refused token. */
 };
 struct err *auth_check_token(struct api_auth *auth, struct arena *a, struct bytes token,
 			     struct rbac_texts audiences, int64_t now_s, struct token_result *ret,

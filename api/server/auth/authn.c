@@ -57,6 +57,7 @@ static struct err *authenticate_token(struct api_request *r, struct bytes token)
 		return unauthorized_error();
 	e = auth_check_token(auth, r->a, token, auth_audiences(auth), loop_wall_ms(r->loop) / 1000,
 			     &result, &known);
+	r->token_notes = result.notes;
 	err_free(e);
 	if (e != NULL || !known)
 		return unauthorized_error();

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Wiring: a POST whose object is not stored: decode, default, review, respond with 201. Needs no
- * write. Only a TokenRequest passes admission, and so may wait for webhooks.
+ * Wiring: a POST whose object is not stored: decode, default, admit, review, respond with 201. Needs no
+ * write, but may wait for admission webhooks.
  */
 #include "api/machinery/defaults.h"
 #include "api/server/admission.h"
@@ -22,7 +22,7 @@ static struct err *decode_review(struct api_request *r)
 	return ownership_update_of(r, r->type, NULL, &r->object);
 }
 
-static struct err *run_review(struct api_request *r)
+static struct err *decode_namespaced(struct api_request *r)
 {
 	TRY(decode_review(r));
 	/* Compares the namespace with the URL, as for other objects. */
@@ -33,36 +33,29 @@ static struct err *run_review(struct api_request *r)
 		 !value_is(value_path(&r->object, "metadata.namespace"), r->at.ns))
 		return err_new(ERR_BAD_REQUEST, "the namespace of the provided object does not "
 						"match the namespace sent on the request");
-	return review_create(r);
+	return NULL;
 }
 
-void review_run(struct api_request *r)
+static bool is_token_request(const struct api_request *r)
 {
-	struct err *e = run_review(r);
-
-	if (e != NULL)
-		respond_error(r, e);
-	else
-		respond_object(r, 201, r->type, &r->object, 0);
+	return r->at.subresource[0] != '\0';
 }
-
-/* ---- TokenRequest ---- */
 
 /* again: admission has to run; else e is its result. */
-static void continue_token_request(void *data, bool again, struct err *e)
+static void continue_request(void *data, bool again, struct err *e)
 {
 	struct api_request *r = data;
 
 	if (e == NULL && again) {
-		e = admission_of_subresource(r);
+		e = is_token_request(r) ? admission_of_subresource(r) : admission_of_review(r);
 		if (webhooks_wait(r, e)) {
 			err_free(e);
-			webhooks_call(r, continue_token_request, r);
+			webhooks_call(r, continue_request, r);
 			return;
 		}
 	}
 	if (e == NULL)
-		e = token_request_create(r);
+		e = is_token_request(r) ? token_request_create(r) : review_create(r);
 	if (e != NULL)
 		respond_error(r, e);
 	else
@@ -70,7 +63,12 @@ static void continue_token_request(void *data, bool again, struct err *e)
 	request_unref(r);
 }
 
+void review_run(struct api_request *r)
+{
+	continue_request(request_ref(r), true, decode_namespaced(r));
+}
+
 void token_request_run(struct api_request *r)
 {
-	continue_token_request(request_ref(r), true, decode_review(r));
+	continue_request(request_ref(r), true, decode_review(r));
 }

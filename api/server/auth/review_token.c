@@ -5,6 +5,7 @@
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
+#include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
 #include "base/rand.h"
@@ -263,6 +264,8 @@ struct err *token_request_create(struct api_request *r)
 		claims.warn_after_s = now_s + seconds;
 	}
 	TRY(sign_token(r, &claims, &token));
+	audit_annotate(r, "authentication.kubernetes.io/issued-credential-id",
+		       arena_printf(r->a, "JTI=%s", claims.id));
 	value_set(r->a, &status, "token", value_str(token));
 	value_set(r->a, &status, "expirationTimestamp",
 		  value_str(format_time(r->a, now_s + seconds)));

@@ -22,7 +22,8 @@ struct token_claims {
 	const char *issuer, *id;
 	const char *const *audiences;
 	size_t audience_count;
-	int64_t expires_s, not_before_s, issued_s; /* Unix seconds, or TOKEN_NO_TIME. */
+	/* Unix seconds, or TOKEN_NO_TIME. After stale_s its holder should have renewed it. */
+	int64_t expires_s, not_before_s, issued_s, stale_s;
 	const char *ns;
 	struct token_ref service_account, pod, secret, node;
 	/* A legacy token from a Secret: has no times and audiences and is valid while the Secret

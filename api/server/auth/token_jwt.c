@@ -157,6 +157,7 @@ static void read_claims(struct arena *a, const struct value *v, struct token_cla
 	c->expires_s = read_time(v, "exp");
 	c->not_before_s = read_time(v, "nbf");
 	c->issued_s = read_time(v, "iat");
+	c->stale_s = read_time(kubernetes, "warnafter");
 	read_audiences(a, value_get(v, "aud"), c);
 	c->ns = value_cstr(a, value_get(kubernetes, "namespace"));
 	c->service_account = read_ref(a, kubernetes, "serviceaccount");

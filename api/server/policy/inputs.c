@@ -6,7 +6,6 @@
 #include "api/machinery/metadata.h"
 #include "api/server/options.h"
 #include "api/server/policy/policy.h"
-#include "api/server/verbs/subresource.h"
 
 enum operation policy_seen_operation(const struct admission *ad)
 {
@@ -98,7 +97,7 @@ static struct value user_of(const struct api_request *r)
 	return v;
 }
 
-struct value *policy_describe(const struct admission *ad)
+struct value *policy_describe(const struct admission *ad, const struct policy_view *view)
 {
 	const struct api_request *r = ad->r;
 	struct arena *a = r->a;
@@ -114,9 +113,12 @@ struct value *policy_describe(const struct admission *ad)
 	if (r->at.group[0] == '\0' && strcmp(r->at.resource, "namespaces") == 0)
 		ns = name;
 	*v = value_object();
-	value_set(a, v, "kind", kind);
+	value_set(a, v, "kind",
+		  describe_kind(a, type_group(view->type), type_version(view->type), "kind",
+				type_name(view->type)));
 	value_set(a, v, "requestKind", kind);
-	value_set(a, v, "resource", resource);
+	value_set(a, v, "resource",
+		  describe_kind(a, view->group, view->version, "resource", r->at.resource));
 	value_set(a, v, "requestResource", resource);
 	set_nonempty_text(a, v, "subResource", r->at.subresource);
 	set_nonempty_text(a, v, "requestSubResource", r->at.subresource);
@@ -185,23 +187,24 @@ static struct cel_value resource_check(const struct api_request *r)
 
 /* ---- all inputs ---- */
 
-static struct err *as_json(struct api_request *r, const struct value *object, struct cel_value *ret)
+static struct err *as_json(const struct admission *ad, const struct policy_view *view,
+			   const struct value *object, int64_t revision, struct cel_value *ret)
 {
+	struct arena *a = ad->r->a;
 	struct value *copy;
 
 	*ret = (struct cel_value){ .kind = CEL_NULL };
 	if (object->type == VALUE_NULL)
 		return NULL;
-	copy = ARENA_NEW(r->a, struct value);
-	*copy = strcmp(r->at.subresource, "scale") == 0 ? api_scale_of(r, object, 0)
-							: value_copy(r->a, object);
-	TRY(codec_json_form(r->a, r->type, copy));
-	*ret = cel_from_json(r->a, copy, NULL);
+	copy = ARENA_NEW(a, struct value);
+	TRY(policy_view_read(ad, view, object, revision, copy));
+	TRY(codec_json_form(a, view->type, copy));
+	*ret = cel_from_json(a, copy, NULL);
 	return NULL;
 }
 
-struct err *policy_inputs(struct admission *ad, const struct value *ns,
-			  struct cel_value inputs[POLICY_INPUTS])
+struct err *policy_inputs(struct admission *ad, const struct policy_view *view,
+			  const struct value *ns, struct cel_value inputs[POLICY_INPUTS])
 {
 	struct api_request *r = ad->r;
 	enum operation operation = policy_seen_operation(ad);
@@ -212,10 +215,11 @@ struct err *policy_inputs(struct admission *ad, const struct value *ns,
 	if (strcmp(r->at.subresource, "eviction") == 0)
 		TRY(api_decode_body(r, r->type, &object));
 	if (operation != OPERATION_DELETE)
-		TRY(as_json(r, &object, &inputs[POLICY_OBJECT]));
+		TRY(as_json(ad, view, &object, 0, &inputs[POLICY_OBJECT]));
 	if (operation != OPERATION_CREATE)
-		TRY(as_json(r, &r->old, &inputs[POLICY_OLD_OBJECT]));
-	inputs[POLICY_REQUEST] = cel_from_json(r->a, policy_describe(ad), &policy_request_type);
+		TRY(as_json(ad, view, &r->old, r->old_revision, &inputs[POLICY_OLD_OBJECT]));
+	inputs[POLICY_REQUEST] =
+		cel_from_json(r->a, policy_describe(ad, view), &policy_request_type);
 	inputs[POLICY_NAMESPACE] = cel_from_json(r->a, ns, &policy_namespace_type);
 	inputs[POLICY_AUTHORIZER] =
 		(struct cel_value){ .kind = CEL_OPAQUE, .type = cel_authorizer() };

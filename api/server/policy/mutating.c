@@ -4,28 +4,29 @@
  * Mutations are applied one after the other, each to the result of the previous one. If one fails,
  * the request is rejected after all have run, unless failurePolicy is Ignore.
  */
-#include "api/machinery/defaults.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/patch.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission.h"
 #include "api/server/policy/policy.h"
+#include "api/server/webhook/conversion.h"
 
 struct mutating {
 	struct admission *ad;
-	const struct value *ns; /* NULL: none. */
-	struct err *refusal;    /* Error of the first mutation that failed. */
+	const struct value *ns;  /* NULL: none. */
+	struct policy_view view; /* Of the current policy. */
+	struct err *refusal;     /* Error of the first mutation that failed. */
 };
 
 /* ---- applying a patch ---- */
 
-static struct err *patched_by_json(struct api_request *r, const struct value *patch,
+static struct err *patched_by_json(struct api_request *r, struct type t, const struct value *patch,
 				   struct value *object)
 {
 	struct value json = value_copy(r->a, object);
 	struct err *e, *shown;
 
-	TRY(codec_json_form(r->a, r->type, &json));
+	TRY(codec_json_form(r->a, t, &json));
 	e = patch_json(r->a, &json, patch);
 	if (e != NULL) {
 		size_t len = strlen(e->message);
@@ -41,7 +42,7 @@ static struct err *patched_by_json(struct api_request *r, const struct value *pa
 	}
 	if (json.type != VALUE_OBJECT)
 		return err_new(ERR_INVALID, "JSON Patch: the result is not an object");
-	e = codec_normalize(r->a, r->type, &json, NULL);
+	e = codec_normalize(r->a, t, &json, NULL);
 	if (e == NULL) {
 		*object = json;
 		return NULL;
@@ -53,29 +54,22 @@ static struct err *patched_by_json(struct api_request *r, const struct value *pa
 	return shown;
 }
 
-static struct err *apply_patch(struct admission *ad, const struct policy_mutation *m,
+static struct err *apply_patch(const struct mutating *m, const struct policy_mutation *mutation,
 			       struct value *patch)
 {
-	struct api_request *r = ad->r;
-	const struct defaults d = { .arena = r->a, .now = loop_wall_ms(r->loop) / 1000 };
-	struct value object = value_copy(r->a, &r->object);
-	char version[API_VERSION_MAX];
+	struct api_request *r = m->ad->r;
+	struct value object;
 	struct err *e;
 
-	if (m->json_patch) {
-		TRY(patched_by_json(r, patch, &object));
+	TRY(policy_view_read(m->ad, &m->view, &r->object, 0, &object));
+	if (mutation->json_patch) {
+		TRY(patched_by_json(r, m->view.type, patch, &object));
 	} else {
-		e = patch_apply_configuration(r->a, r->type, &object, patch);
+		e = patch_apply_configuration(r->a, m->view.type, &object, patch);
 		if (e != NULL)
 			return err_wrap(e, "error applying patch");
 	}
-	value_set(r->a, &object, "kind", value_str(type_name(r->type)));
-	value_set(r->a, &object, "apiVersion",
-		  value_str(arena_strdup(r->a, type_api_version(r->type, version))));
-	defaults_apply(&d, r->type, &object);
-	TRY(admission_settle(ad, &object));
-	r->object = object;
-	return NULL;
+	return policy_view_write(m->ad, &m->view, &object);
 }
 
 /* ---- running a policy ---- */
@@ -104,7 +98,7 @@ static void record_error(struct mutating *m, const struct policy_binding *b, con
 static struct err *build_inputs(struct mutating *m, const struct cel_value *param,
 				struct cel_value inputs[POLICY_INPUTS])
 {
-	TRY(policy_inputs(m->ad, m->ns, inputs));
+	TRY(policy_inputs(m->ad, &m->view, m->ns, inputs));
 	inputs[POLICY_PARAMS] = *param;
 	return NULL;
 }
@@ -132,8 +126,8 @@ static struct err *run_mutations(struct mutating *m, const struct policy_binding
 			TRY(build_inputs(m, param, inputs));
 		wrong = policy_make_patch(p, &p->mutations[i], m->ad->r, inputs, &patch);
 		if (wrong == NULL)
-			e = apply_patch(m->ad, &p->mutations[i], &patch);
-		if (e != NULL && e->code == ERR_INTERNAL)
+			e = apply_patch(m, &p->mutations[i], &patch);
+		if (conversion_is_first(e) || (e != NULL && e->code == ERR_INTERNAL))
 			return e;
 		if (wrong != NULL || e != NULL)
 			record_error(m, b, wrong != NULL ? wrong : e->message, "Invalid");
@@ -165,10 +159,8 @@ struct err *mutating_policies_mutate(struct admission *ad, bool again, bool *ret
 	struct policies *p;
 
 	*ret_changed = false;
-	/* A Scale is derived from r->object and is not mutated. */
 	if (policy_is_exempt(ad) || ad->operation == OPERATION_DELETE ||
-	    r->object.type != VALUE_OBJECT || ad->operation == OPERATION_CONNECT ||
-	    strcmp(r->at.subresource, "scale") == 0)
+	    r->object.type != VALUE_OBJECT || ad->operation == OPERATION_CONNECT)
 		return NULL;
 	TRY(policies_of(ad, true, &p));
 	if (p == NULL)
@@ -181,7 +173,7 @@ struct err *mutating_policies_mutate(struct admission *ad, bool again, bool *ret
 		const struct policy_binding *b = &p->bindings[i];
 		struct err *e;
 
-		if (!policy_binding_matches(ad, b, &ns) ||
+		if (!policy_binding_matches(ad, b, &ns, &m.view) ||
 		    (again &&
 		     !value_is(value_get(b->policy->spec, "reinvocationPolicy"), "IfNeeded")))
 			continue;

@@ -110,21 +110,40 @@ bool policy_conditions_hold(const struct policy *p, struct api_request *r, struc
 bool policy_authorize(void *data, const struct value *check, const char **ret_reason);
 /* Returns the operation that policies and webhooks see: an Eviction is a CREATE. (inputs.c) */
 enum operation policy_seen_operation(const struct admission *ad);
+
+/* The version in which a policy or webhook sees a request: with matchPolicy Equivalent, that of its rule. */
+struct policy_view {
+	struct type type;            /* Of the objects. */
+	const char *group, *version; /* Of the resource. */
+};
+/*
+ * Converts r->object or r->old, with its revision unless that is 0; a Scale is derived from it. Here and
+ * below, the error may be one that conversion_is_first() recognizes. (view.c)
+ */
+struct err *policy_view_read(const struct admission *ad, const struct policy_view *view,
+			     const struct value *object, int64_t revision,
+			     struct value *ret) MUST_CHECK;
+/* Replaces r->object by a mutation of its view, which gets its defaults first. (view.c) */
+struct err *policy_view_write(const struct admission *ad, const struct policy_view *view,
+			      struct value *mutated) MUST_CHECK;
+
 /* Returns the AdmissionRequest without the objects. (inputs.c) */
-struct value *policy_describe(const struct admission *ad);
+struct value *policy_describe(const struct admission *ad, const struct policy_view *view);
 /* Sets the inputs for a request. ns: namespace of the request as an object; NULL: none.
  * (inputs.c) */
-struct err *policy_inputs(struct admission *ad, const struct value *ns,
+struct err *policy_inputs(struct admission *ad, const struct policy_view *view,
+			  const struct value *ns,
 			  struct cel_value inputs[POLICY_INPUTS]) MUST_CHECK;
 extern const struct cel_type policy_request_type, policy_namespace_type;
 
 const char *policy_operation(enum operation o); /* "CREATE" */
 /* constraints: matchConstraints of a policy or matchResources of a binding; NULL: matches all
  * requests. (policy_match.c) */
-bool policy_matches(struct admission *ad, const struct value *constraints, const struct value *ns);
-/* The parts of policy_matches: resource rules, for requests in this version (NULL: any), and
- * namespaceSelector with objectSelector. */
-bool policy_rules_match(const struct admission *ad, const struct value *rules, const char *version);
+bool policy_matches(struct admission *ad, const struct value *constraints, const struct value *ns,
+		    struct policy_view *ret);
+/* The parts of policy_matches: resource rules by a matchPolicy, and namespaceSelector with objectSelector. */
+bool policy_rules_match(const struct admission *ad, const struct value *rules, bool equivalent,
+			struct policy_view *ret);
 bool policy_selectors_match(const struct admission *ad, const struct value *selectors,
 			    const struct value *ns);
 
@@ -162,7 +181,7 @@ void policies_free(struct policies *p); /* Accepts NULL. */
 /* Returns true if the binding's policy exists and both match the request. ns: namespace of the
  * request; null: none. */
 bool policy_binding_matches(struct admission *ad, const struct policy_binding *b,
-			    const struct value *ns);
+			    const struct value *ns, struct policy_view *ret);
 /* Configuration of policies and webhooks is exempt, so that it can always be repaired. (policy_match.c) */
 bool policy_is_exempt(const struct admission *ad);
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: checks whether a policy or binding matches a request
  * (pkg/admission/plugin/policy/matching). */
+#include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/server/policy/policy.h"
+#include "api/server/verbs/verbs.h"
 
 static const char *const operations[] = { [OPERATION_CREATE] = "CREATE",
 					  [OPERATION_UPDATE] = "UPDATE",
@@ -61,8 +63,8 @@ static bool scope_matches(const struct value *scope, const struct api_request *r
 	return value_is(scope, "Cluster") ? !namespaced : true;
 }
 
-/* version: NULL: any. */
-static bool rule_matches(const struct admission *ad, const struct value *rule, const char *version)
+/* Everything except group and version. */
+static bool rule_matches(const struct admission *ad, const struct value *rule)
 {
 	const struct api_request *r = ad->r;
 	const struct value *names = value_get(rule, "resourceNames");
@@ -71,17 +73,73 @@ static bool rule_matches(const struct admission *ad, const struct value *rule, c
 	if (name[0] == '\0')
 		name = metadata_name(r->a, &r->object);
 	return list_matches(value_get(rule, "operations"), operations[ad->operation]) &&
-	       list_matches(value_get(rule, "apiGroups"), r->at.group) &&
-	       (version == NULL || list_matches(value_get(rule, "apiVersions"), version)) &&
 	       resource_matches(value_get(rule, "resources"), &r->at) &&
 	       scope_matches(value_get(rule, "scope"), r) &&
 	       (value_count(names) == 0 || list_matches(names, name));
 }
 
-bool policy_rules_match(const struct admission *ad, const struct value *rules, const char *version)
+/* Sets the view if the request's resource is served in this group and version. */
+static bool find_view(struct api_request *r, const char *group, const char *version,
+		      struct policy_view *ret)
 {
+	const struct schema *schema;
+	struct custom *custom;
+	const struct schema_kind *kind =
+		api_find_kind(r->server, group, version, r->at.resource, &schema, &custom);
+
+	api_keep_custom(r, custom);
+	if (kind == NULL)
+		return false;
+	/* A Scale has the same type for all versions of the scaled resource. */
+	*ret = (struct policy_view){ type_eq(r->type, r->resource_type) ? kind_type(schema, kind)
+									: r->type,
+				     group, version };
+	return true;
+}
+
+/* Events are the same objects in two groups. NULL: there is no other group. */
+static const char *other_group(const struct attributes *at)
+{
+	if (strcmp(at->resource, "events") != 0)
+		return NULL;
+	if (at->group[0] == '\0')
+		return "events.k8s.io";
+	return strcmp(at->group, "events.k8s.io") == 0 ? "" : NULL;
+}
+
+/* The first served version that the rule names. */
+static bool find_equivalent(struct api_request *r, const struct value *rule,
+			    struct policy_view *ret)
+{
+	const struct value *groups = value_get(rule, "apiGroups"),
+			   *versions = value_get(rule, "apiVersions");
+	const char *other = other_group(&r->at);
+
+	for (size_t i = 0; list_matches(groups, r->at.group) && i < value_count(versions); i++) {
+		if (find_view(r, r->at.group, value_cstr(r->a, value_at(versions, i)), ret))
+			return true;
+	}
+	return other != NULL && list_matches(groups, other) && list_matches(versions, "v1") &&
+	       find_view(r, other, "v1", ret);
+}
+
+bool policy_rules_match(const struct admission *ad, const struct value *rules, bool equivalent,
+			struct policy_view *ret)
+{
+	const struct attributes *at = &ad->r->at;
+
+	*ret = (struct policy_view){ ad->r->type, at->group, at->version };
 	for (size_t i = 0; i < value_count(rules); i++) {
-		if (rule_matches(ad, value_at(rules, i), version))
+		const struct value *rule = value_at(rules, i);
+
+		if (list_matches(value_get(rule, "apiGroups"), at->group) &&
+		    list_matches(value_get(rule, "apiVersions"), at->version) &&
+		    rule_matches(ad, rule))
+			return true;
+	}
+	for (size_t i = 0; equivalent && i < value_count(rules); i++) {
+		if (rule_matches(ad, value_at(rules, i)) &&
+		    find_equivalent(ad->r, value_at(rules, i), ret))
 			return true;
 	}
 	return false;
@@ -128,17 +186,13 @@ bool policy_selectors_match(const struct admission *ad, const struct value *sele
 	       object_matches(ad, value_get(selectors, "objectSelector"));
 }
 
-/* A resource has the same objects in all versions, so matchPolicy Equivalent ignores the
- * version. */
-bool policy_matches(struct admission *ad, const struct value *c, const struct value *ns)
+bool policy_matches(struct admission *ad, const struct value *c, const struct value *ns,
+		    struct policy_view *ret)
 {
-	const char *version =
-		value_is(value_get(c, "matchPolicy"), "Exact") ? ad->r->at.version : NULL;
+	bool equivalent = !value_is(value_get(c, "matchPolicy"), "Exact");
 	const struct value *rules = value_get(c, "resourceRules");
 
-	if (c == NULL)
-		return true;
 	return policy_selectors_match(ad, c, ns) &&
-	       !policy_rules_match(ad, value_get(c, "excludeResourceRules"), version) &&
-	       (value_count(rules) == 0 || policy_rules_match(ad, rules, version));
+	       !policy_rules_match(ad, value_get(c, "excludeResourceRules"), equivalent, ret) &&
+	       (value_count(rules) == 0 || policy_rules_match(ad, rules, equivalent, ret));
 }

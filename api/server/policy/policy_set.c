@@ -99,9 +99,12 @@ struct err *policies_of(struct admission *ad, bool mutating, struct policies **r
 }
 
 bool policy_binding_matches(struct admission *ad, const struct policy_binding *b,
-			    const struct value *ns)
+			    const struct value *ns, struct policy_view *ret)
 {
+	struct policy_view
+		unused; /* The expressions are written for the version of the policy's rule. */
+
 	return b->policy != NULL &&
-	       policy_matches(ad, value_get(b->policy->spec, "matchConstraints"), ns) &&
-	       policy_matches(ad, value_get(b->spec, "matchResources"), ns);
+	       policy_matches(ad, value_get(b->policy->spec, "matchConstraints"), ns, ret) &&
+	       policy_matches(ad, value_get(b->spec, "matchResources"), ns, &unused);
 }

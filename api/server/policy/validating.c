@@ -161,7 +161,8 @@ struct err *validating_policies_validate(struct admission *ad)
 	struct value ns = value_null(), annotations = value_object();
 	struct admission seen = { .r = ad->r, .operation = policy_seen_operation(ad) };
 	struct policies *p;
-	bool has_ns, ready = false;
+	struct policy_view ready = { .version = NULL }; /* Of the inputs. */
+	bool has_ns;
 
 	if (policy_is_exempt(ad))
 		return NULL;
@@ -172,12 +173,14 @@ struct err *validating_policies_validate(struct admission *ad)
 		 admission_lookup(ad, &ns, KEYS_NAMESPACES "%s", ad->r->at.ns);
 	for (size_t i = 0; i < p->binding_count; i++) {
 		const struct policy_binding *b = &p->bindings[i];
+		struct policy_view view;
 
-		if (!policy_binding_matches(&seen, b, &ns))
+		if (!policy_binding_matches(&seen, b, &ns, &view))
 			continue;
-		if (!ready)
-			TRY(policy_inputs(ad, has_ns ? &ns : NULL, inputs));
-		ready = true;
+		if (ready.version == NULL || strcmp(ready.version, view.version) != 0 ||
+		    strcmp(ready.group, view.group) != 0)
+			TRY(policy_inputs(ad, &view, has_ns ? &ns : NULL, inputs));
+		ready = view;
 		run_binding(ad, b, inputs, &verdict, &annotations);
 	}
 	publish_annotations(ad->r, &annotations);

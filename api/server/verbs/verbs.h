@@ -159,6 +159,7 @@ void api_validate_create(struct api_request *r, const struct strategy *st,
 void api_validate_update(struct api_request *r, const struct strategy *st,
 			 struct field_errors *errors);
 const char *api_time_text(struct api_request *r, int64_t seconds); /* RFC 3339, seconds. */
+int64_t api_now_s(const struct api_request *r);                    /* Unix time. */
 const char *api_now_text(struct api_request *r);
 /* fieldManager, or the first word of the user agent. */
 const char *api_manager_name(struct api_request *r);

@@ -27,7 +27,11 @@
 #include "api/server/webhook/conversion.h"
 #include "base/rand.h"
 
-#define ROUNDS_MAX 12
+#define ROUNDS_MAX    12
+#define AWAIT_MS      1500 /* For r->awaited_key, */
+#define AWAIT_STEP_MS 20   /* and between two looks. */
+/* Each round decodes the body again. For a larger one, a barrier costs less than a second round. */
+#define OPTIMISTIC_BYTES_MAX ((size_t)256 * 1024)
 
 struct write_run {
 	struct api_request *r;
@@ -43,6 +47,8 @@ struct write_run {
 	struct store_kv *changed; /* The new object, during conversion to the storage version. */
 	struct conversion conversion;
 	struct store_barrier barrier;
+	struct loop_timer await;
+	uint64_t await_until_ms; /* 0: the write has not waited. */
 	struct store_write store_write;
 };
 
@@ -79,6 +85,25 @@ static void wait_for_barrier(struct write_run *w)
 {
 	w->barrier = (struct store_barrier){ .loop = w->r->loop, .done = on_barrier };
 	store_barrier_submit(api_store(w->r->server), &w->barrier);
+}
+
+static void on_await(struct loop_timer *timer)
+{
+	struct write_run *w = container_of(timer, struct write_run, await);
+	struct api_request *r = w->r;
+
+	if (r->x == NULL || api_key_exists(r, r->awaited_key) ||
+	    loop_now_ms(r->loop) >= w->await_until_ms)
+		wait_for_barrier(w);
+	else
+		loop_timer_start(timer, AWAIT_STEP_MS);
+}
+
+static void await_key(struct write_run *w)
+{
+	w->await_until_ms = loop_now_ms(w->r->loop) + AWAIT_MS;
+	loop_timer_init(&w->await, w->r->loop, on_await);
+	loop_timer_start(&w->await, AWAIT_STEP_MS);
 }
 
 /* Lets the caller distinguish a failed fence from a conflict. */
@@ -230,7 +255,7 @@ static struct err *refresh_kind(struct write_run *w)
 	struct api_request *r = w->r;
 	bool same_type = type_eq(r->type, r->resource_type);
 
-	if (r->custom == NULL || w->rounds == 1)
+	if (r->custom == NULL || (w->rounds == 1 && !w->fresh))
 		return NULL;
 	if (!api_find_request_kind(r))
 		return api_no_such_resource();
@@ -297,8 +322,8 @@ static void on_webhooks_done(void *data, bool again, struct err *e)
 		convert_and_store(w);
 }
 
-/* The old object was converted to a version in managedFields. If that failed, only an apply fails:
- * other writes are not refused because of managedFields. */
+/* An object was converted for managedFields or for admission. If that failed, an apply fails at once;
+ * other writes are not refused because of managedFields, and admission gets the error when it asks again. */
 static void on_owned_version(void *data, struct err *e)
 {
 	struct write_run *w = data;
@@ -319,6 +344,7 @@ static void prepare_commit(struct write_run *w)
 	r->warning_count = w->warnings;
 	commit_init(&r->commit);
 	w->done = false;
+	r->awaited_key = NULL;
 	e = w->write->prepare(r, &w->done);
 	if (conversion_is_first(e)) {
 		conversion_of_first(r, on_owned_version, w);
@@ -327,6 +353,9 @@ static void prepare_commit(struct write_run *w)
 	if (webhooks_wait(r, e) && w->fresh) {
 		err_free(e);
 		webhooks_call(r, on_webhooks_done, w);
+	} else if (e != NULL && r->awaited_key != NULL && w->await_until_ms == 0) {
+		err_free(e);
+		await_key(w);
 	} else if (e != NULL && (w->fresh || e->code == ERR_TOO_LARGE)) {
 		fail_write(w, e);
 	} else if (e != NULL || webhooks_wait(r, e) || (!w->fresh && skips_commit(w))) {
@@ -391,5 +420,8 @@ void write_begin_converted(struct api_request *r, const struct write *write, con
 	w->converted = converted;
 	w->definition = definition;
 	w->warnings = r->warning_count;
-	begin_round(w);
+	if (r->body.len > OPTIMISTIC_BYTES_MAX)
+		wait_for_barrier(w);
+	else
+		begin_round(w);
 }

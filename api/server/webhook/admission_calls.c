@@ -29,7 +29,7 @@ enum wanted { WANTED_NOTHING, WANTED_MUTATION, WANTED_VALIDATION };
 struct review_call {
 	struct webhook_run *run;
 	struct webhook *webhook;
-	struct webhook_view view;
+	struct policy_view view;
 	webhook_done *done;
 	struct err *convert_error; /* From the conversion to the webhook's version. */
 	struct value patch;        /* From the response. */
@@ -72,7 +72,7 @@ static void find_namespace(struct admission *ad, struct value *ret)
 
 /* Returns an error if match conditions cannot be evaluated and failurePolicy is Fail. */
 static struct err *should_call(struct admission *ad, const struct webhook *w,
-			       const struct value *ns, struct webhook_view *ret_view, bool *ret)
+			       const struct value *ns, struct policy_view *ret_view, bool *ret)
 {
 	struct admission seen = *ad;
 	struct cel_value inputs[POLICY_INPUTS];
@@ -82,7 +82,7 @@ static struct err *should_call(struct admission *ad, const struct webhook *w,
 	*ret = webhook_matches(&seen, w, ns, ret_view);
 	if (!*ret || (w->conditions.condition_count == 0 && w->conditions.error == NULL))
 		return NULL;
-	TRY(policy_inputs(&seen, NULL, inputs));
+	TRY(policy_inputs(&seen, ret_view, NULL, inputs));
 	*ret = policy_conditions_hold(&w->conditions, ad->r, inputs, &wrong);
 	return wrong == NULL || w->ignores_failures ? NULL : admission_forbid(ad, "%s", wrong);
 }
@@ -135,7 +135,7 @@ static struct err *begin_mutation(struct admission *ad)
 		return NULL;
 	find_namespace(ad, &ns);
 	for (; first < set->count && !found; first++) {
-		struct webhook_view view;
+		struct policy_view view;
 
 		TRY(should_call(ad, &set->items[first], &ns, &view, &found));
 	}
@@ -203,7 +203,7 @@ struct err *webhooks_validate(struct admission *ad)
 		return NULL;
 	find_namespace(ad, &ns);
 	for (size_t i = 0; i < set->count; i++) {
-		struct webhook_view view;
+		struct policy_view view;
 		bool found;
 
 		TRY(should_call(ad, &set->items[i], &ns, &view, &found));
@@ -488,6 +488,14 @@ static void on_mutated(void *data, int status, struct bytes body, struct err *e)
 	on_patched(q, e);
 }
 
+static void on_conditions_converted(void *data, struct err *e)
+{
+	if (e != NULL)
+		end_round(data, e);
+	else
+		call_next(data);
+}
+
 /* r->object holds the current result during the calls. */
 static void call_next(struct webhook_run *run)
 {
@@ -504,6 +512,11 @@ static void call_next(struct webhook_run *run)
 		q->run = run;
 		q->webhook = &run->set->items[i];
 		e = should_call(&run->ad, q->webhook, &run->ns, &q->view, &found);
+		if (conversion_is_first(e)) {
+			run->at = i;
+			conversion_of_first(run->r, on_conditions_converted, run);
+			return;
+		}
 		if (e == NULL && found)
 			e = call_webhook(q, on_mutated, &waits);
 	}

@@ -7,8 +7,12 @@
 #include "api/machinery/custom/custom.h"
 #include "api/server/webhook/conversion.h"
 
+/* Bounds a write whose object is another one each time it is prepared. */
+#define CONVERSIONS_MAX 256
+
 struct known_version {
 	struct known_version *next;
+	struct bytes key;      /* `from` without generated metadata. */
 	struct bytes from, to; /* JSON. to.data is NULL until the result is known. */
 	const char *api_version;
 	struct store_kv *kv;
@@ -34,25 +38,55 @@ static struct bytes write_json(struct api_request *r, struct type t, const struc
 	return BYTES(arena_dup(r->a, text.data, text.len), text.len);
 }
 
+/* A write generates these anew whenever it is prepared, and a conversion cannot change them. */
+static void take_generated(struct arena *a, struct value *object, const struct value *from)
+{
+	static const char *const generated[] = { "uid", "creationTimestamp", "managedFields" };
+	struct value *meta = value_need_object(a, object, "metadata");
+
+	for (size_t i = 0; i < ARRAY_SIZE(generated); i++)
+		value_take(a, meta, value_get(from, "metadata"), generated[i]);
+	if (!value_empty(value_get(meta, "generateName")))
+		value_take(a, meta, value_get(from, "metadata"), "name");
+}
+
+static struct bytes write_key(struct api_request *r, struct type t, const struct value *object)
+{
+	struct value copy = value_copy(r->a, object);
+
+	take_generated(r->a, &copy, NULL);
+	return write_json(r, t, &copy);
+}
+
 struct err *conversion_find(struct api_request *r, struct type from, struct type to,
 			    struct value *object)
 {
-	struct bytes text = write_json(r, from, object);
+	const struct value original = *object;
+	struct bytes key = write_key(r, from, object);
 	struct known_version *known = r->versions;
 	char version[API_VERSION_MAX];
+	size_t others = 0;
 
 	type_api_version(to, version);
-	while (known != NULL &&
-	       ((known->to.data == NULL && known->wrong == NULL) || !bytes_eq(known->from, text) ||
-		strcmp(known->api_version, version) != 0))
-		known = known->next;
+	for (; known != NULL; known = known->next, others++) {
+		if ((known->to.data != NULL || known->wrong != NULL) && bytes_eq(known->key, key) &&
+		    strcmp(known->api_version, version) == 0)
+			break;
+	}
 	if (known != NULL && known->wrong != NULL)
 		return err_new(ERR_INTERNAL, "%s", known->wrong);
-	if (known != NULL)
-		return custom_read_stored(r->a, to.schema->custom, known->to, object);
+	if (known != NULL) {
+		TRY(custom_read_stored(r->a, to.schema->custom, known->to, object));
+		take_generated(r->a, object, &original);
+		return NULL;
+	}
+	if (others >= CONVERSIONS_MAX)
+		return err_new(ERR_INTERNAL, "the request needs more than %d conversions",
+			       CONVERSIONS_MAX);
 	known = ARENA_NEW(r->a, struct known_version);
 	known->next = r->versions;
-	known->from = text;
+	known->key = key;
+	known->from = write_json(r, from, object);
 	known->api_version = arena_strdup(r->a, version);
 	r->versions = known;
 	return &first;

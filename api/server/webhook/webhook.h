@@ -46,24 +46,24 @@ struct err *webhooks_of(struct admission *ad, bool mutating, struct webhooks **r
 struct webhooks *webhooks_ref(struct webhooks *w);
 void webhooks_unref(struct webhooks *w); /* Accepts NULL. */
 
-/* Type and version in which a webhook receives the objects of a request. */
-struct webhook_view {
-	struct type type;
-	const char *version; /* Version of the resource. */
-};
-/* Matches rules, selectors and matchPolicy. ns: namespace of the request; null: none. (webhook_match.c) */
-bool webhook_matches(const struct admission *ad, const struct webhook *w, const struct value *ns,
-		     struct webhook_view *ret);
+/* Matches rules, selectors and matchPolicy. ns: namespace of the request; null: none. */
+static inline bool webhook_matches(const struct admission *ad, const struct webhook *w,
+				   const struct value *ns, struct policy_view *ret)
+{
+	return policy_selectors_match(ad, w->spec, ns) &&
+	       policy_rules_match(ad, value_get(w->spec, "rules"),
+				  value_is(value_get(w->spec, "matchPolicy"), "Equivalent"), ret);
+}
 
 /* ---- AdmissionReview request (review_request.c) ---- */
 
 /* Appends the AdmissionReview as JSON. */
 struct err *webhook_review_write(const struct admission *ad, const struct webhook *w,
-				 const struct webhook_view *view, const char *uid,
+				 const struct policy_view *view, const char *uid,
 				 struct buf *out) MUST_CHECK;
 /* Applies a JSON patch to r->object in the version of the webhook, then sets defaults. */
 struct err *webhook_patch(const struct admission *ad, const struct webhook *w,
-			  const struct webhook_view *view, const struct value *patch,
+			  const struct policy_view *view, const struct value *patch,
 			  bool *ret_changed) MUST_CHECK;
 
 /* ---- AdmissionReview response (review_response.c) ---- */

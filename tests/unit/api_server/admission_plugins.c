@@ -122,6 +122,11 @@ bool api_key_exists(struct api_request *r, const char *key)
 	test_fail(__FILE__, __LINE__, "a plugin looked for the key %s", key);
 }
 
+int64_t api_now_s(const struct api_request *r)
+{
+	return 1767225600;
+}
+
 const char *api_now_text(struct api_request *r)
 {
 	return "2026-01-01T00:00:00Z";
@@ -886,6 +891,73 @@ TEST(admission_resource_quota, a_claim_counts_with_what_was_allocated_for_it)
 	claim = read_yaml(&a, "v1 PersistentVolumeClaim",
 			  "{spec: {resources: {requests: {storage: 2}}}, status: "
 			  "{allocatedResources: {storage: 9}}}");
-	quota_usage(&used, "", "persistentvolumeclaims", &claim);
+	quota_usage(&used, "", "persistentvolumeclaims", &claim, 0);
 	CHECK_INT(quantity_value(amounts_find(&used, BYTES_STR("requests.storage"))), 9);
+}
+
+#define RESIZED(status)                                                                            \
+	"spec: {containers: [{name: c, resources: {requests: {cpu: 2}, limits: {cpu: 4}}}]}, "     \
+	"status: {" status "}"
+#define RUNS_WITH(cpu)                                                                             \
+	"containerStatuses: [{name: c, resources: {requests: {cpu: " cpu "}, limits: {cpu: 5}}}]"
+#define DELETED(time)                                                                              \
+	"metadata: {deletionTimestamp: '2025-12-31T" time "Z', deletionGracePeriodSeconds: 30}, "
+
+TEST(admission_resource_quota, a_pod_counts_with_what_it_may_still_hold)
+{
+	static const struct {
+		const char *pod;
+		int64_t requests, limits; /* 0: not counted. */
+	} cases[] = {
+		{ RESIZED(""), 2, 4 },
+		{ RESIZED(RUNS_WITH("3")), 3, 5 },
+		{ RESIZED(RUNS_WITH("1")), 2, 5 },
+		{ RESIZED("containerStatuses: [{name: c, resources: {}, allocatedResources: {cpu: "
+			  "6}}]"),
+		  6, 4 },
+		{ RESIZED(RUNS_WITH(
+			  "1") ", conditions: [{type: PodResizePending, reason: Infeasible}]"),
+		  1, 5 },
+		{ DELETED("23:59:30") RESIZED(""), 2, 4 },
+		{ DELETED("23:59:29") RESIZED(""), 0, 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_arena a = { 0 };
+		struct amounts used = { .arena = &a };
+		struct value pod, before;
+
+		arena_init(&a, 0);
+		pod = read_yaml(&a, "v1 Pod", arena_printf(&a, "{%s}", cases[i].pod));
+		before = value_copy(&a, &pod);
+		quota_usage(&used, "", "pods", &pod, api_now_s(NULL));
+		CHECK(value_equal(&a, &pod, &before));
+		CHECK_INT(quantity_value(amounts_need(&used, BYTES_STR("requests.cpu"))),
+			  cases[i].requests);
+		CHECK_INT(quantity_value(amounts_need(&used, BYTES_STR("limits.cpu"))),
+			  cases[i].limits);
+		CHECK_INT(quantity_value(amounts_need(&used, BYTES_STR("count/pods"))), 1);
+	}
+}
+
+TEST(admission_limit_ranger, a_resize_gets_the_defaults)
+{
+	static const struct stored range = {
+		"limitranges/d/l", "v1 LimitRange",
+		"{spec: {limits: [{type: Container, default: {memory: 1Gi}}]}}"
+	};
+	static const struct admission_case c = { "v1 Pod", "", "pods/resize", CONTAINER("image: i"),
+						 CONTAINER("image: i") };
+	struct api_request r;
+	scoped_arena a = { 0 };
+	struct err *e;
+
+	arena_init(&a, 0);
+	stored = &range;
+	stored_count = 1;
+	run(&a, &r, &c, limit_ranger_mutate, &e);
+	CHECK_OK(e);
+	CHECK(value_is(value_path(value_at(value_path(&r.object, "spec.containers"), 0),
+				  "resources.limits.memory"),
+		       "1Gi"));
 }

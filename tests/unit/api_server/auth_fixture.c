@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "api/server/audit/record.h"
 #include "net/tls/pki.h"
 
 #define KEYS_MAX    512
@@ -503,4 +504,8 @@ void check_err_text(struct err *e, enum err_code code, const char *text, const c
 		test_fail(file, line, "%s \"%s\", want %s \"%s\"", err_code_name(e->code),
 			  e->message, err_code_name(code), text);
 	err_free(e);
+}
+
+void audit_annotate(struct api_request *r, const char *key, const char *value)
+{
 }

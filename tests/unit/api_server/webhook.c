@@ -178,7 +178,7 @@ TEST(webhook, rules_and_selectors_match_requests)
 		struct admission ad = { .r = &r, .operation = cases[i].operation };
 		struct value spec, ns;
 		struct webhook w = { .name = "a.b.c", .spec = &spec };
-		struct webhook_view view;
+		struct policy_view view;
 		bool matches;
 		scoped_arena a = { 0 };
 

@@ -47,7 +47,7 @@ struct count {
 	struct value used;
 };
 
-static void *begin(struct arena *a, const struct value *spec)
+static void *begin(struct arena *a, const struct value *spec, int64_t now_s)
 {
 	const struct value *hard = value_get(spec, "hard");
 	struct count *c = ARENA_NEW(a, struct count);

@@ -121,6 +121,84 @@ void pod_total(struct amounts *list, const struct value *spec, const char *which
 	}
 }
 
+/* ---- resizes ---- */
+
+static bool is_resize_infeasible(const struct value *status)
+{
+	const struct value *conditions = value_get(status, "conditions");
+
+	for (EACH(i, conditions)) {
+		if (value_is(value_get(value_at(conditions, i), "type"), "PodResizePending"))
+			return value_is(value_get(value_at(conditions, i), "reason"), "Infeasible");
+	}
+	return false;
+}
+
+static void raise_map(struct arena *a, struct value *map, const struct value *least)
+{
+	for (EACH(i, least)) {
+		const struct member *m = &least->members[i];
+		const struct value *own = value_get_key(map, member_key(m));
+		struct quantity x = amount(own), y = amount(&m->value);
+
+		if (own == NULL || quantity_cmp(&x, &y) < 0)
+			value_set_key(a, map, member_key(m), m->value);
+	}
+}
+
+static void raise_container(struct arena *a, struct value *container, const struct value *state,
+			    bool infeasible)
+{
+	struct value resources =
+		value_copy(a, infeasible ? NULL : value_get(container, "resources"));
+
+	raise_map(a, value_need_object(a, &resources, "requests"),
+		  value_path(state, "resources.requests"));
+	raise_map(a, value_need_object(a, &resources, "requests"),
+		  value_get(state, "allocatedResources"));
+	raise_map(a, value_need_object(a, &resources, "limits"),
+		  value_path(state, "resources.limits"));
+	*container = value_copy_shallow(a, container);
+	value_set(a, container, "resources", resources);
+}
+
+struct value pod_spec_during_resize(struct arena *a, const struct value *pod)
+{
+	static const char *const lists[][2] = { { "containers", "containerStatuses" },
+						{ "initContainers", "initContainerStatuses" } };
+	const struct value *status = value_get(pod, "status"), *own = value_get(pod, "spec");
+	struct value spec = own == NULL ? value_object() : value_copy_shallow(a, own);
+	bool infeasible = is_resize_infeasible(status);
+
+	for (size_t list = 0; list < ARRAY_SIZE(lists); list++) {
+		const struct value *statuses = value_get(status, lists[list][1]);
+		struct value *containers = value_get(&spec, lists[list][0]),
+			     by_name = value_object();
+
+		for (EACH(i, statuses)) {
+			const struct value *state = value_at(statuses, i);
+
+			if (value_get(state, "resources") != NULL)
+				value_set_key(a, &by_name, value_bytes(value_get(state, "name")),
+					      *state);
+		}
+		if (by_name.len == 0 || containers == NULL)
+			continue;
+		*containers = value_copy_shallow(a, containers);
+		for (EACH(i, containers)) {
+			struct value *c = value_at(containers, i);
+			const struct value *state =
+				value_get_key(&by_name, value_bytes(value_get(c, "name")));
+
+			/* Of init containers, only sidecars can be resized. */
+			if (state != NULL &&
+			    (list == 0 || value_is(value_get(c, "restartPolicy"), "Always")))
+				raise_container(a, c, state, infeasible);
+		}
+	}
+	return spec;
+}
+
 /* ---- quality of service ---- */
 
 static void add_compute(struct amounts *list, const struct value *map)

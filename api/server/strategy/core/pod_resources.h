@@ -30,5 +30,10 @@ void amounts_add_map(struct amounts *list, const struct value *map);
 void containers_total(struct amounts *list, const struct value *spec, const char *which);
 /* Like containers_total, but pod-level resources take precedence and the overhead is added. */
 void pod_total(struct amounts *list, const struct value *spec, const char *which);
+/*
+ * The spec in which each container has the larger of its desired resources and those in its status; only
+ * the latter if the resize is infeasible (KEP-1287). Shares the rest with the pod.
+ */
+struct value pod_spec_during_resize(struct arena *a, const struct value *pod);
 
 #endif
