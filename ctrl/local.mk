@@ -13,6 +13,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/apps/disruption.c \
 	ctrl/apps/int_or_percent.c \
 	ctrl/apps/int_or_percent.h \
+	ctrl/apps/lost_pods.c \
+	ctrl/apps/lost_pods.h \
 	ctrl/apps/replica_set.c \
 	ctrl/apps/revisions.c \
 	ctrl/apps/revisions.h \
@@ -171,6 +173,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/lifecycle.c \
 	tests/unit/ctrl/load_balancer.c \
 	tests/unit/ctrl/local_path.c \
+	tests/unit/ctrl/lost_pods.c \
 	tests/unit/ctrl/manager.c \
 	tests/unit/ctrl/nodes.c \
 	tests/unit/ctrl/objects.h \

@@ -21,6 +21,7 @@ static const char *const shared_keys[] = {
 	"historyMs",
 	"eventTTLMs",
 	"nodeGraceMs",
+	"fastFailover",
 	"stallMs",
 	"serviceCIDR",
 	"podCIDR",

@@ -30,6 +30,13 @@ master_libmaster_a_SOURCES = \
 	master/control/control_signer.c \
 	master/control/control_token_uses.c \
 	master/control/control_watch.c \
+	master/failover/detector.c \
+	master/failover/liveness.c \
+	master/failover/liveness.h \
+	master/failover/verdict.c \
+	master/failover/verdict.h \
+	master/failover/witness.c \
+	master/failover/witness.h \
 	master/join_authority.c \
 	master/join_authority.h \
 	master/keys/cluster_keys.c \
@@ -69,6 +76,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/control_events.c \
 	tests/unit/master/control_leases.c \
 	tests/unit/master/kubernetes_service.c \
+	tests/unit/master/liveness.c \
 	tests/unit/master/manifests.c \
 	tests/unit/master/session.c \
 	tests/unit/store/etcd_single.c \

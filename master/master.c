@@ -245,6 +245,7 @@ static struct err *open_control(struct master *m)
 	scoped_free char *front_proxy_file = mem_printf("%s/front-proxy-ca.crt", m->config.pki);
 	struct control_config config = { .store = m->store,
 					 .node_grace_ms = m->config.node_grace_ms,
+					 .fast_failover = m->config.fast_failover,
 					 .event_ttl_ms = m->config.event_ttl_ms,
 					 .manifests = m->config.manifests,
 					 .auth = m->auth,

@@ -16,6 +16,8 @@ net_libnet_a_SOURCES = \
 	net/conn/conn_impl.h \
 	net/conn/conn_listen.c \
 	net/conn/conn_output.c \
+	net/conn/tcp_probe.c \
+	net/conn/tcp_probe.h \
 	net/conn/name_lookup.c \
 	net/conn/name_lookup.h \
 	net/conn/splice.c \
@@ -61,6 +63,7 @@ tests_unit_net_check_net_SOURCES = \
 	tests/unit/net/loop_virtual.c \
 	tests/unit/net/ndp.c \
 	tests/unit/net/pki.c \
+	tests/unit/net/tcp_probe.c \
 	tests/unit/net/tls_ticket.c
 tests_unit_net_check_net_LDADD = tests/lib/libtest.a net/libnet.a base/libbase.a $(NET_LIBS)
 

@@ -21,6 +21,7 @@
 #include "agent/node/node.h"
 #include "api/client/events.h"
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/tripod/node_unreachable.h"
 
 #define CHECK_MS       10000
 #define REPORT_MS      300000
@@ -267,6 +268,18 @@ static void report_reboot(struct node *n, struct arena *a)
 			   arena_printf(a, "Node %s has been rebooted, boot id: %s", n->name, now));
 }
 
+/* Whether masters have said that they cannot reach this node. */
+static bool is_given_up(const struct value *node)
+{
+	const struct value *list = value_path(node, "status.conditions");
+
+	for (size_t i = 0; i < value_count(list); i++)
+		if (value_is(value_get(value_at(list, i), "type"), "Ready") &&
+		    value_is(value_get(value_at(list, i), "status"), "Unknown"))
+			return true;
+	return node_unreachable(node) != NULL;
+}
+
 static void set_node(struct node *n, const struct client_event *event)
 {
 	bool first = n->owner == NULL;
@@ -295,6 +308,7 @@ static void set_node(struct node *n, const struct client_event *event)
 		report_reboot(n, &a);
 	}
 	n->config.on_node(n->config.data, &n->value);
+	n->changed |= is_given_up(&n->value);
 	if (first || n->changed)
 		tick_status(n);
 }

@@ -18,6 +18,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/cloud_names.h"
 #include "api/machinery/tripod/local_path.h"
+#include "api/machinery/tripod/node_unreachable.h"
 
 static const char *format_time(struct arena *a, int64_t ms)
 {
@@ -269,6 +270,12 @@ static struct value build_conditions(struct arena *a, const struct value *node,
 		value_set_str(a, v, "status", c[i].status);
 		value_set_str(a, v, "type", c[i].type);
 	}
+	if (node_unreachable(node) != NULL) { /* This report refutes it. */
+		struct value *v = value_append(a, &list, value_object());
+
+		value_set_str(a, v, "$patch", "delete");
+		value_set_str(a, v, "type", NODE_UNREACHABLE);
+	}
 	return list;
 }
 
@@ -371,6 +378,8 @@ static bool status_is_current(struct arena *a, const struct value *node, const s
 	struct condition c[CONDITIONS_MAX];
 	size_t count = list_conditions(node, s, c);
 
+	if (node_unreachable(node) != NULL)
+		return false;
 	for (size_t i = 0; i < count; i++) {
 		if (!conditions_equal(find_condition(node, c[i].type), &c[i]))
 			return false;

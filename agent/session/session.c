@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "agent/session/masters_file.h"
 #include "agent/session/session_impl.h"
+#include "net/conn/tcp_probe.h"
 
 /* Maximum time for the answer to a heartbeat. A machine that is gone is noticed earlier (link.c); a
  * process that hangs is ended by its watchdog. */
@@ -61,6 +62,12 @@ static void send_message(struct session *s, const Tripod__V1__AgentMessage *m)
 {
 	if (!s->links->send(s->link, m))
 		s->blocked = true;
+}
+
+void session_send_now(struct session *s, const Tripod__V1__AgentMessage *m)
+{
+	if (session_is(s, SESSION_CONNECTED) && !s->blocked)
+		send_message(s, m);
 }
 
 void session_send_request(struct session *s, struct outgoing *o, Tripod__V1__Request *request)
@@ -276,6 +283,8 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 		else if (m->heartbeat->move_to[0] != '\0')
 			move_to_master(s, m->heartbeat->move_to);
 	}
+	if (m->probe != NULL)
+		session_witness(s, m->probe);
 	if (m->answer != NULL && session_is(s, SESSION_CONNECTED))
 		on_answer(s, m->answer);
 }
@@ -294,6 +303,7 @@ static void finish_close(struct session *s)
 	void *data = s->closed_data;
 
 	loop_later_cancel(s->loop, &s->work);
+	tcp_probes_close(s->probes);
 	map_deinit(&s->requests);
 	free(s->node);
 	free(s->version);

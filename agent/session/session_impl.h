@@ -76,6 +76,7 @@ struct session {
 	/* Hash of the names in the last Usage on this link. */
 	uint64_t usage_names;
 	bool usage_sent;
+	struct tcp_probes *probes; /* NULL until a master asks for one. */
 	/* State of the requests. */
 	uint64_t last_id;    /* Never reused on another link, so that late answers cannot be
 			  * confused. */
@@ -99,6 +100,12 @@ static inline bool session_is(const struct session *s, int state)
 /* session.c */
 void session_work_soon(struct session *s);
 void session_send_cancel(struct session *s, uint64_t id);
+
+/* Drops the message if there is no connection, or it is busy. */
+void session_send_now(struct session *s, const Tripod__V1__AgentMessage *m);
+
+/* witness.c */
+void session_witness(struct session *s, const Tripod__V1__Probe *m);
 
 /* calls.c */
 void session_call(struct client *c, struct client_call *call);

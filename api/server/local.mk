@@ -143,6 +143,8 @@ api_server_librest_a_SOURCES = \
 	api/server/session/session.h \
 	api/server/session/session_balance.c \
 	api/server/session/session_balance.h \
+	api/server/session/probe_reports.c \
+	api/server/session/probe_reports.h \
 	api/server/session/session_request.c \
 	api/server/session/session_table.c \
 	api/server/session/session_table.h \

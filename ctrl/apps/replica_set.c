@@ -10,8 +10,12 @@
  * There are never too many Pods: a run sees everything that earlier runs wrote; creates have fixed
  * names and are repeated with the same names (ctrl/core/runner.c); and after a change of leader no
  * write of the old one can be applied (ctrl/core/manager.h).
+ *
+ * Pods on a lost machine do not count (lost_pods.h), and are deleted when others are ready in their place. If the
+ * machine returns before, they count again, and the surplus goes as usual.
  */
 #include "api/machinery/metadata.h"
+#include "ctrl/apps/lost_pods.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/namespaces.h"
@@ -28,6 +32,7 @@ struct replicas {
 	int64_t replicas, min_ready_s;
 	const struct cache_row **pods; /* Active Pods of this owner. */
 	size_t count, terminating;
+	struct claims lost; /* Further active ones. */
 };
 
 /* ---- Pods ---- */
@@ -99,6 +104,34 @@ static void delete_pods(struct replicas *r, size_t count)
 							 "Error deleting: %s" };
 	}
 	plan_group_end(rc->plan);
+}
+
+/* Returns whether any is deleted. */
+static bool delete_replaced_pods(struct replicas *r)
+{
+	int64_t missing = r->replicas;
+
+	for (size_t i = 0; i < r->count && missing > 0; i++)
+		missing -= r->pods[i]->ready;
+	if ((int64_t)r->lost.count <= missing)
+		return false;
+	plan_group_begin(r->rc->plan, false);
+	for (size_t i = (size_t)missing; i < min(r->lost.count, (size_t)missing + BURST); i++) {
+		const struct cache_row *pod = r->lost.rows[i];
+		struct plan_op *op = plan_delete(r->rc->plan, pod, NULL);
+
+		op->on_success = (struct plan_op_event){
+			r->about, EVENT_NORMAL, "SuccessfulDelete",
+			arena_printf(r->rc->arena,
+				     "Deleted pod: %s, since its node %s is lost and another pod "
+				     "is ready in its place",
+				     pod->name, pod->node)
+		};
+		op->on_failure = (struct plan_op_event){ r->about, EVENT_WARNING, "FailedDelete",
+							 "Error deleting: %s" };
+	}
+	plan_group_end(r->rc->plan);
+	return true;
 }
 
 /* ---- status ---- */
@@ -205,6 +238,7 @@ static struct err *claim_pods(struct replicas *r)
 	TRY(owner_refs_selector(rc->arena, r->kind, r->object, &selector));
 	owner.selector = selector;
 	owner_refs_claim(rc, &owner, KIND_POD, &claims);
+	r->lost = lost_pods_take(rc, value_path(r->object, "spec.template"), &claims);
 	r->pods = claims.rows;
 	r->count = claims.count;
 	for (const struct cache_row *p =
@@ -258,6 +292,10 @@ static struct err *reconcile_replicas(struct reconcile *rc, enum controller_kind
 		rc->plan->rerun = true;
 		return NULL;
 	}
+	if (failure == NULL && !r.row->deleting && delete_replaced_pods(&r)) {
+		rc->plan->rerun = true;
+		return NULL;
+	}
 	write_status(&r,
 		     is_pod_failure(failure) && !plan_failed_for_good(failure) ? failure : NULL);
 	if (failure != NULL)
@@ -289,11 +327,25 @@ static void enqueue_controller_of_pod(struct enqueue *e, const struct cache_row 
 	owner_refs_enqueue_claimants(e, KIND_REPLICATION_CONTROLLER, old, row);
 }
 
+static void enqueue_sets_of_node(struct enqueue *e, const struct cache_row *old,
+				 const struct cache_row *row)
+{
+	lost_pods_enqueue(e, KIND_REPLICA_SET, old, row);
+}
+
+static void enqueue_controllers_of_node(struct enqueue *e, const struct cache_row *old,
+					const struct cache_row *row)
+{
+	lost_pods_enqueue(e, KIND_REPLICATION_CONTROLLER, old, row);
+}
+
 const struct controller replica_set_controller = {
 	.name = "replicaset-controller",
 	.account = "replicaset-controller",
 	.watches = { { KIND_REPLICA_SET, enqueue_self },
 		     { KIND_POD, enqueue_set_of_pod },
+		     { KIND_NODE, enqueue_sets_of_node },
+		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL },
 		     { KIND_NAMESPACE, NULL } },
 	.reconcile = replica_set_reconcile,
 };
@@ -303,6 +355,8 @@ const struct controller replication_controller_controller = {
 	.account = "replication-controller",
 	.watches = { { KIND_REPLICATION_CONTROLLER, enqueue_self },
 		     { KIND_POD, enqueue_controller_of_pod },
+		     { KIND_NODE, enqueue_controllers_of_node },
+		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL },
 		     { KIND_NAMESPACE, NULL } },
 	.reconcile = replication_controller_reconcile,
 };

@@ -13,10 +13,15 @@
  * count either: heartbeats that came meanwhile are still unread. And while nodes are moving from a
  * lost master to others, the last ones have more time (ctrl/node/node_returns.c).
  *
+ * Masters may know sooner that a machine has failed (api/machinery/tripod/node_unreachable.h). Its Pods are then
+ * not ready at once and it gets no new ones; when it is lost, its conditions become Unknown. The NoExecute taint still
+ * waits for the grace period, so that no Pod is evicted earlier than in Kubernetes.
+ *
  * When the Lease of a settled node is renewed, no object is decoded.
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/node_unreachable.h"
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
 #include "ctrl/node/node_returns.h"
@@ -48,6 +53,7 @@ struct node {
 	struct value *object, *status;
 	const struct value *ready; /* The condition; NULL if the status was never posted. */
 	const struct event_about *about;
+	bool in_grace; /* The grace period since its last heartbeat has not ended. */
 };
 
 static bool is_ready(const struct node *n, const char *status)
@@ -155,8 +161,11 @@ static bool set_unknown(struct node *n, const char *type)
 		return false;
 	if (c != NULL) {
 		value_set(a, c, "status", value_str("Unknown"));
-		value_set(a, c, "reason", value_str("NodeStatusUnknown"));
-		value_set(a, c, "message", value_str("Kubelet stopped posting node status."));
+		value_set_str(a, c, "reason",
+			      n->in_grace ? NODE_MACHINE_LOST : "NodeStatusUnknown");
+		value_set_str(a, c, "message",
+			      n->in_grace ? "The machine does not answer."
+					  : "Kubelet stopped posting node status.");
 		value_set(a, c, "lastTransitionTime", now);
 		return true;
 	}
@@ -286,6 +295,8 @@ static void add_no_schedule_taints(struct node *n, struct value *list)
 		if (condition_is(n->status, taints_of_conditions[i].condition,
 				 taints_of_conditions[i].status))
 			keep_taint(n, list, taints_of_conditions[i].taint, TAINT_NO_SCHEDULE, NULL);
+	if (node_unreachable(n->object) != NULL && !is_ready(n, "Unknown"))
+		keep_taint(n, list, TAINT_UNREACHABLE, TAINT_NO_SCHEDULE, NULL);
 	if (value_true(value_path(n->object, "spec.unschedulable")))
 		keep_taint(n, list, TAINT_UNSCHEDULABLE, TAINT_NO_SCHEDULE, NULL);
 }
@@ -312,6 +323,8 @@ static void add_no_execute_taint(struct node *n, struct value *list)
 	bool has = replaced != NULL || taint_find(taints, key, TAINT_NO_EXECUTE) != NULL;
 
 	if (n->ready == NULL || is_ready(n, "True"))
+		return;
+	if (!has && n->in_grace && value_is(value_get(n->ready, "reason"), NODE_MACHINE_LOST))
 		return;
 	/* It loses the taint if all other nodes are lost as well. */
 	if (has && !node_zones_all_lost(get_zones(n), reconcile_kind(n->rc, KIND_NODE),
@@ -451,16 +464,17 @@ static struct err *node_lifecycle_reconcile(struct reconcile *rc)
 	check_heartbeat(&n);
 	n.memory->settled_revision = 0;
 	left = remaining_grace(&n);
-	if (left > 0)
+	n.in_grace = left > 0;
+	if (n.in_grace)
 		plan_again(rc->plan, min(left, look_ms(rc)));
-	else if (set_conditions_unknown(&n)) {
+	if ((!n.in_grace || node_machine_is_lost(n.object)) && set_conditions_unknown(&n)) {
 		mark_pods_not_ready(&n);
 		return NULL;
-	} else if (is_ready(&n, "Unknown")) {
-		mark_pods_not_ready(&n);
 	}
+	if ((!n.in_grace && is_ready(&n, "Unknown")) || node_unreachable(n.object) != NULL)
+		mark_pods_not_ready(&n);
 	patch_node(&n);
-	if (rc->plan->op_count == 0 && is_ready(&n, "True"))
+	if (rc->plan->op_count == 0 && is_ready(&n, "True") && node_unreachable(n.object) == NULL)
 		n.memory->settled_revision = n.row->revision;
 	return NULL;
 }

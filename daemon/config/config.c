@@ -226,6 +226,7 @@ static const struct key config_keys[] = {
 	NUMBER(config, stall_ms, "stallMs", 0, 3600000),
 	NUMBER(config, node_grace_ms, "nodeGraceMs", 1000, 3600000),
 	NUMBER(config, event_ttl_ms, "eventTTLMs", -1, INT64_C(1) << 40),
+	{ "fastFailover", KEY_FLAG, offsetof(struct config, fast_failover), false, 0, 0 },
 	{ "storeOnly", KEY_FLAG, offsetof(struct config, store_only), false, 0, 0 },
 };
 

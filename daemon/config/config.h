@@ -65,6 +65,7 @@ struct config {
 	int64_t api_port, etcd_port, peer_port, api_threads;
 	int64_t heartbeat_ms, election_ms, quota_bytes, history_ms;
 	int64_t node_grace_ms; /* 0 = 50 s, as in Kubernetes. */
+	bool fast_failover;    /* Off unless given; `up` and `init` give it to new clusters. */
 	/* The watchdog ends the process when a thread hangs for this long; 0 = never. */
 	int64_t stall_ms;
 	int64_t event_ttl_ms; /* 0 = one hour, as in Kubernetes; -1 = for ever. */

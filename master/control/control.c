@@ -23,7 +23,7 @@
 #include "ctrl/core/manager.h"
 #include "master/control/control_client.h"
 
-#define COMPONENTS_MAX 9
+#define COMPONENTS_MAX 10
 #define DRAIN_MS       1000
 /* The caches of masters that do not lead may be that old. They catch up before they are used. */
 #define FOLLOWER_LAG_MS 500
@@ -232,6 +232,8 @@ static void on_ready(struct loop_post *post)
 		open_component(l, components[i]);
 	if (l == &l->lane.control->lanes[0] && l->lane.config->cloud != NULL)
 		open_component(l, l->lane.config->cloud);
+	if (l == &l->lane.control->lanes[0] && l->lane.config->fast_failover)
+		open_component(l, &control_failover);
 	l->open = true;
 	on_status(l);
 }

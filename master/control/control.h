@@ -33,6 +33,7 @@ struct control_config {
 	const char *kubernetes_version;
 	int64_t api_port;
 	int64_t node_grace_ms; /* Time without a heartbeat after which a node is lost; 0 = 50 s. */
+	bool fast_failover;    /* Machines of nodes are probed. */
 	/* Lifetime of Events after their last write; 0 = 1 h, -1 = for ever. */
 	int64_t event_ttl_ms;
 	const char *manifests;       /* Directory of manifests; NULL or "" = none. */
@@ -100,6 +101,8 @@ extern const struct control_component control_events;
 extern const struct control_component control_manifests;
 /* control_token_uses.c: labels Secrets whose legacy tokens are used. */
 extern const struct control_component control_token_uses;
+/* master/failover/detector.c: finds nodes whose machines have failed. */
+extern const struct control_component control_failover;
 /* control_gc.c: the garbage collector. */
 extern const struct control_component control_gc;
 /* control_manager.c: the controllers of Kubernetes. */

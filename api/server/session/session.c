@@ -15,6 +15,7 @@
 
 #include "api/server/auth/auth.h"
 #include "api/server/server_impl.h"
+#include "api/server/session/probe_reports.h"
 #include "api/server/session/usage.h"
 #include "base/metrics.h"
 #include "proto/out/tripod/agent.desc.h"
@@ -23,6 +24,7 @@ METRIC_GAUGE(sessions, "tripod_agent_sessions", "Sessions of agents");
 
 #define USER_AGENT_MAX 256
 #define VERSION_MAX    64
+#define NODE_NAME_MAX  253
 #define MASTERS_MAX    ARRAY_SIZE(((struct store_status *)NULL)->members)
 
 static char *text_or_empty(const char *text)
@@ -93,6 +95,38 @@ static void send_view(struct session *s, bool welcome, uint64_t sequence, const 
 	session_send(s, &m);
 }
 
+/* ---- the agent as a witness ---- */
+
+static void send_probe(struct session_entry *e, const Tripod__V1__Probe *probe)
+{
+	struct session *s = container_of(e, struct session, entry);
+	Tripod__V1__MasterMessage m = TRIPOD__V1__MASTER_MESSAGE__INIT;
+
+	if (s->blocked)
+		return;
+	m.probe = (Tripod__V1__Probe *)probe;
+	s->probes++;
+	session_send(s, &m);
+}
+
+/* An agent cannot send more results than it was asked for, or speak under another name. */
+static void handle_probe_result(struct session *s, const Tripod__V1__ProbeResult *m)
+{
+	Tripod__V1__MasterReport report = TRIPOD__V1__MASTER_REPORT__INIT;
+	Tripod__V1__ProbeResult result = TRIPOD__V1__PROBE_RESULT__INIT;
+	scoped_free char *witness = mem_printf("node %s", s->node);
+
+	if (s->probes == 0 || strlen(m->node) > NODE_NAME_MAX)
+		return;
+	s->probes--;
+	result.node = m->node;
+	result.answered = m->answered;
+	result.witness = witness;
+	report.probe_result = &result;
+	probe_reports_publish(session_table_probe_reports(s->server->config.sessions),
+			      s->server->config.store, &report);
+}
+
 /* ---- lifetime ---- */
 
 void session_end(struct session *s)
@@ -144,6 +178,8 @@ static struct err *handle_hello(struct session *s, const Tripod__V1__Hello *m)
 		.address = arena_strdup(&s->arena, conn_remote(s->call->exchange->conn)),
 		.version = arena_strdup(&s->arena, m->version),
 		.certificate_expires_s = s->call->peer->not_after_s,
+		.loop = s->call->loop,
+		.send_probe = send_probe,
 	};
 	session_table_add(s->server->config.sessions, &s->entry);
 	send_view(s, true, 0, "");
@@ -189,7 +225,8 @@ static void handle_heartbeat(struct session *s, const Tripod__V1__Heartbeat *m)
 	/* The first heartbeat comes with the Hello, before the agent has resumed its watches. */
 	if (s->entry.heard)
 		session_table_take_move(table, loop_now_ms(s->call->loop), move_to);
-	session_table_report(table, &s->entry, m->ready, m->pods, m->ca);
+	session_table_report(table, &s->entry, m->ready, m->pods, m->ca,
+			     loop_now_ms(s->call->loop));
 	session_request_check(s);
 	send_view(s, false, m->sequence, move_to);
 }
@@ -208,6 +245,8 @@ static struct err *handle_message(struct session *s, const Tripod__V1__AgentMess
 		return handle_usage(s, m->usage);
 	if (m->heartbeat != NULL)
 		handle_heartbeat(s, m->heartbeat);
+	if (m->probe_result != NULL)
+		handle_probe_result(s, m->probe_result);
 	return NULL;
 }
 

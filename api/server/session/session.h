@@ -26,8 +26,9 @@ struct session {
 	size_t request_count;
 	size_t body_bytes; /* Of requests in flight. */
 	uint64_t last_id;
-	bool blocked; /* The stream is full: responses are paused. */
-	bool paused;  /* Too many bytes of requests: reading is paused. */
+	size_t probes; /* Sent to the agent, and not answered. */
+	bool blocked;  /* The stream is full: responses are paused. */
+	bool paused;   /* Too many bytes of requests: reading is paused. */
 };
 
 extern const struct grpc_service api_agent_service;

@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "api/server/session/probe_reports.h"
 #include "api/server/session/usage.h"
 
 struct session_table {
@@ -18,6 +19,7 @@ struct session_table {
 	struct session_pace pace;
 	uint64_t alone_ms; /* When contact with the leader was first missing; 0 = it is not. */
 	struct usage_table *usage;
+	struct probe_reports *probe_reports;
 	struct session_balance balance;
 	/* Called after first heartbeats. */
 	struct loop *loop;
@@ -28,6 +30,8 @@ struct session_table {
 };
 
 #define NODE_GRACE_MS 50000
+#define WITNESSES     2   /* Agents of other nodes that each master asks. */
+#define OVERDUE_MS    500 /* After the interval of heartbeats. */
 
 struct session_table *session_table_new(uint32_t node_grace_ms)
 {
@@ -40,6 +44,7 @@ struct session_table *session_table_new(uint32_t node_grace_ms)
 	pthread_mutex_init(&t->lock, NULL);
 	list_init(&t->entries);
 	t->usage = usage_table_new();
+	t->probe_reports = probe_reports_new();
 	return t;
 }
 
@@ -50,6 +55,7 @@ void session_table_free(struct session_table *t)
 	ASSERT(list_empty(&t->entries));
 	pthread_mutex_destroy(&t->lock);
 	usage_table_free(t->usage);
+	probe_reports_free(t->probe_reports);
 	free(t);
 }
 
@@ -149,6 +155,8 @@ struct err *session_table_receive(struct session_table *t, struct bytes report, 
 		return err_new(ERR_PROTOCOL, "malformed report");
 	if (m->load != NULL)
 		note_load(t, m->load, now_ms);
+	else if (m->probe != NULL || m->probe_result != NULL || m->n_overdue > 0)
+		probe_reports_add(t->probe_reports, report);
 	else
 		e = usage_table_receive(t->usage, m, now_ms);
 	tripod__v1__master_report__free_unpacked(m, NULL);
@@ -182,13 +190,15 @@ static void on_post(struct loop_post *post)
 }
 
 void session_table_report(struct session_table *t, struct session_entry *e, bool ready,
-			  uint32_t pods, uint64_t ca)
+			  uint32_t pods, uint64_t ca, uint64_t now_ms)
 {
 	pthread_mutex_lock(&t->lock);
 	e->ready = ready;
 	e->pods = pods;
 	e->ca = ca;
 	e->beaten = true;
+	e->heard_ms = now_ms;
+	e->overdue = false;
 	if (!e->heard && t->loop != NULL && !t->posted) {
 		t->posted = true;
 		loop_post(t->loop, &t->post, on_post);
@@ -246,4 +256,102 @@ struct session_entry *session_table_copy(struct session_table *t, struct arena *
 	pthread_mutex_unlock(&t->lock);
 	*ret_count = n;
 	return copy;
+}
+
+/* ---- witnesses ---- */
+
+struct probe_reports *session_table_probe_reports(const struct session_table *t)
+{
+	return t->probe_reports;
+}
+
+/* A probe on its way to the loop of a session, which may end meanwhile. */
+struct delivery {
+	struct loop_post post;
+	struct session_table *table;
+	struct loop *loop;
+	const struct session_entry *entry; /* Only compared. */
+	char *node, *address;
+};
+
+static void on_delivery(struct loop_post *post)
+{
+	struct delivery *d = container_of(post, struct delivery, post);
+	Tripod__V1__Probe probe = TRIPOD__V1__PROBE__INIT;
+	struct session_entry *found = NULL;
+
+	pthread_mutex_lock(&d->table->lock);
+	LIST_FOR(l, &d->table->entries) {
+		struct session_entry *e = container_of(l, struct session_entry, link);
+
+		if (e == d->entry && e->loop == d->loop)
+			found = e;
+	}
+	pthread_mutex_unlock(&d->table->lock);
+	probe.node = d->node;
+	probe.address = d->address;
+	if (found != NULL) /* Only this thread removes it. */
+		found->send_probe(found, &probe);
+	free(d->node);
+	free(d->address);
+	free(d);
+}
+
+/* With the lock, so that the session's loop still runs. */
+static void deliver_probe(struct session_table *t, const struct session_entry *e,
+			  const Tripod__V1__Probe *probe)
+{
+	struct delivery *d;
+
+	if (e->loop == NULL)
+		return;
+	d = NEW(struct delivery);
+	*d = (struct delivery){ .table = t,
+				.loop = e->loop,
+				.entry = e,
+				.node = mem_strdup(probe->node),
+				.address = mem_strdup(probe->address) };
+	loop_post(e->loop, &d->post, on_delivery);
+}
+
+bool session_table_probe(struct session_table *t, const Tripod__V1__Probe *probe, uint64_t random,
+			 uint64_t now_ms)
+{
+	bool heard = false;
+	size_t place;
+
+	pthread_mutex_lock(&t->lock);
+	place = t->count == 0 ? 0 : random % t->count;
+	LIST_FOR(l, &t->entries) {
+		const struct session_entry *e = container_of(l, struct session_entry, link);
+		bool own = strcmp(e->name, probe->node) == 0;
+
+		heard |= own && e->heard && e->heard_ms + probe->silent_ms > now_ms;
+		if (own || place < WITNESSES)
+			deliver_probe(t, e, probe);
+		place = (place + 1) % t->count;
+	}
+	pthread_mutex_unlock(&t->lock);
+	return heard;
+}
+
+char **session_table_take_overdue(struct session_table *t, uint64_t now_ms, size_t max,
+				  struct arena *a, size_t *ret_count)
+{
+	char **names = arena_alloc(a, max * sizeof(*names));
+	size_t n = 0;
+
+	pthread_mutex_lock(&t->lock);
+	LIST_FOR(l, &t->entries) {
+		struct session_entry *e = container_of(l, struct session_entry, link);
+
+		if (n == max || !e->heard || e->overdue ||
+		    now_ms < e->heard_ms + t->pace.beat_ms + OVERDUE_MS)
+			continue;
+		e->overdue = true;
+		names[n++] = arena_strdup(a, e->name);
+	}
+	pthread_mutex_unlock(&t->lock);
+	*ret_count = n;
+	return names;
 }

@@ -8,6 +8,7 @@
 
 #include "api/server/session/session_balance.h"
 #include "net/loop/loop.h"
+#include "proto/out/tripod/agent.pb-c.h"
 
 struct session_entry {
 	struct list link;
@@ -15,9 +16,14 @@ struct session_entry {
 	int64_t certificate_expires_s;
 	bool ready;
 	uint32_t pods;
-	uint64_t ca; /* The CA file that the node uses (Heartbeat). */
-	bool beaten; /* A heartbeat came since the last session_table_take_beaten. */
-	bool heard;  /* A heartbeat has ever come. */
+	uint64_t ca;       /* The CA file that the node uses (Heartbeat). */
+	bool beaten;       /* A heartbeat came since the last session_table_take_beaten. */
+	bool heard;        /* A heartbeat has ever come. */
+	uint64_t heard_ms; /* When the last one came; monotonic. */
+	bool overdue;      /* session_table_take_overdue has returned it since. */
+	/* The session's loop, on which send_probe is called. NULL: it takes no probes. */
+	struct loop *loop;
+	void (*send_probe)(struct session_entry *e, const Tripod__V1__Probe *probe);
 };
 
 /* Intervals of heartbeats and Lease renewals, derived from the time after which a silent node is
@@ -27,6 +33,7 @@ struct session_pace {
 };
 
 struct session_table;
+struct probe_reports;
 struct usage_table;
 struct session_table *session_table_new(uint32_t node_grace_ms); /* 0 = 50 s. */
 /* Must be empty; NULL is allowed. */
@@ -38,7 +45,7 @@ bool session_table_admits(struct session_table *t);
 void session_table_add(struct session_table *t, struct session_entry *e);
 void session_table_remove(struct session_table *t, struct session_entry *e);
 void session_table_report(struct session_table *t, struct session_entry *e, bool ready,
-			  uint32_t pods, uint64_t ca);
+			  uint32_t pods, uint64_t ca, uint64_t now_ms);
 /* The resource usage of all nodes of the cluster (usage.h); belongs to the table. */
 struct usage_table *session_table_usage(const struct session_table *t);
 /*
@@ -68,6 +75,21 @@ const char **session_table_take_beaten(struct session_table *t, struct arena *a,
  * afterwards. */
 void session_table_watch(struct session_table *t, struct loop *loop, void (*on_first)(void *data),
 			 void *data);
+
+/* ---- witnesses (docs/internals/failover.md) ---- */
+
+/*
+ * Passes a probe to the agent of its node and to a few others, chosen by `random`, as far as they have sessions
+ * here. Returns whether that node has sent a heartbeat while the leader had no answer.
+ */
+bool session_table_probe(struct session_table *t, const Tripod__V1__Probe *probe, uint64_t random,
+			 uint64_t now_ms);
+/* Names of at most `max` nodes whose heartbeat is late, in the arena. Each is returned once. */
+char **session_table_take_overdue(struct session_table *t, uint64_t now_ms, size_t max,
+				  struct arena *a, size_t *ret_count);
+/* Reports about probes, of agents and of other masters; belongs to the table. */
+struct probe_reports *session_table_probe_reports(const struct session_table *t);
+
 /* Copies all entries into the arena. */
 struct session_entry *session_table_copy(struct session_table *t, struct arena *a,
 					 size_t *ret_count);

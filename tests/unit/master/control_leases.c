@@ -139,7 +139,7 @@ static void add_node(struct bench *b)
 
 static void beat(struct bench *b, size_t i)
 {
-	session_table_report(b->config.sessions, &b->entries[i], true, 0, 0);
+	session_table_report(b->config.sessions, &b->entries[i], true, 0, 0, 0);
 }
 
 /* The stored Lease; null: there is none. */

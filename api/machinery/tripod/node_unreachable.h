@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The condition by which masters say that the machine of a node does not answer (docs/internals/failover.md). It
+ * exists only while it is true. The leader or the node's agent removes it.
+ */
+#ifndef API_MACHINERY_TRIPOD_NODE_UNREACHABLE_H
+#define API_MACHINERY_TRIPOD_NODE_UNREACHABLE_H
+
+#include "api/machinery/value.h"
+
+#define NODE_UNREACHABLE "Unreachable"
+/* Its reasons. lastTransitionTime changes with them. */
+#define NODE_NOT_ANSWERING "NotAnswering" /* Its pods leave their Services. */
+#define NODE_MACHINE_LOST  "MachineLost"  /* They are replaced. */
+
+/* The condition of a Node; NULL if it has none. */
+static inline const struct value *node_unreachable(const struct value *node)
+{
+	const struct value *list = value_path(node, "status.conditions");
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		const struct value *c = value_at(list, i);
+
+		if (value_is(value_get(c, "type"), NODE_UNREACHABLE) &&
+		    value_is(value_get(c, "status"), "True"))
+			return c;
+	}
+	return NULL;
+}
+
+static inline bool node_machine_is_lost(const struct value *node)
+{
+	return value_is(value_get(node_unreachable(node), "reason"), NODE_MACHINE_LOST);
+}
+
+#endif

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: which Pods on a lost machine get a replacement before they are evicted.
+ *
+ * Whether the replacement can run is left to the scheduler: the owner keeps the old Pod until the new one is ready.
+ */
+#include "ctrl/apps/lost_pods.h"
+
+#include "api/machinery/taints.h"
+#include "api/machinery/tripod/node_unreachable.h"
+#include "ctrl/conditions.h"
+
+#define NEVER                INT64_MAX
+#define DEFAULT_TOLERATION_S 300 /* Of the admission plugin DefaultTolerationSeconds. */
+
+static bool is_shared_claim(struct reconcile *rc, const struct value *name)
+{
+	const struct cache_row *claim = cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME_CLAIM),
+						  rc->ns, value_cstr(rc->arena, name));
+	const struct value *modes =
+		claim == NULL ? NULL : value_path(cache_read(rc->arena, claim), "spec.accessModes");
+
+	for (size_t i = 0; i < value_count(modes); i++)
+		if (!value_is(value_at(modes, i), "ReadWriteMany") &&
+		    !value_is(value_at(modes, i), "ReadOnlyMany"))
+			return false;
+	return value_count(modes) > 0;
+}
+
+/* A second Pod would lack the data of the first, or write to it while the first may still run. */
+static bool has_own_data(struct reconcile *rc, const struct value *pod)
+{
+	static const char *const sources[] = { "hostPath", "iscsi", "fc", "rbd" };
+	const struct value *volumes = value_path(pod, "spec.volumes");
+
+	for (size_t i = 0; i < value_count(volumes); i++) {
+		const struct value *volume = value_at(volumes, i),
+				   *claim = value_get(volume, "persistentVolumeClaim");
+
+		if (claim != NULL && !is_shared_claim(rc, value_get(claim, "claimName")))
+			return true;
+		for (size_t j = 0; j < ARRAY_SIZE(sources); j++)
+			if (value_get(volume, sources[j]) != NULL)
+				return true;
+	}
+	return false;
+}
+
+static const struct value *find_toleration(struct arena *a, const struct value *pod,
+					   const char *effect)
+{
+	struct value taint = value_object();
+
+	value_set_str(a, &taint, "key", TAINT_UNREACHABLE);
+	value_set_str(a, &taint, "effect", effect);
+	return taint_toleration(&taint, value_path(pod, "spec.tolerations"));
+}
+
+/* Unix time. A toleration holds, unless it is the one that every Pod gets whose template has none. */
+static int64_t tolerated_until(struct arena *a, const struct value *pod,
+			       const struct value *pod_template, int64_t lost_s)
+{
+	const struct value *toleration = find_toleration(a, pod, TAINT_NO_EXECUTE),
+			   *seconds = value_get(toleration, "tolerationSeconds");
+
+	if (toleration != NULL && seconds == NULL)
+		return NEVER;
+	if (value_integer(seconds) <= 0 ||
+	    (value_integer(seconds) == DEFAULT_TOLERATION_S &&
+	     find_toleration(a, pod_template, TAINT_NO_EXECUTE) == NULL))
+		return 0;
+	return condition_later(lost_s, seconds);
+}
+
+static int64_t replacement_time(struct reconcile *rc, const struct cache_row *row,
+				const struct value *pod_template, struct arena *scratch)
+{
+	const struct cache_row *node =
+		row->ready ? NULL : cache_get(reconcile_kind(rc, KIND_NODE), "", row->node);
+	const struct value *object = node == NULL || node->ready ? NULL : cache_read(scratch, node),
+			   *pod;
+	int64_t lost_s;
+
+	if (!node_machine_is_lost(object))
+		return NEVER;
+	lost_s = condition_seconds(value_get(node_unreachable(object), "lastTransitionTime"));
+	pod = cache_read(scratch, row);
+	/* The replacement would come to the same node, as a Pod did that was created after the loss. */
+	if (pod == NULL || row->created_s >= lost_s ||
+	    !value_empty(value_path(pod_template, "spec.nodeName")) ||
+	    find_toleration(scratch, pod, TAINT_NO_SCHEDULE) != NULL)
+		return NEVER;
+	return has_own_data(rc, pod) ? NEVER : tolerated_until(scratch, pod, pod_template, lost_s);
+}
+
+struct claims lost_pods_take(struct reconcile *rc, const struct value *pod_template,
+			     struct claims *pods)
+{
+	struct claims lost = { 0 };
+	scoped_arena scratch = { 0 };
+	size_t kept = 0;
+
+	arena_init(&scratch, 0);
+	for (size_t i = 0; i < pods->count; i++) {
+		int64_t at_s = replacement_time(rc, pods->rows[i], pod_template, &scratch);
+
+		arena_reset(&scratch);
+		if (at_s > reconcile_now_s(rc)) {
+			if (at_s != NEVER)
+				plan_again(rc->plan, (uint64_t)(at_s * 1000 - rc->now_ms));
+			pods->rows[kept++] = pods->rows[i];
+			continue;
+		}
+		if (lost.rows == NULL)
+			lost.rows = arena_alloc(rc->arena,
+						pods->count * sizeof(const struct cache_row *));
+		lost.rows[lost.count++] = pods->rows[i];
+	}
+	pods->count = kept;
+	return lost;
+}
+
+void lost_pods_enqueue(struct enqueue *e, enum controller_kind kind, const struct cache_row *old,
+		       const struct cache_row *node)
+{
+	struct cache_cursor at;
+
+	if (old == NULL || (old->ready && (node == NULL || node->ready)))
+		return;
+	for (const struct cache_row *p = cache_on_node(e->kinds[KIND_POD], old->name, &at);
+	     p != NULL; p = cache_next(&at))
+		owner_refs_enqueue(e, kind, NULL, p);
+}

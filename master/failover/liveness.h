@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a master knows about the machine of one node, and what it concludes (docs/internals/failover.md). Pure.
+ *
+ *   UNPROVEN -> ANSWERING -> SUSPECT -> SILENT -> LOST      any sign of life: back to ANSWERING
+ *
+ * Silence is counted in probes without an answer, not in time, so that a pause of this process counts for nothing.
+ */
+#ifndef MASTER_FAILOVER_LIVENESS_H
+#define MASTER_FAILOVER_LIVENESS_H
+
+#include "base/mem.h"
+
+#define LIVENESS_TICK_MS 250
+/* Probes in a row, one in each tick and each with a second for its answer: 1.25 s and 5.75 s. */
+#define LIVENESS_SILENT_MISSES 2
+#define LIVENESS_LOST_MISSES   20
+
+enum liveness_state {
+	LIVENESS_UNPROVEN, /* Probes are not known to reach it, so its silence means nothing. */
+	LIVENESS_ANSWERING,
+	LIVENESS_SUSPECT, /* A probe has had no answer for a tick. Witnesses are asked. */
+	LIVENESS_SILENT,  /* They have no answer either. */
+	LIVENESS_LOST,    /* For so long that it is no stutter of a link. */
+};
+
+/* Zeroed at first. Times are monotonic and above 0. */
+struct liveness {
+	enum liveness_state state;
+	uint64_t probed_ms;  /* The last probe; 0 = one is due. */
+	uint64_t waiting_ms; /* The first probe since the last sign of life; 0 = none. */
+	uint64_t asked_ms;   /* When witnesses were last asked, */
+	uint64_t
+		agreed_ms; /* and when one last had no answer; 0 = none since the last sign of life. */
+	uint32_t misses;  /* Own probes without an answer since then. */
+	uint32_t refuted; /* Times that others had an answer, since this master had one. */
+};
+
+/* Of all nodes, in one tick. */
+struct liveness_view {
+	uint64_t now_ms;
+	bool leads;
+	size_t nodes;
+	size_t missing; /* Those for which liveness_is_missing is true, */
+	size_t lost;    /* and of these, those that are LOST. */
+};
+
+struct liveness_actions {
+	bool probe;
+	bool ask_witnesses;
+};
+
+/* Draws conclusions, and says what to do now. may_probe: the limit of probes in this tick is not reached. */
+struct liveness_actions liveness_tick(struct liveness *l, const struct liveness_view *view,
+				      bool may_probe);
+bool liveness_is_missing(const struct liveness *l);
+/* Whether so many nodes are missing that the cause is probably not theirs. None is then declared lost. */
+bool liveness_too_many_missing(const struct liveness_view *view);
+/* The time in which each node that answers gets a probe. */
+uint64_t liveness_interval_ms(size_t nodes);
+
+/* The result of a probe of this master. */
+void liveness_add_own(struct liveness *l, bool answered, uint64_t now_ms);
+/* That of a witness, or another sign of life. */
+void liveness_add_witness(struct liveness *l, bool answered, uint64_t now_ms);
+/* This master has become the leader, and finds what earlier ones concluded: ANSWERING for nothing. */
+void liveness_adopt(struct liveness *l, enum liveness_state concluded);
+
+#endif

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Step: conclusions about machines as parts of Nodes. */
+#include "master/failover/verdict.h"
+
+#include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/node_unreachable.h"
+#include "base/address.h"
+#include "ctrl/conditions.h"
+
+enum liveness_state verdict_of_state(enum liveness_state state)
+{
+	return state >= LIVENESS_SILENT ? state : LIVENESS_ANSWERING;
+}
+
+enum liveness_state verdict_of_node(const struct value *node)
+{
+	if (node_unreachable(node) == NULL)
+		return LIVENESS_ANSWERING;
+	return node_machine_is_lost(node) ? LIVENESS_LOST : LIVENESS_SILENT;
+}
+
+/* Virtual kubelets have no boot ID, and the address of a pod that may move. Hollow nodes have no port. */
+const char *verdict_address(struct arena *a, const struct value *node)
+{
+	const struct value *list = value_path(node, "status.addresses");
+	int64_t port =
+		value_integer(value_path(node, "status.daemonEndpoints.kubeletEndpoint.Port"));
+
+	if (port <= 0 || value_empty(value_path(node, "status.nodeInfo.bootID")))
+		return NULL;
+	for (size_t i = 0; i < value_count(list); i++)
+		if (value_is(value_get(value_at(list, i), "type"), "InternalIP"))
+			return arena_address(
+				a, value_cstr(a, value_get(value_at(list, i), "address")), port);
+	return NULL;
+}
+
+const char *verdict_reason(const struct verdict *v)
+{
+	if (v->state == LIVENESS_ANSWERING)
+		return "AnsweringAgain";
+	return v->state == LIVENESS_LOST ? NODE_MACHINE_LOST : NODE_NOT_ANSWERING;
+}
+
+const char *verdict_message(struct arena *a, const struct verdict *v)
+{
+	const char *who = arena_printf(a, "master %s", v->leader);
+
+	if (v->state == LIVENESS_ANSWERING)
+		return "The machine answers again.";
+	for (size_t i = 0; i < VERDICT_WITNESSES && v->witnesses[i] != NULL; i++)
+		who = arena_printf(a, "%s, %s", who, v->witnesses[i]);
+	return arena_printf(a,
+			    v->state == LIVENESS_LOST
+				    ? "The machine at %s has not answered for more than 5 s (asked "
+				      "by %s). ReplicaSets replace its pods on other nodes."
+				    : "The machine at %s does not answer, not even its kernel "
+				      "(asked by %s). Its pods leave their Services until it does.",
+			    v->address, who);
+}
+
+void verdict_patch(const struct verdict *v, int64_t revision, int64_t now_s, struct buf *out)
+{
+	struct value patch = value_object(), c = value_object();
+	scoped_arena a = { 0 };
+
+	arena_init(&a, 0);
+	value_set_str(&a, &c, "type", NODE_UNREACHABLE);
+	if (v->state == LIVENESS_ANSWERING) {
+		value_set_str(&a, &c, "$patch", "delete");
+	} else {
+		value_set_str(&a, &c, "status", "True");
+		value_set_str(&a, &c, "reason", verdict_reason(v));
+		value_set_str(&a, &c, "message", verdict_message(&a, v));
+		value_set(&a, &c, "lastHeartbeatTime", condition_time(&a, now_s));
+		value_set(&a, &c, "lastTransitionTime", condition_time(&a, now_s));
+	}
+	value_set_str(&a, value_need_object(&a, &patch, "metadata"), "resourceVersion",
+		      arena_printf(&a, "%lld", (long long)revision));
+	value_append(&a, value_need_list(&a, value_need_object(&a, &patch, "status"), "conditions"),
+		     c);
+	json_write(out, &patch);
+}

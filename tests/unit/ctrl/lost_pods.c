@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the controllers do when masters find that the machine of a node has failed. */
+#include "api/machinery/tripod/node_unreachable.h"
+#include "tests/unit/ctrl/world.h"
+
+#define READY          "{'type':'Ready','status':'True','lastHeartbeatTime':'2026-01-01T00:00:00Z'}"
+#define TOLERATE(more) "{'key':'node.kubernetes.io/unreachable','operator':'Exists'" more "}"
+#define FOR_SECONDS(n)                                                                             \
+	"'tolerations':[" TOLERATE(",'effect':'NoExecute','tolerationSeconds':" #n) "],"
+#define CLAIM(name) "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'" name "'}}],"
+#define DEFAULT     FOR_SECONDS(300)
+#define LOST_AT     "2026-01-01T00:00:05Z"
+
+/* The ReplicaSet r with the ready Pod p on the node x, at the time LOST_AT. */
+static void start(struct world *w, const char *in_template, const char *in_pod)
+{
+	world_start(w);
+	for (const char *name = "xy"; *name != '\0'; name++)
+		world_put(w,
+			  "{'apiVersion':'v1','kind':'Node','metadata':{'name':'%c'},'status':{'"
+			  "conditions':[" READY "]}}",
+			  *name);
+	for (int many = 0; many < 2; many++)
+		world_put(w,
+			  "{'apiVersion':'v1','kind':'PersistentVolumeClaim','metadata':{'name':'%"
+			  "s','namespace':'n'},'spec':{'accessModes':['%s']}}",
+			  many ? "shared" : "own", many ? "ReadWriteMany" : "ReadWriteOnce");
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p','namespace':'n','labels':"
+		  "{'a':'b'}},'spec':{%s%s'nodeName':'x','containers':[{'name':'c','image':'i'}]},'"
+		  "status':{'phase':'Running','conditions':[{'type':'Ready','status':'True'}]}}",
+		  strstr(in_template, "nodeName") != NULL ? "" : in_template, in_pod);
+	world_put(w,
+		  "{'apiVersion':'apps/"
+		  "v1','kind':'ReplicaSet','metadata':{'name':'r','namespace':'n'},'spec':{'"
+		  "replicas':1,'selector':{'matchLabels':{'a':'b'}},'template':{'metadata':{'"
+		  "labels':{'a':'b'}},'spec':{%s'containers':[{'name':'c','image':'i'}]}}}}",
+		  in_template);
+	world_run(w, 5000);
+	CHECK_INT(fake_client_count(&w->client, "pods"), 1);
+}
+
+/* reason NULL: the agent reports again. */
+static void set_machine(struct world *w, const char *reason)
+{
+	const char *condition =
+		reason == NULL
+			? ""
+			: arena_printf(
+				  &w->arena,
+				  ",{'type':'" NODE_UNREACHABLE
+				  "','status':'True','reason':'%s','lastTransitionTime':'" LOST_AT
+				  "'}",
+				  reason);
+	char *patch = arena_printf(&w->arena, "{'status':{'conditions':[" READY "%s]}}", condition);
+
+	for (char *c = strchr(patch, '\''); c != NULL; c = strchr(c, '\''))
+		*c = '"';
+	fake_client_change(&w->client, "nodes", "", "x", patch);
+	world_run(w, 100);
+}
+
+static bool has_text(struct world *w, const char *resource, const char *name, const char *path,
+		     const char *text)
+{
+	return strstr(world_field(w, resource, strcmp(resource, "nodes") == 0 ? "" : "n", name,
+				  path),
+		      text) != NULL;
+}
+
+static bool is_deleted(struct world *w)
+{
+	return world_field(w, "pods", "n", "p", "metadata.name")[0] == '\0' ||
+	       has_text(w, "pods", "p", "metadata.deletionTimestamp", "2026");
+}
+
+TEST(lost_pods, a_machine_that_does_not_answer_only_loses_its_traffic)
+{
+	struct world w;
+
+	start(&w, "", FOR_SECONDS(0));
+	set_machine(&w, NODE_NOT_ANSWERING);
+	world_run(&w, 30000);
+	CHECK(has_text(&w, "pods", "p", "status.conditions", "False"));
+	CHECK(has_text(&w, "nodes", "x", "spec.taints", "NoSchedule"));
+	CHECK(!has_text(&w, "nodes", "x", "spec.taints", "NoExecute"));
+	CHECK(!has_text(&w, "nodes", "x", "status.conditions", "Unknown"));
+	CHECK_INT(fake_client_count(&w.client, "pods"), 1);
+	set_machine(&w, NULL);
+	CHECK_STR(world_field(&w, "nodes", "", "x", "spec.taints"), "");
+	CHECK(!is_deleted(&w));
+	world_deinit(&w);
+}
+
+TEST(lost_pods, which_get_a_replacement)
+{
+	static const struct {
+		const char *name, *in_template, *in_pod;
+		int after_s; /* -1: not within the grace period. */
+	} cases[] = {
+		{ "the default toleration", "", DEFAULT, 0 },
+		{ "no toleration", "", "", 0 },
+		{ "a short one", FOR_SECONDS(20), "", 20 },
+		{ "one of a webhook", "", FOR_SECONDS(30), 30 },
+		{ "the default one, written by the user", DEFAULT, "", -1 },
+		{ "one without end", "'tolerations':[" TOLERATE(",'effect':'NoExecute'") "],", "",
+		  -1 },
+		{ "one of NoSchedule", "'tolerations':[" TOLERATE(",'effect':'NoSchedule'") "],",
+		  "", -1 },
+		{ "a fixed node", "'nodeName':'x',", DEFAULT, -1 },
+		{ "a shared volume", CLAIM("shared"), DEFAULT, 0 },
+		{ "a volume of its own", CLAIM("own"), DEFAULT, -1 },
+		{ "an unknown volume", CLAIM("other"), DEFAULT, -1 },
+		{ "files of the node", "'volumes':[{'name':'v','hostPath':{'path':'/data'}}],",
+		  DEFAULT, -1 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct world w;
+		int after_s = 0;
+
+		start(&w, cases[i].in_template, cases[i].in_pod);
+		set_machine(&w, NODE_MACHINE_LOST);
+		for (; after_s < 40 && fake_client_count(&w.client, "pods") == 1; after_s++)
+			world_run(&w, 1000);
+		if ((after_s < 40 ? after_s : -1) != cases[i].after_s)
+			test_fail(__FILE__, __LINE__, "%s: after %d s", cases[i].name, after_s);
+		CHECK(has_text(&w, "nodes", "x", "status.conditions", "Unknown"));
+		CHECK(!has_text(&w, "nodes", "x", "spec.taints", "NoExecute"));
+		CHECK(!is_deleted(&w));
+		world_deinit(&w);
+	}
+}
+
+static const char *find_replacement(struct world *w)
+{
+	const char *name = strstr(world_events(w), "Created pod: ");
+
+	CHECK(name != NULL);
+	name += strlen("Created pod: ");
+	return arena_strndup(&w->arena, name, strcspn(name, "\n"));
+}
+
+TEST(lost_pods, the_old_one_is_deleted_when_its_replacement_is_ready)
+{
+	struct world w;
+
+	start(&w, "", DEFAULT);
+	set_machine(&w, NODE_MACHINE_LOST);
+	world_set_pod(&w, find_replacement(&w), "Running", false);
+	world_run(&w, 1000);
+	CHECK(!is_deleted(&w));
+	world_set_pod(&w, find_replacement(&w), "Running", true);
+	world_run(&w, 100);
+	CHECK(is_deleted(&w));
+	CHECK_STR(world_field(&w, "replicasets.apps", "n", "r", "status.readyReplicas"), "1");
+	world_deinit(&w);
+}
+
+TEST(lost_pods, the_old_one_stays_if_its_machine_returns_before)
+{
+	struct world w;
+
+	start(&w, "", DEFAULT);
+	set_machine(&w, NODE_MACHINE_LOST);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	set_machine(&w, NULL);
+	CHECK(!is_deleted(&w));
+	CHECK(strstr(world_events(&w),
+		     arena_printf(&w.arena, "Deleted pod: %s", find_replacement(&w))) != NULL);
+	world_deinit(&w);
+}
+
+TEST(lost_pods, evictions_begin_after_the_usual_grace_period)
+{
+	struct world w;
+
+	start(&w, "", DEFAULT);
+	set_machine(&w, NODE_MACHINE_LOST);
+	world_run(&w, 30000);
+	fake_client_change(&w.client, "nodes", "", "y",
+			   "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"True\","
+			   "\"lastHeartbeatTime\":\"2026-01-01T00:00:35Z\"}]}}");
+	world_run(&w, 10000);
+	CHECK(!has_text(&w, "nodes", "x", "spec.taints", "NoExecute"));
+	world_run(&w, 10000);
+	CHECK(has_text(&w, "nodes", "x", "spec.taints", "NoExecute"));
+	world_deinit(&w);
+}
