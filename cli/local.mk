@@ -18,6 +18,15 @@ cli_libcli_a_SOURCES = \
 	cli/completion.c \
 	cli/config_check.c \
 	cli/dashboard.c \
+	cli/drill/application.c \
+	cli/drill/application.h \
+	cli/drill/drill.c \
+	cli/drill/report.c \
+	cli/drill/report.h \
+	cli/drill/samples.c \
+	cli/drill/samples.h \
+	cli/drill/traffic.c \
+	cli/drill/traffic.h \
 	cli/etcd_lock.c \
 	cli/etcd_lock.h \
 	cli/get.c \
@@ -58,6 +67,8 @@ cli_libcli_a_SOURCES = \
 	cli/up/cluster.c \
 	cli/up/cluster.h \
 	cli/up/down.c \
+	cli/up/fault.c \
+	cli/up/fault.h \
 	cli/up/host.h \
 	cli/up/host_daemon.c \
 	cli/up/host_netns.c \
@@ -85,6 +96,7 @@ check_PROGRAMS += tests/unit/cli/check-cli
 tests_unit_cli_check_cli_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(URCU_CFLAGS) $(net_libnet_a_CPPFLAGS)
 tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/daemon.c \
+	tests/unit/cli/drill.c \
 	tests/unit/cli/join_token.c \
 	tests/unit/cli/rpc.c \
 	tests/unit/cli/usage.c \

@@ -22,6 +22,8 @@ static const struct {
 	{ &verb_token, NULL },
 	{ &verb_up, "A test cluster on one machine" },
 	{ &verb_down, NULL },
+	{ &verb_fault, NULL },
+	{ &verb_drill, NULL },
 	{ &verb_status, "Daily use" },
 	{ &verb_get_objects, NULL },
 	{ &verb_dashboard, NULL },

@@ -75,6 +75,7 @@ struct rest_request {
 	struct http_request http;
 	struct loop *loop;
 	struct loop_timer deadline;
+	uint64_t timeout_ms;
 	struct buf body;
 	int status;
 	struct err *error;
@@ -111,7 +112,7 @@ static void on_deadline(struct loop_timer *timer)
 	struct rest_request *q = container_of(timer, struct rest_request, deadline);
 
 	q->error = err_new(ERR_TIMEOUT, "%s has not answered for %d s", q->http.to.text,
-			   ANSWER_MS / 1000);
+			   (int)(q->timeout_ms / 1000));
 	http_request_cancel(&q->http);
 }
 
@@ -159,7 +160,8 @@ struct err *request_api(const struct request_target *to, const char *method, con
 		{ BYTES_STR("accept"), BYTES_STR(CONTENT_JSON) },
 		{ BYTES_STR("content-type"), BYTES_STR(type) },
 	};
-	struct rest_request q = { .loop = loop_new("request") };
+	struct rest_request q = { .loop = loop_new("request"),
+				  .timeout_ms = to->timeout_ms != 0 ? to->timeout_ms : ANSWER_MS };
 	scoped_buf text = { 0 };
 	struct err *e;
 
@@ -178,7 +180,7 @@ struct err *request_api(const struct request_target *to, const char *method, con
 	e = http_request_start(q.loop, &q.http);
 	if (e == NULL) {
 		loop_timer_init(&q.deadline, q.loop, on_deadline);
-		loop_timer_start(&q.deadline, ANSWER_MS);
+		loop_timer_start(&q.deadline, q.timeout_ms);
 		loop_run(q.loop);
 		e = q.error;
 	}

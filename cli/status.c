@@ -3,7 +3,9 @@
  * Wiring: `tripod status` queries all masters at once (tripod.v1.State/Status) and merges the
  * responses. Each master reports its own state; one that does not respond is down.
  */
+#include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 #include <time.h>
 #include <yyjson.h>
 
@@ -13,6 +15,7 @@
 #include "cli/verb.h"
 
 #define ASK_TIMEOUT_MS 2000
+#define WATCH_MS       1000
 
 static struct err *on_answer(struct rpc *r, struct bytes packed)
 {
@@ -457,10 +460,34 @@ static struct err *query_and_print(struct masters *m, const char *output, int *r
 	return e;
 }
 
+/* Until it is interrupted. On a terminal each table replaces the last one. */
+static struct err *watch_status(struct masters *m, const char *output)
+{
+	for (bool first = true;; first = false) {
+		struct query q;
+		struct err *e = query_masters(m, &q);
+
+		if (e == NULL && strcmp(output, "table") == 0)
+			fputs(on_terminal(STDOUT_FILENO) ? "\033[H\033[J"
+			      : first                    ? ""
+							 : "\n",
+			      stdout);
+		if (e == NULL)
+			(void)print_status(&q, output);
+		query_free(&q);
+		TRY(e);
+		if (fflush(stdout) != 0)
+			return err_errno(errno, "cannot write the status");
+		request_pause(WATCH_MS);
+	}
+}
+
 static struct err *run_status(int argc, char **argv, int *ret_status)
 {
 	const char *dir = CLUSTER_DIR_DEFAULT, *config = NULL, *output = "table";
+	bool watch = false;
 	const struct option_value options[] = {
+		{ "watch", 'w', .flag = &watch },
 		{ "dir", 'd', .text = &dir },
 		{ "config", 'c', .text = &config },
 		{ "output", 'o', .text = &output },
@@ -477,7 +504,7 @@ static struct err *run_status(int argc, char **argv, int *ret_status)
 		return err_new(ERR_BAD_REQUEST, "option '--output' must be table or json, not '%s'",
 			       output);
 	TRY(masters_find(dir, config, &masters));
-	e = query_and_print(&masters, output, ret_status);
+	e = watch ? watch_status(&masters, output) : query_and_print(&masters, output, ret_status);
 	masters_deinit(&masters);
 	return e;
 }
@@ -485,7 +512,7 @@ static struct err *run_status(int argc, char **argv, int *ret_status)
 const struct command verb_status = {
 	.name = "status",
 	.summary = "show the state of all masters and agents",
-	.usage = "usage: tripod status [--dir DIR | --config FILE] [-o table|json]\n\n"
+	.usage = "usage: tripod status [--dir DIR | --config FILE] [-o table|json] [--watch]\n\n"
 		 "Queries all masters at once. The exit status is 0 if a majority responds\n"
 		 "and has a leader, else 1.\n\n"
 		 "  -d, --dir DIR        a cluster of 'tripod up' "
@@ -493,6 +520,7 @@ const struct command verb_status = {
 		 "  -c, --config FILE    configuration file of a master; without such a\n"
 		 "                       directory, the default is /etc/tripod/master.json\n"
 		 "  -o, --output FORMAT  table (default) or json\n"
+		 "  -w, --watch          query again every second, until interrupted\n"
 		 "  -h, --help           show this help\n",
 	.run = run_status,
 };

@@ -98,10 +98,6 @@ spec:
         labelSelector:
           matchLabels:
             app: entries
-      # A lost node's pods move soon; the default is five minutes.
-      tolerations:
-      - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
-      - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
       containers:
       - name: httpd
         image: busybox:1.36
@@ -154,9 +150,6 @@ spec:
         labelSelector:
           matchLabels:
             app: web
-      tolerations:
-      - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
-      - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
       containers:
       - name: httpd
         image: busybox:1.36

@@ -247,6 +247,12 @@ bench-autoscaling: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-autoscaling --build $(abs_top_builddir) $(BENCH_AUTOSCALING_FLAGS)
 .PHONY: bench-autoscaling
 
+# What users notice when machines fail (docs/benchmarks.md), as root.
+bench-failover: all
+	dir=$$(mktemp -d) && ./tripod up --dir $$dir >/dev/null && ./tripod drill --dir $$dir; \
+		status=$$?; ./tripod down --purge --dir $$dir >/dev/null; exit $$status
+.PHONY: bench-failover
+
 # Gaps in writes through the virtual IP while masters restart (docs/benchmarks.md), as root. BENCH_RESTART_FLAGS: see tests/bench/bench-restart --help.
 bench-restart: tripod
 	$(top_srcdir)/tests/bench/bench-restart --build $(abs_top_builddir) $(BENCH_RESTART_FLAGS)

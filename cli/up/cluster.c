@@ -34,7 +34,8 @@ static struct err *lock_dir(struct cluster *c, bool create)
 	if (c->lock_fd < 0)
 		return err_errno(errno, "cannot open '%s'", path);
 	if (flock(c->lock_fd, LOCK_EX | LOCK_NB) != 0)
-		return err_new(ERR_CONFLICT, "another 'tripod up' or 'tripod down' is using '%s'",
+		return err_new(ERR_CONFLICT,
+			       "another 'tripod up', 'down', 'fault' or 'drill' is using '%s'",
 			       c->dir);
 	return NULL;
 }

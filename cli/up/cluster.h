@@ -31,7 +31,7 @@ struct cluster {
 
 #define CLUSTER_DIR_DEFAULT "/var/lib/tripod/up"
 
-/* Locks the directory against a concurrent `up` or `down` (ERR_CONFLICT) and reads cluster.json
+/* Locks the directory against other commands that change the cluster (ERR_CONFLICT) and reads cluster.json
  * if it exists. */
 struct err *cluster_open(struct cluster *c, const char *dir, bool create) MUST_CHECK;
 void cluster_close(struct cluster *c);
@@ -42,5 +42,7 @@ const char *cluster_path(struct cluster *c, const char *fmt, ...)
 /* Describes how a node's daemon is started and later found again. */
 struct host_daemon cluster_daemon(struct cluster *c, const struct topology_node *n,
 				  const char *notify);
+/* Creates the namespace of a node and starts its daemon, unless they exist, and waits until it is ready. (up.c) */
+struct err *cluster_start_node(struct cluster *c, const struct topology_node *n) MUST_CHECK;
 
 #endif

@@ -125,6 +125,18 @@ static struct err *plan_cluster(struct cluster *c, const struct up_size *request
 						  (unsigned long long)rand_secure_u64()));
 }
 
+static struct err *build_node_network(const struct topology *t, const struct topology_node *n)
+{
+	scoped_buf root = { 0 }, fabric = { 0 }, node = { 0 };
+
+	if (host_netns_exists(n->netns))
+		return NULL;
+	topology_node_commands(t, n, &root, &fabric, &node);
+	TRY(host_ip(NULL, &root));
+	TRY(host_ip(t->fabric, &fabric));
+	return host_ip(n->netns, &node);
+}
+
 static struct err *build_network(const struct topology *t)
 {
 	if (!host_netns_exists(t->fabric)) {
@@ -135,19 +147,8 @@ static struct err *build_network(const struct topology *t)
 		TRY(host_ip(NULL, &root));
 		TRY(host_ip(t->fabric, &fabric));
 	}
-	for (size_t i = 0; i < t->node_count; i++) {
-		const struct topology_node *n = &t->nodes[i];
-		scoped_buf root = { 0 };
-		scoped_buf fabric = { 0 };
-		scoped_buf node = { 0 };
-
-		if (host_netns_exists(n->netns))
-			continue;
-		topology_node_commands(t, n, &root, &fabric, &node);
-		TRY(host_ip(NULL, &root));
-		TRY(host_ip(t->fabric, &fabric));
-		TRY(host_ip(n->netns, &node));
-	}
+	for (size_t i = 0; i < t->node_count; i++)
+		TRY(build_node_network(t, &t->nodes[i]));
 	return NULL;
 }
 
@@ -289,6 +290,9 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 	set_number(c, &options, "nodeGraceMs", tuning->node_grace_ms);
 	set_number(c, &options, "eventTTLMs", tuning->event_ttl_ms);
 	set_number(c, &options, "quotaBytes", tuning->quota_bytes);
+	if (access(cluster_path(c, "conf/%s.json", n->name), F_OK) !=
+	    0) /* Existing clusters keep their timing. */
+		value_set(&c->arena, &config, "fastFailover", value_bool(true));
 	if (tuning->store_only)
 		value_set(&c->arena, &options, "storeOnly", value_bool(true));
 	return update_config(c, n, config, &options, ret_restart);
@@ -456,6 +460,26 @@ static struct err *start_daemons(struct cluster *c, const bool *changed)
 			e = start_and_wait(c, notify_fd, daemons, &older[i], 1);
 	}
 	close(notify_fd);
+	unlink(socket_path);
+	return e;
+}
+
+struct err *cluster_start_node(struct cluster *c, const struct topology_node *n)
+{
+	const char *socket_path = cluster_path(c, "run/notify.sock");
+	struct host_daemon daemon = cluster_daemon(c, n, socket_path);
+	const size_t first = 0;
+	scoped_fd notify_fd = -1;
+	struct err *e;
+	bool older;
+	pid_t pid;
+
+	TRY(build_node_network(&c->topology, n));
+	TRY(host_daemon_find(&daemon, STOP_GRACE_MS, &pid, &older));
+	if (pid != 0)
+		return NULL;
+	TRY(host_notify_open(socket_path, &notify_fd));
+	e = start_and_wait(c, notify_fd, &daemon, &first, 1);
 	unlink(socket_path);
 	return e;
 }

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The result of a drill. */
+#ifndef CLI_DRILL_REPORT_H
+#define CLI_DRILL_REPORT_H
+
+#include "cli/drill/samples.h"
+
+struct drill_row {
+	const char *fault, *machine;
+	bool of_leader;
+	struct sample_figures writes, requests;
+	/* Until the API took a write and the application had all its pods on machines that run. */
+	uint64_t whole_ms;
+	bool is_whole; /* False: the drill did not wait longer. */
+	size_t lost;   /* Acknowledged writes. */
+};
+
+/* Append to `out`. Pure. */
+void drill_report_table(const struct drill_row *rows, size_t count, struct buf *out);
+void drill_report_json(const struct drill_row *rows, size_t count, struct buf *out);
+bool drill_has_failed(const struct drill_row *rows, size_t count);
+
+#endif

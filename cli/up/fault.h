@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Faults of the machines of a cluster that `up` created. Blocking; as root. */
+#ifndef CLI_UP_FAULT_H
+#define CLI_UP_FAULT_H
+
+#include "cli/up/cluster.h"
+
+enum fault { FAULT_KILL, FAULT_PAUSE, FAULT_PARTITION, FAULT_POWER_OFF, FAULT_HEAL, FAULT_COUNT };
+const char *fault_name(enum fault fault);
+
+/* Opens a cluster that is up, as root. */
+struct err *fault_open_cluster(struct cluster *c, const char *dir) MUST_CHECK;
+/* "master-2", "agent-1", "hollow" or "leader". */
+struct err *fault_find_node(struct cluster *c, const char *name,
+			    const struct topology_node **ret) MUST_CHECK;
+/* FAULT_HEAL undoes all others, and returns when the daemon is ready if it had to be started. */
+struct err *fault_cause(struct cluster *c, enum fault fault,
+			const struct topology_node *n) MUST_CHECK;
+
+#endif
