@@ -43,7 +43,7 @@ struct address {
 	/* "10.0.0.1:2379", "[::1]:2379", "unix:/path", "unix:@name" (abstract, without a file) */
 	char text[128];
 };
-/* Parses "host:port" (numeric), "[v6]:port", "unix:/path". */
+/* Parses "host:port" (numeric), "[v6]:port", "[v6%interface index]:port", "unix:/path". */
 struct err *address_parse(const char *text, struct address *ret) MUST_CHECK;
 /* The same for an IP address and a port. */
 struct err *address_from_host(const char *host, int64_t port, struct address *ret) MUST_CHECK;

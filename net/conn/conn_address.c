@@ -9,6 +9,7 @@
 #include "net/conn/conn_impl.h"
 
 #define UNIX_PREFIX "unix:"
+#define ZONE_MAX    11 /* "%" and the index of an interface. */
 
 static struct err *parse_port(const char *text, in_port_t *ret)
 {
@@ -45,13 +46,18 @@ static struct err *parse_v6(const char *text, struct address_socket *ret)
 {
 	struct address_socket s = { .v6.sin6_family = AF_INET6, .len = sizeof(s.v6) };
 	const char *end = strchr(text, ']');
-	char host[IP_TEXT_MAX];
+	char host[IP_TEXT_MAX + ZONE_MAX], *zone;
 	struct ip ip;
 
 	if (end == NULL || end[1] != ':' || (size_t)(end - text) > sizeof(host))
 		return err_new(ERR_INVALID, "'%s' is not [address]:port", text);
 	memcpy(host, text + 1, (size_t)(end - text) - 1);
 	host[end - text - 1] = '\0';
+	zone = strchr(host, '%');
+	if (zone != NULL && zone[1] != '\0' && zone[1 + strspn(zone + 1, "0123456789")] == '\0') {
+		s.v6.sin6_scope_id = (uint32_t)strtoul(zone + 1, NULL, 10);
+		*zone = '\0';
+	}
 	if (!ip_parse(BYTES_STR(host), &ip) || !ip_is_v6(&ip))
 		return err_new(ERR_INVALID, "'%s' is no IPv6 address", host);
 	memcpy(&s.v6.sin6_addr, ip.bytes, ip.len);
@@ -91,7 +97,10 @@ struct err *address_parse(const char *text, struct address *ret)
 	struct address_socket s;
 
 	TRY(parse_address(text, &s));
-	address_from_socket(&s.any, ret->text, sizeof(ret->text));
+	if (s.any.sa_family == AF_INET6 && s.v6.sin6_scope_id != 0)
+		snprintf(ret->text, sizeof(ret->text), "%s", text);
+	else
+		address_from_socket(&s.any, ret->text, sizeof(ret->text));
 	return NULL;
 }
 

@@ -12,6 +12,8 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <net/if.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -59,14 +61,34 @@ static void try_next(struct dns_forward_query *q);
 
 /* ---- servers ---- */
 
-static void add_server(struct dns_forward *f, const struct ip *ip)
+/* "fe80::1%eth0", as routers announce themselves. *ret_zone is 0 without one. */
+static bool parse_server(const char *text, struct ip *ret, unsigned *ret_zone)
+{
+	size_t len = strcspn(text, "%");
+
+	*ret_zone = 0;
+	if (!ip_parse(BYTES(text, len), ret))
+		return false;
+	if (text[len] == '\0')
+		return true;
+	*ret_zone = if_nametoindex(text + len + 1);
+	if (*ret_zone == 0)
+		*ret_zone = (unsigned)strtoul(text + len + 1, NULL, 10);
+	return ip_is_v6(ret) && *ret_zone != 0;
+}
+
+static void add_server(struct dns_forward *f, const struct ip *ip, unsigned zone)
 {
 	struct server *s = &f->servers[f->server_count++];
 	char text[IP_TEXT_MAX];
+	scoped_free char *host = zone == 0 ? mem_strdup(ip_text(ip, text))
+					   : mem_printf("%s%%%u", ip_text(ip, text), zone);
 
 	*s = (struct server){ 0 };
 	s->len = ip_to_socket(ip, 53, &s->address);
-	err_free(address_from_host(ip_text(ip, text), 53, &s->tcp));
+	if (zone != 0)
+		((struct sockaddr_in6 *)&s->address)->sin6_scope_id = zone;
+	err_free(address_from_host(host, 53, &s->tcp));
 }
 
 static void read_servers(struct dns_forward *f)
@@ -83,16 +105,17 @@ static void read_servers(struct dns_forward *f)
 	for (size_t i = 0,
 		    count = resolv_conf_nameservers(&a, buf_bytes(&text), names, SERVERS_MAX);
 	     i < count; i++) {
+		unsigned zone;
 		struct ip ip;
 
-		if (!ip_parse(BYTES_STR(names[i]), &ip))
+		if (!parse_server(names[i], &ip, &zone))
 			log_warn("ignoring a nameserver that is not an IP address",
 				 LOG_STR("nameserver", names[i]));
 		else if (ip_cmp(&f->own, &ip) == 0)
 			log_warn("ignoring a nameserver that is this server itself",
 				 LOG_STR("nameserver", names[i]));
 		else
-			add_server(f, &ip);
+			add_server(f, &ip, zone);
 	}
 }
 
