@@ -240,8 +240,13 @@ static void remove_empty_cgroup(struct pods *p)
 	struct runtime_stats stats;
 	scoped_err struct err *e = r->ops->stats(r, monitors, &stats);
 
-	if (e != NULL && e->code == ERR_NOT_FOUND)
-		err_free(r->ops->cgroup_remove(r, p->config.cgroup));
+	if (e == NULL || e->code != ERR_NOT_FOUND)
+		return;
+	err_free(e);
+	/* The removal kills, and an administrator may have named a cgroup that other programs use. */
+	e = r->ops->stats(r, p->config.cgroup, &stats);
+	if (e == NULL && stats.pids == 0)
+		e = r->ops->cgroup_remove(r, p->config.cgroup);
 }
 
 static void on_closed(struct loop_timer *timer)
