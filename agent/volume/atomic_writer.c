@@ -212,8 +212,15 @@ struct err *atomic_write(const char *dir, const struct volume_files *files, int6
 
 	if (fd < 0)
 		return make_error("open", dir);
-	if (is_current(fd, files, group))
+	if (is_current(fd, files, group)) {
+		ssize_t len = readlinkat(fd, "..data", name, sizeof(name) - 1);
+
+		if (len < 0)
+			return make_error("read the link", "..data");
+		name[len] = '\0';
+		remove_old_versions(fd, files, name); /* Of a write that was interrupted. */
 		return link_names(fd, files);
+	}
 	TRY(make_version(fd, wall_ms, name));
 	version = openat(fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (version < 0)

@@ -174,7 +174,7 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 						   p->all->config.allocatable.memory_bytes),
 				01777));
 		else
-			TRY(dir_make(path, 0777));
+			TRY(host_make_empty_dir(path));
 		return group < 0 || group_is_set
 			       ? NULL
 			       : host_set_group(path, group, !p->plan.fs_group_change);

@@ -67,6 +67,18 @@ static int mount_without_swap(const char *path, const char *options)
 	return mount("tmpfs", path, "tmpfs", MS_NOSUID | MS_NODEV, options);
 }
 
+struct err *host_make_empty_dir(const char *path)
+{
+	struct stat st;
+
+	TRY(dir_make(path, 0777));
+	/* An agent that was killed inside dir_make has left what the umask allows. */
+	if (stat(path, &st) != 0 ||
+	    ((st.st_mode & 0777) != 0777 && chmod(path, (st.st_mode & 07000) | 0777) != 0))
+		return make_error("set the mode of", path);
+	return NULL;
+}
+
 struct err *host_mount_tmpfs(const char *path, int64_t size_bytes, uint32_t mode)
 {
 	scoped_free char *options = NULL;

@@ -30,4 +30,7 @@ uint64_t volume_path_hash(const char *path);
  * content of mounts. Idempotent. */
 struct err *host_remove_volumes(const char *dir) MUST_CHECK;
 
+/* A directory that everyone may write to. As in kubelet, an existing one gets this mode again. */
+struct err *host_make_empty_dir(const char *path) MUST_CHECK;
+
 #endif

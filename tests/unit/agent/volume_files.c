@@ -441,10 +441,26 @@ TEST(atomic_writer, a_crash_before_the_rename_keeps_the_old_version)
 	CHECK(mkdir(half, 0755) == 0 && close(creat(file, 0644)) == 0);
 	CHECK(symlink("..2026_01_01_00_00_09.000000000", link) == 0);
 	check_file(dir, "a", "1", 0644);
+	CHECK_OK(atomic_write(dir, &files, -1, INT64_C(1767225605000)));
+	check_file(dir, "a", "1", 0644);
+	CHECK(access(half, F_OK) != 0);
+	CHECK(mkdir(half, 0755) == 0 && close(creat(file, 0644)) == 0);
+	CHECK(symlink("..2026_01_01_00_00_09.000000000", link) == 0);
 	one[0].data = BYTES_STR("2");
 	CHECK_OK(atomic_write(dir, &files, -1, INT64_C(1767225609000)));
 	check_file(dir, "a", "2", 0644);
 	CHECK(access(half, F_OK) != 0 && access(link, F_OK) != 0);
+}
+
+TEST(volume_host, an_empty_dir_gets_its_mode_after_a_crash)
+{
+	scoped_free char *dir = in_dir("e");
+	struct stat st;
+
+	CHECK(mkdir(dir, 0755) == 0);
+	CHECK_OK(host_make_empty_dir(dir));
+	CHECK(stat(dir, &st) == 0);
+	CHECK_INT(st.st_mode & 0777, 0777);
 }
 
 /* ---- hostPath ---- */
