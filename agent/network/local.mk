@@ -115,7 +115,7 @@ tests_bench_proxy_rules_LDADD = agent/network/libnetwork.a api/client/libclient.
 	$(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)
 $(tests_bench_proxy_rules_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
-# A node's network alone, over objects from files, for tests/e2e/75-network.
+# A node's network alone, over objects from files, for the scripts of tests/lib/netlab.sh.
 EXTRA_PROGRAMS += tests/e2e/netnode
 tests_e2e_netnode_SOURCES = tests/e2e/check/netnode.c
 tests_e2e_netnode_LDADD = agent/network/libnetwork.a api/client/libclient.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a \

@@ -54,7 +54,7 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/worker.c
 $(agent_pod_libpod_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
-# A driver for tests/e2e/6x: real containers, a cluster in memory.
+# A driver for tests/lib/podcheck.py: real containers, a cluster in memory.
 EXTRA_PROGRAMS += tests/e2e/podcheck
 tests_e2e_podcheck_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_e2e_podcheck_SOURCES = \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * agent/pod with a real runtime and a cluster in memory, driven from standard input. The scripts
- * tests/e2e/6* test it without masters, registry and network.
+ * that use tests/lib/podcheck.py test it without masters, registry and network.
  *
  *   podcheck DIR ROOTFS PAUSE RUNTIME     every image is ROOTFS; "missing" cannot be pulled
  *
