@@ -311,7 +311,8 @@ void job_end_pods(struct job *j)
  */
 static size_t find_surplus_pods(struct job *j, const struct cache_row **active, size_t count)
 {
-	const struct cache_row **kept = arena_alloc(j->rc->arena, (count + 1) * sizeof(*kept));
+	const struct cache_row **kept =
+		arena_alloc(j->rc->arena, (count + 1) * sizeof(struct cache_row *));
 	size_t surplus_count = 0, kept_count = 0;
 	struct map seen = { 0 };
 
@@ -328,7 +329,7 @@ static size_t find_surplus_pods(struct job *j, const struct cache_row **active, 
 			active[count - ++surplus_count] = row;
 	}
 	map_deinit(&seen);
-	memmove(active, active + count - surplus_count, surplus_count * sizeof(*active));
+	memmove(active, active + count - surplus_count, surplus_count * sizeof(struct cache_row *));
 	for (size_t i = 0; i < kept_count; i++)
 		active[surplus_count + i] = kept[kept_count - 1 - i];
 	return surplus_count;
@@ -360,7 +361,7 @@ static bool remove_pods(struct job *j, int64_t at_least)
 
 	if (delete_count == 0 && (!j->indexed || indexes_are_unique(j)))
 		return false;
-	active = arena_alloc(j->rc->arena, (j->count + 1) * sizeof(*active));
+	active = arena_alloc(j->rc->arena, (j->count + 1) * sizeof(struct cache_row *));
 	for (size_t i = 0; i < j->count; i++)
 		if (pod_is_active(j->pods[i].row))
 			active[active_count++] = j->pods[i].row;
