@@ -79,6 +79,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/liveness.c \
 	tests/unit/master/manifests.c \
 	tests/unit/master/session.c \
+	tests/unit/master/verdict.c \
 	tests/unit/store/etcd_single.c \
 	tests/unit/store/etcd_single.h
 tests_unit_master_check_master_LDADD = tests/lib/libtest.a $(MASTER_LIBS)

@@ -72,6 +72,31 @@ static int64_t tolerated_until(struct arena *a, const struct value *pod,
 	return condition_later(lost_s, seconds);
 }
 
+/* A machine that boots answers before its agent runs, and its Pods have ended. So it counts as lost until that reports. */
+static int64_t lost_since(const struct value *node)
+{
+	const struct value *c = node_machine_is_lost(node)
+					? node_unreachable(node)
+					: condition_find(value_get(node, "status"), "Ready");
+
+	return value_is(value_get(c, "reason"), NODE_MACHINE_LOST)
+		       ? condition_seconds(value_get(c, "lastTransitionTime"))
+		       : NEVER;
+}
+
+/* The strategy by which users say that two Pods must not run at once. */
+static bool is_of_recreate(struct reconcile *rc, const struct cache_row *owner)
+{
+	const struct cache_row *deployment =
+		owner->controller == NULL ? NULL
+					  : cache_get_uid(reconcile_kind(rc, KIND_DEPLOYMENT),
+							  owner->controller->uid);
+
+	return deployment != NULL &&
+	       value_is(value_path(cache_read(rc->arena, deployment), "spec.strategy.type"),
+			"Recreate");
+}
+
 static int64_t replacement_time(struct reconcile *rc, const struct cache_row *row,
 				const struct value *pod_template, struct arena *scratch)
 {
@@ -79,11 +104,10 @@ static int64_t replacement_time(struct reconcile *rc, const struct cache_row *ro
 		row->ready ? NULL : cache_get(reconcile_kind(rc, KIND_NODE), "", row->node);
 	const struct value *object = node == NULL || node->ready ? NULL : cache_read(scratch, node),
 			   *pod;
-	int64_t lost_s;
+	int64_t lost_s = lost_since(object);
 
-	if (!node_machine_is_lost(object))
+	if (lost_s == NEVER)
 		return NEVER;
-	lost_s = condition_seconds(value_get(node_unreachable(object), "lastTransitionTime"));
 	pod = cache_read(scratch, row);
 	/* The replacement would come to the same node, as a Pod did that was created after the loss. */
 	if (pod == NULL || row->created_s >= lost_s ||
@@ -93,8 +117,8 @@ static int64_t replacement_time(struct reconcile *rc, const struct cache_row *ro
 	return has_own_data(rc, pod) ? NEVER : tolerated_until(scratch, pod, pod_template, lost_s);
 }
 
-struct claims lost_pods_take(struct reconcile *rc, const struct value *pod_template,
-			     struct claims *pods)
+struct claims lost_pods_take(struct reconcile *rc, const struct cache_row *owner,
+			     const struct value *pod_template, struct claims *pods)
 {
 	struct claims lost = { 0 };
 	scoped_arena scratch = { 0 };
@@ -105,6 +129,8 @@ struct claims lost_pods_take(struct reconcile *rc, const struct value *pod_templ
 		int64_t at_s = replacement_time(rc, pods->rows[i], pod_template, &scratch);
 
 		arena_reset(&scratch);
+		if (at_s != NEVER && lost.count == 0 && is_of_recreate(rc, owner))
+			at_s = NEVER;
 		if (at_s > reconcile_now_s(rc)) {
 			if (at_s != NEVER)
 				plan_again(rc->plan, (uint64_t)(at_s * 1000 - rc->now_ms));

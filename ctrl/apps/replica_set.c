@@ -120,13 +120,12 @@ static bool delete_replaced_pods(struct replicas *r)
 		const struct cache_row *pod = r->lost.rows[i];
 		struct plan_op *op = plan_delete(r->rc->plan, pod, NULL);
 
-		op->on_success = (struct plan_op_event){
-			r->about, EVENT_NORMAL, "SuccessfulDelete",
-			arena_printf(r->rc->arena,
-				     "Deleted pod: %s, since its node %s is lost and another pod "
-				     "is ready in its place",
-				     pod->name, pod->node)
-		};
+		op->on_success =
+			(struct plan_op_event){ r->about, EVENT_NORMAL, "SuccessfulDelete",
+						arena_printf(r->rc->arena,
+							     "Deleted pod: %s, since its node %s "
+							     "is lost and enough others are ready",
+							     pod->name, pod->node) };
 		op->on_failure = (struct plan_op_event){ r->about, EVENT_WARNING, "FailedDelete",
 							 "Error deleting: %s" };
 	}
@@ -238,7 +237,7 @@ static struct err *claim_pods(struct replicas *r)
 	TRY(owner_refs_selector(rc->arena, r->kind, r->object, &selector));
 	owner.selector = selector;
 	owner_refs_claim(rc, &owner, KIND_POD, &claims);
-	r->lost = lost_pods_take(rc, value_path(r->object, "spec.template"), &claims);
+	r->lost = lost_pods_take(rc, r->row, value_path(r->object, "spec.template"), &claims);
 	r->pods = claims.rows;
 	r->count = claims.count;
 	for (const struct cache_row *p =
@@ -346,6 +345,7 @@ const struct controller replica_set_controller = {
 		     { KIND_POD, enqueue_set_of_pod },
 		     { KIND_NODE, enqueue_sets_of_node },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL },
+		     { KIND_DEPLOYMENT, NULL },
 		     { KIND_NAMESPACE, NULL } },
 	.reconcile = replica_set_reconcile,
 };
@@ -357,6 +357,7 @@ const struct controller replication_controller_controller = {
 		     { KIND_POD, enqueue_controller_of_pod },
 		     { KIND_NODE, enqueue_controllers_of_node },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL },
+		     { KIND_DEPLOYMENT, NULL },
 		     { KIND_NAMESPACE, NULL } },
 	.reconcile = replication_controller_reconcile,
 };

@@ -306,8 +306,11 @@ static void on_report(void *data, const Tripod__V1__MasterReport *report)
 	for (size_t i = 0; i < report->n_overdue; i++) {
 		struct machine *m = map_get(&d->by_name, BYTES_STR(report->overdue[i]));
 
-		if (m != NULL)
-			m->liveness.probed_ms = 0;
+		if (m == NULL)
+			continue;
+		m->liveness.probed_ms = 0;
+		list_remove(&m->link);
+		list_push_front(&d->machines, &m->link);
 	}
 }
 

@@ -35,13 +35,15 @@ static void conclude(struct liveness *l, const struct liveness_view *view)
 {
 	bool agreed = l->agreed_ms != 0 && view->now_ms - l->agreed_ms <= AGREED_MS;
 
+	/* When such an outage ends, nodes return one after the other: the last ones get the whole time again. */
+	if (l->state != LIVENESS_LOST && liveness_too_many_missing(view))
+		l->misses = min(l->misses, (uint32_t)LIVENESS_SILENT_MISSES);
 	if (l->state == LIVENESS_ANSWERING && l->waiting_ms != 0 &&
 	    view->now_ms - l->waiting_ms >= LIVENESS_TICK_MS)
 		l->state = LIVENESS_SUSPECT;
 	else if (l->state == LIVENESS_SUSPECT && agreed && l->misses >= LIVENESS_SILENT_MISSES)
 		l->state = LIVENESS_SILENT;
-	else if (l->state == LIVENESS_SILENT && agreed && l->misses >= LIVENESS_LOST_MISSES &&
-		 !liveness_too_many_missing(view))
+	else if (l->state == LIVENESS_SILENT && agreed && l->misses >= LIVENESS_LOST_MISSES)
 		l->state = LIVENESS_LOST;
 }
 

@@ -19,6 +19,19 @@ enum liveness_state verdict_of_node(const struct value *node)
 	return node_machine_is_lost(node) ? LIVENESS_LOST : LIVENESS_SILENT;
 }
 
+/* It has no session, over which it could refute a conclusion. Only kubelets use these runtimes. */
+static bool is_kubelet(const struct value *node)
+{
+	static const char *const runtimes[] = { "containerd://", "cri-o://", "docker://" };
+	struct bytes runtime =
+		value_bytes(value_path(node, "status.nodeInfo.containerRuntimeVersion"));
+
+	for (size_t i = 0; i < ARRAY_SIZE(runtimes); i++)
+		if (bytes_has_prefix(runtime, BYTES_STR(runtimes[i])))
+			return true;
+	return false;
+}
+
 /* Virtual kubelets have no boot ID, and the address of a pod that may move. Hollow nodes have no port. */
 const char *verdict_address(struct arena *a, const struct value *node)
 {
@@ -26,7 +39,8 @@ const char *verdict_address(struct arena *a, const struct value *node)
 	int64_t port =
 		value_integer(value_path(node, "status.daemonEndpoints.kubeletEndpoint.Port"));
 
-	if (port <= 0 || value_empty(value_path(node, "status.nodeInfo.bootID")))
+	if (port <= 0 || is_kubelet(node) ||
+	    value_empty(value_path(node, "status.nodeInfo.bootID")))
 		return NULL;
 	for (size_t i = 0; i < value_count(list); i++)
 		if (value_is(value_get(value_at(list, i), "type"), "InternalIP"))

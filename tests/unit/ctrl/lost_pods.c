@@ -171,6 +171,47 @@ TEST(lost_pods, the_old_one_stays_if_its_machine_returns_before)
 	world_deinit(&w);
 }
 
+TEST(lost_pods, the_replacement_stays_while_only_the_kernel_is_back)
+{
+	struct world w;
+
+	start(&w, "", DEFAULT);
+	set_machine(&w, NODE_MACHINE_LOST);
+	fake_client_change(&w.client, "nodes", "", "x",
+			   "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":"
+			   "\"Unknown\",\"reason\":\"" NODE_MACHINE_LOST
+			   "\",\"lastTransitionTime\":\"" LOST_AT "\"}]}}");
+	world_run(&w, 10000);
+	CHECK(!has_text(&w, "nodes", "x", "status.conditions", NODE_UNREACHABLE));
+	CHECK(strstr(world_events(&w), "Deleted pod") == NULL);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	world_deinit(&w);
+}
+
+TEST(lost_pods, a_deployment_with_the_strategy_recreate_gets_no_second_pod)
+{
+	for (int recreate = 0; recreate < 2; recreate++) {
+		struct world w;
+
+		start(&w, "", DEFAULT);
+		/* It adopts the ReplicaSet. */
+		world_put(&w,
+			  "{'apiVersion':'apps/"
+			  "v1','kind':'Deployment','metadata':{'name':'d','namespace':'n'},'spec':{"
+			  "'replicas':1,'paused':true,'strategy':{'type':'%s'},'selector':{'"
+			  "matchLabels':{'a':'b'}},'template':{'metadata':{'labels':{'a':'b'}},'"
+			  "spec':{'containers':[{'name':'c','image':'i'}]}}}}",
+			  recreate ? "Recreate" : "RollingUpdate");
+		world_change(&w, "replicasets.apps", "r", "{'metadata':{'labels':{'a':'b'}}}");
+		world_run(&w, 100);
+		CHECK(has_text(&w, "replicasets.apps", "r", "metadata.ownerReferences",
+			       "Deployment"));
+		set_machine(&w, NODE_MACHINE_LOST);
+		CHECK_INT(fake_client_count(&w.client, "pods"), recreate ? 1 : 2);
+		world_deinit(&w);
+	}
+}
+
 TEST(lost_pods, evictions_begin_after_the_usual_grace_period)
 {
 	struct world w;

@@ -159,6 +159,17 @@ TEST(liveness, none_is_lost_while_many_are_missing)
 	}
 }
 
+TEST(liveness, after_an_outage_of_many_the_last_ones_have_time_to_return)
+{
+	struct rig r = leader_of_three(3000);
+
+	r.view.missing = 3;
+	run(&r, SILENT, SILENT, 60000);
+	r.view.missing = 1;
+	run(&r, SILENT, SILENT, 6000);
+	CHECK(r.first_ms[LIVENESS_LOST] > 4000);
+}
+
 TEST(liveness, a_follower_probes_until_it_has_an_answer_and_concludes_as_the_leader)
 {
 	struct rig r = { .view = { .now_ms = 1, .nodes = 3, .missing = 1 } };
