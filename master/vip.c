@@ -137,8 +137,13 @@ static void *vip_run(void *data)
 		if (n > 0 && fds[2].revents != 0)
 			answer_solicitation(v);
 		/* After a takeover's announcements, which must not wait. */
-		if (announce == 0 && !atomic_load(&v->announce))
+		if (announce == 0 && !atomic_load(&v->announce)) {
+			/* It needs the kernel's RTNL lock, which is held for seconds while many
+			 * pods start. That is no reason to give up leadership. */
+			progress_slow_begin();
 			check_setup(v);
+			progress_slow_end();
+		}
 		taken_over = atomic_exchange(&v->announce, false);
 		if (taken_over)
 			announce = ANNOUNCEMENTS;
