@@ -19,7 +19,8 @@ static struct err *ttl_after_finished_reconcile(struct reconcile *rc)
 	c = condition_find(status, "Complete");
 	if (!value_is(value_get(c, "status"), "True"))
 		c = condition_find(status, "Failed");
-	if (ttl == NULL || row->deleting || !value_is(value_get(c, "status"), "True"))
+	if (row == NULL || row->deleting || ttl == NULL ||
+	    !value_is(value_get(c, "status"), "True"))
 		return NULL;
 	/* Another controller may manage the Job and leave the time out. */
 	if (value_empty(value_get(c, "lastTransitionTime")))

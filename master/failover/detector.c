@@ -451,8 +451,8 @@ static void close_detector(void *component, void (*closed)(void *data), void *da
 	events_close(d->events);
 	tcp_probes_close(d->probes);
 	witness_free(d->witness);
-	while (!list_empty(&d->machines))
-		remove_machine(d, container_of(list_first(&d->machines), struct machine, link));
+	LIST_FOR_SAFE(link, &d->machines)
+		remove_machine(d, container_of(link, struct machine, link));
 	map_deinit(&d->by_name);
 	if (d->writes == 0)
 		loop_later(d->lane->loop, &d->later, on_closed);

@@ -84,8 +84,8 @@ static void on_deadline(struct loop_timer *timer)
 	uint64_t now_ms = loop_now_ms(p->loop);
 
 	read_results(p); /* If this thread had no CPU, answers may be there, but unread. */
-	while (!list_empty(&p->running)) {
-		struct probe *oldest = container_of(list_first(&p->running), struct probe, link);
+	LIST_FOR_SAFE(link, &p->running) {
+		struct probe *oldest = container_of(link, struct probe, link);
 
 		if (oldest->deadline_ms > now_ms) {
 			loop_timer_start(timer, oldest->deadline_ms - now_ms);
@@ -179,8 +179,8 @@ void tcp_probes_close(struct tcp_probes *p)
 {
 	if (p == NULL)
 		return;
-	while (!list_empty(&p->running)) {
-		struct probe *probe = container_of(list_first(&p->running), struct probe, link);
+	LIST_FOR_SAFE(link, &p->running) {
+		struct probe *probe = container_of(link, struct probe, link);
 
 		end_probe(p, probe);
 		free(probe);

@@ -134,8 +134,8 @@ static enum verdict pre_filter(struct cycle *c)
 	if (c->volumes == NULL)
 		c->volumes = ARENA_NEW(c->arena, struct volumes_state);
 	s = c->volumes;
-	s->bound = arena_alloc(c->arena, count * sizeof(*s->bound));
-	s->delayed = arena_alloc(c->arena, count * sizeof(*s->delayed));
+	s->bound = arena_alloc(c->arena, count * sizeof(const struct object *));
+	s->delayed = arena_alloc(c->arena, count * sizeof(const struct object *));
 	for (uint32_t i = 0; i < count; i++) {
 		const struct object *x = sched_pod_claim(c, i);
 		const char *trouble = find_claim_problem(c, &c->pod->claims[i], x);

@@ -333,8 +333,7 @@ static struct err *mapping_into(struct reader *r, struct map *places, struct val
 				r->event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
 				strcmp((const char *)r->event.data.scalar.value, "<<") == 0;
 		size_t line = r->event.start_mark.line + 1;
-		struct value key;
-		struct value v;
+		struct value key = value_null(), v = value_null();
 
 		r->keys++;
 		TRY(read_node(r, &key));

@@ -36,8 +36,8 @@ struct probe_reports *probe_reports_new(void)
 
 void probe_reports_free(struct probe_reports *r)
 {
-	while (!list_empty(&r->queue))
-		free(container_of(list_pop_front(&r->queue), struct report, link));
+	LIST_FOR_SAFE(link, &r->queue)
+		free(container_of(link, struct report, link));
 	pthread_mutex_destroy(&r->lock);
 	free(r);
 }
@@ -53,8 +53,8 @@ static void on_post(struct loop_post *post)
 	r->bytes = 0;
 	r->posted = false;
 	pthread_mutex_unlock(&r->lock);
-	while (!list_empty(&taken)) {
-		struct report *next = container_of(list_pop_front(&taken), struct report, link);
+	LIST_FOR_SAFE(link, &taken) {
+		struct report *next = container_of(link, struct report, link);
 		Tripod__V1__MasterReport *m =
 			tripod__v1__master_report__unpack(NULL, next->len, next->packed);
 

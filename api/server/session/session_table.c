@@ -329,7 +329,7 @@ bool session_table_probe(struct session_table *t, const Tripod__V1__Probe *probe
 		heard |= own && e->heard && e->heard_ms + probe->silent_ms > now_ms;
 		if (own || place < WITNESSES)
 			deliver_probe(t, e, probe);
-		place = (place + 1) % t->count;
+		place = place + 1 == t->count ? 0 : place + 1;
 	}
 	pthread_mutex_unlock(&t->lock);
 	return heard;

@@ -51,7 +51,7 @@ static bool is_answered(enum peer peer)
 	struct outcome o = { .loop = loop_new("test") };
 	struct tcp_probes *probes = NULL;
 	struct address to;
-	scoped_fd fd = open_peer(peer, &to);
+	int fd = open_peer(peer, &to);
 
 	CHECK_OK(tcp_probes_open(o.loop, on_result, &o, &probes));
 	CHECK_OK(tcp_probes_send(probes, "peer", &to));
@@ -63,6 +63,7 @@ static bool is_answered(enum peer peer)
 	CHECK_OK(tcp_probes_send(probes, "peer", &to));
 	tcp_probes_close(probes);
 	loop_free(o.loop);
+	close(fd);
 	return o.answered;
 }
 
