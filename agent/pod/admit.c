@@ -103,7 +103,7 @@ struct balance {
 	int64_t requested, used, capacity;
 };
 
-/* Returns true, without a balance, if the node has room for the pod's request of this resource. */
+/* Whether the pod's request of this resource fits on the node. *ret is valid only if it does not. */
 static bool has_room(const struct value *pod, const struct value *node,
 		     const struct value *const *others, size_t count, struct bytes name,
 		     struct balance *ret)
@@ -157,8 +157,8 @@ static bool check_resources(struct arena *a, const struct value *pod, const stru
 						    arena_text(a, name), (long long)b.requested,
 						    (long long)b.used, (long long)b.capacity);
 		}
-		if (b.requested >
-		    b.capacity) { /* No set of pods can make room, so the list ends. */
+		/* The request exceeds the whole node: ending other pods cannot help. */
+		if (b.requested > b.capacity) {
 			shortages[n++] = (struct admit_shortage){ name, INT64_MAX };
 			break;
 		}

@@ -12,7 +12,7 @@
  * write of the old one can be applied (ctrl/core/manager.h).
  *
  * Pods on a lost machine do not count (lost_pods.h), and are deleted when others are ready in their place. If the
- * machine returns before, they count again, and the surplus goes as usual.
+ * node's agent reports before that, they count again, and surplus Pods are deleted as usual.
  */
 #include "api/machinery/metadata.h"
 #include "ctrl/apps/lost_pods.h"
