@@ -14,6 +14,8 @@
  */
 #include "sched/parse.h"
 
+#include "api/machinery/condition.h"
+
 #define NONZERO_MILLI_CPU INT64_C(100)
 #define NONZERO_MEMORY    (INT64_C(200) * 1024 * 1024)
 
@@ -86,15 +88,8 @@ static const struct value *find_by_name(const struct value *list, const struct v
 
 static bool resize_infeasible(const struct value *status)
 {
-	const struct value *conditions = value_get(status, "conditions");
-
-	for (size_t i = 0; i < value_count(conditions); i++) {
-		const struct value *c = value_at(conditions, i);
-
-		if (value_is(value_get(c, "type"), "PodResizePending"))
-			return value_is(value_get(c, "reason"), "Infeasible");
-	}
-	return false;
+	return value_is(value_get(condition_find(status, "PodResizePending"), "reason"),
+			"Infeasible");
 }
 
 /* state: the status of the container or pod whose spec has `requests`. */

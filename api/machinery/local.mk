@@ -49,6 +49,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/codec/yaml.h \
 	api/machinery/codec/yaml_read.c \
 	api/machinery/codec/yaml_write.c \
+	api/machinery/condition.c \
+	api/machinery/condition.h \
 	api/machinery/convert.c \
 	api/machinery/convert.h \
 	api/machinery/cron.c \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 #include "base/rand.h"
 
@@ -88,12 +89,7 @@ struct err *application_delete_pod(struct application *app, const char *name)
 
 static bool is_ready(const struct value *object)
 {
-	const struct value *list = value_path(object, "status.conditions");
-
-	for (size_t i = 0; i < value_count(list); i++)
-		if (value_is(value_get(value_at(list, i), "type"), "Ready"))
-			return value_is(value_get(value_at(list, i), "status"), "True");
-	return false;
+	return condition_is(value_get(object, "status"), "Ready", "True");
 }
 
 struct err *application_find_pods(struct application *app, const char *except,
