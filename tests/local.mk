@@ -247,9 +247,10 @@ bench-autoscaling: tripod tripod-pause
 	$(top_srcdir)/tests/bench/bench-autoscaling --build $(abs_top_builddir) $(BENCH_AUTOSCALING_FLAGS)
 .PHONY: bench-autoscaling
 
-# What users notice when machines fail (docs/benchmarks.md), as root.
+# What users notice when machines fail (docs/benchmarks.md), as root. BENCH_FAILOVER_FLAGS: see tripod drill --help.
 bench-failover: all
-	dir=$$(mktemp -d) && ./tripod up --dir $$dir >/dev/null && ./tripod drill --dir $$dir; \
+	dir=$$(mktemp -d) && ./tripod up --agents 3 --dir $$dir >/dev/null && \
+		./tripod drill --ingress --load-balancer --dir $$dir $(BENCH_FAILOVER_FLAGS); \
 		status=$$?; ./tripod down --purge --dir $$dir >/dev/null; exit $$status
 .PHONY: bench-failover
 

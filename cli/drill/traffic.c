@@ -106,6 +106,7 @@ static void send_request(struct traffic *t)
 	a->http = (struct http_request){ .to = c->to.address,
 					 .tls = c->to.tls,
 					 .server_name = c->to.server_name,
+					 .host = c->host,
 					 .method = c->writes ? "POST" : "GET",
 					 .path = c->path,
 					 .headers = &type,
@@ -163,6 +164,8 @@ static void on_stop(struct loop_post *post)
 
 void traffic_stop(struct traffic *t)
 {
+	if (t == NULL)
+		return;
 	loop_post(t->loop, &t->stop, on_stop);
 	loop_thread_join(t->loop);
 	loop_free(t->loop);
@@ -170,6 +173,8 @@ void traffic_stop(struct traffic *t)
 
 void traffic_free(struct traffic *t)
 {
+	if (t == NULL)
+		return;
 	pthread_mutex_destroy(&t->lock);
 	free(t->samples);
 	free(t);
