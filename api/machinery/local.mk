@@ -92,6 +92,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/generated_name.h \
 	api/machinery/go_print.c \
 	api/machinery/go_print.h \
+	api/machinery/kind_names.c \
+	api/machinery/kind_names.h \
 	api/machinery/metadata.c \
 	api/machinery/metadata.h \
 	api/machinery/node_match.c \
@@ -208,6 +210,7 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/generated_name.c \
 	tests/unit/api_machinery/ingress_options.c \
 	tests/unit/api_machinery/json_write.c \
+	tests/unit/api_machinery/kind_names.c \
 	tests/unit/api_machinery/line_diff.c \
 	tests/unit/api_machinery/patch.c \
 	tests/unit/api_machinery/patch_properties.c \

@@ -155,6 +155,7 @@ api_server_librest_a_SOURCES = \
 	api/server/session/state_call.c \
 	api/server/session/state_call.h \
 	api/server/session/state_list.c \
+	api/server/session/state_resource.c \
 	api/server/session/state_service.c \
 	api/server/session/state_watch.c \
 	api/server/verbs/subresource.c \

@@ -96,13 +96,11 @@ static void handle_status(struct grpc_call *call, const ProtobufCMessage *messag
 				    ? 0
 				    : atomic_load(s->config.certificates_expire_s);
 
-	if (!s->config.unlimited && !api_peer_is_master(call->peer)) {
-		grpc_finish(call, err_new(call->peer->verified ? ERR_FORBIDDEN : ERR_UNAUTHORIZED,
-					  call->peer->verified ? "the cluster status requires "
-								 "the group system:masters"
-							       : "Unauthorized"));
+	/* `tripod status` asks with an administrator's certificate while keys are replaced, and must not count as a user
+	 * of the old ones. */
+	if (!s->config.unlimited && !api_peer_is_master(call->peer) &&
+	    state_call_begin_path(call) == NULL)
 		return;
-	}
 	store_status_get(s->config.store, &st);
 	members = arena_alloc(call->arena, (st.member_count + 1) * sizeof(*members));
 	list = arena_alloc(call->arena, (st.member_count + 1) * sizeof(Tripod__V1__MemberStatus *));
@@ -145,6 +143,7 @@ static const struct grpc_method methods[] = {
 		.request = &tripod__v1__status_request__descriptor,
 		.response = &tripod__v1__cluster_status__descriptor,
 		.on_message = handle_status,
+		.on_done = state_call_done,
 	},
 	{
 		.path = "/tripod.v1.State/Get",
