@@ -169,6 +169,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/cloud_names.h \
 	api/machinery/tripod/cluster_network.c \
 	api/machinery/tripod/cluster_network.h \
+	api/machinery/tripod/fencing.h \
 	api/machinery/tripod/ingress_class.c \
 	api/machinery/tripod/ingress_class.h \
 	api/machinery/tripod/ingress_options.c \
