@@ -62,7 +62,8 @@ struct session {
 	uint64_t stay_until_ms; /* No further moves before. */
 	/* State of the link. */
 	struct link *link;
-	bool blocked; /* The link's queue is full. */
+	uint64_t link_ms; /* When it was opened. */
+	bool blocked;     /* The link's queue is full. */
 	char *master, *cluster, *virtual_ip, *other_virtual_ip;
 	uint64_t beat_sequence, moves;
 	enum heartbeat_state heartbeat;

@@ -15,6 +15,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "agent/fencing/guard_link.h"
 #include "agent/runtime/cgroup.h"
 #include "base/file.h"
 #include "base/processes.h"
@@ -87,6 +88,7 @@ struct err *host_unmount_below(const char *directory)
 
 struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 {
+	struct guard_link *guard = NULL;
 	struct cgroup_layout layout;
 	struct err *e;
 
@@ -104,7 +106,13 @@ struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 		e = cgroup_remove(&layout, cgroup);
 	if (e != NULL)
 		return err_wrap(e, "cannot end the processes of '%s'", directory);
-	return host_unmount_below(directory);
+	/* tripod-fence ends last, when its pods have no volumes. Most nodes have none. */
+	err_free(guard_link_open(directory, cgroup, false, &guard));
+	e = host_unmount_below(directory);
+	if (e == NULL && guard != NULL)
+		e = guard_link_end(guard);
+	guard_link_free(guard);
+	return e;
 }
 
 void host_cgroup_parents_remove(const char *cgroup)

@@ -371,6 +371,8 @@ static struct err *write_agent_config(struct cluster *c, const struct topology_n
 		set_text(c, &config, "images", cluster_path(c, "images"));
 		value_set(&c->arena, &config, "evictionHard", choose_thresholds(c));
 		set_text(c, &config, "kubeletDir", cluster_path(c, "%s/kubelet", n->name));
+		/* The nodes share the kernel of this machine, which none may reset. */
+		set_text(c, &config, "fencingWatchdog", "none");
 	}
 	return update_config(c, n, config, &options, ret_restart);
 }

@@ -504,6 +504,8 @@ static const struct key agent_keys[] = {
 	TEXT(config_agent, images, "images", false),
 	TEXT(config_agent, runtime, "runtime", false),
 	TEXT(config_agent, cgroup, "cgroup", false),
+	TEXT(config_agent, fencing_watchdog, "fencingWatchdog", false),
+	NUMBER(config_agent, fencing_lease_ms, "fencingLeaseMs", 5000, 600000),
 	{ "clusterDNS", KEY_TEXT_OR_EMPTY, offsetof(struct config_agent, cluster_dns), false, 0,
 	  0 },
 	TEXT(config_agent, service_cidr, "serviceCIDR", false),
@@ -784,6 +786,11 @@ static struct err *check_agent(struct config_agent *c, const char *file)
 				file));
 	all = config_errors_add(all, check_path(c->dir, "dir", file));
 	all = config_errors_add(all, check_path(c->pki, "pki", file));
+	if (c->fencing_watchdog[0] != '/' && strcmp(c->fencing_watchdog, "none") != 0)
+		all = config_errors_add(all, err_new(ERR_BAD_REQUEST,
+						     "%s: fencingWatchdog: must be the absolute "
+						     "path of a device, or \"none\"",
+						     file));
 	all = config_errors_add(all, check_path(c->images, "images", file));
 	return config_errors_add(all, check_path(c->cgroup, "cgroup", file));
 }
@@ -834,6 +841,8 @@ struct err *config_agent_load(const char *path, struct config_agent *ret)
 				      .ingress_https = 443,
 				      .eviction = eviction_defaults,
 				      .pressure_transition_ms = 300000,
+				      .fencing_watchdog = "/dev/watchdog",
+				      .fencing_lease_ms = 10000,
 				      .max_pods = NODE_PODS,
 				      .pod_pids_limit = -1,
 				      .log_level = "info",

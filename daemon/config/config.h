@@ -148,6 +148,8 @@ struct config_agent {
 	int64_t pressure_transition_ms;
 	const char *static_pods; /* Directory; "" = none. */
 	struct shutdown_plan shutdown;
+	const char *fencing_watchdog; /* Path of the device, or "none". */
+	int64_t fencing_lease_ms;
 	const char *log_format, *log_level;
 	const char *
 		service_cidr; /* "10.96.0.0/16", perhaps with an IPv6 range: that of the masters. */

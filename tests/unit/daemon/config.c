@@ -362,6 +362,21 @@ TEST(config, settings_of_an_agent_are_read)
 	config_agent_deinit(&c);
 }
 
+TEST(config, fencing_needs_a_watchdog_unless_it_is_told_otherwise)
+{
+	struct config_agent c;
+
+	CHECK(chdir(test_dir()) == 0);
+	CHECK_OK(config_agent_load(write_config("{" AGENT "}"), &c));
+	CHECK_STR(c.fencing_watchdog, "/dev/watchdog");
+	CHECK_INT(c.fencing_lease_ms, 10000);
+	config_agent_deinit(&c);
+	check_errors("{" AGENT ",\"fencingWatchdog\":\"None\"}",
+		     "conf: fencingWatchdog: must be the absolute path of a device, or \"none\"");
+	check_errors("{" AGENT ",\"fencingLeaseMs\":10}",
+		     "conf: fencingLeaseMs: must be a number from 5000 to 600000");
+}
+
 TEST(config, time_for_the_shutdown_of_a_node_is_read)
 {
 	struct config_agent c;
