@@ -21,6 +21,7 @@ SCRIPT_SUBJECTS = {
     "volume/": ["agent/volume", "agent/csi"],
     "install/": ["cli", "daemon"],
     "ctrl/scheduler": ["sched"],
+    "ctrl/fencing": ["ctrl", "agent/fencing"],
 }
 
 
