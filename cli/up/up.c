@@ -32,14 +32,19 @@ struct up_tuning {
 #define API_PORT         6443
 #define ETCD_PORT        2379
 
+static bool is_network_free(const struct topology *t)
+{
+	return !host_network_used(t->prefix, t->host_if) &&
+	       !host_network_used(t->prefix_v6, t->host_if);
+}
+
 static struct err *choose_network(struct cluster *c, struct topology_size size)
 {
 	unsigned wanted = topology_network_wanted(c->dir);
 
 	for (unsigned i = 0; i < TOPOLOGY_NETWORKS; i++) {
 		topology_fill(&c->topology, c->dir, (wanted + i) % TOPOLOGY_NETWORKS, size);
-		if (!host_network_used(c->topology.prefix, c->topology.host_if) &&
-		    !host_network_used(c->topology.prefix_v6, c->topology.host_if))
+		if (is_network_free(&c->topology))
 			return NULL;
 	}
 	return err_new(ERR_CONFLICT, "every network of 198.18.0.0/15 is in use on this machine");
@@ -137,19 +142,26 @@ static struct err *build_node_network(const struct topology *t, const struct top
 	return host_ip(n->netns, &node);
 }
 
-static struct err *build_network(const struct topology *t)
+/* A network counts as used once this machine has an address in it, so one lock covers both. */
+static struct err *plan_and_build_fabric(struct cluster *c, const struct up_size *size)
 {
-	if (!host_netns_exists(t->fabric)) {
-		scoped_buf root = { 0 };
-		scoped_buf fabric = { 0 };
+	const struct topology *t = &c->topology;
+	scoped_buf root = { 0 }, fabric = { 0 };
+	scoped_fd lock = -1;
 
-		topology_fabric_commands(t, &root, &fabric);
-		TRY(host_ip(NULL, &root));
-		TRY(host_ip(t->fabric, &fabric));
-	}
-	for (size_t i = 0; i < t->node_count; i++)
-		TRY(build_node_network(t, &t->nodes[i]));
-	return NULL;
+	TRY(host_networks_lock(&lock));
+	TRY(plan_cluster(c, size));
+	if (host_netns_exists(t->fabric))
+		return NULL;
+	if (!is_network_free(t))
+		return err_new(
+			ERR_CONFLICT,
+			"the network of this cluster, that of %s, is in use on this machine; "
+			"if another cluster has it, stop that with 'tripod down'",
+			t->virtual_ip);
+	topology_fabric_commands(t, &root, &fabric);
+	TRY(host_ip(NULL, &root));
+	return host_ip(t->fabric, &fabric);
 }
 
 /*
@@ -528,7 +540,7 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 	bool changed[TOPOLOGY_NODES_MAX] = { false };
 	const char *pod_range;
 
-	TRY(plan_cluster(c, size));
+	TRY(plan_and_build_fabric(c, size));
 	TRY(dir_make(cluster_path(c, "run"), 0755));
 	TRY(dir_make(cluster_path(c, "log"), 0755));
 	TRY(dir_make(cluster_path(c, "conf"), 0700));
@@ -540,7 +552,8 @@ static struct err *start_cluster(struct cluster *c, const struct up_size *size,
 	for (size_t i = c->topology.master_count; i < c->topology.node_count; i++)
 		TRY(write_agent_config(c, &c->topology.nodes[i], hollow, &changed[i]));
 	TRY(write_client_files(c));
-	TRY(build_network(&c->topology));
+	for (size_t i = 0; i < c->topology.node_count; i++)
+		TRY(build_node_network(&c->topology, &c->topology.nodes[i]));
 	return start_daemons(c, changed);
 }
 
