@@ -98,6 +98,8 @@ def unit_tests(directory: str, paths: list[str]) -> list[Test]:
         test = program_test(f"{directory}/{name}", directory, path, [])
         test.subjects += [name.replace("_", "/"), declared_in.get(path, "tests")]
         test.is_quick, test.is_unit = directory == "asan", True
+        if os.environ.get("LONG") != "yes":
+            test.job.command += ["--seed", "1"]  # The same commit gets the same verdict.
         tests.append(test)
     return tests
 
