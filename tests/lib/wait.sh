@@ -39,3 +39,15 @@ within() {
 	echo "not within $1 s"
 	return 1
 }
+
+have_ended() { # PID...
+	local wait_pid
+
+	for wait_pid; do
+		[ ! -e "/proc/$wait_pid" ] || return 1
+	done
+}
+# end_processes SIGNAL PID...: kill returns while they still hold their locks and ports; this does not.
+end_processes() {
+	kill -s "$1" "${@:2}" && until_ok 20 have_ended "${@:2}"
+}
