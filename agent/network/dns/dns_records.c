@@ -16,6 +16,7 @@
 #include <strings.h>
 
 #include "agent/network/dns/dns.h"
+#include "base/array.h"
 #include "base/encoding.h"
 
 #define LABELS_MAX 12
@@ -32,19 +33,12 @@ struct query {
 	size_t count;
 };
 
-/* Grows by doubling, since most answers have one record. */
 static void append_record(struct arena *a, struct dns_record **list, size_t *count,
 			  struct dns_record r)
 {
 	if (*count == DNS_RECORDS_MAX)
 		return;
-	if (*count == 0 || (*count >= 8 && (*count & (*count - 1)) == 0)) {
-		struct dns_record *larger = arena_alloc(a, max(*count * 2, 8) * sizeof(r));
-
-		if (*count > 0)
-			memcpy(larger, *list, *count * sizeof(r));
-		*list = larger;
-	}
+	ARENA_GROW_BY_COUNT(a, *list, *count);
 	(*list)[(*count)++] = r;
 }
 

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "api/machinery/cel/cel_ast.h"
+#include "base/array.h"
 #include "base/limits.h"
 
 #define START                                                                                      \
@@ -164,25 +165,14 @@ static struct cel_node *make_call(struct parser *p, const char *name, uint32_t a
 struct nodes {
 	struct cel_node **items;
 	bool *optional;
-	size_t count, cap;
+	size_t count;
 	bool any_optional;
 };
 
 static void append_node(struct parser *p, struct nodes *l, struct cel_node *n, bool optional)
 {
-	if (l->count == l->cap) {
-		size_t cap = l->cap == 0 ? 4 : 2 * l->cap;
-		struct cel_node **items = arena_alloc(p->arena, cap * sizeof(*items));
-		bool *flags = arena_alloc(p->arena, cap);
-
-		if (l->count > 0) {
-			memcpy(items, l->items, l->count * sizeof(*items));
-			memcpy(flags, l->optional, l->count);
-		}
-		l->items = items;
-		l->optional = flags;
-		l->cap = cap;
-	}
+	ARENA_GROW_BY_COUNT(p->arena, l->items, l->count);
+	ARENA_GROW_BY_COUNT(p->arena, l->optional, l->count);
 	l->any_optional = l->any_optional || optional;
 	l->optional[l->count] = optional;
 	l->items[l->count++] = n;
