@@ -59,6 +59,7 @@ tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/map.c \
 	tests/unit/base/mem.c \
 	tests/unit/base/metrics.c \
+	tests/unit/base/mountinfo.c \
 	tests/unit/base/parallel.c \
 	tests/unit/base/processes.c \
 	tests/unit/base/progress.c \
