@@ -242,7 +242,7 @@ static struct err *reconcile_states(struct store *s)
 	uint64_t applied = meta->applied_index;
 	uint64_t first = wal_first(s->wal);
 	uint64_t last = wal_last(s->wal);
-	bool empty = first > last || last == 0;
+	bool empty = first > last;
 	enum wal_place place;
 
 	if (s->meta.formed == WAL_NEW) {
@@ -254,7 +254,7 @@ static struct err *reconcile_states(struct store *s)
 		return NULL;
 	}
 	/* Its first entries were written before the cluster counted as formed. */
-	if (s->meta.conf_len > 0 && first == 0)
+	if (s->meta.conf_len > 0 && wal_is_new(s->wal))
 		return err_new(
 			ERR_CORRUPT,
 			"the data directory has no log: entries that this member acknowledged are "

@@ -450,7 +450,7 @@ void raft_loop_applied_jump(struct store *s)
 
 static uint32_t pick_trailing(struct store *s, uint64_t marker)
 {
-	uint64_t first = max(wal_first(s->wal), 1);
+	uint64_t first = wal_first(s->wal);
 	uint64_t bytes_max = min((uint64_t)TRAILING_BYTES, (uint64_t)s->space.disk_total / 8);
 	uint64_t low = 0;
 	uint64_t high = marker > first ? marker - first : 0;
@@ -657,7 +657,7 @@ struct err *raft_loop_start(struct store *s)
 		.conf = blob_bytes(meta->conf),
 	};
 	uint64_t last = wal_last(s->wal);
-	uint64_t first = max(wal_first(s->wal), 1);
+	uint64_t first = wal_first(s->wal);
 	size_t n = last >= first ? (size_t)(last - first + 1) : 0;
 	struct log_entry *entries = mem_zalloc(n * sizeof(*entries));
 	struct raft_fx fx;

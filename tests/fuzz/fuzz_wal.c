@@ -58,8 +58,7 @@ static bool read_log(struct sim_fs *fs, struct buf *out)
 	scoped_err struct err *e = wal_open(&config, &w);
 
 	ASSERT(e == NULL || e->code == ERR_CORRUPT);
-	for (uint64_t i = e == NULL ? max(wal_first(w), UINT64_C(1)) : 0;
-	     e == NULL && i <= wal_last(w); i++) {
+	for (uint64_t i = e == NULL ? wal_first(w) : 0; e == NULL && i <= wal_last(w); i++) {
 		struct log_entry entry;
 
 		ASSERT(wal_get(w, i, &entry) == NULL && wal_is_entry(entry.kind));
