@@ -44,14 +44,13 @@ def declarations(script: Path) -> dict[str, str]:
     for line in script.read_text(errors="replace").split("\n"):
         if not line.startswith("#"):
             break
-        if match := re.fullmatch(r"# (exclusive|quick|time-limit): *(.+)", line):
+        if match := re.fullmatch(r"# (exclusive|parts|quick|time-limit): *(.+)", line):
             found[match[1]] = match[2].strip()
     return found
 
 
-def script_test(script: Path, top: Path) -> Test:
+def script_test(script: Path, top: Path, declared: dict[str, str], part: str) -> Test:
     path = script.relative_to(top).as_posix()
-    declared = declarations(script)
     job = Job(
         f"e2e/{path}", [str(script)], pool=Pool.WAITING, after=[builds.RELEASE],
         exclusive=frozenset(declared.get("exclusive", "").split()),
@@ -60,6 +59,9 @@ def script_test(script: Path, top: Path) -> Test:
     if script.parent.name == "long":
         # They build packages, boot machines and measure.
         job.name, job.pool = f"long/e2e/{script.name}", Pool.ALONE
+    if part:
+        job.name += f"/{part}"
+        job.command.append(part)
     rows = (subjects for start, subjects in SCRIPT_SUBJECTS.items() if path.startswith(start))
     subjects = [f"tests/e2e/{path}", *next(rows, [script.parent.name])]
     return Test(job, subjects, is_quick=declared.get("quick") == "yes")
@@ -68,7 +70,11 @@ def script_test(script: Path, top: Path) -> Test:
 def script_tests(top: Path) -> list[Test]:
     """Also a script that is not executable, which then fails instead of being left out."""
     paths = [p for p in sorted(top.glob("*/*")) if p.parent.name not in ("check", "data")]
-    return [script_test(p, top) for p in paths if p.is_file() and not p.name.endswith("~")]
+    scripts = {p: declarations(p) for p in paths if p.is_file() and not p.name.endswith("~")}
+    return [
+        script_test(script, top, declared, part) for script, declared in scripts.items()
+        for part in declared.get("parts", "").split() or [""]
+    ]
 
 
 def program_test(name: str, directory: str, path: str, arguments: list[str]) -> Test:
