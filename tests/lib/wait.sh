@@ -2,6 +2,7 @@
 # Waiting for the scripts of tests/e2e. Local variables have a prefix, since the commands that these
 # functions run would see them instead of the script's own.
 
+# Like everything that waits here, it changes $!.
 pause() { # SECONDS
 	read -r -t "$1" _ <> <(:) || true
 }
