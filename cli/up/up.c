@@ -369,7 +369,7 @@ static struct err *write_agent_config(struct cluster *c, const struct topology_n
 	for (size_t i = 0; i < t->master_count; i++)
 		value_append(&c->arena, &masters,
 			     value_str(arena_address(&c->arena, t->nodes[i].address, API_PORT)));
-	set_text(c, &config, "name", n->name);
+	value_set_str(&c->arena, &config, "name", n->name);
 	set_text(c, &config, "dir", cluster_path(c, "%s", n->name));
 	set_text(c, &config, "pki", cluster_path(c, "%s/pki", n->name));
 	set_text(c, &config, "address", join_addresses(c, n->address, n->other_address));
