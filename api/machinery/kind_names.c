@@ -8,14 +8,15 @@
 
 bool kind_is_named(const struct schema *s, const struct schema_kind *k, const char *word)
 {
-	const char *dot = strchrnul(word, '.');
-	scoped_free char *name = mem_strndup(word, (size_t)(dot - word));
+	size_t len = strcspn(word, ".");
 	struct type t = kind_type(s, k);
+	char name[64] = ""; /* Names of kinds are DNS labels. */
 
-	if (name[0] == '\0' || (*dot == '.' && strcasecmp(type_group(t), dot + 1) != 0))
+	if (len == 0 || len >= sizeof(name) ||
+	    (word[len] == '.' && strcasecmp(type_group(t), word + len + 1) != 0))
 		return false;
-	for (char *c = name; *c != '\0'; c++)
-		*c = (char)tolower((unsigned char)*c);
+	for (size_t i = 0; i < len; i++)
+		name[i] = (char)tolower((unsigned char)word[i]);
 	return strcmp(schema_string(s, k->plural), name) == 0 ||
 	       strcmp(schema_string(s, k->singular), name) == 0 ||
 	       strcasecmp(type_name(t), name) == 0 || schema_list_has(s, k->shorts, name);

@@ -20,6 +20,7 @@ TEST(kind_names, a_word_names_the_preferred_version_of_a_stored_kind)
 		{ "pods.apps" },
 		{ "tokenreviews" },
 		{ "p" },
+		{ "pods012345678901234567890123456789012345678901234567890123456789" },
 		{ ".apps" },
 		{ "" },
 	};
