@@ -119,7 +119,8 @@ tests_sim_sim_SOURCES = \
 	tests/sim/membership.c \
 	tests/sim/sim.c \
 	tests/sim/sim.h \
-	tests/sim/watcher.c
+	tests/sim/watcher.c \
+	tests/sim/witness.c
 $(tests_sim_sim_OBJECTS): | $(pb_c_h)
 tests_sim_sim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rand_secure -Wl,--wrap=rand_secure_u64
 tests_sim_sim_LDADD = tests/sim/libsim.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
