@@ -204,6 +204,11 @@ bench-store: tripod tests/bench/etcdload
 	$(top_srcdir)/tests/bench/bench-store --build $(abs_top_builddir) $(BENCH_STORE_FLAGS)
 .PHONY: bench-store
 
+# The memory of a witness (docs/benchmarks.md), as root.
+bench-witness: tripod tests/bench/etcdload
+	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-witness
+.PHONY: bench-witness
+
 # The API under load, with nginx beside it and kube-apiserver after it (docs/benchmarks.md), as root. BENCH_API_FLAGS: see tests/bench/bench-api --help.
 EXTRA_PROGRAMS += tests/bench/watchload
 tests_bench_watchload_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)

@@ -387,7 +387,7 @@ static struct err *run_on_cluster(struct drill *d)
 	scoped_free char *haproxy = program_find("haproxy");
 	struct err *e;
 
-	if (t->master_count < 3 || t->agent_count < 2 || t->hollow_count > 0)
+	if (t->master_count + t->has_witness < 3 || t->agent_count < 2 || t->hollow_count > 0)
 		return err_new(ERR_CONFLICT, "a drill needs at least 3 masters and 2 agents, as "
 					     "'tripod up' has by default, and no hollow nodes");
 	if (d->uses_ingress && haproxy == NULL)

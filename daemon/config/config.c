@@ -234,6 +234,7 @@ static const struct key master_keys[] = {
 	TEXT(config_master, name, "name", true),
 	TEXT(config_master, address, "address", true),
 	TEXT(config_master, listen, "listen", false),
+	{ "witness", KEY_FLAG, offsetof(struct config_master, witness), false, 0, 0 },
 };
 
 static bool is_address(const char *text)
@@ -443,6 +444,8 @@ static struct err *config_take(struct config *c, yyjson_val *root, const char *f
 		all = config_errors_add(all, check_path(c->manifests, "manifests", file));
 	all = config_errors_add(all, config_read_network(c, file));
 	if (all == NULL)
+		all = config_check_witness(c, root, file);
+	if (all == NULL && !c->self->witness)
 		all = check_families(c, file);
 	all = config_errors_add(all, config_read_admission(c, root, file));
 	all = config_errors_add(all, config_read_cloud(c, root, file));
@@ -897,6 +900,7 @@ static const struct key cluster_keys[] = {
 	NUMBER(cluster_file, masters, "masters", 1, CLUSTER_FILE_MASTERS_MAX),
 	NUMBER(cluster_file, agents, "agents", 0, 100),
 	NUMBER(cluster_file, hollow, "hollow", 0, 10000),
+	{ "witness", KEY_FLAG, offsetof(struct cluster_file, witness), false, 0, 0 },
 };
 
 struct err *cluster_file_load(const char *path, struct cluster_file *ret)

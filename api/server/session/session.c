@@ -47,12 +47,13 @@ static void fill_view(const struct session *s, const struct store_status *st,
 	view->ca = s->server->config.keys == NULL ? 0 : atomic_load(&s->server->config.keys->ca);
 	view->master = list;
 	for (size_t i = 0; i < st->member_count; i++) {
+		if (st->members[i].witness)
+			continue;
 		tripod__v1__master__init(&masters[i]);
 		masters[i].name = (char *)st->members[i].name;
 		masters[i].api = (char *)st->members[i].api_url;
-		list[i] = &masters[i];
+		list[view->n_master++] = &masters[i];
 	}
-	view->n_master = st->member_count;
 }
 
 void session_send(struct session *s, const Tripod__V1__MasterMessage *m)
