@@ -35,8 +35,8 @@ master_libmaster_a_SOURCES = \
 	master/failover/liveness.h \
 	master/failover/verdict.c \
 	master/failover/verdict.h \
-	master/failover/witness.c \
-	master/failover/witness.h \
+	master/failover/observer.c \
+	master/failover/observer.h \
 	master/join_authority.c \
 	master/join_authority.h \
 	master/keys/cluster_keys.c \

@@ -285,7 +285,7 @@ static void on_message(void *data, const Tripod__V1__MasterMessage *m)
 			move_to_master(s, m->heartbeat->move_to);
 	}
 	if (m->probe != NULL)
-		session_witness(s, m->probe);
+		session_observer(s, m->probe);
 	if (m->answer != NULL && session_is(s, SESSION_CONNECTED))
 		on_answer(s, m->answer);
 }

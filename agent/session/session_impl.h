@@ -105,8 +105,8 @@ void session_send_cancel(struct session *s, uint64_t id);
 /* Drops the message if there is no connection, or it is busy. */
 void session_send_now(struct session *s, const Tripod__V1__AgentMessage *m);
 
-/* witness.c */
-void session_witness(struct session *s, const Tripod__V1__Probe *m);
+/* observer.c */
+void session_observer(struct session *s, const Tripod__V1__Probe *m);
 
 /* calls.c */
 void session_call(struct client *c, struct client_call *call);

@@ -96,7 +96,7 @@ static void send_view(struct session *s, bool welcome, uint64_t sequence, const 
 	session_send(s, &m);
 }
 
-/* ---- the agent as a witness ---- */
+/* ---- the agent as an observer ---- */
 
 static void send_probe(struct session_entry *e, const Tripod__V1__Probe *probe)
 {
@@ -115,14 +115,14 @@ static void handle_probe_result(struct session *s, const Tripod__V1__ProbeResult
 {
 	Tripod__V1__MasterReport report = TRIPOD__V1__MASTER_REPORT__INIT;
 	Tripod__V1__ProbeResult result = TRIPOD__V1__PROBE_RESULT__INIT;
-	scoped_free char *witness = mem_printf("node %s", s->node);
+	scoped_free char *observer = mem_printf("node %s", s->node);
 
 	if (s->probes == 0 || strlen(m->node) > NODE_NAME_MAX)
 		return;
 	s->probes--;
 	result.node = m->node;
 	result.answered = m->answered;
-	result.witness = witness;
+	result.witness = observer;
 	report.probe_result = &result;
 	probe_reports_publish(session_table_probe_reports(s->server->config.sessions),
 			      s->server->config.store, &report);
