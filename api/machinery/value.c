@@ -21,7 +21,7 @@
 struct header {
 	uint32_t cap;
 	uint32_t index_mask; /* 0: no index; SORTED: members are sorted by key. */
-	uint32_t *index;     /* Position + 1; 0: empty. */
+	uint32_t *index;     /* Position + 1; 0: empty. Its size follows from cap. */
 };
 #define SORTED UINT32_MAX
 static_assert(sizeof(struct header) == 16, "keeps items aligned");
@@ -54,8 +54,7 @@ void value_reserve(struct arena *a, struct value *v, size_t count)
 	h->index = NULL;
 	if (v->len > 0) {
 		memcpy(h + 1, v->items, v->len * size);
-		h->index = header_of(v)->index;
-		h->index_mask = header_of(v)->index_mask;
+		h->index_mask = header_of(v)->index_mask == SORTED ? SORTED : 0;
 	}
 	v->items = (struct value *)(void *)(h + 1);
 }
@@ -140,7 +139,7 @@ static struct member *sorted_find(const struct value *object, struct bytes key)
 	return NULL;
 }
 
-/* Updates the index after an append. Rebuilds it if it is missing or more than half full. */
+/* Updates the index after an append. Builds it if it is missing. */
 static void index_keep(struct arena *a, struct value *object)
 {
 	struct header *h = header_of(object);
@@ -154,13 +153,16 @@ static void index_keep(struct arena *a, struct value *object)
 	}
 	if (object->len < INDEX_FROM)
 		return;
-	if (h->index_mask != 0 && object->len * 2 <= h->index_mask + 1) {
+	if (h->index_mask != 0) {
 		index_put(h, object->members, object->len - 1);
 		return;
 	}
-	while (size < object->len * 4)
+	/* Allocated once for each capacity, since replaced indexes would stay in the arena. */
+	while (size < h->cap * 2)
 		size *= 2;
-	h->index = arena_zalloc(a, size * sizeof(*h->index));
+	if (h->index == NULL)
+		h->index = arena_alloc(a, size * sizeof(*h->index));
+	memset(h->index, 0, size * sizeof(*h->index));
 	h->index_mask = size - 1;
 	for (uint32_t i = 0; i < object->len; i++)
 		index_put(h, object->members, i);
@@ -461,7 +463,11 @@ struct value value_copy_shallow(struct arena *a, const struct value *container)
 	value_reserve(a, &out, container->len);
 	memcpy(out.items, container->items, container->len * element_size(container));
 	out.len = container->len;
-	if (out.type == VALUE_OBJECT && out.len >= INDEX_FROM)
+	if (out.type != VALUE_OBJECT || out.len < INDEX_FROM)
+		return out;
+	if (header_of(container)->index_mask == SORTED)
+		header_of(&out)->index_mask = SORTED;
+	else
 		index_keep(a, &out);
 	return out;
 }
