@@ -323,14 +323,15 @@ static bool makes_object(const struct parser *p)
 
 static struct cel_node *parse_object(struct parser *p)
 {
-	const char *text = printable_token(p, p->at++);
+	scoped_buf text = { 0 };
 	struct nodes l = { 0 };
 	struct cel_node *n;
 
+	buf_add_str(&text, printable_token(p, p->at++));
 	while (accept_sign(p, "."))
-		text = arena_printf(p->arena, "%s.%s", text, printable_token(p, p->at++));
+		buf_printf(&text, ".%s", printable_token(p, p->at++));
 	n = cel_node_new(p->arena, CEL_OP_MAP, p->at->at, 0);
-	n->name = text;
+	n->name = arena_text(p->arena, buf_bytes(&text));
 	p->at++;
 	while (!at_sign(p, "}")) {
 		bool optional = accept_sign(p, "?");
