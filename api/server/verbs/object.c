@@ -319,6 +319,8 @@ struct err *object_update(struct api_request *r, bool *ret_unchanged, struct byt
 	TRY(refuse_if_invalid(r, &errors));
 	if (st->warn != NULL && !status)
 		st->warn(r);
+	if (st->warn_status != NULL && status)
+		st->warn_status(r);
 	TRY(api_admit_validate(&ad));
 	*ret_unchanged = ownership_unchanged(r);
 	return NULL;
