@@ -2,8 +2,8 @@
 /*
  * Step: the tree. Lists and objects are arrays after a small header with their capacity and, for
  * large objects, a hash index, so that an object with 100,000 keys does not take quadratic time.
- * The index is built while members are appended; sorted objects use binary search. Operations that
- * move members discard the index.
+ * The index is built while members are appended; sorted objects use binary search. Removing a member
+ * discards the index.
  *
  * Removing a member moves all later ones; to remove many, build a new object.
  */
@@ -65,10 +65,13 @@ static void ensure_room(struct arena *a, struct value *v)
 		value_reserve(a, v, v->len == 0 ? 4 : (size_t)v->len * 2);
 }
 
-void value_moved(struct value *object)
+static uint32_t index_size(const struct header *h)
 {
-	if (object->members != NULL)
-		header_of(object)->index_mask = 0;
+	uint32_t size = 64;
+
+	while (size < h->cap * 2)
+		size *= 2;
+	return size;
 }
 
 /* Only adds the first of several equal keys, because the others are never found, and clients may
@@ -83,6 +86,40 @@ static void index_put(struct header *h, const struct member *members, uint32_t p
 			return;
 	}
 	h->index[at] = place + 1;
+}
+
+/* The header has an index of the size for its capacity. */
+static void fill_index(struct value *object)
+{
+	struct header *h = header_of(object);
+
+	h->index_mask = index_size(h) - 1;
+	memset(h->index, 0, index_size(h) * sizeof(*h->index));
+	for (uint32_t i = 0; i < object->len; i++)
+		index_put(h, object->members, i);
+}
+
+static bool has_ascending_keys(const struct value *object)
+{
+	for (uint32_t i = 1; i < object->len; i++) {
+		if (bytes_cmp(member_key(&object->members[i - 1]),
+			      member_key(&object->members[i])) >= 0)
+			return false;
+	}
+	return true;
+}
+
+void value_moved(struct value *object)
+{
+	if (object->members == NULL)
+		return;
+	header_of(object)->index_mask = 0;
+	if (object->len < INDEX_FROM)
+		return;
+	if (has_ascending_keys(object))
+		header_of(object)->index_mask = SORTED;
+	else if (header_of(object)->index != NULL)
+		fill_index(object);
 }
 
 /* Most keys that differ do so in length or first byte, and equal ones are often the schema's string. */
@@ -144,7 +181,6 @@ static void index_keep(struct arena *a, struct value *object)
 {
 	struct header *h = header_of(object);
 	struct member *last = &object->members[object->len - 1];
-	uint32_t size = 64;
 
 	if (h->index_mask == SORTED) {
 		if (object->len == 1 || bytes_cmp(member_key(last - 1), member_key(last)) < 0)
@@ -158,14 +194,9 @@ static void index_keep(struct arena *a, struct value *object)
 		return;
 	}
 	/* Allocated once for each capacity, since replaced indexes would stay in the arena. */
-	while (size < h->cap * 2)
-		size *= 2;
 	if (h->index == NULL)
-		h->index = arena_alloc(a, size * sizeof(*h->index));
-	memset(h->index, 0, size * sizeof(*h->index));
-	h->index_mask = size - 1;
-	for (uint32_t i = 0; i < object->len; i++)
-		index_put(h, object->members, i);
+		h->index = arena_alloc(a, index_size(h) * sizeof(*h->index));
+	fill_index(object);
 }
 
 struct member *value_member(const struct value *object, struct bytes key)
@@ -351,8 +382,9 @@ void value_remove_member(struct value *object, struct member *m)
 
 	memmove(m, m + 1, (object->len - at - 1) * sizeof(*m));
 	object->len--;
+	/* The next append builds it again; doing so here would make many removals slow. */
 	if (header_of(object)->index_mask != SORTED)
-		value_moved(object);
+		header_of(object)->index_mask = 0;
 }
 
 void value_filter(struct value *object, bool (*stays)(const struct value *v))
