@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes conditions, and reads and writes times, in status trees. Pure. */
+/* Reads and writes conditions and times in status trees. Pure. */
 #ifndef CTRL_CONDITIONS_H
 #define CTRL_CONDITIONS_H
 
-#include "api/machinery/condition.h"
+#include "api/machinery/value.h"
 
 /* Unix time as metav1.Time. */
 struct value condition_time(struct arena *a, int64_t seconds);
@@ -14,6 +14,9 @@ int64_t condition_seconds(const struct value *time); /* 0 if not set. */
  */
 int64_t condition_later(int64_t at_s, const struct value *seconds);
 
+/* Finds a condition by type in status.conditions, or returns NULL. */
+struct value *condition_find(const struct value *status, const char *type);
+bool condition_is(const struct value *status, const char *type, const char *is);
 void condition_remove(struct value *status, const char *type);
 
 struct condition {

@@ -24,7 +24,7 @@ struct resources {
 	int64_t memory;
 	int64_t ephemeral_storage;
 	struct scalar *scalars;
-	uint32_t scalar_count, scalar_cap;
+	uint32_t scalar_count;
 };
 
 struct host_port {

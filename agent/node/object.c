@@ -13,7 +13,6 @@
 
 #include "agent/node/node.h"
 #include "api/machinery/codec/json.h"
-#include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
@@ -220,7 +219,13 @@ static void get_conditions(const struct node_state *s, struct condition c[CONDIT
 
 static const struct value *find_condition(const struct value *node, const char *type)
 {
-	return condition_find(value_get(node, "status"), type);
+	const struct value *list = value_path(node, "status.conditions");
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		if (value_is(value_get(value_at(list, i), "type"), type))
+			return value_at(list, i);
+	}
+	return NULL;
 }
 
 /* Kubelet's conditions, and SetupIncomplete from the first time that it is true. Returns their

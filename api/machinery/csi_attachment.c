@@ -28,11 +28,12 @@ const char *csi_unique_name(struct arena *a, const char *driver, const char *han
 /* Kubernetes' names of such volumes (GetVolumeName). */
 static const char *join_names(struct arena *a, const struct value *list)
 {
-	scoped_buf text = { 0 };
+	const char *text = "";
 
 	for (size_t i = 0; i < value_count(list); i++)
-		buf_printf(&text, "%s%s", i > 0 ? "," : "", value_cstr(a, value_at(list, i)));
-	return arena_text(a, buf_bytes(&text));
+		text = arena_printf(a, "%s%s%s", text, i > 0 ? "," : "",
+				    value_cstr(a, value_at(list, i)));
+	return text;
 }
 
 struct attachable attachable_read(struct arena *a, const struct value *spec)

@@ -114,14 +114,9 @@ void wal_index_deinit(struct wal *w)
 	free(w->slots);
 }
 
-bool wal_is_new(const struct wal *w)
-{
-	return w->count == 0 && w->next == 0;
-}
-
 uint64_t wal_first(const struct wal *w)
 {
-	return w->count > 0 ? w->first : wal_last(w) + 1;
+	return w->count > 0 ? w->first : w->next;
 }
 
 uint64_t wal_last(const struct wal *w)
@@ -141,7 +136,7 @@ uint64_t wal_term(const struct wal *w, uint64_t index)
 enum wal_place wal_place(const struct wal *w, uint64_t index, uint64_t term)
 {
 	uint64_t first = wal_first(w), last = wal_last(w);
-	bool empty = first > last;
+	bool empty = first > last || last == 0;
 
 	if (index == 0 && (empty || first == 1))
 		return WAL_GOES_ON;

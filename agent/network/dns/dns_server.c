@@ -109,13 +109,6 @@ static void release_part(struct dns_server *s)
 
 /* ---- answers ---- */
 
-static void answer_query(struct dns_server *s, struct bytes query, bool tcp, struct dns_reply *ret)
-{
-	arena_reset(&s->arena);
-	s->dns.services = dns_saved_services(s->config.names);
-	dns_answer(&s->dns, query, tcp, s->rotate++, &s->arena, ret);
-}
-
 static void send_udp(struct udp *u, const struct sockaddr_storage *to, socklen_t len,
 		     struct bytes message)
 {
@@ -209,7 +202,8 @@ static void on_udp_query(struct udp *u, struct bytes query, const struct sockadd
 	struct relay *r;
 
 	metric_add(&dns_udp, 1);
-	answer_query(s, query, false, &reply);
+	arena_reset(&s->arena);
+	dns_answer(&s->dns, query, false, s->rotate++, &s->arena, &reply);
 	if (reply.outcome != DNS_IGNORED && !is_client_allowed(u, from)) {
 		buf_reset(&reply.out);
 		dns_fail(query, DNS_REFUSED, &reply.out);
@@ -279,7 +273,8 @@ static void on_tcp_query(struct tcp_client *c, struct bytes query)
 	struct relay *r;
 
 	metric_add(&dns_tcp, 1);
-	answer_query(s, query, true, &reply);
+	arena_reset(&s->arena);
+	dns_answer(&s->dns, query, true, s->rotate++, &s->arena, &reply);
 	if (reply.outcome != DNS_IGNORED && !c->allowed) {
 		buf_reset(&reply.out);
 		dns_fail(query, DNS_REFUSED, &reply.out);
@@ -305,7 +300,7 @@ static void on_tcp_data(struct conn *conn, struct bytes data)
 
 	loop_timer_start(&c->idle, TCP_IDLE_MS);
 	buf_add(&c->input, data.data, data.len);
-	while (c->input.len >= 2 && !c->server->closing) {
+	while (c->input.len >= 2) {
 		size_t len = (size_t)c->input.data[0] << 8 | c->input.data[1];
 
 		if (c->input.len < len + 2)
@@ -406,7 +401,7 @@ struct err *dns_server_open(const struct dns_server_config *config, struct dns_s
 	s->udp.fd = -1;
 	s->config = *config;
 	s->domain = mem_strdup(config->domain);
-	s->dns = (struct dns_config){ .domain = s->domain };
+	s->dns = (struct dns_config){ .services = config->services, .domain = s->domain };
 	ip_parse(BYTES_STR(config->address), &s->dns.server);
 	list_init(&s->clients);
 	arena_init(&s->arena, 0);

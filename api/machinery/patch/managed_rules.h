@@ -28,7 +28,10 @@ struct managed_change {
 	const struct value *object;
 	struct managed_versions *versions;  /* Set after _open; NULL: convert by field names. */
 	struct apply_difference difference; /* In the version of the type. */
-	struct managed_other *others;       /* The same in the versions compared so far. */
+	/* Cache for the other version used last. */
+	struct bytes other_version;
+	struct apply_difference other;
+	bool other_gone;
 };
 void managed_change_open(struct managed_change *c, struct arena *a, struct type t,
 			 const char *subresource, const struct value *old,

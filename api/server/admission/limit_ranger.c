@@ -10,7 +10,6 @@
 #include "api/server/strategy/core/pod_resources.h"
 #include "api/server/strategy/resource_rules.h"
 #include "base/array.h"
-#include "base/limits.h"
 
 #define ANNOTATION "kubernetes.io/limit-ranger"
 
@@ -18,7 +17,6 @@ struct limit_run {
 	struct admission *ad;
 	const struct value *resources; /* Resources of a claim. */
 	struct value *pod;
-	size_t defaults;       /* Values that were added to it. */
 	struct value reported; /* Set of reported problems. */
 	const char **problems;
 	size_t problem_count, problem_cap;
@@ -50,14 +48,12 @@ static struct err *each_range(struct admission *ad,
 
 /* ---- defaults ---- */
 
-/* Adds "cpu, memory request for container c" to the note for the resources that it sets. Maps in a tree
+/* Returns the names of the resources that were set, such as "cpu, memory", or NULL. Maps in a tree
  * are sorted. */
-static void fill_defaults(struct limit_run *run, struct value *container, const char *what,
-			  const char *which, const struct value *defaults, struct buf *note)
+static const char *fill_defaults(struct arena *a, struct value *resources, const char *which,
+				 const struct value *defaults)
 {
-	struct arena *a = run->ad->r->a;
-	struct value *resources = value_need_object(a, container, "resources");
-	size_t before = run->defaults;
+	const char *names = NULL;
 
 	for (EACH(i, defaults)) {
 		struct bytes name = member_key(&defaults->members[i]);
@@ -66,34 +62,33 @@ static void fill_defaults(struct limit_run *run, struct value *container, const 
 		if (value_get_key(map, name) != NULL)
 			continue;
 		value_set_key(a, map, name, defaults->members[i].value);
-		if (note->len > 0)
-			buf_add_str(note, run->defaults == before ? "; " : ", ");
-		buf_add(note, name.data, name.len);
-		run->defaults++;
+		names = arena_printf(a, "%s%s%.*s", names != NULL ? names : "",
+				     names != NULL ? ", " : "", (int)name.len,
+				     (const char *)name.data);
 	}
-	if (run->defaults > before)
-		buf_printf(note, " %s for %s %s",
-			   strcmp(which, "limits") == 0 ? "limit" : "request", what,
-			   value_cstr(a, value_get(container, "name")));
+	return names;
 }
 
-static void fill_containers(struct limit_run *run, const char *list, const char *what,
+static void fill_containers(struct arena *a, struct value *pod, const char *list, const char *what,
 			    const struct value *limit, struct buf *note)
 {
-	const struct value *containers = value_get(value_get(run->pod, "spec"), list);
-	struct arena *a = run->ad->r->a;
+	const struct value *containers = value_get(value_get(pod, "spec"), list);
 
-	for (size_t i = 0;
-	     i < value_count(containers) && run->defaults <= (size_t)LIMIT_OBJECT_VALUES; i++) {
-		struct value *container = value_at(containers, i);
+	for (EACH(i, containers)) {
+		struct value *container = value_at(containers, i),
+			     *resources = value_need_object(a, container, "resources");
+		const char *name = value_cstr(a, value_get(container, "name"));
+		const char *limits =
+			fill_defaults(a, resources, "limits", value_get(limit, "default"));
+		const char *requests =
+			fill_defaults(a, resources, "requests", value_get(limit, "defaultRequest"));
 
-		/* The note names requests first, the schema limits. */
-		if (value_count(value_get(limit, "default")) > 0)
-			value_need_object(a, value_need_object(a, container, "resources"),
-					  "limits");
-		fill_defaults(run, container, what, "requests", value_get(limit, "defaultRequest"),
-			      note);
-		fill_defaults(run, container, what, "limits", value_get(limit, "default"), note);
+		if (requests != NULL)
+			buf_printf(note, "%s%s request for %s %s", note->len > 0 ? "; " : "",
+				   requests, what, name);
+		if (limits != NULL)
+			buf_printf(note, "%s%s limit for %s %s", note->len > 0 ? "; " : "", limits,
+				   what, name);
 	}
 }
 
@@ -110,8 +105,8 @@ static bool visit_defaults(void *data, const char *key, int64_t revision, struct
 
 		if (!value_is(value_get(limit, "type"), "Container"))
 			continue;
-		fill_containers(run, "containers", "container", limit, &note);
-		fill_containers(run, "initContainers", "init container", limit, &note);
+		fill_containers(a, run->pod, "containers", "container", limit, &note);
+		fill_containers(a, run->pod, "initContainers", "init container", limit, &note);
 	}
 	if (note.len > 0)
 		value_set(a,
@@ -129,8 +124,7 @@ struct err *limit_ranger_mutate(struct admission *ad)
 
 	if (!is_pod(ad) || metadata_is_deleting(&ad->r->old))
 		return NULL;
-	TRY(each_range(ad, visit_defaults, &run));
-	return value_check_count(run.defaults);
+	return each_range(ad, visit_defaults, &run);
 }
 
 /* ---- minimum, maximum and ratio ---- */
