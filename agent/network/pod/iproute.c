@@ -5,6 +5,7 @@
  * The programs take the place of netlink requests, since routes change only when nodes join or leave.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -161,13 +162,15 @@ static void on_list_failed(struct loop_later *later)
 void iproute_list(struct iproute *i, bool v6, void (*learned)(void *data, const struct value *list),
 		  void *data)
 {
+	/* Warnings would stand in the JSON text. */
+	scoped_fd null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	struct err *e;
 
 	i->learned = learned;
 	i->learned_data = data;
 	i->busy = true;
 	i->process = (struct loop_process){ .argv = list_argv[v6],
-					    .fds = { -1, -1, -1 },
+					    .fds = { -1, -1, null },
 					    .extra_fds = { -1, -1 },
 					    .output_max = LIST_BYTES,
 					    .timeout_ms = TIMEOUT_MS,
