@@ -23,6 +23,7 @@
 #include "agent/pod/hostname.h"
 #include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/volume/volume_plan.h"
 #include "base/log.h"
 #include "base/sm.h"
 
@@ -142,7 +143,7 @@ static void record_success(struct sandbox_flow *f)
 	r->retry_delay_ms = 0;
 	switch (f->type) {
 	case POD_SET_UP_VOLUMES:
-		r->volumes_ready = true;
+		r->volumes_ready = volume_plan_same_use(&f->tree->pod, &w->tree->pod);
 		break;
 	case POD_CREATE_SANDBOX:
 		r->sandbox = SANDBOX_READY;
@@ -236,7 +237,7 @@ static void start_volumes(struct sandbox_flow *f, bool set_up)
 	sm_move(&f->sm, FLOW_VOLUMES);
 	f->volumes = (struct pod_volumes_request){
 		.done = on_volumes,
-		.pod = &f->tree->pod,
+		.pod = volume_plan_without_unused(&f->a, &f->tree->pod),
 		.uid = f->w->uid,
 		.dir = f->dir,
 		.memory_bytes = oci_pod_limits(&f->tree->pod).memory_bytes,

@@ -15,6 +15,7 @@
 #define LOG_COMPONENT "pods"
 #include "agent/disk/remove.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/volume/volume_plan.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
@@ -383,8 +384,9 @@ void pod_worker_set_tree(struct pod_worker *w, struct pod_tree *tree)
 
 	/* Labels and annotations are visible in downward API files, so the volumes are set up
 	 * again. */
-	if (w->record.volumes_ready && any_member_differs(w->tree, tree, desired_members, 2) &&
-	    value_count(value_path(&tree->pod, "spec.volumes")) > 0)
+	if (w->record.volumes_ready && value_count(value_path(&tree->pod, "spec.volumes")) > 0 &&
+	    (any_member_differs(w->tree, tree, desired_members, 2) ||
+	     !volume_plan_same_use(&w->tree->pod, &tree->pod)))
 		w->record.volumes_ready = false;
 	check_ephemeral_count(w, tree);
 	pod_back_offs_reset(&w->record, &tree->pod);

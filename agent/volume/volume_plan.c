@@ -13,6 +13,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "base/limits.h"
+#include "base/map.h"
 
 #define SOURCES_MAX 256 /* Maximum number of objects for one pod. */
 
@@ -272,6 +273,73 @@ struct err *volume_plan_make(struct arena *a, const struct value *pod, struct vo
 	}
 	*ret = p;
 	return NULL;
+}
+
+static void add_used(struct map *names, const struct value *container)
+{
+	static const char *const fields[] = { "volumeMounts", "volumeDevices" };
+	const struct value *env = value_get(container, "env");
+
+	for (size_t i = 0; i < value_count(env); i++) {
+		const struct value *name =
+			value_path(value_at(env, i), "valueFrom.fileKeyRef.volumeName");
+
+		if (name != NULL)
+			map_set(names, value_bytes(name), names);
+	}
+	for (size_t f = 0; f < ARRAY_SIZE(fields); f++) {
+		const struct value *uses = value_get(container, fields[f]);
+
+		for (size_t i = 0; i < value_count(uses); i++)
+			map_set(names, value_bytes(value_get(value_at(uses, i), "name")), names);
+	}
+}
+
+static struct value list_used(struct arena *a, const struct value *pod)
+{
+	static const char *const lists[] = { "initContainers", "containers",
+					     "ephemeralContainers" };
+	const struct value *spec = value_get(pod, "spec"), *volumes = value_get(spec, "volumes");
+	struct value used = value_list();
+	struct map names = { 0 };
+
+	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
+		const struct value *list = value_get(spec, lists[l]);
+
+		for (size_t i = 0; i < value_count(list); i++)
+			add_used(&names, value_at(list, i));
+	}
+	for (size_t i = 0; i < value_count(volumes); i++)
+		if (map_get(&names, value_bytes(value_get(value_at(volumes, i), "name"))) != NULL)
+			value_append(a, &used, *value_at(volumes, i));
+	map_deinit(&names);
+	return used;
+}
+
+const struct value *volume_plan_without_unused(struct arena *a, const struct value *pod)
+{
+	const struct value used = list_used(a, pod);
+	struct value *copy;
+
+	if (value_count(&used) == value_count(value_path(pod, "spec.volumes")))
+		return pod;
+	copy = ARENA_NEW(a, struct value);
+	*copy = value_copy_deep(a, pod);
+	value_set(a, value_need_object(a, copy, "spec"), "volumes", used);
+	return copy;
+}
+
+bool volume_plan_same_use(const struct value *before, const struct value *after)
+{
+	scoped_arena a = { 0 };
+	struct value was, is;
+
+	if (value_count(value_path(after, "spec.ephemeralContainers")) == 0)
+		return true;
+	arena_init(&a, 512);
+	was = list_used(&a, before);
+	is = list_used(&a, after);
+	return value_count(&was) == value_count(&is);
 }
 
 const struct volume *volume_plan_find(const struct volume_plan *p, const char *name)

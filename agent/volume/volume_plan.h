@@ -55,6 +55,13 @@ struct volume_plan {
  */
 struct err *volume_plan_make(struct arena *a, const struct value *pod,
 			     struct volume_plan *ret) MUST_CHECK;
+/*
+ * The pod without the volumes that no container names. kubelet does not set them up, so they neither
+ * hold a disk nor keep the pod waiting. Borrows from the pod.
+ */
+const struct value *volume_plan_without_unused(struct arena *a, const struct value *pod);
+/* Whether two versions of a pod use the same volumes; an ephemeral container can add to them. */
+bool volume_plan_same_use(const struct value *before, const struct value *after);
 const struct volume *volume_plan_find(const struct volume_plan *p, const char *name);
 /* Name of the first volume that needs an object; "" = none. */
 const char *volume_plan_user(const struct volume_plan *p, const struct volume_source *source);
