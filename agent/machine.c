@@ -33,6 +33,7 @@
 #include "agent/shutdown/shutdown.h"
 #include "agent/static/static_pods.h"
 #include "agent/usage/node_usage.h"
+#include "agent/volume/kubelet_paths.h"
 #include "agent/volume/local_path.h"
 #include "agent/volume/volume.h"
 #include "api/machinery/metadata.h"
@@ -295,12 +296,20 @@ static void on_attach_limit(void *data, const char *pod_uid, const char *message
 		agent_pods_reject(m->pods, pod_uid, "VolumeAttachmentLimitExceeded", message);
 }
 
+/* NULL = none. */
+static const char *get_kubelet_dir(const struct machine_config *c)
+{
+	if (c->kubelet_dir == NULL)
+		return KUBELET_DEFAULT_DIR;
+	return c->kubelet_dir[0] != '\0' ? c->kubelet_dir : NULL;
+}
+
 static void open_csi(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
-	const char *dir = c->kubelet_dir != NULL ? c->kubelet_dir : "/var/lib/kubelet";
+	const char *dir = get_kubelet_dir(c);
 
-	if (dir[0] == '\0')
+	if (dir == NULL)
 		return;
 	m->csi_plugins =
 		csi_plugins_open(&(struct csi_plugins_config){ .loop = c->loop,
@@ -349,6 +358,7 @@ static struct err *open_storage(struct machine *m)
 		.remover = m->remover,
 		.csi = m->csi_mounts,
 		.gate = fencing_gate(m->fencer),
+		.kubelet = get_kubelet_dir(c),
 		.on_warning = on_volume_warning,
 		.selinux = &m->selinux,
 		.on_change = on_change,
@@ -435,7 +445,7 @@ static struct err *limit_pods(struct machine *m)
 static const char *kubelet_seccomp_dir(struct machine *m)
 {
 	const char *dir =
-		m->config.kubelet_dir != NULL ? m->config.kubelet_dir : "/var/lib/kubelet";
+		m->config.kubelet_dir != NULL ? m->config.kubelet_dir : KUBELET_DEFAULT_DIR;
 
 	return dir[0] != '\0' ? join_path(m, dir, "seccomp") : NULL;
 }

@@ -6,6 +6,8 @@ agent_volume_libvolume_a_SOURCES = \
 	agent/volume/atomic_writer.h \
 	agent/volume/downward.c \
 	agent/volume/downward.h \
+	agent/volume/kubelet_paths.c \
+	agent/volume/kubelet_paths.h \
 	agent/volume/local_path.c \
 	agent/volume/local_path.h \
 	agent/volume/sources.c \

@@ -35,6 +35,7 @@ struct volumes_config {
 	struct worker *remover;
 	struct csi_mounts *csi;  /* Must outlive the volumes; NULL = no CSI volumes. */
 	struct mount_gate *gate; /* Likewise; NULL = none. */
+	const char *kubelet;     /* Likewise; see kubelet_paths.h. */
 	/* Where iSCSI and Fibre Channel disks appear; NULL = /sys and /dev. */
 	const struct scsi_roots *disks;
 	const struct selinux_policy *selinux; /* NULL = off. */

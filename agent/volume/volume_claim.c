@@ -735,6 +735,13 @@ const char *volume_claims_plugin(const struct volume_claims *c, const char *volu
 	return k == NULL ? NULL : k->plugin;
 }
 
+const char *volume_claims_bound_name(const struct volume_claims *c, const char *volume)
+{
+	const struct claim *k = find_claim(c, volume);
+
+	return k == NULL || k->plugin == NULL ? NULL : k->pv;
+}
+
 bool volume_claims_sets_group(const struct volume_claims *c, const char *volume)
 {
 	const struct claim *k = find_claim(c, volume);

@@ -57,6 +57,8 @@ size_t volume_claims_groups(const struct volume_claims *c, struct arena *a, uint
 bool volume_claims_is_block(const struct volume_claims *c, const char *volume);
 /* "kubernetes.io/csi"; NULL: the PersistentVolume has not been read, or there is none. */
 const char *volume_claims_plugin(const struct volume_claims *c, const char *volume);
+/* The name of the PersistentVolume; NULL in the same cases. */
+const char *volume_claims_bound_name(const struct volume_claims *c, const char *volume);
 /* Whether it is an export or may be a device, which volume_claims_mount mounts or attaches. */
 bool volume_claims_will_mount(const struct volume_claims *c, const char *volume);
 /* Whether volume_claims_mount may wait for a device or a server for minutes. */

@@ -16,6 +16,7 @@
 #include "agent/disk/mount.h"
 #include "agent/selinux/selinux_host.h"
 #include "agent/volume/atomic_writer.h"
+#include "agent/volume/kubelet_paths.h"
 #include "agent/volume/volume_host.h"
 #include "agent/volume/volume_metrics.h"
 #include "agent/volume/volume_share.h"
@@ -253,6 +254,42 @@ static struct err *set_up_volume(struct volume_pod *p, size_t i)
 	return e;
 }
 
+const char *volume_files_kubelet_path(struct volume_pod *p, const struct volume *v)
+{
+	const char *bound = volume_claims_bound_name(p->claims, v->name);
+	const bool is_block = volume_claims_is_block(p->claims, v->name);
+	char plugin[VOLUME_PLUGIN_MAX];
+
+	if (p->kubelet_dir == NULL || v->kind == VOLUME_HOST_PATH || v->kind == VOLUME_IMAGE ||
+	    (v->kind == VOLUME_CLAIM && !is_block && !volume_claims_will_mount(p->claims, v->name)))
+		return NULL;
+	volume_plugin_name(p->claims, v, plugin);
+	*strchr(plugin, '/') = '~';
+	return arena_printf(&p->work, "%s/%s/%s/%s", p->kubelet_dir,
+			    is_block ? "volumeDevices" : "volumes", plugin,
+			    bound != NULL ? bound : v->name);
+}
+
+static struct err *add_kubelet_paths(struct volume_pod *p)
+{
+	TRY(kubelet_paths_add_pod(p->kubelet_dir, p->dir));
+	for (size_t i = 0; i < p->plan.count; i++) {
+		const struct volume *v = &p->plan.volumes[i];
+		const char *path = volume_files_kubelet_path(p, v);
+		const char *source = arena_printf(&p->work, "%s/%s", p->dir, v->dir);
+		enum kubelet_path_kind kind = KUBELET_PATH_OWN;
+
+		if (v->kind == VOLUME_CLAIM) {
+			source = volume_claims_path(p->claims, v->name);
+			kind = volume_claims_is_block(p->claims, v->name) ? KUBELET_PATH_DEVICE
+									  : KUBELET_PATH_PERSISTENT;
+		}
+		if (path != NULL)
+			TRY(kubelet_paths_add_volume(path, kind, source));
+	}
+	return NULL;
+}
+
 void volume_files_write(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
@@ -272,4 +309,6 @@ void volume_files_write(struct loop_job *job)
 		p->error = write_ownership_marker(p);
 		p->group_is_set = p->error == NULL;
 	}
+	if (p->error == NULL && p->kubelet_dir != NULL)
+		p->kubelet_error = add_kubelet_paths(p);
 }

@@ -18,11 +18,41 @@ static bool is_read_only(enum volume_kind kind)
 	       kind == VOLUME_PROJECTED || kind == VOLUME_IMAGE;
 }
 
-static struct err *prepare_propagation(const struct value *mount, struct pod_mount *m)
+static bool holds_kubelet_pods(const char *kubelet, const char *path)
+{
+	size_t len = strlen(kubelet);
+
+	while (len > 0 && kubelet[len - 1] == '/')
+		len--;
+	if (strncmp(path, kubelet, len) != 0)
+		return false;
+	if (strncmp(path + len, "/pods", strlen("/pods")) == 0)
+		len += strlen("/pods");
+	return path[len + strspn(path + len, "/")] == '\0';
+}
+
+/*
+ * kubelet's emptyDir is a plain directory, so log collectors ask for no propagation to read those of
+ * later pods. Here it is a mount (kubelet_paths.h). recursiveReadOnly excludes propagation.
+ */
+static bool needs_later_mounts(const struct volumes *all, const struct volume *v,
+			       const struct value *mount, const char *source)
+{
+	const struct value *recursive = value_get(mount, "recursiveReadOnly");
+
+	return v->kind == VOLUME_HOST_PATH && all->config.kubelet != NULL &&
+	       value_get(mount, "mountPropagation") == NULL &&
+	       (recursive == NULL || value_is(recursive, "Disabled")) &&
+	       holds_kubelet_pods(all->config.kubelet, source);
+}
+
+static struct err *prepare_propagation(const struct value *mount, bool from_node,
+				       struct pod_mount *m)
 {
 	const struct value *mode = value_get(mount, "mountPropagation");
-	bool from_node = value_is(mode, "HostToContainer"), both = value_is(mode, "Bidirectional");
+	const bool both = value_is(mode, "Bidirectional");
 
+	from_node |= value_is(mode, "HostToContainer");
 	m->propagation = both ? "rshared" : from_node ? "rslave" : "rprivate";
 	return both || from_node ? disk_share_mount(m->source, from_node) : NULL;
 }
@@ -93,7 +123,8 @@ struct err *volume_mount_of(struct pod_volumes *base, const struct value *pod, c
 		m.source = m.image;
 	else
 		m.source = arena_printf(a, "%s/%s", dir, found->dir);
-	TRY(prepare_propagation(mount, &m)); /* A subPath's mount takes it over. */
+	/* A subPath's mount takes it over. */
+	TRY(prepare_propagation(mount, needs_later_mounts(v, found, mount, m.source), &m));
 	if (sub_path != NULL && sub_path[0] != '\0')
 		TRY(bind_sub_path(a, dir, found, ret->container, sub_path, &m.source));
 	m.destination = destination[0] == '/' ? destination : arena_printf(a, "/%s", destination);

@@ -14,6 +14,7 @@
 
 #define LOG_COMPONENT "volume"
 #include "agent/san/san.h"
+#include "agent/volume/kubelet_paths.h"
 #include "agent/volume/volume_host.h"
 #include "api/machinery/metadata.h"
 #include "base/log.h"
@@ -120,6 +121,8 @@ static void free_job_output(struct volume_pod *p)
 	p->objects = NULL;
 	p->files = NULL;
 	p->group_warning = NULL;
+	err_free(p->kubelet_error);
+	p->kubelet_error = NULL;
 	arena_reset(&p->work);
 }
 
@@ -132,6 +135,9 @@ static void on_files_written(struct loop_job *job)
 	mount_gate_leave(&p->pass, e);
 	if (p->group_warning != NULL && config->on_warning != NULL)
 		config->on_warning(config->data, p->uid, "AlreadyMountedVolume", p->group_warning);
+	if (p->kubelet_error != NULL && config->on_warning != NULL)
+		config->on_warning(config->data, p->uid, "FailedKubeletPaths",
+				   p->kubelet_error->message);
 	if (p->worker != NULL)
 		worker_free(p->worker);
 	p->worker = NULL;
@@ -141,13 +147,18 @@ static void on_files_written(struct loop_job *job)
 
 static struct err *enter_gate(struct volume_pod *p)
 {
-	const char **paths = arena_zalloc(&p->work, (p->plan.count + 1) * sizeof(*paths));
+	const char **paths = arena_zalloc(&p->work, (2 * p->plan.count + 1) * sizeof(*paths));
 	size_t count = 0;
 
-	for (size_t i = 0; i < p->plan.count; i++)
-		if (volume_claims_will_mount(p->claims, p->plan.volumes[i].name))
-			paths[count++] =
-				arena_printf(&p->work, "%s/%s", p->dir, p->plan.volumes[i].dir);
+	for (size_t i = 0; i < p->plan.count; i++) {
+		const struct volume *v = &p->plan.volumes[i];
+
+		if (!volume_claims_will_mount(p->claims, v->name))
+			continue;
+		paths[count++] = arena_printf(&p->work, "%s/%s", p->dir, v->dir);
+		if (p->kubelet_dir != NULL)
+			paths[count++] = volume_files_kubelet_path(p, v);
+	}
 	return count == 0 ? NULL : mount_gate_enter(p->all->config.gate, p->uid, paths, &p->pass);
 }
 
@@ -194,6 +205,7 @@ static void pod_free(struct volume_pod *p)
 	free(p->ns);
 	free(p->name);
 	free(p->dir);
+	free(p->kubelet_dir);
 	free(p);
 }
 
@@ -328,17 +340,24 @@ static const struct scsi_roots *get_disks(const struct volumes *v)
 	return v->config.disks != NULL ? v->config.disks : &san_node_roots;
 }
 
-static const char *const directories[] = { "volume-subpaths", "volumes" };
+static void release_volumes(struct volume_pod *p, struct err *(*release)(const char *dir))
+{
+	static const char *const directories[] = { "volume-subpaths", "volumes" };
+
+	if (p->error == NULL && p->kubelet_dir != NULL)
+		p->error = kubelet_paths_remove_pod(p->kubelet_dir);
+	for (size_t i = 0; i < ARRAY_SIZE(directories) && p->error == NULL; i++) {
+		scoped_free char *path = mem_printf("%s/%s", p->dir, directories[i]);
+
+		p->error = release(path);
+	}
+}
 
 static void run_remove(struct loop_job *job)
 {
 	struct volume_pod *p = container_of(job, struct volume_pod, job);
 
-	for (size_t i = 0; i < ARRAY_SIZE(directories) && p->error == NULL; i++) {
-		scoped_free char *path = mem_printf("%s/%s", p->dir, directories[i]);
-
-		p->error = host_remove_volumes(path);
-	}
+	release_volumes(p, host_remove_volumes);
 	if (p->error == NULL && san_has_disks(p->dir))
 		p->error = san_detach(get_disks(p->all), p->dir);
 }
@@ -374,13 +393,7 @@ static void remove_files(struct volume_pod *p)
 
 static void run_unmount(struct loop_job *job)
 {
-	struct volume_pod *p = container_of(job, struct volume_pod, job);
-
-	for (size_t i = 0; i < ARRAY_SIZE(directories) && p->error == NULL; i++) {
-		scoped_free char *path = mem_printf("%s/%s", p->dir, directories[i]);
-
-		p->error = host_unmount_volumes(path);
-	}
+	release_volumes(container_of(job, struct volume_pod, job), host_unmount_volumes);
 }
 
 static void on_unmounted(struct loop_job *job)
@@ -517,6 +530,8 @@ static struct volume_pod *pod_new(struct volumes *v, const struct pod_volumes_re
 	p->ns = mem_strdup(metadata_namespace(&a, r->pod));
 	p->name = mem_strdup(metadata_name(&a, r->pod));
 	p->dir = mem_strdup(r->dir);
+	if (v->config.kubelet != NULL)
+		p->kubelet_dir = mem_printf("%s/pods/%s", v->config.kubelet, r->uid);
 	p->group_is_set = volume_files_group_is_set(p);
 	arena_init(&p->arena, 0);
 	arena_init(&p->work, 8192);
@@ -638,6 +653,12 @@ struct pod_volumes *volumes_open(const struct volumes_config *config)
 	arena_init(&v->node_arena, 0);
 	v->node = value_null();
 	sources_init(&v->sources, config->client);
+	if (config->kubelet != NULL) {
+		scoped_err struct err *e = kubelet_paths_prune(config->kubelet, NULL);
+
+		if (e != NULL)
+			log_warn("cannot unmount the volumes of former pods", LOG_ERR(e));
+	}
 	v->survey = volume_survey_new(config->loop, list_claims, on_survey_ended, v);
 	return &v->base;
 }

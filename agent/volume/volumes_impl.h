@@ -24,6 +24,7 @@ struct volume_pod {
 	struct volumes *all;
 	struct sm sm;
 	char *uid, *ns, *name, *dir;
+	char *kubelet_dir;  /* <kubelet>/pods/<uid>; NULL = none. */
 	struct arena arena; /* The pod of the latest request, and its plan. */
 	struct value pod;
 	int64_t memory_bytes; /* Memory limit of the pod; 0 = none. */
@@ -49,6 +50,7 @@ struct volume_pod {
 	struct blob **objects;
 	int64_t wall_ms;
 	const char *group_warning; /* Of a volume that keeps another group; NULL = none. */
+	struct err *kubelet_error; /* The pod runs without kubelet's paths. */
 	struct err *error;
 };
 
@@ -78,6 +80,8 @@ static inline struct volumes *volumes_of(struct pod_volumes *v)
 struct err *volume_files_make(struct volume_pod *p) MUST_CHECK;
 /* Sets up the volumes, with the content in p->files. A job; its result is p->error. */
 void volume_files_write(struct loop_job *job);
+/* Where kubelet would have the volume, in p->work. NULL: nowhere, or a CSI driver mounts it there. */
+const char *volume_files_kubelet_path(struct volume_pod *p, const struct volume *v);
 /* Whether the pod's group owns the volumes, according to the pod's directory. */
 bool volume_files_group_is_set(const struct volume_pod *p);
 

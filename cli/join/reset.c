@@ -23,6 +23,7 @@
 #include "agent/network/pod/routes.h"
 #include "agent/network/wireguard/wireguard.h"
 #include "agent/shutdown/logind.h"
+#include "agent/volume/kubelet_paths.h"
 #include "api/machinery/tripod/local_path.h"
 #include "cli/backups/machine.h"
 #include "cli/join/installation.h"
@@ -153,9 +154,10 @@ static int remove_if_empty(const char *path, const struct stat *st, int type, st
 /* The mounts and sockets of CSI drivers. Only the machine's main installation owns the default directory. */
 static struct err *remove_kubelet_dir(struct installation *m, const char *configured)
 {
-	const char *dir = configured != NULL                                    ? configured
-			  : strcmp(m->config_dir, INSTALLATION_CONFIG_DIR) == 0 ? "/var/lib/kubelet"
-										: "";
+	const char *dir = configured != NULL ? configured
+			  : strcmp(m->config_dir, INSTALLATION_CONFIG_DIR) == 0
+				  ? KUBELET_DEFAULT_DIR
+				  : "";
 	static const char *const parts[] = { "pods", "plugins", "plugins_registry" };
 
 	if (dir[0] == '\0')
@@ -214,6 +216,8 @@ static struct err *remove_agent(struct installation *m)
 	e = host_leftovers_remove(c.dir, c.cgroup);
 	host_cgroup_parents_remove(c.cgroup);
 	note_other_dir(m, c.dir, "agent");
+	if (e == NULL && c.kubelet_dir != NULL && c.kubelet_dir[0] != '\0')
+		e = kubelet_paths_prune(c.kubelet_dir, c.dir);
 	if (e == NULL)
 		e = remove_kubelet_dir(m, c.kubelet_dir);
 	if (e == NULL && c.pod_logs != NULL)

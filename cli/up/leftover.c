@@ -16,6 +16,7 @@
 
 #include "agent/fencing/guard_link.h"
 #include "agent/runtime/cgroup.h"
+#include "agent/volume/kubelet_paths.h"
 #include "base/array.h"
 #include "base/file.h"
 #include "base/mountinfo.h"
@@ -87,6 +88,8 @@ struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 	if (guard != NULL)
 		e = guard_link_end(guard);
 	guard_link_free(guard);
+	if (e == NULL)
+		e = kubelet_paths_prune(KUBELET_DEFAULT_DIR, directory);
 	return e != NULL ? e : host_unmount_below(directory);
 }
 

@@ -55,7 +55,7 @@ attach() { # VOLUME: like the external-attacher
 	[ -n "$name" ] && k patch volumeattachment "$name" --subresource=status --type=merge -p '{"status": {"attached": true}}'
 }
 no_mount() { # NODE
-	finds_nothing grep "$DIR/$1/kubelet" /proc/mounts
+	finds_nothing grep "$DIR/$1/kubelet/.*kubernetes.io[~/]csi/" /proc/mounts
 }
 
 # ---- volumes at different steps ----
