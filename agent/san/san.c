@@ -23,6 +23,10 @@
 #define ROUNDS_MIN   2 /* ... after these attempts to get all. */
 #define ROUNDS_MAX   5
 #define TARGET_SLOTS 64
+#define REPEATS_MAX  8
+
+/* Exit statuses, see iscsiadm(8). */
+enum { ISCSI_ERR_IDBM = 6, ISCSI_ERR_SESS_EXISTS = 15, ISCSI_ERR_NO_OBJS_FOUND = 21 };
 
 const struct scsi_roots san_node_roots = { .sys = "/sys",
 					   .dev = "/dev",
@@ -43,6 +47,24 @@ pthread_mutex_t *san_lock_of(const struct san_disk *d)
 
 /* ---- commands ---- */
 
+/*
+ * iscsiadm reads the records of all targets, and fails if another iscsiadm removes one meanwhile. It
+ * may have done its work nevertheless. A lock would not cover other users of open-iscsi, and would
+ * let one portal that does not answer delay all disks.
+ */
+static struct err *run_iscsiadm(const char *const *args, struct buf *out, int *ret_status)
+{
+	TRY(disk_program_run(args, PROGRAM_MS, out, ret_status));
+	for (int i = 1; i <= REPEATS_MAX && *ret_status == ISCSI_ERR_IDBM; i++) {
+		poll(NULL, 0, i * POLL_MS);
+		buf_reset(out);
+		TRY(disk_program_run(args, PROGRAM_MS, out, ret_status));
+		if (*ret_status == ISCSI_ERR_SESS_EXISTS || *ret_status == ISCSI_ERR_NO_OBJS_FOUND)
+			*ret_status = 0;
+	}
+	return NULL;
+}
+
 static struct err *run_command(const struct scsi_roots *r, const struct san_command *c)
 {
 	scoped_buf out = { 0 };
@@ -51,7 +73,7 @@ static struct err *run_command(const struct scsi_roots *r, const struct san_comm
 
 	if (c->chap != NULL)
 		return err_wrap(iscsi_records_authenticate(r, c->chap), "%s", c->failure);
-	e = disk_program_run(c->args, PROGRAM_MS, &out, &status);
+	e = run_iscsiadm(c->args, &out, &status);
 	if (e != NULL && e->code == ERR_NOT_FOUND) {
 		err_free(e);
 		return err_new(ERR_UNAVAILABLE,
@@ -65,7 +87,7 @@ static struct err *run_command(const struct scsi_roots *r, const struct san_comm
 		scoped_buf ignored = { 0 };
 		int undo_status = 0;
 
-		err_free(disk_program_run(c->undo, PROGRAM_MS, &ignored, &undo_status));
+		err_free(run_iscsiadm(c->undo, &ignored, &undo_status));
 	}
 	return err_new(ERR_UNAVAILABLE, "%s: %s ended with status %d%s%.*s", c->failure, c->args[0],
 		       status, out.len > 0 ? ": " : "", (int)out.len, (const char *)out.data);
