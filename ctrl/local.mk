@@ -152,6 +152,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/volume_match.c \
 	ctrl/volume/volume_phase.c \
 	ctrl/volume/volume_protection.c \
+	ctrl/volume/volume_recycle.c \
 	ctrl/volume/volume_users.c \
 	ctrl/volume/volumes.h
 $(ctrl_libctrl_a_OBJECTS): proto/out/k8s.stamp
@@ -183,6 +184,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/manager.c \
 	tests/unit/ctrl/nodes.c \
 	tests/unit/ctrl/objects.h \
+	tests/unit/ctrl/recycle.c \
 	tests/unit/ctrl/resource_quota.c \
 	tests/unit/ctrl/rights.c \
 	tests/unit/ctrl/rights.h \

@@ -255,9 +255,12 @@ static struct err *open_control(struct master *m)
 {
 	scoped_free char *ca_file = mem_printf("%s/ca.crt", m->config.pki);
 	scoped_free char *front_proxy_file = mem_printf("%s/front-proxy-ca.crt", m->config.pki);
+	const char *recycler_image = m->config.recycle_volumes ? m->config.recycler_image : NULL;
 	struct control_config config = { .store = m->store,
 					 .node_grace_ms = m->config.node_grace_ms,
 					 .fast_failover = m->config.fast_failover,
+					 .recycler_image = recycler_image,
+					 .ended_pods_max = (size_t)m->config.ended_pods_max,
 					 .event_ttl_ms = m->config.event_ttl_ms,
 					 .manifests = m->config.manifests,
 					 .auth = m->auth,

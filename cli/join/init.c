@@ -111,6 +111,7 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 				      (unsigned long long)rand_secure_u64());
 	value_set(&m->arena, &c.settings, "timelineMs", value_int(CONFIG_TIMELINE_MS));
 	value_set(&m->arena, &c.settings, "fastFailover", value_bool(true));
+	value_set(&m->arena, &c.settings, "recycleVolumes", value_bool(true));
 	if (o->virtual_ip != NULL)
 		value_set(&m->arena, &c.settings, "virtualIP", value_str(o->virtual_ip));
 	if (o->service_cidr != NULL)

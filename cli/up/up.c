@@ -324,9 +324,11 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 	set_number(c, &options, "nodeGraceMs", tuning->node_grace_ms);
 	set_number(c, &options, "eventTTLMs", tuning->event_ttl_ms);
 	set_number(c, &options, "quotaBytes", tuning->quota_bytes);
-	if (access(cluster_path(c, "conf/%s.json", n->name), F_OK) !=
-	    0) /* Existing clusters keep their timing. */
+	/* Existing clusters keep their timing, and the data of released volumes. */
+	if (access(cluster_path(c, "conf/%s.json", n->name), F_OK) != 0) {
 		value_set(&c->arena, &config, "fastFailover", value_bool(true));
+		value_set(&c->arena, &config, "recycleVolumes", value_bool(true));
+	}
 	if (tuning->store_only)
 		value_set(&c->arena, &options, "storeOnly", value_bool(true));
 	return update_config(c, n, config, &options, ret_restart);

@@ -33,6 +33,7 @@ struct reconcile {
 	const char *root_ca;                   /* PEM, or NULL. */
 	const struct quota_rules *quota_rules; /* May be NULL. */
 	const struct signer *signer;           /* May be NULL. */
+	struct manager_settings settings;
 	/* See struct manager_config. Pure, like a table lookup. */
 	bool (*zone_offset)(const char *zone, int64_t utc_s, int64_t *ret_offset_s);
 	/* State of this key, see reconcile_memory(). */
@@ -92,6 +93,7 @@ struct enqueue {
 	 * skip expensive searches for other affected objects.
 	 */
 	bool all;
+	struct manager_settings settings;
 };
 
 static inline void enqueue_key(struct enqueue *e, const char *ns, const char *name)

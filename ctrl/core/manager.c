@@ -191,6 +191,7 @@ static void run_key(struct instance *s, struct queue_key *k)
 		.now_ms = clock_wall_ms(s->context.clock),
 		.monotonic_ms = clock_now_ms(s->context.clock),
 		.periods = &m->config.periods,
+		.settings = m->config.settings,
 		.root_ca = m->config.root_ca,
 		.quota_rules = m->config.quota_rules,
 		.signer = m->config.signer,
@@ -312,7 +313,9 @@ static void add_key(struct enqueue *e, const char *ns, const char *name)
 static void enqueue_change(struct instance *s, enum controller_kind kind,
 			   const struct cache_row *old, const struct cache_row *row, bool all)
 {
-	struct instance_enqueue se = { { add_key, s->manager->kinds, all }, s };
+	struct instance_enqueue se = {
+		{ add_key, s->manager->kinds, all, s->manager->config.settings }, s
+	};
 	uint64_t visited = cache_visited(s->manager->cache);
 
 	for (int i = 0; i < CONTROLLER_WATCHES; i++) {
@@ -339,7 +342,8 @@ void manager_count_changed(struct manager *m, const char *ns)
 		return;
 	for (size_t i = 0; i < m->instance_count; i++) {
 		struct instance *s = &m->instances[i];
-		struct instance_enqueue se = { { add_key, m->kinds, false }, s };
+		struct instance_enqueue se = { { add_key, m->kinds, false, m->config.settings },
+					       s };
 
 		if (s->controller->on_count_change != NULL)
 			s->controller->on_count_change(&se.enqueue, ns);

@@ -27,6 +27,12 @@ struct manager_periods {
 	uint64_t legacy_token_ms; /* legacy-service-account-token-clean-up-period: 365 days */
 };
 
+/* Other settings of single controllers. */
+struct manager_settings {
+	const char *recycler_image; /* NULL: volumes are not recycled. */
+	size_t ended_pods_max;      /* terminated-pod-gc-threshold; 0 = 12,500. */
+};
+
 struct quota_rules;
 struct signer;
 struct manager_config {
@@ -57,6 +63,7 @@ struct manager_config {
 	 */
 	bool (*zone_offset)(const char *zone, int64_t utc_s, int64_t *ret_offset_s);
 	struct manager_periods periods;
+	struct manager_settings settings;
 };
 
 struct manager;

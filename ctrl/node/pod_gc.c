@@ -30,6 +30,11 @@ struct pod_gc_memory {
 	uint64_t pod_deleting_since_ms;
 };
 
+static size_t get_ended_max(const struct manager_settings *s)
+{
+	return s->ended_pods_max != 0 ? s->ended_pods_max : ENDED_MAX;
+}
+
 /* ---- deletion of a Pod ---- */
 
 /*
@@ -209,18 +214,18 @@ static struct err *reconcile_finished(struct reconcile *rc)
 	const struct cache_kind *pods = reconcile_kind(rc, KIND_POD);
 	struct ended_pod *ended;
 	struct cache_cursor at;
-	size_t n = 0, extra;
+	size_t n = 0, kept = get_ended_max(&rc->settings), extra;
 
-	if (pods->count <= ENDED_MAX)
+	if (pods->count <= kept)
 		return NULL;
 	ended = arena_alloc(rc->arena, pods->count * sizeof(struct ended_pod));
 	for (const struct cache_row *p = cache_first(pods, &at); p != NULL; p = cache_next(&at)) {
 		if (pod_is_ended(p) && !p->deleting)
 			ended[n++] = (struct ended_pod){ p, is_evicted(p) };
 	}
-	if (n <= ENDED_MAX)
+	if (n <= kept)
 		return NULL;
-	extra = n - ENDED_MAX;
+	extra = n - kept;
 	qsort(ended, n, sizeof(struct ended_pod), compare_ended);
 	plan_group_begin(rc->plan, false);
 	for (size_t i = 0; i < min(extra, (size_t)PODS_A_RUN); i++)
@@ -255,7 +260,7 @@ static void enqueue_pod(struct enqueue *e, const struct cache_row *old, const st
 		return;
 	if (row->deleting && row->node[0] == '\0')
 		enqueue_key(e, row->ns, row->name);
-	if (pod_is_ended(row) && e->kinds[KIND_POD]->count > ENDED_MAX)
+	if (pod_is_ended(row) && e->kinds[KIND_POD]->count > get_ended_max(&e->settings))
 		enqueue_key(e, "", ENDED_KEY);
 }
 

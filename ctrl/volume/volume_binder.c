@@ -16,6 +16,7 @@
 #include "ctrl/pods.h"
 #include "ctrl/volume/volumes.h"
 
+#define RECYCLER_MS      1000
 #define SELECTED_NODE    "volume.kubernetes.io/selected-node"
 #define PROVISIONER      "volume.kubernetes.io/storage-provisioner"
 #define PROVISIONER_BETA "volume.beta.kubernetes.io/storage-provisioner"
@@ -155,6 +156,11 @@ static void bind_volume(struct binder *b, const struct cache_row *row)
 	struct value *volume = cache_read(b->rc->arena, row);
 	bool volume_moves = set_claim_ref(b, volume), claim_moves = set_volume_name(b, row->name);
 
+	/* It would erase the new claim's data, if someone has unbound the volume by hand. */
+	if (volume_recycler(b->rc, row->name) != NULL) {
+		plan_again(plan, RECYCLER_MS);
+		return;
+	}
 	/* The volume first, since only one claim can get it. */
 	if (volume_moves)
 		plan_update(plan, kind_resource(KIND_PERSISTENT_VOLUME),
@@ -464,12 +470,21 @@ static void enqueue_of_class(struct enqueue *e, const struct cache_row *old,
 		enqueue_unbound(e, NULL);
 }
 
+static void enqueue_of_pod(struct enqueue *e, const struct cache_row *old,
+			   const struct cache_row *row)
+{
+	const char *volume = volume_recycled_by(old != NULL ? old : row);
+
+	if (volume != NULL)
+		enqueue_key(e, "", volume);
+}
+
 const struct controller volume_binder_controller = {
 	.name = "persistentvolume-controller",
 	.account = "persistent-volume-binder",
 	.watches = { { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_claim },
 		     { KIND_PERSISTENT_VOLUME, enqueue_of_volume },
 		     { KIND_STORAGE_CLASS, enqueue_of_class },
-		     { KIND_POD, NULL } },
+		     { KIND_POD, enqueue_of_pod } },
 	.reconcile = volume_binder_reconcile,
 };

@@ -6,7 +6,7 @@
  *   no claim, or only reserved for one   Available
  *   its claim is bound to it             Bound
  *   its claim was deleted                Released; Delete: deleted if possible, otherwise Failed;
- *                                        Recycle: Failed, since there is no recycler
+ *                                        Recycle: see volume_recycle.c
  *   its claim is bound to another        unbound
  *
  * External provisioners delete their own volumes and all of their CSI driver.
@@ -84,9 +84,7 @@ static void reclaim_volume(struct reconcile *rc, const struct cache_row *row, st
 	if (!value_empty(volume_note(volume, "pv.kubernetes.io/migrated-to")))
 		return;
 	if (value_is(policy, "Recycle")) {
-		change_phase(rc, volume, "Failed", "No recycler plugin found for the volume!",
-			     &(struct plan_op_event){ about, EVENT_WARNING, "VolumeFailedRecycle",
-						      "No recycler plugin found for the volume!" });
+		volume_recycle(rc, row, volume);
 		return;
 	}
 	if (!value_is(policy, "Delete") || !value_empty(by) ||
@@ -113,8 +111,7 @@ static void release_volume(struct reconcile *rc, const struct cache_row *row, st
 	reclaim_volume(rc, row, volume);
 }
 
-/* Returns true if a live read confirmed that the claim with this uid is gone. */
-static bool claim_is_gone(struct reconcile *rc, const struct value *ref)
+bool volume_claim_is_gone(struct reconcile *rc, const struct value *ref)
 {
 	const struct plan_op *live = plan_result(rc->results, "claim");
 	const struct client_target target = { .group = "",
@@ -149,7 +146,7 @@ static bool claim_is_gone(struct reconcile *rc, const struct value *ref)
 
 /* ---- volume ---- */
 
-static void unbind_volume(struct reconcile *rc, struct value *volume)
+struct plan_op *volume_unbind(struct reconcile *rc, struct value *volume)
 {
 	struct value *notes = metadata_annotations(volume);
 	struct value *ref = value_path(volume, "spec.claimRef");
@@ -158,9 +155,9 @@ static void unbind_volume(struct reconcile *rc, struct value *volume)
 		value_remove(value_get(volume, "spec"), "claimRef");
 	else
 		value_remove(ref, "uid"); /* It was reserved by a user. */
-	plan_update(rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
-		    kind_message(KIND_PERSISTENT_VOLUME), volume);
 	rc->plan->rerun = true;
+	return plan_update(rc->plan, kind_resource(KIND_PERSISTENT_VOLUME),
+			   kind_message(KIND_PERSISTENT_VOLUME), volume);
 }
 
 void volume_reconcile(struct reconcile *rc, const char *name)
@@ -171,7 +168,7 @@ void volume_reconcile(struct reconcile *rc, const char *name)
 	const struct value *ref = value_path(volume, "spec.claimRef"), *claim, *bound_to, *phase;
 	const struct cache_row *claim_row;
 
-	if (volume == NULL)
+	if (volume_remove_old_recycler(rc, name, volume) || volume == NULL)
 		return;
 	if (ref == NULL || value_empty(value_get(ref, "uid"))) {
 		change_phase(rc, volume, "Available", "", NULL);
@@ -183,7 +180,7 @@ void volume_reconcile(struct reconcile *rc, const char *name)
 	phase = value_path(volume, "status.phase");
 	if (claim_row == NULL || !value_is(value_get(ref, "uid"), claim_row->uid)) {
 		if (value_is(phase, "Released") || value_is(phase, "Failed") ||
-		    claim_is_gone(rc, ref))
+		    volume_claim_is_gone(rc, ref))
 			release_volume(rc, row, volume);
 		return;
 	}
@@ -196,7 +193,7 @@ void volume_reconcile(struct reconcile *rc, const char *name)
 		    value_is(value_path(volume, "spec.persistentVolumeReclaimPolicy"), "Delete"))
 			release_volume(rc, row, volume);
 		else
-			unbind_volume(rc, volume);
+			volume_unbind(rc, volume);
 	} else if (volume_mode_differs(volume, claim)) {
 		plan_event(
 			rc->plan, owner_refs_about(rc->arena, row, KIND_PERSISTENT_VOLUME),

@@ -57,5 +57,16 @@ void volume_reconcile(struct reconcile *rc, const char *name);
 /* Sets the phase in the status of a volume. Returns false if it is unchanged. */
 bool volume_set_phase(struct arena *a, struct value *volume, const char *phase,
 		      const char *message);
+/* True once a live read, which it plans, has confirmed that the claim of this claimRef is gone. */
+bool volume_claim_is_gone(struct reconcile *rc, const struct value *ref);
+struct plan_op *volume_unbind(struct reconcile *rc, struct value *volume);
+
+/* volume_recycle.c: for a released volume with the policy Recycle. */
+void volume_recycle(struct reconcile *rc, const struct cache_row *row, struct value *volume);
+/* The pod that erases a volume, and the name of the volume that a pod erases. NULL = none. */
+const struct cache_row *volume_recycler(struct reconcile *rc, const char *volume);
+const char *volume_recycled_by(const struct cache_row *pod);
+/* Deletes a pod that the volume (NULL = deleted) no longer asks for. True while there is one. */
+bool volume_remove_old_recycler(struct reconcile *rc, const char *name, const struct value *volume);
 
 #endif

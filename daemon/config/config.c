@@ -231,6 +231,9 @@ static const struct key config_keys[] = {
 	NUMBER(config, node_grace_ms, "nodeGraceMs", 1000, 3600000),
 	NUMBER(config, event_ttl_ms, "eventTTLMs", -1, INT64_C(1) << 40),
 	{ "fastFailover", KEY_FLAG, offsetof(struct config, fast_failover), false, 0, 0 },
+	{ "recycleVolumes", KEY_FLAG, offsetof(struct config, recycle_volumes), false, 0, 0 },
+	TEXT(config, recycler_image, "recyclerImage", false),
+	NUMBER(config, ended_pods_max, "terminatedPodGCThreshold", 1, INT32_MAX),
 	{ "storeOnly", KEY_FLAG, offsetof(struct config, store_only), false, 0, 0 },
 };
 
@@ -442,6 +445,8 @@ static struct err *config_take(struct config *c, yyjson_val *root, const char *f
 	all = config_errors_add(all, check_path(c->dir, "dir", file));
 	all = config_errors_add(all, check_path(c->pki, "pki", file));
 	all = config_errors_add(all, check_audit(&c->audit, file));
+	if (c->recycler_image == NULL)
+		c->recycler_image = CONFIG_RECYCLER_IMAGE;
 	if (c->manifests == NULL)
 		c->manifests = beside_file(&c->arena, file, "manifests");
 	else if (c->manifests[0] != '\0')
@@ -543,6 +548,7 @@ static const struct key agent_keys[] = {
 	{ "kubeReserved", KEY_OTHER, 0, false, 0, 0 },
 	{ "systemReserved", KEY_OTHER, 0, false, 0, 0 },
 	{ "registerWithTaints", KEY_OTHER, 0, false, 0, 0 },
+	{ "enableSystemLogQuery", KEY_FLAG, offsetof(struct config_agent, log_query), false, 0, 0 },
 	{ "seccompDefault", KEY_FLAG, offsetof(struct config_agent, seccomp_default), false, 0, 0 },
 	{ "ingressProxyProtocol", KEY_FLAG, offsetof(struct config_agent, ingress_proxy_protocol),
 	  false, 0, 0 },

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "daemon/config/cloud_settings.h"
 
+#define CONFIG_RECYCLER_IMAGE "registry.k8s.io/build-image/debian-base:bookworm-v1.0.6"
 #define CONFIG_TIMELINE_MS    (INT64_C(24) * 3600 * 1000) /* Of new clusters. */
 #define CONFIG_TIMELINE_BYTES (INT64_C(128) << 20)
 
@@ -72,6 +73,9 @@ struct config {
 	int64_t timeline_ms, timeline_bytes;
 	int64_t node_grace_ms; /* 0 = 50 s, as in Kubernetes. */
 	bool fast_failover;    /* Off unless given; `up` and `init` give it to new clusters. */
+	bool recycle_volumes;  /* Likewise. */
+	const char *recycler_image;
+	int64_t ended_pods_max; /* 0 = as in Kubernetes. */
 	/* The watchdog ends the process when a thread hangs for this long; 0 = never. */
 	int64_t stall_ms;
 	int64_t event_ttl_ms; /* 0 = one hour, as in Kubernetes; -1 = for ever. */
@@ -171,6 +175,7 @@ struct config_agent {
 		service_cidr; /* "10.96.0.0/16", perhaps with an IPv6 range: that of the masters. */
 	int64_t max_pods;
 	int64_t pod_pids_limit; /* -1 = none. */
+	bool log_query;         /* enableSystemLogQuery */
 	bool seccomp_default;
 	const char *cloud_provider; /* "external", or NULL. */
 	/* kubeReserved and systemReserved together. */

@@ -41,6 +41,8 @@ static void *open_manager(struct control_lane *l)
 		.signer = l->config->signer,
 		.zone_offset = time_zone_offset,
 		.periods.node_grace_ms = (uint64_t)l->config->node_grace_ms,
+		.settings.recycler_image = l->config->recycler_image,
+		.settings.ended_pods_max = l->config->ended_pods_max,
 	};
 
 	l->manager = manager_open(&config);

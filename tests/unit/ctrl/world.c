@@ -40,7 +40,8 @@ void world_open_manager(struct world *w, int which)
 					       .clock = &w->clock.clock,
 					       .zone_offset = zone_offset,
 					       .identity = names[which],
-					       .periods = w->periods };
+					       .periods = w->periods,
+					       .settings = w->settings };
 
 	w->managers[which] = manager_open(&config);
 }

@@ -11,8 +11,9 @@
 struct world {
 	struct fake_clock clock;
 	struct fake_client client;
-	struct arena arena;             /* For the results of the functions below. */
-	struct manager_periods periods; /* Of managers that are opened later. */
+	struct arena arena;               /* For the results of the functions below. */
+	struct manager_periods periods;   /* Of managers that are opened later. */
+	struct manager_settings settings; /* Likewise. */
 	struct manager *managers[2];
 	/* For the key that world_plan reconciles. */
 	_Alignas(8) uint8_t memory[RECONCILE_MEMORY];
