@@ -55,6 +55,7 @@ struct agent_config {
 	uint64_t fencing_lease_ms;
 	const char *service_cidr, *pod_cidr;
 	int64_t pod_pids_limit;
+	bool log_query; /* enableSystemLogQuery */
 	bool seccomp_default;
 	/* Of a node that registers for the first time. */
 	bool external_cloud; /* See struct node_identity. */

@@ -498,6 +498,7 @@ static void write_kubelet_config(const struct machine_config *c, struct buf *out
 	value_set(&a, &v, "maxPods", value_int((int64_t)c->facts->pods));
 	value_set(&a, &v, "podPidsLimit",
 		  value_int(c->pod_pids_limit != 0 ? c->pod_pids_limit : -1));
+	value_set(&a, &v, "enableSystemLogQuery", value_bool(c->log_query));
 	value_set(&a, &v, "seccompDefault", value_bool(c->seccomp_default));
 	value_set_str(&a, &v, "staticPodPath", c->static_pods);
 	value_set_str(&a, &v, "resolvConf",
@@ -515,6 +516,8 @@ static struct err *open_server(struct machine *m)
 	struct agent_server_config config = { .loop = c->loop,
 					      .tls = c->server_tls,
 					      .tunnel_socket = c->tunnel_socket,
+					      .log_query = c->log_query,
+					      .cgroup = c->cgroup,
 					      .client = c->client,
 					      .pods = m->pods,
 					      .runtime = m->runtime,

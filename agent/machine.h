@@ -55,6 +55,7 @@ struct machine_config {
 			   * <dir>/logs. */
 	const char *service_cidr; /* "10.96.0.0/16" */
 	int64_t pod_pids_limit;   /* 0 = none. */
+	bool log_query;           /* enableSystemLogQuery */
 	bool seccomp_default;     /* See struct pods_config. */
 	const struct eviction_thresholds *eviction;
 	int64_t pressure_transition_ms;

@@ -14,6 +14,9 @@ agent_server_libserver_a_SOURCES = \
 	agent/server/masters.h \
 	agent/server/metrics.c \
 	agent/server/node_log.c \
+	agent/server/node_log_query.c \
+	agent/server/node_log_query.h \
+	agent/server/node_log_services.c \
 	agent/server/port_forward.c \
 	agent/server/port_forward_channels.c \
 	agent/server/remote.h \
@@ -29,6 +32,7 @@ agent_server_libserver_a_SOURCES = \
 	agent/server/summary.c \
 	agent/server/summary.h \
 	agent/server/summary_measure.c \
+	agent/server/summary_system.c \
 	agent/server/summary_text.c \
 	agent/server/target.c \
 	agent/server/tunnel.c \
@@ -36,7 +40,7 @@ agent_server_libserver_a_SOURCES = \
 $(agent_server_libserver_a_OBJECTS): proto/out/k8s.stamp
 
 check_PROGRAMS += tests/unit/agent_server/check-agent-server
-tests_unit_agent_server_check_agent_server_SOURCES = tests/unit/agent_server/channels.c tests/unit/agent_server/log_lines.c tests/unit/agent_server/spdy.c tests/unit/agent_server/summary.c
+tests_unit_agent_server_check_agent_server_SOURCES = tests/unit/agent_server/channels.c tests/unit/agent_server/log_lines.c tests/unit/agent_server/node_log_query.c tests/unit/agent_server/spdy.c tests/unit/agent_server/summary.c
 tests_unit_agent_server_check_agent_server_LDADD = tests/lib/libtest.a agent/server/libserver.a agent/disk/libdisk.a api/client/libclient.a \
 	api/machinery/libmachinery.a proto/libk8s.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS) $(MACHINERY_LIBS) $(ZLIB_LIBS)
 $(tests_unit_agent_server_check_agent_server_OBJECTS): proto/out/k8s.stamp

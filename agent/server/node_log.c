@@ -13,7 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agent/server/server_impl.h"
+#include "agent/server/node_log_query.h"
 #include "base/limits.h"
 
 #define READ_BYTES  65536
@@ -174,25 +174,20 @@ static void send_directory(struct http_exchange *x, int fd)
 	http_reply(x, 200, "text/html; charset=utf-8", buf_bytes(&page));
 }
 
-static int open_below(const char *directory, const char *path)
+int node_log_open(const char *path)
 {
 	struct open_how how = { .flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
 				.resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS };
-	scoped_fd root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	scoped_fd root = open("/var/log", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
 	return root < 0 ? -1 : (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
 }
 
-void server_node_log(struct agent_server *s, struct http_exchange *x, const struct server_target *t)
+static void send_path(struct agent_server *s, struct http_exchange *x, const char *path)
 {
-	scoped_buf path = { 0 };
+	int fd = node_log_open(path);
 	struct stat st;
-	int fd;
 
-	for (size_t i = 1; i < t->part_count; i++)
-		buf_printf(&path, "%s%s", i > 1 ? "/" : "", t->parts[i]);
-	buf_add_byte(&path, '\0');
-	fd = open_below("/var/log", t->part_count > 1 ? (const char *)path.data : ".");
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
 		send_file(s, x, fd, st.st_size);
 		return;
@@ -203,4 +198,21 @@ void server_node_log(struct agent_server *s, struct http_exchange *x, const stru
 		server_fail(x, err_new(ERR_NOT_FOUND, "404 page not found"));
 	if (fd >= 0)
 		close(fd);
+}
+
+void server_node_log(struct agent_server *s, struct http_exchange *x, const struct server_target *t)
+{
+	struct node_log_query query = { 0 };
+	scoped_arena a = { 0 };
+	struct err *e = s->config.log_query ? node_log_query_parse(&a, t, &query) : NULL;
+	const char *path = ".";
+
+	for (size_t i = 1; i < t->part_count; i++)
+		path = arena_printf(&a, "%s/%s", path, t->parts[i]);
+	if (e != NULL)
+		server_fail(x, e);
+	else if (query.service_count > 0)
+		node_log_send_services(s, x, &a, &query);
+	else
+		send_path(s, x, query.file != NULL ? query.file : path);
 }

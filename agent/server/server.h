@@ -28,6 +28,8 @@ struct agent_server_config {
 	struct local_paths *local_paths;   /* NULL: this node has no local volumes. */
 	struct worker *counter; /* Thread for counting the files of pods; NULL = the loop's pool. */
 	const char *node_name;
+	const char *cgroup;    /* Of all pods; NULL: summaries have no system containers. */
+	bool log_query;        /* /logs answers queries. */
 	struct bytes settings; /* For /configz: a KubeletConfiguration in JSON. Copied. */
 	/* The agent's directory; images are in <dir>/images. Borrowed, like all above. */
 	const char *dir;

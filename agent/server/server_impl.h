@@ -30,6 +30,7 @@ struct agent_server {
 	char *settings;
 	struct list streams; /* List of struct server_stream, which outlive their exchange. */
 	size_t stream_count;
+	size_t log_queries;          /* Those of the streams that run journalctl. */
 	struct summaries *summaries; /* summary.c */
 	bool closing;
 	void (*closed)(void *data);

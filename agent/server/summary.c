@@ -162,6 +162,7 @@ static void begin_summary(struct summaries *all, bool disks)
 	const struct agent_server_config *c = &all->server->config;
 
 	all->now = summary_list(all->server, disks, false);
+	all->now->system.pods.cgroup = c->cgroup;
 	if (c->counter != NULL)
 		worker_submit(c->counter, &all->job, measure_work, on_measured);
 	else

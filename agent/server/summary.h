@@ -87,6 +87,12 @@ struct summary_pod {
 	struct summary_network network;
 };
 
+/* kubelet's system containers. Only measured if pods.cgroup is set. */
+struct summary_system {
+	int64_t started_ms;
+	struct summary_use agent, monitors, pods;
+};
+
 struct summary {
 	struct arena a; /* Owns all other members. */
 	const char *node_name, *dir;
@@ -95,6 +101,7 @@ struct summary {
 	long cpus;
 	int64_t now_ms, boot_ms;
 	struct summary_use node;
+	struct summary_system system;
 	struct summary_disk node_disk, image_disk;
 	struct summary_network network;
 	int64_t processes, processes_max;
@@ -113,6 +120,10 @@ void summary_node_stats(struct runtime_stats *ret);
 /* Parses the format of /proc/net/dev. Pure. */
 void summary_read_network(struct arena *a, const char *text, struct summary_network *ret);
 void summary_free(struct summary *s); /* Accepts NULL. */
+
+/* ---- summary_system.c ---- */
+/* For summary_measure: the agent and the monitors, without rates. */
+void summary_measure_processes(struct summary *s, const struct summary *before);
 
 /* ---- summary_text.c ---- */
 /* Writes JSON. only: CPU and memory only (?only_cpu_and_memory=true). */

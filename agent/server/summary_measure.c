@@ -301,6 +301,12 @@ static void measure_node(struct summary *s, const struct summary *before)
 void summary_measure(struct summary *s, const struct summary *before, struct runtime *runtime)
 {
 	measure_node(s, before);
+	if (s->system.pods.cgroup != NULL) {
+		summary_measure_processes(s, before);
+		compute_rate(s, before, &s->system.agent);
+		compute_rate(s, before, &s->system.monitors);
+		measure_group(s, before, runtime, &s->system.pods);
+	}
 	for (size_t i = 0; i < s->pod_count; i++) {
 		struct summary_pod *p = &s->pods[i];
 

@@ -185,6 +185,18 @@ static struct value pod_value(struct arena *a, const struct summary *s, bool onl
 	return v;
 }
 
+static void add_system_container(struct arena *a, struct value *node, const struct summary *s,
+				 const char *name, const struct summary_use *use)
+{
+	const struct summary_container c = { .name = name,
+					     .started_ms = s->system.started_ms,
+					     .use = *use };
+
+	if (use->at_ms != 0)
+		value_append(a, value_need_list(a, node, "systemContainers"),
+			     container_value(a, s, true, &c));
+}
+
 void summary_write(const struct summary *s, bool only, struct buf *out)
 {
 	struct value v = value_object(), *node, *list;
@@ -193,6 +205,9 @@ void summary_write(const struct summary *s, bool only, struct buf *out)
 	arena_init(&a, 65536);
 	node = value_set(&a, &v, "node", value_object());
 	value_set(&a, node, "nodeName", value_str(s->node_name));
+	add_system_container(&a, node, s, "kubelet", &s->system.agent);
+	add_system_container(&a, node, s, "runtime", &s->system.monitors);
+	add_system_container(&a, node, s, "pods", &s->system.pods);
 	set_time(&a, node, "startTime", s->boot_ms);
 	set_usage(&a, node, &s->node);
 	if (!only) {
