@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <mntent.h>
+#include <sys/mount.h>
 
 #include "agent/disk/mount.h"
 #include "agent/disk/program.h"
@@ -81,18 +82,12 @@ static bool is_mounted(const char *device)
 	return fd < 0 && errno == EBUSY;
 }
 
-struct err *disk_mount_device(const char *device, const char *path, const char *fs_type,
-			      const char *options)
+static struct err *run_mount(const char *device, const char *path, const char *fs_type,
+			     const char *options)
 {
 	const char *mount[9] = { "mount" };
 	size_t n = 1;
 
-	TRY(dir_make(path, 0750));
-	if (disk_is_mount(path))
-		return NULL;
-	if (!is_mounted(device))
-		TRY(prepare_device(device, fs_type[0] != '\0' ? fs_type : "ext4",
-				   has_option(options, "ro")));
 	if (fs_type[0] != '\0') {
 		mount[n++] = "-t";
 		mount[n++] = fs_type;
@@ -106,6 +101,39 @@ struct err *disk_mount_device(const char *device, const char *path, const char *
 	mount[n++] = path;
 	mount[n] = NULL;
 	return disk_program_check(mount, -1);
+}
+
+/* The mounts of a device share one file system. If that is writable, only a mount can be read-only. */
+static struct err *mount_beside_writer(const char *device, const char *path, const char *fs_type,
+				       const char *options)
+{
+	const char *const protect[] = { "mount", "-o", "remount,bind,ro", "--", path, NULL };
+	scoped_free char *writable = mem_printf("%s,rw", options);
+	struct err *e;
+
+	TRY(run_mount(device, path, fs_type, writable));
+	e = disk_program_check(protect, -1);
+	if (e != NULL)
+		umount2(path, MNT_DETACH);
+	return e;
+}
+
+struct err *disk_mount_device(const char *device, const char *path, const char *fs_type,
+			      const char *options)
+{
+	bool read_only = has_option(options, "ro");
+	struct err *e;
+
+	TRY(dir_make(path, 0750));
+	if (disk_is_mount(path))
+		return NULL;
+	if (!is_mounted(device))
+		TRY(prepare_device(device, fs_type[0] != '\0' ? fs_type : "ext4", read_only));
+	e = run_mount(device, path, fs_type, options);
+	if (e == NULL || !read_only || !is_mounted(device))
+		return e;
+	err_free(e);
+	return mount_beside_writer(device, path, fs_type, options);
 }
 
 static struct err *grow_file_system(const struct mntent *m)
