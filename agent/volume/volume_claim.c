@@ -220,11 +220,16 @@ static struct err *check_volume_mode(const struct claim *k)
 
 static struct err *check_access_mode(const struct claim *k, const struct value *spec)
 {
+	const struct value *modes = value_get(spec, "accessModes");
+	struct selinux_volume label;
+	scoped_arena a = { 0 };
 	struct err *e;
 
-	if (!value_list_has(value_get(spec, "accessModes"), BYTES_STR("ReadWriteOncePod")))
+	if (!value_list_has(modes, BYTES_STR("ReadWriteOncePod")))
 		return NULL;
-	e = volume_holder_take(k->all->config.pod_dir, k->pv);
+	TRY(selinux_volume_decide(&a, k->all->config.selinux, k->all->pod, k->volume, modes, false,
+				  &label));
+	e = volume_holder_take(k->all->config.pod_dir, k->pv, label.recursive);
 	return e == NULL ? NULL : err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", k->pv);
 }
 

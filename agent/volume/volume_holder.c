@@ -49,17 +49,34 @@ struct err *volume_mark_find(const char *pod_dir, const char *mark, bool *ret)
 	return NULL;
 }
 
-struct err *volume_holder_take(const char *pod_dir, const char *volume)
+static struct err *explain_conflict(const char *pod_dir, const char *volume, const char *label,
+				    const char *label_mark)
+{
+	static const char in_use[] =
+		"volume uses the ReadWriteOncePod access mode and is already in use by another pod";
+	bool is_same = true;
+
+	if (label[0] != '\0')
+		TRY(volume_mark_find(pod_dir, label_mark, &is_same));
+	if (is_same)
+		return err_new(ERR_CONFLICT, "%s", in_use);
+	return err_new(ERR_CONFLICT,
+		       "%s; conflicting SELinux labels of volume %s: that pod lacks \"%s\"", in_use,
+		       volume, label);
+}
+
+struct err *volume_holder_take(const char *pod_dir, const char *volume, const char *label)
 {
 	scoped_free char *mark =
 		mem_printf("held-%016llx", (unsigned long long)volume_path_hash(volume));
+	scoped_free char *label_mark =
+		mem_printf("%s-as-%016llx", mark, (unsigned long long)volume_path_hash(label));
 	bool is_held = false;
 
-	if (has_mark(pod_dir, mark))
-		return NULL;
-	TRY(volume_mark_find(pod_dir, mark, &is_held));
+	if (!has_mark(pod_dir, mark))
+		TRY(volume_mark_find(pod_dir, mark, &is_held));
 	if (is_held)
-		return err_new(ERR_CONFLICT, "volume uses the ReadWriteOncePod access mode and is "
-					     "already in use by another pod");
-	return volume_mark_write(pod_dir, mark);
+		return explain_conflict(pod_dir, volume, label, label_mark);
+	TRY(volume_mark_write(pod_dir, mark));
+	return label[0] != '\0' ? volume_mark_write(pod_dir, label_mark) : NULL;
 }

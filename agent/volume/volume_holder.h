@@ -11,8 +11,10 @@
 /*
  * Gives the PersistentVolume to the pod with this directory, until its volumes are removed. CONFLICT: a
  * pod beside it has the volume. Idempotent. The loop's thread, which makes it atomic.
+ * label: the SELinux label that the pod gives the volume, for the message; "" = none.
  */
-struct err *volume_holder_take(const char *pod_dir, const char *volume) MUST_CHECK;
+struct err *volume_holder_take(const char *pod_dir, const char *volume,
+			       const char *label) MUST_CHECK;
 
 /* Marks are empty files that say which volumes a pod has. They are removed with its volumes. Any thread. */
 struct err *volume_mark_write(const char *pod_dir, const char *mark) MUST_CHECK;

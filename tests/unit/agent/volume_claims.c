@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Claims of pods: directories, devices, disks and exports. Needs root. */
+#include "agent/disk/device.h"
+#include "agent/volume/volume_holder.h"
 #include "tests/unit/agent/volume_run.h"
 
 TEST(volumes, resolves_a_claim_to_its_directory)
@@ -320,6 +322,20 @@ TEST(volumes, an_annotation_gives_the_pod_a_group)
 	finish_test(&r);
 }
 
+TEST(volumes, refusal_of_a_held_volume_names_a_conflict_of_labels)
+{
+	scoped_free char *first = mem_printf("%s/first", test_dir());
+	scoped_free char *second = mem_printf("%s/second", test_dir());
+	scoped_err struct err *same = NULL;
+	scoped_err struct err *other = NULL;
+
+	CHECK_OK(volume_holder_take(first, "pv", "s0:c1"));
+	same = volume_holder_take(second, "pv", "s0:c1");
+	other = volume_holder_take(second, "pv", "s0:c2");
+	CHECK(same != NULL && strstr(same->message, "SELinux") == NULL);
+	CHECK(other != NULL && strstr(other->message, "conflicting SELinux labels") != NULL);
+}
+
 /* A loop device; NULL: not available here. */
 static const char *loop_device(struct run *r, const char *file)
 {
@@ -359,6 +375,13 @@ TEST(volumes, a_local_volume_may_be_a_device)
 	CHECK(statfs(directory, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC);
 	CHECK((fs.f_flags & (ST_NOATIME | ST_NODEV)) == (ST_NOATIME | ST_NODEV));
 	CHECK(mkdir(arena_printf(&r.a, "%s/kept", directory), 0755) == 0);
+	/* Another pod can have it read-only meanwhile. */
+	name = arena_printf(&r.a, "%s/reader", test_dir());
+	CHECK_OK(disk_mount_device(device, name, "ext4", "ro,nodev"));
+	CHECK(statfs(arena_printf(&r.a, "%s/kept", name), &fs) == 0);
+	CHECK_INT(fs.f_flags & (ST_RDONLY | ST_NODEV), ST_RDONLY | ST_NODEV);
+	CHECK(statfs(directory, &fs) == 0 && (fs.f_flags & ST_RDONLY) == 0);
+	CHECK(umount(name) == 0);
 	request_volumes(&r, false);
 	settle(&r);
 	CHECK_OK(r.error);
