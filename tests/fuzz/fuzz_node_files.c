@@ -2,8 +2,8 @@
 /*
  * Fuzz driver: text files that an agent reads. The first byte selects 'r' resolv.conf, 'h'
  * htpasswd, 'u' /etc/passwd and /etc/group of an image, 'm' /proc/self/mounts, 'i' a line of
- * mountinfo, 's' lxc_contexts, 'b' the sessions that birdc lists, or else an environment file. Files
- * that people write mean the same with CRLF line ends.
+ * mountinfo, 's' lxc_contexts, 'b' the sessions that birdc lists, 'q' a query for logs, or else an
+ * environment file. Files that people write mean the same with CRLF line ends.
  */
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +15,7 @@
 #include "agent/pod/user.h"
 #include "agent/runtime/cgroup.h"
 #include "agent/selinux/selinux_label.h"
+#include "agent/server/node_log_query.h"
 #include "api/machinery/codec/json.h"
 #include "base/file.h"
 #include "base/mountinfo.h"
@@ -163,6 +164,25 @@ static void check_environment(struct arena *a, struct bytes file, struct bytes c
 		ASSERT(strcmp(value, other) == 0);
 }
 
+/* Nothing that a client sends becomes an argument of its own. */
+static void check_log_query(struct arena *a, struct bytes request)
+{
+	scoped_err struct err *e = NULL;
+	struct node_log_query q;
+	struct server_target t;
+
+	if (!server_target_parse(a, request, &t))
+		return;
+	e = node_log_query_parse(a, &t, &q);
+	if (e != NULL)
+		return;
+	ASSERT(q.file == NULL || (q.file[0] != '/' && q.service_count + q.option_count == 0));
+	for (size_t i = 0; i < q.service_count; i++)
+		ASSERT(strpbrk(q.services[i], "/*\n") == NULL);
+	for (size_t i = 0; i < q.option_count; i++)
+		ASSERT(strncmp(q.options[i], "--", 2) == 0 && strchr(q.options[i], '=') != NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -192,6 +212,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 'b':
 		check_sessions(file);
+		break;
+	case 'q':
+		check_log_query(&a, file);
 		break;
 	case 's':
 		check_contexts(&a, file);

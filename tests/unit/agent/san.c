@@ -175,6 +175,24 @@ TEST(san, one_working_portal_is_enough)
 	arena_deinit(&r.a);
 }
 
+TEST(san, a_database_failure_is_repeated)
+{
+	static const char *const commands[] = { "--discover", "--login", "--logout" };
+	struct run r;
+
+	start_test(&r);
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		const char *first;
+
+		san_node_write(&r.a, "race", commands[i]);
+		CHECK_STR(attach(&r, "a", ISCSI(""), false), "sd1");
+		CHECK_OK(san_detach(&r.roots, pod(&r, "a")));
+		first = strstr(san_node_calls(&r.a), commands[i]);
+		CHECK(first != NULL && strstr(first + 1, commands[i]) != NULL);
+	}
+	arena_deinit(&r.a);
+}
+
 TEST(san, failures_are_explained_and_undone)
 {
 	struct run r;

@@ -40,6 +40,12 @@ static const char iscsiadm[] =
 	"	for f in port persistent_port; do echo \"${portal##*:}\" >$c/$f; done\n"
 	"	: >sys/class/scsi_host/host$n/scan; : >sys/block/sd$n/device/delete\n"
 	"	[ -e dev/sd$n ] || : >dev/sd$n;;\n"
+	"esac\n"
+	/* The command in the file `race` works, but meets a changing database. */
+	"[ ! -e race ] || case \"$*\" in *\"$(cat race)\"*)\n"
+	"	[ -e raced ] || { : >raced; exit 6; }\n"
+	"	rm race raced\n"
+	"	case \"$*\" in *--login) exit 15;; *--logout) exit 21;; esac;;\n"
 	"esac\n";
 
 static const char *path_of(struct arena *a, const char *path)
