@@ -30,6 +30,8 @@ master_libmaster_a_SOURCES = \
 	master/backup/s3_text.h \
 	master/backup/schedule.c \
 	master/backup/schedule.h \
+	master/backup/series.c \
+	master/backup/series.h \
 	master/backup/settings.c \
 	master/backup/settings.h \
 	master/backup/uploader.c \

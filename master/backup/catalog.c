@@ -13,6 +13,8 @@
 #define SERIES_FORMAT MEMBER_FORMAT "-%013" PRId64
 #define TIME_MS_MAX   INT64_C(253402300799999) /* The end of the year 9999. */
 #define CLOCK_SKEW_MS 60000
+/* More than the longest interval: a lineage that is silent for so long has no master. */
+#define SILENT_MS (INT64_C(32) * 24 * 3600 * 1000)
 
 /* ---- names ---- */
 
@@ -145,6 +147,19 @@ bool catalog_has(const struct catalog *c, const struct backup_file *f)
 	return found != NULL && found->bytes == f->bytes;
 }
 
+bool catalog_has_diverged(const struct catalog *c, const struct backup_series *s)
+{
+	for (size_t i = 0; i < c->file_count; i++) {
+		const struct backup_file *f = &c->files[i];
+
+		if (backup_is_same_series(f, s->files) &&
+		    (f->number >= s->unbroken || f->until_ms != s->files[f->number].until_ms ||
+		     f->revision != s->files[f->number].revision))
+			return true;
+	}
+	return false;
+}
+
 /* ---- the series for a moment ---- */
 
 static bool has_prefix(const struct backup_series *s, const char *prefix)
@@ -239,7 +254,8 @@ struct err *catalog_choose(const struct catalog *c, const char *prefix, int64_t 
 
 static bool may_expire(const struct backup_series *s, const struct backup_retention *r)
 {
-	return !s->expired && !backup_is_same_series(s->files, r->current);
+	return !s->expired && !backup_is_same_series(s->files, r->current) &&
+	       (r->previous == NULL || !backup_is_same_series(s->files, r->previous));
 }
 
 static int64_t span_ms(const struct backup_series *s)
@@ -277,8 +293,11 @@ void catalog_expire(struct catalog *c, const struct backup_retention *r)
 
 	for (size_t i = 0; i < c->count && left > r->keep; i++) {
 		struct backup_series *s = &c->series[i];
+		/* It goes on for a while beside its successor. */
+		int64_t end_ms =
+			min(s->last->until_ms, i + 1 < c->count ? s[1].files->start_ms : INT64_MAX);
 
-		s->expired = may_expire(s, r) && s->last->until_ms <= horizon_ms;
+		s->expired = may_expire(s, r) && end_ms <= horizon_ms;
 		left -= s->expired;
 	}
 	for (; left > 2 * r->keep; left--)
@@ -289,5 +308,41 @@ void catalog_expire(struct catalog *c, const struct backup_retention *r)
 		bytes += s->expired ? 0 : s->bytes;
 		if (bytes > r->bytes_max && may_expire(s, r))
 			s->expired = true;
+	}
+}
+
+static bool is_member(const uint64_t *members, uint64_t id)
+{
+	while (*members != 0 && *members != id)
+		members++;
+	return *members != 0;
+}
+
+static bool has_written_since(const struct catalog *c, uint32_t lineage, int64_t time_ms)
+{
+	for (size_t i = c->count; i-- > 0;) {
+		if (c->series[i].files->lineage == lineage && c->series[i].last->until_ms > time_ms)
+			return true;
+	}
+	return false;
+}
+
+/* Another lineage may be the original of which this cluster is a copy, with a retention of its own. */
+void catalog_expire_former(struct catalog *c, const struct backup_retention *r,
+			   const uint64_t *members)
+{
+	int64_t now_ms = r->current->start_ms;
+	size_t own = 0;
+
+	for (size_t i = 0; i < c->count; i++)
+		own += c->series[i].files->member == r->current->member;
+	for (size_t i = 0; i < c->count; i++) {
+		struct backup_series *s = &c->series[i];
+
+		s->expired = own >= r->keep && s->files->member != r->current->member &&
+			     !is_member(members, s->files->member) &&
+			     s->last->until_ms <= now_ms - (int64_t)r->keep * r->interval_ms &&
+			     (s->files->lineage == r->current->lineage ||
+			      !has_written_since(c, s->files->lineage, now_ms - SILENT_MS));
 	}
 }

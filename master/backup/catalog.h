@@ -49,6 +49,8 @@ void catalog_deinit(struct catalog *c);
 struct err *catalog_add(struct catalog *c, const char *name, int64_t bytes) MUST_CHECK;
 void catalog_group(struct catalog *c); /* Once, after the last catalog_add. */
 bool catalog_has(const struct catalog *c, const struct backup_file *f); /* With the same size. */
+/* `c` has a file of this series that `s` lacks, as after a machine was reset to a snapshot of its disk. */
+bool catalog_has_diverged(const struct catalog *c, const struct backup_series *s);
 
 /*
  * The series for a moment, among those whose names begin with `prefix`. NOT_FOUND: none has that
@@ -61,9 +63,13 @@ struct backup_retention {
 	size_t keep;
 	int64_t interval_ms;
 	int64_t bytes_max;
-	const struct backup_file *current; /* Its series never expires. */
+	const struct backup_file *current;  /* Its series never expires. */
+	const struct backup_file *previous; /* Nor does this one; may be NULL. */
 };
 /* For the series of one master; the rules are in docs/backup.md. */
 void catalog_expire(struct catalog *c, const struct backup_retention *r);
+/* For the series of all masters: only those of other ids than `members`, which ends with 0. */
+void catalog_expire_former(struct catalog *c, const struct backup_retention *r,
+			   const uint64_t *members);
 
 #endif

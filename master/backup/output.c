@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: see output.h. The draft has a fixed name, so the next one replaces what a crash has left. */
+/* io: see output.h. Drafts have fixed names, so the next one replaces what a crash has left. */
 #include "master/backup/output.h"
 
 #include <errno.h>
@@ -71,13 +71,14 @@ static struct err *write_piece(void *data, struct bytes piece)
 
 static struct err *begin_draft(struct backup_output *o)
 {
-	scoped_free char *dir = mem_printf("%s/" BACKUP_DIRECTORY, o->data_dir);
+	scoped_free char *top = mem_printf("%s/" BACKUP_DIRECTORY, o->data_dir);
+	scoped_free char *dir = mem_printf("%s/%s", o->data_dir, o->directory);
 	Tripod__Backup__Header header = TRIPOD__BACKUP__HEADER__INIT;
 	struct backup_text name = backup_file_name(&o->file);
 
-	if (mkdir(dir, 0700) != 0 && errno != EEXIST)
-		return err_errno(errno, "cannot create '%s'", dir);
-	o->draft = mem_printf("%s/.draft", dir);
+	TRY(dir_make(top, 0700));
+	TRY(dir_make(dir, 0700));
+	o->draft = mem_printf("%s/%s", dir, o->file.number == 0 ? ".draft-full" : ".draft");
 	o->fd = open(o->draft, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (o->fd < 0)
 		return err_errno(errno, "cannot create '%s'", o->draft);
@@ -109,7 +110,7 @@ static struct err *count_record(void *data, const Tripod__Backup__Record *record
 
 static struct err *publish_draft(struct backup_output *o)
 {
-	scoped_free char *dir = mem_printf("%s/" BACKUP_DIRECTORY, o->data_dir);
+	scoped_free char *dir = mem_printf("%s/%s", o->data_dir, o->directory);
 	scoped_free char *path = mem_printf("%s/%s", dir, backup_file_name(&o->file).text);
 	scoped_fd parent = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	const struct backup_place draft = { .file = o->draft };

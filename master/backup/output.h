@@ -9,6 +9,7 @@
 struct backup_output {
 	/* Set by the caller, and borrowed. */
 	const char *data_dir;
+	const char *directory;   /* In it: BACKUP_DIRECTORY or a child of that. */
 	struct backup_file file; /* `bytes` counts what was written. */
 	const struct recovery_key *key;
 	const struct history_position *position;

@@ -108,6 +108,20 @@ struct err *backup_place_delete(const struct backup_place *p, const struct backu
 
 static struct err enough = ERR_STATIC(ERR_CANCELED, "only the header is needed");
 
+static struct err *stop_reading(void *data, const Tripod__Backup__Record *record)
+{
+	return &enough;
+}
+
+struct err *backup_place_check_key(const struct backup_place *p, const struct backup_file *f,
+				   const struct recovery_key *key)
+{
+	struct err *e = read_records(p, backup_file_name(f).text, key,
+				     (struct record_sink){ stop_reading, NULL });
+
+	return e == &enough ? NULL : e;
+}
+
 static struct err *add_header(void *data, const Tripod__Backup__Record *record)
 {
 	if (record->body_case == TRIPOD__BACKUP__RECORD__BODY_HEADER)

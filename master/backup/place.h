@@ -24,6 +24,9 @@ struct err *backup_place_read(const struct backup_place *p, const struct backup_
 			      const struct recovery_key *key, struct record_sink to) MUST_CHECK;
 struct err *backup_place_delete(const struct backup_place *p,
 				const struct backup_file *f) MUST_CHECK;
+/* Reads only the beginning of the file. UNAUTHORIZED: it has another key. */
+struct err *backup_place_check_key(const struct backup_place *p, const struct backup_file *f,
+				   const struct recovery_key *key) MUST_CHECK;
 /* The catalog of a single file, from its header. */
 struct err *backup_place_describe(const char *file, const struct recovery_key *key,
 				  struct catalog *c) MUST_CHECK;

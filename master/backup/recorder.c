@@ -1,218 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: a round appends the changes up to the newest sample that the database has. If a full backup is
- * due, it is taken as of the same sample, so that one series ends where the next begins.
+ * io: a round appends the same changes to up to three series, so that none waits for a full backup:
  *
- * A file that fails changes nothing here, and the next round covers its changes. If they are
- * compacted by then, the series ends, and the names of the files show the gap.
+ *   next --its full backup is written--> current --the next one is--> previous --S3 has current--> closed
+ *
+ * If there is a previous series already, it is the one that S3 has, and the current one closes instead.
+ * A series also closes when its changes were compacted; the names of the files then show the gap.
  */
 #define LOG_COMPONENT "backup"
 #include "master/backup/recorder.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/system_clock.h"
-#include "master/backup/output.h"
-#include "master/backup/renewal.h"
 
-#define CLOCK_STEP_MS 5000
-#define RETRY_FACTOR  10 /* A full backup that keeps failing takes a tenth of the time. */
+#define RETRY_FACTOR 10 /* A full backup that keeps failing takes a tenth of the time. */
+#define RETRY_MS_MIN 1000
+/* A line for the previous series and one for the current: what series_resume needs, or nothing. */
+#define NOTE_FILE BACKUP_DIRECTORY "/.open"
+#define NOTE_MS   120000 /* Well below the default age at which revisions are compacted. */
 
-/* The state of the database that a round reads. */
-struct source {
-	struct history_rows *rows;
-	struct history_position position;
-	const struct backup_sample *samples;
-	size_t count; /* Those that the database has. */
-};
-
-struct writing {
-	const struct source *source;
-	struct backup_output output;
-	struct backup_files files;
-	Tripod__Backup__Mark mark; /* Precedes the next record, unless time_ms is 0. */
-};
-
-static struct writing begin_file(const struct recorder *r, const struct source *s,
-				 const struct recovery_key *key, struct backup_file file)
+const struct series *recorder_oldest(const struct recorder *r)
 {
-	file.bytes = 0;
-	return (struct writing){ .source = s,
-				 .output = { .data_dir = r->files.config->dir,
-					     .file = file,
-					     .key = key,
-					     .position = &s->position,
-					     .deadline_ms = r->deadline_ms },
-				 .files = r->files,
-				 .mark = TRIPOD__BACKUP__MARK__INIT };
+	return r->previous.state == SERIES_OPEN ? &r->previous : &r->current;
 }
 
-static struct err *add_mark(struct writing *w)
+static struct series make_series(const struct recorder *r, const struct recorder_round *round)
 {
-	if (w->mark.time_ms != 0)
-		TRY(backup_output_add(&w->output, RECORD(MARK, .mark = &w->mark)));
-	w->mark.time_ms = 0;
-	return NULL;
-}
-
-static struct err *add_record(void *data, const Tripod__Backup__Record *record)
-{
-	struct writing *w = data;
-
-	TRY(add_mark(w));
-	return backup_output_add(&w->output, record);
-}
-
-static struct err *add_group(struct writing *w, enum backup_group group)
-{
-	return backup_files_save(&w->files, group, (struct record_sink){ add_record, w });
-}
-
-static struct err *add_row(void *data, const struct history_row *from)
-{
-	Tripod__Backup__Row row = TRIPOD__BACKUP__ROW__INIT;
-
-	row.key = record_field(from->key);
-	row.value = record_field(from->value);
-	row.revision = from->revision;
-	row.create_revision = from->create_revision;
-	row.version = from->version;
-	row.lease = from->lease;
-	row.lease_ttl_s = from->lease_ttl_s;
-	return add_record(data, RECORD(ROW, .row = &row));
-}
-
-/* ---- changes ---- */
-
-static struct err *add_change(void *data, const struct history_row *row)
-{
-	const struct writing *w = data;
-	scoped_buf before = { 0 };
-
-	if (row->version > 1 && row->lease == 0 && renewal_is_possible(row->key)) {
-		TRY(history_rows_previous(w->source->rows, &before));
-		if (renewal_is_all(buf_bytes(&before), row->value))
-			return NULL;
-	}
-	return add_row(data, row);
-}
-
-/* Within a series neither time nor revision goes back. */
-static struct backup_sample advance_sample(struct backup_sample at, struct backup_sample next)
-{
-	return (struct backup_sample){ max(at.time_ms, next.time_ms),
-				       max(at.revision, next.revision) };
-}
-
-/*
- * When a file has changed is not known. A master accepts keys that are newer than its store, so they
- * come first. A newer manifest would repeat the mistake that a restore takes back, so they come last.
- */
-static struct err *add_changes(struct writing *w, struct backup_sample at, bool closing)
-{
-	const struct source *s = w->source;
-
-	TRY(add_group(w, BACKUP_KEYS));
-	for (size_t i = 0; i < s->count; i++) {
-		struct backup_sample next = advance_sample(at, s->samples[i]);
-
-		w->mark.since_ms = at.time_ms;
-		w->mark.time_ms = next.time_ms;
-		if (next.revision > at.revision)
-			TRY(history_rows_changed(s->rows, at.revision, next.revision, add_change,
-						 w));
-		at = next;
-	}
-	w->mark.since_ms = w->mark.time_ms = at.time_ms;
-	TRY(add_group(w, BACKUP_MANIFESTS));
-	TRY(add_group(w, BACKUP_CONFIGURATION));
-	return closing ? add_mark(w) : NULL;
-}
-
-/* `closing`: also without changes, to record that there were none. */
-static struct err *append_changes(struct recorder *r, const struct source *s, bool closing)
-{
-	struct writing w = begin_file(r, s, &r->key, r->head);
-	struct backup_sample end = r->saved;
-
-	for (size_t i = 0; i < s->count; i++)
-		end = advance_sample(end, s->samples[i]);
-	w.output.file.number++;
-	w.output.file.until_ms = end.time_ms;
-	w.output.file.revision = end.revision;
-	TRY(backup_output_end(&w.output, add_changes(&w, r->saved, closing)));
-	if (w.output.file.bytes > 0)
-		r->head = w.output.file;
-	r->change_bytes += w.output.file.bytes;
-	r->files = w.files;
-	r->saved = end;
-	return NULL;
-}
-
-static bool has_file(const struct recorder *r, const struct backup_file *f)
-{
-	scoped_free char *path = mem_printf("%s/" BACKUP_DIRECTORY "/%s", r->files.config->dir,
-					    backup_file_name(f).text);
-
-	return access(path, F_OK) == 0;
-}
-
-/* Why the series cannot go on; NULL: it can. */
-static const char *find_break(const struct recorder *r, const struct source *s)
-{
-	struct backup_sample at = r->saved;
-	struct backup_file full = r->head;
-
-	if (at.revision < s->position.compact_revision)
-		return "changes were compacted before they were saved";
-	for (size_t i = 0; i < s->count; i++) {
-		if (s->samples[i].time_ms < at.time_ms - CLOCK_STEP_MS)
-			return "the clock was set back";
-		at = advance_sample(at, s->samples[i]);
-	}
-	full.number = 0;
-	full.until_ms = full.start_ms;
-	full.revision = r->full_revision;
-	return has_file(r, &full) && has_file(r, &r->head) ? NULL : "its files were removed";
-}
-
-/* ---- full backups ---- */
-
-static struct err *add_everything(struct writing *w)
-{
-	memset(w->files.saved, 0, sizeof(w->files.saved));
-	for (enum backup_group group = 0; group < BACKUP_GROUPS; group++)
-		TRY(add_group(w, group));
-	return history_rows_live(w->source->rows, w->output.file.revision, add_row, w);
-}
-
-static struct err *begin_series(struct recorder *r, const struct source *s,
-				const struct recorder_round *round)
-{
-	struct backup_sample at = s->samples[s->count - 1];
-	struct writing w;
-
-	if (at.revision < s->position.compact_revision)
-		at = (struct backup_sample){ system_wall_ms(), s->position.revision };
-	at.time_ms += at.time_ms == r->head.start_ms; /* It names the series. */
-	w = begin_file(r, s, &round->settings->key,
-		       (struct backup_file){ .member = round->member,
-					     .start_ms = at.time_ms,
-					     .lineage = round->lineage,
-					     .until_ms = at.time_ms,
-					     .revision = at.revision });
-	TRY(backup_output_end(&w.output, add_everything(&w)));
-	*r = (struct recorder){ .files = w.files,
+	return (struct series){ .files = r->files,
 				.deadline_ms = r->deadline_ms,
-				.state = RECORDER_APPENDING,
-				.head = w.output.file,
-				.saved = at,
-				.key = round->settings->key,
-				.settings_revision = round->settings_revision,
-				.full_revision = at.revision };
-	return NULL;
+				.key = round->settings->key };
 }
 
 /* From the end of each series, so that an interruption leaves a shorter one. */
@@ -224,9 +43,11 @@ static struct err *delete_expired(const struct recorder *r, const struct backup_
 	struct err *e = backup_place_list(&place, "", &c);
 
 	/* The last quarter is for the changes of the new series. */
-	catalog_expire(&c, &(struct backup_retention){
-				   settings->keep, settings->interval_ms,
-				   backup_output_budget(r->files.config->dir) / 4 * 3, &r->head });
+	catalog_expire(&c,
+		       &(struct backup_retention){
+			       settings->keep, settings->interval_ms,
+			       backup_output_budget(r->files.config->dir) / 4 * 3, &r->current.head,
+			       r->previous.state == SERIES_OPEN ? &r->previous.head : NULL });
 	for (size_t i = 0; i < c.count; i++) {
 		for (size_t k = c.series[i].count; e == NULL && c.series[i].expired && k-- > 0;)
 			e = backup_place_delete(&place, &c.series[i].files[k]);
@@ -244,78 +65,254 @@ static void recall_last_series(struct recorder *r)
 	err_free(backup_place_list(&(struct backup_place){ .dir = dir }, "", &c));
 	for (size_t i = 0; i < c.count; i++) {
 		if (c.series[i].unbroken > 0)
-			r->head = c.series[i].files[c.series[i].unbroken - 1];
+			r->current.head = c.series[i].files[c.series[i].unbroken - 1];
 	}
-	r->saved.time_ms = r->head.until_ms;
+	r->current.saved.time_ms = r->current.head.until_ms;
 	catalog_deinit(&c);
 }
 
-static struct err *take_full_backup(struct recorder *r, const struct source *s,
-				    struct recorder_round *round)
+/* ---- restarts ---- */
+
+static void add_note(struct buf *text, const struct series *s)
 {
-	uint64_t begun_ms = system_monotonic_ms(), took_ms;
+	struct backup_file f = s->head;
+
+	f.until_ms = s->saved.time_ms;
+	f.revision = s->saved.revision;
+	buf_printf(text, "%s\n", s->state == SERIES_OPEN ? backup_file_name(&f).text : "");
+}
+
+static struct err *write_note(struct recorder *r)
+{
+	scoped_free char *path = mem_printf("%s/" NOTE_FILE, r->files.config->dir);
+	scoped_buf text = { 0 };
+
+	if (r->current.state != SERIES_OPEN ||
+	    (r->noted_ms != 0 && r->current.saved.time_ms < r->noted_ms + NOTE_MS))
+		return NULL;
+	add_note(&text, &r->previous);
+	add_note(&text, &r->current);
+	TRY(file_replace_durably(path, buf_bytes(&text), 0600));
+	r->noted_ms = r->current.saved.time_ms;
+	return NULL;
+}
+
+/* Only for a sole master: by its name such a series would claim times that another master knows better. */
+static void resume_noted(struct recorder *r, const struct recorder_round *round)
+{
+	scoped_free char *path = mem_printf("%s/" NOTE_FILE, r->files.config->dir);
+	struct series *const lines[] = { &r->previous, &r->current };
+	scoped_buf text = { 0 };
+	char *rest;
+
+	err_free(file_read(path, ARRAY_SIZE(lines) * sizeof(struct backup_text), &text));
+	buf_add_byte(&text, '\0');
+	rest = (char *)text.data;
+	for (size_t i = 0; i < ARRAY_SIZE(lines) && rest != NULL; i++) {
+		struct backup_file f;
+
+		if (!backup_file_parse(strsep(&rest, "\n"), &f) || f.member != round->member ||
+		    f.lineage != round->lineage || backup_is_same_series(&f, &r->previous.head))
+			continue;
+		*lines[i] = make_series(r, round);
+		series_resume(lines[i], &f);
+	}
+}
+
+/* ---- full backups ---- */
+
+/* Takes `e`. Every round reports it until a full backup succeeds or the settings change. */
+static void close_next(struct recorder *r, struct err *e)
+{
+	uint64_t now_ms = system_monotonic_ms();
+
+	r->next.state = SERIES_CLOSED;
+	r->retry_ms = now_ms + RETRY_MS_MIN + (RETRY_FACTOR - 1) * (now_ms - r->full_begun_ms);
+	snprintf(r->failure, sizeof(r->failure), "%s", e != NULL ? e->message : "");
+	err_free(e);
+	series_clear_stage(r->files.config->dir);
+}
+
+/* As of the last sample, up to which the current series was just written. */
+static void begin_next(struct recorder *r, struct series_source *from,
+		       const struct recorder_round *round)
+{
+	struct backup_sample at = from->samples[from->count - 1];
 	struct err *e;
 
-	if (begun_ms < r->retry_ms)
-		return err_new(ERR_UNAVAILABLE, "%s", r->failure);
-	e = begin_series(r, s, round);
-	took_ms = system_monotonic_ms() - begun_ms;
-	if (e != NULL) {
-		if (r->head.start_ms == 0)
-			recall_last_series(r);
-		r->retry_ms = begun_ms + RETRY_FACTOR * took_ms;
-		snprintf(r->failure, sizeof(r->failure), "%s", e->message);
-		return e;
+	if (at.revision < from->position.compact_revision)
+		at = (struct backup_sample){ system_wall_ms(), from->position.revision };
+	at.time_ms += at.time_ms == r->current.head.start_ms; /* It names the series. */
+	r->next = make_series(r, round);
+	r->next.state = SERIES_STAGED;
+	r->next.head = (struct backup_file){ .member = round->member,
+					     .start_ms = at.time_ms,
+					     .lineage = round->lineage,
+					     .until_ms = at.time_ms,
+					     .revision = at.revision };
+	r->next.saved = at;
+	r->next.settings_revision = round->settings_revision;
+	r->next.full_revision = at.revision;
+	r->full_begun_ms = system_monotonic_ms();
+	series_clear_stage(r->files.config->dir);
+	e = series_full_new(&r->next, from, &r->full);
+	if (e != NULL)
+		close_next(r, e);
+}
+
+static void end_next(struct recorder *r)
+{
+	struct err *e = series_full_end(r->full);
+
+	r->full = NULL;
+	if (e == NULL && r->next.state == SERIES_STAGED)
+		e = series_publish(&r->next);
+	else if (e == NULL)
+		e = err_new(ERR_UNAVAILABLE,
+			    "a series has ended before its full backup was written");
+	if (e == NULL) {
+		if (r->previous.state == SERIES_CLOSED)
+			r->previous = r->current;
+		r->current = r->next;
 	}
-	log_info("full backup written and verified",
-		 LOG_STR("moment", backup_time_text(r->head.start_ms).text),
-		 LOG_INT("bytes", r->head.bytes), LOG_UINT("ms", took_ms));
+	close_next(r, e);
+}
+
+static bool is_previous_needed(const struct recorder *r, const struct recorder_round *round)
+{
+	return round->settings->s3 != NULL &&
+	       !backup_is_same_series(&round->copied, &r->current.head) &&
+	       r->previous.change_bytes <= backup_output_budget(r->files.config->dir) / 2;
+}
+
+static struct err *rotate_series(struct recorder *r, const struct recorder_round *round)
+{
+	bool changed = round->full_written;
+
+	if (round->full_written)
+		end_next(r);
+	if (r->next.settings_revision != round->settings_revision)
+		r->failure[0] = '\0';
+	if (r->previous.state == SERIES_OPEN && !is_previous_needed(r, round)) {
+		r->previous.state = SERIES_CLOSED;
+		changed = true;
+	}
+	if (!changed || r->current.state != SERIES_OPEN)
+		return NULL;
+	r->noted_ms = 0;
 	return delete_expired(r, round->settings);
 }
 
 static bool is_full_due(const struct recorder *r, const struct recorder_round *round,
 			struct backup_sample now)
 {
+	const struct series *s = &r->current;
 	int64_t interval_ms = round->settings->interval_ms;
-	/* While one master is busy with its full backup, the others append. */
+	/* Masters take turns. */
 	int64_t offset_ms = (int64_t)(round->member % 1000) * interval_ms / 50000;
 
+	if (round->last || r->full != NULL ||
+	    (r->failure[0] != '\0' && system_monotonic_ms() < r->retry_ms))
+		return false;
 	if (now.revision < round->settings_revision) /* It must contain its own settings. */
 		return false;
-	return r->state == RECORDER_NO_SERIES || r->settings_revision != round->settings_revision ||
-	       now.time_ms >= r->head.start_ms + interval_ms + offset_ms ||
-	       r->change_bytes > backup_output_budget(r->files.config->dir) / 4;
+	return s->state == SERIES_CLOSED || s->settings_revision != round->settings_revision ||
+	       (now.time_ms >= s->head.start_ms + interval_ms + offset_ms && !round->copying) ||
+	       s->change_bytes > backup_output_budget(r->files.config->dir) / 4;
 }
 
-static struct err *run_round(struct recorder *r, const struct source *s,
-			     struct recorder_round *round)
+/* ---- changes ---- */
+
+static void close_if_broken(struct series *s, const struct series_source *from)
 {
-	const char *reason = r->state == RECORDER_APPENDING ? find_break(r, s) : NULL;
+	const char *reason = s->state != SERIES_CLOSED ? series_find_break(s, from) : NULL;
+
+	if (reason == NULL)
+		return;
+	log_warn("a series of backups cannot go on",
+		 LOG_STR("series", backup_series_name(&s->head).text), LOG_STR("reason", reason));
+	s->state = SERIES_CLOSED;
+}
+
+static struct err *extend_series(struct series *s, struct series_source from,
+				 const struct recorder_round *round, enum series_append what)
+{
+	if (s->state == SERIES_CLOSED)
+		return NULL;
+	if (bytes_eq(recovery_key_bytes(&s->key), recovery_key_bytes(&round->settings->key)))
+		return series_append(s, &from, what);
+	/* A replaced key may have leaked, so its series ends before the settings with the new one. */
+	while (from.count > 0 && from.samples[from.count - 1].revision >= round->settings_revision)
+		from.count--;
+	TRY(series_append(s, &from, APPEND_WITHOUT_KEYS));
+	s->state = SERIES_CLOSED;
+	return NULL;
+}
+
+static struct err *keep_first(struct err *first, struct err *second)
+{
+	if (first == NULL)
+		return second;
+	err_free(second);
+	return first;
+}
+
+static struct err *record_samples(struct recorder *r, struct series_source *from,
+				  struct recorder_round *round)
+{
+	struct err *e;
 	bool due;
 
-	if (reason != NULL) {
-		log_warn("the backups have a gap; a new series begins", LOG_STR("reason", reason));
-		r->state = RECORDER_NO_SERIES;
-	}
-	due = !round->last && is_full_due(r, round, s->samples[s->count - 1]);
-	if (r->state == RECORDER_APPENDING)
-		TRY(append_changes(r, s, due || round->last));
-	round->used = s->count;
-	return due ? take_full_backup(r, s, round) : NULL;
+	if (r->current.head.start_ms == 0 && round->sole)
+		resume_noted(r, round);
+	if (r->current.head.start_ms == 0)
+		recall_last_series(r);
+	close_if_broken(&r->previous, from);
+	close_if_broken(&r->current, from);
+	close_if_broken(&r->next, from);
+	due = is_full_due(r, round, from->samples[from->count - 1]);
+	TRY(extend_series(&r->current, *from, round,
+			  due || round->last ? APPEND_ALWAYS : APPEND_CHANGES));
+	round->used = from->count; /* If another series fails, it loses only their times. */
+	e = extend_series(&r->previous, *from, round, APPEND_CHANGES);
+	e = keep_first(e, extend_series(&r->next, *from, round, APPEND_CHANGES));
+	if (due)
+		begin_next(r, from, round);
+	return e;
+}
+
+static struct err *record_changes(struct recorder *r, struct recorder_round *round)
+{
+	struct series_source from = { .samples = round->samples };
+	struct err *e;
+
+	TRY(history_rows_open(r->files.config->dir, &from.position, &from.rows));
+	while (from.count < round->count &&
+	       from.samples[from.count].revision <= from.position.revision)
+		from.count++;
+	e = from.count > 0 ? record_samples(r, &from, round) : NULL;
+	history_rows_free(from.rows);
+	return e;
 }
 
 struct err *recorder_run(struct recorder *r, struct recorder_round *round)
 {
-	struct source s = { .samples = round->samples };
-	struct err *e;
+	struct err *e = rotate_series(r, round);
 
 	round->used = 0;
-	TRY(history_rows_open(r->files.config->dir, &s.position, &s.rows));
-	while (s.count < round->count && s.samples[s.count].revision <= s.position.revision)
-		s.count++;
-	e = s.count > 0 ? run_round(r, &s, round) : NULL;
-	history_rows_free(s.rows);
-	if (round->last)
-		r->state = RECORDER_NO_SERIES;
+	round->full_written = false;
+	e = keep_first(e, record_changes(r, round));
+	if (round->settings->off)
+		r->previous.state = r->current.state = r->next.state = SERIES_CLOSED;
+	if (round->sole)
+		e = keep_first(e, write_note(r));
+	if (e == NULL && r->failure[0] != '\0' && !round->last)
+		return err_new(ERR_UNAVAILABLE, "%s", r->failure);
 	return e;
+}
+
+void recorder_deinit(struct recorder *r)
+{
+	if (r->full != NULL)
+		end_next(r);
 }

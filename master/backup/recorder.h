@@ -3,37 +3,37 @@
 #ifndef MASTER_BACKUP_RECORDER_H
 #define MASTER_BACKUP_RECORDER_H
 
-#include "master/backup/catalog.h"
-#include "master/backup/files.h"
+#include "master/backup/series.h"
 #include "master/backup/settings.h"
-
-/* The store has no times. This says that it had a revision at a time. */
-struct backup_sample {
-	int64_t time_ms, revision;
-};
 
 /* The caller sets files.config, files.config_path and deadline_ms, and zeroes the rest. */
 struct recorder {
 	struct backup_files files;
 	const _Atomic uint64_t *deadline_ms; /* As for s3_new, but not NULL. */
-	enum { RECORDER_NO_SERIES, RECORDER_APPENDING } state;
-	struct backup_file head; /* The last file that was written. */
-	/* The series restores this state. Later than `head` if there were only renewals since. */
-	struct backup_sample saved;
-	/* Of the series: */
-	struct recovery_key key;
-	int64_t settings_revision, full_revision, change_bytes;
+	struct series previous, current, next;
+	/* Of `next`. When a round has set it, the caller has it written while further rounds run. */
+	struct series_full *full;
+	uint64_t full_begun_ms;
+	int64_t noted_ms; /* When the open series were last noted for a restart; 0: that is due. */
 	/* After a full backup has failed: */
 	uint64_t retry_ms;
 	char failure[256];
 };
+/* Not while `full` is being written. */
+void recorder_deinit(struct recorder *r);
+/* The series by which changes reach S3 first. */
+const struct series *recorder_oldest(const struct recorder *r);
 
 struct recorder_round {
 	const struct backup_settings *settings;
 	int64_t settings_revision; /* Another one begins a new series. */
 	uint64_t member;
 	uint32_t lineage;
-	bool last; /* Ends the series, and begins none. */
+	bool sole;         /* No other master records while this one restarts. */
+	bool last;         /* Records that nothing else has changed, and begins no series. */
+	bool full_written; /* series_full_write has returned. The round clears it. */
+	bool copying;      /* A full backup is on its way to S3, so one by the interval can wait. */
+	struct backup_file copied; /* S3 has this series. */
 	const struct backup_sample *samples;
 	size_t count;
 	size_t used; /* Out, also after an error: the samples after these belong to the next round. */

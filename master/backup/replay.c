@@ -14,7 +14,8 @@
 #include "master/backup/files.h"
 #include "store/history/history_rows.h"
 
-/* Marks are a second apart. If they are further than this, the master was cut off or stopped. */
+#define MARK_MS 1000
+/* If marks are further apart than this, the master was cut off or stopped. */
 #define MARK_MS_MAX 10000
 /* More than a store writes. Revisions stay below 2^53 for 2,800 years. */
 #define REVISIONS_PER_MS 100
@@ -38,7 +39,7 @@ static struct err *take_mark(struct player *p, const Tripod__Backup__Mark *mark)
 	if (mark->time_ms <= time_ms)
 		return NULL;
 	p->state = AFTER_MOMENT;
-	if (time_ms - mark->since_ms <= MARK_MS_MAX)
+	if (time_ms - mark->since_ms <= MARK_MS || mark->time_ms - mark->since_ms <= MARK_MS_MAX)
 		return NULL;
 	return err_new(ERR_NOT_FOUND,
 		       "its master does not know the times of changes from %s to %s: give one of "

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Wiring: the loop samples the store's revision once a second and starts rounds. One thread records
- * and another uploads, so that S3 never delays the local files.
+ * Wiring: the loop samples the store's revision once a second and starts rounds. Four tasks have a
+ * thread each, so that S3 never delays the local files, and a full backup never delays changes:
  *
- * A job owns its struct while it runs. Neither thread is watched or takes a lock of the store: a
+ *                 to disk     to S3
+ *   changes       recording   following
+ *   full backups  writing     copying      their threads end when they are idle
+ *
+ * A job owns its struct while it runs. No thread is watched or takes a lock of the store: a
  * failure becomes a text in the report, and the next round tries again.
  */
 #define LOG_COMPONENT "backup"
@@ -33,11 +37,20 @@
 static const char stored_key[] = KEYS_SECRETS "kube-system/" BACKUP_SECRET;
 
 struct task {
-	struct worker *worker; /* NULL before the first job. */
+	struct worker *worker; /* NULL: it has no thread now. */
 	struct loop_job job;
-	struct store_kv *secret; /* A reference while the job runs, else NULL. */
+	bool busy;
+	struct store_kv *secret; /* A reference while the job runs. */
 	struct err *error;
 	char problem[256]; /* Of the last job; the loop's. */
+};
+
+struct upload_task {
+	struct task task;
+	struct backup_schedule *schedule;
+	struct uploader uploader;
+	struct upload_order order;
+	int64_t saved_ms; /* The time that order.head restores. */
 };
 
 struct backup_schedule {
@@ -61,10 +74,13 @@ struct backup_schedule {
 	struct recorder_round round;
 	enum { TO_NOWHERE, TO_DISK, TO_DISK_AND_S3 } destination; /* As the settings say. */
 
-	struct task uploading;
-	struct uploader uploader;
-	struct backup_file upload_head;
-	int64_t upload_saved_ms;
+	struct task writing;
+	struct series_full *full; /* The recorder's, while it is written. */
+	enum { FULL_NONE, FULL_WRITING, FULL_WRITTEN, FULL_ENDING } full_state;
+
+	struct upload_task following, copying;
+	struct backup_file copied; /* The last series that S3 has got. */
+	struct backup_file tidied; /* The last one after which there was no backlog. */
 };
 
 /* ---- on the workers ---- */
@@ -95,17 +111,17 @@ static struct err *record_round(struct backup_schedule *s, const struct store_kv
 	round.last |= settings.off;
 	e = recorder_run(&s->recorder, &round);
 	s->round.used = round.used;
+	s->round.full_written = round.full_written;
 	return e;
 }
 
-static struct err *upload_round(struct backup_schedule *s, const struct store_kv *secret)
+static struct err *upload_round(struct upload_task *u, const struct store_kv *secret)
 {
 	struct backup_settings settings;
 	scoped_arena a = { 0 };
 
-	TRY(read_settings(s, secret, &a, &settings));
-	return err_wrap(uploader_run(&s->uploader, &settings, &s->upload_head),
-			"cannot copy to S3");
+	TRY(read_settings(u->schedule, secret, &a, &settings));
+	return err_wrap(uploader_run(&u->uploader, &settings, &u->order), "cannot copy to S3");
 }
 
 static void run_recording(struct loop_job *job)
@@ -117,12 +133,19 @@ static void run_recording(struct loop_job *job)
 	progress_unwatched_end();
 }
 
+static void run_writing(struct loop_job *job)
+{
+	progress_unwatched_begin();
+	series_full_write(container_of(job, struct backup_schedule, writing.job)->full);
+	progress_unwatched_end();
+}
+
 static void run_uploading(struct loop_job *job)
 {
-	struct backup_schedule *s = container_of(job, struct backup_schedule, uploading.job);
+	struct upload_task *u = container_of(job, struct upload_task, task.job);
 
 	progress_unwatched_begin();
-	s->uploading.error = upload_round(s, s->uploading.secret);
+	u->task.error = upload_round(u, u->task.secret);
 	progress_unwatched_end();
 }
 
@@ -130,8 +153,10 @@ static void run_uploading(struct loop_job *job)
 
 static void publish_report(struct backup_schedule *s)
 {
-	const struct task *t = s->recording.problem[0] != '\0' ? &s->recording : &s->uploading;
+	const struct task *t = s->recording.problem[0] != '\0' ? &s->recording : &s->following.task;
 
+	if (t->problem[0] == '\0')
+		t = &s->copying.task;
 	s->report.on = s->state == SCHEDULE_ON;
 	snprintf(s->report.problem, sizeof(s->report.problem), "%s", t->problem);
 	backup_report_set(&s->report);
@@ -139,7 +164,8 @@ static void publish_report(struct backup_schedule *s)
 
 static void check_stopped(struct backup_schedule *s)
 {
-	if (s->recording.secret == NULL && s->uploading.secret == NULL)
+	if (!s->recording.busy && !s->writing.busy && !s->following.task.busy &&
+	    !s->copying.task.busy)
 		sem_post(&s->stopped);
 }
 
@@ -148,7 +174,8 @@ static void begin_task(struct backup_schedule *s, struct task *t, const char *th
 {
 	if (t->worker == NULL)
 		t->worker = worker_new(s->loop, thread);
-	t->secret = store_kv_ref(s->secret);
+	t->busy = true;
+	t->secret = s->secret != NULL ? store_kv_ref(s->secret) : NULL;
 	worker_submit(t->worker, &t->job, work, done);
 }
 
@@ -168,6 +195,7 @@ static bool end_task(struct backup_schedule *s, struct task *t, const char *warn
 	err_free(t->error);
 	store_kv_unref(t->secret);
 	t->secret = NULL;
+	t->busy = false;
 	if (s->state == SCHEDULE_STOPPING)
 		check_stopped(s);
 	else if (!current)
@@ -175,26 +203,102 @@ static bool end_task(struct backup_schedule *s, struct task *t, const char *warn
 	return current;
 }
 
-static void on_uploaded(struct loop_job *job)
+static void end_idle_thread(struct task *t)
 {
-	struct backup_schedule *s = container_of(job, struct backup_schedule, uploading.job);
-
-	if (!end_task(s, &s->uploading, ""))
+	if (t->worker == NULL || t->busy)
 		return;
-	if (uploader_has(&s->uploader, &s->upload_head))
-		s->report.s3_ms = s->upload_saved_ms;
+	worker_free(t->worker);
+	t->worker = NULL;
+}
+
+static void hurry_round(struct backup_schedule *s)
+{
+	s->round_ms = 0;
+	loop_timer_start(&s->timer, 0);
+}
+
+static void on_written(struct loop_job *job)
+{
+	struct backup_schedule *s = container_of(job, struct backup_schedule, writing.job);
+
+	s->full_state = FULL_WRITTEN;
+	if (end_task(s, &s->writing, ""))
+		hurry_round(s);
+}
+
+static void on_followed(struct loop_job *job)
+{
+	struct backup_schedule *s = container_of(job, struct backup_schedule, following.task.job);
+	struct upload_task *u = &s->following;
+
+	if (!end_task(s, &u->task, ""))
+		return;
+	if (u->order.reached) {
+		s->report.s3_ms = u->saved_ms;
+		if (s->report.local_ms > u->saved_ms + ROUND_MS / 2 &&
+		    s->recording.problem[0] == '\0')
+			hurry_round(s); /* It was busy after the last one. */
+	} else if (u->task.problem[0] != '\0') {
+		s->tidied =
+			(struct backup_file){ 0 }; /* The bucket may return without its files. */
+	} else if (backup_is_same_series(&u->order.head, &s->copied)) {
+		s->copied = s->tidied = (struct backup_file){ 0 };
+	}
 	publish_report(s);
 }
 
-/* False: nothing is to be uploaded. Other settings may name another bucket, which gets a new series. */
-static bool plan_upload(struct backup_schedule *s)
+static void on_copied(struct loop_job *job)
 {
-	if (s->destination != TO_DISK_AND_S3 || s->uploading.secret != NULL ||
-	    s->recorder.settings_revision != s->secret->mod_revision)
+	struct backup_schedule *s = container_of(job, struct backup_schedule, copying.task.job);
+	struct upload_task *u = &s->copying;
+
+	if (!end_task(s, &u->task, ""))
+		return;
+	if (u->order.reached && u->order.goal == UPLOAD_BACKLOG) {
+		s->tidied = u->order.head;
+	} else if (u->order.reached) {
+		s->copied = u->order.head;
+		s->report.s3_ms = max(s->report.s3_ms, u->saved_ms);
+		hurry_round(s);
+	}
+	publish_report(s);
+}
+
+/* False: it cannot run now. */
+static bool plan_upload(struct upload_task *u, enum upload_goal goal, const struct series *of)
+{
+	const struct backup_schedule *s = u->schedule;
+	struct store_status st;
+
+	if (s->destination != TO_DISK_AND_S3 || u->task.busy || of->state != SERIES_OPEN)
 		return false;
-	s->upload_head = s->recorder.head;
-	s->upload_saved_ms = s->recorder.saved.time_ms;
-	return true;
+	u->order = (struct upload_order){ goal, of->head, s->secret->mod_revision };
+	u->saved_ms = of->saved.time_ms;
+	if (goal != UPLOAD_BACKLOG)
+		return true;
+	_Static_assert(ARRAY_SIZE(st.members) < ARRAY_SIZE(u->order.members), "all ids fit");
+	store_status_get(s->store, &st);
+	for (size_t i = 0; i < st.member_count; i++)
+		u->order.members[i] = st.members[i].id;
+	return st.ready;
+}
+
+static void begin_uploads(struct backup_schedule *s)
+{
+	const struct series *current = &s->recorder.current,
+			    *oldest = recorder_oldest(&s->recorder);
+	bool is_copied = backup_is_same_series(&s->copied, &current->head);
+	/* Otherwise a new series is about to replace it. */
+	bool is_lasting = current->settings_revision == s->secret->mod_revision;
+
+	if ((oldest != current || is_copied || !is_lasting) &&
+	    plan_upload(&s->following, UPLOAD_CHANGES, oldest))
+		begin_task(s, &s->following.task, "backup-s3", run_uploading, on_followed);
+	if (!is_lasting || backup_is_same_series(&s->tidied, &current->head) ||
+	    (is_copied && oldest != current))
+		return;
+	if (plan_upload(&s->copying, is_copied ? UPLOAD_BACKLOG : UPLOAD_SERIES, current))
+		begin_task(s, &s->copying.task, "backup-s3-full", run_uploading, on_copied);
 }
 
 static void turn_off(struct backup_schedule *s)
@@ -214,30 +318,45 @@ static const char *find_omission(const struct backup_files *f)
 	return "";
 }
 
+/* Also if backups were turned off meanwhile: until it is written, a full backup holds the database. */
+static void follow_full(struct backup_schedule *s)
+{
+	if (s->full_state == FULL_ENDING)
+		s->full_state = s->round.full_written ? FULL_WRITTEN : FULL_NONE;
+	if (s->full_state != FULL_NONE || s->recorder.full == NULL || s->state == SCHEDULE_STOPPING)
+		return;
+	s->full = s->recorder.full;
+	s->full_state = FULL_WRITING;
+	begin_task(s, &s->writing, "backup-full", run_writing, on_written);
+}
+
 static void on_recorded(struct loop_job *job)
 {
 	struct backup_schedule *s = container_of(job, struct backup_schedule, recording.job);
-	const struct recorder *r = &s->recorder;
+	const struct series *current = &s->recorder.current;
 	bool failed = s->recording.error != NULL;
 
 	free((void *)s->round.samples);
 	s->sample_count -= s->round.used;
 	memmove(s->samples, s->samples + s->round.used, s->sample_count * sizeof(*s->samples));
+	follow_full(s);
 	if (!end_task(s, &s->recording,
-		      r->settings_revision == s->report.settings_revision ? find_omission(&r->files)
-									  : ""))
+		      current->settings_revision == s->report.settings_revision
+			      ? find_omission(&current->files)
+			      : ""))
 		return;
 	if (s->destination == TO_NOWHERE)
 		turn_off(s);
-	else if (!failed && r->settings_revision != s->secret->mod_revision)
+	else if (!failed && s->full_state == FULL_NONE &&
+		 current->settings_revision != s->secret->mod_revision)
 		s->round_ms = 0; /* The database did not have the settings yet. */
-	s->report.full_ms = r->head.start_ms;
-	s->report.full_revision = r->full_revision;
-	s->report.local_ms = r->saved.time_ms;
+	s->report.full_ms = current->head.start_ms;
+	if (s->destination != TO_DISK_AND_S3 || backup_is_same_series(&s->copied, &current->head))
+		s->report.full_revision = current->full_revision;
+	s->report.local_ms = current->saved.time_ms;
 	s->report.has_s3 = s->destination == TO_DISK_AND_S3;
 	publish_report(s);
-	if (plan_upload(s))
-		begin_task(s, &s->uploading, "backup-s3", run_uploading, on_uploaded);
+	begin_uploads(s);
 }
 
 /* A master that is cut off or behind does not know the revision of this moment. */
@@ -262,8 +381,15 @@ static void begin_round(struct backup_schedule *s, const struct store_status *st
 	store_kv_unref(restored);
 	s->round = (struct recorder_round){ .member = st->member_id,
 					    .lineage = (uint32_t)rng_next_of_seed(&lineage),
+					    .sole = store_master_count(st) == 1,
+					    .full_written = s->full_state == FULL_WRITTEN,
+					    .copying = s->copying.task.busy &&
+						       s->copying.task.problem[0] == '\0',
+					    .copied = s->copied,
 					    .samples = memcpy(mem_alloc(bytes), s->samples, bytes),
 					    .count = s->sample_count };
+	if (s->round.full_written)
+		s->full_state = FULL_ENDING;
 	s->round_ms = loop_now_ms(s->loop) + ROUND_MS;
 	begin_task(s, &s->recording, "backup", run_recording, on_recorded);
 }
@@ -275,8 +401,9 @@ static void on_second(struct loop_timer *timer)
 
 	store_status_get(s->store, &st);
 	take_sample(s, &st);
-	if (s->recording.secret == NULL && s->sample_count > 0 &&
-	    loop_now_ms(s->loop) >= s->round_ms)
+	end_idle_thread(&s->writing);
+	end_idle_thread(&s->copying.task);
+	if (!s->recording.busy && s->sample_count > 0 && loop_now_ms(s->loop) >= s->round_ms)
 		begin_round(s, &st);
 	/* From 500 to 1500 ms, so that a timer that is a little early does not run twice. */
 	loop_timer_start(timer,
@@ -296,13 +423,12 @@ static void on_secret(void *data)
 	store_kv_unref(s->secret);
 	s->secret = secret;
 	s->report.settings_revision = revision;
-	s->recording.problem[0] = s->uploading.problem[0] = '\0';
+	s->recording.problem[0] = s->following.task.problem[0] = s->copying.task.problem[0] = '\0';
 	if (secret == NULL) {
 		turn_off(s);
 	} else {
 		s->state = SCHEDULE_ON;
-		s->round_ms = 0;
-		loop_timer_start(&s->timer, 0);
+		hurry_round(s);
 	}
 	publish_report(s);
 }
@@ -354,7 +480,8 @@ struct backup_schedule *backup_schedule_start(struct store *store, struct loop *
 	s->deadline_ms = UINT64_MAX;
 	s->recorder = (struct recorder){ .files = { .config = config, .config_path = config_path },
 					 .deadline_ms = &s->deadline_ms };
-	s->uploader = (struct uploader){ .data_dir = config->dir, .deadline_ms = &s->deadline_ms };
+	s->following = s->copying =
+		(struct upload_task){ .schedule = s, .uploader = { config->dir, &s->deadline_ms } };
 	sem_init(&s->stopped, 0, 0);
 	loop_timer_init(&s->timer, loop, on_second);
 	loop_post(loop, &s->start, on_start);
@@ -370,16 +497,27 @@ void backup_schedule_stop(struct backup_schedule *s)
 
 static struct err *run_last_round(struct backup_schedule *s)
 {
-	if (s->secret == NULL || s->recorder.state != RECORDER_APPENDING)
+	struct upload_task *u = &s->following;
+
+	if (s->secret == NULL ||
+	    (s->recorder.current.state != SERIES_OPEN && s->recorder.full == NULL))
 		return NULL;
 	s->deadline_ms = system_monotonic_ms() + LAST_ROUND_MS;
 	s->round.samples = s->samples;
 	s->round.count = s->sample_count;
 	s->round.last = true;
+	s->round.full_written = s->recorder.full != NULL;
+	s->round.copied = s->copied;
 	TRY(record_round(s, s->secret));
 	/* A failing endpoint would delay the restart, after which the files are uploaded anyway. */
-	return s->uploading.problem[0] == '\0' && plan_upload(s) ? upload_round(s, s->secret)
-								 : NULL;
+	if (u->task.problem[0] != '\0')
+		return NULL;
+	if (plan_upload(u, UPLOAD_CHANGES, recorder_oldest(&s->recorder)))
+		TRY(upload_round(u, s->secret));
+	if (!u->order.reached && s->recorder.current.settings_revision == s->secret->mod_revision &&
+	    plan_upload(u, UPLOAD_SERIES, &s->recorder.current))
+		TRY(upload_round(u, s->secret));
+	return NULL;
 }
 
 void backup_schedule_end(struct backup_schedule *s)
@@ -388,10 +526,11 @@ void backup_schedule_end(struct backup_schedule *s)
 
 	if (e != NULL)
 		log_warn("cannot save the last changes", LOG_ERR(e));
-	if (s->recording.worker != NULL)
-		worker_free(s->recording.worker);
-	if (s->uploading.worker != NULL)
-		worker_free(s->uploading.worker);
+	recorder_deinit(&s->recorder);
+	end_idle_thread(&s->recording);
+	end_idle_thread(&s->writing);
+	end_idle_thread(&s->following.task);
+	end_idle_thread(&s->copying.task);
 	store_kv_unref(s->secret);
 	sem_destroy(&s->stopped);
 	free(s->samples);

@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: see uploader.h. The order is: the end of the previous series, the current one, older ones,
- * deletions. All but the current series get only some seconds of each round, so that a backlog does
- * not delay new changes.
- *
- * Only names with this master's Raft id are touched. A restored copy of the cluster has other ids, so
- * it cannot delete the backups of the original.
+ * io: see uploader.h. The files of a series are copied in order and deleted from its end, so an
+ * interruption leaves a shorter series. Two threads may copy the same file, which never changes.
  */
 #include "master/backup/uploader.h"
 
@@ -16,14 +12,16 @@
 #include "master/backup/place.h"
 
 #define BACKLOG_MS 10000
+#define PASSES     3 /* Each copies what was appended during the one before. */
 
 struct upload {
 	struct uploader *uploader;
 	const struct backup_settings *settings;
-	const struct backup_file *head;
+	struct upload_order *order;
 	struct backup_place local, remote;
 	struct catalog here, there;
-	uint64_t until_ms; /* For the backlog. */
+	uint64_t
+		spent_ms; /* On copies and deletions. Lists do not count, so that each job gets further. */
 };
 
 static bool is_same_file(const struct backup_file *a, const struct backup_file *b)
@@ -31,30 +29,18 @@ static bool is_same_file(const struct backup_file *a, const struct backup_file *
 	return backup_is_same_series(a, b) && a->number == b->number;
 }
 
-bool uploader_has(const struct uploader *u, const struct backup_file *head)
-{
-	return is_same_file(&u->head, head);
-}
-
-static bool is_missing(const struct upload *x, const struct backup_file *f)
-{
-	const struct uploader *u = x->uploader;
-
-	if (u->state == UPLOADER_FOLLOWING)
-		return f->number > u->head.number;
-	return !catalog_has(&x->there, f) || is_same_file(f, &u->unverified);
-}
-
 static struct err *copy_file(struct upload *x, const struct backup_file *f)
 {
 	struct backup_text name = backup_file_name(f);
 	scoped_free char *path = mem_printf("%s/%s", x->local.dir, name.text);
 	scoped_fd fd = open(path, O_RDONLY | O_CLOEXEC);
+	uint64_t begun_ms = system_monotonic_ms();
 	struct err *e;
 
 	if (fd < 0)
 		return err_errno(errno, "cannot open '%s'", path);
 	e = s3_put(x->remote.s3, name.text, fd);
+	x->spent_ms += system_monotonic_ms() - begun_ms;
 	if (e != NULL)
 		x->uploader->unverified = *f;
 	else if (is_same_file(f, &x->uploader->unverified))
@@ -62,119 +48,163 @@ static struct err *copy_file(struct upload *x, const struct backup_file *f)
 	return e;
 }
 
-static struct err *copy_current(struct upload *x)
-{
-	for (size_t i = 0; i < x->here.count; i++) {
-		const struct backup_series *s = &x->here.series[i];
-
-		if (!backup_is_same_series(s->files, x->head) || s->unbroken <= x->head->number)
-			continue;
-		for (size_t k = 0; k <= x->head->number; k++) {
-			if (is_missing(x, &s->files[k]))
-				TRY(copy_file(x, &s->files[k]));
-		}
-		x->uploader->head = *x->head;
-		return NULL;
-	}
-	return err_new(ERR_NOT_FOUND, "files were removed from '%s': run 'tripod backup now'",
-		       x->local.dir);
-}
-
-static struct err *list_remote(struct upload *x)
-{
-	catalog_deinit(&x->there);
-	return backup_place_list(&x->remote, backup_member_name(x->head->member).text, &x->there);
-}
-
 static bool has_time(const struct upload *x)
 {
-	return system_monotonic_ms() < x->until_ms;
+	return x->order->goal != UPLOAD_BACKLOG || x->spent_ms < BACKLOG_MS;
 }
 
-/* Its last changes must not wait for a full backup, whose upload is slow and may fail. */
-static struct err *complete_previous(struct upload *x)
+static struct err *copy_missing(struct upload *x, const struct backup_series *s, size_t from,
+				size_t end)
 {
-	for (size_t i = 0; i + 1 < x->here.count; i++) {
-		const struct backup_series *s = &x->here.series[i];
+	for (size_t k = from; k < end && has_time(x); k++) {
+		const struct backup_file *f = &s->files[k];
 
-		if (!backup_is_same_series(s[1].files, x->head) || is_missing(x, s->files))
-			continue;
-		for (size_t k = 1; k < s->unbroken && has_time(x); k++) {
-			if (is_missing(x, &s->files[k]))
-				TRY(copy_file(x, &s->files[k]));
-		}
-	}
-	return NULL;
-}
-
-static struct err *copy_older(struct upload *x)
-{
-	for (size_t i = 0; i < x->here.file_count && has_time(x); i++) {
-		const struct backup_file *f = &x->here.files[i];
-
-		if (!backup_is_same_series(f, x->head) && is_missing(x, f))
+		if (!catalog_has(&x->there, f) || is_same_file(f, &x->uploader->unverified))
 			TRY(copy_file(x, f));
 	}
 	return NULL;
 }
 
-static struct err *delete_expired(struct upload *x)
+static struct err *list_remote(struct upload *x, const char *prefix)
 {
-	TRY(list_remote(x));
-	catalog_expire(&x->there,
-		       &(struct backup_retention){ x->settings->keep, x->settings->interval_ms,
-						   INT64_MAX, x->head });
-	for (size_t i = 0; i < x->there.count; i++) {
-		const struct backup_series *s = &x->there.series[i];
+	catalog_deinit(&x->there);
+	return backup_place_list(&x->remote, prefix, &x->there);
+}
 
-		if (!s->expired || catalog_has(&x->here, s->files))
-			continue;
-		for (size_t k = s->count; k-- > 0 && has_time(x);)
-			TRY(backup_place_delete(&x->remote, &s->files[k]));
+/* ---- an open series ---- */
+
+static struct err *list_series(struct upload *x)
+{
+	catalog_deinit(&x->here);
+	TRY(backup_place_list(&x->local, backup_series_name(&x->order->head).text, &x->here));
+	if (x->here.count == 1 && x->here.series->unbroken > x->order->head.number)
+		return NULL;
+	return err_new(ERR_NOT_FOUND, "files were removed from '%s': run 'tripod backup now'",
+		       x->local.dir);
+}
+
+/* How many files of the series the bucket is known to have. */
+static size_t count_known(const struct uploader *u, const struct upload_order *o)
+{
+	bool follows = o->goal == UPLOAD_CHANGES && u->last.reached &&
+		       u->last.settings_revision == o->settings_revision &&
+		       backup_is_same_series(&u->last.head, &o->head);
+
+	return follows ? (size_t)u->last.head.number + 1 : 0;
+}
+
+static struct err *copy_changes(struct upload *x)
+{
+	size_t known = count_known(x->uploader, x->order);
+
+	if (known == 0)
+		TRY(list_remote(x, backup_series_name(&x->order->head).text));
+	TRY(list_series(x));
+	if (known == 0 && (!catalog_has(&x->there, x->here.files) ||
+			   catalog_has_diverged(&x->there, x->here.series)))
+		return NULL;
+	TRY(copy_missing(x, x->here.series, known, (size_t)x->order->head.number + 1));
+	x->order->reached = true;
+	return NULL;
+}
+
+static struct err *copy_series(struct upload *x)
+{
+	size_t copied = 0;
+
+	TRY(list_remote(x, backup_series_name(&x->order->head).text));
+	for (int pass = 0; pass < PASSES; pass++) {
+		TRY(list_series(x));
+		TRY(copy_missing(x, x->here.series, copied, x->here.series->unbroken));
+		copied = x->here.series->unbroken;
+	}
+	x->order->reached = true;
+	return NULL;
+}
+
+/* ---- the backlog ---- */
+
+static struct err *delete_series(struct upload *x, const struct backup_series *s)
+{
+	for (size_t k = s->count; k-- > 0 && has_time(x);) {
+		uint64_t begun_ms = system_monotonic_ms();
+
+		TRY(backup_place_delete(&x->remote, &s->files[k]));
+		x->spent_ms += system_monotonic_ms() - begun_ms;
 	}
 	return NULL;
 }
 
-static struct err *compare_and_copy(struct upload *x)
+static struct err *delete_own(struct upload *x, const struct backup_retention *r)
 {
-	struct backup_text own = backup_member_name(x->head->member);
+	TRY(list_remote(x, backup_member_name(r->current->member).text));
+	catalog_expire(&x->there, r);
+	for (size_t i = 0; i < x->there.count; i++) {
+		const struct backup_series *s = &x->there.series[i];
 
-	TRY(list_remote(x));
-	TRY(backup_place_list(&x->local, own.text, &x->here));
-	x->until_ms = system_monotonic_ms() + BACKLOG_MS;
-	err_free(complete_previous(x)); /* copy_older tries again, and reports it. */
-	TRY(list_remote(x));
-	TRY(copy_current(x));
-	x->until_ms = system_monotonic_ms() + BACKLOG_MS;
-	TRY(copy_older(x));
-	if (has_time(x))
-		TRY(delete_expired(x));
-	if (has_time(x))
-		x->uploader->state = UPLOADER_FOLLOWING;
+		if (s->expired && !catalog_has(&x->here, s->files))
+			TRY(delete_series(x, s));
+	}
 	return NULL;
 }
 
-static struct err *copy_new(struct upload *x)
+/* Only the recovery key proves that a series is of this cluster. Another master may be deleting it too. */
+static struct err *delete_former(struct upload *x, const struct backup_retention *r)
 {
-	TRY(backup_place_list(&x->local, backup_series_name(x->head).text, &x->here));
-	return copy_current(x);
+	TRY(list_remote(x, ""));
+	catalog_expire_former(&x->there, r, x->order->members);
+	for (size_t i = 0; i < x->there.count; i++) {
+		const struct backup_series *s = &x->there.series[i];
+		scoped_err struct err *unproven = NULL;
+
+		if (!s->expired || !has_time(x))
+			continue;
+		unproven = backup_place_check_key(&x->remote, s->files, &x->settings->key);
+		if (unproven == NULL)
+			TRY(delete_series(x, s));
+	}
+	return NULL;
+}
+
+static struct err *work_off_backlog(struct upload *x)
+{
+	const struct backup_file *head = &x->order->head;
+	const struct backup_retention r = { x->settings->keep, x->settings->interval_ms, INT64_MAX,
+					    head };
+	struct backup_text own = backup_member_name(head->member);
+
+	TRY(list_remote(x, own.text));
+	TRY(backup_place_list(&x->local, own.text, &x->here));
+	for (size_t i = 0; i < x->here.count; i++) {
+		const struct backup_series *s = &x->here.series[i];
+
+		if (!backup_is_same_series(s->files, head) && !catalog_has_diverged(&x->there, s))
+			TRY(copy_missing(x, s, 0, s->unbroken));
+	}
+	if (has_time(x))
+		TRY(delete_own(x, &r));
+	if (has_time(x))
+		TRY(delete_former(x, &r));
+	x->order->reached = has_time(x);
+	return NULL;
 }
 
 struct err *uploader_run(struct uploader *u, const struct backup_settings *settings,
-			 const struct backup_file *head)
+			 struct upload_order *order)
 {
 	scoped_free char *dir = mem_printf("%s/" BACKUP_DIRECTORY, u->data_dir);
-	struct upload x = { .uploader = u, .settings = settings, .head = head, .local.dir = dir };
+	struct upload x = { .uploader = u, .settings = settings, .order = order, .local.dir = dir };
 	struct err *e;
 
-	if (!backup_is_same_series(&u->head, head))
-		u->state = UPLOADER_COMPARING;
-	if (u->state == UPLOADER_FOLLOWING && uploader_has(u, head))
+	order->reached = count_known(u, order) > order->head.number;
+	if (order->reached)
 		return NULL;
 	TRY(s3_new(settings->s3, u->deadline_ms, &x.remote.s3));
-	e = u->state == UPLOADER_FOLLOWING ? copy_new(&x) : compare_and_copy(&x);
-	if (e != NULL)
-		u->state = UPLOADER_COMPARING;
+	if (order->goal == UPLOAD_BACKLOG)
+		e = work_off_backlog(&x);
+	else
+		e = order->goal == UPLOAD_SERIES ? copy_series(&x) : copy_changes(&x);
+	u->last = *order;
 	s3_free(x.remote.s3);
 	catalog_deinit(&x.here);
 	catalog_deinit(&x.there);

@@ -1,25 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies the files of one master to S3, and deletes its expired ones there. Blocks. */
+/* Copies the files of one master to S3, and deletes expired ones there. Blocks. */
 #ifndef MASTER_BACKUP_UPLOADER_H
 #define MASTER_BACKUP_UPLOADER_H
 
 #include "master/backup/catalog.h"
 #include "master/backup/settings.h"
 
-/* The caller sets the first two members, and zeroes the rest. */
+enum upload_goal {
+	UPLOAD_CHANGES, /* Of the series, if the bucket has its full backup. */
+	UPLOAD_SERIES,  /* With its full backup, and with what is appended meanwhile. */
+	UPLOAD_BACKLOG, /* Some seconds' worth of all other series, and then of deletions. */
+};
+struct upload_order {
+	enum upload_goal goal;
+	struct backup_file head;   /* The last file of an open series. */
+	int64_t settings_revision; /* Other settings may name another bucket. */
+	uint64_t members[8];       /* The cluster's Raft ids, and 0. */
+	bool reached;              /* Out: nothing is left to do for this goal. */
+};
+
+/* One for each thread. The caller sets the first two members, and zeroes the rest. */
 struct uploader {
 	const char *data_dir;
 	const _Atomic uint64_t *deadline_ms; /* As for s3_new. */
-	enum {
-		UPLOADER_COMPARING, /* The bucket may lack older files, or have expired ones. */
-		UPLOADER_FOLLOWING, /* It lacks only the files after `head`. */
-	} state;
-	struct backup_file head;       /* The bucket has its series up to this file. */
+	struct upload_order last;
 	struct backup_file unverified; /* Its upload or reading back has failed. */
 };
-/* `head`: the last file that the master has written. Makes no request if nothing is to be done. */
+/* UPLOAD_CHANGES makes no request if the last order has reached the same file. */
 struct err *uploader_run(struct uploader *u, const struct backup_settings *settings,
-			 const struct backup_file *head) MUST_CHECK;
-bool uploader_has(const struct uploader *u, const struct backup_file *head);
+			 struct upload_order *order) MUST_CHECK;
 
 #endif

@@ -55,6 +55,10 @@ TEST(backup_catalog, a_moment_gets_its_series_or_a_reason)
 		{ { { 5, 40 }, { 10, 20 }, { 25, 30 } }, 22, 1 },
 		{ { { 5, 40 }, { 10, 40, .missing = 1 } }, 22, 1 },
 		{ { { 5, 39, 100 }, { 10, 40, 99 } }, LATEST, 1 },
+		/* The changes of the new series have not arrived yet. */
+		{ { { 10, 25 }, { 20, 20 } }, LATEST, 1 },
+		{ { { 10, 25 }, { 20, 22 } }, 23, 1 },
+		{ { { 10, 25 }, { 20, 26 } }, LATEST, 2 },
 		/* Restored at 30. */
 		{ { { 10, 20 }, { 30, 40, .lineage = 1 } }, 15, 1 },
 		{ { { 10, 20 }, { 30, 40, .lineage = 1 } }, LATEST, 2 },
@@ -86,6 +90,7 @@ TEST(backup_catalog, two_series_of_100_minutes_are_kept)
 	} cases[] = {
 		{ { { 100, 200 }, { 200, 200 } }, 99, ".c" },
 		{ { { 100, 200 }, { 200, 300 }, { 300, 300 } }, 99, "x.c" },
+		{ { { 100, 205 }, { 200, 305 }, { 300, 305 } }, 99, "x.c" },
 		{ { { 100, 200 }, { 9000, 9000 } }, 99, ".c" },
 		/* Restarts do not push out the long series. */
 		{ { { 100, 200 }, { 200, 201 }, { 201, 201 } }, 99, "..c" },
@@ -115,4 +120,62 @@ TEST(backup_catalog, two_series_of_100_minutes_are_kept)
 		CHECK_STR(got, cases[i].want);
 		catalog_deinit(&c);
 	}
+}
+
+TEST(backup_catalog, series_of_former_masters_expire)
+{
+	static const struct {
+		struct span spans[4]; /* The last is the current one. */
+		uint64_t members[2];
+		size_t keep;
+		const char *want;
+	} cases[] = {
+		{ { { 100, 200 }, { 200, 201 }, { 300, 300 } }, { 0 }, 1, "x.." },
+		{ { { 100, 200 }, { 110, 200 }, { 900, 900 } }, { 1 }, 1, ".x." },
+		/* This master has too few of its own. */
+		{ { { 100, 200 }, { 900, 900 } }, { 0 }, 2, ".." },
+		/* Another lineage, silent for 31 days, for 33, and not at all. */
+		{ { { 1, 2, .lineage = 1 }, { 44700, 44700 } }, { 0 }, 1, ".." },
+		{ { { 1, 2, .lineage = 1 }, { 47600, 47600 } }, { 0 }, 1, "x." },
+		{ { { 1, 2, .lineage = 1 }, { 3, 47000, .lineage = 1 }, { 47600, 47600 } },
+		  { 0 },
+		  1,
+		  "..." },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct catalog c = make_catalog(cases[i].spans);
+		struct backup_retention r = { cases[i].keep, 100 * MINUTE,
+					      .current = c.series[c.count - 1].files };
+		char got[4] = "";
+
+		catalog_expire_former(&c, &r, cases[i].members);
+		for (size_t k = 0; k < c.count; k++)
+			got[k] = c.series[k].expired ? 'x' : '.';
+		CHECK_STR(got, cases[i].want);
+		catalog_deinit(&c);
+	}
+}
+
+TEST(backup_catalog, another_continuation_of_a_series_is_noticed)
+{
+	static const struct {
+		struct span there[2];
+		bool diverged;
+	} cases[] = {
+		{ { { 10, 20 } }, false },
+		{ { { 11, 30 } }, false },
+		{ { { 10, 21, 20 } }, true },
+		{ { { 10, 20, 21 } }, true },
+		{ { { 10, 20, .missing = 1 } }, true },
+	};
+	struct catalog here = make_catalog(cases[0].there);
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct catalog there = make_catalog(cases[i].there);
+
+		CHECK_INT(catalog_has_diverged(&there, here.series), cases[i].diverged);
+		catalog_deinit(&there);
+	}
+	catalog_deinit(&here);
 }

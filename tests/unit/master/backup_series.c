@@ -24,11 +24,13 @@ static struct arena arena;
 static struct config config;
 static struct recorder recorder;
 static struct backup_place place;
-static const struct backup_settings settings = { .interval_ms = 50 * SECOND, .keep = 3 };
+static struct backup_settings settings = { .interval_ms = 50 * SECOND, .keep = 3 };
 static struct backup_sample samples[100];
 static size_t sample_count;
 static int64_t now_s;
 static const char *restored_dir;
+static struct recorder_round inputs = { &settings, .settings_revision = 1, .member = 1000,
+					.sole = true };
 
 static void on_written(struct store_write *w, const struct store_result *result)
 {
@@ -84,15 +86,43 @@ static void sample_at(int64_t s)
 	samples[sample_count++] = (struct backup_sample){ s * SECOND, store_revision(store) };
 }
 
+/* Leaves a full backup unwritten. */
+static struct err *run_changes(void)
+{
+	struct err *e;
+
+	inputs.samples = samples;
+	inputs.count = sample_count;
+	e = recorder_run(&recorder, &inputs);
+	CHECK_INT(inputs.used, e == NULL ? sample_count : 0);
+	sample_count -= inputs.used;
+	return e;
+}
+
+static void write_full(void)
+{
+	series_full_write(recorder.full);
+	inputs.full_written = true;
+}
+
 static struct err *run_round(bool last)
 {
-	struct recorder_round round = { &settings, .member = 1000, .last = last, .samples = samples,
-					.count = sample_count };
-	struct err *e = recorder_run(&recorder, &round);
+	inputs.last = last;
+	TRY(run_changes());
+	if (recorder.full == NULL)
+		return NULL;
+	write_full();
+	return run_changes();
+}
 
-	CHECK_INT(round.used, e == NULL ? sample_count : 0);
-	sample_count -= round.used;
-	return e;
+/* Loses the memory, and publishes nothing. */
+static void kill_recorder(void)
+{
+	if (recorder.full != NULL)
+		err_free(series_full_end(recorder.full));
+	recorder = (struct recorder){ recorder.files, recorder.deadline_ms };
+	inputs.full_written = false;
+	inputs.copied = (struct backup_file){ 0 };
 }
 
 static void record_at(int64_t s)
@@ -137,7 +167,7 @@ static struct err *print_row(void *data, const struct history_row *row)
 }
 
 /* The rows as text, or the refusal. */
-static const char *restore_at(int64_t s)
+static const char *restore_series(const char *prefix, int64_t s)
 {
 	static int number;
 	struct replay r = { .place = &place, .key = &settings.key, .time_ms = s * SECOND };
@@ -150,7 +180,7 @@ static const char *restore_at(int64_t s)
 	r.store = r.files = restored_dir = arena_printf(&arena, "%s/%d", config.dir, number++);
 	CHECK_OK(dir_make(r.store, 0700));
 	CHECK_OK(backup_place_list(&place, "", &c));
-	e = catalog_choose(&c, "", r.time_ms, &r.series) ?: replay_run(&r);
+	e = catalog_choose(&c, prefix, r.time_ms, &r.series) ?: replay_run(&r);
 	catalog_deinit(&c);
 	if (e != NULL)
 		return arena_strdup(&arena, e->message);
@@ -159,6 +189,11 @@ static const char *restore_at(int64_t s)
 	CHECK_OK(history_rows_live(rows, position.revision, print_row, &text));
 	history_rows_free(rows);
 	return arena_text(&arena, buf_bytes(&text));
+}
+
+static const char *restore_at(int64_t s)
+{
+	return restore_series("", s);
 }
 
 /* The same text from the memory of the store, for the keys a to e. */
@@ -196,12 +231,12 @@ TEST(backup_series, every_moment_of_random_writes_returns)
 		if (i % 6 == 5) /* The database is ahead of the last sample. */
 			CHECK_OK(run_round(false));
 		if (i == 20)
-			compact_to(recorder.saved.revision);
+			compact_to(recorder.current.saved.revision);
 		sample_at(now_s + 3);
 		states[i] = describe_store();
 	}
 	CHECK_OK(run_round(true));
-	CHECK(recorder.head.start_ms > 200 * SECOND);
+	CHECK(recorder.current.head.start_ms > 200 * SECOND);
 	for (size_t i = 0; i < ARRAY_SIZE(states); i++)
 		CHECK_STR(restore_at(103 + 3 * (int64_t)i), states[i]);
 }
@@ -213,11 +248,11 @@ TEST(backup_series, renewals_write_nothing_but_a_new_holder_does)
 	record_at(101);
 	set_key(KEYS_ROOT "leases/n/l", LEASE("one", "02"));
 	record_at(102);
-	CHECK_INT(recorder.head.number, 1);
+	CHECK_INT(recorder.current.head.number, 1);
 	compact_to(store_revision(store));
 	set_key(KEYS_ROOT "leases/n/l", LEASE("two", "03"));
 	record_at(103);
-	CHECK_INT(recorder.head.number, 2);
+	CHECK_INT(recorder.current.head.number, 2);
 	CHECK(strstr(restore_at(102), "\"one\"") != NULL);
 	CHECK(strstr(restore_at(103), "\"two\"") != NULL);
 }
@@ -239,10 +274,11 @@ TEST(backup_series, times_of_a_master_that_was_cut_off_are_not_guessed)
 	set_up();
 	set_key("a", "some time");
 	record_at(140);
+	CHECK(strstr(restore_at(102), "does not know the times") != NULL);
 	CHECK(strstr(restore_at(120), "does not know the times") != NULL);
 	CHECK_STR(restore_at(140), describe_store());
 	record_at(50);
-	CHECK_INT(recorder.head.start_ms, 50 * SECOND);
+	CHECK_INT(recorder.current.head.start_ms, 50 * SECOND);
 }
 
 TEST(backup_series, a_failed_round_loses_nothing)
@@ -269,7 +305,7 @@ TEST(backup_series, missing_and_exchanged_files_are_noticed)
 	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
 		set_key("a", "x");
 		record_at(now_s + 1);
-		paths[i] = join_path(place.dir, backup_file_name(&recorder.head).text);
+		paths[i] = join_path(place.dir, backup_file_name(&recorder.current.head).text);
 	}
 	CHECK(unlink(paths[1]) == 0);
 	CHECK(strstr(restore_at(103), "up to --time 1970-01-01T00:01:41.000Z: file 2") != NULL);
@@ -293,11 +329,87 @@ TEST(backup_series, files_follow_and_an_unreadable_manifest_stops_nothing)
 	CHECK_OK(file_write(join_path(config.manifests, "m.yaml"), BYTES_STR("m"), 0600));
 	CHECK(symlink("nowhere", join_path(config.manifests, "link.yaml")) == 0);
 	record_at(102);
-	CHECK(strstr(recorder.files.omitted[BACKUP_MANIFESTS], "link.yaml") != NULL);
+	CHECK(strstr(recorder.current.files.omitted[BACKUP_MANIFESTS], "link.yaml") != NULL);
 	CHECK(unlink(join_path(config.manifests, "m.yaml")) == 0);
 	record_at(103);
 	CHECK(has_restored(101, "pki/new.key"));
 	CHECK(!has_restored(101, "manifests/m.yaml"));
 	CHECK(has_restored(102, "manifests/m.yaml"));
 	CHECK(!has_restored(103, "manifests/m.yaml"));
+}
+
+TEST(backup_series, the_series_in_s3_stays_current_through_slow_backups_and_kills)
+{
+	struct backup_file in_s3;
+	struct rng rng;
+
+	set_up();
+	rng_seed(&rng, test_seed());
+	settings.s3 = ARENA_NEW(&arena, Tripod__Backup__Bucket);
+	settings.keep = 1;
+	in_s3 = recorder.current.head;
+	for (int i = 0; i < 60; i++) {
+		set_key(arena_printf(&arena, "%c", 'a' + i % 4), arena_printf(&arena, "%d", i));
+		set_key("e", i % 2 == 0 ? "x" : NULL);
+		if (recorder.full != NULL && rng_chance(&rng, 400))
+			write_full();
+		else if (rng_chance(&rng, 250))
+			inputs.copied = recorder.current.head;
+		if (rng_chance(&rng, 150))
+			kill_recorder();
+		if (inputs.copied.start_ms != 0)
+			in_s3 = inputs.copied;
+		sample_at(now_s + 20);
+		CHECK_OK(run_changes());
+		compact_to(store_revision(store));
+		CHECK(backup_is_same_series(&recorder_oldest(&recorder)->head, &in_s3));
+		CHECK_STR(restore_series(backup_series_name(&in_s3).text, now_s), describe_store());
+		CHECK_STR(restore_at(now_s), describe_store());
+	}
+	recorder_deinit(&recorder);
+}
+
+TEST(backup_series, a_restart_goes_on_unless_the_series_may_be_of_another_state)
+{
+	enum { ONLY_RENEWALS, UNSAVED_CHANGE, OTHER_KEY, OTHER_ID, OTHER_MASTERS, CASES };
+
+	set_up();
+	settings.interval_ms = 1000 * SECOND;
+	for (int c = 0; c < CASES; c++) {
+		set_key(KEYS_ROOT "leases/n/l", LEASE("one", "01"));
+		record_at(now_s + 1);
+		set_key(KEYS_ROOT "leases/n/l", LEASE("one", "02"));
+		record_at(now_s + 120);
+		if (c == UNSAVED_CHANGE)
+			set_key("a", NULL);
+		compact_to(store_revision(store));
+		kill_recorder();
+		settings.key.bytes[0] += c == OTHER_KEY;
+		inputs.member += c == OTHER_ID;
+		inputs.sole = c != OTHER_MASTERS;
+		sample_at(now_s + 1);
+		CHECK_OK(run_changes());
+		CHECK_INT(recorder.current.state, c == ONLY_RENEWALS ? SERIES_OPEN : SERIES_CLOSED);
+		CHECK_OK(run_round(false));
+	}
+}
+
+TEST(backup_series, a_replaced_key_does_not_open_the_new_one)
+{
+	struct backup_text old;
+
+	set_up();
+	old = backup_series_name(&recorder.current.head);
+	set_key("a", "before");
+	sample_at(101);
+	set_key("b", "new settings");
+	CHECK_OK(file_write(join_path(config.pki, RECOVERY_KEY_FILE), BYTES_STR("new"), 0600));
+	inputs.settings_revision = store_revision(store);
+	settings.key.bytes[0]++;
+	record_at(102);
+	CHECK(has_restored(102, "pki/" RECOVERY_KEY_FILE));
+	settings.key.bytes[0]--;
+	CHECK(strstr(restore_series(old.text, 102), "the backups end") != NULL);
+	CHECK_STR(restore_at(101), "a=before 2/3/2;");
+	CHECK(access(join_path(restored_dir, "pki/" RECOVERY_KEY_FILE), F_OK) != 0);
 }
