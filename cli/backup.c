@@ -3,7 +3,8 @@
  * Wiring: `tripod backup` runs a subcommand (cli/backups/actions.h).
  *
  * With a FILE instead, it writes what a master's Maintenance.Snapshot sends (etcd v3 API) to a
- * file. It tries one master after the other until a complete snapshot arrives.
+ * file. It tries one master after the other until a complete snapshot arrives. Masters that
+ * are cut off from the majority come last.
  *
  *   FILE.part --complete, checksum verified, synced--> FILE
  */
@@ -17,6 +18,7 @@
 
 #include "base/file.h"
 #include "cli/backups/actions.h"
+#include "cli/backups/catch_up.h"
 #include "cli/masters.h"
 #include "cli/rpc.h"
 #include "cli/up/cluster.h"
@@ -31,6 +33,7 @@ struct saver {
 	struct rpc rpc;
 	int fd;
 	int64_t bytes;
+	enum { FROM_MAJORITY, FROM_ANY } from;
 };
 
 static struct err *on_piece(struct rpc *r, struct bytes packed)
@@ -54,6 +57,8 @@ static struct err *fetch_snapshot(struct saver *s, const char *host, int64_t por
 	Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
 
 	TRY(address_from_host(host, port, &to.address));
+	if (s->from == FROM_MAJORITY)
+		TRY(master_catch_up(&to));
 	return err_wrap(
 		rpc_call(&s->rpc, &to, "/etcdserverpb.Maintenance/Snapshot", 0, &request.base),
 		"%s", to.address.text);
@@ -65,17 +70,21 @@ static struct err *save_snapshot(const struct masters *m, struct tls *tls, const
 	struct saver s = { .rpc = { .on_response = on_piece, .silence_ms = SILENCE_MS }, .fd = fd };
 	struct err *e = NULL;
 
-	for (size_t i = 0; i < m->count; i++) {
+	for (size_t i = 0; i < 2 * m->count; i++) {
 		err_free(e);
+		s.from = i < m->count ? FROM_MAJORITY : FROM_ANY;
 		s.bytes = 0;
 		if (ftruncate(fd, 0) != 0 || lseek(fd, 0, SEEK_SET) != 0) {
 			e = err_errno(errno, "cannot write '%s'", part);
 			break;
 		}
-		e = fetch_snapshot(&s, m->addresses[i], m->etcd_port, tls);
+		e = fetch_snapshot(&s, m->addresses[i % m->count], m->etcd_port, tls);
 		if (e == NULL)
 			break;
 	}
+	if (e == NULL && s.from == FROM_ANY)
+		progress("warning: no master of a majority has sent a snapshot, so this one may "
+			 "lack acknowledged writes");
 	*ret_bytes = s.bytes;
 	if (e == NULL && fsync(fd) != 0)
 		e = err_errno(errno, "cannot sync '%s'", part);

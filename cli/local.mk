@@ -7,6 +7,8 @@ cli_libcli_a_SOURCES = \
 	cli/backups/actions.h \
 	cli/backups/age.c \
 	cli/backups/age.h \
+	cli/backups/catch_up.c \
+	cli/backups/catch_up.h \
 	cli/backups/configure.c \
 	cli/backups/inspect.c \
 	cli/backups/machine.c \

@@ -16,6 +16,7 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/storage_keys.h"
 #include "base/file.h"
+#include "cli/backups/catch_up.h"
 #include "cli/masters.h"
 #include "cli/migrate/migrant.h"
 #include "cli/migrate/snapshot.h"
@@ -28,7 +29,6 @@
 #include "store/history/backup.h"
 
 #define CONNECT_MS    10000
-#define READ_MS       30000
 #define SILENCE_MS    600000 /* A master copies its database before it sends the first byte. */
 #define RESPONSE_BLOB 3      /* Field of SnapshotResponse. */
 #define OWN_GROUP     "tripod.io"
@@ -60,22 +60,6 @@ static struct err *on_piece(struct rpc *r, struct bytes packed)
 			wire_payload(packed, RESPONSE_BLOB));
 }
 
-static struct err *ignore_response(struct rpc *r, struct bytes packed)
-{
-	return NULL;
-}
-
-/* A master also sends a snapshot when it is cut off or behind. After a linearizable read it is not. */
-static struct err *catch_up(const struct rpc_target *to)
-{
-	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-	struct rpc rpc = { .on_response = ignore_response };
-
-	request.key = (ProtobufCBinaryData){ strlen(KEYS_ROOT), (uint8_t *)KEYS_ROOT };
-	return err_wrap(rpc_call(&rpc, to, "/etcdserverpb.KV/Range", READ_MS, &request.base),
-			"an export needs a majority of the masters: %s", to->address.text);
-}
-
 static struct err *download_store(const char *host, int64_t port, struct tls *tls, const char *part)
 {
 	struct rpc_target to = { .tls = tls, .server_name = host, .connect_ms = CONNECT_MS };
@@ -84,7 +68,7 @@ static struct err *download_store(const char *host, int64_t port, struct tls *tl
 	scoped_fd fd = -1;
 
 	TRY(address_from_host(host, port, &to.address));
-	TRY(catch_up(&to));
+	TRY(err_wrap(master_catch_up(&to), "an export needs a majority of the masters"));
 	TRY(create_part(part, &fd));
 	d.fd = fd;
 	TRY(err_wrap(rpc_call(&d.rpc, &to, "/etcdserverpb.Maintenance/Snapshot", 0, &request.base),

@@ -2,6 +2,9 @@
 /*
  * Maintenance.Snapshot: streams a consistent copy of the store (io).
  *
+ * A read barrier comes first, which etcd lacks. A member without a leader goes on when that fails:
+ * its copy may be all that is left of the cluster.
+ *
  * The store creates a file. It is read in pieces on the job pool, and each piece is sent when gRPC
  * accepts it, so that a slow client costs one piece of memory. The last piece is followed by the 32
  * bytes of the SHA-256, as in etcd. The content is the store's own database, not etcd's backend, as
@@ -26,6 +29,7 @@
 
 #define LOG_COMPONENT "etcd"
 #define PIECE_BYTES   (64 * 1024)
+#define BARRIER_MS    3000
 
 static const char format_version[] = "tripod-snapshot-1";
 
@@ -45,6 +49,7 @@ struct snapshot {
 	struct etcd_server *server;
 	struct grpc_call *call; /* NULL: the call has ended. */
 	struct sm sm;
+	struct store_barrier barrier;
 	struct store_snapshot made;
 	bool have_file;
 	struct loop_job job;
@@ -182,6 +187,24 @@ static void on_made(struct store_snapshot *made, const struct err *e)
 	loop_job_submit(s->server->loop, &s->job, read_work, read_done);
 }
 
+static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+{
+	struct snapshot *s = container_of(b, struct snapshot, barrier);
+	struct store_status st;
+
+	store_status_get(s->server->store, &st);
+	if (s->call == NULL) {
+		sm_move(&s->sm, OVER);
+		snapshot_free(s);
+	} else if (e != NULL && st.ready) {
+		finish_call(s, etcd_error(e));
+	} else {
+		if (e != NULL)
+			log_warn("a snapshot without a leader may lack writes", LOG_ERR(e));
+		store_snapshot_submit(s->server->store, &s->made);
+	}
+}
+
 /* The call was ended by the client or by the server's shutdown. A running job frees the struct
  * later. */
 static void detach_call(struct snapshot *s)
@@ -218,8 +241,11 @@ void etcd_snapshot_on_message(struct grpc_call *call, const ProtobufCMessage *me
 	call->data = s;
 	s->made.loop = call->loop;
 	s->made.done = on_made;
+	s->barrier.loop = call->loop;
+	s->barrier.timeout_ms = BARRIER_MS;
+	s->barrier.done = on_barrier;
 	etcd_hold(s->server);
-	store_snapshot_submit(s->server->store, &s->made);
+	store_barrier_submit(s->server->store, &s->barrier);
 }
 
 void etcd_snapshot_on_writable(struct grpc_call *call)
