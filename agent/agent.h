@@ -10,6 +10,7 @@
 #define AGENT_AGENT_H
 
 #include "agent/node/node.h"
+#include "agent/pod/confine/settings.h"
 #include "agent/session/session.h"
 
 struct eviction_thresholds;
@@ -56,6 +57,7 @@ struct agent_config {
 	const char *service_cidr, *pod_cidr;
 	int64_t pod_pids_limit;
 	bool log_query; /* enableSystemLogQuery */
+	struct confine_settings confine;
 	bool seccomp_default;
 	/* Of a node that registers for the first time. */
 	bool external_cloud; /* See struct node_identity. */

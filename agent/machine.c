@@ -478,6 +478,7 @@ static struct err *open_pods(struct machine *m)
 						      .runtime_name = c->runtime,
 						      .pids_limit = c->pod_pids_limit,
 						      .seccomp_default = c->seccomp_default,
+						      .confine = c->confine,
 						      .selinux = &m->selinux },
 			       &m->pods);
 }
@@ -500,6 +501,13 @@ static void write_kubelet_config(const struct machine_config *c, struct buf *out
 		  value_int(c->pod_pids_limit != 0 ? c->pod_pids_limit : -1));
 	value_set(&a, &v, "enableSystemLogQuery", value_bool(c->log_query));
 	value_set(&a, &v, "seccompDefault", value_bool(c->seccomp_default));
+	value_set_str(&a, value_need_object(&a, &v, "memorySwap"), "swapBehavior",
+		      c->confine.limited_swap ? "LimitedSwap" : "NoSwap");
+	value_set(&a, value_need_object(&a, &v, "userNamespaces"), "idsPerPod",
+		  value_int(c->confine.ids_per_pod ?: ID_RANGE_UNIT));
+	for (size_t i = 0; i < c->confine.unsafe_sysctl_count; i++)
+		value_append(&a, value_need_list(&a, &v, "allowedUnsafeSysctls"),
+			     value_str(c->confine.unsafe_sysctls[i]));
 	value_set_str(&a, &v, "staticPodPath", c->static_pods);
 	value_set_str(&a, &v, "resolvConf",
 		      c->resolv_conf != NULL ? c->resolv_conf : "/etc/resolv.conf");

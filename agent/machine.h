@@ -7,6 +7,7 @@
 #define AGENT_MACHINE_H
 
 #include "agent/node/node.h"
+#include "agent/pod/confine/settings.h"
 #include "net/conn/conn.h"
 #include "net/loop/loop.h"
 #include "net/tls/tls.h"
@@ -56,7 +57,8 @@ struct machine_config {
 	const char *service_cidr; /* "10.96.0.0/16" */
 	int64_t pod_pids_limit;   /* 0 = none. */
 	bool log_query;           /* enableSystemLogQuery */
-	bool seccomp_default;     /* See struct pods_config. */
+	struct confine_settings confine;
+	bool seccomp_default; /* See struct pods_config. */
 	const struct eviction_thresholds *eviction;
 	int64_t pressure_transition_ms;
 	const char *static_pods;              /* Directory of static pods; "" = none. */

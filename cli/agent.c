@@ -293,6 +293,7 @@ static struct err *open_node(struct daemon *d, struct agent_node *n)
 		.service_cidr = d->config.service_cidr,
 		.pod_pids_limit = max(d->config.pod_pids_limit, 0),
 		.seccomp_default = d->config.seccomp_default,
+		.confine = d->config.confine,
 		.log_query = d->config.log_query,
 		.external_cloud = d->config.cloud_provider != NULL,
 		.taints = d->config.taints,

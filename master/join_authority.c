@@ -26,6 +26,7 @@ static const char *const shared_keys[] = {
 	"eventTTLMs",
 	"nodeGraceMs",
 	"fastFailover",
+	"appArmorDefault",
 	"recycleVolumes",
 	"recyclerImage",
 	"terminatedPodGCThreshold",

@@ -41,6 +41,16 @@ static int open_in_root(int root, const char *path)
 	return (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
 }
 
+/* It gets the owner of the tree, which for a user namespace is not the node's root. */
+static bool make_dir(int root, int above, const char *name)
+{
+	struct stat st;
+
+	return fstat(root, &st) == 0 && mkdirat(above, name, 0755) == 0 &&
+	       (st.st_uid == geteuid() ||
+		fchownat(above, name, st.st_uid, st.st_gid, AT_SYMLINK_NOFOLLOW) == 0);
+}
+
 char *disk_dir_inside(const char *root, const char *path)
 {
 	scoped_fd dir = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -58,7 +68,7 @@ char *disk_dir_inside(const char *root, const char *path)
 		scoped_free char *until = mem_strndup(path, len);
 
 		fd = open_in_root(dir, until);
-		if (fd < 0 && errno == ENOENT && mkdirat(above, part, 0755) == 0)
+		if (fd < 0 && errno == ENOENT && make_dir(dir, above, part))
 			fd = open_in_root(dir, until);
 	}
 	if (fd < 0)

@@ -70,3 +70,44 @@ struct err *disk_share_mount(const char *path, bool slave_is_enough)
 	log_info("a mount is shared with containers now", LOG_STR("mount", point));
 	return NULL;
 }
+
+static struct err *map_owners(int tree, const struct disk_bind *b)
+{
+	scoped_fd userns = open(b->userns, O_RDONLY | O_CLOEXEC);
+	struct mount_attr attr = { .attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (uint64_t)userns };
+
+	if (userns < 0)
+		return err_errno(errno, "cannot open %s", b->userns);
+	if (mount_setattr(tree, "", AT_EMPTY_PATH, &attr, sizeof(attr)) == 0)
+		return NULL;
+	if (errno == EINVAL)
+		return err_new(ERR_UNIMPLEMENTED,
+			       "hostUsers: false needs idmapped mounts, which this kernel "
+			       "lacks for the file system of %s",
+			       b->source);
+	return err_errno(errno, "cannot make an idmapped mount of %s", b->source);
+}
+
+struct err *disk_bind(const struct disk_bind *b)
+{
+	scoped_fd tree =
+		open_tree(AT_FDCWD, b->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
+	struct mount_attr all = { .propagation = MS_SLAVE };
+	struct mount_attr top = { .attr_set = b->read_only ? MOUNT_ATTR_RDONLY : 0 };
+	struct stat st;
+	int rc;
+
+	if (tree < 0 || fstat(tree, &st) != 0 ||
+	    mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &all, sizeof(all)) != 0 ||
+	    mount_setattr(tree, "", AT_EMPTY_PATH, &top, sizeof(top)) != 0)
+		return errno == ENOSYS
+			       ? err_new(ERR_UNIMPLEMENTED, "this kernel has no idmapped mounts")
+			       : err_errno(errno, "cannot bind %s", b->source);
+	if (b->userns != NULL)
+		TRY(map_owners(tree, b));
+	rc = S_ISDIR(st.st_mode) ? mkdir(b->target, 0700) : mknod(b->target, S_IFREG | 0600, 0);
+	if ((rc != 0 && errno != EEXIST) ||
+	    move_mount(tree, "", AT_FDCWD, b->target, MOVE_MOUNT_F_EMPTY_PATH) != 0)
+		return err_errno(errno, "cannot mount %s", b->target);
+	return NULL;
+}

@@ -16,6 +16,7 @@
 
 #include "agent/fencing/guard_link.h"
 #include "agent/fencing/lease_call.h"
+#include "agent/runtime/userns/stage.h"
 #include "base/log.h"
 #include "base/system_clock.h"
 #include "net/loop/loop_process.h"
@@ -528,9 +529,10 @@ static struct err *enter_gate(struct mount_gate *gate, const char *uid, const ch
 	if (paths != NULL) {
 		scoped_free char *subpaths =
 			mem_printf("%s/pods/%s/volume-subpaths", f->config.dir, uid);
+		scoped_free char *stage = mem_printf(STAGE_DIR "/%s", uid);
 
 		TRY(guard_link_add_paths(f->guard, entry->slot,
-					 (const char *[]){ subpaths, NULL }));
+					 (const char *[]){ subpaths, stage, NULL }));
 		TRY(guard_link_add_paths(f->guard, entry->slot, paths));
 	}
 	if (paths != NULL ? !take_for_mount(entry) : !take_for_unmount(entry)) {

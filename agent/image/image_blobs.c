@@ -364,6 +364,7 @@ struct overlay {
 	int directories[IMAGE_LAYERS_MAX + 1];
 	size_t count;
 	struct buf options;
+	bool is_mapped; /* The layers are taken from an idmapped mount at c/<id>/l. */
 };
 
 static struct err *add_layer_dir(struct overlay *o, const char *before, const char *path)
@@ -412,7 +413,8 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 	TRY(write_layer_names(&layers, base));
 	/* Topmost layer first. */
 	for (size_t i = layers.count; i-- > 0;) {
-		scoped_free char *layer = image_layer_path(dir, layers.ids[i]);
+		scoped_free char *layer =
+			image_layer_path(o->is_mapped ? base : dir, layers.ids[i]);
 
 		if (!is_repeated(&layers, i))
 			TRY(add_layer_dir(o, o->count == 0 ? "lowerdir=" : ":", layer));
@@ -433,6 +435,10 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 	buf_add_byte(&o->options, '\0');
 	if (mount("overlay", rootfs, "overlay", 0, o->options.data) == 0)
 		return NULL;
+	if (errno == EINVAL && o->is_mapped && label[0] == '\0')
+		return err_new(ERR_UNIMPLEMENTED,
+			       "overlayfs refuses the idmapped layers of hostUsers: false; it "
+			       "accepts them since Linux 5.19");
 	if (errno == EINVAL && label[0] != '\0')
 		return err_new(ERR_INVALID,
 			       "cannot mount the root file system with the label %s: check that "
@@ -441,15 +447,41 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 	return path_error("mount", rootfs);
 }
 
-static struct err *mount_layers(const char *dir, const struct image_config *config,
-				const char *base, const char *label, const char *rootfs)
+/* Overlayfs cannot be idmapped, but its layers can. The writable one has the pod's IDs as they are. */
+static struct err *map_layers(const char *dir, const char *base, const struct disk_idmap *idmap)
 {
-	struct overlay o = { 0 };
+	scoped_free char *source = mem_printf("%s/l", dir);
+	scoped_free char *target = mem_printf("%s/l", base);
+	scoped_free char *upper = mem_printf("%s/upper", base);
+
+	if (chown(upper, idmap->root, idmap->root) != 0)
+		return path_error("set the owner of", upper);
+	return disk_bind(&(struct disk_bind){
+		.source = source, .target = target, .userns = idmap->userns, .read_only = true });
+}
+
+/* Also the mounts of an agent that was killed. */
+static void unmap_layers(const char *base)
+{
+	scoped_free char *target = mem_printf("%s/l", base);
+
+	while (umount2(target, UMOUNT_NOFOLLOW | MNT_DETACH) == 0)
+		;
+}
+
+static struct err *mount_layers(const char *dir, const struct image_config *config,
+				const char *base, const char *label, const struct disk_idmap *idmap,
+				const char *rootfs)
+{
+	struct overlay o = { .is_mapped = idmap != NULL && idmap->userns != NULL };
 	struct err *e;
 
 	if (config->diff_count > IMAGE_LAYERS_MAX)
 		return err_new(ERR_BAD_REQUEST, "the image has %zu layers", config->diff_count);
+	if (o.is_mapped)
+		TRY(map_layers(dir, base, idmap));
 	e = overlay_mount(&o, dir, config, base, label, rootfs);
+	unmap_layers(base);
 	for (size_t i = 0; i < o.count; i++)
 		close(o.directories[i]);
 	buf_deinit(&o.options);
@@ -457,7 +489,8 @@ static struct err *mount_layers(const char *dir, const struct image_config *conf
 }
 
 struct err *image_rootfs_mount(const char *dir, const struct image_config *config,
-			       const char *container_id, const char *label, char **ret_rootfs)
+			       const char *container_id, const char *label,
+			       const struct disk_idmap *idmap, char **ret_rootfs)
 {
 	static const char *const directories[] = { "", "/upper", "/work", "/rootfs" };
 	scoped_free char *base = mem_printf("%s/c/%s", dir, container_id);
@@ -478,7 +511,7 @@ struct err *image_rootfs_mount(const char *dir, const struct image_config *confi
 	if (lock < 0 || flock(lock, LOCK_EX) != 0)
 		return path_error("lock", base);
 	if (!disk_is_mount(rootfs))
-		TRY(mount_layers(dir, config, base, label, rootfs));
+		TRY(mount_layers(dir, config, base, label, idmap, rootfs));
 	*ret_rootfs = rootfs;
 	rootfs = NULL;
 	return NULL;
@@ -492,5 +525,6 @@ struct err *image_rootfs_remove(const char *dir, const char *container_id)
 	if (umount2(rootfs, UMOUNT_NOFOLLOW) != 0 && errno == EBUSY &&
 	    umount2(rootfs, UMOUNT_NOFOLLOW | MNT_DETACH) != 0)
 		return path_error("unmount", rootfs);
+	unmap_layers(base);
 	return disk_remove(base);
 }

@@ -11,6 +11,7 @@
 #ifndef AGENT_IMAGE_IMAGE_BLOBS_H
 #define AGENT_IMAGE_IMAGE_BLOBS_H
 
+#include "agent/disk/mount.h"
 #include "agent/image/image_manifest.h"
 #include "base/map.h"
 
@@ -52,10 +53,11 @@ struct image_install {
 struct err *image_install(struct image_install *install) MUST_CHECK;
 
 /* Mounts the layers with a writable one on top at c/<id>/rootfs. label: SELinux label of all files; ""
- * = none. Idempotent. *ret_rootfs is on the heap. */
+ * = none. idmap: gives the files to the users of a pod; may be NULL. Idempotent.
+ * *ret_rootfs is on the heap. */
 struct err *image_rootfs_mount(const char *dir, const struct image_config *config,
 			       const char *container_id, const char *label,
-			       char **ret_rootfs) MUST_CHECK;
+			       const struct disk_idmap *idmap, char **ret_rootfs) MUST_CHECK;
 /* Unmounts and removes the root file system. Succeeds if it does not exist. */
 struct err *image_rootfs_remove(const char *dir, const char *container_id) MUST_CHECK;
 

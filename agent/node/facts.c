@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
+#include <sys/sysinfo.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -87,6 +88,19 @@ static uint64_t read_memory_size(void)
 	return kib * 1024;
 }
 
+static uint64_t read_swap_size(void)
+{
+	struct sysinfo info;
+
+	return sysinfo(&info) == 0 ? (uint64_t)info.totalswap * info.mem_unit : 0;
+}
+
+/* Overlayfs accepts idmapped layers since Linux 5.19. */
+static bool has_user_namespaces(const char *release)
+{
+	return strverscmp(release, "5.19") >= 0 && access("/proc/self/ns/user", F_OK) == 0;
+}
+
 static uint64_t count_cpus(void)
 {
 	long n = sysconf(_SC_NPROCESSORS_ONLN);
@@ -136,6 +150,8 @@ void node_facts_read(struct arena *a, const char *dir, struct node_facts *ret)
 		.architecture = get_architecture(a, name.machine),
 		.cpus = count_cpus(),
 		.memory_bytes = read_memory_size(),
+		.swap_bytes = read_swap_size(),
+		.user_namespaces = has_user_namespaces(name.release),
 		.storage_bytes = statvfs(dir, &fs) == 0 ? (uint64_t)fs.f_blocks * fs.f_frsize : 0,
 		.pods = NODE_PODS,
 	};

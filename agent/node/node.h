@@ -20,7 +20,8 @@ struct node_facts {
 	const char *machine_id, *system_uuid, *boot_id;
 	const char *kernel_version, *os_image;
 	const char *architecture; /* Go's: "amd64". */
-	uint64_t cpus, memory_bytes;
+	uint64_t cpus, memory_bytes, swap_bytes;
+	bool user_namespaces;   /* The kernel has what hostUsers: false needs. */
 	uint64_t storage_bytes; /* Size of the file system that holds the agent's directory. */
 	uint64_t pods;          /* Maximum number of pods. */
 	/* Reserved huge pages, by page size. */

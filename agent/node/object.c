@@ -158,6 +158,9 @@ static struct value build_node_info(struct arena *a, const struct node_identity 
 	value_set_str(a, &v, "machineID", f->machine_id);
 	value_set_str(a, &v, "operatingSystem", "linux");
 	value_set_str(a, &v, "osImage", f->os_image);
+	if (f->swap_bytes != 0)
+		value_set(a, value_need_object(a, &v, "swap"), "capacity",
+			  value_int((int64_t)f->swap_bytes));
 	value_set_str(a, &v, "systemUUID", f->system_uuid);
 	return v;
 }
@@ -183,13 +186,15 @@ static struct value build_declared_features(struct arena *a, const struct node_i
 }
 
 /* Features of the runtime: supplementalGroupsPolicy (KEP-3619), recursiveReadOnly (KEP-3857). */
-static void set_runtime_features(struct arena *a, struct value *status)
+static void set_runtime_features(struct arena *a, const struct node_facts *f, struct value *status)
 {
 	struct value *handler =
 		value_append(a, value_need_list(a, status, "runtimeHandlers"), value_object());
 
 	value_set(a, value_need_object(a, handler, "features"), "recursiveReadOnlyMounts",
 		  value_bool(true));
+	if (f->user_namespaces)
+		value_set(a, value_get(handler, "features"), "userNamespaces", value_bool(true));
 	value_set(a, value_need_object(a, status, "features"), "supplementalGroupsPolicy",
 		  value_bool(true));
 }
@@ -326,9 +331,11 @@ static struct value build_status(struct arena *a, const struct value *node,
 					    "kubeletEndpoint"),
 			  "Port", value_int(id->port));
 	value_set(a, &v, "declaredFeatures", build_declared_features(a, id));
-	set_runtime_features(a, &v);
+	set_runtime_features(a, f, &v);
 	value_set(a, &v, "images", s->images == NULL ? value_list() : *s->images);
 	value_set(a, &v, "nodeInfo", build_node_info(a, id, f));
+	if (f->swap_bytes == 0 && value_path(node, "status.nodeInfo.swap") != NULL)
+		value_set(a, value_get(&v, "nodeInfo"), "swap", value_null());
 	value_set(a, &v, "volumesInUse",
 		  s->volumes_in_use == NULL ? value_list() : value_copy(a, s->volumes_in_use));
 	return v;

@@ -10,8 +10,7 @@
  * - NoExecute taints, except for static pods (TaintToleration)
  * - node pressure (Evicted)
  * - host ports: one pod for each address, protocol and port (NodePorts)
- * - sysctls outside the pod's own namespaces (SysctlForbidden), since the agent sets them as root
- * - unsupported features: AppArmor profiles, Windows
+ * - unsupported features: Windows
  */
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_spec.h"
@@ -259,87 +258,12 @@ static bool host_ports_free(struct arena *a, const struct value *pod,
 	return !conflict;
 }
 
-/* ---- Sysctls: kubelet's pkg/kubelet/sysctl, without --allowed-unsafe-sysctls ---- */
-
-static const struct {
-	const char *name;
-	bool ipc; /* Requires an IPC namespace of the pod, otherwise a network namespace. */
-} safe_sysctls[] = {
-	{ "kernel.shm_rmid_forced", true },
-	{ "net.ipv4.ip_local_port_range", false },
-	{ "net.ipv4.ip_local_reserved_ports", false },
-	{ "net.ipv4.ip_unprivileged_port_start", false },
-	{ "net.ipv4.ping_group_range", false },
-	{ "net.ipv4.tcp_fin_timeout", false },
-	{ "net.ipv4.tcp_keepalive_intvl", false },
-	{ "net.ipv4.tcp_keepalive_probes", false },
-	{ "net.ipv4.tcp_keepalive_time", false },
-	{ "net.ipv4.tcp_rmem", false },
-	{ "net.ipv4.tcp_syncookies", false },
-	{ "net.ipv4.tcp_wmem", false },
-};
-
-/* Accepts "net/ipv4/tcp_rmem" for "net.ipv4.tcp_rmem". */
-static char *normalize_sysctl(struct arena *a, const struct value *name)
-{
-	char *text = value_cstr(a, name);
-
-	if (text[strcspn(text, "./")] == '/')
-		for (char *c = text; *c != '\0'; c++)
-			*c = *c == '/' ? '.' : *c == '.' ? '/' : *c;
-	return text;
-}
-
-static bool check_sysctls(struct arena *a, const struct value *pod, struct admit_refusal *ret)
-{
-	const struct value *spec = value_get(pod, "spec");
-	const struct value *list = value_path(spec, "securityContext.sysctls");
-
-	ret->reason = "SysctlForbidden";
-	for (size_t i = 0; i < value_count(list); i++) {
-		const char *name = normalize_sysctl(a, value_get(value_at(list, i), "name"));
-		size_t k = 0;
-
-		while (k < ARRAY_SIZE(safe_sysctls) && strcmp(safe_sysctls[k].name, name) != 0)
-			k++;
-		if (k == ARRAY_SIZE(safe_sysctls)) {
-			ret->message = arena_printf(a,
-						    "forbidden sysctl: \"%s\" not allowlisted: "
-						    "Tripod allows only the safe sysctls",
-						    name);
-			return false;
-		}
-		if (value_true(value_get(spec, safe_sysctls[k].ipc ? "hostIPC" : "hostNetwork"))) {
-			ret->message = arena_printf(
-				a, "forbidden sysctl: \"%s\" not allowed with host %s enabled",
-				name, safe_sysctls[k].ipc ? "ipc" : "net");
-			return false;
-		}
-	}
-	return true;
-}
-
 /* ---- Unsupported features ---- */
-
-static bool uses_apparmor(const struct value *security)
-{
-	const struct value *type = value_get(value_get(security, "appArmorProfile"), "type");
-
-	return type != NULL && !value_is(type, "Unconfined");
-}
 
 static bool check_supported(const struct value *pod, struct admit_refusal *ret)
 {
-	static const char *const lists[] = { "containers", "initContainers" };
 	const struct value *spec = value_get(pod, "spec");
-	bool apparmor = uses_apparmor(value_get(spec, "securityContext"));
 
-	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
-		const struct value *list = value_get(spec, lists[l]);
-
-		for (size_t i = 0; i < value_count(list); i++)
-			apparmor |= uses_apparmor(value_get(value_at(list, i), "securityContext"));
-	}
 	ret->reason = "UnexpectedAdmissionError";
 	if (value_count(value_get(spec, "resourceClaims")) > 0) {
 		ret->message = "this node has no drivers for resourceClaims";
@@ -348,11 +272,6 @@ static bool check_supported(const struct value *pod, struct admit_refusal *ret)
 	if (value_bytes(value_get(spec, "runtimeClassName")).len > 0) {
 		ret->message = "runtimeClassName is not supported: Tripod runs all pods of a node "
 			       "with one runtime";
-		return false;
-	}
-	if (apparmor) {
-		ret->reason = "AppArmor";
-		ret->message = "Cannot enforce AppArmor: Tripod does not apply AppArmor profiles";
 		return false;
 	}
 	if (value_is(value_path(spec, "os.name"), "windows")) {
@@ -526,7 +445,7 @@ static bool check_placement(struct arena *a, const struct value *pod, const stru
 bool pod_admit(struct arena *a, const struct value *pod, const struct value *node,
 	       const struct value *const *others, size_t other_count, struct admit_refusal *ret)
 {
-	if (!check_size(a, pod, ret) || !check_supported(pod, ret) || !check_sysctls(a, pod, ret) ||
+	if (!check_size(a, pod, ret) || !check_supported(pod, ret) ||
 	    !check_pressure(a, pod, node, ret))
 		return false;
 	if (node == NULL)

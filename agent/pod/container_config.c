@@ -12,6 +12,7 @@
 #include "agent/disk/remove.h"
 #include "agent/disk/usage.h"
 #include "agent/image/image_volume.h"
+#include "agent/pod/confine/swap.h"
 #include "agent/pod/container_start.h"
 #include "base/limits.h"
 
@@ -190,6 +191,7 @@ static size_t add_agent_mounts(struct container_start *s, struct oci_mount *m)
 		m[n++] = (struct oci_mount){
 			.source = arena_printf(&s->a, "%s/etc/%s", dir, etc[i]),
 			.destination = arena_printf(&s->a, "/etc/%s", etc[i]),
+			.idmap = w->users.count != 0,
 			.read_only = fixed && i > 0, /* Like kubelet, /etc/hosts stays writable. */
 		};
 	m[n++] = (struct oci_mount){
@@ -198,6 +200,7 @@ static size_t add_agent_mounts(struct container_start *s, struct oci_mount *m)
 	};
 	m[n++] = (struct oci_mount){
 		.source = arena_printf(&s->a, "%s/termination-log", s->bundle),
+		.idmap = w->users.count != 0,
 		.destination = message[0] != '\0' ? oci_path_clean(&s->a, message)
 						  : "/dev/termination-log",
 	};
@@ -263,6 +266,7 @@ static struct err *build_mounts(struct container_start *s, const struct env_list
 			.source = m.source,
 			.destination = oci_path_clean(&s->a, m.destination),
 			.type = m.type,
+			.idmap = s->c->worker->users.count != 0 && !m.is_mapped,
 			.read_only = m.read_only,
 			.recursive_read_only = m.read_only && recursive != NULL &&
 					       !value_is(recursive, "Disabled"),
@@ -374,6 +378,9 @@ struct err *container_config_write(struct container_start *s)
 			arena_printf(&s->a, "%s/%s", pod_cgroup(&s->a, w), s->rootfs.container_id),
 		.seccomp = s->seccomp,
 		.seccomp_default = w->pods->config.seccomp_default,
+		.apparmor = s->apparmor,
+		.users = w->users,
+		.swap_bytes = swap_of_container(&s->tree->pod, s->spec, &w->pods->host),
 		.host = w->pods->host,
 		.selinux = container_labels(s),
 	};

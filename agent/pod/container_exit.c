@@ -8,7 +8,9 @@
 
 #define LOG_COMPONENT "pods"
 #include "agent/disk/remove.h"
+#include "agent/pod/confine/confine.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/runtime/userns/stage.h"
 #include "base/log.h"
 
 #define LOG_TAIL_MAX   (64 * 1024)
@@ -62,7 +64,9 @@ static void run_remove_bundle(struct loop_job *job)
 {
 	struct cleanup *c = container_of(job, struct cleanup, job);
 
-	c->err = disk_remove(c->rc.bundle);
+	c->err = c->rc.stage != NULL ? stage_remove(c->rc.stage) : NULL;
+	if (c->err == NULL)
+		c->err = disk_remove(c->rc.bundle);
 }
 
 static void on_bundle_removed(struct loop_job *job)
@@ -75,6 +79,8 @@ static void on_bundle_removed(struct loop_job *job)
 
 static void remove_bundle(struct cleanup *c)
 {
+	if (c->rc.id[0] != '\0')
+		c->rc.stage = confine_stage(&c->a, c->w, c->rc.id);
 	loop_job_submit(c->w->pods->config.loop, &c->job, run_remove_bundle, on_bundle_removed);
 }
 

@@ -8,6 +8,7 @@
  * Root file systems of image volumes stay mounted until the pod's volumes are torn down
  * (sandbox_flow.c). If any of the images cannot be pulled, the container waits with that reason.
  */
+#include "agent/pod/confine/confine.h"
 #include "agent/pod/container_start.h"
 #include "api/machinery/timestamp.h"
 
@@ -152,6 +153,7 @@ static void on_volume_image(struct pod_image_request *r, struct err *e)
 		.done = on_volume_mounted,
 		.image_id = arena_strdup(&s->a, r->image_id),
 		.container_id = pod_image_volume_id(&s->a, worker_of(s), name),
+		.idmap = confine_idmap(&s->a, worker_of(s)),
 	};
 	i->ops->mount(i, &s->volume_rootfs);
 }

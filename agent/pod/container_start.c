@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "pods"
+#include "agent/pod/confine/confine.h"
 #include "agent/pod/container_start.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
@@ -300,6 +301,7 @@ static struct err *read_files(struct container_start *s)
 		TRY(oci_devices_read(&s->a, &s->devices, &s->device_count));
 	TRY(container_env_files_read(s));
 	TRY(container_image_volumes_copy(s));
+	TRY(confine_choose_profile(s));
 	return read_seccomp(s);
 }
 
@@ -385,6 +387,7 @@ static void on_files(struct loop_job *job)
 		.bundle = s->bundle,
 		.log_path = s->log_path,
 		.sandbox_dir = arena_printf(&s->a, "%s/sandbox", pod_dir(&s->a, w)),
+		.stage = confine_stage(&s->a, w, s->rootfs.container_id),
 		.config = buf_bytes(&s->config),
 		.tty = value_true(value_get(s->spec, "tty")),
 		.stdin_open = value_true(value_get(s->spec, "stdin")),
@@ -505,6 +508,7 @@ static void start_bundle(struct container_start *s)
 		.image_id = s->image.image_id,
 		.container_id = arena_strdup(&s->a, id),
 		.label = container_labels(s).file,
+		.idmap = confine_idmap(&s->a, worker_of(s)),
 	};
 	loop_job_submit(worker_of(s)->pods->config.loop, &s->job, run_write_bundle,
 			on_bundle_written);

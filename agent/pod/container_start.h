@@ -52,6 +52,7 @@ struct container_start {
 	size_t env_file_count;
 	struct container_user user;
 	struct value *seccomp;
+	const char *apparmor; /* NULL = no profile. */
 	struct oci_device *devices;
 	size_t device_count;
 	/* The image's VOLUMEs. */

@@ -5,6 +5,13 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/admit.c \
 	agent/pod/admit.h \
 	agent/pod/allocation.c \
+	agent/pod/confine/confine.c \
+	agent/pod/confine/confine.h \
+	agent/pod/confine/settings.h \
+	agent/pod/confine/swap.c \
+	agent/pod/confine/swap.h \
+	agent/pod/confine/sysctls.c \
+	agent/pod/confine/sysctls.h \
 	agent/pod/container_config.c \
 	agent/pod/container_exit.c \
 	agent/pod/container_pull.c \
@@ -67,7 +74,7 @@ tests_e2e_podcheck_SOURCES = \
 	tests/lib/fake_client.h \
 	tests/lib/fake_clock.c \
 	tests/lib/fake_clock.h
-POD_LIBS = agent/pod/libpod.a agent/image/libimage.a agent/volume/libvolume.a agent/san/libsan.a agent/selinux/libselinux.a agent/disk/libdisk.a agent/runtime/libruntime.a agent/network/libnetwork.a api/client/libclient.a
+POD_LIBS = agent/pod/libpod.a agent/image/libimage.a agent/volume/libvolume.a agent/san/libsan.a agent/selinux/libselinux.a agent/runtime/libruntime.a agent/disk/libdisk.a agent/network/libnetwork.a api/client/libclient.a
 tests_e2e_podcheck_LDADD = $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_e2e_podcheck_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
@@ -76,6 +83,7 @@ check_PROGRAMS += tests/unit/agent/check-pod
 tests_unit_agent_check_pod_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/pod_allocation.c \
+	tests/unit/agent/pod_confine.c \
 	tests/unit/agent/pod_preempt.c \
 	tests/unit/agent/pod_pure.c \
 	tests/unit/agent/pod_size.c \

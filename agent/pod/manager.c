@@ -15,6 +15,7 @@
 #define LOG_COMPONENT "pods"
 #include "agent/disk/remove.h"
 #include "agent/pod/admit.h"
+#include "agent/pod/confine/confine.h"
 #include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/pod/preempt.h"
@@ -91,6 +92,7 @@ static void adopt_pod(struct pods *p, const char *uid)
 	if (metadata_is_deleting(&w->tree->pod))
 		w->record.stage = POD_STAGE_TERMINATING;
 	adopt_logs(w, &a);
+	confine_adopt_users(w);
 	pod_worker_adopt(w);
 	if (pod_is_deleted(&w->record))
 		pod_worker_terminate(w);
@@ -202,6 +204,7 @@ struct err *agent_pods_open(const struct pods_config *config, struct pods **ret)
 		pods_free(p);
 		return e;
 	}
+	confine_open(p);
 	p->events = events_open(config->client, config->clock, "kubelet", p->config.node_name);
 	p->services = services_open(config->client);
 	p->known = known_new(KNOWN_BYTES_MAX);
@@ -422,7 +425,8 @@ static void admit_pod(struct pods *p, struct pod_worker *w)
 		refusal =
 			(struct admit_refusal){ "NodeShutdown",
 						"Pod was rejected as the node is shutting down." };
-	else if (pod_admit(&a, &w->tree->pod, node, others, count, &refusal))
+	else if (confine_admit(&a, w, &refusal) &&
+		 pod_admit(&a, &w->tree->pod, node, others, count, &refusal))
 		return;
 	if (refusal.shortage_count > 0 && admit_is_critical(&w->tree->pod) &&
 	    preempt_for(w, &a, others, count, &refusal))

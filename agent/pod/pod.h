@@ -15,6 +15,8 @@
 #ifndef AGENT_POD_POD_H
 #define AGENT_POD_POD_H
 
+#include "agent/disk/mount.h"
+#include "agent/pod/confine/settings.h"
 #include "agent/runtime/runtime.h"
 #include "api/client/client.h"
 #include "api/client/clock.h"
@@ -58,6 +60,7 @@ struct pod_rootfs_request {
 	const char *image_id;     /* imageID returned by ensure. */
 	const char *container_id; /* Names the writable layer. */
 	const char *label;        /* SELinux label of all files; NULL or "" = none. */
+	struct disk_idmap idmap;
 	/* Results; strings live until done returns. */
 	const char *rootfs;
 	struct pod_image_config config;
@@ -84,6 +87,9 @@ struct pod_volumes_request {
 	const char *uid;
 	const char *dir;      /* Directory of the pod; volumes are in <dir>/volumes. */
 	int64_t memory_bytes; /* Memory limit of the pod; 0 = none. */
+	/* The node's ID for root of the pod's user namespace, or 0. It is added to the owners in volumes in
+	 * memory, which cannot be idmapped before Linux 6.3. */
+	uint32_t root_id;
 	void *internal;
 };
 
@@ -95,6 +101,7 @@ struct pod_mount {
 	const char *source, *destination;
 	const char *type; /* NULL = a bind mount. */
 	bool read_only;
+	bool is_mapped; /* In a user namespace, its owners are right without an idmapped mount. */
 	const char *propagation; /* "rprivate", "rslave", "rshared" */
 };
 
@@ -177,6 +184,7 @@ struct pods_config {
 	const char *runtime_name; /* "runc": the scheme of container ids. */
 	int64_t pids_limit;       /* Processes of a pod started from now on; 0 = no limit. */
 	bool seccomp_default;     /* Containers without a seccomp profile get RuntimeDefault. */
+	struct confine_settings confine;
 	const struct selinux_policy *selinux; /* Borrowed; NULL = off. */
 };
 /* Copies the strings. Resumes the pods of earlier runs. */

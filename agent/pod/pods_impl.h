@@ -129,6 +129,7 @@ struct pod_worker {
 	char *uid, *ns, *name;
 	/* Its cgroup is below that of all BestEffort pods. Fixed for the life of the pod. */
 	bool in_best_effort;
+	struct id_range users;
 	struct pod_tree *tree;
 	struct pod_record record;
 	struct container_run **runs; /* In the order of the record. */

@@ -19,6 +19,7 @@
 #include <stdio.h>
 
 #include "agent/pod/admit.h"
+#include "agent/pod/confine/swap.h"
 #include "agent/pod/pods_impl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -84,8 +85,12 @@ static struct runtime_limits pod_limits(struct arena *a, const struct pod_worker
 {
 	const int64_t pids = w->pods->config.pids_limit;
 	struct runtime_limits limits = oci_pod_limits(&w->tree->pod);
-	const struct runtime_limits without = { .cpu_shares = limits.cpu_shares, .pids = pids };
+	const struct runtime_limits without = { .cpu_shares = limits.cpu_shares,
+						.pids = pids,
+						.swap_bytes = swap_of_pod(&w->tree->pod,
+									  &w->pods->host) };
 
+	limits.swap_bytes = without.swap_bytes;
 	limits.pids = pids;
 	oci_pod_huge_pages(&w->tree->pod, &w->pods->host, &limits);
 	for (size_t i = 0; i < w->record.count; i++) {
@@ -215,6 +220,7 @@ static struct err *write_cgroups(struct pod_resize *z)
 {
 	struct runtime *r = z->w->pods->config.runtime;
 	const struct runtime_limits without = { .cpu_shares = z->limits.cpu_shares,
+						.swap_bytes = z->limits.swap_bytes,
 						.pids = z->limits.pids };
 
 	for (size_t i = 0; i < z->count; i++) {
@@ -305,6 +311,8 @@ static void choose_items(struct pod_resize *z)
 			.resources = pod_resources_text(&z->a, c->spec),
 			.limits = oci_container_limits(&w->tree->pod, c->spec),
 		};
+		z->items[z->count - 1].limits.swap_bytes =
+			swap_of_container(&w->tree->pod, c->spec, &w->pods->host);
 	}
 }
 
@@ -346,7 +354,8 @@ static bool check_room(struct pod_worker *w, struct arena *a)
 	const struct value **others = pods_admitted(p, w, a, &count);
 
 	pod_allocation_put(a, &wanted, w->tree->desired);
-	if (pod_admit_resize(a, &wanted, node, others, count, &refusal))
+	if (swap_admit_resize(&w->tree->pod, &wanted, &p->host, &refusal) &&
+	    pod_admit_resize(a, &wanted, node, others, count, &refusal))
 		return true;
 	if (r->resize_reason != NULL && strcmp(r->resize_reason, refusal.reason) == 0 &&
 	    strcmp(r->resize_message, refusal.message) == 0)

@@ -20,9 +20,11 @@
 
 #define LOG_COMPONENT "pods"
 #include "agent/network/dns/resolv_conf.h"
+#include "agent/pod/confine/confine.h"
 #include "agent/pod/hostname.h"
 #include "agent/pod/log_place.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/runtime/userns/stage.h"
 #include "agent/volume/volume_plan.h"
 #include "base/log.h"
 #include "base/sm.h"
@@ -60,6 +62,7 @@ struct sandbox_flow {
 	/* Input of the job, which must not access the worker. */
 	char *dir, *cgroup, *logs;
 	char *best_effort_cgroup; /* The parent of `cgroup`; NULL for other classes. */
+	const char *stage;        /* NULL without a user namespace. */
 	struct buf hosts, resolv;
 	const char *hostname;
 	struct runtime_limits limits;
@@ -95,6 +98,8 @@ void pod_worker_sandbox(const struct pod_worker *w, struct runtime_sandbox *s, s
 			: pod_hostname_of(a, &w->tree->pod, w->pods->config.cluster_domain).kernel;
 	s->host_ipc = value_true(value_get(spec, "hostIPC"));
 	s->share_pid = value_true(value_get(spec, "shareProcessNamespace"));
+	s->own_users = oci_has_own_users(&w->tree->pod);
+	s->users = w->users;
 	s->sysctls = sysctls;
 	s->sysctl_count = value_count(list);
 }
@@ -240,6 +245,7 @@ static void start_volumes(struct sandbox_flow *f, bool set_up)
 		.pod = volume_plan_without_unused(&f->a, &f->tree->pod),
 		.uid = f->w->uid,
 		.dir = f->dir,
+		.root_id = confine_idmap(&f->a, f->w).root,
 		.memory_bytes = oci_pod_limits(&f->tree->pod).memory_bytes,
 	};
 	if (set_up)
@@ -362,6 +368,8 @@ static void run_remove_cgroup(struct loop_job *job)
 	struct runtime *r = f->w->pods->config.runtime;
 
 	f->err = r->ops->cgroup_remove(r, f->cgroup);
+	if (f->err == NULL && f->stage != NULL)
+		f->err = stage_remove(f->stage);
 }
 
 static void run_remove_files(struct loop_job *job)
@@ -518,7 +526,11 @@ static void flow_tick(struct sandbox_flow *f)
 			return;
 		}
 		f->w->has_dir = true;
-		start_volumes(f, true);
+		e = confine_assign_users(f->w);
+		if (e != NULL)
+			finish_flow(f, e);
+		else
+			start_volumes(f, true);
 		return;
 	case POD_CREATE_SANDBOX:
 		next_create_step(f);
@@ -578,6 +590,7 @@ void flow_start(struct pod_worker *w, enum pod_action_type type)
 	f->dir = pod_dir(&f->a, w);
 	f->cgroup = pod_cgroup(&f->a, w);
 	f->best_effort_cgroup = w->in_best_effort ? pod_cgroup_parent(&f->a, w) : NULL;
+	f->stage = confine_stage(&f->a, w, NULL);
 	f->logs = pod_log_dir(&f->a, w);
 	f->hostname = f->sandbox.hostname;
 	f->limits = pod_worker_limits(w);

@@ -318,6 +318,12 @@ static struct err *set_huge_pages(const char *dir, const char *suffix,
 		if (e != NULL && (e->code != ERR_NOT_FOUND || h->bytes > 0))
 			return e;
 		err_free(e); /* The controller is not delegated to this cgroup. */
+		/* With a limit of reservations, mmap fails instead of a later access, by SIGBUS. */
+		snprintf(file, sizeof(file), "hugetlb.%s.rsvd.%s", h->size, suffix);
+		e = write_number(dir, file, h->bytes);
+		if (e != NULL && e->code != ERR_NOT_FOUND)
+			return e;
+		err_free(e);
 	}
 	return NULL;
 }
@@ -378,10 +384,11 @@ static struct err *set_max_v2(const char *dir, const char *file, int64_t limit)
 	return limit != 0 ? write_number(dir, file, limit) : write_file(dir, file, "max");
 }
 
-/* Pods never swap (KEP-2400, NoSwap), with or without a memory limit. */
-static struct err *forbid_swap_v2(const char *dir)
+static struct err *set_swap_v2(const char *dir, int64_t bytes)
 {
-	struct err *e = write_file(dir, "memory.swap.max", "0");
+	struct err *e = bytes == RUNTIME_SWAP_UNLIMITED
+				? write_file(dir, "memory.swap.max", "max")
+				: write_number(dir, "memory.swap.max", bytes);
 
 	if (e == NULL || e->code != ERR_NOT_FOUND)
 		return e;
@@ -404,7 +411,7 @@ static struct err *set_limits_v2(const struct cgroup_layout *l, const char *path
 		strcpy(text, "max 100000");
 	TRY(write_file(dir, "cpu.max", text));
 	TRY(set_max_v2(dir, "memory.max", limits->memory_bytes));
-	TRY(forbid_swap_v2(dir));
+	TRY(set_swap_v2(dir, limits->swap_bytes));
 	TRY(set_max_v2(dir, "pids.max", limits->pids));
 	return set_huge_pages(dir, "max", limits);
 }
@@ -537,7 +544,13 @@ static struct err *stats_v2(const struct cgroup_layout *l, const char *path,
 	ret->memory_rss_bytes = find_number(stat, "anon");
 	ret->memory_cache_bytes = find_number(stat, "file");
 	e = read_number(dir, "memory.swap.current", &ret->memory_swap_bytes);
+	if (e == NULL)
+		e = read_number(dir, "memory.swap.max", &ret->swap_limit_bytes);
+	if (e == NULL)
+		ret->swap = ret->swap_limit_bytes == UINT64_MAX ? RUNTIME_SWAP_NO_LIMIT
+								: RUNTIME_SWAP_HAS_LIMIT;
 	err_free(e); /* The kernel has no swap accounting. */
+	cgroup_pressure_read(dir, ".pressure", ret);
 	ret->page_faults = find_number(stat, "pgfault");
 	ret->major_page_faults = find_number(stat, "pgmajfault");
 	ret->memory_working_set_bytes =

@@ -53,6 +53,8 @@ struct err *cgroup_stats(const struct cgroup_layout *l, const char *path,
 /* cgroup_disks.c: returns the number of devices, at most `max`; 0 also if the kernel does not count. */
 size_t cgroup_disks(const struct cgroup_layout *l, const char *path, struct runtime_disk *ret,
 		    size_t max);
+/* cgroup_pressure.c: reads <dir>/cpu<suffix>, and likewise memory and io. */
+void cgroup_pressure_read(const char *dir, const char *suffix, struct runtime_stats *ret);
 /* Moves all processes of a cgroup except the caller to an existing one, in the unified hierarchy. */
 struct err *cgroup_move_others(const struct cgroup_layout *l, const char *from,
 			       const char *to) MUST_CHECK;

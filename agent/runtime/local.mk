@@ -2,9 +2,13 @@
 noinst_LIBRARIES += agent/runtime/libruntime.a
 agent_runtime_libruntime_a_CPPFLAGS = $(AM_CPPFLAGS)
 agent_runtime_libruntime_a_SOURCES = \
+	agent/runtime/apparmor/apparmor.h \
+	agent/runtime/apparmor/apparmor_choice.c \
+	agent/runtime/apparmor/apparmor_host.c \
 	agent/runtime/cgroup.c \
 	agent/runtime/cgroup.h \
 	agent/runtime/cgroup_disks.c \
+	agent/runtime/cgroup_pressure.c \
 	agent/runtime/oci_host.c \
 	agent/runtime/oci_resources.c \
 	agent/runtime/oci_seccomp.c \
@@ -19,7 +23,13 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/runtime_watch.c \
 	agent/runtime/sandbox.c \
 	agent/runtime/sandbox.h \
-	agent/runtime/seccomp.tbl
+	agent/runtime/seccomp.tbl \
+	agent/runtime/userns/id_range.c \
+	agent/runtime/userns/id_range.h \
+	agent/runtime/userns/stage.c \
+	agent/runtime/userns/stage.h \
+	agent/runtime/userns/userns.c \
+	agent/runtime/userns/userns.h
 $(agent_runtime_libruntime_a_OBJECTS): proto/out/k8s.stamp
 
 # The process that holds a shared process namespace: small, because every such pod has one.

@@ -106,6 +106,13 @@ const struct value *oci_security(const struct value *pod, const struct value *co
 	return v != NULL ? v : value_get(value_path(pod, "spec.securityContext"), field);
 }
 
+bool oci_has_own_users(const struct value *pod)
+{
+	const struct value *host_users = value_path(pod, "spec.hostUsers");
+
+	return host_users != NULL && !value_true(host_users);
+}
+
 /* ---- JSON ---- */
 
 static struct value string_list(struct arena *a, const char *const *texts, size_t count)
@@ -228,6 +235,8 @@ static void write_process(struct arena *a, const struct oci_spec_input *in, uint
 		  value_bool(escalate != NULL && !value_true(escalate)));
 	value_set(a, process, "oomScoreAdj",
 		  value_int(oci_oom_score_adj(in->pod, in->container, &in->host)));
+	if (in->apparmor != NULL)
+		value_set_str(a, process, "apparmorProfile", in->apparmor);
 	if (in->selinux.process != NULL && in->selinux.process[0] != '\0')
 		value_set_str(a, process, "selinuxLabel", in->selinux.process);
 	limit = value_append(a, value_set(a, process, "rlimits", value_list()), value_object());
@@ -343,6 +352,8 @@ static void write_pod_mount(struct arena *a, const struct oci_mount *m, struct v
 		options[n++] = m->propagation != NULL ? m->propagation : "rprivate";
 	}
 	options[n++] = m->recursive_read_only ? "rro" : m->read_only ? "ro" : "rw";
+	if (m->idmap)
+		options[n++] = "idmap";
 	out = add_mount(a, mounts, m->destination, m->type != NULL ? m->type : "bind", m->source,
 			options, n);
 	list = value_get(out, "options");
@@ -404,6 +415,8 @@ static void write_namespaces(struct arena *a, const struct oci_spec_input *in, s
 	struct value *list = value_set(a, linux_, "namespaces", value_list());
 
 	add_namespace(a, list, "mount", NULL);
+	if (oci_has_own_users(in->pod))
+		add_namespace(a, list, "user", arena_printf(a, "%s/user", in->sandbox_dir));
 	if (!host_network) {
 		add_namespace(a, list, "network", arena_printf(a, "%s/net", in->sandbox_dir));
 		add_namespace(a, list, "uts", arena_printf(a, "%s/uts", in->sandbox_dir));
@@ -416,6 +429,26 @@ static void write_namespaces(struct arena *a, const struct oci_spec_input *in, s
 		add_namespace(a, list, "pid", in->pid_namespace);
 	if (in->host.cgroup_v2 && !is_privileged(in))
 		add_namespace(a, list, "cgroup", NULL);
+}
+
+static struct err *write_id_mappings(struct arena *a, const struct oci_spec_input *in,
+				     struct value *linux_)
+{
+	struct value list = value_list(), *range = value_append(a, &list, value_object());
+	uint32_t highest = max(in->uid, in->gid);
+
+	for (size_t i = 0; i < in->group_count; i++)
+		highest = max(highest, in->groups[i]);
+	if (highest >= in->users.count)
+		return err_new(ERR_BAD_REQUEST,
+			       "user or group %u is outside the pod's user namespace of %u IDs",
+			       highest, in->users.count);
+	value_set(a, range, "containerID", value_int(0));
+	value_set(a, range, "hostID", value_int(in->users.first));
+	value_set(a, range, "size", value_int(in->users.count));
+	value_set(a, linux_, "uidMappings", list);
+	value_set(a, linux_, "gidMappings", list);
+	return NULL;
 }
 
 static void allow_devices(struct arena *a, const struct oci_spec_input *in, struct value *list)
@@ -480,14 +513,19 @@ static void write_resources(struct arena *a, const struct oci_spec_input *in, st
 	if (limits.memory_bytes > 0) {
 		v = value_set(a, resources, "memory", value_object());
 		value_set(a, v, "limit", value_int(limits.memory_bytes));
-		/* The limit includes swap, so the container cannot swap (KEP-2400, NoSwap). */
-		value_set(a, v, "swap", value_int(limits.memory_bytes));
+		/* This limit is that of memory and swap together. */
+		value_set(a, v, "swap",
+			  value_int(limits.memory_bytes +
+				    min(in->swap_bytes, INT64_MAX - limits.memory_bytes)));
 	}
 	write_huge_pages(a, in, resources);
 	if (in->host.cgroup_v2) {
 		/* kubelet's singleProcessOOMKill=false: the kernel kills the whole container. */
 		v = value_set(a, resources, "unified", value_object());
 		value_set_str(a, v, "memory.oom.group", "1");
+		if (in->host.limits_swap)
+			value_set_str(a, v, "memory.swap.max",
+				      arena_printf(a, "%lld", (long long)in->swap_bytes));
 	}
 }
 
@@ -570,6 +608,8 @@ static struct err *write_linux(struct arena *a, const struct oci_spec_input *in,
 	value_reserve(a, linux_, 12);
 	value_set_str(a, linux_, "cgroupsPath", in->cgroup);
 	write_namespaces(a, in, linux_);
+	if (oci_has_own_users(in->pod))
+		TRY(write_id_mappings(a, in, linux_));
 	write_resources(a, in, linux_);
 	write_devices(a, in, linux_);
 	if (propagation != NULL)
@@ -586,16 +626,10 @@ static struct err *write_linux(struct arena *a, const struct oci_spec_input *in,
 
 struct err *oci_spec_write(struct arena *a, const struct oci_spec_input *in, struct buf *out)
 {
-	const struct value *spec_in = value_get(in->pod, "spec");
-	const struct value *host_users = value_get(spec_in, "hostUsers");
 	struct value spec = value_object();
 	uint64_t capabilities = 0;
 	struct value *root;
 
-	if (host_users != NULL && !value_true(host_users))
-		return err_new(ERR_BAD_REQUEST,
-			       "hostUsers: false is not supported: this node has no user "
-			       "namespaces for pods");
 	TRY(resolve_capabilities(in, &capabilities));
 	value_reserve(a, &spec, 8);
 	value_set_str(a, &spec, "ociVersion", "1.0.2");

@@ -16,6 +16,7 @@ struct oci_mount {
 	const char *type; /* NULL = a bind mount; otherwise a file system type such as "tmpfs". */
 	bool read_only;
 	bool recursive_read_only;
+	bool idmap; /* In a user namespace, its files keep the owners that they have on the node. */
 	bool lowest; /* Mounted first, so that every other mount at or above its path hides it. */
 	const char *propagation;    /* NULL = rprivate. */
 	const char *const *options; /* Further options, NULL-terminated; may be NULL. */
@@ -42,6 +43,8 @@ struct oci_host {
 	uint64_t nofile_max;
 	uint64_t capabilities; /* Bounding set; bit n = capability n. */
 	uint64_t memory_bytes; /* Memory of the machine. */
+	bool limits_swap;      /* Cgroups have memory.swap.max. */
+	uint64_t swap_bytes;   /* What pods may share; 0 with NoSwap. */
 	/* Huge page sizes that the hugetlb controller can limit, such as "2MB"; none without the
 	 * controller. */
 	char huge_pages[RUNTIME_HUGE_PAGES_MAX][32];
@@ -66,6 +69,9 @@ struct oci_spec_input {
 	size_t device_count;
 	const struct value *seccomp; /* Parsed seccomp profile of type Localhost, otherwise NULL. */
 	bool seccomp_default;        /* Without a profile: RuntimeDefault instead of Unconfined. */
+	const char *apparmor;        /* Name of a profile; NULL = none. */
+	struct id_range users;
+	int64_t swap_bytes;
 	struct oci_host host;
 	struct selinux_labels selinux;
 };
@@ -79,6 +85,7 @@ struct err *oci_spec_write(struct arena *a, const struct oci_spec_input *in,
 /* A field of the container's securityContext, otherwise of the pod's. NULL: not set. */
 const struct value *oci_security(const struct value *pod, const struct value *container,
 				 const char *field);
+bool oci_has_own_users(const struct value *pod); /* hostUsers: false */
 /* "Guaranteed", "Burstable", "BestEffort" (Kubernetes' GetPodQOS). */
 const char *oci_qos_class(const struct value *pod);
 /* Like kubelet's MilliCPUToShares and MilliCPUToQuota. */

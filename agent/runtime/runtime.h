@@ -17,6 +17,7 @@
 #ifndef AGENT_RUNTIME_RUNTIME_H
 #define AGENT_RUNTIME_RUNTIME_H
 
+#include "agent/runtime/userns/id_range.h"
 #include "net/loop/loop_process.h"
 
 struct runtime_op {
@@ -42,6 +43,8 @@ struct runtime_sandbox {
 	bool host_network; /* Uses the node's network and UTS namespaces. */
 	bool host_ipc;     /* Uses the node's IPC namespace. */
 	bool share_pid;
+	bool own_users;                       /* Has a user namespace, pinned at <dir>/user ... */
+	struct id_range users;                /* ... which is created with these IDs. */
 	const struct runtime_sysctl *sysctls; /* Set in the new namespaces. */
 	size_t sysctl_count;
 };
@@ -54,6 +57,7 @@ struct runtime_container {
 	/* For create: the sandbox, whose tmpfs stores the exit code even if the disk is full. NULL:
 	 * only the disk does. */
 	const char *sandbox_dir;
+	const char *stage;   /* For create in a user namespace (userns/stage.h); otherwise NULL. */
 	struct bytes config; /* config.json, from oci_spec_write. */
 	bool tty;
 	bool stdin_open;
@@ -108,6 +112,18 @@ struct runtime_exec {
 	bool refused;
 };
 
+/* Time in which processes waited for a resource: percent of the last 10, 60 and 300 s, and the sum. */
+struct runtime_stall {
+	double avg10, avg60, avg300;
+	uint64_t total_us;
+};
+struct runtime_pressure {
+	bool known;
+	struct runtime_stall some, full; /* At least one process waited; all did. */
+};
+
+enum runtime_swap { RUNTIME_SWAP_NO_CONTROL, RUNTIME_SWAP_NO_LIMIT, RUNTIME_SWAP_HAS_LIMIT };
+
 struct runtime_stats {
 	uint64_t cpu_usage_ns; /* Since the start. */
 	uint64_t memory_usage_bytes;
@@ -119,6 +135,9 @@ struct runtime_stats {
 	uint64_t pids;
 	/* Periods of a CPU limit, and those in which it stopped the processes. 0 without a limit. */
 	uint64_t cpu_periods, cpu_throttled_periods, cpu_throttled_ns;
+	enum runtime_swap swap;
+	uint64_t swap_limit_bytes;
+	struct runtime_pressure cpu_pressure, memory_pressure, io_pressure;
 };
 
 /* What a cgroup has read from and written to a block device. */
@@ -133,12 +152,15 @@ struct runtime_huge_pages {
 	int64_t bytes;
 };
 
+#define RUNTIME_SWAP_UNLIMITED (-1)
+
 /* Limits of a pod's cgroup. 0 = no limit (shares: the kernel's default). */
 struct runtime_limits {
 	uint64_t cpu_shares; /* cgroup v1 scale: 1024 = one CPU. */
 	int64_t cpu_quota_us;
 	int64_t memory_bytes;
-	bool no_swap; /* memory_bytes limits memory and swap together, as for containers. */
+	bool no_swap;       /* memory_bytes limits memory and swap together, as for containers. */
+	int64_t swap_bytes; /* With cgroup v2. Here 0 allows none. */
 	int64_t pids;
 	struct runtime_huge_pages huge_pages[RUNTIME_HUGE_PAGES_MAX]; /* Here 0 allows none. */
 	size_t huge_page_count;
@@ -201,6 +223,8 @@ struct runtime_ops {
 /* First member of every implementation. */
 struct runtime {
 	const struct runtime_ops *ops;
+	/* It loads AppArmor profiles and makes idmapped mounts without the help of agent/pod. */
+	bool confines;
 };
 
 struct runtime_oci_config {

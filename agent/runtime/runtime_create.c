@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "agent/runtime/runtime_impl.h"
+#include "agent/runtime/userns/stage.h"
 #include "api/machinery/codec/json.h"
 #include "base/file.h"
 
@@ -122,7 +123,7 @@ static struct err *parse_report(struct create_run *run)
 
 static void start_next(struct runtime_oci *r);
 
-static void finish_create(struct create_run *run)
+static void report_creation(struct create_run *run)
 {
 	struct runtime_container *c = run->c;
 	struct err *e = run->err;
@@ -131,13 +132,31 @@ static void finish_create(struct create_run *run)
 		e = parse_report(run);
 	if (e == NULL)
 		e = write_pids(run);
-	loop_timer_stop(&run->limit);
 	buf_deinit(&run->line);
 	free(run->ends);
 	run->r->creating--;
 	start_next(run->r);
 	free(run);
 	runtime_op_end(&c->op, e);
+}
+
+static void run_unmount_stage(struct loop_job *job)
+{
+	stage_unmount(container_of(job, struct create_run, job)->c->stage);
+}
+
+static void on_stage_unmounted(struct loop_job *job)
+{
+	report_creation(container_of(job, struct create_run, job));
+}
+
+static void finish_create(struct create_run *run)
+{
+	loop_timer_stop(&run->limit);
+	if (run->c->stage != NULL)
+		loop_job_submit(run->r->loop, &run->job, run_unmount_stage, on_stage_unmounted);
+	else
+		report_creation(run);
 }
 
 static void finish_if_done(struct create_run *run)
@@ -304,6 +323,18 @@ void runtime_log_prepare(const char *path)
 		fchmod(fd, 0640);
 }
 
+static struct err *write_config(const struct runtime_container *c)
+{
+	scoped_free char *userns = NULL;
+	scoped_buf staged = { 0 };
+
+	if (c->stage == NULL)
+		return write_file(c->bundle, "config.json", c->config);
+	userns = mem_printf("%s/user", c->sandbox_dir);
+	TRY(stage_mount(c->stage, userns, c->config, &staged));
+	return write_file(c->bundle, "config.json", buf_bytes(&staged));
+}
+
 static void run_write_bundle(struct loop_job *job)
 {
 	struct create_run *run = container_of(job, struct create_run, job);
@@ -312,7 +343,7 @@ static void run_write_bundle(struct loop_job *job)
 	scoped_free char *link = mem_printf("%s/" RUNTIME_ENDS, c->bundle);
 
 	runtime_log_prepare(c->log_path);
-	run->err = write_file(c->bundle, "config.json", c->config);
+	run->err = write_config(c);
 	if (run->err != NULL || c->sandbox_dir == NULL)
 		return;
 	run->ends = sandbox_end_dir(c->sandbox_dir, c->id);

@@ -7,8 +7,8 @@
  * sets host name and sysctls and pins the namespaces, so that the agent's own are not affected.
  * Only a shared process namespace needs a process: its PID 1.
  *
- * Files in <dir>: net, ipc, uts, pid (if requested), shm (a tmpfs that all containers mount as
- * /dev/shm), pause (PID and start time of the pause process).
+ * Files in <dir>: net, ipc, uts, pid and user (if requested), shm (a tmpfs that all containers mount
+ * as /dev/shm), pause (PID and start time of the pause process).
  *
  * If a step fails, the earlier ones are undone. After a reboot the files exist without mounts;
  * sandbox_is_there then returns false, and everything is created again.
@@ -35,6 +35,7 @@
 #include <unistd.h>
 
 #include "agent/runtime/sandbox.h"
+#include "agent/runtime/userns/userns.h"
 
 #define NSFS_MAGIC_NUMBER 0x6e736673
 #define SHM_OPTIONS       "mode=1777,size=65536k" /* Like containerd and Docker. */
@@ -47,16 +48,15 @@ struct pin {
 	int flag;
 };
 static const struct pin pins[] = {
-	{ "net", CLONE_NEWNET },
-	{ "ipc", CLONE_NEWIPC },
-	{ "uts", CLONE_NEWUTS },
-	{ "pid", CLONE_NEWPID },
+	{ "net", CLONE_NEWNET }, { "ipc", CLONE_NEWIPC },   { "uts", CLONE_NEWUTS },
+	{ "pid", CLONE_NEWPID }, { "user", CLONE_NEWUSER },
 };
 
 static int wanted_flags(const struct runtime_sandbox *s)
 {
 	return (s->host_network ? 0 : CLONE_NEWNET | CLONE_NEWUTS) |
-	       (s->host_ipc ? 0 : CLONE_NEWIPC) | (s->share_pid ? CLONE_NEWPID : 0);
+	       (s->host_ipc ? 0 : CLONE_NEWIPC) | (s->share_pid ? CLONE_NEWPID : 0) |
+	       (s->own_users ? CLONE_NEWUSER : 0);
 }
 
 static void set_path(char path[1024], const char *dir, const char *name)
@@ -120,7 +120,7 @@ static struct err *copy_to_memfd(const char *program, int *ret_fd)
 
 /* Runs the program with descriptor 4 for its report (pause.c) and no other descriptor of this
  * process. */
-static int spawn_pause(int image, int ready, int *ret_pid)
+static int spawn_pause(const struct runtime_sandbox *s, int image, int ready, int *ret_pid)
 {
 	static char name[] = "tripod-pause", how[] = "sandbox", *const argv[] = { name, how, NULL };
 	static char *const no_environment[] = { NULL };
@@ -134,6 +134,11 @@ static int spawn_pause(int image, int ready, int *ret_pid)
 
 	if (from < 0 || notify < 0)
 		return errno;
+	if (s->own_users) {
+		scoped_free char *userns = mem_printf("%s/user", s->dir);
+
+		return userns_spawn_init(userns, image, ready, argv, ret_pid);
+	}
 	sigemptyset(&none);
 	posix_spawnattr_init(&attr);
 	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
@@ -168,7 +173,7 @@ static struct err *wait_for_pause(int ready, int pid)
 }
 
 /* Called by the thread whose children are created in the pod's process namespace. */
-static struct err *start_pause(const char *dir, const char *program)
+static struct err *start_pause(const struct runtime_sandbox *s, const char *program, int *ret_pid)
 {
 	char path[1024];
 	scoped_fd image = -1, ready = -1, notify = -1;
@@ -180,13 +185,14 @@ static struct err *start_pause(const char *dir, const char *program)
 		return err_errno(errno, "cannot make a pipe");
 	ready = ends[0];
 	notify = ends[1];
-	rc = spawn_pause(image, notify, &pid);
+	rc = spawn_pause(s, image, notify, &pid);
 	if (rc != 0)
 		return err_errno(rc, "cannot run %s", program);
 	close(notify);
 	notify = -1;
 	TRY(wait_for_pause(ready, pid));
-	set_path(path, dir, "pause");
+	*ret_pid = pid;
+	set_path(path, s->dir, "pause");
 	f = fopen(path, "we");
 	if (f == NULL)
 		return err_errno(errno, "cannot write %s", path);
@@ -231,7 +237,8 @@ static struct err *set_loopback_up(void)
 	return NULL;
 }
 
-static struct err *write_sysctl(const char *name, const char *value)
+static struct err *write_sysctl(const struct runtime_sandbox *s, const char *name,
+				const char *value)
 {
 	char path[512] = "/proc/sys/";
 	size_t len = strlen(path);
@@ -245,6 +252,14 @@ static struct err *write_sysctl(const char *name, const char *value)
 	path[len] = '\0';
 	if (strstr(path, "/../") != NULL)
 		return err_new(ERR_INVALID, "no sysctl is called %s", name);
+	if (s->own_users) {
+		scoped_free char *userns = mem_printf("%s/user", s->dir);
+		int rc = userns_write_sysctl(userns, path, value);
+
+		return rc == 0 ? NULL
+			       : err_errno(rc, "cannot set sysctl %s to %s in a user namespace",
+					   name, value);
+	}
 	fd = open(path, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_errno(errno, "cannot open sysctl %s", name);
@@ -266,11 +281,12 @@ static struct err *configure_namespaces(const struct runtime_sandbox *s)
 		if (sethostname(s->hostname, strlen(s->hostname)) != 0)
 			return err_errno(errno, "cannot set the host name");
 		/* containerd's defaults: ping and low ports without capabilities. */
-		TRY(write_sysctl("net.ipv4.ping_group_range", "0 2147483647"));
-		TRY(write_sysctl("net.ipv4.ip_unprivileged_port_start", "0"));
+		TRY(write_sysctl(s, "net.ipv4.ping_group_range",
+				 s->own_users ? "0 65535" : "0 2147483647"));
+		TRY(write_sysctl(s, "net.ipv4.ip_unprivileged_port_start", "0"));
 	}
 	for (size_t i = 0; i < s->sysctl_count; i++)
-		TRY(write_sysctl(s->sysctls[i].name, s->sysctls[i].value));
+		TRY(write_sysctl(s, s->sysctls[i].name, s->sysctls[i].value));
 	return NULL;
 }
 
@@ -298,13 +314,26 @@ static struct err *pin_namespaces(const struct runtime_sandbox *s, const char *p
 			continue;
 		snprintf(source, sizeof(source), "/proc/thread-self/ns/%s", pins[i].name);
 		if (pins[i].flag == CLONE_NEWPID) {
+			int pid = 0;
+
 			/* A PID namespace exists once it has a first process. */
-			TRY(start_pause(s->dir, pause));
-			strcat(source, "_for_children");
+			TRY(start_pause(s, pause, &pid));
+			snprintf(source, sizeof(source), "/proc/%d/ns/pid", pid);
 		}
 		TRY(pin_namespace(s->dir, pins[i].name, source));
 	}
 	return NULL;
+}
+
+/* The user namespace is pinned at once, since the following steps enter it by its path. */
+static struct err *unshare_with_users(const struct runtime_sandbox *s, int flags)
+{
+	scoped_fd userns = -1;
+	char source[64];
+
+	TRY(userns_unshare(s->users, flags & ~CLONE_NEWPID, &userns));
+	snprintf(source, sizeof(source), "/proc/self/fd/%d", userns);
+	return pin_namespace(s->dir, "user", source);
 }
 
 struct making {
@@ -316,9 +345,11 @@ struct making {
 static void *make_in_thread(void *data)
 {
 	struct making *m = data;
-	int flags = wanted_flags(m->s);
+	int flags = wanted_flags(m->s) & ~CLONE_NEWUSER;
 
-	if (flags != 0 && unshare(flags) != 0)
+	if (m->s->own_users)
+		m->err = unshare_with_users(m->s, flags);
+	else if (flags != 0 && unshare(flags) != 0)
 		m->err = err_errno(errno, "cannot make namespaces");
 	if (m->err == NULL)
 		m->err = configure_namespaces(m->s);
@@ -337,6 +368,8 @@ static struct err *mount_shm(const struct runtime_sandbox *s)
 	if (!s->host_ipc &&
 	    mount("shm", path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, SHM_OPTIONS) != 0)
 		return err_errno(errno, "cannot mount %s", path);
+	if (s->own_users && chown(path, s->users.first, s->users.first) != 0)
+		return err_errno(errno, "cannot set the owner of %s", path);
 	return NULL;
 }
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/disk/mount.h"
+#include "agent/runtime/cgroup.h"
 #include "agent/server/summary.h"
 #include "base/array.h"
 #include "base/file.h"
@@ -249,8 +250,9 @@ static uint64_t read_node_cpu(void)
 /* Like cAdvisor's working set of the root group: usage without inactive page cache. */
 static void read_node_memory(struct runtime_stats *ret)
 {
-	static const char *const keys[] = { "MemTotal:", "MemFree:", "Inactive(file):",
-					    "AnonPages:", "Cached:" };
+	static const char *const keys[] = { "MemTotal:",  "MemFree:", "Inactive(file):",
+					    "AnonPages:", "Cached:",  "SwapTotal:",
+					    "SwapFree:" };
 	uint64_t bytes[ARRAY_SIZE(keys)] = { 0 };
 	FILE *f = fopen("/proc/meminfo", "re");
 	char line[256];
@@ -267,6 +269,9 @@ static void read_node_memory(struct runtime_stats *ret)
 		ret->memory_usage_bytes - min(bytes[2], ret->memory_usage_bytes);
 	ret->memory_rss_bytes = bytes[3];
 	ret->memory_cache_bytes = bytes[4];
+	ret->swap = RUNTIME_SWAP_HAS_LIMIT;
+	ret->swap_limit_bytes = bytes[5];
+	ret->memory_swap_bytes = bytes[5] - min(bytes[6], bytes[5]);
 }
 
 void summary_node_stats(struct runtime_stats *ret)
@@ -284,6 +289,7 @@ static void measure_node(struct summary *s, const struct summary *before)
 	s->node.cgroup = "";
 	s->node.at_ms = s->now_ms;
 	summary_node_stats(&s->node.stats);
+	cgroup_pressure_read("/proc/pressure", "", &s->node.stats);
 	compute_rate(s, before, &s->node);
 	measure_disk(s->dir, &s->node_disk);
 	measure_disk(arena_printf(&s->a, "%s/images", s->dir), &s->image_disk);

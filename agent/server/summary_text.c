@@ -21,7 +21,47 @@ static void set_time(struct arena *a, struct value *o, const char *key, int64_t 
 	value_set(a, o, key, value_str(arena_strdup(a, text)));
 }
 
-/* Sets "cpu" and "memory". */
+static struct value stall_value(struct arena *a, const struct runtime_stall *stall)
+{
+	struct value v = value_object();
+
+	set_number(a, &v, "total", stall->total_us);
+	value_set(a, &v, "avg10", value_double(stall->avg10));
+	value_set(a, &v, "avg60", value_double(stall->avg60));
+	value_set(a, &v, "avg300", value_double(stall->avg300));
+	return v;
+}
+
+static void set_pressure(struct arena *a, struct value *o, const struct runtime_pressure *p)
+{
+	struct value *psi;
+
+	if (!p->known)
+		return;
+	psi = value_set(a, o, "psi", value_object());
+	value_set(a, psi, "full", stall_value(a, &p->full));
+	value_set(a, psi, "some", stall_value(a, &p->some));
+}
+
+static void set_io_and_swap(struct arena *a, struct value *o, const struct summary_use *use)
+{
+	const struct runtime_stats *st = &use->stats;
+	struct value *part;
+
+	if (st->io_pressure.known) {
+		part = value_set(a, o, "io", value_object());
+		set_time(a, part, "time", use->at_ms);
+		set_pressure(a, part, &st->io_pressure);
+	}
+	part = value_set(a, o, "swap", value_object());
+	set_time(a, part, "time", use->at_ms);
+	if (st->swap == RUNTIME_SWAP_HAS_LIMIT)
+		set_number(a, part, "swapAvailableBytes",
+			   st->swap_limit_bytes - min(st->swap_limit_bytes, st->memory_swap_bytes));
+	set_number(a, part, "swapUsageBytes", st->memory_swap_bytes);
+}
+
+/* Sets "cpu", "memory", "io" and "swap". */
 static void set_usage(struct arena *a, struct value *o, const struct summary_use *use)
 {
 	const struct runtime_stats *st = &use->stats;
@@ -34,6 +74,7 @@ static void set_usage(struct arena *a, struct value *o, const struct summary_use
 	if (use->nano_cores >= 0)
 		value_set(a, part, "usageNanoCores", value_int(use->nano_cores));
 	set_number(a, part, "usageCoreNanoSeconds", st->cpu_usage_ns);
+	set_pressure(a, part, &st->cpu_pressure);
 	part = value_set(a, o, "memory", value_object());
 	set_time(a, part, "time", use->at_ms);
 	if (st->memory_limit_bytes != 0)
@@ -45,6 +86,8 @@ static void set_usage(struct arena *a, struct value *o, const struct summary_use
 	set_number(a, part, "rssBytes", st->memory_rss_bytes);
 	set_number(a, part, "pageFaults", st->page_faults);
 	set_number(a, part, "majorPageFaults", st->major_page_faults);
+	set_pressure(a, part, &st->memory_pressure);
+	set_io_and_swap(a, o, use);
 }
 
 /* Usage of trees and the capacity of their file system. NULL: usage of the whole file system. */

@@ -67,6 +67,7 @@ enum value_kind {
 	RSS,
 	CACHE,
 	SWAP,
+	SWAP_LIMIT,
 	LIMIT,
 	STARTED,
 	PROCESSES
@@ -90,6 +91,7 @@ static void write_value(struct buf *out, const struct sample *one, enum value_ki
 		[RSS] = st->memory_rss_bytes,
 		[CACHE] = st->memory_cache_bytes,
 		[SWAP] = st->memory_swap_bytes,
+		[SWAP_LIMIT] = st->swap_limit_bytes,
 		[LIMIT] = st->memory_limit_bytes,
 		[STARTED] = (uint64_t)one->started_ms * 1000000,
 		[PROCESSES] = st->pids,
@@ -135,6 +137,12 @@ void usage_write_resource(const struct summary *s, struct buf *out)
 		  NODE, CPU },
 		{ "node_memory_working_set_bytes",
 		  "[STABLE] Current working set of the node in bytes", "gauge", NODE, WORKING_SET },
+		{ "container_swap_limit_bytes", "[ALPHA] Swap that the container may use", "gauge",
+		  CONTAINER, SWAP_LIMIT },
+		{ "container_swap_usage_bytes", "[ALPHA] Swap that the container uses", "gauge",
+		  CONTAINER, SWAP },
+		{ "pod_swap_usage_bytes", "[ALPHA] Swap that the pod uses", "gauge", POD, SWAP },
+		{ "node_swap_usage_bytes", "[ALPHA] Swap that the node uses", "gauge", NODE, SWAP },
 	};
 	scoped_arena a = { 0 };
 	struct samples list;
@@ -147,7 +155,8 @@ void usage_write_resource(const struct summary *s, struct buf *out)
 			const struct sample *one = &list.items[i];
 			enum of of = i == 0 ? NODE : one->container[0] != '\0' ? CONTAINER : POD;
 
-			if (of != table[t].of)
+			if (of != table[t].of || (table[t].kind == SWAP_LIMIT &&
+						  one->stats->swap != RUNTIME_SWAP_HAS_LIMIT))
 				continue;
 			buf_add_str(out, table[t].name);
 			if (of == CONTAINER)
@@ -237,6 +246,46 @@ static void write_groups(struct buf *out, const struct samples *list)
 			write_value(out, &list->items[i], table[t].kind);
 			end_line(out, list->at_ms);
 		}
+	}
+}
+
+static void write_stalls(struct buf *out, const struct samples *list, const char *name,
+			 size_t resource, bool full)
+{
+	metric_write_head(out, name,
+			  full ? "Time in which all processes waited for the resource."
+			       : "Time in which a process waited for the resource.",
+			  "counter");
+	for (size_t i = 0; i < list->count; i++) {
+		const struct runtime_stats *st = list->items[i].stats;
+		const struct runtime_pressure *all[] = { &st->cpu_pressure, &st->memory_pressure,
+							 &st->io_pressure };
+		const struct runtime_pressure *p = all[resource];
+
+		if (!p->known)
+			continue;
+		write_labels(out, name, &list->items[i], "");
+		write_seconds(out, (full ? p->full.total_us : p->some.total_us) * 1000);
+		end_line(out, list->at_ms);
+	}
+}
+
+static void write_pressure(struct buf *out, const struct samples *list)
+{
+	static const struct {
+		const char *some, *full;
+	} names[] = {
+		{ "container_pressure_cpu_waiting_seconds_total",
+		  "container_pressure_cpu_stalled_seconds_total" },
+		{ "container_pressure_memory_waiting_seconds_total",
+		  "container_pressure_memory_stalled_seconds_total" },
+		{ "container_pressure_io_waiting_seconds_total",
+		  "container_pressure_io_stalled_seconds_total" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		write_stalls(out, list, names[i].some, i, false);
+		write_stalls(out, list, names[i].full, i, true);
 	}
 }
 
@@ -409,6 +458,7 @@ void usage_write_cadvisor(const struct summary *s, struct buf *out)
 	arena_init(&a, 65536);
 	list = list_samples(&a, s);
 	write_groups(out, &list);
+	write_pressure(out, &list);
 	write_networks(out, s);
 	write_devices(out, s);
 	write_properties(out, s);

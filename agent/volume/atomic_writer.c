@@ -30,14 +30,15 @@ static struct err *make_error(const char *what, const char *path)
 	return err_new(ERR_IO, "cannot %s %s: %s", what, path, strerror(errno));
 }
 
-static bool has_content(int dir, const struct volume_file *file, int64_t group)
+static bool has_content(int dir, const struct volume_file *file, int64_t group, uint32_t root_id)
 {
 	scoped_fd fd = openat(dir, file->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	scoped_free uint8_t *have = NULL;
 	struct stat st;
 	ssize_t n;
 
-	if (fd < 0 || fstat(fd, &st) != 0 || (size_t)st.st_size != file->data.len)
+	if (fd < 0 || fstat(fd, &st) != 0 || (size_t)st.st_size != file->data.len ||
+	    st.st_uid < root_id)
 		return false;
 	if (group < 0 && (st.st_mode & 0777) != file->mode)
 		return false;
@@ -82,15 +83,22 @@ static bool is_current(int dir, const struct volume_files *files, int64_t group)
 	if (data < 0)
 		return false;
 	for (size_t i = 0; i < files->count; i++) {
-		if (!has_content(data, &files->items[i], group))
+		if (!has_content(data, &files->items[i], group, files->root_id))
 			return false;
 	}
 	return count_files(data) == files->count;
 }
 
+static struct err *give_to_root(int dir, const char *name, uint32_t root_id)
+{
+	if (root_id != 0 && fchownat(dir, name, root_id, root_id, AT_SYMLINK_NOFOLLOW) != 0)
+		return make_error("change the owner of", name);
+	return NULL;
+}
+
 /* Creates the parent directories of a file. The components of its path were validated by the
  * API. */
-static struct err *make_parents(int dir, const char *path)
+static struct err *make_parents(int dir, const char *path, uint32_t root_id)
 {
 	scoped_free char *copy = mem_strdup(path);
 
@@ -98,17 +106,19 @@ static struct err *make_parents(int dir, const char *path)
 		*slash = '\0';
 		if (mkdirat(dir, copy, 0755) != 0 && errno != EEXIST)
 			return make_error("make", copy);
+		TRY(give_to_root(dir, copy, root_id));
 		*slash = '/';
 	}
 	return NULL;
 }
 
-static struct err *write_file(int dir, const struct volume_file *file, int64_t group)
+static struct err *write_file(int dir, const struct volume_file *file, int64_t group,
+			      uint32_t root_id)
 {
 	scoped_fd fd = -1;
 	size_t done = 0;
 
-	TRY(make_parents(dir, file->path));
+	TRY(make_parents(dir, file->path, root_id));
 	fd = openat(dir, file->path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return make_error("make", file->path);
@@ -121,9 +131,10 @@ static struct err *write_file(int dir, const struct volume_file *file, int64_t g
 			return make_error("write", file->path);
 		done += (size_t)n;
 	}
+	TRY(give_to_root(dir, file->path, root_id));
 	if ((group >= 0 || file->user >= 0) &&
-	    fchown(fd, file->user >= 0 ? (uid_t)file->user : (uid_t)-1,
-		   group >= 0 ? (gid_t)group : (gid_t)-1) != 0)
+	    fchown(fd, file->user >= 0 ? root_id + (uid_t)file->user : (uid_t)-1,
+		   group >= 0 ? root_id + (gid_t)group : (gid_t)-1) != 0)
 		return make_error("change the owner of", file->path);
 	/* kubelet's SetVolumeOwnership for read-only volumes: the group may read. */
 	if (fchmod(fd, group >= 0 ? (file->mode | 0440) : file->mode) != 0)
@@ -149,6 +160,7 @@ static struct err *link_names(int dir, const struct volume_files *files)
 		snprintf(target, sizeof(target), "..data/%s", name);
 		if (symlinkat(target, dir, name) != 0 && errno != EEXIST)
 			return make_error("link", name);
+		TRY(give_to_root(dir, name, files->root_id));
 	}
 	return NULL;
 }
@@ -226,12 +238,14 @@ struct err *atomic_write(const char *dir, const struct volume_files *files, int6
 	if (version < 0)
 		return make_error("open", name);
 	for (size_t i = 0; i < files->count; i++)
-		TRY(write_file(version, &files->items[i], group));
+		TRY(write_file(version, &files->items[i], group, files->root_id));
+	TRY(give_to_root(fd, name, files->root_id));
 	if (fchmod(version, 0755) != 0)
 		return make_error("set the mode of", name);
 	unlinkat(fd, "..data_tmp", 0);
 	if (symlinkat(name, fd, "..data_tmp") != 0)
 		return make_error("link", "..data_tmp");
+	TRY(give_to_root(fd, "..data_tmp", files->root_id));
 	if (renameat(fd, "..data_tmp", fd, "..data") != 0)
 		return make_error("rename", "..data_tmp");
 	TRY(link_names(fd, files));

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOG_COMPONENT "volume"
@@ -105,6 +106,7 @@ struct err *volume_files_make(struct volume_pod *p)
 		const struct volume *v = &p->plan.volumes[i];
 		struct err *e = volume_payload_make(&p->work, &in, v, &p->files[i]);
 
+		p->files[i].root_id = volume_is_in_memory(v) ? p->root_id : 0;
 		in.pod_bytes = p->files[i].pod_bytes;
 		if (e == NULL)
 			continue;
@@ -154,6 +156,17 @@ static struct err *set_claim_group(struct volume_pod *p, const struct volume *v)
 	return NULL;
 }
 
+/* Only a new file system still belongs to the node's root. */
+static struct err *give_to_pod(const char *path, uint32_t root_id)
+{
+	struct stat st;
+
+	if (root_id != 0 && (stat(path, &st) != 0 ||
+			     (st.st_uid == 0 && chown(path, root_id, root_id + st.st_gid) != 0)))
+		return err_errno(errno, "cannot set the owner of %s", path);
+	return NULL;
+}
+
 static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 				const struct volume_files *files)
 {
@@ -165,7 +178,7 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 	switch (v->kind) {
 	case VOLUME_EMPTY_DIR:
 		/* After a reboot, volumes in memory are new. */
-		group_is_set &= (!v->memory && v->page_bytes == 0) || disk_is_mount(path);
+		group_is_set &= !volume_is_in_memory(v) || disk_is_mount(path);
 		if (v->page_bytes > 0)
 			TRY(host_mount_huge_pages(path, v->page_bytes));
 		else if (v->memory)
@@ -176,9 +189,10 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 				01777));
 		else
 			TRY(host_make_empty_dir(path));
-		return group < 0 || group_is_set
-			       ? NULL
-			       : host_set_group(path, group, !p->plan.fs_group_change);
+		TRY(give_to_pod(path, files->root_id));
+		return group < 0 || group_is_set ? NULL
+						 : host_set_group(path, files->root_id + group,
+								  !p->plan.fs_group_change);
 	case VOLUME_HOST_PATH:
 		arena_init(&a, 256);
 		return host_path_check(value_cstr(&a, value_get(v->value, "path")),
@@ -196,6 +210,7 @@ static struct err *write_volume(struct volume_pod *p, const struct volume *v,
 			TRY(host_mount_tmpfs(path, 0, DEFAULT_MODE));
 		else
 			TRY(dir_make(path, DEFAULT_MODE));
+		TRY(give_to_pod(path, files->root_id));
 		return atomic_write(path, files, group, p->wall_ms);
 	case VOLUME_IMAGE:
 		return NULL;

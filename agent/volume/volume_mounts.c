@@ -131,6 +131,7 @@ struct err *volume_mount_of(struct pod_volumes *base, const struct value *pod, c
 	m.read_only =
 		value_true(value_get(mount, "readOnly")) || is_read_only(found->kind) ||
 		(found->kind == VOLUME_CLAIM && value_true(value_get(found->value, "readOnly")));
+	m.is_mapped = found->kind == VOLUME_IMAGE || volume_is_in_memory(found);
 	*ret = m;
 	return NULL;
 }

@@ -16,7 +16,8 @@ struct volume_files {
 	struct volume_file *items;
 	size_t count, cap;
 	bool in_memory;
-	bool are_kept; /* Not made: the volume keeps the files that it has. */
+	uint32_t root_id; /* Added to all users and groups. */
+	bool are_kept;    /* Not made: the volume keeps the files that it has. */
 	/* What these files and those of the pod's earlier volumes count for LIMIT_POD_VOLUME_FILE_BYTES. */
 	size_t pod_bytes;
 };

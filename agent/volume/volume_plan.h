@@ -39,6 +39,11 @@ struct volume {
 			      * claim. */
 };
 
+static inline bool volume_is_in_memory(const struct volume *v)
+{
+	return v->memory || v->page_bytes > 0;
+}
+
 struct volume_plan {
 	struct volume *volumes;
 	size_t count;

@@ -263,6 +263,7 @@ static struct err *set_pod(struct volume_pod *p, const struct pod_volumes_reques
 	p->arena = arena;
 	p->pod = copy;
 	p->memory_bytes = r->memory_bytes;
+	p->root_id = r->root_id;
 	p->plan = plan;
 	volume_tokens_plan(p->tokens, &p->pod, &p->plan);
 	volume_claims_plan(p->claims, p->ns, &p->pod, &p->plan);

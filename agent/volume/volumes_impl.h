@@ -27,6 +27,7 @@ struct volume_pod {
 	char *kubelet_dir;  /* <kubelet>/pods/<uid>; NULL = none. */
 	struct arena arena; /* The pod of the latest request, and its plan. */
 	struct value pod;
+	uint32_t root_id;     /* See struct pod_volumes_request. */
 	int64_t memory_bytes; /* Memory limit of the pod; 0 = none. */
 	struct volume_plan plan;
 	struct source_link *sources;

@@ -111,6 +111,7 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 				      (unsigned long long)rand_secure_u64());
 	value_set(&m->arena, &c.settings, "timelineMs", value_int(CONFIG_TIMELINE_MS));
 	value_set(&m->arena, &c.settings, "fastFailover", value_bool(true));
+	value_set(&m->arena, &c.settings, "appArmorDefault", value_bool(true));
 	value_set(&m->arena, &c.settings, "recycleVolumes", value_bool(true));
 	if (o->virtual_ip != NULL)
 		value_set(&m->arena, &c.settings, "virtualIP", value_str(o->virtual_ip));
@@ -167,6 +168,8 @@ static struct err *read_cluster(struct installation *m, struct init_options *o,
 	if (config.cluster_domain != NULL)
 		value_set(&m->arena, &c->settings, "clusterDomain",
 			  value_str(arena_strdup(&m->arena, config.cluster_domain)));
+	if (config.apparmor_default)
+		value_set(&m->arena, &c->settings, "appArmorDefault", value_bool(true));
 	if (config.pod_network != NULL) {
 		value_set_str(&m->arena, &c->settings, "podNetwork",
 			      arena_strdup(&m->arena, config.pod_network));

@@ -128,7 +128,8 @@ static bool has_fallback(struct arena *a, const struct setup *s, const struct se
 static struct value describe_agent(struct installation *m, const struct setup *s,
 				   const struct setup_cluster *c)
 {
-	static const char *const shared[] = { "serviceCIDR", "clusterDomain", "podNetwork" };
+	static const char *const shared[] = { "serviceCIDR", "clusterDomain", "appArmorDefault",
+					      "podNetwork" };
 	struct arena *a = &m->arena;
 	struct value config = value_object(), *masters;
 

@@ -54,23 +54,6 @@ static void check_volume_type(struct migrant *m, struct findings *f, const struc
 	}
 }
 
-static bool has_apparmor(const struct value *pod_or_container)
-{
-	const struct value *type =
-		value_path(pod_or_container, "securityContext.appArmorProfile.type");
-
-	return type != NULL && !value_is(type, "Unconfined");
-}
-
-static bool any_has_apparmor(const struct value *containers)
-{
-	for (size_t i = 0; i < value_count(containers); i++) {
-		if (has_apparmor(value_at(containers, i)))
-			return true;
-	}
-	return false;
-}
-
 /* What agent/pod/admit.c and the runtime refuse. */
 static const char *find_missing_feature(const struct value *spec)
 {
@@ -78,13 +61,8 @@ static const char *find_missing_feature(const struct value *spec)
 		return "runtimeClassName";
 	if (!value_empty(value_get(spec, "resourceClaims")))
 		return "resourceClaims";
-	if (value_get(spec, "hostUsers") != NULL && !value_true(value_get(spec, "hostUsers")))
-		return "user namespaces";
 	if (value_is(value_path(spec, "os.name"), "windows"))
 		return "Windows";
-	if (has_apparmor(spec) || any_has_apparmor(value_get(spec, "containers")) ||
-	    any_has_apparmor(value_get(spec, "initContainers")))
-		return "AppArmor";
 	return NULL;
 }
 

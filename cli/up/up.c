@@ -327,6 +327,7 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 	/* Existing clusters keep their timing, and the data of released volumes. */
 	if (access(cluster_path(c, "conf/%s.json", n->name), F_OK) != 0) {
 		value_set(&c->arena, &config, "fastFailover", value_bool(true));
+		value_set(&c->arena, &config, "appArmorDefault", value_bool(true));
 		value_set(&c->arena, &config, "recycleVolumes", value_bool(true));
 	}
 	if (tuning->store_only)
@@ -397,12 +398,13 @@ static struct value choose_thresholds(struct cluster *c)
 }
 
 /* Agents follow the first master, also those that are added later. The configuration is not an API object. */
-static struct err *take_pod_network(struct cluster *c, struct value *options)
+static struct err *follow_first_master(struct cluster *c, struct value *options)
 {
 	struct value master;
 
 	TRY(config_file_read(&c->arena, cluster_path(c, "conf/%s.json", c->topology.nodes[0].name),
 			     &master));
+	value_take(&c->arena, options, &master, "appArmorDefault");
 	value_take(&c->arena, options, &master, "podNetwork");
 	if (value_is(value_get(&master, "podNetwork"), "wireguard"))
 		value_take(&c->arena, options, &master, "podCIDR");
@@ -435,7 +437,7 @@ static struct err *write_agent_config(struct cluster *c, const struct topology_n
 	set_text(c, &config, "serviceCIDR", choose_service_range(c));
 	set_number(c, &options, "hollow", (int64_t)hollow);
 	if (hollow == 0) {
-		TRY(take_pod_network(c, &options));
+		TRY(follow_first_master(c, &options));
 		set_text(c, &config, "images", cluster_path(c, "images"));
 		value_set(&c->arena, &config, "evictionHard", choose_thresholds(c));
 		set_text(c, &config, "kubeletDir", cluster_path(c, "%s/kubelet", n->name));

@@ -12,6 +12,7 @@
 
 #include "agent/eviction/eviction_step.h"
 #include "agent/node/node.h"
+#include "agent/pod/confine/settings.h"
 #include "agent/shutdown/shutdown_step.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/server/admission_settings.h"
@@ -72,6 +73,7 @@ struct config {
 	/* The history of changes; 0 ms = none. `up` and `init` give it to new clusters. */
 	int64_t timeline_ms, timeline_bytes;
 	int64_t node_grace_ms; /* 0 = 50 s, as in Kubernetes. */
+	bool apparmor_default; /* For the agents of machines that join. */
 	bool fast_failover;    /* Off unless given; `up` and `init` give it to new clusters. */
 	bool recycle_volumes;  /* Likewise. */
 	const char *recycler_image;
@@ -176,6 +178,7 @@ struct config_agent {
 	int64_t max_pods;
 	int64_t pod_pids_limit; /* -1 = none. */
 	bool log_query;         /* enableSystemLogQuery */
+	struct confine_settings confine;
 	bool seccomp_default;
 	const char *cloud_provider; /* "external", or NULL. */
 	/* kubeReserved and systemReserved together. */

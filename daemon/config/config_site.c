@@ -3,6 +3,8 @@
  * io: settings of a site in configuration files: the network of the cluster, admission plugins, and what a
  * node reserves and registers with.
  */
+#include "agent/pod/confine/sysctls.h"
+#include "agent/runtime/userns/id_range.h"
 #include "api/machinery/api_features.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/text_format.h"
@@ -245,12 +247,78 @@ static struct err *read_taints(struct config_agent *c, yyjson_val *list, const c
 	return all;
 }
 
+static struct err *read_sysctls(struct config_agent *c, yyjson_val *list, const char *file)
+{
+	size_t i, n;
+	yyjson_val *v;
+
+	if (list == NULL)
+		return NULL;
+	if (!yyjson_is_arr(list))
+		return err_new(ERR_BAD_REQUEST, "%s: allowedUnsafeSysctls: must be a list", file);
+	c->confine.unsafe_sysctls =
+		arena_alloc(&c->arena, (yyjson_arr_size(list) + 1) * sizeof(char *));
+	yyjson_arr_foreach(list, i, n, v)
+	{
+		const char *text = yyjson_get_str(v);
+		struct err *e = text == NULL ? err_new(ERR_BAD_REQUEST, "must be a string")
+					     : sysctl_pattern_check(BYTES(text, yyjson_get_len(v)));
+
+		if (e != NULL)
+			return err_wrap(e, "%s: allowedUnsafeSysctls[%zu]", file, i);
+		c->confine.unsafe_sysctls[c->confine.unsafe_sysctl_count++] =
+			arena_strdup(&c->arena, text);
+	}
+	return NULL;
+}
+
+/* kubelet's configuration has "{}" for a default. */
+static bool is_unset(yyjson_val *object)
+{
+	return object == NULL || (yyjson_is_obj(object) && yyjson_obj_size(object) == 0);
+}
+
+static struct err *read_swap(struct config_agent *c, yyjson_val *object, const char *file)
+{
+	yyjson_val *v = yyjson_obj_get(object, "swapBehavior");
+
+	c->confine.limited_swap = yyjson_equals_str(v, "LimitedSwap");
+	if (is_unset(object) || (yyjson_obj_size(object) == 1 &&
+				 (c->confine.limited_swap || yyjson_equals_str(v, "NoSwap"))))
+		return NULL;
+	return err_new(
+		ERR_BAD_REQUEST,
+		"%s: memorySwap: must be an object with swapBehavior \"NoSwap\" or \"LimitedSwap\"",
+		file);
+}
+
+static struct err *read_user_namespaces(struct config_agent *c, yyjson_val *object,
+					const char *file)
+{
+	const uint64_t ids = yyjson_get_uint(yyjson_obj_get(object, "idsPerPod"));
+
+	if (is_unset(object))
+		return NULL;
+	if (yyjson_obj_size(object) != 1 || ids == 0 || ids % ID_RANGE_UNIT != 0 || ids > INT32_MAX)
+		return err_new(ERR_BAD_REQUEST,
+			       "%s: userNamespaces: must be an object with idsPerPod, a multiple "
+			       "of 65536 below 2^31",
+			       file);
+	c->confine.ids_per_pod = (uint32_t)ids;
+	return NULL;
+}
+
 struct err *config_read_node(struct config_agent *c, yyjson_val *root, const char *file)
 {
 	struct ip_ranges services = cluster_network.services, pods = cluster_network.pods;
 	struct err *all = read_reserved(c, root, "kubeReserved", file);
 
 	all = config_errors_add(all, read_reserved(c, root, "systemReserved", file));
+	all = config_errors_add(
+		all, read_sysctls(c, yyjson_obj_get(root, "allowedUnsafeSysctls"), file));
+	all = config_errors_add(all, read_swap(c, yyjson_obj_get(root, "memorySwap"), file));
+	all = config_errors_add(
+		all, read_user_namespaces(c, yyjson_obj_get(root, "userNamespaces"), file));
 	all = config_errors_add(all,
 				read_taints(c, yyjson_obj_get(root, "registerWithTaints"), file));
 	if (c->service_cidr != NULL)

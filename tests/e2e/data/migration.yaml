@@ -35,7 +35,7 @@ kind: StatefulSet
 metadata: {name: db, namespace: shop}
 spec:
   selector: {matchLabels: {app: db}}
-  template: {metadata: {labels: {app: db}}, spec: {hostUsers: false, containers: [{name: c, image: i}]}}
+  template: {metadata: {labels: {app: db}}, spec: {os: {name: windows}, containers: [{name: c, image: i}]}}
 ---
 apiVersion: batch/v1
 kind: Job

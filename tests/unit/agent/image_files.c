@@ -522,7 +522,7 @@ TEST(image_blobs, mounts_many_and_repeated_layers)
 		snprintf(text, sizeof(text), "%d", i);
 		CHECK(symlinkat(text, fd, text) == 0 && symlinkat(text, fd, "top") == 0);
 	}
-	CHECK_OK(image_rootfs_mount(dir, &config, "c1", "", &rootfs));
+	CHECK_OK(image_rootfs_mount(dir, &config, "c1", "", NULL, &rootfs));
 	for (int i = 0; i < LAYERS; i++) {
 		scoped_free char *path = i < LAYERS - 1 ? mem_printf("%s/%d", rootfs, i)
 							: mem_printf("%s/top", rootfs);
@@ -543,7 +543,7 @@ TEST(image_blobs, an_image_without_layers_is_an_empty_directory)
 	if (geteuid() != 0)
 		return;
 	CHECK_OK(image_blobs_open(dir));
-	CHECK_OK(image_rootfs_mount(dir, &(struct image_config){ 0 }, "c1", "", &rootfs));
+	CHECK_OK(image_rootfs_mount(dir, &(struct image_config){ 0 }, "c1", "", NULL, &rootfs));
 	CHECK(disk_is_mount(rootfs));
 	CHECK(stat(rootfs, &st) == 0 && st.st_mode == (S_IFDIR | 0755));
 	CHECK_OK(image_rootfs_remove(dir, "c1"));
@@ -563,7 +563,7 @@ static void *mounter_main(void *data)
 	scoped_free char *rootfs = NULL;
 
 	pthread_barrier_wait(m->start);
-	m->e = image_rootfs_mount(m->dir, m->config, "v", "", &rootfs);
+	m->e = image_rootfs_mount(m->dir, m->config, "v", "", NULL, &rootfs);
 	return NULL;
 }
 

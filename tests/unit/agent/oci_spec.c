@@ -261,7 +261,7 @@ TEST(oci_spec, rejects_what_the_node_cannot_provide)
 		{ "{}", SECURE("\"capabilities\":{\"drop\":[\"FLY\"]}"),
 		  "unknown capability \"FLY\" to drop" },
 		{ "{\"hostUsers\":false}", "{}",
-		  "hostUsers: false is not supported: this node has no user namespaces for pods" },
+		  "user or group 0 is outside the pod's user namespace of 0 IDs" },
 		{ "{}", SECURE("\"seccompProfile\":{\"type\":\"Localhost\"}"),
 		  "no seccomp profile of type \"Localhost\"" },
 	};

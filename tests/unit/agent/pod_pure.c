@@ -440,8 +440,7 @@ TEST(probe_step, schedules_the_next_probe)
 	"\"affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":"      \
 	"{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"a\",\"operator\":\""            \
 	operator"\",\"values\":[" values "]}]}]}}}"
-#define PORT(text)   "\"containers\":[{\"ports\":[{" text "}]}]"
-#define SYSCTL(name) "\"securityContext\":{\"sysctls\":[{\"name\":\"" name "\",\"value\":\"1\"}]}"
+#define PORT(text) "\"containers\":[{\"ports\":[{" text "}]}]"
 
 TEST(admit, refusals)
 {
@@ -506,18 +505,6 @@ TEST(admit, refusals)
 		  "runtime" },
 		{ POD("\"resourceClaims\":[{\"name\":\"r\"}]"), POD(""), "UnexpectedAdmissionError",
 		  "this node has no drivers for resourceClaims" },
-		{ POD(SYSCTL("net.ipv4.tcp_syncookies")), POD(""), NULL, NULL },
-		{ POD(SYSCTL("net/ipv4/tcp_syncookies")), POD(""), NULL, NULL },
-		{ POD(SYSCTL("kernel.core_pattern")), POD(""), "SysctlForbidden",
-		  "forbidden sysctl: \"kernel.core_pattern\" not allowlisted: Tripod allows only "
-		  "the safe sysctls" },
-		{ POD(SYSCTL("kernel/core_pattern")), POD(""), "SysctlForbidden",
-		  "forbidden sysctl: \"kernel.core_pattern\" not allowlisted: Tripod allows only "
-		  "the safe sysctls" },
-		{ POD("\"hostNetwork\":true," SYSCTL("net.ipv4.tcp_syncookies")), POD(""),
-		  "SysctlForbidden",
-		  "forbidden sysctl: \"net.ipv4.tcp_syncookies\" not allowed with host net "
-		  "enabled" },
 		{ POD("\"os\":{\"name\":\"windows\"}"), POD(""), "PodOSNotSupported",
 		  "Failed to admit pod as the OS field doesn't match node OS" },
 	};

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the configuration of a node allows its pods. Zeroed, it has the defaults. */
+#ifndef AGENT_POD_CONFINE_SETTINGS_H
+#define AGENT_POD_CONFINE_SETTINGS_H
+
+#include "base/mem.h"
+
+struct confine_settings {
+	bool apparmor_default; /* Containers that name no profile get RuntimeDefault. */
+	bool limited_swap;
+	uint32_t ids_per_pod;        /* Size of a user namespace; 0 = 65536. */
+	const char **unsafe_sysctls; /* Borrowed; each has passed sysctl_pattern_check. */
+	size_t unsafe_sysctl_count;
+};
+
+#endif

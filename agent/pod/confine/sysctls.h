@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which sysctls a pod may set. Pure. */
+#ifndef AGENT_POD_CONFINE_SYSCTLS_H
+#define AGENT_POD_CONFINE_SYSCTLS_H
+
+#include "agent/pod/confine/settings.h"
+#include "api/machinery/value.h"
+
+/* An item of allowedUnsafeSysctls: a name, or the beginning of names followed by "*". */
+struct err *sysctl_pattern_check(struct bytes pattern) MUST_CHECK;
+/* The message of the reason SysctlForbidden, in the arena; NULL: all are allowed. */
+const char *sysctls_refusal(struct arena *a, const struct value *pod,
+			    const struct confine_settings *settings);
+
+#endif
