@@ -50,25 +50,29 @@ struct pod_source *pod_source_read(const char *ns, const char *uid, const struct
 {
 	const struct value *interfaces = value_get(result, "interfaces");
 	struct pod_source *s = mem_zalloc(sizeof(*s) + strlen(uid) + 1);
+	bool on_bridge = false;
 	struct err *e;
 
 	memcpy(s->uid, uid, strlen(uid) + 1);
 	snprintf(s->ns, sizeof(s->ns), "%s", ns);
-	for (size_t i = 0; i < value_count(interfaces); i++) {
+	/* The bridge, its port, the pod's end. Later interfaces are those of chained plugins. */
+	for (size_t i = 0; i < value_count(interfaces) && s->mac[0] == '\0'; i++) {
 		const struct value *v = value_at(interfaces, i);
 		struct bytes name = value_bytes(value_get(v, "name"));
 
 		if (!value_empty(value_get(v, "sandbox")))
 			copy_plain(value_bytes(value_get(v, "mac")),
 				   "0123456789abcdefABCDEF:", s->mac, sizeof(s->mac));
-		else if (!bytes_eq_str(name, CNI_BRIDGE))
+		else if (bytes_eq_str(name, CNI_BRIDGE))
+			on_bridge = true;
+		else
 			copy_plain(
 				name,
 				"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.",
 				s->port, sizeof(s->port));
 	}
 	e = cni_result_ips(result, s->ips, POD_SOURCE_IPS_MAX, &s->ip_count);
-	if (e == NULL && s->port[0] != '\0' && strlen(s->mac) == 17)
+	if (e == NULL && on_bridge && s->port[0] != '\0' && strlen(s->mac) == 17)
 		return s;
 	err_free(e);
 	free(s);

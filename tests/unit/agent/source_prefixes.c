@@ -7,7 +7,8 @@
 #define CNI_RESULT                                                                                 \
 	"{'interfaces':[{'name':'cni0','mac':'02:00:00:00:00:01'},"                                \
 	"{'name':'veth1','mac':'02:00:00:00:00:02'},"                                              \
-	"{'name':'eth0','mac':'02:00:00:00:00:03','sandbox':'/run/netns/a'}],"                     \
+	"{'name':'eth0','mac':'02:00:00:00:00:03','sandbox':'/run/netns/a'},"                      \
+	"{'name':'bwp1','mac':'02:00:00:00:00:04'}],"                                              \
 	"'ips':[{'address':'10.244.1.5/24','interface':2}]}"
 
 static bool put(struct source_prefixes *p, struct arena *a, const char *name, const char *note,
