@@ -16,6 +16,7 @@
 
 #include "agent/hollow/hollow.h"
 #include "agent/machine.h"
+#include "api/machinery/tripod/dns_endpoint.h"
 #include "api/machinery/tripod/ingress_class.h"
 
 struct agent {
@@ -150,19 +151,21 @@ static void on_pod(struct client_watch *watch, const struct client_event *event)
 
 /* ---- Open and close ---- */
 
-/* The Ingress status controller finds nodes that serve Ingress by a label
- * (ctrl/load_balancer/ingress_status.c). */
+/* Controllers find the nodes that serve Ingress or DNS by labels
+ * (ctrl/load_balancer/ingress_status.c, ctrl/endpoints/dns_endpoint.c). */
 static size_t set_node_labels(struct agent *a)
 {
 	size_t n = a->config.label_count;
 
-	a->labels = mem_alloc((n + 1) * sizeof(*a->labels));
+	a->labels = mem_alloc((n + 2) * sizeof(*a->labels));
 	if (n > 0)
 		memcpy(a->labels, a->config.labels, n * sizeof(*a->labels));
-	if (a->machine != NULL)
-		a->labels[n++] =
-			(struct node_label){ INGRESS_NODE_LABEL,
-					     machine_serves_ingress(a->machine) ? "true" : NULL };
+	if (a->machine == NULL)
+		return n;
+	a->labels[n++] = (struct node_label){ DNS_ENDPOINT_LABEL,
+					      machine_is_dns_endpoint(a->machine) ? "true" : NULL };
+	a->labels[n++] = (struct node_label){ INGRESS_NODE_LABEL,
+					      machine_serves_ingress(a->machine) ? "true" : NULL };
 	return n;
 }
 
@@ -280,6 +283,8 @@ static struct err *open_machine(struct agent *a)
 						.cluster_domain = c->cluster_domain,
 						.pod_network = c->pod_network,
 						.pod_cidr = c->pod_cidr,
+						.cni = c->cni,
+						.service_proxy = c->service_proxy,
 						.cni_conf = c->cni_conf,
 						.resolv_conf = c->resolv_conf,
 						.masters = c->masters,

@@ -39,6 +39,7 @@ struct agent_config {
 	bool hollow_metrics; /* A hollow node reports resource metrics. */
 	/* For real nodes; see machine.h. */
 	const char *dir, *cgroup, *runtime, *programs, *cluster_dns, *cluster_domain;
+	const char *cni, *service_proxy;
 	const char *pod_network, *cni_conf, *resolv_conf, *pod_logs, *local_path, *kubelet_dir;
 	uint16_t ingress_http, ingress_https;
 	bool ingress_proxy_protocol;

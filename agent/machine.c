@@ -118,6 +118,18 @@ static enum network_backend parse_backend(const char *name)
 	return name != NULL && strcmp(name, "none") == 0 ? NETWORK_NONE : NETWORK_HOST_GW;
 }
 
+static bool is_choice(const char *value, const char *choice)
+{
+	return value != NULL && strcmp(value, choice) == 0;
+}
+
+static enum cni_mode choose_cni_mode(const struct machine_config *c)
+{
+	if (is_choice(c->cni, "external"))
+		return CNI_MODE_EXTERNAL;
+	return is_choice(c->cni, "chained") ? CNI_MODE_CHAINED : CNI_MODE_BUILTIN;
+}
+
 static void on_services(void *data)
 {
 	struct machine *m = data;
@@ -143,6 +155,7 @@ static void on_balancers(void *data, const struct ip *addresses, size_t count)
 static struct err *open_network(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
+	const bool external_proxy = is_choice(c->service_proxy, "external");
 
 	return network_open(&(struct network_config){ .loop = c->loop,
 						      .client = c->client,
@@ -154,6 +167,8 @@ static struct err *open_network(struct machine *m)
 						      .dir = join_path(m, c->dir, "network"),
 						      .backend = parse_backend(c->pod_network),
 						      .cluster_cidr = c->pod_cidr,
+						      .cni = choose_cni_mode(c),
+						      .external_proxy = external_proxy,
 						      .cni_conf_dir = c->cni_conf,
 						      .resolv_conf = c->resolv_conf,
 						      .clock = c->clock,
@@ -800,6 +815,11 @@ void machine_set_virtual_ips(struct machine *m, const char *ip, const char *othe
 size_t machine_pods(const struct machine *m)
 {
 	return agent_pods_count(m->pods);
+}
+
+bool machine_is_dns_endpoint(const struct machine *m)
+{
+	return network_dns_endpoint(m->network) != NULL;
 }
 
 bool machine_serves_ingress(const struct machine *m)

@@ -35,9 +35,10 @@ struct machine_config {
 	const char *cluster_domain; /* "cluster.local" */
 	/* The keys podNetwork (NULL = host-gw) and podCIDR. */
 	const char *pod_network, *pod_cidr;
-	const char *cni_conf;          /* Directory of CNI configurations; NULL = none. */
-	const char *resolv_conf;       /* resolv.conf of the node; NULL = /etc/resolv.conf. */
-	const struct address *masters; /* Addresses of the masters. */
+	const char *cni, *service_proxy; /* The keys; NULL = builtin. */
+	const char *cni_conf;            /* Directory of CNI configurations; NULL = none. */
+	const char *resolv_conf;         /* resolv.conf of the node; NULL = /etc/resolv.conf. */
+	const struct address *masters;   /* Addresses of the masters. */
 	size_t master_count;
 	/* Ports of Ingress on the node; 0 = none. */
 	uint16_t ingress_http, ingress_https;
@@ -95,6 +96,7 @@ const char *machine_runtime_version(const struct machine *m); /* "runc://1.1.5" 
 /* The masters' virtual IPs, which no Service may take over; "" = none. */
 void machine_set_virtual_ips(struct machine *m, const char *ip, const char *other);
 size_t machine_pods(const struct machine *m);
+bool machine_is_dns_endpoint(const struct machine *m);
 bool machine_serves_ingress(const struct machine *m);
 
 #endif

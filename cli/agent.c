@@ -125,7 +125,8 @@ static void on_ready(void *data, bool ready)
 	struct agent_node *n = data;
 	struct daemon *d = n->daemon;
 
-	if (!ready || n->ready)
+	/* A network provider is installed after the node has registered, and only that makes it Ready. */
+	if ((!ready && !config_is_external(d->config.cni)) || n->ready)
 		return;
 	n->ready = true;
 	if (++d->ready_count < d->node_count) {
@@ -271,6 +272,8 @@ static struct err *open_node(struct daemon *d, struct agent_node *n)
 		.cluster_domain = d->config.cluster_domain,
 		.pod_network = d->config.pod_network,
 		.pod_cidr = d->config.pod_cidr,
+		.cni = d->config.cni,
+		.service_proxy = d->config.service_proxy,
 		.cni_conf = d->config.cni_conf,
 		.resolv_conf = d->config.resolv_conf,
 		.pod_logs = d->config.pod_logs,

@@ -102,6 +102,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/core/shared_lists.c \
 	ctrl/core/shared_lists.h \
 	ctrl/core/signer.h \
+	ctrl/endpoints/dns_endpoint.c \
 	ctrl/endpoints/endpoint_slice.c \
 	ctrl/endpoints/endpoint_slice.h \
 	ctrl/endpoints/endpoint_slice_hints.c \

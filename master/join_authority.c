@@ -34,6 +34,8 @@ static const char *const shared_keys[] = {
 	"serviceCIDR",
 	"podCIDR",
 	"podNetwork",
+	"cni",
+	"serviceProxy",
 	"nodeCIDRMaskSize",
 	"nodeCIDRMaskSizeIPv6",
 	"serviceNodePortRange",

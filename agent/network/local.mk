@@ -45,11 +45,15 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/pod/attach_record.h \
 	agent/network/pod/cni.h \
 	agent/network/pod/cni_conf.c \
+	agent/network/pod/cni_dir.c \
+	agent/network/pod/cni_dir.h \
 	agent/network/pod/cni_run.c \
 	agent/network/pod/iproute.c \
 	agent/network/pod/iproute.h \
 	agent/network/pod/link_state.c \
 	agent/network/pod/link_state.h \
+	agent/network/pod/netns_name.c \
+	agent/network/pod/netns_name.h \
 	agent/network/pod/pod_bridge.c \
 	agent/network/pod/pod_bridge.h \
 	agent/network/pod/pod_sources.c \
@@ -89,6 +93,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/setup.h \
 	agent/network/sysctl.c \
 	agent/network/sysctl.h \
+	agent/network/uplink.c \
+	agent/network/uplink.h \
 	agent/network/wireguard/wg_kernel.c \
 	agent/network/wireguard/wg_kernel.h \
 	agent/network/wireguard/wg_mesh.c \

@@ -17,14 +17,7 @@
  *
  * Lost nftables tables are restored when the kernel reports it; all else is checked every CHECK_MS.
  */
-#include <errno.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <stdio.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <netinet/in.h>
-#include <unistd.h>
 
 #include "agent/network/balancer/balancers.h"
 #include "agent/network/dns/dns_server.h"
@@ -32,6 +25,7 @@
 #include "agent/network/network.h"
 #include "agent/network/node_rows.h"
 #include "agent/network/pod/attach.h"
+#include "agent/network/pod/cni_dir.h"
 #include "agent/network/pod/pod_bridge.h"
 #include "agent/network/pod/pod_sources.h"
 #include "agent/network/pod/routing.h"
@@ -39,6 +33,7 @@
 #include "agent/network/proxy/health_ports.h"
 #include "agent/network/proxy/rules.h"
 #include "agent/network/sysctl.h"
+#include "agent/network/uplink.h"
 #include "agent/network/wireguard/wireguard.h"
 #include "api/client/events.h"
 #include "base/array.h"
@@ -48,8 +43,6 @@
 #include "net/conn/conn.h"
 
 #define LOG_COMPONENT "network"
-#define VXLAN_BYTES   50 /* Overhead over IPv4. */
-#define V6_BYTES      20 /* By which IPv6 headers are longer. */
 #define REPORTERS     3
 #define CHECK_MS      2000
 #define MASTERS_SLICE "kubernetes"
@@ -63,13 +56,17 @@ struct watch {
 	bool synced;
 };
 
+struct pod_addresses {
+	struct ip ips[POD_IPS_MAX];
+	size_t count;
+	char uid[];
+};
+
 struct network {
 	struct network_config config;
 	struct arena arena;           /* Copies of the configuration's strings. */
 	const char *service_cidrs[2]; /* Of IPv4 and IPv6; "" = none. */
-	char device[IF_NAMESIZE];
-	struct cidr links[2]; /* The networks of our IPv4 and IPv6 address on it. */
-	unsigned mtu;         /* For pod interfaces. */
+	struct uplink uplink;
 	struct watch watches[KIND_COUNT];
 	struct services services;
 	struct node_rows nodes;
@@ -88,7 +85,7 @@ struct network {
 	struct dns_saved *names; /* NULL: the node serves no DNS. */
 	struct dns_server *dns;
 	struct dns_watch *dns_settings; /* NULL like `names`. */
-	struct health_ports *health;
+	struct health_ports *health;    /* NULL with another service proxy. */
 	struct balancers *balancers;
 	struct events *events; /* NULL = none. */
 	struct loop_later nodes_later;
@@ -145,6 +142,25 @@ static void own_cidrs(const struct network *n, struct node_lists *l)
 	for (int v6 = 0; v6 < 2; v6++)
 		if (get_node_address(n, v6) != NULL)
 			l->addresses[l->address_count++] = get_node_address(n, v6);
+}
+
+/* A provider may ignore the podCIDR, so only their addresses tell which pods are on this node. */
+static const char **list_own_pods(const struct network *n, struct arena *a, size_t *ret_count)
+{
+	const char **list = arena_alloc(a, (n->pods.count + 1) * POD_IPS_MAX * sizeof(*list));
+	char text[IP_TEXT_MAX];
+	struct bytes key;
+	size_t pos = 0;
+	void *p;
+
+	*ret_count = 0;
+	while (map_next(&n->pods, &pos, &key, &p)) {
+		const struct pod_addresses *pod = p;
+
+		for (size_t i = 0; i < pod->count; i++)
+			list[(*ret_count)++] = arena_strdup(a, ip_text(&pod->ips[i], text));
+	}
+	return list;
 }
 
 /* Routes lead to a node's pods through its address of the same family. */
@@ -260,12 +276,6 @@ static void set_neighbours(struct network *n, const struct node_lists *l)
 	rules_set_reserved(n->rules, n->neighbours, n->reserved_count);
 }
 
-struct pod_addresses {
-	struct ip ips[POD_IPS_MAX];
-	size_t count;
-	char uid[];
-};
-
 /* True for pods, nodes and local processes. */
 static bool is_neighbour(void *data, const struct ip *ip)
 {
@@ -334,6 +344,17 @@ static void begin_rules(struct network *n)
 	rules_begin(n->rules);
 }
 
+static void set_rule_nodes(struct network *n, struct arena *a, const struct node_lists *l)
+{
+	const char *const *own = l->own;
+	size_t count = l->own_count;
+
+	if (n->config.cni == CNI_MODE_EXTERNAL)
+		own = list_own_pods(n, a, &count);
+	rules_set_nodes(n->rules, l->cidrs, l->cidr_count, own, count, l->addresses,
+			l->address_count);
+}
+
 static void update_nodes(struct network *n)
 {
 	const struct node_row *own = node_rows_get(&n->nodes, n->config.node_name);
@@ -349,8 +370,7 @@ static void update_nodes(struct network *n)
 	own_v6 = find_cidr(l.own, l.own_count, true);
 	routing_set_nodes(n->routing, find_cidr(l.own, l.own_count, false), own_v6, l.routes,
 			  l.route_count);
-	rules_set_nodes(n->rules, l.cidrs, l.cidr_count, l.own, l.own_count, l.addresses,
-			l.address_count);
+	set_rule_nodes(n, &a, &l);
 	if (own_v6[0] != '\0' && !n->v6_prepared && !attach_has_conf(n->attach)) {
 		pod_bridge_prepare_v6();
 		n->v6_prepared = true;
@@ -360,7 +380,8 @@ static void update_nodes(struct network *n)
 		attach_set_cidrs(n->attach, l.own, l.own_count);
 	}
 	services_set_zone(&n->services, BYTES_STR(own == NULL ? "" : own->zone));
-	health_ports_set_leaving(n->health, own != NULL && own->leaving);
+	if (n->health != NULL)
+		health_ports_set_leaving(n->health, own != NULL && own->leaving);
 	n->nodes_known = true;
 	rules_update(n->rules);
 	begin_rules(n);
@@ -478,7 +499,7 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 		loop_later(w->network->config.loop, &w->network->nodes_later, on_nodes_later);
 	if (w->network->names != NULL)
 		dns_saved_changed(w->network->names);
-	if (w->network->begun)
+	if (w->network->begun && w->network->health != NULL)
 		health_ports_update(w->network->health);
 	rules_update(w->network->rules);
 	balancers_update(w->network->balancers);
@@ -506,82 +527,6 @@ static void start_watches(struct network *n)
 }
 
 /* ---- open and close ---- */
-
-/* The network of an address by its mask. */
-static void read_link(const struct sockaddr *mask, const struct ip *address, struct cidr *ret)
-{
-	struct ip bits;
-
-	*ret = (struct cidr){ 0 };
-	if (!ip_from_socket(mask, &bits) || bits.len != address->len)
-		return;
-	ret->ip = *address;
-	for (size_t i = 0; i < bits.len; i++) {
-		ret->ip.bytes[i] &= bits.bytes[i];
-		ret->bits = (uint8_t)(ret->bits + __builtin_popcount(bits.bytes[i]));
-	}
-}
-
-/* Returns the interface that has the address, and the network that it is in there. */
-static struct err *find_device(const char *address, char device[IF_NAMESIZE], struct cidr *ret_link)
-{
-	struct ifaddrs *list, *i;
-	struct ip expected, found;
-
-	device[0] = '\0';
-	if (!ip_parse(BYTES_STR(address), &expected))
-		return err_new(ERR_INVALID, "'%s' is not an IP address", address);
-	if (getifaddrs(&list) != 0)
-		return err_errno(errno, "cannot list the addresses of this node");
-	for (i = list; i != NULL; i = i->ifa_next)
-		if (ip_from_socket(i->ifa_addr, &found) && ip_cmp(&found, &expected) == 0 &&
-		    strcmp(i->ifa_name, "lo") != 0)
-			break;
-	if (i != NULL) {
-		snprintf(device, IF_NAMESIZE, "%s", i->ifa_name);
-		read_link(i->ifa_netmask, &expected, ret_link);
-	}
-	freeifaddrs(list);
-	if (device[0] == '\0')
-		return err_new(ERR_NOT_FOUND, "no interface has the node's address %s", address);
-	return NULL;
-}
-
-/* The interface with the node's addresses, used for routes to other nodes. */
-static struct err *find_devices(struct network *n)
-{
-	const char *v4 = n->config.node_address, *v6 = n->config.node_address_v6;
-	char device[IF_NAMESIZE];
-
-	if (v4 != NULL)
-		TRY(find_device(v4, n->device, &n->links[0]));
-	if (v6 != NULL)
-		TRY(find_device(v6, device, &n->links[1]));
-	if (v4 == NULL)
-		memcpy(n->device, device, sizeof(device));
-	else if (v6 != NULL && strcmp(device, n->device) != 0)
-		return err_new(
-			ERR_INVALID,
-			"the node's addresses %s and %s are on different interfaces, %s and %s", v4,
-			v6, n->device, device);
-	return NULL;
-}
-
-/* A pod's packet must fit the link between nodes, including the headers of a tunnel. */
-static void find_mtu(struct network *n)
-{
-	scoped_fd fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	struct ifreq request = { 0 };
-
-	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", n->device);
-	n->mtu = 1500;
-	if (fd >= 0 && ioctl(fd, SIOCGIFMTU, &request) == 0 && request.ifr_mtu > 0)
-		n->mtu = (unsigned)request.ifr_mtu;
-	if (network_has_vxlan(n->config.backend))
-		n->mtu -= VXLAN_BYTES + (n->config.node_address == NULL ? V6_BYTES : 0);
-	if (n->config.backend == NETWORK_WIREGUARD)
-		n->mtu = wireguard_mtu(n->mtu, n->config.node_address_v6 != NULL);
-}
 
 /* "10.96.0.0/12,fd00:10:96::/112", or only one of them, in any order. */
 static void copy_service_cidrs(struct network *n, const char *text)
@@ -613,6 +558,10 @@ static void copy_config(struct network *n, const struct network_config *c)
 	n->config.cni_conf_dir = c->cni_conf_dir == NULL || c->cni_conf_dir[0] == '\0'
 					 ? NULL
 					 : arena_strdup(a, c->cni_conf_dir);
+	if (c->cni != CNI_MODE_BUILTIN && n->config.cni_conf_dir == NULL)
+		n->config.cni_conf_dir = CNI_DIR_DEFAULT;
+	if (c->cni == CNI_MODE_EXTERNAL)
+		n->config.backend = NETWORK_NONE;
 	n->config.cni_path =
 		arena_strdup(a, c->cni_path == NULL ? release_cni_path() : c->cni_path);
 	n->config.cluster_dns = arena_strdup(a, c->cluster_dns == NULL ? "" : c->cluster_dns);
@@ -625,8 +574,12 @@ static void copy_config(struct network *n, const struct network_config *c)
 static void set_host_ports(void *data, const char *uid, const struct ip *pods, size_t pod_count,
 			   const struct proxy_host_port *ports, size_t count)
 {
-	set_pod_addresses(data, uid, pods, pod_count);
-	rules_set_host_ports(((struct network *)data)->rules, uid, pods, pod_count, ports, count);
+	struct network *n = data;
+
+	set_pod_addresses(n, uid, pods, pod_count);
+	rules_set_host_ports(n->rules, uid, pods, pod_count, ports, count);
+	if (n->config.cni == CNI_MODE_EXTERNAL && n->closing == 0)
+		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
 }
 
 /* Other plugins than ours may give a pod further addresses. */
@@ -643,7 +596,7 @@ static void open_balancers(struct network *n)
 					   .client = n->config.client,
 					   .clock = n->config.clock,
 					   .node_name = n->config.node_name,
-					   .device = n->device,
+					   .device = n->uplink.device,
 					   .services = &n->services,
 					   .rules = n->rules,
 					   .setup = n->config.setup,
@@ -666,12 +619,22 @@ static void open_names(struct network *n)
 	n->dns_settings = dns_watch_new(&config);
 }
 
+const char *network_dns_endpoint(const struct network *n)
+{
+	const struct network_config *c = &n->config;
+
+	if (c->cluster_dns[0] == '\0' || (c->cni != CNI_MODE_EXTERNAL && !c->external_proxy))
+		return NULL;
+	return get_node_address(n, strchr(c->cluster_dns, ':') != NULL);
+}
+
 static void open_dns(struct network *n)
 {
 	struct dns_server_config config = { .loop = n->config.loop,
 					    .names = n->names,
 					    .settings = n->dns_settings,
 					    .address = n->config.cluster_dns,
+					    .endpoint = network_dns_endpoint(n),
 					    .port = PROXY_DNS_PORT,
 					    .domain = n->config.cluster_domain,
 					    .resolv_conf = n->config.resolv_conf,
@@ -741,7 +704,10 @@ static void on_iptables(void *data)
 
 static void open_rules(struct network *n)
 {
+	const char *dns_endpoint = network_dns_endpoint(n);
 	struct proxy_config config = { .v6 = n->config.node_address_v6 != NULL,
+				       .external_proxy = n->config.external_proxy,
+				       .external_network = n->config.cni == CNI_MODE_EXTERNAL,
 				       .on_refused = on_service_refused,
 				       .data = n };
 
@@ -749,13 +715,16 @@ static void open_rules(struct network *n)
 		config.service_cidrs[i] =
 			n->service_cidrs[i][0] == '\0' ? NULL : n->service_cidrs[i];
 	ip_parse(BYTES_STR(n->config.cluster_dns), &config.cluster_dns);
+	if (dns_endpoint != NULL)
+		ip_parse(BYTES_STR(dns_endpoint), &config.dns_endpoint);
 	n->worker = worker_new(n->config.loop, "nftables");
 	n->rules = rules_new(n->config.loop, n->worker, &config, &n->services);
 	nft_watch(rules_nft(n->rules), n->config.loop, n->config.setup, on_iptables, n);
 	n->firewall = firewall_open(n->config.loop, n->config.setup, n->config.node_address != NULL,
 				    config.v6);
-	n->health = health_ports_new(n->config.loop, &n->services, n->rules, n->config.setup,
-				     n->config.node_address_v6 != NULL);
+	if (!config.external_proxy)
+		n->health = health_ports_new(n->config.loop, &n->services, n->rules,
+					     n->config.setup, n->config.node_address_v6 != NULL);
 }
 
 /* Parses "10.0.0.1:6443"; host names are skipped. */
@@ -779,16 +748,17 @@ static void on_routing_open(void *data)
 static void open_routing(struct network *n)
 {
 	const char *v4 = get_node_address(n, false), *v6 = get_node_address(n, true);
+	const char *dns = n->config.external_proxy ? "" : n->config.cluster_dns;
 	const struct route_config routes = { .backend = n->config.backend,
-					     .device = n->device,
-					     .links = { n->links[0], n->links[1] },
+					     .device = n->uplink.device,
+					     .links = { n->uplink.links[0], n->uplink.links[1] },
 					     .address = v4 != NULL ? v4 : "",
 					     .address_v6 = v6 != NULL ? v6 : "",
 					     .service_cidr = v4 != NULL ? n->service_cidrs[0] : "",
 					     .service_cidr_v6 =
 						     v6 != NULL ? n->service_cidrs[1] : "",
-					     .cluster_dns = n->config.cluster_dns,
-					     .mtu = n->mtu };
+					     .cluster_dns = dns,
+					     .mtu = n->uplink.mtu };
 
 	n->routing = routing_open(&(struct routing_config){ .loop = n->config.loop,
 							    .setup = n->config.setup,
@@ -801,7 +771,7 @@ static void open_routing(struct network *n)
 /* The module br_netfilter may be unloaded at any time. */
 static void check_kernel(struct network *n)
 {
-	struct sysctl_needs needs = { .device = n->device,
+	struct sysctl_needs needs = { .device = n->uplink.device,
 				      .v6 = n->config.node_address_v6 != NULL,
 				      .wireguard = n->wireguard != NULL,
 				      .route_loopback = rules_healthy(n->rules) };
@@ -829,7 +799,8 @@ static void on_check(struct loop_timer *timer)
 	if (n->bridge != NULL)
 		pod_bridge_check(n->bridge);
 	open_dns(n);
-	health_ports_check(n->health);
+	if (n->health != NULL)
+		health_ports_check(n->health);
 	attach_check(n->attach);
 	report_ready(n);
 }
@@ -866,20 +837,21 @@ struct err *network_open(const struct network_config *config, struct network **r
 
 	copy_config(n, config);
 	services_init(&n->services, n->config.node_name);
-	e = find_devices(n);
+	e = uplink_find(&n->config, &n->uplink);
 	attach.dir = n->config.dir;
 	attach.conf_dir = n->config.cni_conf_dir;
-	attach.keeps_generated = config->backend != NETWORK_NONE;
+	attach.keeps_generated = n->config.backend != NETWORK_NONE;
 	attach.path = n->config.cni_path;
-	find_mtu(n);
-	attach.mtu = n->mtu;
+	attach.mode = config->cni;
+	attach.mtu = n->uplink.mtu;
 	for (int v6 = 0; v6 < 2; v6++)
 		if (n->service_cidrs[v6][0] != '\0' && get_node_address(n, v6) == NULL)
 			log_warn("pods of this node get no addresses of an IP family, since its "
 				 "configuration has none",
 				 LOG_STR("family", v6 ? "IPv6" : "IPv4"));
 	if (e == NULL)
-		e = wireguard_open(&n->config, n->device, n->links, n->mtu, &n->wireguard);
+		e = wireguard_open(&n->config, n->uplink.device, n->uplink.links, n->uplink.mtu,
+				   &n->wireguard);
 	if (e == NULL)
 		e = attach_open(&attach, &n->attach);
 	if (e != NULL) {
@@ -941,8 +913,8 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	loop_timer_stop(&n->check);
 	events_close(n->events);
 	n->events = NULL;
-	n->closing = 7 + (n->dns != NULL) + (n->names != NULL) + (n->policies != NULL) +
-		     (n->bridge != NULL) + (n->wireguard != NULL);
+	n->closing = 6 + (n->health != NULL) + (n->dns != NULL) + (n->names != NULL) +
+		     (n->policies != NULL) + (n->bridge != NULL) + (n->wireguard != NULL);
 	if (n->wireguard != NULL)
 		wireguard_close(n->wireguard, on_part_closed, n);
 	nft_unwatch(rules_nft(n->rules), on_part_closed, n);
@@ -954,7 +926,8 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	balancers_close(n->balancers, on_part_closed, n);
 	firewall_close(n->firewall, on_part_closed, n);
 	routing_close(n->routing, on_part_closed, n);
-	health_ports_close(n->health, on_part_closed, n);
+	if (n->health != NULL)
+		health_ports_close(n->health, on_part_closed, n);
 	if (n->dns != NULL)
 		dns_server_close(n->dns, on_part_closed, n);
 	dns_watch_free(n->dns_settings);
@@ -974,7 +947,7 @@ const struct services *network_services(const struct network *n)
 
 const struct cidr *network_link(const struct network *n, bool v6)
 {
-	return &n->links[v6];
+	return &n->uplink.links[v6];
 }
 
 bool network_ready(const struct network *n, const char **ret_message)

@@ -37,6 +37,15 @@ static inline bool network_has_vxlan(enum network_backend b)
 	return b == NETWORK_VXLAN || b == NETWORK_AUTO;
 }
 
+/* Who connects pods. */
+enum cni_mode {
+	CNI_MODE_BUILTIN,
+	/* The built-in network as a file in cni_conf_dir, which other plugins extend or call. */
+	CNI_MODE_CHAINED,
+	/* A provider, which also routes, masquerades and enforces NetworkPolicies. */
+	CNI_MODE_EXTERNAL,
+};
+
 struct network_config {
 	struct loop *loop;
 	struct client *client;
@@ -50,7 +59,9 @@ struct network_config {
 	const char *service_cidr; /* "10.96.0.0/12" or "10.96.0.0/12,fd00:10:96::/112" */
 	const char *cluster_cidr; /* The same for all pods; only for NETWORK_WIREGUARD. */
 	const char *dir;          /* Absolute; created if necessary. */
-	/* Directory of CNI configurations. NULL or "": use bridge and host-local. */
+	enum cni_mode cni;
+	bool external_proxy; /* Another program serves Services. */
+	/* Directory of CNI configurations. NULL or "": none for CNI_MODE_BUILTIN, else the usual one. */
 	const char *cni_conf_dir;
 	const char *cni_path; /* CNI_PATH; NULL = release_cni_path(). */
 	enum network_backend backend;
@@ -82,6 +93,8 @@ void network_close(struct network *n, void (*closed)(void *data), void *data);
  * The interface for agent_pods_open: add (idempotent: for a connected pod it runs CNI's CHECK,
  * reports the addresses and sets host ports) and remove (idempotent, also after the namespace was
  * deleted). add waits until the node has a podCIDR. Valid until network_close.
+ *
+ * If the runtime has called the plugins, add gets netns NULL and the addresses in `ips`.
  */
 struct pod_network *network_pods(struct network *n);
 
@@ -90,6 +103,9 @@ void network_set_virtual_ips(struct network *n, const char *ip, const char *othe
 
 /* Services and their endpoints, as used by the proxy and DNS. */
 const struct services *network_services(const struct network *n);
+
+/* The node's address if the DNS server listens there, for other proxies; otherwise NULL. */
+const char *network_dns_endpoint(const struct network *n);
 
 /* The network of the node's IPv4 or IPv6 address; all zeros: it has no such address. */
 const struct cidr *network_link(const struct network *n, bool v6);

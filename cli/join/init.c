@@ -27,7 +27,7 @@
 #define TOKEN_TTL_S (24 * 3600)
 
 struct init_options {
-	const char *service_cidr, *pod_cidr, *pod_network;
+	const char *service_cidr, *pod_cidr, *pod_network, *cni, *service_proxy;
 	const char *config_dir, *data_dir, *role, *virtual_ip, *cluster;
 	long timeout_s;
 	bool no_backups;
@@ -98,6 +98,16 @@ static struct err *choose_names(struct installation *m, struct init_options *o)
 }
 
 /* The configuration is not an API object. */
+static void set_providers(struct arena *a, struct value *settings, const char *cni,
+			  const char *service_proxy)
+{
+	if (cni != NULL)
+		value_set_str(a, settings, "cni", arena_strdup(a, cni));
+	if (service_proxy != NULL)
+		value_set_str(a, settings, "serviceProxy", arena_strdup(a, service_proxy));
+}
+
+/* The configuration is not an API object. */
 static struct setup_cluster plan_cluster(struct installation *m, const struct init_options *o)
 {
 	struct setup_cluster c = { .name = o->cluster,
@@ -121,6 +131,7 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 		value_set(&m->arena, &c.settings, "podCIDR", value_str(o->pod_cidr));
 	if (o->pod_network != NULL)
 		value_set_str(&m->arena, &c.settings, "podNetwork", o->pod_network);
+	set_providers(&m->arena, &c.settings, o->cni, o->service_proxy);
 	return c;
 }
 
@@ -176,6 +187,9 @@ static struct err *read_cluster(struct installation *m, struct init_options *o,
 		value_set_str(&m->arena, &c->settings, "podCIDR",
 			      arena_strdup(&m->arena, config.network.pods.text));
 	}
+	set_providers(&m->arena, &c->settings, config.cni, config.service_proxy);
+	setup_warn_unused("cni", o->cni, config.cni);
+	setup_warn_unused("service-proxy", o->service_proxy, config.service_proxy);
 	setup_warn_unused("pod-network", o->pod_network, config.pod_network);
 	setup_warn_unused("name", s->name, config.name);
 	setup_warn_unused("address", s->address, config.self->address);
@@ -298,7 +312,7 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	if (installation_has(m, INSTALLATION_AGENT)) {
 		TRY(installation_start(m, INSTALLATION_AGENT));
 		TRY(setup_label_node(m));
-		progress("node %s is ready", o->setup.name);
+		progress("node %s is %s", o->setup.name, setup_node_state(m));
 	}
 	if (!o->no_backups)
 		TRY(own_backups_begin(installation_config(m, "master.json")));
@@ -320,6 +334,8 @@ static struct err *run_init(int argc, char **argv, int *ret_status)
 		{ "service-cidr", 0, .text = &o.service_cidr },
 		{ "pod-cidr", 0, .text = &o.pod_cidr },
 		{ "pod-network", 0, .text = &o.pod_network },
+		{ "cni", 0, .text = &o.cni },
+		{ "service-proxy", 0, .text = &o.service_proxy },
 		{ "no-backups", 0, .flag = &o.no_backups },
 		{ "timeout", 0, .number = &o.timeout_s, .min = 1, .max = 86400 },
 		{ "config-dir", 0, .text = &o.config_dir },
@@ -334,6 +350,8 @@ static struct err *run_init(int argc, char **argv, int *ret_status)
 	if (done)
 		return NULL;
 	TRY(err_wrap(config_pod_network_check(o.pod_network), "option '--pod-network'"));
+	TRY(err_wrap(config_cni_check(o.cni, o.pod_network), "option '--cni'"));
+	TRY(err_wrap(config_service_proxy_check(o.service_proxy), "option '--service-proxy'"));
 	TRY(setup_role_parse(o.role, &o.setup));
 	if (!o.setup.master)
 		return err_new(ERR_BAD_REQUEST, "the first machine must be a master");
@@ -372,6 +390,10 @@ const struct command verb_init = {
 		"                            " CLUSTER_PODS_V6 ")\n"
 		"      --pod-network KIND    between nodes, also those that join: host-gw\n"
 		"                            (default), vxlan, auto, wireguard or none\n"
+		"      --cni KIND            who connects pods on all nodes: builtin (default),\n"
+		"                            chained (for Multus or Istio) or external (a\n"
+		"                            provider such as Flannel, Calico or Cilium)\n"
+		"      --service-proxy KIND  builtin (default) or external (kube-proxy, Cilium)\n"
 		"      --no-backups          take no scheduled backups, see 'tripod backup'\n"
 		"      --timeout SECONDS     how long to wait for each daemon (default 300)\n"
 		"      --config-dir DIR      default /etc/tripod\n"

@@ -337,7 +337,7 @@ static struct err *start_daemons(struct joiner *j)
 		progress("starting the agent");
 		TRY(installation_start(m, INSTALLATION_AGENT));
 		TRY(setup_label_node(m));
-		progress("the node is ready");
+		progress("the node is %s", setup_node_state(m));
 	}
 	return NULL;
 }

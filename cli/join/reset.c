@@ -20,6 +20,7 @@
 #include "agent/network/firewall_listing.h"
 #include "agent/network/nft.h"
 #include "agent/network/pod/cni.h"
+#include "agent/network/pod/cni_dir.h"
 #include "agent/network/pod/routes.h"
 #include "agent/network/wireguard/wireguard.h"
 #include "agent/shutdown/logind.h"
@@ -222,6 +223,8 @@ static struct err *remove_agent(struct installation *m)
 		e = remove_kubelet_dir(m, c.kubelet_dir);
 	if (e == NULL && c.pod_logs != NULL)
 		e = remove_pod_logs(c.dir, c.pod_logs);
+	if (c.cni_conf != NULL || strcmp(m->data_dir, INSTALLATION_DATA_DIR) == 0 || c.cni != NULL)
+		cni_dir_withdraw(c.cni_conf != NULL ? c.cni_conf : CNI_DIR_DEFAULT);
 	if (e == NULL)
 		e = remove_rules(has_v6);
 	for (int v6 = 0; v6 <= has_v6; v6++) {

@@ -129,7 +129,7 @@ static struct value describe_agent(struct installation *m, const struct setup *s
 				   const struct setup_cluster *c)
 {
 	static const char *const shared[] = { "serviceCIDR", "clusterDomain", "appArmorDefault",
-					      "podNetwork" };
+					      "podNetwork",  "cni",           "serviceProxy" };
 	struct arena *a = &m->arena;
 	struct value config = value_object(), *masters;
 
@@ -171,6 +171,17 @@ struct err *setup_write_configs(struct installation *m, const struct setup *s,
 	if (s->source.mode != ADDRESS_UNMANAGED)
 		TRY(address_source_write(installation_config(m, "master.json"), &s->source));
 	return installation_configure(m, votes ? &master : NULL, s->node ? &agent : NULL);
+}
+
+const char *setup_node_state(struct installation *m)
+{
+	struct config_agent c;
+	scoped_err struct err *e = config_agent_load(installation_config(m, "agent.json"), &c);
+	bool external = e == NULL && config_is_external(c.cni);
+
+	if (e == NULL)
+		config_agent_deinit(&c);
+	return external ? "registered, and Ready once a network provider runs on it" : "ready";
 }
 
 void setup_warn_unused(const char *option, const char *given, const char *present)

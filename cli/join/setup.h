@@ -41,6 +41,8 @@ struct err *setup_write_configs(struct installation *m, const struct setup *s,
 void setup_warn_unused(const char *option, const char *given, const char *present);
 /* Marks the node of a master as `control-plane`, which kubectl shows as its role. */
 struct err *setup_label_node(struct installation *m) MUST_CHECK;
+/* Completes "the node is" after its agent has started. */
+const char *setup_node_state(struct installation *m);
 /* Checks --external-ip before anything is written. */
 struct err *setup_external_check(struct installation *m, const struct setup *s) MUST_CHECK;
 /* Refuses a name that a node cannot have. */

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "agent/fencing/guard_link.h"
+#include "agent/network/pod/netns_name.h"
 #include "agent/runtime/cgroup.h"
 #include "agent/volume/kubelet_paths.h"
 #include "base/array.h"
@@ -88,6 +89,7 @@ struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 	if (guard != NULL)
 		e = guard_link_end(guard);
 	guard_link_free(guard);
+	netns_names_remove(directory);
 	if (e == NULL)
 		e = kubelet_paths_prune(KUBELET_DEFAULT_DIR, directory);
 	return e != NULL ? e : host_unmount_below(directory);

@@ -83,7 +83,8 @@ struct config {
 	int64_t event_ttl_ms; /* 0 = one hour, as in Kubernetes; -1 = for ever. */
 	/* As in the file, NULL or 0 = not given; `network` has the result. */
 	const char *service_cidr, *pod_cidr, *node_ports, *cluster_domain;
-	const char *pod_network; /* For nodes that join; NULL = their default. */
+	/* For nodes that join; NULL = their default. */
+	const char *pod_network, *cni, *service_proxy;
 	int64_t node_mask_size, node_mask_size_v6;
 	struct cluster_network network;
 	struct admission_settings admission;
@@ -148,17 +149,18 @@ struct config_agent {
 	size_t registry_count;
 	const char *registries_file, *credential_providers, *credential_programs;
 	bool no_default_endpoint;
-	const char *runtime;        /* "runc", "crun", or a path. */
-	const char *cgroup;         /* Parent of all pods' control groups: "/tripod/<name>". */
-	const char *cluster_dns;    /* "" = none. */
-	const char *cluster_domain; /* "cluster.local" */
-	const char *pod_network;    /* "host-gw", "vxlan", "auto", "wireguard", "none" */
-	const char *pod_cidr;       /* That of the masters; only for "wireguard". */
-	const char *cni_conf;       /* Directory of CNI configurations; NULL = the agent's own. */
-	const char *resolv_conf;    /* The node's; NULL = /etc/resolv.conf. */
-	const char *pod_logs;       /* As /var/log; NULL = <dir>/logs. */
-	const char *kubelet_dir;    /* NULL = /var/lib/kubelet, "" = none. */
-	const char *local_path;     /* NULL = <dir>/local-path, "" = none. */
+	const char *runtime;             /* "runc", "crun", or a path. */
+	const char *cgroup;              /* Parent of all pods' control groups: "/tripod/<name>". */
+	const char *cluster_dns;         /* "" = none. */
+	const char *cluster_domain;      /* "cluster.local" */
+	const char *pod_network;         /* "host-gw", "vxlan", "auto", "wireguard", "none" */
+	const char *pod_cidr;            /* That of the masters; only for "wireguard". */
+	const char *cni, *service_proxy; /* NULL = "builtin" */
+	const char *cni_conf;    /* Directory of CNI configurations; NULL = the agent's own. */
+	const char *resolv_conf; /* The node's; NULL = /etc/resolv.conf. */
+	const char *pod_logs;    /* As /var/log; NULL = <dir>/logs. */
+	const char *kubelet_dir; /* NULL = /var/lib/kubelet, "" = none. */
+	const char *local_path;  /* NULL = <dir>/local-path, "" = none. */
 	int64_t ingress_http, ingress_https;             /* Ports; 0 = off. */
 	const char *ingress_proxies[CONFIG_PROXIES_MAX]; /* "10.0.0.0/8", "10.0.0.1" */
 	size_t ingress_proxy_count;
@@ -193,6 +195,10 @@ struct config_agent {
 };
 struct err *config_agent_load(const char *path, struct config_agent *ret) MUST_CHECK;
 void config_agent_deinit(struct config_agent *c);
+/* For values of cni and serviceProxy. All arguments may be NULL. */
+struct err *config_cni_check(const char *cni, const char *pod_network) MUST_CHECK;
+struct err *config_service_proxy_check(const char *name) MUST_CHECK;
+bool config_is_external(const char *name);
 /* Checks a value of podNetwork. Accepts NULL. */
 struct err *config_pod_network_check(const char *name) MUST_CHECK;
 /* Reads and checks the file of a master or an agent, whichever it is. */

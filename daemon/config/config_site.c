@@ -26,11 +26,46 @@ struct err *config_pod_network_check(const char *name)
 		       "must be \"host-gw\", \"vxlan\", \"auto\", \"wireguard\" or \"none\"");
 }
 
+bool config_is_external(const char *name)
+{
+	return name != NULL && strcmp(name, "external") == 0;
+}
+
+struct err *config_cni_check(const char *cni, const char *pod_network)
+{
+	if (cni == NULL || strcmp(cni, "builtin") == 0 || strcmp(cni, "chained") == 0)
+		return NULL;
+	if (!config_is_external(cni))
+		return err_new(ERR_BAD_REQUEST, "must be \"builtin\", \"chained\" or \"external\"");
+	if (pod_network != NULL && strcmp(pod_network, "none") != 0)
+		return err_new(ERR_BAD_REQUEST,
+			       "\"external\" leaves routes to the provider, so the pod network "
+			       "cannot be \"%s\"",
+			       pod_network);
+	return NULL;
+}
+
+struct err *config_service_proxy_check(const char *name)
+{
+	if (name == NULL || strcmp(name, "builtin") == 0 || config_is_external(name))
+		return NULL;
+	return err_new(ERR_BAD_REQUEST, "must be \"builtin\" or \"external\"");
+}
+
+static struct err *check_providers(const char *cni, const char *service_proxy,
+				   const char *pod_network, const char *file)
+{
+	struct err *all = err_wrap(config_pod_network_check(pod_network), "%s: podNetwork", file);
+
+	all = config_errors_add(all, err_wrap(config_cni_check(cni, pod_network), "%s: cni", file));
+	return config_errors_add(
+		all, err_wrap(config_service_proxy_check(service_proxy), "%s: serviceProxy", file));
+}
+
 struct err *config_read_network(struct config *c, const char *file)
 {
 	struct cluster_network *n = &c->network;
-	struct err *all =
-		err_wrap(config_pod_network_check(c->pod_network), "%s: podNetwork", file);
+	struct err *all = check_providers(c->cni, c->service_proxy, c->pod_network, file);
 
 	if (c->service_cidr != NULL)
 		all = config_errors_add(
@@ -326,8 +361,10 @@ struct err *config_read_node(struct config_agent *c, yyjson_val *root, const cha
 			all, err_wrap(ip_ranges_parse(&c->arena, c->service_cidr, &services),
 				      "%s: serviceCIDR", file));
 	c->service_cidr = services.text;
-	all = config_errors_add(
-		all, err_wrap(config_pod_network_check(c->pod_network), "%s: podNetwork", file));
+	if (config_is_external(c->cni) && yyjson_obj_get(root, "podNetwork") == NULL)
+		c->pod_network = "none";
+	all = config_errors_add(all,
+				check_providers(c->cni, c->service_proxy, c->pod_network, file));
 	if (c->pod_cidr != NULL)
 		all = config_errors_add(all,
 					err_wrap(ip_ranges_parse(&c->arena, c->pod_cidr, &pods),

@@ -26,7 +26,7 @@ netlab_end() {
 	if [ $failed -ne 0 ]; then
 		head -n 40 "$DIR"/*.log 2>/dev/null
 	fi
-	for ns in $(ip netns list | awk -v tag="$TAG-" 'index($1, tag) == 1 { print $1 }'); do
+	for ns in $(ip netns list | awk -v tag="$TAG-" 'index($1, tag) == 1 || index($1, "cni-" tag) == 1 { print $1 }'); do
 		ip netns del "$ns"
 	done
 	rm -rf "$DIR"
@@ -57,7 +57,7 @@ while not b.endswith(b"\n"):
 print(b.decode().strip())' "$DIR/node-$1/control" "${@:2}"
 }
 
-# WITHOUT_BR_NETFILTER=yes: as on a kernel without that module. CNI_CONF: the directory of the key cniConf.
+# WITHOUT_BR_NETFILTER=yes: as on a kernel without that module. CNI_CONF, CNI, SERVICE_PROXY: the agent's keys.
 start_node() {
 	local kernel=()
 
@@ -66,7 +66,7 @@ start_node() {
 		kernel=(unshare -m --propagation slave sh -c 'mount -t tmpfs none /proc/sys/net/bridge && exec "$@"' -)
 	fi
 	nsenter --net=/run/netns/$TAG-node-"$1" "${kernel[@]}" "$BUILD/tests/e2e/netnode" node-"$1" 198.18.200."$1" "$DIR/node-$1" "$DIR/objects" "$backend" \
-		"$DIR/resolv.conf" "${CNI_CONF:-}" >>"$DIR/node-$1.log" 2>&1 &
+		"$DIR/resolv.conf" "${CNI_CONF:-}" "${CNI:-builtin}" "${SERVICE_PROXY:-builtin}" >>"$DIR/node-$1.log" 2>&1 &
 	node_pid[$1]=$!
 }
 in_place() {

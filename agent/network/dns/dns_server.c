@@ -404,6 +404,7 @@ void dns_server_close(struct dns_server *s, void (*closed)(void *data), void *da
 
 struct err *dns_server_open(const struct dns_server_config *config, struct dns_server **ret)
 {
+	const char *address = config->endpoint != NULL ? config->endpoint : config->address;
 	struct dns_server *s = NEW(struct dns_server);
 	struct err *e;
 
@@ -416,9 +417,9 @@ struct err *dns_server_open(const struct dns_server_config *config, struct dns_s
 	arena_init(&s->arena, 0);
 	s->open = 1;
 	s->forward = dns_forward_new(config->loop, config->resolv_conf, &s->dns.server);
-	e = open_udp(s, config->address, config->port);
+	e = open_udp(s, address, config->port);
 	if (e == NULL)
-		e = open_tcp(s, config->address, config->port);
+		e = open_tcp(s, address, config->port);
 	if (e == NULL)
 		*ret = s;
 	else

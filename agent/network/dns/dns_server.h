@@ -20,6 +20,7 @@ struct dns_server_config {
 	const struct dns_saved *names;    /* Borrowed until closed. */
 	const struct dns_watch *settings; /* Borrowed until dns_server_close. */
 	const char *address;              /* No interface needs to have it yet. */
+	const char *endpoint;             /* Where to listen instead of `address`, or NULL. */
 	uint16_t port;
 	const char *domain;
 	const char *resolv_conf; /* Reloaded after a change. */

@@ -9,6 +9,9 @@
  *   remove  no record -> done
  *           record -> DEL -> remove record and host ports -> done
  *
+ * With plugins of others (chained, external) the namespace gets a name in /run/netns, and there is no
+ * CHECK: containerd sends none, and it would disconnect pods whenever a provider's daemon is down.
+ *
  * The record is also written before ADD, without a result, so that an agent that crashes in between
  * finds what to clean up. A failed ADD is followed by a DEL, as the specification requires.
  * Requests for one pod run one at a time, at most RUNNING_MAX in total, since plugins are
@@ -26,22 +29,25 @@
 
 #include "agent/network/pod/attach.h"
 #include "agent/network/pod/attach_record.h"
+#include "agent/network/pod/cni_dir.h"
+#include "agent/network/pod/netns_name.h"
 #include "agent/network/sysctl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/program.h"
 #include "base/sm.h"
 
 #define LOG_COMPONENT "network"
 
+#define NO_CIDR     "no podCIDR is assigned to the node"
 #define RUNNING_MAX 4
 #define PORTS_MAX   128
 /* Bits a second. */
 #define BANDWIDTH_MIN 1000
 #define BANDWIDTH_MAX INT64_C(1000000000000000)
-#define INTERFACE     "eth0"
 
 enum state { WAITING, CHECKING, REMOVING, LOOPBACK, ADDING, ROLLING_BACK, DONE };
 static const struct sm_state states[] = {
@@ -165,7 +171,7 @@ static void run_cni(struct attachment *m, enum cni_command command,
 				   .conf = &m->conf,
 				   .container_id = m->request->uid,
 				   .netns = m->record.netns,
-				   .interface = INTERFACE,
+				   .interface = CNI_INTERFACE,
 				   .args = m->record.args,
 				   .path = m->attach->path,
 				   .result = command != CNI_DEL || m->conf.result_in_del
@@ -176,6 +182,12 @@ static void run_cni(struct attachment *m, enum cni_command command,
 	cni_run_start(m->attach->config.loop, &m->run);
 }
 
+static void remove_record(struct attachment *m)
+{
+	netns_name_remove(netns_name_path(&m->arena, m->request->uid));
+	attach_record_remove(m->attach->records, m->request->uid);
+}
+
 /* ---- add ---- */
 
 static void on_rolled_back(struct cni_run *run, struct err *err)
@@ -184,7 +196,7 @@ static void on_rolled_back(struct cni_run *run, struct err *err)
 
 	cni_run_deinit(run);
 	if (err == NULL)
-		attach_record_remove(m->attach->records, m->request->uid);
+		remove_record(m);
 	err_free(err);
 	finish_attachment(m, m->err);
 }
@@ -255,7 +267,7 @@ static void loopback_work(struct loop_job *job)
 {
 	struct attachment *m = container_of(job, struct attachment, job);
 
-	m->err = loopback_up(m->record.netns, m->v6);
+	m->err = loopback_up(m->request->netns, m->v6);
 }
 
 static void loopback_done(struct loop_job *job)
@@ -264,6 +276,8 @@ static void loopback_done(struct loop_job *job)
 
 	if (m->err == NULL)
 		m->err = attach_record_write(m->attach->records, m->request->uid, &m->record);
+	if (m->err == NULL && m->attach->config.mode != CNI_MODE_BUILTIN)
+		m->err = netns_name_add(m->record.netns, m->request->netns);
 	if (m->err != NULL) {
 		finish_attachment(m, m->err);
 		return;
@@ -311,7 +325,9 @@ static struct err *read_ports(struct attachment *m)
 	TRY(add_ports(m, value_path(pod, "spec.containers"), list, &n));
 	/* Includes sidecars. */
 	TRY(add_ports(m, value_path(pod, "spec.initContainers"), list, &n));
-	m->record.runtime = (struct cni_runtime){ .ports = list, .port_count = n };
+	m->record.runtime = (struct cni_runtime){ .ports = list,
+						  .port_count = n,
+						  .annotations = metadata_annotations(pod) };
 	return NULL;
 }
 
@@ -337,6 +353,15 @@ static struct err *no_conf(const struct attach *t)
 		       t->conf_dir);
 }
 
+static struct bytes generate_conf(const struct attach *t, struct arena *a, bool limited)
+{
+	scoped_buf text = { 0 };
+
+	cni_conf_default((const char *const *)t->cidrs, t->cidr_count, t->addresses, t->config.mtu,
+			 limited, &text);
+	return BYTES(arena_dup(a, text.data, text.len), text.len);
+}
+
 static struct err *choose_conf(struct attachment *m)
 {
 	struct attach *t = m->attach;
@@ -345,17 +370,13 @@ static struct err *choose_conf(struct attachment *m)
 	TRY(attach_conf_read(t->conf_dir, &m->arena, &found, &m->record.conf));
 	if (!found && t->needs_conf)
 		return no_conf(t);
-	if (!found) {
-		struct buf text = { 0 };
-
+	if (!found)
+		m->record.conf = generate_conf(
+			t, &m->arena,
+			m->record.runtime.ingress_bits + m->record.runtime.egress_bits > 0);
+	if (!found || t->config.mode == CNI_MODE_CHAINED)
 		for (size_t i = 0; i < t->cidr_count; i++)
 			m->v6 |= strchr(t->cidrs[i], ':') != NULL;
-		cni_conf_default(
-			(const char *const *)t->cidrs, t->cidr_count, t->addresses, t->config.mtu,
-			m->record.runtime.ingress_bits + m->record.runtime.egress_bits > 0, &text);
-		m->record.conf = BYTES(arena_dup(&m->arena, text.data, text.len), text.len);
-		buf_deinit(&text);
-	}
 	return cni_conf_parse(&m->arena, m->record.conf, &m->conf);
 }
 
@@ -366,19 +387,44 @@ static uint64_t netns_inode(const char *path)
 	return stat(path, &st) == 0 ? (uint64_t)st.st_ino : 0;
 }
 
+/* For a pod that the runtime has connected. A CNI result is not an API object. */
+static struct err *record_addresses(struct attachment *m)
+{
+	const struct pod_network_request *r = m->request;
+	struct arena *a = &m->arena;
+	struct value *result = ARENA_NEW(a, struct value), *ips;
+
+	*result = value_object();
+	ips = value_need_list(a, result, "ips");
+	for (int i = 0; i < r->ip_count; i++)
+		value_set_str(a, value_append(a, ips, value_object()), "address", r->ips[i]);
+	m->conf = (struct cni_conf){ 0 };
+	m->record.result = result;
+	TRY(read_ports(m));
+	TRY(attach_record_write(m->attach->records, r->uid, &m->record));
+	return report_addresses(m);
+}
+
 static void begin_add(struct attachment *m)
 {
 	struct pod_network_request *r = m->request;
 	struct err *e;
 
-	sm_move(&m->sm, LOOPBACK);
-	m->record =
-		(struct attach_record){ .netns = r->netns, .netns_inode = netns_inode(r->netns) };
+	m->record = (struct attach_record){ .conf = BYTES_STR(""), .netns = "" };
 	/* Set by all runtimes for Kubernetes; plugins may ignore them. */
 	m->record.args = arena_printf(&m->arena,
 				      "IgnoreUnknown=1;K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s;"
 				      "K8S_POD_INFRA_CONTAINER_ID=%s;K8S_POD_UID=%s",
 				      r->ns, r->name, r->uid, r->uid);
+	if (r->netns == NULL) {
+		finish_attachment(m, record_addresses(m));
+		return;
+	}
+	sm_move(&m->sm, LOOPBACK);
+	m->record.netns = m->attach->config.mode == CNI_MODE_BUILTIN
+				  ? r->netns
+				  : netns_name_path(&m->arena, r->uid);
+	m->record.netns_inode = netns_inode(r->netns);
 	e = read_ports(m);
 	if (e == NULL)
 		e = read_bandwidth(m, "kubernetes.io/ingress-bandwidth",
@@ -398,23 +444,28 @@ static void begin_add(struct attachment *m)
 
 /* ---- remove, also before a new add ---- */
 
-static void on_removed(struct cni_run *run, struct err *err)
+static void complete_remove(struct attachment *m)
 {
-	struct attachment *m = container_of(run, struct attachment, run);
 	struct attach *t = m->attach;
 
-	cni_run_deinit(run);
-	if (err != NULL) {
-		finish_attachment(m, err);
-		return;
-	}
-	attach_record_remove(t->records, m->request->uid);
+	remove_record(m);
 	t->config.set_host_ports(t->config.data, m->request->uid, NULL, 0, NULL, 0);
 	t->config.set_result(t->config.data, m->request->ns, m->request->uid, NULL);
 	if (m->add)
 		begin_add(m);
 	else
 		finish_attachment(m, NULL);
+}
+
+static void on_removed(struct cni_run *run, struct err *err)
+{
+	struct attachment *m = container_of(run, struct attachment, run);
+
+	cni_run_deinit(run);
+	if (err != NULL)
+		finish_attachment(m, err);
+	else
+		complete_remove(m);
 }
 
 static void begin_remove(struct attachment *m)
@@ -448,7 +499,19 @@ static struct err *find_record(struct attachment *m)
 {
 	TRY(attach_record_read(m->attach->records, m->request->uid, &m->arena, &m->found,
 			       &m->record));
-	return m->found ? cni_conf_parse(&m->arena, m->record.conf, &m->conf) : NULL;
+	return m->found && m->record.conf.len > 0
+		       ? cni_conf_parse(&m->arena, m->record.conf, &m->conf)
+		       : NULL;
+}
+
+/* Inode numbers repeat after a reboot, but names in /run are gone then. */
+static bool is_connected(const struct attachment *m)
+{
+	const struct attach_record *r = &m->record;
+
+	return r->result != NULL && m->request->netns != NULL &&
+	       r->netns_inode == netns_inode(m->request->netns) &&
+	       (!netns_is_name(r->netns) || r->netns_inode == netns_inode(r->netns));
 }
 
 static void begin_request(struct attachment *m)
@@ -460,18 +523,21 @@ static void begin_request(struct attachment *m)
 		 * namespace. */
 		log_warn("cannot read the network record of a pod", LOG_ERR(e));
 		err_free(e);
-		attach_record_remove(m->attach->records, m->request->uid);
+		remove_record(m);
 		finish_attachment(m, NULL);
 	} else if (e != NULL) {
 		finish_attachment(m, e);
-	} else if (!m->found) {
+	} else if (!m->found || m->record.conf.len == 0) {
 		if (m->add)
 			begin_add(m);
+		else if (m->found)
+			complete_remove(m);
 		else
 			finish_attachment(m, NULL);
-	} else if (!m->add || m->record.result == NULL ||
-		   m->record.netns_inode != netns_inode(m->request->netns)) {
+	} else if (!m->add || !is_connected(m)) {
 		begin_remove(m);
+	} else if (netns_is_name(m->record.netns)) {
+		finish_attachment(m, report_addresses(m));
 	} else {
 		sm_move(&m->sm, CHECKING);
 		m->record.netns = m->request->netns;
@@ -496,7 +562,10 @@ static bool is_running(const struct attach *t, const char *uid)
 /* A pod that is connected is checked with the configuration in its record. */
 static bool must_wait(const struct attach *t, const struct attachment *m)
 {
-	if (!m->add || attach_not_ready(t) == NULL)
+	if (!m->add || m->request->netns == NULL || attach_not_ready(t) == NULL)
+		return false;
+	/* A provider may never come. A pod that fails has an event and can be deleted. */
+	if (t->config.mode == CNI_MODE_EXTERNAL)
 		return false;
 	return t->conf_err == NULL || !attach_record_exists(t->records, m->request->uid);
 }
@@ -589,10 +658,16 @@ struct err *attach_open(const struct attach_config *config, struct attach **ret)
 	if (config->conf_dir != NULL)
 		t->conf_dir = mem_strdup(config->conf_dir);
 	e = dir_make(t->records, 0755);
+	if (e == NULL && config->mode != CNI_MODE_BUILTIN)
+		e = netns_names_prepare();
 	if (e == NULL) {
-		t->needs_conf = t->conf_dir != NULL &&
-				!(config->keeps_generated && access(t->addresses, F_OK) == 0);
-		if (t->conf_dir != NULL && !attach_has_conf(t))
+		bool keeps_generated = config->mode == CNI_MODE_BUILTIN &&
+				       config->keeps_generated && access(t->addresses, F_OK) == 0;
+
+		if (t->conf_dir != NULL && config->mode != CNI_MODE_CHAINED)
+			cni_dir_withdraw(t->conf_dir);
+		t->needs_conf = t->conf_dir != NULL && !keeps_generated;
+		if (t->conf_dir != NULL && keeps_generated && !attach_has_conf(t))
 			log_warn("cniConf has no configuration; pods stay on the agent's own "
 				 "bridge, which this node has used before",
 				 LOG_STR("directory", t->conf_dir));
@@ -615,6 +690,8 @@ void attach_set_cidrs(struct attach *t, const char *const *cidrs, size_t count)
 	t->cidr_count = min(count, POD_IPS_MAX);
 	for (size_t i = 0; i < t->cidr_count; i++)
 		t->cidrs[i] = mem_strdup(cidrs[i]);
+	if (t->conf_err != NULL)
+		attach_check(t);
 	if (!t->closing)
 		loop_later(t->config.loop, &t->later, on_start_waiting);
 }
@@ -626,10 +703,19 @@ bool attach_has_conf(const struct attach *t)
 	scoped_arena a = { 0 };
 
 	if (t->needs_conf)
-		return true;
+		return t->config.mode != CNI_MODE_CHAINED;
 	arena_init(&a, 0);
 	err_free(attach_conf_read(t->conf_dir, &a, &found, &text));
 	return found;
+}
+
+static struct err *publish_conf(const struct attach *t, struct arena *a)
+{
+	scoped_free char *bandwidth = program_find_in(t->path, "bandwidth");
+
+	if (t->cidr_count == 0)
+		return err_new(ERR_UNAVAILABLE, NO_CIDR);
+	return cni_dir_publish(t->conf_dir, generate_conf(t, a, bandwidth != NULL));
 }
 
 static struct err *check_conf(const struct attach *t)
@@ -640,6 +726,8 @@ static struct err *check_conf(const struct attach *t)
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 0);
+	if (t->config.mode == CNI_MODE_CHAINED)
+		TRY(publish_conf(t, &a));
 	TRY(attach_conf_read(t->conf_dir, &a, &found, &text));
 	return found ? cni_conf_parse(&a, text, &conf) : no_conf(t);
 }
@@ -659,8 +747,7 @@ const char *attach_not_ready(const struct attach *t)
 {
 	if (t->needs_conf)
 		return t->conf_err == NULL ? NULL : t->conf_err->message;
-	return t->cidr_count > 0 || attach_has_conf(t) ? NULL
-						       : "no podCIDR is assigned to the node";
+	return t->cidr_count > 0 || attach_has_conf(t) ? NULL : NO_CIDR;
 }
 
 struct pod_network *attach_pods(struct attach *t)
@@ -693,8 +780,9 @@ static void report_rules(const struct attach *t, struct arena *a, const char *ui
 			 const struct attach_record *record, const struct ip *ips, size_t count)
 {
 	struct proxy_host_port ports[PORTS_MAX];
-	struct cni_conf conf;
-	scoped_err struct err *e = cni_conf_parse(a, record->conf, &conf);
+	struct cni_conf conf = { 0 };
+	scoped_err struct err *e =
+		record->conf.len == 0 ? NULL : cni_conf_parse(a, record->conf, &conf);
 
 	if (e != NULL || netns_inode(record->netns) != record->netns_inode)
 		return;

@@ -6,6 +6,7 @@
 #ifndef AGENT_NETWORK_POD_ATTACH_H
 #define AGENT_NETWORK_POD_ATTACH_H
 
+#include "agent/network/network.h"
 #include "agent/network/pod/cni.h"
 #include "agent/network/proxy/proxy.h"
 #include "agent/pod/pod.h"
@@ -13,6 +14,7 @@
 struct attach;
 struct attach_config {
 	struct loop *loop;
+	enum cni_mode mode;
 	/* Strings are copied. */
 	/* Records are in <dir>/pods, leases of host-local in <dir>/addresses. */
 	const char *dir;

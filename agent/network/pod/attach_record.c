@@ -162,7 +162,7 @@ struct err *attach_conf_read(const char *dir, struct arena *a, bool *ret_found, 
 	if (d == NULL)
 		return NULL;
 	while ((entry = readdir(d)) != NULL && count < CONF_FILES_MAX)
-		if (is_conf_name(entry->d_name))
+		if (entry->d_type != DT_DIR && is_conf_name(entry->d_name))
 			names[count++] = arena_strdup(a, entry->d_name);
 	closedir(d);
 	if (count == 0)

@@ -10,8 +10,9 @@
 #include "agent/network/services.h"
 #include "net/loop/loop_process.h"
 
-#define CNI_VERSION "1.0.0"
-#define CNI_BRIDGE  "cni0" /* Name of the generated configuration. */
+#define CNI_VERSION   "1.0.0"
+#define CNI_BRIDGE    "cni0" /* Name of the generated configuration. */
+#define CNI_INTERFACE "eth0"
 
 struct cni_conf {
 	const char *name, *version;
@@ -29,6 +30,9 @@ struct err *cni_conf_parse(struct arena *a, struct bytes text, struct cni_conf *
  * plugin. */
 void cni_conf_default(const char *const *pod_cidrs, size_t count, const char *data_dir,
 		      unsigned mtu, bool limited, struct buf *out);
+/* False if the list `present` has the bridge of `generated`. Otherwise appends a list that has it,
+ * with the other plugins of `present`. */
+bool cni_conf_update(struct bytes present, struct bytes generated, struct buf *out);
 
 struct cni_port_mapping {
 	uint16_t host_port, container_port;
@@ -40,6 +44,7 @@ struct cni_runtime {
 	size_t port_count;
 	/* Bits a second to and from the pod; 0 = no limit. */
 	int64_t ingress_bits, egress_bits;
+	const struct value *annotations; /* Of the pod; may be NULL. */
 };
 /* Appends the JSON for a plugin's standard input. prev: the prevResult, or NULL. */
 void cni_plugin_input(struct arena *a, const struct cni_conf *conf, size_t index,
@@ -49,7 +54,7 @@ void cni_plugin_input(struct arena *a, const struct cni_conf *conf, size_t index
  * lowest address of its ports, and udev may replace addresses; the pod's network is intact then.
  */
 const struct value *cni_result_for_check(struct arena *a, const struct value *result);
-/* Extracts the addresses of a result. PROTOCOL if it is invalid. */
+/* Extracts the pod's addresses: the first of each IP family on CNI_INTERFACE. PROTOCOL if it is invalid. */
 struct err *cni_result_ips(const struct value *result, struct ip *ret, size_t max,
 			   size_t *ret_count) MUST_CHECK;
 /* The error of a failed plugin, from its standard output (section 5, "Error") or its exit

@@ -8,6 +8,7 @@
 #include "agent/network/pod/cni.h"
 #include "api/machinery/codec/json.h"
 
+#define ANNOTATIONS    "io.kubernetes.cri.pod-annotations" /* A capability of containerd. */
 #define MESSAGE_MAX    1000
 #define BURST_BITS_MIN (INT64_C(256) * 1024 * 8)
 #define BURST_BITS_MAX INT32_MAX /* The plugin's limit is 32 bits of bytes. */
@@ -95,6 +96,38 @@ void cni_conf_default(const char *const *pod_cidrs, size_t count, const char *da
 	buf_add_str(out, "]}");
 }
 
+static struct value *find_bridge(struct arena *a, struct bytes text, struct value *root)
+{
+	scoped_err struct err *e = json_parse(a, text, root);
+	const struct value *plugins = e == NULL ? value_get(root, "plugins") : NULL;
+
+	for (size_t i = 0; i < value_count(plugins); i++)
+		if (value_is(value_get(value_at(plugins, i), "bridge"), CNI_BRIDGE))
+			return value_at(plugins, i);
+	return NULL;
+}
+
+bool cni_conf_update(struct bytes present, struct bytes generated, struct buf *out)
+{
+	scoped_arena a = { 0 };
+	struct value list, own;
+	struct value *found = find_bridge(&a, present, &list),
+		     *wanted = find_bridge(&a, generated, &own);
+
+	ASSERT(wanted != NULL);
+	if (found == NULL) {
+		json_write(out, &own);
+		return true;
+	}
+	json_numbers(found);
+	json_numbers(wanted);
+	if (value_equal(&a, found, wanted))
+		return false;
+	*found = *wanted;
+	json_write(out, &list);
+	return true;
+}
+
 /* A burst is what passes in an eighth of a second, but at least 256 KiB, so that a slow limit does
  * not drop single large packets. */
 static void add_rate(struct arena *a, struct value *bandwidth, const char *rate, const char *burst,
@@ -136,6 +169,8 @@ static struct value runtime_config(struct arena *a, const struct value *capabili
 	add_rate(a, &bandwidth, "egressRate", "egressBurst", runtime->egress_bits);
 	if (value_true(value_get(capabilities, "bandwidth")) && value_count(&bandwidth) > 0)
 		value_set(a, &config, "bandwidth", bandwidth);
+	if (value_true(value_get(capabilities, ANNOTATIONS)) && runtime->annotations != NULL)
+		value_set(a, &config, ANNOTATIONS, *runtime->annotations);
 	return config;
 }
 
@@ -185,6 +220,21 @@ static struct err *parse_address(struct bytes text, struct ip *ret)
 	return NULL;
 }
 
+/* An address without an interface belongs to the default one. */
+static bool is_of_second_interface(const struct value *result, const struct value *ip)
+{
+	const struct value *given = value_get(ip, "interface"), *interface;
+	struct value index;
+
+	if (given == NULL)
+		return false;
+	index = *given;
+	json_numbers(&index);
+	interface = value_at(value_get(result, "interfaces"), (size_t)value_integer(&index));
+	return !value_empty(value_get(interface, "sandbox")) &&
+	       !value_is(value_get(interface, "name"), CNI_INTERFACE);
+}
+
 struct err *cni_result_ips(const struct value *result, struct ip *ret, size_t max,
 			   size_t *ret_count)
 {
@@ -193,8 +243,12 @@ struct err *cni_result_ips(const struct value *result, struct ip *ret, size_t ma
 	const struct value *ips = value_get(result, "ips");
 	size_t n = 0;
 
-	for (size_t i = 0; i < value_count(ips) && n < max; i++, n++)
+	for (size_t i = 0; i < value_count(ips) && n < min(max, (size_t)2); i++) {
+		if (is_of_second_interface(result, value_at(ips, i)))
+			continue;
 		TRY(parse_address(value_bytes(value_get(value_at(ips, i), "address")), &ret[n]));
+		n += n == 0 || ret[n].len != ret[0].len;
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(old) && ips == NULL && n < max; i++) {
 		const struct value *ip = value_get(value_get(result, old[i]), "ip");
 

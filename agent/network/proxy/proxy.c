@@ -116,6 +116,8 @@ struct proxy *proxy_new(const struct proxy_config *config)
 	struct proxy *p = NEW(struct proxy);
 
 	p->config = *config;
+	if (config->dns_endpoint.len == 0)
+		p->config.dns_endpoint = config->cluster_dns;
 	for (size_t i = 0; i < 2; i++) {
 		if (config->service_cidrs[i] != NULL)
 			p->service_cidrs[i] = mem_strdup(config->service_cidrs[i]);
@@ -404,9 +406,10 @@ void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_lis
 	static const struct element_list none;
 	struct proxy_backend *server = ARENA_NEW(a, struct proxy_backend);
 
-	*server = (struct proxy_backend){ p->config.cluster_dns, PROXY_DNS_PORT };
-	if (server->address.len != 0)
-		append_flows(a, flows, &(struct proxy_flows){ server->address, 53, server, 1 }, 1);
+	*server = (struct proxy_backend){ p->config.dns_endpoint, PROXY_DNS_PORT };
+	if (server->address.len != 0 && !p->config.external_proxy)
+		append_flows(a, flows,
+			     &(struct proxy_flows){ p->config.cluster_dns, 53, server, 1 }, 1);
 	LIST_FOR(link, &p->services) {
 		struct proxy_flow_list mine;
 
@@ -537,9 +540,10 @@ void proxy_resync(struct proxy *p, enum proxy_resync how, struct buf *commands)
 	} else {
 		write_tables(p, "", commands);
 		proxy_batch_write(&endpoints, "", commands);
+		/* An agent that was killed may have left them, whatever the size is now. */
+		if (how != RESYNC_RECREATE)
+			delete_standby(p, commands);
 	}
-	if (how == RESYNC_AT_ONCE)
-		delete_standby(p, commands);
 	buf_reset(&p->new_chains);
 	proxy_batch_deinit(&p->batch);
 	proxy_batch_deinit(&endpoints);

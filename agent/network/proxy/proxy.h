@@ -13,11 +13,11 @@
 #define AGENT_NETWORK_PROXY_PROXY_H
 
 #include "agent/network/services.h"
+#include "api/machinery/tripod/dns_endpoint.h"
 #include "base/ip.h"
 
-/* The node's DNS server listens here, and port 53 of its address is translated to it. A socket on
- * port 53 would keep resolvers of the machine from binding the wildcard address. */
-#define PROXY_DNS_PORT 10253
+/* The node's DNS server listens here, and port 53 of the cluster DNS is translated to it. */
+#define PROXY_DNS_PORT DNS_ENDPOINT_PORT
 /* This bit of the connection mark tells other firewalls what the cluster needs: connections of this
  * node's pods, those to them from pods, nodes and host ports, and those to Services and the DNS. */
 #define PROXY_MARK_ADMITTED "0x1000"
@@ -32,6 +32,9 @@ struct proxy_config {
 	const char *service_cidrs[2];
 	/* Addresses that this node serves itself (DNS); their Services are skipped. */
 	struct ip cluster_dns;
+	struct ip dns_endpoint; /* Where the DNS server listens; len 0: on cluster_dns. */
+	bool external_proxy; /* No Service is served, nor the address of the DNS. Host ports are. */
+	bool external_network; /* Masquerading of pods is left to their provider. */
 	/* Addresses of masters, nodes and pods. Services cannot use them as external addresses,
 	 * since they would take over their ports. */
 	const struct cidr *reserved;

@@ -316,7 +316,7 @@ size_t proxy_service_elements(const struct services *s, const struct service *ro
 {
 	size_t refused_v4, refused_v6;
 
-	if (!proxy_serves(row, config))
+	if (config->external_proxy || !proxy_serves(row, config))
 		return 0;
 	refused_v4 = add_family(out, s, row, 4);
 	refused_v6 = config->v6 ? add_family(out, s, row, 16) : 0;

@@ -16,6 +16,9 @@
  * up first. If its endpoint no longer exists, the chain deletes the affinity entry and chooses
  * again. Removed pods thus need no cleanup, and updates need not know the clients.
  *
+ * nftables has no other variable than the mark. Other programs route and filter by it, so it is
+ * saved before the choice and restored directly after the translation.
+ *
  * As in kube-proxy, bit 0x4000 of the connection mark requests masquerading.
  */
 #include <stdio.h>
@@ -25,6 +28,8 @@
 
 #define TABLE "tripod"
 #define ADMIT "ct mark set ct mark or " PROXY_MARK_ADMITTED
+/* In the connection mark between save_mark and restore_mark. */
+#define MARK_SAVED "0x2000"
 
 /* Expressions of an address family; key_ip and KEY_PORT look up a frontend. */
 struct words {
@@ -173,16 +178,17 @@ static void add_rule(struct buf *out, const struct words *w, const char *chain, 
  * address, which every node has. */
 static void add_translate(const struct proxy_config *config, const struct words *w, struct buf *out)
 {
-	bool v6 = w == &words[1], serves_dns = config->cluster_dns.len == (v6 ? 16 : 4);
-	char dns[IP_TEXT_MAX];
+	bool v6 = w == &words[1],
+	     serves_dns = !config->external_proxy && config->cluster_dns.len == (v6 ? 16 : 4);
+	char dns[IP_TEXT_MAX], server[IP_TEXT_MAX];
 
 	ip_text(&config->cluster_dns, dns);
 	add_chain(out, w, "translate", NULL);
 	add_rule(out, w, "translate", "%s vmap @service_ips", w->key_ip);
 	for (int udp = 0; udp < 2 && serves_dns; udp++)
 		add_rule(out, w, "translate", "%s daddr %s %s dport 53 " ADMIT " dnat to %s%s%s:%u",
-			 w->ip, dns, udp ? "udp" : "tcp", v6 ? "[" : "", dns, v6 ? "]" : "",
-			 PROXY_DNS_PORT);
+			 w->ip, dns, udp ? "udp" : "tcp", v6 ? "[" : "",
+			 ip_text(&config->dns_endpoint, server), v6 ? "]" : "", PROXY_DNS_PORT);
 	/* IPv6 does not route its loopback address. */
 	if (v6)
 		add_rule(out, w, "translate", "%s daddr %s return", w->ip, w->loopback);
@@ -192,6 +198,33 @@ static void add_translate(const struct proxy_config *config, const struct words 
 	add_rule(out, w, "translate", "dnat %s to %s map @host_ip_ports", w->ip, w->key_ip);
 	add_rule(out, w, "translate", "dnat %s to " KEY_PORT " map @host_ports", w->ip);
 	add_rule(out, w, "translate", KEY_PORT " vmap @node_ports");
+}
+
+/* Most packets have no mark and need no entry. A chain of the type route repeats the route lookup. */
+static void add_saved_marks(const struct words *w, struct buf *out)
+{
+	static const char *const hooks[][2] = {
+		{ "mark_prerouting", "filter hook prerouting priority -99" },
+		{ "mark_output", "route hook output priority -99" },
+	};
+
+	buf_printf(out,
+		   "add map %s " TABLE " marks { typeof ct id : meta mark; size 262144; "
+		   "flags dynamic,timeout; timeout 5s; }\n",
+		   w->ip);
+	add_chain(out, w, "save_mark", NULL);
+	add_rule(out, w, "save_mark", "ct mark set ct mark or " MARK_SAVED);
+	add_rule(out, w, "save_mark", "meta mark != 0 update @marks { ct id : meta mark }");
+	add_chain(out, w, "restore_mark", NULL);
+	add_rule(out, w, "restore_mark", "ct mark set ct mark xor " MARK_SAVED " meta mark set 0");
+	add_rule(out, w, "restore_mark",
+		 "meta mark set ct id map @marks delete @marks { ct id : meta mark }");
+	for (size_t i = 0; i < ARRAY_SIZE(hooks); i++) {
+		add_chain(out, w, hooks[i][0], hooks[i][1]);
+		add_rule(out, w, hooks[i][0],
+			 "ct mark and " MARK_SAVED " != 0 "
+			 "ct status and (dnat | confirmed) == dnat goto restore_mark");
+	}
 }
 
 static void add_nat(const struct proxy_config *config, const struct words *w, struct buf *out)
@@ -220,6 +253,8 @@ static void add_nat(const struct proxy_config *config, const struct words *w, st
 	 */
 	add_rule(out, w, "nat_postrouting",
 		 "ct status dnat %s saddr . %s daddr @hairpin masquerade", w->ip, w->ip);
+	if (config->external_network)
+		return;
 	add_rule(out, w, "nat_postrouting",
 		 "%s saddr @own_pods %s daddr != @no_masquerade %s saddr != @global_pods "
 		 "fib daddr type != local masquerade",
@@ -249,7 +284,7 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 			 ip_text(&config->cluster_dns, dns));
 	/* Ports that a Service does not have, then unused cluster IPs. */
 	add_rule(out, w, "refuse", "%s daddr @cluster_ips reject", w->ip);
-	if (config->service_cidrs[v6] != NULL)
+	if (config->service_cidrs[v6] != NULL && !config->external_proxy)
 		add_rule(out, w, "refuse", "%s daddr %s drop", w->ip, config->service_cidrs[v6]);
 	add_chain(out, w, "source_ranges", NULL);
 	/* Matches the protocol field of the IP header: with l4proto in an interval set, nft 1.0.6
@@ -271,11 +306,18 @@ static void add_filter(const struct proxy_config *config, const struct words *w,
 	}
 	add_chain(out, w, "filter_input", "filter hook input priority filter - 5");
 	add_rule(out, w, "filter_input", "ct state new jump refuse");
+	if (config->external_proxy && config->dns_endpoint.len == (v6 ? 16 : 4))
+		add_rule(out, w, "filter_input", "ct status dnat %s daddr %s th dport %u " ADMIT,
+			 w->ip, ip_text(&config->dns_endpoint, dns), PROXY_DNS_PORT);
 	add_chain(out, w, "filter_forward", "filter hook forward priority filter - 5");
 	/* A packet that conntrack considers invalid is not translated back. The receiver would
 	 * answer with a reset and break the connection. Other traffic that this machine routes may be asymmetric, and passes. */
-	add_rule(out, w, "filter_forward", "ct state invalid %s saddr @no_masquerade drop", w->ip);
-	add_rule(out, w, "filter_forward", "ct state invalid %s daddr @own_pods drop", w->ip);
+	if (!config->external_proxy) {
+		add_rule(out, w, "filter_forward", "ct state invalid %s saddr @no_masquerade drop",
+			 w->ip);
+		add_rule(out, w, "filter_forward", "ct state invalid %s daddr @own_pods drop",
+			 w->ip);
+	}
 	add_rule(out, w, "filter_forward", "ct state new jump refuse");
 	add_admit(w, out);
 	add_rule(out, w, "filter_forward", "ct state new jump admit");
@@ -301,6 +343,8 @@ void proxy_table_commands(const struct proxy_config *config, bool v6, struct buf
 	 * the maps are flushed too. */
 	buf_printf(out, "flush table %s " TABLE "\n", w->ip);
 	add_maps(w, out);
+	if (!config->external_proxy)
+		add_saved_marks(w, out);
 	add_nat(config, w, out);
 	add_filter(config, w, v6, out);
 }
@@ -387,6 +431,7 @@ void proxy_chain_commands(const struct chain *c, const char *suffix, struct buf 
 
 	proxy_chain_name(c, name);
 	reset_chain(out, w, name);
+	add_rule(out, w, name, "jump save_mark");
 	if (c->affinity_s == 0) {
 		add_mark(w, c, name, out);
 		add_choice(w, c, name, out);

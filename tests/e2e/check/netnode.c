@@ -3,7 +3,7 @@
  * Wiring: the network of a node without the rest of an agent: agent/network over a client that
  * takes its objects from files. Runs in the node's network namespace.
  *
- *   netnode NODE ADDRESS DIR OBJECTS BACKEND RESOLV_CONF [CNI_CONF_DIR]
+ *   netnode NODE ADDRESS DIR OBJECTS BACKEND RESOLV_CONF [CNI_CONF_DIR [CNI [SERVICE_PROXY]]]
  *
  * OBJECTS holds services/, endpointslices/, nodes/ and others with a JSON file an object. If it does
  * not exist, watches get no answer, as without a master.
@@ -253,6 +253,12 @@ static void pod_command(struct control *c, bool is_add, const char *uid, const c
 		.name = arena_strdup(&add->arena, uid),
 		.netns = arena_strdup(&add->arena, netns == NULL ? "" : netns),
 	};
+	/* An address instead of a path: the runtime has connected the pod. */
+	if (netns != NULL && netns[0] != '/') {
+		snprintf(add->request.ips[0], sizeof(add->request.ips[0]), "%s", netns);
+		add->request.ip_count = 1;
+		add->request.netns = NULL;
+	}
 	if (file != NULL) {
 		struct buf text = { 0 };
 
@@ -411,7 +417,7 @@ int main(int argc, char **argv)
 					 .cluster_domain = "cluster.local" };
 	struct err *e;
 
-	if (argc < 7 || argc > 8) {
+	if (argc < 7 || argc > 10) {
 		fprintf(stderr,
 			"Usage: netnode NODE ADDRESS DIR OBJECTS host-gw|vxlan|auto RESOLV_CONF "
 			"[CNI_CONF_DIR]\n");
@@ -433,6 +439,9 @@ int main(int argc, char **argv)
 							: NETWORK_HOST_GW;
 	config.resolv_conf = argv[6];
 	config.cni_conf_dir = argv[7];
+	if (argc > 8 && strcmp(argv[8], "builtin") != 0)
+		config.cni = strcmp(argv[8], "chained") == 0 ? CNI_MODE_CHAINED : CNI_MODE_EXTERNAL;
+	config.external_proxy = argc > 9 && strcmp(argv[9], "external") == 0;
 	e = network_open(&config, &network);
 	if (e != NULL)
 		die(e);

@@ -134,6 +134,67 @@ TEST(cni_conf, check_and_the_result_for_del_need_version_0_4_0)
 	}
 }
 
+TEST(cni_conf, update_replaces_only_the_bridge)
+{
+	static const char own[] = "{\"plugins\":[{\"bridge\":\"cni0\",\"mtu\":1450}]}";
+	static const struct {
+		const char *present, *written;
+	} rows[] = {
+		{ "", own },
+		{ "{\"plugins\":[{\"bri", own },
+		{ "{\"plugins\":{\"a\":1}}", own },
+		{ own, "" },
+		{ "{\"plugins\":\r\n[{\"mtu\": 1450, \"bridge\":\"cni0\"},{\"type\":\"x\"}]}", "" },
+		{ "{\"plugins\":[{\"bridge\":\"cni0\"},{\"type\":\"x\"}]}",
+		  "{\"plugins\":[{\"bridge\":\"cni0\",\"mtu\":1450},{\"type\":\"x\"}]}" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct buf out = { 0 };
+
+		CHECK_INT(cni_conf_update(BYTES_STR(rows[i].present), BYTES_STR(own), &out),
+			  rows[i].written[0] != '\0');
+		CHECK_STR(text(&a, &out), rows[i].written);
+	}
+}
+
+TEST(cni_conf, a_pod_has_the_first_address_of_each_family_on_eth0)
+{
+	scoped_arena a = { 0 };
+	struct value result = proxy_world_json(
+		&a, "{'interfaces':[{'name':'net1','sandbox':'/n'},"
+		    "{'name':'eth0','sandbox':'/n'}],'ips':["
+		    "{'address':'10.0.0.1/8','interface':0},"
+		    "{'address':'10.0.0.2/8','interface':1},"
+		    "{'address':'10.0.0.3/8','interface':-1},{'address':'fd00::4/64'}]}");
+	char address[IP_TEXT_MAX];
+	struct ip ips[2];
+	size_t count;
+
+	CHECK_OK(cni_result_ips(&result, ips, ARRAY_SIZE(ips), &count));
+	CHECK_INT(count, 2);
+	CHECK_STR(ip_text(&ips[0], address), "10.0.0.2");
+	CHECK_STR(ip_text(&ips[1], address), "fd00::4");
+}
+
+TEST(cni_conf, annotations_go_to_plugins_that_ask)
+{
+	scoped_arena a = { 0 };
+	struct value annotations = proxy_world_json(&a, "{'k':'v'}");
+	struct value plugins = proxy_world_json(
+		&a, "[{},{'capabilities':{'io.kubernetes.cri.pod-annotations':true}}]");
+	const struct cni_conf conf = { .name = "n", .version = "1.0.0", .plugins = &plugins };
+	const struct cni_runtime runtime = { .annotations = &annotations };
+
+	for (size_t i = 0; i < 2; i++) {
+		struct buf out = { 0 };
+
+		cni_plugin_input(&a, &conf, i, NULL, &runtime, &out);
+		CHECK_INT(strstr(text(&a, &out), "annotations\":{\"k\":\"v\"}") != NULL, i == 1);
+	}
+}
+
 TEST(cni_conf, results_and_errors)
 {
 	struct ip ips[2];

@@ -274,3 +274,51 @@ TEST(endpoint_slice, labels_times_slices_are_limited)
 	CHECK(strstr(world_events(&w), "LabelsLeftOut") != NULL);
 	world_deinit(&w);
 }
+
+static void put_dns_node(struct world *w, const char *label, const char *address)
+{
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Node','metadata':{'name':'x','uid':'u',"
+		  "'labels':{'tripod.io/dns-endpoint':'%s'}},'status':{'addresses':["
+		  "{'type':'InternalIP','address':'10.0.0.1'},"
+		  "{'type':'InternalIP','address':'%s'}]}}",
+		  label, address);
+	world_run(w, 1000);
+}
+
+static void put_dns_service(struct world *w, const char *selector)
+{
+	world_put(w,
+		  "{'apiVersion':'v1','kind':'Service',"
+		  "'metadata':{'name':'kube-dns','namespace':'kube-system'},"
+		  "'spec':{'clusterIP':'fd00:96::a','selector':{%s}}}",
+		  selector);
+	world_run(w, 1000);
+}
+
+static const char *dns_endpoints(struct world *w)
+{
+	return world_field(w, SLICES, "kube-system", "kube-dns-u", "endpoints");
+}
+
+TEST(dns_endpoint, follows_label_address_and_selector)
+{
+	struct world w;
+
+	world_start(&w);
+	put_dns_service(&w, "");
+	put_dns_node(&w, "true", "fd00::1");
+	CHECK(strstr(dns_endpoints(&w), "fd00::1") != NULL);
+	put_dns_node(&w, "true", "fd00::2");
+	CHECK(strstr(dns_endpoints(&w), "fd00::2") != NULL);
+	fake_client_remove(&w.client, SLICES, "kube-system", "kube-dns-u");
+	world_run(&w, 1000);
+	CHECK(strstr(dns_endpoints(&w), "fd00::2") != NULL);
+	put_dns_service(&w, "'a':'b'");
+	CHECK_STR(dns_endpoints(&w), "");
+	put_dns_service(&w, "");
+	CHECK(strstr(dns_endpoints(&w), "fd00::2") != NULL);
+	put_dns_node(&w, "false", "fd00::2");
+	CHECK_STR(dns_endpoints(&w), "");
+	world_deinit(&w);
+}

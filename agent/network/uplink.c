@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: finds the interface of the node's addresses. Fails unless one interface has them all. */
+#include <errno.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <netinet/in.h>
+#include <unistd.h>
+
+#include "agent/network/uplink.h"
+#include "agent/network/wireguard/wireguard.h"
+
+#define VXLAN_BYTES 50 /* Overhead over IPv4. */
+#define V6_BYTES    20 /* By which IPv6 headers are longer. */
+
+/* The network of an address by its mask. */
+static void read_link(const struct sockaddr *mask, const struct ip *address, struct cidr *ret)
+{
+	struct ip bits;
+
+	*ret = (struct cidr){ 0 };
+	if (!ip_from_socket(mask, &bits) || bits.len != address->len)
+		return;
+	ret->ip = *address;
+	for (size_t i = 0; i < bits.len; i++) {
+		ret->ip.bytes[i] &= bits.bytes[i];
+		ret->bits = (uint8_t)(ret->bits + __builtin_popcount(bits.bytes[i]));
+	}
+}
+
+/* Returns the interface that has the address, and the network that it is in there. */
+static struct err *find_device(const char *address, char device[IF_NAMESIZE], struct cidr *ret_link)
+{
+	struct ifaddrs *list, *i;
+	struct ip expected, found;
+
+	device[0] = '\0';
+	if (!ip_parse(BYTES_STR(address), &expected))
+		return err_new(ERR_INVALID, "'%s' is not an IP address", address);
+	if (getifaddrs(&list) != 0)
+		return err_errno(errno, "cannot list the addresses of this node");
+	for (i = list; i != NULL; i = i->ifa_next)
+		if (ip_from_socket(i->ifa_addr, &found) && ip_cmp(&found, &expected) == 0 &&
+		    strcmp(i->ifa_name, "lo") != 0)
+			break;
+	if (i != NULL) {
+		snprintf(device, IF_NAMESIZE, "%s", i->ifa_name);
+		read_link(i->ifa_netmask, &expected, ret_link);
+	}
+	freeifaddrs(list);
+	if (device[0] == '\0')
+		return err_new(ERR_NOT_FOUND, "no interface has the node's address %s", address);
+	return NULL;
+}
+
+static struct err *find_devices(const struct network_config *c, struct uplink *u)
+{
+	const char *v4 = c->node_address, *v6 = c->node_address_v6;
+	char device[IF_NAMESIZE];
+
+	if (v4 != NULL)
+		TRY(find_device(v4, u->device, &u->links[0]));
+	if (v6 != NULL)
+		TRY(find_device(v6, device, &u->links[1]));
+	if (v4 == NULL)
+		memcpy(u->device, device, sizeof(device));
+	else if (v6 != NULL && strcmp(device, u->device) != 0)
+		return err_new(
+			ERR_INVALID,
+			"the node's addresses %s and %s are on different interfaces, %s and %s", v4,
+			v6, u->device, device);
+	return NULL;
+}
+
+/* A pod's packet must fit the link between nodes, including the headers of a tunnel. */
+static void find_mtu(const struct network_config *c, struct uplink *u)
+{
+	scoped_fd fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct ifreq request = { 0 };
+
+	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", u->device);
+	u->mtu = 1500;
+	if (fd >= 0 && ioctl(fd, SIOCGIFMTU, &request) == 0 && request.ifr_mtu > 0)
+		u->mtu = (unsigned)request.ifr_mtu;
+	if (network_has_vxlan(c->backend))
+		u->mtu -= VXLAN_BYTES + (c->node_address == NULL ? V6_BYTES : 0);
+	if (c->backend == NETWORK_WIREGUARD)
+		u->mtu = wireguard_mtu(u->mtu, c->node_address_v6 != NULL);
+}
+
+struct err *uplink_find(const struct network_config *config, struct uplink *ret)
+{
+	*ret = (struct uplink){ 0 };
+	TRY(find_devices(config, ret));
+	find_mtu(config, ret);
+	return NULL;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The interface with the node's addresses, used for routes to other nodes. */
+#ifndef AGENT_NETWORK_UPLINK_H
+#define AGENT_NETWORK_UPLINK_H
+
+#include <net/if.h>
+
+#include "agent/network/network.h"
+
+struct uplink {
+	char device[IF_NAMESIZE];
+	struct cidr links[2]; /* The networks of our IPv4 and IPv6 address on it. */
+	unsigned mtu;         /* For pod interfaces. */
+};
+struct err *uplink_find(const struct network_config *config, struct uplink *ret) MUST_CHECK;
+
+#endif
