@@ -27,6 +27,8 @@ store_libstore_a_SOURCES += \
 	store/history/history_timeline.c \
 	store/history/history_timeline_read.c \
 	store/history/history_write.c \
+	store/history/timeline_chunk.c \
+	store/history/timeline_chunk.h \
 	store/kv.c \
 	store/kv.h \
 	store/lease.c \

@@ -12,6 +12,7 @@
 #include "master/backup/key.h"
 #include "master/backup/records.h"
 #include "master/backup/s3_text.h"
+#include "store/history/timeline_chunk.h"
 #include "tests/fuzz/fuzz.h"
 
 #define SECRET BYTES_STR("a secret of the fuzz driver")
@@ -76,6 +77,21 @@ static void read_records(struct arena *a, struct bytes records)
 	(void)read_file(buf_bytes(&file));
 }
 
+/* Of the timeline, which a snapshot contains. */
+static void read_chunk(struct bytes in)
+{
+	struct timeline_chunk c = { 0 };
+	scoped_err struct err *e = timeline_chunk_decode(&c, in, (int64_t)in.len);
+	scoped_buf again = { 0 };
+
+	for (size_t i = 0; e == NULL && i < c.count; i++) {
+		timeline_entry_encode(&c.entries[i], &again);
+		ASSERT(c.entries[i].change.id == (int64_t)again.len);
+	}
+	ASSERT(e != NULL || bytes_eq(buf_bytes(&again), in));
+	timeline_chunk_deinit(&c);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -94,6 +110,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	case 'x':
 		while (s3_xml_next(&in, "Contents", &object))
 			ASSERT(strlen(s3_xml_text(&a, object, "Key")) <= object.len);
+		break;
+	case 't':
+		read_chunk(in);
 		break;
 	case 'f':
 		ASSERT(!read_file(in));

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Step: an entry is a header in little-endian, the user with a NUL, the key and the old value. */
+#include "store/history/timeline_chunk.h"
+
+#include <endian.h>
+
+#include "base/array.h"
+
+struct header {
+	uint64_t revision, old_revision, time_ms, applied_ms, undoes;
+	uint32_t user_len, key_len, value_len;
+	uint8_t type, origin;
+} __attribute__((packed));
+
+int64_t timeline_entry_time(const struct timeline_entry *e)
+{
+	return e->change.origin.time_ms != 0 ? e->change.origin.time_ms : e->applied_ms;
+}
+
+void timeline_entry_encode(const struct timeline_entry *e, struct buf *out)
+{
+	const struct timeline_change *c = &e->change;
+	size_t user_len = strlen(c->origin.user) + 1;
+	const struct header h = { .revision = htole64((uint64_t)c->revision),
+				  .old_revision = htole64((uint64_t)e->old_revision),
+				  .time_ms = htole64((uint64_t)c->origin.time_ms),
+				  .applied_ms = htole64((uint64_t)e->applied_ms),
+				  .undoes = htole64((uint64_t)c->origin.undoes),
+				  .user_len = htole32((uint32_t)user_len),
+				  .key_len = htole32((uint32_t)c->key.len),
+				  .value_len = htole32((uint32_t)e->old_value.len),
+				  .type = (uint8_t)c->type,
+				  .origin = (uint8_t)c->origin.type };
+
+	buf_add(out, &h, sizeof(h));
+	buf_add(out, c->origin.user, user_len);
+	buf_add(out, c->key.data, c->key.len);
+	buf_add(out, e->old_value.data, e->old_value.len);
+}
+
+static bool take_bytes(struct bytes *rest, size_t len, struct bytes *ret)
+{
+	if (len > rest->len)
+		return false;
+	*ret = BYTES(rest->data, len);
+	*rest = BYTES(rest->data + len, rest->len - len);
+	return true;
+}
+
+static bool take_entry(struct bytes *rest, struct timeline_entry *e)
+{
+	struct timeline_change *c = &e->change;
+	struct bytes head, user;
+	struct header h;
+
+	if (!take_bytes(rest, sizeof(h), &head))
+		return false;
+	memcpy(&h, head.data, sizeof(h));
+	if (h.type > TIMELINE_DELETED || !take_bytes(rest, le32toh(h.user_len), &user) ||
+	    strnlen((const char *)user.data, user.len) + 1 != user.len)
+		return false;
+	c->revision = (int64_t)le64toh(h.revision);
+	c->type = h.type;
+	c->origin = (Tripod__Log__Origin)TRIPOD__LOG__ORIGIN__INIT;
+	c->origin.type = h.origin;
+	c->origin.time_ms = (int64_t)le64toh(h.time_ms);
+	c->origin.undoes = (int64_t)le64toh(h.undoes);
+	c->origin.user = (char *)user.data;
+	e->applied_ms = (int64_t)le64toh(h.applied_ms);
+	e->old_revision = (int64_t)le64toh(h.old_revision);
+	return take_bytes(rest, le32toh(h.key_len), &c->key) &&
+	       take_bytes(rest, le32toh(h.value_len), &e->old_value);
+}
+
+struct err *timeline_chunk_decode(struct timeline_chunk *c, struct bytes from, int64_t last_id)
+{
+	struct bytes rest;
+
+	buf_reset(&c->bytes);
+	buf_add(&c->bytes, from.data, from.len);
+	rest = buf_bytes(&c->bytes);
+	c->after_id = c->last_id = 0;
+	c->count = 0;
+	do {
+		ARRAY_GROW(c->entries, c->count, c->cap);
+		if (!take_entry(&rest, &c->entries[c->count]))
+			return err_new(ERR_CORRUPT, "the timeline is damaged");
+		c->entries[c->count++].change.id = last_id - (int64_t)rest.len;
+	} while (rest.len > 0);
+	c->after_id = last_id - (int64_t)from.len;
+	c->last_id = last_id;
+	return NULL;
+}
+
+void timeline_chunk_deinit(struct timeline_chunk *c)
+{
+	buf_deinit(&c->bytes);
+	free(c->entries);
+}
