@@ -133,6 +133,8 @@ static void record_start_error(struct container_start *s, struct err *e)
 		}
 		c->phase = CONTAINER_EXITED;
 		container_count_exit(s->c);
+		if (s->restart == 0)
+			confine_count_error(w);
 		instance_cleanup(w, c->id, s->bundle, c->image_id);
 	}
 	err_free(e);

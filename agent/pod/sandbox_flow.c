@@ -124,6 +124,7 @@ static void report_failure(struct sandbox_flow *f, const struct err *e)
 		pod_worker_event(w, NULL, EVENT_WARNING, "FailedMount", "%s", e->message);
 		break;
 	case POD_CREATE_SANDBOX:
+		confine_count_error(w);
 		pod_worker_event(w, NULL, EVENT_WARNING, "FailedCreatePodSandBox",
 				 "Failed to create pod sandbox: %s", e->message);
 		break;
@@ -598,5 +599,7 @@ void flow_start(struct pod_worker *w, enum pod_action_type type)
 		w->record.start_ms = pod_worker_now(w);
 		report_soon(w);
 	}
+	if (type == POD_CREATE_SANDBOX && w->record.sandbox == SANDBOX_NONE)
+		confine_count_start(w);
 	flow_begin(f);
 }

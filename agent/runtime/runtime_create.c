@@ -18,9 +18,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/runtime/runtime_impl.h"
@@ -121,6 +123,23 @@ static struct err *parse_report(struct create_run *run)
 				    value_bytes(value_get(&line, "message")));
 }
 
+/*
+ * conmon's pipes belong to the node's root, which the runtime cannot change from a user namespace, so
+ * opening /dev/stdout would fail. Only those who may trace the process can reach them by a path.
+ */
+static void open_pipes_to_all(int pid)
+{
+	for (int fd = 0; fd <= STDERR_FILENO; fd++) {
+		scoped_free char *path = mem_printf("/proc/%d/fd/%d", pid, fd);
+		scoped_fd stream = open(path, O_PATH | O_CLOEXEC);
+		scoped_free char *held = mem_printf("/proc/self/fd/%d", stream);
+		struct statfs fs;
+
+		if (stream >= 0 && fstatfs(stream, &fs) == 0 && fs.f_type == PIPEFS_MAGIC)
+			chmod(held, 0666);
+	}
+}
+
 static void start_next(struct runtime_oci *r);
 
 static void report_creation(struct create_run *run)
@@ -132,6 +151,8 @@ static void report_creation(struct create_run *run)
 		e = parse_report(run);
 	if (e == NULL)
 		e = write_pids(run);
+	if (e == NULL && c->stage != NULL)
+		open_pipes_to_all(c->pid);
 	buf_deinit(&run->line);
 	free(run->ends);
 	run->r->creating--;

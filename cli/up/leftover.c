@@ -17,6 +17,7 @@
 #include "agent/fencing/guard_link.h"
 #include "agent/network/pod/netns_name.h"
 #include "agent/runtime/cgroup.h"
+#include "agent/runtime/userns/stage.h"
 #include "agent/volume/kubelet_paths.h"
 #include "base/array.h"
 #include "base/file.h"
@@ -64,6 +65,22 @@ struct err *host_unmount_below(const char *directory)
 	return NULL;
 }
 
+static struct err *remove_stages(const char *directory)
+{
+	scoped_arena a = { 0 };
+	DIR *pods = opendir(arena_printf(&a, "%s/pods", directory));
+	const struct dirent *entry;
+	struct err *e = NULL;
+
+	if (pods == NULL)
+		return NULL;
+	while (e == NULL && (entry = readdir(pods)) != NULL)
+		if (entry->d_name[0] != '.')
+			e = stage_remove(arena_printf(&a, STAGE_DIR "/%s", entry->d_name));
+	closedir(pods);
+	return e;
+}
+
 struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 {
 	struct guard_link *guard = NULL;
@@ -92,6 +109,8 @@ struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 	netns_names_remove(directory);
 	if (e == NULL)
 		e = kubelet_paths_prune(KUBELET_DEFAULT_DIR, directory);
+	if (e == NULL)
+		e = remove_stages(directory);
 	return e != NULL ? e : host_unmount_below(directory);
 }
 

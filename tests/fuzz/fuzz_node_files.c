@@ -3,7 +3,8 @@
  * Fuzz driver: text files that an agent reads. The first byte selects 'r' resolv.conf, 'h'
  * htpasswd, 'u' /etc/passwd and /etc/group of an image, 'm' /proc/self/mounts, 'i' a line of
  * mountinfo, 's' lxc_contexts, 'b' the sessions that birdc lists, 'q' a query for logs, or else an
- * environment file. Files that people write mean the same with CRLF line ends.
+ * environment file; 'k' is /etc/subuid and the saved IDs of a pod.
+ * Files that people write mean the same with CRLF line ends.
  */
 #include <sys/stat.h>
 #include <unistd.h>
@@ -183,6 +184,24 @@ static void check_log_query(struct arena *a, struct bytes request)
 		ASSERT(strncmp(q.options[i], "--", 2) == 0 && strchr(q.options[i], '=') != NULL);
 }
 
+/* No pod gets an ID of the node's own users, and what it gets can be saved. */
+static void check_id_ranges(struct bytes file, struct bytes crlf)
+{
+	struct id_range pool = { 0 }, other = { 0 }, range = { 0 };
+	scoped_buf saved = { 0 };
+
+	err_free(id_range_pool(file, file, ID_RANGE_UNIT, &pool));
+	err_free(id_range_pool(crlf, crlf, ID_RANGE_UNIT, &other));
+	ASSERT(pool.first == other.first && pool.count == other.count);
+	err_free(id_range_choose(pool, ID_RANGE_UNIT, NULL, 0, file.len, &range));
+	err_free(id_range_parse(file, &range));
+	if (range.count == 0)
+		return;
+	ASSERT(range.first >= ID_RANGE_UNIT && range.count <= UINT32_MAX - range.first);
+	id_range_write(range, &saved);
+	ASSERT(id_range_parse(buf_bytes(&saved), &other) == NULL && other.first == range.first);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -203,6 +222,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 'u':
 		check_users(&a, file, buf_bytes(&crlf));
+		break;
+	case 'k':
+		check_id_ranges(file, buf_bytes(&crlf));
 		break;
 	case 'm':
 		check_mounts(arena_text(&a, file));

@@ -15,6 +15,12 @@
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/userns/stage.h"
 #include "base/log.h"
+#include "base/metrics.h"
+
+METRIC_COUNTER(userns_starts, "kubelet_started_user_namespaced_pods_total",
+	       "[ALPHA] Attempts to start a pod with a user namespace");
+METRIC_COUNTER(userns_errors, "kubelet_started_user_namespaced_pods_errors_total",
+	       "[ALPHA] Sandboxes and first containers of such pods that failed to start");
 
 static bool is_built_in(const struct pods *p)
 {
@@ -160,4 +166,14 @@ const char *confine_stage(struct arena *a, const struct pod_worker *w, const cha
 		return NULL;
 	return id != NULL ? arena_printf(a, STAGE_DIR "/%s/%s", w->uid, id)
 			  : arena_printf(a, STAGE_DIR "/%s", w->uid);
+}
+
+void confine_count_start(const struct pod_worker *w)
+{
+	metric_add(&userns_starts, oci_has_own_users(&w->tree->pod));
+}
+
+void confine_count_error(const struct pod_worker *w)
+{
+	metric_add(&userns_errors, oci_has_own_users(&w->tree->pod));
 }

@@ -20,5 +20,8 @@ struct err *confine_assign_users(struct pod_worker *w) MUST_CHECK;
 struct disk_idmap confine_idmap(struct arena *a, const struct pod_worker *w);
 /* The stage (agent/runtime/userns/stage.h) of a container, or with id NULL of the pod; NULL = none. */
 const char *confine_stage(struct arena *a, const struct pod_worker *w, const char *id);
+/* For the metrics of pods with a user namespace. */
+void confine_count_start(const struct pod_worker *w);
+void confine_count_error(const struct pod_worker *w);
 
 #endif

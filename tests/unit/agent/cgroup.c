@@ -316,3 +316,20 @@ TEST(cgroup, moves_all_processes_but_its_own)
 	CHECK_OK(cgroup_move_others(&l, "/unit", "/monitors"));
 	check_file(test_dir(), "monitors/cgroup.procs", parent);
 }
+
+TEST(cgroup, pressure_is_known_for_the_files_that_exist)
+{
+	struct runtime_stats st = { 0 };
+
+	write_test_file(test_dir(), "cpu.pressure",
+			"some avg10=1.50 avg60=0.25 avg300=0.00 total=7\n");
+	write_test_file(test_dir(), "io.pressure",
+			"some avg10=0.00 avg60=0.00 avg300=0.00 total=9000000000\n"
+			"full avg10=0.00 avg60=0.00 avg300=2.00 total=8\n");
+	cgroup_pressure_read(test_dir(), ".pressure", &st);
+	CHECK(st.cpu_pressure.known && st.io_pressure.known && !st.memory_pressure.known);
+	CHECK(st.cpu_pressure.some.avg10 == 1.5 && st.cpu_pressure.some.avg60 == 0.25);
+	CHECK_INT(st.cpu_pressure.full.total_us, 0);
+	CHECK_INT(st.io_pressure.some.total_us, 9000000000);
+	CHECK(st.io_pressure.full.avg300 == 2 && st.io_pressure.full.total_us == 8);
+}
