@@ -90,9 +90,11 @@ static struct value make_source(struct arena *a, const struct value *volume)
 
 static struct value make_container(struct arena *a, const char *image)
 {
+	/* Not every busybox has find -delete. */
 	static const char *const command[] = {
 		"/bin/sh", "-ec",
-		"find /scrub -mindepth 1 -delete; left=`ls -A /scrub`; [ -z \"$left\" ]"
+		"find /scrub -mindepth 1 -maxdepth 1 -exec rm -rf {} +; "
+		"left=`ls -A /scrub`; [ -z \"$left\" ]"
 	};
 	struct value container = value_object(), mount = value_object();
 
