@@ -10,6 +10,12 @@ static const char iscsiadm[] =
 	"cd \"${0%/bin/*}\" || exit 9\n"
 	"echo \"$*\" >>calls\n"
 	"[ ! -e refuse ] || case \"$*\" in *\"$(cat refuse)\"*) echo \"cannot $*\"; exit 8;; esac\n"
+	/* The command in the file `race` works, but meets a changing database. */
+	"[ ! -e race ] || case \"$*\" in *\"$(cat race)\"*)\n"
+	"	if [ ! -e raced ]; then : >raced; trap 'exit 6' EXIT\n"
+	"	else rm race raced; case \"$*\" in *login) exit 15;; *logout) exit 21;; esac\n"
+	"	fi;;\n"
+	"esac\n"
 	"case \"$*\" in\n"
 	"*'-o show') cat iface;;\n"
 	"*'discoverydb '*'-o new'|*'discoverydb '*'-o delete')\n"
@@ -40,12 +46,6 @@ static const char iscsiadm[] =
 	"	for f in port persistent_port; do echo \"${portal##*:}\" >$c/$f; done\n"
 	"	: >sys/class/scsi_host/host$n/scan; : >sys/block/sd$n/device/delete\n"
 	"	[ -e dev/sd$n ] || : >dev/sd$n;;\n"
-	"esac\n"
-	/* The command in the file `race` works, but meets a changing database. */
-	"[ ! -e race ] || case \"$*\" in *\"$(cat race)\"*)\n"
-	"	[ -e raced ] || { : >raced; exit 6; }\n"
-	"	rm race raced\n"
-	"	case \"$*\" in *--login) exit 15;; *--logout) exit 21;; esac;;\n"
 	"esac\n";
 
 static const char *path_of(struct arena *a, const char *path)
