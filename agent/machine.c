@@ -17,6 +17,7 @@
 #include "agent/bgp/bgp.h"
 #include "agent/csi/csi_mounts.h"
 #include "agent/csi/csi_plugins.h"
+#include "agent/devices/devices.h"
 #include "agent/eviction/eviction.h"
 #include "agent/fencing/fencing.h"
 #include "agent/image/image.h"
@@ -68,6 +69,7 @@ struct machine {
 	struct pod_volumes *volumes;
 	struct local_paths *local_paths; /* NULL: disabled. */
 	struct pod_fencer *fencer;
+	struct devices *devices;
 	struct pods *pods;
 	struct static_pods *static_pods;
 	struct eviction *eviction;
@@ -319,6 +321,35 @@ static const char *get_kubelet_dir(const struct machine_config *c)
 	return c->kubelet_dir[0] != '\0' ? c->kubelet_dir : NULL;
 }
 
+static void open_devices(struct machine *m)
+{
+	const struct machine_config *c = &m->config;
+
+	m->devices = devices_open(&(struct devices_config){
+		.loop = c->loop,
+		.client = c->client,
+		.node = c->name,
+		.dir = join_path(m, c->dir, "devices"),
+		.kubelet = get_kubelet_dir(c),
+		.cdi = { .runtime = arena_strdup(&m->arena, machine_runtime_version(m)) },
+		.on_capacity = on_change,
+		.data = m });
+}
+
+static struct err *on_plugin(void *data, const struct plugin_info *info)
+{
+	struct machine *m = data;
+
+	return devices_register(m->devices, info);
+}
+
+static void on_plugin_gone(void *data, const char *socket)
+{
+	struct machine *m = data;
+
+	devices_deregister(m->devices, socket);
+}
+
 static void open_csi(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
@@ -332,6 +363,8 @@ static void open_csi(struct machine *m)
 							       .node = c->name,
 							       .kubelet = dir,
 							       .on_refused = on_driver_refused,
+							       .on_other = on_plugin,
+							       .on_other_gone = on_plugin_gone,
 							       .data = m });
 	m->csi_mounts =
 		csi_mounts_open(&(struct csi_mounts_config){ .loop = c->loop,
@@ -480,6 +513,7 @@ static struct err *open_pods(struct machine *m)
 						      .volumes = m->volumes,
 						      .network = network_pods(m->network),
 						      .fencer = m->fencer,
+						      .devices = devices_for_pods(m->devices),
 						      .dir = c->dir,
 						      .node_name = c->name,
 						      .host_ips = { c->address, c->other_address },
@@ -589,8 +623,10 @@ static struct err *open_all(struct machine *m)
 	open_bgp(m);
 	open_ingress(m);
 	open_fencing(m);
+	open_devices(m);
 	TRY(open_storage(m));
 	TRY(open_pods(m));
+	devices_set_pods(m->devices, m->pods);
 	m->static_pods =
 		static_pods_open(&(struct static_pods_config){ .loop = m->config.loop,
 							       .client = m->config.client,
@@ -660,6 +696,7 @@ static void close_next(struct machine *m)
 	CLOSE_IF_OPEN(m, volumes, volumes_close);
 	CLOSE_IF_OPEN(m, csi_mounts, csi_mounts_close);
 	CLOSE_IF_OPEN(m, csi_plugins, csi_plugins_close);
+	CLOSE_IF_OPEN(m, devices, devices_close);
 	CLOSE_IF_OPEN(m, images_socket, images_socket_close);
 	CLOSE_IF_OPEN(m, images, images_close);
 	CLOSE_IF_OPEN(m, fencer, fencing_close);
@@ -684,6 +721,8 @@ void machine_close(struct machine *m, void (*closed)(void *data), void *data)
 {
 	m->closed = closed;
 	m->closed_data = data;
+	if (m->devices != NULL)
+		devices_set_pods(m->devices, NULL);
 	if (m->images != NULL)
 		clock_timer_stop(&m->collect);
 	close_next(m);
@@ -739,6 +778,7 @@ void machine_set_node(struct machine *m, const struct value *node)
 	volumes_set_node(m->volumes, node);
 	if (m->csi_plugins != NULL)
 		csi_plugins_set_node(m->csi_plugins, node);
+	devices_set_node(m->devices, node);
 	agent_pods_set_node(m->pods, node);
 	static_pods_set_node(m->static_pods, node);
 }
@@ -799,6 +839,7 @@ void machine_state(struct machine *m, struct node_state *ret)
 		ret->not_ready = "the provided images are being imported";
 	ret->setup_missing = setup_message(&m->setup, &m->state);
 	ret->images = list_images(m);
+	ret->devices = devices_capacity(m->devices, &m->state);
 	ret->volumes_in_use = list_volumes(m);
 }
 

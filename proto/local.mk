@@ -154,6 +154,12 @@ pb_c += csi/node csi/registration
 EXTRA_DIST += proto/csi/node.proto proto/csi/registration.proto
 nodist_proto_libproto_a_SOURCES += proto/out/csi/node.pb-c.c proto/out/csi/registration.pb-c.c
 
+# ---- kubelet/: device plugins, DRA drivers and the pod resources API ----
+pb_c += kubelet/device_plugin kubelet/dra kubelet/pod_resources
+EXTRA_DIST += proto/kubelet/device_plugin.proto proto/kubelet/dra.proto proto/kubelet/pod_resources.proto
+nodist_proto_libproto_a_SOURCES += \
+	proto/out/kubelet/device_plugin.pb-c.c proto/out/kubelet/dra.pb-c.c proto/out/kubelet/pod_resources.pb-c.c
+
 # ---- tripod/state: the cluster's state over gRPC ----
 pb_c += tripod/state google/protobuf/any
 # For clients: everything that the service's messages import or contain.

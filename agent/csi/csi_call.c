@@ -47,6 +47,10 @@ static void on_message(struct grpc_client_call *c, struct bytes packed)
 {
 	struct csi_call *call = grpc_client_call_data(c);
 
+	if (call->on_message != NULL) {
+		call->on_message(call, packed);
+		return;
+	}
 	buf_reset(&call->answer);
 	buf_add(&call->answer, packed.data, packed.len);
 }
@@ -91,6 +95,7 @@ void csi_call_start(struct loop *loop, struct list *running, struct csi_call *ca
 		.data = call
 	};
 	scoped_free char *address = mem_printf("unix:%s", call->socket);
+	const uint64_t timeout_ms = call->timeout_ms != 0 ? call->timeout_ms : CALL_MS;
 	struct grpc_client_call *c;
 
 	call->answer = (struct buf){ 0 };
@@ -105,8 +110,8 @@ void csi_call_start(struct loop *loop, struct list *running, struct csi_call *ca
 		loop_later(loop, &call->later, on_refused);
 		return;
 	}
-	c = grpc_client_call(call->client, call->method,
-			     call->timeout_ms != 0 ? call->timeout_ms : CALL_MS, &ops, call);
+	c = grpc_client_call(call->client, call->method, call->on_message != NULL ? 0 : timeout_ms,
+			     &ops, call);
 	ASSERT(c != NULL);
 	grpc_client_send(c, request);
 	grpc_client_half_close(c);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One unary gRPC call to a plugin's Unix socket, on a connection of its own, so that a restarted
+ * One gRPC call to a plugin's Unix socket, on a connection of its own, so that a restarted
  * plugin needs no special care. The loop's thread.
  */
 #ifndef AGENT_CSI_CSI_CALL_H
@@ -18,6 +18,8 @@ struct csi_call {
 	 * call; e NULL = success.
 	 */
 	void (*done)(struct csi_call *call, struct bytes answer, const struct err *e);
+	/* For a stream of responses, which has no timeout and an empty answer. NULL: a unary call. */
+	void (*on_message)(struct csi_call *call, struct bytes message);
 	/* Private. */
 	struct list link; /* In the list of csi_call_start. */
 	struct grpc_client *client;

@@ -5,6 +5,7 @@
  *   FOUND -> (GetInfo) -> NAMED -> (NodeGetCapabilities) -> ABLE -> (NodeGetInfo) -> KNOWN
  *     -> PUBLISHING: labels and annotation of the Node, CSINode -> (NotifyRegistrationStatus) -> READY
  *   the socket disappears -> GONE -> PUBLISHING without it -> forgotten
+ *   FOUND -> (GetInfo) -> another type: on_other -> (NotifyRegistrationStatus) -> FOREIGN
  *   READY -> (CSIDriver, NodeGetInfo) -> CSINode, if the number of volumes is another
  *
  * A failure starts over after a back-off. A driver that was restarted has another socket and registers
@@ -97,8 +98,8 @@ static void plugin_free(struct plugin *g)
 
 static void fail_plugin(struct plugin *g, const char *what, const struct err *e)
 {
-	log_warn("cannot register a CSI driver yet", LOG_STR("socket", g->path),
-		 LOG_STR("step", what), LOG_ERR(e));
+	log_warn("cannot register a plugin yet", LOG_STR("socket", g->path), LOG_STR("step", what),
+		 LOG_ERR(e));
 	g->state = FAILED;
 	g->wait_ms = min(max(g->wait_ms * 2, (uint64_t)RETRY_MS), (uint64_t)RETRY_MS_MAX);
 	g->retry_ms = loop_now_ms(g->all->config.loop) + g->wait_ms;
@@ -129,14 +130,52 @@ static void *read_answer(struct plugin *g, const ProtobufCMessageDescriptor *typ
 	return m;
 }
 
+static void on_other_notified(struct csi_call *call, struct bytes answer, const struct err *e)
+{
+	struct plugin *g = container_of(call, struct plugin, call);
+
+	(void)answer;
+	g->busy = false;
+	if (e != NULL)
+		fail_plugin(g, call->method, e);
+	tick_plugin(g);
+}
+
+static void register_other(struct plugin *g, const Pluginregistration__PluginInfo *from)
+{
+	Pluginregistration__RegistrationStatus status =
+		PLUGINREGISTRATION__REGISTRATION_STATUS__INIT;
+	const struct csi_plugins_config *config = &g->all->config;
+	const struct plugin_info info = {
+		.socket = g->path,
+		.type = from->type,
+		.name = from->name,
+		.endpoint = from->endpoint[0] != '\0' ? from->endpoint : g->path,
+		.versions = from->supported_versions,
+		.version_count = from->n_supported_versions,
+	};
+	scoped_err struct err *e = config->on_other(config->data, &info);
+
+	g->state = FOREIGN;
+	status.plugin_registered = e == NULL;
+	if (e != NULL) {
+		log_warn("refusing a plugin", LOG_STR("socket", g->path), LOG_ERR(e));
+		status.error = (char *)e->message;
+	}
+	ask_plugin(g, g->path, "/pluginregistration.Registration/NotifyRegistrationStatus",
+		   &status.base, on_other_notified);
+}
+
 static void on_info(struct csi_call *call, struct bytes answer, const struct err *e)
 {
 	struct plugin *g = container_of(call, struct plugin, call);
 	Pluginregistration__PluginInfo *info =
 		read_answer(g, &pluginregistration__plugin_info__descriptor, answer, e);
 
-	if (info != NULL && (strcmp(info->type, "CSIPlugin") != 0 || info->name[0] == '\0' ||
-			     strchr(info->name, '/') != NULL)) {
+	if (info != NULL && strcmp(info->type, "CSIPlugin") != 0) {
+		if (!g->gone && !g->all->closing)
+			register_other(g, info);
+	} else if (info != NULL && (info->name[0] == '\0' || strchr(info->name, '/') != NULL)) {
 		g->state = FOREIGN;
 	} else if (info != NULL) {
 		free(g->name);
@@ -651,6 +690,8 @@ static void on_scan(struct loop_timer *timer)
 	LIST_FOR_SAFE(l, &p->plugins) {
 		struct plugin *g = container_of(l, struct plugin, link);
 
+		if (!g->gone && !g->present)
+			p->config.on_other_gone(p->config.data, g->path);
 		g->gone |= !g->present;
 		tick_plugin(g);
 	}

@@ -11,6 +11,14 @@
 #include "api/machinery/value.h"
 #include "net/loop/loop.h"
 
+/* What a plugin says about itself. Borrowed for a call. */
+struct plugin_info {
+	const char *socket; /* In plugins_registry. */
+	const char *type, *name, *endpoint;
+	char *const *versions;
+	size_t version_count;
+};
+
 struct csi_plugins;
 struct csi_plugins_config {
 	struct loop *loop;
@@ -20,6 +28,9 @@ struct csi_plugins_config {
 	const char *kubelet; /* "/var/lib/kubelet" */
 	void (*on_refused)(void *data,
 			   const char *message); /* A driver is not registered. May be NULL. */
+	/* A plugin of another type has appeared, perhaps again; it is told the result. */
+	struct err *(*on_other)(void *data, const struct plugin_info *info);
+	void (*on_other_gone)(void *data, const char *socket);
 	void *data;
 };
 struct csi_plugins *csi_plugins_open(const struct csi_plugins_config *config);

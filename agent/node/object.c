@@ -143,6 +143,16 @@ static void add_extended_resources(struct arena *a, const struct value *node,
 	}
 }
 
+static void add_devices(struct arena *a, const struct value *devices, const char *part,
+			struct value *status)
+{
+	const struct value *counts = value_get(devices, part);
+
+	for (size_t i = 0; i < value_count(counts); i++)
+		value_set_key(a, value_get(status, part), member_key(&counts->members[i]),
+			      counts->members[i].value);
+}
+
 static struct value build_node_info(struct arena *a, const struct node_identity *id,
 				    const struct node_facts *f)
 {
@@ -324,6 +334,8 @@ static struct value build_status(struct arena *a, const struct value *node,
 	add_extended_resources(a, node,
 			       value_set(a, &v, "allocatable", build_resources(a, f, true)));
 	value_set(a, &v, "capacity", build_resources(a, f, false));
+	add_devices(a, s->devices, "allocatable", &v);
+	add_devices(a, s->devices, "capacity", &v);
 	value_set(a, &v, "conditions", build_conditions(a, node, s, now_ms));
 	if (id->port != 0)
 		value_set(a,

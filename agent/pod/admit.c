@@ -60,9 +60,21 @@ static int64_t to_amount(const struct quantity *q, struct bytes resource)
 	return bytes_eq_str(resource, "cpu") ? quantity_milli(q) : quantity_value(q);
 }
 
+/* An extended resource that a ResourceClaim provides takes nothing of the node's (KEP-5004). */
+static struct quantity get_request(const struct value *pod, struct bytes resource)
+{
+	const struct value *list =
+		value_path(pod, "status.extendedResourceClaimStatus.requestMappings");
+
+	for (size_t i = 0; i < value_count(list); i++)
+		if (bytes_eq(value_bytes(value_get(value_at(list, i), "resourceName")), resource))
+			return (struct quantity){ 0 };
+	return oci_pod_resource(pod, "requests", resource);
+}
+
 int64_t admit_request(const struct value *pod, struct bytes resource)
 {
-	struct quantity request = oci_pod_resource(pod, "requests", resource);
+	struct quantity request = get_request(pod, resource);
 
 	return to_amount(&request, resource);
 }
@@ -113,13 +125,13 @@ static bool has_room(const struct value *pod, const struct value *node,
 	/* An extended resource that the node does not know is managed by a scheduler extender. */
 	if (v == NULL && memchr(name.data, '/', name.len) != NULL)
 		return true;
-	request = oci_pod_resource(pod, "requests", name);
+	request = get_request(pod, name);
 	if (request.nano == 0)
 		return true;
 	if (v != NULL)
 		err_free(quantity_parse(value_bytes(v), &capacity));
 	for (size_t i = 0; i < count; i++) {
-		struct quantity q = oci_pod_resource(others[i], "requests", name);
+		struct quantity q = get_request(others[i], name);
 
 		quantity_add(&used, &q);
 	}
@@ -265,10 +277,6 @@ static bool check_supported(const struct value *pod, struct admit_refusal *ret)
 	const struct value *spec = value_get(pod, "spec");
 
 	ret->reason = "UnexpectedAdmissionError";
-	if (value_count(value_get(spec, "resourceClaims")) > 0) {
-		ret->message = "this node has no drivers for resourceClaims";
-		return false;
-	}
 	if (value_bytes(value_get(spec, "runtimeClassName")).len > 0) {
 		ret->message = "runtimeClassName is not supported: Tripod runs all pods of a node "
 			       "with one runtime";

@@ -173,6 +173,8 @@ static struct err *build_environment(struct container_start *s, struct env_list 
 						"cannot construct envvars");
 	services_env(w->pods->services, &s->a, w->ns, links == NULL || value_true(links),
 		     &services);
+	/* Like those of Services, they replace the image's variables but not the pod's. */
+	container_grant_add_env(s, &services);
 	return env_build(&s->a, &in, ret, ret_seen);
 }
 
@@ -397,6 +399,7 @@ struct err *container_config_write(struct container_start *s)
 	TRY(build_mounts(s, &seen, &list, &in.mount_count));
 	in.env = (const char *const *)env.items;
 	in.mounts = list;
+	TRY(container_grant_add(s, &in));
 	in.cwd = dir[0] != '\0' ? dir
 		 : s->rootfs.config.working_dir != NULL && s->rootfs.config.working_dir[0] != '\0'
 			 ? s->rootfs.config.working_dir

@@ -301,6 +301,7 @@ static struct err *read_files(struct container_start *s)
 	TRY(container_user_check(&s->tree->pod, s->spec, s->rootfs.config.user, &s->user));
 	if (value_true(value_path(s->spec, "securityContext.privileged")))
 		TRY(oci_devices_read(&s->a, &s->devices, &s->device_count));
+	TRY(container_grant_read(s));
 	TRY(container_env_files_read(s));
 	TRY(container_image_volumes_copy(s));
 	TRY(confine_choose_profile(s));
@@ -442,6 +443,7 @@ static void on_mounted(struct pod_rootfs_request *request, struct err *e)
 		container_start_fail(s, "CreateContainerConfigError", e);
 		return;
 	}
+	container_grant_find(s);
 	sm_move(&s->sm, START_FILES);
 	loop_job_submit(worker_of(s)->pods->config.loop, &s->job, run_read_files, on_files);
 }
@@ -623,6 +625,8 @@ void container_start(struct container_run *run)
 
 	/* The last start or stop has not finished; pod_step requests the start again. */
 	if (run->start != NULL || run->stop != NULL || !bundle_is_free(run))
+		return;
+	if (!pod_devices_pre_start(w, run->name))
 		return;
 	if (c->phase == CONTAINER_EXITED)
 		crash_next(c, pod_worker_now(w));

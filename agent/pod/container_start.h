@@ -5,6 +5,7 @@
 #define AGENT_POD_CONTAINER_START_H
 
 #include "agent/pod/env.h"
+#include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/pod/user.h"
 #include "base/sm.h"
@@ -55,6 +56,7 @@ struct container_start {
 	const char *apparmor; /* NULL = no profile. */
 	struct oci_device *devices;
 	size_t device_count;
+	struct container_grant grant;
 	/* The image's VOLUMEs. */
 	struct oci_mount *own_volumes;
 	size_t own_volume_count;

@@ -37,6 +37,8 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/log_place.h \
 	agent/pod/manager.c \
 	agent/pod/pod.h \
+	agent/pod/pod_devices.c \
+	agent/pod/pod_devices.h \
 	agent/pod/pod_fencer.h \
 	agent/pod/pod_files.c \
 	agent/pod/pods_impl.h \

@@ -168,8 +168,9 @@ struct pods_config {
 	struct pod_images *images;
 	struct pod_volumes *volumes;
 	struct pod_network *network;
-	struct pod_fencer *fencer; /* pod_fencer.h; NULL rejects pods that ask for fencing. */
-	const char *dir;           /* Absolute path. */
+	struct pod_devices *devices; /* pod_devices.h; NULL = none. */
+	struct pod_fencer *fencer;   /* pod_fencer.h; NULL rejects pods that ask for fencing. */
+	const char *dir;             /* Absolute path. */
 	const char *node_name;
 	const char *host_ips[POD_IPS_MAX]; /* Addresses of the node; NULL = none. */
 	const char *cgroup;                /* "/tripod/agent-1": parent of all pods' cgroups. */

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #define LOG_COMPONENT "pods"
+#include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/pod/status.h"
 #include "base/log.h"
@@ -265,6 +266,11 @@ static void send_delete(struct pod_report *r)
 	send_call(r, "delete", "", CLIENT_JSON, on_deleted);
 }
 
+static bool delays_end(const struct pod_worker *w)
+{
+	return pod_fenced_has_volumes(w) || pod_has_claims(w);
+}
+
 /* Computes the status into the arena that does not hold the accepted one. Returns whether they
  * differ. */
 static bool make_status(struct pod_report *r)
@@ -282,11 +288,12 @@ static bool make_status(struct pod_report *r)
 					  .pod = &w->tree->pod,
 					  .record = &w->record,
 					  .previous = known_status(r),
-					  .delays_end = pod_fenced_has_volumes(w),
+					  .delays_end = delays_end(w),
 					  .host_ips = { config->host_ips[0], config->host_ips[1] },
 					  .runtime = config->runtime_name,
 					  .now_ms = pod_worker_now(w) });
 
+		pod_devices_add_health(w, &scratch, known_status(r), &made);
 		r->status[to] = value_copy_deep(&r->arenas[to], &made);
 	}
 	r->made = to;
@@ -321,6 +328,6 @@ static void send_next(struct pod_report *r)
 		send_call(r, "patch", "status", CLIENT_STRATEGIC_PATCH, on_patched);
 		return;
 	}
-	if (r->deleting && !pod_fenced_has_volumes(w))
+	if (r->deleting && !delays_end(w))
 		send_delete(r);
 }

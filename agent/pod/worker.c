@@ -14,6 +14,7 @@
 
 #define LOG_COMPONENT "pods"
 #include "agent/disk/remove.h"
+#include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/volume/volume_plan.h"
 #include "api/machinery/codec/codec.h"
@@ -500,6 +501,11 @@ static bool needs_lease(enum pod_action_type type)
 	return type == POD_SET_UP_VOLUMES || type == POD_CREATE_SANDBOX || type == POD_START;
 }
 
+static bool needs_devices(enum pod_action_type type)
+{
+	return type == POD_CREATE_SANDBOX || type == POD_START;
+}
+
 static void execute_action(struct pod_worker *w, const struct pod_action *action)
 {
 	struct pod_container *c = action->container;
@@ -607,6 +613,7 @@ static void on_later(struct loop_later *later)
 	struct pod_worker *w = container_of(later, struct pod_worker, later);
 	struct pod_actions actions;
 	int64_t now = pod_worker_now(w), resize_ms;
+	bool has_devices;
 
 	if (pod_worker_closing(w))
 		return;
@@ -626,6 +633,7 @@ static void on_later(struct loop_later *later)
 	if (pod_worker_awaits_victims(w)) /* pods_capacity_changed wakes it. */
 		return;
 	cancel_volumes(w);
+	has_devices = pod_devices_update(w);
 	resize_ms = pod_worker_resize(w);
 	pod_step(&w->tree->pod, &w->record, now, &actions);
 	loop_timer_stop(&w->wake);
@@ -634,7 +642,8 @@ static void on_later(struct loop_later *later)
 	if (actions.wake_ms != 0)
 		loop_timer_start(&w->wake, (uint64_t)max(actions.wake_ms - now, 1));
 	for (size_t i = 0; i < actions.count; i++)
-		execute_action(w, &actions.items[i]);
+		if (has_devices || !needs_devices(actions.items[i].type))
+			execute_action(w, &actions.items[i]);
 }
 
 static void on_wake(struct loop_timer *timer)

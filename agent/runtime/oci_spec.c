@@ -12,6 +12,7 @@
 
 #include <strings.h>
 
+#include "agent/runtime/oci_grant.h"
 #include "api/machinery/codec/json.h"
 
 /* In the order of linux/capability.h. */
@@ -641,6 +642,7 @@ struct err *oci_spec_write(struct arena *a, const struct oci_spec_input *in, str
 			  value_path(in->container, "securityContext.readOnlyRootFilesystem"))));
 	write_mounts(a, in, &spec);
 	TRY(write_linux(a, in, capabilities, &spec));
+	oci_grant_apply(a, in->grant, &spec);
 	json_write(out, &spec);
 	return NULL;
 }

@@ -72,6 +72,7 @@ struct oci_spec_input {
 	const char *apparmor;        /* Name of a profile; NULL = none. */
 	struct id_range users;
 	int64_t swap_bytes;
+	const struct oci_grant *grant; /* oci_grant.h; may be NULL. */
 	struct oci_host host;
 	struct selinux_labels selinux;
 };

@@ -503,8 +503,6 @@ TEST(admit, refusals)
 		{ POD("\"runtimeClassName\":\"gvisor\""), POD(""), "UnexpectedAdmissionError",
 		  "runtimeClassName is not supported: Tripod runs all pods of a node with one "
 		  "runtime" },
-		{ POD("\"resourceClaims\":[{\"name\":\"r\"}]"), POD(""), "UnexpectedAdmissionError",
-		  "this node has no drivers for resourceClaims" },
 		{ POD("\"os\":{\"name\":\"windows\"}"), POD(""), "PodOSNotSupported",
 		  "Failed to admit pod as the OS field doesn't match node OS" },
 	};

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Step: reads the claims and extended resources of a pod. */
+#include "agent/devices/requests.h"
+
+#include "api/machinery/metadata.h"
+#include "base/array.h"
+#include "base/map.h"
+
+const struct value *requests_container(const struct value *pod, size_t index)
+{
+	const struct value *init = value_path(pod, "spec.initContainers");
+
+	if (index < value_count(init))
+		return value_at(init, index);
+	return value_at(value_path(pod, "spec.containers"), index - value_count(init));
+}
+
+bool requests_container_ends(const struct value *pod, size_t index)
+{
+	const struct value *init = value_at(value_path(pod, "spec.initContainers"), index);
+
+	return init != NULL && !value_is(value_get(init, "restartPolicy"), "Always");
+}
+
+static bool is_same(const struct value *a, const struct value *b)
+{
+	return bytes_eq(value_bytes(a), value_bytes(b));
+}
+
+static const struct value *find_item(const struct value *list, const char *key,
+				     const struct value *wanted)
+{
+	for (size_t i = 0; i < value_count(list); i++)
+		if (is_same(value_get(value_at(list, i), key), wanted))
+			return value_at(list, i);
+	return NULL;
+}
+
+bool requests_is_claimed(const struct value *pod, const struct value *container,
+			 struct bytes resource)
+{
+	const struct value *list =
+		value_path(pod, "status.extendedResourceClaimStatus.requestMappings");
+
+	for (size_t i = 0; i < value_count(list); i++) {
+		const struct value *m = value_at(list, i);
+
+		if (is_same(value_get(m, "containerName"), value_get(container, "name")) &&
+		    bytes_eq(value_bytes(value_get(m, "resourceName")), resource))
+			return true;
+	}
+	return false;
+}
+
+size_t requests_claim_count(const struct value *pod)
+{
+	return value_count(value_path(pod, "spec.resourceClaims")) +
+	       (value_path(pod, "status.extendedResourceClaimStatus") != NULL);
+}
+
+/* The part of the pod that has resourceClaimName for an item of spec.resourceClaims. */
+static const struct value *find_source(const struct value *pod, const struct value *item)
+{
+	if (value_get(item, "resourceClaimName") != NULL)
+		return item;
+	return find_item(value_path(pod, "status.resourceClaimStatuses"), "name",
+			 value_get(item, "name"));
+}
+
+struct err *requests_claim(struct arena *a, const struct value *pod, size_t index,
+			   struct pod_claim *ret)
+{
+	const struct value *item = value_at(value_path(pod, "spec.resourceClaims"), index);
+	const struct value *source =
+		item != NULL ? find_source(pod, item)
+			     : value_path(pod, "status.extendedResourceClaimStatus");
+	const struct value *name = value_get(source, "resourceClaimName");
+
+	ret->name = name != NULL ? value_cstr(a, name) : NULL;
+	ret->generated = item != NULL && source != item;
+	if (source == NULL)
+		return err_new(ERR_NOT_FOUND, "the ResourceClaim for \"%s\" is not created yet",
+			       value_cstr(a, value_get(item, "name")));
+	return NULL;
+}
+
+struct err *requests_check_claim(const struct value *pod, const struct pod_claim *wanted,
+				 const struct value *claim)
+{
+	const struct value *uid = value_path(pod, "metadata.uid");
+	const struct value *owner =
+		find_item(value_path(claim, "metadata.ownerReferences"), "uid", uid);
+
+	if (wanted->generated && !value_true(value_get(owner, "controller")))
+		return err_new(ERR_FORBIDDEN, "ResourceClaim %s was not created for the pod",
+			       wanted->name);
+	if (value_path(claim, "status.allocation") == NULL)
+		return err_new(ERR_CONFLICT, "ResourceClaim %s is not allocated", wanted->name);
+	if (find_item(value_path(claim, "status.reservedFor"), "uid", uid) == NULL)
+		return err_new(ERR_FORBIDDEN, "ResourceClaim %s is not reserved for the pod",
+			       wanted->name);
+	return NULL;
+}
+
+size_t requests_claim_uses(struct arena *a, const struct value *pod, const struct value *container,
+			   struct claim_use **ret)
+{
+	const struct value *claims = value_path(container, "resources.claims");
+	const struct value *extended = value_path(pod, "status.extendedResourceClaimStatus");
+	const struct value *mappings = value_get(extended, "requestMappings");
+	struct claim_use *uses =
+		arena_alloc(a, (value_count(claims) + value_count(mappings) + 1) * sizeof(*uses));
+	size_t n = 0;
+
+	for (size_t i = 0; i < value_count(claims); i++) {
+		const struct value *name = value_get(value_at(claims, i), "name");
+		const struct value *item =
+			find_item(value_path(pod, "spec.resourceClaims"), "name", name);
+		const char *request = value_cstr(a, value_get(value_at(claims, i), "request"));
+
+		uses[n++] = (struct claim_use){
+			.claim = value_cstr(a,
+					    value_get(find_source(pod, item), "resourceClaimName")),
+			.request = request,
+			.status_name = arena_printf(a, "claim:%s%s%s", value_cstr(a, name),
+						    request[0] != '\0' ? "/" : "", request),
+		};
+	}
+	for (size_t i = 0; i < value_count(mappings); i++) {
+		const struct value *m = value_at(mappings, i);
+
+		if (is_same(value_get(m, "containerName"), value_get(container, "name")))
+			uses[n++] = (struct claim_use){
+				.claim = value_cstr(a, value_get(extended, "resourceClaimName")),
+				.request = value_cstr(a, value_get(m, "requestName")),
+			};
+	}
+	*ret = uses;
+	return n;
+}
+
+bool claim_use_matches(const struct claim_use *use, const struct value *requests)
+{
+	const struct bytes wanted = BYTES_STR(use->request);
+
+	for (size_t i = 0; i < value_count(requests); i++) {
+		const struct bytes name = value_bytes(value_at(requests, i));
+
+		/* "gpu/large" is an alternative of the request "gpu". */
+		if (bytes_has_prefix(name, wanted) &&
+		    (name.len == wanted.len || name.data[wanted.len] == '/'))
+			return true;
+	}
+	return wanted.len == 0 || value_count(requests) == 0;
+}
+
+struct value requests_choose(struct arena *a, size_t count, const struct value *required,
+			     const struct value *preferred, const struct value *available)
+{
+	const struct value *const order[] = { required, preferred, available };
+	struct value chosen = value_list();
+	struct map left = { 0 };
+
+	for (size_t i = 0; i < value_count(available); i++)
+		map_set(&left, value_bytes(value_at(available, i)), &chosen);
+	for (size_t l = 0; l < ARRAY_SIZE(order); l++)
+		for (size_t i = 0; i < value_count(order[l]) && value_count(&chosen) < count; i++)
+			if (map_remove(&left, value_bytes(&order[l]->items[i])) != NULL)
+				value_append(a, &chosen, order[l]->items[i]);
+	map_deinit(&left);
+	return chosen;
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Wiring: connects the worker of a pod and the starts of its containers to agent/devices. */
+#include "agent/pod/pod_devices.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "agent/pod/container_start.h"
+
+void agent_pods_wake(struct pods *p, const char *uid)
+{
+	struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
+
+	if (w == NULL || pod_worker_closing(w))
+		return;
+	report_soon(w);
+	pod_worker_tick_soon(w);
+}
+
+static bool has_stopped(const struct pod_record *r)
+{
+	for (size_t i = 0; i < r->count; i++)
+		if (r->containers[i].phase != CONTAINER_NONE &&
+		    r->containers[i].phase != CONTAINER_EXITED)
+			return false;
+	return r->sandbox == SANDBOX_NONE && !r->busy;
+}
+
+bool pod_devices_update(struct pod_worker *w)
+{
+	struct pod_devices *d = w->pods->config.devices;
+
+	if (d == NULL)
+		return true;
+	if (!pod_is_deleted(&w->record) && !pod_is_finished(&w->tree->pod, &w->record))
+		return d->ops->acquire(d, &w->tree->pod, w->record.sandbox == SANDBOX_READY);
+	if (has_stopped(&w->record))
+		d->ops->release(d, w->uid);
+	return false;
+}
+
+bool pod_has_claims(const struct pod_worker *w)
+{
+	struct pod_devices *d = w->pods->config.devices;
+
+	return d != NULL && pod_worker_is(w, WORKER_MANAGING) && d->ops->has_claims(d, w->uid);
+}
+
+bool pod_has_cpus(const struct pod_worker *w, const char *container)
+{
+	struct pod_devices *d = w->pods->config.devices;
+
+	return d != NULL && d->ops->has_cpus(d, w->uid, container);
+}
+
+bool pod_devices_pre_start(struct pod_worker *w, const char *container)
+{
+	struct pod_devices *d = w->pods->config.devices;
+
+	return d == NULL || d->ops->pre_start(d, w->uid, container);
+}
+
+/* A pod that has ended keeps the last health of its devices, which may say why it failed. */
+void pod_devices_add_health(const struct pod_worker *w, struct arena *a,
+			    const struct value *previous, struct value *status)
+{
+	struct pod_devices *d = w->pods->config.devices;
+	struct value *list = value_get(status, "containerStatuses");
+
+	for (size_t i = 0; d != NULL && i < value_count(list); i++) {
+		const struct value *before = value_at(value_get(previous, "containerStatuses"), i);
+		struct value *now = value_at(list, i), health;
+		const char *name = value_cstr(a, value_get(now, "name"));
+
+		health = d->ops->health(d, &w->tree->pod, pod_record_find(&w->record, name)->spec,
+					a);
+		if (value_count(&health) > 0)
+			value_set(a, now, "allocatedResourcesStatus", health);
+		else if (value_is(value_get(before, "name"), name))
+			value_take(a, now, before, "allocatedResourcesStatus");
+	}
+}
+
+/* ---- Containers ---- */
+
+void container_grant_find(struct container_start *s)
+{
+	struct pod_devices *d = s->c->worker->pods->config.devices;
+
+	if (d != NULL)
+		d->ops->grant(d, &s->tree->pod, s->spec, &s->a, &s->grant);
+}
+
+struct err *container_grant_read(struct container_start *s)
+{
+	struct pod_devices *d = s->c->worker->pods->config.devices;
+	struct err *e = d != NULL ? d->ops->resolve(d, &s->a, &s->grant.oci) : NULL;
+
+	s->runtime_refuses = e != NULL;
+	return e;
+}
+
+void container_grant_add_env(struct container_start *s, struct env_list *env)
+{
+	for (size_t i = 0; i < value_count(&s->grant.env); i++) {
+		const struct member *m = &s->grant.env.members[i];
+
+		env_set(&s->a, env, arena_text(&s->a, member_key(m)), value_cstr(&s->a, &m->value));
+	}
+}
+
+/* The first mount of a path stays. A plugin's mount is not an API object. */
+static void add_mounts(struct arena *a, const struct value *list, struct oci_spec_input *in)
+{
+	struct oci_mount *all =
+		arena_alloc(a, (in->mount_count + value_count(list) + 1) * sizeof(*all));
+
+	for (size_t i = 0; i < in->mount_count; i++)
+		all[i] = in->mounts[i];
+	in->mounts = all;
+	for (size_t i = 0; i < value_count(list); i++) {
+		const struct value *m = value_at(list, i);
+		const char *path = oci_path_clean(a, value_cstr(a, value_get(m, "containerPath")));
+		size_t at = 0;
+
+		while (at < in->mount_count && strcmp(all[at].destination, path) != 0)
+			at++;
+		if (at == in->mount_count)
+			all[in->mount_count++] = (struct oci_mount){
+				.source = value_cstr(a, value_get(m, "hostPath")),
+				.destination = path,
+				.read_only = value_true(value_get(m, "readOnly")),
+			};
+	}
+}
+
+/* A plugin's device is not an API object. */
+static struct err *add_nodes(struct arena *a, const struct value *list, struct oci_spec_input *in)
+{
+	struct oci_device *all =
+		arena_alloc(a, (in->device_count + value_count(list) + 1) * sizeof(*all));
+
+	for (size_t i = 0; i < in->device_count; i++)
+		all[i] = in->devices[i];
+	in->devices = all;
+	for (size_t i = 0; i < value_count(list); i++) {
+		const struct value *node = value_at(list, i);
+		const char *host = value_cstr(a, value_get(node, "hostPath"));
+		const char *path = value_cstr(a, value_get(node, "containerPath"));
+		struct stat st;
+		size_t at = 0;
+
+		if (stat(host, &st) != 0)
+			return err_errno(errno, "cannot find the device %s of a device plugin",
+					 host);
+		if (!S_ISCHR(st.st_mode) && !S_ISBLK(st.st_mode))
+			return err_new(ERR_INVALID, "%s of a device plugin is not a device", host);
+		while (at < in->device_count && strcmp(all[at].path, path) != 0)
+			at++;
+		in->device_count += at == in->device_count;
+		all[at] = (struct oci_device){
+			.path = path,
+			.type = S_ISBLK(st.st_mode) ? 'b' : 'c',
+			.major = major(st.st_rdev),
+			.minor = minor(st.st_rdev),
+			.mode = st.st_mode & 07777,
+			.uid = st.st_uid,
+			.gid = st.st_gid,
+			.access = value_cstr(a, value_get(node, "permissions")),
+		};
+	}
+	return NULL;
+}
+
+struct err *container_grant_add(struct container_start *s, struct oci_spec_input *in)
+{
+	struct err *e = add_nodes(&s->a, &s->grant.nodes, in);
+
+	s->runtime_refuses = e != NULL;
+	add_mounts(&s->a, &s->grant.mounts, in);
+	in->grant = &s->grant.oci;
+	return e;
+}
