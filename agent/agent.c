@@ -310,6 +310,7 @@ static struct err *open_machine(struct agent *a)
 						.pod_pids_limit = c->pod_pids_limit,
 						.seccomp_default = c->seccomp_default,
 						.confine = c->confine,
+						.devices = c->devices,
 						.log_query = c->log_query,
 						.facts = c->facts,
 						.server_tls = c->server_tls,

@@ -59,6 +59,7 @@ struct agent_config {
 	int64_t pod_pids_limit;
 	bool log_query; /* enableSystemLogQuery */
 	struct confine_settings confine;
+	const struct devices_settings *devices; /* agent/devices/settings.h */
 	bool seccomp_default;
 	/* Of a node that registers for the first time. */
 	bool external_cloud; /* See struct node_identity. */

@@ -331,7 +331,11 @@ static void open_devices(struct machine *m)
 		.node = c->name,
 		.dir = join_path(m, c->dir, "devices"),
 		.kubelet = get_kubelet_dir(c),
-		.cdi = { .runtime = arena_strdup(&m->arena, machine_runtime_version(m)) },
+		.cgroup = c->cgroup,
+		.reserved_cpu_milli = c->facts->reserved_cpu_milli,
+		.cdi = { .dirs = c->devices->cdi_dirs,
+			 .dir_count = c->devices->cdi_dir_count,
+			 .runtime = arena_strdup(&m->arena, machine_runtime_version(m)) },
 		.on_capacity = on_change,
 		.data = m });
 }
@@ -505,6 +509,7 @@ static struct err *open_pods(struct machine *m)
 
 	if (e != NULL)
 		log_warn("cannot limit the cgroup of all pods", LOG_ERR(e));
+	TRY(devices_manage_cpus(m->devices, &c->devices->cpus));
 	return agent_pods_open(&(struct pods_config){ .loop = c->loop,
 						      .clock = c->clock,
 						      .client = c->client,
@@ -557,6 +562,9 @@ static void write_kubelet_config(const struct machine_config *c, struct buf *out
 	for (size_t i = 0; i < c->confine.unsafe_sysctl_count; i++)
 		value_append(&a, value_need_list(&a, &v, "allowedUnsafeSysctls"),
 			     value_str(c->confine.unsafe_sysctls[i]));
+	value_set_str(&a, &v, "cpuManagerPolicy", c->devices->cpus.is_static ? "static" : "none");
+	value_set_str(&a, &v, "reservedSystemCPUs",
+		      cpu_list_format(&a, &c->devices->cpus.reserved));
 	value_set_str(&a, &v, "staticPodPath", c->static_pods);
 	value_set_str(&a, &v, "resolvConf",
 		      c->resolv_conf != NULL ? c->resolv_conf : "/etc/resolv.conf");

@@ -59,7 +59,8 @@ struct machine_config {
 	int64_t pod_pids_limit;   /* 0 = none. */
 	bool log_query;           /* enableSystemLogQuery */
 	struct confine_settings confine;
-	bool seccomp_default; /* See struct pods_config. */
+	const struct devices_settings *devices; /* agent/devices/settings.h */
+	bool seccomp_default;                   /* See struct pods_config. */
 	const struct eviction_thresholds *eviction;
 	int64_t pressure_transition_ms;
 	const char *static_pods;              /* Directory of static pods; "" = none. */

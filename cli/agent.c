@@ -297,6 +297,7 @@ static struct err *open_node(struct daemon *d, struct agent_node *n)
 		.pod_pids_limit = max(d->config.pod_pids_limit, 0),
 		.seccomp_default = d->config.seccomp_default,
 		.confine = d->config.confine,
+		.devices = &d->config.devices,
 		.log_query = d->config.log_query,
 		.external_cloud = d->config.cloud_provider != NULL,
 		.taints = d->config.taints,

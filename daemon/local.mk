@@ -16,6 +16,7 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/config/config.c \
 	daemon/config/config.h \
 	daemon/config/config_cloud.c \
+	daemon/config/config_devices.c \
 	daemon/config/config_file.c \
 	daemon/config/config_file.h \
 	daemon/config/config_reader.h \

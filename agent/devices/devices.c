@@ -23,6 +23,7 @@ static void finish_close(struct devices *d)
 	LIST_FOR_SAFE(l, &d->drivers) {
 		driver_free(DRIVER_OF(l));
 	}
+	cpusets_free(d->cpusets);
 	free(d);
 	closed(data);
 }
@@ -130,6 +131,7 @@ static struct devices *devices_of(struct pod_devices *base)
 
 static bool acquire_all(struct pod_devices *base, const struct value *pod, bool has_sandbox)
 {
+	cpusets_update_soon(devices_of(base));
 	return holder_acquire(devices_of(base), pod, has_sandbox);
 }
 
@@ -171,6 +173,8 @@ static void get_grant(struct pod_devices *base, const struct value *pod,
 
 	if (h != NULL)
 		grant_devices(h, pod, container, a, ret);
+	cpusets_grant(devices_of(base), h, value_cstr(a, value_get(container, "name")), a,
+		      &ret->oci);
 }
 
 static struct err *resolve_grant(struct pod_devices *base, struct arena *a, struct oci_grant *grant)
@@ -210,7 +214,7 @@ struct devices *devices_open(const struct devices_config *config)
 	static const char *const cdi_dirs[] = { "/etc/cdi", "/var/run/cdi" };
 	struct devices *d = NEW(struct devices);
 
-	d->base = (struct pod_devices){ .ops = &ops, .static_cpus = config->cpus != NULL };
+	d->base = (struct pod_devices){ .ops = &ops };
 	d->config = *config;
 	if (config->cdi.dir_count == 0) {
 		d->config.cdi.dirs = cdi_dirs;
@@ -224,6 +228,7 @@ struct devices *devices_open(const struct devices_config *config)
 	holders_load(d);
 	if (config->kubelet != NULL) {
 		kubelet_socket_open(&d->registration, d, "device-plugins", &resources_registration);
+		kubelet_socket_open(&d->lister, d, "pod-resources", &pod_resources_service);
 	}
 	return d;
 }

@@ -8,10 +8,10 @@
 
 #include "agent/cdi/cdi.h"
 #include "agent/csi/csi_plugins.h"
+#include "agent/devices/settings.h"
 #include "agent/pod/pod_devices.h"
 
 struct devices;
-struct cpu_policy;
 struct devices_config {
 	struct loop *loop;
 	struct client *client;
@@ -20,11 +20,14 @@ struct devices_config {
 	const char *dir;     /* For checkpoints; created with the first one. */
 	const char *kubelet; /* "/var/lib/kubelet"; NULL: no plugin can register. */
 	struct cdi_host cdi;
-	const struct cpu_policy *cpus;   /* NULL: all containers share all CPUs. */
+	const char *cgroup; /* Of all pods. */
+	uint64_t reserved_cpu_milli;
 	void (*on_capacity)(void *data); /* devices_capacity would return something else. */
 	void *data;
 };
 struct devices *devices_open(const struct devices_config *config);
+/* When the cgroup exists, before the pods are opened. */
+struct err *devices_manage_cpus(struct devices *d, const struct cpu_settings *settings) MUST_CHECK;
 /* Pods keep what they hold. */
 void devices_close(struct devices *d, void (*closed)(void *data), void *data);
 struct pod_devices *devices_for_pods(struct devices *d);

@@ -123,6 +123,20 @@ char *holder_text(struct holder *h, const struct value *object, const char *key)
 
 /* The functions *_acquire and *_release take one step, and return true if there was none left. */
 
+/* ---- cpusets.c: the static CPU policy. Without it all sets are empty. ---- */
+bool cpusets_are_wanted(const struct devices *d, const struct value *pod);
+bool cpusets_acquire(struct holder *h);
+/* In both, h may be NULL. container NULL = all. */
+cpu_set_t cpusets_held(const struct holder *h, const char *container);
+void cpusets_grant(const struct devices *d, const struct holder *h, const char *container,
+		   struct arena *a, struct oci_grant *grant);
+cpu_set_t cpusets_allocatable(const struct devices *d);
+void cpusets_update_soon(struct devices *d);
+void cpusets_free(struct cpusets *c);
+
+/* ---- pod_resources.c ---- */
+extern const struct grpc_service pod_resources_service;
+
 /* ---- allocate.c: devices of plugins for a pod ---- */
 struct value allocate_plan(struct devices *d, struct arena *a, const struct value *pod);
 bool allocate_acquire(struct holder *h);

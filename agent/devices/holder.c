@@ -243,12 +243,15 @@ static struct holder *add_holder(struct devices *d, const struct value *pod, boo
 	scoped_arena a = { 0 };
 	struct value record = value_object(), devices = allocate_plan(d, &a, pod);
 
-	if (value_count(&devices) == 0 && requests_claim_count(pod) == 0)
+	if (value_count(&devices) == 0 && requests_claim_count(pod) == 0 &&
+	    (has_sandbox || !cpusets_are_wanted(d, pod)))
 		return NULL;
 	value_set_str(&a, &record, "namespace", metadata_namespace(&a, pod));
 	value_set(&a, &record, "ready", value_bool(has_sandbox));
 	value_set(&a, &record, "devices", devices);
 	value_set(&a, &record, "claims", value_list());
+	if (has_sandbox) /* It has started before the CPU policy, and goes on sharing. */
+		value_set(&a, &record, "cpus", value_object());
 	return holder_new(d, metadata_uid_bytes(pod), &record, HOLDER_ACQUIRING);
 }
 
@@ -274,6 +277,7 @@ void holder_release(struct holder *h)
 	if (sm_state(&h->sm) == HOLDER_RELEASING)
 		return;
 	sm_move(&h->sm, HOLDER_RELEASING);
+	cpusets_update_soon(h->d);
 	h->retry_ms = 0;
 	devices_retry(h->d);
 }
@@ -313,7 +317,7 @@ void holder_tick(struct holder *h)
 	}
 	switch (sm_state(&h->sm)) {
 	case HOLDER_ACQUIRING:
-		if (allocate_acquire(h) && claims_acquire(h))
+		if (cpusets_acquire(h) && allocate_acquire(h) && claims_acquire(h))
 			finish_acquiring(h);
 		break;
 	case HOLDER_READY:

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: reads the claims and extended resources of a pod. */
+/* Step: reads the CPUs, claims and extended resources of a pod. */
 #include "agent/devices/requests.h"
 
-#include "api/machinery/metadata.h"
-#include "base/array.h"
 #include "base/map.h"
 
 const struct value *requests_container(const struct value *pod, size_t index)
@@ -20,6 +18,34 @@ bool requests_container_ends(const struct value *pod, size_t index)
 	const struct value *init = value_at(value_path(pod, "spec.initContainers"), index);
 
 	return init != NULL && !value_is(value_get(init, "restartPolicy"), "Always");
+}
+
+/* Reusable CPUs come first, so that the pod holds no more than the scheduler has counted. */
+struct err *requests_cpus(struct arena *a, const struct value *pod, const struct cpu_policy *policy,
+			  cpu_set_t available, struct value *ret)
+{
+	cpu_set_t reusable = { 0 }, own, more;
+	const struct value *c;
+
+	*ret = value_object();
+	for (size_t i = 0; (c = requests_container(pod, i)) != NULL; i++) {
+		const int count = cpu_policy_count(pod, c);
+		const int reused = min(count, CPU_COUNT(&reusable));
+
+		if (count == 0)
+			continue;
+		TRY(cpu_policy_choose(policy, &reusable, reused, &own));
+		TRY(cpu_policy_choose(policy, &available, count - reused, &more));
+		cpu_set_remove(&available, &more);
+		CPU_OR(&own, &own, &more);
+		if (requests_container_ends(pod, i))
+			CPU_OR(&reusable, &reusable, &own);
+		else
+			cpu_set_remove(&reusable, &own);
+		value_set_str(a, ret, value_cstr(a, value_get(c, "name")),
+			      cpu_list_format(a, &own));
+	}
+	return NULL;
 }
 
 static bool is_same(const struct value *a, const struct value *b)

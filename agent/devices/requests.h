@@ -3,7 +3,7 @@
 #ifndef AGENT_DEVICES_REQUESTS_H
 #define AGENT_DEVICES_REQUESTS_H
 
-#include "api/machinery/value.h"
+#include "agent/cpus/cpu_policy.h"
 
 /* Init containers, then app containers; NULL after the last. */
 const struct value *requests_container(const struct value *pod, size_t index);
@@ -12,6 +12,10 @@ bool requests_container_ends(const struct value *pod, size_t index);
 /* Whether the scheduler has provided this extended resource by a claim. */
 bool requests_is_claimed(const struct value *pod, const struct value *container,
 			 struct bytes resource);
+
+/* An object with the CPUs ("2-3") of each container that gets its own. Errors: see cpu_policy_choose. */
+struct err *requests_cpus(struct arena *a, const struct value *pod, const struct cpu_policy *policy,
+			  cpu_set_t available, struct value *ret) MUST_CHECK;
 
 struct pod_claim {
 	const char *name; /* Of the ResourceClaim; NULL: none is needed. */

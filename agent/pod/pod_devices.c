@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "agent/pod/admit.h"
 #include "agent/pod/container_start.h"
 
 void agent_pods_wake(struct pods *p, const char *uid)
@@ -16,6 +17,18 @@ void agent_pods_wake(struct pods *p, const char *uid)
 		return;
 	report_soon(w);
 	pod_worker_tick_soon(w);
+}
+
+static bool is_ending(const struct pod_worker *w)
+{
+	return pod_is_deleted(&w->record) || pod_is_finished(&w->tree->pod, &w->record);
+}
+
+bool agent_pods_is_ending(const struct pods *p, const char *uid)
+{
+	const struct pod_worker *w = map_get(&p->workers, BYTES_STR(uid));
+
+	return w == NULL || is_ending(w);
 }
 
 static bool has_stopped(const struct pod_record *r)
@@ -33,7 +46,7 @@ bool pod_devices_update(struct pod_worker *w)
 
 	if (d == NULL)
 		return true;
-	if (!pod_is_deleted(&w->record) && !pod_is_finished(&w->tree->pod, &w->record))
+	if (!is_ending(w))
 		return d->ops->acquire(d, &w->tree->pod, w->record.sandbox == SANDBOX_READY);
 	if (has_stopped(&w->record))
 		d->ops->release(d, w->uid);
@@ -52,6 +65,31 @@ bool pod_has_cpus(const struct pod_worker *w, const char *container)
 	struct pod_devices *d = w->pods->config.devices;
 
 	return d != NULL && d->ops->has_cpus(d, w->uid, container);
+}
+
+static bool have_same_cpu(const struct value *x, const struct value *y, const char *list)
+{
+	for (size_t i = 0; i < value_count(value_path(x, list)); i++)
+		if (oci_resource(value_at(value_path(x, list), i), "limits", "cpu") !=
+		    oci_resource(value_at(value_path(y, list), i), "limits", "cpu"))
+			return false;
+	return true;
+}
+
+bool pod_cpus_admit_resize(const struct pod_worker *w, const struct value *wanted,
+			   struct admit_refusal *ret)
+{
+	const struct pod_devices *d = w->pods->config.devices;
+	const struct value *pod = &w->tree->pod;
+
+	if (d == NULL || !d->static_cpus || strcmp(oci_qos_class(pod), "Guaranteed") != 0 ||
+	    (have_same_cpu(pod, wanted, "spec.containers") &&
+	     have_same_cpu(pod, wanted, "spec.initContainers")))
+		return true;
+	ret->reason = "Infeasible";
+	ret->message =
+		"the CPUs of a Guaranteed pod cannot change with the cpuManagerPolicy static";
+	return false;
 }
 
 bool pod_devices_pre_start(struct pod_worker *w, const char *container)

@@ -44,17 +44,21 @@ struct pod_devices {
 
 struct pods;
 void agent_pods_wake(struct pods *p, const char *uid);
+bool agent_pods_is_ending(const struct pods *p, const char *uid); /* It will release soon. */
 
 /* ---- For agent/pod ---- */
 struct pod_worker;
 struct container_start;
 struct env_list;
+struct admit_refusal;
 struct oci_spec_input;
 /* Before each pod_step. False: neither the sandbox nor a container may start. */
 bool pod_devices_update(struct pod_worker *w);
 /* The pod's end must not be reported yet: its devices would be allocated to another pod. */
 bool pod_has_claims(const struct pod_worker *w);
 bool pod_has_cpus(const struct pod_worker *w, const char *container);
+bool pod_cpus_admit_resize(const struct pod_worker *w, const struct value *wanted,
+			   struct admit_refusal *ret);
 bool pod_devices_pre_start(struct pod_worker *w, const char *container);
 void pod_devices_add_health(const struct pod_worker *w, struct arena *a,
 			    const struct value *previous, struct value *status);

@@ -20,6 +20,7 @@
 
 #include "agent/pod/admit.h"
 #include "agent/pod/confine/swap.h"
+#include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -29,6 +30,7 @@
 struct resized {
 	const char *name, *id, *cgroup, *resources;
 	struct runtime_limits limits;
+	bool own_cpus;
 };
 
 struct pod_resize {
@@ -78,13 +80,23 @@ static bool container_differs(struct arena *a, const struct pod_worker *w,
 	       (c->limits != NULL && strcmp(c->limits, pod_limits_text(a, &limits)) != 0);
 }
 
+/* A quota would throttle containers on their own CPUs. */
+static struct runtime_limits get_allocated_limits(const struct pod_worker *w)
+{
+	struct runtime_limits limits = oci_pod_limits(&w->tree->pod);
+
+	if (pod_has_cpus(w, NULL))
+		limits.cpu_quota_us = 0;
+	return limits;
+}
+
 /* The allocated limits of the pod; only cpu.shares while another container of the pod still has to
  * change. */
 static struct runtime_limits pod_limits(struct arena *a, const struct pod_worker *w,
 					const struct pod_resize *but)
 {
 	const int64_t pids = w->pods->config.pids_limit;
-	struct runtime_limits limits = oci_pod_limits(&w->tree->pod);
+	struct runtime_limits limits = get_allocated_limits(w);
 	const struct runtime_limits without = { .cpu_shares = limits.cpu_shares,
 						.pids = pids,
 						.swap_bytes = swap_of_pod(&w->tree->pod,
@@ -122,7 +134,7 @@ static bool pod_differs(struct arena *a, const struct pod_worker *w,
 
 static bool any_differs(struct arena *a, const struct pod_worker *w)
 {
-	const struct runtime_limits limits = oci_pod_limits(&w->tree->pod);
+	const struct runtime_limits limits = get_allocated_limits(w);
 
 	for (size_t i = 0; i < w->record.count; i++)
 		if (container_differs(a, w, &w->record.containers[i]))
@@ -205,6 +217,7 @@ static struct err *check_memory(struct runtime *r, const char *cgroup, const cha
 /* Ignores a container that has exited meanwhile. */
 static struct err *write_container_cgroup(struct runtime *r, const struct resized *c)
 {
+	struct runtime_limits limits = c->limits;
 	struct runtime_stats stats;
 	struct err *e = r->ops->stats(r, c->cgroup, &stats);
 
@@ -213,7 +226,9 @@ static struct err *write_container_cgroup(struct runtime *r, const struct resize
 		return NULL;
 	}
 	err_free(e);
-	return r->ops->cgroup_set(r, c->cgroup, &c->limits);
+	if (c->own_cpus)
+		limits.cpu_quota_us = 0;
+	return r->ops->cgroup_set(r, c->cgroup, &limits);
 }
 
 static struct err *write_cgroups(struct pod_resize *z)
@@ -307,6 +322,7 @@ static void choose_items(struct pod_resize *z)
 		z->items[z->count++] = (struct resized){
 			.name = arena_strdup(&z->a, c->name),
 			.id = arena_strdup(&z->a, c->id),
+			.own_cpus = pod_has_cpus(w, c->name),
 			.cgroup = arena_printf(&z->a, "%s/%s", z->cgroup, c->id),
 			.resources = pod_resources_text(&z->a, c->spec),
 			.limits = oci_container_limits(&w->tree->pod, c->spec),
@@ -355,6 +371,7 @@ static bool check_room(struct pod_worker *w, struct arena *a)
 
 	pod_allocation_put(a, &wanted, w->tree->desired);
 	if (swap_admit_resize(&w->tree->pod, &wanted, &p->host, &refusal) &&
+	    pod_cpus_admit_resize(w, &wanted, &refusal) &&
 	    pod_admit_resize(a, &wanted, node, others, count, &refusal))
 		return true;
 	if (r->resize_reason != NULL && strcmp(r->resize_reason, refusal.reason) == 0 &&

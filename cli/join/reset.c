@@ -159,7 +159,8 @@ static struct err *remove_kubelet_dir(struct installation *m, const char *config
 			  : strcmp(m->config_dir, INSTALLATION_CONFIG_DIR) == 0
 				  ? KUBELET_DEFAULT_DIR
 				  : "";
-	static const char *const parts[] = { "pods", "plugins", "plugins_registry" };
+	static const char *const parts[] = { "pods", "plugins", "plugins_registry",
+					     "device-plugins", "pod-resources" };
 
 	if (dir[0] == '\0')
 		return NULL;

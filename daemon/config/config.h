@@ -10,6 +10,7 @@
 #ifndef DAEMON_CONFIG_CONFIG_H
 #define DAEMON_CONFIG_CONFIG_H
 
+#include "agent/devices/settings.h"
 #include "agent/eviction/eviction_step.h"
 #include "agent/node/node.h"
 #include "agent/pod/confine/settings.h"
@@ -181,6 +182,7 @@ struct config_agent {
 	int64_t pod_pids_limit; /* -1 = none. */
 	bool log_query;         /* enableSystemLogQuery */
 	struct confine_settings confine;
+	struct devices_settings devices;
 	bool seccomp_default;
 	const char *cloud_provider; /* "external", or NULL. */
 	/* kubeReserved and systemReserved together. */

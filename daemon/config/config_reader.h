@@ -30,6 +30,9 @@ struct err *config_check_witness(const struct config *c, yyjson_val *root,
 /* config_site.c: the settings that a key of the table cannot hold. An error names file and key. */
 struct err *config_read_network(struct config *c, const char *file) MUST_CHECK;
 struct err *config_read_admission(struct config *c, yyjson_val *root, const char *file) MUST_CHECK;
+/* After kubeReserved and systemReserved. */
+struct err *config_read_devices(struct config_agent *c, yyjson_val *root,
+				const char *file) MUST_CHECK;
 struct err *config_read_features(struct config *c, yyjson_val *root, const char *file) MUST_CHECK;
 struct err *config_read_shutdown(struct config_agent *c, yyjson_val *root,
 				 const char *file) MUST_CHECK;

@@ -349,6 +349,7 @@ struct err *config_read_node(struct config_agent *c, yyjson_val *root, const cha
 	struct err *all = read_reserved(c, root, "kubeReserved", file);
 
 	all = config_errors_add(all, read_reserved(c, root, "systemReserved", file));
+	all = config_errors_add(all, config_read_devices(c, root, file));
 	all = config_errors_add(
 		all, read_sysctls(c, yyjson_obj_get(root, "allowedUnsafeSysctls"), file));
 	all = config_errors_add(all, read_swap(c, yyjson_obj_get(root, "memorySwap"), file));

@@ -4,17 +4,21 @@
  * htpasswd, 'u' /etc/passwd and /etc/group of an image, 'm' /proc/self/mounts, 'i' a line of
  * mountinfo, 's' lxc_contexts, 'b' the sessions that birdc lists, 'q' a query for logs, or else an
  * environment file; 'k' is /etc/subuid and the saved IDs of a pod.
+ * 'c' is a CDI file, 'l' a list of CPUs.
  * Files that people write mean the same with CRLF line ends.
  */
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/bgp/bird_config.h"
+#include "agent/cdi/cdi.h"
+#include "agent/cpus/cpu_policy.h"
 #include "agent/ingress/password.h"
 #include "agent/network/dns/resolv_conf.h"
 #include "agent/pod/env.h"
 #include "agent/pod/user.h"
 #include "agent/runtime/cgroup.h"
+#include "agent/runtime/oci_grant.h"
 #include "agent/selinux/selinux_label.h"
 #include "agent/server/node_log_query.h"
 #include "api/machinery/codec/json.h"
@@ -202,6 +206,36 @@ static void check_id_ranges(struct bytes file, struct bytes crlf)
 	ASSERT(id_range_parse(buf_bytes(&saved), &other) == NULL && other.first == range.first);
 }
 
+/* Accepted edits can be applied, and leave valid JSON. A CDI file is not an API object. */
+static void check_cdi(struct arena *a, struct bytes file)
+{
+	static const char empty[] = "{\"process\":{\"env\":[],\"user\":{}},\"mounts\":[],"
+				    "\"linux\":{\"resources\":{\"devices\":[]}}}";
+	struct oci_grant grant = { .edits = value_list() };
+	struct value spec, config;
+	scoped_err struct err *e = cdi_spec_parse(a, file, &spec);
+	scoped_buf text = { 0 };
+
+	if (e != NULL)
+		return;
+	value_append(a, &grant.edits,
+		     *value_get(value_at(value_get(&spec, "devices"), 0), "containerEdits"));
+	ASSERT(json_parse(a, BYTES_STR(empty), &config) == NULL);
+	oci_grant_apply(a, &grant, &config);
+	json_write(&text, &config);
+	ASSERT(json_parse(a, buf_bytes(&text), &config) == NULL);
+}
+
+static void check_cpus(struct arena *a, const char *text)
+{
+	cpu_set_t set, again;
+	scoped_err struct err *e = cpu_list_parse(text, &set);
+
+	if (e == NULL)
+		ASSERT(cpu_list_parse(cpu_list_format(a, &set), &again) == NULL &&
+		       CPU_EQUAL(&set, &again));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -225,6 +259,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 'k':
 		check_id_ranges(file, buf_bytes(&crlf));
+		break;
+	case 'c':
+		check_cdi(&a, file);
+		break;
+	case 'l':
+		check_cpus(&a, arena_text(&a, file));
 		break;
 	case 'm':
 		check_mounts(arena_text(&a, file));

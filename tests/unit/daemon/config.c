@@ -362,6 +362,36 @@ TEST(config, settings_of_an_agent_are_read)
 	config_agent_deinit(&c);
 }
 
+#define STATIC_CPUS "\"cpuManagerPolicy\":\"static\",\"reservedSystemCPUs\":\"0,4\","
+#define OPTIONS(x)  "\"cpuManagerPolicyOptions\":{" x "}"
+
+TEST(config, the_cpu_policy_is_checked)
+{
+	static const char *const rows[][2] = {
+		{ "\"cpuManagerPolicy\":\"Static\"", "must be none or static" },
+		{ "\"cpuManagerPolicy\":\"static\"", "static needs reservedSystemCPUs" },
+		{ OPTIONS("\"full-pcpus-only\":true"), "needs the cpuManagerPolicy static" },
+		{ STATIC_CPUS OPTIONS("\"align-by-socket\":true"), "unknown option" },
+		{ STATIC_CPUS OPTIONS("\"full-pcpus-only\":2"), "must be true or false" },
+		{ "\"cdiSpecDirs\":[\"cdi\"]", "must be absolute paths" },
+	};
+	struct config_agent c;
+
+	CHECK(chdir(test_dir()) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_free char *text = mem_printf("{" AGENT ",%s}", rows[i][0]);
+		scoped_err struct err *e = config_agent_load(write_config(text), &c);
+
+		CHECK(e != NULL && strstr(e->message, rows[i][1]) != NULL);
+	}
+	CHECK_OK(config_agent_load(
+		write_config("{" AGENT "," STATIC_CPUS OPTIONS("\"full-pcpus-only\":\"true\"") "}"),
+		&c));
+	CHECK_INT(c.reserved_cpu_milli, 2000);
+	CHECK(c.devices.cpus.options[CPU_FULL_CORES]);
+	config_agent_deinit(&c);
+}
+
 TEST(config, fencing_needs_a_watchdog_unless_it_is_told_otherwise)
 {
 	struct config_agent c;
