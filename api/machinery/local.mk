@@ -13,6 +13,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/cel/cel_check.c \
 	api/machinery/cel/cel_conversions.c \
 	api/machinery/cel/cel_cost.c \
+	api/machinery/cel/cel_device.c \
+	api/machinery/cel/cel_device.h \
 	api/machinery/cel/cel_eval.c \
 	api/machinery/cel/cel_format.c \
 	api/machinery/cel/cel_format.h \
@@ -158,6 +160,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/table/table_cells.h \
 	api/machinery/table/table_others.c \
 	api/machinery/table/table_workloads.c \
+	api/machinery/device_claims.c \
+	api/machinery/device_claims.h \
 	api/machinery/taints.c \
 	api/machinery/taints.h \
 	api/machinery/text_format.c \

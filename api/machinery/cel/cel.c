@@ -113,9 +113,9 @@ static struct err *findings_error(struct cel_findings *f)
 	return err_new(ERR_BAD_REQUEST, "%s", cel_findings_text(f));
 }
 
-static struct err *compile_program(struct arena *a, struct bytes source,
-				   const struct cel_variable *variables, size_t count,
-				   bool makes_patches, struct cel_program **ret)
+struct err *cel_compile_dialect(struct arena *a, struct bytes source,
+				const struct cel_variable *variables, size_t count,
+				enum cel_dialect dialect, struct cel_program **ret)
 {
 	struct cel_program *p = ARENA_NEW(a, struct cel_program);
 	struct cel_findings findings = { .arena = a, .source = source };
@@ -131,7 +131,7 @@ static struct err *compile_program(struct arena *a, struct bytes source,
 			cel_characters(source), (long long)LIMIT_CEL_EXPRESSION_BYTES);
 	p->variables = variables;
 	p->variable_count = count;
-	p->makes_patches = makes_patches;
+	p->dialect = dialect;
 	p->root = cel_parse(a, cel_lex(&tokens, &findings), &findings);
 	if (p->root == NULL)
 		return findings_error(&findings);
@@ -147,14 +147,14 @@ static struct err *compile_program(struct arena *a, struct bytes source,
 struct err *cel_compile(struct arena *a, struct bytes source, const struct cel_variable *variables,
 			size_t count, struct cel_program **ret)
 {
-	return compile_program(a, source, variables, count, false, ret);
+	return cel_compile_dialect(a, source, variables, count, CEL_PLAIN, ret);
 }
 
 struct err *cel_compile_patch(struct arena *a, struct bytes source,
 			      const struct cel_variable *variables, size_t count,
 			      struct cel_program **ret)
 {
-	return compile_program(a, source, variables, count, true, ret);
+	return cel_compile_dialect(a, source, variables, count, CEL_WITH_PATCHES, ret);
 }
 
 const char *cel_program_misplaced(const struct cel_program *p)

@@ -33,6 +33,7 @@ enum cel_fold {
 	CEL_SORT_BY,
 	CEL_OPT_MAP,
 	CEL_OPT_FLAT_MAP,
+	CEL_BIND, /* cel.bind(): the value of the variable instead of a range. */
 };
 
 struct cel_function;
@@ -100,6 +101,9 @@ struct cel_node *cel_node_new(struct arena *a, enum cel_op op, uint32_t at, size
 /* Expands a call of a macro; returns NULL if the call is not a macro. */
 struct cel_node *cel_macro(struct arena *a, struct cel_findings *f, struct cel_node *call);
 
+/* Expands the call in place if it is cel.bind(name, value, result). */
+void cel_expand_bind(struct cel_node *call);
+
 /* ---- types ---- */
 
 /* Types inferred for parameters. */
@@ -131,6 +135,11 @@ bool cel_is_same(const struct cel_type *a, const struct cel_type *b);
 const struct cel_field *cel_field_find(const struct cel_type *object, const char *name);
 const struct cel_type *cel_more_general(const struct cel_type *a, const struct cel_type *b);
 
+enum cel_dialect { CEL_PLAIN, CEL_WITH_PATCHES, CEL_WITH_BIND };
+struct err *cel_compile_dialect(struct arena *a, struct bytes source,
+				const struct cel_variable *variables, size_t count,
+				enum cel_dialect dialect, struct cel_program **ret) MUST_CHECK;
+
 struct cel_program {
 	struct cel_node *root;
 	const struct cel_type *type;
@@ -138,7 +147,7 @@ struct cel_program {
 	size_t variable_count;
 	uint32_t slot_count; /* Variables of the program have the first slots. */
 	const bool *used;    /* Which variables are referred to. */
-	bool makes_patches;
+	enum cel_dialect dialect;
 	const char *misplaced; /* See cel_program_misplaced. */
 	struct regexp **regexps;
 	size_t regexp_count;
@@ -173,6 +182,13 @@ extern const struct cel_type cel_quantity_type, cel_url_type, cel_ip_type, cel_c
 	cel_resource_check_type, cel_path_check_type, cel_decision_type;
 
 /* ---- values ---- */
+
+/* The type of a device's attributes, and whether a map is one of a device. (cel_device.c) */
+extern const struct cel_type cel_attribute_type;
+bool cel_is_by_domain(const struct cel_value *map);
+/* Like the functions quantity() and semver(). */
+struct cel_value cel_quantity_of(struct cel_run *run, struct bytes text);
+struct cel_value cel_semver_of(struct cel_run *run, struct bytes text);
 
 struct cel_value cel_no_overload(void);
 /* Adds to the cost. Returns false if the budget is exceeded; the evaluation must then end. */

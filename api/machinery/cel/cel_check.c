@@ -391,7 +391,8 @@ static bool find_qualified(struct checker *c, struct cel_node *n)
 		return false;
 	front = arena_printf(c->arena, "%s.%s", front, n->name);
 	f = cel_function_find(front);
-	if (f == NULL || (strncmp(front, "jsonpatch.", 10) == 0 && !c->program->makes_patches))
+	if (f == NULL ||
+	    (strncmp(front, "jsonpatch.", 10) == 0 && c->program->dialect != CEL_WITH_PATCHES))
 		return false;
 	n->function = f;
 	n->name = f->name;
@@ -526,7 +527,7 @@ static const struct cel_type *check_object(struct checker *c, struct cel_node *n
 
 	for (uint32_t i = 0; i < n->arg_count; i++)
 		check_node(c, n->args[i]);
-	if (!c->program->makes_patches || (!operation && !part)) {
+	if (c->program->dialect != CEL_WITH_PATCHES || (!operation && !part)) {
 		cel_find(c->findings, n->at, "undeclared reference to '%s' (in container '')",
 			 n->name);
 		return &error_type;
@@ -643,6 +644,20 @@ static const struct cel_type *check_optional_fold(struct checker *c, struct cel_
 	return n->fold == CEL_OPT_MAP ? optional_of(c, result) : result;
 }
 
+static const struct cel_type *check_bind(struct checker *c, struct cel_node *n,
+					 const struct cel_type *bound)
+{
+	const struct scope *outer = c->scope;
+	struct scope v = declare_variable(c, n->variable, bound);
+	const struct cel_type *result;
+
+	n->slot = v.slot;
+	c->scope = &v;
+	result = check_node(c, n->args[1]);
+	c->scope = outer;
+	return result;
+}
+
 static const struct cel_type *check_fold(struct checker *c, struct cel_node *n)
 {
 	const struct cel_type *range = resolve_type(c, check_node(c, n->args[0])), *item[2],
@@ -652,6 +667,8 @@ static const struct cel_type *check_fold(struct checker *c, struct cel_node *n)
 
 	if (n->fold == CEL_OPT_MAP || n->fold == CEL_OPT_FLAT_MAP)
 		return check_optional_fold(c, n);
+	if (n->fold == CEL_BIND)
+		return check_bind(c, n, range);
 	element_types(c, n, range, item);
 	first = declare_variable(c, n->variable, item[0]);
 	n->slot = first.slot;
@@ -678,6 +695,8 @@ static const struct cel_type *check_node(struct checker *c, struct cel_node *n)
 		[CEL_BYTES] = &cel_bytes,
 	};
 
+	if (c->program->dialect == CEL_WITH_BIND)
+		cel_expand_bind(n);
 	switch (n->op) {
 	case CEL_OP_LITERAL:
 		n->type = of_literals[n->literal.kind];

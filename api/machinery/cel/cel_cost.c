@@ -131,6 +131,8 @@ static struct schema_position enter_field(const struct coster *c, struct schema_
 
 	if (!from.is_path)
 		return (struct schema_position){ true, c->root };
+	if (from.type != NULL && from.type->params[1] == &cel_attribute_type)
+		return (struct schema_position){ true, &cel_attribute_type };
 	f = from.type == NULL || from.type->kind != CEL_OBJECT ? NULL
 							       : cel_field_find(from.type, name);
 	/* Names that need escaping but are not escaped have no size in Kubernetes. */
@@ -586,6 +588,12 @@ static struct estimate estimate_fold(struct coster *c, const struct cel_node *n)
 	if (n->fold == CEL_OPT_MAP || n->fold == CEL_OPT_FLAT_MAP)
 		return estimate_optional(c, n);
 	range = estimate_node(c, n->args[0]);
+	if (n->fold == CEL_BIND) {
+		c->variables[n->slot] = range;
+		e = estimate_node(c, n->args[1]);
+		e.cost = add_costs(e.cost, add_costs(range.cost, LIST_COST));
+		return e;
+	}
 	count = size_of(&range);
 	open_variables(c, n, &range);
 	for (uint32_t i = 1; i < n->arg_count && i < 3; i++) {

@@ -413,6 +413,11 @@ static struct cel_value eval_fold(struct cel_run *run, const struct cel_node *n)
 			  .wrong = { .kind = CEL_NULL } };
 	struct cel_value list;
 
+	/* An error in the value counts only where the variable is used. */
+	if (n->fold == CEL_BIND) {
+		run->slots[n->slot] = f.range;
+		return eval_node(run, n->args[1]);
+	}
 	if (f.range.kind == CEL_ERROR)
 		return f.range;
 	if (n->fold == CEL_OPT_MAP || n->fold == CEL_OPT_FLAT_MAP)

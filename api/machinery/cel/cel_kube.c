@@ -372,6 +372,22 @@ bool cel_opaque_equal(const struct cel_value *a, const struct cel_value *b)
 	return a->opaque == b->opaque;
 }
 
+struct cel_value cel_quantity_of(struct cel_run *run, struct bytes text)
+{
+	static const struct cel_node call = { .name = "quantity" };
+	const struct cel_value argument = cel_from_bytes(text);
+
+	return to_quantity(run, &call, &argument, 1);
+}
+
+struct cel_value cel_semver_of(struct cel_run *run, struct bytes text)
+{
+	static const struct cel_node call = { .name = "semver" };
+	const struct cel_value argument = cel_from_bytes(text);
+
+	return to_semver(run, &call, &argument, 1);
+}
+
 const struct cel_function cel_kube_functions[] = {
 	{ "quantity", "q(s)", to_quantity },
 	{ "isQuantity", "b(s)", to_quantity },

@@ -84,6 +84,19 @@ static struct cel_node *expand_has(struct arena *a, struct cel_findings *f, stru
 	return n;
 }
 
+void cel_expand_bind(struct cel_node *call)
+{
+	if (call->op != CEL_OP_CALL || !call->member || call->arg_count != 4 ||
+	    strcmp(call->name, "bind") != 0 || call->args[0]->op != CEL_OP_IDENT ||
+	    strcmp(call->args[0]->name, "cel") != 0 || call->args[1]->op != CEL_OP_IDENT)
+		return;
+	call->op = CEL_OP_FOLD;
+	call->fold = CEL_BIND;
+	call->variable = call->args[1]->name;
+	call->args += 2;
+	call->arg_count = 2;
+}
+
 struct cel_node *cel_macro(struct arena *a, struct cel_findings *f, struct cel_node *call)
 {
 	if (!call->member)

@@ -301,8 +301,10 @@ static struct cel_value is_in(struct cel_run *run, const struct cel_node *n,
 {
 	struct cel_value found;
 
+	/* An unknown domain of a device reads as empty, but is no key. */
 	if (args[1].kind == CEL_MAP)
-		return cel_from_bool(cel_lookup(run, &args[1], &args[0], &found));
+		return cel_from_bool(cel_lookup(run, &args[1], &args[0], &found) &&
+				     (!cel_is_by_domain(&args[1]) || found.len > 0));
 	if (args[1].kind != CEL_LIST)
 		return cel_no_overload();
 	for (size_t i = 0; i < args[1].len; i++) {

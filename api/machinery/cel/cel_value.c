@@ -243,7 +243,10 @@ bool cel_lookup(struct cel_run *run, const struct cel_value *map, const struct c
 			*ret = map->items[2 * i + 1];
 			return true;
 		}
-		return false;
+		if (!cel_is_by_domain(map))
+			return false;
+		*ret = (struct cel_value){ .kind = CEL_MAP };
+		return true;
 	}
 	if (key->kind != CEL_STRING)
 		return false;

@@ -34,6 +34,9 @@ void check_binding_conditions(struct field_errors *e, const struct field_path *p
 
 /* ---- resource_claim_status.c ---- */
 
+struct api_request;
+/* Removes the status of devices that this write deallocates. */
+void prepare_claim_status(struct api_request *r);
 void validate_claim_status(const struct value *object, const struct value *old,
 			   struct field_errors *e);
 

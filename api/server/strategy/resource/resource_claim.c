@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: ResourceClaim, ResourceClaimTemplate and DeviceClass (pkg/apis/resource/validation). */
-#include "api/machinery/cel/cel.h"
+#include "api/machinery/cel/cel_device.h"
 #include "api/server/strategy/resource/device_rules.h"
 #include "api/server/strategy/object_meta.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/semantic.h"
 #include "api/server/strategy/strategies.h"
+#include "base/limits.h"
 
 #define GROUP "resource.k8s.io"
 
@@ -113,30 +114,9 @@ void check_request_names(struct field_errors *e, const struct field_path *p,
 
 /* ---- selectors ---- */
 
-#define FIELD(name, type)                                                                          \
-	{                                                                                          \
-		name, name, type                                                                   \
-	}
-
-static const struct cel_type by_name = { .kind = CEL_MAP,
-					 .name = "map",
-					 .params = { &cel_string, &cel_dyn } },
-			     by_domain = { .kind = CEL_MAP,
-					   .name = "map",
-					   .params = { &cel_string, &by_name } };
-static const struct cel_field device_fields[] = { FIELD("allowMultipleAllocations", &cel_bool),
-						  FIELD("attributes", &by_domain),
-						  FIELD("capacity", &by_domain),
-						  FIELD("driver", &cel_string) };
-static const struct cel_type device_type = { .kind = CEL_OBJECT,
-					     .name = "kubernetes.DRADevice",
-					     .fields = device_fields,
-					     .field_count = ARRAY_SIZE(device_fields) };
-
 static void check_expression(struct field_errors *e, const struct field_path *p,
 			     const struct value *v)
 {
-	static const struct cel_variable device = { "device", &device_type };
 	struct bytes text = value_bytes(v);
 	struct cel_program *program;
 	const struct cel_type *type;
@@ -146,7 +126,7 @@ static void check_expression(struct field_errors *e, const struct field_path *p,
 		bad_too_long(e, p, EXPRESSION_MAX);
 		return;
 	}
-	wrong = cel_compile(e->arena, text, &device, 1, &program);
+	wrong = cel_device_compile(e->arena, text, &program);
 	if (wrong != NULL) {
 		bad_text(e, p, text, "compilation failed: %s", wrong->message);
 		err_free(wrong);
@@ -156,6 +136,8 @@ static void check_expression(struct field_errors *e, const struct field_path *p,
 	if (type->kind != CEL_BOOL && type->kind != CEL_DYN)
 		bad_text(e, p, text, "must evaluate to bool or the unknown type, not %s",
 			 cel_type_text(e->arena, type));
+	else if (cel_program_cost(program) > (uint64_t)LIMIT_CEL_CALL_COST)
+		bad_forbidden(e, p, "too complex, exceeds cost limit");
 	cel_program_free(program);
 }
 
@@ -341,6 +323,14 @@ static void check_claim(struct field_errors *e, const struct field_path *p,
 
 /* ---- strategies ---- */
 
+/* A spec that an earlier version has accepted must not keep finalizers from being removed. */
+static bool has_same_spec(struct arena *a, const struct value *object, const struct value *old)
+{
+	const struct value *spec = value_get(object, "spec"), *before = value_get(old, "spec");
+
+	return spec != NULL && before != NULL && value_equal(a, spec, before);
+}
+
 static void validate_claim(const struct value *object, struct field_errors *e)
 {
 	validate_object_meta(value_get(object, "metadata"), true, name_dns_subdomain, "metadata",
@@ -356,12 +346,14 @@ static void validate_claim_update(const struct value *object, const struct value
 	check_object_meta_update(e, object, old);
 	check_immutable_object(e, ROOT("spec"), K8S_RESOURCE_V1_RESOURCE_CLAIM_SPEC, true,
 			       value_get(object, "spec"), value_get(old, "spec"));
-	check_claim(e, ROOT("spec"), value_get(object, "spec"));
+	if (!has_same_spec(e->arena, object, old))
+		check_claim(e, ROOT("spec"), value_get(object, "spec"));
 }
 
 const struct strategy resource_claim_strategy = {
 	.group = GROUP,
 	.kind = "ResourceClaim",
+	.prepare_status = prepare_claim_status,
 	.validate = validate_claim,
 	.validate_update = validate_claim_update,
 	.validate_status = validate_claim_status,
@@ -413,7 +405,11 @@ static void validate_class(const struct value *object, struct field_errors *e)
 static void validate_class_update(const struct value *object, const struct value *old,
 				  struct field_errors *e)
 {
-	validate_class(object, e);
+	if (has_same_spec(e->arena, object, old))
+		validate_object_meta(value_get(object, "metadata"), false, name_dns_subdomain,
+				     "metadata", e);
+	else
+		validate_class(object, e);
 	check_object_meta_update(e, object, old);
 }
 

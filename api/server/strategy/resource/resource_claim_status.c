@@ -4,6 +4,7 @@
  * device status reported by drivers (pkg/apis/resource/validation). An allocation is immutable and
  * can only be removed.
  */
+#include "api/machinery/device_claims.h"
 #include "api/server/strategy/resource/device_rules.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/strategies.h"
@@ -208,6 +209,34 @@ static void check_allocation(struct field_errors *e, const struct field_path *p,
 	}
 	if (value_get(v, "nodeSelector") != NULL)
 		check_node_selector(e, IN(p, "nodeSelector"), value_get(v, "nodeSelector"));
+}
+
+static bool is_allocated(const struct value *claim, const struct value *device)
+{
+	const struct value *results = value_path(claim, "status.allocation.devices.results");
+
+	for (EACH(i, results)) {
+		if (device_claim_same_device(value_at(results, i), device))
+			return true;
+	}
+	return false;
+}
+
+void prepare_claim_status(struct api_request *r)
+{
+	struct value *status = value_get(&r->object, "status"), kept = value_list();
+	const struct value *devices = value_get(status, "devices");
+
+	if (devices == NULL || value_get(status, "allocation") != NULL)
+		return;
+	for (EACH(i, devices)) {
+		if (!is_allocated(&r->old, value_at(devices, i)))
+			value_append(r->a, &kept, *value_at(devices, i));
+	}
+	if (value_count(&kept) > 0)
+		value_set(r->a, status, "devices", kept);
+	else
+		value_remove(status, "devices");
 }
 
 void validate_claim_status(const struct value *object, const struct value *old,

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Step: the links between pods and ResourceClaims. Nothing can fail. */
+#include "api/machinery/device_claims.h"
+
+#include "api/machinery/metadata.h"
+
+#define EXTENDED_POD_NAME_MAX 35 /* With the rest of the name: 63 characters. */
+
+enum device_claim_source device_claim_resolve(const struct value *pod, const struct value *entry,
+					      const struct value **ret_name)
+{
+	const struct value *statuses = value_path(pod, "status.resourceClaimStatuses");
+	struct bytes name = value_bytes(value_get(entry, "name"));
+
+	*ret_name = value_get(entry, "resourceClaimName");
+	if (*ret_name != NULL)
+		return DEVICE_CLAIM_NAMED;
+	for (size_t i = 0; i < value_count(statuses); i++) {
+		if (!bytes_eq(value_bytes(value_get(value_at(statuses, i), "name")), name))
+			continue;
+		*ret_name = value_get(value_at(statuses, i), "resourceClaimName");
+		return *ret_name != NULL ? DEVICE_CLAIM_GENERATED : DEVICE_CLAIM_NOT_NEEDED;
+	}
+	return DEVICE_CLAIM_AWAITED;
+}
+
+bool device_claim_is_reserved(const struct value *claim, struct bytes pod_uid)
+{
+	const struct value *consumers = value_path(claim, "status.reservedFor");
+
+	for (size_t i = 0; i < value_count(consumers); i++) {
+		if (bytes_eq(value_bytes(value_get(value_at(consumers, i), "uid")), pod_uid))
+			return true;
+	}
+	return false;
+}
+
+bool device_claim_is_owned(const struct value *claim, struct bytes pod_uid)
+{
+	const struct value *owner = metadata_controller(claim);
+
+	return owner != NULL && bytes_eq(value_bytes(value_get(owner, "uid")), pod_uid);
+}
+
+struct value device_claim_consumer(struct arena *a, const char *pod, const char *uid)
+{
+	struct value consumer = value_object();
+
+	value_set_str(a, &consumer, "resource", "pods");
+	value_set_str(a, &consumer, "name", pod);
+	value_set_str(a, &consumer, "uid", uid);
+	return consumer;
+}
+
+void device_claim_set_owner(struct arena *a, struct value *meta, const char *pod, const char *uid)
+{
+	struct value owner = value_object();
+
+	value_set_str(a, &owner, "apiVersion", "v1");
+	value_set_str(a, &owner, "kind", "Pod");
+	value_set_str(a, &owner, "name", pod);
+	value_set_str(a, &owner, "uid", uid);
+	value_set(a, &owner, "controller", value_bool(true));
+	value_append(a, value_set(a, meta, "ownerReferences", value_list()), owner);
+}
+
+char *device_claim_extended_name(struct arena *a, const char *pod, const char *uid)
+{
+	size_t len = strnlen(pod, EXTENDED_POD_NAME_MAX);
+	uint32_t hash = 2166136261U; /* FNV-1a: the same in every process. */
+
+	for (const char *c = uid; *c != '\0'; c++)
+		hash = (hash ^ (uint8_t)*c) * 16777619U;
+	/* A dash may not follow a dot. */
+	if (len > 0 && pod[len - 1] == '.')
+		len--;
+	return arena_printf(a, "%.*s-extended-resources-%08x", (int)len, pod, hash);
+}
+
+bool device_claim_same_device(const struct value *x, const struct value *y)
+{
+	static const char *const parts[] = { "device", "pool", "driver", "shareID" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
+		if (!bytes_eq(value_bytes(value_get(x, parts[i])),
+			      value_bytes(value_get(y, parts[i]))))
+			return false;
+	}
+	return true;
+}
