@@ -3,7 +3,7 @@
  * Wiring: binds scheduled pods, many at the same time.
  *
  *   VOLUMES    write the volumes or selected nodes of the pod's claims
- *   CLAIMS     wait for bound claims (10 minutes at most) and status writes of the pod
+ *   CLAIMS     wait for bound claims and for devices (10 minutes at most), and status writes of the pod
  *   BINDING    POST pods/<name>/binding
  *   VERIFYING  no response: read the pod; its resources stay reserved meanwhile
  *   PAUSED     the read failed: repeat it after a second
@@ -26,11 +26,13 @@
 #include "api/machinery/codec/json.h"
 #include "base/log.h"
 #include "base/sm.h"
+#include "sched/devices/claiming.h"
 #include "sched/plugins/volume_binding.h"
 
-#define CLAIMS_MS UINT64_C(600 * 1000) /* volumeBinding bindTimeoutSeconds. */
-#define PRE_BIND  "PreBind plugin \"VolumeBinding\""
-#define PAUSE_MS  UINT64_C(1000)
+#define CLAIMS_MS        UINT64_C(600 * 1000) /* volumeBinding bindTimeoutSeconds. */
+#define PRE_BIND         "PreBind plugin \"VolumeBinding\""
+#define PRE_BIND_DEVICES "PreBind plugin \"DynamicResources\""
+#define PAUSE_MS         UINT64_C(1000)
 
 enum state { VOLUMES, CLAIMS, BINDING, VERIFYING, PAUSED, ENDED };
 static const struct sm_state states[] = {
@@ -62,6 +64,7 @@ struct binding {
 	char *key, *uid, *node;
 	struct choice *choices;
 	uint32_t choice_count, written;
+	struct claiming *claiming; /* NULL if the pod needs no devices. */
 	/* The last response. */
 	bool unknown, fenced;
 	int status;
@@ -100,6 +103,7 @@ static void binding_free(struct binding *b)
 		free(b->choices[i].claim);
 		free(b->choices[i].volume);
 	}
+	sched_claiming_abandon(b->claiming);
 	free(b->choices);
 	free(b->key);
 	free(b->uid);
@@ -339,7 +343,7 @@ static void tick_volumes(struct binding *b)
 		return;
 	}
 	sm_move(&b->sm, CLAIMS);
-	if (b->choice_count > 0)
+	if (b->choice_count > 0 || b->claiming != NULL)
 		clock_timer_start(&b->timer, CLAIMS_MS);
 	continue_binding(b);
 }
@@ -369,6 +373,21 @@ static bool take_slot(struct binding *b)
 	return true;
 }
 
+/* Otherwise the binding waits, or has ended. */
+static bool has_devices(struct binding *b, const struct pod *p)
+{
+	const char *problem;
+
+	if (b->claiming == NULL || sched_claiming_is_ready(b->claiming, p, &problem))
+		return true;
+	if (problem == NULL && clock_timer_active(&b->timer))
+		park_binding(b);
+	else
+		end_failed(b, PRE_BIND_DEVICES,
+			   problem != NULL ? problem : "device binding timeout");
+	return false;
+}
+
 static void tick_claims(struct binding *b)
 {
 	struct pod *p = find_pod(b);
@@ -390,7 +409,7 @@ static void tick_claims(struct binding *b)
 		end_failed(b, PRE_BIND, problem);
 		return;
 	}
-	if (!sched_status_settled(b->sched, b->key) || !take_slot(b))
+	if (!has_devices(b, p) || !sched_status_settled(b->sched, b->key) || !take_slot(b))
 		return;
 	clock_timer_stop(&b->timer);
 	sm_move(&b->sm, BINDING);
@@ -498,6 +517,8 @@ void sched_binding_start(struct sched *s, struct pod *p, const struct decision *
 	 */
 	if (d->volume_count > 0)
 		sched_status_write(s, p, NULL, NULL, b->node);
+	if (d->claim_count > 0)
+		b->claiming = sched_claiming_start(s, p, d);
 	b->choice_count = d->volume_count;
 	b->choices = mem_zalloc(d->volume_count * sizeof(*b->choices));
 	for (uint32_t i = 0; i < d->volume_count; i++) {
@@ -521,6 +542,7 @@ void sched_bindings_continue(struct sched *s)
 	if (!s->bindings_due)
 		return;
 	s->bindings_due = false;
+	sched_claimings_continue(s);
 	LIST_FOR_SAFE(l, &s->bindings) {
 		struct binding *b = container_of(l, struct binding, link);
 

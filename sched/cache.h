@@ -70,6 +70,7 @@ struct cache {
 	bool nodes_changed; /* `nodes` must be sorted again. */
 	uint64_t order;     /* Increased when `nodes` is sorted. */
 	struct tallies tallies;
+	int64_t now_s; /* Unix time of the current cycle. */
 	uint32_t pod_epoch, node_epoch;
 	uint64_t generation;
 	/* Totals; plugins skip their work if they are 0. */

@@ -13,6 +13,7 @@
 
 #include "base/limits.h"
 #include "base/rand.h"
+#include "sched/plugins/dynamic_resources.h"
 
 #define FEASIBLE_MIN         UINT32_C(100)
 #define FEASIBLE_PERCENT_MIN INT32_C(5)
@@ -231,6 +232,7 @@ static struct node_info *select_best_node(struct cycle *c, uint64_t random)
 static void post_filter(struct cycle *c, uint64_t random, struct decision *d)
 {
 	struct preemption p = { 0 };
+	const char *claims = "no new claims to deallocate";
 	const char *why = c->pre_filter_message != NULL
 				  ? arena_printf(c->arena, "0/%u nodes are available: %s.",
 						 c->cache->node_count, c->pre_filter_message)
@@ -239,24 +241,45 @@ static void post_filter(struct cycle *c, uint64_t random, struct decision *d)
 	d->kind = DECISION_REFUSED;
 	d->rejectors = c->rejectors;
 	/*
-	 * DynamicResources runs before DefaultPreemption and never has anything to release. If an
-	 * earlier plugin rejected the pod, the state of DynamicResources is missing: Kubernetes
-	 * then reports "not found" and does not preempt.
+	 * DynamicResources runs before DefaultPreemption. If an earlier plugin rejected the pod, the
+	 * state of DynamicResources is missing: Kubernetes then reports "not found" and does not
+	 * preempt.
 	 */
 	if (c->pre_filter_message != NULL &&
 	    (c->rejectors & PLUGIN_BIT(PLUGIN_DYNAMIC_RESOURCES)) == 0) {
 		d->message = arena_printf(c->arena, "%s not found", why);
 		return;
 	}
+	if (c->devices != NULL)
+		claims = sched_devices_post_filter(c, d);
 	sched_cycle_preempt(c, random, &p);
+	/* With other devices, preemption may help on a node that it has just ruled out. */
+	d->rejectors |= c->rejectors & PLUGIN_BIT(PLUGIN_DYNAMIC_RESOURCES);
 	d->nominated = p.node;
 	d->victims = p.victims;
 	d->victim_count = p.victim_count;
 	d->clear_nomination = p.node == NULL && !p.keep_nomination;
 	d->message = p.message == NULL
 			     ? why
-			     : arena_printf(c->arena, "%s no new claims to deallocate, %s", why,
-					    p.message);
+			     : arena_printf(c->arena, "%s %s, %s", why, claims, p.message);
+}
+
+static void decide_node(struct cycle *c, uint64_t random, struct decision *d)
+{
+	d->feasible = c->feasible_count;
+	if (c->devices != NULL && sched_devices_veto(c, d))
+		return;
+	if (c->feasible_count == 0) {
+		post_filter(c, random, d);
+		return;
+	}
+	d->kind = DECISION_BIND;
+	d->node = c->feasible_count == 1 ? c->feasible[0] : select_best_node(c, random);
+	if (c->volumes != NULL && c->volumes->delayed_count > 0 &&
+	    sched_volume_choose(c, d->node, &d->volumes) == NULL)
+		d->volume_count = c->volumes->delayed_count;
+	if (c->devices != NULL)
+		sched_devices_choose(c, random, d);
 }
 
 /* A cycle cannot be interrupted. One that outlasts the watchdog would end each leader in turn. */
@@ -308,14 +331,7 @@ void sched_cycle_run(struct cache *cache, struct cycle_search *search, struct po
 			ret->evaluated = find_feasible(&c, search);
 		}
 	}
-	ret->feasible = c.feasible_count;
-	if (c.feasible_count == 0) {
-		post_filter(&c, random, ret);
-		return;
-	}
-	ret->kind = DECISION_BIND;
-	ret->node = c.feasible_count == 1 ? c.feasible[0] : select_best_node(&c, random);
-	if (c.volumes != NULL && c.volumes->delayed_count > 0 &&
-	    sched_volume_choose(&c, ret->node, &ret->volumes) == NULL)
-		ret->volume_count = c.volumes->delayed_count;
+	decide_node(&c, random, ret);
+	if (c.devices != NULL)
+		sched_devices_end(&c);
 }

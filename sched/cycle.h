@@ -6,6 +6,7 @@
 #ifndef SCHED_CYCLE_H
 #define SCHED_CYCLE_H
 
+#include "sched/devices/claim_steps.h"
 #include "sched/plugins/volume_binding.h"
 
 struct cycle_search {
@@ -16,6 +17,7 @@ struct cycle_search {
 enum decision_kind {
 	DECISION_BIND,
 	DECISION_REFUSED, /* PodScheduled=False, reason Unschedulable. */
+	DECISION_FAULTY,  /* The same with reason SchedulerError. */
 };
 struct decision {
 	enum decision_kind kind;
@@ -23,9 +25,13 @@ struct decision {
 	/* Volumes for the pod's unbound claims on this node. */
 	struct volume_choice *volumes;
 	uint32_t volume_count;
+	/* The ResourceClaims to reserve; for a refused pod, one to give up. */
+	struct claim_choice *claims;
+	uint32_t claim_count;
 	uint32_t evaluated, feasible;
 	/* For DECISION_REFUSED. */
-	const char *message; /* In the arena. */
+	const char *message; /* In the arena. NULL: nothing is reported. */
+	bool full_backoff;   /* Not to be retried early, even if no other pod waits. */
 	uint32_t rejectors;
 	bool clear_nomination; /* Remove the nomination from the object. */
 	/* Nominate this node in the object, after evicting the victims. */

@@ -8,6 +8,8 @@
  */
 #include "sched/follow.h"
 
+#include "api/machinery/metadata.h"
+
 static void wake_pods(struct follow *f, const struct event *e)
 {
 	sched_queue_event(f->queue, e, f->now_ms);
@@ -213,16 +215,46 @@ static enum event_kind event_kind_of(enum object_kind kind)
 		return EVENT_CAPACITY;
 	case OBJECT_CSI_NODE:
 		return EVENT_LIMIT;
+	case OBJECT_DEVICE_CLAIM:
+		return EVENT_DEVICE_CLAIM;
+	case OBJECT_DEVICE_CLASS:
+		return EVENT_DEVICE_CLASS;
+	case OBJECT_DEVICE_SLICE:
+		return EVENT_DEVICES;
 	default:
 		return 0;
 	}
 }
 
+/* The same for deletions. That of a slice or class may make another one usable. */
+static enum event_kind event_kind_of_deletion(enum object_kind kind)
+{
+	if (kind == OBJECT_DEVICE_CLAIM || kind == OBJECT_DEVICE_CLASS ||
+	    kind == OBJECT_DEVICE_SLICE)
+		return EVENT_DEVICES;
+	return kind == OBJECT_ATTACHMENT ? EVENT_LIMIT : 0;
+}
+
+/* Has this version of a ResourceClaim lost the allocation that the cache has for it? */
+static bool frees_devices(const struct follow *f, const struct value *claim)
+{
+	scoped_arena a = { 0 };
+	const char *key =
+		arena_printf(&a, "%s/%s", metadata_namespace(&a, claim), metadata_name(&a, claim));
+	const struct object *old =
+		sched_objects_get(&f->cache->objects, OBJECT_DEVICE_CLAIM, BYTES_STR(key));
+	const struct value *allocation = value_path(claim, "status.allocation");
+
+	return old != NULL && old->device.allocation != NULL &&
+	       (allocation == NULL || !value_equal(&a, old->device.allocation, allocation));
+}
+
 void sched_follow_object_put(struct follow *f, enum object_kind kind, const struct value *tree,
 			     int64_t revision)
 {
+	bool frees = kind == OBJECT_DEVICE_CLAIM && frees_devices(f, tree);
 	const struct object *x = sched_objects_put(&f->cache->objects, kind, tree, revision);
-	const struct event e = { .kind = event_kind_of(kind), .object = x };
+	const struct event e = { .kind = frees ? EVENT_DEVICES : event_kind_of(kind), .object = x };
 
 	if (e.kind != 0)
 		wake_pods(f, &e);
@@ -230,21 +262,21 @@ void sched_follow_object_put(struct follow *f, enum object_kind kind, const stru
 
 void sched_follow_object_delete(struct follow *f, enum object_kind kind, struct bytes key)
 {
-	const struct event e = { .kind = EVENT_LIMIT };
+	const struct event e = { .kind = event_kind_of_deletion(kind) };
 
-	/*
-	 * Of these kinds, pods only wait for the deletion of attachments (EventsToRegister of the
-	 * plugins).
-	 */
 	sched_objects_remove(&f->cache->objects, kind, key);
-	if (kind == OBJECT_ATTACHMENT)
+	if (e.kind != 0)
 		wake_pods(f, &e);
 }
 
 void sched_follow_objects_complete(struct follow *f, enum object_kind kind)
 {
-	const struct event e = { .kind = EVENT_LIMIT };
+	const struct event e = { .kind = event_kind_of_deletion(kind) };
+	struct inventory *devices = &f->cache->objects.devices;
+	bool catches_up = kind == OBJECT_DEVICE_CLAIM && devices->state == INVENTORY_LISTING;
 
-	if (sched_objects_complete(&f->cache->objects, kind) > 0 && kind == OBJECT_ATTACHMENT)
+	if (catches_up)
+		devices->state = INVENTORY_CURRENT;
+	if ((sched_objects_complete(&f->cache->objects, kind) > 0 || catches_up) && e.kind != 0)
 		wake_pods(f, &e);
 }

@@ -123,7 +123,7 @@ bool sched_pod_tolerates_node(const struct pod *p, const struct node *n)
 	for (uint32_t i = 0; i < n->taint_count; i++) {
 		const struct taint *t = &n->taints[i];
 
-		if ((t->effect == TAINT_NO_SCHEDULE || t->effect == TAINT_NO_EXECUTE) &&
+		if ((t->effect == EFFECT_NO_SCHEDULE || t->effect == EFFECT_NO_EXECUTE) &&
 		    !sched_tolerations_tolerate(p->tolerations, p->toleration_count, t))
 			return false;
 	}

@@ -8,6 +8,21 @@ sched_libsched_a_SOURCES = \
 	sched/counts.h \
 	sched/cycle.c \
 	sched/cycle.h \
+	sched/devices/allocator.c \
+	sched/devices/allocator.h \
+	sched/devices/allocator_impl.h \
+	sched/devices/capacity.c \
+	sched/devices/claim_steps.c \
+	sched/devices/claim_steps.h \
+	sched/devices/claiming.c \
+	sched/devices/claiming.h \
+	sched/devices/extended.c \
+	sched/devices/extended.h \
+	sched/devices/inventory.c \
+	sched/devices/inventory.h \
+	sched/devices/pools.c \
+	sched/devices/results.c \
+	sched/devices/selectors.c \
 	sched/evict.c \
 	sched/follow.c \
 	sched/follow.h \
@@ -25,6 +40,7 @@ sched_libsched_a_SOURCES = \
 	sched/plugin.h \
 	sched/plugins/default_preemption.c \
 	sched/plugins/dynamic_resources.c \
+	sched/plugins/dynamic_resources.h \
 	sched/plugins/image_locality.c \
 	sched/plugins/inter_pod_affinity.c \
 	sched/plugins/inter_pod_affinity.h \
@@ -64,6 +80,7 @@ $(sched_libsched_a_OBJECTS): proto/out/k8s.stamp
 check_PROGRAMS += tests/unit/sched/check-sched
 tests_unit_sched_check_sched_SOURCES = \
 	tests/unit/sched/cycle.c \
+	tests/unit/sched/devices.c \
 	tests/unit/sched/fake_api.c \
 	tests/unit/sched/fake_api.h \
 	tests/unit/sched/plugins.c \
@@ -76,6 +93,12 @@ tests_unit_sched_check_sched_SOURCES = \
 	tests/unit/sched/world.h
 tests_unit_sched_check_sched_LDADD = tests/lib/libtest.a sched/libsched.a api/client/libclient.a api/machinery/libmachinery.a $(MACHINERY_LIBS) -lm
 $(tests_unit_sched_check_sched_OBJECTS): proto/out/k8s.stamp
+
+# With the cluster in memory of the controllers' tests, which knows all kinds.
+check_PROGRAMS += tests/unit/sched/check-sched-claims
+tests_unit_sched_check_sched_claims_SOURCES = tests/lib/fake_client.c tests/lib/fake_clock.c tests/unit/sched/claiming.c
+tests_unit_sched_check_sched_claims_LDADD = $(tests_unit_sched_check_sched_LDADD)
+$(tests_unit_sched_check_sched_claims_OBJECTS): proto/out/k8s.stamp
 
 # The scheduler alone, in memory, and that of three masters (docs/benchmarks.md), as root.
 EXTRA_PROGRAMS += tests/bench/sched-bench

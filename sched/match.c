@@ -143,7 +143,7 @@ bool sched_node_selector_match(const struct node_selector *s, const struct label
  */
 bool sched_toleration_tolerates(const struct toleration *t, const struct taint *taint)
 {
-	if (t->effect != TAINT_ANY && t->effect != taint->effect)
+	if (t->effect != EFFECT_ANY && t->effect != taint->effect)
 		return false;
 	if (t->key != NULL && t->key != taint->key)
 		return false;

@@ -79,11 +79,11 @@ bool sched_node_selector_match(const struct node_selector *s, const struct label
 			       const struct symbol *name);
 
 enum taint_effect {
-	TAINT_ANY, /* For tolerations: all effects. */
-	TAINT_NO_SCHEDULE,
-	TAINT_PREFER_NO_SCHEDULE,
-	TAINT_NO_EXECUTE,
-	TAINT_OTHER,
+	EFFECT_ANY, /* For tolerations: all effects. */
+	EFFECT_NO_SCHEDULE,
+	EFFECT_PREFER_NO_SCHEDULE,
+	EFFECT_NO_EXECUTE,
+	EFFECT_OTHER,
 };
 struct taint {
 	struct symbol *key, *value;

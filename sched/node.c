@@ -18,7 +18,7 @@ static void parse_taints(struct parser *p, const struct value *list, struct node
 			.value = sched_parse_symbol(p, value_get(v, "value")),
 			.effect = sched_parse_taint_effect(value_get(v, "effect")),
 		};
-		n->prefer_taints += n->taints[i].effect == TAINT_PREFER_NO_SCHEDULE;
+		n->prefer_taints += n->taints[i].effect == EFFECT_PREFER_NO_SCHEDULE;
 	}
 }
 

@@ -92,13 +92,14 @@ struct pod {
 	int64_t revision, generation;
 	int64_t start_s; /* status.startTime; INT64_MAX if not started. */
 	int32_t priority;
-	bool ours;            /* spec.schedulerName is that of this scheduler. */
-	bool terminal;        /* Succeeded or Failed: uses no resources. */
-	bool deleting;        /* Has a deletionTimestamp. */
-	bool preempted;       /* DisruptionTarget=True with reason PreemptionByScheduler. */
-	bool preempts_none;   /* preemptionPolicy: Never. */
-	bool resource_claims; /* Requests dynamic resources. */
+	bool ours;          /* spec.schedulerName is that of this scheduler. */
+	bool terminal;      /* Succeeded or Failed: uses no resources. */
+	bool deleting;      /* Has a deletionTimestamp. */
+	bool preempted;     /* DisruptionTarget=True with reason PreemptionByScheduler. */
+	bool preempts_none; /* preemptionPolicy: Never. */
 	uint32_t gates;
+	/* The fields that ask for devices; NULL if there are none, or the pod has a node. */
+	const struct value *devices;
 
 	struct resources requests;
 	/* For scoring, with defaults for containers without requests. */

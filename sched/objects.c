@@ -29,6 +29,8 @@ void sched_objects_deinit(struct objects *o)
 	map_deinit(&o->namespace_by_symbol);
 	map_deinit(&o->services);
 	map_deinit(&o->attachments);
+	map_deinit(&o->slices);
+	sched_inventory_deinit(&o->devices);
 	for (size_t kind = 0; kind < OBJECT_KINDS; kind++) {
 		struct bytes key;
 		void *x;
@@ -250,6 +252,15 @@ static void parse_kind(struct parser *p, enum object_kind kind, const struct val
 	case OBJECT_BUDGET:
 		parse_budget(p, tree, x);
 		break;
+	case OBJECT_DEVICE_CLAIM:
+		sched_inventory_parse_claim(p, tree, x);
+		break;
+	case OBJECT_DEVICE_CLASS:
+		sched_inventory_parse_class(p, tree, x);
+		break;
+	case OBJECT_DEVICE_SLICE:
+		sched_inventory_parse_slice(p, tree, x);
+		break;
 	case OBJECT_NAMESPACE:
 		x->labels = sched_parse_labels(p, metadata_labels(tree));
 		break;
@@ -302,6 +313,8 @@ static struct map *links_of(struct objects *o, enum object_kind kind)
 {
 	if (kind == OBJECT_SERVICE)
 		return &o->services;
+	if (kind == OBJECT_DEVICE_SLICE)
+		return &o->slices;
 	return kind == OBJECT_ATTACHMENT ? &o->attachments : NULL;
 }
 
@@ -338,6 +351,10 @@ const struct object *sched_objects_put(struct objects *o, enum object_kind kind,
 		map_set_u64(&o->namespace_by_symbol, (uintptr_t)x->ns, x);
 	if (links_of(o, kind) != NULL)
 		link_object(links_of(o, kind), x);
+	if (kind == OBJECT_DEVICE_CLAIM)
+		sched_inventory_add_claim(&o->devices, x);
+	if (kind == OBJECT_DEVICE_SLICE)
+		sched_inventory_add_slice(&o->devices, x);
 	return x;
 }
 
@@ -349,6 +366,10 @@ void sched_objects_remove(struct objects *o, enum object_kind kind, struct bytes
 		map_remove_u64(&o->namespace_by_symbol, (uintptr_t)x->ns);
 	if (x != NULL && links_of(o, kind) != NULL)
 		unlink_object(links_of(o, kind), x);
+	if (x != NULL && kind == OBJECT_DEVICE_CLAIM)
+		sched_inventory_remove_claim(&o->devices, x);
+	if (x != NULL && kind == OBJECT_DEVICE_SLICE)
+		sched_inventory_remove_slice(&o->devices, x);
 	object_free(o, x);
 }
 
@@ -382,6 +403,11 @@ const struct object *sched_objects_services(const struct objects *o, const struc
 const struct object *sched_objects_attachments(const struct objects *o, const struct symbol *node)
 {
 	return map_get_u64(&o->attachments, (uintptr_t)node);
+}
+
+const struct object *sched_objects_slices(const struct objects *o, const struct symbol *node)
+{
+	return map_get_u64(&o->slices, (uintptr_t)node);
 }
 
 const struct labels *sched_objects_namespace_labels(const struct objects *o,

@@ -9,6 +9,7 @@
 #define SCHED_OBJECTS_H
 
 #include "api/machinery/value.h"
+#include "sched/devices/inventory.h"
 #include "sched/match.h"
 
 enum object_kind {
@@ -25,6 +26,9 @@ enum object_kind {
 	OBJECT_REPLICA_SET,
 	OBJECT_STATEFUL_SET,
 	OBJECT_REPLICATION_CONTROLLER,
+	OBJECT_DEVICE_CLAIM,
+	OBJECT_DEVICE_CLASS,
+	OBJECT_DEVICE_SLICE,
 	OBJECT_KINDS
 };
 
@@ -108,7 +112,7 @@ struct object {
 	const char *name;
 	int64_t revision;
 	uint32_t epoch;
-	/* Linked list of the Services in a namespace, or of the attachments of a node. */
+	/* Linked list of the Services in a namespace, or of the attachments or slices of a node. */
 	struct object *next, *previous;
 	struct labels labels; /* For namespaces and volumes. */
 	union {
@@ -120,6 +124,7 @@ struct object {
 		struct csi_node csi_node;
 		struct attachment attachment;
 		struct budget budget;
+		struct device_object device;
 		struct label_selector selector; /* For Services and owners of pods. */
 	};
 };
@@ -130,6 +135,8 @@ struct objects {
 	struct map namespace_by_symbol;
 	struct map services;    /* The first Service of each namespace, by the same address. */
 	struct map attachments; /* The first attachment of each node, likewise. */
+	struct map slices;      /* The first ResourceSlice of each node, likewise. */
+	struct inventory devices;
 	uint32_t epoch[OBJECT_KINDS];
 	struct symbols *symbols; /* Borrowed. */
 };
@@ -151,6 +158,8 @@ const struct object *sched_objects_get(const struct objects *o, enum object_kind
 const struct object *sched_objects_services(const struct objects *o, const struct symbol *ns);
 /* Likewise the first VolumeAttachment of a node. */
 const struct object *sched_objects_attachments(const struct objects *o, const struct symbol *node);
+/* Likewise its first ResourceSlice. Those that are not for one node have the symbol of "". */
+const struct object *sched_objects_slices(const struct objects *o, const struct symbol *node);
 /* The labels of a namespace; NULL if it is unknown. */
 const struct labels *sched_objects_namespace_labels(const struct objects *o,
 						    const struct symbol *ns);

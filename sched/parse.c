@@ -219,12 +219,12 @@ struct resources sched_parse_resources(struct parser *p, const struct value *lis
 uint8_t sched_parse_taint_effect(const struct value *effect)
 {
 	if (value_bytes(effect).len == 0)
-		return TAINT_ANY;
+		return EFFECT_ANY;
 	if (value_is(effect, "NoSchedule"))
-		return TAINT_NO_SCHEDULE;
+		return EFFECT_NO_SCHEDULE;
 	if (value_is(effect, "PreferNoSchedule"))
-		return TAINT_PREFER_NO_SCHEDULE;
+		return EFFECT_PREFER_NO_SCHEDULE;
 	if (value_is(effect, "NoExecute"))
-		return TAINT_NO_EXECUTE;
-	return TAINT_OTHER;
+		return EFFECT_NO_EXECUTE;
+	return EFFECT_OTHER;
 }

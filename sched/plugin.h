@@ -60,6 +60,7 @@ struct reasons {
 struct spread_state;
 struct affinity_state;
 struct volumes_state;
+struct devices_state;
 
 /* A change of an object, for queueing hints. */
 enum event_kind {
@@ -74,14 +75,18 @@ enum event_kind {
 	EVENT_CLASS = 256,
 	EVENT_CAPACITY = 512, /* Also a change of a CSIDriver. */
 	EVENT_LIMIT = 1024,   /* A CSINode changed, or a volume was detached. */
+	EVENT_DEVICES = 2048, /* A ResourceSlice changed, or devices became free. */
+	EVENT_DEVICE_CLAIM = 4096,
+	EVENT_DEVICE_CLASS = 8192,
 };
 struct event {
 	enum event_kind kind;
 	uint32_t change; /* enum node_change. */
 	/* For EVENT_NODE; a removed node is still valid during the call. */
 	const struct node_info *node;
-	const struct pod *pod;       /* For EVENT_POD_*. */
-	const struct object *object; /* For EVENT_CLAIM to EVENT_CAPACITY. */
+	const struct pod *pod; /* For EVENT_POD_*. */
+	const struct object
+		*object; /* For EVENT_CLAIM to EVENT_CAPACITY, and EVENT_DEVICE_CLAIM. */
 };
 
 struct cycle {
@@ -100,6 +105,7 @@ struct cycle {
 	struct spread_state *spread;
 	struct affinity_state *affinity;
 	struct volumes_state *volumes;
+	struct devices_state *devices; /* NULL if the pod needs none. */
 
 	/* Set by Filter. */
 	/* enum verdict by index of the node; UNRESOLVABLE if it was not checked. */

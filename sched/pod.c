@@ -446,7 +446,6 @@ static void parse_spec(struct parser *p, const struct value *spec, const char *s
 	pod->priority = (int32_t)value_integer(value_get(spec, "priority"));
 	pod->preempts_none = value_is(value_get(spec, "preemptionPolicy"), "Never");
 	pod->gates = (uint32_t)value_count(value_get(spec, "schedulingGates"));
-	pod->resource_claims = value_count(value_get(spec, "resourceClaims")) > 0;
 	pod->node_selector = sched_parse_labels(p, value_get(spec, "nodeSelector"));
 	parse_tolerations(p, value_get(spec, "tolerations"), pod);
 	parse_ports(p, spec, pod);
@@ -456,6 +455,43 @@ static void parse_spec(struct parser *p, const struct value *spec, const char *s
 	parse_affinity(p, value_get(spec, "affinity"), pod);
 	parse_spread(p, value_get(spec, "topologySpreadConstraints"), pod);
 	measure_rules(spec, pod);
+}
+
+static void keep_requests(struct arena *a, struct value *kept, const struct value *spec,
+			  const char *list)
+{
+	const struct value *containers = value_get(spec, list);
+
+	for (size_t i = 0; i < value_count(containers); i++) {
+		struct value *one = value_append(a, value_need_list(a, kept, list), value_object());
+
+		value_take(a, one, value_at(containers, i), "name");
+		value_take(a, one, value_at(containers, i), "restartPolicy");
+		value_take(a, one, value_at(containers, i), "resources");
+	}
+}
+
+static void parse_devices(struct parser *p, const struct value *object, struct pod *pod)
+{
+	const struct value *spec = value_get(object, "spec");
+	struct value part = value_object(), kept = value_object();
+	scoped_arena a = { 0 };
+
+	if (pod->node_name != NULL ||
+	    pod->requests.scalar_count + value_count(value_get(spec, "resourceClaims")) == 0)
+		return;
+	value_take(&a, &kept, spec, "resourceClaims");
+	if (pod->requests.scalar_count > 0) {
+		keep_requests(&a, &kept, spec, "initContainers");
+		keep_requests(&a, &kept, spec, "containers");
+	}
+	value_set(&a, &part, "spec", kept);
+	value_take(&a, value_need_object(&a, &part, "status"), value_get(object, "status"),
+		   "resourceClaimStatuses");
+	value_take(&a, value_need_object(&a, &part, "status"), value_get(object, "status"),
+		   "extendedResourceClaimStatus");
+	part = value_copy_deep(p->arena, &part);
+	pod->devices = arena_dup(p->arena, &part, sizeof(part));
 }
 
 static struct pod *parse_pod(const struct pod_parse *how, const struct value *object, size_t block)
@@ -475,6 +511,7 @@ static struct pod *parse_pod(const struct pod_parse *how, const struct value *ob
 	parse_owner(&p, metadata_controller(object), pod);
 	parse_spec(&p, value_get(object, "spec"), how->scheduler_name, pod);
 	sched_parse_pod_requests(&p, object, pod);
+	parse_devices(&p, object, pod);
 	pod->nominated_node =
 		sched_parse_symbol_or_null(&p, value_get(status, "nominatedNodeName"));
 	pod->start_s = parse_time(value_get(status, "startTime"), INT64_MAX);

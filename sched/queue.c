@@ -249,6 +249,12 @@ static uint32_t affected_plugins(const struct pod *old, const struct pod *p)
 		plugins |= PLUGIN_BIT(PLUGIN_NODE_RESOURCES_FIT);
 	if (old->gates != p->gates)
 		plugins |= PLUGIN_BIT(PLUGIN_SCHEDULING_GATES);
+	if (old->devices != NULL && p->devices != NULL) {
+		scoped_arena scratch = { 0 };
+
+		if (!value_equal(&scratch, old->devices, p->devices))
+			plugins |= PLUGIN_BIT(PLUGIN_DYNAMIC_RESOURCES);
+	}
 	return plugins;
 }
 
@@ -291,7 +297,7 @@ struct queued *sched_queue_pop(struct queue *q, uint64_t now_ms)
 		/*
 		 * After an error the back-off is not shortened, since the cause probably persists.
 		 */
-		if (w->error_count > 0 && is_backing_off(w, now_ms))
+		if ((w->error_count > 0 || w->full_backoff) && is_backing_off(w, now_ms))
 			w = NULL;
 	}
 	if (w == NULL)

@@ -29,9 +29,10 @@ struct queued {
 	uint32_t rejectors; /* Plugins that rejected it in its last cycle; 0 after an error. */
 	/* Number of evictions in progress for it. It is not retried meanwhile. */
 	uint32_t preempting;
-	bool woken;       /* An event arrived while it could not be moved. */
-	size_t index;     /* Index in its heap. */
-	struct list link; /* In its list. */
+	bool full_backoff; /* See struct decision. */
+	bool woken;        /* An event arrived while it could not be moved. */
+	size_t index;      /* Index in its heap. */
+	struct list link;  /* In its list. */
 	uint64_t sequence;
 };
 

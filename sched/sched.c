@@ -14,6 +14,7 @@
 
 #include "base/limits.h"
 #include "base/metrics.h"
+#include "sched/devices/claiming.h"
 
 #define TURN_US     4000 /* Maximum duration of a run, */
 #define TURN_CYCLES 64   /* and maximum number of pods. */
@@ -77,19 +78,27 @@ static void change_nomination(struct sched *s, struct pod *p, struct node_info *
 static void handle_rejection(struct sched *s, struct queued *w, const struct decision *d)
 {
 	struct pod *p = w->pod;
+	bool is_faulty = d->kind == DECISION_FAULTY;
 	const char *nominated = d->nominated != NULL  ? d->nominated->name->text
 				: d->clear_nomination ? ""
 						      : NULL;
 
-	metric_add(&attempts_unschedulable, 1);
-	sched_measure_attempt(s, SCHED_UNSCHEDULABLE, s->attempt_us);
+	if (d->message != NULL) {
+		metric_add(is_faulty ? &attempts_error : &attempts_unschedulable, 1);
+		sched_measure_attempt(s, is_faulty ? SCHED_ERROR : SCHED_UNSCHEDULABLE,
+				      s->attempt_us);
+	}
 	metric_add(&preemption_victims, d->victim_count);
 	sched_queue_refused(&s->queue, w, d->rejectors, clock_now_ms(s->clock));
+	w->full_backoff = d->full_backoff;
+	if (d->claim_count > 0)
+		sched_claiming_release(s, p, d);
 	if (d->nominated != NULL)
 		sched_evict_victims(s, p, d);
 	if (d->nominated != NULL || d->clear_nomination)
 		change_nomination(s, p, d->nominated);
-	sched_status_write(s, p, "Unschedulable", d->message, nominated);
+	sched_status_write(s, p, is_faulty ? "SchedulerError" : "Unschedulable", d->message,
+			   nominated);
 }
 
 /*
@@ -113,6 +122,8 @@ static void schedule_pod(struct sched *s, struct queued *w)
 	arena_reset(&s->cycle_arena);
 	s->attempts++;
 	s->attempt_us = begin_us;
+	if (w->pod->devices != NULL)
+		s->cache.now_s = clock_wall_ms(s->clock) / 1000;
 	sched_cycle_run(&s->cache, &s->search, w->pod, &s->cycle_arena, clock_random(s->clock), &d);
 	metric_observe_us(&algorithm_seconds, clock_now_us(s->clock) - begin_us);
 	if (d.kind != DECISION_BIND) {
@@ -209,6 +220,7 @@ struct sched *sched_open(struct client *client, struct clock *clock,
 	arena_init(&s->cycle_arena, 128 * 1024);
 	arena_init(&s->read_arena, 32 * 1024);
 	list_init(&s->bindings);
+	list_init(&s->claimings);
 	list_init(&s->statuses);
 	clock_timer_init(&s->pump_timer, clock, on_pump);
 	s->config.host = mem_strdup(config->host != NULL ? config->host : "");
@@ -221,6 +233,7 @@ struct sched *sched_open(struct client *client, struct clock *clock,
 void sched_lead(struct sched *s, uint64_t term)
 {
 	s->term = term;
+	s->cache.objects.devices.state = INVENTORY_STALE;
 	sched_wake(s);
 }
 
@@ -229,12 +242,14 @@ void sched_stop_leading(struct sched *s)
 	s->term = 0;
 	clock_timer_stop(&s->pump_timer);
 	sched_bindings_stop(s);
+	sched_claimings_continue(s);
 	sched_statuses_drop(s);
 }
 
 static void free_all(struct sched *s)
 {
 	sched_bindings_free(s);
+	sched_claimings_free(s);
 	sched_statuses_drop(s);
 	events_close(s->events);
 	sched_queue_deinit(&s->queue);

@@ -47,6 +47,11 @@ struct sched *sched_open(struct client *client, struct clock *clock,
  * caches have been listed. May be called again with a higher term.
  */
 void sched_lead(struct sched *s, uint64_t term);
+/*
+ * A write of the current term has been applied, so a new list shows all that earlier leaders wrote.
+ * Pods that need devices wait for this call. Further calls in a term do nothing.
+ */
+void sched_confirm_term(struct sched *s);
 /* Stops scheduling. The fence decides about calls in flight. */
 void sched_stop_leading(struct sched *s);
 /*

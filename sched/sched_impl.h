@@ -46,6 +46,7 @@ struct sched {
 	struct sched_watch watches[WATCH_COUNT];
 	struct clock_timer pump_timer;
 	struct list bindings;     /* struct binding.link */
+	struct list claimings;    /* struct claiming.link */
 	struct map status_writes; /* struct status_write in flight, by the key of the pod. */
 	struct list statuses;     /* struct status_write.link: those that wait, */
 	size_t status_count;      /* and their number. */
@@ -92,6 +93,9 @@ void sched_write_create(struct write *w, struct sched *s, const char *ns, const 
 			const char *subresource);
 void sched_write_patch(struct write *w, struct sched *s, struct client_target target,
 		       enum patch_kind kind);
+/* "create" or "delete", for any kind. */
+void sched_write_object(struct write *w, struct sched *s, struct client_target target,
+			const char *verb);
 void sched_write_delete(struct write *w, struct sched *s, const char *ns, const char *pod);
 void sched_write_get(struct write *w, struct sched *s, const char *ns, const char *pod);
 void sched_write_deinit(struct write *w);

@@ -25,6 +25,9 @@ static const struct {
 	[OBJECT_REPLICA_SET] = { "apps", "replicasets", NULL },
 	[OBJECT_STATEFUL_SET] = { "apps", "statefulsets", NULL },
 	[OBJECT_REPLICATION_CONTROLLER] = { "", "replicationcontrollers", NULL },
+	[OBJECT_DEVICE_CLAIM] = { "resource.k8s.io", "resourceclaims", NULL },
+	[OBJECT_DEVICE_CLASS] = { "resource.k8s.io", "deviceclasses", NULL },
+	[OBJECT_DEVICE_SLICE] = { "resource.k8s.io", "resourceslices", NULL },
 	[WATCH_PODS] = { "", "pods", "status.phase!=Succeeded,status.phase!=Failed" },
 	[WATCH_NODES] = { "", "nodes", NULL },
 };
@@ -109,8 +112,8 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 	case CLIENT_PROGRESS:
 		return;
 	}
-	s->bindings_due |=
-		w->kind == OBJECT_CLAIM || w->kind == OBJECT_VOLUME || event->type != CLIENT_PUT;
+	s->bindings_due |= w->kind == OBJECT_CLAIM || w->kind == OBJECT_VOLUME ||
+			   w->kind == OBJECT_DEVICE_CLAIM || event->type != CLIENT_PUT;
 	sched_wake(s);
 }
 
@@ -137,6 +140,17 @@ void sched_watches_open(struct sched *s)
 		};
 		client_watch(s->client, &w->watch);
 	}
+}
+
+void sched_confirm_term(struct sched *s)
+{
+	struct sched_watch *w = &s->watches[OBJECT_DEVICE_CLAIM];
+
+	if (s->term == 0 || s->cache.objects.devices.state != INVENTORY_STALE)
+		return;
+	s->cache.objects.devices.state = INVENTORY_LISTING;
+	client_unwatch(s->client, &w->watch);
+	client_watch(s->client, &w->watch);
 }
 
 void sched_watches_close(struct sched *s)

@@ -74,6 +74,13 @@ void sched_write_patch(struct write *w, struct sched *s, struct client_target ta
 		   kind == PATCH_STRATEGIC ? CLIENT_STRATEGIC_PATCH : CLIENT_MERGE_PATCH);
 }
 
+void sched_write_object(struct write *w, struct sched *s, struct client_target target,
+			const char *verb)
+{
+	set_target(w, target);
+	start_call(w, s, verb, CLIENT_JSON);
+}
+
 void sched_write_delete(struct write *w, struct sched *s, const char *ns, const char *pod)
 {
 	set_target(w, pod_target(ns, pod, ""));

@@ -30,6 +30,10 @@ static void check_closed(struct scheduler *s)
 
 static void on_taken(struct leader_lease *l, int64_t revision)
 {
+	struct scheduler *s = container_of(l, struct scheduler, lease);
+
+	if (!s->closing)
+		sched_confirm_term(s->sched);
 }
 
 static void on_idle(struct leader_lease *l)

@@ -6,13 +6,15 @@
  * If a request exceeds the whole allocatable amount, the node is UNRESOLVABLE, since evictions
  * cannot help. All missing resources are reported, not only the first.
  */
-#include "sched/plugin.h"
+#include "sched/plugins/dynamic_resources.h"
 
 static enum verdict check_scalar(struct cycle *c, const struct node_info *n, const struct scalar *s)
 {
 	int64_t all = sched_resources_scalar(&n->node->allocatable, s->name);
 
 	if (s->value <= 0 || s->value <= all - sched_node_info_used_scalar(n, s->name))
+		return VERDICT_FITS;
+	if (all == 0 && c->devices != NULL && sched_devices_provide(c, s->name))
 		return VERDICT_FITS;
 	return sched_cycle_insufficient(
 		c, s->value > all ? VERDICT_UNRESOLVABLE : VERDICT_UNSCHEDULABLE, s->name);
@@ -82,12 +84,15 @@ static int64_t score(struct cycle *c, const struct node_info *n)
 /* A node with enough room, or a pod that was removed or reduced its requests. */
 static bool is_helpful(const struct cache *cache, const struct pod *pod, const struct event *e)
 {
+	bool may_use_class = pod->requests.scalar_count > 0 &&
+			     cache->objects.by_key[OBJECT_DEVICE_CLASS].count > 0;
 	const struct resources *freed;
 
-	(void)cache;
+	if (e->kind == EVENT_DEVICE_CLASS)
+		return may_use_class;
 	if (e->kind == EVENT_NODE)
 		return (e->change & (NODE_ADDED | NODE_ALLOCATABLE_CHANGED)) != 0 &&
-		       sched_node_has_room(pod, e->node);
+		       (may_use_class || sched_node_has_room(pod, e->node));
 	if (e->kind == EVENT_POD_GONE)
 		return true; /* At least the number of pods decreased. */
 	freed = &e->pod->requests;
@@ -106,6 +111,6 @@ const struct plugin sched_plugin_node_resources_fit = {
 	.filter = filter_node,
 	.score = score,
 	.weight = 1,
-	.events = EVENT_NODE | EVENT_POD_GONE | EVENT_POD_SHRUNK,
+	.events = EVENT_NODE | EVENT_POD_GONE | EVENT_POD_SHRUNK | EVENT_DEVICE_CLASS,
 	.is_helpful = is_helpful,
 };

@@ -9,7 +9,7 @@ static bool is_allowed(const struct cache *cache, const struct pod *pod, const s
 	struct taint taint = {
 		.key = cache->unschedulable_key,
 		.value = cache->empty,
-		.effect = TAINT_NO_SCHEDULE,
+		.effect = EFFECT_NO_SCHEDULE,
 	};
 
 	return !node->unschedulable ||

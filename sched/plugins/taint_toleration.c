@@ -26,7 +26,7 @@ static int64_t score(struct cycle *c, const struct node_info *n)
 	for (uint32_t i = 0; n->node->prefer_taints > 0 && i < n->node->taint_count; i++) {
 		const struct taint *t = &n->node->taints[i];
 
-		if (t->effect == TAINT_PREFER_NO_SCHEDULE &&
+		if (t->effect == EFFECT_PREFER_NO_SCHEDULE &&
 		    !sched_tolerations_tolerate(c->pod->tolerations, c->pod->toleration_count, t))
 			intolerable++;
 	}
