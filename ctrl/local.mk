@@ -102,6 +102,11 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/core/shared_lists.c \
 	ctrl/core/shared_lists.h \
 	ctrl/core/signer.h \
+	ctrl/devices/claim_users.c \
+	ctrl/devices/claim_users.h \
+	ctrl/devices/device_taint_eviction.c \
+	ctrl/devices/pod_claims.c \
+	ctrl/devices/resource_claim.c \
 	ctrl/endpoints/dns_endpoint.c \
 	ctrl/endpoints/endpoint_slice.c \
 	ctrl/endpoints/endpoint_slice.h \
@@ -174,6 +179,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/cloud.c \
 	tests/unit/ctrl/cluster.c \
 	tests/unit/ctrl/cluster_role.c \
+	tests/unit/ctrl/devices.c \
 	tests/unit/ctrl/endpoints.c \
 	tests/unit/ctrl/jobs.c \
 	tests/unit/ctrl/legacy_token.c \

@@ -5,6 +5,7 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/metadata.h"
 #include "base/limits.h"
+#include "ctrl/conditions.h"
 
 bool pod_is_ended(const struct cache_row *pod)
 {
@@ -129,4 +130,23 @@ void pod_enqueue_selecting(struct enqueue *e, const struct cache_kind *k,
 		enqueue_selecting(&(struct selecting){ e, k, selects, NULL }, row, read);
 	if (old != NULL)
 		enqueue_selecting(&(struct selecting){ e, k, selects, row }, old, read);
+}
+
+void pod_evict(struct reconcile *rc, const struct cache_row *pod, const char *reason,
+	       const char *message)
+{
+	struct arena *a = rc->arena;
+	struct value now = condition_time(a, reconcile_now_s(rc));
+	const char *json = arena_printf(
+		a,
+		"{\"metadata\":{\"uid\":\"%s\"},\"status\":{\"conditions\":[{\"type\":"
+		"\"DisruptionTarget\",\"status\":\"True\",\"reason\":\"%s\",\"message\":\"%s\","
+		"\"observedGeneration\":%lld,\"lastTransitionTime\":\"%s\"}]}}",
+		pod->uid, reason, message, (long long)pod->generation, value_cstr(a, &now));
+	struct plan_op *op = plan_patch(rc->plan, pod, "status", CLIENT_STRATEGIC_PATCH, json);
+
+	op->tolerate = ERR_NOT_FOUND;
+	/* A Pod that cannot be evicted must not stop the others. */
+	op->alone = true;
+	plan_delete(rc->plan, pod, NULL)->alone = true;
 }

@@ -34,6 +34,9 @@ bool pod_is_selected(const struct selector *s, const struct value *object);
 #define POD_NOT_SELECTED                                                                           \
 	"the selector requires another value for a label that the controller sets itself"
 
+/* Sets the condition DisruptionTarget and deletes the Pod. The texts must need no escaping in JSON. */
+void pod_evict(struct reconcile *rc, const struct cache_row *pod, const char *reason,
+	       const char *message);
 /* How many Pods a run creates from the template in `holder`: at least one, at most `burst`. */
 size_t pod_burst(const struct cache_row *holder, size_t burst);
 

@@ -10,12 +10,14 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
+#include "api/server/admission/device_access.h"
 #include "api/server/admission_settings.h"
 #include "api/server/policy/policy.h"
 #include "api/server/webhook/webhook.h"
 
 static const struct admission_plugin plugins[] = {
 	{ "NamespaceLifecycle", NULL, namespace_lifecycle_validate },
+	{ "DeviceAccess", NULL, device_access_validate }, /* Validation, in Kubernetes. */
 	{ "LimitRanger", limit_ranger_mutate, limit_ranger_validate },
 	{ "ServiceAccount", service_account_mutate, service_account_validate },
 	{ "NodeRestriction", NULL, node_restriction_admit },
@@ -48,8 +50,8 @@ static bool disabled[PLUGINS]; /* See admission_settings.h. */
 /* Returns PLUGINS if there is none that can be disabled. */
 static size_t find_optional_plugin(const char *name)
 {
-	/* Other plugins rely on the namespace, and a limit stays a limit. */
-	static const char *const needed[] = { "NamespaceLifecycle", "CustomKinds" };
+	/* Other plugins rely on the namespace, and limits and permissions stay. */
+	static const char *const needed[] = { "NamespaceLifecycle", "CustomKinds", "DeviceAccess" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(needed); i++) {
 		if (strcmp(name, needed[i]) == 0)

@@ -23,6 +23,8 @@ api_server_librest_a_SOURCES = \
 	api/server/admission_settings.h \
 	api/server/admission/defaults.c \
 	api/server/admission/namespace_lifecycle.c \
+	api/server/admission/device_access.c \
+	api/server/admission/device_access.h \
 	api/server/admission/claim_resize.c \
 	api/server/admission/priority.c \
 	api/server/admission/runtime_class.c \

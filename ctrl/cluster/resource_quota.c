@@ -15,6 +15,8 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/device_claims.h"
+#include "api/machinery/metadata.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/aggregated.h"
 #include "ctrl/core/custom_resource.h"
@@ -44,6 +46,7 @@ struct counting {
 	struct resource *resources;
 	size_t count;
 	struct aggregated remote;
+	struct value extended_names; /* Of the DeviceClasses. Null until it is needed. */
 	uint64_t items;
 };
 
@@ -187,6 +190,36 @@ static struct err *add_number(struct counting *c, void *count, const struct reso
 	return NULL;
 }
 
+static void read_extended_names(struct counting *c)
+{
+	struct arena *a = c->rc->arena;
+	struct cache_cursor at;
+
+	c->extended_names = value_object();
+	for (const struct cache_row *row =
+		     cache_first(reconcile_kind(c->rc, KIND_DEVICE_CLASS), &at);
+	     row != NULL; row = cache_next(&at)) {
+		const struct value *name =
+			value_path(cache_read(a, row), "spec.extendedResourceName");
+
+		if (name != NULL)
+			value_set(a, &c->extended_names, row->name, *name);
+	}
+}
+
+static void add_device_claim(struct counting *c, void *count, struct arena *scratch,
+			     const struct value *claim)
+{
+	const struct cache_row *pod =
+		cache_get(reconcile_kind(c->rc, KIND_POD), c->rc->ns,
+			  value_cstr(scratch, value_get(metadata_controller(claim), "name")));
+
+	if (c->extended_names.type == VALUE_NULL)
+		read_extended_names(c);
+	c->rc->quota_rules->add_claim(count, claim, &c->extended_names,
+				      pod == NULL ? NULL : cache_read(scratch, pod));
+}
+
 /* Decodes one object at a time, since a tree is many times larger than its protobuf. The items of
  * every list are field 2. */
 static struct err *add_objects(struct counting *c, void *count, const struct resource *r,
@@ -206,7 +239,10 @@ static struct err *add_objects(struct counting *c, void *count, const struct res
 		if (f.number != 2)
 			continue;
 		TRY(codec_protobuf_read(&scratch, t, f.payload, true, &object));
-		c->rc->quota_rules->add(count, r->group, r->name, &object);
+		if (strcmp(r->group, DEVICE_GROUP) == 0)
+			add_device_claim(c, count, &scratch, &object);
+		else
+			c->rc->quota_rules->add(count, r->group, r->name, &object);
 		c->items++;
 		arena_reset(&scratch);
 	}
@@ -233,14 +269,16 @@ static struct err *add_list(struct counting *c, void *count, size_t i)
 	return add_number(c, count, &c->resources[i], op->answer);
 }
 
-/* Returns the resource that uses this entry of the quota; NULL: there is none. */
+/* Returns a resource that uses this entry of the quota, a silent one first; NULL: there is none. */
 static const struct resource *find_user(const struct counting *c, struct bytes name)
 {
-	for (size_t i = 0; i < c->count; i++) {
+	const struct resource *user = NULL;
+
+	for (size_t i = 0; i < c->count && (user == NULL || !user->silent); i++) {
 		if (c->rc->quota_rules->concerns(name, c->resources[i].group, c->resources[i].name))
-			return &c->resources[i];
+			user = &c->resources[i];
 	}
-	return NULL;
+	return user;
 }
 
 static bool is_of_silent_server(const struct counting *c, struct bytes name)
@@ -423,6 +461,14 @@ static void enqueue_of_changed(struct enqueue *e, const struct cache_row *old,
 		enqueue_quotas(e, old->ns);
 }
 
+/* It decides as which extended resource its devices count. */
+static void enqueue_of_class(struct enqueue *e, const struct cache_row *old,
+			     const struct cache_row *row)
+{
+	if (!e->all && (old == NULL || row == NULL || !same_spec(old, row)))
+		enqueue_quotas(e, "");
+}
+
 const struct controller resource_quota_controller = {
 	.name = "resourcequota-controller",
 	.account = "resourcequota-controller",
@@ -430,6 +476,7 @@ const struct controller resource_quota_controller = {
 		     { KIND_POD, enqueue_of_pod },
 		     { KIND_SERVICE, enqueue_of_changed },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_changed },
+		     { KIND_DEVICE_CLASS, enqueue_of_class },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL },
 		     { KIND_API_SERVICE, NULL } },
 	.on_count_change = enqueue_quotas,

@@ -21,6 +21,9 @@ struct quota_rules {
 	struct value (*end)(void *count);
 	/* False: all objects of this resource use the same, so only their number matters. */
 	bool (*reads_objects)(const char *group, const char *resource);
+	/* `add` for a ResourceClaim, with the extendedResourceName of each class, and its Pod or NULL. */
+	void (*add_claim)(void *count, const struct value *claim, const struct value *names,
+			  const struct value *pod);
 };
 
 #endif

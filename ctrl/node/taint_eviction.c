@@ -9,6 +9,7 @@
  */
 #include "ctrl/conditions.h"
 #include "ctrl/controllers.h"
+#include "ctrl/pods.h"
 #include "api/machinery/taints.h"
 
 #define REASON "TaintManagerEviction"
@@ -92,23 +93,10 @@ static void cancel_eviction(struct evicting *e, const char *wait, const char *ns
 static void evict_pod(struct evicting *e, const struct cache_row *pod)
 {
 	struct arena *a = e->rc->arena;
-	struct value now = condition_time(a, reconcile_now_s(e->rc));
-	struct plan_op *op;
 
 	report_pod(e, "Marking for deletion", arena_strdup(a, pod->ns), arena_strdup(a, pod->name));
-	op = plan_patch(
-		e->rc->plan, pod, "status", CLIENT_STRATEGIC_PATCH,
-		arena_printf(a,
-			     "{\"metadata\":{\"uid\":\"%s\"},\"status\":{\"conditions\":[{\"type\":"
-			     "\"DisruptionTarget\",\"status\":\"True\",\"reason\":"
-			     "\"DeletionByTaintManager\",\"message\":\"Taint manager: deleting due "
-			     "to NoExecute taint\",\"observedGeneration\":%lld,"
-			     "\"lastTransitionTime\":\"%s\"}]}}",
-			     pod->uid, (long long)pod->generation, value_cstr(a, &now)));
-	op->tolerate = ERR_NOT_FOUND;
-	/* A Pod that cannot be evicted must not stop the others. */
-	op->alone = true;
-	plan_delete(e->rc->plan, pod, NULL)->alone = true;
+	pod_evict(e->rc, pod, "DeletionByTaintManager",
+		  "Taint manager: deleting due to NoExecute taint");
 }
 
 static void check_pod(struct evicting *e, const struct cache_row *pod)

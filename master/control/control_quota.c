@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Wiring: gives the quota controller the API server's rules for counting objects. */
+#include "api/machinery/device_claims.h"
 #include "api/server/admission/quota_usage.h"
 #include "ctrl/core/quota_rules.h"
 #include "master/control/control.h"
@@ -22,23 +23,43 @@ static void *begin_count(struct arena *a, const struct value *spec, int64_t now_
 	return c;
 }
 
+static void add_limited(struct count *c, const struct amounts *own)
+{
+	const struct value *hard = value_get(c->spec, "hard");
+
+	for (size_t i = 0; i < own->count; i++) {
+		const struct member *limited = value_member(hard, own->items[i].name);
+
+		if (limited != NULL)
+			quantity_add(amounts_need(&c->total, member_key(limited)),
+				     &own->items[i].quantity);
+	}
+}
+
 static void add_object(void *count, const char *group, const char *resource,
 		       const struct value *object)
 {
 	struct count *c = count;
-	const struct value *hard = value_get(c->spec, "hard");
 	scoped_arena scratch = { 0 };
 	struct amounts own = { .arena = &scratch };
 
 	if (quota_matches(&scratch, c->spec, group, resource, object))
 		quota_usage(&own, group, resource, object, c->now_s);
-	for (size_t i = 0; i < own.count; i++) {
-		const struct member *limited = value_member(hard, own.items[i].name);
+	add_limited(c, &own);
+}
 
-		if (limited != NULL)
-			quantity_add(amounts_need(&c->total, member_key(limited)),
-				     &own.items[i].quantity);
-	}
+static void add_claim(void *count, const struct value *claim, const struct value *names,
+		      const struct value *pod)
+{
+	struct count *c = count;
+	scoped_arena scratch = { 0 };
+	struct amounts own = { .arena = &scratch };
+
+	if (!quota_matches(&scratch, c->spec, DEVICE_GROUP, "resourceclaims", claim))
+		return;
+	quota_usage(&own, DEVICE_GROUP, "resourceclaims", claim, c->now_s);
+	quota_extended_usage(&own, claim, names, pod, c->now_s);
+	add_limited(c, &own);
 }
 
 static struct value end_count(void *count)
@@ -66,4 +87,5 @@ const struct quota_rules control_quota_rules = {
 	.add = add_object,
 	.end = end_count,
 	.reads_objects = quota_reads_objects,
+	.add_claim = add_claim,
 };

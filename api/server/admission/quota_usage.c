@@ -5,11 +5,14 @@
  */
 #include "api/server/admission/quota_usage.h"
 
+#include "api/machinery/device_claims.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/core/service.h"
+
+#define DEVICES_OF_CLASS ".deviceclass.resource.k8s.io/devices"
 
 static bool is_core(const char *group, const char *resource, const char *expected)
 {
@@ -23,6 +26,19 @@ static void add_number(struct amounts *list, const char *name, int64_t n)
 	quantity_add(amounts_need(list, BYTES_STR(arena_strdup(list->arena, name))), &q);
 }
 
+void quota_add_increase(struct amounts *to, const struct amounts *now, const struct amounts *before)
+{
+	for (size_t i = 0; i < now->count; i++) {
+		struct amount one = now->items[i];
+		const struct quantity *old = amounts_find(before, one.name);
+
+		if (old != NULL)
+			quantity_sub(&one.quantity, old);
+		if (one.quantity.nano > 0)
+			*amounts_need(to, one.name) = one.quantity;
+	}
+}
+
 /* ---- pods ---- */
 
 static void add_compute(struct amounts *list, const struct amounts *requests,
@@ -32,7 +48,8 @@ static void add_compute(struct amounts *list, const struct amounts *requests,
 		struct bytes name = requests->items[i].name;
 		const char *text = arena_strndup(list->arena, (const char *)name.data, name.len);
 		const char *prefixed = arena_printf(list->arena, "requests.%s", text);
-		bool extended = resource_is_extended(name);
+		bool extended = resource_is_extended(name) ||
+				bytes_has_prefix(name, BYTES_STR(DEVICE_CLASS_RESOURCE));
 
 		if (!resource_is_standard_container(name) && !extended)
 			continue;
@@ -141,6 +158,96 @@ static void claim_usage(struct amounts *list, const struct value *claim)
 			     &q);
 }
 
+/* ---- devices ---- */
+
+static bool ends_with(struct bytes name, const char *tail)
+{
+	size_t n = strlen(tail);
+
+	return name.len >= n && memcmp(name.data + name.len - n, tail, n) == 0;
+}
+
+bool quota_is_device_claim(const char *group, const char *resource)
+{
+	return strcmp(group, DEVICE_GROUP) == 0 && strcmp(resource, "resourceclaims") == 0;
+}
+
+/* Counts the worst case: for each class its largest alternative, and for "all" a full claim. */
+static void device_request_usage(struct amounts *list, const struct value *request)
+{
+	const struct value *alternatives = value_get(request, "firstAvailable");
+	size_t count = value_count(alternatives);
+	struct value most = value_object();
+	struct arena *a = list->arena;
+
+	for (size_t i = 0; i < max(count, (size_t)1); i++) {
+		const struct value *one =
+			count > 0 ? value_at(alternatives, i) : value_get(request, "exactly");
+		const char *name = arena_printf(a, "%s" DEVICES_OF_CLASS,
+						value_cstr(a, value_get(one, "deviceClassName")));
+		int64_t devices = value_is(value_get(one, "allocationMode"), "All")
+					  ? DEVICE_CLAIM_RESULTS_MAX
+					  : value_integer(value_get(one, "count"));
+
+		value_set(a, &most, name,
+			  value_int(max(devices, value_integer(value_get(&most, name)))));
+	}
+	for (EACH(i, &most))
+		add_number(list, most.members[i].key, most.members[i].value.integer);
+}
+
+static void device_claim_usage(struct amounts *list, const struct value *claim)
+{
+	const struct value *requests = value_path(claim, "spec.devices.requests");
+
+	for (EACH(i, requests))
+		device_request_usage(list, value_at(requests, i));
+}
+
+/* Anyone can set owner and annotation. The name makes sure that a pod pays for one claim only. */
+static bool is_paid_by(struct arena *a, const struct value *claim, const struct value *pod)
+{
+	const struct value *named =
+		value_path(pod, "status.extendedResourceClaimStatus.resourceClaimName");
+
+	return value_is(metadata_annotation(claim, DEVICE_CLAIM_EXTENDED), "true") &&
+	       device_claim_is_owned(claim, metadata_uid_bytes(pod)) &&
+	       bytes_eq_str(metadata_name_bytes(claim),
+			    named != NULL ? value_cstr(a, named)
+					  : device_claim_extended_name(a, metadata_name(a, pod),
+								       metadata_uid(a, pod)));
+}
+
+void quota_extended_usage(struct amounts *list, const struct value *claim,
+			  const struct value *names, const struct value *pod, int64_t now_s)
+{
+	struct arena *a = list->arena;
+	struct amounts paid = { .arena = a }, extended = { .arena = a };
+
+	if (is_paid_by(a, claim, pod))
+		pod_usage(&paid, pod, now_s);
+	for (size_t i = 0; i < list->count; i++) {
+		struct bytes name = list->items[i].name;
+		int64_t devices = quantity_value(&list->items[i].quantity);
+
+		if (!ends_with(name, DEVICES_OF_CLASS))
+			continue;
+		name.len -= strlen(DEVICES_OF_CLASS);
+		add_number(&extended,
+			   arena_printf(a, "requests." DEVICE_CLASS_RESOURCE "%s",
+					arena_text(a, name)),
+			   devices);
+		if (value_get_key(names, name) != NULL)
+			add_number(&extended,
+				   arena_printf(a, "requests.%s",
+						value_cstr(a, value_get_key(names, name))),
+				   devices);
+	}
+	quota_add_increase(list, &extended, &paid);
+}
+
+/* ---- all kinds ---- */
+
 static const char *count_name(struct arena *a, const char *group, const char *resource)
 {
 	return arena_printf(a, "count/%s%s%s", resource, group[0] != '\0' ? "." : "", group);
@@ -159,6 +266,8 @@ void quota_usage(struct amounts *list, const char *group, const char *resource,
 		service_usage(list, object);
 	else if (is_core(group, resource, "persistentvolumeclaims"))
 		claim_usage(list, object);
+	else if (quota_is_device_claim(group, resource))
+		device_claim_usage(list, object);
 	for (size_t i = 0; i < ARRAY_SIZE(counted); i++) {
 		if (is_core(group, resource, counted[i]))
 			add_number(list, counted[i], 1);
@@ -167,15 +276,9 @@ void quota_usage(struct amounts *list, const char *group, const char *resource,
 
 bool quota_reads_objects(const char *group, const char *resource)
 {
-	return is_core(group, resource, "pods") || is_core(group, resource, "services") ||
+	return is_core(group, resource, "pods") || quota_is_device_claim(group, resource) ||
+	       is_core(group, resource, "services") ||
 	       is_core(group, resource, "persistentvolumeclaims");
-}
-
-static bool ends_with(struct bytes name, const char *tail)
-{
-	size_t n = strlen(tail);
-
-	return name.len >= n && memcmp(name.data + name.len - n, tail, n) == 0;
 }
 
 static bool is_of_claims(struct bytes name)
@@ -195,6 +298,10 @@ bool quota_name_concerns(struct bytes name, const char *group, const char *resou
 		return true;
 	if (is_core(group, resource, "persistentvolumeclaims"))
 		return is_of_claims(name);
+	if (quota_is_device_claim(group, resource))
+		return ends_with(name, DEVICES_OF_CLASS) ||
+		       (bytes_has_prefix(name, BYTES_STR("requests.")) &&
+			memchr(name.data, '/', name.len) != NULL);
 	if (is_core(group, resource, "services"))
 		return bytes_eq_str(name, "services") ||
 		       bytes_has_prefix(name, BYTES_STR("services."));

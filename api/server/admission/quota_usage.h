@@ -12,6 +12,17 @@ bool quota_counts_update(const char *group, const char *resource, const struct v
  * those that should have terminated long before now_s (Unix time). */
 void quota_usage(struct amounts *list, const char *group, const char *resource,
 		 const struct value *object, int64_t now_s);
+/*
+ * A device of a ResourceClaim also counts as the extended resources of its class. Adds these to a list
+ * that has quota_usage of only this claim. `names` maps classes to their extendedResourceName. `pod` is the
+ * claim's owner or NULL: what it has been charged for is not counted again.
+ */
+void quota_extended_usage(struct amounts *list, const struct value *claim,
+			  const struct value *names, const struct value *pod, int64_t now_s);
+/* Adds now - before for each resource whose usage increased. */
+void quota_add_increase(struct amounts *to, const struct amounts *now,
+			const struct amounts *before);
+bool quota_is_device_claim(const char *group, const char *resource);
 /* Returns true if the object matches scopes and scopeSelector of the quota. */
 bool quota_matches(struct arena *a, const struct value *quota_spec, const char *group,
 		   const char *resource, const struct value *object);

@@ -7,6 +7,7 @@
  * If the quota controller, which also corrects the usage after deletions, has not calculated the
  * usage yet, it is calculated here from this member's memory.
  */
+#include "api/machinery/device_claims.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/machinery/storage_keys.h"
@@ -38,6 +39,63 @@ static const char *append_amount(struct arena *a, const char *list, struct bytes
 {
 	return arena_printf(a, "%s%s%.*s=%s", list, list[0] != '\0' ? "," : "", (int)name.len,
 			    (const char *)name.data, amount_text);
+}
+
+/* ---- devices ---- */
+
+struct device_census {
+	struct admission *ad;
+	struct value names; /* See quota_extended_usage. */
+	struct amounts total;
+	struct err *err;
+};
+
+static bool visit_device_class(void *data, const char *key, int64_t revision, struct value *object)
+{
+	struct device_census *c = data;
+	const struct value *name = value_path(object, "spec.extendedResourceName");
+
+	if (name != NULL)
+		value_set_key(c->ad->r->a, &c->names, metadata_name_bytes(object), *name);
+	return true;
+}
+
+static bool visit_device_claim(void *data, const char *key, int64_t revision, struct value *claim)
+{
+	struct device_census *c = data;
+	struct api_request *r = c->ad->r;
+	struct amounts own = { .arena = r->a };
+	struct value pod = value_null();
+
+	if (metadata_annotation(claim, DEVICE_CLAIM_EXTENDED) != NULL)
+		c->err = admission_lookup(
+			c->ad, &pod, KEYS_PODS "%s/%s", r->at.ns,
+			value_cstr(r->a, value_get(metadata_controller(claim), "name")));
+	if (c->err != NULL)
+		return false;
+	quota_usage(&own, DEVICE_GROUP, "resourceclaims", claim, api_now_s(r));
+	quota_extended_usage(&own, claim, &c->names, &pod, api_now_s(r));
+	for (size_t i = 0; i < own.count; i++)
+		quantity_add(amounts_need(&c->total, own.items[i].name), &own.items[i].quantity);
+	return true;
+}
+
+/* The usage of a ResourceClaim; NULL: of all in the namespace. */
+static struct err *count_devices(struct admission *ad, struct value *claim, struct amounts *ret)
+{
+	struct device_census c = { .ad = ad,
+				   .names = value_object(),
+				   .total = { .arena = ad->r->a } };
+
+	TRY(admission_each(ad, KEYS_ROOT "deviceclasses/", visit_device_class, &c));
+	if (claim != NULL)
+		visit_device_claim(&c, NULL, 0, claim);
+	else
+		TRY(admission_each(
+			ad, arena_printf(ad->r->a, KEYS_ROOT "resourceclaims/%s/", ad->r->at.ns),
+			visit_device_claim, &c));
+	*ret = c.total;
+	return c.err;
 }
 
 /* ---- calculation of missing usage ---- */
@@ -118,6 +176,13 @@ static struct err *count_usage(struct admission *ad, const struct value *spec, s
 	int64_t n = 0;
 
 	*ret = quantity_from_int(0, QUANTITY_DECIMAL_SI);
+	if (quota_name_concerns(name, DEVICE_GROUP, "resourceclaims") &&
+	    quota_matches(a, spec, DEVICE_GROUP, "resourceclaims", NULL)) {
+		struct amounts devices;
+
+		TRY(count_devices(ad, NULL, &devices));
+		quantity_add(ret, amounts_need(&devices, name));
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(sources); i++) {
 		struct census c = { .ad = ad,
 				    .spec = spec,
@@ -131,7 +196,7 @@ static struct err *count_usage(struct admission *ad, const struct value *spec, s
 				   visit_counted, &c));
 		found = amounts_find(&c.total, name);
 		if (found != NULL)
-			*ret = *found;
+			quantity_add(ret, found);
 		return NULL;
 	}
 	if (prefix == NULL)
@@ -169,21 +234,6 @@ static struct err *complete_status(struct quota_run *run, struct value *quota)
 
 /* ---- update of a quota ---- */
 
-/* Adds now - before for each resource whose usage increased. */
-static void add_increase(struct amounts *to, const struct amounts *now,
-			 const struct amounts *before)
-{
-	for (size_t i = 0; i < now->count; i++) {
-		struct amount one = now->items[i];
-		const struct quantity *old = amounts_find(before, one.name);
-
-		if (old != NULL)
-			quantity_sub(&one.quantity, old);
-		if (one.quantity.nano > 0)
-			*amounts_need(to, one.name) = one.quantity;
-	}
-}
-
 /* If the stored object did not match the quota, the full usage of the new one is added. */
 static void find_delta(struct quota_run *run, const struct value *spec)
 {
@@ -196,11 +246,14 @@ static void find_delta(struct quota_run *run, const struct value *spec)
 	if (run->measured)
 		return;
 	run->measured = true;
-	quota_usage(&now, r->at.group, r->at.resource, &r->object, api_now_s(r));
+	if (quota_is_device_claim(r->at.group, r->at.resource))
+		run->err = count_devices(run->ad, &r->object, &now);
+	else
+		quota_usage(&now, r->at.group, r->at.resource, &r->object, api_now_s(r));
 	if (r->old.type != VALUE_NULL)
 		quota_usage(&before, r->at.group, r->at.resource, &r->old, api_now_s(r));
-	add_increase(&run->whole, &now, &none);
-	add_increase(&run->more, &now, &before);
+	quota_add_increase(&run->whole, &now, &none);
+	quota_add_increase(&run->more, &now, &before);
 }
 
 static bool is_concerned(const struct quota_run *run, const struct value *hard)
@@ -265,6 +318,8 @@ static bool visit_quota(void *data, const char *key, int64_t revision, struct va
 		return false;
 	}
 	find_delta(run, spec);
+	if (run->err != NULL)
+		return false;
 	if (!is_concerned(run, value_get(spec, "hard")))
 		return true;
 	run->err = complete_status(run, quota);

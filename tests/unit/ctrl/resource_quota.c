@@ -77,7 +77,7 @@ static bool reads_objects(const char *group, const char *resource)
 	return strcmp(resource, "pods") == 0;
 }
 
-static const struct quota_rules rules = { concerns, begin, add, end, reads_objects };
+static const struct quota_rules rules = { concerns, begin, add, end, reads_objects, NULL };
 
 /* ---- runs ---- */
 
