@@ -7,17 +7,23 @@
  * and after a timeout that process is killed. If the file is missing, the command was not started
  * and the exit code is the runtime's own.
  */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "agent/runtime/runtime_impl.h"
+#include "api/machinery/codec/json.h"
+#include "base/file.h"
 
-#define OPTIONS_MAX 12 /* Arguments before the command, and the final NULL. */
+#define OPTIONS_MAX      12 /* Arguments of the runtime, and the final NULL. */
+#define CONFIG_BYTES_MAX ((size_t)64 << 20)
 
 struct exec_run {
 	struct loop_process process;
 	struct runtime_exec *e;
+	int process_fd; /* The file for --process. */
 	char pid_file[1024];
 };
 
@@ -49,23 +55,54 @@ static void on_exec_end(struct loop_process *p, const struct loop_process_end *e
 		reported.output = BYTES_STR(why->message);
 	}
 	unlink(run->pid_file);
+	close(run->process_fd);
 	e->process.run = NULL;
 	free(run);
 	e->process.done(&e->process, &reported);
 	err_free(why);
 }
 
+/*
+ * Describes the command with all settings of the container's process, in a memory file. Given only a
+ * command line, crun would run it as root and without no_new_privs. The OCI configuration is not an
+ * API object.
+ */
+static struct err *write_process(const struct runtime_exec *e, int fd)
+{
+	scoped_arena a = { 0 };
+	scoped_buf config = { 0 }, text = { 0 };
+	struct value spec, *process, *args;
+
+	TRY(file_read(arena_printf(&a, "%s/config.json", e->bundle), CONFIG_BYTES_MAX, &config));
+	TRY(json_parse(&a, buf_bytes(&config), &spec));
+	process = value_get(&spec, "process");
+	if (process == NULL || process->type != VALUE_OBJECT)
+		return err_new(ERR_INTERNAL, "%s/config.json has no process", e->bundle);
+	args = value_set(&a, process, "args", value_list());
+	for (size_t i = 0; e->command[i] != NULL; i++)
+		value_append(&a, args, value_str(e->command[i]));
+	value_set(&a, process, "terminal", value_bool(e->tty));
+	if (e->tty)
+		value_append(&a, value_need_list(&a, process, "env"), value_str("TERM=xterm"));
+	json_write(&text, process);
+	return fd_write(fd, buf_bytes(&text));
+}
+
 struct err *runtime_exec_start(struct runtime *base, struct runtime_exec *e)
 {
 	struct runtime_oci *r = runtime_oci_of(base);
-	struct exec_run *run = NEW(struct exec_run);
-	scoped_free const char **argv = NULL;
-	size_t n = 0, count = 0;
+	scoped_fd fd = memfd_create("process", MFD_CLOEXEC);
+	const char *argv[OPTIONS_MAX];
+	char process_file[64];
+	struct exec_run *run;
 	struct err *err;
+	size_t n = 0;
 
-	while (e->command[count] != NULL)
-		count++;
-	argv = mem_alloc((count + OPTIONS_MAX) * sizeof(*argv));
+	if (fd < 0)
+		return err_errno(errno, "cannot make a file in memory");
+	TRY(write_process(e, fd));
+	snprintf(process_file, sizeof(process_file), "/proc/%d/fd/%d", getpid(), fd);
+	run = NEW(struct exec_run);
 	snprintf(run->pid_file, sizeof(run->pid_file), "%s/exec-%llu.pid", e->bundle,
 		 (unsigned long long)++r->execs);
 	argv[n++] = r->program;
@@ -74,14 +111,9 @@ struct err *runtime_exec_start(struct runtime *base, struct runtime_exec *e)
 	argv[n++] = "exec";
 	argv[n++] = "--pid-file";
 	argv[n++] = run->pid_file;
-	if (e->tty) {
-		argv[n++] = "--tty";
-		argv[n++] = "--env";
-		argv[n++] = "TERM=xterm";
-	}
+	argv[n++] = "--process";
+	argv[n++] = process_file;
 	argv[n++] = e->id;
-	for (size_t i = 0; i < count; i++)
-		argv[n++] = e->command[i];
 	argv[n] = NULL;
 	run->e = e;
 	run->process = e->process;
@@ -95,6 +127,8 @@ struct err *runtime_exec_start(struct runtime *base, struct runtime_exec *e)
 		free(run);
 		return err;
 	}
+	run->process_fd = fd;
+	fd = -1;
 	/* Used by loop_process_kill. */
 	e->process.pid = run->process.pid;
 	e->process.run = run->process.run;
