@@ -936,24 +936,6 @@ TEST(pod_gc, of_too_many_finished_pods_the_evicted_go_first)
 	world_deinit(&w);
 }
 
-TEST(pod_gc, number_of_finished_pods_can_be_set)
-{
-	struct world w;
-
-	world_init(&w);
-	w.settings.ended_pods_max = 2;
-	world_open_manager(&w, 0);
-	world_lead(&w, 0);
-	for (int i = 0; i < 5; i++)
-		world_put(&w,
-			  "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p%d',"
-			  "'namespace':'a'},'status':{'phase':'Failed'}}",
-			  i);
-	world_run(&w, 30000);
-	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
-	world_deinit(&w);
-}
-
 #define NOTES_API                                                                                  \
 	"{\"apiVersion\":\"apiregistration.k8s.io/v1\",\"kind\":\"APIService\",\"metadata\":{"     \
 	"\"name\":\"v1.x.io\"},\"spec\":{\"group\":\"x.io\",\"version\":\"v1\","                   \

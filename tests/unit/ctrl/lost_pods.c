@@ -240,3 +240,21 @@ TEST(lost_pods, evictions_begin_after_the_usual_grace_period)
 	CHECK(has_text(&w, "nodes", "x", "spec.taints", "NoExecute"));
 	world_deinit(&w);
 }
+
+TEST(pod_gc, number_of_finished_pods_can_be_set)
+{
+	struct world w;
+
+	world_init(&w);
+	w.settings.ended_pods_max = 2;
+	world_open_manager(&w, 0);
+	world_lead(&w, 0);
+	for (int i = 0; i < 5; i++)
+		world_put(&w,
+			  "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'p%d',"
+			  "'namespace':'a'},'status':{'phase':'Failed'}}",
+			  i);
+	world_run(&w, 30000);
+	CHECK_INT(fake_client_count(&w.client, "pods"), 2);
+	world_deinit(&w);
+}
