@@ -2,6 +2,8 @@
 /* Step: reads the CPUs, claims and extended resources of a pod. */
 #include "agent/devices/requests.h"
 
+#include "api/machinery/device_claims.h"
+#include "api/machinery/metadata.h"
 #include "base/map.h"
 
 const struct value *requests_container(const struct value *pod, size_t index)
@@ -84,27 +86,18 @@ size_t requests_claim_count(const struct value *pod)
 	       (value_path(pod, "status.extendedResourceClaimStatus") != NULL);
 }
 
-/* The part of the pod that has resourceClaimName for an item of spec.resourceClaims. */
-static const struct value *find_source(const struct value *pod, const struct value *item)
-{
-	if (value_get(item, "resourceClaimName") != NULL)
-		return item;
-	return find_item(value_path(pod, "status.resourceClaimStatuses"), "name",
-			 value_get(item, "name"));
-}
-
 struct err *requests_claim(struct arena *a, const struct value *pod, size_t index,
 			   struct pod_claim *ret)
 {
 	const struct value *item = value_at(value_path(pod, "spec.resourceClaims"), index);
-	const struct value *source =
-		item != NULL ? find_source(pod, item)
-			     : value_path(pod, "status.extendedResourceClaimStatus");
-	const struct value *name = value_get(source, "resourceClaimName");
+	const struct value *name =
+		value_path(pod, "status.extendedResourceClaimStatus.resourceClaimName");
+	const enum device_claim_source source =
+		item != NULL ? device_claim_resolve(pod, item, &name) : DEVICE_CLAIM_NAMED;
 
 	ret->name = name != NULL ? value_cstr(a, name) : NULL;
-	ret->generated = item != NULL && source != item;
-	if (source == NULL)
+	ret->generated = source == DEVICE_CLAIM_GENERATED;
+	if (source == DEVICE_CLAIM_AWAITED)
 		return err_new(ERR_NOT_FOUND, "the ResourceClaim for \"%s\" is not created yet",
 			       value_cstr(a, value_get(item, "name")));
 	return NULL;
@@ -113,16 +106,12 @@ struct err *requests_claim(struct arena *a, const struct value *pod, size_t inde
 struct err *requests_check_claim(const struct value *pod, const struct pod_claim *wanted,
 				 const struct value *claim)
 {
-	const struct value *uid = value_path(pod, "metadata.uid");
-	const struct value *owner =
-		find_item(value_path(claim, "metadata.ownerReferences"), "uid", uid);
-
-	if (wanted->generated && !value_true(value_get(owner, "controller")))
+	if (wanted->generated && !device_claim_is_owned(claim, metadata_uid_bytes(pod)))
 		return err_new(ERR_FORBIDDEN, "ResourceClaim %s was not created for the pod",
 			       wanted->name);
 	if (value_path(claim, "status.allocation") == NULL)
 		return err_new(ERR_CONFLICT, "ResourceClaim %s is not allocated", wanted->name);
-	if (find_item(value_path(claim, "status.reservedFor"), "uid", uid) == NULL)
+	if (!device_claim_is_reserved(claim, metadata_uid_bytes(pod)))
 		return err_new(ERR_FORBIDDEN, "ResourceClaim %s is not reserved for the pod",
 			       wanted->name);
 	return NULL;
@@ -143,10 +132,11 @@ size_t requests_claim_uses(struct arena *a, const struct value *pod, const struc
 		const struct value *item =
 			find_item(value_path(pod, "spec.resourceClaims"), "name", name);
 		const char *request = value_cstr(a, value_get(value_at(claims, i), "request"));
+		const struct value *claim;
 
+		device_claim_resolve(pod, item, &claim);
 		uses[n++] = (struct claim_use){
-			.claim = value_cstr(a,
-					    value_get(find_source(pod, item), "resourceClaimName")),
+			.claim = value_cstr(a, claim),
 			.request = request,
 			.status_name = arena_printf(a, "claim:%s%s%s", value_cstr(a, name),
 						    request[0] != '\0' ? "/" : "", request),

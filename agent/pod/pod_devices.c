@@ -2,12 +2,14 @@
 /* Wiring: connects the worker of a pod and the starts of its containers to agent/devices. */
 #include "agent/pod/pod_devices.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include "agent/pod/admit.h"
 #include "agent/pod/container_start.h"
+#include "base/limits.h"
 
 void agent_pods_wake(struct pods *p, const char *uid)
 {
@@ -130,11 +132,55 @@ void container_grant_find(struct container_start *s)
 		d->ops->grant(d, &s->tree->pod, s->spec, &s->a, &s->grant);
 }
 
+/* Appends the devices and directories in a directory. A plugin's device is not an API object. */
+static bool add_children(struct arena *a, struct value parent, struct value *list)
+{
+	static const char *const keys[] = { "hostPath", "containerPath" };
+	DIR *dir = opendir(value_cstr(a, value_get(&parent, "hostPath")));
+	const struct dirent *d;
+
+	if (dir == NULL)
+		return false;
+	while ((d = readdir(dir)) != NULL) {
+		struct value *child;
+
+		if (d->d_name[0] == '.' ||
+		    (d->d_type != DT_CHR && d->d_type != DT_BLK && d->d_type != DT_DIR))
+			continue;
+		child = value_append(a, list, value_copy(a, &parent));
+		for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+			value_set_str(a, child, keys[i],
+				      arena_printf(a, "%s/%s",
+						   value_cstr(a, value_get(&parent, keys[i])),
+						   d->d_name));
+	}
+	closedir(dir);
+	return true;
+}
+
+/* A directory such as /dev/snd stands for the devices below it, as in containerd. */
+static struct err *expand_directories(struct arena *a, struct value *nodes)
+{
+	struct value queue = *nodes;
+
+	*nodes = value_list();
+	for (size_t i = 0; i < value_count(&queue); i++) {
+		if (value_count(&queue) > LIMIT_CONTAINER_DEVICE_EDITS)
+			return err_new(ERR_TOO_LARGE, "device plugins add more than %d devices",
+				       (int)LIMIT_CONTAINER_DEVICE_EDITS);
+		if (!add_children(a, queue.items[i], &queue))
+			value_append(a, nodes, queue.items[i]);
+	}
+	return NULL;
+}
+
 struct err *container_grant_read(struct container_start *s)
 {
 	struct pod_devices *d = s->c->worker->pods->config.devices;
-	struct err *e = d != NULL ? d->ops->resolve(d, &s->a, &s->grant.oci) : NULL;
+	struct err *e = expand_directories(&s->a, &s->grant.nodes);
 
+	if (e == NULL && d != NULL)
+		e = d->ops->resolve(d, &s->a, &s->grant.oci);
 	s->runtime_refuses = e != NULL;
 	return e;
 }
