@@ -16,7 +16,7 @@
 
 struct process_use {
 	uint64_t cpu_ns, children_cpu_ns, started_ms; /* Started: after the boot. */
-	uint64_t own_bytes, shared_bytes;
+	uint64_t own_bytes, shared_bytes, faults, major_faults;
 };
 
 static const char *read_proc_file(int pid, const char *name, struct buf *text)
@@ -38,7 +38,8 @@ static uint64_t get_field(const char *text, int index)
 
 static struct process_use read_process(int pid)
 {
-	enum { UTIME = 12, STIME, CUTIME, CSTIME, STARTTIME = 20 }; /* Counted from the name. */
+	/* Counted from the name. */
+	enum { MINFLT = 8, MAJFLT = 10, UTIME = 12, STIME, CUTIME, CSTIME, STARTTIME = 20 };
 	enum { RESIDENT = 1, SHARED };
 	uint64_t tick_ns = UINT64_C(1000000000) / (uint64_t)sysconf(_SC_CLK_TCK);
 	uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -52,6 +53,8 @@ static struct process_use read_process(int pid)
 		.started_ms = get_field(times, STARTTIME) * tick_ns / 1000000,
 		.own_bytes = (get_field(pages, RESIDENT) - get_field(pages, SHARED)) * page,
 		.shared_bytes = get_field(pages, SHARED) * page,
+		.faults = get_field(times, MINFLT) + get_field(times, MAJFLT),
+		.major_faults = get_field(times, MAJFLT),
 	};
 }
 
@@ -63,6 +66,8 @@ static struct summary_use make_use(const struct summary *s, const char *name,
 	return (struct summary_use){ .cgroup = name,
 				     .at_ms = s->now_ms,
 				     .stats = { .cpu_usage_ns = p->cpu_ns + p->children_cpu_ns,
+						.page_faults = p->faults,
+						.major_page_faults = p->major_faults,
 						.memory_usage_bytes = bytes,
 						.memory_working_set_bytes = bytes,
 						.memory_rss_bytes = p->own_bytes } };
@@ -94,6 +99,8 @@ static void measure_monitors(struct summary *s, const struct summary *before)
 		struct process_use p = read_process(monitors.pids[i]);
 
 		sum.cpu_ns += note_monitor(s, before, monitors.pids[i], &p);
+		sum.faults += p.faults;
+		sum.major_faults += p.major_faults;
 		sum.own_bytes += p.own_bytes;
 		sum.shared_bytes = max(sum.shared_bytes, p.shared_bytes);
 	}

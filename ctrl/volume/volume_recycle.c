@@ -91,11 +91,9 @@ static struct value make_source(struct arena *a, const struct value *volume)
 static struct value make_container(struct arena *a, const char *image)
 {
 	/* Not every busybox has find -delete. */
-	static const char *const command[] = {
-		"/bin/sh", "-ec",
-		"find /scrub -mindepth 1 -maxdepth 1 -exec rm -rf {} +; "
-		"left=`ls -A /scrub`; [ -z \"$left\" ]"
-	};
+	static const char script[] = "find /scrub -mindepth 1 -maxdepth 1 -exec rm -rf {} +; "
+				     "left=`ls -A /scrub`; [ -z \"$left\" ]";
+	static const char *const command[] = { "/bin/sh", "-ec", script };
 	struct value container = value_object(), mount = value_object();
 
 	value_set_str(a, &container, "name", "pv-recycler");
