@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "agent/bgp/bgp.h"
+#include "agent/cri/cri.h"
 #include "agent/csi/csi_mounts.h"
 #include "agent/csi/csi_plugins.h"
 #include "agent/devices/devices.h"
@@ -56,6 +57,7 @@ struct machine {
 	 * them. */
 	struct worker *counter, *remover;
 	struct runtime *runtime;
+	struct cri *cri; /* Owns the runtime; NULL with the built-in one. */
 	struct setup setup;
 	struct network *network;
 	struct bgp *bgp;
@@ -98,15 +100,36 @@ static const char *join_path(struct machine *m, const char *dir, const char *nam
 static struct err *open_runtime(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
+	const struct cri_config cri = { .loop = c->loop,
+					.socket = cri_socket_of(c->runtime),
+					.node = c->name,
+					.dir = c->dir,
+					.cgroup = c->cgroup,
+					.on_change = on_change,
+					.data = m };
+	const struct runtime_oci_config oci = { .program = c->runtime,
+						.conmon = "conmon",
+						.root = join_path(m, c->dir, "runtime"),
+						.pause =
+							join_path(m, c->programs, "tripod-pause") };
 
-	return runtime_oci_new(c->loop,
-			       &(struct runtime_oci_config){
-				       .program = c->runtime,
-				       .conmon = "conmon",
-				       .root = join_path(m, c->dir, "runtime"),
-				       .pause = join_path(m, c->programs, "tripod-pause"),
-			       },
-			       &m->runtime);
+	if (cri.socket != NULL) {
+		TRY(cri_open(&cri, &m->cri));
+		m->runtime = cri_runtime(m->cri);
+	} else {
+		TRY(runtime_oci_new(c->loop, &oci, &m->runtime));
+	}
+	/* Only now, so that a mistake in the key ends no container. */
+	return cri_switch(&cri);
+}
+
+/* The scheme of container ids. */
+static const char *name_runtime(struct machine *m)
+{
+	const char *version = m->runtime->version;
+
+	return m->cri != NULL ? arena_strndup(&m->arena, version, strcspn(version, ":"))
+			      : m->config.runtime;
 }
 
 static enum network_backend parse_backend(const char *name)
@@ -129,7 +152,8 @@ static enum cni_mode choose_cni_mode(const struct machine_config *c)
 {
 	if (is_choice(c->cni, "external"))
 		return CNI_MODE_EXTERNAL;
-	return is_choice(c->cni, "chained") ? CNI_MODE_CHAINED : CNI_MODE_BUILTIN;
+	return is_choice(c->cni, "chained") || cri_socket_of(c->runtime) != NULL ? CNI_MODE_CHAINED
+										 : CNI_MODE_BUILTIN;
 }
 
 static void on_services(void *data)
@@ -266,6 +290,8 @@ static void on_collect(struct clock_timer *t)
 	struct machine *m = container_of(t, struct machine, collect);
 
 	images_collect(m->images, IMAGES_HIGH_PERCENT, IMAGES_LOW_PERCENT);
+	if (m->cri != NULL)
+		cri_collect_images(m->cri, IMAGES_HIGH_PERCENT, IMAGES_LOW_PERCENT);
 	clock_timer_start(t, IMAGES_COLLECT_MS);
 }
 
@@ -326,6 +352,7 @@ static void open_devices(struct machine *m)
 	const struct machine_config *c = &m->config;
 
 	m->devices = devices_open(&(struct devices_config){
+		.runtime = m->runtime,
 		.loop = c->loop,
 		.client = c->client,
 		.node = c->name,
@@ -397,6 +424,8 @@ static struct err *open_storage(struct machine *m)
 						 .find_master = find_master,
 						 .remover = m->remover },
 			on_images_ready, m, &m->images));
+	if (m->cri != NULL)
+		cri_set_store(m->cri, m->images);
 	m->images_socket = images_socket_open(m->images, c->dir);
 	clock_timer_init(&m->collect, c->clock, on_collect);
 	clock_timer_start(&m->collect, IMAGES_COLLECT_MS);
@@ -529,7 +558,7 @@ static struct err *open_pods(struct machine *m)
 						      .seccomp_dir = kubelet_seccomp_dir(m),
 						      .log_dir = pod_log_path(m, "pods"),
 						      .log_links = pod_log_path(m, "containers"),
-						      .runtime_name = c->runtime,
+						      .runtime_name = name_runtime(m),
 						      .pids_limit = c->pod_pids_limit,
 						      .seccomp_default = c->seccomp_default,
 						      .confine = c->confine,
@@ -711,6 +740,9 @@ static void close_next(struct machine *m)
 	CLOSE_IF_OPEN(m, ingress, ingress_close);
 	CLOSE_IF_OPEN(m, bgp, bgp_close);
 	CLOSE_IF_OPEN(m, network, network_close);
+	if (m->cri != NULL)
+		m->runtime = NULL;
+	CLOSE_IF_OPEN(m, cri, cri_close);
 	finish_close(m);
 }
 
@@ -796,7 +828,8 @@ static const struct value *list_images(struct machine *m)
 	struct arena *a = &m->state;
 	struct value *list = ARENA_NEW(a, struct value);
 	struct image_view views[IMAGES_MAX];
-	size_t n = images_list(m->images, views, IMAGES_MAX);
+	size_t n = m->cri != NULL ? cri_list_images(m->cri, a, views, IMAGES_MAX)
+				  : images_list(m->images, views, IMAGES_MAX);
 
 	*list = value_list();
 	for (size_t i = 0; i < n; i++) {
@@ -841,11 +874,14 @@ void machine_state(struct machine *m, struct node_state *ret)
 					      "NetworkReady=false reason:NetworkPluginNotReady "
 					      "message:Network plugin returns error: %s",
 					      why);
+	else if (m->cri != NULL && cri_not_ready(m->cri) != NULL)
+		ret->not_ready = arena_strdup(&m->state, cri_not_ready(m->cri));
 	else if (shutdown_is_active(m->shutdown))
 		ret->not_ready = "node is shutting down";
 	else if (!m->images_ready)
 		ret->not_ready = "the provided images are being imported";
 	ret->setup_missing = setup_message(&m->setup, &m->state);
+	ret->runtime = &m->runtime->features;
 	ret->images = list_images(m);
 	ret->devices = devices_capacity(m->devices, &m->state);
 	ret->volumes_in_use = list_volumes(m);
@@ -853,7 +889,7 @@ void machine_state(struct machine *m, struct node_state *ret)
 
 const char *machine_runtime_version(const struct machine *m)
 {
-	return runtime_oci_version(m->runtime);
+	return m->runtime->version;
 }
 
 void machine_set_virtual_ips(struct machine *m, const char *ip, const char *other)

@@ -160,6 +160,11 @@ EXTRA_DIST += proto/kubelet/device_plugin.proto proto/kubelet/dra.proto proto/ku
 nodist_proto_libproto_a_SOURCES += \
 	proto/out/kubelet/device_plugin.pb-c.c proto/out/kubelet/dra.pb-c.c proto/out/kubelet/pod_resources.pb-c.c
 
+# ---- kubelet/cri: what a node calls of container runtimes ----
+pb_c += kubelet/cri
+EXTRA_DIST += proto/kubelet/cri.proto
+nodist_proto_libproto_a_SOURCES += proto/out/kubelet/cri.pb-c.c
+
 # ---- tripod/state: the cluster's state over gRPC ----
 pb_c += tripod/state google/protobuf/any
 # For clients: everything that the service's messages import or contain.

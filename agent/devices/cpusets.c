@@ -183,7 +183,9 @@ static void add_container(void *data, const struct pod_container_view *view)
 
 	if (view->running && view->cgroup[0] != '\0')
 		value_set_str(&c->arena, &c->wanted,
-			      arena_printf(&c->arena, "%s%s/cpuset.cpus", c->mount, view->cgroup),
+			      arena_printf(&c->arena, "%s%s/cpuset.cpus", c->mount,
+					   runtime_cgroup_path(c->d->config.runtime, &c->arena,
+							       view->cgroup)),
 			      CPU_COUNT(&own) > 0 ? cpu_list_format(&c->arena, &own) : c->shared);
 }
 
@@ -228,7 +230,8 @@ static struct err *read_machine(struct cpusets *c)
 	TRY(cgroup_layout_read(&layout));
 	mount = layout.v2 ? layout.unified : cgroup_v1_mount(&layout, "cpuset");
 	c->mount = mem_strdup(mount ?: "");
-	path = arena_printf(&a, "%s%s/cpuset.%s", c->mount, c->d->config.cgroup,
+	path = arena_printf(&a, "%s%s/cpuset.%s", c->mount,
+			    runtime_cgroup_path(c->d->config.runtime, &a, c->d->config.cgroup),
 			    layout.v2 ? "cpus.effective" : "cpus");
 	if (!layout.v2 && access(path, F_OK) != 0) /* It is created with the first pod. */
 		path = arena_printf(&a, "%s/cpuset.cpus", c->mount);

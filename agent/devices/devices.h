@@ -20,6 +20,7 @@ struct devices_config {
 	const char *dir;     /* For checkpoints; created with the first one. */
 	const char *kubelet; /* "/var/lib/kubelet"; NULL: no plugin can register. */
 	struct cdi_host cdi;
+	struct runtime *runtime;
 	const char *cgroup; /* Of all pods. */
 	uint64_t reserved_cpu_milli;
 	void (*on_capacity)(void *data); /* devices_capacity would return something else. */

@@ -66,6 +66,16 @@ struct eviction {
 	void *closed_data;
 };
 
+static void reclaim_images(struct eviction *e, void (*done)(void *data))
+{
+	struct runtime *r = e->config.runtime;
+
+	if (runtime_is_cri(r))
+		r->ops->reclaim_images(r, done, e);
+	else
+		images_reclaim(e->config.images, done, e);
+}
+
 static void observe_pods(struct eviction *e)
 {
 	struct runtime *r = e->config.runtime;
@@ -84,7 +94,7 @@ static enum eviction_signal observe_node(struct eviction *e)
 	struct eviction_state before = e->state;
 	enum eviction_signal signal;
 
-	eviction_measure(e->config.dir, e->seen);
+	eviction_measure(e->config.dir, e->config.runtime->image_dir, e->seen);
 	observe_pods(e);
 	signal = eviction_observe(&e->state, e->config.thresholds, e->seen,
 				  (int64_t)clock_now_ms(e->config.clock), e->config.transition_ms);
@@ -207,7 +217,7 @@ static void reclaim_resource(struct eviction *e)
 		return;
 	}
 	e->busy = true;
-	images_reclaim(e->config.images, on_reclaimed, e);
+	reclaim_images(e, on_reclaimed);
 }
 
 struct search {
@@ -285,7 +295,7 @@ void eviction_close(struct eviction *e, void (*closed)(void *data), void *data)
 {
 	e->closed = closed;
 	e->closed_data = data;
-	images_reclaim(e->config.images, NULL, NULL);
+	reclaim_images(e, NULL);
 	clock_timer_stop(&e->check_timer);
 	if (e->measuring)
 		return;

@@ -47,7 +47,8 @@ static void observe_disk(const char *path, struct eviction_observation *bytes,
 	*inodes = (struct eviction_observation){ fs.f_favail, fs.f_files };
 }
 
-void eviction_measure(const char *dir, struct eviction_observation ret[EVICTION_SIGNALS])
+void eviction_measure(const char *dir, const char *image_dir,
+		      struct eviction_observation ret[EVICTION_SIGNALS])
 {
 	scoped_free char *images = mem_printf("%s/images", dir);
 	uint64_t pid_max = read_number("/proc/sys/kernel/pid_max", "");
@@ -58,7 +59,7 @@ void eviction_measure(const char *dir, struct eviction_observation ret[EVICTION_
 		(struct eviction_observation){ read_number("/proc/meminfo", "MemAvailable:") * 1024,
 					       read_number("/proc/meminfo", "MemTotal:") * 1024 };
 	observe_disk(dir, &ret[EVICTION_NODEFS], &ret[EVICTION_NODEFS_INODES]);
-	observe_disk(images, &ret[EVICTION_IMAGEFS], &ret[EVICTION_IMAGEFS_INODES]);
+	observe_disk(image_dir ?: images, &ret[EVICTION_IMAGEFS], &ret[EVICTION_IMAGEFS_INODES]);
 	if (sysinfo(&info) == 0)
 		ret[EVICTION_PIDS] =
 			(struct eviction_observation){ pid_max - min(pid_max, (uint64_t)info.procs),
@@ -141,7 +142,7 @@ static void add_container(void *data, const struct pod_container_view *view)
 		return;
 	c = &p->containers[p->container_count++];
 	c->usage.name = arena_strdup(&s->arena, view->name);
-	c->layer = arena_printf(&s->arena, "%s/images/c/%s/upper", s->dir, view->id);
+	c->layer = arena_strdup(&s->arena, view->layer);
 	c->bundle = arena_strdup(&s->arena, view->bundle);
 	logs = arena_strdup(&s->arena, view->log_path);
 	if (logs[0] != '\0')

@@ -6,8 +6,9 @@
 #include "agent/eviction/eviction_step.h"
 #include "agent/pod/pod.h"
 
-/* Reads a few kernel files. `dir` is the agent's directory; images are in <dir>/images. */
-void eviction_measure(const char *dir, struct eviction_observation ret[EVICTION_SIGNALS]);
+/* Reads a few kernel files. `dir` is the agent's directory; image_dir NULL = <dir>/images. */
+void eviction_measure(const char *dir, const char *image_dir,
+		      struct eviction_observation ret[EVICTION_SIGNALS]);
 
 struct surveyed_container {
 	struct eviction_container usage;

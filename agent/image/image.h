@@ -44,6 +44,11 @@ struct err *images_open(const struct images_config *config, void (*ready)(void *
  * freeing the images. */
 void images_close(struct pod_images *i, void (*closed)(void *data), void *data);
 
+/* For a pull by another program: adds the credentials of the pod and then those of the node to *ret, in
+ * the arena. Otherwise like `ensure`; r->policy is not used. */
+void images_find_credentials(struct pod_images *i, struct pod_image_request *r, struct arena *a,
+			     struct image_auths *ret);
+
 /* Images for Node.status.images, largest first. Strings are borrowed until the end of the loop
  * iteration. */
 struct image_view {

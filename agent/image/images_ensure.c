@@ -72,6 +72,9 @@ struct pull {
 	struct client_call call;
 	size_t next_secret;
 	struct image_auths auths;
+	/* Of images_find_credentials, which ends after SOURCES; otherwise NULL. */
+	struct image_auths *wanted;
+	struct arena *wanted_arena;
 	/* Which of them provide nothing, and why: for the message of a failure. */
 	struct buf unused;
 	struct image_sources_request sources;
@@ -165,8 +168,8 @@ static bool same_credentials(const struct image_auths *a, const struct image_aut
 
 static bool same_pull(const struct pull *p, const struct pull *q)
 {
-	return p != q && strcmp(p->ref.name, q->ref.name) == 0 &&
-	       same_credentials(&p->auths, &q->auths);
+	return p != q && p->wanted == NULL && q->wanted == NULL &&
+	       strcmp(p->ref.name, q->ref.name) == 0 && same_credentials(&p->auths, &q->auths);
 }
 
 static bool can_be_joined(const struct pull *p)
@@ -435,6 +438,28 @@ static struct image_puller *choose_puller(struct images *m, const struct image_r
 	return found;
 }
 
+static void copy_credentials(struct pull *p, const struct image_auths *from)
+{
+	for (size_t i = 0; i < from->count; i++) {
+		struct image_auth auth = from->items[i];
+
+		auth.username = arena_strdup(p->wanted_arena, auth.username);
+		auth.password = arena_strdup(p->wanted_arena, auth.password);
+		image_auths_append(p->wanted_arena, p->wanted, auth);
+	}
+}
+
+/* Those of a mirror must not reach the registry. */
+static void report_credentials(struct pull *p, const struct image_route *route)
+{
+	copy_credentials(p, &p->auths);
+	copy_credentials(p, &route->auths);
+	for (size_t i = 0; i < route->count; i++)
+		if (route->endpoints[i].mirrored == NULL)
+			copy_credentials(p, &route->endpoints[i].auths);
+	report_later(p, "", NULL);
+}
+
 static void on_sources(struct image_sources_request *r, struct err *e)
 {
 	struct pull *p = container_of(r, struct pull, sources);
@@ -445,6 +470,10 @@ static void on_sources(struct image_sources_request *r, struct err *e)
 		e = err_new(ERR_CANCELED, "canceled");
 	if (e != NULL) {
 		fail_pull(p, e);
+		return;
+	}
+	if (p->wanted != NULL) {
+		report_credentials(p, &r->route);
 		return;
 	}
 	images_set_sharing(m, r->sharing);
@@ -491,7 +520,9 @@ static void decide_with_secrets(struct pull *p)
 	struct pod_image_request *r = p->request;
 	struct image *i = image_index_find(&p->images->index, &p->ref);
 
-	if (i != NULL && strcmp(r->policy, "Always") != 0 && has_access(i, &p->auths)) {
+	if (p->wanted != NULL) {
+		start_pull(p);
+	} else if (i != NULL && strcmp(r->policy, "Always") != 0 && has_access(i, &p->auths)) {
 		report_present(p, i, NULL);
 	} else if (strcmp(r->policy, "Never") == 0) {
 		refuse_to_pull(p, "present with pull policy of Never but does not have the proper "
@@ -569,10 +600,11 @@ static void check_policy(struct pull *p)
 	struct pod_image_request *r = p->request;
 	struct image *i = image_index_find(&m->index, &p->ref);
 
-	if (i != NULL && (image_is_provided_as(i, p->ref.name) ||
-			  (strcmp(r->policy, "Always") != 0 && image_is_open_as(i, &p->ref)))) {
+	if (p->wanted == NULL && i != NULL &&
+	    (image_is_provided_as(i, p->ref.name) ||
+	     (strcmp(r->policy, "Always") != 0 && image_is_open_as(i, &p->ref)))) {
 		report_present(p, i, NULL);
-	} else if (i == NULL && strcmp(r->policy, "Never") == 0) {
+	} else if (p->wanted == NULL && i == NULL && strcmp(r->policy, "Never") == 0) {
 		refuse_to_pull(p, "not present with pull policy of Never");
 	} else {
 		sm_move(&p->sm, PULL_SECRETS);
@@ -629,6 +661,17 @@ void images_ensure(struct pod_images *base, struct pod_image_request *r)
 		return;
 	}
 	loop_post(m->config.loop, &p->post, on_start);
+}
+
+void images_find_credentials(struct pod_images *i, struct pod_image_request *r, struct arena *a,
+			     struct image_auths *ret)
+{
+	struct pull *p;
+
+	images_ensure(i, r);
+	p = r->internal;
+	p->wanted = ret;
+	p->wanted_arena = a;
 }
 
 static void cancel_pull(struct pull *p)

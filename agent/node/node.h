@@ -76,6 +76,7 @@ struct node_state {
 	const struct value *images;         /* status.images; NULL = none. */
 	const struct value *volumes_in_use; /* status.volumesInUse; NULL = none. */
 	const struct value *devices; /* More of status.capacity and allocatable; may be NULL. */
+	const struct runtime_features *runtime; /* NULL: one handler with all features. */
 	/* The node offers volumes of the class local-path, and has this much space for new ones. */
 	bool has_local_paths;
 	int64_t local_free_bytes;

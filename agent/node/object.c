@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "agent/node/node.h"
+#include "agent/runtime/runtime_features.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
@@ -196,17 +197,27 @@ static struct value build_declared_features(struct arena *a, const struct node_i
 }
 
 /* Features of the runtime: supplementalGroupsPolicy (KEP-3619), recursiveReadOnly (KEP-3857). */
-static void set_runtime_features(struct arena *a, const struct node_facts *f, struct value *status)
+static void set_runtime_features(struct arena *a, const struct node_facts *f,
+				 const struct node_state *s, struct value *status)
 {
-	struct value *handler =
-		value_append(a, value_need_list(a, status, "runtimeHandlers"), value_object());
+	static const struct runtime_features all = { { { "", true, true } }, 1, true };
+	const struct runtime_features *runtime = s->runtime != NULL ? s->runtime : &all;
+	struct value *list = value_need_list(a, status, "runtimeHandlers");
 
-	value_set(a, value_need_object(a, handler, "features"), "recursiveReadOnlyMounts",
-		  value_bool(true));
-	if (f->user_namespaces)
-		value_set(a, value_get(handler, "features"), "userNamespaces", value_bool(true));
+	for (size_t i = 0; i < runtime->handler_count; i++) {
+		const struct runtime_handler *h = &runtime->handlers[i];
+		struct value *handler = value_append(a, list, value_object());
+
+		if (h->name[0] != '\0')
+			value_set_str(a, handler, "name", arena_strdup(a, h->name));
+		value_set(a, value_need_object(a, handler, "features"), "recursiveReadOnlyMounts",
+			  value_bool(h->recursive_read_only));
+		if (f->user_namespaces && h->user_namespaces)
+			value_set(a, value_get(handler, "features"), "userNamespaces",
+				  value_bool(true));
+	}
 	value_set(a, value_need_object(a, status, "features"), "supplementalGroupsPolicy",
-		  value_bool(true));
+		  value_bool(runtime->strict_groups));
 }
 
 /* ---- Conditions ---- */
@@ -343,7 +354,7 @@ static struct value build_status(struct arena *a, const struct value *node,
 					    "kubeletEndpoint"),
 			  "Port", value_int(id->port));
 	value_set(a, &v, "declaredFeatures", build_declared_features(a, id));
-	set_runtime_features(a, f, &v);
+	set_runtime_features(a, f, s, &v);
 	value_set(a, &v, "images", s->images == NULL ? value_list() : *s->images);
 	value_set(a, &v, "nodeInfo", build_node_info(a, id, f));
 	if (f->swap_bytes == 0 && value_path(node, "status.nodeInfo.swap") != NULL)

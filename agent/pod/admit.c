@@ -276,12 +276,6 @@ static bool check_supported(const struct value *pod, struct admit_refusal *ret)
 {
 	const struct value *spec = value_get(pod, "spec");
 
-	ret->reason = "UnexpectedAdmissionError";
-	if (value_bytes(value_get(spec, "runtimeClassName")).len > 0) {
-		ret->message = "runtimeClassName is not supported: Tripod runs all pods of a node "
-			       "with one runtime";
-		return false;
-	}
 	if (value_is(value_path(spec, "os.name"), "windows")) {
 		ret->reason = "PodOSNotSupported";
 		ret->message = "Failed to admit pod as the OS field doesn't match node OS";

@@ -308,6 +308,7 @@ static struct err *add_block_devices(struct container_start *s)
 			return err_new(ERR_NOT_FOUND, "%s is not a block device", path);
 		all[s->device_count++] = (struct oci_device){
 			.path = value_cstr(&s->a, value_get(device, "devicePath")),
+			.source = path,
 			.type = 'b',
 			.major = major(st.st_rdev),
 			.minor = minor(st.st_rdev),
@@ -349,6 +350,10 @@ static struct err *find_target_namespace(struct container_start *s, const char *
 	target = pod_record_find(&w->record, name);
 	if (target == NULL || target->id[0] == '\0')
 		return err_new(ERR_NOT_FOUND, "unable to find target container %s", name);
+	if (container_uses_cri(s)) {
+		s->target_id = arena_strdup(&s->a, target->id);
+		return NULL;
+	}
 	container_runtime_args(pod_worker_run(w, target), &rc, &s->a);
 	r->ops->status(r, &rc, &status);
 	if (status.state != RUNTIME_RUNNING)
@@ -361,6 +366,28 @@ struct selinux_labels container_labels(struct container_start *s)
 {
 	return selinux_container_labels(&s->a, s->c->worker->pods->config.selinux, &s->tree->pod,
 					s->spec);
+}
+
+/* A CRI runtime adds the image's variables, and its command if the pod has none. */
+static struct err *set_process(struct container_start *s, const struct env_list *env,
+			       const struct env_list *seen, struct oci_spec_input *in)
+{
+	static const char *const none[] = { NULL };
+
+	in->env = (const char *const *)env->items;
+	if (container_uses_cri(s)) {
+		const char **own = arena_zalloc(&s->a, (seen->count + 1) * sizeof(char *));
+
+		for (size_t i = 0; i < seen->count; i++)
+			own[i] = seen->items[i];
+		in->env = own;
+		in->args = none;
+		in->uid = s->user.name[0] != '\0' ? 0 : in->uid;
+		if (value_empty(value_get(s->spec, "command")) &&
+		    value_empty(value_get(s->spec, "args")))
+			return NULL;
+	}
+	return command_build(&s->a, s->spec, &s->rootfs.config, seen, &in->args);
 }
 
 struct err *container_config_write(struct container_start *s)
@@ -395,14 +422,18 @@ struct err *container_config_write(struct container_start *s)
 	in.device_count = s->device_count;
 	TRY(find_target_namespace(s, &in.pid_namespace));
 	TRY(build_environment(s, &env, &seen));
-	TRY(command_build(&s->a, s->spec, &s->rootfs.config, &seen, &in.args));
+	TRY(set_process(s, &env, &seen, &in));
 	TRY(build_mounts(s, &seen, &list, &in.mount_count));
-	in.env = (const char *const *)env.items;
 	in.mounts = list;
 	TRY(container_grant_add(s, &in));
 	in.cwd = dir[0] != '\0' ? dir
 		 : s->rootfs.config.working_dir != NULL && s->rootfs.config.working_dir[0] != '\0'
 			 ? s->rootfs.config.working_dir
 			 : "/";
+	s->input = in;
+	pod_worker_sandbox(w, &s->sandbox, &s->a);
+	s->sandbox.pod = in.pod;
+	if (s->sandbox.handler == NULL)
+		return err_new(ERR_IO, "cannot read the saved handler of the pod's RuntimeClass");
 	return oci_spec_write(&s->a, &in, &s->config);
 }

@@ -20,12 +20,23 @@ static struct pod_worker *worker_of(const struct container_start *s)
 	return s->c->worker;
 }
 
+/* Image volumes are in the agent's own store with every runtime. */
+static struct pod_images *choose_store(const struct container_start *s,
+				       const struct pod_image_request *r)
+{
+	const struct pods_config *config = &worker_of(s)->pods->config;
+
+	return r == &s->image && runtime_is_cri(config->runtime) ? config->runtime->images
+								 : config->images;
+}
+
 static void request_image(struct container_start *s, struct pod_image_request *r)
 {
 	struct pods *pods = worker_of(s)->pods;
+	struct pod_images *store = choose_store(s, r);
 
 	s->began_ms = loop_now_ms(pods->config.loop);
-	pods->config.images->ops->ensure(pods->config.images, r);
+	store->ops->ensure(store, r);
 }
 
 /* Takes ownership of e. */
@@ -206,6 +217,8 @@ static void on_image(struct pod_image_request *r, struct err *e)
 		return;
 	r->image_ref = arena_strdup(&s->a, r->image_ref);
 	r->image_id = arena_strdup(&s->a, r->image_id);
+	r->runtime_id = arena_strdup(&s->a, r->runtime_id ?: "");
+	r->user = arena_strdup(&s->a, r->user ?: "");
 	emit_pulled(s, c, r);
 	mount_next_volume(s);
 }
@@ -227,9 +240,9 @@ void container_pull(struct container_start *s)
 
 void container_pull_cancel(struct container_start *s)
 {
-	struct pod_images *i = worker_of(s)->pods->config.images;
+	struct pod_images *i = worker_of(s)->pods->config.images, *own = choose_store(s, &s->image);
 
 	/* At most one of them is in progress. */
-	i->ops->cancel(i, &s->image);
+	own->ops->cancel(own, &s->image);
 	i->ops->cancel(i, &s->volume_image);
 }

@@ -287,6 +287,7 @@ static struct err *read_seccomp(struct container_start *s)
 	path = arena_printf(&s->a, "%s/seccomp/%s", config->dir, name);
 	if (access(path, F_OK) != 0)
 		path = arena_printf(&s->a, "%s/%s", config->seccomp_dir, name);
+	s->seccomp_path = path;
 	TRY(err_wrap(file_read(path, POD_FILE_BYTES_MAX, &text), "failed to load seccomp profile"));
 	s->seccomp = ARENA_NEW(&s->a, struct value);
 	TRY(json_parse(&s->a, BYTES(arena_dup(&s->a, text.data, text.len), text.len), s->seccomp));
@@ -296,8 +297,11 @@ static struct err *read_seccomp(struct container_start *s)
 
 static struct err *read_files(struct container_start *s)
 {
-	TRY(container_user(&s->tree->pod, s->spec, s->rootfs.config.user, s->rootfs.rootfs,
-			   &s->user));
+	if (container_uses_cri(s))
+		TRY(container_user_unresolved(&s->tree->pod, s->spec, s->image.user, &s->user));
+	else
+		TRY(container_user(&s->tree->pod, s->spec, s->rootfs.config.user, s->rootfs.rootfs,
+				   &s->user));
 	TRY(container_user_check(&s->tree->pod, s->spec, s->rootfs.config.user, &s->user));
 	if (value_true(value_path(s->spec, "securityContext.privileged")))
 		TRY(oci_devices_read(&s->a, &s->devices, &s->device_count));
@@ -359,7 +363,38 @@ static void begin_instance(struct container_start *s)
 	record_set(&c->stop_signal, s->rootfs.config.stop_signal);
 	record_set(&c->resources, pod_resources_text(&s->a, s->spec));
 	record_set(&c->limits, pod_limits_text(&s->a, &limits));
-	record_set(&c->user, format_user(&s->a, &s->user));
+	record_set(&c->user, container_uses_cri(s) ? NULL : format_user(&s->a, &s->user));
+}
+
+static void link_log(struct container_start *s)
+{
+	char *dir = arena_strdup(&s->a, s->log_path);
+
+	*strrchr(dir, '/') = '\0';
+	if (s->log_link != NULL) {
+		log_links_sweep(worker_of(s)->pods->config.log_links, dir);
+		/* Only log collectors use the link. */
+		if (symlink(s->log_path, s->log_link) != 0)
+			log_warn("cannot link to a container log", LOG_STR("link", s->log_link),
+				 LOG_STR("error", strerror(errno)));
+	}
+}
+
+/* A CRI runtime chooses the id, so only now there is an instance. */
+static void on_created_by_cri(struct runtime_op *op, struct err *e)
+{
+	struct container_start *s = container_of(op, struct container_start, rc.op);
+
+	if (e != NULL) {
+		container_start_fail(s, "CreateContainerError", e);
+		return;
+	}
+	s->rc.id = s->rootfs.container_id = arena_strdup(&s->a, s->rc.id);
+	s->log_link = pod_log_link(&s->a, worker_of(s), s->c->name, s->rc.id);
+	link_log(s);
+	begin_instance(s);
+	err_free(pod_worker_save(worker_of(s)));
+	on_created(op, NULL);
 }
 
 static void on_files(struct loop_job *job)
@@ -381,11 +416,13 @@ static void on_files(struct loop_job *job)
 				     e);
 		return;
 	}
-	begin_instance(s);
-	err_free(pod_worker_save(w));
+	if (!container_uses_cri(s)) {
+		begin_instance(s);
+		err_free(pod_worker_save(w));
+	}
 	sm_move(&s->sm, START_CREATE);
 	s->rc = (struct runtime_container){
-		.op.done = on_created,
+		.op.done = container_uses_cri(s) ? on_created_by_cri : on_created,
 		.id = s->rootfs.container_id,
 		.bundle = s->bundle,
 		.log_path = s->log_path,
@@ -395,6 +432,13 @@ static void on_files(struct loop_job *job)
 		.tty = value_true(value_get(s->spec, "tty")),
 		.stdin_open = value_true(value_get(s->spec, "stdin")),
 		.stdin_once = value_true(value_get(s->spec, "stdinOnce")),
+		.sandbox = &s->sandbox,
+		.input = &s->input,
+		.image = s->image.runtime_id,
+		.user_name = s->user.name,
+		.seccomp_path = s->seccomp_path,
+		.target_id = s->target_id,
+		.attempt = s->restart,
 	};
 	r->ops->create(r, &s->rc);
 }
@@ -428,7 +472,7 @@ static void on_mounted(struct pod_rootfs_request *request, struct err *e)
 		container_start_fail(s, "CreateContainerError", e);
 		return;
 	}
-	request->rootfs = arena_strdup(&s->a, request->rootfs);
+	request->rootfs = copy_string(&s->a, request->rootfs);
 	config->entrypoint = copy_list(&s->a, config->entrypoint);
 	config->command = copy_list(&s->a, config->command);
 	config->env = copy_list(&s->a, config->env);
@@ -461,13 +505,8 @@ static struct err *write_bundle(struct container_start *s)
 	TRY(dir_make(dir, 0755));
 	/* kubelet keeps the log of one dead container (MaxPerPodContainer). */
 	logs_remove_before(dir, s->restart - 1);
-	if (s->log_link != NULL) {
-		log_links_sweep(worker_of(s)->pods->config.log_links, dir);
-		/* Only log collectors use the link. */
-		if (symlink(s->log_path, s->log_link) != 0)
-			log_warn("cannot link to a container log", LOG_STR("link", s->log_link),
-				 LOG_STR("error", strerror(errno)));
-	}
+	if (!container_uses_cri(s))
+		link_log(s);
 	/* Any user in the container may write the termination message. */
 	return file_write(arena_printf(&s->a, "%s/termination-log", s->bundle), BYTES(NULL, 0),
 			  0666);
@@ -496,7 +535,10 @@ static void on_bundle_written(struct loop_job *job)
 		return;
 	sm_move(&s->sm, START_MOUNT);
 	s->rootfs.done = on_mounted;
-	i->ops->mount(i, &s->rootfs);
+	if (container_uses_cri(s)) /* The runtime mounts it. */
+		on_mounted(&s->rootfs, NULL);
+	else
+		i->ops->mount(i, &s->rootfs);
 }
 
 static void start_bundle(struct container_start *s)
@@ -624,7 +666,8 @@ void container_start(struct container_run *run)
 	struct container_start *s;
 
 	/* The last start or stop has not finished; pod_step requests the start again. */
-	if (run->start != NULL || run->stop != NULL || !bundle_is_free(run))
+	if (run->start != NULL || run->stop != NULL || !bundle_is_free(run) ||
+	    pod_worker_lost_sandbox(w))
 		return;
 	if (!pod_devices_pre_start(w, run->name))
 		return;

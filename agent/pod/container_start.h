@@ -61,12 +61,20 @@ struct container_start {
 	struct oci_mount *own_volumes;
 	size_t own_volume_count;
 	struct buf config;
+	struct oci_spec_input input; /* Of config. */
+	struct runtime_sandbox sandbox;
+	const char *seccomp_path, *target_id;
 	/* A part of the configuration is wrong that container runtimes check instead of kubelet. */
 	bool runtime_refuses;
 	struct runtime_container rc;
 	bool hooked;
 	struct handler hook;
 };
+
+static inline bool container_uses_cri(const struct container_start *s)
+{
+	return runtime_is_cri(s->c->worker->pods->config.runtime);
+}
 
 /* ---- container_start.c ---- */
 /* Both free s. undo restores the state from before the start; fail also records why the container

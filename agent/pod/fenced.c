@@ -138,6 +138,11 @@ void pod_fenced_free(struct pod_worker *w)
 
 void pod_fenced_update(struct pod_worker *w)
 {
+	if (runtime_is_cri(w->pods->config.runtime) && fencing_is_requested(&w->tree->pod) &&
+	    !is_over(w))
+		agent_pods_reject(w->pods, w->uid, FENCING_UNAVAILABLE,
+				  "Fencing needs the built-in runtime: a CRI runtime could start a "
+				  "container after the node's lease has lapsed");
 	if (w->fenced != NULL) {
 		w->fenced->pod.is_set_up = w->record.volumes_ready && !is_over(w);
 		if (has_left_nothing(w))
@@ -164,7 +169,7 @@ bool pod_fenced_may_run(struct pod_worker *w)
 {
 	struct pod_fencer *fencer = w->pods->config.fencer;
 
-	if (w->fenced == NULL)
+	if (w->fenced == NULL || runtime_is_cri(w->pods->config.runtime))
 		return !fencing_is_requested(&w->tree->pod);
 	return fencer->ops->may_run(fencer, &w->fenced->pod);
 }

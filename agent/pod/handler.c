@@ -93,7 +93,7 @@ static void set_result(struct handler_run *run, enum handler_result result, char
 		run->lookup->run = NULL;
 	run->lookup = NULL;
 	if (run->exec_running)
-		loop_process_kill(&run->exec.process, 9);
+		run->h->runtime->ops->exec_cancel(run->h->runtime, &run->exec);
 	/* Closes cleanly, so that servers do not log a connection reset for every probe. */
 	if (run->conn != NULL && answered)
 		conn_close(run->conn);
@@ -183,6 +183,7 @@ static void run_exec(struct handler_run *run, const struct value *exec)
 		.id = run->h->id,
 		.bundle = run->h->bundle,
 		.command = argv,
+		.cancel_ms = run->h->timeout_ms,
 	};
 	if (e == NULL)
 		e = run->h->runtime->ops->exec(run->h->runtime, &run->exec);

@@ -52,6 +52,8 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/refusals.c \
 	agent/pod/report.c \
 	agent/pod/resize.c \
+	agent/pod/runtime_class.c \
+	agent/pod/runtime_class.h \
 	agent/pod/sandbox_flow.c \
 	agent/pod/services.c \
 	agent/pod/services.h \

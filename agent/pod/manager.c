@@ -600,6 +600,13 @@ static const char *find_log(struct pod_worker *w, const struct pod_container *c,
 	return instance >= 0 ? pod_log_path(a, w, c->name, instance) : "";
 }
 
+static const char *find_layer(struct pod_worker *w, const struct pod_container *c, struct arena *a)
+{
+	if (runtime_is_cri(w->pods->config.runtime))
+		return arena_printf(a, "%s/layer/.", pod_bundle(a, w, c->name, c->restart_count));
+	return arena_printf(a, "%s/images/c/%s/upper", w->pods->config.dir, c->id);
+}
+
 static void fill_view(struct pod_worker *w, const struct pod_container *c, struct arena *a,
 		      struct pod_container_view *ret)
 {
@@ -615,6 +622,7 @@ static void fill_view(struct pod_worker *w, const struct pod_container *c, struc
 		.id = c->id,
 		.image = c->image != NULL ? c->image : "",
 		.bundle = pod_bundle(a, w, c->name, c->restart_count),
+		.layer = find_layer(w, c, a),
 		.log_path = find_log(w, c, a),
 		.previous_log_path = previous >= 0 ? pod_log_path(a, w, c->name, previous) : "",
 		.waiting_reason = pod_waiting_reason(&w->tree->pod, c),

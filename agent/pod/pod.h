@@ -49,6 +49,8 @@ struct pod_image_request {
 	bool pulled;           /* Pulled from a registry; false if the image was present. */
 	const char *holder;    /* The node that has replaced the registry; NULL = none. */
 	int64_t size_bytes;
+	const char *runtime_id,
+		*user; /* Of a CRI runtime: its id of the image, and the image's USER. */
 	/* With an error: the container's waiting reason, such as ErrImagePull, InvalidImageName or
 	 * ErrImageNeverPull. */
 	const char *reason;
@@ -223,6 +225,7 @@ struct pod_container_view {
 	const char *id;                /* "" = none yet. */
 	const char *image;             /* As in its status; "" = none yet. */
 	const char *bundle;            /* Passed with id to runtime->exec and attach. */
+	const char *layer;             /* Directory of its writable layer. */
 	const char *log_path;          /* Log of the latest instance that has started; "" = none. */
 	const char *previous_log_path; /* Log of the instance in lastState; "" = none. */
 	const char *waiting_reason;    /* Waiting reason, such as "ErrImagePull". */

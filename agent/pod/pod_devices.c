@@ -245,6 +245,7 @@ static struct err *add_nodes(struct arena *a, const struct value *list, struct o
 		in->device_count += at == in->device_count;
 		all[at] = (struct oci_device){
 			.path = path,
+			.source = host,
 			.type = S_ISBLK(st.st_mode) ? 'b' : 'c',
 			.major = major(st.st_rdev),
 			.minor = minor(st.st_rdev),

@@ -174,6 +174,8 @@ void pod_worker_terminate(struct pod_worker *w);
 void pod_worker_allocate(struct pod_worker *w);
 /* Resumes a pod that an earlier run of the agent left. */
 void pod_worker_adopt(struct pod_worker *w);
+/* Whether a CRI runtime has lost the sandbox; a new one is then made. */
+bool pod_worker_lost_sandbox(struct pod_worker *w);
 struct pod_container *pod_worker_container(const struct container_run *c);
 struct container_run *pod_worker_run(const struct pod_worker *w, const struct pod_container *c);
 /* An event about the pod (container NULL) or one of its containers. */

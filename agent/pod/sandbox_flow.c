@@ -23,7 +23,7 @@
 #include "agent/pod/confine/confine.h"
 #include "agent/pod/hostname.h"
 #include "agent/pod/log_place.h"
-#include "agent/pod/pods_impl.h"
+#include "agent/pod/runtime_class.h"
 #include "agent/runtime/userns/stage.h"
 #include "agent/volume/volume_plan.h"
 #include "base/log.h"
@@ -55,6 +55,7 @@ struct sandbox_flow {
 	struct pod_volumes_request volumes;
 	size_t next_volume; /* Index of the next volume whose image may have to be unmounted. */
 	struct pod_rootfs_request image;
+	struct runtime_class_request runtime_class;
 	struct runtime_sandbox sandbox;
 	struct pod_network_request network;
 	struct loop_job job;
@@ -102,6 +103,11 @@ void pod_worker_sandbox(const struct pod_worker *w, struct runtime_sandbox *s, s
 	s->users = w->users;
 	s->sysctls = sysctls;
 	s->sysctl_count = value_count(list);
+	s->pod = &w->tree->pod;
+	s->handler = runtime_class_handler(a, w);
+	s->cgroup = pod_cgroup(a, w);
+	s->log_dir = pod_log_dir(a, w);
+	s->label = selinux_container_labels(a, w->pods->config.selinux, s->pod, NULL).process;
 }
 
 /* ---- Results ---- */
@@ -294,6 +300,28 @@ static void start_sandbox(struct sandbox_flow *f, bool make)
 		r->ops->sandbox_remove(r, &f->sandbox);
 }
 
+static void on_runtime_class(struct runtime_class_request *request, struct err *e)
+{
+	struct sandbox_flow *f = container_of(request, struct sandbox_flow, runtime_class);
+
+	f->sandbox.handler = runtime_class_handler(&f->a, f->w);
+	if (e != NULL || pod_worker_closing(f->w))
+		finish_flow(f, e);
+	else
+		start_sandbox(f, true);
+}
+
+static void create_sandbox(struct sandbox_flow *f)
+{
+	f->runtime_class = (struct runtime_class_request){ .worker = f->w,
+							   .arena = &f->a,
+							   .done = on_runtime_class };
+	if (f->sandbox.handler == NULL)
+		runtime_class_fetch(&f->runtime_class);
+	else
+		start_sandbox(f, true);
+}
+
 static void start_network(struct sandbox_flow *f, bool add)
 {
 	struct pod_network *n = f->w->pods->config.network;
@@ -306,6 +334,11 @@ static void start_network(struct sandbox_flow *f, bool add)
 		.name = f->w->name,
 		.netns = arena_printf(&f->a, "%s/net", f->sandbox.dir),
 	};
+	if (runtime_is_cri(f->w->pods->config.runtime)) {
+		f->network.netns = NULL;
+		memcpy(f->network.ips, f->sandbox.ips, sizeof(f->network.ips));
+		f->network.ip_count = f->sandbox.ip_count;
+	}
 	if (add)
 		n->ops->add(n, &f->network);
 	else
@@ -557,7 +590,7 @@ static void flow_begin(struct sandbox_flow *f)
 		return;
 	case POD_CREATE_SANDBOX:
 		sm_init(&f->sm, &flow_conf, FLOW_SANDBOX);
-		start_sandbox(f, true);
+		create_sandbox(f);
 		return;
 	case POD_TEAR_DOWN_VOLUMES:
 		sm_init(&f->sm, &flow_conf, FLOW_DIRS);

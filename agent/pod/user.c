@@ -157,14 +157,37 @@ static struct err *resolve_image_user(const char *text, const char *rootfs,
 		       group);
 }
 
+static struct err *add_pod_groups(const struct value *context, struct container_user *u)
+{
+	const struct value *groups = value_get(context, "supplementalGroups");
+	const struct value *fs_group = value_get(context, "fsGroup");
+
+	for (size_t i = 0; i < value_count(groups); i++)
+		TRY(container_user_add_group(u, (uint32_t)value_integer(value_at(groups, i))));
+	if (fs_group != NULL)
+		TRY(container_user_add_group(u, (uint32_t)value_integer(fs_group)));
+	return NULL;
+}
+
+struct err *container_user_unresolved(const struct value *pod, const struct value *container,
+				      const char *image_user, struct container_user *ret)
+{
+	const struct value *run_as_user = oci_security(pod, container, "runAsUser");
+
+	*ret = (struct container_user){ .uid = (uint32_t)value_integer(run_as_user) };
+	if (run_as_user == NULL && image_user[0] != '\0' && !parse_id(image_user, &ret->uid)) {
+		ret->uid = UINT32_MAX;
+		snprintf(ret->name, sizeof(ret->name), "%s", image_user);
+	}
+	return add_pod_groups(value_path(pod, "spec.securityContext"), ret);
+}
+
 struct err *container_user(const struct value *pod, const struct value *container,
 			   const char *image_user, const char *rootfs, struct container_user *ret)
 {
 	const struct value *run_as_user = oci_security(pod, container, "runAsUser");
 	const struct value *run_as_group = oci_security(pod, container, "runAsGroup");
 	const struct value *context = value_path(pod, "spec.securityContext");
-	const struct value *groups = value_get(context, "supplementalGroups");
-	const struct value *fs_group = value_get(context, "fsGroup");
 	struct container_user u = { 0 };
 	char name[64] = "";
 
@@ -178,10 +201,7 @@ struct err *container_user(const struct value *pod, const struct value *containe
 	/* KEP-3619: Strict ignores the groups of the image. */
 	if (name[0] != '\0' && !value_is(value_get(context, "supplementalGroupsPolicy"), "Strict"))
 		TRY(add_member_groups(rootfs, name, &u));
-	for (size_t i = 0; i < value_count(groups); i++)
-		TRY(container_user_add_group(&u, (uint32_t)value_integer(value_at(groups, i))));
-	if (fs_group != NULL)
-		TRY(container_user_add_group(&u, (uint32_t)value_integer(fs_group)));
+	TRY(add_pod_groups(context, &u));
 	/* Like containerd: with runAsGroup, the user's primary group becomes a supplementary
 	 * one. */
 	TRY(container_user_add_group(&u, u.gid));

@@ -17,6 +17,11 @@ struct container_user {
 struct err *container_user(const struct value *pod, const struct value *container,
 			   const char *image_user, const char *rootfs,
 			   struct container_user *ret) MUST_CHECK;
+/* Without the image's files, for a runtime that reads them: a name has the uid UINT32_MAX, and the groups
+ * are only those of the pod. */
+struct err *container_user_unresolved(const struct value *pod, const struct value *container,
+				      const char *image_user,
+				      struct container_user *ret) MUST_CHECK;
 struct err *container_user_add_group(struct container_user *u, uint32_t gid) MUST_CHECK;
 
 /* kubelet's verifyRunAsNonRoot; errors have the message of CreateContainerConfigError. */

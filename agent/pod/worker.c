@@ -736,6 +736,19 @@ static void adopt_without_sandbox(struct pod_worker *w)
 			pod_container_rerun(&r->containers[i]);
 }
 
+bool pod_worker_lost_sandbox(struct pod_worker *w)
+{
+	struct runtime *r = w->pods->config.runtime;
+
+	if (!runtime_is_cri(r) ||
+	    r->ops->sandbox_exists(r, &(struct runtime_sandbox){ .pod = &w->tree->pod }))
+		return false;
+	w->record.sandbox = SANDBOX_NONE;
+	adopt_without_sandbox(w);
+	pod_worker_changed(w);
+	return true;
+}
+
 /* Records of older agents have no allocation; the containers have the resources of the spec. */
 static void adopt_allocation(struct pod_worker *w)
 {

@@ -19,9 +19,12 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/runtime.h \
 	agent/runtime/runtime_create.c \
 	agent/runtime/runtime_exec.c \
+	agent/runtime/runtime_features.h \
+	agent/runtime/runtime_handlers.c \
 	agent/runtime/runtime_impl.h \
 	agent/runtime/runtime_oci.c \
 	agent/runtime/runtime_op.c \
+	agent/runtime/runtime_op.h \
 	agent/runtime/runtime_watch.c \
 	agent/runtime/sandbox.c \
 	agent/runtime/sandbox.h \

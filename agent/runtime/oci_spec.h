@@ -29,6 +29,7 @@ struct oci_device {
 	/* Allowed access, such as "rwm". NULL: a privileged container, which can access all
 	 * devices. */
 	const char *access;
+	const char *source; /* Its path on the node; NULL as for `access`. */
 };
 
 /* Properties of the machine and limits of this process, read once by oci_host_read. */

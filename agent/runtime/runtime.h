@@ -2,7 +2,9 @@
 /*
  * The container runtime: sandboxes (the namespaces of a pod) and containers in them.
  *
- * The implementation (runtime_oci.c) runs an OCI runtime, runc or crun, under one conmon for each
+ * agent/cri leaves them to a daemon such as containerd; "CRI" marks what only it uses.
+ *
+ * The built-in one (runtime_oci.c) runs an OCI runtime, such as runc, under one conmon for each
  * container. conmon outlives the agent: it holds the container's output, writes the log in CRI's
  * format and saves the exit code. Everything can be found again after a restart from the
  * directories that the caller names; this module keeps no state of its own.
@@ -17,7 +19,9 @@
 #ifndef AGENT_RUNTIME_RUNTIME_H
 #define AGENT_RUNTIME_RUNTIME_H
 
+#include "agent/runtime/runtime_features.h"
 #include "agent/runtime/userns/id_range.h"
+#include "api/machinery/value.h"
 #include "net/loop/loop_process.h"
 
 struct runtime_op {
@@ -47,6 +51,12 @@ struct runtime_sandbox {
 	struct id_range users;                /* ... which is created with these IDs. */
 	const struct runtime_sysctl *sysctls; /* Set in the new namespaces. */
 	size_t sysctl_count;
+	const struct value *pod;
+	const char *handler;                  /* Of the pod's RuntimeClass; "" = the default. */
+	const char *cgroup, *log_dir, *label; /* CRI: the pod's; the label is that of SELinux. */
+	/* CRI: the result of sandbox_create, since the runtime connects the network. */
+	char ips[2][64];
+	int ip_count;
 };
 
 struct runtime_container {
@@ -62,6 +72,13 @@ struct runtime_container {
 	bool tty;
 	bool stdin_open;
 	bool stdin_once; /* Close stdin when the first attached client disconnects. */
+	const struct runtime_sandbox *sandbox; /* For create. */
+	/* CRI: for create, which replaces `id` by one that lives until done returns. */
+	const struct oci_spec_input *input;
+	const char *image;
+	const char *user_name;                /* Replaces the uid of the input; "" = none. */
+	const char *seccomp_path, *target_id; /* NULL = none. */
+	int attempt;
 	/* Set before done when create succeeded. */
 	int pid;
 };
@@ -110,6 +127,16 @@ struct runtime_exec {
 	/* Set before done: the command was not started (no such program or container). The captured
 	 * output has the reason. */
 	bool refused;
+	uint64_t cancel_ms; /* When the caller will cancel it; 0 = not known. */
+	void *internal;
+};
+
+/* CRI: asks for the URL at which the runtime serves the streams of a command or a container. */
+struct runtime_stream {
+	const char *id;
+	const char *const *command; /* NULL = attach. */
+	bool in, out, err, tty;
+	void (*done)(struct runtime_stream *s, const char *url, struct err *err);
 };
 
 /* Time in which processes waited for a resource: percent of the last 10, 60 and 300 s, and the sum. */
@@ -181,6 +208,7 @@ struct runtime_ops {
 	void (*remove)(struct runtime *r, struct runtime_container *c);
 	/* Signals the container's first process. NOT_FOUND: it has exited. Does not block. */
 	struct err *(*signal)(struct runtime *r, const struct runtime_container *c, int signal);
+	/* With the CRI, only for containers of an earlier run of the agent. */
 	void (*status)(struct runtime *r, const struct runtime_container *c,
 		       struct runtime_status *ret);
 	/* on_exit is also called if the container has exited already. */
@@ -189,6 +217,7 @@ struct runtime_ops {
 	void (*unwatch)(struct runtime *r, struct runtime_watch *w);
 	/* After an error, done is not called. */
 	struct err *(*exec)(struct runtime *r, struct runtime_exec *e);
+	void (*exec_cancel)(struct runtime *r, struct runtime_exec *e); /* done follows. */
 
 	/* A cgroup by its path below the mount points, as in cgroupsPath. */
 	struct err *(*stats)(struct runtime *r, const char *cgroup, struct runtime_stats *ret);
@@ -218,6 +247,13 @@ struct runtime_ops {
 	/* Makes conmon reopen log_path after the file was renamed. */
 	struct err *(*log_reopen)(struct runtime *r, const struct runtime_container *c);
 	void (*free)(struct runtime *r);
+
+	/* CRI: instead of attach, resize and interactive exec. */
+	void (*stream)(struct runtime *r, struct runtime_stream *s);
+	/* CRI: as images_reclaim. */
+	void (*reclaim_images)(struct runtime *r, void (*done)(void *data), void *data);
+	/* CRI: where a cgroup is below the mount points. */
+	char *(*cgroup_path)(struct runtime *r, struct arena *a, const char *cgroup);
 };
 
 /* First member of every implementation. */
@@ -225,7 +261,23 @@ struct runtime {
 	const struct runtime_ops *ops;
 	/* It loads AppArmor profiles and makes idmapped mounts without the help of agent/pod. */
 	bool confines;
+	const char *version; /* "runc://1.1.5" */
+	struct runtime_features features;
+	/* CRI: the images of containers (only ensure and cancel), and their directory. */
+	struct pod_images *images;
+	const char *image_dir;
 };
+
+static inline bool runtime_is_cri(const struct runtime *r)
+{
+	return r->images != NULL;
+}
+
+static inline const char *runtime_cgroup_path(struct runtime *r, struct arena *a,
+					      const char *cgroup)
+{
+	return runtime_is_cri(r) ? r->ops->cgroup_path(r, a, cgroup) : cgroup;
+}
 
 struct runtime_oci_config {
 	const char *program; /* "runc", "crun", or a path. */
@@ -238,7 +290,5 @@ struct runtime_oci_config {
 /* Copies the config. Fails if a program is missing or the cgroup layout is not supported. */
 struct err *runtime_oci_new(struct loop *loop, const struct runtime_oci_config *config,
 			    struct runtime **ret) MUST_CHECK;
-/* "runc://1.1.5": for Node.status.nodeInfo.containerRuntimeVersion. Lives as long as r. */
-const char *runtime_oci_version(const struct runtime *r);
 
 #endif

@@ -249,6 +249,7 @@ static struct err *start_conmon(struct create_run *run, int sync_fd, int start_f
 	scoped_free char *monitor = mem_printf("%s/conmon.pid", c->bundle);
 	scoped_free char *path =
 		mem_printf("PATH=%s", getenv("PATH") ?: "/usr/sbin:/usr/bin:/sbin:/bin");
+	char program[PATH_MAX];
 	const char *argv[40] = {
 		r->conmon,
 		"--api-version",
@@ -260,7 +261,7 @@ static struct err *start_conmon(struct create_run *run, int sync_fd, int start_f
 		"-n",
 		c->id,
 		"-r",
-		r->program,
+		runtime_program_of(r, c->bundle, program),
 		"-b",
 		c->bundle,
 		"-p",
@@ -344,11 +345,42 @@ void runtime_log_prepare(const char *path)
 		fchmod(fd, 0640);
 }
 
+/* gVisor's kernel sees neither the pod's UTS namespace nor "rro". config.json is not an API object. */
+static struct err *write_gvisor_config(const struct runtime_container *c)
+{
+	scoped_arena a = { 0 };
+	scoped_buf text = { 0 };
+	const struct value *mounts;
+	struct value config;
+
+	TRY(json_parse(&a, c->config, &config));
+	mounts = value_get(&config, "mounts");
+	for (size_t i = 0; i < value_count(mounts); i++)
+		if (value_list_has(value_get(value_at(mounts, i), "options"), BYTES_STR("rro")))
+			return err_new(ERR_UNIMPLEMENTED,
+				       "gVisor does not support recursiveReadOnly");
+	value_set_str(&a, &config, "hostname", c->sandbox->hostname);
+	json_write(&text, &config);
+	return write_file(c->bundle, "config.json", buf_bytes(&text));
+}
+
+static struct err *link_handler(const struct runtime_oci *r, const struct runtime_container *c)
+{
+	scoped_free char *script = mem_printf("%s/handler-%s", r->root, c->sandbox->handler);
+	scoped_free char *link = mem_printf("%s/handler", c->bundle);
+
+	if (c->sandbox->handler[0] != '\0' && symlink(script, link) != 0 && errno != EEXIST)
+		return err_errno(errno, "cannot make %s", link);
+	return NULL;
+}
+
 static struct err *write_config(const struct runtime_container *c)
 {
 	scoped_free char *userns = NULL;
 	scoped_buf staged = { 0 };
 
+	if (runtime_handler_is_gvisor(c->sandbox->handler))
+		return write_gvisor_config(c);
 	if (c->stage == NULL)
 		return write_file(c->bundle, "config.json", c->config);
 	userns = mem_printf("%s/user", c->sandbox_dir);
@@ -364,7 +396,7 @@ static void run_write_bundle(struct loop_job *job)
 	scoped_free char *link = mem_printf("%s/" RUNTIME_ENDS, c->bundle);
 
 	runtime_log_prepare(c->log_path);
-	run->err = write_config(c);
+	run->err = link_handler(run->r, c) ?: write_config(c);
 	if (run->err != NULL || c->sandbox_dir == NULL)
 		return;
 	run->ends = sandbox_end_dir(c->sandbox_dir, c->id);

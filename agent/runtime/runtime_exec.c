@@ -93,7 +93,7 @@ struct err *runtime_exec_start(struct runtime *base, struct runtime_exec *e)
 	struct runtime_oci *r = runtime_oci_of(base);
 	scoped_fd fd = memfd_create("process", MFD_CLOEXEC);
 	const char *argv[OPTIONS_MAX];
-	char process_file[64];
+	char process_file[64], program[PATH_MAX];
 	struct exec_run *run;
 	struct err *err;
 	size_t n = 0;
@@ -105,7 +105,7 @@ struct err *runtime_exec_start(struct runtime *base, struct runtime_exec *e)
 	run = NEW(struct exec_run);
 	snprintf(run->pid_file, sizeof(run->pid_file), "%s/exec-%llu.pid", e->bundle,
 		 (unsigned long long)++r->execs);
-	argv[n++] = r->program;
+	argv[n++] = runtime_program_of(r, e->bundle, program);
 	argv[n++] = "--root";
 	argv[n++] = r->root;
 	argv[n++] = "exec";

@@ -3,7 +3,9 @@
 #ifndef AGENT_RUNTIME_RUNTIME_IMPL_H
 #define AGENT_RUNTIME_RUNTIME_IMPL_H
 
-#include "agent/runtime/cgroup.h"
+#include <limits.h>
+
+#include "agent/runtime/runtime_op.h"
 #include "agent/runtime/sandbox.h"
 
 struct runtime_oci {
@@ -45,27 +47,19 @@ static inline bool runtime_pid_lives(int pid, uint64_t start)
 /* Creates an error from a runtime's output: the last message of its log. */
 struct err *runtime_output_error(const char *what, struct bytes output) MUST_CHECK;
 
-/* runtime_op.c: counts and times the operations that end with a call of `done`. */
-enum runtime_op_kind {
-	RUNTIME_RUN_SANDBOX,
-	RUNTIME_REMOVE_SANDBOX,
-	RUNTIME_CREATE_CONTAINER,
-	RUNTIME_START_CONTAINER,
-	RUNTIME_REMOVE_CONTAINER,
-	RUNTIME_OP_KINDS
-};
-void runtime_op_begin(struct runtime_op *op, enum runtime_op_kind kind);
-void runtime_op_end(struct runtime_op *op, struct err *e); /* Calls op->done. */
-
-/* The same for changes of cgroups, which block. */
-enum runtime_cgroup_kind {
-	RUNTIME_CREATE_CGROUP,
-	RUNTIME_UPDATE_CGROUP,
-	RUNTIME_DESTROY_CGROUP,
-	RUNTIME_CGROUP_KINDS
-};
-uint64_t runtime_cgroup_begin(void); /* Returns the time. */
-void runtime_cgroup_end(enum runtime_cgroup_kind kind, uint64_t begin_us);
+/* runtime_handlers.c */
+void runtime_handlers_find(struct runtime_oci *r);
+/* Writes the script of the sandbox's handler, or says why that cannot run the pod. */
+struct err *runtime_handler_prepare(struct runtime_oci *r,
+				    const struct runtime_sandbox *s) MUST_CHECK;
+struct err *runtime_write_script(const struct runtime_oci *r, const char *path, const char *name,
+				 const char *program) MUST_CHECK;
+bool runtime_has_hybrid_cgroups(const struct runtime_oci *r);
+bool runtime_handler_is_gvisor(const char *name);
+/* The OCI runtime of a container; the result may be `path`. */
+const char *runtime_program_of(const struct runtime_oci *r, const char *bundle,
+			       char path[PATH_MAX]);
+bool runtime_runs_gvisor(const struct runtime_oci *r, const char *bundle);
 
 /* runtime_create.c */
 void runtime_create(struct runtime *r, struct runtime_container *c);

@@ -6,9 +6,6 @@
  * each container, and containers that do not depend on the agent. Each operation is one short
  * process or one job.
  *
- * crun 1.8 refuses hybrid cgroups (version 1 with a unified hierarchy beside it). There it runs in
- * a mount namespace without the unified hierarchy.
- *
  * Errors contain the runtime's own message (runtime_output_error).
  */
 #include <ctype.h>
@@ -99,7 +96,8 @@ static struct err *run_command(struct runtime_oci *r, struct runtime_container *
 			       const char *verb, const char *option)
 {
 	struct verb_run *run = NEW(struct verb_run);
-	const char *argv[] = { r->program,
+	char program[PATH_MAX];
+	const char *argv[] = { runtime_program_of(r, c->bundle, program),
 			       "--root",
 			       r->root,
 			       verb,
@@ -167,7 +165,7 @@ static void delete_container(struct runtime_oci *r, struct runtime_container *c)
 	struct err *e = NULL;
 
 	snprintf(path, sizeof(path), "%s/%s", r->root, c->id);
-	if (access(path, F_OK) == 0)
+	if (access(path, F_OK) == 0 || runtime_runs_gvisor(r, c->bundle))
 		e = run_command(r, c, "cannot delete the container", "delete", "--force");
 	else
 		call_done_later(r, &c->op, NULL);
@@ -315,7 +313,15 @@ static void submit_sandbox_job(struct runtime *r, struct runtime_sandbox *s, boo
 
 static void oci_sandbox_create(struct runtime *r, struct runtime_sandbox *s)
 {
-	submit_sandbox_job(r, s, false);
+	struct err *e =
+		s->handler[0] != '\0' ? runtime_handler_prepare(runtime_oci_of(r), s) : NULL;
+
+	if (e == NULL) {
+		submit_sandbox_job(r, s, false);
+		return;
+	}
+	runtime_op_begin(&s->op, RUNTIME_RUN_SANDBOX);
+	call_done_later(runtime_oci_of(r), &s->op, e);
 }
 
 static void oci_sandbox_remove(struct runtime *r, struct runtime_sandbox *s)
@@ -369,7 +375,11 @@ static struct err *oci_cgroup_remove(struct runtime *r, const char *cgroup)
 
 static struct err *oci_leave_unit(struct runtime *r, const char *cgroup)
 {
-	const struct cgroup_layout *l = &runtime_oci_of(r)->cgroups;
+	return runtime_leave_unit(&runtime_oci_of(r)->cgroups, cgroup);
+}
+
+struct err *runtime_leave_unit(const struct cgroup_layout *l, const char *cgroup)
+{
 	scoped_arena a = { 0 };
 	/* The line of the unified hierarchy is the last one. */
 	const char *own = strstr(file_read_text(&a, "/proc/self/cgroup", 8192), "0::/");
@@ -448,6 +458,11 @@ static struct err *oci_log_reopen(struct runtime *r, const struct runtime_contai
 
 /* ---- Open and close ---- */
 
+static void oci_exec_cancel(struct runtime *r, struct runtime_exec *e)
+{
+	loop_process_kill(&e->process, SIGKILL);
+}
+
 static void oci_free(struct runtime *base)
 {
 	struct runtime_oci *r = runtime_oci_of(base);
@@ -472,6 +487,7 @@ static const struct runtime_ops oci_ops = {
 	.watch = runtime_watch_start,
 	.unwatch = runtime_watch_stop,
 	.exec = runtime_exec_start,
+	.exec_cancel = oci_exec_cancel,
 	.stats = oci_stats,
 	.disks = oci_disks,
 	.cgroup_set = oci_cgroup_set,
@@ -515,33 +531,13 @@ static struct err *read_version(const char *program, char **ret)
 	return NULL;
 }
 
-/* Replaces r->program by a script that hides the unified hierarchy from crun (see above). */
+/* Replaces r->program by a script that hides the unified hierarchy from crun. */
 static struct err *wrap_crun(struct runtime_oci *r)
 {
-	char *script = mem_printf("%s/crun-without-unified", r->root);
-	FILE *f = fopen(script, "we");
+	scoped_free char *program = r->program;
 
-	if (f == NULL) {
-		struct err *e = err_errno(errno, "cannot write %s", script);
-
-		free(script);
-		return e;
-	}
-	fprintf(f,
-		"#!/bin/sh\n"
-		"exec unshare -m --propagation slave sh -c 'umount \"$0\"; exec \"$@\"' '%s' '%s' "
-		"--cgroup-manager=cgroupfs \"$@\"\n",
-		r->cgroups.unified, r->program);
-	fchmod(fileno(f), 0700);
-	if (fclose(f) != 0) {
-		struct err *e = err_errno(errno, "cannot write %s", script);
-
-		free(script);
-		return e;
-	}
-	free(r->program);
-	r->program = script;
-	return NULL;
+	r->program = mem_printf("%s/crun-without-unified", r->root);
+	return runtime_write_script(r, r->program, "crun", program);
 }
 
 static struct err *open_runtime(struct runtime_oci *r, const struct runtime_oci_config *config)
@@ -554,8 +550,10 @@ static struct err *open_runtime(struct runtime_oci *r, const struct runtime_oci_
 		return err_errno(errno, "cannot make %s", r->root);
 	if (config->pause != NULL && access(config->pause, X_OK) == 0)
 		r->pause = mem_strdup(config->pause);
-	if (strncmp(r->version, "crun:", 5) == 0 && r->cgroups.unified[0] != '\0' && !r->cgroups.v2)
+	if (strncmp(r->version, "crun:", 5) == 0 && runtime_has_hybrid_cgroups(r))
 		TRY(wrap_crun(r));
+	r->base.version = r->version;
+	runtime_handlers_find(r);
 	return NULL;
 }
 
@@ -577,9 +575,4 @@ struct err *runtime_oci_new(struct loop *loop, const struct runtime_oci_config *
 	}
 	*ret = &r->base;
 	return NULL;
-}
-
-const char *runtime_oci_version(const struct runtime *r)
-{
-	return container_of(r, struct runtime_oci, base)->version;
 }

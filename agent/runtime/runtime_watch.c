@@ -11,12 +11,15 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/runtime/runtime_impl.h"
+
+#define KILL_MS 10000
 
 struct watch_run {
 	struct runtime_oci *r;
@@ -83,6 +86,38 @@ void runtime_status(struct runtime *r, const struct runtime_container *c,
 	ret->exit.finished_ms = loop_wall_ms(runtime_oci_of(r)->loop);
 }
 
+static void on_signal_sent(struct loop_process *p, const struct loop_process_end *end)
+{
+	free(p);
+}
+
+/* The process on the node is gVisor's kernel. If this fails, SIGKILL ends that after the grace period. */
+static struct err *signal_in_gvisor(struct runtime_oci *r, const struct runtime_container *c,
+				    int signal)
+{
+	char program[PATH_MAX];
+	scoped_free char *number = mem_printf("%d", signal);
+	const char *argv[] = { runtime_program_of(r, c->bundle, program),
+			       "--root",
+			       r->root,
+			       "kill",
+			       c->id,
+			       number,
+			       NULL };
+	struct loop_process *p = NEW(struct loop_process);
+	struct err *e;
+
+	*p = (struct loop_process){ .argv = argv,
+				    .fds = { -1, -1, -1 },
+				    .extra_fds = { -1, -1 },
+				    .timeout_ms = KILL_MS,
+				    .done = on_signal_sent };
+	e = loop_process_start(r->loop, p);
+	if (e != NULL)
+		free(p);
+	return e;
+}
+
 struct err *runtime_signal(struct runtime *r, const struct runtime_container *c, int signal)
 {
 	struct runtime_pids pids;
@@ -93,6 +128,8 @@ struct err *runtime_signal(struct runtime *r, const struct runtime_container *c,
 	fd = pidfd_open(pids.pid, 0);
 	if (fd < 0 || !runtime_pid_lives(pids.pid, pids.pid_start))
 		return err_new(ERR_NOT_FOUND, "container %s is not running", c->id);
+	if (signal != SIGKILL && runtime_runs_gvisor(runtime_oci_of(r), c->bundle))
+		return signal_in_gvisor(runtime_oci_of(r), c, signal);
 	if (pidfd_send_signal(fd, signal, NULL, 0) != 0)
 		return err_errno(errno, "cannot signal container %s", c->id);
 	return NULL;

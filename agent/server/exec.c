@@ -18,7 +18,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "agent/server/remote.h"
+#include "agent/server/relay.h"
 #include "base/limits.h"
 #include "net/loop/loop_pipe.h"
 
@@ -529,6 +529,8 @@ static void begin_session(struct agent_server *server, struct http_exchange *x,
 	e = read_request(s, t);
 	if (e != NULL)
 		server_fail(x, e);
+	else if (runtime_is_cri(server->config.runtime))
+		relay_begin(server, x, &s->options, s->container.id, attach ? NULL : s->command);
 	else
 		s->remote = remote_accept(x, &s->options, &events, s);
 	free_if_done(s);

@@ -19,6 +19,9 @@ agent_server_libserver_a_SOURCES = \
 	agent/server/node_log_services.c \
 	agent/server/port_forward.c \
 	agent/server/port_forward_channels.c \
+	agent/server/relay.c \
+	agent/server/relay.h \
+	agent/server/relay_frames.c \
 	agent/server/remote.h \
 	agent/server/remote_spdy.c \
 	agent/server/remote_status.c \

@@ -26,6 +26,7 @@ void spdy_headers_deinit(struct spdy_headers *h);
 /* PROTOCOL if the block is invalid or larger than LIMIT_HTTP_HEADER_BYTES. Text is in the arena. */
 struct err *spdy_headers_read(struct spdy_headers *h, struct arena *a, struct bytes block,
 			      struct spdy_header **ret, size_t *ret_count) MUST_CHECK;
+void spdy_headers_compress(struct spdy_headers *h, struct bytes block, struct buf *out);
 /* Appends a block without headers, which is all that the server sends. */
 void spdy_headers_write_none(struct spdy_headers *h, struct buf *out);
 

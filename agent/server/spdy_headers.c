@@ -198,8 +198,13 @@ void spdy_headers_write_none(struct spdy_headers *h, struct buf *out)
 {
 	static const uint8_t none[4] = { 0 };
 
-	h->out.next_in = (Bytef *)none;
-	h->out.avail_in = sizeof(none);
+	spdy_headers_compress(h, BYTES(none, sizeof(none)), out);
+}
+
+void spdy_headers_compress(struct spdy_headers *h, struct bytes block, struct buf *out)
+{
+	h->out.next_in = (Bytef *)block.data;
+	h->out.avail_in = (uInt)block.len;
 	do {
 		h->out.next_out = buf_reserve(out, 256);
 		h->out.avail_out = 256;

@@ -93,7 +93,7 @@ static void add_container(void *data, const struct pod_container_view *view)
 	c->started_ms = view->started_ms;
 	c->limits = oci_container_limits(p->object, find_spec(p->object, view->name));
 	c->use.cgroup = arena_strdup(&s->a, view->cgroup);
-	c->layer.path = arena_printf(&s->a, "%s/images/c/%s/upper", s->dir, view->id);
+	c->layer.path = arena_strdup(&s->a, view->layer);
 	c->layer.bundle = arena_strdup(&s->a, view->bundle);
 	logs = arena_strdup(&s->a, view->log_path);
 	if (logs[0] != '\0')

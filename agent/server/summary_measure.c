@@ -280,7 +280,7 @@ void summary_node_stats(struct runtime_stats *ret)
 	read_node_memory(ret);
 }
 
-static void measure_node(struct summary *s, const struct summary *before)
+static void measure_node(struct summary *s, const struct summary *before, const char *image_dir)
 {
 	struct sysinfo info = { 0 };
 	scoped_buf max = { 0 };
@@ -292,7 +292,7 @@ static void measure_node(struct summary *s, const struct summary *before)
 	cgroup_pressure_read("/proc/pressure", "", &s->node.stats);
 	compute_rate(s, before, &s->node);
 	measure_disk(s->dir, &s->node_disk);
-	measure_disk(arena_printf(&s->a, "%s/images", s->dir), &s->image_disk);
+	measure_disk(image_dir ?: arena_printf(&s->a, "%s/images", s->dir), &s->image_disk);
 	s->network.main = find_main_interface(&s->a);
 	measure_network(&s->a, "self", &s->network);
 	if (sysinfo(&info) == 0) {
@@ -306,7 +306,7 @@ static void measure_node(struct summary *s, const struct summary *before)
 
 void summary_measure(struct summary *s, const struct summary *before, struct runtime *runtime)
 {
-	measure_node(s, before);
+	measure_node(s, before, runtime->image_dir);
 	if (s->system.pods.cgroup != NULL) {
 		summary_measure_processes(s, before);
 		compute_rate(s, before, &s->system.agent);

@@ -6,6 +6,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/server/auth/token.h"
+#include "api/machinery/tripod/fencing.h"
 #include "base/encoding.h"
 #include "base/system_clock.h"
 #include "cli/certs/rotation.h"
@@ -28,14 +29,16 @@ static bool has_current_ca(const struct query *q, const char *node, uint64_t ca)
 	return false;
 }
 
-/* Kubelets have no session; they appear among the clients. They name their CRI runtime, agents the OCI
- * runtime. */
+/* Kubelets have no session; they appear among the clients. Agents declare fencing; older ones
+ * are known by their runtime. */
 static bool runs_agent(struct arena *a, const struct value *node)
 {
 	static const char *const runtimes[] = { "runc://", "crun://", "hollow://" };
 	const char *own =
 		value_cstr(a, value_path(node, "status.nodeInfo.containerRuntimeVersion"));
 
+	if (value_list_has(value_path(node, "status.declaredFeatures"), BYTES_STR(FENCING_FEATURE)))
+		return true;
 	for (size_t i = 0; i < ARRAY_SIZE(runtimes); i++) {
 		if (strncmp(own, runtimes[i], strlen(runtimes[i])) == 0)
 			return true;

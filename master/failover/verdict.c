@@ -3,6 +3,7 @@
 #include "master/failover/verdict.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/fencing.h"
 #include "api/machinery/tripod/node_tunnel.h"
 #include "api/machinery/tripod/node_unreachable.h"
 #include "base/address.h"
@@ -20,13 +21,15 @@ enum liveness_state verdict_of_node(const struct value *node)
 	return node_machine_is_lost(node) ? LIVENESS_LOST : LIVENESS_SILENT;
 }
 
-/* It has no session, over which it could refute a conclusion. Only kubelets use these runtimes. */
+/* It has no session, over which it could refute a conclusion. Agents with these runtimes declare fencing. */
 static bool is_kubelet(const struct value *node)
 {
 	static const char *const runtimes[] = { "containerd://", "cri-o://", "docker://" };
 	struct bytes runtime =
 		value_bytes(value_path(node, "status.nodeInfo.containerRuntimeVersion"));
 
+	if (value_list_has(value_path(node, "status.declaredFeatures"), BYTES_STR(FENCING_FEATURE)))
+		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(runtimes); i++)
 		if (bytes_has_prefix(runtime, BYTES_STR(runtimes[i])))
 			return true;

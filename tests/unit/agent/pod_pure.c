@@ -500,9 +500,7 @@ TEST(admit, refusals)
 		  POD("\"initContainers\":[{\"ports\":[{\"hostPort\":80}]}]"), NULL, NULL },
 		{ POD(PORT("\"containerPort\":80")), POD(PORT("\"containerPort\":80")), NULL,
 		  NULL },
-		{ POD("\"runtimeClassName\":\"gvisor\""), POD(""), "UnexpectedAdmissionError",
-		  "runtimeClassName is not supported: Tripod runs all pods of a node with one "
-		  "runtime" },
+		{ POD("\"runtimeClassName\":\"gvisor\""), POD(""), NULL, NULL },
 		{ POD("\"os\":{\"name\":\"windows\"}"), POD(""), "PodOSNotSupported",
 		  "Failed to admit pod as the OS field doesn't match node OS" },
 	};

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: operations on containers. The runtime chooses the id; a container whose id the agent never
+ * learned is found by a label. Stops and the reopening of logs are repeated while the runtime is down.
+ */
+#include <signal.h>
+
+#define LOG_COMPONENT "cri"
+#include "agent/cri/cri_impl.h"
+#include "api/machinery/metadata.h"
+#include "base/log.h"
+
+#define RETRY_MS 2000
+
+static void on_created(struct cri_task *t, void *response, struct err *e)
+{
+	struct runtime_container *c =
+		container_of((struct runtime_op *)t->data, struct runtime_container, op);
+	const Cri__Id *r = response;
+	const char *id = e == NULL ? cri_cgroup_container(arena_printf(&t->a, "/%s", r->id)) : NULL;
+
+	if (id != NULL)
+		c->id = id;
+	else if (e == NULL)
+		e = err_new(ERR_PROTOCOL,
+			    "the runtime's id of the container is not 64 hexadecimal digits");
+	cri_task_end_op(t, NULL, e);
+}
+
+static struct err *build_request(struct cri_task *t, const struct runtime_container *c,
+				 Cri__CreateRequest *ret)
+{
+	const struct cri_sandbox *s =
+		map_get(&t->cri->sandboxes, metadata_uid_bytes(c->sandbox->pod));
+
+	if (s == NULL)
+		return err_new(ERR_UNAVAILABLE, "the pod's sandbox has ended");
+	ret->sandbox_id = s->id;
+	TRY(cri_sandbox_config(&t->a, &t->cri->peer, c->sandbox, &ret->sandbox_config));
+	return cri_container_config(&t->a, &t->cri->peer, c, &ret->config);
+}
+
+void cri_create(struct runtime *r, struct runtime_container *c)
+{
+	struct cri_task *t = cri_task_new(cri_of(r), &c->op, NULL);
+	Cri__CreateRequest request = CRI__CREATE_REQUEST__INIT;
+	struct err *e = build_request(t, c, &request);
+
+	runtime_op_begin(&c->op, RUNTIME_CREATE_CONTAINER);
+	if (e != NULL)
+		cri_pause(t, 0, e, cri_task_end_op);
+	else
+		cri_ask(t, CRI_CREATE, &request, on_created);
+}
+
+void cri_start(struct runtime *r, struct runtime_container *c)
+{
+	runtime_op_begin(&c->op, RUNTIME_START_CONTAINER);
+	cri_ask_id(cri_task_new(cri_of(r), &c->op, c->id), CRI_START, cri_task_end_op);
+}
+
+static void on_found(struct cri_task *t, void *response, struct err *e)
+{
+	const Cri__Containers *list = response;
+
+	if (e != NULL || list->n_items == 0) {
+		cri_task_end_op(t, NULL, e);
+		return;
+	}
+	t->id = arena_strdup(&t->a, list->items[0]->id);
+	cri_ask_id(t, CRI_REMOVE, cri_task_end_op);
+}
+
+void cri_remove(struct runtime *r, struct runtime_container *c)
+{
+	struct cri_task *t = cri_task_new(cri_of(r), &c->op, NULL);
+
+	runtime_op_begin(&c->op, RUNTIME_REMOVE_CONTAINER);
+	cri_ask(t, CRI_LIST_CONTAINERS, cri_select_containers(&t->a, CRI_LABEL_BUNDLE, c->bundle),
+		on_found);
+}
+
+/* ---- Calls that are repeated until they succeed or the container has exited ---- */
+
+struct order {
+	enum cri_method method;
+	const void *request;
+	unsigned failures;
+};
+
+static cri_step send_order;
+
+static void on_order_answered(struct cri_task *t, void *response, struct err *e)
+{
+	struct order *o = t->data;
+
+	if (e == NULL || !cri_is_watched(t->cri, t->id)) {
+		cri_inspect(t->cri, t->id);
+		cri_task_end(t, NULL, e);
+		return;
+	}
+	if (o->failures++ == 0)
+		log_warn("a call to the runtime failed, retrying", LOG_STR("container", t->id),
+			 LOG_ERR(e));
+	err_free(e);
+	cri_pause(t, RETRY_MS, NULL, send_order);
+}
+
+static void send_order(struct cri_task *t, void *response, struct err *e)
+{
+	const struct order *o = t->data;
+
+	cri_ask(t, o->method, o->request, on_order_answered);
+}
+
+static void begin_order(struct runtime *r, const char *id, enum cri_method method,
+			const void *request)
+{
+	struct cri_task *t = cri_task_new(cri_of(r), NULL, id);
+	const struct order o = { .method = method, .request = cri_message_copy(&t->a, request) };
+
+	t->data = arena_dup(&t->a, &o, sizeof(o));
+	send_order(t, NULL, NULL);
+}
+
+/* The runtime chooses the stop signal. The agent keeps the time, since a grace period can shrink. */
+struct err *cri_signal(struct runtime *r, const struct runtime_container *c, int signal)
+{
+	Cri__StopRequest request = CRI__STOP_REQUEST__INIT;
+
+	request.id = (char *)c->id;
+	request.timeout = signal == SIGKILL ? 0 : INT32_MAX;
+	begin_order(r, c->id, CRI_STOP, &request);
+	return NULL;
+}
+
+struct err *cri_log_reopen(struct runtime *r, const struct runtime_container *c)
+{
+	Cri__Id request = CRI__ID__INIT;
+
+	request.id = (char *)c->id;
+	begin_order(r, c->id, CRI_REOPEN_LOG, &request);
+	return NULL;
+}
+
+/* ---- Commands ---- */
+
+static size_t count_words(const char *const *command)
+{
+	size_t n = 0;
+
+	while (command[n] != NULL)
+		n++;
+	return n;
+}
+
+static void on_executed(struct cri_task *t, void *response, struct err *e)
+{
+	struct runtime_exec *exec = t->data;
+	const Cri__ExecSyncResponse *r = response;
+	struct loop_process_end end = { .exit_code = e != NULL ? -1 : r->exit_code };
+	scoped_buf output = { 0 };
+
+	exec->refused = e != NULL;
+	if (e != NULL) {
+		buf_printf(&output, "%s", e->message);
+	} else {
+		buf_add(&output, r->out.data, min(r->out.len, exec->process.output_max));
+		buf_add(&output, r->err.data,
+			min(r->err.len, exec->process.output_max - output.len));
+	}
+	end.output = buf_bytes(&output);
+	cri_task_end(t, NULL, e);
+	exec->process.done(&exec->process, &end);
+}
+
+struct err *cri_exec(struct runtime *r, struct runtime_exec *e)
+{
+	Cri__ExecSyncRequest request = CRI__EXEC_SYNC_REQUEST__INIT;
+
+	request.id = (char *)e->id;
+	request.command = (char **)e->command;
+	request.n_command = count_words(e->command);
+	/* The caller's own timer comes first. This one ends the command if the cancellation does not. */
+	request.timeout = e->cancel_ms != 0 ? (int64_t)(e->cancel_ms / 1000) + 2 : 0;
+	e->internal = cri_task_new(cri_of(r), e, NULL);
+	cri_ask(e->internal, CRI_EXEC_SYNC, &request, on_executed);
+	return NULL;
+}
+
+void cri_exec_cancel(struct runtime *r, struct runtime_exec *e)
+{
+	cri_task_cancel(e->internal);
+}
+
+static void on_stream_url(struct cri_task *t, void *response, struct err *e)
+{
+	struct runtime_stream *s = t->data;
+
+	s->done(s, e == NULL ? ((Cri__StreamResponse *)response)->url : NULL, e);
+	cri_task_end(t, NULL, NULL);
+}
+
+void cri_stream(struct runtime *r, struct runtime_stream *s)
+{
+	struct cri_task *t = cri_task_new(cri_of(r), s, NULL);
+	Cri__AttachRequest attach = CRI__ATTACH_REQUEST__INIT;
+	Cri__ExecRequest exec = CRI__EXEC_REQUEST__INIT;
+
+	exec.id = attach.id = (char *)s->id;
+	exec.in = attach.in = s->in;
+	exec.out = attach.out = s->out;
+	exec.err = attach.err = s->err;
+	exec.tty = attach.tty = s->tty;
+	if (s->command == NULL) {
+		cri_ask(t, CRI_ATTACH, &attach, on_stream_url);
+		return;
+	}
+	exec.command = (char **)s->command;
+	exec.n_command = count_words(s->command);
+	cri_ask(t, CRI_EXEC, &exec, on_stream_url);
+}

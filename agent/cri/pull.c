@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: makes an image available in the runtime.
+ *
+ *   status -> credentials -> pull with each of them in turn -> status
+ *
+ * Runtimes do not know who may use an image (KEP-2535). So <dir>/cri-access/<repository> is made before
+ * the first pull with a pod's credentials. From then on an image of that repository needs a file
+ * there, <image id>-<hash of credentials> or <image id>-all, or the registry decides again.
+ */
+#include <errno.h>
+#include <unistd.h>
+
+#include "agent/cri/cri_impl.h"
+
+struct pull {
+	struct cri_task *task;
+	struct pod_image_request *request;
+	struct image_ref ref;
+	const char *access_dir;
+	const Cri__Image *present; /* Before the pull; NULL = none. */
+	struct pod_image_request lookup;
+	struct image_auths auths;
+	size_t attempt; /* Index of the credentials in use. */
+	bool canceled;
+};
+
+static void finish_pull(struct pull *p, const char *reason, struct err *e)
+{
+	p->request->reason = reason;
+	p->request->internal = NULL;
+	p->request->done(p->request, e);
+	cri_task_end(p->task, NULL, NULL);
+}
+
+/* Ends the request and returns true if it has failed or was canceled. */
+static bool end_on_error(struct pull *p, const char *reason, struct err *e)
+{
+	if (e == NULL && !p->canceled)
+		return false;
+	finish_pull(p, reason, e != NULL ? e : err_new(ERR_CANCELED, "canceled"));
+	return true;
+}
+
+static void report_image(struct pull *p, const Cri__Image *image)
+{
+	struct pod_image_request *r = p->request;
+
+	cri_note_use(p->task->cri, image->id);
+	r->image_ref = p->ref.name;
+	r->image_id = image->n_repo_digests > 0 ? image->repo_digests[0] : image->id;
+	r->runtime_id = image->id;
+	r->user = image->uid != NULL
+			  ? arena_printf(&p->task->a, "%lld", (long long)image->uid->value)
+			  : image->username;
+	r->size_bytes = (int64_t)image->size;
+	finish_pull(p, "", NULL);
+}
+
+/* ---- Access ---- */
+
+static char *escape_slashes(char *text)
+{
+	for (char *slash = strchr(text, '/'); slash != NULL; slash = strchr(slash, '/'))
+		*slash = '%';
+	return text;
+}
+
+static bool is_of_pod(const struct image_auth *auth)
+{
+	return auth != NULL && !auth->of_node;
+}
+
+static const char *name_grant(struct pull *p, const Cri__Image *image,
+			      const struct image_auth *auth)
+{
+	struct arena *a = &p->task->a;
+	char key[IMAGE_DIGEST_MAX] = "all";
+
+	if (is_of_pod(auth))
+		image_auth_key(auth, key);
+	return arena_printf(a, "%s/%s-%s", p->access_dir,
+			    escape_slashes(arena_strdup(a, image->id)), key);
+}
+
+static bool is_restricted(const struct pull *p)
+{
+	return access(p->access_dir, F_OK) == 0 || errno != ENOENT;
+}
+
+static bool may_use_present(struct pull *p)
+{
+	if (p->present == NULL || strcmp(p->request->policy, "Always") == 0)
+		return false;
+	for (size_t i = 0; i < p->auths.count; i++)
+		if (access(name_grant(p, p->present, &p->auths.items[i]), F_OK) == 0)
+			return true;
+	return !is_restricted(p) || access(name_grant(p, p->present, NULL), F_OK) == 0;
+}
+
+static struct err *grant_access(struct pull *p, const Cri__Image *image,
+				const struct image_auth *auth)
+{
+	TRY(dir_make(p->access_dir, 0700));
+	return file_write(name_grant(p, image, auth), BYTES(NULL, 0), 0600);
+}
+
+/* An image that all pods could use so far stays open. */
+static struct err *restrict_repository(struct pull *p)
+{
+	return p->present != NULL && !is_restricted(p) ? grant_access(p, p->present, NULL)
+						       : dir_make(p->access_dir, 0700);
+}
+
+/* ---- Steps ---- */
+
+static const struct image_auth *current_auth(const struct pull *p)
+{
+	return p->attempt < p->auths.count ? &p->auths.items[p->attempt] : NULL;
+}
+
+static void ask_status(struct pull *p, const char *name, cri_step *next)
+{
+	Cri__ImageRequest request = CRI__IMAGE_REQUEST__INIT;
+
+	request.image = CRI_NEW(&p->task->a, image_spec);
+	request.image->image = (char *)name;
+	cri_ask(p->task, CRI_IMAGE_STATUS, &request, next);
+}
+
+static void on_pulled_status(struct cri_task *t, void *response, struct err *e)
+{
+	const Cri__ImageStatusResponse *r = response;
+	struct pull *p = t->data;
+
+	if (e == NULL && r->image == NULL)
+		e = err_new(ERR_NOT_FOUND, "the image was removed again");
+	else if (e == NULL && is_restricted(p))
+		e = grant_access(p, r->image, current_auth(p));
+	if (end_on_error(p, "ErrImagePull", e))
+		return;
+	p->request->pulled = true;
+	cri_refresh_images(t->cri);
+	report_image(p, r->image);
+}
+
+static void start_attempt(struct pull *p);
+
+static void on_pulled(struct cri_task *t, void *response, struct err *e)
+{
+	struct pull *p = t->data;
+
+	if (e != NULL && !p->canceled && ++p->attempt < p->auths.count) {
+		err_free(e);
+		start_attempt(p);
+	} else if (!end_on_error(p, "ErrImagePull", e)) {
+		ask_status(p, ((Cri__Id *)response)->id, on_pulled_status);
+	}
+}
+
+static void start_attempt(struct pull *p)
+{
+	const struct image_auth *auth = current_auth(p);
+	Cri__PullRequest request = CRI__PULL_REQUEST__INIT;
+	Cri__Auth login = CRI__AUTH__INIT;
+
+	if (is_of_pod(auth) && end_on_error(p, "ErrImagePull", restrict_repository(p)))
+		return;
+	request.image = CRI_NEW(&p->task->a, image_spec);
+	request.image->image = (char *)p->ref.name;
+	request.image->user_specified_image = (char *)p->request->image;
+	request.auth = auth != NULL ? &login : NULL;
+	if (auth != NULL && auth->is_token) {
+		login.identity_token = (char *)auth->password;
+	} else if (auth != NULL) {
+		login.username = (char *)auth->username;
+		login.password = (char *)auth->password;
+	}
+	cri_ask(p->task, CRI_PULL, &request, on_pulled);
+}
+
+static void on_credentials(struct pod_image_request *lookup, struct err *e)
+{
+	struct pull *p = container_of(lookup, struct pull, lookup);
+	struct pod_image_request *r = p->request;
+
+	if (end_on_error(p, lookup->reason, e))
+		return;
+	if (may_use_present(p)) {
+		report_image(p, p->present);
+	} else if (strcmp(r->policy, "Never") == 0) {
+		finish_pull(
+			p, "ErrImageNeverPull",
+			err_new(ERR_NOT_FOUND,
+				"Container image \"%s\" is not present with pull policy of Never%s",
+				r->image,
+				p->present != NULL ? ", or the pod lacks the credentials for it"
+						   : ""));
+	} else {
+		if (r->on_pulling != NULL)
+			r->on_pulling(r);
+		start_attempt(p);
+	}
+}
+
+static void find_credentials(struct pull *p)
+{
+	p->lookup = (struct pod_image_request){ .done = on_credentials,
+						.pod = p->request->pod,
+						.image = p->request->image };
+	images_find_credentials(p->task->cri->store, &p->lookup, &p->task->a, &p->auths);
+}
+
+static void on_status(struct cri_task *t, void *response, struct err *e)
+{
+	const Cri__ImageStatusResponse *r = response;
+	struct pull *p = t->data;
+
+	if (end_on_error(p, "ImageInspectError", e))
+		return;
+	p->present = r->image != NULL ? cri_message_copy(&t->a, r->image) : NULL;
+	if (may_use_present(p))
+		report_image(p, p->present);
+	else
+		find_credentials(p);
+}
+
+void cri_ensure_image(struct pod_images *i, struct pod_image_request *r)
+{
+	struct cri_task *t = cri_task_new(container_of(i, struct cri, images), NULL, NULL);
+	struct pull *p = arena_zalloc(&t->a, sizeof(*p));
+	scoped_err struct err *e = image_ref_parse(&t->a, r->image, &p->ref);
+
+	p->task = t;
+	p->request = r;
+	t->data = r->internal = p;
+	if (e != NULL) {
+		find_credentials(p); /* It fails with InvalidImageName. */
+		return;
+	}
+	p->access_dir = arena_printf(
+		&t->a, "%s/cri-access/%.255s", t->cri->config.dir,
+		escape_slashes(arena_printf(&t->a, "%s/%s", p->ref.registry, p->ref.repository)));
+	ask_status(p, p->ref.name, on_status);
+}
+
+void cri_cancel_image(struct pod_images *i, struct pod_image_request *r)
+{
+	struct pod_images *store = container_of(i, struct cri, images)->store;
+	struct pull *p = r->internal;
+
+	if (p == NULL)
+		return;
+	p->canceled = true;
+	store->ops->cancel(store, &p->lookup);
+	cri_task_cancel(p->task);
+}

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: sandboxes. They are found by the pod's uid, so an interrupted call leaves none behind.
+ *
+ *   list -> one that is not wanted: stop -> remove -> list
+ *        -> none: run -> status (addresses, network namespace)
+ *        -> a ready one: status
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/cri/cri_impl.h"
+#include "agent/disk/remove.h"
+#include "api/machinery/metadata.h"
+
+void cri_sandbox_note(struct cri *c, const char *uid, const char *id)
+{
+	struct cri_sandbox *s = map_remove(&c->sandboxes, BYTES_STR(uid));
+
+	if (s != NULL) {
+		free(s->uid);
+		free(s->id);
+		free(s);
+	}
+	if (id == NULL)
+		return;
+	s = NEW(struct cri_sandbox);
+	*s = (struct cri_sandbox){ mem_strdup(uid), mem_strdup(id) };
+	map_set(&c->sandboxes, BYTES_STR(s->uid), s);
+}
+
+bool cri_sandbox_exists(struct runtime *r, const struct runtime_sandbox *s)
+{
+	return map_get(&cri_of(r)->sandboxes, metadata_uid_bytes(s->pod)) != NULL;
+}
+
+static struct runtime_sandbox *sandbox_of(const struct cri_task *t)
+{
+	return container_of((struct runtime_op *)t->data, struct runtime_sandbox, op);
+}
+
+/* Port forwarding enters <dir>/net, as with the built-in runtime. The info is not an API object. */
+static struct err *link_network(struct arena *a, const char *dir, const struct value *info)
+{
+	const struct value *list = value_path(info, "runtimeSpec.linux.namespaces");
+	const char *link = arena_printf(a, "%s/net", dir);
+
+	unlink(link);
+	for (size_t i = 0; i < value_count(list); i++) {
+		const char *path = value_cstr(a, value_get(value_at(list, i), "path"));
+
+		if (value_is(value_get(value_at(list, i), "type"), "network") && path[0] == '/' &&
+		    symlink(path, link) != 0)
+			return err_errno(errno, "cannot make %s", link);
+	}
+	return NULL;
+}
+
+static struct err *take_status(struct cri_task *t, const Cri__SandboxStatusResponse *r)
+{
+	const Cri__SandboxNetwork *network = r->status != NULL ? r->status->network : NULL;
+	const struct value info = cri_read_info(&t->a, r->info, r->n_info, "info");
+	struct runtime_sandbox *s = sandbox_of(t);
+
+	cri_sandbox_note(t->cri, metadata_uid(&t->a, s->pod), t->id);
+	if (s->host_network)
+		return NULL;
+	if (network == NULL || network->ip[0] == '\0')
+		return err_new(ERR_INTERNAL, "the runtime reports no address of the sandbox");
+	snprintf(s->ips[s->ip_count++], sizeof(s->ips[0]), "%s", network->ip);
+	for (size_t i = 0; i < network->n_additional_ips && s->ip_count == 1; i++)
+		if (host_is_v6(network->additional_ips[i]->ip) != host_is_v6(network->ip))
+			snprintf(s->ips[s->ip_count++], sizeof(s->ips[0]), "%s",
+				 network->additional_ips[i]->ip);
+	return link_network(&t->a, s->dir, &info);
+}
+
+static void on_status(struct cri_task *t, void *response, struct err *e)
+{
+	cri_task_end_op(t, NULL, e != NULL ? e : take_status(t, response));
+}
+
+static void ask_status(struct cri_task *t, const char *id)
+{
+	Cri__Id request = CRI__ID__INIT;
+
+	t->id = request.id = arena_strdup(&t->a, id);
+	request.verbose = true;
+	cri_ask(t, CRI_SANDBOX_STATUS, &request, on_status);
+}
+
+static void on_run(struct cri_task *t, void *response, struct err *e)
+{
+	if (e != NULL)
+		cri_task_end_op(t, NULL, e);
+	else
+		ask_status(t, ((Cri__Id *)response)->id);
+}
+
+static void run_sandbox(struct cri_task *t)
+{
+	Cri__RunSandboxRequest request = CRI__RUN_SANDBOX_REQUEST__INIT;
+	struct err *e = cri_sandbox_config(&t->a, &t->cri->peer, sandbox_of(t), &request.config);
+
+	request.handler = (char *)sandbox_of(t)->handler;
+	if (e != NULL)
+		cri_task_end_op(t, NULL, e);
+	else
+		cri_ask(t, CRI_RUN_SANDBOX, &request, on_run);
+}
+
+static cri_step list_sandboxes;
+
+static void on_stopped(struct cri_task *t, void *response, struct err *e)
+{
+	if (e != NULL)
+		cri_task_end_op(t, NULL, e);
+	else
+		cri_ask_id(t, CRI_REMOVE_SANDBOX, list_sandboxes);
+}
+
+static void on_listed(struct cri_task *t, void *response, struct err *e)
+{
+	const struct runtime_sandbox *s = sandbox_of(t);
+	const bool is_wanted = s->op.kind == RUNTIME_RUN_SANDBOX;
+	const Cri__Sandboxes *list = response;
+
+	if (e != NULL) {
+		cri_task_end_op(t, NULL, e);
+	} else if (list->n_items == 0 && is_wanted) {
+		run_sandbox(t);
+	} else if (list->n_items == 0) {
+		cri_task_end_op(t, NULL, disk_remove(s->dir));
+	} else if (is_wanted && list->items[0]->state == CRI__SANDBOX_STATE__READY) {
+		ask_status(t, list->items[0]->id);
+	} else if (t->id != NULL && strcmp(t->id, list->items[0]->id) == 0) {
+		cri_task_end_op(t, NULL,
+				err_new(ERR_CONFLICT,
+					"the runtime still lists the removed sandbox %s", t->id));
+	} else {
+		t->id = arena_strdup(&t->a, list->items[0]->id);
+		cri_ask_id(t, CRI_STOP_SANDBOX, on_stopped);
+	}
+}
+
+static void list_sandboxes(struct cri_task *t, void *response, struct err *e)
+{
+	Cri__ListSandboxesRequest *request = cri_select_sandboxes(&t->a, t->cri->config.node);
+
+	CRI_PUT(&t->a, request->filter, labels, CRI_LABEL_UID,
+		metadata_uid(&t->a, sandbox_of(t)->pod));
+	if (e != NULL)
+		cri_pause(t, 0, e, cri_task_end_op);
+	else
+		cri_ask(t, CRI_LIST_SANDBOXES, request, on_listed);
+}
+
+void cri_sandbox_create(struct runtime *r, struct runtime_sandbox *s)
+{
+	runtime_op_begin(&s->op, RUNTIME_RUN_SANDBOX);
+	list_sandboxes(cri_task_new(cri_of(r), &s->op, NULL), NULL, dir_make(s->dir, 0700));
+}
+
+void cri_sandbox_remove(struct runtime *r, struct runtime_sandbox *s)
+{
+	struct cri_task *t = cri_task_new(cri_of(r), &s->op, NULL);
+
+	runtime_op_begin(&s->op, RUNTIME_REMOVE_SANDBOX);
+	cri_sandbox_note(t->cri, metadata_uid(&t->a, s->pod), NULL);
+	list_sandboxes(t, NULL, NULL);
+}
+
+/* ---- Sandboxes that end by themselves ---- */
+
+/* Its containers are stopped. The pod notices the loss when it restarts the first of them. */
+static void on_suspect_status(struct cri_task *t, void *response, struct err *e)
+{
+	const char *uid = t->data;
+	const struct cri_sandbox *known = map_get(&t->cri->sandboxes, BYTES_STR(uid));
+	const Cri__SandboxStatusResponse *r = response;
+	const bool is_lost =
+		e != NULL ? e->code == ERR_NOT_FOUND
+			  : r->status != NULL && r->status->state != CRI__SANDBOX_STATE__READY;
+
+	err_free(e);
+	if (!is_lost || known == NULL || strcmp(known->id, t->id) != 0) {
+		cri_task_end(t, NULL, NULL);
+		return;
+	}
+	cri_sandbox_note(t->cri, uid, NULL);
+	cri_ask_id(t, CRI_STOP_SANDBOX, cri_task_end);
+}
+
+static bool is_ready_in(const Cri__Sandboxes *list, const char *id)
+{
+	for (size_t i = 0; i < list->n_items; i++)
+		if (strcmp(list->items[i]->id, id) == 0)
+			return list->items[i]->state == CRI__SANDBOX_STATE__READY;
+	return false;
+}
+
+/* The list may be older than a sandbox, so only its status decides. */
+void cri_sandboxes_compare(struct cri *c, const Cri__Sandboxes *list)
+{
+	struct bytes uid;
+	void *entry;
+
+	for (size_t pos = 0; map_next(&c->sandboxes, &pos, &uid, &entry);) {
+		const struct cri_sandbox *s = entry;
+		struct cri_task *t;
+
+		if (is_ready_in(list, s->id))
+			continue;
+		t = cri_task_new(c, NULL, s->id);
+		t->data = arena_strdup(&t->a, s->uid);
+		cri_ask_id(t, CRI_SANDBOX_STATUS, on_suspect_status);
+	}
+}

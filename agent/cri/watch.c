@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: notices the end of containers and sandboxes. Not every runtime has events, so both are listed
+ * each second, as by kubelet. A runtime that does not answer says nothing about its containers.
+ */
+#include <errno.h>
+#include <unistd.h>
+
+#define LOG_COMPONENT "cri"
+#include "agent/cri/cri_impl.h"
+#include "base/log.h"
+
+#define RELIST_MS     1000
+#define MOUNTINFO_MAX ((size_t)64 * 1024)
+
+struct watch {
+	struct list link;
+	struct runtime_watch *owner;
+	char *id;
+};
+
+static struct watch *find_watch(struct cri *c, const char *id)
+{
+	LIST_FOR(link, &c->watches) {
+		struct watch *w = container_of(link, struct watch, link);
+
+		if (strcmp(w->id, id) == 0)
+			return w;
+	}
+	return NULL;
+}
+
+bool cri_is_watched(struct cri *c, const char *id)
+{
+	return find_watch(c, id) != NULL;
+}
+
+static const Cri__Container *find_container(const Cri__Containers *list, const char *id)
+{
+	for (size_t i = 0; i < list->n_items; i++)
+		if (strcmp(list->items[i]->id, id) == 0)
+			return list->items[i];
+	return NULL;
+}
+
+void cri_status(struct runtime *r, const struct runtime_container *c, struct runtime_status *ret)
+{
+	const Cri__Container *found = find_container(cri_of(r)->adopted, c->id);
+
+	*ret = (struct runtime_status){ .state = RUNTIME_ABSENT };
+	if (found == NULL || found->state == CRI__CONTAINER_STATE__CREATED)
+		return;
+	ret->begun = true;
+	ret->state =
+		found->state == CRI__CONTAINER_STATE__EXITED ? RUNTIME_EXITED : RUNTIME_RUNNING;
+}
+
+static void report_exit(struct cri *c, const char *id, const struct runtime_exit *end)
+{
+	struct watch *w;
+
+	while ((w = find_watch(c, id)) != NULL) {
+		struct runtime_watch *owner = w->owner;
+
+		cri_unwatch(&c->base, owner);
+		owner->on_exit(owner, end);
+	}
+}
+
+static void on_inspected(struct cri_task *t, void *response, struct err *e)
+{
+	const Cri__ContainerStatus *s =
+		e == NULL ? ((Cri__ContainerStatusResponse *)response)->status : NULL;
+
+	if (s != NULL && s->state == CRI__CONTAINER_STATE__EXITED)
+		report_exit(t->cri, t->id,
+			    &(struct runtime_exit){ .known = true,
+						    .exit_code = s->exit_code,
+						    .oom = strcmp(s->reason, "OOMKilled") == 0,
+						    .finished_ms = s->finished_at / 1000000 });
+	/* The cleanup kills what is left of a container in an unknown state. */
+	else if (s != NULL ? s->state == CRI__CONTAINER_STATE__UNKNOWN
+			   : e != NULL && e->code == ERR_NOT_FOUND)
+		report_exit(
+			t->cri, t->id,
+			&(struct runtime_exit){ .finished_ms = loop_wall_ms(t->cri->config.loop) });
+	cri_task_end(t, NULL, e);
+}
+
+void cri_inspect(struct cri *c, const char *id)
+{
+	cri_ask_id(cri_task_new(c, NULL, id), CRI_CONTAINER_STATUS, on_inspected);
+}
+
+/* Statistics and eviction find the network by <bundle>/pidfile, the writable layer by <bundle>/layer. */
+static struct err *note_process(struct arena *a, const char *bundle, int pid)
+{
+	scoped_buf mounts = { 0 };
+	const char *number = arena_printf(a, "%d", pid);
+	char *upper;
+
+	TRY(file_write(arena_printf(a, "%s/pidfile", bundle), BYTES_STR(number), 0600));
+	err_free(file_read(arena_printf(a, "/proc/%d/mounts", pid), MOUNTINFO_MAX, &mounts));
+	upper = strstr(arena_text(a, buf_bytes(&mounts)), " / overlay ");
+	if (upper != NULL)
+		upper = strstr(strsep(&upper, "\n"), ",upperdir=/");
+	if (upper == NULL)
+		return NULL;
+	upper += strlen(",upperdir=");
+	if (symlink(strsep(&upper, ", "), arena_printf(a, "%s/layer", bundle)) != 0 &&
+	    errno != EEXIST)
+		return err_errno(errno, "cannot make a link in %s", bundle);
+	return NULL;
+}
+
+/* The info is not an API object. */
+static void on_details(struct cri_task *t, void *response, struct err *e)
+{
+	const Cri__ContainerStatusResponse *r = response;
+
+	if (e == NULL && cri_is_watched(t->cri, t->id)) {
+		const struct value info = cri_read_info(&t->a, r->info, r->n_info, "info");
+		const int pid = (int)value_integer(value_get(&info, "pid"));
+		scoped_err struct err *failure = pid > 0 ? note_process(&t->a, t->data, pid) : NULL;
+
+		if (failure != NULL)
+			log_warn("a container has no statistics of network and disk",
+				 LOG_ERR(failure));
+	}
+	on_inspected(t, response, e);
+}
+
+void cri_watch(struct runtime *r, struct runtime_watch *owner, const struct runtime_container *c)
+{
+	struct cri_task *t = cri_task_new(cri_of(r), NULL, c->id);
+	struct watch *w = NEW(struct watch);
+	Cri__Id request = CRI__ID__INIT;
+
+	w->owner = owner;
+	w->id = request.id = mem_strdup(c->id);
+	owner->internal = w;
+	list_push_back(&t->cri->watches, &w->link);
+	t->data = arena_strdup(&t->a, c->bundle);
+	request.verbose = true;
+	cri_ask(t, CRI_CONTAINER_STATUS, &request, on_details);
+}
+
+void cri_unwatch(struct runtime *r, struct runtime_watch *owner)
+{
+	struct watch *w = owner->internal;
+
+	if (w == NULL)
+		return;
+	owner->internal = NULL;
+	list_remove(&w->link);
+	free(w->id);
+	free(w);
+}
+
+static void on_containers(struct cri_task *t, void *response, struct err *e)
+{
+	cri_pause(t, RELIST_MS, e, cri_relist);
+	if (e != NULL)
+		return;
+	LIST_FOR(link, &t->cri->watches) {
+		const char *id = container_of(link, struct watch, link)->id;
+		const Cri__Container *found = find_container(response, id);
+
+		if (found == NULL || found->state != CRI__CONTAINER_STATE__RUNNING)
+			cri_inspect(t->cri, id);
+	}
+}
+
+static void on_sandboxes(struct cri_task *t, void *response, struct err *e)
+{
+	if (e == NULL)
+		cri_sandboxes_compare(t->cri, response);
+	err_free(e);
+	cri_ask(t, CRI_LIST_CONTAINERS,
+		cri_select_containers(&t->a, CRI_LABEL_NODE, t->cri->config.node), on_containers);
+}
+
+void cri_relist(struct cri_task *t, void *response, struct err *e)
+{
+	err_free(e); /* The Node's condition reports a runtime that is down. */
+	arena_reset(&t->a);
+	if (t->cri->sandboxes.count == 0 && list_empty(&t->cri->watches))
+		cri_pause(t, RELIST_MS, NULL, cri_relist);
+	else
+		cri_ask(t, CRI_LIST_SANDBOXES, cri_select_sandboxes(&t->a, t->cri->config.node),
+			on_sandboxes);
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/cri/translate.h"
+#include "agent/runtime/apparmor/apparmor.h"
+#include "agent/runtime/oci_grant.h"
+#include "agent/server/relay.h"
+#include "api/machinery/codec/json.h"
+#include "tests/lib/test.h"
+
+#define ID "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+TEST(cri, cgroups_have_the_names_of_the_driver)
+{
+	static const struct {
+		const char *version;
+		bool systemd;
+		const char *cgroup, *path;
+	} table[] = {
+		{ "containerd://2", false, "/t/pod1-2/" ID, "/t/pod1-2/" ID },
+		{ "cri-o://1", false, "/t/pod1/" ID, "/t/pod1/crio-" ID },
+		{ "containerd://2", true, "/t/n-1/p", "/t.slice/t-n_1.slice/t-n_1-p.slice" },
+		{ "containerd://2", true, "/t/" ID, "/t.slice/cri-containerd-" ID ".scope" },
+		{ "cri-o://1", true, "/t/" ID, "/t.slice/crio-" ID ".scope" },
+		{ "docker://27", true, "/t/" ID, "/t.slice/docker-" ID ".scope" },
+		{ "containerd://2", true, "/", "/" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		const struct cri_peer peer = { .version = table[i].version,
+					       .systemd = table[i].systemd };
+
+		CHECK_STR(cri_cgroup_path(&a, &peer, table[i].cgroup), table[i].path);
+	}
+}
+
+struct sample {
+	struct value pod;
+	struct runtime_features features;
+	struct cri_peer peer;
+	struct runtime_sandbox sandbox;
+	struct oci_spec_input input;
+	Cri__ContainerConfig *config;
+};
+
+/* The pod is JSON with ' for ". */
+static struct sample *make_sample(struct arena *a, const char *pod)
+{
+	static const char *const args[] = { "a", "b", NULL }, *const env[] = { "K=v=w", NULL };
+	struct sample *s = arena_zalloc(a, sizeof(*s));
+	char *text = arena_strdup(a, pod);
+
+	for (char *quote = strchr(text, '\''); quote != NULL; quote = strchr(quote, '\''))
+		*quote = '"';
+	CHECK_OK(json_parse(a, BYTES_STR(text), &s->pod));
+	json_numbers(&s->pod);
+	s->features.handler_count = 1;
+	s->peer = (struct cri_peer){ "n", "containerd://1.6.20", false, &s->features };
+	s->sandbox = (struct runtime_sandbox){
+		.pod = &s->pod, .dir = "/s", .handler = "", .cgroup = "/c", .log_dir = "/l"
+	};
+	s->input = (struct oci_spec_input){
+		.pod = &s->pod,
+		.container = value_at(value_path(&s->pod, "spec.containers"), 0),
+		.args = args,
+		.env = env,
+		.cwd = "/",
+		.rootfs = "",
+		.sandbox_dir = "/s",
+		.cgroup = "/c/1",
+		.host = { .capabilities = UINT64_MAX, .memory_bytes = 1 << 30 }
+	};
+	return s;
+}
+
+static struct err *translate_sample(struct arena *a, struct sample *s)
+{
+	struct runtime_container c = { .input = &s->input,
+				       .sandbox = &s->sandbox,
+				       .user_name = "",
+				       .log_path = "/l/c/0.log" };
+	scoped_buf config = { 0 };
+
+	TRY(oci_spec_write(a, &s->input, &config));
+	c.config = buf_bytes(&config);
+	return cri_container_config(a, &s->peer, &c, &s->config);
+}
+
+TEST(cri, a_container_keeps_its_confinement_and_devices)
+{
+	scoped_arena a = { 0 };
+	struct sample *s = make_sample(
+		&a, "{'spec':{'containers':[{'args':['a','b'],'resources':{'limits':{'memory':'"
+		    "1000'}},'securityContext':{'capabilities':{'drop':['cap_net_raw']}}}]}}");
+	const struct oci_device devices[] = {
+		{ .path = "/dev/all" }, { .path = "/dev/in", .source = "/dev/out", .access = "r" }
+	};
+	const struct oci_grant grant = { .cpus = "2-3" };
+	const Cri__ContainerSecurity *security;
+
+	s->input.apparmor = APPARMOR_DEFAULT_PROFILE;
+	s->input.swap_bytes = 24;
+	s->input.grant = &grant;
+	s->input.devices = devices;
+	s->input.device_count = ARRAY_SIZE(devices);
+	CHECK_OK(translate_sample(&a, s));
+	security = s->config->on_linux->security;
+	CHECK_INT(s->config->n_command, 0);
+	CHECK_INT(s->config->n_args, 2);
+	CHECK_STR(s->config->envs[0]->value, "v=w");
+	CHECK_STR(s->config->log_path, "c/0.log");
+	CHECK_STR(security->capabilities->drop[0], "NET_RAW");
+	CHECK_INT(security->apparmor->type, CRI__PROFILE_TYPE__RUNTIME_DEFAULT);
+	CHECK_INT(security->seccomp->type, CRI__PROFILE_TYPE__UNCONFINED);
+	CHECK(security->n_masked_paths > 0);
+	CHECK_INT(s->config->on_linux->resources->memory_swap_limit, 1024);
+	CHECK_STR(s->config->on_linux->resources->cpuset_cpus, "2-3");
+	CHECK_INT(s->config->n_devices, 1);
+	CHECK_STR(s->config->devices[0]->host_path, "/dev/out");
+}
+
+TEST(cri, settings_that_the_runtime_would_ignore_are_refused)
+{
+	scoped_arena a = { 0 };
+	struct sample *s = make_sample(&a, "{'spec':{'securityContext':{'supplementalGroupsPolicy':"
+					   "'Strict'},'containers':[{}]}}");
+	const struct oci_mount mount = { "/from", "/to", .read_only = true,
+					 .recursive_read_only = true };
+	struct oci_grant grant = { .cdi_devices = value_list() };
+	Cri__SandboxConfig *sandbox;
+
+	CHECK_ERR(translate_sample(&a, s), ERR_UNIMPLEMENTED);
+	s->features.strict_groups = true;
+	CHECK_OK(translate_sample(&a, s));
+	s->input.mounts = &mount;
+	s->input.mount_count = 1;
+	CHECK_ERR(translate_sample(&a, s), ERR_UNIMPLEMENTED);
+	s->features.handlers[0].recursive_read_only = true;
+	CHECK_OK(translate_sample(&a, s));
+	value_append(&a, &grant.cdi_devices, value_str("example.com/gpu=0"));
+	s->input.grant = &grant;
+	CHECK_ERR(translate_sample(&a, s), ERR_UNIMPLEMENTED);
+	s->peer.version = "containerd://2.1.0";
+	s->sandbox.own_users = true;
+	s->sandbox.users = (struct id_range){ .first = 131072, .count = 65536 };
+	CHECK_ERR(cri_sandbox_config(&a, &s->peer, &s->sandbox, &sandbox), ERR_UNIMPLEMENTED);
+	s->features.handlers[0].user_namespaces = true;
+	CHECK_OK(cri_sandbox_config(&a, &s->peer, &s->sandbox, &sandbox));
+	CHECK_OK(translate_sample(&a, s));
+	CHECK_STR(s->config->cdi_devices[0]->name, "example.com/gpu=0");
+	CHECK_INT(s->config->mounts[0]->gids[0]->host_id, 131072);
+}
+
+TEST(cri, the_overhead_is_not_counted_twice)
+{
+	scoped_arena a = { 0 };
+	struct sample *s = make_sample(&a, "{'spec':{'overhead':{'memory':'100'},'containers':[{'"
+					   "resources':{'limits':{'memory':'1000'}}}]}}");
+	Cri__SandboxConfig *sandbox;
+
+	CHECK_OK(cri_sandbox_config(&a, &s->peer, &s->sandbox, &sandbox));
+	CHECK_INT(sandbox->on_linux->overhead->memory_limit, 100);
+	CHECK_INT(sandbox->on_linux->resources->memory_limit, 1000);
+}
+
+TEST(cri, output_is_found_in_frames_however_they_are_split)
+{
+	struct spdy_headers headers = { 0 };
+	scoped_buf frames = { 0 };
+
+	spdy_headers_init(&headers);
+	relay_write_open(&headers, REMOTE_STDOUT, &frames);
+	spdy_headers_deinit(&headers);
+	relay_write_data(REMOTE_STDOUT, BYTES_STR("ab"), true, &frames);
+	relay_write_data(REMOTE_STDERR, BYTES_STR(""), true, &frames);
+	relay_write_data(REMOTE_STDIN, BYTES_STR("no"), false, &frames);
+	relay_write_data(REMOTE_ERROR, BYTES_STR("c"), false, &frames);
+	for (size_t size = 1; size <= frames.len; size++) {
+		struct relay_reader reader = { 0 };
+		scoped_buf got = { 0 };
+
+		for (size_t at = 0; at < frames.len; at += size) {
+			struct bytes input = BYTES(frames.data + at, min(size, frames.len - at)),
+				     part;
+			enum remote_channel channel;
+
+			while (relay_read(&reader, &input, &channel, &part))
+				for (size_t i = 0; i < part.len; i++)
+					buf_printf(&got, "%d%c", (int)channel, part.data[i]);
+		}
+		CHECK(bytes_eq_str(buf_bytes(&got), "1a1b3c"));
+	}
+}
