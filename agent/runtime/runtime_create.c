@@ -284,6 +284,12 @@ static struct err *start_conmon(struct create_run *run, int sync_fd, int start_f
 
 	while (argv[n] != NULL)
 		n++;
+	if (c->stage != NULL) {
+		/* Early runc 1.1 needs the mappings of a user namespace that it joins; later ones would
+		 * warn of them in the container's log. Errors still go to stderr. */
+		argv[n++] = "--runtime-arg";
+		argv[n++] = "--log=/dev/null";
+	}
 	if (c->tty)
 		argv[n++] = "-t";
 	if (c->stdin_open) {

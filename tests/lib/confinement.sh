@@ -46,6 +46,7 @@ create_user_namespaces() {
 			'tty: true, securityContext: {procMount: Unmasked, readOnlyRootFilesystem: true, seccompProfile: {type: RuntimeDefault}},
 			volumeMounts: [{name: disk, mountPath: /disk}, {name: memory, mountPath: /memory}],'
 		pod mighty 'hostUsers: false,' 'securityContext: {privileged: true},'
+		pod broken 'hostUsers: false, restartPolicy: Never,' 'workingDir: /bin/sh,'
 		pod outside 'hostUsers: false, securityContext: {runAsUser: 65536},'
 		pod unmappable 'hostUsers: false, restartPolicy: Never, volumes: [{name: v, hostPath: {path: /proc/version}}],' \
 			'volumeMounts: [{name: v, mountPath: /v}],'
@@ -72,6 +73,7 @@ check_user_namespaces() {
 	check userns.proc_is_masked output_has ' /proc/sys ' inside root 'cat /proc/mounts'
 	check userns.proc_is_unmasked output_lacks ' /proc/' inside user 'cat /proc/mounts'
 	check userns.privileged_in_its_own_namespaces inside mighty 'mount -t tmpfs none /tmp; hostname other; ip link set lo mtu 2000'
+	check userns.error_of_the_runtime reports broken 'ot a directory'
 	check userns.user_outside_the_range reports outside "65536 is outside the pod's user namespace"
 	check userns.file_system_without_idmap reports unmappable 'lacks for the file system of /proc/version'
 	same sysctls.allowed $'4711\n1\n5\t9' inside root 'cd /proc/sys; cat kernel/msgmax net/ipv4/conf/all/src_valid_mark net/ipv4/ping_group_range'
@@ -83,6 +85,6 @@ check_user_namespaces() {
 	on_node "kill -KILL \$(cat $agent_dir/pods/$uid/containers/c/0/pidfile)"
 	check userns.container_restarts reports root '"ready":true.*"restartCount":1'
 	same userns.range_is_kept "$first" first_id root
-	check userns.pods_are_deleted k delete pod root user mighty outside unmappable forbidden --timeout 240s
+	check userns.pods_are_deleted k delete pod root user mighty broken outside unmappable forbidden --timeout 240s
 	check userns.nothing_is_left until_ok 20 on_node "test ! -e /run/tripod-userns/$uid -a ! -e $agent_dir/pods/$uid -a -e $shared/new"
 }
