@@ -425,7 +425,7 @@ static struct err *open_storage(struct machine *m)
 						 .remover = m->remover },
 			on_images_ready, m, &m->images));
 	if (m->cri != NULL)
-		cri_set_store(m->cri, m->images);
+		cri_set_store(m->cri, m->images, images_find_credentials);
 	m->images_socket = images_socket_open(m->images, c->dir);
 	clock_timer_init(&m->collect, c->clock, on_collect);
 	clock_timer_start(&m->collect, IMAGES_COLLECT_MS);

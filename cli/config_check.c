@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/cri/cri.h"
 #include "agent/image/sources/settings_kept.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/server/auth/authn_file.h"
@@ -125,7 +126,7 @@ static struct err *check_agent_files(const char *file, struct err **warnings)
 		check_exists);
 	check_named(&all, file, "resolvConf", c.resolv_conf, check_exists);
 	check_named(&all, file, "localPath", c.local_path, check_exists);
-	if (strchr(c.runtime, '/') != NULL)
+	if (strchr(c.runtime, '/') != NULL && cri_socket_of(c.runtime) == NULL)
 		check_named(&all, file, "runtime", c.runtime, check_exists);
 	for (size_t i = 0; i < c.registry_count; i++)
 		check_named(&all, file, arena_printf(&c.arena, "registries[%zu].caFile", i),

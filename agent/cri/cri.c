@@ -265,7 +265,8 @@ struct runtime *cri_runtime(struct cri *c)
 	return &c->base;
 }
 
-void cri_set_store(struct cri *c, struct pod_images *store)
+void cri_set_store(struct cri *c, struct pod_images *store, cri_credentials_fn *find)
 {
+	c->find_credentials = find;
 	c->store = store;
 }

@@ -28,8 +28,10 @@ struct err *cri_open(const struct cri_config *config, struct cri **ret) MUST_CHE
 /* After the pods have closed. Also frees the runtime. */
 void cri_close(struct cri *c, void (*closed)(void *data), void *data);
 struct runtime *cri_runtime(struct cri *c);
-/* The agent's own image store, which finds the credentials for pulls. */
-void cri_set_store(struct cri *c, struct pod_images *store);
+/* The agent's own image store, with its function images_find_credentials. */
+typedef void cri_credentials_fn(struct pod_images *store, struct pod_image_request *r,
+				struct arena *a, struct image_auths *ret);
+void cri_set_store(struct cri *c, struct pod_images *store, cri_credentials_fn *find);
 /* Why no pod can start; NULL = they can. Borrowed for this turn. */
 const char *cri_not_ready(const struct cri *c);
 

@@ -19,6 +19,7 @@ struct cri {
 	struct runtime base;
 	struct pod_images images;
 	struct pod_images *store;
+	cri_credentials_fn *find_credentials;
 	struct cri_config config;
 	struct arena arena; /* What is read once at the start. */
 	struct cri_peer peer;

@@ -208,7 +208,7 @@ static void find_credentials(struct pull *p)
 	p->lookup = (struct pod_image_request){ .done = on_credentials,
 						.pod = p->request->pod,
 						.image = p->request->image };
-	images_find_credentials(p->task->cri->store, &p->lookup, &p->task->a, &p->auths);
+	p->task->cri->find_credentials(p->task->cri->store, &p->lookup, &p->task->a, &p->auths);
 }
 
 static void on_status(struct cri_task *t, void *response, struct err *e)

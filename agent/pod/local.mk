@@ -79,7 +79,7 @@ tests_e2e_podcheck_SOURCES = \
 	tests/lib/fake_clock.c \
 	tests/lib/fake_clock.h
 POD_LIBS = agent/pod/libpod.a agent/image/libimage.a agent/volume/libvolume.a agent/san/libsan.a agent/selinux/libselinux.a agent/runtime/libruntime.a agent/disk/libdisk.a agent/network/libnetwork.a api/client/libclient.a
-tests_e2e_podcheck_LDADD = $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
+tests_e2e_podcheck_LDADD = agent/cri/libcri.a agent/csi/libcsi.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_e2e_podcheck_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 

@@ -11,6 +11,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "agent/cri/cri.h"
 #include "agent/network/nft.h"
 #include "agent/network/proxy/health_ports.h"
 #include "agent/runtime/cgroup.h"
@@ -123,8 +124,21 @@ static void check_cgroups(struct check *c)
 
 /* ---- programs ---- */
 
+static void check_cri(struct check *c, const char *socket)
+{
+	const char *version = NULL;
+	scoped_err struct err *e = cri_read_version(&c->arena, socket, &version);
+
+	if (e == NULL)
+		check_add(c, CHECK_GOOD, "runtime", "", "%s", version);
+	else
+		check_add(c, CHECK_ERROR, "runtime",
+			  "start it, or correct the agent's key 'runtime'", "%s", e->message);
+}
+
 static void check_programs(struct check *c)
 {
+	const char *socket = c->agent != NULL ? cri_socket_of(c->agent->runtime) : NULL;
 	const struct {
 		const char *name, *package;
 		const char *directories; /* NULL: as for other programs. */
@@ -137,7 +151,10 @@ static void check_programs(struct check *c)
 	};
 	size_t missing = 0;
 
-	for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
+	if (socket != NULL)
+		check_cri(c, socket);
+	/* The first two are the built-in runtime. */
+	for (size_t i = socket != NULL ? 2 : 0; i < ARRAY_SIZE(programs); i++) {
 		scoped_free char *advice =
 			mem_printf("install the package %s", programs[i].package);
 		scoped_free char *found =

@@ -326,6 +326,7 @@ static struct err *run_init(int argc, char **argv, int *ret_status)
 	const struct option_value options[] = {
 		{ "address", 0, .text = &o.setup.address },
 		{ "external-ip", 0, .text = &o.setup.external_ip },
+		{ "runtime", 0, .text = &o.setup.runtime },
 		{ "tls-san", 0, .list = &tls_sans },
 		{ "name", 0, .text = &o.setup.name },
 		{ "role", 0, .text = &o.role },
@@ -378,6 +379,8 @@ const struct command verb_init = {
 		"      --tls-san NAME        a further DNS name or address in the certificate\n"
 		"                            of the API; may be repeated, see 'tripod names'\n"
 		"      --external-ip IP      where clients outside reach this node\n"
+		"      --runtime RUNTIME     runc (default), crun, or unix://SOCKET of a CRI\n"
+		"                            runtime such as containerd\n"
 		"      --role ROLE           both (default) or master\n"
 		"      --name NAME           default: the host name\n"
 		"      --cluster NAME        name of the cluster (default: random)\n"

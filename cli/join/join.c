@@ -471,6 +471,7 @@ static struct err *run_join(int argc, char **argv, int *ret_status)
 		{ "role", 0, .text = &o.role },
 		{ "address", 0, .text = &o.setup.address },
 		{ "external-ip", 0, .text = &o.setup.external_ip },
+		{ "runtime", 0, .text = &o.setup.runtime },
 		{ "tunnel", 0, .flag = &o.setup.tunnel },
 		{ "name", 0, .text = &o.setup.name },
 		{ "config-dir", 0, .text = &o.config_dir },
@@ -519,6 +520,8 @@ const struct command verb_join = {
 		 "      --address ADDRESS  where the other machines reach this one (default:\n"
 		 "                         from which it reaches the master)\n"
 		 "      --external-ip IP   where clients outside reach this node\n"
+		 "      --runtime RUNTIME  runc (default), crun, or unix://SOCKET of a CRI\n"
+		 "                         runtime such as containerd\n"
 		 "      --tunnel           a node behind NAT or a firewall: masters reach it over\n"
 		 "                         connections that it opens\n"
 		 "      --name NAME        default: the host name\n"

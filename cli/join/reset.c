@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/cri/cri.h"
 #include "agent/disk/remove.h"
 #include "agent/network/firewall.h"
 #include "agent/network/firewall_listing.h"
@@ -215,7 +216,9 @@ static struct err *remove_agent(struct installation *m)
 		return NULL;
 	TRY(config_agent_load(installation_config(m, "agent.json"), &c));
 	has_v6 = host_is_v6(c.address) || c.other_address != NULL;
-	e = host_leftovers_remove(c.dir, c.cgroup);
+	e = cri_switch(&(struct cri_config){ .node = c.name, .dir = c.dir, .cgroup = c.cgroup });
+	if (e == NULL)
+		e = host_leftovers_remove(c.dir, c.cgroup);
 	host_cgroup_parents_remove(c.cgroup);
 	note_other_dir(m, c.dir, "agent");
 	if (e == NULL && c.kubelet_dir != NULL && c.kubelet_dir[0] != '\0')
@@ -224,7 +227,8 @@ static struct err *remove_agent(struct installation *m)
 		e = remove_kubelet_dir(m, c.kubelet_dir);
 	if (e == NULL && c.pod_logs != NULL)
 		e = remove_pod_logs(c.dir, c.pod_logs);
-	if (c.cni_conf != NULL || strcmp(m->data_dir, INSTALLATION_DATA_DIR) == 0 || c.cni != NULL)
+	if (c.cni_conf != NULL || strcmp(m->data_dir, INSTALLATION_DATA_DIR) == 0 ||
+	    c.cni != NULL || cri_socket_of(c.runtime) != NULL)
 		cni_dir_withdraw(c.cni_conf != NULL ? c.cni_conf : CNI_DIR_DEFAULT);
 	if (e == NULL)
 		e = remove_rules(has_v6);

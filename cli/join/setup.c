@@ -2,7 +2,9 @@
 /* io: writes the configuration files of a machine. */
 #include "cli/join/setup.h"
 
+#include "agent/cri/cri.h"
 #include "api/machinery/text_format.h"
+#include "base/program.h"
 #include "cli/verb.h"
 #include "daemon/config/config.h"
 #include "daemon/identity.h"
@@ -31,12 +33,35 @@ struct err *setup_name_check(const char *name)
 				 name);
 }
 
+static struct err *check_runtime(struct installation *m, const struct setup *s)
+{
+	scoped_free char *program = NULL;
+	const char *found = NULL;
+
+	if (!s->node)
+		return err_new(ERR_BAD_REQUEST, "it is only for nodes");
+	if (installation_has(m, INSTALLATION_AGENT)) {
+		TRY(installation_text(m, INSTALLATION_AGENT, "runtime", &found));
+		setup_warn_unused("runtime", s->runtime, found);
+		return NULL;
+	}
+	if (cri_socket_of(s->runtime) != NULL)
+		return cri_read_version(&m->arena, cri_socket_of(s->runtime), &found);
+	program = program_find(s->runtime);
+	return program != NULL ? NULL
+			       : err_new(ERR_NOT_FOUND,
+					 "'%s' is neither an installed program nor unix://SOCKET",
+					 s->runtime);
+}
+
 /* The configuration is not an API object. */
 struct err *setup_external_check(struct installation *m, const struct setup *s)
 {
 	char addresses[2][MACHINE_ADDRESS_MAX];
 	const char *present = NULL;
 
+	if (s->runtime != NULL)
+		TRY(err_wrap(check_runtime(m, s), "option '--runtime'"));
 	if (s->external_ip == NULL)
 		return NULL;
 	if (!s->node)
@@ -139,6 +164,8 @@ static struct value describe_agent(struct installation *m, const struct setup *s
 	value_set(a, &config, "address", value_str(node_address(a, s, c)));
 	if (s->external_ip != NULL)
 		value_set_str(a, &config, "externalIP", s->external_ip);
+	if (s->runtime != NULL)
+		value_set_str(a, &config, "runtime", s->runtime);
 	if (s->tunnel)
 		value_set(a, &config, "tunnel", value_bool(true));
 	if (has_fallback(a, s, c))

@@ -13,6 +13,7 @@ struct setup {
 	struct address_source source;
 	const char *name, *address; /* NULL = found on the machine. */
 	const char *external_ip;    /* NULL = none. */
+	const char *runtime;        /* The agent's key; NULL = its default. */
 	struct api_endpoint server; /* Through which the machine joins. */
 	bool master, node;
 	bool witness; /* Neither of them. */

@@ -12,8 +12,10 @@ test fails, and reports what was left behind as a failure.
 """
 import atexit
 import glob
+import hashlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -26,6 +28,7 @@ from wait import BUSY, until_ok
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("BUILD", TREE + "/build/release")
+CRI = os.environ.get("CRI_SOCKET")  # Of a containerd that replaces the built-in runtime.
 APPLETS = "sh sleep cat echo ls env id hostname true false dd head tail kill ps touch test grep wget nc chmod mount printf seq unshare tr readlink"
 
 
@@ -43,7 +46,7 @@ class Test:
         self.cgroup = "podcheck-pods-" + str(os.getpid())
         self.failed = 0
         self.process = None
-        self.runtime = runtime
+        self.runtime = "unix://" + CRI if CRI else runtime
         os.mkdir(self.work)
         self.make_root()
         atexit.register(self.remove)
@@ -60,6 +63,21 @@ class Test:
         open(root + "/etc/passwd", "w").write("root:x:0:0::/:/bin/sh\napp:x:1000:1000::/:/bin/sh\n")
         open(root + "/etc/group", "w").write("root:x:0:\nstaff:x:50:app\n")
         os.chmod(root + "/tmp", 0o1777)
+        if CRI:
+            self.import_root(root)
+
+    def import_root(self, root):
+        """It is also the image of sandboxes."""
+        shutil.copy(BUILD + "/tripod-pause", root + "/pause")
+        layer = pathlib.Path(shutil.make_archive(self.dir + "/image/layer", "tar", root))
+        layer.with_name("config.json").write_text(json.dumps({
+            "os": "linux", "architecture": subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip(),
+            "config": {"Env": ["FROM_IMAGE=yes"], "Cmd": ["/pause"]},
+            "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(layer.read_bytes()).hexdigest()]}}))
+        layer.with_name("manifest.json").write_text(json.dumps([
+            {"Config": "config.json", "Layers": ["layer.tar"], "RepoTags": ["busybox:latest", "registry.k8s.io/pause:3.10"]}]))
+        subprocess.run(["ctr", "-a", CRI, "-n", "k8s.io", "images", "import", shutil.make_archive(self.dir + "/image", "tar", layer.parent)],
+                       check=True, stdout=subprocess.DEVNULL)
 
     # ---- the driver ----
 
@@ -153,7 +171,9 @@ class Test:
     def pid(self, name, c="c", n=0):
         pod = self.get(name)
         path = f"{self.work}/pods/{pod['metadata']['uid']}/containers/{c}/{n}"
-        return int(open(path + "/pidfile").read()), int(open(path + "/conmon.pid").read())
+        if CRI:
+            until_ok(10, lambda: os.path.exists(path + "/layer"))
+        return int(open(path + "/pidfile").read()), None if CRI else int(open(path + "/conmon.pid").read())
 
     # ---- reports ----
 

@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/cri/cri.h"
 #include "agent/pod/pod.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
@@ -42,6 +43,7 @@ struct driver {
 	struct fake_clock fake_clock;
 	struct fake_client client;
 	struct runtime *runtime;
+	struct cri *cri;
 	struct pod_images images;
 	struct pod_volumes volumes;
 	struct pod_network network;
@@ -84,6 +86,7 @@ static void ensured(struct late *l)
 
 	r->image_ref = r->image;
 	r->image_id = "sha256:0123";
+	r->runtime_id = "docker.io/library/busybox:latest";
 	r->reason = "ErrImagePull";
 	r->done(r, l->err);
 }
@@ -441,6 +444,23 @@ static void on_input(struct loop_fd_watch *w)
 	}
 }
 
+static void on_cri_change(void *data)
+{
+}
+
+static struct err *open_cri(const char *socket)
+{
+	TRY(cri_open(&(struct cri_config){ .loop = d.loop,
+					   .socket = socket,
+					   .node = "node-1",
+					   .dir = d.dir,
+					   .on_change = on_cri_change },
+		     &d.cri));
+	d.runtime = cri_runtime(d.cri);
+	d.runtime->images = &d.images;
+	return NULL;
+}
+
 static struct err *open_all(char **argv)
 {
 	scoped_free char *root = mem_printf("%s/runtime", argv[1]);
@@ -449,11 +469,15 @@ static struct err *open_all(char **argv)
 	scoped_free char *links = mem_printf("%s/log-links", argv[1]);
 
 	mkdir(images, 0755);
-	TRY(runtime_oci_new(
-		d.loop,
-		&(struct runtime_oci_config){
-			.program = argv[4], .conmon = "conmon", .root = root, .pause = argv[3] },
-		&d.runtime));
+	if (cri_socket_of(argv[4]) != NULL)
+		TRY(open_cri(cri_socket_of(argv[4])));
+	else
+		TRY(runtime_oci_new(d.loop,
+				    &(struct runtime_oci_config){ .program = argv[4],
+								  .conmon = "conmon",
+								  .root = root,
+								  .pause = argv[3] },
+				    &d.runtime));
 	TRY(agent_pods_open(&(struct pods_config){ .loop = d.loop,
 						   .clock = &d.clock.clock,
 						   .client = &d.client.client,
