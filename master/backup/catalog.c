@@ -254,8 +254,7 @@ struct err *catalog_choose(const struct catalog *c, const char *prefix, int64_t 
 
 static bool may_expire(const struct backup_series *s, const struct backup_retention *r)
 {
-	return !s->expired && !backup_is_same_series(s->files, r->current) &&
-	       (r->previous == NULL || !backup_is_same_series(s->files, r->previous));
+	return !s->expired && !backup_is_same_series(s->files, r->current);
 }
 
 static int64_t span_ms(const struct backup_series *s)

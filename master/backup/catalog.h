@@ -63,8 +63,7 @@ struct backup_retention {
 	size_t keep;
 	int64_t interval_ms;
 	int64_t bytes_max;
-	const struct backup_file *current;  /* Its series never expires. */
-	const struct backup_file *previous; /* Nor does this one; may be NULL. */
+	const struct backup_file *current; /* Its series never expires. */
 };
 /* For the series of one master; the rules are in docs/backup.md. */
 void catalog_expire(struct catalog *c, const struct backup_retention *r);

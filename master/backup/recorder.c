@@ -43,12 +43,13 @@ static struct err *delete_expired(const struct recorder *r, const struct backup_
 	struct err *e = backup_place_list(&place, "", &c);
 
 	/* The last quarter is for the changes of the new series. */
-	catalog_expire(&c,
-		       &(struct backup_retention){
-			       settings->keep, settings->interval_ms,
-			       backup_output_budget(r->files.config->dir) / 4 * 3, &r->current.head,
-			       r->previous.state == SERIES_OPEN ? &r->previous.head : NULL });
+	catalog_expire(
+		&c, &(struct backup_retention){ settings->keep, settings->interval_ms,
+						backup_output_budget(r->files.config->dir) / 4 * 3,
+						&r->current.head });
 	for (size_t i = 0; i < c.count; i++) {
+		if (backup_is_same_series(c.series[i].files, &recorder_oldest(r)->head))
+			continue;
 		for (size_t k = c.series[i].count; e == NULL && c.series[i].expired && k-- > 0;)
 			e = backup_place_delete(&place, &c.series[i].files[k]);
 	}
