@@ -37,6 +37,7 @@ struct merger {
 	struct map available; /* Keys of namespaces and definitions; "DEFINITION/group/version". */
 	struct map needed;    /* Uids and keys on which objects of the target depend. */
 	struct map target_uids;
+	struct map node_addresses; /* Of the source. */
 };
 
 static void add_to_set(struct merger *r, struct map *set, struct bytes text)
@@ -193,6 +194,18 @@ static struct err *register_record(struct merger *r, const struct migrant *m, co
 	return find_uid_here(r, key, &record->uid_here);
 }
 
+static void note_addresses(struct merger *r, const struct value *node)
+{
+	const struct value *addresses = value_path(node, "status.addresses");
+
+	for (size_t i = 0; i < value_count(addresses); i++) {
+		const struct value *address = value_get(value_at(addresses, i), "address");
+
+		if (!value_empty(address))
+			add_to_set(r, &r->node_addresses, value_bytes(address));
+	}
+}
+
 static struct err *decide_fate(struct merger *r, const struct spool_entry *entry,
 			       struct record *record)
 {
@@ -214,6 +227,8 @@ static struct err *decide_fate(struct merger *r, const struct spool_entry *entry
 	unreadable = migrant_decode(&m, buf_bytes(&r->stored));
 	if (unreadable == NULL) {
 		TRY(register_record(r, &m, entry->key, record));
+		if (migrant_is(&m, "nodes"))
+			note_addresses(r, &m.value);
 		if (why == FINDING_NONE)
 			why = judge_content(r, &m, entry->key, record->uid_here);
 	}
@@ -289,6 +304,22 @@ static void repair_references(struct merger *r, struct migrant *m)
 		follow_uid(r, metadata_annotation(&m->value, ACCOUNT_UID_NOTE));
 }
 
+/* As of k3s' ServiceLB. Nodes here would intercept connections to those machines. */
+static void drop_node_addresses(struct merger *r, struct migrant *service)
+{
+	struct value *ingress = value_path(&service->value, "status.loadBalancer.ingress");
+	size_t count = value_count(ingress);
+
+	for (size_t i = count; i-- > 0;) {
+		const struct value *ip = value_get(value_at(ingress, i), "ip");
+
+		if (!value_empty(ip) && map_get(&r->node_addresses, value_bytes(ip)) != NULL)
+			value_remove_at(ingress, i);
+	}
+	if (value_count(ingress) < count)
+		findings_add(r->g->findings, FINDING_NODE_ADDRESS, service->name, NULL);
+}
+
 static struct err *read_target(struct merger *r, const char *key, struct value *ret)
 {
 	struct bytes stored;
@@ -352,8 +383,10 @@ static struct err *write_object(struct merger *r, const struct spool_entry *entr
 	migrant_adapt(&m, g->findings);
 	if (record->fate == REPLACING)
 		TRY(inherit_metadata(r, &m, entry->key));
-	if (migrant_is(&m, "services"))
+	if (migrant_is(&m, "services")) {
+		drop_node_addresses(r, &m);
 		TRY(merge_service(g, &m));
+	}
 	if (migrant_is(&m, "configmaps") &&
 	    bytes_eq_str(metadata_name_bytes(&m.value), MERGE_ROOT_CA))
 		TRY(replace_root_ca(r, &m));
@@ -404,6 +437,7 @@ struct err *merge_run(struct merge *g)
 	map_deinit(&r.records);
 	map_deinit(&r.available);
 	map_deinit(&r.needed);
+	map_deinit(&r.node_addresses);
 	map_deinit(&r.target_uids);
 	buf_deinit(&r.stored);
 	arena_deinit(&r.scratch);

@@ -260,8 +260,17 @@ static void check_role(struct migrant *m, struct findings *f)
 		findings_add(f, FINDING_FIXED_ROLE, m->name, NULL);
 }
 
-static void check_k3s(struct migrant *m, struct findings *f)
+static void check_config_map(struct migrant *m, struct findings *f)
 {
+	if (strcmp(m->path, "kube-system/coredns-custom") == 0 &&
+	    !value_empty(value_get(&m->value, "data")))
+		findings_add(f, FINDING_COREFILE, m->name, NULL);
+}
+
+/* Their controllers are part of the k3s server. A finalizer would block the deletion of a namespace. */
+static void adapt_k3s(struct migrant *m, struct findings *f)
+{
+	migrant_drop_finalizers(m, "wrangler.cattle.io/");
 	findings_add(f, FINDING_K3S, m->name, NULL);
 }
 
@@ -282,6 +291,7 @@ static const struct {
 	{ "storageclasses.storage.k8s.io", check_storage_class },
 	{ "volumesnapshotcontents.snapshot.storage.k8s.io", adapt_snapshot_content },
 	{ "volumegroupsnapshotcontents.groupsnapshot.storage.k8s.io", adapt_snapshot_content },
+	{ "configmaps", check_config_map },
 	{ "secrets", adapt_secret },
 	{ "services", adapt_service },
 	{ "mutatingwebhookconfigurations.admissionregistration.k8s.io", check_webhooks },
@@ -290,10 +300,10 @@ static const struct {
 	{ "apiservices.apiregistration.k8s.io", check_api_service },
 	{ "clusterroles.rbac.authorization.k8s.io", check_role },
 	{ "clusterrolebindings.rbac.authorization.k8s.io", check_role },
-	{ "helmcharts.helm.cattle.io", check_k3s },
-	{ "helmchartconfigs.helm.cattle.io", check_k3s },
-	{ "addons.k3s.cattle.io", check_k3s },
-	{ "etcdsnapshotfiles.k3s.cattle.io", check_k3s },
+	{ "helmcharts.helm.cattle.io", adapt_k3s },
+	{ "helmchartconfigs.helm.cattle.io", adapt_k3s },
+	{ "addons.k3s.cattle.io", adapt_k3s },
+	{ "etcdsnapshotfiles.k3s.cattle.io", adapt_k3s },
 };
 
 void migrant_adapt(struct migrant *m, struct findings *f)

@@ -231,6 +231,50 @@ class Etcd:
         return run("etcdctl", "--endpoints", self.url, "--dial-timeout=90s", "--command-timeout=90s", *arguments)
 
 
+def need_kubernetes():
+    if not all(os.path.exists(f"{TOOLS}/kube-{name}") for name in ("apiserver", "controller-manager")):
+        print("SKIP migration: no kube-apiserver in TOOLS (dist/packages --test --long fetches it with micromamba)")
+        sys.exit(77)
+    os.environ.update(GOGC="400", GOMEMLIMIT="3GiB")  # The limit of ./runtests is for kubectl; here it would keep the collector busy.
+
+
+def start_kubernetes(name, port, *options, snapshot=None):
+    """Needs the certificate "kube", and the token "admin" in the file "tokens"."""
+    etcd = Etcd(f"{name}-etcd", port + 1, snapshot)
+    server = spawn(name, "kube-apiserver", "--etcd-servers", etcd.url, "--bind-address", "127.0.0.1", "--secure-port", str(port),
+                   "--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none", "--authorization-mode", "RBAC",
+                   "--tls-cert-file", "kube.crt", "--tls-private-key-file", "kube.key", "--token-auth-file", "tokens",
+                   "--service-account-key-file", "kube.crt", "--service-account-signing-key-file", "kube.key", "--allow-privileged",
+                   "--service-account-issuer", "https://127.0.0.1", *options)
+    api = Api(port, "kube.crt", "admin")
+    api.wait_for("/readyz")
+    return etcd, server, api
+
+
+def start_manager(kubeconfig):
+    return spawn("manager", "kube-controller-manager", "--kubeconfig", kubeconfig, "--secure-port", "0", "--leader-elect=false",
+                 "--service-account-private-key-file", "kube.key", "--root-ca-file", "kube.crt", "--flex-volume-plugin-dir", "flex",
+                 "--kube-api-qps", "500", "--controllers", "*,-node-lifecycle-controller,-garbage-collector-controller")
+
+
+def wait_for_rest(api):
+    """Until the controllers have made the pods, and have no more to do."""
+    states = []
+
+    def is_quiet():
+        states.append([item["metadata"]["resourceVersion"] for path in ("/api/v1/pods", "/apis/apps/v1/replicasets")
+                       for item in api.get(path)["items"]])
+        return states[-20:].count(states[-1]) == 20
+    assert until_ok(60, is_quiet)
+
+
+def pretend_pods_run(api, node):
+    for meta in (pod["metadata"] for pod in api.get("/api/v1/pods")["items"]):
+        path = f"/api/v1/namespaces/{meta['namespace']}/pods/{meta['name']}"
+        api.call("POST", f"{path}/binding", {"metadata": {"name": meta["name"]}, "target": {"name": node}})
+        api.call("PATCH", f"{path}/status", {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})
+
+
 def owned_map(name, owner):
     reference = {key: (owner | owner["metadata"])[key] for key in ("apiVersion", "kind", "name", "uid")}
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "shop", "ownerReferences": [reference]}}
@@ -288,6 +332,11 @@ CHANGED = {
     "configmaps/*/kube-root-ca.crt": ".data.ca.crt",
     "configmaps/shop/of-node": ".metadata.ownerReferences", "configmaps/shop/of-priority": ".metadata.ownerReferences??.uid",
     "namespaces/kube-system": ".metadata.annotations*",
+}
+CHANGED_FROM_KUBERNETES = CHANGED | {
+    # Tripod adds the rules of its version of Kubernetes.
+    "clusterroles.*/system:*": ".rules*", "roles.*/system:*": ".rules*",
+    "clusterroles.*/admin": ".rules*", "clusterroles.*/edit": ".rules*", "clusterroles.*/view": ".rules*",
 }
 
 
