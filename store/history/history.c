@@ -26,10 +26,6 @@
 
 #define PROGRESS_EVERY 10000 /* Instructions of SQLite's virtual machine. */
 
-#define TIMELINE_CHANGES                                                                           \
-	"SELECT id, revision, key, type, origin, time_ms, user, undoes FROM timeline "             \
-	"WHERE key >= ?1 AND key < ?2 "
-
 static const char *const sql_text[SQL_COUNT] = {
 	[SQL_BEGIN] = "BEGIN",
 	[SQL_BEGIN_WRITE] = "BEGIN IMMEDIATE",
@@ -70,38 +66,21 @@ static const char *const sql_text[SQL_COUNT] = {
 	[SQL_ROW_REMOVE_OLDER] = "DELETE FROM history WHERE key = ?1 AND id < ?2 RETURNING "
 				 "length(key) + length(value)",
 	[SQL_ROW_REMOVE] = "DELETE FROM history WHERE id = ?1",
-	[SQL_TIMELINE_MARK] =
-		"UPDATE meta SET revision = ?1, next_id = ?2 WHERE id = 2 AND " TIMELINE_IS_CURRENT,
-	[SQL_TIMELINE_UNMARK] = "DELETE FROM meta WHERE id = 2",
-	[SQL_TIMELINE_ADD] =
-		"INSERT INTO timeline VALUES(?11, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)",
-	[SQL_TIMELINE_SPAN] = "SELECT revision, time_ms, bytes, id FROM timeline_span",
-	[SQL_TIMELINE_SPAN_SET] =
-		"UPDATE timeline_span SET revision = ?1, time_ms = ?2, bytes = ?3, id = ?4",
-	/* From the row before the first one that may have to stay. */
-	[SQL_TIMELINE_OLDEST] = "SELECT id, revision, time_ms, applied_ms FROM timeline WHERE id "
-				">= ifnull((SELECT max(id) FROM timeline WHERE id < ifnull((SELECT "
-				"id FROM timeline WHERE id > ?1 AND (+id > ?2 OR applied_ms >= ?3) "
-				"ORDER BY id LIMIT 1), 1 << 62)), 0) ORDER BY id",
+	[SQL_TIMELINE_MARK] = "SELECT revision, conf FROM meta WHERE id = 3 AND (revision, "
+			      "next_id) = (SELECT revision, next_id FROM meta WHERE id = 1)",
+	[SQL_TIMELINE_MARK_SET] =
+		"UPDATE meta SET revision = ?1, next_id = ?2, conf = ?3 WHERE id = 3",
+	[SQL_TIMELINE_UNMARK] = "DELETE FROM meta WHERE id > 1",
+	[SQL_TIMELINE_ADD] = "INSERT INTO timeline VALUES(?1, ?2)",
+	[SQL_TIMELINE_CHUNK] =
+		"SELECT id, changes FROM timeline WHERE id >= ?1 ORDER BY id LIMIT 1",
 	[SQL_TIMELINE_TRIM] = "DELETE FROM timeline WHERE id <= ?1",
-	[SQL_TIMELINE_ROW_FROM] =
-		"SELECT revision FROM timeline WHERE id >= ?1 ORDER BY id LIMIT 1",
-	[SQL_TIMELINE_FORWARDS] = TIMELINE_CHANGES "AND id >= ?3 ORDER BY id",
-	[SQL_TIMELINE_BACKWARDS] = TIMELINE_CHANGES "AND id < ?3 ORDER BY id DESC",
-	[SQL_TIMELINE_VALUE] =
-		"SELECT old_revision, old_value FROM timeline WHERE id = ?1 AND old_revision > 0",
-	[SQL_TIMELINE_KEYS] = "SELECT key, min(id) FROM timeline WHERE key >= ?1 AND key < ?2 AND "
-			      "id >= ?3 GROUP BY key ORDER BY key",
+	[SQL_TIMELINE_CUT] =
+		"UPDATE timeline SET changes = substr(changes, ?1 - id) WHERE id = ?2 AND id > ?1",
 	[SQL_TIMELINE_LIVE_KEYS] =
 		"SELECT DISTINCT key FROM history WHERE key >= ?1 AND key < ?2 ORDER BY key",
 	[SQL_TIMELINE_LIVE_VALUE] = "SELECT revision, value FROM history WHERE version > 0 AND id "
 				    "= (SELECT max(id) FROM history WHERE key = ?1)",
-	[SQL_TIMELINE_LAST_UNTIL] = "SELECT id, revision FROM timeline WHERE iif(time_ms = 0, "
-				    "applied_ms, time_ms) <= ?1 ORDER BY id DESC LIMIT 1",
-	[SQL_TIMELINE_DOUBT] =
-		"SELECT revision, time_ms FROM timeline WHERE key >= ?1 AND key < ?2 AND iif(id <= "
-		"?3, time_ms > ?4, time_ms = 0) AND id < ifnull((SELECT min(id) FROM timeline "
-		"WHERE id > ?3 AND time_ms != 0), 1 << 62) LIMIT 1",
 };
 
 static const char schema[] =
@@ -319,6 +298,7 @@ static void history_free(struct history *h)
 	pthread_mutex_destroy(&h->lock);
 	pthread_mutex_destroy(&h->readers_lock);
 	pthread_cond_destroy(&h->readers_free);
+	free(h->mark);
 	free(h->path);
 	free(h->vfs);
 	free(h);

@@ -9,6 +9,7 @@
 #include <sqlite3.h>
 
 #include "store/history/history.h"
+#include "store/history/timeline_chunk.h"
 
 /*
  * An index page is written once for each transaction, however many of its rows are in it: 5,000
@@ -109,21 +110,14 @@ enum sql_id {
 	SQL_ROW_REMOVE_OLDER,
 	SQL_ROW_REMOVE,
 	SQL_TIMELINE_MARK,
+	SQL_TIMELINE_MARK_SET,
 	SQL_TIMELINE_UNMARK,
 	SQL_TIMELINE_ADD,
-	SQL_TIMELINE_SPAN,
-	SQL_TIMELINE_SPAN_SET,
-	SQL_TIMELINE_OLDEST,
+	SQL_TIMELINE_CHUNK,
 	SQL_TIMELINE_TRIM,
-	SQL_TIMELINE_ROW_FROM,
-	SQL_TIMELINE_FORWARDS,
-	SQL_TIMELINE_BACKWARDS,
-	SQL_TIMELINE_VALUE,
-	SQL_TIMELINE_KEYS,
+	SQL_TIMELINE_CUT,
 	SQL_TIMELINE_LIVE_KEYS,
 	SQL_TIMELINE_LIVE_VALUE,
-	SQL_TIMELINE_LAST_UNTIL,
-	SQL_TIMELINE_DOUBT,
 	SQL_COUNT,
 };
 struct sql {
@@ -146,7 +140,8 @@ struct history {
 	/* All compacted rows up to swept_id have been deleted for this compaction revision. */
 	int64_t swept_revision;
 	uint64_t swept_id;
-	int64_t floor; /* compact_revision as committed. */
+	int64_t floor;              /* compact_revision as committed. */
+	struct timeline_mark *mark; /* As committed; NULL = not read yet. */
 
 	/* Owned by the loop: */
 	const struct history_pace *pace;
@@ -242,9 +237,24 @@ struct err *history_sweep(struct history *h, size_t added_rows, int64_t *bytes) 
 
 /* ---- history_timeline.c ---- */
 
-/* A condition for row 2 of meta. */
-#define TIMELINE_IS_CURRENT                                                                        \
-	"(revision, next_id) = (SELECT revision, next_id FROM meta WHERE id = 1)"
+#define TIMELINE_TAIL_BYTES 3400 /* Both rows of meta fit into one page. */
+struct timeline_mark {
+	struct timeline_bounds {
+		int64_t first_revision, first_ms; /* The state before the oldest change. */
+		int64_t oldest_ms;                /* When that change was applied. */
+		int64_t removed_id, chunked_id,
+			last_id; /* Between them are the chunks, and the tail. */
+	} bounds;
+	uint8_t tail[TIMELINE_TAIL_BYTES];
+};
+/* *ret_revision is that of the store; 0: there is no complete timeline. */
+struct err *history_timeline_mark(struct sql *s, struct timeline_mark *ret,
+				  int64_t *ret_revision) MUST_CHECK;
+/* Makes `c` the chunk or tail with the byte before this offset, which is within the bounds. */
+struct err *history_timeline_seek(struct sql *s, const struct timeline_mark *m, int64_t id,
+				  struct timeline_chunk *c) MUST_CHECK;
+/* After a rollback, and when the database is replaced. */
+void history_timeline_forget(struct history *h);
 
 static inline bool history_timeline_keeps(const struct history *h, const struct store_kv *kv)
 {

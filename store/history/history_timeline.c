@@ -2,98 +2,194 @@
 /*
  * Io: writes the timeline, in the transaction of each batch (docs/internals/timeline.md).
  *
- *   timeline        a row for each change: its origin and the value that it replaced. Its id is
- *                   the sum of all sizes up to it, so that expiry need not read each row
- *   timeline_span   the state before the first row, and the bytes of all rows
- *   row 2 of meta   the revision up to which the timeline is complete
+ *   timeline        chunks of changes (timeline_chunk.h), by the id of their last one
+ *   row 3 of meta   the revision up to which the timeline is complete, and a struct timeline_mark
  *
- * That mark differs from row 1 after anything else has changed the keys: an earlier release, here or
- * on the sender of a snapshot, or a restore. The timeline then begins anew. The mark is in `meta`
- * because each transaction writes that page anyway.
+ * That revision differs from row 1 after anything else has changed the keys: an earlier release, here
+ * or on the sender of a snapshot, or a restore. The timeline then begins anew.
  *
- * Nothing is kept in memory, so a rollback or a snapshot needs no further care.
+ * A statement or a page costs about 3 % of a write. So the newest changes collect in the mark, whose
+ * page each transaction writes anyway, and which has a fixed size, so that SQLite overwrites it in
+ * place. For the same reason, changes expire many at a time.
  */
+#include <endian.h>
+
 #include "base/log.h"
 #include "store/history/history_sql.h"
 
 #define LOG_COMPONENT "store"
 
-#define ROW_BYTES 48 /* For the numbers of a row. */
+#define CHUNK_BYTES 32768 /* The change that exceeds it is the last. */
 /* A transaction removes at most so much more than it adds. */
 #define TRIM_BYTES (INT64_C(4) << 20)
+/* Expiry frees this part of the bytes, and is late by this part of the age. */
+#define SLACK_OF_BYTES  16
+#define SLACK_BYTES_MAX (INT64_C(256) << 10)
+#define SLACK_OF_AGE    4096
 
+/* An earlier layout had timeline_span, and its mark in row 2. */
 static const char drop_tables[] =
 	"DROP TABLE IF EXISTS timeline; DROP TABLE IF EXISTS timeline_span";
-/* The value is last, so that scans do not read its overflow pages. */
 static const char create_tables[] =
-	"CREATE TABLE timeline(id INTEGER PRIMARY KEY, key, revision, type, origin, time_ms, "
-	"applied_ms, undoes, user, old_revision, old_value);"
-	"CREATE TABLE timeline_span(revision, time_ms, bytes, id);"
-	"INSERT OR REPLACE INTO meta SELECT 2, format, 0, 0, 0, NULL, revision, 0, next_id, 0, 0 "
+	"CREATE TABLE timeline(id INTEGER PRIMARY KEY, changes);"
+	"INSERT INTO meta SELECT 3, format, 0, 0, 0, NULL, revision, 0, next_id, 0, 0 "
 	"FROM meta WHERE id = 1";
 
-struct span {
-	int64_t revision, time_ms, bytes;
-	int64_t id; /* Of the last row that was removed. */
-};
+/* ---- the mark ---- */
 
-static struct err *remove_timeline(struct sql *s)
+/* Between this machine's byte order and little-endian, in either direction. */
+static void convert_bounds(struct timeline_bounds *b)
 {
-	TRY(sql_run_id(s, SQL_TIMELINE_UNMARK));
-	return sqlite3_changes(s->db) == 0 ? NULL : sql_exec(s, drop_tables);
+	uint64_t numbers[sizeof(*b) / sizeof(uint64_t)];
+
+	memcpy(numbers, b, sizeof(*b));
+	for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
+		numbers[i] = htole64(numbers[i]);
+	memcpy(b, numbers, sizeof(*b));
 }
 
-static struct err *begin_timeline(struct sql *s, int64_t now_ms)
+static struct bytes get_tail(const struct timeline_mark *m)
 {
-	scoped_free char *add_span = mem_printf(
-		"INSERT INTO timeline_span SELECT revision, %lld, 0, 0 FROM meta WHERE id = 1",
-		(long long)now_ms);
-
-	TRY(sql_exec(s, drop_tables));
-	TRY(sql_exec(s, create_tables));
-	return sql_exec(s, add_span);
+	return BYTES(m->tail, (size_t)(m->bounds.last_id - m->bounds.chunked_id));
 }
 
-/* Changes no row unless the timeline is complete up to this batch. */
-static struct err *advance_mark(struct sql *s, const struct history_meta *meta)
+struct err *history_timeline_mark(struct sql *s, struct timeline_mark *ret, int64_t *ret_revision)
+{
+	const struct timeline_bounds *b = &ret->bounds;
+	sqlite3_stmt *stmt;
+	bool row;
+
+	*ret_revision = 0;
+	TRY(sql_get(s, SQL_TIMELINE_MARK, &stmt));
+	TRY(sql_step(s, stmt, &row));
+	if (row && sql_column_bytes(stmt, 1).len == sizeof(*ret)) {
+		memcpy(ret, sql_column_bytes(stmt, 1).data, sizeof(*ret));
+		convert_bounds(&ret->bounds);
+		if (0 <= b->removed_id && b->removed_id <= b->chunked_id &&
+		    b->chunked_id <= b->last_id &&
+		    b->last_id - b->chunked_id <= TIMELINE_TAIL_BYTES)
+			*ret_revision = sqlite3_column_int64(stmt, 0);
+	}
+	sqlite3_reset(stmt);
+	return NULL;
+}
+
+static struct err *write_mark(struct history *h, const struct history_meta *meta)
 {
 	sqlite3_stmt *stmt;
+	struct err *e;
 
-	TRY(sql_get(s, SQL_TIMELINE_MARK, &stmt));
+	TRY(sql_get(&h->sql, SQL_TIMELINE_MARK_SET, &stmt));
 	sqlite3_bind_int64(stmt, 1, meta->revision);
 	sqlite3_bind_int64(stmt, 2, (int64_t)meta->next_id);
-	return sql_run(s, stmt);
+	convert_bounds(&h->mark->bounds);
+	sql_bind_bytes(stmt, 3, BYTES(h->mark, sizeof(*h->mark)));
+	e = sql_run(&h->sql, stmt);
+	convert_bounds(&h->mark->bounds);
+	return e;
 }
 
-static struct err *add_change(struct sql *s, sqlite3_stmt *stmt, const struct change *c,
-			      const struct change_origin *origin, struct span *span)
+void history_timeline_forget(struct history *h)
 {
-	struct bytes old = c->prev == NULL ? BYTES(NULL, 0) : store_kv_value(c->prev);
-	struct bytes user = BYTES_STR(origin->user);
-	int type = c->prev == NULL ? TIMELINE_CREATED : TIMELINE_MODIFIED;
-
-	sql_bind_bytes(stmt, 1, store_kv_key(c->kv));
-	sqlite3_bind_int64(stmt, 2, c->kv->mod_revision);
-	sqlite3_bind_int(stmt, 3, c->kv->version == 0 ? TIMELINE_DELETED : type);
-	sqlite3_bind_int(stmt, 4, (int)origin->type);
-	sqlite3_bind_int64(stmt, 5, origin->time_ms);
-	sqlite3_bind_int64(stmt, 7, origin->undoes);
-	sql_bind_bytes(stmt, 8, user);
-	sqlite3_bind_int64(stmt, 9, c->prev == NULL ? 0 : c->prev->mod_revision);
-	sql_bind_bytes(stmt, 10, old);
-	span->bytes += (int64_t)(ROW_BYTES + c->kv->key_len + user.len + old.len);
-	sqlite3_bind_int64(stmt, 11, span->id + span->bytes);
-	return sql_run(s, stmt);
+	free(h->mark);
+	h->mark = NULL;
 }
 
-static struct err *add_changes(struct history *h, const struct history_batch *b, struct span *span)
+static struct err *remove_timeline(struct history *h)
 {
-	static const struct change_origin unknown = { .user = (char *)"" };
+	history_timeline_forget(h);
+	TRY(sql_run_id(&h->sql, SQL_TIMELINE_UNMARK));
+	return sqlite3_changes(h->sql.db) == 0 ? NULL : sql_exec(&h->sql, drop_tables);
+}
+
+static struct err *load_or_begin(struct history *h, int64_t now_ms)
+{
+	struct history_meta meta;
+	int64_t revision, swept_revision;
+	uint64_t swept_id;
+
+	h->mark = NEW(struct timeline_mark);
+	TRY(history_timeline_mark(&h->sql, h->mark, &revision));
+	if (revision != 0)
+		return NULL;
+	TRY(history_meta_read(&h->sql, &meta, &swept_id, &swept_revision));
+	blob_unref(meta.conf);
+	*h->mark = (struct timeline_mark){ .bounds = { meta.revision, now_ms } };
+	TRY(sql_run_id(&h->sql, SQL_TIMELINE_UNMARK));
+	TRY(sql_exec(&h->sql, drop_tables));
+	return sql_exec(&h->sql, create_tables);
+}
+
+/* ---- chunks ---- */
+
+struct err *history_timeline_seek(struct sql *s, const struct timeline_mark *m, int64_t id,
+				  struct timeline_chunk *c)
+{
+	struct err *e = NULL;
 	sqlite3_stmt *stmt;
-	size_t next = 0;
+	bool row;
+
+	if (c->after_id < id && id <= c->last_id)
+		return NULL;
+	if (id > m->bounds.chunked_id)
+		return timeline_chunk_decode(c, get_tail(m), m->bounds.last_id);
+	TRY(sql_get(s, SQL_TIMELINE_CHUNK, &stmt));
+	sqlite3_bind_int64(stmt, 1, id);
+	TRY(sql_step(s, stmt, &row));
+	if (row)
+		e = timeline_chunk_decode(c, sql_column_bytes(stmt, 1),
+					  sqlite3_column_int64(stmt, 0));
+	sqlite3_reset(stmt);
+	if (e == NULL && (!row || c->after_id >= id || c->last_id > m->bounds.chunked_id))
+		return err_new(ERR_CORRUPT, "the timeline has a gap");
+	return e;
+}
+
+/* `changes` begins with the tail. */
+static struct err *add_chunk(struct history *h, struct bytes changes)
+{
+	struct timeline_bounds *b = &h->mark->bounds;
+	sqlite3_stmt *stmt;
 
 	TRY(sql_get(&h->sql, SQL_TIMELINE_ADD, &stmt));
-	sqlite3_bind_int64(stmt, 6, b->applied_ms);
+	sqlite3_bind_int64(stmt, 1, b->chunked_id + (int64_t)changes.len);
+	sql_bind_bytes(stmt, 2, changes);
+	TRY(sql_run(&h->sql, stmt));
+	memset(h->mark->tail, 0, get_tail(h->mark).len); /* It may have a Secret. */
+	b->chunked_id += (int64_t)changes.len;
+	b->last_id = b->chunked_id;
+	return NULL;
+}
+
+static void encode_change(const struct change *c, const struct change_origin *origin,
+			  int64_t applied_ms, struct buf *out)
+{
+	struct timeline_entry e = {
+		.change = { .revision = c->kv->mod_revision,
+			    .key = store_kv_key(c->kv),
+			    .type = TIMELINE_CREATED,
+			    .origin = { .type = origin->type,
+					.time_ms = origin->time_ms,
+					.user = origin->user,
+					.undoes = origin->undoes } },
+		.applied_ms = applied_ms,
+	};
+
+	if (c->prev != NULL) {
+		e.change.type = c->kv->version == 0 ? TIMELINE_DELETED : TIMELINE_MODIFIED;
+		e.old_revision = c->prev->mod_revision;
+		e.old_value = store_kv_value(c->prev);
+	}
+	timeline_entry_encode(&e, out);
+}
+
+static struct err *add_changes(struct history *h, const struct history_batch *b)
+{
+	static const struct change_origin unknown = { .user = (char *)"" };
+	struct timeline_mark *m = h->mark;
+	scoped_buf changes = { 0 };
+	size_t next = 0;
+
 	for (size_t i = 0; i < b->row_count; i++) {
 		const struct change *c = &b->rows[i];
 		const struct change_origin *origin = &unknown;
@@ -102,94 +198,107 @@ static struct err *add_changes(struct history *h, const struct history_batch *b,
 			next++;
 		if (next < b->origin_count && b->origins[next].first_id <= c->id)
 			origin = &b->origins[next];
-		if (origin->type != TRIPOD__LOG__ORIGIN__TYPE__HEARTBEAT &&
-		    history_timeline_keeps(h, c->kv))
-			TRY(add_change(&h->sql, stmt, c, origin, span));
+		if (origin->type == TRIPOD__LOG__ORIGIN__TYPE__HEARTBEAT ||
+		    (c->prev == NULL && !history_timeline_keeps(h, c->kv)))
+			continue;
+		if (changes.len == 0) {
+			buf_reserve(&changes, CHUNK_BYTES);
+			buf_add(&changes, m->tail, get_tail(m).len);
+		}
+		encode_change(c, origin, b->applied_ms, &changes);
+		if (changes.len > CHUNK_BYTES) {
+			TRY(add_chunk(h, buf_bytes(&changes)));
+			buf_reset(&changes);
+		}
+	}
+	if (changes.len > sizeof(m->tail))
+		return add_chunk(h, buf_bytes(&changes));
+	if (changes.len > 0) {
+		memcpy(m->tail, changes.data, changes.len);
+		m->bounds.last_id = m->bounds.chunked_id + (int64_t)changes.len;
 	}
 	return NULL;
 }
 
-static struct err *read_span(struct sql *s, struct span *ret)
-{
-	sqlite3_stmt *stmt;
-	bool row;
+/* ---- expiry ---- */
 
-	TRY(sql_get(s, SQL_TIMELINE_SPAN, &stmt));
-	TRY(sql_step(s, stmt, &row));
-	*ret = (struct span){ sqlite3_column_int64(stmt, 0), sqlite3_column_int64(stmt, 1),
-			      sqlite3_column_int64(stmt, 2), sqlite3_column_int64(stmt, 3) };
-	sqlite3_reset(stmt);
-	return row ? NULL : err_new(ERR_CORRUPT, "the timeline has no span");
+static int64_t count_bytes(const struct timeline_bounds *b)
+{
+	return b->last_id - b->removed_id;
 }
 
-static struct err *write_span(struct sql *s, const struct span *span)
-{
-	sqlite3_stmt *stmt;
-
-	TRY(sql_get(s, SQL_TIMELINE_SPAN_SET, &stmt));
-	sqlite3_bind_int64(stmt, 1, span->revision);
-	sqlite3_bind_int64(stmt, 2, span->time_ms);
-	sqlite3_bind_int64(stmt, 3, span->bytes);
-	sqlite3_bind_int64(stmt, 4, span->id);
-	return sql_run(s, stmt);
-}
-
-/* Removes whole revisions that are beyond the limits, while more than bytes_min are left. */
-static struct err *trim_oldest(struct history *h, int64_t now_ms, int64_t bytes_min,
-			       struct span *span)
+/* Moves the bounds over whole revisions that are beyond the limits, while more than bytes_min are left. */
+static struct err *pass_expired(struct history *h, int64_t now_ms, int64_t bytes_min,
+				struct timeline_chunk *c)
 {
 	const struct store_timeline_config *limits = &h->config.timeline;
-	int64_t last_id = 0, end = span->id + span->bytes;
-	sqlite3_stmt *stmt;
-	bool row;
+	int64_t bytes_max =
+		limits->bytes_max - min(limits->bytes_max / SLACK_OF_BYTES, SLACK_BYTES_MAX);
+	struct timeline_bounds *b = &h->mark->bounds;
 
-	TRY(sql_get(&h->sql, SQL_TIMELINE_OLDEST, &stmt));
-	sqlite3_bind_int64(stmt, 1, end - max(limits->bytes_max, bytes_min));
-	sqlite3_bind_int64(stmt, 2, end - bytes_min);
-	sqlite3_bind_int64(stmt, 3, now_ms - limits->age_ms);
-	TRY(sql_step(&h->sql, stmt, &row));
-	while (row) {
-		int64_t revision = sqlite3_column_int64(stmt, 1);
-		int64_t time_ms = sqlite3_column_int64(stmt, 2);
-		int64_t applied_ms = sqlite3_column_int64(stmt, 3);
-		bool due = span->bytes > limits->bytes_max || applied_ms < now_ms - limits->age_ms;
+	while (count_bytes(b) > 0) {
+		TRY(history_timeline_seek(&h->sql, h->mark, b->removed_id + 1, c));
+		for (const struct timeline_entry *e = c->entries; e < c->entries + c->count; e++) {
+			bool due = count_bytes(b) > bytes_max ||
+				   e->applied_ms < now_ms - limits->age_ms;
 
-		if (revision != span->revision && (!due || span->bytes <= bytes_min))
-			break;
-		last_id = sqlite3_column_int64(stmt, 0);
-		span->revision = revision;
-		span->time_ms = time_ms != 0 ? time_ms : applied_ms;
-		span->id = last_id;
-		span->bytes = end - last_id;
-		TRY(sql_step(&h->sql, stmt, &row));
+			b->oldest_ms = e->applied_ms;
+			if (e->change.revision != b->first_revision &&
+			    (!due || count_bytes(b) <= bytes_min))
+				return NULL;
+			b->first_revision = e->change.revision;
+			b->first_ms = timeline_entry_time(e);
+			b->removed_id = e->change.id;
+		}
 	}
-	sqlite3_reset(stmt);
-	if (last_id == 0)
-		return NULL;
+	return NULL;
+}
+
+static struct err *trim_oldest(struct history *h, int64_t now_ms, int64_t bytes_min)
+{
+	struct timeline_bounds *b = &h->mark->bounds;
+	struct timeline_chunk c = { 0 };
+	struct err *e = pass_expired(h, now_ms, bytes_min, &c);
+	int64_t partial_id = c.last_id;
+	sqlite3_stmt *stmt;
+
+	timeline_chunk_deinit(&c);
+	TRY(e);
+	if (b->removed_id > b->chunked_id)
+		TRY(add_chunk(h, get_tail(h->mark)));
 	TRY(sql_get(&h->sql, SQL_TIMELINE_TRIM, &stmt));
-	sqlite3_bind_int64(stmt, 1, last_id);
+	sqlite3_bind_int64(stmt, 1, b->removed_id);
+	TRY(sql_run(&h->sql, stmt));
+	TRY(sql_get(&h->sql, SQL_TIMELINE_CUT, &stmt));
+	sqlite3_bind_int64(stmt, 1, b->removed_id);
+	sqlite3_bind_int64(stmt, 2, partial_id);
 	return sql_run(&h->sql, stmt);
 }
 
 struct err *history_timeline_write(struct history *h, const struct history_batch *b)
 {
-	struct sql *s = &h->sql;
-	struct span old, span;
+	const struct store_timeline_config *limits = &h->config.timeline;
+	struct timeline_bounds *bounds;
+	struct err *e = NULL;
+	int64_t old_bytes;
 
-	if (h->config.timeline.age_ms == 0 ||
-	    __atomic_load_n(&h->timeline_suspended, __ATOMIC_RELAXED))
-		return remove_timeline(s);
-	TRY(advance_mark(s, &b->meta));
-	if (sqlite3_changes(s->db) == 0) {
-		TRY(begin_timeline(s, b->applied_ms));
-		TRY(advance_mark(s, &b->meta));
-	}
-	TRY(read_span(s, &old));
-	span = old;
-	TRY(add_changes(h, b, &span));
-	TRY(trim_oldest(h, b->applied_ms, old.bytes - TRIM_BYTES, &span));
-	return span.bytes == old.bytes && span.revision == old.revision ? NULL
-									: write_span(s, &span);
+	if (limits->age_ms == 0 || __atomic_load_n(&h->timeline_suspended, __ATOMIC_RELAXED))
+		return remove_timeline(h);
+	if (h->mark == NULL)
+		TRY(load_or_begin(h, b->applied_ms));
+	bounds = &h->mark->bounds;
+	old_bytes = count_bytes(bounds);
+	if (old_bytes == 0)
+		bounds->oldest_ms = b->applied_ms;
+	TRY(add_changes(h, b));
+	if (count_bytes(bounds) > limits->bytes_max ||
+	    bounds->oldest_ms < b->applied_ms - limits->age_ms - limits->age_ms / SLACK_OF_AGE)
+		e = trim_oldest(h, b->applied_ms, old_bytes - TRIM_BYTES);
+	if (e == NULL || e->code != ERR_CORRUPT)
+		return e ?: write_mark(h, &b->meta);
+	log_warn("dropping the history of changes", LOG_ERR(e)); /* The store works without it. */
+	err_free(e);
+	return remove_timeline(h);
 }
 
 void history_timeline_suspend(struct history *h, bool suspended)

@@ -4,8 +4,10 @@
  * afterwards to return its memory. Everything here blocks.
  *
  * At a revision a key had the old value of its first later change, or else its present value. There
- * is no index of keys, which every write would pay for; a search scans the rows.
+ * is no index of keys, which every write would pay for; a search scans the chunks.
  */
+#include "base/array.h"
+#include "base/map.h"
 #include "store/history/history_sql.h"
 
 /* A command gets its time before it is committed, so times are out of order by up to its timeout. */
@@ -14,7 +16,8 @@
 struct timeline {
 	struct sql sql;
 	struct timeline_span span;
-	int64_t last_id;
+	struct timeline_mark mark;
+	struct timeline_chunk walked, looked_up; /* A walk looks values up. */
 };
 
 const struct timeline_span *timeline_span(const struct timeline *t)
@@ -28,87 +31,90 @@ static struct err *refuse_too_old(const struct timeline *t)
 		       (long long)t->span.first_revision);
 }
 
-/* Exactly the rows from *ret on have a later revision. */
-static struct err *find_id_behind(struct timeline *t, int64_t revision, int64_t *ret)
+/* The last change up to this revision; removed_id if there is none. */
+static struct err *find_last_id(struct timeline *t, int64_t revision, int64_t *ret)
 {
-	int64_t low = 0, high = t->last_id + 1;
+	int64_t low = t->mark.bounds.removed_id, high = t->mark.bounds.last_id;
+	struct timeline_chunk *c = &t->looked_up;
 
 	while (low < high) {
-		int64_t middle = low + (high - low) / 2;
-		sqlite3_stmt *stmt;
-		bool row;
+		size_t i;
 
-		TRY(sql_get(&t->sql, SQL_TIMELINE_ROW_FROM, &stmt));
-		sqlite3_bind_int64(stmt, 1, middle);
-		TRY(sql_step(&t->sql, stmt, &row));
-		if (!row || sqlite3_column_int64(stmt, 0) > revision)
-			high = middle;
-		else
-			low = middle + 1;
+		TRY(history_timeline_seek(&t->sql, &t->mark, high - (high - low) / 2, c));
+		for (i = 0; i < c->count && c->entries[i].change.revision <= revision; i++)
+			low = c->entries[i].change.id;
+		if (i < c->count)
+			high = i > 0 ? low : c->after_id;
 	}
 	*ret = low;
 	return NULL;
 }
 
-static struct err *select_keys(struct timeline *t, enum sql_id id, struct timeline_keys keys,
-			       sqlite3_stmt **ret)
+static bool has_key(struct timeline_keys keys, struct bytes key)
 {
-	TRY(sql_get(&t->sql, id, ret));
-	sql_bind_bytes(*ret, 1, keys.low);
-	sql_bind_bytes(*ret, 2, keys.high);
+	return bytes_cmp(key, keys.low) >= 0 && bytes_cmp(key, keys.high) < 0;
+}
+
+/* The change with the byte before this offset; NULL beyond either end. Valid while `c` is. */
+static struct err *find_entry(struct timeline *t, struct timeline_chunk *c, int64_t id,
+			      const struct timeline_entry **ret)
+{
+	size_t low = 0;
+
+	*ret = NULL;
+	if (id <= t->mark.bounds.removed_id || id > t->mark.bounds.last_id)
+		return NULL;
+	TRY(history_timeline_seek(&t->sql, &t->mark, id, c));
+	for (size_t high = c->count - 1; low < high;) {
+		size_t middle = low + (high - low) / 2;
+
+		if (c->entries[middle].change.id < id)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	*ret = &c->entries[low];
 	return NULL;
 }
 
-static struct timeline_change read_change(sqlite3_stmt *stmt)
+static struct err *step_forwards(struct timeline *t, const struct timeline_entry **e)
 {
-	struct timeline_change c = { .id = sqlite3_column_int64(stmt, 0),
-				     .revision = sqlite3_column_int64(stmt, 1),
-				     .key = sql_column_bytes(stmt, 2),
-				     .type = (unsigned)sqlite3_column_int(stmt, 3),
-				     .origin = TRIPOD__LOG__ORIGIN__INIT };
+	return ++*e < t->walked.entries + t->walked.count
+		       ? NULL
+		       : find_entry(t, &t->walked, t->walked.last_id + 1, e);
+}
 
-	c.origin.type = (Tripod__Log__Origin__Type)sqlite3_column_int(stmt, 4);
-	c.origin.time_ms = sqlite3_column_int64(stmt, 5);
-	if (sqlite3_column_bytes(stmt, 6) > 0)
-		c.origin.user = (char *)sqlite3_column_text(stmt, 6);
-	c.origin.undoes = sqlite3_column_int64(stmt, 7);
-	return c;
+static struct err *step_backwards(struct timeline *t, const struct timeline_entry **e)
+{
+	if (*e == t->walked.entries)
+		return find_entry(t, &t->walked, t->walked.after_id, e);
+	--*e;
+	return NULL;
 }
 
 struct err *timeline_walk(struct timeline *t, const struct timeline_walk *w)
 {
-	int64_t id = w->backwards ? INT64_MAX : 0;
-	sqlite3_stmt *stmt;
+	int64_t id = w->backwards ? t->mark.bounds.last_id : t->mark.bounds.removed_id;
+	const struct timeline_entry *e;
 
 	if (w->revision > 0)
-		TRY(find_id_behind(t, w->backwards ? w->revision : w->revision - 1, &id));
-	TRY(select_keys(t, w->backwards ? SQL_TIMELINE_BACKWARDS : SQL_TIMELINE_FORWARDS, w->keys,
-			&stmt));
-	sqlite3_bind_int64(stmt, 3, id);
-	for (bool stop = false; !stop;) {
-		struct timeline_change c;
-		bool row;
-
-		TRY(sql_step(&t->sql, stmt, &row));
-		if (!row)
-			break;
-		c = read_change(stmt);
-		TRY(w->visit(w->data, &c, &stop));
+		TRY(find_last_id(t, w->backwards ? w->revision : w->revision - 1, &id));
+	TRY(find_entry(t, &t->walked, w->backwards ? id : id + 1, &e));
+	for (bool stop = false; e != NULL && !stop;) {
+		if (has_key(w->keys, e->change.key))
+			TRY(w->visit(w->data, &e->change, &stop));
+		TRY(w->backwards ? step_backwards(t, &e) : step_forwards(t, &e));
 	}
 	return NULL;
 }
 
-struct err *timeline_value(struct timeline *t, struct bytes key, int64_t id, struct store_kv **ret)
+static struct err *read_live_value(struct timeline *t, struct bytes key, struct store_kv **ret)
 {
 	sqlite3_stmt *stmt;
 	bool row;
 
-	*ret = NULL;
-	TRY(sql_get(&t->sql, id == 0 ? SQL_TIMELINE_LIVE_VALUE : SQL_TIMELINE_VALUE, &stmt));
-	if (id == 0)
-		sql_bind_bytes(stmt, 1, key);
-	else
-		sqlite3_bind_int64(stmt, 1, id);
+	TRY(sql_get(&t->sql, SQL_TIMELINE_LIVE_VALUE, &stmt));
+	sql_bind_bytes(stmt, 1, key);
 	TRY(sql_step(&t->sql, stmt, &row));
 	if (!row)
 		return NULL;
@@ -118,62 +124,115 @@ struct err *timeline_value(struct timeline *t, struct bytes key, int64_t id, str
 	return NULL;
 }
 
-/* Fails if a change of the keys may belong on the other side of row `id`, the last up to this time. */
+struct err *timeline_value(struct timeline *t, struct bytes key, int64_t id, struct store_kv **ret)
+{
+	const struct timeline_entry *e;
+
+	*ret = NULL;
+	if (id == 0)
+		return read_live_value(t, key, ret);
+	TRY(find_entry(t, &t->looked_up, id, &e));
+	if (e == NULL || e->change.id != id || e->old_revision == 0)
+		return NULL;
+	*ret = kv_new(key, e->old_value);
+	(*ret)->mod_revision = e->old_revision;
+	return NULL;
+}
+
+/* ---- times ---- */
+
+/* Fails if a change of the keys may belong on the other side of `id`, the last up to this time. */
 static struct err *check_order(struct timeline *t, struct timeline_keys keys, int64_t id,
 			       int64_t time_ms)
 {
-	sqlite3_stmt *stmt;
-	bool row;
+	const struct timeline_entry *e;
 
-	TRY(select_keys(t, SQL_TIMELINE_DOUBT, keys, &stmt));
-	sqlite3_bind_int64(stmt, 3, id);
-	sqlite3_bind_int64(stmt, 4, time_ms + DISORDER_MS);
-	TRY(sql_step(&t->sql, stmt, &row));
-	if (!row)
-		return NULL;
-	return err_new(ERR_PRECONDITION,
-		       "it is unknown whether revision %lld was before that time, since %s; ask "
-		       "for a revision instead",
-		       (long long)sqlite3_column_int64(stmt, 0),
-		       sqlite3_column_int64(stmt, 1) == 0 ? "a master without history wrote it"
-							  : "the masters' clocks disagreed");
+	TRY(find_entry(t, &t->walked, t->mark.bounds.removed_id + 1, &e));
+	while (e != NULL && (e->change.id <= id || e->change.origin.time_ms == 0)) {
+		const struct timeline_change *c = &e->change;
+
+		if ((c->id > id || c->origin.time_ms > time_ms + DISORDER_MS) &&
+		    has_key(keys, c->key))
+			return err_new(ERR_PRECONDITION,
+				       "it is unknown whether revision %lld was before that time, "
+				       "since %s; ask for a revision instead",
+				       (long long)c->revision,
+				       c->id > id ? "a master without history wrote it"
+						  : "the masters' clocks disagreed");
+		TRY(step_forwards(t, &e));
+	}
+	return NULL;
 }
 
 struct err *timeline_revision_at(struct timeline *t, struct timeline_keys keys, int64_t time_ms,
 				 int64_t *ret)
 {
-	sqlite3_stmt *stmt;
-	bool row;
+	const struct timeline_entry *e;
 
 	if (time_ms < t->span.first_ms)
 		return refuse_too_old(t);
-	TRY(sql_get(&t->sql, SQL_TIMELINE_LAST_UNTIL, &stmt));
-	sqlite3_bind_int64(stmt, 1, time_ms);
-	TRY(sql_step(&t->sql, stmt, &row));
-	*ret = row ? sqlite3_column_int64(stmt, 1) : t->span.first_revision;
-	return check_order(t, keys, row ? sqlite3_column_int64(stmt, 0) : 0, time_ms);
+	TRY(find_entry(t, &t->walked, t->mark.bounds.last_id, &e));
+	while (e != NULL && timeline_entry_time(e) > time_ms)
+		TRY(step_backwards(t, &e));
+	*ret = e != NULL ? e->change.revision : t->span.first_revision;
+	return check_order(t, keys, e != NULL ? e->change.id : 0, time_ms);
 }
 
-/* Both statements return keys in order: those with later changes, and the present ones. */
-static struct err *merge_keys(struct timeline *t, sqlite3_stmt *changed, sqlite3_stmt *live,
-			      bool (*take)(void *data, struct store_kv *kv), void *data)
+/* ---- past states ---- */
+
+struct first_change {
+	struct bytes key;
+	int64_t id; /* 0: it has created the key. */
+};
+struct changed_keys {
+	struct arena arena;
+	struct map seen;
+	struct first_change *items;
+	size_t count, cap;
+};
+
+static struct err *note_key(void *data, const struct timeline_change *c, bool *ret_stop)
 {
-	bool has_changed, has_live;
+	struct changed_keys *k = data;
+	struct bytes key;
 
-	TRY(sql_step(&t->sql, changed, &has_changed));
+	if (map_get(&k->seen, c->key) != NULL)
+		return NULL;
+	key = BYTES(arena_dup(&k->arena, c->key.data, c->key.len), c->key.len);
+	map_set(&k->seen, key, k);
+	ARRAY_GROW(k->items, k->count, k->cap);
+	k->items[k->count++] =
+		(struct first_change){ key, c->type == TIMELINE_CREATED ? 0 : c->id };
+	return NULL;
+}
+
+static int compare_changes(const void *a, const void *b)
+{
+	return bytes_cmp(((const struct first_change *)a)->key,
+			 ((const struct first_change *)b)->key);
+}
+
+/* Both are in the order of keys: those with later changes, and the present ones. */
+static struct err *merge_keys(struct timeline *t, const struct changed_keys *changed,
+			      sqlite3_stmt *live, bool (*take)(void *data, struct store_kv *kv),
+			      void *data)
+{
+	bool has_live;
+
 	TRY(sql_step(&t->sql, live, &has_live));
-	while (has_changed || has_live) {
-		int order = has_changed ? -1 : 1;
-		struct store_kv *kv;
+	for (size_t i = 0; i < changed->count || has_live;) {
+		int order = i < changed->count ? -1 : 1;
+		struct store_kv *kv = NULL;
 
-		if (has_changed && has_live)
-			order = bytes_cmp(sql_column_bytes(changed, 0), sql_column_bytes(live, 0));
-		TRY(timeline_value(t, sql_column_bytes(order <= 0 ? changed : live, 0),
-				   order <= 0 ? sqlite3_column_int64(changed, 1) : 0, &kv));
+		if (i < changed->count && has_live)
+			order = bytes_cmp(changed->items[i].key, sql_column_bytes(live, 0));
+		if (order > 0)
+			TRY(read_live_value(t, sql_column_bytes(live, 0), &kv));
+		else if (changed->items[i].id != 0)
+			TRY(timeline_value(t, changed->items[i].key, changed->items[i].id, &kv));
 		if (kv != NULL && !take(data, kv))
 			break;
-		if (order <= 0)
-			TRY(sql_step(&t->sql, changed, &has_changed));
+		i += order <= 0;
 		if (order >= 0)
 			TRY(sql_step(&t->sql, live, &has_live));
 	}
@@ -183,56 +242,51 @@ static struct err *merge_keys(struct timeline *t, sqlite3_stmt *changed, sqlite3
 struct err *timeline_range(struct timeline *t, struct timeline_keys keys, int64_t revision,
 			   bool (*take)(void *data, struct store_kv *kv), void *data)
 {
-	sqlite3_stmt *changed, *live;
-	int64_t id;
+	struct changed_keys changed = { 0 };
+	sqlite3_stmt *live;
+	struct err *e;
 
 	if (revision < t->span.first_revision)
 		return refuse_too_old(t);
 	if (revision > t->span.last_revision)
 		return err_new(ERR_FUTURE_REVISION, "the newest revision is %lld",
 			       (long long)t->span.last_revision);
-	TRY(find_id_behind(t, revision, &id));
-	TRY(select_keys(t, SQL_TIMELINE_KEYS, keys, &changed));
-	sqlite3_bind_int64(changed, 3, id);
-	TRY(select_keys(t, SQL_TIMELINE_LIVE_KEYS, keys, &live));
-	return merge_keys(t, changed, live, take, data);
-}
-
-/* 0 for no row and for NULL. */
-static struct err *select_number(struct timeline *t, const char *text, int64_t *ret)
-{
-	sqlite3_stmt *stmt;
-	int rc = sqlite3_prepare_v2(t->sql.db, text, -1, &stmt, NULL);
-	struct err *e;
-	bool row;
-
-	if (rc != SQLITE_OK)
-		return sql_err(t->sql.db, rc, "read the timeline");
-	e = sql_step(&t->sql, stmt, &row);
-	*ret = row ? sqlite3_column_int64(stmt, 0) : 0;
-	sqlite3_finalize(stmt);
+	TRY(sql_get(&t->sql, SQL_TIMELINE_LIVE_KEYS, &live));
+	sql_bind_bytes(live, 1, keys.low);
+	sql_bind_bytes(live, 2, keys.high);
+	e = timeline_walk(t, &(struct timeline_walk){ keys, revision + 1, .visit = note_key,
+						      .data = &changed });
+	map_deinit(&changed.seen);
+	if (changed.count > 0)
+		qsort(changed.items, changed.count, sizeof(*changed.items), compare_changes);
+	if (e == NULL)
+		e = merge_keys(t, &changed, live, take, data);
+	free(changed.items);
+	arena_deinit(&changed.arena);
 	return e;
 }
+
+/* ---- the view ---- */
 
 static struct err *begin_view(struct timeline *t)
 {
 	struct timeline_span *span = &t->span;
-	int64_t oldest_ms = 0;
+	const struct timeline_entry *oldest;
 
 	TRY(sql_exec(&t->sql, "PRAGMA cache_size = -256; PRAGMA temp_store = MEMORY; PRAGMA "
 			      "query_only = ON; BEGIN"));
-	TRY(select_number(t, "SELECT revision FROM meta WHERE id = 2 AND " TIMELINE_IS_CURRENT,
-			  &span->last_revision));
+	TRY(history_timeline_mark(&t->sql, &t->mark, &span->last_revision));
 	if (span->last_revision == 0)
 		return err_new(
 			ERR_COMPACTED,
 			"this master has no history yet, or has dropped it for lack of disk space");
-	TRY(select_number(t, "SELECT revision FROM timeline_span", &span->first_revision));
-	TRY(select_number(t, "SELECT time_ms FROM timeline_span", &span->first_ms));
-	TRY(select_number(t, "SELECT time_ms FROM timeline ORDER BY id LIMIT 1", &oldest_ms));
-	if (oldest_ms != 0) /* A member that replays the log has changes from before its start. */
-		span->first_ms = min(span->first_ms, oldest_ms);
-	return select_number(t, "SELECT max(id) FROM timeline", &t->last_id);
+	span->first_revision = t->mark.bounds.first_revision;
+	span->first_ms = t->mark.bounds.first_ms;
+	TRY(find_entry(t, &t->walked, t->mark.bounds.removed_id + 1, &oldest));
+	/* A member that replays the log has changes from before its start. */
+	if (oldest != NULL && oldest->change.origin.time_ms != 0)
+		span->first_ms = min(span->first_ms, oldest->change.origin.time_ms);
+	return NULL;
 }
 
 struct err *history_timeline_read(struct history *h, struct store_timeline_read *r)
@@ -244,6 +298,8 @@ struct err *history_timeline_read(struct history *h, struct store_timeline_read 
 	e = begin_view(&t);
 	if (e == NULL)
 		e = r->work(r, &t);
+	timeline_chunk_deinit(&t.walked);
+	timeline_chunk_deinit(&t.looked_up);
 	sql_close(&t.sql, true);
 	return e;
 }

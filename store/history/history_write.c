@@ -145,6 +145,8 @@ struct err *history_write(struct history *h, struct history_batch *b, bool durab
 	if (durable)
 		TRY(sql_exec(&h->sql, "PRAGMA synchronous = FULL"));
 	e = history_rollback(&h->sql, write_all(h, b));
+	if (e != NULL)
+		history_timeline_forget(h);
 	if (durable && e == NULL)
 		e = sql_exec(&h->sql, "PRAGMA synchronous = NORMAL");
 	metric_observe_us(&commit_seconds, system_monotonic_us() - from);
@@ -214,8 +216,10 @@ static struct err *run_job(struct history *h, struct write_job *job)
 {
 	bool synced = false;
 
-	if (job->install != NULL)
+	if (job->install != NULL) {
+		history_timeline_forget(h);
 		return history_install_run(h, job->install);
+	}
 	if (job->pace != h->cache_pace) {
 		TRY(sql_exec(&h->sql, job->pace->set_cache));
 		h->cache_pace = job->pace;

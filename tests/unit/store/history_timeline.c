@@ -188,7 +188,7 @@ TEST(history_timeline, expires_by_age)
 
 TEST(history_timeline, expires_whole_revisions_by_bytes)
 {
-	open_with(120); /* Two rows. */
+	open_with(130); /* Two changes. */
 	put_now("a", "1");
 	put_now("b", "1");
 	write_at(now_ms(), op_delete(&f, "a", "c"));
@@ -196,6 +196,40 @@ TEST(history_timeline, expires_whole_revisions_by_bytes)
 	put_now("c", "1");
 	CHECK_STR(ask_timeline(0, 0), "+c:ann ");
 	CHECK_STR(ask_timeline(3, 0), "COMPACTED");
+	fixture_close(&f);
+}
+
+TEST(history_timeline, keeps_the_newest_states_across_chunks_of_all_sizes)
+{
+	enum { WRITES = 300, BYTES_MAX = 200000 };
+	const char *states[WRITES];
+	scoped_arena a = { 0 };
+	int64_t start, bytes = 0;
+
+	open_with(BYTES_MAX);
+	start = now_ms();
+	for (int i = 0; i < WRITES; i++) {
+		uint64_t dice = hash64_u64(test_seed(), (uint64_t)i);
+		const char *value =
+			arena_printf(&f.arena, "%*d", (int)(dice % (i % 10 == 0 ? 40000 : 900)), i);
+
+		CHECK_INT(write_at(start + i, op_put(&f, "a", value)), i + 2);
+		states[i] = arena_printf(&a, "a=%s ", value);
+		fixture_run(&f, dice % 3 == 0 ? 300 : 0);
+		if (i % 70 == 69)
+			fixture_crash(&f);
+	}
+	for (int i = WRITES - 2; i >= 0; i--) {
+		const char *got = ask_timeline(i + 2, 0);
+
+		bytes += (int64_t)strlen(states[i]) + 56;
+		if (bytes > BYTES_MAX)
+			CHECK_STR(got, "COMPACTED");
+		else if (bytes < BYTES_MAX - BYTES_MAX / 16 || strcmp(got, "COMPACTED") != 0)
+			CHECK_STR(got, states[i]);
+		CHECK_STR(ask_timeline(0, start + i), got);
+	}
+	CHECK(bytes > BYTES_MAX);
 	fixture_close(&f);
 }
 
@@ -245,5 +279,29 @@ TEST(history_timeline, comes_with_a_snapshot_unless_an_earlier_release_went_on_w
 	put_now("a", "3");
 	CHECK_STR(ask_timeline(3, 0), "COMPACTED");
 	CHECK_STR(ask_timeline(4, 0), "a=2 b=1 ");
+	fixture_close(&f);
+}
+
+TEST(history_timeline, a_damaged_chunk_is_refused_and_does_not_end_the_store)
+{
+	struct state_snapshot sn = { .done = on_snapshot };
+	struct sql copy;
+
+	open_with(1 << 20);
+	put_now("a", arena_printf(&f.arena, "%5000d", 1));
+	put_now("a", "2");
+	snprintf(sn.path, sizeof(sn.path), "%s/copy.db", f.dir);
+	state_snapshot_make(f.state, &sn);
+	fixture_run(&f, 10000);
+	CHECK_OK(sql_open(sn.path, NULL, SQLITE_OPEN_READWRITE, &copy));
+	CHECK_OK(sql_exec(&copy, "UPDATE timeline SET changes = substr(changes, 1, 999)"));
+	sql_close(&copy, false);
+	CHECK_INT(fixture_install(f.world, f.state, sn.path, &f.fatals), 0);
+	CHECK_STR(ask_timeline(2, 0), "CORRUPT");
+	fixture_run(&f, 2 * HOUR_MS);
+	put_now("a", "3");
+	CHECK_STR(ask_timeline(0, 0), "COMPACTED");
+	put_now("a", "4");
+	CHECK_STR(ask_timeline(4, 0), "a=3 ");
 	fixture_close(&f);
 }
