@@ -78,7 +78,8 @@ static struct err *save_snapshot(const struct masters *m, struct tls *tls, const
 			e = err_errno(errno, "cannot write '%s'", part);
 			break;
 		}
-		e = fetch_snapshot(&s, m->addresses[i % m->count], m->etcd_port, tls);
+		e = fetch_snapshot(&s, m->addresses[i < m->count ? i : i - m->count], m->etcd_port,
+				   tls);
 		if (e == NULL)
 			break;
 	}
