@@ -334,4 +334,7 @@ void sched_cycle_run(struct cache *cache, struct cycle_search *search, struct po
 	decide_node(&c, random, ret);
 	if (c.devices != NULL)
 		sched_devices_end(&c);
+	/* Otherwise the same nodes would use up the steps for devices in every attempt. */
+	if (ret->full_backoff)
+		search->next_start = (uint32_t)(random % cache->node_count);
 }

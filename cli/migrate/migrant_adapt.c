@@ -57,8 +57,6 @@ static void check_volume_type(struct migrant *m, struct findings *f, const struc
 /* What agent/pod/admit.c and the runtime refuse. */
 static const char *find_missing_feature(const struct value *spec)
 {
-	if (!value_empty(value_get(spec, "resourceClaims")))
-		return "resourceClaims";
 	if (value_is(value_path(spec, "os.name"), "windows"))
 		return "Windows";
 	return NULL;

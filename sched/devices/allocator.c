@@ -274,6 +274,9 @@ static void add_option(struct search *s, struct request *r, uint32_t claim,
 	}
 	if (value_is(value_get(tree, "allocationMode"), "All"))
 		count_all(s, o);
+	/* Each result gets a copy of the tolerations. */
+	sched_search_spend(s, min(o->count, (size_t)DEVICE_CLAIM_RESULTS_MAX) *
+				      value_count(o->tolerations) * OPTION_STEPS);
 }
 
 static size_t fewest_devices(const struct request *r)

@@ -5,7 +5,7 @@
  *
  * libFuzzer: as tests/fuzz/fuzz_jwt.c says, with tests/fuzz/fuzz-cel and corpus/cel.
  */
-#include "api/machinery/cel/cel.h"
+#include "api/machinery/cel/cel_device.h"
 #include "api/machinery/codec/json.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -22,6 +22,28 @@ static struct cel_value evaluate(const struct cel_program *p, struct arena *a,
 	return v;
 }
 
+/* The same text as the selector of a device, whose result is a bool or an error. */
+static void select_device(struct arena *a, struct bytes source)
+{
+	static const char text[] =
+		"{\"attributes\":{\"a\":{\"int\":1},\"e/v\":{\"version\":\"1.2.3\"}},"
+		"\"capacity\":{\"m\":{\"value\":\"1Gi\"}}}";
+	struct cel_run r = { .arena = a, .limit = BUDGET };
+	struct cel_program *p;
+	scoped_err struct err *e = cel_device_compile(a, source, &p);
+	struct value device;
+	struct cel_value v;
+
+	if (e != NULL)
+		return;
+	ASSERT(json_parse(a, BYTES_STR(text), &device) == NULL);
+	cel_program_cost(p);
+	v = cel_device_value(&r, BYTES_STR("d"), &device);
+	v = cel_device_match(p, &r, &v);
+	ASSERT(v.kind == CEL_BOOL || v.kind == CEL_ERROR);
+	cel_program_free(p);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const char text[] = "{\"a\":1,\"b\":\"t\xc3\xa4xt\",\"c\":[3,1,2],\"d\":{\"e\":null,"
@@ -35,6 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	arena_init(&a, 0);
 	ASSERT(json_parse(&a, BYTES_STR(text), &object) == NULL);
+	select_device(&a, BYTES(data, size));
 	e = cel_compile(&a, BYTES(data, size), &self, 1, &p);
 	if (e != NULL) {
 		ASSERT(p == NULL && strncmp(e->message, "ERROR: ", 7) == 0);

@@ -21,6 +21,7 @@ SCRIPT_SUBJECTS = {
     "net/": ["agent/network"],
     "volume/": ["agent/volume", "agent/csi"],
     "install/": ["cli", "daemon"],
+    "ctrl/resource-claims": ["sched"],
     "ctrl/scheduler": ["sched"],
     "ctrl/fencing": ["ctrl", "agent/fencing"],
 }
