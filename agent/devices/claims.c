@@ -95,7 +95,10 @@ static struct err *check_predecessor(const struct holder *h, const char *name, c
 		if (item != NULL && have_same(&h->record, &HOLDER_OF(l)->record, "namespace") &&
 		    !value_is(value_get(item, "uid"), uid))
 			return err_new(ERR_CONFLICT,
-				       "an earlier ResourceClaim %s is still prepared", name);
+				       "old ResourceClaim with same name %s and different UID %.*s "
+				       "still exists",
+				       name, (int)value_bytes(value_get(item, "uid")).len,
+				       (const char *)value_bytes(value_get(item, "uid")).data);
 	}
 	return NULL;
 }

@@ -89,7 +89,6 @@ static struct value make_announcement(struct arena *a, const struct claim_choice
 	return patch;
 }
 
-/* A patch with directives, not an API object. */
 static struct value make_status(struct arena *a, enum claim_step step,
 				const struct claim_choice *choice, const struct claim_pod *pod)
 {
