@@ -131,8 +131,8 @@ static void add_pod(void *data, const struct value *pod, const struct value *sta
 			   : value_is(phase, "Succeeded") || value_is(phase, "Failed"))
 		return;
 	m = message_new(l->a, &lister__pod__descriptor);
-	m->name = value_cstr(l->a, value_path(pod, "metadata.name"));
-	m->ns = value_cstr(l->a, value_path(pod, "metadata.namespace"));
+	m->name = metadata_name(l->a, pod);
+	m->ns = metadata_namespace(l->a, pod);
 	for (size_t i = 0; (spec = requests_container(pod, i)) != NULL; i++)
 		if (!requests_container_ends(pod, i))
 			ADD(l->a, m, containers, describe_container(l->d, l->a, pod, spec));

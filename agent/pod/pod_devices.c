@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "agent/pod/admit.h"
 #include "agent/pod/container_start.h"
@@ -174,11 +175,29 @@ static struct err *expand_directories(struct arena *a, struct value *nodes)
 	return NULL;
 }
 
+/* Plugins rely on containerd creating a directory where nothing is. A plugin's mount is not an API object. */
+static struct err *make_sources(struct arena *a, const struct value *mounts)
+{
+	for (size_t i = 0; i < value_count(mounts); i++) {
+		const char *path = value_cstr(a, value_get(value_at(mounts, i), "hostPath"));
+
+		if (path[0] != '/')
+			return err_new(ERR_INVALID,
+				       "the mount \"%.256s\" of a device plugin is not absolute",
+				       path);
+		if (access(path, F_OK) != 0)
+			TRY(dir_make(path, 0755));
+	}
+	return NULL;
+}
+
 struct err *container_grant_read(struct container_start *s)
 {
 	struct pod_devices *d = s->c->worker->pods->config.devices;
 	struct err *e = expand_directories(&s->a, &s->grant.nodes);
 
+	if (e == NULL)
+		e = make_sources(&s->a, &s->grant.mounts);
 	if (e == NULL && d != NULL)
 		e = d->ops->resolve(d, &s->a, &s->grant.oci);
 	s->runtime_refuses = e != NULL;
