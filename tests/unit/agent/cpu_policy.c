@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The choice of exclusive CPUs, on a machine that is described in files as by sysfs. */
 #include "agent/cpus/cpu_policy.h"
 
 #include "agent/devices/requests.h"

@@ -37,7 +37,7 @@ static void check_message(struct err *e, const char *part)
 
 #define SPEC(edits)                                                                                \
 	"cdiVersion: 1.1.0\r\nkind: a.io/b\r\ndevices: [{name: 0, containerEdits: {" edits "}}]"   \
-											   "\r\n"
+	"\r\n"
 
 static void write_spec(struct arena *a, const char *dir, const char *name, const char *text)
 {
