@@ -457,15 +457,39 @@ static void complete_remove(struct attachment *m)
 		finish_attachment(m, NULL);
 }
 
+/* A plugin of the record may have been uninstalled, or its configuration corrected. False if the
+ * directory has no other one. */
+static bool take_current_conf(struct attachment *m)
+{
+	scoped_err struct err *e = NULL;
+	struct bytes text;
+	bool found = false;
+
+	if (m->attach->config.mode != CNI_MODE_BUILTIN)
+		e = attach_conf_read(m->attach->conf_dir, &m->arena, &found, &text);
+	if (e != NULL || !found || bytes_eq(text, m->record.conf))
+		return false;
+	m->record.conf = text;
+	m->record.result = NULL; /* It may be of another version. */
+	e = cni_conf_parse(&m->arena, text, &m->conf);
+	return e == NULL;
+}
+
 static void on_removed(struct cni_run *run, struct err *err)
 {
 	struct attachment *m = container_of(run, struct attachment, run);
 
 	cni_run_deinit(run);
-	if (err != NULL)
-		finish_attachment(m, err);
-	else
+	if (err == NULL) {
 		complete_remove(m);
+	} else if (take_current_conf(m)) {
+		log_warn("cannot disconnect a pod; trying the current CNI configuration",
+			 LOG_STR("pod", m->request->name), LOG_ERR(err));
+		err_free(err);
+		run_cni(m, CNI_DEL, on_removed);
+	} else {
+		finish_attachment(m, err);
+	}
 }
 
 static void begin_remove(struct attachment *m)
