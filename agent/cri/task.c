@@ -163,7 +163,7 @@ void cri_tasks_cancel(struct cri *c)
 struct blocking_call {
 	struct csi_call call;
 	struct loop *loop;
-	struct loop_post post;
+	struct loop_timer start;
 	struct list calls;
 	struct arena *a;
 	enum cri_method method;
@@ -180,9 +180,9 @@ static void on_blocking_answer(struct csi_call *call, struct bytes packed, const
 	loop_stop(b->loop);
 }
 
-static void on_blocking_start(struct loop_post *post)
+static void on_blocking_start(struct loop_timer *timer)
 {
-	struct blocking_call *b = container_of(post, struct blocking_call, post);
+	struct blocking_call *b = container_of(timer, struct blocking_call, start);
 
 	start_call(b->loop, &b->calls, &b->call, b->method, b->request);
 }
@@ -197,7 +197,9 @@ struct err *cri_ask_now(struct arena *a, const char *socket, enum cri_method met
 				   .request = request };
 
 	list_init(&b.calls);
-	loop_post(b.loop, &b.post, on_blocking_start);
+	/* A post would wait for the end of the turn of the calling loop. */
+	loop_timer_init(&b.start, b.loop, on_blocking_start);
+	loop_timer_start(&b.start, 0);
 	loop_thread_start(b.loop);
 	loop_thread_join(b.loop);
 	loop_free(b.loop);

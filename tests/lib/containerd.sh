@@ -11,7 +11,7 @@ containerd_configure() {
 
 	mkdir -p "$CRI_DIR"/{cni,hosts/{docker.io,registry.k8s.io}}
 	for name in docker.io registry.k8s.io; do
-		echo 'server = "http://127.0.0.1:5999"' >"$CRI_DIR/hosts/$name/hosts.toml"
+		printf '%s\n' 'server = "http://127.0.0.1:5999"' '[host."http://127.0.0.1:5999"]' >"$CRI_DIR/hosts/$name/hosts.toml"
 	done
 	cat >"$CRI_DIR/config.toml" <<-END
 		version = 2
@@ -30,7 +30,7 @@ containerd_configure() {
 		cat >>"$CRI_DIR/config.toml" <<-END
 			[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.$name]
 			runtime_type = "io.containerd.runc.v2"
-			options = { Root = "$CRI_DIR/$name", SystemdCgroup = ${SYSTEMD_CGROUP:-false} }
+			options = { Root = "$CRI_DIR/$name" }
 		END
 	done
 }
@@ -43,7 +43,8 @@ cri_daemon() {
 }
 containerd_start() {
 	: >"$CRI_DIR/containerd.log"
-	cri_daemon containerd containerd --config "$CRI_DIR/config.toml"
+	# With the test's registry as its proxy, it neither looks up nor reaches any other host.
+	cri_daemon containerd env {HTTP,HTTPS}_PROXY=http://127.0.0.1:5999 containerd --config "$CRI_DIR/config.toml"
 	until_ok 20 grep -q "Start streaming server" "$CRI_DIR/containerd.log" || {
 		fail containerd.starts "$(tail -n 3 "$CRI_DIR/containerd.log")"
 		exit 1
