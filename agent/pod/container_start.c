@@ -435,7 +435,7 @@ static void on_files(struct loop_job *job)
 		.sandbox = &s->sandbox,
 		.input = &s->input,
 		.image = s->image.runtime_id,
-		.user_name = s->user.name,
+		.user_name = s->user.name[0] != '\0' ? s->image.user : "",
 		.seccomp_path = s->seccomp_path,
 		.target_id = s->target_id,
 		.attempt = s->restart,

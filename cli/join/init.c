@@ -285,7 +285,7 @@ static struct err *init_machine(struct installation *m, struct init_options *o)
 	struct setup_cluster c;
 
 	TRY(installation_check_whole(m));
-	TRY(setup_external_check(m, &o->setup));
+	TRY(setup_node_options_check(m, &o->setup));
 	if (o->tls_sans->len > 0)
 		TRY(err_wrap(names_parse(&m->arena, buf_bytes(o->tls_sans), &names),
 			     "option '--tls-san'"));

@@ -449,7 +449,7 @@ static struct err *join_machine(struct joiner *j, const struct join_options *o, 
 	struct installation *m = &j->machine;
 
 	TRY(installation_check_whole(m));
-	TRY(setup_external_check(m, &o->setup));
+	TRY(setup_node_options_check(m, &o->setup));
 	if (installation_has(m, INSTALLATION_MASTER) || installation_has(m, INSTALLATION_AGENT)) {
 		TRY(check_repeated(j, o));
 		progress("this machine belongs to a cluster: starting what does not run");

@@ -55,7 +55,7 @@ static struct err *check_runtime(struct installation *m, const struct setup *s)
 }
 
 /* The configuration is not an API object. */
-struct err *setup_external_check(struct installation *m, const struct setup *s)
+struct err *setup_node_options_check(struct installation *m, const struct setup *s)
 {
 	char addresses[2][MACHINE_ADDRESS_MAX];
 	const char *present = NULL;

@@ -44,8 +44,8 @@ void setup_warn_unused(const char *option, const char *given, const char *presen
 struct err *setup_label_node(struct installation *m) MUST_CHECK;
 /* Completes "the node is" after its agent has started. */
 const char *setup_node_state(struct installation *m);
-/* Checks --external-ip before anything is written. */
-struct err *setup_external_check(struct installation *m, const struct setup *s) MUST_CHECK;
+/* Checks --external-ip and --runtime before anything is written. */
+struct err *setup_node_options_check(struct installation *m, const struct setup *s) MUST_CHECK;
 /* Refuses a name that a node cannot have. */
 struct err *setup_name_check(const char *name) MUST_CHECK;
 /* The kubeconfig of the administrator, by the virtual IP or this master. */

@@ -6,7 +6,7 @@
  * arrives at once or in pieces of that length, and no data after the end of a stream.
  */
 #include "agent/server/channels.h"
-#include "agent/server/spdy.h"
+#include "agent/server/relay.h"
 #include "tests/fuzz/fuzz.h"
 
 /* ---- the connection, in place of net/conn (ld --wrap) ---- */
@@ -170,6 +170,31 @@ static bool run_session(uint8_t kind, struct bytes input, size_t piece, struct b
 	return session.closed;
 }
 
+static void read_as_client(struct bytes input, size_t piece, struct buf *out)
+{
+	struct relay_reader reader = { 0 };
+
+	for (size_t at = 0; at < input.len; at += piece) {
+		struct bytes rest = BYTES(input.data + at, min(piece, input.len - at)), part;
+		enum remote_channel channel;
+
+		while (relay_read(&reader, &rest, &channel, &part)) {
+			ASSERT(channel >= REMOTE_STDOUT && channel <= REMOTE_ERROR);
+			buf_add(out, part.data, part.len);
+		}
+	}
+}
+
+/* The same frames may come from the streaming server of a runtime. */
+static void check_relay(struct bytes input, size_t piece)
+{
+	scoped_buf whole = { 0 }, pieces = { 0 };
+
+	read_as_client(input, input.len, &whole);
+	read_as_client(input, piece, &pieces);
+	ASSERT(bytes_eq(buf_bytes(&whole), buf_bytes(&pieces)));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_buf whole = { 0 }, pieces = { 0 };
@@ -179,6 +204,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size < 3)
 		return 0;
 	input = BYTES(data + 2, size - 2);
+	check_relay(input, 1 + data[1] % 32);
 	closed = run_session(data[0], input, input.len, &whole);
 	ASSERT(run_session(data[0], input, 1 + data[1] % 32, &pieces) == closed);
 	/* How much of an invalid WebSocket frame is delivered depends on the pieces. */

@@ -16,6 +16,7 @@ SCRIPT_LIMIT_S = 600
 # The source directories that scripts test, by the beginning of their path in tests/e2e. Without a
 # row it is the directory of the same name.
 SCRIPT_SUBJECTS = {
+    "agent/runtimes": ["agent/cri", "agent/runtime", "agent/pod"],
     "agent/devices": ["agent/devices", "agent/cdi", "agent/cpus"],
     "net/ingress": ["agent/ingress"],
     "net/": ["agent/network"],

@@ -40,3 +40,18 @@ TEST(verdict, only_machines_with_an_agent_are_probed)
 		CHECK_STR(got == NULL ? "" : got, cases[i].want);
 	}
 }
+
+TEST(verdict, an_agent_with_containerd_is_not_taken_for_a_kubelet)
+{
+	static const char text[] =
+		"{\"status\":{\"declaredFeatures\":[\"TripodFencing\"],"
+		"\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"10.0.0.1\"}],"
+		"\"nodeInfo\":{\"bootID\":\"b\",\"containerRuntimeVersion\":\"containerd://2\"},"
+		"\"daemonEndpoints\":{\"kubeletEndpoint\":{\"Port\":10250}}}}";
+	scoped_arena a = { 0 };
+	struct value node;
+
+	CHECK_OK(json_parse(&a, BYTES_STR(text), &node));
+	json_numbers(&node);
+	CHECK(verdict_address(&a, &node) != NULL);
+}
