@@ -387,7 +387,7 @@ static uint64_t netns_inode(const char *path)
 	return stat(path, &st) == 0 ? (uint64_t)st.st_ino : 0;
 }
 
-/* For a pod that the runtime has connected. A CNI result is not an API object. */
+/* For a pod that the runtime has connected. */
 static struct err *record_addresses(struct attachment *m)
 {
 	const struct pod_network_request *r = m->request;
