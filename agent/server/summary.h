@@ -123,7 +123,8 @@ void summary_free(struct summary *s); /* Accepts NULL. */
 
 /* ---- summary_system.c ---- */
 /* For summary_measure: the agent and the monitors, without rates. */
-void summary_measure_processes(struct summary *s, const struct summary *before);
+void summary_measure_processes(struct summary *s, const struct summary *before,
+			       const struct runtime *runtime);
 
 /* ---- summary_text.c ---- */
 /* Writes JSON. only: CPU and memory only (?only_cpu_and_memory=true). */

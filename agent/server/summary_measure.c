@@ -308,9 +308,10 @@ void summary_measure(struct summary *s, const struct summary *before, struct run
 {
 	measure_node(s, before, runtime->image_dir);
 	if (s->system.pods.cgroup != NULL) {
-		summary_measure_processes(s, before);
+		summary_measure_processes(s, before, runtime);
 		compute_rate(s, before, &s->system.agent);
-		compute_rate(s, before, &s->system.monitors);
+		if (s->system.monitors.at_ms != 0)
+			compute_rate(s, before, &s->system.monitors);
 		measure_group(s, before, runtime, &s->system.pods);
 	}
 	for (size_t i = 0; i < s->pod_count; i++) {

@@ -108,11 +108,13 @@ static void measure_monitors(struct summary *s, const struct summary *before)
 	s->system.monitors = make_use(s, "monitors", &sum);
 }
 
-void summary_measure_processes(struct summary *s, const struct summary *before)
+void summary_measure_processes(struct summary *s, const struct summary *before,
+			       const struct runtime *runtime)
 {
 	struct process_use agent = read_process(getpid());
 
 	s->system.started_ms = s->boot_ms + (int64_t)agent.started_ms;
 	s->system.agent = make_use(s, "agent", &agent);
-	measure_monitors(s, before);
+	if (!runtime_is_cri(runtime))
+		measure_monitors(s, before);
 }
