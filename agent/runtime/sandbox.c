@@ -133,7 +133,7 @@ static int spawn_pause(const struct runtime_sandbox *s, int image, int ready, in
 	int rc;
 
 	if (from < 0 || notify < 0)
-		return errno;
+		return EMFILE;
 	if (s->own_users) {
 		scoped_free char *userns = mem_printf("%s/user", s->dir);
 

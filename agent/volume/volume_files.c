@@ -97,8 +97,8 @@ struct err *volume_files_make(struct volume_pod *p)
 		.node = p->all->config.allocatable,
 	};
 
-	p->objects = arena_zalloc(&p->work, max(p->plan.source_count, 1) * sizeof(*p->objects));
-	o.trees = arena_zalloc(&p->work, max(p->plan.source_count, 1) * sizeof(*o.trees));
+	p->objects = arena_zalloc(&p->work, max(p->plan.source_count, 1) * sizeof(struct blob *));
+	o.trees = arena_zalloc(&p->work, max(p->plan.source_count, 1) * sizeof(struct value *));
 	for (size_t i = 0; i < p->plan.source_count; i++)
 		p->objects[i] = source_object(&p->sources[i].user);
 	p->files = arena_zalloc(&p->work, max(p->plan.count, 1) * sizeof(*p->files));

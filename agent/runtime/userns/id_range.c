@@ -30,7 +30,8 @@ static struct err *parse_line(const char *line, struct id_range *ret)
 /* subuid(5). Leaves *ret empty if there is no line. */
 static struct err *find_line(struct bytes text, struct id_range *ret)
 {
-	scoped_free char *copy = mem_strndup(text.len > 0 ? (const char *)text.data : "", text.len);
+	scoped_arena a = { 0 };
+	char *copy = arena_text(&a, text);
 	char *begin = copy + (strncmp(copy, "\xef\xbb\xbf", 3) == 0 ? 3 : 0), *save = NULL;
 
 	for (char *line = strtok_r(begin, "\n", &save); line != NULL;
