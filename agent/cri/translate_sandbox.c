@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Step: a sandbox in the terms of the CRI, and the parts that it shares with containers. */
+#include <limits.h>
+
 #include "agent/cri/translate.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -238,6 +240,10 @@ struct err *cri_sandbox_config(struct arena *a, const struct cri_peer *peer,
 		return err_new(ERR_UNIMPLEMENTED,
 			       "%s does not support user namespaces (hostUsers: false)",
 			       peer->version);
+	if (s->hostname != NULL && strlen(s->hostname) > HOST_NAME_MAX)
+		return err_new(ERR_INVALID,
+			       "the host name %s is too long (%d characters is the max)",
+			       s->hostname, HOST_NAME_MAX);
 	out->metadata = CRI_NEW(a, sandbox_metadata);
 	out->metadata->name = metadata_name(a, s->pod);
 	out->metadata->ns = metadata_namespace(a, s->pod);
