@@ -122,6 +122,8 @@ cli_libcli_a_SOURCES = \
 	cli/status.c \
 	cli/rpc.c \
 	cli/rpc.h \
+	cli/settings.c \
+	cli/settings.h \
 	cli/status.h \
 	cli/up/cluster.c \
 	cli/up/cluster.h \

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/release.h"
+#include "cli/settings.h"
 #include "cli/verb.h"
 #include "daemon/config/config_reader.h"
 #include "daemon/version.h"
@@ -39,6 +40,7 @@ static const struct {
 	{ &verb_upgrade, NULL },
 	{ &verb_certs, NULL },
 	{ &verb_names, NULL },
+	{ &verb_settings, NULL },
 	{ &verb_address, NULL },
 	{ &verb_backup, NULL },
 	{ &verb_restore, NULL },

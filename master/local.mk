@@ -95,6 +95,8 @@ master_libmaster_a_SOURCES = \
 	master/peer_addresses.h \
 	master/servers.c \
 	master/servers.h \
+	master/settings/follower.c \
+	master/settings/follower.h \
 	master/vip.c \
 	master/vip.h \
 	master/vip_link.c \

@@ -44,6 +44,7 @@
 #include "master/names.h"
 #include "master/peer_addresses.h"
 #include "master/servers.h"
+#include "master/settings/follower.h"
 #include "master/vip.h"
 #include "master/watchdog.h"
 #include "master/witness/witness_daemon.h"
@@ -62,7 +63,7 @@ struct master {
 	struct custom_kinds *kinds;
 	struct aggregate_documents *aggregated;
 	struct old_certificates *old_certificates, *old_etcd_certificates;
-	struct audit_log *audit; /* NULL: none. */
+	struct audit_log *audit;
 	/* NULL with storeOnly (a separate kube-apiserver is used), and after closing. */
 	struct bootstrap *bootstrap;
 	struct control *control; /* NULL with storeOnly. */
@@ -73,6 +74,7 @@ struct master {
 	struct master_certificates certificates;
 	struct master_keys keys;
 	struct master_names names;
+	struct master_settings settings;
 	struct master_peers peers;
 	struct backup_schedule *backups;
 	struct master_servers *servers;
@@ -124,6 +126,8 @@ static void on_status(void *data)
 
 	store_status_get(m->store, &st);
 	check_settings(m, &st);
+	if (st.ready && m->settings.login.unknown)
+		daemon_wake();
 	if (m->vip != NULL)
 		vip_hold(m->vip, st.ready && st.role == STORE_LEADER);
 	/* A new cluster is not ready before its namespaces and roles exist. */
@@ -309,6 +313,7 @@ static struct err *open_servers(struct master *m)
 		.kinds = m->kinds,
 		.aggregated = m->aggregated,
 		.audit = m->audit,
+		.login = &m->settings.login,
 		.old_certificates = m->old_certificates,
 		.old_etcd_certificates = m->old_etcd_certificates,
 		.join = &m->authority.join,
@@ -364,12 +369,12 @@ static struct err *open_all(struct master *m, const char *config_path)
 	m->old_certificates = old_certificates_new();
 	m->old_etcd_certificates = old_certificates_new();
 	m->aggregated = aggregate_documents_new();
-	if (c->audit.policy != NULL)
-		TRY(audit_log_open(&c->audit, &m->audit));
+	TRY(audit_log_open(&c->audit, &m->audit));
 	TRY(open_store(m));
 	TRY(master_peers_start(&m->peers, m->store, c, config_path));
 	store_broadcast_watch(m->store, on_broadcast, m);
 	TRY(open_auth(m));
+	master_settings_start(&m->settings, m->store, m->auth_loop, c, m->audit);
 	TRY(open_control(m));
 	follow_keys(m);
 	master_names_start(&m->names, m->store, m->auth_loop, &m->certificates);
@@ -404,6 +409,7 @@ static void on_close_auth(struct loop_post *post)
 	memory_trim_stop(&m->memory_trim);
 	master_keys_stop(&m->keys);
 	master_names_stop(&m->names);
+	master_settings_stop(&m->settings);
 	auth_close(m->auth);
 	sem_post(&m->closed);
 }
@@ -465,6 +471,7 @@ static void close_all(struct master *m)
 	if (has_other_masters(m))
 		transfer_leadership(m);
 	control_close(m->control);
+	fetcher_stop(&m->settings.login.fetcher);
 	master_servers_close(m->servers);
 	backup_schedule_stop(m->backups);
 	loop_post(m->store_loop, &m->close_post, on_close_control);
@@ -489,6 +496,7 @@ static void close_all(struct master *m)
 	old_certificates_free(m->old_certificates);
 	old_certificates_free(m->old_etcd_certificates);
 	aggregate_documents_free(m->aggregated);
+	master_settings_deinit(&m->settings);
 	audit_log_close(m->audit);
 	master_certificates_deinit(&m->certificates);
 }
@@ -514,6 +522,7 @@ static void on_wake(void *data)
 {
 	struct master *m = data;
 
+	master_settings_update(&m->settings);
 	master_keys_update(&m->keys);
 	master_names_update(&m->names);
 	master_peers_save(&m->peers);
@@ -524,6 +533,7 @@ static void on_minute(void *data)
 	struct master *m = data;
 
 	master_keys_update(&m->keys); /* Again after an error. */
+	master_settings_update(&m->settings);
 	master_names_update(&m->names);
 	master_peers_save(&m->peers);
 	master_certificates_renew(&m->certificates, m->store);

@@ -50,6 +50,7 @@ static struct api_server_config get_common_config(const struct master_servers_co
 					   .front_proxy_key = c->certificates->front_proxy_key,
 					   .aggregated = c->aggregated,
 					   .audit = c->audit,
+					   .login = c->login,
 					   .cluster = c->config->cluster,
 					   .version = tripod_version,
 					   .kubernetes_version = KUBERNETES_VERSION };

@@ -25,6 +25,7 @@ struct master_servers_config {
 	struct custom_kinds *kinds;
 	struct aggregate_documents *aggregated;
 	struct audit_log *audit; /* NULL: none. */
+	struct login *login;
 	struct old_certificates *old_certificates, *old_etcd_certificates;
 	const struct join_authority *join;
 	const struct server_keys *keys;

@@ -47,6 +47,7 @@ net_libnet_a_SOURCES = \
 	net/tls/tls_clients.c \
 	net/tls/tls_clients.h \
 	net/tls/tls_identity.c \
+	net/tls/tls_identity.h \
 	net/tls/tls_openssl.h \
 	net/tls/tls_peer.c \
 	net/tls/tls_session.c \

@@ -8,6 +8,7 @@ import { showCreate } from "./editor.js";
 import { showList } from "./list.js";
 import { showObject } from "./object.js";
 import { loadStatus, showOverview } from "./overview.js";
+import { beginLogin, findProvider, finishLogin } from "./provider.js";
 import { showTimeline } from "./timeline.js";
 
 const menu = [
@@ -164,6 +165,19 @@ function showLogin(message) {
 	h("button", { className: "primary" }, "Log in"),
 	h("p", { className: "dim" }, "kubectl create token NAME prints one for a service account. With a client certificate in the browser no token is needed.")));
 	token.focus();
+	findProvider().then((provider) => {
+		const onclick = () => beginLogin(provider).catch((e) => { problem.textContent = e.message; });
+
+		if (provider) token.parentNode.before(h("button", { type: "button", className: "primary", onclick }, `Log in with ${new URL(provider.issuer).hostname}`));
+	}).catch(() => {});
+}
+
+async function openPage() {
+	let problem = "";
+	const token = await finishLogin().catch((e) => { problem = e.message; });
+
+	if (token) setToken(token);
+	if (!await start()) showLogin(token ? "The masters do not accept the provider's token." : problem);
 }
 
 async function start() {
@@ -206,4 +220,4 @@ addEventListener("keydown", (event) => {
 	}
 });
 if (localStorage.getItem("theme")) document.documentElement.dataset.theme = localStorage.getItem("theme");
-start().then((known) => { if (!known) showLogin(); }).catch((e) => replace(document.body, h("p", { className: "card login" }, e.message)));
+openPage().catch((e) => replace(document.body, h("p", { className: "card login" }, e.message)));

@@ -9,9 +9,14 @@
 
 #define GATES_MAX 32
 
-static bool versions_off[256]; /* By package. */
-static const char *gates_off[GATES_MAX];
-static size_t gates_off_count;
+static _Atomic bool versions_off[256]; /* By package. */
+static _Atomic uint64_t versions_state;
+/* A gate that was ever off keeps its place, so that readers need no lock. */
+static struct {
+	const char *name;
+	_Atomic bool off;
+} gates_off[GATES_MAX];
+static _Atomic size_t gates_off_count;
 
 /* ---- versions ---- */
 
@@ -53,9 +58,16 @@ struct err *api_version_set(const char *name, bool on, bool apply)
 	if (!on && group[0] == '\0')
 		return err_new(ERR_BAD_REQUEST, "'%s' cannot be turned off", name);
 	ASSERT(package < ARRAY_SIZE(versions_off));
-	if (apply)
+	if (apply) {
 		versions_off[package] = !on;
+		versions_state++;
+	}
 	return NULL;
+}
+
+uint64_t api_versions_state(void)
+{
+	return versions_state;
 }
 
 bool api_version_is_off(const char *group, const char *version)
@@ -102,6 +114,20 @@ static const struct schema_field *find_gate(const char *name)
 	return found;
 }
 
+static void switch_gate(const char *name, bool off)
+{
+	size_t i = 0;
+
+	while (i < gates_off_count && strcmp(gates_off[i].name, name) != 0)
+		i++;
+	if (i == gates_off_count && off) {
+		gates_off[i].name = name;
+		gates_off_count++;
+	}
+	if (i < gates_off_count)
+		gates_off[i].off = off;
+}
+
 struct err *feature_gate_set(const char *name, bool on, bool apply)
 {
 	const struct schema *s = &schema_builtin;
@@ -114,14 +140,16 @@ struct err *feature_gate_set(const char *name, bool on, bool apply)
 	if (on && !is_on)
 		return err_new(ERR_BAD_REQUEST, "the feature %s does not exist in this version",
 			       name);
+	if (on && apply)
+		switch_gate(read_gate(f), false);
 	if (on || !is_on)
 		return NULL;
 	if (strncmp(state, "beta", 4) != 0 || schema_string(s, s->extras[f->extra].gate)[0] == '~')
 		return err_new(ERR_BAD_REQUEST, "the feature %s can no longer be turned off", name);
 	if (gates_off_count == GATES_MAX)
 		return err_new(ERR_TOO_LARGE, "more than %d feature gates are off", GATES_MAX);
-	if (apply && !feature_gate_is_off(name))
-		gates_off[gates_off_count++] = read_gate(f);
+	if (apply)
+		switch_gate(read_gate(f), true);
 	return NULL;
 }
 
@@ -133,8 +161,8 @@ bool feature_gate_any_off(void)
 bool feature_gate_is_off(const char *name)
 {
 	for (size_t i = 0; i < gates_off_count; i++) {
-		if (strcmp(gates_off[i], name) == 0)
-			return true;
+		if (strcmp(gates_off[i].name, name) == 0)
+			return gates_off[i].off;
 	}
 	return false;
 }

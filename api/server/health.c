@@ -17,6 +17,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
+#include "api/server/login/login.h"
 #include "api/server/query.h"
 #include "api/server/server_impl.h"
 #include "base/architecture.h"
@@ -63,6 +64,8 @@ static bool check_space(const struct api_server *s, const struct store_status *s
 
 static bool check_roles(const struct api_server *s, const struct store_status *st)
 {
+	if (s->config.login != NULL && s->config.login->unknown)
+		return false;
 	return s->config.auth == NULL || auth_has_roles(s->config.auth);
 }
 

@@ -44,6 +44,7 @@ api_server_librest_a_SOURCES = \
 	api/server/audit/policy.c \
 	api/server/audit/policy.h \
 	api/server/audit/record.c \
+	api/server/audit/replace.h \
 	api/server/audit/record.h \
 	api/server/audit/target.c \
 	api/server/audit/webhook.c \
@@ -86,6 +87,14 @@ api_server_librest_a_SOURCES = \
 	api/server/dashboard/dashboard.h \
 	api/server/dashboard/dashboard_history.c \
 	api/server/dashboard/dashboard_origin.c \
+	api/server/login/gate.c \
+	api/server/settings/audit.c \
+	api/server/settings/endpoint.c \
+	api/server/settings/features.c \
+	api/server/settings/load.c \
+	api/server/settings/rows.h \
+	api/server/settings/table.c \
+	api/server/settings/table.h \
 	api/server/dashboard/dashboard_state.c \
 	api/server/health.c \
 	api/server/verbs/get.c \
@@ -350,7 +359,6 @@ api_server_libstrategy_a_SOURCES = \
 	api/server/strategy/apps/workload.c \
 	api/server/strategy/apps/workload.h \
 	api/server/verbs/validate.c \
-	api/server/webhook/url.c \
 	api/server/webhook/url.h
 $(api_server_libstrategy_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
@@ -447,7 +455,7 @@ $(tests_unit_api_server_check_api_list_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 # ---- authentication, authorization, reviews, bootstrap objects. Linked after librest.a. ----
 noinst_LIBRARIES += api/server/libauth.a
-api_server_libauth_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+api_server_libauth_a_CPPFLAGS = $(AM_CPPFLAGS) $(LLHTTP_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 api_server_libauth_a_SOURCES = \
 	api/server/admission/certificates.c \
 	api/server/auth/auth.c \
@@ -463,6 +471,7 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/authn_impersonate.c \
 	api/server/auth/authn_bootstrap.c \
 	api/server/auth/authn_token.c \
+	api/server/auth/authn_token.h \
 	api/server/auth/authn_user.c \
 	api/server/auth/authz.c \
 	api/server/auth/authz_node.c \
@@ -495,6 +504,25 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/token_discovery.c \
 	api/server/auth/token_jwt.c \
 	api/server/auth/token_sign.c
+api_server_libauth_a_SOURCES += \
+	api/server/login/attempt.h \
+	api/server/login/authentication_config.c \
+	api/server/login/authorization_config.c \
+	api/server/login/authorizers.c \
+	api/server/login/document.c \
+	api/server/login/document.h \
+	api/server/login/expression.c \
+	api/server/login/fetch.c \
+	api/server/login/fetch.h \
+	api/server/login/id_token.c \
+	api/server/login/id_token.h \
+	api/server/login/login.c \
+	api/server/login/login.h \
+	api/server/login/remote.c \
+	api/server/login/remote.h \
+	api/server/login/signature.c \
+	api/server/login/tokens.c \
+	api/server/webhook/url.c
 nodist_api_server_libauth_a_SOURCES = api/server/out/bootstrap_data.c
 
 # Bootstrap objects of a new cluster, one JSON object on each line, in the order of their creation.
@@ -544,8 +572,10 @@ tests_unit_api_server_check_api_auth_SOURCES = \
 	tests/unit/api_server/auth_rbac.c \
 	tests/unit/api_server/auth_review.c \
 	tests/unit/api_server/auth_token.c \
+	tests/unit/api_server/login.c \
 	tests/unit/api_server/flow.c \
 	tests/unit/api_server/request_info.c
+tests_unit_api_server_check_api_auth_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=conn_peer,--wrap=fetcher_submit
 tests_unit_api_server_check_api_auth_LDADD = tests/lib/libtest.a api/server/libauth.a api/server/libstrategy.a \
 	api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)

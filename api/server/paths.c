@@ -14,9 +14,11 @@
 #include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/documents.h"
+#include "api/server/login/login.h"
 #include "api/server/negotiate.h"
 #include "api/server/proxy/image_relay.h"
 #include "api/server/server_impl.h"
+#include "api/server/settings/table.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/request_metrics.h"
 #include "base/metrics.h"
@@ -244,7 +246,8 @@ static bool serve_current(struct api_request *r, const struct document_source *s
 
 	current.server = r->server;
 	current.state = custom_kinds_state(api_store(r->server)) ^
-			aggregate_documents_state(r->server->config.aggregated) << 40;
+			aggregate_documents_state(r->server->config.aggregated) << 40 ^
+			api_versions_state() << 52;
 	return document_serve(r, &current);
 }
 
@@ -447,7 +450,8 @@ static bool serve_issuer(struct api_request *r)
 	struct api_auth *auth = auth_of(r->server);
 
 	if (strcmp(r->at.path, OPENID_CONFIGURATION_PATH) == 0)
-		respond_bytes(r, 200, "application/json", auth_openid_configuration(auth, r->a));
+		respond_bytes(r, 200, "application/json",
+			      login_openid_configuration(r->server, r->a));
 	else if (strcmp(r->at.path, OPENID_KEYS_PATH) == 0)
 		respond_bytes(r, 200, OPENID_KEYS_TYPE, auth_openid_keys(auth, r->a));
 	else
@@ -471,6 +475,10 @@ bool api_non_resource_serve(struct api_request *r)
 
 	if (n > 0 && n <= 6 && (strcmp(parts[0], "api") == 0 || strcmp(parts[0], "apis") == 0))
 		return serve_discovery(r, parts, n);
+	if (strcmp(r->at.path, CLUSTER_SETTINGS_PATH) == 0) {
+		cluster_settings_serve(r);
+		return true;
+	}
 	if (n == 1 && strcmp(r->at.verb, "get") != 0 && strcmp(parts[0], "version") == 0) {
 		respond_error(r, api_no_such_method());
 		return true;

@@ -21,6 +21,7 @@
 #include "api/server/custom_kinds.h"
 #include "api/server/flow.h"
 #include "api/server/local.h"
+#include "api/server/login/login.h"
 #include "api/server/long_request.h"
 #include "api/server/negotiate.h"
 #include "api/server/options.h"
@@ -613,7 +614,7 @@ static void route_request(struct api_request *r, struct err *refusal, struct err
 		respond_error(r, e);
 }
 
-static void on_node_graph(struct api_request *r)
+static void authorize_again(struct api_request *r)
 {
 	struct err *unacceptable, *refusal;
 
@@ -636,7 +637,10 @@ static void start_request(struct api_request *r)
 
 	if (refusal == NULL) {
 		refusal = api_check_authorized(r);
-		r->finding = refusal != NULL && auth_node_graph_wait(r, on_node_graph);
+		r->finding =
+			refusal != NULL && (auth_node_graph_wait(r, authorize_again) ||
+					    (api_local_of(r) != NULL &&
+					     login_await_decision(r, refusal, authorize_again)));
 		if (r->finding) {
 			err_free(refusal);
 			err_free(unacceptable);

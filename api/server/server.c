@@ -10,6 +10,7 @@
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
+#include "api/server/login/login.h"
 #include "api/server/verbs/event_cache.h"
 #include "api/server/verbs/list_pieces.h"
 #include "api/server/verbs/pod_index.h"
@@ -76,6 +77,14 @@ static void set_audit_id(struct http_exchange *x)
 	http_add_header(x, "audit-id", id);
 }
 
+static void serve_client(struct api_server *s, struct http_exchange *x)
+{
+	if (grpc_is_call(x))
+		serve_call(s, x);
+	else if (!dashboard_serve(s, x) && !tunnel_service_serve(s, x))
+		api_request_begin(s, x);
+}
+
 static void on_request(void *data, struct http_exchange *x)
 {
 	struct api_server *s = data;
@@ -84,11 +93,8 @@ static void on_request(void *data, struct http_exchange *x)
 		set_audit_id(x);
 	if (x->conn == NULL)
 		api_request_begin(s, x);
-	else if (grpc_is_call(x))
-		serve_call(s, x);
-	else if (!api_health_serve(s, x) && !dashboard_allow_masters(s, x) &&
-		 !dashboard_serve(s, x) && !tunnel_service_serve(s, x))
-		api_request_begin(s, x);
+	else if (grpc_is_call(x) || (!api_health_serve(s, x) && !dashboard_allow_masters(s, x)))
+		login_gate(s, x, serve_client);
 }
 
 /* Aggregated API servers have limits of their own. */

@@ -56,6 +56,8 @@ struct api_server_config {
 	struct aggregate_documents *aggregated;
 	/* The audit log, the same for all servers of a process; NULL: none. */
 	struct audit_log *audit;
+	/* The settings of login (login/login.h); NULL: none apply, as for controllers. */
+	struct login *login;
 	bool local_only; /* No listener: all requests come from inside the process (local.h). */
 	struct address address;
 	struct address also[HTTP_ALSO_MAX]; /* Further addresses; "" = none. */

@@ -310,7 +310,7 @@ static struct err *write_files(struct joiner *j, const Tripod__V1__AdmitReply *r
 	}
 	for (size_t i = 0; i < r->n_other_key; i++)
 		progress("warning: the other master has the key '%s', which this one does not get: "
-			 "add it to %s and restart the master",
+			 "add it to %s and restart the master, or see 'tripod settings'",
 			 r->other_key[i], installation_config(m, "master.json"));
 	return setup_write_configs(m, &j->setup, &c);
 }

@@ -26,6 +26,7 @@
 #include <openssl/pem.h>
 
 #include "base/release.h"
+#include "net/tls/tls_identity.h"
 #include "net/tls/tls_openssl.h"
 
 struct tls {
@@ -423,6 +424,21 @@ struct err *tls_open(const struct tls_config *config, struct tls **ret_tls)
 	}
 	*ret_tls = tls;
 	return NULL;
+}
+
+struct err *tls_open_as(const struct tls_config *config, struct bytes cert, struct bytes key,
+			struct tls **ret)
+{
+	struct tls *tls;
+	struct err *e;
+
+	TRY(tls_open(config, &tls));
+	e = tls_identity_use(tls->context, cert, key);
+	if (e != NULL)
+		tls_unref(tls);
+	else
+		*ret = tls;
+	return e;
 }
 
 struct err *tls_reload(struct tls *tls)

@@ -8,6 +8,7 @@
  */
 #include <openssl/pem.h>
 
+#include "net/tls/tls_identity.h"
 #include "net/tls/tls_openssl.h"
 
 static struct err *read_key(struct bytes pem, EVP_PKEY **ret)
@@ -20,9 +21,8 @@ static struct err *read_key(struct bytes pem, EVP_PKEY **ret)
 	return *ret != NULL ? NULL : openssl_err(ERR_CORRUPT, "no private key could be read");
 }
 
-static struct err *check_key(STACK_OF(X509) * certs, EVP_PKEY *key)
+static struct err *use_key(SSL_CTX *context, STACK_OF(X509) * certs, EVP_PKEY *key)
 {
-	SSL_CTX *context = SSL_CTX_new(TLS_server_method());
 	struct err *e = NULL;
 
 	ASSERT(context != NULL);
@@ -35,6 +35,14 @@ static struct err *check_key(STACK_OF(X509) * certs, EVP_PKEY *key)
 	if (e == NULL &&
 	    (SSL_CTX_use_PrivateKey(context, key) != 1 || SSL_CTX_check_private_key(context) != 1))
 		e = openssl_err(ERR_INVALID, "the key is not the certificate's");
+	return e;
+}
+
+static struct err *check_key(STACK_OF(X509) * certs, EVP_PKEY *key)
+{
+	SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+	struct err *e = use_key(context, certs, key);
+
 	SSL_CTX_free(context);
 	return e;
 }
@@ -70,6 +78,23 @@ struct err *tls_identity_write(struct bytes cert, struct bytes key, struct buf *
 		e = check_key(certs, pair);
 	if (e == NULL)
 		write_pem(certs, pair, out);
+	sk_X509_pop_free(certs, X509_free);
+	EVP_PKEY_free(pair);
+	return e;
+}
+
+struct err *tls_identity_use(SSL_CTX *context, struct bytes cert, struct bytes key)
+{
+	STACK_OF(X509) *certs = NULL;
+	EVP_PKEY *pair = NULL;
+	struct err *e;
+
+	if (cert.len == 0 || key.len == 0)
+		return err_new(ERR_INVALID, "a certificate and its key must be given together");
+	TRY(openssl_text_certs(cert, "the certificate", &certs));
+	e = read_key(key, &pair);
+	if (e == NULL)
+		e = use_key(context, certs, pair);
 	sk_X509_pop_free(certs, X509_free);
 	EVP_PKEY_free(pair);
 	return e;

@@ -13,6 +13,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-ingress-path \
 	tests/fuzz/fuzz-json \
 	tests/fuzz/fuzz-jwt \
+	tests/fuzz/fuzz-login \
 	tests/fuzz/fuzz-manifest \
 	tests/fuzz/fuzz-node-files \
 	tests/fuzz/fuzz-patch \
@@ -70,6 +71,12 @@ tests_fuzz_fuzz_jwt_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_jwt.c
 tests_fuzz_fuzz_jwt_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_jwt_LDADD = api/server/libauth.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_fuzz_fuzz_jwt_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_login_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
+tests_fuzz_fuzz_login_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_login.c
+tests_fuzz_fuzz_login_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_login_LDADD = api/server/libauth.a api/server/libstrategy.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
+$(tests_fuzz_fuzz_login_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_manifest_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_manifest_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_manifest.c master/manifests/read.c
 tests_fuzz_fuzz_manifest_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

@@ -8,7 +8,7 @@
 #include "api/server/audit/webhook.h"
 
 struct audit_log_config {
-	const char *policy;                  /* File: YAML or JSON. */
+	const char *policy;                  /* File: YAML or JSON. NULL: nothing is recorded. */
 	struct audit_file_config file;       /* Without a path: none. */
 	struct audit_webhook_config webhook; /* Without a kubeconfig: none. */
 };
@@ -19,8 +19,6 @@ struct err *audit_log_open(const struct audit_log_config *config,
 			   struct audit_log **ret) MUST_CHECK;
 /* Writes and sends what is queued. After the API servers have closed. NULL is fine. */
 void audit_log_close(struct audit_log *l);
-/* Does not change. */
-const struct value *audit_log_policy(const struct audit_log *l);
 /* Queues an event, as one line of JSON. Never waits: an event that finds the queue full is lost and
  * counted. Any thread. */
 void audit_log_add(struct audit_log *l, struct bytes event);

@@ -20,6 +20,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/audit/event.h"
 #include "api/server/audit/log.h"
+#include "api/server/audit/replace.h"
 #include "api/server/gzip.h"
 #include "api/server/local.h"
 #include "api/server/server_impl.h"
@@ -254,7 +255,7 @@ void audit_request_begin(struct api_request *r, bool authenticated)
 	 * requests of a client. */
 	if (log == NULL || (local != NULL && (local->relayed || local->api_service != NULL)))
 		return;
-	choice = audit_policy_choose(audit_log_policy(log), &r->user, &r->at);
+	choice = audit_log_choose(log, &r->user, &r->at);
 	if (choice.level == AUDIT_NONE)
 		return;
 	a = ARENA_NEW(&r->arena, struct audit_record);

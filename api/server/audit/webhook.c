@@ -15,6 +15,7 @@
 #include <pthread.h>
 
 #include "api/machinery/codec/yaml.h"
+#include "api/server/login/remote.h"
 #include "api/server/webhook/url.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -280,19 +281,10 @@ void audit_webhook_add(struct audit_webhook *w, struct bytes event)
 
 /* ---- open and close ---- */
 
-static struct err *read_target(struct audit_webhook *w)
+static struct err *split_url(struct audit_webhook *w)
 {
-	static const char *const alpn[] = { "http/1.1", NULL };
-	const char *path = w->config.kubeconfig, *wrong;
-	char *dir = arena_strndup(&w->arena, path, (size_t)(strrchr(path, '/') - path) + 1);
-	struct tls_config tls = { .alpn = alpn };
-	scoped_buf text = { 0 };
-	struct value v;
+	const char *wrong = webhook_url_parse(BYTES_STR(w->target.server), &w->url);
 
-	TRY(file_read(path, FILE_BYTES_MAX, &text));
-	TRY(yaml_parse_config(&w->arena, buf_bytes(&text), &v));
-	TRY(audit_target_read(&w->arena, &v, dir, &w->target));
-	wrong = webhook_url_parse(BYTES_STR(w->target.server), &w->url);
 	if (wrong != NULL || !bytes_eq_str(w->url.scheme, "https"))
 		return err_new(ERR_BAD_REQUEST, "server: must be a URL with https");
 	w->host = arena_text(&w->arena, w->url.host);
@@ -301,6 +293,31 @@ static struct err *read_target(struct audit_webhook *w)
 		arena_printf(&w->arena, "%s%s%s",
 			     w->url.path.len == 0 ? "/" : arena_text(&w->arena, w->url.path),
 			     w->url.query.len == 0 ? "" : "?", arena_text(&w->arena, w->url.query));
+	return NULL;
+}
+
+static struct err *use_connection(struct audit_webhook *w, const struct value *connection)
+{
+	w->target.server = value_cstr(&w->arena, value_get(connection, "server"));
+	if (!value_empty(value_get(connection, "token")))
+		w->target.token = value_cstr(&w->arena, value_get(connection, "token"));
+	TRY(split_url(w));
+	return connection_open_tls(connection, &w->tls);
+}
+
+static struct err *read_target(struct audit_webhook *w)
+{
+	static const char *const alpn[] = { "http/1.1", NULL };
+	const char *path = w->config.kubeconfig;
+	char *dir = arena_strndup(&w->arena, path, (size_t)(strrchr(path, '/') - path) + 1);
+	struct tls_config tls = { .alpn = alpn };
+	scoped_buf text = { 0 };
+	struct value v;
+
+	TRY(file_read(path, FILE_BYTES_MAX, &text));
+	TRY(yaml_parse_config(&w->arena, buf_bytes(&text), &v));
+	TRY(audit_target_read(&w->arena, &v, dir, &w->target));
+	TRY(split_url(w));
 	tls.cert_file = w->target.cert_file;
 	tls.key_file = w->target.key_file;
 	tls.ca_file = w->target.ca_file;
@@ -330,7 +347,7 @@ static void free_webhook(struct audit_webhook *w)
 }
 
 struct err *audit_webhook_open(const struct audit_webhook_config *config,
-			       struct audit_webhook **ret)
+			       const struct value *connection, struct audit_webhook **ret)
 {
 	struct audit_webhook *w = NEW(struct audit_webhook);
 	struct err *e;
@@ -338,10 +355,11 @@ struct err *audit_webhook_open(const struct audit_webhook_config *config,
 	w->config = *config;
 	arena_init(&w->arena, 0);
 	pthread_mutex_init(&w->lock, NULL);
-	e = read_target(w);
+	e = connection != NULL ? use_connection(w, connection)
+			       : err_wrap(read_target(w), "audit webhook '%s'", config->kubeconfig);
 	if (e != NULL) {
 		free_webhook(w);
-		return err_wrap(e, "audit webhook '%s'", config->kubeconfig);
+		return e;
 	}
 	w->loop = loop_new("audit");
 	loop_timer_init(&w->timer, w->loop, on_timer);

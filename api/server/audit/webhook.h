@@ -12,7 +12,9 @@ struct audit_webhook_config {
 };
 
 struct audit_webhook;
+/* `connection`: as for connection_open_tls, in place of the kubeconfig; or NULL. */
 struct err *audit_webhook_open(const struct audit_webhook_config *config,
+			       const struct value *connection,
 			       struct audit_webhook **ret) MUST_CHECK;
 /* Sends what is queued, for at most some seconds. NULL is fine. */
 void audit_webhook_close(struct audit_webhook *w);

@@ -10,6 +10,7 @@
 
 #include "api/server/auth/auth.h"
 #include "api/server/local.h"
+#include "api/server/login/login.h"
 #include "base/encoding.h"
 
 #define CREDENTIAL_ID "authentication.kubernetes.io/credential-id"
@@ -55,9 +56,10 @@ static struct err *authenticate_token(struct api_request *r, struct bytes token)
 
 	if (auth == NULL)
 		return unauthorized_error();
-	e = auth_check_token(auth, r->a, token, auth_audiences(auth), loop_wall_ms(r->loop) / 1000,
-			     &result, &known);
+	e = login_check_token(r, token, (struct rbac_texts){ 0 }, &result, &known);
 	r->token_notes = result.notes;
+	if (e != NULL && e->code == ERR_TOO_MANY_REQUESTS)
+		return e;
 	err_free(e);
 	if (e != NULL || !known)
 		return unauthorized_error();
@@ -95,6 +97,8 @@ static struct err *authenticate_peer(struct api_request *r)
 		auth_note_certificate(r->server, peer, loop_wall_ms(r->loop) / 1000);
 	} else if (token.len > 0) {
 		TRY(authenticate_token(r, token));
+	} else if (!login_allows_anonymous(login_of(r->server), r->at.path)) {
+		return unauthorized_error();
 	} else {
 		r->user.name = "system:anonymous";
 		user_add_group(r->a, &r->user, "system:unauthenticated");
@@ -106,14 +110,28 @@ static struct err *authenticate_peer(struct api_request *r)
 	return NULL;
 }
 
+/* Until then a master could neither audit a user nor ask the webhooks. */
+static struct err *check_settings_known(const struct api_request *r)
+{
+	const struct login *login = login_of(r->server);
+
+	if (login == NULL || !login->unknown || user_in_group(&r->user, "system:masters") ||
+	    user_node_name(&r->user) != NULL)
+		return NULL;
+	return status_new(ERR_UNAVAILABLE, 503, "ServiceUnavailable", 1,
+			  "this master does not have the cluster's settings yet");
+}
+
 struct err *api_authenticate(struct api_request *r)
 {
 	const struct api_local *local = api_local_of(r);
 
 	r->user = (struct user){ .name = "", .uid = "", .extra = value_null() };
 	r->impersonator = (struct user){ .name = NULL, .extra = value_null() };
-	if (local == NULL)
-		return authenticate_peer(r);
+	if (local == NULL) {
+		TRY(authenticate_peer(r));
+		return check_settings_known(r);
+	}
 	copy_local_user(r, local->user);
 	return NULL;
 }

@@ -11,7 +11,7 @@
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
-#include "api/server/auth/auth.h"
+#include "api/server/auth/authn_token.h"
 
 #define EXTRA "authentication.kubernetes.io/"
 #define NOTE  "authentication.k8s.io/"
@@ -171,19 +171,28 @@ static void set_user(struct arena *a, const struct token_claims *c, struct user 
 	}
 }
 
+static bool is_ours(const struct token_issuers *issuers, const struct token_claims *c)
+{
+	for (size_t i = 0; i < issuers->former.count; i++) {
+		if (strcmp(c->issuer, issuers->former.items[i]) == 0)
+			return true;
+	}
+	return c->legacy || strcmp(c->issuer, issuers->current) == 0;
+}
+
 /* Reads the claims of a token signed by us. *ret_ours = false: another issuer's token, or none. */
-static struct err *read_token(struct api_auth *auth, struct arena *a, struct bytes text,
-			      struct token_keys *keys, struct token_claims *ret, bool *ret_ours)
+static struct err *read_token(struct api_auth *auth, const struct token_issuers *issuers,
+			      struct arena *a, struct bytes text, struct token_keys *keys,
+			      struct token_claims *ret, bool *ret_ours)
 {
 	struct token token;
 	struct err *e;
 
 	*ret_ours = true;
-	if (token_cache_find(auth_token_cache(auth), keys, text, a, ret))
+	if (token_cache_find(auth_token_cache(auth), keys, text, a, ret) && is_ours(issuers, ret))
 		return NULL;
 	e = token_parse(a, text, &token);
-	if (e != NULL ||
-	    (!token.claims.legacy && strcmp(token.claims.issuer, auth_issuer(auth)) != 0)) {
+	if (e != NULL || !is_ours(issuers, &token.claims)) {
 		err_free(e);
 		*ret_ours = false;
 		return NULL;
@@ -194,7 +203,8 @@ static struct err *read_token(struct api_auth *auth, struct arena *a, struct byt
 	return NULL;
 }
 
-static struct err *check_service_account_token(struct api_auth *auth, struct arena *a,
+static struct err *check_service_account_token(struct api_auth *auth,
+					       const struct token_issuers *issuers, struct arena *a,
 					       struct bytes text, struct rbac_texts audiences,
 					       int64_t now_s, struct token_result *ret,
 					       bool *ret_known)
@@ -203,12 +213,12 @@ static struct err *check_service_account_token(struct api_auth *auth, struct are
 	struct token_claims claims;
 	struct rbac_texts good_for;
 	bool ours;
-	struct err *e = read_token(auth, a, text, keys, &claims, &ours);
+	struct err *e = read_token(auth, issuers, a, text, keys, &claims, &ours);
 
 	token_keys_unref(keys);
 	if (e != NULL || !ours)
 		return e;
-	good_for = claims.legacy ? auth_audiences(auth)
+	good_for = claims.legacy ? issuers->audiences
 				 : (struct rbac_texts){ claims.audiences, claims.audience_count };
 	ret->audiences = intersect_audiences(a, good_for.items, good_for.count, audiences);
 	if (ret->audiences.count == 0)
@@ -241,15 +251,15 @@ static bool check_bootstrap_token(struct api_auth *auth, struct arena *a, struct
 				     id, secret, now_s, ret);
 }
 
-struct err *auth_check_token(struct api_auth *auth, struct arena *a, struct bytes token,
-			     struct rbac_texts audiences, int64_t now_s, struct token_result *ret,
-			     bool *ret_known)
+struct err *auth_check_token_of(struct api_auth *auth, const struct token_issuers *issuers,
+				struct arena *a, struct bytes token, struct rbac_texts audiences,
+				int64_t now_s, struct token_result *ret, bool *ret_known)
 {
-	struct rbac_texts own = auth_audiences(auth);
+	struct rbac_texts own = issuers->audiences;
 
 	ret->warning = NULL;
 	ret->notes = value_object();
-	TRY(check_service_account_token(auth, a, token, audiences, now_s, ret, ret_known));
+	TRY(check_service_account_token(auth, issuers, a, token, audiences, now_s, ret, ret_known));
 	if (*ret_known)
 		return NULL;
 	/* The others are valid for the API server's own audiences. */
@@ -258,4 +268,14 @@ struct err *auth_check_token(struct api_auth *auth, struct arena *a, struct byte
 		     (check_bootstrap_token(auth, a, token, now_s, &ret->user) ||
 		      auth_token_file_find(auth, token, a, &ret->user));
 	return NULL;
+}
+
+struct err *auth_check_token(struct api_auth *auth, struct arena *a, struct bytes token,
+			     struct rbac_texts audiences, int64_t now_s, struct token_result *ret,
+			     bool *ret_known)
+{
+	const struct token_issuers own = { .current = auth_issuer(auth),
+					   .audiences = auth_audiences(auth) };
+
+	return auth_check_token_of(auth, &own, a, token, audiences, now_s, ret, ret_known);
 }

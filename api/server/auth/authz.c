@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Wiring: authorization. system:masters are allowed everything; nodes are checked by the node
- * authorizer, then all users by RBAC. No authorizer denies: if one does not allow a request, the
- * next one decides (Kubernetes: authorization mode Node,RBAC).
+ * authorizer, then all users by RBAC. Neither denies: if one does not allow a request, the
+ * next one decides (Kubernetes: authorization mode Node,RBAC). For users other than nodes, the
+ * setting authorization may put webhooks before and after RBAC.
  */
 #include "api/machinery/tripod/image_sharing.h"
 #include "api/machinery/tripod/own_names.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
+#include "api/server/login/login.h"
 
 /*
  * Masters of the previous release need the binding of the role tripod:node-network to agents. It
@@ -65,6 +67,8 @@ static enum decision decide_request(struct api_server *s, const struct user *u,
 	rbac = auth_rbac(auth);
 	decision = rbac_decide(rbac, u, at, a, ret_reason == NULL ? NULL : &reason);
 	rbac_snapshot_unref(rbac);
+	if (node == NULL && login_has(login_of(s), LOGIN_AUTHORIZATION))
+		decision = login_authorize(login_of(s), u, at, a, decision, &reason);
 	*ret_outline = follows && decision != DECISION_ALLOW;
 	if (*ret_outline)
 		return DECISION_ALLOW;
@@ -106,6 +110,8 @@ static struct err *check_attributes(struct api_request *r, const struct attribut
 		return NULL;
 	if (ret_reason != NULL)
 		*ret_reason = reason;
+	if (reason == login_unanswered)
+		return login_unanswered_error();
 	return forbidden_error(&r->user, at, reason);
 }
 

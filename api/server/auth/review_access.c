@@ -5,6 +5,7 @@
  */
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
+#include "api/server/login/login.h"
 #include "api/server/strategy/rules.h"
 #include "base/limits.h"
 
@@ -202,6 +203,8 @@ struct err *review_access(struct api_request *r, bool self, bool local)
 	at = read_attributes(r);
 	user = self ? r->user : read_user(r);
 	decision = api_authorize(r->server, &user, &at, r->a, &reason);
+	if (reason == login_unanswered)
+		return login_unanswered_error();
 	value_set(r->a, &status, "allowed", value_bool(decision == DECISION_ALLOW));
 	if (decision == DECISION_DENY)
 		value_set(r->a, &status, "denied", value_bool(true));

@@ -6,6 +6,7 @@
  */
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
+#include "api/server/login/login.h"
 
 struct lists {
 	struct arena *a;
@@ -54,6 +55,8 @@ struct err *review_rules(struct api_request *r)
 	 * cluster-admin. */
 	if (user_node_name(&r->user) != NULL)
 		buf_add_str(&errors, "node authorizer does not support user rule resolution");
+	else if (login_has(login_of(r->server), LOGIN_AUTHORIZATION))
+		buf_add_str(&errors, "webhook authorizer does not support user rule resolution");
 	if (auth != NULL) {
 		struct rbac_snapshot *rbac = auth_rbac(auth);
 		scoped_buf absent = { 0 };
@@ -69,7 +72,9 @@ struct err *review_rules(struct api_request *r)
 	}
 	value_set(r->a, &status, "resourceRules", l.resource);
 	value_set(r->a, &status, "nonResourceRules", l.path);
-	value_set(r->a, &status, "incomplete", value_bool(user_node_name(&r->user) != NULL));
+	value_set(r->a, &status, "incomplete",
+		  value_bool(user_node_name(&r->user) != NULL ||
+			     login_has(login_of(r->server), LOGIN_AUTHORIZATION)));
 	if (errors.len > 0)
 		value_set(r->a, &status, "evaluationError",
 			  value_text(BYTES(arena_dup(r->a, errors.data, errors.len), errors.len)));

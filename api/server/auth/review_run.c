@@ -5,6 +5,7 @@
  */
 #include "api/machinery/defaults.h"
 #include "api/server/admission.h"
+#include "api/server/login/attempt.h"
 #include "api/server/options.h"
 #include "api/server/verbs/ownership.h"
 #include "api/server/respond.h"
@@ -41,10 +42,38 @@ static bool is_token_request(const struct api_request *r)
 	return r->at.subresource[0] != '\0';
 }
 
+static void send_result(struct api_request *r, struct err *e)
+{
+	if (e != NULL)
+		respond_error(r, e);
+	else
+		respond_object(r, 201, r->type, &r->object, 0);
+	request_unref(r);
+}
+
+struct review_attempt {
+	struct api_request *r;
+	struct login_attempt attempt;
+};
+
+static void try_review(struct login_attempt *t)
+{
+	struct api_request *r = container_of(t, struct review_attempt, attempt)->r;
+	struct err *e;
+
+	login_attempt_begin(t);
+	e = is_token_request(r) ? token_request_create(r) : review_create(r);
+	if (login_attempt_wait(t, r->loop, try_review))
+		err_free(e);
+	else
+		send_result(r, e);
+}
+
 /* again: admission has to run; else e is its result. */
 static void continue_request(void *data, bool again, struct err *e)
 {
 	struct api_request *r = data;
+	struct review_attempt *run;
 
 	if (e == NULL && again) {
 		e = is_token_request(r) ? admission_of_subresource(r) : admission_of_review(r);
@@ -54,13 +83,13 @@ static void continue_request(void *data, bool again, struct err *e)
 			return;
 		}
 	}
-	if (e == NULL)
-		e = is_token_request(r) ? token_request_create(r) : review_create(r);
-	if (e != NULL)
-		respond_error(r, e);
-	else
-		respond_object(r, 201, r->type, &r->object, 0);
-	request_unref(r);
+	if (e != NULL) {
+		send_result(r, e);
+		return;
+	}
+	run = ARENA_NEW(r->a, struct review_attempt);
+	run->r = r;
+	try_review(&run->attempt);
 }
 
 void review_run(struct api_request *r)

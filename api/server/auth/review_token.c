@@ -8,6 +8,7 @@
 #include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
+#include "api/server/login/login.h"
 #include "base/rand.h"
 
 #define EXPIRY_MIN_S (10 * 60)
@@ -45,10 +46,9 @@ struct err *review_token(struct api_request *r)
 			       "token is required for TokenReview in authentication");
 	if (auth == NULL)
 		return err_new(ERR_UNAVAILABLE, "authentication is not configured");
-	if (audiences.count == 0)
-		audiences = auth_audiences(auth);
-	e = auth_check_token(auth, r->a, token, audiences, loop_wall_ms(r->loop) / 1000, &result,
-			     &known);
+	e = login_check_token(r, token, audiences, &result, &known);
+	if (e != NULL && e->code == ERR_TOO_MANY_REQUESTS)
+		return e;
 	if (result.warning != NULL)
 		request_warn(r, "%s", result.warning);
 	if (e == NULL && known)
@@ -186,7 +186,7 @@ static const char *format_time(struct arena *a, int64_t seconds)
 /* Are all audiences the API server's own? */
 static bool has_own_audiences(struct api_request *r, struct rbac_texts audiences)
 {
-	struct rbac_texts own = auth_audiences(auth_of(r->server));
+	struct rbac_texts own = login_issuers(r->server, r->a).audiences;
 
 	for (size_t i = 0; i < audiences.count; i++) {
 		bool found = false;
@@ -247,14 +247,14 @@ struct err *token_request_create(struct api_request *r)
 	TRY(check_expiry(r, seconds));
 	audiences = rbac_texts_read(r->a, value_path(&r->object, "spec.audiences"));
 	if (audiences.count == 0)
-		audiences = auth_audiences(auth);
+		audiences = login_issuers(r->server, r->a).audiences;
 	value_set(r->a, value_need_object(r->a, &r->object, "spec"), "audiences",
 		  rbac_texts_value(r->a, audiences));
 	ref = value_path(&r->object, "spec.boundObjectRef");
 	if (ref != NULL)
 		TRY(bind_object(r, ref, &claims));
 	claims.service_account = make_ref(r->a, account);
-	claims.issuer = auth_issuer(auth);
+	claims.issuer = login_issuers(r->server, r->a).current;
 	claims.id = arena_uuid(r->a);
 	claims.audiences = audiences.items;
 	claims.audience_count = audiences.count;

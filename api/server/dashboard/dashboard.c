@@ -4,8 +4,11 @@
  */
 #include "api/server/dashboard/dashboard.h"
 
+#include "api/machinery/codec/json.h"
+#include "api/server/login/login.h"
 #include "api/server/query.h"
 #include "api/server/request.h"
+#include "api/server/webhook/url.h"
 
 #define HEADERS_MAX 10
 
@@ -26,7 +29,18 @@ static const char *content_type(const char *name)
 	return "application/octet-stream";
 }
 
-/* The page may only load its own files, and only connect to the masters. */
+/* The setting is not an API object. */
+static void add_provider(struct api_server *s, struct arena *a, struct buf *sources)
+{
+	const struct value setting = login_copy(s->config.login, LOGIN_DASHBOARD, a);
+	struct bytes issuer = value_bytes(value_get(&setting, "issuer"));
+	struct webhook_url url;
+
+	if (issuer.len > 0 && webhook_url_parse(issuer, &url) == NULL)
+		buf_printf(sources, " https://%s", arena_text(a, url.authority));
+}
+
+/* The page may only load its own files, and only connect to the masters and the OpenID provider. */
 static const char *content_policy(struct api_server *s, struct arena *a)
 {
 	struct store_status st;
@@ -43,6 +57,7 @@ static const char *content_policy(struct api_server *s, struct arena *a)
 		if (host != NULL && strpbrk(host, "; ,'") == NULL)
 			buf_printf(&text, " https%s wss%s", host, host);
 	}
+	add_provider(s, a, &text);
 	return arena_strndup(a, (const char *)text.data, text.len);
 }
 
@@ -99,36 +114,51 @@ static bool check_access(struct api_server *s, struct http_exchange *x, const st
 
 static void serve_status(struct api_server *s, struct http_exchange *x)
 {
-	struct attributes at = ATTRIBUTES_NONE;
 	scoped_buf out = { 0 };
 
-	at.verb = "get";
-	at.path = "/metrics";
-	if (!check_access(s, x, &at))
-		return;
 	dashboard_status_write(s, &out);
 	send_json(x, &out);
 }
 
 static void serve_usage(struct api_server *s, struct http_exchange *x, const struct query *q)
 {
-	struct attributes at = ATTRIBUTES_NONE;
 	scoped_buf out = { 0 };
 
-	at.is_resource = true;
-	at.verb = "list";
-	at.group = "metrics.k8s.io";
-	at.version = "v1beta1";
-	at.resource = "nodes";
-	if (!check_access(s, x, &at))
-		return;
 	dashboard_usage_write(s, query_get(q, "node"), loop_now_ms(x->loop), &out);
 	send_json(x, &out);
+}
+
+static void serve_provider(struct api_server *s, struct http_exchange *x)
+{
+	const struct value setting = login_copy(s->config.login, LOGIN_DASHBOARD, &x->arena);
+	scoped_buf out = { 0 };
+
+	json_write(&out, &setting);
+	send_json(x, &out);
+}
+
+bool dashboard_needs_right(const char *path, struct attributes *at)
+{
+	if (strcmp(path, "/ui") != 0 && strncmp(path, "/ui/", 4) != 0)
+		return true;
+	*at = (struct attributes)ATTRIBUTES_NONE;
+	if (strcmp(path, "/ui/status") == 0) {
+		at->verb = "get";
+		at->path = "/metrics";
+	} else if (strcmp(path, "/ui/usage") == 0) {
+		at->is_resource = true;
+		at->verb = "list";
+		at->group = "metrics.k8s.io";
+		at->version = "v1beta1";
+		at->resource = "nodes";
+	}
+	return at->verb[0] != '\0';
 }
 
 bool dashboard_serve(struct api_server *s, struct http_exchange *x)
 {
 	const char *path, *name;
+	struct attributes right;
 	struct query q;
 
 	if (!bytes_has_prefix(x->path, BYTES_STR("/ui")))
@@ -156,7 +186,11 @@ bool dashboard_serve(struct api_server *s, struct http_exchange *x)
 			return true;
 		}
 	}
-	if (strcmp(name, "status") == 0)
+	if (dashboard_needs_right(path, &right) && !check_access(s, x, &right))
+		return true;
+	if (strcmp(name, "provider") == 0)
+		serve_provider(s, x);
+	else if (strcmp(name, "status") == 0)
 		serve_status(s, x);
 	else if (strcmp(name, "usage") == 0)
 		serve_usage(s, x, &q);

@@ -14,6 +14,9 @@
  */
 bool dashboard_serve(struct api_server *s, struct http_exchange *x);
 
+/* For a path below /ui, replaces *at by the right that it needs. False: none that is known in advance. */
+bool dashboard_needs_right(const char *path, struct attributes *at);
+
 /*
  * Allows pages of another master of this cluster to read the response (the Fetch standard's CORS),
  * so that an open page continues when its own master is down. Answers preflight requests of such

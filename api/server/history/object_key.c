@@ -6,6 +6,7 @@
 #include "api/server/history/object_key.h"
 
 #include "api/machinery/storage_keys.h"
+#include "api/server/settings/table.h"
 
 bool object_name_is(const struct object_name *n, const char *resource)
 {
@@ -28,6 +29,7 @@ static bool holds_own_keys(struct bytes key)
 bool object_key_has_history(struct bytes key)
 {
 	return bytes_has_prefix(key, BYTES_STR(KEYS_ROOT)) &&
+	       !bytes_eq_str(key, CLUSTER_SETTINGS_KEY) &&
 	       !bytes_has_prefix(key, BYTES_STR(KEYS_ROOT "leases/")) &&
 	       !bytes_has_prefix(key, BYTES_STR(KEYS_ROOT "events/")) &&
 	       !bytes_has_prefix(key, BYTES_STR(KEYS_NODE_PORTS)) && !holds_own_keys(key);

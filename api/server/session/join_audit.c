@@ -4,6 +4,7 @@
 
 #include "api/server/audit/event.h"
 #include "api/server/audit/log.h"
+#include "api/server/audit/replace.h"
 #include "api/server/server_impl.h"
 #include "base/address.h"
 #include "base/rand.h"
@@ -46,7 +47,7 @@ void join_audit(struct grpc_call *call, const struct join_outcome *outcome)
 		return;
 	at.verb = "post";
 	at.path = call->method->path;
-	choice = audit_policy_choose(audit_log_policy(s->config.audit), user, &at);
+	choice = audit_log_choose(s->config.audit, user, &at);
 	if (choice.level == AUDIT_NONE || (choice.omitted & AUDIT_COMPLETE) != 0)
 		return;
 	event = (struct audit_event){

@@ -14,6 +14,7 @@
 #include "api/server/audit/record.h"
 #include "api/server/flow.h"
 #include "api/server/history/past.h"
+#include "api/server/login/login.h"
 #include "api/server/server_impl.h"
 
 /* Copies the strings, which a worker thread or a webhook may use after the call has ended. */
@@ -88,21 +89,50 @@ struct err *state_call_authorize(struct api_request *r)
  * As in the REST API, a right for one name allows a list that selects it, and a right within a namespace allows
  * reading that Namespace. The methods then go on with the name as it was sent.
  */
-static struct err *authorize_query(struct api_request *r)
+static void widen_attributes(struct api_request *r)
 {
-	const struct attributes sent = r->at;
 	struct selector *fields = NULL;
-	scoped_err struct err *invalid = selector_parse_fields(r->a, sent.field_selector, &fields);
+	scoped_err struct err *invalid = selector_parse_fields(r->a, r->at.field_selector, &fields);
 	const char *selected = invalid == NULL ? selector_demanded(fields, "metadata.name") : NULL;
-	struct err *e;
 
+	if (r->at.group[0] == '\0' && strcmp(r->at.resource, "namespaces") == 0)
+		r->at.ns = r->at.name;
 	if (selected != NULL)
 		r->at.name = selected;
-	if (sent.group[0] == '\0' && strcmp(sent.resource, "namespaces") == 0)
-		r->at.ns = sent.name;
+}
+
+static void authorize_query(struct api_request *r)
+{
+	struct state_call *c = container_of(r, struct state_call, r);
+	const struct attributes sent = r->at;
+	struct err *e;
+
+	if (c->call == NULL)
+		return;
+	widen_attributes(r);
 	e = state_call_authorize(r);
 	r->at = sent;
-	return e;
+	if (e == NULL)
+		state_find_resource(c);
+	else
+		state_call_fail(c, e);
+}
+
+/* True: authorize_query follows. */
+static bool wait_for_webhooks(struct api_request *r)
+{
+	const struct attributes sent = r->at;
+	scoped_err struct err *e = NULL;
+	bool waits;
+
+	if (!login_has(login_of(r->server), LOGIN_AUTHORIZATION) ||
+	    user_node_name(&r->user) != NULL)
+		return false;
+	widen_attributes(r);
+	e = api_check_authorized(r);
+	waits = login_await_decision(r, e, authorize_query);
+	r->at = sent;
+	return waits;
 }
 
 struct state_call *state_call_new(struct api_server *s, struct http_exchange *x)
@@ -151,12 +181,10 @@ void state_call_begin(struct grpc_call *call, const struct state_query *q)
 	e = state_call_identify(&c->r);
 	if (e == NULL)
 		e = check_query(c);
-	if (e == NULL)
-		e = authorize_query(&c->r);
-	if (e == NULL)
-		state_find_resource(c);
-	else
+	if (e != NULL)
 		state_call_fail(c, e);
+	else if (!wait_for_webhooks(&c->r))
+		authorize_query(&c->r);
 }
 
 struct state_call *state_call_begin_path(struct grpc_call *call)

@@ -25,6 +25,7 @@
 #include "api/server/flow.h"
 #include "api/server/history/origin.h"
 #include "api/server/local.h"
+#include "api/server/login/attempt.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
 #include "base/limits.h"
@@ -43,9 +44,10 @@ struct write_run {
 	struct api_request *r;
 	const struct write *write;
 	const char *key;
-	bool fresh;      /* This round reads behind a barrier. */
-	bool done;       /* Nothing needs to be stored. */
-	size_t warnings; /* Number of warnings before the first round. */
+	struct login_attempt attempt; /* Admission may ask an authorization webhook. */
+	bool fresh;                   /* This round reads behind a barrier. */
+	bool done;                    /* Nothing needs to be stored. */
+	size_t warnings;              /* Number of warnings before the first round. */
 	unsigned rounds;
 	/* The stored object, converted by `definition`; NULL: none. */
 	struct store_kv *converted;
@@ -364,6 +366,11 @@ static void on_owned_version(void *data, struct err *e)
 	prepare_commit(w);
 }
 
+static void on_authorizer_answer(struct login_attempt *t)
+{
+	prepare_commit(container_of(t, struct write_run, attempt));
+}
+
 static void prepare_commit(struct write_run *w)
 {
 	struct api_request *r = w->r;
@@ -373,8 +380,13 @@ static void prepare_commit(struct write_run *w)
 	commit_init(&r->commit);
 	w->done = false;
 	r->awaited_key = NULL;
+	login_attempt_begin(&w->attempt);
 	e = w->write->prepare(r, &w->done);
 	(void)request_count_bytes(r, 0);
+	if (login_attempt_wait(&w->attempt, r->loop, on_authorizer_answer)) {
+		err_free(e);
+		return;
+	}
 	if (conversion_is_first(e)) {
 		conversion_of_first(r, on_owned_version, w);
 		return;

@@ -471,7 +471,9 @@ struct api_request *request_over(struct fixture *f, const struct tls_peer *peer,
 	return r;
 }
 
-const struct tls_peer *conn_peer(const struct conn *conn)
+/* The linker puts it in place of conn_peer. */
+const struct tls_peer *fixture_peer(const struct conn *conn) __asm__("__wrap_conn_peer");
+const struct tls_peer *fixture_peer(const struct conn *conn)
 {
 	return &((const struct fake_exchange *)conn)->peer;
 }
@@ -490,15 +492,6 @@ void request_warn(struct api_request *r, const char *fmt, ...)
 	err_free(e);
 	r->warnings = text;
 	r->warning_count = 1;
-}
-
-struct bytes http_header_get(const struct http_exchange *x, const char *name)
-{
-	for (size_t i = 0; i < x->header_count; i++) {
-		if (bytes_eq_str(x->headers[i].name, name))
-			return x->headers[i].value;
-	}
-	return BYTES(NULL, 0);
 }
 
 void check_err_text(struct err *e, enum err_code code, const char *text, const char *file, int line)

@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: answers of another server by the hash of their question, and the attempts that wait for them.
+ * Equal questions share a call. When the cache is full the oldest answers go. A connection is not an API object.
+ */
+#define LOG_COMPONENT "login"
+#include "api/server/login/remote.h"
+
+#include <openssl/sha.h>
+#include <pthread.h>
+
+#include "api/machinery/codec/json.h"
+#include "api/server/login/attempt.h"
+#include "api/server/webhook/url.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/map.h"
+#include "base/system_clock.h"
+#include "net/http/http.h"
+#include "net/tls/tls_identity.h"
+
+/* Later steps of a request, outside its attempt, still find what it has waited for. */
+#define GRACE_MS     5000
+#define ROUNDS_MAX   256
+#define LOG_PAUSE_MS 10000
+
+struct entry {
+	struct remote *remote;
+	uint8_t key[REMOTE_KEY_BYTES];
+	enum { SETTLED, CALLING } state;
+	struct list link;    /* While SETTLED. */
+	struct list waiters; /* While CALLING. */
+	const char *member;
+	int64_t at_ms; /* Of the last result; 0 = none. */
+	char *body, *error;
+};
+
+struct remote {
+	_Atomic uint32_t refs;
+	struct tls *tls;
+	char *bearer, *host;
+	int64_t next_log_ms;  /* Fetcher's loop. */
+	pthread_mutex_t lock; /* For the rest, and for entries. */
+	struct map entries;
+	struct list settled; /* The oldest first. */
+	size_t settled_bytes, calls;
+};
+
+static _Thread_local struct login_attempt *current;
+
+struct err *connection_open_tls(const struct value *connection, struct tls **ret)
+{
+	static const char *const alpn[] = { "http/1.1", NULL };
+	struct bytes ca = value_bytes(value_get(connection, "ca"));
+	struct bytes certificate = value_bytes(value_get(connection, "certificate"));
+	struct bytes key = value_bytes(value_get(connection, "key"));
+	struct bytes server = value_bytes(value_get(connection, "server"));
+	const struct tls_config config = { .ca_pem = ca, .system_ca = ca.len == 0, .alpn = alpn };
+	struct webhook_url url;
+
+	if (server.len == 0 || !http_target_is_clean(server) ||
+	    webhook_url_parse(server, &url) != NULL || !bytes_eq_str(url.scheme, "https") ||
+	    url.host.len == 0 || url.user.data != NULL)
+		return err_new(ERR_BAD_REQUEST, "server: must be a URL with https, without a user");
+	if (!http_value_is_clean(value_bytes(value_get(connection, "token"))))
+		return err_new(ERR_BAD_REQUEST, "token: has a control character");
+	if (certificate.len == 0 && key.len == 0)
+		return tls_open(&config, ret);
+	return tls_open_as(&config, certificate, key, ret);
+}
+
+struct err *remote_new(const struct value *connection, struct remote **ret)
+{
+	scoped_arena a = { 0 };
+	struct webhook_url url;
+	struct remote *r;
+	struct tls *tls;
+
+	TRY(connection_open_tls(connection, &tls));
+	webhook_url_parse(value_bytes(value_get(connection, "server")), &url);
+	r = NEW(struct remote);
+	r->refs = 1;
+	r->tls = tls;
+	r->bearer = mem_strdup(value_cstr(&a, value_get(connection, "token")));
+	r->host = mem_strdup(arena_text(&a, url.authority));
+	pthread_mutex_init(&r->lock, NULL);
+	list_init(&r->settled);
+	*ret = r;
+	return NULL;
+}
+
+static size_t measure_entry(const struct entry *e)
+{
+	return sizeof(*e) + (e->body != NULL ? strlen(e->body) : 0) +
+	       (e->error != NULL ? strlen(e->error) : 0);
+}
+
+static void shrink_cache(struct remote *r, size_t bytes_max)
+{
+	for (struct list *l = r->settled.next; r->settled_bytes > bytes_max;) {
+		struct entry *e = container_of(l, struct entry, link);
+
+		l = l->next;
+		r->settled_bytes -= measure_entry(e);
+		list_remove(&e->link);
+		map_remove(&r->entries, BYTES(e->key, sizeof(e->key)));
+		free(e->body);
+		free(e->error);
+		free(e);
+	}
+}
+
+void remote_unref(struct remote *r)
+{
+	if (r == NULL || --r->refs > 0)
+		return;
+	shrink_cache(r, 0);
+	map_deinit(&r->entries);
+	pthread_mutex_destroy(&r->lock);
+	tls_unref(r->tls);
+	free(r->bearer);
+	free(r->host);
+	free(r);
+}
+
+/* ---- attempts ---- */
+
+void login_attempt_begin(struct login_attempt *t)
+{
+	t->outer = current;
+	current = t;
+}
+
+static void on_answered(struct loop_post *post)
+{
+	struct login_attempt *t = container_of(post, struct login_attempt, post);
+
+	t->again(t);
+}
+
+bool login_attempt_wait(struct login_attempt *t, struct loop *loop,
+			void (*again)(struct login_attempt *t))
+{
+	struct remote *r = t->awaited;
+	bool waits = r != NULL && again != NULL && t->rounds++ < ROUNDS_MAX;
+
+	current = t->outer;
+	t->awaited = NULL;
+	if (waits) {
+		struct entry *e;
+
+		t->loop = loop;
+		t->again = again;
+		pthread_mutex_lock(&r->lock);
+		e = map_get(&r->entries, BYTES(t->key, sizeof(t->key)));
+		if (e != NULL && e->state == CALLING)
+			list_push_back(&e->waiters, &t->link);
+		else
+			loop_post(loop, &t->post, on_answered);
+		pthread_mutex_unlock(&r->lock);
+	}
+	remote_unref(r);
+	return waits;
+}
+
+static int64_t get_attempt_start_ms(void)
+{
+	if (current == NULL)
+		return (int64_t)system_monotonic_ms() - GRACE_MS;
+	if (current->since_ms == 0)
+		current->since_ms = (int64_t)system_monotonic_ms();
+	return current->since_ms;
+}
+
+/* ---- questions ---- */
+
+/* A server gets either GETs, or POSTs at one URL. */
+static struct bytes hash_question(const struct question *q, uint8_t key[REMOTE_KEY_BYTES])
+{
+	struct bytes text = q->body.len > 0 ? q->body : BYTES_STR(q->url);
+
+	SHA256(text.data, text.len, key);
+	return BYTES(key, REMOTE_KEY_BYTES);
+}
+
+struct answer remote_recall(const struct question *q, struct arena *a)
+{
+	struct answer answer = { .age_ms = INT64_MAX };
+	const int64_t since_ms = get_attempt_start_ms();
+	uint8_t hash[REMOTE_KEY_BYTES];
+	struct bytes key = hash_question(q, hash);
+	const char *body = NULL;
+	const struct entry *e;
+
+	pthread_mutex_lock(&q->remote->lock);
+	e = map_get(&q->remote->entries, key);
+	if (e != NULL && e->at_ms != 0) {
+		answer.age_ms = since_ms - e->at_ms;
+		answer.error = e->error != NULL ? arena_strdup(a, e->error) : NULL;
+		body = e->body != NULL ? arena_strdup(a, e->body) : NULL;
+	}
+	pthread_mutex_unlock(&q->remote->lock);
+	if (body != NULL)
+		err_free(json_parse(a, BYTES_STR(body), &answer.body));
+	return answer;
+}
+
+/* What is kept of an answer; NULL: it is invalid. The spec of a review may repeat a token. */
+static char *reduce_answer(struct bytes body, const char *member)
+{
+	scoped_arena a = { 0 };
+	scoped_buf text = { 0 };
+	struct value v;
+	scoped_err struct err *e = json_parse(&a, body, &v);
+
+	if (e != NULL || value_get(&v, member) == NULL)
+		return NULL;
+	value_remove(&v, "spec");
+	json_write(&text, &v);
+	return mem_strndup((const char *)text.data, text.len);
+}
+
+static void on_fetched(void *data, struct bytes body, const struct err *failure)
+{
+	struct entry *e = data;
+	struct remote *r = e->remote;
+	const int64_t now_ms = (int64_t)system_monotonic_ms();
+	char *kept = failure == NULL ? reduce_answer(body, e->member) : NULL, *error = NULL;
+
+	if (kept == NULL)
+		error = failure != NULL
+				? mem_strdup(failure->message)
+				: mem_printf("the answer is not JSON with \"%s\"", e->member);
+	if (error != NULL && now_ms >= r->next_log_ms) {
+		r->next_log_ms = now_ms + LOG_PAUSE_MS;
+		log_warn("an issuer or webhook has failed", LOG_STR("server", r->host),
+			 LOG_STR("why", error));
+	}
+	pthread_mutex_lock(&r->lock);
+	shrink_cache(r, (size_t)LIMIT_LOGIN_CACHE_BYTES);
+	if (kept != NULL) {
+		free(e->body);
+		e->body = kept;
+	}
+	free(e->error);
+	e->error = error;
+	e->at_ms = (int64_t)system_monotonic_ms();
+	e->state = SETTLED;
+	list_push_back(&r->settled, &e->link);
+	r->settled_bytes += measure_entry(e);
+	r->calls--;
+	while (!list_empty(&e->waiters)) {
+		struct login_attempt *t = container_of(e->waiters.next, struct login_attempt, link);
+
+		list_remove(&t->link);
+		loop_post(t->loop, &t->post, on_answered);
+	}
+	pthread_mutex_unlock(&r->lock);
+	remote_unref(r);
+}
+
+/* Under the lock. False: no call runs for the question. */
+static bool start_call(const struct question *q, struct bytes key)
+{
+	struct remote *r = q->remote;
+	struct entry *e = map_get(&r->entries, key);
+
+	if (e != NULL && e->state == CALLING)
+		return true;
+	if (r->calls >= (size_t)LIMIT_LOGIN_CALLS || q->fetcher->stopped)
+		return false;
+	if (e == NULL) {
+		e = NEW(struct entry);
+		e->remote = r;
+		e->member = q->member;
+		memcpy(e->key, key.data, key.len);
+		list_init(&e->waiters);
+		map_set(&r->entries, BYTES(e->key, sizeof(e->key)), e);
+	} else {
+		list_remove(&e->link);
+		r->settled_bytes -= measure_entry(e);
+	}
+	e->state = CALLING;
+	r->calls++;
+	r->refs++;
+	fetcher_submit(q->fetcher, &(struct fetch_request){ .tls = r->tls,
+							    .url = q->url,
+							    .bearer = r->bearer,
+							    .body = q->body,
+							    .timeout_ms = (uint64_t)q->timeout_ms,
+							    .done = on_fetched,
+							    .data = e });
+	return true;
+}
+
+static void ask_question(const struct question *q, struct login_attempt *waiter)
+{
+	uint8_t hash[REMOTE_KEY_BYTES];
+	struct bytes key = hash_question(q, hash);
+
+	pthread_mutex_lock(&q->remote->lock);
+	if (start_call(q, key) && waiter != NULL && waiter->awaited == NULL) {
+		q->remote->refs++;
+		waiter->awaited = q->remote;
+		memcpy(waiter->key, hash, sizeof(hash));
+	}
+	pthread_mutex_unlock(&q->remote->lock);
+}
+
+void remote_refresh(const struct question *q)
+{
+	ask_question(q, NULL);
+}
+
+void remote_await(const struct question *q)
+{
+	ask_question(q, current);
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: reads and replaces the cluster's settings, which are not an API object.
+ *
+ *   body -> barrier -> GET: respond
+ *                      PUT: check -> store if the revision is still the client's -> respond
+ */
+#include "api/machinery/codec/json.h"
+#include "api/server/login/login.h"
+#include "api/server/server_impl.h"
+#include "api/server/settings/table.h"
+#include "api/server/verbs/verbs.h"
+#include "base/limits.h"
+
+struct settings_call {
+	struct api_request *r;
+	struct store_barrier barrier;
+	struct store_write write;
+};
+
+/* Takes ownership of e. */
+static void end_call(struct api_request *r, const struct value *answer, struct err *e)
+{
+	scoped_buf text = { 0 };
+
+	if (r->x == NULL || r->answered) {
+		err_free(e);
+	} else if (e != NULL) {
+		respond_error(r, e);
+	} else {
+		json_write(&text, answer);
+		respond_bytes(r, 200, "application/json", buf_bytes(&text));
+	}
+	request_unref(r);
+}
+
+static struct err *conflict_error(void)
+{
+	return err_new(ERR_CONFLICT, "the settings were changed meanwhile; try again");
+}
+
+static void on_written(struct store_write *w, const struct store_result *result)
+{
+	struct api_request *r = container_of(w, struct settings_call, write)->r;
+	struct value answer = value_object();
+
+	value_set(r->a, &answer, "revision", value_int(result->revision));
+	if (result->err != NULL)
+		end_call(r, NULL, err_new(result->err->code, "%s", result->err->message));
+	else
+		end_call(r, &answer, result->succeeded ? NULL : conflict_error());
+}
+
+static struct err *write_settings(struct settings_call *c, const struct value *before,
+				  int64_t revision)
+{
+	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
+	struct api_request *r = c->r;
+	scoped_buf text = { 0 };
+	struct value body;
+
+	TRY(json_parse(r->a, buf_bytes(&r->body), &body));
+	json_numbers(&body);
+	if (value_integer(value_get(&body, "revision")) != revision)
+		return conflict_error();
+	TRY(cluster_settings_admit(r->a, before, value_get(&body, "settings")));
+	json_write(&text, value_get(&body, "settings"));
+	commit_expect_revision(r->a, &r->commit, CLUSTER_SETTINGS_KEY, revision);
+	commit_put(r->a, &r->commit, CLUSTER_SETTINGS_KEY, buf_bytes(&text));
+	command.body_case = TRIPOD__LOG__COMMAND__BODY_TXN;
+	command.txn = &r->commit.txn;
+	c->write = (struct store_write){ .command = &command, .loop = r->loop, .done = on_written };
+	store_write_submit(api_store(r->server), &c->write);
+	return NULL;
+}
+
+static void on_barrier(struct store_barrier *b, const struct err *failure, int64_t reached)
+{
+	struct settings_call *c = container_of(b, struct settings_call, barrier);
+	struct value answer = value_object(), settings;
+	struct api_request *r = c->r;
+	struct store_kv *stored;
+	int64_t revision;
+
+	if (failure != NULL) {
+		end_call(r, NULL, err_new(ERR_UNAVAILABLE, "%s", failure->message));
+		return;
+	}
+	stored = store_get_now(api_store(r->server), BYTES_STR(CLUSTER_SETTINGS_KEY), NULL);
+	revision = stored != NULL ? stored->mod_revision : 0;
+	/* Unreadable settings can be replaced. The report tells of them. */
+	err_free(cluster_settings_parse(r->a, stored, &settings));
+	store_kv_unref(stored);
+	if (strcmp(r->at.verb, "put") == 0) {
+		struct err *e = write_settings(c, &settings, revision);
+
+		if (e != NULL)
+			end_call(r, NULL, e);
+		return;
+	}
+	value_set(r->a, &answer, "revision", value_int(revision));
+	value_set(r->a, &answer, "settings", settings);
+	value_set(r->a, &answer, "report", login_copy(r->server->config.login, LOGIN_REPORT, r->a));
+	end_call(r, &answer, NULL);
+}
+
+static void on_part(struct api_request *r, struct bytes part)
+{
+	if (r->answered)
+		return;
+	if (r->body.len + part.len > (size_t)LIMIT_CLUSTER_SETTINGS_BYTES)
+		respond_error(r, err_new(ERR_TOO_LARGE, "the settings have more than %lld bytes",
+					 (long long)LIMIT_CLUSTER_SETTINGS_BYTES));
+	else
+		buf_add(&r->body, part.data, part.len);
+}
+
+static void on_last_part(struct api_request *r)
+{
+	struct settings_call *c = ARENA_NEW(r->a, struct settings_call);
+
+	if (r->answered)
+		return;
+	c->r = request_ref(r);
+	c->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
+	store_barrier_submit(api_store(r->server), &c->barrier);
+}
+
+void cluster_settings_serve(struct api_request *r)
+{
+	if (!user_in_group(&r->user, "system:masters")) {
+		respond_error(
+			r, forbidden_error(&r->user, &r->at, "only the group system:masters may"));
+	} else if (strcmp(r->at.verb, "get") != 0 && strcmp(r->at.verb, "put") != 0) {
+		respond_error(r, api_no_such_method());
+	} else {
+		r->on_part = on_part;
+		r->on_last_part = on_last_part;
+	}
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The functions of the rows in table.c; see struct setting. */
+#ifndef API_SERVER_SETTINGS_ROWS_H
+#define API_SERVER_SETTINGS_ROWS_H
+
+#include "api/server/login/login.h"
+#include "api/server/settings/table.h"
+
+/* load.c */
+struct err *setting_load_yaml(struct arena *a, const char *path, struct value *ret);
+struct err *setting_load_tokens(struct arena *a, const char *path, struct value *ret);
+struct err *setting_load_token_webhook(struct arena *a, const char *path, struct value *ret);
+struct err *setting_load_authorization(struct arena *a, const char *path, struct value *ret);
+struct err *setting_load_audit(struct arena *a, const char *path, struct value *ret);
+
+/* audit.c */
+struct err *setting_check_audit(const struct setting *row, const struct value *document);
+struct err *setting_apply_audit(const struct setting_change *c);
+
+/* features.c */
+struct err *setting_check_gates(const struct setting *row, const struct value *document);
+struct err *setting_apply_gates(const struct setting_change *c);
+struct err *setting_check_versions(const struct setting *row, const struct value *document);
+struct err *setting_apply_versions(const struct setting_change *c);
+
+#endif

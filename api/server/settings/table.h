@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Settings that are made once for the cluster. They are one JSON object in the store, with a member for
+ * each row of the table that is set. It is no resource, so no role grants it, and the etcd API cannot
+ * write it.
+ */
+#ifndef API_SERVER_SETTINGS_TABLE_H
+#define API_SERVER_SETTINGS_TABLE_H
+
+#include "api/machinery/storage_keys.h"
+#include "api/machinery/value.h"
+
+#define CLUSTER_SETTINGS_KEY KEYS_ROOT "tripod-settings"
+/*
+ * For system:masters. GET: {revision, settings, report: {revision, problems}}; the report says what
+ * this master uses. PUT: {revision, settings}, which answers with the new revision.
+ */
+#define CLUSTER_SETTINGS_PATH "/tripod/v1/settings"
+
+struct api_request;
+struct store_kv;
+
+/* What settings act on in a master, and what its own file says where the cluster says nothing. */
+struct setting_target {
+	struct login *login;
+	struct audit_log *audit;
+	const char *dir; /* The data directory. */
+	const struct audit_log_config *own_audit;
+	struct value own_gates, own_versions; /* Name -> bool. */
+};
+
+struct setting_change {
+	const struct setting *row;
+	const struct setting_target *target;
+	const struct value *before, *document; /* NULL: not set. */
+};
+
+struct setting {
+	const char *name;
+	/* In the command: makes a document of the administrator's file and those that it names. */
+	struct err *(*load)(struct arena *a, const char *path, struct value *ret);
+	/* Before a document is stored. Must not depend on the machine. */
+	struct err *(*check)(const struct setting *row, const struct value *document);
+	/*
+	 * On the main thread of each master, at its start and after a change, while requests are served.
+	 * Another release may have stored the document. An error is reported and the call is repeated later;
+	 * until then the setting must fail closed.
+	 */
+	struct err *(*apply)(const struct setting_change *c);
+	unsigned part; /* For the rows of login: enum login_kind. */
+};
+const struct setting *setting_at(size_t i); /* NULL after the last. */
+const struct setting *setting_find(struct bytes name);
+
+/* Of the stored key-value; NULL: nothing is set. CORRUPT: *ret is empty then too. */
+struct err *cluster_settings_parse(struct arena *a, const struct store_kv *stored,
+				   struct value *ret) MUST_CHECK;
+/* Checks what differs from `before`, and adds what must be kept of that. BAD_REQUEST. */
+struct err *cluster_settings_admit(struct arena *a, const struct value *before,
+				   struct value *settings) MUST_CHECK;
+/* Answers a request for CLUSTER_SETTINGS_PATH. (endpoint.c) */
+void cluster_settings_serve(struct api_request *r);
+
+#endif

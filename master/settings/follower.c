@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Wiring: the stored settings -> each row of their table -> a report, which is not an API object.
+ *
+ * The watch only wakes the main thread, which may block on the disk. No setting ends the master or keeps it
+ * from starting: an error goes to the log and the report.
+ */
+#define LOG_COMPONENT "master"
+#include "master/settings/follower.h"
+
+#include <urcu/urcu-memb.h>
+
+#include "base/log.h"
+#include "daemon/daemon.h"
+
+static struct value list_features(struct arena *a, const struct config_feature *items, size_t count)
+{
+	struct value names = value_object();
+
+	for (size_t i = 0; i < count; i++)
+		value_set(a, &names, items[i].name, value_bool(items[i].on));
+	return names;
+}
+
+/* If they cannot be read, each row gets a document that it refuses. */
+static struct value read_settings(struct arena *a, const struct store_kv *stored)
+{
+	struct value settings;
+	scoped_err struct err *e = cluster_settings_parse(a, stored, &settings);
+
+	for (size_t i = 0; e != NULL && setting_at(i) != NULL; i++)
+		value_set(a, &settings, setting_at(i)->name, value_null());
+	return settings;
+}
+
+static bool is_change(struct arena *a, const struct setting_change *c)
+{
+	if (c->before == NULL || c->document == NULL)
+		return c->before != c->document;
+	return !value_equal(a, c->before, c->document);
+}
+
+static void add_problem(struct arena *a, struct value *problems, const char *name, const char *why)
+{
+	log_error("cannot apply a setting of the cluster", LOG_STR("setting", name),
+		  LOG_STR("why", why));
+	value_set_str(a, problems, name, arena_strdup(a, why));
+}
+
+/* Returns the problems by name. */
+static struct value apply_rows(struct master_settings *s, struct arena *a,
+			       const struct store_kv *stored, const struct value *failed)
+{
+	const struct config *own = s->config;
+	const struct setting_target target = {
+		.login = &s->login,
+		.audit = s->audit,
+		.dir = own->dir,
+		.own_audit = &own->audit,
+		.own_gates = list_features(a, own->gates, own->gate_count),
+		.own_versions = list_features(a, own->api_versions, own->api_version_count),
+	};
+	const struct value before = read_settings(a, s->applied), now = read_settings(a, stored);
+	struct value problems = value_object();
+
+	for (size_t i = 0; setting_at(i) != NULL; i++) {
+		const struct setting *row = setting_at(i);
+		const struct setting_change c = { row, &target, value_get(&before, row->name),
+						  value_get(&now, row->name) };
+		scoped_err struct err *e = NULL;
+
+		if (!is_change(a, &c) && value_get(failed, row->name) == NULL)
+			continue;
+		e = row->apply(&c);
+		if (e != NULL)
+			add_problem(a, &problems, row->name, e->message);
+		else
+			log_info("applied a setting of the cluster", LOG_STR("setting", row->name));
+	}
+	for (size_t i = 0; i < now.len; i++) {
+		if (setting_find(member_key(&now.members[i])) == NULL)
+			add_problem(a, &problems, arena_text(a, member_key(&now.members[i])),
+				    "this release does not know it");
+	}
+	return problems;
+}
+
+static void apply_stored(struct master_settings *s, struct store_kv *stored)
+{
+	scoped_arena a = { 0 };
+	const struct value last = login_copy(&s->login, LOGIN_REPORT, &a);
+	const struct value *failed = value_get(&last, "problems");
+	struct value report = value_object();
+
+	if (stored == s->applied && value_empty(failed))
+		return;
+	value_set(&a, &report, "problems", apply_rows(s, &a, stored, failed));
+	value_set(&a, &report, "revision", value_int(stored != NULL ? stored->mod_revision : 0));
+	err_free(login_set(&s->login, LOGIN_REPORT, &report));
+}
+
+void master_settings_update(struct master_settings *s)
+{
+	struct store_status st;
+	struct store_kv *stored;
+
+	urcu_memb_register_thread();
+	store_status_get(s->store, &st);
+	stored = store_get_now(s->store, BYTES_STR(CLUSTER_SETTINGS_KEY), NULL);
+	apply_stored(s, stored);
+	store_kv_unref(s->applied);
+	s->applied = stored;
+	urcu_memb_unregister_thread();
+	if (st.ready)
+		s->login.unknown = false;
+}
+
+static void ignore_key(void *data, struct bytes key)
+{
+}
+
+static void ignore_value(void *data, struct bytes key, struct bytes value)
+{
+}
+
+static void on_changed(void *data)
+{
+	daemon_wake();
+}
+
+static void on_start(struct loop_post *post)
+{
+	static const struct auth_watch_ops ops = { ignore_key, ignore_value, ignore_key,
+						   on_changed };
+	struct master_settings *s = container_of(post, struct master_settings, start);
+
+	auth_watch_start(&s->watch, s->store, s->login.fetcher.loop, CLUSTER_SETTINGS_KEY,
+			 (struct store_watch_value){ 0 }, &ops, s);
+}
+
+void master_settings_start(struct master_settings *s, struct store *store, struct loop *loop,
+			   const struct config *config, struct audit_log *audit)
+{
+	s->store = store;
+	s->config = config;
+	s->audit = audit;
+	login_init(&s->login, loop);
+	s->login.unknown = store_revision(store) <= 1;
+	master_settings_update(s);
+	loop_post(loop, &s->start, on_start);
+}
+
+void master_settings_stop(struct master_settings *s)
+{
+	auth_watch_stop(&s->watch);
+	store_kv_unref(s->applied);
+}
+
+void master_settings_deinit(struct master_settings *s)
+{
+	login_deinit(&s->login);
+}

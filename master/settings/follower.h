@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies the cluster's settings (api/server/settings/table.h) to this master. */
+#ifndef MASTER_SETTINGS_FOLLOWER_H
+#define MASTER_SETTINGS_FOLLOWER_H
+
+#include "api/server/auth/auth_watch.h"
+#include "api/server/login/login.h"
+#include "api/server/settings/table.h"
+#include "daemon/config/config.h"
+
+struct master_settings {
+	struct login login;
+	/* Private. */
+	struct store *store;
+	const struct config *config;
+	struct audit_log *audit;
+	struct store_kv *applied; /* NULL: nothing is set. */
+	struct auth_watch watch;
+	struct loop_post start;
+};
+
+/* On the main thread, before the API listens. Each change then calls daemon_wake from `loop`. */
+void master_settings_start(struct master_settings *s, struct store *store, struct loop *loop,
+			   const struct config *config, struct audit_log *audit);
+/* On the main thread: applies what has changed or has failed before. Logs errors. */
+void master_settings_update(struct master_settings *s);
+void master_settings_stop(struct master_settings *s);   /* On the loop. */
+void master_settings_deinit(struct master_settings *s); /* After its end. */
+
+#endif

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+# Login at Tripod: the cases that it shares with Kubernetes, and its own.
+import base64
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+import login_cases as cases
+import login_lab as lab
+from login_lab import URL, becomes, check, configure, token
+
+api = lab.Api()
+
+
+def check_issuer():
+    def issue():
+        return api.json("admin", "/api/v1/namespaces/default/serviceaccounts/default/token", {})["status"]["token"]
+
+    tokens = [issue()]
+    for name in ("first", "second"):
+        configure("service-account-issuer", {"issuer": f"{URL}/{name}", "jwksURI": f"{URL}/keys"})
+        tokens.append(issue())
+    found = api.json("admin", "/.well-known/openid-configuration")
+    check("own_issuer.is_published", [found["issuer"], found["jwks_uri"]], [f"{URL}/second", f"{URL}/keys"])
+    check("own_issuer.is_in_tokens", json.loads(base64.urlsafe_b64decode(tokens[2].split(".")[1] + "=="))["iss"], f"{URL}/second")
+    check("own_issuer.old_tokens_hold", [api.code(t, "/api") for t in tokens], [200] * 3)
+    check("own_issuer.also_after_unset", [lab.settings("unset", "service-account-issuer")] + [api.code(t, "/api") for t in tokens], ["", 200, 200, 200])
+    configure("service-account-issuer", {"issuer": f"{URL}/second", "formerIssuers": []})
+    check("own_issuer.can_be_dropped", [api.code(t, "/api") for t in tokens], [200, 401, 200])
+
+
+def check_no_lockout():
+    hook = cases.webhook("strict", "Deny", "v1", matchConditions=[], cacheAuthorizedRequests=False)
+    document = lab.configuration("Authorization", authorizers=[hook])
+    check("lockout.rbac_is_required", "Node and RBAC" in lab.settings("set", "authorization", lab.write("mistake", document)), True)
+    document["authorizers"] += cases.FILES["authorization"]["authorizers"][2:]
+    configure("authorization", document)
+    check("dashboard.asks_the_webhook", [api.code(t, "/ui/status") for t in ("hook-boss", "hook-b")], [200, 403])
+    check("kubectl.body_waits", lab.kubectl("hook-boss", "create", "configmap", "k", "--from-file", lab.write("large", "x" * 900000)), "configmap/k created")
+    lab.write("strict.conf", {"clusters": [{"cluster": {"server": "https://127.0.0.1:1", "certificate-authority": "lab.crt"}}]})
+    configure("authorization", document)
+    check("lockout.users_are_refused", api.code("hook-a", "/api"), 403)
+    check("lockout.administrator_works", api.code("admin", "/api/v1/namespaces", {"metadata": {"name": "new"}}), 201)
+    becomes("lockout.controllers_work", lambda: api.code("admin", "/api/v1/namespaces/new/serviceaccounts/default"), 200)
+    check("lockout.ends", [lab.settings("unset", "authorization"), api.code("hook-a", "/api")], ["", 200])
+
+
+def check_shutdown():
+    pid = int(Path("run/master-1.pid").read_text())
+    clients = [api.send("slow", "/api") for _ in range(8)]
+    clients.pop().close()
+    becomes("waiting.reaches_the_webhook", lambda: any(body.get("spec", {}).get("token") == "slow" for _, body in lab.received), True)
+    check("waiting.others_are_served", api.who(token()), cases.ANNA)
+    os.kill(pid, signal.SIGTERM)
+    becomes("waiting.master_stops", lambda: os.path.exists(f"/proc/{pid}/exe"), False)
+    log = Path("log/master-1.log").read_text()
+    check("log.has_no_secret_and_no_crash", [word for word in ("hook-a", "of-the-master", "ssertion", "Sanitizer") if word in log], [])
+
+
+lab.down.add("late")
+lab.serve()
+configure("tokens", cases.TOKENS)
+configure("token-webhook", Path(lab.kubeconfig("token")).read_text())
+policy = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata", "users": ["s1"]}]}
+configure("audit", {"auditPolicyFile": lab.write("policy", policy), "auditWebhookConfigFile": lab.kubeconfig("audit"), "auditWebhookBatchMaxWaitMs": 0})
+for setting, content in cases.FILES.items():
+    configure(setting, content)
+cases.check_mistakes(lambda name, file: lab.settings("set", name, file))
+cases.check_tokens(api)
+check("token.key_set_above_the_limit", api.who(token("huge")), 401)
+becomes("audit.reaches_its_webhook", lambda: any(path == "/audit" for path, _ in lab.received), True)
+check("audit.can_be_unset", lab.settings("unset", "audit"), "")
+cases.check_keys(api)
+cases.check_access(api)
+configure("token-webhook", {"kubeConfigFile": "token.conf", "version": "v1", "cacheTTL": "0s"})
+check_issuer()
+check_no_lockout()
+check_shutdown()
+sys.exit(bool(lab.failures))

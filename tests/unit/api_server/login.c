@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What tests/e2e/api/login cannot reach: invalid settings in use, overload, and claims that no library writes. */
+#include "api/server/login/login.h"
+
+#include "api/machinery/codec/yaml.h"
+#include "api/server/login/id_token.h"
+#include "base/limits.h"
+#include "tests/lib/test.h"
+
+TEST(login, a_setting_that_cannot_be_used_admits_nobody)
+{
+	const struct user anna = { .name = "anna" };
+	const struct attributes at = ATTRIBUTES_NONE;
+	struct value document = value_object();
+	scoped_arena a = { 0 };
+	struct login l = { 0 };
+	const char *reason = "";
+
+	login_init(&l, NULL);
+	CHECK(login_allows_anonymous(&l, "/"));
+	value_set_str(&a, &document, "ofALaterRelease", "x");
+	for (int kind = 0; kind < LOGIN_REPORT; kind++) {
+		CHECK_ERR(login_set(&l, (enum login_kind)kind, &document), ERR_BAD_REQUEST);
+		CHECK_INT(login_copy(&l, (enum login_kind)kind, &a).type, VALUE_NULL);
+	}
+	CHECK(!login_allows_anonymous(&l, "/"));
+	CHECK_INT(login_authorize(&l, &anna, &at, &a, DECISION_ALLOW, &reason), DECISION_DENY);
+	CHECK_OK(login_set(&l, LOGIN_AUTHORIZATION, NULL));
+	CHECK_INT(login_authorize(&l, &anna, &at, &a, DECISION_ALLOW, &reason), DECISION_ALLOW);
+	login_deinit(&l);
+}
+
+static struct err *map_claims(struct login_document *d, const char *claims, struct user *ret)
+{
+	struct arena *a = &d->arena;
+	const char *json = arena_printf(a, "{\"iss\":\"https://i\",\"aud\":\"k\",%s}", claims);
+	scoped_buf text = { 0 };
+	struct value info;
+	struct token t;
+
+	buf_add_str(&text, "e30.");
+	base64url_encode(BYTES_STR(json), &text);
+	buf_add_str(&text, ".");
+	TRY(token_parse(a, buf_bytes(&text), &t));
+	TRY(id_token_map(d, value_at(value_get(&d->root, "jwt"), 0), a, &t, 100, &info));
+	return login_user_read(a, &info, ret);
+}
+
+TEST(login, claims_give_a_user_or_a_reason)
+{
+	static const char config[] =
+		"{apiVersion: apiserver.config.k8s.io/v1, kind: AuthenticationConfiguration, jwt: "
+		"[{"
+		"issuer: {url: 'https://i', audiences: [k]}, claimMappings: {"
+		"username: {expression: claims.email}, groups: {claim: g, prefix: ''}},"
+		"claimValidationRules: [{expression: 'claims.?email_verified.orValue(true) == "
+		"true'}]}]}";
+	static const char malformed[] =
+		"the user's name, uid, groups or extra values are malformed";
+	static const struct {
+		const char *claims, *result;
+	} cases[] = {
+		{ "\"exp\":101,\"nbf\":160,\"email\":\"a\"", "a" },
+		{ "\"exp\":100,\"email\":\"a\"", "the token has expired" },
+		{ "\"exp\":101,\"nbf\":161,\"email\":\"a\"", "the token is not valid yet" },
+		{ "\"exp\":101,\"email\":\"a\",\"email\":\"b\"", "a claim occurs twice" },
+		{ "\"exp\":101,\"email\":\"admin\\u0000a\"", malformed },
+		{ "\"exp\":101,\"email\":\"a\",\"g\":\"system:masters\\u0000\"", malformed },
+		{ "\"exp\":101,\"email\":\"a\",\"_claim_names\":{\"g\":\"s\"}",
+		  "distributed claims are not supported" },
+	};
+	struct login_document d = { 0 };
+
+	CHECK_OK(yaml_parse_config(&d.arena, BYTES_STR(config), &d.root));
+	CHECK_OK(authentication_compile(&d));
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct user u = { 0 };
+		scoped_err struct err *e = map_claims(&d, cases[i].claims, &u);
+
+		CHECK_STR(e != NULL ? e->message : u.name, cases[i].result);
+	}
+	login_document_deinit(&d);
+}
+
+static struct fetch_request calls[1024];
+static size_t call_count;
+
+/* The linker puts it in place of fetcher_submit. */
+void record_call(struct fetcher *f, const struct fetch_request *r) __asm__("__wrap_fetcher_submit");
+void record_call(struct fetcher *f, const struct fetch_request *r)
+{
+	ASSERT(call_count < ARRAY_SIZE(calls));
+	calls[call_count++] = *r;
+}
+
+TEST(login, load_does_not_switch_a_webhook_off)
+{
+	static const char config[] =
+		"{apiVersion: apiserver.config.k8s.io/v1, kind: AuthorizationConfiguration,"
+		"authorizers: [{type: Webhook, name: w, webhook: {timeout: 1s,"
+		"failurePolicy: NoOpinion, subjectAccessReviewVersion: v1, connectionInfo: {"
+		"type: KubeConfigFile, kubeConfigFile: {server: 'https://127.0.0.1:1'}}}},"
+		"{type: Node, name: node}, {type: RBAC, name: rbac}]}";
+	const struct attributes at = ATTRIBUTES_NONE;
+	struct user u = { 0 };
+	scoped_arena a = { 0 };
+	struct login l = { 0 };
+	struct value document;
+	const char *reason = "";
+
+	login_init(&l, NULL);
+	CHECK_OK(yaml_parse_config(&a, BYTES_STR(config), &document));
+	CHECK_OK(login_set(&l, LOGIN_AUTHORIZATION, &document));
+	for (int i = 0; i < 3 * LIMIT_LOGIN_CALLS; i++) {
+		u.name = arena_printf(&a, "user-%d", i / 2);
+		CHECK_INT(login_authorize(&l, &u, &at, &a, DECISION_ALLOW, &reason), DECISION_DENY);
+		CHECK(reason == login_unanswered);
+		CHECK_INT(call_count, min((int64_t)i / 2 + 1, (int64_t)LIMIT_LOGIN_CALLS));
+	}
+	calls[0].done(calls[0].data, BYTES_STR("{\"status\":{\"allowed\":true}}"), NULL);
+	u.name = "user-0";
+	CHECK_INT(login_authorize(&l, &u, &at, &a, DECISION_NO_OPINION, &reason), DECISION_ALLOW);
+	/* Calls outlive their setting. */
+	login_deinit(&l);
+	for (size_t i = 1; i < call_count; i++)
+		calls[i].done(calls[i].data, BYTES_STR("<html>"), NULL);
+}
