@@ -133,10 +133,11 @@ static char *checkpoint_path(const struct holder *h)
 
 void holder_changed(struct holder *h)
 {
-	scoped_arena old = h->arena;
+	struct arena old = h->arena;
 
 	arena_init(&h->arena, 0);
 	h->record = value_copy_deep(&h->arena, &h->record);
+	arena_deinit(&old);
 	h->unsaved = true;
 	devices_tick_soon(h->d);
 }

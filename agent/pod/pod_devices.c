@@ -175,7 +175,7 @@ static struct err *expand_directories(struct arena *a, struct value *nodes)
 	return NULL;
 }
 
-/* Plugins rely on containerd creating a directory where nothing is. A plugin's mount is not an API object. */
+/* Plugins rely on containerd creating a directory where nothing is. */
 static struct err *make_sources(struct arena *a, const struct value *mounts)
 {
 	for (size_t i = 0; i < value_count(mounts); i++) {
