@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Requests for CRI runtimes, and the frames of their streams. */
 #include "agent/cri/translate.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/oci_grant.h"
