@@ -33,6 +33,7 @@ struct err *setup_name_check(const char *name)
 				 name);
 }
 
+/* The configuration is not an API object. */
 static struct err *check_runtime(struct installation *m, const struct setup *s)
 {
 	scoped_free char *program = NULL;
