@@ -158,6 +158,8 @@ static const struct {
 	  { { ONE(",'count':2"), "[r=b r=c]" }, { ONE(""), NONE } } },
 	{ PART("a", 4, ",'allowMultipleAllocations':true"),
 	  { { ONE(""), "[r=a]" }, { ONE(""), "[r=a]" } } },
+	{ PART("a", 4, ",'taints':[{'key':'k','effect':'NoSchedule'}]") "," PART("b", 4, ""),
+	  { { ONE(""), "[r=b]" }, { ONE(",'adminAccess':true"), "[r=b]" } } },
 	{ THREE "," NUMA("a", 0), { { ONE(""), "invalid resource pools" } } },
 };
 
