@@ -744,7 +744,6 @@ static struct err *publish_conf(const struct attach *t, struct arena *a)
 
 static struct err *check_conf(const struct attach *t)
 {
-	struct cni_conf conf;
 	struct bytes text;
 	bool found;
 	scoped_arena a = { 0 };
@@ -753,7 +752,7 @@ static struct err *check_conf(const struct attach *t)
 	if (t->config.mode == CNI_MODE_CHAINED)
 		TRY(publish_conf(t, &a));
 	TRY(attach_conf_read(t->conf_dir, &a, &found, &text));
-	return found ? cni_conf_parse(&a, text, &conf) : no_conf(t);
+	return found ? NULL : no_conf(t);
 }
 
 void attach_check(struct attach *t)

@@ -12,7 +12,6 @@
 #include "base/file.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)
-#define CONF_FILES_MAX 256
 
 static struct err *read_text(const char *path, struct arena *a, struct bytes *ret)
 {
@@ -146,28 +145,33 @@ static bool is_conf_name(const char *name)
 			       strcmp(dot, ".json") == 0);
 }
 
-static int name_cmp(const void *a, const void *b)
+static struct err *read_conf(const char *path, struct arena *a, struct bytes *ret)
 {
-	return strcmp(*(char *const *)a, *(char *const *)b);
+	const struct bytes mark = BYTES_STR("\xef\xbb\xbf");
+	struct cni_conf conf;
+
+	TRY(read_text(path, a, ret));
+	if (bytes_has_prefix(*ret, mark))
+		*ret = BYTES(ret->data + mark.len, ret->len - mark.len);
+	return err_wrap(cni_conf_parse(a, *ret, &conf), "%s", path);
 }
 
 struct err *attach_conf_read(const char *dir, struct arena *a, bool *ret_found, struct bytes *ret)
 {
 	DIR *d = dir == NULL ? NULL : opendir(dir);
-	char *names[CONF_FILES_MAX];
+	const char *first = NULL;
 	struct dirent *entry;
-	size_t count = 0;
 
 	*ret_found = false;
 	if (d == NULL)
 		return NULL;
-	while ((entry = readdir(d)) != NULL && count < CONF_FILES_MAX)
-		if (entry->d_type != DT_DIR && is_conf_name(entry->d_name))
-			names[count++] = arena_strdup(a, entry->d_name);
+	while ((entry = readdir(d)) != NULL)
+		if (entry->d_type != DT_DIR && is_conf_name(entry->d_name) &&
+		    (first == NULL || strcmp(entry->d_name, first) < 0))
+			first = arena_strdup(a, entry->d_name);
 	closedir(d);
-	if (count == 0)
+	if (first == NULL)
 		return NULL;
-	qsort(names, count, sizeof(*names), name_cmp);
 	*ret_found = true;
-	return read_text(arena_printf(a, "%s/%s", dir, names[0]), a, ret);
+	return read_conf(arena_printf(a, "%s/%s", dir, first), a, ret);
 }

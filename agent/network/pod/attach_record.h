@@ -9,8 +9,8 @@
 #include "agent/network/pod/cni.h"
 
 struct attach_record {
-	struct bytes
-		conf; /* Text of the CNI configuration; empty: the runtime calls the plugins. */
+	/* Text of the CNI configuration; empty: the runtime calls the plugins. */
+	struct bytes conf;
 	const char *netns, *args;
 	uint64_t netns_inode;       /* 0: unknown. */
 	const struct value *result; /* NULL: ADD did not complete, as far as is known. */

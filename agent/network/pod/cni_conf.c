@@ -34,6 +34,29 @@ static bool is_before_0_4(const char *version)
 	return major == 0 && minor < 4;
 }
 
+/* cniVersion is meant for runtimes without the additions of 1.1.0 (STATUS, GC), such as this one. */
+static struct err *choose_version(struct arena *a, const struct value *root, const char **ret)
+{
+	static const char *const preferred[] = { "1.0.0", "1.1.0", "0.4.0", "0.3.1",
+						 "0.3.0", "0.2.0", "0.1.0" };
+	const struct value *offered = value_get(root, "cniVersions");
+
+	*ret = value_cstr(a, value_get(root, "cniVersion"));
+	if ((*ret)[0] != '\0')
+		return NULL;
+	if (value_empty(offered)) {
+		*ret = "0.2.0"; /* Has the same results as 0.1.0, the specification's default. */
+		return NULL;
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(preferred); i++) {
+		*ret = preferred[i];
+		for (size_t k = 0; k < value_count(offered); k++)
+			if (value_is(value_at(offered, k), *ret))
+				return NULL;
+	}
+	return err_new(ERR_INVALID, "cniVersions lists no version from 0.1.0 to 1.1.0");
+}
+
 struct err *cni_conf_parse(struct arena *a, struct bytes text, struct cni_conf *ret)
 {
 	struct cni_conf conf = { 0 };
@@ -50,9 +73,7 @@ struct err *cni_conf_parse(struct arena *a, struct bytes text, struct cni_conf *
 	}
 	conf.plugins = plugins;
 	conf.name = value_cstr(a, value_get(root, "name"));
-	conf.version = value_cstr(a, value_get(root, "cniVersion"));
-	if (conf.version[0] == '\0')
-		conf.version = "0.2.0"; /* Version 0.1.0 applies if none is given. */
+	TRY(choose_version(a, root, &conf.version));
 	conf.result_in_del = !is_before_0_4(conf.version);
 	conf.checks = conf.result_in_del && !value_true(value_get(root, "disableCheck"));
 	if (conf.name[0] == '\0')

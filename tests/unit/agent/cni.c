@@ -37,6 +37,28 @@ TEST(cni_conf, default_configuration)
 		     "\"10.244.1.0/24\"}]],\"routes\":[{\"dst\":\"0.0.0.0/0\"}]}") != NULL);
 }
 
+TEST(cni_conf, chooses_a_version)
+{
+	static const char *const rows[][3] = {
+		{ "", "[]", "0.2.0" },
+		{ "0.3.1", "[\"1.0.0\"]", "0.3.1" },
+		{ "", "[\"0.4.0\",\"1.1.0\",\"1.0.0\"]", "1.0.0" },
+		{ "", "[\"2.0.0\",\"1.1.0\"]", "1.1.0" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_arena a = { 0 };
+		struct cni_conf conf;
+		const char *json = arena_printf(
+			&a,
+			"{\"name\":\"n\",\"type\":\"x\",\"cniVersion\":\"%s\",\"cniVersions\":%s}",
+			rows[i][0], rows[i][1]);
+
+		CHECK_OK(cni_conf_parse(&a, BYTES_STR(json), &conf));
+		CHECK_STR(conf.version, rows[i][2]);
+	}
+}
+
 TEST(cni_conf, rejects_invalid_configurations)
 {
 	static const char *const wrong[] = {
@@ -47,6 +69,9 @@ TEST(cni_conf, rejects_invalid_configurations)
 		"{\"name\":\"n\",\"plugins\":[{}]}",
 		"{\"name\":\"n\",\"plugins\":[{\"type\":\"../x\"}]}",
 		"{\"name\":\"n\",\"type\":\"a/b\"}",
+		"{\"name\":\"n\",\"plugins\":{\"type\":\"x\"}}",
+		"{\"name\":\"n\",\"type\":\"x\",\"cniVersions\":[\"2.0.0\",1]}",
+		"{\"name\":\"n\",\"type\":\"x\",\"cniVersions\":{\"a\":1}}",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
