@@ -305,6 +305,7 @@ static struct service_spec *read_spec(const struct value *service)
 		spec->external_name = value_cstr(&spec->arena, value_get(v, "externalName"));
 	spec->headless = value_is(value_get(v, "clusterIP"), "None");
 	spec->node_ports = value_is(type, "NodePort") || value_is(type, "LoadBalancer");
+	spec->has_selector = value_count(value_get(v, "selector")) > 0;
 	spec->publish_not_ready = value_true(value_get(v, "publishNotReadyAddresses"));
 	spec->internal_local = value_is(value_get(v, "internalTrafficPolicy"), "Local");
 	spec->external_local = value_is(value_get(v, "externalTrafficPolicy"), "Local");

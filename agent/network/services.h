@@ -71,7 +71,7 @@ struct service_spec {
 	const char *uid;
 	const char *external_name; /* NULL = another type. */
 	bool headless, node_ports; /* node_ports: type NodePort or LoadBalancer. */
-	bool publish_not_ready;
+	bool has_selector, publish_not_ready;
 	bool other_proxy;                    /* A label excludes it from service proxies. */
 	bool internal_local, external_local; /* Traffic policies. */
 	/* Its load balancer addresses were assigned by Tripod, so nodes announce them. */

@@ -401,22 +401,33 @@ static void add_host_port_flows(struct proxy *p, struct arena *a, struct proxy_f
 	}
 }
 
+static bool has_dns_pods(const struct proxy *p, const struct proxy_flow_list *flows)
+{
+	for (size_t i = 0; i < flows->count; i++)
+		if (flows->items[i].port == 53 && flows->items[i].backend_count > 0 &&
+		    ip_cmp(&flows->items[i].address, &p->config.cluster_dns) == 0)
+			return true;
+	return false;
+}
+
 void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows)
 {
 	static const struct element_list none;
 	struct proxy_backend *server = ARENA_NEW(a, struct proxy_backend);
+	bool node_serves_dns = p->config.dns_endpoint.len != 0 && !p->config.external_proxy;
 
-	*server = (struct proxy_backend){ p->config.dns_endpoint, PROXY_DNS_PORT };
-	if (server->address.len != 0 && !p->config.external_proxy)
-		append_flows(a, flows,
-			     &(struct proxy_flows){ p->config.cluster_dns, 53, server, 1 }, 1);
 	LIST_FOR(link, &p->services) {
 		struct proxy_flow_list mine;
 
 		proxy_flows_of(&none, &container_of(link, struct proxied, link)->elements, a,
 			       &mine);
 		append_flows(a, flows, mine.items, mine.count);
+		node_serves_dns &= !has_dns_pods(p, &mine);
 	}
+	*server = (struct proxy_backend){ p->config.dns_endpoint, PROXY_DNS_PORT };
+	if (node_serves_dns)
+		append_flows(a, flows,
+			     &(struct proxy_flows){ p->config.cluster_dns, 53, server, 1 }, 1);
 	LIST_FOR(link, &p->host_ports)
 		container_of(link, struct host_ports, link)->flows_due = true;
 	add_host_port_flows(p, a, flows);

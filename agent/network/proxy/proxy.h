@@ -30,7 +30,7 @@ struct proxy_config {
 	/* The service CIDRs of IPv4 and IPv6; NULL = unknown, so that unused addresses in it are
 	 * not rejected. */
 	const char *service_cidrs[2];
-	/* Addresses that this node serves itself (DNS); their Services are skipped. */
+	/* This node serves it itself, unless its Service selects ready pods of an external network. */
 	struct ip cluster_dns;
 	struct ip dns_endpoint; /* Where the DNS server listens; len 0: on cluster_dns. */
 	bool external_proxy; /* No Service is served, nor the address of the DNS. Host ports are. */

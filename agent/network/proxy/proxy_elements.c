@@ -307,6 +307,9 @@ bool proxy_serves(const struct service *row, const struct proxy_config *config)
 	if (!row->present || row->spec->external_name != NULL || row->spec->headless ||
 	    row->spec->other_proxy || row->spec->cluster_ip_count == 0)
 		return false;
+	/* The policies of a provider may allow DNS only to pods. */
+	if (config->external_network && row->spec->has_selector)
+		return true;
 	return config->cluster_dns.len == 0 ||
 	       ip_cmp(&row->spec->cluster_ips[0], &config->cluster_dns) != 0;
 }

@@ -200,7 +200,11 @@ static void add_translate(const struct proxy_config *config, const struct words 
 	add_rule(out, w, "translate", KEY_PORT " vmap @node_ports");
 }
 
-/* Most packets have no mark and need no entry. A chain of the type route repeats the route lookup. */
+/*
+ * Most packets have no mark and need no entry. An id is a hash of 32 bits, which is enough since an
+ * entry lasts only from one hook to the next. Before Linux 5.10 a new connection has no id, and its
+ * first packet ends without a mark. A chain of the type route repeats the route lookup.
+ */
 static void add_saved_marks(const struct words *w, struct buf *out)
 {
 	static const char *const hooks[][2] = {
