@@ -57,6 +57,7 @@ struct proxy {
 	struct map chains;
 	struct list services, host_ports, contested;
 	struct element_list nodes;
+	struct element_list next_nodes; /* For the next step; empty: no change. */
 	/* Commands being built. */
 	struct proxy_batch batch;
 	struct buf new_chains;
@@ -168,6 +169,7 @@ void proxy_free(struct proxy *p, struct services *s)
 	LIST_FOR_SAFE(link, &p->host_ports)
 		host_ports_free(container_of(link, struct host_ports, link));
 	element_list_deinit(&p->nodes);
+	element_list_deinit(&p->next_nodes);
 	map_free_values(&p->claims);
 	map_free_values(&p->chains);
 	proxy_batch_deinit(&p->batch);
@@ -433,10 +435,21 @@ void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_lis
 	add_host_port_flows(p, a, flows);
 }
 
+/* Once a step: a transaction that changes a set of intervals several times can fail with ENOENT. */
+static void write_nodes(struct proxy *p, struct buf *commands)
+{
+	if (p->next_nodes.count == 0)
+		return;
+	replace_elements(p, &p->nodes, &p->next_nodes);
+	p->next_nodes = (struct element_list){ 0 };
+	flush_commands(p, commands);
+}
+
 void proxy_step(struct proxy *p, struct services *s, size_t max, struct buf *commands,
 		struct arena *a, struct proxy_flow_list *ret_flows)
 {
 	*ret_flows = (struct proxy_flow_list){ 0 };
+	write_nodes(p, commands);
 	if (s->addresses_changed)
 		proxy_assign_addresses(s, &p->config);
 	for (size_t i = 0; i < max && !list_empty(&s->changed); i++) {
@@ -604,7 +617,7 @@ static void add_global(struct element_list *l, const char *const *cidrs, size_t 
 
 void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
 		     const char *const *own_cidrs, size_t own_count,
-		     const char *const *node_addresses, size_t address_count, struct buf *commands)
+		     const char *const *node_addresses, size_t address_count)
 {
 	/* Link-local and multicast addresses are valid on one link only. */
 	static const char *const links[] = { "169.254.0.0/16", "224.0.0.0/4", "fe80::/10",
@@ -621,8 +634,8 @@ void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_
 	if (p->config.v6)
 		add_global(&after, own_cidrs, own_count);
 	element_list_finish(&after);
-	replace_elements(p, &p->nodes, &after);
-	flush_commands(p, commands);
+	element_list_deinit(&p->next_nodes);
+	p->next_nodes = after;
 }
 
 static struct host_ports *host_ports_find(struct proxy *p, const char *uid)

@@ -86,10 +86,10 @@ void proxy_resync(struct proxy *p, enum proxy_resync how, struct buf *commands);
 void proxy_add_all_flows(struct proxy *p, struct arena *a, struct proxy_flow_list *flows);
 
 /* Sets the nodes: pod networks that need no masquerading, the networks of this node's pods, and
- * the addresses that pods reach with their own source address. */
+ * the addresses that pods reach with their own source address. The next proxy_step writes them. */
 void proxy_set_nodes(struct proxy *p, const char *const *pod_cidrs, size_t cidr_count,
 		     const char *const *own_cidrs, size_t own_count,
-		     const char *const *node_addresses, size_t address_count, struct buf *commands);
+		     const char *const *node_addresses, size_t address_count);
 
 /* Replaces `reserved` of the configuration, for the next step. */
 void proxy_set_reserved(struct proxy *p, struct services *s, const struct cidr *list, size_t count);

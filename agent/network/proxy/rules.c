@@ -214,7 +214,7 @@ void rules_set_nodes(struct rules *r, const char *const *pod_cidrs, size_t cidr_
 		     const char *const *node_addresses, size_t address_count)
 {
 	proxy_set_nodes(r->proxy, pod_cidrs, cidr_count, own_cidrs, own_count, node_addresses,
-			address_count, &r->pending);
+			address_count);
 	rules_update(r);
 }
 

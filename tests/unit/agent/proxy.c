@@ -673,18 +673,34 @@ TEST(proxy, pods_with_addresses_of_the_internet_are_not_masqueraded)
 	const struct proxy_config config = { .v6 = true };
 
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
-		scoped_buf out = { 0 };
 		struct proxy_world w;
+		const char *out;
 
 		proxy_world_init(&w, NULL);
 		proxy_free(w.proxy, &w.services);
 		w.proxy = proxy_new(&config);
-		proxy_set_nodes(w.proxy, table[i].own, 2, table[i].own, 2, address, 2, &out);
-		buf_add_byte(&out, 0);
-		if (strstr((const char *)out.data, table[i].want) == NULL)
-			test_fail(__FILE__, __LINE__, "no '%s' in %s", table[i].want, out.data);
+		proxy_set_nodes(w.proxy, table[i].own, 2, table[i].own, 2, address, 2);
+		out = proxy_world_step(&w);
+		if (strstr(out, table[i].want) == NULL)
+			test_fail(__FILE__, __LINE__, "no '%s' in %s", table[i].want, out);
 		proxy_world_deinit(&w);
 	}
+}
+
+TEST(proxy, changes_of_own_pods_are_combined)
+{
+	static const char *const pods[] = { "10.77.0.1", "10.77.0.2", "10.77.0.3" };
+	struct proxy_world w;
+
+	proxy_world_init(&w, NULL);
+	proxy_set_nodes(w.proxy, NULL, 0, &pods[0], 1, NULL, 0);
+	proxy_world_step(&w);
+	proxy_set_nodes(w.proxy, NULL, 0, &pods[1], 1, NULL, 0);
+	proxy_set_nodes(w.proxy, NULL, 0, &pods[2], 1, NULL, 0);
+	CHECK_STR(proxy_world_step(&w), "delete element ip tripod own_pods {\n10.77.0.1\n}\n"
+					"add element ip tripod own_pods {\n10.77.0.3\n}\n");
+	CHECK_STR(proxy_world_step(&w), "");
+	proxy_world_deinit(&w);
 }
 
 /* Returns the next transaction and advances *rest, which is NULL after the last one. */
