@@ -104,6 +104,9 @@ static void run_sandbox(struct cri_task *t)
 	struct err *e = cri_sandbox_config(&t->a, &t->cri->peer, sandbox_of(t), &request.config);
 
 	request.handler = (char *)sandbox_of(t)->handler;
+	/* containerd would keep a failed sandbox that it cannot stop until it has a network. */
+	if (e == NULL && t->cri->not_ready != NULL && !sandbox_of(t)->host_network)
+		e = err_new(ERR_UNAVAILABLE, "%s", t->cri->not_ready);
 	if (e != NULL)
 		cri_task_end_op(t, NULL, e);
 	else
