@@ -17,6 +17,7 @@
 #define AUTOUPDATE      "rbac.authorization.kubernetes.io/autoupdate"
 #define AUTOMANAGED     "kube-aggregator.kubernetes.io/automanaged"
 #define AUTOUPDATE_SPEC "apf.kubernetes.io/autoupdate-spec"
+#define DNS_ADDRESS     10 /* In the first range; the default of the agents' clusterDNS. */
 
 /* ---- reading the data ---- */
 
@@ -46,6 +47,31 @@ size_t bootstrap_count(void)
 	return count;
 }
 
+/* The data has the default range. Its only Service and IPAddress are those of the cluster DNS. */
+static void apply_service_ranges(struct arena *a, struct type t, struct value *object)
+{
+	const struct ip_ranges *ranges = &cluster_network.services;
+	const struct value dns = value_str(ip_range_address(a, &ranges->items[0], DNS_ADDRESS));
+	const struct value family = value_str(ip_range_is_v6(&ranges->items[0]) ? "IPv6" : "IPv4");
+	struct value *spec = value_get(object, "spec"), *meta = value_get(object, "metadata");
+
+	if (type_eq(t, type_builtin(K8S_NETWORKING_V1_SERVICE_CIDR))) {
+		struct value cidrs = value_list();
+
+		for (size_t i = 0; i < ranges->count; i++)
+			value_append(a, &cidrs, value_str(ranges->items[i].text));
+		value_set(a, value_need_object(a, object, "spec"), "cidrs", cidrs);
+	} else if (type_eq(t, type_builtin(K8S_CORE_V1_SERVICE))) {
+		value_set(a, spec, "clusterIP", dns);
+		*value_at(value_get(spec, "clusterIPs"), 0) = dns;
+		*value_at(value_get(spec, "ipFamilies"), 0) = family;
+	} else if (type_eq(t, type_builtin(K8S_NETWORKING_V1_IP_ADDRESS))) {
+		value_set(a, meta, "name", dns);
+		value_set(a, value_get(meta, "labels"), "ipaddress.kubernetes.io/ip-family",
+			  family);
+	}
+}
+
 static void read_line(struct arena *a, struct bytes line, struct bootstrap_object *ret)
 {
 	const struct defaults defaults = { .arena = a };
@@ -64,14 +90,7 @@ static void read_line(struct arena *a, struct bytes line, struct bootstrap_objec
 	ASSERT(kind != NULL);
 	e = codec_json_read(a, t, line, NULL, &ret->value);
 	ASSERT(e == NULL);
-	if (type_eq(t, type_builtin(K8S_NETWORKING_V1_SERVICE_CIDR))) {
-		struct value *spec = value_need_object(a, &ret->value, "spec"),
-			     cidrs = value_list();
-
-		for (size_t i = 0; i < cluster_network.services.count; i++)
-			value_append(a, &cidrs, value_str(cluster_network.services.items[i].text));
-		value_set(a, spec, "cidrs", cidrs);
-	}
+	apply_service_ranges(a, t, &ret->value);
 	defaults_apply(&defaults, t, &ret->value);
 	kind_storage_key(t.schema, kind, metadata_namespace(a, &ret->value),
 			 metadata_name(a, &ret->value), &key);
