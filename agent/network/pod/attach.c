@@ -387,7 +387,7 @@ static uint64_t netns_inode(const char *path)
 	return stat(path, &st) == 0 ? (uint64_t)st.st_ino : 0;
 }
 
-/* For a pod that the runtime has connected. */
+/* For a pod that the runtime has connected. The result is not an API object. */
 static struct err *record_addresses(struct attachment *m)
 {
 	const struct pod_network_request *r = m->request;
