@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A device plugin, a DRA driver and a client of the pod resources API.
 
-    device_plugins.py KUBELET DATA plugin | driver NAME INSTANCE VERSION | ask METHOD [TEXT...] | register TEXT...
+    device_plugins.py KUBELET DATA plugin | watched | driver NAME INSTANCE VERSION | ask METHOD [TEXT...] | register TEXT...
 
 Messages are built from Kubernetes' field numbers, not from the agent's .proto files. Calls are
 appended to DATA/calls. The files fail-METHOD, hang-METHOD and sick-DEVICE in DATA cause faults.
@@ -123,6 +123,22 @@ def plugin():
         while os.path.exists(path):
             time.sleep(0.1)
         server.stop(0).wait()
+
+
+def watched():
+    """A device plugin that the agent finds in plugins_registry. It has no options and needs no CDI."""
+    def allocate(request, context):
+        return pack(pack(pack("IDS", ",".join(texts(field(request, 1)[0], 1))), pack("/plugin", DATA, 1), pack("/dev/card", f"{DATA}/card", "r")))
+
+    server = serve(f"{KUBELET}/plugins_registry/card.sock", {
+        "pluginregistration.Registration": {
+            "GetInfo": lambda r, c: pack("DevicePlugin", "example.com/card", "", "v1beta1"),
+            "NotifyRegistrationStatus": lambda r, c: record(c, "Registered", *texts(r, 2)) or b""},
+        "v1beta1.DevicePlugin": {
+            "GetDevicePluginOptions": lambda r, c: b"",
+            "ListAndWatch": changes(lambda: pack([pack(d, "Healthy") for d in "ab"])),
+            "Allocate": allocate}})
+    server.wait_for_termination()
 
 
 def driver(name, instance, version):
