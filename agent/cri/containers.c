@@ -7,15 +7,20 @@
 
 #define LOG_COMPONENT "cri"
 #include "agent/cri/cri_impl.h"
+#include "agent/cri/docker.h"
 #include "api/machinery/metadata.h"
 #include "base/log.h"
 
 #define RETRY_MS 2000
 
+static struct runtime_container *subject_of(const struct cri_task *t)
+{
+	return container_of((struct runtime_op *)t->data, struct runtime_container, op);
+}
+
 static void on_created(struct cri_task *t, void *response, struct err *e)
 {
-	struct runtime_container *c =
-		container_of((struct runtime_op *)t->data, struct runtime_container, op);
+	struct runtime_container *c = subject_of(t);
 	const Cri__Id *r = response;
 	const char *id = e == NULL ? cri_cgroup_container(arena_printf(&t->a, "/%s", r->id)) : NULL;
 
@@ -47,6 +52,8 @@ void cri_create(struct runtime *r, struct runtime_container *c)
 	struct err *e = build_request(t, c, &request);
 
 	runtime_op_begin(&c->op, RUNTIME_CREATE_CONTAINER);
+	if (e == NULL && cri_is_docker(&t->cri->peer))
+		e = docker_link_log(c->bundle, c->log_path);
 	if (e != NULL)
 		cri_pause(t, 0, e, cri_task_end_op);
 	else
@@ -71,13 +78,48 @@ static void on_found(struct cri_task *t, void *response, struct err *e)
 	cri_ask_id(t, CRI_REMOVE, cri_task_end_op);
 }
 
+static void find_by_bundle(struct cri_task *t, void *response, struct err *e)
+{
+	if (e != NULL)
+		log_warn("cannot keep the log of a container", LOG_ERR(e));
+	err_free(e);
+	cri_ask(t, CRI_LIST_CONTAINERS,
+		cri_select_containers(&t->a, CRI_LABEL_BUNDLE, subject_of(t)->bundle), on_found);
+}
+
+struct log_job {
+	struct loop_job job;
+	struct cri_task *task;
+	struct err *error;
+};
+
+static void run_keep_log(struct loop_job *job)
+{
+	struct log_job *j = container_of(job, struct log_job, job);
+
+	j->error = docker_keep_log(subject_of(j->task)->bundle);
+}
+
+static void on_log_kept(struct loop_job *job)
+{
+	struct log_job *j = container_of(job, struct log_job, job);
+
+	cri_pause(j->task, 0, j->error, find_by_bundle);
+}
+
 void cri_remove(struct runtime *r, struct runtime_container *c)
 {
 	struct cri_task *t = cri_task_new(cri_of(r), &c->op, NULL);
+	struct log_job *j;
 
 	runtime_op_begin(&c->op, RUNTIME_REMOVE_CONTAINER);
-	cri_ask(t, CRI_LIST_CONTAINERS, cri_select_containers(&t->a, CRI_LABEL_BUNDLE, c->bundle),
-		on_found);
+	if (!cri_is_docker(&t->cri->peer)) {
+		find_by_bundle(t, NULL, NULL);
+		return;
+	}
+	j = arena_zalloc(&t->a, sizeof(*j));
+	j->task = t;
+	loop_job_submit(t->cri->config.loop, &j->job, run_keep_log, on_log_kept);
 }
 
 /* ---- Calls that are repeated until they succeed or the container has exited ---- */

@@ -8,6 +8,7 @@
 
 #define READY_POLL_MS     5000 /* As kubelet. */
 #define NOT_READY_POLL_MS 1000
+#define UNLISTED_MAX_MS   180000 /* As kubelet's "PLEG is not healthy". */
 
 static const struct runtime_ops runtime_ops = {
 	.sandbox_create = cri_sandbox_create,
@@ -87,6 +88,8 @@ static void on_status(struct cri_task *t, void *response, struct err *e)
 	c->not_ready = e != NULL ? mem_printf("container runtime is down: %s", e->message)
 				 : describe_conditions(r->status);
 	err_free(e);
+	if (c->not_ready == NULL && loop_now_ms(c->config.loop) - c->listed_ms > UNLISTED_MAX_MS)
+		c->not_ready = mem_strdup("container runtime does not list its containers");
 	if (strcmp(before ?: "", c->not_ready ?: "") != 0) {
 		log_info("the state of the runtime has changed",
 			 LOG_STR("state", c->not_ready ?: "ready"));
@@ -235,6 +238,7 @@ struct err *cri_open(const struct cri_config *config, struct cri **ret)
 		 "volumes",
 		 LOG_STR("runtime", c->peer.version),
 		 LOG_STR("cgroup_driver", c->peer.systemd ? "systemd" : "cgroupfs"));
+	c->listed_ms = loop_now_ms(config->loop);
 	poll_status(cri_task_new(c, NULL, NULL), NULL, NULL);
 	cri_relist(cri_task_new(c, NULL, NULL), NULL, NULL);
 	cri_refresh_images(c);

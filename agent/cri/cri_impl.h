@@ -29,6 +29,7 @@ struct cri {
 	struct map sandboxes; /* By the pod's uid. */
 	struct list watches;
 	Cri__Containers *adopted; /* Those that existed at the start. */
+	uint64_t listed_ms;       /* When the states of all containers were last known. */
 	char *not_ready;
 	struct arena image_arena;
 	Cri__Images *image_list; /* The largest first. */

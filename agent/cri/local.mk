@@ -8,6 +8,8 @@ agent_cri_libcri_a_SOURCES = \
 	agent/cri/cri.c \
 	agent/cri/cri.h \
 	agent/cri/cri_impl.h \
+	agent/cri/docker.c \
+	agent/cri/docker.h \
 	agent/cri/methods.tbl \
 	agent/cri/pull.c \
 	agent/cri/sandboxes.c \

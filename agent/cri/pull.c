@@ -169,6 +169,9 @@ static void start_attempt(struct pull *p)
 	request.image = CRI_NEW(&p->task->a, image_spec);
 	request.image->image = (char *)p->ref.name;
 	request.image->user_specified_image = (char *)p->request->image;
+	/* CRI-O has a signature policy for each namespace. */
+	request.sandbox_config = CRI_NEW(&p->task->a, sandbox_config);
+	request.sandbox_config->metadata = cri_metadata(&p->task->a, p->request->pod);
 	request.auth = auth != NULL ? &login : NULL;
 	if (auth != NULL && auth->is_token) {
 		login.identity_token = (char *)auth->password;

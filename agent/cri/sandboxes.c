@@ -8,11 +8,14 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "agent/cri/cri_impl.h"
 #include "agent/disk/remove.h"
 #include "api/machinery/metadata.h"
+
+#define STOP_RETRY_MS 5000
 
 void cri_sandbox_note(struct cri *c, const char *uid, const char *id)
 {
@@ -40,21 +43,30 @@ static struct runtime_sandbox *sandbox_of(const struct cri_task *t)
 	return container_of((struct runtime_op *)t->data, struct runtime_sandbox, op);
 }
 
-/* Port forwarding enters <dir>/net, as with the built-in runtime. The info is not an API object. */
+static void unlink_network(const char *path)
+{
+	(void)umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
+	unlink(path);
+}
+
+/*
+ * Port forwarding enters <dir>/net, as with the built-in runtime. If the runtime does not name the
+ * namespace, that is a file for docker_pin_network. The info is not an API object.
+ */
 static struct err *link_network(struct arena *a, const char *dir, const struct value *info)
 {
 	const struct value *list = value_path(info, "runtimeSpec.linux.namespaces");
 	const char *link = arena_printf(a, "%s/net", dir);
 
-	unlink(link);
+	unlink_network(link);
 	for (size_t i = 0; i < value_count(list); i++) {
 		const char *path = value_cstr(a, value_get(value_at(list, i), "path"));
 
-		if (value_is(value_get(value_at(list, i), "type"), "network") && path[0] == '/' &&
-		    symlink(path, link) != 0)
-			return err_errno(errno, "cannot make %s", link);
+		if (value_is(value_get(value_at(list, i), "type"), "network") && path[0] == '/')
+			return symlink(path, link) == 0 ? NULL
+							: err_errno(errno, "cannot make %s", link);
 	}
-	return NULL;
+	return file_write(link, BYTES(NULL, 0), 0600);
 }
 
 static struct err *take_status(struct cri_task *t, const Cri__SandboxStatusResponse *r)
@@ -134,6 +146,7 @@ static void on_listed(struct cri_task *t, void *response, struct err *e)
 	} else if (list->n_items == 0 && is_wanted) {
 		run_sandbox(t);
 	} else if (list->n_items == 0) {
+		unlink_network(arena_printf(&t->a, "%s/net", s->dir));
 		cri_task_end_op(t, NULL, disk_remove(s->dir));
 	} else if (is_wanted && list->items[0]->state == CRI__SANDBOX_STATE__READY) {
 		ask_status(t, list->items[0]->id);
@@ -176,6 +189,22 @@ void cri_sandbox_remove(struct runtime *r, struct runtime_sandbox *s)
 
 /* ---- Sandboxes that end by themselves ---- */
 
+static cri_step stop_lost;
+
+static void on_lost_stopped(struct cri_task *t, void *response, struct err *e)
+{
+	if (e == NULL || e->code == ERR_NOT_FOUND)
+		cri_task_end(t, NULL, e);
+	else
+		cri_pause(t, STOP_RETRY_MS, e, stop_lost);
+}
+
+static void stop_lost(struct cri_task *t, void *response, struct err *e)
+{
+	err_free(e);
+	cri_ask_id(t, CRI_STOP_SANDBOX, on_lost_stopped);
+}
+
 /* Its containers are stopped. The pod notices the loss when it restarts the first of them. */
 static void on_suspect_status(struct cri_task *t, void *response, struct err *e)
 {
@@ -192,7 +221,7 @@ static void on_suspect_status(struct cri_task *t, void *response, struct err *e)
 		return;
 	}
 	cri_sandbox_note(t->cri, uid, NULL);
-	cri_ask_id(t, CRI_STOP_SANDBOX, cri_task_end);
+	stop_lost(t, NULL, NULL);
 }
 
 static bool is_ready_in(const Cri__Sandboxes *list, const char *id)

@@ -46,7 +46,7 @@ static struct err *read_response(struct arena *a, enum cri_method method, struct
 				 const struct err *e, void **ret)
 {
 	if (e != NULL)
-		return err_new(e->code, "%s", e->message);
+		return cri_read_error(e);
 	*ret = unpack_message(a, methods[method].response, packed);
 	return *ret != NULL ? NULL
 			    : err_new(ERR_PROTOCOL, "invalid response to %s", methods[method].path);

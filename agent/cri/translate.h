@@ -29,12 +29,21 @@ struct cri_peer {
 	const struct runtime_features *features;
 };
 
+static inline bool cri_is_docker(const struct cri_peer *peer)
+{
+	return bytes_has_prefix(BYTES_STR(peer->version), BYTES_STR("docker:"));
+}
+
+/* A copy of the error of a call, with the code that the CRI specifies for it. */
+struct err *cri_read_error(const struct err *e) MUST_CHECK;
+
 /* The id of the container if the agent's name of a cgroup ends with one, otherwise NULL. */
 const char *cri_cgroup_container(const char *cgroup);
 /* The path in the cgroup file system: "/a/b-c" is "/a.slice/a-b_c.slice" with systemd. */
 char *cri_cgroup_path(struct arena *a, const struct cri_peer *peer, const char *cgroup);
 
 Cri__Resources *cri_resources(struct arena *a, const struct runtime_limits *limits);
+Cri__SandboxMetadata *cri_metadata(struct arena *a, const struct value *pod);
 Cri__Namespaces *cri_namespaces(struct arena *a, const struct runtime_sandbox *s);
 Cri__Int64Value *cri_number(struct arena *a, const struct value *number); /* NULL for NULL. */
 Cri__Selinux *cri_selinux(struct arena *a, const char *label);            /* NULL for none. */

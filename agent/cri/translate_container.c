@@ -3,6 +3,7 @@
  * Step: a container in the terms of the CRI. Limits and masked paths are read from the config.json that
  * the built-in runtime would get, so that both back ends apply the same rules.
  */
+#include "agent/cri/docker.h"
 #include "agent/cri/translate.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/oci_grant.h"
@@ -43,6 +44,15 @@ static Cri__Profile *build_profile(struct arena *a, bool is_confined, const char
 		out->localhost_ref = (char *)localhost;
 	}
 	return out;
+}
+
+/* The deprecated form, and the only one that cri-dockerd reads. */
+static char *name_profile(struct arena *a, const Cri__Profile *p)
+{
+	if (p->type == CRI__PROFILE_TYPE__LOCALHOST)
+		return arena_printf(a, "localhost/%s", p->localhost_ref);
+	return arena_strdup(a, p->type == CRI__PROFILE_TYPE__UNCONFINED ? "unconfined"
+									: "runtime/default");
 }
 
 static struct err *set_user(struct arena *a, const struct cri_peer *peer,
@@ -100,6 +110,7 @@ static Cri__ContainerSecurity *build_security(struct arena *a, const struct runt
 	out->seccomp =
 		build_profile(a, value_path(config, "linux.seccomp") != NULL, c->seccomp_path);
 	out->apparmor = build_profile(a, in->apparmor != NULL, own_profile ? in->apparmor : NULL);
+	out->apparmor_name = name_profile(a, out->apparmor);
 	return out;
 }
 
@@ -236,7 +247,13 @@ struct err *cri_container_config(struct arena *a, const struct cri_peer *peer,
 	CRI_PUT(a, out, labels, CRI_LABEL_BUNDLE, c->bundle);
 	CRI_PUT(a, out, annotations, "io.kubernetes.container.restartCount",
 		arena_printf(a, "%d", c->attempt));
-	out->log_path = (char *)c->log_path + strlen(c->sandbox->log_dir) + 1;
+	/* CRI-O tells systemd to wait that long at a shutdown. */
+	CRI_PUT(a, out, annotations, "io.kubernetes.pod.terminationGracePeriod",
+		arena_printf(a, "%lld",
+			     (long long)value_integer(
+				     value_path(in->pod, "spec.terminationGracePeriodSeconds"))));
+	out->log_path = arena_printf(a, "%s%s", c->log_path + strlen(c->sandbox->log_dir) + 1,
+				     cri_is_docker(peer) ? DOCKER_LOG_SUFFIX : "");
 	out->stdin_open = c->stdin_open;
 	out->stdin_once = c->stdin_once;
 	out->tty = c->tty;

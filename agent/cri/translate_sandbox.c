@@ -45,6 +45,13 @@ struct value cri_read_info(struct arena *a, Cri__Entry *const *map, size_t count
 	return (struct value){ 0 };
 }
 
+/* cri-dockerd passes Docker's message on without a code. */
+struct err *cri_read_error(const struct err *e)
+{
+	return err_new(strstr(e->message, "No such container: ") != NULL ? ERR_NOT_FOUND : e->code,
+		       "%s", e->message);
+}
+
 /* ---- Cgroups ---- */
 
 const char *cri_cgroup_container(const char *cgroup)
@@ -86,8 +93,7 @@ char *cri_cgroup_path(struct arena *a, const struct cri_peer *peer, const char *
 	if (bytes_has_prefix(version, BYTES_STR("cri-o:")))
 		prefix = "crio-";
 	else if (peer->systemd)
-		prefix = bytes_has_prefix(version, BYTES_STR("docker:")) ? "docker-"
-									 : "cri-containerd-";
+		prefix = cri_is_docker(peer) ? "docker-" : "cri-containerd-";
 	return arena_printf(a, "%s/%s%s%s", path, prefix, id, peer->systemd ? ".scope" : "");
 }
 
@@ -106,6 +112,16 @@ Cri__Resources *cri_resources(struct arena *a, const struct runtime_limits *limi
 }
 
 /* ---- Shared parts ---- */
+
+Cri__SandboxMetadata *cri_metadata(struct arena *a, const struct value *pod)
+{
+	Cri__SandboxMetadata *m = CRI_NEW(a, sandbox_metadata);
+
+	m->name = metadata_name(a, pod);
+	m->ns = metadata_namespace(a, pod);
+	m->uid = metadata_uid(a, pod);
+	return m;
+}
 
 Cri__Namespaces *cri_namespaces(struct arena *a, const struct runtime_sandbox *s)
 {
@@ -244,10 +260,7 @@ struct err *cri_sandbox_config(struct arena *a, const struct cri_peer *peer,
 		return err_new(ERR_INVALID,
 			       "the host name %s is too long (%d characters is the max)",
 			       s->hostname, HOST_NAME_MAX);
-	out->metadata = CRI_NEW(a, sandbox_metadata);
-	out->metadata->name = metadata_name(a, s->pod);
-	out->metadata->ns = metadata_namespace(a, s->pod);
-	out->metadata->uid = metadata_uid(a, s->pod);
+	out->metadata = cri_metadata(a, s->pod);
 	if (!s->host_network)
 		out->hostname = (char *)s->hostname;
 	out->log_directory = (char *)s->log_dir;

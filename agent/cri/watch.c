@@ -8,6 +8,7 @@
 
 #define LOG_COMPONENT "cri"
 #include "agent/cri/cri_impl.h"
+#include "agent/cri/docker.h"
 #include "base/log.h"
 
 #define RELIST_MS     1000
@@ -92,14 +93,19 @@ void cri_inspect(struct cri *c, const char *id)
 	cri_ask_id(cri_task_new(c, NULL, id), CRI_CONTAINER_STATUS, on_inspected);
 }
 
+struct places {
+	const char *bundle, *sandbox_dir;
+};
+
 /* Statistics and eviction find the network by <bundle>/pidfile, the writable layer by <bundle>/layer. */
-static struct err *note_process(struct arena *a, const char *bundle, int pid)
+static struct err *note_process(struct arena *a, const struct places *at, int pid)
 {
 	scoped_buf mounts = { 0 };
 	const char *number = arena_printf(a, "%d", pid);
 	char *upper;
 
-	TRY(file_write(arena_printf(a, "%s/pidfile", bundle), BYTES_STR(number), 0600));
+	TRY(file_write(arena_printf(a, "%s/pidfile", at->bundle), BYTES_STR(number), 0600));
+	TRY(docker_pin_network(at->sandbox_dir, pid));
 	err_free(file_read(arena_printf(a, "/proc/%d/mounts", pid), MOUNTINFO_MAX, &mounts));
 	upper = strstr(arena_text(a, buf_bytes(&mounts)), " / overlay ");
 	if (upper != NULL)
@@ -107,9 +113,9 @@ static struct err *note_process(struct arena *a, const char *bundle, int pid)
 	if (upper == NULL)
 		return NULL;
 	upper += strlen(",upperdir=");
-	if (symlink(strsep(&upper, ", "), arena_printf(a, "%s/layer", bundle)) != 0 &&
+	if (symlink(strsep(&upper, ", "), arena_printf(a, "%s/layer", at->bundle)) != 0 &&
 	    errno != EEXIST)
-		return err_errno(errno, "cannot make a link in %s", bundle);
+		return err_errno(errno, "cannot make a link in %s", at->bundle);
 	return NULL;
 }
 
@@ -124,7 +130,7 @@ static void on_details(struct cri_task *t, void *response, struct err *e)
 		scoped_err struct err *failure = pid > 0 ? note_process(&t->a, t->data, pid) : NULL;
 
 		if (failure != NULL)
-			log_warn("a container has no statistics of network and disk",
+			log_warn("a container may lack statistics or port forwarding",
 				 LOG_ERR(failure));
 	}
 	on_inspected(t, response, e);
@@ -135,12 +141,19 @@ void cri_watch(struct runtime *r, struct runtime_watch *owner, const struct runt
 	struct cri_task *t = cri_task_new(cri_of(r), NULL, c->id);
 	struct watch *w = NEW(struct watch);
 	Cri__Id request = CRI__ID__INIT;
+	struct places at;
 
 	w->owner = owner;
 	w->id = request.id = mem_strdup(c->id);
 	owner->internal = w;
 	list_push_back(&t->cri->watches, &w->link);
-	t->data = arena_strdup(&t->a, c->bundle);
+	if (c->sandbox_dir ==
+	    NULL) { /* Not the pod's own watch, but that of a reader of the log. */
+		cri_ask(t, CRI_CONTAINER_STATUS, &request, on_inspected);
+		return;
+	}
+	at = (struct places){ arena_strdup(&t->a, c->bundle), arena_strdup(&t->a, c->sandbox_dir) };
+	t->data = arena_dup(&t->a, &at, sizeof(at));
 	request.verbose = true;
 	cri_ask(t, CRI_CONTAINER_STATUS, &request, on_details);
 }
@@ -162,6 +175,7 @@ static void on_containers(struct cri_task *t, void *response, struct err *e)
 	cri_pause(t, RELIST_MS, e, cri_relist);
 	if (e != NULL)
 		return;
+	t->cri->listed_ms = loop_now_ms(t->cri->config.loop);
 	LIST_FOR(link, &t->cri->watches) {
 		const char *id = container_of(link, struct watch, link)->id;
 		const Cri__Container *found = find_container(response, id);
@@ -184,9 +198,11 @@ void cri_relist(struct cri_task *t, void *response, struct err *e)
 {
 	err_free(e); /* The Node's condition reports a runtime that is down. */
 	arena_reset(&t->a);
-	if (t->cri->sandboxes.count == 0 && list_empty(&t->cri->watches))
+	if (t->cri->sandboxes.count == 0 && list_empty(&t->cri->watches)) {
+		t->cri->listed_ms = loop_now_ms(t->cri->config.loop);
 		cri_pause(t, RELIST_MS, NULL, cri_relist);
-	else
-		cri_ask(t, CRI_LIST_SANDBOXES, cri_select_sandboxes(&t->a, t->cri->config.node),
-			on_sandboxes);
+		return;
+	}
+	cri_ask(t, CRI_LIST_SANDBOXES, cri_select_sandboxes(&t->a, t->cri->config.node),
+		on_sandboxes);
 }

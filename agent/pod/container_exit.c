@@ -278,6 +278,7 @@ void container_watch(struct container_run *run)
 
 	arena_init(&a, 1024);
 	container_runtime_args(run, &rc, &a);
+	rc.sandbox_dir = arena_printf(&a, "%s/sandbox", pod_dir(&a, run->worker));
 	run->watch.on_exit = on_exit_seen;
 	r->ops->watch(r, &run->watch, &rc);
 }

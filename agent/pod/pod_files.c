@@ -227,7 +227,8 @@ void logs_rotate(struct pods *p)
 				continue;
 			arena_init(&a, 0);
 			path = pod_log_path(&a, w, c->name, c->restart_count);
-			if (stat(path, &st) != 0 || st.st_size < LOG_BYTES_MAX)
+			/* A link leads to a file of Docker, which only Docker can rotate. */
+			if (lstat(path, &st) != 0 || st.st_size < LOG_BYTES_MAX)
 				continue;
 			e = rotate_log(w->runs[i], path);
 			if (e != NULL)

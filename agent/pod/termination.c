@@ -8,28 +8,10 @@
 #include <strings.h>
 
 #include "agent/pod/pods_impl.h"
+#include "agent/runtime/log_entry.h"
 
 #define TAIL_LINES_MAX 80
 #define TAIL_BYTES_MAX 2048
-
-/* The text of a log line such as "2026-01-02T03:04:05.6Z stdout F text"; *ret_whole: the line is
- * complete (F). */
-static struct bytes parse_line(struct bytes line, bool *ret_whole)
-{
-	const uint8_t *p = line.data, *end = line.data + line.len;
-
-	*ret_whole = true;
-	for (int i = 0; i < 3; i++) {
-		const uint8_t *space = memchr(p, ' ', (size_t)(end - p));
-
-		if (space == NULL)
-			return BYTES(NULL, 0);
-		if (i == 2)
-			*ret_whole = *p == 'F';
-		p = space + 1;
-	}
-	return BYTES(p, (size_t)(end - p));
-}
 
 void log_tail(struct bytes log, struct buf *out)
 {
@@ -40,11 +22,12 @@ void log_tail(struct bytes log, struct buf *out)
 	while (from < end) {
 		const uint8_t *newline = memchr(from, '\n', (size_t)(end - from));
 		const uint8_t *stop = newline != NULL ? newline : end;
-		bool whole;
-		struct bytes part = parse_line(BYTES(from, (size_t)(stop - from)), &whole);
+		scoped_arena a = { 0 };
+		const struct container_log_entry entry =
+			container_log_parse(&a, BYTES(from, (size_t)(stop - from)));
 
-		buf_add(&text, part.data, part.len);
-		if (whole)
+		buf_add(&text, entry.text.data, entry.text.len);
+		if (!entry.partial)
 			buf_add_byte(&text, '\n');
 		from = stop + 1;
 	}

@@ -397,7 +397,8 @@ static struct err *log_open(struct log *l, const struct server_target *t)
 	TRY(read_options(t, loop_wall_ms(s->config.loop) / 1000, &l->tail, &options));
 	TRY(choose_file(s, t, &view, &path));
 	log_lines_init(&l->lines, &options);
-	l->path = mem_strdup(path);
+	/* Docker rotates the file behind the link, in its own directory. */
+	l->path = realpath(path, NULL) ?: mem_strdup(path);
 	l->id = mem_strdup(view.id);
 	l->bundle = mem_strdup(view.bundle);
 	l->fd = open(path, O_RDONLY | O_CLOEXEC);

@@ -1,32 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Step: filters lines in CRI's log format.
- *
- * Tag P marks a partial line that continues in the next entry, without a newline; F marks a full
- * line. There may be further tags, separated by ":" (CRI, "logging format").
- */
+/* Step: filters the lines of a container's log. */
 #include "agent/server/log_lines.h"
 
 #include <stdio.h>
 
+#include "agent/runtime/log_entry.h"
 #include "api/machinery/timestamp.h"
 
 void log_lines_init(struct log_lines *l, const struct log_options *options)
 {
 	*l = (struct log_lines){ .options = *options, .left = options->limit_bytes };
 	l->full = options->limit_bytes == 0;
-}
-
-static struct bytes next_field(struct bytes *in)
-{
-	const uint8_t *at = in->len == 0 ? NULL : memchr(in->data, ' ', in->len);
-	struct bytes front = BYTES(NULL, 0);
-
-	if (at == NULL)
-		return front;
-	front = BYTES(in->data, (size_t)(at - in->data));
-	*in = BYTES(at + 1, in->len - front.len - 1);
-	return front;
 }
 
 static void add_text(struct log_lines *l, struct buf *out, const void *p, size_t len)
@@ -52,37 +36,29 @@ static void add_time(struct log_lines *l, struct buf *out, const struct timestam
 
 static void process_line(struct log_lines *l, struct bytes line, struct buf *out)
 {
-	struct bytes time = next_field(&line), stream = next_field(&line), tags;
+	scoped_arena a = { 0 };
+	const struct container_log_entry entry = container_log_parse(&a, line);
 	struct timestamp t;
 	struct err *e;
-	bool partial, continues = l->continues;
 
-	if (time.len == 0 || stream.len == 0)
+	if (entry.time.len == 0 || entry.stream.len == 0)
 		return;
-	/* A line without text has no space after its tag. */
-	if (line.len == 0 || memchr(line.data, ' ', line.len) == NULL) {
-		tags = line;
-		line = BYTES(NULL, 0);
-	} else {
-		tags = next_field(&line);
-	}
-	e = timestamp_parse(time, false, &t);
+	e = timestamp_parse(entry.time, false, &t);
 	if (e != NULL) {
 		err_free(e);
 		return;
 	}
-	if (l->options.stream != NULL && !bytes_eq_str(stream, l->options.stream))
+	if (l->options.stream != NULL && !bytes_eq_str(entry.stream, l->options.stream))
 		return;
 	if (t.seconds < l->options.since_s ||
 	    (t.seconds == l->options.since_s && t.nanos < l->options.since_ns))
 		return;
-	partial = tags.len > 0 && tags.data[0] == 'P';
-	if (l->options.timestamps && !continues)
+	if (l->options.timestamps && !l->continues)
 		add_time(l, out, &t);
-	add_text(l, out, line.data, line.len);
-	if (!partial)
+	add_text(l, out, entry.text.data, entry.text.len);
+	if (!entry.partial)
 		add_text(l, out, "\n", 1);
-	l->continues = partial;
+	l->continues = entry.partial;
 }
 
 size_t log_lines_take(struct log_lines *l, struct bytes in, struct buf *out)

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests for CRI runtimes, and the frames of their streams. */
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "agent/cri/docker.h"
 #include "agent/cri/translate.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/oci_grant.h"
 #include "agent/server/relay.h"
 #include "api/machinery/codec/json.h"
+#include "base/file.h"
 #include "tests/lib/test.h"
 
 #define ID "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -117,6 +122,57 @@ TEST(cri, a_container_keeps_its_confinement_and_devices)
 	CHECK_STR(s->config->on_linux->resources->cpuset_cpus, "2-3");
 	CHECK_INT(s->config->n_devices, 1);
 	CHECK_STR(s->config->devices[0]->host_path, "/dev/out");
+}
+
+TEST(cri, docker_gets_the_apparmor_profile_and_its_own_log_path)
+{
+	static const char *const table[][2] = { { NULL, "unconfined" },
+						{ APPARMOR_DEFAULT_PROFILE, "runtime/default" },
+						{ "own", "localhost/own" } };
+	scoped_arena a = { 0 };
+	struct sample *s = make_sample(&a, "{'spec':{'containers':[{}]}}");
+
+	s->peer.version = "docker://27";
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		s->input.apparmor = table[i][0];
+		CHECK_OK(translate_sample(&a, s));
+		CHECK_STR(s->config->on_linux->security->apparmor_name, table[i][1]);
+	}
+	CHECK_STR(s->config->log_path, "c/0.log.docker");
+}
+
+TEST(cri, a_container_that_docker_lacks_is_not_found)
+{
+	scoped_err struct err *gone =
+		err_new(ERR_INTERNAL, "Error response from daemon: No such container: " ID);
+	scoped_err struct err *down = err_new(ERR_INTERNAL, "Cannot connect to the Docker daemon");
+
+	CHECK_ERR(cri_read_error(gone), ERR_NOT_FOUND);
+	CHECK_ERR(cri_read_error(down), ERR_INTERNAL);
+}
+
+TEST(cri, a_log_outlives_its_container_in_docker)
+{
+	scoped_arena a = { 0 };
+	scoped_fd other_disk = memfd_create("log", MFD_CLOEXEC);
+	const char *dir = test_dir(), *log = arena_printf(&a, "%s/0.log", dir);
+	const char *link = arena_printf(&a, "%s" DOCKER_LOG_SUFFIX, log);
+	const char *files[] = { arena_printf(&a, "%s/json.log", dir),
+				arena_printf(&a, "/proc/self/fd/%d", other_disk) };
+
+	CHECK_OK(file_write(files[0], BYTES_STR("text"), 0600));
+	CHECK_OK(fd_write(other_disk, BYTES_STR("text")));
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+		CHECK_OK(docker_link_log(dir, log));
+		CHECK_OK(docker_keep_log(dir)); /* It has not started. */
+		CHECK_INT(symlink(files[i], link), 0);
+		CHECK_STR(file_read_text(&a, log, 100), "text");
+		CHECK_OK(docker_keep_log(dir));
+		unlink(link);
+		unlink(files[0]);
+		CHECK_OK(docker_keep_log(dir));
+		CHECK_STR(file_read_text(&a, log, 100), "text");
+	}
 }
 
 TEST(cri, settings_that_the_runtime_would_ignore_are_refused)

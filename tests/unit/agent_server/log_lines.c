@@ -13,6 +13,8 @@
 #define C "2026-01-01T00:00:03Z stdout P thr\n"
 #define D "2026-01-01T00:00:03.1Z stdout F ee\n"
 #define E "2026-01-01T00:00:04Z stdout F\n"
+#define DOCKER(text, stream)                                                                       \
+	"{\"log\":\"" text "\",\"stream\":\"" stream "\",\"time\":\"2026-01-01T00:00:05Z\"}\n"
 
 static const struct {
 	const char *file;
@@ -30,6 +32,13 @@ static const struct {
 	{ A B C D, { .since_s = 1767225602, .since_ns = 2, .limit_bytes = -1 }, "three\n" },
 	{ A B C D, { .since_s = INT64_MIN, .limit_bytes = 6 }, "one\ntw" },
 	{ A B C D, { .since_s = INT64_MIN, .limit_bytes = 0 }, "" },
+	{ DOCKER("a \\u003c", "stdout") DOCKER("b\\r\\n", "stdout"),
+	  { .since_s = INT64_MIN, .limit_bytes = -1, .timestamps = true },
+	  "2026-01-01T00:00:05.000000000Z a <b\r\n" },
+	{ "{\n{}\n{\"log\":[1],\"time\":2}\n" DOCKER("a\\n", "stdout") DOCKER("", "stderr")
+		  DOCKER("b\\n", "stderr"),
+	  { .since_s = INT64_MIN, .limit_bytes = -1, .stream = "stderr" },
+	  "b\n" },
 	/* Invalid lines are omitted; an incomplete last line remains in the input. */
 	{ "\n" A "no time stdout F x\n2026-01-01T00:00:01Z\n" B
 	  "2026-01-01T00:00:04Z stdout F uncomp",
