@@ -387,7 +387,7 @@ static uint64_t netns_inode(const char *path)
 	return stat(path, &st) == 0 ? (uint64_t)st.st_ino : 0;
 }
 
-/* For a pod that the runtime has connected. The result is not an API object. */
+/* For a pod that the runtime has connected. */
 static struct err *record_addresses(struct attachment *m)
 {
 	const struct pod_network_request *r = m->request;
@@ -396,8 +396,12 @@ static struct err *record_addresses(struct attachment *m)
 
 	*result = value_object();
 	ips = value_need_list(a, result, "ips");
-	for (int i = 0; i < r->ip_count; i++)
-		value_set_str(a, value_append(a, ips, value_object()), "address", r->ips[i]);
+	for (int i = 0; i < r->ip_count; i++) {
+		struct value ip = value_object();
+
+		value_set_str(a, &ip, "address", r->ips[i]);
+		value_append(a, ips, ip);
+	}
 	m->conf = (struct cni_conf){ 0 };
 	m->record.result = result;
 	TRY(read_ports(m));
