@@ -62,15 +62,24 @@ static struct err *tell_systemd(struct arena *a, const struct cri *c, const char
 	return disk_program_check(argv, SYSTEMCTL_MS);
 }
 
+/* The map of cgroup files is not an API object. */
 static struct err *update_container(struct arena *a, const struct cri *c, const char *id,
-				    const struct runtime_limits *limits)
+				    const char *path, const struct runtime_limits *limits)
 {
 	Cri__UpdateRequest request = CRI__UPDATE_REQUEST__INIT;
+	struct value unified = value_object();
+	struct runtime_stats stats = { 0 };
 
 	request.id = (char *)id;
 	request.resources = cri_resources(a, limits);
 	if (limits->cpu_quota_us == 0)
 		request.resources->cpu_quota = -1; /* 0 would keep the present one. */
+	/* The runtime would keep the old memory.swap.max, which overrides memory_swap_limit. */
+	err_free(cgroup_stats(&c->cgroups, path, &stats));
+	if (stats.swap != RUNTIME_SWAP_NO_CONTROL)
+		value_set_str(a, &unified, "memory.swap.max",
+			      arena_printf(a, "%lld", (long long)limits->swap_bytes));
+	cri_put_members(a, &unified, &request.resources->unified, &request.resources->n_unified);
 	return cri_ask_now(a, c->config.socket, CRI_UPDATE, &request, NULL);
 }
 
@@ -83,7 +92,7 @@ struct err *cri_cgroup_set(struct runtime *r, const char *cgroup,
 		   *id = cri_cgroup_container(cgroup);
 
 	if (id != NULL)
-		return update_container(&a, c, id, limits);
+		return update_container(&a, c, id, path, limits);
 	TRY(cgroup_set(&c->cgroups, path, limits));
 	return tell_systemd(&a, c, path, &limits->memory_bytes, limits);
 }
