@@ -204,5 +204,5 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/workloads.c \
 	tests/unit/ctrl/world.c \
 	tests/unit/ctrl/world.h
-tests_unit_ctrl_check_ctrl_LDADD = tests/lib/libtest.a ctrl/libctrl.a api/server/libauth.a $(CTRL_LIBS)
+tests_unit_ctrl_check_ctrl_LDADD = tests/lib/libtest.a ctrl/libctrl.a api/server/libauth.a api/server/libstrategy.a $(CTRL_LIBS)
 $(tests_unit_ctrl_check_ctrl_OBJECTS): proto/out/k8s.stamp

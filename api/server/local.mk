@@ -359,6 +359,7 @@ api_server_libstrategy_a_SOURCES = \
 	api/server/strategy/apps/workload.c \
 	api/server/strategy/apps/workload.h \
 	api/server/verbs/validate.c \
+	api/server/webhook/url.c \
 	api/server/webhook/url.h
 $(api_server_libstrategy_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
@@ -521,8 +522,7 @@ api_server_libauth_a_SOURCES += \
 	api/server/login/remote.c \
 	api/server/login/remote.h \
 	api/server/login/signature.c \
-	api/server/login/tokens.c \
-	api/server/webhook/url.c
+	api/server/login/tokens.c
 nodist_api_server_libauth_a_SOURCES = api/server/out/bootstrap_data.c
 
 # Bootstrap objects of a new cluster, one JSON object on each line, in the order of their creation.

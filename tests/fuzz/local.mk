@@ -69,7 +69,7 @@ $(tests_fuzz_fuzz_json_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_jwt_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_jwt_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_jwt.c
 tests_fuzz_fuzz_jwt_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-tests_fuzz_fuzz_jwt_LDADD = api/server/libauth.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
+tests_fuzz_fuzz_jwt_LDADD = api/server/libauth.a api/server/libstrategy.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_fuzz_fuzz_jwt_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_login_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
