@@ -62,7 +62,6 @@ static struct err *tell_systemd(struct arena *a, const struct cri *c, const char
 	return disk_program_check(argv, SYSTEMCTL_MS);
 }
 
-/* The map of cgroup files is not an API object. */
 static struct err *update_container(struct arena *a, const struct cri *c, const char *id,
 				    const char *path, const struct runtime_limits *limits)
 {
