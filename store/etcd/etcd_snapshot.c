@@ -2,8 +2,8 @@
 /*
  * Maintenance.Snapshot: streams a consistent copy of the store (io).
  *
- * A read barrier comes first, which etcd lacks. A member without a leader goes on when that fails:
- * its copy may be all that is left of the cluster.
+ * A read barrier comes first, which etcd lacks. The call goes on when that fails: the copy of a slow
+ * or cut-off member may be all that is left of the cluster.
  *
  * The store creates a file. It is read in pieces on the job pool, and each piece is sent when gRPC
  * accepts it, so that a slow client costs one piece of memory. The last piece is followed by the 32
@@ -190,17 +190,13 @@ static void on_made(struct store_snapshot *made, const struct err *e)
 static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
 {
 	struct snapshot *s = container_of(b, struct snapshot, barrier);
-	struct store_status st;
 
-	store_status_get(s->server->store, &st);
 	if (s->call == NULL) {
 		sm_move(&s->sm, OVER);
 		snapshot_free(s);
-	} else if (e != NULL && st.ready) {
-		finish_call(s, etcd_error(e));
 	} else {
 		if (e != NULL)
-			log_warn("a snapshot without a leader may lack writes", LOG_ERR(e));
+			log_warn("a snapshot may lack acknowledged writes", LOG_ERR(e));
 		store_snapshot_submit(s->server->store, &s->made);
 	}
 }
