@@ -8,7 +8,7 @@
  *       includes the id, as every index does, and so gives the newest id of a key
  *   lease, requests, member, alarm: the rest of the replicated state
  *   meta: row 1 has the applied index of this state
- *   timeline, timeline_span, row 2 of meta: optional, see history_timeline.c
+ *   timeline, row 3 of meta: optional, see history_timeline.c
  *
  * Live and superseded rows are in one table: a value is written once, at the end of the table, and
  * never moved. The live row is the newest of its key, without a mark. Loading therefore reads the
@@ -66,8 +66,10 @@ static const char *const sql_text[SQL_COUNT] = {
 	[SQL_ROW_REMOVE_OLDER] = "DELETE FROM history WHERE key = ?1 AND id < ?2 RETURNING "
 				 "length(key) + length(value)",
 	[SQL_ROW_REMOVE] = "DELETE FROM history WHERE id = ?1",
+	/* A release with the earlier layout replaces the table, but leaves row 3. */
 	[SQL_TIMELINE_MARK] = "SELECT revision, conf FROM meta WHERE id = 3 AND (revision, "
-			      "next_id) = (SELECT revision, next_id FROM meta WHERE id = 1)",
+			      "next_id) = (SELECT revision, next_id FROM meta WHERE id = 1) AND "
+			      "'changes' IN (SELECT name FROM pragma_table_info('timeline'))",
 	[SQL_TIMELINE_MARK_SET] =
 		"UPDATE meta SET revision = ?1, next_id = ?2, conf = ?3 WHERE id = 3",
 	[SQL_TIMELINE_UNMARK] = "DELETE FROM meta WHERE id > 1",
@@ -81,6 +83,13 @@ static const char *const sql_text[SQL_COUNT] = {
 		"SELECT DISTINCT key FROM history WHERE key >= ?1 AND key < ?2 ORDER BY key",
 	[SQL_TIMELINE_LIVE_VALUE] = "SELECT revision, value FROM history WHERE version > 0 AND id "
 				    "= (SELECT max(id) FROM history WHERE key = ?1)",
+	[SQL_TIMELINE_OLD_MARK] = "SELECT revision, next_id FROM meta WHERE id = 2 INTERSECT "
+				  "SELECT revision, next_id FROM meta WHERE id = 1",
+	[SQL_TIMELINE_OLD_SPAN] = "SELECT revision, time_ms FROM timeline_span",
+	[SQL_TIMELINE_OLD_ROWS] =
+		"SELECT id, key, revision, type, origin, time_ms, undoes, ifnull(user, ''), "
+		"applied_ms, old_revision, old_value FROM timeline_old ORDER BY id",
+	[SQL_TIMELINE_OLD_TRIM] = "DELETE FROM timeline_old WHERE id <= ?1",
 };
 
 static const char schema[] =
@@ -283,6 +292,7 @@ static struct err *open_connection(struct history *h, struct machine *m,
 	TRY(sql_open(h->path, h->vfs, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, &h->sql));
 	TRY(set_pragmas(&h->sql));
 	sqlite3_wal_hook(h->sql.db, on_wal, h);
+	TRY(history_timeline_upgrade(h));
 	/* The file's contents may be in the page cache only; a checkpoint syncs it. */
 	TRY(history_checkpoint(h, &durable));
 	TRY(history_measure(&h->sql, &h->db_bytes, &h->db_used));

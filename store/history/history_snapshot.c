@@ -249,6 +249,7 @@ static struct err *replace_content(struct history *h, struct sql *from, struct h
 		TRY(copy_all(from, h->sql.db, &in->canceled));
 	}
 	in->replaced = true;
+	TRY(history_timeline_upgrade(h));
 	TRY(sql_exec(&h->sql, "PRAGMA synchronous = NORMAL"));
 	TRY(history_checkpoint(h, &durable));
 	return history_measure(&h->sql, &in->db_bytes, &in->db_used);

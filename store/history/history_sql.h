@@ -118,6 +118,10 @@ enum sql_id {
 	SQL_TIMELINE_CUT,
 	SQL_TIMELINE_LIVE_KEYS,
 	SQL_TIMELINE_LIVE_VALUE,
+	SQL_TIMELINE_OLD_MARK,
+	SQL_TIMELINE_OLD_SPAN,
+	SQL_TIMELINE_OLD_ROWS,
+	SQL_TIMELINE_OLD_TRIM,
 	SQL_COUNT,
 };
 struct sql {
@@ -253,6 +257,9 @@ struct err *history_timeline_mark(struct sql *s, struct timeline_mark *ret,
 /* Makes `c` the chunk or tail with the byte before this offset, which is within the bounds. */
 struct err *history_timeline_seek(struct sql *s, const struct timeline_mark *m, int64_t id,
 				  struct timeline_chunk *c) MUST_CHECK;
+/* For a database that was just opened or replaced: converts a timeline of the earlier layout, in one
+ * transaction. */
+struct err *history_timeline_upgrade(struct history *h) MUST_CHECK;
 /* After a rollback, and when the database is replaced. */
 void history_timeline_forget(struct history *h);
 

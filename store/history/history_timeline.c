@@ -27,7 +27,7 @@
 #define SLACK_BYTES_MAX (INT64_C(256) << 10)
 #define SLACK_OF_AGE    4096
 
-/* An earlier layout had timeline_span, and its mark in row 2. */
+/* Of both layouts; see history_timeline_upgrade(). */
 static const char drop_tables[] =
 	"DROP TABLE IF EXISTS timeline; DROP TABLE IF EXISTS timeline_span";
 static const char create_tables[] =
@@ -235,7 +235,12 @@ static struct err *pass_expired(struct history *h, int64_t now_ms, int64_t bytes
 	int64_t bytes_max =
 		limits->bytes_max - min(limits->bytes_max / SLACK_OF_BYTES, SLACK_BYTES_MAX);
 	struct timeline_bounds *b = &h->mark->bounds;
+	int64_t excess_id = b->last_id - max(bytes_max, bytes_min);
 
+	if (excess_id > b->removed_id) { /* The chunks before this one go unread. */
+		TRY(history_timeline_seek(&h->sql, h->mark, excess_id, c));
+		b->removed_id = max(b->removed_id, c->after_id);
+	}
 	while (count_bytes(b) > 0) {
 		TRY(history_timeline_seek(&h->sql, h->mark, b->removed_id + 1, c));
 		for (const struct timeline_entry *e = c->entries; e < c->entries + c->count; e++) {
@@ -307,4 +312,97 @@ void history_timeline_suspend(struct history *h, bool suspended)
 
 	if (suspended && !was && h->config.timeline.age_ms > 0)
 		log_warn("disk space is short, dropping the history of changes");
+}
+
+/* ---- the earlier layout: a row for each change, timeline_span, and the mark in row 2 ---- */
+
+static void encode_row(sqlite3_stmt *row, struct buf *out)
+{
+	const struct timeline_entry e = {
+		.change = { .key = sql_column_bytes(row, 1),
+			    .revision = sqlite3_column_int64(row, 2),
+			    .type = sqlite3_column_int(row, 3),
+			    .origin = { .type = sqlite3_column_int(row, 4),
+					.time_ms = sqlite3_column_int64(row, 5),
+					.undoes = sqlite3_column_int64(row, 6),
+					.user = (char *)sqlite3_column_text(row, 7) } },
+		.applied_ms = sqlite3_column_int64(row, 8),
+		.old_revision = sqlite3_column_int64(row, 9),
+		.old_value = sql_column_bytes(row, 10),
+	};
+
+	timeline_entry_encode(&e, out);
+}
+
+/* The rows go before their chunk comes, so that it reuses their pages. */
+static struct err *convert_oldest_rows(struct history *h, bool *ret_more)
+{
+	scoped_buf changes = { 0 };
+	sqlite3_stmt *rows, *trim;
+
+	TRY(sql_get(&h->sql, SQL_TIMELINE_OLD_TRIM, &trim));
+	TRY(sql_get(&h->sql, SQL_TIMELINE_OLD_ROWS, &rows));
+	TRY(sql_step(&h->sql, rows, ret_more));
+	while (*ret_more && changes.len <= CHUNK_BYTES) {
+		encode_row(rows, &changes);
+		sqlite3_bind_int64(trim, 1, sqlite3_column_int64(rows, 0));
+		TRY(sql_step(&h->sql, rows, ret_more));
+	}
+	sqlite3_reset(rows);
+	if (changes.len == 0)
+		return NULL;
+	TRY(sql_run(&h->sql, trim));
+	return add_chunk(h, buf_bytes(&changes));
+}
+
+/* Leaves oldest_ms 0, so that the next write looks for expired changes. */
+static struct err *convert_layout(struct history *h, const struct history_meta *meta)
+{
+	struct sql *s = &h->sql;
+	sqlite3_stmt *span;
+	bool row;
+
+	TRY(sql_run_id(s, SQL_BEGIN_WRITE));
+	TRY(sql_get(s, SQL_TIMELINE_OLD_SPAN, &span));
+	TRY(sql_step(s, span, &row));
+	if (!row)
+		return err_new(ERR_CORRUPT, "the timeline has no span");
+	h->mark = NEW(struct timeline_mark);
+	h->mark->bounds.first_revision = sqlite3_column_int64(span, 0);
+	h->mark->bounds.first_ms = sqlite3_column_int64(span, 1);
+	sqlite3_reset(span);
+	TRY(sql_run_id(s, SQL_TIMELINE_UNMARK));
+	TRY(sql_exec(s, "ALTER TABLE timeline RENAME TO timeline_old"));
+	TRY(sql_exec(s, create_tables));
+	for (bool more = true; more;)
+		TRY(convert_oldest_rows(h, &more));
+	TRY(sql_exec(s, "DROP TABLE timeline_old; DROP TABLE timeline_span"));
+	TRY(write_mark(h, meta));
+	return sql_run_id(s, SQL_COMMIT);
+}
+
+struct err *history_timeline_upgrade(struct history *h)
+{
+	struct history_meta meta = { 0 };
+	sqlite3_stmt *mark;
+	struct err *e;
+	bool complete;
+
+	if (h->config.timeline.age_ms == 0)
+		return NULL;
+	TRY(sql_get(&h->sql, SQL_TIMELINE_OLD_MARK, &mark));
+	TRY(sql_step(&h->sql, mark, &complete));
+	if (!complete)
+		return NULL;
+	meta.revision = sqlite3_column_int64(mark, 0);
+	meta.next_id = (uint64_t)sqlite3_column_int64(mark, 1);
+	sqlite3_reset(mark);
+	log_info("converting the history of changes");
+	e = history_rollback(&h->sql, convert_layout(h, &meta));
+	history_timeline_forget(h);
+	if (e == NULL || (e->code != ERR_NO_SPACE && e->code != ERR_CORRUPT))
+		return e;
+	log_warn("dropping the history of changes", LOG_ERR(e)); /* With the next write. */
+	err_free(e);
+	return NULL;
 }

@@ -305,3 +305,72 @@ TEST(history_timeline, a_damaged_chunk_is_refused_and_does_not_end_the_store)
 	CHECK_STR(ask_timeline(4, 0), "a=3 ");
 	fixture_close(&f);
 }
+
+/* Replaces the timeline as a release with a row for each change does, which leaves row 3 of meta. */
+static void install_earlier_layout(const char *then)
+{
+	struct state_snapshot sn = { .done = on_snapshot };
+	struct sql copy;
+
+	snprintf(sn.path, sizeof(sn.path), "%s/copy.db", f.dir);
+	state_snapshot_make(f.state, &sn);
+	fixture_run(&f, 10000);
+	CHECK_OK(sql_open(sn.path, NULL, SQLITE_OPEN_READWRITE, &copy));
+	CHECK_OK(sql_exec(
+		&copy,
+		arena_printf(
+			&f.arena,
+			"DROP TABLE timeline; CREATE TABLE timeline_span(revision, time_ms, bytes, "
+			"id);"
+			"CREATE TABLE timeline(id INTEGER PRIMARY KEY, key, revision, type, "
+			"origin, "
+			"time_ms, applied_ms, undoes, user, old_revision, old_value);"
+			"INSERT INTO timeline_span VALUES(2, 2000, 0, 0);"
+			"INSERT INTO timeline SELECT id, key, revision + 1, 1, 0, revision * 1000 "
+			"+ 1000, "
+			"%lld, 0, x'626f62', revision, value FROM history "
+			"WHERE id < (SELECT max(id) FROM history);"
+			"INSERT INTO meta SELECT 2, 1, 0, 0, 0, NULL, revision, 0, next_id, 0, 0 "
+			"FROM meta WHERE id = 1; %s",
+			(long long)now_ms(), then)));
+	sql_close(&copy, false);
+	CHECK_INT(fixture_install(f.world, f.state, sn.path, &f.fatals), 0);
+}
+
+TEST(history_timeline, converts_the_earlier_layout)
+{
+	open_with(1 << 20);
+	for (int i = 2; i <= 7; i++)
+		put_now("a", arena_printf(&f.arena, "%20000d", i));
+	install_earlier_layout("");
+	CHECK_STR(ask_timeline(0, 0), "~a:bob ~a:bob ~a:bob ~a:bob ~a:bob ");
+	put_now("a", "8");
+	CHECK_STR(ask_timeline(1, 0), "COMPACTED");
+	CHECK_STR(ask_timeline(0, 1999), "COMPACTED");
+	for (int i = 2; i <= 7; i++)
+		CHECK_STR(ask_timeline(0, i * 1000), arena_printf(&f.arena, "a=%20000d ", i));
+	fixture_run(&f, 2 * HOUR_MS);
+	put_now("b", "1");
+	CHECK_STR(ask_timeline(0, 0), "+b:ann ");
+	fixture_close(&f);
+}
+
+TEST(history_timeline, begins_anew_if_the_earlier_layout_is_incomplete)
+{
+	static const char *const faults[] = {
+		"UPDATE meta SET revision = 2 WHERE id = 2",
+		"DELETE FROM timeline_span",
+		"DELETE FROM meta WHERE id = 2; DROP TABLE timeline",
+	};
+
+	open_with(1 << 20);
+	put_now("a", arena_printf(&f.arena, "%5000d", 1));
+	put_now("a", "2");
+	for (size_t i = 0; i < ARRAY_SIZE(faults); i++) {
+		install_earlier_layout(faults[i]);
+		CHECK_STR(ask_timeline(0, 0), "COMPACTED");
+		put_now("a", "3");
+		CHECK_STR(ask_timeline(0, 0), "~a:ann ");
+	}
+	fixture_close(&f);
+}
