@@ -129,21 +129,28 @@ static struct err *complete_node(struct arena *a, struct value *node)
 	return NULL;
 }
 
+/* Both are like "runc://1.4". False for different programs. */
+static bool is_older(const char *runtime, const char *other)
+{
+	return strncmp(runtime, other, strcspn(other, "/")) == 0 && strverscmp(runtime, other) < 0;
+}
+
 /* An OCI runtime ignores fields that are newer than it is. */
 static struct err *check_runtime(const char *runtime, const struct value *edits)
 {
-	static const char *const fields[] = { "netDevices", "intelRdt.schemata",
-					      "intelRdt.enableMonitoring" };
-	static const char *const first[] = { "runc://1.4", "crun://1.24" };
-	bool old = false;
+	static const struct {
+		const char *field, *runc, *crun;
+	} first[] = {
+		{ "netDevices", "runc://1.4", "crun://1.22" },
+		{ "intelRdt.schemata", "runc://1.4", "crun://1.22" },
+		{ "intelRdt.enableMonitoring", "runc://1.4", "crun://1.24" },
+	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(first); i++)
-		old |= strncmp(runtime, first[i], strcspn(first[i], "/")) == 0 &&
-		       strverscmp(runtime, first[i]) < 0;
-	for (size_t i = 0; old && i < ARRAY_SIZE(fields); i++)
-		if (!value_empty(value_path(edits, fields[i])))
+		if (!value_empty(value_path(edits, first[i].field)) &&
+		    (is_older(runtime, first[i].runc) || is_older(runtime, first[i].crun)))
 			return err_new(ERR_UNIMPLEMENTED, "%s needs a newer runtime than %s",
-				       fields[i], runtime);
+				       first[i].field, runtime);
 	return NULL;
 }
 

@@ -30,6 +30,6 @@ $(agent_devices_libdevices_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 check_PROGRAMS += tests/unit/agent/check-devices
 tests_unit_agent_check_devices_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_unit_agent_check_devices_SOURCES = tests/unit/agent/cpu_policy.c tests/unit/agent/devices.c
-tests_unit_agent_check_devices_LDADD = tests/lib/libtest.a agent/devices/libdevices.a $(POD_LIBS) \
+tests_unit_agent_check_devices_LDADD = tests/lib/libtest.a agent/devices/libdevices.a agent/csi/libcsi.a $(POD_LIBS) \
 	api/machinery/libmachinery.a net/libnet.a proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_unit_agent_check_devices_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

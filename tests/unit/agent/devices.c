@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* CDI files, and what pods ask for. A CDI file is not an API object. */
+/* CDI files, lost plugins, and what pods ask for. A CDI file is not an API object. */
 #include "agent/cdi/cdi.h"
+#include "agent/devices/devices_impl.h"
 #include "agent/devices/requests.h"
 #include "agent/pod/admit.h"
 #include "agent/runtime/oci_grant.h"
@@ -84,6 +85,24 @@ TEST(devices, cdi_errors_name_their_cause)
 	}
 }
 
+TEST(devices, cdi_edits_need_a_runtime_that_knows_them)
+{
+	static const char *const rows[][3] = {
+		{ SPEC("netDevices: [{hostInterfaceName: a, name: b}]"), "crun://1.21",
+		  "crun://1.22" },
+		{ SPEC("intelRdt: {schemata: [x]}"), "runc://1.3.4", "runc://1.4.0" },
+		{ SPEC("intelRdt: {enableMonitoring: true}"), "crun://1.23.1", "crun://1.24" },
+	};
+	scoped_arena a = { 0 };
+	struct value edits;
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		write_spec(&a, "etc", "x.yaml", rows[i][0]);
+		check_message(resolve_device(&a, rows[i][1], &edits), "needs a newer runtime");
+		CHECK_OK(resolve_device(&a, rows[i][2], &edits));
+	}
+}
+
 TEST(devices, cdi_prefers_the_later_directory)
 {
 	scoped_arena a = { 0 };
@@ -126,6 +145,48 @@ TEST(devices, cdi_edits_change_the_configuration)
 		    "{path: /dev/absent, type: b, major: 9, uid: 1, gid: 8}],"
 		    "resources: {cpu: {cpus: 2-3},"
 		    "devices: [{allow: true, type: c, major: 1, minor: 3, access: r}]}}}");
+}
+
+static void count_call(void *data)
+{
+	(*(int *)data)++;
+}
+
+TEST(devices, capacity_is_withdrawn_five_minutes_after_the_plugin)
+{
+	struct world *w = world_new(test_seed());
+	const uint64_t end_ms = world_now_ms(w) + 300000;
+	int changes = 0, closed = 0;
+	const struct devices_config config = { .loop = world_loop_new(w, "test"),
+					       .dir = test_dir(),
+					       .on_capacity = count_call,
+					       .data = &changes };
+	struct devices *d = devices_open(&config);
+	struct resource *lost = resource_add(d, "a.io/b");
+	Plugin__Device *card = &(Plugin__Device){ .id = (char *)"x", .health = (char *)"Healthy" };
+	scoped_arena a = { 0 };
+	const struct value *without = parse_yaml(&a, "status: {capacity: {a.io/b: '0'}}");
+
+	lost->devices = &card;
+	lost->count = 1;
+	map_set(&lost->by_id, BYTES_STR(card->id), card);
+	world_run_until(w, end_ms - 1000);
+	devices_set_node(d, without);
+	check_value(&a, devices_capacity(d, &a),
+		    "{capacity: {a.io/b: '1'}, allocatable: {a.io/b: '0'}}");
+	world_run_until(w, end_ms + 1000);
+	CHECK_INT(changes, 1);
+
+	/* The zero is reported until the Node shows it. */
+	devices_set_node(d, parse_yaml(&a, "status: {capacity: {a.io/b: '1'}}"));
+	check_value(&a, devices_capacity(d, &a),
+		    "{capacity: {a.io/b: '0'}, allocatable: {a.io/b: '0'}}");
+	devices_set_node(d, without);
+	check_value(&a, devices_capacity(d, &a), "{}");
+	devices_close(d, count_call, &closed);
+	while (closed == 0)
+		CHECK(world_step(w));
+	world_free(w);
 }
 
 TEST(devices, preferences_count_only_for_available_devices)
