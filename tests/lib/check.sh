@@ -24,10 +24,12 @@ check() {
 
 	if [ $# -lt 2 ]; then
 		fail "$1" "no command"
+		return 1
 	elif check_output=$("${@:2}" 2>&1); then
 		pass "$1"
 	else
 		fail "$1" "$(printf %s "$check_output" | tail -n 5 | tr '\n' ' ')"
+		return 1
 	fi
 }
 refuses() { # NAME TEXT COMMAND...
