@@ -12,6 +12,7 @@
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission/device_access.h"
 #include "api/server/admission_settings.h"
+#include "api/server/login/attempt.h"
 #include "api/server/policy/policy.h"
 #include "api/server/webhook/webhook.h"
 
@@ -91,13 +92,22 @@ static struct err *run_mutating_plugins(struct admission *ad)
 	return NULL;
 }
 
+static struct err *run_mutating_policies(struct admission *ad, bool again, bool *ret_changed)
+{
+	const uint64_t missed = login_missed_answers();
+
+	if (disabled[POLICIES])
+		return NULL;
+	return login_require_answers(missed, mutating_policies_mutate(ad, again, ret_changed));
+}
+
 /* Reinvocation, after a policy or webhook has changed the object. */
 static struct err *reinvoke_plugins(struct admission *ad)
 {
 	bool changed;
 
 	TRY(run_mutating_plugins(ad));
-	return disabled[POLICIES] ? NULL : mutating_policies_mutate(ad, true, &changed);
+	return run_mutating_policies(ad, true, &changed);
 }
 
 static struct err *run_mutating_phase(struct admission *ad)
@@ -105,8 +115,7 @@ static struct err *run_mutating_phase(struct admission *ad)
 	bool changed = false;
 
 	TRY(run_mutating_plugins(ad));
-	if (!disabled[POLICIES])
-		TRY(mutating_policies_mutate(ad, false, &changed));
+	TRY(run_mutating_policies(ad, false, &changed));
 	return changed ? reinvoke_plugins(ad) : NULL;
 }
 
@@ -124,9 +133,11 @@ struct err *api_admit_mutate(struct admission *ad)
 
 struct err *api_admit_validate(struct admission *ad)
 {
+	const uint64_t missed = login_missed_answers();
+
 	for (size_t i = 0; i < ARRAY_SIZE(plugins); i++) {
 		if (plugins[i].validate != NULL && !disabled[i])
-			TRY(plugins[i].validate(ad));
+			TRY(login_require_answers(missed, plugins[i].validate(ad)));
 	}
 	return NULL;
 }

@@ -29,6 +29,11 @@ struct audit_log {
 	struct outputs *_Atomic outputs; /* NULL: nothing is recorded. */
 };
 
+bool audit_log_has_output(const struct audit_log *l)
+{
+	return l->outputs != NULL;
+}
+
 struct audit_choice audit_log_choose(struct audit_log *l, const struct user *u,
 				     const struct attributes *at)
 {

@@ -14,6 +14,7 @@ struct audit_source {
 };
 /* Copies the source. After an error the log is unchanged. One thread; blocks while old outputs close. */
 struct err *audit_log_replace(struct audit_log *l, const struct audit_source *source) MUST_CHECK;
+bool audit_log_has_output(const struct audit_log *l);
 /* By the present policy; without one, nothing is recorded. Any thread. */
 struct audit_choice audit_log_choose(struct audit_log *l, const struct user *u,
 				     const struct attributes *at);

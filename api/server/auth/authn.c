@@ -110,16 +110,17 @@ static struct err *authenticate_peer(struct api_request *r)
 	return NULL;
 }
 
-/* Until then a master could neither audit a user nor ask the webhooks. */
-static struct err *check_settings_known(const struct api_request *r)
+/* No user is served without the audit log and the webhooks that the cluster demands. */
+static struct err *check_settings_in_use(const struct api_request *r)
 {
 	const struct login *login = login_of(r->server);
 
-	if (login == NULL || !login->unknown || user_in_group(&r->user, "system:masters") ||
-	    user_node_name(&r->user) != NULL)
+	if (login == NULL || (!login->unknown && !login->unaudited) ||
+	    user_in_group(&r->user, "system:masters") || user_node_name(&r->user) != NULL)
 		return NULL;
-	return status_new(ERR_UNAVAILABLE, 503, "ServiceUnavailable", 1,
-			  "this master does not have the cluster's settings yet");
+	return status_new(ERR_UNAVAILABLE, 503, "ServiceUnavailable", 1, "this master %s",
+			  login->unaudited ? "cannot open its audit log"
+					   : "does not have the cluster's settings yet");
 }
 
 struct err *api_authenticate(struct api_request *r)
@@ -130,7 +131,7 @@ struct err *api_authenticate(struct api_request *r)
 	r->impersonator = (struct user){ .name = NULL, .extra = value_null() };
 	if (local == NULL) {
 		TRY(authenticate_peer(r));
-		return check_settings_known(r);
+		return check_settings_in_use(r);
 	}
 	copy_local_user(r, local->user);
 	return NULL;

@@ -93,22 +93,33 @@ static void send_json(struct http_exchange *x, const struct buf *text)
 	http_end(x, NULL, 0);
 }
 
+static void send_failure(struct http_exchange *x, int code, const char *reason)
+{
+	const char *status = arena_printf(&x->arena,
+					  "{\"kind\":\"Status\",\"apiVersion\":\"v1\",\"status\":"
+					  "\"Failure\",\"reason\":\"%s\",\"code\":%d}\n",
+					  reason, code);
+
+	http_reply(x, code, "application/json", BYTES_STR(status));
+}
+
 /* Refuses the request unless the user has the right `at`. */
 static bool check_access(struct api_server *s, struct http_exchange *x, const struct attributes *at)
 {
 	struct api_request r = { .server = s, .x = x, .loop = x->loop, .a = &x->arena };
-	struct err *e = api_authenticate(&r);
+	scoped_err struct err *e = api_authenticate(&r);
 	const char *reason = "";
-	bool known = e == NULL;
 
-	err_free(e);
-	if (known && api_authorize(s, &r.user, at, r.a, &reason) == DECISION_ALLOW)
+	if (e == NULL && api_authorize(s, &r.user, at, r.a, &reason) == DECISION_ALLOW)
 		return true;
-	http_reply(x, known ? 403 : 401, "application/json",
-		   BYTES_STR(known ? "{\"kind\":\"Status\",\"apiVersion\":\"v1\",\"status\":"
-				     "\"Failure\",\"reason\":\"Forbidden\",\"code\":403}\n"
-				   : "{\"kind\":\"Status\",\"apiVersion\":\"v1\",\"status\":"
-				     "\"Failure\",\"reason\":\"Unauthorized\",\"code\":401}\n"));
+	if (e == NULL && reason != login_unanswered)
+		send_failure(x, 403, "Forbidden");
+	else if (e == NULL || e->code == ERR_TOO_MANY_REQUESTS)
+		send_failure(x, 429, "TooManyRequests");
+	else if (e->code == ERR_UNAVAILABLE)
+		send_failure(x, 503, "ServiceUnavailable");
+	else
+		send_failure(x, 401, "Unauthorized");
 	return false;
 }
 

@@ -35,4 +35,12 @@ void login_attempt_begin(struct login_attempt *t);
 bool login_attempt_wait(struct login_attempt *t, struct loop *loop,
 			void (*again)(struct login_attempt *t));
 
+/*
+ * For steps that may succeed because a right is refused, such as a negated rule of admission. Take
+ * login_missed_answers() before the step. If this thread has missed another answer since, the step's
+ * `result` is freed and replaced with TOO_MANY_REQUESTS.
+ */
+uint64_t login_missed_answers(void);
+struct err *login_require_answers(uint64_t missed_before, struct err *result) MUST_CHECK;
+
 #endif

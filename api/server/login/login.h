@@ -37,6 +37,8 @@ struct login {
 	struct fetcher fetcher;
 	/* A master with an empty store does not know the settings yet, and refuses users. */
 	_Atomic bool unknown;
+	/* So does one that has no audit log although the settings demand one. */
+	_Atomic bool unaudited;
 	pthread_mutex_t lock;
 	struct login_part *_Atomic parts[LOGIN_KINDS];
 };

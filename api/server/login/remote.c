@@ -47,6 +47,7 @@ struct remote {
 };
 
 static _Thread_local struct login_attempt *current;
+static _Thread_local uint64_t missed_answers;
 
 struct err *connection_open_tls(const struct value *connection, struct tls **ret)
 {
@@ -161,6 +162,11 @@ bool login_attempt_wait(struct login_attempt *t, struct loop *loop,
 	}
 	remote_unref(r);
 	return waits;
+}
+
+uint64_t login_missed_answers(void)
+{
+	return missed_answers;
 }
 
 static int64_t get_attempt_start_ms(void)
@@ -314,5 +320,6 @@ void remote_refresh(const struct question *q)
 
 void remote_await(const struct question *q)
 {
+	missed_answers++;
 	ask_question(q, current);
 }

@@ -8,6 +8,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/authn_file.h"
+#include "api/server/login/attempt.h"
 #include "api/server/login/id_token.h"
 #include "api/server/login/login.h"
 #include "api/server/server_impl.h"
@@ -31,6 +32,14 @@ struct err *login_unanswered_error(void)
 {
 	return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
 			  "%s, please try again later.", login_unanswered);
+}
+
+struct err *login_require_answers(uint64_t missed_before, struct err *result)
+{
+	if (login_missed_answers() == missed_before)
+		return result;
+	err_free(result);
+	return login_unanswered_error();
 }
 
 /* ---- the issuer of service-account tokens ---- */

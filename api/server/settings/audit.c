@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: the setting audit, which is not an API object. It has the keys of master.json, with contents in
- * place of file names. If an output cannot be opened, the log stays as it was.
+ * place of file names. If an output cannot be opened, the log stays as it was; a master that has
+ * none refuses users.
  */
 #include "api/server/audit/replace.h"
+#include "api/server/login/login.h"
 #include "api/server/settings/rows.h"
 
 static const char shape[] =
@@ -77,7 +79,7 @@ struct err *setting_check_audit(const struct setting *row, const struct value *d
 	return NULL;
 }
 
-struct err *setting_apply_audit(const struct setting_change *c)
+static struct err *replace_log(const struct setting_change *c)
 {
 	struct audit_source source = { .config = *c->target->own_audit };
 	const char **path = &source.config.file.path;
@@ -88,4 +90,13 @@ struct err *setting_apply_audit(const struct setting_change *c)
 	if (*path != NULL && **path != '/')
 		*path = arena_printf(&a, "%s/audit/%s", c->target->dir, *path);
 	return audit_log_replace(c->target->audit, &source);
+}
+
+struct err *setting_apply_audit(const struct setting_change *c)
+{
+	struct err *e = replace_log(c);
+	const bool unaudited = e != NULL && !audit_log_has_output(c->target->audit);
+
+	c->target->login->unaudited = unaudited;
+	return unaudited ? err_wrap(e, "users are refused until this is corrected or unset") : e;
 }

@@ -16,6 +16,7 @@
 #include "api/server/admission.h"
 #include "api/server/audit/record.h"
 #include "api/server/flow.h"
+#include "api/server/login/attempt.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/conversion.h"
 #include "base/limits.h"
@@ -50,6 +51,7 @@ struct webhook_run {
 	/* State of mutating webhooks. */
 	unsigned passes; /* Completed passes. */
 	size_t at;
+	struct login_attempt attempt; /* A match condition may ask an authorization webhook. */
 	bool changed;
 	bool *invoked, *again; /* By webhook: was called and may be reinvoked; must be reinvoked. */
 	struct value object;   /* The object after the last mutation. */
@@ -66,6 +68,7 @@ struct webhook_run {
 static struct err *should_call(struct admission *ad, const struct webhook *w,
 			       const struct value *ns, struct policy_view *ret_view, bool *ret)
 {
+	const uint64_t missed = login_missed_answers();
 	struct admission seen = *ad;
 	struct cel_value inputs[POLICY_INPUTS];
 	const char *wrong;
@@ -76,6 +79,7 @@ static struct err *should_call(struct admission *ad, const struct webhook *w,
 		return NULL;
 	TRY(policy_inputs(&seen, ret_view, NULL, inputs));
 	*ret = policy_conditions_hold(&w->conditions, ad->r, inputs, &wrong);
+	TRY(login_require_answers(missed, NULL));
 	return wrong == NULL || w->ignores_failures ? NULL : admission_forbid(ad, "%s", wrong);
 }
 
@@ -488,6 +492,11 @@ static void on_conditions_converted(void *data, struct err *e)
 		call_next(data);
 }
 
+static void on_authorizer_answer(struct login_attempt *t)
+{
+	call_next(container_of(t, struct webhook_run, attempt));
+}
+
 /* r->object holds the current result during the calls. */
 static void call_next(struct webhook_run *run)
 {
@@ -503,7 +512,13 @@ static void call_next(struct webhook_run *run)
 			continue;
 		q->run = run;
 		q->webhook = &run->set->items[i];
+		login_attempt_begin(&run->attempt);
 		e = should_call(&run->ad, q->webhook, &run->ns, &q->view, &found);
+		if (login_attempt_wait(&run->attempt, run->r->loop, on_authorizer_answer)) {
+			err_free(e);
+			run->at = i;
+			return;
+		}
 		if (conversion_is_first(e)) {
 			run->at = i;
 			conversion_of_first(run->r, on_conditions_converted, run);

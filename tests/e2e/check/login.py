@@ -31,6 +31,35 @@ def check_issuer():
     check("own_issuer.can_be_dropped", [api.code(t, "/api") for t in tokens], [200, 401, 200])
 
 
+def check_admission():
+    """Each rule stops users who have a right, so a missing answer must not count as "not allowed"."""
+    def add(resource, **fields):
+        path = f"/apis/admissionregistration.k8s.io/v1/{resource}"
+        check(f"admission.adds_{resource}", api.code("admin", path, {"metadata": {"name": "a"}, **fields}), 201)
+
+    def rules(resource):
+        return [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": [resource]}]
+
+    def unreachable(name, **fields):
+        return {"name": f"{name}.example.org", "clientConfig": {"url": "https://127.0.0.1:1"}, "rules": rules("secrets"),
+                "sideEffects": "None", "admissionReviewVersions": ["v1"], **fields}
+
+    def create(bearer, resource, **fields):
+        return api.code(bearer, f"/api/v1/namespaces/default/{resource}?dryRun=All", fields)
+
+    has_right = "authorizer.group('').resource('pods').namespace('allow').check(request.resource.resource).allowed()"
+    add("validatingadmissionpolicies", spec={"failurePolicy": "Ignore", "matchConstraints": {"resourceRules": rules("serviceaccounts/token")},
+                                             "validations": [{"expression": f"!{has_right}"}]})
+    add("validatingadmissionpolicybindings", spec={"policyName": "a", "validationActions": ["Deny"]})
+    add("mutatingwebhookconfigurations", webhooks=[unreachable("first", failurePolicy="Ignore"),
+                                                   unreachable("second", matchConditions=[{"name": "c", "expression": has_right}])])
+    issue, name = "serviceaccounts/default/token", {"name": "s"}
+    becomes("admission.is_in_effect", lambda: [create("admin", issue), create("admin", "secrets", metadata=name)], [422, 500])
+    check("admission.missing_answer_is_an_error", create("hook-boss", issue), 429)
+    becomes("admission.answer_decides", lambda: create("hook-boss", issue), 422)
+    check("admission.match_condition_waits", create("hook-boss", "secrets", metadata=name), 500)
+
+
 def check_no_lockout():
     hook = cases.webhook("strict", "Deny", "v1", matchConditions=[], cacheAuthorizedRequests=False)
     document = lab.configuration("Authorization", authorizers=[hook])
@@ -76,6 +105,7 @@ cases.check_keys(api)
 cases.check_access(api)
 configure("token-webhook", {"kubeConfigFile": "token.conf", "version": "v1", "cacheTTL": "0s"})
 check_issuer()
+check_admission()
 check_no_lockout()
 check_shutdown()
 sys.exit(bool(lab.failures))
