@@ -14,6 +14,8 @@
 #include "agent/image/image_volume.h"
 #include "agent/pod/confine/swap.h"
 #include "agent/pod/container_start.h"
+#include "agent/pod/runtime_class.h"
+#include "agent/pod/status.h"
 #include "base/limits.h"
 
 #define CONTAINER_PATHS    5 /* hosts, hostname, resolv.conf, shm and the termination log. */
@@ -247,11 +249,11 @@ static struct err *build_mounts(struct container_start *s, const struct env_list
 	struct oci_mount *out = arena_zalloc(
 		&s->a, (value_count(list) + CONTAINER_PATHS + s->own_volume_count) * sizeof(*out));
 	struct oci_mount own[CONTAINER_PATHS];
+	const bool can_recurse = runtime_class_has_recursive_read_only(s->c->worker);
 	size_t own_count = add_agent_mounts(s, own), n = 0;
 
 	for (size_t i = 0; i < value_count(list); i++) {
 		const struct value *mount = value_at(list, i);
-		const struct value *recursive = value_get(mount, "recursiveReadOnly");
 		struct pod_mount m = {
 			.image = container_image_volume(
 				s, value_cstr(&s->a, value_get(mount, "name"))),
@@ -270,8 +272,8 @@ static struct err *build_mounts(struct container_start *s, const struct env_list
 			.type = m.type,
 			.idmap = s->c->worker->users.count != 0 && !m.is_mapped,
 			.read_only = m.read_only,
-			.recursive_read_only = m.read_only && recursive != NULL &&
-					       !value_is(recursive, "Disabled"),
+			.recursive_read_only =
+				m.read_only && pod_mount_is_recursive(mount, can_recurse),
 			.propagation = m.propagation,
 			.options = m.image != NULL ? of_image : NULL,
 		};

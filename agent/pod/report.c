@@ -15,6 +15,7 @@
 #define LOG_COMPONENT "pods"
 #include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
+#include "agent/pod/runtime_class.h"
 #include "agent/pod/status.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -288,6 +289,8 @@ static bool make_status(struct pod_report *r)
 					  .pod = &w->tree->pod,
 					  .record = &w->record,
 					  .previous = known_status(r),
+					  .lacks_recursive_read_only =
+						  !runtime_class_has_recursive_read_only(w),
 					  .delays_end = delays_end(w),
 					  .host_ips = { config->host_ips[0], config->host_ips[1] },
 					  .runtime = config->runtime_name,

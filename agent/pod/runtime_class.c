@@ -22,6 +22,18 @@ const char *runtime_class_handler(struct arena *a, const struct pod_worker *w)
 	return handler[0] != '\0' ? handler : NULL;
 }
 
+bool runtime_class_has_recursive_read_only(const struct pod_worker *w)
+{
+	const struct runtime_features *f = &w->pods->config.runtime->features;
+	scoped_arena a = { 0 };
+	const char *name = runtime_class_handler(&a, w);
+
+	for (size_t i = 0; name != NULL && i < f->handler_count; i++)
+		if (strcmp(f->handlers[i].name, name) == 0)
+			return f->handlers[i].recursive_read_only;
+	return false;
+}
+
 static struct err *save_handler(struct runtime_class_request *r, const struct client_answer *answer)
 {
 	struct value object;

@@ -14,5 +14,6 @@ struct runtime_class_request {
 void runtime_class_fetch(struct runtime_class_request *r);
 /* "" for a pod without a class; NULL: it has not been fetched. */
 const char *runtime_class_handler(struct arena *a, const struct pod_worker *w);
+bool runtime_class_has_recursive_read_only(const struct pod_worker *w);
 
 #endif

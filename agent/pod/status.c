@@ -263,15 +263,21 @@ static void set_user(struct arena *a, struct value *status, const struct pod_con
 	err_free(e);
 }
 
-/* KEP-3857: recursive read-only mounts are always in effect, since the container does not start
- * otherwise (oci_spec.c). */
-static void set_volume_mounts(struct arena *a, struct value *status, const struct pod_container *c)
+/* With Enabled, the container does not start unless it is possible. */
+bool pod_mount_is_recursive(const struct value *mount, bool is_possible)
+{
+	const struct value *mode = value_get(mount, "recursiveReadOnly");
+
+	return value_is(mode, "Enabled") || (is_possible && value_is(mode, "IfPossible"));
+}
+
+static void set_volume_mounts(struct arena *a, const struct pod_status_input *in,
+			      struct value *status, const struct pod_container *c)
 {
 	const struct value *mounts = value_get(c->spec, "volumeMounts");
 
 	for (size_t i = 0; i < value_count(mounts); i++) {
 		const struct value *mount = value_at(mounts, i);
-		const struct value *recursive = value_get(mount, "recursiveReadOnly");
 		struct value *m =
 			value_append(a, value_need_list(a, status, "volumeMounts"), value_object());
 
@@ -281,9 +287,9 @@ static void set_volume_mounts(struct arena *a, struct value *status, const struc
 			continue;
 		value_set(a, m, "readOnly", value_bool(true));
 		value_set(a, m, "recursiveReadOnly",
-			  value_str(recursive == NULL || value_is(recursive, "Disabled")
-					    ? "Disabled"
-					    : "Enabled"));
+			  value_str(pod_mount_is_recursive(mount, !in->lacks_recursive_read_only)
+					    ? "Enabled"
+					    : "Disabled"));
 	}
 }
 
@@ -344,7 +350,7 @@ static struct value container_status(struct arena *a, const struct pod_status_in
 	value_set(a, &s, "started",
 		  value_bool(is_running(c) && (c->started || c->phase == CONTAINER_STOPPING)));
 	set_resources(a, &s, c);
-	set_volume_mounts(a, &s, c);
+	set_volume_mounts(a, in, &s, c);
 	set_user(a, &s, c);
 	return s;
 }

@@ -11,6 +11,9 @@ const char *pod_waiting_reason(const struct value *pod, const struct pod_contain
 /* Whether lastState shows the exit of the latest instance, because state is waiting. */
 bool pod_end_is_last_state(const struct pod_container *c);
 
+/* Whether a v1.VolumeMount is read-only with the mounts below it (KEP-3857). */
+bool pod_mount_is_recursive(const struct value *mount, bool is_possible);
+
 struct pod_status_input {
 	const struct value *pod;
 	const struct pod_record *record;
@@ -20,7 +23,8 @@ struct pod_status_input {
 	const char *host_ips[POD_IPS_MAX];
 	const char *runtime; /* "runc": the scheme of container ids. */
 	int64_t now_ms;
-	bool delays_end; /* The phase does not become Succeeded or Failed yet. */
+	bool lacks_recursive_read_only; /* The pod's runtime handler. */
+	bool delays_end;                /* The phase does not become Succeeded or Failed yet. */
 };
 
 /* The fields that a node reports; in the arena, with strings borrowed from the input. */
