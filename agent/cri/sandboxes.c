@@ -7,6 +7,7 @@
  *        -> a ready one: status
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/mount.h>
 #include <unistd.h>
@@ -43,8 +44,10 @@ static struct runtime_sandbox *sandbox_of(const struct cri_task *t)
 	return container_of((struct runtime_op *)t->data, struct runtime_sandbox, op);
 }
 
-static void unlink_network(const char *path)
+static void unlink_network(const char *dir)
 {
+	scoped_free char *path = mem_printf("%s/net", dir);
+
 	(void)umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
 	unlink(path);
 }
@@ -58,7 +61,8 @@ static struct err *link_network(struct arena *a, const char *dir, const struct v
 	const struct value *list = value_path(info, "runtimeSpec.linux.namespaces");
 	const char *link = arena_printf(a, "%s/net", dir);
 
-	unlink_network(link);
+	if (faccessat(AT_FDCWD, link, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+		return NULL; /* From an earlier run of the agent. */
 	for (size_t i = 0; i < value_count(list); i++) {
 		const char *path = value_cstr(a, value_get(value_at(list, i), "path"));
 
@@ -144,9 +148,10 @@ static void on_listed(struct cri_task *t, void *response, struct err *e)
 	if (e != NULL) {
 		cri_task_end_op(t, NULL, e);
 	} else if (list->n_items == 0 && is_wanted) {
+		unlink_network(s->dir);
 		run_sandbox(t);
 	} else if (list->n_items == 0) {
-		unlink_network(arena_printf(&t->a, "%s/net", s->dir));
+		unlink_network(s->dir);
 		cri_task_end_op(t, NULL, disk_remove(s->dir));
 	} else if (is_wanted && list->items[0]->state == CRI__SANDBOX_STATE__READY) {
 		ask_status(t, list->items[0]->id);

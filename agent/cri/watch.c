@@ -147,8 +147,7 @@ void cri_watch(struct runtime *r, struct runtime_watch *owner, const struct runt
 	w->id = request.id = mem_strdup(c->id);
 	owner->internal = w;
 	list_push_back(&t->cri->watches, &w->link);
-	if (c->sandbox_dir ==
-	    NULL) { /* Not the pod's own watch, but that of a reader of the log. */
+	if (c->sandbox_dir == NULL) { /* A reader of the log watches it. */
 		cri_ask(t, CRI_CONTAINER_STATUS, &request, on_inspected);
 		return;
 	}
