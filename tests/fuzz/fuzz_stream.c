@@ -3,9 +3,11 @@
  * Fuzz driver: upgraded connections of exec, attach and port-forward. The first byte selects 's'
  * SPDY, 't' SPDY in a WebSocket, 'b' channels in binary messages, 'x' channels in base64, or else
  * whole WebSocket messages; the second is a length. The owner must see the same whether the rest
- * arrives at once or in pieces of that length, and no data after the end of a stream.
+ * arrives at once or in pieces of that length, and no data after the end of a stream. The rest is also
+ * read as a container's log.
  */
 #include "agent/server/channels.h"
+#include "agent/server/log_lines.h"
 #include "agent/server/relay.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -170,6 +172,7 @@ static bool run_session(uint8_t kind, struct bytes input, size_t piece, struct b
 	return session.closed;
 }
 
+/* The same frames may come from the streaming server of a runtime. */
 static void read_as_client(struct bytes input, size_t piece, struct buf *out)
 {
 	struct relay_reader reader = { 0 };
@@ -185,14 +188,26 @@ static void read_as_client(struct bytes input, size_t piece, struct buf *out)
 	}
 }
 
-/* The same frames may come from the streaming server of a runtime. */
-static void check_relay(struct bytes input, size_t piece)
+static void compare_pieces(void (*reader)(struct bytes input, size_t piece, struct buf *out),
+			   struct bytes input, size_t piece)
 {
 	scoped_buf whole = { 0 }, pieces = { 0 };
 
-	read_as_client(input, input.len, &whole);
-	read_as_client(input, piece, &pieces);
+	reader(input, input.len, &whole);
+	reader(input, piece, &pieces);
 	ASSERT(bytes_eq(buf_bytes(&whole), buf_bytes(&pieces)));
+}
+
+static void read_as_log(struct bytes input, size_t piece, struct buf *out)
+{
+	struct log_lines lines;
+	size_t used = 0;
+
+	log_lines_init(&lines, &(struct log_options){ .timestamps = true, .limit_bytes = -1 });
+	for (size_t end = 0; end < input.len;) {
+		end = min(end + piece, input.len);
+		used += log_lines_take(&lines, BYTES(input.data + used, end - used), out);
+	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -204,7 +219,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size < 3)
 		return 0;
 	input = BYTES(data + 2, size - 2);
-	check_relay(input, 1 + data[1] % 32);
+	compare_pieces(read_as_client, input, 1 + data[1] % 32);
+	compare_pieces(read_as_log, input, 1 + data[1] % 32);
 	closed = run_session(data[0], input, input.len, &whole);
 	ASSERT(run_session(data[0], input, 1 + data[1] % 32, &pieces) == closed);
 	/* How much of an invalid WebSocket frame is delivered depends on the pieces. */
