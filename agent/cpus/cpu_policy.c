@@ -144,10 +144,10 @@ static void take_packed(struct choice *c, bool by_cache)
 	take_whole(c, CPU_THREAD);
 }
 
-/* Divides the need, in units, among the NUMA nodes with the most free CPUs. False: they lack room. */
+/* Divides the need, in units, among the NUMA nodes with the most free CPUs. False: they have too few. */
 static bool divide_evenly(const struct choice *c, int nodes, int unit, int shares[CPU_SETSIZE])
 {
-	const uint16_t *room = c->free.of[CPU_NUMA];
+	const uint16_t *available = c->free.of[CPU_NUMA];
 	const int units = c->needed / unit;
 
 	memset(shares, 0, CPU_SETSIZE * sizeof(*shares));
@@ -155,10 +155,11 @@ static bool divide_evenly(const struct choice *c, int nodes, int unit, int share
 		size_t best = 0;
 
 		for (size_t node = 0; node < CPU_SETSIZE; node++)
-			if (shares[best] != 0 || (shares[node] == 0 && room[node] > room[best]))
+			if (shares[best] != 0 ||
+			    (shares[node] == 0 && available[node] > available[best]))
 				best = node;
 		shares[best] = (units / nodes + (i < units % nodes)) * unit;
-		if (shares[best] > room[best])
+		if (shares[best] > available[best])
 			return false;
 	}
 	return true;

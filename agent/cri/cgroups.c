@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * I/O: cgroups under the names of the runtime's driver. Those of containers belong to the runtime, the
- * others to the agent. systemd is told the limits of slices, since it resets those that it does not know.
+ * others to the agent. systemd gets the limits of slices, since it resets those that it does not know.
  * Any thread; changes block.
  */
 #include "agent/cri/cri_impl.h"

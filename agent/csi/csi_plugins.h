@@ -28,7 +28,7 @@ struct csi_plugins_config {
 	const char *kubelet; /* "/var/lib/kubelet" */
 	void (*on_refused)(void *data,
 			   const char *message); /* A driver is not registered. May be NULL. */
-	/* A plugin of another type has appeared, perhaps again; it is told the result. */
+	/* A plugin of another type has appeared, perhaps again; it gets the result. */
 	struct err *(*on_other)(void *data, const struct plugin_info *info);
 	void (*on_other_gone)(void *data, const char *socket);
 	void *data;

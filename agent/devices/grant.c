@@ -70,7 +70,7 @@ void grant_devices(const struct holder *h, const struct value *pod, const struct
 
 /* ---- allocatedResourcesStatus ---- */
 
-/* Plugins that count memory give a container thousands of devices, which no status has room for. */
+/* Plugins that count memory give a container thousands of devices, too many for a status. */
 #define STATUS_DEVICES_MAX 256
 
 static struct value list_plugin_health(const struct holder *h, struct arena *a,

@@ -251,7 +251,7 @@ static struct holder *add_holder(struct devices *d, const struct value *pod, boo
 	value_set(&a, &record, "ready", value_bool(has_sandbox));
 	value_set(&a, &record, "devices", devices);
 	value_set(&a, &record, "claims", value_list());
-	if (has_sandbox) /* It has started before the CPU policy, and goes on sharing. */
+	if (has_sandbox) /* It has started before the CPU policy, and keeps the shared CPUs. */
 		value_set(&a, &record, "cpus", value_object());
 	return holder_new(d, metadata_uid_bytes(pod), &record, HOLDER_ACQUIRING);
 }

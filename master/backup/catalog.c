@@ -292,7 +292,7 @@ void catalog_expire(struct catalog *c, const struct backup_retention *r)
 
 	for (size_t i = 0; i < c->count && left > r->keep; i++) {
 		struct backup_series *s = &c->series[i];
-		/* It goes on for a while beside its successor. */
+		/* It continues for a while beside its successor. */
 		int64_t end_ms =
 			min(s->last->until_ms, i + 1 < c->count ? s[1].files->start_ms : INT64_MAX);
 

@@ -2,7 +2,7 @@
 /*
  * Maintenance.Snapshot: streams a consistent copy of the store (io).
  *
- * A read barrier comes first, which etcd lacks. The call goes on when that fails: the copy of a slow
+ * A read barrier comes first, which etcd lacks. The call continues when that fails: the copy of a slow
  * or cut-off member may be all that is left of the cluster.
  *
  * The store creates a file. It is read in pieces on the job pool, and each piece is sent when gRPC

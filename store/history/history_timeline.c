@@ -6,7 +6,7 @@
  *   row 3 of meta   the revision up to which the timeline is complete, and a struct timeline_mark
  *
  * That revision differs from row 1 after anything else has changed the keys: an earlier release, here
- * or on the sender of a snapshot, or a restore. The timeline then begins anew.
+ * or on the sender of a snapshot, or a restore. The timeline then starts empty.
  *
  * A statement or a page costs about 3 % of a write. So the newest changes collect in the mark, whose
  * page each transaction writes anyway, and which has a fixed size, so that SQLite overwrites it in
