@@ -4,6 +4,11 @@
 
 #define RENEWALS 5 /* In the time of a lease. */
 #define RETRY_MS 500
+/*
+ * After an outage, a write that had timed out may be applied late, and the next one conflicts with it.
+ * Little of the lease is left then.
+ */
+#define WRITE_RETRY_MS 100
 /* The first attempts to bind a new pod collide with its first status, and its start waits for them. */
 #define QUICK_RETRIES 2
 
@@ -61,6 +66,8 @@ void fencing_lease_answer(struct fencing_lease *l, const struct fencing_answer *
 	if (a->result == FENCING_FAILED ||
 	    (a->result == FENCING_MISSING && request != FENCING_READ)) {
 		l->state = LEASE_UNKNOWN;
+		if (request == FENCING_WRITE && l->sent_ms < l->until_ms)
+			l->next_ms = l->sent_ms + WRITE_RETRY_MS;
 		return;
 	}
 	if (a->result != FENCING_FOUND || strcmp(a->lease, l->uid) != 0)

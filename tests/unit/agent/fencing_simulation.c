@@ -787,6 +787,19 @@ TEST(fencing_simulation, restarts_of_agents_and_guards_and_elections_stop_no_pod
 	}
 }
 
+/* In these runs the masters are away for almost 7 s, and then apply a write that had timed out. */
+TEST(fencing_simulation, a_late_write_after_an_outage_stops_no_pod)
+{
+	static const uint64_t seeds[] = { UINT64_C(4170006439916494198),
+					  UINT64_C(4170006439916498791) };
+	struct sim s;
+
+	for (size_t i = 0; i < ARRAY_SIZE(seeds); i++) {
+		check_seed(&s, &(struct scenario){ .is_calm = true }, seeds[i]);
+		CHECK_INT(s.fenced + s.lapses + s.resets, 0);
+	}
+}
+
 /* The node loses its power, its network or its agent, in half of the runs together with the leader. */
 static void lose_node(struct sim *s, struct node *n, uint64_t kind)
 {
