@@ -106,6 +106,11 @@ pb_c += tripod/backup
 EXTRA_DIST += proto/tripod/backup.proto
 nodist_proto_libproto_a_SOURCES += proto/out/tripod/backup.pb-c.c
 
+# ---- encryption at rest: the record of keys, and what a master calls of KMS plugins ----
+pb_c += tripod/encryption kms/v2
+EXTRA_DIST += proto/tripod/encryption.proto proto/kms/v2.proto
+nodist_proto_libproto_a_SOURCES += proto/out/tripod/encryption.pb-c.c proto/out/kms/v2.pb-c.c
+
 # ---- tripod/claim: addresses of load balancers, between nodes ----
 pb_c += tripod/claim
 EXTRA_DIST += proto/tripod/claim.proto

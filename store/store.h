@@ -122,6 +122,10 @@ struct store_config {
 	/* Age for automatic compaction: 0 = 5 minutes of history, -1 = never (etcd's default). */
 	int64_t compact_age_ms;
 	struct store_timeline_config timeline;
+	/* Keys of encryption at rest; must outlive the store. NULL: it cannot read encrypted data. */
+	struct vault *vault;
+	/* Called on the loop, until it succeeds, once the directory has encrypted data. May be NULL. */
+	struct err *(*mark_encrypted)(const char *dir);
 	/* Runs on a thread of its own. Owned by the caller; must outlive the store. */
 	struct loop *loop;
 };
@@ -420,6 +424,8 @@ struct store_member {
 	bool reachable;       /* This member heard from it within the last election timeout. */
 	bool witness;         /* It has no URLs for clients. */
 	bool accepts_witness; /* False: it runs an earlier version, or has not described itself. */
+	bool accepts_encryption;       /* Likewise. */
+	uint32_t rewritten_generation; /* Its files hold nothing of an earlier key_generation. */
 	struct store_report reported;
 };
 struct store_status {
@@ -444,7 +450,8 @@ struct store_status {
 	int64_t db_bytes; /* Size of the SQLite file. */
 	int64_t db_bytes_used;
 	int64_t keys;
-	bool removed; /* This witness is no longer a member. */
+	uint32_t key_generation; /* Of encryption at rest; 0: it has never been on. */
+	bool removed;            /* This witness is no longer a member. */
 	bool alarm_nospace;
 	uint64_t alarm_member;
 	struct store_member members[7];

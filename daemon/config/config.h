@@ -75,6 +75,7 @@ struct config {
 	int64_t timeline_ms, timeline_bytes;
 	int64_t node_grace_ms; /* 0 = 50 s, as in Kubernetes. */
 	bool apparmor_default; /* For the agents of machines that join. */
+	bool encrypt_secrets;  /* While the cluster lacks the setting `encryption`. */
 	bool fast_failover;    /* Off unless given; `up` and `init` give it to new clusters. */
 	bool recycle_volumes;  /* Likewise. */
 	const char *recycler_image;
