@@ -16,13 +16,14 @@ export KUBECACHEDIR=$DIR.cache # Not the user's: kubectl finds it by address, wh
 KUBECTL=$TOOLS/kubectl-1.36
 K_OPTIONS=()
 
-. "$tree/tests/lib/containerd.sh"
+. "$tree/tests/lib/cri.sh"
+[ -z "${BACK_END:-}" ] || cri_isolate "$@"
 
 cluster_end() {
 	local status=$?
 
 	trap '' INT TERM
-	containerd_end
+	cri_end
 	jobs -p | xargs -r kill 2>/dev/null
 	wait 2>/dev/null
 	[ ! -e "$DIR/cluster.json" ] || tripod down --dir "$DIR" >/dev/null
@@ -56,7 +57,7 @@ cluster_up() {
 	TAG=$(jq -r .tag "$DIR/cluster.json")
 	MASTERS=(master-1 master-2 master-3)
 	until_ok 20 has_default_objects || fail up "the namespace default lacks its objects"
-	[ "${BACK_END:-}" != containerd ] || use_containerd agent-1
+	[ -z "${BACK_END:-}" ] || use_cri agent-1
 }
 # Controllers create them a moment after the masters are ready.
 has_default_objects() {

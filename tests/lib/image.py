@@ -8,7 +8,7 @@ import sys
 import tarfile
 
 
-def main(root, name, archive, architecture="amd64"):
+def main(root, name, archive, architecture="amd64", process=None):
     blobs = {}
 
     def put(data):
@@ -24,7 +24,7 @@ def main(root, name, archive, architecture="amd64"):
     with tarfile.open(fileobj=layer, mode="w") as tar:
         tar.add(root, ".", filter=owned_by_root)
     content = put(layer.getvalue())
-    config = put(json.dumps({"architecture": architecture, "os": "linux", "config": {"Env": ["PATH=/bin"]},
+    config = put(json.dumps({"architecture": architecture, "os": "linux", "config": process or {"Env": ["PATH=/bin"]},
                              "rootfs": {"type": "layers", "diff_ids": [content["digest"]]}}).encode())
     kinds = "application/vnd.oci.image."
     manifest = put(json.dumps({"schemaVersion": 2, "mediaType": kinds + "manifest.v1+json",
@@ -39,4 +39,5 @@ def main(root, name, archive, architecture="amd64"):
             tar.addfile(info, io.BytesIO(data))
 
 
-main(*sys.argv[1:])
+if __name__ == "__main__":
+    main(*sys.argv[1:])

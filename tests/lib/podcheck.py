@@ -12,10 +12,8 @@ test fails, and reports what was left behind as a failure.
 """
 import atexit
 import glob
-import hashlib
 import json
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -24,11 +22,13 @@ import tempfile
 import time
 import uuid
 
+import image as oci_image
 from wait import BUSY, until_ok
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("BUILD", TREE + "/build/release")
-CRI = os.environ.get("CRI_SOCKET")  # Of a containerd that replaces the built-in runtime.
+CRI = os.environ.get("CRI_SOCKET")  # Of a runtime that replaces the built-in one; see long/pods-on-cri.
+BACK_END = os.environ.get("BACK_END")
 APPLETS = "sh sleep cat echo ls env id hostname true false dd head tail kill ps touch test grep wget nc chmod mount printf seq unshare tr readlink"
 
 
@@ -42,8 +42,9 @@ class Test:
         self.dir = tempfile.mkdtemp(prefix="tripod-pods.", dir="/tmp")
         if disk:
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=" + disk, "disk", self.dir], check=True)
-        self.work = self.dir + "/pods-" + str(os.getpid())
-        self.cgroup = "podcheck-pods-" + str(os.getpid())
+        name = "pods-" + uuid.uuid4().hex[:7]
+        self.work = f"{self.dir}/{name}"
+        self.cgroup = "podcheck-" + name
         self.failed = 0
         self.process = None
         self.runtime = "unix://" + CRI if CRI else runtime
@@ -69,15 +70,11 @@ class Test:
     def import_root(self, root):
         """It is also the image of sandboxes."""
         shutil.copy(BUILD + "/tripod-pause", root + "/pause")
-        layer = pathlib.Path(shutil.make_archive(self.dir + "/image/layer", "tar", root))
-        layer.with_name("config.json").write_text(json.dumps({
-            "os": "linux", "architecture": subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip(),
-            "config": {"Env": ["FROM_IMAGE=yes"], "Cmd": ["/pause"]},
-            "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(layer.read_bytes()).hexdigest()]}}))
-        layer.with_name("manifest.json").write_text(json.dumps([
-            {"Config": "config.json", "Layers": ["layer.tar"], "RepoTags": ["busybox:latest", "registry.k8s.io/pause:3.10"]}]))
-        subprocess.run(["ctr", "-a", CRI, "-n", "k8s.io", "images", "import", shutil.make_archive(self.dir + "/image", "tar", layer.parent)],
-                       check=True, stdout=subprocess.DEVNULL)
+        archive = self.dir + "/image.tar"
+        oci_image.main(root, "busybox", archive, subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip(),
+                       {"Env": ["FROM_IMAGE=yes"], "Cmd": ["/pause"]})
+        for name in "docker.io/library/busybox:latest", "registry.k8s.io/pause:3.10":
+            subprocess.run(["bash", "-c", '. "$tree/tests/lib/cri.sh"; cri_import "$@"', "-", archive, name], check=True)
 
     # ---- the driver ----
 
