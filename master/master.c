@@ -470,8 +470,9 @@ static void close_all(struct master *m)
 	progress_slow_begin(); /* The steps below have their own time limits. */
 	if (has_other_masters(m))
 		transfer_leadership(m);
-	control_close(m->control);
+	/* First, since a write of a controller may wait for the image policy. */
 	fetcher_stop(&m->settings.login.fetcher);
+	control_close(m->control);
 	master_servers_close(m->servers);
 	backup_schedule_stop(m->backups);
 	loop_post(m->store_loop, &m->close_post, on_close_control);

@@ -11,83 +11,145 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/admission/device_access.h"
+#include "api/server/admission/optional.h"
 #include "api/server/admission_settings.h"
 #include "api/server/login/attempt.h"
+#include "api/server/login/login.h"
 #include "api/server/policy/policy.h"
 #include "api/server/webhook/webhook.h"
 
-static const struct admission_plugin plugins[] = {
-	{ "NamespaceLifecycle", NULL, namespace_lifecycle_validate },
-	{ "DeviceAccess", NULL, device_access_validate }, /* Validation, in Kubernetes. */
-	{ "LimitRanger", limit_ranger_mutate, limit_ranger_validate },
-	{ "ServiceAccount", service_account_mutate, service_account_validate },
-	{ "NodeRestriction", NULL, node_restriction_admit },
-	{ "TaintNodesByCondition", taint_nodes_mutate, NULL },
-	{ "PodSecurity", NULL, pod_security_validate },
-	{ "Priority", priority_mutate, priority_validate },
-	{ "DefaultTolerationSeconds", default_tolerations_mutate, NULL },
-	{ "DefaultStorageClass", default_storage_class_mutate, NULL },
-	{ "StorageObjectInUseProtection", storage_protection_mutate, NULL },
-	{ "PersistentVolumeClaimResize", NULL, claim_resize_validate },
-	{ "RuntimeClass", runtime_class_mutate, runtime_class_validate },
-	{ "CertificateApproval", NULL, certificate_approval_validate },
-	{ "CertificateSigning", NULL, certificate_signing_validate },
-	{ "CertificateSubjectRestriction", NULL, certificate_subject_validate },
-	{ "DefaultIngressClass", default_ingress_class_mutate, NULL },
-	{ "PodTopologyLabels", topology_labels_mutate, NULL },
-	{ "NodeDeclaredFeatureValidator", NULL, declared_features_validate },
-	{ "PodResizeValidator", NULL, pod_resize_validate },
-	/* MutatingAdmissionPolicy and MutatingAdmissionWebhook run last, see api_admit_mutate(). */
-	{ "CustomKinds", NULL, custom_kinds_validate }, /* A limit of our own. */
-	{ "ValidatingAdmissionPolicy", NULL, validating_policies_validate },
-	{ "ValidatingAdmissionWebhook", NULL, webhooks_validate },
-	{ "ResourceQuota", NULL, resource_quota_validate },
+static const struct {
+	struct admission_plugin plugin;
+	/* Without a setting. FIXED: other plugins rely on it, or it is a limit or a permission. */
+	enum { ON, OFF, FIXED } state;
+} plugins[] = {
+	{ { "AlwaysAdmit", NULL, NULL }, OFF },
+	{ { "NamespaceAutoProvision", namespace_provision_mutate, NULL }, OFF },
+	{ { "NamespaceLifecycle", namespace_lifecycle_validate, namespace_lifecycle_validate },
+	  FIXED },
+	{ { "DeviceAccess", NULL, device_access_validate },
+	  FIXED }, /* Validation, in Kubernetes. */
+	{ { "NamespaceExists", NULL, namespace_exists_validate }, OFF },
+	{ { "LimitPodHardAntiAffinityTopology", NULL, anti_affinity_validate }, OFF },
+	{ { "LimitRanger", limit_ranger_mutate, limit_ranger_validate }, ON },
+	{ { "ServiceAccount", service_account_mutate, service_account_validate }, ON },
+	{ { "NodeRestriction", NULL, node_restriction_admit }, ON },
+	{ { "TaintNodesByCondition", taint_nodes_mutate, NULL }, ON },
+	{ { "AlwaysPullImages", pull_images_admit, pull_images_admit }, OFF },
+	{ { "ImagePolicyWebhook", NULL, image_policy_validate }, OFF },
+	{ { "PodSecurity", NULL, pod_security_validate }, ON },
+	{ { "PodNodeSelector", pod_node_selector_admit, pod_node_selector_admit }, OFF },
+	{ { "Priority", priority_mutate, priority_validate }, ON },
+	{ { "DefaultTolerationSeconds", default_tolerations_mutate, NULL }, ON },
+	{ { "PodTolerationRestriction", toleration_restriction_mutate,
+	    toleration_restriction_validate },
+	  OFF },
+	{ { "EventRateLimit", NULL, NULL }, OFF }, /* See event_rate_charge(). */
+	{ { "ExtendedResourceToleration", extended_tolerations_mutate, NULL }, OFF },
+	{ { "DefaultStorageClass", default_storage_class_mutate, NULL }, ON },
+	{ { "StorageObjectInUseProtection", storage_protection_mutate, NULL }, ON },
+	{ { "OwnerReferencesPermissionEnforcement", NULL, owner_references_validate }, OFF },
+	{ { "PersistentVolumeClaimResize", NULL, claim_resize_validate }, ON },
+	{ { "RuntimeClass", runtime_class_mutate, runtime_class_validate }, ON },
+	{ { "CertificateApproval", NULL, certificate_approval_validate }, ON },
+	{ { "CertificateSigning", NULL, certificate_signing_validate }, ON },
+	{ { "CertificateSubjectRestriction", NULL, certificate_subject_validate }, ON },
+	{ { "DefaultIngressClass", default_ingress_class_mutate, NULL }, ON },
+	{ { "DenyServiceExternalIPs", NULL, external_ips_validate }, OFF },
+	{ { "PodTopologyLabels", topology_labels_mutate, NULL }, ON },
+	{ { "NodeDeclaredFeatureValidator", NULL, declared_features_validate }, ON },
+	{ { "PodResizeValidator", NULL, pod_resize_validate }, ON },
+	{ { "CustomKinds", NULL, custom_kinds_validate }, FIXED }, /* A limit of our own. */
+	{ { "IngressHostOwnership", NULL, host_ownership_validate }, OFF },
+	{ { "ValidatingAdmissionPolicy", NULL, validating_policies_validate }, ON },
+	{ { "ValidatingAdmissionWebhook", NULL, webhooks_validate }, ON },
+	{ { "ResourceQuota", NULL, resource_quota_validate }, ON },
+	/* As in Kubernetes, these do nothing, because their feature gates are off. */
+	{ { "ClusterTrustBundleAttest" }, ON },
+	{ { "JobValidation" }, ON },
+	{ { "PodGroupProtection" }, ON },
+	{ { "PodGroupWorkloadExists" }, ON },
+	/* These end the mutating phase, see api_admit_mutate(). */
+	{ { "MutatingAdmissionPolicy" }, ON },
+	{ { "MutatingAdmissionWebhook" }, ON },
+	{ { "AlwaysDeny" }, OFF },
 };
 
-/* The last two are not in the table: they run after all mutating plugins. */
-enum { POLICIES = ARRAY_SIZE(plugins), WEBHOOKS, PLUGINS };
+enum { PLUGINS = ARRAY_SIZE(plugins), POLICIES = PLUGINS - 3, WEBHOOKS, DENY };
+_Static_assert(PLUGINS < 64, "a bit for each plugin");
 static bool disabled[PLUGINS]; /* See admission_settings.h. */
 
-/* Returns PLUGINS if there is none that can be disabled. */
-static size_t find_optional_plugin(const char *name)
+/* Returns PLUGINS if there is none. */
+static size_t find_plugin(const char *name)
 {
-	/* Other plugins rely on the namespace, and limits and permissions stay. */
-	static const char *const needed[] = { "NamespaceLifecycle", "CustomKinds", "DeviceAccess" };
+	size_t i = 0;
 
-	for (size_t i = 0; i < ARRAY_SIZE(needed); i++) {
-		if (strcmp(name, needed[i]) == 0)
-			return PLUGINS;
-	}
-	for (size_t i = 0; i < ARRAY_SIZE(plugins); i++) {
-		if (strcmp(name, plugins[i].name) == 0)
-			return i;
-	}
-	if (strcmp(name, "MutatingAdmissionPolicy") == 0)
-		return POLICIES;
-	return strcmp(name, "MutatingAdmissionWebhook") == 0 ? WEBHOOKS : PLUGINS;
+	while (i < PLUGINS && strcmp(name, plugins[i].plugin.name) != 0)
+		i++;
+	return i;
+}
+
+uint64_t admission_plugin_bit(const char *name)
+{
+	size_t i = find_plugin(name);
+
+	return i < PLUGINS ? UINT64_C(1) << i : 0;
 }
 
 bool admission_plugin_is_optional(const char *name)
 {
-	return find_optional_plugin(name) != PLUGINS;
+	size_t i = find_plugin(name);
+
+	return i < PLUGINS && plugins[i].state != FIXED;
 }
 
 void admission_plugin_disable(const char *name)
 {
-	size_t i = find_optional_plugin(name);
+	ASSERT(admission_plugin_is_optional(name));
+	disabled[find_plugin(name)] = true;
+}
 
-	ASSERT(i != PLUGINS);
-	disabled[i] = true;
+static bool is_selected(const struct admission_setup *s, size_t i)
+{
+	if (s != NULL && ((s->enabled | s->disabled) >> i & 1) != 0)
+		return (s->enabled >> i & 1) != 0;
+	return plugins[i].state != OFF;
+}
+
+bool admission_plugin_is_selected(const struct admission_setup *s, const char *name)
+{
+	size_t i = find_plugin(name);
+
+	return i < PLUGINS && is_selected(s, i);
+}
+
+/* What the cluster enables by name, a master cannot disable. */
+static bool is_on(const struct admission_setup *s, size_t i)
+{
+	return disabled[i] ? s != NULL && (s->enabled >> i & 1) != 0 : is_selected(s, i);
+}
+
+/* Without its rules, a master admits only what keeps the existing pods running. */
+static struct err *check_usable(const struct admission_setup *s, const struct admission *ad)
+{
+	const struct api_request *r = ad->r;
+
+	if (s == NULL || !s->unusable || user_in_group(&r->user, "system:masters"))
+		return NULL;
+	if ((login_of(r->server) == NULL || user_node_name(&r->user) != NULL) &&
+	    !admission_is(ad, OPERATION_CREATE, "", "pods"))
+		return NULL;
+	return status_new(ERR_UNAVAILABLE, 503, "ServiceUnavailable", 1,
+			  "this master cannot use the cluster's setting admission");
 }
 
 static struct err *run_mutating_plugins(struct admission *ad)
 {
-	/* First of all, the namespace must exist and must not be terminating: other plugins read
-	 * objects in it. */
-	TRY(namespace_lifecycle_validate(ad));
-	for (size_t i = 0; i < ARRAY_SIZE(plugins); i++) {
-		if (plugins[i].mutate != NULL && !disabled[i])
-			TRY(plugins[i].mutate(ad));
+	scoped_setup *setup = admission_setup_get();
+
+	for (size_t i = 0; i < PLUGINS; i++) {
+		if (plugins[i].plugin.mutate != NULL && is_on(setup, i))
+			TRY(plugins[i].plugin.mutate(ad));
 	}
 	return NULL;
 }
@@ -95,8 +157,9 @@ static struct err *run_mutating_plugins(struct admission *ad)
 static struct err *run_mutating_policies(struct admission *ad, bool again, bool *ret_changed)
 {
 	const uint64_t missed = login_missed_answers();
+	scoped_setup *setup = admission_setup_get();
 
-	if (disabled[POLICIES])
+	if (!is_on(setup, POLICIES))
 		return NULL;
 	return login_require_answers(missed, mutating_policies_mutate(ad, again, ret_changed));
 }
@@ -121,12 +184,16 @@ static struct err *run_mutating_phase(struct admission *ad)
 
 struct err *api_admit_mutate(struct admission *ad)
 {
+	scoped_setup *setup = admission_setup_get();
 	struct err *e;
 
+	TRY(check_usable(setup, ad));
 	ad->mutating = true;
 	e = run_mutating_phase(ad);
-	if (e == NULL && !disabled[WEBHOOKS]) /* MutatingAdmissionWebhook is the last plugin. */
+	if (e == NULL && is_on(setup, WEBHOOKS))
 		e = webhooks_mutate(ad, reinvoke_plugins);
+	if (e == NULL && is_on(setup, DENY))
+		e = always_deny_admit(ad);
 	ad->mutating = false;
 	return e;
 }
@@ -134,10 +201,11 @@ struct err *api_admit_mutate(struct admission *ad)
 struct err *api_admit_validate(struct admission *ad)
 {
 	const uint64_t missed = login_missed_answers();
+	scoped_setup *setup = admission_setup_get();
 
-	for (size_t i = 0; i < ARRAY_SIZE(plugins); i++) {
-		if (plugins[i].validate != NULL && !disabled[i])
-			TRY(login_require_answers(missed, plugins[i].validate(ad)));
+	for (size_t i = 0; i < PLUGINS; i++) {
+		if (plugins[i].plugin.validate != NULL && is_on(setup, i))
+			TRY(login_require_answers(missed, plugins[i].plugin.validate(ad)));
 	}
 	return NULL;
 }
@@ -158,13 +226,13 @@ struct err *admission_of_subresource(struct api_request *r)
 struct err *admission_of_review(struct api_request *r)
 {
 	struct admission ad = { .r = r, .operation = OPERATION_CREATE, .mutating = true };
+	scoped_setup *setup = admission_setup_get();
 
-	if (!disabled[WEBHOOKS])
+	if (is_on(setup, WEBHOOKS))
 		TRY(webhooks_mutate(&ad, run_mutating_plugins));
 	ad.mutating = false;
-	return disabled[find_optional_plugin("ValidatingAdmissionWebhook")]
-		       ? NULL
-		       : webhooks_validate(&ad);
+	return is_on(setup, find_plugin("ValidatingAdmissionWebhook")) ? webhooks_validate(&ad)
+								       : NULL;
 }
 
 /* ---- for plugins ---- */

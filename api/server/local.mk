@@ -21,7 +21,19 @@ api_server_librest_a_SOURCES = \
 	api/server/admission.c \
 	api/server/admission.h \
 	api/server/admission_settings.h \
+	api/server/admission/configuration.c \
 	api/server/admission/defaults.c \
+	api/server/admission/event_rate.c \
+	api/server/admission/host_ownership.c \
+	api/server/admission/image_policy.c \
+	api/server/admission/namespace_provision.c \
+	api/server/admission/node_selector.c \
+	api/server/admission/optional.h \
+	api/server/admission/owner_references.c \
+	api/server/admission/pull_images.c \
+	api/server/admission/refusals.c \
+	api/server/admission/tolerations.c \
+	api/server/admission/webhook_credentials.c \
 	api/server/admission/namespace_lifecycle.c \
 	api/server/admission/device_access.c \
 	api/server/admission/device_access.h \
@@ -88,6 +100,7 @@ api_server_librest_a_SOURCES = \
 	api/server/dashboard/dashboard_history.c \
 	api/server/dashboard/dashboard_origin.c \
 	api/server/login/gate.c \
+	api/server/settings/admission.c \
 	api/server/settings/audit.c \
 	api/server/settings/endpoint.c \
 	api/server/settings/features.c \
@@ -241,6 +254,9 @@ api_server_libstrategy_a_SOURCES = \
 	api/server/admission/pod_security_checks.c \
 	api/server/admission/settings.c \
 	api/server/admission/pod_security_checks.h \
+	api/server/admission/setup.c \
+	api/server/admission/setup.h \
+	api/server/admission/quota_limited.c \
 	api/server/admission/quota_usage.c \
 	api/server/admission/quota_usage.h \
 	api/server/admission/resource_quota.c \

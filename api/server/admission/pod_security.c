@@ -6,7 +6,7 @@
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
-#include "api/server/admission.h"
+#include "api/server/admission/optional.h"
 #include "api/server/admission_settings.h"
 #include "api/server/admission/pod_security_checks.h"
 #include "api/server/audit/record.h"
@@ -50,28 +50,81 @@ bool admission_is_pod_security_level(const char *name)
 	return text_in(BYTES_STR(name), levels);
 }
 
-/* The level of namespaces without a label. */
-static enum pod_security_level default_level(const char *mode)
+struct err *pod_security_check_defaults(const struct value *defaults)
 {
+	for (EACH(i, defaults)) {
+		const struct member *m = &defaults->members[i];
+		const struct bytes text = value_bytes(&m->value);
+		const bool is_version = memchr(m->key, '-', m->key_len) != NULL;
+		int minor;
+
+		if (text.len > 0 &&
+		    !(is_version ? read_version(text, &minor) : text_in(text, levels)))
+			return err_new(ERR_BAD_REQUEST, "defaults.%.*s: must be %s",
+				       (int)m->key_len, m->key,
+				       is_version ? "latest or v1.x"
+						  : "one of privileged, baseline, restricted");
+	}
+	return NULL;
+}
+
+/* For namespaces without labels. The cluster's configuration, which is not an API object, replaces the master's. */
+static struct policy default_policy(struct arena *a, const char *mode)
+{
+	scoped_setup *setup = admission_setup_get();
+	const struct value *configuration = admission_configuration(setup, "PodSecurity");
+	struct policy policy = { .level = POD_SECURITY_PRIVILEGED, .minor = -1 };
 	const struct admission_settings *s = &admission_settings;
 	const char *level = strcmp(mode, "enforce") == 0 ? s->enforce
 			    : strcmp(mode, "audit") == 0 ? s->audit
 							 : s->warn;
 
+	if (configuration != NULL) {
+		const struct value *defaults = value_get(configuration, "defaults");
+
+		level = value_cstr(a, value_get(defaults, mode));
+		read_version(value_bytes(value_get(defaults, arena_printf(a, "%s-version", mode))),
+			     &policy.minor);
+	}
 	for (size_t i = 0; level != NULL && levels[i] != NULL; i++) {
 		if (strcmp(level, levels[i]) == 0)
-			return (enum pod_security_level)i;
+			policy.level = (enum pod_security_level)i;
 	}
-	return POD_SECURITY_PRIVILEGED;
+	return policy;
 }
 
-static bool is_exempt(const char *ns)
+/* `list` is a member of the exemptions, which are not an API object. */
+static bool is_exempt(const char *list, const char *name)
 {
+	scoped_setup *setup = admission_setup_get();
+	const struct value *configuration = admission_configuration(setup, "PodSecurity");
+
+	if (configuration != NULL)
+		return value_list_has(value_get(value_get(configuration, "exemptions"), list),
+				      BYTES_STR(name));
 	for (size_t i = 0; i < admission_settings.exempt_count; i++) {
-		if (strcmp(admission_settings.exempt[i], ns) == 0)
+		if (strcmp(list, "namespaces") == 0 &&
+		    strcmp(admission_settings.exempt[i], name) == 0)
 			return true;
 	}
 	return false;
+}
+
+static bool has_exempt_class(struct arena *a, const struct value *pod)
+{
+	const struct value *name = value_path(pod, "spec.runtimeClassName");
+
+	return name != NULL && is_exempt("runtimeClasses", value_cstr(a, name));
+}
+
+/* NULL: there is none. */
+static const char *find_exemption(struct api_request *r, const struct value *pod)
+{
+	if (is_exempt("namespaces", r->at.ns))
+		return "namespace";
+	if (is_exempt("usernames", r->user.name))
+		return "user";
+	return has_exempt_class(r->a, pod) ? "runtimeClass" : NULL;
 }
 
 static void read_policy(struct arena *a, const struct value *labels, const char *mode,
@@ -82,7 +135,7 @@ static void read_policy(struct arena *a, const struct value *labels, const char 
 	const struct value *level = value_get(labels, key),
 			   *version = value_get(labels, version_key);
 
-	*ret = (struct policy){ .minor = -1, .level = default_level(mode) };
+	*ret = default_policy(a, mode);
 	for (size_t i = 0; level != NULL && levels[i] != NULL; i++) {
 		if (value_is(level, levels[i]))
 			ret->level = (enum pod_security_level)i;
@@ -141,6 +194,8 @@ static bool visit_pod(void *data, const char *key, int64_t revision, struct valu
 	struct pod_security_findings found = { .arena = existing->arena };
 	const char *name = metadata_name(existing->arena, pod);
 
+	if (has_exempt_class(existing->arena, pod))
+		return true;
 	if (++existing->pods > EXISTING_PODS_MAX)
 		return false;
 	pod_security_check(existing->policy->level, existing->policy->minor,
@@ -202,9 +257,9 @@ static void warn_of_exemption(struct api_request *r, const char *name, const str
 	bool differs = false;
 
 	for (size_t i = 0; i < MODES; i++) {
-		const struct policy *p = &policies[i];
+		const struct policy *p = &policies[i], usual = default_policy(r->a, modes[i]);
 
-		differs = differs || p->level != default_level(modes[i]) || p->minor >= 0;
+		differs = differs || p->level != usual.level || p->minor != usual.minor;
 		if (p->level != POD_SECURITY_PRIVILEGED &&
 		    (value_get(labels, arena_printf(r->a, PREFIX "%s", modes[i])) != NULL ||
 		     value_get(labels, arena_printf(r->a, PREFIX "%s-version", modes[i])) != NULL))
@@ -237,7 +292,7 @@ static struct err *check_namespace(struct admission *ad)
 	stricter = policies[ENFORCE].level != POD_SECURITY_PRIVILEGED &&
 		   (policies[ENFORCE].level > old_policies[ENFORCE].level ||
 		    policies[ENFORCE].minor != old_policies[ENFORCE].minor);
-	if (is_exempt(name) && (stricter || ad->operation == OPERATION_CREATE))
+	if (is_exempt("namespaces", name) && (stricter || ad->operation == OPERATION_CREATE))
 		warn_of_exemption(r, name, labels, policies);
 	else if (stricter && ad->operation == OPERATION_UPDATE)
 		return warn_about_pods(ad, &policies[ENFORCE]);
@@ -311,11 +366,11 @@ static struct err *check_pods(struct admission *ad, const struct value *holder, 
 	struct api_request *r = ad->r;
 	struct field_errors errors = { .arena = r->a };
 	struct policy policies[MODES];
-	const char *found;
+	const char *exemption = find_exemption(r, holder), *found;
 	struct value ns;
 
-	if (is_exempt(r->at.ns)) {
-		audit_annotate(r, PREFIX "exempt", "namespace");
+	if (exemption != NULL) {
+		audit_annotate(r, PREFIX "exempt", exemption);
 		return NULL;
 	}
 	TRY(admission_lookup(ad, &ns, KEYS_NAMESPACES "%s", r->at.ns));

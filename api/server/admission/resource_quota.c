@@ -11,7 +11,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/machinery/storage_keys.h"
-#include "api/server/admission.h"
+#include "api/server/admission/optional.h"
 #include "api/server/admission/quota_usage.h"
 #include "api/server/strategy/resource_rules.h"
 
@@ -354,6 +354,21 @@ static bool is_counted(const struct admission *ad)
 		quota_counts_update(r->at.group, r->at.resource, &r->old, &r->object));
 }
 
+/* The configuration is not an API object. */
+static struct err *check_limited(struct quota_run *run)
+{
+	scoped_setup *setup = admission_setup_get();
+	const struct value *limited =
+		value_get(admission_configuration(setup, "ResourceQuota"), "limitedResources");
+
+	if (limited == NULL)
+		return NULL;
+	find_delta(run, NULL);
+	if (run->err != NULL || run->delta->count == 0)
+		return run->err;
+	return quota_require_cover(run->ad, limited, &run->whole);
+}
+
 struct err *resource_quota_validate(struct admission *ad)
 {
 	struct quota_run run = { .ad = ad,
@@ -362,6 +377,7 @@ struct err *resource_quota_validate(struct admission *ad)
 
 	if (!is_counted(ad))
 		return NULL;
+	TRY(check_limited(&run));
 	TRY(admission_each(ad, arena_printf(ad->r->a, KEYS_RESOURCE_QUOTAS "%s/", ad->r->at.ns),
 			   visit_quota, &run));
 	if (run.err != NULL)

@@ -18,6 +18,15 @@
 #define EXPIRY_PROJECTED_S (60 * 60 + 7)
 #define EXPIRY_EXTENDED_S  (24 * 365 * 60 * 60)
 
+/* The setting is not an API object. */
+static bool extends_tokens(struct api_request *r)
+{
+	const struct value setting = login_copy(login_of(r->server), LOGIN_ISSUER, r->a);
+	const struct value *extends = value_get(&setting, "extendTokenExpiration");
+
+	return extends == NULL || value_true(extends);
+}
+
 static void fill_review(struct api_request *r, const struct token_result *result,
 			struct value *status)
 {
@@ -259,7 +268,8 @@ struct err *token_request_create(struct api_request *r)
 	claims.audiences = audiences.items;
 	claims.audience_count = audiences.count;
 	claims.expires_s = now_s + seconds;
-	if (claims.pod.given && seconds == EXPIRY_PROJECTED_S && has_own_audiences(r, audiences)) {
+	if (claims.pod.given && seconds == EXPIRY_PROJECTED_S && has_own_audiences(r, audiences) &&
+	    extends_tokens(r)) {
 		claims.expires_s = now_s + EXPIRY_EXTENDED_S;
 		claims.warn_after_s = now_s + seconds;
 	}

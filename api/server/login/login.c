@@ -83,7 +83,8 @@ static struct err *build_tokens(struct login_part *p, struct value *root)
 
 static struct err *build_issuer(struct login_part *p, struct value *root)
 {
-	TRY(setting_check_shape(root, "{issuer: s, jwksURI: s, formerIssuers: [s]}"));
+	TRY(setting_check_shape(
+		root, "{issuer: s, jwksURI: s, formerIssuers: [s], extendTokenExpiration: true}"));
 	if (value_get(root, "jwksURI") != NULL)
 		TRY(setting_check_url(root, "jwksURI"));
 	if (value_list_has(value_get(root, "formerIssuers"), BYTES_STR("")))

@@ -177,3 +177,127 @@ struct err *setting_load_audit(struct arena *a, const char *path, struct value *
 	TRY(replace_name(a, path, value_get(ret, "auditPolicyFile"), setting_load_yaml));
 	return replace_name(a, path, value_get(ret, "auditWebhookConfigFile"), load_connection);
 }
+
+/* ---- admission ---- */
+
+/* A name and a password become the token of the scheme Basic (RFC 7617). */
+static struct err *add_webhook_user(struct arena *a, const char *path, const char *hosts,
+				    const struct value *entry, struct value *users)
+{
+	struct value rest = value_copy(a, entry), user = value_object();
+
+	if (!value_empty(value_get(entry, "username"))) {
+		const char *pair =
+			arena_printf(a, "%s:%s", value_cstr(a, value_get(entry, "username")),
+				     value_cstr(a, value_get(entry, "password")));
+		scoped_buf encoded = { 0 };
+
+		buf_add_base64(&encoded, BYTES_STR(pair));
+		value_set_str(a, &user, "token", arena_text(a, buf_bytes(&encoded)));
+		value_set(a, &user, "basic", value_bool(true));
+		value_remove(&rest, "username");
+		value_remove(&rest, "password");
+	}
+	value_set_str(a, &user, "server", hosts);
+	TRY(take_fields(a, path, &rest, &user));
+	value_append(a, users, user);
+	return NULL;
+}
+
+/* The name of each user is a pattern of hosts. That of the current context comes last, for all. */
+static struct err *load_webhook_users(struct arena *a, const char *path, struct value *ret)
+{
+	const struct value *users, *current, *name;
+	struct value file;
+
+	TRY(setting_load_yaml(a, path, &file));
+	users = value_get(&file, "users");
+	if (users == NULL || users->type != VALUE_LIST)
+		return SETTING_ERROR("'%s' is not a kubeconfig with users", path);
+	*ret = value_list();
+	for (size_t i = 0; i < users->len; i++)
+		TRY(add_webhook_user(a, path, value_cstr(a, value_get(value_at(users, i), "name")),
+				     value_get(value_at(users, i), "user"), ret));
+	current = value_get(&file, "current-context");
+	name = value_get(find_entry(value_get(&file, "contexts"), current, "context"), "user");
+	if (value_empty(current) || value_empty(name))
+		return NULL;
+	return add_webhook_user(a, path, "*", find_entry(users, name, "user"), ret);
+}
+
+static struct err *load_kubeconfigs(struct arena *a, const char *path, struct value *configuration)
+{
+	TRY(replace_name(a, path, value_get(configuration, "kubeConfigFile"), load_webhook_users));
+	return replace_name(a, path, value_path(configuration, "imagePolicy.kubeConfigFile"),
+			    load_connection);
+}
+
+static struct err *load_plugin_file(struct arena *a, const char *path, struct value *ret)
+{
+	TRY(setting_load_yaml(a, path, ret));
+	return load_kubeconfigs(a, path, ret);
+}
+
+/* As in Kubernetes, `configuration` has precedence over `path`. */
+static struct err *load_plugin(struct arena *a, const char *path, struct value *plugin)
+{
+	struct value *given = value_get(plugin, "configuration");
+	const struct value *file = value_get(plugin, "path");
+
+	if (value_empty(given) && !value_empty(file))
+		TRY(replace_name(a, path, value_set(a, plugin, "configuration", *file),
+				 load_plugin_file));
+	else
+		TRY(load_kubeconfigs(a, path, given));
+	if (file != NULL)
+		value_remove(plugin, "path");
+	return NULL;
+}
+
+/* A file without a kind may be the configuration of these plugins itself. */
+static void wrap_legacy_file(struct arena *a, struct value *file)
+{
+	static const char *const legacy[][2] = { { "imagePolicy", "ImagePolicyWebhook" },
+						 { "podNodeSelectorPluginConfig",
+						   "PodNodeSelector" } };
+	struct value list = value_list();
+
+	for (size_t i = 0; i < ARRAY_SIZE(legacy); i++) {
+		struct value plugin = value_object();
+
+		if (value_get(file, legacy[i][0]) == NULL)
+			continue;
+		value_set_str(a, &plugin, "name", legacy[i][1]);
+		value_set(a, &plugin, "configuration", value_copy(a, file));
+		value_append(a, &list, plugin);
+	}
+	if (list.len == 0)
+		return;
+	*file = value_object();
+	value_set_str(a, file, "apiVersion", "apiserver.config.k8s.io/v1");
+	value_set_str(a, file, "kind", "AdmissionConfiguration");
+	value_set(a, file, "plugins", list);
+}
+
+static struct err *load_admission_file(struct arena *a, const char *path, struct value *ret)
+{
+	const struct value *list;
+
+	TRY(setting_load_yaml(a, path, ret));
+	wrap_legacy_file(a, ret);
+	list = value_get(ret, "plugins");
+	for (size_t i = 0; i < value_count(list); i++)
+		TRY(load_plugin(a, path, value_at(list, i)));
+	return NULL;
+}
+
+struct err *setting_load_admission(struct arena *a, const char *path, struct value *ret)
+{
+	static const char key[] = "admissionControlConfigFile";
+
+	TRY(setting_load_yaml(a, path, ret));
+	if (value_get(ret, "kind") == NULL)
+		return replace_name(a, path, value_get(ret, key), load_admission_file);
+	*ret = value_object();
+	return load_admission_file(a, path, value_need_object(a, ret, key));
+}

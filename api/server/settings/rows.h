@@ -12,6 +12,11 @@ struct err *setting_load_tokens(struct arena *a, const char *path, struct value 
 struct err *setting_load_token_webhook(struct arena *a, const char *path, struct value *ret);
 struct err *setting_load_authorization(struct arena *a, const char *path, struct value *ret);
 struct err *setting_load_audit(struct arena *a, const char *path, struct value *ret);
+struct err *setting_load_admission(struct arena *a, const char *path, struct value *ret);
+
+/* admission.c */
+struct err *setting_check_admission(const struct setting *row, const struct value *document);
+struct err *setting_apply_admission(const struct setting_change *c);
 
 /* audit.c */
 struct err *setting_check_audit(const struct setting *row, const struct value *document);

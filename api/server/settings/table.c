@@ -18,6 +18,7 @@ static struct err *apply_login(const struct setting_change *c)
 /* Applied in this order: what records and restricts comes before what admits. */
 static const struct setting rows[] = {
 	{ "audit", setting_load_audit, setting_check_audit, setting_apply_audit },
+	{ "admission", setting_load_admission, setting_check_admission, setting_apply_admission },
 	{ "authorization", setting_load_authorization, check_login, apply_login,
 	  LOGIN_AUTHORIZATION },
 	{ "authentication", setting_load_yaml, check_login, apply_login, LOGIN_AUTHENTICATION },

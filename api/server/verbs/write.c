@@ -20,6 +20,7 @@
  * round (which then starts again) and the new one before the commit.
  */
 #include "api/machinery/storage_keys.h"
+#include "api/server/admission/optional.h"
 #include "api/server/audit/record.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/flow.h"
@@ -47,6 +48,7 @@ struct write_run {
 	struct login_attempt attempt; /* Admission may ask an authorization webhook. */
 	bool fresh;                   /* This round reads behind a barrier. */
 	bool done;                    /* Nothing needs to be stored. */
+	bool charged;                 /* EventRateLimit has seen the write. */
 	size_t warnings;              /* Number of warnings before the first round. */
 	unsigned rounds;
 	/* The stored object, converted by `definition`; NULL: none. */
@@ -371,6 +373,25 @@ static void on_authorizer_answer(struct login_attempt *t)
 	prepare_commit(container_of(t, struct write_run, attempt));
 }
 
+static void on_namespace_created(void *data, struct err *e)
+{
+	if (e != NULL)
+		fail_write(data, e);
+	else
+		wait_for_barrier(data);
+}
+
+/* False: the write has failed. */
+static bool charge_once(struct write_run *w)
+{
+	struct err *e = w->charged ? NULL : event_rate_charge(w->r);
+
+	w->charged = true;
+	if (e != NULL)
+		fail_write(w, e);
+	return e == NULL;
+}
+
 static void prepare_commit(struct write_run *w)
 {
 	struct api_request *r = w->r;
@@ -391,6 +412,12 @@ static void prepare_commit(struct write_run *w)
 		conversion_of_first(r, on_owned_version, w);
 		return;
 	}
+	if (namespace_provision_is_due(e) && r->x != NULL && w->rounds < ROUNDS_MAX) {
+		namespace_provision_begin(r, on_namespace_created, w);
+		return;
+	}
+	if (e == NULL && !charge_once(w))
+		return;
 	if (webhooks_wait(r, e) && w->fresh) {
 		err_free(e);
 		webhooks_call(r, on_webhooks_done, w);

@@ -19,6 +19,7 @@
 #include "base/limits.h"
 #include "net/conn/name_lookup.h"
 #include "net/http/http_client.h"
+#include "net/tls/tls_identity.h"
 
 #define PORT_HTTPS 443LL
 
@@ -170,10 +171,12 @@ static struct err *send_request(struct call *c, const struct address *to, int co
 	static const struct http_request_ops ops = { .on_header = on_header,
 						     .on_body = on_body,
 						     .on_done = on_done };
+	const struct bytes authorization = c->webhook->credentials.authorization;
 	const struct http_header headers[] = {
 		{ BYTES_STR("accept"), BYTES_STR("application/json, */*") },
 		{ BYTES_STR("content-type"), BYTES_STR("application/json") },
 		{ BYTES_STR("user-agent"), BYTES_STR("kube-apiserver-admission") },
+		{ BYTES_STR("authorization"), authorization },
 	};
 
 	c->http = (struct http_request){ .connected = connected,
@@ -186,7 +189,8 @@ static struct err *send_request(struct call *c, const struct address *to, int co
 					 .method = "POST",
 					 .path = c->path,
 					 .headers = headers,
-					 .header_count = ARRAY_SIZE(headers),
+					 .header_count =
+						 ARRAY_SIZE(headers) - (authorization.len == 0),
 					 .body = buf_bytes(&c->request),
 					 .connect_timeout_ms = c->webhook->timeout_ms,
 					 .ops = &ops };
@@ -347,8 +351,13 @@ struct err *webhook_open(struct webhook *w)
 	const struct tls_config config = {
 		.ca_pem = bundle, .system_ca = bundle.len == 0, .resumes = true, .alpn = alpn
 	};
-	struct err *e = w->tls != NULL ? NULL : tls_open(&config, &w->tls);
+	const struct webhook_credentials *as = &w->credentials;
+	struct err *e;
 
+	if (w->tls != NULL)
+		return NULL;
+	e = as->key.len > 0 ? tls_open_as(&config, as->certificate, as->key, &w->tls)
+			    : tls_open(&config, &w->tls);
 	return e == NULL ? NULL : err_wrap(e, "could not get REST client");
 }
 

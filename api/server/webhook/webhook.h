@@ -20,11 +20,17 @@
 
 #include "api/server/policy/policy.h"
 
+/* Each may be empty. */
+struct webhook_credentials {
+	struct bytes certificate, key, authorization;
+};
+
 struct tls;
 struct webhook {
 	const char *name, *configuration;
 	const struct value *spec; /* A MutatingWebhook or ValidatingWebhook. */
 	struct policy conditions;
+	struct webhook_credentials credentials;
 	bool mutating;
 	bool ignores_failures; /* failurePolicy: Ignore */
 	uint64_t timeout_ms;
@@ -37,6 +43,7 @@ struct webhooks {
 	unsigned refs; /* The server and requests that call the webhooks. */
 	struct arena arena;
 	uint64_t state; /* State of the store when the set was built. */
+	uint64_t setup; /* Likewise, admission_setup_generation(). */
 	struct webhook *items;
 	size_t count, cap;
 };

@@ -5,7 +5,7 @@
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
-#include "api/server/admission.h"
+#include "api/server/admission/optional.h"
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/webhook.h"
@@ -56,6 +56,8 @@ static void add_webhook(struct adding *to, const struct value *spec)
 		.timeout_ms =
 			(uint64_t)(timeout == NULL ? TIMEOUT_S : value_integer(timeout)) * 1000,
 	};
+	webhook_credentials_find(&set->arena, to->mutating, value_get(spec, "clientConfig"),
+				 &w->credentials);
 	policy_compile_conditions(&set->arena, value_get(spec, "matchConditions"),
 				  "matchConditions", NULL, &w->conditions);
 }
@@ -85,7 +87,8 @@ struct err *webhooks_of(struct admission *ad, bool mutating, struct webhooks **r
 	struct err *e;
 
 	*ret = NULL;
-	if (*kept != NULL && (*kept)->state != state) {
+	if (*kept != NULL &&
+	    ((*kept)->state != state || (*kept)->setup != admission_setup_generation())) {
 		webhooks_unref(*kept);
 		*kept = NULL;
 	}
@@ -93,6 +96,7 @@ struct err *webhooks_of(struct admission *ad, bool mutating, struct webhooks **r
 		to.set = NEW(struct webhooks);
 		to.set->refs = 1;
 		to.set->state = state;
+		to.set->setup = admission_setup_generation();
 		arena_init(&to.set->arena, 0);
 		e = admission_each(ad, prefixes[mutating], add_configuration, &to);
 		if (e != NULL) {

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Step: IngressHostOwnership, a plugin of our own. An Ingress cannot begin to name a host that another
+ * namespace uses. Agents decide by the age of Ingresses, so without it an old one can take a host over.
+ */
+#include "api/machinery/metadata.h"
+#include "api/machinery/storage_keys.h"
+#include "api/machinery/tripod/ingress_class.h"
+#include "api/machinery/tripod/ingress_options.h"
+#include "api/server/admission/optional.h"
+#include "api/server/strategy/rules.h"
+
+/* Sets of names. */
+struct host_search {
+	struct api_request *r;
+	struct value wanted;
+	struct value above;   /* The wildcards that cover one of `wanted`. */
+	struct value held;    /* By Ingresses that exclude this namespace, */
+	struct value granted; /* and by the others. */
+};
+
+static struct value list_hosts(struct arena *a, const struct value *ingress)
+{
+	const struct value *rules = value_path(ingress, "spec.rules"),
+			   *tls = value_path(ingress, "spec.tls");
+	char *aliases =
+		arena_text(a, lower_case(a, value_bytes(metadata_annotation(
+						    ingress, INGRESS_ANNOTATIONS "server-alias"))));
+	struct value hosts = value_object();
+
+	for (EACH(i, rules))
+		text_once(a, &hosts,
+			  value_bytes(text_or_empty(value_get(value_at(rules, i), "host"))));
+	for (EACH(i, tls)) {
+		const struct value *names = value_get(value_at(tls, i), "hosts");
+
+		for (EACH(k, names))
+			text_once(a, &hosts, value_bytes(value_at(names, k)));
+	}
+	while (aliases != NULL) {
+		const char *alias = strsep(&aliases, ", \t\r\n");
+
+		text_once(a, &hosts, BYTES_STR(alias));
+	}
+	value_remove_key(&hosts, BYTES_STR(""));
+	return hosts;
+}
+
+/* "*.example.com" for "a.example.com". A wildcard stands for one label. */
+static struct bytes make_wildcard(struct arena *a, struct bytes host)
+{
+	const char *wildcard = arena_printf(a, "*%s", strchrnul(arena_text(a, host), '.'));
+
+	return BYTES_STR(wildcard);
+}
+
+static bool visit_ingress(void *data, const char *key, int64_t revision, struct value *ingress)
+{
+	struct host_search *s = data;
+	struct arena *a = s->r->a;
+	const struct value hosts = list_hosts(a, ingress);
+	const bool grants =
+		bytes_eq_str(metadata_namespace_bytes(ingress), s->r->at.ns) ||
+		ingress_namespaces_have(ingress_namespaces_read(a, ingress), s->r->at.ns);
+
+	for (EACH(i, &hosts)) {
+		const struct bytes host = member_key(&hosts.members[i]);
+
+		if (value_get_key(&s->wanted, host) != NULL ||
+		    value_get_key(&s->above, host) != NULL ||
+		    value_get_key(&s->wanted, make_wildcard(a, host)) != NULL)
+			text_once(a, grants ? &s->granted : &s->held, host);
+	}
+	return true;
+}
+
+struct err *host_ownership_validate(struct admission *ad)
+{
+	struct host_search s = { ad->r, value_object(), value_object(), value_object(),
+				 value_object() };
+	struct arena *a = ad->r->a;
+	struct value now, before;
+
+	if (!admission_writes(ad, "networking.k8s.io", "ingresses"))
+		return NULL;
+	now = list_hosts(a, &ad->r->object);
+	before = list_hosts(a, &ad->r->old);
+	for (EACH(i, &now)) {
+		const struct bytes host = member_key(&now.members[i]);
+
+		if (value_get_key(&before, host) != NULL)
+			continue;
+		text_once(a, &s.wanted, host);
+		text_once(a, &s.above, make_wildcard(a, host));
+	}
+	if (s.wanted.len > 0)
+		TRY(admission_each(ad, KEYS_INGRESSES, visit_ingress, &s));
+	for (EACH(i, &s.held)) {
+		const struct bytes host = member_key(&s.held.members[i]);
+
+		if (value_get_key(&s.granted, host) == NULL)
+			return admission_forbid(
+				ad,
+				"the host %s belongs to another namespace, which can share it by "
+				"the annotation " INGRESS_HOST_NAMESPACES,
+				arena_text(a, host));
+	}
+	return NULL;
+}
