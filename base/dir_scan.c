@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/broker.h"
 
 struct finding {
 	const char *directory;
@@ -61,10 +62,10 @@ static struct err *find_file(struct finding *f, const char *path, int depth)
 	bool descends = depth < f->depth_max;
 	struct stat st;
 
-	if (stat(whole, &st) != 0) {
+	if (broker_stat(whole, &st) != 0) {
 		struct file_stamp unavailable = { .error = errno };
 
-		if (errno == ENOENT && lstat(whole, &st) != 0) /* Removed since readdir. */
+		if (errno == ENOENT && broker_lstat(whole, &st) != 0) /* Removed since readdir. */
 			return NULL;
 		return descends || f->wanted(path) ? add_found(f, path, unavailable) : NULL;
 	}
@@ -76,7 +77,7 @@ static struct err *find_file(struct finding *f, const char *path, int depth)
 static struct err *find_files(struct finding *f, const char *below, int depth)
 {
 	scoped_free char *whole = mem_printf("%s/%s", f->directory, below);
-	DIR *d = opendir(whole);
+	DIR *d = broker_opendir(whole);
 	struct err *e = NULL;
 
 	if (d == NULL)
@@ -119,10 +120,9 @@ static void free_files(struct dir_file *files, size_t count)
  * The kernel refuses a read lease while a file is open for writing (fcntl(2)). Network file systems refuse it
  * for other reasons, too, so nothing is known there.
  */
-static bool has_writer(const char *directory, const char *path)
+bool file_has_writer(const char *path)
 {
-	scoped_free char *whole = mem_printf("%s/%s", directory, path);
-	scoped_fd fd = open(whole, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	scoped_fd fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct statfs fs;
 
 	if (fd < 0 || fstatfs(fd, &fs) != 0)
@@ -136,6 +136,18 @@ static bool has_writer(const char *directory, const char *path)
 	/* A writer that comes before the close causes a signal. SIGIO would end this process. */
 	return fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) != 0 &&
 	       errno == EAGAIN;
+}
+
+static bool has_writer(const char *directory, const char *path)
+{
+	scoped_free char *whole = mem_printf("%s/%s", directory, path);
+	const struct broker_request request = { .verb = BROKER_HAS_WRITER, .subject = whole };
+	struct broker_result result = { 0 };
+
+	if (!broker_writes(whole))
+		return file_has_writer(whole);
+	err_free(broker_call(request, &result));
+	return result.number != 0;
 }
 
 /* `old`: the file in the last scan, or NULL. */

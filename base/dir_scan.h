@@ -21,6 +21,8 @@ struct file_stamp {
 	int error;
 };
 bool file_stamp_eq(const struct file_stamp *a, const struct file_stamp *b);
+/* A process has it open for writing. Only the owner of the file can tell. */
+bool file_has_writer(const char *path);
 
 struct dir_file {
 	char *path; /* Relative to the directory. */

@@ -12,13 +12,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/rand.h"
 
 #define STEP_BYTES 4096
 
 struct err *file_read(const char *path, size_t max, struct buf *out)
 {
-	scoped_fd fd = open(path, O_RDONLY | O_CLOEXEC);
+	scoped_fd fd = broker_open(path, O_RDONLY);
 	size_t got = 0;
 
 	if (fd < 0)
@@ -112,11 +113,18 @@ static struct err *replace_file(const char *path, struct bytes content, mode_t m
 
 struct err *file_replace(const char *path, struct bytes content, mode_t mode)
 {
-	return replace_file(path, content, mode, false);
+	return broker_writes(path) ? file_replace_durably(path, content, mode)
+				   : replace_file(path, content, mode, false);
 }
 
 struct err *file_replace_durably(const char *path, struct bytes content, mode_t mode)
 {
+	const struct broker_request request = { .verb = BROKER_REPLACE,
+						.subject = path,
+						.content = content };
+
+	if (broker_writes(path))
+		return broker_call(request, NULL);
 	TRY(replace_file(path, content, mode, true));
 	return sync_parent_of(path);
 }

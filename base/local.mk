@@ -8,6 +8,8 @@ base_libbase_a_SOURCES = \
 	base/array.c \
 	base/array.h \
 	base/blob.c \
+	base/broker.c \
+	base/broker.h \
 	base/buf.c \
 	base/crc32c.c \
 	base/crc32c.h \

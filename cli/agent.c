@@ -38,6 +38,7 @@
 #include "cli/join/renew.h"
 #include "cli/verb.h"
 #include "daemon/version.h"
+#include "master/privileges/ownership.h"
 #include "net/tls/pki.h"
 
 /* Interval at which a node checks whether the CA has changed. */
@@ -354,6 +355,7 @@ static struct err *prepare_process(struct daemon *d)
 {
 	const struct config_agent *c = &d->config;
 
+	TRY(ownership_check_outside(c->dir));
 	TRY(dir_make(c->dir, 0755));
 	TRY(data_dir_check(c->dir, "agent"));
 	secret_keys_check(c->pki);

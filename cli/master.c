@@ -3,6 +3,7 @@
 #include "cli/verb.h"
 #include "daemon/address/follow.h"
 #include "master/master.h"
+#include "master/privileges/drop.h"
 
 static struct err *run_master(int argc, char **argv, int *ret_status)
 {
@@ -12,7 +13,9 @@ static struct err *run_master(int argc, char **argv, int *ret_status)
 	TRY(daemon_options_parse(&verb_master, argc, argv, true, &options, &done));
 	if (done)
 		return NULL;
+	TRY(privileges_resume(&options));
 	TRY(follow_master_address(options.config, 0));
+	TRY(privileges_drop(&options));
 	return master_run(&options);
 }
 

@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "daemon/data_dir.h"
 #include "cli/verb.h"
+#include "master/privileges/ownership.h"
 #include "store/history/backup.h"
 
 static void print_next_steps(const struct config *c)
@@ -40,6 +41,7 @@ static struct err *create_cluster(const struct config *c, const char *snapshot)
 					      .name = c->name };
 	int64_t revision = 0;
 
+	TRY(ownership_recover(c->dir));
 	TRY(dir_make(c->dir, 0700));
 	TRY(data_dir_check(c->dir, "master"));
 	TRY(data_dir_make_private(c->dir));
@@ -100,6 +102,7 @@ static struct err *replay_in_place(struct config *c, struct replay *r)
 	scoped_fd lock = -1;
 	struct err *e;
 
+	TRY(ownership_recover(c->dir));
 	TRY(dir_make(c->dir, 0700));
 	TRY(dir_make(work, 0700));
 	lock = open(work, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

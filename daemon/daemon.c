@@ -19,6 +19,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/progress.h"
 #include "base/system_clock.h"
 #include "daemon/config/config_file.h"
@@ -201,6 +202,9 @@ struct err *daemon_restart(const char *verb, const struct daemon_options *option
 	sigpending(&signals);
 	if (sigismember(&signals, SIGTERM) || sigismember(&signals, SIGINT))
 		return NULL;
+	if (broker_is_attached() && !options->restart)
+		return err_new(ERR_UNAVAILABLE, "the configuration has changed: exiting, so that "
+						"the service manager restarts it");
 	log_info("restarting with the changed configuration");
 	host_notify_restore();
 	signals = handled_signals();

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "data"
+#include "base/broker.h"
 #include "base/file.h"
 #include "base/log.h"
 
@@ -105,7 +106,7 @@ void secret_file_check(const char *path)
 	char mode[16];
 
 	/* A group may have been given the right to read it. */
-	if (stat(path, &st) != 0 || (st.st_mode & (S_IRWXO | S_IWGRP)) == 0)
+	if (broker_stat(path, &st) != 0 || (st.st_mode & (S_IRWXO | S_IWGRP)) == 0)
 		return;
 	snprintf(mode, sizeof(mode), "%04o", (unsigned)st.st_mode & 07777);
 	log_warn("other users may be able to read a secret: its mode should be 0600",
@@ -114,7 +115,7 @@ void secret_file_check(const char *path)
 
 void secret_keys_check(const char *pki)
 {
-	DIR *d = opendir(pki);
+	DIR *d = broker_opendir(pki);
 	struct dirent *entry;
 
 	while (d != NULL && (entry = readdir(d)) != NULL) {

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #define LOG_COMPONENT "certificates"
+#include "base/broker.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/system_clock.h"
@@ -49,7 +50,7 @@ static void check_file(struct survey *s, const char *path)
 
 static void check_path(struct survey *s, const char *path)
 {
-	DIR *dir = opendir(path);
+	DIR *dir = broker_opendir(path);
 	struct dirent *d;
 
 	if (dir == NULL) {

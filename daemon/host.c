@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/system_clock.h"
 
 #define OUTPUT_MAX ((size_t)2000)
@@ -187,6 +188,9 @@ void host_notify_send(const char *name, const char *state)
 	if (path[0] == '@')
 		address.sun_path[0] = '\0';
 	len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
-	(void)!sendto(fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT,
-		      (const struct sockaddr *)&address, len);
+	if (sendto(fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT,
+		   (const struct sockaddr *)&address, len) < 0 &&
+	    errno == EACCES && broker_is_attached())
+		err_free(broker_call(
+			(struct broker_request){ .verb = BROKER_NOTIFY, .subject = state }, NULL));
 }

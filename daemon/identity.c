@@ -14,6 +14,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "base/address.h"
+#include "base/broker.h"
 #include "base/encoding.h"
 #include "base/file.h"
 #include "base/parallel.h"
@@ -48,7 +49,7 @@ static const struct {
 
 static bool pair_exists(const char *cert, const char *key)
 {
-	return access(cert, F_OK) == 0 && access(key, F_OK) == 0;
+	return broker_exists(cert) && broker_exists(key);
 }
 
 bool identity_is_due(const char *pki, const char *ca, const char *cert)
@@ -116,7 +117,7 @@ struct err *identity_check(const char *pki)
 	for (size_t i = 0; i < ARRAY_SIZE(authorities); i++) {
 		scoped_free char *cert = mem_printf("%s/%s.crt", pki, authorities[i].file);
 
-		if (access(cert, F_OK) == 0)
+		if (broker_exists(cert))
 			TRY(identity_check_certificate(cert));
 	}
 	return NULL;
@@ -150,7 +151,7 @@ static struct err *make_authority(const char *pki, const char *name, const char 
 		err_free(e);
 		return pki_renew_authority(cert, key);
 	}
-	if (access(cert, F_OK) == 0)
+	if (broker_exists(cert))
 		return err_new(ERR_NOT_FOUND,
 			       "'%s' is missing, but '%s' exists: this CA cannot be created again",
 			       key, cert);
@@ -208,7 +209,7 @@ struct err *identity_make(const char *pki)
 		if (!pair_is_usable(ca, cert, key, NULL))
 			TRY(issue_shared_client(pki, i, cert, key));
 	}
-	if (access(sa_key, F_OK) == 0 && access(sa_pub, F_OK) == 0)
+	if (broker_exists(sa_key) && broker_exists(sa_pub))
 		return NULL;
 	return pki_create_key_pair(sa_key, sa_pub);
 }
@@ -483,14 +484,13 @@ static struct err *refresh_text(const char *pki, struct bytes old, struct buf *r
 	return NULL;
 }
 
-struct err *identity_renew_admin(const char *pki, const char *kubeconfig, bool *ret_changed)
+struct err *identity_renew_kubeconfig(const char *pki, const char *kubeconfig, bool *ret_changed)
 {
 	scoped_buf old = { 0 };
 	scoped_buf refreshed = { 0 };
 	struct err *e;
 
 	*ret_changed = false;
-	TRY(identity_renew_clients(pki));
 	TRY(file_read(kubeconfig, FILE_BYTES_MAX, &old));
 	e = refresh_text(pki, buf_bytes(&old), &refreshed);
 	if (e == NULL && !bytes_eq(buf_bytes(&old), buf_bytes(&refreshed))) {
@@ -500,4 +500,17 @@ struct err *identity_renew_admin(const char *pki, const char *kubeconfig, bool *
 	OPENSSL_cleanse(old.data, old.cap);
 	OPENSSL_cleanse(refreshed.data, refreshed.cap);
 	return e;
+}
+
+struct err *identity_renew_admin(const char *pki, const char *kubeconfig, bool *ret_changed)
+{
+	struct broker_result result;
+
+	*ret_changed = false;
+	TRY(identity_renew_clients(pki));
+	if (!broker_is_attached())
+		return identity_renew_kubeconfig(pki, kubeconfig, ret_changed);
+	TRY(broker_call((struct broker_request){ .verb = BROKER_RENEW_KUBECONFIG }, &result));
+	*ret_changed = result.number != 0;
+	return NULL;
 }

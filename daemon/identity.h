@@ -69,6 +69,9 @@ struct err *identity_renew_clients(const char *pki) MUST_CHECK;
  */
 struct err *identity_renew_admin(const char *pki, const char *kubeconfig,
 				 bool *ret_changed) MUST_CHECK;
+/* Only the second half, which parses no certificate. */
+struct err *identity_renew_kubeconfig(const char *pki, const char *kubeconfig,
+				      bool *ret_changed) MUST_CHECK;
 
 struct identity_endpoint {
 	const char *name;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "master"
+#include "base/broker.h"
 #include "base/log.h"
 #include "base/file.h"
 #include "base/ip.h"
@@ -232,7 +233,7 @@ struct err *master_certificates_replace(struct master_certificates *c)
 	}
 	TRY(identity_renew_clients(c->config->pki));
 	/* `init` writes the kubeconfig when the master is ready. */
-	if (kubeconfig != NULL && access(kubeconfig, F_OK) == 0)
+	if (kubeconfig != NULL && broker_exists(kubeconfig))
 		renew_admin(c->config);
 	return NULL;
 }

@@ -93,6 +93,17 @@ master_libmaster_a_SOURCES = \
 	master/names.h \
 	master/peer_addresses.c \
 	master/peer_addresses.h \
+	master/privileges/call_filter.c \
+	master/privileges/call_filter.h \
+	master/privileges/drop.c \
+	master/privileges/drop.h \
+	master/privileges/grants.c \
+	master/privileges/grants.h \
+	master/privileges/grants_load.c \
+	master/privileges/ownership.c \
+	master/privileges/ownership.h \
+	master/privileges/serve.c \
+	master/privileges/serve.h \
 	master/servers.c \
 	master/servers.h \
 	master/settings/follower.c \
@@ -127,6 +138,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/kubernetes_service.c \
 	tests/unit/master/liveness.c \
 	tests/unit/master/manifests.c \
+	tests/unit/master/privileges.c \
 	tests/unit/master/session.c \
 	tests/unit/master/verdict.c \
 	tests/unit/store/etcd_single.c \

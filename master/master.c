@@ -26,6 +26,7 @@
 #include "api/server/custom_kinds.h"
 #include "api/server/session/session_table.h"
 #include "api/server/history/object_key.h"
+#include "base/broker.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/progress.h"
@@ -291,7 +292,7 @@ static struct err *open_control(struct master *m)
 	TRY(file_read(ca_file, ROOT_CA_BYTES_MAX, &m->root_ca));
 	buf_add_byte(&m->root_ca, 0);
 	config.root_ca = (const char *)m->root_ca.data;
-	if (access(front_proxy_file, F_OK) == 0) {
+	if (broker_exists(front_proxy_file)) {
 		TRY(file_read(front_proxy_file, ROOT_CA_BYTES_MAX, &m->front_proxy_ca));
 		buf_add_byte(&m->front_proxy_ca, 0);
 		config.front_proxy_ca = (const char *)m->front_proxy_ca.data;

@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/ip.h"
 #include "daemon/host.h"
 #include "daemon/own_address.h"
@@ -50,25 +51,62 @@ static struct err *find_interface(const struct vip_link *l, char ret[IF_NAMESIZE
 	return NULL;
 }
 
-static int open_setting(const struct vip_link *l, size_t i, int flags)
+static int open_setting(const char *interface, size_t i, int flags)
 {
 	scoped_free char *path =
-		mem_printf("/proc/sys/net/ipv4/conf/%s/%s", l->interface, arp_settings[i].key);
+		mem_printf("/proc/sys/net/ipv4/conf/%s/%s", interface, arp_settings[i].key);
 
 	return open(path, flags | O_CLOEXEC);
 }
 
 /* ---- making it ---- */
 
-static struct err *add_to_lo(struct vip_link *l, bool v6)
+static struct err *ask_broker(enum broker_verb verb, const char *subject)
+{
+	return broker_call((struct broker_request){ .verb = verb, .subject = subject }, NULL);
+}
+
+struct err *vip_link_add_address(const char *address)
 {
 	scoped_buf commands = { 0 };
 
+	if (broker_is_attached())
+		return ask_broker(BROKER_ADD_ADDRESS, address);
 	/* Without detection of duplicates, which would delay the first connections. A deprecated address is not
 	 * chosen as the source of this master's own connections. */
-	buf_printf(&commands, "addr replace %s/%d dev lo%s\n", l->addresses[v6], v6 ? 128 : 32,
-		   v6 ? " nodad preferred_lft 0" : "");
-	TRY(host_ip(NULL, &commands));
+	buf_printf(&commands, "addr replace %s/%s\n", address,
+		   host_is_v6(address) ? "128 dev lo nodad preferred_lft 0" : "32 dev lo");
+	return host_ip(NULL, &commands);
+}
+
+struct err *vip_link_remove_address(const char *address)
+{
+	scoped_buf commands = { 0 };
+
+	if (broker_is_attached())
+		return ask_broker(BROKER_REMOVE_ADDRESS, address);
+	buf_printf(&commands, "addr delete %s/%d dev lo\n", address,
+		   host_is_v6(address) ? 128 : 32);
+	return host_ip(NULL, &commands);
+}
+
+struct err *vip_link_restrict_arp(const char *interface)
+{
+	if (broker_is_attached())
+		return ask_broker(BROKER_RESTRICT_ARP, interface);
+	for (size_t i = 0; i < ARRAY_SIZE(arp_settings); i++) {
+		scoped_fd fd = open_setting(interface, i, O_WRONLY);
+
+		if (fd < 0 || write(fd, &arp_settings[i].value, 1) < 0)
+			return err_errno(errno, "cannot set %s of '%s'", arp_settings[i].key,
+					 interface);
+	}
+	return NULL;
+}
+
+static struct err *add_to_lo(struct vip_link *l, bool v6)
+{
+	TRY(vip_link_add_address(l->addresses[v6]));
 	l->on_lo[v6] = true;
 	return NULL;
 }
@@ -76,13 +114,7 @@ static struct err *add_to_lo(struct vip_link *l, bool v6)
 static struct err *open_v4(struct vip_link *l)
 {
 	TRY(arp_open(l->interface, &l->arp));
-	for (size_t i = 0; i < ARRAY_SIZE(arp_settings); i++) {
-		scoped_fd fd = open_setting(l, i, O_WRONLY);
-
-		if (fd < 0 || write(fd, &arp_settings[i].value, 1) < 0)
-			return err_errno(errno, "cannot set %s of '%s'", arp_settings[i].key,
-					 l->interface);
-	}
+	TRY(vip_link_restrict_arp(l->interface));
 	return add_to_lo(l, false);
 }
 
@@ -144,7 +176,7 @@ struct err *vip_link_check(const struct vip_link *l)
 
 	TRY(check_interface(l));
 	for (size_t i = 0; l->arp.fd >= 0 && i < ARRAY_SIZE(arp_settings); i++) {
-		scoped_fd fd = open_setting(l, i, O_RDONLY);
+		scoped_fd fd = open_setting(l->interface, i, O_RDONLY);
 		char value = 0;
 
 		if (fd < 0 || read(fd, &value, 1) != 1 || value != arp_settings[i].value)
@@ -161,12 +193,8 @@ struct err *vip_link_check(const struct vip_link *l)
 void vip_link_deinit(struct vip_link *l)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(l->addresses); i++) {
-		scoped_buf commands = { 0 };
-
 		if (l->on_lo[i])
-			buf_printf(&commands, "addr delete %s/%d dev lo\n", l->addresses[i],
-				   i == 1 ? 128 : 32);
-		err_free(host_ip(NULL, &commands));
+			err_free(vip_link_remove_address(l->addresses[i]));
 	}
 	close_sockets(l);
 }

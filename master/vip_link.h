@@ -32,4 +32,9 @@ struct err *vip_link_open(struct vip_link *l) MUST_CHECK;
 struct err *vip_link_check(const struct vip_link *l) MUST_CHECK;
 void vip_link_deinit(struct vip_link *l); /* Removes the addresses from lo. */
 
+/* The steps that need CAP_NET_ADMIN. The broker takes them, if there is one. */
+struct err *vip_link_add_address(const char *address) MUST_CHECK;
+struct err *vip_link_remove_address(const char *address) MUST_CHECK;
+struct err *vip_link_restrict_arp(const char *interface) MUST_CHECK;
+
 #endif

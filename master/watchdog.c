@@ -35,6 +35,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "watchdog"
+#include "base/broker.h"
 #include "base/log.h"
 #include "base/progress.h"
 #include "base/sm.h"
@@ -128,7 +129,7 @@ static void shut_sockets(void)
 			const struct dirent64 *entry = (const void *)(entries + at);
 			int fd = (int)strtol(entry->d_name, NULL, 10);
 
-			if (fd > STDERR_FILENO)
+			if (fd > STDERR_FILENO && fd != broker_socket())
 				shutdown(fd, SHUT_RDWR);
 			at += entry->d_reclen;
 		}

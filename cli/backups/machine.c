@@ -32,6 +32,7 @@
 #include "daemon/identity.h"
 #include "daemon/own_address.h"
 #include "master/backup/files.h"
+#include "master/privileges/ownership.h"
 #include "store/history/backup.h"
 
 #define API_PORT       6443
@@ -254,6 +255,7 @@ static struct err *install_master(struct restoration *r, int config_dir)
 
 	if (audit_log[0] == '/')
 		TRY(dir_make(dirname(arena_strdup(&m->arena, audit_log)), 0700));
+	TRY(ownership_recover(member.dir));
 	TRY(dir_make(member.dir, 0700));
 	TRY(data_dir_check(member.dir, "master"));
 	TRY(backup_restore(&member, name_snapshot(r), &revision));

@@ -22,6 +22,7 @@
 #include "cli/migrate/source.h"
 #include "cli/verb.h"
 #include "daemon/data_dir.h"
+#include "master/privileges/ownership.h"
 #include "store/quota.h"
 
 #define STOP_ATTEMPTS   3
@@ -103,6 +104,7 @@ static struct err *merge_source(struct import *im, enum merge_mode mode)
 	struct err *e;
 
 	if (mode == MERGE_WRITE) {
+		TRY(err_wrap(ownership_recover(c->dir), "an import needs a stopped master"));
 		TRY(data_dir_make_private(c->dir));
 		TRY(err_wrap(history_edit_begin(c->dir, c->cluster, &g.target),
 			     "an import needs a stopped master"));

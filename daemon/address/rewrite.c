@@ -12,6 +12,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "base/address.h"
+#include "base/broker.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "daemon/config/config.h"
@@ -168,6 +169,16 @@ static struct err *rewrite_kubeconfig(struct arena *a, const struct value *befor
 	return file_replace_durably(path, buf_bytes(&text), 0600);
 }
 
+static struct err *ask_broker(const struct value *config)
+{
+	struct broker_request request = { .verb = BROKER_SET_ADDRESSES };
+	scoped_buf json = { 0 };
+
+	json_write(&json, config);
+	request.content = buf_bytes(&json);
+	return broker_call(request, NULL);
+}
+
 struct err *rewrite_master_files(const char *path, const struct value *config)
 {
 	scoped_err struct err *e = NULL;
@@ -177,6 +188,8 @@ struct err *rewrite_master_files(const char *path, const struct value *config)
 	TRY(config_file_read(&a, path, &before));
 	if (value_equal(&a, &before, config))
 		return NULL;
+	if (broker_is_attached())
+		return ask_broker(config);
 	TRY(rewrite_check(path, config));
 	e = rewrite_kubeconfig(&a, &before, config);
 	if (e != NULL) /* No reason to keep a master from starting. */

@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/file.h"
 #include "daemon/own_address.h"
 
@@ -55,7 +56,7 @@ struct err *address_source_read(struct arena *a, const char *config, struct addr
 	scoped_buf content = { 0 };
 
 	*ret = (struct address_source){ .mode = ADDRESS_UNMANAGED };
-	if (access(path, F_OK) != 0)
+	if (!broker_exists(path))
 		return NULL;
 	TRY(file_read(path, FILE_BYTES_MAX, &content));
 	if (address_source_parse(a, buf_bytes(&content), ret))

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/broker.h"
 #include "base/dir_scan.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -76,7 +77,7 @@ static struct err *list_configuration(struct listing *l, const char *config_path
 	for (size_t i = 0; i < ARRAY_SIZE(of_node); i++) {
 		const char *path = address_source_beside(l->arena, config_path, of_node[i]);
 
-		if (access(path, F_OK) == 0)
+		if (broker_exists(path))
 			add_entry(l, of_node[i], path, false);
 	}
 	return NULL;
@@ -89,7 +90,7 @@ static struct err *list_group(const struct backup_files *f, enum backup_group gr
 		return list_directory(l, f->config->pki, 0, true);
 	if (group == BACKUP_CONFIGURATION)
 		return list_configuration(l, f->config_path);
-	return access(f->config->manifests, F_OK) == 0
+	return broker_exists(f->config->manifests)
 		       ? list_directory(l, f->config->manifests, MANIFEST_DEPTH, false)
 		       : NULL;
 }
@@ -102,7 +103,7 @@ static struct digest stamp_files(const struct listing *l)
 	for (size_t i = 0; i < l->count; i++) {
 		struct stat st = { 0 };
 
-		(void)stat(l->entries[i].path, &st);
+		(void)broker_stat(l->entries[i].path, &st);
 		buf_printf(&text, "%s %llu %lld %lld.%ld\n", l->entries[i].name,
 			   (unsigned long long)st.st_ino, (long long)st.st_size,
 			   (long long)st.st_ctim.tv_sec, st.st_ctim.tv_nsec);

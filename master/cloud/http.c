@@ -10,10 +10,12 @@
 #include <unistd.h>
 
 #include "api/machinery/codec/json.h"
+#include "base/broker.h"
 #include "base/file.h"
 
 #define ANSWER_BYTES_MAX (16 * 1024 * 1024)
 #define TOKEN_BYTES_MAX  4096
+#define CA_BYTES_MAX     ((size_t)4 * 1024 * 1024)
 #define CONNECT_S        10
 #define REQUEST_S        60
 #define RETRY_S_MAX      600
@@ -24,7 +26,7 @@ static struct err *read_token_file(const char *path, struct buf *ret)
 {
 	struct stat st;
 
-	if (stat(path, &st) != 0)
+	if (broker_stat(path, &st) != 0)
 		return err_new(ERR_NOT_FOUND, "%s: there is no token", path);
 	if (!S_ISREG(st.st_mode) || (st.st_mode & 077) != 0 ||
 	    (st.st_uid != 0 && st.st_uid != geteuid()))
@@ -116,8 +118,6 @@ static void set_options(struct cloud_http *h, const struct cloud_request *q, con
 	lib->curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
 	lib->curl_easy_setopt(c, CURLOPT_XFERINFODATA, h);
 	lib->curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-	if (h->config->settings->ca_file != NULL)
-		lib->curl_easy_setopt(c, CURLOPT_CAINFO, h->config->settings->ca_file);
 	if (q->body != NULL) {
 		lib->curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body->len);
 		lib->curl_easy_setopt(c, CURLOPT_POSTFIELDS, body->data);
@@ -150,13 +150,31 @@ static struct err *read_refusal(struct cloud_http *h, const struct cloud_request
 		       text.len > 0 ? ": " : "", (int)text.len, (const char *)text.data);
 }
 
+/* Not by its path, which curl may lack the right to open. */
+static struct err *set_authority(struct cloud_http *h)
+{
+	const char *path = h->config->settings->ca_file;
+	scoped_buf pem = { 0 };
+	struct curl_blob blob;
+
+	if (path == NULL)
+		return NULL;
+	TRY(file_read(path, CA_BYTES_MAX, &pem));
+	blob = (struct curl_blob){ pem.data, pem.len, CURL_BLOB_COPY };
+	return h->lib->curl_easy_setopt(h->curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK
+		       ? NULL
+		       : err_new(ERR_INTERNAL, "libcurl does not take the CA '%s'", path);
+}
+
 static struct err *perform(struct cloud_http *h, struct arena *a, const struct cloud_request *q,
 			   struct value *ret)
 {
-	CURLcode code = h->lib->curl_easy_perform(h->curl);
+	CURLcode code;
 	struct err *e = NULL;
 	long status = 0;
 
+	TRY(set_authority(h));
+	code = h->lib->curl_easy_perform(h->curl);
 	if (code != CURLE_OK)
 		return err_new(atomic_load(h->config->canceled) ? ERR_CANCELED : ERR_UNAVAILABLE,
 			       "%s %s: %s", q->method, q->path, h->lib->curl_easy_strerror(code));

@@ -16,6 +16,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/file.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)
@@ -124,7 +125,7 @@ static struct err *write_ca(const char *pki, enum keys_ca ca, const struct ca_ke
 
 struct err *key_files_write(const char *pki, const struct cluster_keys *k)
 {
-	scoped_fd lock = open(pki, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	scoped_fd lock = broker_open(pki, O_RDONLY | O_DIRECTORY);
 	char generation[32];
 
 	if (lock < 0 || flock(lock, LOCK_EX) != 0)

@@ -23,6 +23,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "base/broker.h"
 #include "base/file.h"
 #include "base/ip.h"
 #include "base/rand.h"
@@ -427,7 +428,7 @@ static X509 *read_cross(const char *file, const struct pki_authority *authority)
 	struct err *e;
 	X509 *cert;
 
-	if (file == NULL || access(file, F_OK) != 0)
+	if (file == NULL || !broker_exists(file))
 		return NULL;
 	e = openssl_file_certs(file, &certs);
 	if (e != NULL) { /* Most clients do not need it. */
@@ -464,7 +465,7 @@ struct err *pki_authority_issue(const struct pki_authority *authority,
 	scoped_key *key = NULL;
 	scoped_x509 *cert = NULL;
 	scoped_x509 *cross = NULL;
-	bool keep = request->keep_key && access(key_file, F_OK) == 0;
+	bool keep = request->keep_key && broker_exists(key_file);
 
 	TRY(keep ? openssl_file_key(key_file, &key) : new_key(&key));
 	TRY(make_certificate(key, authority, request, &cert));

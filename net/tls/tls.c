@@ -25,6 +25,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "base/broker.h"
 #include "base/release.h"
 #include "net/tls/tls_identity.h"
 #include "net/tls/tls_openssl.h"
@@ -69,7 +70,7 @@ struct err *openssl_err(enum err_code code, const char *fmt, ...)
 
 struct err *openssl_file_bio(const char *path, bool secret, BIO **ret_bio)
 {
-	scoped_fd fd = open(path, O_RDONLY | O_CLOEXEC);
+	scoped_fd fd = broker_open(path, O_RDONLY);
 	scoped_buf content = { 0 };
 	struct stat st;
 	BIO *bio;

@@ -12,6 +12,7 @@
 
 #define LOG_COMPONENT "audit"
 #include "base/array.h"
+#include "base/broker.h"
 #include "base/log.h"
 #include "base/system_clock.h"
 
@@ -49,7 +50,7 @@ static char *format_name(const struct parts *p, int64_t ms)
 	return mem_printf("%s%s-%s.%03d%s", p->dir, p->base, text, (int)(ms % 1000), p->extension);
 }
 
-struct err *audit_backup_make(const char *path)
+static struct err *rename_file(const char *path)
 {
 	struct parts p = split_path(path);
 	scoped_free char *to = NULL;
@@ -98,7 +99,7 @@ static void delete_backup(const struct audit_file_config *config, const char *pa
 		log_warn("cannot delete an old audit log", LOG_STR("file", path));
 }
 
-void audit_backups_delete(const struct audit_file_config *config)
+static void delete_backups(const struct audit_file_config *config)
 {
 	struct parts p = split_path(config->path);
 	DIR *dir = opendir(p.dir);
@@ -122,4 +123,24 @@ void audit_backups_delete(const struct audit_file_config *config)
 	}
 	free(paths);
 	free_parts(&p);
+}
+
+struct err *audit_backup_make(const char *path)
+{
+	const struct broker_request request = { .verb = BROKER_AUDIT_ROTATE, .subject = path };
+
+	return broker_writes(path) ? broker_call(request, NULL) : rename_file(path);
+}
+
+void audit_backups_delete(const struct audit_file_config *config)
+{
+	const struct broker_request request = { .verb = BROKER_AUDIT_PRUNE,
+						.subject = config->path,
+						.numbers = { config->backups_max,
+							     config->backup_days } };
+
+	if (broker_writes(config->path))
+		err_free(broker_call(request, NULL));
+	else
+		delete_backups(config);
 }

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/broker.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/metrics.h"
@@ -45,13 +46,15 @@ struct audit_file {
 /* ---- the file ---- */
 
 /* The file may be one that the administrator has created, with another mode. */
-static struct err *open_file(struct audit_file *f)
+struct err *audit_file_create(const char *path, int *ret_fd)
 {
-	const char *path = f->config.path;
+	scoped_free char *dir = mem_strndup(path, (size_t)(strrchr(path, '/') - path) + 1);
 	struct stat st;
-	/* A FIFO without a reader would block. */
-	int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
+	int fd;
 
+	TRY(dir_make(dir, 0700));
+	/* A FIFO without a reader would block. */
+	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
 	if (fd < 0)
 		return err_errno(errno, "cannot open the audit log '%s'", path);
 	if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || fchmod(fd, 0600) != 0) {
@@ -59,8 +62,20 @@ static struct err *open_file(struct audit_file *f)
 		return err_new(ERR_BAD_REQUEST,
 			       "the audit log '%s' must be a regular file of this user", path);
 	}
-	f->fd = fd;
-	f->bytes = st.st_size;
+	*ret_fd = fd;
+	return NULL;
+}
+
+static struct err *open_file(struct audit_file *f)
+{
+	const char *path = f->config.path;
+	const struct broker_request request = { .verb = BROKER_AUDIT_OPEN, .subject = path };
+	struct broker_result result = { .fd = -1 };
+
+	TRY(broker_writes(path) ? broker_call(request, &result)
+				: audit_file_create(path, &result.fd));
+	f->fd = result.fd;
+	f->bytes = lseek(f->fd, 0, SEEK_END);
 	return NULL;
 }
 
@@ -203,10 +218,6 @@ void audit_file_add(struct audit_file *f, struct bytes line)
 
 static struct err *start_file(struct audit_file *f)
 {
-	scoped_free char *dir = mem_strndup(
-		f->config.path, (size_t)(strrchr(f->config.path, '/') - f->config.path) + 1);
-
-	TRY(dir_make(dir, 0700));
 	TRY(open_file(f));
 	audit_backups_delete(&f->config);
 	return pthread_create(&f->thread, NULL, run_file, f) == 0

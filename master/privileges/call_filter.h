@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The seccomp filter of a master. */
+#ifndef MASTER_PRIVILEGES_CALL_FILTER_H
+#define MASTER_PRIVILEGES_CALL_FILTER_H
+
+#include "base/mem.h"
+
+enum call_filter { CALL_FILTER_STRICT, CALL_FILTER_WITH_EXEC };
+
+bool call_filter_is_supported(void);
+/* For the calling thread and those that it starts. Also sets no_new_privs. */
+struct err *call_filter_install(enum call_filter kind) MUST_CHECK;
+
+#endif

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How a master or witness gives up root, see docs/privileges.md. */
+#ifndef MASTER_PRIVILEGES_DROP_H
+#define MASTER_PRIVILEGES_DROP_H
+
+#include "daemon/daemon.h"
+
+/* In a master that has restarted itself: finds its broker again. Before any file is read. */
+struct err *privileges_resume(const struct daemon_options *options) MUST_CHECK;
+/* If the environment names a user: starts the broker and confines this process, which must have
+ * one thread. */
+struct err *privileges_drop(const struct daemon_options *options) MUST_CHECK;
+
+#endif

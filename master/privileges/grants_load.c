@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: collects the paths that the configurations of a machine name. They are not API objects. */
+#include <libgen.h>
+
+#include "api/machinery/codec/yaml.h"
+#include "api/server/audit/webhook.h"
+#include "base/file.h"
+#include "daemon/address/source.h"
+#include "daemon/config/config_file.h"
+#include "master/privileges/grants.h"
+
+#define KUBECONFIG_BYTES_MAX ((size_t)1024 * 1024)
+/* An agent, `tripod init` and `tripod up` put their files there by default. */
+#define SHARED_DIR "/var/lib/tripod"
+
+static void add_path(struct arena *a, struct value *list, const char *path)
+{
+	if (path != NULL && path[0] != '\0')
+		value_append(a, list, value_str(path));
+}
+
+static void add_absolute_paths(struct arena *a, struct value *list, const struct value *v)
+{
+	if (v->type == VALUE_STRING && bytes_has_prefix(value_bytes(v), BYTES_STR("/")))
+		value_append(a, list, *v);
+	for (size_t i = 0; i < value_count(v); i++)
+		add_absolute_paths(a, list,
+				   v->type == VALUE_LIST ? &v->items[i] : &v->members[i].value);
+}
+
+static struct err *add_webhook_files(struct arena *a, struct value *list, const char *path)
+{
+	const char *dir = arena_strndup(a, path, (size_t)(strrchr(path, '/') - path) + 1);
+	struct audit_target target = { 0 };
+	struct value kubeconfig;
+	scoped_buf text = { 0 };
+
+	TRY(file_read(path, KUBECONFIG_BYTES_MAX, &text));
+	TRY(yaml_parse_config(a, buf_bytes(&text), &kubeconfig));
+	TRY(audit_target_read(a, &kubeconfig, dir, &target));
+	add_path(a, list, target.ca_file);
+	add_path(a, list, target.cert_file);
+	add_path(a, list, target.key_file);
+	return NULL;
+}
+
+static struct err *list_files(struct grants *g)
+{
+	/* The master can change `masters`, so that must grant nothing. */
+	static const char *const not_read[] = { "dir", "auditLogPath", "masters" };
+	/* The last two are for backups. */
+	static const char *const beside[] = { ADDRESS_SOURCE_FILE, "agent.json",
+					      "registries.yaml" };
+	struct arena *a = &g->config.arena;
+	struct value file;
+
+	TRY(config_file_read(a, g->config_path, &file));
+	for (size_t i = 0; i < ARRAY_SIZE(not_read); i++) {
+		while (value_get(&file, not_read[i]) != NULL)
+			value_remove(&file, not_read[i]);
+	}
+	add_absolute_paths(a, &g->files, &file);
+	add_path(a, &g->files, g->config_path);
+	add_path(a, &g->files, g->config.manifests);
+	add_path(a, &g->files, g->config.token_file); /* These two may be relative. */
+	add_path(a, &g->files, g->config.kubeconfig);
+	for (size_t i = 0; i < ARRAY_SIZE(beside); i++)
+		add_path(a, &g->files, address_source_beside(a, g->config_path, beside[i]));
+	if (g->config.audit.webhook.kubeconfig != NULL) /* The master reports its mistakes. */
+		err_free(add_webhook_files(a, &g->files, g->config.audit.webhook.kubeconfig));
+	return NULL;
+}
+
+struct err *grants_load(const char *config_path, struct grants *ret)
+{
+	struct err *e;
+
+	*ret = (struct grants){ .config_path = config_path, .files = value_list() };
+	TRY(config_load(config_path, &ret->config));
+	e = list_files(ret);
+	if (e != NULL)
+		config_deinit(&ret->config);
+	return e;
+}
+
+/* Also for a path that does not exist yet, or leads there through a link. */
+static bool leads_into(char *path, const char *real_dir)
+{
+	for (; strcmp(path, "/") != 0; path = dirname(path)) {
+		scoped_free char *real = realpath(path, NULL);
+
+		if (real != NULL && grants_path_below(real, real_dir) != NULL)
+			return true;
+		if (strcmp(path, ".") == 0 || strcmp(path, "//") == 0)
+			break;
+	}
+	return false;
+}
+
+struct err *grants_check_separate(const struct grants *g)
+{
+	scoped_free char *dir = realpath(g->config.dir, NULL);
+	scoped_arena a = { 0 };
+	struct value paths = value_copy_deep(&a, &g->files), agent;
+	scoped_err struct err *no_agent = config_file_read(
+		&a, address_source_beside(&a, g->config_path, "agent.json"), &agent);
+
+	if (no_agent == NULL)
+		add_absolute_paths(&a, &paths, &agent);
+	add_path(&a, &paths, SHARED_DIR);
+	for (size_t i = 0; dir != NULL && i < value_count(&paths); i++) {
+		if (leads_into(value_cstr(&a, value_at(&paths, i)), dir))
+			return err_new(ERR_CONFLICT,
+				       "the data directory includes '%s', which is for files of "
+				       "root: give the master a directory of its own",
+				       value_cstr(&a, value_at(&paths, i)));
+	}
+	return NULL;
+}
