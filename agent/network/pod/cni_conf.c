@@ -128,6 +128,16 @@ static struct value *find_bridge(struct arena *a, struct bytes text, struct valu
 	return NULL;
 }
 
+/*
+ * CRI-O calls CHECK for each new pod, and drops the pod if that fails. The plugin bandwidth 1.1 crashes
+ * there without limits, and bridge fails if another pod has changed the bridge's MAC address.
+ */
+static void write_without_check(struct arena *a, struct value *list, struct buf *out)
+{
+	value_set(a, list, "disableCheck", value_bool(true));
+	json_write(out, list);
+}
+
 bool cni_conf_update(struct bytes present, struct bytes generated, struct buf *out)
 {
 	scoped_arena a = { 0 };
@@ -137,15 +147,15 @@ bool cni_conf_update(struct bytes present, struct bytes generated, struct buf *o
 
 	ASSERT(wanted != NULL);
 	if (found == NULL) {
-		json_write(out, &own);
+		write_without_check(&a, &own, out);
 		return true;
 	}
 	json_numbers(found);
 	json_numbers(wanted);
-	if (value_equal(&a, found, wanted))
+	if (value_equal(&a, found, wanted) && value_get(&list, "disableCheck") != NULL)
 		return false;
 	*found = *wanted;
-	json_write(out, &list);
+	write_without_check(&a, &list, out);
 	return true;
 }
 

@@ -162,16 +162,22 @@ TEST(cni_conf, check_and_the_result_for_del_need_version_0_4_0)
 TEST(cni_conf, update_replaces_only_the_bridge)
 {
 	static const char own[] = "{\"plugins\":[{\"bridge\":\"cni0\",\"mtu\":1450}]}";
+	static const char published[] =
+		"{\"plugins\":[{\"bridge\":\"cni0\",\"mtu\":1450}],\"disableCheck\":true}";
 	static const struct {
 		const char *present, *written;
 	} rows[] = {
-		{ "", own },
-		{ "{\"plugins\":[{\"bri", own },
-		{ "{\"plugins\":{\"a\":1}}", own },
-		{ own, "" },
-		{ "{\"plugins\":\r\n[{\"mtu\": 1450, \"bridge\":\"cni0\"},{\"type\":\"x\"}]}", "" },
+		{ "", published },
+		{ "{\"plugins\":[{\"bri", published },
+		{ "{\"plugins\":{\"a\":1}}", published },
+		{ own, published },
+		{ published, "" },
+		{ "{\"plugins\":\r\n[{\"mtu\": 1450, \"bridge\":\"cni0\"},{\"type\":\"x\"}],"
+		  "\"disableCheck\":false}",
+		  "" },
 		{ "{\"plugins\":[{\"bridge\":\"cni0\"},{\"type\":\"x\"}]}",
-		  "{\"plugins\":[{\"bridge\":\"cni0\",\"mtu\":1450},{\"type\":\"x\"}]}" },
+		  "{\"plugins\":[{\"bridge\":\"cni0\",\"mtu\":1450},{\"type\":\"x\"}],"
+		  "\"disableCheck\":true}" },
 	};
 	scoped_arena a = { 0 };
 
