@@ -35,6 +35,7 @@
 #include "agent/shutdown/shutdown.h"
 #include "agent/static/static_pods.h"
 #include "agent/usage/node_usage.h"
+#include "agent/volume/flex/flex.h"
 #include "agent/volume/kubelet_paths.h"
 #include "agent/volume/local_path.h"
 #include "agent/volume/volume.h"
@@ -850,6 +851,7 @@ static const struct value *list_volumes(struct machine *m)
 	*list = value_list();
 	if (m->csi_mounts != NULL)
 		csi_mounts_in_use(m->csi_mounts, &m->state, list);
+	flex_add_in_use(&m->state, arena_printf(&m->state, "%s/pods", m->config.dir), list);
 	san_add_in_use(&m->state, arena_printf(&m->state, "%s/pods", m->config.dir), list);
 	return list;
 }

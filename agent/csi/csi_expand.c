@@ -130,7 +130,7 @@ static void run_grow(struct loop_job *job)
 {
 	struct csi_expand *x = container_of(job, struct csi_expand, job);
 
-	x->error = x->grow(x->path);
+	x->error = x->grow(x);
 }
 
 static void on_grown(struct loop_job *job)
@@ -302,7 +302,7 @@ void csi_expand_begin(struct csi_mounts *m, struct csi_expand *x)
 }
 
 void csi_expand_begin_local(struct loop *loop, struct client *client, struct csi_expand *x,
-			    struct err *(*grow)(const char *path))
+			    struct err *(*grow)(struct csi_expand *x))
 {
 	x->all = NULL;
 	x->grow = grow;

@@ -31,7 +31,7 @@ struct csi_expand {
 	bool is_refused; /* Result: the driver does not expand a volume in use. */
 	/* Private. */
 	struct csi_mounts *all; /* NULL: there is no driver, but ... */
-	struct err *(*grow)(const char *path);
+	struct err *(*grow)(struct csi_expand *x);
 	struct client *client;
 	struct loop *loop;
 	struct loop_job job;
@@ -46,8 +46,8 @@ struct csi_expand {
 	struct err *error;
 };
 void csi_expand_begin(struct csi_mounts *m, struct csi_expand *x);
-/* Of x->volume only the name is used. grow gets x->path, in a job; NULL = only the claim changes. */
+/* Of x->volume only the name is used. grow runs in a job; NULL = only the claim changes. */
 void csi_expand_begin_local(struct loop *loop, struct client *client, struct csi_expand *x,
-			    struct err *(*grow)(const char *path));
+			    struct err *(*grow)(struct csi_expand *x));
 
 #endif

@@ -24,6 +24,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/fencing.h"
 #include "base/file.h"
 
 #define ATTACH_MS      120000
@@ -285,6 +286,60 @@ static void request_token(struct csi_mount *c, const struct value *wanted)
 	call_api(c, "create", &target, on_token);
 }
 
+/* ---- from one pod to the next ---- */
+
+/* See struct csi_staging. A fenced pod shares nothing, since its mounts end with its node's lease. */
+static uint64_t hash_manner(const struct csi_mounts *m, const struct value *pod,
+			    const char *pod_volume, const struct value *spec)
+{
+	const struct value *group = value_path(pod, "spec.securityContext.fsGroup");
+	struct selinux_volume label;
+	scoped_arena a = { 0 };
+	scoped_err struct err *e =
+		selinux_volume_decide(&a, m->config.selinux, pod, pod_volume,
+				      value_get(spec, "accessModes"), true, &label);
+	const char *text;
+
+	if (e != NULL || fencing_is_requested(pod))
+		return 0;
+	text = arena_printf(&a, "%lld %s", group != NULL ? (long long)value_integer(group) : -1,
+			    label.context);
+	return hash_bytes(BYTES_STR(text));
+}
+
+void csi_mount_await(struct csi_mounts *m, const struct value *pod, const char *pod_volume,
+		     const char *name, const struct value *spec)
+{
+	scoped_arena a = { 0 };
+	const struct csi_volume v = { .name = name,
+				      .driver = value_cstr(&a, value_path(spec, "csi.driver")),
+				      .handle =
+					      value_cstr(&a, value_path(spec, "csi.volumeHandle")),
+				      .pod = metadata_uid(&a, pod),
+				      .block = value_is(value_get(spec, "volumeMode"), "Block"),
+				      .staged = true };
+	struct csi_staging *staging = csi_use_staging(m, &v);
+	scoped_err struct err *e = NULL;
+
+	if (staging == NULL || staging->manner == 0 || staging->next_pod != 0 ||
+	    staging->manner != hash_manner(m, pod, pod_volume, spec))
+		return;
+	e = csi_record_save(m, csi_volume_directory(&a, m->config.kubelet, &v), &v);
+	if (e == NULL)
+		staging->next_pod = hash_bytes(BYTES_STR(v.pod));
+}
+
+/* True only once, so that the attempt after a failure stages the volume. */
+static bool take_staged(struct csi_mount *c)
+{
+	struct csi_staging *staging = csi_use_staging(c->all, &c->volume);
+
+	if (staging == NULL || staging->next_pod != hash_bytes(BYTES_STR(c->volume.pod)))
+		return false;
+	staging->next_pod = 0;
+	return true;
+}
+
 /* ---- calls to the driver ---- */
 
 static void call_driver(struct csi_mount *c, const char *method, const ProtobufCMessage *request,
@@ -323,6 +378,9 @@ static void on_staged(struct csi_call *call, struct bytes answer, const struct e
 		fail_mount(c, "MountVolume.MountDevice failed", e);
 		return;
 	}
+	if (!c->again)
+		csi_use_staging(c->all, &c->volume)->manner =
+			hash_manner(c->all, c->pod, c->pod_volume, &c->spec);
 	c->state = EXPAND_STAGED;
 	tick_mount(c);
 }
@@ -544,6 +602,8 @@ static void begin_driver_calls(struct csi_mount *c, const struct csi_driver *d)
 		return;
 	}
 	c->state = c->volume.staged && !disk_is_mount(c->path) ? STAGE : PUBLISH;
+	if (c->state == STAGE && take_staged(c))
+		c->state = EXPAND_STAGED;
 	tick_mount(c);
 }
 

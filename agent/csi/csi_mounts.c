@@ -182,6 +182,7 @@ bool csi_has_users(const struct csi_mounts *m, const struct csi_volume *v, bool 
 struct use {
 	char *volume;  /* Unique name. */
 	size_t mounts; /* In progress. */
+	struct csi_staging staging;
 };
 
 static struct use *find_use(const struct csi_mounts *m, const struct csi_volume *v)
@@ -226,6 +227,13 @@ void csi_use_end(struct csi_mounts *m, const struct csi_volume *v, bool is_mount
 	find_use(m, v)->mounts--;
 	if (!is_mounted)
 		csi_use_check(m, v);
+}
+
+struct csi_staging *csi_use_staging(struct csi_mounts *m, const struct csi_volume *v)
+{
+	struct use *u = find_use(m, v);
+
+	return u != NULL ? &u->staging : NULL;
 }
 
 void csi_use_check(struct csi_mounts *m, const struct csi_volume *v)

@@ -103,6 +103,12 @@ struct csi_mount {
 void csi_mount_begin(struct csi_mounts *m, struct csi_mount *c, const struct value *pod,
 		     const char *name, const struct value *spec, const struct value *inlined);
 void csi_mount_deinit(struct csi_mount *c); /* After done, or of a zeroed struct. */
+/*
+ * The pod waits for a ReadWriteOncePod volume that another pod has. If it would stage the volume in the same way, that
+ * stays staged for it. csi_unmount_begin undoes this.
+ */
+void csi_mount_await(struct csi_mounts *m, const struct value *pod, const char *pod_volume,
+		     const char *name, const struct value *spec);
 
 struct csi_unmount {
 	/* Set by the caller; borrowed until done. */
@@ -149,6 +155,13 @@ void csi_mounts_try_close(struct csi_mounts *m);
 void csi_use_begin(struct csi_mounts *m, const struct csi_volume *v);
 void csi_use_end(struct csi_mounts *m, const struct csi_volume *v, bool is_mounted);
 void csi_use_check(struct csi_mounts *m, const struct csi_volume *v); /* A record was removed. */
+/* How a volume is staged, and for whom it stays so. Not kept over a restart: staging again does no harm. */
+struct csi_staging {
+	uint64_t manner;   /* Hash of what pods can influence; 0 = not known. */
+	uint64_t next_pod; /* Hash of its uid; 0 = none. */
+};
+struct csi_staging *csi_use_staging(struct csi_mounts *m,
+				    const struct csi_volume *v); /* NULL: not in use. */
 /* Whether a pod has a record of the volume. but_own: another than that of v itself. */
 bool csi_has_users(const struct csi_mounts *m, const struct csi_volume *v, bool but_own);
 /* Unmounts what a driver has left because it does not know the volume any more. */

@@ -160,7 +160,10 @@ struct err *csi_unstage_later(struct csi_mounts *m, const struct csi_volume *v)
 {
 	scoped_arena a = { 0 };
 	struct unstage *u = find_unstage(m, csi_volume_unique_name(&a, v));
+	struct csi_staging *staging = csi_use_staging(m, v);
 
+	if (staging != NULL)
+		*staging = (struct csi_staging){ 0 };
 	TRY(csi_record_save(m, csi_volume_unstage_directory(&a, m->config.kubelet, v), v));
 	if (m->closing)
 		return NULL; /* The next agent finds the record. */

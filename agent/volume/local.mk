@@ -6,6 +6,10 @@ agent_volume_libvolume_a_SOURCES = \
 	agent/volume/atomic_writer.h \
 	agent/volume/downward.c \
 	agent/volume/downward.h \
+	agent/volume/flex/flex.c \
+	agent/volume/flex/flex.h \
+	agent/volume/flex/flex_protocol.c \
+	agent/volume/flex/flex_protocol.h \
 	agent/volume/kubelet_paths.c \
 	agent/volume/kubelet_paths.h \
 	agent/volume/local_path.c \
@@ -15,6 +19,8 @@ agent_volume_libvolume_a_SOURCES = \
 	agent/volume/volume.h \
 	agent/volume/volume_claim.c \
 	agent/volume/volume_claim.h \
+	agent/volume/volume_claim_impl.h \
+	agent/volume/volume_claim_use.c \
 	agent/volume/volume_disk.c \
 	agent/volume/volume_disk.h \
 	agent/volume/volume_files.c \
@@ -50,6 +56,7 @@ tests_unit_agent_check_volume_SOURCES = \
 	tests/lib/sample.h \
 	tests/unit/agent/csi_resize.c \
 	tests/unit/agent/csi_volume.c \
+	tests/unit/agent/flex_protocol.c \
 	tests/unit/agent/local_path.c \
 	tests/unit/agent/san.c \
 	tests/unit/agent/san_disk.c \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Volumes of the node's pods. Implements struct pod_volumes (agent/pod/pod.h) for emptyDir,
- * hostPath, configMap, secret, downwardAPI, projected, image, csi, nfs, iscsi, fc, and claims bound to
+ * hostPath, configMap, secret, downwardAPI, projected, image, csi, nfs, iscsi, fc, flexVolume, and claims bound to
  * volumes on the node, in the network or of a CSI driver.
  *
  *   <pod's directory>/volumes/<plugin>/<volume>/   content of a volume; plugin is kubelet's name:

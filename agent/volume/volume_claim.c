@@ -2,22 +2,11 @@
 /*
  * Wiring: resolves claims: claim -> PersistentVolume -> directory or device. Reads single objects,
  * since the Node authorizer allows a node no more.
- *
- * The path of a local volume is never created: if it is missing, its disk is not mounted, and data
- * would be written to the node's own disk.
  */
-#include "agent/volume/volume_claim.h"
-
-#include <errno.h>
-#include <sys/stat.h>
+#include "agent/volume/volume_claim_impl.h"
 
 #define LOG_COMPONENT "volume"
-#include "agent/csi/csi_mounted.h"
-#include "agent/csi/csi_mounts.h"
-#include "agent/disk/device.h"
-#include "agent/volume/volume_disk.h"
 #include "agent/volume/volume_holder.h"
-#include "agent/volume/volume_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/node_match.h"
@@ -31,59 +20,6 @@
 #define ATTACH_POLL_MS 500
 /* Of one pod. Each holds its objects and Secrets meanwhile, and all may name the same large one. */
 #define CLAIMS_AT_ONCE 8
-
-struct claim {
-	struct volume_claims *all;
-	char *volume; /* Name of the volume in the pod. */
-	char *name;   /* Name of the claim. */
-	char *owner;  /* For ephemeral volumes: uid of the pod that must own the claim; NULL =
-		      * any. */
-	char *uid;
-	char *pv;
-	char *path;         /* Path on the node. */
-	char *mounted;      /* For a block device or an export: where its file system is mounted. */
-	char *type;         /* Type of a hostPath. */
-	const char *plugin; /* Of the PersistentVolume, for metrics; NULL = not known. */
-	char *fs_type, *options;
-	int64_t gid; /* Of GID_ANNOTATION; -1 = none. */
-	bool local, block;
-	bool expands;   /* A local volume whose claim gets its new size from the node. */
-	bool is_export; /* path is "server:/path". */
-	bool busy;
-	struct client_call call;
-	bool read_only;                 /* According to the pod. */
-	const struct value *inlined;    /* An inline CSI volume of the pod ... */
-	const struct value *nfs;        /* ... or NFS export ... */
-	const struct value *iscsi, *fc; /* ... or disk. */
-	struct volume_disk *disk;       /* Also that of a claim. */
-	struct loop_timer poll;
-	uint64_t since_ms;
-	bool is_csi;
-	bool csi_sets_group, csi_sets_label; /* Results of the mount. */
-	struct csi_mount csi;
-	struct growth *growth; /* NULL until the first expansion. */
-};
-
-/* The expansion of a local volume. */
-struct growth {
-	struct claim *claim;
-	struct arena arena;
-	struct csi_volume volume;
-	struct value spec;
-	struct csi_expand expand;
-};
-
-struct volume_claims {
-	struct volume_claims_config config;
-	const struct value *pod;
-	int64_t group;
-	char *ns;
-	struct claim *items;
-	size_t count;
-	size_t busy;
-	size_t next; /* The first item that this run has not begun. */
-	bool stopped;
-};
 
 struct volume_claims *volume_claims_new(const struct volume_claims_config *config)
 {
@@ -148,8 +84,7 @@ void volume_claims_plan(struct volume_claims *c, const char *ns, const struct va
 		k->name = mem_strdup(v->claim);
 		k->inlined = v->csi;
 		k->nfs = v->nfs;
-		k->iscsi = v->iscsi;
-		k->fc = v->fc;
+		k->own_disk = v->disk;
 		k->read_only = value_true(value_get(v->value, "readOnly"));
 		k->owner = v->claim_owner != NULL ? mem_strdup(v->claim_owner) : NULL;
 		c->count++;
@@ -158,7 +93,7 @@ void volume_claims_plan(struct volume_claims *c, const char *ns, const struct va
 
 static void begin_claims(struct volume_claims *c);
 
-static void finish_claim(struct claim *k, struct err *e)
+void claim_finish(struct claim *k, struct err *e)
 {
 	struct volume_claims *c = k->all;
 
@@ -230,6 +165,8 @@ static struct err *check_access_mode(const struct claim *k, const struct value *
 	TRY(selinux_volume_decide(&a, k->all->config.selinux, k->all->pod, k->volume, modes, false,
 				  &label));
 	e = volume_holder_take(k->all->config.pod_dir, k->pv, label.recursive);
+	if (e != NULL && value_get(spec, "csi") != NULL && k->all->config.csi != NULL)
+		csi_mount_await(k->all->config.csi, k->all->pod, k->volume, k->pv, spec);
 	return e == NULL ? NULL : err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", k->pv);
 }
 
@@ -256,7 +193,7 @@ static void on_csi_mounted(struct csi_mount *mount, struct err *e)
 	k->csi_sets_group = mount->sets_group;
 	k->csi_sets_label = mount->sets_label;
 	csi_mount_deinit(mount);
-	finish_claim(k, e == NULL ? NULL
+	claim_finish(k, e == NULL ? NULL
 				  : err_wrap(e, "mounting volume \"%s\" ",
 					     k->inlined != NULL ? k->volume : k->pv));
 }
@@ -307,14 +244,14 @@ static void get_object(struct claim *k, const char *group, const char *resource,
 		       const char *name,
 		       void (*done)(struct client_call *call, const struct client_answer *answer));
 
-/* ---- disks of a storage network ---- */
+/* ---- Disks ---- */
 
 /* The next run begins with the claim again. */
 static void fail_disk(struct claim *k, struct err *e)
 {
 	volume_disk_free(k->disk);
 	k->disk = NULL;
-	finish_claim(k, e);
+	claim_finish(k, e);
 }
 
 static void on_attachment(struct client_call *call, const struct client_answer *answer)
@@ -323,7 +260,7 @@ static void on_attachment(struct client_call *call, const struct client_answer *
 	uint64_t waited_ms = loop_now_ms(k->all->config.loop) - k->since_ms;
 
 	if (answer->err == NULL)
-		finish_claim(k, NULL);
+		claim_finish(k, NULL);
 	else if (k->all->stopped)
 		fail_disk(k, err_new(ERR_CANCELED, "the pod's volumes are being removed"));
 	else if (waited_ms >= ATTACH_MS)
@@ -343,25 +280,25 @@ static void on_poll(struct loop_timer *timer)
 		   on_attachment);
 }
 
-/* Returns true if the node may not use the disk yet; finish_claim follows. */
-static bool await_attachment(struct claim *k)
+static void reserve_disk(struct claim *k)
 {
 	const struct volume_claims_config *config = &k->all->config;
-	struct err *e;
+	struct err *e = volume_disk_reserve(k->disk, config->pod_dir);
 
-	if (volume_disk_attachment(k->disk) == NULL)
-		return false;
-	e = volume_disk_reserve(k->disk, config->pod_dir);
 	if (e != NULL) {
-		fail_disk(k, e);
-		return true;
+		fail_disk(k, err_wrap(e, "MountVolume.MountDevice failed for volume \"%s\" ",
+				      k->pv != NULL ? k->pv : k->volume));
+		return;
 	}
 	if (config->on_change != NULL)
 		config->on_change(config->change_data);
+	if (volume_disk_attachment(k->disk) == NULL) {
+		claim_finish(k, NULL);
+		return;
+	}
 	k->since_ms = loop_now_ms(config->loop);
 	loop_timer_init(&k->poll, config->loop, on_poll);
 	on_poll(&k->poll);
-	return true;
 }
 
 static void on_disk_secret(struct client_call *call, const struct client_answer *answer)
@@ -376,15 +313,20 @@ static void on_disk_secret(struct client_call *call, const struct client_answer 
 				      "MountVolume.NewMounter initialization failed for volume "
 				      "\"%s\" : cannot read its Secret",
 				      k->pv != NULL ? k->pv : k->volume));
-	else if (!await_attachment(k))
-		finish_claim(k, NULL);
+	else
+		reserve_disk(k);
 }
 
-/* Returns true if something is read or awaited; finish_claim follows. */
-static bool begin_disk(struct claim *k, const char *volume, const struct value *spec)
+static void on_disk_begun(struct loop_timer *timer)
+{
+	reserve_disk(container_of(timer, struct claim, poll));
+}
+
+/* claim_finish follows, but not inside this call. */
+static void begin_disk(struct claim *k, const char *volume, const struct value *spec)
 {
 	const struct value *name = value_path(k->all->config.node, "metadata.name");
-	scoped_free char *node = k->pv != NULL ? mem_text(value_bytes(name)) : NULL;
+	scoped_free char *node = mem_text(value_bytes(name));
 	const char *ns, *secret;
 
 	k->disk = volume_disk_new(&(struct volume_disk_config){ .volume = volume,
@@ -393,11 +335,15 @@ static bool begin_disk(struct claim *k, const char *volume, const struct value *
 								.pod = k->all->pod,
 								.pod_volume = k->volume,
 								.selinux = k->all->config.selinux,
-								.node = node });
-	if (!volume_disk_secret(k->disk, &ns, &secret))
-		return await_attachment(k);
-	get_object(k, "", "secrets", ns[0] != '\0' ? ns : k->all->ns, secret, on_disk_secret);
-	return true;
+								.node = node,
+								.is_persistent = k->pv != NULL });
+	if (volume_disk_secret(k->disk, &ns, &secret)) {
+		get_object(k, "", "secrets", ns[0] != '\0' ? ns : k->all->ns, secret,
+			   on_disk_secret);
+		return;
+	}
+	loop_timer_init(&k->poll, k->all->config.loop, on_disk_begun);
+	loop_timer_start(&k->poll, 0);
 }
 
 static const char *find_plugin(const struct value *spec)
@@ -406,6 +352,7 @@ static const char *find_plugin(const struct value *spec)
 		{ "csi", "kubernetes.io/csi" },
 		{ "iscsi", "kubernetes.io/iscsi" },
 		{ "fc", "kubernetes.io/fc" },
+		{ "flexVolume", "kubernetes.io/flexvolume" },
 		{ "nfs", "kubernetes.io/nfs" },
 		{ "hostPath", "kubernetes.io/host-path" },
 		{ "local", "kubernetes.io/local-volume" },
@@ -477,10 +424,12 @@ static struct err *read_volume(struct claim *k, struct bytes body, bool *ret_wai
 		*ret_waits = true;
 		return NULL;
 	}
-	if (value_get(spec, "iscsi") != NULL || value_get(spec, "fc") != NULL) {
+	if (volume_is_disk(spec)) {
 		if (k->all->config.node->type != VALUE_OBJECT)
 			return err_new(ERR_UNAVAILABLE, "the Node is not known yet");
-		*ret_waits = begin_disk(k, k->pv, spec);
+		k->expands = value_get(spec, "flexVolume") != NULL;
+		begin_disk(k, k->pv, spec);
+		*ret_waits = true;
 		return NULL;
 	}
 	if (value_get(spec, "nfs") != NULL) {
@@ -499,7 +448,7 @@ static struct err *read_volume(struct claim *k, struct bytes body, bool *ret_wai
 	if (source == NULL)
 		return err_new(ERR_UNIMPLEMENTED,
 			       "no volume plugin matched: PersistentVolume \"%s\" is neither "
-			       "csi, nfs, iscsi, fc, hostPath nor local",
+			       "csi, nfs, iscsi, fc, flexVolume, hostPath nor local",
 			       k->pv);
 	if (k->block && !k->local)
 		return err_new(ERR_UNIMPLEMENTED,
@@ -529,7 +478,7 @@ static void on_volume(struct client_call *call, const struct client_answer *answ
 				  k->all->ns, k->name, k->pv, answer->err->message);
 
 	if (!waits)
-		finish_claim(k, e);
+		claim_finish(k, e);
 }
 
 static struct err *read_claim(struct claim *k, struct bytes body)
@@ -587,25 +536,9 @@ static void on_claim(struct client_call *call, const struct client_answer *answe
 				  k->all->ns, k->name, answer->err->message);
 
 	if (e != NULL)
-		finish_claim(k, e);
+		claim_finish(k, e);
 	else
 		get_object(k, "", "persistentvolumes", "", k->pv, on_volume);
-}
-
-/* Returns true if a call is in progress. */
-static bool begin_own_disk(struct claim *k)
-{
-	struct value spec = value_object();
-	scoped_arena a = { 0 };
-
-	arena_init(&a, 0);
-	value_set(&a, &spec, k->fc != NULL ? "fc" : "iscsi", *(k->fc != NULL ? k->fc : k->iscsi));
-	return begin_disk(k, k->volume, &spec);
-}
-
-static bool is_known(const struct claim *k)
-{
-	return k->path != NULL || k->disk != NULL;
 }
 
 static void begin_claims(struct volume_claims *c)
@@ -613,20 +546,18 @@ static void begin_claims(struct volume_claims *c)
 	while (c->next < c->count && c->busy < CLAIMS_AT_ONCE) {
 		struct claim *k = &c->items[c->next++];
 
-		if (k->busy || is_known(k))
+		if (k->busy || claim_is_known(k))
 			continue;
 		if (k->nfs != NULL) {
 			set_export(k, k->nfs, NULL);
 			continue;
 		}
-		if ((k->iscsi != NULL || k->fc != NULL) && !begin_own_disk(k))
-			continue;
 		k->busy = true;
 		k->is_csi = false;
 		c->busy++;
-		if (k->disk != NULL)
-			continue; /* Its Secret is being read. */
-		if (k->inlined == NULL)
+		if (k->own_disk != NULL)
+			begin_disk(k, k->volume, k->own_disk);
+		else if (k->inlined == NULL)
 			get_object(k, "", "persistentvolumeclaims", c->ns, k->name, on_claim);
 		else
 			begin_csi_mount(k, NULL);
@@ -649,252 +580,4 @@ void volume_claims_stop(struct volume_claims *c)
 bool volume_claims_busy(const struct volume_claims *c)
 {
 	return c->busy > 0;
-}
-
-static struct claim *find_claim(const struct volume_claims *c, const char *volume)
-{
-	for (size_t i = 0; i < c->count; i++) {
-		if (strcmp(c->items[i].volume, volume) == 0)
-			return &c->items[i];
-	}
-	return NULL;
-}
-
-const char *volume_claims_path(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	if (k == NULL)
-		return NULL;
-	return k->mounted != NULL || k->is_export || k->disk != NULL ? k->mounted : k->path;
-}
-
-void volume_claims_add_usage(const struct volume_claims *c, const char *pod_uid,
-			     struct volume_survey *s)
-{
-	for (size_t i = 0; i < c->count; i++) {
-		const struct claim *k = &c->items[i];
-		struct volume_usage u = {
-			.pod = pod_uid, .volume = k->volume, .ns = c->ns, .claim = k->name
-		};
-		struct csi_health health = { 0 };
-
-		if (k->inlined != NULL)
-			u.claim = "";
-		if (k->is_csi) {
-			u.is_known = csi_mounted_usage(c->config.csi, pod_uid,
-						       k->inlined != NULL ? k->volume : k->pv,
-						       &u.space, &health);
-			u.has_health = health.is_known;
-			u.is_abnormal = health.is_abnormal;
-			if (u.is_known)
-				volume_survey_add(s, &u, NULL);
-		} else if (!k->block && !k->is_export && (k->mounted != NULL || k->path != NULL)) {
-			volume_survey_add(s, &u, k->mounted != NULL ? k->mounted : k->path);
-		}
-	}
-}
-
-static bool is_slow(const struct claim *k)
-{
-	return k->is_export || k->local || k->disk != NULL;
-}
-
-bool volume_claims_will_mount(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	return k != NULL && is_slow(k);
-}
-
-bool volume_claims_are_slow(const struct volume_claims *c)
-{
-	for (size_t i = 0; i < c->count; i++)
-		if (is_slow(&c->items[i]))
-			return true;
-	return false;
-}
-
-size_t volume_claims_groups(const struct volume_claims *c, struct arena *a, uint32_t **ret)
-{
-	size_t count = 0;
-
-	*ret = arena_zalloc(a, c->count * sizeof(**ret));
-	for (size_t i = 0; i < c->count; i++)
-		if (c->items[i].gid >= 0)
-			(*ret)[count++] = (uint32_t)c->items[i].gid;
-	return count;
-}
-
-bool volume_claims_is_block(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	return k != NULL && k->block;
-}
-
-const char *volume_claims_plugin(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	return k == NULL ? NULL : k->plugin;
-}
-
-const char *volume_claims_bound_name(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	return k == NULL || k->plugin == NULL ? NULL : k->pv;
-}
-
-bool volume_claims_sets_group(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	if (k != NULL && k->is_csi)
-		return k->csi_sets_group;
-	return k != NULL && !k->block && !k->read_only && (k->local || k->disk != NULL);
-}
-
-const char *volume_claims_local_source(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	return k != NULL && k->local && !k->block ? k->path : NULL;
-}
-
-bool volume_claims_sets_label(const struct volume_claims *c, const char *volume)
-{
-	const struct claim *k = find_claim(c, volume);
-
-	if (k == NULL || k->block || k->read_only)
-		return false;
-	if (k->is_csi)
-		return k->csi_sets_label;
-	return k->disk != NULL ? volume_disk_sets_label(k->disk) : k->local;
-}
-
-/* ---- Expansion ---- */
-
-static void on_expanded(struct csi_expand *x, struct err *e)
-{
-	struct claim *k = container_of(x, struct growth, expand)->claim;
-
-	if (x->expanded)
-		log_info("expanded a volume", LOG_STR("volume", k->pv));
-	else if (e != NULL && e->code != ERR_UNAVAILABLE)
-		log_warn("cannot expand a volume", LOG_STR("volume", k->pv), LOG_ERR(e));
-	err_free(e); /* The status of the claim shows it. */
-	finish_claim(k, NULL);
-}
-
-static struct growth *growth_new(struct claim *k)
-{
-	struct growth *g = NEW(struct growth);
-	struct value *ref;
-
-	g->claim = k;
-	g->volume.name = k->pv;
-	g->spec = value_object();
-	arena_init(&g->arena, 512);
-	ref = value_need_object(&g->arena, &g->spec, "claimRef");
-	value_set_str(&g->arena, ref, "namespace", k->all->ns);
-	value_set_str(&g->arena, ref, "name", k->name);
-	g->expand = (struct csi_expand){
-		.volume = &g->volume, .spec = &g->spec, .path = k->mounted, .done = on_expanded
-	};
-	return g;
-}
-
-bool volume_claims_expand(struct volume_claims *c)
-{
-	for (size_t i = 0; i < c->count; i++) {
-		struct claim *k = &c->items[i];
-
-		if (!k->expands || k->read_only)
-			continue;
-		if (k->growth == NULL)
-			k->growth = growth_new(k);
-		k->busy = true;
-		c->busy++;
-		/* A directory or a raw device has no file system that the node has mounted. */
-		csi_expand_begin_local(c->config.loop, c->config.client, &k->growth->expand,
-				       k->mounted != NULL ? disk_grow_mounted : NULL);
-	}
-	return c->busy > 0;
-}
-
-/* ---- Mounting ---- */
-
-static struct err *mount_local(struct claim *k, const char *dir)
-{
-	struct stat st;
-
-	if (stat(k->path, &st) != 0)
-		return errno == ENOENT
-			       ? err_new(ERR_NOT_FOUND, "path \"%s\" does not exist", k->path)
-			       : err_errno(errno, "cannot inspect %s", k->path);
-	if (k->block)
-		return S_ISBLK(st.st_mode)
-			       ? NULL
-			       : err_new(ERR_INVALID, "%s is not a block device", k->path);
-	if (S_ISDIR(st.st_mode))
-		return NULL;
-	if (!S_ISBLK(st.st_mode))
-		return err_new(ERR_INVALID, "only directory and block device are supported");
-	TRY(disk_mount_device(k->path, dir, k->fs_type, k->options));
-	/* Never replaced, since volume_claims_path returns it. */
-	if (k->mounted == NULL)
-		k->mounted = mem_strdup(dir);
-	return NULL;
-}
-
-static struct err *mount_export(struct claim *k, const char *dir)
-{
-	TRY(disk_mount_export("nfs", k->path, dir, k->options));
-	if (k->mounted == NULL)
-		k->mounted = mem_strdup(dir);
-	return NULL;
-}
-
-static struct err *mount_disk(struct claim *k, const char *dir)
-{
-	const struct volume_claims_config *config = &k->all->config;
-	const char *path;
-
-	TRY(volume_disk_mount(k->disk, config->disks, config->pod_dir, dir, &path));
-	if (k->mounted == NULL)
-		k->mounted = mem_strdup(path);
-	return NULL;
-}
-
-/* The step of kubelet that fails with such an error. */
-static const char *name_step(const struct claim *k, const struct err *e)
-{
-	if (k->disk != NULL)
-		return e->code == ERR_UNAVAILABLE ? "MountVolume.WaitForAttach"
-						  : "MountVolume.MountDevice";
-	return e->code == ERR_NOT_FOUND ? "MountVolume.NewMounter initialization"
-					: "MountVolume.SetUp";
-}
-
-struct err *volume_claims_mount(struct volume_claims *c, const char *volume, const char *dir)
-{
-	struct claim *k = find_claim(c, volume);
-	struct err *e;
-
-	if (k == NULL || !is_known(k))
-		return err_new(ERR_INTERNAL, "the claim of volume \"%s\" is not known", volume);
-	if (k->is_csi)
-		return NULL;
-	if (k->disk != NULL)
-		e = mount_disk(k, dir);
-	else if (k->is_export)
-		e = mount_export(k, dir);
-	else
-		e = k->local ? mount_local(k, dir) : host_path_check(k->path, k->type);
-	if (e == NULL)
-		return NULL;
-	return err_wrap(e, "%s failed for volume \"%s\" ", name_step(k, e),
-			k->pv != NULL ? k->pv : k->volume);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Resolves the claims of a pod to paths on the node. A claim must be bound to a PersistentVolume of
- * type hostPath, local, nfs, iscsi, fc or csi that this node can use. Inline CSI volumes, NFS exports
+ * type hostPath, local, nfs, iscsi, fc, flexVolume or csi that this node can use. Inline CSI volumes, NFS exports
  * and disks are treated like claims.
  * One thread, except for volume_claims_mount.
  */
@@ -39,7 +39,7 @@ void volume_claims_plan(struct volume_claims *c, const char *ns, const struct va
 /* Reads what is not known yet. The result is kept, since a bound claim stays bound to its
  * volume. */
 void volume_claims_fetch(struct volume_claims *c);
-/* Expands the local volumes whose claims require that; they are busy meanwhile.
+/* Expands the local volumes and flexVolumes whose claims require that; they are busy meanwhile.
  * Returns false if there is no such volume. Must not be busy. */
 bool volume_claims_expand(struct volume_claims *c);
 /* Ends waiting for attachments, with CANCELED, until the next plan. */

@@ -5,13 +5,18 @@
 #include "agent/disk/device.h"
 #include "agent/disk/mount.h"
 #include "agent/san/san.h"
+#include "agent/volume/flex/flex.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/csi_attachment.h"
+#include "api/machinery/tripod/fencing.h"
 
 struct volume_disk {
 	struct arena arena;
 	struct san_disk disk;
-	struct err *error; /* The source is not valid. */
+	struct flex_volume flex; /* Instead of `disk`, if it has a driver. */
+	struct flex_capabilities capabilities;
+	const char *flex_dir; /* NULL = not mounted yet. */
+	struct err *error;    /* The source is not valid. */
 	struct value source, secret;
 	const char *fs_type;
 	const char *attachment; /* NULL = none. */
@@ -41,12 +46,39 @@ static struct err *choose_label(struct volume_disk *d, const struct volume_disk_
 	return NULL;
 }
 
-struct volume_disk *volume_disk_new(const struct volume_disk_config *c)
+static bool is_flex(const struct volume_disk *d)
+{
+	return d->flex.driver != NULL;
+}
+
+static struct err *read_flex(struct volume_disk *d, const struct volume_disk_config *c)
+{
+	d->source = value_copy_deep(&d->arena, value_get(c->spec, "flexVolume"));
+	d->flex = (struct flex_volume){ .driver = value_cstr(&d->arena,
+							     value_get(&d->source, "driver")),
+					.name = arena_strdup(&d->arena, c->volume),
+					.pod_volume = arena_strdup(&d->arena, c->pod_volume),
+					.node = arena_strdup(&d->arena, c->node),
+					.source = &d->source,
+					.pod = c->pod,
+					.secret = &d->secret,
+					.read_only = c->read_only };
+	if (c->node[0] == '\0')
+		return err_new(ERR_UNAVAILABLE, "the Node is not known yet");
+	if (value_is(value_get(c->spec, "volumeMode"), "Block") ||
+	    value_count(value_get(c->spec, "mountOptions")) > 0)
+		return err_new(ERR_UNIMPLEMENTED,
+			       "a flexVolume can have neither volumeMode Block nor mountOptions");
+	/* A driver may mount anywhere, so the node could not tell when nothing writes any more. */
+	if (fencing_is_requested(c->pod))
+		return err_new(ERR_UNIMPLEMENTED, "a pod with a flexVolume cannot be fenced");
+	return NULL;
+}
+
+static struct err *read_san(struct volume_disk *d, const struct volume_disk_config *c)
 {
 	const struct value *fc = value_get(c->spec, "fc"), *list;
-	struct volume_disk *d = NEW(struct volume_disk);
 
-	arena_init(&d->arena, 1024);
 	d->source = value_copy_deep(&d->arena, fc != NULL ? fc : value_get(c->spec, "iscsi"));
 	d->fs_type = value_cstr(&d->arena, value_get(&d->source, "fsType"));
 	d->is_block = value_is(value_get(c->spec, "volumeMode"), "Block");
@@ -54,11 +86,18 @@ struct volume_disk *volume_disk_new(const struct volume_disk_config *c)
 	list = value_get(c->spec, "mountOptions");
 	for (size_t i = 0; i < value_count(list); i++)
 		add_option(d, value_cstr(&d->arena, value_at(list, i)));
-	d->error = san_disk_read(&d->arena, c->volume, &d->source, fc != NULL, &d->disk);
-	if (d->error == NULL)
-		d->error = choose_label(d, c);
-	if (d->error == NULL && c->node != NULL) {
-		struct attachable v = attachable_read(&d->arena, c->spec);
+	TRY(san_disk_read(&d->arena, c->volume, &d->source, fc != NULL, &d->disk));
+	return choose_label(d, c);
+}
+
+struct volume_disk *volume_disk_new(const struct volume_disk_config *c)
+{
+	struct volume_disk *d = NEW(struct volume_disk);
+
+	arena_init(&d->arena, 1024);
+	d->error = value_get(c->spec, "flexVolume") != NULL ? read_flex(d, c) : read_san(d, c);
+	if (d->error == NULL && c->is_persistent) {
+		struct attachable v = attachable_read(&d->arena, c->volume, c->spec);
 
 		d->attachment = csi_attachment_name(&d->arena, v.handle, v.driver, c->node);
 		d->disk.attachment = attachable_name(&d->arena, &v);
@@ -73,12 +112,19 @@ const char *volume_disk_attachment(const struct volume_disk *d)
 
 struct err *volume_disk_reserve(const struct volume_disk *d, const char *pod_dir)
 {
-	return san_reserve(pod_dir, &d->disk);
+	if (d->error != NULL)
+		return err_new(d->error->code, "%s", d->error->message);
+	return is_flex(d) ? flex_reserve(pod_dir, &d->flex) : san_reserve(pod_dir, &d->disk);
 }
 
 bool volume_disk_sets_label(const struct volume_disk *d)
 {
-	return !d->has_context;
+	return is_flex(d) ? d->capabilities.selinux_relabel : !d->has_context;
+}
+
+bool volume_disk_sets_group(const struct volume_disk *d)
+{
+	return !is_flex(d) || d->capabilities.fs_group;
 }
 
 void volume_disk_free(struct volume_disk *d)
@@ -97,7 +143,8 @@ bool volume_disk_secret(const struct volume_disk *d, const char **ret_ns, const 
 
 	*ret_ns = value_cstr(a, value_get(ref, "namespace"));
 	*ret_name = value_cstr(a, value_get(ref, "name"));
-	return d->error == NULL && san_disk_needs_secret(&d->disk) && (*ret_name)[0] != '\0';
+	return d->error == NULL && (is_flex(d) || san_disk_needs_secret(&d->disk)) &&
+	       (*ret_name)[0] != '\0';
 }
 
 struct err *volume_disk_set_secret(struct volume_disk *d, struct bytes body)
@@ -108,8 +155,27 @@ struct err *volume_disk_set_secret(struct volume_disk *d, struct bytes body)
 
 	arena_init(&a, 1024);
 	TRY(codec_storage_read(&a, body, &type, &object));
+	/* Otherwise a pod could pass any Secret to a driver that it chooses. */
+	if (is_flex(d) && !value_is(value_get(&object, "type"), d->flex.driver))
+		return err_new(ERR_INVALID, "its type must be the driver's name, %s",
+			       d->flex.driver);
 	d->secret = value_copy_deep(&d->arena, value_get(&object, "data"));
 	return NULL;
+}
+
+static struct err *mount_flex(struct volume_disk *d, const char *pod_dir, const char *dir)
+{
+	if (d->flex_dir != NULL)
+		return NULL;
+	TRY(flex_mount(pod_dir, &d->flex, dir, &d->capabilities));
+	d->flex_dir = arena_strdup(&d->arena, dir);
+	return NULL;
+}
+
+struct err *volume_disk_expand(const struct volume_disk *d, const char *pod_dir, int64_t old_bytes,
+			       int64_t new_bytes)
+{
+	return flex_expand(pod_dir, &d->flex, d->flex_dir, old_bytes, new_bytes);
 }
 
 struct err *volume_disk_mount(struct volume_disk *d, const struct scsi_roots *roots,
@@ -118,9 +184,9 @@ struct err *volume_disk_mount(struct volume_disk *d, const struct scsi_roots *ro
 	scoped_arena a = { 0 };
 	const char *device;
 
-	if (d->error != NULL)
-		return err_new(d->error->code, "%s", d->error->message);
 	*ret_path = d->is_block ? d->device : dir;
+	if (is_flex(d))
+		return mount_flex(d, pod_dir, dir);
 	if (d->is_block ? d->device != NULL : disk_is_mount(dir))
 		return NULL;
 	arena_init(&a, 0);

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "agent/volume/volume_disk.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "base/limits.h"
@@ -34,6 +35,7 @@ static const struct {
 	{ "nfs", VOLUME_CLAIM, "kubernetes.io~nfs" },
 	{ "iscsi", VOLUME_CLAIM, "kubernetes.io~iscsi" },
 	{ "fc", VOLUME_CLAIM, "kubernetes.io~fc" },
+	{ "flexVolume", VOLUME_CLAIM, "kubernetes.io~flexvolume" },
 	{ "image", VOLUME_IMAGE, "kubernetes.io~image" },
 };
 
@@ -223,8 +225,7 @@ static void set_claim_name(struct arena *a, const struct value *pod, const struc
 		return;
 	v->csi = value_get(spec, "csi");
 	v->nfs = value_get(spec, "nfs");
-	v->iscsi = value_get(spec, "iscsi");
-	v->fc = value_get(spec, "fc");
+	v->disk = volume_is_disk(spec) ? spec : NULL;
 	v->claim = value_cstr(a, value_get(v->value, "claimName"));
 	if (value_get(spec, "ephemeral") == NULL)
 		return;

@@ -32,10 +32,10 @@ struct volume {
 	int64_t size_bytes; /* Size of that tmpfs; 0 = no limit. */
 	int64_t page_bytes; /* Page size of an emptyDir of huge pages; otherwise 0. */
 	const char *claim;  /* Name of the claim. */
-	const struct value *csi;        /* An inline CSI volume; NULL = another. */
-	const struct value *nfs;        /* Likewise an NFS export ... */
-	const struct value *iscsi, *fc; /* ... or a disk. */
-	const char *claim_owner; /* For an ephemeral volume: uid of the pod, which must own the
+	const struct value *csi;  /* An inline CSI volume; NULL = another. */
+	const struct value *nfs;  /* Likewise an NFS export ... */
+	const struct value *disk; /* ... or a disk: the whole volume. */
+	const char *claim_owner;  /* For an ephemeral volume: uid of the pod, which must own the
 			      * claim. */
 };
 

@@ -14,6 +14,7 @@
 
 #define LOG_COMPONENT "volume"
 #include "agent/san/san.h"
+#include "agent/volume/flex/flex.h"
 #include "agent/volume/kubelet_paths.h"
 #include "agent/volume/volume_host.h"
 #include "api/machinery/metadata.h"
@@ -343,15 +344,17 @@ static const struct scsi_roots *get_disks(const struct volumes *v)
 
 static void release_volumes(struct volume_pod *p, struct err *(*release)(const char *dir))
 {
-	static const char *const directories[] = { "volume-subpaths", "volumes" };
+	scoped_free char *sub_paths = mem_printf("%s/volume-subpaths", p->dir);
+	scoped_free char *volumes = mem_printf("%s/volumes", p->dir);
 
 	if (p->error == NULL && p->kubelet_dir != NULL)
 		p->error = kubelet_paths_remove_pod(p->kubelet_dir);
-	for (size_t i = 0; i < ARRAY_SIZE(directories) && p->error == NULL; i++) {
-		scoped_free char *path = mem_printf("%s/%s", p->dir, directories[i]);
-
-		p->error = release(path);
-	}
+	if (p->error == NULL)
+		p->error = release(sub_paths);
+	if (p->error == NULL && flex_has_volumes(p->dir))
+		p->error = flex_release(p->dir);
+	if (p->error == NULL)
+		p->error = release(volumes);
 }
 
 static void run_remove(struct loop_job *job)
@@ -383,7 +386,8 @@ static void on_removed(struct loop_job *job)
 
 static void remove_files(struct volume_pod *p)
 {
-	if (san_has_disks(p->dir)) { /* A target that does not answer delays only this pod. */
+	/* A target or driver that does not answer delays only this pod. */
+	if (san_has_disks(p->dir) || flex_has_volumes(p->dir)) {
 		p->worker = worker_new(p->all->config.loop, "detach");
 		worker_submit(p->worker, &p->job, run_remove, on_removed);
 	} else if (p->all->config.remover != NULL)

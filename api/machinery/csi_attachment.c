@@ -2,6 +2,7 @@
 /* Step: the names that kubelet and the attach-detach controller of Kubernetes use. */
 #include "api/machinery/csi_attachment.h"
 
+#include <fnmatch.h>
 #include <openssl/evp.h>
 
 #include "base/encoding.h"
@@ -35,10 +36,10 @@ static const char *join_names(struct arena *a, const struct value *list)
 	return arena_text(a, buf_bytes(&text));
 }
 
-struct attachable attachable_read(struct arena *a, const struct value *spec)
+struct attachable attachable_read(struct arena *a, const char *name, const struct value *spec)
 {
 	const struct value *csi = value_get(spec, "csi"), *iscsi = value_get(spec, "iscsi");
-	const struct value *fc = value_get(spec, "fc");
+	const struct value *fc = value_get(spec, "fc"), *flex = value_get(spec, "flexVolume");
 	struct attachable v = { .driver = "", .handle = "" };
 
 	if (csi != NULL) {
@@ -57,6 +58,9 @@ struct attachable attachable_read(struct arena *a, const struct value *spec)
 				   : arena_printf(a, "%s:%lld",
 						  join_names(a, value_get(fc, "targetWWNs")),
 						  (long long)value_integer(value_get(fc, "lun")));
+	} else if (flex != NULL) {
+		v.driver = FLEX_ATTACHER;
+		v.handle = arena_printf(a, "%s/%s", value_cstr(a, value_get(flex, "driver")), name);
 	}
 	v.is_disk = csi == NULL && v.driver[0] != '\0';
 	return v;
@@ -66,6 +70,8 @@ const char *attachable_name(struct arena *a, const struct attachable *v)
 {
 	if (!v->is_disk)
 		return csi_unique_name(a, v->driver, v->handle);
+	if (strcmp(v->driver, FLEX_ATTACHER) == 0)
+		return v->handle;
 	return arena_printf(a, "kubernetes.io/%.*s/%s", (int)strcspn(v->driver, "."), v->driver,
 			    v->handle);
 }
@@ -75,8 +81,14 @@ bool attachable_parse(struct arena *a, const char *name, struct attachable *ret)
 	static const char prefix[] = "kubernetes.io/";
 	char *type = arena_strdup(a, name), *handle, *caret;
 
-	if (strncmp(name, prefix, strlen(prefix)) != 0)
-		return false;
+	if (fnmatch("kubernetes.io/csi/*", name, 0) != 0 &&
+	    fnmatch("kubernetes.io/iscsi/*", name, 0) != 0 &&
+	    fnmatch("kubernetes.io/fc/*", name, 0) != 0) {
+		*ret = (struct attachable){ .driver = FLEX_ATTACHER,
+					    .handle = type,
+					    .is_disk = true };
+		return true;
+	}
 	type += strlen(prefix);
 	handle = strchr(type, '/');
 	if (handle == NULL)

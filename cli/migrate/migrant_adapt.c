@@ -34,7 +34,6 @@ static void check_volume_type(struct migrant *m, struct findings *f, const struc
 		"azureFile",
 		"cephfs",
 		"cinder",
-		"flexVolume",
 		"flocker",
 		"gcePersistentDisk",
 		"gitRepo",

@@ -31,7 +31,7 @@ static bool is_shared_claim(struct reconcile *rc, const struct value *name)
 /* A second Pod would lack the data of the first, or write to it while the first may still run. */
 static bool has_own_data(struct reconcile *rc, const struct value *pod)
 {
-	static const char *const sources[] = { "hostPath", "iscsi", "fc", "rbd" };
+	static const char *const sources[] = { "hostPath", "iscsi", "fc", "rbd", "flexVolume" };
 	const struct value *volumes = value_path(pod, "spec.volumes");
 
 	for (size_t i = 0; i < value_count(volumes); i++) {

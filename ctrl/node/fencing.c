@@ -112,7 +112,7 @@ static void add_volumes(struct reconcile *rc, const struct cache_row *pod, struc
 				value_cstr(a, value_path(cache_read(a, row), "spec.volumeName")));
 		if (row == NULL)
 			continue;
-		volume = attachable_read(a, value_get(cache_read(a, row), "spec"));
+		volume = attachable_read(a, row->name, value_get(cache_read(a, row), "spec"));
 		if (volume.driver[0] != '\0')
 			value_set(a, names, attachable_name(a, &volume), value_bool(true));
 	}

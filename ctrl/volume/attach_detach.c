@@ -283,8 +283,9 @@ static struct err *attach_detach_reconcile(struct reconcile *rc)
 	const struct cache_row *row =
 		cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", rc->name);
 	const struct value *volume = row == NULL ? NULL : cache_read(rc->arena, row);
-	struct attach a = { .rc = rc,
-			    .volume = attachable_read(rc->arena, value_get(volume, "spec")) };
+	struct attach a = {
+		.rc = rc, .volume = attachable_read(rc->arena, rc->name, value_get(volume, "spec"))
+	};
 	struct cache_cursor at;
 
 	a.is_gone = row == NULL;

@@ -5,6 +5,26 @@
 #include "ctrl/controllers.h"
 #include "ctrl/volume/attachments.h"
 
+static void add_name(struct arena *a, struct value *list, const char *name)
+{
+	struct value *v = value_append(a, list, value_object());
+
+	value_set(a, v, "name", value_str(name));
+	value_set(a, v, "devicePath", value_str(""));
+}
+
+/* The node attaches these itself, and those of pods have no VolumeAttachment. */
+static void add_flex_volumes(struct arena *a, struct value *list, const struct value *node)
+{
+	const struct value *in_use = value_path(node, "status.volumesInUse");
+	struct attachable v;
+
+	for (size_t i = 0; i < value_count(in_use); i++)
+		if (attachable_parse(a, value_cstr(a, value_at(in_use, i)), &v) &&
+		    strcmp(v.driver, FLEX_ATTACHER) == 0)
+			add_name(a, list, v.handle);
+}
+
 static void add_attached(struct reconcile *rc, struct value *list, const struct cache_row *row)
 {
 	const struct value *attachment = cache_read(rc->arena, row);
@@ -12,17 +32,15 @@ static void add_attached(struct reconcile *rc, struct value *list, const struct 
 		reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "",
 		value_cstr(rc->arena, value_path(attachment, "spec.source.persistentVolumeName")));
 	struct attachable of;
-	struct value *v;
 
 	if (volume == NULL)
 		return;
-	of = attachable_read(rc->arena, value_get(cache_read(rc->arena, volume), "spec"));
-	if (of.driver[0] == '\0' ||
+	of = attachable_read(rc->arena, volume->name,
+			     value_get(cache_read(rc->arena, volume), "spec"));
+	if (of.driver[0] == '\0' || strcmp(of.driver, FLEX_ATTACHER) == 0 ||
 	    (!of.is_disk && !value_true(value_path(attachment, "status.attached"))))
 		return;
-	v = value_append(rc->arena, list, value_object());
-	value_set(rc->arena, v, "name", value_str(attachable_name(rc->arena, &of)));
-	value_set(rc->arena, v, "devicePath", value_str(""));
+	add_name(rc->arena, list, attachable_name(rc->arena, &of));
 }
 
 static bool same_names(const struct value *a, const struct value *b)
@@ -45,6 +63,7 @@ static struct err *node_attachments_reconcile(struct reconcile *rc)
 {
 	const struct cache_row *row = cache_get(reconcile_kind(rc, KIND_NODE), "", rc->name);
 	struct value list = value_list(), patch = value_object();
+	const struct value *node;
 	scoped_buf text = { 0 };
 	struct cache_cursor at;
 
@@ -55,7 +74,9 @@ static struct err *node_attachments_reconcile(struct reconcile *rc)
 	     r != NULL; r = cache_next(&at))
 		if (bytes_eq_str(attachment_node(r), rc->name))
 			add_attached(rc, &list, r);
-	if (same_names(&list, value_path(cache_read(rc->arena, row), "status.volumesAttached")))
+	node = cache_read(rc->arena, row);
+	add_flex_volumes(rc->arena, &list, node);
+	if (same_names(&list, value_path(node, "status.volumesAttached")))
 		return NULL;
 	value_set(rc->arena, value_need_object(rc->arena, &patch, "status"), "volumesAttached",
 		  list);
@@ -75,11 +96,21 @@ static void enqueue_node_of(struct enqueue *e, const struct cache_row *old,
 	enqueue_key(e, "", node);
 }
 
+/* v1.Node: status 3; NodeStatus: volumesInUse 9, volumesAttached 10. */
+static void enqueue_with_volumes(struct enqueue *e, const struct cache_row *old,
+				 const struct cache_row *row)
+{
+	struct bytes status = row != NULL ? wire_payload(cache_message(row), 3) : BYTES_STR("");
+
+	if (wire_payload(status, 9).len > 0 || wire_payload(status, 10).len > 0)
+		enqueue_self(e, old, row);
+}
+
 const struct controller node_attachments_controller = {
 	.name = "attachdetach-controller",
 	.account = "attachdetach-controller",
 	.watches = { { KIND_VOLUME_ATTACHMENT, enqueue_node_of },
-		     { KIND_NODE, NULL },
+		     { KIND_NODE, enqueue_with_volumes },
 		     { KIND_PERSISTENT_VOLUME, NULL } },
 	.reconcile = node_attachments_reconcile,
 };

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Volumes of FlexVolume drivers. The agent also makes the calls of kube-controller-manager, since masters run no
+ * programs of others.
+ *
+ *   init -> (attach -> waitforattach -> mountdevice, for the node's first pod) -> mount
+ *   unmount -> (unmountdevice -> detach, for its last pod)
+ *
+ *   <pod's directory>/flex/<volume>.json                   the pod uses the volume
+ *   <agent's directory>/flex/<driver>/<name>/mount         of mountdevice
+ *   <agent's directory>/flex/<driver>/<name>/attached      its source and device
+ *
+ * Records precede the calls that they describe, so everything can be repeated or undone after a failure. Any thread.
+ */
+#ifndef AGENT_VOLUME_FLEX_FLEX_H
+#define AGENT_VOLUME_FLEX_FLEX_H
+
+#include "agent/volume/flex/flex_protocol.h"
+
+/* Shows the volume as used by the node. UNIMPLEMENTED: its driver is not installed. */
+struct err *flex_reserve(const char *pod_dir, const struct flex_volume *v) MUST_CHECK;
+/* Adds "<driver>/<name>" for status.volumesInUse. pods: the directory of all pods. */
+void flex_add_in_use(struct arena *a, const char *pods, struct value *list);
+bool flex_has_volumes(const char *pod_dir);
+
+/* These block while the driver works, also for another pod of the volume. */
+struct err *flex_mount(const char *pod_dir, const struct flex_volume *v, const char *dir,
+		       struct flex_capabilities *ret) MUST_CHECK;
+struct err *flex_expand(const char *pod_dir, const struct flex_volume *v, const char *dir,
+			int64_t old_bytes, int64_t new_bytes) MUST_CHECK;
+struct err *flex_release(const char *pod_dir) MUST_CHECK;
+
+#endif
