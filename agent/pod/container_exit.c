@@ -35,7 +35,7 @@ struct cleanup {
 	char *cgroup;
 	struct arena a;
 	struct runtime_container rc;
-	bool refused; /* The runtime failed to remove it; repeated once no process is left. */
+	bool remove_again; /* From the runtime, once its cgroup has no process. */
 	struct pod_rootfs_request rootfs;
 	struct loop_job job;
 	struct err *err;
@@ -125,7 +125,7 @@ static void on_cgroup_removed(struct loop_job *job)
 
 	log_failure(c, "control group", c->err);
 	c->err = NULL;
-	if (!c->refused) {
+	if (!c->remove_again) {
 		unmount_rootfs(c);
 		return;
 	}
@@ -137,7 +137,7 @@ static void on_removed(struct runtime_op *op, struct err *e)
 {
 	struct cleanup *c = container_of(op, struct cleanup, rc.op);
 
-	c->refused = e != NULL;
+	c->remove_again |= e != NULL;
 	log_failure(c, "container", e);
 	loop_job_submit(c->w->pods->config.loop, &c->job, run_remove_cgroup, on_cgroup_removed);
 }
@@ -151,8 +151,8 @@ bool instance_cleanup_runs(const struct pod_worker *w, const char *bundle)
 	return false;
 }
 
-void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
-		      const char *image_id)
+static void begin_cleanup(struct pod_worker *w, const char *id, const char *bundle,
+			  const char *image_id, bool remove_again)
 {
 	struct cleanup *c = NEW(struct cleanup);
 	struct runtime *r = w->pods->config.runtime;
@@ -160,6 +160,7 @@ void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
 	pod_worker_hold(w);
 	list_push_back(&w->cleanups, &c->link);
 	c->w = w;
+	c->remove_again = remove_again;
 	arena_init(&c->a, 1024);
 	c->cgroup = arena_printf(&c->a, "%s/%s", pod_cgroup(&c->a, w), id);
 	c->rc.id = arena_strdup(&c->a, id);
@@ -172,6 +173,19 @@ void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
 	}
 	c->rc.op.done = on_removed;
 	r->ops->remove(r, &c->rc);
+}
+
+void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
+		      const char *image_id)
+{
+	begin_cleanup(w, id, bundle, image_id, false);
+}
+
+/* Commands of the killed agent may still write the container's state, and runc's `delete` succeeds even so. */
+void instance_cleanup_adopted(struct pod_worker *w, const char *id, const char *bundle,
+			      const char *image_id)
+{
+	begin_cleanup(w, id, bundle, image_id, true);
 }
 
 /* ---- Termination message and record ---- */

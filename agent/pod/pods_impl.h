@@ -235,6 +235,9 @@ void container_runtime_args(const struct container_run *c, struct runtime_contai
  * then. */
 void instance_cleanup(struct pod_worker *w, const char *id, const char *bundle,
 		      const char *image_id);
+/* The same for an instance that an earlier run of the agent has left. */
+void instance_cleanup_adopted(struct pod_worker *w, const char *id, const char *bundle,
+			      const char *image_id);
 
 /* Whether the instance of that bundle is being cleaned up. */
 bool instance_cleanup_runs(const struct pod_worker *w, const char *bundle);

@@ -684,8 +684,8 @@ static void adopt_instances(struct pod_worker *w, struct container_run *run)
 		    (n == c->restart_count && c->phase == CONTAINER_RUNNING))
 			continue;
 		err_free(file_read(arena_printf(&a, "%s/id", bundle), CONTAINER_ID_LEN, &id));
-		instance_cleanup(w, arena_strndup(&a, (char *)id.data, id.len), bundle,
-				 c->image_id);
+		instance_cleanup_adopted(w, arena_strndup(&a, (char *)id.data, id.len), bundle,
+					 c->image_id);
 	}
 	if (d != NULL)
 		closedir(d);

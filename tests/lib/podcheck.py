@@ -215,6 +215,9 @@ class Test:
         self.check("no directory is left", not left, left)
         self.check("no mount is left", not self.mounts(), self.mounts())
         self.check("no process is left", not self.processes(), self.processes())
+        # The agent keeps a cgroup with processes, which include zombies that the machine's init has yet to reap.
+        counts = [pathlib.Path(path, "pids.current") for path in self.cgroups()]
+        until_ok(10, lambda: all(not count.exists() or count.read_text() == "0\n" for count in counts))
         self.check("the driver closes", self.quit() == 0)
         self.check("no control group is left", not self.cgroups(), self.cgroups())
         if self.failed:
