@@ -15,6 +15,7 @@
 
 #include "base/array.h"
 #include "base/encoding.h"
+#include "store/encryption/command.h"
 #include "store/etcd/etcd_error.h"
 
 static struct err err_fenced =
@@ -23,8 +24,7 @@ static struct err err_seen = ERR_STATIC(ERR_TIMEOUT, "etcdserver: request timed 
 
 /* ---- nesting: protobuf-c unpacks recursively, so the depth is checked before ---- */
 
-/* Reads the next field; *ret_part is the content of a length-delimited field, else empty. */
-static bool read_field(struct bytes *b, uint64_t *ret_number, struct bytes *ret_part)
+bool machine_read_field(struct bytes *b, uint64_t *ret_number, struct bytes *ret_part)
 {
 	uint64_t tag;
 	uint64_t len = 0;
@@ -80,7 +80,7 @@ static bool nesting_is_bounded(struct bytes b, enum level level, unsigned int de
 		struct bytes part;
 		uint64_t number;
 
-		if (!read_field(&b, &number, &part))
+		if (!machine_read_field(&b, &number, &part))
 			return false;
 		if (number < NESTED_FIELDS && nested[level][number] != 0 &&
 		    !nesting_is_bounded(part, (enum level)nested[level][number], depth + 1))
@@ -356,6 +356,8 @@ static struct err *apply_body(struct machine *m, const Tripod__Log__Command *c, 
 	case TRIPOD__LOG__COMMAND__BODY_ALARM:
 		apply_alarm(m, c->alarm);
 		return NULL;
+	case TRIPOD__LOG__COMMAND__BODY_KEY_CHANGE: /* See command_prepare. */
+		return NULL;
 	default:
 		return apply_member_info(m, c->member_info);
 	}
@@ -420,6 +422,21 @@ struct err *machine_entry_unpack(struct arena *a, struct bytes packed, Tripod__L
 	return NULL;
 }
 
+Tripod__Log__Command *machine_command_unpack(struct arena *a, struct bytes packed)
+{
+	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, a };
+
+	if (!nesting_is_bounded(packed, LEVEL_COMMAND, 1))
+		return NULL;
+	return tripod__log__command__unpack(&allocator, packed.len, packed.data);
+}
+
+static bool holds_transactions(enum level level, uint64_t field)
+{
+	return (field < NESTED_FIELDS && nested[level][field] != 0) ||
+	       (level == LEVEL_COMMAND && field == COMMAND_FIELD_SEALED);
+}
+
 /* Appends an entry or a command with its transactions emptied. False: it is malformed. */
 static bool strip_transactions(struct bytes b, enum level level, struct buf *out)
 {
@@ -430,9 +447,9 @@ static bool strip_transactions(struct bytes b, enum level level, struct buf *out
 		struct bytes part;
 		uint64_t number;
 
-		if (!read_field(&b, &number, &part))
+		if (!machine_read_field(&b, &number, &part))
 			return false;
-		if (part.len == 0 || number >= NESTED_FIELDS || nested[level][number] == 0) {
+		if (part.len == 0 || !holds_transactions(level, number)) {
 			buf_add(out, field, (size_t)(b.data - field));
 			continue;
 		}
@@ -456,6 +473,8 @@ struct err *machine_apply(struct machine *m, uint64_t term, struct bytes packed)
 	if (m->without_keys && strip_transactions(packed, LEVEL_ENTRY, &stripped))
 		packed = buf_bytes(&stripped);
 	e = machine_entry_unpack(&m->scratch, packed, &entry);
+	for (size_t i = 0; e == NULL && i < entry->n_command; i++)
+		e = command_prepare(m, entry->command[i]);
 	for (size_t i = 0; e == NULL && i < entry->n_command; i++)
 		apply_command(m, term, entry->command[i]);
 	arena_reset(&m->scratch);

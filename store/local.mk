@@ -8,6 +8,20 @@ $(store_libstore_a_OBJECTS): | $(pb_c_h)
 # ---- the state machine under the log ----
 store_libstore_a_SOURCES += \
 	store/apply.c \
+	store/encryption/aead.c \
+	store/encryption/aead.h \
+	store/encryption/command.c \
+	store/encryption/command.h \
+	store/encryption/keyring.c \
+	store/encryption/keyring.h \
+	store/encryption/kms.c \
+	store/encryption/kms.h \
+	store/encryption/member.c \
+	store/encryption/member.h \
+	store/encryption/root_key.c \
+	store/encryption/root_key.h \
+	store/encryption/vault.c \
+	store/encryption/vault.h \
 	store/history/backup.c \
 	store/history/backup.h \
 	store/history/history.c \
@@ -15,9 +29,11 @@ store_libstore_a_SOURCES += \
 	store/history/history_batch.c \
 	store/history/history_edit.c \
 	store/history/history_edit.h \
+	store/history/history_keys.c \
 	store/history/history_load.c \
 	store/history/history_read.c \
 	store/history/history_redo.c \
+	store/history/history_rewrite.c \
 	store/history/history_rows.c \
 	store/history/history_rows.h \
 	store/history/history_shrink.c \

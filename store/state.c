@@ -99,6 +99,7 @@ struct err *state_open(const struct state_config *config, struct state **ret)
 	list_init(&st->timeline_reads);
 	machine_init(&st->machine, config->self, config->session);
 	st->machine.without_keys = config->without_keys;
+	st->machine.vault = config->vault;
 	e = history_open(&hc, &st->machine, &meta, &st->history);
 	if (e != NULL) {
 		machine_deinit(&st->machine);

@@ -46,6 +46,7 @@ struct state_config {
 	struct store_timeline_config timeline;
 	/* For a witness: commands and snapshots change only members, alarms and request ids. */
 	bool without_keys;
+	struct vault *vault; /* As in struct store_config. */
 	/* 0 = LIMIT_WATCH_WINDOW_BYTES; smaller in tests and simulations. */
 	int64_t watch_window_bytes;
 	/*
@@ -134,6 +135,8 @@ int64_t state_used_bytes(const struct state *st);
 /* See history_shrink. */
 void state_shrink(struct state *st, bool requested);
 bool state_is_shrinking(const struct state *st);
+const struct key_state *state_key_state(const struct state *st);
+bool state_rewrite(struct state *st, int64_t free_bytes); /* See history_rewrite. */
 int64_t state_keys(const struct state *st);
 /* A member's description of itself (MemberInfo) by Raft id; NULL if unknown. Borrowed until the
  * next apply. */

@@ -93,6 +93,7 @@ void state_snapshot_install(struct state *st, struct state_install *in)
 	ASSERT(st->installation == NULL);
 	machine_init(&x->machine, st->config.self, st->config.session);
 	x->machine.without_keys = st->config.without_keys;
+	x->machine.vault = st->config.vault;
 	x->state = st;
 	x->caller = in;
 	x->history.path = in->path;

@@ -109,6 +109,16 @@ void state_shrink(struct state *st, bool requested)
 	history_shrink(st->history, requested);
 }
 
+const struct key_state *state_key_state(const struct state *st)
+{
+	return &st->machine.keys;
+}
+
+bool state_rewrite(struct state *st, int64_t free_bytes)
+{
+	return history_rewrite(st->history, st->machine.keys.generation, free_bytes);
+}
+
 bool state_is_shrinking(const struct state *st)
 {
 	return history_is_shrinking(st->history);

@@ -90,6 +90,13 @@ struct alarm {
 	int type;
 };
 
+/* Encryption at rest, as of the last KeyChange. */
+struct key_state {
+	uint32_t generation; /* 0: there was none. */
+	bool from_start;
+	const struct keyring *ring; /* The vault's; NULL on a witness. */
+};
+
 struct machine {
 	struct tree tree;
 	int64_t revision;
@@ -103,10 +110,12 @@ struct machine {
 	size_t alarm_count;
 	uint64_t kv_hash;   /* Sum of the hashes of live rows. */
 	int64_t live_bytes; /* Keys, values and headers of live rows. */
+	struct key_state keys;
 	/* State of this process, not replicated: */
 	uint64_t self;
 	uint64_t session;
 	bool without_keys; /* See struct state_config. */
+	struct vault *vault;
 	uint64_t now_ms;
 	int64_t history_bytes; /* Bytes of superseded rows that are not yet compacted. */
 	struct arena scratch;  /* The entry being applied. */
@@ -118,7 +127,7 @@ void machine_init(struct machine *m, uint64_t self, uint64_t session);
 void machine_deinit(struct machine *m);
 /*
  * Applies a packed tripod.log.Entry. CORRUPT if it cannot be decoded or has a later format; the
- * machine is unchanged then.
+ * keys and values are unchanged then. A KeyChange reads the key files, and fails without them.
  */
 struct err *machine_apply(struct machine *m, uint64_t term, struct bytes entry) MUST_CHECK;
 void machine_member_forget(struct machine *m, uint64_t member);
@@ -155,5 +164,9 @@ bool mvcc_reads_old(const Tripod__Log__Txn *txn);
 /* The commands of a log entry, in the arena. CORRUPT: it is malformed, or of a later version. */
 struct err *machine_entry_unpack(struct arena *a, struct bytes packed,
 				 Tripod__Log__Entry **ret) MUST_CHECK;
+/* The same for one command; NULL: it is malformed. */
+Tripod__Log__Command *machine_command_unpack(struct arena *a, struct bytes packed);
+/* Reads the next field; *ret_part is the content of a length-delimited field, else empty. */
+bool machine_read_field(struct bytes *b, uint64_t *ret_number, struct bytes *ret_part);
 
 #endif

@@ -227,6 +227,7 @@ static struct err *open_state(struct store *s)
 		.quota_bytes = s->config.quota_bytes,
 		.timeline = s->config.timeline,
 		.without_keys = s->config.witness,
+		.vault = s->config.vault,
 		.watch_window_bytes = s->environment.watch_window_bytes,
 		.on_result = forward_result,
 		.on_history = on_history,

@@ -280,10 +280,12 @@ static void publish_member_info(struct store *s)
 
 	if (!s->caught_up || s->leader == 0 ||
 	    conf_find(&s->applied_conf, s->meta.raft_id) == NULL ||
-	    now < s->maintenance.member_info_ms)
+	    (now < s->maintenance.member_info_ms && !encryption_needs_entry(s) &&
+	     (known == NULL || known->rewritten_generation >= s->encryption.rewritten)))
 		return;
-	if (known != NULL && known->accepts_witness && strcmp(known->name, s->config.name) == 0 &&
-	    strcmp(known->api_url, api_url) == 0 &&
+	if (known != NULL && known->accepts_encryption && !encryption_needs_entry(s) &&
+	    known->rewritten_generation >= s->encryption.rewritten &&
+	    strcmp(known->name, s->config.name) == 0 && strcmp(known->api_url, api_url) == 0 &&
 	    strcmp(known->version, s->config.version) == 0 &&
 	    strcmp(known->settings, s->config.settings) == 0 &&
 	    is_same_list(known->n_client_url, known->client_url, s->config.client_urls) &&
@@ -301,6 +303,8 @@ static void publish_member_info(struct store *s)
 	info.settings = (char *)s->config.settings;
 	info.witness = s->config.witness;
 	info.accepts_witness = true;
+	info.accepts_encryption = true;
+	info.rewritten_generation = s->encryption.rewritten;
 	command.body_case = TRIPOD__LOG__COMMAND__BODY_MEMBER_INFO;
 	command.member_info = &info;
 	forward_own(s, &command);
@@ -335,6 +339,8 @@ void store_maintenance_tick(struct store *s)
 	if (s->failed || s->core == NULL)
 		return;
 	raft_loop_compact(s);
+	if (!s->failed)
+		encryption_tick(s);
 	if (s->failed)
 		return;
 	peer_set_tick(s);

@@ -15,6 +15,7 @@
 
 #include "base/heap.h"
 #include "base/map.h"
+#include "store/encryption/member.h"
 #include "store/raft/election_pace.h"
 #include "store/raft/form.h"
 #include "store/raft/forward.h"
@@ -290,6 +291,8 @@ struct store {
 		void *data;
 	} broadcast;
 
+	struct member_encryption encryption;
+
 	bool failed;
 	bool closing;
 	void (*closed)(void *data);
@@ -362,6 +365,8 @@ bool raft_loop_handle(struct store *s, struct err *e, const struct raft_fx *fx);
 void raft_loop_turn(struct store *s); /* Schedules store_turn for the end of this loop iteration. */
 void raft_loop_arm(struct store *s);
 void raft_loop_compact(struct store *s);
+/* Removes the entries before `first` if the state has them durably; else asks for that. */
+void raft_loop_compact_before(struct store *s, uint64_t first);
 void raft_loop_leader_gone(struct store *s);
 void raft_loop_campaign(struct store *s);     /* A witness starts an election at once. */
 void raft_loop_pace(struct store *s);         /* Periodic: takes the timeout of s->raft.pace. */

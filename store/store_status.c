@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/metrics.h"
+#include "store/state_machine.h"
 #include "store/store_private.h"
 
 #define EVERY_MS 20
@@ -63,6 +64,8 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 	if (info == NULL)
 		return;
 	to->accepts_witness = info->accepts_witness;
+	to->accepts_encryption = info->accepts_encryption;
+	to->rewritten_generation = info->rewritten_generation;
 	copy_first(to->peer_url, sizeof(to->peer_url), info->n_peer_url, info->peer_url);
 	copy_first(to->client_url, sizeof(to->client_url), info->n_client_url, info->client_url);
 	snprintf(to->api_url, sizeof(to->api_url), "%s", info->api_url);
@@ -90,6 +93,7 @@ static void fill_status(const struct store *s, struct store_status *st)
 		.used_bytes = state_used_bytes(s->state),
 		.quota_bytes = s->config.quota_bytes,
 		.keys = state_keys(s->state),
+		.key_generation = state_key_state(s->state)->generation,
 	};
 	st->db_bytes = state_db_bytes(s->state, &st->db_bytes_used);
 	st->alarm_nospace = state_alarm_nospace(s->state, &st->alarm_member);
@@ -102,7 +106,7 @@ static bool must_notify(const struct store_status *a, const struct store_status 
 	/* Components that are active while this member leads work in one term. */
 	return a->leader_id != b->leader_id || a->role != b->role || a->ready != b->ready ||
 	       (a->role == STORE_LEADER && a->term != b->term) ||
-	       a->alarm_nospace != b->alarm_nospace;
+	       a->alarm_nospace != b->alarm_nospace || a->key_generation != b->key_generation;
 }
 
 static void call_watcher(struct loop_post *post)

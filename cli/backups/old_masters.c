@@ -17,7 +17,7 @@ static struct err *read_slice(struct arena *a, const char *database, struct valu
 	struct err *e;
 
 	*ret = value_object();
-	TRY(history_edit_inspect(database, &store));
+	TRY(history_edit_inspect(database, NULL, &store));
 	e = history_edit_get(store, KEYS_ENDPOINT_SLICES "default/kubernetes", a, &stored);
 	history_edit_free(store);
 	return e != NULL || stored.data == NULL ? e : codec_storage_read(a, stored, &type, ret);

@@ -88,7 +88,7 @@ static struct err *open_store(const struct masters *m, const char *part, struct 
 		e = download_store(m->addresses[i], m->etcd_port, tls, part);
 	}
 	tls_unref(tls);
-	return e != NULL ? e : history_edit_inspect(part, ret);
+	return e != NULL ? e : history_edit_inspect(part, m->pki, ret);
 }
 
 /* ---- conversion ---- */

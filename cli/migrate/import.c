@@ -44,9 +44,9 @@ struct import {
 
 static struct err *inspect_target(struct import *im, struct history_edit **ret)
 {
-	return err_wrap(
-		history_edit_inspect(arena_printf(im->a, "%s/state.db", im->config.dir), ret),
-		"the master must have run before");
+	return err_wrap(history_edit_inspect(arena_printf(im->a, "%s/state.db", im->config.dir),
+					     im->config.pki, ret),
+			"the master must have run before");
 }
 
 static struct err *check_store(struct import *im)
@@ -106,7 +106,7 @@ static struct err *merge_source(struct import *im, enum merge_mode mode)
 	if (mode == MERGE_WRITE) {
 		TRY(err_wrap(ownership_recover(c->dir), "an import needs a stopped master"));
 		TRY(data_dir_make_private(c->dir));
-		TRY(err_wrap(history_edit_begin(c->dir, c->cluster, &g.target),
+		TRY(err_wrap(history_edit_begin(c->dir, c->cluster, c->pki, &g.target),
 			     "an import needs a stopped master"));
 		progress("writing %zu objects", im->imported);
 	} else {

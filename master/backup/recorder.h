@@ -6,10 +6,11 @@
 #include "master/backup/series.h"
 #include "master/backup/settings.h"
 
-/* The caller sets files.config, files.config_path and deadline_ms, and zeroes the rest. */
+/* The caller sets files.config, files.config_path, vault and deadline_ms, and zeroes the rest. */
 struct recorder {
 	struct backup_files files;
 	const _Atomic uint64_t *deadline_ms; /* As for s3_new, but not NULL. */
+	struct vault *vault;
 	struct series previous, current, next;
 	/* Of `next`. When a round has set it, the caller has it written while further rounds run. */
 	struct series_full *full;

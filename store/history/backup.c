@@ -110,6 +110,22 @@ struct err *backup_check(const char *file)
 	return read_backup(file, -1);
 }
 
+struct err *backup_embed_key(const char *file, const char *pki)
+{
+	scoped_fd fd = open(file, O_RDWR | O_CLOEXEC);
+	uint8_t digest[DIGEST_BYTES];
+	struct stat st;
+
+	if (fd < 0 || fstat(fd, &st) != 0 || ftruncate(fd, st.st_size - DIGEST_BYTES) != 0)
+		return err_errno(errno, "cannot change '%s'", file);
+	TRY(history_keys_embed(file, pki));
+	if (fstat(fd, &st) != 0)
+		return err_errno(errno, "cannot read '%s'", file);
+	TRY(copy_bytes(fd, st.st_size, -1, digest));
+	TRY(fd_write(fd, BYTES(digest, sizeof(digest))));
+	return fsync(fd) == 0 ? NULL : err_errno(errno, "cannot sync '%s'", file);
+}
+
 /* Copies a file; does nothing if it is absent. */
 static struct err *copy_file(const char *path, const char *to_path)
 {
@@ -222,6 +238,8 @@ static struct err *restore_member(struct disk *disk, const struct backup_member 
 	if (e == NULL)
 		e = begin_cluster(path, m, id, ret);
 	if (e == NULL)
+		e = history_keys_check(path, m->vault);
+	if (e == NULL)
 		return install_state(disk, m, id, ret, NEW_DB);
 	unlink(path);
 	return e;
@@ -244,6 +262,7 @@ struct err *backup_restore(const struct backup_member *m, const char *file, int6
 /* ---- recover: state and log of a stopped member ---- */
 
 struct replay_state {
+	struct vault *vault;
 	struct loop *loop;
 	struct state *state;
 	struct wal *wal;
@@ -314,6 +333,7 @@ static struct err *replay_with(struct replay_state *r, struct disk *disk,
 			       const struct wal_meta *meta, const char *dir)
 {
 	struct state_config state = { .dir = dir,
+				      .vault = r->vault,
 				      .loop = r->loop,
 				      .on_result = on_result,
 				      .on_history = on_history,
@@ -355,7 +375,7 @@ static struct err *make_replayed_copy(struct disk *disk, const struct backup_mem
 {
 	static const char *const files[] = { "state.db", "state.db-wal" };
 	scoped_free char *dir = mem_printf("%s/" REPLAY, m->dir);
-	struct replay_state r = { 0 };
+	struct replay_state r = { .vault = m->vault };
 	struct wal_meta meta;
 	struct err *e;
 

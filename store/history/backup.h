@@ -17,11 +17,14 @@
 struct backup_member {
 	const char *dir; /* The member's data directory. */
 	const char *cluster;
-	const char *name; /* The member's name. */
+	const char *name;    /* The member's name. */
+	struct vault *vault; /* NULL: encrypted data is refused. */
 };
 
 /* Verifies the checksum; CORRUPT if it is wrong. */
 struct err *backup_check(const char *file) MUST_CHECK;
+/* Lets a checked backup of an encrypted store be restored without the key files in `pki`. */
+struct err *backup_embed_key(const char *file, const char *pki) MUST_CHECK;
 
 /*
  * Creates the first member of a new cluster from a backup, in a directory without a member's data

@@ -9,6 +9,7 @@
  *   lease, requests, member, alarm: the rest of the replicated state
  *   meta: row 1 has the applied index of this state
  *   timeline, row 3 of meta: optional, see history_timeline.c
+ *   encryption: optional, see history_keys.c
  *
  * Live and superseded rows are in one table: a value is written once, at the end of the table, and
  * never moved. The live row is the newest of its key, without a mark. Loading therefore reads the
@@ -77,8 +78,7 @@ static const char *const sql_text[SQL_COUNT] = {
 	[SQL_TIMELINE_CHUNK] =
 		"SELECT id, changes FROM timeline WHERE id >= ?1 ORDER BY id LIMIT 1",
 	[SQL_TIMELINE_TRIM] = "DELETE FROM timeline WHERE id <= ?1",
-	[SQL_TIMELINE_CUT] =
-		"UPDATE timeline SET changes = substr(changes, ?1 - id) WHERE id = ?2 AND id > ?1",
+	[SQL_TIMELINE_SET] = "UPDATE timeline SET changes = ?2 WHERE id = ?1",
 	[SQL_TIMELINE_LIVE_KEYS] =
 		"SELECT DISTINCT key FROM history WHERE key >= ?1 AND key < ?2 ORDER BY key",
 	[SQL_TIMELINE_LIVE_VALUE] = "SELECT revision, value FROM history WHERE version > 0 AND id "
@@ -90,6 +90,11 @@ static const char *const sql_text[SQL_COUNT] = {
 		"SELECT id, key, revision, type, origin, time_ms, undoes, ifnull(user, ''), "
 		"applied_ms, old_revision, old_value FROM timeline_old ORDER BY id",
 	[SQL_TIMELINE_OLD_TRIM] = "DELETE FROM timeline_old WHERE id <= ?1",
+	[SQL_RECORD_TABLE] = "SELECT 1 FROM sqlite_schema WHERE name = 'encryption'",
+	[SQL_RECORD] = "SELECT generation, from_start, rewritten, record FROM encryption",
+	[SQL_RECORD_ADD] = "INSERT INTO encryption VALUES(?1, ?2, ?3, ?4)",
+	[SQL_VALUE_AFTER] = "SELECT id, key, value FROM history WHERE id > ?1 ORDER BY id LIMIT 1",
+	[SQL_VALUE_SET] = "UPDATE history SET value = ?2 WHERE id = ?1",
 };
 
 static const char schema[] =
@@ -297,6 +302,7 @@ static struct err *open_connection(struct history *h, struct machine *m,
 	TRY(history_checkpoint(h, &durable));
 	TRY(history_measure(&h->sql, &h->db_bytes, &h->db_used));
 	TRY(history_load(&h->sql, m, ret_meta, &h->swept_id, &h->swept_revision));
+	h->keys = m->keys;
 	h->durable_index = durable ? ret_meta->applied_index : 0;
 	return NULL;
 }

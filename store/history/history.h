@@ -74,6 +74,11 @@ int64_t history_db_bytes(const struct history *h, int64_t *ret_used);
  */
 void history_shrink(struct history *h, bool requested);
 bool history_is_shrinking(const struct history *h); /* A client's request is not yet complete. */
+/*
+ * Whether the files hold nothing from before this generation of encryption. If they do, has them rewritten, which
+ * takes twice the database of `free_bytes`. To be repeated until it is true.
+ */
+bool history_rewrite(struct history *h, uint32_t generation, int64_t free_bytes);
 /* Bytes of rows that compaction removed since the last call. */
 int64_t history_swept_bytes(struct history *h);
 
@@ -152,6 +157,11 @@ struct err *history_hash(struct history *h, int64_t *revision, uint64_t *ret_has
 struct err *history_begin_cluster(const char *path, struct blob *conf,
 				  struct history_meta *ret) MUST_CHECK;
 
+/* For such a file: fails unless the vault opens its encryption keys, if it has any. */
+struct err *history_keys_check(const char *path, struct vault *vault) MUST_CHECK;
+/* Makes it independent of the key files in `pki`. */
+struct err *history_keys_embed(const char *path, const char *pki) MUST_CHECK;
+
 /* Job: copies the database to `path`, replacing and syncing it. *ret_meta describes the copy. */
 struct err *history_copy(struct history *h, const char *path, struct history_meta *ret_meta,
 			 int64_t *ret_size) MUST_CHECK;
@@ -167,7 +177,7 @@ struct history_install {
 	struct machine *machine;  /* Empty; owned by the caller, also after an error. */
 	struct history_meta meta; /* Out. */
 	/*
-	 * Errors: the copy is damaged (CORRUPT), the disk is full (NO_SPACE), history_drain was
+	 * Errors: the copy is damaged (CORRUPT), the disk is full (NO_SPACE), a KMS fails (UNAVAILABLE), history_drain was
 	 * called (CANCELED); state.db has not changed then. Not called after on_fatal.
 	 */
 	void (*done)(struct history_install *in, struct err *e);

@@ -104,6 +104,7 @@ static void add_effects(const struct history *h, struct history_batch *b, struct
 		b->bytes += (int64_t)sizeof(struct lease_change);
 	}
 	add_members(b, m);
+	b->keys = m->keys;
 	if (fx->alarms) {
 		b->alarms_changed = true;
 		b->alarm_count = m->alarm_count;

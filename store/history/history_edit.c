@@ -9,6 +9,7 @@
  */
 #include "store/history/history_edit.h"
 
+#include "store/encryption/vault.h"
 #include "store/history/history_sql.h"
 #include "store/raft/raft_conf.h"
 #include "store/wal/wal.h"
@@ -20,6 +21,8 @@ struct history_edit {
 	sqlite3_stmt *newest, *live;
 	struct history_meta meta;
 	struct conf conf;
+	struct vault vault;
+	struct key_state keys;
 };
 
 static struct err *prepare_statement(struct history_edit *h, const char *text, sqlite3_stmt **ret)
@@ -36,6 +39,8 @@ static struct err *open_database(struct history_edit *h, const char *path, int f
 
 	TRY(sql_open(path, NULL, flags, &h->sql));
 	TRY(history_meta_read(&h->sql, &h->meta, &swept_id, &swept_revision));
+	h->sql.vault = h->vault.pki != NULL ? &h->vault : NULL;
+	TRY(history_keys_read(&h->sql, false, &h->keys));
 	if (h->meta.conf != NULL)
 		TRY(conf_decode(blob_bytes(h->meta.conf), &h->conf));
 	TRY(prepare_statement(
@@ -122,17 +127,20 @@ static struct err *hand_over(struct history_edit *h, struct err *e, struct histo
 	return e;
 }
 
-struct err *history_edit_inspect(const char *path, struct history_edit **ret)
+struct err *history_edit_inspect(const char *path, const char *pki, struct history_edit **ret)
 {
 	struct history_edit *h = NEW(struct history_edit);
 
+	h->vault.pki = pki;
 	return hand_over(h, open_database(h, path, SQLITE_OPEN_READONLY), ret);
 }
 
-struct err *history_edit_begin(const char *dir, const char *cluster, struct history_edit **ret)
+struct err *history_edit_begin(const char *dir, const char *cluster, const char *pki,
+			       struct history_edit **ret)
 {
 	struct history_edit *h = NEW(struct history_edit);
 
+	h->vault.pki = pki;
 	return hand_over(h, begin_edit(h, dir, cluster), ret);
 }
 
@@ -146,6 +154,7 @@ void history_edit_free(struct history_edit *h)
 	if (h->disk != NULL)
 		h->disk->ops->free(h->disk);
 	blob_unref(h->meta.conf);
+	vault_deinit(&h->vault);
 	free(h);
 }
 
@@ -168,8 +177,11 @@ struct err *history_edit_get(struct history_edit *h, const char *key, struct are
 	sql_bind_bytes(h->newest, 1, BYTES_STR(key));
 	TRY(sql_step(&h->sql, h->newest, &found));
 	if (found && sqlite3_column_int64(h->newest, 0) > 0) {
-		struct bytes value = sql_column_bytes(h->newest, 1);
+		scoped_buf room = { 0 };
+		struct bytes value;
 
+		TRY(sql_open_value(&h->sql, BYTES_STR(key), sql_column_bytes(h->newest, 1), &room,
+				   &value));
 		*ret = BYTES(arena_dup(a, value.data, value.len), value.len);
 	}
 	sqlite3_reset(h->newest);
@@ -181,6 +193,7 @@ struct err *history_edit_each(struct history_edit *h, history_row_fn *fn, void *
 	sqlite3_reset(h->live);
 	for (;;) {
 		struct history_row row;
+		scoped_buf room = { 0 };
 		bool found;
 
 		TRY(sql_step(&h->sql, h->live, &found));
@@ -192,6 +205,7 @@ struct err *history_edit_each(struct history_edit *h, history_row_fn *fn, void *
 					    .create_revision = sqlite3_column_int64(h->live, 3),
 					    .version = sqlite3_column_int64(h->live, 4),
 					    .lease = sqlite3_column_int64(h->live, 5) };
+		TRY(sql_open_value(&h->sql, row.key, row.value, &room, &row.value));
 		TRY(fn(data, &row));
 	}
 }
@@ -208,7 +222,7 @@ struct err *history_edit_put(struct history_edit *h, const char *key, struct byt
 	sqlite3_bind_int64(stmt, 4, h->meta.revision);
 	sqlite3_bind_int64(stmt, 5, 1);
 	sqlite3_bind_int64(stmt, 6, 0);
-	sql_bind_bytes(stmt, 7, value);
+	sql_bind_value(stmt, 7, h->keys.ring, BYTES_STR(key), value);
 	return sql_run(&h->sql, stmt);
 }
 

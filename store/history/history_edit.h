@@ -2,6 +2,7 @@
 /*
  * The keys of a store's database, for a process that runs no store: `tripod import` and `export`.
  * No call keeps more than one value in memory. All block, and must not be made on a loop's thread.
+ * `pki` is the directory with the keys of an encrypted database.
  */
 #ifndef STORE_HISTORY_HISTORY_EDIT_H
 #define STORE_HISTORY_HISTORY_EDIT_H
@@ -11,12 +12,13 @@
 struct history_edit;
 
 /* Only for reading. If a member uses the database, each call sees what that has committed by then. */
-struct err *history_edit_inspect(const char *path, struct history_edit **ret) MUST_CHECK;
+struct err *history_edit_inspect(const char *path, const char *pki,
+				 struct history_edit **ret) MUST_CHECK;
 /*
  * Locks the data directory of a stopped member and begins a transaction. CONFLICT: the member runs,
  * or is not the only one. PRECONDITION: its log has entries that it has not applied.
  */
-struct err *history_edit_begin(const char *dir, const char *cluster,
+struct err *history_edit_begin(const char *dir, const char *cluster, const char *pki,
 			       struct history_edit **ret) MUST_CHECK;
 /* Discards what was not committed. Accepts NULL. */
 void history_edit_free(struct history_edit *h);

@@ -36,8 +36,8 @@ struct err *history_meta_read(struct sql *s, struct history_meta *ret, uint64_t 
 	if (conf.len > 0)
 		meta.conf = blob_new(conf.data, conf.len);
 	sqlite3_reset(stmt);
-	if (format == HISTORY_FORMAT && meta.revision >= MACHINE_FIRST_REVISION &&
-	    meta.next_id > 0) {
+	if ((format == HISTORY_FORMAT || format == HISTORY_FORMAT_ENCRYPTED) &&
+	    meta.revision >= MACHINE_FIRST_REVISION && meta.next_id > 0) {
 		*ret = meta;
 		return NULL;
 	}
@@ -68,7 +68,7 @@ static struct err *load_row(struct loader *l, sqlite3_stmt *stmt)
 	if (key.len == 0 || sqlite3_column_int64(stmt, 1) > l->meta->revision)
 		return err_new(ERR_CORRUPT, "row %lld of the database is damaged",
 			       (long long)sqlite3_column_int64(stmt, 0));
-	kv = kv_new(key, sql_column_bytes(stmt, 6));
+	TRY(sql_column_kv(l->sql, key, stmt, 6, &kv));
 	kv->mod_revision = sqlite3_column_int64(stmt, 1);
 	kv->create_revision = sqlite3_column_int64(stmt, 3);
 	kv->version = sqlite3_column_int64(stmt, 4);
@@ -156,6 +156,8 @@ static struct err *for_rows(struct loader *l, const char *text,
 
 static struct err *load_all(struct loader *l)
 {
+	l->sql->vault = l->m->vault;
+	TRY(history_keys_read(l->sql, l->m->without_keys, &l->m->keys));
 	TRY(for_rows(l, "SELECT member, data FROM requests ORDER BY member", load_requests));
 	TRY(for_rows(l, "SELECT member, info FROM member ORDER BY member", load_member));
 	TRY(for_rows(l, "SELECT member, type FROM alarm ORDER BY rowid", load_alarm));

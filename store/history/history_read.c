@@ -23,6 +23,7 @@
 static struct err *reader_open(struct history *h, struct sql *s)
 {
 	TRY(sql_open(h->path, h->vfs, SQLITE_OPEN_READWRITE, s));
+	s->vault = h->sql.vault;
 	TRY(sql_exec(s, "PRAGMA cache_size = -512"));
 	return sql_exec(s, "PRAGMA query_only = ON");
 }
@@ -188,7 +189,7 @@ static struct err *row_read(struct sql *s, uint64_t id, struct store_kv **ret)
 	if (!row)
 		return err_new(ERR_CORRUPT, "row %llu of the database is missing",
 			       (unsigned long long)id);
-	kv = kv_new(sql_column_bytes(stmt, 1), sql_column_bytes(stmt, 5));
+	TRY(sql_column_kv(s, sql_column_bytes(stmt, 1), stmt, 5, &kv));
 	kv->mod_revision = sqlite3_column_int64(stmt, 0);
 	kv->create_revision = sqlite3_column_int64(stmt, 2);
 	kv->version = sqlite3_column_int64(stmt, 3);

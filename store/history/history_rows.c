@@ -38,9 +38,10 @@ static struct err *hand_over(struct history_rows *r, struct err *e, struct histo
 
 /* ---- reading ---- */
 
-static struct err *begin_reading(struct history_rows *r, const char *path,
+static struct err *begin_reading(struct history_rows *r, const char *path, struct vault *vault,
 				 struct history_position *ret)
 {
+	struct key_state keys;
 	uint64_t swept_id;
 	int64_t swept_revision;
 
@@ -51,22 +52,24 @@ static struct err *begin_reading(struct history_rows *r, const char *path,
 	r->meta.conf = NULL;
 	*ret = (struct history_position){ r->meta.applied_index, r->meta.applied_term,
 					  r->meta.revision, r->meta.compact_revision };
-	return NULL;
+	r->sql.vault = vault;
+	return history_keys_read(&r->sql, false, &keys);
 }
 
-struct err *history_rows_open(const char *dir, struct history_position *ret_position,
-			      struct history_rows **ret)
+struct err *history_rows_open(const char *dir, struct vault *vault,
+			      struct history_position *ret_position, struct history_rows **ret)
 {
 	scoped_free char *path = mem_printf("%s/state.db", dir);
 	struct history_rows *r = NEW(struct history_rows);
 
-	return hand_over(r, begin_reading(r, path, ret_position), ret);
+	return hand_over(r, begin_reading(r, path, vault, ret_position), ret);
 }
 
 static struct err *step_rows(struct history_rows *r, history_row_fn *fn, void *data)
 {
 	for (;;) {
 		struct history_row row = { 0 };
+		scoped_buf room = { 0 };
 		bool found;
 
 		TRY(sql_step(&r->sql, r->cursor, &found));
@@ -77,7 +80,8 @@ static struct err *step_rows(struct history_rows *r, history_row_fn *fn, void *d
 		row.create_revision = sqlite3_column_int64(r->cursor, 3);
 		row.version = sqlite3_column_int64(r->cursor, 4);
 		row.lease = sqlite3_column_int64(r->cursor, 5);
-		row.value = sql_column_bytes(r->cursor, 6);
+		TRY(sql_open_value(&r->sql, row.key, sql_column_bytes(r->cursor, 6), &room,
+				   &row.value));
 		if (row.lease != 0)
 			row.lease_ttl_s = sqlite3_column_int64(r->cursor, 7);
 		TRY(fn(data, &row));
@@ -141,8 +145,11 @@ struct err *history_rows_previous(struct history_rows *r, struct buf *out)
 	sqlite3_bind_int64(stmt, 1, id);
 	TRY(sql_step(&r->sql, stmt, &found));
 	if (found) {
-		struct bytes value = sql_column_bytes(stmt, 5);
+		scoped_buf room = { 0 };
+		struct bytes value;
 
+		TRY(sql_open_value(&r->sql, sql_column_bytes(stmt, 1), sql_column_bytes(stmt, 5),
+				   &room, &value));
 		buf_add(out, value.data, value.len);
 	}
 	sqlite3_reset(stmt);

@@ -20,8 +20,10 @@ struct history_position {
 };
 
 struct history_rows;
+struct vault; /* Decrypts values; NULL: an encrypted database is refused. */
 /* One consistent state of the database in `dir`, whose store may run. Its WAL grows until the free. */
-struct err *history_rows_open(const char *dir, struct history_position *ret_position,
+struct err *history_rows_open(const char *dir, struct vault *vault,
+			      struct history_position *ret_position,
 			      struct history_rows **ret) MUST_CHECK;
 void history_rows_free(struct history_rows *r);
 

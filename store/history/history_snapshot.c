@@ -218,14 +218,15 @@ static struct err *copy_table(struct history *h, struct sql *from, const char *s
 
 /* The part of a copy that a state without keys has, in one transaction. */
 static struct err *copy_members(struct history *h, struct sql *from,
-				const struct history_meta *meta)
+				const struct history_install *in)
 {
 	TRY(sql_run_id(&h->sql, SQL_BEGIN_WRITE));
 	TRY(sql_exec(&h->sql, "DELETE FROM requests; DELETE FROM member; DELETE FROM alarm"));
 	TRY(copy_table(h, from, "SELECT member, data FROM requests", SQL_REQUESTS_SET));
 	TRY(copy_table(h, from, "SELECT member, info FROM member", SQL_MEMBER_SET));
 	TRY(copy_table(h, from, "SELECT member, type FROM alarm ORDER BY rowid", SQL_ALARM_ADD));
-	TRY(history_write_meta(&h->sql, meta));
+	TRY(history_keys_write(&h->sql, &in->machine->keys));
+	TRY(history_write_meta(&h->sql, &in->meta));
 	return sql_run_id(&h->sql, SQL_COMMIT);
 }
 
@@ -241,7 +242,7 @@ static struct err *replace_content(struct history *h, struct sql *from, struct h
 	}
 	TRY(sql_exec(&h->sql, "PRAGMA synchronous = FULL"));
 	if (in->machine->without_keys) {
-		struct err *e = copy_members(h, from, &in->meta);
+		struct err *e = copy_members(h, from, in);
 
 		if (e != NULL)
 			return history_rollback(&h->sql, e);
@@ -249,6 +250,9 @@ static struct err *replace_content(struct history *h, struct sql *from, struct h
 		TRY(copy_all(from, h->sql.db, &in->canceled));
 	}
 	in->replaced = true;
+	h->keys = in->machine->keys;
+	h->rewrite = (struct history_rewrite){ 0 };
+	__atomic_store_n(&h->rewritten, 0, __ATOMIC_RELAXED);
 	TRY(history_timeline_upgrade(h));
 	TRY(sql_exec(&h->sql, "PRAGMA synchronous = NORMAL"));
 	TRY(history_checkpoint(h, &durable));
@@ -303,8 +307,8 @@ static void drop_pending(struct history *h)
 
 static bool is_harmless(const struct history_install *in, const struct err *e)
 {
-	return !in->replaced &&
-	       (e->code == ERR_CORRUPT || e->code == ERR_NO_SPACE || e->code == ERR_CANCELED);
+	return !in->replaced && (e->code == ERR_CORRUPT || e->code == ERR_NO_SPACE ||
+				 e->code == ERR_CANCELED || e->code == ERR_UNAVAILABLE);
 }
 
 void history_install_end(struct history *h, struct history_install *in, struct err *e)

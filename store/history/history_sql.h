@@ -23,10 +23,11 @@ struct history_pace {
 	const char *set_cache; /* SQL. */
 };
 extern const struct history_pace history_pace_quiet, history_pace_busy;
-#define HISTORY_BUSY_ROWS_PER_S 400
-#define HISTORY_LOCKED_MS       5000 /* How long a connection waits for a lock of another one. */
-#define HISTORY_FORMAT          1
-#define READERS_MAX             2
+#define HISTORY_BUSY_ROWS_PER_S  400
+#define HISTORY_LOCKED_MS        5000 /* How long a connection waits for a lock of another one. */
+#define HISTORY_FORMAT           1
+#define HISTORY_FORMAT_ENCRYPTED 3
+#define READERS_MAX              2
 
 /* A value of the per-member tables: data NULL = delete the row. */
 struct member_row {
@@ -52,12 +53,21 @@ struct history_batch {
 	struct alarm alarms[ALARMS_MAX];
 	size_t alarm_count;
 	bool alarms_changed;
+	struct key_state keys;
 	struct history_meta meta;
 	int64_t bytes;
 };
 
 /* Whether free pages are to be returned to the file system, and on whose request. */
 enum shrink_mode { SHRINK_NOT, SHRINK_DUE, SHRINK_REQUESTED };
+
+/* See history_rewrite.c. */
+struct history_rewrite {
+	uint32_t generation;
+	enum { REWRITE_ROWS, REWRITE_TIMELINE, REWRITE_PAGES, REWRITE_WAL } step;
+	int64_t id; /* The last one of this step that is done. */
+};
+enum rewrite_outcome { REWRITE_WAITS, REWRITE_GOES_ON, REWRITE_FAILED };
 
 /* The writer's job. Outlives the history if its done() has not run when that closes. */
 struct write_job {
@@ -69,6 +79,8 @@ struct write_job {
 	bool durable;                    /* In: commit durably. */
 	bool durable_done;               /* Out: everything committed so far is durable. */
 	enum shrink_mode shrink;
+	bool rewrite;
+	enum rewrite_outcome rewritten; /* Out. */
 	const struct history_pace *pace;
 	struct err *err;
 	bool committed; /* Out: the batch was committed. */
@@ -115,17 +127,23 @@ enum sql_id {
 	SQL_TIMELINE_ADD,
 	SQL_TIMELINE_CHUNK,
 	SQL_TIMELINE_TRIM,
-	SQL_TIMELINE_CUT,
+	SQL_TIMELINE_SET,
 	SQL_TIMELINE_LIVE_KEYS,
 	SQL_TIMELINE_LIVE_VALUE,
 	SQL_TIMELINE_OLD_MARK,
 	SQL_TIMELINE_OLD_SPAN,
 	SQL_TIMELINE_OLD_ROWS,
 	SQL_TIMELINE_OLD_TRIM,
+	SQL_RECORD_TABLE,
+	SQL_RECORD,
+	SQL_RECORD_ADD,
+	SQL_VALUE_AFTER,
+	SQL_VALUE_SET,
 	SQL_COUNT,
 };
 struct sql {
 	sqlite3 *db;
+	struct vault *vault; /* Set by who reads values. */
 	sqlite3_stmt *stmts[SQL_COUNT];
 };
 
@@ -146,6 +164,9 @@ struct history {
 	uint64_t swept_id;
 	int64_t floor;              /* compact_revision as committed. */
 	struct timeline_mark *mark; /* As committed; NULL = not read yet. */
+	struct key_state keys;      /* As committed, or of the open transaction. */
+	struct history_rewrite rewrite;
+	uint32_t rewritten; /* The generation for which that is complete. Atomic. */
 
 	/* Owned by the loop: */
 	const struct history_pace *pace;
@@ -160,6 +181,8 @@ struct history {
 	uint64_t added_index;    /* Of the newest batch: */
 	uint64_t durable_target; /* > durable_index: a durable commit is requested. */
 	bool sweep_wanted;
+	bool rewrite_wanted;
+	uint64_t rewrite_after_ms;
 	enum shrink_mode shrink;
 	/* The database does not support it: not tried again without a request. */
 	bool shrink_in_vain;
@@ -207,6 +230,25 @@ struct err *history_meta_read(struct sql *s, struct history_meta *ret, uint64_t 
 struct err *history_load(struct sql *s, struct machine *m, struct history_meta *ret,
 			 uint64_t *ret_swept_id, int64_t *ret_swept_revision) MUST_CHECK;
 
+/* ---- history_keys.c: every value passes one of the first three ---- */
+
+/* As keyring_open. */
+struct err *sql_open_value(struct sql *s, struct bytes context, struct bytes stored,
+			   struct buf *room, struct bytes *ret) MUST_CHECK;
+/* With the value of column i, as kv_new. */
+struct err *sql_column_kv(struct sql *s, struct bytes key, sqlite3_stmt *stmt, int i,
+			  struct store_kv **ret) MUST_CHECK;
+void sql_bind_value(sqlite3_stmt *stmt, int i, const struct keyring *ring, struct bytes key,
+		    struct bytes value);
+/* Has the connection's vault open them, as vault_open. */
+struct err *history_keys_read(struct sql *s, bool without_keys, struct key_state *ret) MUST_CHECK;
+struct err *history_keys_write(struct sql *s, const struct key_state *keys) MUST_CHECK;
+
+/* ---- history_rewrite.c ---- */
+
+enum rewrite_outcome history_rewrite_slice(struct history *h);              /* Under the lock. */
+void history_rewrite_next(struct history *h, enum rewrite_outcome outcome); /* On the loop. */
+
 /* ---- history_write.c ---- */
 
 void history_batch_free(struct history_batch *b);
@@ -223,6 +265,7 @@ struct err *history_measure(struct sql *s, int64_t *ret_bytes, int64_t *ret_used
 struct err *history_redo_log(const char *path, const char *vfs_name) MUST_CHECK;
 /* Rolls back the transaction if it is still open, and returns e. */
 struct err *history_rollback(struct sql *s, struct err *e) MUST_CHECK;
+bool history_restart_log(struct history *h); /* Under the lock. True: SQLite's WAL is empty. */
 void history_kick(struct history *h);
 void history_timer(struct loop_timer *t);
 void history_drain_check(struct history *h); /* On the loop. */
@@ -269,6 +312,11 @@ static inline bool history_timeline_keeps(const struct history *h, const struct 
 }
 /* Inside the batch's transaction, before its meta row is written. */
 struct err *history_timeline_write(struct history *h, const struct history_batch *b) MUST_CHECK;
+/*
+ * Inside a transaction: brings the chunk after *id (0: the first) to the present generation of encryption, and adds
+ * its size to *bytes. Sets *id to that chunk, or to 0 at the end.
+ */
+struct err *history_timeline_rewrite(struct history *h, int64_t *id, size_t *bytes) MUST_CHECK;
 
 /* ---- history_shrink.c ---- */
 

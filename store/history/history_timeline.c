@@ -11,13 +11,19 @@
  * A statement or a page costs about 3 % of a write. So the newest changes collect in the mark, whose
  * page each transaction writes anyway, and which has a fixed size, so that SQLite overwrites it in
  * place. For the same reason, changes expire many at a time.
+ *
+ * Ids are offsets, so a value cannot grow by encryption. A chunk is encrypted as a whole if one of its values
+ * must be, and such a value never stays in the mark.
  */
 #include <endian.h>
 
 #include "base/log.h"
+#include "store/encryption/keyring.h"
 #include "store/history/history_sql.h"
 
 #define LOG_COMPONENT "store"
+
+#define CHUNK_CONTEXT BYTES_STR("a chunk of the timeline")
 
 #define CHUNK_BYTES 32768 /* The change that exceeds it is the last. */
 /* A transaction removes at most so much more than it adds. */
@@ -125,7 +131,9 @@ static struct err *load_or_begin(struct history *h, int64_t now_ms)
 struct err *history_timeline_seek(struct sql *s, const struct timeline_mark *m, int64_t id,
 				  struct timeline_chunk *c)
 {
+	scoped_buf room = { 0 };
 	struct err *e = NULL;
+	struct bytes changes;
 	sqlite3_stmt *stmt;
 	bool row;
 
@@ -137,24 +145,57 @@ struct err *history_timeline_seek(struct sql *s, const struct timeline_mark *m, 
 	sqlite3_bind_int64(stmt, 1, id);
 	TRY(sql_step(s, stmt, &row));
 	if (row)
-		e = timeline_chunk_decode(c, sql_column_bytes(stmt, 1),
-					  sqlite3_column_int64(stmt, 0));
+		e = sql_open_value(s, CHUNK_CONTEXT, sql_column_bytes(stmt, 1), &room, &changes);
+	if (row && e == NULL)
+		e = timeline_chunk_decode(c, changes, sqlite3_column_int64(stmt, 0));
 	sqlite3_reset(stmt);
 	if (e == NULL && (!row || c->after_id >= id || c->last_id > m->bounds.chunked_id))
 		return err_new(ERR_CORRUPT, "the timeline has a gap");
 	return e;
 }
 
-/* `changes` begins with the tail. */
-static struct err *add_chunk(struct history *h, struct bytes changes)
+static bool is_secret(const struct history *h, const struct timeline_chunk *c)
 {
-	struct timeline_bounds *b = &h->mark->bounds;
+	for (const struct timeline_entry *e = c->entries; e < c->entries + c->count; e++) {
+		if (e->old_value.len > 0 && keyring_covers(h->keys.ring, e->change.key))
+			return true;
+	}
+	return false;
+}
+
+static struct err *write_chunk(struct history *h, enum sql_id how, int64_t id, struct bytes changes,
+			       bool secret)
+{
+	scoped_buf room = { 0 };
 	sqlite3_stmt *stmt;
 
-	TRY(sql_get(&h->sql, SQL_TIMELINE_ADD, &stmt));
-	sqlite3_bind_int64(stmt, 1, b->chunked_id + (int64_t)changes.len);
-	sql_bind_bytes(stmt, 2, changes);
-	TRY(sql_run(&h->sql, stmt));
+	TRY(sql_get(&h->sql, how, &stmt));
+	sqlite3_bind_int64(stmt, 1, id);
+	sql_bind_bytes(stmt, 2,
+		       secret ? keyring_seal(h->keys.ring, CHUNK_CONTEXT, changes, &room)
+			      : changes);
+	return sql_run(&h->sql, stmt);
+}
+
+/* Writes the part of a chunk that has not expired. */
+static struct err *replace_chunk(struct history *h, const struct timeline_chunk *c)
+{
+	int64_t kept = c->last_id - max(c->after_id, h->mark->bounds.removed_id);
+
+	if (kept <= 0)
+		return NULL;
+	return write_chunk(h, SQL_TIMELINE_SET, c->last_id,
+			   BYTES(c->bytes.data + c->bytes.len - kept, (size_t)kept),
+			   is_secret(h, c));
+}
+
+/* `changes` begins with the tail. */
+static struct err *add_chunk(struct history *h, struct bytes changes, bool secret)
+{
+	struct timeline_bounds *b = &h->mark->bounds;
+
+	TRY(write_chunk(h, SQL_TIMELINE_ADD, b->chunked_id + (int64_t)changes.len, changes,
+			secret));
 	memset(h->mark->tail, 0, get_tail(h->mark).len); /* It may have a Secret. */
 	b->chunked_id += (int64_t)changes.len;
 	b->last_id = b->chunked_id;
@@ -189,6 +230,7 @@ static struct err *add_changes(struct history *h, const struct history_batch *b)
 	struct timeline_mark *m = h->mark;
 	scoped_buf changes = { 0 };
 	size_t next = 0;
+	bool secret = false;
 
 	for (size_t i = 0; i < b->row_count; i++) {
 		const struct change *c = &b->rows[i];
@@ -206,13 +248,15 @@ static struct err *add_changes(struct history *h, const struct history_batch *b)
 			buf_add(&changes, m->tail, get_tail(m).len);
 		}
 		encode_change(c, origin, b->applied_ms, &changes);
+		secret |= c->prev != NULL && keyring_covers(h->keys.ring, store_kv_key(c->kv));
 		if (changes.len > CHUNK_BYTES) {
-			TRY(add_chunk(h, buf_bytes(&changes)));
+			TRY(add_chunk(h, buf_bytes(&changes), secret));
+			secret = false;
 			buf_reset(&changes);
 		}
 	}
-	if (changes.len > sizeof(m->tail))
-		return add_chunk(h, buf_bytes(&changes));
+	if (changes.len > sizeof(m->tail) || secret)
+		return add_chunk(h, buf_bytes(&changes), secret);
 	if (changes.len > 0) {
 		memcpy(m->tail, changes.data, changes.len);
 		m->bounds.last_id = m->bounds.chunked_id + (int64_t)changes.len;
@@ -262,22 +306,16 @@ static struct err *pass_expired(struct history *h, int64_t now_ms, int64_t bytes
 static struct err *trim_oldest(struct history *h, int64_t now_ms, int64_t bytes_min)
 {
 	struct timeline_bounds *b = &h->mark->bounds;
-	struct timeline_chunk c = { 0 };
-	struct err *e = pass_expired(h, now_ms, bytes_min, &c);
-	int64_t partial_id = c.last_id;
+	scoped_timeline_chunk c = { 0 };
 	sqlite3_stmt *stmt;
 
-	timeline_chunk_deinit(&c);
-	TRY(e);
+	TRY(pass_expired(h, now_ms, bytes_min, &c));
 	if (b->removed_id > b->chunked_id)
-		TRY(add_chunk(h, get_tail(h->mark)));
+		TRY(add_chunk(h, get_tail(h->mark), false));
 	TRY(sql_get(&h->sql, SQL_TIMELINE_TRIM, &stmt));
 	sqlite3_bind_int64(stmt, 1, b->removed_id);
 	TRY(sql_run(&h->sql, stmt));
-	TRY(sql_get(&h->sql, SQL_TIMELINE_CUT, &stmt));
-	sqlite3_bind_int64(stmt, 1, b->removed_id);
-	sqlite3_bind_int64(stmt, 2, partial_id);
-	return sql_run(&h->sql, stmt);
+	return replace_chunk(h, &c);
 }
 
 struct err *history_timeline_write(struct history *h, const struct history_batch *b)
@@ -312,6 +350,46 @@ void history_timeline_suspend(struct history *h, bool suspended)
 
 	if (suspended && !was && h->config.timeline.age_ms > 0)
 		log_warn("disk space is short, dropping the history of changes");
+}
+
+/* ---- a new generation of encryption ---- */
+
+/* Makes the tail a chunk. Drops what is left of a timeline that is incomplete; there is no mark then. */
+static struct err *flush_tail(struct history *h)
+{
+	struct history_meta meta;
+	int64_t revision, swept_revision;
+	uint64_t swept_id;
+
+	history_timeline_forget(h);
+	h->mark = NEW(struct timeline_mark);
+	TRY(history_timeline_mark(&h->sql, h->mark, &revision));
+	if (revision == 0) {
+		TRY(remove_timeline(h));
+		return sql_exec(&h->sql, drop_tables);
+	}
+	if (get_tail(h->mark).len == 0)
+		return NULL;
+	TRY(add_chunk(h, get_tail(h->mark), false));
+	TRY(history_meta_read(&h->sql, &meta, &swept_id, &swept_revision));
+	blob_unref(meta.conf);
+	return write_mark(h, &meta);
+}
+
+struct err *history_timeline_rewrite(struct history *h, int64_t *id, size_t *bytes)
+{
+	scoped_timeline_chunk c = { 0 };
+
+	if (*id == 0 || h->mark == NULL)
+		TRY(flush_tail(h));
+	if (h->mark == NULL || max(*id, h->mark->bounds.removed_id) >= h->mark->bounds.chunked_id) {
+		*id = 0;
+		return NULL;
+	}
+	TRY(history_timeline_seek(&h->sql, h->mark, max(*id, h->mark->bounds.removed_id) + 1, &c));
+	*id = c.last_id;
+	*bytes += c.bytes.len;
+	return replace_chunk(h, &c);
 }
 
 /* ---- the earlier layout: a row for each change, timeline_span, and the mark in row 2 ---- */
@@ -352,7 +430,7 @@ static struct err *convert_oldest_rows(struct history *h, bool *ret_more)
 	if (changes.len == 0)
 		return NULL;
 	TRY(sql_run(&h->sql, trim));
-	return add_chunk(h, buf_bytes(&changes));
+	return add_chunk(h, buf_bytes(&changes), false);
 }
 
 /* Leaves oldest_ms 0, so that the next write looks for expired changes. */

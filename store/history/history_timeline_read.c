@@ -118,7 +118,7 @@ static struct err *read_live_value(struct timeline *t, struct bytes key, struct 
 	TRY(sql_step(&t->sql, stmt, &row));
 	if (!row)
 		return NULL;
-	*ret = kv_new(key, sql_column_bytes(stmt, 1));
+	TRY(sql_column_kv(&t->sql, key, stmt, 1, ret));
 	(*ret)->mod_revision = sqlite3_column_int64(stmt, 0);
 	sqlite3_reset(stmt);
 	return NULL;
@@ -295,6 +295,7 @@ struct err *history_timeline_read(struct history *h, struct store_timeline_read 
 	struct err *e;
 
 	TRY(sql_open(h->path, h->vfs, SQLITE_OPEN_READWRITE, &t.sql));
+	t.sql.vault = h->sql.vault;
 	e = begin_view(&t);
 	if (e == NULL)
 		e = r->work(r, &t);

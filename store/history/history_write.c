@@ -49,7 +49,7 @@ static struct err *write_rows(struct sql *s, const struct history_batch *b)
 		sqlite3_bind_int64(stmt, 4, kv->create_revision);
 		sqlite3_bind_int64(stmt, 5, kv->version);
 		sqlite3_bind_int64(stmt, 6, kv->lease);
-		sql_bind_bytes(stmt, 7, store_kv_value(kv));
+		sql_bind_value(stmt, 7, b->keys.ring, store_kv_key(kv), store_kv_value(kv));
 		TRY(sql_run(s, stmt));
 	}
 	for (size_t i = 0; i < b->lease_count; i++) {
@@ -122,6 +122,9 @@ static struct err *write_all(struct history *h, const struct history_batch *b)
 	struct sql *s = &h->sql;
 
 	TRY(sql_run_id(s, SQL_BEGIN_WRITE));
+	if (b->keys.generation != h->keys.generation)
+		TRY(history_keys_write(s, &b->keys));
+	h->keys = b->keys;
 	TRY(history_timeline_write(h, b));
 	TRY(write_rows(s, b));
 	TRY(write_members(s, b));
@@ -139,14 +142,17 @@ struct err *history_rollback(struct sql *s, struct err *e)
 
 struct err *history_write(struct history *h, struct history_batch *b, bool durable)
 {
+	const struct key_state committed = h->keys;
 	uint64_t from = system_monotonic_us();
 	struct err *e;
 
 	if (durable)
 		TRY(sql_exec(&h->sql, "PRAGMA synchronous = FULL"));
 	e = history_rollback(&h->sql, write_all(h, b));
-	if (e != NULL)
+	if (e != NULL) {
 		history_timeline_forget(h);
+		h->keys = committed;
+	}
 	if (durable && e == NULL)
 		e = sql_exec(&h->sql, "PRAGMA synchronous = NORMAL");
 	metric_observe_us(&commit_seconds, system_monotonic_us() - from);
@@ -203,13 +209,16 @@ struct err *history_measure(struct sql *s, int64_t *ret_bytes, int64_t *ret_used
  * restarts it. That is not possible while a snapshot is read, and the next job tries again: waiting
  * would stop the writer, with the history's lock held.
  */
-static void restart_log(struct history *h)
+bool history_restart_log(struct history *h)
 {
+	int rc;
+
 	sqlite3_busy_timeout(h->sql.db, 0);
-	if (sqlite3_wal_checkpoint_v2(h->sql.db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) ==
-	    SQLITE_OK)
+	rc = sqlite3_wal_checkpoint_v2(h->sql.db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL);
+	if (rc == SQLITE_OK)
 		h->wal_pages = 0;
 	sqlite3_busy_timeout(h->sql.db, HISTORY_LOCKED_MS);
+	return rc == SQLITE_OK;
 }
 
 static struct err *run_job(struct history *h, struct write_job *job)
@@ -233,6 +242,8 @@ static struct err *run_job(struct history *h, struct write_job *job)
 	job->swept = h->swept_revision >= h->floor;
 	if (job->shrink != SHRINK_NOT && job->swept)
 		TRY(history_shrink_slice(h, job->shrink, &job->shrunk));
+	if (job->rewrite)
+		job->rewritten = history_rewrite_slice(h);
 	if (h->wal_pages >= h->checkpoint_at || (job->batch == NULL && job->durable))
 		TRY(history_checkpoint(h, &synced));
 	job->durable_done |= synced;
@@ -251,7 +262,7 @@ static void write_work(struct loop_job *lj)
 	if (!__atomic_load_n(&job->canceled, __ATOMIC_ACQUIRE))
 		job->err = run_job(h, job);
 	if (job->err != NULL && job->err->code == ERR_NO_SPACE)
-		restart_log(h);
+		history_restart_log(h);
 	pthread_mutex_unlock(&h->lock);
 }
 
@@ -341,6 +352,8 @@ static void write_done(struct loop_job *lj)
 	}
 	h->swept_bytes += out.swept_bytes;
 	h->sweep_wanted = !out.swept;
+	if (out.rewrite)
+		history_rewrite_next(h, out.rewritten);
 	if (out.committed)
 		batch_committed(h, out.batch);
 	if (out.durable_done) {
@@ -382,6 +395,7 @@ static void submit_job(struct history *h, struct history_batch *batch)
 	job->batch = batch;
 	job->durable = durable_wanted(h);
 	job->shrink = h->shrink;
+	job->rewrite = h->rewrite_wanted && h->drained == NULL;
 	job->pace = h->pace;
 	start_job(h, job);
 }
@@ -435,7 +449,8 @@ void history_kick(struct history *h)
 		return;
 	}
 	if (h->pending == NULL) {
-		if (h->sweep_wanted || durable_wanted(h) || h->shrink != SHRINK_NOT)
+		if (h->sweep_wanted || h->rewrite_wanted || durable_wanted(h) ||
+		    h->shrink != SHRINK_NOT)
 			submit_job(h, NULL);
 		else if (h->pace != &history_pace_quiet && !loop_timer_active(&h->timer))
 			loop_timer_start(&h->timer, h->pace->delay_ms);

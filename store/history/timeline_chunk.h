@@ -29,5 +29,6 @@ struct timeline_chunk {
 struct err *timeline_chunk_decode(struct timeline_chunk *c, struct bytes from,
 				  int64_t last_id) MUST_CHECK;
 void timeline_chunk_deinit(struct timeline_chunk *c);
+#define scoped_timeline_chunk __attribute__((cleanup(timeline_chunk_deinit))) struct timeline_chunk
 
 #endif

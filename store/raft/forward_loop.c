@@ -197,6 +197,9 @@ void forward_after_apply(struct store *s)
 
 	if (first != NULL && container_of(first, struct pending, link)->index <= s->applied)
 		find_overwritten(s);
+	if (s->encryption.held)
+		raft_loop_turn(s);
+	s->encryption.held = false;
 }
 
 void forward_result(void *data, uint64_t sequence, const struct store_result *result)
@@ -272,6 +275,14 @@ static bool batch_take(struct batch *b, size_t bytes_max)
 	return true;
 }
 
+static void set_body(struct store *s, struct piece *piece, struct bytes plain)
+{
+	struct bytes body = encryption_seal_command(s, plain);
+
+	piece->body = body.data;
+	piece->body_len = body.len;
+}
+
 /* Adds waiting commands to b; false if it is full. */
 static bool gather_own(struct store *s, struct batch *b, size_t bytes_max)
 {
@@ -287,8 +298,7 @@ static bool gather_own(struct store *s, struct batch *b, size_t bytes_max)
 			p->sequence = forward_window_add(&s->forward.window, p);
 		piece = batch_next(b);
 		pack_id(s, p, piece);
-		piece->body = p->body;
-		piece->body_len = p->body_len;
+		set_body(s, piece, BYTES(p->body, p->body_len));
 		if (!batch_take(b, bytes_max))
 			return false;
 		list_remove(l);
@@ -326,8 +336,7 @@ static bool gather_foreign(struct store *s, struct batch *b, size_t bytes_max)
 		}
 		piece = batch_next(b);
 		piece->id_len = 0;
-		piece->body = p->data;
-		piece->body_len = p->len;
+		set_body(s, piece, BYTES(p->data, p->len));
 		if (!batch_take(b, bytes_max))
 			return false;
 		list_remove(l);
@@ -418,7 +427,8 @@ static void propose_all(struct store *s)
 		return;
 	if (disk_is_full(s))
 		refuse_all_for_space(s);
-	if (should_wait(s))
+	s->encryption.held = encryption_holds_writes(s);
+	if (s->encryption.held || should_wait(s))
 		return;
 	if (!wal_fits(s->wal, bytes_max, 1)) {
 		wal_space_check(s->wal);
@@ -427,7 +437,7 @@ static void propose_all(struct store *s)
 	arena_reset(&s->scratch);
 	list_init(&b.own);
 	list_init(&b.foreign);
-	propose_one(s, &b, bytes_max);
+	propose_one(s, &b, encryption_begin(s) ? 0 : bytes_max);
 	free(b.pieces);
 }
 
@@ -549,6 +559,8 @@ void forward_turn(struct store *s)
 	if (leader == NULL || list_empty(&s->forward.queue) ||
 	    loop_now_ms(s->loop) < s->forward.hold_ms)
 		return;
+	if (leader->witness && s->publication.status.key_generation != 0)
+		return; /* It would refuse the commands, and must not see them. */
 	while (forward_batch(s, leader))
 		;
 }

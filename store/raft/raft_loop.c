@@ -525,13 +525,32 @@ static void move_marker(struct store *s, const struct raft_marker *m)
 		witness_log_removed(s);
 }
 
+/* The last durable entry of the state. False: the marker cannot move there. */
+static bool find_marker(struct store *s, struct raft_marker *ret)
+{
+	const struct state_meta *meta = state_meta(s->state);
+	uint64_t durable = min(state_durable_index(s->state), s->applied);
+
+	durable = min(durable, raft_core_last_stored(s->core));
+	durable = min(durable, raft_snapshot_needed(s));
+	if (durable < 2 || durable <= raft_core_marker(s->core) || durable < meta->conf_index ||
+	    wal_term(s->wal, durable) == 0 || durable < raft_core_first(s->core))
+		return false;
+	*ret = (struct raft_marker){
+		.index = durable,
+		.term = wal_term(s->wal, durable),
+		.conf_index = meta->conf_index,
+		.conf = blob_bytes(meta->conf),
+	};
+	return true;
+}
+
 /*
  * Moves the marker to the last durable entry of the state and removes the log before it, except for
  * a tail from which members that were briefly away can catch up without a snapshot.
  */
 void raft_loop_compact(struct store *s)
 {
-	const struct state_meta *meta = state_meta(s->state);
 	uint64_t marker = s->core != NULL ? raft_core_marker(s->core) : 0;
 	uint64_t due = max(marker, wal_first(s->wal));
 	uint64_t entries = COMPACT_ENTRIES;
@@ -551,18 +570,23 @@ void raft_loop_compact(struct store *s)
 		s->raft.durable_requested_ms = loop_now_ms(s->loop);
 		state_make_durable(s->state); /* on_history calls again. */
 	}
-	durable = min(durable, raft_core_last_stored(s->core));
-	durable = min(durable, raft_snapshot_needed(s));
-	if (durable < 2 || durable <= marker || durable < meta->conf_index ||
-	    wal_term(s->wal, durable) == 0 || durable < raft_core_first(s->core))
+	if (find_marker(s, &m))
+		move_marker(s, &m);
+}
+
+void raft_loop_compact_before(struct store *s, uint64_t first)
+{
+	struct raft_marker m;
+	struct raft_fx fx;
+
+	if (!find_marker(s, &m) || m.index < first) {
+		state_make_durable(s->state);
 		return;
-	m = (struct raft_marker){
-		.index = durable,
-		.term = wal_term(s->wal, durable),
-		.conf_index = meta->conf_index,
-		.conf = blob_bytes(meta->conf),
-	};
-	move_marker(s, &m);
+	}
+	first = max(first, raft_core_first(s->core));
+	if (raft_loop_handle(
+		    s, raft_core_compact(s->core, &m, (uint32_t)(m.index - first + 1), &fx), &fx))
+		wal_remove_prefix(s->wal, raft_core_first(s->core));
 }
 
 /* ---- end of the loop iteration ---- */

@@ -253,7 +253,8 @@ static void recycle_segments(struct wal *w)
 		op->index = s->number;
 		op->spare.file = s->file;
 		op->segment = s; /* Records queued before this operation still point to it. */
-		if (w->spare_count + w->spares_coming < WAL_SPARES && !w->sizes_differ) {
+		if (w->spare_count + w->spares_coming < WAL_SPARES && !w->sizes_differ &&
+		    s->number >= w->erase_before) {
 			op->kind = WAL_OP_RECYCLE;
 			op->spare.id = w->spare_next_id++;
 			snprintf(op->spare.name, sizeof(op->spare.name), "spare-%u", op->spare.id);
@@ -395,6 +396,31 @@ void wal_remove_prefix(struct wal *w, uint64_t first)
 	}
 	wal_slots_remove_prefix(w, first);
 	recycle_segments(w);
+}
+
+bool wal_erase_begin(struct wal *w)
+{
+	w->erase_before = UINT64_MAX;
+	if (!wal_spares_zero(w))
+		return false;
+	w->erase_before = w->segment_base + w->segment_count;
+	w->limit = w->offset; /* The next record begins a segment. */
+	return true;
+}
+
+static bool deletes_segment(const struct wal_batch *b)
+{
+	for (size_t i = 0; i < b->count; i++) {
+		if (b->ops[i].kind == WAL_OP_UNLINK)
+			return true;
+	}
+	return false;
+}
+
+bool wal_erase_end(struct wal *w)
+{
+	return w->segment_base >= w->erase_before && !deletes_segment(&w->collecting) &&
+	       !deletes_segment(&w->writing);
 }
 
 uint64_t wal_bytes(const struct wal *w, uint64_t from)

@@ -88,6 +88,12 @@ void wal_release(struct wal *w, uint64_t index);
 void wal_cache_decay(struct wal *w);
 /* Entries before `first` are no longer needed: their segments are recycled. */
 void wal_remove_prefix(struct wal *w, uint64_t first);
+/*
+ * Gets rid of all bytes written so far, which recycling would keep. Each is called until it is true. After the
+ * first, entries go to files that were zeroed. The second tells that wal_remove_prefix has deleted the others.
+ */
+bool wal_erase_begin(struct wal *w);
+bool wal_erase_end(struct wal *w);
 /* Approximate bytes on disk from this entry to the end. */
 uint64_t wal_bytes(const struct wal *w, uint64_t from);
 

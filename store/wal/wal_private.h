@@ -22,6 +22,7 @@ struct wal_segment {
 struct wal_spare {
 	struct disk_file *file;
 	uint32_t id;
+	bool zeroed; /* By this process. */
 	char name[32];
 };
 
@@ -84,6 +85,7 @@ struct wal {
 	bool sizes_differ; /* The segment size has changed: old files are not reused. */
 	/* While the log is empty: segments before this one are not needed. */
 	uint64_t empty_segment;
+	uint64_t erase_before; /* Segments before this one are deleted instead of recycled. */
 
 	struct wal_spare spares[WAL_SPARES];
 	size_t spare_count;
@@ -131,6 +133,7 @@ void wal_batch_deinit(struct wal_batch *b);
 void wal_batch_finish(struct wal *w, struct wal_batch *b);
 struct wal_op *wal_op_add(struct wal *w);
 void wal_fill_start(struct wal *w);
+bool wal_spares_zero(struct wal *w); /* Begins to zero one that was used. True: all are zeroed. */
 struct err *wal_spare_make(struct wal *w, struct wal_spare *ret); /* At once; blocks. */
 void wal_spare_add(struct wal *w, const struct wal_spare *spare);
 

@@ -357,6 +357,7 @@ static void fill_done(struct loop_job *job)
 		wal_fail(w, err_wrap(e, "cannot prepare a segment of the log"));
 		return;
 	} else if (w->fill_done >= w->segment_bytes) {
+		w->fill_spare.zeroed = true;
 		wal_spare_add(w, &w->fill_spare);
 		w->fill_spare = (struct wal_spare){ 0 };
 	}
@@ -379,4 +380,22 @@ void wal_fill_start(struct wal *w)
 	}
 	w->filling = true;
 	worker_submit(w->worker, &w->fill_job, fill_work, fill_done);
+}
+
+bool wal_spares_zero(struct wal *w)
+{
+	wal_fill_start(w);
+	if (w->spare_count < WAL_SPARES)
+		return false;
+	for (size_t i = 0; i < WAL_SPARES; i++) {
+		if (w->spares[i].zeroed)
+			continue;
+		w->fill_spare = w->spares[i];
+		w->spares[i] = w->spares[--w->spare_count];
+		w->spares_coming++;
+		w->fill_done = 0;
+		wal_fill_start(w);
+		return false;
+	}
+	return true;
 }

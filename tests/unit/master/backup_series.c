@@ -184,7 +184,7 @@ static const char *restore_series(const char *prefix, int64_t s)
 	catalog_deinit(&c);
 	if (e != NULL)
 		return arena_strdup(&arena, e->message);
-	CHECK_OK(history_rows_open(r.store, &position, &rows));
+	CHECK_OK(history_rows_open(r.store, NULL, &position, &rows));
 	CHECK(position.revision > store_revision(store));
 	CHECK_OK(history_rows_live(rows, position.revision, print_row, &text));
 	history_rows_free(rows);
