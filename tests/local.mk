@@ -209,6 +209,11 @@ bench-dev: tripod
 	$(top_srcdir)/tests/bench/bench-dev --build $(abs_top_builddir) $(BENCH_DEV_FLAGS)
 .PHONY: bench-dev
 
+# A cluster at rest beside kube-apiserver with etcd (docs/benchmarks.md), as root.
+bench-rest: tripod tripod-pause
+	$(top_srcdir)/tests/bench/bench-rest --build $(abs_top_builddir) $(BENCH_REST_FLAGS)
+.PHONY: bench-rest
+
 # The memory of a witness, and writes with a distant one (docs/benchmarks.md), as root.
 bench-witness: tripod tests/bench/etcdload
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-witness
