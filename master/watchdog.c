@@ -2,8 +2,8 @@
 /*
  * io: the watchdog's thread.
  *
- * Once a second it reads every thread's progress counter. A thread without progress is woken and
- * checked more often. If it still makes none, the time that it ran or slept is added up
+ * It reads every thread's progress counter. Threads without progress are woken once a second, the
+ * store's at once. If one still makes none, it is checked more often, and the time that it ran or slept is added up
  * (progress_stall_step). Time in which the whole process was stopped (SIGSTOP, debugger, suspended
  * machine) is excluded: one check counts at most twice the planned interval.
  *
@@ -41,8 +41,9 @@
 #include "base/sm.h"
 #include "base/system_clock.h"
 
-#define CHECK_MS      1000 /* Interval of checks. */
-#define CHECK_FAST_MS 100  /* While a thread makes no progress. */
+#define WAKE_MS       1000
+#define CHECK_MS      200 /* Interval of checks. */
+#define CHECK_FAST_MS 100 /* While a thread makes no progress. */
 #define STORE_MS      1000
 #define SLOW_FACTOR   12
 #define END_WITHIN_S  3
@@ -66,7 +67,8 @@ static struct {
 /* Result of one check of all threads. */
 struct check {
 	uint64_t passed_us;
-	bool faster; /* A thread made no progress. */
+	bool wakes;  /* Also threads that may just be idle are examined. */
+	bool faster; /* A thread seems to hang. */
 	bool late;
 	bool store_hangs;
 	bool hand_over;
@@ -199,7 +201,8 @@ static void check_thread(void *data, struct progress *p)
 	struct check *check = data;
 	uint32_t beats = __atomic_load_n(&p->beats, __ATOMIC_RELAXED);
 	bool silent = beats == p->stall.beats, was_reported = p->stall.reported;
-	char state = silent ? thread_state(p->tid) : 'R';
+	bool is_store = strcmp(p->name, "store") == 0;
+	char state = silent && p->stall.woken ? thread_state(p->tid) : 'R';
 	bool slow = __atomic_load_n(&p->slow, __ATOMIC_RELAXED) > 0;
 	uint64_t limit_ms = w.config.limit_ms, ms;
 
@@ -208,6 +211,8 @@ static void check_thread(void *data, struct progress *p)
 						    .cpu_us = system_thread_cpu_us(p->thread) };
 		return;
 	}
+	if (silent && !p->stall.woken && !check->wakes && !is_store)
+		return;
 	progress_stall_step(&p->stall,
 			    &(struct progress_sample){ .beats = beats,
 						       .cpu_us = system_thread_cpu_us(p->thread),
@@ -218,7 +223,7 @@ static void check_thread(void *data, struct progress *p)
 		log_info("the thread responds again", LOG_STR("thread", p->name));
 	if (!silent)
 		return;
-	check->faster = true;
+	check->faster = check->faster || ms > 0;
 	if (p->wake != NULL)
 		p->wake(p->wake_data);
 	/* A thread that computes endlessly is not waiting for a slow disk. */
@@ -226,8 +231,7 @@ static void check_thread(void *data, struct progress *p)
 		limit_ms *= SLOW_FACTOR;
 	if (ms >= limit_ms)
 		give_up(p, state);
-	check->store_hangs =
-		check->store_hangs || (ms >= STORE_MS && strcmp(p->name, "store") == 0);
+	check->store_hangs = check->store_hangs || (ms >= STORE_MS && is_store);
 	if (ms >= limit_ms / 2 && !p->stall.reported)
 		log_thread(p, state, check);
 	check->late = check->late || p->stall.reported;
@@ -252,13 +256,16 @@ static void transfer_leadership(void)
 
 static void *watchdog_run(void *data)
 {
-	uint64_t pause_ms = CHECK_MS, last_us = system_monotonic_us();
+	uint64_t pause_ms = CHECK_MS, last_us = system_monotonic_us(), woken_us = 0;
 
 	while (wait_until(&w.stop, pause_ms) != 0) {
 		uint64_t now = system_monotonic_us();
 		struct check check = { .passed_us = min(now - last_us, 2000 * pause_ms) };
 
 		last_us = now;
+		check.wakes = (now - woken_us) / 1000 >= WAKE_MS;
+		if (check.wakes)
+			woken_us = now;
 		progress_each(check_thread, &check);
 		progress_set_stalled(check.late);
 		if (w.config.vip != NULL)
