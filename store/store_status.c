@@ -6,8 +6,6 @@
  * Changes of role, leader, readiness and alarm are published at once and reported to watchers;
  * indexes and sizes are published at most every 20 ms.
  */
-#include <stdio.h>
-
 #include "base/metrics.h"
 #include "store/state_machine.h"
 #include "store/store_private.h"
@@ -42,9 +40,18 @@ static const struct store_peer *reachable_peer(const struct store *s, uint64_t i
 	return NULL;
 }
 
+/* For each member at each commit: snprintf would take several times as long. */
+static void copy_text(char *out, size_t size, const char *text)
+{
+	size_t len = strnlen(text, size - 1);
+
+	memcpy(out, text, len);
+	out[len] = '\0';
+}
+
 static void copy_first(char *out, size_t size, size_t n, char *const *list)
 {
-	snprintf(out, size, "%s", n > 0 ? list[0] : "");
+	copy_text(out, size, n > 0 ? list[0] : "");
 }
 
 static void fill_member(const struct store *s, const struct conf_member *from,
@@ -54,7 +61,7 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 	const struct store_peer *peer = reachable_peer(s, from->id);
 
 	*to = (struct store_member){ .id = from->id, .voter = from->role == CONF_VOTER };
-	snprintf(to->name, sizeof(to->name), "%s", from->name);
+	copy_text(to->name, sizeof(to->name), from->name);
 	to->reachable = from->id == s->meta.raft_id || peer != NULL;
 	to->witness = witness_is(s, from->id);
 	if (peer != NULL)
@@ -68,9 +75,9 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 	to->rewritten_generation = info->rewritten_generation;
 	copy_first(to->peer_url, sizeof(to->peer_url), info->n_peer_url, info->peer_url);
 	copy_first(to->client_url, sizeof(to->client_url), info->n_client_url, info->client_url);
-	snprintf(to->api_url, sizeof(to->api_url), "%s", info->api_url);
-	snprintf(to->version, sizeof(to->version), "%s", info->version);
-	snprintf(to->settings, sizeof(to->settings), "%s", info->settings);
+	copy_text(to->api_url, sizeof(to->api_url), info->api_url);
+	copy_text(to->version, sizeof(to->version), info->version);
+	copy_text(to->settings, sizeof(to->settings), info->settings);
 }
 
 static void fill_status(const struct store *s, struct store_status *st)
