@@ -24,6 +24,9 @@ fuzz_programs = \
 	tests/fuzz/fuzz-schedule \
 	tests/fuzz/fuzz-selector \
 	tests/fuzz/fuzz-stream \
+	tests/fuzz/fuzz-api \
+	tests/fuzz/fuzz-clients \
+	tests/fuzz/fuzz-messages \
 	tests/fuzz/fuzz-wal \
 	tests/fuzz/fuzz-wire \
 	tests/fuzz/fuzz-yaml
@@ -165,3 +168,26 @@ tests_fuzz_fuzz_wire_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_wire.c
 tests_fuzz_fuzz_wire_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_wire_LDADD = store/libstore.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS)
 $(tests_fuzz_fuzz_wire_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+fuzz_server_libs = $(APISERVER_LIBS) api/machinery/libmachinery.a store/libstore.a net/libnet.a \
+	proto/libproto.a $(MACHINERY_LIBS) $(ZLIB_LIBS) $(NET_LIBS) $(RAFT_LIBS) $(SQLITE_LIBS)
+
+tests_fuzz_fuzz_api_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_api_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_api.c \
+	agent/disk/remove.c tests/sim/stream.c tests/unit/store/etcd_single.c
+tests_fuzz_fuzz_api_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=conn_connect
+tests_fuzz_fuzz_api_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_api_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_clients_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_clients_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_clients.c tests/sim/stream.c
+tests_fuzz_fuzz_clients_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_clients_LDADD = net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS)
+$(tests_fuzz_fuzz_clients_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_messages_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_messages_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_messages.c \
+	agent/server/remote_status.c api/client/rest_answer.c ctrl/cloud/machine_list.c
+tests_fuzz_fuzz_messages_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_messages_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_messages_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

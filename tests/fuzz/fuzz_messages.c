@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fuzz driver: single messages from webhooks, aggregated API servers, clouds, masters and neighbours.
+ * The first byte selects a row of `readers`, whose function states what must hold.
+ */
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "agent/server/remote.h"
+#include "api/client/rest.h"
+#include "api/machinery/codec/json.h"
+#include "api/machinery/openapi/discovery.h"
+#include "api/machinery/tripod/ingress_options.h"
+#include "api/server/gzip.h"
+#include "api/server/session/session_table.h"
+#include "api/server/webhook/conversion.h"
+#include "ctrl/cloud/machine_list.h"
+#include "net/arp.h"
+#include "net/tls/pki.h"
+#include "store/raft/peer_wire.h"
+#include "tests/fuzz/fuzz.h"
+
+#define PART_BYTES_MAX 4096
+
+static bool is_ok(struct err *e)
+{
+	const bool ok = e == NULL;
+
+	err_free(e);
+	return ok;
+}
+
+static bool is_inside(struct bytes part, struct bytes whole)
+{
+	return part.len == 0 ||
+	       (part.data >= whole.data && part.data + part.len <= whole.data + whole.len);
+}
+
+/* A refusal never reaches the client as a success. */
+static void read_admission_review(struct arena *a, struct bytes in)
+{
+	const struct webhook w = { .name = "a.b.c", .mutating = true };
+	struct webhook_response response = { 0 };
+	scoped_err struct err *denial = NULL;
+
+	ASSERT(!is_ok(webhook_status_error(a, 500, in)));
+	if (!is_ok(webhook_review_read(a, &w, "v1", "u", in, &response)) || response.allowed)
+		return;
+	denial = webhook_denied(a, &w, &response.status);
+	ASSERT(status_http(denial) >= 400);
+}
+
+/* A conversion keeps the number and the names of the objects. */
+static void read_conversion_review(struct arena *a, struct bytes in)
+{
+	static const char object[] =
+		"{\"apiVersion\":\"a.io/v1\",\"kind\":\"K\",\"metadata\":{\"name\":\"n\"}}";
+	struct value original, converted;
+	const struct conversion_review q = { "v1", "u", "a.io/v2", &original, 1 };
+
+	ASSERT(is_ok(json_parse(a, BYTES_STR(object), &original)));
+	if (is_ok(conversion_review_read(a, &q, in, &converted)))
+		ASSERT(value_count(&converted) == 1 &&
+		       value_is(value_path(value_at(&converted, 0), "metadata.name"), "n"));
+}
+
+/* What goes into our own documents is JSON. */
+static void read_discovery(struct arena *a, struct bytes in)
+{
+	scoped_buf resources = { 0 }, paths = { 0 }, definitions = { 0 };
+	struct value v;
+
+	if (discovery_remote_resources(in, &resources))
+		ASSERT(is_ok(json_parse(a, buf_bytes(&resources), &v)));
+	if (discovery_remote_openapi(in, "a.io", "v1", &paths, &definitions)) {
+		ASSERT(paths.len == 0 || is_ok(json_parse(a, buf_bytes(&paths), &v)));
+		ASSERT(definitions.len == 0 || is_ok(json_parse(a, buf_bytes(&definitions), &v)));
+	}
+	ASSERT(strlen(discovery_remote_hash(a, in, "a.io", "v1")) <= in.len);
+}
+
+static void read_gzip(struct arena *a, struct bytes in)
+{
+	scoped_buf plain = { 0 };
+
+	ASSERT(!gzip_unpack(in, PART_BYTES_MAX, &plain) || plain.len <= PART_BYTES_MAX);
+}
+
+static void read_cloud_page(struct arena *a, struct bytes in)
+{
+	scoped_buf machines = { 0 };
+	struct value page;
+
+	if (!is_ok(json_parse(a, in, &page)))
+		return;
+	json_numbers(&page);
+	linode_machines_read(a, &page, &machines);
+	ASSERT(machines.len % sizeof(struct cloud_machine) == 0);
+}
+
+static void read_watch_event(struct arena *a, struct bytes in)
+{
+	struct rest_event event;
+	struct bytes frame;
+	size_t taken;
+	bool whole;
+
+	if (is_ok(rest_frame(in, PART_BYTES_MAX, &frame, &taken, &whole)) && whole)
+		ASSERT(taken <= in.len && is_inside(frame, in));
+	if (is_ok(rest_event_read(in, &event)))
+		ASSERT(is_inside(event.object, in));
+}
+
+/* An alias is one word in HAProxy's files. */
+static void read_ingress(struct arena *a, struct bytes in)
+{
+	struct ingress_options options;
+	struct value ingress;
+
+	if (!is_ok(codec_json_read(a, type_builtin(K8S_NETWORKING_V1_INGRESS), in, NULL, &ingress)))
+		return;
+	ingress_options_read(a, &ingress, &options);
+	for (size_t i = 0; i < options.alias_count; i++)
+		ASSERT(strpbrk(options.aliases[i], " \t\r\n") == NULL);
+}
+
+static void read_pem(struct arena *a, struct bytes in)
+{
+	struct pki_names names;
+
+	err_free(pki_check_certificates(in));
+	if (is_ok(pki_read_request(in, a, &names)))
+		ASSERT(strlen(names.common_name) < in.len);
+}
+
+static void read_terminal_size(struct arena *a, struct bytes in)
+{
+	int rows, columns;
+
+	if (remote_size_parse(in, &rows, &columns))
+		ASSERT(rows >= 0 && rows <= UINT16_MAX && columns >= 0 && columns <= UINT16_MAX);
+}
+
+/* A report that is accepted is accepted again. */
+static void read_master_report(struct arena *a, struct bytes in)
+{
+	struct session_table *t = session_table_new(0);
+
+	if (is_ok(session_table_receive(t, in, 1)))
+		ASSERT(is_ok(session_table_receive(t, in, 2)));
+	session_table_free(t);
+}
+
+/* No Hello changes the identity of the certificate. */
+static void read_peer_stream(struct arena *a, struct bytes in)
+{
+	struct peer_identity identity = { .name = "m", .raft_id = 1 };
+	struct bytes rest, frame;
+	enum peer_kind kind;
+	uint64_t session;
+	size_t need;
+	bool whole;
+
+	if (in.len < PEER_PREAMBLE_BYTES || !is_ok(peer_wire_preamble_check(in.data, &kind)))
+		return;
+	rest = BYTES(in.data + PEER_PREAMBLE_BYTES, in.len - PEER_PREAMBLE_BYTES);
+	while (is_ok(peer_wire_frame(&rest, PART_BYTES_MAX, &whole, &frame, &need)) && whole) {
+		ASSERT(is_inside(frame, in) && frame.len <= PART_BYTES_MAX);
+		err_free(peer_wire_hello_check(frame, "c", &identity, &session));
+		ASSERT(identity.raft_id == 1 && strcmp(identity.name, "m") == 0);
+	}
+}
+
+static void read_peer_name(struct arena *a, struct bytes in)
+{
+	const char *san = arena_text(a, in);
+	const struct tls_peer peer = {
+		.verified = true, .common_name = "", .sans = &san, .san_count = 1
+	};
+	struct peer_identity identity;
+
+	if (is_ok(peer_wire_identity(&peer, "c", &identity)))
+		ASSERT(strstr(san, arena_printf(a, "URI:tripod://c/%s/", identity.name)) == san);
+}
+
+static void read_arp(struct arena *a, struct bytes in)
+{
+	struct arp_request request;
+	int ends[2];
+
+	ASSERT(socketpair(AF_UNIX, SOCK_DGRAM, 0, ends) == 0);
+	ASSERT(send(ends[0], in.data, min(in.len, (size_t)PART_BYTES_MAX), 0) >= 0);
+	if (arp_read_request(&(struct arp){ .fd = ends[1] }, &request))
+		ASSERT(memmem(in.data, in.len, request.target, sizeof(request.target)) != NULL);
+	close(ends[0]);
+	close(ends[1]);
+}
+
+static const struct {
+	uint8_t letter;
+	void (*read)(struct arena *a, struct bytes in);
+} readers[] = {
+	{ 'w', read_admission_review },
+	{ 'c', read_conversion_review },
+	{ 'd', read_discovery },
+	{ 'z', read_gzip },
+	{ 'l', read_cloud_page },
+	{ 'e', read_watch_event },
+	{ 'i', read_ingress },
+	{ 'q', read_pem },
+	{ 't', read_terminal_size },
+	{ 'm', read_master_report },
+	{ 'p', read_peer_stream },
+	{ 'n', read_peer_name },
+	{ 'a', read_arp },
+};
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; size > 0 && i < ARRAY_SIZE(readers); i++) {
+		if (readers[i].letter == data[0])
+			readers[i].read(&a, BYTES(data + 1, size - 1));
+	}
+	return 0;
+}
