@@ -134,6 +134,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/control_events.c \
 	tests/unit/master/control_leases.c \
 	tests/unit/master/damaged_objects.c \
+	tests/unit/master/event_rate.c \
 	tests/unit/master/fair_requests.c \
 	tests/unit/master/kubernetes_service.c \
 	tests/unit/master/liveness.c \
