@@ -49,6 +49,8 @@ net_libnet_a_SOURCES = \
 	net/tls/tls_identity.c \
 	net/tls/tls_identity.h \
 	net/tls/tls_openssl.h \
+	net/tls/tls_probe.c \
+	net/tls/tls_probe.h \
 	net/tls/tls_peer.c \
 	net/tls/tls_session.c \
 	net/tls/tls_session.h \

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <yyjson.h>
 
+#include "cli/benchmark/survey.h"
 #include "cli/verb.h"
 
 static const char *const level_names[] = { "ok", "warning", "error" };
@@ -84,19 +85,36 @@ static int find_worst(const struct check *c)
 	return (int)worst;
 }
 
+/* Returns the exit status. */
+static int report_health(struct check *c, bool json)
+{
+	check_machine(c);
+	check_certificates(c);
+	check_masters(c);
+	check_tunnel(c);
+	if (json)
+		print_json(c);
+	else
+		print_table(c);
+	return find_worst(c) == CHECK_ERROR ? 1 : 0;
+}
+
 static struct err *run_check(int argc, char **argv, int *ret_status)
 {
 	const char *output = "table";
+	bool security = false;
 	struct check c = { .master_file = "/etc/tripod/master.json",
 			   .agent_file = "/etc/tripod/agent.json" };
 	const struct option_value options[] = {
 		{ "master", 0, .text = &c.master_file },
 		{ "agent", 0, .text = &c.agent_file },
+		{ "security", 0, .flag = &security },
 		{ "output", 'o', .text = &output },
 		{ 0 },
 	};
 	struct config master;
 	struct config_agent agent;
+	struct err *e = NULL;
 	bool done;
 
 	TRY(options_parse(&verb_check, argc, argv, options, 0, NULL, &done));
@@ -110,30 +128,27 @@ static struct err *run_check(int argc, char **argv, int *ret_status)
 		c.master = &master;
 	if (load_file(&c, c.agent_file, config_agent_load(c.agent_file, &agent)))
 		c.agent = &agent;
-	check_machine(&c);
-	check_certificates(&c);
-	check_masters(&c);
-	check_tunnel(&c);
-	if (strcmp(output, "json") == 0)
-		print_json(&c);
+	if (security)
+		e = survey_run(&c, strcmp(output, "json") == 0, ret_status);
 	else
-		print_table(&c);
-	*ret_status = find_worst(&c) == CHECK_ERROR ? 1 : 0;
+		*ret_status = report_health(&c, strcmp(output, "json") == 0);
 	if (c.master != NULL)
 		config_deinit(&master);
 	if (c.agent != NULL)
 		config_agent_deinit(&agent);
 	arena_deinit(&c.arena);
-	return NULL;
+	return e;
 }
 
 const struct command verb_check = {
 	.name = "check",
 	.summary = "check this machine, before an installation or while it runs",
-	.usage = "usage: tripod check [-o table|json]\n\n"
+	.usage = "usage: tripod check [--security] [-o table|json]\n\n"
 		 "Checks kernel, control groups, programs, disk latency and space, ports, clock,\n"
 		 "certificates and the state of the masters, and prints what to do. The exit\n"
 		 "status is 1 if there is an error, else 0.\n\n"
+		 "      --security       instead, the controls of the CIS Kubernetes Benchmark;\n"
+		 "                       the exit status is 1 if one is unmet or unknown\n"
 		 "      --master FILE    default /etc/tripod/master.json\n"
 		 "      --agent FILE     default /etc/tripod/agent.json\n"
 		 "  -o, --output FORMAT  table (default) or json\n"

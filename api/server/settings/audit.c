@@ -65,6 +65,16 @@ static struct err *read_source(struct arena *a, const struct value *document,
 	return read_numbers(&copy, &ret->config);
 }
 
+struct err *setting_read_audit_file(struct arena *a, const struct value *document,
+				    struct audit_file_config *ret)
+{
+	struct audit_source source;
+
+	TRY(read_source(a, document, &source));
+	*ret = source.config.file;
+	return NULL;
+}
+
 struct err *setting_check_audit(const struct setting *row, const struct value *document)
 {
 	struct audit_source source;

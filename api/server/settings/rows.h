@@ -19,6 +19,10 @@ struct err *setting_check_admission(const struct setting *row, const struct valu
 struct err *setting_apply_admission(const struct setting_change *c);
 
 /* audit.c */
+struct audit_file_config;
+/* With the defaults; the path is as given. */
+struct err *setting_read_audit_file(struct arena *a, const struct value *document,
+				    struct audit_file_config *ret);
 struct err *setting_check_audit(const struct setting *row, const struct value *document);
 struct err *setting_apply_audit(const struct setting_change *c);
 

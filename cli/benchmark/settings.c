@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: controls about this machine's configuration and the cluster's settings, which are not an API object. */
+#include <strings.h>
+#include <sys/utsname.h>
+
+#include "api/server/admission/setup.h"
+#include "api/server/audit/policy.h"
+#include "api/server/settings/rows.h"
+#include "cli/benchmark/survey.h"
+
+struct err *survey_setting(struct survey *s, const char *name, const struct value **ret)
+{
+	const struct value *problems;
+
+	TRY(survey_get(s, CLUSTER_SETTINGS_PATH, "report.problems", &problems));
+	if (value_get(problems, name) != NULL)
+		return err_new(ERR_UNAVAILABLE, "the master cannot use the setting %s: %s", name,
+			       value_cstr(s->a, value_get(problems, name)));
+	return survey_get(s, CLUSTER_SETTINGS_PATH, arena_printf(s->a, "settings.%s", name), ret);
+}
+
+struct err *survey_plugin(struct survey *s, const char *name, bool *ret_on,
+			  struct value *ret_configuration)
+{
+	const struct config *own = s->machine->master;
+	const struct value *setting = NULL, *configuration;
+	scoped_setup *setup = NULL;
+
+	TRY(survey_setting(s, "admission", &setting));
+	if (setting != NULL)
+		TRY(admission_setup_build(setting, &setup));
+	*ret_on = admission_plugin_is_selected(setup, name);
+	for (size_t i = 0; i < own->disabled_plugin_count; i++) {
+		if (strcmp(own->disabled_plugins[i], name) == 0)
+			*ret_on =
+				setup != NULL && (setup->enabled & admission_plugin_bit(name)) != 0;
+	}
+	configuration = admission_configuration(setup, name);
+	*ret_configuration =
+		configuration != NULL ? value_copy_deep(s->a, configuration) : value_null();
+	return NULL;
+}
+
+struct err *examine_plugin(struct survey *s)
+{
+	struct value configuration;
+	bool on = false;
+
+	TRY(survey_plugin(s, s->subject, &on, &configuration));
+	survey_judge(s, on == (s->number != 0), "%s is %s", s->subject, on ? "on" : "off");
+	return NULL;
+}
+
+struct err *examine_static_tokens(struct survey *s)
+{
+	const struct value *tokens = NULL;
+
+	TRY(survey_setting(s, "tokens", &tokens));
+	if (tokens != NULL)
+		survey_fault(s, "the cluster has the setting tokens");
+	if (s->machine->master->token_file != NULL)
+		survey_fault(s, "%s has tokenFile", s->machine->master_file);
+	return NULL;
+}
+
+struct err *examine_login(struct survey *s)
+{
+	const struct value *authentication = NULL, *webhook = NULL;
+	size_t issuers;
+
+	TRY(survey_setting(s, "authentication", &authentication));
+	TRY(survey_setting(s, "token-webhook", &webhook));
+	issuers = value_count(value_get(authentication, "jwt"));
+	survey_judge(s, issuers > 0 || webhook != NULL,
+		     "issuers of OpenID Connect: %zu, token webhook: %s", issuers,
+		     webhook != NULL ? "yes" : "no");
+	return NULL;
+}
+
+struct err *examine_extension(struct survey *s)
+{
+	const struct value *issuer = NULL, *given;
+	bool extends;
+
+	TRY(survey_setting(s, "service-account-issuer", &issuer));
+	given = value_get(issuer, "extendTokenExpiration");
+	extends = given == NULL || given->type != VALUE_BOOL || given->boolean;
+	survey_judge(s, !extends, "the token of a pod is valid for %s",
+		     extends ? "a year" : "an hour");
+	return NULL;
+}
+
+struct err *examine_encryption(struct survey *s)
+{
+	const struct value *report;
+
+	TRY(survey_get(s, CLUSTER_SETTINGS_PATH, "report.encryption", &report));
+	if (!value_empty(value_get(report, "problem")))
+		survey_fault(s, "%s", value_cstr(s->a, value_get(report, "problem")));
+	if (!value_true(value_get(report, "secrets")))
+		survey_fault(s, "Secrets are stored unencrypted");
+	else if (value_true(value_get(report, "kms")))
+		survey_note(s, "AES-256-GCM, with keys that a KMS protects");
+	else
+		survey_judge(s, s->number == 0, "AES-256-GCM, with keys on the masters");
+	return NULL;
+}
+
+/* ---- audit ---- */
+
+struct err *examine_audit_file(struct survey *s)
+{
+	struct audit_file_config file = s->machine->master->audit.file;
+	const struct value *setting = NULL;
+	int64_t n;
+
+	TRY(survey_setting(s, "audit", &setting));
+	if (setting != NULL)
+		TRY(setting_read_audit_file(s->a, setting, &file));
+	if (file.path == NULL || (setting == NULL && s->machine->master->audit.policy == NULL)) {
+		survey_fault(s, "this master writes no audit log");
+		return NULL;
+	}
+	if (strcmp(s->subject, "auditLogPath") == 0) {
+		survey_note(s, "auditLogPath is %s", file.path);
+		return NULL;
+	}
+	n = file.megabytes_max;
+	if (strcmp(s->subject, "auditLogMaxAge") == 0)
+		n = file.backup_days;
+	else if (strcmp(s->subject, "auditLogMaxBackup") == 0)
+		n = file.backups_max;
+	survey_judge(s, n == 0 || n >= s->number, "%s is %lld%s", s->subject, (long long)n,
+		     n == 0 ? ", without a limit" : "");
+	return NULL;
+}
+
+static void judge_coverage(struct survey *s, const struct value *policy)
+{
+	static const char *const groups[] = { "system:authenticated" };
+	static const struct user user = {
+		.name = "someone", .uid = "", .groups = groups, .group_count = 1
+	};
+	static const struct {
+		const char *verbs, *group, *resource, *subresource;
+		enum audit_level most; /* More would write secrets to the log. */
+	} requests[] = {
+		{ "get list create update patch delete", "", "secrets", "", AUDIT_METADATA },
+		{ "create update patch", "", "configmaps", "", AUDIT_METADATA },
+		{ "create", "authentication.k8s.io", "tokenreviews", "", AUDIT_METADATA },
+		{ "create", "", "serviceaccounts", "token", AUDIT_REQUEST },
+		{ "create update patch delete", "", "pods", "", AUDIT_REQUEST_RESPONSE },
+		{ "create update patch delete", "apps", "deployments", "", AUDIT_REQUEST_RESPONSE },
+		{ "get create", "", "pods", "exec", AUDIT_REQUEST_RESPONSE },
+		{ "get create", "", "pods", "portforward", AUDIT_REQUEST_RESPONSE },
+		{ "get create", "", "pods", "proxy", AUDIT_REQUEST_RESPONSE },
+		{ "get create", "", "services", "proxy", AUDIT_REQUEST_RESPONSE },
+		{ "create", "certificates.k8s.io", "certificatesigningrequests", "",
+		  AUDIT_REQUEST_RESPONSE },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
+		struct attributes at = ATTRIBUTES_NONE;
+
+		at.is_resource = true;
+		at.group = requests[i].group;
+		at.resource = requests[i].resource;
+		at.subresource = requests[i].subresource;
+		for (char *verbs = arena_strdup(s->a, requests[i].verbs); verbs != NULL;) {
+			enum audit_level level;
+
+			at.verb = strsep(&verbs, " ");
+			level = audit_policy_choose(policy, &user, &at).level;
+			if (level == AUDIT_NONE || level > requests[i].most)
+				survey_fault(s, "%s %s%s%s has the level %s", at.verb, at.resource,
+					     at.subresource[0] != '\0' ? "/" : "", at.subresource,
+					     audit_level_name(level));
+		}
+	}
+}
+
+struct err *examine_audit_policy(struct survey *s)
+{
+	const char *own_file = s->machine->master->audit.policy;
+	const struct value *setting = NULL, *policy;
+	struct value own;
+
+	TRY(survey_setting(s, "audit", &setting));
+	policy = value_get(setting, "auditPolicyFile");
+	if (setting == NULL && own_file != NULL) {
+		TRY(setting_load_yaml(s->a, own_file, &own));
+		TRY(audit_policy_check(&own));
+		policy = &own;
+	}
+	survey_judge(s, policy != NULL, "rules of the audit policy: %zu",
+		     value_count(value_get(policy, "rules")));
+	if (policy != NULL && s->number != 0)
+		judge_coverage(s, policy);
+	return NULL;
+}
+
+/* ---- keys of this machine's files ---- */
+
+struct err *examine_ended_pods(struct survey *s)
+{
+	const int64_t most = s->machine->master->ended_pods_max;
+
+	survey_judge(s, most > 0, "terminatedPodGCThreshold is %s",
+		     most != 0 ? arena_printf(s->a, "%lld", (long long)most) : "not set");
+	return NULL;
+}
+
+struct err *examine_node_name(struct survey *s)
+{
+	const char *name = s->machine->agent->name;
+	struct utsname host = { 0 };
+
+	uname(&host);
+	survey_judge(s, strcasecmp(name, host.nodename) == 0, "the node is %s, the host %s", name,
+		     host.nodename);
+	return NULL;
+}
+
+struct err *examine_pids(struct survey *s)
+{
+	const int64_t most = s->machine->agent->pod_pids_limit;
+
+	survey_judge(s, most > 0, "podPidsLimit is %lld", (long long)most);
+	return NULL;
+}
+
+struct err *examine_seccomp(struct survey *s)
+{
+	const bool on = s->machine->agent->seccomp_default;
+
+	survey_judge(s, on, "seccompDefault is %s", on ? "true" : "false");
+	return NULL;
+}
+
+struct err *examine_network(struct survey *s)
+{
+	const char *cni = s->machine->agent->cni;
+
+	survey_judge(s, !config_is_external(cni), "cni is %s", cni != NULL ? cni : "builtin");
+	return NULL;
+}
