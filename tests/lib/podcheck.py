@@ -14,6 +14,7 @@ import atexit
 import glob
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
