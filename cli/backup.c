@@ -141,6 +141,8 @@ static struct err *write_backup(const struct masters *m, const char *file)
 	tls_unref(tls);
 	if (e == NULL)
 		e = backup_check(part);
+	if (e == NULL)
+		e = backup_embed_key(part, m->pki);
 	if (e == NULL && rename(part, file) != 0)
 		e = err_errno(errno, "cannot rename '%s' to '%s'", part, file);
 	if (e != NULL) {
@@ -164,7 +166,7 @@ static struct err *save_to_file(struct backup_call *c)
 	if (e == NULL && strpbrk(c->argument, "./") == NULL)
 		progress(
 			"warning: '%s' is no subcommand, so it is now a file with all Secrets, not "
-			"encrypted (see 'tripod backup --help')",
+			"protected (see 'tripod backup --help')",
 			c->argument);
 	return e;
 }
@@ -279,8 +281,8 @@ const struct command verb_backup = {
 		"takes one at once, 'key' shows the recovery key, and 'configure' shows or\n"
 		"changes the settings of all masters. SOURCE is a directory, a file or\n"
 		"s3://BUCKET/PREFIX; the default is this master's directory and the bucket.\n\n"
-		"FILE gets a snapshot of the store alone. It lacks the cluster's keys, and has\n"
-		"all Secrets without encryption: only its owner may read it.\n\n"
+		"FILE gets a snapshot of the store alone. It lacks the cluster's CAs, but has\n"
+		"all Secrets and the key to them: only its owner may read it.\n\n"
 		"  -d, --dir DIR             a cluster of 'tripod up' (default " CLUSTER_DIR_DEFAULT
 		")\n"
 		"  -c, --config FILE         a master's configuration file\n"

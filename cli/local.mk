@@ -56,6 +56,7 @@ cli_libcli_a_SOURCES = \
 	cli/drill/samples.h \
 	cli/drill/traffic.c \
 	cli/drill/traffic.h \
+	cli/encryption.c \
 	cli/etcd_lock.c \
 	cli/etcd_lock.h \
 	cli/get.c \

@@ -41,6 +41,7 @@ static const struct {
 	{ &verb_certs, NULL },
 	{ &verb_names, NULL },
 	{ &verb_settings, NULL },
+	{ &verb_encryption, NULL },
 	{ &verb_address, NULL },
 	{ &verb_backup, NULL },
 	{ &verb_restore, NULL },

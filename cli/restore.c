@@ -19,6 +19,7 @@
 #include "daemon/data_dir.h"
 #include "cli/verb.h"
 #include "master/privileges/ownership.h"
+#include "store/encryption/vault.h"
 #include "store/history/backup.h"
 
 static void print_next_steps(const struct config *c)
@@ -36,9 +37,10 @@ static void print_next_steps(const struct config *c)
 /* snapshot NULL: from the directory itself. */
 static struct err *create_cluster(const struct config *c, const char *snapshot)
 {
-	const struct backup_member member = { .dir = c->dir,
-					      .cluster = c->cluster,
-					      .name = c->name };
+	scoped_vault vault = { .pki = c->pki };
+	const struct backup_member member = {
+		.dir = c->dir, .cluster = c->cluster, .name = c->name, .vault = &vault
+	};
 	int64_t revision = 0;
 
 	TRY(ownership_recover(c->dir));
@@ -47,6 +49,8 @@ static struct err *create_cluster(const struct config *c, const char *snapshot)
 	TRY(data_dir_make_private(c->dir));
 	TRY(snapshot != NULL ? backup_restore(&member, snapshot, &revision)
 			     : backup_recover(&member, &revision));
+	if (vault_newest(&vault) != NULL)
+		TRY(data_dir_mark_encrypted(c->dir));
 	progress("%s: restored revision %lld", c->dir, (long long)revision);
 	if (c->master_count > 1)
 		print_next_steps(c);

@@ -11,6 +11,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/server/settings/encryption.h"
 #include "api/server/settings/table.h"
 #include "base/system_clock.h"
 #include "cli/status.h"
@@ -18,15 +19,6 @@
 
 #define WITHIN_MS 30000
 #define POLL_MS   50
-
-struct settings_run {
-	struct arena *a;
-	struct tls *tls;
-	struct request_target masters[CONFIG_MASTERS_MAX]; /* Those that are ready. */
-	const char *names[CONFIG_MASTERS_MAX];
-	size_t count;
-	struct value state; /* As the last master has answered. */
-};
 
 static struct err *find_masters(struct settings_run *r, struct masters *m)
 {
@@ -60,7 +52,7 @@ static struct err *find_masters(struct settings_run *r, struct masters *m)
 	return e;
 }
 
-static struct err *read_state(struct settings_run *r, size_t master)
+struct err *settings_read(struct settings_run *r, size_t master)
 {
 	struct err *e = request_api(&r->masters[master], "GET", CLUSTER_SETTINGS_PATH, NULL, r->a,
 				    &r->state);
@@ -79,7 +71,7 @@ static struct err *wait_for_master(struct settings_run *r, size_t master)
 	const uint64_t deadline_ms = system_monotonic_ms() + WITHIN_MS;
 
 	while (system_monotonic_ms() < deadline_ms) {
-		TRY(read_state(r, master));
+		TRY(settings_read(r, master));
 		if (value_integer(value_path(&r->state, "report.revision")) >=
 		    value_integer(value_get(&r->state, "revision")))
 			return NULL;
@@ -115,6 +107,7 @@ static void hide_secrets(struct value *v)
 		struct bytes key = member_key(&v->members[i]);
 
 		if (bytes_eq_str(key, "csv") || bytes_eq_str(key, "token") ||
+		    bytes_eq_str(key, "secret") ||
 		    (bytes_eq_str(key, "key") && value_get(v, "server") != NULL))
 			v->members[i].value = value_str("(hidden)");
 	}
@@ -145,12 +138,18 @@ static struct err *show_setting(struct settings_run *r, struct value *settings, 
 	return NULL;
 }
 
-static struct err *store_settings(struct settings_run *r)
+struct err *settings_write(struct settings_run *r)
 {
 	struct value answer;
 
 	value_remove(&r->state, "report");
-	TRY(request_api(&r->masters[0], "PUT", CLUSTER_SETTINGS_PATH, &r->state, r->a, &answer));
+	value_remove(&r->state, "members");
+	return request_api(&r->masters[0], "PUT", CLUSTER_SETTINGS_PATH, &r->state, r->a, &answer);
+}
+
+static struct err *store_settings(struct settings_run *r)
+{
+	TRY(settings_write(r));
 	TRY(confirm_masters(r));
 	printf("in effect on %zu master%s\n", r->count, r->count == 1 ? "" : "s");
 	return NULL;
@@ -169,6 +168,8 @@ static struct err *set_setting(struct settings_run *r, struct value *settings, c
 	if (row == NULL)
 		return unknown_error(args[0]);
 	TRY(row->load(r->a, args[1], &document));
+	if (strcmp(row->name, ENCRYPTION_SETTING) == 0)
+		return encryption_store(r, settings, document);
 	value_set(r->a, settings, row->name, document);
 	return store_settings(r);
 }
@@ -180,24 +181,14 @@ static struct err *unset_setting(struct settings_run *r, struct value *settings,
 	return store_settings(r);
 }
 
-static const struct action {
-	const char *name;
-	size_t words; /* With the name. */
-	struct err *(*run)(struct settings_run *r, struct value *settings, char **args);
-} actions[] = {
-	{ "list", 1, list_settings },
-	{ "show", 2, show_setting },
-	{ "set", 3, set_setting },
-	{ "unset", 2, unset_setting },
-};
-
-static const struct action *find_action(char **words)
+static const struct settings_action *find_action(const struct settings_action *actions,
+						 char **words)
 {
 	size_t count = 0;
 
 	while (words[count] != NULL)
 		count++;
-	for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
+	for (size_t i = 0; actions[i].name != NULL; i++) {
 		if (count == 0 ||
 		    (count == actions[i].words && strcmp(words[0], actions[i].name) == 0))
 			return &actions[i];
@@ -205,7 +196,8 @@ static const struct action *find_action(char **words)
 	return NULL;
 }
 
-static struct err *run_settings(int argc, char **argv, int *ret_status)
+struct err *settings_run_action(const struct command *verb, const struct settings_action *actions,
+				const char *expected, int argc, char **argv)
 {
 	const char *dir = CLUSTER_DIR_DEFAULT, *config = NULL;
 	const struct option_value options[] = {
@@ -215,28 +207,41 @@ static struct err *run_settings(int argc, char **argv, int *ret_status)
 	};
 	struct masters masters;
 	struct settings_run r = { .a = &masters.arena };
-	const struct action *action;
+	const struct settings_action *action;
 	struct err *e;
 	char **rest;
 	bool done;
 
-	TRY(options_parse(&verb_settings, argc, argv, options, 3, &rest, &done));
+	TRY(options_parse(verb, argc, argv, options, 3, &rest, &done));
 	if (done)
 		return NULL;
-	action = find_action(rest);
+	action = find_action(actions, rest);
 	if (action == NULL)
-		return err_new(ERR_BAD_REQUEST,
-			       "expected list, show NAME, set NAME FILE or unset NAME");
+		return err_new(ERR_BAD_REQUEST, "expected %s", expected);
 	TRY(masters_find(dir, config, &masters));
 	e = find_masters(&r, &masters);
 	/* From each, since one of an earlier release would ignore a change. */
 	for (size_t i = 0; e == NULL && i < r.count; i++)
-		e = read_state(&r, i);
+		e = settings_read(&r, i);
 	if (e == NULL)
 		e = action->run(&r, value_get(&r.state, "settings"), rest + 1);
 	tls_unref(r.tls);
 	masters_deinit(&masters);
 	return e;
+}
+
+static struct err *run_settings(int argc, char **argv, int *ret_status)
+{
+	static const struct settings_action actions[] = {
+		{ "list", 1, list_settings },
+		{ "show", 2, show_setting },
+		{ "set", 3, set_setting },
+		{ "unset", 2, unset_setting },
+		{ 0 },
+	};
+
+	return settings_run_action(&verb_settings, actions,
+				   "list, show NAME, set NAME FILE or unset NAME", argc, argv);
 }
 
 const struct command verb_settings = {

@@ -20,14 +20,14 @@
 
 /* ---- format ---- */
 
-static struct err *check_format(const char *dir, struct buf *text)
+static struct err *check_format(const char *dir, int newest, struct buf *text)
 {
 	char *end;
 	long format;
 
 	buf_add_byte(text, '\0');
 	format = strtol((const char *)text->data, &end, 10);
-	if (format == DATA_FORMAT && (*end == '\n' || *end == '\0'))
+	if (format >= DATA_FORMAT && format <= newest && (*end == '\n' || *end == '\0'))
 		return NULL;
 	if (end == (const char *)text->data || format < DATA_FORMAT)
 		return err_new(ERR_CONFLICT,
@@ -35,7 +35,7 @@ static struct err *check_format(const char *dir, struct buf *text)
 	return err_new(ERR_CONFLICT,
 		       "the data in '%s' has format %ld, and this version supports up to %d: start "
 		       "the version that wrote it, or a later one; nothing was changed",
-		       dir, format, DATA_FORMAT);
+		       dir, format, newest);
 }
 
 struct err *data_dir_check(const char *dir, const char *daemon)
@@ -45,7 +45,9 @@ struct err *data_dir_check(const char *dir, const char *daemon)
 	struct err *e = file_read(path, FORMAT_BYTES_MAX, &text);
 
 	if (e == NULL)
-		return check_format(dir, &text);
+		return check_format(
+			dir, strcmp(daemon, "master") == 0 ? DATA_FORMAT_ENCRYPTED : DATA_FORMAT,
+			&text);
 	if (e->code != ERR_NOT_FOUND)
 		return e;
 	err_free(e);
@@ -55,6 +57,17 @@ struct err *data_dir_check(const char *dir, const char *daemon)
 		return e;
 	err_free(e); /* Without the file it is the same. */
 	return NULL;
+}
+
+struct err *data_dir_mark_encrypted(const char *dir)
+{
+	scoped_arena a = { 0 };
+	const char *path = arena_printf(&a, "%s/master.format", dir);
+	const char *text = arena_printf(&a, "%d\n", DATA_FORMAT_ENCRYPTED);
+
+	if (strtol(file_read_text(&a, path, FORMAT_BYTES_MAX), NULL, 10) == DATA_FORMAT_ENCRYPTED)
+		return NULL;
+	return file_replace_durably(path, BYTES_STR(text), 0600);
 }
 
 /* ---- access rights ---- */

@@ -12,12 +12,15 @@
 #include "base/mem.h"
 
 #define DATA_FORMAT 1
+#define DATA_FORMAT_ENCRYPTED                                                                      \
+	2 /* Only of a master or witness, once encryption at rest has been on. */
 
 /*
  * Must be called before anything else in the directory is read or written. CONFLICT: this version
  * does not support the format; nothing was changed. `daemon`: "master" or "agent".
  */
 struct err *data_dir_check(const char *dir, const char *daemon) MUST_CHECK;
+struct err *data_dir_mark_encrypted(const char *dir) MUST_CHECK;
 /*
  * Removes the permissions of other users from the directory and its files, and sets the umask for
  * later files. FORBIDDEN: the directory belongs to another user, or is shared by users.

@@ -7,6 +7,7 @@
 #include "daemon/config/config_file.h"
 #include "daemon/identity.h"
 #include "master/backup/key.h"
+#include "store/encryption/root_key.h"
 #include "store/witness/witness_identity.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)
@@ -26,6 +27,7 @@ static const char *const shared_keys[] = {
 	"eventTTLMs",
 	"nodeGraceMs",
 	"fastFailover",
+	"encryptSecrets",
 	"appArmorDefault",
 	"recycleVolumes",
 	"recyclerImage",
@@ -78,16 +80,20 @@ static void add_file(struct arena *a, Tripod__V1__AdmitReply *reply, const char 
 
 static struct err *add_files(const char *pki, struct arena *a, Tripod__V1__AdmitReply *reply)
 {
+	static const char *const optional[] = { RECOVERY_KEY_FILE, ROOT_KEYS_FORMER_FILE };
 	const char *const *names = identity_shared_files();
-	const char *recovery_key =
-		file_read_text(a, arena_printf(a, "%s/" RECOVERY_KEY_FILE, pki), FILE_BYTES_MAX);
 	size_t n = 0;
 
 	while (names[n] != NULL)
 		n++;
-	reply->pki = arena_alloc(a, (n + 1) * sizeof(Tripod__V1__SecretFile *));
-	if (recovery_key[0] != '\0')
-		add_file(a, reply, RECOVERY_KEY_FILE, BYTES_STR(recovery_key));
+	reply->pki = arena_alloc(a, (n + ARRAY_SIZE(optional)) * sizeof(Tripod__V1__SecretFile *));
+	for (size_t i = 0; i < ARRAY_SIZE(optional); i++) {
+		const char *text = file_read_text(a, arena_printf(a, "%s/%s", pki, optional[i]),
+						  FILE_BYTES_MAX);
+
+		if (text[0] != '\0')
+			add_file(a, reply, optional[i], BYTES_STR(text));
+	}
 	for (size_t i = 0; i < n; i++) {
 		scoped_buf content = { 0 };
 

@@ -64,6 +64,8 @@ master_libmaster_a_SOURCES = \
 	master/control/control_signer.c \
 	master/control/control_token_uses.c \
 	master/control/control_watch.c \
+	master/encryption/keeper.c \
+	master/encryption/keeper.h \
 	master/failover/detector.c \
 	master/failover/liveness.c \
 	master/failover/liveness.h \
@@ -135,6 +137,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/control_leases.c \
 	tests/unit/master/damaged_objects.c \
 	tests/unit/master/event_rate.c \
+	tests/unit/master/encryption_plan.c \
 	tests/unit/master/fair_requests.c \
 	tests/unit/master/kubernetes_service.c \
 	tests/unit/master/liveness.c \

@@ -40,6 +40,7 @@
 #include "master/certificates.h"
 #include "master/cloud/component.h"
 #include "master/control/control.h"
+#include "master/encryption/keeper.h"
 #include "master/join_authority.h"
 #include "master/keys/key_reload.h"
 #include "master/names.h"
@@ -76,6 +77,8 @@ struct master {
 	struct master_keys keys;
 	struct master_names names;
 	struct master_settings settings;
+	struct vault vault;
+	struct encryption_keeper encryption;
 	struct master_peers peers;
 	struct backup_schedule *backups;
 	struct master_servers *servers;
@@ -127,7 +130,7 @@ static void on_status(void *data)
 
 	store_status_get(m->store, &st);
 	check_settings(m, &st);
-	if (st.ready && m->settings.login.unknown)
+	if (st.ready)
 		daemon_wake();
 	if (m->vip != NULL)
 		vip_hold(m->vip, st.ready && st.role == STORE_LEADER);
@@ -209,6 +212,8 @@ static struct err *open_store(struct master *m)
 			      .bytes_max = c->timeline_bytes != 0 ? c->timeline_bytes
 								  : CONFIG_TIMELINE_BYTES,
 			      .keeps = object_key_has_history },
+		.vault = &m->vault,
+		.mark_encrypted = data_dir_mark_encrypted,
 		.loop = m->store_loop,
 	};
 	scoped_arena a = { 0 };
@@ -222,6 +227,7 @@ static struct err *open_store(struct master *m)
 		peers[i] = (struct store_peer_config){ .name = c->masters[i].name,
 						       .address = addresses[i] };
 	}
+	m->vault.pki = c->pki;
 	e = store_open(&config, &m->store);
 	for (size_t i = 0; i < count; i++)
 		free(addresses[i]);
@@ -340,6 +346,16 @@ static void follow_keys(struct master *m)
 	master_keys_start(&m->keys, &config);
 }
 
+static struct err *keep_encryption(struct master *m)
+{
+	m->encryption = (struct encryption_keeper){ .store = m->store,
+						    .vault = &m->vault,
+						    .loop = m->auth_loop,
+						    .login = &m->settings.login,
+						    .by_default = m->config.encrypt_secrets };
+	return encryption_keeper_start(&m->encryption);
+}
+
 static void check_secrets(const struct config *c)
 {
 	secret_keys_check(c->pki);
@@ -376,10 +392,11 @@ static struct err *open_all(struct master *m, const char *config_path)
 	store_broadcast_watch(m->store, on_broadcast, m);
 	TRY(open_auth(m));
 	master_settings_start(&m->settings, m->store, m->auth_loop, c, m->audit);
+	TRY(keep_encryption(m));
 	TRY(open_control(m));
 	follow_keys(m);
 	master_names_start(&m->names, m->store, m->auth_loop, &m->certificates);
-	m->backups = backup_schedule_start(m->store, m->auth_loop, c, config_path);
+	m->backups = backup_schedule_start(m->store, &m->vault, m->auth_loop, c, config_path);
 	store_status_watch(m->store, m->store_loop, on_status, m);
 	/* Not on the loop of the store, whose pause would delay Raft's heartbeats. */
 	memory_trim_start(&m->memory_trim, m->auth_loop);
@@ -499,6 +516,7 @@ static void close_all(struct master *m)
 	old_certificates_free(m->old_etcd_certificates);
 	aggregate_documents_free(m->aggregated);
 	master_settings_deinit(&m->settings);
+	vault_deinit(&m->vault);
 	audit_log_close(m->audit);
 	master_certificates_deinit(&m->certificates);
 }
@@ -528,6 +546,7 @@ static void on_wake(void *data)
 	master_keys_update(&m->keys);
 	master_names_update(&m->names);
 	master_peers_save(&m->peers);
+	encryption_keeper_update(&m->encryption);
 }
 
 static void on_minute(void *data)
@@ -538,6 +557,7 @@ static void on_minute(void *data)
 	master_settings_update(&m->settings);
 	master_names_update(&m->names);
 	master_peers_save(&m->peers);
+	encryption_keeper_update(&m->encryption);
 	master_certificates_renew(&m->certificates, m->store);
 	master_certificates_check_expiry(&m->certificates);
 }

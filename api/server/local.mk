@@ -102,6 +102,9 @@ api_server_librest_a_SOURCES = \
 	api/server/login/gate.c \
 	api/server/settings/admission.c \
 	api/server/settings/audit.c \
+	api/server/settings/encryption.c \
+	api/server/settings/encryption.h \
+	api/server/settings/encryption_plan.c \
 	api/server/settings/endpoint.c \
 	api/server/settings/features.c \
 	api/server/settings/load.c \

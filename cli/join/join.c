@@ -174,6 +174,7 @@ static struct err *request_admission(struct joiner *j, ProtobufCMessage **ret)
 	request.address = (char *)j->setup.address;
 	request.master = j->setup.master;
 	request.accepts_witness = true;
+	request.accepts_encryption = true;
 	if (j->setup.node)
 		TRY(create_node_request(j, &csr));
 	request.node_request = (ProtobufCBinaryData){ .data = csr.data, .len = csr.len };

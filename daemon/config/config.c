@@ -233,6 +233,7 @@ static const struct key config_keys[] = {
 	NUMBER(config, node_grace_ms, "nodeGraceMs", 1000, 3600000),
 	NUMBER(config, event_ttl_ms, "eventTTLMs", -1, INT64_C(1) << 40),
 	{ "appArmorDefault", KEY_FLAG, offsetof(struct config, apparmor_default), false, 0, 0 },
+	{ "encryptSecrets", KEY_FLAG, offsetof(struct config, encrypt_secrets), false, 0, 0 },
 	{ "fastFailover", KEY_FLAG, offsetof(struct config, fast_failover), false, 0, 0 },
 	{ "recycleVolumes", KEY_FLAG, offsetof(struct config, recycle_volumes), false, 0, 0 },
 	TEXT(config, recycler_image, "recyclerImage", false),

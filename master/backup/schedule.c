@@ -469,8 +469,9 @@ static void on_stop(struct loop_post *post)
 
 /* ---- on the main thread ---- */
 
-struct backup_schedule *backup_schedule_start(struct store *store, struct loop *loop,
-					      const struct config *config, const char *config_path)
+struct backup_schedule *backup_schedule_start(struct store *store, struct vault *vault,
+					      struct loop *loop, const struct config *config,
+					      const char *config_path)
 {
 	struct backup_schedule *s = NEW(struct backup_schedule);
 
@@ -479,6 +480,7 @@ struct backup_schedule *backup_schedule_start(struct store *store, struct loop *
 	s->config = config;
 	s->deadline_ms = UINT64_MAX;
 	s->recorder = (struct recorder){ .files = { .config = config, .config_path = config_path },
+					 .vault = vault,
 					 .deadline_ms = &s->deadline_ms };
 	s->following = s->copying =
 		(struct upload_task){ .schedule = s, .uploader = { config->dir, &s->deadline_ms } };

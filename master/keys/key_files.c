@@ -18,6 +18,7 @@
 
 #include "base/broker.h"
 #include "base/file.h"
+#include "store/encryption/root_key.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)
 
@@ -120,6 +121,8 @@ static struct err *write_ca(const char *pki, enum keys_ca ca, const struct ca_ke
 		return NULL;
 	if (k->cross[0] != '\0')
 		TRY(write_text(pki, cross, k->cross, 0644));
+	if (ca == KEYS_PEER_CA)
+		TRY(root_key_retire(pki, k->key));
 	return replace_pair(pki, cert, k->certs, key, k->key);
 }
 

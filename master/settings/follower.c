@@ -96,6 +96,7 @@ static void apply_stored(struct master_settings *s, struct store_kv *stored)
 		return;
 	value_set(&a, &report, "problems", apply_rows(s, &a, stored, failed));
 	value_set(&a, &report, "revision", value_int(stored != NULL ? stored->mod_revision : 0));
+	value_take(&a, &report, &last, "encryption"); /* Of master/encryption/keeper.h. */
 	err_free(login_set(&s->login, LOGIN_REPORT, &report));
 }
 

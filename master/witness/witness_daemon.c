@@ -90,6 +90,7 @@ static struct err *open_store(struct witness_daemon *w, struct arena *a)
 		.version = tripod_version,
 		.heartbeat_ms = (uint32_t)c->heartbeat_ms,
 		.election_ms = (uint32_t)c->election_ms,
+		.mark_encrypted = data_dir_mark_encrypted,
 		.loop = w->loop,
 	};
 

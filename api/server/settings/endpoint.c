@@ -8,6 +8,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/server/login/login.h"
 #include "api/server/server_impl.h"
+#include "api/server/settings/encryption.h"
 #include "api/server/settings/table.h"
 #include "api/server/verbs/verbs.h"
 #include "base/limits.h"
@@ -16,6 +17,7 @@ struct settings_call {
 	struct api_request *r;
 	struct store_barrier barrier;
 	struct store_write write;
+	struct store_status status;
 };
 
 /* Takes ownership of e. */
@@ -64,6 +66,7 @@ static struct err *write_settings(struct settings_call *c, const struct value *b
 	if (value_integer(value_get(&body, "revision")) != revision)
 		return conflict_error();
 	TRY(cluster_settings_admit(r->a, before, value_get(&body, "settings")));
+	TRY(encryption_admit(r->a, &c->status, before, value_get(&body, "settings")));
 	json_write(&text, value_get(&body, "settings"));
 	commit_expect_revision(r->a, &r->commit, CLUSTER_SETTINGS_KEY, revision);
 	commit_put(r->a, &r->commit, CLUSTER_SETTINGS_KEY, buf_bytes(&text));
@@ -86,6 +89,7 @@ static void on_barrier(struct store_barrier *b, const struct err *failure, int64
 		end_call(r, NULL, err_new(ERR_UNAVAILABLE, "%s", failure->message));
 		return;
 	}
+	store_status_get(api_store(r->server), &c->status);
 	stored = store_get_now(api_store(r->server), BYTES_STR(CLUSTER_SETTINGS_KEY), NULL);
 	revision = stored != NULL ? stored->mod_revision : 0;
 	/* Unreadable settings can be replaced. The report tells of them. */
@@ -101,6 +105,7 @@ static void on_barrier(struct store_barrier *b, const struct err *failure, int64
 	value_set(r->a, &answer, "revision", value_int(revision));
 	value_set(r->a, &answer, "settings", settings);
 	value_set(r->a, &answer, "report", login_copy(r->server->config.login, LOGIN_REPORT, r->a));
+	value_set(r->a, &answer, "members", encryption_list_members(r->a, &c->status));
 	end_call(r, &answer, NULL);
 }
 

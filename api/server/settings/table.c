@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Wiring: the table of settings, and the rules between them. A setting is not an API object. */
 #include "api/machinery/codec/json.h"
+#include "api/server/settings/encryption.h"
 #include "api/server/settings/rows.h"
 
 #define ISSUER "service-account-issuer"
@@ -29,6 +30,8 @@ static const struct setting rows[] = {
 	{ "dashboard-login", setting_load_yaml, check_login, apply_login, LOGIN_DASHBOARD },
 	{ "feature-gates", setting_load_yaml, setting_check_gates, setting_apply_gates },
 	{ "runtime-config", setting_load_yaml, setting_check_versions, setting_apply_versions },
+	{ ENCRYPTION_SETTING, setting_load_encryption, setting_check_encryption,
+	  setting_apply_encryption },
 };
 
 const struct setting *setting_at(size_t i)
