@@ -77,33 +77,37 @@ static void write_forwarded(const struct ingress_settings *s, struct buf *out)
 	static const char trusted[] =
 		"(?i)^(forwarded|x.forwarded.(for|host|port|proto|scheme)|x.real.ip|x.scheme|"
 		"ssl.client.(cert|verify|subject.dn|issuer.dn))$";
+	static const char *const added[][2] = {
+		{ "X-Forwarded-Host", "%[req.fhdr(host)]" },
+		{ "X-Forwarded-Port", "%[dst_port]" },
+		{ "X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]" },
+	};
+	const bool has_proxies = s->proxy_count > 0;
+	/* Without proxies these headers have just been removed, and each search for one costs time. */
+	const char *verb = has_proxies ? "set" : "add";
+	const char *scheme = has_proxies ? "%[req.hdr(X-Forwarded-Proto)]" : added[2][1];
 
 	buf_printf(out, "\thttp-request del-header '%s' -m reg%s\n", trusted,
-		   s->proxy_count > 0 ? " unless from_proxy" : "");
-	if (s->proxy_count > 0)
-		buf_printf(out,
-			   "\thttp-request del-header '(?=.*[^-A-Za-z])%s' -m reg if from_proxy\n",
-			   trusted);
+		   has_proxies ? " unless from_proxy" : "");
 	buf_add_str(out, "\thttp-request del-header Proxy\n"
 			 "\thttp-request set-var(txn.client) src\n");
-	if (s->proxy_count > 0)
-		buf_add_str(out, "\thttp-request set-var(txn.client) "
-				 "req.hdr_ip(X-Forwarded-For,-1) if from_proxy "
-				 "{ req.hdr(X-Forwarded-For) -m found }\n");
-	buf_add_str(out,
-		    "\thttp-request set-header X-Forwarded-Host %[req.fhdr(host)] "
-		    "unless { req.hdr(X-Forwarded-Host) -m found }\n"
-		    "\thttp-request set-header X-Forwarded-Port %[dst_port] "
-		    "unless { req.hdr(X-Forwarded-Port) -m found }\n"
-		    "\thttp-request set-header X-Forwarded-Proto https "
-		    "if { ssl_fc } !{ req.hdr(X-Forwarded-Proto) -m found }\n"
-		    "\thttp-request set-header X-Forwarded-Proto http "
-		    "unless { req.hdr(X-Forwarded-Proto) -m found }\n"
-		    "\thttp-request set-header X-Forwarded-Scheme %[req.hdr(X-Forwarded-Proto)]\n"
-		    "\thttp-request set-header X-Scheme %[req.hdr(X-Forwarded-Proto)]\n"
-		    "\thttp-request set-header X-Real-IP %[var(txn.client)]\n"
-		    "\thttp-request set-header X-Request-ID %[uuid,regsub(-,,g)] "
-		    "unless { req.fhdr(X-Request-ID) -m len gt 0 }\n");
+	if (has_proxies)
+		buf_printf(out,
+			   "\thttp-request del-header '(?=.*[^-A-Za-z])%s' -m reg if from_proxy\n"
+			   "\thttp-request set-var(txn.client) req.hdr_ip(X-Forwarded-For,-1) if "
+			   "from_proxy { req.hdr(X-Forwarded-For) -m found }\n",
+			   trusted);
+	for (size_t i = 0; i < ARRAY_SIZE(added); i++) {
+		buf_printf(out, "\thttp-request %s-header %s %s", verb, added[i][0], added[i][1]);
+		if (has_proxies)
+			buf_printf(out, " unless { req.hdr(%s) -m found }", added[i][0]);
+		buf_add_byte(out, '\n');
+	}
+	buf_printf(out, "\thttp-request %s-header X-Forwarded-Scheme %s\n", verb, scheme);
+	buf_printf(out, "\thttp-request %s-header X-Scheme %s\n", verb, scheme);
+	buf_printf(out, "\thttp-request %s-header X-Real-IP %%[var(txn.client)]\n", verb);
+	buf_add_str(out, "\thttp-request set-header X-Request-ID %[uuid,regsub(-,,g)] "
+			 "unless { req.fhdr(X-Request-ID) -m len gt 0 }\n");
 }
 
 /* The log has nginx's combined format. "+E" escapes quotes and backslashes of the client; HAProxy itself

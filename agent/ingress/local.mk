@@ -59,3 +59,8 @@ tests_unit_agent_check_ingress_LDADD = tests/lib/libtest.a agent/ingress/libingr
 	agent/network/libnetwork.a agent/disk/libdisk.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a \
 	$(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)
 $(tests_unit_agent_check_ingress_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+EXTRA_DIST += tests/bench/bench-ingress
+bench-ingress: all
+	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-ingress
+.PHONY: bench-ingress
