@@ -75,12 +75,8 @@ static char *describe_conditions(const Cri__Conditions *list)
 	return NULL;
 }
 
-static cri_step poll_status;
-
-static void on_status(struct cri_task *t, void *response, struct err *e)
+void cri_take_status(struct cri *c, const Cri__StatusResponse *r, struct err *e)
 {
-	const Cri__StatusResponse *r = response;
-	struct cri *c = t->cri;
 	scoped_free char *before = c->not_ready;
 
 	if (e == NULL)
@@ -95,7 +91,15 @@ static void on_status(struct cri_task *t, void *response, struct err *e)
 			 LOG_STR("state", c->not_ready ?: "ready"));
 		c->config.on_change(c->config.data);
 	}
-	cri_pause(t, c->not_ready != NULL ? NOT_READY_POLL_MS : READY_POLL_MS, NULL, poll_status);
+}
+
+static cri_step poll_status;
+
+static void on_status(struct cri_task *t, void *response, struct err *e)
+{
+	cri_take_status(t->cri, response, e);
+	cri_pause(t, t->cri->not_ready != NULL ? NOT_READY_POLL_MS : READY_POLL_MS, NULL,
+		  poll_status);
 }
 
 static void poll_status(struct cri_task *t, void *response, struct err *e)

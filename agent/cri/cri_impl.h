@@ -47,6 +47,10 @@ static inline struct cri *cri_of(struct runtime *r)
 	return container_of(r, struct cri, base);
 }
 
+/* ---- cri.c ---- */
+/* Sets not_ready and the features from the result of CRI_STATUS. Takes e. */
+void cri_take_status(struct cri *c, const Cri__StatusResponse *r, struct err *e);
+
 /* ---- task.c ---- */
 
 enum cri_method {

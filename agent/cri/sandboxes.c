@@ -3,11 +3,12 @@
  * Wiring: sandboxes. They are found by the pod's uid, so an interrupted call leaves none behind.
  *
  *   list -> one that is not wanted: stop -> remove -> list
- *        -> none: run -> status (addresses, network namespace)
+ *        -> none: the runtime's conditions -> run -> status (addresses, network namespace)
  *        -> a ready one: status
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/mount.h>
 #include <unistd.h>
@@ -114,13 +115,17 @@ static void on_run(struct cri_task *t, void *response, struct err *e)
 		ask_status(t, ((Cri__Id *)response)->id);
 }
 
-static void run_sandbox(struct cri_task *t)
+/*
+ * containerd 1.6 keeps a sandbox that has failed for lack of a network, and cannot remove it until it has
+ * one. So the conditions of the last poll are too old for this decision.
+ */
+static void run_if_ready(struct cri_task *t, void *response, struct err *e)
 {
 	Cri__RunSandboxRequest request = CRI__RUN_SANDBOX_REQUEST__INIT;
-	struct err *e = cri_sandbox_config(&t->a, &t->cri->peer, sandbox_of(t), &request.config);
 
+	cri_take_status(t->cri, response, e);
+	e = cri_sandbox_config(&t->a, &t->cri->peer, sandbox_of(t), &request.config);
 	request.handler = (char *)sandbox_of(t)->handler;
-	/* containerd would keep a failed sandbox that it cannot stop until it has a network. */
 	if (e == NULL && t->cri->not_ready != NULL && !sandbox_of(t)->host_network)
 		e = err_new(ERR_UNAVAILABLE, "%s", t->cri->not_ready);
 	if (e != NULL)
@@ -149,7 +154,7 @@ static void on_listed(struct cri_task *t, void *response, struct err *e)
 		cri_task_end_op(t, NULL, e);
 	} else if (list->n_items == 0 && is_wanted) {
 		unlink_network(s->dir);
-		run_sandbox(t);
+		cri_ask(t, CRI_STATUS, NULL, run_if_ready);
 	} else if (list->n_items == 0) {
 		unlink_network(s->dir);
 		cri_task_end_op(t, NULL, disk_remove(s->dir));
@@ -196,12 +201,36 @@ void cri_sandbox_remove(struct runtime *r, struct runtime_sandbox *s)
 
 static cri_step stop_lost;
 
+/* cri-dockerd leaves the containers of a stopped sandbox running, without a network. */
+static void kill_survivors(struct cri_task *t, void *response, struct err *e)
+{
+	const Cri__Containers *list = response;
+
+	if (e != NULL) {
+		cri_pause(t, STOP_RETRY_MS, e, stop_lost);
+		return;
+	}
+	for (size_t i = 0; i < list->n_items; i++) {
+		const struct runtime_container c = { .id = list->items[i]->id };
+
+		if (list->items[i]->state == CRI__CONTAINER_STATE__RUNNING)
+			err_free(cri_signal(&t->cri->base, &c, SIGKILL));
+	}
+	cri_task_end(t, NULL, NULL);
+}
+
 static void on_lost_stopped(struct cri_task *t, void *response, struct err *e)
 {
-	if (e == NULL || e->code == ERR_NOT_FOUND)
-		cri_task_end(t, NULL, e);
-	else
+	Cri__ListContainersRequest *request;
+
+	if (e != NULL && e->code != ERR_NOT_FOUND) {
 		cri_pause(t, STOP_RETRY_MS, e, stop_lost);
+		return;
+	}
+	err_free(e);
+	request = cri_select_containers(&t->a, CRI_LABEL_NODE, t->cri->config.node);
+	request->filter->sandbox_id = (char *)t->id;
+	cri_ask(t, CRI_LIST_CONTAINERS, request, kill_survivors);
 }
 
 static void stop_lost(struct cri_task *t, void *response, struct err *e)

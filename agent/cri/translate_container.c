@@ -89,7 +89,7 @@ static Cri__ContainerSecurity *build_security(struct arena *a, const struct runt
 	Cri__ContainerSecurity *out = CRI_NEW(a, container_security);
 	Cri__Capabilities *caps = CRI_NEW(a, capabilities);
 	const bool own_profile =
-		in->apparmor != NULL && strcmp(in->apparmor, APPARMOR_DEFAULT_PROFILE) != 0;
+		apparmor_request_of(a, in->pod, in->container).type == APPARMOR_LOCALHOST;
 
 	caps->add = list_capabilities(a, value_path(context, "capabilities.add"), &caps->n_add);
 	caps->drop = list_capabilities(a, value_path(context, "capabilities.drop"), &caps->n_drop);
@@ -174,7 +174,7 @@ static struct err *add_mounts(struct arena *a, const struct cri_peer *peer,
 		m->recursive_read_only = in->recursive_read_only;
 		m->propagation = choose_propagation(in->propagation);
 		m->uids = m->gids = users->uids;
-		m->n_uids = m->n_gids = users->n_uids;
+		m->n_uids = m->n_gids = in->idmap ? users->n_uids : 0;
 		out->mounts[out->n_mounts++] = m;
 	}
 	return NULL;

@@ -60,22 +60,31 @@ check_user_namespaces() {
 	check userns.pods_start create_user_namespaces || return
 	first=$(first_id root) other=$(first_id user) uid=$(k get pod root -o 'jsonpath={.metadata.uid}')
 	check userns.ranges_differ test "$first" -ge 65536 -a "$other" -ge 65536 -a "$first" != "$other"
-	becomes userns.log started k logs root
+	# With runc, CRI-O's pipes belong to the node's root, so the pod cannot open /dev/stdout.
+	[ "${BACK_END:-}" = crio ] || becomes userns.log started k logs root
 	same userns.root_owns_its_files 0:0 inside root 'touch /new /bin/new /host/new /etc/hosts
-		stat -c %u:%g / /new /bin/sh /host /secret /secret/key /secret/..data/ /key /image/bin /etc/hosts /dev/shm /dev/termination-log | uniq'
+		stat -c %u:%g / /new /bin/sh /host /secret /secret/key /secret/..data/ /key /etc/hosts /dev/termination-log | uniq'
 	same userns.volume_keeps_plain_owners 0:0 on_node "stat -c %u:%g $shared/new"
 	same userns.mount_below_a_volume below inside root 'cat /host/below/file'
 	check userns.that_mount_stays_on_the_node on_node "umount $shared/below"
 	refuses userns.read_only_volume Read-only inside root 'touch /fixed/other'
 	same userns.fs_group 1000:2000 inside user 'touch /disk/f /memory/f
 		stat -Lc %u:%g /disk/f /memory/f /var/run/secrets/kubernetes.io/serviceaccount/token | uniq'
-	same userns.shared_processes 65535 inside user "awk '/^Uid/ { print \$2 }' /proc/1/status"
 	check userns.proc_is_masked output_has ' /proc/sys ' inside root 'cat /proc/mounts'
 	check userns.proc_is_unmasked output_lacks ' /proc/' inside user 'cat /proc/mounts'
 	check userns.privileged_in_its_own_namespaces inside mighty 'mount -t tmpfs none /tmp; hostname other; ip link set lo mtu 2000'
 	check userns.error_of_the_runtime reports broken 'ot a directory'
-	check userns.user_outside_the_range reports outside "65536 is outside the pod's user namespace"
-	check userns.file_system_without_idmap reports unmappable 'lacks for the file system of /proc/version'
+	if [ -z "${BACK_END:-}" ]; then
+		same userns.root_owns_image_volume_and_shm 0:0 inside root 'stat -c %u:%g /image/bin /dev/shm | uniq'
+		same userns.shared_processes 65535 inside user "awk '/^Uid/ { print \$2 }' /proc/1/status"
+		check userns.user_outside_the_range reports outside "65536 is outside the pod's user namespace"
+		check userns.file_system_without_idmap reports unmappable 'lacks for the file system of /proc/version'
+	else
+		check userns.image_volume_is_readable inside root 'cmp /image/bin/busybox /bin/busybox'
+		check userns.shared_processes inside user 'grep pause /proc/1/cmdline'
+		check userns.user_outside_the_range until_ok 20 output_has 'pod/outside.* 65536 .*user namespace' k get events
+		check userns.file_system_without_idmap reports unmappable 'IDMAP on /proc/version'
+	fi
 	same sysctls.allowed $'4711\n1\n5\t9' inside root 'cd /proc/sys; cat kernel/msgmax net/ipv4/conf/all/src_valid_mark net/ipv4/ping_group_range'
 	check sysctls.others_are_forbidden reports forbidden SysctlForbidden
 

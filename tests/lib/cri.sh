@@ -130,7 +130,7 @@ configure_docker() {
 	wrap_runc
 	cat >"$CRI_DIR/config" <<-END
 		{"hosts": ["unix://$CRI_DIR/docker.sock"], "data-root": "$CRI_DIR/root", "registry-mirrors": ["http://$CRI_REGISTRY"],
-		 "bridge": "none", "iptables": false, "exec-opts": ["native.cgroupdriver=cgroupfs"],
+		 "features": {"cdi": true}, "bridge": "none", "iptables": false, "exec-opts": ["native.cgroupdriver=cgroupfs"],
 		 "runtimes": {"second": {"runtimeType": "io.containerd.runc.v2", "options": {"Root": "$CRI_DIR/second"}}}}
 	END
 }
@@ -149,13 +149,16 @@ cri_daemon() {
 		echo $! >"$CRI_DIR/$1.pid"
 	)
 }
+start_dockerd() {
+	cri_daemon dockerd dockerd --config-file "$CRI_DIR/config"
+	until_ok 20 cri_docker version
+}
 cri_start() {
 	case $CRI_KIND in
 	containerd) cri_daemon runtime containerd --config "$CRI_DIR/config" ;;
 	crio) cri_daemon runtime crio --config "$CRI_DIR/config" --config-dir "" ;;
 	docker)
-		[ -e "$CRI_DIR/dockerd.pid" ] || cri_daemon dockerd dockerd --config-file "$CRI_DIR/config"
-		until_ok 20 cri_docker version
+		[ -e "$CRI_DIR/dockerd.pid" ] || start_dockerd
 		cri_daemon runtime cri-dockerd --container-runtime-endpoint "unix://$CRI_DIR/sock" --docker-endpoint "unix://$CRI_DIR/docker.sock" \
 			--cni-bin-dir /usr/lib/cni --cni-conf-dir "$CRI_DIR/cni" --pod-infra-container-image $CRI_PAUSE
 		;;

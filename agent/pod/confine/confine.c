@@ -39,10 +39,10 @@ void confine_open(struct pods *p)
 		log_warn("LimitedSwap has no effect: it needs cgroup v2 with swap accounting");
 	else if (p->config.confine.limited_swap && sysinfo(&info) == 0)
 		p->host.swap_bytes = (uint64_t)info.totalswap * info.mem_unit;
-	if (p->config.confine.apparmor_default && apparmor_obstacle() == NULL &&
-	    !apparmor_has_default())
-		log_warn("containers get no default AppArmor profile until apparmor_parser is "
-			 "installed");
+	if (p->config.confine.apparmor_default && apparmor_is_enabled() && !apparmor_has_default())
+		log_warn("containers get no default AppArmor profile",
+			 LOG_STR("reason",
+				 apparmor_obstacle() ?: "apparmor_parser is not installed"));
 }
 
 bool confine_admit(struct arena *a, const struct pod_worker *w, struct admit_refusal *ret)
@@ -68,9 +68,10 @@ struct err *confine_choose_profile(struct container_start *s)
 	s->apparmor =
 		apparmor_profile_of(&s->a, &s->tree->pod, s->spec,
 				    p->config.confine.apparmor_default && apparmor_has_default());
-	if (s->apparmor == NULL || !is_built_in(p))
+	if (s->apparmor == NULL)
 		return NULL;
-	e = apparmor_provide(s->apparmor, s->bundle);
+	/* Without AppArmor, CRI-O and Docker ignore the profile. Ephemeral containers pass no admission. */
+	e = is_built_in(p) ? apparmor_provide(s->apparmor, s->bundle) : apparmor_check();
 	s->runtime_refuses = e != NULL;
 	return e;
 }
@@ -155,7 +156,7 @@ struct err *confine_assign_users(struct pod_worker *w)
 struct disk_idmap confine_idmap(struct arena *a, const struct pod_worker *w)
 {
 	if (w->users.count == 0 || !is_built_in(w->pods))
-		return (struct disk_idmap){ 0 };
+		return (struct disk_idmap){ .root = w->users.first };
 	return (struct disk_idmap){ arena_printf(a, "%s/sandbox/user", pod_dir(a, w)),
 				    w->users.first };
 }

@@ -16,7 +16,7 @@ struct err *confine_choose_profile(struct container_start *s) MUST_CHECK;
  * saved in the pod's directory. */
 void confine_adopt_users(struct pod_worker *w);
 struct err *confine_assign_users(struct pod_worker *w) MUST_CHECK;
-/* The pod's user namespace if the agent has to map the owners of files to it; otherwise zeroed. */
+/* The pod's user namespace, or zeroed. It has no path if the runtime makes the idmapped mounts. */
 struct disk_idmap confine_idmap(struct arena *a, const struct pod_worker *w);
 /* The stage (agent/runtime/userns/stage.h) of a container, or with id NULL of the pod; NULL = none. */
 const char *confine_stage(struct arena *a, const struct pod_worker *w, const char *id);

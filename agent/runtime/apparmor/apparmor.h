@@ -27,8 +27,10 @@ const char *apparmor_profile_of(struct arena *a, const struct value *pod,
 bool apparmor_is_required(const struct value *pod);
 
 /* ---- apparmor_host.c (any thread) ---- */
+bool apparmor_is_enabled(void); /* In the kernel. */
 /* Why the node cannot apply profiles, as a static text; NULL: it can. */
 const char *apparmor_obstacle(void);
+struct err *apparmor_check(void) MUST_CHECK; /* The same as an error. */
 /* Whether the node can also provide the default profile. */
 bool apparmor_has_default(void);
 /* Succeeds if the kernel has the profile. Loads the default one, through a file in `dir`. Blocks. */

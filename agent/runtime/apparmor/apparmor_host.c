@@ -43,12 +43,20 @@ static const char default_profile[] =
 	"  deny /sys/{firmware,kernel/security,devices/virtual/powercap}/** r,\n"
 	"}\n";
 
-const char *apparmor_obstacle(void)
+/* access needs no descriptor, so a lack of those cannot leave a container without its profile. */
+bool apparmor_is_enabled(void)
 {
 	scoped_arena a = { 0 };
+
+	return access(PROFILES, F_OK) == 0 ||
+	       file_read_text(&a, "/sys/module/apparmor/parameters/enabled", 16)[0] == 'Y';
+}
+
+const char *apparmor_obstacle(void)
+{
 	scoped_fd fd = -1;
 
-	if (file_read_text(&a, "/sys/module/apparmor/parameters/enabled", 16)[0] != 'Y')
+	if (!apparmor_is_enabled())
 		return "AppArmor is not enabled on the host";
 	fd = open(PROFILES, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && errno == ENOENT)
@@ -56,6 +64,15 @@ const char *apparmor_obstacle(void)
 	if (fd < 0 && (errno == EACCES || errno == EPERM))
 		return "the agent is not permitted to read " PROFILES;
 	return NULL;
+}
+
+struct err *apparmor_check(void)
+{
+	const char *obstacle = apparmor_obstacle();
+
+	return obstacle == NULL
+		       ? NULL
+		       : err_new(ERR_UNIMPLEMENTED, "Cannot enforce AppArmor: %s", obstacle);
 }
 
 /* Lines are "name (mode)", and names may contain blanks. */
@@ -113,11 +130,9 @@ static struct err *load_default(const char *dir)
 struct err *apparmor_provide(const char *profile, const char *dir)
 {
 	static pthread_mutex_t loading = PTHREAD_MUTEX_INITIALIZER;
-	const char *obstacle = apparmor_obstacle();
 	struct err *e;
 
-	if (obstacle != NULL)
-		return err_new(ERR_UNIMPLEMENTED, "Cannot enforce AppArmor: %s", obstacle);
+	TRY(apparmor_check());
 	if (strcmp(profile, APPARMOR_DEFAULT_PROFILE) != 0)
 		return find_profile(profile);
 	pthread_mutex_lock(&loading);

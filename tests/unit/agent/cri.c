@@ -128,17 +128,26 @@ TEST(cri, docker_gets_the_apparmor_profile_and_its_own_log_path)
 {
 	static const char *const table[][2] = { { NULL, "unconfined" },
 						{ APPARMOR_DEFAULT_PROFILE, "runtime/default" },
+						{ APPARMOR_DEFAULT_PROFILE,
+						  "localhost/" APPARMOR_DEFAULT_PROFILE },
 						{ "own", "localhost/own" } };
 	scoped_arena a = { 0 };
-	struct sample *s = make_sample(&a, "{'spec':{'containers':[{}]}}");
 
-	s->peer.version = "docker://27";
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		struct sample *s = make_sample(
+			&a,
+			arena_printf(&a,
+				     "{'metadata':{'annotations':{"
+				     "'container.apparmor.security.beta.kubernetes.io/c':'%s'}},"
+				     "'spec':{'containers':[{'name':'c'}]}}",
+				     table[i][1]));
+
+		s->peer.version = "docker://27";
 		s->input.apparmor = table[i][0];
 		CHECK_OK(translate_sample(&a, s));
 		CHECK_STR(s->config->on_linux->security->apparmor_name, table[i][1]);
+		CHECK_STR(s->config->log_path, "c/0.log.docker");
 	}
-	CHECK_STR(s->config->log_path, "c/0.log.docker");
 }
 
 TEST(cri, a_container_that_docker_lacks_is_not_found)
@@ -180,8 +189,7 @@ TEST(cri, settings_that_the_runtime_would_ignore_are_refused)
 	scoped_arena a = { 0 };
 	struct sample *s = make_sample(&a, "{'spec':{'securityContext':{'supplementalGroupsPolicy':"
 					   "'Strict'},'containers':[{}]}}");
-	const struct oci_mount mount = { "/from", "/to", .read_only = true,
-					 .recursive_read_only = true };
+	struct oci_mount mount = { "/from", "/to", .read_only = true, .recursive_read_only = true };
 	struct oci_grant grant = { .cdi_devices = value_list() };
 	Cri__SandboxConfig *sandbox;
 
@@ -204,6 +212,9 @@ TEST(cri, settings_that_the_runtime_would_ignore_are_refused)
 	CHECK_OK(cri_sandbox_config(&a, &s->peer, &s->sandbox, &sandbox));
 	CHECK_OK(translate_sample(&a, s));
 	CHECK_STR(s->config->cdi_devices[0]->name, "example.com/gpu=0");
+	CHECK_INT(s->config->mounts[0]->n_gids, 0);
+	mount.idmap = true;
+	CHECK_OK(translate_sample(&a, s));
 	CHECK_INT(s->config->mounts[0]->gids[0]->host_id, 131072);
 }
 
