@@ -164,6 +164,8 @@ class Test:
 
     def text(self, name, c="c", n=0):
         """A log without its prefixes."""
+        if BACK_END == "docker":
+            return "".join(json.loads(line)["log"] for line in self.logs(name, c, n).split("\n")[:-1])
         return "".join(line.split(" ", 3)[3] for line in self.logs(name, c, n).splitlines(True) if line.count(" ") >= 3)
 
     def pid(self, name, c="c", n=0):
