@@ -139,10 +139,11 @@ static bool is_filtered(long result)
 /* On a thread, since the leak checker needs calls that the filter refuses. */
 static void *try_calls(void *data)
 {
+	const bool supported = call_filter_is_supported();
 	scoped_err struct err *e = call_filter_install(CALL_FILTER_STRICT);
 	char *const none[] = { (char *)"none", NULL };
 
-	CHECK((e == NULL) == call_filter_is_supported());
+	CHECK((e == NULL) == supported);
 	if (e != NULL) /* In an emulator. */
 		return NULL;
 	CHECK_OK(file_replace_durably("file", BYTES_STR("x"), 0600));
