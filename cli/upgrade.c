@@ -9,6 +9,7 @@
  * restarted when a step before it fails.
  */
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/system_clock.h"
@@ -20,6 +21,7 @@
 #include "daemon/data_dir.h"
 #include "daemon/host.h"
 #include "daemon/version.h"
+#include "master/privileges/ownership.h"
 #include "net/loop/loop.h"
 
 #define MASTER_FILE   INSTALLATION_CONFIG_DIR "/master.json"
@@ -167,6 +169,18 @@ static struct err *restart_locked(struct upgrade *u)
 	return e;
 }
 
+/* Nobody reads the log after an upgrade that has worked. */
+static void report_root_user(const char *dir)
+{
+	struct account user;
+	scoped_err struct err *no_user = account_find(MASTER_USER_DEFAULT, &user);
+	struct stat st;
+
+	if (no_user == NULL && stat(dir, &st) == 0 && st.st_uid == 0)
+		progress("the master runs as root, not as " MASTER_USER_DEFAULT
+			 ": see its log and docs/privileges.md");
+}
+
 static struct err *upgrade_master(struct upgrade *u, const char *config)
 {
 	struct config c;
@@ -182,6 +196,8 @@ static struct err *upgrade_master(struct upgrade *u, const char *config)
 		e = c.self->witness ? restart_when_healthy(u) : restart_locked(u);
 		masters_deinit(&u->masters);
 	}
+	if (e == NULL)
+		report_root_user(c.dir);
 	config_deinit(&c);
 	return e;
 }

@@ -74,7 +74,7 @@ static const uint16_t allowed[] = {
 /* clang-format on */
 
 /* Libraries try these and do without. The kernel logs every other refusal. */
-static const uint16_t probed[] = { SYS_clone3, SYS_faccessat2, SYS_io_uring_setup };
+static const uint16_t probed[] = { SYS_clone3, SYS_faccessat2, SYS_fchown, SYS_io_uring_setup };
 
 #define ALL_BITS UINT32_MAX
 #define SET_ID   (S_ISUID | S_ISGID)

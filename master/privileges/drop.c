@@ -117,6 +117,7 @@ static struct err *prepare_directory(struct drop *d, const char *name)
 	const char *dir = d->grants.config.dir;
 	scoped_err struct err *obstacle = NULL;
 
+	umask(022); /* The user must be able to enter the parents that are created here. */
 	TRY(dir_make(dir, 0700));
 	TRY(ownership_lock(dir, &d->dir_fd));
 	TRY(data_dir_check(dir, "master"));
