@@ -114,7 +114,8 @@ static _Atomic bool heap_is_bounded; /* The fuzzer's own memory does not count. 
 
 static void on_malloc(const void *p, size_t size)
 {
-	if ((heap_bytes += (int64_t)size) > HEAP_BYTES_MAX && heap_is_bounded) {
+	heap_bytes += (int64_t)size;
+	if (heap_bytes > HEAP_BYTES_MAX && heap_is_bounded) {
 		heap_is_bounded = false;
 		ASSERT(heap_bytes <= HEAP_BYTES_MAX);
 	}

@@ -50,7 +50,7 @@ static void read_admission_review(struct arena *a, struct bytes in)
 	ASSERT(status_http(denial) >= 400);
 }
 
-/* A conversion keeps the number and the names of the objects. */
+/* A conversion keeps the name of the object. */
 static void read_conversion_review(struct arena *a, struct bytes in)
 {
 	static const char object[] =
@@ -60,8 +60,7 @@ static void read_conversion_review(struct arena *a, struct bytes in)
 
 	ASSERT(is_ok(json_parse(a, BYTES_STR(object), &original)));
 	if (is_ok(conversion_review_read(a, &q, in, &converted)))
-		ASSERT(value_count(&converted) == 1 &&
-		       value_is(value_path(value_at(&converted, 0), "metadata.name"), "n"));
+		ASSERT(value_is(value_path(&converted, "metadata.name"), "n"));
 }
 
 /* What goes into our own documents is JSON. */

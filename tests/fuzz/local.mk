@@ -174,9 +174,9 @@ fuzz_server_libs = $(APISERVER_LIBS) api/machinery/libmachinery.a store/libstore
 
 tests_fuzz_fuzz_api_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_api_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_api.c \
-	agent/disk/remove.c tests/sim/stream.c tests/unit/store/etcd_single.c
+	tests/sim/stream.c tests/unit/store/etcd_single.c
 tests_fuzz_fuzz_api_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=conn_connect
-tests_fuzz_fuzz_api_LDADD = $(fuzz_server_libs)
+tests_fuzz_fuzz_api_LDADD = agent/disk/libdisk.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_api_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_clients_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
