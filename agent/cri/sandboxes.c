@@ -201,7 +201,15 @@ void cri_sandbox_remove(struct runtime *r, struct runtime_sandbox *s)
 
 static cri_step stop_lost;
 
-/* cri-dockerd leaves the containers of a stopped sandbox running, without a network. */
+static void on_lost_stopped(struct cri_task *t, void *response, struct err *e)
+{
+	if (e == NULL || e->code == ERR_NOT_FOUND)
+		cri_task_end(t, NULL, e);
+	else
+		cri_pause(t, STOP_RETRY_MS, e, stop_lost);
+}
+
+/* When it stops a sandbox, cri-dockerd leaves the containers running, and CRI-O waits for them. */
 static void kill_survivors(struct cri_task *t, void *response, struct err *e)
 {
 	const Cri__Containers *list = response;
@@ -216,27 +224,18 @@ static void kill_survivors(struct cri_task *t, void *response, struct err *e)
 		if (list->items[i]->state == CRI__CONTAINER_STATE__RUNNING)
 			err_free(cri_signal(&t->cri->base, &c, SIGKILL));
 	}
-	cri_task_end(t, NULL, NULL);
-}
-
-static void on_lost_stopped(struct cri_task *t, void *response, struct err *e)
-{
-	Cri__ListContainersRequest *request;
-
-	if (e != NULL && e->code != ERR_NOT_FOUND) {
-		cri_pause(t, STOP_RETRY_MS, e, stop_lost);
-		return;
-	}
-	err_free(e);
-	request = cri_select_containers(&t->a, CRI_LABEL_NODE, t->cri->config.node);
-	request->filter->sandbox_id = (char *)t->id;
-	cri_ask(t, CRI_LIST_CONTAINERS, request, kill_survivors);
+	cri_ask_id(t, CRI_STOP_SANDBOX, on_lost_stopped);
 }
 
 static void stop_lost(struct cri_task *t, void *response, struct err *e)
 {
+	scoped_arena a = { 0 };
+	Cri__ListContainersRequest *request =
+		cri_select_containers(&a, CRI_LABEL_NODE, t->cri->config.node);
+
 	err_free(e);
-	cri_ask_id(t, CRI_STOP_SANDBOX, on_lost_stopped);
+	request->filter->sandbox_id = (char *)t->id;
+	cri_ask(t, CRI_LIST_CONTAINERS, request, kill_survivors);
 }
 
 /* Its containers are stopped. The pod notices the loss when it restarts the first of them. */

@@ -14,10 +14,28 @@
 #include "agent/disk/remove.h"
 #include "agent/runtime/sandbox.h"
 
+/* CRI-O would wait for those of each sandbox until the call's deadline. */
+static struct err *kill_containers(struct arena *a, const char *socket, const char *node)
+{
+	Cri__Containers *list = NULL;
+
+	TRY(cri_ask_now(a, socket, CRI_LIST_CONTAINERS,
+			cri_select_containers(a, CRI_LABEL_NODE, node), &list));
+	for (size_t i = 0; i < list->n_items; i++) {
+		Cri__StopRequest request = CRI__STOP_REQUEST__INIT;
+
+		request.id = list->items[i]->id;
+		if (list->items[i]->state == CRI__CONTAINER_STATE__RUNNING)
+			TRY(cri_ask_now(a, socket, CRI_KILL, &request, NULL));
+	}
+	return NULL;
+}
+
 static struct err *remove_sandboxes(struct arena *a, const char *socket, const char *node)
 {
 	Cri__Sandboxes *list = NULL;
 
+	TRY(kill_containers(a, socket, node));
 	TRY(cri_ask_now(a, socket, CRI_LIST_SANDBOXES, cri_select_sandboxes(a, node), &list));
 	for (size_t i = 0; i < list->n_items; i++) {
 		Cri__Id request = CRI__ID__INIT;

@@ -4,6 +4,7 @@
 CRI_DIR=$DIR/cri
 CRI_NET=() # The command that enters the network of its node.
 CRI_KIND=${BACK_END:-containerd}
+CRI_KEYS=".runtime = \"unix://$CRI_DIR/sock\" | .cniConf = \"$CRI_DIR/cni\""
 CRI_PAUSE=registry.k8s.io/pause:3.10
 CRI_REGISTRY=127.0.0.1:5999
 
@@ -205,7 +206,7 @@ use_cri() { # NODE
 		fail runtime.gets_images
 		exit 1
 	}
-	reconfigure_agent "$1" ".runtime = \"unix://$CRI_DIR/sock\" | .cniConf = \"$CRI_DIR/cni\""
+	reconfigure_agent "$1" "$CRI_KEYS"
 }
 # Shims and monitors end with the namespace of processes.
 cri_end() {
