@@ -83,13 +83,19 @@ configure_containerd() {
 		END
 	done
 }
-# CRI-O and Docker lack containerd's restrict_oom_score_adj, which a machine without CAP_SYS_RESOURCE needs.
+# The machine may lack CAP_SYS_RESOURCE. Unlike containerd, CRI-O and Docker cannot be told to do without it.
 wrap_runc() {
 	mkdir "$CRI_DIR/bin"
 	cat >"$CRI_DIR/bin/runc" <<-END
 		#!/bin/sh
+		reduce() {
+			sed -Ei 's/("oomScoreAdj": *)-[0-9]+/\1 $(</proc/self/oom_score_adj)/; s/"CAP_SYS_RESOURCE",//g' "\$1"
+		}
 		for word; do
-			[ "\${last:-}" != --bundle ] || sed -Ei 's/("oomScoreAdj": *)-[0-9]+/\1 $(</proc/self/oom_score_adj)/; s/"CAP_SYS_RESOURCE",//g' "\$word/config.json"
+			case \${last:-} in
+			--bundle) reduce "\$word/config.json" ;;
+			--process) reduce "\$word" ;;
+			esac
 			last=\$word
 		done
 		exec $(command -v runc) "\$@"
@@ -111,7 +117,7 @@ configure_crio() {
 		log_dir = "$CRI_DIR/logs"
 		storage_driver = "overlay"
 		api = { listen = "$CRI_DIR/sock" }
-		image = { pause_image = "$CRI_PAUSE", pause_command = "" }
+		image = { pause_image = "$CRI_PAUSE", pause_command = "", image_volumes = "bind" }
 		network = { network_dir = "$CRI_DIR/cni", plugin_dirs = ["/usr/lib/cni"] }
 		[crio.runtime]
 		default_runtime = "runc"

@@ -355,13 +355,16 @@ static void print_event(void *data, const char *ns, const char *name)
 {
 	scoped_arena a = { 0 };
 	struct value *v;
+	char *message;
 
 	arena_init(&a, 0);
 	v = fake_client_get(&d.client, &a, "events", ns, name);
 	if (!value_is(value_path(v, "involvedObject.name"), data))
 		return;
-	printf("%s: %s (x%lld); ", value_cstr(&a, value_get(v, "reason")),
-	       value_cstr(&a, value_get(v, "message")),
+	message = value_cstr(&a, value_get(v, "message"));
+	for (char *end = message; (end = strpbrk(end, "\r\n")) != NULL;)
+		*end = ' '; /* An answer is one line. */
+	printf("%s: %s (x%lld); ", value_cstr(&a, value_get(v, "reason")), message,
 	       (long long)value_integer(value_get(v, "count")));
 }
 
