@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/image/confined/jobs.h"
 #include "base/mem.h"
 #include "base/release.h"
 #include "cli/settings.h"
@@ -146,6 +147,7 @@ int main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	/* An ignored SIGCHLD is inherited over execve(2), and the kernel then discards the exit status of children. */
 	signal(SIGCHLD, SIG_DFL);
+	image_jobs_dispatch(argc, argv);
 	if (argc < 2) {
 		print_usage(stderr);
 		return 2;

@@ -299,3 +299,9 @@ EXTRA_DIST += tests/bench/bench-pods
 bench-pods: all
 	$(top_srcdir)/tests/bench/bench-pods --build $(abs_top_builddir) $(BENCH_PODS_FLAGS)
 .PHONY: bench-pods
+
+# A pull beside containerd (docs/benchmarks.md), as root.
+EXTRA_DIST += tests/bench/bench-pull
+bench-pull: all
+	$(top_srcdir)/tests/bench/bench-pull --build $(abs_top_builddir) $(BENCH_PULL_FLAGS)
+.PHONY: bench-pull

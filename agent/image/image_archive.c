@@ -1,156 +1,61 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * io: imports image archives.
- *
- * Reads the tar once. Files in blobs/sha256 are stored if their name is their digest, and
- * index.json is kept. The index then leads to the manifest for this platform. `docker save` of
- * Docker 25 and later writes this layout too.
- *
- * Archives without index.json have the older format "docker-archive": manifest.json names the
- * configuration and layers by path. Their files are stored by their computed digests, and a
- * manifest like that of a registry is generated (image_docker.c).
- */
+/* io: the agent's side of job_archive. Verifies and stores the blobs, and selects the images. */
 #include "agent/image/image_archive.h"
 
-#include "agent/image/image_docker.h"
-#include "agent/image/image_library.h"
+#include <fcntl.h>
+
+#include "agent/image/confined/messages.h"
+#include "agent/image/image_child.h"
 #include "agent/image/image_ref.h"
 #include "agent/image/image_select.h"
 #include "base/architecture.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
-#define CHUNK_BYTES (256 * 1024)
-
-struct import {
-	const struct archive_library *lib;
-	struct archive *tar;
-	const char *dir;
-	const bool *cancel;
-	struct buf index;
-	struct docker_archive docker;
-	uint8_t *chunk;
-};
-
-static struct err *archive_error(const struct import *im)
+static struct err *answer_request(struct channel *c, const char *dir)
 {
-	const char *text = im->lib->archive_error_string(im->tar);
+	scoped_free char *digest = mem_text(buf_bytes(&c->body));
+	const bool has = image_digest_valid(digest) && image_blob_has(dir, digest);
 
-	return err_new(ERR_BAD_REQUEST, "the archive cannot be read: %s",
-		       text != NULL ? text : "unknown error");
+	return channel_send(c, CHANNEL_DONE, BYTES(digest, has ? strlen(digest) : 0));
 }
 
-static struct err *read_text(struct import *im, struct buf *text)
+static struct err *receive_content(struct channel *c, struct image_writer *w)
 {
-	la_ssize_t n;
-
-	buf_reset(text);
-	while ((n = im->lib->archive_read_data(im->tar, im->chunk, CHUNK_BYTES)) > 0) {
-		if (text->len + (size_t)n > IMAGE_DOCUMENT_MAX)
-			return err_new(ERR_TOO_LARGE, "the archive's index is too large");
-		buf_add(text, im->chunk, (size_t)n);
+	while (c->type == CHANNEL_DATA) {
+		TRY(image_writer_add(w, c->body.data, c->body.len));
+		TRY(channel_receive(c));
 	}
-	return n < 0 ? archive_error(im) : NULL;
+	return channel_check(c, CHANNEL_COMMIT);
 }
 
-/* digest NULL: accept any content. */
-static struct err *store_content(struct import *im, const char *digest,
-				 char ret_digest[IMAGE_DIGEST_MAX], int64_t *ret_size)
+static struct err *receive_blob(struct channel *c, const char *dir)
 {
-	struct image_writer *w;
-	la_ssize_t n;
-
-	TRY(image_writer_open(im->dir, &w));
-	while ((n = im->lib->archive_read_data(im->tar, im->chunk, CHUNK_BYTES)) > 0) {
-		struct err *e = image_writer_add(w, im->chunk, (size_t)n);
-
-		if (e == NULL && __atomic_load_n(im->cancel, __ATOMIC_RELAXED))
-			e = err_new(ERR_CANCELED, "canceled");
-		if (e != NULL) {
-			image_writer_abort(w);
-			return e;
-		}
-	}
-	if (n < 0) {
-		image_writer_abort(w);
-		return archive_error(im);
-	}
-	*ret_size = image_writer_size(w);
-	return image_writer_commit(w, digest, -1, ret_digest);
-}
-
-static struct err *store_blob(struct import *im, const char *hex)
-{
-	scoped_free char *digest = mem_printf("sha256:%s", hex);
-	char have[IMAGE_DIGEST_MAX];
-	int64_t size;
-
-	if (!image_digest_valid(digest))
-		return err_new(ERR_BAD_REQUEST,
-			       "the archive has a blob with the invalid name '%.80s'", hex);
-	return image_blob_has(im->dir, digest) ? NULL : store_content(im, digest, have, &size);
-}
-
-/* Stores a file or link of a docker-archive. */
-static struct err *store_docker_file(struct import *im, struct archive_entry *entry,
-				     const char *name)
-{
+	scoped_free char *expected = NULL;
 	char digest[IMAGE_DIGEST_MAX];
-	int64_t size;
+	struct image_writer *w;
+	struct err *e;
 
-	if (im->lib->archive_entry_filetype(entry) == AE_IFLNK)
-		return docker_archive_add_link(&im->docker, name,
-					       im->lib->archive_entry_symlink(entry));
-	TRY(store_content(im, NULL, digest, &size));
-	return docker_archive_add(&im->docker, name, digest, size);
+	TRY(image_writer_open(dir, &w));
+	e = receive_content(c, w);
+	if (e != NULL) {
+		image_writer_abort(w);
+		return e;
+	}
+	if (c->body.len > 0)
+		expected = mem_text(BYTES(c->body.data, min(c->body.len, sizeof(digest))));
+	TRY(image_writer_commit(w, expected, -1, digest));
+	return channel_send(c, CHANNEL_DONE, BYTES_STR(digest));
 }
 
-static struct err *read_entries(struct import *im)
+static struct err *receive_blobs(struct channel *c, const char *dir)
 {
-	static const char blobs[] = "blobs/sha256/";
-	struct archive_entry *entry;
-	int rc;
-
-	while ((rc = im->lib->archive_read_next_header(im->tar, &entry)) == ARCHIVE_OK ||
-	       rc == ARCHIVE_WARN) {
-		const char *name = im->lib->archive_entry_pathname(entry);
-
-		mode_t type = im->lib->archive_entry_filetype(entry);
-
-		if (name == NULL || (type != AE_IFREG && type != AE_IFLNK))
-			continue;
-		if (strncmp(name, "./", 2) == 0)
-			name += 2;
-		if (type == AE_IFREG && strcmp(name, "index.json") == 0)
-			TRY(read_text(im, &im->index));
-		else if (type == AE_IFREG && strcmp(name, "manifest.json") == 0)
-			TRY(read_text(im, &im->docker.manifest));
-		else if (type == AE_IFREG && strncmp(name, blobs, sizeof(blobs) - 1) == 0)
-			TRY(store_blob(im, name + sizeof(blobs) - 1));
-		else if (strcmp(name, "oci-layout") != 0 && strcmp(name, "repositories") != 0)
-			TRY(store_docker_file(im, entry, name));
+	for (;;) {
+		TRY(channel_receive(c));
+		if (c->type == CHANNEL_DONE)
+			return NULL;
+		TRY(c->type == CHANNEL_REQUEST ? answer_request(c, dir) : receive_blob(c, dir));
 	}
-	return rc == ARCHIVE_EOF ? NULL : archive_error(im);
-}
-
-static struct err *list_images(struct arena *a, const struct import *im,
-			       struct image_archive_entry **ret, size_t *ret_count)
-{
-	struct image_archive_entry *list;
-	struct image_document d;
-	struct bytes text = BYTES(arena_dup(a, im->index.data, im->index.len), im->index.len);
-
-	if (text.len == 0)
-		return docker_archive_list(a, &im->docker, im->dir, ret, ret_count);
-	TRY(image_document_parse(a, text, &d));
-	list = arena_zalloc(a, max(d.entry_count, 1) * sizeof(*list));
-	for (size_t i = 0; i < d.entry_count; i++) {
-		list[i].name = d.entries[i].name;
-		strcpy(list[i].digest, d.entries[i].blob.digest);
-	}
-	*ret = list;
-	*ret_count = d.entry_count;
-	return NULL;
 }
 
 /* Archives for several architectures may lie in one directory and use the same names. */
@@ -167,13 +72,15 @@ static struct err *find_manifest(const char *dir, struct image_archive_entry *en
 	return NULL;
 }
 
-static void keep_usable(const char *dir, struct image_archive_entry *list, size_t *count)
+static struct err *keep_usable(const char *dir, struct image_archive_entry *list, size_t *count)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < *count; i++) {
 		scoped_err struct err *e = find_manifest(dir, &list[i]);
 
+		if (e != NULL && e->code == ERR_IO) /* No fault of the image. */
+			return err_new(ERR_IO, "%s", e->message);
 		if (e == NULL)
 			list[kept++] = list[i];
 		else
@@ -181,33 +88,24 @@ static void keep_usable(const char *dir, struct image_archive_entry *list, size_
 				 LOG_ERR(e));
 	}
 	*count = kept;
+	return NULL;
 }
 
 struct err *image_archive_import(struct arena *a, const char *file, const char *dir,
 				 const bool *cancel, struct image_archive_entry **ret,
 				 size_t *ret_count)
 {
-	struct import im = { .dir = dir, .cancel = cancel };
-	struct err *e = NULL;
+	scoped_image_child child = { .channel.cancel = cancel };
+	scoped_fd fd = open(file, O_RDONLY | O_CLOEXEC);
+	struct fields f = { .a = a };
 
-	TRY(archive_library_load(&im.lib));
-	im.chunk = mem_alloc(CHUNK_BYTES);
-	im.tar = im.lib->archive_read_new();
-	im.lib->archive_read_support_filter_gzip(im.tar);
-	im.lib->archive_read_support_filter_zstd(im.tar);
-	im.lib->archive_read_support_format_tar(im.tar);
-	if (im.lib->archive_read_open_filename(im.tar, file, CHUNK_BYTES) != ARCHIVE_OK)
-		e = archive_error(&im);
-	if (e == NULL)
-		e = read_entries(&im);
-	if (e == NULL)
-		e = list_images(a, &im, ret, ret_count);
-	if (e == NULL)
-		keep_usable(dir, *ret, ret_count);
-	im.lib->archive_read_free(im.tar);
-	docker_archive_deinit(&im.docker);
-	buf_deinit(&im.index);
-	free(im.chunk);
-	archive_library_release(&im.lib);
-	return e;
+	*ret = NULL;
+	if (fd < 0)
+		return image_path_error("open", file);
+	TRY(image_child_start(&child, "archive", &fd, 1));
+	TRY(receive_blobs(&child.channel, dir));
+	f.in = buf_bytes(&child.channel.body);
+	message_archive(&f, ret, ret_count);
+	TRY(fields_end(&f));
+	return keep_usable(dir, *ret, ret_count);
 }

@@ -9,6 +9,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 static bool has_prefix(const char *name, const char *prefix)
 {
 	return strncmp(name, prefix, strlen(prefix)) == 0;
@@ -25,7 +27,7 @@ bool image_attribute_set(const char *path, mode_t type, const char *name, struct
 	return lsetxattr(path, name, value.data, value.len, 0) == 0 || errno == ENOTSUP;
 }
 
-static bool copy_extended(int from, mode_t type, const char *to)
+static bool read_extended(struct arena *a, int from, struct image_attributes *ret)
 {
 	scoped_free char *source = mem_printf("/proc/self/fd/%d", from);
 	scoped_free char *names = NULL, *value = NULL;
@@ -39,22 +41,44 @@ static bool copy_extended(int from, mode_t type, const char *to)
 	for (ssize_t at = 0; at < len; at += (ssize_t)strlen(names + at) + 1) {
 		ssize_t n = getxattr(source, names + at, value, XATTR_SIZE_MAX);
 
-		if (n < 0 || !image_attribute_set(to, type, names + at, BYTES(value, (size_t)n)))
+		if (n < 0)
 			return false;
+		ARENA_GROW_BY_COUNT(a, ret->extended, ret->count);
+		ret->extended[ret->count++] =
+			(struct image_extended){ arena_strdup(a, names + at),
+						 BYTES(arena_dup(a, value, (size_t)n), (size_t)n) };
 	}
 	return len >= 0;
 }
 
-bool image_attributes_copy(int from, const char *path)
+bool image_attributes_read(struct arena *a, int from, struct image_attributes *ret)
 {
-	struct stat st;
+	*ret = (struct image_attributes){ 0 };
+	return fstat(from, &ret->stat) == 0 &&
+	       (S_ISLNK(ret->stat.st_mode) || read_extended(a, from, ret));
+}
+
+bool image_attributes_apply(const struct image_attributes *at, const char *path)
+{
+	const struct stat *st = &at->stat;
 
 	/* The owner first, since changing it clears the set-uid bit and the capabilities. */
-	if (fstat(from, &st) != 0 || lchown(path, st.st_uid, st.st_gid) != 0)
+	if (fchownat(AT_FDCWD, path, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) != 0)
 		return false;
-	if (!S_ISLNK(st.st_mode) &&
-	    (!copy_extended(from, st.st_mode, path) || chmod(path, st.st_mode & 07777) != 0))
+	for (size_t i = 0; i < at->count; i++)
+		if (!image_attribute_set(path, st->st_mode, at->extended[i].name,
+					 at->extended[i].value))
+			return false;
+	if (!S_ISLNK(st->st_mode) && fchmodat(AT_FDCWD, path, st->st_mode & 07777, 0) != 0)
 		return false;
-	return utimensat(AT_FDCWD, path, (struct timespec[]){ st.st_atim, st.st_mtim },
+	return utimensat(AT_FDCWD, path, (struct timespec[]){ st->st_atim, st->st_mtim },
 			 AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+bool image_attributes_copy(int from, const char *path)
+{
+	struct image_attributes at;
+	scoped_arena a = { 0 };
+
+	return image_attributes_read(&a, from, &at) && image_attributes_apply(&at, path);
 }

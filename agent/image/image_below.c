@@ -14,7 +14,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-int image_open_in(int directory, const char *path, uint64_t flags)
+/* With the directory as root, like chroot. */
+static int open_in(int directory, const char *path, uint64_t flags)
 {
 	struct open_how how = { .flags = flags | O_CLOEXEC,
 				.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS };
@@ -42,29 +43,34 @@ static bool layer_hides(int layer, const char *path)
 		struct stat st;
 
 		*slash = '\0';
-		fd = image_open_in(layer, part, O_PATH | O_NOFOLLOW);
+		fd = open_in(layer, part, O_PATH | O_NOFOLLOW);
 		if (fd >= 0)
 			return fstat(fd, &st) != 0 || !S_ISDIR(st.st_mode) || is_opaque(fd);
 	}
 	return false;
 }
 
-int image_below_open(const struct image_below *b, const char *path, char ret_link[IMAGE_PATH_MAX])
+struct err *image_below_find(struct arena *a, const struct image_below *b, const char *path,
+			     struct image_lower *ret)
 {
+	char link[IMAGE_PATH_MAX];
+	scoped_fd fd = -1;
 	struct stat st;
-	int fd = -1;
 	ssize_t n;
 
-	ret_link[0] = '\0';
+	*ret = (struct image_lower){ .link = "" };
 	for (size_t i = 0; fd < 0 && i < b->count; i++) {
-		fd = image_open_in(b->layers[i], path, O_PATH | O_NOFOLLOW);
+		fd = open_in(b->layers[i], path, O_PATH | O_NOFOLLOW);
 		if (fd < 0 && layer_hides(b->layers[i], path))
 			break;
 	}
-	if (fd < 0 || (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)))
-		return fd;
-	n = readlinkat(fd, "", ret_link, IMAGE_PATH_MAX - 1);
-	ret_link[max(n, 0)] = '\0';
-	close(fd);
-	return -1;
+	if (fd < 0)
+		return NULL;
+	ret->is_directory = fstat(fd, &st) == 0 && S_ISDIR(st.st_mode);
+	if (ret->is_directory && !image_attributes_read(a, fd, &ret->attributes))
+		return err_errno(errno, "cannot read the attributes of %s in a layer", path);
+	n = readlinkat(fd, "", link, sizeof(link) - 1);
+	if (n > 0)
+		ret->link = arena_strndup(a, link, (size_t)n);
+	return NULL;
 }

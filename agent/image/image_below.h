@@ -3,9 +3,7 @@
 #ifndef AGENT_IMAGE_IMAGE_BELOW_H
 #define AGENT_IMAGE_IMAGE_BELOW_H
 
-#include <sys/stat.h>
-
-#include "base/mem.h"
+#include "agent/image/image_attributes.h"
 
 #define IMAGE_PATH_MAX 4096
 
@@ -15,12 +13,15 @@ struct image_below {
 	size_t count;
 };
 
-/* Opens a path such as "usr/bin" with the directory as root, like chroot. A symbolic link as
- * last component is not followed. -1 with errno on failure. */
-int image_open_in(int directory, const char *path, uint64_t flags);
-
-/* Looks up a directory or symbolic link. `path` must have no links before its last component.
- * Returns the directory (O_PATH), otherwise -1. link: the target of a link, otherwise "". */
-int image_below_open(const struct image_below *b, const char *path, char ret_link[IMAGE_PATH_MAX]);
+/* What they have at a path. */
+struct image_lower {
+	const char *link; /* The target of a symbolic link, otherwise "". */
+	bool is_directory;
+	struct image_attributes attributes; /* Of the directory. */
+};
+/* `path` should have no links before its last component, but none leads out of the layers. The
+ * result is in the arena. */
+struct err *image_below_find(struct arena *a, const struct image_below *b, const char *path,
+			     struct image_lower *ret) MUST_CHECK;
 
 #endif

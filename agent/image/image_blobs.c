@@ -21,13 +21,12 @@
 #include "agent/disk/remove.h"
 #include "agent/image/image_layers.h"
 #include "agent/image/image_ref.h"
-#include "agent/image/image_unpack.h"
 #include "base/encoding.h"
 #include "base/file.h"
 
 #define MOUNT_OPTIONS_MAX 4095 /* One page including the NUL. */
 
-static struct err *path_error(const char *what, const char *path)
+struct err *image_path_error(const char *what, const char *path)
 {
 	return err_new(errno == ENOSPC || errno == EDQUOT ? ERR_NO_SPACE : ERR_IO,
 		       "cannot %s %s: %s", what, path, strerror(errno));
@@ -35,12 +34,12 @@ static struct err *path_error(const char *what, const char *path)
 
 static struct err *make_dir(const char *path)
 {
-	return mkdir(path, 0700) == 0 || errno == EEXIST ? NULL : path_error("make", path);
+	return mkdir(path, 0700) == 0 || errno == EEXIST ? NULL : image_path_error("make", path);
 }
 
 struct err *image_blobs_open(const char *dir)
 {
-	static const char *const directories[] = { "blobs", "l", "tmp", "c" };
+	static const char *const directories[] = { "blobs", "parsed", "l", "tmp", "c" };
 	scoped_free char *tmp = mem_printf("%s/tmp", dir);
 
 	TRY(make_dir(dir));
@@ -91,6 +90,7 @@ struct image_writer {
 	int fd;
 	EVP_MD_CTX *hash;
 	int64_t size, max;
+	char digest[IMAGE_DIGEST_MAX]; /* "" until it is verified. */
 };
 
 static void format_digest(EVP_MD_CTX *hash, char text[IMAGE_DIGEST_MAX])
@@ -124,7 +124,7 @@ struct err *image_writer_open(const char *dir, struct image_writer **ret)
 	w->hash = EVP_MD_CTX_new();
 	EVP_DigestInit_ex(w->hash, EVP_sha256(), NULL);
 	if (w->fd < 0) {
-		e = path_error("make", w->path);
+		e = image_path_error("make", w->path);
 		writer_free(w);
 		return e;
 	}
@@ -152,7 +152,7 @@ struct err *image_writer_add(struct image_writer *w, const void *p, size_t len)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return path_error("write", w->path);
+			return image_path_error("write", w->path);
 		from += n;
 		len -= (size_t)n;
 	}
@@ -162,7 +162,7 @@ struct err *image_writer_add(struct image_writer *w, const void *p, size_t len)
 struct err *image_writer_restart(struct image_writer *w)
 {
 	if (ftruncate(w->fd, 0) != 0 || lseek(w->fd, 0, SEEK_SET) != 0)
-		return path_error("empty", w->path);
+		return image_path_error("empty", w->path);
 	EVP_DigestInit_ex(w->hash, EVP_sha256(), NULL);
 	w->size = 0;
 	return NULL;
@@ -181,31 +181,41 @@ void image_writer_abort(struct image_writer *w)
 	writer_free(w);
 }
 
+struct err *image_writer_verify(struct image_writer *w, const char *digest, int64_t size)
+{
+	if (w->digest[0] == '\0')
+		format_digest(w->hash, w->digest);
+	if (digest != NULL && strcmp(digest, w->digest) != 0)
+		return err_new(ERR_CORRUPT, "the content has the digest %s instead of %s",
+			       w->digest, digest);
+	if (size >= 0 && size != w->size)
+		return err_new(ERR_CORRUPT, "%s has %lld bytes instead of %lld", w->digest,
+			       (long long)w->size, (long long)size);
+	return NULL;
+}
+
+struct err *image_writer_read(const struct image_writer *w, int *ret_fd)
+{
+	*ret_fd = open(w->path, O_RDONLY | O_CLOEXEC);
+	return *ret_fd >= 0 ? NULL : image_path_error("open", w->path);
+}
+
 struct err *image_writer_commit(struct image_writer *w, const char *digest, int64_t size,
 				char ret_digest[IMAGE_DIGEST_MAX])
 {
-	char have[IMAGE_DIGEST_MAX];
-	scoped_free char *path = NULL;
-	struct err *e = NULL;
+	struct err *e = image_writer_verify(w, digest, size);
+	scoped_free char *path = image_blob_path(w->dir, w->digest);
 
-	format_digest(w->hash, have);
-	if (digest != NULL && strcmp(digest, have) != 0)
-		e = err_new(ERR_CORRUPT, "the content has the digest %s instead of %s", have,
-			    digest);
-	else if (size >= 0 && size != w->size)
-		e = err_new(ERR_CORRUPT, "%s has %lld bytes instead of %lld", have,
-			    (long long)w->size, (long long)size);
-	else if (fdatasync(w->fd) != 0)
-		e = path_error("sync", w->path);
-	path = image_blob_path(w->dir, have);
+	if (e == NULL && fdatasync(w->fd) != 0)
+		e = image_path_error("sync", w->path);
 	if (e == NULL && rename(w->path, path) != 0)
-		e = path_error("rename", w->path);
+		e = image_path_error("rename", w->path);
 	if (e != NULL) {
 		image_writer_abort(w);
 		return e;
 	}
 	if (ret_digest != NULL)
-		strcpy(ret_digest, have);
+		strcpy(ret_digest, w->digest);
 	writer_free(w);
 	return NULL;
 }
@@ -223,15 +233,15 @@ struct err *image_blob_read(struct arena *a, const char *dir, const char *digest
 
 	if (fd < 0)
 		return errno == ENOENT ? err_new(ERR_NOT_FOUND, "blob %s does not exist", digest)
-				       : path_error("open", path);
+				       : image_path_error("open", path);
 	if (fstat(fd, &st) != 0)
-		return path_error("read", path);
+		return image_path_error("read", path);
 	if ((uint64_t)st.st_size > max)
 		return err_new(ERR_TOO_LARGE, "%s is longer than %zu bytes", digest, max);
 	data = arena_alloc(a, (size_t)st.st_size + 1);
 	n = read(fd, data, (size_t)st.st_size);
 	if (n != st.st_size)
-		return path_error("read", path);
+		return image_path_error("read", path);
 	data[n] = '\0';
 	hash = EVP_MD_CTX_new();
 	EVP_DigestInit_ex(hash, EVP_sha256(), NULL);
@@ -241,115 +251,6 @@ struct err *image_blob_read(struct arena *a, const char *dir, const char *digest
 	if (strcmp(have, digest) != 0)
 		return err_new(ERR_CORRUPT, "the content of %s has a different digest", digest);
 	*ret = BYTES(data, (size_t)n);
-	return NULL;
-}
-
-/* ---- layers ---- */
-
-/* A layer to be unpacked. */
-struct layer {
-	const struct image_install *install;
-	const struct image_layers *chain;
-	size_t index; /* In the chain. */
-	const char *diff_id, *digest;
-};
-
-static struct err *unpack_to_directory(const struct layer *l, const char *blob, const char *to)
-{
-	int layers[IMAGE_LAYERS_MAX];
-	struct image_below below = { .layers = layers };
-	struct err *e = NULL;
-
-	for (size_t i = l->index; e == NULL && i-- > 0;) {
-		scoped_free char *path = image_layer_path(l->install->dir, l->chain->ids[i]);
-		int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-
-		if (fd >= 0)
-			layers[below.count++] = fd;
-		else
-			e = path_error("open", path);
-	}
-	if (e == NULL)
-		e = image_unpack(blob, to, &below, l->diff_id, l->install->cancel);
-	for (size_t i = 0; i < below.count; i++)
-		close(layers[i]);
-	return e;
-}
-
-static struct err *unpack_layer(const struct layer *l)
-{
-	const char *dir = l->install->dir;
-	scoped_free char *final = image_layer_path(dir, l->chain->ids[l->index]);
-	scoped_free char *blob = image_blob_path(dir, l->digest);
-	scoped_free char *tmp = mem_printf("%s/tmp/layer.XXXXXX", dir);
-	struct err *e;
-	int fd;
-
-	if (access(final, F_OK) == 0)
-		return NULL;
-	if (mkdtemp(tmp) == NULL)
-		return path_error("make", tmp);
-	e = unpack_to_directory(l, blob, tmp);
-	fd = open(tmp, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (e == NULL && (fd < 0 || fchmod(fd, 0755) != 0 || syncfs(fd) != 0))
-		e = path_error("sync", tmp);
-	if (fd >= 0)
-		close(fd);
-	if (e == NULL && rename(tmp, final) != 0)
-		e = path_error("rename", tmp);
-	if (e == NULL)
-		return NULL;
-	err_free(disk_remove(tmp));
-	if (access(final, F_OK) != 0 && path_exists(blob))
-		return err_wrap(e, "layer %s", l->digest);
-	/* A concurrent pull has unpacked the blob, on these layers or on others, and removed it. */
-	err_free(e);
-	return access(final, F_OK) == 0
-		       ? NULL
-		       : err_new(ERR_NOT_FOUND, "blob %s does not exist", l->digest);
-}
-
-static bool is_needed_above(const struct image_document *d, size_t layer)
-{
-	for (size_t i = layer + 1; i < d->layer_count; i++)
-		if (strcmp(d->layers[i].digest, d->layers[layer].digest) == 0)
-			return true;
-	return false;
-}
-
-struct err *image_install(struct image_install *install)
-{
-	scoped_arena a = { 0 };
-	struct image_layers chain;
-	struct image_document d;
-	struct image_config c;
-	struct bytes text;
-
-	arena_init(&a, 8192);
-	TRY(image_blob_read(&a, install->dir, install->manifest, IMAGE_DOCUMENT_MAX, &text));
-	TRY(image_document_parse(&a, text, &d));
-	if (d.is_index)
-		return err_new(ERR_BAD_REQUEST, "expected a manifest, found an index");
-	install->size = (int64_t)text.len + d.config.size;
-	TRY(image_blob_read(&a, install->dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
-	TRY(image_config_parse(&a, text, &c));
-	if (c.diff_count != d.layer_count)
-		return err_new(ERR_BAD_REQUEST, "%zu layers, but %zu diff ids", d.layer_count,
-			       c.diff_count);
-	image_layers_chain(&c, &chain);
-	for (size_t i = 0; i < d.layer_count; i++) {
-		scoped_free char *blob = image_blob_path(install->dir, d.layers[i].digest);
-		const struct layer l = { install, &chain, i, c.diff_ids[i], d.layers[i].digest };
-
-		install->size += d.layers[i].size;
-		/* The manifest may name any blob, also a document of another image. */
-		if (image_layer_has(install->dir, chain.ids[i]))
-			continue;
-		TRY(unpack_layer(&l));
-		if (!install->keep_blobs && !is_needed_above(&d, i))
-			unlink(blob);
-	}
-	strcpy(install->config, d.config.digest);
 	return NULL;
 }
 
@@ -372,7 +273,7 @@ static struct err *add_layer_dir(struct overlay *o, const char *before, const ch
 	int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0)
-		return path_error("open", path);
+		return image_path_error("open", path);
 	o->directories[o->count++] = fd;
 	buf_printf(&o->options, "%s/proc/self/fd/%d", before, fd);
 	return NULL;
@@ -444,7 +345,7 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 			       "cannot mount the root file system with the label %s: check that "
 			       "the SELinux policy of the node defines its type and level",
 			       label);
-	return path_error("mount", rootfs);
+	return image_path_error("mount", rootfs);
 }
 
 /* Overlayfs cannot be idmapped, but its layers can. The writable one has the pod's IDs as they are. */
@@ -455,7 +356,7 @@ static struct err *map_layers(const char *dir, const char *base, const struct di
 	scoped_free char *upper = mem_printf("%s/upper", base);
 
 	if (chown(upper, idmap->root, idmap->root) != 0)
-		return path_error("set the owner of", upper);
+		return image_path_error("set the owner of", upper);
 	return disk_bind(&(struct disk_bind){
 		.source = source, .target = target, .userns = idmap->userns, .read_only = true });
 }
@@ -505,11 +406,11 @@ struct err *image_rootfs_mount(const char *dir, const struct image_config *confi
 	}
 	/* The mode of the upper directory becomes that of the container's "/". */
 	if (chmod(upper, 0755) != 0)
-		return path_error("set the mode of", upper);
+		return image_path_error("set the mode of", upper);
 	/* Two containers of a pod may mount the same image volume concurrently. */
 	lock = open(base, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (lock < 0 || flock(lock, LOCK_EX) != 0)
-		return path_error("lock", base);
+		return image_path_error("lock", base);
 	if (!disk_is_mount(rootfs))
 		TRY(mount_layers(dir, config, base, label, idmap, rootfs));
 	*ret_rootfs = rootfs;
@@ -524,7 +425,7 @@ struct err *image_rootfs_remove(const char *dir, const char *container_id)
 
 	if (umount2(rootfs, UMOUNT_NOFOLLOW) != 0 && errno == EBUSY &&
 	    umount2(rootfs, UMOUNT_NOFOLLOW | MNT_DETACH) != 0)
-		return path_error("unmount", rootfs);
+		return image_path_error("unmount", rootfs);
 	unmap_layers(base);
 	return disk_remove(base);
 }

@@ -4,6 +4,7 @@
  * functions block. Any thread, but only one writer for each directory.
  *
  *   blobs/<hex>        manifests and configurations; layers until they are unpacked, or to be shared
+ *   parsed/<hex>       the fields of a document (image_documents.c)
  *   l/<hex>/           an unpacked layer, named as image_layers.h says; complete if it exists
  *   tmp/               incomplete files; emptied at start
  *   c/<container>/     upper, work, rootfs
@@ -15,6 +16,10 @@
 #include "agent/image/image_manifest.h"
 #include "base/map.h"
 
+#define IMAGE_LANES 4 /* Layers of an image that are fetched and unpacked at once. */
+
+/* "cannot WHAT PATH" with errno: NO_SPACE or IO. */
+struct err *image_path_error(const char *what, const char *path) MUST_CHECK;
 /* Creates the directories and empties tmp/. */
 struct err *image_blobs_open(const char *dir) MUST_CHECK;
 char *image_blob_path(const char *dir, const char *digest); /* On the heap. */
@@ -34,23 +39,16 @@ struct err *image_writer_add(struct image_writer *w, const void *p, size_t len) 
 struct err *
 image_writer_restart(struct image_writer *w) MUST_CHECK; /* Discards what was written. */
 int64_t image_writer_size(const struct image_writer *w);
+/* The checks of image_writer_commit. Nothing can be added afterwards. */
+struct err *image_writer_verify(struct image_writer *w, const char *digest,
+				int64_t size) MUST_CHECK;
+/* Opens what was written, for reading only. */
+struct err *image_writer_read(const struct image_writer *w, int *ret_fd) MUST_CHECK;
 /* Completes and always frees the writer. digest NULL: accept any; size < 0: accept any. CORRUPT
  * if either differs. ret_digest may be NULL. */
 struct err *image_writer_commit(struct image_writer *w, const char *digest, int64_t size,
 				char ret_digest[IMAGE_DIGEST_MAX]) MUST_CHECK;
 void image_writer_abort(struct image_writer *w); /* Accepts NULL. */
-
-struct image_install {
-	const char *dir, *manifest;
-	const bool *cancel; /* Relaxed atomic. */
-	bool keep_blobs;    /* Further images or other nodes may need the layers' blobs. */
-	/* Output. */
-	char config[IMAGE_DIGEST_MAX];
-	int64_t size; /* Compressed size of layers, configuration and manifest. */
-};
-/* Makes an image usable whose blobs exist: unpacks missing layers and removes their blobs.
- * NOT_FOUND: a blob does not exist. */
-struct err *image_install(struct image_install *install) MUST_CHECK;
 
 /* Mounts the layers with a writable one on top at c/<id>/rootfs. label: SELinux label of all files; ""
  * = none. idmap: gives the files to the users of a pod; may be NULL. Idempotent.

@@ -19,11 +19,11 @@
 	X(archive_read_support_format_raw)                                                         \
 	X(archive_read_support_format_empty)                                                       \
 	X(archive_read_support_format_tar)                                                         \
-	X(archive_read_open_filename)                                                              \
+	X(archive_read_open_fd)                                                                    \
 	X(archive_read_open)                                                                       \
 	X(archive_read_next_header)                                                                \
 	X(archive_read_data)                                                                       \
-	X(archive_read_data_skip)                                                                  \
+	X(archive_read_data_block)                                                                 \
 	X(archive_error_string)                                                                    \
 	X(archive_entry_pathname)                                                                  \
 	X(archive_entry_filetype)                                                                  \

@@ -14,8 +14,6 @@
 #include "agent/image/image_ref.h"
 #include "api/machinery/codec/json.h"
 
-#define ENTRIES_MAX 1024
-
 static struct err *invalid_field(const char *what)
 {
 	return err_new(ERR_BAD_REQUEST, "%s is missing or not valid", what);
@@ -90,8 +88,9 @@ static struct err *read_index(struct arena *a, const struct value *list, struct 
 {
 	d->is_index = true;
 	d->entry_count = value_count(list);
-	if (d->entry_count > ENTRIES_MAX)
-		return err_new(ERR_TOO_LARGE, "the index has more than %d entries", ENTRIES_MAX);
+	if (d->entry_count > IMAGE_ENTRIES_MAX)
+		return err_new(ERR_TOO_LARGE, "the index has more than %d entries",
+			       IMAGE_ENTRIES_MAX);
 	d->entries = arena_zalloc(a, max(d->entry_count, 1) * sizeof(*d->entries));
 	for (size_t i = 0; i < d->entry_count; i++) {
 		const struct value *v = value_at(list, i);

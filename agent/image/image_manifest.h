@@ -10,6 +10,7 @@
 
 /* Docker's limit is 127. This many fit into a page of mount options. */
 #define IMAGE_LAYERS_MAX   160
+#define IMAGE_ENTRIES_MAX  1024 /* Of an index. */
 #define IMAGE_DOCUMENT_MAX ((size_t)4 << 20)
 #define IMAGE_BLOB_MAX     ((int64_t)32 << 30)
 #define IMAGE_DIGEST_MAX   72 /* "sha256:", 64 digits, NUL. */

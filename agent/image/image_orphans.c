@@ -12,6 +12,7 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "agent/disk/remove.h"
@@ -88,6 +89,15 @@ static bool is_digest_name(const char *name)
 	return strlen(name) == 64 && strspn(name, "0123456789abcdef") == 64;
 }
 
+/* Half of a layer must not keep the name of a complete one. A full disk may refuse the new name. */
+static struct err *remove_entry(const struct image_orphans *o, int directory, const char *name)
+{
+	scoped_free char *tmp = mem_printf("%s/tmp/%s", o->dir, name);
+
+	return renameat(directory, name, AT_FDCWD, tmp) == 0 ? disk_remove(tmp)
+							     : disk_remove_at(directory, name);
+}
+
 static void remove_unused(const struct image_orphans *o, const char *directory,
 			  const struct map *needed)
 {
@@ -103,7 +113,7 @@ static void remove_unused(const struct image_orphans *o, const char *directory,
 		    fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
 		    (o->before_s != 0 && st.st_ctim.tv_sec >= o->before_s))
 			continue;
-		failure = disk_remove_at(dirfd(d), e->d_name);
+		failure = remove_entry(o, dirfd(d), e->d_name);
 		if (failure != NULL)
 			log_warn("cannot remove an unused blob or layer", LOG_ERR(failure));
 		err_free(failure);
@@ -128,6 +138,7 @@ void image_orphans_remove(struct image_orphans *o)
 	}
 	o->layers &= image_use_read(o->dir, &o->arena, &o->needed);
 	remove_unused(o, "blobs", &o->needed.blobs);
+	remove_unused(o, "parsed", &o->needed.blobs);
 	if (o->layers)
 		remove_unused(o, "l", &o->needed.layers);
 	map_deinit(&o->needed.blobs);

@@ -3,17 +3,17 @@
  * io: pulls one image.
  *
  *   manifest or index of the tag or digest -> manifest and configuration for this platform
- *   -> layers that are not unpacked yet
+ *   -> layers that are not unpacked yet (image_install.c)
  *
  * If the image already exists, a HEAD request checks whether the tag still refers to it.
  * Otherwise the registry must send all documents, also those that the node has: digests are no secret,
  * so a registry that only names one must not get the private image of another pod.
  * After a failure the next endpoint begins again with the name, and keeps the complete layers.
- * Credentials and retries are in image_registry.c.
+ * Credentials and retries are in confined/registry_http.c.
  */
 #include "agent/image/image_pull.h"
 
-#include "agent/image/image_layers.h"
+#include "agent/image/image_install.h"
 #include "agent/image/image_registry.h"
 #include "agent/image/image_select.h"
 #include "api/machinery/tripod/image_sharing.h"
@@ -24,15 +24,6 @@
 #define KEY_BYTES_MAX     65536
 #define URLS_MAX          4
 #define SKIPPED_BYTES_MAX 1024
-
-static struct err *read_document(struct arena *a, const char *dir, const char *digest,
-				 struct image_document *ret)
-{
-	struct bytes text;
-
-	TRY(image_blob_read(a, dir, digest, IMAGE_DOCUMENT_MAX, &text));
-	return image_document_parse(a, text, ret);
-}
 
 /* Also sends a request for images that exist locally, since the registry decides which credentials
  * give access to them. The digest of a fetched tag is computed locally and not taken from a header. */
@@ -48,7 +39,7 @@ static struct err *resolve_digest(struct registry *r, const struct image_pull *p
 		if (strcmp(ret_digest, have) == 0)
 			return NULL;
 	}
-	return registry_fetch(r, "manifests", what, digest, -1, ret_digest);
+	return registry_fetch(r, "manifests", what, digest, ret_digest);
 }
 
 struct walk {
@@ -64,7 +55,7 @@ static struct err *fetch_document(void *data, const char *kind, const struct ima
 
 	if (w->place++ < p->delivered && image_blob_has(p->dir, blob->digest))
 		return NULL;
-	TRY(registry_fetch(p->registry, kind, blob->digest, blob->digest, -1, NULL));
+	TRY(registry_fetch(p->registry, kind, blob->digest, blob->digest, NULL));
 	p->delivered = max(p->delivered, w->place);
 	return NULL;
 }
@@ -103,55 +94,44 @@ static struct err *fetch_manifest(struct registry *r, struct image_pull *p)
 }
 
 /* A registry need not have a layer whose descriptor names other places. */
-static struct err *fetch_layer(struct registry *r, const struct image_blob *layer)
+static struct err *fetch_layer(void *r, size_t lane, const struct image_blob *layer,
+			       struct image_writer **ret)
 {
-	struct err *e = registry_fetch(r, "blobs", layer->digest, layer->digest, layer->size, NULL);
+	struct err *e = registry_fetch_layer(r, lane, layer, NULL, ret);
 
 	if (e == NULL || e->code != ERR_NOT_FOUND)
 		return e;
 	for (size_t i = 0; e != NULL && i < URLS_MAX && layer->urls[i] != NULL; i++) {
 		err_free(e);
-		e = registry_fetch_url(r, layer->urls[i], layer);
+		e = registry_fetch_layer(r, lane, layer, layer->urls[i], ret);
 	}
 	return err_wrap(e, "layer %s", layer->digest);
 }
 
-static struct err *pull_content(struct registry *r, struct arena *a, struct image_pull *p)
+static struct err *pull_content(struct registry *r, struct image_pull *p)
 {
-	struct image_layers chain;
-	struct image_document d;
-	struct image_config c;
-	struct bytes text;
+	struct image_install install = { .dir = p->dir,
+					 .manifest = p->manifest,
+					 .cancel = p->cancel,
+					 .keep_blobs = p->shares,
+					 .fetch = fetch_layer,
+					 .data = r };
+	struct err *e = fetch_manifest(r, p) ?: registry_split(r) ?: image_install(&install);
 
-	TRY(fetch_manifest(r, p));
-	TRY(read_document(a, p->dir, p->manifest, &d));
-	TRY(image_blob_read(a, p->dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
-	TRY(image_config_parse(a, text, &c));
-	image_layers_chain(&c, &chain);
-	for (size_t i = 0; i < d.layer_count; i++) {
-		const struct image_blob *layer = &d.layers[i];
-
-		if ((!p->shares && i < chain.count && image_layer_has(p->dir, chain.ids[i])) ||
-		    image_blob_has(p->dir, layer->digest))
-			continue;
-		TRY(fetch_layer(r, layer));
-	}
-	return NULL;
+	p->again_ms = e == NULL ? 0 : registry_take_pause_ms(r, install.failed_lane);
+	return e;
 }
 
 static struct err *pull_from_endpoint(struct image_pull *pull)
 {
-	scoped_arena a = { 0 };
 	struct err *e;
 
-	arena_init(&a, 16384);
 	if (pull->route->endpoints[pull->endpoint].repository == NULL)
 		return err_new(ERR_BAD_REQUEST, "the rewrite of %s gives no valid name",
 			       pull->ref->repository);
 	if (pull->registry == NULL)
 		TRY(registry_open(pull, &pull->registry));
-	e = pull_content(pull->registry, &a, pull);
-	pull->again_ms = e == NULL ? 0 : registry_pause_ms(pull->registry);
+	e = pull_content(pull->registry, pull);
 	if (pull->again_ms > 0)
 		return e;
 	registry_close(pull->registry);

@@ -37,7 +37,7 @@ struct image_pull {
 	size_t delivered; /* Documents below `digest` that this endpoint has sent. */
 };
 /*
- * Stores manifest, configuration and missing layers, and verifies each. NOT_FOUND, UNAUTHORIZED,
+ * Stores the documents, unpacks missing layers, and verifies each. NOT_FOUND, UNAUTHORIZED,
  * FORBIDDEN, UNAVAILABLE (registry not reached), CORRUPT, CANCELED, TOO_LARGE, NO_SPACE.
  */
 struct err *image_pull_run(struct image_pull *pull) MUST_CHECK;

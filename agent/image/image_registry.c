@@ -1,784 +1,254 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: HTTP requests to a registry (OCI distribution-spec 1.1) by libcurl.
+ * io: the agent's side of job_registry.
  *
- *   401 with "Bearer realm=..." -> get a token, trying each of the credentials -> repeat
- *   401 with "Basic"            -> send the credentials themselves
- *   401 after a success         -> token expired: get another one with the same credentials
- *   403, 404                    -> try the next credentials (as kubelet does)
- *   429, 5xx, lost connection   -> error and delay, after which the pull continues at the first
- *                                  missing byte (Range); a mirror that sent none is left at once
- *
- * Content is verified by its digest. Each origin that a redirect leads to has its own login, so an
- * Authorization header goes only to the origin that asked for it. All URLs must be https, unless the
- * registry itself uses http. A registry that never responded is not retried here; the caller retries
- * with back-off.
+ * That process speaks TLS and HTTP and can write no file. Content arrives here as plain bytes, which
+ * are bounded, written and verified by their digest. A partly received blob is kept during a pause.
  */
 #include "agent/image/image_registry.h"
 
+#include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
-#include <strings.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
-#include "agent/image/image_challenge.h"
-#include "agent/image/image_refusal.h"
-#include "api/machinery/codec/json.h"
-#include "net/curl_library.h"
+#include "agent/image/confined/messages.h"
+#include "agent/image/image_child.h"
+#include "base/array.h"
 #define LOG_COMPONENT "image"
 #include "base/log.h"
 
-#define CONNECT_TIMEOUT_S 30
-/* Below one byte per second for this time, the connection is considered lost. */
-#define STALL_SECONDS 60
-/* After this time without data, a message in the log names the request. */
-#define SILENCE_US        (5 * 1000 * 1000)
-#define TOKEN_BYTES_MAX   65536
-#define REFUSAL_BYTES_MAX 16384
-#define FAILURES_MAX      4
-/* Delay after the first failure; doubles with each further one. */
-#define PAUSE_MS     INT64_C(500)
-#define PAUSE_MS_MAX 30000 /* Longer delays requested by a registry end the pull. */
-
-#define REDIRECTS_MAX 10
-#define LOGINS_MAX    4
-
-/* Authorization at one origin. */
-struct login {
-	const char *origin;               /* "https://registry.example:5000" */
-	struct image_auths auths;         /* Those that this origin may get. */
-	struct image_challenge challenge; /* The last one received. */
-	/* The Authorization header, or NULL. On the heap; cleared before it is freed. */
-	char *authorization;
-	const struct image_auth *used; /* Its credentials; NULL = none. */
-	size_t next_auth; /* Index of the next credentials to try; after the last one, none. */
-	/* This authorization was accepted before, so a 401 means that it expired. */
-	bool works;
-	bool granted; /* A request with this authorization succeeded. */
+struct partial {
+	char digest[IMAGE_DIGEST_MAX];
+	struct image_writer *writer;
 };
 
 struct registry {
 	struct image_pull *pull;
-	const struct curl_library *lib;
-	CURL *curl;
-	struct arena a;
-	const struct image_endpoint *endpoint;
-	struct login logins[LOGINS_MAX];
-	size_t login_count;
-	bool answered;     /* The registry has responded at least once. */
-	unsigned failures; /* Consecutive failures without receiving data. */
-	int64_t pause_ms;  /* Delay after a temporary error; 0 = none. */
-	/* Destination of the response body. For a blob it is kept during delays. */
-	struct image_writer *writer;
-	char writing[IMAGE_DIGEST_MAX]; /* Digest of that blob; "" = none. */
-	struct buf *text;
-	size_t text_max;
-	struct err *error;
-	char curl_message[CURL_ERROR_SIZE];
-	struct buf refusal; /* Body of an error response. */
-	/* From the response headers. */
-	struct image_challenge offered;
-	int64_t range_from;    /* Start of Content-Range; -1 = none. */
-	int64_t retry_after_s; /* -1 = none. */
-	char digest[IMAGE_DIGEST_MAX];
-	bool body_begun;
-	/* Progress of the current request. */
-	curl_off_t received;    /* Bytes. */
-	curl_off_t received_us; /* Time of the last byte since the request began. */
-	bool silence_logged;
+	struct image_child child;
+	struct channel others[IMAGE_LANES - 1]; /* Lane 0 has the child's channel. */
+	size_t other_count;
+	size_t pause_ms[IMAGE_LANES];
+	bool is_split;
+	pthread_mutex_t lock; /* For what follows, and the output of the pull. */
+	bool is_broken;       /* A call was abandoned, so its channel is out of step. */
+	struct partial *partials;
+	size_t partial_count, partial_cap;
 };
 
-struct registry_request {
-	const char *url, *accept;
-	const char *authorization;
-	const char *form; /* The body of a POST; NULL = none. */
-	bool head;
-	bool follow; /* libcurl follows redirects; it sends no authorization to other origins. */
-};
-
-/* ---- one request ---- */
-
-/* Called with the first data of a response: checks that it continues at the writer's position. */
-static struct err *begin_body(struct registry *r, long status)
-{
-	r->body_begun = true;
-	if (r->writer == NULL)
-		return NULL;
-	if (status == 200)
-		return image_writer_size(r->writer) > 0 ? image_writer_restart(r->writer) : NULL;
-	if (r->range_from != image_writer_size(r->writer))
-		return err_new(ERR_PROTOCOL, "the registry sent a different range than "
-					     "requested");
-	return NULL;
-}
-
-static size_t on_data(char *data, size_t one, size_t len, void *user)
-{
-	struct registry *r = user;
-	long status = 0;
-
-	r->lib->curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, &status);
-	if (status != 200 && status != 206) {
-		if (r->refusal.len + len > REFUSAL_BYTES_MAX)
-			return 0; /* send_request keeps the status. */
-		buf_add(&r->refusal, data, len);
-		return len;
-	}
-	if (!r->body_begun)
-		r->error = begin_body(r, status);
-	if (r->error != NULL)
-		return 0;
-	if (r->text != NULL && r->text->len + len > r->text_max)
-		r->error = err_new(ERR_TOO_LARGE, "the response is longer than %zu bytes",
-				   r->text_max);
-	else if (r->text != NULL)
-		buf_add(r->text, data, len);
-	else if (r->writer != NULL)
-		r->error = image_writer_add(r->writer, data, len);
-	return r->error == NULL ? len : 0;
-}
-
-static void reset_answer(struct registry *r)
-{
-	r->offered = (struct image_challenge){ 0 };
-	r->range_from = r->retry_after_s = -1;
-	r->digest[0] = '\0';
-	buf_reset(&r->refusal);
-}
-
-static size_t on_header(char *data, size_t one, size_t len, void *user)
-{
-	struct registry *r = user;
-	struct bytes line = BYTES(data, len), value;
-	const uint8_t *colon = memchr(line.data, ':', line.len);
-	char text[128];
-
-	if (len > 5 && strncasecmp(data, "HTTP/", 5) == 0)
-		reset_answer(r); /* Headers of a redirect are discarded. */
-	if (colon == NULL)
-		return len;
-	value = BYTES(colon + 1, (size_t)(line.data + line.len - colon) - 1);
-	while (value.len > 0 && strchr(" \t\r\n", value.data[value.len - 1]) != NULL)
-		value.len--;
-	while (value.len > 0 && strchr(" \t", value.data[0]) != NULL)
-		value = BYTES(value.data + 1, value.len - 1);
-	line.len = (size_t)(colon - line.data);
-	snprintf(text, sizeof(text), "%.*s", (int)min(value.len, sizeof(text)),
-		 (const char *)value.data);
-	if (line.len == 16 && strncasecmp(data, "www-authenticate", 16) == 0)
-		image_challenge_add(&r->offered, value);
-	else if (line.len == 13 && strncasecmp(data, "content-range", 13) == 0 &&
-		 strncasecmp(text, "bytes ", 6) == 0)
-		r->range_from = strtoll(text + 6, NULL, 10);
-	else if (line.len == 11 && strncasecmp(data, "retry-after", 11) == 0 && text[0] >= '0' &&
-		 text[0] <= '9')
-		r->retry_after_s = strtoll(text, NULL, 10);
-	else if (line.len == 21 && strncasecmp(data, "docker-content-digest", 21) == 0 &&
-		 image_digest_valid(text))
-		strcpy(r->digest, text);
-	return len;
-}
-
-static bool is_canceled(const struct registry *r)
-{
-	return __atomic_load_n(r->pull->cancel, __ATOMIC_RELAXED);
-}
+/* ---- one call ---- */
 
 /* Pulls from one registry run one after the other, so a silent request delays all of them. */
-static void log_silence(struct registry *r, curl_off_t received)
+static void log_silence(const struct image_pull *p, const struct channel *c)
 {
-	curl_off_t now_us = 0;
+	struct fields f = { .in = buf_bytes(&c->body) };
+	int64_t received = 0;
 
-	r->lib->curl_easy_getinfo(r->curl, CURLINFO_TOTAL_TIME_T, &now_us);
-	if (received != r->received) {
-		r->received = received;
-		r->received_us = now_us;
-	}
-	if (r->silence_logged || now_us - r->received_us < SILENCE_US)
-		return;
-	r->silence_logged = true;
-	log_warn("waiting for a registry that sends no data", LOG_STR("image", r->pull->ref->name),
-		 LOG_STR("endpoint", r->endpoint->url), LOG_INT("received", received));
+	FIELDS_NUMBER(&f, &received);
+	log_warn("waiting for a registry that sends no data", LOG_STR("image", p->ref->name),
+		 LOG_STR("endpoint", p->route->endpoints[p->endpoint].url),
+		 LOG_INT("received", received));
 }
 
-/* libcurl calls this about once a second, also without data. */
-static int on_progress(void *user, curl_off_t total, curl_off_t received, curl_off_t ul_total,
-		       curl_off_t sent)
+static struct err *receive_content(const struct registry *r, struct channel *c,
+				   struct image_writer *w)
 {
-	log_silence(user, received);
-	return is_canceled(user);
-}
-
-/* Scheme, host and port of a URL. The rest may contain a signature, and is never shown. */
-static struct bytes origin_of(const char *url)
-{
-	const char *host = strstr(url, "://");
-
-	host = host != NULL ? host + 3 : url;
-	return BYTES(url, (size_t)(host - url) + strcspn(host, "/?#"));
-}
-
-static struct err *curl_error(struct registry *r, const char *url, CURLcode code)
-{
-	struct err *e = r->error;
-
-	r->error = NULL;
-	if (e != NULL)
-		return e;
-	if (code == CURLE_ABORTED_BY_CALLBACK)
-		return err_new(ERR_CANCELED, "canceled");
-	return err_new(code == CURLE_OPERATION_TIMEDOUT ? ERR_TIMEOUT : ERR_UNAVAILABLE,
-		       "failed to do request to %.*s: %s", (int)origin_of(url).len, url,
-		       r->curl_message[0] != '\0' ? r->curl_message
-						  : r->lib->curl_easy_strerror(code));
-}
-
-static void set_pem(struct registry *r, const struct registry_pem *pem, CURLoption as_file,
-		    CURLoption as_text)
-{
-	if (pem->file != NULL)
-		r->lib->curl_easy_setopt(r->curl, as_file, pem->file);
-	if (pem->text != NULL) {
-		struct curl_blob blob = { (void *)pem->text, strlen(pem->text), CURL_BLOB_COPY };
-
-		r->lib->curl_easy_setopt(r->curl, as_text, &blob);
-	}
-}
-
-/* As in containerd, these also apply to the endpoint's token server and to redirects. */
-static void set_transport(struct registry *r)
-{
-	const struct registry_proxy *proxy = &r->pull->route->proxy;
-	const struct registry_tls *tls = &r->endpoint->tls;
-
-	set_pem(r, &tls->ca, CURLOPT_CAINFO, CURLOPT_CAINFO_BLOB);
-	set_pem(r, &tls->cert, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB);
-	set_pem(r, &tls->key, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB);
-	if (tls->skip_verify) {
-		r->lib->curl_easy_setopt(r->curl, CURLOPT_SSL_VERIFYPEER, 0L);
-		r->lib->curl_easy_setopt(r->curl, CURLOPT_SSL_VERIFYHOST, 0L);
-	}
-	if (proxy->url != NULL) {
-		r->lib->curl_easy_setopt(r->curl, CURLOPT_PROXY, proxy->url);
-		r->lib->curl_easy_setopt(r->curl, CURLOPT_NOPROXY, proxy->except);
-	}
-	if (proxy->login != NULL)
-		r->lib->curl_easy_setopt(r->curl, CURLOPT_PROXYUSERPWD, proxy->login);
-}
-
-static void set_options(struct registry *r, const struct registry_request *q,
-			struct curl_slist *headers)
-{
-	const struct curl_library *lib = r->lib;
-	const char *protocols = strncmp(r->endpoint->url, "http:", 5) == 0 ? "http,https" : "https";
-	CURL *c = r->curl;
-
-	curl_library_reset(lib, c);
-	lib->curl_easy_setopt(c, CURLOPT_URL, q->url);
-	lib->curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
-	lib->curl_easy_setopt(c, CURLOPT_NOBODY, q->head ? 1L : 0L);
-	lib->curl_easy_setopt(c, CURLOPT_USERAGENT, "tripod");
-	lib->curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-	lib->curl_easy_setopt(c, CURLOPT_ERRORBUFFER, r->curl_message);
-	lib->curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, q->follow ? 1L : 0L);
-	lib->curl_easy_setopt(c, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-	lib->curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, protocols);
-	lib->curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR, protocols);
-	lib->curl_easy_setopt(c, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-	set_transport(r);
-	if (q->form != NULL)
-		lib->curl_easy_setopt(c, CURLOPT_POSTFIELDS, q->form);
-	lib->curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
-	lib->curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
-	lib->curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, (long)STALL_SECONDS);
-	lib->curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_data);
-	lib->curl_easy_setopt(c, CURLOPT_WRITEDATA, r);
-	lib->curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_header);
-	lib->curl_easy_setopt(c, CURLOPT_HEADERDATA, r);
-	lib->curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-	lib->curl_easy_setopt(c, CURLOPT_XFERINFODATA, r);
-	lib->curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-}
-
-/* A 401 without credentials only asks for them. A client certificate is refused by a TLS alert, for
- * which libcurl has no code. */
-static bool is_refusal(const struct registry *r, const struct registry_request *q, long status)
-{
-	const struct registry_pem *cert = &r->endpoint->tls.cert;
-	long of_proxy = 0;
-
-	r->lib->curl_easy_getinfo(r->curl, CURLINFO_HTTP_CONNECTCODE, &of_proxy);
-	return status == 403 || status == 404 || of_proxy == 403 || of_proxy == 407 ||
-	       (status == 401 && (q->authorization != NULL || q->form != NULL)) ||
-	       ((cert->file != NULL || cert->text != NULL) &&
-		strstr(r->curl_message, " alert ") != NULL);
-}
-
-static struct err *send_request(struct registry *r, const struct registry_request *q,
-				long *ret_status)
-{
-	const struct curl_library *lib = r->lib;
-	struct curl_slist *headers = NULL;
-	char range[64];
-	CURLcode code;
-
-	if (is_canceled(r))
-		return err_new(ERR_CANCELED, "canceled");
-	reset_answer(r);
-	r->body_begun = false;
-	r->curl_message[0] = '\0';
-	r->received = r->received_us = 0;
-	r->silence_logged = false;
-	if (q->accept != NULL)
-		headers = lib->curl_slist_append(headers, q->accept);
-	if (q->authorization != NULL)
-		headers = lib->curl_slist_append(headers, q->authorization);
-	if (r->writer != NULL && image_writer_size(r->writer) > 0) {
-		snprintf(range, sizeof(range), "Range: bytes=%lld-",
-			 (long long)image_writer_size(r->writer));
-		headers = lib->curl_slist_append(headers, range);
-	}
-	set_options(r, q, headers);
-	code = lib->curl_easy_perform(r->curl);
-	lib->curl_slist_free_all(headers);
-	lib->curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, ret_status);
-	r->pull->refused |= is_refusal(r, q, *ret_status);
-	if (code != CURLE_OK && (code != CURLE_WRITE_ERROR || r->error != NULL))
-		return curl_error(r, q->url, code);
-	r->answered = true;
-	return NULL;
-}
-
-/* ---- temporary errors ---- */
-
-/* ": " and the reason that the last response gave, or "". On the heap. */
-static char *explain_refusal(const struct registry *r)
-{
-	char reason[IMAGE_REFUSAL_MAX];
-
-	image_refusal_parse(buf_bytes(&r->refusal), reason);
-	return mem_printf("%s%s", reason[0] != '\0' ? ": " : "", reason);
-}
-
-static struct err *status_error(const struct registry *r, const char *url, long status)
-{
-	scoped_free char *why = explain_refusal(r);
-	enum err_code code = status == 404   ? ERR_NOT_FOUND
-			     : status == 403 ? ERR_FORBIDDEN
-			     : status == 429 ? ERR_TOO_MANY_REQUESTS
-			     : status >= 500 ? ERR_UNAVAILABLE
-					     : ERR_PROTOCOL;
-
-	if (code == ERR_NOT_FOUND)
-		return err_new(code, "%s: not found%s", r->pull->ref->name, why);
-	return err_new(code, "unexpected status from the registry at %.*s: %ld%s",
-		       (int)origin_of(url).len, url, status, why);
-}
-
-static bool is_temporary(const struct registry *r, const struct err *e, long status)
-{
-	if (e != NULL)
-		return r->answered && (e->code == ERR_UNAVAILABLE || e->code == ERR_TIMEOUT);
-	return status == 408 || status == 429 || (status >= 500 && status != 501);
-}
-
-/* Sets pause_ms after a temporary error, so that the pull continues later. */
-static struct err *request_or_pause(struct registry *r, const struct registry_request *q,
-				    long *ret_status)
-{
-	int64_t before = r->writer == NULL ? 0 : image_writer_size(r->writer);
-	struct err *e = send_request(r, q, ret_status);
-	bool progressed = r->writer != NULL && image_writer_size(r->writer) > before;
-
-	r->pause_ms = 0;
-	if (!is_temporary(r, e, *ret_status))
-		return e;
-	if (!progressed && r->pull->endpoint + 1 < r->pull->route->count)
-		return e != NULL ? e : status_error(r, q->url, *ret_status);
-	if (progressed)
-		r->failures = 0;
-	if (r->failures < FAILURES_MAX && r->retry_after_s <= PAUSE_MS_MAX / 1000)
-		r->pause_ms = max(PAUSE_MS << r->failures, r->retry_after_s * 1000);
-	r->failures++;
-	return e != NULL ? e : status_error(r, q->url, *ret_status);
-}
-
-int64_t registry_pause_ms(const struct registry *r)
-{
-	return r->pause_ms;
-}
-
-/* ---- credentials ---- */
-
-static void forget_authorization(struct login *l)
-{
-	if (l->authorization != NULL)
-		explicit_bzero(l->authorization, strlen(l->authorization));
-	free(l->authorization);
-	l->authorization = NULL;
-}
-
-static char *basic_header(const struct image_auth *auth)
-{
-	scoped_buf both = { 0 };
-	scoped_buf line = { 0 };
-
-	buf_printf(&both, "%s:%s", auth->username, auth->password);
-	buf_add_str(&line, "Authorization: Basic ");
-	json_write_base64(&line, buf_bytes(&both)); /* Includes the quotes. */
-	memmove(line.data + 21, line.data + 22, line.len - 22);
-	line.len -= 2;
-	explicit_bzero(both.data, both.len);
-	return mem_strndup((const char *)line.data, line.len);
-}
-
-/* Accepts only characters that are valid in a header. */
-static bool is_token(struct bytes token)
-{
-	for (size_t i = 0; i < token.len; i++)
-		if (token.data[i] <= 0x20 || token.data[i] >= 0x7f)
-			return false;
-	return token.len > 0;
-}
-
-static struct err *request_token(struct registry *r, const struct registry_request *q,
-				 struct buf *text)
-{
-	struct image_writer *writer = r->writer;
-	scoped_free char *why = NULL;
-	struct err *e;
-	long status = 0;
-
-	r->writer = NULL; /* Reused afterwards. */
-	r->text = text;
-	r->text_max = TOKEN_BYTES_MAX;
-	e = request_or_pause(r, q, &status);
-	r->text = NULL;
-	r->writer = writer;
-	TRY(e);
-	if (status == 200)
-		return NULL;
-	why = explain_refusal(r);
-	return err_new(ERR_UNAUTHORIZED, "failed to fetch a token: status %ld%s", status, why);
-}
-
-/* Asks for the scopes of the challenge, which may name another repository, and for our own. */
-static void write_token_query(const struct registry *r, const struct image_challenge *c,
-			      const char *separator, struct buf *url)
-{
-	scoped_free char *own = mem_printf("repository:%s:pull", r->endpoint->repository);
-
-	buf_add_str(url, "scope=");
-	buf_add_escaped(url, BYTES_STR(own), ":/");
-	for (const char *scope = c->scope; *scope != '\0';) {
-		const struct bytes one = BYTES(scope, strcspn(scope, " "));
-
-		if (one.len > 0 && !bytes_eq_str(one, own)) {
-			buf_add_str(url, separator);
-			buf_add_escaped(url, one, ":/");
-		}
-		scope += one.len + (scope[one.len] == ' ');
-	}
-	if (c->service[0] != '\0') {
-		buf_add_str(url, "&service=");
-		buf_add_escaped(url, BYTES_STR(c->service), ":/");
-	}
-	buf_add_byte(url, '\0');
-}
-
-static struct err *exchange_password(struct registry *r, const struct login *l, struct buf *text)
-{
-	scoped_free char *header = l->used != NULL ? basic_header(l->used) : NULL;
-	struct registry_request q = { .authorization = header, .follow = true };
-	const char *realm = l->challenge.realm;
-	scoped_buf url = { 0 };
-	struct err *e;
-
-	buf_printf(&url, "%s%c", realm, strchr(realm, '?') != NULL ? '&' : '?');
-	write_token_query(r, &l->challenge, "&scope=", &url);
-	q.url = (const char *)url.data;
-	e = request_token(r, &q, text);
-	if (header != NULL)
-		explicit_bzero(header, strlen(header));
-	return e;
-}
-
-/* RFC 6749 section 6. Follows no redirect, which would carry the form to another origin. */
-static struct err *exchange_refresh_token(struct registry *r, const struct login *l,
-					  struct buf *text)
-{
-	struct registry_request q = { .url = l->challenge.realm };
-	scoped_buf form = { 0 };
-	struct err *e;
-
-	buf_add_str(&form, "grant_type=refresh_token&client_id=tripod&refresh_token=");
-	buf_add_escaped(&form, BYTES_STR(l->used->password), "");
-	buf_add_byte(&form, '&');
-	write_token_query(r, &l->challenge, "+", &form);
-	q.form = (const char *)form.data;
-	e = request_token(r, &q, text);
-	explicit_bzero(form.data, form.len);
-	return e;
-}
-
-/* A token response is not an API object. */
-static struct err *fetch_token(struct registry *r, struct login *l)
-{
-	scoped_buf text = { 0 };
-	scoped_arena a = { 0 };
-	struct value root;
-	struct bytes token;
-
-	if (strncmp(l->challenge.realm, "https://", 8) != 0 &&
-	    strncmp(r->endpoint->url, "http:", 5) != 0)
-		return err_new(ERR_UNAUTHORIZED, "the registry's token server does not use https");
-	TRY(l->used != NULL && l->used->is_token ? exchange_refresh_token(r, l, &text)
-						 : exchange_password(r, l, &text));
-	TRY(err_wrap(json_parse(&a, buf_bytes(&text), &root), "cannot read the token response"));
-	token = value_bytes(value_get(&root, "token"));
-	if (token.len == 0)
-		token = value_bytes(value_get(&root, "access_token"));
-	if (!is_token(token))
-		return err_new(ERR_UNAUTHORIZED, "the token response has no valid token");
-	forget_authorization(l);
-	l->authorization =
-		mem_printf("Authorization: Bearer %.*s", (int)token.len, (const char *)token.data);
-	return NULL;
-}
-
-static struct err *use_credentials(struct registry *r, struct login *l)
-{
-	if (l->challenge.scheme == IMAGE_SCHEME_BEARER)
-		return fetch_token(r, l);
-	if (l->challenge.scheme != IMAGE_SCHEME_BASIC)
-		return err_new(ERR_UNAUTHORIZED,
-			       "the registry requires an unsupported authentication scheme");
-	forget_authorization(l);
-	l->authorization = basic_header(l->used);
-	return NULL;
-}
-
-/* Selects the next authorization to try. UNAUTHORIZED if none is left. */
-static struct err *next_authorization(struct registry *r, struct login *l)
-{
-	const struct image_auths *auths = &l->auths;
-	scoped_free char *why = explain_refusal(r);
-	scoped_err struct err *first = NULL;
-	struct err *e = NULL;
-
-	if (r->offered.scheme != IMAGE_SCHEME_NONE)
-		l->challenge = r->offered;
-	if (l->works && l->challenge.scheme == IMAGE_SCHEME_BEARER) {
-		e = use_credentials(r, l);
-		l->works = e != NULL && e->code != ERR_UNAUTHORIZED;
-		if (e == NULL || l->works)
-			return e;
-		first = e;
-	}
-	l->works = l->granted = false;
-	/* Only tokens are also given to anonymous clients. */
-	while (l->next_auth < auths->count + (l->challenge.scheme != IMAGE_SCHEME_BASIC)) {
-		l->used = l->next_auth < auths->count ? &auths->items[l->next_auth] : NULL;
-		e = use_credentials(r, l);
-		if (e != NULL && e->code != ERR_UNAUTHORIZED)
-			return e; /* Not tried yet. */
-		l->next_auth++;
-		if (e == NULL)
-			return NULL;
-		if (first == NULL)
-			first = e;
+	for (;;) {
+		TRY(channel_receive(c));
+		if (c->type == CHANNEL_DATA && w != NULL)
+			TRY(image_writer_add(w, c->body.data, c->body.len));
+		else if (c->type == CHANNEL_RESTART && w != NULL)
+			TRY(image_writer_restart(w));
+		else if (c->type == CHANNEL_SILENCE)
+			log_silence(r->pull, c);
 		else
-			err_free(e);
+			return channel_check(c, CHANNEL_DONE);
 	}
-	return err_new(ERR_UNAUTHORIZED,
-		       "pull access denied, repository does not exist or may require "
-		       "authorization: authorization failed%s%s%s",
-		       auths->count > 0 ? "" : ": no basic auth credentials",
-		       first != NULL ? ": " : "", first != NULL ? first->message : why);
 }
 
-static void offer_credentials(struct registry *r, struct login *l, const struct image_auths *auths)
+static struct err *exchange_call(struct registry *r, size_t lane, struct registry_call *call,
+				 struct image_writer *w, struct registry_outcome *ret)
 {
-	for (size_t i = 0; i < auths->count; i++)
-		image_auths_append(&r->a, &l->auths, auths->items[i]);
+	struct channel *c = lane == 0 ? &r->child.channel : &r->others[lane - 1];
+	scoped_buf request = { 0 };
+	scoped_arena a = { 0 };
+	struct fields f = { .a = &a };
+
+	message_call(&(struct fields){ .out = &request }, call);
+	TRY(channel_send(c, CHANNEL_REQUEST, buf_bytes(&request)));
+	TRY(receive_content(r, c, w));
+	f.in = buf_bytes(&c->body);
+	message_outcome(&f, ret, r->pull->auths->count);
+	return fields_end(&f);
 }
 
-static bool is_on_route(const struct image_route *route, struct bytes origin)
+/* The image is private if any request needed credentials of the pod. */
+static void record_access(struct image_pull *p, const struct registry_outcome *o)
 {
-	for (size_t i = 0; i < route->count; i++)
-		if (bytes_eq(origin, origin_of(route->endpoints[i].url)))
-			return true;
-	return false;
+	p->refused |= o->refused;
+	if (o->used > 0)
+		p->used = &p->auths->items[o->used - 1];
+	if (p->used != NULL)
+		image_auth_key(p->used, p->key);
+	else if (o->key[0] != '\0')
+		strcpy(p->key, o->key);
 }
 
-/* The login at the origin of a URL. NULL: there is none and none was added. */
-static struct login *find_login(struct registry *r, const char *url, bool add)
+static struct err *run_call(struct registry *r, size_t lane, struct registry_call call,
+			    struct image_writer *w, char ret_digest[IMAGE_DIGEST_MAX])
 {
-	const struct bytes origin = origin_of(url);
-	struct login *l;
+	struct registry_outcome o = { 0 };
+	struct err *e = exchange_call(r, lane, &call, w, &o);
 
-	for (size_t i = 0; i < r->login_count; i++)
-		if (bytes_eq_str(origin, r->logins[i].origin))
-			return &r->logins[i];
-	if (!add || r->login_count == LOGINS_MAX)
-		return NULL;
-	l = &r->logins[r->login_count++];
-	l->origin = arena_text(&r->a, origin);
-	offer_credentials(r, l, r->pull->auths);
-	if (is_on_route(r->pull->route, origin))
-		offer_credentials(r, l, &r->pull->route->auths);
-	if (bytes_eq(origin, origin_of(r->endpoint->url)))
-		offer_credentials(r, l, &r->endpoint->auths);
-	return l;
+	if (e != NULL) {
+		err_free(o.error);
+		o = (struct registry_outcome){ .error = e };
+	}
+	pthread_mutex_lock(&r->lock);
+	r->is_broken |= e != NULL;
+	record_access(r->pull, &o);
+	pthread_mutex_unlock(&r->lock);
+	r->pause_ms[lane] = o.error != NULL ? o.pause_ms : 0;
+	if (ret_digest != NULL)
+		strcpy(ret_digest, o.digest);
+	return o.error;
+}
+
+int64_t registry_take_pause_ms(struct registry *r, size_t lane)
+{
+	const bool continues = r->pause_ms[lane] > 0 && !r->is_broken;
+	size_t longest = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(r->pause_ms); i++) {
+		longest = max(longest, r->pause_ms[i]);
+		r->pause_ms[i] = 0;
+	}
+	return continues ? (int64_t)longest : 0;
 }
 
 /* ---- content ---- */
 
-/* Registries answer 403 or 404 for content that other credentials may access. */
-static bool may_try_others(const struct login *l, long status)
+static struct image_writer *take_partial(struct registry *r, const char *digest)
 {
-	return (status == 403 || status == 404) && !l->granted && l->authorization != NULL &&
-	       l->next_auth < l->auths.count;
-}
+	struct image_writer *w = NULL;
 
-/* Repeats the request with further credentials until the status is not 401. */
-static struct err *request_authorized(struct registry *r, struct registry_request *q,
-				      long *ret_status)
-{
-	for (;;) {
-		struct login *l = find_login(r, q->url, false);
-		struct err *e;
-
-		q->authorization = l != NULL ? l->authorization : NULL;
-		e = request_or_pause(r, q, ret_status);
-		if (l != NULL && q->authorization != NULL && *ret_status != 0)
-			l->works |= *ret_status != 401 && *ret_status != 403 && *ret_status != 404;
-		TRY(e);
-		if (l == NULL && *ret_status == 401)
-			l = find_login(r, q->url, true);
-		if (l == NULL)
-			return NULL;
-		l->granted |= *ret_status < 400;
-		/* The image is private if any origin needed credentials of the pod. */
-		if (*ret_status < 400 && l->used != NULL && !l->used->of_node)
-			r->pull->used = &r->pull->auths->items[l->used - l->auths.items];
-		if (*ret_status < 400 && l->used != NULL)
-			image_auth_key(r->pull->used != NULL ? r->pull->used : l->used,
-				       r->pull->key);
-		if (*ret_status != 401 && !may_try_others(l, *ret_status))
-			return NULL;
-		TRY(next_authorization(r, l));
+	pthread_mutex_lock(&r->lock);
+	for (size_t i = 0; w == NULL && i < r->partial_count; i++) {
+		if (strcmp(r->partials[i].digest, digest) != 0)
+			continue;
+		w = r->partials[i].writer;
+		r->partials[i] = r->partials[--r->partial_count];
 	}
+	pthread_mutex_unlock(&r->lock);
+	return w;
 }
 
-/* *url is on the heap, and is replaced by that of the last request. */
-static struct err *request_redirected(struct registry *r, struct registry_request q, char **url,
-				      long *ret_status)
+static void keep_partial(struct registry *r, const char *digest, struct image_writer *w)
 {
-	for (int redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-		const char *next = NULL;
+	struct partial p = { .writer = w };
 
-		q.url = *url;
-		TRY(request_authorized(r, &q, ret_status));
-		r->lib->curl_easy_getinfo(r->curl, CURLINFO_REDIRECT_URL, &next);
-		if (next == NULL) {
-			r->failures = 0;
-			return NULL;
-		}
-		free(*url);
-		*url = mem_strdup(next);
-	}
-	return err_new(ERR_PROTOCOL, "stopped after %d redirects", REDIRECTS_MAX);
+	snprintf(p.digest, sizeof(p.digest), "%s", digest);
+	pthread_mutex_lock(&r->lock);
+	ARRAY_GROW(r->partials, r->partial_count, r->partial_cap);
+	r->partials[r->partial_count++] = p;
+	pthread_mutex_unlock(&r->lock);
 }
 
-/* On the heap. */
-static char *format_url(const struct image_endpoint *e, const char *kind, const char *what)
+static struct err *fetch_content(struct registry *r, size_t lane, struct registry_call call,
+				 const char *digest, struct image_writer **ret)
 {
-	scoped_buf url = { 0 };
+	struct image_writer *w = digest != NULL ? take_partial(r, digest) : NULL;
+	struct err *e;
 
-	buf_printf(&url, "%s/%s/%s/%s", e->url, e->repository, kind, what);
-	if (e->mirrored != NULL) {
-		buf_add_str(&url, "?ns=");
-		buf_add_escaped(&url, BYTES_STR(e->mirrored), "");
-	}
-	return mem_text(buf_bytes(&url));
-}
-
-static const char accept_manifests[] = "Accept: " IMAGE_ACCEPT;
-
-/* Keeps the writer of a partly received blob when the pull continues. */
-static struct err *open_writer(struct registry *r, const char *digest, int64_t size)
-{
-	if (r->writer != NULL && digest != NULL && strcmp(r->writing, digest) == 0)
-		return NULL;
-	image_writer_abort(r->writer);
-	r->writer = NULL;
-	TRY(image_writer_open(r->pull->dir, &r->writer));
-	image_writer_bound(r->writer, size >= 0 ? size : (int64_t)IMAGE_DOCUMENT_MAX);
-	snprintf(r->writing, sizeof(r->writing), "%s", digest != NULL ? digest : "");
-	return NULL;
-}
-
-/* Ends the writer: stores its blob if the response has completed it. Takes ownership of e. */
-static struct err *close_writer(struct registry *r, const char *url, long status, struct err *e,
-				const struct image_blob *blob, char ret_digest[IMAGE_DIGEST_MAX])
-{
-	struct image_writer *writer = r->writer;
-
-	r->writer = NULL;
-	/* The connection may have been lost after the last byte: then the range is empty (416). */
-	if (e == NULL &&
-	    (status == 200 || status == 206 ||
-	     (status == 416 && blob->size > 0 && image_writer_size(writer) == blob->size)))
-		return image_writer_commit(writer, blob->digest[0] != '\0' ? blob->digest : NULL,
-					   blob->size, ret_digest);
-	image_writer_abort(writer);
-	return e != NULL ? e : status_error(r, url, status);
+	if (w == NULL)
+		TRY(image_writer_open(r->pull->dir, &w));
+	image_writer_bound(w, call.size >= 0 ? call.size : (int64_t)IMAGE_DOCUMENT_MAX);
+	call.offset = image_writer_size(w);
+	e = run_call(r, lane, call, w, NULL) ?: image_writer_verify(w, digest, call.size);
+	if (e == NULL)
+		*ret = w;
+	else if (digest != NULL && r->pause_ms[lane] > 0)
+		keep_partial(r, digest, w);
+	else
+		image_writer_abort(w);
+	return e;
 }
 
 struct err *registry_fetch(struct registry *r, const char *kind, const char *what,
-			   const char *digest, int64_t size, char ret_digest[IMAGE_DIGEST_MAX])
+			   const char *digest, char ret_digest[IMAGE_DIGEST_MAX])
 {
-	scoped_free char *url = format_url(r->endpoint, kind, what);
-	const struct registry_request q = { .accept = strcmp(kind, "manifests") == 0
-							      ? accept_manifests
-							      : NULL };
-	struct image_blob blob = { .size = size };
-	long status = 0;
-	struct err *e;
+	const struct registry_call call = { .kind = kind, .what = what, .size = -1 };
+	struct image_writer *w = NULL;
 
-	snprintf(blob.digest, sizeof(blob.digest), "%s", digest != NULL ? digest : "");
-	TRY(open_writer(r, digest, size));
-	e = request_redirected(r, q, &url, &status);
-	if (e != NULL && r->pause_ms > 0)
-		return e;
-	return close_writer(r, url, status, e, &blob, ret_digest);
+	TRY(fetch_content(r, 0, call, digest, &w));
+	return image_writer_commit(w, digest, -1, ret_digest);
 }
 
-struct err *registry_fetch_url(struct registry *r, const char *url, const struct image_blob *blob)
+struct err *registry_fetch_layer(struct registry *r, size_t lane, const struct image_blob *blob,
+				 const char *url, struct image_writer **ret)
 {
-	const struct registry_request q = { .url = url, .follow = true };
-	long status = 0;
-	struct err *e;
+	const struct registry_call call = { .kind = url != NULL ? NULL : "blobs",
+					    .what = url != NULL ? url : blob->digest,
+					    .size = blob->size };
 
-	TRY(open_writer(r, blob->digest, blob->size));
-	e = send_request(r, &q, &status);
-	return close_writer(r, url, status, e, blob, NULL);
+	return fetch_content(r, lane, call, blob->digest, ret);
 }
 
 struct err *registry_resolve(struct registry *r, const char *what,
 			     char ret_digest[IMAGE_DIGEST_MAX])
 {
-	scoped_free char *url = format_url(r->endpoint, "manifests", what);
-	const struct registry_request q = { .accept = accept_manifests, .head = true };
-	long status = 0;
+	const struct registry_call call = { .kind = "manifests", .what = what, .head = true };
 
-	ret_digest[0] = '\0';
-	TRY(request_redirected(r, q, &url, &status));
-	if (status == 200)
-		strcpy(ret_digest, r->digest);
-	return NULL;
+	return run_call(r, 0, call, NULL, ret_digest);
 }
 
 /* ---- open, close ---- */
+
+static struct err *start_child(struct registry *r)
+{
+	int theirs[ARRAY_SIZE(r->others)], ends[2];
+	struct err *e = NULL;
+
+	for (; r->other_count < ARRAY_SIZE(r->others); r->other_count++) {
+		if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+			e = err_new(ERR_IO, "cannot make a socket: %s", strerror(errno));
+			break;
+		}
+		r->others[r->other_count] =
+			(struct channel){ .fd = ends[0], .cancel = r->pull->cancel };
+		theirs[r->other_count] = ends[1];
+	}
+	r->child.channel.cancel = r->pull->cancel;
+	if (e == NULL)
+		e = image_child_start(&r->child, "registry", theirs, r->other_count);
+	for (size_t i = 0; i < r->other_count; i++)
+		close(theirs[i]);
+	return e;
+}
+
+/* Of other endpoints the process learns only the URLs. */
+static struct err *send_setup(struct registry *r)
+{
+	const struct image_pull *p = r->pull;
+	scoped_free const char **urls = mem_zalloc((p->route->count + 1) * sizeof(*urls));
+	struct registry_setup setup = { .image = p->ref->name,
+					.endpoint = p->route->endpoints[p->endpoint],
+					.route_urls = urls,
+					.is_last = p->endpoint + 1 == p->route->count,
+					.pod_auths = *p->auths,
+					.route_auths = p->route->auths,
+					.proxy = p->route->proxy };
+	scoped_buf body = { 0 };
+	struct err *e;
+
+	for (size_t i = 0; i < p->route->count; i++)
+		urls[i] = p->route->endpoints[i].url;
+	message_setup(&(struct fields){ .out = &body }, &setup);
+	e = channel_send(&r->child.channel, CHANNEL_REQUEST, buf_bytes(&body));
+	explicit_bzero(body.data, body.len);
+	return e ?: channel_expect(&r->child.channel, CHANNEL_DONE);
+}
 
 struct err *registry_open(struct image_pull *pull, struct registry **ret)
 {
@@ -786,33 +256,35 @@ struct err *registry_open(struct image_pull *pull, struct registry **ret)
 	struct err *e;
 
 	r->pull = pull;
-	arena_init(&r->a, 4096);
-	e = curl_library_load(&r->lib);
+	pthread_mutex_init(&r->lock, NULL);
+	e = start_child(r) ?: send_setup(r);
 	if (e == NULL)
-		r->curl = r->lib->curl_easy_init();
-	if (e == NULL && r->curl == NULL)
-		e = err_new(ERR_INTERNAL, "cannot create a libcurl handle");
-	if (e != NULL) {
+		*ret = r;
+	else
 		registry_close(r);
-		return e;
-	}
-	r->endpoint = &pull->route->endpoints[pull->endpoint];
-	*ret = r;
-	return NULL;
+	return e;
+}
+
+struct err *registry_split(struct registry *r)
+{
+	if (r->is_split)
+		return NULL;
+	r->is_split = true;
+	return channel_send(&r->child.channel, CHANNEL_SPLIT, BYTES("", 0));
 }
 
 void registry_close(struct registry *r)
 {
 	if (r == NULL)
 		return;
-	if (r->curl != NULL)
-		r->lib->curl_easy_cleanup(r->curl);
-	curl_library_release(&r->lib);
-	image_writer_abort(r->writer);
-	for (size_t i = 0; i < r->login_count; i++)
-		forget_authorization(&r->logins[i]);
-	buf_deinit(&r->refusal);
-	err_free(r->error);
-	arena_deinit(&r->a);
+	image_child_end(&r->child);
+	for (size_t i = 0; i < r->other_count; i++) {
+		close(r->others[i].fd);
+		buf_deinit(&r->others[i].body);
+	}
+	for (size_t i = 0; i < r->partial_count; i++)
+		image_writer_abort(r->partials[i].writer);
+	free(r->partials);
+	pthread_mutex_destroy(&r->lock);
 	free(r);
 }

@@ -10,6 +10,7 @@
  */
 #include "agent/image/image_select.h"
 
+#include "agent/image/image_documents.h"
 #include "base/architecture.h"
 #include "base/limits.h"
 
@@ -42,13 +43,10 @@ static struct err *fetch_missing(const struct image_select *s, const char *kind,
 	return s->fetch(s->data, kind, blob);
 }
 
-static struct err *read_document(const struct image_select *s, struct arena *a, const char *digest,
-				 struct bytes *ret)
+static void report_visit(const struct image_select *s, const char *digest)
 {
-	TRY(image_blob_read(a, s->dir, digest, IMAGE_DOCUMENT_MAX, ret));
 	if (s->visit != NULL)
 		s->visit(s->data, digest);
-	return NULL;
 }
 
 /* any_platform: accept a manifest whatever its configuration says. */
@@ -56,11 +54,10 @@ static struct err *visit_manifest(struct search *x, struct arena *a, const char 
 				  const struct image_blob *config, bool any_platform)
 {
 	struct image_config c;
-	struct bytes text;
 
 	TRY(fetch_missing(x->s, "blobs", config));
-	TRY(read_document(x->s, a, config->digest, &text));
-	TRY(image_config_parse(a, text, &c));
+	TRY(image_config_read(a, x->s->dir, config->digest, &c));
+	report_visit(x->s, config->digest);
 	x->s->fits = image_platform_fits(&c.platform, ARCHITECTURE);
 	if (x->s->fits || any_platform)
 		strcpy(x->s->manifest, digest);
@@ -76,14 +73,13 @@ static struct err *visit_document(struct search *x, const char *digest, int dept
 	const struct image_entry *e = NULL;
 	scoped_arena a = { 0 };
 	struct image_document d;
-	struct bytes text;
 
 	if (++x->documents > LIMIT_IMAGE_INDEX_DOCUMENTS)
 		return err_new(ERR_TOO_LARGE, "no manifest for linux/%s in the first %d documents",
 			       ARCHITECTURE, (int)LIMIT_IMAGE_INDEX_DOCUMENTS);
 	arena_init(&a, 8192);
-	TRY(read_document(x->s, &a, digest, &text));
-	TRY(image_document_parse(&a, text, &d));
+	TRY(image_document_read(&a, x->s->dir, digest, &d));
+	report_visit(x->s, digest);
 	if (!d.is_index)
 		return visit_manifest(x, &a, digest, &d.config, any_platform);
 	if (depth == LIMIT_IMAGE_INDEX_DEPTH)

@@ -1,596 +1,154 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: unpacks a layer.
+ * io: unpacks a layer by two confined processes.
  *
- *   file -> decompress (libarchive, format raw) -> SHA-256
- *        -> entries (libarchive, format tar) -> directory
+ *   blob -> job_decompress -> pipe -> SHA-256, here -> pipe -> job_extract -> directory
  *
- * Two readers are needed because the digest covers the whole tar, but the tar reader stops at its
- * end mark.
- *
- * Layers are not trusted. Every path is opened below the directory by openat2 with RESOLVE_IN_ROOT,
- * as in a chroot, so that absolute names and symbolic links cannot leave it; ".." at the top
- * stays there. Hard links must refer to an entry of the same layer.
- *
- * Whiteouts are converted to those of overlayfs: ".wh.x" to a character device 0/0 named x,
- * ".wh..wh..opq" to the attribute trusted.overlay.opaque of its directory (OCI image-spec,
- * layer.md; overlayfs.rst).
+ * Images share a layer by the digest of its tar. It is computed between the two, so that a blob which
+ * takes over either of them still cannot pass for the layer of another image.
  */
 #include "agent/image/image_unpack.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <locale.h>
 #include <openssl/evp.h>
-#include <stdio.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-#include "agent/disk/remove.h"
-#include "agent/image/image_attributes.h"
-#include "agent/image/image_library.h"
+#include "agent/image/confined/messages.h"
+#include "agent/image/image_child.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 
-#define CHUNK_BYTES  (256 * 1024)
-#define PATH_BYTES   IMAGE_PATH_MAX
-#define LINKS_MAX    40
-#define DIGEST_BYTES 32
-#define WHITEOUT     ".wh."
-#define TAR_BLOCK    512
+#define PIPE_BYTES (1024 * 1024)
 
-struct unpack {
-	const struct archive_library *lib;
-	struct archive *raw, *tar;
+struct relay {
+	const struct image_unpack *layer;
+	struct image_child decompressor, extractor;
+	int from[2], to[2]; /* Pipes. to[0] stays open, so that writing raises no SIGPIPE. */
 	EVP_MD_CTX *hash;
-	int root;
-	struct image_below below;
-	const bool *cancel;
 	uint8_t *chunk;
-	struct err *read_error;
-	bool ended; /* The whole tar has been read. */
-	int64_t bytes, entries;
-	int64_t file_bytes; /* Includes the holes of sparse files, which are not part of the tar. */
 };
 
-static struct err *entry_error(const char *what, const char *path)
+static void close_end(int *fd)
 {
-	return err_new(errno == ENOSPC || errno == EDQUOT ? ERR_NO_SPACE : ERR_IO,
-		       "cannot %s %s of a layer: %s", what, path, strerror(errno));
+	if (*fd >= 0)
+		close(*fd);
+	*fd = -1;
 }
 
-/* ---- reading ---- */
-
-static la_ssize_t read_tar(struct archive *tar, void *data, const void **ret)
+static struct err *start_children(struct relay *r)
 {
-	struct unpack *u = data;
-	la_ssize_t n;
-
-	*ret = u->chunk;
-	if (u->ended)
-		return 0;
-	n = u->lib->archive_read_data(u->raw, u->chunk, CHUNK_BYTES);
-	if (n == 0) {
-		/* Some builders end with the last byte of a file, which Go accepts. */
-		u->ended = true;
-		memset(u->chunk, 0, TAR_BLOCK);
-		return u->bytes < TAR_BLOCK ? 0 : (la_ssize_t)(-u->bytes & (TAR_BLOCK - 1));
-	}
-	if (n < 0) {
-		u->read_error = err_new(ERR_BAD_REQUEST, "cannot decompress the layer: %s",
-					u->lib->archive_error_string(u->raw));
-		return -1;
-	}
-	u->bytes += n;
-	if (u->bytes > LIMIT_IMAGE_LAYER_BYTES) {
-		u->read_error = err_new(ERR_TOO_LARGE, "the layer has more than %lld bytes",
-					(long long)LIMIT_IMAGE_LAYER_BYTES);
-		return -1;
-	}
-	EVP_DigestUpdate(u->hash, u->chunk, (size_t)n);
-	return n;
+	if (pipe2(r->from, O_CLOEXEC) != 0 || pipe2(r->to, O_CLOEXEC) != 0)
+		return err_new(ERR_IO, "cannot make a pipe: %s", strerror(errno));
+	/* Smaller pipes work too, with more switches between the processes. */
+	fcntl(r->from[0], F_SETPIPE_SZ, PIPE_BYTES);
+	fcntl(r->to[0], F_SETPIPE_SZ, PIPE_BYTES);
+	TRY(image_child_start(&r->decompressor, "decompress",
+			      (const int[]){ r->layer->blob, r->from[1] }, 2));
+	close_end(&r->from[1]);
+	return image_child_start(&r->extractor, "extract",
+				 (const int[]){ r->to[0], r->layer->directory }, 2);
 }
 
-static struct err *tar_error(struct unpack *u)
+static struct err *answer_lookup(struct relay *r)
 {
-	struct err *e = u->read_error;
-	const char *text;
+	struct channel *c = &r->extractor.channel;
+	struct image_below below = { 0 };
+	struct image_lower lower;
+	scoped_buf answer = { 0 };
+	scoped_arena a = { 0 };
 
-	u->read_error = NULL;
-	if (e != NULL)
-		return e;
-	text = u->lib->archive_error_string(u->tar);
-	return err_new(ERR_BAD_REQUEST, "the layer is not a tar archive: %s",
-		       text != NULL ? text : "unknown error");
+	TRY(channel_check(c, CHANNEL_REQUEST));
+	if (r->layer->find_below != NULL)
+		TRY(r->layer->find_below(r->layer->data, &below));
+	TRY(image_below_find(&a, &below, arena_text(&a, buf_bytes(&c->body)), &lower));
+	message_lower(&(struct fields){ .out = &answer }, &lower);
+	return channel_send(c, CHANNEL_DONE, buf_bytes(&answer));
 }
 
-/* ---- paths ---- */
-
-static int open_in(const struct unpack *u, const char *path, uint64_t flags)
+/* Serves the extractor meanwhile. */
+static struct err *wait_for_pipe(struct relay *r, int fd, short events)
 {
-	return image_open_in(u->root, path, flags);
-}
+	struct channel *c = &r->extractor.channel;
+	struct pollfd fds[] = { { .fd = c->fd, .events = POLLIN }, { .fd = fd, .events = events } };
 
-/* Converts "./a//b/", "a/c/../b" and "../a/b" to "a/b". */
-static struct err *clean_path(const char *path, char out[PATH_BYTES])
-{
-	size_t len = 0;
-
-	if (path == NULL)
-		return err_new(ERR_BAD_REQUEST, "an entry of the layer has no name");
-	while (*path != '\0') {
-		size_t n = strcspn(path, "/");
-
-		if (n > 255 || len + n + 2 > PATH_BYTES)
-			return err_new(ERR_BAD_REQUEST,
-				       "an entry of the layer has too long a name");
-		if (n == 2 && strncmp(path, "..", 2) == 0) {
-			while (len > 0 && out[--len] != '/')
-				;
-		} else if (n > 0 && !(n == 1 && path[0] == '.')) {
-			if (len > 0)
-				out[len++] = '/';
-			memcpy(out + len, path, n);
-			len += n;
-		}
-		path += n;
-		path += *path == '/';
-	}
-	out[len] = '\0';
-	return NULL;
-}
-
-/* Undoes the change of a directory's time by an entry in it. */
-static void restore_time(int directory, const struct stat *before)
-{
-	const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, before->st_mtim };
-
-	utimensat(directory, ".", times, 0);
-}
-
-/* A directory that the archive does not contain gets the attributes that it has in lower layers
- * (below; -1 = none), so that /tmp remains writable for everyone. */
-static struct err *make_dir(struct unpack *u, const char *in, const char *name, int below)
-{
-	scoped_fd parent = open_in(u, in, O_PATH | O_DIRECTORY);
-	scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", parent, name);
-	struct stat st;
-
-	if (parent < 0 || fstat(parent, &st) != 0 || mkdirat(parent, name, 0755) != 0 ||
-	    fchmodat(parent, name, 0755, 0) != 0)
-		return entry_error("create the directory", name);
-	restore_time(parent, &st);
-	if (below >= 0 && !image_attributes_copy(below, path))
-		return entry_error("set the attributes of", name);
-	return NULL;
-}
-
-/* State of resolving a path with symbolic links. */
-struct walk {
-	char done[PATH_BYTES]; /* Existing directories, without links. */
-	char rest[2 * PATH_BYTES];
-	unsigned links;
-};
-
-/* Removes the first component of the remaining path. */
-static bool next_part(struct walk *w, char part[256])
-{
-	char *from = w->rest + strspn(w->rest, "/");
-	size_t n = strcspn(from, "/");
-
-	if (n == 0 || n > 255)
-		return false;
-	memcpy(part, from, n);
-	part[n] = '\0';
-	memmove(w->rest, from + n, strlen(from + n) + 1);
-	return true;
-}
-
-static struct err *follow_link(struct walk *w, const char *link)
-{
-	size_t len = strlen(link), rest = strlen(w->rest) + 1;
-
-	if (++w->links > LINKS_MAX || len + 1 + rest > sizeof(w->rest))
-		return err_new(ERR_BAD_REQUEST,
-			       "an entry of the layer has too many levels of symbolic links");
-	memmove(w->rest + len + 1, w->rest, rest);
-	memcpy(w->rest, link, len);
-	w->rest[len] = '/';
-	if (link[0] == '/')
-		w->done[0] = '\0';
-	return NULL;
-}
-
-/* Enters one directory. Creates it if only lower layers contain it, or none. */
-static struct err *enter_directory(struct unpack *u, struct walk *w, const char *part)
-{
-	char path[PATH_BYTES + 256], link[IMAGE_PATH_MAX];
-	scoped_fd fd = -1;
-	struct stat st = { 0 };
-
-	snprintf(path, sizeof(path), "%s%s%s", w->done, w->done[0] != '\0' ? "/" : "", part);
-	if (strlen(path) >= PATH_BYTES)
-		return err_new(ERR_BAD_REQUEST, "an entry of the layer has too long a name");
-	fd = open_in(u, path, O_PATH | O_NOFOLLOW);
-	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISLNK(st.st_mode)) {
-		ssize_t n = readlinkat(fd, "", link, sizeof(link) - 1);
-
-		link[max(n, 0)] = '\0';
-		return follow_link(w, link);
-	}
-	if (fd < 0) {
-		fd = image_below_open(&u->below, path, link);
-		if (link[0] != '\0')
-			return follow_link(w, link);
-		TRY(make_dir(u, w->done, part, fd));
-	}
-	strcpy(w->done, path);
-	return NULL;
-}
-
-/* Creates the missing parent directories of an entry. Links in lower layers are followed as a
- * running program would: "bin/x" becomes "usr/bin/x" if /bin is a link. */
-static struct err *make_parents(struct unpack *u, const char *path, int *ret_fd)
-{
-	struct walk w = { 0 };
-	char part[256];
-
-	snprintf(w.rest, sizeof(w.rest), "%s", path);
-	while (next_part(&w, part)) {
-		if (strcmp(part, "..") == 0) {
-			char *slash = strrchr(w.done, '/');
-
-			*(slash != NULL ? slash : w.done) = '\0';
-		} else if (strcmp(part, ".") != 0) {
-			TRY(enter_directory(u, &w, part));
-		}
-	}
-	*ret_fd = open_in(u, w.done, O_PATH | O_DIRECTORY);
-	return *ret_fd >= 0 ? NULL : entry_error("open the directory", path);
-}
-
-static struct err *open_parent(struct unpack *u, char *path, int *ret_fd, const char **ret_name)
-{
-	char *slash = strrchr(path, '/');
-	struct err *e = NULL;
-
-	*ret_name = slash != NULL ? slash + 1 : path;
-	if (slash != NULL)
-		*slash = '\0';
-	*ret_fd = open_in(u, slash != NULL ? path : "", O_PATH | O_DIRECTORY);
-	if (*ret_fd < 0 && errno == ENOENT && slash != NULL)
-		e = make_parents(u, path, ret_fd);
-	else if (*ret_fd < 0)
-		e = entry_error("open the directory", path);
-	if (slash != NULL)
-		*slash = '/';
-	return e;
-}
-
-/* ---- entries ---- */
-
-static bool is_whiteout(const struct stat *st)
-{
-	return S_ISCHR(st->st_mode) && st->st_rdev == makedev(0, 0);
-}
-
-/* Removes an earlier entry with the same name, but keeps a directory for a directory.
- * *ret_hidden: the earlier entry was a whiteout. */
-static struct err *remove_existing(int parent, const char *name, bool for_dir, bool *ret_hidden)
-{
-	struct stat st;
-
-	*ret_hidden = false;
-	if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-		return errno == ENOENT ? NULL : entry_error("read", name);
-	if (S_ISDIR(st.st_mode))
-		return for_dir ? NULL : disk_remove_at(parent, name);
-	*ret_hidden = is_whiteout(&st);
-	return unlinkat(parent, name, 0) == 0 ? NULL : entry_error("replace", name);
-}
-
-/* Hides the content that lower layers have in this directory. */
-static struct err *make_opaque(int directory, const char *name)
-{
-	scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", directory, name);
-
-	/* The name is "." or a directory of this layer, not a link. */
-	if (setxattr(path, "trusted.overlay.opaque", "y", 1, 0) != 0)
-		return entry_error("mark as opaque the directory", name);
-	return NULL;
-}
-
-static struct err *write_data(struct unpack *u, int parent, const char *name)
-{
-	scoped_fd fd =
-		openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	scoped_free uint8_t *part = mem_alloc(CHUNK_BYTES);
-
-	if (fd < 0)
-		return entry_error("make", name);
 	for (;;) {
-		la_ssize_t n = u->lib->archive_read_data(u->tar, part, CHUNK_BYTES);
-		la_ssize_t done = 0;
-
-		if (n < 0)
-			return tar_error(u);
-		if (n == 0)
+		TRY(channel_poll(c, fds, ARRAY_SIZE(fds)));
+		if (fds[0].revents == 0)
 			return NULL;
-		if (__atomic_load_n(u->cancel, __ATOMIC_RELAXED))
-			return err_new(ERR_CANCELED, "canceled");
-		while (done < n) {
-			ssize_t written = write(fd, part + done, (size_t)(n - done));
+		TRY(channel_receive(c));
+		TRY(answer_lookup(r));
+	}
+}
 
-			if (written < 0 && errno == EINTR)
-				continue;
-			if (written < 0)
-				return entry_error("write", name);
-			done += written;
+static struct err *relay_tar(struct relay *r)
+{
+	for (int64_t bytes = 0; bytes <= LIMIT_IMAGE_LAYER_BYTES;) {
+		ssize_t n;
+
+		TRY(wait_for_pipe(r, r->from[0], POLLIN));
+		n = tee(r->from[0], r->to[1], CHANNEL_CHUNK_BYTES, SPLICE_F_NONBLOCK);
+		if (n == 0)
+			return channel_expect(&r->decompressor.channel, CHANNEL_DONE);
+		if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+			TRY(wait_for_pipe(r, r->to[1], POLLOUT));
+			continue;
 		}
+		if (n < 0 || read(r->from[0], r->chunk, (size_t)n) != n)
+			return err_new(ERR_IO, "cannot pass on a layer: %s", strerror(errno));
+		EVP_DigestUpdate(r->hash, r->chunk, (size_t)n);
+		bytes += n;
 	}
+	return err_new(ERR_TOO_LARGE, "the layer has more than %lld bytes",
+		       (long long)LIMIT_IMAGE_LAYER_BYTES);
 }
 
-static struct err *link_entry(struct unpack *u, int parent, const char *name, const char *target)
+static struct err *check_digest(struct relay *r)
 {
-	char path[PATH_BYTES];
-	scoped_fd fd = -1;
-	const char *last;
-	scoped_fd directory = -1;
-	struct stat st, old;
-	bool hidden;
+	char text[IMAGE_DIGEST_MAX] = "sha256:";
+	uint8_t digest[32];
 
-	TRY(clean_path(target, path));
-	TRY(open_parent(u, path, &directory, &last));
-	fd = openat(directory, last, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0)
-		return entry_error("find the target of the link", name);
-	if (fstat(fd, &st) != 0 || S_ISDIR(st.st_mode) || is_whiteout(&st))
-		return err_new(ERR_BAD_REQUEST,
-			       "a hard link of the layer does not refer to a file");
-	if (fstatat(parent, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && old.st_ino == st.st_ino &&
-	    old.st_dev == st.st_dev)
-		return NULL; /* The link refers to itself. */
-	TRY(remove_existing(parent, name, false, &hidden));
-	if (linkat(fd, "", parent, name, AT_EMPTY_PATH) != 0)
-		return entry_error("link", name);
-	return NULL;
-}
-
-static struct err *make_entry(struct unpack *u, struct archive_entry *entry, int parent,
-			      const char *name)
-{
-	const struct archive_library *lib = u->lib;
-	mode_t type = lib->archive_entry_filetype(entry);
-	dev_t device = makedev((unsigned)lib->archive_entry_rdevmajor(entry),
-			       (unsigned)lib->archive_entry_rdevminor(entry));
-	bool hidden;
-
-	TRY(remove_existing(parent, name, type == AE_IFDIR, &hidden));
-	switch (type) {
-	case AE_IFDIR:
-		if (mkdirat(parent, name, 0755) != 0 && errno != EEXIST)
-			return entry_error("make", name);
-		return hidden ? make_opaque(parent, name) : NULL;
-	case AE_IFREG:
-		if (lib->archive_entry_size(entry) > LIMIT_IMAGE_LAYER_BYTES - u->file_bytes)
-			return err_new(ERR_TOO_LARGE, "the layer's files have more than %lld bytes",
-				       (long long)LIMIT_IMAGE_LAYER_BYTES);
-		u->file_bytes += lib->archive_entry_size(entry);
-		return write_data(u, parent, name);
-	case AE_IFLNK:
-		if (lib->archive_entry_symlink(entry) == NULL ||
-		    symlinkat(lib->archive_entry_symlink(entry), parent, name) != 0)
-			return entry_error("link", name);
-		return NULL;
-	case AE_IFIFO:
-	case AE_IFCHR:
-	case AE_IFBLK:
-		if (mknodat(parent, name, type | 0600, device) != 0)
-			return entry_error("create the device", name);
-		return NULL;
-	}
-	return err_new(ERR_BAD_REQUEST, "an entry of the layer has an unknown type");
-}
-
-/* Sets the owner first, since changing it clears the set-uid bit and the capabilities. The header
- * of a hard link applies to its target too. */
-static struct err *set_attributes(struct unpack *u, struct archive_entry *entry, int parent,
-				  const char *name)
-{
-	const struct archive_library *lib = u->lib;
-	scoped_free char *path = mem_printf("/proc/self/fd/%d/%s", parent, name);
-	const uid_t uid = (uid_t)lib->archive_entry_uid(entry);
-	const gid_t gid = (gid_t)lib->archive_entry_gid(entry);
-	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT },
-				     { .tv_sec = lib->archive_entry_mtime(entry),
-				       .tv_nsec = lib->archive_entry_mtime_nsec(entry) } };
-	const char *attribute;
-	const void *value;
-	struct stat st;
-	size_t size;
-
-	if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
-	    ((st.st_uid != uid || st.st_gid != gid) &&
-	     fchownat(parent, name, uid, gid, AT_SYMLINK_NOFOLLOW) != 0))
-		return entry_error("set the owner of", name);
-	lib->archive_entry_xattr_reset(entry);
-	while (lib->archive_entry_xattr_next(entry, &attribute, &value, &size) == 0)
-		if (attribute != NULL &&
-		    !image_attribute_set(path, st.st_mode, attribute, BYTES(value, size)))
-			return entry_error("set an attribute of", name);
-	if (!S_ISLNK(st.st_mode) && chmod(path, lib->archive_entry_perm(entry) & 07777) != 0)
-		return entry_error("set the mode of", name);
-	utimensat(parent, name, times, AT_SYMLINK_NOFOLLOW);
-	return NULL;
-}
-
-/* Hides an entry of lower layers. An entry with the same name in this layer remains, whichever
- * comes first (OCI image-spec layer.md, "Whiteouts"). */
-static struct err *white_out(int parent, const char *name)
-{
-	const char *hidden = name + strlen(WHITEOUT);
-	struct stat st;
-
-	if (strcmp(name, ".wh..wh..opq") == 0)
-		return make_opaque(parent, ".");
-	if (strncmp(hidden, WHITEOUT, strlen(WHITEOUT)) == 0)
-		return NULL; /* Metadata of AUFS. */
-	if (hidden[0] == '\0' || strcmp(hidden, ".") == 0 || strcmp(hidden, "..") == 0)
-		return err_new(ERR_BAD_REQUEST, "a whiteout of the layer has no name");
-	if (fstatat(parent, hidden, &st, AT_SYMLINK_NOFOLLOW) == 0)
-		return S_ISDIR(st.st_mode) ? make_opaque(parent, hidden) : NULL;
-	if (errno != ENOENT || mknodat(parent, hidden, S_IFCHR, makedev(0, 0)) != 0)
-		return entry_error("white out", hidden);
-	return NULL;
-}
-
-static struct err *unpack_entry(struct unpack *u, struct archive_entry *entry)
-{
-	const char *target = u->lib->archive_entry_hardlink(entry);
-	char path[PATH_BYTES];
-	scoped_fd parent = -1;
-	struct stat before;
-	const char *name;
-
-	if (++u->entries > LIMIT_IMAGE_LAYER_ENTRIES)
-		return err_new(ERR_TOO_LARGE, "the layer has more than %lld entries",
-			       (long long)LIMIT_IMAGE_LAYER_ENTRIES);
-	TRY(clean_path(u->lib->archive_entry_pathname(entry), path));
-	if (path[0] == '\0')
-		return NULL; /* The directory itself. */
-	TRY(open_parent(u, path, &parent, &name));
-	if (fstat(parent, &before) != 0)
-		return entry_error("read the directory of", path);
-	if (strncmp(name, WHITEOUT, strlen(WHITEOUT)) == 0) {
-		TRY(white_out(parent, name));
-	} else {
-		TRY(target != NULL ? link_entry(u, parent, name, target)
-				   : make_entry(u, entry, parent, name));
-		TRY(set_attributes(u, entry, parent, name));
-	}
-	restore_time(parent, &before);
-	return NULL;
-}
-
-static struct err *unpack_entries(struct unpack *u)
-{
-	struct archive_entry *entry;
-	int rc;
-
-	while ((rc = u->lib->archive_read_next_header(u->tar, &entry)) == ARCHIVE_OK ||
-	       rc == ARCHIVE_WARN) {
-		if (__atomic_load_n(u->cancel, __ATOMIC_RELAXED))
-			return err_new(ERR_CANCELED, "canceled");
-		TRY(unpack_entry(u, entry));
-	}
-	return rc == ARCHIVE_EOF ? NULL : tar_error(u);
-}
-
-/* ---- layer ---- */
-
-static struct err *check_digest(struct unpack *u, const char *diff_id)
-{
-	uint8_t digest[DIGEST_BYTES];
-	char text[7 + 2 * DIGEST_BYTES + 1];
-	const void *rest;
-	la_ssize_t n;
-
-	do {
-		n = read_tar(u->tar, u, &rest); /* Reads the data after the end mark. */
-	} while (n > 0);
-	if (n < 0)
-		return tar_error(u);
-	EVP_DigestFinal_ex(u->hash, digest, NULL);
-	strcpy(text, "sha256:");
-	for (size_t i = 0; i < DIGEST_BYTES; i++)
-		sprintf(text + 7 + 2 * i, "%02x", digest[i]);
-	if (diff_id != NULL && strcmp(text, diff_id) != 0)
+	EVP_DigestFinal_ex(r->hash, digest, NULL);
+	hex_encode(digest, sizeof(digest), text + strlen(text));
+	if (r->layer->diff_id != NULL && strcmp(text, r->layer->diff_id) != 0)
 		return err_new(ERR_CORRUPT, "the layer has the digest %s instead of %s", text,
-			       diff_id);
+			       r->layer->diff_id);
 	return NULL;
 }
 
-static struct err *open_raw(struct unpack *u, const char *file)
+static struct err *run_relay(struct relay *r)
 {
-	const struct archive_library *lib = u->lib;
-	struct archive_entry *entry;
-	int rc;
-
-	u->raw = lib->archive_read_new();
-	lib->archive_read_support_filter_gzip(u->raw);
-	lib->archive_read_support_filter_zstd(u->raw);
-	lib->archive_read_support_format_raw(u->raw);
-	lib->archive_read_support_format_empty(u->raw);
-	rc = lib->archive_read_open_filename(u->raw, file, CHUNK_BYTES);
-	if (rc == ARCHIVE_OK)
-		rc = lib->archive_read_next_header(u->raw, &entry);
-	u->ended = rc == ARCHIVE_EOF; /* A layer of zero bytes. */
-	if (rc != ARCHIVE_OK && rc != ARCHIVE_EOF)
-		return err_new(ERR_BAD_REQUEST, "cannot read the layer: %s",
-			       lib->archive_error_string(u->raw) ?: "unknown error");
-	return NULL;
+	TRY(start_children(r));
+	TRY(relay_tar(r));
+	close_end(&r->to[1]);
+	for (;;) {
+		TRY(channel_receive(&r->extractor.channel));
+		if (r->extractor.channel.type == CHANNEL_DONE)
+			return check_digest(r);
+		TRY(answer_lookup(r));
+	}
 }
 
-static struct err *open_tar(struct unpack *u)
+struct err *image_unpack(const struct image_unpack *layer)
 {
-	const struct archive_library *lib = u->lib;
-
-	u->tar = lib->archive_read_new();
-	lib->archive_read_support_format_tar(u->tar);
-	lib->archive_read_support_format_empty(u->tar);
-	if (lib->archive_read_open(u->tar, u, NULL, read_tar, NULL) != ARCHIVE_OK)
-		return tar_error(u);
-	return NULL;
-}
-
-static struct err *unpack_layer(struct unpack *u, const char *file, const char *diff_id)
-{
-	TRY(open_raw(u, file));
-	TRY(open_tar(u));
-	TRY(unpack_entries(u));
-	return check_digest(u, diff_id);
-}
-
-struct err *image_unpack(const char *layer_file, const char *dir, const struct image_below *below,
-			 const char *diff_id, const bool *cancel)
-{
-	struct unpack u = { .cancel = cancel };
-	locale_t ascii, before;
+	struct relay r = { .layer = layer,
+			   .decompressor.channel.cancel = layer->cancel,
+			   .extractor.channel.cancel = layer->cancel,
+			   .from = { -1, -1 },
+			   .to = { -1, -1 },
+			   .hash = EVP_MD_CTX_new(),
+			   .chunk = mem_alloc(CHANNEL_CHUNK_BYTES) };
 	struct err *e;
 
-	if (below != NULL)
-		u.below = *below;
-	u.root = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (u.root < 0)
-		return entry_error("open the directory", dir);
-	e = archive_library_load(&u.lib);
-	if (e != NULL) {
-		close(u.root);
-		return e;
+	EVP_DigestInit_ex(r.hash, EVP_sha256(), NULL);
+	e = run_relay(&r);
+	image_child_end(&r.decompressor);
+	image_child_end(&r.extractor);
+	for (size_t i = 0; i < 2; i++) {
+		close_end(&r.from[i]);
+		close_end(&r.to[i]);
 	}
-	/*
-	 * File names are bytes. libarchive converts those in pax headers to the thread's locale, and
-	 * normalizes them if that is UTF-8. A name that it cannot convert keeps its bytes.
-	 */
-	ascii = newlocale(LC_CTYPE_MASK, "C", (locale_t)0);
-	ASSERT(ascii != (locale_t)0);
-	before = uselocale(ascii);
-	u.chunk = mem_alloc(CHUNK_BYTES);
-	u.hash = EVP_MD_CTX_new();
-	EVP_DigestInit_ex(u.hash, EVP_sha256(), NULL);
-	e = unpack_layer(&u, layer_file, diff_id);
-	uselocale(before);
-	freelocale(ascii);
-	if (u.tar != NULL)
-		u.lib->archive_read_free(u.tar);
-	if (u.raw != NULL)
-		u.lib->archive_read_free(u.raw);
-	EVP_MD_CTX_free(u.hash);
-	err_free(u.read_error);
-	free(u.chunk);
-	close(u.root);
-	archive_library_release(&u.lib);
+	EVP_MD_CTX_free(r.hash);
+	free(r.chunk);
 	return e;
 }

@@ -5,14 +5,18 @@
 
 #include "agent/image/image_below.h"
 
-/*
- * Unpacks a layer (tar, optionally compressed by gzip or zstd) into an empty directory. below: the
- * image's lower layers, which provide the attributes of directories that the archive does not
- * contain; NULL = none. diff_id: expected digest of the uncompressed tar; NULL = not checked.
- * *cancel is read between entries (relaxed atomic). No archive can affect files outside the
- * directory. BAD_REQUEST, CORRUPT (different digest), CANCELED, NO_SPACE, IO.
- */
-struct err *image_unpack(const char *layer_file, const char *dir, const struct image_below *below,
-			 const char *diff_id, const bool *cancel) MUST_CHECK;
+struct image_unpack {
+	int blob;      /* A tar, optionally compressed by gzip or zstd. Open for reading only. */
+	int directory; /* Empty. */
+	const char *diff_id; /* Expected digest of the uncompressed tar; NULL = not checked. */
+	const bool *cancel;  /* Relaxed atomic. */
+	/* Provides the image's lower layers, and may wait for them. Called only for directories that
+	 * the tar uses but does not contain. NULL: there are none. */
+	struct err *(*find_below)(void *data, struct image_below *ret);
+	void *data;
+};
+/* No layer can affect files outside the directory. BAD_REQUEST, CORRUPT (different digest),
+ * TOO_LARGE, CANCELED, NO_SPACE, IO. */
+struct err *image_unpack(const struct image_unpack *layer) MUST_CHECK;
 
 #endif

@@ -12,6 +12,7 @@
 
 #include "agent/disk/mount.h"
 #include "agent/image/image_blobs.h"
+#include "agent/image/image_documents.h"
 #include "agent/image/image_manifest.h"
 #include "base/file.h"
 
@@ -57,14 +58,11 @@ static struct err *read_documents(const char *dir, const char *manifest, bool la
 {
 	struct image_document d;
 	struct image_config c;
-	struct bytes text;
 
 	add_digest(a, &names->blobs, manifest);
-	TRY(image_blob_read(a, dir, manifest, IMAGE_DOCUMENT_MAX, &text));
-	TRY(image_document_parse(a, text, &d));
+	TRY(image_document_read(a, dir, manifest, &d));
 	add_digest(a, &names->blobs, d.config.digest);
-	TRY(image_blob_read(a, dir, d.config.digest, IMAGE_DOCUMENT_MAX, &text));
-	TRY(image_config_parse(a, text, &c));
+	TRY(image_config_read(a, dir, d.config.digest, &c));
 	/* Without the file, an earlier version mounted it, which named layers by their diff ids. */
 	for (size_t i = 0; !layers_known && i < c.diff_count; i++)
 		add_digest(a, &names->layers, c.diff_ids[i]);

@@ -20,6 +20,7 @@
 
 #include "agent/disk/remove.h"
 #include "agent/image/image_blobs.h"
+#include "agent/image/image_documents.h"
 #include "agent/image/image_layers.h"
 #include "api/machinery/tripod/image_sharing.h"
 #define LOG_COMPONENT "image"
@@ -76,24 +77,24 @@ static struct err *read_index(struct images *m)
 	return NULL;
 }
 
+/* The error is logged. */
+static enum err_code load_config(struct images *m, struct image *i)
+{
+	scoped_err struct err *e =
+		i->is_parsed ? NULL
+			     : image_config_read(&i->arena, m->config.dir, i->config, &i->parsed);
+
+	i->is_parsed = e == NULL;
+	if (e == NULL)
+		return ERR_OK;
+	log_error("cannot read the configuration of an image", LOG_STR("image", i->digest),
+		  LOG_ERR(e));
+	return e->code;
+}
+
 const struct image_config *images_config_of(struct images *m, struct image *i)
 {
-	struct bytes text;
-	struct err *e;
-
-	if (i->is_parsed)
-		return &i->parsed;
-	e = image_blob_read(&i->arena, m->config.dir, i->config, IMAGE_DOCUMENT_MAX, &text);
-	if (e == NULL)
-		e = image_config_parse(&i->arena, text, &i->parsed);
-	if (e != NULL) {
-		log_error("cannot read the configuration of an image", LOG_STR("image", i->digest),
-			  LOG_ERR(e));
-		err_free(e);
-		return NULL;
-	}
-	i->is_parsed = true;
-	return &i->parsed;
+	return load_config(m, i) == ERR_OK ? &i->parsed : NULL;
 }
 
 /* Removes images with missing files from the index. */
@@ -101,11 +102,13 @@ static void drop_broken(struct images *m)
 {
 	for (size_t n = m->index.count; n-- > 0;) {
 		struct image *i = m->index.items[n];
-		const struct image_config *c = images_config_of(m, i);
+		const enum err_code code = load_config(m, i);
 		struct image_layers layers;
 
-		if (c == NULL || !image_blob_has(m->config.dir, i->manifest) ||
-		    !image_layers_find(m->config.dir, c, &layers)) {
+		if (code == ERR_IO) /* Such as a parser that cannot start. */
+			continue;
+		if (code != ERR_OK || !image_blob_has(m->config.dir, i->manifest) ||
+		    !image_layers_find(m->config.dir, &i->parsed, &layers)) {
 			log_warn("ignoring an incomplete image", LOG_STR("image", i->digest));
 			if (i->provided) /* Imports its archive again. */
 				image_index_outdate_archives(&m->index);

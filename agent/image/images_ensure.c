@@ -19,7 +19,7 @@
  */
 #include "agent/image/images_impl.h"
 
-#include "agent/image/image_library.h"
+#include "agent/image/image_install.h"
 #include "agent/image/sharing/fetch.h"
 #include "api/machinery/codec/codec.h"
 #define LOG_COMPONENT "image"
@@ -274,11 +274,8 @@ static struct err *pull_and_install(struct pull *p)
 					 .manifest = p->pull.manifest,
 					 .keep_blobs = p->pull.shares,
 					 .cancel = &p->stop };
-	/* Keeps the library loaded for all layers. */
-	scoped_archive_library *library = NULL;
 	struct err *e;
 
-	TRY(archive_library_load(&library));
 	TRY(download_image(p));
 	e = image_install(&install);
 	if (e != NULL && e->code == ERR_NOT_FOUND) {

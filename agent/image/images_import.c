@@ -20,7 +20,8 @@
 #include <unistd.h>
 
 #include "agent/image/image_archive.h"
-#include "agent/image/image_library.h"
+#include "agent/image/image_documents.h"
+#include "agent/image/image_install.h"
 #define LOG_COMPONENT "image"
 #include "base/architecture.h"
 #include "base/array.h"
@@ -42,8 +43,6 @@ struct import {
 	bool known_changed;
 	struct found *found;
 	size_t count, cap;
-	/* Keeps the library loaded while several archives are read. */
-	const struct archive_library *library;
 };
 
 /* True if the error is temporary, so that another attempt may succeed. */
@@ -86,11 +85,8 @@ static void remove_layer_blobs(const char *dir, const char *manifest)
 {
 	struct image_document d = { 0 };
 	scoped_arena a = { 0 };
-	struct bytes text;
-	scoped_err struct err *e = image_blob_read(&a, dir, manifest, IMAGE_DOCUMENT_MAX, &text);
+	scoped_err struct err *e = image_document_read(&a, dir, manifest, &d);
 
-	if (e == NULL)
-		e = image_document_parse(&a, text, &d);
 	for (size_t i = 0; i < d.layer_count; i++) {
 		scoped_free char *path = image_blob_path(dir, d.layers[i].digest);
 
@@ -169,12 +165,6 @@ static void import_archive(struct import *im, const char *file)
 		return;
 	if (image_index_knows_archive(&im->known, file, modification_ns(&st), st.st_size))
 		return;
-	if (im->library == NULL) {
-		e = archive_library_load(&im->library);
-		if (e != NULL)
-			log_warn("cannot read the directory of image archives", LOG_ERR(e));
-		err_free(e);
-	}
 	e = image_archive_import(&a, path, config->dir, &im->images->stop, &entries, &count);
 	if (e != NULL) {
 		log_warn("cannot read an image archive", LOG_STR("file", file), LOG_ERR(e));
@@ -257,7 +247,6 @@ static void import_archives(struct loop_job *job)
 		free(files[i]);
 	}
 	free(files);
-	archive_library_release(&im->library);
 }
 
 static void import_changes(struct loop_job *job)
@@ -272,12 +261,10 @@ static void import_changes(struct loop_job *job)
 			import_archive(im, name);
 		at += strlen(name) + 1;
 	}
-	archive_library_release(&im->library);
 }
 
 static struct err *read_file(struct import *im, const char *path)
 {
-	scoped_archive_library *library = NULL;
 	struct image_archive_entry *entries;
 	scoped_arena a = { 0 };
 	struct stat st;
@@ -285,7 +272,6 @@ static struct err *read_file(struct import *im, const char *path)
 
 	if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
 		return err_new(ERR_BAD_REQUEST, "the agent finds no regular file at '%s'", path);
-	TRY(archive_library_load(&library));
 	TRY(image_archive_import(&a, path, im->images->config.dir, &im->images->stop, &entries,
 				 &count));
 	if (count == 0)

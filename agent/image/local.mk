@@ -2,6 +2,30 @@
 noinst_LIBRARIES += agent/image/libimage.a
 agent_image_libimage_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS) $(ARCHIVE_CFLAGS) $(CURL_CFLAGS)
 agent_image_libimage_a_SOURCES = \
+	agent/image/confined/channel.c \
+	agent/image/confined/channel.h \
+	agent/image/confined/fields.c \
+	agent/image/confined/fields.h \
+	agent/image/confined/image_challenge.c \
+	agent/image/confined/image_challenge.h \
+	agent/image/confined/image_docker.c \
+	agent/image/confined/image_docker.h \
+	agent/image/confined/image_refusal.c \
+	agent/image/confined/image_refusal.h \
+	agent/image/confined/jail.c \
+	agent/image/confined/jail.h \
+	agent/image/confined/jail_filter.c \
+	agent/image/confined/job_archive.c \
+	agent/image/confined/job_decompress.c \
+	agent/image/confined/job_documents.c \
+	agent/image/confined/job_extract.c \
+	agent/image/confined/job_registry.c \
+	agent/image/confined/jobs.c \
+	agent/image/confined/jobs.h \
+	agent/image/confined/messages.c \
+	agent/image/confined/messages.h \
+	agent/image/confined/registry_http.c \
+	agent/image/confined/registry_http.h \
 	agent/image/image.h \
 	agent/image/image_archive.c \
 	agent/image/image_archive.h \
@@ -14,12 +38,14 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image_blobs.c \
 	agent/image/image_blobs.h \
 	agent/image/image_build.c \
-	agent/image/image_challenge.c \
-	agent/image/image_challenge.h \
-	agent/image/image_docker.c \
-	agent/image/image_docker.h \
+	agent/image/image_child.c \
+	agent/image/image_child.h \
+	agent/image/image_documents.c \
+	agent/image/image_documents.h \
 	agent/image/image_index.c \
 	agent/image/image_index.h \
+	agent/image/image_install.c \
+	agent/image/image_install.h \
 	agent/image/image_layers.c \
 	agent/image/image_layers.h \
 	agent/image/image_library.c \
@@ -31,8 +57,6 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/image_pull.h \
 	agent/image/image_ref.c \
 	agent/image/image_ref.h \
-	agent/image/image_refusal.c \
-	agent/image/image_refusal.h \
 	agent/image/image_registry.c \
 	agent/image/image_registry.h \
 	agent/image/image_select.c \
@@ -84,6 +108,7 @@ tests_unit_agent_check_image_SOURCES = \
 	tests/lib/fake_clock.h \
 	tests/unit/agent/image_documents.c \
 	tests/unit/agent/image_files.c \
+	tests/unit/agent/image_jail.c \
 	tests/unit/agent/image_sharing.c \
 	tests/unit/agent/image_sources.c \
 	tests/unit/agent/image_store.c \

@@ -3,16 +3,17 @@
  * Fuzz driver: data from registries, archives and secrets. The first byte selects the parser: 'r'
  * image name, 'm' manifest or index, 'c' configuration, 's' pull secret, 'i' list of images,
  * 'e' error response, 'w' challenge, 'y' registries.yaml, 'p' documents of credential providers,
- * 'o' offer of another node.
+ * 'o' offer of another node, 'f' message of a confined process.
  * A valid name must be its own canonical form, returned digests must be valid, and the list must be
  * the same after writing and reading it again.
  *
  * libFuzzer: as tests/fuzz/fuzz_jwt.c says, with tests/fuzz/fuzz-image and corpus/image.
  */
+#include "agent/image/confined/messages.h"
 #include "agent/image/image_auth.h"
-#include "agent/image/image_challenge.h"
+#include "agent/image/confined/image_challenge.h"
 #include "agent/image/image_index.h"
-#include "agent/image/image_refusal.h"
+#include "agent/image/confined/image_refusal.h"
 #include "agent/image/sources/provider_documents.h"
 #include "agent/image/sources/registries.h"
 #include "api/server/proxy/image_offers.h"
@@ -161,6 +162,34 @@ static void try_offer(struct arena *a, struct bytes text)
 		       strcmp(o.items[0].key, "public") == 0);
 }
 
+/* What a confined process sends. Its digests become paths, its numbers places in arrays. */
+static void try_message(struct arena *a, struct bytes body)
+{
+	struct fields f[] = { { .a = a, .in = body },
+			      { .a = a, .in = body },
+			      { .a = a, .in = body },
+			      { .a = a, .in = body } };
+	struct image_archive_entry *entries = NULL;
+	struct registry_outcome o = { 0 };
+	struct image_document d = { 0 };
+	struct image_config c = { 0 };
+	size_t count = 0;
+
+	message_document(&f[0], &d);
+	for (size_t i = 0; !f[0].failed && i < d.layer_count; i++)
+		ASSERT(image_digest_valid(d.layers[i].digest) && d.layers[i].size >= 0);
+	message_config(&f[1], &c);
+	for (size_t i = 0; !f[1].failed && i < c.diff_count; i++)
+		ASSERT(image_digest_valid(c.diff_ids[i]));
+	message_archive(&f[2], &entries, &count);
+	for (size_t i = 0; !f[2].failed && i < count; i++)
+		ASSERT(image_digest_valid(entries[i].digest));
+	message_outcome(&f[3], &o, 2);
+	ASSERT(o.used <= 2 && d.layer_count <= IMAGE_LAYERS_MAX &&
+	       c.diff_count <= IMAGE_LAYERS_MAX);
+	err_free(o.error);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -195,6 +224,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 'o':
 		try_offer(&a, BYTES(data + 1, size - 1));
+		break;
+	case 'f':
+		try_message(&a, BYTES(data + 1, size - 1));
 		break;
 	case 'i':
 		try_index(BYTES(data + 1, size - 1));

@@ -12,6 +12,7 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
+#include "agent/image/image_documents.h"
 #include "agent/image/images_impl.h"
 #include "agent/image/sharing/holder.h"
 #include "agent/image/sharing/parts.h"
@@ -115,11 +116,8 @@ static bool is_manifest_or_index(const char *dir, const char *digest)
 {
 	scoped_arena a = { 0 };
 	struct image_document d;
-	struct bytes text;
-	scoped_err struct err *e = image_blob_read(&a, dir, digest, IMAGE_DOCUMENT_MAX, &text);
+	scoped_err struct err *e = image_document_read(&a, dir, digest, &d);
 
-	if (e == NULL)
-		e = image_document_parse(&a, text, &d);
 	return e == NULL;
 }
 

@@ -29,13 +29,30 @@
 #include "tests/unit/agent/layer_file.h"
 
 static const bool go_on = false;
+
+static struct err *give_below(void *below, struct image_below *ret)
+{
+	*ret = *(const struct image_below *)below;
+	return NULL;
+}
+
+static struct err *unpack_file(const char *file, const char *dir, const struct image_below *below,
+			       const char *diff_id, const bool *cancel)
+{
+	scoped_fd blob = open(file, O_RDONLY), directory = open(dir, O_RDONLY | O_DIRECTORY);
+
+	return image_unpack(&(struct image_unpack){ blob, directory, diff_id, cancel,
+						    below != NULL ? give_below : NULL,
+						    (void *)below });
+}
+
 static struct err *unpack_entries(const struct layer_entry *entries, size_t count, const char *dir)
 {
 	scoped_free char *file = path_in_test_dir("layer.tar");
 
 	layer_file_write(file, entries, count);
 	CHECK(mkdir(dir, 0755) == 0);
-	return image_unpack(file, dir, NULL, NULL, &go_on);
+	return unpack_file(file, dir, NULL, NULL, &go_on);
 }
 
 TEST(image_unpack, converts_files_links_and_whiteouts_for_overlayfs)
@@ -112,7 +129,7 @@ TEST(image_unpack, an_unlisted_directory_keeps_its_lower_attributes)
 	snprintf(path, sizeof(path), "%s/hidden", middle);
 	CHECK(setxattr(path, "trusted.overlay.opaque", "y", 1, 0) == 0);
 	layer_file_write(file, entries, ARRAY_SIZE(entries) - 1);
-	CHECK_OK(image_unpack(file, dir, &below, NULL, &go_on));
+	CHECK_OK(unpack_file(file, dir, &below, NULL, &go_on));
 	for (size_t i = 0; i < ARRAY_SIZE(wanted); i++) {
 		snprintf(path, sizeof(path), "%s/%s", dir, wanted[i].path);
 		CHECK(lstat(path, &st) == 0);
@@ -128,7 +145,7 @@ TEST(image_unpack, an_unlisted_directory_keeps_its_lower_attributes)
 	CHECK_OK(disk_remove(dir));
 	CHECK(mkdir(dir, 0755) == 0);
 	layer_file_write(file, entries, ARRAY_SIZE(entries));
-	CHECK_ERR(image_unpack(file, dir, &below, NULL, &go_on), ERR_BAD_REQUEST);
+	CHECK_ERR(unpack_file(file, dir, &below, NULL, &go_on), ERR_BAD_REQUEST);
 	close(fds[0]);
 	close(fds[1]);
 }
@@ -192,7 +209,7 @@ TEST(image_unpack, accepts_what_go_reads)
 		struct stat st = { 0 };
 
 		CHECK(truncate(file, lengths[i]) == 0 && mkdir(dir, 0755) == 0);
-		CHECK_OK(image_unpack(file, dir, NULL, NULL, &go_on));
+		CHECK_OK(unpack_file(file, dir, NULL, NULL, &go_on));
 		CHECK_INT(stat(path, &st) == 0 ? st.st_size : -1, lengths[i] > 0 ? 4 : -1);
 	}
 }
@@ -242,7 +259,7 @@ TEST(image_unpack, keeps_names_times_and_attributes)
 	add_pax_entry(&tar, '0', (const char *[]){ "path=cafe\xcc\x81/unlisted/file", NULL });
 	CHECK_OK(file_write(file, buf_bytes(&tar), 0600));
 	CHECK(mkdir(dir, 0755) == 0);
-	CHECK_OK(image_unpack(file, dir, NULL, NULL, &go_on));
+	CHECK_OK(unpack_file(file, dir, NULL, NULL, &go_on));
 	CHECK(stat(decomposed, &st) == 0);
 	CHECK_INT(st.st_mtim.tv_sec, 1234);
 	CHECK_INT(getxattr(decomposed, "user.a", value, sizeof(value)), 1);
@@ -279,7 +296,7 @@ TEST(image_unpack, rejects_huge_sparse_files)
 	CHECK(fwrite(block, sizeof(block), 1, f) == 1 && fwrite(end, sizeof(end), 1, f) == 1);
 	fclose(f);
 	CHECK(mkdir(dir, 0755) == 0);
-	CHECK_ERR(image_unpack(file, dir, NULL, NULL, &go_on), ERR_TOO_LARGE);
+	CHECK_ERR(unpack_file(file, dir, NULL, NULL, &go_on), ERR_TOO_LARGE);
 }
 
 /* ".." in a whiteout must not affect files beside the layer's directory. */
@@ -482,17 +499,16 @@ TEST(image_unpack, rejects_a_different_digest_and_invalid_archives)
 
 	layer_file_write(file, entries, 1);
 	CHECK(mkdir(dir, 0755) == 0);
-	CHECK_ERR(
-		image_unpack(file, dir, NULL,
-			     "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b"
-			     "855",
-			     &go_on),
-		ERR_CORRUPT);
-	CHECK_ERR(image_unpack(file, dir, NULL, NULL, &stop), ERR_CANCELED);
+	CHECK_ERR(unpack_file(file, dir, NULL,
+			      "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b"
+			      "855",
+			      &go_on),
+		  ERR_CORRUPT);
+	CHECK_ERR(unpack_file(file, dir, NULL, NULL, &stop), ERR_CANCELED);
 	fd = open(file, O_WRONLY | O_TRUNC);
 	CHECK(write(fd, "this is no archive at all", 25) == 25);
 	close(fd);
-	CHECK_ERR(image_unpack(file, dir, NULL, NULL, &go_on), ERR_BAD_REQUEST);
+	CHECK_ERR(unpack_file(file, dir, NULL, NULL, &go_on), ERR_BAD_REQUEST);
 }
 
 /* More layers than a page of mount options has room for by path, in a directory whose name

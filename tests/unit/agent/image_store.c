@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/image/image_install.h"
 #include "agent/image/image_layers.h"
 #include "agent/image/image_library.h"
 #include "agent/image/image_select.h"

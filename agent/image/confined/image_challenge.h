@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Authentication challenges of registries (RFC 9110, 11.6.1; OCI distribution-spec; Docker's
  * token authentication). Pure. */
-#ifndef AGENT_IMAGE_IMAGE_CHALLENGE_H
-#define AGENT_IMAGE_IMAGE_CHALLENGE_H
+#ifndef AGENT_IMAGE_CONFINED_IMAGE_CHALLENGE_H
+#define AGENT_IMAGE_CONFINED_IMAGE_CHALLENGE_H
 
 #include "base/mem.h"
 

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the "docker-archive" format that `docker save` wrote before Docker 25. Used by
- * image_archive.c; blocks. */
-#ifndef AGENT_IMAGE_IMAGE_DOCKER_H
-#define AGENT_IMAGE_IMAGE_DOCKER_H
+ * job_archive.c; blocks. */
+#ifndef AGENT_IMAGE_CONFINED_IMAGE_DOCKER_H
+#define AGENT_IMAGE_CONFINED_IMAGE_DOCKER_H
 
 #include "agent/image/image_archive.h"
 
-/* Zeroed: empty. */
+/* Empty if all but the first two members are zero. */
 struct docker_archive {
+	struct err *(*store)(void *data, struct bytes blob, char ret_digest[IMAGE_DIGEST_MAX]);
+	void *data;
 	struct buf manifest; /* Content of manifest.json. */
 	struct docker_file {
 		char *name;
@@ -26,7 +28,7 @@ struct err *docker_archive_add_link(struct docker_archive *d, const char *name,
 				    const char *target) MUST_CHECK;
 /* Generates a manifest in the image store for each named image. BAD_REQUEST: not a
  * docker-archive. */
-struct err *docker_archive_list(struct arena *a, const struct docker_archive *d, const char *dir,
+struct err *docker_archive_list(struct arena *a, const struct docker_archive *d,
 				struct image_archive_entry **ret, size_t *ret_count) MUST_CHECK;
 void docker_archive_deinit(struct docker_archive *d);
 

@@ -7,7 +7,7 @@
  * A token without a following "=" begins a challenge; the following name=value pairs are its
  * parameters. Unknown parts are skipped.
  */
-#include "agent/image/image_challenge.h"
+#include "agent/image/confined/image_challenge.h"
 
 #include <strings.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The reason that a registry or its token server gives for an error. Pure; accepts untrusted input. */
-#ifndef AGENT_IMAGE_IMAGE_REFUSAL_H
-#define AGENT_IMAGE_IMAGE_REFUSAL_H
+#ifndef AGENT_IMAGE_CONFINED_IMAGE_REFUSAL_H
+#define AGENT_IMAGE_CONFINED_IMAGE_REFUSAL_H
 
 #include "base/mem.h"
 

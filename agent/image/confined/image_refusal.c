@@ -9,7 +9,7 @@
  * Other bodies are not shown. The text goes into events, and an image name can lead to any server
  * that the node reaches. A registry's response is not an API object.
  */
-#include "agent/image/image_refusal.h"
+#include "agent/image/confined/image_refusal.h"
 
 #include "api/machinery/codec/json.h"
 

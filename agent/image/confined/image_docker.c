@@ -9,14 +9,13 @@
  * "VERSION" of the old format, are therefore stored too, and removed as garbage at the next start.
  * An archive's manifest is not an API object.
  */
-#include "agent/image/image_docker.h"
+#include "agent/image/confined/image_docker.h"
 
 #include "agent/image/image_ref.h"
 #include "api/machinery/codec/json.h"
 #include "base/array.h"
 
-#define FILES_MAX  4096
-#define IMAGES_MAX 1024
+#define FILES_MAX 4096
 
 static const struct docker_file *find_file(const struct docker_archive *d, const char *name)
 {
@@ -89,13 +88,11 @@ static struct err *add_descriptor(struct arena *a, const struct docker_archive *
 	return NULL;
 }
 
-static struct err *make_manifest(struct arena *a, const struct docker_archive *d, const char *dir,
+static struct err *make_manifest(struct arena *a, const struct docker_archive *d,
 				 const struct value *image, char ret_digest[IMAGE_DIGEST_MAX])
 {
 	const struct value *layers = value_get(image, "Layers");
-	struct image_writer *w;
 	scoped_buf text = { 0 };
-	struct err *e;
 
 	if (value_count(layers) > IMAGE_LAYERS_MAX)
 		return err_new(ERR_TOO_LARGE, "the image has more than %d layers",
@@ -110,16 +107,10 @@ static struct err *make_manifest(struct arena *a, const struct docker_archive *d
 		TRY(add_descriptor(a, d, value_at(layers, i), "image.rootfs.diff.tar", &text));
 	}
 	buf_add_str(&text, "]}");
-	TRY(image_writer_open(dir, &w));
-	e = image_writer_add(w, text.data, text.len);
-	if (e != NULL) {
-		image_writer_abort(w);
-		return e;
-	}
-	return image_writer_commit(w, NULL, -1, ret_digest);
+	return d->store(d->data, buf_bytes(&text), ret_digest);
 }
 
-struct err *docker_archive_list(struct arena *a, const struct docker_archive *d, const char *dir,
+struct err *docker_archive_list(struct arena *a, const struct docker_archive *d,
 				struct image_archive_entry **ret, size_t *ret_count)
 {
 	struct image_archive_entry *list;
@@ -132,8 +123,9 @@ struct err *docker_archive_list(struct arena *a, const struct docker_archive *d,
 	TRY(json_parse(a, buf_bytes(&d->manifest), &v));
 	for (size_t i = 0; i < value_count(&v); i++)
 		max += value_count(value_get(value_at(&v, i), "RepoTags"));
-	if (max > IMAGES_MAX)
-		return err_new(ERR_TOO_LARGE, "the archive has more than %d names", IMAGES_MAX);
+	if (max > IMAGE_ENTRIES_MAX)
+		return err_new(ERR_TOO_LARGE, "the archive has more than %d names",
+			       IMAGE_ENTRIES_MAX);
 	list = arena_zalloc(a, max(max, 1) * sizeof(*list));
 	for (size_t i = 0; i < value_count(&v); i++) {
 		const struct value *image = value_at(&v, i), *tags = value_get(image, "RepoTags");
@@ -141,7 +133,7 @@ struct err *docker_archive_list(struct arena *a, const struct docker_archive *d,
 
 		if (value_count(tags) == 0)
 			continue;
-		TRY(make_manifest(a, d, dir, image, digest));
+		TRY(make_manifest(a, d, image, digest));
 		for (size_t k = 0; k < value_count(tags); k++) {
 			list[count].name = value_cstr(a, value_at(tags, k));
 			strcpy(list[count].digest, digest);
