@@ -50,6 +50,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/pod/cni_run.c \
 	agent/network/pod/iproute.c \
 	agent/network/pod/iproute.h \
+	agent/network/pod/leases.c \
+	agent/network/pod/leases.h \
 	agent/network/pod/link_state.c \
 	agent/network/pod/link_state.h \
 	agent/network/pod/netns_name.c \
@@ -64,6 +66,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/pod/routing.h \
 	agent/network/pod/source_prefixes.c \
 	agent/network/pod/source_prefixes.h \
+	agent/network/pod/veth.c \
+	agent/network/pod/veth.h \
 	agent/network/policy/policy.c \
 	agent/network/policy/policy.h \
 	agent/network/policy/policy_rows.c \

@@ -590,6 +590,13 @@ static void set_result(void *data, const char *ns, const char *uid, const struct
 	pod_sources_set(n->sources, ns, uid, attach_has_conf(n->attach) ? NULL : result);
 }
 
+static bool await_source_rules(void *data, struct pod_sources_wait *w)
+{
+	const struct network *n = data;
+
+	return pod_sources_await(n->sources, w);
+}
+
 static void open_balancers(struct network *n)
 {
 	struct balancers_config config = { .loop = n->config.loop,
@@ -832,6 +839,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 	struct attach_config attach = { .loop = config->loop,
 					.set_host_ports = set_host_ports,
 					.set_result = set_result,
+					.await_rules = await_source_rules,
 					.data = n };
 	struct err *e;
 

@@ -9,6 +9,8 @@
  *   remove  no record -> done
  *           record -> DEL -> remove record and host ports -> done
  *
+ * ADD of the generated configuration is tried without the plugins first (veth.h).
+ *
  * With plugins of others (chained, external) the namespace gets a name in /run/netns, and there is no
  * CHECK: containerd sends none, and it would disconnect pods whenever a provider's daemon is down.
  *
@@ -31,6 +33,8 @@
 #include "agent/network/pod/attach_record.h"
 #include "agent/network/pod/cni_dir.h"
 #include "agent/network/pod/netns_name.h"
+#include "agent/network/pod/pod_sources.h"
+#include "agent/network/pod/veth.h"
 #include "agent/network/sysctl.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
@@ -75,7 +79,9 @@ struct attachment {
 	struct attach_record record;
 	struct cni_conf conf; /* From the record. */
 	struct cni_run run;
-	struct loop_job job; /* Brings up lo. */
+	struct loop_job job;
+	struct veth_request veth; /* Without networks: only the plugins can add this pod. */
+	struct pod_sources_wait rules;
 	struct loop_later later;
 	struct err *err;
 	struct ip ips[POD_IPS_MAX];
@@ -201,6 +207,30 @@ static void on_rolled_back(struct cni_run *run, struct err *err)
 	finish_attachment(m, m->err);
 }
 
+static void on_rules_written(struct pod_sources_wait *w)
+{
+	finish_attachment(container_of(w, struct attachment, rules), NULL);
+}
+
+static void complete_add(struct attachment *m, struct err *err)
+{
+	const struct attach *t = m->attach;
+
+	if (err == NULL)
+		err = attach_record_write(t->records, m->request->uid, &m->record);
+	if (err == NULL)
+		err = report_addresses(m);
+	if (err == NULL) {
+		m->rules.done = on_rules_written;
+		if (!t->config.await_rules(t->config.data, &m->rules))
+			finish_attachment(m, NULL);
+		return;
+	}
+	m->err = err;
+	sm_move(&m->sm, ROLLING_BACK);
+	run_cni(m, CNI_DEL, on_rolled_back);
+}
+
 static void on_added(struct cni_run *run, struct err *err)
 {
 	struct attachment *m = container_of(run, struct attachment, run);
@@ -210,18 +240,44 @@ static void on_added(struct cni_run *run, struct err *err)
 
 		*result = value_copy_deep(&m->arena, run->result);
 		m->record.result = result;
-		err = attach_record_write(m->attach->records, m->request->uid, &m->record);
 	}
 	cni_run_deinit(run);
+	complete_add(m, err);
+}
+
+static void on_veth_removed(struct cni_run *run, struct err *err)
+{
+	struct attachment *m = container_of(run, struct attachment, run);
+
+	cni_run_deinit(run);
 	if (err == NULL)
-		err = report_addresses(m);
-	if (err == NULL) {
-		finish_attachment(m, NULL);
-		return;
+		run_cni(m, CNI_ADD, on_added);
+	else
+		finish_attachment(m, err);
+}
+
+static void veth_work(struct loop_job *job)
+{
+	struct attachment *m = container_of(job, struct attachment, job);
+
+	m->err = veth_add(&m->arena, &m->veth, &m->record.result);
+}
+
+static void veth_done(struct loop_job *job)
+{
+	struct attachment *m = container_of(job, struct attachment, job);
+	scoped_err struct err *e = m->err;
+
+	m->err = NULL;
+	if (e != NULL) {
+		log_info("cannot connect a pod directly; trying the CNI plugins",
+			 LOG_STR("pod", m->request->name), LOG_ERR(e));
+		run_cni(m, CNI_DEL, on_veth_removed);
+	} else if (m->record.result == NULL) {
+		run_cni(m, CNI_ADD, on_added);
+	} else {
+		complete_add(m, NULL);
 	}
-	m->err = err;
-	sm_move(&m->sm, ROLLING_BACK);
-	run_cni(m, CNI_DEL, on_rolled_back);
 }
 
 /* For interfaces that plugins will create in the current namespace. */
@@ -283,7 +339,10 @@ static void loopback_done(struct loop_job *job)
 		return;
 	}
 	sm_move(&m->sm, ADDING);
-	run_cni(m, CNI_ADD, on_added);
+	if (m->veth.network_count > 0)
+		loop_job_submit(m->attach->config.loop, &m->job, veth_work, veth_done);
+	else
+		run_cni(m, CNI_ADD, on_added);
 }
 
 static struct err *add_ports(struct attachment *m, const struct value *containers,
@@ -362,6 +421,21 @@ static struct bytes generate_conf(const struct attach *t, struct arena *a, bool 
 	return BYTES(arena_dup(a, text.data, text.len), text.len);
 }
 
+static void prepare_veth(struct attachment *m)
+{
+	const struct attach *t = m->attach;
+
+	m->veth = (struct veth_request){ .container_id = m->request->uid,
+					 .netns = m->record.netns,
+					 .leases = arena_printf(&m->arena, "%s/%s", t->addresses,
+								m->conf.name),
+					 .mtu = t->config.mtu };
+	for (size_t i = 0; i < t->cidr_count; i++)
+		if (!cidr_parse(BYTES_STR(t->cidrs[i]), &m->veth.networks[i]))
+			return;
+	m->veth.network_count = t->cidr_count;
+}
+
 static struct err *choose_conf(struct attachment *m)
 {
 	struct attach *t = m->attach;
@@ -377,7 +451,10 @@ static struct err *choose_conf(struct attachment *m)
 	if (!found || t->config.mode == CNI_MODE_CHAINED)
 		for (size_t i = 0; i < t->cidr_count; i++)
 			m->v6 |= strchr(t->cidrs[i], ':') != NULL;
-	return cni_conf_parse(&m->arena, m->record.conf, &m->conf);
+	TRY(cni_conf_parse(&m->arena, m->record.conf, &m->conf));
+	if (!found && value_count(m->conf.plugins) == 1)
+		prepare_veth(m);
+	return NULL;
 }
 
 static uint64_t netns_inode(const char *path)

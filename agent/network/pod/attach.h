@@ -12,6 +12,7 @@
 #include "agent/pod/pod.h"
 
 struct attach;
+struct pod_sources_wait;
 struct attach_config {
 	struct loop *loop;
 	enum cni_mode mode;
@@ -30,6 +31,8 @@ struct attach_config {
 			       const struct proxy_host_port *ports, size_t count);
 	/* Called at the same times with the result of the CNI plugins; NULL: the pod was removed. */
 	void (*set_result)(void *data, const char *ns, const char *uid, const struct value *result);
+	/* As pod_sources_await, after set_result for a new pod. */
+	bool (*await_rules)(void *data, struct pod_sources_wait *w);
 	void *data;
 };
 struct err *attach_open(const struct attach_config *config, struct attach **ret) MUST_CHECK;

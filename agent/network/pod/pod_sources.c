@@ -5,8 +5,8 @@
  *   CNI result -> interface, MAC, IP addresses --+-> one transaction for all pods of the node
  *   namespaces -> source_prefixes (step) --------+
  *
- * Interfaces that are not in the list are not checked: a failure does not disconnect a pod. Rewriting
- * all rules is cheap, since a node has about a hundred pods.
+ * Interfaces that are not in the list are not checked: a failure does not disconnect a pod. A new
+ * pod waits for its rules, so only its elements are added. Other changes rewrite the table.
  */
 #include "agent/network/pod/pod_sources.h"
 
@@ -26,7 +26,12 @@ struct pod_sources {
 	struct map pods; /* uid -> struct pod_source */
 	struct nft_run run;
 	struct buf commands;
-	bool known; /* The namespaces have been listed. */
+	/* While `is_current`, the table lacks nothing but these commands. */
+	struct buf additions;
+	bool is_current;
+	struct list waiting;
+	uint64_t transactions; /* Begun so far. */
+	bool known;            /* The namespaces have been listed. */
 	bool busy, changed, closing;
 	struct loop_later update, end;
 	void (*closed)(void *data);
@@ -154,6 +159,19 @@ void pod_sources_rules(const struct pod_source *const *list, size_t count,
 			 "counter drop\n}\n}\n");
 }
 
+static void write_addition(const struct pod_source *p, struct buf *out)
+{
+	static const char add[] = "add element bridge tripod_sources";
+	char text[IP_TEXT_MAX];
+
+	buf_printf(out, "%s ports { \"%s\" }\n", add, p->port);
+	buf_printf(out, "%s macs { \"%s\" . %s }\n", add, p->port, p->mac);
+	for (size_t i = 0; i < p->ip_count; i++)
+		buf_printf(out, "%s %s { \"%s\" . %s . %s }\n", add,
+			   ip_is_v6(&p->ips[i]) ? "v6" : "v4", p->port, p->mac,
+			   ip_text(&p->ips[i], text));
+}
+
 /* ---- wiring ---- */
 
 static void finish_close(struct loop_later *later)
@@ -170,6 +188,7 @@ static void finish_close(struct loop_later *later)
 	map_deinit(&s->pods);
 	source_prefixes_deinit(&s->prefixes);
 	buf_deinit(&s->commands);
+	buf_deinit(&s->additions);
 	free(s);
 	closed(data);
 }
@@ -180,8 +199,17 @@ static void on_written(struct nft_run *run, struct err *e)
 {
 	struct pod_sources *s = container_of(run, struct pod_sources, run);
 
+	s->is_current &= e == NULL;
 	err_free(e);
 	s->busy = false;
+	LIST_FOR_SAFE(link, &s->waiting) {
+		struct pod_sources_wait *w = container_of(link, struct pod_sources_wait, link);
+
+		if (w->transaction > s->transactions)
+			break;
+		list_remove(link);
+		w->done(w);
+	}
 	if (s->closing)
 		loop_later(s->loop, &s->end, finish_close);
 	else if (s->changed)
@@ -199,11 +227,17 @@ static void write_rules(struct loop_later *later)
 	while (map_next(&s->pods, &pos, &key, &p))
 		list[count++] = p;
 	buf_reset(&s->commands);
-	pod_sources_rules(list, count, &s->prefixes, &s->commands);
+	if (s->is_current)
+		buf_add(&s->commands, s->additions.data, s->additions.len);
+	else
+		pod_sources_rules(list, count, &s->prefixes, &s->commands);
+	buf_reset(&s->additions);
+	s->is_current = true;
 	buf_add_byte(&s->commands, '\0');
 	free(list);
 	s->changed = false;
 	s->busy = true;
+	s->transactions++;
 	s->run = (struct nft_run){ .table = NFT_TABLE_SOURCES,
 				   .commands = BYTES(s->commands.data, s->commands.len - 1),
 				   .done = on_written };
@@ -217,9 +251,12 @@ static void schedule_rules(struct pod_sources *s)
 		loop_later(s->loop, &s->update, write_rules);
 }
 
-static void restore_table(void *data)
+static void rewrite_table(void *data)
 {
-	schedule_rules(data);
+	struct pod_sources *s = data;
+
+	s->is_current = false;
+	schedule_rules(s);
 }
 
 static bool put_namespace(struct pod_sources *s, const struct client_event *event)
@@ -263,7 +300,7 @@ static void on_namespace(struct client_watch *watch, const struct client_event *
 		break;
 	}
 	if (changed)
-		schedule_rules(s);
+		rewrite_table(s);
 }
 
 struct pod_sources *pod_sources_new(struct loop *loop, struct client *client, struct nft *nft)
@@ -276,7 +313,8 @@ struct pod_sources *pod_sources_new(struct loop *loop, struct client *client, st
 	s->loop = loop;
 	s->client = client;
 	s->nft = nft;
-	nft_keep(nft, NFT_TABLE_SOURCES, restore_table, s);
+	list_init(&s->waiting);
+	nft_keep(nft, NFT_TABLE_SOURCES, rewrite_table, s);
 	client_watch(client, &s->namespaces);
 	return s;
 }
@@ -301,9 +339,22 @@ void pod_sources_set(struct pod_sources *s, const char *ns, const char *uid,
 
 	if (new != NULL)
 		map_set(&s->pods, BYTES_STR(new->uid), new);
-	free(old);
-	if (!same)
+	if (old == NULL && new != NULL && source_prefixes_get(&s->prefixes, ns) == NULL) {
+		write_addition(new, &s->additions);
 		schedule_rules(s);
+	} else if (!same) {
+		rewrite_table(s);
+	}
+	free(old);
+}
+
+bool pod_sources_await(struct pod_sources *s, struct pod_sources_wait *w)
+{
+	if (!s->known || (!s->changed && !s->busy))
+		return false;
+	w->transaction = s->transactions + s->changed;
+	list_push_back(&s->waiting, &w->link);
+	return true;
 }
 
 size_t pod_sources_count(const struct pod_sources *s)

@@ -11,6 +11,7 @@
 #include "agent/network/pod/source_prefixes.h"
 #include "api/client/client.h"
 #include "api/machinery/value.h"
+#include "base/list.h"
 #include "base/map.h"
 
 #define POD_SOURCE_IPS_MAX 4
@@ -40,5 +41,14 @@ size_t pod_sources_count(const struct pod_sources *s);
 void pod_sources_ports(const struct pod_sources *s, struct map *out);
 /* Leaves the rules in place. Calls closed(data) last, never inside this function. */
 void pod_sources_close(struct pod_sources *s, void (*closed)(void *data), void *data);
+
+struct pod_sources_wait {
+	void (*done)(struct pod_sources_wait *w);
+	struct list link;
+	uint64_t transaction;
+};
+/* Calls `done` when the changes so far have been written, or that has failed. False, without a call,
+ * if there are none or no master has been reached yet. No wait may be pending at pod_sources_close. */
+bool pod_sources_await(struct pod_sources *s, struct pod_sources_wait *w);
 
 #endif
