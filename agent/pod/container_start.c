@@ -215,13 +215,13 @@ static void on_started(struct runtime_op *op, struct err *e)
 		finish_start(s);
 		return;
 	}
-	err_free(pod_worker_save(w));
 	pod_worker_event(w, c, EVENT_NORMAL, "Started", "Container started");
 	container_watch(s->c);
 	if (hook == NULL || s->canceled) {
 		set_running(s);
 		return;
 	}
+	err_free(pod_worker_save(w));
 	s->hooked = true;
 	s->hook = (struct handler){
 		.loop = w->pods->config.loop,

@@ -27,6 +27,7 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/runtime_oci.c \
 	agent/runtime/runtime_op.c \
 	agent/runtime/runtime_op.h \
+	agent/runtime/runtime_start.c \
 	agent/runtime/runtime_watch.c \
 	agent/runtime/sandbox.c \
 	agent/runtime/sandbox.h \
@@ -48,7 +49,8 @@ tripod_pause_LDFLAGS = -static
 check_PROGRAMS += tests/unit/agent/check-runtime
 tests_unit_agent_check_runtime_SOURCES = \
 	tests/unit/agent/cgroup.c \
-	tests/unit/agent/oci_spec.c
+	tests/unit/agent/oci_spec.c \
+	tests/unit/agent/runtime_start.c
 tests_unit_agent_check_runtime_LDADD = tests/lib/libtest.a agent/runtime/libruntime.a api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_unit_agent_check_runtime_OBJECTS): proto/out/k8s.stamp

@@ -157,6 +157,7 @@ static void report_creation(struct create_run *run)
 	free(run->ends);
 	run->r->creating--;
 	start_next(run->r);
+	runtime_admit_sandboxes(run->r, 1);
 	free(run);
 	runtime_op_end(&c->op, e);
 }
@@ -428,6 +429,7 @@ static void start_next(struct runtime_oci *r)
 		struct create_run *run =
 			container_of(list_pop_front(&r->creations), struct create_run, link);
 
+		r->creations_waiting--;
 		r->creating++;
 		loop_job_submit(r->loop, &run->job, run_write_bundle, on_bundle_written);
 	}
@@ -441,6 +443,7 @@ void runtime_create(struct runtime *r, struct runtime_container *c)
 	run->r = runtime_oci_of(r);
 	run->c = c;
 	loop_timer_init(&run->limit, run->r->loop, on_timeout);
+	run->r->creations_waiting++;
 	list_push_back(&run->r->creations, &run->link);
 	start_next(run->r);
 }

@@ -8,6 +8,8 @@
 #include "agent/runtime/runtime_op.h"
 #include "agent/runtime/sandbox.h"
 
+#define RUNTIME_TIMEOUT_MS (120 * 1000)
+
 struct runtime_oci {
 	struct runtime base;
 	struct loop *loop;
@@ -22,6 +24,9 @@ struct runtime_oci {
 	 * number is limited. */
 	struct list creations; /* Waiting for their creation. */
 	size_t creating, creating_max;
+	size_t creations_waiting;
+	struct list sandboxes; /* New ones that wait, see runtime_admit_sandboxes. */
+	size_t sandbox_jobs;
 };
 
 static inline struct runtime_oci *runtime_oci_of(struct runtime *r)
@@ -47,6 +52,12 @@ static inline bool runtime_pid_lives(int pid, uint64_t start)
 /* Creates an error from a runtime's output: the last message of its log. */
 struct err *runtime_output_error(const char *what, struct bytes output) MUST_CHECK;
 
+/*
+ * A sandbox adds five mounts, and runc reads the node's table of mounts several times for each
+ * container. So new sandboxes wait while enough containers do. `least` are made in any case.
+ */
+void runtime_admit_sandboxes(struct runtime_oci *r, size_t least);
+
 /* runtime_handlers.c */
 void runtime_handlers_find(struct runtime_oci *r);
 /* Writes the script of the sandbox's handler, or says why that cannot run the pod. */
@@ -66,6 +77,11 @@ void runtime_create(struct runtime *r, struct runtime_container *c);
 /* Creates a log with containerd's mode, which collectors in the group root can read; conmon would
  * choose 0600. If that fails, conmon reports the cause. */
 void runtime_log_prepare(const char *path);
+/* runtime_start.c */
+/* Ends the operation of a container that was just created. False: use the runtime's `start`. */
+bool runtime_start_directly(struct runtime_oci *r, struct runtime_container *c);
+/* Also completes the start of an agent that was killed. */
+bool runtime_has_started(const struct runtime_oci *r, const char *id);
 /* runtime_exec.c */
 struct err *runtime_exec_start(struct runtime *r, struct runtime_exec *e) MUST_CHECK;
 /* runtime_watch.c */

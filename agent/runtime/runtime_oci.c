@@ -25,9 +25,8 @@
 #include "base/file.h"
 #include "base/program.h"
 
-#define RUNTIME_TIMEOUT_MS (120 * 1000)
-#define AGENT_UNIT         "tripod-agent.service"
-#define ABORT_WAIT_MS      1000
+#define AGENT_UNIT    "tripod-agent.service"
+#define ABORT_WAIT_MS 1000
 
 /* ---- Output of runtimes ---- */
 
@@ -154,6 +153,8 @@ static void oci_start(struct runtime *base, struct runtime_container *c)
 	struct err *e;
 
 	runtime_op_begin(&c->op, RUNTIME_START_CONTAINER);
+	if (runtime_start_directly(r, c))
+		return;
 	e = run_command(r, c, "cannot start the container", "start", NULL);
 	if (e != NULL)
 		call_done_later(r, &c->op, e);
@@ -276,6 +277,7 @@ static void oci_remove(struct runtime *base, struct runtime_container *c)
 /* ---- Sandboxes (jobs) ---- */
 
 struct sandbox_run {
+	struct list link;
 	struct loop_job job;
 	struct runtime_oci *r;
 	struct runtime_sandbox *s;
@@ -296,8 +298,26 @@ static void on_sandbox_done(struct loop_job *job)
 	struct runtime_sandbox *s = run->s;
 	struct err *e = run->err;
 
+	run->r->sandbox_jobs--;
+	runtime_admit_sandboxes(run->r, 0);
 	free(run);
 	runtime_op_end(&s->op, e);
+}
+
+static void start_sandbox_job(struct sandbox_run *run)
+{
+	run->r->sandbox_jobs++;
+	loop_job_submit(run->r->loop, &run->job, run_sandbox_job, on_sandbox_done);
+}
+
+void runtime_admit_sandboxes(struct runtime_oci *r, size_t least)
+{
+	for (size_t n = 0; !list_empty(&r->sandboxes); n++) {
+		if (n >= least && r->creations_waiting + r->sandbox_jobs >= r->creating_max)
+			return;
+		start_sandbox_job(
+			container_of(list_pop_front(&r->sandboxes), struct sandbox_run, link));
+	}
 }
 
 static void submit_sandbox_job(struct runtime *r, struct runtime_sandbox *s, bool drop)
@@ -308,7 +328,12 @@ static void submit_sandbox_job(struct runtime *r, struct runtime_sandbox *s, boo
 	run->s = s;
 	run->drop = drop;
 	runtime_op_begin(&s->op, drop ? RUNTIME_REMOVE_SANDBOX : RUNTIME_RUN_SANDBOX);
-	loop_job_submit(run->r->loop, &run->job, run_sandbox_job, on_sandbox_done);
+	if (drop || sandbox_is_there(s)) {
+		start_sandbox_job(run);
+		return;
+	}
+	list_push_back(&run->r->sandboxes, &run->link);
+	runtime_admit_sandboxes(run->r, 0);
 }
 
 static void oci_sandbox_create(struct runtime *r, struct runtime_sandbox *s)
@@ -566,6 +591,7 @@ struct err *runtime_oci_new(struct loop *loop, const struct runtime_oci_config *
 	r->base.ops = &oci_ops;
 	r->loop = loop;
 	list_init(&r->creations);
+	list_init(&r->sandboxes);
 	r->creating_max = (size_t)max(2 * sysconf(_SC_NPROCESSORS_ONLN), 4);
 	r->root = mem_strdup(config->root);
 	e = open_runtime(r, config);

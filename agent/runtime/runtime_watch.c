@@ -56,15 +56,6 @@ static bool read_exit(const char *bundle, const char *id, struct runtime_exit *r
 	return true;
 }
 
-/* A created container waits at this FIFO, which `start` removes (runc and crun). */
-static bool is_started(const struct runtime_oci *r, const char *id)
-{
-	scoped_free char *dir = mem_printf("%s/%s", r->root, id);
-	scoped_free char *pipe = mem_printf("%s/exec.fifo", dir);
-
-	return access(dir, F_OK) == 0 && access(pipe, F_OK) != 0;
-}
-
 void runtime_status(struct runtime *r, const struct runtime_container *c,
 		    struct runtime_status *ret)
 {
@@ -74,7 +65,7 @@ void runtime_status(struct runtime *r, const struct runtime_container *c,
 	if (!runtime_pids_read(c->bundle, &pids))
 		return;
 	ret->pid = pids.pid;
-	ret->begun = is_started(runtime_oci_of(r), c->id);
+	ret->begun = runtime_has_started(runtime_oci_of(r), c->id);
 	if (read_exit(c->bundle, c->id, &ret->exit)) {
 		ret->state = RUNTIME_EXITED;
 		return;
