@@ -54,10 +54,12 @@ void cri_create(struct runtime *r, struct runtime_container *c)
 	runtime_op_begin(&c->op, RUNTIME_CREATE_CONTAINER);
 	if (e == NULL && cri_is_docker(&t->cri->peer))
 		e = docker_link_log(c->bundle, c->log_path);
-	if (e != NULL)
+	if (e != NULL) {
 		cri_pause(t, 0, e, cri_task_end_op);
-	else
-		cri_ask(t, CRI_CREATE, &request, on_created);
+		return;
+	}
+	cri_mark_creation(t, c->sandbox, value_cstr(&t->a, value_get(c->input->container, "name")));
+	cri_ask(t, CRI_CREATE, &request, on_created);
 }
 
 void cri_start(struct runtime *r, struct runtime_container *c)

@@ -74,6 +74,8 @@ struct cri_task {
 	struct list link;
 	struct csi_call call;
 	enum cri_method method;
+	const char *mark;    /* See cri_mark_creation; NULL = none. */
+	uint64_t timeout_ms; /* Of the next call; 0 = that of its method. */
 	struct loop_timer pause;
 	struct err *error;
 	cri_step *next;
@@ -81,6 +83,8 @@ struct cri_task {
 struct cri_task *cri_task_new(struct cri *c, void *data, const char *id); /* Copies the id. */
 void cri_ask(struct cri_task *t, enum cri_method method, const void *request, cri_step *next);
 void cri_ask_id(struct cri_task *t, enum cri_method method, cri_step *next); /* About t->id. */
+/* Before a call that creates the sandbox (name "") or its container of that name. */
+void cri_mark_creation(struct cri_task *t, const struct runtime_sandbox *s, const char *name);
 void cri_pause(struct cri_task *t, uint64_t ms, struct err *e, cri_step *next);
 void cri_task_cancel(struct cri_task *t); /* The next step follows soon. */
 cri_step cri_task_end;                    /* Frees the task and the error. */

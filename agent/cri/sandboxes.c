@@ -128,10 +128,12 @@ static void run_if_ready(struct cri_task *t, void *response, struct err *e)
 	request.handler = (char *)sandbox_of(t)->handler;
 	if (e == NULL && t->cri->not_ready != NULL && !sandbox_of(t)->host_network)
 		e = err_new(ERR_UNAVAILABLE, "%s", t->cri->not_ready);
-	if (e != NULL)
+	if (e != NULL) {
 		cri_task_end_op(t, NULL, e);
-	else
-		cri_ask(t, CRI_RUN_SANDBOX, &request, on_run);
+		return;
+	}
+	cri_mark_creation(t, sandbox_of(t), "");
+	cri_ask(t, CRI_RUN_SANDBOX, &request, on_run);
 }
 
 static cri_step list_sandboxes;

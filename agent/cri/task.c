@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Wiring: calls to the runtime. Each has its own connection, so a restarted runtime needs no care. */
+#include <unistd.h>
+
 #include "agent/cri/cri_impl.h"
 
+#define RESUMED_MS        UINT64_C(5000)
 #define QUERY_MS          UINT64_C(30000)
 #define CHANGE_MS         UINT64_C(120000) /* kubelet's runtimeRequestTimeout. */
 #define UNTIL_CANCELED_MS UINT64_C(86400000)
@@ -58,7 +61,8 @@ static void start_call(struct loop *loop, struct list *calls, struct csi_call *c
 	static const Cri__Empty empty = CRI__EMPTY__INIT;
 
 	call->method = methods[method].path;
-	call->timeout_ms = methods[method].timeout_ms;
+	if (call->timeout_ms == 0)
+		call->timeout_ms = methods[method].timeout_ms;
 	csi_call_start(loop, calls, call, request != NULL ? request : &empty);
 }
 
@@ -80,6 +84,9 @@ static void on_answer(struct csi_call *call, struct bytes packed, const struct e
 	struct err *e = read_response(&a, t->method, packed, failure, &response);
 
 	call->client = NULL;
+	if (t->mark != NULL)
+		unlink(t->mark);
+	t->mark = NULL;
 	run_step(t, response, e);
 }
 
@@ -106,7 +113,10 @@ void cri_ask(struct cri_task *t, enum cri_method method, const void *request, cr
 {
 	t->method = method;
 	t->next = next;
-	t->call = (struct csi_call){ .socket = t->cri->config.socket, .done = on_answer };
+	t->call = (struct csi_call){ .socket = t->cri->config.socket,
+				     .timeout_ms = t->timeout_ms,
+				     .done = on_answer };
+	t->timeout_ms = 0;
 	start_call(t->cri->config.loop, &t->cri->calls, &t->call, method, request);
 }
 
@@ -116,6 +126,22 @@ void cri_ask_id(struct cri_task *t, enum cri_method method, cri_step *next)
 
 	request.id = (char *)t->id;
 	cri_ask(t, method, &request, next);
+}
+
+/*
+ * CRI-O goes on with a creation whose caller was killed. It holds a repeated request until the deadline,
+ * and gives the result to the one after that. So a file marks each unanswered creation, and a request that
+ * finds it has a short deadline. Without the file, the pod only starts later.
+ */
+void cri_mark_creation(struct cri_task *t, const struct runtime_sandbox *s, const char *name)
+{
+	if (!cri_is_crio(&t->cri->peer))
+		return;
+	t->mark = arena_printf(&t->a, "%s/creating-%s", s->dir, name);
+	if (access(t->mark, F_OK) == 0)
+		t->timeout_ms = RESUMED_MS;
+	else
+		err_free(file_write(t->mark, BYTES(NULL, 0), 0600));
 }
 
 void cri_pause(struct cri_task *t, uint64_t ms, struct err *e, cri_step *next)

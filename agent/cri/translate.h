@@ -34,6 +34,11 @@ static inline bool cri_is_docker(const struct cri_peer *peer)
 	return bytes_has_prefix(BYTES_STR(peer->version), BYTES_STR("docker:"));
 }
 
+static inline bool cri_is_crio(const struct cri_peer *peer)
+{
+	return bytes_has_prefix(BYTES_STR(peer->version), BYTES_STR("cri-o:"));
+}
+
 /* A copy of the error of a call, with the code that the CRI specifies for it. */
 struct err *cri_read_error(const struct err *e) MUST_CHECK;
 

@@ -81,7 +81,6 @@ static char *name_slices(struct arena *a, char *cgroup)
 
 char *cri_cgroup_path(struct arena *a, const struct cri_peer *peer, const char *cgroup)
 {
-	const struct bytes version = BYTES_STR(peer->version);
 	const char *id = cri_cgroup_container(cgroup), *prefix = "";
 	char *path =
 		arena_strndup(a, cgroup, id != NULL ? (size_t)(id - 1 - cgroup) : strlen(cgroup));
@@ -90,7 +89,7 @@ char *cri_cgroup_path(struct arena *a, const struct cri_peer *peer, const char *
 		path = name_slices(a, path);
 	if (id == NULL)
 		return path;
-	if (bytes_has_prefix(version, BYTES_STR("cri-o:")))
+	if (cri_is_crio(peer))
 		prefix = "crio-";
 	else if (peer->systemd)
 		prefix = cri_is_docker(peer) ? "docker-" : "cri-containerd-";
