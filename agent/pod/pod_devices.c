@@ -233,6 +233,7 @@ static void add_mounts(struct arena *a, const struct value *list, struct oci_spe
 			all[in->mount_count++] = (struct oci_mount){
 				.source = value_cstr(a, value_get(m, "hostPath")),
 				.destination = path,
+				.idmap = in->users.count != 0,
 				.read_only = value_true(value_get(m, "readOnly")),
 			};
 	}
