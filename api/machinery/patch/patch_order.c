@@ -4,22 +4,12 @@
  * text if it is not a valid object of its kind. There, objects on the path of an operation have
  * their members sorted by name, because they were Go maps; all others keep their order.
  */
-#include <stdlib.h>
-
 #include "api/machinery/patch/patch.h"
-
-static int by_name(const void *a, const void *b)
-{
-	const struct member *x = a, *y = b;
-	int order = memcmp(x->key, y->key, min(x->key_len, y->key_len));
-
-	return order != 0 ? order : (x->key_len > y->key_len) - (x->key_len < y->key_len);
-}
 
 static void sort_members(struct value *v)
 {
-	if (v->type == VALUE_OBJECT && v->len > 1)
-		qsort(v->members, v->len, sizeof(*v->members), by_name);
+	if (v->type == VALUE_OBJECT)
+		value_sort(v);
 }
 
 void patch_order_merged(struct value *document, const struct value *patch)

@@ -652,3 +652,16 @@ TEST(patch, repeated_keys_of_a_strategic_patch_are_bounded)
 		  ERR_TOO_LARGE);
 	CHECK(a.used < (size_t)LIMIT_PATCH_BYTES + ((size_t)4 << 20));
 }
+
+TEST(patch, members_of_a_large_object_are_sorted_for_messages)
+{
+	scoped_arena a = { 0 };
+	struct value v = value_object(), patch;
+
+	for (int i = 40; i > 0; i--)
+		value_set(&a, &v, arena_printf(&a, "k%d", i), sample_json(&a, "{\"b\":1,\"a\":2}"));
+	patch = value_copy(&a, &v);
+	patch_order_merged(&v, &patch);
+	for (uint32_t i = 0; i < v.len; i++)
+		CHECK(bytes_eq_str(member_key(v.members[i].value.members), "a"));
+}
