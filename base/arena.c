@@ -98,7 +98,7 @@ size_t arena_fitting_block(const struct arena *a)
 }
 
 /* Adds a block with room for `need` bytes and makes it the head. */
-static void grow_arena(struct arena *a, size_t need)
+static __attribute__((noinline, cold)) void grow_arena(struct arena *a, size_t need)
 {
 	size_t start = a->block > 0 ? a->block : BLOCK_DEFAULT;
 	size_t total = a->head == NULL ? start : 2 * (a->head->size + sizeof(struct arena_block));
@@ -122,7 +122,7 @@ void *arena_alloc(struct arena *a, size_t size)
 
 	ASSERT(size < SIZE_MAX / 4);
 	need = round_up(max(size, 1)) + RED_ZONE;
-	if (a->head == NULL || (size_t)(a->end - a->next) < need)
+	if ((uintptr_t)a->end - (uintptr_t)a->next < need)
 		grow_arena(a, need);
 	p = a->next;
 	a->next += need;

@@ -49,10 +49,13 @@ static struct value parse_default(const struct defaults *d, struct type t,
 
 static void apply_field_defaults(const struct defaults *d, struct type t, struct value *v)
 {
-	for (size_t i = 0; i < t.message->flat_count; i++) {
-		const struct schema_field *f = type_slot(t, i);
+	const struct schema_field *fields = t.schema->fields;
+	const uint16_t *flat = t.schema->flat + t.message->first_flat;
+
+	for (size_t i = 0, count = t.message->flat_count; i < count; i++) {
+		const struct schema_field *f = &fields[flat[i]];
 		const char *name = type_field_name(t, f);
-		const struct value *now;
+		struct value *now;
 		struct value def;
 
 		if ((f->flags & FIELD_HAS_DEFAULT) == 0)
@@ -63,8 +66,12 @@ static void apply_field_defaults(const struct defaults *d, struct type t, struct
 			continue;
 		def = parse_default(d, t, f);
 		/* A default in the API documentation may be the zero value. */
-		if ((f->flags & FIELD_PTR) != 0 || !value_empty(&def))
-			value_set(d->arena, v, name, def);
+		if ((f->flags & FIELD_PTR) == 0 && value_empty(&def))
+			continue;
+		if (now != NULL)
+			*now = def;
+		else
+			value_add_member(d->arena, v, BYTES_STR(name), (uint16_t)i, def);
 	}
 }
 
@@ -120,6 +127,9 @@ static void run_hooks(const struct defaults *d, struct type t, struct value *v)
 
 void defaults_apply(const struct defaults *d, struct type t, struct value *v)
 {
+	const struct schema_field *fields = t.schema->fields;
+	const uint16_t *flat = t.schema->flat + t.message->first_flat;
+
 	if ((t.message->flags & MESSAGE_DEFAULTS) == 0)
 		return;
 	if (type_is_custom(t)) {
@@ -128,8 +138,8 @@ void defaults_apply(const struct defaults *d, struct type t, struct value *v)
 	}
 	run_hooks(d, t, v);
 	apply_field_defaults(d, t, v);
-	for (size_t i = 0; i < t.message->flat_count; i++) {
-		const struct schema_field *f = type_slot(t, i);
+	for (size_t i = 0, count = t.message->flat_count; i < count; i++) {
+		const struct schema_field *f = &fields[flat[i]];
 		const char *name = type_field_name(t, f);
 		struct value *child;
 

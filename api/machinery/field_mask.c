@@ -6,7 +6,7 @@
 #include "api/machinery/field_mask.h"
 
 #include "api/machinery/codec/codec.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 
 /* Appends one path; false: there is no such field, or it cannot be found by numbers. */
 static bool add_path(struct type t, const char *text, size_t len, struct buf *mask)
@@ -56,9 +56,9 @@ struct bytes field_mask_parse(struct arena *a, const struct schema *s, const str
 	}
 }
 
-static bool next_of_number(struct wire *w, uint32_t number, struct wire_field *f)
+static inline bool next_of_number(struct wire *w, uint32_t number, struct wire_field *f)
 {
-	while (wire_next(w, f))
+	while (wire_scan(w, f))
 		if (f->number == number)
 			return true;
 	return false;
@@ -92,8 +92,8 @@ bool field_mask_equal(struct bytes before, struct bytes after, struct bytes mask
 		struct bytes a = codec_envelope_message(before), b = codec_envelope_message(after);
 
 		for (size_t i = 0; i < last; i++) {
-			a = wire_payload(a, path[i]);
-			b = wire_payload(b, path[i]);
+			a = wire_first_payload(a, path[i]);
+			b = wire_first_payload(b, path[i]);
 		}
 		if (!is_field_equal(a, b, path[last]))
 			return false;

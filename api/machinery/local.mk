@@ -1,6 +1,8 @@
 # api/machinery: types, encodings, patches and schemas of API objects. Pure; includes proto and base.
 noinst_LIBRARIES += api/machinery/libmachinery.a
 api_machinery_libmachinery_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(YAML_CFLAGS) $(PCRE2_CFLAGS) $(OPENSSL_CFLAGS)
+# GCC 12 moves arguments of two words (struct bytes, type, value) through the stack into a vector register, and that load stalls.
+api_machinery_libmachinery_a_CFLAGS = $(AM_CFLAGS) -fno-tree-slp-vectorize
 api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/address_range.c \
 	api/machinery/address_range.h \
@@ -40,14 +42,19 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/codec/codec_protobuf_write.c \
 	api/machinery/codec/codec_slots.h \
 	api/machinery/codec/codec_splice.c \
+	api/machinery/codec/codec_splice.h \
 	api/machinery/codec/codec_transcode.c \
 	api/machinery/codec/json.h \
 	api/machinery/codec/json_indent.c \
+	api/machinery/codec/json_plain.h \
 	api/machinery/codec/json_read.c \
 	api/machinery/codec/json_syntax.c \
 	api/machinery/codec/json_write.c \
+	api/machinery/codec/projection.c \
+	api/machinery/codec/projection.h \
 	api/machinery/codec/wire.c \
 	api/machinery/codec/wire.h \
+	api/machinery/codec/wire_scan.h \
 	api/machinery/codec/yaml.h \
 	api/machinery/codec/yaml_read.c \
 	api/machinery/codec/yaml_write.c \
@@ -61,6 +68,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/csi_attachment.h \
 	api/machinery/custom/custom.h \
 	api/machinery/custom/custom_any.c \
+	api/machinery/custom/custom_copy.c \
+	api/machinery/custom/custom_copy.h \
 	api/machinery/custom/custom_definition.c \
 	api/machinery/custom/custom_kind.c \
 	api/machinery/custom/custom_lists.c \
@@ -132,6 +141,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/patch/patch.c \
 	api/machinery/patch/patch.h \
 	api/machinery/patch/patch_order.c \
+	api/machinery/patch/patch_status.c \
 	api/machinery/patch/patch_strategic.c \
 	api/machinery/patch/patch_strict.c \
 	api/machinery/quantity.c \
@@ -150,6 +160,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/selector_fields.h \
 	api/machinery/selector_impl.h \
 	api/machinery/selector_stored.c \
+	api/machinery/short_text.h \
 	api/machinery/status.c \
 	api/machinery/status.h \
 	api/machinery/storage_keys.h \
@@ -159,6 +170,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/table/table_cells.c \
 	api/machinery/table/table_cells.h \
 	api/machinery/table/table_others.c \
+	api/machinery/table/table_rows.h \
 	api/machinery/table/table_workloads.c \
 	api/machinery/device_claims.c \
 	api/machinery/device_claims.h \
@@ -237,6 +249,7 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/sample.h \
 	tests/unit/api_machinery/value_size.c \
 	tests/unit/api_machinery/selector.c \
+	tests/unit/api_machinery/shortcuts.c \
 	tests/unit/api_machinery/table.c \
 	tests/unit/api_machinery/time_zone.c \
 	tests/unit/api_machinery/timestamp.c \

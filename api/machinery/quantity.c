@@ -74,6 +74,12 @@ static __int128 scale_to_nanos(unsigned __int128 digits, bool more, int exponent
 	exponent += 9;
 	if (digits == 0)
 		return more ? 1 : 0;
+	if (digits >> 64 == 0) { /* `two` is at most 60. */
+		digits <<= two;
+		two = 0;
+	}
+	for (; exponent >= 3 && digits >> 64 == 0; exponent -= 3)
+		digits *= 1000;
 	for (; two > 0; two--) {
 		/* For such a large number lower digits are irrelevant: either the result is capped
 		 * or the exponent removes them. */

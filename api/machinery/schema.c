@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Step: lookups in the schema tables. Fields are found by binary search in the orders that
- * proto/gen sorted, kinds by linear search. */
+/* Step: lookups in the schema tables. Binary searches use the orders that proto/gen sorted. */
 #include <stdio.h>
 
 #include "api/machinery/schema.h"
+#include "api/machinery/short_text.h"
 #include "api/machinery/storage_keys.h"
 
 bool schema_list_has(const struct schema *s, uint32_t list, const char *text)
@@ -29,14 +29,13 @@ static int compare_name(struct bytes name, const char *text)
 	return other[name.len] == '\0' ? 0 : -1;
 }
 
-const struct schema_field *type_find(struct type t, struct bytes name, uint16_t *ret_slot)
+static __attribute__((noinline)) const struct schema_field *
+search_name(struct type t, struct bytes name, uint16_t *ret_slot)
 {
 	const uint16_t *order = t.schema->by_name + t.message->first_flat;
 	size_t low = 0;
 	size_t high = t.message->flat_count;
 
-	if (name.len == 0)
-		return NULL;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 		const struct schema_field *f = type_slot(t, order[middle]);
@@ -50,6 +49,25 @@ const struct schema_field *type_find(struct type t, struct bytes name, uint16_t 
 			high = middle;
 		else
 			low = middle + 1;
+	}
+	return NULL;
+}
+
+const struct schema_field *type_find(struct type t, struct bytes name, uint16_t *ret_slot)
+{
+	const struct schema_field *f = type_field(t, 0), *end = f + t.message->field_count;
+
+	if (name.len == 0)
+		return NULL;
+	if (t.schema != &schema_builtin || (t.message->flags & MESSAGE_INLINES) != 0)
+		return search_name(t, name, ret_slot);
+	/* Few fields have a name of this length, and those in common use are declared first. */
+	for (; f < end; f++) {
+		if (f->name_len == name.len &&
+		    short_text_equal(type_field_name(t, f), name.data, name.len)) {
+			*ret_slot = f->slot;
+			return f;
+		}
 	}
 	return NULL;
 }

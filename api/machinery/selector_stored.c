@@ -5,22 +5,11 @@
  * field 1, and other fields have a path of field numbers (selector_fields.c). Only lists, numbers
  * and objects that are stored as JSON need the object as a tree.
  */
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector_fields.h"
 #include "api/machinery/selector_impl.h"
-
-static struct bytes first_payload(struct bytes message, uint32_t number)
-{
-	struct wire w = wire_open(message);
-	struct wire_field f = { 0 };
-
-	while (wire_next(&w, &f))
-		if (f.number == number && f.type == WIRE_BYTES)
-			return f.payload;
-	return BYTES("", 0);
-}
 
 /* The text of a field at a path of field_wire_path. */
 static struct bytes read_path(struct bytes message, struct bytes path)
@@ -30,9 +19,9 @@ static struct bytes read_path(struct bytes message, struct bytes path)
 	struct wire w;
 
 	for (size_t i = 0; i < last; i++)
-		message = first_payload(message, path.data[i]);
+		message = wire_first_payload(message, path.data[i]);
 	if (path.data[last + 1] == WIRE_BYTES)
-		return first_payload(message, path.data[last]);
+		return wire_first_payload(message, path.data[last]);
 	w = wire_open(message);
 	while (wire_next(&w, &f))
 		if (f.number == path.data[last] && f.type == WIRE_VARINT)
@@ -46,7 +35,7 @@ static struct bytes read_path(struct bytes message, struct bytes path)
 /* *ret_unsure: the selector has requirements that need a tree. */
 static bool match_message(const struct selector *sel, struct bytes message, bool *ret_unsure)
 {
-	struct bytes meta = first_payload(message, 1);
+	struct bytes meta = wire_first_payload(message, 1);
 	size_t scans = 0;
 
 	*ret_unsure = false;
@@ -121,7 +110,8 @@ static struct bytes read_label(struct bytes stored, struct bytes key)
 
 	if (!codec_is_envelope(stored))
 		return BYTES(NULL, 0);
-	if (!metadata_find_label(first_payload(codec_envelope_message(stored), 1), key, &value))
+	if (!metadata_find_label(wire_first_payload(codec_envelope_message(stored), 1), key,
+				 &value))
 		return BYTES("", 0);
 	return value;
 }

@@ -4,13 +4,13 @@
 #define API_MACHINERY_STORED_POD_H
 
 #include "api/machinery/codec/codec.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 
 /* A view of spec.nodeName. Empty if the pod is not bound, or not stored as protobuf. */
 static inline struct bytes stored_pod_node_name(struct bytes stored)
 {
 	/* v1.Pod: spec 2. v1.PodSpec: nodeName 10. */
-	return wire_payload(wire_payload(codec_envelope_message(stored), 2), 10);
+	return wire_first_payload(wire_first_payload(codec_envelope_message(stored), 2), 10);
 }
 
 /* A view of status.podIP. Empty if the pod has none, or is not stored as protobuf. */

@@ -22,18 +22,18 @@ static int64_t days_from_civil(int64_t year, int month, int day)
 	       day_of_year - 719468;
 }
 
+/* For years from 0 on. Counts from one era before, since unsigned division is faster. */
 static void civil_from_days(int64_t days, int64_t *year, int *month, int *day)
 {
-	int64_t z = days + 719468;
-	int64_t era = (z >= 0 ? z : z - 146096) / 146097;
-	int64_t doe = z - era * 146097;
-	int64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-	int64_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-	int64_t mp = (5 * doy + 2) / 153;
+	uint32_t z = (uint32_t)(days + 719468 + 146097);
+	uint32_t doe = z % 146097;
+	uint32_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
+	uint32_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
+	uint32_t mp = (5 * doy + 2) / 153;
 
 	*day = (int)(doy - (153 * mp + 2) / 5 + 1);
 	*month = (int)(mp < 10 ? mp + 3 : mp - 9);
-	*year = yoe + era * 400 + (*month <= 2);
+	*year = yoe + ((int64_t)(z / 146097) - 1) * 400 + (*month <= 2);
 }
 
 static int days_in_month(int64_t year, int month)
@@ -52,7 +52,7 @@ struct parser {
 	const char *layout;
 };
 
-static struct err *cannot_parse(const struct parser *s, const char *element)
+static __attribute__((cold)) struct err *cannot_parse(const struct parser *s, const char *element)
 {
 	return err_new(ERR_BAD_REQUEST,
 		       "parsing time \"%.*s\" as \"%s\": cannot parse \"%.*s\" as \"%s\"",
@@ -66,12 +66,13 @@ static struct err *out_of_range(const struct parser *s, const char *what)
 		       (const char *)s->all.data, what);
 }
 
-static struct err *read_digits(struct parser *s, int count, const char *element, int *ret)
+static inline struct err *read_digits(struct parser *s, int count, const char *element, int *ret)
 {
 	int n = 0;
 
 	if (s->end - s->p < count)
 		return cannot_parse(s, element);
+#pragma GCC unroll 4
 	for (int i = 0; i < count; i++) {
 		if (s->p[i] < '0' || s->p[i] > '9')
 			return cannot_parse(s, element);
@@ -82,11 +83,9 @@ static struct err *read_digits(struct parser *s, int count, const char *element,
 	return NULL;
 }
 
-static struct err *expect_character(struct parser *s, char c)
+static inline struct err *expect_character(struct parser *s, const char *element)
 {
-	char element[2] = { c, 0 };
-
-	if (s->p == s->end || *s->p != (uint8_t)c)
+	if (s->p == s->end || *s->p != (uint8_t)element[0])
 		return cannot_parse(s, element);
 	s->p++;
 	return NULL;
@@ -114,8 +113,8 @@ static struct err *read_fraction(struct parser *s, bool needed, int32_t *ret)
 static struct err *read_offset(struct parser *s, int64_t *ret)
 {
 	bool negative;
-	int hours;
-	int minutes;
+	int hours = 0;
+	int minutes = 0;
 
 	*ret = 0;
 	if (s->p < s->end && *s->p == 'Z') {
@@ -143,26 +142,26 @@ struct err *timestamp_parse(struct bytes text, bool micro, struct timestamp *ret
 			    .end = text.data + text.len,
 			    .layout = micro ? "2006-01-02T15:04:05.000000Z07:00"
 					    : "2006-01-02T15:04:05Z07:00" };
-	int year, month, day, hour, minute, second;
+	int year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0;
 	int32_t nanos;
 	int64_t zone;
 
 	TRY(read_digits(&s, 4, "2006", &year));
-	TRY(expect_character(&s, '-'));
+	TRY(expect_character(&s, "-"));
 	TRY(read_digits(&s, 2, "01", &month));
 	if (month < 1 || month > 12)
 		return out_of_range(&s, "month");
-	TRY(expect_character(&s, '-'));
+	TRY(expect_character(&s, "-"));
 	TRY(read_digits(&s, 2, "02", &day));
-	TRY(expect_character(&s, 'T'));
+	TRY(expect_character(&s, "T"));
 	TRY(read_digits(&s, 2, "15", &hour));
 	if (hour > 23)
 		return out_of_range(&s, "hour");
-	TRY(expect_character(&s, ':'));
+	TRY(expect_character(&s, ":"));
 	TRY(read_digits(&s, 2, "04", &minute));
 	if (minute > 59)
 		return out_of_range(&s, "minute");
-	TRY(expect_character(&s, ':'));
+	TRY(expect_character(&s, ":"));
 	TRY(read_digits(&s, 2, "05", &second));
 	if (second > 59)
 		return out_of_range(&s, "second");
@@ -349,12 +348,25 @@ size_t duration_format(int64_t nanos, char text[TIMESTAMP_TEXT_MAX])
 	return n;
 }
 
+static char *put_digits(char *p, int64_t n)
+{
+	if (n >= 10)
+		p = put_digits(p, n / 10);
+	*p = (char)('0' + n % 10);
+	return p + 1;
+}
+
 static size_t write_two_units(char *text, int64_t a, char unit_a, int64_t b, char unit_b)
 {
-	if (b == 0)
-		return (size_t)snprintf(text, TIMESTAMP_TEXT_MAX, "%lld%c", (long long)a, unit_a);
-	return (size_t)snprintf(text, TIMESTAMP_TEXT_MAX, "%lld%c%lld%c", (long long)a, unit_a,
-				(long long)b, unit_b);
+	char *p = put_digits(text, a);
+
+	*p++ = unit_a;
+	if (b != 0) {
+		p = put_digits(p, b);
+		*p++ = unit_b;
+	}
+	*p = '\0';
+	return (size_t)(p - text);
 }
 
 size_t duration_human(int64_t seconds, char text[TIMESTAMP_TEXT_MAX])

@@ -12,11 +12,14 @@
 #include <stdlib.h>
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/short_text.h"
 #include "api/machinery/value.h"
 #include "base/limits.h"
 #include "base/map.h"
 
 #define INDEX_FROM 24 /* Number of members from which an object gets an index. */
+/* Keeps the callers small: without calls on their usual path they save no registers. */
+#define RARE __attribute__((noinline))
 
 struct header {
 	uint32_t cap;
@@ -41,21 +44,28 @@ static uint32_t capacity_of(const struct value *v)
 	return v->items == NULL ? 0 : header_of(v)->cap;
 }
 
+static RARE void grow_to(struct arena *a, struct value *v, size_t count)
+{
+	struct value larger = { .type = v->type };
+
+	value_reserve(a, &larger, count);
+	memcpy(larger.items, v->items, v->len * element_size(v));
+	header_of(&larger)->index_mask = header_of(v)->index_mask == SORTED ? SORTED : 0;
+	v->items = larger.items;
+}
+
 void value_reserve(struct arena *a, struct value *v, size_t count)
 {
-	size_t size = element_size(v);
 	struct header *h;
 
 	if (count <= capacity_of(v))
 		return;
-	h = arena_alloc(a, sizeof(*h) + count * size);
-	h->cap = (uint32_t)count;
-	h->index_mask = 0;
-	h->index = NULL;
 	if (v->len > 0) {
-		memcpy(h + 1, v->items, v->len * size);
-		h->index_mask = header_of(v)->index_mask == SORTED ? SORTED : 0;
+		grow_to(a, v, count);
+		return;
 	}
+	h = arena_alloc(a, sizeof(*h) + count * element_size(v));
+	*h = (struct header){ .cap = (uint32_t)count };
 	v->items = (struct value *)(void *)(h + 1);
 }
 
@@ -122,28 +132,12 @@ void value_moved(struct value *object)
 		fill_index(object);
 }
 
-/* Most keys that differ do so in length or first byte, and equal ones are often the schema's string. */
 static inline bool has_key(const struct member *m, struct bytes key)
 {
-	if (m->key_len != key.len)
-		return false;
-	if (key.len == 0 || m->key == (const char *)key.data)
-		return true;
-	return m->key[0] == (char)key.data[0] && memcmp(m->key, key.data, key.len) == 0;
+	return m->key_len == key.len && short_text_equal(m->key, key.data, key.len);
 }
 
-static struct member *linear_find(const struct value *object, struct bytes key)
-{
-	for (uint32_t i = 0; i < object->len; i++) {
-		struct member *m = &object->members[i];
-
-		if (has_key(m, key))
-			return m;
-	}
-	return NULL;
-}
-
-static struct member *index_find(const struct value *object, struct bytes key)
+static RARE struct member *index_find(const struct value *object, struct bytes key)
 {
 	const struct header *h = header_of(object);
 	uint32_t at = (uint32_t)hash_bytes(key) & h->index_mask;
@@ -157,14 +151,14 @@ static struct member *index_find(const struct value *object, struct bytes key)
 	return NULL;
 }
 
-static struct member *sorted_find(const struct value *object, struct bytes key)
+static RARE struct member *sorted_find(const struct value *object, struct bytes key)
 {
 	uint32_t low = 0;
 	uint32_t high = object->len;
 
 	while (low < high) {
 		uint32_t middle = low + (high - low) / 2;
-		int c = bytes_cmp(key, member_key(&object->members[middle]));
+		int c = short_text_cmp(key, member_key(&object->members[middle]));
 
 		if (c == 0)
 			return &object->members[middle];
@@ -199,23 +193,28 @@ static void index_keep(struct arena *a, struct value *object)
 	fill_index(object);
 }
 
-struct member *value_member(const struct value *object, struct bytes key)
+static inline __attribute__((always_inline)) struct member *find_member(const struct value *object,
+									struct bytes key)
 {
 	if (object == NULL || object->type != VALUE_OBJECT || object->len == 0)
 		return NULL;
-	switch (header_of(object)->index_mask) {
-	case 0:
-		return linear_find(object, key);
-	case SORTED:
-		return sorted_find(object, key);
-	default:
-		return index_find(object, key);
-	}
+	if (object->len >= INDEX_FROM && header_of(object)->index_mask != 0)
+		return header_of(object)->index_mask == SORTED ? sorted_find(object, key)
+							       : index_find(object, key);
+	for (struct member *m = object->members, *end = m + object->len; m < end; m++)
+		if (has_key(m, key))
+			return m;
+	return NULL;
+}
+
+struct member *value_member(const struct value *object, struct bytes key)
+{
+	return find_member(object, key);
 }
 
 struct value *value_get_key(const struct value *object, struct bytes key)
 {
-	struct member *m = value_member(object, key);
+	struct member *m = find_member(object, key);
 
 	return m == NULL ? NULL : &m->value;
 }
@@ -223,7 +222,7 @@ struct value *value_get_key(const struct value *object, struct bytes key)
 struct value *value_path(const struct value *object, const char *dotted)
 {
 	while (object != NULL) {
-		size_t n = strcspn(dotted, ".");
+		size_t n = (size_t)(strchrnul(dotted, '.') - dotted);
 
 		object = value_get_key(object, BYTES(dotted, n));
 		if (dotted[n] == '\0')
@@ -318,21 +317,38 @@ char *value_cstr(struct arena *a, const struct value *v)
 	return arena_strndup(a, (const char *)b.data, b.len);
 }
 
-struct member *value_add_member(struct arena *a, struct value *object, struct bytes key,
-				uint16_t slot, struct value v)
+static inline struct member *append_member(struct value *object, struct bytes key, uint16_t slot,
+					   struct value v)
+{
+	struct member *m = &object->members[object->len++];
+
+	*m = (struct member){ .key = (const char *)key.data,
+			      .key_len = (uint32_t)key.len,
+			      .slot = slot,
+			      .value = v };
+	return m;
+}
+
+static RARE struct member *grow_and_append(struct arena *a, struct value *object, struct bytes key,
+					   uint16_t slot, struct value v)
 {
 	struct member *m;
 
 	ASSERT(object->type == VALUE_OBJECT);
 	ensure_room(a, object);
-	m = &object->members[object->len++];
-	*m = (struct member){ .key = (const char *)key.data,
-			      .key_len = (uint32_t)key.len,
-			      .slot = slot,
-			      .value = v };
+	m = append_member(object, key, slot, v);
 	if (object->len >= INDEX_FROM || header_of(object)->index_mask == SORTED)
 		index_keep(a, object);
 	return m;
+}
+
+struct member *value_add_member(struct arena *a, struct value *object, struct bytes key,
+				uint16_t slot, struct value v)
+{
+	if (object->type != VALUE_OBJECT || object->len >= capacity_of(object) ||
+	    object->len + 1 >= INDEX_FROM || header_of(object)->index_mask != 0)
+		return grow_and_append(a, object, key, slot, v);
+	return append_member(object, key, slot, v);
 }
 
 struct value *value_set_key(struct arena *a, struct value *object, struct bytes key, struct value v)
@@ -540,6 +556,13 @@ static bool number_of(const struct value *v, double *ret)
 	}
 }
 
+/* Most values are strings, and copies of a tree share them. */
+static inline bool is_same_string(const struct value *a, const struct value *b)
+{
+	return a->type == VALUE_STRING && b->type == VALUE_STRING && a->len == b->len &&
+	       (a->text == b->text || short_text_equal(a->text, b->text, a->len));
+}
+
 static bool objects_equal(struct arena *scratch, const struct value *a, const struct value *b)
 {
 	if (a->len != b->len)
@@ -551,7 +574,8 @@ static bool objects_equal(struct arena *scratch, const struct value *a, const st
 		/* Both usually have the same order. */
 		if (!has_key(other, member_key(m)))
 			other = value_member(b, member_key(m));
-		if (other == NULL || !value_equal(scratch, &m->value, &other->value))
+		if (other == NULL || (!is_same_string(&m->value, &other->value) &&
+				      !value_equal(scratch, &m->value, &other->value)))
 			return false;
 	}
 	return true;
@@ -605,7 +629,7 @@ bool value_equal(struct arena *scratch, const struct value *a, const struct valu
 
 static int compare_members(const void *a, const void *b)
 {
-	return bytes_cmp(member_key(a), member_key(b));
+	return short_text_cmp(member_key(a), member_key(b));
 }
 
 void value_sort(struct value *object)

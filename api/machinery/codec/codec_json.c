@@ -123,15 +123,19 @@ static void write_preserved(struct json_out *w, struct type t, struct value *obj
 static void write_message(struct json_out *w, struct type t, struct value *object)
 {
 	bool put_revision = w->depth == 1 && w->revision != 0 && is_object_meta(t);
+	const struct schema_field *fields = t.schema->fields;
+	const uint16_t *flat = t.schema->flat + t.message->first_flat;
 	struct slots slots;
 
 	w->depth++;
 	slots_open(&slots, t, object);
 	json_begin_message(w);
-	for (size_t i = 0; i < t.message->flat_count; i++) {
-		const struct schema_field *f = type_slot(t, i);
+	for (size_t i = 0, count = t.message->flat_count; i < count; i++) {
+		const struct schema_field *f = &fields[flat[i]];
 		struct value *v = slots.at[i];
 
+		if (v == NULL && (f->flags & FIELD_SHOWN_ABSENT) == 0 && !put_revision)
+			continue;
 		if (w->read_back && v != NULL && f->shape != SHAPE_SINGLE && v->len == 0)
 			v = NULL;
 
@@ -142,7 +146,9 @@ static void write_message(struct json_out *w, struct type t, struct value *objec
 		if (v == NULL ? (f->flags & FIELD_SHOWN_ABSENT) == 0 : is_omitted(t, f, v))
 			continue;
 		json_field_key(w, t, f);
-		if (v != NULL)
+		if (v != NULL && v->type == VALUE_STRING && field_is_scalar(f))
+			json_write_string(w->out, BYTES(v->text, v->len));
+		else if (v != NULL)
 			write_field(w, t, f, v);
 		else if (field_is_struct(f))
 			write_nested(w, t, f, NULL);

@@ -6,6 +6,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/short_text.h"
 
 struct json_out {
 	struct buf *out;
@@ -57,21 +58,24 @@ static inline void json_comma(struct json_out *w)
 		buf_add_byte(w->out, ',');
 }
 
-static inline void json_key(struct json_out *w, const char *name, size_t n)
+/* Field names need no escaping. */
+static inline __attribute__((always_inline)) void json_key(struct json_out *w, const char *name,
+							   size_t n)
 {
-	uint8_t *p;
+	struct buf *out = w->out;
+	uint8_t *p = buf_reserve(out, n + 4);
+	size_t comma = p[-1] != '{';
 
-	json_comma(w);
-	/* Field names need no escaping. */
-	p = buf_reserve(w->out, n + 3);
+	out->len += comma + n + 3;
+	p[0] = ',';
+	p += comma;
 	p[0] = '"';
-	memcpy(p + 1, name, n);
-	p[n + 1] = '"';
-	p[n + 2] = ':';
-	w->out->len += n + 3;
+	memcpy(p + n + 1, "\":", 2);
+	short_text_copy(p + 1, name, n);
 }
 
-static inline void json_field_key(struct json_out *w, struct type t, const struct schema_field *f)
+static inline __attribute__((always_inline)) void json_field_key(struct json_out *w, struct type t,
+								 const struct schema_field *f)
 {
 	json_key(w, type_field_name(t, f), type_field_name_len(t, f));
 }

@@ -23,6 +23,8 @@
 #include "base/encoding.h"
 #include "base/limits.h"
 
+#define INSERTION_SORT_MAX 32 /* Members, which are mostly in order. */
+
 /* Current position: a field (owner set), a map key, or a list item (index >= 0). */
 struct frame {
 	const struct frame *up;
@@ -490,7 +492,7 @@ static bool is_type_meta(struct bytes key)
 	return bytes_eq_str(key, "kind") || bytes_eq_str(key, "apiVersion");
 }
 
-static int compare_slots(const void *a, const void *b)
+static inline int compare_slots(const void *a, const void *b)
 {
 	const struct member *x = a;
 	const struct member *y = b;
@@ -503,12 +505,19 @@ static int compare_slots(const void *a, const void *b)
 
 static void sort_members(struct value *v)
 {
-	bool sorted = true;
-
-	for (uint32_t i = 1; i < v->len && sorted; i++)
-		sorted = compare_slots(&v->members[i - 1], &v->members[i]) < 0;
-	if (!sorted)
+	if (v->len > INSERTION_SORT_MAX) {
 		qsort(v->members, v->len, sizeof(struct member), compare_slots);
+		return;
+	}
+	for (uint32_t i = 1; i < v->len; i++) {
+		for (struct member *m = &v->members[i];
+		     m > v->members && compare_slots(m - 1, m) > 0; m--) {
+			struct member later = m[-1];
+
+			m[-1] = *m;
+			*m = later;
+		}
+	}
 }
 
 /* Bit set of the slots seen so far; small enough to be on the stack for most messages. */
@@ -530,6 +539,11 @@ static bool mark_seen(struct pass *p, struct seen *s, struct type t, uint16_t sl
 	before = (*word & bit) != 0;
 	*word |= bit;
 	return before;
+}
+
+static bool is_plain_string(const struct schema_field *f, const struct value *v)
+{
+	return v->type == VALUE_STRING && f->type == FIELD_STRING && f->shape == SHAPE_SINGLE;
 }
 
 /* Normalizes one member of a message. *ret_keep is false if it must be dropped. */
@@ -566,7 +580,7 @@ static struct err *normalize_member(struct pass *p, const struct frame *at, stru
 		add_problem(p, "unknown", at, member_key(m));
 		return NULL;
 	}
-	if (m->value.type != VALUE_NULL)
+	if (m->value.type != VALUE_NULL && !is_plain_string(f, &m->value))
 		TRY(normalize_field(p, &field, t, f, &m->value));
 	if (mark_seen(p, seen, t, m->slot)) {
 		add_problem(p, "duplicate", at, member_key(m));

@@ -10,10 +10,16 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/codec/projection.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 #include "base/limits.h"
+
+/* For the less frequent types, whose buffers and registers would cost time for every field. */
+#define OWN_FRAME           __attribute__((noinline))
+#define MEMBER_BYTES        8
+#define MEMBERS_GUESSED_MAX ((size_t)16)
 
 struct reader {
 	struct arena *arena;
@@ -21,6 +27,7 @@ struct reader {
 	int depth;
 	bool limits_values; /* See value_check_count. */
 	size_t values;
+	const struct projection *projection; /* Of the next message; NULL: all fields. */
 };
 
 static struct err *corrupt_error(struct type t, const char *what)
@@ -37,8 +44,8 @@ static struct err *count_values(struct reader *r, size_t more)
 static struct err *read_message(struct reader *r, struct type t, struct bytes b,
 				struct value *object);
 
-static struct err *read_time(struct reader *r, struct type t, struct bytes b, bool micro,
-			     struct value *ret)
+static OWN_FRAME struct err *read_time(struct reader *r, struct type t, struct bytes b, bool micro,
+				       struct value *ret)
 {
 	struct wire w = wire_open(b);
 	struct wire_field f;
@@ -50,7 +57,7 @@ static struct err *read_time(struct reader *r, struct type t, struct bytes b, bo
 		*ret = value_null();
 		return NULL;
 	}
-	while (wire_next(&w, &f)) {
+	while (wire_scan(&w, &f)) {
 		if (f.number == 1 && f.type == WIRE_VARINT)
 			time.seconds = (int64_t)f.varint;
 		else if (f.number == 2 && f.type == WIRE_VARINT)
@@ -62,11 +69,12 @@ static struct err *read_time(struct reader *r, struct type t, struct bytes b, bo
 	    time.seconds > INT64_C(253402300799))
 		return corrupt_error(t, "time out of range");
 	len = timestamp_format(&time, micro, text);
-	*ret = value_text(BYTES(arena_strndup(r->arena, text, len), len));
+	*ret = value_text(BYTES(arena_dup(r->arena, text, len), len));
 	return NULL;
 }
 
-static struct err *read_quantity(struct reader *r, struct type t, struct bytes b, struct value *ret)
+static OWN_FRAME struct err *read_quantity(struct reader *r, struct type t, struct bytes b,
+					   struct value *ret)
 {
 	struct wire w = wire_open(b);
 	struct wire_field f;
@@ -86,11 +94,11 @@ static struct err *read_quantity(struct reader *r, struct type t, struct bytes b
 	}
 	TRY(quantity_parse(in, &q));
 	len = quantity_format(&q, text);
-	*ret = value_text(BYTES(arena_strndup(r->arena, text, len), len));
+	*ret = value_text(BYTES(arena_dup(r->arena, text, len), len));
 	return NULL;
 }
 
-static struct err *read_int_or_string(struct type t, struct bytes b, struct value *ret)
+static OWN_FRAME struct err *read_int_or_string(struct type t, struct bytes b, struct value *ret)
 {
 	struct wire w = wire_open(b);
 	struct wire_field f;
@@ -112,7 +120,8 @@ static struct err *read_int_or_string(struct type t, struct bytes b, struct valu
 	return NULL;
 }
 
-static struct err *read_duration(struct reader *r, struct type t, struct bytes b, struct value *ret)
+static OWN_FRAME struct err *read_duration(struct reader *r, struct type t, struct bytes b,
+					   struct value *ret)
 {
 	struct wire w = wire_open(b);
 	struct wire_field f;
@@ -126,11 +135,12 @@ static struct err *read_duration(struct reader *r, struct type t, struct bytes b
 	if (wire_bad(&w))
 		return corrupt_error(t, "bad duration");
 	len = duration_format(nanos, text);
-	*ret = value_text(BYTES(arena_strndup(r->arena, text, len), len));
+	*ret = value_text(BYTES(arena_dup(r->arena, text, len), len));
 	return NULL;
 }
 
-static struct err *read_raw(struct reader *r, struct type t, struct bytes b, struct value *ret)
+static OWN_FRAME struct err *read_raw(struct reader *r, struct type t, struct bytes b,
+				      struct value *ret)
 {
 	struct wire w = wire_open(b);
 	struct wire_field f;
@@ -148,8 +158,9 @@ static struct err *read_raw(struct reader *r, struct type t, struct bytes b, str
 	return value_expand(r->arena, ret);
 }
 
-static struct err *read_schema_or(struct reader *r, struct type t, const struct schema_field *f,
-				  struct bytes b, struct value *ret)
+static OWN_FRAME struct err *read_schema_or(struct reader *r, struct type t,
+					    const struct schema_field *f, struct bytes b,
+					    struct value *ret)
 {
 	struct type wrapper = type_of_field(t, f);
 	struct value fields = value_object();
@@ -171,9 +182,9 @@ static struct err *read_schema_or(struct reader *r, struct type t, const struct 
 	return NULL;
 }
 
-/* Decodes one value. *ret is null if the encoded value means "not set". */
-static struct err *read_element(struct reader *r, struct type t, const struct schema_field *f,
-				const struct wire_field *w, struct value *ret)
+static OWN_FRAME struct err *read_leaf(struct reader *r, struct type t,
+				       const struct schema_field *f, const struct wire_field *w,
+				       struct value *ret)
 {
 	uint32_t expected = f->type <= FIELD_INT64    ? WIRE_VARINT
 			    : f->type == FIELD_DOUBLE ? WIRE_FIXED64
@@ -208,9 +219,6 @@ static struct err *read_element(struct reader *r, struct type t, const struct sc
 				       .len = (uint32_t)w->payload.len,
 				       .text = (const char *)w->payload.data };
 		return NULL;
-	case FIELD_MESSAGE:
-		*ret = value_object();
-		return read_message(r, type_of_field(t, f), w->payload, ret);
 	case FIELD_SELF: {
 		struct value object = value_object();
 		struct value *list;
@@ -239,6 +247,18 @@ static struct err *read_element(struct reader *r, struct type t, const struct sc
 	}
 }
 
+/* Decodes one value. *ret is null if the encoded value means "not set". */
+static inline struct err *read_element(struct reader *r, struct type t,
+				       const struct schema_field *f, const struct wire_field *w,
+				       struct value *ret)
+{
+	*ret = value_object();
+	if (f->type != FIELD_MESSAGE || w->type != WIRE_BYTES)
+		return read_leaf(r, t, f, w, ret);
+	TRY(count_values(r, 1));
+	return read_message(r, type_of_field(t, f), w->payload, ret);
+}
+
 /* Finds the member of a slot, starting from the end, because elements of a list are adjacent. */
 static struct member *find_member(const struct value *object, uint16_t slot)
 {
@@ -249,8 +269,9 @@ static struct member *find_member(const struct value *object, uint16_t slot)
 }
 
 /* Repeated numbers may be packed. */
-static struct err *read_packed(struct reader *r, struct type t, const struct schema_field *f,
-			       struct bytes b, struct value *list)
+static OWN_FRAME struct err *read_packed(struct reader *r, struct type t,
+					 const struct schema_field *f, struct bytes b,
+					 struct value *list)
 {
 	struct wire w = wire_open(b);
 	struct wire_field one = { .type = f->type == FIELD_DOUBLE ? WIRE_FIXED64 : WIRE_VARINT };
@@ -276,8 +297,9 @@ static struct err *read_packed(struct reader *r, struct type t, const struct sch
 	return NULL;
 }
 
-static struct err *read_entry(struct reader *r, struct type t, const struct schema_field *f,
-			      struct bytes b, struct value *map)
+static OWN_FRAME struct err *read_entry(struct reader *r, struct type t,
+					const struct schema_field *f, struct bytes b,
+					struct value *map)
 {
 	struct wire w = wire_open(b);
 	struct wire_field part;
@@ -329,17 +351,18 @@ static bool is_plain_zero(const struct schema_field *f, const struct wire_field 
 	return f->type <= FIELD_INT64 && w->type == WIRE_VARINT && w->varint == 0;
 }
 
-static struct member *add_member(struct reader *r, struct type t, const struct schema_field *f,
-				 uint16_t slot, struct value *object, struct value v)
+static inline struct member *add_member(struct reader *r, struct type t,
+					const struct schema_field *f, uint16_t slot,
+					struct value *object, struct value v)
 {
 	return value_add_member(r->arena, object,
 				BYTES(type_field_name(t, f), type_field_name_len(t, f)), slot, v);
 }
 
 /* `m`: the member of the field, if the object has one already. */
-static struct err *read_field(struct reader *r, struct type t, const struct schema_field *f,
-			      const struct wire_field *w, uint16_t slot, struct value *object,
-			      struct member *m)
+static OWN_FRAME struct err *read_field(struct reader *r, struct type t,
+					const struct schema_field *f, const struct wire_field *w,
+					uint16_t slot, struct value *object, struct member *m)
 {
 	struct value v;
 
@@ -370,34 +393,82 @@ static struct err *read_field(struct reader *r, struct type t, const struct sche
 	return NULL;
 }
 
+/* Passes the fields of a type by ascending number, as encoders write them. */
+struct field_cursor {
+	const struct schema_field *fields;
+	const uint16_t *at, *end;
+};
+
+static OWN_FRAME const struct schema_field *search_field(struct type t, uint32_t number)
+{
+	uint16_t hint;
+
+	return type_search_number(t, number, &hint);
+}
+
+static inline const struct schema_field *find_field(struct type t, uint32_t number,
+						    struct field_cursor *c)
+{
+	for (; c->at < c->end; c->at++) {
+		const struct schema_field *f = &c->fields[*c->at];
+
+		if (f->number > number)
+			break;
+		if (f->number == number) {
+			c->at += f->shape == SHAPE_SINGLE;
+			return f;
+		}
+	}
+	return search_field(t, number);
+}
+
+static bool is_plain_string(const struct schema_field *f, const struct wire_field *w)
+{
+	return f->type == FIELD_STRING && f->shape == SHAPE_SINGLE && w->type == WIRE_BYTES;
+}
+
 /* An inlined message adds to the object of its parent; `again`: it may have done so before. */
 static struct err *read_fields(struct reader *r, struct type t, struct bytes b, uint16_t slot_base,
 			       bool again, struct value *object)
 {
+	const struct projection *projection = r->projection;
 	struct wire w = wire_open(b);
-	struct wire_field f;
-	uint16_t hint = 0;
+	struct wire_field f = { 0 };
+	const uint16_t *order = t.schema->by_number + t.message->first_field;
+	struct field_cursor next = { type_field(t, 0), order, order + t.message->field_count };
 	/* Encoders write ascending numbers, so that a field is known to be new without a search. */
 	uint32_t highest = again ? UINT32_MAX : 0;
 
 	if (r->depth-- == 0)
 		return err_new(ERR_BAD_REQUEST, "exceeded max depth");
-	while (wire_next(&w, &f)) {
-		const struct schema_field *field = type_find_number(t, f.number, &hint);
+	while (wire_scan(&w, &f)) {
+		const struct schema_field *field = find_field(t, f.number, &next);
 		bool is_new = f.number > highest;
 		uint16_t slot;
 
-		if (field == NULL)
+		if (field == NULL || (is_new && is_plain_zero(field, &f)))
 			continue;
 		highest = is_new ? f.number : highest;
 		slot = (uint16_t)(slot_base + field->slot);
 		if ((field->flags & FIELD_INLINE) != 0) {
 			if (f.type != WIRE_BYTES)
 				return corrupt_error(t, "wrong wire type");
+			r->projection = projection;
 			TRY(read_fields(r, type_of_field(t, field), f.payload, slot, !is_new,
 					object));
-		} else if (!is_new || !is_plain_zero(field, &f)) {
-			TRY(read_field(r, t, field, &f, slot, object,
+			continue;
+		}
+		r->projection = projection == NULL ? NULL : projection->fields[slot];
+		if (r->projection == &projection_nothing)
+			continue;
+		if (is_new && is_plain_string(field, &f)) {
+			TRY(count_values(r, 1));
+			add_member(r, t, field, slot, object, value_text(f.payload));
+		} else {
+			/* A copy, so that `f` can stay in registers. */
+			const struct wire_field found = { f.number, f.payload, f.varint, f.type };
+
+			TRY(read_field(r, t, field, &found, slot, object,
 				       is_new ? NULL : find_member(object, slot)));
 		}
 	}
@@ -408,6 +479,10 @@ static struct err *read_fields(struct reader *r, struct type t, struct bytes b, 
 static struct err *read_message(struct reader *r, struct type t, struct bytes b,
 				struct value *object)
 {
+	/* A guess, which saves most objects from growing. */
+	value_reserve(
+		r->arena, object,
+		min(b.len / MEMBER_BYTES, min((size_t)t.message->flat_count, MEMBERS_GUESSED_MAX)));
 	return read_fields(r, t, b, 0, false, object);
 }
 
@@ -446,7 +521,7 @@ struct bytes codec_envelope_message(struct bytes b)
 	if (!codec_is_envelope(b))
 		return BYTES(NULL, 0);
 	w = wire_open(BYTES(b.data + 4, b.len - 4));
-	while (wire_next(&w, &f))
+	while (wire_scan(&w, &f))
 		if (f.number == 2 && f.type == WIRE_BYTES)
 			return f.payload;
 	return BYTES(NULL, 0);
@@ -462,14 +537,14 @@ struct err *codec_envelope_open(struct bytes b, struct codec_envelope *ret)
 		return err_new(ERR_BAD_REQUEST, "provided data does not appear to be a protobuf "
 						"message, expected prefix [107 56 115 0]");
 	w = wire_open(BYTES(b.data + 4, b.len - 4));
-	while (wire_next(&w, &f)) {
+	while (wire_scan(&w, &f)) {
 		if (f.type != WIRE_BYTES)
 			continue;
 		if (f.number == 1) {
 			struct wire meta = wire_open(f.payload);
 			struct wire_field part;
 
-			while (wire_next(&meta, &part)) {
+			while (wire_scan(&meta, &part)) {
 				if (part.type == WIRE_BYTES && part.number == 1)
 					out.api_version = part.payload;
 				else if (part.type == WIRE_BYTES && part.number == 2)
@@ -489,15 +564,15 @@ struct err *codec_envelope_open(struct bytes b, struct codec_envelope *ret)
 	return NULL;
 }
 
-struct err *codec_storage_read(struct arena *a, struct bytes b, struct type *ret_type,
-			       struct value *ret)
+struct err *projection_read(struct arena *a, const struct projection *p, struct bytes stored,
+			    struct type *ret_type, struct value *ret)
 {
 	struct codec_envelope envelope;
 	struct type t;
 	struct value v;
 
-	if (codec_is_envelope(b)) {
-		TRY(codec_envelope_open(b, &envelope));
+	if (codec_is_envelope(stored)) {
+		TRY(codec_envelope_open(stored, &envelope));
 		t = schema_type_gvk(envelope.api_version, envelope.kind);
 		if (t.message == NULL)
 			return err_new(ERR_CORRUPT,
@@ -505,9 +580,12 @@ struct err *codec_storage_read(struct arena *a, struct bytes b, struct type *ret
 				       (int)envelope.kind.len, (const char *)envelope.kind.data,
 				       (int)envelope.api_version.len,
 				       (const char *)envelope.api_version.data);
-		TRY(codec_protobuf_read(a, t, envelope.raw, true, &v));
+		if (p != NULL && !type_eq(p->type, t))
+			p = NULL;
+		TRY(read_root((struct reader){ .arena = a, .trusted = true, .projection = p }, t,
+			      envelope.raw, &v));
 	} else {
-		TRY(json_parse(a, b, &v));
+		TRY(json_parse(a, stored, &v));
 		t = schema_type_gvk(value_bytes(value_get(&v, "apiVersion")),
 				    value_bytes(value_get(&v, "kind")));
 		if (t.message == NULL)
@@ -517,4 +595,10 @@ struct err *codec_storage_read(struct arena *a, struct bytes b, struct type *ret
 	*ret_type = t;
 	*ret = v;
 	return NULL;
+}
+
+struct err *codec_storage_read(struct arena *a, struct bytes b, struct type *ret_type,
+			       struct value *ret)
+{
+	return projection_read(a, NULL, b, ret_type, ret);
 }

@@ -10,11 +10,14 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/codec_slots.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/short_text.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/codec/wire.h"
 #include "base/encoding.h"
 
 #define FIRST_BYTES 4096 /* Enough for most objects. */
+/* For the less frequent types, whose buffers would cost time for every field. */
+#define OWN_FRAME __attribute__((noinline))
 
 /* The output occupies the bytes from `start` to the end of `data`. */
 struct back {
@@ -37,7 +40,7 @@ static __attribute__((noinline)) void back_grow(struct back *b, size_t n)
 	b->start = cap - used;
 }
 
-static inline uint8_t *back_reserve(struct back *b, size_t n)
+static inline __attribute__((always_inline)) uint8_t *back_reserve(struct back *b, size_t n)
 {
 	if (b->start < n)
 		back_grow(b, n);
@@ -45,15 +48,15 @@ static inline uint8_t *back_reserve(struct back *b, size_t n)
 	return b->data + b->start;
 }
 
-static void back_bytes(struct back *b, struct bytes bytes)
+static inline void back_bytes(struct back *b, struct bytes bytes)
 {
 	if (bytes.len > 0)
-		memcpy(back_reserve(b, bytes.len), bytes.data, bytes.len);
+		short_text_copy(back_reserve(b, bytes.len), bytes.data, bytes.len);
 }
 
 static void back_long_varint(struct back *b, uint64_t x)
 {
-	uint8_t *at = back_reserve(b, varint_size(x));
+	uint8_t *at = back_reserve(b, x < 0x4000 ? 2 : varint_size(x));
 
 	for (; x >= 0x80; x >>= 7)
 		*at++ = (uint8_t)(x | 0x80);
@@ -68,16 +71,36 @@ static inline void back_varint(struct back *b, uint64_t x)
 		back_long_varint(b, x);
 }
 
-static void back_tag(struct back *b, uint32_t number, uint32_t type)
+static inline void back_tag(struct back *b, uint32_t number, uint32_t type)
 {
 	back_varint(b, (uint64_t)number << 3 | type);
 }
 
-/* Writes length and tag of a field whose payload was written since the output had `mark` bytes. */
-static void back_close(struct back *b, size_t mark, uint32_t number)
+/* Writes a tag and the varint after it. Both mostly have one byte. */
+static inline __attribute__((always_inline)) void back_head(struct back *b, uint32_t number,
+							    uint32_t type, uint64_t varint)
 {
-	back_varint(b, b->cap - b->start - mark);
-	back_tag(b, number, WIRE_BYTES);
+	if (number < 16 && varint < 0x80) {
+		uint8_t *at = back_reserve(b, 2);
+
+		at[0] = (uint8_t)(number << 3 | type);
+		at[1] = (uint8_t)varint;
+	} else if (number < 0x800 && varint < 0x80) {
+		uint8_t *at = back_reserve(b, 3);
+
+		at[0] = (uint8_t)(number << 3 | type | 0x80);
+		at[1] = (uint8_t)(number >> 4);
+		at[2] = (uint8_t)varint;
+	} else {
+		back_varint(b, varint);
+		back_tag(b, number, type);
+	}
+}
+
+/* Writes length and tag of a field whose payload was written since the output had `mark` bytes. */
+static inline void back_close(struct back *b, size_t mark, uint32_t number)
+{
+	back_head(b, number, WIRE_BYTES, b->cap - b->start - mark);
 }
 
 static size_t back_mark(const struct back *b)
@@ -96,14 +119,12 @@ static void write_int_or_string(struct back *b, const struct value *v)
 
 	back_bytes(b, is_text ? value_bytes(v) : BYTES(NULL, 0));
 	back_close(b, mark, 3);
-	back_varint(b, is_text ? 0 : (uint64_t)value_integer(v));
-	back_tag(b, 2, WIRE_VARINT);
-	back_varint(b, is_text);
-	back_tag(b, 1, WIRE_VARINT);
+	back_head(b, 2, WIRE_VARINT, is_text ? 0 : (uint64_t)value_integer(v));
+	back_head(b, 1, WIRE_VARINT, is_text);
 }
 
 /* An unset time is an empty message. */
-static void write_time(struct back *b, const struct value *v, bool micro)
+static OWN_FRAME void write_time(struct back *b, const struct value *v, bool micro)
 {
 	struct timestamp time;
 	struct err *e;
@@ -115,13 +136,11 @@ static void write_time(struct back *b, const struct value *v, bool micro)
 	ASSERT(e == NULL);
 	if (time.seconds == TIMESTAMP_ZERO_SECONDS && time.nanos == 0)
 		return;
-	back_varint(b, micro ? (uint64_t)(time.nanos / 1000 * 1000) : 0);
-	back_tag(b, 2, WIRE_VARINT);
-	back_varint(b, (uint64_t)time.seconds);
-	back_tag(b, 1, WIRE_VARINT);
+	back_head(b, 2, WIRE_VARINT, micro ? (uint64_t)(time.nanos / 1000 * 1000) : 0);
+	back_head(b, 1, WIRE_VARINT, (uint64_t)time.seconds);
 }
 
-static void write_duration(struct back *b, const struct value *v)
+static OWN_FRAME void write_duration(struct back *b, const struct value *v)
 {
 	int64_t nanos = 0;
 
@@ -130,11 +149,10 @@ static void write_duration(struct back *b, const struct value *v)
 
 		ASSERT(e == NULL);
 	}
-	back_varint(b, (uint64_t)nanos);
-	back_tag(b, 1, WIRE_VARINT);
+	back_head(b, 1, WIRE_VARINT, (uint64_t)nanos);
 }
 
-static void write_raw(struct back *b, const struct value *v)
+static OWN_FRAME void write_raw(struct back *b, const struct value *v)
 {
 	scoped_buf text = { 0 };
 	size_t mark = back_mark(b);
@@ -150,8 +168,8 @@ static void write_raw(struct back *b, const struct value *v)
 	back_close(b, mark, 1);
 }
 
-static void write_schema_or(struct back *b, struct type t, const struct schema_field *f,
-			    struct value *v)
+static OWN_FRAME void write_schema_or(struct back *b, struct type t, const struct schema_field *f,
+				      struct value *v)
 {
 	struct type wrapper = type_of_field(t, f);
 	bool or_bool = f->type == FIELD_SCHEMA_OR_BOOL;
@@ -165,8 +183,7 @@ static void write_schema_or(struct back *b, struct type t, const struct schema_f
 		back_close(b, mark, or_bool ? 2 : 1);
 	}
 	if (or_bool) {
-		back_varint(b, v->type == VALUE_OBJECT || value_true(v));
-		back_tag(b, 1, WIRE_VARINT);
+		back_head(b, 1, WIRE_VARINT, v->type == VALUE_OBJECT || value_true(v));
 	}
 }
 
@@ -180,13 +197,11 @@ static void write_element(struct back *b, struct type t, const struct schema_fie
 
 	switch (f->type) {
 	case FIELD_BOOL:
-		back_varint(b, value_true(v));
-		back_tag(b, number, WIRE_VARINT);
+		back_head(b, number, WIRE_VARINT, value_true(v));
 		return;
 	case FIELD_INT32:
 	case FIELD_INT64:
-		back_varint(b, (uint64_t)value_integer(v));
-		back_tag(b, number, WIRE_VARINT);
+		back_head(b, number, WIRE_VARINT, (uint64_t)value_integer(v));
 		return;
 	case FIELD_DOUBLE: {
 		double d = v == NULL ? 0 : v->number;
@@ -262,13 +277,15 @@ static void write_repeated(struct back *b, struct type t, const struct schema_fi
 static void write_fields(struct back *b, struct type t, struct value **at)
 {
 	const uint16_t *order = t.schema->by_number + t.message->first_field;
+	const struct schema_field *fields = type_field(t, 0);
 
 	for (size_t i = t.message->field_count; i > 0; i--) {
-		const struct schema_field *f = type_field(t, order[i - 1]);
+		const struct schema_field *f = &fields[order[i - 1]];
 		struct value *v = at[f->slot];
 		size_t mark;
 
-		if (f->number == 0)
+		if ((v == NULL && (f->flags & (FIELD_PTR | FIELD_INLINE)) == FIELD_PTR) ||
+		    f->number == 0)
 			continue;
 		if ((f->flags & FIELD_INLINE) != 0) {
 			mark = back_mark(b);
@@ -277,8 +294,12 @@ static void write_fields(struct back *b, struct type t, struct value **at)
 		} else if (f->shape != SHAPE_SINGLE) {
 			if (v != NULL)
 				write_repeated(b, t, f, v, f->number);
-		} else if (v != NULL || ((f->flags & FIELD_PTR) == 0 && f->type != FIELD_BYTES &&
-					 f->type != FIELD_SELF)) {
+		} else if (v == NULL && f->type == FIELD_STRING) {
+			back_head(b, f->number, WIRE_BYTES, 0);
+		} else if (f->type == FIELD_STRING && v->type == VALUE_STRING) {
+			back_bytes(b, BYTES(v->text, v->len));
+			back_head(b, f->number, WIRE_BYTES, v->len);
+		} else if (v != NULL || (f->type != FIELD_BYTES && f->type != FIELD_SELF)) {
 			write_element(b, t, f, v, f->number);
 		}
 	}

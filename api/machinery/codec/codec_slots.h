@@ -17,6 +17,7 @@ struct slots {
 static inline void slots_open(struct slots *s, struct type t, const struct value *object)
 {
 	size_t count = t.message->flat_count;
+	struct value **at;
 
 	s->big = NULL;
 	s->at = s->small;
@@ -24,10 +25,10 @@ static inline void slots_open(struct slots *s, struct type t, const struct value
 		s->big = mem_alloc(count * sizeof(*s->big));
 		s->at = s->big;
 	}
-	memset(s->at, 0, count * sizeof(*s->at));
+	at = memset(s->at, 0, count * sizeof(*s->at));
 	if (object == NULL || object->type != VALUE_OBJECT)
 		return;
-	for (uint32_t i = 0; i < object->len; i++) {
+	for (size_t i = 0, len = object->len; i < len; i++) {
 		struct member *m = &object->members[i];
 		uint16_t slot = m->slot;
 
@@ -35,13 +36,14 @@ static inline void slots_open(struct slots *s, struct type t, const struct value
 		if (m->value.type == VALUE_NULL && t.schema->custom == NULL)
 			continue;
 		if (type_find_hinted(t, member_key(m), &slot) != NULL)
-			s->at[slot] = &m->value;
+			at[slot] = &m->value;
 	}
 }
 
 static inline void slots_close(struct slots *s)
 {
-	free(s->big);
+	if (s->big != NULL)
+		free(s->big);
 }
 
 #endif

@@ -5,14 +5,14 @@
  * metadata is field 1 of every kind and resourceVersion field 6 of ObjectMeta, stored empty. All
  * other bytes are copied unchanged, except the length of metadata.
  */
-#include "api/machinery/codec/codec.h"
+#include "api/machinery/codec/codec_splice.h"
+
 #include "api/machinery/codec/json.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 #include "base/encoding.h"
 
 /* Bytes that are reserved at once for what is added to a message. */
-#define SPLICE_MORE_BYTES 32
-#define ENVELOPE_BYTES    128
+#define ENVELOPE_BYTES 128
 
 static void put_bytes(struct buf *out, uint32_t number, struct bytes b)
 {
@@ -32,7 +32,7 @@ static struct err *find_revision(struct bytes meta, struct bytes *ret)
 	const uint8_t *start = w.p, *from = NULL, *end = w.end;
 	struct wire_field f;
 
-	for (; wire_next(&w, &f); start = w.p) {
+	for (; wire_scan(&w, &f); start = w.p) {
 		if (f.number < META_RESOURCE_VERSION)
 			continue;
 		if (f.number == META_RESOURCE_VERSION && from != NULL)
@@ -58,18 +58,27 @@ static bool has_object_meta(struct type t)
 		       type_builtin(K8S_META_V1_OBJECT_META).message;
 }
 
-struct err *codec_protobuf_splice(struct type t, struct bytes b, uint64_t revision, struct buf *out)
+static uint8_t count_digits(uint64_t n)
+{
+	uint8_t digits = 1;
+
+	for (; n >= 10; n /= 10)
+		digits++;
+	return digits;
+}
+
+struct err *codec_splice_plan(struct type t, struct bytes b, uint64_t revision,
+			      struct splice_plan *ret)
 {
 	struct wire w = wire_open(b);
-	scoped_buf text = { 0 };
 	struct bytes meta, old;
 	struct wire_field f;
 
 	if (revision == 0 || !has_object_meta(t)) {
-		buf_add(out, b.data, b.len);
+		*ret = (struct splice_plan){ .bytes = b.len, .after = b };
 		return NULL;
 	}
-	if (!wire_next(&w, &f) || f.number != 1 || f.type != WIRE_BYTES) {
+	if (!wire_scan(&w, &f) || f.number != 1 || f.type != WIRE_BYTES) {
 		if (b.len > 0 && wire_bad(&w))
 			return err_new(ERR_CORRUPT, "stored object is truncated");
 		w = wire_open(b);
@@ -77,13 +86,35 @@ struct err *codec_protobuf_splice(struct type t, struct bytes b, uint64_t revisi
 	}
 	meta = f.payload;
 	TRY(find_revision(meta, &old));
-	json_write_int(&text, (int64_t)revision);
-	buf_reserve(out, b.len + text.len + SPLICE_MORE_BYTES);
-	buf_add_varint(out, 1 << 3 | WIRE_BYTES);
-	buf_add_varint(out, meta.len - old.len + 2 + text.len);
-	buf_add(out, meta.data, (size_t)(old.data - meta.data));
-	put_bytes(out, META_RESOURCE_VERSION, buf_bytes(&text));
-	buf_add(out, old.data + old.len, (size_t)(w.end - old.data) - old.len);
+	ret->revision = revision;
+	ret->before = BYTES(meta.data, old.data - meta.data);
+	ret->after = BYTES(old.data + old.len, (size_t)(w.end - old.data) - old.len);
+	ret->metadata_bytes = meta.len - old.len + 2 + count_digits(revision);
+	ret->bytes =
+		1 + varint_size(ret->metadata_bytes) + ret->metadata_bytes + (size_t)(w.end - w.p);
+	return NULL;
+}
+
+void codec_splice_write(const struct splice_plan *plan, struct buf *out)
+{
+	if (plan->revision != 0) {
+		buf_reserve(out, plan->bytes);
+		buf_add_byte(out, 1 << 3 | WIRE_BYTES);
+		buf_add_varint(out, plan->metadata_bytes);
+		buf_add(out, plan->before.data, plan->before.len);
+		buf_add_byte(out, META_RESOURCE_VERSION << 3 | WIRE_BYTES);
+		buf_add_byte(out, count_digits(plan->revision));
+		json_write_int(out, (int64_t)plan->revision);
+	}
+	buf_add(out, plan->after.data, plan->after.len);
+}
+
+struct err *codec_protobuf_splice(struct type t, struct bytes b, uint64_t revision, struct buf *out)
+{
+	struct splice_plan plan;
+
+	TRY(codec_splice_plan(t, b, revision, &plan));
+	codec_splice_write(&plan, out);
 	return NULL;
 }
 

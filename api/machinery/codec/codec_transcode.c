@@ -15,7 +15,7 @@
 #include "api/machinery/codec/codec_json_rules.h"
 #include "api/machinery/double_text.h"
 #include "api/machinery/timestamp.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 #include "base/limits.h"
 
 /* Declared fields of a message are bits of one word. proto/gen rejects larger types. */
@@ -41,26 +41,26 @@ static struct err *write_fields(struct json_out *w, struct type t, struct bytes 
 static struct err *write_list(struct json_out *w, struct type t, const struct schema_field *f,
 			      struct cursor *c);
 
-static struct err *next_field(struct cursor *c)
+WIRE_INLINE struct err *next_field(struct cursor *c)
 {
 	uint32_t before = c->field.number;
 
 	c->start = c->wire.p;
-	if (wire_next(&c->wire, &c->field))
+	if (wire_scan(&c->wire, &c->field))
 		return c->field.number < before ? &odd : NULL;
 	c->field.number = END;
 	return wire_bad(&c->wire) ? &odd : NULL;
 }
 
-static struct err *open_message(struct bytes b, struct cursor *ret)
+WIRE_INLINE struct err *open_message(struct bytes b, struct cursor *ret)
 {
 	ret->wire = wire_open(b);
 	ret->field.number = 1; /* Lower than any other number. */
 	return next_field(ret);
 }
 
-static struct err *write_nested(struct json_out *w, struct type t, const struct schema_field *f,
-				struct bytes b)
+static inline struct err *write_nested(struct json_out *w, struct type t,
+				       const struct schema_field *f, struct bytes b)
 {
 	json_set_nested_kind(w, t, f);
 	return write_message(w, type_of_field(t, f), b);
@@ -79,7 +79,7 @@ static OWN_FRAME struct err *write_time(struct json_out *w, struct bytes b, bool
 		buf_add(w->out, "null", 4);
 		return NULL;
 	}
-	while (wire_next(&wire, &f)) {
+	while (wire_scan(&wire, &f)) {
 		if (f.type == WIRE_VARINT && f.number == 1)
 			time.seconds = (int64_t)f.varint;
 		else if (f.type == WIRE_VARINT && f.number == 2)
@@ -248,8 +248,8 @@ static struct err *write_element(struct json_out *w, struct type t, const struct
 }
 
 /* Writes all elements of the current field and advances the cursor after them. */
-static struct err *write_list(struct json_out *w, struct type t, const struct schema_field *f,
-			      struct cursor *c)
+static OWN_FRAME struct err *write_list(struct json_out *w, struct type t,
+					const struct schema_field *f, struct cursor *c)
 {
 	char before = '[';
 
@@ -288,7 +288,7 @@ static OWN_FRAME struct err *write_map(struct json_out *w, struct type t,
 }
 
 /* Whether omitempty omits the value. */
-static bool is_omitted(const struct schema_field *f, const struct wire_field *v)
+static inline bool is_omitted(const struct schema_field *f, const struct wire_field *v)
 {
 	if ((f->flags & FIELD_ALWAYS) != 0)
 		return false;
@@ -301,7 +301,8 @@ static bool is_omitted(const struct schema_field *f, const struct wire_field *v)
 	return f->type == FIELD_STRING ? v->payload.len == 0 : v->varint == 0;
 }
 
-static struct err *write_absent(struct json_out *w, struct type t, const struct schema_field *f)
+static OWN_FRAME struct err *write_absent(struct json_out *w, struct type t,
+					  const struct schema_field *f)
 {
 	if ((f->flags & FIELD_INLINE) != 0)
 		return write_fields(w, type_of_field(t, f), BYTES(NULL, 0), false);
@@ -333,6 +334,20 @@ static struct err *write_field(struct json_out *w, struct type t, const struct s
 	return c->field.number == f->number ? &odd : NULL;
 }
 
+/* write_field for the most frequent type. */
+WIRE_INLINE struct err *write_string_field(struct json_out *w, struct type t,
+					   const struct schema_field *f, struct cursor *c)
+{
+	if (c->field.type != WIRE_BYTES)
+		return &odd;
+	if (c->field.payload.len > 0 || !is_omitted(f, &c->field)) {
+		json_field_key(w, t, f);
+		json_write_string(w->out, c->field.payload);
+	}
+	TRY(next_field(c));
+	return c->field.number == f->number ? &odd : NULL;
+}
+
 /* Fields that were skipped because they are declared later. */
 struct passed {
 	uint64_t fields;               /* Bit i: declared field i was skipped ... */
@@ -340,17 +355,25 @@ struct passed {
 	uint16_t hint;
 };
 
-static struct err *skip_field(struct type t, struct cursor *c, struct passed *p)
+static bool is_omitted_scalar(const struct schema_field *f, const struct wire_field *v)
+{
+	return field_is_scalar(f) && is_well_typed(f, v) && is_omitted(f, v);
+}
+
+static OWN_FRAME struct err *skip_field(struct type t, struct cursor *c, struct passed *p)
 {
 	uint32_t number = c->field.number;
 	const struct schema_field *f = type_find_number(t, number, &p->hint);
 
-	if (f != NULL) {
+	if (f != NULL && !is_omitted_scalar(f, &c->field)) {
 		size_t i = (size_t)(f - type_field(t, 0));
 
 		p->fields |= UINT64_C(1) << i;
 		p->at[i] = c->start;
 	}
+	TRY(next_field(c));
+	if (c->field.number == number && f != NULL && f->shape == SHAPE_SINGLE)
+		return &odd;
 	while (c->field.number == number)
 		TRY(next_field(c));
 	return NULL;
@@ -379,7 +402,9 @@ static struct err *write_fields(struct json_out *w, struct type t, struct bytes 
 		if (f->number == revision) {
 			json_write_revision(w);
 		} else if (c.field.number == f->number) {
-			TRY(write_field(w, t, f, &c));
+			TRY(f->type == FIELD_STRING && f->shape == SHAPE_SINGLE
+				    ? write_string_field(w, t, f, &c)
+				    : write_field(w, t, f, &c));
 		} else if ((passed.fields >> i & 1) != 0) {
 			TRY(open_message(BYTES(passed.at[i], b.data + b.len - passed.at[i]),
 					 &back));

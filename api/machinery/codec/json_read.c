@@ -14,6 +14,7 @@
 
 /* yyjson's values for a longer text are on the heap: in the arena they would double the tree. */
 #define IN_ARENA_BYTES_MAX 4096
+#define UNINDEXED_MAX      16 /* Members of an object that needs no index. */
 
 static void *alc_malloc(void *ctx, size_t size)
 {
@@ -33,7 +34,8 @@ static void alc_free(void *ctx, void *p)
 }
 
 /* Rejects numbers that overflow a double: no kind and no expression could use them. */
-static struct err *read_number(const char *text, size_t len, struct value *ret)
+static __attribute__((noinline)) struct err *read_number(const char *text, size_t len,
+							 struct value *ret)
 {
 	char copy[512];
 
@@ -48,55 +50,67 @@ static struct err *read_number(const char *text, size_t len, struct value *ret)
 		       text);
 }
 
-static struct err *convert_value(struct arena *a, yyjson_val *from, int depth, struct value *ret)
+static __attribute__((noinline)) struct err *convert_list(struct arena *a, yyjson_val *from,
+							  int depth, struct value *ret);
+static __attribute__((noinline)) struct err *convert_object(struct arena *a, yyjson_val *from,
+							    int depth, struct value *ret);
+
+static inline __attribute__((always_inline)) struct err *
+convert_value(struct arena *a, yyjson_val *from, int depth, struct value *ret)
 {
-	struct value out = { 0 };
-
 	switch (yyjson_get_type(from)) {
-	case YYJSON_TYPE_BOOL:
-		out = value_bool(yyjson_get_bool(from));
-		break;
-	case YYJSON_TYPE_RAW:
-		TRY(read_number(yyjson_get_raw(from), yyjson_get_len(from), &out));
-		break;
 	case YYJSON_TYPE_STR:
-		out = value_text(BYTES(yyjson_get_str(from), yyjson_get_len(from)));
-		break;
-	case YYJSON_TYPE_ARR: {
-		yyjson_arr_iter iter;
-		yyjson_val *item;
-
+		*ret = value_text(BYTES(yyjson_get_str(from), yyjson_get_len(from)));
+		return NULL;
+	case YYJSON_TYPE_RAW:
+		return read_number(yyjson_get_raw(from), yyjson_get_len(from), ret);
+	case YYJSON_TYPE_ARR:
+	case YYJSON_TYPE_OBJ:
 		if (depth == 0)
 			return err_new(ERR_BAD_REQUEST, "exceeded max depth");
-		out = value_list();
-		value_reserve(a, &out, yyjson_arr_size(from));
-		yyjson_arr_iter_init(from, &iter);
-		while ((item = yyjson_arr_iter_next(&iter)) != NULL)
-			TRY(convert_value(a, item, depth - 1, &out.items[out.len++]));
-		break;
-	}
-	case YYJSON_TYPE_OBJ: {
-		yyjson_obj_iter iter;
-		yyjson_val *key;
-
-		if (depth == 0)
-			return err_new(ERR_BAD_REQUEST, "exceeded max depth");
-		out = value_object();
-		value_reserve(a, &out, yyjson_obj_size(from));
-		yyjson_obj_iter_init(from, &iter);
-		while ((key = yyjson_obj_iter_next(&iter)) != NULL) {
-			struct value v;
-
-			TRY(convert_value(a, yyjson_obj_iter_get_val(key), depth - 1, &v));
-			value_add_member(a, &out, BYTES(yyjson_get_str(key), yyjson_get_len(key)),
-					 SLOT_NONE, v);
-		}
-		break;
-	}
+		*ret = yyjson_is_arr(from) ? value_list() : value_object();
+		if (yyjson_get_len(from) == 0)
+			return NULL;
+		value_reserve(a, ret, yyjson_get_len(from));
+		return ret->type == VALUE_LIST ? convert_list(a, from, depth - 1, ret)
+					       : convert_object(a, from, depth - 1, ret);
 	default:
-		break;
+		*ret = yyjson_is_bool(from) ? value_bool(yyjson_get_bool(from)) : value_null();
+		return NULL;
 	}
-	*ret = out;
+}
+
+static __attribute__((noinline)) struct err *convert_list(struct arena *a, yyjson_val *from,
+							  int depth, struct value *ret)
+{
+	yyjson_arr_iter iter;
+	yyjson_val *item;
+
+	yyjson_arr_iter_init(from, &iter);
+	while ((item = yyjson_arr_iter_next(&iter)) != NULL)
+		TRY(convert_value(a, item, depth, &ret->items[ret->len++]));
+	return NULL;
+}
+
+static __attribute__((noinline)) struct err *convert_object(struct arena *a, yyjson_val *from,
+							    int depth, struct value *ret)
+{
+	yyjson_obj_iter iter;
+	yyjson_val *key;
+
+	yyjson_obj_iter_init(from, &iter);
+	while ((key = yyjson_obj_iter_next(&iter)) != NULL) {
+		struct bytes name = BYTES(yyjson_get_str(key), yyjson_get_len(key));
+		struct member *m = &ret->members[ret->len];
+
+		if (iter.max > UNINDEXED_MAX)
+			value_add_member(a, ret, name, SLOT_NONE, value_null());
+		else
+			ret->members[ret->len++] = (struct member){ .key = (const char *)name.data,
+								    .key_len = (uint32_t)name.len,
+								    .slot = SLOT_NONE };
+		TRY(convert_value(a, yyjson_obj_iter_get_val(key), depth, &m->value));
+	}
 	return NULL;
 }
 
@@ -151,7 +165,7 @@ struct err *json_check_values(struct bytes text)
 						       : value_check_count(json_count_values(text));
 }
 
-struct value json_number(struct bytes text)
+static struct value parse_number(struct bytes text)
 {
 	char copy[512];
 	char *end;
@@ -167,6 +181,19 @@ struct value json_number(struct bytes text)
 			return value_int(n);
 	}
 	return value_double(strtod(copy, NULL));
+}
+
+/* Most numbers are a few digits. */
+struct value json_number(struct bytes text)
+{
+	int64_t n = 0;
+
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.data[i] < '0' || text.data[i] > '9' || n >= INT64_MAX / 10)
+			return parse_number(text);
+		n = n * 10 + (text.data[i] - '0');
+	}
+	return value_int(n);
 }
 
 void json_numbers(struct value *v)

@@ -7,78 +7,54 @@
  * Most of every response is strings, so text that needs no escaping is scanned and copied 16 bytes
  * at a time.
  */
-#include <stdio.h>
-#ifdef __SSE2__
-#include <emmintrin.h>
-#endif
-
 #include "api/machinery/double_text.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/codec/json_plain.h"
+#include "api/machinery/short_text.h"
 #include "base/encoding.h"
-
-/* Whether c is changed in the output. `raw`: the input is JSON already, whose quotes and
- * backslashes are kept and whose white space may have to be removed. */
-static inline bool is_special(uint8_t c, bool raw)
-{
-	return c < 0x20 || c >= 0x80 || c == '<' || c == '>' || c == '&' ||
-	       (raw ? c == ' ' : c == '"' || c == '\\');
-}
-
-#ifdef __SSE2__
-/* One bit for each special byte. */
-static inline unsigned special_bytes(__m128i x, bool raw)
-{
-	__m128i control = _mm_set1_epi8(raw ? 0x20 : 0x1f);
-	__m128i found = _mm_cmpeq_epi8(_mm_min_epu8(x, control), x);
-
-	/* '<' and '>' differ in one bit, as do '"' and '&'. */
-	found = _mm_or_si128(found, _mm_cmpeq_epi8(_mm_or_si128(x, _mm_set1_epi8('<' ^ '>')),
-						   _mm_set1_epi8('>')));
-	if (raw) {
-		found = _mm_or_si128(found, _mm_cmpeq_epi8(x, _mm_set1_epi8('&')));
-	} else {
-		found = _mm_or_si128(found,
-				     _mm_cmpeq_epi8(_mm_or_si128(x, _mm_set1_epi8('"' ^ '&')),
-						    _mm_set1_epi8('&')));
-		found = _mm_or_si128(found, _mm_cmpeq_epi8(x, _mm_set1_epi8('\\')));
-	}
-	/* The sign bit marks non-ASCII bytes. */
-	return (unsigned)_mm_movemask_epi8(_mm_or_si128(found, x));
-}
-#endif
 
 /* Copies the bytes before the first special one and returns their number. The output has room for
  * all of them. */
-static inline size_t copy_plain(uint8_t *to, const uint8_t *p, size_t len, bool raw)
+static inline __attribute__((always_inline)) size_t copy_plain(uint8_t *to, const uint8_t *p,
+							       size_t len, bool raw)
 {
 	size_t n = 0;
 
 #ifdef __SSE2__
 	if (len >= 16) {
 		/* The last 16 bytes overlap with the previous ones. */
-		while (n < len) {
+		for (size_t last = len - 16;; n = min(n + 16, last)) {
 			__m128i x = _mm_loadu_si128((const __m128i *)(const void *)(p + n));
-			unsigned found = special_bytes(x, raw);
+			unsigned found = json_special_bytes(x, raw);
 
 			_mm_storeu_si128((__m128i *)(void *)(to + n), x);
 			if (found != 0)
 				return n + (size_t)__builtin_ctz(found);
-			n = n + 16 < len && n + 32 > len ? len - 16 : n + 16;
+			if (n == last)
+				return len;
 		}
-		return len;
 	}
 	if (len >= 8) {
 		__m128i first = _mm_loadl_epi64((const __m128i *)(const void *)p);
 		__m128i last = _mm_loadl_epi64((const __m128i *)(const void *)(p + len - 8));
 
-		if (special_bytes(_mm_unpacklo_epi64(first, last), raw) == 0) {
+		if (json_special_bytes(_mm_unpacklo_epi64(first, last), raw) == 0) {
 			_mm_storel_epi64((__m128i *)(void *)to, first);
 			_mm_storel_epi64((__m128i *)(void *)(to + len - 8), last);
 			return len;
 		}
+	} else if (len >= 4) {
+		int32_t first, last;
+
+		memcpy(&first, p, 4);
+		memcpy(&last, p + len - 4, 4);
+		if (json_special_bytes(_mm_set_epi32(first, last, first, last), raw) == 0) {
+			short_text_copy(to, p, len);
+			return len;
+		}
 	}
 #endif
-	for (; n < len && !is_special(p[n], raw); n++)
+	for (; n < len && !json_is_special(p[n], raw); n++)
 		to[n] = p[n];
 	return n;
 }
@@ -132,7 +108,9 @@ static size_t write_special(struct buf *out, const uint8_t *p, size_t len)
 		break;
 	}
 	if (p[0] < 0x80) {
-		buf_printf(out, "\\u%04x", p[0]);
+		buf_add(out, "\\u00", 4);
+		buf_add_byte(out, (uint8_t)('0' + (p[0] >> 4)));
+		buf_add_byte(out, (uint8_t) "0123456789abcdef"[p[0] & 15]);
 		return 1;
 	}
 	n = utf8_sequence(p, len);
@@ -147,12 +125,11 @@ static size_t write_special(struct buf *out, const uint8_t *p, size_t len)
 	return n;
 }
 
-void json_write_string(struct buf *out, struct bytes text)
+static __attribute__((noinline)) void write_any_string(struct buf *out, struct bytes text)
 {
 	const uint8_t *p = text.data;
 	size_t left = text.len;
 
-	/* Reserve space for all of it at once, because most strings need no escaping. */
 	*buf_reserve(out, left + 2) = '"';
 	out->len++;
 	for (;;) {
@@ -168,6 +145,21 @@ void json_write_string(struct buf *out, struct bytes text)
 		left -= n;
 	}
 	buf_add_byte(out, '"');
+}
+
+/* Most strings fit into the buffer and need no escaping. */
+void json_write_string(struct buf *out, struct bytes text)
+{
+	size_t at = out->len;
+	uint8_t *data = out->data;
+
+	if (out->cap - at < text.len + 2 ||
+	    copy_plain(data + at + 1, text.data, text.len, false) < text.len) {
+		write_any_string(out, text);
+		return;
+	}
+	data[at] = data[at + text.len + 1] = '"';
+	out->len = at + text.len + 2;
 }
 
 /*
@@ -222,17 +214,20 @@ void json_write_base64(struct buf *out, struct bytes data)
 
 void json_write_int(struct buf *out, int64_t n)
 {
-	char text[24];
-	char *p = text + sizeof(text);
 	uint64_t x = n < 0 ? ~(uint64_t)n + 1 : (uint64_t)n;
+	size_t len = n < 0 ? 2 : 1;
+	uint8_t *p;
 
+	for (uint64_t rest = x; rest >= 10; rest /= 10)
+		len++;
+	p = buf_reserve(out, len) + len;
+	out->len += len;
 	do {
-		*--p = (char)('0' + x % 10);
+		*--p = (uint8_t)('0' + x % 10);
 		x /= 10;
 	} while (x != 0);
 	if (n < 0)
 		*--p = '-';
-	buf_add(out, p, (size_t)(text + sizeof(text) - p));
 }
 
 void json_write(struct buf *out, const struct value *v)
@@ -254,7 +249,7 @@ void json_write(struct buf *out, const struct value *v)
 		buf_add(out, v->text, v->len);
 		break;
 	case VALUE_STRING:
-		json_write_string(out, value_bytes(v));
+		json_write_string(out, BYTES(v->text, v->len));
 		break;
 	case VALUE_BYTES:
 		json_write_base64(out, value_bytes(v));

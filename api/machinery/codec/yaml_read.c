@@ -18,6 +18,8 @@
 /* libyaml compares each %TAG directive with all others, and copies its prefix for each use. */
 #define DIRECTIVES_MAX 100
 #define TAG_BYTES_MAX  1024
+/* With all of its bytes escaped, such a key is within the 1024 characters that YAML allows. */
+#define JSON_KEY_BYTES_MAX 160
 
 struct size {
 	size_t nodes, bytes; /* Values, and the text of scalars. */
@@ -476,6 +478,58 @@ static void close_reader(struct reader *r)
 	map_deinit(&r->anchors);
 }
 
+/* ---- JSON, which is what programs send as YAML, and five times as fast to read as such ---- */
+
+/* YAML has its own rules for tabs, line breaks, other characters and surrogates. */
+static bool is_one_ascii_line(struct bytes text)
+{
+	size_t len = text.len - (text.data[text.len - 1] == '\n');
+
+	for (size_t i = 0; i < len; i++) {
+		if (text.data[i] < ' ' || text.data[i] > '~')
+			return false;
+		if (text.data[i] == '\\' && i + 2 < len && text.data[i + 1] == 'u' &&
+		    text.data[i + 2] != '0')
+			return false;
+	}
+	return true;
+}
+
+/* Converts numbers. False: reading YAML might give another result, or report something. */
+static bool adopt_json(struct value *v, int depth)
+{
+	if (depth == 0)
+		return false;
+	if (v->type == VALUE_NUMBER) {
+		*v = json_number(value_bytes(v));
+		return v->type == VALUE_INT;
+	}
+	for (uint32_t i = 0; v->type == VALUE_LIST && i < v->len; i++)
+		if (!adopt_json(&v->items[i], depth - 1))
+			return false;
+	for (uint32_t i = 0; v->type == VALUE_OBJECT && i < v->len; i++) {
+		struct member *m = &v->members[i];
+
+		if (m->key_len > JSON_KEY_BYTES_MAX || value_member(v, member_key(m)) != m ||
+		    !adopt_json(&m->value, depth - 1))
+			return false;
+	}
+	return true;
+}
+
+static bool parse_as_json(struct arena *a, struct bytes text, struct value *ret)
+{
+	scoped_err struct err *e = NULL;
+
+	if (text.len == 0 || text.data[0] != '{' || text.len > (size_t)LIMIT_OBJECT_VALUES ||
+	    !is_one_ascii_line(text))
+		return false;
+	e = json_parse(a, text, ret);
+	return e == NULL && adopt_json(ret, (int)LIMIT_JSON_DEPTH);
+}
+
+/* ---- documents ---- */
+
 static struct err *parse_yaml(struct arena *a, struct bytes text, struct codec_problems *repeated,
 			      struct value *ret)
 {
@@ -587,7 +641,8 @@ struct err *yaml_to_json_strict(struct arena *a, struct bytes yaml, struct codec
 	struct value v;
 
 	arena_init(&tree, 0);
-	TRY(parse_yaml(&tree, yaml, repeated == NULL ? NULL : &found, &v));
+	if (!parse_as_json(&tree, yaml, &v))
+		TRY(parse_yaml(&tree, yaml, repeated == NULL ? NULL : &found, &v));
 	for (size_t i = 0; i < found.count; i++)
 		codec_problems_add(a, repeated, arena_strdup(a, found.items[i]));
 	json_write(&out, &v);

@@ -76,8 +76,11 @@ static void check_below(struct field_errors *e, const struct structural *s,
 		check_list(e, s, p, v);
 	for (uint32_t i = 0; v->type == VALUE_OBJECT && i < v->len; i++) {
 		struct bytes name = member_key(&v->members[i]);
-		const struct structural *inner = structural_property(s, name);
+		const struct structural *inner;
 
+		if (value_count(&v->members[i].value) == 0)
+			continue;
+		inner = structural_property(s, name);
 		if (inner != NULL)
 			check_below(e, inner, MEMBER(p, name), &v->members[i].value);
 		else

@@ -10,6 +10,7 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/short_text.h"
 #include "base/array.h"
 #include "base/limits.h"
 
@@ -51,10 +52,13 @@ static bool is_reported(struct pass *p)
 	return true;
 }
 
-static size_t enter_field(struct pass *p, struct bytes key)
+/* Nothing is reported of stored objects, so they need no paths. */
+static inline size_t enter_field(struct pass *p, struct bytes key)
 {
 	size_t before = p->path.len;
 
+	if (p->stored)
+		return before;
 	if (before > 0)
 		buf_add_byte(&p->path, '.');
 	buf_add(&p->path, key.data, key.len);
@@ -65,8 +69,17 @@ static size_t enter_index(struct pass *p, size_t i)
 {
 	size_t before = p->path.len;
 
-	buf_printf(&p->path, "[%zu]", i);
+	if (p->stored)
+		return before;
+	buf_add_byte(&p->path, '[');
+	json_write_int(&p->path, (int64_t)i);
+	buf_add_byte(&p->path, ']');
 	return before;
+}
+
+static bool is_scalar(const struct value *v)
+{
+	return v->type != VALUE_NULL && v->type != VALUE_LIST && v->type != VALUE_OBJECT;
 }
 
 /* ---- unique, sorted keys ---- */
@@ -74,7 +87,7 @@ static size_t enter_index(struct pass *p, size_t i)
 static int by_key(const void *a, const void *b)
 {
 	const struct member *x = a, *y = b;
-	int c = bytes_cmp(member_key(x), member_key(y));
+	int c = short_text_cmp(member_key(x), member_key(y));
 
 	/* Sorts by both halves of the original position. */
 	if (c == 0)
@@ -85,7 +98,7 @@ static int by_key(const void *a, const void *b)
 static bool is_sorted(const struct value *v)
 {
 	for (uint32_t i = 1; i < v->len; i++) {
-		if (bytes_cmp(member_key(&v->members[i - 1]), member_key(&v->members[i])) >= 0)
+		if (short_text_cmp(member_key(&v->members[i - 1]), member_key(&v->members[i])) >= 0)
 			return false;
 	}
 	return true;
@@ -140,9 +153,12 @@ static struct err *settle_value(struct pass *p, struct value *v)
 	} else if (v->type == VALUE_OBJECT) {
 		settle_members(p, v);
 		for (uint32_t i = 0; i < v->len; i++) {
-			size_t before = enter_field(p, member_key(&v->members[i]));
+			size_t before;
 
 			v->members[i].slot = SLOT_NONE;
+			if (v->members[i].value.type == VALUE_STRING)
+				continue;
+			before = enter_field(p, member_key(&v->members[i]));
 			TRY(settle_value(p, &v->members[i].value));
 			p->path.len = before;
 		}
@@ -208,6 +224,8 @@ static bool prune_member(struct pass *p, const struct structural *s, bool resour
 			note_unknown(p, member_key(m));
 		return keep;
 	}
+	if (value_count(&m->value) == 0)
+		return true;
 	before = enter_field(p, member_key(m));
 	prune_value(p, inner, inner != NULL && inner->embedded, false, &m->value);
 	p->path.len = before;
@@ -337,10 +355,15 @@ static struct err *finish_value(struct pass *p, const struct structural *s, bool
 		return NULL;
 	for (uint32_t i = 0; i < v->len; i++) {
 		struct member *m = &v->members[i];
-		const struct structural *inner = structural_member(s, member_key(m));
+		const struct structural *inner;
 		bool keep = true;
 		size_t before;
 
+		if (is_scalar(&m->value) && !s->embedded) {
+			v->members[kept++] = *m;
+			continue;
+		}
+		inner = structural_member(s, member_key(m));
 		if (m->value.type == VALUE_NULL && inner != NULL && !inner->nullable &&
 		    !inner->has_default && !p->keep_nulls)
 			continue;
@@ -466,8 +489,11 @@ static void fill_defaults(const struct filling *f, const struct structural *s, s
 	if (added)
 		value_sort(v);
 	for (uint32_t i = 0; i < v->len && !is_full(f); i++) {
-		const struct structural *inner = structural_member(s, member_key(&v->members[i]));
+		const struct structural *inner;
 
+		if (is_scalar(&v->members[i].value))
+			continue;
+		inner = structural_member(s, member_key(&v->members[i]));
 		if (inner != NULL && inner == s->additional && inner->has_default &&
 		    is_gone(inner, &v->members[i].value))
 			v->members[i].value = value_copy(f->arena, &inner->def);

@@ -9,6 +9,7 @@
 #include "api/machinery/cel/cel.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/short_text.h"
 #include "base/array.h"
 #include "base/limits.h"
 
@@ -131,6 +132,7 @@ static struct err *read_properties(struct structural_set *set, const struct valu
 		struct bytes name = member_key(&v->members[i]);
 
 		list[i].name = arena_strndup(set->arena, (const char *)name.data, name.len);
+		list[i].name_len = strlen(list[i].name);
 		TRY(structural_new(set, &v->members[i].value, &list[i].schema));
 		s->has_rules = s->has_rules || list[i].schema->has_rules;
 		s->has_list_map = s->has_list_map || list[i].schema->has_list_map;
@@ -265,10 +267,11 @@ const struct structural *structural_property(const struct structural *s, struct 
 
 	while (low < high) {
 		size_t middle = (low + high) / 2;
-		int c = bytes_cmp(name, BYTES_STR(s->properties[middle].name));
+		const struct structural_property *p = &s->properties[middle];
+		int c = short_text_cmp(name, BYTES(p->name, p->name_len));
 
 		if (c == 0)
-			return s->properties[middle].schema;
+			return p->schema;
 		if (c < 0)
 			high = middle;
 		else

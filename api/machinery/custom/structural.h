@@ -32,6 +32,7 @@ struct structural;
 
 struct structural_property {
 	const char *name;
+	size_t name_len;
 	const struct structural *schema;
 };
 

@@ -139,10 +139,14 @@ struct side {
 	const struct value *v; /* NULL if it exists: the zero value. */
 };
 
+/* An item of a field set, without its element. */
+struct part {
+	bool member;
+	const struct field_set *below;
+};
+
 struct change {
-	struct field_set_item added;
-	struct field_set_item removed;
-	struct field_set_item modified;
+	struct part added, removed, modified;
 };
 
 /* Field sets under construction. */
@@ -155,12 +159,19 @@ struct sets {
 static struct change compare_values(struct arena *a, const struct apply_schema *p, struct side l,
 				    struct side r);
 
-static void add_change(struct arena *a, struct sets *s, struct path_element e, struct change c)
+static inline void add_item(struct arena *a, struct field_set *s, struct path_element e,
+			    struct part p)
 {
-	c.added.element = c.removed.element = c.modified.element = e;
-	field_set_add(a, &s->added, c.added);
-	field_set_add(a, &s->removed, c.removed);
-	field_set_add(a, &s->modified, c.modified);
+	if (p.member || p.below != NULL)
+		field_set_add(a, s, (struct field_set_item){ e, p.member, p.below });
+}
+
+static inline void add_change(struct arena *a, struct sets *s, struct path_element e,
+			      struct change c)
+{
+	add_item(a, &s->added, e, c.added);
+	add_item(a, &s->removed, e, c.removed);
+	add_item(a, &s->modified, e, c.modified);
 }
 
 /* For the elements that the sizes of both sides imply, since growing leaves copies in the arena. */
@@ -175,7 +186,7 @@ static void reserve_sets(struct arena *a, struct sets *s, size_t left, size_t ri
 /* Most sets stay empty; the others are copied to the arena. */
 static const struct field_set *finish_set(struct arena *a, struct field_set *s)
 {
-	return field_set_finish(a, s) == NULL ? NULL : arena_dup(a, s, sizeof(*s));
+	return s->count == 0 ? NULL : arena_dup(a, field_set_finish(a, s), sizeof(*s));
 }
 
 static struct change finish_change(struct arena *a, struct sets *s)
@@ -317,10 +328,17 @@ static void compare_unknown(struct arena *a, const struct apply_schema *p, struc
 	}
 }
 
+static inline struct path_element field_element(struct type t, const struct schema_field *f)
+{
+	return path_field(BYTES(type_field_name(t, f), type_field_name_len(t, f)));
+}
+
 /* *ret_empty: neither side has any field. */
 static struct change compare_structs(struct arena *a, const struct apply_schema *p, struct side l,
 				     struct side r, bool *ret_empty)
 {
+	const struct type t = p->type;
+	const uint16_t *by_name = t.schema->by_name + t.message->first_flat;
 	struct sets sets = { 0 };
 	struct slots left;
 	struct slots right;
@@ -328,28 +346,35 @@ static struct change compare_structs(struct arena *a, const struct apply_schema 
 
 	slots_open(&left, p->type, l.v);
 	slots_open(&right, p->type, r.v);
-	for (size_t i = 0; i < p->type.message->flat_count; i++) {
-		const struct schema_field *f = type_slot(p->type, i);
+	/* In the order of field sets, which then need no sorting. */
+	for (size_t n = 0, count = t.message->flat_count; n < count; n++) {
+		const size_t i = by_name[n];
+		const struct schema_field *f = type_slot(t, i);
 		struct apply_schema inner;
-		struct side none = { 0 };
-		struct side x = l.there && !l.null ? side_of_field(p->type, f, left.at[i]) : none;
-		struct side y = r.there && !r.null ? side_of_field(p->type, f, right.at[i]) : none;
+		struct side none = { 0 }, x, y;
 
+		if (left.at[i] == NULL && right.at[i] == NULL &&
+		    (f->flags & FIELD_SHOWN_ABSENT) == 0)
+			continue;
+		x = l.there && !l.null ? side_of_field(t, f, left.at[i]) : none;
+		y = r.there && !r.null ? side_of_field(t, f, right.at[i]) : none;
 		if (!x.there && !y.there)
 			continue;
 		shown++;
 		if (x.there && y.there && x.v == NULL && y.v == NULL)
 			continue;
+		if (x.there != y.there && f->shape == SHAPE_SINGLE && f->type <= FIELD_BYTES) {
+			add_item(a, x.there ? &sets.removed : &sets.added, field_element(t, f),
+				 (struct part){ .member = true });
+			continue;
+		}
 		/* Most writes leave spec or status as they are, which is much faster to see this
 		 * way. */
-		if (p->type.message->kind != 0 && x.there && y.there && x.v != NULL &&
-		    y.v != NULL && value_equal(a, x.v, y.v))
+		if (t.message->kind != 0 && x.there && y.there && x.v != NULL && y.v != NULL &&
+		    value_equal(a, x.v, y.v))
 			continue;
 		inner = apply_schema_of_field(p->type, f);
-		add_change(a, &sets,
-			   path_field(BYTES(type_field_name(p->type, f),
-					    type_field_name_len(p->type, f))),
-			   compare_values(a, &inner, x, y));
+		add_change(a, &sets, field_element(t, f), compare_values(a, &inner, x, y));
 	}
 	slots_close(&left);
 	slots_close(&right);

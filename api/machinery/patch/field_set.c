@@ -5,6 +5,7 @@
  * objects (LIMIT_JSON_DEPTH).
  */
 #include "api/machinery/patch/field_set.h"
+#include "api/machinery/short_text.h"
 
 static int number_cmp(const struct value *a, const struct value *b)
 {
@@ -41,7 +42,7 @@ static int value_cmp(const struct value *a, const struct value *b);
 static int members_cmp(const struct value *a, const struct value *b)
 {
 	for (uint32_t i = 0; i < a->len && i < b->len; i++) {
-		int c = bytes_cmp(member_key(&a->members[i]), member_key(&b->members[i]));
+		int c = short_text_cmp(member_key(&a->members[i]), member_key(&b->members[i]));
 
 		if (c == 0)
 			c = value_cmp(&a->members[i].value, &b->members[i].value);
@@ -83,6 +84,9 @@ int path_element_cmp(const struct path_element *a, const struct path_element *b)
 {
 	if (a->kind != b->kind)
 		return (int)a->kind - (int)b->kind;
+	if (a->kind == PATH_FIELD)
+		return short_text_cmp(BYTES(a->value.text, a->value.len),
+				      BYTES(b->value.text, b->value.len));
 	return value_cmp(&a->value, &b->value);
 }
 

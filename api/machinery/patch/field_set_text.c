@@ -9,6 +9,8 @@
 #include "api/machinery/patch/field_set.h"
 #include "api/machinery/codec/json.h"
 
+static const char prefixes[] = "fkvi"; /* By enum path_kind. */
+
 /* Strings as Go's %q, numbers and booleans unquoted. */
 static void write_shown(const struct value *v, struct buf *out)
 {
@@ -121,15 +123,18 @@ void field_set_paths(struct arena *a, const struct field_set *s, size_t count_ma
 
 static void write_key(const struct path_element *e, struct buf *scratch, struct buf *out)
 {
-	static const char *const prefixes[] = { "f:", "k:", "v:", "i:" };
+	struct bytes text = BYTES(e->value.text, e->value.len);
+	size_t quote = out->len + 2;
 
-	scratch->len = 0;
-	buf_add_str(scratch, prefixes[e->kind]);
-	if (e->kind == PATH_FIELD)
-		buf_add(scratch, e->value.text, e->value.len);
-	else
+	if (e->kind != PATH_FIELD) {
+		scratch->len = 0;
 		json_write(scratch, &e->value);
-	json_write_string(out, buf_bytes(scratch));
+		text = buf_bytes(scratch);
+	}
+	buf_add_byte(out, '"');
+	buf_add_byte(out, (uint8_t)prefixes[e->kind]);
+	json_write_string(out, text);
+	out->data[quote] = ':'; /* The text continues the string of its prefix. */
 	buf_add_byte(out, ':');
 }
 
@@ -142,7 +147,12 @@ static void write_level(const struct field_set *s, bool self, struct buf *scratc
 		if (i > 0 || self)
 			buf_add_byte(out, ',');
 		write_key(&s->items[i].element, scratch, out);
-		write_level(s->items[i].below, s->items[i].member, scratch, out);
+		if (s->items[i].below != NULL) {
+			write_level(s->items[i].below, s->items[i].member, scratch, out);
+		} else {
+			buf_add_byte(out, '{');
+			buf_add_byte(out, '}');
+		}
 	}
 	buf_add_byte(out, '}');
 }
@@ -164,7 +174,6 @@ static struct err *bad_element(struct bytes key)
 static struct err *parse_element(struct arena *a, struct bytes key, struct path_element *ret,
 				 bool *ret_known)
 {
-	static const char prefixes[] = "fkvi";
 	const char *at = key.len < 2 ? NULL : memchr(prefixes, key.data[0], sizeof(prefixes) - 1);
 	struct bytes text = BYTES(key.data + 2, key.len < 2 ? 0 : key.len - 2);
 	struct path_element e;

@@ -5,6 +5,9 @@
 
 #include "base/array.h"
 
+#define ENTRY_MEMBERS 7
+#define FIELDS_BYTES  1024 /* Enough for most entries. */
+
 static bool is_operation(struct bytes b)
 {
 	return bytes_eq_str(b, "Apply") || bytes_eq_str(b, "Update");
@@ -169,6 +172,8 @@ static struct value entry_value(struct arena *a, const struct managed_entry *e)
 	struct value v = value_object();
 	scoped_buf fields = { 0 };
 
+	buf_reserve(&fields, FIELDS_BYTES);
+	value_reserve(a, &v, ENTRY_MEMBERS);
 	field_set_write(e->set, &fields);
 	set_text(a, &v, "manager", e->manager);
 	set_text(a, &v, "operation", e->operation);

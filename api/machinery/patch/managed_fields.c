@@ -54,8 +54,8 @@ static const struct field_set *reset_by_status(struct arena *a, struct type t,
 {
 	set = field_set_without(a, set, "spec");
 	for (size_t i = 0; i < ARRAY_SIZE(status_resets); i++) {
-		if (strcmp(type_group(t), status_resets[i].group) == 0 &&
-		    strcmp(type_name(t), status_resets[i].kind) == 0)
+		if (strcmp(type_name(t), status_resets[i].kind) == 0 &&
+		    strcmp(type_group(t), status_resets[i].group) == 0)
 			set = field_set_without(a, set, status_resets[i].path);
 	}
 	return set;
@@ -91,26 +91,36 @@ const struct field_set *managed_reset(struct arena *a, struct type t, const char
 	return set;
 }
 
-static struct field_set_item field_item(const char *name, const struct field_set *below)
-{
-	return (struct field_set_item){ path_field(BYTES_STR(name)), true, below };
-}
+#define MEMBER_NAMED(name, children)                                                               \
+	{                                                                                          \
+		{ PATH_FIELD, { .type = VALUE_STRING, .len = sizeof(name) - 1, .text = (name) } }, \
+			true, (children)                                                           \
+	}
 
 const struct field_set *managed_strip(struct arena *a, const struct field_set *set)
 {
-	static const char *const untracked[] = {
-		"clusterName", "creationTimestamp", "generation", "managedFields", "name",
-		"namespace",   "resourceVersion",   "selfLink",   "uid",
+	/* Finished sets, so sorted by name. */
+	static struct field_set_item in_metadata[] = {
+		MEMBER_NAMED("clusterName", NULL),
+		MEMBER_NAMED("creationTimestamp", NULL),
+		MEMBER_NAMED("generation", NULL),
+		MEMBER_NAMED("managedFields", NULL),
+		MEMBER_NAMED("name", NULL),
+		MEMBER_NAMED("namespace", NULL),
+		MEMBER_NAMED("resourceVersion", NULL),
+		MEMBER_NAMED("selfLink", NULL),
+		MEMBER_NAMED("uid", NULL),
 	};
-	struct field_set meta = { 0 };
-	struct field_set strip = { 0 };
+	static const struct field_set metadata = { .items = in_metadata,
+						   .count = ARRAY_SIZE(in_metadata) };
+	static struct field_set_item at_top[] = {
+		MEMBER_NAMED("apiVersion", NULL),
+		MEMBER_NAMED("kind", NULL),
+		MEMBER_NAMED("metadata", &metadata),
+	};
+	static const struct field_set untracked = { .items = at_top, .count = ARRAY_SIZE(at_top) };
 
-	for (size_t i = 0; i < ARRAY_SIZE(untracked); i++)
-		field_set_add(a, &meta, field_item(untracked[i], NULL));
-	field_set_add(a, &strip, field_item("apiVersion", NULL));
-	field_set_add(a, &strip, field_item("kind", NULL));
-	field_set_add(a, &strip, field_item("metadata", field_set_finish(a, &meta)));
-	return field_set_difference(a, set, field_set_finish(a, &strip));
+	return field_set_difference(a, set, &untracked);
 }
 
 static void reset_difference(struct arena *a, struct type t, const char *subresource,

@@ -361,9 +361,11 @@ static struct err *run_apply(struct apply *p, bool force, struct value *ret)
 
 	own->set = set;
 	own->api_version = p->writer.api_version;
-	if (last != NULL) {
+	if (field_set_difference(a, last, set) != NULL) {
 		merged = prune_fields(p, &merged, last);
 		restore_nulls(p->result, &merged, p->applied);
+	} else if (last != NULL) { /* Most applies give up no field. */
+		merged = value_copy(p->result, &merged);
 	}
 	TRY(take_over(p, &merged, set, force));
 	if (!type_is_custom(p->type)) /* null has unset the field and is no longer needed. */

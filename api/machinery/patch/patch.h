@@ -25,7 +25,14 @@ struct err *merge_patch_apply(struct arena *a, struct value *doc, struct bytes p
 struct err *strategic_patch_apply(struct arena *a, struct type t, struct value *doc,
 				  struct bytes patch) MUST_CHECK;
 
-/* The same with parsed patches. The document references parts of the patch afterwards. */
+/*
+ * A merge patch or strategic one of only the status of a built-in object, which is canonical, as is
+ * the result. False: it is another patch, or has errors or problems. (patch_status.c)
+ */
+bool patch_status(struct arena *a, struct type t, const struct value *object, struct bytes text,
+		  bool strategic, struct value *ret);
+
+/* The three forms with parsed patches. The document references parts of the patch afterwards. */
 struct err *patch_json(struct arena *a, struct value *doc, const struct value *patch) MUST_CHECK;
 void patch_merge(struct arena *a, struct value *doc, const struct value *patch);
 struct err *patch_strategic(struct arena *a, struct type t, struct value *doc,

@@ -38,6 +38,8 @@ static struct err *merge_map(struct merge *run, struct type t, bool in_map, stru
 
 static bool is_directive(struct bytes key)
 {
+	if (key.len == 0 || key.data[0] != '$')
+		return false;
 	return bytes_eq_str(key, "$patch") || bytes_eq_str(key, "$retainKeys") ||
 	       bytes_has_prefix(key, BYTES_STR(SET_ORDER)) ||
 	       bytes_has_prefix(key, BYTES_STR(DELETE_FROM));

@@ -9,9 +9,11 @@
 #include <stdio.h>
 
 #include "api/machinery/condition.h"
+#include "api/machinery/codec/projection.h"
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/json.h"
-#include "api/machinery/table/table.h"
+#include "api/machinery/custom/json_path.h"
+#include "api/machinery/table/table_rows.h"
 #include "api/machinery/table/table_cells.h"
 #include "api/machinery/timestamp.h"
 
@@ -70,6 +72,10 @@ void cell_text(struct cell *c, const char *fmt, ...)
 	va_list args;
 	int n;
 
+	if (strchr(fmt, '%') == NULL) {
+		cell_bytes(c, BYTES_STR(fmt));
+		return;
+	}
 	va_start(args, fmt);
 	n = vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
@@ -90,9 +96,21 @@ void cell_int(struct cell *c, int64_t n)
 	json_write_int(c->out, n);
 }
 
+const char *cell_age(struct cell *c, int64_t since_s)
+{
+	const int64_t minute = 60, hour = 60 * minute, age = c->now - since_s;
+	/* duration_human shows no smaller unit than this. */
+	const int64_t unit = age < 10 * minute ? 1 : age < 8 * hour ? minute : hour;
+	char *text = arena_alloc(c->arena, TIMESTAMP_TEXT_MAX);
+
+	*c->lasts_s = min(*c->lasts_s, unit - age % unit);
+	duration_human(age, text);
+	return text;
+}
+
 void cell_since(struct cell *c, const struct value *time, const char *absent)
 {
-	char text[TIMESTAMP_TEXT_MAX];
+	const char *text;
 	struct timestamp t;
 	struct err *e;
 
@@ -106,8 +124,8 @@ void cell_since(struct cell *c, const struct value *time, const char *absent)
 		cell_text(c, "<invalid>");
 		return;
 	}
-	duration_human(c->now - t.seconds, text);
-	cell_text(c, "%s", text);
+	text = cell_age(c, t.seconds);
+	cell_bytes(c, BYTES_STR(text));
 }
 
 const struct value *cell_condition(const struct value *object, const char *type)
@@ -232,23 +250,37 @@ static cell_function *find_function(struct bytes name)
 	return NULL;
 }
 
-static void write_cell(struct cell *c, const char *cell)
+struct table_column {
+	cell_function *write; /* NULL: a column of a custom resource definition. */
+	const char *argument;
+};
+
+static struct table_column parse_column(struct arena *a, const char *cell)
 {
 	size_t n = strcspn(cell, "(");
-	size_t before = c->out->len;
-	cell_function *function;
-	const char *argument = "";
+	struct table_column column = { .argument = "" };
 
-	if (cell[0] != '@') {
-		write_template(c, cell);
-		return;
-	}
+	if (cell[0] != '@')
+		return (struct table_column){ write_template, cell };
 	if (cell[n] == '(')
-		argument = arena_strndup(c->arena, cell + n + 1, strlen(cell) - n - 2);
-	function = find_function(BYTES(cell + 1, n - 1));
-	ASSERT(function != NULL);
-	function(c, argument);
-	ASSERT(c->out->len > before);
+		column.argument = arena_strndup(a, cell + n + 1, strlen(cell) - n - 2);
+	column.write = find_function(BYTES(cell + 1, n - 1));
+	ASSERT(column.write != NULL);
+	return column;
+}
+
+static void write_custom_cell(struct cell *c, const struct custom *custom, size_t index)
+{
+	const struct custom_column *column = &custom->columns[index - 1];
+	scoped_err struct err *e = NULL;
+	struct timestamp t;
+
+	custom_cell(c->arena, custom, index, c->object, c->now, c->out);
+	if (column->path == NULL || strcmp(column->type, "date") != 0)
+		return;
+	e = timestamp_parse(value_bytes(json_path_first(column->path, c->object)), false, &t);
+	if (e == NULL)
+		(void)cell_age(c, t.seconds);
 }
 
 /* ---- tables ---- */
@@ -332,18 +364,22 @@ void table_write_begin(const struct table_form *f, uint64_t revision, bool with_
 	write_begin(f, revision, NULL, -1, with_columns, out);
 }
 
+static bool includes_object(const struct table_form *f, const char *how)
+{
+	return f->include_object != NULL && strcmp(f->include_object, how) == 0;
+}
+
 static void write_object(const struct table_form *f, struct value *object, struct buf *out)
 {
 	static const struct codec_json_options no_type_meta = { .no_type_meta = true };
-	const char *include = f->include_object;
 	struct value empty = value_object();
 	struct value *meta = value_get(object, "metadata");
 
-	if (include != NULL && strcmp(include, "None") == 0) {
+	if (includes_object(f, "None")) {
 		buf_add_str(out, "null");
 		return;
 	}
-	if (include != NULL && strcmp(include, "Object") == 0) {
+	if (includes_object(f, "Object")) {
 		codec_json_write(f->type, object, NULL, out);
 		return;
 	}
@@ -372,33 +408,105 @@ static void write_conditions(struct type t, const struct value *object, struct b
 				 "\"reason\":\"Failed\",\"message\":\"The pod failed.\"}]");
 }
 
-void table_write_row(struct arena *a, const struct table_form *f, struct value *object,
-		     struct buf *out)
+static void init_rows(struct table_rows *rows, struct arena *a, const struct table_form *f)
 {
+	static const char *const defaults[] = { "{metadata.name}", "@created" };
 	const struct schema *s = f->schema;
-	const struct schema_kind *k = f->kind;
-	struct cell c = { .arena = a, .object = object, .now = f->now_ms / 1000, .out = out };
-	size_t count = k == NULL ? 0 : k->column_count;
+	size_t own = f->kind == NULL ? 0 : f->kind->column_count;
 
-	buf_add_str(out, "{\"cells\":[");
-	for (size_t i = 0; i < count; i++) {
-		if (i > 0)
-			buf_add_byte(out, ',');
-		if (s->custom != NULL && i > 0)
-			custom_cell(a, s->custom, i, object, c.now, out);
-		else
-			write_cell(&c, schema_string(s, s->columns[k->first_column + i].cell));
+	*rows = (struct table_rows){ .form = *f,
+				     .expires_s = INT64_MAX,
+				     .column_count = own > 0 ? own : ARRAY_SIZE(defaults) };
+	rows->columns = arena_zalloc(a, rows->column_count * sizeof(*rows->columns));
+	for (size_t i = 0; i < rows->column_count; i++) {
+		if (own == 0)
+			rows->columns[i] = parse_column(a, defaults[i]);
+		else if (s->custom == NULL || i == 0)
+			rows->columns[i] = parse_column(
+				a, schema_string(s, s->columns[f->kind->first_column + i].cell));
 	}
-	if (count == 0) {
-		write_cell(&c, "{metadata.name}");
-		buf_add_byte(out, ',');
-		write_cell(&c, "@created");
+}
+
+struct table_rows *table_rows_new(struct arena *a, const struct table_form *f)
+{
+	static const char *const unread[] = { "metadata.managedFields", NULL };
+	struct table_rows *rows = ARENA_NEW(a, struct table_rows);
+
+	init_rows(rows, a, f);
+	rows->metadata_version = arena_printf(a, "meta.k8s.io/%s", f->version);
+	if (type_eq(f->type, type_builtin(K8S_CORE_V1_POD)))
+		rows->projection = projection_only(a, f->type, cell_pod_fields);
+	else if (f->type.schema == &schema_builtin)
+		rows->projection = projection_without(a, f->type, unread);
+	return rows;
+}
+
+/* All that precedes the object. */
+static void begin_row(struct table_rows *rows, struct arena *a, const struct value *object,
+		      struct buf *out)
+{
+	const struct table_form *f = &rows->form;
+	int64_t now = f->now_ms / 1000, lasts_s = rows->expires_s - now;
+	struct cell c = {
+		.arena = a, .object = object, .now = now, .lasts_s = &lasts_s, .out = out
+	};
+
+	buf_add_str(out, "{\"cells\":");
+	for (size_t i = 0; i < rows->column_count; i++) {
+		const struct table_column *column = &rows->columns[i];
+		size_t before;
+
+		buf_add_byte(out, i == 0 ? '[' : ',');
+		before = out->len;
+		if (column->write != NULL)
+			column->write(&c, column->argument);
+		else
+			write_custom_cell(&c, f->schema->custom, i);
+		ASSERT(out->len > before);
 	}
 	buf_add_byte(out, ']');
 	write_conditions(f->type, object, out);
 	buf_add_str(out, ",\"object\":");
-	write_object(f, object, out);
+	rows->expires_s = now + lasts_s;
+}
+
+void table_rows_write(struct table_rows *rows, struct arena *scratch, struct value *object,
+		      struct buf *out)
+{
+	begin_row(rows, scratch, object, out);
+	write_object(&rows->form, object, out);
 	buf_add_byte(out, '}');
+}
+
+struct err *table_rows_write_stored(struct table_rows *rows, struct arena *scratch,
+				    struct bytes stored, uint64_t revision, struct buf *out)
+{
+	struct codec_json_options options = { .revision = revision };
+	struct value object;
+	struct type t;
+
+	TRY(projection_read(scratch, rows->projection, stored, &t, &object));
+	begin_row(rows, scratch, &object, out);
+	if (!includes_object(&rows->form, "Object")) {
+		/* Its only field has the number that metadata has in every kind. */
+		t = type_builtin(K8S_META_V1_PARTIAL_OBJECT_METADATA);
+		options.api_version = rows->metadata_version;
+	}
+	if (includes_object(&rows->form, "None"))
+		buf_add_str(out, "null");
+	else
+		TRY(codec_transcode(t, codec_envelope_message(stored), &options, out));
+	buf_add_byte(out, '}');
+	return NULL;
+}
+
+void table_write_row(struct arena *a, const struct table_form *f, struct value *object,
+		     struct buf *out)
+{
+	struct table_rows rows;
+
+	init_rows(&rows, a, f);
+	table_rows_write(&rows, a, object, out);
 }
 
 void table_write_end(struct buf *out)

@@ -8,7 +8,9 @@
 struct cell {
 	struct arena *arena;
 	const struct value *object;
-	int64_t now; /* Seconds since 1970. */
+	int64_t now;           /* Seconds since 1970. */
+	int64_t *lasts_s;      /* How long the row stays as it is; lowered by cell_age. */
+	struct pod_state *pod; /* Shared by the cells of a pod; NULL at first. */
 	struct buf *out;
 };
 
@@ -23,12 +25,17 @@ extern const struct cell_name cells_common[];
 extern const struct cell_name cells_workloads[];
 extern const struct cell_name cells_others[]; /* Terminated by a NULL name. */
 
+/* All that the row of a pod needs, for projection_only. */
+extern const char *const cell_pod_fields[];
+
 /* Finds "a.b[0].c" or "a[key].b"; NULL if it does not exist. */
 const struct value *cell_path(const struct value *v, const char *path);
 
 void cell_text(struct cell *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void cell_bytes(struct cell *c, struct bytes text);
 void cell_int(struct cell *c, int64_t n);
+/* The time since a Unix time, in the arena. Cells depend on the clock only through this. */
+const char *cell_age(struct cell *c, int64_t since_s);
 /* Time since then, such as "5m"; `absent` if there is no time. */
 void cell_since(struct cell *c, const struct value *time, const char *absent);
 

@@ -10,6 +10,30 @@
 #include "api/machinery/table/table_cells.h"
 #include "api/machinery/timestamp.h"
 
+const char *const cell_pod_fields[] = {
+	"metadata.name",
+	"metadata.creationTimestamp",
+	"metadata.deletionTimestamp",
+	"spec.containers.name",
+	"spec.initContainers.name",
+	"spec.initContainers.restartPolicy",
+	"spec.nodeName",
+	"spec.readinessGates",
+	"status.phase",
+	"status.reason",
+	"status.podIPs",
+	"status.nominatedNodeName",
+	"status.conditions.type",
+	"status.conditions.status",
+	"status.conditions.reason",
+	"status.initContainerStatuses",
+	"status.containerStatuses.state",
+	"status.containerStatuses.lastState",
+	"status.containerStatuses.ready",
+	"status.containerStatuses.restartCount",
+	NULL,
+};
+
 struct pod_state {
 	char reason[256];
 	int64_t ready;
@@ -44,8 +68,10 @@ static int64_t job_end_time(const struct value *status)
 static void set_reason(struct pod_state *p, const char *prefix, const struct value *text)
 {
 	struct bytes b = value_bytes(text);
+	char *at = stpcpy(p->reason, prefix);
 
-	snprintf(p->reason, sizeof(p->reason), "%s%.*s", prefix, (int)b.len, (const char *)b.data);
+	b.len = min(b.len, sizeof(p->reason) - 1 - strlen(prefix));
+	bytes_put_text(&at, b);
 }
 
 static void set_exit(struct pod_state *p, const char *prefix, const struct value *terminated)
@@ -164,34 +190,43 @@ static void read_pod_state(const struct value *object, struct pod_state *p)
 		snprintf(p->reason, sizeof(p->reason), "Terminating");
 }
 
+static const struct pod_state *get_pod_state(struct cell *c)
+{
+	if (c->pod == NULL) {
+		c->pod = arena_alloc(c->arena, sizeof(*c->pod));
+		read_pod_state(c->object, c->pod);
+	}
+	return c->pod;
+}
+
 static void pod_ready(struct cell *c, const char *argument)
 {
-	struct pod_state p;
+	const struct pod_state *p = get_pod_state(c);
 
-	read_pod_state(c->object, &p);
-	cell_text(c, "%lld/%lld", (long long)p.ready, (long long)p.total);
+	buf_add_byte(c->out, '"');
+	cell_int(c, p->ready);
+	buf_add_byte(c->out, '/');
+	cell_int(c, p->total);
+	buf_add_byte(c->out, '"');
 }
 
 static void pod_status(struct cell *c, const char *argument)
 {
-	struct pod_state p;
+	const struct pod_state *p = get_pod_state(c);
 
-	read_pod_state(c->object, &p);
-	cell_text(c, "%s", p.reason);
+	cell_bytes(c, BYTES_STR(p->reason));
 }
 
 static void pod_restarts(struct cell *c, const char *argument)
 {
-	char ago[TIMESTAMP_TEXT_MAX];
-	struct pod_state p;
+	const struct pod_state *p = get_pod_state(c);
 
-	read_pod_state(c->object, &p);
-	if (p.restarts == 0 || p.last_restart == 0) {
-		cell_text(c, "%lld", (long long)p.restarts);
-		return;
-	}
-	duration_human(c->now - p.last_restart, ago);
-	cell_text(c, "%lld (%s ago)", (long long)p.restarts, ago);
+	if (p->restarts == 0)
+		cell_text(c, "0");
+	else if (p->last_restart == 0)
+		cell_text(c, "%lld", (long long)p->restarts);
+	else
+		cell_text(c, "%lld (%s ago)", (long long)p->restarts, cell_age(c, p->last_restart));
 }
 
 static void pod_readiness_gates(struct cell *c, const char *argument)

@@ -305,3 +305,34 @@ TEST(managed_properties, reading_from_the_store_changes_nothing)
 		arena_deinit(&r.a);
 	}
 }
+
+/* An apply that gives up no field does not prune. Giving up one that no object has makes it prune. */
+TEST(managed_properties, pruning_nothing_changes_nothing)
+{
+	const struct managed_update apply = make_update("m", "Apply");
+
+	for (uint64_t n = 0; n < ROUNDS; n++) {
+		struct value start, applied, live, skipped, pruned, *entries;
+		const struct field_set *own;
+		struct round r;
+
+		open_random(&r, n);
+		random_object(&r, 300, &start);
+		random_object(&r, 300, &applied);
+		CHECK_OK(managed_fields_apply(&r.a, r.t, &start, &applied, &apply, true, &live));
+		own = owned_fields(&r, &live, "m");
+		if (own != NULL) {
+			entries = value_path(&live, "metadata.managedFields");
+			entries->len = 1; /* The fields of `start` have no owner, like defaults. */
+			CHECK_OK(managed_fields_apply(&r.a, r.t, &live, &applied, &apply, true,
+						      &skipped));
+			own = field_set_union(&r.a, own, field_set_path(&r.a, "absent"));
+			value_set(&r.a, entries->items, "fieldsV1",
+				  sample_json(&r.a, print_set(&r, own)));
+			CHECK_OK(managed_fields_apply(&r.a, r.t, &live, &applied, &apply, true,
+						      &pruned));
+			CHECK(value_equal(&r.a, &skipped, &pruned));
+		}
+		arena_deinit(&r.a);
+	}
+}
