@@ -123,6 +123,7 @@ api_server_librest_a_SOURCES = \
 	api/server/verbs/list_format.c \
 	api/server/verbs/list_format.h \
 	api/server/verbs/list_impl.h \
+	api/server/verbs/list_item.c \
 	api/server/verbs/list_pieces.c \
 	api/server/verbs/list_pieces.h \
 	api/server/verbs/list_slice.h \

@@ -20,18 +20,21 @@
 #include "api/server/verbs/prefix_state.h"
 #include "api/server/verbs/verbs.h"
 
-#define YAML_FACTOR 4 /* YAML is slower than the other encodings by this factor. */
+#define YAML_FACTOR   4 /* YAML is slower than the other encodings by this factor. */
+#define SCRATCH_BYTES ((size_t)32 * 1024) /* Enough for the trees of most objects. */
 
 void list_run_free(struct list_run *l)
 {
-	for (size_t i = 0; i < l->kept; i++)
+	for (size_t i = 0; i < l->kept; i++) {
+		/* Atomic operations would wait for their cache misses one by one. */
+		__builtin_prefetch(l->kvs[min(i + 16, l->kept - 1)], 1);
 		store_kv_unref(l->kvs[i]);
+	}
 	for (size_t i = l->seen; i < l->kv_count; i++)
 		store_kv_unref(l->kvs[i]);
 	buf_deinit(&l->out);
 	buf_deinit(&l->packed);
 	buf_deinit(&l->yaml_tail);
-	buf_deinit(&l->message);
 	loop_timer_stop(&l->next_slice);
 	backlog_cancel(&l->step);
 	gzip_free(l->gzip);
@@ -180,7 +183,8 @@ static bool filter_page(struct list_run *l)
 	if (l->seen < l->kv_count) {
 		l->next = continue_token_make(l->r->a, l->revision, store_kv_key(l->kvs[l->seen]),
 					      request_prefix(l->r));
-		l->remaining = l->selector == NULL ? (int64_t)(l->kv_count - l->seen) : -1;
+		l->remaining =
+			l->selector == NULL ? (int64_t)(l->kv_count - l->seen + l->unread) : -1;
 	}
 	for (; l->seen < l->kv_count; l->seen++)
 		store_kv_unref(l->kvs[l->seen]);
@@ -246,6 +250,7 @@ static Tripod__Log__Range make_range(struct list_run *l)
 	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
 	const char *prefix = request_prefix(l->r);
 	size_t len = strlen(prefix);
+	int64_t limit = l->r->options.limit;
 	char *end = arena_strdup(l->r->a, prefix);
 
 	end[len - 1]++; /* '/' + 1: sorts after every key with this prefix. */
@@ -255,6 +260,9 @@ static Tripod__Log__Range make_range(struct list_run *l)
 	range.range_end = (ProtobufCBinaryData){ .len = len, .data = (uint8_t *)end };
 	range.revision = l->exact;
 	range.serializable = true;
+	/* The page, and the key that the next one begins with. */
+	if (l->selector == NULL && limit > 0 && limit < INT32_MAX)
+		range.limit = limit + 1;
 	return range;
 }
 
@@ -264,6 +272,7 @@ static void set_range(struct list_run *l, const struct store_range_result *resul
 	for (size_t i = 0; i < result->kv_count; i++)
 		l->kvs[i] = result->kvs[i];
 	l->kv_count = result->kv_count;
+	l->unread = (size_t)result->count - result->kv_count;
 	l->readable =
 		l->r->custom == NULL || l->r->custom->webhook.type == VALUE_NULL ? l->kv_count : 0;
 	l->revision = l->exact != 0 ? l->exact : result->revision;
@@ -280,6 +289,7 @@ static void read_memory(struct list_run *l)
 		return;
 	}
 	set_range(l, &result);
+	l->is_live = l->readable == l->kv_count;
 	flow_run(l->r, &l->step, run_slice);
 }
 
@@ -388,7 +398,7 @@ static struct list_run *list_new(struct api_request *r)
 
 	l->r = request_ref(r);
 	l->remaining = -1;
-	arena_init(&l->scratch, 0);
+	arena_init(&l->scratch, SCRATCH_BYTES);
 	loop_timer_init(&l->next_slice, r->loop, on_next_slice);
 	return l;
 }

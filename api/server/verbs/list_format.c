@@ -41,9 +41,9 @@ void list_protobuf_begin(const struct list_meta *list, struct buf *out)
 	write_field(out, 1, buf_bytes(&meta));
 }
 
-void list_protobuf_add(struct bytes object, struct buf *out)
+void list_protobuf_begin_item(size_t object_bytes, struct buf *out)
 {
-	write_field(out, 2, object);
+	write_field_head(out, 2, object_bytes);
 }
 
 size_t list_protobuf_size(size_t object_bytes)
@@ -57,8 +57,7 @@ size_t list_protobuf_size(size_t object_bytes)
 
 /* runtime.Unknown: typeMeta = 1 (apiVersion = 1, kind = 2), raw = 2, contentEncoding = 3,
  * contentType = 4. The same bytes as codec_envelope_write, without a copy of the message. */
-void list_protobuf_head(const char *api_version, const char *kind, size_t message_bytes,
-			struct buf *out)
+void list_protobuf_type(const char *api_version, const char *kind, struct buf *out)
 {
 	scoped_buf type_meta = { 0 };
 
@@ -66,6 +65,12 @@ void list_protobuf_head(const char *api_version, const char *kind, size_t messag
 	write_field(&type_meta, 2, BYTES_STR(kind));
 	buf_add(out, "k8s", 4);
 	write_field(out, 1, buf_bytes(&type_meta));
+}
+
+void list_protobuf_head(const char *api_version, const char *kind, size_t message_bytes,
+			struct buf *out)
+{
+	list_protobuf_type(api_version, kind, out);
 	write_field_head(out, 2, message_bytes);
 }
 

@@ -10,7 +10,7 @@
  * Protobuf. The envelope (runtime.Unknown) states the length of the list message, so the message
  * must be complete, or its objects measured, before the first byte is sent:
  *
- *   list_protobuf_begin, list_protobuf_add for each object -> message
+ *   list_protobuf_begin, an item for each object -> message
  *   answer: list_protobuf_head, message, list_protobuf_tail
  */
 struct list_meta {
@@ -19,8 +19,10 @@ struct list_meta {
 	int64_t remaining; /* -1 = unknown. */
 };
 void list_protobuf_begin(const struct list_meta *meta, struct buf *out);
-void list_protobuf_add(struct bytes object, struct buf *out);
-size_t list_protobuf_size(size_t object_bytes); /* What list_protobuf_add appends. */
+void list_protobuf_begin_item(size_t object_bytes, struct buf *out); /* The object follows. */
+size_t list_protobuf_size(size_t object_bytes); /* Of an item with its object. */
+/* The start of any envelope of this type, also that of a stored object. */
+void list_protobuf_type(const char *api_version, const char *kind, struct buf *out);
 void list_protobuf_head(const char *api_version, const char *kind, size_t message_bytes,
 			struct buf *out);
 void list_protobuf_tail(struct buf *out);

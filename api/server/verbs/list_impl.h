@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A LIST request, shared by list.c and list_stream.c. */
+/* A LIST request, shared by list.c, list_stream.c and list_item.c. */
 #ifndef API_SERVER_VERBS_LIST_IMPL_H
 #define API_SERVER_VERBS_LIST_IMPL_H
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/table/table_rows.h"
 #include "api/server/flow.h"
 #include "api/server/gzip.h"
 #include "api/server/server_impl.h"
@@ -35,10 +36,13 @@ struct list_run {
 	struct gzip_join join; /* For cached pieces. */
 	struct buf packed;
 	struct buf yaml_tail; /* YAML after the items. */
-	/* Protobuf: the begin of the encoded list, with so many objects, and the bytes of the rest. */
-	struct buf message;
-	size_t in_message, measured;
-	size_t sent; /* Bytes of message. */
+	/* Protobuf: the objects that are in `out` while the others are measured, and the bytes of those. */
+	size_t encoded, measured;
+	size_t unread;            /* Objects of the range behind kvs. */
+	bool is_live;             /* kvs are the store's own, which the next list finds again. */
+	uint64_t form;            /* Of its pieces; 0: they are not cached. */
+	struct table_rows *rows;  /* NULL: not a table. */
+	struct bytes served_type; /* The start of objects that are stored as they are served. */
 	size_t slice_left;
 	struct loop_timer next_slice;
 	struct backlog_item step;
@@ -58,5 +62,12 @@ void list_run_resume(struct api_request *r);
 
 /* Encodes and sends the page: l->kvs with l->kv_count objects. Frees l at the end. (list_stream.c) */
 void list_stream_begin(struct list_run *l);
+
+/* list_item.c. Writing and measuring take the object at l->at, and charge it to the slice. */
+void list_items_begin(struct list_run *l);
+/* JSON has no comma yet. */
+struct err *list_item_write(struct list_run *l, struct buf *out) MUST_CHECK;
+/* Adds the size of a protobuf item. */
+struct err *list_item_measure(struct list_run *l, size_t *sum) MUST_CHECK;
 
 #endif

@@ -15,31 +15,32 @@
 
 struct list_pieces {
 	struct loop *loop;
-	struct map by_first; /* Key: address of the first key-value. */
-	struct list used;    /* Least recently used first. */
+	struct map by_key;
+	struct list used; /* Least recently used first. */
 	size_t bytes;
 	struct loop_timer timer;
 	/* Hashes of the key prefixes that were listed last. */
 	struct {
 		uint64_t hash, at_ms;
+		bool again;
 	} notes[NOTES];
 	size_t next_note;
 };
 
 static size_t piece_bytes(const struct list_piece *p)
 {
-	return sizeof(*p) + p->count * sizeof(*p->kvs) + p->json->len +
+	return sizeof(*p) + p->count * sizeof(*p->kvs) + p->plain->len +
 	       (p->packed == NULL ? 0 : p->packed->len);
 }
 
 static void remove_piece(struct list_pieces *c, struct list_piece *p)
 {
 	c->bytes -= piece_bytes(p);
-	map_remove_u64(&c->by_first, (uintptr_t)p->kvs[0]);
+	map_remove(&c->by_key, BYTES(&p->key, sizeof(p->key)));
 	list_remove(&p->link);
 	for (uint32_t i = 0; i < p->count; i++)
 		store_kv_unref(p->kvs[i]);
-	blob_unref(p->json);
+	blob_unref(p->plain);
 	blob_unref(p->packed);
 	free(p->kvs);
 	free(p);
@@ -77,23 +78,24 @@ void list_pieces_free(struct list_pieces *c)
 	while (!list_empty(&c->used))
 		remove_piece(c, oldest_piece(c));
 	loop_timer_stop(&c->timer);
-	map_deinit(&c->by_first);
+	map_deinit(&c->by_key);
 	free(c);
 }
 
-bool list_pieces_note(struct list_pieces *c, const char *prefix)
+bool list_pieces_note(struct list_pieces *c, const char *prefix, uint64_t form, bool first_page)
 {
-	uint64_t hash = hash_bytes(BYTES_STR(prefix)), now_ms = loop_now_ms(c->loop);
-	bool again;
+	uint64_t hash = hash_bytes(BYTES_STR(prefix)) ^ form, now_ms = loop_now_ms(c->loop);
 
 	for (size_t i = 0; i < NOTES; i++) {
 		if (c->notes[i].hash != hash || c->notes[i].at_ms == 0)
 			continue;
-		again = now_ms - c->notes[i].at_ms < KEEP_MS;
+		if (first_page)
+			c->notes[i].again = now_ms - c->notes[i].at_ms < KEEP_MS;
 		c->notes[i].at_ms = now_ms;
-		return again;
+		return c->notes[i].again;
 	}
 	c->notes[c->next_note].hash = hash;
+	c->notes[c->next_note].again = false;
 	c->notes[c->next_note].at_ms = max(now_ms, 1);
 	c->next_note = (c->next_note + 1) % NOTES;
 	return false;
@@ -113,12 +115,14 @@ static void mark_used(struct list_pieces *c, struct list_piece *p)
 	list_push_back(&c->used, &p->link);
 }
 
-struct list_piece *list_pieces_find(struct list_pieces *c, struct type type, struct store_kv **kvs,
+struct list_piece *list_pieces_find(struct list_pieces *c, uint64_t form, struct store_kv **kvs,
 				    size_t count)
 {
-	struct list_piece *p = map_get_u64(&c->by_first, (uintptr_t)kvs[0]);
+	const struct list_piece_key key = { (uintptr_t)kvs[0], form };
+	struct list_piece *p = map_get(&c->by_key, BYTES(&key, sizeof(key)));
+	int64_t now_s = loop_wall_ms(c->loop) / 1000;
 
-	if (p == NULL || p->count > count || !type_eq(p->type, type) ||
+	if (p == NULL || p->count > count || now_s < p->from_s || now_s >= p->expires_s ||
 	    memcmp(p->kvs, kvs, p->count * sizeof(*kvs)) != 0)
 		return NULL;
 	mark_used(c, p);
@@ -132,21 +136,23 @@ static void enforce_limit(struct list_pieces *c)
 		remove_piece(c, oldest_piece(c));
 }
 
-struct list_piece *list_pieces_add(struct list_pieces *c, struct type type, struct store_kv **kvs,
-				   size_t count, struct bytes json)
+struct list_piece *list_pieces_add(struct list_pieces *c, uint64_t form, struct store_kv **kvs,
+				   size_t count, struct bytes plain)
 {
-	struct list_piece *p = map_get_u64(&c->by_first, (uintptr_t)kvs[0]);
+	const struct list_piece_key key = { (uintptr_t)kvs[0], form };
+	struct list_piece *p = map_get(&c->by_key, BYTES(&key, sizeof(key)));
 
 	if (p != NULL)
 		remove_piece(c, p);
 	p = NEW(struct list_piece);
-	p->type = type;
+	p->key = key;
+	p->expires_s = INT64_MAX;
 	p->count = (uint32_t)count;
 	p->kvs = mem_alloc(count * sizeof(*kvs));
 	for (size_t i = 0; i < count; i++)
 		p->kvs[i] = store_kv_ref(kvs[i]);
-	p->json = blob_new(json.data, json.len);
-	map_set_u64(&c->by_first, (uintptr_t)kvs[0], p);
+	p->plain = blob_new(plain.data, plain.len);
+	map_set(&c->by_key, BYTES(&p->key, sizeof(p->key)), p);
 	list_init(&p->link);
 	mark_used(c, p);
 	c->bytes += piece_bytes(p);
@@ -162,7 +168,7 @@ void list_piece_pack(struct list_pieces *c, struct list_piece *p)
 
 	if (p->packed != NULL)
 		return;
-	p->crc = gzip_segment(blob_bytes(p->json), &packed);
+	p->crc = gzip_segment(blob_bytes(p->plain), &packed);
 	p->packed = blob_new(packed.data, packed.len);
 	c->bytes += packed.len;
 	enforce_limit(c);

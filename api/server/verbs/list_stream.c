@@ -2,7 +2,7 @@
 /*
  * Wiring: encodes the objects of a list and sends them while the socket drains, so that a large list
  * needs little memory. Protobuf states the length of the list first: objects behind the first
- * MESSAGE_BYTES are encoded twice, to measure and to send them.
+ * MESSAGE_BYTES are passed twice, to measure and to send them.
  *
  * An object that cannot be encoded aborts the response, because its status was sent already.
  */
@@ -15,9 +15,11 @@
 #include "api/server/verbs/list_pieces.h"
 #include "api/server/verbs/list_slice.h"
 #include "api/server/verbs/verbs.h"
+#include "base/limits.h"
+#include "base/map.h"
 
-#define PIECE_BYTES   32768
-#define MESSAGE_BYTES ((size_t)1 << 20)
+#define PIECE_BYTES   (60 * 1024) /* With the last object, about one write to the socket. */
+#define MESSAGE_BYTES LIST_SLICE_BYTES
 
 static const char *list_kind(struct api_request *r)
 {
@@ -84,34 +86,18 @@ static void write_head(struct list_run *l)
 				&l->out, &l->yaml_tail);
 }
 
-static struct err *write_item(struct list_run *l, struct buf *out)
+static void write_comma(const struct list_run *l, size_t first, struct buf *out)
 {
-	struct api_request *r = l->r;
-	const struct store_kv *kv = l->kvs[l->at];
-	struct arena *keep = r->a;
-	struct err *e;
-
-	/* Trees of single objects must not accumulate in the request's arena. */
-	r->a = &l->scratch;
-	if (r->shape == SHAPE_TABLE) {
-		const struct table_form form = respond_table_form(r);
-		struct value v;
-
-		e = decode_stored(r, store_kv_value(kv), &v);
-		if (e == NULL) {
-			api_set_revision(r, &v, (uint64_t)kv->mod_revision);
-			table_write_row(r->a, &form, &v, out);
-		}
-	} else {
-		e = encode_stored(r, kv, true, false, out);
-	}
-	r->a = keep;
-	arena_reset(&l->scratch);
-	return e;
+	if (l->at > first && l->r->out == MEDIA_JSON)
+		buf_add_byte(out, ',');
 }
 
 static void write_tail(struct list_run *l)
 {
+	if (l->r->out == MEDIA_PROTOBUF) {
+		list_protobuf_tail(&l->out);
+		return;
+	}
 	if (l->r->out == MEDIA_YAML) {
 		buf_add(&l->out, l->yaml_tail.data, l->yaml_tail.len);
 		return;
@@ -160,18 +146,6 @@ static size_t piece_bytes(const struct list_run *l)
 	return !l->begun && gzip_accepted(l->r) ? GZIP_BYTES_MIN + 1 : PIECE_BYTES;
 }
 
-/* Objects are scattered in memory: prefetches the next one while the current one is encoded. */
-static void prefetch_next(const struct list_run *l)
-{
-	const char *next;
-
-	if (l->at + 1 == l->kv_count)
-		return;
-	next = (const char *)l->kvs[l->at + 1];
-	for (size_t line = 0; line < 4; line++)
-		__builtin_prefetch(next + line * 64);
-}
-
 /* Ends a list that cannot be completed. */
 static void abort_stream(struct list_run *l, struct err *e)
 {
@@ -201,33 +175,33 @@ static void end_stream(struct list_run *l)
 
 static struct err *encode_piece(struct list_run *l, struct list_piece **ret)
 {
-	scoped_buf json = { 0 };
+	scoped_buf plain = { 0 };
 	size_t first = l->at;
 
+	if (l->rows != NULL) {
+		l->rows->form.now_ms = loop_wall_ms(l->r->loop);
+		l->rows->expires_s = INT64_MAX;
+	}
 	do {
-		struct err *e;
-
-		if (l->at > first)
-			buf_add_byte(&json, ',');
-		prefetch_next(l);
-		e = write_item(l, &json);
-		if (e != NULL)
-			return e;
-		list_run_charge(l, l->kvs[l->at]);
-		l->at++;
-	} while (l->at < l->kv_count && !list_piece_ends(l->kvs[l->at - 1], json.len));
-	*ret = list_pieces_add(l->r->server->pieces, l->r->type, l->kvs + first, l->at - first,
-			       buf_bytes(&json));
+		write_comma(l, first, &plain);
+		TRY(list_item_write(l, &plain));
+	} while (l->at < l->kv_count && !list_piece_ends(l->kvs[l->at - 1], plain.len));
+	*ret = list_pieces_add(l->r->server->pieces, l->form, l->kvs + first, l->at - first,
+			       buf_bytes(&plain));
+	if (l->rows != NULL) {
+		(*ret)->from_s = l->rows->form.now_ms / 1000;
+		(*ret)->expires_s = l->rows->expires_s;
+	}
 	return NULL;
 }
 
 static struct err *next_piece(struct list_run *l, struct list_piece **ret)
 {
-	*ret = list_pieces_find(l->r->server->pieces, l->r->type, l->kvs + l->at,
-				l->kv_count - l->at);
+	*ret = list_pieces_find(l->r->server->pieces, l->form, l->kvs + l->at, l->kv_count - l->at);
 	if (*ret == NULL)
 		return encode_piece(l, ret);
 	l->at += (*ret)->count;
+	l->slice_left -= min((*ret)->count * sizeof(struct store_kv *), l->slice_left);
 	return NULL;
 }
 
@@ -235,7 +209,7 @@ static struct err *next_piece(struct list_run *l, struct list_piece **ret)
 static bool send_piece(struct list_run *l, struct list_piece *p, bool packed)
 {
 	struct api_request *r = l->r;
-	struct blob *blob = p == NULL ? NULL : p->json;
+	struct blob *blob = p == NULL ? NULL : p->plain;
 	bool writable;
 
 	if (packed) {
@@ -244,7 +218,7 @@ static bool send_piece(struct list_run *l, struct list_piece *p, bool packed)
 			gzip_join_end(&l->join, &l->packed);
 		} else {
 			list_piece_pack(r->server->pieces, p);
-			gzip_join_segment(&l->join, p->crc, p->json->len);
+			gzip_join_segment(&l->join, p->crc, p->plain->len);
 			blob = p->packed;
 		}
 	}
@@ -262,7 +236,7 @@ static void stream_pieces(struct api_request *r)
 	l->slice_left = LIST_SLICE_BYTES;
 	if (!l->begun) {
 		l->begun = true;
-		respond_begin(r, "application/json", packed);
+		respond_begin(r, negotiate_content_type(r, false), packed);
 		if (packed)
 			gzip_join_begin(&l->join, &l->packed);
 	}
@@ -270,8 +244,7 @@ static void stream_pieces(struct api_request *r)
 		struct list_piece *p;
 		struct err *e;
 
-		if (l->at > 0)
-			buf_add_byte(&l->out, ',');
+		write_comma(l, 0, &l->out);
 		e = next_piece(l, &p);
 		if (e != NULL) {
 			abort_stream(l, e);
@@ -289,40 +262,43 @@ static void stream_pieces(struct api_request *r)
 	end_stream(l);
 }
 
-/* Are pieces of this list cached? Only for large, recently repeated lists of stored objects of
- * built-in kinds as plain JSON. */
-static bool is_cached(struct list_run *l)
+/* A custom kind is known by the revision of its definition. */
+static uint64_t hash_form(struct api_request *r)
+{
+	char api_version[API_VERSION_MAX], list_version[API_VERSION_MAX];
+	const char *include = r->options.include_object;
+	const char *text = arena_printf(
+		r->a, "%s %s %lld %d %d %s %s", type_api_version(r->type, api_version),
+		type_name(r->type), r->custom == NULL ? 0 : (long long)r->custom->revision,
+		(int)r->out, (int)r->shape, respond_list_version(r, list_version),
+		include == NULL ? "" : include);
+
+	return hash_bytes(BYTES_STR(text)) | 1;
+}
+
+/* Pieces are cached of large lists that were repeated recently, and that fit: others would drop each
+ * piece before its next use. The size is an estimate. 0: not of this one. */
+static uint64_t choose_form(struct list_run *l)
 {
 	struct api_request *r = l->r;
-	size_t bytes = 0;
+	size_t bytes = 0, count = 0;
+	uint64_t form;
 
-	if (r->custom != NULL || l->source.derive != NULL || r->shape != SHAPE_AS_IS || r->pretty ||
-	    r->out != MEDIA_JSON)
-		return false;
-	for (size_t i = 0; i < l->kv_count && bytes <= GZIP_BYTES_MIN; i++)
-		bytes += l->kvs[i]->value_len;
-	return bytes > GZIP_BYTES_MIN && list_pieces_note(r->server->pieces, request_prefix(r));
+	if (!l->is_live || (r->pretty && r->out == MEDIA_JSON) || r->out == MEDIA_YAML)
+		return 0;
+	while (count < l->kv_count && bytes <= GZIP_BYTES_MIN)
+		bytes += l->kvs[count++]->value_len;
+	if (bytes <= GZIP_BYTES_MIN ||
+	    bytes / count * l->kv_count > (size_t)LIMIT_LIST_PIECES_BYTES)
+		return 0;
+	form = hash_form(r);
+	return list_pieces_note(r->server->pieces, request_prefix(r), form,
+				r->options.continue_token[0] == '\0')
+		       ? form
+		       : 0;
 }
 
-/* ---- streaming of other JSON and YAML lists ---- */
-
-static struct err *add_item(struct list_run *l)
-{
-	scoped_buf json = { 0 };
-
-	prefetch_next(l);
-	list_run_charge(l, l->kvs[l->at]);
-	if (l->r->out == MEDIA_YAML) {
-		TRY(write_item(l, &json));
-		list_yaml_add(buf_bytes(&json), &l->out);
-	} else {
-		if (l->at > 0)
-			buf_add_byte(&l->out, ',');
-		TRY(write_item(l, &l->out));
-	}
-	l->at++;
-	return NULL;
-}
+/* ---- streaming of other lists ---- */
 
 static void stream_items(struct api_request *r)
 {
@@ -334,8 +310,10 @@ static void stream_items(struct api_request *r)
 		size_t piece = piece_bytes(l);
 
 		while (l->out.len < piece && l->slice_left > 0 && l->at < l->kv_count) {
-			struct err *e = add_item(l);
+			struct err *e;
 
+			write_comma(l, 0, &l->out);
+			e = list_item_write(l, &l->out);
 			if (e != NULL) {
 				abort_stream(l, e);
 				return;
@@ -356,90 +334,53 @@ static void stream_items(struct api_request *r)
 
 /* ---- protobuf ---- */
 
-/* Encodes the object at l->at as an item. False: the response was aborted. */
-static bool encode_item(struct list_run *l, struct buf *item)
+static struct err *measure_next(struct list_run *l)
 {
-	struct err *e;
+	struct list_piece *p;
 
-	buf_reset(item);
-	prefetch_next(l);
-	list_run_charge(l, l->kvs[l->at]);
-	e = write_item(l, item);
-	if (e != NULL)
-		abort_stream(l, e);
-	return e == NULL;
-}
-
-/* Sends the part of the list that measure_message kept. Returns false if the socket is full. */
-static bool send_message(struct list_run *l)
-{
-	bool writable = true;
-
-	while (writable && l->slice_left > 0 && l->sent < l->message.len) {
-		size_t n = min(piece_bytes(l), l->message.len - l->sent);
-
-		buf_add(&l->out, l->message.data + l->sent, n);
-		l->sent += n;
-		l->slice_left -= min(n, l->slice_left);
-		if (l->sent < l->message.len || l->at < l->kv_count)
-			writable = send_output(l, false);
+	if (l->form != 0) {
+		TRY(next_piece(l, &p));
+		l->measured += p->plain->len;
+		return NULL;
 	}
-	return writable;
+	if (l->out.len >= MESSAGE_BYTES)
+		return list_item_measure(l, &l->measured);
+	l->encoded++;
+	return list_item_write(l, &l->out);
 }
 
-static void stream_message(struct api_request *r)
+static void prepend_envelope(struct list_run *l)
 {
-	struct list_run *l = r->stream;
 	char api_version[API_VERSION_MAX];
-	scoped_buf item = { 0 };
-	bool writable;
+	scoped_buf message = l->out;
 
-	l->slice_left = LIST_SLICE_BYTES;
-	if (l->sent == 0)
-		list_protobuf_head(respond_list_version(r, api_version), list_kind(r),
-				   l->message.len + l->measured, &l->out);
-	writable = send_message(l);
-	while (writable && l->slice_left > 0 && l->at < l->kv_count) {
-		if (!encode_item(l, &item))
-			return;
-		list_protobuf_add(buf_bytes(&item), &l->out);
-		l->at++;
-		if (l->out.len >= PIECE_BYTES && l->at < l->kv_count)
-			writable = send_output(l, false);
-	}
-	if (l->sent < l->message.len || l->at < l->kv_count) {
-		if (writable)
-			list_run_continue(l);
-		return; /* Otherwise on_writable continues. */
-	}
-	list_protobuf_tail(&l->out);
-	send_output(l, true);
-	end_stream(l);
+	l->out = (struct buf){ 0 };
+	list_protobuf_head(respond_list_version(l->r, api_version), list_kind(l->r),
+			   message.len + l->measured, &l->out);
+	buf_add(&l->out, message.data, message.len);
 }
 
 static void measure_message(struct api_request *r)
 {
 	struct list_run *l = r->stream;
-	scoped_buf item = { 0 };
 
 	l->slice_left = LIST_SLICE_BYTES;
-	for (; l->slice_left > 0 && l->at < l->kv_count; l->at++) {
-		if (!encode_item(l, &item))
+	while (l->slice_left > 0 && l->at < l->kv_count) {
+		struct err *e = measure_next(l);
+
+		if (e != NULL) {
+			abort_stream(l, e);
 			return;
-		if (l->message.len < MESSAGE_BYTES) {
-			list_protobuf_add(buf_bytes(&item), &l->message);
-			l->in_message = l->at + 1;
-		} else {
-			l->measured += list_protobuf_size(item.len);
 		}
 	}
 	if (l->at < l->kv_count) {
 		list_run_continue(l);
 		return;
 	}
-	l->at = l->in_message;
-	l->send_slice = stream_message;
-	stream_message(r);
+	prepend_envelope(l);
+	l->at = l->encoded;
+	l->send_slice = l->form != 0 ? stream_pieces : stream_items;
+	l->send_slice(r);
 }
 
 static void on_gone(struct api_request *r)
@@ -455,14 +396,16 @@ void list_stream_begin(struct list_run *l)
 {
 	struct api_request *r = l->r;
 
+	list_items_begin(l);
+	l->form = choose_form(l);
 	if (r->out == MEDIA_PROTOBUF) {
 		const struct list_meta meta = { l->revision, l->next, l->remaining };
 
-		list_protobuf_begin(&meta, &l->message);
+		list_protobuf_begin(&meta, &l->out);
 		l->send_slice = measure_message;
 	} else {
 		write_head(l);
-		l->send_slice = is_cached(l) ? stream_pieces : stream_items;
+		l->send_slice = l->form != 0 ? stream_pieces : stream_items;
 	}
 	r->stream = l;
 	r->on_writable = list_run_resume;

@@ -516,8 +516,8 @@ static void read_initial(struct watch *w, const struct store_watch_config *confi
 	w->initial = result.kvs;
 	w->initial_count = result.kv_count;
 	w->revision = result.revision;
-	w->share_initial =
-		w->selector == NULL && list_pieces_note(w->r->server->pieces, request_prefix(w->r));
+	w->share_initial = w->selector == NULL &&
+			   list_pieces_note(w->r->server->pieces, request_prefix(w->r), 0, true);
 }
 
 static struct store_watch *watch_definition(struct watch *w)

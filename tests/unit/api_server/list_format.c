@@ -6,6 +6,12 @@
 #include "api/machinery/codec/yaml.h"
 #include "tests/lib/test.h"
 
+static void add_item(struct bytes object, struct buf *out)
+{
+	list_protobuf_begin_item(object.len, out);
+	buf_add(out, object.data, object.len);
+}
+
 TEST(list_format, protobuf_parts_make_the_whole_envelope)
 {
 	const struct list_meta meta = { .revision = 42, .next = "token", .remaining = 300 };
@@ -15,7 +21,7 @@ TEST(list_format, protobuf_parts_make_the_whole_envelope)
 	memset(object, 'x', sizeof(object));
 	list_protobuf_begin(&meta, &message);
 	for (int i = 0; i < 3; i++)
-		list_protobuf_add(BYTES(object, sizeof(object)), &message);
+		add_item(BYTES(object, sizeof(object)), &message);
 	list_protobuf_head("v1", "PodList", message.len, &parts);
 	buf_add(&parts, message.data, message.len);
 	list_protobuf_tail(&parts);
@@ -31,7 +37,7 @@ TEST(list_format, the_size_of_a_protobuf_item_is_known_before)
 		scoped_free uint8_t *object = mem_zalloc(sizes[i] + 1);
 		scoped_buf out = { 0 };
 
-		list_protobuf_add(BYTES(object, sizes[i]), &out);
+		add_item(BYTES(object, sizes[i]), &out);
 		CHECK_INT(list_protobuf_size(sizes[i]), out.len);
 	}
 }

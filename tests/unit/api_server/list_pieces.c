@@ -4,7 +4,6 @@
 
 #include "api/server/verbs/list_pieces.h"
 
-#include "api/machinery/schema.h"
 #include "api/server/gzip.h"
 #include "base/limits.h"
 #include "base/rand.h"
@@ -62,13 +61,13 @@ static void write_objects(struct store_kv **kvs, size_t count, struct buf *out)
 }
 
 /* Like LIST: uses cached pieces, and encodes and adds missing ones. */
-static void write_list(struct fixture *f, struct type type, struct buf *plain, struct buf *packed)
+static void write_list(struct fixture *f, uint64_t form, struct buf *plain, struct buf *packed)
 {
 	struct gzip_join join;
 
 	gzip_join_begin(&join, packed);
 	for (size_t at = 0, n; at < f->count; at += n) {
-		struct list_piece *p = list_pieces_find(f->cache, type, f->kvs + at, f->count - at);
+		struct list_piece *p = list_pieces_find(f->cache, form, f->kvs + at, f->count - at);
 		scoped_buf json = { 0 };
 
 		if (p == NULL) {
@@ -80,7 +79,7 @@ static void write_list(struct fixture *f, struct type type, struct buf *plain, s
 			}
 			buf_reset(&json);
 			write_objects(f->kvs + at, n, &json);
-			p = list_pieces_add(f->cache, type, f->kvs + at, n, buf_bytes(&json));
+			p = list_pieces_add(f->cache, form, f->kvs + at, n, buf_bytes(&json));
 			f->encoded += n;
 		}
 		n = p->count;
@@ -88,20 +87,20 @@ static void write_list(struct fixture *f, struct type type, struct buf *plain, s
 			buf_add_byte(plain, ',');
 			gzip_join_text(&join, BYTES_STR(","), packed);
 		}
-		buf_add(plain, p->json->data, p->json->len);
+		buf_add(plain, p->plain->data, p->plain->len);
 		list_piece_pack(f->cache, p);
 		buf_add(packed, p->packed->data, p->packed->len);
-		gzip_join_segment(&join, p->crc, p->json->len);
+		gzip_join_segment(&join, p->crc, p->plain->len);
 	}
 	gzip_join_end(&join, packed);
 }
 
-static void check_list(struct fixture *f, struct type type)
+static void check_list(struct fixture *f, uint64_t form)
 {
 	scoped_buf want = { 0 }, plain = { 0 }, packed = { 0 }, expanded = { 0 };
 
 	write_objects(f->kvs, f->count, &want);
-	write_list(f, type, &plain, &packed);
+	write_list(f, form, &plain, &packed);
 	CHECK(bytes_eq(buf_bytes(&plain), buf_bytes(&want)));
 	gzip_expand(buf_bytes(&packed), want.len, &expanded);
 	CHECK(bytes_eq(buf_bytes(&expanded), buf_bytes(&want)));
@@ -109,7 +108,6 @@ static void check_list(struct fixture *f, struct type type)
 
 TEST(list_pieces, lists_are_correct_after_any_change)
 {
-	struct type types[] = { type_builtin(K8S_CORE_V1_POD), type_builtin(K8S_CORE_V1_SECRET) };
 	struct fixture f;
 	struct rng rng;
 
@@ -126,37 +124,35 @@ TEST(list_pieces, lists_are_correct_after_any_change)
 			memmove(f.kvs + at, f.kvs + at + 1, (f.count - at) * sizeof(*f.kvs));
 		}
 		store_kv_unref(old);
-		check_list(&f, types[rng_below(&rng, 2)]);
+		check_list(&f, rng_range(&rng, 1, 2));
 	}
 	fixture_close(&f);
 }
 
 TEST(list_pieces, a_change_invalidates_one_piece)
 {
-	struct type type = type_builtin(K8S_CORE_V1_POD);
 	struct fixture f;
 	struct store_kv *old;
 
 	fixture_open(&f, 600, 100);
-	check_list(&f, type);
+	check_list(&f, 1);
 	CHECK_INT(f.encoded, 600);
-	check_list(&f, type);
+	check_list(&f, 1);
 	CHECK_INT(f.encoded, 600);
 	old = f.kvs[300];
 	f.kvs[300] = make_kv(&f, old->create_revision, 100);
 	store_kv_unref(old);
-	check_list(&f, type);
+	check_list(&f, 1);
 	CHECK(f.encoded > 600 && f.encoded < 900);
 	fixture_close(&f);
 }
 
 TEST(list_pieces, unused_pieces_are_freed_and_the_size_is_limited)
 {
-	struct type type = type_builtin(K8S_CORE_V1_POD);
 	struct fixture f;
 
 	fixture_open(&f, 100, (size_t)LIMIT_LIST_PIECES_BYTES / 50);
-	check_list(&f, type); /* Twice the limit. */
+	check_list(&f, 1); /* Twice the limit. */
 	for (size_t i = 0, kept = 0; i < f.count; i++) {
 		kept += f.kvs[i]->refs == 2;
 		CHECK(kept <= 50);
@@ -173,10 +169,31 @@ TEST(list_pieces, a_collection_is_cached_when_it_is_listed_again)
 
 	fixture_open(&f, 0, 0);
 	world_run_until(f.world, 100000);
-	CHECK(!list_pieces_note(f.cache, "/registry/pods/"));
-	CHECK(!list_pieces_note(f.cache, "/registry/secrets/"));
-	CHECK(list_pieces_note(f.cache, "/registry/pods/"));
+	CHECK(!list_pieces_note(f.cache, "/registry/pods/", 1, true));
+	CHECK(!list_pieces_note(f.cache, "/registry/secrets/", 1, true));
+	CHECK(!list_pieces_note(f.cache, "/registry/pods/", 1, false));
+	CHECK(!list_pieces_note(f.cache, "/registry/pods/", 2, true));
+	CHECK(list_pieces_note(f.cache, "/registry/pods/", 1, true));
+	CHECK(list_pieces_note(f.cache, "/registry/pods/", 1, false));
 	world_run_until(f.world, 200000);
-	CHECK(!list_pieces_note(f.cache, "/registry/pods/"));
+	CHECK(!list_pieces_note(f.cache, "/registry/pods/", 1, true));
+	fixture_close(&f);
+}
+
+TEST(list_pieces, a_piece_is_found_in_its_form_and_time)
+{
+	struct list_piece *p;
+	struct fixture f;
+
+	fixture_open(&f, 1, 100);
+	p = list_pieces_add(f.cache, 1, f.kvs, 1, BYTES_STR("row"));
+	CHECK(list_pieces_find(f.cache, 2, f.kvs, 1) == NULL);
+	list_pieces_add(f.cache, 2, f.kvs, 1, BYTES_STR("item"));
+	p->from_s = loop_wall_ms(f.loop) / 1000 + 1; /* As if the clock was set back. */
+	p->expires_s = p->from_s + 1;
+	for (uint64_t second = 0; second < 3; second++) {
+		world_run_until(f.world, second * 1000);
+		CHECK(list_pieces_find(f.cache, 1, f.kvs, 1) == (second == 1 ? p : NULL));
+	}
 	fixture_close(&f);
 }
