@@ -15,8 +15,7 @@
 #include "api/server/options.h"
 #include "base/limits.h"
 
-#define SUMMARY_MAX      30
-#define LARGE_BODY_BYTES ((size_t)64 * 1024)
+#define SUMMARY_MAX 30
 
 /* An unreadable body in an error message: JSON as text, anything else in hexadecimal, both
  * truncated. */
@@ -177,14 +176,12 @@ static struct err *report_problems(struct api_request *r, struct type t,
 	return not_handled_error(t, e);
 }
 
-/* The tree is in `a`. */
-static struct err *check_json_type(struct api_request *r, struct arena *a, struct type t,
-				   struct bytes json)
+static struct err *parse_of_type(struct api_request *r, struct type t, struct bytes json,
+				 struct value *ret)
 {
-	struct value raw;
-	struct err *e = json_parse(a, json, &raw);
+	struct err *e = json_parse(r->a, json, ret);
 	const char *bad =
-		e != NULL ? arena_strdup(r->a, e->message) : go_type_meta_error(r->a, &raw);
+		e != NULL ? arena_strdup(r->a, e->message) : go_type_meta_error(r->a, ret);
 
 	err_free(e);
 	if (bad != NULL)
@@ -192,30 +189,27 @@ static struct err *check_json_type(struct api_request *r, struct arena *a, struc
 			r, t,
 			arena_printf(r->a, "couldn't get version/kind; json parse error: %s", bad));
 	/* Only the kind of a built-in object can be inferred from the URL. */
-	if (type_is_custom(t) && value_empty(value_get(&raw, "kind")))
+	if (type_is_custom(t) && value_empty(value_get(ret, "kind")))
 		return unrecognized_error(r, t,
 					  arena_printf(r->a, "Object 'Kind' is missing in '%.*s'",
 						       (int)json.len, (const char *)json.data));
-	return check_type_meta(r->a, t, value_bytes(value_get(&raw, "apiVersion")),
-			       value_bytes(value_get(&raw, "kind")));
+	return check_type_meta(r->a, t, value_bytes(value_get(ret, "apiVersion")),
+			       value_bytes(value_get(ret, "kind")));
 }
 
 struct err *api_decode_json(struct api_request *r, struct type t, struct bytes json,
 			    struct value *ret)
 {
 	struct codec_problems problems = { 0 };
-	struct arena scratch;
+	struct value v;
 	struct err *e;
 
 	TRY(json_check_values(json));
-	/* A large body is not kept as two trees. */
-	arena_init(&scratch, 0);
-	e = check_json_type(r, json.len > LARGE_BODY_BYTES ? &scratch : r->a, t, json);
-	arena_deinit(&scratch);
-	TRY(e);
-	e = codec_json_read(r->a, t, json, &problems, ret);
+	TRY(parse_of_type(r, t, json, &v));
+	e = codec_normalize(r->a, t, &v, &problems);
 	if (e != NULL)
 		return not_handled_error(t, e);
+	*ret = v;
 	set_type_meta(r->a, t, ret);
 	return report_problems(r, t, &problems);
 }
@@ -264,7 +258,8 @@ static struct err *count_items(const struct value *v, size_t *items)
 		if (m->value.len > LIMIT_OBJECT_CONTAINERS && is_list_of_containers(m))
 			return err_new(ERR_TOO_LARGE, "the object has more than %lld containers",
 				       (long long)LIMIT_OBJECT_CONTAINERS);
-		TRY(count_items(&m->value, items));
+		if (value_count(&m->value) > 0)
+			TRY(count_items(&m->value, items));
 	}
 	return NULL;
 }
@@ -278,10 +273,28 @@ static size_t count_own_values(const struct value *object)
 	return managed == NULL ? all : all - 1 - value_measure(managed).values;
 }
 
+/* At least the number of values, and faster to find. */
+static size_t bound_values(const struct value *v)
+{
+	size_t count = v->len;
+
+	for (uint32_t i = 0; v->type != VALUE_RAW && i < v->len; i++) {
+		const struct value *inner =
+			v->type == VALUE_LIST ? &v->items[i] : &v->members[i].value;
+
+		if (inner->type >= VALUE_RAW)
+			count += bound_values(inner);
+	}
+	return count;
+}
+
 struct err *api_check_size(const struct api_request *r)
 {
-	size_t items = 0, values = count_own_values(&r->object);
+	size_t items = 0, values;
 
+	if (bound_values(&r->object) < (size_t)LIMIT_OBJECT_CONTAINERS) /* The lowest limit. */
+		return NULL;
+	values = count_own_values(&r->object);
 	/* Patches could add values without end. An object from before the limit may still be changed. */
 	if (values > (size_t)LIMIT_OBJECT_VALUES && values > count_own_values(&r->old))
 		return value_check_count(values);

@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 #include "api/machinery/convert.h"
-#include "api/machinery/custom/custom.h"
+#include "api/machinery/custom/custom_copy.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/table/table.h"
 #include "api/machinery/codec/yaml.h"
@@ -20,9 +20,11 @@
 #include "api/server/gzip.h"
 #include "api/server/negotiate.h"
 #include "api/server/options.h"
+#include "api/server/verbs/verbs.h"
 
-#define HEADERS_MAX 48
-#define LARGE_BYTES ((size_t)32 * 1024)
+#define HEADERS_MAX  48
+#define OBJECT_BYTES 4096 /* Enough for most. */
+#define LARGE_BYTES  ((size_t)32 * 1024)
 
 static size_t add_warnings(struct api_request *r, struct http_header *headers, size_t n)
 {
@@ -137,6 +139,44 @@ void api_set_revision(struct api_request *r, struct value *object, uint64_t revi
 			  value_str(arena_printf(r->a, "%llu", (unsigned long long)revision)));
 }
 
+static bool stored_as_served(struct api_request *r, const struct codec_envelope *envelope)
+{
+	char api_version[API_VERSION_MAX];
+
+	return bytes_eq_str(envelope->kind, type_name(r->type)) &&
+	       bytes_eq_str(envelope->api_version, type_api_version(r->type, api_version));
+}
+
+static void write_in_envelope(struct api_request *r, struct bytes message, struct buf *out)
+{
+	char api_version[API_VERSION_MAX];
+
+	codec_envelope_write(type_api_version(r->type, api_version), type_name(r->type), message,
+			     out);
+}
+
+/* A write has just encoded r->object as protobuf, for the last operation of its commit. False: not
+ * this one, or in another version. */
+static bool encode_committed(struct api_request *r, uint64_t revision, struct buf *out)
+{
+	const Tripod__Log__Txn *txn = &r->commit.txn;
+	const Tripod__Log__Op *op = txn->n_success == 0 ? NULL : txn->success[txn->n_success - 1];
+	scoped_err struct err *e = NULL;
+	scoped_buf message = { 0 };
+	struct codec_envelope stored;
+
+	if (revision == 0 || op == NULL || op->op_case != TRIPOD__LOG__OP__OP_PUT ||
+	    !bytes_eq_str(BYTES(op->put->key.data, op->put->key.len), request_key(r, r->at.name)))
+		return false;
+	e = codec_envelope_open(BYTES(op->put->value.data, op->put->value.len), &stored);
+	if (e != NULL || !stored_as_served(r, &stored))
+		return false;
+	e = codec_protobuf_splice(r->type, stored.raw, revision, &message);
+	if (e == NULL)
+		write_in_envelope(r, buf_bytes(&message), out);
+	return e == NULL;
+}
+
 /* Encodes a tree as negotiated: JSON or YAML text, or protobuf in its envelope. */
 static void encode_tree(struct api_request *r, struct type t, struct value *v, uint64_t revision,
 			struct buf *out)
@@ -150,6 +190,9 @@ static void encode_tree(struct api_request *r, struct type t, struct value *v, u
 
 	switch (r->out) {
 	case MEDIA_PROTOBUF:
+		if (v == &r->object && was_written(r, t, revision) &&
+		    encode_committed(r, revision, out))
+			return;
 		api_set_revision(r, v, revision);
 		codec_storage_write(t, api_version, v, out);
 		return;
@@ -264,6 +307,7 @@ void respond_object(struct api_request *r, int status, struct type t, struct val
 
 	if (refuse_list_shape(r))
 		return;
+	buf_reserve(&body, OBJECT_BYTES);
 	if (r->shape == SHAPE_AS_IS || r->shape == SHAPE_OUTLINE)
 		encode_tree(r, t, object, revision, &body);
 	else
@@ -405,22 +449,6 @@ struct bytes encode_for_store(struct api_request *r, struct value *object)
 	return BYTES(arena_dup(r->a, out.data, out.len), out.len);
 }
 
-static bool stored_as_served(struct api_request *r, const struct codec_envelope *envelope)
-{
-	char api_version[API_VERSION_MAX];
-
-	return bytes_eq_str(envelope->kind, type_name(r->type)) &&
-	       bytes_eq_str(envelope->api_version, type_api_version(r->type, api_version));
-}
-
-static void write_in_envelope(struct api_request *r, struct bytes message, struct buf *out)
-{
-	char api_version[API_VERSION_MAX];
-
-	codec_envelope_write(type_api_version(r->type, api_version), type_name(r->type), message,
-			     out);
-}
-
 /* Encodes by way of a tree: for another version, JSON in the store, or metadata only. */
 static struct err *encode_by_tree(struct api_request *r, const struct store_kv *kv, bool item,
 				  bool envelope, struct buf *out)
@@ -461,6 +489,10 @@ struct err *encode_stored(struct api_request *r, const struct store_kv *kv, bool
 	scoped_buf outline = { 0 };
 	struct err *e;
 
+	if (r->custom != NULL && r->shape == SHAPE_AS_IS && r->out != MEDIA_PROTOBUF &&
+	    type_is_custom(r->type) &&
+	    custom_copy_stored(r->custom, store_kv_value(kv), options.revision, out))
+		return NULL;
 	if ((r->shape != SHAPE_AS_IS && r->shape != SHAPE_OUTLINE) ||
 	    !codec_is_envelope(store_kv_value(kv)))
 		return encode_by_tree(r, kv, item, envelope, out);

@@ -198,20 +198,26 @@ static void check_patch_fields(struct api_request *r, enum patch_form form,
 	patch_problems(r->a, &patch, form == FORM_JSON, problems);
 }
 
-/*
- * Writes the patched object as JSON. The patch sees the revision, unless it is 0. The trees of
- * object and patch, and what merging leaves behind, do not stay in the request's arena.
- */
-static struct err *write_patched(struct api_request *r, enum patch_form form,
-				 const struct value *before, int64_t revision, struct buf *out)
+/* A patch sees the revision, unless it is 0. Shares all but the metadata. */
+static struct value with_revision(struct api_request *r, const struct value *object,
+				  int64_t revision)
 {
-	struct value v = value_copy_shallow(r->a, before);
+	struct value v = value_copy_shallow(r->a, object);
 	struct value *meta = value_need_object(r->a, &v, "metadata");
-	scoped_arena scratch = { 0 };
-	struct err *e;
 
 	*meta = value_copy_shallow(r->a, meta);
 	api_set_revision(r, &v, (uint64_t)revision);
+	return v;
+}
+
+/* Writes the patched object as JSON. The trees of object and patch, and what merging leaves behind,
+ * do not stay in the request's arena. */
+static struct err *write_patched(struct api_request *r, enum patch_form form, struct value v,
+				 struct buf *out)
+{
+	scoped_arena scratch = { 0 };
+	struct err *e;
+
 	TRY(codec_json_form(&scratch, r->type, &v));
 	e = apply_patch(r, &scratch, form, &v);
 	if (e != NULL && form == FORM_JSON && e->code == ERR_INVALID) {
@@ -230,12 +236,16 @@ static struct err *write_patched(struct api_request *r, enum patch_form form,
 static struct err *patch_object(struct api_request *r, enum patch_form form,
 				const struct value *before, int64_t revision, struct value *ret)
 {
+	const struct value seen = with_revision(r, before, revision);
 	struct codec_problems problems = { 0 };
 	scoped_buf json = { 0 }, shown = { 0 };
 	struct err *e;
 
 	TRY(json_check_values(buf_bytes(&r->body)));
-	TRY(write_patched(r, form, before, revision, &json));
+	if (form != FORM_JSON && strcmp(r->at.subresource, "status") == 0 &&
+	    patch_status(r->a, r->type, &seen, buf_bytes(&r->body), form == FORM_STRATEGIC, ret))
+		return NULL;
+	TRY(write_patched(r, form, seen, &json));
 	check_patch_fields(r, form, &problems);
 	TRY(json_parse(r->a, buf_bytes(&json), ret));
 	e = check_patched_type(r, form, ret);
@@ -307,8 +317,11 @@ static struct err *check_nulls(struct api_request *r, const struct value *before
 {
 	struct field_errors errors = { .arena = r->a };
 	scoped_arena scratch = { 0 };
-	struct value v = value_copy(&scratch, merged);
+	struct value v;
 
+	if (!custom_has_wrong_null(r->custom->root, merged))
+		return NULL;
+	v = value_copy(&scratch, merged);
 	custom_default(&scratch, r->custom, &v);
 	if (!custom_has_wrong_null(r->custom->root, &v))
 		return NULL;
