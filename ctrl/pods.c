@@ -126,6 +126,11 @@ void pod_enqueue_selecting(struct enqueue *e, const struct cache_kind *k,
 			   const struct cache_row *old, const struct cache_row *row,
 			   pod_label_fn *read, pod_selects_fn *selects)
 {
+	const struct cache_row *pod = row != NULL ? row : old;
+	struct cache_cursor at;
+
+	if (pod == NULL || cache_in_ns(k, pod->ns, &at) == NULL)
+		return;
 	if (row != NULL)
 		enqueue_selecting(&(struct selecting){ e, k, selects, NULL }, row, read);
 	if (old != NULL)

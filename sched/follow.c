@@ -96,7 +96,8 @@ static void update_pod(struct follow *f, struct pod *old, struct pod *p)
 void sched_follow_pod_put(struct follow *f, const struct value *tree, int64_t revision)
 {
 	const struct pod_parse how = { .symbols = &f->cache->symbols,
-				       .scheduler_name = f->scheduler_name };
+				       .scheduler_name = f->scheduler_name,
+				       .block = &f->pod_block };
 	struct pod *p = sched_pod_new(&how, tree, revision);
 	struct pod *old = sched_cache_pod(f->cache, p->key);
 

@@ -12,7 +12,8 @@ struct follow {
 	struct cache *cache;
 	struct queue *queue;
 	const char *scheduler_name;
-	uint64_t now_ms; /* Set by the caller before each call. */
+	uint64_t now_ms;  /* Set by the caller before each call. */
+	size_t pod_block; /* See pod_parse. */
 };
 
 /* The tree is only needed during the call. */

@@ -151,6 +151,7 @@ static inline bool sched_pod_has_affinity(const struct pod *p)
 struct pod_parse {
 	struct symbols *symbols;
 	const char *scheduler_name;
+	size_t *block; /* The memory of the last pod, as a guess for the next; may be NULL. */
 };
 /*
  * Parses a stored pod; the tree is only needed during the call. Free the result with

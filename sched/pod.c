@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Step: parses the fields of a stored pod that the scheduler needs, in one pass. The first block of
- * the pod's arena contains the struct itself, so a pod is one allocation.
+ * the pod's arena contains the struct itself, so a pod is one allocation. watches.c lists fields
+ * that are not decoded for it.
  */
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
@@ -9,6 +10,7 @@
 #include "sched/parse.h"
 
 #define POD_BLOCK 896 /* Enough for a simple pod. */
+#define POD_SLACK 96  /* About what a pod gains when it is bound. */
 
 static int64_t parse_time(const struct value *v, int64_t absent)
 {
@@ -407,7 +409,7 @@ static void parse_owner(struct parser *p, const struct value *owner, struct pod 
 	};
 	struct bytes name = value_bytes(value_get(owner, "name"));
 
-	for (size_t k = 0; k < ARRAY_SIZE(kinds); k++) {
+	for (size_t k = 0; owner != NULL && k < ARRAY_SIZE(kinds); k++) {
 		if (!value_is(value_get(owner, "kind"), kinds[k].name) ||
 		    !value_is(value_get(owner, "apiVersion"), kinds[k].api_version))
 			continue;
@@ -523,15 +525,18 @@ static struct pod *parse_pod(const struct pod_parse *how, const struct value *ob
 
 struct pod *sched_pod_new(const struct pod_parse *how, const struct value *object, int64_t revision)
 {
-	struct pod *pod = parse_pod(how, object, POD_BLOCK);
-	size_t block = arena_fitting_block(&pod->arena);
+	size_t guess = max(how->block == NULL ? 0 : *how->block, POD_BLOCK);
+	struct pod *pod = parse_pod(how, object, guess);
+	size_t block = max(arena_fitting_block(&pod->arena), POD_BLOCK);
 
 	/* A second block would triple the memory of most pods of workloads, for as long as they run. */
-	if (block > POD_BLOCK) {
+	if (block > guess || block + POD_SLACK < guess) {
 		struct pod *first = pod;
 
 		pod = parse_pod(how, object, block);
 		sched_pod_free(first, how->symbols);
+		if (how->block != NULL)
+			*how->block = block;
 	}
 	pod->revision = revision;
 	return pod;

@@ -207,6 +207,20 @@ static void replace_by_pod_level(struct parser *p, const struct value *object,
 	}
 }
 
+static bool needs_defaults(const struct value *spec)
+{
+	const struct value *containers = value_get(spec, "containers");
+
+	for (size_t i = 0; i < value_count(containers); i++) {
+		const struct value *requests =
+			value_path(value_at(containers, i), "resources.requests");
+
+		if (value_get(requests, "cpu") == NULL || value_get(requests, "memory") == NULL)
+			return true;
+	}
+	return value_get(spec, "initContainers") != NULL;
+}
+
 void sched_parse_pod_requests(struct parser *p, const struct value *object, struct pod *pod)
 {
 	const struct value *pod_level = value_path(object, "spec.resources.requests");
@@ -214,7 +228,9 @@ void sched_parse_pod_requests(struct parser *p, const struct value *object, stru
 	struct resources nonzero;
 
 	pod->requests = pod_request(p, object, false);
-	nonzero = pod_request(p, object, true);
+	nonzero = pod->requests;
+	if (nonzero.scalar_count > 0 || needs_defaults(value_get(object, "spec")))
+		nonzero = pod_request(p, object, true);
 	if (pod_level != NULL) {
 		replace_by_pod_level(p, object, &pod->requests);
 		replace_by_pod_level(p, object, &nonzero);

@@ -18,6 +18,8 @@ struct sched_watch {
 	struct sched *sched;
 	int kind; /* enum object_kind, or one of the two values below. */
 	bool synced;
+	const struct projection *projection; /* In `arena`; NULL: all fields are read. */
+	struct arena arena;
 };
 #define WATCH_PODS  OBJECT_KINDS
 #define WATCH_NODES (OBJECT_KINDS + 1)

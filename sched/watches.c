@@ -6,7 +6,7 @@
 #define LOG_COMPONENT "sched"
 #include "sched/sched_impl.h"
 
-#include "api/machinery/codec/codec.h"
+#include "api/machinery/codec/projection.h"
 #include "base/log.h"
 
 static const struct {
@@ -30,6 +30,41 @@ static const struct {
 	[OBJECT_DEVICE_SLICE] = { "resource.k8s.io", "resourceslices", NULL },
 	[WATCH_PODS] = { "", "pods", "status.phase!=Succeeded,status.phase!=Failed" },
 	[WATCH_NODES] = { "", "nodes", NULL },
+};
+
+/* Usual fields of a pod that sched_pod_new does not read. Every master decodes every pod. */
+static const char *const unread_of_pods[] = {
+	"metadata.annotations",
+	"metadata.creationTimestamp",
+	"metadata.managedFields",
+	"spec.containers.args",
+	"spec.containers.command",
+	"spec.containers.env",
+	"spec.containers.imagePullPolicy",
+	"spec.containers.livenessProbe",
+	"spec.containers.readinessProbe",
+	"spec.containers.securityContext",
+	"spec.containers.terminationMessagePath",
+	"spec.containers.terminationMessagePolicy",
+	"spec.containers.volumeMounts",
+	"spec.dnsPolicy",
+	"spec.enableServiceLinks",
+	"spec.restartPolicy",
+	"spec.securityContext",
+	"spec.serviceAccount",
+	"spec.serviceAccountName",
+	"spec.terminationGracePeriodSeconds",
+	"spec.tolerations.tolerationSeconds",
+	"spec.volumes.projected",
+	"status.conditions.lastProbeTime",
+	"status.conditions.lastTransitionTime",
+	"status.containerStatuses.lastState",
+	"status.containerStatuses.state",
+	"status.containerStatuses.user",
+	"status.containerStatuses.volumeMounts",
+	"status.hostIPs",
+	"status.podIPs",
+	NULL,
 };
 
 static void on_begin(struct sched *s, int kind)
@@ -60,7 +95,7 @@ static void on_put(struct sched *s, int kind, const struct client_event *event)
 	scoped_err struct err *e = NULL;
 
 	arena_reset(a);
-	e = codec_storage_read(a, event->object, &type, &tree);
+	e = projection_read(a, s->watches[kind].projection, event->object, &type, &tree);
 	if (e != NULL) {
 		log_error("cannot read an object", LOG_STR("kind", kinds[kind].resource),
 			  LOG_STR("ns", event->ns), LOG_STR("name", event->name), LOG_ERR(e));
@@ -138,6 +173,9 @@ void sched_watches_open(struct sched *s)
 			.sched = s,
 			.kind = i,
 		};
+		if (i == WATCH_PODS)
+			w->projection = projection_without(&w->arena, type_builtin(K8S_CORE_V1_POD),
+							   unread_of_pods);
 		client_watch(s->client, &w->watch);
 	}
 }
@@ -155,8 +193,10 @@ void sched_confirm_term(struct sched *s)
 
 void sched_watches_close(struct sched *s)
 {
-	for (int i = 0; i < WATCH_COUNT; i++)
+	for (int i = 0; i < WATCH_COUNT; i++) {
 		client_unwatch(s->client, &s->watches[i].watch);
+		arena_deinit(&s->watches[i].arena);
+	}
 }
 
 bool sched_watches_synced(const struct sched *s)

@@ -12,7 +12,7 @@
 #include "api/client/cache_row.h"
 
 #include "api/machinery/codec/codec.h"
-#include "api/machinery/codec/wire.h"
+#include "api/machinery/codec/wire_scan.h"
 #include "api/machinery/metadata.h"
 
 /* Views of the fields. */
@@ -58,13 +58,10 @@ static void read_condition(struct bytes b, struct parts *p)
 /* v1.PodSpec: nodeName 10. v1.PodStatus: phase 1, conditions 2. */
 static void read_pod(struct bytes spec, struct bytes status, struct parts *p)
 {
-	struct wire w = wire_open(spec);
+	struct wire w = wire_open(status);
 	struct wire_field f;
 
-	while (wire_next(&w, &f))
-		if (f.number == 10)
-			p->node = f.payload;
-	w = wire_open(status);
+	p->node = wire_first_payload(spec, 10);
 	while (wire_next(&w, &f)) {
 		if (f.number == 1)
 			p->phase = f.payload;
@@ -202,18 +199,14 @@ struct cache_row *cache_row_new(const char *ns, const char *name, struct bytes o
 
 struct bytes cache_message(const struct cache_row *row)
 {
-	struct codec_envelope envelope = { 0 };
-
-	if (codec_is_envelope(row->object))
-		err_free(codec_envelope_open(row->object, &envelope));
-	return envelope.raw;
+	return codec_envelope_message(row->object);
 }
 
 bool cache_has_label(const struct cache_row *row, const char *key, struct bytes *ret_value)
 {
 	struct bytes value;
-	bool found =
-		metadata_find_label(wire_payload(cache_message(row), 1), BYTES_STR(key), &value);
+	bool found = metadata_find_label(wire_first_payload(cache_message(row), 1), BYTES_STR(key),
+					 &value);
 
 	if (found && ret_value != NULL)
 		*ret_value = value;
@@ -231,11 +224,13 @@ struct bytes cache_label(const struct cache_row *row, const char *key)
 bool cache_same_labels_and_spec(const struct cache_row *a, const struct cache_row *b)
 {
 	struct bytes x = cache_message(a), y = cache_message(b);
-	struct wire wx = wire_open(wire_payload(x, 1)), wy = wire_open(wire_payload(y, 1));
+	struct wire wx = wire_open(wire_first_payload(x, 1)),
+		    wy = wire_open(wire_first_payload(y, 1));
 	struct wire_field fx, fy;
 	bool more_x, more_y;
 
-	if (x.len == 0 || y.len == 0 || !bytes_eq(wire_payload(x, 2), wire_payload(y, 2)))
+	if (x.len == 0 || y.len == 0 ||
+	    !bytes_eq(wire_first_payload(x, 2), wire_first_payload(y, 2)))
 		return false;
 	/* Maps are encoded in the order of their keys. */
 	do {

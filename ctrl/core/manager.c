@@ -43,6 +43,7 @@ static const struct sm_conf manager_sm = { "controllers", states, ARRAY_SIZE(sta
 struct instance {
 	struct manager *manager;
 	const struct controller *controller;
+	bool enqueues[KIND_COUNT]; /* Has a function for changes of the kind. */
 	struct queue queue;
 	struct queue_metrics *metrics;
 	struct list parked; /* queue_key.link */
@@ -369,7 +370,8 @@ static void on_change(struct cache_handler *h, struct cache_kind *k, const struc
 	if (sm_state(&m->sm) != ACTIVE)
 		return;
 	for (size_t i = 0; i < m->instance_count; i++)
-		enqueue_change(&m->instances[i], kh->kind, old, row, false);
+		if (m->instances[i].enqueues[kh->kind])
+			enqueue_change(&m->instances[i], kh->kind, old, row, false);
 }
 
 /* ---- leadership ---- */
@@ -531,6 +533,9 @@ static void init_instance(struct manager *m, struct instance *s, const struct co
 	struct client *client = m->config.client_for(m->config.data, c->account);
 
 	*s = (struct instance){ .manager = m, .controller = c };
+	for (int i = 0; i < CONTROLLER_WATCHES; i++)
+		if (c->watches[i].enqueue != NULL)
+			s->enqueues[c->watches[i].kind] = true;
 	queue_init(&s->queue);
 	s->metrics = queue_metrics_for(c->name);
 	if (c->backoff_ms != 0) {

@@ -13,6 +13,7 @@
  */
 #include <pthread.h>
 
+#include "api/machinery/codec/projection.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/stored_pod.h"
@@ -46,6 +47,31 @@ struct node_graph {
 	struct map nodes;
 	struct map claims;
 	struct node_ingresses ingresses;
+	const struct projection *of_pods; /* In `arena`. */
+	struct arena arena;
+};
+
+/* The larger parts of a pod that refer to no object. */
+static const char *const unread_of_pods[] = {
+	"metadata.creationTimestamp",
+	"metadata.labels",
+	"metadata.managedFields",
+	"metadata.ownerReferences",
+	"spec.affinity",
+	"spec.containers.args",
+	"spec.containers.livenessProbe",
+	"spec.containers.ports",
+	"spec.containers.readinessProbe",
+	"spec.containers.resources",
+	"spec.containers.securityContext",
+	"spec.containers.volumeMounts",
+	"spec.tolerations",
+	"spec.volumes.projected.sources.configMap.items",
+	"spec.volumes.projected.sources.downwardAPI",
+	"spec.volumes.projected.sources.serviceAccountToken",
+	"status.conditions",
+	"status.containerStatuses",
+	NULL,
 };
 
 struct node_graph *node_graph_new(void)
@@ -53,6 +79,7 @@ struct node_graph *node_graph_new(void)
 	struct node_graph *g = NEW(struct node_graph);
 
 	pthread_rwlock_init(&g->lock, NULL);
+	g->of_pods = projection_without(&g->arena, type_builtin(K8S_CORE_V1_POD), unread_of_pods);
 	return g;
 }
 
@@ -208,7 +235,7 @@ void node_graph_put(struct node_graph *g, struct bytes key, struct bytes stored)
 		return;
 	}
 	arena_init(&a, 16384);
-	e = codec_storage_read(&a, stored, &t, &v);
+	e = projection_read(&a, g->of_pods, stored, &t, &v);
 	if (e == NULL)
 		entry = create_entry(key, t, &v);
 	pthread_rwlock_wrlock(&g->lock);
@@ -254,6 +281,7 @@ void node_graph_free(struct node_graph *g)
 	map_deinit(&g->nodes);
 	map_deinit(&g->claims);
 	pthread_rwlock_destroy(&g->lock);
+	arena_deinit(&g->arena);
 	free(g);
 }
 
