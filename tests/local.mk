@@ -230,7 +230,7 @@ $(tests_bench_watchload_OBJECTS): | $(pb_c_h)
 tests/bench/client_certificate.so: tests/bench/client_certificate.c
 	$(AM_V_CC)$(MKDIR_P) tests/bench && $(CC) $(AM_CPPFLAGS) $(CFLAGS) -shared -fPIC -o $@ $<
 CLEANFILES += tests/bench/client_certificate.so
-EXTRA_DIST += tests/bench/stamped-create.lua tests/bench/client_certificate.c
+EXTRA_DIST += tests/bench/apply.lua tests/bench/objects.py tests/bench/stamped-create.lua tests/bench/client_certificate.c
 bench-api: tripod tests/bench/watchload tests/bench/client_certificate.so
 	$(top_srcdir)/tests/bench/bench-api --build $(abs_top_builddir) $(BENCH_API_FLAGS)
 .PHONY: bench-api
