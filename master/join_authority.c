@@ -87,19 +87,20 @@ static struct err *add_files(const char *pki, struct arena *a, Tripod__V1__Admit
 	while (names[n] != NULL)
 		n++;
 	reply->pki = arena_alloc(a, (n + ARRAY_SIZE(optional)) * sizeof(Tripod__V1__SecretFile *));
-	for (size_t i = 0; i < ARRAY_SIZE(optional); i++) {
-		const char *text = file_read_text(a, arena_printf(a, "%s/%s", pki, optional[i]),
-						  FILE_BYTES_MAX);
-
-		if (text[0] != '\0')
-			add_file(a, reply, optional[i], BYTES_STR(text));
-	}
 	for (size_t i = 0; i < n; i++) {
 		scoped_buf content = { 0 };
 
 		TRY(file_read(arena_printf(a, "%s/%s", pki, names[i]), FILE_BYTES_MAX, &content));
 		add_file(a, reply, names[i], buf_bytes(&content));
 		explicit_bzero(content.data, content.cap);
+	}
+	/* Last, since a key is among the former ones before it is replaced. */
+	for (size_t i = 0; i < ARRAY_SIZE(optional); i++) {
+		const char *text = file_read_text(a, arena_printf(a, "%s/%s", pki, optional[i]),
+						  FILE_BYTES_MAX);
+
+		if (text[0] != '\0')
+			add_file(a, reply, optional[i], BYTES_STR(text));
 	}
 	return NULL;
 }

@@ -86,6 +86,7 @@ store_libstore_a_SOURCES += \
 check_PROGRAMS += tests/unit/store/check-store-state
 tests_unit_store_check_store_state_SOURCES = \
 	tests/unit/store/apply.c \
+	tests/unit/store/encryption.c \
 	tests/unit/store/history_pace.c \
 	tests/unit/store/history_scan.c \
 	tests/unit/store/history_timeline.c \

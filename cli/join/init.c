@@ -30,7 +30,7 @@ struct init_options {
 	const char *service_cidr, *pod_cidr, *pod_network, *cni, *service_proxy;
 	const char *config_dir, *data_dir, *role, *virtual_ip, *cluster;
 	long timeout_s;
-	bool no_backups;
+	bool no_backups, no_encryption;
 	struct buf *tls_sans;
 	struct setup setup;
 };
@@ -123,6 +123,8 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 	value_set(&m->arena, &c.settings, "fastFailover", value_bool(true));
 	value_set(&m->arena, &c.settings, "appArmorDefault", value_bool(true));
 	value_set(&m->arena, &c.settings, "recycleVolumes", value_bool(true));
+	if (!o->no_encryption)
+		value_set(&m->arena, &c.settings, "encryptSecrets", value_bool(true));
 	if (o->virtual_ip != NULL)
 		value_set(&m->arena, &c.settings, "virtualIP", value_str(o->virtual_ip));
 	if (o->service_cidr != NULL)
@@ -199,6 +201,7 @@ static struct err *read_cluster(struct installation *m, struct init_options *o,
 	setup_warn_unused("service-cidr", o->service_cidr, config.network.services.text);
 	setup_warn_unused("pod-cidr", o->pod_cidr, config.network.pods.text);
 	setup_warn_unused("no-backups", o->no_backups ? "given" : NULL, NULL);
+	setup_warn_unused("no-encryption", o->no_encryption ? "given" : NULL, NULL);
 	s->name = arena_strdup(&m->arena, config.name);
 	s->address = arena_strdup(&m->arena, config.self->address);
 	config_deinit(&config);
@@ -338,6 +341,7 @@ static struct err *run_init(int argc, char **argv, int *ret_status)
 		{ "cni", 0, .text = &o.cni },
 		{ "service-proxy", 0, .text = &o.service_proxy },
 		{ "no-backups", 0, .flag = &o.no_backups },
+		{ "no-encryption", 0, .flag = &o.no_encryption },
 		{ "timeout", 0, .number = &o.timeout_s, .min = 1, .max = 86400 },
 		{ "config-dir", 0, .text = &o.config_dir },
 		{ "data-dir", 0, .text = &o.data_dir },
@@ -398,6 +402,7 @@ const struct command verb_init = {
 		"                            provider such as Flannel, Calico or Cilium)\n"
 		"      --service-proxy KIND  builtin (default) or external (kube-proxy, Cilium)\n"
 		"      --no-backups          take no scheduled backups, see 'tripod backup'\n"
+		"      --no-encryption       leave Secrets unencrypted on disk\n"
 		"      --timeout SECONDS     how long to wait for each daemon (default 300)\n"
 		"      --config-dir DIR      default /etc/tripod\n"
 		"      --data-dir DIR        default /var/lib/tripod\n"

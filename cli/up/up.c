@@ -25,7 +25,7 @@
 /* Options for the masters' configuration; 0 = their default. */
 struct up_tuning {
 	long history_ms, quota_bytes, node_grace_ms, event_ttl_ms;
-	bool store_only;
+	bool store_only, no_encryption;
 	const char *pod_network;
 };
 
@@ -330,6 +330,10 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 		value_set(&c->arena, &config, "appArmorDefault", value_bool(true));
 		value_set(&c->arena, &config, "recycleVolumes", value_bool(true));
 	}
+	if (access(cluster_path(c, "conf/%s.json", n->name), F_OK) != 0 &&
+	    access(cluster_path(c, "master-1/state.db"), F_OK) != 0 && !tuning->store_only &&
+	    !tuning->no_encryption)
+		value_set(&c->arena, &config, "encryptSecrets", value_bool(true));
 	if (tuning->store_only)
 		value_set(&c->arena, &options, "storeOnly", value_bool(true));
 	return update_config(c, n, config, &options, ret_restart);
@@ -679,6 +683,7 @@ static struct err *run_up(int argc, char **argv, int *ret_status)
 		{ "event-ttl-ms", 0, .number = &tuning.event_ttl_ms, .min = -1,
 		  .max = INT64_C(1) << 40 },
 		{ "store-only", 0, .flag = &tuning.store_only },
+		{ "no-encryption", 0, .flag = &tuning.no_encryption },
 		{ 0 },
 	};
 	struct cluster c;
@@ -743,6 +748,7 @@ const struct command verb_up = {
 		 "      --node-grace-ms N  how long a node may be silent before its pods move\n"
 		 "                         (default 50000)\n"
 		 "      --event-ttl-ms N  lifetime of Events (default 3600000; -1 = for ever)\n"
+		 "      --no-encryption  a new cluster leaves Secrets unencrypted on disk\n"
 		 "      --store-only     no API server; allow writes below /registry over the\n"
 		 "                       etcd API\n"
 		 "  -h, --help           show this help\n\n"

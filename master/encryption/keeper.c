@@ -147,10 +147,13 @@ static struct err *propose_generation(struct round *r)
 
 static struct err *find_outdated_key(struct round *r, bool *ret_found)
 {
+	scoped_err struct err *unsettled = NULL;
 	bool root_is_current;
 
 	TRY(vault_is_current(r->k->vault, r->ring, &root_is_current));
-	*ret_found = !root_is_current;
+	if (!root_is_current)
+		unsettled = check_root(r);
+	*ret_found = !root_is_current && unsettled == NULL;
 	for (size_t i = 0; i < r->ring->record->n_seed; i++) {
 		const char *key_id;
 

@@ -6,6 +6,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-dns \
 	tests/fuzz/fuzz-firewall \
 	tests/fuzz/fuzz-wireguard \
+	tests/fuzz/fuzz-encryption \
 	tests/fuzz/fuzz-history \
 	tests/fuzz/fuzz-html \
 	tests/fuzz/fuzz-image \
@@ -171,6 +172,12 @@ $(tests_fuzz_fuzz_wire_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 fuzz_server_libs = $(APISERVER_LIBS) api/machinery/libmachinery.a store/libstore.a net/libnet.a \
 	proto/libproto.a $(MACHINERY_LIBS) $(ZLIB_LIBS) $(NET_LIBS) $(RAFT_LIBS) $(SQLITE_LIBS)
+
+tests_fuzz_fuzz_encryption_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_encryption_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_encryption.c
+tests_fuzz_fuzz_encryption_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_encryption_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_encryption_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_api_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_api_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_api.c \

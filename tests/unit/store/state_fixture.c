@@ -61,6 +61,7 @@ static void open_state(struct fixture *f)
 		.session = FIXTURE_SESSION,
 		.quota_bytes = f->quota_bytes,
 		.timeline = f->timeline,
+		.vault = f->vault,
 		.watch_window_bytes = f->window_bytes,
 		.on_result = on_result,
 		.on_history = on_history,

@@ -29,6 +29,7 @@ struct fixture {
 	int64_t window_bytes;
 	int64_t quota_bytes;
 	struct store_timeline_config timeline;
+	struct vault *vault;
 	uint64_t term;
 	uint64_t sequence;
 	struct arena arena; /* Commands and results of the test; freed by fixture_forget. */
