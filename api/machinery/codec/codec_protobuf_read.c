@@ -479,10 +479,11 @@ static struct err *read_fields(struct reader *r, struct type t, struct bytes b, 
 static struct err *read_message(struct reader *r, struct type t, struct bytes b,
 				struct value *object)
 {
-	/* A guess, which saves most objects from growing. */
-	value_reserve(
-		r->arena, object,
-		min(b.len / MEMBER_BYTES, min((size_t)t.message->flat_count, MEMBERS_GUESSED_MAX)));
+	/* A guess, which saves most objects from growing. Clients could waste memory with it. */
+	if (r->trusted)
+		value_reserve(r->arena, object,
+			      min(b.len / MEMBER_BYTES,
+				  min((size_t)t.message->flat_count, MEMBERS_GUESSED_MAX)));
 	return read_fields(r, t, b, 0, false, object);
 }
 

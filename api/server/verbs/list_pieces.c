@@ -29,7 +29,7 @@ struct list_pieces {
 
 static size_t piece_bytes(const struct list_piece *p)
 {
-	return sizeof(*p) + p->count * sizeof(*p->kvs) + p->plain->len +
+	return sizeof(*p) + p->count * sizeof(*p->kvs) + max(p->plain->len, p->stored_bytes) +
 	       (p->packed == NULL ? 0 : p->packed->len);
 }
 
@@ -149,8 +149,10 @@ struct list_piece *list_pieces_add(struct list_pieces *c, uint64_t form, struct 
 	p->expires_s = INT64_MAX;
 	p->count = (uint32_t)count;
 	p->kvs = mem_alloc(count * sizeof(*kvs));
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		p->kvs[i] = store_kv_ref(kvs[i]);
+		p->stored_bytes += kvs[i]->value_len;
+	}
 	p->plain = blob_new(plain.data, plain.len);
 	map_set(&c->by_key, BYTES(&p->key, sizeof(p->key)), p);
 	list_init(&p->link);

@@ -22,6 +22,7 @@ struct list_piece {
 	struct blob *packed; /* The same as a segment for gzip_join; NULL until needed. */
 	uint32_t crc;        /* CRC of plain; valid with packed. */
 	uint32_t count;
+	size_t stored_bytes; /* Of the objects, which it keeps in memory when they are replaced. */
 	/* Unix times between which it is valid: always, unless the caller sets them for ages in a table. */
 	int64_t from_s, expires_s;
 	struct store_kv **kvs;

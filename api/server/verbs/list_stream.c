@@ -176,16 +176,18 @@ static void end_stream(struct list_run *l)
 static struct err *encode_piece(struct list_run *l, struct list_piece **ret)
 {
 	scoped_buf plain = { 0 };
-	size_t first = l->at;
+	size_t first = l->at, stored = 0; /* Rows may be much smaller than their objects. */
 
 	if (l->rows != NULL) {
 		l->rows->form.now_ms = loop_wall_ms(l->r->loop);
 		l->rows->expires_s = INT64_MAX;
 	}
 	do {
+		stored += l->kvs[l->at]->value_len;
 		write_comma(l, first, &plain);
 		TRY(list_item_write(l, &plain));
-	} while (l->at < l->kv_count && !list_piece_ends(l->kvs[l->at - 1], plain.len));
+	} while (l->at < l->kv_count &&
+		 !list_piece_ends(l->kvs[l->at - 1], max(plain.len, stored)));
 	*ret = list_pieces_add(l->r->server->pieces, l->form, l->kvs + first, l->at - first,
 			       buf_bytes(&plain));
 	if (l->rows != NULL) {

@@ -197,3 +197,15 @@ TEST(list_pieces, a_piece_is_found_in_its_form_and_time)
 	}
 	fixture_close(&f);
 }
+
+TEST(list_pieces, short_rows_of_large_objects_count_as_those)
+{
+	struct fixture f;
+
+	fixture_open(&f, 3, (size_t)LIMIT_LIST_PIECES_BYTES / 3);
+	for (size_t i = 0; i < f.count; i++)
+		list_pieces_add(f.cache, 1, f.kvs + i, 1, BYTES_STR("row"));
+	CHECK_INT(f.kvs[0]->refs, 1);
+	CHECK_INT(f.kvs[1]->refs, 2);
+	fixture_close(&f);
+}
