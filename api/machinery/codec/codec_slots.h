@@ -22,10 +22,10 @@ static inline void slots_open(struct slots *s, struct type t, const struct value
 	s->big = NULL;
 	s->at = s->small;
 	if (count > ARRAY_SIZE(s->small)) {
-		s->big = mem_alloc(count * sizeof(*s->big));
+		s->big = mem_alloc(count * sizeof(struct value *));
 		s->at = s->big;
 	}
-	at = memset(s->at, 0, count * sizeof(*s->at));
+	at = memset(s->at, 0, count * sizeof(struct value *));
 	if (object == NULL || object->type != VALUE_OBJECT)
 		return;
 	for (size_t i = 0, len = object->len; i < len; i++) {

@@ -29,8 +29,8 @@ struct list_pieces {
 
 static size_t piece_bytes(const struct list_piece *p)
 {
-	return sizeof(*p) + p->count * sizeof(*p->kvs) + max(p->plain->len, p->stored_bytes) +
-	       (p->packed == NULL ? 0 : p->packed->len);
+	return sizeof(*p) + p->count * sizeof(struct store_kv *) +
+	       max(p->plain->len, p->stored_bytes) + (p->packed == NULL ? 0 : p->packed->len);
 }
 
 static void remove_piece(struct list_pieces *c, struct list_piece *p)
@@ -123,7 +123,7 @@ struct list_piece *list_pieces_find(struct list_pieces *c, uint64_t form, struct
 	int64_t now_s = loop_wall_ms(c->loop) / 1000;
 
 	if (p == NULL || p->count > count || now_s < p->from_s || now_s >= p->expires_s ||
-	    memcmp(p->kvs, kvs, p->count * sizeof(*kvs)) != 0)
+	    memcmp(p->kvs, kvs, p->count * sizeof(struct store_kv *)) != 0)
 		return NULL;
 	mark_used(c, p);
 	return p;
@@ -148,7 +148,7 @@ struct list_piece *list_pieces_add(struct list_pieces *c, uint64_t form, struct 
 	p->key = key;
 	p->expires_s = INT64_MAX;
 	p->count = (uint32_t)count;
-	p->kvs = mem_alloc(count * sizeof(*kvs));
+	p->kvs = mem_alloc(count * sizeof(struct store_kv *));
 	for (size_t i = 0; i < count; i++) {
 		p->kvs[i] = store_kv_ref(kvs[i]);
 		p->stored_bytes += kvs[i]->value_len;

@@ -267,8 +267,7 @@ static const char *random_schema(struct arena *a, struct rng *r, int depth)
 		",'nullable':true",
 		",'default':1",
 		",'x-kubernetes-preserve-unknown-fields':true",
-		",'x-kubernetes-preserve-unknown-fields':true,'x-kubernetes-embedded-resource':"
-		"true",
+		",'x-kubernetes-embedded-resource':true",
 	};
 	static const char *const leaves[] = { "'type':'string'", "'additionalProperties':true",
 					      "'additionalProperties':false" };

@@ -121,7 +121,8 @@ TEST(list_pieces, lists_are_correct_after_any_change)
 			f.kvs[at] = make_kv(&f, old->create_revision, 100);
 		} else { /* Deleted. */
 			f.count--;
-			memmove(f.kvs + at, f.kvs + at + 1, (f.count - at) * sizeof(*f.kvs));
+			memmove(f.kvs + at, f.kvs + at + 1,
+				(f.count - at) * sizeof(struct store_kv *));
 		}
 		store_kv_unref(old);
 		check_list(&f, rng_range(&rng, 1, 2));
