@@ -672,7 +672,8 @@ TEST(pods, a_change_visits_only_objects_that_may_select_the_pod)
 		handler_of(cases[i].controller, KIND_POD)(&woken.enqueue, NULL,
 							  cache_get(kinds[KIND_POD], "n", "p"));
 		CHECK_INT(woken.count, cases[i].woken);
-		CHECK_INT(cache_visited(cache) - before, cases[i].visited);
+		/* The first visit shows that the namespace has such objects at all. */
+		CHECK_INT(cache_visited(cache) - before, 1 + cases[i].visited);
 		cache_close(cache);
 		world_deinit(&w);
 	}
