@@ -37,7 +37,7 @@ struct websocket {
 /* Returns whether a comma-separated header contains the word. */
 static bool has_word(struct bytes header, const char *word)
 {
-	const char *p = (const char *)header.data, *end = p + header.len;
+	const char *p = (const char *)header.data, *end = header.len > 0 ? p + header.len : p;
 	size_t len = strlen(word);
 
 	while (p < end) {

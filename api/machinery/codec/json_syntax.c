@@ -255,7 +255,7 @@ static struct err *scan_value(struct scan *s)
 struct err *json_syntax_error(struct bytes text)
 {
 	struct scan s = { .p = text.data,
-			  .end = text.data + text.len,
+			  .end = text.len > 0 ? text.data + text.len : text.data,
 			  .depth = (int)LIMIT_JSON_DEPTH };
 
 	TRY(scan_value(&s));

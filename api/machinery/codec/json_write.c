@@ -136,10 +136,10 @@ static __attribute__((noinline)) void write_any_string(struct buf *out, struct b
 		size_t n = copy_plain(buf_reserve(out, left + 1), p, left, false);
 
 		out->len += n;
-		p += n;
 		left -= n;
 		if (left == 0)
 			break;
+		p += n;
 		n = write_special(out, p, left);
 		p += n;
 		left -= n;
