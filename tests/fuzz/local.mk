@@ -14,6 +14,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-ingress-path \
 	tests/fuzz/fuzz-json \
 	tests/fuzz/fuzz-jwt \
+	tests/fuzz/fuzz-layer \
 	tests/fuzz/fuzz-login \
 	tests/fuzz/fuzz-manifest \
 	tests/fuzz/fuzz-node-files \
@@ -198,3 +199,10 @@ tests_fuzz_fuzz_messages_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_messages.c \
 tests_fuzz_fuzz_messages_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_messages_LDADD = $(fuzz_server_libs)
 $(tests_fuzz_fuzz_messages_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_layer_CPPFLAGS = $(agent_image_libimage_a_CPPFLAGS)
+tests_fuzz_fuzz_layer_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_layer.c
+tests_fuzz_fuzz_layer_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) \
+	-Wl,--wrap=jail_enter,--wrap=channel_send,--wrap=channel_expect
+tests_fuzz_fuzz_layer_LDADD = $(tests_fuzz_fuzz_image_LDADD)
+$(tests_fuzz_fuzz_layer_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
