@@ -114,6 +114,11 @@ static bool is_plain(const struct stat *st)
 	return S_ISDIR(st->st_mode) || S_ISREG(st->st_mode) || S_ISSOCK(st->st_mode);
 }
 
+static bool is_hard_link(const struct stat *st)
+{
+	return S_ISREG(st->st_mode) && st->st_nlink > 1;
+}
+
 static bool is_program(const struct stat *st)
 {
 	return S_ISREG(st->st_mode) && (st->st_mode & EXECUTABLE) != 0;
@@ -128,7 +133,7 @@ static struct err *check_entry(const struct entry *entry, struct account user)
 {
 	const struct stat *st = &entry->st;
 	const char *what = !is_plain(st)                               ? "a link or special file"
-			   : S_ISREG(st->st_mode) && st->st_nlink > 1  ? "a hard link"
+			   : is_hard_link(st)                          ? "a hard link"
 			   : is_program(st)                            ? "executable"
 			   : is_agent_mark(entry)                      ? "a file of an agent"
 			   : st->st_uid != 0 && st->st_uid != user.uid ? "owned by a third user"
@@ -150,8 +155,10 @@ static struct err *take_entry(const struct entry *entry, struct account from)
 	scoped_free char *opened = mem_printf("/proc/self/fd/%d", entry->fd);
 	const struct stat *st = &entry->st;
 
-	if (st->st_uid != from.uid)
-		return NULL;
+	/* The user may have renamed or moved in a file of another owner. Its links are not ours to change. */
+	if (st->st_uid != from.uid && (!is_plain(st) || is_hard_link(st)))
+		return err_wrap(check_entry(entry, from),
+				"remove what was added while the master ran");
 	if (!is_plain(st) || is_agent_mark(entry))
 		return unlinkat(entry->parent, entry->name, 0) == 0
 			       ? NULL
