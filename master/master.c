@@ -24,6 +24,7 @@
 #include "api/server/auth/bootstrap.h"
 #include "api/server/auth/old_certificates.h"
 #include "api/server/custom_kinds.h"
+#include "api/server/fairness/keeper.h"
 #include "api/server/session/session_table.h"
 #include "api/server/history/object_key.h"
 #include "base/broker.h"
@@ -67,6 +68,7 @@ struct master {
 	struct old_certificates *old_certificates, *old_etcd_certificates;
 	struct audit_log *audit;
 	/* NULL with storeOnly (a separate kube-apiserver is used), and after closing. */
+	struct fairness_keeper *fairness;
 	struct bootstrap *bootstrap;
 	struct control *control; /* NULL with storeOnly. */
 	/* PEM, NUL-terminated. The second is empty when there is no front-proxy CA. */
@@ -139,6 +141,8 @@ static void on_status(void *data)
 	    (m->bootstrap != NULL ? api_bootstrap_done(m->bootstrap) : m->config.store_only)) {
 		m->bootstrapped = true;
 		session_table_admit(m->sessions);
+		if (!m->config.store_only)
+			m->fairness = fairness_keeper_new(m->store_loop, m->store);
 		if (m->control != NULL)
 			control_ready(m->control);
 	}
@@ -428,6 +432,7 @@ static void on_close_auth(struct loop_post *post)
 	master_keys_stop(&m->keys);
 	master_names_stop(&m->names);
 	master_settings_stop(&m->settings);
+	fairness_keeper_free(m->fairness);
 	auth_close(m->auth);
 	sem_post(&m->closed);
 }

@@ -111,6 +111,8 @@ net_libnet_a_SOURCES += \
 	net/http/http_exchange.h \
 	net/http/http_guard.c \
 	net/http/http_guard.h \
+	net/http/http_pace.c \
+	net/http/http_pace.h \
 	net/http/http_local.c \
 	net/http/http_local.h \
 	net/http/http_metrics.c \
@@ -142,6 +144,7 @@ tests_unit_net_check_http_SOURCES = \
 	tests/unit/net/http_fixture.c \
 	tests/unit/net/http_fixture.h \
 	tests/unit/net/http_guard.c \
+	tests/unit/net/http_pace.c \
 	tests/unit/net/http_local.c \
 	tests/unit/net/http_pool.c
 tests_unit_net_check_http_CPPFLAGS = $(net_libnet_a_CPPFLAGS)

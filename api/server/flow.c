@@ -8,9 +8,12 @@
 #include "api/server/server_impl.h"
 #include "base/limits.h"
 #include "base/metrics.h"
+#include "net/http/http_pace.h"
 
 /* So much of each request is not counted; the number of places bounds it. */
-#define UNCOUNTED_BYTES ((size_t)32 * 1024)
+#define UNCOUNTED_BYTES   ((size_t)32 * 1024)
+#define MODEST_PLACES     4
+#define PACED_SLICE_BYTES ((size_t)12 * 1024) /* Takes about BACKLOG_SLICE_US. */
 
 METRIC_GAUGE(in_flight_reads, "tripod_api_reads_in_flight", "Read requests in flight");
 METRIC_GAUGE(in_flight_writes, "tripod_api_writes_in_flight", "Write requests in flight");
@@ -37,6 +40,14 @@ static bool is_write(const struct api_request *r)
 	return true;
 }
 
+struct err *flow_refusal(const char *text, int retry_after_s)
+{
+	metric_add(&refused, 1);
+	metric_add(&terminations, 1);
+	return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", retry_after_s,
+			  "%s, please try again later.", text);
+}
+
 struct err *flow_error(const char *format, ...)
 {
 	scoped_err struct err *text = NULL;
@@ -45,10 +56,7 @@ struct err *flow_error(const char *format, ...)
 	va_start(args, format);
 	text = err_newv(ERR_TOO_MANY_REQUESTS, format, args);
 	va_end(args);
-	metric_add(&refused, 1);
-	metric_add(&terminations, 1);
-	return status_new(ERR_TOO_MANY_REQUESTS, 429, "TooManyRequests", 1,
-			  "%s, please try again later.", text->message);
+	return flow_refusal(text->message, 1);
 }
 
 /* ---- pools ---- */
@@ -209,11 +217,16 @@ static void count_in_flight(struct api_request *r, bool in_flight)
 	metric_add(is_write(r) ? &mutating : &read_only, in_flight ? 1 : -1);
 }
 
+static const char *caller_of(const struct api_request *r)
+{
+	return r->impersonator.name != NULL ? r->impersonator.name : r->user.name;
+}
+
 struct err *flow_enter(struct api_request *r)
 {
 	bool watch = strcmp(r->at.verb, "watch") == 0;
 
-	r->flow.user = r->impersonator.name != NULL ? r->impersonator.name : r->user.name;
+	r->flow.user = caller_of(r);
 	r->flow.level = choose_level(r);
 	if (!is_exempt(r))
 		TRY(watch ? take_watch(r) : take_place(r));
@@ -221,8 +234,20 @@ struct err *flow_enter(struct api_request *r)
 	return NULL;
 }
 
+bool flow_is_modest(const struct api_request *r)
+{
+	return r->flow.place.share == NULL || r->flow.place.share->used <= MODEST_PLACES;
+}
+
+void flow_unseat(struct api_request *r)
+{
+	if (r->flow.seat != NULL)
+		r->flow.seat->give_back(r->flow.seat);
+}
+
 void flow_leave(struct api_request *r)
 {
+	flow_unseat(r);
 	if (!r->flow.in_flight)
 		return;
 	count_in_flight(r, false);
@@ -235,6 +260,9 @@ void flow_release(struct api_request *r)
 	flow_give_back(&r->flow.place);
 	flow_give_back(&r->flow.bytes);
 	flow_give_back(&r->flow.stream);
+	flow_unseat(r);
+	backlog_client_unref(r->flow.client);
+	r->flow.client = NULL;
 	r->flow.user = NULL;
 }
 
@@ -267,15 +295,49 @@ struct err *flow_bytes_error(void)
 
 /* ---- time ---- */
 
+static bool is_local(const struct api_request *r)
+{
+	return r->x != NULL && r->x->conn == NULL;
+}
+
+void flow_open_account(struct api_request *r, const char *level, unsigned weight)
+{
+	const char *user = caller_of(r) == NULL ? "" : caller_of(r);
+	char name[1024]; /* Users whose names differ only behind it share an account. */
+	size_t level_len = strnlen(level, sizeof(name) / 4);
+	size_t user_len = strnlen(user, sizeof(name) / 2);
+
+	if (is_local(r))
+		return;
+	ASSERT(r->flow.client == NULL);
+	memcpy(name, level, level_len);
+	name[level_len] = '\0';
+	memcpy(name + level_len + 1, user, user_len);
+	r->flow.client = backlog_client_get(r->server->backlog,
+					    BYTES(name, level_len + 1 + user_len), weight);
+	http_pace(r->x, r->flow.client);
+}
+
+size_t flow_slice_bytes(struct api_request *r, size_t bytes)
+{
+	if (r->flow.client == NULL || !backlog_is_paced(r->flow.client))
+		return bytes;
+	backlog_end_slice(r->flow.client);
+	return min(bytes, PACED_SLICE_BYTES);
+}
+
 void flow_run(struct api_request *r, struct backlog_item *step,
 	      void (*run)(struct backlog_item *step))
 {
-	bool is_local = r->x != NULL && r->x->conn == NULL;
-
 	/* Sessions of agents limit themselves. Controllers limit the number of their writes, but users
 	 * choose the size of the objects. */
-	if (r->flow.user == NULL || (is_local && !(r->server->config.local_only && is_write(r))))
+	if (r->flow.user == NULL ||
+	    (is_local(r) && !(r->server->config.local_only && is_write(r)))) {
 		run(step);
-	else
-		backlog_run(&r->server->backlog, r->flow.user, step, run);
+		return;
+	}
+	if (r->flow.client == NULL)
+		r->flow.client = backlog_client_get(r->server->backlog, BYTES_STR(r->flow.user),
+						    BACKLOG_UNPACED);
+	backlog_run(r->flow.client, step, run);
 }

@@ -16,7 +16,7 @@
 #include "net/loop/backlog.h"
 
 /*
- * Each level has the limits for itself, like the priority levels of Kubernetes. When thousands of nodes
+ * Each level has the limits for itself, whatever the FlowSchemas say. When thousands of nodes
  * report their pods at once, users are still served, and so are reports that a node is ready.
  */
 enum flow_level {
@@ -42,10 +42,19 @@ struct flow {
 };
 void flow_deinit(struct flow *f); /* After all holds were given back. */
 
+/* What a request holds in its priority level (fairness/fairness.h). */
+struct flow_seat {
+	void (*give_back)(struct flow_seat *seat); /* Also clears request_flow.seat. */
+};
+void flow_unseat(struct api_request *r); /* Also if it has none. */
+
 /* Takes a place for a read, a write or a watch. TOO_MANY_REQUESTS with Retry-After. */
 struct err *flow_enter(struct api_request *r) MUST_CHECK;
-/* The request waits for another server and needs its place no longer. A watch keeps it. */
+/* The request waits for another server and needs its place and seats no longer. A watch keeps
+ * its place. */
 void flow_leave(struct api_request *r);
+/* Does the user of an entered request hold only a few places of its kind? */
+bool flow_is_modest(const struct api_request *r);
 /* Gives back all that the request holds. */
 void flow_release(struct api_request *r);
 
@@ -56,6 +65,11 @@ void flow_release(struct api_request *r);
 bool flow_hold_bytes(struct api_request *r, size_t bytes);
 struct err *flow_bytes_error(void);
 
+/* Charges the time of the request and of its connection to its user in this priority level; requests
+ * without a user have one account. `weight` is that of net/loop/backlog.h. flow_release must follow. */
+void flow_open_account(struct api_request *r, const char *level, unsigned weight);
+/* How much a step of a long response may process: `bytes`, or less while its user is paced. */
+size_t flow_slice_bytes(struct api_request *r, size_t bytes);
 /* Runs a step of a request that may decode or encode large objects: at once, or later if the loop is
  * busy. The caller keeps the request alive; its client may disconnect meanwhile. */
 void flow_run(struct api_request *r, struct backlog_item *step,
@@ -70,5 +84,6 @@ void flow_give_back(struct flow_hold *hold); /* An empty hold is fine. */
 
 /* TOO_MANY_REQUESTS with Retry-After; counts the refusal. The text is completed by ", please try again later." */
 struct err *flow_error(const char *format, ...) PRINTF_LIKE(1, 2);
+struct err *flow_refusal(const char *text, int retry_after_s);
 
 #endif

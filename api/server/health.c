@@ -17,6 +17,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
+#include "api/server/fairness/fairness.h"
 #include "api/server/login/login.h"
 #include "api/server/query.h"
 #include "api/server/server_impl.h"
@@ -290,6 +291,24 @@ void api_health_indicators(const struct api_server *s, struct buf *out)
 	}
 }
 
+/* Clients ask this path which FlowSchema they match. It stays public and takes no seat. */
+static void classify_caller(struct api_server *s, struct http_exchange *x, const char *path)
+{
+	struct api_request r = {
+		.server = s, .x = x, .loop = x->loop, .a = &x->arena, .at = ATTRIBUTES_NONE
+	};
+	scoped_err struct err *e = NULL;
+
+	r.at.verb = "get";
+	r.at.path = path;
+	e = api_authenticate(&r);
+	if (e == NULL)
+		e = api_impersonate(&r);
+	if (e == NULL)
+		fairness_classify(&r);
+	flow_release(&r);
+}
+
 static void serve_version(struct api_server *s, struct http_exchange *x)
 {
 	const char *version = s->config.kubernetes_version;
@@ -348,6 +367,7 @@ bool api_health_serve(struct api_server *s, struct http_exchange *x)
 	}
 	if (strcmp(x->method, "GET") == 0 &&
 	    (strcmp(path, "/version") == 0 || strcmp(path, "/version/") == 0)) {
+		classify_caller(s, x, path);
 		serve_version(s, x);
 		return true;
 	}

@@ -93,6 +93,13 @@ api_server_librest_a_SOURCES = \
 	api/server/verbs/event_expiry.c \
 	api/server/verbs/event_expiry.h \
 	api/server/verbs/eviction.c \
+	api/server/fairness/admit.c \
+	api/server/fairness/config.c \
+	api/server/fairness/dump.c \
+	api/server/fairness/fairness.h \
+	api/server/fairness/fairness_impl.h \
+	api/server/fairness/keeper.c \
+	api/server/fairness/keeper.h \
 	api/server/flow.c \
 	api/server/flow.h \
 	api/server/dashboard/dashboard.c \
@@ -526,6 +533,18 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/token_jwt.c \
 	api/server/auth/token_sign.c
 api_server_libauth_a_SOURCES += \
+	api/server/fairness/borrowing.c \
+	api/server/fairness/borrowing.h \
+	api/server/fairness/estimates.c \
+	api/server/fairness/estimates.h \
+	api/server/fairness/rules.c \
+	api/server/fairness/rules.h \
+	api/server/fairness/seats.c \
+	api/server/fairness/seats.h \
+	api/server/fairness/series.c \
+	api/server/fairness/series.h \
+	api/server/fairness/upkeep.c \
+	api/server/fairness/upkeep.h \
 	api/server/login/attempt.h \
 	api/server/login/authentication_config.c \
 	api/server/login/authorization_config.c \
@@ -593,6 +612,7 @@ tests_unit_api_server_check_api_auth_SOURCES = \
 	tests/unit/api_server/auth_review.c \
 	tests/unit/api_server/auth_token.c \
 	tests/unit/api_server/login.c \
+	tests/unit/api_server/fairness.c \
 	tests/unit/api_server/flow.c \
 	tests/unit/api_server/request_info.c
 tests_unit_api_server_check_api_auth_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=conn_peer,--wrap=fetcher_submit

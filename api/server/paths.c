@@ -14,6 +14,8 @@
 #include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/documents.h"
+#include "api/server/fairness/fairness.h"
+#include "api/server/fairness/series.h"
 #include "api/server/login/login.h"
 #include "api/server/negotiate.h"
 #include "api/server/proxy/image_relay.h"
@@ -440,6 +442,7 @@ static void serve_metrics(struct api_request *r, bool indicators)
 		metrics_render(&text);
 		api_write_objects(r->server, &text);
 		aggregate_write_metrics(r->server, &text);
+		series_write_all(&text);
 	}
 	respond_bytes(r, 200, "text/plain; version=0.0.4; charset=utf-8", buf_bytes(&text));
 }
@@ -502,5 +505,5 @@ bool api_non_resource_serve(struct api_request *r)
 	}
 	if (strcmp(parts[0], "openapi") == 0)
 		return serve_openapi(r, parts, n);
-	return serve_issuer(r);
+	return fairness_dump_serve(r) || serve_issuer(r);
 }

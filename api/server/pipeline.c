@@ -4,7 +4,7 @@
  *
  *   header complete: attributes -> encoding -> authenticate -> impersonate -> flow control ->
  *                    authorize -> find the resource
- *   body complete:   options -> verb
+ *   body complete:   seats -> options -> verb
  *
  * The first error is the response; the rest of a body is then discarded (net/ handles the
  * connection). A request has its own arena since a store operation may end after the exchange; it
@@ -19,6 +19,7 @@
 #include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
+#include "api/server/fairness/fairness.h"
 #include "api/server/flow.h"
 #include "api/server/local.h"
 #include "api/server/login/login.h"
@@ -347,8 +348,13 @@ static struct err *identify_user(struct api_request *r)
 	struct err *e = api_authenticate(r);
 
 	audit_request_begin(r, e == NULL);
-	TRY(e);
-	TRY(api_impersonate(r));
+	if (e == NULL)
+		e = api_impersonate(r);
+	if (e != NULL) {
+		flow_open_account(r, "", 1); /* Refusals take time too. */
+		return e;
+	}
+	fairness_classify(r);
 	return flow_enter(r);
 }
 
@@ -419,16 +425,22 @@ static void schedule_verb(struct api_request *r)
 	flow_run(r, &start->step, on_verb_start);
 }
 
-static void run_request(struct api_request *r)
+static void on_admitted(struct api_request *r, struct err *e)
 {
-	if (r->answered)
-		return;
-	if (r->is_long)
+	if (e != NULL)
+		respond_error(r, e);
+	else if (r->is_long)
 		long_request_submit(r);
 	else if (attributes_long_running(&r->at))
 		run_verb(r);
 	else
 		schedule_verb(r);
+}
+
+static void run_request(struct api_request *r)
+{
+	if (!r->answered)
+		fairness_admit(r, on_admitted);
 }
 
 static void end_body(struct api_request *r)
@@ -490,10 +502,25 @@ static void respond_not_found(struct api_request *r)
 	respond_bytes(r, 404, "text/plain; charset=utf-8", BYTES_STR("404 page not found\n"));
 }
 
+static void on_document_admitted(struct api_request *r, struct err *e)
+{
+	r->finding = false;
+	if (e != NULL)
+		respond_error(r, e);
+	else if (!api_non_resource_serve(r))
+		respond_not_found(r);
+	else if (r->ended && r->on_part != NULL && !r->finding)
+		r->on_last_part(r);
+}
+
+/* A path that takes a body reads it in parts, so it cannot wait for a seat. */
 static void serve_document(struct api_request *r)
 {
-	if (!api_non_resource_serve(r))
-		respond_not_found(r);
+	r->finding = true;
+	if (is_read(r))
+		fairness_admit(r, on_document_admitted);
+	else
+		on_document_admitted(r, NULL);
 }
 
 struct search {

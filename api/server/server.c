@@ -10,6 +10,7 @@
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
 #include "api/server/custom_kinds.h"
+#include "api/server/fairness/fairness.h"
 #include "api/server/login/login.h"
 #include "api/server/verbs/event_cache.h"
 #include "api/server/verbs/list_pieces.h"
@@ -164,7 +165,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 	s->pieces = list_pieces_new(loop);
 	s->events = event_cache_new(loop);
 	arena_init(&s->scratch, 0);
-	backlog_init(&s->backlog, loop);
+	s->backlog = backlog_new(loop);
 	list_init(&s->sessions);
 	list_init(&s->splices.all);
 	list_init(&s->watch_sockets);
@@ -180,6 +181,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 		grpc_server_free(s->grpc);
 		if (config->kinds == NULL)
 			custom_kinds_free(s->kinds);
+		backlog_free(s->backlog);
 		list_pieces_free(s->pieces);
 		event_cache_free(s->events);
 		arena_deinit(&s->scratch);
@@ -209,6 +211,8 @@ void api_server_end(struct api_server *s)
 		free(hash);
 	map_deinit(&s->hashes);
 	flow_deinit(&s->flow);
+	fairness_free(s->fairness);
+	backlog_free(s->backlog);
 	if (s->config.kinds == NULL)
 		custom_kinds_free(s->kinds);
 	list_pieces_free(s->pieces);

@@ -21,7 +21,8 @@ struct api_server {
 	struct splices splices;    /* Upgraded connections. */
 	struct list watch_sockets; /* Watches over a WebSocket. (watch.c) */
 	struct flow flow;
-	struct backlog backlog;
+	struct fairness *fairness; /* NULL until a request needs it. */
+	struct backlog *backlog;
 	uint64_t requests; /* Alive: some outlive their exchange. */
 	/* The listener is closed; the last request frees the server. */
 	bool closing;

@@ -265,7 +265,7 @@ static void h1_work(struct http_connection *c)
 		return;
 	if (h1->input_paused && h1->pending.len == 0) {
 		h1->input_paused = false;
-		conn_resume(c->conn);
+		pace_continue(c);
 	}
 	exchange_run_ready(c);
 }
@@ -313,7 +313,7 @@ static uint64_t h1_tick(struct http_connection *c, uint64_t now_ms)
 
 static void h1_drain(struct http_connection *c)
 {
-	if (c->h1->x == NULL && c->h1->pending.len == 0)
+	if (c->h1->x == NULL && c->h1->pending.len == 0 && pace_unparsed(c).len == 0)
 		http_connection_close(c);
 }
 
@@ -350,12 +350,12 @@ struct conn *http_upgrade(struct http_exchange *pub, const struct http_header *h
 	x->status = 101;
 	buf_add(&rest, h1->unread.data, h1->unread.len);
 	buf_add(&rest, h1->pending.data, h1->pending.len);
+	buf_add(&rest, pace_unparsed(c).data, pace_unparsed(c).len);
 	*ret_rest = BYTES(arena_dup(&x->x.arena, rest.data, rest.len), rest.len);
 	buf_deinit(&rest);
 	forget_request(c);
 	exchange_finish(x, NULL);
-	if (h1->input_paused)
-		conn_resume(conn);
+	conn_resume(conn);
 	http_connection_release(c);
 	return conn;
 }

@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "net/http/http_guard.h"
 #include "net/http/http_queue.h"
+#include "net/loop/backlog.h"
 
 struct http_connection;
 struct h1;
@@ -107,6 +108,13 @@ extern const struct http_protocol h1_protocol;
 extern const struct http_protocol h2_protocol;
 extern const struct http_protocol http_local_protocol;
 
+struct http_pace {
+	struct backlog_client *client; /* NULL: none. */
+	struct backlog_item step;
+	struct buf input;
+	size_t parsed; /* Bytes at the front of it. */
+};
+
 struct http_connection {
 	struct http_server *server;
 	struct conn *conn;                    /* NULL: closed, or handed over by http_upgrade. */
@@ -129,7 +137,17 @@ struct http_connection {
 	bool draining;
 	bool closing;     /* conn_close was called. */
 	struct buf early; /* First input, until the protocol is known. */
+	struct http_pace pace;
 };
+
+/* http_pace.c */
+void pace_input(struct http_connection *c, struct bytes data); /* To the protocol, now or later. */
+void pace_flush(struct http_connection *c);                    /* Passes on all that was kept. */
+/* Goes on with what was kept, or else with reading, unless HTTP/1.1 has paused its input. */
+void pace_continue(struct http_connection *c);
+struct bytes pace_unparsed(const struct http_connection *c);
+void pace_count_sent(struct http_connection *c, uint64_t bytes);
+void pace_deinit(struct http_connection *c);
 
 /* http_guard.c */
 struct http_guard {

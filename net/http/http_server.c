@@ -79,6 +79,7 @@ void http_server_count_end(struct http_server *s, int status)
 static void count_sent(struct http_connection *c)
 {
 	metric_add(&c->server->metrics->sent, (int64_t)(c->sent - c->sent_counted));
+	pace_count_sent(c, c->sent - c->sent_counted);
 	c->sent_counted = c->sent;
 }
 
@@ -196,6 +197,7 @@ static void connection_free(struct http_connection *c)
 	if (c->protocol != NULL)
 		c->protocol->free(c);
 	count_sent(c);
+	pace_deinit(c);
 	if (s->local == c)
 		s->local = NULL;
 	else
@@ -315,7 +317,7 @@ static void on_data(struct conn *conn, struct bytes data)
 	if (c->closing)
 		return;
 	if (c->protocol != NULL) {
-		c->protocol->data(c, data);
+		pace_input(c, data);
 		return;
 	}
 	buf_add(&c->early, data.data, data.len);
@@ -330,7 +332,10 @@ static void on_eof(struct conn *conn)
 {
 	struct http_connection *c = conn_data(conn);
 
-	if (c->protocol != NULL)
+	pace_flush(c);
+	if (c->conn == NULL) /* That input has upgraded it. */
+		conn_close(conn);
+	else if (c->protocol != NULL)
 		c->protocol->eof(c);
 	else
 		http_connection_close(c);

@@ -122,15 +122,15 @@ static void on_written(struct store_write *w, const struct store_result *result)
 	check_later(b, CHECK_MS_MIN);
 }
 
-static void submit_changes(struct bootstrap *b, Tripod__Log__Txn **txns, size_t count,
-			   uint64_t term)
+void bootstrap_submit(struct store *store, struct store_write *w, Tripod__Log__Txn **txns,
+		      size_t count, uint64_t term)
 {
 	Tripod__Log__TxnBatch batch = TRIPOD__LOG__TXN_BATCH__INIT;
 	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
 	Tripod__Log__Origin origin = TRIPOD__LOG__ORIGIN__INIT;
 
 	origin.type = TRIPOD__LOG__ORIGIN__TYPE__COMPONENT;
-	origin.time_ms = loop_wall_ms(b->loop);
+	origin.time_ms = loop_wall_ms(w->loop);
 	origin.user = (char *)"system:apiserver";
 	command.origin = &origin;
 	batch.txn = txns;
@@ -138,10 +138,18 @@ static void submit_changes(struct bootstrap *b, Tripod__Log__Txn **txns, size_t 
 	command.leader_term = term;
 	command.body_case = TRIPOD__LOG__COMMAND__BODY_BATCH;
 	command.batch = &batch;
+	w->command = &command;
+	store_write_submit(store, w);
+	w->command = NULL;
+}
+
+static void submit_changes(struct bootstrap *b, Tripod__Log__Txn **txns, size_t count,
+			   uint64_t term)
+{
 	b->written = count;
 	b->writing = true;
-	b->write = (struct store_write){ .command = &command, .loop = b->loop, .done = on_written };
-	store_write_submit(b->store, &b->write);
+	b->write = (struct store_write){ .loop = b->loop, .done = on_written };
+	bootstrap_submit(b->store, &b->write, txns, count, term);
 }
 
 static void on_check(struct loop_timer *timer)

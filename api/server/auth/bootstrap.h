@@ -21,6 +21,8 @@ struct bootstrap_object {
 };
 bool bootstrap_object(struct arena *a, size_t n, struct bootstrap_object *ret);
 size_t bootstrap_count(void);
+struct bootstrap_object *bootstrap_objects_of(struct arena *a, const char *group,
+					      size_t *ret_count);
 /* Rules of a default ClusterRole, which must exist. */
 struct rbac_rules bootstrap_role_rules(struct arena *a, const char *name);
 
@@ -32,6 +34,10 @@ struct rbac_rules bootstrap_role_rules(struct arena *a, const char *name);
 bool bootstrap_reconcile(struct arena *a, const struct bootstrap_object *wanted,
 			 const struct value *stored, const char *uid, const char *now,
 			 struct value *ret);
+
+/* Submits independent transactions in the server's own name. `w` has its loop and callback. */
+void bootstrap_submit(struct store *store, struct store_write *w, Tripod__Log__Txn **txns,
+		      size_t count, uint64_t term);
 
 /*
  * Creates the objects once after the start of the process. Every member checks until nothing is

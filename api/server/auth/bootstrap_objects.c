@@ -12,12 +12,13 @@
 #include "api/machinery/defaults.h"
 #include "api/machinery/codec/json.h"
 #include "api/server/auth/bootstrap.h"
+#include "api/server/fairness/upkeep.h"
 #include "api/server/out/bootstrap_data.h"
+#include "base/array.h"
 
-#define AUTOUPDATE      "rbac.authorization.kubernetes.io/autoupdate"
-#define AUTOMANAGED     "kube-aggregator.kubernetes.io/automanaged"
-#define AUTOUPDATE_SPEC "apf.kubernetes.io/autoupdate-spec"
-#define DNS_ADDRESS     10 /* In the first range; the default of the agents' clusterDNS. */
+#define AUTOUPDATE  "rbac.authorization.kubernetes.io/autoupdate"
+#define AUTOMANAGED "kube-aggregator.kubernetes.io/automanaged"
+#define DNS_ADDRESS 10 /* In the first range; the default of the agents' clusterDNS. */
 
 /* ---- reading the data ---- */
 
@@ -108,6 +109,23 @@ bool bootstrap_object(struct arena *a, size_t n, struct bootstrap_object *ret)
 		return false;
 	read_line(a, line, ret);
 	return true;
+}
+
+struct bootstrap_object *bootstrap_objects_of(struct arena *a, const char *group, size_t *ret_count)
+{
+	const char *start = arena_printf(a, "{\"apiVersion\":\"%s/", group);
+	struct bootstrap_object *all = NULL;
+	struct bytes line;
+	size_t count = 0;
+
+	for (size_t n = 0; get_line(n, &line); n++) {
+		if (!bytes_has_prefix(line, BYTES_STR(start)))
+			continue;
+		ARENA_GROW_BY_COUNT(a, all, count);
+		read_line(a, line, &all[count++]);
+	}
+	*ret_count = count;
+	return all;
 }
 
 struct rbac_rules bootstrap_role_rules(struct arena *a, const char *name)
@@ -285,13 +303,7 @@ bool bootstrap_reconcile(struct arena *a, const struct bootstrap_object *wanted,
 			  changed;
 	} else if (strcmp(kind, "FlowSchema") == 0 ||
 		   strcmp(kind, "PriorityLevelConfiguration") == 0) {
-		if (!may_update(stored, AUTOUPDATE_SPEC) ||
-		    has_same_spec(a, stored, &wanted->value))
-			return false;
-		value_set(a, &v, "spec", *value_get(&wanted->value, "spec"));
-		value_set(a, value_need_object(a, &v, "metadata"), "generation",
-			  value_int(metadata_generation(stored) + 1));
-		changed = true;
+		changed = fairness_restore_spec(a, &wanted->value, &v);
 	} else if (strcmp(kind, "APIService") == 0) {
 		/* One that a user has taken over has no such label. */
 		if (metadata_label(stored, AUTOMANAGED) == NULL ||

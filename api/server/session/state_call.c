@@ -12,6 +12,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
 #include "api/server/audit/record.h"
+#include "api/server/fairness/fairness.h"
 #include "api/server/flow.h"
 #include "api/server/history/past.h"
 #include "api/server/login/login.h"
@@ -72,6 +73,7 @@ struct err *state_call_identify(struct api_request *r)
 	audit_request_begin(r, e == NULL);
 	TRY(e);
 	TRY(api_impersonate(r));
+	fairness_classify(r);
 	return flow_enter(r);
 }
 
@@ -238,6 +240,7 @@ static void continue_call(struct backlog_item *step)
 
 	if (c->call != NULL)
 		c->then(c);
+	flow_unseat(&c->r);
 	request_unref(&c->r);
 }
 
@@ -254,20 +257,20 @@ static void on_barrier(struct store_barrier *b, const struct err *e, int64_t rev
 	request_unref(&c->r);
 }
 
-void state_call_wait(struct state_call *c, const char *resource_version,
-		     void (*then)(struct state_call *c))
+static void on_admitted(struct api_request *r, struct err *e)
 {
+	struct state_call *c = container_of(r, struct state_call, r);
+	const char *resource_version = r->options.resource_version;
 	struct store *store = api_store(c->r.server);
 	int64_t revision = 0;
-	struct err *e = api_list_revision(c->r.a, resource_version, &revision);
 
+	if (e == NULL)
+		e = api_list_revision(c->r.a, resource_version, &revision);
 	if (e != NULL) {
 		state_call_fail(c, e);
 		return;
 	}
-	c->r.options.resource_version = resource_version;
 	request_ref(&c->r);
-	c->then = then;
 	if (resource_version[0] != '\0' && revision <= store_revision(store)) {
 		flow_run(&c->r, &c->step, continue_call);
 		return;
@@ -277,6 +280,14 @@ void state_call_wait(struct state_call *c, const char *resource_version,
 		store_wait_revision(store, revision, &c->barrier);
 	else
 		store_barrier_submit(store, &c->barrier);
+}
+
+void state_call_wait(struct state_call *c, const char *resource_version,
+		     void (*then)(struct state_call *c))
+{
+	c->r.options.resource_version = arena_strdup(c->r.a, resource_version);
+	c->then = then;
+	fairness_admit(&c->r, on_admitted);
 }
 
 bool state_call_has_converter(const struct state_call *c)

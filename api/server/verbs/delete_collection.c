@@ -177,7 +177,7 @@ static bool is_full(const struct collection *c)
 static void choose_objects(struct collection *c)
 {
 	struct api_request *r = c->r;
-	size_t left = LIST_SLICE_BYTES;
+	size_t left = flow_slice_bytes(c->r, LIST_SLICE_BYTES);
 	struct arena scratch;
 
 	arena_init(&scratch, 0);

@@ -166,7 +166,7 @@ static bool filter_page(struct list_run *l)
 {
 	int64_t limit = l->r->options.limit;
 
-	l->slice_left = LIST_SLICE_BYTES;
+	l->slice_left = flow_slice_bytes(l->r, LIST_SLICE_BYTES);
 	for (; l->seen < l->kv_count && (limit <= 0 || (int64_t)l->kept < limit); l->seen++) {
 		struct store_kv *item;
 

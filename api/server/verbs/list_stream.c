@@ -19,6 +19,7 @@
 #include "base/map.h"
 
 #define PIECE_BYTES   (60 * 1024) /* With the last object, about one write to the socket. */
+#define SEND_FACTOR   2           /* Sending a kept byte is this much cheaper than encoding one. */
 #define MESSAGE_BYTES LIST_SLICE_BYTES
 
 static const char *list_kind(struct api_request *r)
@@ -235,7 +236,7 @@ static void stream_pieces(struct api_request *r)
 	struct list_run *l = r->stream;
 	bool packed = gzip_accepted(r), writable = true;
 
-	l->slice_left = LIST_SLICE_BYTES;
+	l->slice_left = flow_slice_bytes(l->r, LIST_SLICE_BYTES);
 	if (!l->begun) {
 		l->begun = true;
 		respond_begin(r, negotiate_content_type(r, false), packed);
@@ -252,6 +253,7 @@ static void stream_pieces(struct api_request *r)
 			abort_stream(l, e);
 			return;
 		}
+		l->slice_left -= min((size_t)p->plain->len / SEND_FACTOR, l->slice_left);
 		writable = send_piece(l, p, packed);
 	}
 	if (l->at < l->kv_count) {
@@ -307,7 +309,7 @@ static void stream_items(struct api_request *r)
 	struct list_run *l = r->stream;
 	bool writable = true;
 
-	l->slice_left = LIST_SLICE_BYTES;
+	l->slice_left = flow_slice_bytes(l->r, LIST_SLICE_BYTES);
 	while (writable && l->slice_left > 0 && l->at < l->kv_count) {
 		size_t piece = piece_bytes(l);
 
@@ -366,7 +368,7 @@ static void measure_message(struct api_request *r)
 {
 	struct list_run *l = r->stream;
 
-	l->slice_left = LIST_SLICE_BYTES;
+	l->slice_left = flow_slice_bytes(l->r, LIST_SLICE_BYTES);
 	while (l->slice_left > 0 && l->at < l->kv_count) {
 		struct err *e = measure_next(l);
 

@@ -282,6 +282,8 @@ static void send_pending(struct watch *w)
 	if (!has_client(w) || w->blocked || w->converting)
 		return;
 	e = send_initial(w);
+	if (w->initial_at == w->initial_count)
+		flow_unseat(w->r);
 	if (e == NULL && w->initial_at == w->initial_count && !w->blocked)
 		e = send_new_events(w);
 	if (e != NULL) {

@@ -62,6 +62,7 @@ struct write_run {
 	struct loop_timer await;
 	uint64_t await_until_ms; /* 0: the write has not waited. */
 	struct store_write store_write;
+	int64_t committed_revision;
 };
 
 static void begin_round(struct write_run *w);
@@ -154,6 +155,14 @@ static void retry_after_conflict(struct write_run *w)
 		wait_for_barrier(w);
 }
 
+static void respond_committed(struct backlog_item *step)
+{
+	struct write_run *w = container_of(step, struct write_run, step);
+
+	w->write->respond(w->r, w->committed_revision);
+	end_write(w);
+}
+
 static void on_committed(struct store_write *sw, const struct store_result *result)
 {
 	struct write_run *w = container_of(sw, struct write_run, store_write);
@@ -166,8 +175,8 @@ static void on_committed(struct store_write *sw, const struct store_result *resu
 		return;
 	}
 	if (result->succeeded) {
-		w->write->respond(r, result->revision);
-		end_write(w);
+		w->committed_revision = result->revision;
+		flow_run(r, &w->step, respond_committed);
 		return;
 	}
 	retry_after_conflict(w);

@@ -16,6 +16,7 @@ static struct loop *loop;
 static struct store *store;
 static struct api_server *server;
 static struct arena arena;
+static struct backlog_client *busy_client;
 static char order[8];
 
 static void run_world(void)
@@ -101,8 +102,13 @@ TEST(fair_requests, a_long_request_passes_those_of_a_busy_user)
 	close_server();
 }
 
+/* Keeps its user's queue filled until another item has joined it. */
 static void run_earlier_work(struct backlog_item *item)
 {
+	backlog_defer(busy_client, item, run_earlier_work);
+	if (item->link.prev == item->link.next)
+		return;
+	backlog_cancel(item);
 	order[strlen(order)] = '-';
 }
 
@@ -133,17 +139,19 @@ TEST(fair_requests, the_result_of_a_webhook_waits_behind_the_work_of_its_user)
 	scoped_fd fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct value spec = make_refusing_webhook(fd);
 	struct webhook w = { .name = "a.b.c", .spec = &spec, .timeout_ms = 60000 };
-	struct backlog_item earlier = { .run = run_earlier_work };
+	struct backlog_item earlier = { 0 };
 	struct buf review = { 0 };
 	struct api_request *r;
 
 	loop = loop_new("api");
 	server = ARENA_NEW(&arena, struct api_server);
-	backlog_init(&server->backlog, loop);
+	server->backlog = backlog_new(loop);
 	list_init(&server->calls);
 	http_pool_init(&server->pool);
-	fair_queue_push(&server->backlog.queue, "ann", &earlier.place);
 	r = make_request("ann");
+	r->flow.client = backlog_client_get(server->backlog, BYTES_STR("ann"), 1);
+	busy_client = r->flow.client;
+	backlog_defer(busy_client, &earlier, run_earlier_work);
 	CHECK_OK(webhook_open(&w));
 	CHECK_OK(webhook_call(r, &w, w.timeout_ms, &review, on_result, NULL));
 	loop_run(loop);
@@ -151,6 +159,8 @@ TEST(fair_requests, the_result_of_a_webhook_waits_behind_the_work_of_its_user)
 	CHECK_INT(r->refs, 1);
 	CHECK_INT(w.calls, 0);
 	tls_unref(w.tls);
+	flow_release(r);
+	backlog_free(server->backlog);
 	loop_free(loop);
 	arena_deinit(&arena);
 }

@@ -1,56 +1,146 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* net/loop/backlog.h, on a real loop, since virtual time stands still within a turn. */
+/* net/loop/backlog.h, on a real loop with a clock that only the items advance. */
 #include "net/loop/backlog.h"
+#include "net/loop/loop_impl.h"
 #include "tests/lib/test.h"
 
-static struct backlog backlog;
-static struct backlog_item items[6];
+#define TURN_US ((uint64_t)BACKLOG_TURN_MS * 1000)
+
+static struct loop *loop;
+static struct loop_impl impl;
+static struct backlog *backlog;
+static struct backlog_item items[10];
 static struct loop_later later;
+static uint64_t now_us, turn_ms, cost_us;
 static char order[32];
+
+static uint64_t read_us(const struct loop *l)
+{
+	return now_us;
+}
+
+static uint64_t read_ms(const struct loop *l)
+{
+	return turn_ms;
+}
+
+static void open_backlog(uint64_t item_us)
+{
+	loop = loop_new("test");
+	impl = *loop->impl;
+	impl.now_us = read_us;
+	impl.now_ms = read_ms;
+	loop->impl = &impl;
+	backlog = backlog_new(loop);
+	cost_us = item_us;
+}
 
 static void on_end_of_turn(struct loop_later *l)
 {
 	order[strlen(order)] = '|';
-	if (fair_queue_first(&backlog.queue) == NULL)
-		loop_stop(backlog.loop);
 }
 
-static void use_up_turn(void)
-{
-	uint64_t end_ms = loop_now_us(backlog.loop) / 1000 + BACKLOG_TURN_MS;
-
-	while (loop_now_us(backlog.loop) / 1000 < end_ms)
-		;
-	loop_later(backlog.loop, &later, on_end_of_turn);
-}
-
-static void run_expensive(struct backlog_item *item)
+static void run_item(struct backlog_item *item)
 {
 	order[strlen(order)] = (char)('0' + (item - items));
-	use_up_turn();
+	now_us += cost_us;
+	loop_later(loop, &later, on_end_of_turn);
 }
 
-static void submit_items(struct loop_timer *timer)
+static void submit_item(size_t n, const char *name, unsigned weight)
 {
-	static const char *const clients[] = { "ann", "ann", "ann", "bob", "bob", "cy" };
+	struct backlog_client *c = backlog_client_get(backlog, BYTES_STR(name), weight);
 
-	use_up_turn();
-	for (size_t i = 0; i < ARRAY_SIZE(items); i++)
-		backlog_run(&backlog, clients[i], &items[i], run_expensive);
-	backlog_run(&backlog, "ann", &items[0], run_expensive);
-	backlog_cancel(&items[5]);
-	backlog_cancel(&items[5]);
+	backlog_run(c, &items[n], run_item);
+	backlog_client_unref(c);
+}
+
+/* The waiting items keep the backlog. */
+static const char *run_turns(void)
+{
+	backlog_free(backlog);
+	do {
+		loop_laters_run(loop);
+		if (loop_next_timer_ms(loop) == now_us / 1000 + 1) {
+			order[strlen(order)] = 'z';
+			now_us += 1000;
+		}
+		turn_ms = now_us / 1000;
+	} while (loop_timer_run_one(loop, turn_ms, loop->timers.seq));
+	loop_free(loop);
+	return order;
 }
 
 TEST(backlog, clients_alternate_and_each_expensive_item_ends_the_turn)
 {
-	struct loop *loop = loop_new("test");
-	struct loop_timer timer;
+	static const char *const clients[] = { "ann", "ann", "ann", "bob", "bob", "cy" };
 
-	backlog_init(&backlog, loop);
-	loop_timer_init(&timer, loop, submit_items);
-	loop_timer_start(&timer, 0);
-	loop_run(loop);
-	CHECK_STR(order, "|0|3|1|4|2|");
-	loop_free(loop);
+	open_backlog(TURN_US);
+	now_us = TURN_US;
+	for (size_t i = 0; i < ARRAY_SIZE(clients); i++)
+		submit_item(i, clients[i], BACKLOG_UNPACED);
+	submit_item(0, "ann", BACKLOG_UNPACED);
+	backlog_cancel(&items[5]);
+	backlog_cancel(&items[5]);
+	CHECK_STR(run_turns(), "0|3|1|4|2|");
+}
+
+TEST(backlog, time_is_divided_by_weight)
+{
+	open_backlog(TURN_US);
+	now_us = TURN_US;
+	for (size_t i = 0; i < 9; i++)
+		submit_item(i, i < 3 ? "ann" : "bob", i < 3 ? 1 : 2);
+	CHECK_STR(run_turns(), "0|3|4|1|5|6|2|7|8|");
+}
+
+TEST(backlog, a_busy_client_gets_slices_and_another_passes_it)
+{
+	struct backlog_client *ann;
+
+	open_backlog(BACKLOG_SLICE_US / 2);
+	ann = backlog_client_get(backlog, BYTES_STR("ann"), 1);
+	backlog_charge(ann, TURN_US);
+	submit_item(0, "ann", 1); /* Still alone. */
+	submit_item(1, "bob", 1);
+	for (size_t i = 2; i < 7; i++)
+		submit_item(i, "ann", 1);
+	submit_item(7, "bob", 1);
+	backlog_client_unref(ann);
+	CHECK_STR(run_turns(), "017|23|45|6|");
+}
+
+TEST(backlog, paced_work_rests_once_a_modest_client_has_met_it)
+{
+	struct backlog_client *ann;
+
+	open_backlog(BACKLOG_STRETCH_US);
+	submit_item(0, "bob", 1);
+	ann = backlog_client_get(backlog, BYTES_STR("ann"), 1);
+	backlog_charge(ann, TURN_US);
+	for (size_t i = 1; i < 4; i++)
+		submit_item(i, "ann", 1);
+	submit_item(4, "bob", 1);
+	backlog_client_unref(ann);
+	CHECK_STR(run_turns(), "04|1|z2|z3|");
+}
+
+TEST(backlog, pacing_ends_with_the_load_or_with_the_other_clients)
+{
+	struct backlog_client *ann, *root;
+
+	open_backlog(0);
+	ann = backlog_client_get(backlog, BYTES_STR("ann"), 1);
+	root = backlog_client_get(backlog, BYTES_STR("root"), BACKLOG_UNPACED);
+	backlog_charge(ann, 100 * TURN_US);
+	backlog_charge(root, 100 * TURN_US);
+	CHECK(backlog_is_paced(ann) && !backlog_is_paced(root));
+	turn_ms = 200;
+	CHECK(!backlog_is_paced(ann));
+	turn_ms = BACKLOG_SHARED_MS;
+	backlog_charge(ann, TURN_US);
+	CHECK(!backlog_is_paced(ann));
+	backlog_client_unref(ann);
+	backlog_client_unref(root);
+	CHECK_STR(run_turns(), "");
 }

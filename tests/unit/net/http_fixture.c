@@ -14,6 +14,7 @@
 
 #include "base/metrics.h"
 #include "net/http/http_guard.h"
+#include "net/http/http_pace.h"
 
 /* State of a handler, in the arena of its exchange. */
 struct job {
@@ -276,6 +277,16 @@ static void route(struct job *j, struct http_exchange *x)
 	}
 }
 
+static void pace_connection(struct http_fixture *f, struct http_exchange *x)
+{
+	struct backlog_client *busy = backlog_client_get(f->backlog, BYTES_STR("busy"), 1);
+
+	backlog_client_unref(backlog_client_get(f->backlog, BYTES_STR("other"), 1));
+	backlog_charge(busy, 1000000);
+	http_pace(x, busy);
+	backlog_client_unref(busy);
+}
+
 static void on_request(void *data, struct http_exchange *x)
 {
 	struct http_fixture *f = data;
@@ -293,6 +304,8 @@ static void on_request(void *data, struct http_exchange *x)
 	loop_timer_init(&j->timer, x->loop, on_timer);
 	x->ops = &ops;
 	x->data = j;
+	if (f->paced)
+		pace_connection(f, x);
 	route(j, x);
 }
 
@@ -300,6 +313,7 @@ void http_fixture_open(struct http_fixture *f)
 {
 	signal(SIGPIPE, SIG_IGN);
 	f->loop = loop_new("http");
+	f->backlog = backlog_new(f->loop);
 	if (f->config.listener.address.text[0] == '\0')
 		CHECK_OK(address_parse("127.0.0.1:0", &f->config.listener.address));
 	f->config.on_request = on_request;
@@ -327,6 +341,7 @@ void http_fixture_close(struct http_fixture *f)
 	if (!f->drain_posted && !atomic_load(&f->closing)) /* /drain may have done it. */
 		http_fixture_drain(f);
 	loop_thread_join(f->loop);
+	backlog_free(f->backlog);
 	loop_free(f->loop);
 	CHECK_INT(f->dones, f->requests);
 }

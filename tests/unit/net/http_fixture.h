@@ -29,6 +29,8 @@ struct http_fixture {
 	struct http_server_config
 		config;           /* Of which tests set what they need before http_fixture_open. */
 	struct grpc_server *grpc; /* Not NULL: every request is a gRPC call. */
+	bool paced;               /* Connections belong to a busy client. */
+	struct backlog *backlog;
 	struct loop *loop;
 	struct http_server *server;
 	char address[128];
