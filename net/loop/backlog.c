@@ -11,6 +11,8 @@
 #define LEAK_US     100 /* In a millisecond. */
 #define LOAD_US_MAX ((uint64_t)4 * BACKLOG_BURST_US)
 #define RESTS_MS    1000 /* After a client has come that is not busy. */
+/* What an item takes from its slice for the system calls that follow at the end of the turn. */
+#define ITEM_US ((uint64_t)15)
 /* A slice is at least this part of the time since the last one, or other work could starve it. */
 #define SLICE_DIVISOR 8
 
@@ -21,9 +23,9 @@ struct backlog {
 	struct heap due; /* Clients with waiting items, by their virtual time. */
 	uint64_t virtual_time;
 	struct loop_timer timer;
-	uint64_t waiting_since_us;
-	uint64_t slice_end_us; /* 0 outside of the timer. */
-	uint64_t turn_end_us;  /* The same. */
+	uint64_t waiting_since_us; /* A rest does not count. */
+	uint64_t slice_end_us;     /* 0 outside of the timer. */
+	uint64_t turn_end_us;      /* The same. */
 	/* The client that was asked for last; a reference. */
 	struct backlog_client *latest;
 	uint64_t shared_until_ms, rests_until_ms;
@@ -206,6 +208,7 @@ static void run_first(struct backlog *b)
 	struct backlog_item *item = container_of(c->items.next, struct backlog_item, link);
 
 	b->virtual_time = c->virtual_time;
+	b->slice_end_us -= min(b->slice_end_us, ITEM_US);
 	backlog_begin(c);
 	backlog_cancel(item);
 	item->run(item);
@@ -220,6 +223,7 @@ static bool begin_rest(struct backlog *b, uint64_t now_us)
 	    !backlog_is_paced(first_due(b)))
 		return false;
 	b->stretch_end_us = 0;
+	b->waiting_since_us += 1000;
 	loop_timer_start(&b->timer, 1);
 	return true;
 }
@@ -229,7 +233,8 @@ static void on_timer(struct loop_timer *timer)
 {
 	struct backlog *b = container_of(timer, struct backlog, timer);
 	uint64_t now_us = loop_now_us(b->loop);
-	uint64_t earned_us = min((now_us - b->waiting_since_us) / SLICE_DIVISOR, TURN_US);
+	uint64_t waited_us = now_us - min(b->waiting_since_us, now_us);
+	uint64_t earned_us = min(waited_us / SLICE_DIVISOR, TURN_US);
 
 	if (begin_rest(b, now_us))
 		return;

@@ -55,7 +55,7 @@ static void submit_item(size_t n, const char *name, unsigned weight)
 	backlog_client_unref(c);
 }
 
-/* The waiting items keep the backlog. */
+/* "|" is the end of a turn, "z" a rest. The waiting items keep the backlog. */
 static const char *run_turns(void)
 {
 	backlog_free(backlog);
@@ -91,7 +91,7 @@ TEST(backlog, time_is_divided_by_weight)
 	now_us = TURN_US;
 	for (size_t i = 0; i < 9; i++)
 		submit_item(i, i < 3 ? "ann" : "bob", i < 3 ? 1 : 2);
-	CHECK_STR(run_turns(), "0|3|4|1|5|6|2|7|8|");
+	CHECK_STR(run_turns(), "0|3|z4|z1|z5|z6|z2|z7|z8|");
 }
 
 TEST(backlog, a_busy_client_gets_slices_and_another_passes_it)
