@@ -14,11 +14,6 @@ void fair_queue_init(struct fair_queue *q)
 	list_init(&q->clients);
 }
 
-bool fair_queue_has(const struct fair_queue *q, const char *client)
-{
-	return map_get(&q->by_name, BYTES_STR(client)) != NULL;
-}
-
 static struct fair_client *add_client(struct fair_queue *q, const char *name)
 {
 	struct fair_client *c = mem_alloc(sizeof(*c) + strlen(name) + 1);

@@ -19,7 +19,6 @@ struct fair_item {
 };
 
 void fair_queue_init(struct fair_queue *q);
-bool fair_queue_has(const struct fair_queue *q, const char *client);
 /* `client` is copied. */
 void fair_queue_push(struct fair_queue *q, const char *client, struct fair_item *item);
 struct fair_item *fair_queue_first(const struct fair_queue *q); /* NULL: it is empty. */

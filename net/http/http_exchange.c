@@ -439,9 +439,23 @@ void http_exchange_unlimited(struct http_exchange *x)
 	private_of(x)->body_max = -1;
 }
 
+/* Are these eight bytes printable ASCII? A byte below 0x20 or above 0x7e sets a top bit. */
+static bool is_printable_word(const uint8_t *bytes)
+{
+	const uint64_t ones = 0x0101010101010101;
+	uint64_t word;
+
+	memcpy(&word, bytes, sizeof(word));
+	return ((word | (word - 0x20 * ones) | (word + ones)) & 0x80 * ones) == 0;
+}
+
 bool http_value_is_clean(struct bytes value)
 {
-	for (size_t i = 0; i < value.len; i++) {
+	size_t i = 0;
+
+	while (i + 8 <= value.len && is_printable_word(value.data + i))
+		i += 8;
+	for (; i < value.len; i++) {
 		if ((value.data[i] < 0x20 && value.data[i] != '\t') || value.data[i] == 0x7f)
 			return false;
 	}

@@ -10,7 +10,7 @@
 #define TURN_US     ((uint64_t)BACKLOG_TURN_MS * 1000)
 #define LEAK_US     100 /* In a millisecond. */
 #define LOAD_US_MAX ((uint64_t)4 * BACKLOG_BURST_US)
-#define RESTS_MS    1000 /* After a client has come that is not busy. */
+#define RESTS_MS    250 /* After a client has come that is not busy. */
 /* What an item takes from its slice for the system calls that follow at the end of the turn. */
 #define ITEM_US ((uint64_t)15)
 /* A slice is at least this part of the time since the last one, or other work could starve it. */

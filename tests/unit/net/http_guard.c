@@ -106,3 +106,16 @@ TEST(http_guard, the_oldest_unclaimed_request_gives_way)
 	h2_client_close(&c[1]);
 	http_fixture_close(&f);
 }
+
+TEST(http_guard, a_control_character_is_found_anywhere_in_a_header)
+{
+	for (size_t at = 0; at < 19; at++) {
+		for (int c = 0; c < 256; c++) {
+			uint8_t text[] = "a ~~  b~ ~ cdefg ~h";
+
+			text[at] = (uint8_t)c;
+			CHECK_INT(http_value_is_clean(BYTES(text, 19)),
+				  c == '\t' || (c >= 0x20 && c != 0x7f));
+		}
+	}
+}
