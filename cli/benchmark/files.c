@@ -159,7 +159,6 @@ struct err *examine_renewal(struct survey *s)
 	return NULL;
 }
 
-/* The keys of the data are not an API object. */
 struct err *examine_root_ca(struct survey *s)
 {
 	const struct value *data;

@@ -128,7 +128,6 @@ struct err *examine_closed(struct survey *s)
 	return NULL;
 }
 
-/* The list of paths is not an API object. */
 struct err *examine_profiling(struct survey *s)
 {
 	const struct value *paths;

@@ -144,7 +144,7 @@ static struct err *build_pod_security(struct admission_setup *s, struct value *c
 
 	TRY(setting_check_shape(
 		c, "{" TYPE_SHAPE "defaults: {enforce: s, enforce-version: s, audit: s, "
-				  "audit-version: s, warn: s, warn-version: s}, "
+		   "audit-version: s, warn: s, warn-version: s}, "
 		   "exemptions: {usernames: [s], namespaces: [s], runtimeClasses: [s]}}"));
 	TRY(check_type(c, "PodSecurityConfiguration",
 		       "pod-security.admission.config.k8s.io/v1, "

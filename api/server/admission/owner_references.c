@@ -20,7 +20,6 @@ static const char *find_objection(struct api_request *r, const struct attributes
 	return reason != NULL ? reason : "";
 }
 
-/* Discovery is not an API object. */
 static void map_aggregated(struct api_request *r, const char *kind, struct attributes *at)
 {
 	struct aggregate_edition *edition = aggregate_documents_get(r->server->config.aggregated);
