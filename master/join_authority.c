@@ -29,6 +29,7 @@ static const char *const shared_keys[] = {
 	"fastFailover",
 	"encryptSecrets",
 	"appArmorDefault",
+	"renewalsInMemory",
 	"recycleVolumes",
 	"recyclerImage",
 	"terminatedPodGCThreshold",

@@ -106,6 +106,8 @@ master_libmaster_a_SOURCES = \
 	master/privileges/ownership.h \
 	master/privileges/serve.c \
 	master/privileges/serve.h \
+	master/renewals.c \
+	master/renewals.h \
 	master/servers.c \
 	master/servers.h \
 	master/settings/follower.c \
@@ -143,6 +145,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/liveness.c \
 	tests/unit/master/manifests.c \
 	tests/unit/master/privileges.c \
+	tests/unit/master/renewals.c \
 	tests/unit/master/session.c \
 	tests/unit/master/verdict.c \
 	tests/unit/store/etcd_single.c \

@@ -46,6 +46,7 @@
 #include "master/keys/key_reload.h"
 #include "master/names.h"
 #include "master/peer_addresses.h"
+#include "master/renewals.h"
 #include "master/servers.h"
 #include "master/settings/follower.h"
 #include "master/vip.h"
@@ -393,6 +394,7 @@ static struct err *open_all(struct master *m, const char *config_path)
 	TRY(audit_log_open(&c->audit, &m->audit));
 	TRY(open_store(m));
 	TRY(master_peers_start(&m->peers, m->store, c, config_path));
+	store_renewals_set(m->store, master_renewals(c->renewals_in_memory));
 	store_broadcast_watch(m->store, on_broadcast, m);
 	TRY(open_auth(m));
 	master_settings_start(&m->settings, m->store, m->auth_loop, c, m->audit);

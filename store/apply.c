@@ -337,10 +337,15 @@ void machine_member_forget(struct machine *m, uint64_t member)
 
 /* ---- an entry ---- */
 
+static bool needs_keys(const Tripod__Log__Command *c)
+{
+	return c->body_case != TRIPOD__LOG__COMMAND__BODY_ALARM &&
+	       c->body_case != TRIPOD__LOG__COMMAND__BODY_MEMBER_INFO;
+}
+
 static struct err *apply_body(struct machine *m, const Tripod__Log__Command *c, struct result *r)
 {
-	if (m->without_keys && c->body_case != TRIPOD__LOG__COMMAND__BODY_ALARM &&
-	    c->body_case != TRIPOD__LOG__COMMAND__BODY_MEMBER_INFO)
+	if (m->without_keys && needs_keys(c))
 		return NULL;
 	switch (c->body_case) {
 	case TRIPOD__LOG__COMMAND__BODY_TXN:
@@ -378,6 +383,31 @@ static void add_origin(struct machine *m, const Tripod__Log__Origin *origin, uin
 	};
 }
 
+void machine_mark_heartbeats(struct machine *m, uint64_t first_id)
+{
+	Tripod__Log__Origin origin = TRIPOD__LOG__ORIGIN__INIT;
+
+	origin.type = TRIPOD__LOG__ORIGIN__TYPE__HEARTBEAT;
+	if (m->next_id > first_id)
+		add_origin(m, &origin, first_id);
+}
+
+static void end_result(const struct machine *m, struct result *r, struct err *e)
+{
+	if (r == NULL) {
+		err_free(e);
+		return;
+	}
+	r->result.err = e;
+	r->result.revision = m->revision;
+}
+
+static bool is_fenced(const Tripod__Log__Command *c, uint64_t term)
+{
+	return c->leader_term != 0 && c->leader_term != term;
+}
+
+/* During a rest the keys of members differ. Only a leader of an earlier version would use them. */
 static void apply_command(struct machine *m, uint64_t term, const Tripod__Log__Command *c)
 {
 	enum request_seen seen =
@@ -388,18 +418,13 @@ static void apply_command(struct machine *m, uint64_t term, const Tripod__Log__C
 
 	if (seen != REQUEST_FRESH)
 		e = &err_seen;
-	else if (c->leader_term != 0 && c->leader_term != term)
+	else if (is_fenced(c, term) || (m->rest.begin != NULL && needs_keys(c)))
 		e = &err_fenced;
 	else
 		e = apply_body(m, c, r);
 	if (c->origin != NULL && m->next_id > first_id)
 		add_origin(m, c->origin, first_id);
-	if (r == NULL) {
-		err_free(e);
-		return;
-	}
-	r->result.err = e;
-	r->result.revision = m->revision;
+	end_result(m, r, e);
 }
 
 struct err *machine_entry_unpack(struct arena *a, struct bytes packed, Tripod__Log__Entry **ret)
@@ -477,6 +502,23 @@ struct err *machine_apply(struct machine *m, uint64_t term, struct bytes packed)
 		e = command_prepare(m, entry->command[i]);
 	for (size_t i = 0; e == NULL && i < entry->n_command; i++)
 		apply_command(m, term, entry->command[i]);
+	arena_reset(&m->scratch);
+	return e;
+}
+
+struct err *machine_apply_step(struct machine *m, uint64_t term, struct bytes packed)
+{
+	Tripod__Log__Entry *entry = NULL;
+	uint64_t first_id = m->next_id;
+	struct err *e = machine_entry_unpack(&m->scratch, packed, &entry);
+
+	for (size_t i = 0; e == NULL && i < entry->n_command; i++) {
+		const Tripod__Log__Command *c = entry->command[i];
+		struct result *r = result_new(m, c);
+
+		end_result(m, r, is_fenced(c, term) ? &err_fenced : apply_body(m, c, r));
+	}
+	machine_mark_heartbeats(m, first_id);
 	arena_reset(&m->scratch);
 	return e;
 }

@@ -33,6 +33,7 @@ store_libstore_a_SOURCES += \
 	store/history/history_load.c \
 	store/history/history_read.c \
 	store/history/history_redo.c \
+	store/history/history_rest.c \
 	store/history/history_rewrite.c \
 	store/history/history_rows.c \
 	store/history/history_rows.h \
@@ -58,6 +59,13 @@ store_libstore_a_SOURCES += \
 	store/rcu.h \
 	store/request_ids.c \
 	store/request_ids.h \
+	store/rest/renewals.h \
+	store/rest/rest_entry.c \
+	store/rest/rest_leader.c \
+	store/rest/rest_loop.c \
+	store/rest/rest_loop.h \
+	store/rest/rest_machine.c \
+	store/rest/rest_machine.h \
 	store/state.c \
 	store/state.h \
 	store/state_impl.h \
@@ -103,7 +111,7 @@ tests_unit_store_check_store_state_SOURCES = \
 	tests/unit/store/window.c
 tests_unit_store_check_store_state_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
 tests_unit_store_check_store_state_LDADD = tests/lib/libtest.a tests/sim/libsim.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
-	$(SQLITE_LIBS) $(URCU_LIBS) $(PROTOBUF_C_LIBS) $(NET_LIBS)
+	$(SQLITE_LIBS) $(ZLIB_LIBS) $(URCU_LIBS) $(PROTOBUF_C_LIBS) $(NET_LIBS)
 $(tests_unit_store_check_store_state_OBJECTS): | $(pb_c_h)
 
 # ---- raft, log, formation, forwarding ----
@@ -182,7 +190,7 @@ tests_unit_store_check_store_raft_SOURCES = \
 	tests/unit/store/witness.c
 tests_unit_store_check_store_raft_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
 tests_unit_store_check_store_raft_LDADD = tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
-	$(RAFT_LIBS) $(SQLITE_LIBS) $(NET_LIBS)
+	$(RAFT_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(NET_LIBS)
 
 # Reads of other threads while the store's thread writes, on the real loop.
 check_PROGRAMS += tests/unit/store/check-store-threads
@@ -192,7 +200,7 @@ tests_unit_store_check_store_threads_SOURCES = \
 	tests/unit/store/tree.c
 tests_unit_store_check_store_threads_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
 tests_unit_store_check_store_threads_LDADD = tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
-	$(RAFT_LIBS) $(SQLITE_LIBS) $(URCU_LIBS) $(PROTOBUF_C_LIBS) $(NET_LIBS)
+	$(RAFT_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(URCU_LIBS) $(PROTOBUF_C_LIBS) $(NET_LIBS)
 $(tests_unit_store_check_store_threads_OBJECTS): | $(pb_c_h)
 
 # ---- peer transport ----
@@ -250,5 +258,5 @@ tests_unit_store_check_etcd_server_SOURCES = \
 	tests/unit/store/etcd_single.h \
 	tests/unit/store/etcd_watch.c
 tests_unit_store_check_etcd_server_LDADD = tests/lib/libetcdclient.a store/libstore.a net/libnet.a tests/lib/libtest.a \
-	proto/libproto.a base/libbase.a $(NET_LIBS) $(SQLITE_LIBS)
+	proto/libproto.a base/libbase.a $(NET_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS)
 $(tests_unit_store_check_etcd_server_OBJECTS): | $(pb_c_h)

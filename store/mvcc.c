@@ -210,6 +210,17 @@ static void account_live(struct machine *m, struct store_kv *kv)
 		lease_attach(&m->leases, kv);
 }
 
+static void replace_kv(struct machine *m, struct store_kv *old, struct store_kv *kv)
+{
+	if (old != NULL) {
+		account_superseded(m, old);
+		__atomic_store_n(&old->replaced, true, __ATOMIC_RELAXED);
+	}
+	change_add(m, kv, old);
+	tree_put(&m->tree, kv);
+	account_live(m, kv);
+}
+
 static void execute_put(struct run *x, const Tripod__Log__Put *p, struct store_op_result *out)
 {
 	struct machine *m = x->m;
@@ -222,13 +233,7 @@ static void execute_put(struct run *x, const Tripod__Log__Put *p, struct store_o
 	kv->create_revision = old != NULL ? old->create_revision : kv->mod_revision;
 	kv->version = old != NULL ? old->version + 1 : 1;
 	kv->lease = p->ignore_lease && old != NULL ? old->lease : p->lease;
-	if (old != NULL) {
-		account_superseded(m, old);
-		__atomic_store_n(&old->replaced, true, __ATOMIC_RELAXED);
-	}
-	change_add(m, kv, old);
-	tree_put(&m->tree, kv);
-	account_live(m, kv);
+	replace_kv(m, old, kv);
 	x->changed = true;
 	if (x->result == NULL || !p->prev_kv || old == NULL)
 		return;
@@ -357,6 +362,21 @@ struct err *mvcc_txn(struct machine *m, const Tripod__Log__Txn *txn, struct aren
 	}
 	buf_deinit(&x.path);
 	return e;
+}
+
+bool mvcc_put_at(struct machine *m, struct bytes key, struct bytes value, int64_t revision,
+		 int64_t version)
+{
+	struct store_kv *old = tree_get(m->tree.node, key), *kv;
+
+	if (old == NULL)
+		return false;
+	kv = kv_new(key, value);
+	kv->create_revision = old->create_revision;
+	kv->mod_revision = m->revision = revision;
+	kv->version = version;
+	replace_kv(m, old, kv);
+	return true;
 }
 
 void mvcc_delete_keys(struct machine *m, const struct bytes *keys, size_t count)

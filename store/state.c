@@ -174,7 +174,9 @@ struct err *state_apply(struct state *st, uint64_t index, uint64_t term, struct 
 
 	ASSERT(index == st->meta.applied_index + 1 && st->installation == NULL);
 	st->machine.now_ms = loop_now_ms(st->config.loop);
-	if (entry.len > 0)
+	if (rest_is_entry(entry))
+		e = machine_rest_apply(&st->machine, index, term, entry);
+	else if (entry.len > 0)
 		e = machine_apply(&st->machine, term, entry);
 	if (e != NULL)
 		return err_wrap(e, "index %llu", (unsigned long long)index);
@@ -208,25 +210,59 @@ static void deliver_results(struct state *st)
 	arena_reset(&st->machine.arena);
 }
 
-void state_publish(struct state *st)
+static void publish_effects(struct state *st, enum history_urge urge)
 {
 	struct machine *m = &st->machine;
-	struct history_meta meta;
+	struct history_meta meta = state_history_meta(st);
 
-	if (!st->dirty)
-		return;
 	st->dirty = false;
-	meta = state_history_meta(st);
 	if (m->revision != st->revision ||
 	    m->compact_revision != tree_read(&m->tree)->compact_revision)
 		tree_publish(&m->tree, m->revision, m->compact_revision);
 	__atomic_store_n(&st->revision, m->revision, __ATOMIC_RELEASE);
 	watch_hub_publish(st->hub, m->effects.changes, m->effects.change_count, m->next_id,
 			  m->revision, m->compact_revision);
-	history_add(st->history, m, &meta);
+	history_add(st->history, m, &meta, urge);
 	st->was_above |= history_backlog(st->history) >= LIMIT_HISTORY_BACKLOG_BYTES / 2;
 	state_sample(st);
 	deliver_results(st);
+}
+
+void state_publish(struct state *st)
+{
+	if (st->dirty)
+		publish_effects(st, HISTORY_SOON);
+}
+
+/* ---- steps of a rest ---- */
+
+const struct machine *state_machine(const struct state *st)
+{
+	return &st->machine;
+}
+
+bool state_rest_hold(struct state *st, struct bytes step)
+{
+	return machine_rest_hold(&st->machine, step);
+}
+
+struct err *state_rest_apply_held(struct state *st)
+{
+	struct machine *m = &st->machine;
+	int64_t compacted = m->compact_revision, begun = m->rest.begin->revision;
+	bool frees_disk;
+
+	ASSERT(!st->dirty && st->installation == NULL);
+	TRY(machine_rest_apply_held(m));
+	record_applied(st, st->meta.applied_index, st->meta.applied_term);
+	/* Once in a rest: what was replaced or deleted before it leaves the database. */
+	frees_disk = compacted <= begun && m->compact_revision > begun;
+	publish_effects(st, frees_disk ? HISTORY_SOON : HISTORY_ON_DEMAND);
+	if (m->compact_revision != compacted) {
+		m->history_bytes = max(m->history_bytes - history_sift(st->history), 0);
+		st->history_bytes_seen = m->history_bytes;
+	}
+	return NULL;
 }
 
 /* ---- members and hash ---- */

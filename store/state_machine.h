@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The replicated state machine: everything that the log determines. Members that have applied the
- * same log have equal machines.
+ * same log have equal machines, except during a rest (store/rest/rest_machine.h).
  *
  * mvcc.c modifies keys, apply.c reads entries and does the rest; both are step files. They return
  * their effects: changes for windows and history, and results for the requests of this process.
@@ -12,6 +12,7 @@
 
 #include "store/lease.h"
 #include "store/request_ids.h"
+#include "store/rest/rest_machine.h"
 #include "store/tree.h"
 
 #define MACHINE_FIRST_REVISION 1 /* Of an empty store, as in etcd. */
@@ -111,6 +112,7 @@ struct machine {
 	uint64_t kv_hash;   /* Sum of the hashes of live rows. */
 	int64_t live_bytes; /* Keys, values and headers of live rows. */
 	struct key_state keys;
+	struct machine_rest rest;
 	/* State of this process, not replicated: */
 	uint64_t self;
 	uint64_t session;
@@ -130,6 +132,10 @@ void machine_deinit(struct machine *m);
  * keys and values are unchanged then. A KeyChange reads the key files, and fails without them.
  */
 struct err *machine_apply(struct machine *m, uint64_t term, struct bytes entry) MUST_CHECK;
+/* The same for the entry of a step of a rest; records no request ids. */
+struct err *machine_apply_step(struct machine *m, uint64_t term, struct bytes entry) MUST_CHECK;
+/* Keeps the changes from this id on out of the timeline. */
+void machine_mark_heartbeats(struct machine *m, uint64_t first_id);
 void machine_member_forget(struct machine *m, uint64_t member);
 uint64_t machine_hash(const struct machine *m);
 /* NULL if unknown. */
@@ -156,6 +162,9 @@ void result_free(struct result *r); /* Must not be linked anywhere. */
 struct err *mvcc_txn(struct machine *m, const Tripod__Log__Txn *txn, struct arena *a,
 		     struct result *r, bool *ret_succeeded, struct store_op_result **ret_ops,
 		     size_t *ret_count) MUST_CHECK;
+/* Replaces a value at a later revision, which becomes the store's. False: the key is absent. */
+bool mvcc_put_at(struct machine *m, struct bytes key, struct bytes value, int64_t revision,
+		 int64_t version);
 /* Deletes the keys of a lease at one revision; absent keys are skipped. */
 void mvcc_delete_keys(struct machine *m, const struct bytes *keys, size_t count);
 /* Whether any branch of the transaction reads at an explicit revision. */

@@ -57,7 +57,7 @@ void query_begin(struct state *st, struct query *a)
 		return;
 	}
 	list_push_back(&st->queries, &a->link);
-	history_wait(st->history, &a->wait, st->meta.applied_index, query_committed);
+	history_wait(st->history, &a->wait, query_committed);
 }
 
 void state_queries_stop(struct state *st)

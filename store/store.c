@@ -6,11 +6,11 @@
  * a check that the three agree (reconcile); then Raft and the transport start. A member without a
  * formed cluster starts without Raft; form_loop.c starts it later.
  *
- * Closing: new requests are rejected, pending ones get CLOSED; a leader transfers leadership (for
- * at most 1 s); the state stops; the log is written completely and its end recorded in the
- * metadata; the transport stops.
+ * Closing: new requests are rejected, pending ones get CLOSED; a rest ends and a leader transfers
+ * leadership (each within 1 s); the state stops; the log is written completely and its end recorded
+ * in the metadata; the transport stops.
  *
- *   CLOSE_TRANSFER -> CLOSE_STATE -> CLOSE_LOG -> CLOSE_TRANSPORT -> CLOSE_DONE
+ *   CLOSE_REST -> CLOSE_TRANSFER -> CLOSE_STATE -> CLOSE_LOG -> CLOSE_TRANSPORT -> CLOSE_DONE
  *
  * Failure modes: damage found at start is an error with a text for the operator. Later every error
  * of disk, log or state ends the process (store_fail): continuing after a failed write would
@@ -39,6 +39,7 @@
 #define TICK_MS           50
 #define TIMEOUT_MS        7000
 #define REVISION_WAIT_MS  3000
+#define CLOSE_REST_MS     1000
 #define CLOSE_TRANSFER_MS 1000
 #define WATCHES_MS        3000
 #define STALL_MS          2000
@@ -344,6 +345,7 @@ static void on_tick(struct loop_timer *timer)
 		forward_tick(s);
 		read_tick(s);
 		lease_tick(s);
+		rest_tick(s);
 	}
 	if (!s->failed)
 		store_maintenance_tick(s);
@@ -368,6 +370,8 @@ static void init_lists(struct store *s)
 	list_init(&s->read.sent);
 	list_init(&s->maintenance.transfers);
 	list_init(&s->maintenance.defragments);
+	list_init(&s->rest.reads);
+	list_init(&s->rest.writes);
 	forward_window_init(&s->forward.window);
 	lease_init(s);
 	pending_init(s);
@@ -418,6 +422,7 @@ static void free_all(struct store *s)
 	raft_snapshot_free(s);
 	blob_unref(s->witness.snapshot.conf);
 	forward_free(s);
+	rest_leader_deinit(&s->rest.leader);
 	pending_free_all(s);
 	wal_meta_close(&s->meta);
 	pthread_mutex_destroy(&s->publication.lock);
@@ -461,6 +466,7 @@ struct err *store_open_with(const struct store_config *config,
 		return err_wrap(e, "cannot open the store in '%s'", config->dir);
 	}
 	status_init(s);
+	rest_after_apply(s);
 	loop_timer_start(&s->tick, 0);
 	raft_loop_turn(s);
 	log_info("store opened", LOG_STR("member", s->config.name),
@@ -652,6 +658,13 @@ static void continue_closing(struct store *s)
 {
 	if (s->failed)
 		return;
+	if (s->close_step == CLOSE_REST &&
+	    (rest_leave(s) || loop_now_ms(s->loop) >= s->closing_ms)) {
+		s->close_step = CLOSE_TRANSFER;
+		s->closing_ms = loop_now_ms(s->loop) + CLOSE_TRANSFER_MS;
+	}
+	if (s->failed)
+		return;
 	if (s->peer_count > 0)
 		repeat_transfer(s);
 	if (s->close_step == CLOSE_TRANSFER && transfer_is_over(s)) {
@@ -681,8 +694,8 @@ static void begin_close(struct loop_post *post)
 	if (s->failed)
 		return;
 	s->closing = true;
-	s->close_step = CLOSE_TRANSFER;
-	s->closing_ms = loop_now_ms(s->loop) + CLOSE_TRANSFER_MS;
+	s->close_step = CLOSE_REST;
+	s->closing_ms = loop_now_ms(s->loop) + CLOSE_REST_MS;
 	continue_closing(s);
 }
 

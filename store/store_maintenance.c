@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/progress.h"
 #include "store/etcd/etcd_error.h"
+#include "store/history/history.h"
 #include "store/store_private.h"
 
 #define LOG_COMPONENT "store"
@@ -63,7 +64,9 @@ static void checksum_work(struct loop_job *job)
 	struct store_snapshot *sn = container_of(job, struct store_snapshot, job);
 	struct snapshot_job *work = sn->internal;
 
-	work->error = hash_file(sn->path, sn->sha256, &sn->size);
+	work->error = history_rest_forget(sn->path, work->pending->s->environment.sqlite_vfs);
+	if (work->error == NULL)
+		work->error = hash_file(sn->path, sn->sha256, &sn->size);
 }
 
 static void checksum_done(struct loop_job *job)

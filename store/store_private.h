@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The shared state of the store's wiring files: store.c, store_*.c, raft_loop.c, raft_send.c,
- * raft_snapshot.c, form_loop.c, forward_loop.c, read_loop.c, lease_remote.c, space.c and witness/. Everything
+ * raft_snapshot.c, form_loop.c, forward_loop.c, read_loop.c, lease_remote.c, space.c, rest/ and witness/. Everything
  * belongs to the store's loop unless stated otherwise.
  *
  * During a loop iteration, messages, completed writes and requests arrive one by one and update
@@ -22,6 +22,7 @@
 #include "store/raft/peer_codec.h"
 #include "store/raft/read_round.h"
 #include "store/raft/send_window.h"
+#include "store/rest/rest_loop.h"
 #include "store/store_internal.h"
 #include "store/wal/wal.h"
 #include "store/wal/wal_meta.h"
@@ -43,6 +44,7 @@ struct store_peer {
 	bool maybe_foreign;  /* Its Hello had a configuration without this member. */
 	uint64_t seen_ms;    /* When it was last connected or a member. */
 	struct send_window window;
+	struct rest_peer rest;
 	uint64_t heard_ms,
 		heard_term;   /* Its last AppendEntries or answer to one, on this connection. */
 	uint64_t sent_ms;     /* Last AppendEntries sent to it. */
@@ -75,7 +77,7 @@ enum pending_kind {
 /* Progress of a write. */
 enum write_place {
 	WRITE_QUEUED,    /* Waiting to be proposed or forwarded. */
-	WRITE_PROPOSED,  /* In our log, proposed by us as leader. */
+	WRITE_PROPOSED,  /* In our log or in a step, proposed by us as leader. */
 	WRITE_FORWARDED, /* Sent to the leader. */
 };
 
@@ -300,6 +302,7 @@ struct store {
 	uint64_t closing_ms;
 	enum {
 		CLOSE_NOT,
+		CLOSE_REST,
 		CLOSE_TRANSFER,
 		CLOSE_STATE,
 		CLOSE_LOG,
@@ -343,6 +346,7 @@ struct store {
 	struct store_upkeep maintenance;
 	struct store_raft raft;
 	struct store_witness witness;
+	struct store_rest rest;
 };
 
 /* The member cannot continue: ends the process, or informs the simulation. Owns e. */
@@ -367,6 +371,8 @@ void raft_loop_arm(struct store *s);
 void raft_loop_compact(struct store *s);
 /* Removes the entries before `first` if the state has them durably; else asks for that. */
 void raft_loop_compact_before(struct store *s, uint64_t first);
+/* Empties a log that is completely applied. To be repeated until the state is durable. */
+void raft_loop_drop_log(struct store *s);
 void raft_loop_leader_gone(struct store *s);
 void raft_loop_campaign(struct store *s);     /* A witness starts an election at once. */
 void raft_loop_pace(struct store *s);         /* Periodic: takes the timeout of s->raft.pace. */
@@ -474,7 +480,8 @@ void read_turn(struct store *s);
 void read_tick(struct store *s);
 void read_leader_changed(struct store *s);
 void read_message(struct store *s, struct store_peer *p, const Tripod__Peer__Message *m);
-void read_ready(struct pending *p);
+void read_ready(struct pending *p); /* Its index is applied. */
+void read_answer(struct pending *p);
 void read_deliver_range(struct pending *p);
 
 /* ---- lease_remote.c ---- */

@@ -18,7 +18,7 @@
  * value needs few of its window's changes. It records the id of each one, up to a limit, and examines
  * no others: thousands of such watches cost no more than what they deliver. A watch that falls out of its window reads
  * history in slices until the windows have everything it needs. There is no gap between the two,
- * because changes leave a window only after history has them.
+ * because changes leave a window only after history has them or they are compacted.
  *
  * Threads: the members after `lock` in the structs are protected by it; the rest of a watch belongs
  * to its loop. The hub is freed when it is closed, its last watch is closed and its last post has
@@ -364,6 +364,9 @@ static void scan_submit(struct store_watch *w)
 	job->watch = w;
 	job->hub = hub;
 	pthread_mutex_lock(&hub->lock);
+	/* History may have neither these rows nor their compaction. */
+	if (w->mode == WATCH_HISTORY && w->scan_revision < hub->compact_revision)
+		watch_end(w, &etcd_err_compacted, hub->compact_revision);
 	submit = w->mode == WATCH_HISTORY && !hub->closed;
 	if (submit) {
 		/* After a lost master thousands of watches resume, most of them just below the windows. */

@@ -8,6 +8,7 @@
  * is closed, its last watch is closed and its last post has run.
  */
 #include "base/array.h"
+#include "store/etcd/etcd_error.h"
 #include "store/watch_impl.h"
 
 /* Recorded changes of a watch; after more it examines its window. */
@@ -161,10 +162,32 @@ static void on_match(struct watch_entry *e, void *data)
 	watch_call(w);
 }
 
+/* The End of a rest skips compacted revisions, which other members may have shown. */
+static void end_watches_at_gap(struct watch_hub *hub, const struct change *changes, size_t count,
+			       int64_t compact_revision)
+{
+	int64_t previous = hub->revision, missing = 0;
+
+	for (size_t i = 0; i < count && previous < compact_revision; i++) {
+		if (changes[i].kv->mod_revision > previous + 1)
+			missing = changes[i].kv->mod_revision - 1;
+		previous = changes[i].kv->mod_revision;
+	}
+	if (missing == 0)
+		return;
+	LIST_FOR(link, &hub->watches) {
+		struct store_watch *w = container_of(link, struct store_watch, all);
+
+		if (w->first_revision <= missing)
+			watch_end(w, &etcd_err_compacted, compact_revision);
+	}
+}
+
 void watch_hub_publish(struct watch_hub *hub, const struct change *changes, size_t count,
 		       uint64_t next_id, int64_t revision, int64_t compact_revision)
 {
 	pthread_mutex_lock(&hub->lock);
+	end_watches_at_gap(hub, changes, count, compact_revision);
 	for (size_t i = 0; i < count; i++) {
 		windows_add(&hub->windows, &changes[i]);
 		watch_index_match(&hub->index, &changes[i], on_match, (void *)&changes[i]);

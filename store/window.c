@@ -188,10 +188,10 @@ void windows_trim(struct windows *ws, uint64_t committed_id, int64_t compact_rev
 	for (size_t i = 0; i <= ws->count; i++) {
 		struct window *w = window_at(ws, i);
 
-		while (w->count > 0 &&
-		       (w->bytes > ws->window_bytes_max ||
-			change_at(w, 0)->kv->mod_revision < compact_revision) &&
-		       trim_one(ws, w, committed_id))
+		/* Those of a rest may never be committed. */
+		while (w->count > 0 && change_at(w, 0)->kv->mod_revision < compact_revision)
+			change_drop(ws, w);
+		while (w->bytes > ws->window_bytes_max && trim_one(ws, w, committed_id))
 			;
 		shrink_ring(w);
 	}

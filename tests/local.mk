@@ -103,13 +103,14 @@ tests_unit_sim_check_sim_SOURCES = \
 	tests/unit/sim/wal.c
 $(tests_unit_sim_check_sim_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_unit_sim_check_sim_LDADD = tests/sim/libsim.a tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a \
-	api/machinery/libmachinery.a $(MACHINERY_LIBS) $(SQLITE_LIBS) $(NET_LIBS)
+	api/machinery/libmachinery.a $(MACHINERY_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(NET_LIBS)
 
 # One run a seed over the production code of store/; without arguments ten seeds. See tests/sim/main.c.
 check_PROGRAMS += tests/sim/sim
 tests_sim_sim_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS)
 tests_sim_sim_SOURCES = \
 	tests/sim/client.c \
+	tests/sim/elector.c \
 	tests/sim/fault.c \
 	tests/sim/job.c \
 	tests/sim/job.h \
@@ -117,6 +118,7 @@ tests_sim_sim_SOURCES = \
 	tests/sim/main.c \
 	tests/sim/member.c \
 	tests/sim/membership.c \
+	tests/sim/rest.c \
 	tests/sim/sim.c \
 	tests/sim/sim.h \
 	tests/sim/watcher.c \
@@ -124,7 +126,7 @@ tests_sim_sim_SOURCES = \
 $(tests_sim_sim_OBJECTS): | $(pb_c_h)
 tests_sim_sim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rand_secure -Wl,--wrap=rand_secure_u64
 tests_sim_sim_LDADD = tests/sim/libsim.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
-	$(RAFT_LIBS) $(SQLITE_LIBS) $(NET_LIBS)
+	$(RAFT_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(NET_LIBS)
 # Masters, controllers, scheduler and hollow nodes in one world. See tests/sim/cluster_main.c.
 check_PROGRAMS += tests/sim/cluster
 tests_sim_cluster_CPPFLAGS = $(tests_sim_libsim_a_CPPFLAGS) $(LLHTTP_CFLAGS) $(OPENSSL_CFLAGS)

@@ -125,6 +125,7 @@ static struct setup_cluster plan_cluster(struct installation *m, const struct in
 	value_set(&m->arena, &c.settings, "recycleVolumes", value_bool(true));
 	if (!o->no_encryption)
 		value_set(&m->arena, &c.settings, "encryptSecrets", value_bool(true));
+	value_set(&m->arena, &c.settings, "renewalsInMemory", value_bool(true));
 	if (o->virtual_ip != NULL)
 		value_set(&m->arena, &c.settings, "virtualIP", value_str(o->virtual_ip));
 	if (o->service_cidr != NULL)

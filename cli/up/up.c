@@ -329,6 +329,7 @@ static struct err *write_master_config(struct cluster *c, const struct topology_
 		value_set(&c->arena, &config, "fastFailover", value_bool(true));
 		value_set(&c->arena, &config, "appArmorDefault", value_bool(true));
 		value_set(&c->arena, &config, "recycleVolumes", value_bool(true));
+		value_set(&c->arena, &config, "renewalsInMemory", value_bool(true));
 	}
 	if (access(cluster_path(c, "conf/%s.json", n->name), F_OK) != 0 &&
 	    access(cluster_path(c, "master-1/state.db"), F_OK) != 0 && !tuning->store_only &&

@@ -235,6 +235,7 @@ static const struct key config_keys[] = {
 	{ "appArmorDefault", KEY_FLAG, offsetof(struct config, apparmor_default), false, 0, 0 },
 	{ "encryptSecrets", KEY_FLAG, offsetof(struct config, encrypt_secrets), false, 0, 0 },
 	{ "fastFailover", KEY_FLAG, offsetof(struct config, fast_failover), false, 0, 0 },
+	{ "renewalsInMemory", KEY_FLAG, offsetof(struct config, renewals_in_memory), false, 0, 0 },
 	{ "recycleVolumes", KEY_FLAG, offsetof(struct config, recycle_volumes), false, 0, 0 },
 	TEXT(config, recycler_image, "recyclerImage", false),
 	NUMBER(config, ended_pods_max, "terminatedPodGCThreshold", 1, INT32_MAX),

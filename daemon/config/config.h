@@ -73,11 +73,12 @@ struct config {
 	int64_t heartbeat_ms, election_ms, quota_bytes, history_ms;
 	/* The history of changes; 0 ms = none. `up` and `init` give it to new clusters. */
 	int64_t timeline_ms, timeline_bytes;
-	int64_t node_grace_ms; /* 0 = 50 s, as in Kubernetes. */
-	bool apparmor_default; /* For the agents of machines that join. */
-	bool encrypt_secrets;  /* While the cluster lacks the setting `encryption`. */
-	bool fast_failover;    /* Off unless given; `up` and `init` give it to new clusters. */
-	bool recycle_volumes;  /* Likewise. */
+	int64_t node_grace_ms;   /* 0 = 50 s, as in Kubernetes. */
+	bool apparmor_default;   /* For the agents of machines that join. */
+	bool encrypt_secrets;    /* While the cluster lacks the setting `encryption`. */
+	bool fast_failover;      /* Off unless given; `up` and `init` give it to new clusters. */
+	bool recycle_volumes;    /* Likewise. */
+	bool renewals_in_memory; /* Likewise. */
 	const char *recycler_image;
 	int64_t ended_pods_max; /* 0 = as in Kubernetes. */
 	/* The watchdog ends the process when a thread hangs for this long; 0 = never. */

@@ -65,6 +65,7 @@ struct backup_schedule {
 	uint64_t round_ms; /* When the next round is due. */
 	struct backup_sample *samples;
 	size_t sample_count, sample_cap;
+	struct store_rests rests; /* As of the last sample. */
 	struct backup_report report;
 	_Atomic uint64_t deadline_ms;
 	sem_t stopped;
@@ -364,6 +365,9 @@ static void take_sample(struct backup_schedule *s, const struct store_status *st
 {
 	int64_t revision = store_revision(s->store); /* Before the time is read. */
 
+	s->rests = store_rests_get(s->store);
+	if (s->rests.lasts)
+		revision = min(revision, s->rests.latest.from);
 	if (!st->ready || st->commit_index > st->applied_index + LAG_MAX)
 		return;
 	s->sample_count = min(s->sample_count, (size_t)SAMPLES_MAX - 1);
@@ -386,6 +390,7 @@ static void begin_round(struct backup_schedule *s, const struct store_status *st
 					    .copying = s->copying.task.busy &&
 						       s->copying.task.problem[0] == '\0',
 					    .copied = s->copied,
+					    .rests = s->rests,
 					    .samples = memcpy(mem_alloc(bytes), s->samples, bytes),
 					    .count = s->sample_count };
 	if (s->round.full_written)
@@ -507,6 +512,7 @@ static struct err *run_last_round(struct backup_schedule *s)
 	s->deadline_ms = system_monotonic_ms() + LAST_ROUND_MS;
 	s->round.samples = s->samples;
 	s->round.count = s->sample_count;
+	s->round.rests = s->rests;
 	s->round.last = true;
 	s->round.full_written = s->recorder.full != NULL;
 	s->round.copied = s->copied;

@@ -57,12 +57,19 @@ void history_kill(struct history *h); /* The loop is dead: writes nothing. */
  */
 void history_drain(struct history *h, void (*drained)(void *data), void *data);
 
+enum history_urge {
+	HISTORY_SOON,      /* After a delay (struct history_pace). */
+	HISTORY_ON_DEMAND, /* Steps of a rest: with the next rows that are written. */
+};
 /*
  * Takes the effects' changes with their origins, and everything marked as dirty in
  * the machine, as of `meta`. Written at once if a reader waits for the rows or the backlog is
- * large, else after a delay (struct history_pace).
+ * large, else as `urge` says.
  */
-void history_add(struct history *h, struct machine *m, const struct history_meta *meta);
+void history_add(struct history *h, struct machine *m, const struct history_meta *meta,
+		 enum history_urge urge);
+/* Drops compacted rows that were to be written on demand. Returns their bytes. */
+int64_t history_sift(struct history *h);
 int64_t history_backlog(const struct history *h);
 uint64_t history_committed_id(const struct history *h); /* Rows below this id are committed. */
 uint64_t history_durable_index(const struct history *h);
@@ -83,16 +90,15 @@ bool history_rewrite(struct history *h, uint32_t generation, int64_t free_bytes)
 int64_t history_swept_bytes(struct history *h);
 
 /*
- * Calls fn once everything up to applied index `index` is committed, possibly inside this call. The
+ * Calls fn once everything that was added so far is committed, possibly inside this call. The
  * caller's struct must live until then.
  */
 struct history_wait {
 	struct list link;
-	uint64_t index;
+	uint64_t additions;
 	void (*fn)(struct history_wait *w);
 };
-void history_wait(struct history *h, struct history_wait *w, uint64_t index,
-		  void (*fn)(struct history_wait *w));
+void history_wait(struct history *h, struct history_wait *w, void (*fn)(struct history_wait *w));
 void history_wait_cancel(struct history_wait *w);
 
 /*
@@ -165,6 +171,8 @@ struct err *history_keys_embed(const char *path, const char *pki) MUST_CHECK;
 /* Job: copies the database to `path`, replacing and syncing it. *ret_meta describes the copy. */
 struct err *history_copy(struct history *h, const char *path, struct history_meta *ret_meta,
 			 int64_t *ret_size) MUST_CHECK;
+/* Makes such a copy a backup that every version restores; no member may install it. Blocks. */
+struct err *history_rest_forget(const char *path, const char *vfs) MUST_CHECK;
 /* Reads the same from such a copy. Blocks. */
 struct err *history_describe_copy(const char *path, const char *vfs, struct history_meta *ret_meta,
 				  int64_t *ret_size) MUST_CHECK;

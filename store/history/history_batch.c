@@ -24,6 +24,7 @@ void history_batch_free(struct history_batch *b)
 		blob_unref(b->members[i].info);
 	}
 	blob_unref(b->meta.conf);
+	blob_unref(b->rest);
 	free(b->rows);
 	free(b->origins);
 	free(b->leases);
@@ -88,16 +89,26 @@ static void add_row(const struct history *h, struct history_batch *b, struct cha
 	b->bytes += (int64_t)kv_bytes(row.kv) + (int64_t)sizeof(row);
 }
 
+/* All steps of a rest share one. */
+static void add_origin(struct history_batch *b, const struct change_origin *origin)
+{
+	if (b->urge == HISTORY_ON_DEMAND && b->origin_count > 0) {
+		b->origins[0].end_id = origin->end_id;
+		free(origin->user);
+		return;
+	}
+	ARRAY_GROW(b->origins, b->origin_count, b->origin_cap);
+	b->origins[b->origin_count++] = *origin;
+}
+
 static void add_effects(const struct history *h, struct history_batch *b, struct machine *m)
 {
 	struct effects *fx = &m->effects;
 
 	for (size_t i = 0; i < fx->change_count; i++)
 		add_row(h, b, fx->changes[i]);
-	for (size_t i = 0; i < fx->origin_count; i++) {
-		ARRAY_GROW(b->origins, b->origin_count, b->origin_cap);
-		b->origins[b->origin_count++] = fx->origins[i];
-	}
+	for (size_t i = 0; i < fx->origin_count; i++)
+		add_origin(b, &fx->origins[i]);
 	for (size_t i = 0; i < fx->lease_count; i++) {
 		ARRAY_GROW(b->leases, b->lease_count, b->lease_cap);
 		b->leases[b->lease_count++] = fx->leases[i];
@@ -110,6 +121,12 @@ static void add_effects(const struct history *h, struct history_batch *b, struct
 		b->alarm_count = m->alarm_count;
 		memcpy(b->alarms, m->alarms, sizeof(b->alarms));
 	}
+	if (m->rest.dirty) {
+		blob_unref(b->rest);
+		b->rest = machine_rest_save(&m->rest);
+		b->rest_changed = true;
+		m->rest.dirty = false;
+	}
 	fx->change_count = 0;
 	fx->origin_count = 0;
 	fx->lease_count = 0;
@@ -117,7 +134,8 @@ static void add_effects(const struct history *h, struct history_batch *b, struct
 	fx->alarms = false;
 }
 
-void history_add(struct history *h, struct machine *m, const struct history_meta *meta)
+void history_add(struct history *h, struct machine *m, const struct history_meta *meta,
+		 enum history_urge urge)
 {
 	struct history_batch *b = h->pending;
 	int64_t before;
@@ -126,8 +144,12 @@ void history_add(struct history *h, struct machine *m, const struct history_meta
 		b = NEW(struct history_batch);
 		b->bytes = (int64_t)sizeof(*b);
 		h->backlog += b->bytes;
+		b->urge = urge;
 		h->pending = b;
 	}
+	if (urge == HISTORY_SOON)
+		b->urge = urge;
+	b->additions = ++h->additions;
 	before = b->bytes;
 	add_effects(h, b, m);
 	b->applied_ms = loop_wall_ms(h->config.loop);
@@ -138,4 +160,27 @@ void history_add(struct history *h, struct machine *m, const struct history_meta
 	h->backlog += b->bytes - before;
 	h->added_index = meta->applied_index;
 	history_kick(h);
+}
+
+int64_t history_sift(struct history *h)
+{
+	struct history_batch *b = h->pending;
+	int64_t dropped = 0;
+	size_t kept;
+
+	if (b == NULL || b->urge != HISTORY_ON_DEMAND)
+		return 0;
+	kept = rest_rows_sift(b->rows, b->row_count, b->meta.compact_revision);
+	while (b->row_count > kept) {
+		struct change *row = &b->rows[--b->row_count];
+		size_t bytes = sizeof(*row) + kv_bytes(row->kv) +
+			       (row->prev != NULL ? kv_bytes(row->prev) : 0);
+
+		b->bytes -= (int64_t)bytes;
+		h->backlog -= (int64_t)bytes;
+		dropped += (int64_t)kv_bytes(row->kv);
+		store_kv_unref(row->kv);
+		store_kv_unref(row->prev);
+	}
+	return dropped;
 }

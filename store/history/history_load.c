@@ -36,7 +36,8 @@ struct err *history_meta_read(struct sql *s, struct history_meta *ret, uint64_t 
 	if (conf.len > 0)
 		meta.conf = blob_new(conf.data, conf.len);
 	sqlite3_reset(stmt);
-	if ((format == HISTORY_FORMAT || format == HISTORY_FORMAT_ENCRYPTED) &&
+	if ((format == HISTORY_FORMAT || format == HISTORY_FORMAT_RESTING ||
+	     format == HISTORY_FORMAT_ENCRYPTED) &&
 	    meta.revision >= MACHINE_FIRST_REVISION && meta.next_id > 0) {
 		*ret = meta;
 		return NULL;
@@ -154,6 +155,18 @@ static struct err *for_rows(struct loader *l, const char *text,
 	return e;
 }
 
+static struct err *load_begin(struct loader *l, sqlite3_stmt *stmt)
+{
+	return machine_rest_load(l->m, sql_column_bytes(stmt, 0));
+}
+
+static struct err *load_rest(struct loader *l, sqlite3_stmt *table)
+{
+	if (l->m->without_keys)
+		return NULL;
+	return for_rows(l, "SELECT (SELECT begin_entry FROM rest)", load_begin);
+}
+
 static struct err *load_all(struct loader *l)
 {
 	l->sql->vault = l->m->vault;
@@ -199,6 +212,11 @@ struct err *history_load(struct sql *s, struct machine *m, struct history_meta *
 	m->revision = meta.revision;
 	m->compact_revision = meta.compact_revision;
 	m->next_id = meta.next_id;
+	e = for_rows(&l, "SELECT 1 FROM sqlite_master WHERE name = 'rest'", load_rest);
+	if (e != NULL) {
+		blob_unref(meta.conf);
+		return e;
+	}
 	*ret = meta;
 	return NULL;
 }

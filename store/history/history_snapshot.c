@@ -150,6 +150,7 @@ static struct err *begin_cluster(struct sql *s, const struct history_meta *meta)
 	TRY(sql_exec(s, "PRAGMA synchronous = FULL"));
 	TRY(sql_run_id(s, SQL_BEGIN_WRITE));
 	TRY(history_write_meta(s, meta));
+	TRY(history_rest_write(s, NULL));
 	TRY(sql_exec(s, "DELETE FROM requests; DELETE FROM member; DELETE FROM alarm"));
 	return sql_run_id(s, SQL_COMMIT);
 }
@@ -302,6 +303,7 @@ static void drop_pending(struct history *h)
 	h->pending = NULL;
 	h->retry = NULL;
 	h->backlog = 0;
+	h->committed_additions = h->additions;
 	loop_timer_stop(&h->timer);
 }
 

@@ -26,6 +26,7 @@ extern const struct history_pace history_pace_quiet, history_pace_busy;
 #define HISTORY_BUSY_ROWS_PER_S  400
 #define HISTORY_LOCKED_MS        5000 /* How long a connection waits for a lock of another one. */
 #define HISTORY_FORMAT           1
+#define HISTORY_FORMAT_RESTING   2
 #define HISTORY_FORMAT_ENCRYPTED 3
 #define READERS_MAX              2
 
@@ -54,6 +55,10 @@ struct history_batch {
 	size_t alarm_count;
 	bool alarms_changed;
 	struct key_state keys;
+	bool rest_changed;
+	struct blob *rest; /* Of machine_rest_save. */
+	enum history_urge urge;
+	uint64_t additions; /* Calls of history_add up to its last one. */
 	struct history_meta meta;
 	int64_t bytes;
 };
@@ -109,6 +114,7 @@ enum sql_id {
 	SQL_MEMBER_REMOVE,
 	SQL_ALARM_CLEAR,
 	SQL_ALARM_ADD,
+	SQL_REST_ADD,
 	SQL_IDS,
 	SQL_ROW_FROM,
 	SQL_ROW,
@@ -178,7 +184,8 @@ struct history {
 	struct loop_timer timer;
 	struct list waits;
 	int64_t backlog;
-	uint64_t added_index;    /* Of the newest batch: */
+	uint64_t additions, committed_additions; /* Steps of a rest have no index. */
+	uint64_t added_index;                    /* Of the newest batch: */
 	uint64_t durable_target; /* > durable_index: a durable commit is requested. */
 	bool sweep_wanted;
 	bool rewrite_wanted;
@@ -269,13 +276,17 @@ bool history_restart_log(struct history *h); /* Under the lock. True: SQLite's W
 void history_kick(struct history *h);
 void history_timer(struct loop_timer *t);
 void history_drain_check(struct history *h); /* On the loop. */
-void history_run_waits(struct history *h);   /* On the loop, after committed_index changed. */
+void history_run_waits(struct history *h);   /* On the loop, after a commit. */
 
 /* ---- history_snapshot.c ---- */
 
 /* Under the lock. */
 struct err *history_install_run(struct history *h, struct history_install *in) MUST_CHECK;
 void history_install_end(struct history *h, struct history_install *in, struct err *e);
+
+/* ---- history_rest.c ---- */
+
+struct err *history_rest_write(struct sql *s, const struct blob *saved) MUST_CHECK;
 
 /* ---- history_sweep.c ---- */
 

@@ -128,6 +128,8 @@ static struct err *write_all(struct history *h, const struct history_batch *b)
 	TRY(history_timeline_write(h, b));
 	TRY(write_rows(s, b));
 	TRY(write_members(s, b));
+	if (b->rest_changed)
+		TRY(history_rest_write(s, b->rest));
 	TRY(history_write_meta(s, &b->meta));
 	return sql_run_id(s, SQL_COMMIT);
 }
@@ -274,7 +276,7 @@ void history_run_waits(struct history *h)
 	LIST_FOR_SAFE(link, &h->waits) {
 		struct history_wait *w = container_of(link, struct history_wait, link);
 
-		if (w->index > h->committed_index)
+		if (w->additions > h->committed_additions)
 			continue;
 		list_remove(link);
 		list_push_back(&ready, link);
@@ -291,6 +293,7 @@ static void batch_committed(struct history *h, struct history_batch *b)
 {
 	h->committed_id = b->meta.next_id;
 	h->committed_index = b->meta.applied_index;
+	h->committed_additions = b->additions;
 	h->backlog -= b->bytes;
 	history_batch_free(b);
 }
@@ -430,6 +433,16 @@ static void submit_quiet(struct history *h)
 	submit_job(h, NULL);
 }
 
+static bool is_demanded(const struct history *h)
+{
+	return durable_wanted(h) || !list_empty(&h->waits) || h->backlog >= h->pace->flush_bytes;
+}
+
+static bool has_rows_to_write(const struct history *h)
+{
+	return h->pending != NULL && (h->pending->urge == HISTORY_SOON || is_demanded(h));
+}
+
 void history_kick(struct history *h)
 {
 	if (h->job != NULL || h->failed)
@@ -448,7 +461,7 @@ void history_kick(struct history *h)
 			history_drain_check(h);
 		return;
 	}
-	if (h->pending == NULL) {
+	if (!has_rows_to_write(h)) {
 		if (h->sweep_wanted || h->rewrite_wanted || durable_wanted(h) ||
 		    h->shrink != SHRINK_NOT)
 			submit_job(h, NULL);
@@ -456,7 +469,7 @@ void history_kick(struct history *h)
 			loop_timer_start(&h->timer, h->pace->delay_ms);
 		return;
 	}
-	if (durable_wanted(h) || !list_empty(&h->waits) || h->backlog >= h->pace->flush_bytes)
+	if (is_demanded(h))
 		submit_pending(h);
 	else if (!loop_timer_active(&h->timer))
 		loop_timer_start(&h->timer, h->pace->delay_ms);
@@ -472,7 +485,7 @@ void history_timer(struct loop_timer *t)
 	h->retry = NULL;
 	if (retry != NULL)
 		submit_job(h, retry);
-	else if (h->pending != NULL)
+	else if (has_rows_to_write(h))
 		submit_pending(h);
 	else if (h->pace != &history_pace_quiet && h->drained == NULL)
 		submit_quiet(h);
@@ -569,13 +582,12 @@ void history_make_durable(struct history *h)
 	history_kick(h);
 }
 
-void history_wait(struct history *h, struct history_wait *w, uint64_t index,
-		  void (*fn)(struct history_wait *w))
+void history_wait(struct history *h, struct history_wait *w, void (*fn)(struct history_wait *w))
 {
-	w->index = index;
+	w->additions = h->additions;
 	w->fn = fn;
 	list_push_back(&h->waits, &w->link);
-	if (index <= h->committed_index)
+	if (w->additions <= h->committed_additions)
 		history_run_waits(h);
 	else
 		history_kick(h);

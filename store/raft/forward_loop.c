@@ -369,6 +369,23 @@ static void batch_submitted(struct store *s, struct batch *b, uint64_t index, bo
 	b->bytes = 0;
 }
 
+static void batch_held(struct store *s, struct batch *b)
+{
+	LIST_FOR(l, &b->own)
+		leave_queue(s, container_of(l, struct pending, link), WRITE_PROPOSED);
+	list_splice_back(&s->rest.writes, &b->own);
+	LIST_FOR_SAFE(l, &b->foreign)
+		proposal_free(s, container_of(l, struct proposal, link));
+}
+
+static void batch_put_back(struct store *s, struct batch *b)
+{
+	list_splice_back(&b->own, &s->forward.queue);
+	list_splice_back(&s->forward.queue, &b->own);
+	list_splice_back(&b->foreign, &s->forward.proposals);
+	list_splice_back(&s->forward.proposals, &b->foreign);
+}
+
 static bool should_wait(const struct store *s)
 {
 	uint64_t uncommitted = raft_core_last(s->core) - raft_core_commit(s->core);
@@ -393,10 +410,20 @@ static void propose_one(struct store *s, struct batch *b, size_t bytes_max)
 	if (b->count == 0)
 		return;
 	entry.data = pack_entry(b->pieces, b->count, b->bytes);
-	ok = raft_loop_handle(s, raft_core_submit(s->core, &entry, 1, &fx), &fx);
+	switch (rest_leader_route(s, blob_bytes(entry.data))) {
+	case REST_TO_LOG:
+		ok = raft_loop_handle(s, raft_core_submit(s->core, &entry, 1, &fx), &fx);
+		if (!s->failed)
+			batch_submitted(s, b, index, ok);
+		break;
+	case REST_TO_MEMORY:
+		batch_held(s, b);
+		break;
+	case REST_LATER:
+		batch_put_back(s, b);
+		break;
+	}
 	blob_unref(entry.data);
-	if (!s->failed)
-		batch_submitted(s, b, index, ok);
 }
 
 /* The disk is completely full: neither log nor history can accept more. */
@@ -422,13 +449,14 @@ static void propose_all(struct store *s)
 {
 	size_t bytes_max = wal_entry_bytes_max(s->wal) - 16;
 	struct batch b = { 0 };
+	bool may_propose = rest_leader_turn(s);
 
 	if (list_empty(&s->forward.queue) && list_empty(&s->forward.proposals))
 		return;
 	if (disk_is_full(s))
 		refuse_all_for_space(s);
 	s->encryption.held = encryption_holds_writes(s);
-	if (s->encryption.held || should_wait(s))
+	if (!may_propose || s->encryption.held || should_wait(s))
 		return;
 	if (!wal_fits(s->wal, bytes_max, 1)) {
 		wal_space_check(s->wal);

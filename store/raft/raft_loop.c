@@ -454,10 +454,11 @@ static void apply_committed(struct store *s)
 	if (s->failed)
 		return;
 	wal_release(s->wal, s->applied);
+	rest_after_apply(s);
 	forward_after_apply(s);
 	pending_release_waiting(s);
 	s->publication.dirty = true;
-	if (may_apply(s))
+	if (may_apply(s) || first <= s->rest.leader.wait_index)
 		raft_loop_turn(s);
 }
 
@@ -476,6 +477,7 @@ void raft_loop_applied_jump(struct store *s)
 	s->applied_conf = conf;
 	s->publication.dirty = true;
 	form_loop_configuration(s, &conf);
+	rest_after_apply(s);
 	pending_release_waiting(s);
 	raft_loop_turn(s);
 }
@@ -589,6 +591,23 @@ void raft_loop_compact_before(struct store *s, uint64_t first)
 		wal_remove_prefix(s->wal, raft_core_first(s->core));
 }
 
+void raft_loop_drop_log(struct store *s)
+{
+	const struct state_meta *meta = state_meta(s->state);
+	const struct raft_marker m = { s->applied, meta->applied_term, meta->conf_index,
+				       blob_bytes(meta->conf) };
+	struct raft_fx fx;
+
+	if (m.index != raft_core_last(s->core) || m.index != raft_core_last_stored(s->core) ||
+	    m.index <= raft_core_marker(s->core) || raft_snapshot_needed(s) < m.index ||
+	    s->snapshot_in != NULL || !wal_fits(s->wal, 0, 1))
+		return;
+	if (state_durable_index(s->state) < m.index)
+		state_make_durable(s->state);
+	else if (raft_loop_handle(s, raft_core_compact(s->core, &m, 0, &fx), &fx))
+		wal_reset(s->wal, m.index);
+}
+
 /* ---- end of the loop iteration ---- */
 
 void raft_loop_pace(struct store *s)
@@ -651,7 +670,8 @@ static void check_leader(struct store *s)
 		s->contact_lost = false;
 		s->publication.dirty = s->publication.urgent = true;
 	}
-	if (!s->caught_up && leader != 0 && raft_core_leader_commit(s->core) > 0 &&
+	if (!s->caught_up && leader != 0 && !rest_is_unknown(s) &&
+	    raft_core_leader_commit(s->core) > 0 &&
 	    s->applied >= raft_core_leader_commit(s->core) &&
 	    (!store_leads(s) || s->applied >= s->floor)) {
 		s->caught_up = true;

@@ -37,6 +37,12 @@ static void range_ready(struct pending *p)
 
 void read_ready(struct pending *p)
 {
+	if (!rest_delays_read(p->s, p))
+		read_answer(p);
+}
+
+void read_answer(struct pending *p)
+{
 	struct store *s = p->s;
 
 	if (p->kind == PENDING_READ) {

@@ -6,6 +6,7 @@
  * lost, and a second directory is wiped only when the member that lost the first one is a voter
  * again.
  */
+#include "store/rest/renewals.h"
 #include "tests/sim/sim.h"
 
 enum fault {
@@ -72,6 +73,7 @@ struct sim_faults {
 	uint64_t full_until[SIM_MEMBERS];
 	uint64_t slow_disk_until[SIM_MEMBERS];
 	uint64_t cut_until;
+	uint64_t takeovers; /* As of the last check: a power cut often follows a new one. */
 	uint64_t excused_until[SIM_MEMBERS];
 	struct install_crash install_crash[SIM_MEMBERS];
 	bool over;
@@ -324,11 +326,38 @@ static void slow_down_install(void *data, size_t index)
 			 &f->install_crash[index]);
 }
 
+/* All members forget their steps, or all but one, which is cut off while the others end the rest. */
+static void cut_power_at_rest(struct sim_faults *f)
+{
+	struct sim *s = f->sim;
+	struct sim_member *m = sim_member_pick(s);
+	bool changes = s->membership != NULL && !sim_membership_done(s->membership);
+	bool survives = !changes && rng_chance(&f->rng, 500);
+
+	if ((f->over && !changes) || m == NULL || !store_rests_get(m->store).lasts)
+		return;
+	sim_trace(s, "fault: power cut at rest");
+	for (size_t i = 0; i < s->member_count; i++) {
+		if (survives && &s->members[i] == m)
+			continue;
+		sim_member_crash(&s->members[i], SIM_CRASH_POWER, rng_range(&f->rng, 5, 300));
+		if (!survives)
+			continue;
+		sim_net_block(s->net, i, (size_t)m->index, true);
+		sim_net_block(s->net, (size_t)m->index, i, true);
+		f->cut_until = sim_ms(s) + rng_range(&f->rng, 50, 2000);
+	}
+}
+
 static void check_state(void *data)
 {
 	struct sim_faults *f = data;
 
 	end_due_faults(f, f->over);
+	if (f->sim->options.rest &&
+	    rng_chance(&f->rng, f->takeovers != f->sim->counts.takeovers ? 500 : 10))
+		cut_power_at_rest(f);
+	f->takeovers = f->sim->counts.takeovers;
 	world_at(f->sim->w, sim_ms(f->sim) + 20, check_state, f);
 }
 

@@ -9,7 +9,7 @@
  *
  * Without arguments: ten seeds and the self-test (--self-test). The same seed must give the same
  * run, and the checkers must detect a disk that loses synced data, reads that are not linearizable,
- * and a lost acknowledged write.
+ * a lost acknowledged write, and wrong rules for renewals.
  */
 #include <getopt.h>
 #include <inttypes.h>
@@ -51,16 +51,17 @@ static bool print(uint64_t seed, const struct sim_result *r, bool verbose)
 	static const char *const kinds[2][2] = { { "seed", "witness" },
 						 { "membership", "witness-membership" } };
 	const char *kind = kinds[options.membership][options.witness];
+	const char *rest = options.rest ? "rest-" : "";
 
 	if (r->passed)
-		printf("PASS sim.%s-%" PRIu64 "%s%s\n", kind, seed, verbose ? ": " : "",
+		printf("PASS sim.%s%s-%" PRIu64 "%s%s\n", rest, kind, seed, verbose ? ": " : "",
 		       verbose ? r->summary : "");
 	else
-		printf("FAIL sim.%s-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
-		       " --seconds %u%s%s --trace)\n",
-		       kind, seed, r->why, seed, options.seconds,
+		printf("FAIL sim.%s%s-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
+		       " --seconds %u%s%s%s --trace)\n",
+		       rest, kind, seed, r->why, seed, options.seconds,
 		       options.membership ? " --membership" : "",
-		       options.witness ? " --witness" : "");
+		       options.witness ? " --witness" : "", options.rest ? " --rest" : "");
 	if (verbose)
 		printf("trace hash %016" PRIx64 "\n", r->trace_hash);
 	fflush(stdout);
@@ -144,8 +145,8 @@ static bool set_sabotage(const char *name);
  * simulator. */
 static int self_test(void)
 {
-	static const char *const sabotages[] = { "lose-synced", "sync-lies", "stale-reads",
-						 "forget" };
+	static const char *const sabotages[] = { "lose-synced", "sync-lies",    "stale-reads",
+						 "forget",      "never-extend", "all-renew" };
 	struct sim_result first = run_one(1);
 	struct sim_result second = run_one(1);
 	int failed = !report("same-seed-same-run",
@@ -157,7 +158,7 @@ static int self_test(void)
 		char what[64];
 
 		set_sabotage(sabotages[i]);
-		for (uint64_t seed = 1; seed <= 8 && !found; seed++) {
+		for (uint64_t seed = 1; seed <= 40 && !found; seed++) {
 			struct sim_result r = run_one(seed);
 
 			found = !r.passed && strstr(r.why, "the process ended") == NULL;
@@ -171,13 +172,15 @@ static int self_test(void)
 
 static int usage(FILE *out, int status)
 {
-	fprintf(out, "Usage: tests/sim/sim [--seed N] [--seeds COUNT] [--seconds VIRTUAL] [--jobs "
-		     "N] [--trace] [--verbose] [--no-fork]\n"
-		     "                     [--quiet] [--membership] [--witness] [--sabotage "
-		     "lose-synced|sync-lies|stale-reads|forget] [--self-test]\n"
-		     "Runs the store's three members in a simulated world, once a seed. --quiet: "
-		     "no faults.\n--membership: the cluster grows from one member to five and "
-		     "shrinks again.\n--witness: one member is a distant witness.\n");
+	fprintf(out,
+		"Usage: tests/sim/sim [--seed N] [--seeds COUNT] [--seconds VIRTUAL] [--jobs "
+		"N] [--trace] [--verbose] [--no-fork]\n"
+		"                     [--quiet] [--membership] [--witness] [--rest] [--sabotage "
+		"lose-synced|sync-lies|stale-reads|forget|never-extend|all-renew] [--self-test]\n"
+		"Runs the store's three members in a simulated world, once a seed. --quiet: "
+		"no faults.\n--membership: the cluster grows from one member to five and "
+		"shrinks again.\n--witness: one member is a distant witness.\n"
+		"--rest: most writes are renewals, which stay in memory.\n");
 	return status;
 }
 
@@ -191,6 +194,10 @@ static bool set_sabotage(const char *name)
 		options.stale_reads = true;
 	else if (strcmp(name, "forget") == 0)
 		options.forget_acknowledged = true;
+	else if (strcmp(name, "never-extend") == 0)
+		options.rest = options.never_extend = true;
+	else if (strcmp(name, "all-renew") == 0)
+		options.rest = options.all_renew = true;
 	else
 		return false;
 	return true;
@@ -209,6 +216,7 @@ int main(int argc, char **argv)
 		{ "quiet", no_argument, NULL, 'q' },
 		{ "membership", no_argument, NULL, 'm' },
 		{ "witness", no_argument, NULL, 'w' },
+		{ "rest", no_argument, NULL, 'r' },
 		{ "sabotage", required_argument, NULL, 'b' },
 		{ "self-test", no_argument, NULL, 'y' },
 		{ "help", no_argument, NULL, 'h' },
@@ -255,6 +263,9 @@ int main(int argc, char **argv)
 			break;
 		case 'w':
 			options.witness = true;
+			break;
+		case 'r':
+			options.rest = true;
 			break;
 		case 'b':
 			if (!set_sabotage(optarg))

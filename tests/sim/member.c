@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "proto/out/tripod/log.pb-c.h"
+#include "store/state_machine.h"
 #include "tests/sim/sim.h"
 
 #define DISK_BYTES (INT64_C(768) * 1024 * 1024)
@@ -84,7 +85,9 @@ static struct err *open_store(struct sim_member *m)
 		.client_urls = no_urls,
 		.peer_urls = peer_urls,
 		.api_url = "",
-		.compact_age_ms = s->compacts ? 4000 : -1,
+		.compact_age_ms = s->options.rest ? 1000
+				  : s->compacts   ? 4000
+						  : -1,
 		.loop = m->loop,
 	};
 	struct store_environment environment = {
@@ -135,6 +138,8 @@ void sim_member_start(struct sim_member *m)
 	s->counts.restarts++;
 	if (e == NULL) {
 		m->raft_id = store_raft_id(m->store);
+		if (s->options.rest)
+			sim_rest_configure(m);
 		sim_trace(s, "%s starts, raft id %llx", m->name, (unsigned long long)m->raft_id);
 		return;
 	}
@@ -328,7 +333,9 @@ void sim_member_look(struct sim_member *m)
 {
 	if (!m->up || m->dying || m->store == NULL || store_state(m->store) == NULL)
 		return;
-	if (m != m->sim->witness)
+	if (state_machine(store_state(m->store))->rest.begin != NULL)
+		sim_rest_look(m);
+	else if (m != m->sim->witness)
 		check_state(m);
 	check_leader(m);
 }

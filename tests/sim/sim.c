@@ -17,6 +17,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "store/state_machine.h"
+
 #define CONVERGE_MS  40000
 #define AFTERLOAD_MS 2000
 #define STEPS_MAX    UINT64_C(40000000)
@@ -149,6 +151,9 @@ static const char *find_unfinished(struct sim *s, char *buffer, size_t size)
 		}
 		if (m != s->witness)
 			revision = meta->revision;
+		snprintf(buffer, size, "%s holds a step", m->name);
+		if (state_machine(store_state(m->store))->rest.held != NULL)
+			return buffer;
 		snprintf(buffer, size, "the witness leads");
 		if (m == s->witness && st.role == STORE_LEADER)
 			return buffer;
@@ -229,6 +234,8 @@ static void run_phases(struct sim *s)
 	sim_faults_heal(s->faults);
 	sim_trace(s, "healed");
 	sim_run_until(s, sim_ms(s) + AFTERLOAD_MS);
+	if (o->rest)
+		sim_rest_check_silence(s);
 	s->stopping = true;
 	sim_trace(s, "requests stop");
 	check_convergence(s);
@@ -242,7 +249,7 @@ static void sim_setup(struct sim *s)
 	s->w = world_new(s->options.seed);
 	rng_seed(&s->rng, s->options.seed ^ UINT64_C(0x5151515151515151));
 	s->key_count = 3 + rng_below(&s->rng, SIM_KEYS_MAX - 2);
-	s->compacts = rng_chance(&s->rng, 400);
+	s->compacts = rng_chance(&s->rng, 400) || s->options.rest;
 	s->small = rng_chance(&s->rng, 650);
 	s->fault_gap_ms = rng_range(&s->rng, 300, 3000);
 	s->trace_hash = UINT64_C(0xcbf29ce484222325);
@@ -257,6 +264,8 @@ static void sim_setup(struct sim *s)
 	s->watchers = sim_watchers_new(s);
 	s->leases = sim_leases_new(s);
 	s->faults = sim_faults_new(s);
+	if (s->options.rest)
+		s->electors = sim_electors_new(s);
 }
 
 static void sim_teardown(struct sim *s)
@@ -271,6 +280,7 @@ static void sim_teardown(struct sim *s)
 	sim_net_free(s->net);
 	world_free(s->w);
 	history_deinit(&s->history);
+	free(s->electors);
 	free(s->leaders);
 	free(s->hashes);
 }
@@ -292,13 +302,16 @@ void sim_run(const struct sim_options *o, struct sim_result *ret)
 		 " unknown %" PRIu64 ", events %" PRIu64 ", stops %" PRIu64 ", crashes %" PRIu64
 		 " (%" PRIu64 " power), wipes %" PRIu64 ", cuts %" PRIu64 ", disk faults %" PRIu64
 		 " (%" PRIu64 " ends), elections %" PRIu64 ", equal hashes %" PRIu64
-		 ", messages %" PRIu64 ", files %" PRIu64 ", undecided %" PRIu64 ", steps %" PRIu64,
+		 ", messages %" PRIu64 ", files %" PRIu64 ", undecided %" PRIu64 ", steps %" PRIu64
+		 ", renewals %" PRIu64 " (%" PRIu64 " at rest, %" PRIu64
+		 " losses), takeovers %" PRIu64,
 		 s->history.newest, s->counts.ops, s->counts.ok, s->counts.refused,
 		 s->counts.unknown, s->counts.events, s->counts.stops, s->counts.crashes,
 		 s->counts.power_losses, s->counts.wipes, s->counts.partitions,
 		 s->counts.disk_faults, s->counts.fatals, s->counts.elections,
 		 s->counts.hash_matches, net.delivered, net.files, s->history.linear_undecided,
-		 s->counts.fired);
+		 s->counts.fired, s->counts.renewals, s->counts.renewals_at_rest,
+		 s->counts.renewals_forgotten, s->counts.takeovers);
 	sim_teardown(s);
 	free(s);
 }

@@ -28,9 +28,12 @@ struct sim_options {
 	bool quiet;      /* No faults. */
 	bool membership; /* Members join and leave; the run lasts until they are done. */
 	bool witness;    /* One of the members is a distant witness. */
+	bool rest;       /* Clients pause, so that only the renewals of electors remain. */
 	enum sim_sabotage sabotage;
 	bool stale_reads;         /* Sabotage: serializable reads are recorded as linearizable. */
 	bool forget_acknowledged; /* Sabotage: a client's lost write is recorded as acknowledged. */
+	bool never_extend;        /* Sabotage: forgotten renewals leave the old record. */
+	bool all_renew;           /* Sabotage: a change of the holder counts as a renewal. */
 };
 
 /* ---- members (member.c) ---- */
@@ -60,6 +63,7 @@ struct sim_member {
 	struct list watches;
 	uint64_t applied; /* Newest index whose state hash was compared. */
 	uint64_t term_seen;
+	uint64_t outdated_rest, outdated_steps; /* Its steps when it first saw a later term. */
 };
 extern const char *const sim_member_names[SIM_MEMBERS_MAX];
 void sim_member_init(struct sim *s, int index);
@@ -125,6 +129,22 @@ bool sim_membership_done(const struct sim_membership *c);
 void sim_witness_check_times(struct sim *s); /* Runs steps; before the random faults. */
 void sim_witness_look(struct sim *s);        /* To be called after each step. */
 
+/* ---- rests (rest.c), and clients that elect leaders (elector.c) ---- */
+
+void sim_rest_configure(struct sim_member *m); /* After each start. */
+bool sim_rest_pauses_clients(const struct sim *s);
+void sim_rest_look(struct sim_member *m);
+void sim_rest_check_silence(struct sim *s);           /* Runs steps; after the faults. */
+struct sim_electors *sim_electors_new(struct sim *s); /* For free(). */
+
+/* The value of a lock. */
+struct sim_record {
+	uint64_t stamp; /* Unique for each write, like the time of a renewal. */
+	uint64_t holder, transitions;
+};
+struct sim_record sim_record_read(struct bytes value); /* Holder 0: it is none. */
+void sim_record_write(struct sim_record r, struct buf *out);
+
 /* ---- the run (sim.c) ---- */
 
 struct sim {
@@ -139,6 +159,7 @@ struct sim {
 	struct sim_watchers *watchers;
 	struct sim_leases *leases;
 	struct sim_faults *faults;
+	struct sim_electors *electors;     /* NULL without options.rest. */
 	struct sim_membership *membership; /* NULL: it does not change. */
 	struct sim_member *witness;        /* NULL: there is none. */
 	bool witness_disk_failed;          /* So it may have removed entries that a master needs. */
@@ -146,6 +167,7 @@ struct sim {
 	uint64_t trace_hash;
 	uint64_t next_value;
 	bool stopping; /* No new requests are sent. */
+	bool only_renewals;
 	bool compacts;
 	bool small; /* Short logs and small windows, which cause snapshots and slow watchers. */
 	uint64_t fault_gap_ms;
@@ -157,7 +179,7 @@ struct sim {
 	struct {
 		uint64_t ops, ok, refused, unknown, crashes, stops, power_losses, wipes, partitions,
 			fatals, elections, hash_matches, disk_faults, events, fired, restarts,
-			witness_terms;
+			witness_terms, renewals, renewals_at_rest, renewals_forgotten, takeovers;
 	} counts;
 };
 
