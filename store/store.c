@@ -33,10 +33,13 @@
 
 #define LOG_COMPONENT "store"
 
-#define HEARTBEAT_MS      50
-#define ELECTION_MS       250
-#define COMPACT_AGE_MS    (5 * 60 * 1000)
-#define TICK_MS           50
+#define HEARTBEAT_MS   50
+#define ELECTION_MS    250
+#define COMPACT_AGE_MS (5 * 60 * 1000)
+#define TICK_MS        50
+#define REST_TICK_MS   500
+/* Heartbeats in an election timeout, of which half still make up for a lost one. */
+#define SPARE_HEARTBEATS  5
 #define TIMEOUT_MS        7000
 #define REVISION_WAIT_MS  3000
 #define CLOSE_REST_MS     1000
@@ -317,6 +320,32 @@ static void check_contact(struct store *s, uint64_t now)
 	}
 }
 
+static bool is_resting(const struct store *s)
+{
+	return s->rest.index != 0 && s->leader != 0 && !s->closing;
+}
+
+/* Most of a tick's work is to repeat messages for requests and steps. */
+static uint64_t pick_tick_ms(const struct store *s)
+{
+	return is_resting(s) && rest_of(s)->held == NULL && list_empty(&s->requests.all)
+		       ? REST_TICK_MS
+		       : TICK_MS;
+}
+
+void store_pace(struct store *s)
+{
+	uint64_t now = loop_now_ms(s->loop), tick_ms = pick_tick_ms(s);
+	bool halves =
+		is_resting(s) && s->config.election_ms >= SPARE_HEARTBEATS * s->config.heartbeat_ms;
+
+	raft_core_heartbeat_ms(s->core, s->config.heartbeat_ms * (halves ? 2 : 1));
+	if (s->tick_due_ms <= now + tick_ms)
+		return;
+	s->tick_due_ms = now + tick_ms;
+	loop_timer_start(&s->tick, tick_ms);
+}
+
 static void on_tick(struct loop_timer *timer)
 {
 	struct store *s = container_of(timer, struct store, tick);
@@ -331,7 +360,7 @@ static void on_tick(struct loop_timer *timer)
 	s->tick_skipped = now > s->tick_due_ms + TICK_MS && !s->tick_skipped;
 	if (!s->tick_skipped)
 		check_contact(s, now);
-	s->tick_due_ms = now + TICK_MS;
+	s->tick_due_ms = now + pick_tick_ms(s);
 	/* While the store closes there is no Raft core any more, but the tick continues. */
 	if (s->core != NULL && s->raft.hurried_until_ms != 0 && now > s->raft.hurried_until_ms) {
 		s->raft.hurried_until_ms = 0;
@@ -356,7 +385,7 @@ static void on_tick(struct loop_timer *timer)
 	if (s->close_step != CLOSE_NOT) /* Jobs and transfers are dropped without a callback. */
 		continue_closing(s);
 	if (s->close_step < CLOSE_TRANSPORT)
-		loop_timer_start(&s->tick, TICK_MS);
+		loop_timer_start(&s->tick, s->tick_due_ms - now);
 }
 
 static void init_lists(struct store *s)

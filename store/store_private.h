@@ -351,6 +351,8 @@ struct store {
 
 /* The member cannot continue: ends the process, or informs the simulation. Owns e. */
 void store_fail(struct store *s, struct err *e);
+/* In each turn: heartbeats and ticks are rarer while the store rests. */
+void store_pace(struct store *s);
 
 /* ---- store_identity.c ---- */
 struct err *identity_open(const struct store_config *c, uint64_t raft_id,

@@ -920,3 +920,8 @@ void raft_core_election_ms(struct raft_core *c, uint32_t election_ms)
 	if (!hurried)
 		raft_core_election_normal(c);
 }
+
+void raft_core_heartbeat_ms(struct raft_core *c, uint32_t heartbeat_ms)
+{
+	raft_set_heartbeat_timeout(&c->raft, heartbeat_ms);
+}

@@ -187,6 +187,7 @@ void raft_core_campaign(struct raft_core *c, uint32_t election_ms);
 void raft_core_election_normal(struct raft_core *c);
 /* No timeout of a follower or candidate is due before this time. */
 void raft_core_defer_election(struct raft_core *c, uint64_t until_ms);
+void raft_core_heartbeat_ms(struct raft_core *c, uint32_t heartbeat_ms);
 /* Changes the normal election timeout. */
 void raft_core_election_ms(struct raft_core *c, uint32_t election_ms);
 

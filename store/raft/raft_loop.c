@@ -706,6 +706,8 @@ static void on_turn(struct loop_later *later)
 		if (!s->failed)
 			lease_turn(s);
 		if (!s->failed)
+			store_pace(s);
+		if (!s->failed)
 			raft_loop_arm(s);
 	}
 	if (!s->failed)
