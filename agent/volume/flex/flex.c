@@ -55,7 +55,7 @@ static const char *record_path(struct arena *a, const char *pod_dir, const char 
 	return arena_printf(a, "%s/flex/%s.json", pod_dir, pod_volume);
 }
 
-/* dir: where the driver may have mounted it; "" = nowhere. */
+/* dir: where the driver may have mounted it; "" = nowhere. A use is not an API object. */
 static struct err *write_use(struct arena *a, const char *pod_dir, const struct flex_volume *v,
 			     const char *dir)
 {
@@ -107,6 +107,7 @@ static struct value list_uses(struct arena *a, const char *pods)
 	return uses;
 }
 
+/* A use is not an API object. */
 static struct flex_volume volume_of_use(struct arena *a, const struct value *use)
 {
 	return (struct flex_volume){ .driver = value_cstr(a, value_get(use, "driver")),
@@ -284,6 +285,7 @@ static struct err *unmount_path(struct work *w, const char *call, const char *pa
 	return NULL;
 }
 
+/* Counts the uses that may have a mount. A use is not an API object. */
 static size_t count_users(struct work *w)
 {
 	struct value uses = list_uses(w->a, w->pods);
@@ -310,6 +312,7 @@ static struct err *detach_device(struct work *w)
 	return NULL;
 }
 
+/* A use is not an API object. */
 static struct err *release_use(const char *pod_dir, const struct value *use)
 {
 	scoped_arena a = { 0 };
