@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Step: IngressHostOwnership, a plugin of our own. An Ingress cannot begin to name a host that another
+ * Wiring: IngressHostOwnership, a plugin of our own. An Ingress cannot begin to name a host that another
  * namespace uses. Agents decide by the age of Ingresses, so without it an old one can take a host over.
  */
 #include "api/machinery/metadata.h"
@@ -9,6 +9,8 @@
 #include "api/machinery/tripod/ingress_options.h"
 #include "api/server/admission/optional.h"
 #include "api/server/strategy/rules.h"
+
+#define SEARCHED_HOSTS_MAX 16
 
 /* Sets of names. */
 struct host_search {
@@ -54,24 +56,74 @@ static struct bytes make_wildcard(struct arena *a, struct bytes host)
 	return BYTES_STR(wildcard);
 }
 
-static bool visit_ingress(void *data, const char *key, int64_t revision, struct value *ingress)
+static bool has_part(struct bytes whole, struct bytes part)
 {
-	struct host_search *s = data;
-	struct arena *a = s->r->a;
-	const struct value hosts = list_hosts(a, ingress);
-	const bool grants =
-		bytes_eq_str(metadata_namespace_bytes(ingress), s->r->at.ns) ||
-		ingress_namespaces_have(ingress_namespaces_read(a, ingress), s->r->at.ns);
+	return memmem(whole.data, whole.len, part.data, part.len) != NULL;
+}
 
+/* Searching the stored bytes is much cheaper than decoding them. Only aliases can have capitals. */
+static bool may_conflict(const struct host_search *s, struct bytes stored)
+{
+	if (s->wanted.len > SEARCHED_HOSTS_MAX || has_part(stored, BYTES_STR("server-alias")))
+		return true;
+	for (EACH(i, &s->wanted)) {
+		if (has_part(stored, bytes_trim(member_key(&s->wanted.members[i]), "*")))
+			return true;
+	}
+	for (EACH(i, &s->above)) {
+		if (has_part(stored, member_key(&s->above.members[i])))
+			return true;
+	}
+	return false;
+}
+
+static struct err *visit_ingress(struct host_search *s, struct bytes stored)
+{
+	scoped_arena a = { 0 };
+	struct value ingress, hosts;
+	struct type t;
+	scoped_err struct err *e = codec_storage_read(&a, stored, &t, &ingress);
+	bool grants;
+
+	if (e != NULL)
+		return err_new(ERR_INTERNAL, "cannot decode a stored Ingress: %s", e->message);
+	hosts = list_hosts(&a, &ingress);
+	grants = bytes_eq_str(metadata_namespace_bytes(&ingress), s->r->at.ns) ||
+		 ingress_namespaces_have(ingress_namespaces_read(&a, &ingress), s->r->at.ns);
 	for (EACH(i, &hosts)) {
 		const struct bytes host = member_key(&hosts.members[i]);
 
 		if (value_get_key(&s->wanted, host) != NULL ||
 		    value_get_key(&s->above, host) != NULL ||
-		    value_get_key(&s->wanted, make_wildcard(a, host)) != NULL)
-			text_once(a, grants ? &s->granted : &s->held, host);
+		    value_get_key(&s->wanted, make_wildcard(&a, host)) != NULL)
+			text_once(s->r->a, grants ? &s->granted : &s->held,
+				  BYTES(arena_text(s->r->a, host), host.len));
 	}
-	return true;
+	return NULL;
+}
+
+/* admission_each() would keep all Ingresses of the cluster decoded until the request ends. */
+static struct err *visit_ingresses(struct host_search *s)
+{
+	uint8_t first[] = KEYS_INGRESSES, end[] = KEYS_INGRESSES;
+	Tripod__Log__Range range = TRIPOD__LOG__RANGE__INIT;
+	struct store_range_result all = { 0 };
+	const size_t len = strlen(KEYS_INGRESSES);
+	struct err *e = NULL;
+
+	end[len - 1]++;
+	range.key = (ProtobufCBinaryData){ .len = len, .data = first };
+	range.range_end = (ProtobufCBinaryData){ .len = len, .data = end };
+	range.serializable = true;
+	store_range_now(api_store(s->r->server), &range, s->r->a, &all);
+	if (all.err != NULL)
+		return err_new(ERR_UNAVAILABLE, "cannot read the Ingresses: %s", all.err->message);
+	for (size_t i = 0; i < all.kv_count; i++) {
+		if (e == NULL && may_conflict(s, store_kv_value(all.kvs[i])))
+			e = visit_ingress(s, store_kv_value(all.kvs[i]));
+		store_kv_unref(all.kvs[i]);
+	}
+	return e;
 }
 
 struct err *host_ownership_validate(struct admission *ad)
@@ -94,7 +146,7 @@ struct err *host_ownership_validate(struct admission *ad)
 		text_once(a, &s.above, make_wildcard(a, host));
 	}
 	if (s.wanted.len > 0)
-		TRY(admission_each(ad, KEYS_INGRESSES, visit_ingress, &s));
+		TRY(visit_ingresses(&s));
 	for (EACH(i, &s.held)) {
 		const struct bytes host = member_key(&s.held.members[i]);
 

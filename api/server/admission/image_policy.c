@@ -127,7 +127,9 @@ struct err *image_policy_validate(struct admission *ad)
 			       .member = "status",
 			       .timeout_ms = TIMEOUT_MS };
 	answer = remote_recall(&q, ad->r->a);
-	if (answer.age_ms > find_lifetime_ms(policy, &answer)) {
+	/* A call that a stopping master has ended is no failure, after which defaultAllow would admit. */
+	if (answer.age_ms > find_lifetime_ms(policy, &answer) ||
+	    (answer.error != NULL && q.fetcher->stopped)) {
 		remote_await(&q);
 		return login_unanswered_error();
 	}

@@ -99,6 +99,21 @@ static struct err *check_count(struct admission *ad, const struct value *list)
 		(long long)LIMIT_RESTRICTED_TOLERATIONS);
 }
 
+/* Kubernetes ignores the case of names here. Without its "Key", an allowed toleration would cover all. */
+static struct value fold_names(struct arena *a, const struct value *toleration)
+{
+	struct value folded = value_object();
+
+	for (EACH(i, toleration)) {
+		struct bytes name = lower_case(a, member_key(&toleration->members[i]));
+
+		if (bytes_eq_str(name, "tolerationseconds"))
+			name = BYTES_STR("tolerationSeconds");
+		value_set_key(a, &folded, name, toleration->members[i].value);
+	}
+	return folded;
+}
+
 static struct err *parse_tolerations(struct arena *a, struct bytes json, struct value *ret)
 {
 	*ret = value_list();
@@ -112,6 +127,7 @@ static struct err *parse_tolerations(struct arena *a, struct bytes json, struct 
 	for (EACH(i, ret)) {
 		if (value_at(ret, i)->type != VALUE_OBJECT)
 			return err_new(ERR_BAD_REQUEST, "item %zu is not an object", i);
+		*value_at(ret, i) = fold_names(a, value_at(ret, i));
 		TRY(codec_normalize(a, type_builtin(K8S_CORE_V1_TOLERATION), value_at(ret, i),
 				    NULL));
 	}

@@ -46,6 +46,7 @@ lab.check("hosts.shared", [ingress("open", "a", "a.team.test"), ingress("team", 
 lab.check("hosts.taken", [ingress("plain", "a", "a.team.test"), ingress("plain", "older", "a.team.test", method="PATCH"), ingress("plain", "a", "*.team.test"),
                           ingress("team", "c", "a.plain.test"), ingress("plain", "a", "b.test", tls=[{"hosts": ["a.team.test"]}]),
                           ingress("plain", "a", "b.test", {"nginx.ingress.kubernetes.io/server-alias": "c.test, A.team.test"})], ["403"] * 6)
+lab.check("hosts.taken_as_alias", [ingress("team", "alias", "d.test", {"nginx.ingress.kubernetes.io/server-alias": "E.test"}), ingress("plain", "e", "e.test")], ["ok", "403"])
 
 refuses("name", {"enableAdmissionPlugins": ["alwayspullimages"]}, 'unknown plugin "alwayspullimages"')
 refuses("both", {"enableAdmissionPlugins": ["Priority"], "disableAdmissionPlugins": ["Priority"]}, "both enabled and disabled")

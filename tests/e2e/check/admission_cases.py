@@ -114,6 +114,7 @@ NAMESPACES = {
     "open": {"node-selector": "", "defaultTolerations": "", "tolerationsWhitelist": "[]"},
     "team": {"node-selector": " pool = team", "defaultTolerations": json.dumps([tolerate("team")]),
              "tolerationsWhitelist": json.dumps([tolerate("team"), tolerate("brief", "NoExecute", tolerationSeconds=60), {"key": "k", "operator": "Equal", "value": "v"}])},
+    "capitals": {"defaultTolerations": "", "tolerationsWhitelist": '[{"Key": "k", "operator": "Exists"}]'},
     "broken": {"node-selector": "pool"},
 }
 NOT_LISTED = "500 pod tolerations (possibly merged with namespace default tolerations) conflict with its %s whitelist"
@@ -139,6 +140,7 @@ PODS = {  # Namespace, pod, field, result.
     "tolerations.cluster_list": ("plain", pod(tolerations=[{"operator": "Exists"}]), None, NOT_LISTED % "cluster"),
     "tolerations.shorter": ("team", pod(tolerations=[tolerate("brief", "NoExecute", tolerationSeconds=60)]), None, "ok"),
     "tolerations.longer": ("team", pod(tolerations=[tolerate("brief", "NoExecute", tolerationSeconds=61)]), None, NOT_LISTED % "namespace"),
+    "tolerations.any_case": ("capitals", pod(tolerations=[tolerate("other")]), None, NOT_LISTED % "namespace"),
     "tolerations.equal": ("team", pod(tolerations=[tolerate("k", operator="Equal", value="v")]), None, "ok"),
     "tolerations.implied_equal": ("team", pod(tolerations=[{"key": "k", "value": "v"}]), None, NOT_LISTED % "namespace"),
     "extended.added_once": ("open", pod(resources={"limits": {"c.io/x": 1, "b.io/x": 1, "a.io/x": 1}}, tolerations=[tolerate("b.io/x")]), "spec.tolerations",
