@@ -8,6 +8,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/address_range.h \
 	api/machinery/api_features.c \
 	api/machinery/api_features.h \
+	api/machinery/authorizer_reason.h \
 	api/machinery/cel/cel.c \
 	api/machinery/cel/cel.h \
 	api/machinery/cel/cel_ast.h \

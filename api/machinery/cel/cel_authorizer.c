@@ -4,11 +4,12 @@
  * and check() evaluates it with the authorizer of the run (k8s.io/apiserver/pkg/cel/library,
  * authz.go).
  */
+#include "api/machinery/authorizer_reason.h"
 #include "api/machinery/cel/cel_ast.h"
 
 struct decision {
 	bool allowed;
-	const char *reason;
+	struct authorizer_reason why;
 };
 
 static struct cel_value make_opaque(const struct cel_type *type, const void *what)
@@ -34,6 +35,7 @@ static struct cel_value extend_or_check(struct cel_run *run, const struct cel_no
 {
 	const struct cel_type *type = args[0].type;
 	struct cel_value result;
+	const char *reason = "";
 	struct decision *d;
 
 	if (strcmp(n->name, "check") != 0) {
@@ -52,8 +54,8 @@ static struct cel_value extend_or_check(struct cel_run *run, const struct cel_no
 		return cel_out_of_budget();
 	result = add_attribute(run, &args[0], "verb", &args[1], &cel_decision_type);
 	d = ARENA_NEW(run->arena, struct decision);
-	d->reason = "";
-	d->allowed = run->authorize(run->data, result.opaque, &d->reason);
+	d->allowed = run->authorize(run->data, result.opaque, &reason);
+	d->why = authorizer_reason_split(run->arena, reason);
 	return make_opaque(&cel_decision_type, d);
 }
 
@@ -76,8 +78,8 @@ static struct cel_value read_decision(struct cel_run *run, const struct cel_node
 	if (strcmp(n->name, "allowed") == 0)
 		return cel_from_bool(d->allowed);
 	if (strcmp(n->name, "errored") == 0)
-		return cel_from_bool(false);
-	return cel_text(strcmp(n->name, "reason") == 0 ? d->reason : "");
+		return cel_from_bool(d->why.error[0] != '\0');
+	return cel_text(strcmp(n->name, "reason") == 0 ? d->why.reason : d->why.error);
 }
 
 const struct cel_function cel_authorizer_functions[] = {

@@ -3,6 +3,7 @@
  * Step: the three access reviews, which evaluate the authorization of a user (Kubernetes:
  * registry/authorization, apis/authorization/validation).
  */
+#include "api/machinery/authorizer_reason.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/review.h"
 #include "api/server/login/login.h"
@@ -195,6 +196,7 @@ struct err *review_access(struct api_request *r, bool self, bool local)
 	const char *reason = "";
 	struct attributes at;
 	struct user user;
+	struct authorizer_reason why;
 	enum decision decision;
 
 	validate_review(r, self, local, &errors);
@@ -208,8 +210,11 @@ struct err *review_access(struct api_request *r, bool self, bool local)
 	value_set(r->a, &status, "allowed", value_bool(decision == DECISION_ALLOW));
 	if (decision == DECISION_DENY)
 		value_set(r->a, &status, "denied", value_bool(true));
-	if (reason[0] != '\0')
-		value_set(r->a, &status, "reason", value_str(reason));
+	why = authorizer_reason_split(r->a, reason);
+	if (why.reason[0] != '\0')
+		value_set_str(r->a, &status, "reason", why.reason);
+	if (why.error[0] != '\0')
+		value_set_str(r->a, &status, "evaluationError", why.error);
 	value_set(r->a, &r->object, "status", status);
 	return NULL;
 }

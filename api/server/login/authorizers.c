@@ -7,6 +7,7 @@
  * The first that allows or denies decides. A failure counts as failurePolicy says, but a missing answer
  * always denies: load must not switch a webhook off.
  */
+#include "api/machinery/authorizer_reason.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/selector_impl.h"
 #include "api/server/login/login.h"
@@ -164,7 +165,7 @@ static int64_t get_ttl_ms(const struct value *webhook, const struct answer *answ
 
 static enum decision decide_failure(struct asking *s, const struct value *webhook, const char *why)
 {
-	s->reason = arena_printf(s->a, "an authorization webhook has failed: %s", why);
+	s->reason = arena_printf(s->a, AUTHORIZER_FAILURE "%s", why);
 	return value_is(value_get(webhook, "failurePolicy"), "Deny") ? DECISION_DENY
 								     : DECISION_NO_OPINION;
 }

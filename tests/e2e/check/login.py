@@ -48,16 +48,21 @@ def check_admission():
         return api.code(bearer, f"/api/v1/namespaces/default/{resource}?dryRun=All", fields)
 
     has_right = "authorizer.group('').resource('pods').namespace('allow').check(request.resource.resource).allowed()"
+    errored = "request.userInfo.username == 'hook-a' && authorizer.group('').resource('secrets').namespace(object.metadata.name).check('get').errored()"
     add("validatingadmissionpolicies", spec={"failurePolicy": "Ignore", "matchConstraints": {"resourceRules": rules("serviceaccounts/token")},
                                              "validations": [{"expression": f"!{has_right}"}]})
     add("validatingadmissionpolicybindings", spec={"policyName": "a", "validationActions": ["Deny"]})
     add("mutatingwebhookconfigurations", webhooks=[unreachable("first", failurePolicy="Ignore"),
-                                                   unreachable("second", matchConditions=[{"name": "c", "expression": has_right}])])
+                                                   unreachable("second", matchConditions=[{"name": "c", "expression": has_right}]),
+                                                   unreachable("third", rules=rules("endpoints"), matchConditions=[{"name": "c", "expression": errored}])])
+    api.code("admin", "/api/v1/namespaces", {"metadata": {"name": "allow"}})
     issue, name = "serviceaccounts/default/token", {"name": "s"}
     becomes("admission.is_in_effect", lambda: [create("admin", issue), create("admin", "secrets", metadata=name)], [422, 500])
     check("admission.missing_answer_is_an_error", create("hook-boss", issue), 429)
     becomes("admission.answer_decides", lambda: create("hook-boss", issue), 422)
     check("admission.match_condition_waits", create("hook-boss", "secrets", metadata=name), 500)
+    check("admission.sees_a_failed_webhook", [api.code("hook-a", "/api/v1/namespaces/allow/endpoints?dryRun=All", {"metadata": {"name": n}}) for n in ("fail", "soft", "deny")],
+          [500, 500, 201])
 
 
 def check_no_lockout():

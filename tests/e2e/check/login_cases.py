@@ -162,6 +162,9 @@ def check_access(api):
     spec = {"user": "u", "groups": ["hooked"], "resourceAttributes": {"namespace": "deny", "verb": "get", "resource": "pods"}}
     check("access.subject_access_review", api.json("admin", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {"spec": spec})["status"],
           {"allowed": False, "denied": True, "reason": "not today"})
+    failed = [api.json("admin", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {"spec": {**spec, "resourceAttributes": {"namespace": n, "verb": "get", "resource": "secrets"}}})
+              for n in ("fail", "soft")]
+    check("access.review_names_the_failure", [sorted(r["status"]) for r in failed], [["allowed", "denied", "evaluationError"], ["allowed", "evaluationError"]])
     check("access.impersonation", [api.who(t, headers={"Impersonate-User": "x"}) for t in ("hook-boss", "hook-b")], [{"username": "x"}, 403])
     large = {"metadata": {"name": "large"}, "data": {"a": "x" * 900000}}
     check("access.body_waits", api.json("hook-boss", "/api/v1/namespaces/default/configmaps", large).get("data") == large["data"], True)
