@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: controls about authorizers, roles and their bindings. What the cluster's own components have is left out. */
+#include <fnmatch.h>
+
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/metadata.h"
 #include "api/server/auth/rbac.h"
@@ -60,7 +62,9 @@ static bool allows_right(struct rbac_rules *rules, char *right, bool in_namespac
 	at.resource = strsep(&right, ":");
 	at.subresource = right != NULL ? right : "";
 	kind = schema_resource(at.group, "v1", at.resource);
-	if (in_namespace && (kind == NULL || (kind->flags & KIND_NAMESPACED) == 0))
+	/* A RoleBinding also lets its subjects bind a ClusterRole in that namespace. */
+	if (in_namespace && strcmp(verbs, "bind") != 0 &&
+	    (kind == NULL || (kind->flags & KIND_NAMESPACED) == 0))
 		return false;
 	for (size_t i = 0; i < rules->count; i++)
 		rules->items[i].names.count = 0;
@@ -162,6 +166,19 @@ struct err *examine_wildcards(struct survey *s)
 	return NULL;
 }
 
+/* Default bindings give all service accounts the discovery documents. */
+static bool covers_default_account(struct arena *a, const struct value *binding,
+				   const struct value *subject)
+{
+	const char *name = value_cstr(a, value_get(subject, "name"));
+
+	if (value_is(value_get(subject, "kind"), "User"))
+		return fnmatch("system:serviceaccount:*:default", name, 0) == 0;
+	if (value_is(value_get(subject, "kind"), "Group"))
+		return !is_default(binding) && fnmatch("system:serviceaccounts*", name, 0) == 0;
+	return strcmp(name, "default") == 0;
+}
+
 struct err *examine_default_accounts(struct survey *s)
 {
 	const struct value *accounts;
@@ -185,8 +202,7 @@ struct err *examine_default_accounts(struct survey *s)
 		for (EACH(k, subjects)) {
 			const struct value *subject = value_at(subjects, k);
 
-			if (value_is(value_get(subject, "kind"), "ServiceAccount") &&
-			    value_is(value_get(subject, "name"), "default"))
+			if (covers_default_account(s->a, binding, subject))
 				report_subject(s, binding, subject);
 		}
 	}

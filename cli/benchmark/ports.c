@@ -93,8 +93,17 @@ static struct err *expect_refusal(struct survey *s, struct tls_config config, en
 	return NULL;
 }
 
+/* The setting is not an API object. */
 struct err *examine_anonymous(struct survey *s)
 {
+	const struct value *setting = NULL, *open;
+
+	if (strcmp(s->subject, "api") == 0)
+		TRY(survey_setting(s, "authentication", &setting));
+	open = value_path(setting, "anonymous.conditions");
+	for (size_t i = 0; i < value_count(open); i++)
+		survey_fault(s, "%s admits the anonymous user",
+			     value_cstr(s->a, value_get(value_at(open, i), "path")));
 	return expect_refusal(s, (struct tls_config){ 0 }, ERR_UNAUTHORIZED);
 }
 

@@ -48,6 +48,8 @@ struct err *examine_plugin(struct survey *s)
 
 	TRY(survey_plugin(s, s->subject, &on, &configuration));
 	survey_judge(s, on == (s->number != 0), "%s is %s", s->subject, on ? "on" : "off");
+	if (on && value_true(value_path(&configuration, "imagePolicy.defaultAllow")))
+		survey_fault(s, "with defaultAllow it admits every image while its server fails");
 	return NULL;
 }
 
@@ -71,8 +73,8 @@ struct err *examine_login(struct survey *s)
 	TRY(survey_setting(s, "authentication", &authentication));
 	TRY(survey_setting(s, "token-webhook", &webhook));
 	issuers = value_count(value_get(authentication, "jwt"));
-	survey_judge(s, issuers > 0 || webhook != NULL,
-		     "issuers of OpenID Connect: %zu, token webhook: %s", issuers,
+	/* Whether people use them is not known. */
+	survey_fault(s, "issuers of OpenID Connect: %zu, token webhook: %s", issuers,
 		     webhook != NULL ? "yes" : "no");
 	return NULL;
 }
@@ -135,18 +137,17 @@ struct err *examine_audit_file(struct survey *s)
 	return NULL;
 }
 
-static void judge_coverage(struct survey *s, const struct value *policy)
+/* `user` and `ns` are those of the requests. `must_record` false: only recorded secrets are a fault. */
+static void judge_requests(struct survey *s, const struct value *policy, const struct user *user,
+			   const char *ns, bool must_record)
 {
-	static const char *const groups[] = { "system:authenticated" };
-	static const struct user user = {
-		.name = "someone", .uid = "", .groups = groups, .group_count = 1
-	};
+	const unsigned stages = AUDIT_RECEIVED | AUDIT_COMPLETE;
 	static const struct {
 		const char *verbs, *group, *resource, *subresource;
 		enum audit_level most; /* More would write secrets to the log. */
 	} requests[] = {
 		{ "get list create update patch delete", "", "secrets", "", AUDIT_METADATA },
-		{ "create update patch", "", "configmaps", "", AUDIT_METADATA },
+		{ "get list create update patch", "", "configmaps", "", AUDIT_METADATA },
 		{ "create", "authentication.k8s.io", "tokenreviews", "", AUDIT_METADATA },
 		{ "create", "", "serviceaccounts", "token", AUDIT_REQUEST },
 		{ "create update patch delete", "", "pods", "", AUDIT_REQUEST_RESPONSE },
@@ -166,17 +167,62 @@ static void judge_coverage(struct survey *s, const struct value *policy)
 		at.group = requests[i].group;
 		at.resource = requests[i].resource;
 		at.subresource = requests[i].subresource;
+		if ((schema_resource(at.group, "v1", at.resource)->flags & KIND_NAMESPACED) != 0)
+			at.ns = ns;
 		for (char *verbs = arena_strdup(s->a, requests[i].verbs); verbs != NULL;) {
-			enum audit_level level;
+			struct audit_choice c;
 
 			at.verb = strsep(&verbs, " ");
-			level = audit_policy_choose(policy, &user, &at).level;
-			if (level == AUDIT_NONE || level > requests[i].most)
-				survey_fault(s, "%s %s%s%s has the level %s", at.verb, at.resource,
-					     at.subresource[0] != '\0' ? "/" : "", at.subresource,
-					     audit_level_name(level));
+			c = audit_policy_choose(policy, user, &at);
+			if ((c.omitted & stages) == stages)
+				c.level = AUDIT_NONE;
+			if ((c.level == AUDIT_NONE && must_record) || c.level > requests[i].most)
+				survey_fault(
+					s, "%s %s%s%s%s%s by %s of the group %s has the level %s",
+					at.verb, at.resource, at.subresource[0] != '\0' ? "/" : "",
+					at.subresource, at.ns[0] != '\0' ? " in " : "", at.ns,
+					user->name, user->groups[0], audit_level_name(c.level));
 		}
 	}
+}
+
+/* Repeats the list as often as needed. */
+static const char *pick_name(struct arena *a, const struct value *names, size_t i,
+			     const char *by_default)
+{
+	return value_count(names) == 0 ? by_default
+				       : value_cstr(a, value_at(names, i % value_count(names)));
+}
+
+/* For whom and where the rule applies; NULL: an ordinary user. Policies often leave components out. */
+static void judge_rule(struct survey *s, const struct value *policy, const struct value *rule)
+{
+	const struct value *users = value_get(rule, "users"),
+			   *groups = value_get(rule, "userGroups"),
+			   *namespaces = value_get(rule, "namespaces");
+	const size_t subjects = max(value_count(users), value_count(groups));
+
+	for (size_t i = 0; i == 0 || i < max(subjects, value_count(namespaces)); i++) {
+		const char *const own[] = { pick_name(s->a, groups, i, "system:authenticated"),
+					    "system:authenticated" };
+		const struct user user = { .name = pick_name(s->a, users, i, "someone"),
+					   .uid = "",
+					   .groups = own,
+					   .group_count = ARRAY_SIZE(own) };
+
+		judge_requests(s, policy, &user, pick_name(s->a, namespaces, i, "any"),
+			       subjects == 0);
+	}
+}
+
+/* Ends with the first rule that shows faults, since later ones would repeat them. */
+static void judge_coverage(struct survey *s, const struct value *policy)
+{
+	const struct value *rules = value_get(policy, "rules");
+
+	judge_rule(s, policy, NULL);
+	for (size_t i = 0; i < value_count(rules) && s->faults.len == 0; i++)
+		judge_rule(s, policy, value_at(rules, i));
 }
 
 struct err *examine_audit_policy(struct survey *s)
@@ -239,8 +285,13 @@ struct err *examine_seccomp(struct survey *s)
 
 struct err *examine_network(struct survey *s)
 {
-	const char *cni = s->machine->agent->cni;
+	const struct config_agent *agent = s->machine->agent;
+	const char *cni = agent->cni;
 
 	survey_judge(s, !config_is_external(cni), "cni is %s", cni != NULL ? cni : "builtin");
+	if (agent->cni_conf != NULL && agent->pod_network != NULL &&
+	    strcmp(agent->pod_network, "none") == 0)
+		survey_fault(s, "with podNetwork none, the agent leaves them to the plugin in %s",
+			     agent->cni_conf);
 	return NULL;
 }

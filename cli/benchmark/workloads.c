@@ -7,6 +7,8 @@
 #include "cli/benchmark/survey.h"
 
 #define NAMESPACES "/api/v1/namespaces"
+/* Earlier versions of the level restricted allow the user 0, or capabilities. */
+#define RESTRICTED_SINCE "v1.23"
 
 static bool is_system(struct bytes ns)
 {
@@ -133,8 +135,12 @@ static void judge_namespace(struct survey *s, const struct value *configuration,
 			    const struct value *ns)
 {
 	const struct value *level = metadata_label(ns, "pod-security.kubernetes.io/enforce");
+	const struct value *version =
+		metadata_label(ns, "pod-security.kubernetes.io/enforce-version");
 	const char *name = metadata_name(s->a, ns);
 
+	if (version == NULL)
+		version = value_path(configuration, "defaults.enforce-version");
 	if (level == NULL)
 		level = value_path(configuration, "defaults.enforce");
 	if (value_list_has(value_path(configuration, "exemptions.namespaces"), BYTES_STR(name)))
@@ -143,8 +149,20 @@ static void judge_namespace(struct survey *s, const struct value *configuration,
 		 !(value_is(level, "baseline") && s->number == POD_SECURITY_BASELINE))
 		survey_fault(s, "the namespace %s has the level %s", name,
 			     value_empty(level) ? "privileged" : value_cstr(s->a, level));
+	else if (s->number == POD_SECURITY_RESTRICTED && !value_empty(version) &&
+		 !value_is(version, "latest") &&
+		 strverscmp(value_cstr(s->a, version), RESTRICTED_SINCE) < 0)
+		survey_fault(s, "the namespace %s has the weaker rules of %s", name,
+			     value_cstr(s->a, version));
 }
 
+static void report_exempt(struct survey *s, const char *what, const struct value *names)
+{
+	for (EACH(i, names))
+		survey_fault(s, "the %s %s is exempt", what, value_cstr(s->a, value_at(names, i)));
+}
+
+/* The configuration is not an API object. */
 struct err *examine_level(struct survey *s)
 {
 	const struct value *items;
@@ -156,6 +174,8 @@ struct err *examine_level(struct survey *s)
 		survey_fault(s, "PodSecurity is off");
 	if (configuration.type == VALUE_NULL)
 		configuration = convert_own_levels(s->a, &s->machine->master->admission);
+	report_exempt(s, "user", value_path(&configuration, "exemptions.usernames"));
+	report_exempt(s, "RuntimeClass", value_path(&configuration, "exemptions.runtimeClasses"));
 	TRY(survey_get(s, NAMESPACES, "items", &items));
 	for (EACH(i, items)) {
 		if (!is_system(metadata_name_bytes(value_at(items, i))))
@@ -208,11 +228,24 @@ static bool is_in_default(const struct survey *s, struct arena *a, const struct 
 
 struct err *examine_default_namespace(struct survey *s)
 {
-	const struct value *items;
+	static const char *const lists[][2] = {
+		{ "Service",
+		  NAMESPACES "/default/services?fieldSelector=metadata.name!%3Dkubernetes" },
+		{ "PersistentVolumeClaim", NAMESPACES "/default/persistentvolumeclaims" },
+		{ "Deployment", "/apis/apps/v1/namespaces/default/deployments" },
+		{ "StatefulSet", "/apis/apps/v1/namespaces/default/statefulsets" },
+		{ "DaemonSet", "/apis/apps/v1/namespaces/default/daemonsets" },
+		{ "CronJob", "/apis/batch/v1/namespaces/default/cronjobs" },
+		{ "Job", "/apis/batch/v1/namespaces/default/jobs" },
+	};
 
-	TRY(survey_get(s, NAMESPACES "/default/services?fieldSelector=metadata.name!%3Dkubernetes",
-		       "items", &items));
-	for (EACH(i, items))
-		survey_fault(s, "the Service %s", survey_name(s->a, value_at(items, i)));
+	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
+		const struct value *items;
+
+		TRY(survey_get(s, lists[l][1], "items", &items));
+		for (EACH(i, items))
+			survey_fault(s, "the %s %s", lists[l][0],
+				     survey_name(s->a, value_at(items, i)));
+	}
 	return report_pods(s, is_in_default);
 }
