@@ -152,6 +152,7 @@ static struct err *request_as_witness(struct joiner *j, ProtobufCMessage **ret)
 			       &csr));
 	request.name = (char *)j->setup.name;
 	request.address = (char *)j->setup.address;
+	request.accepts_encryption = true;
 	request.witness_request = (ProtobufCBinaryData){ .data = csr.data, .len = csr.len };
 	e = request_grpc(&j->to, "/tripod.v1.Join/Admit", &request.base,
 			 &tripod__v1__admit_reply__descriptor, ret);
