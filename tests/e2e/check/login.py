@@ -62,7 +62,7 @@ def check_admission():
     becomes("admission.answer_decides", lambda: create("hook-boss", issue), 422)
     check("admission.match_condition_waits", create("hook-boss", "secrets", metadata=name), 500)
     check("admission.sees_a_failed_webhook", [api.code("hook-a", "/api/v1/namespaces/allow/endpoints?dryRun=All", {"metadata": {"name": n}}) for n in ("fail", "soft", "deny")],
-          [500, 500, 201])
+          [500, 201, 201])  # In "soft" RBAC allows it afterwards, which drops the error.
 
 
 def check_no_lockout():
