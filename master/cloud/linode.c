@@ -89,10 +89,12 @@ read_pages(struct linode *l, struct arena *a, const char *path, const char *filt
 							 a, "%s?page=%lld&page_size=%d", path,
 							 (long long)page, PAGE_SIZE),
 						 .filter = filter };
+		const struct value *data;
 		struct value answer;
 
 		TRY(cloud_http_send(&l->http, a, &q, &answer));
-		if (value_get(&answer, "data") == NULL)
+		data = value_get(&answer, "data");
+		if (data == NULL || data->type != VALUE_LIST)
 			return err_new(ERR_PROTOCOL, "GET %s: the answer has no data", path);
 		each(a, &answer, list);
 		pages = value_integer(value_get(&answer, "pages"));
