@@ -57,6 +57,7 @@ struct identity {
 	struct tls_peer peer;
 	const char *organization;
 	const char *alpn;
+	const char *san;
 };
 
 enum state { CONNECTING, OPEN, FLUSHING, LINGERING, CLOSED };
@@ -102,10 +103,11 @@ struct packet {
 };
 
 static struct world *world;
-static struct map hosts;      /* By address. */
-static struct map loop_hosts; /* By address of a loop. */
-static struct map cuts;       /* By the ids of two hosts: number of cuts. */
-static struct map conns;      /* By id. */
+static struct map hosts;             /* By address. */
+static struct map loop_hosts;        /* By address of a loop. */
+static struct map cuts;              /* By the ids of two hosts: number of cuts. */
+static struct list closed_listeners; /* Packets on their way may still refer to them. */
+static struct map conns;             /* By id. */
 static uint64_t last_id, last_host;
 
 static struct err aborted = ERR_STATIC(ERR_CANCELED, "the connection was aborted by this side");
@@ -121,6 +123,7 @@ static struct err too_large =
 void stream_init(struct world *w)
 {
 	world = w;
+	list_init(&closed_listeners);
 }
 
 struct stream_host *stream_host_new(const char *ip)
@@ -190,6 +193,15 @@ struct tls *stream_identity(const char *common_name, const char *organization, c
 				     .organizations = &i->organization,
 				     .organization_count = 1 };
 	return (struct tls *)i;
+}
+
+void stream_identity_set_san(struct tls *identity, const char *san)
+{
+	struct identity *i = (struct identity *)identity;
+
+	i->san = san;
+	i->peer.sans = &i->san;
+	i->peer.san_count = 1;
 }
 
 /* ---- packets ---- */
@@ -751,7 +763,6 @@ static void on_listener_gone(struct loop_later *later)
 	struct listener *l = container_of(later, struct listener, gone);
 
 	if (l->closed != NULL)
-		/* Packets on their way may still refer to it, so it is not freed. */
 		l->closed(l->closed_data);
 }
 
@@ -766,5 +777,6 @@ void listener_close(struct listener *l, void (*closed)(void *data), void *data)
 	l->closed = closed;
 	l->closed_data = data;
 	list_remove(&l->link);
+	list_push_back(&closed_listeners, &l->link);
 	loop_later(l->loop, &l->gone, on_listener_gone);
 }

@@ -32,5 +32,6 @@ void stream_cut(struct stream_host *a, struct stream_host *b, bool cut);
 
 /* The identity of a certificate with this name and organization; alpn: "h2" or "http/1.1". */
 struct tls *stream_identity(const char *common_name, const char *organization, const char *alpn);
+void stream_identity_set_san(struct tls *identity, const char *san); /* "IP:..."; borrowed. */
 
 #endif

@@ -749,6 +749,20 @@ struct err *registry_http_new(const struct registry_setup *setup, struct channel
 	return NULL;
 }
 
+void registry_http_free(struct registry_http *r)
+{
+	if (r == NULL)
+		return;
+	for (size_t i = 0; i < r->login_count; i++)
+		forget_authorization(&r->logins[i]);
+	r->lib->curl_easy_cleanup(r->curl);
+	curl_library_release(&r->lib);
+	buf_deinit(&r->unsent);
+	buf_deinit(&r->refusal);
+	arena_deinit(&r->a);
+	free(r);
+}
+
 /* Origins and credentials of a login never change, so they are shared. */
 void registry_http_inherit(struct registry_http *r, const struct registry_http *from)
 {

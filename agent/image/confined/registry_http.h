@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Requests to one endpoint. Finds the right credentials, renews expired tokens, and can continue after
- * a lost connection. Blocks; one thread for each client, which lasts as long as its process.
+ * a lost connection. Blocks; one thread for each client.
  */
 #ifndef AGENT_IMAGE_CONFINED_REGISTRY_HTTP_H
 #define AGENT_IMAGE_CONFINED_REGISTRY_HTTP_H
@@ -13,6 +13,7 @@ struct registry_http;
 /* Both arguments are borrowed. Content is sent to the channel. */
 struct err *registry_http_new(const struct registry_setup *setup, struct channel *channel,
 			      struct registry_http **ret) MUST_CHECK;
+void registry_http_free(struct registry_http *r); /* After those that have inherited from it. */
 /* Gives a new client the logins of another one. */
 void registry_http_inherit(struct registry_http *r, const struct registry_http *from);
 /* The caller frees the outcome's error. */

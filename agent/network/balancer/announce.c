@@ -127,8 +127,8 @@ static void open_sockets(struct announce *a, uint64_t now_ms)
 
 /* ---- claims of other nodes ---- */
 
-static void receive_claims(struct announce *a, const struct ip *from, struct bytes datagram,
-			   uint64_t now_ms)
+void announce_receive_claims(struct election *e, const struct ip *from, struct bytes datagram,
+			     uint64_t now_ms)
 {
 	Tripod__V1__Claims *message = tripod__v1__claims__unpack(NULL, datagram.len, datagram.data);
 
@@ -138,7 +138,7 @@ static void receive_claims(struct announce *a, const struct ip *from, struct byt
 
 		if (!ip_from_bytes(BYTES(c->address.data, c->address.len), &claim.ip))
 			continue;
-		election_receive(&a->election, from, &claim, now_ms);
+		election_receive(e, from, &claim, now_ms);
 	}
 	if (message != NULL)
 		tripod__v1__claims__free_unpacked(message, NULL);
@@ -178,7 +178,7 @@ static bool read_claims(struct announce *a, uint64_t now_ms)
 	/* Broadcasts are also delivered to their sender. */
 	if (ip_from_socket((const struct sockaddr *)&from, &sender) &&
 	    received_ttl(get_protocol(a), &m) == LINK_TTL && ip_cmp(&sender, &a->config.node) != 0)
-		receive_claims(a, &sender, BYTES(data, (size_t)n), now_ms);
+		announce_receive_claims(&a->election, &sender, BYTES(data, (size_t)n), now_ms);
 	return true;
 }
 

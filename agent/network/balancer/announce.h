@@ -34,4 +34,8 @@ const char *announce_failure(struct announce *a, struct arena *arena);
 /* Releases all addresses, so that other nodes take them over at once. */
 void announce_close(struct announce *a, void (*closed)(void *data), void *data);
 
+/* Passes the valid claims of a datagram to the election. */
+void announce_receive_claims(struct election *e, const struct ip *from, struct bytes datagram,
+			     uint64_t now_ms);
+
 #endif
