@@ -94,11 +94,20 @@ struct err *examine_extension(struct survey *s)
 
 struct err *examine_encryption(struct survey *s)
 {
-	const struct value *report;
+	const struct value *report, *members;
 
 	TRY(survey_get(s, CLUSTER_SETTINGS_PATH, "report.encryption", &report));
 	if (!value_empty(value_get(report, "problem")))
 		survey_fault(s, "%s", value_cstr(s->a, value_get(report, "problem")));
+	TRY(survey_get(s, CLUSTER_SETTINGS_PATH, "members", &members));
+	for (size_t i = 0; i < value_count(members); i++) {
+		const struct value *m = value_at(members, i);
+
+		if (value_integer(value_get(m, "rewritten")) <
+		    value_integer(value_get(report, "generation")))
+			survey_fault(s, "%s still has files from before the last change",
+				     value_cstr(s->a, value_get(m, "name")));
+	}
 	if (!value_true(value_get(report, "secrets")))
 		survey_fault(s, "Secrets are stored unencrypted");
 	else if (value_true(value_get(report, "kms")))
