@@ -54,10 +54,10 @@ static enum suitability find_suitability(struct search *s, const struct option *
 {
 	if (o->suits[i] != UNKNOWN)
 		return o->suits[i];
-	if (!sched_search_spend(s, 4) || !sched_selectors_match(s, o, s->candidates[i]))
-		o->suits[i] = UNSUITED;
-	else
+	if (sched_search_spend(s, 4) && sched_selectors_match(s, o, s->candidates[i]))
 		o->suits[i] = tolerates_device(s, o, s->candidates[i]) ? SUITED : TAINTED;
+	else if (s->result.message == NULL)
+		o->suits[i] = UNSUITED;
 	return o->suits[i];
 }
 
@@ -347,8 +347,13 @@ static bool is_each_possible(struct search *s)
 		while (k < r->option_count &&
 		       find_next(s, &r->options[k], 0, r->options[k].count) == SIZE_MAX)
 			k++;
-		if (k == r->option_count)
+		if (k < r->option_count)
+			continue;
+		if (s->result.outcome != ALLOCATION_FAULTY || s->steps_left < 0)
 			return false;
+		/* The search may never show that device to the selector that has failed. */
+		s->result = (struct allocation){ .outcome = ALLOCATION_FOUND };
+		break;
 	}
 	return true;
 }

@@ -24,13 +24,13 @@ struct origin {
 	const char *kind, *name;
 };
 
-static bool report_failure(struct search *s, struct origin of, size_t index, const char *phase,
+static void report_failure(struct search *s, struct origin of, size_t index, const char *phase,
 			   const char *why)
 {
-	return sched_search_stop(s, ALLOCATION_FAULTY,
-				 arena_printf(s->allocator->arena,
-					      "%s %s: selector #%zu: CEL %s error: %.1000s",
-					      of.kind, of.name, index, phase, why));
+	sched_search_stop(s, ALLOCATION_FAULTY,
+			  arena_printf(s->allocator->arena,
+				       "%s %s: selector #%zu: CEL %s error: %.1000s", of.kind,
+				       of.name, index, phase, why));
 }
 
 /* NULL: the search has ended. */
@@ -70,7 +70,7 @@ static bool evaluate_selector(struct search *s, struct origin of, const struct m
 		cel_device_value(&run, value_bytes(value_get(c->slice, "driver")), c->device->tree);
 	result = cel_device_match(program, &run, &device);
 	if (result.kind == CEL_ERROR)
-		return report_failure(s, of, index, "runtime", result.text);
+		report_failure(s, of, index, "runtime", result.text);
 	return sched_search_spend(s, DEVICE_STEPS + fields * ATTRIBUTE_STEPS + run.cost) &&
 	       result.boolean;
 }

@@ -141,6 +141,14 @@ static const struct {
 	      "selector #0: CEL runtime error: no such key: x" },
 	    { "'requests':[{'name':'r','exactly':{'deviceClassName':'x'}}]",
 	      "request r: device class x does not exist" } } },
+	/* A selector fails only for a device that is still free at its turn. */
+	{ "{'name':'bare'}," THREE,
+	  { { "'requests':[" ASK("r", NUMA_IS(0)) "," ASK("s", "") "]", "no such key: numa" },
+	    { "'requests':[" ASK("r", "") "," ASK("s", NUMA_IS(0)) "]", "[r=bare s=a]" } } },
+	/* Backtracking returns the counters of a shared device. */
+	{ PART("a", 4, ",'allowMultipleAllocations':true") "," PART("b", 2, "") "," PART("c", 2,
+											 ""),
+	  { { ONE(",'count':2"), "[r=b r=c]" } } },
 	{ TAINTED("NoSchedule"),
 	  { { ONE(""), NONE }, { ONE(",'tolerations':[{'key':'k'}]"), "[r=t]" } } },
 	{ TAINTED("None"), { { ONE(""), "[r=t]" } } },
