@@ -100,6 +100,19 @@ static bool has_enough(const struct choice *c, enum cpu_level level, size_t cpu)
 	return count_free(c, level, cpu) >= c->needed;
 }
 
+/* Threads of cores that others use are only needed for less than one core. */
+static bool has_enough_cores(const struct choice *c, enum cpu_level level, size_t cpu)
+{
+	const cpu_set_t group = get_members(c, &c->available, level, c->t->group[level][cpu]);
+	int lacking = c->needed;
+
+	FOR_CPUS(member, &group) {
+		lacking -= is_whole(c, CPU_CORE, member);
+	}
+	return has_enough(c, level, cpu) &&
+	       lacking < c->all.of[CPU_CORE][c->t->group[CPU_CORE][cpu]];
+}
+
 /* The free CPUs of the first group that fits. */
 static bool find_group(const struct choice *c, enum cpu_level level,
 		       bool (*fits)(const struct choice *c, enum cpu_level level, size_t cpu),
@@ -137,7 +150,8 @@ static void take_packed(struct choice *c, bool by_cache)
 	take_whole(c, c->inner);
 	if (by_cache) {
 		take_whole(c, CPU_CACHE);
-		if (find_group(c, CPU_CACHE, has_enough, &group))
+		if (find_group(c, CPU_CACHE, has_enough_cores, &group) ||
+		    find_group(c, CPU_CACHE, has_enough, &group))
 			set_available(c, group);
 	}
 	take_whole(c, CPU_CORE);
@@ -158,7 +172,20 @@ static bool divide_evenly(const struct choice *c, int nodes, int unit, int share
 			if (shares[best] != 0 ||
 			    (shares[node] == 0 && available[node] > available[best]))
 				best = node;
-		shares[best] = (units / nodes + (i < units % nodes)) * unit;
+		shares[best] = units / nodes * unit;
+		if (shares[best] > available[best])
+			return false;
+	}
+	/* One of them may take all the rest. */
+	for (int i = 0; i < units % nodes; i++) {
+		size_t best = 0;
+
+		for (size_t node = 0; node < CPU_SETSIZE; node++)
+			if (shares[node] != 0 &&
+			    (shares[best] == 0 ||
+			     available[node] - shares[node] > available[best] - shares[best]))
+				best = node;
+		shares[best] += unit;
 		if (shares[best] > available[best])
 			return false;
 	}

@@ -72,6 +72,7 @@ TEST(cpu_policy, cpus_are_chosen_by_topology)
 		{ CPU_OPTIONS, 3, "1-2", "too few CPUs are free: requested 3, available 2" },
 		{ CPU_BY_CACHE, 4, "1-15", "2-3,10-11" },
 		{ CPU_BY_CACHE, 3, "1-7,9-15", "2-3,10" },
+		{ CPU_BY_CACHE, 2, "0-2,10", "2,10" },
 		{ CPU_ACROSS_NUMA, 10, "0-15", "0-2,4-6,8-9,12-13" },
 		{ CPU_ACROSS_NUMA, 4, "1-15", "4-5,12-13" },
 		{ CPU_ACROSS_NUMA, 9, "3-7,12-15", "3-7,12-15" },
@@ -93,6 +94,21 @@ TEST(cpu_policy, cpus_are_chosen_by_topology)
 		e = cpu_policy_choose(p, &available, rows[i].count, &got);
 		CHECK_STR(e != NULL ? e->message : cpu_list_format(&a, &got), rows[i].want);
 	}
+}
+
+TEST(cpu_policy, a_remainder_takes_no_further_numa_node)
+{
+	scoped_arena a = { 0 };
+	struct cpu_policy *p = read_machine(&a);
+	cpu_set_t available, got;
+
+	/* Four nodes with 3, 1, 1 and 1 free CPUs. */
+	memcpy(p->topology.group[CPU_NUMA], p->topology.group[CPU_CACHE],
+	       sizeof(p->topology.group[CPU_NUMA]));
+	p->settings.options[CPU_ACROSS_NUMA] = true;
+	CHECK_OK(cpu_list_parse("0-2,4,6,8", &available));
+	CHECK_OK(cpu_policy_choose(p, &available, 5, &got));
+	CHECK_STR(cpu_list_format(&a, &got), "0-2,4,8");
 }
 
 TEST(cpu_policy, a_choice_has_the_count_and_only_available_cpus)
