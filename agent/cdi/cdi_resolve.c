@@ -154,11 +154,28 @@ static struct err *check_runtime(const char *runtime, const struct value *edits)
 	return NULL;
 }
 
+/* The OCI configuration has one entry for each interface, so a repeated one would be lost. */
+static struct err *check_interfaces(const struct value *list, const char *key)
+{
+	struct map seen = { 0 };
+	bool repeated = false;
+
+	for (size_t i = 0; !repeated && i < value_count(list); i++) {
+		struct value *name = value_get(value_at(list, i), key);
+
+		repeated = map_set(&seen, value_bytes(name), name) != NULL;
+	}
+	map_deinit(&seen);
+	return repeated ? err_new(ERR_INVALID, "two netDevices have the same %s", key) : NULL;
+}
+
 static struct err *move_edits(struct arena *a, const struct cdi_host *host, struct value *edits,
 			      struct value *list)
 {
 	struct value *nodes = value_get(edits, "deviceNodes");
 
+	TRY(check_interfaces(value_get(edits, "netDevices"), "hostInterfaceName"));
+	TRY(check_interfaces(value_get(edits, "netDevices"), "name"));
 	TRY(check_runtime(host->runtime, edits));
 	for (size_t i = 0; i < value_count(nodes); i++)
 		TRY(complete_node(a, value_at(nodes, i)));

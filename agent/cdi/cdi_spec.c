@@ -145,6 +145,8 @@ static struct err *read_text(struct arena *a, const struct cdi_field *f, struct 
 
 	if (v->type == VALUE_INT) /* "name: 0" */
 		*v = value_str(arena_printf(a, "%lld", (long long)v->integer));
+	if (v->type == VALUE_BOOL) /* "args: [--debug, true]" */
+		*v = value_str(value_true(v) ? "true" : "false");
 	text = value_cstr(a, v);
 	if (v->type != VALUE_STRING || strlen(text) != v->len)
 		return err_new(ERR_INVALID, "must be text");

@@ -62,6 +62,13 @@ TEST(devices, cdi_errors_name_their_cause)
 		{ "\xef\xbb\xbf" SPEC("ENV: [A=1], hooks: null"), "" },
 		{ SPEC("env: [A]"),
 		  "x.yaml: devices[0]: containerEdits: env[0]: unsupported value" },
+		{ SPEC("hooks: [{hookName: poststop, path: /x, args: [x, true]}]"), "" },
+		{ SPEC("netDevices: [{hostInterfaceName: a, name: b}, {hostInterfaceName: a, name: "
+		       "c}]"),
+		  "the same hostInterfaceName" },
+		{ SPEC("netDevices: [{hostInterfaceName: a, name: b}, {hostInterfaceName: c, name: "
+		       "b}]"),
+		  "the same name" },
 		{ SPEC("env: A=1"), "must be a list" },
 		{ SPEC("env: [A=1], Env: []"), "env is given twice" },
 		{ SPEC("sysctls: []"), "unknown field \"sysctls\"" },
