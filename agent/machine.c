@@ -29,6 +29,7 @@
 #include "agent/network/setup.h"
 #include "agent/pod/pod.h"
 #include "agent/runtime/oci_spec.h"
+#include "agent/runtime/sandbox.h"
 #include "agent/san/san.h"
 #include "agent/selinux/selinux_host.h"
 #include "agent/server/server.h"
@@ -98,6 +99,19 @@ static const char *join_path(struct machine *m, const char *dir, const char *nam
 	return arena_printf(&m->arena, "%s/%s", dir, name);
 }
 
+static bool is_choice(const char *value, const char *choice)
+{
+	return value != NULL && strcmp(value, choice) == 0;
+}
+
+static enum cni_mode choose_cni_mode(const struct machine_config *c)
+{
+	if (is_choice(c->cni, "external"))
+		return CNI_MODE_EXTERNAL;
+	return is_choice(c->cni, "chained") || cri_socket_of(c->runtime) != NULL ? CNI_MODE_CHAINED
+										 : CNI_MODE_BUILTIN;
+}
+
 static struct err *open_runtime(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
@@ -119,6 +133,8 @@ static struct err *open_runtime(struct machine *m)
 		m->runtime = cri_runtime(m->cri);
 	} else {
 		TRY(runtime_oci_new(c->loop, &oci, &m->runtime));
+		if (choose_cni_mode(c) != CNI_MODE_BUILTIN)
+			sandbox_enable_pause(m->runtime);
 	}
 	/* Only now, so that a mistake in the key ends no container. */
 	return cri_switch(&cri);
@@ -142,19 +158,6 @@ static enum network_backend parse_backend(const char *name)
 	if (name != NULL && strcmp(name, "wireguard") == 0)
 		return NETWORK_WIREGUARD;
 	return name != NULL && strcmp(name, "none") == 0 ? NETWORK_NONE : NETWORK_HOST_GW;
-}
-
-static bool is_choice(const char *value, const char *choice)
-{
-	return value != NULL && strcmp(value, choice) == 0;
-}
-
-static enum cni_mode choose_cni_mode(const struct machine_config *c)
-{
-	if (is_choice(c->cni, "external"))
-		return CNI_MODE_EXTERNAL;
-	return is_choice(c->cni, "chained") || cri_socket_of(c->runtime) != NULL ? CNI_MODE_CHAINED
-										 : CNI_MODE_BUILTIN;
 }
 
 static void on_services(void *data)

@@ -17,6 +17,7 @@ struct runtime_oci {
 	char *conmon;
 	char *root;
 	char *pause;
+	bool always_pause; /* See sandbox_enable_pause. */
 	char *version;
 	struct cgroup_layout cgroups;
 	uint64_t execs; /* Makes the names of PID files unique. */

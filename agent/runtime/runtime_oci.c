@@ -289,7 +289,7 @@ static void run_sandbox_job(struct loop_job *job)
 {
 	struct sandbox_run *run = container_of(job, struct sandbox_run, job);
 
-	run->err = run->drop ? sandbox_drop(run->s) : sandbox_make(run->s, run->r->pause);
+	run->err = run->drop ? sandbox_drop(run->s) : sandbox_make(run->s, run->r);
 }
 
 static void on_sandbox_done(struct loop_job *job)

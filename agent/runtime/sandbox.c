@@ -5,7 +5,8 @@
  * Other runtimes keep a pause process whose namespaces the containers join. A bind mount also keeps
  * a namespace, needs no process or start time, and outlives the agent. A temporary thread unshares,
  * sets host name and sysctls and pins the namespaces, so that the agent's own are not affected.
- * Only a shared process namespace needs a process: its PID 1.
+ * Only a shared process namespace needs a process: its PID 1. Other sandboxes get one only after
+ * sandbox_enable_pause, and stay usable if it ends.
  *
  * Files in <dir>: net, ipc, uts, pid and user (if requested), shm (a tmpfs that all containers mount
  * as /dev/shm), pause (PID and start time of the pause process).
@@ -34,13 +35,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/runtime/runtime_impl.h"
 #include "agent/runtime/sandbox.h"
 #include "agent/runtime/userns/userns.h"
+#include "base/file.h"
 
 #define NSFS_MAGIC_NUMBER 0x6e736673
 #define SHM_OPTIONS       "mode=1777,size=65536k" /* Like containerd and Docker. */
 #define ENDS_OPTIONS      "mode=0700,size=4m"
 #define PAUSE_END_MS      1000
+#define PAUSE_CPU_SHARES  2
 #define MFD_EXEC_FLAG     0x0010U /* MFD_EXEC of linux/memfd.h, since Linux 6.3. */
 
 struct pin {
@@ -134,7 +138,7 @@ static int spawn_pause(const struct runtime_sandbox *s, int image, int ready, in
 
 	if (from < 0 || notify < 0)
 		return EMFILE;
-	if (s->own_users) {
+	if (s->own_users && s->share_pid) {
 		scoped_free char *userns = mem_printf("%s/user", s->dir);
 
 		return userns_spawn_init(userns, image, ready, argv, ret_pid);
@@ -172,15 +176,21 @@ static struct err *wait_for_pause(int ready, int pid)
 	return err_new(ERR_INTERNAL, "cannot start the pause process: %s", why);
 }
 
-/* Called by the thread whose children are created in the pod's process namespace. */
+/* Called by the thread whose children are created in the pod's namespaces. */
 static struct err *start_pause(const struct runtime_sandbox *s, const char *program, int *ret_pid)
 {
 	char path[1024];
 	scoped_fd image = -1, ready = -1, notify = -1;
 	int ends[2], rc, pid;
-	FILE *f;
+	scoped_free char *text = NULL;
+	struct err *e;
 
-	TRY(copy_to_memfd(program, &image));
+	if (s->share_pid)
+		TRY(copy_to_memfd(program, &image));
+	else /* The containers do not see it, so all pods can share the program's memory. */
+		image = open(program, O_RDONLY | O_CLOEXEC);
+	if (image < 0)
+		return err_errno(errno, "cannot open %s", program);
 	if (pipe2(ends, O_CLOEXEC) != 0)
 		return err_errno(errno, "cannot make a pipe");
 	ready = ends[0];
@@ -193,13 +203,40 @@ static struct err *start_pause(const struct runtime_sandbox *s, const char *prog
 	TRY(wait_for_pause(ready, pid));
 	*ret_pid = pid;
 	set_path(path, s->dir, "pause");
-	f = fopen(path, "we");
-	if (f == NULL)
-		return err_errno(errno, "cannot write %s", path);
-	fprintf(f, "%d %llu\n", pid, (unsigned long long)loop_process_start_time(pid));
-	if (fclose(f) != 0)
-		return err_errno(errno, "cannot write %s", path);
+	text = mem_printf("%d %llu\n", pid, (unsigned long long)loop_process_start_time(pid));
+	e = file_write(path, BYTES_STR(text), 0644);
+	if (e != NULL) { /* stop_pause would not find it. */
+		kill(pid, SIGKILL);
+		waitpid(pid, NULL, 0);
+	}
+	return e;
+}
+
+/*
+ * With cgroup v1, one hierarchy is enough to show the pod's UID. It must not be `pids`: that counts
+ * zombies, so the fencing guard would take a killed pause process for a running pod.
+ */
+static struct err *start_pause_in_cgroup(const struct runtime_sandbox *s,
+					 const struct runtime_oci *r)
+{
+	const struct cgroup_layout *l = &r->cgroups;
+	scoped_free char *cgroup = mem_printf("%s/pause", s->cgroup);
+	scoped_free char *procs = mem_printf(
+		"%s%s/cgroup.procs", l->v2 ? l->unified : cgroup_v1_mount(l, "cpu"), cgroup);
+	scoped_fd fd = -1;
+	int pid = 0;
+
+	TRY(cgroup_set_share(l, cgroup, PAUSE_CPU_SHARES, NULL));
+	TRY(start_pause(s, r->pause, &pid));
+	fd = open(procs, O_WRONLY | O_CLOEXEC);
+	if (fd < 0 || dprintf(fd, "%d", pid) < 0)
+		return err_errno(errno, "cannot write %s", procs);
 	return NULL;
+}
+
+void sandbox_enable_pause(struct runtime *r)
+{
+	runtime_oci_of(r)->always_pause = runtime_oci_of(r)->pause != NULL;
 }
 
 static void stop_pause(const char *dir)
@@ -338,7 +375,7 @@ static struct err *unshare_with_users(const struct runtime_sandbox *s, int flags
 
 struct making {
 	const struct runtime_sandbox *s;
-	const char *pause;
+	const struct runtime_oci *r;
 	struct err *err;
 };
 
@@ -354,7 +391,9 @@ static void *make_in_thread(void *data)
 	if (m->err == NULL)
 		m->err = configure_namespaces(m->s);
 	if (m->err == NULL)
-		m->err = pin_namespaces(m->s, m->pause, flags);
+		m->err = pin_namespaces(m->s, m->r->pause, flags);
+	if (m->err == NULL && m->r->always_pause && !m->s->host_network && !m->s->share_pid)
+		m->err = start_pause_in_cgroup(m->s, m->r);
 	return NULL;
 }
 
@@ -438,13 +477,13 @@ bool sandbox_is_there(const struct runtime_sandbox *s)
 	return stat(path, &st) == 0;
 }
 
-struct err *sandbox_make(const struct runtime_sandbox *s, const char *pause)
+struct err *sandbox_make(const struct runtime_sandbox *s, const struct runtime_oci *r)
 {
-	struct making m = { .s = s, .pause = pause };
+	struct making m = { .s = s, .r = r };
 	pthread_t thread;
 	int rc;
 
-	if (s->share_pid && pause == NULL)
+	if (s->share_pid && r->pause == NULL)
 		return err_new(ERR_UNIMPLEMENTED,
 			       "shareProcessNamespace needs the pause program, which is missing");
 	if (mkdir(s->dir, 0711) != 0 && errno != EEXIST)

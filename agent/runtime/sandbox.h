@@ -5,9 +5,15 @@
 
 #include "agent/runtime/runtime.h"
 
-/* Creates and pins missing namespaces, sets host name and sysctls, brings lo up. `pause`: path of
- * the program for a shared process namespace, NULL = none. */
-struct err *sandbox_make(const struct runtime_sandbox *s, const char *pause) MUST_CHECK;
+struct runtime_oci;
+
+/*
+ * Gives each new network namespace a pause process in the pod's cgroup. Istio finds the namespace
+ * of a pod by searching /proc, also while none of its containers runs. `r` is of runtime_oci_new.
+ */
+void sandbox_enable_pause(struct runtime *r);
+/* Creates and pins missing namespaces, sets host name and sysctls, brings lo up. */
+struct err *sandbox_make(const struct runtime_sandbox *s, const struct runtime_oci *r) MUST_CHECK;
 /* Ends the pause process and unpins the namespaces. The directory is removed. */
 struct err *sandbox_drop(const struct runtime_sandbox *s) MUST_CHECK;
 bool sandbox_is_there(const struct runtime_sandbox *s);
