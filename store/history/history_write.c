@@ -342,7 +342,7 @@ static void write_done(struct loop_job *lj)
 	free(job);
 	if (h != NULL)
 		h->job = NULL;
-	if (out.canceled) {
+	if (h == NULL || out.canceled) {
 		history_batch_free(out.batch);
 		err_free(out.err);
 		if (h != NULL)

@@ -29,5 +29,5 @@ run_master() { # NAME: for one that refuses to start
 all_complete() { # GENERATION
 	local state
 
-	state=$(encryption) && echo "$state" && [[ $state = *"generation $1,"* && $state != *pending* && $state != *before* ]]
+	state=$(encryption status) && echo "$state" && [[ $state = *"generation $1,"* && $state != *pending* && $state != *before* ]]
 }
