@@ -8,12 +8,14 @@
 #define BASE_BROKER_H
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
 
 #define BROKER_CONTENT_MAX ((size_t)128 * 1024)
+#define BROKER_OPEN_FLAGS  (O_RDONLY | O_PATH | O_DIRECTORY | O_NOFOLLOW | O_NONBLOCK)
 
 enum broker_verb {
 	BROKER_OPEN,             /* Path, numbers[0]: flags. Gives a descriptor, or errno. */
@@ -53,8 +55,7 @@ bool broker_writes(const char *path);
 /* `ret` may be NULL. Ends the process if the broker is gone. */
 struct err *broker_call(struct broker_request request, struct broker_result *ret) MUST_CHECK;
 
-/* As the system calls, with errno; they ask the broker after EACCES. Flags: O_RDONLY or O_PATH, with
- * O_DIRECTORY, O_NOFOLLOW or O_NONBLOCK. */
+/* As the system calls, with errno; they ask the broker after EACCES. Flags: of BROKER_OPEN_FLAGS. */
 int broker_open(const char *path, int flags);
 int broker_stat(const char *path, struct stat *ret);
 int broker_lstat(const char *path, struct stat *ret);

@@ -5,7 +5,6 @@
  */
 #include "master/privileges/grants.h"
 
-#include <fcntl.h>
 #include <net/if.h>
 
 #include "base/ip.h"
@@ -72,13 +71,13 @@ static bool is_interface(const char *name)
 
 static bool is_granted(const struct grants *g, const struct broker_request *r)
 {
-	const int64_t reading = O_RDONLY | O_PATH | O_DIRECTORY | O_NOFOLLOW | O_NONBLOCK;
 	const struct config *c = &g->config;
 
 	switch (r->verb) {
 	case BROKER_OPEN:
 	case BROKER_HAS_WRITER:
-		return (r->numbers[0] & ~reading) == 0 && may_read(g, r->subject);
+		return (r->numbers[0] & ~(int64_t)BROKER_OPEN_FLAGS) == 0 &&
+		       may_read(g, r->subject);
 	case BROKER_REPLACE:
 		return may_replace(g, r->subject);
 	case BROKER_AUDIT_OPEN:
