@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: collects the paths that the configurations of a machine name. They are not API objects. */
+/* io: collects the paths that the configurations of a machine name. */
 #include <libgen.h>
 
 #include "api/machinery/codec/yaml.h"
@@ -44,6 +44,7 @@ static struct err *add_webhook_files(struct arena *a, struct value *list, const 
 	return NULL;
 }
 
+/* The configuration is not an API object. */
 static struct err *list_files(struct grants *g)
 {
 	/* The master can change `masters`, so that must grant nothing. */

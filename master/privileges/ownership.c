@@ -256,7 +256,8 @@ struct err *ownership_recover(const char *dir)
 
 struct err *ownership_check_outside(const char *path)
 {
-	scoped_free char *copy = mem_strdup(path);
+	scoped_arena a = { 0 };
+	char *copy = arena_strdup(&a, path);
 	struct account holder = { 0 };
 	struct stat st;
 
