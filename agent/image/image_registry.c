@@ -207,7 +207,7 @@ struct err *registry_resolve(struct registry *r, const char *what,
 
 static struct err *start_child(struct registry *r)
 {
-	int theirs[ARRAY_SIZE(r->others)], ends[2];
+	int theirs[ARRAY_SIZE(r->others)] = { 0 }, ends[2];
 	struct err *e = NULL;
 
 	for (; r->other_count < ARRAY_SIZE(r->others); r->other_count++) {

@@ -85,8 +85,8 @@ static void remove_layer_blobs(const char *dir, const char *manifest)
 {
 	struct image_document d = { 0 };
 	scoped_arena a = { 0 };
-	scoped_err struct err *e = image_document_read(&a, dir, manifest, &d);
 
+	err_free(image_document_read(&a, dir, manifest, &d));
 	for (size_t i = 0; i < d.layer_count; i++) {
 		scoped_free char *path = image_blob_path(dir, d.layers[i].digest);
 
