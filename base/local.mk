@@ -57,6 +57,7 @@ base_libbase_a_SOURCES = \
 	base/progress.h \
 	base/rand.c \
 	base/rand.h \
+	base/short_text.h \
 	base/sm.c \
 	base/sm.h \
 	base/system_clock.c \

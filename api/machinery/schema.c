@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "api/machinery/schema.h"
-#include "api/machinery/short_text.h"
 #include "api/machinery/storage_keys.h"
+#include "base/short_text.h"
 
 bool schema_list_has(const struct schema *s, uint32_t list, const char *text)
 {

@@ -12,10 +12,10 @@
 #include <stdlib.h>
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/short_text.h"
 #include "api/machinery/value.h"
 #include "base/limits.h"
 #include "base/map.h"
+#include "base/short_text.h"
 
 #define INDEX_FROM 24 /* Number of members from which an object gets an index. */
 /* Keeps the callers small: without calls on their usual path they save no registers. */

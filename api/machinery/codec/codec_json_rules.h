@@ -6,7 +6,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
-#include "api/machinery/short_text.h"
+#include "base/short_text.h"
 
 struct json_out {
 	struct buf *out;

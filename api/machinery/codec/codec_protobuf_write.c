@@ -10,10 +10,10 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/codec_slots.h"
 #include "api/machinery/codec/json.h"
-#include "api/machinery/short_text.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/codec/wire.h"
 #include "base/encoding.h"
+#include "base/short_text.h"
 
 #define FIRST_BYTES 4096 /* Enough for most objects. */
 /* For the less frequent types, whose buffers would cost time for every field. */

@@ -10,8 +10,8 @@
 #include "api/machinery/double_text.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/json_plain.h"
-#include "api/machinery/short_text.h"
 #include "base/encoding.h"
+#include "base/short_text.h"
 
 /* Copies the bytes before the first special one and returns their number. The output has room for
  * all of them. */

@@ -11,8 +11,8 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/json_plain.h"
-#include "api/machinery/short_text.h"
 #include "api/machinery/timestamp.h"
+#include "base/short_text.h"
 
 #define DEPTH_MAX  64
 #define DIGITS_MAX 18 /* Always fit into int64_t. */

@@ -10,9 +10,9 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/codec/json.h"
-#include "api/machinery/short_text.h"
 #include "base/array.h"
 #include "base/limits.h"
+#include "base/short_text.h"
 
 struct pass {
 	struct arena *arena;

@@ -9,9 +9,9 @@
 #include "api/machinery/cel/cel.h"
 
 #include "api/machinery/codec/json.h"
-#include "api/machinery/short_text.h"
 #include "base/array.h"
 #include "base/limits.h"
+#include "base/short_text.h"
 
 static const char *const type_names[] = { "",        "object", "array",  "string",
 					  "integer", "number", "boolean" };

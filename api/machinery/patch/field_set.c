@@ -5,7 +5,7 @@
  * objects (LIMIT_JSON_DEPTH).
  */
 #include "api/machinery/patch/field_set.h"
-#include "api/machinery/short_text.h"
+#include "base/short_text.h"
 
 static int number_cmp(const struct value *a, const struct value *b)
 {

@@ -6,9 +6,9 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/custom/custom_copy.h"
 #include "api/machinery/patch/patch.h"
-#include "api/machinery/short_text.h"
 #include "api/machinery/table/table_rows.h"
 #include "api/machinery/timestamp.h"
+#include "base/short_text.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api_machinery/sample.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* For names of fields and other short texts, for which a call of memcmp or memcpy costs more than
  * its work. Any length is allowed, and no byte outside of a text is accessed. */
-#ifndef API_MACHINERY_SHORT_TEXT_H
-#define API_MACHINERY_SHORT_TEXT_H
+#ifndef BASE_SHORT_TEXT_H
+#define BASE_SHORT_TEXT_H
 
 #include "base/mem.h"
 
