@@ -12,6 +12,7 @@ BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
 PATH=$BUILD:$TOOLS:$PATH
 DIR=$(mktemp -d /tmp/tripod-e2e.XXXXXX)
+[ -z "${TRIPOD_MASTER_USER:-}" ] || chmod 711 "$DIR" # Otherwise masters keep the user root.
 export KUBECACHEDIR=$DIR.cache # Not the user's: kubectl finds it by address, which an earlier cluster may have had.
 KUBECTL=$TOOLS/kubectl-1.36
 K_OPTIONS=()

@@ -15,6 +15,7 @@ BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
 PATH=$BUILD:$TOOLS:$PATH
 DIR=$(mktemp -d /tmp/tripod-e2e.XXXXXX)
+[ -z "${TRIPOD_MASTER_USER:-}" ] || chmod 711 "$DIR" # Otherwise masters keep the user root.
 export KUBECACHEDIR=$DIR/kubectl-cache
 TAG=tm$$
 MACHINES=0
