@@ -89,6 +89,19 @@ int64_t sim_fs_used(const struct sim_fs *fs)
 	return fs->used + fs->filled;
 }
 
+/* Misses a text that spans pages. */
+const char *sim_fs_search(struct sim_fs *fs, struct bytes text)
+{
+	for (const struct sim_file *f = fs->files; f != NULL; f = f->next) {
+		for (size_t i = 0; i < f->page_count; i++) {
+			if (f->pages[i] != NULL &&
+			    memmem(f->pages[i], PAGE, text.data, text.len) != NULL)
+				return f->path;
+		}
+	}
+	return NULL;
+}
+
 void sim_fs_break(struct sim_fs *fs, uint32_t operations)
 {
 	fs->fail_in = operations;

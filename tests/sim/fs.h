@@ -44,6 +44,7 @@ void sim_fs_drop_failed(struct sim_fs *fs);
 void sim_fs_sabotage(struct sim_fs *fs, enum sim_sabotage how);
 uint64_t sim_fs_syncs(const struct sim_fs *fs);
 int64_t sim_fs_used(const struct sim_fs *fs);
+const char *sim_fs_search(struct sim_fs *fs, struct bytes text); /* A file with it, or NULL. */
 struct rng *sim_fs_rng(struct sim_fs *fs);
 bool sim_fs_dead(const struct sim_fs *fs);
 

@@ -52,16 +52,18 @@ static bool print(uint64_t seed, const struct sim_result *r, bool verbose)
 						 { "membership", "witness-membership" } };
 	const char *kind = kinds[options.membership][options.witness];
 	const char *rest = options.rest ? "rest-" : "";
+	const char *encryption = options.encryption ? "encryption-" : "";
 
 	if (r->passed)
-		printf("PASS sim.%s%s-%" PRIu64 "%s%s\n", rest, kind, seed, verbose ? ": " : "",
-		       verbose ? r->summary : "");
+		printf("PASS sim.%s%s%s-%" PRIu64 "%s%s\n", encryption, rest, kind, seed,
+		       verbose ? ": " : "", verbose ? r->summary : "");
 	else
-		printf("FAIL sim.%s%s-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
-		       " --seconds %u%s%s%s --trace)\n",
-		       rest, kind, seed, r->why, seed, options.seconds,
+		printf("FAIL sim.%s%s%s-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
+		       " --seconds %u%s%s%s%s --trace)\n",
+		       encryption, rest, kind, seed, r->why, seed, options.seconds,
 		       options.membership ? " --membership" : "",
-		       options.witness ? " --witness" : "", options.rest ? " --rest" : "");
+		       options.witness ? " --witness" : "", options.rest ? " --rest" : "",
+		       options.encryption ? " --encryption" : "");
 	if (verbose)
 		printf("trace hash %016" PRIx64 "\n", r->trace_hash);
 	fflush(stdout);
@@ -175,12 +177,15 @@ static int usage(FILE *out, int status)
 	fprintf(out,
 		"Usage: tests/sim/sim [--seed N] [--seeds COUNT] [--seconds VIRTUAL] [--jobs "
 		"N] [--trace] [--verbose] [--no-fork]\n"
-		"                     [--quiet] [--membership] [--witness] [--rest] [--sabotage "
+		"                     [--quiet] [--membership] [--witness] [--rest] "
+		"[--encryption]\n"
+		"                     [--sabotage "
 		"lose-synced|sync-lies|stale-reads|forget|never-extend|all-renew] [--self-test]\n"
 		"Runs the store's three members in a simulated world, once a seed. --quiet: "
 		"no faults.\n--membership: the cluster grows from one member to five and "
 		"shrinks again.\n--witness: one member is a distant witness.\n"
-		"--rest: most writes are renewals, which stay in memory.\n");
+		"--rest: most writes are renewals, which stay in memory.\n"
+		"--encryption: it is turned on and off, and its key changes.\n");
 	return status;
 }
 
@@ -217,6 +222,7 @@ int main(int argc, char **argv)
 		{ "membership", no_argument, NULL, 'm' },
 		{ "witness", no_argument, NULL, 'w' },
 		{ "rest", no_argument, NULL, 'r' },
+		{ "encryption", no_argument, NULL, 'e' },
 		{ "sabotage", required_argument, NULL, 'b' },
 		{ "self-test", no_argument, NULL, 'y' },
 		{ "help", no_argument, NULL, 'h' },
@@ -266,6 +272,9 @@ int main(int argc, char **argv)
 			break;
 		case 'r':
 			options.rest = true;
+			break;
+		case 'e':
+			options.encryption = true;
 			break;
 		case 'b':
 			if (!set_sabotage(optarg))

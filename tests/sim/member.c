@@ -111,6 +111,8 @@ static struct err *open_store(struct sim_member *m)
 			environment.transport->ops->remove_peer(environment.transport,
 								sim_member_names[i]);
 	}
+	if (s->encryption != NULL && m != s->witness)
+		sim_encryption_configure(m, &config);
 	e = store_open_with(&config, &environment, &m->store);
 	if (e != NULL) {
 		environment.disk->ops->free(environment.disk);

@@ -241,6 +241,8 @@ static void run_phases(struct sim *s)
 	check_convergence(s);
 	if (!sim_failed(s))
 		check_history(s);
+	if (o->encryption && !sim_failed(s))
+		sim_encryption_check(s);
 }
 
 static void sim_setup(struct sim *s)
@@ -266,6 +268,8 @@ static void sim_setup(struct sim *s)
 	s->faults = sim_faults_new(s);
 	if (s->options.rest)
 		s->electors = sim_electors_new(s);
+	if (s->options.encryption)
+		s->encryption = sim_encryption_new(s);
 }
 
 static void sim_teardown(struct sim *s)
@@ -277,6 +281,7 @@ static void sim_teardown(struct sim *s)
 	sim_leases_free(s->leases);
 	sim_faults_free(s->faults);
 	sim_membership_free(s->membership);
+	sim_encryption_free(s->encryption);
 	sim_net_free(s->net);
 	world_free(s->w);
 	history_deinit(&s->history);

@@ -29,6 +29,7 @@ struct sim_options {
 	bool membership; /* Members join and leave; the run lasts until they are done. */
 	bool witness;    /* One of the members is a distant witness. */
 	bool rest;       /* Clients pause, so that only the renewals of electors remain. */
+	bool encryption; /* It is turned on and off, and its key changes. */
 	enum sim_sabotage sabotage;
 	bool stale_reads;         /* Sabotage: serializable reads are recorded as linearizable. */
 	bool forget_acknowledged; /* Sabotage: a client's lost write is recorded as acknowledged. */
@@ -145,6 +146,13 @@ struct sim_record {
 struct sim_record sim_record_read(struct bytes value); /* Holder 0: it is none. */
 void sim_record_write(struct sim_record r, struct buf *out);
 
+/* ---- encryption at rest (encryption.c) ---- */
+
+struct sim_encryption *sim_encryption_new(struct sim *s);
+void sim_encryption_free(struct sim_encryption *x);
+void sim_encryption_configure(struct sim_member *m, struct store_config *config); /* A master. */
+void sim_encryption_check(struct sim *s); /* Runs steps; after the members have converged. */
+
 /* ---- the run (sim.c) ---- */
 
 struct sim {
@@ -160,6 +168,7 @@ struct sim {
 	struct sim_leases *leases;
 	struct sim_faults *faults;
 	struct sim_electors *electors;     /* NULL without options.rest. */
+	struct sim_encryption *encryption; /* NULL without options.encryption. */
 	struct sim_membership *membership; /* NULL: it does not change. */
 	struct sim_member *witness;        /* NULL: there is none. */
 	bool witness_disk_failed;          /* So it may have removed entries that a master needs. */
