@@ -41,8 +41,9 @@ static void on_cancel(struct store_watch *sw, const struct err *e, int64_t compa
 
 	w->watch = NULL;
 	store_watch_close(sw); /* The owner must close the watch even after it has ended. */
+	/* The End of a rest cancels watches just as a restarted master becomes ready. */
 	if (e->code != ERR_CLOSED)
-		loop_timer_start(&w->retry, RETRY_MS);
+		loop_timer_start(&w->retry, e->code == ERR_COMPACTED ? 0 : RETRY_MS);
 }
 
 static void on_retry(struct loop_timer *timer)
