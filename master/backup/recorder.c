@@ -21,6 +21,8 @@
 /* A line for the previous series and one for the current: what series_resume needs, or nothing. */
 #define NOTE_FILE BACKUP_DIRECTORY "/.open"
 #define NOTE_MS   120000 /* Well below the default age at which revisions are compacted. */
+/* If only the time is new. After a crash, the moments since the note cannot be told apart. */
+#define NOTE_UNCHANGED_MS 1800000
 
 const struct series *recorder_oldest(const struct recorder *r)
 {
@@ -86,15 +88,18 @@ static void add_note(struct buf *text, const struct series *s)
 static struct err *write_note(struct recorder *r)
 {
 	scoped_free char *path = mem_printf("%s/" NOTE_FILE, r->files.config->dir);
+	int64_t pause_ms =
+		r->current.saved.revision == r->noted_revision ? NOTE_UNCHANGED_MS : NOTE_MS;
 	scoped_buf text = { 0 };
 
 	if (r->current.state != SERIES_OPEN ||
-	    (r->noted_ms != 0 && r->current.saved.time_ms < r->noted_ms + NOTE_MS))
+	    (r->noted_ms != 0 && r->current.saved.time_ms < r->noted_ms + pause_ms))
 		return NULL;
 	add_note(&text, &r->previous);
 	add_note(&text, &r->current);
 	TRY(file_replace_durably(path, buf_bytes(&text), 0600));
 	r->noted_ms = r->current.saved.time_ms;
+	r->noted_revision = r->current.saved.revision;
 	return NULL;
 }
 

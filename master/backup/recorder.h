@@ -17,6 +17,7 @@ struct recorder {
 	struct series_full *full;
 	uint64_t full_begun_ms;
 	int64_t noted_ms; /* When the open series were last noted for a restart; 0: that is due. */
+	int64_t noted_revision;
 	/* After a full backup has failed: */
 	uint64_t retry_ms;
 	char failure[256];

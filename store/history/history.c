@@ -22,7 +22,10 @@
  */
 #include "store/history/history_sql.h"
 
+#include <pthread.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/progress.h"
 
@@ -150,13 +153,36 @@ static int on_progress(void *data)
 	return 0;
 }
 
+static int chown_if_different(int fd, uid_t uid, gid_t gid)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) == 0 && st.st_uid == uid && st.st_gid == gid)
+		return 0;
+	return fchown(fd, uid, gid);
+}
+
+/*
+ * As root, each connection sets the owner of SQLite's log, which writes its inode. Backups open one
+ * every 20 s, also while nothing else is written.
+ */
+static void replace_chown(void)
+{
+	sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
+
+	if (vfs != NULL && vfs->iVersion >= 3 && vfs->xSetSystemCall != NULL)
+		vfs->xSetSystemCall(vfs, "fchown", (sqlite3_syscall_ptr)chown_if_different);
+}
+
 struct err *sql_open(const char *path, const char *vfs, int flags, struct sql *ret)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct sql s = { 0 };
-	int rc = sqlite3_open_v2(path, &s.db, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE,
-				 vfs);
 	struct err *e;
+	int rc;
 
+	pthread_once(&once, replace_chown);
+	rc = sqlite3_open_v2(path, &s.db, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, vfs);
 	if (rc == SQLITE_OK) {
 		sqlite3_busy_timeout(s.db, HISTORY_LOCKED_MS);
 		sqlite3_progress_handler(s.db, PROGRESS_EVERY, on_progress, NULL);

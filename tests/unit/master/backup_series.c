@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From a store through the recorder and back, with given times. */
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <urcu/urcu-memb.h>
 
@@ -255,6 +256,35 @@ TEST(backup_series, renewals_write_nothing_but_a_new_holder_does)
 	CHECK_INT(recorder.current.head.number, 2);
 	CHECK(strstr(restore_at(102), "\"one\"") != NULL);
 	CHECK(strstr(restore_at(103), "\"two\"") != NULL);
+}
+
+static int64_t get_change_ns(const char *name)
+{
+	struct stat st;
+
+	CHECK_INT(stat(join_path(config.dir, name), &st), 0);
+	return st.st_ctim.tv_sec * INT64_C(1000000000) + st.st_ctim.tv_nsec;
+}
+
+TEST(backup_series, rounds_at_rest_leave_the_disk_alone)
+{
+	const char *note;
+	int64_t log_ns;
+
+	settings.interval_ms = 86400 * SECOND;
+	set_up();
+	note = join_path(place.dir, ".open");
+	log_ns = get_change_ns("state.db-wal");
+	CHECK_INT(unlink(note), 0);
+	while (now_s < 1800)
+		record_at(now_s + 20);
+	CHECK_INT(get_change_ns("state.db-wal"), log_ns);
+	CHECK(access(note, F_OK) != 0);
+	record_at(1900);
+	CHECK_INT(unlink(note), 0);
+	set_key("a", "second");
+	record_at(2020);
+	CHECK_INT(access(note, F_OK), 0);
 }
 
 TEST(backup_series, compaction_of_unsaved_changes_is_a_gap)
