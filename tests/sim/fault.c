@@ -72,6 +72,7 @@ struct sim_faults {
 	uint64_t slow_until;
 	uint64_t full_until[SIM_MEMBERS];
 	uint64_t slow_disk_until[SIM_MEMBERS];
+	uint64_t distant_until[SIM_MEMBERS];
 	uint64_t cut_until;
 	uint64_t takeovers; /* As of the last check: a power cut often follows a new one. */
 	uint64_t excused_until[SIM_MEMBERS];
@@ -295,6 +296,10 @@ static void end_due_faults(struct sim_faults *f, bool all)
 				world_loop_set_job_delay(m->loop, 0);
 			f->slow_disk_until[i] = 0;
 		}
+		if (f->distant_until[i] != 0 && now >= f->distant_until[i]) {
+			sim_net_distance(s->net, i, 0);
+			f->distant_until[i] = 0;
+		}
 		if (m->fault_excused && sim_ms(s) >= f->excused_until[i]) {
 			m->fault_excused = false;
 			sim_fs_break(m->fs, 0);
@@ -349,6 +354,31 @@ static void cut_power_at_rest(struct sim_faults *f)
 	}
 }
 
+/* Its step reaches the others after their election, while slow disks hold up their End. */
+static void delay_leader_at_rest(struct sim_faults *f)
+{
+	struct sim *s = f->sim;
+	struct sim_member *m = sim_member_pick(s);
+	uint32_t ms = (uint32_t)rng_range(&f->rng, 300, 700);
+	struct store_status st;
+
+	if (f->over || m == NULL || !store_rests_get(m->store).lasts)
+		return;
+	store_status_get(m->store, &st);
+	if (st.role != STORE_LEADER)
+		return;
+	sim_trace(s, "fault: late leader at rest");
+	for (size_t i = 0; i < SIM_MEMBERS; i++) {
+		if (&s->members[i] == m) {
+			sim_net_distance(s->net, i, ms);
+			f->distant_until[i] = sim_ms(s) + ms;
+		} else if (s->members[i].up) {
+			world_loop_set_job_delay(s->members[i].loop, ms);
+			f->slow_disk_until[i] = sim_ms(s) + ms;
+		}
+	}
+}
+
 static void check_state(void *data)
 {
 	struct sim_faults *f = data;
@@ -357,6 +387,8 @@ static void check_state(void *data)
 	if (f->sim->options.rest &&
 	    rng_chance(&f->rng, f->takeovers != f->sim->counts.takeovers ? 500 : 10))
 		cut_power_at_rest(f);
+	else if (f->sim->options.rest && rng_chance(&f->rng, 30))
+		delay_leader_at_rest(f);
 	f->takeovers = f->sim->counts.takeovers;
 	world_at(f->sim->w, sim_ms(f->sim) + 20, check_state, f);
 }
