@@ -168,13 +168,23 @@ static void fill_message(struct tables *t, uint16_t message, const struct struct
 	free(fields);
 }
 
+/* Apply accepts any member of an object that declares none (kube-openapi, pkg/schemaconv). Pruning
+ * removes them all the same. */
+static bool is_free_form(const struct structural *s)
+{
+	return s->property_count == 0 && !s->forbids_others && !s->embedded;
+}
+
 static uint16_t message_of(struct tables *t, const struct structural *s)
 {
-	uint16_t flags = (uint16_t)((t->preserve ? MESSAGE_PRESERVE : 0) |
+	const bool outer = t->preserve, preserve = outer || s->preserve;
+	uint16_t flags = (uint16_t)((preserve || is_free_form(s) ? MESSAGE_PRESERVE : 0) |
 				    (s->embedded ? MESSAGE_TYPE_META : 0));
 	uint16_t message = add_message(t, "", flags);
 
+	t->preserve = preserve;
 	fill_message(t, message, s, s->embedded, true);
+	t->preserve = outer;
 	return message;
 }
 

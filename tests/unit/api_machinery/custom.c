@@ -645,6 +645,49 @@ TEST(custom, stored_objects_stay_readable_when_the_schema_changes)
 	}
 }
 
+#define PRESERVING      "\"x-kubernetes-preserve-unknown-fields\":true,"
+#define WITH_A(more, a) "{\"type\":\"object\"," more "\"properties\":{\"a\":" a "}}"
+#define LIST_OF(items)  "{\"type\":\"array\",\"items\":" items "}"
+#define MAP_OF(values)  "{\"type\":\"object\",\"additionalProperties\":" values "}"
+#define INTEGER         "{\"type\":\"integer\"}"
+
+TEST(custom, apply_accepts_unknown_fields_where_the_schema_is_open)
+{
+	static const struct {
+		const char *schema, *spec;
+		const char *want; /* After pruning; NULL: refused. */
+	} rows[] = {
+		{ WITH_A("", INTEGER), "{\"x\":1}", NULL },
+		{ WITH_A(PRESERVING, INTEGER), "{\"x\":1}", "{\"x\":1}" },
+		{ LIST_OF(WITH_A("", INTEGER)), "[{\"x\":1}]", NULL },
+		{ LIST_OF(WITH_A(PRESERVING, INTEGER)), "[{\"x\":1}]", "[{\"x\":1}]" },
+		{ LIST_OF(LIST_OF(WITH_A(PRESERVING, INTEGER))), "[[{\"x\":1}]]", "[[{\"x\":1}]]" },
+		{ MAP_OF(WITH_A(PRESERVING, INTEGER)), "{\"k\":{\"x\":1}}", "{\"k\":{\"x\":1}}" },
+		{ LIST_OF(WITH_A(PRESERVING, WITH_A("", INTEGER))), "[{\"a\":{\"x\":1}}]",
+		  "[{\"a\":{}}]" },
+		{ WITH_A("", LIST_OF(WITH_A(PRESERVING, INTEGER))), "{\"x\":1}", NULL },
+		{ "{\"type\":\"object\"}", "{\"x\":1}", "{}" },
+		{ MAP_OF("false"), "{\"x\":1}", NULL },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_arena a = { 0 };
+		struct custom *c = kind_of(&a, arena_printf(&a, OF_SPEC("%s"), rows[i].schema));
+		const struct type t = { &c->schema, c->schema.messages };
+		struct value v = spec_of(&a, rows[i].spec);
+		scoped_err struct err *e = managed_fields_check(&a, t, &v);
+		scoped_buf got = { 0 };
+
+		CHECK_INT(e != NULL, rows[i].want == NULL);
+		if (rows[i].want != NULL) {
+			CHECK_OK(custom_normalize_applied(&a, c, &v));
+			json_write(&got, value_get(&v, "spec"));
+			CHECK_STR(arena_text(&a, buf_bytes(&got)), rows[i].want);
+		}
+		custom_unref(c);
+	}
+}
+
 /* Owners are determined before validation checks the types. */
 TEST(custom, values_of_any_type_have_owners)
 {
