@@ -207,6 +207,7 @@ static void replace_by_pod_level(struct parser *p, const struct value *object,
 	}
 }
 
+/* False: the pod has no container that could lack a request for CPU or memory. */
 static bool needs_defaults(const struct value *spec)
 {
 	const struct value *containers = value_get(spec, "containers");
@@ -229,6 +230,7 @@ void sched_parse_pod_requests(struct parser *p, const struct value *object, stru
 
 	pod->requests = pod_request(p, object, false);
 	nonzero = pod->requests;
+	/* A copy would share its array of scalars, to which the overhead is added below. */
 	if (nonzero.scalar_count > 0 || needs_defaults(value_get(object, "spec")))
 		nonzero = pod_request(p, object, true);
 	if (pod_level != NULL) {

@@ -273,7 +273,7 @@ static size_t count_own_values(const struct value *object)
 	return managed == NULL ? all : all - 1 - value_measure(managed).values;
 }
 
-/* At least the number of values, and faster to find. */
+/* A cheap upper bound for the number of values. Raw JSON counts as one for each byte. */
 static size_t bound_values(const struct value *v)
 {
 	size_t count = v->len;

@@ -155,8 +155,8 @@ static void write_in_envelope(struct api_request *r, struct bytes message, struc
 			     out);
 }
 
-/* A write has just encoded r->object as protobuf, for the last operation of its commit. False: not
- * this one, or in another version. */
+/* Reuses the protobuf of r->object from the last operation of the commit. False: that operation
+ * does not store the object, or stores another version. */
 static bool encode_committed(struct api_request *r, uint64_t revision, struct buf *out)
 {
 	const Tripod__Log__Txn *txn = &r->commit.txn;

@@ -134,7 +134,7 @@ static void write_key(const struct path_element *e, struct buf *scratch, struct 
 	buf_add_byte(out, '"');
 	buf_add_byte(out, (uint8_t)prefixes[e->kind]);
 	json_write_string(out, text);
-	out->data[quote] = ':'; /* The text continues the string of its prefix. */
+	out->data[quote] = ':'; /* Turns "f"name" into "f:name". */
 	buf_add_byte(out, ':');
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Step: the most frequent patch, that of a status. Only the status takes the way through its JSON
- * form and back. Anything unusual is left to the general way, whose messages show the whole object.
+ * Step: the most frequent patch, that of a status. Only the status is converted to its JSON form
+ * and back. Anything unusual is left to the general path, whose messages show the whole object.
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/custom/custom.h"
@@ -43,7 +43,8 @@ static struct err *patch_part(struct arena *a, struct type t, bool strategic,
 	return codec_problems_error(&problems);
 }
 
-/* The decoder's keys are the schema's own, by which encoders know a field without a search. */
+/* Like value_copy_deep, but keys of fields keep pointing into the schema: encoders recognize a
+ * field by that address. */
 static void copy_texts(struct arena *a, struct value *v)
 {
 	if (v->type >= VALUE_NUMBER && v->type <= VALUE_RAW)

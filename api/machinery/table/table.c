@@ -280,7 +280,7 @@ static void write_custom_cell(struct cell *c, const struct custom *custom, size_
 		return;
 	e = timestamp_parse(value_bytes(json_path_first(column->path, c->object)), false, &t);
 	if (e == NULL)
-		(void)cell_age(c, t.seconds);
+		(void)cell_age(c, t.seconds); /* Notes when the row expires. */
 }
 
 /* ---- tables ---- */

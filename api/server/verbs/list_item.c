@@ -10,7 +10,8 @@
 #define LINE_BYTES     64
 #define PREFETCH_BYTES 4096
 
-/* Objects are scattered in memory. The size of the next one was requested by an earlier call. */
+/* Objects are scattered in memory. Prefetches the next one, and the header of a later one, so that
+ * reading its size does not wait either. */
 static void prefetch_next(const struct list_run *l, size_t bytes_max)
 {
 	const struct store_kv *next;

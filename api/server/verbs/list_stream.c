@@ -266,7 +266,8 @@ static void stream_pieces(struct api_request *r)
 	end_stream(l);
 }
 
-/* A custom kind is known by the revision of its definition. */
+/* Covers all that an item's bytes depend on, besides its object and the clock. The revision of a
+ * definition stands for its schema and columns. Never 0. */
 static uint64_t hash_form(struct api_request *r)
 {
 	char api_version[API_VERSION_MAX], list_version[API_VERSION_MAX];
@@ -280,8 +281,8 @@ static uint64_t hash_form(struct api_request *r)
 	return hash_bytes(BYTES_STR(text)) | 1;
 }
 
-/* Pieces are cached of large lists that were repeated recently, and that fit: others would drop each
- * piece before its next use. The size is an estimate. 0: not of this one. */
+/* Returns 0 unless the list is worth caching: large, repeated recently, and by an estimate from its
+ * first objects no larger than the cache. A larger one would drop each piece before its next use. */
 static uint64_t choose_form(struct list_run *l)
 {
 	struct api_request *r = l->r;
