@@ -141,7 +141,8 @@ static struct err *make_authority(const char *pki, const char *name, const char 
 {
 	scoped_free char *cert = mem_printf("%s/%s.crt", pki, name);
 	scoped_free char *key = mem_printf("%s/%s.key", pki, name);
-	const struct pki_request request = { .common_name = common_name };
+	/* Encrypted data depends on peer-ca.key, so a lost certificate must not cost the key. */
+	const struct pki_request request = { .common_name = common_name, .keep_key = true };
 
 	if (pair_exists(cert, key)) {
 		struct err *e = identity_check_certificate(cert);

@@ -397,10 +397,12 @@ struct err *pki_create_authority(const struct pki_request *request, const char *
 {
 	scoped_key *key = NULL;
 	scoped_x509 *cert = NULL;
+	bool keep = request->keep_key && broker_exists(key_file);
 
-	TRY(new_key(&key));
+	TRY(keep ? openssl_file_key(key_file, &key) : new_key(&key));
 	TRY(make_certificate(key, NULL, request, &cert));
-	TRY(write_key(key, key_file, false));
+	if (!keep)
+		TRY(write_key(key, key_file, false));
 	return write_certificates(cert, NULL, cert_file, false);
 }
 

@@ -22,8 +22,8 @@ struct pki_request {
 	 */
 	int64_t not_before_s;
 	int64_t not_after_s;
-	/* For pki_issue. The key in key_file is used again if there is one, so that processes that
-	 * share the files always find a matching pair. */
+	/* The key in key_file is used again if there is one, so that processes that share the
+	 * files always find a matching pair. */
 	bool keep_key;
 	/* For pki_issue. Does not wait for the disk: after a power loss the files may be empty. */
 	bool may_be_lost;
@@ -32,8 +32,8 @@ struct pki_request {
 	const char *cross_file;
 };
 
-/* A new self-signed authority; only common_name and the times are used; 0 = a year ago, ten years
- * from now. */
+/* A new self-signed authority; only common_name, keep_key and the times are used; 0 = a year ago,
+ * ten years from now. */
 struct err *pki_create_authority(const struct pki_request *request, const char *cert_file,
 				 const char *key_file) MUST_CHECK;
 /* Creates a new certificate for an existing CA, valid from now on. Certificates that the CA has

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* daemon/identity.h: certificates that were issued with a wrong clock. */
+/* daemon/identity.h: certificates that were issued with a wrong clock, or are lost. */
 #include "daemon/identity.h"
 
 #include <stdio.h>
@@ -87,4 +87,17 @@ TEST(identity, a_node_certificate_that_is_not_yet_valid_is_replaced)
 	check_valid("node/a.crt", false);
 	CHECK_OK(identity_issue_node(in_dir(""), "a", "10.0.0.1", in_dir("node")));
 	check_valid("node/a.crt", true);
+}
+
+TEST(identity, a_ca_that_has_lost_its_certificate_keeps_its_key)
+{
+	scoped_arena a = { 0 };
+	const char *key;
+
+	CHECK_OK(identity_make(in_dir("")));
+	key = file_read_text(&a, in_dir("peer-ca.key"), 4096);
+	CHECK(key[0] != '\0' && rename(in_dir("peer-ca.crt"), in_dir("lost.crt")) == 0);
+	CHECK_OK(identity_make(in_dir("")));
+	CHECK_STR(file_read_text(&a, in_dir("peer-ca.key"), 4096), key);
+	CHECK(pki_is_signed_by(in_dir("lost.crt"), in_dir("peer-ca.crt")));
 }
