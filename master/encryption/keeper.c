@@ -15,12 +15,17 @@
 #include "api/machinery/codec/json.h"
 #include "api/server/settings/encryption.h"
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/progress.h"
 #include "base/system_clock.h"
 #include "master/keys/key_files.h"
 #include "store/encryption/kms.h"
 
 #define ROUND_MS 30000 /* Less than the minute between two calls. */
+
+METRIC_WITH(failing, .name = "tripod_encryption_failing", .type = METRIC_GAUGE_TYPE,
+	    .help = "1 while a KMS plugin fails or a new encryption key cannot be made",
+	    .on_use = true);
 
 struct round {
 	struct encryption_keeper *k;
@@ -199,6 +204,7 @@ static void report_round(const struct round *r, const struct err *e)
 	value_set(r->a, &state, "secrets",
 		  value_bool(keyring_covers(r->ring, BYTES_STR(KEYS_SECRETS))));
 	value_set(r->a, &state, "kms", value_bool(r->ring != NULL && r->ring->record->n_seed > 0));
+	metric_set(&failing, e != NULL);
 	if (e != NULL) {
 		log_warn("encryption at rest has a problem", LOG_ERR(e));
 		value_set_str(r->a, &state, "problem", e->message);

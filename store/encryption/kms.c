@@ -2,6 +2,9 @@
 /* io: see kms.h. Calls are rare, so each has a loop and a connection of its own. */
 #include "store/encryption/kms.h"
 
+#include <errno.h>
+#include <unistd.h>
+
 #include "base/progress.h"
 #include "base/rand.h"
 #include "net/grpc/grpc.h"
@@ -94,6 +97,13 @@ static struct err *call_plugin(struct kms_call *c, const Tripod__Encryption__See
 {
 	scoped_err struct err *e = NULL;
 
+	/* Not chmod: the plugin makes a new socket after a reboot, when the master needs it. */
+	if (access(seed->socket, W_OK) != 0 && errno == EACCES)
+		return blame_plugin(
+			seed,
+			arena_printf(c->a,
+				     "permission denied: run the plugin as the master's user, %u",
+				     getuid()));
 	c->loop = loop_new("kms");
 	e = exchange_messages(c, seed);
 	loop_free(c->loop);
