@@ -120,8 +120,8 @@ struct err *grants_check_audit(const struct grants *g, const char *path, enum au
 		return NULL;
 	if (found == AUDIT_FOUND_OTHER || !has_suffix(path, ".log"))
 		return err_new(ERR_FORBIDDEN,
-			       "'%s' is no audit log: that is a file *.log of root with mode 0600, "
-			       "empty or with audit events",
+			       "'%s' is no audit log: that is a file *.log of root with audit "
+			       "events, or an empty one with mode 0600",
 			       path);
 	if (found == AUDIT_FOUND_NOTHING && grants_path_below(path, LOG_DIR) == NULL)
 		return err_new(ERR_FORBIDDEN,

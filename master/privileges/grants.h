@@ -22,7 +22,7 @@ struct err *grants_check(const struct grants *g, const struct broker_request *r)
 
 enum audit_found {
 	AUDIT_FOUND_NOTHING,
-	AUDIT_FOUND_LOG, /* A file of root with mode 0600, empty or with audit events. */
+	AUDIT_FOUND_LOG, /* A file of root with audit events, or empty with mode 0600. */
 	AUDIT_FOUND_OTHER,
 };
 /* The cluster's setting, which the master controls, can name any path. */

@@ -35,28 +35,57 @@ static enum audit_found inspect_audit_log(const char *path)
 	char head[sizeof(event)] = "";
 	scoped_fd fd = -1;
 	struct stat st;
+	ssize_t n;
 
 	if (stat(path, &st) != 0)
 		return lstat(path, &st) != 0 ? AUDIT_FOUND_NOTHING : AUDIT_FOUND_OTHER;
-	if (st.st_mode != (S_IFREG | 0600) || st.st_uid != geteuid())
+	if (!S_ISREG(st.st_mode) || st.st_uid != geteuid())
 		return AUDIT_FOUND_OTHER;
 	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	return fd >= 0 && (read(fd, head, sizeof(head) - 1) == 0 || strcmp(head, event) == 0)
+	n = fd < 0 ? -1 : read(fd, head, sizeof(head) - 1);
+	/* A log with events may have been opened to a collector. */
+	return strcmp(head, event) == 0 || (n == 0 && (st.st_mode & ALLPERMS) == 0600)
 		       ? AUDIT_FOUND_LOG
 		       : AUDIT_FOUND_OTHER;
 }
 
+/* The absolute path without links and dots in its directory. NULL: the directory is missing. */
+static char *resolve_directory(const char *path)
+{
+	const char *name = strrchr(path, '/');
+	scoped_free char *dir = mem_strndup(path, (size_t)(name - path) + 1);
+	scoped_free char *real = realpath(dir, NULL);
+
+	return real == NULL ? NULL : mem_printf("%s%s", real, name);
+}
+
+static bool is_link(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+}
+
+/* The master chooses the path, and the same text can lead elsewhere later. So it is resolved once
+ * for each request, and the result is inspected, remembered and used. */
 static struct err *serve_audit(struct server *s, const struct broker_request *r, int *ret_fd)
 {
-	if (strcmp(r->subject, s->audit_log) != 0)
-		TRY(grants_check_audit(s->grants, r->subject, inspect_audit_log(r->subject)));
-	snprintf(s->audit_log, sizeof(s->audit_log), "%s", r->subject);
+	scoped_free char *real = resolve_directory(r->subject);
+	const char *path = real ?: r->subject;
+
+	if (strcmp(path, s->audit_log) != 0 || is_link(path))
+		TRY(grants_check_audit(s->grants, r->subject,
+				       real == NULL ? AUDIT_FOUND_NOTHING
+						    : inspect_audit_log(real)));
+	if (strlen(path) >= sizeof(s->audit_log))
+		return err_new(ERR_TOO_LARGE, "the path of the audit log is too long");
+	snprintf(s->audit_log, sizeof(s->audit_log), "%s", path);
 	if (r->verb == BROKER_AUDIT_OPEN)
-		return audit_file_create(r->subject, ret_fd);
+		return audit_file_create(path, ret_fd);
 	if (r->verb == BROKER_AUDIT_ROTATE)
-		return audit_backup_make(r->subject);
+		return audit_backup_make(path);
 	audit_backups_delete(&(struct audit_file_config){
-		.path = r->subject, .backups_max = r->numbers[0], .backup_days = r->numbers[1] });
+		.path = path, .backups_max = r->numbers[0], .backup_days = r->numbers[1] });
 	return NULL;
 }
 

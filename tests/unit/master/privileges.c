@@ -98,9 +98,10 @@ static struct err *set_addresses(const char *json)
 	return broker_call(r, NULL);
 }
 
-TEST(privileges, broker_changes_only_addresses_and_survives_bad_requests)
+/* The broker ends when *ret_end is closed. */
+static pid_t start_broker(int *ret_end)
 {
-	int pair[2], end[2], status;
+	int pair[2], end[2];
 	struct grants g;
 	pid_t pid;
 
@@ -115,7 +116,25 @@ TEST(privileges, broker_changes_only_addresses_and_survives_bad_requests)
 	close(pair[1]);
 	config_deinit(&g.config);
 	broker_attach(pair[0], "/t/data");
-	CHECK(write(pair[0], "x", 1) == 1);
+	*ret_end = end[1];
+	return pid;
+}
+
+static void stop_broker(pid_t pid, int end)
+{
+	int status;
+
+	close(end);
+	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
+TEST(privileges, broker_changes_only_addresses_and_survives_bad_requests)
+{
+	int end;
+	const pid_t pid = start_broker(&end);
+	struct grants g;
+
+	CHECK(write(broker_socket(), "x", 1) == 1);
 	CHECK_ERR(broker_call((struct broker_request){ .verb = BROKER_VERBS }, NULL),
 		  ERR_BAD_REQUEST);
 	CHECK_ERR(file_replace("./master.json", BYTES_STR("{}"), 0600), ERR_FORBIDDEN);
@@ -127,8 +146,28 @@ TEST(privileges, broker_changes_only_addresses_and_survives_bad_requests)
 	CHECK_STR(g.config.dir, "/t/data");
 	CHECK(g.config.virtual_ip == NULL);
 	config_deinit(&g.config);
-	close(end[1]);
-	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
+	stop_broker(pid, end);
+}
+
+TEST(privileges, audit_grant_ends_when_the_path_leads_elsewhere)
+{
+	int end;
+	const pid_t pid = start_broker(&end);
+	scoped_free char *path = mem_printf("%s/logs/a.log", test_dir());
+	const struct broker_request request = { .verb = BROKER_AUDIT_OPEN, .subject = path };
+
+	CHECK(mkdir("first", 0700) == 0 && mkdir("second", 0700) == 0);
+	CHECK(symlink("first", "logs") == 0);
+	CHECK_OK(file_write(path, BYTES_STR(""), 0600));
+	CHECK_OK(broker_call(request, NULL));
+	CHECK(unlink(path) == 0); /* As in a rotation. */
+	CHECK_OK(broker_call(request, NULL));
+	CHECK(unlink(path) == 0 && symlink("../master.json", path) == 0);
+	CHECK_ERR(broker_call(request, NULL), ERR_FORBIDDEN);
+	CHECK(unlink("logs") == 0 && symlink("second", "logs") == 0);
+	CHECK_ERR(broker_call(request, NULL), ERR_FORBIDDEN);
+	CHECK(access(path, F_OK) != 0);
+	stop_broker(pid, end);
 }
 
 static bool is_filtered(long result)
