@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/system_clock.h"
 #include "cli/benchmark/survey.h"
+#include "master/privileges/ownership.h"
 #include "net/tls/pki.h"
 
 #define CA_BYTES_MAX ((size_t)1 << 20)
@@ -117,6 +118,9 @@ static void judge_data_owner(struct survey *s, const char *path, const struct st
 
 struct err *examine_data_owner(struct survey *s)
 {
+	if (!ownership_is_in_use(s->machine->master->dir))
+		return err_new(ERR_UNAVAILABLE,
+			       "the directory has its user only while the master runs");
 	return visit_files(s, judge_data_owner);
 }
 

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/timex.h>
 #include <sys/utsname.h>
@@ -21,6 +22,8 @@
 #include "base/release.h"
 #include "base/system_clock.h"
 #include "cli/check/check.h"
+#include "master/privileges/drop.h"
+#include "master/privileges/ownership.h"
 #include "store/quota.h"
 
 /* Linux 5.8 has all that pods use; Debian 12 has 6.1. */
@@ -377,6 +380,26 @@ static void check_clock(struct check *c)
 		check_add(c, CHECK_GOOD, "clock", "", "is synchronized");
 }
 
+/* ---- the master's user ---- */
+
+static void check_master_user(struct check *c)
+{
+	scoped_err struct err *cause = NULL;
+	struct stat st;
+
+	if (c->master == NULL || !ownership_is_in_use(c->master->dir) ||
+	    stat(c->master->dir, &st) != 0)
+		return;
+	if (st.st_uid != 0) {
+		check_add(c, CHECK_GOOD, "privileges", "", "the master runs as user %u", st.st_uid);
+		return;
+	}
+	cause = privileges_explain_root(c->master_file);
+	check_add(c, CHECK_WARNING, "privileges",
+		  "stop the master, remove the cause and start it again, see privileges.md",
+		  "the master runs as root: %s", cause->message);
+}
+
 void check_machine(struct check *c)
 {
 	const char *dir = c->master != NULL  ? c->master->dir
@@ -397,4 +420,5 @@ void check_machine(struct check *c)
 	check_ports(c);
 	check_firewall(c);
 	check_clock(c);
+	check_master_user(c);
 }

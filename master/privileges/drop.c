@@ -14,8 +14,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <libgen.h>
 #include <linux/capability.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -89,11 +91,27 @@ static uint64_t choose_capabilities(const struct drop *d)
 		c->api_port < LOW_PORTS || c->etcd_port < LOW_PORTS || c->peer_port < LOW_PORTS;
 	/* `tripod address` may add a virtual IP, and executing itself regains nothing. */
 	bool announces = c->virtual_ip != NULL || (d->restarts_itself && !c->self->witness);
+	/* The directory may be in a user's home, or have files of other users. Not under the systemd
+	 * unit, which lacks CAP_SYS_ADMIN: no release could use such a directory there. */
+	bool foreign_files = d->user.uid == 0 && (read_capabilities() & CAP(SYS_ADMIN)) != 0;
 
-	return (low_port ? CAP(NET_BIND_SERVICE) : 0) | (announces ? CAP(NET_RAW) : 0);
+	return (low_port ? CAP(NET_BIND_SERVICE) : 0) | (announces ? CAP(NET_RAW) : 0) |
+	       (foreign_files ? CAP(DAC_OVERRIDE) : 0);
 }
 
 /* ---- the data directory ---- */
+
+static struct err *find_obstacle(const struct drop *d)
+{
+	scoped_free char *config = mem_strdup(d->grants.config_path);
+
+	if (!call_filter_is_supported())
+		return err_new(ERR_UNAVAILABLE, "this machine has no seccomp filters");
+	TRY(grants_check_separate(&d->grants));
+	TRY(ownership_check(d->dir_fd, d->grants.config.dir, d->user));
+	/* The master resolves this directory itself, to find the manifests beside its file. */
+	return ownership_check_reachable(dirname(config), d->user);
+}
 
 static struct err *give_directory(struct drop *d, const char *name)
 {
@@ -102,13 +120,11 @@ static struct err *give_directory(struct drop *d, const char *name)
 	TRY(account_find(name, &d->user));
 	if (d->user.uid == 0)
 		return NULL;
-	if (!call_filter_is_supported())
-		return err_new(ERR_UNAVAILABLE, "this machine has no seccomp filters");
 	if ((read_capabilities() & needed) != needed || setgroups(0, NULL) != 0)
 		return err_new(ERR_FORBIDDEN,
 			       "the service lacks one of CAP_CHOWN, CAP_DAC_OVERRIDE, "
 			       "CAP_FOWNER, CAP_SETGID and CAP_SETUID");
-	TRY(grants_check_separate(&d->grants));
+	TRY(find_obstacle(d));
 	return ownership_give(d->dir_fd, d->grants.config.dir, d->user);
 }
 
@@ -225,4 +241,35 @@ struct err *privileges_resume(const struct daemon_options *options)
 	broker_attach(broker_socket(), config.dir);
 	config_deinit(&config);
 	return NULL;
+}
+
+/* ---- for `tripod check` ---- */
+
+static struct err *explain_root(struct drop *d)
+{
+	const char *name = getenv(MASTER_USER_VARIABLE) ?: "";
+	scoped_fd dir = open(d->grants.config.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (dir < 0)
+		return err_errno(errno, "cannot open '%s'", d->grants.config.dir);
+	if (flock(dir, LOCK_SH | LOCK_NB) == 0) /* A broker would hold it. */
+		return err_new(ERR_CONFLICT, "it was started without " MASTER_USER_VARIABLE);
+	d->dir_fd = dir;
+	TRY(account_find(name[0] != '\0' ? name : MASTER_USER_DEFAULT, &d->user));
+	TRY(find_obstacle(d));
+	return err_new(
+		ERR_CONFLICT,
+		"its log has the cause at 'keeps the user root', unless " MASTER_USER_VARIABLE
+		" is root");
+}
+
+struct err *privileges_explain_root(const char *config_path)
+{
+	struct drop d = { .dir_fd = -1 };
+	struct err *e;
+
+	TRY(grants_load(config_path, &d.grants));
+	e = explain_root(&d);
+	config_deinit(&d.grants.config);
+	return e;
 }

@@ -10,5 +10,7 @@ struct err *privileges_resume(const struct daemon_options *options) MUST_CHECK;
 /* If the environment names a user: starts the broker and confines this process, which must have
  * one thread. */
 struct err *privileges_drop(const struct daemon_options *options) MUST_CHECK;
+/* For another process of root: why the running master has the user root. Never NULL. */
+struct err *privileges_explain_root(const char *config_path) MUST_CHECK;
 
 #endif

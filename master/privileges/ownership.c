@@ -24,6 +24,7 @@
 #define LOCK_WAIT_MS  3000
 #define LOCK_PAUSE_MS 20
 #define AGENT_MARK    "agent.format"
+#define STORE_LOCK    "lock"
 #define EXECUTABLE    (S_IXUSR | S_IXGRP | S_IXOTH)
 #define SAME_ID       ((id_t)-1)
 
@@ -146,8 +147,15 @@ static struct err *check_entry(const struct entry *entry, struct account user)
 
 static struct err *give_entry(const struct entry *entry, struct account to)
 {
+	struct stat st;
+
 	TRY(check_entry(entry, to));
-	return set_owner(entry->fd, entry->path, to.uid, to.gid);
+	TRY(set_owner(entry->fd, entry->path, to.uid, to.gid));
+	/* Some network file systems report success and keep the owner of the mount. */
+	return fstat(entry->fd, &st) == 0 && st.st_uid == to.uid
+		       ? NULL
+		       : err_new(ERR_CONFLICT, "the file system of '%s' does not store owners",
+				 entry->path);
 }
 
 static struct err *take_entry(const struct entry *entry, struct account from)
@@ -165,6 +173,9 @@ static struct err *take_entry(const struct entry *entry, struct account from)
 			       : err_errno(errno, "cannot remove '%s'", entry->path);
 	if (is_program(st) && chmod(opened, 0600) != 0)
 		return err_errno(errno, "cannot set the mode of '%s'", entry->path);
+	/* A file that could not be given away, as on a read-only mount, would refuse this too. */
+	if (st->st_uid == 0 && st->st_gid != from.gid)
+		return NULL;
 	return set_owner(entry->fd, entry->path, 0, 0);
 }
 
@@ -186,7 +197,7 @@ struct err *ownership_lock(const char *dir, int *ret_fd)
 	return NULL;
 }
 
-static struct err *check_reachable(const char *dir, struct account by)
+struct err *ownership_check_reachable(const char *dir, struct account by)
 {
 	struct stat st;
 	bool reached;
@@ -201,10 +212,14 @@ static struct err *check_reachable(const char *dir, struct account by)
 				 "the user may not enter a directory above '%s' (chmod o+x)", dir);
 }
 
+struct err *ownership_check(int fd, const char *dir, struct account to)
+{
+	TRY(ownership_check_reachable(dir, to));
+	return visit_entries(fd, dir, 0, check_entry, to);
+}
+
 struct err *ownership_give(int fd, const char *dir, struct account to)
 {
-	TRY(check_reachable(dir, to));
-	TRY(visit_entries(fd, dir, 0, check_entry, to));
 	TRY(set_owner(fd, dir, SAME_ID, to.gid));
 	TRY(visit_entries(fd, dir, 0, give_entry, to));
 	return set_owner(fd, dir, to.uid, SAME_ID);
@@ -226,6 +241,15 @@ struct err *ownership_take_back(int fd, const char *dir, struct account from)
 }
 
 /* ---- for other processes of root ---- */
+
+bool ownership_is_in_use(const char *dir)
+{
+	scoped_free char *path = mem_printf("%s/" STORE_LOCK, dir);
+	scoped_fd fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
+
+	return fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
 
 static bool find_holder(const char *dir, struct account *ret)
 {
