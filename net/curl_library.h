@@ -18,6 +18,11 @@
 	X(curl_easy_perform)                                                                       \
 	X(curl_easy_getinfo)                                                                       \
 	X(curl_easy_strerror)                                                                      \
+	X(curl_free)                                                                               \
+	X(curl_url)                                                                                \
+	X(curl_url_cleanup)                                                                        \
+	X(curl_url_get)                                                                            \
+	X(curl_url_set)                                                                            \
 	X(curl_slist_append)                                                                       \
 	X(curl_slist_free_all)
 

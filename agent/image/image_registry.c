@@ -51,6 +51,16 @@ static void log_silence(const struct image_pull *p, const struct channel *c)
 		 LOG_INT("received", received));
 }
 
+static struct err *answer_lookup(struct channel *c)
+{
+	scoped_image_child resolver = { .channel.cancel = c->cancel };
+
+	TRY(image_child_start(&resolver, "resolve", NULL, 0));
+	TRY(channel_send(&resolver.channel, CHANNEL_REQUEST, buf_bytes(&c->body)));
+	TRY(channel_expect(&resolver.channel, CHANNEL_DONE));
+	return channel_send(c, CHANNEL_DONE, buf_bytes(&resolver.channel.body));
+}
+
 static struct err *receive_content(const struct registry *r, struct channel *c,
 				   struct image_writer *w)
 {
@@ -60,6 +70,8 @@ static struct err *receive_content(const struct registry *r, struct channel *c,
 			TRY(image_writer_add(w, c->body.data, c->body.len));
 		else if (c->type == CHANNEL_RESTART && w != NULL)
 			TRY(image_writer_restart(w));
+		else if (c->type == CHANNEL_REQUEST)
+			TRY(answer_lookup(c));
 		else if (c->type == CHANNEL_SILENCE)
 			log_silence(r->pull, c);
 		else

@@ -20,12 +20,15 @@ agent_image_libimage_a_SOURCES = \
 	agent/image/confined/job_documents.c \
 	agent/image/confined/job_extract.c \
 	agent/image/confined/job_registry.c \
+	agent/image/confined/job_resolve.c \
 	agent/image/confined/jobs.c \
 	agent/image/confined/jobs.h \
 	agent/image/confined/messages.c \
 	agent/image/confined/messages.h \
 	agent/image/confined/registry_http.c \
 	agent/image/confined/registry_http.h \
+	agent/image/confined/registry_names.c \
+	agent/image/confined/registry_names.h \
 	agent/image/image.h \
 	agent/image/image_archive.c \
 	agent/image/image_archive.h \

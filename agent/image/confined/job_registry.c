@@ -6,19 +6,24 @@
 #include "agent/image/confined/jail.h"
 #include "agent/image/confined/jobs.h"
 #include "agent/image/confined/registry_http.h"
+#include "agent/image/confined/registry_names.h"
 #include "base/file.h"
+#include "base/release.h"
 
 #define PEM_BYTES_MAX ((size_t)16 << 20)
 
 struct lane {
 	struct channel channel;
 	struct registry_http *http;
+	struct registry_names names;
 };
 
 /* Static, since the threads run until the process ends. */
 static struct arena setup_arena;
 static struct registry_setup setup;
 static struct lane lanes[IMAGE_LANES];
+static const struct curl_library *lib;
+static const char *private_cas; /* The system's CAs, if their file is unreadable in the jail. */
 
 /* In the jail the file may be unreadable. If it is already, libcurl says so when it needs it. */
 static void load_pem(struct registry_pem *pem)
@@ -28,6 +33,61 @@ static void load_pem(struct registry_pem *pem)
 
 	if (text[0] != '\0')
 		*pem = (struct registry_pem){ .text = text };
+}
+
+static const char *find_system_cas(void)
+{
+	const char *file = release_ca_file();
+
+	if (file == NULL) {
+		CURL *curl = lib->curl_easy_init();
+
+		lib->curl_easy_getinfo(curl, CURLINFO_CAINFO, &file); /* A constant. */
+		lib->curl_easy_cleanup(curl);
+	}
+	return file;
+}
+
+static struct err *enter_jail(void)
+{
+	const char *file = find_system_cas();
+	struct registry_pem cas = { .file = file };
+
+	load_pem(&cas);
+	load_pem(&setup.endpoint.tls.ca);
+	load_pem(&setup.endpoint.tls.cert);
+	load_pem(&setup.endpoint.tls.key);
+	TRY(jail_enter(JAIL_NETWORK));
+	if (file != NULL && access(file, R_OK) != 0)
+		private_cas = cas.text;
+	return NULL;
+}
+
+static CURLcode perform_transfer(void *names, CURL *curl, const char *url,
+				 char message[CURL_ERROR_SIZE])
+{
+	const struct registry_pem *own = &setup.endpoint.tls.ca;
+
+	if (private_cas != NULL) {
+		struct curl_blob cas = { (void *)private_cas, strlen(private_cas),
+					 CURL_BLOB_NOCOPY };
+
+		lib->curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO_BLOB, &cas);
+		if (own->file == NULL && own->text == NULL)
+			lib->curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &cas);
+	}
+	return registry_names_perform(names, curl, url, message);
+}
+
+static struct err *open_lane(struct lane *l, int fd)
+{
+	const struct registry_performer performer = { perform_transfer, &l->names };
+
+	l->channel.fd = fd;
+	l->names = (struct registry_names){ lib, &l->channel, setup.proxy.url };
+	TRY(registry_http_new(&setup, &l->channel, &l->http));
+	registry_http_set_performer(l->http, performer);
+	return NULL;
 }
 
 static struct err *answer_call(struct lane *l)
@@ -79,14 +139,10 @@ struct err *job_registry(struct channel *c, struct buf *result)
 	f.in = buf_bytes(&c->body);
 	message_setup(&f, &setup);
 	TRY(fields_end(&f));
-	load_pem(&setup.endpoint.tls.ca);
-	load_pem(&setup.endpoint.tls.cert);
-	load_pem(&setup.endpoint.tls.key);
-	for (int i = 0; i < IMAGE_LANES; i++) {
-		lanes[i].channel.fd = JOB_CHANNEL_FD + i;
-		TRY(registry_http_new(&setup, &lanes[i].channel, &lanes[i].http));
-	}
-	TRY(jail_enter(JAIL_NETWORK));
+	TRY(curl_library_load(&lib));
+	for (int i = 0; i < IMAGE_LANES; i++)
+		TRY(open_lane(&lanes[i], JOB_CHANNEL_FD + i));
+	TRY(enter_jail());
 	TRY(channel_send(c, CHANNEL_DONE, BYTES("", 0)));
 	for (;;) {
 		TRY(channel_receive(&lanes[0].channel));

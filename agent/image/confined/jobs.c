@@ -14,6 +14,7 @@ static const struct job {
 } jobs[] = {
 	{ "archive", job_archive },   { "config", job_config },   { "decompress", job_decompress },
 	{ "document", job_document }, { "extract", job_extract }, { "registry", job_registry },
+	{ "resolve", job_resolve },
 };
 
 static bool run_job(const struct job *job)

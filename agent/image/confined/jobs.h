@@ -34,8 +34,12 @@ struct err *job_archive(struct channel *c, struct buf *result) MUST_CHECK;
  * Descriptors: the channels of the lanes after the first. Answers REQUEST with message_setup by DONE.
  * Then it answers each REQUEST with message_call by DATA, RESTART (discard the data) and SILENCE (with
  * the number of bytes received), and at last DONE with message_outcome. SPLIT starts the other lanes
- * with the logins of the first. Ends only with an error.
+ * with the logins of the first. During a call it may send REQUEST with a host name, which is answered
+ * by DONE with the result of job_resolve. Ends only with an error.
  */
 struct err *job_registry(struct channel *c, struct buf *result) MUST_CHECK;
+/* REQUEST with a host name -> "192.0.2.1,[2001:db8::1]", or nothing if the lookup fails. */
+struct err *job_resolve(struct channel *c, struct buf *result) MUST_CHECK;
+bool job_resolve_accepts(const char *name);
 
 #endif

@@ -22,7 +22,6 @@
 #include "agent/image/confined/image_challenge.h"
 #include "agent/image/confined/image_refusal.h"
 #include "api/machinery/codec/json.h"
-#include "net/curl_library.h"
 
 #define CONNECT_TIMEOUT_S 30
 /* Below one byte per second for this time, the connection is considered lost. */
@@ -58,6 +57,7 @@ struct registry_http {
 	struct registry_outcome outcome; /* Of the present call. */
 	const struct curl_library *lib;
 	CURL *curl;
+	struct registry_performer performer;
 	struct arena a;
 	const struct image_endpoint *endpoint;
 	struct login logins[LOGINS_MAX];
@@ -341,7 +341,10 @@ static struct err *send_request(struct registry_http *r, const struct registry_r
 		headers = lib->curl_slist_append(headers, range);
 	}
 	set_options(r, q, headers);
-	code = lib->curl_easy_perform(r->curl);
+	if (r->performer.perform != NULL)
+		code = r->performer.perform(r->performer.data, r->curl, q->url, r->curl_message);
+	else
+		code = lib->curl_easy_perform(r->curl);
 	lib->curl_slist_free_all(headers);
 	lib->curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, ret_status);
 	r->outcome.refused |= is_refusal(r, q, *ret_status);
@@ -747,6 +750,11 @@ struct err *registry_http_new(const struct registry_setup *setup, struct channel
 	*ret = NEW(struct registry_http);
 	**ret = r;
 	return NULL;
+}
+
+void registry_http_set_performer(struct registry_http *r, struct registry_performer performer)
+{
+	r->performer = performer;
 }
 
 void registry_http_free(struct registry_http *r)
