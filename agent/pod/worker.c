@@ -680,7 +680,7 @@ static void adopt_instances(struct pod_worker *w, struct container_run *run)
 		char *bundle = pod_bundle(&a, w, c->name, n);
 		scoped_buf id = { 0 };
 
-		if (entry->d_name[0] == '.' ||
+		if (entry->d_name[0] == '.' || instance_cleanup_runs(w, bundle) ||
 		    (n == c->restart_count && c->phase == CONTAINER_RUNNING))
 			continue;
 		err_free(file_read(arena_printf(&a, "%s/id", bundle), CONTAINER_ID_LEN, &id));

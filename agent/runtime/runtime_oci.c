@@ -25,8 +25,10 @@
 #include "base/file.h"
 #include "base/program.h"
 
-#define AGENT_UNIT    "tripod-agent.service"
-#define ABORT_WAIT_MS 1000
+#define AGENT_UNIT      "tripod-agent.service"
+#define ABORT_WAIT_MS   1000
+#define ABORT_PROCESSES 16
+#define ABORT_ROUNDS    3
 
 /* ---- Output of runtimes ---- */
 
@@ -198,29 +200,52 @@ static bool has_id_in_args(int pid, const char *id)
 	return n > 0 && memmem(text, (size_t)n, id, strlen(id)) != NULL;
 }
 
-static void run_abort(struct loop_job *job)
+/* Returns the number of pidfds. */
+static size_t open_processes(const char *id, int fds[ABORT_PROCESSES])
 {
-	struct abort_run *run = container_of(job, struct abort_run, job);
 	DIR *proc = opendir("/proc");
 	struct dirent *entry;
+	size_t count = 0;
 
-	while (proc != NULL && (entry = readdir(proc)) != NULL) {
-		int pid = atoi(entry->d_name);
-		struct pollfd poll_fd = { .events = POLLIN };
-		scoped_fd fd = -1;
+	while (proc != NULL && count < ABORT_PROCESSES && (entry = readdir(proc)) != NULL) {
+		int pid = atoi(entry->d_name), fd;
 
-		if (pid <= 1 || pid == getpid() || !has_id_in_args(pid, run->c->id))
+		if (pid <= 1 || pid == getpid() || !has_id_in_args(pid, id))
 			continue;
 		fd = pidfd_open(pid, 0);
 		/* The PID may have been reused before the pidfd was opened. */
-		if (fd < 0 || !has_id_in_args(pid, run->c->id))
-			continue;
-		poll_fd.fd = fd;
-		if (pidfd_send_signal(fd, SIGKILL, NULL, 0) == 0)
-			poll(&poll_fd, 1, ABORT_WAIT_MS);
+		if (fd >= 0 && has_id_in_args(pid, id))
+			fds[count++] = fd;
+		else if (fd >= 0)
+			close(fd);
 	}
 	if (proc != NULL)
 		closedir(proc);
+	return count;
+}
+
+/*
+ * All are found before one is killed: the runtime dies with conmon, and shows no arguments while its
+ * last thread may still write the state. Further rounds find children that were forked meanwhile.
+ */
+static void run_abort(struct loop_job *job)
+{
+	struct abort_run *run = container_of(job, struct abort_run, job);
+
+	for (int round = 0; round < ABORT_ROUNDS; round++) {
+		int fds[ABORT_PROCESSES];
+		const size_t count = open_processes(run->c->id, fds);
+
+		if (count == 0)
+			return;
+		for (size_t i = 0; i < count; i++) {
+			struct pollfd end = { .fd = fds[i], .events = POLLIN };
+
+			if (pidfd_send_signal(fds[i], SIGKILL, NULL, 0) == 0)
+				poll(&end, 1, ABORT_WAIT_MS);
+			close(fds[i]);
+		}
+	}
 }
 
 static void on_aborted(struct loop_job *job)
