@@ -212,6 +212,8 @@ static struct err *configure_pod(struct veth *v)
 	TRY(send_change(RTM_NEWLINK, 0, &body, "set up " CNI_INTERFACE));
 	TRY(read_link(&v->pod));
 	for (size_t i = 0; i < v->q->network_count; i++) {
+		if (ip_is_v6(&v->addresses[i].ip))
+			network_sysctl("net/ipv6/conf/" CNI_INTERFACE "/keep_addr_on_down", "1");
 		TRY(add_address(v, &v->addresses[i]));
 		TRY(add_default_route(v, leases_gateway(&v->addresses[i]).ip));
 	}
