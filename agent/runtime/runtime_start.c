@@ -88,15 +88,21 @@ static void on_timeout(struct loop_timer *timer)
 	finish_start(container_of(timer, struct start_run, limit), "the runtime timed out");
 }
 
-/* Wrappers and later versions may do more at `start`, and it runs the hooks "poststart". */
+static bool mentions(const struct runtime_container *c, const char *text)
+{
+	return memmem(c->config.data, c->config.len, text, strlen(text)) != NULL;
+}
+
+/* Wrappers and later versions may do more at `start`. Depending on its version, runc's waits for the
+ * hooks "startContainer" or runs those of "poststart". */
 static bool is_plain_runc(const struct runtime_oci *r, const struct runtime_container *c)
 {
-	static const char hook[] = "\"poststart\"", version[] = "runc://1.";
+	static const char version[] = "runc://1.";
 	char path[PATH_MAX];
 
 	return strncmp(r->version, version, strlen(version)) == 0 &&
 	       strcmp(basename(runtime_program_of(r, c->bundle, path)), "runc") == 0 &&
-	       memmem(c->config.data, c->config.len, hook, strlen(hook)) == NULL;
+	       !mentions(c, "\"startContainer\"") && !mentions(c, "\"poststart\"");
 }
 
 static struct err *open_fifo(struct runtime_oci *r, struct start_run *run)

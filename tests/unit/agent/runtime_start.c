@@ -63,6 +63,7 @@ TEST(runtime_start, hooks_and_other_programs_need_the_command)
 {
 	static const char *const rows[][3] = {
 		{ "/bin/runc", "runc://1.3.0", "{\"hooks\":{\"poststart\":[]}}" },
+		{ "/bin/runc", "runc://1.1.5", "{\"hooks\":{\"startContainer\":[]}}" },
 		{ "/bin/runc", "runc://2.0.0", "{}" },
 		{ "/bin/runc", "crun://1.8", "{}" },
 		{ "/bin/nvidia-container-runtime", "runc://1.1.5", "{}" },
