@@ -160,9 +160,8 @@ void backlog_end(struct backlog_client *c)
 {
 	struct backlog *b = c->backlog;
 
-	if (--b->depth == 0) {
+	if (--b->depth == 0)
 		backlog_charge(c, loop_now_us(b->loop) - b->began_us);
-	}
 	backlog_client_unref(c);
 }
 
@@ -177,7 +176,9 @@ bool backlog_should_yield(struct backlog_client *c)
 
 void backlog_end_slice(struct backlog_client *c)
 {
-	c->backlog->slice_end_us = 0;
+	struct backlog *b = c->backlog;
+
+	b->slice_end_us -= min(b->slice_end_us, (uint64_t)BACKLOG_SLICE_US);
 }
 
 /* ---- items ---- */

@@ -54,7 +54,7 @@ void backlog_cancel(struct backlog_item *item); /* Also if it does not wait. */
 bool backlog_is_paced(struct backlog_client *c);
 /* For an item that could go on: is its time in this turn over? */
 bool backlog_should_yield(struct backlog_client *c);
-/* For an item that leaves much work to the end of the turn: no paced item follows it. */
+/* For an item that leaves much work to the end of the turn: it counts as a whole slice. */
 void backlog_end_slice(struct backlog_client *c);
 
 /* Enclose work that is no item. If calls nest, the outermost client pays. */

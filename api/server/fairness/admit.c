@@ -5,11 +5,13 @@
  *   classified -+-> seated ------------> gives its seats back
  *               +-> waiting -> seated
  *               |      +-> 429 after its deadline; or its client leaves
+ *               +-> runs without a seat: a node or an administrator
  *               +-> 429: no seat and no room in a queue
  *
  * Requests drive what is periodic, so a server at rest has no timer. Without any matching schema, as
  * before the objects of a new cluster exist, only the limits of flow.h apply.
  */
+#include "api/server/auth/auth.h"
 #include "api/server/fairness/fairness_impl.h"
 #include "api/server/verbs/verbs.h"
 
@@ -253,6 +255,13 @@ static bool join_queue(struct ticket *t)
 	return true;
 }
 
+/* No FlowSchema may stop the nodes, or those who can correct it. The limits of flow.h bound nodes. */
+static bool is_vital(const struct api_request *r)
+{
+	return user_in_group(&r->user, "system:masters") ||
+	       (r->impersonator.name == NULL && user_node_name(&r->user) != NULL);
+}
+
 void fairness_admit(struct api_request *r, void (*admitted)(struct api_request *r, struct err *e))
 {
 	struct flow_seat *seat = r->flow.seat;
@@ -273,6 +282,11 @@ void fairness_admit(struct api_request *r, void (*admitted)(struct api_request *
 	series_observe(t->schema->series, SCHEMA_WIDTH, t->claim.width);
 	if (find_seats(t)) {
 		start_request(t);
+	} else if (is_vital(r)) {
+		note_demand(level, 0, t->arrival_us);
+		level->dispatched++;
+		series_add(t->schema->series, SCHEMA_DISPATCHED, 1);
+		admitted(r, NULL);
 	} else if (!has_queues || !join_queue(t)) {
 		note_demand(level, 0, t->arrival_us);
 		reject_request(t, has_queues ? SCHEMA_QUEUE_FULL : SCHEMA_NO_SEAT);

@@ -110,6 +110,27 @@ TEST(backlog, a_busy_client_gets_slices_and_another_passes_it)
 	CHECK_STR(run_turns(), "017|23|45|6|");
 }
 
+static struct backlog_client *lister;
+
+static void run_list_item(struct backlog_item *item)
+{
+	backlog_end_slice(lister);
+	run_item(item);
+}
+
+TEST(backlog, a_long_turn_of_other_work_earns_several_slices)
+{
+	open_backlog(0);
+	submit_item(0, "bob", 1);
+	lister = backlog_client_get(backlog, BYTES_STR("ann"), 1);
+	backlog_charge(lister, TURN_US);
+	for (size_t i = 1; i < 7; i++)
+		backlog_run(lister, &items[i], run_list_item);
+	backlog_client_unref(lister);
+	now_us += (uint64_t)40 * BACKLOG_SLICE_US;
+	CHECK_STR(run_turns(), "0|1234|5|6|");
+}
+
 TEST(backlog, paced_work_rests_once_a_modest_client_has_met_it)
 {
 	struct backlog_client *ann;
