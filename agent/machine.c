@@ -757,6 +757,7 @@ struct err *machine_open(const struct machine_config *config, struct machine **r
 	m->config = *config;
 	arena_init(&m->arena, 0);
 	arena_init(&m->state, 0);
+	flex_set_stopping(false);
 	*ret = m;
 	return open_all(m);
 }
@@ -765,6 +766,7 @@ void machine_close(struct machine *m, void (*closed)(void *data), void *data)
 {
 	m->closed = closed;
 	m->closed_data = data;
+	flex_set_stopping(true);
 	if (m->devices != NULL)
 		devices_set_pods(m->devices, NULL);
 	if (m->images != NULL)

@@ -139,7 +139,14 @@ static void on_grown(struct loop_job *job)
 	scoped_err struct err *e = x->error;
 
 	x->error = NULL;
+	worker_free(x->worker);
 	end_call(x, e);
+}
+
+static void begin_grow(struct csi_expand *x)
+{
+	x->worker = worker_new(x->loop, "expand");
+	worker_submit(x->worker, &x->job, run_grow, on_grown);
 }
 
 static void call_driver(struct csi_expand *x)
@@ -178,7 +185,7 @@ static void expand_now(struct csi_expand *x)
 	if (x->all != NULL)
 		call_driver(x);
 	else if (x->grow != NULL)
-		loop_job_submit(x->loop, &x->job, run_grow, on_grown);
+		begin_grow(x);
 	else
 		end_call(x, NULL);
 }

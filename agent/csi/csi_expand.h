@@ -34,6 +34,7 @@ struct csi_expand {
 	struct err *(*grow)(struct csi_expand *x);
 	struct client *client;
 	struct loop *loop;
+	struct worker *worker; /* Its own, since `grow` may take minutes. */
 	struct loop_job job;
 	struct arena arena;
 	struct value claim, object;

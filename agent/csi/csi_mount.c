@@ -329,6 +329,19 @@ void csi_mount_await(struct csi_mounts *m, const struct value *pod, const char *
 		staging->next_pod = hash_bytes(BYTES_STR(v.pod));
 }
 
+bool csi_mount_is_promised(struct csi_mounts *m, const struct value *pod, const char *pod_volume,
+			   const struct value *spec)
+{
+	scoped_arena a = { 0 };
+	const struct csi_volume v = { .driver = value_cstr(&a, value_path(spec, "csi.driver")),
+				      .handle = value_cstr(&a,
+							   value_path(spec, "csi.volumeHandle")) };
+	const struct csi_staging *staging = csi_use_staging(m, &v);
+
+	return staging != NULL && staging->next_pod != 0 &&
+	       staging->manner != hash_manner(m, pod, pod_volume, spec);
+}
+
 /* True only once, so that the attempt after a failure stages the volume. */
 static bool take_staged(struct csi_mount *c)
 {

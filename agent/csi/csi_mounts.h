@@ -109,6 +109,9 @@ void csi_mount_deinit(struct csi_mount *c); /* After done, or of a zeroed struct
  */
 void csi_mount_await(struct csi_mounts *m, const struct value *pod, const char *pod_volume,
 		     const char *name, const struct value *spec);
+/* Does the volume stay staged for another pod, in a way that this one cannot use? */
+bool csi_mount_is_promised(struct csi_mounts *m, const struct value *pod, const char *pod_volume,
+			   const struct value *spec);
 
 struct csi_unmount {
 	/* Set by the caller; borrowed until done. */

@@ -102,11 +102,14 @@ static struct err *remove_directories(struct csi_unmount *c, const struct csi_vo
 static void end_volume(struct csi_unmount *c, const struct csi_volume *v)
 {
 	struct err *e = remove_directories(c, v);
+	struct csi_staging *staging = csi_use_staging(c->all, v);
 
 	if (e != NULL) {
 		finish_unmount(c, e);
 		return;
 	}
+	if (staging != NULL && staging->next_pod == hash_bytes(BYTES_STR(c->pod)))
+		staging->next_pod = 0;
 	csi_use_check(c->all, v);
 	csi_turn_end(c->all, &c->turn);
 	c->at++;

@@ -74,8 +74,7 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 	return NULL;
 }
 
-/* For example by another pod of this node. */
-static bool is_mounted(const char *device)
+bool disk_device_is_used(const char *device)
 {
 	scoped_fd fd = open(device, O_RDONLY | O_EXCL | O_CLOEXEC);
 
@@ -127,10 +126,10 @@ struct err *disk_mount_device(const char *device, const char *path, const char *
 	TRY(dir_make(path, 0750));
 	if (disk_is_mount(path))
 		return NULL;
-	if (!is_mounted(device))
+	if (!disk_device_is_used(device))
 		TRY(prepare_device(device, fs_type[0] != '\0' ? fs_type : "ext4", read_only));
 	e = run_mount(device, path, fs_type, options);
-	if (e == NULL || !read_only || !is_mounted(device))
+	if (e == NULL || !read_only || !disk_device_is_used(device))
 		return e;
 	err_free(e);
 	return mount_beside_writer(device, path, fs_type, options);

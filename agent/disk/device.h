@@ -14,6 +14,9 @@
 struct err *disk_mount_device(const char *device, const char *path, const char *fs_type,
 			      const char *options) MUST_CHECK;
 
+/* Is the device mounted, also in another namespace or after a lazy unmount, or part of another device? */
+bool disk_device_is_used(const char *device);
+
 /* Grows the file system that is mounted at `path` to the size of its device: ext, XFS or Btrfs. Blocks. */
 struct err *disk_grow_mounted(const char *path) MUST_CHECK;
 

@@ -156,6 +156,7 @@ static struct err *check_volume_mode(const struct claim *k)
 static struct err *check_access_mode(const struct claim *k, const struct value *spec)
 {
 	const struct value *modes = value_get(spec, "accessModes");
+	struct csi_mounts *csi = value_get(spec, "csi") != NULL ? k->all->config.csi : NULL;
 	struct selinux_volume label;
 	scoped_arena a = { 0 };
 	struct err *e;
@@ -164,9 +165,13 @@ static struct err *check_access_mode(const struct claim *k, const struct value *
 		return NULL;
 	TRY(selinux_volume_decide(&a, k->all->config.selinux, k->all->pod, k->volume, modes, false,
 				  &label));
-	e = volume_holder_take(k->all->config.pod_dir, k->pv, label.recursive);
-	if (e != NULL && value_get(spec, "csi") != NULL && k->all->config.csi != NULL)
-		csi_mount_await(k->all->config.csi, k->all->pod, k->volume, k->pv, spec);
+	if (csi != NULL && csi_mount_is_promised(csi, k->all->pod, k->volume, spec))
+		e = err_new(ERR_CONFLICT, "volume uses the ReadWriteOncePod access mode and is "
+					  "already in use by another pod");
+	else
+		e = volume_holder_take(k->all->config.pod_dir, k->pv, label.recursive);
+	if (e != NULL && csi != NULL)
+		csi_mount_await(csi, k->all->pod, k->volume, k->pv, spec);
 	return e == NULL ? NULL : err_wrap(e, "MountVolume.SetUp failed for volume \"%s\" ", k->pv);
 }
 
@@ -327,16 +332,18 @@ static void begin_disk(struct claim *k, const char *volume, const struct value *
 {
 	const struct value *name = value_path(k->all->config.node, "metadata.name");
 	scoped_free char *node = mem_text(value_bytes(name));
+	bool shares_mount = k->pv != NULL && value_get(spec, "flexVolume") != NULL;
 	const char *ns, *secret;
 
-	k->disk = volume_disk_new(&(struct volume_disk_config){ .volume = volume,
-								.spec = spec,
-								.read_only = k->read_only,
-								.pod = k->all->pod,
-								.pod_volume = k->volume,
-								.selinux = k->all->config.selinux,
-								.node = node,
-								.is_persistent = k->pv != NULL });
+	k->disk = volume_disk_new(&(struct volume_disk_config){
+		.volume = volume,
+		.spec = spec,
+		.read_only = shares_mount ? is_only_read(k) : k->read_only,
+		.pod = k->all->pod,
+		.pod_volume = k->volume,
+		.selinux = k->all->config.selinux,
+		.node = node,
+		.is_persistent = k->pv != NULL });
 	if (volume_disk_secret(k->disk, &ns, &secret)) {
 		get_object(k, "", "secrets", ns[0] != '\0' ? ns : k->all->ns, secret,
 			   on_disk_secret);

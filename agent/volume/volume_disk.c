@@ -163,12 +163,16 @@ struct err *volume_disk_set_secret(struct volume_disk *d, struct bytes body)
 	return NULL;
 }
 
-static struct err *mount_flex(struct volume_disk *d, const char *pod_dir, const char *dir)
+static struct err *mount_flex(struct volume_disk *d, const char *pod_dir, const char **ret_path)
 {
-	if (d->flex_dir != NULL)
-		return NULL;
-	TRY(flex_mount(pod_dir, &d->flex, dir, &d->capabilities));
-	d->flex_dir = arena_strdup(&d->arena, dir);
+	scoped_arena a = { 0 };
+	const char *dir = flex_directory(&a, pod_dir, &d->flex);
+
+	if (d->flex_dir == NULL) {
+		TRY(flex_mount(pod_dir, &d->flex, dir, &d->capabilities));
+		d->flex_dir = arena_strdup(&d->arena, dir);
+	}
+	*ret_path = d->flex_dir;
 	return NULL;
 }
 
@@ -186,7 +190,7 @@ struct err *volume_disk_mount(struct volume_disk *d, const struct scsi_roots *ro
 
 	*ret_path = d->is_block ? d->device : dir;
 	if (is_flex(d))
-		return mount_flex(d, pod_dir, dir);
+		return mount_flex(d, pod_dir, ret_path);
 	if (d->is_block ? d->device != NULL : disk_is_mount(dir))
 		return NULL;
 	arena_init(&a, 0);

@@ -45,7 +45,8 @@ const char *volume_disk_attachment(const struct volume_disk *d);
 struct err *volume_disk_reserve(const struct volume_disk *d, const char *pod_dir) MUST_CHECK;
 
 /*
- * *ret_path: dir, where the file system is mounted, or for volumeMode Block the device, borrowed from d.
+ * *ret_path: dir, where the file system is mounted; or, borrowed from d, the directory of a flexVolume
+ * or the device of volumeMode Block.
  * Can be repeated. Blocks; d must not be used meanwhile.
  */
 struct err *volume_disk_mount(struct volume_disk *d, const struct scsi_roots *roots,

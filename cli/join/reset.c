@@ -25,6 +25,7 @@
 #include "agent/network/pod/routes.h"
 #include "agent/network/wireguard/wireguard.h"
 #include "agent/shutdown/logind.h"
+#include "agent/volume/flex/flex.h"
 #include "agent/volume/kubelet_paths.h"
 #include "api/machinery/tripod/local_path.h"
 #include "cli/backups/machine.h"
@@ -206,6 +207,20 @@ static void remove_master(struct installation *m)
 	config_deinit(&c);
 }
 
+/* Only the node detaches FlexVolumes, and their drivers need the mounts for that. */
+static struct err *remove_pods(struct config_agent *c)
+{
+	scoped_err struct err *e = NULL;
+
+	TRY(host_pods_end(c->dir, c->cgroup));
+	if (c->kubelet_dir != NULL && c->kubelet_dir[0] != '\0')
+		TRY(kubelet_paths_prune(c->kubelet_dir, c->dir));
+	e = flex_release_all(arena_printf(&c->arena, "%s/pods", c->dir));
+	if (e != NULL)
+		progress("warning: FlexVolumes may still be attached: %s", e->message);
+	return host_unmount_below(c->dir);
+}
+
 static struct err *remove_agent(struct installation *m)
 {
 	struct config_agent c;
@@ -218,11 +233,9 @@ static struct err *remove_agent(struct installation *m)
 	has_v6 = host_is_v6(c.address) || c.other_address != NULL;
 	e = cri_switch(&(struct cri_config){ .node = c.name, .dir = c.dir, .cgroup = c.cgroup });
 	if (e == NULL)
-		e = host_leftovers_remove(c.dir, c.cgroup);
+		e = remove_pods(&c);
 	host_cgroup_parents_remove(c.cgroup);
 	note_other_dir(m, c.dir, "agent");
-	if (e == NULL && c.kubelet_dir != NULL && c.kubelet_dir[0] != '\0')
-		e = kubelet_paths_prune(c.kubelet_dir, c.dir);
 	if (e == NULL)
 		e = remove_kubelet_dir(m, c.kubelet_dir);
 	if (e == NULL && c.pod_logs != NULL)

@@ -44,8 +44,10 @@ struct err *host_daemon_start(const struct host_daemon *d, pid_t *ret_pid) MUST_
 struct err *host_daemons_stop(const struct host_daemon *daemons, size_t n,
 			      unsigned grace_ms) MUST_CHECK;
 
-/* Ends containers and monitors that an agent with this directory and parent cgroup left behind,
- * and unmounts its volumes. (leftover.c) */
+/* Ends containers and monitors that an agent with this directory and parent cgroup left behind.
+ * (leftover.c) */
+struct err *host_pods_end(const char *directory, const char *cgroup) MUST_CHECK;
+/* The same, and unmounts its volumes. */
 struct err *host_leftovers_remove(const char *directory, const char *cgroup) MUST_CHECK;
 
 /* Removes the parents of a cgroup as far as they are empty. (leftover.c) */

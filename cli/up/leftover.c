@@ -81,7 +81,7 @@ static struct err *remove_stages(const char *directory)
 	return e;
 }
 
-struct err *host_leftovers_remove(const char *directory, const char *cgroup)
+struct err *host_pods_end(const char *directory, const char *cgroup)
 {
 	struct guard_link *guard = NULL;
 	struct cgroup_layout layout;
@@ -111,7 +111,13 @@ struct err *host_leftovers_remove(const char *directory, const char *cgroup)
 		e = kubelet_paths_prune(KUBELET_DEFAULT_DIR, directory);
 	if (e == NULL)
 		e = remove_stages(directory);
-	return e != NULL ? e : host_unmount_below(directory);
+	return e;
+}
+
+struct err *host_leftovers_remove(const char *directory, const char *cgroup)
+{
+	TRY(host_pods_end(directory, cgroup));
+	return host_unmount_below(directory);
 }
 
 void host_cgroup_parents_remove(const char *cgroup)

@@ -7,8 +7,12 @@
  *   unmount -> (unmountdevice -> detach, for its last pod)
  *
  *   <pod's directory>/flex/<volume>.json                   the pod uses the volume
- *   <agent's directory>/flex/<driver>/<name>/mount         of mountdevice
- *   <agent's directory>/flex/<driver>/<name>/attached      its source and device
+ *   <pod's directory>/volumes/<driver>/<name>              of mount
+ *   <agent's directory>/flex/<driver>/mounts/<name>        of mountdevice
+ *   <agent's directory>/flex/<driver>/<hash>.attached      its source and device
+ *   <agent's directory>/flex/<driver>/<hash>.call          the process of a call in progress
+ *
+ * Both mount points end like kubelet's: a driver learns only from the path what it is to unmount.
  *
  * Records precede the calls that they describe, so everything can be repeated or undone after a failure. Any thread.
  */
@@ -22,6 +26,9 @@ struct err *flex_reserve(const char *pod_dir, const struct flex_volume *v) MUST_
 /* Adds "<driver>/<name>" for status.volumesInUse. pods: the directory of all pods. */
 void flex_add_in_use(struct arena *a, const char *pods, struct value *list);
 bool flex_has_volumes(const char *pod_dir);
+const char *flex_directory(struct arena *a, const char *pod_dir, const struct flex_volume *v);
+/* While the agent stops, calls end with CANCELED. Their drivers go on, and the next agent waits for them. */
+void flex_set_stopping(bool is_stopping);
 
 /* These block while the driver works, also for another pod of the volume. */
 struct err *flex_mount(const char *pod_dir, const struct flex_volume *v, const char *dir,
@@ -29,5 +36,7 @@ struct err *flex_mount(const char *pod_dir, const struct flex_volume *v, const c
 struct err *flex_expand(const char *pod_dir, const struct flex_volume *v, const char *dir,
 			int64_t old_bytes, int64_t new_bytes) MUST_CHECK;
 struct err *flex_release(const char *pod_dir) MUST_CHECK;
+/* For all pods, whose containers have ended. Tries each, and returns the first error. */
+struct err *flex_release_all(const char *pods) MUST_CHECK;
 
 #endif
