@@ -422,7 +422,8 @@ static void on_bootstrap_closed(void *data)
 {
 	struct master *m = data;
 
-	m->bootstrap = NULL;
+	m->bootstrap = NULL; /* So on_status starts no keeper any more. */
+	fairness_keeper_free(m->fairness);
 	sem_post(&m->closed);
 }
 
@@ -434,7 +435,6 @@ static void on_close_auth(struct loop_post *post)
 	master_keys_stop(&m->keys);
 	master_names_stop(&m->names);
 	master_settings_stop(&m->settings);
-	fairness_keeper_free(m->fairness);
 	auth_close(m->auth);
 	sem_post(&m->closed);
 }
