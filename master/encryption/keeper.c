@@ -19,12 +19,14 @@
 #include "base/progress.h"
 #include "base/system_clock.h"
 #include "master/keys/key_files.h"
+#include "net/tls/pki.h"
 #include "store/encryption/kms.h"
 
 #define ROUND_MS 30000 /* Less than the minute between two calls. */
+#define NO_START "this master could not start again"
 
 METRIC_WITH(failing, .name = "tripod_encryption_failing", .type = METRIC_GAUGE_TYPE,
-	    .help = "1 while a KMS plugin fails or a new encryption key cannot be made",
+	    .help = "1 while a key file or KMS plugin fails, or a new key cannot be made",
 	    .on_use = true);
 
 struct round {
@@ -132,6 +134,18 @@ static struct err *check_root(struct round *r)
 		       "a new key waits for the end of 'tripod certs rotate-ca --ca peer'");
 }
 
+/* Any text gives a root key, also that of a damaged file, which is gone once it is repaired. */
+static struct err *check_key_file(struct round *r)
+{
+	const char *pki = r->k->vault->pki;
+	struct pki_authority *ca;
+
+	TRY(pki_authority_open(arena_printf(r->a, "%s/peer-ca.crt", pki),
+			       arena_printf(r->a, "%s/peer-ca.key", pki), &ca));
+	pki_authority_free(ca);
+	return NULL;
+}
+
 static struct err *propose_generation(struct round *r)
 {
 	Tripod__Log__KeyChange *change;
@@ -139,6 +153,7 @@ static struct err *propose_generation(struct round *r)
 
 	TRY(encryption_check_members(&r->status));
 	TRY(check_root(r));
+	TRY(check_key_file(r));
 	e = vault_make(r->k->vault, r->ring, &r->order, r->a, &change);
 	if (e != NULL && !keyring_is_on(r->ring)) {
 		/* Until the plugin answers, the masters' own key is better than none. */
@@ -156,7 +171,8 @@ static struct err *find_outdated_key(struct round *r, bool *ret_found)
 	bool root_is_current;
 
 	TRY(vault_is_current(r->k->vault, r->ring, &root_is_current));
-	if (!root_is_current)
+	/* A restored record that has its own key protects nothing, so its wait is reported. */
+	if (!root_is_current && r->ring->record->record_key.len == 0)
 		unsettled = check_root(r);
 	*ret_found = !root_is_current && unsettled == NULL;
 	for (size_t i = 0; i < r->ring->record->n_seed; i++) {
@@ -183,14 +199,15 @@ static struct err *run_round(struct round *r, const struct store_kv *stored)
 	r->current = r->ring == NULL ? r->order.rule_count == 0
 				     : bytes_eq(binary_bytes(r->ring->content->source),
 						aead_key_bytes(&r->order.source));
+	/* A peer-ca.key that was changed by hand must not get the data: the others lack it. */
+	if (r->ring != NULL)
+		TRY(err_wrap(vault_check_files(r->k->vault, r->ring), NO_START));
 	if (leads && r->current && r->ring != NULL)
 		TRY(find_outdated_key(r, &outdated));
 	r->current &= !outdated;
 	if (!r->current)
 		return leads ? propose_generation(r) : NULL;
-	return r->ring == NULL ? NULL
-			       : err_wrap(vault_check_plugins(r->ring),
-					  "this master could not start again");
+	return r->ring == NULL ? NULL : err_wrap(vault_check_plugins(r->ring), NO_START);
 }
 
 static void report_round(const struct round *r, const struct err *e)

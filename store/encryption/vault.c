@@ -193,6 +193,13 @@ struct err *vault_follow(struct vault *v, const struct keyring *before,
 	return add_ring(v, &r, &ring_key, ret);
 }
 
+struct err *vault_check_files(const struct vault *v, const struct keyring *r)
+{
+	struct aead_key record_key;
+
+	return find_record_key(v->pki, r->record, &record_key);
+}
+
 struct err *vault_check_plugins(const struct keyring *r)
 {
 	struct keyring again = { .record = r->record };

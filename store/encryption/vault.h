@@ -31,6 +31,8 @@ struct err *vault_open(struct vault *v, struct bytes record, const struct keyrin
 struct err *vault_follow(struct vault *v, const struct keyring *before,
 			 const Tripod__Log__KeyChange *change,
 			 const struct keyring **ret) MUST_CHECK;
+/* Whether the key files would open this ring at a start. */
+struct err *vault_check_files(const struct vault *v, const struct keyring *r) MUST_CHECK;
 /* Whether the plugins would open this ring at a start. */
 struct err *vault_check_plugins(const struct keyring *r) MUST_CHECK;
 /* Whether its record needs the present root key, and not a former one or none. */
