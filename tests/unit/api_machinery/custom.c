@@ -647,7 +647,7 @@ TEST(custom, stored_objects_stay_readable_when_the_schema_changes)
 
 #define PRESERVING      "\"x-kubernetes-preserve-unknown-fields\":true,"
 #define WITH_A(more, a) "{\"type\":\"object\"," more "\"properties\":{\"a\":" a "}}"
-#define LIST_OF(items)  "{\"type\":\"array\",\"items\":" items "}"
+#define ARRAY_OF(items) "{\"type\":\"array\",\"items\":" items "}"
 #define MAP_OF(values)  "{\"type\":\"object\",\"additionalProperties\":" values "}"
 #define INTEGER         "{\"type\":\"integer\"}"
 
@@ -659,13 +659,14 @@ TEST(custom, apply_accepts_unknown_fields_where_the_schema_is_open)
 	} rows[] = {
 		{ WITH_A("", INTEGER), "{\"x\":1}", NULL },
 		{ WITH_A(PRESERVING, INTEGER), "{\"x\":1}", "{\"x\":1}" },
-		{ LIST_OF(WITH_A("", INTEGER)), "[{\"x\":1}]", NULL },
-		{ LIST_OF(WITH_A(PRESERVING, INTEGER)), "[{\"x\":1}]", "[{\"x\":1}]" },
-		{ LIST_OF(LIST_OF(WITH_A(PRESERVING, INTEGER))), "[[{\"x\":1}]]", "[[{\"x\":1}]]" },
+		{ ARRAY_OF(WITH_A("", INTEGER)), "[{\"x\":1}]", NULL },
+		{ ARRAY_OF(WITH_A(PRESERVING, INTEGER)), "[{\"x\":1}]", "[{\"x\":1}]" },
+		{ ARRAY_OF(ARRAY_OF(WITH_A(PRESERVING, INTEGER))), "[[{\"x\":1}]]",
+		  "[[{\"x\":1}]]" },
 		{ MAP_OF(WITH_A(PRESERVING, INTEGER)), "{\"k\":{\"x\":1}}", "{\"k\":{\"x\":1}}" },
-		{ LIST_OF(WITH_A(PRESERVING, WITH_A("", INTEGER))), "[{\"a\":{\"x\":1}}]",
+		{ ARRAY_OF(WITH_A(PRESERVING, WITH_A("", INTEGER))), "[{\"a\":{\"x\":1}}]",
 		  "[{\"a\":{}}]" },
-		{ WITH_A("", LIST_OF(WITH_A(PRESERVING, INTEGER))), "{\"x\":1}", NULL },
+		{ WITH_A("", ARRAY_OF(WITH_A(PRESERVING, INTEGER))), "{\"x\":1}", NULL },
 		{ "{\"type\":\"object\"}", "{\"x\":1}", "{}" },
 		{ MAP_OF("false"), "{\"x\":1}", NULL },
 	};
