@@ -3,7 +3,9 @@
  * Fuzz driver: a connection to an API server with a store, on a simulated network and in virtual time.
  *
  * The first byte selects the client: 'a' an administrator, 'p' the same with the optional admission plugins,
- * 'n' a node, 'u' a user, 'e' a client of the etcd API, or else one without a certificate. The second:
+ * 'n' a node, 'u' a user, 'e' a client of the etcd API, 'j' and 'm' machines that join as node and as master, or else
+ * one without a certificate. For 'w' there are webhooks for tokens, access and images, which all answer with the
+ * first line of the rest. The second:
  *   '1', '2'  the rest is sent as it is, with HTTP/1.1 or HTTP/2
  *   'g'       a gRPC call: its path, a line break, and messages, each after one byte with its length
  *   else      requests, separated by "\n--\n": method and path, lines of headers, an empty line, the body
@@ -16,14 +18,18 @@
 
 #include "agent/disk/remove.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/text_format.h"
 #include "api/server/admission/setup.h"
 #include "api/server/auth/auth.h"
+#include "api/server/login/login.h"
 #include "api/server/server_impl.h"
+#include "api/server/session/join_service.h"
 #include "api/server/session/session_table.h"
+#include "base/ip.h"
 #include "base/log.h"
 #include "net/conn/name_lookup.h"
 #include "store/etcd/etcd_server.h"
-#include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/fuzz_parts.h"
 #include "tests/sim/stream.h"
 #include "tests/unit/store/etcd_single.h"
 
@@ -50,6 +56,18 @@ static const char optional_plugins[] =
 	"LimitPodHardAntiAffinityTopology, PodNodeSelector, PodTolerationRestriction, "
 	"ExtendedResourceToleration, OwnerReferencesPermissionEnforcement, DenyServiceExternalIPs, "
 	"IngressHostOwnership]";
+#define WEBHOOK    "kubeConfigFile: {server: 'https://hook.test'}"
+#define VERSION_V1 "apiVersion: apiserver.config.k8s.io/v1"
+static const char image_policy[] =
+	"{enableAdmissionPlugins: [ImagePolicyWebhook], admissionControlConfigFile: "
+	"{" VERSION_V1 ", kind: AdmissionConfiguration, plugins: [{name: ImagePolicyWebhook, "
+		       "configuration: {imagePolicy: {" WEBHOOK "}}}]}}";
+static const char authorizers[] =
+	"{" VERSION_V1 ", kind: AuthorizationConfiguration, authorizers: [{type: Node, name: "
+		       "node}, {type: RBAC, name: rbac}, "
+	"{type: Webhook, name: hook, webhook: {timeout: 1s, failurePolicy: Deny, "
+	"subjectAccessReviewVersion: v1, "
+	"connectionInfo: {type: KubeConfigFile, " WEBHOOK "}}}]}";
 
 static struct client_kind {
 	uint8_t letter;
@@ -61,6 +79,8 @@ static struct client_kind {
 	{ 'n', "system:node:n1", "system:nodes" },
 	{ 'u', "user", "users" },
 	{ 'e', "etcd", "etcd" },
+	{ 'j', "system:bootstrap:j", JOIN_GROUP_NODE },
+	{ 'm', "system:bootstrap:m", JOIN_GROUP_MASTER },
 };
 
 static struct {
@@ -71,6 +91,9 @@ static struct {
 	struct store *store;
 	struct api_server *servers[ETCD];
 	struct etcd_server *etcd;
+	uint8_t client; /* Its letter. */
+	struct login login;
+	struct bytes webhook_answer;
 	struct commit restore;
 	struct conn *conn;   /* NULL: closed. */
 	struct buf response; /* Its first part. */
@@ -101,6 +124,90 @@ struct err *name_lookup(struct loop *loop, const char *host, uint16_t port,
 {
 	return name_lookup_next(loop, host, port, NULL, done, data);
 }
+
+struct webhook_call {
+	struct loop_later later;
+	struct fetch_request request;
+};
+
+static void on_webhook_due(struct loop_later *later)
+{
+	scoped_free struct webhook_call *c = container_of(later, struct webhook_call, later);
+
+	c->request.done(c->request.data, lab.webhook_answer, NULL);
+}
+
+__typeof__(fetcher_submit) __wrap_fetcher_submit;
+__typeof__(tls_open) __wrap_tls_open, __real_tls_open;
+
+void __wrap_fetcher_submit(struct fetcher *f, const struct fetch_request *request)
+{
+	struct webhook_call *c = NEW(struct webhook_call);
+
+	c->request = *request;
+	loop_later(lab.loop, &c->later, on_webhook_due);
+}
+
+/* Reading the system's CAs again would take most of the time of an input. */
+struct err *__wrap_tls_open(const struct tls_config *config, struct tls **ret)
+{
+	static struct tls *of_system;
+
+	if (!config->system_ca)
+		return __real_tls_open(config, ret);
+	if (of_system == NULL)
+		TRY(__real_tls_open(config, &of_system));
+	*ret = tls_ref(of_system);
+	return NULL;
+}
+
+/* ---- in place of a master's CA: it is asked only for plain names and addresses ---- */
+
+static struct err *read_shared(const struct join_authority *j, struct buf *ret)
+{
+	buf_add_str(ret, "{}");
+	return NULL;
+}
+
+static struct err *add_master(const struct join_authority *j, struct arena *a,
+			      Tripod__V1__AdmitReply *reply)
+{
+	ASSERT(lab.client == 'm');
+	return NULL;
+}
+
+static void check_name(const char *name)
+{
+	ASSERT(format_ok(FORMAT_DNS1123_SUBDOMAIN, BYTES_STR(name)));
+}
+
+static struct err *add_witness(const struct join_authority *j, const char *name,
+			       struct bytes request, struct arena *a, Tripod__V1__AdmitReply *reply)
+{
+	check_name(name);
+	return add_master(j, a, reply);
+}
+
+static struct err *sign_node(const struct join_authority *j, const char *node, const char *address,
+			     struct bytes request, struct buf *ret)
+{
+	struct ip ip;
+
+	check_name(node);
+	ASSERT(ip_parse(BYTES_STR(address), &ip));
+	buf_add_str(ret, "certificate");
+	return NULL;
+}
+
+static struct err *move_master(const struct join_authority *j,
+			       const Tripod__V1__MoveRequest *request, bool *ret_restarts)
+{
+	return err_new(ERR_UNIMPLEMENTED, "no configuration");
+}
+
+static const struct join_authority authority = { { "192.0.2.100" }, read_shared, sign_node,
+						 read_shared,       add_master,  add_witness,
+						 move_master };
 
 /* ---- the heap, in builds with AddressSanitizer ---- */
 
@@ -171,22 +278,10 @@ static void send_bytes(enum port port, struct tls *as, struct bytes bytes)
 	} while (lab.servers[HTTP1]->requests + lab.servers[HTTP2]->requests > 0);
 }
 
-/* Returns what is before the mark, and leaves what is after it. */
-static struct bytes take_until(struct bytes *rest, const char *mark)
-{
-	const uint8_t *at = memmem(rest->data, rest->len, mark, strlen(mark));
-	const struct bytes part =
-		BYTES(rest->data, at != NULL ? (size_t)(at - rest->data) : rest->len);
-	const size_t taken = min(rest->len, part.len + strlen(mark));
-
-	*rest = BYTES(rest->data + taken, rest->len - taken);
-	return part;
-}
-
 static void add_requests(struct bytes rest, struct buf *out)
 {
 	while (rest.len > 0) {
-		struct bytes body = take_until(&rest, "\n--\n"),
+		struct bytes body = take_until(&rest, FUZZ_SEPARATOR),
 			     headers = take_until(&body, "\n\n");
 		const struct bytes line = take_until(&headers, "\n");
 
@@ -306,6 +401,8 @@ static void open_servers(void)
 {
 	struct api_server_config api = { .store = lab.store,
 					 .sessions = session_table_new(0),
+					 .join = &authority,
+					 .login = &lab.login,
 					 .cluster = "c",
 					 .version = "1",
 					 .kubernetes_version = "v1.36.0" };
@@ -316,6 +413,7 @@ static void open_servers(void)
 									protocols[ETCD]),
 						 .registry_read_only = true };
 
+	login_init(&lab.login, lab.loop);
 	session_table_admit(api.sessions);
 	ASSERT(auth_open(&auth, &api.auth) == NULL);
 	for (size_t port = 0; port < ETCD; port++) {
@@ -343,6 +441,7 @@ static void open_lab(void)
 		for (size_t port = 0; port < PORTS; port++)
 			clients[i].identities[port] =
 				stream_identity(clients[i].name, clients[i].group, protocols[port]);
+		stream_identity_set_san(clients[i].identities[HTTP2], "IP:192.0.2.9");
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(first_objects); i++)
 		expect_success(first_objects[i]);
@@ -351,14 +450,23 @@ static void open_lab(void)
 		ASSERT(__sanitizer_install_malloc_and_free_hooks(on_malloc, on_free) != 0);
 }
 
-static void enable_plugins(struct arena *a)
+static void enable_plugins(struct arena *a, const char *text)
 {
 	struct admission_setup *setup;
 	struct value setting;
 
-	ASSERT(yaml_parse(a, BYTES_STR(optional_plugins), &setting) == NULL);
+	ASSERT(yaml_parse(a, BYTES_STR(text), &setting) == NULL);
 	ASSERT(admission_setup_build(&setting, &setup) == NULL);
+	setup->fetcher = &lab.login.fetcher;
 	admission_setup_use(setup);
+}
+
+static void set_login(struct arena *a, enum login_kind kind, const char *text)
+{
+	struct value setting;
+
+	ASSERT(text == NULL || yaml_parse(a, BYTES_STR(text), &setting) == NULL);
+	ASSERT(login_set(&lab.login, kind, text != NULL ? &setting : NULL) == NULL);
 }
 
 static void send_input(uint8_t who, uint8_t form, struct bytes rest)
@@ -367,6 +475,9 @@ static void send_input(uint8_t who, uint8_t form, struct bytes rest)
 	scoped_buf bytes = { 0 };
 	struct tls *as = NULL;
 
+	lab.client = who;
+	if (who == 'w')
+		lab.webhook_answer = take_until(&rest, "\n");
 	if (who == 'e')
 		port = ETCD;
 	for (size_t i = 0; i < ARRAY_SIZE(clients); i++) {
@@ -396,8 +507,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size < 3 || memmem(data, size, "/Alarm", strlen("/Alarm")) != NULL)
 		return 0;
 	revision = store_revision(lab.store);
-	if (data[0] == 'p')
-		enable_plugins(&a);
+	if (data[0] == 'p' || data[0] == 'w')
+		enable_plugins(&a, data[0] == 'p' ? optional_plugins : image_policy);
+	set_login(&a, LOGIN_TOKEN_WEBHOOK, data[0] == 'w' ? WEBHOOK : NULL);
+	set_login(&a, LOGIN_AUTHORIZATION, data[0] == 'w' ? authorizers : NULL);
 	send_input(data[0], data[1], BYTES(data + 2, size - 2));
 	admission_setup_use(NULL);
 	if (store_revision(lab.store) != revision) {

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/network/balancer/announce.h"
 #include "agent/server/remote.h"
 #include "api/client/rest.h"
 #include "api/machinery/codec/json.h"
@@ -195,6 +196,25 @@ static void read_arp(struct arena *a, struct bytes in)
 	close(ends[1]);
 }
 
+/* Whatever a neighbour has claimed, its address is taken over when it falls silent. */
+static void read_claims(struct arena *a, struct bytes in)
+{
+	const struct ip node = { 4, { 192, 0, 2, 1 } }, other = { 4, { 192, 0, 2, 2 } };
+	const struct election_address address = { { 4, { 192, 0, 2, 3 } }, ELECTION_PREFERRED };
+	const uint64_t minute_ms = 60000;
+	struct election_effects out = { 0 };
+	struct election e;
+
+	election_init(&e, &node);
+	election_set(&e, &address, 1, 0, &out);
+	election_step(&e, minute_ms, &out);
+	announce_receive_claims(&e, &other, in, minute_ms);
+	election_step(&e, 2 * minute_ms, &out);
+	ASSERT(election_holds(&e, &address.ip));
+	election_effects_deinit(&out);
+	election_deinit(&e);
+}
+
 static const struct {
 	uint8_t letter;
 	void (*read)(struct arena *a, struct bytes in);
@@ -212,6 +232,7 @@ static const struct {
 	{ 'p', read_peer_stream },
 	{ 'n', read_peer_name },
 	{ 'a', read_arp },
+	{ 'b', read_claims },
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

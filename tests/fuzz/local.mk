@@ -28,6 +28,13 @@ fuzz_programs = \
 	tests/fuzz/fuzz-stream \
 	tests/fuzz/fuzz-api \
 	tests/fuzz/fuzz-clients \
+	tests/fuzz/fuzz-agent \
+	tests/fuzz/fuzz-broker \
+	tests/fuzz/fuzz-curl \
+	tests/fuzz/fuzz-entries \
+	tests/fuzz/fuzz-kms \
+	tests/fuzz/fuzz-peer \
+	tests/fuzz/fuzz-session \
 	tests/fuzz/fuzz-messages \
 	tests/fuzz/fuzz-wal \
 	tests/fuzz/fuzz-wire \
@@ -40,7 +47,7 @@ fuzz-programs: $(filter all check-programs,$(MAKECMDGOALS))
 	$(MAKE) $(AM_MAKEFLAGS) $(fuzz_programs)
 print-fuzz-programs:
 	@echo $(fuzz_programs)
-fuzz_sources = tests/fuzz/fuzz.h tests/fuzz/fuzz_types.h tests/fuzz/replay.c
+fuzz_sources = tests/fuzz/fuzz.h tests/fuzz/fuzz_parts.h tests/fuzz/fuzz_types.h tests/fuzz/replay.c
 tests_fuzz_fuzz_backup_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_backup_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_backup.c master/backup/catalog.c \
 	store/history/timeline_chunk.c \
@@ -183,7 +190,8 @@ $(tests_fuzz_fuzz_encryption_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_api_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_api_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_api.c \
 	tests/sim/stream.c tests/unit/store/etcd_single.c
-tests_fuzz_fuzz_api_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=conn_connect
+tests_fuzz_fuzz_api_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) \
+	-Wl,--wrap=conn_connect,--wrap=fetcher_submit,--wrap=tls_open
 tests_fuzz_fuzz_api_LDADD = agent/disk/libdisk.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_api_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
@@ -195,6 +203,7 @@ $(tests_fuzz_fuzz_clients_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_messages_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_messages_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_messages.c \
+	agent/network/balancer/announce.c agent/network/balancer/election.c \
 	agent/server/remote_status.c api/client/rest_answer.c ctrl/cloud/machine_list.c
 tests_fuzz_fuzz_messages_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_messages_LDADD = $(fuzz_server_libs)
@@ -206,3 +215,49 @@ tests_fuzz_fuzz_layer_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) \
 	-Wl,--wrap=jail_enter,--wrap=channel_send,--wrap=channel_expect
 tests_fuzz_fuzz_layer_LDADD = $(tests_fuzz_fuzz_image_LDADD)
 $(tests_fuzz_fuzz_layer_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+fuzz_net_sources = tests/fuzz/fuzz_net.c tests/fuzz/fuzz_net.h tests/sim/stream.c
+
+tests_fuzz_fuzz_agent_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_agent_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_agent.c $(fuzz_net_sources) \
+	agent/runtime/log_entry.c
+tests_fuzz_fuzz_agent_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=loop_pipe_open,--wrap=loop_watch_fd
+tests_fuzz_fuzz_agent_LDADD = agent/server/libserver.a api/client/libclient.a $(fuzz_server_libs)
+$(tests_fuzz_fuzz_agent_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_broker_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_broker_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_broker.c master/privileges/grants.c
+tests_fuzz_fuzz_broker_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_broker_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_broker_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_curl_CPPFLAGS = $(api_server_librest_a_CPPFLAGS) $(CURL_CFLAGS)
+tests_fuzz_fuzz_curl_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_curl.c master/cloud/http.c master/cloud/linode.c \
+	ctrl/cloud/linode_balancer.c ctrl/cloud/linode_routes.c ctrl/cloud/machine_list.c
+tests_fuzz_fuzz_curl_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_curl_LDADD = agent/image/libimage.a $(fuzz_server_libs)
+$(tests_fuzz_fuzz_curl_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_entries_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_entries_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_entries.c master/renewals.c
+tests_fuzz_fuzz_entries_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_entries_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_entries_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_kms_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_kms_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_kms.c
+tests_fuzz_fuzz_kms_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_kms_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_kms_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_peer_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_peer_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_peer.c $(fuzz_net_sources)
+tests_fuzz_fuzz_peer_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=conn_peer,--wrap=tls_ref
+tests_fuzz_fuzz_peer_LDADD = $(fuzz_server_libs)
+$(tests_fuzz_fuzz_peer_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_session_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
+tests_fuzz_fuzz_session_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_session.c $(fuzz_net_sources)
+tests_fuzz_fuzz_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=tcp_probes_send
+tests_fuzz_fuzz_session_LDADD = agent/session/libsession.a api/client/libclient.a $(fuzz_server_libs)
+$(tests_fuzz_fuzz_session_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
