@@ -165,10 +165,10 @@ struct type schema_type_gvk(struct bytes api_version, struct bytes kind)
 	const uint8_t *slash =
 		api_version.len == 0 ? NULL : memchr(api_version.data, '/', api_version.len);
 	size_t group_len = slash == NULL ? 0 : (size_t)(slash - api_version.data);
-	size_t skip = slash == NULL ? 0 : group_len + 1;
+	struct bytes version =
+		slash == NULL ? api_version : BYTES(slash + 1, api_version.len - group_len - 1);
 
-	return find_type(BYTES(api_version.data, group_len),
-			 BYTES(api_version.data + skip, api_version.len - skip), kind);
+	return find_type(BYTES(api_version.data, group_len), version, kind);
 }
 
 struct type schema_type_ref(const char *ref)

@@ -61,10 +61,10 @@ static const char optional_plugins[] =
 static const char image_policy[] =
 	"{enableAdmissionPlugins: [ImagePolicyWebhook], admissionControlConfigFile: "
 	"{" VERSION_V1 ", kind: AdmissionConfiguration, plugins: [{name: ImagePolicyWebhook, "
-		       "configuration: {imagePolicy: {" WEBHOOK "}}}]}}";
+	"configuration: {imagePolicy: {" WEBHOOK "}}}]}}";
 static const char authorizers[] =
 	"{" VERSION_V1 ", kind: AuthorizationConfiguration, authorizers: [{type: Node, name: "
-		       "node}, {type: RBAC, name: rbac}, "
+	"node}, {type: RBAC, name: rbac}, "
 	"{type: Webhook, name: hook, webhook: {timeout: 1s, failurePolicy: Deny, "
 	"subjectAccessReviewVersion: v1, "
 	"connectionInfo: {type: KubeConfigFile, " WEBHOOK "}}}]}";

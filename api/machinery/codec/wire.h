@@ -27,7 +27,7 @@ struct wire_field {
 
 static inline struct wire wire_open(struct bytes b)
 {
-	return (struct wire){ b.data, b.data + b.len };
+	return (struct wire){ b.data, b.len == 0 ? b.data : b.data + b.len }; /* Not NULL + 0. */
 }
 
 /* A varint and the position after it; NULL if it is invalid. */
