@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <sys/time.h>
+#include <unistd.h>
 
 #include "base/address.h"
 #include "base/ip.h"
@@ -59,7 +60,7 @@ static struct err *take_if_open(void *data, const struct address *to)
 	len = ip_to_socket(&ip, number, &at);
 	fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) != 0 ||
-	    connect(fd, (struct sockaddr *)&at, len) != 0)
+	    TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&at, len)) != 0)
 		return err_new(ERR_UNAVAILABLE, "cannot connect to %s: %s", to->text,
 			       strerror(errno == EINPROGRESS ? ETIMEDOUT : errno));
 	*(struct address *)data = *to;

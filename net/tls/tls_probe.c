@@ -9,6 +9,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/ip.h"
 
@@ -28,7 +29,11 @@ static struct err *shake_hands(SSL_CTX *context, int fd, struct handshake *ret)
 
 	ASSERT(ssl != NULL);
 	SSL_set_fd(ssl, fd);
-	error = SSL_get_error(ssl, SSL_connect(ssl));
+	/* The kernel restarts no call on a socket with a timeout. */
+	do {
+		errno = 0;
+		error = SSL_get_error(ssl, SSL_connect(ssl));
+	} while ((error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) && errno == EINTR);
 	*ret = (struct handshake){ .outcome = NO_COMMON_SUITE };
 	if (SSL_get_peer_cert_chain(ssl) != NULL) {
 		ret->outcome = CLIENT_REFUSED;
@@ -56,7 +61,7 @@ static struct err *try_suites(const struct ip *ip, uint16_t port, const char *ca
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) != 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) != 0 ||
-	    connect(fd, (struct sockaddr *)&to, len) != 0)
+	    TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&to, len)) != 0)
 		return err_errno(errno, "cannot connect");
 	context = SSL_CTX_new(TLS_client_method());
 	ASSERT(context != NULL);
