@@ -71,7 +71,7 @@ static bool is_link(const char *path)
 static struct err *serve_audit(struct server *s, const struct broker_request *r, int *ret_fd)
 {
 	scoped_free char *real = resolve_directory(r->subject);
-	const char *path = real ?: r->subject;
+	scoped_free char *path = mem_strdup(real ?: r->subject);
 
 	if (strcmp(path, s->audit_log) != 0 || is_link(path))
 		TRY(grants_check_audit(s->grants, r->subject,

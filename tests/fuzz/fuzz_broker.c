@@ -15,11 +15,11 @@
 /* Follows ".." as the kernel does. `top` is a directory in the root. */
 static bool ends_below(const char *path, const char *top)
 {
-	scoped_free char *copy = mem_strdup(path);
+	scoped_arena a = { 0 };
 	const char *first = "";
 	size_t depth = 0;
 
-	for (char *rest = copy; rest != NULL;) {
+	for (char *rest = arena_strdup(&a, path); rest != NULL;) {
 		const char *name = strsep(&rest, "/");
 
 		if (strcmp(name, "..") == 0)
