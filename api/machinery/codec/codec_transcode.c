@@ -271,7 +271,7 @@ static OWN_FRAME struct err *write_map(struct json_out *w, struct type t,
 
 	for (; c->field.number == f->number; before = ',') {
 		struct wire entry = wire_open(c->field.payload);
-		struct wire_field key, value;
+		struct wire_field key, value = { 0 };
 
 		if (c->field.type != WIRE_BYTES || !wire_next(&entry, &key) || key.number != 1 ||
 		    key.type != WIRE_BYTES || !wire_next(&entry, &value) || value.number != 2 ||
