@@ -562,9 +562,7 @@ static void send_refused(struct store *s, struct store_peer *p, uint64_t session
 /* Drops commands that peers sent while this member was the leader. */
 static void drop_proposals(struct store *s)
 {
-	struct list *link;
-
-	while ((link = list_first(&s->forward.proposals)) != NULL) {
+	LIST_FOR_SAFE(link, &s->forward.proposals) {
 		struct proposal *p = container_of(link, struct proposal, link);
 
 		if (p->from != NULL && p->from->up)
