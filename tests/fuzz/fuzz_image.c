@@ -3,12 +3,15 @@
  * Fuzz driver: data from registries, archives and secrets. The first byte selects the parser: 'r'
  * image name, 'm' manifest or index, 'c' configuration, 's' pull secret, 'i' list of images,
  * 'e' error response, 'w' challenge, 'y' registries.yaml, 'p' documents of credential providers,
- * 'o' offer of another node, 'f' message of a confined process.
+ * 'o' offer of another node, 'f' message of a confined process, 'h' host of a redirect.
  * A valid name must be its own canonical form, returned digests must be valid, and the list must be
  * the same after writing and reading it again.
  *
  * libFuzzer: as tests/fuzz/fuzz_jwt.c says, with tests/fuzz/fuzz-image and corpus/image.
  */
+#include <arpa/inet.h>
+
+#include "agent/image/confined/jobs.h"
 #include "agent/image/confined/messages.h"
 #include "agent/image/image_auth.h"
 #include "agent/image/confined/image_challenge.h"
@@ -17,6 +20,7 @@
 #include "agent/image/sources/provider_documents.h"
 #include "agent/image/sources/registries.h"
 #include "api/server/proxy/image_offers.h"
+#include "base/ip.h"
 #include "tests/fuzz/fuzz.h"
 
 static void try_name(struct arena *a, const char *text)
@@ -190,6 +194,22 @@ static void try_message(struct arena *a, struct bytes body)
 	err_free(o.error);
 }
 
+/* A name goes into libcurl's list "host:port:address,...". Addresses are read as libc reads them. */
+static void try_host(const char *host)
+{
+	char text[IP_TEXT_MAX];
+	struct in6_addr theirs;
+	struct ip ip, again;
+
+	if (job_resolve_accepts(host))
+		ASSERT(strpbrk(host, ":,* \r\n") == NULL);
+	if (!ip_parse(BYTES_STR(host), &ip))
+		return;
+	ASSERT(inet_pton(ip_is_v6(&ip) ? AF_INET6 : AF_INET, host, &theirs) == 1);
+	ip_text(&ip, text);
+	ASSERT(ip_parse(BYTES_STR(text), &again) && ip_cmp(&ip, &again) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	scoped_arena a = { 0 };
@@ -227,6 +247,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 'f':
 		try_message(&a, BYTES(data + 1, size - 1));
+		break;
+	case 'h':
+		try_host(arena_strndup(&a, (const char *)data + 1, size - 1));
 		break;
 	case 'i':
 		try_index(BYTES(data + 1, size - 1));
