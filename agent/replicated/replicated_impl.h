@@ -48,7 +48,7 @@ struct replicated_volume {
 	struct job_process lanes[LANES];
 	struct loop_timer tick;
 	/* Of the last step. */
-	bool has_devices;
+	bool has_devices;     /* An array, a gate or an export. */
 	int64_t usable_bytes; /* 0: the array cannot be mounted. */
 	size_t driver_calls;
 };

@@ -88,7 +88,8 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 {
 	const struct volume_view *v = t->view;
 	const char *writer = v->record->writer;
-	const bool is_offered = stored->bytes > 0 && stored->port != 0 &&
+	/* An export keeps the file system of the copy from being unmounted at a shutdown. */
+	const bool is_offered = stored->bytes > 0 && stored->port != 0 && !v->is_shutting_down &&
 				strcmp(stored->address, v->address) == 0 && writer[0] != '\0';
 	const bool is_remote = is_offered && strcmp(writer, v->node) != 0;
 	struct volume_memory *m = t->memory;

@@ -221,12 +221,13 @@ static uint64_t next_tick_ms(const struct replicated_volume *v, const struct vol
 {
 	const struct replicated_record *r = &v->record;
 	const bool is_wanted = strcmp(r->wanted_writer, view->node) == 0;
-	uint64_t ms = v->has_devices || is_wanted ? WRITER_TICK_MS : HOLDER_TICK_MS;
+	const bool has_array = facts_have_devices(view->facts);
+	uint64_t ms = has_array || is_wanted ? WRITER_TICK_MS : HOLDER_TICK_MS;
 
 	for (size_t i = 0; i < LANES; i++)
 		if (view->is_busy[i] || effects->jobs[i].type != JOB_NONE)
 			return BUSY_TICK_MS;
-	if (!view->may_write || v->driver_calls > 0 || (v->has_devices && !is_wanted))
+	if (!view->may_write || v->driver_calls > 0 || (has_array && !is_wanted))
 		return BUSY_TICK_MS;
 	if (ms == HOLDER_TICK_MS && view->facts->exported_session == 0 &&
 	    replicated_copy_on(r, view->node) == NULL && v->calling == CALL_NONE)
@@ -264,7 +265,8 @@ static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 	TRY(array_observe(&k, &facts));
 	facts.exported_session = fabric_exported(&k, r->address, v->port);
 	volume_step(&view, &v->memory, &effects);
-	v->has_devices = facts_have_devices(&facts) || view.is_busy[LANE_ARRAY];
+	v->has_devices = facts_have_devices(&facts) || facts.exported_session != 0 ||
+			 view.is_busy[LANE_ARRAY] || view.is_busy[LANE_EXPORT];
 	if (effects.is_usable)
 		v->usable_bytes = facts.bytes;
 	if (view.may_write && !replicated_same_status(&v->record, &effects.record))

@@ -102,6 +102,21 @@ TEST(replicated_step, a_former_writer_exports_its_copy_only_without_an_array)
 	arena_deinit(&s.arena);
 }
 
+TEST(replicated_step, a_shutdown_ends_the_export)
+{
+	struct scene s;
+
+	set_scene(&s, "b");
+	s.facts.exported_session = 4;
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE);
+	s.view.is_shutting_down = true;
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_EXPORT);
+	CHECK_INT(s.effects.jobs[LANE_EXPORT].session, 0);
+	s.facts.exported_session = 0;
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE);
+	arena_deinit(&s.arena);
+}
+
 TEST(replicated_step, a_stale_copy_waits_for_the_resync_and_its_removal_is_stamped)
 {
 	struct scene s;
