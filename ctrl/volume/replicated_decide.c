@@ -311,6 +311,15 @@ static void describe_copy(struct buf *out, const struct volume_copy *c, bool is_
 		buf_printf(out, "; the copy on node %s is stale", c->node);
 }
 
+static bool can_return(const struct replicated_record *r, const struct replicated_situation *s)
+{
+	COPIES_FOR(c, r)
+		if (c->state == COPY_CURRENT && c->bytes != COPY_BYTES_LOST &&
+		    find_node(s, c->node) != NULL)
+			return true;
+	return false;
+}
+
 void replicated_describe(struct arena *a, struct replicated_record *r,
 			 const struct replicated_situation *s)
 {
@@ -329,8 +338,9 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 	COPIES_FOR(c, r)
 		if (c->state != COPY_REMOVED || s->is_deleted)
 			describe_copy(&text, c, n.sources == 0 && c->state == COPY_CURRENT);
-	if (r->count == 0 && !s->is_new && !s->is_deleted)
-		buf_add_str(&text, "; no copy is known: restore the claim from a backup");
+	if (!can_return(r, s) && !s->is_new && !s->is_deleted)
+		buf_add_str(&text, "; no node of the cluster has a current copy: "
+				   "'tripod volumes restore --lost' restores a backup");
 	else if (n.wanted < r->wanted_copies && !s->is_deleted && choose_node(r, s) == NULL)
 		buf_printf(&text, "; no further node can take a copy of %lld MiB",
 			   (long long)(r->bytes >> 20));

@@ -182,6 +182,23 @@ TEST(replicated, a_node_that_can_no_longer_replicate_is_away)
 	world_deinit(&w);
 }
 
+TEST(replicated, a_volume_without_a_copy_that_can_return_names_the_restore)
+{
+	struct replicated_record r;
+	struct world w;
+
+	start_bound(&w);
+	put_node(&w, "a", "Unknown", 5);
+	r = read_record(&w);
+	r.copies[1].bytes = COPY_BYTES_LOST;
+	write_record(&w, &r);
+	CHECK(strstr(read_record(&w).message, "restore") == NULL);
+	fake_client_remove(&w.client, "nodes", "", "a");
+	world_run(&w, 500);
+	CHECK(strstr(read_record(&w).message, "tripod volumes restore --lost") != NULL);
+	world_deinit(&w);
+}
+
 TEST(replicated, a_volume_grows_when_all_current_copies_have)
 {
 	struct replicated_record r;
