@@ -4,20 +4,49 @@
 #
 #   . "$(dirname "$0")/../../lib/vm_machines.sh"
 #   machines_unpack ROOT PACKAGE...   a root directory with these further packages, which does not have Tripod yet
+#   machines_shorten_boot ROOT        for tests with many boots: no hardware but disk, network and console is set up
 #   machines_create ROOT N...         a disk for each machine, and their network
 #   machine_start N; machine_wait N   powers it on; waits until it has an address and runs commands
 #   on N COMMANDS                     runs shell commands there
 #   machine_cut N                     cuts its power
+#   machine_limit_disk N IOPS         limits the reads and writes of its disk; 0 = no limit
 #   machine_lease N ADDRESS           DHCP gives it this address from now on; machine_addresses[N] has it
 #   machines_end                      to be called by the trap EXIT
 . "$tree/tests/lib/vm.sh"
 vm_suite=trixie
 machines_root=
 machines_dhcp=
+machine_disk_size=4G
 declare -A machine_pids=() machine_addresses=()
 
 machines_unpack() {
 	vm_unpack "$1" systemd-sysv dbus apparmor ifupdown dhcpcd-base "${@:2}"
+}
+# An initial RAM disk without udev, which only mounts the root.
+write_small_initrd() { # ROOT
+	local root=$1 dir=$1.initrd version module
+
+	version=$(basename "$root"/usr/lib/modules/*)
+	mkdir -p "$dir"/{dev,root} && cp "$root/bin/busybox" "$dir" && echo '#!/busybox sh' >"$dir/init" && chmod +x "$dir/init" || return
+	for module in $(chroot "$root" modprobe -S "$version" --show-depends -a virtio_pci virtio_blk crc32c_generic ext4 |
+		awk '$1 == "insmod" && !seen[$2]++ { print $2 }'); do
+		xz -dcf "$root$module" >"$dir/$(basename "$module" .xz)" && echo "/busybox insmod /$(basename "$module" .xz)" >>"$dir/init"
+	done
+	echo '/busybox mount -t devtmpfs dev /dev && /busybox mount -t ext4 /dev/vda /root && exec /busybox switch_root /root /sbin/init' >>"$dir/init"
+	(cd "$dir" && find . | ./busybox cpio -o -H newc) >"$root/boot/initrd.img-$version"
+}
+machines_shorten_boot() {
+	local root=$1 units=$1/etc/systemd/system
+
+	vm_parameters+=' lsm=landlock,yama,apparmor nokaslr'
+	printf '%s\n' noarp nodelay ipv4only >>"$root/etc/dhcpcd.conf"
+	mkdir "$units/systemd-udev-trigger.service.d" &&
+		printf '%s\n' '[Service]' ExecStart= 'ExecStart=udevadm trigger --action add -y virtio? -y vda -y ttyS0' \
+			>"$units/systemd-udev-trigger.service.d/few.conf" &&
+		chroot "$root" systemctl --quiet mask modprobe@{drm,efi_pstore,fuse}.service ldconfig.service lvm2-monitor.service \
+			systemd-journal-catalog-update.service getty.target systemd-{binfmt,udev-load-credentials}.service \
+			sys-kernel-{debug,tracing}.mount dev-hugepages.mount &&
+		rm -f "$root"/usr/lib/systemd/system-generators/* && write_small_initrd "$root"
 }
 # Removes what served the installation, and what each machine gets by itself.
 seal_root() {
@@ -46,7 +75,7 @@ machines_create() {
 
 	machines_root=$1
 	shift
-	seal_root "$machines_root" && mke2fs -q -t ext4 -d "$machines_root" "$machines_root.img" 4G || return
+	seal_root "$machines_root" && mke2fs -q -t ext4 -d "$machines_root" "$machines_root.img" "$machine_disk_size" || return
 	ip netns add "$vm_namespace" && in_vm_namespace ip -batch - <<-END || return
 		link set lo up
 		link add br0 type bridge
@@ -83,7 +112,7 @@ machine_start() {
 	ip netns exec "$vm_namespace" qemu-system-x86_64 "${vm_processor[@]}" -m 1G -nodefaults -display none \
 		-serial "file:$machines_root-$1.console" -kernel "$machines_root"/boot/vmlinuz-* -initrd "$machines_root"/boot/initrd.img-* \
 		-append "$vm_parameters systemd.hostname=m$1" \
-		-drive "file=$machines_root-$1.img,format=raw,if=virtio${machine_drive_options:-}" \
+		-drive "file=$machines_root-$1.img,format=raw,if=virtio" -monitor "unix:$machines_root-$1.monitor,server,nowait" \
 		-nic "tap,ifname=tap$1,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:0$1" >"$machines_root-$1.qemu" 2>&1 &
 	machine_pids[$1]=$!
 }
@@ -96,6 +125,14 @@ on() {
 machine_cut() {
 	{ kill -KILL "${machine_pids[$1]}"; wait "${machine_pids[$1]}"; } 2>/dev/null
 	unset "machine_pids[$1]"
+}
+machine_limit_disk() {
+	python3 -c '
+import socket, sys
+with socket.socket(socket.AF_UNIX) as s:
+    s.connect(sys.argv[1])
+    s.sendall(f"block_set_io_throttle virtio0 0 0 0 {sys.argv[2]} 0 0\ninfo status\n".encode())
+    sys.exit(not any("VM status" in line for line in s.makefile()))' "$machines_root-$1.monitor" "$2"
 }
 machines_end() {
 	local n

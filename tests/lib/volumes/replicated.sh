@@ -59,9 +59,7 @@ replicated_prepare() {
 	for unit in tripod-master.service tripod-agent.service; do
 		sed 's|@bindir@|/usr/bin|; /@docdir@/d' "$tree/dist/$unit.in" >"$root/usr/lib/systemd/system/$unit"
 	done
-	# Emulated machines boot faster without these.
-	chroot "$root" systemctl --quiet mask modprobe@{drm,efi_pstore,fuse}.service ldconfig.service lvm2-monitor.service \
-		systemd-journal-catalog-update.service getty.target
+	machines_shorten_boot "$root" || return
 	mkdir -p "$DIR/images" && install -D "$root/bin/busybox" "$DIR/box/bin/busybox" && chroot "$DIR/box" /bin/busybox --install -s /bin &&
 		"$tree/tests/lib/image.py" "$DIR/box" docker.io/library/box:1 "$DIR/images/box.tar" &&
 		install -D -t "$root/var/lib/tripod/agent/archives" "$DIR"/images/*.tar
