@@ -5,7 +5,6 @@
  * Ages come from the repositories. The status of a claim outlasts a deleted repository, is copied
  * with manifests, and shows no problem while a backup never ends.
  */
-#include "api/machinery/input/human_time.h"
 #include "api/machinery/timestamp.h"
 #include "base/os/system_clock.h"
 #include "cli/check/check.h"
@@ -13,7 +12,6 @@
 
 #define SUBJECT   "volume backups"
 #define ANSWER_MS 10000
-#define GRACE_S   3600 /* Beyond two intervals. */
 #define NAMED_MAX 10
 
 struct volume_check {
@@ -28,9 +26,9 @@ static const char *find_schedule(const struct volume_check *v, const struct valu
 	const struct value *class = NULL;
 
 	VALUE_FOR(item, &v->classes)
-		if (bytes_eq(metadata_name_bytes(item), claim_class_name(claim)))
+		if (bytes_eq(metadata_name_bytes(item), volume_class_name(claim)))
 			class = item;
-	return schedule_read(&v->check->arena, claim, class);
+	return volume_backup_schedule(&v->check->arena, claim, class);
 }
 
 static const char *find_problem(const struct volume_check *v, const struct value *claim,
@@ -41,14 +39,12 @@ static const char *find_problem(const struct volume_check *v, const struct value
 	const struct value *time = value_get_key(&v->newest, metadata_uid_bytes(claim));
 	struct timestamp last;
 	scoped_err struct err *e = timestamp_parse(value_bytes(time), false, &last);
-	int64_t interval_ms;
 
 	if (!value_empty(value_get(&status, "problem")))
 		return value_get_cstr(a, &status, "problem");
 	if (e != NULL)
 		return "it has no backup yet";
-	if (human_duration_parse(schedule, &interval_ms) &&
-	    system_wall_s() - last.seconds <= interval_ms / 1000 * 2 + GRACE_S)
+	if (!volume_backup_is_overdue(schedule, system_wall_s() - last.seconds))
 		return NULL;
 	return arena_printf(a, "a backup is overdue, the last one is of %s", value_cstr(a, time));
 }

@@ -27,12 +27,6 @@ struct err *claim_call_open(struct call *call, struct masters *m, struct claim_c
 	return masters_find(call, m) ?: masters_open_api(m, &ret->api);
 }
 
-struct bytes claim_class_name(const struct value *claim)
-{
-	return value_bytes(metadata_annotation(claim, "volume.beta.kubernetes.io/storage-class")
-				   ?: value_path(claim, "spec.storageClassName"));
-}
-
 struct claim_call claim_call_in(const struct claim_call *c, struct arena *a)
 {
 	struct claim_call copy = *c;

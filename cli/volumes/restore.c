@@ -14,13 +14,6 @@ static bool wants_latest(const struct claim_call *c)
 	return strcmp(call_text(c->call, "backup") ?: "", "latest") == 0;
 }
 
-static bool succeeds_claim_of(struct arena *a, const struct value *claim,
-			      const struct value *backup)
-{
-	return strstr(value_cstr(a, metadata_annotation(claim, VOLUME_FILLED_NOTE)),
-		      value_get_cstr(a, backup, "uid")) != NULL;
-}
-
 /*
  * A StatefulSet replaces a deleted claim with an empty one, whose backups are then the newest. So
  * the newest is the default only if its claim continues the data of the earlier ones.
@@ -42,7 +35,8 @@ static struct err *choose_backup(const struct claim_call *c, const struct value 
 		return NULL;
 	VALUE_FOR(backup, &backups)
 		if (!value_same_text(backup, *ret, "uid") &&
-		    !succeeds_claim_of(c->a, value_get(*ret, "template"), backup))
+		    !volume_claim_continues(value_get(*ret, "template"),
+					    value_get_bytes(backup, "uid")))
 			return err_new(ERR_CONFLICT,
 				       "several claims have had this name: choose a '--backup' "
 				       "from 'tripod volumes backups %s -n %s'",
@@ -160,8 +154,7 @@ static struct err *begin_probe(struct candidate *k)
 	TRY(object_get(c, claim_path(c, CLAIMS, c->name), &k->replacement.old));
 	if (resumed || value_empty(claim) || metadata_is_deleting(claim))
 		return NULL;
-	if (!value_same_text(value_get(claim, "metadata"), k->backup, "uid") &&
-	    !succeeds_claim_of(c->a, claim, k->backup)) {
+	if (!volume_claim_continues(claim, value_get_bytes(k->backup, "uid"))) {
 		progress("%s/%s: skipped, since only an earlier claim of this name has backups",
 			 c->ns, c->name);
 		return NULL;

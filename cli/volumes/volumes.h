@@ -24,7 +24,6 @@ struct claim_call {
 struct err *claim_call_open(struct call *call, struct masters *m,
 			    struct claim_call *ret) MUST_CHECK;
 struct err *claim_check_name(const char *name) MUST_CHECK;
-struct bytes claim_class_name(const struct value *claim);
 /* A copy for one turn of a long wait, which allocates in another arena. */
 struct claim_call claim_call_in(const struct claim_call *c, struct arena *a);
 /* The path of an object, or with NULL of a collection, in the claim's namespace. */
@@ -80,8 +79,6 @@ struct err *users_unblock(const struct claim_call *c, const struct value *owners
 
 /* ---- schedule.c ---- */
 
-/* The annotation that asks for scheduled backups, or NULL. `class` may be NULL. */
-const char *schedule_read(struct arena *a, const struct value *claim, const struct value *class);
 /* Adds to the annotations of `claim` those for backups that only the class of `old` has. */
 struct err *schedule_carry_over(const struct claim_call *c, const struct value *old,
 				struct value *claim) MUST_CHECK;

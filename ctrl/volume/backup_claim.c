@@ -26,8 +26,7 @@ struct policy_reader {
 
 static const char *read_note(const struct policy_reader *p, const char *key, const char *preset)
 {
-	const struct value *note =
-		volume_note(p->claim->object, key) ?: volume_note(p->storage_class, key);
+	const struct value *note = volume_backup_setting(p->claim->object, p->storage_class, key);
 
 	return note != NULL ? value_cstr(p->a, note) : preset;
 }
@@ -75,11 +74,9 @@ static void read_policy(const struct policy_reader *p)
 	struct backup_claim *c = p->claim;
 	char *end;
 
-	if (strcasecmp(value_cstr(p->a, volume_note(p->storage_class, VOLUME_BACKUP_NOTE)),
-		       "never") == 0) {
-		const struct value *own = volume_note(c->object, VOLUME_BACKUP_NOTE);
-
-		if (c->request[0] != '\0' || (own != NULL && !value_is(own, "off")))
+	if (volume_backup_is_forbidden(p->storage_class)) {
+		if (c->request[0] != '\0' ||
+		    volume_backup_schedule(p->a, c->object, p->storage_class) != NULL)
 			c->problem = "the StorageClass allows no backups";
 		return;
 	}

@@ -194,8 +194,7 @@ static bool serves_successor(const struct backup_repository *r)
 						value_get_cstr(a, &r->state, "claim"));
 
 	return row != NULL &&
-	       strstr(value_cstr(a, volume_note(cache_read(a, row), VOLUME_FILLED_NOTE)),
-		      value_get_cstr(a, &r->state, "uid")) != NULL &&
+	       volume_claim_continues(cache_read(a, row), value_get_bytes(&r->state, "uid")) &&
 	       !has_backups(r->rc, backup_repository_name(a, row->uid, r->target.epoch));
 }
 

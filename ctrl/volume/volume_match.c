@@ -7,15 +7,14 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/codec/wire.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "ctrl/volume/volumes.h"
 
 #define BETA_CLASS "volume.beta.kubernetes.io/storage-class"
 
 const char *volume_class(struct arena *a, const struct value *object)
 {
-	const struct value *beta = volume_note(object, BETA_CLASS);
-
-	return value_cstr(a, beta != NULL ? beta : value_path(object, "spec.storageClassName"));
+	return arena_text(a, volume_class_name(object));
 }
 
 bool volume_is_for(const struct value *volume, const struct cache_row *claim)

@@ -2,9 +2,13 @@
 /* step: see volume_tasks.h. */
 #include "api/machinery/tripod/volume_tasks.h"
 
+#include <strings.h>
+
 #include "api/machinery/codec/json.h"
+#include "api/machinery/input/human_time.h"
 
 #define HOLDER_IMAGE "tripod.invalid/volume-holder"
+#define OVERDUE_S    3600 /* Beyond two intervals. */
 
 /* It passes the Pod Security level `restricted`. */
 static const char holder_json[] =
@@ -111,6 +115,59 @@ struct value volume_claim_template(struct arena *a, const struct value *claim)
 	value_set(a, &made, "metadata", meta);
 	value_set(a, &made, "spec", spec);
 	return made;
+}
+
+bool volume_claim_continues(const struct value *claim, struct bytes uid)
+{
+	const struct bytes earlier = value_bytes(metadata_annotation(claim, VOLUME_FILLED_NOTE));
+
+	return uid.len > 0 &&
+	       (bytes_eq(metadata_uid_bytes(claim), uid) ||
+		(earlier.len > 0 && memmem(earlier.data, earlier.len, uid.data, uid.len) != NULL));
+}
+
+struct bytes volume_class_name(const struct value *object)
+{
+	return value_bytes(metadata_annotation(object, "volume.beta.kubernetes.io/storage-class")
+				   ?: value_path(object, "spec.storageClassName"));
+}
+
+static bool is_word(const struct value *note, const char *word)
+{
+	const struct bytes text = value_bytes(note);
+
+	return text.len == strlen(word) &&
+	       strncasecmp((const char *)text.data, word, text.len) == 0;
+}
+
+bool volume_backup_is_forbidden(const struct value *class)
+{
+	return is_word(metadata_annotation(class, VOLUME_BACKUP_NOTE), "never");
+}
+
+const struct value *volume_backup_setting(const struct value *claim, const struct value *class,
+					  const char *key)
+{
+	const struct value *own = metadata_annotation(claim, key);
+
+	return own != NULL || volume_backup_is_forbidden(class) ? own
+								: metadata_annotation(class, key);
+}
+
+const char *volume_backup_schedule(struct arena *a, const struct value *claim,
+				   const struct value *class)
+{
+	const struct value *note = volume_backup_setting(claim, class, VOLUME_BACKUP_NOTE);
+
+	return note == NULL || is_word(note, "off") ? NULL : value_cstr(a, note);
+}
+
+bool volume_backup_is_overdue(const char *schedule, int64_t age_s)
+{
+	int64_t interval_ms;
+
+	return !human_duration_parse(schedule, &interval_ms) ||
+	       age_s > interval_ms / 1000 * 2 + OVERDUE_S;
 }
 
 struct value volume_document_parse(struct arena *a, struct bytes text)

@@ -42,6 +42,20 @@ const char *volume_name_of_claim(struct arena *a, const struct value *pod, const
 bool volume_claim_is_block(const struct value *claim);
 /* A claim like this one, without owners and without what binds it to its volume. */
 struct value volume_claim_template(struct arena *a, const struct value *claim);
+/* Is it the claim with this UID, or was it moved or restored from that one? */
+bool volume_claim_continues(const struct value *claim, struct bytes uid);
+/* The name of the StorageClass of a claim or volume; empty for none. */
+struct bytes volume_class_name(const struct value *object);
+
+/* In these three, `class` is the claim's StorageClass or NULL. */
+bool volume_backup_is_forbidden(const struct value *class);
+/* The annotation `key` that applies to the claim, or NULL. */
+const struct value *volume_backup_setting(const struct value *claim, const struct value *class,
+					  const char *key);
+/* The interval that the claim asks for, which may be invalid or forbidden. NULL: none. */
+const char *volume_backup_schedule(struct arena *a, const struct value *claim,
+				   const struct value *class);
+bool volume_backup_is_overdue(const char *schedule, int64_t age_s);
 
 /* The JSON object in a text; an empty one if it has none. */
 struct value volume_document_parse(struct arena *a, struct bytes text);

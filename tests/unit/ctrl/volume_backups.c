@@ -138,6 +138,7 @@ TEST(volume_backups, annotations_of_claim_and_class_decide)
 		{ OFTEN, "", "1", "" },
 		{ "", OFTEN, "1", "" },
 		{ "'tripod.io/backup':'Off'", OFTEN, "none", "" },
+		{ "'tripod.io/backup':'Off'", "'tripod.io/backup':'Never'", "none", "" },
 		{ "'tripod.io/backup-request':'x'", "", "1", "" },
 		{ OFTEN, "'tripod.io/backup':'never'", "none",
 		  "the StorageClass allows no backups" },
