@@ -11,14 +11,17 @@
 #include <fcntl.h>
 #include <mntent.h>
 #include <sys/mount.h>
+#include <unistd.h>
 
 #include "agent/disk/mount.h"
+#include "base/os/directory.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 
 #define EXPORT_MS     150000 /* mount.nfs itself gives up after two minutes. */
 #define BLKID_NOTHING 2      /* No file system and no partitions. */
 #define FSCK_LEFT     4      /* fsck: uncorrected errors. */
+#define BLANK_BYTES   ((size_t)1 << 20)
 
 static struct err *format_device(const char *device, const char *fs_type)
 {
@@ -177,4 +180,40 @@ struct err *disk_mount_export(const char *type, const char *source, const char *
 	if (disk_is_mount(path))
 		return NULL;
 	return program_check(options[0] != '\0' ? with : without, EXPORT_MS);
+}
+
+bool disk_entry_is_content(const char *name)
+{
+	return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0;
+}
+
+static struct err *check_blank(const char *path, int64_t bytes_max, bool *ret)
+{
+	scoped_free uint8_t *block = mem_alloc(BLANK_BYTES);
+	scoped_fd device = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	ssize_t n = 0;
+
+	if (device < 0)
+		return err_errno(errno, "cannot open the volume");
+	for (off_t at = 0;
+	     *ret && at < bytes_max && (n = pread(device, block, BLANK_BYTES, at)) > 0; at += n)
+		*ret = block[0] == 0 && memcmp(block, block + 1, (size_t)n - 1) == 0;
+	return n < 0 ? err_errno(errno, "cannot read the volume") : NULL;
+}
+
+struct err *disk_check_empty(const char *path, int64_t bytes_max, bool *ret)
+{
+	scoped_dir *dir = opendir(path);
+
+	*ret = true;
+	if (dir == NULL)
+		return errno == ENOTDIR ? check_blank(path, bytes_max, ret)
+					: err_errno(errno, "cannot open the volume");
+	errno = 0;
+	DIR_FOR(entry, dir) {
+		*ret = !disk_entry_is_content(entry->d_name);
+		if (!*ret)
+			break;
+	}
+	return errno != 0 ? err_errno(errno, "cannot read the volume") : NULL;
 }

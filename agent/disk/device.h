@@ -17,6 +17,11 @@ struct err *disk_mount_device(const char *device, const char *path, const char *
 /* Is the device mounted, also in another namespace or after a lazy unmount, or part of another device? */
 bool disk_device_is_used(const char *device);
 
+/* False for ".", ".." and what mkfs creates. */
+bool disk_entry_is_content(const char *name);
+/* Is it a directory without content, or a device whose first `bytes_max` are zeros? Blocks. */
+struct err *disk_check_empty(const char *path, int64_t bytes_max, bool *ret) MUST_CHECK;
+
 /* Grows the file system that is mounted at `path` to the size of its device: ext, XFS or Btrfs. Blocks. */
 struct err *disk_grow_mounted(const char *path) MUST_CHECK;
 

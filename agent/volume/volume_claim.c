@@ -12,6 +12,7 @@
 #include "api/machinery/tripod/replicated.h"
 #include "api/machinery/node_match.h"
 #include "api/machinery/tripod/local_path.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/log.h"
 
 #define GID_ANNOTATION     "pv.beta.kubernetes.io/gid"
@@ -512,6 +513,7 @@ static struct err *read_claim(struct claim *k, struct bytes body)
 	free(k->uid);
 	k->pv = mem_text(value_bytes(value_path(&object, "spec.volumeName")));
 	k->uid = mem_text(metadata_uid_bytes(&object));
+	k->needs_data = volume_claim_is_unverified(&object) && !volume_pod_is_holder(k->all->pod);
 	return NULL;
 }
 

@@ -22,8 +22,9 @@ struct claim {
 	char *fs_type, *options;
 	int64_t gid; /* Of pv.beta.kubernetes.io/gid; -1 = none. */
 	bool local, block;
-	bool expands;   /* Its claim gets its new size from the node. */
-	bool is_export; /* path is "server:/path". */
+	bool expands;    /* Its claim gets its new size from the node. */
+	bool is_export;  /* path is "server:/path". */
+	bool needs_data; /* The pod must not start if the volume is empty. */
 	bool busy;
 	struct client_call call;
 	bool read_only;               /* According to the pod. */

@@ -15,7 +15,10 @@
 #include "agent/csi/csi_resize.h"
 #include "agent/disk/device.h"
 #include "agent/volume/volume_host.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/log.h"
+
+#define BLANK_BYTES (INT64_C(16) << 20) /* Of a raw device, read in each attempt. */
 
 static struct claim *find_claim(const struct volume_claims *c, const char *volume)
 {
@@ -83,7 +86,7 @@ bool volume_claims_is_replicated(const struct volume_claims *c, const char *volu
 bool volume_claims_are_slow(const struct volume_claims *c)
 {
 	for (size_t i = 0; i < c->count; i++)
-		if (is_slow(&c->items[i]) || c->items[i].is_replicated)
+		if (is_slow(&c->items[i]) || c->items[i].is_replicated || c->items[i].needs_data)
 			return true;
 	return false;
 }
@@ -263,6 +266,23 @@ static const char *name_step(const struct claim *k, const struct err *e)
 					: "MountVolume.SetUp";
 }
 
+/*
+ * A new machine with the name of a lost one has blank disks. A replicated volume knows its copies
+ * itself, and no thread may read it (volume_job.h).
+ */
+static struct err *check_data(struct claim *k)
+{
+	bool is_empty;
+
+	if (!k->needs_data || k->is_replicated)
+		return NULL;
+	TRY(disk_check_empty(volume_claims_path(k->all, k->volume), BLANK_BYTES, &is_empty));
+	if (is_empty)
+		return err_new(ERR_PRECONDITION, "the volume is empty");
+	k->needs_data = false;
+	return NULL;
+}
+
 struct err *volume_claims_mount(struct volume_claims *c, const char *volume, const char *dir)
 {
 	struct claim *k = find_claim(c, volume);
@@ -271,15 +291,18 @@ struct err *volume_claims_mount(struct volume_claims *c, const char *volume, con
 	if (k == NULL || !claim_is_known(k))
 		return err_new(ERR_INTERNAL, "the claim of volume \"%s\" is not known", volume);
 	if (k->is_csi)
-		return NULL;
-	if (k->disk != NULL)
+		e = NULL;
+	else if (k->disk != NULL)
 		e = mount_disk(k, dir);
 	else if (k->is_export)
 		e = mount_export(k, dir);
 	else
 		e = k->local ? mount_local(k, dir) : host_path_check(k->path, k->type);
+	e = e ?: check_data(k);
 	if (e == NULL)
 		return NULL;
+	if (k->needs_data)
+		e = err_wrap(e, "the cluster was restored (" VOLUME_UNVERIFIED_ADVICE ")");
 	return err_wrap(e, "%s failed for volume \"%s\" ", name_step(k, e),
 			k->pv != NULL ? k->pv : k->volume);
 }

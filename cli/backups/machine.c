@@ -25,6 +25,7 @@
 #include "cli/backups/old_masters.h"
 #include "cli/backups/own.h"
 #include "cli/backups/review.h"
+#include "cli/volumes/volumes.h"
 #include "cli/join/announce.h"
 #include "cli/join/setup.h"
 #include "daemon/address/identify.h"
@@ -399,6 +400,20 @@ static void settle_lineage(struct restoration *r, size_t told_nodes)
 		       "  tripod backup configure --primary\n\n");
 }
 
+/* Asks the master, since an earlier call may have restored the store. */
+static void advise_on_volumes(struct restoration *r)
+{
+	struct request_target api = { 0 };
+	size_t count = 0;
+	scoped_err struct err *e = masters_socket(installation_data(&r->machine, "master"), &api)
+					   ?: claims_count_unverified(api, &count);
+
+	if (e != NULL)
+		progress("warning: if claims have backups, " VOLUME_UNVERIFIED_ADVICE ": %s",
+			 e->message);
+	restore_review_advise(count);
+}
+
 static struct err *start_machine(struct restoration *r)
 {
 	/* As given, since the text decides whether a service manager is used. */
@@ -417,6 +432,7 @@ static struct err *start_machine(struct restoration *r)
 	TRY(config_load_master(installation_config(&r->machine, "master.json"), &config));
 	settle_lineage(r, tell_nodes(r, &config));
 	config_deinit(&config);
+	advise_on_volumes(r);
 	printf("The cluster was restored to the state of %s.\n", r->time);
 	return disk_remove(installation_config(&r->machine, RESTORE_MARK));
 }

@@ -71,6 +71,7 @@ static struct err *create_cluster(const struct config *c, const struct source *s
 		progress("the backups of this cluster will be marked as those of a copy. If it "
 			 "replaces the original and is not a rehearsal, run 'tripod backup "
 			 "configure --primary' when it has started");
+	restore_review_advise(review.unverified);
 	return NULL;
 }
 

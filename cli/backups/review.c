@@ -3,11 +3,13 @@
 #include "cli/backups/review.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/settings/encryption.h"
 #include "base/os/system_clock.h"
 #include "master/backup/settings.h"
@@ -17,12 +19,14 @@
 
 /* A file can have any date, such as 1970, which would put the revisions far ahead of the clock. */
 #define SNAPSHOT_AGE_S_MAX (7 * 24 * 3600)
+#define REPOSITORIES       KEYS_SECRETS VOLUME_REPOSITORY_NAMESPACE "/" VOLUME_REPOSITORY_PREFIX
 
 struct reviewer {
 	struct restore_review *options;
 	struct database_edit *store;
 	struct arena *a;
-	struct value volumes; /* A list of their keys. */
+	struct value volumes, repositories; /* Lists of their keys. */
+	struct value labeled;               /* The keys of claims, as a set. */
 	size_t writes;
 };
 
@@ -129,6 +133,8 @@ static struct err *note_volume(void *data, const struct database_row *row)
 
 	if (bytes_has_prefix(row->key, BYTES_STR(KEYS_VOLUMES)))
 		value_append(r->a, &r->volumes, value_str(arena_text(r->a, row->key)));
+	if (bytes_has_prefix(row->key, BYTES_STR(REPOSITORIES)))
+		value_append(r->a, &r->repositories, value_str(arena_text(r->a, row->key)));
 	return NULL;
 }
 
@@ -159,6 +165,39 @@ static struct err *retain_if_released(struct reviewer *r, const char *key)
 	return write_object(r, key, "PersistentVolume", &volume);
 }
 
+/* Before any node sees the claim, so that none starts its pods on a blank disk. [fields: unchecked] */
+static struct err *label_saved_claim(struct reviewer *r, const char *repository)
+{
+	struct value secret, state, claim;
+	scoped_arena a = { 0 };
+	const char *key;
+
+	TRY(read_object(r, &a, repository, &secret));
+	state = volume_document_get(&a, &secret, VOLUME_REPOSITORY_NOTE);
+	key = arena_printf(r->a, KEYS_CLAIMS "%s/%s", value_get_cstr(&a, &state, "namespace"),
+			   value_get_cstr(&a, &state, "claim"));
+	if (value_count(value_get(&state, "backups")) == 0 || value_get(&r->labeled, key) != NULL)
+		return NULL;
+	TRY(read_object(r, &a, key, &claim));
+	if (!volume_claim_continues(&claim, value_get_bytes(&state, "uid")) ||
+	    metadata_is_deleting(&claim))
+		return NULL;
+	value_set(r->a, &r->labeled, key, value_bool(true));
+	value_set_str(&a, value_need_object(&a, value_get(&claim, "metadata"), "labels"),
+		      VOLUME_UNVERIFIED_LABEL, "true");
+	return write_object(r, key, "PersistentVolumeClaim", &claim);
+}
+
+void restore_review_advise(size_t unverified)
+{
+	if (unverified > 0)
+		printf("The data of volumes is not restored yet (claims with backups: %zu). When "
+		       "the\n"
+		       "nodes are ready and those of lost machines are deleted, run:\n\n"
+		       "  tripod volumes restore --lost\n\n",
+		       unverified);
+}
+
 static struct err *find_volumes(struct reviewer *r)
 {
 	return database_edit_each(r->store, note_volume, r);
@@ -169,11 +208,13 @@ static struct err *review_volumes(struct reviewer *r)
 	TRY(find_volumes(r));
 	for (size_t i = 0; i < value_count(&r->volumes); i++)
 		TRY(retain_if_released(r, value_cstr(r->a, value_at(&r->volumes, i))));
+	VALUE_FOR(key, &r->repositories)
+		TRY(label_saved_claim(r, value_cstr(r->a, key)));
+	r->options->unverified = value_count(&r->labeled);
 	if (value_count(&r->volumes) > 0)
 		progress("the data of volumes is not restored. If a volume was deleted after that "
 			 "time, its pods wait with FailedMount: put its data back, or replace its "
-			 "claim. For claims with backups, run 'tripod volumes restore --lost' when "
-			 "the nodes are ready");
+			 "claim");
 	progress("volumes that were created after that time keep their storage, but have no "
 		 "object: create a PersistentVolume for each that you need");
 	return NULL;
@@ -229,7 +270,11 @@ static struct err *review_with(struct err *(*work)(struct reviewer *r), void *da
 			       const char *database)
 {
 	scoped_arena a = { 0 };
-	struct reviewer r = { .options = data, .a = &a, .volumes = value_list() };
+	struct reviewer r = { .options = data,
+			      .a = &a,
+			      .volumes = value_list(),
+			      .repositories = value_list(),
+			      .labeled = value_object() };
 	struct err *e;
 
 	TRY(database_edit_begin_file(database, r.options->pki, &r.store));

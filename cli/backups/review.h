@@ -12,10 +12,13 @@ struct restore_review {
 	const struct vault *vault;   /* That of the backup_member. */
 	const char *snapshot;        /* The file of `tripod backup save FILE`; NULL for a series. */
 	int64_t revision;            /* Result: that of the store after the review. */
+	size_t unverified;           /* Result: claims that got VOLUME_UNVERIFIED_LABEL. */
 };
 /* For backup_member.review; `data` is a struct restore_review. Prints what it finds. */
 struct err *restore_review_run(void *data, const char *database) MUST_CHECK;
 /* The same, but it only reads the values, and prints nothing. It needs only `pki`. */
 struct err *restore_review_check(void *data, const char *database) MUST_CHECK;
+/* Prints the step that such claims need, if there are any. */
+void restore_review_advise(size_t unverified);
 
 #endif

@@ -40,6 +40,8 @@ static const char *find_problem(const struct volume_check *v, const struct value
 	struct timestamp last;
 	scoped_err struct err *e = timestamp_parse(value_bytes(time), false, &last);
 
+	if (volume_claim_is_unverified(claim))
+		return "its data may be lost: " VOLUME_UNVERIFIED_ADVICE;
 	if (!value_empty(value_get(&status, "problem")))
 		return value_get_cstr(a, &status, "problem");
 	if (e != NULL)
@@ -61,7 +63,7 @@ static void report_claims(const struct volume_check *v)
 		if (value_empty(value_path(claim, "spec.volumeName")))
 			continue;
 		bound++;
-		if (schedule == NULL)
+		if (schedule == NULL && !volume_claim_is_unverified(claim))
 			continue;
 		scheduled++;
 		problem = find_problem(v, claim, schedule);

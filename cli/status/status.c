@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "api/machinery/tripod/volume_tasks.h"
 #include "base/address.h"
 #include "cli/backups/age.h"
 #include "cli/status/status_agents.h"
@@ -154,6 +155,10 @@ static void print_notes(struct arena *a, const struct query *q, const struct age
 	listing_note(&l, "");
 	describe_backups(q, &l);
 	describe_problems(agents, &l);
+	if (agents->unverified_claims > 0)
+		LISTING_ROW(&l, "VOLUMES",
+			    arena_printf(a, "%zu may be lost: " VOLUME_UNVERIFIED_ADVICE,
+					 agents->unverified_claims));
 	for (size_t i = 0; i < differences.len; i++)
 		LISTING_ROW(&l, "SETTINGS", value_cstr(a, &differences.items[i]));
 	if (query_newest(q) != NULL && !query_has_leader(q))
@@ -228,6 +233,9 @@ static void print_json(struct arena *a, const struct query *q, const struct agen
 		value_append(a, value_get(&root, "agents"), describe_agent(a, &agents->items[i]));
 	if (agents->failure != NULL)
 		value_set_str(a, &root, "nodesError", agents->failure);
+	if (agents->unverified_claims > 0)
+		value_set(a, &root, "unverifiedClaims",
+			  value_int((int64_t)agents->unverified_claims));
 	value_set(a, &root, "differences", settings_find_differences(a, q));
 	terminal_print_json(root);
 }

@@ -9,6 +9,7 @@
 #include "api/machinery/condition.h"
 #include "base/array.h"
 #include "cli/status/status_agents.h"
+#include "cli/volumes/volumes.h"
 
 #define ANSWER_MS 5000
 /* The table of thousands of nodes has a small part of the size of their objects. */
@@ -165,6 +166,8 @@ struct agent_rows query_agents(struct arena *a, struct masters *m, const struct 
 	to.timeout_ms = ANSWER_MS;
 	if (e == NULL)
 		e = add_nodes(a, to, &rows);
+	if (e == NULL) /* The user may have no right to list claims. */
+		err_free(claims_count_unverified(to, &rows.unverified_claims));
 	if (e != NULL && e->code != ERR_NOT_FOUND) /* A master with storeOnly has no Nodes. */
 		rows.failure = arena_strdup(a, e->message);
 	for (size_t i = 0; i < q->count; i++)

@@ -18,7 +18,8 @@ struct agent_row {
 struct agent_rows {
 	struct agent_row *items; /* Sorted by name. */
 	size_t count;
-	const char *failure; /* Why the Nodes could not be read; NULL = they were. */
+	const char *failure;      /* Why the Nodes could not be read; NULL = they were. */
+	size_t unverified_claims; /* Since a restore, no node is known to have their data. */
 };
 /* Reads the Nodes and merges them with the sessions. The result is in the arena and borrows from `q`. */
 struct agent_rows query_agents(struct arena *a, struct masters *m, const struct query *q);

@@ -50,19 +50,22 @@ static struct value describe_claim(struct arena *a, const struct value *claim,
 {
 	const struct value backup = volume_document_get(a, claim, VOLUME_BACKUP_STATUS_NOTE);
 
-	return OBJECT_OF(a, { "namespace", text_at(claim, "metadata.namespace") },
-			 { "name", text_at(claim, "metadata.name") },
-			 { "class", text_at(claim, "spec.storageClassName") },
-			 { "volume", text_at(claim, "spec.volumeName") },
-			 { "replication", text_at(record, "status.phase") },
-			 { "replicationProblem", text_at(record, "status.message") },
-			 { "copies", describe_copies(a, record) },
-			 { "lastBackup", text_at(&backup, "last.time") },
-			 { "backupProblem", text_at(&backup, "problem") },
-			 { "size", text_at(claim, "status.capacity.storage") },
-			 { "status", metadata_is_deleting(claim)
-					     ? value_str("Terminating")
-					     : text_at(claim, "status.phase") });
+	return OBJECT_OF(
+		a, { "namespace", text_at(claim, "metadata.namespace") },
+		{ "name", text_at(claim, "metadata.name") },
+		{ "class", text_at(claim, "spec.storageClassName") },
+		{ "volume", text_at(claim, "spec.volumeName") },
+		{ "replication", text_at(record, "status.phase") },
+		{ "replicationProblem", text_at(record, "status.message") },
+		{ "copies", describe_copies(a, record) },
+		{ "lastBackup", text_at(&backup, "last.time") },
+		{ "backupProblem", text_at(&backup, "problem") },
+		{ "dataProblem", value_str(volume_claim_is_unverified(claim)
+						   ? "it may be lost: " VOLUME_UNVERIFIED_ADVICE
+						   : "") },
+		{ "size", text_at(claim, "status.capacity.storage") },
+		{ "status", metadata_is_deleting(claim) ? value_str("Terminating")
+							: text_at(claim, "status.phase") });
 }
 
 static void print_problem(struct arena *a, const struct value *row, const char *subject,
@@ -92,6 +95,7 @@ static void print_rows(struct call *call, struct value rows)
 	}
 	listing_print_as(&l, call_wants_json(call), rows);
 	VALUE_FOR(row, call_wants_json(call) ? NULL : &rows) {
+		print_problem(call->a, row, "Data", "dataProblem");
 		print_problem(call->a, row, "Replication", "replicationProblem");
 		print_problem(call->a, row, "Backup", "backupProblem");
 	}

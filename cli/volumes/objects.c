@@ -65,6 +65,20 @@ struct err *claim_confirm(const struct claim_call *c, const char *sentence)
 	return terminal_confirm(sentence);
 }
 
+struct err *claims_count_unverified(struct request_target api, size_t *ret)
+{
+	static const char path[] =
+		"/api/v1/" CLAIMS
+		"?resourceVersion=0&includeObject=None&labelSelector=" VOLUME_UNVERIFIED_LABEL;
+	struct value table = value_null();
+	scoped_arena a = { 0 };
+
+	api.accept = "application/json;as=Table;v=v1;g=meta.k8s.io";
+	TRY(error_unless(request_api(&api, "GET", path, NULL, &a, &table), ERR_NOT_FOUND));
+	*ret = value_count(value_get(&table, "rows"));
+	return NULL;
+}
+
 struct err *error_unless(struct err *e, enum err_code harmless)
 {
 	if (e == NULL || e->code != harmless)

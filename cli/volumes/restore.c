@@ -2,6 +2,8 @@
 /* wiring: `tripod volumes restore`, of one claim or of all that have lost their volume. */
 #include <stdio.h>
 
+#include "api/machinery/condition.h"
+#include "api/machinery/node_match.h"
 #include "base/array.h"
 #include "base/os/system_clock.h"
 #include "cli/volumes/volumes.h"
@@ -102,13 +104,49 @@ struct candidate {
 	const struct value *backup;
 	struct replacement replacement;
 	struct value users;
+	const struct value *waiting; /* A user whose node cannot set up its volumes; NULL = none. */
 };
 
-static void set_verdict(struct candidate *k, bool is_empty)
+static struct err *set_verdict(struct candidate *k, bool is_empty)
 {
+	const struct value patch = volume_claim_verified_patch(k->c.a, &k->replacement.old);
+
 	k->state = is_empty ? CANDIDATE_LOST : CANDIDATE_SKIPPED;
 	progress("%s/%s: the volume %s", k->c.ns, k->c.name,
 		 is_empty ? "is empty" : "has data, and stays");
+	if (is_empty || !volume_claim_is_unverified(&k->replacement.old))
+		return NULL;
+	return object_request(&k->c, "PATCH", claim_path(&k->c, CLAIMS, k->c.name), &patch, NULL);
+}
+
+static struct err *check_node_is_ready(struct arena *a, const struct value *node)
+{
+	if (condition_is(value_get(node, "status"), "Ready", "True"))
+		return NULL;
+	return err_new(ERR_CONFLICT,
+		       "node %s is not ready and may have the data: start it, or delete its Node",
+		       metadata_name(a, node));
+}
+
+/* A machine that is only down has newer data than the backup. */
+static struct err *check_nodes_of_volume(const struct candidate *k)
+{
+	scoped_arena a = { 0 };
+	const struct claim_call c = claim_call_in(&k->c, &a);
+	const char *name = value_cstr(&a, value_path(&k->replacement.old, "spec.volumeName"));
+	const struct value *affinity;
+	struct value volume, nodes;
+
+	TRY(claim_check_name(name));
+	TRY(object_get(&c, arena_printf(&a, "/api/v1/persistentvolumes/%s", name), &volume));
+	affinity = value_path(&volume, "spec.nodeAffinity.required");
+	if (affinity == NULL)
+		return NULL;
+	TRY(object_list(&c, "/api/v1/nodes", &nodes));
+	VALUE_FOR(node, &nodes)
+		if (node_selected(&a, node, affinity))
+			TRY(check_node_is_ready(&a, node));
+	return NULL;
 }
 
 /* A pod that has the volume may keep a holder from mounting it. Pods outlast their Node a while. */
@@ -127,18 +165,42 @@ static struct err *probe_users(struct candidate *k)
 			TRY(object_get(c, arena_printf(c->a, "/api/v1/nodes/%s", name), &node));
 		if (value_empty(&node) || metadata_is_deleting(pod))
 			continue;
+		TRY(check_node_is_ready(c->a, &node));
 		e = holder_inspect(c, metadata_name(c->a, pod), c->name, (struct wait){ 0 },
 				   &is_empty);
-		if (e == NULL) {
-			set_verdict(k, is_empty);
-			return NULL;
-		}
+		if (e == NULL)
+			return set_verdict(k, is_empty);
 		if (value_is(value_path(pod, "status.phase"), "Running"))
 			return err_wrap(e,
 					"a pod runs with it; if its node is lost, delete the Node");
 		TRY(error_unless(e, ERR_TIMEOUT));
+		if (value_is(value_path(pod, "status.phase"), "Pending")) {
+			k->waiting = pod;
+			k->replacement.node = name;
+		}
 	}
 	return NULL;
+}
+
+static bool is_occupied(const struct candidate *k)
+{
+	return k->waiting != NULL && metadata_controller(k->waiting) != NULL &&
+	       value_list_has(value_path(&k->replacement.old, "spec.accessModes"),
+			      BYTES_STR("ReadWriteOncePod"));
+}
+
+/*
+ * A pod that waits for another volume would make this one seem lost. Its successor is not scheduled
+ * while the holder exists.
+ */
+static struct err *remove_occupant(const struct candidate *k)
+{
+	struct arena *a = k->c.a;
+
+	progress("%s/%s: replacing pod %s, which waits for its volumes", k->c.ns, k->c.name,
+		 metadata_name(a, k->waiting));
+	return object_remove(&k->c, claim_path(&k->c, "pods", metadata_name(a, k->waiting)),
+			     metadata_uid(a, k->waiting));
 }
 
 /* A claim that was moved or restored may have no backup of its own yet. */
@@ -165,6 +227,8 @@ static struct err *begin_probe(struct candidate *k)
 		return NULL;
 	/* If the command is interrupted, the holder must not keep the volume from its pods. */
 	spec = OBJECT_OF(c->a, { "activeDeadlineSeconds", value_int(PROBE_POD_S) });
+	if (is_occupied(k))
+		value_set_str(c->a, &spec, "nodeName", k->replacement.node);
 	return holder_create(c, claim_derived_name(c, "probe"),
 			     (const struct value *[]){ claim, NULL }, &spec);
 }
@@ -177,12 +241,11 @@ static struct err *end_probe(struct candidate *k, struct wait mount)
 	scoped_err struct err *e = holder_inspect(c, holder, c->name, mount, &is_empty);
 
 	TRY(object_remove(c, claim_path(c, "pods", holder), NULL));
-	if (e == NULL) {
-		set_verdict(k, is_empty);
-		return NULL;
-	}
+	if (e == NULL)
+		return set_verdict(k, is_empty);
 	TRY(e->code == ERR_TIMEOUT ? probe_users(k) : err_new(e->code, "%s", e->message));
 	if (k->state == CANDIDATE_PROBED) {
+		TRY(check_nodes_of_volume(k));
 		k->state = CANDIDATE_LOST;
 		progress("%s/%s: %s", c->ns, c->name, e->message);
 	}
@@ -244,6 +307,9 @@ static struct err *restore_lost(const struct claim_call *c)
 	TRY(list_candidates(c, &all, &count));
 	for (size_t i = 0; i < count; i++)
 		report_failure(&all[i], begin_probe(&all[i]));
+	for (size_t i = 0; i < count; i++)
+		if (all[i].state == CANDIDATE_PROBED && is_occupied(&all[i]))
+			report_failure(&all[i], remove_occupant(&all[i]));
 	mount.within_ms = min(mount.within_ms, (uint64_t)PROBE_MS);
 	mount.begun_ms = system_monotonic_ms();
 	for (size_t i = 0; i < count; i++) {
@@ -263,7 +329,7 @@ static struct err *restore_lost(const struct claim_call *c)
 
 		if (k->state != CANDIDATE_LOST)
 			continue;
-		k->replacement.node = find_shared_node(all, k);
+		k->replacement.node = find_shared_node(all, k) ?: k->replacement.node;
 		report_failure(k, restore_backup(&k->c, k->backup, &k->replacement));
 	}
 	return NULL;

@@ -32,6 +32,8 @@ const char *claim_path(const struct claim_call *c, const char *resource, const c
 const char *claim_derived_name(const struct claim_call *c, const char *purpose);
 struct wait claim_wait(const struct claim_call *c, const char *subject); /* For --timeout. */
 struct err *claim_confirm(const struct claim_call *c, const char *sentence) MUST_CHECK;
+/* Those with VOLUME_UNVERIFIED_LABEL. One request, which needs no leader. */
+struct err *claims_count_unverified(struct request_target api, size_t *ret) MUST_CHECK;
 
 /* request_api, repeated while there is no leader. `ret` may be NULL. */
 struct err *object_request(const struct claim_call *c, const char *method, const char *path,

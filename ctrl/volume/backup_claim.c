@@ -15,6 +15,7 @@
 
 #define MINUTE_MS INT64_C(60000)
 #define DAY_MS    (MINUTE_MS * 60 * 24)
+#define REMIND_MS (30 * MINUTE_MS) /* Events last for an hour. */
 
 /* ---- annotations ---- */
 
@@ -152,7 +153,7 @@ const char *backup_target_read(struct reconcile *rc, struct backup_target *ret)
 
 const char *backup_repository_name(struct arena *a, const char *claim_uid, const char *epoch)
 {
-	return arena_printf(a, "volume-backup-%s-%s", claim_uid, epoch);
+	return arena_printf(a, VOLUME_REPOSITORY_PREFIX "%s-%s", claim_uid, epoch);
 }
 
 static void ensure_repository(struct reconcile *rc, const struct backup_claim *c,
@@ -183,6 +184,15 @@ static void ensure_repository(struct reconcile *rc, const struct backup_claim *c
 		    kind_message(KIND_VOLUME_REPOSITORY), &secret);
 }
 
+static void remind_of_restore(struct reconcile *rc, const struct cache_row *row)
+{
+	plan_event(
+		rc->plan, owner_refs_about(rc->arena, row, KIND_PERSISTENT_VOLUME_CLAIM),
+		EVENT_WARNING, "DataUnverified",
+		"the cluster was restored without the data of volumes: " VOLUME_UNVERIFIED_ADVICE);
+	plan_again(rc->plan, REMIND_MS);
+}
+
 static struct err *backup_claim_reconcile(struct reconcile *rc)
 {
 	const struct cache_row *row =
@@ -193,6 +203,8 @@ static struct err *backup_claim_reconcile(struct reconcile *rc)
 
 	if (row == NULL || !row->ready || !backup_claim_read(rc, row, &c))
 		return NULL;
+	if (volume_claim_is_unverified(c.object))
+		remind_of_restore(rc, row);
 	problem = c.problem;
 	if (problem == NULL && (c.interval_ms > 0 || c.request[0] != '\0')) {
 		problem = backup_target_read(rc, &target) ?: target.refusal;

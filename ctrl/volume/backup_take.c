@@ -97,6 +97,12 @@ static void end_attempt(struct backup_repository *r, struct backup_claim *c,
 	backup_repository_save(r);
 	value_remove(&c->status, "suspended");
 	backup_claim_report(r->rc, c, value_get_cstr(a, answer, "message"));
+	/* The backup of an empty volume fails. */
+	if (done && volume_claim_is_unverified(c->object)) {
+		const struct value patch = volume_claim_verified_patch(a, c->object);
+
+		plan_patch(r->rc->plan, c->row, "", CLIENT_MERGE_PATCH, arena_json_text(a, &patch));
+	}
 }
 
 /* ---- the pod ---- */

@@ -27,6 +27,20 @@ bool volume_claim_is_block(const struct value *claim)
 	return value_is(value_path(claim, "spec.volumeMode"), "Block");
 }
 
+bool volume_claim_is_unverified(const struct value *claim)
+{
+	return metadata_label(claim, VOLUME_UNVERIFIED_LABEL) != NULL;
+}
+
+struct value volume_claim_verified_patch(struct arena *a, const struct value *claim)
+{
+	struct value patch = value_object(), *meta = value_need_object(a, &patch, "metadata");
+
+	value_set_str(a, meta, "uid", metadata_uid(a, claim));
+	value_set(a, value_need_object(a, meta, "labels"), VOLUME_UNVERIFIED_LABEL, value_null());
+	return patch;
+}
+
 struct value volume_holder_pod(struct arena *a, const char *name, const struct value *const *claims,
 			       bool with_resources)
 {
@@ -106,6 +120,8 @@ struct value volume_claim_template(struct arena *a, const struct value *claim)
 				      notes->members[i].value);
 	value_set(a, &meta, "annotations", kept);
 	value_take(a, &meta, value_get(&original, "metadata"), "labels");
+	if (volume_claim_is_unverified(claim))
+		value_remove(value_get(&meta, "labels"), VOLUME_UNVERIFIED_LABEL);
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
 		value_take(a, &spec, value_get(&original, "spec"), fields[i]);
 	/* A device is copied whole, and may be larger than was requested. */

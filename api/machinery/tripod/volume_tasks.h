@@ -18,9 +18,15 @@
 #define VOLUME_BACKUP_STATUS_NOTE  "tripod.io/backup-status"
 /* The UIDs of the claims that a moved or restored one succeeds. */
 #define VOLUME_FILLED_NOTE "tripod.io/filled-from"
+/* A label that the restore of a cluster gives each claim with backups, until its data was seen. */
+#define VOLUME_UNVERIFIED_LABEL  "tripod.io/data-unverified"
+#define VOLUME_UNVERIFIED_ADVICE "run 'tripod volumes restore --lost' when the nodes are ready"
+/* The state of an unfinished move or restore, an annotation of its admission policy. */
+#define VOLUME_REPLACEMENT_NOTE "tripod.io/replacement"
 
 /* The Secret of a restic repository, and its annotations. */
 #define VOLUME_REPOSITORY_NAMESPACE "kube-system"
+#define VOLUME_REPOSITORY_PREFIX    "volume-backup-"
 #define VOLUME_REPOSITORY_TYPE      "tripod.io/volume-backup"
 #define VOLUME_REPOSITORY_NOTE      "tripod.io/repository"
 #define VOLUME_RESTORE_NOTE         "tripod.io/restore"
@@ -40,6 +46,9 @@ bool volume_pod_is_holder(const struct value *pod);
 const char *volume_name_of_claim(struct arena *a, const struct value *pod, const char *claim);
 
 bool volume_claim_is_block(const struct value *claim);
+bool volume_claim_is_unverified(const struct value *claim);
+/* The merge patch that removes VOLUME_UNVERIFIED_LABEL. */
+struct value volume_claim_verified_patch(struct arena *a, const struct value *claim);
 /* A claim like this one, without owners and without what binds it to its volume. */
 struct value volume_claim_template(struct arena *a, const struct value *claim);
 /* Is it the claim with this UID, or was it moved or restored from that one? */

@@ -20,6 +20,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/disk/device.h"
 #include "agent/disk/remove.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/volume_tasks.h"
@@ -31,7 +32,6 @@
 
 #define INPUT_BYTES_MAX     ((size_t)1 << 20)
 #define MOUNTS_BYTES_MAX    ((size_t)64 << 20)
-#define BLANK_BYTES         ((size_t)1 << 20)
 #define STATVFS_NOSYMFOLLOW 0x2000 /* ST_NOSYMFOLLOW, since glibc 2.37. */
 #define ORIGINAL            "original"
 
@@ -92,35 +92,9 @@ static struct err *release_other_volumes(struct task *t)
 	return NULL;
 }
 
-static bool is_content(const char *name)
-{
-	return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0;
-}
-
-static struct err *check_blank(int device, bool *ret)
-{
-	scoped_free uint8_t *block = mem_alloc(BLANK_BYTES);
-	ssize_t n = 0;
-
-	for (off_t at = 0; *ret && (n = pread(device, block, BLANK_BYTES, at)) > 0; at += n)
-		*ret = block[0] == 0 && memcmp(block, block + 1, (size_t)n - 1) == 0;
-	return n < 0 ? err_errno(errno, "cannot read the volume") : NULL;
-}
-
 struct err *task_check_empty(const struct task *t, bool *ret)
 {
-	scoped_dir *dir = NULL;
-
-	*ret = true;
-	if (t->is_device)
-		return check_blank(t->volume, ret);
-	dir = opendir(TASK_VOLUME);
-	if (dir == NULL)
-		return err_errno(errno, "cannot read the volume");
-	errno = 0;
-	DIR_FOR(entry, dir)
-		*ret &= !is_content(entry->d_name);
-	return errno != 0 ? err_errno(errno, "cannot read the volume") : NULL;
+	return disk_check_empty(arena_printf(t->a, "/proc/self/fd/%d", t->volume), INT64_MAX, ret);
 }
 
 static struct err *empty_directory(void)
@@ -130,7 +104,7 @@ static struct err *empty_directory(void)
 	if (dir == NULL)
 		return err_errno(errno, "cannot read the volume");
 	DIR_FOR(entry, dir)
-		if (is_content(entry->d_name))
+		if (disk_entry_is_content(entry->d_name))
 			TRY(disk_remove_at(dirfd(dir), entry->d_name));
 	return NULL;
 }
