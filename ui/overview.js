@@ -5,10 +5,10 @@ import { chart, meter } from "./chart.js";
 import { age, bytes, card, cores, h, quantity, replace, update } from "./dom.js";
 import { eventCount, eventLines, loadEvents } from "./events.js";
 import { listAddress, objectLink, PODS } from "./links.js";
-import { isIncomplete, podStatus, podTone, statusCell } from "./status.js";
+import { isIncomplete, podStatus, podTone } from "./status.js";
+import { loadVolumeCards } from "./volumes.js";
 
 const PODS_SHOWN = 10;
-const VOLUMES = { group: "tripod.io", version: "v1", resource: "replicatedvolumes" };
 const WORKLOADS = ["Deployment", "StatefulSet", "DaemonSet"].map((kind) => ({ kind, group: "apps", version: "v1", resource: `${kind.toLowerCase()}s` }));
 
 export async function loadStatus(signal) {
@@ -124,19 +124,6 @@ function workloadsSection(tables) {
 		troubled.length > PODS_SHOWN && h("p", { className: "dim" }, `and ${troubled.length - PODS_SHOWN} more`));
 }
 
-function volumesSection(list) {
-	const volumes = (list?.items || []).map((v) => ({ name: v.metadata.name, copies: [], ...v.status }));
-	const troubled = volumes.filter((v) => v.message), healthy = volumes.filter((v) => v.phase === "Healthy");
-	const describe = (c) => `${c.node}: ${c.away ? "away" : c.state === "Syncing" ? `${c.percent || 0}%` : c.state.toLowerCase()}`;
-
-	return volumes.length > 0 && card(["Replicated volumes", h("a", { href: listAddress(VOLUMES) }, "all")],
-		h("p", { className: "figure" }, `${healthy.length}`, h("small", {}, ` of ${volumes.length} healthy`)),
-		troubled.slice(0, PODS_SHOWN).flatMap((v) => [
-			h("p", {}, v.claim || v.name, " ", statusCell("Status", { Status: v.phase }), ` ${v.copies.map(describe).join(", ")}`),
-			h("p", { className: "dim" }, v.message)]),
-		troubled.length > PODS_SHOWN && h("p", { className: "dim" }, `and ${troubled.length - PODS_SHOWN} more`));
-}
-
 function warningsSection(events, all) {
 	return card(["Warnings", h("a", { href: "#/list//v1/events" }, "all events")],
 		events.length === 0 ? h("p", { className: "dim" }, "None in the last hour.") : eventLines(events.slice(0, 12), all));
@@ -144,15 +131,15 @@ function warningsSection(events, all) {
 
 // Resolves with a function that draws all that is read from the store, around the section of the masters.
 async function loadObjects({ namespace, signal }, tables) {
-	const [all, volumes, nodes, usage, warnings, changes] = await Promise.all([resources(), optional(resourcePath(VOLUMES), signal),
+	const [all, volumes, nodes, usage, warnings, changes] = await Promise.all([resources(), loadVolumeCards(signal),
 		optional("/api/v1/nodes?resourceVersion=0", signal), optional("/ui/usage", signal), loadEvents(namespace, { type: "Warning" }, signal),
 		loadEvents("kube-system", { reason: "LeaderElection", "involvedObject.name": "kube-controller-manager" }, signal)]);
 
 	return (masters) => [
 		h("div", { className: "cards" }, tables.has(PODS) ? podsSection(tables.get(PODS)) :
 			card("Pods", h("p", { className: "dim" }, `You may not list the pods of ${namespace || "all namespaces"}. Enter a namespace of yours above.`)),
-		workloadsSection(tables), volumesSection(volumes), nodesSection(nodes), changes && changesSection(changes)),
-		masters, usage && nodes && usageCharts(usage, nodes.items), warnings && warningsSection(warnings, all)];
+		workloadsSection(tables), nodesSection(nodes), changes && changesSection(changes)),
+		volumes, masters, usage && nodes && usageCharts(usage, nodes.items), warnings && warningsSection(warnings, all)];
 }
 
 export async function showOverview(page, { signal, space, namespace }) {

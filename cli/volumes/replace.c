@@ -16,7 +16,6 @@
 
 #include "cli/volumes/volumes.h"
 
-#define STATE_NOTE    "tripod.io/replacement"
 #define ANCESTORS_LEN (16 * 37 - 1) /* 16 UIDs with commas. */
 
 struct replacer {
@@ -50,7 +49,7 @@ static struct err *load_state(const struct claim_call *c, struct replacer *r)
 {
 	*r = (struct replacer){ c, c->a, claim_derived_name(c, "new") };
 	TRY(object_get(c, make_policy_path(r), &r->policy));
-	r->state = volume_document_get(r->a, &r->policy, STATE_NOTE);
+	r->state = volume_document_get(r->a, &r->policy, VOLUME_REPLACEMENT_NOTE);
 	return NULL;
 }
 
@@ -66,9 +65,9 @@ static struct err *enter_phase(struct replacer *r, const char *phase)
 	do {
 		TRY(object_get(r->c, make_policy_path(r), &stored));
 		if (!value_same_text(metadata_annotations(&stored),
-				     metadata_annotations(&r->policy), STATE_NOTE))
+				     metadata_annotations(&r->policy), VOLUME_REPLACEMENT_NOTE))
 			return err_new(ERR_CANCELED, "another command has taken over the claim");
-		volume_document_set(r->a, &stored, STATE_NOTE, &next);
+		volume_document_set(r->a, &stored, VOLUME_REPLACEMENT_NOTE, &next);
 		e = object_request(r->c, "PUT", make_policy_path(r), &stored, &r->policy);
 	} while (e != NULL && e->code == ERR_CONFLICT && wait_retry(&w, e));
 	if (e == NULL)
@@ -446,19 +445,19 @@ struct err *replace_volume(const struct claim_call *c, struct replacement *wante
 		TRY(users_check(c, &pods, &owners));
 	VALUE_FOR(pod, &pods)
 		user = volume_pod_is_holder(pod) ? user : pod;
-	r.state =
-		OBJECT_OF(a, { "phase", value_str("preparing") },
-			  { "command", value_str(describe_command(c)) },
-			  { "oldUid", value_str(metadata_uid(a, &wanted->old)) },
-			  { "oldVolume",
-			    value_str(value_cstr(a, value_path(&wanted->old, "spec.volumeName"))) },
-			  { "template", make_template(c, wanted) }, { "owners", owners });
+	r.state = OBJECT_OF(
+		a, { "phase", value_str("preparing") }, { "namespace", value_str(c->ns) },
+		{ "claim", value_str(c->name) }, { "command", value_str(describe_command(c)) },
+		{ "oldUid", value_str(metadata_uid(a, &wanted->old)) },
+		{ "oldVolume",
+		  value_str(value_cstr(a, value_path(&wanted->old, "spec.volumeName"))) },
+		{ "template", make_template(c, wanted) }, { "owners", owners });
 	if (!call_has(c->call, "as"))
 		TRY(schedule_carry_over(c, &wanted->template, value_get(&r.state, "template")));
 	value_set_nonempty(a, &r.state, "repository", wanted->repository);
 	value_set_nonempty(a, &r.state, "backup", wanted->backup);
 	value_set(a, &r.state, "placement", make_placement(&r, user, wanted->node));
-	volume_document_set(a, &r.policy, STATE_NOTE, &r.state);
+	volume_document_set(a, &r.policy, VOLUME_REPLACEMENT_NOTE, &r.state);
 	TRY(object_request(c, "POST", POLICIES, &r.policy, &r.policy));
 	TRY(run_replacement(&r));
 	wanted->node = get_text(&r, "node");

@@ -8,6 +8,7 @@
 #include "api/server/login/login.h"
 #include "api/server/query.h"
 #include "api/server/request.h"
+#include "api/server/state/volume_report.h"
 #include "base/url.h"
 
 #define HEADERS_MAX 10
@@ -139,6 +140,16 @@ static void serve_usage(struct api_server *s, struct http_exchange *x, const str
 	send_json(x, &out);
 }
 
+static void serve_volumes(struct api_server *s, struct http_exchange *x)
+{
+	const struct value report =
+		volume_report_make(s->config.store, &x->arena, loop_wall_ms(x->loop) / 1000);
+	scoped_buf out = { 0 };
+
+	json_write(&out, &report);
+	send_json(x, &out);
+}
+
 static void serve_provider(struct api_server *s, struct http_exchange *x)
 {
 	const struct value setting = login_copy(s->config.login, LOGIN_DASHBOARD, &x->arena);
@@ -162,6 +173,11 @@ bool dashboard_needs_right(const char *path, struct attributes *at)
 		at->group = "metrics.k8s.io";
 		at->version = "v1beta1";
 		at->resource = "nodes";
+	} else if (strcmp(path, "/ui/volumes") == 0) {
+		at->is_resource = true;
+		at->verb = "list";
+		at->version = "v1";
+		at->resource = "persistentvolumeclaims";
 	}
 	return at->verb[0] != '\0';
 }
@@ -205,6 +221,8 @@ bool dashboard_serve(struct api_server *s, struct http_exchange *x)
 		serve_status(s, x);
 	else if (strcmp(name, "usage") == 0)
 		serve_usage(s, x, &q);
+	else if (strcmp(name, "volumes") == 0)
+		serve_volumes(s, x);
 	else
 		http_reply(x, 404, "text/plain; charset=utf-8", BYTES_STR("404 page not found\n"));
 	return true;
