@@ -149,6 +149,19 @@ static struct err *check_nodes_of_volume(const struct candidate *k)
 	return NULL;
 }
 
+/* The phase stays Running when a new machine takes the name of the pod's node. */
+static bool has_running_container(const struct value *pod)
+{
+	static const char *const lists[] = { "status.initContainerStatuses",
+					     "status.containerStatuses" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		VALUE_FOR(container, value_path(pod, lists[i]))
+			if (value_path(container, "state.running") != NULL)
+				return true;
+	return false;
+}
+
 /* A pod that has the volume may keep a holder from mounting it. Pods outlast their Node a while. */
 static struct err *probe_users(struct candidate *k)
 {
@@ -157,6 +170,7 @@ static struct err *probe_users(struct candidate *k)
 	TRY(users_list(c, &k->users));
 	VALUE_FOR(pod, &k->users) {
 		const char *name = value_cstr(c->a, value_path(pod, "spec.nodeName"));
+		const struct value *phase = value_path(pod, "status.phase");
 		struct value node = value_null();
 		bool is_empty;
 		struct err *e;
@@ -170,11 +184,11 @@ static struct err *probe_users(struct candidate *k)
 				   &is_empty);
 		if (e == NULL)
 			return set_verdict(k, is_empty);
-		if (value_is(value_path(pod, "status.phase"), "Running"))
+		if (has_running_container(pod))
 			return err_wrap(e,
 					"a pod runs with it; if its node is lost, delete the Node");
 		TRY(error_unless(e, ERR_TIMEOUT));
-		if (value_is(value_path(pod, "status.phase"), "Pending")) {
+		if (value_is(phase, "Pending") || value_is(phase, "Running")) {
 			k->waiting = pod;
 			k->replacement.node = name;
 		}
@@ -225,6 +239,7 @@ static struct err *begin_probe(struct candidate *k)
 	TRY(probe_users(k));
 	if (k->state != CANDIDATE_PROBED)
 		return NULL;
+	TRY(check_nodes_of_volume(k));
 	/* If the command is interrupted, the holder must not keep the volume from its pods. */
 	spec = OBJECT_OF(c->a, { "activeDeadlineSeconds", value_int(PROBE_POD_S) });
 	if (is_occupied(k))
@@ -240,12 +255,16 @@ static struct err *end_probe(struct candidate *k, struct wait mount)
 	bool is_empty = false;
 	scoped_err struct err *e = holder_inspect(c, holder, c->name, mount, &is_empty);
 
+	/* A node that has failed meanwhile would not confirm the deletion. */
+	TRY(error_unless(object_request(c, "DELETE", claim_path(c, "pods", holder), NULL, NULL),
+			 ERR_NOT_FOUND));
+	if (e != NULL)
+		TRY(check_nodes_of_volume(k));
 	TRY(object_remove(c, claim_path(c, "pods", holder), NULL));
 	if (e == NULL)
 		return set_verdict(k, is_empty);
 	TRY(e->code == ERR_TIMEOUT ? probe_users(k) : err_new(e->code, "%s", e->message));
 	if (k->state == CANDIDATE_PROBED) {
-		TRY(check_nodes_of_volume(k));
 		k->state = CANDIDATE_LOST;
 		progress("%s/%s: %s", c->ns, c->name, e->message);
 	}
