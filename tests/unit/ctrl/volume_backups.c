@@ -195,6 +195,31 @@ TEST(volume_backups, a_failure_is_shown_and_tried_again_before_the_interval)
 	world_deinit(&c.w);
 }
 
+static bool is_unverified(struct cluster *c)
+{
+	return volume_claim_is_unverified(
+		fake_client_get(&c->w.client, &c->w.arena, CLAIMS, "n", "c"));
+}
+
+TEST(volume_backups, only_a_good_backup_verifies_a_claim_of_a_restored_cluster)
+{
+	struct cluster c;
+
+	start(&c, OFTEN "},'labels':{'" VOLUME_UNVERIFIED_LABEL "':'true'", "");
+	run(&c, 1000, "{\"state\":\"failed\"}");
+	CHECK(is_unverified(&c));
+	run(&c, 2 * MINUTE, DONE("1", ""));
+	CHECK(!is_unverified(&c));
+	world_deinit(&c.w);
+}
+
+TEST(volume_backups, one_is_overdue_after_two_intervals_and_an_hour)
+{
+	CHECK(!volume_backup_is_overdue("1h", 10800));
+	CHECK(volume_backup_is_overdue("1h", 10801));
+	CHECK(volume_backup_is_overdue("daily", 0));
+}
+
 TEST(volume_backups, a_holder_gives_way_to_another_pod)
 {
 	struct cluster c;
