@@ -218,6 +218,7 @@ api_server_librest_a_SOURCES = \
 	api/server/state/state_service.c \
 	api/server/state/state_watch.c \
 	api/server/state/volume_report.c \
+	api/server/state/volume_report.h \
 	api/server/history/changes.c \
 	api/server/history/content.c \
 	api/server/history/content.h \
