@@ -19,6 +19,7 @@
 
 /* A file can have any date, such as 1970, which would put the revisions far ahead of the clock. */
 #define SNAPSHOT_AGE_S_MAX (7 * 24 * 3600)
+#define REPLICATED         KEYS_ROOT "replicatedvolumes/"
 #define REPOSITORIES       KEYS_SECRETS VOLUME_REPOSITORY_NAMESPACE "/" VOLUME_REPOSITORY_PREFIX
 
 struct reviewer {
@@ -27,6 +28,7 @@ struct reviewer {
 	struct arena *a;
 	struct value volumes, repositories; /* Lists of their keys. */
 	struct value labeled;               /* The keys of claims, as a set. */
+	bool has_replicated;
 	size_t writes;
 };
 
@@ -133,6 +135,7 @@ static struct err *note_volume(void *data, const struct database_row *row)
 
 	if (bytes_has_prefix(row->key, BYTES_STR(KEYS_VOLUMES)))
 		value_append(r->a, &r->volumes, value_str(arena_text(r->a, row->key)));
+	r->has_replicated |= bytes_has_prefix(row->key, BYTES_STR(REPLICATED));
 	if (bytes_has_prefix(row->key, BYTES_STR(REPOSITORIES)))
 		value_append(r->a, &r->repositories, value_str(arena_text(r->a, row->key)));
 	return NULL;
@@ -217,6 +220,10 @@ static struct err *review_volumes(struct reviewer *r)
 			 "claim");
 	progress("volumes that were created after that time keep their storage, but have no "
 		 "object: create a PersistentVolume for each that you need");
+	if (r->has_replicated)
+		progress("warning: replicated volumes overwrite the copies that were not current "
+			 "at that time, even newer ones. Start all nodes first, and see 'Restoring "
+			 "the masters from a backup' in replicated-volumes.md");
 	return NULL;
 }
 
