@@ -27,12 +27,6 @@ struct err *claim_call_open(struct call *call, struct masters *m, struct claim_c
 	return masters_find(call, m) ?: masters_open_api(m, &ret->api);
 }
 
-struct bytes claim_class_name(const struct value *claim)
-{
-	return value_bytes(metadata_annotation(claim, "volume.beta.kubernetes.io/storage-class")
-				   ?: value_path(claim, "spec.storageClassName"));
-}
-
 struct claim_call claim_call_in(const struct claim_call *c, struct arena *a)
 {
 	struct claim_call copy = *c;
@@ -69,6 +63,20 @@ struct err *claim_confirm(const struct claim_call *c, const char *sentence)
 	if (!isatty(STDIN_FILENO))
 		return err_new(ERR_BAD_REQUEST, "%s: confirm with '--yes'", sentence);
 	return terminal_confirm(sentence);
+}
+
+struct err *claims_count_unverified(struct request_target api, size_t *ret)
+{
+	static const char path[] =
+		"/api/v1/" CLAIMS
+		"?resourceVersion=0&includeObject=None&labelSelector=" VOLUME_UNVERIFIED_LABEL;
+	struct value table = value_null();
+	scoped_arena a = { 0 };
+
+	api.accept = "application/json;as=Table;v=v1;g=meta.k8s.io";
+	TRY(error_unless(request_api(&api, "GET", path, NULL, &a, &table), ERR_NOT_FOUND));
+	*ret = value_count(value_get(&table, "rows"));
+	return NULL;
 }
 
 struct err *error_unless(struct err *e, enum err_code harmless)

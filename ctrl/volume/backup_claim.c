@@ -15,6 +15,7 @@
 
 #define MINUTE_MS INT64_C(60000)
 #define DAY_MS    (MINUTE_MS * 60 * 24)
+#define REMIND_MS (30 * MINUTE_MS) /* Events last for an hour. */
 
 /* ---- annotations ---- */
 
@@ -26,8 +27,7 @@ struct policy_reader {
 
 static const char *read_note(const struct policy_reader *p, const char *key, const char *preset)
 {
-	const struct value *note =
-		volume_note(p->claim->object, key) ?: volume_note(p->storage_class, key);
+	const struct value *note = volume_backup_setting(p->claim->object, p->storage_class, key);
 
 	return note != NULL ? value_cstr(p->a, note) : preset;
 }
@@ -75,11 +75,9 @@ static void read_policy(const struct policy_reader *p)
 	struct backup_claim *c = p->claim;
 	char *end;
 
-	if (strcasecmp(value_cstr(p->a, volume_note(p->storage_class, VOLUME_BACKUP_NOTE)),
-		       "never") == 0) {
-		const struct value *own = volume_note(c->object, VOLUME_BACKUP_NOTE);
-
-		if (c->request[0] != '\0' || (own != NULL && !value_is(own, "off")))
+	if (volume_backup_is_forbidden(p->storage_class)) {
+		if (c->request[0] != '\0' ||
+		    volume_backup_schedule(p->a, c->object, p->storage_class) != NULL)
 			c->problem = "the StorageClass allows no backups";
 		return;
 	}
@@ -155,7 +153,7 @@ const char *backup_target_read(struct reconcile *rc, struct backup_target *ret)
 
 const char *backup_repository_name(struct arena *a, const char *claim_uid, const char *epoch)
 {
-	return arena_printf(a, "volume-backup-%s-%s", claim_uid, epoch);
+	return arena_printf(a, VOLUME_REPOSITORY_PREFIX "%s-%s", claim_uid, epoch);
 }
 
 static void ensure_repository(struct reconcile *rc, const struct backup_claim *c,
@@ -186,6 +184,15 @@ static void ensure_repository(struct reconcile *rc, const struct backup_claim *c
 		    kind_message(KIND_VOLUME_REPOSITORY), &secret);
 }
 
+static void remind_of_restore(struct reconcile *rc, const struct cache_row *row)
+{
+	plan_event(
+		rc->plan, owner_refs_about(rc->arena, row, KIND_PERSISTENT_VOLUME_CLAIM),
+		EVENT_WARNING, "DataUnverified",
+		"the cluster was restored without the data of volumes: " VOLUME_UNVERIFIED_ADVICE);
+	plan_again(rc->plan, REMIND_MS);
+}
+
 static struct err *backup_claim_reconcile(struct reconcile *rc)
 {
 	const struct cache_row *row =
@@ -196,6 +203,8 @@ static struct err *backup_claim_reconcile(struct reconcile *rc)
 
 	if (row == NULL || !row->ready || !backup_claim_read(rc, row, &c))
 		return NULL;
+	if (volume_claim_is_unverified(c.object))
+		remind_of_restore(rc, row);
 	problem = c.problem;
 	if (problem == NULL && (c.interval_ms > 0 || c.request[0] != '\0')) {
 		problem = backup_target_read(rc, &target) ?: target.refusal;

@@ -2,9 +2,13 @@
 /* step: see volume_tasks.h. */
 #include "api/machinery/tripod/volume_tasks.h"
 
+#include <strings.h>
+
 #include "api/machinery/codec/json.h"
+#include "api/machinery/input/human_time.h"
 
 #define HOLDER_IMAGE "tripod.invalid/volume-holder"
+#define OVERDUE_S    3600 /* Beyond two intervals. */
 
 /* It passes the Pod Security level `restricted`. */
 static const char holder_json[] =
@@ -21,6 +25,20 @@ static const char holder_json[] =
 bool volume_claim_is_block(const struct value *claim)
 {
 	return value_is(value_path(claim, "spec.volumeMode"), "Block");
+}
+
+bool volume_claim_is_unverified(const struct value *claim)
+{
+	return metadata_label(claim, VOLUME_UNVERIFIED_LABEL) != NULL;
+}
+
+struct value volume_claim_verified_patch(struct arena *a, const struct value *claim)
+{
+	struct value patch = value_object(), *meta = value_need_object(a, &patch, "metadata");
+
+	value_set_str(a, meta, "uid", metadata_uid(a, claim));
+	value_set(a, value_need_object(a, meta, "labels"), VOLUME_UNVERIFIED_LABEL, value_null());
+	return patch;
 }
 
 struct value volume_holder_pod(struct arena *a, const char *name, const struct value *const *claims,
@@ -102,6 +120,8 @@ struct value volume_claim_template(struct arena *a, const struct value *claim)
 				      notes->members[i].value);
 	value_set(a, &meta, "annotations", kept);
 	value_take(a, &meta, value_get(&original, "metadata"), "labels");
+	if (volume_claim_is_unverified(claim))
+		value_remove(value_get(&meta, "labels"), VOLUME_UNVERIFIED_LABEL);
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
 		value_take(a, &spec, value_get(&original, "spec"), fields[i]);
 	/* A device is copied whole, and may be larger than was requested. */
@@ -111,6 +131,59 @@ struct value volume_claim_template(struct arena *a, const struct value *claim)
 	value_set(a, &made, "metadata", meta);
 	value_set(a, &made, "spec", spec);
 	return made;
+}
+
+bool volume_claim_continues(const struct value *claim, struct bytes uid)
+{
+	const struct bytes earlier = value_bytes(metadata_annotation(claim, VOLUME_FILLED_NOTE));
+
+	return uid.len > 0 &&
+	       (bytes_eq(metadata_uid_bytes(claim), uid) ||
+		(earlier.len > 0 && memmem(earlier.data, earlier.len, uid.data, uid.len) != NULL));
+}
+
+struct bytes volume_class_name(const struct value *object)
+{
+	return value_bytes(metadata_annotation(object, "volume.beta.kubernetes.io/storage-class")
+				   ?: value_path(object, "spec.storageClassName"));
+}
+
+static bool is_word(const struct value *note, const char *word)
+{
+	const struct bytes text = value_bytes(note);
+
+	return text.len == strlen(word) &&
+	       strncasecmp((const char *)text.data, word, text.len) == 0;
+}
+
+bool volume_backup_is_forbidden(const struct value *class)
+{
+	return is_word(metadata_annotation(class, VOLUME_BACKUP_NOTE), "never");
+}
+
+const struct value *volume_backup_setting(const struct value *claim, const struct value *class,
+					  const char *key)
+{
+	const struct value *own = metadata_annotation(claim, key);
+
+	return own != NULL || volume_backup_is_forbidden(class) ? own
+								: metadata_annotation(class, key);
+}
+
+const char *volume_backup_schedule(struct arena *a, const struct value *claim,
+				   const struct value *class)
+{
+	const struct value *note = volume_backup_setting(claim, class, VOLUME_BACKUP_NOTE);
+
+	return note == NULL || is_word(note, "off") ? NULL : value_cstr(a, note);
+}
+
+bool volume_backup_is_overdue(const char *schedule, int64_t age_s)
+{
+	int64_t interval_ms;
+
+	return !human_duration_parse(schedule, &interval_ms) ||
+	       age_s > interval_ms / 1000 * 2 + OVERDUE_S;
 }
 
 struct value volume_document_parse(struct arena *a, struct bytes text)
