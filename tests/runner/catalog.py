@@ -61,9 +61,9 @@ def script_test(script: Path, top: Path, declared: dict[str, str], part: str) ->
         exclusive=frozenset(declared.get("exclusive", "").split()),
         limit_s=int(declared.get("time-limit", SCRIPT_LIMIT_S)),
     )
-    if script.parent.name == "long":
+    if path.startswith("long/"):
         # They build packages, boot machines and measure.
-        job.name, job.pool = f"long/e2e/{script.name}", Pool.ALONE
+        job.name, job.pool = f"long/e2e/{path.removeprefix('long/')}", Pool.ALONE
     if part:
         job.name += f"/{part}"
         job.command.append(part)
@@ -79,7 +79,8 @@ def script_test(script: Path, top: Path, declared: dict[str, str], part: str) ->
 
 def script_tests(top: Path) -> list[Test]:
     """Also a script that is not executable, which then fails instead of being left out."""
-    paths = [p for p in sorted(top.glob("*/*")) if p.parent.name not in ("check", "data")]
+    found = sorted([*top.glob("*/*"), *top.glob("long/*/*")])
+    paths = [p for p in found if p.parent.name not in ("check", "data")]
     scripts = {p: declarations(p) for p in paths if p.is_file() and not p.name.endswith("~")}
     return [
         script_test(script, top, declared, part) for script, declared in scripts.items()

@@ -90,7 +90,7 @@ def overview():
     check("overview.counts_pods_that_need_attention", lambda: find(".figure", "4 of 5 need attention"))
     check("overview.gives_their_reasons", lambda: find("p", "shop/lacks-a-secret CreateContainerConfigError") and find("p", "shop/unready 0/1 ready"))
     check("overview.warnings_lead_to_their_objects", lambda: find(".lines a[href$='/pods/shop/lacks-a-secret']") and find(".lines li", " in shop: "))
-    check("overview.explains_volumes", lambda: find(".figure", "0 of 1 healthy") and find("p", "no copy is known"))
+    check("overview.explains_volumes", lambda: find(".figure", "0 of 1 healthy") and find("p", "has a current copy"))
     check("overview.shows_backups_of_volumes", lambda: find("p", "default/orders Failing no backup yet") and find(".card", "Backups of volumes\n0 of 1"))
     check("overview.shows_moves", lambda: find("p", "default/orders filling") and find("p", "tripod volumes move orders"))
     check("overview.counts_repeated_elections", lambda: any(int(t.split()[0]) > 3000 for t in texts(".figure") if "in the last" in t))
