@@ -145,6 +145,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/helm/helm.h \
 	ctrl/helm/input.c \
 	ctrl/helm/job.c \
+	ctrl/helm/record.c \
 	ctrl/load_balancer/ingress_status.c \
 	ctrl/load_balancer/load_balancer.c \
 	ctrl/load_balancer/load_balancer_pools.c \
@@ -212,7 +213,7 @@ ctrl/gateway/definitions_yaml.c: ctrl/gateway/definitions.yaml
 		printf '};\nconst struct bytes gateway_definitions_yaml = { text, sizeof(text) };\n'; } >$@.t && mv $@.t $@
 
 # Libraries to link after ctrl/libctrl.a.
-CTRL_LIBS = api/client/libclient.a $(CLIENT_LIBS)
+CTRL_LIBS = api/client/libclient.a $(CLIENT_LIBS) $(ZLIB_LIBS)
 
 check_PROGRAMS += tests/unit/ctrl/check-ctrl
 tests_unit_ctrl_check_ctrl_SOURCES = \
@@ -238,6 +239,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/volume_backups.c \
 	tests/unit/ctrl/fencing.c \
 	tests/unit/ctrl/gateway.c \
+	tests/unit/ctrl/helm.c \
 	tests/unit/ctrl/lost_pods.c \
 	tests/unit/ctrl/manager.c \
 	tests/unit/ctrl/nodes.c \

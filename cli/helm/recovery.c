@@ -3,12 +3,13 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/schema.h"
+#include "api/machinery/tripod/helm_chart.h"
 #include "cli/helm/job.h"
 
 struct err *helm_action_choose(struct bytes history, const char *policy, enum helm_action *ret)
 {
 	const struct value *last = NULL;
-	bool was_deployed = false;
+	bool was_deployed = false, interrupted = false;
 	scoped_arena a = { 0 };
 	struct value list;
 
@@ -17,11 +18,13 @@ struct err *helm_action_choose(struct bytes history, const char *policy, enum he
 		return err_new(ERR_CORRUPT, "the history of the release is no list");
 	VALUE_FOR(revision, &list) {
 		last = value_get(revision, "status");
+		interrupted = value_is(value_get(revision, "description"), HELM_INTERRUPTED);
 		was_deployed |= value_is(last, "deployed") || value_is(last, "superseded");
 	}
 	if (value_is(last, "uninstalling"))
 		*ret = HELM_FINISH_UNINSTALL;
-	else if (!value_is(last, "failed") || strcmp(policy, "retry") == 0)
+	else if (!value_is(last, "failed") || strcmp(policy, "retry") == 0 ||
+		 (interrupted && was_deployed))
 		*ret = HELM_UPGRADE;
 	else if (policy[0] == '\0' || strcmp(policy, "reinstall") == 0)
 		*ret = was_deployed ? HELM_UPGRADE_FAILED : HELM_REINSTALL;

@@ -106,11 +106,15 @@ static bool release_is_protected(struct chart *c)
 	return false;
 }
 
+static enum controller_kind record_kind(const struct chart *c)
+{
+	return strcmp(helm_chart_records(c->object), "secrets") == 0 ? KIND_SECRET
+								     : KIND_CONFIG_MAP;
+}
+
 static const struct cache_row *find_last_record(struct chart *c)
 {
-	const bool in_secrets = strcmp(helm_chart_records(c->object), "secrets") == 0;
-	const struct cache_kind *records =
-		reconcile_kind(c->rc, in_secrets ? KIND_SECRET : KIND_CONFIG_MAP);
+	const struct cache_kind *records = reconcile_kind(c->rc, record_kind(c));
 	const struct cache_row *last = NULL;
 	struct cache_cursor at;
 
@@ -125,17 +129,30 @@ static const struct cache_row *find_last_record(struct chart *c)
 	return last != NULL && !release_is_protected(c) ? last : NULL;
 }
 
+/* The record may be the only list of the release's objects, so deleting it is the last resort. */
+static void fail_record(struct chart *c, const struct cache_row *row)
+{
+	struct value *record = cache_read(c->a, row);
+
+	if (helm_record_mark_failed(c->a, record))
+		plan_update(c->rc->plan, kind_resource(record_kind(c)),
+			    kind_message(record_kind(c)), record);
+	else
+		plan_delete(
+			c->rc->plan, row,
+			&(struct plan_delete_options){ .grace_s = -1, .revision = row->revision });
+}
+
 /*
- * A killed helm leaves a pending revision, which blocks every later one. Without that record, helm
- * continues from the revision before, and adopts the objects that were created since. A record that is
- * younger than the timeout may be that of a user's helm. idle_s: a time at which the Job's did not run.
+ * A killed helm leaves a pending revision, which blocks every later one. One that is younger than the
+ * timeout may be that of a user's helm. idle_s: a time at which the Job's did not run.
  */
-static void remove_abandoned_record(struct chart *c, int64_t idle_s)
+static void fail_abandoned_revision(struct chart *c, int64_t idle_s)
 {
 	const struct cache_row *record = find_last_record(c);
 	int64_t left_s;
 
-	/* A pending revision can be uninstalled, and its record may be the only list of its objects. */
+	/* A pending revision can be uninstalled as it is. */
 	if (c->row->deleting || record == NULL || record->created_s >= idle_s ||
 	    !bytes_has_prefix(cache_label(record, "status"), BYTES_STR("pending-")))
 		return;
@@ -143,9 +160,7 @@ static void remove_abandoned_record(struct chart *c, int64_t idle_s)
 	if (left_s > 0)
 		plan_again(c->rc->plan, (uint64_t)left_s * 1000);
 	else
-		plan_delete(c->rc->plan, record,
-			    &(struct plan_delete_options){ .grace_s = -1,
-							   .revision = record->revision });
+		fail_record(c, record);
 }
 
 /* ---- Jobs ---- */
@@ -227,7 +242,7 @@ static void follow_job(struct chart *c)
 		report_outcome(c, READY, "Installed", "helm has installed the chart");
 		return;
 	}
-	remove_abandoned_record(c, end != NULL ? condition_seconds(value_get(end, "finishedAt"))
+	fail_abandoned_revision(c, end != NULL ? condition_seconds(value_get(end, "finishedAt"))
 					       : c->job->created_s);
 	if (job_is(c, "Failed"))
 		report_outcome(c, FAILED, "JobFailed", error);

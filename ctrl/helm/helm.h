@@ -45,4 +45,9 @@ struct err *helm_job_create(struct reconcile *rc, const struct value *chart,
 bool helm_job_revoke(struct reconcile *rc);
 const struct cache_row *helm_job_secret(struct reconcile *rc); /* NULL once it is revoked. */
 
+/* ---- record.c ---- */
+
+/* Of a Secret or ConfigMap with labels. False: it is malformed or too large, and is unchanged. */
+bool helm_record_mark_failed(struct arena *a, struct value *record);
+
 #endif

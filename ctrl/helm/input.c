@@ -12,8 +12,6 @@
 #include "base/encoding.h"
 #include "ctrl/helm/helm.h"
 
-#define SECRET_BYTES_MAX (1024 * 1024) /* Of Kubernetes. */
-
 struct gathering {
 	struct reconcile *rc;
 	struct arena *a;
@@ -316,10 +314,10 @@ struct err *helm_input_gather(struct reconcile *rc, const struct value *chart,
 		value_append(g.a, &g.content, value_int(metadata_generation(chart)));
 	else
 		TRY(add_installation(&g, helm_role_of(chart)));
-	if (g.bytes > SECRET_BYTES_MAX)
+	if (g.bytes > HELM_SECRET_BYTES_MAX)
 		return err_new(ERR_TOO_LARGE,
 			       "chartContent and values have %zu bytes together; the limit is %d",
-			       g.bytes, SECRET_BYTES_MAX);
+			       g.bytes, HELM_SECRET_BYTES_MAX);
 	ret->content_hash = hash_tree(g.a, &g.content);
 	value_append(g.a, &g.content, ret->data);
 	ret->input_hash = hash_tree(g.a, &g.content);

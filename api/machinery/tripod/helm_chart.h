@@ -19,11 +19,15 @@
 #define HELM_MANAGER    "tripod"
 /* status.adoptedHash of a chart that the controller has not seen since its import. */
 #define HELM_IMPORTED "imported"
+/* The description of a revision that has failed because its helm was killed. */
+#define HELM_INTERRUPTED "helm was interrupted"
 
 /* Whoever may write pods or Secrets there can become an administrator anyway. */
 #define HELM_JOB_NAMESPACE "kube-system"
 #define HELM_IMAGE         "tripod.invalid/helm:builtin"
 #define HELM_JOB_COMMAND   "__helm-job"
+
+#define HELM_SECRET_BYTES_MAX (1024 * 1024) /* Of Kubernetes. */
 
 /* Each includes those before it. */
 enum helm_role { HELM_NO_ROLE, HELM_EDIT, HELM_ADMIN, HELM_CLUSTER_ADMIN };

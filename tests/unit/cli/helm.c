@@ -6,6 +6,7 @@
 #include "tests/lib/test.h"
 
 #define REVISION(status) "{\"status\":\"" status "\"}"
+#define INTERRUPTED      "{\"status\":\"failed\",\"description\":\"" HELM_INTERRUPTED "\"}"
 
 TEST(helm, history_and_policy_choose_the_action)
 {
@@ -23,6 +24,9 @@ TEST(helm, history_and_policy_choose_the_action)
 		{ "[" REVISION("deployed") "," REVISION("failed") "]", "reinstall",
 		  HELM_UPGRADE_FAILED },
 		{ "[" REVISION("superseded") "," REVISION("failed") "]", "", HELM_UPGRADE_FAILED },
+		{ "[" INTERRUPTED "]", "", HELM_REINSTALL },
+		{ "[" INTERRUPTED "]", "abort", HELM_ABORT },
+		{ "[" REVISION("deployed") "," INTERRUPTED "]", "abort", HELM_UPGRADE },
 		{ "[" REVISION("uninstalling") "]", "", HELM_FINISH_UNINSTALL },
 	};
 	enum helm_action action;

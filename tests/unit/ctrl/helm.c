@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* helm's record of an interrupted revision, which users may have written. */
+#include "ctrl/helm/helm.h"
+
+#include <zlib.h>
+
+#include "base/encoding.h"
+#include "base/limits.h"
+#include "tests/lib/test.h"
+
+#define PENDING                                                                                    \
+	"{\"info\":{\"status\":\"pending-install\"},\"config\":{\"n\":12345678901234567890}}"
+
+static const char *pack_release(struct arena *a, const char *json, size_t spaces)
+{
+	const size_t len = strlen(json) + spaces, room = 256 * 1024;
+	uint8_t *plain = memset(arena_alloc(a, len), ' ', len), *packed = arena_alloc(a, room);
+	z_stream z = {
+		.next_in = plain, .avail_in = (uInt)len, .next_out = packed, .avail_out = (uInt)room
+	};
+	scoped_buf text = { 0 };
+
+	memcpy(plain, json, len - spaces);
+	CHECK_INT(deflateInit2(&z, 1, Z_DEFLATED, MAX_WBITS + 16, 8, Z_RLE), Z_OK);
+	CHECK_INT(deflate(&z, Z_FINISH), Z_STREAM_END);
+	deflateEnd(&z);
+	buf_add_base64(&text, BYTES(packed, z.total_out));
+	return arena_text(a, buf_bytes(&text));
+}
+
+/* The JSON of the changed release; NULL if the record is refused. */
+static const char *mark_failed(struct arena *a, const char *text)
+{
+	struct value record = value_object();
+	uint8_t packed[512], json[512];
+	z_stream z = { .next_in = packed, .next_out = json, .avail_out = sizeof(json) };
+	size_t len;
+
+	value_need_object(a, value_need_object(a, &record, "metadata"), "labels");
+	value_set_nonempty(a, value_need_object(a, &record, "data"), "release", text);
+	if (!helm_record_mark_failed(a, &record))
+		return NULL;
+	CHECK(value_is(metadata_label(&record, "status"), "failed"));
+	CHECK(base64_decode(value_bytes(value_path(&record, "data.release")), packed, &len));
+	z.avail_in = (uInt)len;
+	CHECK_INT(inflateInit2(&z, MAX_WBITS + 16), Z_OK);
+	CHECK_INT(inflate(&z, Z_FINISH), Z_STREAM_END);
+	inflateEnd(&z);
+	return arena_text(a, BYTES(json, z.total_out));
+}
+
+TEST(helm, a_failed_record_keeps_its_content)
+{
+	scoped_arena a = { 0 };
+
+	CHECK_STR(mark_failed(&a, pack_release(&a, PENDING, 1)),
+		  "{\"info\":{\"status\":\"failed\",\"description\":\"" HELM_INTERRUPTED
+		  "\"},\"config\":{\"n\":12345678901234567890}}");
+}
+
+TEST(helm, a_malformed_or_huge_record_is_refused)
+{
+	static const char *const texts[] = { "", "AAAA", "H4sI", "{", "[]", "7", "{\"info\":[]}" };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+		CHECK(mark_failed(&a, texts[i]) == NULL);
+		CHECK(mark_failed(&a, pack_release(&a, texts[i], 1)) == NULL);
+	}
+	CHECK(mark_failed(&a, pack_release(&a, PENDING, LIMIT_HELM_RELEASE_BYTES)) == NULL);
+}
