@@ -115,13 +115,14 @@ struct controller {
 	struct controller_watch {
 		enum controller_kind kind;
 		enqueue_fn *enqueue; /* NULL if the kind is only read. */
+		bool affects_needs;  /* `needs` reads the kind. Definitions always count. */
 	} watches[CONTROLLER_WATCHES];
 	/*
 	 * For a controller of custom resources, otherwise NULL: does it need this kind of its watches,
-	 * given the CustomResourceDefinitions? Only the leader watches such kinds, and only while they
-	 * are needed. The controller runs while it needs any, and starts anew when an answer changes.
+	 * given what is cached? Only the leader watches such kinds, and only while they are needed; the
+	 * others are NULL. The controller runs while it needs any, and starts anew when an answer changes.
 	 */
-	bool (*needs)(const struct cache_kind *definitions, enum controller_kind kind);
+	bool (*needs)(struct cache_kind *const *kinds, enum controller_kind kind);
 	/*
 	 * Called when an object of any kind, watched or not, was deleted from a namespace, or one of an
 	 * aggregated API was created there. May be NULL.

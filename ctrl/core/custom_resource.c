@@ -91,14 +91,3 @@ const char *custom_resource_version(struct arena *a, const struct cache_kind *de
 	return definition != NULL && custom_resource_read(a, definition, &served) ? served.version
 										  : NULL;
 }
-
-const struct cache_kind *custom_resource_objects(const struct cache_kind *definitions,
-						 const struct cache_resource *r)
-{
-	scoped_arena a = { 0 };
-	const struct cache_resource served = { r->group,
-					       custom_resource_version(&a, definitions, r),
-					       r->resource };
-
-	return served.version == NULL ? NULL : cache_find_kind(definitions->cache, &served);
-}

@@ -29,8 +29,5 @@ size_t custom_resources_read(struct arena *a, const struct cache_kind *definitio
 /* The version of a resource that custom_resource_read chooses, in the arena; NULL: no definition serves it. */
 const char *custom_resource_version(struct arena *a, const struct cache_kind *definitions,
 				    const struct cache_resource *r);
-/* The objects of that version in the cache that has the definitions; NULL: they are not watched. */
-const struct cache_kind *custom_resource_objects(const struct cache_kind *definitions,
-						 const struct cache_resource *r);
 
 #endif

@@ -73,15 +73,17 @@ struct manager {
 	struct cache *cache;
 	struct cache_kind *kinds[KIND_COUNT];
 	struct kind_handler handlers[KIND_COUNT];
+	bool affects_needs[KIND_COUNT]; /* For a controller that needs the kind at present. */
 	struct instance *instances;
 	size_t instance_count, turn_at;
 	struct run_quota quota;
 	struct leader_lease lease;
 	struct events *events; /* About the leader. */
 	uint64_t term;
-	int64_t barrier; /* Revision that the cache must reach; 0 until the Lease is written. */
-	bool recheck;    /* The cache has changed: check the parked keys. */
-	struct clock_timer work, delayed, catch_up, demand, closing;
+	int64_t barrier;    /* Revision that the cache must reach; 0 until the Lease is written. */
+	bool recheck;       /* The cache has changed: check the parked keys. */
+	bool needs_changed; /* Or may have: ask the controllers again. */
+	struct clock_timer work, delayed, catch_up, closing;
 	bool closed;
 	void (*on_closed)(void *data);
 	void *closed_data;
@@ -273,6 +275,8 @@ static bool process_keys(struct manager *m)
 	return idle < m->instance_count;
 }
 
+static void update_demand(struct manager *m);
+
 static void on_work(struct clock_timer *timer)
 {
 	struct manager *m = container_of(timer, struct manager, work);
@@ -280,6 +284,9 @@ static void on_work(struct clock_timer *timer)
 
 	if (sm_state(&m->sm) != ACTIVE)
 		return;
+	/* Before any reconcile, so that none sees an object without the kinds that it calls for. */
+	if (m->needs_changed)
+		update_demand(m);
 	if (m->recheck) {
 		m->recheck = false;
 		for (size_t i = 0; i < m->instance_count; i++)
@@ -365,6 +372,23 @@ void manager_count_changed(struct manager *m, const char *ns)
 static void try_activate(struct manager *m);
 static void start_listed(struct manager *m);
 
+static void schedule_demand(struct manager *m)
+{
+	m->needs_changed = true;
+	m->recheck = true; /* A parked key may wait for a kind that will be gone. */
+	schedule_work(m);
+}
+
+/* Of other kinds than definitions, only the existence and the spec of objects count. */
+static bool affects_needs(const struct manager *m, enum controller_kind kind,
+			  const struct cache_row *old, const struct cache_row *row)
+{
+	return kind == KIND_CUSTOM_RESOURCE_DEFINITION ||
+	       (m->affects_needs[kind] &&
+		(old == NULL || row == NULL || old->generation != row->generation ||
+		 strcmp(old->uid, row->uid) != 0));
+}
+
 static void on_change(struct cache_handler *h, struct cache_kind *k, const struct cache_row *old,
 		      const struct cache_row *row)
 {
@@ -383,9 +407,8 @@ static void on_change(struct cache_handler *h, struct cache_kind *k, const struc
 	}
 	if (sm_state(&m->sm) != ACTIVE)
 		return;
-	/* What the functions `needs` read. */
-	if (kh->kind == KIND_CUSTOM_RESOURCE_DEFINITION || kh->kind == KIND_GATEWAY_CLASS)
-		clock_timer_start(&m->demand, 0);
+	if (affects_needs(m, kh->kind, old, row))
+		schedule_demand(m);
 	for (size_t i = 0; i < m->instance_count; i++)
 		if (m->instances[i].enqueues[kh->kind])
 			enqueue_change(&m->instances[i], kh->kind, old, row, false);
@@ -426,7 +449,7 @@ static void try_activate(struct manager *m)
 		return;
 	clock_timer_stop(&m->catch_up);
 	sm_move(&m->sm, ACTIVE);
-	clock_timer_start(&m->demand, 0);
+	schedule_demand(m);
 	log_info("controllers started", LOG_INT("term", (int64_t)m->term));
 	for (size_t i = 0; i < m->instance_count; i++)
 		enqueue_all(&m->instances[i]);
@@ -513,8 +536,6 @@ static void clear_instance(struct instance *s)
 	memset(s->shared, 0, sizeof(s->shared));
 }
 
-static void update_demand(struct manager *m);
-
 void manager_stop_leading(struct manager *m)
 {
 	if (sm_state(&m->sm) == FOLLOWING)
@@ -527,7 +548,6 @@ void manager_stop_leading(struct manager *m)
 	clock_timer_stop(&m->work);
 	for (size_t i = 0; i < m->instance_count; i++)
 		clear_instance(&m->instances[i]);
-	clock_timer_stop(&m->demand);
 	update_demand(m);
 }
 
@@ -599,15 +619,16 @@ static void start_listed(struct manager *m)
 
 static void update_needs(struct instance *s)
 {
-	const struct manager *m = s->manager;
+	struct manager *m = s->manager;
 	bool needed[KIND_COUNT] = { false }, any = false;
 
 	for (int i = 0; i < CONTROLLER_WATCHES && manager_active(m); i++) {
-		enum controller_kind k = s->controller->watches[i].kind;
+		const struct controller_watch *w = &s->controller->watches[i];
 
-		if (k != KIND_NONE &&
-		    s->controller->needs(m->kinds[KIND_CUSTOM_RESOURCE_DEFINITION], k))
-			any = needed[k] = true;
+		if (w->kind == KIND_NONE || !s->controller->needs(m->kinds, w->kind))
+			continue;
+		any = needed[w->kind] = true;
+		m->affects_needs[w->kind] |= w->affects_needs;
 	}
 	if (memcmp(needed, s->needed, sizeof(needed)) == 0)
 		return;
@@ -620,6 +641,8 @@ static void update_demand(struct manager *m)
 {
 	bool needed[KIND_COUNT] = { false };
 
+	m->needs_changed = false;
+	memset(m->affects_needs, 0, sizeof(m->affects_needs));
 	for (size_t i = 0; i < m->instance_count; i++) {
 		if (m->instances[i].controller->needs == NULL)
 			continue;
@@ -637,15 +660,6 @@ static void update_demand(struct manager *m)
 		}
 	}
 	start_listed(m);
-}
-
-static void on_demand(struct clock_timer *timer)
-{
-	struct manager *m = container_of(timer, struct manager, demand);
-
-	update_demand(m);
-	m->recheck = true; /* A parked key may wait for a kind that is gone. */
-	schedule_work(m);
 }
 
 /* ---- opening and closing ---- */
@@ -720,7 +734,6 @@ struct manager *manager_open(const struct manager_config *config)
 	clock_timer_init(&m->work, config->clock, on_work);
 	clock_timer_init(&m->delayed, config->clock, on_delayed);
 	clock_timer_init(&m->catch_up, config->clock, on_catch_up);
-	clock_timer_init(&m->demand, config->clock, on_demand);
 	clock_timer_init(&m->closing, config->clock, on_closing);
 	m->lease = (struct leader_lease){ .client = config->client,
 					  .clock = config->clock,

@@ -2,6 +2,7 @@
 /*
  * step: the controller of Gateway API. It runs while the definitions of GatewayClass and Gateway exist.
  * Until a class is Tripod's it watches only classes, since the definitions may be those of another implementation.
+ * It watches Secrets and ConfigMaps only while such a class has a Gateway.
  *
  *   classes -> Gateways, ListenerSets -> listeners -> routes with their backends and policies
  *           -> the table for agents, a Service for each Gateway, the statuses
@@ -66,12 +67,20 @@ static void plan_statuses(struct gateway_run *r)
 	plan_group_end(r->rc->plan);
 }
 
-/* With a class of Tripod, the manager is about to start the other watches. */
-static void plan_without_gateways(struct gateway_run *r)
+static void plan_gateways(struct gateway_run *r, bool has_secrets)
 {
-	if (!gateway_has_own_class(reconcile_kind(r->rc, KIND_GATEWAY_CLASS)) &&
-	    !gateway_plan_class(r))
-		gateway_plan_table_removal(r->rc);
+	map_deinit(&r->memory->used);
+	if (has_secrets)
+		gateway_reserve_ports(r);
+	gateway_read_parents(r);
+	gateway_read_policies(r);
+	gateway_read_routes(r);
+	gateway_plan_class(r);
+	if (has_secrets)
+		gateway_plan_table(r);
+	gateway_plan_services(r);
+	plan_statuses(r);
+	end_run(r);
 }
 
 static struct err *gateway_reconcile(struct reconcile *rc)
@@ -79,25 +88,21 @@ static struct err *gateway_reconcile(struct reconcile *rc)
 	struct gateway_run r = { .rc = rc,
 				 .a = rc->arena,
 				 .memory = reconcile_shared(rc, struct gateway_memory) };
+	/* Another controller may have just begun to watch them. */
+	const bool has_secrets = rc->kinds[KIND_SECRET] != NULL && rc->kinds[KIND_SECRET]->synced;
 
 	if (rc->kinds[KIND_GATEWAY] == NULL) {
-		plan_without_gateways(&r);
+		if (!gateway_plan_class(&r))
+			gateway_plan_table_removal(rc);
 		return NULL;
 	}
-	if (rc->monotonic_ms < r.memory->next_run_ms) {
+	if (!has_secrets && !r.memory->table_is_removed && gateway_plan_table_removal(rc))
+		return NULL;
+	r.memory->table_is_removed = !has_secrets;
+	if (rc->monotonic_ms < r.memory->next_run_ms)
 		plan_again(rc->plan, r.memory->next_run_ms - rc->monotonic_ms);
-		return NULL;
-	}
-	map_deinit(&r.memory->used);
-	gateway_reserve_ports(&r);
-	gateway_read_parents(&r);
-	gateway_read_policies(&r);
-	gateway_read_routes(&r);
-	gateway_plan_class(&r);
-	gateway_plan_table(&r);
-	gateway_plan_services(&r);
-	plan_statuses(&r);
-	end_run(&r);
+	else
+		plan_gateways(&r, has_secrets);
 	return NULL;
 }
 
@@ -161,19 +166,21 @@ static bool is_defined(const struct cache_kind *definitions, enum controller_kin
 	return custom_resource_version(&a, definitions, kind_resource(kind)) != NULL;
 }
 
-/* Watches that have begun outlast the last class, so that its statuses and endpoints are removed. */
-static bool is_in_use(const struct cache_kind *definitions)
+/* Most watches that have begun outlast the last class, so that its statuses and endpoints are removed. */
+static bool is_in_use(struct cache_kind *const *kinds, enum controller_kind kind)
 {
-	return custom_resource_objects(definitions, kind_resource(KIND_GATEWAY)) != NULL ||
-	       gateway_has_own_class(
-		       custom_resource_objects(definitions, kind_resource(KIND_GATEWAY_CLASS)));
+	if (kind == KIND_SECRET || kind == KIND_CONFIG_MAP)
+		return gateway_has_own_gateway(kinds);
+	return kind == KIND_GATEWAY_CLASS || kinds[KIND_GATEWAY] != NULL ||
+	       gateway_has_own_class(kinds[KIND_GATEWAY_CLASS]);
 }
 
-static bool needs_kind(const struct cache_kind *definitions, enum controller_kind kind)
+static bool needs_kind(struct cache_kind *const *kinds, enum controller_kind kind)
 {
+	const struct cache_kind *definitions = kinds[KIND_CUSTOM_RESOURCE_DEFINITION];
+
 	return is_defined(definitions, KIND_GATEWAY_CLASS) &&
-	       is_defined(definitions, KIND_GATEWAY) &&
-	       (kind == KIND_GATEWAY_CLASS || is_in_use(definitions)) &&
+	       is_defined(definitions, KIND_GATEWAY) && is_in_use(kinds, kind) &&
 	       (strcmp(kind_resource(kind)->group, GATEWAY_GROUP) != 0 ||
 		is_defined(definitions, kind));
 }
@@ -181,8 +188,8 @@ static bool needs_kind(const struct cache_kind *definitions, enum controller_kin
 const struct controller gateway_controller = {
 	.name = "gateway-controller",
 	.account = GATEWAY_ACCOUNT,
-	.watches = { { KIND_GATEWAY_CLASS, enqueue_always },
-		     { KIND_GATEWAY, enqueue_always },
+	.watches = { { KIND_GATEWAY_CLASS, enqueue_always, .affects_needs = true },
+		     { KIND_GATEWAY, enqueue_always, .affects_needs = true },
 		     { KIND_LISTENER_SET, enqueue_always },
 		     { KIND_HTTP_ROUTE, enqueue_always },
 		     { KIND_GRPC_ROUTE, enqueue_always },

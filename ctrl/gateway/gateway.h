@@ -77,6 +77,7 @@ struct gateway_memory {
 	struct map used;     /* Hashes of the objects that the last run has looked for. */
 	struct map verdicts; /* Hash of PEM -> why it is invalid, or ""; on the heap. */
 	uint64_t next_run_ms;
+	bool table_is_removed;
 };
 
 struct status_write {
@@ -151,6 +152,7 @@ const char *gateway_resolve_pem(struct gateway_run *r, const struct reference *r
 
 /* Accepts NULL. */
 bool gateway_has_own_class(const struct cache_kind *classes);
+bool gateway_has_own_gateway(struct cache_kind *const *kinds);
 void gateway_read_parents(struct gateway_run *r);
 /* The parent of one of Tripod's classes that a parentRef names; NULL = none. */
 struct parent *gateway_find_parent(struct gateway_run *r, const struct value *ref, const char *ns);
@@ -193,8 +195,8 @@ uint16_t gateway_choose_port(struct gateway_run *r, const struct gateway *g, int
 const char *gateway_add_record(struct gateway_run *r, const struct route *route,
 			       const struct value *record);
 void gateway_plan_table(struct gateway_run *r);
-/* Needs no cache of Secrets. For a table that an earlier leader has left after the last class. */
-void gateway_plan_table_removal(struct reconcile *rc);
+/* Needs no cache of Secrets. Returns false once a list has shown that there is no table. */
+bool gateway_plan_table_removal(struct reconcile *rc);
 
 /* ---- service.c, endpoints.c ---- */
 

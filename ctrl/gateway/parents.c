@@ -21,6 +21,25 @@ bool gateway_has_own_class(const struct cache_kind *classes)
 	return false;
 }
 
+bool gateway_has_own_gateway(struct cache_kind *const *kinds)
+{
+	struct cache_cursor at;
+
+	if (kinds[KIND_GATEWAY] == NULL)
+		return false;
+	for (const struct cache_row *row = cache_first(kinds[KIND_GATEWAY], &at); row != NULL;
+	     row = cache_next(&at)) {
+		scoped_arena a = { 0 };
+		const struct value *name = value_path(cache_read(&a, row), "spec.gatewayClassName");
+		const struct cache_row *class =
+			cache_get(kinds[KIND_GATEWAY_CLASS], "", value_cstr(&a, name));
+
+		if (class != NULL && is_own_class(cache_read(&a, class)))
+			return true;
+	}
+	return false;
+}
+
 /* False: it is not Tripod's. Accepts NULL. */
 static bool check_class(struct gateway_run *r, const struct cache_row *row, struct fault *f)
 {

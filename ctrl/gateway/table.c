@@ -246,7 +246,7 @@ void gateway_plan_table(struct gateway_run *r)
 	plan_group_end(plan);
 }
 
-void gateway_plan_table_removal(struct reconcile *rc)
+bool gateway_plan_table_removal(struct reconcile *rc)
 {
 	struct client_target target = { "", "v1", "secrets", GATEWAY_TABLE_NAMESPACE, "", "" };
 	const struct plan_op *listed = plan_result(rc->results, "table");
@@ -260,17 +260,22 @@ void gateway_plan_table_removal(struct reconcile *rc)
 		op->tag = "table";
 		op->json = true;
 		rc->plan->rerun = true;
-		return;
+		return true;
 	}
 	e = json_parse(rc->arena, listed->answer, &list);
 	if (e != NULL) {
 		err_free(e);
 		plan_retry(rc->plan, "the table of Gateways cannot be listed");
-		return;
+		return true;
 	}
 	VALUE_FOR(secret, value_get(&list, "items")) {
 		target.name = metadata_name(rc->arena, secret);
-		if (value_is(value_get(secret, "type"), GATEWAY_TABLE_TYPE))
+		if (value_is(value_get(secret, "type"), GATEWAY_TABLE_TYPE) &&
+		    !metadata_is_deleting(secret))
 			plan_delete_target(rc->plan, &target);
 	}
+	if (rc->plan->op_count == 0)
+		return false;
+	plan_again(rc->plan, 1); /* No watch reports the deletions. */
+	return true;
 }

@@ -392,6 +392,8 @@ static struct err *helm_chart_reconcile(struct reconcile *rc)
 	struct chart c = { rc, rc->arena,
 			   cache_get(reconcile_kind(rc, KIND_HELM_CHART), rc->ns, rc->name) };
 
+	if (rc->kinds[KIND_SECRET] == NULL) /* There is no chart; see needs_kind(). */
+		return NULL;
 	c.object = c.row != NULL ? helm_object_read(c.a, c.row->object) : NULL;
 	c.adopted_hash = value_cstr(c.a, value_path(c.object, "status.adoptedHash"));
 	if (c.object == NULL || definition == NULL || definition->deleting ||
@@ -479,21 +481,50 @@ static void enqueue_for_masters(struct enqueue *e, const struct cache_row *old,
 		enqueue_charts(e, false);
 }
 
-static bool needs_kind(const struct cache_kind *definitions, enum controller_kind kind)
+static bool has_objects_of_jobs(const struct cache_kind *kind)
 {
-	return helm_definition_find(definitions, HELM_CHARTS) != NULL &&
-	       (kind != KIND_HELM_CHART_CONFIG ||
-		helm_definition_find(definitions, HELM_CONFIGS) != NULL);
+	struct cache_cursor at;
+
+	if (kind == NULL)
+		return false;
+	for (const struct cache_row *r = cache_in_ns(kind, HELM_JOB_NAMESPACE, &at); r != NULL;
+	     r = cache_next(&at)) {
+		if (cache_has_label(r, HELM_NAMESPACE_LABEL, NULL))
+			return true;
+	}
+	return false;
+}
+
+/* A Job and its rights outlast a chart whose finalizer a user has removed. */
+static bool is_in_use(struct cache_kind *const *kinds)
+{
+	return (kinds[KIND_HELM_CHART] != NULL && kinds[KIND_HELM_CHART]->count > 0) ||
+	       has_objects_of_jobs(kinds[KIND_JOB]) ||
+	       has_objects_of_jobs(kinds[KIND_SERVICE_ACCOUNT]) ||
+	       has_objects_of_jobs(kinds[KIND_SECRET]);
+}
+
+static bool needs_kind(struct cache_kind *const *kinds, enum controller_kind kind)
+{
+	const struct cache_kind *definitions = kinds[KIND_CUSTOM_RESOURCE_DEFINITION];
+
+	if (helm_definition_find(definitions, HELM_CHARTS) == NULL)
+		return false;
+	if (kind == KIND_SECRET || kind == KIND_CONFIG_MAP)
+		return is_in_use(kinds);
+	return kind != KIND_HELM_CHART_CONFIG ||
+	       helm_definition_find(definitions, HELM_CONFIGS) != NULL;
 }
 
 const struct controller helm_chart_controller = {
 	.name = "helm-controller",
 	.account = HELM_ACCOUNT,
-	.watches = { { KIND_HELM_CHART, enqueue_self },
+	.watches = { { KIND_HELM_CHART, enqueue_self, .affects_needs = true },
 		     { KIND_HELM_CHART_CONFIG, enqueue_self },
-		     { KIND_SECRET, enqueue_for_input },
+		     { KIND_SECRET, enqueue_for_input, .affects_needs = true },
 		     { KIND_CONFIG_MAP, enqueue_for_input },
-		     { KIND_JOB, enqueue_by_labels },
+		     { KIND_JOB, enqueue_by_labels, .affects_needs = true },
+		     { KIND_SERVICE_ACCOUNT, NULL, .affects_needs = true },
 		     { KIND_POD, enqueue_by_labels },
 		     { KIND_NAMESPACE, enqueue_for_deletion },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, enqueue_for_deletion },

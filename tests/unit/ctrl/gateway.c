@@ -139,6 +139,7 @@ static void begin(struct fixture *f)
 	for (const struct controller_watch *w = gateway_controller.watches; w->kind != KIND_NONE;
 	     w++)
 		f->kinds[w->kind] = cache_watch(f->cache, kind_resource(w->kind), NULL);
+	f->kinds[KIND_SECRET]->synced = true;
 	put(f, KIND_CUSTOM_RESOURCE_DEFINITION, "", "gateways." GATEWAY_GROUP, "{}");
 	put(f, KIND_GATEWAY_CLASS, "", "own", "{spec: {controllerName: " GATEWAY_CONTROLLER "}}");
 	put(f, KIND_GATEWAY_CLASS, "", "other", "{spec: {controllerName: other.example/x}}");
@@ -464,27 +465,29 @@ TEST(gateway, a_namespace_cannot_take_all_ports)
 	end(&f);
 }
 
-TEST(gateway, the_definitions_of_another_implementation_need_no_secrets)
+TEST(gateway, only_a_gateway_of_tripod_needs_secrets)
 {
 	static const char *const names[] = { "gateways." GATEWAY_GROUP,
 					     "gatewayclasses." GATEWAY_GROUP };
-	const struct cache_kind *definitions;
 	struct fixture f;
 
 	begin(&f);
-	definitions = f.kinds[KIND_CUSTOM_RESOURCE_DEFINITION];
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		put(&f, KIND_CUSTOM_RESOURCE_DEFINITION, "", names[i],
 		    "{spec: {versions: [{name: v1, served: true, storage: true}]}, "
 		    "status: {conditions: [{type: Established, status: 'True'}]}}");
+	CHECK(gateway_controller.needs(f.kinds, KIND_SECRET));
+	put(&f, KIND_GATEWAY, "a", "g", "{spec: {gatewayClassName: other}}");
+	CHECK(!gateway_controller.needs(f.kinds, KIND_SECRET));
+	CHECK(!gateway_controller.needs(f.kinds, KIND_CONFIG_MAP));
 	store(&f, KIND_GATEWAY_CLASS, "", "own", BYTES(NULL, 0));
-	CHECK(gateway_controller.needs(definitions, KIND_SECRET));
-	cache_unwatch(f.kinds[KIND_GATEWAY]);
+	CHECK(gateway_controller.needs(f.kinds, KIND_GATEWAY));
+	f.kinds[KIND_GATEWAY] = NULL;
 	for (const struct controller_watch *w = gateway_controller.watches; w->kind != KIND_NONE;
 	     w++)
-		CHECK_INT(gateway_controller.needs(definitions, w->kind),
+		CHECK_INT(gateway_controller.needs(f.kinds, w->kind),
 			  w->kind == KIND_GATEWAY_CLASS);
 	put(&f, KIND_GATEWAY_CLASS, "", "own", "{spec: {controllerName: " GATEWAY_CONTROLLER "}}");
-	CHECK(gateway_controller.needs(definitions, KIND_SECRET));
+	CHECK(gateway_controller.needs(f.kinds, KIND_GATEWAY));
 	end(&f);
 }
