@@ -29,7 +29,7 @@
 
 struct job {
 	struct arena *a;
-	const char *name;
+	const char *name, *archive;
 	const char *const *options; /* For an installation. */
 	struct value command;       /* The words of the next call of helm. */
 	const char *output;         /* Of the last one. */
@@ -155,6 +155,18 @@ static struct err *decode_chart(struct job *j)
 	return file_write(ARCHIVE, BYTES(archive, len), 0600);
 }
 
+static struct err *obtain_chart(struct job *j)
+{
+	const char *chart = read_variable("CHART");
+
+	if (chart[0] == '/') {
+		j->archive = chart;
+		return NULL;
+	}
+	j->archive = ARCHIVE;
+	return chart[0] != '\0' ? download_chart(j) : decode_chart(j);
+}
+
 /* ---- the release ---- */
 
 static struct err *choose_action(struct job *j, enum helm_action *ret)
@@ -193,7 +205,7 @@ static struct err *upgrade_release(struct job *j, bool dry_run)
 	const bool forces = forces_conflicts(j);
 
 	/* Without --reset-values, removing the last value would keep all. Notes may contain passwords. */
-	begin_command(j, WORDS("upgrade", j->name, ARCHIVE, "--install", "--reset-values",
+	begin_command(j, WORDS("upgrade", j->name, j->archive, "--install", "--reset-values",
 			       "--hide-notes"));
 	add_words(j, j->options);
 	add_files(j, "--values", "/config/*.yaml");
@@ -274,7 +286,7 @@ static struct err *run_attempt(struct job *j, const char *verb)
 		return err_new(ERR_BAD_REQUEST, "expected install or delete");
 	signal(SIGTERM, on_terminate);
 	if (installs)
-		TRY(read_variable("CHART")[0] != '\0' ? download_chart(j) : decode_chart(j));
+		TRY(obtain_chart(j));
 	signal(SIGTERM, SIG_IGN); /* An interrupted helm would leave the release pending. */
 	return installs ? install_release(j) : uninstall_release(j);
 }

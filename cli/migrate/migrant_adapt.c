@@ -312,12 +312,14 @@ static void adapt_chart(struct migrant *m, struct findings *f)
 	const bool ran =
 		migrant_drop_finalizers(m, "wrangler.cattle.io/") ||
 		(helm_role_of(&m->value) != HELM_NO_ROLE && !helm_chart_is_foreign(&m->value));
-	const char *json, *problem;
+	const char *json, *problem, *file;
+	const struct value *chart;
 	struct value *status;
 
 	keep_helm_role(m);
 	json = arena_json_text(m->a, &m->value);
-	problem = helm_chart_problem(m->a, helm_object_read(m->a, BYTES_STR(json)));
+	chart = helm_object_read(m->a, BYTES_STR(json));
+	problem = helm_chart_problem(m->a, chart);
 	if (bytes_has_prefix(BYTES_STR(m->path), BYTES_STR("kube-system/rke2-")))
 		problem = "a part of RKE2";
 	if (!ran || metadata_annotation(&m->value, HELM_UNMANAGED) != NULL)
@@ -332,6 +334,9 @@ static void adapt_chart(struct migrant *m, struct findings *f)
 	value_set_str(m->a, need_annotations(m), HELM_MANAGED_BY, HELM_MANAGER);
 	status = value_set(m->a, &m->value, "status", value_object());
 	value_set_str(m->a, status, "adoptedHash", HELM_IMPORTED);
+	file = helm_static_path(m->a, value_get(chart, "spec"));
+	if (file != NULL)
+		findings_add(f, FINDING_STATIC_CHART, m->name, file);
 	findings_add(f, FINDING_HELM_CHART, m->name, helm_role_name(helm_role_of(&m->value)));
 }
 

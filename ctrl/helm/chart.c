@@ -331,6 +331,10 @@ static struct err *run_helm(struct chart *c)
 		report_outcome(c, WORKING, "JobOutdated", "waiting for the previous Job to end");
 	else if (adopt_release(c, &input))
 		report_outcome(c, READY, "Imported", "the release was installed before the import");
+	else if (input.missing_file != NULL)
+		return err_new(ERR_NOT_FOUND,
+			       "copy the file %.253s into the manifests directory of the masters",
+			       input.missing_file);
 	else
 		return start_job(c, &input);
 	return NULL;
@@ -452,6 +456,12 @@ static void enqueue_charts(struct enqueue *e, bool only_deleting)
 	}
 }
 
+static bool is_static_archive(const struct cache_row *row)
+{
+	return strcmp(row->ns, HELM_JOB_NAMESPACE) == 0 &&
+	       bytes_has_prefix(BYTES_STR(row->name), BYTES_STR(HELM_STATIC_PREFIX));
+}
+
 static void enqueue_for_input(struct enqueue *e, const struct cache_row *old,
 			      const struct cache_row *row)
 {
@@ -461,6 +471,8 @@ static void enqueue_for_input(struct enqueue *e, const struct cache_row *old,
 	/* Later changes of a Job's Secret are our own, and would defeat the back-off. */
 	if (e->all) {
 		enqueue_by_labels(e, old, row);
+	} else if (is_static_archive(row ?: old)) {
+		enqueue_charts(e, false);
 	} else if (!cache_has_label(row ?: old, HELM_NAMESPACE_LABEL, NULL)) {
 		enqueue_mentioning(e, e->kinds[KIND_HELM_CHART], row ?: old);
 		enqueue_mentioning(e, e->kinds[KIND_HELM_CHART_CONFIG], row ?: old);

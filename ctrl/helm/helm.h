@@ -26,6 +26,8 @@ struct helm_input {
 	/* For the Job's Secret. A key is "DIRECTORY.FILE" or "env.VARIABLE". */
 	struct value data;
 	struct value args;
+	const char
+		*missing_file; /* The path of a static chart that no master has stored, or NULL. */
 	const char *content_hash; /* Of all that calls for an upgrade when it changes. */
 	const char *
 		input_hash; /* Also of credentials and the like, which matter until the Job succeeds. */
@@ -33,7 +35,6 @@ struct helm_input {
 /* config may be NULL. The error is for the chart's status, and quotes no Secret. */
 struct err *helm_input_gather(struct reconcile *rc, const struct value *chart,
 			      const struct value *config, struct helm_input *ret) MUST_CHECK;
-const char *helm_hash(struct arena *a, struct bytes data); /* 32 hexadecimal digits. */
 
 /* ---- job.c ---- */
 

@@ -6,10 +6,7 @@
  *
  * Users' text reaches arguments only through variables, in which Kubernetes expands no $(NAME).
  */
-#include <openssl/evp.h>
-
 #include "api/machinery/codec/json.h"
-#include "base/encoding.h"
 #include "ctrl/helm/helm.h"
 
 struct gathering {
@@ -20,16 +17,6 @@ struct gathering {
 	struct value content; /* A list of what content_hash covers. */
 	size_t bytes, values_files;
 };
-
-const char *helm_hash(struct arena *a, struct bytes data)
-{
-	char *text = arena_alloc(a, 33);
-	uint8_t hash[32];
-
-	EVP_Digest(data.data, data.len, hash, NULL, EVP_sha256(), NULL);
-	hex_encode(hash, 16, text);
-	return text;
-}
 
 static const char *hash_tree(struct arena *a, const struct value *v)
 {
@@ -218,11 +205,30 @@ static struct err *add_authorities(struct gathering *g)
 	return NULL;
 }
 
+/* Like a download, it is no part of the content: a release outlasts the change or loss of its file. */
+static void add_static_archive(struct gathering *g, const char *path)
+{
+	const struct cache_row *row = cache_get(reconcile_kind(g->rc, KIND_SECRET),
+						HELM_JOB_NAMESPACE, helm_static_secret(g->a, path));
+	const struct value *secret = row != NULL ? cache_read(g->a, row) : NULL;
+	const struct bytes archive = value_get_bytes(value_get(secret, "data"), HELM_STATIC_KEY);
+
+	if (archive.len == 0)
+		g->input->missing_file = path;
+	add_entry(g, "chart." HELM_STATIC_KEY, archive);
+	add_variable(g, "CHART", "/chart/" HELM_STATIC_KEY);
+}
+
 static struct err *add_source(struct gathering *g)
 {
 	const struct bytes archive = value_get_bytes(g->spec, "chartContent");
 	const struct helm_source s = helm_spec_source(g->a, g->spec);
+	const char *path = helm_static_path(g->a, g->spec);
 
+	if (path != NULL) {
+		add_static_archive(g, path);
+		return NULL;
+	}
 	if (archive.len > 0) {
 		add_entry(g, arena_printf(g->a, "chart.%s.tgz.base64", g->rc->name), archive);
 		return NULL;
@@ -316,7 +322,7 @@ struct err *helm_input_gather(struct reconcile *rc, const struct value *chart,
 		TRY(add_installation(&g, helm_role_of(chart)));
 	if (g.bytes > HELM_SECRET_BYTES_MAX)
 		return err_new(ERR_TOO_LARGE,
-			       "chartContent and values have %zu bytes together; the limit is %d",
+			       "the archive and values have %zu bytes together; the limit is %d",
 			       g.bytes, HELM_SECRET_BYTES_MAX);
 	ret->content_hash = hash_tree(g.a, &g.content);
 	value_append(g.a, &g.content, ret->data);

@@ -44,6 +44,9 @@ struct manifest_object {
  * come first. BAD_REQUEST names the document. Everything is in the arena. */
 struct err *manifest_read(struct arena *a, struct bytes text, struct manifest_object **ret,
 			  size_t *ret_count) MUST_CHECK;
+/* The same for the archive of a static chart, whose one object is a Secret. */
+struct err *manifest_read_archive(struct arena *a, const char *path, struct bytes archive,
+				  struct manifest_object **ret, size_t *ret_count) MUST_CHECK;
 
 struct manifest_file {
 	struct arena arena;

@@ -268,3 +268,25 @@ struct err *manifest_read(struct arena *a, struct bytes text, struct manifest_ob
 	*ret_count = r.count;
 	return NULL;
 }
+
+struct err *manifest_read_archive(struct arena *a, const char *path, struct bytes archive,
+				  struct manifest_object **ret, size_t *ret_count)
+{
+	struct value secret = value_object(), *meta = value_need_object(a, &secret, "metadata");
+	struct reading r = { .arena = a };
+
+	if (archive.len > HELM_SECRET_BYTES_MAX)
+		return err_new(ERR_TOO_LARGE,
+			       "the chart has more than %d bytes; put it into a repository",
+			       HELM_SECRET_BYTES_MAX);
+	value_set_str(a, meta, "namespace", HELM_JOB_NAMESPACE);
+	value_set_str(a, meta, "name", helm_static_secret(a, path));
+	value_set_str(a, value_need_object(a, meta, "annotations"), "tripod.io/file", path);
+	value_set_str(a, &secret, "type", HELM_STATIC_TYPE);
+	value_set(a, value_need_object(a, &secret, "data"), HELM_STATIC_KEY, value_text(archive))
+		->type = VALUE_BYTES;
+	TRY(add_object(&r, &secret, "v1", "Secret"));
+	*ret = r.objects;
+	*ret_count = r.count;
+	return NULL;
+}

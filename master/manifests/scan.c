@@ -8,6 +8,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "api/machinery/tripod/helm_chart.h"
 #include "base/os/file.h"
 #include "base/limits.h"
 #include "master/manifests/manifest.h"
@@ -31,7 +32,8 @@ static bool is_manifest(const char *path)
 
 	if (has_suffix(name, SKIP))
 		name.len -= strlen(SKIP);
-	return has_suffix(name, ".yaml") || has_suffix(name, ".yml") || has_suffix(name, ".json");
+	return has_suffix(name, ".yaml") || has_suffix(name, ".yml") || has_suffix(name, ".json") ||
+	       helm_static_is_archive(name);
 }
 
 /* ---- files ---- */
@@ -92,7 +94,11 @@ static struct manifest_file *read_file(const char *directory, const struct dir_f
 	e = read_content(whole, &found->stamp, &content);
 	if (e == NULL) {
 		hash_content(buf_bytes(&content), f->hash);
-		e = manifest_read(&f->arena, buf_bytes(&content), &f->objects, &f->count);
+		if (helm_static_is_archive(BYTES_STR(f->path)))
+			e = manifest_read_archive(&f->arena, f->path, buf_bytes(&content),
+						  &f->objects, &f->count);
+		else
+			e = manifest_read(&f->arena, buf_bytes(&content), &f->objects, &f->count);
 	}
 	if (e != NULL) {
 		f->error = arena_strdup(&f->arena, e->message);

@@ -2,14 +2,57 @@
 /* step: reads HelmCharts, which may have been stored under any schema. [fields: unchecked] */
 #include "api/machinery/tripod/helm_chart.h"
 
+#include <openssl/evp.h>
+
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
+#include "base/encoding.h"
 
 #define RELEASE_NAME_MAX 53 /* Of helm. */
 #define TIMEOUT_S        300
 #define STABLE_PREFIX    "stable/"
 #define STABLE_REPO      "https://charts.helm.sh/stable"
+#define API_VARIABLE     "%{KUBERNETES_API}%"
+#define API_URL          "https://" API_VARIABLE "/"
+
+const char *helm_hash(struct arena *a, struct bytes data)
+{
+	char *text = arena_alloc(a, 33);
+	uint8_t hash[32];
+
+	EVP_Digest(data.data, data.len, hash, NULL, EVP_sha256(), NULL);
+	hex_encode(hash, 16, text);
+	return text;
+}
+
+bool helm_static_is_archive(struct bytes path)
+{
+	/* The prefix is long enough for either suffix. */
+	return bytes_has_prefix(path, BYTES_STR(HELM_STATIC_DIRECTORY)) &&
+	       (bytes_eq_nocase(BYTES(path.data + path.len - 4, 4), ".tgz") ||
+		bytes_eq_nocase(BYTES(path.data + path.len - 7, 7), ".tar.gz"));
+}
+
+const char *helm_static_secret(struct arena *a, const char *path)
+{
+	return arena_printf(a, HELM_STATIC_PREFIX "%s", helm_hash(a, BYTES_STR(path)));
+}
+
+const char *helm_static_path(struct arena *a, const struct value *spec)
+{
+	const char *url = value_get_cstr(a, spec, "chart");
+	char *path;
+
+	if (!value_empty(value_get(spec, "chartContent")) ||
+	    strncmp(url, API_URL, strlen(API_URL)) != 0)
+		return NULL;
+	url += strlen(API_URL);
+	path = arena_alloc(a, strlen(url) + 1);
+	if (!percent_decode(BYTES(url, strcspn(url, "?#")), false, path))
+		return NULL;
+	return helm_static_is_archive(BYTES_STR(path)) ? path : NULL;
+}
 
 const char *helm_role_name(enum helm_role role)
 {
@@ -111,9 +154,10 @@ static const char *check_source(struct arena *a, const struct value *spec)
 		return NULL;
 	if (chart.len == 0)
 		return "spec.chart or spec.chartContent is required";
-	if (strstr(source.chart, "%{KUBERNETES_API}%") != NULL)
-		return "spec.chart: masters serve no static files; put the archive into "
-		       "spec.chartContent";
+	if (strstr(source.repo, API_VARIABLE) != NULL ||
+	    (strstr(source.chart, API_VARIABLE) != NULL && helm_static_path(a, spec) == NULL))
+		return API_VARIABLE " works only in spec.chart, as " API_URL HELM_STATIC_DIRECTORY
+				    "PATH.tgz";
 	if (repo.len > 0 && !is_web_url(repo))
 		return "spec.repo must begin with https:// or http://; an oci:// URL belongs in "
 		       "spec.chart";

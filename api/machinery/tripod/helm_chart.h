@@ -29,6 +29,22 @@
 
 #define HELM_SECRET_BYTES_MAX (1024 * 1024) /* Of Kubernetes. */
 
+/*
+ * k3s serves charts from a directory of each server. Here, such an archive is in the manifests directory
+ * and becomes a Secret in HELM_JOB_NAMESPACE, so every master has it.
+ */
+#define HELM_STATIC_DIRECTORY "static/"
+#define HELM_STATIC_TYPE      "tripod.io/helm-archive"
+#define HELM_STATIC_PREFIX    "tripod-chart-" /* Of the Secret's name. */
+#define HELM_STATIC_KEY       "chart.tgz"
+/* Paths are relative to the manifests directory: "static/charts/a.tgz". */
+bool helm_static_is_archive(struct bytes path);
+const char *helm_static_secret(struct arena *a, const char *path);
+/* The path that a chart's spec refers to; NULL: it has another source. */
+const char *helm_static_path(struct arena *a, const struct value *spec);
+
+const char *helm_hash(struct arena *a, struct bytes data); /* 32 hexadecimal digits. */
+
 /* Each includes those before it. */
 enum helm_role { HELM_NO_ROLE, HELM_EDIT, HELM_ADMIN, HELM_CLUSTER_ADMIN };
 const char *helm_role_name(enum helm_role role);
