@@ -2,6 +2,7 @@
 /* wiring: main() finds the command of a line (cli/grammar/), runs it and prints its error. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -76,10 +77,52 @@ static struct err *run_line(struct line *l, struct call *call)
 	return call->command->run(call);
 }
 
+static int print_completions(char **args)
+{
+	scoped_buf candidates = { 0 };
+	scoped_arena a = { 0 };
+
+	completion_write(args, &candidates);
+	return fputs(arena_text(&a, buf_bytes(&candidates)), stdout) < 0;
+}
+
+static int run_volume_task(char **args)
+{
+	return volume_task_main();
+}
+
+/* What only programs call. These commands are outside the grammar, and have no help. */
+static const struct hidden_command {
+	const char *word;
+	int position; /* In argv. */
+	int args_min, args_max;
+	int (*run)(char **args); /* Gets what follows the word. */
+} hidden_commands[] = {
+	{ JOB_PROGRAM, 0, 1, 1, image_job_main },
+	{ VOLUME_JOB_COMMAND, 1, 4, 4, volume_job_main },
+	{ REPLICATED_JOB_COMMAND, 1, 0, 0, replicated_job_main },
+	{ VOLUME_TASK_COMMAND, 1, 0, 0, run_volume_task },
+	{ HELM_JOB_COMMAND, 1, 1, INT_MAX, helm_job_main },
+	{ "__complete", 1, 1, INT_MAX, print_completions },
+};
+
+static const struct hidden_command *find_hidden_command(int argc, char **argv)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(hidden_commands); i++) {
+		const struct hidden_command *c = &hidden_commands[i];
+		const int count = argc - c->position - 1;
+
+		if (count >= c->args_min && count <= c->args_max &&
+		    strcmp(argv[c->position], c->word) == 0)
+			return c;
+	}
+	return NULL;
+}
+
 int main(int argc, char **argv)
 {
+	const struct hidden_command *hidden = find_hidden_command(argc, argv);
 	scoped_err struct err *e = NULL;
-	scoped_buf candidates = { 0 };
 	scoped_arena a = { 0 };
 	struct call call = { 0 };
 	struct line line;
@@ -87,19 +130,10 @@ int main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	/* An ignored SIGCHLD is inherited over execve(2), and the kernel then discards the exit status of children. */
 	signal(SIGCHLD, SIG_DFL);
-	volume_jobs_dispatch(argc, argv);
-	image_jobs_dispatch(argc, argv);
-	replicated_jobs_dispatch(argc, argv);
+	if (hidden != NULL)
+		return hidden->run(argv + hidden->position + 1);
 	if (argc < 2)
 		return print_help(NULL, false);
-	if (argc > 2 && strcmp(argv[1], "__complete") == 0) {
-		completion_write(argv + 2, &candidates);
-		return fputs(arena_text(&a, buf_bytes(&candidates)), stdout) < 0;
-	}
-	if (strcmp(argv[1], VOLUME_TASK_COMMAND) == 0)
-		return volume_task_main();
-	if (argc > 2 && strcmp(argv[1], HELM_JOB_COMMAND) == 0)
-		return helm_job_main(argv + 2);
 	if (words_have("-h --help --version", argv[1]))
 		argv[1] = (char *)(argv[1][2] == 'v' ? "version" : "help");
 	line = line_split(&a, argv + 1);

@@ -61,7 +61,7 @@ struct err *job_process_start(struct job_process *p, struct loop *loop, const ch
 	TRY(fd_write(input, BYTES(request, sizeof(*request))));
 	p->job = request->job;
 	p->process = (struct loop_process){
-		.argv = (const char *const[]){ "/proc/self/exe", JOB_ARGUMENT, NULL },
+		.argv = (const char *const[]){ "/proc/self/exe", REPLICATED_JOB_COMMAND, NULL },
 		.dir = "/",
 		.fds = { input, -1, -1 },
 		.extra_fds = { held, -1 },

@@ -51,7 +51,8 @@ const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char 
 int64_t replicated_directory_bytes(const char *directory);
 /* Removes the devices, exports and rules of a node whose pods were killed. The copies stay. */
 struct err *replicated_remove_devices(const char *node) MUST_CHECK;
-/* For main(): does not return if the arguments are those of a job process. */
-void replicated_jobs_dispatch(int argc, char **argv);
+/* A job process, which reads its request from standard input, and exits. */
+#define REPLICATED_JOB_COMMAND "__replicated-job"
+int replicated_job_main(char **args);
 
 #endif

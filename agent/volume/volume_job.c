@@ -10,13 +10,12 @@
 #include "agent/volume/volume_host.h"
 #include "base/os/program.h"
 
-#define JOB_ARGUMENT "__volume-job"
-
 static const char *const *make_command(struct arena *a, const char *verb, const char *volume,
 				       const char *value, const char *option)
 {
-	const char *const argv[] = { "/proc/self/exe", JOB_ARGUMENT, verb, volume, value,
-				     option,           NULL };
+	const char *const argv[] = {
+		"/proc/self/exe", VOLUME_JOB_COMMAND, verb, volume, value, option, NULL
+	};
 
 	return memcpy(arena_alloc(a, sizeof(argv)), argv, sizeof(argv));
 }
@@ -59,13 +58,10 @@ static struct err *run_job(const char *verb, const char *volume, const char *val
 	return err_new(ERR_BAD_REQUEST, "only an agent runs this command");
 }
 
-void volume_jobs_dispatch(int argc, char **argv)
+int volume_job_main(char **args)
 {
-	struct err *e;
+	struct err *e = run_job(args[0], args[1], args[2], args[3]);
 
-	if (argc != 6 || strcmp(argv[1], JOB_ARGUMENT) != 0)
-		return;
-	e = run_job(argv[2], argv[3], argv[4], argv[5]);
 	if (e != NULL)
 		dprintf(STDERR_FILENO, "%s\n", e->message);
 	_exit(e != NULL);

@@ -14,7 +14,8 @@ struct err *volume_job_set_label(const char *volume, const char *label) MUST_CHE
 /* The command for host_bind_sub_path, which borrows the strings. After a failure it prints why. */
 const char *const *volume_job_sub_path_command(struct arena *a, const char *volume,
 					       const char *sub_path, const char *target);
-/* For main(): does not return if the arguments are those of such a process. */
-void volume_jobs_dispatch(int argc, char **argv);
+/* Such a process, which has four arguments, and exits. */
+#define VOLUME_JOB_COMMAND "__volume-job"
+int volume_job_main(char **args);
 
 #endif

@@ -32,14 +32,12 @@ static bool run_job(const struct job *job)
 	return e == NULL;
 }
 
-void image_jobs_dispatch(int argc, char **argv)
+int image_job_main(char **args)
 {
-	if (argc != 2 || strcmp(argv[0], JOB_PROGRAM) != 0)
-		return;
 	prctl(PR_SET_NAME, JOB_PROGRAM);
 	release_init();
 	for (size_t i = 0; i < ARRAY_SIZE(jobs); i++)
-		if (strcmp(argv[1], jobs[i].name) == 0)
+		if (strcmp(args[0], jobs[i].name) == 0)
 			_exit(run_job(&jobs[i]) ? 0 : 1);
 	_exit(2);
 }

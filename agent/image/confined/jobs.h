@@ -12,9 +12,9 @@
 #define JOB_CHANNEL_FD 3
 #define JOB_FD(i)      (JOB_CHANNEL_FD + 1 + (i)) /* Further descriptors. */
 
-/* Runs the job and exits if the arguments are those of one. Every program that reads images calls
- * this before it starts a thread. */
-void image_jobs_dispatch(int argc, char **argv);
+/* Runs the job and exits. Every program that reads images calls this for JOB_PROGRAM, before it
+ * starts a thread. */
+int image_job_main(char **args);
 
 /* REQUEST with JSON -> message_document, message_config. */
 struct err *job_document(struct channel *c, struct buf *result) MUST_CHECK;

@@ -58,15 +58,12 @@ struct err *job_run(const struct job_request *request, int64_t *ret_bytes)
 	return type == JOB_PREPARE ? storage_prepare(&k, ret_bytes) : runs[type](&k);
 }
 
-void replicated_jobs_dispatch(int argc, char **argv)
+int replicated_job_main(char **args)
 {
-	struct job_request *request;
+	struct job_request *request = NEW(struct job_request);
 	int64_t bytes = 0;
 	struct err *e;
 
-	if (argc != 2 || strcmp(argv[1], JOB_ARGUMENT) != 0)
-		return;
-	request = NEW(struct job_request);
 	prctl(PR_SET_NAME, "tripod-volume");
 	setenv("LVM_SUPPRESS_FD_WARNINGS", "1", 1); /* For the lock of the lane. */
 	if (pread(STDIN_FILENO, request, sizeof(*request), 0) != sizeof(*request) ||

@@ -16,7 +16,6 @@
 #include "agent/replicated/step.h"
 
 #define VOLUME_NAME_MAX 63
-#define JOB_ARGUMENT    "__replicated-job"
 
 /* What a job process reads from its standard input. It is the same program as its agent. */
 struct job_request {

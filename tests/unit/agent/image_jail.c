@@ -29,7 +29,8 @@
 /* For all tests of this program. glibc passes the arguments of main to constructors. */
 __attribute__((constructor)) static void dispatch_jobs(int argc, char **argv)
 {
-	image_jobs_dispatch(argc, argv);
+	if (argc == 2 && strcmp(argv[0], JOB_PROGRAM) == 0)
+		image_job_main(argv + 1);
 }
 
 static void check_unwritable(const char *path)
