@@ -3,27 +3,29 @@
 # network namespace on the nodes' link. Gateways are to request the addresses ADDRESS and SECOND.
 . "$(dirname "${BASH_SOURCE[0]}")/../site.sh"
 
-gateway_cluster_up() { # MASTERS NODES
-	local n
+gateway_cluster_up() { # MASTERS NODES [ipv6|dual]; with both families, the variables are of IPv6
+	local n link prefix=24
 
-	cluster_up --masters "$1" --agents "$2"
+	cluster_up --masters "$1" --agents "$2" ${3:+--ip-family "$3"}
 	for n in $(seq "$2"); do
 		use_own_resolver "agent-$n"
 	done
-	NODE=$(jq -r .address "$DIR/conf/agent-1.json")
-	ADDRESS=${NODE%.*}.200 SECOND=${NODE%.*}.201 BACKENDS=${NODE%.*}.77
+	NODE=$(jq -r '.address | split(",") | last' "$DIR/conf/agent-1.json")
+	link=${NODE%.*}. FAMILY=IPv4
+	[[ $NODE != *:* ]] || link=${NODE%:*}: FAMILY=IPv6 prefix=64
+	ADDRESS=${link}200 SECOND=${link}201 BACKENDS=${link}77
 	ip netns add "$TAG-backends"
 	trap 'ip netns del "$TAG-backends"; cluster_end' EXIT
 	ip -n "$TAG-fabric" link add backends type veth peer name eth0 netns "$TAG-backends"
 	ip -n "$TAG-fabric" link set backends master br0 up
-	ip -n "$TAG-backends" addr add "$BACKENDS/24" dev eth0
+	ip -n "$TAG-backends" addr add "$BACKENDS/$prefix" dev eth0 ${3:+nodad}
 	ip -n "$TAG-backends" link set eth0 up
 	certificate secure secure.example
 	nsenter "--net=/run/netns/$TAG-backends" python3 "$tree/tests/lib/gateway/servers.py" "$BACKENDS" \
 		"$DIR"/secure.{crt,key} >"$DIR/servers" 2>&1 &
 	until_ok 10 grep -q listening "$DIR/servers"
 	apply <<-END
-		$(object tripod.io/v1 LoadBalancerPool lan "spec: {addresses: [$ADDRESS-$SECOND]}")
+		$(object tripod.io/v1 LoadBalancerPool lan "spec: {addresses: ['$ADDRESS-$SECOND']}")
 		$(backend one 8001; backend two 8002; backend secure 8003)
 	END
 }
@@ -52,8 +54,8 @@ api() { # KIND NAME SPEC
 }
 backend() { # NAME PORT
 	object v1 Service "$1" "spec: {ports: [{name: t, port: 80}, {name: u, port: 80, protocol: UDP}]}"
-	object discovery.k8s.io/v1 EndpointSlice "$1, labels: {kubernetes.io/service-name: $1}" "addressType: IPv4,
-		ports: [{name: t, port: $2}, {name: u, port: $2, protocol: UDP}], endpoints: [{addresses: [$BACKENDS]}]"
+	object discovery.k8s.io/v1 EndpointSlice "$1, labels: {kubernetes.io/service-name: $1}" "addressType: $FAMILY,
+		ports: [{name: t, port: $2}, {name: u, port: $2, protocol: UDP}], endpoints: [{addresses: ['$BACKENDS']}]"
 }
 secret() { # NAME [CERTIFICATE]
 	local file=$DIR/${2:-$1}
@@ -71,7 +73,10 @@ route() { # NAME HOST RULES
 # ---- results ----
 
 ask() { # URL [OPTION...]
-	curl -sS --path-as-is --max-time 5 --connect-to "::$ADDRESS:" "$@"
+	local host=$ADDRESS
+
+	[[ $host != *:* ]] || host=[$host]
+	curl -sS --path-as-is --max-time 5 --connect-to "::$host:" "$@"
 }
 # answer URL [OPTION...]: the server and the path that it got, or else the status and a location.
 answer() {

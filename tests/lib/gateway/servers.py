@@ -44,13 +44,14 @@ def answer_datagrams(udp, name):
 
 
 address, certificate, key = sys.argv[1:]
+Server.address_family = socket.AF_INET6 if ":" in address else socket.AF_INET
 for port, name in NAMES.items():
     server = Server((address, port), Handler)
     if name == "secure":
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate, key)
         server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
-    udp = socket.socket(type=socket.SOCK_DGRAM)
+    udp = socket.socket(Server.address_family, socket.SOCK_DGRAM)
     udp.bind((address, port))
     threading.Thread(target=server.serve_forever).start()
     threading.Thread(target=answer_datagrams, args=(udp, name)).start()
