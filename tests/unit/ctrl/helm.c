@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* helm's record of an interrupted revision, which users may have written. */
+/* The controller of HelmCharts: helm's record of an interrupted revision, and what it watches. */
 #include "ctrl/helm/helm.h"
 
 #include <zlib.h>
 
+#include "api/machinery/codec/codec.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
@@ -68,4 +69,61 @@ TEST(helm, a_malformed_or_huge_record_is_refused)
 		CHECK(mark_failed(&a, pack_release(&a, texts[i], 1)) == NULL);
 	}
 	CHECK(mark_failed(&a, pack_release(&a, PENDING, LIMIT_HELM_RELEASE_BYTES)) == NULL);
+}
+
+static void skip_watch(struct client *c, struct client_watch *watch)
+{
+}
+
+static void skip_owner(struct client *c, void *owner)
+{
+}
+
+/* NULL deletes the object. The cache borrows it from the arena. */
+static void send_event(struct arena *a, struct cache_kind *const *kinds, enum controller_kind kind,
+		       const char *ns, const char *name, const char *json)
+{
+	struct client_event event = { json != NULL ? CLIENT_PUT : CLIENT_DELETE,
+				      ns,
+				      name,
+				      BYTES_STR(json ?: ""),
+				      NULL,
+				      kinds[kind]->revision + 1 };
+	scoped_buf stored = { 0 };
+	struct value v;
+
+	if (json != NULL && kind_message(kind).message != NULL) {
+		CHECK_OK(codec_json_read(a, kind_message(kind), event.object, NULL, &v));
+		codec_storage_write(kind_message(kind), NULL, &v, &stored);
+		event.object = BYTES(arena_dup(a, stored.data, stored.len), stored.len);
+	}
+	kinds[kind]->watch.on_event(&kinds[kind]->watch, &event);
+}
+
+TEST(helm, only_a_chart_or_the_rest_of_its_job_needs_secrets)
+{
+	static const struct client_ops ops = { NULL, skip_watch, skip_watch, skip_owner,
+					       skip_owner };
+	const struct controller *c = &helm_chart_controller;
+	struct cache_kind *kinds[KIND_COUNT] = { NULL };
+	struct client client = { .ops = &ops };
+	struct cache *cache = cache_open(&client);
+	scoped_arena a = { 0 };
+
+	for (const struct controller_watch *w = c->watches; w->kind != KIND_NONE; w++)
+		kinds[w->kind] = cache_watch(cache, kind_resource(w->kind), NULL);
+	CHECK(!c->needs(kinds, KIND_HELM_CHART));
+	send_event(&a, kinds, KIND_CUSTOM_RESOURCE_DEFINITION, "", HELM_CHARTS "." HELM_GROUP,
+		   "{\"metadata\":{\"annotations\":{\"" HELM_DEFINITION "\":\"999\"}},"
+		   "\"status\":{\"conditions\":[{\"type\":\"Established\",\"status\":\"True\"}]}}");
+	CHECK(c->needs(kinds, KIND_HELM_CHART));
+	for (const struct controller_watch *w = c->watches; w->kind != KIND_NONE; w++) {
+		CHECK(!c->needs(kinds, KIND_SECRET) && !c->needs(kinds, KIND_CONFIG_MAP));
+		send_event(&a, kinds, w->kind, HELM_JOB_NAMESPACE, "a",
+			   "{\"metadata\":{\"uid\":\"a\",\"labels\":{\"" HELM_NAMESPACE_LABEL
+			   "\":\"a\"}}}");
+		CHECK_INT(c->needs(kinds, KIND_SECRET), w->affects_needs);
+		send_event(&a, kinds, w->kind, HELM_JOB_NAMESPACE, "a", NULL);
+	}
+	cache_close(cache);
 }
