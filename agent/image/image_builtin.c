@@ -20,8 +20,10 @@
 static const struct builtin {
 	const char *name, *program;
 	const char *command; /* The first argument of tripod. */
+	const char *advice;  /* If the program is missing. */
 } builtins[] = {
-	{ HELM_IMAGE, "helm", HELM_JOB_COMMAND },
+	{ HELM_IMAGE, "helm", HELM_JOB_COMMAND,
+	  "install a statically linked helm 4 as /usr/local/bin/helm on every node" },
 };
 
 struct content {
@@ -69,8 +71,8 @@ static struct err *write_archive(struct arena *a, const struct builtin *b, const
 	struct err *e;
 
 	if (program == NULL)
-		return err_new(ERR_NOT_FOUND, "the program %s is not installed on this node",
-			       b->program);
+		return err_new(ERR_NOT_FOUND, "the program %s is not installed on this node; %s",
+			       b->program, b->advice);
 	add_file(&c, TRIPOD, "/proc/self/exe");
 	add_file(&c, arena_printf(a, "/usr/bin/%s", b->program), program);
 	if (access(ca, R_OK) == 0)

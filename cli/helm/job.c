@@ -76,6 +76,7 @@ static struct err *run_command(struct job *j, struct program p)
 {
 	const char **argv = arena_zalloc(j->a, (j->command.len + 1) * sizeof(*argv));
 	scoped_buf out = { 0 };
+	struct err *e;
 	int status;
 
 	for (size_t i = 0; i < j->command.len; i++)
@@ -83,7 +84,11 @@ static struct err *run_command(struct job *j, struct program p)
 	p.argv = argv;
 	p.output_max = OUTPUT_BYTES_MAX;
 	fprintf(stderr, "running helm %s\n", argv[1]);
-	TRY(program_run(p, &out, &status));
+	e = program_run(p, &out, &status);
+	if (e != NULL && e->code == ERR_NOT_FOUND) /* The file is there, but not its interpreter. */
+		return err_wrap(e, "replace the node's helm with a statically linked one, and "
+				   "restart the agent");
+	TRY(e);
 	j->output = arena_text(j->a, buf_bytes(&out));
 	if (status == 0)
 		return NULL;
