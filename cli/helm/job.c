@@ -29,7 +29,7 @@
 
 struct job {
 	struct arena *a;
-	const char *name;
+	const char *name, *archive;
 	const char *const *options; /* For an installation. */
 	struct value command;       /* The words of the next call of helm. */
 	const char *output;         /* Of the last one. */
@@ -76,6 +76,7 @@ static struct err *run_command(struct job *j, struct program p)
 {
 	const char **argv = arena_zalloc(j->a, (j->command.len + 1) * sizeof(*argv));
 	scoped_buf out = { 0 };
+	struct err *e;
 	int status;
 
 	for (size_t i = 0; i < j->command.len; i++)
@@ -83,7 +84,11 @@ static struct err *run_command(struct job *j, struct program p)
 	p.argv = argv;
 	p.output_max = OUTPUT_BYTES_MAX;
 	fprintf(stderr, "running helm %s\n", argv[1]);
-	TRY(program_run(p, &out, &status));
+	e = program_run(p, &out, &status);
+	if (e != NULL && e->code == ERR_NOT_FOUND) /* The file is there, but not its interpreter. */
+		return err_wrap(e, "replace the node's helm with a statically linked one, and "
+				   "restart the agent");
+	TRY(e);
 	j->output = arena_text(j->a, buf_bytes(&out));
 	if (status == 0)
 		return NULL;
@@ -155,6 +160,18 @@ static struct err *decode_chart(struct job *j)
 	return file_write(ARCHIVE, BYTES(archive, len), 0600);
 }
 
+static struct err *obtain_chart(struct job *j)
+{
+	const char *chart = read_variable("CHART");
+
+	if (chart[0] == '/') {
+		j->archive = chart;
+		return NULL;
+	}
+	j->archive = ARCHIVE;
+	return chart[0] != '\0' ? download_chart(j) : decode_chart(j);
+}
+
 /* ---- the release ---- */
 
 static struct err *choose_action(struct job *j, enum helm_action *ret)
@@ -193,7 +210,7 @@ static struct err *upgrade_release(struct job *j, bool dry_run)
 	const bool forces = forces_conflicts(j);
 
 	/* Without --reset-values, removing the last value would keep all. Notes may contain passwords. */
-	begin_command(j, WORDS("upgrade", j->name, ARCHIVE, "--install", "--reset-values",
+	begin_command(j, WORDS("upgrade", j->name, j->archive, "--install", "--reset-values",
 			       "--hide-notes"));
 	add_words(j, j->options);
 	add_files(j, "--values", "/config/*.yaml");
@@ -274,7 +291,7 @@ static struct err *run_attempt(struct job *j, const char *verb)
 		return err_new(ERR_BAD_REQUEST, "expected install or delete");
 	signal(SIGTERM, on_terminate);
 	if (installs)
-		TRY(read_variable("CHART")[0] != '\0' ? download_chart(j) : decode_chart(j));
+		TRY(obtain_chart(j));
 	signal(SIGTERM, SIG_IGN); /* An interrupted helm would leave the release pending. */
 	return installs ? install_release(j) : uninstall_release(j);
 }

@@ -106,11 +106,15 @@ static bool release_is_protected(struct chart *c)
 	return false;
 }
 
+static enum controller_kind record_kind(const struct chart *c)
+{
+	return strcmp(helm_chart_records(c->object), "secrets") == 0 ? KIND_SECRET
+								     : KIND_CONFIG_MAP;
+}
+
 static const struct cache_row *find_last_record(struct chart *c)
 {
-	const bool in_secrets = strcmp(helm_chart_records(c->object), "secrets") == 0;
-	const struct cache_kind *records =
-		reconcile_kind(c->rc, in_secrets ? KIND_SECRET : KIND_CONFIG_MAP);
+	const struct cache_kind *records = reconcile_kind(c->rc, record_kind(c));
 	const struct cache_row *last = NULL;
 	struct cache_cursor at;
 
@@ -125,17 +129,30 @@ static const struct cache_row *find_last_record(struct chart *c)
 	return last != NULL && !release_is_protected(c) ? last : NULL;
 }
 
+/* The record may be the only list of the release's objects, so deleting it is the last resort. */
+static void fail_record(struct chart *c, const struct cache_row *row)
+{
+	struct value *record = cache_read(c->a, row);
+
+	if (helm_record_mark_failed(c->a, record))
+		plan_update(c->rc->plan, kind_resource(record_kind(c)),
+			    kind_message(record_kind(c)), record);
+	else
+		plan_delete(
+			c->rc->plan, row,
+			&(struct plan_delete_options){ .grace_s = -1, .revision = row->revision });
+}
+
 /*
- * A killed helm leaves a pending revision, which blocks every later one. Without that record, helm
- * continues from the revision before, and adopts the objects that were created since. A record that is
- * younger than the timeout may be that of a user's helm. idle_s: a time at which the Job's did not run.
+ * A killed helm leaves a pending revision, which blocks every later one. One that is younger than the
+ * timeout may be that of a user's helm. idle_s: a time at which the Job's did not run.
  */
-static void remove_abandoned_record(struct chart *c, int64_t idle_s)
+static void fail_abandoned_revision(struct chart *c, int64_t idle_s)
 {
 	const struct cache_row *record = find_last_record(c);
 	int64_t left_s;
 
-	/* A pending revision can be uninstalled, and its record may be the only list of its objects. */
+	/* A pending revision can be uninstalled as it is. */
 	if (c->row->deleting || record == NULL || record->created_s >= idle_s ||
 	    !bytes_has_prefix(cache_label(record, "status"), BYTES_STR("pending-")))
 		return;
@@ -143,9 +160,7 @@ static void remove_abandoned_record(struct chart *c, int64_t idle_s)
 	if (left_s > 0)
 		plan_again(c->rc->plan, (uint64_t)left_s * 1000);
 	else
-		plan_delete(c->rc->plan, record,
-			    &(struct plan_delete_options){ .grace_s = -1,
-							   .revision = record->revision });
+		fail_record(c, record);
 }
 
 /* ---- Jobs ---- */
@@ -227,7 +242,7 @@ static void follow_job(struct chart *c)
 		report_outcome(c, READY, "Installed", "helm has installed the chart");
 		return;
 	}
-	remove_abandoned_record(c, end != NULL ? condition_seconds(value_get(end, "finishedAt"))
+	fail_abandoned_revision(c, end != NULL ? condition_seconds(value_get(end, "finishedAt"))
 					       : c->job->created_s);
 	if (job_is(c, "Failed"))
 		report_outcome(c, FAILED, "JobFailed", error);
@@ -316,6 +331,10 @@ static struct err *run_helm(struct chart *c)
 		report_outcome(c, WORKING, "JobOutdated", "waiting for the previous Job to end");
 	else if (adopt_release(c, &input))
 		report_outcome(c, READY, "Imported", "the release was installed before the import");
+	else if (input.missing_file != NULL)
+		return err_new(ERR_NOT_FOUND,
+			       "copy the file %.253s into the manifests directory of the masters",
+			       input.missing_file);
 	else
 		return start_job(c, &input);
 	return NULL;
@@ -377,6 +396,8 @@ static struct err *helm_chart_reconcile(struct reconcile *rc)
 	struct chart c = { rc, rc->arena,
 			   cache_get(reconcile_kind(rc, KIND_HELM_CHART), rc->ns, rc->name) };
 
+	if (rc->kinds[KIND_SECRET] == NULL) /* There is no chart; see needs_kind(). */
+		return NULL;
 	c.object = c.row != NULL ? helm_object_read(c.a, c.row->object) : NULL;
 	c.adopted_hash = value_cstr(c.a, value_path(c.object, "status.adoptedHash"));
 	if (c.object == NULL || definition == NULL || definition->deleting ||
@@ -435,6 +456,12 @@ static void enqueue_charts(struct enqueue *e, bool only_deleting)
 	}
 }
 
+static bool is_static_archive(const struct cache_row *row)
+{
+	return strcmp(row->ns, HELM_JOB_NAMESPACE) == 0 &&
+	       bytes_has_prefix(BYTES_STR(row->name), BYTES_STR(HELM_STATIC_PREFIX));
+}
+
 static void enqueue_for_input(struct enqueue *e, const struct cache_row *old,
 			      const struct cache_row *row)
 {
@@ -444,6 +471,8 @@ static void enqueue_for_input(struct enqueue *e, const struct cache_row *old,
 	/* Later changes of a Job's Secret are our own, and would defeat the back-off. */
 	if (e->all) {
 		enqueue_by_labels(e, old, row);
+	} else if (is_static_archive(row ?: old)) {
+		enqueue_charts(e, false);
 	} else if (!cache_has_label(row ?: old, HELM_NAMESPACE_LABEL, NULL)) {
 		enqueue_mentioning(e, e->kinds[KIND_HELM_CHART], row ?: old);
 		enqueue_mentioning(e, e->kinds[KIND_HELM_CHART_CONFIG], row ?: old);
@@ -464,21 +493,50 @@ static void enqueue_for_masters(struct enqueue *e, const struct cache_row *old,
 		enqueue_charts(e, false);
 }
 
-static bool needs_kind(const struct cache_kind *definitions, enum controller_kind kind)
+static bool has_objects_of_jobs(const struct cache_kind *kind)
 {
-	return helm_definition_find(definitions, HELM_CHARTS) != NULL &&
-	       (kind != KIND_HELM_CHART_CONFIG ||
-		helm_definition_find(definitions, HELM_CONFIGS) != NULL);
+	struct cache_cursor at;
+
+	if (kind == NULL)
+		return false;
+	for (const struct cache_row *r = cache_in_ns(kind, HELM_JOB_NAMESPACE, &at); r != NULL;
+	     r = cache_next(&at)) {
+		if (cache_has_label(r, HELM_NAMESPACE_LABEL, NULL))
+			return true;
+	}
+	return false;
+}
+
+/* A Job and its rights outlast a chart whose finalizer a user has removed. */
+static bool is_in_use(struct cache_kind *const *kinds)
+{
+	return (kinds[KIND_HELM_CHART] != NULL && kinds[KIND_HELM_CHART]->count > 0) ||
+	       has_objects_of_jobs(kinds[KIND_JOB]) ||
+	       has_objects_of_jobs(kinds[KIND_SERVICE_ACCOUNT]) ||
+	       has_objects_of_jobs(kinds[KIND_SECRET]);
+}
+
+static bool needs_kind(struct cache_kind *const *kinds, enum controller_kind kind)
+{
+	const struct cache_kind *definitions = kinds[KIND_CUSTOM_RESOURCE_DEFINITION];
+
+	if (helm_definition_find(definitions, HELM_CHARTS) == NULL)
+		return false;
+	if (kind == KIND_SECRET || kind == KIND_CONFIG_MAP)
+		return is_in_use(kinds);
+	return kind != KIND_HELM_CHART_CONFIG ||
+	       helm_definition_find(definitions, HELM_CONFIGS) != NULL;
 }
 
 const struct controller helm_chart_controller = {
 	.name = "helm-controller",
 	.account = HELM_ACCOUNT,
-	.watches = { { KIND_HELM_CHART, enqueue_self },
+	.watches = { { KIND_HELM_CHART, enqueue_self, .affects_needs = true },
 		     { KIND_HELM_CHART_CONFIG, enqueue_self },
-		     { KIND_SECRET, enqueue_for_input },
+		     { KIND_SECRET, enqueue_for_input, .affects_needs = true },
 		     { KIND_CONFIG_MAP, enqueue_for_input },
-		     { KIND_JOB, enqueue_by_labels },
+		     { KIND_JOB, enqueue_by_labels, .affects_needs = true },
+		     { KIND_SERVICE_ACCOUNT, NULL, .affects_needs = true },
 		     { KIND_POD, enqueue_by_labels },
 		     { KIND_NAMESPACE, enqueue_for_deletion },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, enqueue_for_deletion },

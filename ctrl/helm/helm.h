@@ -26,6 +26,8 @@ struct helm_input {
 	/* For the Job's Secret. A key is "DIRECTORY.FILE" or "env.VARIABLE". */
 	struct value data;
 	struct value args;
+	const char
+		*missing_file; /* The path of a static chart that no master has stored, or NULL. */
 	const char *content_hash; /* Of all that calls for an upgrade when it changes. */
 	const char *
 		input_hash; /* Also of credentials and the like, which matter until the Job succeeds. */
@@ -33,7 +35,6 @@ struct helm_input {
 /* config may be NULL. The error is for the chart's status, and quotes no Secret. */
 struct err *helm_input_gather(struct reconcile *rc, const struct value *chart,
 			      const struct value *config, struct helm_input *ret) MUST_CHECK;
-const char *helm_hash(struct arena *a, struct bytes data); /* 32 hexadecimal digits. */
 
 /* ---- job.c ---- */
 
@@ -44,5 +45,10 @@ struct err *helm_job_create(struct reconcile *rc, const struct value *chart,
 /* Plans the deletion of these, except for the Job. False: they are gone. */
 bool helm_job_revoke(struct reconcile *rc);
 const struct cache_row *helm_job_secret(struct reconcile *rc); /* NULL once it is revoked. */
+
+/* ---- record.c ---- */
+
+/* Of a Secret or ConfigMap with labels. False: it is malformed or too large, and is unchanged. */
+bool helm_record_mark_failed(struct arena *a, struct value *record);
 
 #endif

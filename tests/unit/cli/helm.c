@@ -6,6 +6,7 @@
 #include "tests/lib/test.h"
 
 #define REVISION(status) "{\"status\":\"" status "\"}"
+#define INTERRUPTED      "{\"status\":\"failed\",\"description\":\"" HELM_INTERRUPTED "\"}"
 
 TEST(helm, history_and_policy_choose_the_action)
 {
@@ -23,6 +24,9 @@ TEST(helm, history_and_policy_choose_the_action)
 		{ "[" REVISION("deployed") "," REVISION("failed") "]", "reinstall",
 		  HELM_UPGRADE_FAILED },
 		{ "[" REVISION("superseded") "," REVISION("failed") "]", "", HELM_UPGRADE_FAILED },
+		{ "[" INTERRUPTED "]", "", HELM_REINSTALL },
+		{ "[" INTERRUPTED "]", "abort", HELM_ABORT },
+		{ "[" REVISION("deployed") "," INTERRUPTED "]", "abort", HELM_UPGRADE },
 		{ "[" REVISION("uninstalling") "]", "", HELM_FINISH_UNINSTALL },
 	};
 	enum helm_action action;
@@ -74,7 +78,13 @@ TEST(helm, problems_of_a_chart_name_the_field)
 		{ "edit", "", "is required" },
 		{ "edit", "chart: /etc", "spec.chart" },
 		{ "edit", "chart: 'http://r/a', repo: 'http://r'", "spec.chart" },
-		{ "edit", "chart: 'https://%{KUBERNETES_API}%/a'", "static files" },
+		{ "edit", "chart: 'https://%{KUBERNETES_API}%/a'", "static/PATH.tgz" },
+		{ "edit", "chart: 'https://%{KUBERNETES_API}%/static/'", "static/PATH.tgz" },
+		{ "edit", "chart: 'https://%{KUBERNETES_API}%/static/%.tgz'", "static/PATH.tgz" },
+		{ "edit", "chart: a, repo: 'https://%{KUBERNETES_API}%/static'",
+		  "static/PATH.tgz" },
+		{ "edit", "chart: 'https://%{KUBERNETES_API}%/static/charts/a.tgz'", NULL },
+		{ "edit", "chart: 'https://%{KUBERNETES_API}%/static/a.TAR.GZ?v=2'", NULL },
 		{ "edit", "chart: a, repo: --debug", "spec.repo" },
 		{ "edit", "chart: 'oci://r/a', authSecret: {name: s}", "spec.authSecret" },
 		{ "edit", "chartContent: A, helmVersion: v2", "spec.helmVersion" },
