@@ -48,6 +48,10 @@ base_libbase_a_SOURCES = \
 	base/mem_watch.h \
 	base/metrics.c \
 	base/metrics.h \
+	base/metrics_native.c \
+	base/metrics_native.h \
+	base/metrics_protobuf.c \
+	base/metrics_protobuf.h \
 	base/panic.c \
 	base/os/mountinfo.c \
 	base/os/mountinfo.h \

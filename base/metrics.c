@@ -14,6 +14,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/metrics_native.h"
+
 #define DOUBLING_FROM(x)                                                                           \
 	{                                                                                          \
 		(x) << 0, (x) << 1, (x) << 2, (x) << 3, (x) << 4, (x) << 5, (x) << 6, (x) << 7,    \
@@ -31,6 +33,11 @@ static struct metric *metrics;
 static const uint32_t *bounds_of(const struct metric *m)
 {
 	return m->bounds_us != NULL ? m->bounds_us : metric_bounds_short;
+}
+
+static struct classic_buckets classic_of(const struct metric *m)
+{
+	return (struct classic_buckets){ bounds_of(m), METRIC_BUCKETS, m->buckets, !m->in_seconds };
 }
 
 static void mark_used(struct metric *m)
@@ -67,10 +74,11 @@ void metric_set(struct metric *m, int64_t value)
 
 static void observe(struct metric *m, uint64_t time)
 {
-	const uint32_t *bounds = bounds_of(m);
+	const struct classic_buckets classic = classic_of(m);
 	size_t i = 0;
 
-	while (i < METRIC_BUCKETS && time > bounds[i])
+	native_buckets_observe(&m->native, &classic, time);
+	while (i < METRIC_BUCKETS && time > classic.bounds[i])
 		i++;
 	__atomic_fetch_add(&m->buckets[i], 1, __ATOMIC_RELAXED);
 	__atomic_fetch_add(&m->value, (int64_t)time, __ATOMIC_RELAXED);
@@ -113,6 +121,15 @@ static void format_bound(char *text, size_t size, uint32_t us)
 		len--;
 	text[len] = '"';
 	text[len + 1] = '\0';
+}
+
+static void add_native(struct buf *out, const struct metric *m)
+{
+	const struct classic_buckets classic = classic_of(m);
+	struct native_buckets sum = { 0 };
+
+	native_buckets_add(&sum, &m->native, &classic);
+	native_buckets_write(out, &sum, classic.in_us);
 }
 
 static void add_histogram(struct buf *out, const struct metric *m)
@@ -261,11 +278,18 @@ static void add_process(struct buf *out)
 
 void metrics_render(struct buf *out)
 {
+	metrics_render_as(out, false);
+}
+
+void metrics_render_as(struct buf *out, bool native)
+{
 	static const char *const types[] = { "counter", "gauge", "histogram" };
 	const struct metric *first = __atomic_load_n(&metrics, __ATOMIC_ACQUIRE);
 	const struct metric **sorted;
 	size_t count = 0;
 
+	if (native)
+		native_buckets_enable();
 	for (const struct metric *m = first; m != NULL; m = m->next)
 		count++;
 	sorted = mem_alloc(count * sizeof(const struct metric *));
@@ -281,6 +305,8 @@ void metrics_render(struct buf *out)
 		if (i == 0 || strcmp(sorted[i - 1]->name, m->name) != 0)
 			metric_write_head(out, m->name, m->help, types[m->type]);
 		if (m->type == METRIC_HISTOGRAM_TYPE) {
+			if (native)
+				add_native(out, m);
 			add_histogram(out, m);
 			continue;
 		}

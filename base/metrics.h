@@ -30,10 +30,11 @@ struct metric {
 	/* Left out until its first update, because not every daemon has a value for it. */
 	bool on_use;
 	bool used;
-	const uint32_t *bounds_us; /* Histogram; NULL = metric_bounds_short. */
 	/* A histogram of long times: its bounds, values and sum are seconds. */
 	bool in_seconds;
-	int64_t value; /* Counter, gauge; histogram: the sum. */
+	const uint32_t *bounds_us;     /* Histogram; NULL = metric_bounds_short. */
+	struct native_buckets *native; /* metrics_native.h */
+	int64_t value;                 /* Counter, gauge; histogram: the sum. */
 	uint64_t buckets[METRIC_BUCKETS + 1];
 	struct metric *next;
 };
@@ -44,6 +45,8 @@ void metric_observe_us(struct metric *m, uint64_t us); /* Histogram. */
 void metric_observe_s(struct metric *m, uint64_t s);   /* Histogram in seconds. */
 /* Appends all metrics, grouped by name in name order, and those of the process. */
 void metrics_render(struct buf *out);
+/* With `native`, the text is for metrics_to_protobuf(). */
+void metrics_render_as(struct buf *out, bool native);
 /* Appends the lines HELP and TYPE, for metrics that are computed on demand. */
 void metric_write_head(struct buf *out, const char *name, const char *help, const char *type);
 

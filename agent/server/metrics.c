@@ -14,6 +14,7 @@
 #include "agent/server/server_impl.h"
 #include "agent/server/summary.h"
 #include "base/metrics.h"
+#include "base/metrics_protobuf.h"
 
 #define CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
@@ -92,6 +93,7 @@ static void begin_scrape(struct agent_server *s, struct http_exchange *x,
 void server_metrics(struct agent_server *s, struct http_exchange *x, const struct server_target *t)
 {
 	const char *of = t->part_count > 1 ? t->parts[1] : "";
+	const bool protobuf = metrics_prefers_protobuf(http_header_get(x, "accept"));
 	scoped_buf text = { 0 };
 
 	if (strcmp(of, "resource") == 0) {
@@ -103,7 +105,7 @@ void server_metrics(struct agent_server *s, struct http_exchange *x, const struc
 		return;
 	}
 	if (of[0] == '\0') {
-		metrics_render(&text);
+		metrics_render_as(&text, protobuf);
 		kubelet_write_metrics(s, &text);
 	} else if (strcmp(of, "probes") == 0) {
 		kubelet_write_probes(s, &text);
@@ -116,5 +118,7 @@ void server_metrics(struct agent_server *s, struct http_exchange *x, const struc
 		server_fail(x, err_new(ERR_NOT_FOUND, "404 page not found"));
 		return;
 	}
-	http_reply(x, 200, CONTENT_TYPE, buf_bytes(&text));
+	if (protobuf)
+		metrics_to_protobuf(&text);
+	http_reply(x, 200, protobuf ? METRICS_PROTOBUF_TYPE : CONTENT_TYPE, buf_bytes(&text));
 }

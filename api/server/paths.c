@@ -24,6 +24,7 @@
 #include "api/server/verbs/verbs.h"
 #include "api/server/request_metrics.h"
 #include "base/metrics.h"
+#include "base/metrics_protobuf.h"
 
 /*
  * Everything that discovery lists: built-in kinds, the current custom kinds, and what aggregated API
@@ -434,17 +435,22 @@ static bool serve_openapi(struct api_request *r, const char *const *parts, size_
 
 static void serve_metrics(struct api_request *r, bool indicators)
 {
+	const bool protobuf = metrics_prefers_protobuf(http_header_get(r->x, "accept"));
 	scoped_buf text = { 0 };
 
 	if (indicators) {
 		api_health_indicators(r->server, &text);
 	} else {
-		metrics_render(&text);
+		metrics_render_as(&text, protobuf);
 		api_write_objects(r->server, &text);
 		aggregate_write_metrics(r->server, &text);
-		series_write_all(&text);
+		series_write_all(&text, protobuf);
 	}
-	respond_bytes(r, 200, "text/plain; version=0.0.4; charset=utf-8", buf_bytes(&text));
+	if (protobuf)
+		metrics_to_protobuf(&text);
+	respond_bytes(r, 200,
+		      protobuf ? METRICS_PROTOBUF_TYPE : "text/plain; version=0.0.4; charset=utf-8",
+		      buf_bytes(&text));
 }
 
 /* Documents of the service account issuer (OpenID Connect Discovery 1.0). */

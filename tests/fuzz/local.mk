@@ -18,6 +18,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-layer \
 	tests/fuzz/fuzz-login \
 	tests/fuzz/fuzz-manifest \
+	tests/fuzz/fuzz-metrics \
 	tests/fuzz/fuzz-node-files \
 	tests/fuzz/fuzz-patch \
 	tests/fuzz/fuzz-pod-pki \
@@ -163,6 +164,10 @@ tests_fuzz_fuzz_html_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_html.c api/server
 tests_fuzz_fuzz_html_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_html_LDADD = net/libnet.a api/machinery/libmachinery.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_fuzz_fuzz_html_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_metrics_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_metrics.c
+tests_fuzz_fuzz_metrics_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_metrics_LDADD = base/libbase.a
 
 tests_fuzz_fuzz_node_files_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_fuzz_fuzz_node_files_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_node_files.c

@@ -13,6 +13,7 @@
 #include "agent/network/proxy/health_ports.h"
 #include "api/machinery/timestamp.h"
 #include "base/metrics.h"
+#include "base/metrics_protobuf.h"
 #include "net/http/http.h"
 
 #define STATUS_PORT 10249 /* On 127.0.0.1. */
@@ -81,20 +82,27 @@ static void answer_not_found(struct http_exchange *x)
 /* This port has no authentication, so it has only the metrics that kube-proxy has there. */
 static void answer_metrics(struct http_exchange *x)
 {
+	static const char help[] = "# HELP ", wanted[] = "# HELP kubeproxy_";
+	const bool protobuf = metrics_prefers_protobuf(http_header_get(x, "accept"));
 	scoped_buf all = { 0 }, body = { 0 };
+	bool is_wanted = false;
 
-	metrics_render(&all);
+	metrics_render_as(&all, protobuf);
 	buf_add_byte(&all, 0);
 	for (const char *line = (const char *)all.data; *line != '\0';) {
-		size_t len = strcspn(line, "\n"),
-		       name = *line == '#' ? min(len, strlen("# HELP ")) : 0;
+		size_t len = strcspn(line, "\n");
 
 		len += line[len] == '\n';
-		if (strncmp(line + name, "kubeproxy_", strlen("kubeproxy_")) == 0)
+		if (strncmp(line, help, strlen(help)) == 0)
+			is_wanted = strncmp(line, wanted, strlen(wanted)) == 0;
+		if (is_wanted)
 			buf_add(&body, line, len);
 		line += len;
 	}
-	http_reply(x, 200, "text/plain; version=0.0.4", buf_bytes(&body));
+	if (protobuf)
+		metrics_to_protobuf(&body);
+	http_reply(x, 200, protobuf ? METRICS_PROTOBUF_TYPE : "text/plain; version=0.0.4",
+		   buf_bytes(&body));
 }
 
 static void answer_status(struct http_exchange *x)

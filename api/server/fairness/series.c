@@ -6,16 +6,16 @@
 
 #include "base/array.h"
 #include "base/metrics.h"
+#include "base/metrics_native.h"
 
 #define PREFIX "apiserver_flowcontrol_"
-#define END    UINT64_MAX
 
 /* The buckets of kube-apiserver. */
-static const uint64_t bounds_us[] = { 0,        5000,     20000,    50000,   100000,
-				      200000,   500000,   1000000,  2000000, 5000000,
-				      10000000, 15000000, 30000000, END };
-static const uint64_t bounds_length[] = { 0, 10, 25, 50, 100, 250, 500, 1000, END };
-static const uint64_t bounds_width[] = { 1, 2, 4, 8, 16, 32, 64, 100, END };
+static const uint32_t bounds_us[] = { 0,        5000,     20000,   50000,   100000,
+				      200000,   500000,   1000000, 2000000, 5000000,
+				      10000000, 15000000, 30000000 };
+static const uint32_t bounds_length[] = { 0, 10, 25, 50, 100, 250, 500, 1000 };
+static const uint32_t bounds_width[] = { 1, 2, 4, 8, 16, 32, 64, 100 };
 
 static const struct row {
 	enum { LEVEL_GAUGE, GAUGE, COUNTER, HISTOGRAM } type;
@@ -101,23 +101,36 @@ void series_unref(struct series *s)
 	pthread_mutex_lock(&lock);
 	list_remove(&s->link);
 	pthread_mutex_unlock(&lock);
+	for (size_t i = 0; i < ARRAY_SIZE(s->native); i++)
+		free(s->native[i]);
 	free(s->labels);
 	free(s);
 }
 
-static const uint64_t *bounds_of(size_t histogram)
+static struct classic_buckets classic_of(const struct series *s, size_t histogram)
 {
+	const uint64_t *counts = (const uint64_t *)&s->numbers[histogram + 1];
+
 	if (histogram < SCHEMA_QUEUE_LENGTH)
-		return bounds_us;
-	return histogram == SCHEMA_WIDTH ? bounds_width : bounds_length;
+		return (struct classic_buckets){ bounds_us, ARRAY_SIZE(bounds_us), counts, true };
+	if (histogram == SCHEMA_WIDTH)
+		return (struct classic_buckets){ bounds_width, ARRAY_SIZE(bounds_width), counts,
+						 false };
+	return (struct classic_buckets){ bounds_length, ARRAY_SIZE(bounds_length), counts, false };
+}
+
+static size_t native_index(size_t histogram)
+{
+	return (histogram - SCHEMA_WAIT_US) / SERIES_HISTOGRAM;
 }
 
 void series_observe(struct series *s, size_t histogram, uint64_t value)
 {
-	const uint64_t *bounds = bounds_of(histogram);
+	const struct classic_buckets classic = classic_of(s, histogram);
 	size_t i = 0;
 
-	while (value > bounds[i])
+	native_buckets_observe(&s->native[native_index(histogram)], &classic, value);
+	while (i < classic.bound_count && value > classic.bounds[i])
 		i++;
 	series_add(s, histogram, (int64_t)value);
 	series_add(s, histogram + 1 + i, 1);
@@ -147,19 +160,33 @@ static void write_sample(struct buf *out, const struct row *row, struct group g,
 		   row->label, value);
 }
 
-static void write_histogram(struct buf *out, const struct row *row, struct group g)
+static void write_native(struct buf *out, size_t histogram, struct group g, bool in_us)
 {
-	const uint64_t *bounds = bounds_of(row->index);
-	double unit = bounds == bounds_us ? 1e6 : 1, count = 0;
+	struct native_buckets sum = { 0 };
+
+	for (size_t i = 0; i < g.count; i++) {
+		const struct classic_buckets classic = classic_of(g.items[i], histogram);
+
+		native_buckets_add(&sum, &g.items[i]->native[native_index(histogram)], &classic);
+	}
+	native_buckets_write(out, &sum, in_us);
+}
+
+static void write_histogram(struct buf *out, const struct row *row, struct group g, bool native)
+{
+	const struct classic_buckets classic = classic_of(g.items[0], row->index);
+	double unit = classic.in_us ? 1e6 : 1, count = 0;
 	size_t before = out->len;
 
+	if (native)
+		write_native(out, row->index, g, classic.in_us);
 	for (size_t i = 0;; i++) {
 		count += add_up(g, row->index + 1 + i);
 		buf_printf(out, PREFIX "%s_bucket{%s%s,le=", row->name, g.items[0]->labels,
 			   row->label);
-		if (bounds[i] == END)
+		if (i == classic.bound_count)
 			break;
-		buf_printf(out, "\"%g\"} %.15g\n", (double)bounds[i] / unit, count);
+		buf_printf(out, "\"%g\"} %.15g\n", classic.bounds[i] / unit, count);
 	}
 	buf_printf(out, "\"+Inf\"} %.15g\n", count);
 	write_sample(out, row, g, "_sum", add_up(g, row->index) / unit);
@@ -169,7 +196,7 @@ static void write_histogram(struct buf *out, const struct row *row, struct group
 }
 
 static void write_row(struct buf *out, const struct row *row, const struct series **sorted,
-		      size_t count)
+		      size_t count, bool native)
 {
 	static const char *const types[] = { "gauge", "gauge", "counter", "histogram" };
 	scoped_free char *name = mem_printf(PREFIX "%s", row->name);
@@ -184,7 +211,7 @@ static void write_row(struct buf *out, const struct row *row, const struct serie
 		if (g.items[0]->of_schema == (row->type == LEVEL_GAUGE))
 			continue;
 		if (row->type == HISTOGRAM)
-			write_histogram(out, row, g);
+			write_histogram(out, row, g, native);
 		else
 			write_sample(out, row, g, "",
 				     add_up(g, row->index) / (row->type == LEVEL_GAUGE ? 1000 : 1));
@@ -197,7 +224,7 @@ static int compare_series(const void *a, const void *b)
 		      (*(const struct series *const *)b)->labels);
 }
 
-void series_write_all(struct buf *out)
+void series_write_all(struct buf *out, bool native)
 {
 	const struct series **sorted = NULL;
 	size_t count = 0, cap = 0;
@@ -210,7 +237,7 @@ void series_write_all(struct buf *out)
 	if (count > 0) {
 		qsort(sorted, count, sizeof(const struct series *), compare_series);
 		for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-			write_row(out, &rows[i], sorted, count);
+			write_row(out, &rows[i], sorted, count, native);
 	}
 	pthread_mutex_unlock(&lock);
 	free(sorted);

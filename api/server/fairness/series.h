@@ -51,6 +51,7 @@ struct series {
 	char *labels;
 	unsigned refs;
 	bool of_schema;
+	struct native_buckets *native[(SCHEMA_NUMBERS - SCHEMA_WAIT_US) / SERIES_HISTOGRAM];
 	int64_t numbers[];
 };
 
@@ -68,6 +69,6 @@ static inline void series_add(struct series *s, size_t index, int64_t n)
 	series_set(s, index, s->numbers[index] + n);
 }
 void series_observe(struct series *s, size_t histogram, uint64_t value);
-void series_write_all(struct buf *out);
+void series_write_all(struct buf *out, bool native); /* See metrics_render_as(). */
 
 #endif

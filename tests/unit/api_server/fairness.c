@@ -370,7 +370,7 @@ TEST(fairness, a_scrape_adds_up_the_loops)
 	series_observe(one, SCHEMA_WAIT_US, 0);
 	series_observe(two, SCHEMA_WAIT_US, 5000);
 	series_observe(two, SCHEMA_WAIT_US, UINT32_MAX);
-	series_write_all(&out);
+	series_write_all(&out, false);
 	buf_add_byte(&out, '\0');
 	CHECK(strstr((char *)out.data,
 		     "_seconds_bucket{flow_schema=\"a\\\"b\",priority_level=\"l\","

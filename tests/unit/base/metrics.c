@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "base/metrics.h"
+#include "base/metrics_native.h"
+#include "base/metrics_protobuf.h"
 #include "tests/lib/test.h"
 
 METRIC_GAUGE(term, "test_term", "Term");
@@ -229,4 +231,108 @@ TEST(metrics, a_histogram_in_seconds)
 	CHECK(strstr(text, "test_lifetime_seconds_bucket{le=\"3600\"} 1\n") != NULL);
 	CHECK(strstr(text, "test_lifetime_seconds_bucket{le=\"31104000\"} 1\n") != NULL);
 	CHECK(strstr(text, "test_lifetime_seconds_sum 40003600\n") != NULL);
+}
+
+static void check_native(struct native_buckets *native, const struct classic_buckets *classic,
+			 const char *line)
+{
+	struct native_buckets sum = { 0 };
+	scoped_buf b = { 0 };
+
+	native_buckets_add(&sum, &native, classic);
+	native_buckets_write(&b, &sum, classic->in_us);
+	b.data[b.len - 1] = '\0';
+	CHECK_STR((char *)b.data + strlen(NATIVE_COMMENT), line);
+}
+
+TEST(metrics, native_bucket_includes_its_upper_bound)
+{
+	static const struct {
+		uint64_t value;
+		bool in_us;
+		const char *line;
+	} table[] = {
+		{ 0, true, "1" },
+		{ 1, true, "0 -159 1" },
+		{ 500000, true, "0 -8 1" },
+		{ 999999, true, "0 0 1" },
+		{ 1000000, true, "0 0 1" },
+		{ 1000001, true, "0 1 1" },
+		{ 1090507, true, "0 1 1" },
+		{ 1090508, true, "0 2 1" },
+		{ UINT64_MAX, true, "0 96 1" },
+		{ 1, false, "0 0 1" },
+		{ 3, false, "0 13 1" },
+		{ UINT64_MAX, false, "0 255 1" },
+	};
+	const uint64_t none = 0;
+
+	native_buckets_enable();
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		const struct classic_buckets classic = { .counts = &none, .in_us = table[i].in_us };
+		scoped_free struct native_buckets *native = NULL;
+
+		native_buckets_observe(&native, &classic, table[i].value);
+		check_native(native, &classic, table[i].line);
+	}
+}
+
+TEST(metrics, native_buckets_begin_with_the_first_scrape_for_them)
+{
+	scoped_buf b = { 0 };
+
+	metrics_render(&b);
+	metric_observe_us(&latency, 150);
+	metrics_render_as(&b, true);
+	CHECK(latency.native == NULL);
+	metric_observe_us(&latency, 150);
+	metrics_render_as(&b, true);
+	buf_add_byte(&b, '\0');
+	/* The first observation stays at its classic bound of 200 us. */
+	CHECK(strstr((char *)b.data, "# NATIVE 0 -98 1\ntest_latency") != NULL);
+	CHECK(strstr((char *)b.data, "# NATIVE 0 -101 1 -98 1\ntest_latency") != NULL);
+}
+
+TEST(metrics, protobuf_only_if_the_client_prefers_it)
+{
+	static const struct {
+		const char *accept;
+		bool protobuf;
+	} table[] = {
+		{ "", false },
+		{ "*/*", false },
+		{ "application/vnd.google.protobuf", false },
+		{ METRICS_PROTOBUF_TYPE, true },
+		{ METRICS_PROTOBUF_TYPE ";q=0", false },
+		{ METRICS_PROTOBUF_TYPE ";q=0.5, Text/Plain", false },
+		{ "text/plain," METRICS_PROTOBUF_TYPE, false },
+		{ "application/json, text/plain;q=0.3, " METRICS_PROTOBUF_TYPE ";q=0.4", true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++)
+		CHECK_INT(metrics_prefers_protobuf(BYTES_STR(table[i].accept)), table[i].protobuf);
+}
+
+TEST(metrics, protobuf_has_labels_and_both_kinds_of_buckets)
+{
+	static const char expected[] =
+		"\x21\x0a\x01n\x12\x01\n\x18\x00"                /* Name, help, counter. */
+		"\x22\x17\x0a\x0a\x0a\x01k\x12\x05\"} \\\n"      /* A sample with a label. */
+		"\x1a\x09\x09\0\0\0\0\0\0\0\x40"                 /* 2.0 */
+		"\x43\x0a\x01h\x12\x01x\x18\x04\x22\x39\x3a\x37" /* A histogram. */
+		"\x28\x06\x31\0\0\0\0\0\0\xf0\x37\x38\x01"       /* Schema, zero bucket. */
+		"\x68\x06\x68\x03\x62\x04\x08\x03\x10\x02"       /* +3, -2 from index -2. */
+		"\x68\x00\x62\x04\x08\x08\x10\x01\x08\x06"       /* +0 after a gap of 4; count. */
+		"\x1a\x0b\x08\x06\x11\0\0\0\0\0\0\0\x40"         /* 6 up to 2.0 */
+		"\x11\0\0\0\0\0\0\x10\x40";                      /* Sum. */
+	scoped_buf b = { 0 };
+
+	metric_write_head(&b, "empty", "x", "gauge");
+	metric_write_head(&b, "n", "\n", "counter");
+	buf_add_str(&b, "n{k=\"\\\"} \\\\\\n\"} 2\n");
+	metric_write_head(&b, "h", "x", "histogram");
+	buf_add_str(&b, "# NATIVE 1 -2 3 -1 1 4 1\n"
+			"h_bucket{le=\"2\"} 7\nh_bucket{le=\"+Inf\"} 7\nh_sum 4\nh_count 7\n");
+	metrics_to_protobuf(&b);
+	CHECK(bytes_eq(buf_bytes(&b), BYTES(expected, sizeof(expected) - 1)));
 }
