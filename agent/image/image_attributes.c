@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/os/processes.h"
 
 static bool has_prefix(const char *name, const char *prefix)
 {
@@ -25,6 +26,11 @@ bool image_attribute_set(const char *path, mode_t type, const char *name, struct
 	if (has_prefix(name, "user.") && !S_ISREG(type) && !S_ISDIR(type))
 		return true;
 	return lsetxattr(path, name, value.data, value.len, 0) == 0 || errno == ENOTSUP;
+}
+
+const char *image_opaque_attribute(void)
+{
+	return processes_in_user_namespace() ? "user.overlay.opaque" : "trusted.overlay.opaque";
 }
 
 static bool read_extended(struct arena *a, int from, struct image_attributes *ret)

@@ -11,6 +11,10 @@
  * image must not set or the file cannot have. */
 bool image_attribute_set(const char *path, mode_t type, const char *name, struct bytes value);
 
+/* The attribute of opaque directories. A user namespace cannot use "trusted.", so overlays are
+ * mounted with the option userxattr there. Needs /proc. */
+const char *image_opaque_attribute(void);
+
 struct image_attributes {
 	struct stat stat;
 	struct image_extended {

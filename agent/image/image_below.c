@@ -14,6 +14,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/image/image_attributes.h"
+
 /* With the directory as root, like chroot. */
 static int open_in(int directory, const char *path, uint64_t flags)
 {
@@ -29,7 +31,7 @@ static bool is_opaque(int fd)
 	char path[64], value[4];
 
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return getxattr(path, "trusted.overlay.opaque", value, sizeof(value)) > 0;
+	return getxattr(path, image_opaque_attribute(), value, sizeof(value)) > 0;
 }
 
 /* True if the layer, which lacks the path, hides it in the layers below. */

@@ -23,6 +23,7 @@
 #include "agent/image/image_ref.h"
 #include "base/encoding.h"
 #include "base/os/file.h"
+#include "base/os/processes.h"
 
 #define MOUNT_OPTIONS_MAX 4095 /* One page including the NUL. */
 
@@ -329,6 +330,8 @@ static struct err *overlay_mount(struct overlay *o, const char *dir,
 	TRY(add_layer_dir(o, ",upperdir=", base));
 	buf_printf(&o->options, "/upper,workdir=/proc/self/fd/%d/work",
 		   o->directories[o->count - 1]);
+	if (processes_in_user_namespace())
+		buf_add_str(&o->options, ",userxattr");
 	if (label[0] != '\0')
 		buf_printf(&o->options, ",context=\"%s\"", label);
 	if (o->options.len > MOUNT_OPTIONS_MAX)

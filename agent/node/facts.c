@@ -12,6 +12,7 @@
 
 #include "agent/node/node.h"
 #include "base/os/directory.h"
+#include "base/os/processes.h"
 
 #define HUGE_PAGES_DIR "/sys/kernel/mm/hugepages"
 
@@ -98,7 +99,8 @@ static uint64_t read_swap_size(void)
 /* Overlayfs accepts idmapped layers since Linux 5.19. */
 static bool has_user_namespaces(const char *release)
 {
-	return strverscmp(release, "5.19") >= 0 && access("/proc/self/ns/user", F_OK) == 0;
+	return strverscmp(release, "5.19") >= 0 && access("/proc/self/ns/user", F_OK) == 0 &&
+	       !processes_in_user_namespace();
 }
 
 static uint64_t count_cpus(void)
@@ -150,6 +152,7 @@ void node_facts_read(struct arena *a, const char *dir, struct node_facts *ret)
 		.memory_bytes = read_memory_size(),
 		.swap_bytes = read_swap_size(),
 		.user_namespaces = has_user_namespaces(name.release),
+		.in_user_namespace = processes_in_user_namespace(),
 		.storage_bytes = statvfs(dir, &fs) == 0 ? (uint64_t)fs.f_blocks * fs.f_frsize : 0,
 		.pods = NODE_PODS,
 	};

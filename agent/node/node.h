@@ -22,6 +22,7 @@ struct node_facts {
 	const char *architecture; /* Go's: "amd64". */
 	uint64_t cpus, memory_bytes, swap_bytes;
 	bool user_namespaces;   /* The kernel has what hostUsers: false needs. */
+	bool in_user_namespace; /* The agent itself runs in one. */
 	uint64_t storage_bytes; /* Size of the file system that holds the agent's directory. */
 	uint64_t pods;          /* Maximum number of pods. */
 	/* Reserved huge pages, by page size. */

@@ -160,6 +160,7 @@ static struct value build_node_info(struct arena *a, const struct node_identity 
 	value_set_str(a, &v, "machineID", f->machine_id);
 	value_set_str(a, &v, "operatingSystem", "linux");
 	value_set_str(a, &v, "osImage", f->os_image);
+	value_set(a, &v, "runningInUserNamespace", value_bool(f->in_user_namespace));
 	if (f->swap_bytes != 0)
 		value_set(a, value_need_object(a, &v, "swap"), "capacity",
 			  value_int((int64_t)f->swap_bytes));

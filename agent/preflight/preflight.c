@@ -17,6 +17,7 @@
 
 #include "agent/disk/remove.h"
 #include "agent/runtime/cgroup.h"
+#include "base/os/processes.h"
 #include "base/os/program.h"
 #include "base/release.h"
 
@@ -90,6 +91,9 @@ static int create_overlay(const char *base, bool is_volatile)
 		    fsconfig(fs, FSCONFIG_SET_STRING, layers[i], path, 0) != 0)
 			return errno;
 	}
+	if (processes_in_user_namespace() &&
+	    fsconfig(fs, FSCONFIG_SET_FLAG, "userxattr", NULL, 0) != 0)
+		return errno;
 	if (is_volatile && fsconfig(fs, FSCONFIG_SET_FLAG, "volatile", NULL, 0) != 0)
 		return errno;
 	return fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0 ? 0 : errno;

@@ -14,10 +14,9 @@
 #include "agent/runtime/oci_spec.h"
 #include "base/array.h"
 #include "base/os/directory.h"
+#include "base/os/processes.h"
 
 #define CAPABILITY_SYS_RESOURCE 24
-/* The kernel's PROC_USER_INIT_INO. */
-#define INITIAL_USER_NAMESPACE_INODE 0xeffffffdu
 
 static uint64_t bounding_set(void)
 {
@@ -45,9 +44,7 @@ static int own_oom_score_adj(void)
  */
 static bool may_lower_oom_score_adj(uint64_t capabilities)
 {
-	struct stat st;
-
-	if (stat("/proc/self/ns/user", &st) == 0 && st.st_ino != INITIAL_USER_NAMESPACE_INODE)
+	if (processes_in_user_namespace())
 		return false;
 	return (capabilities & (UINT64_C(1) << CAPABILITY_SYS_RESOURCE)) != 0;
 }

@@ -39,6 +39,7 @@
 #include "agent/runtime/sandbox.h"
 #include "agent/runtime/userns/userns.h"
 #include "base/os/file.h"
+#include "base/os/processes.h"
 
 #define NSFS_MAGIC_NUMBER 0x6e736673
 #define SHM_OPTIONS       "mode=1777,size=65536k" /* Like containerd and Docker. */
@@ -314,7 +315,8 @@ static struct err *configure_namespaces(const struct runtime_sandbox *s)
 			return err_errno(errno, "cannot set the host name");
 		/* containerd's defaults: ping and low ports without capabilities. */
 		TRY(write_sysctl(s, "net.ipv4.ping_group_range",
-				 s->own_users ? "0 65535" : "0 2147483647"));
+				 s->own_users || processes_in_user_namespace() ? "0 65535"
+									       : "0 2147483647"));
 		TRY(write_sysctl(s, "net.ipv4.ip_unprivileged_port_start", "0"));
 	}
 	for (size_t i = 0; i < s->sysctl_count; i++)

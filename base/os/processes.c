@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/array.h"
@@ -11,6 +12,8 @@
 #include "base/os/file.h"
 
 #define PROC_FILE_BYTES_MAX ((size_t)1 << 20)
+/* The kernel's PROC_USER_INIT_INO. */
+#define INITIAL_USER_NAMESPACE_INODE 0xeffffffdu
 
 /* Reads at most the limit and appends a zero byte. A process that has ended gives an empty text. */
 static const char *read_proc_file(int pid, const char *name, struct buf *ret)
@@ -54,4 +57,11 @@ struct processes processes_find(const char *name, const char *prefix)
 		ret.pids[ret.count++] = pid;
 	}
 	return ret;
+}
+
+bool processes_in_user_namespace(void)
+{
+	struct stat st;
+
+	return stat("/proc/self/ns/user", &st) == 0 && st.st_ino != INITIAL_USER_NAMESPACE_INODE;
 }

@@ -17,4 +17,8 @@ bool processes_match(int pid, const char *name, const char *prefix);
 /* All processes that match, except the caller. */
 struct processes processes_find(const char *name, const char *prefix);
 
+/* Whether the caller is in a user namespace other than the initial one, as in an unprivileged
+ * container. Its root then has no privileges over the machine. */
+bool processes_in_user_namespace(void);
+
 #endif

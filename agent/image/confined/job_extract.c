@@ -7,7 +7,7 @@
  * which libarchive leaves those of pax headers as they are.
  *
  * Whiteouts are converted to those of overlayfs: ".wh.x" to a character device 0/0 named x,
- * ".wh..wh..opq" to the attribute trusted.overlay.opaque of its directory (OCI image-spec,
+ * ".wh..wh..opq" to the attribute overlay.opaque of its directory (OCI image-spec,
  * layer.md; overlayfs.rst).
  */
 #include <errno.h>
@@ -25,6 +25,7 @@
 #include "agent/image/image_attributes.h"
 #include "agent/image/image_library.h"
 #include "base/limits.h"
+#include "base/os/processes.h"
 
 #define PATH_BYTES IMAGE_PATH_MAX
 #define LINKS_MAX  40
@@ -38,6 +39,8 @@ struct unpack {
 	struct archive *tar;
 	struct channel *channel;
 	uint8_t *chunk;
+	const char *opaque; /* The name of the attribute. */
+	bool in_user_namespace;
 	bool ended; /* The whole tar has been read. */
 	int64_t bytes, entries;
 	int64_t file_bytes; /* Includes the holes of sparse files, which are not part of the tar. */
@@ -282,9 +285,9 @@ static struct err *remove_existing(int parent, const char *name, bool for_dir, b
 }
 
 /* Hides the content that lower layers have in this directory. */
-static struct err *make_opaque(int directory, const char *name)
+static struct err *make_opaque(const struct unpack *u, int directory, const char *name)
 {
-	if (fchdir(directory) != 0 || lsetxattr(name, "trusted.overlay.opaque", "y", 1, 0) != 0)
+	if (fchdir(directory) != 0 || lsetxattr(name, u->opaque, "y", 1, 0) != 0)
 		return entry_error("mark as opaque the directory", name);
 	return NULL;
 }
@@ -367,7 +370,7 @@ static struct err *make_entry(struct unpack *u, struct archive_entry *entry, int
 	case AE_IFDIR:
 		if (mkdirat(parent, name, 0755) != 0 && errno != EEXIST)
 			return entry_error("make", name);
-		return hidden ? make_opaque(parent, name) : NULL;
+		return hidden ? make_opaque(u, parent, name) : NULL;
 	case AE_IFREG:
 		if (lib->archive_entry_size(entry) > LIMIT_IMAGE_LAYER_BYTES - u->file_bytes)
 			return err_new(ERR_TOO_LARGE, "the layer's files have more than %lld bytes",
@@ -424,22 +427,30 @@ static struct err *set_attributes(struct unpack *u, struct archive_entry *entry,
 
 /* Hides an entry of lower layers. An entry with the same name in this layer remains, whichever
  * comes first (OCI image-spec layer.md, "Whiteouts"). */
-static struct err *white_out(int parent, const char *name)
+static struct err *white_out(const struct unpack *u, int parent, const char *name)
 {
 	const char *hidden = name + strlen(WHITEOUT);
 	struct stat st;
 
 	if (strcmp(name, ".wh..wh..opq") == 0)
-		return make_opaque(parent, ".");
+		return make_opaque(u, parent, ".");
 	if (strncmp(hidden, WHITEOUT, strlen(WHITEOUT)) == 0)
 		return NULL; /* Metadata of AUFS. */
 	if (hidden[0] == '\0' || strcmp(hidden, ".") == 0 || strcmp(hidden, "..") == 0)
 		return err_new(ERR_BAD_REQUEST, "a whiteout of the layer has no name");
 	if (fstatat(parent, hidden, &st, AT_SYMLINK_NOFOLLOW) == 0)
-		return S_ISDIR(st.st_mode) ? make_opaque(parent, hidden) : NULL;
+		return S_ISDIR(st.st_mode) ? make_opaque(u, parent, hidden) : NULL;
 	if (errno != ENOENT || mknodat(parent, hidden, S_IFCHR, makedev(0, 0)) != 0)
 		return entry_error("white out", hidden);
 	return NULL;
+}
+
+/* A user namespace cannot create devices. containerd leaves them out too. */
+static bool can_create(const struct unpack *u, struct archive_entry *entry)
+{
+	const mode_t type = u->lib->archive_entry_filetype(entry);
+
+	return !u->in_user_namespace || (type != AE_IFCHR && type != AE_IFBLK);
 }
 
 static struct err *unpack_entry(struct unpack *u, struct archive_entry *entry)
@@ -460,8 +471,8 @@ static struct err *unpack_entry(struct unpack *u, struct archive_entry *entry)
 	if (fstat(parent, &before) != 0)
 		return entry_error("read the directory of", path);
 	if (strncmp(name, WHITEOUT, strlen(WHITEOUT)) == 0) {
-		TRY(white_out(parent, name));
-	} else {
+		TRY(white_out(u, parent, name));
+	} else if (can_create(u, entry)) {
 		TRY(target != NULL ? link_entry(u, parent, name, target)
 				   : make_entry(u, entry, parent, name));
 		TRY(set_attributes(u, entry, parent, name));
@@ -498,7 +509,10 @@ static struct err *open_tar(struct unpack *u)
 struct err *job_extract(struct channel *c, struct buf *result)
 {
 	scoped_free uint8_t *chunk = mem_alloc(CHANNEL_CHUNK_BYTES);
-	struct unpack u = { .channel = c, .chunk = chunk };
+	struct unpack u = { .channel = c,
+			    .chunk = chunk,
+			    .opaque = image_opaque_attribute(),
+			    .in_user_namespace = processes_in_user_namespace() };
 	struct err *e;
 
 	TRY(archive_library_load(&u.lib));

@@ -16,6 +16,7 @@
 #include "agent/runtime/userns/stage.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/os/processes.h"
 
 METRIC_COUNTER(userns_starts, "kubelet_started_user_namespaced_pods_total",
 	       "[ALPHA] Attempts to start a pod with a user namespace");
@@ -139,6 +140,10 @@ static struct err *choose_range(struct arena *a, const struct pods *p, struct id
 	scoped_buf subuid = { 0 }, subgid = { 0 };
 	size_t count = 0;
 
+	if (is_built_in(p) && processes_in_user_namespace())
+		return err_new(ERR_UNIMPLEMENTED,
+			       "the node itself runs in a user namespace, and "
+			       "cannot make idmapped mounts of the host's disks");
 	TRY(read_if_present("/etc/subuid", &subuid));
 	TRY(read_if_present("/etc/subgid", &subgid));
 	TRY(id_range_pool(buf_bytes(&subuid), buf_bytes(&subgid), per_pod, &pool));
