@@ -638,6 +638,11 @@ static void write_kubelet_config(const struct machine_config *c, struct buf *out
 	value_set(&a, &v, "seccompDefault", value_bool(c->seccomp_default));
 	value_set_str(&a, value_need_object(&a, &v, "memorySwap"), "swapBehavior",
 		      c->confine.limited_swap ? "LimitedSwap" : "NoSwap");
+	if (c->confine.memory_throttling_factor > 0)
+		value_set(&a, &v, "memoryThrottlingFactor",
+			  value_double(c->confine.memory_throttling_factor));
+	value_set_str(&a, &v, "memoryReservationPolicy",
+		      c->confine.reserves_memory ? "TieredReservation" : "None");
 	value_set(&a, value_need_object(&a, &v, "userNamespaces"), "idsPerPod",
 		  value_int(c->confine.ids_per_pod ?: ID_RANGE_UNIT));
 	for (size_t i = 0; i < c->confine.unsafe_sysctl_count; i++)

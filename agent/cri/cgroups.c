@@ -40,7 +40,7 @@ static const char *format_limit(struct arena *a, const char *property, int64_t l
 static struct err *tell_systemd(struct arena *a, const struct cri *c, const char *path,
 				const int64_t *memory_bytes, const struct runtime_limits *limits)
 {
-	const char *argv[10] = { "systemctl", "set-property", "--runtime", strrchr(path, '/') + 1 };
+	const char *argv[12] = { "systemctl", "set-property", "--runtime", strrchr(path, '/') + 1 };
 	size_t n = 4;
 
 	if (!c->peer.systemd)
@@ -56,6 +56,9 @@ static struct err *tell_systemd(struct arena *a, const struct cri *c, const char
 		const long long percent = (limits->cpu_quota_us + OCI_CPU_PERIOD_US / 100 - 1) /
 					  (OCI_CPU_PERIOD_US / 100);
 
+		argv[n++] = arena_printf(a, "MemoryMin=%lld", (long long)limits->qos.min);
+		argv[n++] = arena_printf(a, "MemoryLow=%lld", (long long)limits->qos.low);
+		argv[n++] = format_limit(a, "MemoryHigh", limits->qos.high);
 		argv[n++] = format_limit(a, "TasksMax", limits->pids);
 		argv[n] = percent > 0 ? arena_printf(a, "CPUQuota=%lld%%", percent) : "CPUQuota=";
 	}
@@ -78,6 +81,8 @@ static struct err *update_container(struct arena *a, const struct cri *c, const 
 	if (stats.swap != RUNTIME_SWAP_NO_CONTROL)
 		value_set_str(a, &unified, "memory.swap.max",
 			      arena_printf(a, "%lld", (long long)limits->swap_bytes));
+	if (c->cgroups.v2)
+		memory_qos_put(a, &unified, &limits->qos);
 	cri_put_members(a, &unified, &request.resources->unified, &request.resources->n_unified);
 	return cri_ask_now(a, c->config.socket, CRI_UPDATE, &request, NULL);
 }
@@ -116,6 +121,20 @@ struct err *cri_cgroup_set_share(struct runtime *r, const char *cgroup, uint64_t
 
 	TRY(cgroup_set_share(&c->cgroups, path, cpu_shares, memory_bytes));
 	return tell_systemd(&a, c, path, memory_bytes, NULL);
+}
+
+struct err *cri_cgroup_protect(struct runtime *r, const char *cgroup, const struct memory_qos *qos)
+{
+	const struct cri *c = cri_of(r);
+	scoped_arena a = { 0 };
+	const char *path = cri_cgroup_path(&a, &c->peer, cgroup);
+	const char *hard = arena_printf(&a, "MemoryMin=%lld", (long long)qos->min);
+	const char *soft = arena_printf(&a, "MemoryLow=%lld", (long long)qos->low);
+	const char *unit = strrchr(path, '/') + 1;
+	const char *argv[] = { "systemctl", "set-property", "--runtime", unit, hard, soft, NULL };
+
+	TRY(cgroup_protect(&c->cgroups, path, qos));
+	return c->peer.systemd ? program_check(argv, SYSTEMCTL_MS) : NULL;
 }
 
 struct err *cri_cgroup_remove(struct runtime *r, const char *cgroup)

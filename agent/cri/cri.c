@@ -29,6 +29,7 @@ static const struct runtime_ops runtime_ops = {
 	.disks = cri_disks,
 	.cgroup_set = cri_cgroup_set,
 	.cgroup_set_share = cri_cgroup_set_share,
+	.cgroup_protect = cri_cgroup_protect,
 	.cgroup_remove = cri_cgroup_remove,
 	.leave_unit = cri_leave_unit,
 	.log_reopen = cri_log_reopen,

@@ -139,6 +139,7 @@ struct err *cri_cgroup_set(struct runtime *r, const char *cgroup,
 struct err *cri_cgroup_set_share(struct runtime *r, const char *cgroup, uint64_t cpu_shares,
 				 const int64_t *memory_bytes);
 struct err *cri_set_cpus(struct runtime *r, const char *cgroup, const char *cpus);
+struct err *cri_cgroup_protect(struct runtime *r, const char *cgroup, const struct memory_qos *qos);
 struct err *cri_cgroup_remove(struct runtime *r, const char *cgroup);
 struct err *cri_leave_unit(struct runtime *r, const char *cgroup);
 

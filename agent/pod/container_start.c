@@ -356,7 +356,8 @@ static void begin_instance(struct container_start *s)
 	struct pod_container *c = pod_worker_container(s->c);
 	struct bytes image = value_get_bytes(s->spec, "image");
 	scoped_free char *image_text = mem_text(image);
-	const struct runtime_limits limits = oci_container_limits(&s->tree->pod, s->spec);
+	const struct runtime_limits limits =
+		pod_container_limits(s->c->worker->pods, &s->tree->pod, s->spec);
 
 	if (c->end.exists) {
 		container_end_clear(&c->last);

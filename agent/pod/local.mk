@@ -53,6 +53,7 @@ agent_pod_libpod_a_SOURCES = \
 	agent/pod/recover.h \
 	agent/pod/refusals.c \
 	agent/pod/report.c \
+	agent/pod/reservation.c \
 	agent/pod/resize.c \
 	agent/pod/runtime_class.c \
 	agent/pod/runtime_class.h \

@@ -255,6 +255,7 @@ struct err *agent_pods_open(const struct pods_config *config, struct pods **ret)
 	p->observer = (struct runtime_observer){ on_runtime_change, on_runtime_pod };
 	config->runtime->observer = &p->observer;
 	config->runtime->ops->find_pods(config->runtime, config->cgroup);
+	reservation_open(p);
 	*ret = p;
 	return NULL;
 }
@@ -306,7 +307,8 @@ static void on_closed(struct loop_timer *timer)
 
 void pods_worker_gone(struct pods *p)
 {
-	if (!p->closing || p->workers.count > 0 || loop_timer_active(&p->log_timer))
+	if (!p->closing || p->workers.count > 0 || p->reservation != NULL ||
+	    loop_timer_active(&p->log_timer))
 		return;
 	loop_timer_init(&p->log_timer, p->config.loop, on_closed);
 	loop_timer_start(&p->log_timer, 0);

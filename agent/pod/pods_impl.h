@@ -14,6 +14,7 @@
  *   probe.c            probes of running containers
  *   allocation.c       resources allocated to a pod
  *   resize.c           in-place resize of running pods
+ *   reservation.c      memory that is protected for all pods together
  *   fenced.c           pods that ask for fencing
  *   refusals.c         refusals that other modules find
  *   report.c           statuses to the cluster
@@ -73,7 +74,9 @@ struct pods {
 		uint64_t count;
 	} exits[64];
 	size_t exit_count;
-	bool refuses; /* See agent_pods_refuse(). */
+	struct memory_qos reserved;      /* The sum of all pods, as last written. */
+	struct reservation *reservation; /* A write is in progress. */
+	bool refuses;                    /* See agent_pods_refuse(). */
 	bool closing;
 	void (*closed)(void *data);
 	void *data;
@@ -312,8 +315,14 @@ int64_t pod_worker_resize(struct pod_worker *w);
 void pods_capacity_changed(struct pods *p);
 /* Limits of the pod's cgroup. */
 struct runtime_limits pod_worker_limits(const struct pod_worker *w);
+struct runtime_limits pod_container_limits(const struct pods *p, const struct value *pod,
+					   const struct value *container);
 /* The limits that a cgroup was given, as text for the record. */
 char *pod_limits_text(struct arena *a, const struct runtime_limits *limits);
+
+/* ---- reservation.c ---- */
+void reservation_open(struct pods *p);   /* After the pods of an earlier run are adopted. */
+void reservation_update(struct pods *p); /* The admitted pods or their requests may have changed. */
 
 /* ---- report.c ---- */
 void report_soon(struct pod_worker *w);

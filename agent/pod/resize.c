@@ -49,8 +49,23 @@ struct pod_resize {
 
 char *pod_limits_text(struct arena *a, const struct runtime_limits *l)
 {
-	return arena_printf(a, "%llu %lld %lld", (unsigned long long)l->cpu_shares,
-			    (long long)l->cpu_quota_us, (long long)l->memory_bytes);
+	char *text = arena_printf(a, "%llu %lld %lld", (unsigned long long)l->cpu_shares,
+				  (long long)l->cpu_quota_us, (long long)l->memory_bytes);
+
+	if (!memory_qos_is_set(&l->qos))
+		return text;
+	return arena_printf(a, "%s %lld %lld %lld", text, (long long)l->qos.min,
+			    (long long)l->qos.low, (long long)l->qos.high);
+}
+
+struct runtime_limits pod_container_limits(const struct pods *p, const struct value *pod,
+					   const struct value *container)
+{
+	struct runtime_limits limits = oci_container_limits(pod, container);
+
+	limits.swap_bytes = swap_of_container(pod, container, &p->host);
+	limits.qos = memory_qos_of_container(&p->host.memory_qos, pod, container);
+	return limits;
 }
 
 static struct runtime_limits parse_limits(const char *text)
@@ -70,7 +85,7 @@ static struct runtime_limits parse_limits(const char *text)
 static bool container_differs(struct arena *a, const struct pod_worker *w,
 			      const struct pod_container *c)
 {
-	const struct runtime_limits limits = oci_container_limits(&w->tree->pod, c->spec);
+	const struct runtime_limits limits = pod_container_limits(w->pods, &w->tree->pod, c->spec);
 
 	if (c->id[0] == '\0' || c->end.exists || c->resources == NULL ||
 	    c->kind == CONTAINER_EPHEMERAL)
@@ -85,6 +100,7 @@ static struct runtime_limits get_allocated_limits(const struct pod_worker *w)
 {
 	struct runtime_limits limits = oci_pod_limits(&w->tree->pod);
 
+	limits.qos = memory_qos_of_pod(&w->pods->host.memory_qos, &w->tree->pod);
 	if (pod_has_cpus(w, NULL))
 		limits.cpu_quota_us = 0;
 	return limits;
@@ -97,10 +113,12 @@ static struct runtime_limits pod_limits(struct arena *a, const struct pod_worker
 {
 	const int64_t pids = w->pods->config.pids_limit;
 	struct runtime_limits limits = get_allocated_limits(w);
-	const struct runtime_limits without = { .cpu_shares = limits.cpu_shares,
-						.pids = pids,
-						.swap_bytes = swap_of_pod(&w->tree->pod,
-									  &w->pods->host) };
+	const struct runtime_limits without = {
+		.cpu_shares = limits.cpu_shares,
+		.pids = pids,
+		.qos = { .min = limits.qos.min, .low = limits.qos.low },
+		.swap_bytes = swap_of_pod(&w->tree->pod, &w->pods->host)
+	};
 
 	limits.swap_bytes = without.swap_bytes;
 	limits.pids = pids;
@@ -233,6 +251,8 @@ static struct err *write_cgroups(struct pod_resize *z)
 	struct runtime *r = z->w->pods->config.runtime;
 	const struct runtime_limits without = { .cpu_shares = z->limits.cpu_shares,
 						.swap_bytes = z->limits.swap_bytes,
+						.qos = { .min = z->limits.qos.min,
+							 .low = z->limits.qos.low },
 						.pids = z->limits.pids };
 
 	for (size_t i = 0; i < z->count; i++) {
@@ -322,10 +342,8 @@ static void choose_items(struct pod_resize *z)
 			.own_cpus = pod_has_cpus(w, c->name),
 			.cgroup = arena_printf(&z->a, "%s/%s", z->cgroup, c->id),
 			.resources = pod_resources_text(&z->a, c->spec),
-			.limits = oci_container_limits(&w->tree->pod, c->spec),
+			.limits = pod_container_limits(w->pods, &w->tree->pod, c->spec),
 		};
-		z->items[z->count - 1].limits.swap_bytes =
-			swap_of_container(&w->tree->pod, c->spec, &w->pods->host);
 	}
 }
 

@@ -188,6 +188,7 @@ static void free_worker(struct pod_worker *w)
 		pods_add(p, successor, has_remains);
 	pod_tree_unref(successor);
 	pods_capacity_changed(p);
+	reservation_update(p);
 	pods_worker_gone(p);
 }
 
@@ -666,6 +667,7 @@ static void on_later(struct loop_later *later)
 		if (w->record.stage == POD_STAGE_CLEARED ||
 		    pod_is_finished(&w->tree->pod, &w->record))
 			pods_capacity_changed(w->pods);
+		reservation_update(w->pods);
 		report_soon(w);
 	}
 	if (pod_worker_is(w, WORKER_PASSIVE) && !pod_is_deleted(&w->record))

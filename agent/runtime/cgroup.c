@@ -405,6 +405,15 @@ static struct err *set_swap_v2(const char *dir, int64_t bytes)
 	return NULL;
 }
 
+struct err *cgroup_protect(const struct cgroup_layout *l, const char *path,
+			   const struct memory_qos *qos)
+{
+	scoped_free char *dir = mem_printf("%s%s", l->unified, path);
+
+	TRY(write_number(dir, "memory.min", qos->min));
+	return write_number(dir, "memory.low", qos->low);
+}
+
 static struct err *set_limits_v2(const struct cgroup_layout *l, const char *path,
 				 const struct runtime_limits *limits)
 {
@@ -420,6 +429,8 @@ static struct err *set_limits_v2(const struct cgroup_layout *l, const char *path
 		strcpy(text, "max 100000");
 	TRY(write_file(dir, "cpu.max", text));
 	TRY(set_max_v2(dir, "memory.max", limits->memory_bytes));
+	TRY(set_max_v2(dir, "memory.high", limits->qos.high));
+	TRY(cgroup_protect(l, path, &limits->qos));
 	TRY(set_swap_v2(dir, limits->swap_bytes));
 	TRY(set_max_v2(dir, "pids.max", limits->pids));
 	return set_huge_pages(dir, "max", limits);

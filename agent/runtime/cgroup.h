@@ -49,6 +49,9 @@ struct err *cgroup_set(const struct cgroup_layout *l, const char *path,
  * and changes only its CPU weight and, unless memory_bytes is NULL, its memory limit (0 = none). */
 struct err *cgroup_set_share(const struct cgroup_layout *l, const char *path, uint64_t cpu_shares,
 			     const int64_t *memory_bytes) MUST_CHECK;
+/* Version 2: changes only memory.min and memory.low of an existing cgroup. */
+struct err *cgroup_protect(const struct cgroup_layout *l, const char *path,
+			   const struct memory_qos *qos) MUST_CHECK;
 /* NOT_FOUND: the cgroup does not exist. */
 struct err *cgroup_stats(const struct cgroup_layout *l, const char *path,
 			 struct runtime_stats *ret) MUST_CHECK;

@@ -13,6 +13,8 @@ agent_runtime_libruntime_a_SOURCES = \
 	agent/runtime/freezer.h \
 	agent/runtime/log_entry.c \
 	agent/runtime/log_entry.h \
+	agent/runtime/memory_qos.c \
+	agent/runtime/memory_qos.h \
 	agent/runtime/oci_grant.c \
 	agent/runtime/oci_grant.h \
 	agent/runtime/oci_host.c \

@@ -503,9 +503,14 @@ static void write_resources(struct arena *a, const struct oci_spec_input *in, st
 	}
 	write_huge_pages(a, in, resources);
 	if (in->host.cgroup_v2) {
+		const struct memory_qos qos =
+			memory_qos_of_container(&in->host.memory_qos, in->pod, in->container);
+
 		/* kubelet's singleProcessOOMKill=false: the kernel kills the whole container. */
 		v = value_set(a, resources, "unified", value_object());
 		value_set_str(a, v, "memory.oom.group", "1");
+		if (memory_qos_is_set(&qos))
+			memory_qos_put(a, v, &qos);
 		if (in->host.limits_swap)
 			value_set_str(a, v, "memory.swap.max",
 				      arena_printf(a, "%lld", (long long)in->swap_bytes));

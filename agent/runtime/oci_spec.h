@@ -7,6 +7,7 @@
 #define AGENT_RUNTIME_OCI_SPEC_H
 
 #include "agent/runtime/cgroup.h"
+#include "agent/runtime/memory_qos.h"
 #include "agent/selinux/selinux_label.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/value.h"
@@ -46,6 +47,7 @@ struct oci_host {
 	uint64_t memory_bytes; /* Memory of the machine. */
 	bool limits_swap;      /* Cgroups have memory.swap.max. */
 	uint64_t swap_bytes;   /* What pods may share; 0 with NoSwap. */
+	struct memory_qos_policy memory_qos;
 	/* Huge page sizes that the hugetlb controller can limit, such as "2MB"; none without the
 	 * controller. */
 	char huge_pages[RUNTIME_HUGE_PAGES_MAX][32];

@@ -190,6 +190,11 @@ struct runtime_huge_pages {
 
 #define RUNTIME_SWAP_UNLIMITED (-1)
 
+/* memory.min, memory.low and memory.high of cgroup v2 in bytes. 0 = none. */
+struct memory_qos {
+	int64_t min, low, high;
+};
+
 /* Limits of a pod's cgroup. 0 = no limit (shares: the kernel's default). */
 struct runtime_limits {
 	uint64_t cpu_shares; /* cgroup v1 scale: 1024 = one CPU. */
@@ -197,6 +202,7 @@ struct runtime_limits {
 	int64_t memory_bytes;
 	bool no_swap;       /* memory_bytes limits memory and swap together, as for containers. */
 	int64_t swap_bytes; /* With cgroup v2. Here 0 allows none. */
+	struct memory_qos qos;
 	int64_t pids;
 	struct runtime_huge_pages huge_pages[RUNTIME_HUGE_PAGES_MAX]; /* Here 0 allows none. */
 	size_t huge_page_count;
@@ -260,6 +266,9 @@ struct runtime_ops {
 	/* For a cgroup above pods, see cgroup_set_share in cgroup.h. */
 	struct err *(*cgroup_set_share)(struct runtime *r, const char *cgroup, uint64_t cpu_shares,
 					const int64_t *memory_bytes);
+	/* Likewise, see cgroup_protect. Blocks; any thread. */
+	struct err *(*cgroup_protect)(struct runtime *r, const char *cgroup,
+				      const struct memory_qos *qos);
 	/* Kills all processes in the cgroup and removes it with its children. May block for some
 	 * ms. */
 	struct err *(*cgroup_remove)(struct runtime *r, const char *cgroup);

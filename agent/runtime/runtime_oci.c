@@ -400,6 +400,12 @@ static struct err *oci_cgroup_set_share(struct runtime *r, const char *cgroup, u
 	return cgroup_set_share(&runtime_oci_of(r)->cgroups, cgroup, cpu_shares, memory_bytes);
 }
 
+static struct err *oci_cgroup_protect(struct runtime *r, const char *cgroup,
+				      const struct memory_qos *qos)
+{
+	return cgroup_protect(&runtime_oci_of(r)->cgroups, cgroup, qos);
+}
+
 static struct err *oci_cgroup_set(struct runtime *r, const char *cgroup,
 				  const struct runtime_limits *limits)
 {
@@ -546,6 +552,7 @@ static const struct runtime_ops oci_ops = {
 	.disks = oci_disks,
 	.cgroup_set = oci_cgroup_set,
 	.cgroup_set_share = oci_cgroup_set_share,
+	.cgroup_protect = oci_cgroup_protect,
 	.cgroup_remove = oci_cgroup_remove,
 	.leave_unit = oci_leave_unit,
 	.attach = oci_attach,

@@ -144,10 +144,11 @@ static struct value make_object(struct arena *a, const struct config_key *member
 static void add_property(struct arena *a, struct value *object, const struct config_key *k)
 {
 	static const char *const types[] = {
-		[KEY_TEXT] = "\"string\"",    [KEY_PATH] = "\"string\"",
-		[KEY_NUMBER] = "\"integer\"", [KEY_DURATION] = "[\"string\",\"integer\"]",
-		[KEY_FLAG] = "\"boolean\"",   [KEY_LIST] = "\"array\"",
-		[KEY_MAP] = "\"object\"",     [KEY_SWITCHES] = "\"object\"",
+		[KEY_TEXT] = "\"string\"",     [KEY_PATH] = "\"string\"",
+		[KEY_NUMBER] = "\"integer\"",  [KEY_DURATION] = "[\"string\",\"integer\"]",
+		[KEY_FLAG] = "\"boolean\"",    [KEY_LIST] = "\"array\"",
+		[KEY_MAP] = "\"object\"",      [KEY_SWITCHES] = "\"object\"",
+		[KEY_FRACTION] = "\"number\"",
 	};
 	const char *type = types[(k->flags & KEY_BYTES) != 0 ? KEY_DURATION : k->type];
 	struct value s = k->type == KEY_OBJECT ? make_object(a, k->members) : make_typed(a, type);
@@ -164,6 +165,10 @@ static void add_property(struct arena *a, struct value *object, const struct con
 	    (k->type == KEY_LIST && k->max > 0)) {
 		value_set(a, &s, k->type == KEY_LIST ? "minItems" : "minimum", value_int(k->min));
 		value_set(a, &s, k->type == KEY_LIST ? "maxItems" : "maximum", value_int(k->max));
+	}
+	if (k->type == KEY_FRACTION) {
+		value_set(a, &s, "exclusiveMinimum", value_int(0));
+		value_set(a, &s, "maximum", value_int(1));
 	}
 	if (k->type >= KEY_LIST)
 		value_set(a, &s, k->type == KEY_LIST ? "items" : "additionalProperties",

@@ -141,10 +141,15 @@ bool config_duration_read(const struct value *v, int64_t *ret_ms)
 const char *config_key_describe(struct arena *a, const struct config_key *k)
 {
 	static const char *const nouns[] = {
-		[KEY_TEXT] = "a string",        [KEY_PATH] = "an absolute path",
-		[KEY_NUMBER] = "a number",      [KEY_FLAG] = "true or false",
-		[KEY_OBJECT] = "an object",     [KEY_LIST] = "a list",
-		[KEY_MAP] = "a map of strings", [KEY_SWITCHES] = "a map of true or false",
+		[KEY_TEXT] = "a string",
+		[KEY_PATH] = "an absolute path",
+		[KEY_NUMBER] = "a number",
+		[KEY_FLAG] = "true or false",
+		[KEY_OBJECT] = "an object",
+		[KEY_LIST] = "a list",
+		[KEY_MAP] = "a map of strings",
+		[KEY_SWITCHES] = "a map of true or false",
+		[KEY_FRACTION] = "a number above 0 and at most 1",
 	};
 	const char *text = k->choices != NULL ? k->choices[0] : nouns[k->type];
 
@@ -207,6 +212,15 @@ static bool is_valid_text(const struct config_item *it)
 	return k->type != KEY_PATH || it->text[0] == '/' || (k->flags & KEY_LENIENT) != 0;
 }
 
+static bool store_fraction(const struct config_item *it)
+{
+	const struct value *v = &it->value;
+	const double number = v->type == VALUE_DOUBLE ? v->number : (double)value_integer(v);
+
+	*(double *)it->field = number;
+	return number > 0 && number <= 1;
+}
+
 /* Returns whether the value has the type and range of the key. */
 static bool store_scalar(struct config_item *it, const char *written)
 {
@@ -214,6 +228,8 @@ static bool store_scalar(struct config_item *it, const char *written)
 	const bool stores = (k->flags & KEY_PARSED) == 0;
 	int64_t number = value_integer(&it->value);
 
+	if (k->type == KEY_FRACTION)
+		return store_fraction(it);
 	if (k->type == KEY_FLAG) {
 		if (stores)
 			*(bool *)it->field = value_true(&it->value);

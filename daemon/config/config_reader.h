@@ -11,6 +11,7 @@ enum config_type {
 	KEY_TEXT,
 	KEY_PATH,
 	KEY_NUMBER,
+	KEY_FRACTION, /* A double above 0, up to 1. */
 	KEY_DURATION, /* Its field and range are in ms; -1 is "forever". */
 	KEY_FLAG,
 	KEY_OBJECT,

@@ -10,6 +10,7 @@
 #include "agent/pod/confine/confine.h"
 
 #include <sys/sysinfo.h>
+#include <unistd.h>
 
 #include "agent/pod/confine/sysctls.h"
 #include "agent/runtime/apparmor/apparmor.h"
@@ -48,6 +49,22 @@ void agent_pods_tune(struct pods *p, const struct pods_config *config)
 		warn_of_apparmor(p);
 }
 
+static void open_memory_qos(struct pods *p)
+{
+	const struct memory_qos_policy policy = {
+		.reserves = p->config.confine.reserves_memory,
+		.throttling_factor = p->config.confine.memory_throttling_factor,
+		.allocatable_bytes = p->config.allocatable.memory_bytes,
+		.page_bytes = getpagesize(),
+	};
+
+	if (p->host.cgroup_v2)
+		p->host.memory_qos = policy;
+	else if (policy.reserves || policy.throttling_factor > 0)
+		log_warn("memoryThrottlingFactor and memoryReservationPolicy have no effect: "
+			 "they need cgroup v2");
+}
+
 void confine_open(struct pods *p)
 {
 	struct runtime *r = p->config.runtime;
@@ -63,6 +80,7 @@ void confine_open(struct pods *p)
 		log_warn("LimitedSwap has no effect: it needs cgroup v2 with swap accounting");
 	else if (p->config.confine.limited_swap && sysinfo(&info) == 0)
 		p->host.swap_bytes = (uint64_t)info.totalswap * info.mem_unit;
+	open_memory_qos(p);
 	warn_of_apparmor(p);
 }
 

@@ -9,8 +9,10 @@ struct confine_settings {
 	bool apparmor_default; /* Containers that name no profile get RuntimeDefault. */
 	bool selinux_mount;    /* See struct selinux_policy. */
 	bool limited_swap;
-	uint32_t ids_per_pod;        /* Size of a user namespace; 0 = 65536. */
-	const char **unsafe_sysctls; /* Borrowed; each has passed sysctl_pattern_check. */
+	bool reserves_memory;            /* TieredReservation */
+	double memory_throttling_factor; /* 0 = none. */
+	uint32_t ids_per_pod;            /* Size of a user namespace; 0 = 65536. */
+	const char **unsafe_sysctls;     /* Borrowed; each has passed sysctl_pattern_check. */
 	size_t unsafe_sysctl_count;
 	bool own_devices; /* Devices belong to the user and group of their container. */
 	/* runtimeHandlers, borrowed: the name and the program of each in turn, then NULL. May be NULL. */

@@ -109,8 +109,9 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 	scoped_free char *pod = mem_printf("%s/pods/a", root);
 	scoped_free char *swap = mem_printf("%s/memory.swap.max", pod);
 	struct cgroup_layout l;
-	const char *files[] = { "cpu.weight",      "cpu.max",  "memory.max",
-				"memory.swap.max", "pids.max", "hugetlb.2MB.max" };
+	const char *files[] = { "cpu.weight",      "cpu.max",    "memory.max",
+				"memory.swap.max", "pids.max",   "hugetlb.2MB.max",
+				"memory.min",      "memory.low", "memory.high" };
 
 	layout_at(root, true, &l);
 	write_test_file(root, "cgroup.controllers", "cpuset cpu io memory hugetlb pids\n");
@@ -126,6 +127,7 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 						      .cpu_quota_us = 150000,
 						      .memory_bytes = 1 << 20,
 						      .pids = 7,
+						      .qos = { 1, 2, 3 },
 						      .huge_pages = { { "2MB", 4 << 20 } },
 						      .huge_page_count = 1 }));
 	check_file(pod, "hugetlb.2MB.max", "4194304");
@@ -133,6 +135,9 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 	check_file(pod, "cpu.max", "150000 100000");
 	check_file(pod, "memory.max", "1048576");
 	check_file(pod, "pids.max", "7");
+	check_file(pod, "memory.min", "1");
+	check_file(pod, "memory.low", "2");
+	check_file(pod, "memory.high", "3");
 	/* The code writes once for each controller. In an ordinary file the last write overwrites
 	 * the beginning of the earlier ones. */
 	check_file(root, "cgroup.subtree_control", "+cpusetb");
@@ -140,6 +145,8 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 	write_test_file(pod, "memory.swap.max", "max");
 	CHECK_OK(cgroup_set(&l, "/pods/a", &(struct runtime_limits){ 0 }));
 	check_file(pod, "memory.max", "max8576");
+	check_file(pod, "memory.low", "0");
+	check_file(pod, "memory.high", "max");
 	/* Swap is disabled without a memory limit, too; the file is missing without swap
 	 * accounting. */
 	check_file(pod, "memory.swap.max", "0ax");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decisions on AppArmor profiles, ranges of IDs, swap and sysctls. */
+/* Decisions on AppArmor profiles, ranges of IDs, swap, memory QoS and sysctls. */
 #include "agent/pod/confine/swap.h"
 #include "agent/pod/confine/sysctls.h"
 #include "agent/runtime/apparmor/apparmor.h"
@@ -146,6 +146,48 @@ TEST(pod_confine, swap_is_in_proportion_to_the_request)
 
 		CHECK_INT(swap_of_container(pod, first_container(pod), &with_swap), table[i].bytes);
 		CHECK_INT(swap_of_pod(pod, &no_swap), 0);
+	}
+}
+
+static const char *format_qos(struct arena *a, struct memory_qos qos)
+{
+	struct value v = value_object();
+
+	memory_qos_put(a, &v, &qos);
+	return arena_printf(a, "%s %s %s", value_get_cstr(a, &v, "memory.min"),
+			    value_get_cstr(a, &v, "memory.low"),
+			    value_get_cstr(a, &v, "memory.high"));
+}
+
+TEST(pod_confine, memory_qos_protects_requests_and_throttles_below_limits)
+{
+	static const struct {
+		const char *class, *pod, *container, *of_pod, *of_container;
+	} table[] = {
+		{ "Guaranteed", "", MEMORY("1000", "1000"), "1000 0 max", "1000 0 max" },
+		{ "Burstable", "", MEMORY("1000", "2050"), "0 1000 max", "0 1000 1900" },
+		{ "Burstable", "", MEMORY("1000", "1050"), "0 1000 max", "0 1000 max" },
+		{ "Burstable", "", MEMORY("1000", "1000"), "0 1000 max", "0 1000 max" },
+		{ "Burstable", "", MEMORY("1000", "0"), "0 1000 max", "0 1000 7300" },
+		{ "Burstable", "'overhead':{'memory':'5'},", MEMORY("9000", "0"), "0 9005 max",
+		  "0 9000 max" },
+		{ "Burstable", MEMORY("1000", "3000") ",", "", "0 1000 2800", "0 0 max" },
+		{ "BestEffort", "", "", "0 0 max", "0 0 7200" },
+	};
+	const struct memory_qos_policy on = { true, 0.9, 8000, 100 }, off = { 0 };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+		const struct value *pod =
+			PARSE(&a, "{'spec':{%s'containers':[{%s}]},'status':{'qosClass':'%s'}}",
+			      table[i].pod, table[i].container, table[i].class);
+		const struct value *c = first_container(pod);
+
+		CHECK_STR(format_qos(&a, memory_qos_of_pod(&on, pod)), table[i].of_pod);
+		CHECK_STR(format_qos(&a, memory_qos_of_container(&on, pod, c)),
+			  table[i].of_container);
+		CHECK_STR(format_qos(&a, memory_qos_of_pod(&off, pod)), "0 0 max");
+		CHECK_STR(format_qos(&a, memory_qos_of_container(&off, pod, c)), "0 0 max");
 	}
 }
 
