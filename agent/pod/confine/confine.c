@@ -158,7 +158,7 @@ static struct err *choose_range(struct arena *a, const struct pods *p, struct id
 	scoped_buf subuid = { 0 }, subgid = { 0 };
 	size_t count = 0;
 
-	if (is_built_in(p) && processes_in_user_namespace())
+	if (processes_in_user_namespace())
 		return err_new(ERR_UNIMPLEMENTED,
 			       "the node itself runs in a user namespace, and "
 			       "cannot make idmapped mounts of the host's disks");
