@@ -51,14 +51,16 @@ static struct err *tell_systemd(struct arena *a, const struct cri *c, const char
 			       32));
 	if (memory_bytes != NULL)
 		argv[n++] = format_limit(a, "MemoryMax", *memory_bytes);
+	if (limits != NULL && limits->sets_qos) {
+		argv[n++] = arena_printf(a, "MemoryMin=%lld", (long long)limits->qos.min);
+		argv[n++] = arena_printf(a, "MemoryLow=%lld", (long long)limits->qos.low);
+		argv[n++] = format_limit(a, "MemoryHigh", limits->qos.high);
+	}
 	if (limits != NULL) {
 		/* systemd stores whole percents. */
 		const long long percent = (limits->cpu_quota_us + OCI_CPU_PERIOD_US / 100 - 1) /
 					  (OCI_CPU_PERIOD_US / 100);
 
-		argv[n++] = arena_printf(a, "MemoryMin=%lld", (long long)limits->qos.min);
-		argv[n++] = arena_printf(a, "MemoryLow=%lld", (long long)limits->qos.low);
-		argv[n++] = format_limit(a, "MemoryHigh", limits->qos.high);
 		argv[n++] = format_limit(a, "TasksMax", limits->pids);
 		argv[n] = percent > 0 ? arena_printf(a, "CPUQuota=%lld%%", percent) : "CPUQuota=";
 	}
@@ -81,7 +83,7 @@ static struct err *update_container(struct arena *a, const struct cri *c, const 
 	if (stats.swap != RUNTIME_SWAP_NO_CONTROL)
 		value_set_str(a, &unified, "memory.swap.max",
 			      arena_printf(a, "%lld", (long long)limits->swap_bytes));
-	if (c->cgroups.v2)
+	if (limits->sets_qos)
 		memory_qos_put(a, &unified, &limits->qos);
 	cri_put_members(a, &unified, &request.resources->unified, &request.resources->n_unified);
 	return cri_ask_now(a, c->config.socket, CRI_UPDATE, &request, NULL);

@@ -246,6 +246,7 @@ void pod_record_save(struct arena *a, const struct pod_record *r, struct buf *ou
 	value_set_nonempty(a, &root, "failMessage", r->fail_message);
 	value_set_nonempty(a, &root, "declaredPhase", r->declared_phase);
 	value_set_nonempty(a, &root, "allocated", r->allocated);
+	value_set_nonempty(a, &root, "limits", r->limits);
 	write_int(a, &root, "resizing", r->resizing);
 	list = value_set(a, &root, "ips", value_list());
 	for (int i = 0; i < r->ip_count; i++)
@@ -348,6 +349,7 @@ struct err *pod_record_load(struct pod_record *r, struct bytes text)
 	read_str(&root, "failMessage", &r->fail_message);
 	read_str(&root, "declaredPhase", &r->declared_phase);
 	read_str(&root, "allocated", &r->allocated);
+	read_str(&root, "limits", &r->limits);
 	r->resizing = read_int(&root, "resizing") != 0;
 	list = value_get(&root, "ips");
 	r->ip_count = (int)min(value_count(list), POD_IPS_MAX);

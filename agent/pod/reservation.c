@@ -42,6 +42,12 @@ static struct memory_qos sum_pods(struct pods *p)
 	return sum;
 }
 
+/* The file tells a protection that an earlier run has left from one that an administrator has set. */
+static char *marker_path(const struct pods *p)
+{
+	return mem_printf("%s/memory-reserved", p->config.dir);
+}
+
 static void run_write(struct loop_job *job)
 {
 	struct reservation *v = container_of(job, struct reservation, job);
@@ -49,10 +55,13 @@ static void run_write(struct loop_job *job)
 	const struct memory_qos qos = { .min = v->sum.min + v->sum.low, .low = v->sum.low };
 	struct runtime *r = v->pods->config.runtime;
 	const char *cgroup = v->pods->config.cgroup;
+	scoped_free char *marker = marker_path(v->pods);
 
 	v->err = r->ops->cgroup_protect(r, cgroup, &qos);
 	if (v->err == NULL && strncmp(cgroup, "/tripod/", strlen("/tripod/")) == 0)
 		v->err = r->ops->cgroup_protect(r, "/tripod", &qos);
+	if (v->err == NULL && !v->pods->host.memory_qos.reserves)
+		unlink(marker);
 }
 
 static void on_written(struct loop_job *job)
@@ -93,15 +102,14 @@ void reservation_update(struct pods *p)
 		begin_write(p, sum);
 }
 
-/* The file tells a protection that an earlier run has left from one that an administrator has set. */
 void reservation_open(struct pods *p)
 {
-	scoped_free char *path = mem_printf("%s/memory-reserved", p->config.dir);
+	scoped_free char *path = marker_path(p);
 	const bool reserves = p->host.memory_qos.reserves;
 	scoped_err struct err *e = reserves ? file_write(path, BYTES_STR(""), 0600) : NULL;
 
 	if (e != NULL)
 		log_warn("cannot record that memory is protected", LOG_ERR(e));
-	if (p->host.cgroup_v2 && p->reservation == NULL && (reserves || unlink(path) == 0))
+	if (p->host.cgroup_v2 && p->reservation == NULL && (reserves || access(path, F_OK) == 0))
 		begin_write(p, sum_pods(p));
 }

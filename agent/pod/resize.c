@@ -40,6 +40,7 @@ struct pod_resize {
 	const char *cgroup, *resources;
 	struct runtime_limits limits;
 	bool lowers; /* The pod's memory limit is being lowered. */
+	bool lifts;  /* The limits of a container change. */
 	struct resized *items;
 	size_t count;
 	struct err *err;
@@ -72,24 +73,39 @@ static struct runtime_limits parse_limits(const char *text)
 {
 	struct runtime_limits l = { 0 };
 	unsigned long long shares = 0;
-	long long quota = 0, memory = 0;
+	long long quota = 0, memory = 0, hard = 0, low = 0, high = 0;
 
-	if (text != NULL && sscanf(text, "%llu %lld %lld", &shares, &quota, &memory) == 3)
+	if (text != NULL && sscanf(text, "%llu %lld %lld %lld %lld %lld", &shares, &quota, &memory,
+				   &hard, &low, &high) >= 3)
 		l = (struct runtime_limits){ .cpu_shares = shares,
 					     .cpu_quota_us = quota,
-					     .memory_bytes = memory };
+					     .memory_bytes = memory,
+					     .qos = { hard, low, high } };
 	return l;
 }
 
+/* Memory QoS is written only to a cgroup that gets some, or that has got some from the agent. */
+static bool owns_qos(const struct memory_qos *wanted, const char *recorded)
+{
+	const struct memory_qos had = parse_limits(recorded).qos;
+
+	return memory_qos_is_set(wanted) || memory_qos_is_set(&had);
+}
+
+/* Memory QoS also changes with the agent's settings, which is no reason to lift a pod's limits. */
+enum comparison { WITH_QOS, WITHOUT_QOS };
+
 /* Whether an instance exists, or is being created, with other resources than the allocated ones. */
 static bool container_differs(struct arena *a, const struct pod_worker *w,
-			      const struct pod_container *c)
+			      const struct pod_container *c, enum comparison how)
 {
-	const struct runtime_limits limits = pod_container_limits(w->pods, &w->tree->pod, c->spec);
+	struct runtime_limits limits = pod_container_limits(w->pods, &w->tree->pod, c->spec);
 
 	if (c->id[0] == '\0' || c->end.exists || c->resources == NULL ||
 	    c->kind == CONTAINER_EPHEMERAL)
 		return false;
+	if (how == WITHOUT_QOS)
+		limits.qos = parse_limits(c->limits).qos;
 	/* Records of older agents have no limits; the container has those of its resources. */
 	return strcmp(c->resources, pod_resources_text(a, c->spec)) != 0 ||
 	       (c->limits != NULL && strcmp(c->limits, pod_limits_text(a, &limits)) != 0);
@@ -101,9 +117,19 @@ static struct runtime_limits get_allocated_limits(const struct pod_worker *w)
 	struct runtime_limits limits = oci_pod_limits(&w->tree->pod);
 
 	limits.qos = memory_qos_of_pod(&w->pods->host.memory_qos, &w->tree->pod);
+	limits.sets_qos = owns_qos(&limits.qos, w->record.limits);
 	if (pod_has_cpus(w, NULL))
 		limits.cpu_quota_us = 0;
 	return limits;
+}
+
+static struct runtime_limits lift_limits(const struct runtime_limits *l)
+{
+	return (struct runtime_limits){ .cpu_shares = l->cpu_shares,
+					.swap_bytes = l->swap_bytes,
+					.sets_qos = l->sets_qos,
+					.qos = { .min = l->qos.min, .low = l->qos.low },
+					.pids = l->pids };
 }
 
 /* The allocated limits of the pod; only cpu.shares while another container of the pod still has to
@@ -111,17 +137,10 @@ static struct runtime_limits get_allocated_limits(const struct pod_worker *w)
 static struct runtime_limits pod_limits(struct arena *a, const struct pod_worker *w,
 					const struct pod_resize *but)
 {
-	const int64_t pids = w->pods->config.pids_limit;
 	struct runtime_limits limits = get_allocated_limits(w);
-	const struct runtime_limits without = {
-		.cpu_shares = limits.cpu_shares,
-		.pids = pids,
-		.qos = { .min = limits.qos.min, .low = limits.qos.low },
-		.swap_bytes = swap_of_pod(&w->tree->pod, &w->pods->host)
-	};
 
-	limits.swap_bytes = without.swap_bytes;
-	limits.pids = pids;
+	limits.swap_bytes = swap_of_pod(&w->tree->pod, &w->pods->host);
+	limits.pids = w->pods->config.pids_limit;
 	oci_pod_huge_pages(&w->tree->pod, &w->pods->host, &limits);
 	for (size_t i = 0; i < w->record.count; i++) {
 		const struct pod_container *c = &w->record.containers[i];
@@ -129,8 +148,8 @@ static struct runtime_limits pod_limits(struct arena *a, const struct pod_worker
 
 		for (size_t k = 0; but != NULL && k < but->count; k++)
 			changes |= strcmp(but->items[k].name, c->name) == 0;
-		if (!changes && container_differs(a, w, c))
-			return without;
+		if (!changes && container_differs(a, w, c, WITHOUT_QOS))
+			return lift_limits(&limits);
 	}
 	return limits;
 }
@@ -154,7 +173,7 @@ static bool any_differs(struct arena *a, const struct pod_worker *w)
 	const struct runtime_limits limits = get_allocated_limits(w);
 
 	for (size_t i = 0; i < w->record.count; i++)
-		if (container_differs(a, w, &w->record.containers[i]))
+		if (container_differs(a, w, &w->record.containers[i], WITH_QOS))
 			return true;
 	return pod_differs(a, w, &limits);
 }
@@ -249,11 +268,7 @@ static struct err *write_container_cgroup(struct runtime *r, const struct resize
 static struct err *write_cgroups(struct pod_resize *z)
 {
 	struct runtime *r = z->w->pods->config.runtime;
-	const struct runtime_limits without = { .cpu_shares = z->limits.cpu_shares,
-						.swap_bytes = z->limits.swap_bytes,
-						.qos = { .min = z->limits.qos.min,
-							 .low = z->limits.qos.low },
-						.pids = z->limits.pids };
+	const struct runtime_limits without = lift_limits(&z->limits);
 
 	for (size_t i = 0; i < z->count; i++) {
 		const struct resized *c = &z->items[i];
@@ -266,7 +281,7 @@ static struct err *write_cgroups(struct pod_resize *z)
 	}
 	if (z->lowers)
 		TRY(check_memory(r, z->cgroup, "pod", z->limits.memory_bytes));
-	if (z->count > 0)
+	if (z->lifts)
 		TRY(r->ops->cgroup_set(r, z->cgroup, &without));
 	for (size_t i = 0; i < z->count; i++)
 		TRY(write_container_cgroup(r, &z->items[i]));
@@ -329,20 +344,24 @@ static void choose_items(struct pod_resize *z)
 	z->items = arena_zalloc(&z->a, (r->count + 1) * sizeof(*z->items));
 	for (size_t i = 0; i < r->count; i++) {
 		struct pod_container *c = &r->containers[i];
+		struct runtime_limits limits;
 
-		if (c->phase != CONTAINER_RUNNING || !container_differs(&z->a, w, c))
+		if (c->phase != CONTAINER_RUNNING || !container_differs(&z->a, w, c, WITH_QOS))
 			continue;
 		if (needs_restart(&z->a, w, c)) {
 			record_set(&c->kill_message, "resize requires restart");
 			continue;
 		}
+		limits = pod_container_limits(w->pods, &w->tree->pod, c->spec);
+		limits.sets_qos = owns_qos(&limits.qos, c->limits);
+		z->lifts |= container_differs(&z->a, w, c, WITHOUT_QOS);
 		z->items[z->count++] = (struct resized){
 			.name = arena_strdup(&z->a, c->name),
 			.id = arena_strdup(&z->a, c->id),
 			.own_cpus = pod_has_cpus(w, c->name),
 			.cgroup = arena_printf(&z->a, "%s/%s", z->cgroup, c->id),
 			.resources = pod_resources_text(&z->a, c->spec),
-			.limits = pod_container_limits(w->pods, &w->tree->pod, c->spec),
+			.limits = limits,
 		};
 	}
 }

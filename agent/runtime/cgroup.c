@@ -429,8 +429,10 @@ static struct err *set_limits_v2(const struct cgroup_layout *l, const char *path
 		strcpy(text, "max 100000");
 	TRY(write_file(dir, "cpu.max", text));
 	TRY(set_max_v2(dir, "memory.max", limits->memory_bytes));
-	TRY(set_max_v2(dir, "memory.high", limits->qos.high));
-	TRY(cgroup_protect(l, path, &limits->qos));
+	if (limits->sets_qos) {
+		TRY(set_max_v2(dir, "memory.high", limits->qos.high));
+		TRY(cgroup_protect(l, path, &limits->qos));
+	}
 	TRY(set_swap_v2(dir, limits->swap_bytes));
 	TRY(set_max_v2(dir, "pids.max", limits->pids));
 	return set_huge_pages(dir, "max", limits);

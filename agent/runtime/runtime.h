@@ -201,6 +201,7 @@ struct runtime_limits {
 	int64_t cpu_quota_us;
 	int64_t memory_bytes;
 	bool no_swap;       /* memory_bytes limits memory and swap together, as for containers. */
+	bool sets_qos;      /* Otherwise the files of `qos` stay as others may have set them. */
 	int64_t swap_bytes; /* With cgroup v2. Here 0 allows none. */
 	struct memory_qos qos;
 	int64_t pids;

@@ -127,6 +127,7 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 						      .cpu_quota_us = 150000,
 						      .memory_bytes = 1 << 20,
 						      .pids = 7,
+						      .sets_qos = true,
 						      .qos = { 1, 2, 3 },
 						      .huge_pages = { { "2MB", 4 << 20 } },
 						      .huge_page_count = 1 }));
@@ -145,6 +146,9 @@ TEST(cgroup, version_2_enables_controllers_and_sets_limits)
 	write_test_file(pod, "memory.swap.max", "max");
 	CHECK_OK(cgroup_set(&l, "/pods/a", &(struct runtime_limits){ 0 }));
 	check_file(pod, "memory.max", "max8576");
+	check_file(pod, "memory.low", "2");
+	check_file(pod, "memory.high", "3");
+	CHECK_OK(cgroup_set(&l, "/pods/a", &(struct runtime_limits){ .sets_qos = true }));
 	check_file(pod, "memory.low", "0");
 	check_file(pod, "memory.high", "max");
 	/* Swap is disabled without a memory limit, too; the file is missing without swap

@@ -528,6 +528,7 @@ TEST(pod_step, the_record_survives_saving_and_loading)
 	r.stage = POD_STAGE_TERMINATING;
 	r.ip_count = 1;
 	snprintf(r.ips[0], sizeof(r.ips[0]), "10.1.2.3");
+	record_set(&r.limits, "2 0 64 0 16 52");
 	pod_record_save(&a, &r, &text);
 	CHECK_OK(pod_record_load(&s, buf_bytes(&text)));
 	c = pod_record_find(&s, "c");
@@ -539,6 +540,7 @@ TEST(pod_step, the_record_survives_saving_and_loading)
 	CHECK_INT(pod_record_find(&s, "i")->phase, CONTAINER_EXITED);
 	CHECK_INT(pod_record_find(&s, "j")->phase, CONTAINER_NONE);
 	CHECK_STR(s.ips[0], "10.1.2.3");
+	CHECK_STR(s.limits, "2 0 64 0 16 52");
 	CHECK_INT(s.stage, POD_STAGE_TERMINATING);
 	pod_record_save(&a, &s, &again);
 	CHECK(bytes_eq(buf_bytes(&text), buf_bytes(&again)));
