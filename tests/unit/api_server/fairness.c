@@ -10,6 +10,7 @@
 #include "api/server/fairness/series.h"
 #include "api/server/fairness/upkeep.h"
 #include "base/rand.h"
+#include "base/metrics_native.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api_server/auth_fixture.h"
 
@@ -377,6 +378,26 @@ TEST(fairness, a_scrape_adds_up_the_loops)
 		     "execute=\"true\",le=\"0.005\"} 2\n") != NULL);
 	CHECK(strstr((char *)out.data, "le=\"+Inf\"} 3\n") != NULL);
 	CHECK(strstr((char *)out.data, "execute=\"false\"") == NULL);
+	series_unref(one);
+	series_unref(two);
+}
+
+TEST(fairness, native_buckets_add_up_the_loops)
+{
+	struct series *one = series_new("l", "s"), *two = series_new("l", "s");
+	scoped_buf out = { 0 };
+
+	native_buckets_enable();
+	series_observe(one, SCHEMA_WAIT_US, 0);
+	series_observe(two, SCHEMA_WAIT_US, 250000);
+	series_observe(two, SCHEMA_WIDTH, 3);
+	series_write_all(&out, true);
+	buf_add_byte(&out, '\0');
+	CHECK(strstr((char *)out.data, "NATIVE 1 -16 1\napiserver_flowcontrol_request_wait") !=
+	      NULL);
+	CHECK(strstr((char *)out.data, "NATIVE 0 13 1\napiserver_flowcontrol_work") != NULL);
+	CHECK(strstr((char *)out.data, "NATIVE 0\n") ==
+	      NULL); /* Of a histogram that is left out. */
 	series_unref(one);
 	series_unref(two);
 }
