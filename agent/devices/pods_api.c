@@ -7,7 +7,7 @@
  * A watch has no queue. While its client does not read, it sends nothing, and afterwards the difference.
  */
 #include "agent/devices/devices_impl.h"
-#include "agent/pod/pod.h"
+#include "agent/pod/pod_devices.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
@@ -46,14 +46,32 @@ static struct value copy_as_unready(struct arena *a, const struct value *status)
 	return copy;
 }
 
-static void add_pod(void *data, const struct value *pod, const struct value *status,
-		    const char *cgroup)
+/* The agent's status lacks the conditions that others write, such as those of readiness gates. */
+static struct value merge_conditions(struct arena *a, const struct value *own,
+				     const struct value *stored)
 {
+	struct value copy = value_copy(a, own);
+
+	VALUE_FOR(condition, value_get(stored, "conditions")) {
+		const char *type = value_get_cstr(a, condition, "type");
+
+		/* The agent ends those of a resize by leaving them out. */
+		if (condition_find(own, type) == NULL && strcmp(type, "PodResizePending") != 0 &&
+		    strcmp(type, "PodResizeInProgress") != 0)
+			value_append(a, value_need_list(a, &copy, "conditions"), *condition);
+	}
+	return copy;
+}
+
+static void add_pod(void *data, const struct value *pod, const struct value *status)
+{
+	const struct value *stored = value_get(pod, "status");
 	struct listing *l = data;
 	struct value shown = value_copy_shallow(l->a, pod);
 
 	value_set(l->a, &shown, "status",
-		  status != NULL ? *status : copy_as_unready(l->a, value_get(pod, "status")));
+		  status != NULL ? merge_conditions(l->a, status, stored)
+				 : copy_as_unready(l->a, stored));
 	value_set_key(l->a, &l->pods, metadata_uid_bytes(pod), shown);
 }
 
@@ -67,7 +85,7 @@ static bool list_pods(struct grpc_call *call, struct arena *a, struct value *ret
 		grpc_finish(call, err_new(ERR_UNAVAILABLE, "the agent is stopping"));
 		return false;
 	}
-	agent_pods_each_pod(d->pods, add_pod, &l);
+	agent_pods_each_assigned(d->pods, add_pod, &l);
 	value_sort(&l.pods);
 	*ret = l.pods;
 	return true;

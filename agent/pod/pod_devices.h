@@ -36,7 +36,7 @@ struct pod_devices_ops {
 	/* allocatedResourcesStatus of a container, borrowed until the next call; null if the pod holds nothing. */
 	struct value (*health)(struct pod_devices *d, const struct value *pod,
 			       const struct value *container, struct arena *a);
-	/* The result of agent_pods_each_pod may be another one in the next turn. */
+	/* The result of agent_pods_each_assigned may be another one in the next turn. */
 	void (*pods_changed)(struct pod_devices *d);
 };
 struct pod_devices {
@@ -69,5 +69,12 @@ void container_grant_find(struct container_start *s);
 struct err *container_grant_read(struct container_start *s) MUST_CHECK;
 void container_grant_add_env(struct container_start *s, struct env_list *env);
 struct err *container_grant_add(struct container_start *s, struct oci_spec_input *in) MUST_CHECK;
+
+struct pods;
+/* The pods whose objects exist, each with its latest status or NULL. `fn` must not change any. */
+void agent_pods_each_assigned(struct pods *p,
+			      void (*fn)(void *data, const struct value *pod,
+					 const struct value *status),
+			      void *data);
 
 #endif

@@ -54,6 +54,9 @@ struct pod_report {
 	struct value status[2];
 	int sent; /* Index of the accepted status; -1 = none. */
 	int made; /* Index of the latest status; -1 = none. */
+	/* A status that is newer than the one of the last call, for the pods API; else null. */
+	struct arena interim_arena;
+	struct value interim;
 };
 
 static void send_next(struct pod_report *r);
@@ -108,6 +111,7 @@ void report_free(struct pod_worker *w)
 	report_stop(w);
 	arena_deinit(&r->arenas[0]);
 	arena_deinit(&r->arenas[1]);
+	arena_deinit(&r->interim_arena);
 	buf_deinit(&r->body);
 	free(r);
 }
@@ -149,6 +153,20 @@ void report_delete(struct pod_worker *w)
 const struct value *report_status(const struct pod_worker *w)
 {
 	return w->report->made < 0 ? NULL : &w->report->status[w->report->made];
+}
+
+void agent_pods_each_assigned(struct pods *p,
+			      void (*fn)(void *data, const struct value *pod,
+					 const struct value *status),
+			      void *data)
+{
+	MAP_FOR(struct pod_worker, w, &p->workers) {
+		const struct value *interim = &w->report->interim;
+
+		if (!w->is_placeholder && !pod_object_is(w, OBJECT_DELETED))
+			fn(data, &w->tree->pod,
+			   interim->type != VALUE_NULL ? interim : report_status(w));
+	}
 }
 
 /* ---- Calls ---- */
@@ -283,34 +301,49 @@ static bool delays_end(const struct pod_worker *w)
 	return pod_fenced_has_volumes(w) || pod_has_claims(w);
 }
 
+static struct value compute_status(struct pod_report *r, struct arena *a)
+{
+	struct pod_worker *w = r->w;
+	const struct pods_config *config = &w->pods->config;
+	const struct pod_status_input input = {
+		.pod = &w->tree->pod,
+		.record = &w->record,
+		.previous = known_status(r),
+		.lacks_recursive_read_only = !runtime_class_has_recursive_read_only(w),
+		.delays_end = delays_end(w),
+		.host_ips = { config->host_ips[0], config->host_ips[1] },
+		.runtime = config->runtime_name,
+		.now_ms = pod_worker_now(w),
+	};
+	scoped_arena scratch = { 0 };
+	struct value made = pod_status(&scratch, &input);
+
+	pod_devices_add_health(w, &scratch, input.previous, &made);
+	announce_change(w);
+	return value_copy_deep(a, &made);
+}
+
+/* A call lasts long while no master answers, and programs on the node must not wait for it. */
+static void make_interim_status(struct pod_report *r)
+{
+	if (r->w->pods->config.devices == NULL || pod_worker_is(r->w, WORKER_PASSIVE))
+		return;
+	arena_reset(&r->interim_arena);
+	r->interim = compute_status(r, &r->interim_arena);
+}
+
 /* Computes the status into the arena that does not hold the accepted one. Returns whether they
  * differ. */
 static bool make_status(struct pod_report *r)
 {
-	struct pod_worker *w = r->w;
-	const struct pods_config *config = &w->pods->config;
 	int to = r->sent == 0 ? 1 : 0;
 	scoped_arena scratch = { 0 };
 
+	r->interim = value_null();
+	arena_deinit(&r->interim_arena);
 	arena_reset(&r->arenas[to]);
-	{
-		struct value made = pod_status(
-			&scratch, &(struct pod_status_input){
-					  .pod = &w->tree->pod,
-					  .record = &w->record,
-					  .previous = known_status(r),
-					  .lacks_recursive_read_only =
-						  !runtime_class_has_recursive_read_only(w),
-					  .delays_end = delays_end(w),
-					  .host_ips = { config->host_ips[0], config->host_ips[1] },
-					  .runtime = config->runtime_name,
-					  .now_ms = pod_worker_now(w) });
-
-		pod_devices_add_health(w, &scratch, known_status(r), &made);
-		r->status[to] = value_copy_deep(&r->arenas[to], &made);
-	}
+	r->status[to] = compute_status(r, &r->arenas[to]);
 	r->made = to;
-	announce_change(w);
 	return r->sent < 0 || r->overwritten ||
 	       !value_equal(&scratch, &r->status[r->sent], &r->status[to]);
 }
@@ -320,8 +353,12 @@ static void send_next(struct pod_report *r)
 	struct pod_worker *w = r->w;
 	scoped_arena a = { 0 };
 
-	if (r->in_flight || r->stopped || pod_worker_is(w, WORKER_ARRIVED))
+	if (r->stopped || pod_worker_is(w, WORKER_ARRIVED))
 		return;
+	if (r->in_flight) {
+		make_interim_status(r);
+		return;
+	}
 	loop_timer_stop(&r->retry);
 	if (pod_object_is(w, OBJECT_DELETED)) {
 		if (r->deleting)

@@ -50,9 +50,21 @@ def describe(event):
     return (*fields(event, 1), *fields(event, 2, 1, 5))
 
 
+def conditions(pod):
+    return {fields(c, 1)[0].decode(): fields(c, 2)[0].decode() for c in fields(pod, 3, 2)}
+
+
+def shows(request, kind, status):
+    return until_ok(8, lambda: conditions(*fields(call("GetPod", request), 1)).get(kind) == status)
+
+
 def create(name, image, **annotations):
-    container = {"name": "c", "image": image, "imagePullPolicy": "Never", "command": ["sleep", "1000"]}
-    pod = {"metadata": {"name": name, "annotations": annotations}, "spec": {"nodeName": "agent-1", "terminationGracePeriodSeconds": 1, "containers": [container]}}
+    container = {"name": "c", "image": image, "imagePullPolicy": "Never", "command": ["sh", "-c", "until [ -e /flags/end ]; do sleep 1; done"],
+                 "volumeMounts": [{"name": "flags", "mountPath": "/flags"}],
+                 "readinessProbe": {"exec": {"command": ["test", "-e", "/flags/ready"]}, "periodSeconds": 1, "timeoutSeconds": 30, "failureThreshold": 1}}
+    spec = {"nodeName": "agent-1", "terminationGracePeriodSeconds": 600, "containers": [container],
+            "volumes": [{"name": "flags", "hostPath": {"path": f"{DIR}/flags", "type": "DirectoryOrCreate"}}]}
+    pod = {"metadata": {"name": name, "annotations": annotations}, "spec": spec}
     return api.request("POST", PODS, pod).json()["metadata"]["uid"].encode()
 
 
@@ -68,6 +80,9 @@ while fields(event, 2, 3, 1) != [b"Running"]:
 check("get_has_the_status", fields(call("GetPod", by_uid), 1, 3, 1) == [b"Running"])
 api.request("PATCH", f"{PODS}/watched", json.dumps({"metadata": {"labels": {"a": "b"}}}), Content_Type="application/merge-patch+json")
 check("label_is_a_change", next(describe(e) for e in events if fields(e, 2, 1, 11, 2) == [b"b"]) == (MODIFIED, uid))
+gate = {"status": {"conditions": [{"type": "example.com/gate", "status": "True"}]}}
+api.request("PATCH", f"{PODS}/watched/status", json.dumps(gate), Content_Type="application/strategic-merge-patch+json")
+check("conditions_of_others", shows(by_uid, "example.com/gate", "True"))
 
 # Together they exceed the queue of a connection.
 uids = sorted([uid, *(create(f"large-{i}", "none", text="x" * 250000) for i in range(3))])
@@ -78,13 +93,18 @@ os.kill(master, signal.SIGSTOP)
 try:
     second = watch()
     check("initial_events_need_no_master", [describe(next(second)) for _ in range(5)] == [*((ADDED, u) for u in uids), (SYNCED,)])
+    # The first status call ends with the connection; the second waits for a new one.
+    for number, (change, ready) in enumerate([(os.mkdir, "True"), (os.rmdir, "False"), (os.mkdir, "True")]):
+        change(f"{DIR}/flags/ready")
+        check(f"change_{number + 1}_of_readiness_needs_no_master", shows(by_uid, "Ready", ready))
 finally:
     os.kill(master, signal.SIGCONT)
 events.cancel()
-api.request("DELETE", PODS)
+api.request("DELETE", f"{PODS}?gracePeriodSeconds=0")
 deletions = (e for e in second if fields(e, 1) == [DELETED])
-check("deletions", sorted(describe(next(deletions))[1] for _ in uids) == uids)
+check("deletions_do_not_wait_for_containers", sorted(describe(next(deletions))[1] for _ in uids) == uids)
 check("deleted_pod_is_not_found", call("GetPod", by_uid) == grpc.StatusCode.NOT_FOUND)
 check("malformed_request_is_refused", isinstance(call("WatchPods", b"\x0a\x7f"), grpc.StatusCode) and call("ListPods") == b"")
+os.mkdir(f"{DIR}/flags/end")
 channel.close()
 sys.exit(check.failed)
