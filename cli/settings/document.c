@@ -56,6 +56,8 @@ static void hide_secrets(struct arena *a, struct value *v, bool of_registries)
 		struct value *part = m != NULL ? &m->value : &v->items[i];
 		const char *key = m != NULL ? arena_text(a, member_key(m)) : "";
 
+		if (!of_registries && strcmp(key, "staticManifestsDir") == 0)
+			continue; /* They have no credentials, but labels of any name. */
 		if (is_secret(a, v, key, part, of_registries))
 			*part = value_str(DOCUMENT_HIDDEN);
 		hide_secrets(a, part, of_registries || strcmp(key, "registries") == 0);
