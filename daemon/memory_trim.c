@@ -66,11 +66,12 @@ static void on_timer(struct loop_timer *timer)
 
 	if (!h->started || reason == MEMORY_TRIM_IDLE)
 		dl_iterate_phdr(release_code_pages, NULL);
-	h->started = true;
-	if (reason != MEMORY_TRIM_NOT) {
+	/* What the start has freed is often too little for any reason, and would stay for good. */
+	if (!h->started || reason != MEMORY_TRIM_NOT)
 		malloc_trim(0);
+	if (reason != MEMORY_TRIM_NOT)
 		memory_trim_record(&h->state, measure_usage());
-	}
+	h->started = true;
 	loop_timer_start(timer, CHECK_MS);
 }
 

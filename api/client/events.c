@@ -52,7 +52,7 @@ struct events {
 	struct list queue;
 	struct flow_pool queued; /* Shared by namespaces. */
 	uint64_t dropped, sequence;
-	struct sender senders[EVENTS_SENDERS];
+	struct sender *senders;
 	unsigned sender_count;
 	void (*on_room)(void *data);
 	void *room_data;
@@ -65,6 +65,7 @@ static void events_free(struct events *e)
 		free(container_of(link, struct waiting, link));
 	for (unsigned i = 0; i < e->sender_count; i++)
 		free(e->senders[i].sending);
+	free(e->senders);
 	flow_pool_clear(&e->queued);
 	correlate_deinit(&e->correlate);
 	arena_deinit(&e->scratch);
@@ -348,6 +349,16 @@ bool events_full(const struct events *e)
 	return e->queued.used >= LIMIT_EVENTS_PENDING - EVENTS_RESERVE;
 }
 
+static void make_senders(struct events *e, unsigned count)
+{
+	e->senders = mem_zalloc(count * sizeof(*e->senders));
+	e->sender_count = count;
+	for (unsigned i = 0; i < count; i++) {
+		e->senders[i].events = e;
+		clock_timer_init(&e->senders[i].retry, e->clock, on_retry);
+	}
+}
+
 struct events *events_open(struct client *client, struct clock *clock, const char *component,
 			   const char *host)
 {
@@ -360,17 +371,15 @@ struct events *events_open(struct client *client, struct clock *clock, const cha
 	e->sequence = clock_random(clock) % 1000000;
 	correlate_init(&e->correlate);
 	list_init(&e->queue);
-	for (size_t i = 0; i < ARRAY_SIZE(e->senders); i++) {
-		e->senders[i].events = e;
-		clock_timer_init(&e->senders[i].retry, clock, on_retry);
-	}
-	e->sender_count = 1;
+	make_senders(e, 1);
 	return e;
 }
 
 void events_set_parallel(struct events *e, void (*on_room)(void *data), void *data)
 {
-	e->sender_count = EVENTS_SENDERS;
+	ASSERT(e->sender_count == 1 && e->senders[0].sending == NULL);
+	free(e->senders);
+	make_senders(e, EVENTS_SENDERS);
 	e->on_room = on_room;
 	e->room_data = data;
 }
