@@ -536,6 +536,7 @@ static void remove_worker(struct pod_worker *w)
 {
 	if (!pod_object_is(w, OBJECT_DELETED))
 		sm_move(&w->object, OBJECT_DELETED);
+	report_announce_change(w);
 	if (pod_worker_is(w, WORKER_DETACHED))
 		return;
 	if (pod_worker_is(w, WORKER_RECOVERING))

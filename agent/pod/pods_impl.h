@@ -326,6 +326,7 @@ void reservation_update(struct pods *p); /* The admitted pods or their requests 
 
 /* ---- report.c ---- */
 void report_soon(struct pod_worker *w);
+void report_announce_change(const struct pod_worker *w); /* Only to watchers of the pods API. */
 /* Another object shows the pod: its whole status is sent. */
 void report_again(struct pod_worker *w);
 /* The pod, or its mirror, has this status in the cluster. */

@@ -61,7 +61,7 @@ struct pod_report {
 
 static void send_next(struct pod_report *r);
 
-static void announce_change(const struct pod_worker *w)
+void report_announce_change(const struct pod_worker *w)
 {
 	struct pod_devices *d = w->pods->config.devices;
 
@@ -91,7 +91,7 @@ void report_open(struct pod_worker *w)
 	arena_init(&r->arenas[0], 0);
 	arena_init(&r->arenas[1], 0);
 	loop_timer_init(&r->retry, w->pods->config.loop, on_retry);
-	announce_change(w);
+	report_announce_change(w);
 }
 
 void report_stop(struct pod_worker *w)
@@ -107,7 +107,7 @@ void report_free(struct pod_worker *w)
 {
 	struct pod_report *r = w->report;
 
-	announce_change(w);
+	report_announce_change(w);
 	report_stop(w);
 	arena_deinit(&r->arenas[0]);
 	arena_deinit(&r->arenas[1]);
@@ -120,7 +120,7 @@ void report_soon(struct pod_worker *w)
 {
 	struct pod_report *r = w->report;
 
-	announce_change(w);
+	report_announce_change(w);
 	if (!r->stopped && !pod_worker_is(w, WORKER_PASSIVE))
 		loop_later(w->pods->config.loop, &r->later, on_later);
 }
@@ -319,7 +319,7 @@ static struct value compute_status(struct pod_report *r, struct arena *a)
 	struct value made = pod_status(&scratch, &input);
 
 	pod_devices_add_health(w, &scratch, input.previous, &made);
-	announce_change(w);
+	report_announce_change(w);
 	return value_copy_deep(a, &made);
 }
 
