@@ -126,6 +126,15 @@ static void create_volume(struct provision *p)
 	provisioner_create_volume(p, &volume);
 }
 
+/* Such a controller fills the volume of a claim of its own, and then binds the volume to this claim. */
+static bool needs_populator(const struct value *claim)
+{
+	const struct value *kind = value_path(claim, "spec.dataSourceRef.kind");
+
+	return kind != NULL && !value_is(kind, "PersistentVolumeClaim") &&
+	       !value_is(kind, "VolumeSnapshot");
+}
+
 static void provision_volume(struct provision *p)
 {
 	const struct value *object = provisioner_read(p->rc, KIND_REPLICATED_VOLUME, "", p->volume);
@@ -136,7 +145,10 @@ static void provision_volume(struct provision *p)
 	if (!value_is(value_get(p->storage_class, "provisioner"), REPLICATED_DRIVER) ||
 	    cache_get(reconcile_kind(p->rc, KIND_PERSISTENT_VOLUME), "", p->volume) != NULL)
 		return;
-	if (object == NULL)
+	if (needs_populator(p->claim))
+		plan_event(p->rc->plan, p->about, EVENT_NORMAL, "Provisioning",
+			   "waiting for the volume populator of spec.dataSourceRef");
+	else if (object == NULL)
 		create_record(p);
 	else if (!metadata_is_deleting(object) &&
 		 (value_is(phase, "Healthy") || value_is(phase, "Degraded")))

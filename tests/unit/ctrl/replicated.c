@@ -99,8 +99,12 @@ TEST(replicated, what_is_not_supported_gets_an_event)
 		{ "'parameters':{'csi.storage.k8s.io/fstype':'xfs'}",
 		  "'accessModes':['ReadWriteOnce']", "at least 300Mi" },
 		{ "'parameters':{}", "'accessModes':['ReadWriteMany']", "only the access modes" },
-		{ "'parameters':{}", "'dataSource':{'kind':'K','name':'x'}",
+		{ "'parameters':{}", "'dataSource':{'kind':'VolumeSnapshot','name':'x'}",
 		  "spec.dataSource is not supported" },
+		{ "'parameters':{}", "'dataSourceRef':{'kind':'PersistentVolumeClaim','name':'x'}",
+		  "spec.dataSourceRef is not supported" },
+		{ "'parameters':{}", "'dataSourceRef':{'kind':'K','name':'x'}",
+		  "waiting for the volume populator" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
