@@ -34,7 +34,7 @@ struct gate_facts {
 
 enum array_state {
 	ARRAY_ABSENT,
-	ARRAY_INACTIVE, /* An assembly has not ended. */
+	ARRAY_INACTIVE, /* An assembly or a stop has not ended. */
 	ARRAY_IDLE,
 	ARRAY_FROZEN,     /* Its members are being changed. */
 	ARRAY_RESYNCING,  /* It makes the current copies equal where writes were interrupted. */

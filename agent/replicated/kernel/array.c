@@ -69,7 +69,7 @@ static enum array_state read_state(const struct kernel_volume *k)
 	const char *state = sysfs_read(k->a, md_dir(k), "array_state"), *action;
 
 	if (state[0] == '\0')
-		return ARRAY_ABSENT;
+		return fabric_has_own(k) ? ARRAY_INACTIVE : ARRAY_ABSENT;
 	action = sysfs_read(k->a, md_dir(k), "sync_action");
 	if (strcmp(state, "clear") == 0 || strcmp(state, "inactive") == 0 || action[0] == '\0' ||
 	    !reads_as(k, "safe_mode_delay", "0.000"))

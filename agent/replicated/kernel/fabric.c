@@ -3,6 +3,9 @@
  * io: NVMe over TCP. The target is configured in configfs, the host through /dev/nvme-fabrics.
  *
  * A connection is never made again: the other machine may have restarted and lost its disk's cache.
+ *
+ * The target flushes a file by fdatasync. A loop device uses fsync, which commits the journal for the
+ * file's time alone. So the writer reaches its own file through the target too, if it has nvme-loop.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +20,9 @@
 #define NVMET            "/sys/kernel/config/nvmet"
 #define SUBSYSTEM_PREFIX "nqn.2026-01.io.tripod:"
 #define HOST_PREFIX      "nqn.2014-08.org.nvmexpress:uuid:"
-#define KEEP_ALIVE_S     5 /* A silent holder is noticed after 1 to 1.5 times this. */
+#define OWN              ".own" /* Follows the ID in the subsystem of the writer's own copy. */
+#define OWN_KEEP_ALIVE_S 86400  /* The kernel replaces 0 by its default. */
+#define KEEP_ALIVE_S     5      /* A silent holder is noticed after 1 to 1.5 times this. */
 #define CONNECT_S        3
 #define QUEUES           2 /* The default is one for each CPU, with a connection and buffers each. */
 
@@ -30,9 +35,10 @@ static glob_t find_paths(const char *pattern)
 	return found;
 }
 
-static const char *name_subsystem(const struct kernel_volume *k, int64_t session)
+static const char *name_subsystem(const struct kernel_volume *k, const char *suffix)
 {
-	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s-%lld", k->id, (long long)session);
+	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s%s-%lld", k->id, suffix,
+			    (long long)k->request->job.session);
 }
 
 static int64_t session_of(const char *subsystem)
@@ -40,18 +46,25 @@ static int64_t session_of(const char *subsystem)
 	return strtoll(strrchr(subsystem, '-') + 1, NULL, 10);
 }
 
-/* ---- the holder ---- */
+/* ---- the target ---- */
 
-static glob_t find_subsystems(const struct kernel_volume *k, const char *parent, const char *below)
+static glob_t find_subsystems(const struct kernel_volume *k, const char *suffix)
 {
-	return find_paths(arena_printf(k->a, NVMET "%s/subsystems/" SUBSYSTEM_PREFIX "%s-*%s",
-				       parent, k->id, below));
+	return find_paths(
+		arena_printf(k->a, NVMET "/subsystems/" SUBSYSTEM_PREFIX "%s%s-*", k->id, suffix));
+}
+
+bool fabric_has_own(const struct kernel_volume *k)
+{
+	scoped_glob all = find_subsystems(k, OWN);
+
+	return all.gl_pathc > 0;
 }
 
 int64_t fabric_exported(const struct kernel_volume *k, const char *address, int64_t port)
 {
 	const char *dir = arena_printf(k->a, NVMET "/ports/%lld", (long long)port);
-	scoped_glob all = find_subsystems(k, "", "");
+	scoped_glob all = find_subsystems(k, "");
 
 	if (all.gl_pathc == 0)
 		return 0;
@@ -71,12 +84,12 @@ static struct err *remove_entry(const char *path)
  * The connections end first. A disabled namespace would answer with an error that a gate takes for the
  * disk's own and passes on. Disabling it then waits for the writes that are under way.
  */
-struct err *fabric_unexport(const struct kernel_volume *k)
+static struct err *remove_subsystem(struct arena *a, const char *dir)
 {
-	scoped_glob links = find_subsystems(k, "/ports/*", "");
-	scoped_glob hosts = find_subsystems(k, "", "/allowed_hosts/*");
-	scoped_glob namespaces = find_subsystems(k, "", "/namespaces/*");
-	scoped_glob subsystems = find_subsystems(k, "", "");
+	scoped_glob links =
+		find_paths(arena_printf(a, NVMET "/ports/*/subsystems%s", strrchr(dir, '/')));
+	scoped_glob hosts = find_paths(arena_printf(a, "%s/allowed_hosts/*", dir));
+	scoped_glob namespaces = find_paths(arena_printf(a, "%s/namespaces/*", dir));
 
 	for (size_t i = 0; i < links.gl_pathc; i++) {
 		TRY(remove_entry(links.gl_pathv[i]));
@@ -85,15 +98,29 @@ struct err *fabric_unexport(const struct kernel_volume *k)
 	}
 	for (size_t i = 0; i < hosts.gl_pathc; i++) {
 		TRY(remove_entry(hosts.gl_pathv[i]));
-		(void)!rmdir(arena_printf(k->a, NVMET "/hosts%s", strrchr(hosts.gl_pathv[i], '/')));
+		(void)!rmdir(arena_printf(a, NVMET "/hosts%s", strrchr(hosts.gl_pathv[i], '/')));
 	}
 	for (size_t i = 0; i < namespaces.gl_pathc; i++) {
 		TRY(sysfs_write(namespaces.gl_pathv[i], "enable", "0"));
 		TRY(remove_entry(namespaces.gl_pathv[i]));
 	}
-	for (size_t i = 0; i < subsystems.gl_pathc; i++)
-		TRY(remove_entry(subsystems.gl_pathv[i]));
+	return remove_entry(dir);
+}
+
+static struct err *remove_subsystems(const struct kernel_volume *k, const char *suffix,
+				     const struct session_set *kept)
+{
+	scoped_glob all = find_subsystems(k, suffix);
+
+	for (size_t i = 0; i < all.gl_pathc; i++)
+		if (!session_set_has(kept, session_of(all.gl_pathv[i])))
+			TRY(remove_subsystem(k->a, all.gl_pathv[i]));
 	return NULL;
+}
+
+struct err *fabric_unexport(const struct kernel_volume *k)
+{
+	return remove_subsystems(k, "", &(struct session_set){ 0 });
 }
 
 static struct err *make_entry(const char *path)
@@ -110,40 +137,49 @@ static struct err *link_entry(struct arena *a, const char *path, const char *dir
 		       : err_errno(errno, "cannot add to %s/%s", dir, list);
 }
 
-struct err *fabric_export(const struct kernel_volume *k)
+/* `path` is a file or a device. The port is configured, and begins to listen here. */
+static struct err *add_subsystem(const struct kernel_volume *k, const char *name, const char *path,
+				 const char *port)
 {
-	const struct volume_job *job = &k->request->job;
-	const char *subsystem =
-		arena_printf(k->a, NVMET "/subsystems/%s", name_subsystem(k, job->session));
+	const char *subsystem = arena_printf(k->a, NVMET "/subsystems/%s", name);
 	const char *host = arena_printf(k->a, NVMET "/hosts/" HOST_PREFIX "%s", k->request->uid);
-	const char *port = arena_printf(k->a, NVMET "/ports/%u", job->port);
-	const char *ns = arena_printf(k->a, "%s/namespaces/1", subsystem), *device = "";
+	const char *ns = arena_printf(k->a, "%s/namespaces/1", subsystem);
 
-	TRY(fabric_unexport(k));
-	if (job->session == 0)
-		return NULL;
-	TRY(storage_attach(k, &device));
 	TRY(make_entry(subsystem));
 	TRY(make_entry(host));
 	TRY(link_entry(k->a, host, subsystem, "allowed_hosts"));
 	TRY(make_entry(ns));
-	TRY(sysfs_write(ns, "device_path", "%s", device));
+	TRY(sysfs_write(ns, "device_path", "%s", path));
 	TRY(sysfs_write(ns, "enable", "1"));
+	return link_entry(k->a, subsystem, port, "subsystems");
+}
+
+struct err *fabric_export(const struct kernel_volume *k)
+{
+	const struct volume_job *job = &k->request->job;
+	const char *port = arena_printf(k->a, NVMET "/ports/%u", job->port), *path;
+
+	TRY(fabric_unexport(k));
+	if (job->session == 0)
+		return NULL;
+	path = storage_direct_file(k);
+	if (path == NULL)
+		TRY(storage_attach(k, &path));
 	TRY(make_entry(port));
 	TRY(sysfs_write(port, "addr_trtype", "tcp"));
 	TRY(sysfs_write(port, "addr_adrfam", ip_is_v6(&job->address) ? "ipv6" : "ipv4"));
 	TRY(sysfs_write(port, "addr_traddr", "%s", arena_ip_text(k->a, &job->address)));
 	TRY(sysfs_write(port, "addr_trsvcid", "%u", job->port));
-	return link_entry(k->a, subsystem, port, "subsystems");
+	return add_subsystem(k, name_subsystem(k, ""), path, port);
 }
 
-/* ---- the writer ---- */
+/* ---- the host ---- */
 
 /* Writes 1 to a file of each controller of the volume. One may disappear meanwhile. */
 static struct err *tell_controllers(const struct kernel_volume *k, const char *file,
 				    const struct session_set *except)
 {
-	const char *prefix = arena_printf(k->a, SUBSYSTEM_PREFIX "%s-", k->id);
+	const char *prefix = arena_printf(k->a, SUBSYSTEM_PREFIX "%s", k->id);
 	scoped_glob all = find_paths("/sys/class/nvme/nvme*");
 
 	for (size_t i = 0; i < all.gl_pathc; i++) {
@@ -168,7 +204,8 @@ struct err *fabric_rescan(const struct kernel_volume *k)
 
 struct err *fabric_disconnect_others(const struct kernel_volume *k, const struct session_set *kept)
 {
-	return tell_controllers(k, "delete_controller", kept);
+	TRY(tell_controllers(k, "delete_controller", kept));
+	return remove_subsystems(k, OWN, kept);
 }
 
 /* The kernel makes one connection at a time, and would try a dead machine for two minutes. */
@@ -207,24 +244,50 @@ static const char *find_disk(const struct kernel_volume *k, const char *subsyste
 	return NULL;
 }
 
-struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device)
+static struct err *add_controller(const struct kernel_volume *k, const char *subsystem,
+				  const char *transport, const char **ret_device)
 {
-	const struct job_request *r = k->request;
-	const char *subsystem = name_subsystem(k, r->job.session);
-	/* It stays open: targets mishandle a connection that ends before they have accepted it. */
-	scoped_fd probe =
-		socket(ip_is_v6(&r->source) ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	unsigned rounds = 0;
 
-	TRY(probe_port(r, probe));
-	TRY(sysfs_write(
-		"/dev", "nvme-fabrics",
-		"traddr=%s,trsvcid=%u,transport=tcp,host_traddr=%s,nqn=%s,hostnqn=" HOST_PREFIX
-		"%s,hostid=%s,keep_alive_tmo=%d,ctrl_loss_tmo=0,nr_io_queues=%d",
-		arena_ip_text(k->a, &r->job.address), r->job.port, arena_ip_text(k->a, &r->source),
-		subsystem, r->uid, r->uid, KEEP_ALIVE_S, QUEUES));
+	TRY(sysfs_write("/dev", "nvme-fabrics",
+			"%s,nqn=%s,hostnqn=" HOST_PREFIX "%s,hostid=%s,nr_io_queues=%d", transport,
+			subsystem, k->request->uid, k->request->uid, QUEUES));
 	while ((*ret_device = find_disk(k, subsystem)) == NULL)
 		if (!kernel_wait(&rounds))
 			return err_new(ERR_TIMEOUT, "the disk of %s has not appeared", subsystem);
 	return NULL;
+}
+
+struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device)
+{
+	const struct job_request *r = k->request;
+	const char *transport = arena_printf(k->a,
+					     "traddr=%s,trsvcid=%u,transport=tcp,host_traddr=%s,"
+					     "keep_alive_tmo=%d,ctrl_loss_tmo=0",
+					     arena_ip_text(k->a, &r->job.address), r->job.port,
+					     arena_ip_text(k->a, &r->source), KEEP_ALIVE_S);
+	/* It stays open: targets mishandle a connection that ends before they have accepted it. */
+	scoped_fd probe =
+		socket(ip_is_v6(&r->source) ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	TRY(probe_port(r, probe));
+	return add_controller(k, name_subsystem(k, ""), transport, ret_device);
+}
+
+struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_device)
+{
+	/* The number only names the port: nothing listens on the network. */
+	const char *port =
+		arena_printf(k->a, NVMET "/ports/%d", k->request->job.port + REPLICATED_PORTS);
+	const char *transport = arena_printf(k->a, "transport=loop,traddr=%s,keep_alive_tmo=%d",
+					     k->id, OWN_KEEP_ALIVE_S);
+	const char *subsystem = name_subsystem(k, OWN), *file = storage_direct_file(k);
+
+	if (file == NULL || !kernel_try_module("nvme-loop"))
+		return storage_attach(k, ret_device);
+	TRY(make_entry(port));
+	TRY(sysfs_write(port, "addr_trtype", "loop"));
+	TRY(sysfs_write(port, "addr_traddr", "%s", k->id));
+	TRY(add_subsystem(k, subsystem, file, port));
+	return add_controller(k, subsystem, transport, ret_device);
 }

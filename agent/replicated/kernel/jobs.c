@@ -24,7 +24,7 @@ static struct err *connect_copy(const struct kernel_volume *k)
 	GATES_FOR(g, &all)
 		whole.items[whole.count++] = g->facts.session;
 	TRY(gates_remove_others(k, &whole)); /* What a failed attempt has left. */
-	TRY(k->request->job.address.len == 0 ? storage_attach(k, &device)
+	TRY(k->request->job.address.len == 0 ? fabric_connect_own(k, &device)
 					     : fabric_connect(k, &device));
 	return gate_create(k, device);
 }

@@ -2,8 +2,9 @@
 /*
  * The kernel's objects of a replicated volume. Their names tell an agent all that it needs to know:
  *
- *   writer:  md_tripodID (RAID 1) -> tripod-ID-EPOCH-SESSION (gates) -> loop device or NVMe/TCP
- *   holder:  nqn.2026-01.io.tripod:ID-SESSION (NVMe target) -> loop device -> file or logical volume
+ *   writer:  md_tripodID (RAID 1) -> tripod-ID-EPOCH-SESSION (gates) -> NVMe host or loop device
+ *            nqn.2026-01.io.tripod:ID.own-SESSION (NVMe target) -> file
+ *   holder:  nqn.2026-01.io.tripod:ID-SESSION (NVMe target) -> file or loop device
  *
  * Only the functions that say so never wait for a disk or a gate. The others are for job processes.
  */
@@ -47,6 +48,7 @@ bool kernel_wait(unsigned *rounds);
 /* The first module that this kernel neither has nor can load; NULL = none. Never waits. */
 const char *kernel_missing_module(void);
 struct err *kernel_load_modules(void) MUST_CHECK;
+bool kernel_try_module(const char *name); /* Loads an optional one. */
 /* Reads or durably writes whole blocks of a device, past the page cache. */
 struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data,
 			    size_t len) MUST_CHECK;
@@ -58,6 +60,8 @@ enum storage_kind storage_kind_of(const char *storage); /* Pure. */
 struct err *storage_measure_group(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
 struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
 struct err *storage_delete(const struct kernel_volume *k) MUST_CHECK;
+/* The file of the copy, if the NVMe target can use it without a loop device; else NULL. */
+const char *storage_direct_file(const struct kernel_volume *k);
 /* A loop device for the copy. It lasts as long as this process, or anything else has it open. */
 struct err *storage_attach(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
 
@@ -67,6 +71,9 @@ int64_t fabric_exported(const struct kernel_volume *k, const char *address, int6
 struct err *fabric_export(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_unexport(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
+/* The same for the copy on this node. The device may be one of storage_attach. */
+struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
+bool fabric_has_own(const struct kernel_volume *k); /* Is anything of that left? Never waits. */
 struct err *fabric_rescan(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_disconnect_others(const struct kernel_volume *k,
 				     const struct session_set *kept) MUST_CHECK;

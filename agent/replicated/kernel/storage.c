@@ -9,8 +9,10 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <linux/loop.h>
+#include <linux/magic.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "agent/replicated/kernel/kernel.h"
@@ -260,6 +262,17 @@ struct err *storage_delete(const struct kernel_volume *k)
 		return NULL;
 	TRY(remove_copy(k, path_of(k, DRAFT)));
 	return remove_copy(k, path_of(k, ""));
+}
+
+/* The target takes its sector size from the file system's blocks, up to 4 KiB. */
+const char *storage_direct_file(const struct kernel_volume *k)
+{
+	const char *path = path_of(k, "");
+	struct statfs fs;
+
+	if (group_of(k) != NULL || statfs(path, &fs) != 0 || fs.f_bsize < LAYOUT_BLOCK)
+		return NULL;
+	return fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ? path : NULL;
 }
 
 struct err *storage_attach(const struct kernel_volume *k, const char **ret_device)
