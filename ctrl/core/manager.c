@@ -49,7 +49,8 @@ struct instance {
 	bool enqueues[KIND_COUNT]; /* Has a function for changes of the kind. */
 	/* Always RUNNING, unless the controller has the function `needs`. */
 	enum { INSTANCE_RUNNING, INSTANCE_UNUSED, INSTANCE_LISTING } state;
-	bool needed[KIND_COUNT];
+	bool needed[KIND_COUNT], affects_needs[KIND_COUNT];
+	bool needs_are_stale; /* An object of such a kind has changed. */
 	struct queue queue;
 	struct queue_metrics *metrics;
 	struct list parked; /* queue_key.link */
@@ -73,7 +74,6 @@ struct manager {
 	struct cache *cache;
 	struct cache_kind *kinds[KIND_COUNT];
 	struct kind_handler handlers[KIND_COUNT];
-	bool affects_needs[KIND_COUNT]; /* For a controller that needs the kind at present. */
 	struct instance *instances;
 	size_t instance_count, turn_at;
 	struct run_quota quota;
@@ -82,7 +82,7 @@ struct manager {
 	uint64_t term;
 	int64_t barrier;    /* Revision that the cache must reach; 0 until the Lease is written. */
 	bool recheck;       /* The cache has changed: check the parked keys. */
-	bool needs_changed; /* Or may have: ask the controllers again. */
+	bool needs_changed; /* Or may have: ask all controllers again. */
 	struct clock_timer work, delayed, catch_up, closing;
 	bool closed;
 	void (*on_closed)(void *data);
@@ -275,6 +275,7 @@ static bool process_keys(struct manager *m)
 	return idle < m->instance_count;
 }
 
+static bool update_stale_needs(struct manager *m);
 static void update_demand(struct manager *m);
 
 static void on_work(struct clock_timer *timer)
@@ -285,7 +286,7 @@ static void on_work(struct clock_timer *timer)
 	if (sm_state(&m->sm) != ACTIVE)
 		return;
 	/* Before any reconcile, so that none sees an object without the kinds that it calls for. */
-	if (m->needs_changed)
+	if (m->needs_changed || update_stale_needs(m))
 		update_demand(m);
 	if (m->recheck) {
 		m->recheck = false;
@@ -375,18 +376,13 @@ static void start_listed(struct manager *m);
 static void schedule_demand(struct manager *m)
 {
 	m->needs_changed = true;
-	m->recheck = true; /* A parked key may wait for a kind that will be gone. */
 	schedule_work(m);
 }
 
-/* Of other kinds than definitions, only the existence and the spec of objects count. */
-static bool affects_needs(const struct manager *m, enum controller_kind kind,
-			  const struct cache_row *old, const struct cache_row *row)
+static bool existence_or_spec_differs(const struct cache_row *old, const struct cache_row *row)
 {
-	return kind == KIND_CUSTOM_RESOURCE_DEFINITION ||
-	       (m->affects_needs[kind] &&
-		(old == NULL || row == NULL || old->generation != row->generation ||
-		 strcmp(old->uid, row->uid) != 0));
+	return old == NULL || row == NULL || old->generation != row->generation ||
+	       strcmp(old->uid, row->uid) != 0;
 }
 
 static void on_change(struct cache_handler *h, struct cache_kind *k, const struct cache_row *old,
@@ -407,11 +403,18 @@ static void on_change(struct cache_handler *h, struct cache_kind *k, const struc
 	}
 	if (sm_state(&m->sm) != ACTIVE)
 		return;
-	if (affects_needs(m, kh->kind, old, row))
+	if (kh->kind == KIND_CUSTOM_RESOURCE_DEFINITION)
 		schedule_demand(m);
-	for (size_t i = 0; i < m->instance_count; i++)
-		if (m->instances[i].enqueues[kh->kind])
-			enqueue_change(&m->instances[i], kh->kind, old, row, false);
+	for (size_t i = 0; i < m->instance_count; i++) {
+		struct instance *s = &m->instances[i];
+
+		if (s->affects_needs[kh->kind] && existence_or_spec_differs(old, row)) {
+			s->needs_are_stale = true;
+			schedule_work(m);
+		}
+		if (s->enqueues[kh->kind])
+			enqueue_change(s, kh->kind, old, row, false);
+	}
 }
 
 /* ---- leadership ---- */
@@ -617,24 +620,37 @@ static void start_listed(struct manager *m)
 	}
 }
 
-static void update_needs(struct instance *s)
+/* Returns whether they have changed. update_demand must follow then. */
+static bool update_needs(struct instance *s)
 {
-	struct manager *m = s->manager;
+	const struct manager *m = s->manager;
 	bool needed[KIND_COUNT] = { false }, any = false;
 
+	s->needs_are_stale = false;
+	memset(s->affects_needs, 0, sizeof(s->affects_needs));
 	for (int i = 0; i < CONTROLLER_WATCHES && manager_active(m); i++) {
 		const struct controller_watch *w = &s->controller->watches[i];
 
 		if (w->kind == KIND_NONE || !s->controller->needs(m->kinds, w->kind))
 			continue;
 		any = needed[w->kind] = true;
-		m->affects_needs[w->kind] |= w->affects_needs;
+		s->affects_needs[w->kind] |= w->affects_needs;
 	}
 	if (memcmp(needed, s->needed, sizeof(needed)) == 0)
-		return;
+		return false;
 	memcpy(s->needed, needed, sizeof(needed));
 	clear_instance(s);
 	s->state = any ? INSTANCE_LISTING : INSTANCE_UNUSED;
+	return true;
+}
+
+/* To ask all controllers may mean reading megabytes of definitions, too much for each new Job. */
+static bool update_stale_needs(struct manager *m)
+{
+	for (size_t i = 0; i < m->instance_count; i++)
+		if (m->instances[i].needs_are_stale && update_needs(&m->instances[i]))
+			return true;
+	return false;
 }
 
 static void update_demand(struct manager *m)
@@ -642,7 +658,7 @@ static void update_demand(struct manager *m)
 	bool needed[KIND_COUNT] = { false };
 
 	m->needs_changed = false;
-	memset(m->affects_needs, 0, sizeof(m->affects_needs));
+	m->recheck = true; /* A parked key may wait for a kind that will be gone. */
 	for (size_t i = 0; i < m->instance_count; i++) {
 		if (m->instances[i].controller->needs == NULL)
 			continue;
