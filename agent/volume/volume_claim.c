@@ -5,6 +5,8 @@
  */
 #include "agent/volume/volume_claim_impl.h"
 
+#include <unistd.h>
+
 #define LOG_COMPONENT "volume"
 #include "agent/volume/volume_holder.h"
 #include "api/machinery/codec/codec.h"
@@ -490,6 +492,15 @@ static void on_volume(struct client_call *call, const struct client_answer *answ
 		claim_finish(k, e);
 }
 
+/*
+ * The volumes of a running pod are set up again, for example by a restarted agent. A refusal would
+ * protect nothing then, but stop the renewal of its tokens and the restarts of its containers.
+ */
+static bool pod_has_sandbox(struct arena *a, const struct volume_claims *c)
+{
+	return access(arena_printf(a, "%s/sandbox", c->config.pod_dir), F_OK) == 0;
+}
+
 static struct err *read_claim(struct claim *k, struct bytes body)
 {
 	scoped_arena a = { 0 };
@@ -513,7 +524,8 @@ static struct err *read_claim(struct claim *k, struct bytes body)
 	free(k->uid);
 	k->pv = mem_text(value_bytes(value_path(&object, "spec.volumeName")));
 	k->uid = mem_text(metadata_uid_bytes(&object));
-	k->needs_data = volume_claim_is_unverified(&object) && !volume_pod_is_holder(k->all->pod);
+	k->needs_data = volume_claim_is_unverified(&object) && !volume_pod_is_holder(k->all->pod) &&
+			!pod_has_sandbox(&a, k->all);
 	return NULL;
 }
 
