@@ -198,9 +198,25 @@ static struct err *probe_users(struct candidate *k)
 
 static bool is_occupied(const struct candidate *k)
 {
-	return k->waiting != NULL && metadata_controller(k->waiting) != NULL &&
+	return k->state == CANDIDATE_PROBED && k->waiting != NULL &&
+	       metadata_controller(k->waiting) != NULL &&
 	       value_list_has(value_path(&k->replacement.old, "spec.accessModes"),
 			      BYTES_STR("ReadWriteOncePod"));
+}
+
+static struct err *confirm_removals(const struct claim_call *c, const struct candidate *all,
+				    size_t count)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!is_occupied(&all[i]))
+			continue;
+		any = true;
+		progress("%s/%s: occupied by pod %s, which waits for its volumes", all[i].c.ns,
+			 all[i].c.name, metadata_name(c->a, all[i].waiting));
+	}
+	return any ? claim_confirm(c, "these pods will be deleted to examine their claims") : NULL;
 }
 
 /*
@@ -211,18 +227,15 @@ static struct err *remove_occupant(const struct candidate *k)
 {
 	struct arena *a = k->c.a;
 
-	progress("%s/%s: replacing pod %s, which waits for its volumes", k->c.ns, k->c.name,
-		 metadata_name(a, k->waiting));
 	return object_remove(&k->c, claim_path(&k->c, "pods", metadata_name(a, k->waiting)),
 			     metadata_uid(a, k->waiting));
 }
 
 /* A claim that was moved or restored may have no backup of its own yet. */
-static struct err *begin_probe(struct candidate *k)
+static struct err *examine_claim(struct candidate *k)
 {
 	const struct value *claim = &k->replacement.old;
 	const struct claim_call *c = &k->c;
-	struct value spec;
 	bool resumed;
 
 	TRY(object_remove(c, claim_path(c, "pods", claim_derived_name(c, "probe")), NULL));
@@ -237,15 +250,20 @@ static struct err *begin_probe(struct candidate *k)
 	}
 	k->state = CANDIDATE_PROBED;
 	TRY(probe_users(k));
-	if (k->state != CANDIDATE_PROBED)
-		return NULL;
-	TRY(check_nodes_of_volume(k));
+	return k->state == CANDIDATE_PROBED ? check_nodes_of_volume(k) : NULL;
+}
+
+static struct err *begin_probe(const struct candidate *k)
+{
+	const struct claim_call *c = &k->c;
 	/* If the command is interrupted, the holder must not keep the volume from its pods. */
-	spec = OBJECT_OF(c->a, { "activeDeadlineSeconds", value_int(PROBE_POD_S) });
-	if (is_occupied(k))
+	struct value spec = OBJECT_OF(c->a, { "activeDeadlineSeconds", value_int(PROBE_POD_S) });
+
+	/* A disk that is attached for the waiting pod would seem lost on any other node. */
+	if (k->waiting != NULL)
 		value_set_str(c->a, &spec, "nodeName", k->replacement.node);
 	return holder_create(c, claim_derived_name(c, "probe"),
-			     (const struct value *[]){ claim, NULL }, &spec);
+			     (const struct value *[]){ &k->replacement.old, NULL }, &spec);
 }
 
 static struct err *end_probe(struct candidate *k, struct wait mount)
@@ -325,9 +343,13 @@ static struct err *restore_lost(const struct claim_call *c)
 
 	TRY(list_candidates(c, &all, &count));
 	for (size_t i = 0; i < count; i++)
-		report_failure(&all[i], begin_probe(&all[i]));
+		report_failure(&all[i], examine_claim(&all[i]));
+	TRY(confirm_removals(c, all, count));
 	for (size_t i = 0; i < count; i++)
-		if (all[i].state == CANDIDATE_PROBED && is_occupied(&all[i]))
+		if (all[i].state == CANDIDATE_PROBED)
+			report_failure(&all[i], begin_probe(&all[i]));
+	for (size_t i = 0; i < count; i++)
+		if (is_occupied(&all[i]))
 			report_failure(&all[i], remove_occupant(&all[i]));
 	mount.within_ms = min(mount.within_ms, (uint64_t)PROBE_MS);
 	mount.begun_ms = system_monotonic_ms();
