@@ -15,6 +15,7 @@
 
 #define RETRY_MS     250
 #define RETRY_MS_MAX 10000
+#define LINGER_MS    10000
 #define RECHECK_MS   300000 /* No request fails if a copy is unused, or deleted while open. */
 
 enum lane job_lane(enum job_type type)
@@ -83,13 +84,21 @@ static bool keep_export(const struct volume_turn *t, const struct volume_copy *c
 	return false;
 }
 
+/*
+ * At a shutdown, an export keeps the file system of the copy from being unmounted. It lingers, since the
+ * writer may shut down too, and needs all copies for its own unmount.
+ */
+static bool must_withdraw(const struct volume_turn *t)
+{
+	return t->view->is_shutting_down && t->view->now_ms >= t->memory->shutdown_ms + LINGER_MS;
+}
+
 static void hold_copy(const struct volume_turn *t, const struct volume_copy *stored,
 		      struct volume_copy *c)
 {
 	const struct volume_view *v = t->view;
 	const char *writer = v->record->writer;
-	/* An export keeps the file system of the copy from being unmounted at a shutdown. */
-	const bool is_offered = stored->bytes > 0 && stored->port != 0 && !v->is_shutting_down &&
+	const bool is_offered = stored->bytes > 0 && stored->port != 0 && !must_withdraw(t) &&
 				strcmp(stored->address, v->address) == 0 && writer[0] != '\0';
 	const bool is_remote = is_offered && strcmp(writer, v->node) != 0;
 	struct volume_memory *m = t->memory;
@@ -131,6 +140,8 @@ void volume_step(const struct volume_view *v, struct volume_memory *m, struct vo
 	const struct volume_turn t = { v, m, ret };
 
 	*ret = (struct volume_effects){ .record = *v->record };
+	if (v->is_shutting_down && m->shutdown_ms == 0)
+		m->shutdown_ms = v->now_ms;
 	writer_step(&t);
 	holder_step(&t);
 }

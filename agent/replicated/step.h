@@ -127,7 +127,8 @@ struct job_retry {
 struct volume_memory {
 	int64_t prepared_number, prepared_bytes, deleted_number;
 	uint64_t prepared_ms;
-	int64_t taken_epoch; /* This agent has asked for it, and not stopped its array since. */
+	uint64_t shutdown_ms; /* Since when the machine shuts down; 0 = not. */
+	int64_t taken_epoch;  /* This agent has asked for it, and not stopped its array since. */
 	enum { WRITER_WORKING, WRITER_COMPARING, WRITER_STOPPING } writer;
 	uint64_t awaiting_ms; /* Since when an assembly waits for further copies; 0 = not. */
 	size_t connect_turn;

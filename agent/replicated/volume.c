@@ -227,7 +227,8 @@ static uint64_t next_tick_ms(const struct replicated_volume *v, const struct vol
 	for (size_t i = 0; i < LANES; i++)
 		if (view->is_busy[i] || effects->jobs[i].type != JOB_NONE)
 			return BUSY_TICK_MS;
-	if (!view->may_write || v->driver_calls > 0 || (has_array && !is_wanted))
+	if (!view->may_write || view->is_shutting_down || v->driver_calls > 0 ||
+	    (has_array && !is_wanted))
 		return BUSY_TICK_MS;
 	if (ms == HOLDER_TICK_MS && view->facts->exported_session == 0 &&
 	    replicated_copy_on(r, view->node) == NULL && v->calling == CALL_NONE)

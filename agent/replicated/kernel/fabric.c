@@ -137,9 +137,8 @@ static struct err *link_entry(struct arena *a, const char *path, const char *dir
 		       : err_errno(errno, "cannot add to %s/%s", dir, list);
 }
 
-/* `path` is a file or a device. The port is configured, and begins to listen here. */
-static struct err *add_subsystem(const struct kernel_volume *k, const char *name, const char *path,
-				 const char *port)
+/* `path` is a file or a device. */
+static struct err *add_subsystem(const struct kernel_volume *k, const char *name, const char *path)
 {
 	const char *subsystem = arena_printf(k->a, NVMET "/subsystems/%s", name);
 	const char *host = arena_printf(k->a, NVMET "/hosts/" HOST_PREFIX "%s", k->request->uid);
@@ -150,8 +149,13 @@ static struct err *add_subsystem(const struct kernel_volume *k, const char *name
 	TRY(link_entry(k->a, host, subsystem, "allowed_hosts"));
 	TRY(make_entry(ns));
 	TRY(sysfs_write(ns, "device_path", "%s", path));
-	TRY(sysfs_write(ns, "enable", "1"));
-	return link_entry(k->a, subsystem, port, "subsystems");
+	return sysfs_write(ns, "enable", "1");
+}
+
+static struct err *open_port(struct arena *a, const char *port, const char *subsystem)
+{
+	return link_entry(a, arena_printf(a, NVMET "/subsystems/%s", subsystem), port,
+			  "subsystems");
 }
 
 struct err *fabric_export(const struct kernel_volume *k)
@@ -165,12 +169,13 @@ struct err *fabric_export(const struct kernel_volume *k)
 	path = storage_direct_file(k);
 	if (path == NULL)
 		TRY(storage_attach(k, &path));
+	TRY(add_subsystem(k, name_subsystem(k, ""), path));
 	TRY(make_entry(port));
 	TRY(sysfs_write(port, "addr_trtype", "tcp"));
 	TRY(sysfs_write(port, "addr_adrfam", ip_is_v6(&job->address) ? "ipv6" : "ipv4"));
 	TRY(sysfs_write(port, "addr_traddr", "%s", arena_ip_text(k->a, &job->address)));
 	TRY(sysfs_write(port, "addr_trsvcid", "%u", job->port));
-	return add_subsystem(k, name_subsystem(k, ""), path, port);
+	return open_port(k->a, port, name_subsystem(k, ""));
 }
 
 /* ---- the host ---- */
@@ -283,11 +288,12 @@ struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_d
 					     k->id, OWN_KEEP_ALIVE_S);
 	const char *subsystem = name_subsystem(k, OWN), *file = storage_direct_file(k);
 
-	if (file == NULL || !kernel_try_module("nvme-loop"))
-		return storage_attach(k, ret_device);
+	if (file == NULL)
+		return err_new(ERR_NOT_FOUND, "the file of the copy has disappeared");
+	TRY(add_subsystem(k, subsystem, file));
 	TRY(make_entry(port));
 	TRY(sysfs_write(port, "addr_trtype", "loop"));
 	TRY(sysfs_write(port, "addr_traddr", "%s", k->id));
-	TRY(add_subsystem(k, subsystem, file, port));
+	TRY(open_port(k->a, port, subsystem));
 	return add_controller(k, subsystem, transport, ret_device);
 }

@@ -14,7 +14,9 @@
 #include "agent/replicated/kernel/kernel.h"
 #include "agent/replicated/replicated.h"
 
-static struct err *connect_copy(const struct kernel_volume *k)
+static struct err *add_gate(const struct kernel_volume *k,
+			    struct err *(*attach)(const struct kernel_volume *k,
+						  const char **ret_device))
 {
 	struct session_set whole = { 0 };
 	const char *device = "";
@@ -24,9 +26,22 @@ static struct err *connect_copy(const struct kernel_volume *k)
 	GATES_FOR(g, &all)
 		whole.items[whole.count++] = g->facts.session;
 	TRY(gates_remove_others(k, &whole)); /* What a failed attempt has left. */
-	TRY(k->request->job.address.len == 0 ? fabric_connect_own(k, &device)
-					     : fabric_connect(k, &device));
+	TRY(attach(k, &device));
 	return gate_create(k, device);
+}
+
+static struct err *connect_copy(const struct kernel_volume *k)
+{
+	if (k->request->job.address.len > 0)
+		return add_gate(k, fabric_connect);
+	if (storage_direct_file(k) != NULL && kernel_try_module("nvme-loop")) {
+		scoped_err struct err *e = add_gate(k, fabric_connect_own);
+
+		/* A loop device is slower, but works even if multipathd takes NVMe devices. */
+		if (e == NULL)
+			return NULL;
+	}
+	return add_gate(k, storage_attach);
 }
 
 static struct err *expand_file_system(const struct kernel_volume *k)

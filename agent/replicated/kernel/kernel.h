@@ -48,7 +48,7 @@ bool kernel_wait(unsigned *rounds);
 /* The first module that this kernel neither has nor can load; NULL = none. Never waits. */
 const char *kernel_missing_module(void);
 struct err *kernel_load_modules(void) MUST_CHECK;
-bool kernel_try_module(const char *name); /* Loads an optional one. */
+bool kernel_try_module(const char *name); /* Loads an optional one, unless it is blacklisted. */
 /* Reads or durably writes whole blocks of a device, past the page cache. */
 struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data,
 			    size_t len) MUST_CHECK;
@@ -71,7 +71,7 @@ int64_t fabric_exported(const struct kernel_volume *k, const char *address, int6
 struct err *fabric_export(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_unexport(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
-/* The same for the copy on this node. The device may be one of storage_attach. */
+/* The same for storage_direct_file on this node. Needs the module nvme-loop. */
 struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
 bool fabric_has_own(const struct kernel_volume *k); /* Is anything of that left? Never waits. */
 struct err *fabric_rescan(const struct kernel_volume *k) MUST_CHECK;

@@ -121,21 +121,31 @@ static struct err *remove_copy(const struct kernel_volume *k, const char *path)
 				 : err_errno(errno, "cannot delete %s", path);
 }
 
+/* A file system refuses all flags if it lacks one. */
+static void try_flag(int fd, int flag)
+{
+	int flags = 0;
+
+	if (ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0)
+		(void)ioctl(fd, FS_IOC_SETFLAGS, &(int){ flags | flag });
+}
+
 static struct err *extend_file(const struct kernel_volume *k, const char *path, int64_t from,
 			       int64_t to)
 {
 	scoped_fd fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	struct stat st;
-	int flags = 0, error;
+	int error;
 
 	if (fd < 0 || fstat(fd, &st) != 0)
 		return err_errno(errno, "cannot create %s", path);
 	if (to - st.st_size > replicated_directory_bytes(k->request->storage))
 		return err_new(ERR_NO_SPACE, "%s has no space for %lld MiB more",
 			       k->request->storage, (long long)((to - from) >> 20));
-	/* Btrfs would need new space for each write. Other file systems refuse the flag. */
-	if (from == 0 && ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0)
-		(void)ioctl(fd, FS_IOC_SETFLAGS, &(int){ flags | FS_NOCOW_FL });
+	if (from == 0) {
+		try_flag(fd, FS_NOCOW_FL); /* Btrfs would need new space for each write. */
+		try_flag(fd, FS_NOATIME_FL);
+	}
 	if (fallocate(fd, 0, from, to - from) == 0 && fsync(fd) == 0)
 		return NULL;
 	error = errno;

@@ -72,24 +72,19 @@ const char *kernel_missing_module(void)
 	return NULL;
 }
 
-static struct err *load_module(const char *name)
-{
-	return kernel_module_is_loaded(name)
-		       ? NULL
-		       : program_check((const char *const[]){ "modprobe", name, NULL }, 0);
-}
-
 bool kernel_try_module(const char *name)
 {
-	if (kernel_module_is_available(name))
-		err_free(load_module(name));
+	if (!kernel_module_is_loaded(name) && kernel_module_is_available(name))
+		err_free(program_check((const char *const[]){ "modprobe", "-b", name, NULL }, 0));
 	return kernel_module_is_loaded(name);
 }
 
 struct err *kernel_load_modules(void)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(modules); i++)
-		TRY(load_module(modules[i]));
+		if (!kernel_module_is_loaded(modules[i]))
+			TRY(program_check((const char *const[]){ "modprobe", modules[i], NULL },
+					  0));
 	if (access("/sys/kernel/config/nvmet", F_OK) != 0 &&
 	    mount("configfs", "/sys/kernel/config", "configfs", 0, NULL) != 0 && errno != EBUSY)
 		return err_errno(errno, "cannot mount /sys/kernel/config");

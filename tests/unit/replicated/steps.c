@@ -102,7 +102,17 @@ TEST(replicated_step, a_former_writer_exports_its_copy_only_without_an_array)
 	arena_deinit(&s.arena);
 }
 
-TEST(replicated_step, a_shutdown_ends_the_export)
+TEST(replicated_step, an_interrupted_stop_is_completed)
+{
+	struct scene s;
+
+	set_scene(&s, "");
+	s.facts.array = ARRAY_INACTIVE;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_STOP);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, a_shutdown_ends_the_export_after_ten_seconds)
 {
 	struct scene s;
 
@@ -110,6 +120,9 @@ TEST(replicated_step, a_shutdown_ends_the_export)
 	s.facts.exported_session = 4;
 	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE);
 	s.view.is_shutting_down = true;
+	s.view.now_ms += 60000;
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE);
+	s.view.now_ms += 10000;
 	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_EXPORT);
 	CHECK_INT(s.effects.jobs[LANE_EXPORT].session, 0);
 	s.facts.exported_session = 0;
