@@ -75,7 +75,7 @@ replicated_up() {
 		machine_wait 3 && on 3 "tripod join 10.0.0.11 --token $token $3" && soon k get storageclass replicated
 }
 link() { # MACHINE up|down: the machine does not notice it
-	in_vm_namespace bridge link set dev "tap$1" state "$([ "$2" = up ] && echo 3 || echo 0)"
+	in_vm_namespace bridge link set dev "tap$1" state "$([ "$2" = up ] && echo 3 || echo 0)" || { fail "link_of_m$1.goes_$2"; exit; }
 }
 
 record() { # CLAIM FILTER: jq's output for the status of its ReplicatedVolume
