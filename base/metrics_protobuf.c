@@ -88,6 +88,7 @@ bool metrics_prefers_protobuf(struct bytes accept)
 			prefers = protobuf;
 		}
 	}
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): `copy` is freed with its scope. */
 	return prefers;
 }
 
