@@ -66,7 +66,7 @@ static void on_timer(struct loop_timer *timer)
 
 	if (!h->started || reason == MEMORY_TRIM_IDLE)
 		dl_iterate_phdr(release_code_pages, NULL);
-	/* What the start has freed is often too little for any reason, and would stay for good. */
+	/* Trims once after the start, which often frees less than the thresholds. */
 	if (!h->started || reason != MEMORY_TRIM_NOT)
 		malloc_trim(0);
 	if (reason != MEMORY_TRIM_NOT)

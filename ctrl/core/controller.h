@@ -120,7 +120,7 @@ struct controller {
 	/*
 	 * For a controller of custom resources, otherwise NULL: does it need this kind of its watches,
 	 * given what is cached? Only the leader watches such kinds, and only while they are needed; the
-	 * others are NULL. The controller runs while it needs any, and starts anew when an answer changes.
+	 * others are NULL. The controller runs while it needs any, and restarts when an answer changes.
 	 */
 	bool (*needs)(struct cache_kind *const *kinds, enum controller_kind kind);
 	/*

@@ -73,7 +73,7 @@ struct err *fabric_unexport(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
 /* The same for storage_direct_file on this node. Needs the module nvme-loop. */
 struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
-bool fabric_has_own(const struct kernel_volume *k); /* Is anything of that left? Never waits. */
+bool fabric_has_own(const struct kernel_volume *k); /* Has it left a subsystem? Never waits. */
 struct err *fabric_rescan(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_disconnect_others(const struct kernel_volume *k,
 				     const struct session_set *kept) MUST_CHECK;
