@@ -383,18 +383,37 @@ size_t flow_slice_bytes(struct api_request *r, size_t bytes)
 	return min(bytes, backlog_end_slice(r->flow.client) * LISTED_BYTES_PER_US);
 }
 
-void flow_run(struct api_request *r, struct backlog_item *step,
-	      void (*run)(struct backlog_item *step))
+/* NULL: the steps of this request never wait. */
+static struct backlog_client *find_account(struct api_request *r)
 {
 	/* Sessions of agents limit themselves. Controllers limit the number of their writes, but users
 	 * choose the size of the objects. */
-	if (r->flow.user == NULL ||
-	    (is_local(r) && !(r->server->config.local_only && is_write(r)))) {
-		run(step);
-		return;
-	}
+	if (r->flow.user == NULL || (is_local(r) && !(r->server->config.local_only && is_write(r))))
+		return NULL;
 	if (r->flow.client == NULL)
 		r->flow.client = backlog_client_get(r->server->backlog, BYTES_STR(r->flow.user),
 						    BACKLOG_UNPACED);
-	backlog_run(r->flow.client, step, run);
+	return r->flow.client;
+}
+
+void flow_run(struct api_request *r, struct backlog_item *step,
+	      void (*run)(struct backlog_item *step))
+{
+	struct backlog_client *account = find_account(r);
+
+	if (account == NULL)
+		run(step);
+	else
+		backlog_run(account, step, run);
+}
+
+bool flow_yield(struct api_request *r, struct backlog_item *step,
+		void (*resume)(struct backlog_item *step))
+{
+	struct backlog_client *account = find_account(r);
+
+	if (account == NULL || !backlog_should_yield(account))
+		return false;
+	backlog_defer(account, step, resume);
+	return true;
 }

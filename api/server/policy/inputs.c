@@ -6,6 +6,7 @@
 #include "api/machinery/metadata.h"
 #include "api/server/options.h"
 #include "api/server/policy/policy.h"
+#include "base/limits.h"
 
 enum operation policy_seen_operation(const struct admission *ad)
 {
@@ -190,6 +191,14 @@ static struct err *as_json(const struct admission *ad, const struct policy_view 
 	return NULL;
 }
 
+struct err *policy_check_memory(const struct api_request *r)
+{
+	if (r->a->used <= (size_t)LIMIT_ADMISSION_BYTES)
+		return NULL;
+	return err_new(ERR_TOO_LARGE, "the object is too large for the number of admission "
+				      "webhooks and policies that match it");
+}
+
 struct err *policy_inputs(struct admission *ad, const struct policy_view *view,
 			  const struct value *ns, struct cel_value inputs[POLICY_INPUTS])
 {
@@ -197,6 +206,7 @@ struct err *policy_inputs(struct admission *ad, const struct policy_view *view,
 	enum operation operation = policy_seen_operation(ad);
 	struct value object = r->object;
 
+	TRY(policy_check_memory(r));
 	for (size_t i = 0; i < POLICY_INPUTS; i++)
 		inputs[i] = (struct cel_value){ .kind = CEL_NULL };
 	if (strcmp(r->at.subresource, "eviction") == 0)

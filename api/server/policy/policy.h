@@ -129,6 +129,9 @@ struct err *policy_view_write(const struct admission *ad, const struct policy_vi
 
 /* Returns the AdmissionRequest without the objects. (inputs.c) */
 struct value *policy_describe(const struct admission *ad, const struct policy_view *view);
+/* Before a further copy of the object. The error rejects the request, or a large object could skip a
+ * webhook whose failures are ignored. (inputs.c) */
+struct err *policy_check_memory(const struct api_request *r) MUST_CHECK;
 /* Sets the inputs for a request. ns: namespace of the request as an object; NULL: none.
  * (inputs.c) */
 struct err *policy_inputs(struct admission *ad, const struct policy_view *view,

@@ -46,12 +46,13 @@ struct webhook_run {
 	struct value ns;
 	uint64_t until_ms; /* Deadline of all calls together. */
 	struct loop_later later;
+	size_t at; /* The next webhook, or the next of `calls`. */
+	struct backlog_item step;
 	struct flow_hold waiting;
 	void (*done)(void *data, bool again, struct err *e);
 	void *data;
 	/* State of mutating webhooks. */
-	unsigned passes; /* Completed passes. */
-	size_t at;
+	unsigned passes;              /* Completed passes. */
 	struct login_attempt attempt; /* A match condition may ask an authorization webhook. */
 	bool changed;
 	bool *invoked, *again; /* By webhook: was called and may be reinvoked; must be reinvoked. */
@@ -368,6 +369,7 @@ static struct err *call_webhook(struct review_call *q, webhook_done *done, bool 
 	if (r->x == NULL)
 		return err_new(ERR_CANCELED, "the client disconnected while webhooks were called");
 	TRY(check_dry_run(run, q->webhook));
+	TRY(policy_check_memory(r));
 	if (webhook_review_version(q->webhook) == NULL)
 		return apply_failure_policy(
 			q, err_new(ERR_INVALID,
@@ -433,6 +435,7 @@ static struct err *read_response(struct review_call *q, int status, struct bytes
 /* ---- mutating webhooks: sequential calls ---- */
 
 static void call_next(struct webhook_run *run);
+static void resume_calls(struct backlog_item *step);
 
 static struct err *apply_patch(struct review_call *q, const struct value *patch)
 {
@@ -517,8 +520,11 @@ static void call_next(struct webhook_run *run)
 			conversion_of_first(run->r, on_conditions_converted, run);
 			return;
 		}
-		if (e == NULL && found)
-			e = call_webhook(q, on_mutated, &waits);
+		if (e != NULL || !found)
+			continue;
+		e = call_webhook(q, on_mutated, &waits);
+		if (e == NULL && !waits)
+			waits = flow_yield(run->r, &run->step, resume_calls);
 	}
 	if (waits)
 		return;
@@ -563,18 +569,30 @@ static void on_validated(void *data, int status, struct bytes body, struct err *
 
 static void call_all(struct webhook_run *run)
 {
-	run->pending = 1; /* Accounts for this function itself until it returns. */
-	for (size_t i = 0; i < run->count; i++) {
+	while (run->at < run->count) {
+		struct review_call *q = &run->calls[run->at++];
 		bool waits;
 
-		record_rejection(&run->calls[i],
-				 call_webhook(&run->calls[i], on_validated, &waits));
+		record_rejection(q, call_webhook(q, on_validated, &waits));
 		run->pending += waits;
+		if (run->at < run->count && flow_yield(run->r, &run->step, resume_calls))
+			return;
 	}
 	check_all_answered(run);
 }
 
 /* ---- start ---- */
+
+static void resume_calls(struct backlog_item *step)
+{
+	struct webhook_run *run = container_of(step, struct webhook_run, step);
+	REQUEST_WORK(run->r);
+
+	if (run->wanted == WANTED_VALIDATION)
+		call_all(run);
+	else
+		call_next(run);
+}
 
 static void on_begin(struct loop_later *later)
 {
@@ -582,12 +600,13 @@ static void on_begin(struct loop_later *later)
 	struct api_request *r = run->r;
 	REQUEST_WORK(r);
 
+	run->at = 0;
 	if (!flow_take(r, "webhooks", LIMIT_WEBHOOK_REQUESTS, &run->waiting)) {
 		end_round(run, flow_error("Too many requests wait for admission webhooks"));
 	} else if (run->wanted == WANTED_VALIDATION) {
+		run->pending = 1; /* Until all calls have begun. */
 		call_all(run);
 	} else {
-		run->at = 0;
 		r->object = value_copy(r->a, &run->object);
 		call_next(run);
 	}

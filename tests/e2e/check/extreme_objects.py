@@ -316,6 +316,22 @@ def costly_schemas():
     expect("long_defaults_are_bounded", patch(path + "/a", defaults=[{}] * 20000), 413)
 
 
+def many_webhooks():
+    """Their Service is missing, so each call fails without any waiting."""
+    hook = {"admissionReviewVersions": ["v1"], "sideEffects": "None", "failurePolicy": "Ignore",
+            "clientConfig": {"service": {"namespace": "default", "name": "missing"}},
+            "rules": [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["podtemplates"]}]}
+    hooks = [{**hook, "name": f"h{i}.a.test"} for i in range(400)]
+    large = {"spec": {"containers": [{**CONTAINERS[0], "args": ["a" * 900000]}]}}
+    for kind in ("mutating", "validating"):
+        path = f"/apis/admissionregistration.k8s.io/v1/{kind}webhookconfigurations"
+        create(path, "many", webhooks=hooks)
+        expect(f"many_{kind}_webhooks_have_a_budget", create(CORE + "/podtemplates", "t", template=large), 413, "number of admission webhooks")
+        patch(path + "/many", webhooks=[*hooks, {**hook, "name": "last.a.test", "failurePolicy": "Fail"}])
+        expect(f"last_of_many_{kind}_webhooks_decides", create(CORE + "/podtemplates", "t", **JOB), 500, "last.a.test")
+        api.request("DELETE", path + "/many")
+
+
 if sys.argv[2] == "plant":
     plant()
     sys.exit()
@@ -324,7 +340,7 @@ for k in range(3):
     create("/api/v1/namespaces/held/secrets", f"s{k}", {"finalizers": [f"a.b/f{k}-{i:04}" for i in range(1000)]})
 api.request("DELETE", "/api/v1/namespaces/held")
 for part in (long_names, empty_names, nesting, undeletable, limits_of_lists, node_ports, tables, repeated_references, greatest_numbers,
-             sidecars, field_managers, shared_address, products, costly_schemas):
+             sidecars, field_managers, shared_address, products, costly_schemas, many_webhooks):
     part()
 eventually("namespace_names_some_finalizers", "/api/v1/namespaces/held", 'a.b/f0-0099 in 1 resource instances"')
 sys.exit(check.failed)
