@@ -39,6 +39,7 @@ master_libmaster_a_SOURCES = \
 	master/backup/s3_text.h \
 	master/backup/schedule.c \
 	master/backup/schedule.h \
+	master/backup/scrub.c \
 	master/backup/series.c \
 	master/backup/series.h \
 	master/backup/settings.c \

@@ -93,6 +93,17 @@ struct err *backup_place_read(const struct backup_place *p, const struct backup_
 	return err_wrap(e, "%s", p->file != NULL ? p->file : r.name.text);
 }
 
+static struct err *drop_record(void *data, const Tripod__Backup__Record *record)
+{
+	return NULL;
+}
+
+struct err *backup_place_verify(const struct backup_place *p, const struct backup_file *f,
+				const struct recovery_key *key)
+{
+	return backup_place_read(p, f, key, (struct record_sink){ drop_record, NULL });
+}
+
 struct err *backup_place_delete(const struct backup_place *p, const struct backup_file *f)
 {
 	scoped_free char *path = NULL;

@@ -22,6 +22,9 @@ struct err *backup_place_list(const struct backup_place *p, const char *prefix,
 /* Errors as in cipher.h; also CORRUPT if the content is that of another file. */
 struct err *backup_place_read(const struct backup_place *p, const struct backup_file *f,
 			      const struct recovery_key *key, struct record_sink to) MUST_CHECK;
+/* The same without a use for the records. */
+struct err *backup_place_verify(const struct backup_place *p, const struct backup_file *f,
+				const struct recovery_key *key) MUST_CHECK;
 struct err *backup_place_delete(const struct backup_place *p,
 				const struct backup_file *f) MUST_CHECK;
 /* Reads only the beginning of the file. UNAUTHORIZED: it has another key. */

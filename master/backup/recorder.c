@@ -240,6 +240,22 @@ static void skip_renewals(struct series *s, struct idle_span rest, int64_t compa
 		s->saved.revision = max(s->saved.revision, min(rest.to, compact_revision));
 }
 
+static void end_series(struct series *s, const char *reason)
+{
+	log_warn("a series of backups cannot go on",
+		 LOG_STR("series", backup_series_name(&s->head).text), LOG_STR("reason", reason));
+	s->state = SERIES_CLOSED;
+}
+
+/* A new full backup follows. The files stay, since they may still restore earlier moments. */
+static void close_if_damaged(struct recorder *r, int64_t now_ms)
+{
+	scoped_err struct err *e = backup_scrub_run(&r->scrub, &r->current, now_ms);
+
+	if (e != NULL)
+		end_series(&r->current, e->message);
+}
+
 static void close_if_broken(struct series *s, const struct series_source *from,
 			    const struct store_idle_periods *idle_periods)
 {
@@ -250,11 +266,8 @@ static void close_if_broken(struct series *s, const struct series_source *from,
 	skip_renewals(s, idle_periods->earlier, from->position.compact_revision);
 	skip_renewals(s, idle_periods->latest, from->position.compact_revision);
 	reason = series_find_break(s, from);
-	if (reason == NULL)
-		return;
-	log_warn("a series of backups cannot go on",
-		 LOG_STR("series", backup_series_name(&s->head).text), LOG_STR("reason", reason));
-	s->state = SERIES_CLOSED;
+	if (reason != NULL)
+		end_series(s, reason);
 }
 
 static struct err *extend_series(struct series *s, struct series_source from,
@@ -285,6 +298,8 @@ static struct err *record_samples(struct recorder *r, struct series_source *from
 	close_if_broken(&r->previous, from, &round->idle_periods);
 	close_if_broken(&r->current, from, &round->idle_periods);
 	close_if_broken(&r->next, from, &round->idle_periods);
+	if (r->current.state == SERIES_OPEN && !round->last)
+		close_if_damaged(r, from->samples[from->count - 1].time_ms);
 	due = is_full_due(r, round, from->samples[from->count - 1]);
 	TRY(extend_series(&r->current, *from, round,
 			  due || round->last ? APPEND_ALWAYS : APPEND_CHANGES));

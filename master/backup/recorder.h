@@ -3,6 +3,7 @@
 #ifndef MASTER_BACKUP_RECORDER_H
 #define MASTER_BACKUP_RECORDER_H
 
+#include "master/backup/scrub.h"
 #include "master/backup/series.h"
 #include "master/backup/settings.h"
 #include "store/idle/renewals.h"
@@ -13,6 +14,7 @@ struct recorder {
 	const _Atomic uint64_t *deadline_ms; /* As for s3_new, but not NULL. */
 	struct vault *vault;
 	struct series previous, current, next;
+	struct backup_scrub scrub; /* Of `current`. */
 	/* Of `next`. When a round has set it, the caller has it written while further rounds run. */
 	struct series_full *full;
 	uint64_t full_begun_ms;

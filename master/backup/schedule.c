@@ -384,7 +384,7 @@ static void take_sample(struct backup_schedule *s, const struct store_status *st
 	if (st->ready && st->commit_index <= st->applied_index + LAG_MAX)
 		s->sampled_ms = system_wall_ms();
 	else if (s->sampled_ms != 0 && s->report.full_request != s->report.request &&
-		 s->sample_count == 0)
+		 s->sample_count == 0 && !st->is_disputed)
 		s->sampled_ms += 2; /* The start of a series can be 1 ms after its sample. */
 	else
 		return;

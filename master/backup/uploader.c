@@ -3,11 +3,13 @@
  * io: see uploader.h. The files of a series are copied in order and deleted from its end, so an
  * interruption leaves a shorter series. Two threads may copy the same file, which never changes.
  */
+#define LOG_COMPONENT "backup"
 #include "master/backup/uploader.h"
 
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/log.h"
 #include "base/os/system_clock.h"
 #include "master/backup/place.h"
 
@@ -53,14 +55,35 @@ static bool has_time(const struct upload *x)
 	return x->order->goal != UPLOAD_BACKLOG || x->spent_ms < BACKLOG_MS;
 }
 
+/* A file with an earlier recovery key cannot be checked. */
+static struct err *find_damage(const struct upload *x, const struct backup_file *f)
+{
+	struct err *e = backup_place_verify(&x->local, f, &x->settings->key);
+
+	if (e == NULL || e->code == ERR_CORRUPT)
+		return e;
+	err_free(e);
+	return NULL;
+}
+
 static struct err *copy_missing(struct upload *x, const struct backup_series *s, size_t from,
 				size_t end)
 {
 	for (size_t k = from; k < end && has_time(x); k++) {
 		const struct backup_file *f = &s->files[k];
+		struct err *damage;
 
-		if (!catalog_has(&x->there, f) || is_same_file(f, &x->uploader->unverified))
-			TRY(copy_file(x, f));
+		if (catalog_has(&x->there, f) && !is_same_file(f, &x->uploader->unverified))
+			continue;
+		/* A file that was cut short would even replace its intact copy. */
+		damage = find_damage(x, f);
+		if (damage != NULL && x->order->goal == UPLOAD_BACKLOG) {
+			log_warn("the rest of a series is not copied", LOG_ERR(damage));
+			err_free(damage);
+			break;
+		}
+		TRY(damage);
+		TRY(copy_file(x, f));
 	}
 	return NULL;
 }

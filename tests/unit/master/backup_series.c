@@ -247,6 +247,28 @@ TEST(backup_series, every_moment_of_random_writes_returns)
 		CHECK_STR(restore_at(103 + 3 * (int64_t)i), states[i]);
 }
 
+TEST(backup_series, a_damaged_or_missing_file_is_found_and_followed_by_a_full_backup)
+{
+	settings.interval_ms = 3600 * SECOND;
+	set_up();
+	for (int removes = 0; removes < 2; removes++) {
+		const int64_t start_ms = recorder.current.head.start_ms;
+		const char *middle;
+
+		set_key("b", "1");
+		record_at(now_s + 1);
+		middle = join_path(place.dir, backup_file_name(&recorder.current.head).text);
+		set_key("c", "1");
+		record_at(now_s + 310);
+		CHECK_INT(removes ? unlink(middle) : truncate(middle, 100), 0);
+		record_at(now_s + 200);
+		CHECK_INT(recorder.current.head.start_ms, start_ms);
+		record_at(now_s + 110);
+		CHECK_INT(recorder.current.head.start_ms, now_s * SECOND);
+		CHECK_STR(restore_at(now_s), describe_store());
+	}
+}
+
 TEST(backup_series, renewals_write_nothing_but_a_new_holder_does)
 {
 	set_up();
