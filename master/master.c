@@ -19,7 +19,6 @@
 #include <unistd.h>
 
 #include "api/machinery/api_features.h"
-#include "api/machinery/storage_keys.h"
 #include "api/server/aggregate/documents.h"
 #include "api/server/audit/log.h"
 #include "api/server/auth/auth.h"
@@ -466,13 +465,6 @@ static void check_secrets(const struct config *c)
 		secret_file_check(c->token_file);
 }
 
-/* `tripod cluster import` reads these from the database of a running master. */
-static const char *const keys_for_import[] = {
-	KEYS_SERVICES "default/kubernetes",
-	KEYS_CONFIG_MAPS "kube-system/kube-root-ca.crt",
-	NULL,
-};
-
 static struct err *open_all(struct master *m, const char *config_path)
 {
 	const struct config *c = &m->config;
@@ -501,7 +493,6 @@ static struct err *open_all(struct master *m, const char *config_path)
 	TRY(master_peers_start(&m->peers, m->store, c, config_path));
 	store_renewals_set(m->store, master_renewals(c->renewals_in_memory));
 	store_deferral_set(m->store, STORE_DEFERRAL_MS);
-	store_deferral_exempt(m->store, keys_for_import);
 	store_broadcast_watch(m->store, on_broadcast, m);
 	TRY(open_auth(m));
 	keep_orders(m);

@@ -19,11 +19,6 @@ void store_deferral_set(struct store *s, uint32_t delay_ms)
 	database_defer(s->state->database, delay_ms);
 }
 
-void store_deferral_exempt(struct store *s, const char *const *keys)
-{
-	database_defer_exempt(s->state->database, keys);
-}
-
 struct database_backlog *store_backlog_copy(struct store *s)
 {
 	return database_backlog_copy(s->state->database, &s->state->machine.leases);

@@ -15,8 +15,6 @@ struct store;
 
 /* Before the store's loop runs. Without this call nothing is deferred. */
 void store_deferral_set(struct store *s, uint32_t delay_ms);
-/* Likewise: keys that are never deferred. The list ends with NULL, and is not copied. */
-void store_deferral_exempt(struct store *s, const char *const *keys);
 
 /* For database_rows_extend: what the database file may lack. On the store's loop. */
 struct database_backlog *store_backlog_copy(struct store *s);

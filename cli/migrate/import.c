@@ -23,6 +23,7 @@
 #include "cli/migrate/source.h"
 #include "daemon/data_dir.h"
 #include "master/privileges/ownership.h"
+#include "proto/out/etcd/rpc.pb-c.h"
 #include "store/database/database_kine.h"
 #include "store/quota.h"
 #include "cli/output/terminal.h"
@@ -37,6 +38,7 @@ struct import {
 	struct arena *a;
 	struct exclusions exclusions;
 	struct config config;
+	struct masters masters;
 	struct spool source;
 	struct findings of_source, findings; /* The second includes the first. */
 	size_t imported;
@@ -51,6 +53,20 @@ static struct err *inspect_target(struct import *im, struct database_edit **ret)
 			"the master must have run before");
 }
 
+/*
+ * A running master defers commits to its database, and a defragmentation ends that. Without an answer
+ * the master is taken for stopped; the write looks at the database again in any case.
+ */
+static void request_commit(struct import *im)
+{
+	Etcdserverpb__DefragmentRequest request = ETCDSERVERPB__DEFRAGMENT_REQUEST__INIT;
+	struct request_target to;
+
+	err_free(masters_target(&im->masters, MASTERS_ETCD, im->config.self->address, &to)
+			 ?: request_send(&to, "/etcdserverpb.Maintenance/Defragment",
+					 &request.base));
+}
+
 static struct err *check_store(struct import *im)
 {
 	struct database_edit *target;
@@ -58,6 +74,7 @@ static struct err *check_store(struct import *im)
 	size_t members;
 	struct err *e;
 
+	request_commit(im);
 	TRY(inspect_target(im, &target));
 	members = database_edit_members(target);
 	e = database_edit_get(target, KEYS_SERVICES "default/kubernetes", im->a, &service);
@@ -81,7 +98,7 @@ static struct err *check_target(struct import *im)
 {
 	if (im->config.store_only)
 		return err_new(ERR_BAD_REQUEST, "a master with storeOnly cannot import");
-	/* The database of a master that has just started is behind its memory. */
+	/* A master that has just started still creates its first objects. */
 	for (int attempt = 1;; attempt++) {
 		struct err *e = check_store(im);
 
@@ -260,7 +277,8 @@ static struct err *load_settings(struct import *im, char *patterns)
 			       "run this command as root on the first master, which has '%s', "
 			       "because it writes to that master's disk",
 			       file);
-	return config_load_master(im->config_file ?: file, &im->config);
+	TRY(config_load_master(im->config_file ?: file, &im->config));
+	return masters_open_master(im->config_file ?: file, &im->masters);
 }
 
 struct err *run_import(struct call *call)
@@ -282,6 +300,7 @@ struct err *run_import(struct call *call)
 	findings_deinit(&im.findings);
 	findings_deinit(&im.of_source);
 	spool_deinit(&im.source);
+	masters_deinit(&im.masters);
 	config_deinit(&im.config);
 	return e;
 }

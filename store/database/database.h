@@ -73,7 +73,6 @@ enum database_urge {
 void database_add(struct database *db, struct machine *m, const struct database_meta *meta,
 		  enum database_urge urge);
 void database_defer(struct database *db, uint32_t delay_ms);
-void database_defer_exempt(struct database *db, const char *const *keys);
 /* As store_backlog_copy. Leaves out steps of an idle period that nothing else waits with. */
 struct database_backlog *database_backlog_copy(const struct database *db,
 					       const struct leases *leases);

@@ -143,30 +143,13 @@ void database_defer(struct database *db, uint32_t delay_ms)
 	db->deferral_ms = delay_ms;
 }
 
-void database_defer_exempt(struct database *db, const char *const *keys)
-{
-	db->exempt_keys = keys;
-}
-
-static bool changes_exempt_key(const struct database *db, const struct effects *fx)
-{
-	for (const char *const *key = db->exempt_keys; key != NULL && *key != NULL; key++) {
-		for (size_t i = 0; i < fx->change_count; i++) {
-			if (bytes_eq(store_kv_key(fx->changes[i].kv), BYTES_STR(*key)))
-				return true;
-		}
-	}
-	return false;
-}
-
 /* Not while disk space is short, which suspends the timeline. */
 static bool may_defer(const struct database *db, const struct machine *m)
 {
 	const struct effects *fx = &m->effects;
 
 	return db->deferral_ms > 0 && db->pace == &database_pace_quiet && !fx->urgent &&
-	       fx->member_count == 0 && !changes_exempt_key(db, fx) &&
-	       !__atomic_load_n(&db->timeline_suspended, __ATOMIC_RELAXED);
+	       fx->member_count == 0 && !__atomic_load_n(&db->timeline_suspended, __ATOMIC_RELAXED);
 }
 
 static void raise_urge(struct database *db, const struct machine *m, enum database_urge urge)

@@ -206,7 +206,6 @@ struct database {
 	struct database_install *install; /* Running, or begins after the pending rows. */
 	struct loop_timer timer;
 	uint32_t deferral_ms;
-	const char *const *exempt_keys;
 	struct loop_timer deferral_timer; /* Runs while `pending` is deferred. */
 	struct list waits;
 	int64_t backlog;

@@ -120,16 +120,6 @@ TEST(database_pace, deferred_rows_wait_from_the_first_one_and_survive_a_crash)
 	fixture_close(&f);
 }
 
-TEST(database_pace, an_exempt_key_ends_the_deferral)
-{
-	database_defer_exempt(open_deferring(), (const char *const[]){ "a", "b", NULL });
-	do_put(&f, "bb", "1");
-	CHECK(!is_committed_after(1000));
-	do_put(&f, "b", "1");
-	CHECK(is_committed_after(1000));
-	fixture_close(&f);
-}
-
 TEST(database_pace, requests_for_space_end_the_deferral)
 {
 	open_deferring();
