@@ -50,6 +50,7 @@
 #include "master/control/control.h"
 #include "master/encryption/keeper.h"
 #include "master/join_authority.h"
+#include "master/keys/key_files.h"
 #include "master/keys/key_reload.h"
 #include "master/keys/key_sync.h"
 #include "master/names.h"
@@ -477,6 +478,7 @@ static struct err *open_all(struct master *m, const char *config_path)
 	TRY(data_dir_check(c->dir, "master"));
 	TRY(data_dir_make_private(c->dir));
 	check_secrets(c);
+	TRY(key_files_verify(c->pki));
 	TRY(master_certificates_open(&m->certificates, c));
 	if (c->virtual_ip != NULL)
 		TRY(vip_open(&vip, &m->vip));

@@ -17,6 +17,7 @@
 
 #include "base/os/broker.h"
 #include "base/os/file.h"
+#include "net/tls/pki.h"
 #include "store/encryption/root_key.h"
 
 #define FILE_BYTES_MAX ((size_t)1024 * 1024)
@@ -155,4 +156,24 @@ struct err *key_files_unseal(const char *pki, struct arena *a, struct bytes seal
 	if (secret.data != NULL)
 		explicit_bzero(secret.data, secret.cap);
 	return e;
+}
+
+static struct err *verify_keys(const char *pki)
+{
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < KEYS_CAS; i++)
+		TRY(pki_verify_authority(
+			arena_printf(&a, "%s/%s.crt", pki, keys_ca_names[i].file),
+			arena_printf(&a, "%s/%s.key", pki, keys_ca_names[i].file)));
+	return pki_verify_key(arena_printf(&a, "%s/sa.key", pki));
+}
+
+struct err *key_files_verify(const char *pki)
+{
+	scoped_err struct err *e = verify_keys(pki);
+
+	if (e == NULL)
+		return NULL;
+	return err_new(e->code, "%s; copy the file from another master or a backup", e->message);
 }

@@ -9,6 +9,8 @@
 struct err *key_files_read(const char *pki, struct arena *a, struct cluster_keys *ret) MUST_CHECK;
 struct err *key_files_text(const char *pki, const char *name, struct arena *a,
 			   const char **ret) MUST_CHECK;
+/* An error if a file is damaged, since a leader hands its CA to all pods and signs their tokens. */
+struct err *key_files_verify(const char *pki) MUST_CHECK;
 /* The generation of the files; CLUSTER_KEYS_FIRST if they were never replaced. */
 int64_t key_files_generation(const char *pki);
 /*

@@ -123,6 +123,46 @@ static struct err *load_authority(const char *cert_file, const char *key_file,
 	return NULL;
 }
 
+/* ---- damaged files ---- */
+
+static struct err *verify_key(EVP_PKEY *key, const char *file)
+{
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new(key, NULL);
+	const bool is_whole = context != NULL && EVP_PKEY_pairwise_check(context) == 1;
+
+	EVP_PKEY_CTX_free(context);
+	return is_whole ? NULL : openssl_err(ERR_CORRUPT, "'%s' is damaged", file);
+}
+
+struct err *pki_verify_key(const char *key_file)
+{
+	scoped_key *key = NULL;
+
+	TRY(openssl_file_key(key_file, &key));
+	return verify_key(key, key_file);
+}
+
+/* Its issuer has another name and another key id (RFC 5280, 4.2.1.1). A wrong bit changes only one. */
+static bool is_intermediate(X509 *cert)
+{
+	const ASN1_OCTET_STRING *own = X509_get0_subject_key_id(cert),
+				*issuer = X509_get0_authority_key_id(cert);
+
+	return X509_NAME_cmp(X509_get_subject_name(cert), X509_get_issuer_name(cert)) != 0 &&
+	       (own == NULL || issuer == NULL || ASN1_OCTET_STRING_cmp(own, issuer) != 0);
+}
+
+struct err *pki_verify_authority(const char *cert_file, const char *key_file)
+{
+	scoped_authority a = { 0 };
+
+	TRY(load_authority(cert_file, key_file, &a));
+	TRY(verify_key(a.key, key_file));
+	if (is_intermediate(a.cert) || X509_verify(a.cert, a.key) == 1)
+		return NULL;
+	return openssl_err(ERR_CORRUPT, "'%s' is damaged", cert_file);
+}
+
 /* ---- names ---- */
 
 static struct err *add_field(X509_NAME *name, const char *field, const char *value)

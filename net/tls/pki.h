@@ -102,6 +102,10 @@ bool pki_is_signed_by(const char *cert_file, const char *ca_file);
 struct err *pki_read_request(struct bytes csr, struct arena *arena,
 			     struct pki_names *ret) MUST_CHECK;
 
+/* CORRUPT if the two halves of a private key do not belong together. */
+struct err *pki_verify_key(const char *key_file) MUST_CHECK;
+/* The same for an authority, whose certificate must have a valid signature if it signs itself. */
+struct err *pki_verify_authority(const char *cert_file, const char *key_file) MUST_CHECK;
 /* Is `pem` certificates and nothing else? Text around them is fine; "" has none. */
 struct err *pki_check_certificates(struct bytes pem) MUST_CHECK;
 

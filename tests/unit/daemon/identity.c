@@ -101,3 +101,41 @@ TEST(identity, a_ca_that_has_lost_its_certificate_keeps_its_key)
 	CHECK_STR(file_read_text(&a, in_dir("peer-ca.key"), 4096), key);
 	CHECK(pki_is_signed_by(in_dir("lost.crt"), in_dir("peer-ca.crt")));
 }
+
+/* Except in the last digit of its base64, which has unused bits, and in a key's numbers of versions. */
+static void check_wrong_bits_are_found(const char *name, size_t skipped)
+{
+	scoped_buf text = { 0 };
+	size_t first, end;
+
+	CHECK_OK(file_read(in_dir(name), 10000, &text));
+	first = strcspn((char *)text.data, "\n") + 1;
+	end = first + strcspn((char *)text.data + first, "=-") - 2;
+	for (size_t i = first + skipped; i < end; i += 5) {
+		scoped_err struct err *e = NULL;
+
+		if (text.data[i] == '\n')
+			continue;
+		text.data[i] ^= 2;
+		CHECK_OK(file_write(in_dir(name), buf_bytes(&text), 0600));
+		text.data[i] ^= 2;
+		e = pki_verify_authority(in_dir("ca.crt"), in_dir("ca.key"));
+		if (e == NULL)
+			test_fail(__FILE__, __LINE__, "%s: byte %zu is not checked", name, i);
+	}
+	CHECK_OK(file_write(in_dir(name), buf_bytes(&text), 0600));
+}
+
+TEST(identity, a_wrong_bit_in_an_authority_is_found_but_an_intermediate_is_accepted)
+{
+	scoped_buf cross = { 0 };
+
+	CHECK_OK(identity_make(in_dir("")));
+	check_wrong_bits_are_found("ca.crt", 0);
+	check_wrong_bits_are_found("ca.key", 48);
+	CHECK_OK(pki_verify_authority(in_dir("ca.crt"), in_dir("ca.key")));
+	CHECK_OK(pki_cross_certify(in_dir("etcd-ca.crt"), in_dir("etcd-ca.key"), in_dir("ca.crt"),
+				   &cross));
+	CHECK_OK(file_write(in_dir("ca.crt"), buf_bytes(&cross), 0600));
+	CHECK_OK(pki_verify_authority(in_dir("ca.crt"), in_dir("ca.key")));
+}
