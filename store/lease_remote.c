@@ -18,6 +18,7 @@
 #include "store/store_private.h"
 
 #define ASK_AGAIN_MS 300
+#define CHECK_MS_MAX 500 /* A new lease may expire before all others. */
 #define EXPIRED_MAX  512
 
 static struct store_lease_request *lease_request_of(struct pending *p)
@@ -155,6 +156,10 @@ static void revoke_expired(struct loop_timer *timer)
 
 	if (s->failed || !store_leads(s))
 		return;
+	if (store_is_disputed(s)) {
+		loop_timer_start(&s->lease.timer, CHECK_MS_MAX);
+		return;
+	}
 	/* Revocations must not accumulate while nothing can be proposed. */
 	n = state_lease_expired(
 		s->state, ids, EXPIRED_MAX - min(s->forward.internal_count, EXPIRED_MAX), &next_ms);
@@ -169,8 +174,7 @@ static void revoke_expired(struct loop_timer *timer)
 	}
 	now = loop_now_ms(s->loop);
 	delay = next_ms > now ? next_ms - now : 0;
-	/* A new lease may expire earlier: check at least twice a second. */
-	loop_timer_start(&s->lease.timer, max(min(delay, 500), 20));
+	loop_timer_start(&s->lease.timer, max(min(delay, CHECK_MS_MAX), 20));
 }
 
 void lease_init(struct store *s)
@@ -210,7 +214,7 @@ static void on_lease(struct store *s, struct store_peer *p, const Tripod__Peer__
 {
 	struct store_lease_request request = { .id = l->id };
 	struct store_lease_info info = { 0 };
-	bool leader = store_serves_as_leader(s) && s->applied >= s->floor;
+	bool leader = store_serves_as_leader(s) && s->applied >= s->floor && !store_is_disputed(s);
 
 	switch (l->type) {
 	case TRIPOD__PEER__LEASE__TYPE__KEEPALIVE:

@@ -145,7 +145,7 @@ void space_check_lag(struct store *s)
 	s->space.fell_behind = true;
 	s->caught_up = false;
 	s->publication.dirty = s->publication.urgent = true;
-	state_watches_cancel(s->state, &store_err_no_leader);
+	status_end_watches(s);
 }
 
 bool space_peer_is_full(const struct store_peer *p)

@@ -451,9 +451,12 @@ struct store_member {
 	uint32_t rewritten_generation; /* Its files hold nothing of an earlier key_generation. */
 	struct store_report reported;
 };
-#define STORE_DISPUTE_ADVICE                                                                       \
-	"the masters have different states, and no majority says which is right: start the "       \
-	"missing masters, or stop the wrong one, move its data directory away and start it again"
+#define STORE_DISPUTE "the masters have different states, and no majority says which is right"
+#define STORE_DISPUTE_REMEDY                                                                       \
+	"start the missing masters; if that does not help, stop all members, run 'tripod cluster " \
+	"recover' on the master that you trust, move the others' data directories away, and "      \
+	"start all"
+#define STORE_DISPUTE_ADVICE STORE_DISPUTE ": " STORE_DISPUTE_REMEDY
 
 struct store_status {
 	uint64_t cluster_id; /* First 8 bytes of SHA-256 of the cluster text. */

@@ -200,6 +200,10 @@ void store_maintenance(struct store *s, struct pending *p)
 {
 	struct store_hash *h;
 
+	if (store_is_disputed(s) && (p->kind == PENDING_SNAPSHOT || p->kind == PENDING_TIMELINE)) {
+		pending_answer(p, &store_err_no_leader);
+		return;
+	}
 	switch (p->kind) {
 	case PENDING_HASH:
 		h = p->request;
@@ -353,7 +357,7 @@ void store_maintenance_tick(struct store *s)
 	if (s->failed || !store_serves_as_leader(s) || s->closing)
 		return;
 	space_hand_over(s); /* With a full disk, it may never reach the floor. */
-	if (s->failed || s->applied < s->floor)
+	if (s->failed || s->applied < s->floor || store_is_disputed(s))
 		return;
 	space_alarm(s);
 	compact_database(s);

@@ -410,10 +410,16 @@ static inline bool store_serves_as_leader(const struct store *s)
 	return store_leads(s) && !s->config.witness;
 }
 
+/* Then it neither shows its state nor proposes anything that follows from it. */
+static inline bool store_is_disputed(const struct store *s)
+{
+	return s->checks.verdict == STATE_DISPUTED;
+}
+
 /* It would never learn the result of a request, or might answer wrongly. */
 static inline bool store_refuses_requests(const struct store *s)
 {
-	return s->space.fell_behind || s->checks.verdict == STATE_DISPUTED;
+	return s->space.fell_behind || store_is_disputed(s);
 }
 
 /* ---- raft_send.c ---- */
@@ -572,6 +578,7 @@ void witness_identity_answer(struct store *s, const struct store_peer *p,
 void witness_identity_receive(struct store *s, const Tripod__Peer__WitnessAnswer *answer);
 
 /* ---- store_status.c ---- */
+void status_end_watches(struct store *s); /* When it begins to refuse requests. */
 void status_publish(struct store *s);
 bool status_is_delivered(struct store *s); /* No notification of a status change is pending. */
 void status_init(struct store *s);

@@ -92,7 +92,7 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 
 static void fill_status(const struct store *s, struct store_status *st)
 {
-	const bool is_disputed = s->checks.verdict == STATE_DISPUTED;
+	const bool is_disputed = store_is_disputed(s);
 
 	*st = (struct store_status){
 		.cluster_id = s->cluster_id,
@@ -161,8 +161,14 @@ static void publish_reliability(struct store *s)
 	__atomic_store_n(&s->publication.is_unreliable,
 			 store_refuses_requests(s) || (!s->caught_up && !s->has_replayed),
 			 __ATOMIC_RELAXED);
-	metric_set(&disputed, s->checks.verdict == STATE_DISPUTED);
+	metric_set(&disputed, store_is_disputed(s));
 	metric_set(&repairs, s->maintenance.repairs);
+}
+
+void status_end_watches(struct store *s)
+{
+	publish_reliability(s); /* First, or their owners might open them again. */
+	state_watches_cancel(s->state, &store_err_no_leader);
 }
 
 bool store_is_unreliable(const struct store *s)

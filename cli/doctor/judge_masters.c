@@ -4,6 +4,7 @@
 #include "api/machinery/tripod/volume_tasks.h"
 #include "cli/doctor/judge.h"
 #include "cli/output/terminal.h"
+#include "store/store.h"
 
 #define CLOCK_WARN_MS  1000
 #define CLOCK_ERROR_MS 5000
@@ -333,10 +334,7 @@ static bool judge_damage(struct judge *j, const struct value *members, bool has_
 
 		is_disputed |= value_true(value_get(m, "disputed"));
 		if (value_true(value_get(m, "disputed")))
-			JUDGE(j, ERROR, "master", name,
-			      "masters have different states, and no majority says which is right",
-			      "start the missing masters; or stop the wrong one, move its data "
-			      "directory away and start it again");
+			JUDGE(j, ERROR, "master", name, STORE_DISPUTE, STORE_DISPUTE_REMEDY);
 		if (value_true(value_get(m, "doubtsLog")) && !has_leader)
 			JUDGE(j, ERROR, "master", name,
 			      "does not vote, since the end of its log may be missing",

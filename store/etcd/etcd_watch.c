@@ -312,7 +312,10 @@ static void on_cancel(struct store_watch *cursor, const struct err *e, int64_t c
 					.compact_revision = compact_revision };
 
 	if (e->code == ERR_UNAVAILABLE && !s->needs_leader && !w->cut) {
-		reopen_cursor(w);
+		if (store_is_unreliable(s->server->store))
+			stream_end(s, &etcd_err_not_caught_up);
+		else
+			reopen_cursor(w);
 		return;
 	}
 	if (e->code != ERR_COMPACTED) { /* No watch of this member can continue. */
@@ -390,7 +393,7 @@ static void handle_create(struct stream *s, const Etcdserverpb__WatchCreateReque
 	int64_t id;
 
 	/* The store's current revision may be long outdated here. */
-	if (!etcd_caught_up(s->server))
+	if (!etcd_caught_up(s->server) || store_is_unreliable(s->server->store))
 		stream_end(s, &etcd_err_not_caught_up);
 	else if (s->needs_leader && !etcd_ready(s->server))
 		stream_end(s, &etcd_err_no_leader);

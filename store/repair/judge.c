@@ -28,21 +28,48 @@ enum state_verdict judge_state(const struct peer_knowledge *peers, size_t count,
 {
 	size_t voters = is_voter ? 1 : 0, equal = 0, different = 0;
 	uint64_t different_from = 0;
+	bool others_agree = false;
 
 	for (size_t i = 0; i < count; i++) {
 		voters += peers[i].is_voter;
 		if (!peers[i].is_voter || peers[i].state != STATE_DIFFERENT)
 			continue;
 		different++;
+		others_agree |= peers[i].agreed_index >= peers[i].state_index;
 		different_from = max(different_from, peers[i].state_index);
 	}
 	/* Equality before the difference proves nothing, but the next report is worth waiting for. */
 	for (size_t i = 0; i < count; i++)
 		equal += peers[i].is_voter && peers[i].state == STATE_EQUAL &&
 			 (peers[i].is_awaited || peers[i].state_index >= different_from);
-	if (different > voters / 2)
+	if (different > voters / 2 && others_agree)
 		return STATE_OUTVOTED;
 	if (different > 0 && equal + is_voter <= voters / 2)
 		return STATE_DISPUTED;
 	return equal > 0 ? STATE_CONFIRMED : STATE_UNCONFIRMED;
+}
+
+static bool has_majority_from(const struct peer_knowledge *peers, size_t count, bool is_voter,
+			      uint64_t index)
+{
+	size_t voters = is_voter ? 1 : 0, equal = voters;
+
+	for (size_t i = 0; i < count; i++) {
+		voters += peers[i].is_voter;
+		equal += peers[i].is_voter && peers[i].state == STATE_EQUAL &&
+			 peers[i].state_index >= index;
+	}
+	return equal > voters / 2;
+}
+
+uint64_t judge_agreed_index(const struct peer_knowledge *peers, size_t count, bool is_voter,
+			    uint64_t own_index)
+{
+	uint64_t agreed = has_majority_from(peers, count, is_voter, own_index) ? own_index : 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (has_majority_from(peers, count, is_voter, peers[i].state_index))
+			agreed = max(agreed, peers[i].state_index);
+	}
+	return agreed;
 }

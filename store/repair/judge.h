@@ -25,6 +25,7 @@ struct peer_knowledge {
 	enum state_comparison state;
 	uint64_t
 		state_index; /* EQUAL: of the last comparison. DIFFERENT: of the first difference. */
+	uint64_t agreed_index; /* Its own result of judge_agreed_index. */
 };
 
 /*
@@ -38,8 +39,11 @@ enum state_verdict {
 	STATE_UNCONFIRMED,
 	STATE_CONFIRMED, /* Another voter has it; if one differs, a majority has it. */
 	STATE_DISPUTED,  /* A voter differs, and no majority is known. */
-	STATE_OUTVOTED,  /* A majority differs. */
+	STATE_OUTVOTED,  /* A majority has one other state. */
 };
 enum state_verdict judge_state(const struct peer_knowledge *peers, size_t count, bool is_voter);
+/* The last index at or after which a majority was seen with this member's state; 0: none. */
+uint64_t judge_agreed_index(const struct peer_knowledge *peers, size_t count, bool is_voter,
+			    uint64_t own_index);
 
 #endif

@@ -191,7 +191,7 @@ static void give_up_state(struct store *s)
 static void stop_serving(struct store *s)
 {
 	log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
-	state_watches_cancel(s->state, &store_err_no_leader);
+	status_end_watches(s);
 }
 
 static void check_state(struct store *s)
@@ -210,6 +210,8 @@ static void check_state(struct store *s)
 		give_up_state(s);
 	else if (s->checks.verdict == STATE_DISPUTED)
 		stop_serving(s);
+	else if (before == STATE_DISPUTED) /* No lease could be renewed meanwhile. */
+		state_lease_lead(s->state, store_leads(s));
 }
 
 /* ---- messages ---- */
@@ -219,12 +221,14 @@ static void send_report(struct store *s, struct store_peer *p, bool wants_answer
 	Tripod__Peer__Message m = TRIPOD__PEER__MESSAGE__INIT;
 	Tripod__Peer__Report report = TRIPOD__PEER__REPORT__INIT;
 	const struct log_end end = end_at(s, raft_core_last(s->core));
+	const struct knowledge k = collect_knowledge(s, &s->applied_conf);
 
 	report.leader_term = s->checks.led_term;
 	report.last_log_index = end.index;
 	report.last_log_term = end.term;
 	report.hash_index = s->checks.last_hashed;
 	report.hash = hash_at(&s->checks, report.hash_index);
+	report.agreed_index = judge_agreed_index(k.peers, k.count, k.is_voter, report.hash_index);
 	report.wants_answer = wants_answer;
 	m.body_case = TRIPOD__PEER__MESSAGE__BODY_REPORT;
 	m.report = &report;
@@ -272,6 +276,7 @@ void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__
 	    report->last_log_term != p->checks.known.log_end.term)
 		note_log(s, p, (struct log_end){ report->last_log_term, report->last_log_index },
 			 report->leader_term);
+	p->checks.known.agreed_index = report->agreed_index;
 	if (p->checks.hash_index == 0 && report->hash != 0) {
 		p->checks.hash_index = report->hash_index;
 		p->checks.hash = report->hash;
@@ -283,8 +288,7 @@ void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__
 
 bool reports_allow_snapshot(const struct store *s)
 {
-	return s->checks.verdict != STATE_DISPUTED &&
-	       loop_now_ms(s->loop) >= s->checks.awaits_until_ms;
+	return !store_is_disputed(s) && loop_now_ms(s->loop) >= s->checks.awaits_until_ms;
 }
 
 bool reports_confirm_state(struct store *s)

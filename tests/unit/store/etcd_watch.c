@@ -385,6 +385,20 @@ TEST(etcd_watch, a_member_without_the_data_refuses_watches)
 	fixture_close(&f);
 }
 
+TEST(etcd_watch, streams_end_when_the_state_becomes_unreliable)
+{
+	fixture_open(&f, &(struct etcd_server_config){ 0 });
+	fixture_watch_open(&f, &w);
+	fixture_watch_create(&w, "a", "", 0, NULL);
+	fixture_watch_wait(&w, 1);
+	single_set_empty(f.store, true);
+	single_set_ready(f.store, false);
+	fixture_wait(&f, &w.done);
+	CHECK(w.status == 14 && strstr(w.text, "no leader") == NULL);
+	fixture_watch_close(&w);
+	fixture_close(&f);
+}
+
 TEST(etcd_watch, without_a_leader_streams_end_if_the_client_requires_one)
 {
 	fixture_open_needs_leader(&f);

@@ -132,3 +132,19 @@ TEST(idle_leader, the_wait_is_brief_only_while_that_saves_writes)
 	CHECK(!is_idle_after_write(s, 2));
 	cluster_end(&c);
 }
+
+TEST(idle_leader, a_state_within_an_idle_period_has_no_hash_to_compare)
+{
+	struct store *s;
+	uint64_t begin;
+
+	cluster_init(&c, 1);
+	s = start_member();
+	memset(s->checks.hashes, 1, sizeof(s->checks.hashes)); /* As after many entries. */
+	CHECK(is_idle_after_write(s, 10));
+	begin = s->applied;
+	CHECK(s->checks.last_hashed < begin);
+	CHECK_INT(cluster_put(&c, 0, "a", "1"), ERR_OK);
+	CHECK(s->checks.last_hashed == s->applied && s->checks.hashes[begin] == 0);
+	cluster_end(&c);
+}

@@ -43,7 +43,8 @@ TEST(repair, only_a_majority_decides_which_state_is_right)
 				    equal = { true, true, .state = STATE_EQUAL, 5 },
 				    left_before = { true, false, .state = STATE_EQUAL, 5 },
 				    left_after = { true, false, .state = STATE_EQUAL, 9 },
-				    different = { true, true, .state = STATE_DIFFERENT, 9 },
+				    different = { true, true, .state = STATE_DIFFERENT, 9, 9 },
+				    alone = { true, true, .state = STATE_DIFFERENT, 9, 8 },
 				    standby = { false, true, .state = STATE_DIFFERENT, 9 };
 	const struct {
 		struct peer_knowledge peers[4];
@@ -57,6 +58,8 @@ TEST(repair, only_a_majority_decides_which_state_is_right)
 		{ { left_before, different }, STATE_DISPUTED },
 		{ { left_after, different }, STATE_CONFIRMED },
 		{ { different, different }, STATE_OUTVOTED },
+		{ { different, alone }, STATE_OUTVOTED },
+		{ { alone, alone }, STATE_DISPUTED },
 		{ { standby, standby }, STATE_UNCONFIRMED },
 		{ { equal, different, different, unknown }, STATE_DISPUTED },
 		{ { equal, different, different, different }, STATE_OUTVOTED },
@@ -67,6 +70,27 @@ TEST(repair, only_a_majority_decides_which_state_is_right)
 	/* The own state of a standby has no vote. */
 	CHECK_INT(judge_state((struct peer_knowledge[]){ equal, different, unknown }, 3, false),
 		  STATE_DISPUTED);
+}
+
+TEST(repair, a_state_is_agreed_as_far_as_a_majority_has_it)
+{
+	const struct peer_knowledge early = { true, .state = STATE_EQUAL, 5 },
+				    late = { true, .state = STATE_EQUAL, 9 },
+				    different = { true, .state = STATE_DIFFERENT, 10 },
+				    standby = { false, .state = STATE_EQUAL, 11 };
+	const struct {
+		struct peer_knowledge peers[4];
+		uint64_t index;
+	} rows[] = {
+		{ { standby }, 12 },
+		{ { different, standby }, 0 },
+		{ { early, different }, 5 },
+		{ { late, early }, 9 },
+		{ { late, early, different, different }, 5 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		CHECK_INT(judge_agreed_index(rows[i].peers, 4, true, 12), rows[i].index);
 }
 
 /* Returns the leader. */
@@ -311,6 +335,54 @@ static void check_refuses_local_read(size_t member)
 	store_read_submit(c.nodes[member].store, &read);
 	cluster_run(&c, 100);
 	CHECK(read.done == NULL);
+}
+
+static void on_no_snapshot(struct store_snapshot *sn, const struct err *e)
+{
+	CHECK(e != NULL);
+	sn->done = NULL;
+}
+
+TEST(repair, of_three_different_states_none_is_given_up_or_saved)
+{
+	const size_t leader = start_cluster(3);
+
+	for (size_t i = 0; i < 3; i++)
+		c.nodes[i].store->state->machine.kv_hash += i;
+	CHECK_INT(cluster_put(&c, leader, "a", "1"), ERR_OK);
+	cluster_run(&c, 10000);
+	for (size_t i = 0; i < 3; i++) {
+		struct store_snapshot sn = { .loop = c.nodes[i].loop, .done = on_no_snapshot };
+
+		store_snapshot_submit(c.nodes[i].store, &sn);
+		cluster_run(&c, 100);
+		CHECK(status_of(i).is_disputed && c.nodes[i].failed == NULL && sn.done == NULL);
+	}
+	cluster_end(&c);
+}
+
+TEST(repair, no_lease_expires_during_a_dispute_or_at_its_end)
+{
+	const size_t right = start_cluster(3), wrong = (right + 1) % 3, third = (right + 2) % 3;
+	const struct map *leases = &c.nodes[right].store->state->machine.leases.by_id;
+	Tripod__Log__Command command = TRIPOD__LOG__COMMAND__INIT;
+	Tripod__Log__LeaseGrant grant = TRIPOD__LOG__LEASE_GRANT__INIT;
+
+	cluster_kill(&c, third);
+	c.nodes[wrong].store->state->machine.kv_hash++;
+	grant.id = 1;
+	grant.ttl = 10;
+	command.body_case = TRIPOD__LOG__COMMAND__BODY_LEASE_GRANT;
+	command.lease_grant = &grant;
+	CHECK_INT(cluster_command(&c, right, &command, 1000), ERR_OK);
+	cluster_run(&c, 20000);
+	cluster_start(&c, third);
+	check_ends(wrong, 5000);
+	cluster_run(&c, 2000);
+	CHECK_INT(leases->count, 1);
+	cluster_run(&c, 12000);
+	CHECK_INT(leases->count, 0);
+	cluster_end(&c);
 }
 
 TEST(repair, two_masters_that_differ_serve_nothing_until_the_third_decides)

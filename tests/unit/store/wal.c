@@ -395,6 +395,31 @@ TEST(wal, damage_is_ignored_only_if_the_state_has_an_entry_after_it)
 	rig_close(&r);
 }
 
+TEST(wal, only_the_end_of_the_last_write_shows_that_the_log_is_complete)
+{
+	scoped_free char *path = mem_printf("%s/wal-0000000000000001.log", test_dir());
+	const uint32_t salt = wal_salt(1, RAFT_ID);
+	uint8_t bytes[WAL_RECORD_HEADER];
+	uint32_t offsets[13], at;
+	struct wal_record end;
+	struct rig r = { 0 };
+	scoped_fd fd = -1;
+
+	three_writes(&r, offsets);
+	at = offsets[12] + (uint32_t)wal_record_bytes(100);
+	fd = open(path, O_RDWR | O_CLOEXEC);
+	CHECK_INT(pread(fd, bytes, sizeof(bytes), at), sizeof(bytes));
+	CHECK(wal_record_decode(bytes, sizeof(bytes), salt, &end) == WAL_GOOD &&
+	      end.kind == WAL_END);
+	end.batch++;
+	end.start = at;
+	wal_record_encode(bytes, salt, &end, "");
+	CHECK_INT(pwrite(fd, bytes, sizeof(bytes), at), sizeof(bytes));
+	rig_open(&r);
+	CHECK(wal_last(r.wal) == 12 && wal_end_is_doubtful(r.wal));
+	rig_close(&r);
+}
+
 TEST(wal, a_lost_end_of_a_segment_is_damage_also_before_an_empty_one)
 {
 	struct rig r = { 0 };
