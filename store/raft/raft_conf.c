@@ -91,13 +91,13 @@ static struct err *add_decoded(struct conf *c, const struct conf_member *m)
 
 struct err *conf_decode(struct bytes encoded, struct conf *ret)
 {
-	const uint8_t *p = encoded.data;
-	const uint8_t *end = p + encoded.len;
+	const uint8_t *p = encoded.data, *end;
 	struct conf c = { 0 };
 	uint64_t n;
 
 	if (encoded.len < 9 || *p != FORMAT)
 		return err_new(ERR_CORRUPT, "configuration: unknown format");
+	end = p + encoded.len;
 	memcpy(&n, p + 1, sizeof(n));
 	n = le64toh(n);
 	p += 9;
