@@ -107,10 +107,11 @@ static bool is_visible(const struct service *row, const struct endpoint *e)
 static void rotate_answers(struct query *q, size_t first)
 {
 	size_t n = q->out->answer_count - first;
-	struct dns_record *list = q->out->answers + first, *copy;
+	struct dns_record *list, *copy;
 
 	if (n < 2)
 		return;
+	list = q->out->answers + first;
 	copy = arena_dup(q->a, list, n * sizeof(*list));
 	for (size_t i = 0; i < n; i++)
 		list[i] = copy[(i + q->rotate) % n];
