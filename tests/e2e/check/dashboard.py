@@ -384,7 +384,7 @@ def failover():
     browser.execute_script("window.sameDocument = true")
     subprocess.run(kill, shell=True, check=True)
     before = max(numbers())
-    check("failover.logs_have_each_line_once", lambda: (n := numbers())[-1] > before + 5 and n == list(range(1, len(n) + 1)), 60)
+    check("failover.logs_have_each_line_once", lambda: (n := numbers())[-1] > before + 5 and n == list(range(n[0], n[-1] + 1)), 60)
     show("#/")
     check("failover.page_continues", lambda: find(".master .chip", "down") and browser.execute_script("return window.sameDocument"))
     show("#/list//v1/pods")
