@@ -32,6 +32,10 @@ check() {
 		return 1
 	fi
 }
+# The same for a bound on memory, which does not apply under the sanitizers.
+check_memory() {
+	[ -n "${SANITIZED:-}" ] || check "$@"
+}
 refuses() { # NAME TEXT COMMAND...
 	check "$1" fails_with "${@:2}"
 }
