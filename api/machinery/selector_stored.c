@@ -9,6 +9,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector_impl.h"
+#include "api/machinery/selector_stored.h"
 
 /* The text of a field at a path of field_wire_path. */
 static struct bytes read_path(struct bytes message, struct bytes path)
@@ -28,59 +29,86 @@ static struct bytes read_path(struct bytes message, struct bytes path)
 	return BYTES("false", 5);
 }
 
+bool selector_path_is_malformed(struct bytes message, struct bytes numbers)
+{
+	if (message.len == 0)
+		return true; /* Every object has metadata. */
+	for (size_t i = 0; i < numbers.len; i++) {
+		struct wire w = wire_open(message);
+		struct wire_field f = { 0 };
+
+		do {
+			if (!wire_next(&w, &f))
+				return wire_bad(&w);
+			if (f.number == 0)
+				return true;
+		} while (f.number != numbers.data[i]);
+		message = f.payload;
+	}
+	return false;
+}
+
+enum match { MATCH_NO, MATCH_YES, MATCH_NEEDS_TREE, MATCH_MALFORMED };
+
+/* The result for a requirement that fails on a field which was not found. */
+static enum match judge_absence(struct bytes message, struct bytes numbers)
+{
+	return selector_path_is_malformed(message, numbers) ? MATCH_MALFORMED : MATCH_NO;
+}
+
 #define LABEL_SCANS_MAX      32
 #define SMALL_METADATA_BYTES 8192
 
-/* *ret_unsure: the selector has requirements that need a tree. */
-static bool match_message(const struct selector *sel, struct bytes message, bool *ret_unsure)
+static enum match match_message(const struct selector *sel, struct bytes message)
 {
 	struct bytes meta = wire_first_payload(message, 1);
+	enum match result = MATCH_YES;
 	size_t scans = 0;
 
-	*ret_unsure = false;
 	for (const struct requirement *r = sel->labels; r != NULL; r = r->next) {
 		struct bytes value;
 		bool found = metadata_find_label(meta, BYTES_STR(r->key), &value);
 
 		if (!selector_requirement_holds(r, found ? &value : NULL))
-			return false;
+			return found ? MATCH_NO : judge_absence(message, BYTES("\1\0", 2));
 		/* Each search passes all labels, while a tree has an index of them. */
-		if (++scans == LABEL_SCANS_MAX && meta.len > SMALL_METADATA_BYTES) {
-			*ret_unsure = true;
-			return true;
-		}
+		if (++scans == LABEL_SCANS_MAX && meta.len > SMALL_METADATA_BYTES)
+			return MATCH_NEEDS_TREE;
 	}
 	for (const struct requirement *r = sel->fields; r != NULL; r = r->next) {
 		struct bytes value;
 
 		if (r->path.len == 0) {
-			*ret_unsure = true;
+			result = MATCH_NEEDS_TREE;
 			continue;
 		}
 		value = read_path(message, r->path);
-		if (!selector_requirement_holds(r, &value))
-			return false;
+		if (selector_requirement_holds(r, &value))
+			continue;
+		if (value.len > 0 && !bytes_eq_str(value, "false"))
+			return MATCH_NO;
+		return judge_absence(message, BYTES(r->path.data, r->path.len - 1));
 	}
-	return true;
+	return result;
 }
 
-bool selector_match_stored(const struct selector *sel, const struct schema *s,
-			   const struct schema_kind *k, struct bytes stored, struct arena *scratch)
+static enum match match_stored(const struct selector *sel, const struct schema *s,
+			       const struct schema_kind *k, struct bytes stored,
+			       struct arena *scratch)
 {
 	struct value object;
 	struct type t;
 	struct err *e;
-	bool unsure;
 
 	if (sel == NULL)
-		return true;
+		return MATCH_YES;
 	if (sel->nothing)
-		return false;
+		return MATCH_NO;
 	if (codec_is_envelope(stored)) {
-		if (!match_message(sel, codec_envelope_message(stored), &unsure))
-			return false;
-		if (!unsure)
-			return true;
+		const enum match result = match_message(sel, codec_envelope_message(stored));
+
+		if (result != MATCH_NEEDS_TREE)
+			return result;
 		e = codec_storage_read(scratch, stored, &t, &object);
 	} else if (s->custom != NULL) {
 		e = custom_read_stored(scratch, s->custom, stored, &object);
@@ -89,9 +117,40 @@ bool selector_match_stored(const struct selector *sel, const struct schema *s,
 	}
 	if (e != NULL) {
 		err_free(e);
-		return false;
+		return MATCH_MALFORMED;
 	}
-	return selector_match_value(sel, &object);
+	return selector_match_value(sel, &object) ? MATCH_YES : MATCH_NO;
+}
+
+bool selector_match_stored(const struct selector *sel, const struct schema *s,
+			   const struct schema_kind *k, struct bytes stored, struct arena *scratch)
+{
+	return match_stored(sel, s, k, stored, scratch) == MATCH_YES;
+}
+
+/* A key ends with the name of its object. */
+static bool excludes_key(const struct selector *sel, struct bytes key)
+{
+	const uint8_t *slash = memrchr(key.data, '/', key.len);
+	const size_t at = slash == NULL ? 0 : (size_t)(slash + 1 - key.data);
+	const struct bytes name = BYTES(key.data + at, key.len - at);
+
+	for (const struct requirement *r = sel->fields; r != NULL; r = r->next)
+		if (strcmp(r->key, "metadata.name") == 0 && !selector_requirement_holds(r, &name))
+			return true;
+	return false;
+}
+
+struct err *selector_test_stored(const struct selector *sel, const struct schema *s,
+				 const struct schema_kind *k, struct bytes key, struct bytes stored,
+				 struct arena *scratch, bool *matches)
+{
+	const enum match result = match_stored(sel, s, k, stored, scratch);
+
+	if (result == MATCH_MALFORMED && !excludes_key(sel, key))
+		return err_new(ERR_INTERNAL, "cannot decode %.*s", BYTES_ARGS(key));
+	*matches = result == MATCH_YES;
+	return NULL;
 }
 
 /* ---- the value by which an index finds a selector ---- */

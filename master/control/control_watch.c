@@ -20,6 +20,7 @@
  */
 #define LOG_COMPONENT "control"
 #include "api/machinery/tripod/object_work.h"
+#include "api/machinery/selector_stored.h"
 #include "base/backoff.h"
 #include "base/log.h"
 #include "api/machinery/custom/custom.h"
@@ -87,12 +88,12 @@ static void run_free(struct watch_run *run)
 
 static bool matches_selectors(struct watch_run *run, const struct store_kv *kv)
 {
-	bool yes;
+	bool yes = true; /* Controllers and scheduler must know of a malformed object. */
 
 	if (run->selector == NULL)
 		return true;
-	yes = selector_match_stored(run->selector, run->schema, run->kind, store_kv_value(kv),
-				    &run->scratch);
+	err_free(selector_test_stored(run->selector, run->schema, run->kind, store_kv_key(kv),
+				      store_kv_value(kv), &run->scratch, &yes));
 	arena_reset(&run->scratch);
 	return yes;
 }

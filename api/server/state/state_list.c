@@ -5,6 +5,7 @@
  * keeps the revision of the first page.
  */
 #include "api/machinery/selector.h"
+#include "api/machinery/selector_stored.h"
 #include "api/server/history/past.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_slice.h"
@@ -61,10 +62,12 @@ static struct err *fill_page(struct state_page *p)
 	arena_init(&scratch, 0);
 	for (; p->at < p->readable && !is_full(p) && left > 0 && e == NULL; p->at++) {
 		struct store_kv *kv = p->kvs[p->at];
+		bool matches = false;
 
 		list_slice_charge(&left, kv, 1);
-		if (p->selector == NULL || selector_match_stored(p->selector, r->schema, r->kind,
-								 store_kv_value(kv), &scratch))
+		e = selector_test_stored(p->selector, r->schema, r->kind, store_kv_key(kv),
+					 store_kv_value(kv), &scratch, &matches);
+		if (matches)
 			e = add_object(p, kv);
 		store_kv_unref(kv);
 		arena_reset(&scratch);

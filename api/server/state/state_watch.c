@@ -12,6 +12,7 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/selector_stored.h"
 #include "api/server/server_impl.h"
 #include "api/server/state/state_call.h"
 #include "api/server/verbs/event_cache.h"
@@ -61,14 +62,14 @@ static void send_bookmark(struct state_stream *w)
 	arena_reset(scratch_of(w));
 }
 
-static bool match_selector(struct state_stream *w, const struct store_kv *kv)
+static bool match_selector(struct state_stream *w, const struct store_kv *kv, bool if_malformed)
 {
-	bool yes = w->selector == NULL ||
-		   selector_match_stored(w->selector, w->c->r.schema, w->c->r.kind,
-					 store_kv_value(kv), scratch_of(w));
+	bool matches = if_malformed;
 
+	err_free(selector_test_stored(w->selector, w->c->r.schema, w->c->r.kind, store_kv_key(kv),
+				      store_kv_value(kv), scratch_of(w), &matches));
 	arena_reset(scratch_of(w));
-	return yes;
+	return matches;
 }
 
 /* Packs an event that shows the object with this revision. In the scratch arena. */
@@ -92,8 +93,8 @@ static struct err *pack_event(struct state_stream *w, Tripod__V1__WatchEvent__Ty
 static struct err *send_event(struct state_stream *w, const struct store_event *ev)
 {
 	struct event_cache *cache = w->c->r.server->events;
-	bool before = ev->prev != NULL && match_selector(w, ev->prev);
-	bool after = !ev->deleted && match_selector(w, ev->kv);
+	bool before = ev->prev != NULL && match_selector(w, ev->prev, false);
+	bool after = !ev->deleted && match_selector(w, ev->kv, before);
 	Tripod__V1__WatchEvent__Type type = !before ? TRIPOD__V1__WATCH_EVENT__TYPE__ADDED
 					    : after ? TRIPOD__V1__WATCH_EVENT__TYPE__MODIFIED
 						    : TRIPOD__V1__WATCH_EVENT__TYPE__DELETED;

@@ -8,6 +8,7 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/selector_stored.h"
 #include "api/server/flow.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"
@@ -160,16 +161,6 @@ static void delete_next(struct collection *c)
 			      c->definition != 0 ? store_kv_ref(kv) : NULL, c->definition);
 }
 
-static bool match_object(struct collection *c, const struct store_kv *kv, struct arena *scratch)
-{
-	bool yes =
-		c->selector == NULL || selector_match_stored(c->selector, c->r->schema, c->r->kind,
-							     store_kv_value(kv), scratch);
-
-	arena_reset(scratch);
-	return yes;
-}
-
 static bool is_full(const struct collection *c)
 {
 	return c->r->options.limit > 0 && c->count == (size_t)c->r->options.limit;
@@ -180,19 +171,27 @@ static void choose_objects(struct collection *c)
 {
 	struct api_request *r = c->r;
 	size_t left = flow_slice_bytes(c->r, LIST_SLICE_BYTES);
-	struct arena scratch;
+	scoped_arena scratch = { 0 };
 
-	arena_init(&scratch, 0);
 	for (; c->seen < c->kv_count && !is_full(c) && left > 0; c->seen++) {
 		struct store_kv *kv = c->kvs[c->seen];
+		bool matches = false;
+		struct err *e =
+			selector_test_stored(c->selector, r->schema, r->kind, store_kv_key(kv),
+					     store_kv_value(kv), &scratch, &matches);
 
+		if (e != NULL) {
+			respond_error(r, e);
+			end_collection(c);
+			return;
+		}
+		arena_reset(&scratch);
 		list_slice_charge(&left, kv, 1);
-		if (match_object(c, kv, &scratch))
+		if (matches)
 			c->kvs[c->count++] = kv;
 		else
 			store_kv_unref(kv);
 	}
-	arena_deinit(&scratch);
 	if (c->seen < c->kv_count && !is_full(c)) {
 		loop_timer_start(&c->next_slice, 0);
 		return;

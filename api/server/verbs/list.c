@@ -12,6 +12,7 @@
  */
 
 #include "api/machinery/custom/custom.h"
+#include "api/machinery/selector_stored.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_impl.h"
@@ -110,23 +111,29 @@ static struct store_kv *derive_item(struct list_run *l, const struct store_kv *k
 	return store_kv_new(BYTES(NULL, 0), buf_bytes(&encoded));
 }
 
-/* Takes the reference, and returns one to the item of the list. NULL: the object is left out. */
-static struct store_kv *select_item(struct list_run *l, struct store_kv *kv)
+/* Keeps the item of the list for this object, if it is selected. Takes the reference on success. */
+static struct err *select_item(struct list_run *l, struct store_kv *kv)
 {
 	bool derived = l->source.derive != NULL;
 	const struct schema *schema = derived ? l->source.type.schema : l->r->schema;
 	const struct schema_kind *kind = derived ? type_kind(l->source.type) : l->r->kind;
 	struct store_kv *item = NULL;
+	bool matches = false;
 
-	if (l->selector == NULL && !derived)
-		return kv;
+	if (l->selector == NULL && !derived) {
+		l->kvs[l->kept++] = kv;
+		return NULL;
+	}
 	list_run_charge(l, kv);
-	if (l->selector == NULL ||
-	    selector_match_stored(l->selector, schema, kind, store_kv_value(kv), &l->scratch))
+	TRY(selector_test_stored(l->selector, schema, kind, store_kv_key(kv), store_kv_value(kv),
+				 &l->scratch, &matches));
+	if (matches)
 		item = derived ? derive_item(l, kv) : store_kv_ref(kv);
 	arena_reset(&l->scratch);
 	store_kv_unref(kv);
-	return item;
+	if (item != NULL)
+		l->kvs[l->kept++] = item;
+	return NULL;
 }
 
 static void on_converted(struct conversion *c, struct err *e)
@@ -163,15 +170,15 @@ static bool start_conversion(struct list_run *l)
 	return due;
 }
 
-/* Filters up to the limit and creates the continue token. False: respond_page() will be called
- * again, in the next iteration or after a conversion. */
+/* Filters up to the limit and creates the continue token. False: the list has failed, or
+ * respond_page() will be called again, in the next iteration or after a conversion. */
 static bool filter_page(struct list_run *l)
 {
 	int64_t limit = l->r->options.limit;
 
 	l->slice_left = flow_slice_bytes(l->r, LIST_SLICE_BYTES);
 	for (; l->seen < l->kv_count && (limit <= 0 || (int64_t)l->kept < limit); l->seen++) {
-		struct store_kv *item;
+		struct err *e;
 
 		if (l->slice_left == 0) {
 			list_run_continue(l);
@@ -179,9 +186,11 @@ static bool filter_page(struct list_run *l)
 		}
 		if (start_conversion(l))
 			return false;
-		item = select_item(l, l->kvs[l->seen]);
-		if (item != NULL)
-			l->kvs[l->kept++] = item;
+		e = select_item(l, l->kvs[l->seen]);
+		if (e != NULL) {
+			list_run_fail(l, e);
+			return false;
+		}
 	}
 	while (l->seen < l->kv_count &&
 	       !continue_token_may_name(l->selector, store_kv_key(l->kvs[l->seen])))

@@ -2,6 +2,7 @@
 /* step: a sorted array of pods for each node. */
 #include "api/server/verbs/pods_by_node.h"
 
+#include "api/machinery/selector_stored.h"
 #include "api/machinery/stored_pod.h"
 #include "base/array.h"
 
@@ -11,13 +12,17 @@ struct node_pods {
 	uint8_t name[];
 };
 
-/* Returns false if the pod is not stored as protobuf. */
+/* Returns false if the pod is not stored as protobuf, or is malformed before spec.nodeName. */
 static bool read_node_name(const struct store_kv *pod, struct bytes *ret)
 {
+	static const uint8_t path[] = { 2, 10 };
+
 	if (!codec_is_envelope(store_kv_value(pod)))
 		return false;
 	*ret = stored_pod_node_name(store_kv_value(pod));
-	return true;
+	return ret->len > 0 ||
+	       !selector_path_is_malformed(codec_envelope_message(store_kv_value(pod)),
+					   BYTES(path, sizeof(path)));
 }
 
 static size_t count_smaller_keys(const struct node_pods *n, struct bytes key)

@@ -22,6 +22,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/selector_stored.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
@@ -99,21 +100,30 @@ static enum definition_state compare_definition(const struct watch *w)
 
 /* ---- sending ---- */
 
-static bool match_selector(struct watch *w, const struct store_kv *kv)
+static struct err *test_selector(struct watch *w, const struct store_kv *kv, bool *matches)
 {
-	bool yes = w->selector == NULL ||
-		   selector_match_stored(w->selector, w->r->schema, w->r->kind, store_kv_value(kv),
-					 &w->r->server->scratch);
+	struct arena *scratch = &w->r->server->scratch;
+	struct err *e =
+		selector_test_stored(w->selector, w->r->schema, w->r->kind, store_kv_key(kv),
+				     store_kv_value(kv), scratch, matches);
 
-	arena_reset(&w->r->server->scratch);
-	return yes;
+	arena_reset(scratch);
+	return e;
+}
+
+static bool match_selector(struct watch *w, const struct store_kv *kv, bool if_malformed)
+{
+	bool matches = if_malformed;
+
+	err_free(test_selector(w, kv, &matches));
+	return matches;
 }
 
 /* Determines the type of event for this watch; false = none. */
 static bool classify_event(struct watch *w, const struct store_event *ev, enum event *ret)
 {
-	bool before = ev->prev != NULL && match_selector(w, ev->prev);
-	bool after = !ev->deleted && match_selector(w, ev->kv);
+	bool before = ev->prev != NULL && match_selector(w, ev->prev, false);
+	bool after = !ev->deleted && match_selector(w, ev->kv, before);
 
 	if (!before && !after)
 		return false;
@@ -182,11 +192,13 @@ static struct err *send_initial(struct watch *w)
 {
 	while (w->initial_at < w->initial_count) {
 		struct store_kv *kv = w->initial[w->initial_at];
-		struct err *e = NULL;
+		bool matches = false;
+		struct err *e;
 
 		if (convert_initial(w))
 			return NULL;
-		if (match_selector(w, kv))
+		e = test_selector(w, kv, &matches);
+		if (matches)
 			e = watch_send_object(w, EVENT_ADDED, kv, kv->mod_revision, true,
 					      w->share_initial);
 		store_kv_unref(kv);

@@ -112,3 +112,16 @@ TEST(pods_by_node, releases_its_references)
 	CHECK(pod->refs == 1);
 	store_kv_unref(pod);
 }
+
+TEST(pods_by_node, counts_pods_whose_spec_is_malformed)
+{
+	static const char stored[] = "k8s\0\x12\x05\x0a\x00\x12\x01\xff";
+	struct store_kv *pod =
+		store_kv_new(BYTES_STR("/registry/pods/ns/p"), BYTES(stored, sizeof(stored) - 1));
+	struct pods_by_node index = { 0 };
+
+	pods_by_node_add(&index, pod);
+	CHECK(index.unreadable == 1);
+	pods_by_node_deinit(&index);
+	store_kv_unref(pod);
+}
