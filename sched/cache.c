@@ -93,6 +93,10 @@ void sched_cache_deinit(struct cache *c)
 	map_deinit(&c->promised_volumes);
 	free(c->nodes);
 	sched_tallies_deinit(&c->tallies, &c->symbols);
+	for (size_t kind = 0; kind < OBJECT_KINDS; kind++)
+		sched_undecodable_deinit(&c->undecodable[kind]);
+	sched_undecodable_deinit(&c->undecodable_pods);
+	sched_undecodable_deinit(&c->undecodable_nodes);
 	sched_objects_deinit(&c->objects);
 	sched_symbol_put(&c->symbols, c->hostname_key);
 	sched_symbol_put(&c->symbols, c->zone_key);

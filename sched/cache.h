@@ -16,6 +16,7 @@
 #include "sched/object.h"
 #include "sched/objects.h"
 #include "sched/tally.h"
+#include "sched/undecodable.h"
 
 /* An image that exists on some node. */
 struct image_state {
@@ -56,6 +57,7 @@ struct node_info {
 struct cache {
 	struct symbols symbols;
 	struct objects objects;
+	struct undecodable undecodable[OBJECT_KINDS], undecodable_pods, undecodable_nodes;
 	struct map nodes_by_name; /* struct node_info, including those of missing nodes. */
 	struct map pods;          /* struct pod by key; without finished pods. */
 	struct map images;        /* struct image_state by the address of its symbol. */

@@ -71,10 +71,16 @@ static enum verdict run_filters(struct cycle *c, const struct node_info *n)
 
 enum verdict sched_cycle_filter(struct cycle *c, struct node_info *n)
 {
+	const struct map *closed = &c->cache->undecodable_pods.nodes;
 	struct pod **nominated;
 	uint32_t count = 0;
 	enum verdict v;
 
+	if (closed->count > 0 && sched_undecodable_has(closed, sched_symbol_bytes(n->name))) {
+		c->rejectors |= PLUGIN_BIT(PLUGIN_NODE_NAME); /* Any new node may help. */
+		return sched_cycle_refuse(c, VERDICT_UNRESOLVABLE,
+					  "node(s) had a pod that cannot be decoded");
+	}
 	if (n->nominated_count == 0)
 		return run_filters(c, n);
 	nominated = arena_alloc(c->arena, n->nominated_count * sizeof(struct pod *));

@@ -73,6 +73,8 @@ sched_libsched_a_SOURCES = \
 	sched/symbol.h \
 	sched/tally.c \
 	sched/tally.h \
+	sched/undecodable.c \
+	sched/undecodable.h \
 	sched/watches.c \
 	sched/writes.c
 $(sched_libsched_a_OBJECTS): proto/out/k8s.stamp

@@ -157,9 +157,52 @@ bool sched_toleration_tolerates(const struct toleration *t, const struct taint *
 	}
 }
 
+#define TOLERATIONS_UNSORTED_MAX 32
+
+static int compare_tolerations(const void *a, const void *b)
+{
+	const struct toleration *x = a, *y = b;
+
+	if (x->key != y->key)
+		return (uintptr_t)x->key < (uintptr_t)y->key ? -1 : 1;
+	if (x->effect != y->effect)
+		return x->effect - y->effect;
+	if (x->op != y->op)
+		return x->op - y->op;
+	if (x->op != TOLERATION_EQUAL || x->value == y->value)
+		return 0;
+	return (uintptr_t)x->value < (uintptr_t)y->value ? -1 : 1;
+}
+
+void sched_tolerations_sort(struct toleration *items, uint32_t count)
+{
+	if (count > TOLERATIONS_UNSORTED_MAX)
+		qsort(items, count, sizeof(*items), compare_tolerations);
+}
+
+/* Eight tolerations match a taint: with or without each of its key, effect and value. */
+static bool search_tolerations(const struct toleration *items, uint32_t count,
+			       const struct taint *taint)
+{
+	for (unsigned with = 0; with < 8; with++) {
+		const struct toleration t = {
+			.key = (with & 1) != 0 ? taint->key : NULL,
+			.effect = (with & 2) != 0 ? taint->effect : EFFECT_ANY,
+			.op = (with & 4) != 0 ? TOLERATION_EQUAL : TOLERATION_EXISTS,
+			.value = taint->value,
+		};
+
+		if (bsearch(&t, items, count, sizeof(t), compare_tolerations) != NULL)
+			return true;
+	}
+	return false;
+}
+
 bool sched_tolerations_tolerate(const struct toleration *items, uint32_t count,
 				const struct taint *taint)
 {
+	if (count > TOLERATIONS_UNSORTED_MAX)
+		return search_tolerations(items, count, taint);
 	for (uint32_t i = 0; i < count; i++) {
 		if (sched_toleration_tolerates(&items[i], taint))
 			return true;

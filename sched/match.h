@@ -97,6 +97,8 @@ struct toleration {
 	uint8_t op;
 };
 bool sched_toleration_tolerates(const struct toleration *t, const struct taint *taint);
+void sched_tolerations_sort(struct toleration *items, uint32_t count);
+/* The items must have passed sched_tolerations_sort. */
 bool sched_tolerations_tolerate(const struct toleration *items, uint32_t count,
 				const struct taint *taint);
 

@@ -117,7 +117,7 @@ struct pod {
 	struct spread_constraint *spread;
 	/* Normalized names, of init containers, containers and image volumes. */
 	struct symbol **images;
-	struct claim_ref *claims;
+	struct claim_ref *claims, *sorted_claims; /* In the order of the volumes, and by name. */
 	struct disk *disks; /* Sorted by id; of equal ones, those that are not shared come first. */
 	uint32_t preferred_node_count, toleration_count, port_count, spread_count, image_count,
 		container_count, claim_count, disk_count;
@@ -163,6 +163,7 @@ struct pod *sched_pod_new(const struct pod_parse *how, const struct value *objec
 void sched_pod_free(struct pod *p, struct symbols *symbols);
 /* True if a host port of the pod conflicts with this one; 0.0.0.0 conflicts with every address. */
 bool sched_pod_uses_port(const struct pod *pod, const struct host_port *port);
+bool sched_pod_has_claim(const struct pod *pod, struct bytes name);
 
 struct node_image {
 	struct symbol *name;

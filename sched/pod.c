@@ -44,6 +44,7 @@ static void parse_tolerations(struct parser *p, const struct value *list, struct
 					? TOLERATION_EQUAL
 					: TOLERATION_OTHER;
 	}
+	sched_tolerations_sort(pod->tolerations, pod->toleration_count);
 }
 
 static void parse_container_ports(struct parser *p, const struct value *container, struct pod *pod,
@@ -160,6 +161,21 @@ static void parse_images(struct parser *p, const struct value *spec, struct pod 
 	}
 }
 
+static int compare_claims(const void *a, const void *b)
+{
+	const struct claim_ref *x = a, *y = b;
+
+	return bytes_cmp(x->name, y->name);
+}
+
+bool sched_pod_has_claim(const struct pod *pod, struct bytes name)
+{
+	const struct claim_ref ref = { .name = name };
+
+	return pod->claim_count > 0 && bsearch(&ref, pod->sorted_claims, pod->claim_count,
+					       sizeof(ref), compare_claims) != NULL;
+}
+
 static void parse_claims(struct parser *p, const struct value *spec, struct pod *pod)
 {
 	const struct value *volumes = value_get(spec, "volumes");
@@ -195,6 +211,11 @@ static void parse_claims(struct parser *p, const struct value *spec, struct pod 
 		}
 		pod->claims[pod->claim_count++] = ref;
 	}
+	if (pod->claim_count == 0)
+		return;
+	pod->sorted_claims =
+		arena_dup(p->arena, pod->claims, pod->claim_count * sizeof(*pod->claims));
+	qsort(pod->sorted_claims, pod->claim_count, sizeof(*pod->claims), compare_claims);
 }
 
 static const struct disk_type {

@@ -411,6 +411,12 @@ static bool may_help(const struct queue *q, const struct queued *w, const struct
 	return false;
 }
 
+void sched_queue_activate_all(struct queue *q, uint64_t now_ms)
+{
+	LIST_FOR_SAFE(l, &q->unschedulable)
+		sched_queue_activate(q, container_of(l, struct queued, link), now_ms);
+}
+
 void sched_queue_event(struct queue *q, const struct event *e, uint64_t now_ms)
 {
 	LIST_FOR_SAFE(l, &q->unschedulable) {

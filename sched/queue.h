@@ -86,6 +86,8 @@ void sched_queue_preempting(struct queue *q, struct queued *w, int change, uint6
 void sched_queue_event(struct queue *q, const struct event *e, uint64_t now_ms);
 /* Moves a pod to the active or backoff queue, like a matching event. */
 void sched_queue_activate(struct queue *q, struct queued *w, uint64_t now_ms);
+/* The same for all unschedulable pods. */
+void sched_queue_activate_all(struct queue *q, uint64_t now_ms);
 /* Moves pods whose time has come. */
 void sched_queue_tick(struct queue *q, uint64_t now_ms);
 /* Time of the next sched_queue_tick; UINT64_MAX if there is none. */

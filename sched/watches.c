@@ -69,8 +69,16 @@ static const char *const unread_of_pods[] = {
 	NULL,
 };
 
+static struct undecodable *get_undecodable(struct sched *s, int kind)
+{
+	if (kind == WATCH_PODS)
+		return &s->cache.undecodable_pods;
+	return kind == WATCH_NODES ? &s->cache.undecodable_nodes : &s->cache.undecodable[kind];
+}
+
 static void on_begin(struct sched *s, int kind)
 {
+	sched_undecodable_begin(get_undecodable(s, kind));
 	if (kind == WATCH_PODS)
 		sched_follow_pods_begin(&s->follow);
 	else if (kind == WATCH_NODES)
@@ -81,12 +89,60 @@ static void on_begin(struct sched *s, int kind)
 
 static void on_complete(struct sched *s, int kind)
 {
+	if (sched_undecodable_complete(get_undecodable(s, kind)))
+		sched_queue_activate_all(&s->queue, s->follow.now_ms);
 	if (kind == WATCH_PODS)
 		sched_follow_pods_complete(&s->follow);
 	else if (kind == WATCH_NODES)
 		sched_follow_nodes_complete(&s->follow);
 	else
 		sched_follow_objects_complete(&s->follow, (enum object_kind)kind);
+}
+
+static struct bytes write_key(const struct client_event *event, struct buf *out)
+{
+	if (event->ns[0] != '\0')
+		buf_printf(out, "%s/", event->ns);
+	buf_add_str(out, event->name);
+	return buf_bytes(out);
+}
+
+static void remove_object(struct sched *s, int kind, const struct client_event *event)
+{
+	scoped_buf text = { 0 };
+	const struct bytes key = write_key(event, &text);
+
+	if (kind == WATCH_PODS)
+		sched_follow_pod_delete(&s->follow, key);
+	else if (kind == WATCH_NODES)
+		sched_follow_node_delete(&s->follow, key);
+	else
+		sched_follow_object_delete(&s->follow, (enum object_kind)kind, key);
+}
+
+static void note_undecodable(struct sched *s, int kind, const struct client_event *event)
+{
+	scoped_buf text = { 0 };
+	const struct bytes key = write_key(event, &text);
+	const struct pod *old = kind == WATCH_PODS ? sched_cache_pod(&s->cache, key) : NULL;
+	struct cache_row *row =
+		cache_row_new(event->ns, event->name, event->object, event->revision);
+	const char *node = row->node;
+
+	if (node[0] == '\0' && old != NULL && old->node != NULL)
+		node = old->node->name->text;
+	sched_undecodable_add(get_undecodable(s, kind), key, node);
+	cache_row_free(row);
+	remove_object(s, kind, event);
+}
+
+static void forget_undecodable(struct sched *s, int kind, const struct client_event *event)
+{
+	struct undecodable *u = get_undecodable(s, kind);
+	scoped_buf text = { 0 };
+
+	if (u->by_key.count > 0 && sched_undecodable_remove(u, write_key(event, &text)))
+		sched_queue_activate_all(&s->queue, s->follow.now_ms);
 }
 
 /* Leaves of a pod that is set aside what it takes of its node: resources and ports. */
@@ -114,8 +170,10 @@ static void put_object(struct sched *s, int kind, const struct client_event *eve
 	if (e != NULL) {
 		log_error("cannot read an object", LOG_STR("kind", kinds[kind].resource),
 			  LOG_STR("ns", event->ns), LOG_STR("name", event->name), LOG_ERR(e));
+		note_undecodable(s, kind, event);
 		return;
 	}
+	forget_undecodable(s, kind, event);
 	if (reduces)
 		reduce_pod(a, &tree);
 	if (kind == WATCH_PODS)
@@ -124,21 +182,6 @@ static void put_object(struct sched *s, int kind, const struct client_event *eve
 		sched_follow_node_put(&s->follow, &tree);
 	else
 		sched_follow_object_put(&s->follow, (enum object_kind)kind, &tree, event->revision);
-}
-
-static void on_delete(struct sched *s, int kind, const struct client_event *event)
-{
-	scoped_buf key = { 0 };
-
-	if (event->ns[0] != '\0')
-		buf_printf(&key, "%s/", event->ns);
-	buf_add_str(&key, event->name);
-	if (kind == WATCH_PODS)
-		sched_follow_pod_delete(&s->follow, buf_bytes(&key));
-	else if (kind == WATCH_NODES)
-		sched_follow_node_delete(&s->follow, buf_bytes(&key));
-	else
-		sched_follow_object_delete(&s->follow, (enum object_kind)kind, buf_bytes(&key));
 }
 
 /* Whether the lack of an object only makes pods wait, or changes a score. */
@@ -177,7 +220,7 @@ static void on_put(struct sched *s, int kind, const struct client_event *event)
 	if (kind == WATCH_PODS && is_bound(event))
 		put_object(s, kind, event, true);
 	else
-		on_delete(s, kind, event);
+		remove_object(s, kind, event);
 }
 
 static void on_event(struct client_watch *watch, const struct client_event *event)
@@ -194,7 +237,8 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 		on_put(s, w->kind, event);
 		break;
 	case CLIENT_DELETE:
-		on_delete(s, w->kind, event);
+		forget_undecodable(s, w->kind, event);
+		remove_object(s, w->kind, event);
 		break;
 	case CLIENT_SYNCED:
 		on_complete(s, w->kind);

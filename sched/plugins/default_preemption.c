@@ -127,6 +127,14 @@ static void select_victims(struct cycle *c, struct node_info *n, struct pod **lo
 	qsort(ret->victims, ret->count, sizeof(struct pod *), compare_importance);
 }
 
+/* A budget that cannot be decoded may protect any pod of its namespace. */
+static bool may_be_victim(const struct cycle *c, const struct pod *p)
+{
+	return p->priority < c->pod->priority &&
+	       !sched_undecodable_has(&c->cache->undecodable[OBJECT_BUDGET].namespaces,
+				      sched_symbol_bytes(p->ns));
+}
+
 /* Returns true if the node is a candidate; otherwise the reason is added to c->reasons. */
 static bool try_node(struct cycle *c, struct node_info *n, struct candidate *ret)
 {
@@ -136,7 +144,7 @@ static bool try_node(struct cycle *c, struct node_info *n, struct candidate *ret
 	bool fits;
 
 	for (uint32_t i = 0; i < n->pod_count; i++) {
-		if (n->pods[i]->priority < c->pod->priority)
+		if (may_be_victim(c, n->pods[i]))
 			lower[count++] = n->pods[i];
 	}
 	if (count == 0) {

@@ -187,6 +187,13 @@ static const char *add_resources(struct cycle *c)
 	return "the resourceclaim of an earlier attempt must be deleted first";
 }
 
+/* Any device may then be allocated or tainted. */
+static bool has_unknown_devices(const struct cache *cache)
+{
+	return cache->undecodable[OBJECT_DEVICE_CLAIM].by_key.count > 0 ||
+	       cache->undecodable[OBJECT_DEVICE_RULE].by_key.count > 0;
+}
+
 static enum verdict pre_filter(struct cycle *c)
 {
 	const struct value *entries;
@@ -208,6 +215,8 @@ static enum verdict pre_filter(struct cycle *c)
 	why = add_resources(c);
 	for (size_t i = 0; why == NULL && i < count; i++)
 		why = add_entry(c, value_at(entries, i));
+	if (why == NULL && s->wanted_count + s->resource_count > 0 && has_unknown_devices(c->cache))
+		why = "a ResourceClaim or DeviceTaintRule cannot be decoded";
 	if (why != NULL)
 		return sched_cycle_refuse_pod(c, why);
 	if (s->claim_count + s->resource_count == 0) {

@@ -72,6 +72,37 @@ static void count_matching_own(struct cycle *c, struct affinity_state *s, const 
 	}
 }
 
+/* Whether the term may select a pod that is unknown, or whose node or namespace has unknown labels. */
+static bool needs_undecodable(const struct cache *cache, const struct pod_term *t)
+{
+	const struct undecodable *pods = &cache->undecodable_pods;
+
+	/* A hostname belongs to one node, which gets no pods if it cannot be decoded. */
+	if (cache->undecodable_nodes.by_key.count > 0 && t->topology_key != cache->hostname_key)
+		return true;
+	if (t->ns_selector.count > 0 && cache->undecodable[OBJECT_NAMESPACE].by_key.count > 0)
+		return true;
+	if (!t->ns_selector.nothing)
+		return pods->by_key.count > 0;
+	for (uint32_t i = 0; i < t->namespace_count; i++)
+		if (sched_undecodable_has(&pods->namespaces, sched_symbol_bytes(t->namespaces[i])))
+			return true;
+	return false;
+}
+
+static bool is_anti_affinity_unknown(const struct cycle *c)
+{
+	const struct pod_terms *apart = &c->pod->required_anti_affinity;
+
+	for (uint32_t i = 0; i < apart->count; i++)
+		if (needs_undecodable(c->cache, &apart->items[i]))
+			return true;
+	/* The terms of other pods may select this namespace by its labels. */
+	return c->cache->anti_affinity_pods > 0 &&
+	       sched_undecodable_has(&c->cache->undecodable[OBJECT_NAMESPACE].by_key,
+				     sched_symbol_bytes(c->pod->ns));
+}
+
 static enum verdict pre_filter(struct cycle *c)
 {
 	bool own = c->pod->required_affinity.count + c->pod->required_anti_affinity.count > 0;
@@ -81,6 +112,9 @@ static enum verdict pre_filter(struct cycle *c)
 		c->skip_filter |= PLUGIN_BIT(PLUGIN_INTER_POD_AFFINITY);
 		return VERDICT_FITS;
 	}
+	if (is_anti_affinity_unknown(c))
+		return sched_cycle_refuse_pod(
+			c, "pod anti-affinity depends on an object that cannot be decoded");
 	s = ARENA_NEW(c->arena, struct affinity_state);
 	c->affinity = s;
 	for (uint32_t i = 0; i < c->cache->node_count; i++) {

@@ -40,17 +40,37 @@ static struct volume_use find_use(const struct cycle *c, const struct object *cl
 	return (struct volume_use){ storage_class->storage_class.provisioner, claim->key };
 }
 
-static bool contains_use(const struct volume_use *list, uint32_t count, const struct volume_use *u)
+static int compare_uses(const void *a, const void *b)
 {
-	for (uint32_t i = 0; i < count; i++)
-		if (bytes_eq(list[i].id, u->id) && bytes_eq(list[i].driver, u->driver))
-			return true;
-	return false;
+	const struct volume_use *x = a, *y = b;
+	const int order = bytes_cmp(x->driver, y->driver);
+
+	return order != 0 ? order : bytes_cmp(x->id, y->id);
+}
+
+/* Also removes duplicates. */
+static void sort_uses(struct volume_uses *uses)
+{
+	uint32_t kept = 1;
+
+	if (uses->count == 0)
+		return;
+	qsort(uses->items, uses->count, sizeof(*uses->items), compare_uses);
+	for (uint32_t i = 1; i < uses->count; i++)
+		if (compare_uses(&uses->items[kept - 1], &uses->items[i]) != 0)
+			uses->items[kept++] = uses->items[i];
+	uses->count = kept;
+}
+
+static bool contains_use(const struct volume_uses *sorted, const struct volume_use *u)
+{
+	return sorted->count > 0 &&
+	       bsearch(u, sorted->items, sorted->count, sizeof(*u), compare_uses) != NULL;
 }
 
 static void add_use(struct cycle *c, struct volume_uses *uses, struct volume_use u)
 {
-	if (u.driver.len == 0 || contains_use(uses->items, uses->count, &u))
+	if (u.driver.len == 0)
 		return;
 	ARENA_GROW(c->arena, uses->items, uses->count, uses->cap);
 	uses->items[uses->count++] = u;
@@ -62,6 +82,12 @@ static enum verdict pre_filter(struct cycle *c)
 		c->volumes = ARENA_NEW(c->arena, struct volumes_state);
 	for (uint32_t i = 0; i < c->pod->claim_count; i++)
 		add_use(c, &c->volumes->wanted, find_use(c, find_claim(c, c->pod, i)));
+	sort_uses(&c->volumes->wanted);
+	for (uint32_t i = 0; i < c->volumes->wanted.count; i++)
+		if (sched_undecodable_has(&c->cache->undecodable[OBJECT_DRIVER].by_key,
+					  c->volumes->wanted.items[i].driver))
+			return sched_cycle_refuse_pod(
+				c, "the CSIDriver of a volume cannot be decoded");
 	if (c->volumes->wanted.count == 0)
 		c->skip_filter |= PLUGIN_BIT(PLUGIN_NODE_VOLUME_LIMITS);
 	return VERDICT_FITS;
@@ -86,17 +112,23 @@ static void list_present(struct cycle *c, const struct node_info *n)
 			add_use(c, present,
 				(struct volume_use){ x->attachment.driver, volume->volume.handle });
 	}
+	sort_uses(present);
 }
 
-static bool exceeds_limit(const struct volumes_state *s, const struct volume_limit *limit)
+static bool exceeds_limit(const struct cycle *c, const struct volume_limit *limit)
 {
-	int64_t present = 0, more = 0;
+	const struct volumes_state *s = c->volumes;
+	const struct undecodable *u = c->cache->undecodable;
+	/* Each of these may stand for a volume of this node. */
+	int64_t present = (int64_t)(u[OBJECT_CLAIM].by_key.count + u[OBJECT_VOLUME].by_key.count +
+				    u[OBJECT_ATTACHMENT].by_key.count);
+	int64_t more = 0;
 
 	for (uint32_t i = 0; i < s->present.count; i++)
 		present += bytes_eq(s->present.items[i].driver, limit->driver);
 	for (uint32_t i = 0; i < s->wanted.count; i++)
 		more += bytes_eq(s->wanted.items[i].driver, limit->driver) &&
-			!contains_use(s->present.items, s->present.count, &s->wanted.items[i]);
+			!contains_use(&s->present, &s->wanted.items[i]);
 	return more > 0 && present + more > limit->count;
 }
 
@@ -116,6 +148,10 @@ static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 	const struct object *x = sched_objects_get(&c->cache->objects, OBJECT_CSI_NODE,
 						   BYTES(name->text, name->len));
 
+	if (sched_undecodable_has(&c->cache->undecodable[OBJECT_CSI_NODE].by_key,
+				  sched_symbol_bytes(name)))
+		return sched_cycle_refuse(c, VERDICT_UNRESOLVABLE,
+					  "node(s) had a CSINode that cannot be decoded");
 	for (uint32_t i = 0; i < c->volumes->wanted.count; i++) {
 		const struct bytes driver = c->volumes->wanted.items[i].driver;
 
@@ -130,7 +166,7 @@ static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 		return VERDICT_FITS;
 	list_present(c, n);
 	for (uint32_t i = 0; i < x->csi_node.limit_count; i++)
-		if (exceeds_limit(c->volumes, &x->csi_node.limits[i]))
+		if (exceeds_limit(c, &x->csi_node.limits[i]))
 			return sched_cycle_refuse(c, VERDICT_UNSCHEDULABLE,
 						  "node(s) exceed max volume count");
 	return VERDICT_FITS;

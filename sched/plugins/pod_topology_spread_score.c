@@ -9,23 +9,30 @@
  * normalization reverses the order.
  */
 #include "sched/plugins/pod_topology_spread.h"
+#include "base/array.h"
 
 #include <math.h>
 
 #define DEFAULT_HOSTNAME_SKEW 3
 #define DEFAULT_ZONE_SKEW     5
 
-static void append_requirements(struct cycle *c, struct label_selector *sum,
-				const struct label_selector *more)
+static void append_requirement(struct cycle *c, struct label_selector *sum,
+			       const struct requirement *r)
 {
-	struct requirement *all = arena_alloc(c->arena, (sum->count + more->count) * sizeof(*all));
+	ARENA_GROW_BY_COUNT(c->arena, sum->items, sum->count);
+	sum->items[sum->count++] = *r;
+}
 
-	if (sum->count > 0)
-		memcpy(all, sum->items, sum->count * sizeof(*all));
-	if (more->count > 0)
-		memcpy(all + sum->count, more->items, more->count * sizeof(*all));
-	sum->items = all;
-	sum->count += more->count;
+/* All Services of a pod require the same value for a label, so each key is needed once. */
+static void append_service(struct cycle *c, struct label_selector *sum,
+			   const struct label_selector *more, struct map *keys)
+{
+	for (uint32_t i = 0; i < more->count; i++) {
+		struct requirement *r = &more->items[i];
+
+		if (map_set_u64(keys, (uintptr_t)r->key, r) == NULL)
+			append_requirement(c, sum, r);
+	}
 }
 
 /*
@@ -38,12 +45,14 @@ static bool default_selector(struct cycle *c, struct label_selector *ret)
 	const struct objects *o = &c->cache->objects;
 	const struct object *owner = sched_objects_owner(o, pod);
 	struct label_selector sum = { 0 };
+	struct map keys = { 0 };
 
 	for (const struct object *s = sched_objects_services(o, pod->ns); s != NULL; s = s->next)
 		if (sched_label_selector_match(&s->selector, &pod->labels))
-			append_requirements(c, &sum, &s->selector);
-	if (owner != NULL && !owner->selector.nothing)
-		append_requirements(c, &sum, &owner->selector);
+			append_service(c, &sum, &s->selector, &keys);
+	map_deinit(&keys);
+	for (uint32_t i = 0; owner != NULL && i < owner->selector.count; i++)
+		append_requirement(c, &sum, &owner->selector.items[i]);
 	*ret = sum;
 	return sum.count > 0;
 }

@@ -393,11 +393,7 @@ static int64_t score_node(struct cycle *c, const struct node_info *n)
 
 bool sched_pod_names_claim(const struct pod *pod, const struct object *claim)
 {
-	for (uint32_t i = 0; i < pod->claim_count && claim->ns == pod->ns; i++) {
-		if (bytes_eq_str(pod->claims[i].name, claim->name))
-			return true;
-	}
-	return false;
+	return claim->ns == pod->ns && sched_pod_has_claim(pod, BYTES_STR(claim->name));
 }
 
 static bool is_helpful(const struct cache *cache, const struct pod *pod, const struct event *e)

@@ -31,12 +31,12 @@ static uint32_t count_shared_claims(struct cycle *c, const struct pod *other)
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; other->ns == c->pod->ns && i < c->pod->claim_count; i++) {
-		const struct object *claim = sched_pod_claim(c, i);
+		const struct object *claim;
 
-		if (claim == NULL || (claim->claim.access & ACCESS_RWOP) == 0)
+		if (!sched_pod_has_claim(other, c->pod->claims[i].name))
 			continue;
-		for (uint32_t k = 0; k < other->claim_count; k++)
-			n += bytes_eq(other->claims[k].name, c->pod->claims[i].name);
+		claim = sched_pod_claim(c, i);
+		n += claim != NULL && (claim->claim.access & ACCESS_RWOP) != 0;
 	}
 	return n;
 }
@@ -58,6 +58,13 @@ static const struct node_info *find_writer(const struct cycle *c, const struct o
 	return NULL;
 }
 
+static bool has_unknown_users(const struct cycle *c)
+{
+	return c->cache->undecodable_nodes.by_key.count > 0 ||
+	       sched_undecodable_has(&c->cache->undecodable_pods.namespaces,
+				     sched_symbol_bytes(c->pod->ns));
+}
+
 static enum verdict pre_filter(struct cycle *c)
 {
 	const struct node_info *writer = NULL;
@@ -76,6 +83,10 @@ static enum verdict pre_filter(struct cycle *c)
 		if (claim != NULL && writer == NULL)
 			writer = find_writer(c, claim);
 	}
+	if (exclusive && has_unknown_users(c))
+		return sched_cycle_refuse_pod(
+			c,
+			"a pod or node that cannot be decoded may use the ReadWriteOncePod claim");
 	if (!exclusive && writer == NULL && c->pod->disk_count == 0) {
 		c->skip_filter |= PLUGIN_BIT(PLUGIN_VOLUME_RESTRICTIONS);
 		return VERDICT_FITS;
@@ -136,10 +147,8 @@ static enum verdict filter_node(struct cycle *c, const struct node_info *n)
 static bool has_common_claim(const struct pod *a, const struct pod *b)
 {
 	for (uint32_t i = 0; i < a->claim_count && a->ns == b->ns; i++) {
-		for (uint32_t k = 0; k < b->claim_count; k++) {
-			if (bytes_eq(a->claims[i].name, b->claims[k].name))
-				return true;
-		}
+		if (sched_pod_has_claim(b, a->claims[i].name))
+			return true;
 	}
 	return false;
 }

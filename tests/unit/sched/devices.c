@@ -353,3 +353,24 @@ TEST(devices, selectors_see_attributes_by_domain)
 		  ERR_BAD_REQUEST);
 	world_deinit(&w);
 }
+
+TEST(devices, none_is_allocated_while_a_claim_or_rule_cannot_be_decoded)
+{
+	static const enum object_kind kinds[] = { OBJECT_DEVICE_CLAIM, OBJECT_DEVICE_RULE };
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		struct world w;
+		struct undecodable *u = &w.cache.undecodable[kinds[i]];
+
+		open_world(&w, NUMA("a", 0));
+		sched_undecodable_add(u, BYTES_STR("x"), "");
+		sched_undecodable_begin(u);
+		sched_undecodable_add(u, BYTES_STR("x"), "");
+		CHECK(!sched_undecodable_complete(u));
+		sched_undecodable_begin(u);
+		check_contains(allocate_claim(&w, ONE("")), "cannot be decoded");
+		CHECK(sched_undecodable_complete(u));
+		CHECK_STR(allocate_claim(&w, ONE("")), "[r=a]");
+		world_deinit(&w);
+	}
+}

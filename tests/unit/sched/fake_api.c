@@ -4,6 +4,7 @@
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/codec/wire.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/patch.h"
 
@@ -214,6 +215,21 @@ static struct fake_object *find_object(struct fake_api *f, const char *resource,
 	scoped_free char *key = key_of(resource, ns, name);
 
 	return map_get(&f->objects, BYTES_STR(key));
+}
+
+void fake_api_damage(struct fake_api *f, const char *resource, const char *ns, const char *name)
+{
+	struct fake_object *o = find_object(f, resource, ns, name);
+	const struct bytes message = codec_envelope_message(buf_bytes(&o->stored));
+	struct wire w = wire_open(message);
+	const uint8_t *last = w.p;
+	struct wire_field field;
+
+	while (wire_next(&w, &field) && w.p < w.end)
+		last = w.p;
+	o->stored.data[last - o->stored.data] |= 7;
+	o->revision = ++f->revision;
+	queue_event_for_all(f, CLIENT_PUT, o);
 }
 
 void fake_api_delete(struct fake_api *f, const char *resource, const char *ns, const char *name)

@@ -49,6 +49,8 @@ void fake_api_deinit(struct fake_api *f); /* No call may be in flight. */
  * namespaced.
  */
 void fake_api_put(struct fake_api *f, const char *resource, struct type type, struct value *tree);
+/* Makes a stored object undecodable by an invalid wire type in its last field. */
+void fake_api_damage(struct fake_api *f, const char *resource, const char *ns, const char *name);
 void fake_api_delete(struct fake_api *f, const char *resource, const char *ns, const char *name);
 /* The object in the arena, or NULL. */
 struct value *fake_api_get(struct fake_api *f, struct arena *a, const char *resource,

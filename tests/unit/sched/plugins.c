@@ -499,3 +499,80 @@ TEST(node_ports, long_lists_of_ports_and_labels_are_searched)
 	CHECK(strstr(world_filter(&w, PLUGIN_NODE_PORTS, p, "n"), "free ports") != NULL);
 	world_deinit(&w);
 }
+
+TEST(image_locality, only_the_first_names_of_a_node_count_and_sizes_do_not_overflow)
+{
+	scoped_buf names = { 0 };
+	struct world w;
+	struct pod *p;
+
+	world_init(&w);
+	for (int i = 1; i < 4096; i++)
+		buf_printf(&names, "'i:%d',", i);
+	world_node_object(&w,
+			  arena_printf(&w.arena,
+				       "{'metadata':{'name':'a'},'status':{'images':[{'names':[%.*"
+				       "s'i:last','i:beyond'],'sizeBytes':9223372036854775807}]}}",
+				       BYTES_ARGS(names)));
+	p = world_pod(&w, "p", "'containers':[{'image':'i:last'},{'image':'i:last'}]");
+	CHECK_INT(world_score(&w, PLUGIN_IMAGE_LOCALITY, p, "a"), 100);
+	p = world_pod(&w, "q", "'containers':[{'image':'i:beyond'}]");
+	CHECK_INT(world_score(&w, PLUGIN_IMAGE_LOCALITY, p, "a"), -1);
+	world_deinit(&w);
+}
+
+TEST(taint_toleration, a_long_list_tolerates_the_same_taints)
+{
+	static const struct {
+		const char *toleration;
+		bool fits;
+	} cases[] = {
+		{ "'operator':'Exists'", true },
+		{ "'operator':'Exists','effect':'NoSchedule'", true },
+		{ "'operator':'Exists','effect':'NoExecute'", false },
+		{ "'operator':'Exists','key':'k'", true },
+		{ "'key':'k','value':'v'", true },
+		{ "'key':'k','value':'v','effect':'NoSchedule'", true },
+		{ "'key':'k'", false },
+		{ "'key':'other','value':'v'", false },
+	};
+	scoped_buf others = { 0 };
+	struct world w;
+
+	world_init(&w);
+	world_node(&w, "n", "", "'taints':[{'key':'k','value':'v','effect':'NoSchedule'}]");
+	for (int i = 0; i < 50; i++)
+		buf_printf(&others, "{'key':'k','value':'%d'},{'key':'k%d'},", i, i);
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct pod *p = world_pod(&w, "p",
+					  arena_printf(&w.arena, "'tolerations':[%.*s{%s}]",
+						       BYTES_ARGS(others), cases[i].toleration));
+
+		CHECK_INT(world_filter(&w, PLUGIN_TAINT_TOLERATION, p, "n")[0] == '\0',
+			  cases[i].fits);
+	}
+	world_deinit(&w);
+}
+
+TEST(pod_topology_spread, services_with_one_selector_need_its_memory_once)
+{
+	struct world w;
+	struct decision d;
+	size_t before;
+
+	world_init(&w);
+	world_node(&w, "a", "", "");
+	world_node(&w, "b", "", "");
+	for (int i = 0; i < 1000; i++)
+		world_object(&w, OBJECT_SERVICE, "", "Service",
+			     arena_printf(&w.arena,
+					  "{'metadata':{'name':'s%d','namespace':'default'},'spec':"
+					  "{'selector':{'k':'v'}}}",
+					  i));
+	world_pod_object(&w, "there", "'metadata':{'labels':{'k':'v'}},'spec':{'nodeName':'a'}");
+	world_pod_object(&w, "p", "'metadata':{'labels':{'k':'v'}}");
+	before = w.arena.used;
+	CHECK_STR(world_schedule(&w, "p", &d), "-> b");
+	CHECK(w.arena.used - before < 16384);
+	world_deinit(&w);
+}

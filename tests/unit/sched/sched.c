@@ -752,3 +752,78 @@ TEST(sched, the_end_of_a_nomination_wakes_the_pods_that_it_kept_out)
 	CHECK_STR(node_of(&r, "q"), "n");
 	rig_close(&r);
 }
+
+#define APART(more)                                                                                \
+	",'affinity':{'podAntiAffinity':{'requiredDuringSchedulingIgnoredDuringExecution':[{'"     \
+	"topologyKey':'zone','labelSelector':{'matchLabels':{'a':'b'}}" more "}]}}"
+#define ON_N ",'nodeSelector':{'host':'n'}"
+
+static void put_objects_to_damage(struct rig *r)
+{
+	static const char *const objects[][4] = {
+		{ "namespaces", "", "Namespace", "{'metadata':{'name':'x'}}" },
+		{ "poddisruptionbudgets", "policy", "PodDisruptionBudget",
+		  "{'metadata':{'name':'x','namespace':'default'}}" },
+		{ "csidrivers", "storage.k8s.io", "CSIDriver", "{'metadata':{'name':'x'}}" },
+		{ "csinodes", "storage.k8s.io", "CSINode",
+		  "{'metadata':{'name':'n'},'spec':{'drivers':[{'name':'x','allocatable':{'count':"
+		  "1}}]}}" },
+		{ "volumeattachments", "storage.k8s.io", "VolumeAttachment",
+		  "{'metadata':{'name':'x'}}" },
+		{ "persistentvolumes", "", "PersistentVolume",
+		  "{'metadata':{'name':'v'},'spec':{'csi':{'driver':'x','volumeHandle':'h'}}}" },
+		{ "persistentvolumeclaims", "", "PersistentVolumeClaim",
+		  "{'metadata':{'name':'c','namespace':'default','annotations':{'pv.kubernetes.io/"
+		  "bind-completed':'yes'}},'spec':{'volumeName':'v','accessModes':['"
+		  "ReadWriteOncePod']},'status':{'phase':'Bound'}}" },
+	};
+
+	put_node(r, "n", "");
+	put_node(r, "x", "");
+	put_pod(r, "x", "3", ",'nodeName':'n'");
+	for (size_t i = 0; i < ARRAY_SIZE(objects); i++)
+		put_object(r, objects[i][0], objects[i][1], objects[i][2], objects[i][3]);
+}
+
+TEST(sched, an_undecodable_object_holds_back_only_the_pods_that_depend_on_it)
+{
+	static const struct {
+		const char *resource, *ns, *name, *cpu, *spec, *refusal;
+	} cases[] = {
+		{ "pods", "default", "x", "1", ON_N, "had a pod that cannot be decoded" },
+		{ "pods", "default", "x", "1", USES_CLAIM, "may use the ReadWriteOncePod claim" },
+		{ "pods", "default", "x", "1", APART(""), "anti-affinity depends" },
+		{ "nodes", "", "x", "1", APART(""), "anti-affinity depends" },
+		{ "namespaces", "", "x", "1",
+		  APART(",'namespaceSelector':{'matchLabels':{'a':'b'}}"),
+		  "anti-affinity depends" },
+		{ "poddisruptionbudgets", "default", "x", "2", ON_N ",'priority':9",
+		  "No preemption victims" },
+		{ "csidrivers", "", "x", "1", USES_CLAIM, "CSIDriver of a volume" },
+		{ "csinodes", "", "n", "1", ON_N USES_CLAIM, "had a CSINode" },
+		{ "volumeattachments", "", "x", "1", ON_N USES_CLAIM, "max volume count" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const char *calls;
+		struct rig r;
+
+		rig_open(&r);
+		put_objects_to_damage(&r);
+		fake_api_damage(&r.api, cases[i].resource, cases[i].ns, cases[i].name);
+		put_pod(&r, "p", cases[i].cpu, cases[i].spec);
+		put_pod(&r, "other", "0", "");
+		sched_lead(r.sched, 7);
+		fake_api_settle(&r.api);
+		calls = fake_api_take_transcript(&r.api);
+		if (strstr(calls, cases[i].refusal) == NULL ||
+		    strstr(calls, "binding default/p") != NULL ||
+		    strstr(calls, "binding default/other") == NULL)
+			test_fail(__FILE__, __LINE__, "case %zu: %s", i, calls);
+		fake_api_delete(&r.api, cases[i].resource, cases[i].ns, cases[i].name);
+		fake_api_advance(&r.api, 10000);
+		if (strstr(fake_api_take_transcript(&r.api), "binding default/p") == NULL)
+			test_fail(__FILE__, __LINE__, "case %zu still waits", i);
+		rig_close(&r);
+	}
+}
