@@ -300,3 +300,17 @@ TEST(fencing, a_pod_that_is_set_aside_holds_only_the_volumes_of_its_namespace)
 		world_deinit(&w);
 	}
 }
+
+TEST(fencing, continues_within_two_seconds_after_many_failures)
+{
+	struct world w;
+
+	start(&w);
+	world_refuse(&w, "delete", "pods");
+	world_run(&w, WAIT_MS + 25000);
+	CHECK(has_pod(&w, "p") && is_tainted(&w));
+	w.client.fault_count = 0;
+	world_run(&w, 2100);
+	CHECK(!has_pod(&w, "p"));
+	world_deinit(&w);
+}
