@@ -83,15 +83,6 @@ static bool is_plain(const char *text)
 
 /* ---- map entries ---- */
 
-/* Port names contain a letter, numbers do not. */
-bool ingress_port_matches(const struct service_port *p, const char *wanted)
-{
-	if (p->protocol != PROTOCOL_TCP)
-		return false;
-	return wanted[strspn(wanted, "0123456789")] == '\0' ? p->port == strtol(wanted, NULL, 10)
-							    : strcmp(p->name, wanted) == 0;
-}
-
 /* Each pool has its own servers in HAProxy. Returns why a Service gets no further one, or NULL. */
 static const char *reserve_servers(struct arena *a, struct ingress_pool_quota *q, const char *ns,
 				   const struct service *service)
@@ -128,9 +119,8 @@ const char *ingress_pool_reserve(struct arena *a, struct ingress_pool_quota *q, 
 	if (q->count >= (size_t)LIMIT_INGRESS_POOLS &&
 	    flow_pool_load(&q->counts, (struct flow_client){ ns, 0 }) >= ASSURED_POOLS)
 		return "Ingresses refer to too many ports of Services";
-	for (size_t i = 0; i < service->spec->port_count; i++)
-		if (ingress_port_matches(&service->spec->ports[i], port))
-			return reserve_servers(a, q, ns, service);
+	if (services_find_tcp_port(service->spec, port) != NULL)
+		return reserve_servers(a, q, ns, service);
 	return "the Service has no such TCP port";
 }
 

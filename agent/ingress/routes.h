@@ -66,9 +66,6 @@ struct ingress_port {
 	bool any_client;     /* Those without a valid certificate are served too. */
 };
 
-/* Whether a port of a Service is the one with this number or name. */
-bool ingress_port_matches(const struct service_port *p, const char *wanted);
-
 /* What served Ingresses use of Secrets, checked. Keys are "ns/name", values struct blob with PEM. */
 struct ingress_secrets {
 	struct map pems;        /* Chains with their keys. */

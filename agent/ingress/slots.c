@@ -18,17 +18,14 @@ static struct endpoints find_endpoints(const struct services *s, const struct in
 				       struct arena *a)
 {
 	const struct service *row = services_get(s, BYTES_STR(pool->service));
+	const struct service_port *port =
+		row == NULL ? NULL : services_find_tcp_port(row->spec, pool->port);
 	struct backends b = { 0 };
 
-	for (size_t i = 0; row != NULL && i < row->spec->port_count; i++) {
-		const struct service_port *port = &row->spec->ports[i];
-
-		if (!ingress_port_matches(port, pool->port))
-			continue;
+	if (port != NULL) {
 		proxy_backends(s, row, port, 4, a, &b);
 		if (b.cluster_count == 0)
 			proxy_backends(s, row, port, 16, a, &b);
-		break;
 	}
 	return (struct endpoints){ b.cluster, b.cluster_count };
 }

@@ -214,6 +214,50 @@ static void read_ingress(const struct value *service, struct service_spec *spec)
 	}
 }
 
+#define UNINDEXED_PORTS_MAX 32
+
+static bool is_number(const char *text)
+{
+	return text[strspn(text, "0123456789")] == '\0';
+}
+
+static void index_tcp_ports(struct service_spec *spec)
+{
+	struct arena *a = &spec->arena;
+
+	spec->tcp_ports = value_object();
+	for (size_t i = 0; i < spec->port_count; i++) {
+		const struct service_port *p = &spec->ports[i];
+
+		if (p->protocol != PROTOCOL_TCP)
+			continue;
+		value_set(a, &spec->tcp_ports, arena_printf(a, "%u", p->port),
+			  value_int((int64_t)i));
+		if (!is_number(p->name))
+			value_set(a, &spec->tcp_ports, p->name, value_int((int64_t)i));
+	}
+}
+
+const struct service_port *services_find_tcp_port(const struct service_spec *spec,
+						  const char *wanted)
+{
+	const long number = is_number(wanted) ? strtol(wanted, NULL, 10) : -1;
+
+	if (spec->port_count > UNINDEXED_PORTS_MAX) {
+		const struct value *at = value_get(&spec->tcp_ports, wanted);
+
+		return at == NULL ? NULL : &spec->ports[at->integer];
+	}
+	for (size_t i = 0; i < spec->port_count; i++) {
+		const struct service_port *p = &spec->ports[i];
+
+		if (p->protocol == PROTOCOL_TCP &&
+		    (number >= 0 ? p->port == number : strcmp(p->name, wanted) == 0))
+			return p;
+	}
+	return NULL;
+}
+
 static void read_service_ports(const struct value *list, struct service_spec *spec)
 {
 	spec->port_count = value_count(list);
@@ -228,6 +272,8 @@ static void read_service_ports(const struct value *list, struct service_spec *sp
 			.node_port = (uint16_t)value_integer(value_get(port, "nodePort")),
 		};
 	}
+	if (spec->port_count > UNINDEXED_PORTS_MAX)
+		index_tcp_ports(spec);
 }
 
 static void read_source_ranges(const struct value *list, struct service_spec *spec)

@@ -89,7 +89,11 @@ struct service_spec {
 	size_t source_range_count;
 	struct service_port *ports;
 	size_t port_count;
+	struct value tcp_ports; /* Positions in `ports` by name and by number, if there are many. */
 };
+/* The TCP port with this name or decimal number, or NULL. */
+const struct service_port *services_find_tcp_port(const struct service_spec *spec,
+						  const char *wanted);
 
 struct service {
 	char *key;        /* "ns/name", owned. */

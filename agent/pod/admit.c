@@ -430,9 +430,13 @@ static bool refuse_by_predicate(struct arena *a, const char *name, const char *w
 
 static bool tolerates_no_execute(const struct value *pod, const struct value *node)
 {
+	scoped_arena a = { 0 };
+	const struct toleration_index tolerations =
+		toleration_index_make(&a, value_path(pod, "spec.tolerations"));
+
 	VALUE_FOR(taint, value_path(node, "spec.taints")) {
 		if (value_is(value_get(taint, "effect"), TAINT_NO_EXECUTE) &&
-		    taint_toleration(taint, value_path(pod, "spec.tolerations")) == NULL)
+		    toleration_index_find(&tolerations, taint) == NULL)
 			return false;
 	}
 	return true;

@@ -360,12 +360,13 @@ static void write_mounts(struct arena *a, const struct oci_spec_input *in, struc
 	struct value *mounts = value_set(a, spec, "mounts", value_list());
 	const struct oci_mount **order =
 		arena_alloc(a, (in->mount_count + 1) * sizeof(const struct oci_mount *));
+	size_t *depths = arena_alloc(a, (in->mount_count + 1) * sizeof(*depths));
 
 	for (size_t i = 0; i < in->mount_count; i++) {
 		size_t at = i;
 
-		while (at > 0 && path_depth(order[at - 1]->destination) >
-					 path_depth(in->mounts[i].destination)) {
+		depths[i] = path_depth(in->mounts[i].destination);
+		while (at > 0 && depths[order[at - 1] - in->mounts] > depths[i]) {
 			order[at] = order[at - 1];
 			at--;
 		}

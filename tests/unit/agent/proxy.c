@@ -837,3 +837,30 @@ TEST(proxy, only_tcp_flows_to_the_api_are_deleted_and_not_those_to_a_stopping_ma
 		proxy_world_deinit(&w);
 	}
 }
+
+TEST(services, tcp_ports_are_found_by_name_and_number_in_short_and_long_lists)
+{
+	for (int others = 0; others <= 100; others += 100) {
+		const struct service_spec *spec;
+		scoped_buf ports = { 0 };
+		struct proxy_world w;
+
+		proxy_world_init(&w, NULL);
+		for (int i = 0; i < others; i++)
+			buf_printf(&ports, ",{'name':'p%d','port':%d}", i, 1000 + i);
+		buf_add_byte(&ports, ']');
+		proxy_world_put(&w,
+				arena_printf(&w.arena,
+					     "{'metadata':{'namespace':'n','name':'s'},'spec':{'"
+					     "ports':[{'name':'web','port':80},{'name':'80','port':"
+					     "81},{'name':'udp','port':80,'protocol':'UDP'}%.*s}}",
+					     BYTES_ARGS(ports)));
+		spec = services_get(&w.services, BYTES_STR("n/s"))->spec;
+		CHECK(services_find_tcp_port(spec, "web") == &spec->ports[0]);
+		CHECK(services_find_tcp_port(spec, "80") == &spec->ports[0]);
+		CHECK(services_find_tcp_port(spec, "81") == &spec->ports[1]);
+		CHECK(services_find_tcp_port(spec, "udp") == NULL);
+		CHECK(services_find_tcp_port(spec, "82") == NULL);
+		proxy_world_deinit(&w);
+	}
+}
