@@ -209,12 +209,13 @@ void daemons_place(struct daemons *d)
 		const struct cache_row *pod = claims.rows[i];
 		struct bytes name = BYTES_STR(pod->node);
 		struct daemon_node *n;
+		scoped_arena scratch = { 0 };
 
 		/* A finished Pod that is being deleted does not delay its successor. */
 		if (pod->deleting && pod_is_ended(pod))
 			continue;
 		if (name.len == 0)
-			name = node_demanded(value_get(cache_read(d->rc->arena, pod), "spec"));
+			name = node_demanded(value_get(cache_read(&scratch, pod), "spec"));
 		n = find_node(d, name);
 		if (n != NULL)
 			add_pod(d, n, pod);

@@ -143,8 +143,7 @@ static void remove_reference(struct reconcile *rc)
 {
 	char *secret = arena_strdup(rc->arena, rc->name), *name = strchr(secret, '/'), *uid;
 	const struct cache_row *row;
-	struct value *account, *list;
-	size_t before;
+	struct value *account, *list, kept = value_list();
 
 	*name++ = '\0';
 	uid = strchr(name, '/');
@@ -155,15 +154,16 @@ static void remove_reference(struct reconcile *rc)
 		return;
 	account = cache_read(rc->arena, row);
 	list = value_get(account, "secrets");
-	before = value_count(list);
-	for (size_t i = before; i-- > 0;) {
-		if (value_is(value_get(value_at(list, i), "name"), secret))
-			value_remove_at(list, i);
+	VALUE_FOR(item, list) {
+		if (!value_is(value_get(item, "name"), secret))
+			value_append(rc->arena, &kept, *item);
 	}
-	if (value_count(list) < before)
-		plan_update(rc->plan, kind_resource(KIND_SERVICE_ACCOUNT),
-			    kind_message(KIND_SERVICE_ACCOUNT), account)
-			->tolerate = ERR_NOT_FOUND;
+	if (list == NULL || kept.len == list->len)
+		return;
+	*list = kept;
+	plan_update(rc->plan, kind_resource(KIND_SERVICE_ACCOUNT),
+		    kind_message(KIND_SERVICE_ACCOUNT), account)
+		->tolerate = ERR_NOT_FOUND;
 }
 
 static struct err *service_account_token_reconcile(struct reconcile *rc)

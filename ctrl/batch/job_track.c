@@ -122,24 +122,19 @@ struct err *job_observe(struct job *j)
 
 /* ---- counts ---- */
 
-static struct job_pod *find_pod(struct job *j, const struct value *uid)
-{
-	for (size_t i = 0; i < j->count; i++)
-		if (value_is(uid, j->pods[i].row->uid))
-			return &j->pods[i];
-	return NULL;
-}
-
 /* Counts the Pods of the list that have lost the finalizer, and keeps the others. */
 static int64_t count_recorded(struct job *j, const char *which, struct value *keep)
 {
 	const struct value *list =
 		value_get(value_get(&j->old_status, "uncountedTerminatedPods"), which);
 	int64_t counted = value_integer(value_get(&j->old_status, which));
+	struct map by_uid = { 0 };
 
+	for (size_t i = 0; i < j->count && value_count(list) > 0; i++)
+		map_set(&by_uid, BYTES_STR(j->pods[i].row->uid), &j->pods[i]);
 	*keep = value_list();
 	VALUE_FOR(uid, list) {
-		struct job_pod *p = find_pod(j, uid);
+		struct job_pod *p = map_get(&by_uid, value_bytes(uid));
 
 		if (p != NULL)
 			p->noted = true;
@@ -148,6 +143,7 @@ static int64_t count_recorded(struct job *j, const char *which, struct value *ke
 		else
 			value_append(j->rc->arena, keep, *uid);
 	}
+	map_deinit(&by_uid);
 	return counted;
 }
 

@@ -100,13 +100,13 @@ static struct value make_endpoint(struct slicing *s, const struct cache_row *row
 	struct arena *a = s->rc->arena;
 
 	part = value_need_list(a, &v, "addresses");
-	value_append(a, part, value_text(address));
+	value_append(a, part, value_str(arena_text(a, address)));
 	part = value_need_object(a, &v, "conditions");
 	value_set(a, part, "ready", value_bool(ready));
 	value_set(a, part, "serving", value_bool(row->ready));
 	value_set(a, part, "terminating", value_bool(row->deleting));
 	if (hostname != NULL)
-		value_set(a, &v, "hostname", *hostname);
+		value_set(a, &v, "hostname", value_copy_deep(a, hostname));
 	value_set(a, &v, "targetRef", service_target_ref(a, row));
 	if (row->node[0] != '\0')
 		value_set_str(a, &v, "nodeName", arena_strdup(a, row->node));
@@ -145,7 +145,8 @@ static void add_endpoint(struct slicing *s, const char *family, const struct val
 
 static void add_pod(struct slicing *s, const struct cache_row *row, const char *family)
 {
-	struct value *pod = cache_read(s->rc->arena, row), ports;
+	scoped_arena scratch = { 0 }; /* All pods of a Service together may be gigabytes. */
+	struct value *pod = cache_read(&scratch, row), ports;
 	const struct cache_row *node = NULL;
 	struct bytes address;
 

@@ -40,7 +40,8 @@ static void add_pod(struct listing *l, const struct cache_row *row)
 	bool publish = value_true(value_path(l->service, "spec.publishNotReadyAddresses"));
 	const struct value *family = value_at(value_path(l->service, "spec.ipFamilies"), 0);
 	struct arena *a = l->rc->arena;
-	struct value *pod = cache_read(a, row), v = value_object();
+	scoped_arena scratch = { 0 }; /* All pods of a Service together may be gigabytes. */
+	struct value *pod = cache_read(&scratch, row), v = value_object();
 	const struct value *hostname;
 	struct endpoint_address *to;
 
@@ -55,10 +56,11 @@ static void add_pod(struct listing *l, const struct cache_row *row)
 	if (value_count(&to->ports) == 0 && (!service_lacks_address(l->service) ||
 					     value_count(value_path(l->service, "spec.ports")) > 0))
 		return;
+	to->ip.data = arena_dup(a, to->ip.data, to->ip.len);
 	value_set(a, &v, "ip", value_text(to->ip));
 	hostname = service_pod_hostname(l->service, pod);
 	if (hostname != NULL)
-		value_set(a, &v, "hostname", *hostname);
+		value_set(a, &v, "hostname", value_copy_deep(a, hostname));
 	if (row->node[0] != '\0')
 		value_set_str(a, &v, "nodeName", arena_strdup(a, row->node));
 	value_set(a, &v, "targetRef", service_target_ref(a, row));

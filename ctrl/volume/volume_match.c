@@ -57,18 +57,21 @@ bool volume_mode_differs(const struct value *volume, const struct value *claim)
 	       value_is(value_path(claim, "spec.volumeMode"), "Block");
 }
 
+/* There are four valid modes, but a list may repeat them. */
 static bool has_modes(const struct value *volume, const struct value *claim)
 {
-	const struct value *wanted = value_path(claim, "spec.accessModes");
 	const struct value *offered = value_path(volume, "spec.accessModes");
+	struct value found = value_object();
+	scoped_arena a = { 0 };
 
-	for (size_t i = 0; i < value_count(wanted); i++) {
-		bool found = false;
+	VALUE_FOR(item, value_path(claim, "spec.accessModes")) {
+		const struct bytes mode = value_bytes(item);
 
-		VALUE_FOR(item, offered)
-			found |= bytes_eq(value_bytes(value_at(wanted, i)), value_bytes(item));
-		if (!found)
+		if (value_get_key(&found, mode) != NULL)
+			continue;
+		if (!value_list_has(offered, mode))
 			return false;
+		value_set_key(&a, &found, mode, value_null());
 	}
 	return true;
 }
