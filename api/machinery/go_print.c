@@ -6,20 +6,20 @@
 #include "api/machinery/double_text.h"
 #include "api/machinery/codec/json.h"
 
+static int compare_members(const void *a, const void *b)
+{
+	const struct member *const *x = a, *const *y = b;
+
+	return bytes_cmp(member_key(*x), member_key(*y));
+}
+
 static const struct member **sorted_members(const struct value *v, uint32_t count)
 {
 	const struct member **order = mem_alloc((count + 1) * sizeof(void *));
 
-	for (uint32_t i = 0; i < count; i++) {
-		uint32_t at = i;
-
-		/* Objects in error messages are small. */
-		for (; at > 0 &&
-		       bytes_cmp(member_key(order[at - 1]), member_key(value_member_at(v, i))) > 0;
-		     at--)
-			order[at] = order[at - 1];
-		order[at] = value_member_at(v, i);
-	}
+	for (uint32_t i = 0; i < count; i++)
+		order[i] = value_member_at(v, i);
+	qsort(order, count, sizeof(void *), compare_members);
 	return order;
 }
 

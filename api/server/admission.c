@@ -20,6 +20,7 @@
 #include "api/server/login/login.h"
 #include "api/server/policy/policy.h"
 #include "api/server/webhook/webhook.h"
+#include "base/limits.h"
 
 static const struct {
 	struct admission_plugin plugin;
@@ -357,6 +358,12 @@ struct err *admission_each(struct admission *ad, const char *prefix,
 		struct bytes key = store_kv_key(result.kvs[i]);
 		struct value object;
 
+		/* What was decoded and computed for earlier objects stays until the request ends. */
+		if (more && e == NULL && r->a->used > (size_t)LIMIT_ADMISSION_BYTES)
+			e = err_new(ERR_TOO_LARGE,
+				    "admission needs too much memory to check the request against "
+				    "the objects in %s",
+				    prefix + strlen(KEYS_ROOT));
 		if (more && e == NULL) {
 			e = read_stored_copy(r, result.kvs[i], &object);
 			if (e == NULL)

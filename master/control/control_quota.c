@@ -18,7 +18,7 @@ static void *begin_count(struct arena *a, const struct value *spec, int64_t now_
 
 	c->a = a;
 	c->now_s = now_s;
-	c->spec = spec;
+	c->spec = quota_without_repeats(a, spec);
 	c->total.arena = a;
 	return c;
 }

@@ -11,6 +11,7 @@
 #include "api/server/admission/pod_security_checks.h"
 #include "api/server/audit/record.h"
 #include "api/server/strategy/rules.h"
+#include "base/limits.h"
 
 #define PREFIX            "pod-security.kubernetes.io/"
 #define EXISTING_PODS_MAX 3000
@@ -174,6 +175,7 @@ static void read_policies(struct arena *a, const struct value *labels, struct po
 
 /* The pods of a namespace that violate a policy, grouped by their reasons. */
 struct existing_pods {
+	bool is_cut; /* Further pods were not checked. */
 	struct arena *arena;
 	const struct policy *policy;
 	struct {
@@ -189,10 +191,14 @@ static bool visit_pod(void *data, const char *key, int64_t revision, struct valu
 	struct pod_security_findings found = { .arena = existing->arena };
 	const char *name = metadata_name(existing->arena, pod);
 
+	/* Large pods must not prevent a stricter level, as an error of admission_each would. */
+	existing->is_cut = existing->pods == EXISTING_PODS_MAX ||
+			   existing->arena->used > (size_t)LIMIT_ADMISSION_BYTES / 2;
+	if (existing->is_cut)
+		return false;
 	if (has_exempt_class(existing->arena, pod))
 		return true;
-	if (++existing->pods > EXISTING_PODS_MAX)
-		return false;
+	existing->pods++;
 	pod_security_check(existing->policy->level, existing->policy->minor,
 			   value_get(pod, "metadata"), value_get(pod, "spec"), &found);
 	if (found.reasons[0] == '\0')
@@ -219,11 +225,11 @@ static struct err *warn_about_pods(struct admission *ad, const struct policy *po
 
 	TRY(admission_each(ad, arena_printf(r->a, KEYS_PODS "%s/", r->at.name), visit_pod,
 			   &existing));
-	if (existing.pods > EXISTING_PODS_MAX)
+	if (existing.is_cut)
 		request_warn(r,
 			     "new PodSecurity enforce level only checked against the first %d "
 			     "existing pods",
-			     EXISTING_PODS_MAX);
+			     (int)existing.pods);
 	if (existing.group_count > 0)
 		request_warn(r,
 			     "existing pods in namespace \"%s\" violate the new PodSecurity "

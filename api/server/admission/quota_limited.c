@@ -61,11 +61,12 @@ static void cover_scope(struct cover *c, const struct value *requirement)
 
 static bool visit_quota(void *data, const char *key, int64_t revision, struct value *quota)
 {
-	const struct value *spec = value_get(quota, "spec"), *hard = value_get(spec, "hard");
-	const struct value *scopes = value_get(spec, "scopes"),
-			   *selectors = value_path(spec, "scopeSelector.matchExpressions");
 	struct cover *c = data;
 	struct api_request *r = c->r;
+	const struct value *spec = quota_without_repeats(r->a, value_get(quota, "spec")),
+			   *hard = value_get(spec, "hard");
+	const struct value *scopes = value_get(spec, "scopes"),
+			   *selectors = value_path(spec, "scopeSelector.matchExpressions");
 
 	for (EACH(i, scopes)) {
 		struct value requirement = value_object();

@@ -375,16 +375,15 @@ static bool pod_fits(struct arena *a, const struct value *pod, const struct valu
 {
 	const struct value *spec = value_get(pod, "spec");
 	bool ends = has_deadline(pod);
-	bool best_effort = strcmp(pod_qos_class(a, spec), "BestEffort") == 0;
 
 	if (value_is(scope, "Terminating"))
 		return ends;
 	if (value_is(scope, "NotTerminating"))
 		return !ends;
 	if (value_is(scope, "BestEffort"))
-		return best_effort;
+		return strcmp(pod_qos_class(a, spec), "BestEffort") == 0;
 	if (value_is(scope, "NotBestEffort"))
-		return !best_effort;
+		return strcmp(pod_qos_class(a, spec), "BestEffort") != 0;
 	if (value_is(scope, "PriorityClass"))
 		return priority_fits(spec, op, values);
 	if (value_is(scope, "CrossNamespacePodAffinity"))
@@ -429,6 +428,28 @@ static bool scope_fits(struct arena *a, const char *group, const char *resource,
 	if (is_core(group, resource, "persistentvolumeclaims"))
 		return claim_fits(object, scope, op, values);
 	return false;
+}
+
+const struct value *quota_without_repeats(struct arena *a, const struct value *quota_spec)
+{
+	struct value scopes = value_list(), selector = value_object(), seen = value_object();
+	struct value *spec = ARENA_NEW(a, struct value);
+
+	VALUE_FOR(scope, value_get(quota_spec, "scopes")) {
+		if (text_once(a, &seen, value_bytes(scope)))
+			value_append(a, &scopes, *scope);
+	}
+	/* Scopes that pass over the whole pod allow only the operator Exists. */
+	VALUE_FOR(one, value_path(quota_spec, "scopeSelector.matchExpressions")) {
+		if (!value_is(value_get(one, "operator"), "Exists") ||
+		    text_once(a, &seen, value_get_bytes(one, "scopeName")))
+			value_append(a, value_need_list(a, &selector, "matchExpressions"), *one);
+	}
+	*spec = value_object();
+	value_take(a, spec, quota_spec, "hard");
+	value_set(a, spec, "scopes", scopes);
+	value_set(a, spec, "scopeSelector", selector);
+	return spec;
 }
 
 bool quota_matches(struct arena *a, const struct value *quota_spec, const char *group,

@@ -26,11 +26,9 @@ struct quota_run {
 	struct err *err;
 };
 
-static const char *append_amount(struct arena *a, const char *list, struct bytes name,
-				 const char *amount_text)
+static void append_amount(struct buf *list, struct bytes name, const char *amount_text)
 {
-	return arena_printf(a, "%s%s%.*s=%s", list, list[0] != '\0' ? "," : "", BYTES_ARGS(name),
-			    amount_text);
+	buf_printf(list, "%s%.*s=%s", list->len > 0 ? "," : "", BYTES_ARGS(name), amount_text);
 }
 
 /* ---- devices ---- */
@@ -198,11 +196,12 @@ static struct err *count_usage(struct admission *ad, const struct value *spec, s
 }
 
 /* Sets status.hard from spec.hard, and status.used for each used resource without a value. */
-static struct err *complete_status(struct quota_run *run, struct value *quota)
+static struct err *complete_status(struct quota_run *run, const struct value *spec,
+				   struct value *quota)
 {
 	struct admission *ad = run->ad;
 	struct arena *a = ad->r->a;
-	const struct value *spec = value_get(quota, "spec"), *hard = value_get(spec, "hard");
+	const struct value *hard = value_get(spec, "hard");
 	struct value *status = value_need_object(a, quota, "status"), *used, *status_hard;
 
 	status_hard = value_need_object(a, status, "hard");
@@ -261,7 +260,9 @@ static void charge_resource(struct quota_run *run, struct value *quota, const ch
 	struct arena *a = run->ad->r->a;
 	const struct value *hard = value_path(quota, "status.hard");
 	struct value *used = value_path(quota, "status.used");
-	const char *requested = "", *had = "", *most = "";
+	scoped_buf requested = { 0 };
+	scoped_buf had = { 0 };
+	scoped_buf most = { 0 };
 
 	/* Members of a tree are sorted. */
 	for (EACH(i, hard)) {
@@ -274,16 +275,16 @@ static void charge_resource(struct quota_run *run, struct value *quota, const ch
 			continue;
 		quantity_add(&after, delta);
 		if (quantity_cmp(&after, &limit) > 0) {
-			requested = append_amount(a, requested, key, arena_quantity_text(a, delta));
-			had = append_amount(a, had, key, arena_quantity_text(a, &before));
-			most = append_amount(a, most, key, arena_quantity_text(a, &limit));
+			append_amount(&requested, key, arena_quantity_text(a, delta));
+			append_amount(&had, key, arena_quantity_text(a, &before));
+			append_amount(&most, key, arena_quantity_text(a, &limit));
 		}
 		value_set_key(a, used, key, value_str(arena_quantity_text(a, &after)));
 	}
-	if (requested[0] != '\0')
-		run->refusal =
-			arena_printf(a, "exceeded quota: %s, requested: %s, used: %s, limited: %s",
-				     name, requested, had, most);
+	if (requested.len > 0)
+		run->refusal = arena_printf(
+			a, "exceeded quota: %s, requested: %.*s, used: %.*s, limited: %.*s", name,
+			BYTES_ARGS(requested), BYTES_ARGS(had), BYTES_ARGS(most));
 }
 
 static bool visit_quota(void *data, const char *key, int64_t revision, struct value *quota)
@@ -292,7 +293,8 @@ static bool visit_quota(void *data, const char *key, int64_t revision, struct va
 	struct api_request *r = run->ad->r;
 	const struct type t = type_builtin(K8S_CORE_V1_RESOURCE_QUOTA);
 	const char *name = metadata_name(r->a, quota), *missing = NULL;
-	const struct value *spec = value_get(quota, "spec"), before = value_copy(r->a, quota);
+	const struct value *spec = quota_without_repeats(r->a, value_get(quota, "spec")),
+			   before = value_copy(r->a, quota);
 	const struct managed_update update = { .manager = "kube-apiserver",
 					       .operation = "Update",
 					       .subresource = "status",
@@ -313,7 +315,7 @@ static bool visit_quota(void *data, const char *key, int64_t revision, struct va
 		return false;
 	if (!is_concerned(run, value_get(spec, "hard")))
 		return true;
-	run->err = complete_status(run, quota);
+	run->err = complete_status(run, spec, quota);
 	if (run->err != NULL)
 		return false;
 	charge_resource(run, quota, name);

@@ -81,7 +81,8 @@ struct rbac_source {
 /*
  * Calls visit for each rule that applies to the user: first cluster-wide ones, then those of the
  * namespace ("" = none). visit returns false to stop. Bindings whose role is missing are appended
- * to `errors` with Kubernetes' message, each text once; `errors` may be NULL.
+ * to `errors` with Kubernetes' message, each text once; `errors` may be NULL. A role that
+ * several bindings grant is visited once.
  */
 typedef bool rbac_visitor(void *data, const struct rbac_source *source,
 			  const struct rbac_rule *rule);

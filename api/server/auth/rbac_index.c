@@ -354,30 +354,24 @@ struct visit {
 	void *data;
 	struct buf *errors;
 	size_t error_count;
+	struct map seen; /* By address: the rules of roles, and bindings without a role. */
 };
 
-/* Was the binding already in the list of the user or of an earlier group? */
-static bool is_repeated(const struct visit *v, const struct rbac_object *b, const char *ns,
-			size_t list)
-{
-	for (size_t before = 0; before < list; before++) {
-		const struct bound_list *l =
-			find_list(v->snapshot, ns, before == 0 ? 'u' : 'g',
-				  before == 0 ? v->user->name : v->user->groups[before - 1]);
+#define ERROR_BYTES_MAX 16384 /* Further missing roles are not named. */
 
-		for (size_t i = 0; l != NULL && i < l->count; i++) {
-			if (l->items[i].binding == b)
-				return true;
-		}
-	}
-	return false;
+/* Many bindings may grant one large role, each to many groups of the user. */
+static bool is_repeated(struct visit *v, const struct bound *b)
+{
+	const uintptr_t key = b->rules != NULL ? (uintptr_t)b->rules : (uintptr_t)b->binding;
+
+	return map_set_u64(&v->seen, key, v) != NULL;
 }
 
 static void report_missing_role(struct visit *v, const struct rbac_object *b)
 {
 	char *text;
 
-	if (v->errors == NULL)
+	if (v->errors == NULL || v->errors->len > ERROR_BYTES_MAX)
 		return;
 	if (strcmp(b->role_kind, "Role") != 0 && strcmp(b->role_kind, "ClusterRole") != 0)
 		text = mem_printf("unsupported role reference kind: \"%s\"", b->role_kind);
@@ -404,8 +398,7 @@ static bool visit_list(struct visit *v, const char *ns, size_t list)
 		const struct bound *b = &l->items[i];
 		const struct rbac_source source = { b->binding, v->user };
 
-		if (list > 0 && b->binding->subject_count > 1 &&
-		    is_repeated(v, b->binding, ns, list))
+		if (is_repeated(v, b))
 			continue;
 		if (b->rules == NULL)
 			report_missing_role(v, b->binding);
@@ -423,16 +416,14 @@ void rbac_visit(const struct rbac_snapshot *s, const struct user *u, const char 
 	struct visit v = {
 		.snapshot = s, .user = u, .visit = visit, .data = data, .errors = errors
 	};
+	bool more = true;
 
-	for (size_t list = 0; list <= u->group_count; list++) {
-		if (!visit_list(&v, "", list))
-			return;
-	}
-	for (size_t list = 0; ns[0] != '\0' && list <= u->group_count; list++) {
-		if (!visit_list(&v, ns, list))
-			return;
-	}
-	if (v.error_count > 1) {
+	for (size_t list = 0; more && list <= u->group_count; list++)
+		more = visit_list(&v, "", list);
+	for (size_t list = 0; more && ns[0] != '\0' && list <= u->group_count; list++)
+		more = visit_list(&v, ns, list);
+	map_deinit(&v.seen);
+	if (more && v.error_count > 1) {
 		buf_add_str(errors, "[]");
 		memmove(errors->data + 1, errors->data, errors->len - 2);
 		errors->data[0] = '[';

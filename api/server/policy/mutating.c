@@ -15,6 +15,7 @@ struct mutating {
 	const struct value *ns;  /* NULL: none. */
 	struct policy_view view; /* Of the current policy. */
 	struct err *refusal;     /* Error of the first mutation that failed. */
+	uint64_t cost;
 };
 
 /* ---- applying a patch ---- */
@@ -97,6 +98,7 @@ static void record_error(struct mutating *m, const struct policy_binding *b, con
 static struct err *build_inputs(struct mutating *m, const struct cel_value *param,
 				struct cel_value inputs[POLICY_INPUTS])
 {
+	TRY(policy_check_cost(m->ad->r, m->cost));
 	TRY(policy_inputs(m->ad, &m->view, m->ns, inputs));
 	inputs[POLICY_PARAMS] = *param;
 	return NULL;
@@ -110,7 +112,7 @@ static struct err *run_mutations(struct mutating *m, const struct policy_binding
 	const char *wrong;
 
 	TRY(build_inputs(m, param, inputs));
-	if (!policy_conditions_hold(p, m->ad->r, inputs, &wrong)) {
+	if (!policy_conditions_hold(p, m->ad->r, inputs, &m->cost, &wrong)) {
 		if (wrong != NULL)
 			record_error(m, b, wrong, "Invalid");
 		return NULL;
@@ -123,7 +125,7 @@ static struct err *run_mutations(struct mutating *m, const struct policy_binding
 			continue;
 		if (i > 0)
 			TRY(build_inputs(m, param, inputs));
-		wrong = policy_make_patch(p, &p->mutations[i], m->ad->r, inputs, &patch);
+		wrong = policy_make_patch(p, &p->mutations[i], m->ad->r, inputs, &m->cost, &patch);
 		if (wrong == NULL)
 			e = apply_patch(m, &p->mutations[i], &patch);
 		if (conversion_is_first(e) || (e != NULL && e->code == ERR_INTERNAL))
@@ -141,6 +143,7 @@ static struct err *run_binding(struct mutating *m, const struct policy_binding *
 	const char *wrong = policy_params(m->ad, b->policy->spec, b->spec, &params);
 	const struct policy_binding any = { .policy = b->policy };
 
+	TRY(policy_check_memory(m->ad->r));
 	if (wrong != NULL) {
 		record_error(m, params.unbound ? &any : b, wrong, "Forbidden");
 		return NULL;

@@ -98,13 +98,17 @@ struct policy_decisions {
 /* inputs: POLICY_INPUTS values; the one for variables is set here. Results are in the arena of
  * r. */
 void policy_evaluate(const struct policy *p, struct api_request *r, struct cel_value *inputs,
-		     struct policy_decisions *ret);
+		     uint64_t *cost, struct policy_decisions *ret);
 /* Returns NULL and in *ret the JSON of the mutated object, in the arena of r, or the error. */
 const char *policy_make_patch(const struct policy *p, const struct policy_mutation *m,
-			      struct api_request *r, struct cel_value *inputs, struct value *ret);
+			      struct api_request *r, struct cel_value *inputs, uint64_t *cost,
+			      struct value *ret);
 /* Evaluates the match conditions. *ret_wrong: an evaluation failed, and no condition is false. */
 bool policy_conditions_hold(const struct policy *p, struct api_request *r, struct cel_value *inputs,
-			    const char **ret_wrong);
+			    uint64_t *cost, const char **ret_wrong);
+/* These three add to *cost, the sum of one admission plugin for a request. Check it before each of
+ * them: the error rejects the request whatever the failurePolicy is. */
+struct err *policy_check_cost(const struct api_request *r, uint64_t cost) MUST_CHECK;
 
 /* Implements `authorizer`. data: the request. (inputs.c) */
 bool policy_authorize(void *data, const struct value *check, const char **ret_reason);

@@ -9,6 +9,8 @@
 
 #define MESSAGE_MAX    5120
 #define ANNOTATION_MAX ((size_t)10 * 1024)
+/* Less than a second. Kubernetes bounds only each pair of binding and parameter. */
+#define PLUGIN_COST_MAX ((uint64_t)5 * LIMIT_CEL_OBJECT_COST)
 
 struct evaluation {
 	const struct policy *policy;
@@ -16,6 +18,7 @@ struct evaluation {
 	struct cel_value *inputs;
 	struct cel_run run;
 	uint64_t left; /* Remaining budget. */
+	uint64_t spent;
 	/* Holds values of expressions. Messages are in the arena of the request. */
 	struct arena scratch;
 	struct policy_decisions *decisions;
@@ -84,6 +87,7 @@ static struct cel_value run_program(struct evaluation *j, const struct cel_progr
 	j->run.limit = min((uint64_t)LIMIT_CEL_CALL_COST, j->left);
 	v = evaluate_program(j, p);
 	j->left -= min(j->run.cost, j->left);
+	j->spent += 1 + min(j->run.cost, j->run.limit); /* Constants cost nothing in CEL. */
 	return v;
 }
 
@@ -215,14 +219,23 @@ static void begin_evaluation(struct evaluation *j, const struct policy *p, struc
 						       .type = p->variables_type };
 }
 
-static void end_evaluation(struct evaluation *j)
+static void end_evaluation(struct evaluation *j, uint64_t *cost)
 {
+	*cost += j->spent;
 	j->inputs[POLICY_VARIABLES] = (struct cel_value){ .kind = CEL_NULL };
 	arena_deinit(&j->scratch);
 }
 
+struct err *policy_check_cost(const struct api_request *r, uint64_t cost)
+{
+	if (cost > PLUGIN_COST_MAX)
+		return err_new(ERR_TOO_LARGE, "the admission policies and webhooks that match the "
+					      "object exceed their common CEL cost budget");
+	return policy_check_memory(r);
+}
+
 bool policy_conditions_hold(const struct policy *p, struct api_request *r, struct cel_value *inputs,
-			    const char **ret_wrong)
+			    uint64_t *cost, const char **ret_wrong)
 {
 	struct evaluation j;
 	bool hold;
@@ -232,12 +245,13 @@ bool policy_conditions_hold(const struct policy *p, struct api_request *r, struc
 		return false;
 	begin_evaluation(&j, p, r, inputs);
 	hold = conditions_hold(&j, ret_wrong);
-	end_evaluation(&j);
+	end_evaluation(&j, cost);
 	return hold;
 }
 
 const char *policy_make_patch(const struct policy *p, const struct policy_mutation *m,
-			      struct api_request *r, struct cel_value *inputs, struct value *ret)
+			      struct api_request *r, struct cel_value *inputs, uint64_t *cost,
+			      struct value *ret)
 {
 	const char *misplaced = cel_program_misplaced(m->patch.program), *wrong = NULL;
 	struct cel_value v;
@@ -254,12 +268,12 @@ const char *policy_make_patch(const struct policy *p, const struct policy_mutati
 
 		*ret = value_copy_deep(r->a, &made);
 	}
-	end_evaluation(&j);
+	end_evaluation(&j, cost);
 	return wrong;
 }
 
 void policy_evaluate(const struct policy *p, struct api_request *r, struct cel_value *inputs,
-		     struct policy_decisions *ret)
+		     uint64_t *cost, struct policy_decisions *ret)
 {
 	struct evaluation j;
 
@@ -272,5 +286,5 @@ void policy_evaluate(const struct policy *p, struct api_request *r, struct cel_v
 		arena_zalloc(r->a, (p->annotation_count + 1) * sizeof(*ret->annotations));
 	ret->annotation_error = NULL;
 	evaluate_validations(&j);
-	end_evaluation(&j);
+	end_evaluation(&j, cost);
 }

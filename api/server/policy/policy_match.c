@@ -114,8 +114,9 @@ static bool find_equivalent(struct api_request *r, const struct value *rule,
 	const struct value *groups = value_get(rule, "apiGroups"),
 			   *versions = value_get(rule, "apiVersions");
 	const char *other = other_group(&r->at);
+	const bool has_group = list_matches(groups, r->at.group);
 
-	for (size_t i = 0; list_matches(groups, r->at.group) && i < value_count(versions); i++) {
+	for (size_t i = 0; has_group && i < value_count(versions); i++) {
 		if (find_view(r, r->at.group, value_cstr(r->a, value_at(versions, i)), ret))
 			return true;
 	}

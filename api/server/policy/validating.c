@@ -94,28 +94,31 @@ static void apply_decision(struct admission *ad, const struct policy_binding *b,
 	}
 }
 
-static void run_binding(struct admission *ad, const struct policy_binding *b,
-			struct cel_value *inputs, struct verdict *verdict,
-			struct value *annotations)
+static struct err *run_binding(struct admission *ad, const struct policy_binding *b,
+			       struct cel_value *inputs, uint64_t *cost, struct verdict *verdict,
+			       struct value *annotations)
 {
 	struct policy_decisions decisions;
 	struct policy_params params;
 	const char *wrong = policy_params(ad, b->policy->spec, b->spec, &params);
 
+	TRY(policy_check_memory(ad->r));
 	if (wrong != NULL) {
 		if (!b->policy->ignores_failures && verdict->binding == NULL)
 			*verdict = (struct verdict){ b, { wrong, "" }, params.unbound };
-		return;
+		return NULL;
 	}
 	for (size_t i = 0; i < params.count; i++) {
 		inputs[POLICY_PARAMS] = params.items[i];
-		policy_evaluate(b->policy, ad->r, inputs, &decisions);
+		TRY(policy_check_cost(ad->r, *cost));
+		policy_evaluate(b->policy, ad->r, inputs, cost, &decisions);
 		for (size_t j = 0; j < decisions.count; j++)
 			apply_decision(ad, b, &decisions.items[j], verdict);
 		if (decisions.annotation_error != NULL && verdict->binding == NULL)
 			*verdict = (struct verdict){ b, { decisions.annotation_error, "" }, false };
 		collect_annotations(ad->r->a, b->policy, decisions.annotations, annotations);
 	}
+	return NULL;
 }
 
 /* The message of Forbidden, with the reason and code of the policy. */
@@ -155,6 +158,7 @@ struct err *validating_policies_validate(struct admission *ad)
 	struct value ns = value_null(), annotations = value_object();
 	struct admission seen = { .r = ad->r, .operation = policy_seen_operation(ad) };
 	struct policies *p;
+	uint64_t cost = 0;
 	struct policy_view ready = { .version = NULL }; /* Of the inputs. */
 
 	TRY(policies_of(ad, false, &p));
@@ -171,7 +175,7 @@ struct err *validating_policies_validate(struct admission *ad)
 		    strcmp(ready.group, view.group) != 0)
 			TRY(policy_inputs(ad, &view, ns.type != VALUE_NULL ? &ns : NULL, inputs));
 		ready = view;
-		run_binding(ad, b, inputs, &verdict, &annotations);
+		TRY(run_binding(ad, b, inputs, &cost, &verdict, &annotations));
 	}
 	publish_annotations(ad->r, &annotations);
 	return verdict.binding == NULL ? NULL : reject_request(ad, &verdict);

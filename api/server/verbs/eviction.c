@@ -33,6 +33,32 @@ struct budget {
 	int64_t revision;
 };
 
+static struct err *test_budget(struct bytes stored, const struct value *pod, bool *ret_selects)
+{
+	struct selector *selector = NULL;
+	scoped_arena a = { 0 };
+	struct value budget;
+	struct type t;
+
+	TRY(codec_storage_read(&a, stored, &t, &budget));
+	TRY(selector_from_value(&a, value_path(&budget, "spec.selector"), &selector));
+	*ret_selects = selector_match_labels(selector, metadata_labels(pod));
+	return NULL;
+}
+
+static struct err *read_budget(struct arena *a, const struct store_kv *kv, struct budget *ret)
+{
+	struct bytes stored = store_kv_value(kv);
+	struct type t;
+
+	*ret = (struct budget){ .key = arena_text(a, store_kv_key(kv)),
+				.revision = kv->mod_revision };
+	stored.data = arena_dup(a, stored.data, stored.len);
+	TRY(codec_storage_read(a, stored, &t, &ret->object));
+	ret->name = metadata_name(a, &ret->object);
+	return NULL;
+}
+
 /* Finds the budgets that select the pod; stops at two. */
 static struct err *find_budgets(struct api_request *r, struct budget budgets[2], size_t *ret_count)
 {
@@ -50,22 +76,12 @@ static struct err *find_budgets(struct api_request *r, struct budget budgets[2],
 	*ret_count = 0;
 	for (size_t i = 0; i < result.kv_count; i++) {
 		struct store_kv *kv = result.kvs[i];
-		struct budget b = { .revision = kv->mod_revision };
-		struct bytes key = store_kv_key(kv), stored = store_kv_value(kv);
-		struct selector *selector = NULL;
-		struct type t;
+		bool selects = false;
 
-		b.key = arena_text(r->a, key);
-		stored.data = arena_dup(r->a, stored.data, stored.len);
-		if (e == NULL)
-			e = codec_storage_read(r->a, stored, &t, &b.object);
-		if (e == NULL)
-			e = selector_from_value(r->a, value_path(&b.object, "spec.selector"),
-						&selector);
-		b.name = metadata_name(r->a, &b.object);
-		if (e == NULL && *ret_count < 2 &&
-		    selector_match_labels(selector, metadata_labels(&r->old)))
-			budgets[(*ret_count)++] = b;
+		if (e == NULL && *ret_count < 2)
+			e = test_budget(store_kv_value(kv), &r->old, &selects);
+		if (selects)
+			e = read_budget(r->a, kv, &budgets[(*ret_count)++]);
 		store_kv_unref(kv);
 	}
 	return e;

@@ -68,7 +68,8 @@ struct webhook_run {
 
 /* Returns an error if match conditions cannot be evaluated and failurePolicy is Fail. */
 static struct err *should_call(struct admission *ad, const struct webhook *w,
-			       const struct value *ns, struct policy_view *ret_view, bool *ret)
+			       const struct value *ns, uint64_t *cost, struct policy_view *ret_view,
+			       bool *ret)
 {
 	const uint64_t missed = login_missed_answers();
 	struct admission seen = *ad;
@@ -79,8 +80,9 @@ static struct err *should_call(struct admission *ad, const struct webhook *w,
 	*ret = (w->is_static || !policy_is_exempt(ad)) && webhook_matches(&seen, w, ns, ret_view);
 	if (!*ret || (w->conditions.condition_count == 0 && w->conditions.error == NULL))
 		return NULL;
+	TRY(policy_check_cost(ad->r, *cost));
 	TRY(policy_inputs(&seen, ret_view, NULL, inputs));
-	*ret = policy_conditions_hold(&w->conditions, ad->r, inputs, &wrong);
+	*ret = policy_conditions_hold(&w->conditions, ad->r, inputs, cost, &wrong);
 	TRY(login_require_answers(missed, NULL));
 	return wrong == NULL || w->ignores_failures ? NULL : admission_forbid(ad, "%s", wrong);
 }
@@ -127,6 +129,7 @@ static struct err *begin_mutation(struct admission *ad)
 	struct value ns;
 	size_t first = 0;
 	bool found = false;
+	uint64_t cost = 0;
 
 	TRY(webhooks_of(ad, true, &set));
 	if (set == NULL)
@@ -135,7 +138,7 @@ static struct err *begin_mutation(struct admission *ad)
 	for (; first < set->count && !found; first++) {
 		struct policy_view view;
 
-		TRY(should_call(ad, &set->items[first], &ns, &view, &found));
+		TRY(should_call(ad, &set->items[first], &ns, &cost, &view, &found));
 	}
 	if (!found)
 		return NULL;
@@ -191,6 +194,7 @@ struct err *webhooks_validate(struct admission *ad)
 	struct review_call *calls = NULL;
 	struct value ns;
 	size_t count = 0;
+	uint64_t cost = 0;
 
 	TRY(webhooks_of(ad, false, &set));
 	if (set == NULL)
@@ -200,7 +204,7 @@ struct err *webhooks_validate(struct admission *ad)
 		struct policy_view view;
 		bool found;
 
-		TRY(should_call(ad, &set->items[i], &ns, &view, &found));
+		TRY(should_call(ad, &set->items[i], &ns, &cost, &view, &found));
 		if (!found)
 			continue;
 		if (calls == NULL)
@@ -498,6 +502,7 @@ static void call_next(struct webhook_run *run)
 {
 	struct err *e = NULL;
 	bool waits = false;
+	uint64_t cost = 0;
 
 	while (run->at < run->set->count && e == NULL && !waits) {
 		size_t i = run->at++;
@@ -509,7 +514,7 @@ static void call_next(struct webhook_run *run)
 		q->run = run;
 		q->webhook = &run->set->items[i];
 		login_attempt_begin(&run->attempt);
-		e = should_call(&run->ad, q->webhook, &run->ns, &q->view, &found);
+		e = should_call(&run->ad, q->webhook, &run->ns, &cost, &q->view, &found);
 		if (login_attempt_wait(&run->attempt, run->r->loop, on_authorizer_answer)) {
 			err_free(e);
 			run->at = i;

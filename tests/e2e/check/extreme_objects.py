@@ -73,6 +73,17 @@ def plant():
     gates = [field(28, field(1, f"g{i}")) for i in range(30000)]
     conditions = [field(2, field(1, f"g{2 * i}"), field(2, "True" if i % 2 else "False")) for i in range(20000)]
     store("pods/default/gates", envelope("v1", "Pod", "gates", field(2, *gates), field(3, *conditions)))
+    for namespace, value in (("text", b"no object"), ("cut", envelope("v1", "PodTemplate", "t")[:-3]),
+                             ("labels", envelope("v1", "PodTemplate", "t", metadata=b"\x5f")),
+                             ("template", envelope("v1", "PodTemplate", "t", field(2, b"\xff")))):
+        store(f"podtemplates/{namespace}/t", value)
+    size = field(1, "storage") + field(2, field(1, "1"))
+    store("persistentvolumes/modes", envelope("v1", "PersistentVolume", "modes", field(
+        2, field(1, size), field(2, field(3, field(1, "/none"))), field(3, "ReadOnlyMany") * 30000, field(3, "ReadWriteMany")), metadata=b""))
+    store("persistentvolumeclaims/default/modes", envelope("v1", "PersistentVolumeClaim", "modes", field(
+        2, field(1, "ReadWriteMany") * 30000, field(2, field(2, size)), field(5, ""))))
+    store("resourcequotas/scopes/q", envelope("v1", "ResourceQuota", "q", field(
+        2, field(1, field(1, "pods"), field(2, field(1, "0"))), field(2, "BestEffort") * 20000, field(2, "NotTerminating") * 20000), metadata=field(3, "scopes")))
 
 
 def define(group, version="v1", schema=FREE_FORM, **more):
@@ -332,6 +343,74 @@ def many_webhooks():
         api.request("DELETE", path + "/many")
 
 
+def new_namespace(name):
+    create("/api/v1/namespaces", name)
+    create(f"/api/v1/namespaces/{name}/serviceaccounts", "default")
+    return "/api/v1/namespaces/" + name
+
+
+def undecodable():
+    for damage in ("text", "cut", "labels"):
+        path = f"/api/v1/namespaces/{damage}/podtemplates?labelSelector=a%3Db"
+        expect(f"undecodable_{damage}_fails_a_selected_list", api.get(path), 500, f"podtemplates/{damage}/t")
+        expect(f"undecodable_{damage}_fails_a_selected_watch", api.get(path + "&watch=1&timeoutSeconds=5"), 200, "cannot decode")
+        expect(f"undecodable_{damage}_fails_a_selected_deletion", api.request("DELETE", path), 500, "cannot decode")
+        expect(f"undecodable_{damage}_has_no_other_name", api.get(path + "&fieldSelector=metadata.name%3Dx"), 200, '"items":[]')
+    expect("readable_labels_rule_an_object_out", api.get("/api/v1/namespaces/template/podtemplates?labelSelector=a"), 200, '"items":[]')
+    for damage in ("text", "cut", "labels", "template"):
+        expect(f"undecodable_{damage}_is_erased", api.request("DELETE", f"/api/v1/namespaces/{damage}/podtemplates/t", {
+            "ignoreStoreReadErrorWithClusterBreakingPotential": True}), 200)
+
+
+def stored_repeats():
+    eventually("stored_access_modes_are_matched", CORE + "/persistentvolumeclaims/modes", '"volumeName":"modes"')
+    path = new_namespace("scopes")
+    expect("stored_scopes_allow_changes", patch(path + "/resourcequotas/q", metadata={"labels": {"a": "b"}}), 200)
+    pod = {"containers": [{"name": f"c{i}", "image": "i"} for i in range(2000)]}
+    expect("stored_scopes_match", create(path + "/pods", "p", spec=pod), 403, "exceeded quota")
+    expect("last_stored_scope_counts", create(path + "/pods?dryRun=All", "p", spec={"containers": CONTAINERS, "activeDeadlineSeconds": 1}), 201)
+
+
+def long_messages():
+    wrong = {"apiVersion": "v1", "kind": "Secret", "immutable": {f"{i:05}": 0 for i in range(90000, 0, -1)}}
+    expect("large_map_is_printed_in_order", api.request("PATCH", CORE + "/secrets/x?fieldManager=m", wrong, Content_Type="application/apply-patch+yaml"),
+           500, "map[00001:0 00002:0 ")
+    path, names = new_namespace("exceeded"), [".".join(["a" * 59] * 4) + f"/{'r' * 59}{i:03}" for i in range(1000)]
+    create(path + "/resourcequotas", "q", spec={"hard": {"requests." + name: 0 for name in names}})
+    expect("all_exceeded_resources_are_named", create(path + "/pods", "p", spec={
+        "containers": [{**CONTAINERS[0], "resources": {"limits": dict.fromkeys(names, 1)}}]}), 403, "r999=1, used: ")
+
+
+def many_objects():
+    path = new_namespace("many")
+    create(RBAC + "/namespaces/many/roles", "r", rules=[{"apiGroups": [""], "resources": ["granted"], "verbs": ["get"]}])
+    for name in "abc":
+        create(RBAC + "/namespaces/many/rolebindings", name, roleRef={"kind": "Role", "name": "r"}, subjects=[{"kind": "User", "name": "v"}])
+    check("role_of_many_bindings_is_listed_once", until_ok(10, lambda: api.request(
+        "POST", "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews", {"spec": {"namespace": "many"}}, Impersonate_User="v").body.count(b"granted") == 1))
+
+    # This expression costs much and takes no time.
+    costly = [{"name": f"c{i}", "expression": "object.type.contains(object.type)"} for i in range(10)]
+    rules = [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["secrets"]}]
+    for i in range(8):
+        create(path + "/configmaps", f"c{i}")
+    for kind, policy, binding in (("validating", {"validations": [{"expression": "true"}]}, {"validationActions": ["Deny"]}),
+                                  ("mutating", {"reinvocationPolicy": "Never", "mutations": [{"patchType": "JSONPatch", "jsonPatch": {
+                                      "expression": "[JSONPatch{op: 'add', path: '/immutable', value: true}]"}}]}, {})):
+        base = f"/apis/admissionregistration.k8s.io/v1/{kind}admissionpolic"
+        create(base + "ies", "costly", spec={**policy, "failurePolicy": "Ignore", "matchConditions": costly, "matchConstraints": {"resourceRules": rules},
+                                             "paramKind": {"apiVersion": "v1", "kind": "ConfigMap"}})
+        create(base + "ybindings", "costly", spec={**binding, "policyName": "costly", "paramRef": {"selector": {}, "parameterNotFoundAction": "Allow"}})
+        expect(f"{kind}_parameters_share_a_budget", create(path + "/secrets", kind, type="t" * 9500), 413, "CEL cost budget")
+        expect(f"{kind}_parameters_admit_a_small_object", create(path + "/secrets", kind, type="t"), 201)
+        api.request("DELETE", base + "ybindings/costly")
+
+    for i in range(200):
+        create(path + "/limitranges", f"l{i}", spec={"limits": [{"type": "Container"}]})
+    containers = [{"name": f"c{i}", "image": "i", "resources": {"limits": {"cpu": 1}}} for i in range(4500)]
+    expect("many_limit_ranges_have_a_budget", create(path + "/pods", "p", spec={"containers": containers}), 413, "limitranges/many")
+
+
 if sys.argv[2] == "plant":
     plant()
     sys.exit()
@@ -339,8 +418,8 @@ create("/api/v1/namespaces", "held")
 for k in range(3):
     create("/api/v1/namespaces/held/secrets", f"s{k}", {"finalizers": [f"a.b/f{k}-{i:04}" for i in range(1000)]})
 api.request("DELETE", "/api/v1/namespaces/held")
-for part in (long_names, empty_names, nesting, undeletable, limits_of_lists, node_ports, tables, repeated_references, greatest_numbers,
-             sidecars, field_managers, shared_address, products, costly_schemas, many_webhooks):
+for part in (undecodable, long_names, empty_names, nesting, undeletable, limits_of_lists, node_ports, tables, repeated_references, greatest_numbers,
+             sidecars, field_managers, shared_address, products, costly_schemas, many_webhooks, stored_repeats, long_messages, many_objects):
     part()
 eventually("namespace_names_some_finalizers", "/api/v1/namespaces/held", 'a.b/f0-0099 in 1 resource instances"')
 sys.exit(check.failed)

@@ -196,14 +196,14 @@ static void validate_quota(const struct value *object, struct field_errors *e)
 	check_amounts(e, ROOT("status.used"), value_path(object, "status.used"));
 }
 
-static bool same_set(const struct value *a, const struct value *b)
+static bool is_subset(struct arena *a, const struct value *part, const struct value *whole)
 {
-	for (EACH(i, a)) {
-		if (!value_list_has(b, value_bytes(value_at(a, i))))
-			return false;
-	}
-	for (EACH(i, b)) {
-		if (!value_list_has(a, value_bytes(value_at(b, i))))
+	struct value set = value_object();
+
+	VALUE_FOR(item, whole)
+		value_set_key(a, &set, value_bytes(item), value_null());
+	VALUE_FOR(item, part) {
+		if (value_get_key(&set, value_bytes(item)) == NULL)
 			return false;
 	}
 	return true;
@@ -214,12 +214,13 @@ static void validate_quota_update(const struct value *object, const struct value
 {
 	static const struct value none = { .type = VALUE_NULL };
 	const struct value *mine = value_path(object, "spec.scopes");
+	const struct value *before = value_path(old, "spec.scopes");
 
 	check_object_meta_update(e, object, old);
 	check_amounts(e, ROOT("spec.hard"), value_path(object, "spec.hard"));
 	check_scopes(e, value_get(object, "spec"));
 	check_scope_selector(e, value_get(object, "spec"));
-	if (!same_set(mine, value_path(old, "spec.scopes")))
+	if (!is_subset(e->arena, mine, before) || !is_subset(e->arena, before, mine))
 		bad_value(e, ROOT("spec.scopes"), mine != NULL ? mine : &none, IMMUTABLE);
 }
 
