@@ -169,7 +169,6 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/selector_fields.h \
 	api/machinery/selector_impl.h \
 	api/machinery/selector_stored.c \
-	api/machinery/selector_stored.h \
 	api/machinery/input/kubeconfig.c \
 	api/machinery/input/kubeconfig.h \
 	api/machinery/status.c \

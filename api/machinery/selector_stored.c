@@ -9,7 +9,6 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector_impl.h"
-#include "api/machinery/selector_stored.h"
 
 /* The text of a field at a path of field_wire_path. */
 static struct bytes read_path(struct bytes message, struct bytes path)

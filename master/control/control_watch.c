@@ -20,7 +20,6 @@
  */
 #define LOG_COMPONENT "control"
 #include "api/machinery/tripod/object_work.h"
-#include "api/machinery/selector_stored.h"
 #include "base/backoff.h"
 #include "base/log.h"
 #include "api/machinery/custom/custom.h"

@@ -5,7 +5,6 @@
  * keeps the revision of the first page.
  */
 #include "api/machinery/selector.h"
-#include "api/machinery/selector_stored.h"
 #include "api/server/history/past.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_slice.h"

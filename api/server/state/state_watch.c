@@ -12,7 +12,6 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
-#include "api/machinery/selector_stored.h"
 #include "api/server/server_impl.h"
 #include "api/server/state/state_call.h"
 #include "api/server/verbs/event_cache.h"

@@ -8,7 +8,6 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
-#include "api/machinery/selector_stored.h"
 #include "api/server/flow.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"

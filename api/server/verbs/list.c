@@ -12,7 +12,6 @@
  */
 
 #include "api/machinery/custom/custom.h"
-#include "api/machinery/selector_stored.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_impl.h"

@@ -2,7 +2,7 @@
 /* step: a sorted array of pods for each node. */
 #include "api/server/verbs/pods_by_node.h"
 
-#include "api/machinery/selector_stored.h"
+#include "api/machinery/selector.h"
 #include "api/machinery/stored_pod.h"
 #include "base/array.h"
 

@@ -22,7 +22,6 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
-#include "api/machinery/selector_stored.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
