@@ -317,7 +317,8 @@ static void run_transaction(struct loop_job *job)
 	struct nft_run *run = container_of(job, struct nft_run, job);
 	uint64_t start = loop_now_us(job->home);
 
-	run->err = run_commands(run->nft, run->commands, &run->changes);
+	if (run->commands.len > 0)
+		run->err = run_commands(run->nft, run->commands, &run->changes);
 	run->took_us = loop_now_us(job->home) - start;
 	if (run->err == NULL && run->flows.count > 0)
 		run->forgotten = conntrack_delete_stale(&run->flows);

@@ -367,7 +367,7 @@ static void update_service(struct proxy *p, struct services *s, struct service *
 	changed = replace_elements(p, &d->elements, &after);
 	if (changed)
 		append_flows(a, flows, mine.items, mine.count);
-	if (changed && api.backend_count > 0)
+	if (api.backend_count > 0) /* The loss of a terminating endpoint changes no rule. */
 		append_flows(a, flows, &api, 1);
 	list_remove(&d->contested);
 	if (d->elements.contested)

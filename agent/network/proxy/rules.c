@@ -84,7 +84,7 @@ static void start_transaction(struct rules *r)
 	collect_commands(r, &r->run.flows);
 	if (list_empty(&r->services->changed))
 		change_times_take(&r->changes);
-	if (r->commands.len == 0) {
+	if (r->commands.len == 0 && r->run.flows.count == 0) {
 		change_times_finish(&r->changes, (int64_t)loop_wall_ms(r->loop));
 		return;
 	}

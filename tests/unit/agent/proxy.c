@@ -834,6 +834,18 @@ TEST(proxy, only_tcp_flows_to_the_api_are_deleted_and_not_those_to_a_stopping_ma
 		CHECK(strstr(proxy_world_step(&w), "10.0.0.2") == NULL);
 		CHECK_INT(w.flows.count, is_api);
 		CHECK(!is_api || (w.flows.items[0].is_tcp && w.flows.items[0].backend_count == 2));
+		proxy_world_put_slice(
+			&w,
+			arena_printf(
+				&w.arena,
+				"{'metadata':{'namespace':'%s','name':'s','labels':{'kubernetes.io/"
+				"service-name':'kubernetes'}},'addressType':'IPv4','ports':[{'port'"
+				":6443,'protocol':'TCP'}],'endpoints':[{'addresses':['10.0.0.1']}]"
+				"}",
+				namespaces[is_api]));
+		CHECK_STR(proxy_world_step(&w), "");
+		CHECK_INT(w.flows.count, is_api);
+		CHECK(!is_api || w.flows.items[0].backend_count == 1);
 		proxy_world_deinit(&w);
 	}
 }
