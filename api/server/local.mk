@@ -209,6 +209,8 @@ api_server_librest_a_SOURCES = \
 	api/server/session/session.h \
 	api/server/session/session_balance.c \
 	api/server/session/session_balance.h \
+	api/server/session/master_presence.c \
+	api/server/session/master_presence.h \
 	api/server/session/probe_reports.c \
 	api/server/session/probe_reports.h \
 	api/server/session/session_request.c \

@@ -122,6 +122,8 @@ struct control_component {
 extern const struct control_component control_crashes;
 /* control_service.c: the Service `kubernetes`, its endpoints, and two ConfigMaps. */
 extern const struct control_component control_service;
+/* By the stored EndpointSlice of that Service. Any thread with RCU. */
+bool control_is_ready_endpoint(struct store *store, const char *address);
 /* control_leases.c: renews the Leases of nodes that have a session with this master. */
 extern const struct control_component control_leases;
 /* control_load.c: reports the number of those sessions to the other masters. */

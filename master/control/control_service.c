@@ -4,8 +4,8 @@
  * defines them. Acts as the user system:apiserver, like kube-apiserver.
  *
  * One watch for each object. After every event, and every CHECK_MS, the stored objects are compared
- * with the desired ones. Every SURVEY_MS the leader looks at its peer links, which replace the master
- * leases of Kubernetes and need no writes.
+ * with the desired ones. Every SURVEY_MS the leader looks at its peer links and at the reports of
+ * the other masters, which replace the master leases of Kubernetes and need no writes.
  */
 #include <stdio.h>
 
@@ -13,9 +13,12 @@
 #include "api/server/session/session_table.h"
 #include "base/log.h"
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/storage_keys.h"
 #include "api/server/kubernetes_service.h"
+#include "api/server/state/stored_objects.h"
 #include "master/control/control.h"
 
+#define SLICE_KEY KEYS_ENDPOINT_SLICES "default/" KUBERNETES_SERVICE_NAME
 #define CHECK_MS  5000
 #define SURVEY_MS 250
 /* Without a peer link. client-go gives up a Lease after 10 s, and its last TCP retransmission in that time comes
@@ -23,9 +26,10 @@
 #define TTL_MS      1000
 #define MEMBERS_MAX ARRAY_SIZE(((struct store_status *)NULL)->members)
 
+enum endpoint_state { ENDPOINT_ABSENT, ENDPOINT_READY, ENDPOINT_STOPPING };
 struct master_endpoint {
 	uint64_t id, seen_ms;
-	enum { ENDPOINT_ABSENT, ENDPOINT_READY, ENDPOINT_STOPPING } state;
+	enum endpoint_state state;
 	char api_url[sizeof(((struct store_member *)NULL)->api_url)];
 };
 
@@ -50,6 +54,8 @@ struct service {
 	struct part parts[KUBERNETES_OBJECTS];
 	uint64_t term;                               /* 0 = does not lead. */
 	struct master_endpoint members[MEMBERS_MAX]; /* At the last survey. */
+	uint64_t surveyed_ms;
+	uint64_t surveys_since_ms; /* Without an election or a pause of this thread. */
 	uint64_t check_due_ms;
 	size_t calls;
 	struct loop_later later;
@@ -65,6 +71,43 @@ static void reconcile_all(struct service *s)
 
 /* ---- the members ---- */
 
+bool control_is_ready_endpoint(struct store *store, const char *address)
+{
+	struct store_kv *kv = store_get_now(store, BYTES_STR(SLICE_KEY), NULL);
+	scoped_arena a = { 0 };
+	const struct value slice = stored_object_decode(&a, kv);
+
+	store_kv_unref(kv);
+	VALUE_FOR(endpoint, value_get(&slice, "endpoints")) {
+		VALUE_FOR(listed, value_get(endpoint, "addresses")) {
+			if (value_is(listed, address))
+				return value_true(value_path(endpoint, "conditions.ready"));
+		}
+	}
+	return false;
+}
+
+static enum endpoint_state judge_connected(const struct service *s, const struct store_member *m)
+{
+	const struct control_config *config = s->lane->config;
+	const uint64_t now_ms = loop_now_ms(s->lane->loop);
+	const struct master_presence p = session_table_presence(config->sessions, m->name, now_ms);
+	scoped_arena a = { 0 };
+
+	if (strcmp(m->name, config->name) == 0)
+		return session_table_is_stopping(config->sessions) ? ENDPOINT_STOPPING
+								   : ENDPOINT_READY;
+	if (p.state == PRESENCE_STOPPING)
+		return ENDPOINT_STOPPING;
+	if (p.state == PRESENCE_READY)
+		return ENDPOINT_READY;
+	/* No master is ready during an election, so an endpoint gets the time for another report. */
+	if (now_ms - s->surveys_since_ms < p.valid_ms / 2 &&
+	    control_is_ready_endpoint(config->store, arena_host(&a, address_of_url(m->api_url))))
+		return ENDPOINT_READY;
+	return ENDPOINT_ABSENT;
+}
+
 static struct master_endpoint survey_member(const struct service *s, const struct store_member *m,
 					    const struct master_endpoint *before)
 {
@@ -79,17 +122,20 @@ static struct master_endpoint survey_member(const struct service *s, const struc
 	    now_ms - e.seen_ms >= TTL_MS)
 		return e;
 	strcpy(e.api_url, m->api_url);
-	e.state = session_table_is_stopping(s->lane->config->sessions, m->name) ? ENDPOINT_STOPPING
-										: ENDPOINT_READY;
+	e.state = judge_connected(s, m);
 	return e;
 }
 
 /* Returns whether an endpoint has changed. */
 static bool survey_members(struct service *s)
 {
+	const uint64_t now_ms = loop_now_ms(s->lane->loop);
 	struct store_status st;
 	bool changed = false;
 
+	if (now_ms - s->surveyed_ms >= PRESENCE_REPORT_MS)
+		s->surveys_since_ms = now_ms;
+	s->surveyed_ms = now_ms;
 	store_status_get(s->lane->config->store, &st);
 	for (size_t i = 0; i < MEMBERS_MAX; i++) {
 		struct master_endpoint e = { 0 };
@@ -282,6 +328,7 @@ static void service_lead(void *component, uint64_t term)
 	struct service *s = component;
 
 	s->term = term;
+	s->surveys_since_ms = loop_now_ms(s->lane->loop);
 	s->check_due_ms = 0;
 	on_check(&s->check_timer);
 }

@@ -14,6 +14,7 @@
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/stored_pod.h"
 #include "api/server/prefix_watch.h"
+#include "api/server/session/session_table.h"
 #include "api/server/state/machine_report.h"
 #include "api/server/state/stored_objects.h"
 #include "api/server/verbs/prefix_state.h"
@@ -109,6 +110,22 @@ static struct reboot_node survey_node(struct reboots *r, const Tripod__V1__Reboo
 	};
 }
 
+/* A master that hangs or has a stalled disk is still connected, but may be unable to vote. */
+static const char *find_unready_master(const struct control_lane *lane, struct arena *a,
+				       const struct store_status *st)
+{
+	for (size_t i = 0; i < st->member_count; i++) {
+		const struct store_member *m = &st->members[i];
+		const struct master_presence p = session_table_presence(
+			lane->config->sessions, m->name, loop_now_ms(lane->loop));
+
+		if (m->id != st->member_id && !m->witness && m->api_url[0] != '\0' &&
+		    p.state != PRESENCE_READY)
+			return arena_printf(a, "%s is not ready", m->name);
+	}
+	return NULL;
+}
+
 static void survey_cluster(struct reboots *r, const struct store_status *st,
 			   const Tripod__V1__RebootPlan *plan, struct reboot_view *v)
 {
@@ -122,7 +139,8 @@ static void survey_cluster(struct reboots *r, const struct store_status *st,
 	v->random = rng_u64(loop_rng(r->lane->loop));
 	v->node_grace_ms = (uint64_t)r->lane->config->node_grace_ms;
 	v->refusal = r->refusal;
-	v->obstacle = orders_obstacle(r->store, &r->arena);
+	v->obstacle =
+		orders_obstacle(r->store, &r->arena) ?: find_unready_master(r->lane, &r->arena, st);
 	v->ready_nodes = machine_report_nodes(r->store, &r->arena, "Ready", true);
 	v->nodes = list_node_names(r);
 	v->members = v->ready_members = value_object();

@@ -20,6 +20,7 @@
 #include "api/server/session/probe_reports.h"
 #include "api/server/usage/usage.h"
 #include "base/metrics.h"
+#include "base/progress.h"
 #include "proto/out/tripod/agent.desc.h"
 
 METRIC_GAUGE(sessions, "tripod_agent_sessions", "Sessions of agents");
@@ -37,6 +38,12 @@ static char *text_or_empty(const char *text)
 }
 
 /* Describes the cluster as this master sees it. Strings are borrowed from st. */
+/* A store that waits for its disk publishes no status, and so still looks ready. */
+static bool hangs_beside_others(const struct store_status *st)
+{
+	return progress_is_stalled() && store_master_count(st) > 1;
+}
+
 static void fill_view(const struct session *s, const struct store_status *st,
 		      Tripod__V1__Master masters[MASTERS_MAX],
 		      Tripod__V1__Master *list[MASTERS_MAX], Tripod__V1__ClusterView *view)
@@ -45,9 +52,9 @@ static void fill_view(const struct session *s, const struct store_status *st,
 	view->cluster = (char *)s->server->config.cluster;
 	view->virtual_ip = text_or_empty(s->server->config.virtual_ip);
 	view->other_virtual_ip = text_or_empty(s->server->config.other_virtual_ip);
-	view->leader_contact =
-		st->caught_up && session_table_keeps(s->server->config.sessions, st->ready,
-						     loop_now_ms(s->call->loop));
+	view->leader_contact = st->caught_up && !hangs_beside_others(st) &&
+			       session_table_keeps(s->server->config.sessions, st->ready,
+						   loop_now_ms(s->call->loop));
 	view->ca = s->server->config.keys == NULL ? 0 : atomic_load(&s->server->config.keys->ca);
 	view->master = list;
 	for (size_t i = 0; i < st->member_count; i++) {

@@ -26,9 +26,8 @@ struct session_table {
 	struct probe_reports *probe_reports;
 	struct tunnels *tunnels;
 	struct session_balance balance;
-	/* Names of masters, "" = unused. A ring, since a removed master never reports again. */
-	char stopping[SESSION_BALANCE_MASTERS][SESSION_BALANCE_NAME_MAX];
-	size_t stop_count;
+	struct presence_table presence;
+	bool is_stopping; /* This master. */
 	/* Called after first heartbeats. */
 	struct loop *loop;
 	void (*on_first)(void *data);
@@ -38,6 +37,7 @@ struct session_table {
 };
 
 #define NODE_GRACE_MS 50000
+#define STOPPING_MS   30000 /* A master sends no reports while it completes its requests. */
 #define NOTE_MAX      500
 #define OBSERVERS     2   /* Agents of other nodes that each master asks. */
 #define OVERDUE_MS    500 /* After the interval of heartbeats. */
@@ -140,46 +140,38 @@ struct tunnels *session_table_tunnels(const struct session_table *t)
 	return t->tunnels;
 }
 
-/* With the lock, like the next function. */
-static char *find_stopping(struct session_table *t, const char *master)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(t->stopping); i++) {
-		if (strcmp(t->stopping[i], master) == 0)
-			return t->stopping[i];
-	}
-	return NULL;
-}
-
-static void note_stopping(struct session_table *t, const char *master, bool is_stopping)
-{
-	char *known = find_stopping(t, master);
-
-	if (known != NULL && !is_stopping)
-		known[0] = '\0';
-	else if (known == NULL && is_stopping)
-		snprintf(t->stopping[t->stop_count++ % ARRAY_SIZE(t->stopping)],
-			 sizeof(t->stopping[0]), "%s", master);
-}
-
-void session_table_set_stopping(struct session_table *t, const char *master)
+void session_table_set_stopping(struct session_table *t)
 {
 	pthread_mutex_lock(&t->lock);
-	note_stopping(t, master, true);
+	t->is_stopping = true;
 	pthread_mutex_unlock(&t->lock);
 }
 
-bool session_table_is_stopping(struct session_table *t, const char *master)
+bool session_table_is_stopping(struct session_table *t)
 {
 	bool is_stopping;
 
 	pthread_mutex_lock(&t->lock);
-	is_stopping = find_stopping(t, master) != NULL;
+	is_stopping = t->is_stopping;
 	pthread_mutex_unlock(&t->lock);
 	return is_stopping;
 }
 
+struct master_presence session_table_presence(struct session_table *t, const char *master,
+					      uint64_t now_ms)
+{
+	struct master_presence found;
+
+	pthread_mutex_lock(&t->lock);
+	found = presence_find(&t->presence, master, now_ms);
+	if (found.state == PRESENCE_UNKNOWN)
+		found.valid_ms = PRESENCE_REPORTS * t->pace.beat_ms;
+	pthread_mutex_unlock(&t->lock);
+	return found;
+}
+
 void session_table_pack_load(struct session_table *t, const char *master, uint32_t masters,
-			     struct buf *out)
+			     bool is_interim, struct buf *out)
 {
 	Tripod__V1__MasterReport m = TRIPOD__V1__MASTER_REPORT__INIT;
 	Tripod__V1__MasterLoad load = TRIPOD__V1__MASTER_LOAD__INIT;
@@ -187,10 +179,12 @@ void session_table_pack_load(struct session_table *t, const char *master, uint32
 
 	pthread_mutex_lock(&t->lock);
 	load.sessions = (uint32_t)t->count;
-	load.stopping = find_stopping(t, master) != NULL;
+	load.stopping = t->is_stopping;
 	pthread_mutex_unlock(&t->lock);
 	load.master = (char *)master;
 	load.masters = masters;
+	load.interim = is_interim;
+	load.valid_ms = load.stopping ? STOPPING_MS : PRESENCE_REPORTS * PRESENCE_REPORT_MS;
 	m.load = &load;
 	len = tripod__v1__master_report__get_packed_size(&m);
 	tripod__v1__master_report__pack(&m, buf_reserve(out, len));
@@ -202,10 +196,12 @@ static void note_load(struct session_table *t, const Tripod__V1__MasterLoad *m, 
 	const struct session_load load = { .master = m->master,
 					   .sessions = m->sessions,
 					   .masters = m->masters };
+	struct master_presence reported = { m->stopping ? PRESENCE_STOPPING : PRESENCE_READY };
 
 	pthread_mutex_lock(&t->lock);
-	note_stopping(t, m->master, m->stopping);
-	if (!m->stopping)
+	reported.valid_ms = m->valid_ms ?: PRESENCE_REPORTS * t->pace.beat_ms;
+	presence_note(&t->presence, m->master, reported, now_ms);
+	if (!m->stopping && !m->interim)
 		session_balance_note(&t->balance, t->count, &load, now_ms, t->pace.beat_ms);
 	pthread_mutex_unlock(&t->lock);
 }

@@ -6,7 +6,7 @@
 #ifndef API_SERVER_SESSION_SESSION_TABLE_H
 #define API_SERVER_SESSION_SESSION_TABLE_H
 
-#include "api/server/session/session_balance.h"
+#include "api/server/session/master_presence.h"
 #include "net/loop/loop.h"
 #include "proto/out/tripod/agent.pb-c.h"
 
@@ -72,14 +72,17 @@ struct session_pace session_table_pace(const struct session_table *t);
 
 /* Appends the report of this master's sessions. `masters`: their number in the cluster. */
 void session_table_pack_load(struct session_table *t, const char *master, uint32_t masters,
-			     struct buf *out);
+			     bool is_interim, struct buf *out);
 /* Takes in a report of another master: its sessions, or the usage of a node. PROTOCOL: it is
  * malformed. */
 struct err *session_table_receive(struct session_table *t, struct bytes report,
 				  uint64_t now_ms) MUST_CHECK;
-/* A master is stopping from this call or its report, until it reports otherwise. */
-void session_table_set_stopping(struct session_table *t, const char *master);
-bool session_table_is_stopping(struct session_table *t, const char *master);
+/* Of this master; its reports then say so. */
+void session_table_set_stopping(struct session_table *t);
+bool session_table_is_stopping(struct session_table *t);
+/* Of another master. One that is unknown may report as seldom as earlier releases do. */
+struct master_presence session_table_presence(struct session_table *t, const char *master,
+					      uint64_t now_ms);
 /* The master to which an agent that has sent a heartbeat is to move; "" for none. */
 void session_table_take_move(struct session_table *t, uint64_t now_ms,
 			     char ret_master[SESSION_BALANCE_NAME_MAX]);

@@ -442,7 +442,12 @@ TEST(session_table, reads_the_reports_of_other_masters)
 	CHECK_ERR(session_table_receive(t, BYTES(NULL, 0), 0), ERR_PROTOCOL);
 	for (size_t i = 0; i < ARRAY_SIZE(entries); i++)
 		session_table_add(t, &entries[i]);
-	session_table_pack_load(other, "m2", 3, &report);
+	session_table_pack_load(other, "m2", 3, true, &report);
+	CHECK_OK(session_table_receive(t, buf_bytes(&report), 0));
+	session_table_take_move(t, 0, move_to);
+	CHECK_STR(move_to, "");
+	buf_reset(&report);
+	session_table_pack_load(other, "m2", 3, false, &report);
 	CHECK_OK(session_table_receive(t, buf_bytes(&report), 0));
 	for (int i = 0; i <= 30; i++) {
 		session_table_take_move(t, 0, move_to);
@@ -450,6 +455,38 @@ TEST(session_table, reads_the_reports_of_other_masters)
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(entries); i++)
 		session_table_remove(t, &entries[i]);
+	session_table_free(other);
+	session_table_free(t);
+}
+
+static void report_load(struct session_table *from, const char *name, struct session_table *to,
+			uint64_t now_ms)
+{
+	scoped_buf report = { 0 };
+
+	session_table_pack_load(from, name, 3, true, &report);
+	CHECK_OK(session_table_receive(to, buf_bytes(&report), now_ms));
+}
+
+TEST(session_table, a_master_is_ready_while_it_reports)
+{
+	struct session_table *t = session_table_new(0), *other = session_table_new(0);
+	const struct bytes of_earlier_release = BYTES_STR("\x1a\x04\x0a\x02m3");
+
+	for (char name[] = "a"; name[0] <= 'z'; name[0]++)
+		report_load(other, name, t, 0);
+	CHECK_INT(session_table_presence(t, "m2", 0).state, PRESENCE_UNKNOWN);
+	report_load(other, "m2", t, 1000);
+	CHECK_OK(session_table_receive(t, of_earlier_release, 1000));
+	CHECK_INT(session_table_presence(t, "m2", 3999).state, PRESENCE_READY);
+	CHECK_INT(session_table_presence(t, "m2", 4000).state, PRESENCE_SILENT);
+	CHECK_INT(session_table_presence(t, "m3", 15999).state, PRESENCE_READY);
+	CHECK_INT(session_table_presence(t, "m3", 16000).state, PRESENCE_SILENT);
+	session_table_set_stopping(other);
+	report_load(other, "m2", t, 20000);
+	CHECK_INT(session_table_presence(t, "m2", 30000).state, PRESENCE_STOPPING);
+	report_load(t, "m2", t, 30000);
+	CHECK_INT(session_table_presence(t, "m2", 30000).state, PRESENCE_READY);
 	session_table_free(other);
 	session_table_free(t);
 }
