@@ -28,8 +28,9 @@ static struct err *send_request(struct state_client *c, const Tripod__V1__Machin
 	if (e != NULL && e->code == ERR_UNIMPLEMENTED)
 		return err_wrap(e, "the masters' release lacks this command");
 	if (request_is_unanswered(e))
-		return err_wrap(e, "cannot reach a majority of the masters (see 'tripod status'; "
-				   "if the majority is gone for good, 'tripod cluster recover')");
+		return err_wrap(e, "no master with a majority answers (a kubeconfig must name a "
+				   "working master, see 'tripod status'; only if the majority is "
+				   "gone for good, run 'tripod cluster recover')");
 	TRY(e);
 	return (*ret)->n_machine > 0 ? NULL : state_client_bad_response();
 }
@@ -57,6 +58,8 @@ static const char *name_state(struct arena *a, const Tripod__V1__Machine *m)
 		return "up";
 	case MACHINE_STATE(PARTLY_UP):
 		return arena_printf(a, "%s down", m->member_up ? "node" : name_member_role(m));
+	case MACHINE_STATE(NOT_READY):
+		return "master not ready";
 	case MACHINE_STATE(REMOVING):
 		return "removing";
 	case MACHINE_STATE(REMOVED):
@@ -229,6 +232,11 @@ struct err *run_machines_allow(struct call *call)
 	r.name = call->arguments[0];
 	TRY(state_client_init(&c, call));
 	TRY(send_request(&c, &r, call->a, &found));
+	if (found->machine[0]->state == MACHINE_STATE(REMOVED) &&
+	    found->machine[0]->member[0] != '\0')
+		progress("warning: the removed %s can return too, unless its disk is erased or the "
+			 "peer CA is rotated",
+			 name_member_role(found->machine[0]));
 	printf("the cluster accepts the name %s\n", r.name);
 	return NULL;
 }

@@ -139,6 +139,12 @@ static void add_removed(struct inventory *v, const Tripod__V1__Machine *record)
 	} else if (m->state == MACHINE_STATE(REMOVING) && m->node[0] == '\0' &&
 		   !has_node(v, record->node)) {
 		m->node = record->node;
+	} else if (machines_find(&v->list, record->member) == NULL &&
+		   removed_has(v->store, STORE_REMOVED_PREFIX, record->member)) {
+		m = add_machine(v); /* Another machine has the name of its node by now. */
+		m->member = record->member;
+		m->witness = record->witness;
+		m->state = MACHINE_STATE(REMOVED);
 	}
 }
 

@@ -10,9 +10,11 @@
 #define LOG_COMPONENT "machines"
 #include "api/machinery/storage_keys.h"
 #include "api/server/auth/removed.h"
+#include "api/server/session/session_table.h"
 #include "api/server/state/stored_objects.h"
 #include "base/array.h"
 #include "base/log.h"
+#include "base/os/system_clock.h"
 #include "master/machines/machines.h"
 #include "master/orders/keeper.h"
 
@@ -46,15 +48,16 @@ static void visit_persistent(void *data, const struct value *volume)
 }
 
 /* A member's name is also refused as a node, since somebody may have deleted its Node before. */
-static struct err *refuse_names(struct orders_keeper *k, struct arena *a,
-				const Tripod__V1__Machine *m)
+static struct err *refuse_names(struct orders_keeper *k, struct arena *a, Tripod__V1__Machine *m)
 {
 	struct orders_change changes[] = {
+		{ arena_printf(a, REVOKED_NODES_PREFIX "%s", machine_name(m)), 0, &m->base },
 		{ arena_printf(a, REMOVED_NODES_PREFIX "%s", machine_name(m)), 0, &m->base },
 		{ arena_printf(a, STORE_REMOVED_PREFIX "%s", m->member), 0, &m->base },
 	};
-	const size_t count = m->member[0] != '\0' ? 2 : 1;
+	const size_t count = m->member[0] != '\0' ? 3 : 2;
 
+	m->removed_s = max(system_wall_s(), removed_revocation_s(k->store, machine_name(m)));
 	for (size_t i = 0; i < count; i++)
 		orders_read_key(k->store, a, changes[i].key, m->base.descriptor,
 				&changes[i].revision);
@@ -78,7 +81,7 @@ static struct err *remove_machine(struct orders_keeper *k, struct orders_call *c
 				  Tripod__V1__MachineList *reply)
 {
 	const Tripod__V1__MachinesRequest *request = (const void *)c->request;
-	const Tripod__V1__Machine *m = reply->machine[0];
+	Tripod__V1__Machine *m = reply->machine[0];
 	struct volume_search search = { &c->arena, all, machine_name(m), reply };
 	struct store_status st;
 
@@ -114,6 +117,18 @@ static struct err *allow_machine(struct orders_keeper *k, struct arena *a,
 	return command != NULL ? orders_submit(k, command) : NULL;
 }
 
+static void mark_unready(struct orders_keeper *k, const Tripod__V1__MachineList *all)
+{
+	for (size_t i = 0; i < all->n_machine; i++) {
+		Tripod__V1__Machine *m = all->machine[i];
+
+		if (m->state == MACHINE_STATE(UP) && m->member_up && !m->witness &&
+		    session_table_presence(k->sessions, m->member, system_monotonic_ms()).state ==
+			    PRESENCE_SILENT)
+			m->state = MACHINE_STATE(NOT_READY);
+	}
+}
+
 struct err *machines_answer(struct orders_keeper *k, struct orders_call *c)
 {
 	const Tripod__V1__MachinesRequest *request = (const void *)c->request;
@@ -122,6 +137,7 @@ struct err *machines_answer(struct orders_keeper *k, struct orders_call *c)
 	Tripod__V1__Machine *m = machines_find(&all, request->name);
 
 	c->reply = &reply->base;
+	mark_unready(k, &all);
 	if (request->verb == MACHINES_VERB(LIST) && request->name[0] == '\0')
 		return NULL;
 	if (m == NULL)

@@ -31,11 +31,7 @@
 #include "net/tls/tls_openssl.h"
 
 #define YEAR_S INT64_C(31536000)
-/*
- * Clocks of machines differ, most when one has local time in its hardware clock. An authority cannot
- * be replaced as easily as what it signs.
- */
-#define BACKDATE_S           (24 * 3600)
+/* An authority cannot be replaced as easily as what it signs. */
 #define AUTHORITY_BACKDATE_S YEAR_S
 #define AUTHORITY_YEARS      30
 #define SERIAL_BYTES         20
@@ -320,7 +316,7 @@ static struct err *set_times(X509 *cert, X509 *issuer, const struct pki_request 
 {
 	int64_t now_s = system_wall_s();
 	int64_t years = issuer == cert ? AUTHORITY_YEARS : 1;
-	int64_t backdate_s = issuer == cert ? AUTHORITY_BACKDATE_S : BACKDATE_S;
+	int64_t backdate_s = issuer == cert ? AUTHORITY_BACKDATE_S : PKI_BACKDATE_S;
 	int64_t from_s = request->not_before_s != 0 ? request->not_before_s : now_s - backdate_s;
 	int64_t to_s = request->not_after_s != 0 ? request->not_after_s : now_s + years * YEAR_S;
 

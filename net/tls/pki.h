@@ -11,6 +11,9 @@
 
 #include "base/mem.h"
 
+/* Clocks of machines differ, most when one has local time in its hardware clock. */
+#define PKI_BACKDATE_S INT64_C(86400)
+
 /* Contents of a certificate. Lists end with NULL; a NULL list is empty. */
 struct pki_request {
 	const char *common_name;

@@ -58,6 +58,7 @@ struct tls_peer {
 	const char *const *sans; /* "DNS:x", "IP:1.2.3.4", "URI:tripod://..." */
 	size_t san_count;
 	uint8_t fingerprint[32]; /* SHA-256 of the certificate. */
+	int64_t not_before_s;    /* Unix time from which it is valid. */
 	int64_t not_after_s;     /* Unix time at which it expires. */
 	uint64_t authority_id;   /* Of the CA that signed it (pki_authority_id); 0 = not stated. */
 };

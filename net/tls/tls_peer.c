@@ -110,13 +110,15 @@ void tls_peer_fill(struct tls_peer *peer, struct arena *arena, X509 *cert)
 {
 	GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
 	unsigned int len = sizeof(peer->fingerprint);
-	struct tm until;
+	struct tm from, until;
 
 	*peer = (struct tls_peer){ .common_name = "" };
 	tls_peer_fill_subject(peer, arena, X509_get_subject_name(cert));
 	tls_peer_fill_sans(peer, arena, names);
 	GENERAL_NAMES_free(names);
 	X509_digest(cert, EVP_sha256(), peer->fingerprint, &len);
+	if (ASN1_TIME_to_tm(X509_get0_notBefore(cert), &from) == 1)
+		peer->not_before_s = (int64_t)timegm(&from);
 	if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &until) == 1)
 		peer->not_after_s = (int64_t)timegm(&until);
 	peer->authority_id = tls_key_id(X509_get0_authority_key_id(cert));

@@ -99,8 +99,7 @@ static struct err *authenticate_peer(struct api_request *r)
 		if (peer->not_after_s != 0 && loop_wall_ms(r->loop) / 1000 > peer->not_after_s)
 			return unauthorized_error();
 		set_certificate_user(r->a, peer, &r->user);
-		if (user_node_name(&r->user) != NULL)
-			TRY(removed_check_node(r->server->config.store, user_node_name(&r->user)));
+		TRY(removed_check_node(r->server->config.store, &r->user, peer->not_before_s));
 		auth_note_certificate(r->server, peer, loop_wall_ms(r->loop) / 1000);
 	} else if (token.len > 0) {
 		TRY(authenticate_token(r, token));

@@ -3,6 +3,13 @@
 #include "api/server/auth/removed.h"
 
 #include "api/machinery/status.h"
+#include "api/machinery/tripod/own_names.h"
+#include "api/server/auth/auth.h"
+#include "api/server/orders/orders.h"
+#include "net/tls/pki.h"
+
+#define KUBERNETES_BACKDATE_S                                                                      \
+	300 /* Of the signers for CertificateSigningRequests, and of kubeadm. */
 
 bool removed_has(struct store *s, const char *prefix, const char *name)
 {
@@ -14,9 +21,33 @@ bool removed_has(struct store *s, const char *prefix, const char *name)
 	return exists;
 }
 
-struct err *removed_check_node(struct store *s, const char *node)
+int64_t removed_revocation_s(struct store *s, const char *node)
 {
-	if (!removed_has(s, REMOVED_NODES_PREFIX, node))
+	scoped_free char *key = mem_printf(REVOKED_NODES_PREFIX "%s", node);
+	struct store_kv *kv = store_get_now(s, BYTES_STR(key), NULL);
+	const Tripod__V1__Machine *record;
+	scoped_arena a = { 0 };
+
+	if (kv == NULL)
+		return 0;
+	record = orders_unpack(&a, &tripod__v1__machine__descriptor, store_kv_value(kv));
+	store_kv_unref(kv);
+	return record != NULL ? record->removed_s : INT64_MAX;
+}
+
+int64_t removed_issue_time_s(const struct user *u, int64_t not_before_s)
+{
+	return not_before_s +
+	       (user_in_group(u, OWN_AGENTS) ? PKI_BACKDATE_S : KUBERNETES_BACKDATE_S);
+}
+
+struct err *removed_check_node(struct store *s, const struct user *u, int64_t not_before_s)
+{
+	const char *node = user_node_name(u);
+
+	if (node == NULL ||
+	    (!removed_has(s, REMOVED_NODES_PREFIX, node) &&
+	     removed_issue_time_s(u, not_before_s) >= removed_revocation_s(s, node)))
 		return NULL;
 	return status_new(
 		ERR_UNAUTHORIZED, 401, "Unauthorized", 0,

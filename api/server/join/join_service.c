@@ -240,6 +240,29 @@ static struct err *check_node(struct grpc_call *call, const struct user *u,
 	return check_other_nodes(call, claim);
 }
 
+/* Members accept each other by name and CA, so the removed one could displace its successor. */
+static struct err *check_member_name(struct store *store, const char *name)
+{
+	if (!removed_has(store, STORE_REMOVED_PREFIX, name))
+		return NULL;
+	return err_new(
+		ERR_CONFLICT,
+		"the removed machine '%s' could return under its name: choose another --name, or "
+		"run 'tripod machines allow %s' once its disk is erased or the peer CA is rotated",
+		name, name);
+}
+
+/* Otherwise the new certificate would count as revoked. */
+static struct err *check_clock(struct store *store, const char *node, int64_t now_s)
+{
+	if (now_s >= removed_revocation_s(store, node))
+		return NULL;
+	return err_new(ERR_CONFLICT,
+		       "by this master's clock, the removal of '%s' is in the future: correct the "
+		       "clock, or choose another --name",
+		       node);
+}
+
 static void fill_masters(struct arena *a, const struct store_status *st,
 			 Tripod__V1__AdmitReply *reply)
 {
@@ -284,9 +307,12 @@ static struct err *admit_machine(struct grpc_call *call, const struct user *u,
 		TRY(check_master(u, &st, m));
 	else if (m->node_request.len == 0)
 		return err_new(ERR_BAD_REQUEST, "the machine is neither a master nor a node");
+	if (witness || m->master)
+		TRY(check_member_name(s->config.store, m->name));
 	TRY(read_ca(call, &reply->ca));
 	if (m->node_request.len > 0) {
 		TRY(check_node(call, u, &st, &claim));
+		TRY(check_clock(s->config.store, m->name, loop_wall_ms(call->loop) / 1000));
 		TRY(sign_node(call, m->name, address, m->node_request, &reply->node_certificate));
 	}
 	fill_masters(call->arena, &st, reply);
@@ -317,7 +343,7 @@ static const char *describe_admission(struct arena *a, const Tripod__V1__AdmitRe
 			    m->witness_request.len > 0 ? "&witness=true" : "");
 }
 
-/* Its reply waits until the name of a removed machine is accepted again. */
+/* Its reply waits until the name of a removed node is accepted again. */
 struct admit_call {
 	struct grpc_call *call; /* NULL: the client has disconnected. */
 	struct api_server *server;
@@ -347,10 +373,8 @@ static void allow_name_and_reply(struct grpc_call *call, const Tripod__V1__Admit
 				 const Tripod__V1__AdmitReply *reply)
 {
 	struct api_server *s = call->user;
-	const char *member = m->master || m->witness_request.len > 0 ? m->name : "";
 	const char *node = m->node_request.len > 0 ? m->name : "";
-	const Tripod__Log__Command *command =
-		removed_allow(s->config.store, call->arena, member, node);
+	const Tripod__Log__Command *command = removed_allow(s->config.store, call->arena, "", node);
 	struct admit_call *c;
 
 	if (command == NULL) {
@@ -501,6 +525,7 @@ static struct err *readmit_node(struct grpc_call *call, const struct pki_names *
 		return err_new(ERR_FORBIDDEN, "\"%s\" is not a node", u.name);
 	TRY(auth_object_read(s->config.auth, call->arena, "", "nodes", "", r->name, &node));
 	TRY(readmission_check_node(r, node));
+	TRY(removed_check_node(s->config.store, &u, holder->not_before_s));
 	TRY(join_claim_check_services(&(struct join_claim){ r->name, address },
 				      authority->virtual_ips));
 	/* A master may have got the address meanwhile, and the node could pose as that master. */

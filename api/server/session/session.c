@@ -273,7 +273,7 @@ static struct err *handle_message(struct session *s, const Tripod__V1__AgentMess
 		return err_new(ERR_PRECONDITION, "Hello must be the first message");
 	if (loop_wall_ms(s->call->loop) / 1000 > s->ends_s)
 		return err_new(ERR_UNAVAILABLE, "connect again with the present certificate");
-	TRY(removed_check_node(s->server->config.store, s->node));
+	TRY(removed_check_node(s->server->config.store, &s->user, s->call->peer->not_before_s));
 	if (m->request != NULL)
 		return session_request_begin(s, m->request);
 	if (m->cancel != NULL)

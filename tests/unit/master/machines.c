@@ -4,6 +4,8 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/server/auth/removed.h"
+#include "api/server/request.h"
 #include "tests/lib/test.h"
 
 static struct value parse_yaml(struct arena *a, const char *text)
@@ -103,4 +105,14 @@ TEST(machines, a_volume_is_local_if_no_other_node_can_use_it)
 
 		CHECK_STR(machine_find_local_claim(&a, "a", &volume) ?: "", cases[i][1]);
 	}
+}
+
+TEST(machines, certificates_of_agents_and_kubelets_are_backdated_differently)
+{
+	static const char *const groups[] = { "system:nodes", "tripod:agents" };
+	const struct user kubelet = { .groups = groups, .group_count = 1 };
+	const struct user agent = { .groups = groups, .group_count = 2 };
+
+	CHECK_INT(removed_issue_time_s(&kubelet, 1000), 1300);
+	CHECK_INT(removed_issue_time_s(&agent, 1000), 87400);
 }
