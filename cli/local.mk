@@ -91,6 +91,12 @@ cli_libcli_a_SOURCES = \
 	cli/drill/application.c \
 	cli/drill/application.h \
 	cli/drill/drill.c \
+	cli/drill/h2_client.c \
+	cli/drill/h2_client.h \
+	cli/drill/lease_holder.c \
+	cli/drill/lease_holder.h \
+	cli/drill/renewal.c \
+	cli/drill/renewal.h \
 	cli/drill/report.c \
 	cli/drill/report.h \
 	cli/drill/samples.c \
@@ -140,6 +146,8 @@ cli_libcli_a_SOURCES = \
 	cli/join/token_secret.h \
 	cli/lab/cluster.c \
 	cli/lab/cluster.h \
+	cli/lab/damaged_disk.c \
+	cli/lab/damaged_disk.h \
 	cli/lab/down.c \
 	cli/lab/fault.c \
 	cli/lab/fault.h \
@@ -149,10 +157,10 @@ cli_libcli_a_SOURCES = \
 	cli/lab/images.c \
 	cli/lab/images.h \
 	cli/lab/leftover.c \
-	cli/lab/slow_disk.c \
-	cli/lab/slow_disk.h \
 	cli/lab/topology.c \
 	cli/lab/topology.h \
+	cli/lab/traced_disk.c \
+	cli/lab/traced_disk.h \
 	cli/lab/up.c \
 	cli/machine/agent.c \
 	cli/machine/images.c \

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/image/confined/jobs.h"
+#include "agent/image/image_builtin.h"
 #include "agent/replicated/replicated.h"
 #include "agent/volume/volume_job.h"
 #include "api/machinery/tripod/diagnosis.h"
@@ -18,6 +19,7 @@
 #include "base/release.h"
 #include "cli/client/masters.h"
 #include "cli/doctor/machine/examine.h"
+#include "cli/drill/lease_holder.h"
 #include "cli/grammar/grammar.h"
 #include "cli/helm/job.h"
 #include "cli/lab/cluster.h"
@@ -134,6 +136,7 @@ static const struct hidden_command {
 	{ DIAGNOSIS_COMMAND, 1, 0, 0, examine_main },
 	{ VOLUME_TASK_COMMAND, 1, 0, 0, run_volume_task },
 	{ HELM_JOB_COMMAND, 1, 1, INT_MAX, helm_job_main },
+	{ LEASE_HOLDER_COMMAND, 1, 2, 2, lease_holder_main },
 	{ ORDER_WORKER_COMMAND, 1, 2, 2, order_worker_main },
 	{ "__complete", 1, 1, INT_MAX, print_completions },
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: builds an image of this program with its libraries, one statically linked program from PATH, and
- * the machine's CA certificates. Any pod may use it, so it contains nothing private.
+ * io: builds an image of this program with its libraries, at most one statically linked program from
+ * PATH, and the machine's CA certificates. Any pod may use it, so it contains nothing private.
  */
 #include "agent/image/image_builtin.h"
 
@@ -18,12 +18,14 @@
 #define TRIPOD  "/usr/bin/tripod"
 
 static const struct builtin {
-	const char *name, *program;
+	const char *name;
+	const char *program; /* NULL: none. */
 	const char *command; /* The first argument of tripod. */
 	const char *advice;  /* If the program is missing. */
 } builtins[] = {
 	{ HELM_IMAGE, "helm", HELM_JOB_COMMAND,
 	  "install a statically linked helm 4 as /usr/local/bin/helm on every node" },
+	{ LEASE_HOLDER_IMAGE, NULL, LEASE_HOLDER_COMMAND },
 };
 
 struct content {
@@ -67,14 +69,15 @@ static struct err *write_archive(struct arena *a, const struct builtin *b, const
 	struct content c = { .a = a, .library_path = "LD_LIBRARY_PATH=/lib" };
 	const char *names[] = { b->name, NULL }, *entrypoint[] = { TRIPOD, b->command, NULL };
 	const char *env[] = { "PATH=/usr/bin", NULL, NULL }, *ca = release_ca_file() ?: CA_FILE;
-	scoped_free char *program = program_find(b->program);
+	scoped_free char *program = b->program != NULL ? program_find(b->program) : NULL;
 	struct err *e;
 
-	if (program == NULL)
+	if (b->program != NULL && program == NULL)
 		return err_new(ERR_NOT_FOUND, "the program %s is not installed on this node; %s",
 			       b->program, b->advice);
 	add_file(&c, TRIPOD, "/proc/self/exe");
-	add_file(&c, arena_printf(a, "/usr/bin/%s", b->program), program);
+	if (program != NULL)
+		add_file(&c, arena_printf(a, "/usr/bin/%s", b->program), program);
 	if (access(ca, R_OK) == 0)
 		add_file(&c, CA_FILE, ca);
 	dl_iterate_phdr(add_library, &c);
@@ -92,7 +95,7 @@ struct err *image_builtin_make(const char *name, const char *dir, const bool *ca
 			       char digest[IMAGE_DIGEST_MAX], char manifest[IMAGE_DIGEST_MAX])
 {
 	const struct builtin *b = &builtins[__builtin_ctz(image_builtin_bit(name))];
-	scoped_free char *file = mem_printf("%s/builtin-%s.tar", dir, b->program);
+	scoped_free char *file = mem_printf("%s/builtin-%s.tar", dir, b->program ?: "tripod");
 	struct image_archive_entry *entries;
 	scoped_arena a = { 0 };
 	size_t count;

@@ -5,6 +5,10 @@
 
 #include "agent/image/image_archive.h"
 
+/* For `tripod lab drill`. */
+#define LEASE_HOLDER_IMAGE   "tripod.invalid/lease-holder:builtin"
+#define LEASE_HOLDER_COMMAND "__lease-holder"
+
 /* A different bit for each built-in image; 0 for any other name. */
 unsigned image_builtin_bit(const char *name);
 /* Puts the blobs of the image into the store at `dir`. Blocks. NOT_FOUND: a program is not installed. */

@@ -4,15 +4,20 @@
 
 #include <stdio.h>
 
+#include "agent/image/image_builtin.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/codec/yaml.h"
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/timestamp.h"
 #include "base/rand.h"
 
 #define PAUSE_MS   200
 #define PATIENT_MS 20000
 #define POOLS      "/apis/tripod.io/v1/loadbalancerpools"
 #define NAMESPACES "/api/v1/namespaces"
+#define RBAC_API   "/apis/rbac.authorization.k8s.io/v1"
+#define LEASES_API "/apis/coordination.k8s.io/v1"
 #define OWN_LABEL  "tripod.io/drill"
 #define PREFIX     "write-"
 
@@ -41,6 +46,23 @@ static const char ingress[] =
 	"{\"metadata\":{\"name\":\"web\"},\"spec\":{\"ingressClassName\":\"tripod\",\"rules\":[{"
 	"\"http\":{\"paths\":[{\"path\":\"/\",\"pathType\":\"Prefix\",\"backend\":{\"service\":{"
 	"\"name\":\"web\",\"port\":{\"number\":8080}}}}]}}]}}";
+
+static const char holder_role[] =
+	"metadata: {name: holder}\n"
+	"rules: [{apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, update]}]";
+static const char holder_binding[] =
+	"metadata: {name: holder}\n"
+	"roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: holder}\n"
+	"subjects: [{kind: ServiceAccount, name: default}]";
+static const char holder_pod[] =
+	"metadata: {name: %s}\n"
+	"spec:\n"
+	"  nodeName: %s\n"
+	"  restartPolicy: Never\n"
+	"  terminationGracePeriodSeconds: 0\n"
+	"  containers:\n"
+	"  - {name: holder, args: ['%s/%s', '%s'], resources: {requests: {cpu: 100m}},\n"
+	"     image: '" LEASE_HOLDER_IMAGE "'}";
 
 static struct err *send_patiently(struct application *app, const char *method, const char *path,
 				  const struct value *body, struct arena *a, struct value *ret)
@@ -177,6 +199,72 @@ struct err *application_delete_pod(struct application *app, const char *name)
 		app, "DELETE",
 		arena_printf(app->arena, "/api/v1/namespaces/%s/pods/%s", app->ns, name), NULL,
 		app->arena, &answer);
+}
+
+static struct err *create_from_yaml(struct application *app, const char *path, const char *manifest)
+{
+	struct value object, created;
+
+	TRY(yaml_parse(app->arena, BYTES_STR(manifest), &object));
+	return send_patiently(app, "POST", path, &object, app->arena, &created);
+}
+
+struct err *application_add_holder(struct application *app, const char *node, const char *master)
+{
+	struct arena *a = app->arena;
+	const char *name = arena_printf(a, "holder-%u", ++app->holder_count);
+	const char *leases = make_path(app, LEASES_API, "leases");
+
+	TRY(application_delete_holder(app));
+	if (app->holder_count == 1) {
+		TRY(create_from_yaml(app, make_path(app, RBAC_API, "roles"), holder_role));
+		TRY(create_from_yaml(app, make_path(app, RBAC_API, "rolebindings"),
+				     holder_binding));
+	}
+	TRY(create_from_yaml(app, leases, arena_printf(a, "metadata: {name: %s}", name)));
+	TRY(create_from_yaml(app, make_path(app, "/api/v1", "pods"),
+			     arena_printf(a, holder_pod, name, node, leases, name, master)));
+	app->holder = name;
+	return NULL;
+}
+
+struct err *application_delete_holder(struct application *app)
+{
+	const char *name = app->holder;
+
+	app->holder = NULL;
+	return name != NULL ? application_delete_pod(app, name) : NULL;
+}
+
+/* Null after an error. */
+static struct value read_of_holder(struct application *app, struct arena *a, const char *prefix,
+				   const char *resource)
+{
+	const char *path =
+		arena_printf(a, "%s/namespaces/%s/%s/%s", prefix, app->ns, resource, app->holder);
+	struct value object;
+	scoped_err struct err *e = request_api(&app->api, "GET", path, NULL, a, &object);
+
+	return e == NULL ? object : value_null();
+}
+
+bool application_holder_has_renewed(struct application *app, int64_t after_ms)
+{
+	scoped_arena a = { 0 };
+	const struct value lease = read_of_holder(app, &a, LEASES_API, "leases");
+	struct timestamp t;
+	scoped_err struct err *e =
+		timestamp_parse(value_bytes(value_path(&lease, "spec.renewTime")), true, &t);
+
+	return e == NULL && t.seconds * 1000 + t.nanos / 1000000 > after_ms;
+}
+
+bool application_holder_has_exited(struct application *app)
+{
+	scoped_arena a = { 0 };
+	const struct value pod = read_of_holder(app, &a, "/api/v1", "pods");
+
+	return value_is(value_path(&pod, "status.phase"), "Failed");
 }
 
 static bool is_ready(const struct value *object)

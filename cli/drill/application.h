@@ -27,6 +27,8 @@ struct application {
 	const char *writes_path;   /* Of the ConfigMaps of the namespace. */
 	size_t node_count;
 	int64_t node_port;
+	const char *holder; /* The name of the present holder's pod and Lease; NULL = none. */
+	unsigned holder_count;
 };
 
 struct application_pods {
@@ -48,6 +50,14 @@ struct err *application_add_balancer(struct application *app, const char *range,
 struct err *application_delete(struct application *app) MUST_CHECK;
 
 struct err *application_delete_pod(struct application *app, const char *name) MUST_CHECK;
+
+/* A pod on this node that holds a Lease, at first through the master with this address. Replaces an earlier one. */
+struct err *application_add_holder(struct application *app, const char *node,
+				   const char *master) MUST_CHECK;
+struct err *application_delete_holder(struct application *app) MUST_CHECK; /* If there is one. */
+/* One attempt each. The time is that of the wall clock. */
+bool application_holder_has_renewed(struct application *app, int64_t after_ms);
+bool application_holder_has_exited(struct application *app);
 
 /* One attempt. `except` may be NULL. */
 struct err *application_find_pods(struct application *app, const struct workload *w,

@@ -17,10 +17,12 @@
 #include "cli/drill/report.h"
 #include "cli/drill/traffic.h"
 #include "cli/client/query.h"
+#include "cli/lab/damaged_disk.h"
 #include "cli/lab/fault.h"
 #include "cli/output/terminal.h"
 
 #define POLL_MS      100
+#define HOLDER_MS    400 /* Between looks at the Lease, which is renewed every 2 s. */
 #define REQUEST_MS   5000
 #define FAULT_MS     3000 /* Each fault lasts at least this long. */
 #define SETTLE_MS    120000
@@ -37,6 +39,8 @@ static const struct step {
 	{ FAULT_KILL, .of_leader = true, .workload = &workload_web },
 	{ FAULT_PAUSE, .of_leader = true, .workload = &workload_web },
 	{ FAULT_SLOW_DISK, .of_leader = true, .workload = &workload_web },
+	{ FAULT_FULL_DISK, .of_leader = true, .workload = &workload_web },
+	{ FAULT_DAMAGED_DISK, .of_leader = true, .workload = &workload_web },
 	{ FAULT_PARTITION, .of_leader = true, .workload = &workload_web },
 	{ FAULT_POWER_OFF, .of_leader = true, .workload = &workload_web },
 	{ FAULT_KILL, .of_node = true, .workload = &workload_web },
@@ -77,14 +81,20 @@ static struct err *pause_briefly(void)
 
 /* ---- before a fault ---- */
 
+static struct err *check_masters(struct drill *d)
+{
+	scoped_query q = { 0 };
+
+	TRY(query_masters(&d->masters, &q));
+	return query_check_healthy(&q);
+}
+
 static struct err *check_cluster(struct drill *d, const struct workload *w,
 				 struct application_pods *ret)
 {
 	const struct topology *t = &d->cluster.topology;
-	scoped_query q = { 0 };
 
-	TRY(query_masters(&d->masters, &q));
-	TRY(query_check_healthy(&q));
+	TRY(check_masters(d));
 	for (size_t i = t->master_count; i < t->master_count + t->agent_count; i++)
 		if (!application_may_use(&d->app, t->nodes[i].name))
 			return err_new(ERR_UNAVAILABLE, "%s is not ready, or has a taint",
@@ -190,6 +200,28 @@ static struct err *move_session_to_leader(struct drill *d, const struct topology
 	return wait_for_cluster(d, &workload_web, &pods);
 }
 
+/* The worst case for a Lease: its holder is connected to the master that fails. */
+static struct err *choose_leader(struct drill *d, const struct topology_node *entry)
+{
+	struct wait w = { SETTLE_MS, HOLDER_MS, "a pod to take its Lease" };
+
+	do {
+		const struct topology_node *before = d->leader;
+		const bool holds = before != NULL && application_holder_has_renewed(&d->app, 0);
+
+		TRY(fault_find_node(&d->cluster, "leader", &d->leader));
+		if (d->leader != before)
+			TRY(application_add_holder(&d->app, entry->name, d->leader->address));
+		else if (holds)
+			return NULL;
+		TRY(pause_briefly());
+	} while (wait_again(&w));
+	return err_new(ERR_TIMEOUT,
+		       "a pod on %s takes no Lease even without a fault; if the cluster runs an "
+		       "older program, run 'tripod lab up'",
+		       entry->name);
+}
+
 /* Chooses the machines that will fail. Clients enter at a node that keeps running, or at the load balancer. */
 static struct err *start_traffic(struct drill *d, const struct application_pods *pods)
 {
@@ -209,13 +241,33 @@ static struct err *start_traffic(struct drill *d, const struct application_pods 
 		TRY(start_client(d, ENTRY_INGRESS, entry->address, INGRESS_PORT));
 	d->writer = traffic_start(&(struct traffic_config){
 		.to = d->app.api, .path = d->app.writes_path, .writes = true });
+	if (d->step->of_leader) /* Its pod starts while the clients are observed. */
+		TRY(choose_leader(d, entry));
 	TRY(wait_for_traffic(d->writer, "writes to the API"));
 	TRY(wait_for_traffic(d->clients[ENTRY_NODE_PORT], "requests to the node port"));
 	TRY(wait_for_traffic(d->clients[ENTRY_INGRESS], "requests to the Ingress"));
-	return d->step->of_leader ? fault_find_node(&d->cluster, "leader", &d->leader) : NULL;
+	return d->step->of_leader ? choose_leader(d, entry) : NULL;
 }
 
 /* ---- during a fault ---- */
+
+/* A leader with such a disk works as before until it notices. */
+static bool has_reacted_to_disk(struct drill *d)
+{
+	const struct topology_node *leader = d->leader;
+	scoped_err struct err *e = NULL;
+
+	if (d->step->fault == FAULT_FULL_DISK) {
+		e = fault_find_node(&d->cluster, "leader", &leader);
+		return e == NULL && leader != d->leader;
+	}
+	if (d->step->fault != FAULT_DAMAGED_DISK)
+		return true;
+	if (damaged_disk_is_in_use(&d->cluster, d->leader))
+		return false;
+	e = check_masters(d);
+	return e == NULL;
+}
 
 static bool is_whole(struct drill *d, uint64_t begin_ms)
 {
@@ -224,7 +276,8 @@ static bool is_whole(struct drill *d, uint64_t begin_ms)
 	scoped_err struct err *e = NULL;
 	struct application_pods pods;
 
-	if (traffic_sum_up(d->writer, begin_ms, system_monotonic_ms()).succeeded == 0)
+	if (traffic_sum_up(d->writer, begin_ms, system_monotonic_ms()).succeeded == 0 ||
+	    !has_reacted_to_disk(d))
 		return false;
 	e = application_find_pods(&d->app, d->step->workload, is_gone ? d->node->name : NULL,
 				  &pods);
@@ -247,21 +300,37 @@ static void show_progress(struct drill *d, const struct drill_row *row, uint64_t
 /* Healing while requests still fail would make their figure too good. */
 static bool is_over(struct drill *d, const struct drill_row *row, uint64_t elapsed_ms)
 {
-	bool over = row->is_whole && elapsed_ms >= FAULT_MS;
+	bool over = row->is_whole && elapsed_ms >= FAULT_MS && row->lease != DRILL_LEASE_UNDECIDED;
 
 	for (enum entry i = 0; i < ENTRY_COUNT; i++)
 		over &= d->clients[i] == NULL || is_working(d->clients[i]);
 	return over || elapsed_ms >= (uint64_t)d->timeout_s * 1000;
 }
 
+/* The holder exits when it has lost its Lease, so a renewal after the fault shows that it has kept it. */
+static void judge_lease(struct drill *d, struct drill_row *row, int64_t whole_wall_ms)
+{
+	if (application_holder_has_renewed(&d->app, whole_wall_ms))
+		row->lease = DRILL_LEASE_KEPT;
+	else if (application_holder_has_exited(&d->app))
+		row->lease = DRILL_LEASE_LOST;
+	else
+		request_pause(HOLDER_MS);
+}
+
 /* begin_ms: before the fault; caused_ms: when it was certain to have taken effect. */
 static struct err *watch_fault(struct drill *d, struct drill_row *row, uint64_t begin_ms,
 			       uint64_t caused_ms)
 {
+	int64_t whole_wall_ms = 0;
+
 	while (!is_over(d, row, system_monotonic_ms() - begin_ms)) {
 		if (!row->is_whole) {
 			row->is_whole = is_whole(d, caused_ms);
 			row->whole_ms = system_monotonic_ms() - begin_ms;
+			whole_wall_ms = system_wall_ms();
+		} else if (row->lease == DRILL_LEASE_UNDECIDED) {
+			judge_lease(d, row, whole_wall_ms);
 		}
 		show_progress(d, row, begin_ms);
 		TRY(pause_briefly());
@@ -294,7 +363,9 @@ static struct err *run_fault(struct drill *d, struct drill_row *row, uint64_t *r
 	*row = (struct drill_row){ .fault = fault_name(step->fault),
 				   .machine = name_machines(d),
 				   .workload = step->workload->kind,
-				   .of_leader = step->of_leader };
+				   .of_leader = step->of_leader,
+				   .lease = step->of_leader ? DRILL_LEASE_UNDECIDED
+							    : DRILL_LEASE_NONE };
 	progress("%s %s%s", row->fault, row->machine, row->of_leader ? ", the leader" : "");
 	*ret_begin_ms = system_monotonic_ms();
 	/* Powering off takes a while, during which the second machine would still answer. */
@@ -357,7 +428,7 @@ static struct err *run_step(struct drill *d, struct drill_row *row)
 		traffic_stop(d->clients[i]);
 	e = err_keep_first(e, cause_fault(d, FAULT_HEAL));
 	if (e == NULL)
-		e = sum_up_traffic(d, row, begin_ms, end_ms);
+		e = sum_up_traffic(d, row, begin_ms, end_ms) ?: application_delete_holder(&d->app);
 	forget_step(d);
 	return e;
 }

@@ -23,6 +23,12 @@ static const struct {
 	[ENTRY_BALANCER] = { "by LoadBalancer", "loadBalancer" },
 };
 
+static const char *const lease_results[] = {
+	[DRILL_LEASE_UNDECIDED] = "undecided",
+	[DRILL_LEASE_KEPT] = "kept",
+	[DRILL_LEASE_LOST] = "lost",
+};
+
 static const char *format_seconds(struct arena *a, uint64_t ms)
 {
 	return arena_printf(a, "%.2f s", (double)ms / 1000);
@@ -40,6 +46,21 @@ static const char *format_failures(struct arena *a, const struct sample_figures 
 	return f->failed == 0
 		       ? count
 		       : arena_printf(a, "%s, last at %s", count, format_seconds(a, f->failing_ms));
+}
+
+static void sum_up_leases(const struct drill_row *rows, size_t count, struct buf *out)
+{
+	size_t held = 0, kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		held += rows[i].lease != DRILL_LEASE_NONE;
+		kept += rows[i].lease == DRILL_LEASE_KEPT;
+	}
+	if (held > 0)
+		buf_printf(out,
+			   "\nA pod that was connected to the failing leader kept its Lease %zu of "
+			   "%zu times.\n",
+			   kept, held);
 }
 
 void drill_report_table(const struct drill_row *rows, size_t count, struct buf *out)
@@ -65,8 +86,11 @@ void drill_report_table(const struct drill_row *rows, size_t count, struct buf *
 			if (r->has_client[i])
 				LISTING_ROW(&l, "", entries[i].label, "",
 					    format_failures(&a, &r->requests[i]));
+		if (r->lease == DRILL_LEASE_LOST || r->lease == DRILL_LEASE_UNDECIDED)
+			LISTING_ROW(&l, "", "Lease of a pod", "", lease_results[r->lease]);
 	}
 	listing_write(&l, 0, out);
+	sum_up_leases(rows, count, out);
 }
 
 /* [fields: unchecked] */
@@ -101,6 +125,8 @@ void drill_report_json(const struct drill_row *rows, size_t count, struct buf *o
 			  r->is_whole ? value_int((int64_t)r->whole_ms) : value_null());
 		value_set(&a, v, "acknowledgedWrites", value_int((int64_t)r->writes.succeeded));
 		value_set(&a, v, "lostWrites", value_int((int64_t)r->lost));
+		if (r->lease != DRILL_LEASE_NONE)
+			value_set_str(&a, v, "lease", lease_results[r->lease]);
 	}
 	json_write(out, &report);
 	buf_add_byte(out, '\n');

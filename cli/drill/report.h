@@ -18,6 +18,8 @@ struct drill_row {
 	uint64_t whole_ms;
 	bool is_whole; /* False: the drill did not wait longer. */
 	size_t lost;   /* Acknowledged writes. */
+	/* Of a pod that was connected to the failing leader. UNDECIDED: the drill did not wait longer. */
+	enum { DRILL_LEASE_NONE, DRILL_LEASE_UNDECIDED, DRILL_LEASE_KEPT, DRILL_LEASE_LOST } lease;
 };
 
 /* Append to `out`. Pure. */

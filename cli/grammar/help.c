@@ -6,9 +6,10 @@
 #include "cli/output/listing.h"
 #include "daemon/version.h"
 
-#define HELP_COLUMNS 80
-#define LABEL_MAX    30 /* The choices of a longer option move to its description. */
-#define TITLE        "a Kubernetes-compatible, highly available cluster in one program"
+#define ARGUMENTS_COLUMNS 64 /* Longer ones get a line of their own. */
+#define HELP_COLUMNS      80
+#define LABEL_MAX         30 /* The choices of a longer option move to its description. */
+#define TITLE             "a Kubernetes-compatible, highly available cluster in one program"
 
 /* Placeholders that are explained below each command that has them. */
 static const struct {
@@ -32,6 +33,8 @@ static const char *format_synopsis(struct arena *a, const struct command *c)
 		if (o->required)
 			text = arena_printf(a, "%s --%s %s", text, o->name, o->value);
 	}
+	if (strlen(c->arguments) > ARGUMENTS_COLUMNS)
+		return arena_printf(a, "%s [OPTIONS]\n       %s", text, c->arguments);
 	return arena_printf(a, "%s [OPTIONS]%s%s", text, c->arguments[0] != '\0' ? " " : "",
 			    c->arguments);
 }

@@ -9,7 +9,7 @@
 
 #include "agent/disk/remove.h"
 #include "cli/lab/cluster.h"
-#include "cli/lab/slow_disk.h"
+#include "cli/lab/traced_disk.h"
 #include "cli/client/masters.h"
 
 #define STOP_GRACE_MS 10000
@@ -28,7 +28,7 @@ static struct err *stop_cluster(struct cluster *c, bool purge)
 	scoped_free char *prefix = mem_printf("%s-", c->topology.tag);
 
 	for (size_t i = 0; i < n; i++) {
-		TRY(slow_disk_end(c, &c->topology.nodes[i]));
+		TRY(traced_disk_end(c, &c->topology.nodes[i]));
 		daemons[i] = cluster_daemon(c, &c->topology.nodes[i], NULL);
 	}
 	TRY(host_daemons_stop(daemons, n, STOP_GRACE_MS));

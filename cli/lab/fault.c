@@ -11,7 +11,8 @@
 
 #include "base/os/program.h"
 #include "cli/client/query.h"
-#include "cli/lab/slow_disk.h"
+#include "cli/lab/damaged_disk.h"
+#include "cli/lab/traced_disk.h"
 #include "cli/output/terminal.h"
 
 #define END_MS      30000
@@ -19,12 +20,15 @@
 
 static const struct {
 	const char *name, *result;
+	bool needs_store;
 } faults[FAULT_COUNT] = {
 	[FAULT_KILL] = { "kill", "is killed" },
 	[FAULT_PAUSE] = { "pause", "is paused" },
 	[FAULT_PARTITION] = { "partition", "is cut off from the network" },
 	[FAULT_POWER_OFF] = { "power-off", "is powered off" },
 	[FAULT_SLOW_DISK] = { "slow-disk", "has a slow disk" },
+	[FAULT_FULL_DISK] = { "full-disk", "has a full disk", true },
+	[FAULT_DAMAGED_DISK] = { "damaged-disk", "has wrong bits in its database", true },
 	[FAULT_HEAL] = { "heal", "runs and is connected" },
 };
 
@@ -236,8 +240,9 @@ static struct err *repair_machine(struct cluster *c, const struct topology_node 
 		TRY(power_off(c, n));
 	TRY(cluster_build_network(&c->topology, n));
 	TRY(set_connected(&c->topology, n, true));
-	TRY(slow_disk_end(c, n));
-	return signal_if_running(c, n, SIGCONT);
+	TRY(traced_disk_end(c, n));
+	/* A start checks all files, and repairs them before the daemon is ready. */
+	return signal_if_running(c, n, damaged_disk_is_in_use(c, n) ? SIGKILL : SIGCONT);
 }
 
 /* The masters that answer, and the witness if it runs; `starting` counts as one of them. */
@@ -259,20 +264,28 @@ static struct err *count_voters(struct cluster *c, const struct topology_node *s
 	return NULL;
 }
 
+static struct err *start_machines(struct cluster *c, const struct topology_node *nodes,
+				  size_t count)
+{
+	TRY(cluster_start_nodes(c, nodes, count, true));
+	for (size_t i = 0; i < count; i++)
+		TRY(damaged_disk_end(c, &nodes[i]));
+	return NULL;
+}
+
 /* Waiting without a majority would hold the lock that the command for the next master needs. */
 static struct err *heal(struct cluster *c, const struct topology_node *n)
 {
 	size_t voters = 0;
-	bool has_majority;
 
 	TRY(repair_machine(c, n));
 	if (is_running(c, n)) /* It may be about to end. */
-		return cluster_start_nodes(c, n, 1, true);
+		return start_machines(c, n, 1);
 	TRY(count_voters(c, n, &voters));
-	has_majority = 2 * voters > c->topology.master_count + c->topology.has_witness;
-	if (!has_majority)
-		progress("%s will be ready when a majority of the masters is back", n->name);
-	return cluster_start_nodes(c, n, 1, has_majority);
+	if (2 * voters > c->topology.master_count + c->topology.has_witness)
+		return start_machines(c, n, 1);
+	progress("%s will be ready when a majority of the masters is back", n->name);
+	return cluster_start_nodes(c, n, 1, false);
 }
 
 struct err *fault_heal_all(struct cluster *c)
@@ -281,7 +294,7 @@ struct err *fault_heal_all(struct cluster *c)
 
 	for (size_t i = 0; i < t->node_count; i++)
 		TRY(repair_machine(c, &t->nodes[i]));
-	return cluster_start_nodes(c, t->nodes, t->node_count, true);
+	return start_machines(c, t->nodes, t->node_count);
 }
 
 static struct err *cause_fault(struct cluster *c, enum fault fault, const struct topology_node *n,
@@ -291,6 +304,9 @@ static struct err *cause_fault(struct cluster *c, enum fault fault, const struct
 		return err_new(ERR_CONFLICT,
 			       "%s is powered off; 'tripod lab fault heal %s' starts it", n->name,
 			       n->name);
+	if (faults[fault].needs_store && !n->master)
+		return err_new(ERR_BAD_REQUEST, "%s is only for a master or the witness",
+			       faults[fault].name);
 	switch (fault) {
 	case FAULT_KILL:
 		return send_signal(c, n, SIGKILL);
@@ -301,7 +317,11 @@ static struct err *cause_fault(struct cluster *c, enum fault fault, const struct
 	case FAULT_POWER_OFF:
 		return power_off(c, n);
 	case FAULT_SLOW_DISK:
-		return slow_disk_begin(c, n, delay_ms);
+		return traced_disk_slow(c, n, delay_ms);
+	case FAULT_FULL_DISK:
+		return traced_disk_fill(c, n);
+	case FAULT_DAMAGED_DISK:
+		return damaged_disk_begin(c, n);
 	default:
 		return heal(c, n);
 	}

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cli/drill: the figures of a drill, and its verdict. */
 #include "cli/drill/report.h"
+#include "cli/drill/renewal.h"
 #include "tests/lib/test.h"
 
 #define OK(sent, ended)                                                                            \
@@ -99,4 +100,54 @@ TEST(drill, the_rows_of_another_workload_have_a_heading)
 	buf_add_byte(&table, 0);
 	CHECK(strstr((const char *)table.data,
 		     "0 of 0\n\nuntil the StatefulSet is whole:\npause") != NULL);
+}
+
+TEST(drill, reports_where_a_lease_was_lost)
+{
+	const struct drill_row rows[] = {
+		{ .fault = "kill", .machine = "a", .workload = "", .lease = DRILL_LEASE_KEPT },
+		{ .fault = "kill", .machine = "b", .workload = "" },
+		{ .fault = "pause", .machine = "a", .workload = "", .lease = DRILL_LEASE_LOST },
+	};
+	scoped_buf text = { 0 };
+
+	drill_report_table(rows, ARRAY_SIZE(rows), &text);
+	drill_report_json(rows, ARRAY_SIZE(rows), &text);
+	buf_add_byte(&text, 0);
+	CHECK(strstr((const char *)text.data, " lost\n\nA pod") != NULL);
+	CHECK(strstr((const char *)text.data, "its Lease 1 of 2 times") != NULL);
+	CHECK(strstr((const char *)text.data, "\"lease\":\"lost\"}]") != NULL);
+}
+
+TEST(drill, a_lease_is_renewed_and_given_up_at_the_times_of_client_go)
+{
+	/* Outcomes: success, error, disconnection, timeout. After each: the next request and its second. */
+	static const struct {
+		const char *outcomes, *want;
+	} cases[] = {
+		{ "ss", "put@4 put@6 " },
+		{ "dss", "get@2 update@2 put@4 " },
+		{ "tt", "get@7 lost@12 " },
+		{ "tdss", "get@7 get@8 update@8 put@10 " },
+		{ "tdt", "get@7 get@8 lost@12 " },
+		{ "ese", "get@2 update@2 put@4 " },
+		{ "teeeeeee", "get@7 put@7 get@7 put@9 get@9 put@11 get@11 lost@13 " },
+	};
+	static const char *const names[] = { "put", "get", "update", "lost" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct renewal r = renewal_begin(0);
+		scoped_buf got = { 0 };
+
+		for (const char *c = cases[i].outcomes; *c != '\0'; c++) {
+			const enum renewal_outcome failure =
+				*c == 'd' ? RENEWAL_DISCONNECTED : RENEWAL_FAILED;
+
+			renewal_step(&r, *c == 's' ? RENEWAL_SUCCEEDED : failure,
+				     r.send_ms + (*c == 't' ? r.timeout_ms : 0));
+			buf_printf(&got, "%s@%d ", names[r.next], (int)(r.send_ms / 1000));
+		}
+		buf_add_byte(&got, 0);
+		CHECK_STR((const char *)got.data, cases[i].want);
+	}
 }
