@@ -15,6 +15,8 @@
 #define STORE_DAMAGE_FILE "damaged"
 /* While this empty file exists, the log may lack acknowledged entries. */
 #define STORE_DOUBT_FILE "log-in-doubt"
+/* Empty. A restart must not end a dispute just because the other master does not run. */
+#define STORE_DISPUTE_FILE "disputed"
 /* Of the files that were set aside; a number, a dot and the former name follow. */
 #define STORE_ASIDE_PREFIX "damaged-"
 /* A disk that keeps failing must not be filled with copies. */

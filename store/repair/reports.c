@@ -56,7 +56,7 @@ void reports_peer_up(struct store_peer *p, uint64_t raft_id, const Tripod__Peer_
 
 /* ---- a log whose end is in doubt ---- */
 
-struct err *reports_open(struct store *s)
+static struct err *open_doubt(struct store *s)
 {
 	bool is_new_doubt = s->meta.formed != WAL_NEW && wal_end_is_doubtful(s->wal);
 
@@ -188,10 +188,36 @@ static void give_up_state(struct store *s)
 	store_fail(s, damage_note(s->disk, reason) ?: err_new(ERR_CORRUPT, "%s", reason));
 }
 
-static void stop_serving(struct store *s)
+struct err *reports_open(struct store *s)
 {
+	TRY(disk_find_file(s->disk, STORE_DISPUTE_FILE, false, &s->checks.inherits_dispute));
+	if (s->checks.inherits_dispute) {
+		s->checks.verdict = STATE_DISPUTED;
+		log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
+	}
+	return open_doubt(s);
+}
+
+static void begin_dispute(struct store *s)
+{
+	scoped_err struct err *e = NULL;
+	bool found;
+
 	log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
 	status_end_watches(s);
+	e = disk_find_file(s->disk, STORE_DISPUTE_FILE, true, &found);
+	if (e != NULL) /* To end the process would be to forget the dispute. */
+		log_warn("cannot record the dispute for the next start", LOG_ERR(e));
+}
+
+static void end_dispute(struct store *s)
+{
+	struct err *e = s->disk->ops->unlink(s->disk, STORE_DISPUTE_FILE);
+
+	s->checks.inherits_dispute = false;
+	state_lease_lead(s->state, store_leads(s)); /* No lease could be renewed meanwhile. */
+	if (e != NULL)
+		store_fail(s, e);
 }
 
 static void check_state(struct store *s)
@@ -203,15 +229,17 @@ static void check_state(struct store *s)
 		compare_hash(s, &s->peers[i]);
 	k = collect_knowledge(s, &s->applied_conf);
 	s->checks.verdict = judge_state(k.peers, k.count, k.is_voter);
+	if (s->checks.verdict == STATE_UNCONFIRMED && s->checks.inherits_dispute)
+		s->checks.verdict = STATE_DISPUTED;
 	if (s->checks.verdict == before)
 		return;
 	s->publication.dirty = s->publication.urgent = true;
 	if (s->checks.verdict == STATE_OUTVOTED)
 		give_up_state(s);
 	else if (s->checks.verdict == STATE_DISPUTED)
-		stop_serving(s);
-	else if (before == STATE_DISPUTED) /* No lease could be renewed meanwhile. */
-		state_lease_lead(s->state, store_leads(s));
+		begin_dispute(s);
+	else if (before == STATE_DISPUTED)
+		end_dispute(s);
 }
 
 /* ---- messages ---- */

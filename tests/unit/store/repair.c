@@ -408,6 +408,28 @@ TEST(repair, two_masters_that_differ_serve_nothing_until_the_third_decides)
 	cluster_end(&c);
 }
 
+TEST(repair, a_dispute_outlasts_a_restart_until_another_master_agrees)
+{
+	const size_t right = start_cluster(3), wrong = (right + 1) % 3, third = (right + 2) % 3;
+
+	cluster_kill(&c, third);
+	c.nodes[wrong].store->state->machine.kv_hash++;
+	CHECK_INT(cluster_put(&c, right, "a", "1"), ERR_OK);
+	cluster_run(&c, 2000);
+	cluster_kill(&c, wrong);
+	cluster_kill(&c, right);
+	cluster_start(&c, right);
+	CHECK(store_is_unreliable(c.nodes[right].store));
+	cluster_run(&c, 5000);
+	check_refuses_local_read(right);
+	cluster_start(&c, third);
+	check_value(cluster_leader(&c, 10000), "a", "1");
+	cluster_kill(&c, right);
+	cluster_start(&c, right);
+	CHECK(!status_of(right).is_disputed);
+	cluster_end(&c);
+}
+
 TEST(repair, a_master_that_starts_with_another_state_is_never_ready)
 {
 	const size_t leader = start_cluster(3), wrong = (leader + 1) % 3;
