@@ -3,6 +3,7 @@
  * The etcd API over a real connection: answers, errors, and calls whose client or server
  * disappears.
  */
+#include "base/os/file.h"
 #include "store/etcd/etcd_error.h"
 #include "tests/unit/store/etcd_fixture.h"
 
@@ -485,5 +486,152 @@ TEST(etcd_server, a_snapshot_is_sent_in_pieces_followed_by_its_hash)
 	grpc_client_send(call, &request.base);
 	grpc_client_cancel(call);
 	fixture_wait(&f, &s.done);
+	fixture_close(&f);
+}
+
+/* ---- failures of each method ---- */
+
+#define REQUEST(type, name, ...)                                                                   \
+	&(Etcdserverpb__##type##Request){                                                          \
+		PROTOBUF_C_MESSAGE_INIT(&etcdserverpb__##name##_request__descriptor), __VA_ARGS__  \
+	}                                                                                          \
+		 .base
+
+static struct held call_method(const char *method, const ProtobufCMessage *request,
+			       uint64_t timeout_ms)
+{
+	struct held h = { .call.done = on_held };
+
+	CHECK(etcd_call_start(&h.call, etcd_pool_client(f.pool, 0),
+			      arena_printf(&f.arena, "/etcdserverpb.%s", method), timeout_ms,
+			      request));
+	fixture_wait(&f, &h.done);
+	etcd_call_deinit(&h.call);
+	return h;
+}
+
+TEST(etcd_server, each_method_reports_a_missing_leader_and_outlasts_its_client)
+{
+	const struct {
+		const char *method;
+		const ProtobufCMessage *request;
+		bool is_never_held;
+	} calls[] = {
+		{ "KV/Range", REQUEST(Range, range, .key = DATA("k")) },
+		{ "KV/Put", REQUEST(Put, put, .key = DATA("k")) },
+		{ "KV/DeleteRange", REQUEST(DeleteRange, delete_range, .key = DATA("k")) },
+		{ "KV/Txn", REQUEST(Txn, txn) },
+		{ "KV/Compact", REQUEST(Compaction, compaction, .revision = 1) },
+		{ "Lease/LeaseGrant", REQUEST(LeaseGrant, lease_grant, .ttl = 60, .id = 1) },
+		{ "Lease/LeaseKeepAlive", REQUEST(LeaseKeepAlive, lease_keep_alive, .id = 1) },
+		{ "Lease/LeaseTimeToLive", REQUEST(LeaseTimeToLive, lease_time_to_live, .id = 1) },
+		{ "Lease/LeaseLeases", REQUEST(LeaseLeases, lease_leases) },
+		{ "Lease/LeaseRevoke", REQUEST(LeaseRevoke, lease_revoke, .id = 1) },
+		{ "Cluster/MemberList", REQUEST(MemberList, member_list, .linearizable = true) },
+		{ "Maintenance/Alarm",
+		  REQUEST(Alarm, alarm,
+			  .action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE,
+			  .alarm = ETCDSERVERPB__ALARM_TYPE__NOSPACE) },
+		{ "Maintenance/Snapshot", REQUEST(Snapshot, snapshot) },
+		{ "Maintenance/Defragment", REQUEST(Defragment, defragment), true },
+		{ "Maintenance/MoveLeader", REQUEST(MoveLeader, move_leader, .targetid = 0x1234),
+		  true },
+	};
+
+	for (int read_only = 0; read_only < 2; read_only++) {
+		fixture_open(&f, &(struct etcd_server_config){ .registry_read_only = read_only });
+		for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
+			struct held h;
+
+			single_set_ready(f.store, false);
+			h = call_method(calls[i].method, calls[i].request, 60000);
+			CHECK_STR(h.status == 14 ? h.text : calls[i].method,
+				  "etcdserver: no leader");
+			single_set_ready(f.store, true);
+			if (calls[i].is_never_held)
+				continue;
+			single_hold(f.store, true);
+			CHECK_INT(call_method(calls[i].method, calls[i].request, 10).status, 4);
+			/* The server has seen the end of that call when it answers the next. */
+			CHECK_INT(call_method("Maintenance/Status", REQUEST(Status, status), 60000)
+					  .status,
+				  0);
+			single_hold(f.store, false);
+			CHECK_INT(get("k", "", 0).status, 0);
+		}
+		fixture_close(&f);
+	}
+}
+
+TEST(etcd_server, impossible_maintenance_is_refused_with_its_reason)
+{
+	const struct {
+		const char *method;
+		const ProtobufCMessage *request;
+		const struct err *refusal;
+	} calls[] = {
+		{ "Cluster/MemberRemove", REQUEST(MemberRemove, member_remove, .id = 1),
+		  &etcd_err_member_not_found },
+		{ "Cluster/MemberRemove", REQUEST(MemberRemove, member_remove, .id = 0x1234),
+		  &etcd_err_not_enough_started },
+		{ "Cluster/MemberAdd", REQUEST(MemberAdd, member_add),
+		  &etcd_err_no_member_changes },
+		{ "Maintenance/HashKV",
+		  &(Etcdserverpb__HashKVRequest){
+			  PROTOBUF_C_MESSAGE_INIT(&etcdserverpb__hash_kvrequest__descriptor),
+			  .revision = 99 }
+			   .base,
+		  &etcd_err_future_revision },
+		{ "Maintenance/Alarm",
+		  REQUEST(Alarm, alarm,
+			  .action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE,
+			  .alarm = ETCDSERVERPB__ALARM_TYPE__CORRUPT),
+		  &etcd_err_no_corrupt_alarm },
+		{ "Maintenance/Downgrade", REQUEST(Downgrade, downgrade), &etcd_err_no_downgrade },
+	};
+
+	fixture_open(&f, &(struct etcd_server_config){ 0 });
+	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
+		const struct held h = call_method(calls[i].method, calls[i].request, 60000);
+
+		CHECK_STR(h.text, arena_printf(&f.arena, "%.*s", (int)sizeof(h.text) - 1,
+					       calls[i].refusal->message));
+	}
+	fixture_close(&f);
+}
+
+static void remove_file(const char *path)
+{
+	CHECK_INT(unlink(path), 0);
+}
+
+static void cut_file(const char *path)
+{
+	CHECK_INT(truncate(path, 1000), 0);
+}
+
+static void make_unreadable(const char *path)
+{
+	remove_file(path);
+	CHECK_OK(dir_make(path, 0700));
+}
+
+TEST(etcd_server, a_snapshot_that_cannot_be_read_ends_with_an_error)
+{
+	static const struct {
+		void (*spoil)(const char *path);
+		const char *text;
+	} cases[] = { { remove_file, "cannot open" },
+		      { cut_file, "was truncated" },
+		      { make_unreadable, "cannot read" } };
+
+	fixture_open(&f, &(struct etcd_server_config){ 0 });
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct held h;
+
+		single_spoil_snapshots(f.store, cases[i].spoil);
+		h = call_method("Maintenance/Snapshot", REQUEST(Snapshot, snapshot), 60000);
+		CHECK(h.status != 0 && strstr(h.text, cases[i].text) != NULL);
+	}
 	fixture_close(&f);
 }

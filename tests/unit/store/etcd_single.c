@@ -34,6 +34,7 @@ struct store {
 	bool held;
 	bool ready;
 	bool empty;
+	void (*spoil_snapshot)(const char *path);
 	void (*closed)(void *data);
 	void *closed_data;
 };
@@ -155,6 +156,11 @@ void single_hold(struct store *s, bool hold)
 	s->held = hold;
 	if (!hold)
 		loop_later(s->loop, &s->later, on_later);
+}
+
+void single_spoil_snapshots(struct store *s, void (*spoil)(const char *path))
+{
+	s->spoil_snapshot = spoil;
 }
 
 void single_set_empty(struct store *s, bool empty)
@@ -327,12 +333,19 @@ void store_timeline_submit(struct store *s, struct store_timeline_read *r)
 	state_timeline_submit(s->state, r);
 }
 
+static const struct err *find_refusal(const struct store *s)
+{
+	return s->ready ? NULL : &no_leader;
+}
+
 /* A file with known content serves as a snapshot. */
 static void on_snapshot(struct loop_post *post)
 {
 	struct store_snapshot *sn = container_of(post, struct store_snapshot, post);
 
-	sn->done(sn, NULL);
+	if (find_refusal(sn->internal) != NULL)
+		store_snapshot_free(sn);
+	sn->done(sn, find_refusal(sn->internal));
 }
 
 void store_snapshot_submit(struct store *s, struct store_snapshot *sn)
@@ -346,6 +359,9 @@ void store_snapshot_submit(struct store *s, struct store_snapshot *sn)
 	for (uint32_t i = 0; i < 100000; i++)
 		fwrite(&i, sizeof(i), 1, f);
 	fclose(f);
+	if (s->spoil_snapshot != NULL)
+		s->spoil_snapshot(sn->path);
+	sn->internal = s;
 	sn->size = 400000;
 	memset(sn->sha256, 7, sizeof(sn->sha256));
 	sn->revision = state_revision(s->state);
@@ -361,11 +377,12 @@ static void on_defragment(struct loop_post *post)
 {
 	struct store_defragment *d = container_of(post, struct store_defragment, post);
 
-	d->done(d, NULL);
+	d->done(d, find_refusal(d->internal));
 }
 
 void store_defragment_submit(struct store *s, struct store_defragment *d)
 {
+	d->internal = s;
 	loop_post(d->loop, &d->post, on_defragment);
 }
 
@@ -373,11 +390,12 @@ static void on_transfer(struct loop_post *post)
 {
 	struct store_transfer *t = container_of(post, struct store_transfer, post);
 
-	t->done(t, NULL);
+	t->done(t, find_refusal(t->internal));
 }
 
 void store_transfer_submit(struct store *s, struct store_transfer *t)
 {
+	t->internal = s;
 	loop_post(t->loop, &t->post, on_transfer);
 }
 

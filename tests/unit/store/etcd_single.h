@@ -20,5 +20,7 @@ void single_set_ready(struct store *s, bool ready);
 void single_set_empty(struct store *s, bool empty);
 /* store_revision reports this one, as if later writes were published just after it returns. 0 ends that. */
 void single_report_revision(struct store *s, int64_t revision);
+/* Called with the file of each snapshot, before the caller gets it. */
+void single_spoil_snapshots(struct store *s, void (*spoil)(const char *path));
 
 #endif
