@@ -229,6 +229,17 @@ tests_unit_store_check_store_raft_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
 tests_unit_store_check_store_raft_LDADD = tests/lib/libtest.a store/libstore.a net/libnet.a proto/libproto.a base/libbase.a \
 	$(RAFT_LIBS) $(SQLITE_LIBS) $(ZLIB_LIBS) $(NET_LIBS)
 
+# A program of its own, since it replaces functions of the C library.
+check_PROGRAMS += tests/unit/store/check-store-io
+tests_unit_store_check_store_io_SOURCES = \
+	tests/unit/store/cluster.c \
+	tests/unit/store/failing_calls.c \
+	tests/unit/store/failing_calls.h \
+	tests/unit/store/io_errors.c
+tests_unit_store_check_store_io_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
+tests_unit_store_check_store_io_LDADD = $(tests_unit_store_check_store_raft_LDADD)
+$(tests_unit_store_check_store_io_OBJECTS): | $(pb_c_h)
+
 # Reads of other threads while the store's thread writes, on the real loop.
 check_PROGRAMS += tests/unit/store/check-store-threads
 tests_unit_store_check_store_threads_SOURCES = \

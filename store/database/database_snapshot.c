@@ -104,6 +104,10 @@ struct err *database_describe_copy(const char *path, const char *vfs,
 	e = sql_exec(&copy, "PRAGMA locking_mode = EXCLUSIVE");
 	if (e == NULL)
 		e = describe_copy(&copy, ret_meta, ret_size);
+	if (e != NULL && sqlite3_errcode(copy.db) == SQLITE_ERROR) { /* As for an empty file. */
+		err_free(e);
+		e = err_new(ERR_CORRUPT, "'%s' lacks the tables of a store", path);
+	}
 	sql_close(&copy, false);
 	return e;
 }

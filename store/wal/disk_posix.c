@@ -235,7 +235,15 @@ static struct err *posix_list(struct disk *d, struct arena *a, const char ***ret
 			close(fd);
 		return e;
 	}
-	DIR_FOR(entry, dir) {
+	for (;;) {
+		const struct dirent *entry;
+
+		errno = 0;
+		entry = readdir(dir);
+		if (entry == NULL && errno != 0) /* The other files must not count as missing. */
+			return err_errno(errno, "cannot list '%s'", pd->path);
+		if (entry == NULL)
+			break;
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
 		ARENA_GROW(a, names, count, cap);

@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "store/database/database.h"
+#include "store/repair/repair.h"
 #include "store/store_private.h"
 
 #define LOG_COMPONENT "store"
@@ -65,10 +66,14 @@ struct err *witness_snapshot_open(struct store *s)
 	e = database_describe_copy(sn->path, s->environment.sqlite_vfs, &meta, &sn->size);
 	if (e == NULL && meta.conf == NULL)
 		e = err_new(ERR_CORRUPT, "it has no configuration");
+	/* The file may be intact, and have the only copy of some entries. */
+	if (e != NULL && (e->code == ERR_IO || e->code == ERR_NOT_FOUND || e->code == ERR_NO_SPACE))
+		return e;
 	if (e != NULL) {
-		log_warn("the snapshot for the masters cannot be read, deleting it", LOG_ERR(e));
+		log_warn("the snapshot for the masters is damaged, setting it aside", LOG_ERR(e));
 		err_free(e);
-		return witness_snapshot_drop(s);
+		return s->disk->ops->rename(s->disk, SNAPSHOT_FILE,
+					    STORE_ASIDE_PREFIX SNAPSHOT_FILE);
 	}
 	sn->index = meta.applied_index;
 	sn->term = meta.applied_term;

@@ -11,6 +11,7 @@
 #include <urcu/urcu-memb.h>
 
 #include "base/limits.h"
+#include "base/os/file.h"
 
 struct memory_transport {
 	struct transport super;
@@ -427,7 +428,7 @@ static void filling_free(struct disk *d)
 	free(container_of(d, struct filling_disk, super));
 }
 
-static struct disk *filling_disk(struct node *n)
+static struct disk *filling_disk(struct node *n, struct disk *real)
 {
 	static const struct disk_ops ops = {
 		.open = filling_open,
@@ -439,7 +440,7 @@ static struct disk *filling_disk(struct node *n)
 	};
 	struct filling_disk *d = NEW(struct filling_disk);
 
-	CHECK_OK(disk_posix_open(n->dir, &d->real));
+	d->real = real;
 	d->super.ops = &ops;
 	d->node = n;
 	return &d->super;
@@ -468,7 +469,7 @@ void cluster_init(struct cluster *c, size_t count)
 		snprintf(n->name, sizeof(n->name), "m%zu", i + 1);
 		snprintf(n->dir, sizeof(n->dir), "%s/m%zu", test_dir(), i + 1);
 		c->peers[i] = (struct store_peer_config){ .name = n->name, .address = "" };
-		CHECK_INT(mkdir(n->dir, 0700), 0);
+		CHECK_OK(dir_make(n->dir, 0700));
 	}
 }
 
@@ -482,7 +483,7 @@ struct transport *cluster_transport(struct cluster *c, size_t number)
 	return &n->transport->super;
 }
 
-void cluster_start(struct cluster *c, size_t number)
+struct err *cluster_try_start(struct cluster *c, size_t number)
 {
 	static const char *const urls[] = { "https://10.0.0.1:2379", NULL };
 	struct node *n = &c->nodes[number];
@@ -507,13 +508,27 @@ void cluster_start(struct cluster *c, size_t number)
 		.log_entries_max = c->log_entries_max,
 		.wal_segment_bytes = c->segment_bytes != 0 ? c->segment_bytes : 256 * 1024,
 	};
+	struct disk *disk;
+	struct err *e;
 
 	CHECK(n->store == NULL);
+	TRY(disk_posix_open(n->dir, &disk));
 	n->loop = world_loop_new(c->world, n->name);
 	config.loop = n->loop;
 	environment.transport = cluster_transport(c, number);
-	environment.disk = filling_disk(n);
-	CHECK_OK(store_open_with(&config, &environment, &n->store));
+	environment.disk = filling_disk(n, disk);
+	e = store_open_with(&config, &environment, &n->store);
+	if (e != NULL) {
+		world_loop_kill(n->loop);
+		transport_free(environment.transport);
+		filling_free(environment.disk);
+	}
+	return e;
+}
+
+void cluster_start(struct cluster *c, size_t number)
+{
+	CHECK_OK(cluster_try_start(c, number));
 }
 
 void cluster_start_all(struct cluster *c)

@@ -45,6 +45,7 @@ struct cluster {
 
 void cluster_init(struct cluster *c, size_t count);
 void cluster_start(struct cluster *c, size_t number);
+struct err *cluster_try_start(struct cluster *c, size_t number) MUST_CHECK;
 void cluster_start_all(struct cluster *c);
 void cluster_kill(struct cluster *c, size_t number); /* A crash. */
 /* Orderly shutdown; runs the world until the store is closed. */
