@@ -660,6 +660,7 @@ tests_unit_api_server_check_api_auth_SOURCES = \
 	tests/unit/api_server/auth_token_file.c \
 	tests/unit/api_server/login.c \
 	tests/unit/api_server/login_documents.c \
+	tests/unit/api_server/login_fetch.c \
 	tests/unit/api_server/login_signature.c \
 	tests/unit/api_server/fairness.c \
 	tests/unit/api_server/flow.c \

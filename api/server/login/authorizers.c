@@ -151,6 +151,18 @@ static bool match_conditions(struct asking *s, const struct value *conditions,
 	return true;
 }
 
+static bool is_optional(const struct value *v, enum value_type type)
+{
+	return v == NULL || v->type == VALUE_NULL || v->type == type;
+}
+
+static bool is_malformed(const struct value *status)
+{
+	return !is_optional(status, VALUE_OBJECT) ||
+	       !is_optional(value_get(status, "denied"), VALUE_BOOL) ||
+	       !is_optional(value_get(status, "allowed"), VALUE_BOOL);
+}
+
 static int64_t get_ttl_ms(const struct value *webhook, const struct answer *answer)
 {
 	bool allowed = value_true(value_path(&answer->body, "status.allowed"));
@@ -171,11 +183,6 @@ static enum decision decide_failure(struct asking *s, const struct value *webhoo
 	s->reason = arena_printf(s->a, AUTHORIZER_FAILURE "%s", why);
 	return value_is(value_get(webhook, "failurePolicy"), "Deny") ? DECISION_DENY
 								     : DECISION_NO_OPINION;
-}
-
-static bool is_optional(const struct value *v, enum value_type type)
-{
-	return v == NULL || v->type == VALUE_NULL || v->type == type;
 }
 
 static enum decision ask_webhook(struct asking *s, const struct value *webhook,
@@ -203,6 +210,9 @@ static enum decision ask_webhook(struct asking *s, const struct value *webhook,
 		.client = flow_client_of_user(s->user->name),
 	};
 	answer = remote_recall(&q, s->a);
+	status = value_get(&answer.body, "status");
+	if (answer.error == NULL && is_malformed(status))
+		answer.error = "its status is malformed";
 	/* A call that a stopping master has ended is no failure of the webhook. */
 	if (answer.age_ms > get_ttl_ms(webhook, &answer) ||
 	    (answer.error != NULL && q.fetcher->stopped)) {
@@ -212,11 +222,6 @@ static enum decision ask_webhook(struct asking *s, const struct value *webhook,
 	}
 	if (answer.error != NULL)
 		return decide_failure(s, webhook, answer.error);
-	status = value_get(&answer.body, "status");
-	if (!is_optional(status, VALUE_OBJECT) ||
-	    !is_optional(value_get(status, "denied"), VALUE_BOOL) ||
-	    !is_optional(value_get(status, "allowed"), VALUE_BOOL))
-		return decide_failure(s, webhook, "its status is malformed");
 	s->reason = value_get_cstr(s->a, status, "reason");
 	if (value_true(value_get(status, "denied")))
 		return DECISION_DENY;

@@ -337,6 +337,102 @@ TEST(login, a_webhook_admits_only_by_a_complete_answer)
 	fixture_close(&f);
 }
 
+static void open_authorizer(struct fixture *f, struct login *l, const char *policy,
+			    const char *conditions)
+{
+	scoped_free char *config = mem_printf(
+		"{apiVersion: apiserver.config.k8s.io/v1, kind: AuthorizationConfiguration,"
+		"authorizers: [{type: Webhook, name: w, webhook: {timeout: 1s, failurePolicy: %s,"
+		"subjectAccessReviewVersion: v1, matchConditionSubjectAccessReviewVersion: v1,"
+		"matchConditions: [%s], connectionInfo: {type: KubeConfigFile, " CONNECTION "}}},"
+		"{type: Node, name: node}, {type: RBAC, name: rbac}]}",
+		policy, conditions);
+
+	open_login(f, l, LOGIN_AUTHORIZATION, config);
+}
+
+/* "waits", or whom the authorizers admit: "all", "nobody", or only those of "RBAC". */
+static const char *find_admitted(struct fixture *f)
+{
+	const struct user u = { .name = "ann" };
+	const struct attributes at = ATTRIBUTES_NONE;
+	struct login *l = f->server.config.login;
+	const char *reason = "";
+
+	if (login_authorize(l, &u, &at, &f->arena, DECISION_NO_OPINION, &reason) == DECISION_ALLOW)
+		return "all";
+	if (login_authorize(l, &u, &at, &f->arena, DECISION_ALLOW, &reason) == DECISION_ALLOW)
+		return "RBAC";
+	return reason == login_unanswered ? "waits" : "nobody";
+}
+
+static const struct {
+	const char *name, *admitted;
+} failure_policies[] = { { "Deny", "nobody" }, { "NoOpinion", "RBAC" } };
+
+TEST(login, a_failing_authorizer_grants_nothing_whatever_it_has_answered_before)
+{
+	static const struct {
+		const char *answer, *admitted; /* NULL: the policy decides. */
+	} cases[] = {
+		{ NULL },
+		{ "allowed: true" },
+		{ "[]" },
+		{ "status: Failure" },
+		{ "status: {allowed: 'true'}" },
+		{ "status: {allowed: true, denied: 1}" },
+		{ "status: {allowed: true, denied: true}", "nobody" },
+		{ "status: {evaluationError: broken}", "RBAC" },
+	};
+
+	for (size_t p = 0; p < ARRAY_SIZE(failure_policies); p++) {
+		struct login l = { 0 };
+		struct fixture f;
+
+		open_authorizer(&f, &l, failure_policies[p].name, "");
+		for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+			CHECK_STR(find_admitted(&f), "waits");
+			answer_last_call(&f.arena, "status: {allowed: true}");
+			CHECK_STR(find_admitted(&f), "all");
+			skipped_ms += 306000;
+			CHECK_STR(find_admitted(&f), "waits");
+			answer_last_call(&f.arena, cases[i].answer);
+			CHECK_STR(find_admitted(&f),
+				  cases[i].admitted ?: failure_policies[p].admitted);
+			/* A failure is not cached. */
+			skipped_ms += cases[i].admitted == NULL ? 6000 : 306000;
+		}
+		CHECK_STR(find_admitted(&f), "waits");
+		l.fetcher.stopped = true;
+		answer_last_call(&f.arena, NULL);
+		CHECK_STR(find_admitted(&f), "waits");
+		login_deinit(&l);
+		fixture_close(&f);
+	}
+}
+
+TEST(login, a_failing_match_condition_counts_unless_another_is_false)
+{
+	static const char *const conditions[] = {
+		"{expression: 'int(request.user) > 0'}",
+		"{expression: 'int(request.user) > 0'}, {expression: 'false'}",
+	};
+
+	for (size_t p = 0; p < ARRAY_SIZE(failure_policies); p++) {
+		for (size_t i = 0; i < ARRAY_SIZE(conditions); i++) {
+			struct login l = { 0 };
+			struct fixture f;
+
+			open_authorizer(&f, &l, failure_policies[p].name, conditions[i]);
+			CHECK_STR(find_admitted(&f),
+				  i == 0 ? failure_policies[p].admitted : "RBAC");
+			login_deinit(&l);
+			fixture_close(&f);
+		}
+	}
+	CHECK_INT(call_count, 0);
+}
+
 TEST(login, a_faulty_issuer_admits_nobody_and_is_asked_again)
 {
 	static const char good[] = "{issuer: 'https://i', jwks_uri: 'https://i/keys'}";
