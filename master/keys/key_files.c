@@ -171,9 +171,12 @@ static struct err *verify_keys(const char *pki)
 
 struct err *key_files_verify(const char *pki)
 {
-	scoped_err struct err *e = verify_keys(pki);
+	struct err *e = verify_keys(pki), *advised;
 
-	if (e == NULL)
-		return NULL;
-	return err_new(e->code, "%s; copy the file from another master or a backup", e->message);
+	if (e == NULL || e->code == ERR_FORBIDDEN) /* Only its mode or owner is wrong. */
+		return e;
+	advised = err_new(e->code, "%s; copy the file from another master, or restore a backup",
+			  e->message);
+	err_free(e);
+	return advised;
 }

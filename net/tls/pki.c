@@ -152,15 +152,30 @@ static bool is_intermediate(X509 *cert)
 	       (own == NULL || issuer == NULL || ASN1_OCTET_STRING_cmp(own, issuer) != 0);
 }
 
+/* The signature of an intermediate cannot be checked if the file lacks its issuer. */
+static bool is_intact(X509 *cert, STACK_OF(X509) * certs)
+{
+	for (int i = 0; i < sk_X509_num(certs); i++) {
+		if (X509_verify(cert, X509_get0_pubkey(sk_X509_value(certs, i))) == 1)
+			return true;
+	}
+	return is_intermediate(cert);
+}
+
 struct err *pki_verify_authority(const char *cert_file, const char *key_file)
 {
 	scoped_authority a = { 0 };
+	STACK_OF(X509) * certs;
+	bool intact = true;
 
 	TRY(load_authority(cert_file, key_file, &a));
 	TRY(verify_key(a.key, key_file));
-	if (is_intermediate(a.cert) || X509_verify(a.cert, a.key) == 1)
-		return NULL;
-	return openssl_err(ERR_CORRUPT, "'%s' is damaged", cert_file);
+	TRY(openssl_file_certs(cert_file, &certs));
+	for (int i = 0; intact && i < sk_X509_num(certs); i++)
+		intact = is_intact(sk_X509_value(certs, i), certs);
+	sk_X509_pop_free(certs, X509_free);
+	ERR_clear_error();
+	return intact ? NULL : err_new(ERR_CORRUPT, "'%s' is damaged", cert_file);
 }
 
 /* ---- names ---- */

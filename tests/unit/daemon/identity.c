@@ -139,3 +139,25 @@ TEST(identity, a_wrong_bit_in_an_authority_is_found_but_an_intermediate_is_accep
 	CHECK_OK(file_write(in_dir("ca.crt"), buf_bytes(&cross), 0600));
 	CHECK_OK(pki_verify_authority(in_dir("ca.crt"), in_dir("ca.key")));
 }
+
+TEST(identity, every_certificate_of_an_authority_is_checked_with_the_keys_of_all)
+{
+	scoped_buf certs = { 0 };
+	scoped_buf other = { 0 };
+	uint8_t *in_signature;
+
+	CHECK_OK(identity_make(in_dir("")));
+	/* An earlier key of a CA with the same name has signed the present one. */
+	CHECK_OK(pki_create_authority(&(struct pki_request){ .common_name = "tripod-ca" },
+				      in_dir("old.crt"), in_dir("old.key")));
+	CHECK_OK(pki_cross_certify(in_dir("old.crt"), in_dir("old.key"), in_dir("ca.crt"), &certs));
+	CHECK_OK(file_read(in_dir("old.crt"), 10000, &other));
+	buf_add(&certs, other.data, other.len);
+	CHECK_OK(file_write(in_dir("ca.crt"), buf_bytes(&certs), 0600));
+	CHECK_OK(pki_verify_authority(in_dir("ca.crt"), in_dir("ca.key")));
+	in_signature = &certs.data[certs.len - 40];
+	in_signature -= *in_signature == '\n';
+	*in_signature = *in_signature == 'A' ? 'B' : 'A';
+	CHECK_OK(file_write(in_dir("ca.crt"), buf_bytes(&certs), 0600));
+	CHECK_ERR(pki_verify_authority(in_dir("ca.crt"), in_dir("ca.key")), ERR_CORRUPT);
+}
