@@ -205,6 +205,6 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/verdict.c \
 	tests/unit/store/etcd_single.c \
 	tests/unit/store/etcd_single.h
-tests_unit_master_check_master_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=s3_new
+tests_unit_master_check_master_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=s3_new,--wrap=s3_free,--wrap=s3_list,--wrap=s3_put
 tests_unit_master_check_master_LDADD = tests/lib/libtest.a $(MASTER_LIBS)
 $(tests_unit_master_check_master_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

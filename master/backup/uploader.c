@@ -55,12 +55,33 @@ static bool has_time(const struct upload *x)
 	return x->order->goal != UPLOAD_BACKLOG || x->spent_ms < BACKLOG_MS;
 }
 
-/* A file with an earlier recovery key cannot be checked. */
-static struct err *find_damage(const struct upload *x, const struct backup_file *f)
+static bool has_present_key(const struct upload *x, const struct backup_file *f)
+{
+	scoped_err struct err *e = backup_place_check_key(&x->local, f, &x->settings->key);
+
+	return e == NULL;
+}
+
+static bool has_longer_copy(const struct upload *x, const struct backup_file *f)
+{
+	for (size_t i = 0; i < x->there.file_count; i++) {
+		if (is_same_file(&x->there.files[i], f) && x->there.files[i].bytes > f->bytes)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Of a file with an earlier recovery key, only the length can be checked. A damaged header looks like
+ * another key, but all files of a series have the same one.
+ */
+static struct err *find_damage(const struct upload *x, const struct backup_series *s,
+			       const struct backup_file *f)
 {
 	struct err *e = backup_place_verify(&x->local, f, &x->settings->key);
 
-	if (e == NULL || e->code == ERR_CORRUPT)
+	if (e == NULL || e->code != ERR_UNAUTHORIZED || has_longer_copy(x, f) ||
+	    has_present_key(x, s->files) || has_present_key(x, &s->files[s->count - 1]))
 		return e;
 	err_free(e);
 	return NULL;
@@ -76,7 +97,7 @@ static struct err *copy_missing(struct upload *x, const struct backup_series *s,
 		if (catalog_has(&x->there, f) && !is_same_file(f, &x->uploader->unverified))
 			continue;
 		/* A file that was cut short would even replace its intact copy. */
-		damage = find_damage(x, f);
+		damage = find_damage(x, s, f);
 		if (damage != NULL && x->order->goal == UPLOAD_BACKLOG) {
 			log_warn("the rest of a series is not copied", LOG_ERR(damage));
 			err_free(damage);

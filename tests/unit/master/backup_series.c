@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From a store through the recorder and back, with given times. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "master/backup/recorder.h"
 #include "master/backup/replay.h"
 #include "master/backup/upload_step.h"
+#include "master/backup/uploader.h"
 #include "store/database/database_rows.h"
 #include "store/deferral.h"
 #include "tests/lib/test.h"
@@ -267,6 +269,52 @@ TEST(backup_series, a_damaged_or_missing_file_is_found_and_followed_by_a_full_ba
 		CHECK_INT(recorder.current.head.start_ms, now_s * SECOND);
 		CHECK_STR(restore_at(now_s), describe_store());
 	}
+}
+
+__typeof__(s3_list) __wrap_s3_list;
+__typeof__(s3_put) __wrap_s3_put;
+static struct backup_file in_bucket; /* Without bytes: the bucket is empty. */
+static int put_count;
+
+struct err *__wrap_s3_list(struct s3 *s, const char *prefix, struct catalog *c)
+{
+	return in_bucket.bytes > 0
+		       ? catalog_add(c, backup_file_name(&in_bucket).text, in_bucket.bytes)
+		       : NULL;
+}
+
+struct err *__wrap_s3_put(struct s3 *s, const char *name, int fd)
+{
+	put_count++;
+	return NULL;
+}
+
+static int count_uploads(void)
+{
+	struct upload_order order = { .goal = UPLOAD_SERIES, .head = recorder.current.head };
+
+	put_count = 0;
+	err_free(uploader_run(&(struct uploader){ .data_dir = config.dir }, &settings, &order));
+	return put_count;
+}
+
+TEST(backup_series, damage_that_looks_like_another_key_is_not_uploaded)
+{
+	scoped_fd last = -1;
+
+	set_up();
+	set_key("b", "1");
+	record_at(101);
+	CHECK_INT(count_uploads(), 2);
+	last = open(join_path(place.dir, backup_file_name(&recorder.current.head).text),
+		    O_WRONLY | O_CLOEXEC);
+	CHECK_INT(pwrite(last, "the salt", 8, sizeof(CIPHER_MAGIC)), 8);
+	CHECK_INT(count_uploads(), 1);
+	memset(&settings.key, 1, sizeof(settings.key));
+	CHECK_INT(count_uploads(), 2);
+	in_bucket = recorder.current.head;
+	in_bucket.bytes = lseek(last, 0, SEEK_END) + 1;
+	CHECK_INT(count_uploads(), 1);
 }
 
 TEST(backup_series, renewals_write_nothing_but_a_new_holder_does)

@@ -6,13 +6,20 @@
 #include "tests/lib/test.h"
 
 __typeof__(s3_new) __wrap_s3_new;
+__typeof__(s3_free) __wrap_s3_free;
 
-/* There is no bucket: a request would crash the test. */
+/* backup_series.c replaces the requests. */
 struct err *__wrap_s3_new(const Tripod__Backup__Bucket *bucket, const _Atomic uint64_t *deadline_ms,
 			  struct s3 **ret)
 {
-	*ret = NULL;
+	static max_align_t handle;
+
+	*ret = (struct s3 *)&handle;
 	return NULL;
+}
+
+void __wrap_s3_free(struct s3 *s)
+{
 }
 
 static const struct backup_file full = {
