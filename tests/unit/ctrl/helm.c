@@ -79,6 +79,8 @@ static void skip_owner(struct client *c, void *owner)
 {
 }
 
+static const struct client_ops ops = { NULL, skip_watch, skip_watch, skip_owner, skip_owner };
+
 /* NULL deletes the object. The cache borrows it from the arena. */
 static void send_event(struct arena *a, struct cache_kind *const *kinds, enum controller_kind kind,
 		       const char *ns, const char *name, const char *json)
@@ -102,8 +104,6 @@ static void send_event(struct arena *a, struct cache_kind *const *kinds, enum co
 
 TEST(helm, only_a_chart_or_the_rest_of_its_job_needs_secrets)
 {
-	static const struct client_ops ops = { NULL, skip_watch, skip_watch, skip_owner,
-					       skip_owner };
 	const struct controller *c = &helm_chart_controller;
 	struct cache_kind *kinds[KIND_COUNT] = { NULL };
 	struct client client = { .ops = &ops };
@@ -124,6 +124,29 @@ TEST(helm, only_a_chart_or_the_rest_of_its_job_needs_secrets)
 			   "\":\"a\"}}}");
 		CHECK_INT(c->needs(kinds, KIND_SECRET), w->affects_needs);
 		send_event(&a, kinds, w->kind, HELM_JOB_NAMESPACE, "a", NULL);
+	}
+	cache_close(cache);
+}
+
+TEST(helm, an_undecodable_chart_does_not_count_as_deleted)
+{
+	static const char *const charts[] = { "{\"metadata\":{\"uid\":\"a\"},\"spec\":{", "[]",
+					      "\xff" };
+	const struct controller *c = &helm_chart_controller;
+	struct cache_kind *kinds[KIND_COUNT] = { NULL };
+	struct client client = { .ops = &ops };
+	struct cache *cache = cache_open(&client);
+	scoped_arena a = { 0 };
+	struct plan plan = { .arena = &a };
+	struct reconcile rc = { "shop", "a", &a, kinds, &plan };
+
+	for (const struct controller_watch *w = c->watches; w->kind != KIND_NONE; w++)
+		kinds[w->kind] = cache_watch(cache, kind_resource(w->kind), NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(charts); i++) {
+		send_event(&a, kinds, KIND_HELM_CHART, "shop", "a", charts[i]);
+		CHECK(cache_get(kinds[KIND_HELM_CHART], "shop", "a") != NULL);
+		CHECK_ERR(c->reconcile(&rc), ERR_CORRUPT);
+		CHECK_INT(plan.op_count, 0);
 	}
 	cache_close(cache);
 }
