@@ -24,6 +24,7 @@
 #include "cli/settings/document.h"
 #include "cli/settings/seed.h"
 #include "cli/settings/sections.h"
+#include "daemon/config/config_file.h"
 
 /* Without these, the cluster would lose data or keys. */
 #define KEPT_SETTINGS ENCRYPTION_SETTING " backup historyRetention historyBytes"
@@ -426,6 +427,7 @@ static struct err *load_document(struct arena *a, const char *path, struct value
 	TRY(file_read(path, (size_t)LIMIT_CLUSTER_SETTINGS_BYTES * 8, &text));
 	TRY(yaml_parse_config(a, buf_bytes(&text), ret)
 		    ?: yaml_parse_config_texts(a, buf_bytes(&text), &texts));
+	TRY(config_check_mistyped(ret));
 	/* Only comments are a document. An empty file is more likely the output of a failed command. */
 	if (ret->type == VALUE_NULL && text.len > 0 && memchr(text.data, '#', text.len) != NULL)
 		*ret = value_object();
@@ -447,6 +449,8 @@ static struct err *load_document(struct arena *a, const char *path, struct value
 		const char *name = arena_text(a, member_key(value_member_at(ret, i))),
 			   *file = value_cstr(a, v);
 
+		if (strstr(name, "\xc2\xa0") != NULL)
+			return err_new(ERR_BAD_REQUEST, "the key '%s' has a no-break space", name);
 		TRY(check_name(name));
 		if (section_exists(name) && file[0] != '\0' && !value_is(v, DOCUMENT_HIDDEN))
 			TRY(section_load(
@@ -631,11 +635,20 @@ struct err *run_settings(struct call *call)
 
 /* ---- without a cluster ---- */
 
+static bool is_configuration_key(const char *name)
+{
+	for (EACH_CONFIG_KEY(k)) {
+		if (strcmp(k->name, name) == 0)
+			return true;
+	}
+	return false;
+}
+
 bool settings_is_document(struct arena *a, struct bytes yaml)
 {
 	struct value document;
 	scoped_err struct err *e = yaml_parse_config(a, yaml, &document);
-	bool has_setting = false;
+	bool has_setting = false, has_known_key = false;
 
 	for (size_t i = 0; e == NULL && i < value_member_count(&document); i++) {
 		const char *name = arena_text(a, member_key(value_member_at(&document, i)));
@@ -643,8 +656,10 @@ bool settings_is_document(struct arena *a, struct bytes yaml)
 		if (words_have("name masters pki address", name))
 			return false;
 		has_setting |= section_exists(name) || config_cluster_key(BYTES_STR(name)) != NULL;
+		has_known_key |= is_configuration_key(name);
 	}
-	return has_setting;
+	/* A daemon's file has many keys, which are not all misspelled. */
+	return has_setting || (e == NULL && value_member_count(&document) > 0 && !has_known_key);
 }
 
 /* Sections with hidden secrets count as unchanged, since only the cluster can complete them. */

@@ -143,6 +143,26 @@ static void merge_repeated(struct config_reader *r, struct value *v)
 	*v = merged;
 }
 
+struct err *config_check_mistyped(const struct value *document)
+{
+	static const struct {
+		const char *text, *cause;
+	} causes[] = {
+		{ ":\xc2\xa0", "a no-break space follows the colon: use an ordinary one" },
+		{ "=", "write 'key: value' instead of 'key=value'" },
+		{ ":", "a space must follow the colon" },
+	};
+	struct bytes rest = document->type == VALUE_STRING ? value_bytes(document) : BYTES_STR("");
+
+	for (; rest.len > 0; rest = BYTES(rest.data + 1, rest.len - 1)) {
+		for (size_t i = 0; i < ARRAY_SIZE(causes); i++) {
+			if (bytes_has_prefix(rest, BYTES_STR(causes[i].text)))
+				return err_new(ERR_BAD_REQUEST, "%s", causes[i].cause);
+		}
+	}
+	return NULL;
+}
+
 struct err *config_tree_read(struct config_reader *r, struct value *ret)
 {
 	const char *yaml = config_file_yaml_name(r->a, r->file);
@@ -153,6 +173,7 @@ struct err *config_tree_read(struct config_reader *r, struct value *ret)
 		config_note(r, &r->findings.lost, "%s is ignored while this file exists", yaml);
 	TRY(read_text(r->a, r->file, &text));
 	TRY(parse_text(r->a, r->file, text, ret));
+	TRY(err_wrap(config_check_mistyped(ret), "%s", r->file));
 	merge_repeated(r, ret);
 	return ret->type == VALUE_OBJECT
 		       ? NULL

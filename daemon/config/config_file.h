@@ -15,6 +15,8 @@ const char *config_file_yaml_name(struct arena *a, const char *path); /* `path` 
 
 /* Accepts the same texts as the daemons. Everything is in the arena. NOT_FOUND: there is no such file. */
 struct err *config_file_read(struct arena *a, const char *path, struct value *ret) MUST_CHECK;
+/* YAML reads a mistyped "key: value" as a text if no other key follows. Names the mistake, if it knows it. */
+struct err *config_check_mistyped(const struct value *document) MUST_CHECK;
 /* Replaces the file durably, with mode 0600. A file in YAML stays YAML and keeps its comments. */
 struct err *config_file_write(const char *path, const struct value *config) MUST_CHECK;
 /* Appends one top-level key with its value. */
