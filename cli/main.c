@@ -60,6 +60,19 @@ static struct err *confirm_guess(const struct line *l, const struct call *call)
 	return NULL;
 }
 
+/* Earlier releases read no kubeconfig, so with one `backup status` has never meant a file. */
+static void prefer_verb(struct line *l)
+{
+	const struct command *c = command_find(arena_printf(l->a, "%s %s", l->noun, l->words[0]));
+	const struct line_option *cluster = line_option(l, "cluster");
+	const char *path = cluster != NULL ? cluster->value : masters_default(l->a);
+
+	if (c == NULL || c->arguments[0] != '\0' || path == NULL || !masters_is_kubeconfig(path))
+		return;
+	l->verb = NULL;
+	l->question = NULL;
+}
+
 static bool line_names_cluster(const struct line *l, const struct command *c)
 {
 	for (size_t i = 0; i < l->option_count; i++) {
@@ -84,6 +97,8 @@ static struct err *run_line(struct line *l, struct call *call)
 	bool names_cluster;
 
 	TRY(aliases_apply(l));
+	if (l->question != NULL && l->word_count == 1)
+		prefer_verb(l);
 	TRY(line_command(l, &call->command));
 	if (l->wants_help || call->command->run == NULL) {
 		call->status = print_help(call->command, l->wants_help);

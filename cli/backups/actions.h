@@ -15,6 +15,7 @@ struct backup_call {
 };
 
 /* inspect.c */
+struct err *backup_show_status(struct backup_call *c) MUST_CHECK;
 struct err *backup_list(struct backup_call *c) MUST_CHECK;
 struct err *backup_verify(struct backup_call *c) MUST_CHECK;
 

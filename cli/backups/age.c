@@ -3,6 +3,7 @@
 #include "cli/backups/age.h"
 
 #include "api/machinery/timestamp.h"
+#include "cli/output/terminal.h"
 
 const Tripod__V1__BackupStatus *backup_status_of(const Tripod__V1__ClusterStatus *c)
 {
@@ -30,4 +31,16 @@ const char *backup_age_text(struct arena *a, const Tripod__V1__ClusterStatus *c)
 	if (b->full_ms != 0 && b->has_s3)
 		text = arena_printf(a, "%s, in S3 %s", text, format_age(a, c->time_ms, b->s3_ms));
 	return b->problem[0] != '\0' ? arena_printf(a, "%s; %s", text, b->problem) : text;
+}
+
+/* [fields: unchecked] */
+struct value backup_status_describe(struct arena *a, const Tripod__V1__BackupStatus *b)
+{
+	struct value backup = OBJECT_OF(
+		a, { "fullMs", value_int(b->full_ms) }, { "localMs", value_int(b->local_ms) },
+		{ "outOfDate", value_bool(b->out_of_date) }, { "problem", value_str(b->problem) });
+
+	if (b->has_s3)
+		value_set(a, &backup, "s3Ms", value_int(b->s3_ms));
+	return backup;
 }

@@ -190,15 +190,15 @@ struct err *run_backup(struct call *call)
 	static const struct {
 		const char *verb;
 		struct err *(*run)(struct backup_call *c);
-	} actions[] = { { "list", backup_list },
-			{ "verify", backup_verify },
-			{ "configure", backup_configure },
-			{ "now", backup_now },
-			{ "key", backup_show_key } };
+	} actions[] = { { "list", backup_list },     { "status", backup_show_status },
+			{ "verify", backup_verify }, { "configure", backup_configure },
+			{ "now", backup_now },       { "key", backup_show_key } };
 	struct backup_call c = { call, .source = source_of_call(call),
 				 .argument = call->arguments[0],
 				 .series = call_text(call, "series") };
-	struct err *e = c.argument == NULL ? check_no_snapshot(call_verb(call)) : NULL;
+	/* A line that has meant a file named "status" still does. */
+	const bool may_mean_file = c.argument == NULL && strcmp(call_verb(call), "status") != 0;
+	struct err *e = may_mean_file ? check_no_snapshot(call_verb(call)) : NULL;
 
 	for (size_t i = 0; e == NULL && i < ARRAY_SIZE(actions); i++) {
 		if (strcmp(actions[i].verb, call_verb(call)) == 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: `tripod backup list` and `verify`, for a given source or for those of this master. */
+/* wiring: `tripod backup list` and `verify`, for a given source or for those of this master, and `status`. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -7,8 +7,10 @@
 #include "agent/disk/remove.h"
 #include "base/os/system_clock.h"
 #include "cli/backups/actions.h"
+#include "cli/backups/age.h"
 #include "cli/backups/machine.h"
 #include "cli/backups/review.h"
+#include "cli/client/query.h"
 #include "cli/join/installation.h"
 #include "store/encryption/vault.h"
 #include "store/database/backup.h"
@@ -280,4 +282,38 @@ struct err *backup_verify(struct backup_call *c)
 		return in.refusal;
 	err_free(in.refusal);
 	return e;
+}
+
+/* ---- status ---- */
+
+struct err *backup_show_status(struct backup_call *c)
+{
+	struct listing l = { .a = c->call->a };
+	struct value rows = value_list();
+	scoped_query q = { 0 };
+
+	TRY(masters_open(call_text(c->call, "cluster"), call_text(c->call, "context"),
+			 &c->own.masters));
+	TRY(query_masters(&c->own.masters, &q));
+	if (query_newest(&q) == NULL)
+		return err_new(
+			ERR_UNAVAILABLE,
+			"no master answers; on a master, 'tripod backup list' reads the files");
+	LISTING_ROW(&l, "MASTER", "BACKUPS");
+	for (size_t i = 0; i < query_count_rows(&q); i++) {
+		const Tripod__V1__ClusterStatus *answer = i < q.count ? q.masters[i].answer : NULL;
+		const Tripod__V1__BackupStatus *b = backup_status_of(answer);
+		const struct member_row member = query_row(&q, i);
+		struct value row = OBJECT_OF(l.a, { "name", value_str(member.name) },
+					     { "known", value_bool(b != NULL) });
+
+		if (member.witness)
+			continue;
+		LISTING_ROW(&l, member.name, b != NULL ? backup_age_text(l.a, answer) : "unknown");
+		if (b != NULL && b->on)
+			value_set(l.a, &row, "backup", backup_status_describe(l.a, b));
+		value_append(l.a, &rows, row);
+	}
+	listing_print_as(&l, call_wants_json(c->call), rows);
+	return NULL;
 }

@@ -213,7 +213,6 @@ static struct value describe_member(struct arena *a, const struct query *q, size
 			  { "lag", value_int((int64_t)r.lag) }, { "version", value_str(r.version) },
 			  { "virtualIPMissing", value_bool(r.virtual_ip_missing) },
 			  { "certificatesUntil", value_str(format_day(a, r.expires_s)) });
-	struct value backup;
 
 	if (r.disputed)
 		value_set(a, &member, "disputed", value_bool(true));
@@ -224,14 +223,8 @@ static struct value describe_member(struct arena *a, const struct query *q, size
 	value_set_nonempty(a, &member, "safeMode", r.safe_mode);
 	for (size_t k = 0; k < r.set_aside_count; k++)
 		value_append(a, value_need_list(a, &member, "setAside"), value_str(r.set_aside[k]));
-	if (b == NULL || !b->on)
-		return member;
-	backup = OBJECT_OF(
-		a, { "fullMs", value_int(b->full_ms) }, { "localMs", value_int(b->local_ms) },
-		{ "outOfDate", value_bool(b->out_of_date) }, { "problem", value_str(b->problem) });
-	if (b->has_s3)
-		value_set(a, &backup, "s3Ms", value_int(b->s3_ms));
-	value_set(a, &member, "backup", backup);
+	if (b != NULL && b->on)
+		value_set(a, &member, "backup", backup_status_describe(a, b));
 	return member;
 }
 
