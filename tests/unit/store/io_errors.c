@@ -15,7 +15,7 @@
 #include "tests/unit/store/cluster.h"
 #include "tests/unit/store/failing_calls.h"
 
-#define SAMPLE_STRIDE 61
+#define SAMPLE_STRIDE 29
 #define KEYS_MAX      32
 #define VALUE_BYTES   12000
 
@@ -186,7 +186,6 @@ static void fail_each_call(void (*scenario)(void))
 			CHECK_INT(nftw(test_dir(), remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
 			n += stride;
 		} while (failing_calls_end() != NULL);
-		printf("  %s up to call %d\n", strerrorname_np(faults[i].error), trial.n);
 	}
 }
 
