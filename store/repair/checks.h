@@ -25,6 +25,7 @@ struct store_checks {
 	uint64_t led_term;   /* The last one that this process has led; 0 = none. */
 	enum state_verdict verdict;
 	bool inherits_dispute;        /* From an earlier process, whose comparisons are lost. */
+	uint64_t opponent_id;         /* Of that dispute; 0: unknown. */
 	uint64_t unconfirmed_from_ms; /* Since when readiness waits for a comparison; 0 = not. */
 	uint64_t awaits_until_ms;     /* After a difference: the reports of the other masters. */
 	uint64_t reported_ms;

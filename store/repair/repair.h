@@ -15,7 +15,7 @@
 #define STORE_DAMAGE_FILE "damaged"
 /* While this empty file exists, the log may lack acknowledged entries. */
 #define STORE_DOUBT_FILE "log-in-doubt"
-/* Empty. A restart must not end a dispute just because the other master does not run. */
+/* Has the Raft id of a master that differs, so that a restart without it does not end the dispute. */
 #define STORE_DISPUTE_FILE "disputed"
 /* Of the files that were set aside; a number, a dot and the former name follow. */
 #define STORE_ASIDE_PREFIX "damaged-"

@@ -188,10 +188,61 @@ static void give_up_state(struct store *s)
 	store_fail(s, damage_note(s->disk, reason) ?: err_new(ERR_CORRUPT, "%s", reason));
 }
 
+static struct err *read_dispute(struct store *s)
+{
+	char text[24] = "";
+	struct disk_file *f;
+	struct err *e;
+	size_t len;
+
+	TRY(s->disk->ops->open(s->disk, STORE_DISPUTE_FILE, false, &f));
+	e = f->ops->read(f, 0, text, sizeof(text) - 1, &len);
+	f->ops->close(f);
+	s->checks.opponent_id = strtoull(text, NULL, 16);
+	return e;
+}
+
+static uint64_t find_opponent(const struct store *s)
+{
+	for (size_t i = 0; i < s->peer_count; i++) {
+		const struct store_peer *p = &s->peers[i];
+
+		if (p->checks.known.state == STATE_DIFFERENT &&
+		    has_voter(&s->applied_conf, p->raft_id))
+			return p->raft_id;
+	}
+	return 0;
+}
+
+static struct err *write_dispute(struct store *s)
+{
+	scoped_free char *line = mem_printf("%016llx\n", (unsigned long long)find_opponent(s));
+	struct disk_file *f;
+	struct err *e;
+
+	TRY(s->disk->ops->open(s->disk, STORE_DISPUTE_FILE, true, &f));
+	e = f->ops->write(f, 0, line, strlen(line)) ?: f->ops->sync(f);
+	f->ops->close(f);
+	return e;
+}
+
+/* It has returned with a new id, so its state is gone. */
+static bool is_opponent_replaced(const struct store *s)
+{
+	const struct conf_member *m = conf_find(&s->applied_conf, s->checks.opponent_id);
+
+	for (size_t i = 0; m != NULL && i < s->peer_count; i++) {
+		if (s->peers[i].up && strcmp(s->peers[i].name, m->name) == 0)
+			return s->peers[i].raft_id != m->id;
+	}
+	return false;
+}
+
 struct err *reports_open(struct store *s)
 {
 	TRY(disk_find_file(s->disk, STORE_DISPUTE_FILE, false, &s->checks.inherits_dispute));
 	if (s->checks.inherits_dispute) {
+		TRY(read_dispute(s));
 		s->checks.verdict = STATE_DISPUTED;
 		log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
 	}
@@ -201,11 +252,10 @@ struct err *reports_open(struct store *s)
 static void begin_dispute(struct store *s)
 {
 	scoped_err struct err *e = NULL;
-	bool found;
 
 	log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
 	status_end_watches(s);
-	e = disk_find_file(s->disk, STORE_DISPUTE_FILE, true, &found);
+	e = write_dispute(s);
 	if (e != NULL) /* To end the process would be to forget the dispute. */
 		log_warn("cannot record the dispute for the next start", LOG_ERR(e));
 }
@@ -229,7 +279,8 @@ static void check_state(struct store *s)
 		compare_hash(s, &s->peers[i]);
 	k = collect_knowledge(s, &s->applied_conf);
 	s->checks.verdict = judge_state(k.peers, k.count, k.is_voter);
-	if (s->checks.verdict == STATE_UNCONFIRMED && s->checks.inherits_dispute)
+	if (s->checks.verdict == STATE_UNCONFIRMED && s->checks.inherits_dispute &&
+	    !is_opponent_replaced(s))
 		s->checks.verdict = STATE_DISPUTED;
 	if (s->checks.verdict == before)
 		return;

@@ -408,7 +408,8 @@ TEST(repair, two_masters_that_differ_serve_nothing_until_the_third_decides)
 	cluster_end(&c);
 }
 
-TEST(repair, a_dispute_outlasts_a_restart_until_another_master_agrees)
+/* Returns the only master that runs. The next one differs. */
+static size_t restart_in_dispute(void)
 {
 	const size_t right = start_cluster(3), wrong = (right + 1) % 3, third = (right + 2) % 3;
 
@@ -422,7 +423,29 @@ TEST(repair, a_dispute_outlasts_a_restart_until_another_master_agrees)
 	CHECK(store_is_unreliable(c.nodes[right].store));
 	cluster_run(&c, 5000);
 	check_refuses_local_read(right);
+	return right;
+}
+
+TEST(repair, a_dispute_outlasts_a_restart_until_the_other_state_is_gone)
+{
+	const size_t right = restart_in_dispute(), wrong = (right + 1) % 3, third = (right + 2) % 3;
+
+	cluster_wipe(&c, third);
 	cluster_start(&c, third);
+	cluster_run(&c, 2000);
+	CHECK(status_of(right).is_disputed);
+	cluster_wipe(&c, wrong);
+	cluster_start(&c, wrong);
+	cluster_run(&c, 2000);
+	CHECK(!status_of(right).is_disputed);
+	cluster_end(&c);
+}
+
+TEST(repair, a_dispute_outlasts_a_restart_until_another_master_agrees)
+{
+	const size_t right = restart_in_dispute();
+
+	cluster_start(&c, (right + 2) % 3);
 	check_value(cluster_leader(&c, 10000), "a", "1");
 	cluster_kill(&c, right);
 	cluster_start(&c, right);
