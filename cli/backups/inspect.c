@@ -286,6 +286,7 @@ struct err *backup_verify(struct backup_call *c)
 
 /* ---- status ---- */
 
+/* [fields: unchecked] */
 struct err *backup_show_status(struct backup_call *c)
 {
 	struct listing l = { .a = c->call->a };

@@ -142,6 +142,7 @@ TEST(helm, an_undecodable_chart_does_not_count_as_deleted)
 
 	for (const struct controller_watch *w = c->watches; w->kind != KIND_NONE; w++)
 		kinds[w->kind] = cache_watch(cache, kind_resource(w->kind), NULL);
+	CHECK(kinds[KIND_HELM_CHART] != NULL);
 	for (size_t i = 0; i < ARRAY_SIZE(charts); i++) {
 		send_event(&a, kinds, KIND_HELM_CHART, "shop", "a", charts[i]);
 		CHECK(cache_get(kinds[KIND_HELM_CHART], "shop", "a") != NULL);
