@@ -43,7 +43,6 @@ static bool should_fail(const char *name, enum access access)
 	type replace_##name parameters                                                             \
 	{                                                                                          \
 		__typeof__(replace_##name) *real = dlsym(RTLD_NEXT, #name);                        \
-                                                                                                   \
 		return should_fail(#name, access) ? (failed) : real(__VA_ARGS__);                  \
 	}
 /* Programs use either name, depending on _FILE_OFFSET_BITS. */
