@@ -35,11 +35,6 @@ static bool is_away(const struct replicated_situation *s, const char *name)
 	return n == NULL || n->is_lost;
 }
 
-static bool is_present(const struct volume_copy *c)
-{
-	return !c->is_away && c->bytes > 0 && c->state != COPY_REMOVED;
-}
-
 static bool has_no_data(const struct volume_copy *c)
 {
 	return c->bytes <= 0 && c->problem[0] != '\0';
@@ -47,7 +42,7 @@ static bool has_no_data(const struct volume_copy *c)
 
 static bool fails_to_grow(const struct replicated_record *r, const struct volume_copy *c)
 {
-	return is_present(c) && c->bytes < r->bytes && c->problem[0] != '\0';
+	return replicated_is_present(c) && c->bytes < r->bytes && c->problem[0] != '\0';
 }
 
 static int64_t replacement_time(const struct replicated_record *r, const struct volume_copy *c)
@@ -88,7 +83,7 @@ static struct census count_copies(const struct replicated_record *r,
 	struct census n = { 0 };
 
 	COPIES_FOR(c, r) {
-		const bool is_source = c->state == COPY_CURRENT && is_present(c);
+		const bool is_source = c->state == COPY_CURRENT && replicated_is_present(c);
 
 		n.wanted += is_wanted(r, c, s);
 		n.sources += is_source;
@@ -291,7 +286,7 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 
 	COPIES_FOR(c, r) {
 		const bool is_sound =
-			c->state == COPY_CURRENT && is_present(c) && is_wanted(r, c, s);
+			c->state == COPY_CURRENT && replicated_is_present(c) && is_wanted(r, c, s);
 
 		if (strcmp(c->node, s->replaced) == 0 && n.sound > is_sound && c->predecessor == 0)
 			c->is_retiring = true;
@@ -330,7 +325,7 @@ static void forget_removed(struct replicated_record *r, const struct replicated_
 static bool needs_writer(const struct replicated_record *r, const struct replicated_situation *s)
 {
 	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT ? c->is_retiring : is_present(c))
+		if (c->state == COPY_CURRENT ? c->is_retiring : replicated_is_present(c))
 			return true;
 	return r->is_comparing && !s->is_kept && count_copies(r, s).sources > 1;
 }
@@ -345,7 +340,7 @@ static const char *choose_writer(const struct replicated_record *r,
 	if (s->user[0] != '\0' || !needs_writer(r, s))
 		return s->user;
 	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT && is_present(c) &&
+		if (c->state == COPY_CURRENT && replicated_is_present(c) &&
 		    (holder[0] == '\0' || strcmp(c->node, r->writer) == 0))
 			holder = c->node;
 	return holder;

@@ -33,6 +33,10 @@ static struct volume_copy read_copy(struct arena *a, const struct value *v)
 		.predecessor = value_integer(value_get(v, "predecessor")),
 		.percent = value_integer(value_get(v, "percent")),
 		.session = value_integer(value_get(v, "session")),
+		.errors = value_integer(value_get(v, "errors")),
+		.stalls = value_integer(value_get(v, "stalls")),
+		.stale_s = read_time(value_get(v, "staleTime")),
+		.needs_rewrite = value_true(value_get(v, "rewrite")),
 		.address = value_get_cstr(a, v, "address"),
 		.problem = value_get_cstr(a, v, "problem"),
 		.served_session = value_integer(value_get(v, "servedSession")),
@@ -59,6 +63,9 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.phase = value_get_cstr(a, status, "phase"),
 		.message = value_get_cstr(a, status, "message"),
 		.claim = value_get_cstr(a, status, "claim"),
+		.avoided_node = value_get_cstr(a, status, "avoidedNode"),
+		.repair = value_get_cstr(a, status, "repair"),
+		.repair_result = value_get_cstr(a, status, "repairResult"),
 		.wanted_writer = value_get_cstr(a, status, "wantedWriter"),
 		.writer = value_get_cstr(a, status, "writer"),
 		.writer_address = value_get_cstr(a, status, "writerAddress"),
@@ -100,6 +107,10 @@ static struct value write_copy(struct arena *a, const struct volume_copy *c)
 	value_set_str(a, &v, "state", replicated_copy_states[c->state]);
 	value_set(a, &v, "percent", value_int(c->percent));
 	value_set(a, &v, "session", value_int(c->session));
+	value_set(a, &v, "errors", value_int(c->errors));
+	value_set(a, &v, "stalls", value_int(c->stalls));
+	value_set(a, &v, "staleTime", write_time(a, c->stale_s));
+	value_set(a, &v, "rewrite", value_bool(c->needs_rewrite));
 	value_set_str(a, &v, "address", c->address);
 	value_set_str(a, &v, "problem", c->problem);
 	value_set(a, &v, "servedSession", value_int(c->served_session));
@@ -116,6 +127,9 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set_str(a, &v, "phase", r->phase);
 	value_set_str(a, &v, "message", r->message);
 	value_set_str(a, &v, "claim", r->claim);
+	value_set_str(a, &v, "avoidedNode", r->avoided_node);
+	value_set_str(a, &v, "repair", r->repair);
+	value_set_str(a, &v, "repairResult", r->repair_result);
 	value_set_str(a, &v, "wantedWriter", r->wanted_writer);
 	value_set_str(a, &v, "writer", r->writer);
 	value_set_str(a, &v, "writerAddress", r->writer_address);
@@ -154,7 +168,8 @@ static bool same_by_controller(const struct replicated_record *x, const struct r
 			return false;
 	}
 	return is_same(x->phase, y->phase) && is_same(x->message, y->message) &&
-	       is_same(x->claim, y->claim) && is_same(x->wanted_writer, y->wanted_writer);
+	       is_same(x->claim, y->claim) && is_same(x->wanted_writer, y->wanted_writer) &&
+	       is_same(x->avoided_node, y->avoided_node) && is_same(x->repair, y->repair);
 }
 
 static bool same_by_writer(const struct replicated_record *x, const struct replicated_record *y)
@@ -162,14 +177,17 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 	for (size_t i = 0; i < x->count; i++) {
 		const struct volume_copy *c = &x->copies[i], *d = &y->copies[i];
 
-		if (c->state != d->state || c->percent != d->percent || c->session != d->session)
+		if (c->state != d->state || c->percent != d->percent || c->session != d->session ||
+		    c->errors != d->errors || c->stalls != d->stalls || c->stale_s != d->stale_s ||
+		    c->needs_rewrite != d->needs_rewrite)
 			return false;
 	}
 	return is_same(x->writer, y->writer) && is_same(x->writer_address, y->writer_address) &&
 	       is_same(x->writer_problem, y->writer_problem) && x->epoch == y->epoch &&
 	       x->counter == y->counter && x->is_blank == y->is_blank &&
 	       x->is_comparing == y->is_comparing && x->compared_s == y->compared_s &&
-	       x->differing_bytes == y->differing_bytes;
+	       x->differing_bytes == y->differing_bytes &&
+	       is_same(x->repair_result, y->repair_result);
 }
 
 static bool same_by_holders(const struct replicated_record *x, const struct replicated_record *y,
@@ -202,6 +220,29 @@ static bool counts_in_steps(const struct replicated_record *old,
 	return next->counter <= old->counter + 1 + REPLICATED_COPIES_MAX;
 }
 
+/* Any node may clear these, since an agent of an earlier release does so with each write. */
+static void drop_newer_fields(struct replicated_record *was, const struct replicated_record *next)
+{
+	was->is_blank &= next->is_blank;
+	if (next->avoided_node[0] == '\0')
+		was->avoided_node = "";
+	if (next->repair[0] == '\0')
+		was->repair = "";
+	if (next->repair_result[0] == '\0')
+		was->repair_result = "";
+	for (size_t i = 0; i < min(was->count, next->count); i++) {
+		const struct volume_copy *d = &next->copies[i];
+		struct volume_copy *c = &was->copies[i];
+
+		if (d->predecessor == 0)
+			c->predecessor = 0;
+		if (d->errors == 0 && d->stalls == 0 && d->stale_s == 0 && !d->needs_rewrite) {
+			c->errors = c->stalls = c->stale_s = 0;
+			c->needs_rewrite = false;
+		}
+	}
+}
+
 bool replicated_node_may_change(const struct replicated_record *old,
 				const struct replicated_record *next, const char *node)
 {
@@ -210,13 +251,9 @@ bool replicated_node_may_change(const struct replicated_record *old,
 
 	if (next->is_blank && !was.is_blank && was.epoch != 0)
 		return false;
-	was.is_blank &= next->is_blank; /* A holder of an earlier release drops the field. */
 	if (own != NULL && own->state == COPY_REMOVED && next->count < was.count)
 		replicated_erase_copy(&was, own);
-	/* Not only by its holder: any node of an earlier release drops this field too. */
-	for (size_t i = 0; i < min(was.count, next->count); i++)
-		if (next->copies[i].predecessor == 0)
-			was.copies[i].predecessor = 0;
+	drop_newer_fields(&was, next);
 	if (!same_by_controller(&was, next) || !same_by_holders(&was, next, node) ||
 	    !counts_in_steps(&was, next))
 		return false;

@@ -32,6 +32,14 @@
 #define REPLICATED_PORTS       256 /* One for each copy on a node. */
 #define REPLICATED_PROBLEM_MAX 400
 #define COPY_BYTES_LOST        (-1)
+#define COPY_ERRORS_MAX        2 /* The second one shows that rewriting has not helped. */
+#define COPY_STALLS_MAX        3
+#define COPY_FAULTS_COUNTED    1000
+#define COPY_SHUTS_DOWN        "the machine shuts down" /* As its problem. */
+/* A repair of a volume without a file system, and the beginnings of results. */
+#define REPAIR_BLOCK     "block"
+#define REPAIR_SUCCEEDED "Succeeded: "
+#define REPAIR_FAILED    "Failed: "
 
 enum copy_state { COPY_STALE, COPY_SYNCING, COPY_CURRENT, COPY_REMOVED };
 extern const char *const replicated_copy_states[]; /* NULL-terminated. */
@@ -45,7 +53,8 @@ struct volume_copy {
 	int64_t predecessor; /* The holder resets it to 0 when it has deleted that data. */
 	/* By the writer, except for COPY_REMOVED. */
 	enum copy_state state;
-	int64_t percent, session;
+	int64_t percent, session, errors, stalls, stale_s;
+	bool needs_rewrite; /* The controller sets it too. */
 	/* By the holder. */
 	const char *address, *problem;
 	int64_t served_session, port, bytes;
@@ -53,7 +62,8 @@ struct volume_copy {
 
 struct replicated_record {
 	int64_t bytes, former_bytes, wanted_copies, bytes_per_s, replace_after_s, compare_every_s;
-	const char *phase, *message, *claim;
+	const char *phase, *message, *claim, *avoided_node;
+	const char *repair, *repair_result; /* An administrator asks, and the writer answers. */
 	const char *wanted_writer, *writer, *writer_address, *writer_problem;
 	int64_t epoch, counter;
 	bool is_blank, is_comparing;
@@ -73,6 +83,17 @@ static inline bool replicated_is_size(int64_t bytes)
 static inline bool replicated_is_unhealthy(const struct replicated_record *r)
 {
 	return strcmp(r->phase, "Degraded") == 0 || strcmp(r->phase, "Unavailable") == 0;
+}
+
+static inline bool replicated_keeps_failing(const struct volume_copy *c)
+{
+	return c->errors >= COPY_ERRORS_MAX || c->stalls >= COPY_STALLS_MAX;
+}
+
+/* Its node works, and has found the data. */
+static inline bool replicated_is_present(const struct volume_copy *c)
+{
+	return !c->is_away && c->bytes > 0 && c->state != COPY_REMOVED;
 }
 
 /* NULL gives the record of a volume that does not exist. Strings are in the arena. */

@@ -51,6 +51,13 @@ TEST(replicated_record, every_field_is_written_and_compared)
 		"'blank':true",
 		"'retiring':true",
 		"'predecessor':1",
+		"'errors':1",
+		"'stalls':1",
+		"'rewrite':true",
+		"'staleTime':'2026-01-01T00:00:00Z'",
+		"'avoidedNode':'x'",
+		"'repair':'x'",
+		"'repairResult':'x'",
 		"'unhealthyTime':'2026-01-01T00:00:00Z'",
 	};
 	scoped_arena a = { 0 };
@@ -98,6 +105,12 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 		{ "'blank':true," COPIES("", ""), COPIES(",'bytes':1", ""), "a" },
 		{ COPIES("", ""), COPIES("", ",'predecessor':1"), "" },
 		{ COPIES("", ",'predecessor':1"), COPIES(",'bytes':1", ""), "a" },
+		{ "'avoidedNode':'b','repair':'xfs','repairResult':'x'," COPIES(
+			  "", ",'errors':1,'stalls':1,'rewrite':true"),
+		  COPIES(",'bytes':1", ""), "a" },
+		{ "'writer':'c'," COPIES("", ""), "'writer':'c'," COPIES("", ",'errors':1"), "c" },
+		{ "'writer':'c'", "'writer':'c','repair':'xfs'", "" },
+		{ "'writer':'c','repair':'xfs'", "'writer':'c','repairResult':'x'", "c" },
 		{ "", "'wantedWriter':'c'", "" },
 		{ COPIES("", ",'state':'Removed'"), "'copies':[{'node':'a'}]", "b" },
 		{ COPIES("", CURRENT), "'copies':[{'node':'a'}]", "" },

@@ -84,6 +84,8 @@ static void check_copy(struct field_errors *e, const struct field_path *p, const
 	check_enum(e, p, v, "state", replicated_copy_states);
 	check_range(e, p, v, "percent", 0, 100);
 	check_range(e, p, v, "session", 0, COUNTER_MAX);
+	check_range(e, p, v, "errors", 0, COPY_FAULTS_COUNTED);
+	check_range(e, p, v, "stalls", 0, COPY_FAULTS_COUNTED);
 	check_report(e, p, c->address, c->problem);
 	if (c->port != 0)
 		check_range(e, p, v, "port", REPLICATED_PORT_FIRST,
@@ -95,6 +97,7 @@ static void check_copy(struct field_errors *e, const struct field_path *p, const
 static void validate_volume_status(const struct value *object, const struct value *old,
 				   struct field_errors *e)
 {
+	static const char *const contents[] = { "ext4", "xfs", REPAIR_BLOCK, NULL };
 	const struct replicated_record r = replicated_read(e->arena, object),
 				       was = replicated_read(e->arena, old);
 	const struct value *copies = value_path(object, "status.copies");
@@ -102,6 +105,9 @@ static void validate_volume_status(const struct value *object, const struct valu
 
 	check_object_meta_update(e, object, old);
 	check_report(e, ROOT("status"), r.writer_address, r.writer_problem);
+	check_report(e, ROOT("status.repairResult"), "", r.repair_result);
+	if (r.repair[0] != '\0')
+		check_enum(e, ROOT("status"), value_get(object, "status"), "repair", contents);
 	if (r.epoch < was.epoch || r.counter < max(was.counter, r.epoch) || r.counter > COUNTER_MAX)
 		bad_forbidden(e, ROOT("status"), "epoch and counter can only grow");
 	if (value_count(copies) > REPLICATED_COPIES_MAX)
