@@ -18,6 +18,8 @@
 
 #define PARAMETERS      "/sys/module/md_mod/parameters"
 #define LEGACY_DELETION "legacy_async_del_gendisk"
+/* mdadm takes this for a part of a container that it does not know, and looks for no spares. */
+#define METADATA "external:/tripod/0"
 
 static const char *disk_dir(const struct kernel_volume *k)
 {
@@ -181,6 +183,8 @@ struct err *array_flush(const struct kernel_volume *k)
 	struct layout_stamp stamp;
 	struct gates members;
 
+	if (!reads_as(k, "metadata_version", METADATA)) /* An earlier release has started it. */
+		TRY(sysfs_write(md_dir(k), "metadata_version", METADATA));
 	TRY(list_wanted(k, &members));
 	TRY(read_highest_stamp(k, &members, &stamp));
 	stamp.number++;
@@ -352,7 +356,7 @@ static struct err *create_array(const struct kernel_volume *k)
 	scoped_fd fd = -1;
 
 	TRY(sysfs_write(PARAMETERS, "new_array", "%s", k->array));
-	TRY(sysfs_write(md_dir(k), "metadata_version", "external:tripod"));
+	TRY(sysfs_write(md_dir(k), "metadata_version", METADATA));
 	fd = open(arena_printf(k->a, "/dev/%s", k->array), O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || ioctl(fd, SET_ARRAY_INFO, &version) != 0)
 		return err_errno(errno, "cannot configure %s", k->array);
