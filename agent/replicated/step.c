@@ -27,6 +27,8 @@ enum lane job_lane(enum job_type type)
 		return LANE_EXPORT;
 	if (type <= JOB_STOP)
 		return LANE_ARRAY;
+	if (type == JOB_ABORT)
+		return LANE_ABORT;
 	return type == JOB_EJECT ? LANE_EJECT : LANE_MOUNT;
 }
 
@@ -64,25 +66,51 @@ static void keep_storage(const struct volume_turn *t, struct volume_copy *c)
 		c->bytes = m->prepared_bytes;
 }
 
-/* An array of this node writes to the copy without an export, so it counts as a session too. */
+/* An array of this node may write to the copy without an export, so it counts as a session too. */
 static bool has_no_array(const struct volume_turn *t)
 {
 	return t->view->facts->gate_count == 0 && is_idle(t, LANE_ARRAY);
 }
 
-/* Returns true if the copy is exported for this session only, or with 0 not at all. */
+static bool has_gate(const struct volume_facts *f, int64_t session)
+{
+	for (size_t i = 0; i < f->gate_count; i++)
+		if (f->gates[i].session == session)
+			return true;
+	return false;
+}
+
+bool turn_serves_itself(const struct volume_turn *t, int64_t session)
+{
+	const int64_t exported = t->view->facts->exported_session;
+
+	return is_idle(t, LANE_EXPORT) &&
+	       (exported == session || (exported == 0 && t->memory->own_session == session));
+}
+
+/*
+ * Returns true if the copy is exported for this session only, or with 0 not at all. The export for
+ * this node's own array is made here too, so that no job of the array waits for a stalled disk.
+ */
 static bool keep_export(const struct volume_turn *t, const struct volume_copy *c, int64_t session)
 {
+	const struct volume_view *v = t->view;
+	const bool is_own = session != 0 && strcmp(v->record->writer, v->node) == 0;
 	struct volume_job job = { JOB_EXPORT };
 
-	if (t->view->facts->exported_session == session)
+	if (is_own && (has_gate(v->facts, session) || turn_serves_itself(t, session)))
+		return true;
+	if (v->facts->exported_session == session)
 		return is_idle(t, LANE_EXPORT);
-	if (session != 0 && t->view->is_filtered && has_no_array(t)) {
+	if (has_gate(v->facts, v->facts->exported_session))
+		return false;
+	if (session != 0 && v->is_filtered && (is_own || has_no_array(t))) {
 		job = (struct volume_job){ JOB_EXPORT, .session = session, .number = c->number,
 					   .port = (uint16_t)c->port };
-		ip_parse(BYTES_STR(c->address), &job.address);
+		if (!is_own)
+			ip_parse(BYTES_STR(c->address), &job.address);
 	}
-	if (job.session != 0 || t->view->facts->exported_session != 0)
+	if (job.session != 0 || v->facts->exported_session != 0)
 		turn_start_job(t, job);
 	return false;
 }
@@ -103,11 +131,10 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 	const char *writer = v->record->writer;
 	const bool is_offered = stored->bytes > 0 && stored->port != 0 && !must_withdraw(t) &&
 				strcmp(stored->address, v->address) == 0 && writer[0] != '\0';
-	const bool is_remote = is_offered && strcmp(writer, v->node) != 0;
 	struct volume_memory *m = t->memory;
 
 	keep_storage(t, c);
-	if (keep_export(t, stored, is_remote ? stored->session : 0)) {
+	if (keep_export(t, stored, is_offered ? stored->session : 0)) {
 		m->problems[LANE_EXPORT][0] = '\0';
 		if (is_offered && m->prepared_number == c->number && m->prepared_bytes > 0)
 			c->served_session = stored->session;
@@ -188,6 +215,8 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		m->prepared_bytes = result->bytes;
 		m->prepared_ms = now_ms;
 	}
+	if (job->type == JOB_EXPORT)
+		m->own_session = result->error == NULL && job->address.len == 0 ? job->session : 0;
 	if (result->error != NULL) {
 		/* The data may have disappeared. */
 		if (job->type == JOB_EXPORT || (job->type == JOB_CONNECT && job->address.len == 0))

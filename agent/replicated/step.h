@@ -25,11 +25,14 @@ enum member_state {
 	MEMBER_BLOCKED, /* Faulty, and the array's writes wait until that is acknowledged. */
 	MEMBER_FAULTY,
 };
+enum { READS, WRITES, DIRECTIONS }; /* A flush counts as a write. */
 /* The device between the array and one copy. */
 struct gate_facts {
 	int64_t epoch, session;
 	enum gate_state state;
 	enum member_state member;
+	int64_t pending[DIRECTIONS], completed[DIRECTIONS]; /* Requests. */
+	bool is_connected; /* The copy's machine answers, whatever its disk does. */
 };
 
 enum array_state {
@@ -60,7 +63,7 @@ static inline bool facts_have_devices(const struct volume_facts *f)
 /* ---- jobs ---- */
 
 /* The jobs of a lane run one after the other. A job may wait for a gate as long as that holds. */
-enum lane { LANE_STORAGE, LANE_EXPORT, LANE_ARRAY, LANE_EJECT, LANE_MOUNT, LANES };
+enum lane { LANE_STORAGE, LANE_EXPORT, LANE_ARRAY, LANE_EJECT, LANE_MOUNT, LANE_ABORT, LANES };
 
 enum job_type {
 	JOB_NONE,
@@ -84,6 +87,8 @@ enum job_type {
 	JOB_PUBLISH,
 	JOB_UNMOUNT,
 	JOB_EXPAND,
+	/* LANE_ABORT */
+	JOB_ABORT, /* Ends the connections of `members`, which fails the requests under way. */
 	JOB_TYPES
 };
 
@@ -124,6 +129,12 @@ struct job_retry {
 	uint64_t at_ms, delay_ms;
 };
 
+struct gate_progress {
+	int64_t session, completed[DIRECTIONS];
+	uint64_t
+		since_ms[DIRECTIONS]; /* Requests have been pending, and none has ended; 0 = not. */
+};
+
 /* Zeroed at first. */
 struct volume_memory {
 	int64_t prepared_number, prepared_bytes, deleted_number;
@@ -132,6 +143,8 @@ struct volume_memory {
 	int64_t taken_epoch;  /* This agent has asked for it, and not stopped its array since. */
 	enum { WRITER_WORKING, WRITER_COMPARING, WRITER_STOPPING } writer;
 	uint64_t awaiting_ms; /* Since when an assembly waits for further copies; 0 = not. */
+	int64_t own_session; /* JOB_EXPORT has ended for this node's array, perhaps without export. */
+	struct gate_progress progress[REPLICATED_COPIES_MAX]; /* In the order of facts->gates. */
 	size_t connect_turn;
 	struct session_set flushed;
 	int64_t flushed_slots;
@@ -185,6 +198,8 @@ struct volume_turn {
 };
 /* False: its lane is taken, or such a job has failed a moment ago. */
 bool turn_start_job(const struct volume_turn *t, struct volume_job job);
+/* Earlier sessions of this node's copy have ended, and its own array may connect. */
+bool turn_serves_itself(const struct volume_turn *t, int64_t session);
 void writer_step(const struct volume_turn *t);
 
 #endif

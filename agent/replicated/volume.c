@@ -267,7 +267,9 @@ static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 	for (enum lane i = 0; i < LANES; i++)
 		view.is_busy[i] = job_process_is_busy(&v->lanes[i], v->lock, i);
 	TRY(array_observe(&k, &facts));
-	facts.exported_session = fabric_exported(&k, r->address, v->port);
+	facts.exported_session = view.is_busy[LANE_EXPORT]
+					 ? EXPORT_BROKEN
+					 : fabric_exported(&k, r->address, v->port);
 	volume_step(&view, &v->memory, &effects);
 	v->has_devices = facts_have_devices(&facts) || facts.exported_session != 0 ||
 			 view.is_busy[LANE_ARRAY] || view.is_busy[LANE_EXPORT];

@@ -4,6 +4,7 @@
  *
  *   take: new epoch and sessions -> connect the current copies -> assemble -> ... -> stop -> release
  *   a copy fails:   its gate holds -> record it as stale, with a new session -> the gate fails -> eject
+ *   a copy stalls:  the same, and its connection is aborted
  *   a copy returns: connect -> add -> in sync -> flush -> record it as current
  *
  * Two rules keep synced writes safe. A gate fails only after the stored record has dropped its
@@ -17,6 +18,8 @@
 #define REJOIN_MS       500
 #define REJOIN_MS_MAX   60000
 #define REJOIN_CALM_MS  60000
+#define STALL_MS        10000
+#define ABORT_MS        1000
 #define PERCENT_STEP    10
 
 static void add_session(struct session_set *s, int64_t session)
@@ -68,6 +71,51 @@ static size_t count_sources(const struct volume_view *v, bool with_retiring)
 	return n;
 }
 
+/* ---- stalls ---- */
+
+static void watch_progress(const struct volume_turn *t)
+{
+	const struct volume_facts *f = t->view->facts;
+
+	for (size_t i = 0; i < f->gate_count; i++) {
+		struct gate_progress *p = &t->memory->progress[i];
+		const struct gate_facts *g = &f->gates[i];
+
+		if (p->session != g->session)
+			*p = (struct gate_progress){ g->session };
+		for (int d = 0; d < DIRECTIONS; d++) {
+			if (g->pending[d] == 0)
+				p->since_ms[d] = 0;
+			else if (p->since_ms[d] == 0 || p->completed[d] != g->completed[d])
+				p->since_ms[d] = t->view->now_ms;
+			p->completed[d] = g->completed[d];
+		}
+	}
+}
+
+static bool has_waited(const struct volume_turn *t, const struct gate_facts *g, uint64_t ms)
+{
+	const struct gate_progress *p = &t->memory->progress[g - t->view->facts->gates];
+
+	for (int d = 0; d < DIRECTIONS; d++)
+		if (p->since_ms[d] != 0 && t->view->now_ms >= p->since_ms[d] + ms)
+			return true;
+	return false;
+}
+
+/* If no copy answers, there is nothing better than to wait. */
+static bool is_stalled(const struct volume_turn *t, const struct gate_facts *g)
+{
+	if (g == NULL || !has_waited(t, g, STALL_MS))
+		return false;
+	COPIES_FOR(c, t->view->record)
+		if (is_source(t->view, c) && !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+			return true;
+	return false;
+}
+
+/* ---- failed gates ---- */
+
 static void delay_rejoin(const struct volume_turn *t)
 {
 	struct job_retry *r = &t->memory->rejoin;
@@ -83,7 +131,7 @@ static void delay_rejoin(const struct volume_turn *t)
 static size_t fail_gates(const struct volume_turn *t, bool all)
 {
 	const struct volume_facts *f = t->view->facts;
-	struct volume_job eject = { JOB_EJECT };
+	struct volume_job eject = { JOB_EJECT }, cancel = { JOB_ABORT };
 	size_t count = 0;
 
 	for (const struct gate_facts *g = f->gates; g < f->gates + f->gate_count; g++) {
@@ -92,6 +140,8 @@ static size_t fail_gates(const struct volume_turn *t, bool all)
 		count++;
 		if (g->state != GATE_FAILING)
 			add_session(&t->effects->failed_gates, g->session);
+		if (g->is_connected && g->state != GATE_HOLDING && has_waited(t, g, ABORT_MS))
+			add_session(&cancel.members, g->session);
 		/* The kernel keeps the last member, so ejecting all would not end. */
 		if (g->member == MEMBER_BLOCKED ||
 		    (!all && (g->member == MEMBER_SYNCING || g->member == MEMBER_IN_SYNC)))
@@ -99,6 +149,8 @@ static size_t fail_gates(const struct volume_turn *t, bool all)
 	}
 	if (eject.members.count > 0 && is_running(f))
 		turn_start_job(t, eject);
+	if (cancel.members.count > 0)
+		turn_start_job(t, cancel);
 	return count;
 }
 
@@ -134,7 +186,7 @@ static void stop_array(const struct volume_turn *t)
 	t->memory->taken_epoch = 0;
 	t->effects->kills_pods = true;
 	for (size_t i = 0; i < f->gate_count; i++)
-		is_sound &= works(&f->gates[i]);
+		is_sound &= works(&f->gates[i]) && !has_waited(t, &f->gates[i], STALL_MS);
 	if (!is_sound)
 		fail_gates(t, true);
 	t->effects->marks_active = f->is_write_pending;
@@ -180,14 +232,25 @@ static void take_or_release(const struct volume_turn *t)
 
 /* ---- the states of copies ---- */
 
+static bool has_staying_source(const struct volume_turn *t)
+{
+	COPIES_FOR(c, t->view->record)
+		if (is_source(t->view, c) && !c->is_retiring &&
+		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+			return true;
+	return false;
+}
+
 static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_copy *c)
 {
 	const struct volume_view *v = t->view;
 	const struct gate_facts *g = gate_of(v, c);
 
+	if (is_stalled(t, g))
+		return true;
 	if (c->state != COPY_CURRENT)
 		return g != NULL ? !works(g) : c->state == COPY_SYNCING;
-	if (c->is_retiring && count_sources(v, false) > 0)
+	if (c->is_retiring && has_staying_source(t))
 		return true;
 	if (g != NULL || is_running(v->facts))
 		return !is_source(v, c);
@@ -248,9 +311,9 @@ static bool connect_copy(const struct volume_turn *t)
 		    c->served_session != c->session || c->bytes < max(v->facts->bytes, 1) ||
 		    (is_late && (c->is_retiring || c->is_away)))
 			continue;
-		/* The own copy may have a port too, which the filter has yet to open. */
-		if (strcmp(c->node, v->node) == 0 ? !v->is_filtered
-						  : !ip_parse(BYTES_STR(c->address), &job.address))
+		if (strcmp(c->node, v->node) == 0
+			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
+			    : !ip_parse(BYTES_STR(c->address), &job.address))
 			continue;
 		if (!turn_start_job(t, job))
 			return false;
@@ -371,6 +434,7 @@ void writer_step(const struct volume_turn *t)
 		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
 	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed;
 
+	watch_progress(t);
 	if (strcmp(v->record->writer, v->node) == 0) {
 		t->effects->record.writer_address = v->address;
 		t->effects->record.writer_problem = m->problems[LANE_ARRAY][0] != '\0'

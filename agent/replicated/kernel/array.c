@@ -71,7 +71,7 @@ static enum array_state read_state(const struct kernel_volume *k)
 	const char *state = sysfs_read(k->a, md_dir(k), "array_state"), *action;
 
 	if (state[0] == '\0')
-		return fabric_has_own(k) ? ARRAY_INACTIVE : ARRAY_ABSENT;
+		return ARRAY_ABSENT;
 	action = sysfs_read(k->a, md_dir(k), "sync_action");
 	if (strcmp(state, "clear") == 0 || strcmp(state, "inactive") == 0 || action[0] == '\0' ||
 	    !reads_as(k, "safe_mode_delay", "0.000"))
@@ -92,6 +92,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 	*ret = (struct volume_facts){ .array = read_state(k) };
 	TRY(list_members(k, &all));
 	GATES_FOR(g, &all) {
+		gate_observe_requests(k, g);
 		ret->gates[ret->gate_count++] = g->facts;
 		ret->slots += g->facts.member == MEMBER_IN_SYNC;
 	}

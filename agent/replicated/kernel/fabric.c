@@ -4,14 +4,17 @@
  *
  * A connection is never made again: the other machine may have restarted and lost its disk's cache.
  *
- * The target flushes a file by fdatasync. A loop device uses fsync, which commits the journal for the
- * file's time alone. So the writer reaches its own file through the target too: by nvme-loop, or else
- * by TCP on the loopback interface.
+ * The writer reaches its own copy by TCP too, on the loopback interface. Only then can it give up
+ * requests to a stalled disk: nvme-loop and loop devices lend the request's pages to that disk.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <libgen.h>
+#include <linux/major.h>
+#include <linux/nvme_ioctl.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -19,14 +22,16 @@
 #include "agent/replicated/filter_rules.h"
 #include "agent/replicated/kernel/kernel.h"
 
-#define NVMET            "/sys/kernel/config/nvmet"
-#define SUBSYSTEM_PREFIX "nqn.2026-01.io.tripod:"
-#define HOST_PREFIX      "nqn.2014-08.org.nvmexpress:uuid:"
-#define OWN              ".own" /* Follows the ID in the subsystem of the writer's own copy. */
-#define OWN_KEEP_ALIVE_S 86400  /* The kernel replaces 0 by its default. */
-#define KEEP_ALIVE_S     5      /* A silent holder is noticed after 1 to 1.5 times this. */
-#define CONNECT_S        3
-#define QUEUES           2 /* The default is one for each CPU, with a connection and buffers each. */
+#define NVMET               "/sys/kernel/config/nvmet"
+#define SUBSYSTEM_PREFIX    "nqn.2026-01.io.tripod:"
+#define HOST_PREFIX         "nqn.2014-08.org.nvmexpress:uuid:"
+#define OWN                 ".own" /* Follows the ID in the subsystem of the writer's own copy. */
+#define OWN_KEEP_ALIVE_S    86400  /* The kernel replaces 0 by its default. */
+#define KEEP_ALIVE_S        5      /* A silent holder is noticed after 1 to 1.5 times this. */
+#define OWN_TIMEOUT_MS      120000 /* Of a request. Other copies have the kernel's 30 s. */
+#define ASYNC_EVENT_REQUEST 0x0c   /* An admin command of NVMe. */
+#define CONNECT_S           3
+#define QUEUES              2 /* The default is one for each CPU, with a connection and buffers each. */
 
 #define scoped_glob __attribute__((cleanup(globfree))) glob_t
 static glob_t find_paths(const char *pattern)
@@ -37,9 +42,14 @@ static glob_t find_paths(const char *pattern)
 	return found;
 }
 
-static const char *name_subsystem(const struct kernel_volume *k, const char *suffix)
+static bool is_own(const struct kernel_volume *k)
 {
-	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s%s-%lld", k->id, suffix,
+	return k->request->job.address.len == 0;
+}
+
+static const char *name_subsystem(const struct kernel_volume *k)
+{
+	return arena_printf(k->a, SUBSYSTEM_PREFIX "%s%s-%lld", k->id, is_own(k) ? OWN : "",
 			    (long long)k->request->job.session);
 }
 
@@ -50,31 +60,43 @@ static int64_t session_of(const char *subsystem)
 
 /* ---- the target ---- */
 
-static glob_t find_subsystems(const struct kernel_volume *k, const char *suffix)
+static glob_t find_subsystems(const struct kernel_volume *k)
 {
-	return find_paths(
-		arena_printf(k->a, NVMET "/subsystems/" SUBSYSTEM_PREFIX "%s%s-*", k->id, suffix));
+	return find_paths(arena_printf(k->a, NVMET "/subsystems/" SUBSYSTEM_PREFIX "%s*-*", k->id));
+}
+
+static const char *port_dir(struct arena *a, int64_t port, bool for_own)
+{
+	return arena_printf(a, NVMET "/ports/%lld",
+			    (long long)port + (for_own ? REPLICATED_PORTS : 0));
+}
+
+static bool has_subsystem(struct arena *a, const char *dir, const char *name)
+{
+	return access(arena_printf(a, "%s/subsystems/%s", dir, name), F_OK) == 0;
 }
 
 bool fabric_has_own(const struct kernel_volume *k)
 {
-	scoped_glob all = find_subsystems(k, OWN);
-
-	return all.gl_pathc > 0;
+	return has_subsystem(k->a, NVMET, name_subsystem(k));
 }
 
 int64_t fabric_exported(const struct kernel_volume *k, const char *address, int64_t port)
 {
-	const char *dir = arena_printf(k->a, NVMET "/ports/%lld", (long long)port);
-	scoped_glob all = find_subsystems(k, "");
+	scoped_glob all = find_subsystems(k);
+	const char *name, *dir;
+	bool is_whole;
 
-	if (all.gl_pathc == 0)
-		return 0;
-	if (all.gl_pathc > 1 || strcmp(sysfs_read(k->a, dir, "addr_traddr"), address) != 0 ||
-	    access(arena_printf(k->a, "%s/subsystems%s", dir, strrchr(all.gl_pathv[0], '/')),
-		   F_OK) != 0)
-		return EXPORT_BROKEN;
-	return session_of(all.gl_pathv[0]);
+	if (all.gl_pathc != 1)
+		return all.gl_pathc == 0 ? 0 : EXPORT_BROKEN;
+	name = strrchr(all.gl_pathv[0], '/') + 1;
+	dir = port_dir(k->a, port, strstr(name, OWN) != NULL);
+	if (strstr(name, OWN) != NULL) /* An array may use it while the record is unknown. */
+		is_whole = port == 0 || has_subsystem(k->a, dir, name);
+	else
+		is_whole = strcmp(sysfs_read(k->a, dir, "addr_traddr"), address) == 0 &&
+			   has_subsystem(k->a, dir, name);
+	return is_whole ? session_of(name) : EXPORT_BROKEN;
 }
 
 static struct err *remove_entry(const char *path)
@@ -109,20 +131,13 @@ static struct err *remove_subsystem(struct arena *a, const char *dir)
 	return remove_entry(dir);
 }
 
-static struct err *remove_subsystems(const struct kernel_volume *k, const char *suffix,
-				     const struct session_set *kept)
-{
-	scoped_glob all = find_subsystems(k, suffix);
-
-	for (size_t i = 0; i < all.gl_pathc; i++)
-		if (!session_set_has(kept, session_of(all.gl_pathv[i])))
-			TRY(remove_subsystem(k->a, all.gl_pathv[i]));
-	return NULL;
-}
-
 struct err *fabric_unexport(const struct kernel_volume *k)
 {
-	return remove_subsystems(k, "", &(struct session_set){ 0 });
+	scoped_glob all = find_subsystems(k);
+
+	for (size_t i = 0; i < all.gl_pathc; i++)
+		TRY(remove_subsystem(k->a, all.gl_pathv[i]));
+	return NULL;
 }
 
 static struct err *make_entry(const char *path)
@@ -169,20 +184,35 @@ static struct err *make_tcp_port(const char *port, const char *address, unsigned
 	return sysfs_write(port, "addr_trsvcid", "%u", number);
 }
 
-struct err *fabric_export(const struct kernel_volume *k)
+static struct err *add_export(const struct kernel_volume *k)
 {
 	const struct volume_job *job = &k->request->job;
-	const char *port = arena_printf(k->a, NVMET "/ports/%u", job->port), *path;
+	const char *port = port_dir(k->a, job->port, is_own(k)), *path = storage_direct_file(k);
+	uint8_t block[LAYOUT_BLOCK];
 
-	TRY(fabric_unexport(k));
-	if (job->session == 0)
-		return NULL;
-	path = storage_direct_file(k);
 	if (path == NULL)
 		TRY(storage_attach(k, &path));
-	TRY(add_subsystem(k, name_subsystem(k, ""), path));
-	TRY(make_tcp_port(port, arena_ip_text(k->a, &job->address), job->port));
-	return open_port(k->a, port, name_subsystem(k, ""));
+	/* A stalled disk keeps this job waiting, and not the writer. */
+	err_free(device_transfer(path, false, 0, block, sizeof(block)));
+	TRY(add_subsystem(k, name_subsystem(k), path));
+	TRY(make_tcp_port(port, is_own(k) ? FILTER_OWN_ADDRESS : arena_ip_text(k->a, &job->address),
+			  job->port));
+	return open_port(k->a, port, name_subsystem(k));
+}
+
+struct err *fabric_export(const struct kernel_volume *k)
+{
+	struct err *e;
+
+	TRY(fabric_unexport(k));
+	if (k->request->job.session == 0)
+		return NULL;
+	e = add_export(k);
+	if (e == NULL || !is_own(k))
+		return e;
+	buf_printf(k->warning, LOOP_WARNING "%s", e->message);
+	err_free(e);
+	return fabric_unexport(k);
 }
 
 /* ---- the host ---- */
@@ -216,8 +246,58 @@ struct err *fabric_rescan(const struct kernel_volume *k)
 
 struct err *fabric_disconnect_others(const struct kernel_volume *k, const struct session_set *kept)
 {
-	TRY(tell_controllers(k, "delete_controller", kept));
-	return remove_subsystems(k, OWN, kept);
+	return tell_controllers(k, "delete_controller", kept);
+}
+
+/* In sysfs; NULL = none. With native multipathing a disk belongs to a subsystem instead. */
+static const char *find_controller(struct arena *a, const char *path)
+{
+	const char *device = arena_printf(a, "/sys/dev/block/%s/device", path);
+	scoped_glob all = find_paths(arena_printf(a, "%s/nvme*/transport", device));
+	scoped_free char *real =
+		realpath(all.gl_pathc > 0 ? dirname(all.gl_pathv[0]) : device, NULL);
+
+	return real != NULL ? arena_strdup(a, real) : NULL;
+}
+
+bool fabric_is_connected(const struct kernel_volume *k, const char *path)
+{
+	const char *controller = find_controller(k->a, path);
+
+	if (controller == NULL)
+		return strtol(path, NULL, 10) == LOOP_MAJOR;
+	return strcmp(sysfs_read(k->a, controller, "state"), "live") == 0;
+}
+
+/*
+ * Deleting a controller would wait for its requests, and resetting it would connect again. But the
+ * kernel gives up a connection at the first timeout, so this sends a command that gets no answer.
+ */
+static struct err *abort_connection(struct arena *a, const struct gate *g)
+{
+	struct nvme_admin_cmd command = { .opcode = ASYNC_EVENT_REQUEST, .timeout_ms = 1 };
+	const char *controller = find_controller(a, g->path);
+	scoped_fd fd = -1;
+
+	if (controller == NULL || strcmp(sysfs_read(a, controller, "transport"), "tcp") != 0)
+		return err_new(ERR_UNIMPLEMENTED, "%s does not use TCP, and must wait for its disk",
+			       g->name);
+	fd = open(arena_printf(a, "/dev%s", strrchr(controller, '/')), O_RDWR | O_CLOEXEC);
+	if (fd < 0 || (ioctl(fd, NVME_IOCTL_ADMIN_CMD, &command) < 0 && errno != EINTR))
+		return err_errno(errno, "cannot abort the connection of %s", g->name);
+	return NULL;
+}
+
+struct err *fabric_abort(const struct kernel_volume *k)
+{
+	struct gates all;
+
+	TRY(gates_list(k, &all));
+	GATES_FOR(g, &all)
+		if (session_set_has(&k->request->job.members, g->facts.session) &&
+		    fabric_is_connected(k, g->path))
+			TRY(abort_connection(k->a, g));
+	return NULL;
 }
 
 /* The kernel makes one connection at a time, and would try a dead machine for two minutes. */
@@ -290,35 +370,27 @@ static struct err *add_tcp_controller(const struct kernel_volume *k, const char 
 	return add_controller(k, subsystem, transport, ret_device);
 }
 
-struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device)
+/* If all disks are slow at once, the own copy outlasts the others. Of two disks one has the file. */
+static void extend_timeout(struct arena *a, const char *subsystem)
 {
-	return add_tcp_controller(k, name_subsystem(k, ""), &k->request->source,
-				  &k->request->job.address, ret_device);
+	scoped_glob all = find_paths("/sys/block/nvme*");
+
+	for (size_t i = 0; i < all.gl_pathc; i++)
+		if (strcmp(sysfs_read(a, all.gl_pathv[i], "device/subsysnqn"), subsystem) == 0)
+			err_free(sysfs_write(all.gl_pathv[i], "queue/io_timeout", "%d",
+					     OWN_TIMEOUT_MS));
 }
 
-struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_device)
+struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device)
 {
-	/* This number only names the directory. */
-	const char *port =
-		arena_printf(k->a, NVMET "/ports/%d", k->request->job.port + REPLICATED_PORTS);
-	const char *subsystem = name_subsystem(k, OWN), *file = storage_direct_file(k);
+	const char *subsystem = name_subsystem(k);
 	struct ip loopback;
 
-	if (file == NULL)
-		return err_new(ERR_NOT_FOUND, "the file of the copy has disappeared");
-	TRY(add_subsystem(k, subsystem, file));
-	if (!kernel_try_module("nvme-loop")) {
-		ip_parse(BYTES_STR(FILTER_OWN_ADDRESS), &loopback);
-		TRY(make_tcp_port(port, FILTER_OWN_ADDRESS, k->request->job.port));
-		TRY(open_port(k->a, port, subsystem));
-		return add_tcp_controller(k, subsystem, &loopback, &loopback, ret_device);
-	}
-	TRY(make_entry(port));
-	TRY(sysfs_write(port, "addr_trtype", "loop"));
-	TRY(sysfs_write(port, "addr_traddr", "%s", k->id));
-	TRY(open_port(k->a, port, subsystem));
-	return add_controller(k, subsystem,
-			      arena_printf(k->a, "transport=loop,traddr=%s,keep_alive_tmo=%d",
-					   k->id, OWN_KEEP_ALIVE_S),
-			      ret_device);
+	if (!is_own(k))
+		return add_tcp_controller(k, subsystem, &k->request->source,
+					  &k->request->job.address, ret_device);
+	ip_parse(BYTES_STR(FILTER_OWN_ADDRESS), &loopback);
+	TRY(add_tcp_controller(k, subsystem, &loopback, &loopback, ret_device));
+	extend_timeout(k->a, subsystem);
+	return NULL;
 }

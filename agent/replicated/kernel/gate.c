@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/dm-ioctl.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
@@ -128,6 +129,20 @@ static struct err *list_gates(const struct kernel_volume *k, bool with_drafts, s
 struct err *gates_list(const struct kernel_volume *k, struct gates *ret)
 {
 	return list_gates(k, false, ret);
+}
+
+/* Linux' Documentation/block/stat.rst has the columns. */
+void gate_observe_requests(const struct kernel_volume *k, struct gate *g)
+{
+	const char *dir = arena_printf(k->a, "/sys/block/%s", g->device);
+	struct gate_facts *f = &g->facts;
+
+	if (sscanf(sysfs_read(k->a, dir, "stat"), "%" SCNd64 " %*s %*s %*s %" SCNd64,
+		   &f->completed[READS], &f->completed[WRITES]) != 2 ||
+	    sscanf(sysfs_read(k->a, dir, "inflight"), "%" SCNd64 " %" SCNd64, &f->pending[READS],
+		   &f->pending[WRITES]) != 2)
+		return;
+	f->is_connected = fabric_is_connected(k, g->path);
 }
 
 static struct err *send_message(const struct kernel_volume *k, const struct gate *g,

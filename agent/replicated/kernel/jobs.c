@@ -34,14 +34,14 @@ static struct err *connect_copy(const struct kernel_volume *k)
 {
 	if (k->request->job.address.len > 0)
 		return add_gate(k, fabric_connect);
-	if (storage_direct_file(k) != NULL) {
-		scoped_err struct err *e = add_gate(k, fabric_connect_own);
+	if (fabric_has_own(k)) {
+		struct err *e = add_gate(k, fabric_connect);
 
-		/* A loop device is slower, but works even if multipathd takes NVMe devices. */
-		if (e == NULL)
-			return NULL;
-		buf_printf(k->warning, "the copy on this node gets a slower loop device: %s",
-			   e->message);
+		/* A loop device works even if multipathd takes NVMe devices, but hangs in a stall. */
+		if (e == NULL || e->code == ERR_TIMEOUT)
+			return e;
+		buf_printf(k->warning, LOOP_WARNING "%s", e->message);
+		err_free(e);
 	}
 	return add_gate(k, storage_attach);
 }
@@ -61,7 +61,7 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 		[JOB_COMPARE] = array_compare,     [JOB_STOP] = array_stop,
 		[JOB_EJECT] = array_eject,         [JOB_STAGE] = mounts_stage,
 		[JOB_PUBLISH] = mounts_publish,    [JOB_UNMOUNT] = mounts_remove,
-		[JOB_EXPAND] = expand_file_system,
+		[JOB_EXPAND] = expand_file_system, [JOB_ABORT] = fabric_abort,
 	};
 	const enum job_type type = request->job.type;
 	scoped_arena a = { 0 };

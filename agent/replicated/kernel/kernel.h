@@ -3,7 +3,7 @@
  * The kernel's objects of a replicated volume. Their names tell an agent all that it needs to know:
  *
  *   writer:  md_tripodID (RAID 1) -> tripod-ID-EPOCH-SESSION (gates) -> NVMe host or loop device
- *            nqn.2026-01.io.tripod:ID.own-SESSION (NVMe target) -> file
+ *            nqn.2026-01.io.tripod:ID.own-SESSION (NVMe target) -> file or loop device
  *   holder:  nqn.2026-01.io.tripod:ID-SESSION (NVMe target) -> file or loop device
  *
  * Only the functions that say so never wait for a disk or a gate. The others are for job processes.
@@ -17,6 +17,7 @@
 #include "agent/replicated/step.h"
 
 #define VOLUME_NAME_MAX 63
+#define LOOP_WARNING    "the copy on this node gets a slower loop device: "
 
 /* What a job process reads from its standard input. It is the same program as its agent. */
 struct job_request {
@@ -50,7 +51,6 @@ bool kernel_wait(unsigned *rounds);
 /* The first module that this kernel neither has nor can load; NULL = none. Never waits. */
 const char *kernel_missing_module(void);
 struct err *kernel_load_modules(void) MUST_CHECK;
-bool kernel_try_module(const char *name); /* Loads an optional one, unless it is blacklisted. */
 /* Reads or durably writes whole blocks of a device, past the page cache. */
 struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data,
 			    size_t len) MUST_CHECK;
@@ -68,14 +68,15 @@ const char *storage_direct_file(const struct kernel_volume *k);
 struct err *storage_attach(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
 
 /* ---- fabric.c ---- */
-/* As volume_facts.exported_session. Never waits. */
+/* As volume_facts.exported_session. Never waits, unless JOB_EXPORT of the volume runs. */
 int64_t fabric_exported(const struct kernel_volume *k, const char *address, int64_t port);
 struct err *fabric_export(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_unexport(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
-/* The same for storage_direct_file on this node. */
-struct err *fabric_connect_own(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
-bool fabric_has_own(const struct kernel_volume *k); /* Has it left a subsystem? Never waits. */
+bool fabric_has_own(const struct kernel_volume *k); /* An export for this node and the session. */
+/* `path` as in struct gate. A loop device counts as connected. Never waits. */
+bool fabric_is_connected(const struct kernel_volume *k, const char *path);
+struct err *fabric_abort(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_rescan(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_disconnect_others(const struct kernel_volume *k,
 				     const struct session_set *kept) MUST_CHECK;
@@ -95,8 +96,9 @@ struct gates {
 #define GATES_FOR(g, all)                                                                          \
 	for (__typeof__ (&(all)->items[0])(g) = (all)->items; (g) < (all)->items + (all)->count;   \
 	     (g)++)
-/* These two never wait. Leaves facts.member at MEMBER_NONE. */
+/* These three never wait. Leaves facts.member at MEMBER_NONE. */
 struct err *gates_list(const struct kernel_volume *k, struct gates *ret) MUST_CHECK;
+void gate_observe_requests(const struct kernel_volume *k, struct gate *g);
 struct err *gates_fail(const struct kernel_volume *k,
 		       const struct session_set *sessions) MUST_CHECK;
 struct err *gate_create(const struct kernel_volume *k, const char *device) MUST_CHECK;

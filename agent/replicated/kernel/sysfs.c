@@ -72,13 +72,6 @@ const char *kernel_missing_module(void)
 	return NULL;
 }
 
-bool kernel_try_module(const char *name)
-{
-	if (!kernel_module_is_loaded(name) && kernel_module_is_available(name))
-		err_free(program_check((const char *const[]){ "modprobe", "-b", name, NULL }, 0));
-	return kernel_module_is_loaded(name);
-}
-
 struct err *kernel_load_modules(void)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(modules); i++)

@@ -96,6 +96,7 @@ TEST(replicated_step, the_own_copy_is_connected_only_behind_the_filter)
 
 	set_scene(&s, "a");
 	s.memory.taken_epoch = s.record.epoch;
+	s.facts.exported_session = 4;
 	s.view.is_filtered = false;
 	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_NONE);
 	s.view.is_filtered = true;
