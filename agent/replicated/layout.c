@@ -81,7 +81,7 @@ void layout_write_bitmap_superblock(uint8_t *bitmap, int64_t bytes)
 	memcpy(bitmap, &s, sizeof(s));
 }
 
-static bool is_set(const uint8_t *bitmap, int64_t chunk)
+bool layout_has_bit(const uint8_t *bitmap, int64_t chunk)
 {
 	return (bitmap[sizeof(struct bitmap_superblock) + (size_t)chunk / 8] >> chunk % 8 & 1) != 0;
 }
@@ -91,9 +91,9 @@ void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, str
 	for (; *chunk < chunks && out->len < LIST_BYTES; ++*chunk) {
 		const int64_t first = *chunk;
 
-		if (!is_set(bitmap, first))
+		if (!layout_has_bit(bitmap, first))
 			continue;
-		while (*chunk + 1 < chunks && is_set(bitmap, *chunk + 1))
+		while (*chunk + 1 < chunks && layout_has_bit(bitmap, *chunk + 1))
 			++*chunk;
 		buf_printf(out, "%s%lld-%lld", out->len > 0 ? " " : "", (long long)first,
 			   (long long)*chunk);

@@ -41,6 +41,7 @@ static inline int64_t layout_chunks(int64_t bytes)
 
 /* A bitmap has LAYOUT_BITMAP_BYTES. This one leaves its bits as they are. */
 void layout_write_bitmap_superblock(uint8_t *bitmap, int64_t bytes);
+bool layout_has_bit(const uint8_t *bitmap, int64_t chunk);
 /* Appends the ranges of set bits from *chunk on, "0-3 7-7", as many as sysfs takes at once. */
 void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, struct buf *out);
 

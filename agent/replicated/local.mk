@@ -8,6 +8,7 @@ agent_replicated_libreplicated_a_SOURCES = \
 	agent/replicated/filter_rules.h \
 	agent/replicated/host.c \
 	agent/replicated/kernel/array.c \
+	agent/replicated/kernel/blocks.c \
 	agent/replicated/kernel/fabric.c \
 	agent/replicated/kernel/gate.c \
 	agent/replicated/kernel/jobs.c \

@@ -17,6 +17,7 @@
 #define RETRY_MS     250
 #define RETRY_MS_MAX 10000
 #define LINGER_MS    10000
+#define RESCAN_MS    60000  /* A disk may spend seconds on each attempt at a bad block. */
 #define RECHECK_MS   300000 /* No request fails if a copy is unused, or deleted while open. */
 
 enum lane job_lane(enum job_type type)
@@ -210,6 +211,12 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 	retry->delay_ms =
 		result->error == NULL ? 0 : backoff_next(retry->delay_ms, RETRY_MS, RETRY_MS_MAX);
 	retry->at_ms = now_ms + retry->delay_ms;
+	if (job->type == JOB_SCAN && result->bytes > 0)
+		retry->at_ms = now_ms + RESCAN_MS;
+	if (job->type == JOB_SCAN)
+		m->unreadable_end = result->bytes;
+	if (job->type == JOB_ARRANGE)
+		m->retries[JOB_SCAN].at_ms = 0;
 	if (job->type == JOB_PREPARE) {
 		m->prepared_number = job->number;
 		m->prepared_bytes = result->bytes;

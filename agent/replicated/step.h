@@ -51,6 +51,8 @@ struct volume_facts {
 	enum array_state array;
 	bool is_write_pending; /* The array waits for the keeper of its metadata. */
 	int64_t bytes, slots, percent, differing_bytes;
+	bool awaits_scan; /* The array copies only as far as JOB_SCAN has read. */
+	int64_t scanned_ahead_bytes;
 	size_t gate_count;
 	struct gate_facts gates[REPLICATED_COPIES_MAX];
 };
@@ -78,6 +80,7 @@ enum job_type {
 	JOB_ASSEMBLE, /* Starts the array with `members` in sync. */
 	JOB_ARRANGE,  /* Removes other gates than `members`, sets slots and size, adds `members`. */
 	JOB_FLUSH,    /* Makes `members` durable, and stamps them for an array of `slots`. */
+	JOB_SCAN,     /* Reads what the array copies next, and then lets it copy that. */
 	JOB_COMPARE,
 	JOB_STOP, /* Unmounts, and removes array and gates. */
 	/* LANE_EJECT */
@@ -114,12 +117,17 @@ struct volume_job {
 	struct ip address; /* Of the export; none = the copy is on this node. */
 	uint16_t port;
 	struct session_set members;
-	int64_t local_session; /* The member that serves reads; 0 = all do. */
+	struct session_set rewritten; /* These members get all chunks when they are added. */
+	int64_t local_session;        /* The member that serves reads; 0 = all do. */
 };
 
 struct job_result {
-	const char *error;   /* NULL = success. */
-	int64_t bytes;       /* JOB_PREPARE, also after an error: the size, 0 or COPY_BYTES_LOST. */
+	const char *error; /* NULL = success. */
+	/*
+	 * Also after an error. JOB_PREPARE: the size, 0 or COPY_BYTES_LOST. JOB_SCAN: the end of an
+	 * unreadable block, or 0.
+	 */
+	int64_t bytes;
 	const char *warning; /* NULL = none. */
 };
 
@@ -152,7 +160,8 @@ struct volume_memory {
 	struct job_retry rejoin; /* Slows down copies and arrays that fail again and again. */
 	char problems[LANE_ARRAY + 1][REPLICATED_PROBLEM_MAX + 1];
 	char mount_problem[REPLICATED_PROBLEM_MAX + 1];
-	bool is_requested; /* For a pod, after any formatting has ended. */
+	int64_t unreadable_end; /* The result of the last JOB_SCAN. */
+	bool is_requested;      /* For a pod, after any formatting has ended. */
 };
 
 struct volume_view {

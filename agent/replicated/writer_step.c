@@ -11,6 +11,9 @@
  * session, or after the pods were killed. An array starts with exactly the copies that the stored
  * record calls current. So effects follow from view->record, never from the record to be written.
  */
+#include <stdio.h>
+
+#include "agent/replicated/layout.h"
 #include "agent/replicated/step.h"
 #include "base/backoff.h"
 
@@ -20,6 +23,7 @@
 #define REJOIN_CALM_MS  60000
 #define STALL_MS        10000
 #define ABORT_MS        1000
+#define SCAN_AHEAD_S    5
 #define PERCENT_STEP    10
 
 static void add_session(struct session_set *s, int64_t session)
@@ -260,6 +264,28 @@ static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_co
 	       (c->served_session != c->session || t->memory->retries[JOB_CONNECT].delay_ms > 0);
 }
 
+/* The copy's machine has answered a request with an error, which its gate or md now holds. */
+static bool has_disk_error(const struct gate_facts *g)
+{
+	if (g->state == GATE_HOLDING)
+		return g->pending[READS] + g->pending[WRITES] > 0;
+	return g->state == GATE_OPEN && g->member >= MEMBER_BLOCKED;
+}
+
+/* The kernel does not say which block has failed. A disk replaces a bad sector when it is written. */
+static void count_fault(const struct volume_turn *t, const struct gate_facts *g,
+			struct volume_copy *c)
+{
+	if (g == NULL || !g->is_connected)
+		return;
+	if (has_disk_error(g)) {
+		c->errors = min(c->errors + 1, COPY_FAULTS_COUNTED);
+		c->needs_rewrite = true;
+	} else if (is_stalled(t, g)) {
+		c->stalls = min(c->stalls + 1, COPY_FAULTS_COUNTED);
+	}
+}
+
 /* Needs a source, which it leaves current. */
 static void record_copies(const struct volume_turn *t)
 {
@@ -272,6 +298,7 @@ static void record_copies(const struct volume_turn *t)
 		struct volume_copy *c = &next->copies[i];
 
 		if (is_to_be_dropped(t, stored)) {
+			count_fault(t, g, c);
 			c->state = COPY_STALE;
 			end_session(next, c);
 		} else if (g == NULL || c->state == COPY_CURRENT || !is_running(v->facts)) {
@@ -280,6 +307,8 @@ static void record_copies(const struct volume_turn *t)
 			   session_set_has(&t->memory->flushed, c->session)) {
 			c->state = COPY_CURRENT;
 			c->percent = 0;
+			next->is_comparing |= c->needs_rewrite; /* That reads every block back. */
+			c->needs_rewrite = false;
 		} else if (g->member == MEMBER_SYNCING) {
 			c->state = COPY_SYNCING;
 			c->percent =
@@ -291,6 +320,17 @@ static void record_copies(const struct volume_turn *t)
 }
 
 /* ---- the array ---- */
+
+/* A copy that keeps failing is tried again only now and then, and never delays its successor. */
+static bool may_rejoin(const struct volume_view *v, const struct volume_copy *c)
+{
+	if (c->is_retiring || c->is_away)
+		return false;
+	if (!replicated_keeps_failing(c))
+		return true;
+	return v->facts->array == ARRAY_IDLE && c->unhealthy_s != 0 &&
+	       v->wall_s >= c->unhealthy_s + v->record->replace_after_s * max(c->errors, 1);
+}
 
 /* The copies take turns, so that one which cannot be reached does not keep the others waiting. */
 static bool connect_copy(const struct volume_turn *t)
@@ -309,7 +349,7 @@ static bool connect_copy(const struct volume_turn *t)
 
 		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) || gate_of(v, c) != NULL ||
 		    c->served_session != c->session || c->bytes < max(v->facts->bytes, 1) ||
-		    (is_late && (c->is_retiring || c->is_away)))
+		    (is_late && !may_rejoin(v, c)))
 			continue;
 		if (strcmp(c->node, v->node) == 0
 			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
@@ -339,6 +379,8 @@ static struct volume_job plan_array(const struct volume_view *v, enum job_type t
 		if (gate_of(v, c) == NULL)
 			continue;
 		add_session(&job.members, c->session);
+		if (c->needs_rewrite)
+			add_session(&job.rewritten, c->session);
 		job.bytes = min(job.bytes, c->bytes);
 		if (strcmp(c->node, v->node) == 0)
 			job.local_session = c->session;
@@ -371,6 +413,39 @@ static bool flush_members(const struct volume_turn *t)
 	       turn_start_job(t, job);
 }
 
+static const struct volume_copy *find_source(const struct volume_view *v)
+{
+	COPIES_FOR(c, v->record)
+		if (is_source(v, c))
+			return c;
+	return NULL;
+}
+
+static bool scan_source(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+
+	if (!v->facts->awaits_scan ||
+	    v->facts->scanned_ahead_bytes > SCAN_AHEAD_S * v->record->bytes_per_s)
+		return false;
+	return turn_start_job(t, (struct volume_job){ JOB_SCAN, .bytes = v->facts->bytes,
+						      .bytes_per_s = v->record->bytes_per_s });
+}
+
+static void report_unreadable(const struct volume_turn *t)
+{
+	const struct volume_copy *source = find_source(t->view);
+	struct volume_memory *m = t->memory;
+
+	if (!t->view->facts->awaits_scan)
+		m->unreadable_end = 0;
+	if (m->unreadable_end > 0 && source != NULL)
+		snprintf(m->problems[LANE_ARRAY], sizeof(m->problems[LANE_ARRAY]),
+			 "copying waits, since the only current copy, on node %s, cannot be read "
+			 "at byte %lld: see 'tripod volumes repair'",
+			 source->node, (long long)(m->unreadable_end - LAYOUT_BLOCK));
+}
+
 static void compare_copies(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
@@ -388,6 +463,9 @@ static void compare_copies(const struct volume_turn *t)
 		next->is_comparing = false;
 		next->compared_s = v->wall_s;
 		next->differing_bytes = v->facts->differing_bytes;
+		COPIES_FOR(c, next)
+			if (is_source(v, c))
+				c->errors = c->stalls = 0;
 	}
 }
 
@@ -419,7 +497,7 @@ static void keep_array(const struct volume_turn *t)
 			turn_start_job(t, plan_array(v, JOB_ASSEMBLE));
 		else /* An earlier agent has not finished stopping. */
 			stop_array(t);
-	} else if (!flush_members(t) && !connect_copy(t)) {
+	} else if (!flush_members(t) && !connect_copy(t) && !scan_source(t)) {
 		if ((int64_t)sources == arrange.slots && !v->record->is_comparing)
 			t->memory->problems[LANE_ARRAY][0] = '\0';
 		compare_copies(t);
@@ -435,6 +513,7 @@ void writer_step(const struct volume_turn *t)
 	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed;
 
 	watch_progress(t);
+	report_unreadable(t);
 	if (strcmp(v->record->writer, v->node) == 0) {
 		t->effects->record.writer_address = v->address;
 		t->effects->record.writer_problem = m->problems[LANE_ARRAY][0] != '\0'

@@ -65,7 +65,7 @@ static bool must_go(const struct replicated_record *r, const struct volume_copy 
 static bool is_wanted(const struct replicated_record *r, const struct volume_copy *c,
 		      const struct replicated_situation *s)
 {
-	if (c->state == COPY_REMOVED || must_go(r, c, s))
+	if (c->state == COPY_REMOVED || must_go(r, c, s) || replicated_keeps_failing(c))
 		return false;
 	return s->now_s < replacement_time(r, c) ||
 	       (s->lacks_room_to_grow && c->state != COPY_STALE && fails_to_grow(r, c));
@@ -100,6 +100,8 @@ static void note_health(struct replicated_record *r, const struct replicated_sit
 		const bool has_returned = c->is_away && !is_away(s, c->node);
 		const bool is_quiet = !is_away(s, c->node) && c->problem[0] == '\0';
 
+		if (replicated_keeps_failing(c) && c->state != COPY_REMOVED)
+			r->avoided_node = c->node;
 		c->is_away = is_away(s, c->node);
 		/* A copy is not to blame for the time in which it could not catch up. */
 		if (has_returned || !had_source ||
@@ -121,6 +123,8 @@ static int rank_node(const struct replicated_record *r, const struct replicated_
 {
 	bool has_own_zone = true;
 
+	if (strcmp(n->name, r->avoided_node) == 0)
+		return -1;
 	COPIES_FOR(c, r)
 		if (is_wanted(r, c, s) && strcmp(find_node(s, c->node)->zone, n->zone) == 0)
 			has_own_zone = false;
@@ -208,7 +212,8 @@ static void add_copies(struct replicated_record *r, const struct replicated_situ
 		return;
 	/* A copy follows the pod, which then reads from its own disk. */
 	if (n.sound == r->wanted_copies && n.sound == (int64_t)r->count &&
-	    strcmp(r->writer, s->user) == 0 && can_take_copy(r, s, node))
+	    strcmp(r->writer, s->user) == 0 && strcmp(r->avoided_node, s->user) != 0 &&
+	    can_take_copy(r, s, node))
 		add_copy(r, node);
 	for (int64_t i = n.wanted; i < r->wanted_copies && (node = choose_node(r, s)) != NULL; i++)
 		add_copy(r, node);
@@ -287,11 +292,12 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 	COPIES_FOR(c, r) {
 		const bool is_sound =
 			c->state == COPY_CURRENT && replicated_is_present(c) && is_wanted(r, c, s);
+		const bool needs_other_blocks = c->errors >= COPY_ERRORS_MAX && can_renew(r, c, s);
 
 		if (strcmp(c->node, s->replaced) == 0 && n.sound > is_sound && c->predecessor == 0)
 			c->is_retiring = true;
 		if (c->state == COPY_REMOVED || is_wanted(r, c, s) ||
-		    !(is_replaceable || must_go(r, c, s)))
+		    !(is_replaceable || must_go(r, c, s) || needs_other_blocks))
 			continue;
 		if (c->state != COPY_CURRENT && c->bytes != 0 && find_node(s, c->node) != NULL &&
 		    missing > 0 && (awaits_successor || has_successor(r, c, s)))
@@ -393,6 +399,16 @@ static void describe_copy(struct buf *out, const struct volume_copy *c, bool is_
 		buf_printf(out, "; node %s: %s", c->node, c->problem);
 	else if (c->bytes == 0)
 		buf_printf(out, "; node %s creates its copy", c->node);
+	else if (replicated_keeps_failing(c))
+		buf_printf(out,
+			   "; the disk of node %s keeps failing (I/O errors: %lld, stalls: %lld)",
+			   c->node, (long long)c->errors, (long long)c->stalls);
+	else if (c->needs_rewrite && !c->is_retiring)
+		buf_printf(out, "; the copy on node %s is rewritten%s", c->node,
+			   c->errors > 0 ? " after an I/O error of its disk" : "");
+	else if (c->state == COPY_STALE && c->stalls > 0 && !c->is_retiring)
+		buf_printf(out, "; the copy on node %s is stale, and its disk has stalled",
+			   c->node);
 	else if (c->state == COPY_SYNCING)
 		buf_printf(out, "; the copy on node %s catches up", c->node);
 	else if (c->state == COPY_STALE && c->is_retiring)
@@ -425,7 +441,8 @@ static bool has_outgrown_claim(const struct replicated_record *r)
 static bool has_failure(const struct replicated_record *r)
 {
 	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT && c->problem[0] != '\0' && c->bytes >= r->bytes)
+		if (c->state == COPY_CURRENT && (replicated_keeps_failing(c) ||
+						 (c->problem[0] != '\0' && c->bytes >= r->bytes)))
 			return true;
 	return r->writer_problem[0] != '\0';
 }

@@ -101,7 +101,8 @@ static bool may_need_node(const struct upkeep *u)
 		const struct volume_copy *c = replicated_copy_on(&u->old, s->nodes[i].name);
 
 		staying += c != NULL && c->state != COPY_REMOVED && !c->is_retiring &&
-			   c->unhealthy_s == 0 && !s->nodes[i].is_evacuating;
+			   c->unhealthy_s == 0 && !replicated_keeps_failing(c) &&
+			   !s->nodes[i].is_evacuating;
 	}
 	return staying < u->old.wanted_copies || s->replaced[0] != '\0';
 }

@@ -58,7 +58,7 @@ static enum member_state read_member(const struct kernel_volume *k, const struct
 	return strstr(state, "in_sync") != NULL ? MEMBER_IN_SYNC : MEMBER_SYNCING;
 }
 
-static struct err *list_members(const struct kernel_volume *k, struct gates *ret)
+struct err *array_list_members(const struct kernel_volume *k, struct gates *ret)
 {
 	TRY(gates_list(k, ret));
 	GATES_FOR(g, ret)
@@ -90,7 +90,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 	struct gates all;
 
 	*ret = (struct volume_facts){ .array = read_state(k) };
-	TRY(list_members(k, &all));
+	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
 		gate_observe_requests(k, g);
 		ret->gates[ret->gate_count++] = g->facts;
@@ -102,6 +102,11 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 	ret->slots += sysfs_number(k->a, md_dir(k), "degraded");
 	ret->bytes = sysfs_number(k->a, disk_dir(k), "size") * 512;
 	ret->differing_bytes = sysfs_number(k->a, md_dir(k), "mismatch_cnt") * 512;
+	ret->awaits_scan = !reads_as(k, "sync_max", "max");
+	if (ret->awaits_scan)
+		ret->scanned_ahead_bytes = (sysfs_number(k->a, md_dir(k), "sync_max") -
+					    sysfs_number(k->a, md_dir(k), "sync_completed")) *
+					   512;
 	if (ret->array != ARRAY_IDLE && ret->bytes > 0)
 		ret->percent = min(sysfs_number(k->a, md_dir(k), "sync_completed") * 512 * 100 /
 					   ret->bytes,
@@ -119,12 +124,14 @@ struct err *array_mark_active(const struct kernel_volume *k)
 static struct err *transfer(const struct kernel_volume *k, const struct gate *g, bool writes,
 			    int64_t at, void *data, size_t len)
 {
-	struct err *e =
-		device_transfer(arena_printf(k->a, "/dev/%s", g->device), writes, at, data, len);
+	const char *device = arena_printf(k->a, "/dev/%s", g->device);
+	scoped_err struct err *e = device_transfer(device, writes, at, data, len);
 
-	if (e != NULL) /* An error of the medium passes the gate. */
-		err_free(gate_hold(k, g));
-	return e;
+	if (e == NULL)
+		return NULL;
+	/* An error of the medium passes the gate. The request now waits there like after any other. */
+	TRY(gate_hold(k, g));
+	return device_transfer(device, writes, at, data, len);
 }
 
 /* The gates of the job's members. */
@@ -134,7 +141,7 @@ static struct err *list_wanted(const struct kernel_volume *k, struct gates *ret)
 	struct gates all;
 
 	ret->count = 0;
-	TRY(list_members(k, &all));
+	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all)
 		if (session_set_has(wanted, g->facts.session))
 			ret->items[ret->count++] = *g;
@@ -265,6 +272,17 @@ static struct err *import_bits(const struct kernel_volume *k, const struct gates
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
 	if (layout_bitmaps_suffice(current, own))
 		TRY(transfer(k, g, false, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
+	return set_bits(k, bitmap);
+}
+
+/* Makes it like a new copy. Nothing is read, since the bad block may be in its stamp or bitmap. */
+static struct err *reset_bits(const struct kernel_volume *k, const struct gate *g)
+{
+	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
+
+	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
+	TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
+	TRY(write_stamps(k, &(struct gates){ 1, { *g } }, (struct layout_stamp){ 0 }));
 	return set_bits(k, bitmap);
 }
 
@@ -440,7 +458,7 @@ static struct err *remove_members(const struct kernel_volume *k)
 	const struct session_set *kept = &k->request->job.members;
 	struct gates all;
 
-	TRY(list_members(k, &all));
+	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all)
 		if (g->facts.member == MEMBER_SPARE ||
 		    (g->facts.member != MEMBER_NONE && !session_set_has(kept, g->facts.session)))
@@ -485,10 +503,17 @@ static struct err *add_stale_members(const struct kernel_volume *k, const struct
 	GATES_FOR(g, members)
 		if (g->facts.member == MEMBER_IN_SYNC)
 			sources.items[sources.count++] = *g;
+	TRY(sysfs_write(md_dir(k), "sync_min", "0"));
+	/* A sole source is read by blocks_scan first. */
+	TRY(sysfs_write(md_dir(k), "sync_max", "%s",
+			sources.count == 1 && members->count > 1 ? "0" : "max"));
 	GATES_FOR(g, members) {
 		if (g->facts.member != MEMBER_NONE)
 			continue;
-		TRY(import_bits(k, &sources, g));
+		if (session_set_has(&k->request->job.rewritten, g->facts.session))
+			TRY(reset_bits(k, g));
+		else
+			TRY(import_bits(k, &sources, g));
 		TRY(add_member(k, g, find_empty_slot(k)));
 	}
 	return sources.count == members->count ? NULL : share_bits(k, &sources);
@@ -519,6 +544,20 @@ struct err *array_arrange(const struct kernel_volume *k)
 	TRY(add_stale_members(k, &members));
 	TRY(tune_array(k));
 	return sysfs_write(md, "sync_action", "idle");
+}
+
+int64_t array_copy_limit(const struct kernel_volume *k)
+{
+	return max(sysfs_number(k->a, md_dir(k), "sync_max"),
+		   sysfs_number(k->a, md_dir(k), "sync_completed")) *
+	       512 / LAYOUT_CHUNK;
+}
+
+struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk)
+{
+	if (chunk >= layout_chunks(k->request->job.bytes) || reads_as(k, "sync_max", "max"))
+		return sysfs_write(md_dir(k), "sync_max", "max");
+	return sysfs_write(md_dir(k), "sync_max", "%lld", (long long)(chunk * LAYOUT_CHUNK / 512));
 }
 
 struct err *array_compare(const struct kernel_volume *k)

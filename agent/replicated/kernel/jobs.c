@@ -74,6 +74,8 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 		TRY(kernel_load_modules());
 	if (type == JOB_MEASURE)
 		return storage_measure_group(&k, ret_bytes);
+	if (type == JOB_SCAN)
+		return blocks_scan(&k, ret_bytes);
 	return type == JOB_PREPARE ? storage_prepare(&k, ret_bytes) : runs[type](&k);
 }
 

@@ -118,6 +118,13 @@ struct err *array_flush(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_compare(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_eject(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_stop(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_list_members(const struct kernel_volume *k, struct gates *ret) MUST_CHECK;
+/* The first chunk that the array has neither copied nor may copy. */
+int64_t array_copy_limit(const struct kernel_volume *k);
+struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk) MUST_CHECK;
+
+/* ---- blocks.c ---- */
+struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_end) MUST_CHECK;
 
 /* ---- mounts.c ---- */
 struct err *mounts_stage(const struct kernel_volume *k) MUST_CHECK;
