@@ -6,7 +6,8 @@
  *     -> (the writer: Stale) -> the successor is Current -> Removed
  *     -> (its holder deletes the data and the entry)
  *
- * If no other node can take the successor, it takes over the entry of the stale copy.
+ * If no other node can take the successor, it takes over the entry of the stale copy. If that node
+ * has no room for both, the stale copy is rewritten.
  * A volume without a pod gets a writer only while there is something to copy or compare.
  */
 #include "ctrl/volume/replicated_decide.h"
@@ -258,7 +259,8 @@ static bool has_successor(const struct replicated_record *r, const struct volume
 static bool can_renew(const struct replicated_record *r, const struct volume_copy *c,
 		      const struct replicated_situation *s)
 {
-	return c->state == COPY_STALE && c->bytes != 0 && c->predecessor == 0 && !s->is_kept &&
+	return c->state == COPY_STALE && c->bytes != 0 &&
+	       (c->predecessor == 0 || c->bytes == COPY_BYTES_LOST) && !s->is_kept &&
 	       count_copies(r, s).sources > 0 && has_room(r, s, find_node(s, c->node));
 }
 
@@ -268,12 +270,24 @@ static void renew_copy(struct replicated_record *r, struct volume_copy *c)
 	r->counter++;
 	*c = (struct volume_copy){ .node = c->node,
 				   .number = r->counter,
-				   .predecessor = c->number,
+				   .predecessor = c->predecessor ?: c->number,
 				   .state = COPY_STALE,
 				   .session = r->counter,
 				   .address = c->address,
 				   .problem = "",
 				   .port = c->port };
+}
+
+/* There is no room for a successor. Each block stays until its replacement has been read. */
+static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
+			  const struct replicated_situation *s)
+{
+	if (!c->is_retiring || !replicated_is_present(c) || count_copies(r, s).sources == 0)
+		return;
+	c->is_retiring = false;
+	c->needs_rewrite = true;
+	c->state = COPY_STALE;
+	c->session = ++r->counter;
 }
 
 /*
@@ -292,6 +306,9 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 	COPIES_FOR(c, r) {
 		const bool is_sound =
 			c->state == COPY_CURRENT && replicated_is_present(c) && is_wanted(r, c, s);
+		const struct replicated_node *node = find_node(s, c->node);
+		const bool is_reserve = missing > 0 && node != NULL && c->state != COPY_CURRENT &&
+					(c->bytes != 0 || c->predecessor != 0);
 		const bool needs_other_blocks = c->errors >= COPY_ERRORS_MAX && can_renew(r, c, s);
 
 		if (strcmp(c->node, s->replaced) == 0 && n.sound > is_sound && c->predecessor == 0)
@@ -299,16 +316,19 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 		if (c->state == COPY_REMOVED || is_wanted(r, c, s) ||
 		    !(is_replaceable || must_go(r, c, s) || needs_other_blocks))
 			continue;
-		if (c->state != COPY_CURRENT && c->bytes != 0 && find_node(s, c->node) != NULL &&
-		    missing > 0 && (awaits_successor || has_successor(r, c, s)))
+		if (is_reserve && (awaits_successor || has_successor(r, c, s))) {
 			missing--;
-		else if (missing > 0 && can_renew(r, c, s))
+		} else if (missing > 0 && can_renew(r, c, s)) {
 			renew_copy(r, c);
-		else if (r->epoch == 0 ? s->is_new || n.sound > 0
-				       : c->state != COPY_CURRENT && n.sources > 0)
+		} else if (is_reserve && !node->is_evacuating) {
+			keep_in_place(r, c, s);
+			missing--;
+		} else if (r->epoch == 0 ? s->is_new || n.sound > 0
+					 : c->state != COPY_CURRENT && n.sources > 0) {
 			c->state = COPY_REMOVED;
-		else if (c->state == COPY_CURRENT)
+		} else if (c->state == COPY_CURRENT) {
 			c->is_retiring = n.sound > 0 && (c->is_retiring || !awaits_successor);
+		}
 	}
 	if (count_copies(r, s).sound > r->wanted_copies)
 		retire_surplus(r, s);

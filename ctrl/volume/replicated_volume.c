@@ -168,7 +168,7 @@ static void end_requests(struct upkeep *u)
 		set_note(u->rc, u->row, REPLICATED_COMPARE_NOTE, value_null());
 	if (volume_note(u->object, REPLICATED_REPLACE_NOTE) == NULL)
 		return;
-	if (c == NULL || (!c->is_retiring && c->predecessor == 0))
+	if (c == NULL || (!c->is_retiring && c->predecessor == 0 && !c->needs_rewrite))
 		plan_event(u->rc->plan, event_subject(u), EVENT_WARNING, "CopyNotReplaced",
 			   arena_printf(u->rc->arena, "node \"%s\" has %s", u->situation.replaced,
 					c == NULL ? "no copy" : "the last current copy"));
