@@ -375,6 +375,22 @@ static bool kill_volume_users(void *data, const char *volume, const char *messag
 	       replicated_kill_users(m->pods, m->config.kubelet_dir, volume, message);
 }
 
+static bool release_volumes(void *data)
+{
+	struct machine *m = data;
+
+	return m->replicated == NULL || replicated_release(m->replicated);
+}
+
+static void on_shutdown_change(void *data)
+{
+	struct machine *m = data;
+
+	if (m->replicated != NULL && !shutdown_is_active(m->shutdown))
+		replicated_resume(m->replicated);
+	on_change(m);
+}
+
 /* With WireGuard it is the address of that device, which is known once the node has a podCIDR. */
 static void set_replication_address(struct machine *m)
 {
@@ -741,7 +757,8 @@ static struct err *open_all(struct machine *m)
 							 .static_pods = m->static_pods,
 							 .plan = m->config.shutdown,
 							 .by_default = m->config.graceful_shutdown,
-							 .on_change = on_change,
+							 .on_change = on_shutdown_change,
+							 .release_volumes = release_volumes,
 							 .data = m });
 	m->usage = node_usage_open(&(struct node_usage_config){ .loop = m->config.loop,
 								.clock = m->config.clock,

@@ -280,7 +280,8 @@ static void on_claim(struct client_call *call, const struct client_answer *answe
 	}
 	if (x->size.nano == 0)
 		x->size = csi_resize_read(&x->claim, "status.capacity.storage");
-	if (!may_need_expansion(x)) {
+	x->is_requested = may_need_expansion(x);
+	if (!x->is_requested) {
 		finish_expansion(x, NULL);
 		return;
 	}
@@ -294,7 +295,7 @@ static void begin_expansion(struct loop *loop, struct client *client, struct csi
 
 	x->loop = loop;
 	x->client = client;
-	x->expanded = x->is_refused = false;
+	x->is_requested = x->expanded = x->is_refused = false;
 	x->secrets = (struct csi_entries){ 0 };
 	x->error = NULL;
 	arena_init(&x->arena, 4096);

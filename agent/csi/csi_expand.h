@@ -27,8 +27,9 @@ struct csi_expand {
 	void (*done)(struct csi_expand *x, struct err *e);
 	/* Size of the volume on this node; 0 = what the claim shows. Also a result. */
 	struct quantity size;
-	bool expanded;   /* Result: NodeExpandVolume has succeeded. */
-	bool is_refused; /* Result: the driver does not expand a volume in use. */
+	bool is_requested; /* Result: the claim was read, and may need an expansion. */
+	bool expanded;     /* Result: NodeExpandVolume has succeeded. */
+	bool is_refused;   /* Result: the driver does not expand a volume in use. */
 	/* Private. */
 	struct csi_mounts *all; /* NULL: there is no driver, but ... */
 	struct err *(*grow)(struct csi_expand *x);

@@ -103,7 +103,7 @@ static void on_expanded(struct csi_expand *x, struct err *e)
 	if (x->expanded) {
 		emit_pod_event(v, EVENT_NORMAL, "FileSystemResizeSuccessful", text);
 		emit_claim_event(v, EVENT_NORMAL, "FileSystemResizeSuccessful", text);
-	} else if (e != NULL && !v->gone && !v->all->closing) {
+	} else if (e != NULL && x->is_requested && !v->gone && !v->all->closing) {
 		log_warn("cannot expand a volume", LOG_STR("volume", v->volume.name), LOG_ERR(e));
 		emit_pod_event(v, EVENT_WARNING, "VolumeResizeFailed", e->message);
 	}

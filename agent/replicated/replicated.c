@@ -245,6 +245,37 @@ static bool has_devices(const struct replicated *r)
 	return false;
 }
 
+static void begin_shutdown(struct replicated *r)
+{
+	if (r->state != NODE_WORKING || r->volumes.count == 0)
+		return;
+	log_info("stopping the replicated volumes, since the machine shuts down");
+	r->state = NODE_SHUTTING_DOWN;
+	replicated_wake_all(r);
+}
+
+bool replicated_release(struct replicated *r)
+{
+	begin_shutdown(r);
+	MAP_FOR(const struct replicated_volume, v, &r->volumes) {
+		const struct volume_copy *c = replicated_copy_on(&v->record, r->config.node);
+
+		if (strcmp(v->record.writer, r->config.node) == 0 ||
+		    (c != NULL && replicated_is_present(c) &&
+		     strcmp(c->problem, COPY_SHUTS_DOWN) != 0))
+			return false;
+	}
+	return true;
+}
+
+void replicated_resume(struct replicated *r)
+{
+	if (r->state != NODE_SHUTTING_DOWN)
+		return;
+	r->state = NODE_WORKING;
+	replicated_wake_all(r);
+}
+
 static void on_quiescing(struct loop_timer *timer)
 {
 	struct replicated *r = container_of(timer, struct replicated, end_timer);
@@ -262,10 +293,8 @@ void replicated_quiesce(struct replicated *r, bool is_shutdown, void (*done)(voi
 	r->ended_data = data;
 	loop_timer_init(&r->end_timer, r->config.loop, on_quiescing);
 	if (is_shutdown && has_devices(r)) {
-		log_info("stopping the replicated volumes, since the machine shuts down");
-		r->state = NODE_SHUTTING_DOWN;
+		begin_shutdown(r);
 		r->end_ms = loop_now_ms(r->config.loop) + SHUTDOWN_MS;
-		replicated_wake_all(r);
 	}
 	loop_timer_start(&r->end_timer, 0);
 }

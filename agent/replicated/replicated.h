@@ -39,6 +39,12 @@ void replicated_kept_space(struct replicated *r, struct kept_space *ret);
 /* Starts the driver if necessary. NULL: that has failed. */
 const struct csi_driver *replicated_driver(struct replicated *r);
 /*
+ * At a shutdown, while the network and the masters still work: stops the arrays. True once the records
+ * let other nodes take over without waiting for this one.
+ */
+bool replicated_release(struct replicated *r);
+void replicated_resume(struct replicated *r); /* The shutdown was cancelled. */
+/*
  * Precedes the closing of pods. If the machine shuts down, it kills their processes and stops the
  * arrays: without a network, the final unmount would wait for ever.
  */

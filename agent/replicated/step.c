@@ -118,11 +118,12 @@ static bool keep_export(const struct volume_turn *t, const struct volume_copy *c
 
 /*
  * At a shutdown, an export keeps the file system of the copy from being unmounted. It lingers, since the
- * writer may shut down too, and needs all copies for its own unmount.
+ * writer may shut down too, and needs all copies for its own unmount. No new session begins.
  */
-static bool must_withdraw(const struct volume_turn *t)
+static bool must_withdraw(const struct volume_turn *t, const struct volume_copy *c)
 {
-	return t->view->is_shutting_down && t->view->now_ms >= t->memory->shutdown_ms + LINGER_MS;
+	return t->view->is_shutting_down && (c->served_session != c->session ||
+					     t->view->now_ms >= t->memory->shutdown_ms + LINGER_MS);
 }
 
 static void hold_copy(const struct volume_turn *t, const struct volume_copy *stored,
@@ -130,7 +131,8 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 {
 	const struct volume_view *v = t->view;
 	const char *writer = v->record->writer;
-	const bool is_offered = stored->bytes > 0 && stored->port != 0 && !must_withdraw(t) &&
+	const bool is_offered = stored->bytes > 0 && stored->port != 0 &&
+				!must_withdraw(t, stored) &&
 				strcmp(stored->address, v->address) == 0 && writer[0] != '\0';
 	struct volume_memory *m = t->memory;
 
@@ -146,6 +148,8 @@ static void hold_copy(const struct volume_turn *t, const struct volume_copy *sto
 	c->problem = m->problems[m->problems[LANE_STORAGE][0] != '\0' ? LANE_STORAGE : LANE_EXPORT];
 	if (c->port == 0)
 		c->problem = "the node has too many copies";
+	if (v->is_shutting_down && stored->bytes > 0)
+		c->problem = COPY_SHUTS_DOWN;
 }
 
 /* True: that data is gone. */
@@ -182,7 +186,9 @@ void volume_step(const struct volume_view *v, struct volume_memory *m, struct vo
 	const struct volume_turn t = { v, m, ret };
 
 	*ret = (struct volume_effects){ .record = *v->record };
-	if (v->is_shutting_down && m->shutdown_ms == 0)
+	if (!v->is_shutting_down)
+		m->shutdown_ms = 0;
+	else if (m->shutdown_ms == 0)
 		m->shutdown_ms = v->now_ms;
 	writer_step(&t);
 	holder_step(&t);

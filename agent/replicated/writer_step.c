@@ -258,7 +258,7 @@ static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_co
 		return true;
 	if (g != NULL || is_running(v->facts))
 		return !is_source(v, c);
-	if (c->is_away || c->bytes < 0)
+	if (c->is_away || c->bytes < 0 || strcmp(c->problem, COPY_SHUTS_DOWN) == 0)
 		return true;
 	return v->now_ms >= t->memory->awaiting_ms + AWAIT_COPIES_MS &&
 	       (c->served_session != c->session || t->memory->retries[JOB_CONNECT].delay_ms > 0);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wiring: logind announces a shutdown -> no new pods, the node is not ready -> shutdown_step every STEP_MS stops
- * pods -> all have ended or had their time -> the delay lock is released.
+ * pods -> all have ended or had their time -> volumes are released -> the delay lock is released.
  *
  * Without logind, the same steps delay the end of the agent, for which the service manager waits.
  */
@@ -20,6 +20,7 @@
 #define NODE_CRITICAL      2000001000 /* The priority class system-node-critical, for static pods. */
 #define DEFAULT_TOTAL_S    30
 #define DEFAULT_CRITICAL_S 10
+#define RELEASE_MS         10000
 #define SYSTEMCTL_MS       25000
 #define QUIESCE_MS         60000 /* The agent is killed after 90 s, and replicated volumes need 25. */
 
@@ -32,6 +33,7 @@ struct shutdown {
 	struct shutdown_plan plan;
 	struct loop_process systemctl;
 	uint64_t quiesce_until_ms;
+	uint64_t release_until_ms;    /* 0: pods may still run. */
 	void (*quiesced)(void *data); /* Set once the agent stops. */
 	void *quiesced_data;
 	struct loop_later later;
@@ -100,12 +102,22 @@ static bool stop_pods(struct shutdown *s)
 	return done;
 }
 
+static bool prepare_machine(struct shutdown *s)
+{
+	const uint64_t now_ms = loop_now_ms(s->config.loop);
+
+	if (s->release_until_ms == 0 && !stop_pods(s))
+		return false;
+	s->release_until_ms = s->release_until_ms ?: now_ms + RELEASE_MS;
+	return s->config.release_volumes(s->config.data) || now_ms >= s->release_until_ms;
+}
+
 static void on_step(struct loop_timer *timer)
 {
 	struct shutdown *s = container_of(timer, struct shutdown, timer);
 	const bool is_late = s->quiesced != NULL && loop_now_ms(timer->loop) >= s->quiesce_until_ms;
 
-	if (s->active && !stop_pods(s) && !is_late) {
+	if (s->active && !prepare_machine(s) && !is_late) {
 		loop_timer_start(timer, STEP_MS);
 		return;
 	}
@@ -121,6 +133,7 @@ static void set_active(struct shutdown *s, bool begins)
 		return;
 	log_info(begins ? "the machine is about to stop" : "the shutdown was cancelled");
 	s->active = begins;
+	s->release_until_ms = 0;
 	s->state = (struct shutdown_state){ 0 };
 	agent_pods_refuse(s->config.pods, begins && s->plan.count > 0);
 	static_pods_pause(s->config.static_pods, begins);

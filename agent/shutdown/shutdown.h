@@ -19,6 +19,8 @@ struct shutdown_config {
 	bool by_default;                  /* The key gracefulShutdown, for a plan without groups. */
 	/* The shutdown began, or was cancelled. Not called inside a call of this module. */
 	void (*on_change)(void *data);
+	/* Asked repeatedly once the pods have ended. False delays the shutdown, for a limited time. */
+	bool (*release_volumes)(void *data);
 	void *data;
 };
 struct shutdown *shutdown_open(const struct shutdown_config *config);
