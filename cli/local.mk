@@ -240,8 +240,12 @@ cli_libcli_a_SOURCES = \
 	cli/volumes/list.c \
 	cli/volumes/move.c \
 	cli/volumes/objects.c \
+	cli/volumes/record.c \
+	cli/volumes/record.h \
+	cli/volumes/repair.c \
 	cli/volumes/replace.c \
 	cli/volumes/restore.c \
+	cli/volumes/salvage.c \
 	cli/volumes/schedule.c \
 	cli/volumes/task/children.c \
 	cli/volumes/task/restic.c \

@@ -66,6 +66,8 @@ static const char *explain_wait(const struct driver_call *c)
 		return "there is no ReplicatedVolume of this name";
 	if (r->writer[0] != '\0' && strcmp(r->writer, v->all->config.node) != 0)
 		return arena_printf(c->call->arena, "the volume is in use on node %s", r->writer);
+	if (r->repair[0] != '\0')
+		return "the volume is being repaired";
 	return arena_printf(c->call->arena, "the volume is not ready%s%s",
 			    r->message[0] != '\0' ? ": " : "", r->message);
 }

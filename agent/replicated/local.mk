@@ -14,6 +14,7 @@ agent_replicated_libreplicated_a_SOURCES = \
 	agent/replicated/kernel/jobs.c \
 	agent/replicated/kernel/kernel.h \
 	agent/replicated/kernel/mounts.c \
+	agent/replicated/kernel/repair.c \
 	agent/replicated/kernel/storage.c \
 	agent/replicated/kernel/sysfs.c \
 	agent/replicated/layout.c \

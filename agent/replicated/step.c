@@ -197,6 +197,8 @@ void volume_step(const struct volume_view *v, struct volume_memory *m, struct vo
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type)
 {
+	if (r->repair[0] != '\0' && type != JOB_UNMOUNT)
+		return false;
 	if (type != JOB_PUBLISH)
 		return true;
 	m->is_requested = true;
@@ -221,7 +223,10 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		retry->at_ms = now_ms + RESCAN_MS;
 	if (job->type == JOB_SCAN)
 		m->unreadable_end = result->bytes;
-	if (job->type == JOB_ARRANGE)
+	if (job->type == JOB_REPAIR && result->error != NULL)
+		snprintf(m->repair_result, sizeof(m->repair_result), REPAIR_FAILED "%s",
+			 result->error);
+	if (job->type == JOB_ARRANGE || job->type == JOB_REPAIR)
 		m->retries[JOB_SCAN].at_ms = 0;
 	if (job->type == JOB_PREPARE) {
 		m->prepared_number = job->number;
@@ -236,6 +241,9 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 			m->prepared_bytes = 0;
 	} else if (job->type == JOB_DELETE) {
 		m->deleted_number = job->number;
+	} else if (job->type == JOB_REPAIR) {
+		snprintf(m->repair_result, sizeof(m->repair_result), REPAIR_SUCCEEDED "%s",
+			 result->warning ?: "");
 	} else if (job->type == JOB_FLUSH) {
 		m->flushed = job->members;
 		m->flushed_slots = job->slots;

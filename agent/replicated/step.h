@@ -90,6 +90,7 @@ enum job_type {
 	JOB_PUBLISH,
 	JOB_UNMOUNT,
 	JOB_EXPAND,
+	JOB_REPAIR, /* Overwrites unreadable blocks, and repairs the file system. */
 	/* LANE_ABORT */
 	JOB_ABORT, /* Ends the connections of `members`, which fails the requests under way. */
 	JOB_TYPES
@@ -128,7 +129,7 @@ struct job_result {
 	 * unreadable block, or 0.
 	 */
 	int64_t bytes;
-	const char *warning; /* NULL = none. */
+	const char *warning; /* NULL = none. JOB_REPAIR: what it has done. */
 };
 
 /* ---- the step ---- */
@@ -160,8 +161,9 @@ struct volume_memory {
 	struct job_retry rejoin; /* Slows down copies and arrays that fail again and again. */
 	char problems[LANE_ARRAY + 1][REPLICATED_PROBLEM_MAX + 1];
 	char mount_problem[REPLICATED_PROBLEM_MAX + 1];
-	int64_t unreadable_end; /* The result of the last JOB_SCAN. */
-	bool is_requested;      /* For a pod, after any formatting has ended. */
+	int64_t unreadable_end;                         /* The result of the last JOB_SCAN. */
+	char repair_result[REPLICATED_PROBLEM_MAX + 1]; /* Until the record has it. */
+	bool is_requested; /* For a pod, after any formatting has ended. */
 };
 
 struct volume_view {
@@ -193,7 +195,7 @@ struct volume_effects {
 void volume_step(const struct volume_view *v, struct volume_memory *m, struct volume_effects *ret);
 void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		      const struct job_result *result, uint64_t now_ms);
-/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is recorded as blank. */
+/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank or to be repaired. */
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type);
 enum lane job_lane(enum job_type type);

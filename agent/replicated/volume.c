@@ -160,6 +160,8 @@ static void start_job(struct replicated_volume *v, const struct volume_job *job)
 		return;
 	snprintf(request->uid, sizeof(request->uid), "%.*s",
 		 BYTES_ARGS(metadata_uid_bytes(&v->object)));
+	if (job->type == JOB_REPAIR && strcmp(v->record.repair, REPAIR_BLOCK) != 0)
+		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.repair);
 	v->lanes[lane].done = on_job;
 	v->lanes[lane].data = v;
 	e = job_process_start(&v->lanes[lane], v->all->config.loop, v->lock, request);

@@ -24,6 +24,7 @@
 #define STALL_MS        10000
 #define ABORT_MS        1000
 #define SCAN_AHEAD_S    5
+#define REPAIR_AWAIT_MS 60000
 #define PERCENT_STEP    10
 
 static void add_session(struct session_set *s, int64_t session)
@@ -297,7 +298,11 @@ static void record_copies(const struct volume_turn *t)
 		const struct gate_facts *g = gate_of(v, stored);
 		struct volume_copy *c = &next->copies[i];
 
+		if (works(g))
+			c->stale_s = 0;
 		if (is_to_be_dropped(t, stored)) {
+			if (c->state == COPY_CURRENT)
+				c->stale_s = v->wall_s;
 			count_fault(t, g, c);
 			c->state = COPY_STALE;
 			end_session(next, c);
@@ -487,6 +492,10 @@ static void keep_array(const struct volume_turn *t)
 	if (!is_sound || v->is_busy[LANE_ARRAY] || v->is_busy[LANE_EJECT] ||
 	    t->effects->jobs[LANE_EJECT].type != JOB_NONE)
 		return;
+	/* The record must not promise consistent data of a copy that is being overwritten. */
+	COPIES_FOR(c, v->record)
+		if (c->stale_s != 0 && gate_of(v, c) != NULL)
+			return;
 	if (dropped > 0 || (is_running(v->facts) && needs_arranging(v->facts, &arrange))) {
 		t->memory->writer = WRITER_WORKING;
 		turn_start_job(t, arrange);
@@ -501,6 +510,30 @@ static void keep_array(const struct volume_turn *t)
 		if ((int64_t)sources == arrange.slots && !v->record->is_comparing)
 			t->memory->problems[LANE_ARRAY][0] = '\0';
 		compare_copies(t);
+	}
+}
+
+/* An unreadable block is better replaced by its earlier version than by zeros. */
+static bool awaits_stale_copy(const struct volume_turn *t)
+{
+	COPIES_FOR(c, t->view->record)
+		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c))
+			return t->view->now_ms < t->memory->awaiting_ms + REPAIR_AWAIT_MS;
+	return false;
+}
+
+static void answer_repair(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct replicated_record *next = &t->effects->record;
+
+	if (next->repair[0] == '\0' || strcmp(v->record->writer, v->node) != 0) {
+		t->memory->repair_result[0] = '\0';
+	} else if (t->memory->repair_result[0] != '\0') {
+		next->repair = "";
+		next->repair_result = t->memory->repair_result;
+	} else if (t->effects->is_usable && !awaits_stale_copy(t)) {
+		turn_start_job(t, (struct volume_job){ JOB_REPAIR, .bytes = v->facts->bytes });
 	}
 }
 
@@ -535,4 +568,5 @@ void writer_step(const struct volume_turn *t)
 	} else if (!v->is_busy[LANE_ARRAY]) {
 		take_or_release(t);
 	}
+	answer_repair(t);
 }

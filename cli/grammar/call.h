@@ -48,8 +48,9 @@ command_run run_lab_up, run_lab_down, run_lab_fault, run_lab_drill, run_dev, run
 command_run run_reboot, run_alerts;
 command_run run_machines_list, run_machines_remove, run_machines_allow, run_machines_restart;
 command_run run_master, run_agent, run_completion, run_help, run_version;
-command_run run_volumes_kept, run_volumes_purge, run_volumes_list, run_volumes_backup,
-	run_volumes_backups, run_volumes_restore, run_volumes_move, run_volumes_cancel;
+command_run run_volumes_kept, run_volumes_purge, run_volumes_salvage, run_volumes_repair,
+	run_volumes_list, run_volumes_backup, run_volumes_backups, run_volumes_restore,
+	run_volumes_move, run_volumes_cancel;
 
 command_run run_settings, run_config_check, run_config_schema, run_config_reference;
 

@@ -353,6 +353,8 @@ static bool needs_writer(const struct replicated_record *r, const struct replica
 	COPIES_FOR(c, r)
 		if (c->state == COPY_CURRENT ? c->is_retiring : replicated_is_present(c))
 			return true;
+	if (r->repair[0] != '\0')
+		return true;
 	return r->is_comparing && !s->is_kept && count_copies(r, s).sources > 1;
 }
 
@@ -494,7 +496,8 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 			describe_copy(&text, c, n.sources == 0 && c->state == COPY_CURRENT);
 	if (!can_return(r, s) && !s->is_new && !s->is_deleted)
 		buf_add_str(&text, "; no node of the cluster has a current copy: "
-				   "'tripod volumes restore --lost' restores a backup");
+				   "'tripod volumes restore --lost' restores a backup, and 'tripod "
+				   "volumes salvage' accepts a stale copy");
 	else if (n.wanted < r->wanted_copies && !s->is_deleted && choose_node(r, s) == NULL)
 		buf_printf(&text, "; no further node can take a copy of %lld MiB",
 			   (long long)(size_of_new_copy(r, s) >> 20));

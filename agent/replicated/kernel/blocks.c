@@ -90,3 +90,44 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 	}
 	return array_raise_copy_limit(k, chunk);
 }
+
+/* A copy that catches up has an earlier version of the block, or zeros if it is new. */
+static struct err *overwrite_block(const struct kernel_volume *k, const char *source,
+				   const char *stale, int64_t at)
+{
+	uint8_t block[LAYOUT_BLOCK] = { 0 };
+
+	if (stale != NULL)
+		err_free(device_transfer(stale, false, LAYOUT_DATA_AT + at, block, sizeof(block)));
+	TRY(device_transfer(arena_printf(k->a, "/dev/%s", k->array), true, at, block,
+			    sizeof(block)));
+	return err_wrap(device_transfer(source, false, LAYOUT_DATA_AT + at, block, sizeof(block)),
+			"the disk does not replace its bad block at byte %lld, so move or restore "
+			"the claim",
+			(long long)at);
+}
+
+struct err *blocks_overwrite_unreadable(const struct kernel_volume *k, int64_t *ret_count)
+{
+	const int64_t end = k->request->job.bytes;
+	struct disk_reader source, stale = { 0 };
+	size_t in_sync = 0;
+	struct gates all;
+
+	TRY(array_list_members(k, &all));
+	GATES_FOR(g, &all) {
+		in_sync += g->facts.member == MEMBER_IN_SYNC;
+		if (g->facts.member == MEMBER_SYNCING)
+			TRY(find_member(k, MEMBER_SYNCING, &stale));
+	}
+	if (in_sync > 1)
+		return NULL;
+	TRY(find_member(k, MEMBER_IN_SYNC, &source));
+	for (int64_t at = 0;; at += LAYOUT_BLOCK) {
+		TRY(skip_readable(&source, &at, end));
+		if (at == end)
+			return NULL;
+		TRY(overwrite_block(k, source.device, stale.device, at));
+		++*ret_count;
+	}
+}

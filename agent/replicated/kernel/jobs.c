@@ -62,6 +62,7 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 		[JOB_EJECT] = array_eject,         [JOB_STAGE] = mounts_stage,
 		[JOB_PUBLISH] = mounts_publish,    [JOB_UNMOUNT] = mounts_remove,
 		[JOB_EXPAND] = expand_file_system, [JOB_ABORT] = fabric_abort,
+		[JOB_REPAIR] = repair_volume,
 	};
 	const enum job_type type = request->job.type;
 	scoped_arena a = { 0 };

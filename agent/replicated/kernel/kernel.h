@@ -125,10 +125,17 @@ struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk)
 
 /* ---- blocks.c ---- */
 struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_end) MUST_CHECK;
+/* Does nothing with several current copies. Nothing else may write to the array. */
+struct err *blocks_overwrite_unreadable(const struct kernel_volume *k,
+					int64_t *ret_count) MUST_CHECK;
+
+/* ---- repair.c ---- */
+struct err *repair_volume(const struct kernel_volume *k) MUST_CHECK;
 
 /* ---- mounts.c ---- */
 struct err *mounts_stage(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_publish(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_require_none(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_remove(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_remove_all(const struct kernel_volume *k) MUST_CHECK;
 

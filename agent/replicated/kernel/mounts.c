@@ -59,6 +59,18 @@ struct err *mounts_publish(const struct kernel_volume *k)
 					      .read_only = r->is_read_only });
 }
 
+/* A raw device is not opened exclusively, but has a bind mount for its pod. */
+struct err *mounts_require_none(const struct kernel_volume *k)
+{
+	scoped_buf list = { 0 };
+
+	TRY(file_read("/proc/self/mountinfo", MOUNTINFO_BYTES, &list));
+	if (disk_device_is_used(device_of(k)) ||
+	    strstr(arena_text(k->a, buf_bytes(&list)), k->array) != NULL)
+		return err_new(ERR_CONFLICT, "the volume is mounted: stop its pods first");
+	return NULL;
+}
+
 static struct err *unmount_path(const char *path)
 {
 	return umount2(path, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT

@@ -305,6 +305,45 @@ int64_t replicated_joining_bytes(const struct replicated_record *r)
 					    : min(usable, max(r->bytes, r->former_bytes));
 }
 
+bool replicated_salvage(struct replicated_record *r, const char *node, int64_t number,
+			int64_t now_s)
+{
+	struct volume_copy *chosen = replicated_copy_on(r, node);
+
+	if (chosen == NULL && r->count == REPLICATED_COPIES_MAX)
+		return false;
+	if (chosen == NULL) {
+		chosen = &r->copies[r->count++];
+		*chosen = (struct volume_copy){ node, .address = "" };
+	}
+	/* With the size 0 the holder would create an empty copy. It corrects this one. */
+	if (chosen->number != number || chosen->bytes == 0)
+		chosen->bytes = COPY_BYTES_LOST;
+	r->counter = max(r->counter, number) + 1;
+	r->epoch = r->counter;
+	r->writer = r->writer_address = r->writer_problem = r->repair = "";
+	r->is_blank = false;
+	r->differing_bytes = 0;
+	COPIES_FOR(c, r) {
+		c->session = ++r->counter;
+		if (c->state == COPY_REMOVED)
+			continue;
+		if (c->state == COPY_CURRENT)
+			c->stale_s = c->unhealthy_s ?: now_s;
+		c->state = COPY_STALE;
+		c->is_retiring = c->needs_rewrite = true;
+	}
+	*chosen = (struct volume_copy){ node,
+					number,
+					.state = COPY_CURRENT,
+					.session = chosen->session,
+					.address = chosen->address,
+					.problem = "",
+					.port = chosen->port,
+					.bytes = chosen->bytes };
+	return true;
+}
+
 const char *replicated_selector(struct arena *a, const char *node)
 {
 	return arena_printf(a, REPLICATED_SELECTOR_PREFIX "%016llx",

@@ -112,6 +112,12 @@ int64_t replicated_usable_bytes(const struct replicated_record *r);
  * never more than was requested.
  */
 int64_t replicated_joining_bytes(const struct replicated_record *r);
+/*
+ * Makes the data with this number on this node the only current copy, and has all others replaced.
+ * False: the record has no room for another node.
+ */
+bool replicated_salvage(struct replicated_record *r, const char *node, int64_t number,
+			int64_t now_s);
 /* Whether the protocol lets this node make the change. */
 bool replicated_node_may_change(const struct replicated_record *old,
 				const struct replicated_record *next, const char *node);

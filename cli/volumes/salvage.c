@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: `tripod volumes salvage`.
+ *
+ *   choose a copy -> ask -> make it the current one -> its node finds the data
+ *
+ * For a file without a claim, the PersistentVolume and the ReplicatedVolume are created before that,
+ * and the claim afterwards. An interrupted command can be repeated.
+ */
+#include <stdio.h>
+#include <time.h>
+
+#include "api/machinery/text_format.h"
+#include "api/machinery/timestamp.h"
+#include "cli/volumes/record.h"
+
+#define NUMBER_DIGITS_MAX 15
+
+struct choice {
+	const char *volume, *node;
+	int64_t number;
+	int64_t epoch; /* Of the record that the user was asked about. */
+};
+
+static struct err *require_no_source(const struct replicated_record *r)
+{
+	const struct volume_copy *source = claim_record_source(r);
+
+	if (source == NULL)
+		return NULL;
+	return err_new(ERR_PRECONDITION, "node %s works and has a current copy", source->node);
+}
+
+static struct err *apply_choice(struct replicated_record *r, const void *data)
+{
+	const struct choice *choice = data;
+	const struct volume_copy *c = replicated_copy_on(r, choice->node);
+
+	if (c != NULL && c->state == COPY_CURRENT && c->number == choice->number)
+		return NULL;
+	TRY(require_no_source(r));
+	if (r->epoch != choice->epoch)
+		return err_new(ERR_CONFLICT, "the volume has changed meanwhile: try again");
+	if (c != NULL && c->state == COPY_REMOVED)
+		return err_new(ERR_CONFLICT, "node %s is deleting its copy", c->node);
+	/* New copies must not get the numbers of files that the former cluster has left. */
+	if (r->epoch == 0)
+		r->counter = max(r->counter, (int64_t)time(NULL));
+	if (!replicated_salvage(r, choice->node, choice->number, time(NULL)))
+		return err_new(ERR_TOO_LARGE, "the volume has too many copies: delete lost Nodes");
+	return NULL;
+}
+
+static struct err *make_current(const struct claim_call *c, const struct choice *choice,
+				int64_t *ret_bytes)
+{
+	struct wait w = claim_wait(c, "the node to find the copy");
+
+	TRY(claim_record_change(c, choice->volume, apply_choice, choice));
+	for (;;) {
+		scoped_arena a = { 0 };
+		const struct claim_call turn = claim_call_in(c, &a);
+		struct replicated_record r;
+
+		TRY(claim_record_read(&turn, choice->volume, &r));
+		*ret_bytes = replicated_usable_bytes(&r);
+		if (*ret_bytes > 0)
+			break;
+		if (!wait_again(&w))
+			return err_new(ERR_TIMEOUT, "node %s has not found the copy: %s",
+				       choice->node, terminal_printable(&a, r.message));
+	}
+	printf("The copy on node %s is now the current one.\n", choice->node);
+	return NULL;
+}
+
+/* ---- a claim that exists ---- */
+
+static struct err *choose_stale(const struct claim_call *c, const struct replicated_record *r,
+				struct choice *choice, int64_t *ret_time_s)
+{
+	const struct volume_copy *best = NULL;
+
+	COPIES_FOR(copy, r) {
+		if (copy->is_away || copy->state >= COPY_CURRENT ||
+		    (copy->bytes <= 0 && copy->predecessor == 0) ||
+		    (choice->node != NULL && strcmp(copy->node, choice->node) != 0))
+			continue;
+		if (best == NULL || copy->stale_s > best->stale_s)
+			best = copy;
+	}
+	if (best == NULL)
+		return err_new(ERR_NOT_FOUND,
+			       "no stale copy is available%s: see 'tripod volumes restore'",
+			       choice->node != NULL ? " on that node" : "");
+	if (best->stale_s == 0 && !call_has(c->call, "force"))
+		return err_new(ERR_PRECONDITION,
+			       "the copy on node %s may be incomplete, or a mix of old and new "
+			       "blocks: restore a backup, or accept that with '--force'",
+			       best->node);
+	choice->node = best->node;
+	choice->number = best->predecessor ?: best->number;
+	*ret_time_s = best->stale_s;
+	return NULL;
+}
+
+static struct err *salvage_claim(const struct claim_call *c, struct choice *choice)
+{
+	struct replicated_record r;
+	int64_t time_s = 0, bytes;
+	struct value volume;
+
+	if (call_has(c->call, "content"))
+		return err_new(ERR_BAD_REQUEST,
+			       "'--content' is only for a new claim, with '--file'");
+	TRY(claim_record_find(c, &volume));
+	if (choice->volume != NULL && !bytes_eq_str(metadata_name_bytes(&volume), choice->volume))
+		return err_new(ERR_CONFLICT,
+			       "the claim has another volume than that file: name a new claim");
+	choice->volume = metadata_name(c->a, &volume);
+	TRY(claim_record_read(c, choice->volume, &r));
+	TRY(require_no_source(&r));
+	choice->epoch = r.epoch;
+	if (choice->number == 0)
+		TRY(choose_stale(c, &r, choice, &time_s));
+	TRY(claim_confirm(c, arena_printf(c->a,
+					  "this continues with the data of %s on node %s, and "
+					  "later writes are lost even if their node returns",
+					  time_s != 0 ? arena_time_text(c->a, time_s * 1000)
+						      : "an unknown time",
+					  choice->node)));
+	return make_current(c, choice, &bytes);
+}
+
+/* ---- a new claim ---- */
+
+static struct value storage_of(struct arena *a, int64_t bytes)
+{
+	return OBJECT_OF(
+		a, { "storage", value_str(arena_printf(a, "%lldMi", (long long)(bytes >> 20))) });
+}
+
+/* All names were checked. The size is corrected when the node has reported it. */
+static struct value make_volume(const struct claim_call *c, const char *name, const char *content)
+{
+	const bool is_block = strcmp(content, REPAIR_BLOCK) == 0;
+	const char *json = arena_printf(
+		c->a,
+		"{\"metadata\":{\"name\":\"%s\",\"annotations\":{"
+		"\"pv.kubernetes.io/provisioned-by\":\"" REPLICATED_DRIVER "\"}},"
+		"\"spec\":{\"accessModes\":[\"ReadWriteOnce\"],\"capacity\":{\"storage\":\"16Mi\"},"
+		"\"claimRef\":{\"namespace\":\"%s\",\"name\":\"%s\"},\"volumeMode\":\"%s\","
+		"\"persistentVolumeReclaimPolicy\":\"Retain\","
+		"\"storageClassName\":\"" REPLICATED_CLASS "\","
+		"\"csi\":{\"driver\":\"" REPLICATED_DRIVER "\","
+		"\"volumeHandle\":\"%s\",\"fsType\":\"%s\"},"
+		"\"nodeAffinity\":{\"required\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{"
+		"\"key\":\"" REPLICATED_NODE_LABEL "\",\"operator\":\"Exists\"}]}]}}}}",
+		name, c->ns, c->name, is_block ? "Block" : "Filesystem", name,
+		is_block ? "" : content);
+
+	return volume_document_parse(c->a, BYTES_STR(json));
+}
+
+/* In this order, since the controller deletes a new ReplicatedVolume that nothing refers to. */
+static struct err *create_volume(const struct claim_call *c, const char *name, const char *content,
+				 struct value *ret)
+{
+	const struct value volume = make_volume(c, name, content);
+	struct value finalizers = value_list(), record, stored;
+
+	TRY(object_get(c, arena_printf(c->a, "/apis/tripod.io/v1/keptvolumes/%s", name), &stored));
+	if (!value_empty(&stored))
+		return err_new(ERR_CONFLICT, "the volume %s is kept: see 'tripod undo'", name);
+	TRY(object_ensure(c, PERSISTENT_VOLUMES, &volume, ret));
+	if (!value_is(value_path(ret, "spec.claimRef.namespace"), c->ns) ||
+	    !value_is(value_path(ret, "spec.claimRef.name"), c->name) ||
+	    !value_empty(value_path(ret, "spec.claimRef.uid")) ||
+	    !value_equal(c->a, value_path(ret, "spec.volumeMode"),
+			 value_path(&volume, "spec.volumeMode")) ||
+	    !bytes_eq(value_bytes(value_path(ret, "spec.csi.fsType")),
+		      value_bytes(value_path(&volume, "spec.csi.fsType"))))
+		return err_new(ERR_CONFLICT,
+			       "the PersistentVolume %s exists, with another claim or content",
+			       name);
+	value_append(c->a, &finalizers, value_str(REPLICATED_FINALIZER));
+	record = OBJECT_OF(
+		c->a,
+		{ "metadata",
+		  OBJECT_OF(c->a, { "name", value_str(name) }, { "finalizers", finalizers }) },
+		{ "spec", OBJECT_OF(c->a, { "bytes", value_int(REPLICATED_BYTES_MIN) }) });
+	return object_ensure(c, REPLICATED_VOLUMES, &record, &stored);
+}
+
+static struct err *patch_spec(const struct claim_call *c, const char *collection, const char *name,
+			      struct value spec)
+{
+	const struct value patch = OBJECT_OF(c->a, { "spec", spec });
+
+	return object_request(c, "PATCH", arena_printf(c->a, "%s/%s", collection, name), &patch,
+			      NULL);
+}
+
+static struct err *create_claim(const struct claim_call *c, const struct value *volume,
+				int64_t bytes)
+{
+	static const char *const shared[] = { "accessModes", "storageClassName", "volumeMode" };
+	const char *name = metadata_name(c->a, volume);
+	const struct value size = storage_of(c->a, bytes);
+	struct value spec = OBJECT_OF(c->a, { "volumeName", value_str(name) },
+				      { "resources", OBJECT_OF(c->a, { "requests", size }) });
+	struct value claim;
+
+	TRY(patch_spec(c, REPLICATED_VOLUMES, name,
+		       OBJECT_OF(c->a, { "bytes", value_int(bytes) })));
+	TRY(patch_spec(c, PERSISTENT_VOLUMES, name, OBJECT_OF(c->a, { "capacity", size })));
+	for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
+		value_take(c->a, &spec, value_get(volume, "spec"), shared[i]);
+	claim = OBJECT_OF(c->a, { "metadata", OBJECT_OF(c->a, { "name", value_str(c->name) }) },
+			  { "spec", spec });
+	TRY(object_request(c, "POST", claim_path(c, CLAIMS, NULL), &claim, NULL));
+	printf("Created the claim %s/%s. Its volume has the reclaim policy Retain.\n", c->ns,
+	       c->name);
+	return NULL;
+}
+
+static struct err *adopt_file(const struct claim_call *c, struct choice *choice)
+{
+	const char *content = call_text(c->call, "content") ?: "";
+	struct replicated_record r;
+	struct value volume;
+	int64_t bytes = 0;
+
+	if (strcmp(content, "ext4") != 0 && strcmp(content, "xfs") != 0 &&
+	    strcmp(content, REPAIR_BLOCK) != 0)
+		return err_new(ERR_BAD_REQUEST,
+			       "a new claim needs '--content' with ext4, xfs or block");
+	TRY(claim_confirm(
+		c,
+		arena_printf(c->a, "this creates the claim %s/%s, whose pods then change that file",
+			     c->ns, c->name)));
+	TRY(create_volume(c, choice->volume, content, &volume));
+	TRY(claim_record_read(c, choice->volume, &r));
+	choice->epoch = r.epoch;
+	TRY(make_current(c, choice, &bytes));
+	return create_claim(c, &volume, bytes);
+}
+
+/* "VOLUME.NUMBER" */
+static struct err *read_file_name(struct arena *a, const char *file, struct choice *choice)
+{
+	const char *dot = strchrnul(file, '.'), *digits = *dot != '\0' ? dot + 1 : dot;
+
+	choice->volume = arena_text(a, BYTES(file, (size_t)(dot - file)));
+	choice->number = strtoll(digits, NULL, 10);
+	if (!format_ok(FORMAT_DNS1123_LABEL, BYTES_STR(choice->volume)) || choice->number <= 0 ||
+	    strspn(digits, "0123456789") != strlen(digits) || strlen(digits) > NUMBER_DIGITS_MAX)
+		return err_new(
+			ERR_BAD_REQUEST,
+			"'--file' needs a name of the form VOLUME.NUMBER, without a directory");
+	return choice->node != NULL ? NULL : err_new(ERR_BAD_REQUEST, "'--file' needs '--node'");
+}
+
+struct err *run_volumes_salvage(struct call *call)
+{
+	struct choice choice = { .node = call_text(call, "node") };
+	const char *file = call_text(call, "file");
+	scoped_masters masters = { 0 };
+	struct claim_call c;
+	struct value claim;
+
+	TRY(claim_check_name(choice.node));
+	if (file != NULL)
+		TRY(read_file_name(call->a, file, &choice));
+	TRY(claim_call_open(call, &masters, &c));
+	if (file == NULL)
+		return salvage_claim(&c, &choice);
+	TRY(object_request(&c, "GET", arena_printf(c.a, "/api/v1/nodes/%s", choice.node), NULL,
+			   NULL));
+	TRY(object_get(&c, claim_path(&c, CLAIMS, c.name), &claim));
+	return value_empty(&claim) ? adopt_file(&c, &choice) : salvage_claim(&c, &choice);
+}
