@@ -312,7 +312,8 @@ static void record_copies(const struct volume_turn *t)
 			   session_set_has(&t->memory->flushed, c->session)) {
 			c->state = COPY_CURRENT;
 			c->percent = 0;
-			next->is_comparing |= c->needs_rewrite; /* That reads every block back. */
+			/* A comparison reads every block, and so shows whether the disk works again. */
+			next->is_comparing |= c->needs_rewrite || replicated_keeps_failing(c);
 			c->needs_rewrite = false;
 		} else if (g->member == MEMBER_SYNCING) {
 			c->state = COPY_SYNCING;

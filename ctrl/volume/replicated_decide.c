@@ -250,8 +250,8 @@ static bool has_successor(const struct replicated_record *r, const struct volume
 			  const struct replicated_situation *s)
 {
 	COPIES_FOR(c, r)
-		if (c > old && c->state != COPY_CURRENT && !c->is_away && !c->is_retiring &&
-		    !find_node(s, c->node)->is_evacuating)
+		if (c > old && c->state != COPY_CURRENT && !replicated_keeps_failing(c) &&
+		    !c->is_away && !c->is_retiring && !find_node(s, c->node)->is_evacuating)
 			return true;
 	return false;
 }

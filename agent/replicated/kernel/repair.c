@@ -8,19 +8,24 @@
 #include "base/os/program.h"
 
 #define E2FSCK_FAILED 4 /* Lower statuses mean that no error is left. */
+#define E2FSCK_RUNS   3
 #define XFS_DIRTY_LOG 2
 
 static struct err *repair_ext4(const struct kernel_volume *k, const char *device)
 {
 	const char *const argv[] = { "e2fsck", "-f", "-y", device, NULL };
 	scoped_buf out = { 0 };
-	int status = 0;
+	int status = E2FSCK_FAILED, runs = 0;
 
-	TRY(program_run((struct program){ argv }, &out, &status));
+	/* With a spare superblock that an expansion has written, the first run ends at the journal. */
+	for (; status >= E2FSCK_FAILED && runs < E2FSCK_RUNS; runs++) {
+		buf_reset(&out);
+		TRY(program_run((struct program){ argv }, &out, &status));
+	}
 	if (status >= E2FSCK_FAILED)
 		return err_new(ERR_CORRUPT, "e2fsck has ended with status %d: %.*s", status,
 			       BYTES_ARGS(out));
-	buf_add_str(k->warning, status == 0
+	buf_add_str(k->warning, status == 0 && runs == 1
 					? "; e2fsck has found no errors"
 					: "; e2fsck has corrected errors, so look into lost+found");
 	return NULL;
