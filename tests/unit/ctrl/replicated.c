@@ -394,6 +394,58 @@ TEST(replicated, without_a_spare_node_the_successor_is_made_beside_the_old_copy)
 	world_deinit(&w);
 }
 
+TEST(replicated, a_sick_copy_keeps_its_data_until_a_successor_has_it)
+{
+	static const struct {
+		int64_t bytes, predecessor, errors, stalls, own_room, spare_room;
+		int64_t want_count, want_number, want_predecessor;
+	} cases[] = {
+		{ COPY_BYTES_LOST, 0, 0, 0, 0, 0, 2, 5, 0 },
+		{ COPY_BYTES_LOST, 0, 0, 0, GIB, 0, 2, 6, 5 },
+		{ COPY_BYTES_LOST, 2, 0, 0, GIB, 0, 2, 6, 2 },
+		{ 0, 2, 0, 0, 0, 0, 2, 5, 2 },
+		{ GIB, 0, 1, 2, GIB, GIB, 2, 5, 0 },
+		{ GIB, 0, 2, 0, GIB, GIB, 3, 5, 0 },
+		{ GIB, 0, 2, 0, GIB, 0, 2, 6, 5 },
+		{ GIB, 0, 2, 0, 0, 0, 2, 5, 0 },
+		{ GIB, 0, 0, 3, GIB, GIB, 3, 5, 0 },
+		{ GIB, 0, 0, 3, GIB, 0, 2, 5, 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct replicated_node nodes[] = {
+			{ "a", "" },
+			{ "b", "", .free_bytes = cases[i].own_room },
+			{ "c", "", .free_bytes = cases[i].spare_room }
+		};
+		scoped_arena a = { 0 };
+		struct replicated_record r = replicated_read(&a, NULL);
+		struct volume_copy *c = &r.copies[1];
+
+		r.bytes = GIB;
+		r.wanted_copies = r.epoch = 2;
+		r.replace_after_s = 600;
+		r.counter = 5;
+		r.count = 2;
+		r.copies[0] = (struct volume_copy){ "a", 1, .state = COPY_CURRENT, .problem = "",
+						    .bytes = GIB };
+		*c = (struct volume_copy){ "b",
+					   5,
+					   .unhealthy_s = 1,
+					   .predecessor = cases[i].predecessor,
+					   .errors = cases[i].errors,
+					   .stalls = cases[i].stalls,
+					   .problem = cases[i].bytes > 0 ? "" : "cannot open",
+					   .bytes = cases[i].bytes };
+		replicated_decide(
+			&r, &(struct replicated_situation){ nodes, 3, "", "", "", .now_s = 100 });
+		if (c->state != COPY_STALE || (int64_t)r.count != cases[i].want_count ||
+		    c->number != cases[i].want_number ||
+		    c->predecessor != cases[i].want_predecessor)
+			test_fail(__FILE__, __LINE__, "case %zu", i);
+	}
+}
+
 TEST(replicated, an_expansion_that_does_not_fit_leaves_copies_in_place_and_lets_them_move)
 {
 	struct replicated_node nodes[] = { { "a", "" },

@@ -128,6 +128,22 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 	}
 }
 
+TEST(replicated_record, salvage_ends_all_sessions_and_neither_creates_nor_deletes_data)
+{
+	scoped_arena a = { 0 };
+	struct replicated_record r =
+		read_status(&a, "'writer':'a','epoch':3,'counter':6,'blank':true," COPIES(
+					CURRENT, ",'number':6,'predecessor':2"));
+
+	CHECK(replicated_salvage(&r, "b", 2, 100));
+	CHECK(r.epoch > 6 && r.writer[0] == '\0' && !r.is_blank);
+	CHECK(r.copies[0].session > r.epoch && r.copies[1].session > r.epoch);
+	CHECK(r.copies[0].state == COPY_STALE && r.copies[0].is_retiring);
+	CHECK(r.copies[1].state == COPY_CURRENT && r.copies[1].number == 2);
+	CHECK_INT(r.copies[1].predecessor, 0);
+	CHECK_INT(r.copies[1].bytes, COPY_BYTES_LOST);
+}
+
 static const char *rules_of(struct arena *a, const char *status, const char *node)
 {
 	const struct replicated_record r = read_status(a, status), *records[] = { &r };

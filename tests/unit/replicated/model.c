@@ -4,11 +4,16 @@
 
 #define ALL_CHUNKS ((1u << CHUNKS) - 1)
 
-static void break_paths(struct model *w, int to, bool with_local)
+static bool has_chunk(unsigned set, int chunk)
+{
+	return (set >> chunk & 1) != 0;
+}
+
+static void break_paths(struct model *w, int to)
 {
 	for (int i = 0; i < MACHINES; i++)
 		for (size_t g = 0; g < w->machines[i].facts.gate_count; g++)
-			if (w->machines[i].paths[g].machine == to && (with_local || i != to))
+			if (w->machines[i].paths[g].machine == to)
 				w->machines[i].paths[g].is_broken = true;
 }
 
@@ -19,7 +24,12 @@ void model_fail_disk(struct model *w, int machine)
 	for (int c = 0; c < CHUNKS; c++)
 		d->cached[c] = d->durable[c] =
 			rng_chance(&w->rng, 300) ? d->cached[c] : d->durable[c];
-	break_paths(w, machine, true);
+	break_paths(w, machine);
+}
+
+void model_corrupt(struct model *w, struct model_disk *d, int chunk)
+{
+	d->cached[chunk] = d->durable[chunk] = -++w->writes;
 }
 
 void model_cut_power(struct model *w, int machine)
@@ -69,28 +79,94 @@ static void enter_phase(struct model_machine *m, int phase)
 		m->paths[g].is_done = false;
 }
 
+static void read_chunk(struct model *w, struct model_machine *m, struct model_disk *d)
+{
+	struct model_request *r = &m->request;
+	const int value = d->misdirects_read ? -++w->writes : d->cached[r->chunk];
+
+	d->misdirects_read = false;
+	if (r->phase == COMPARE && r->is_stored && value != r->value)
+		m->facts.differing_bytes++;
+	if (r->phase == READ_FOR_COPY && value < 0)
+		w->spoiled |= 1u << r->chunk;
+	if (r->phase == READ && r->is_of_pod && m->facts.gates[0].epoch == w->newest_epoch &&
+	    value >= 0 && value < w->synced[r->chunk])
+		w->violation = "a pod has read outdated data";
+	r->value = value;
+	r->is_stored = true;
+}
+
+static void write_chunk(struct model *w, struct model_disk *d, int chunk, int value)
+{
+	d->cached[chunk] = value;
+	d->unreadable &= ~(1u << chunk) | d->worn;
+	if (d->misdirects_write) {
+		model_corrupt(w, d, chunk);
+		model_corrupt(w, d, (chunk + 1) % CHUNKS);
+	}
+	d->misdirects_write = false;
+}
+
 /* Returns whether the member has answered. */
 static bool serve_request(struct model *w, struct model_machine *m, size_t g)
 {
 	struct model_request *r = &m->request;
 	struct model_disk *d = reach_disk(w, m, g);
+	struct model_path *path = &m->paths[g];
+	struct model_machine *holder = &w->machines[path->machine];
+	const bool reads = r->phase >= READ, writes = r->phase == WRITE || r->phase == COPY;
 
+	if (d != NULL && holder->is_stalled && writes) {
+		holder->late_chunk = r->chunk;
+		holder->late_value = r->value;
+	}
+	path->is_in_flight =
+		holder->is_stalled && !path->is_broken && (d != NULL || path->is_in_flight);
+	if (path->is_in_flight)
+		return false;
 	if (m->facts.gates[g].state == GATE_FAILING) {
-		if (r->phase != FLUSH)
+		if (r->phase != FLUSH && m->facts.gates[g].member < MEMBER_BLOCKED)
 			fail_member(m, g, MEMBER_BLOCKED);
 		return true;
 	}
 	if (d == NULL || rng_chance(&w->rng, 300))
 		return false;
-	if (r->phase == WRITE || r->phase == COPY) {
-		d->cached[r->chunk] = r->value;
-		r->is_stored |= m->facts.gates[g].member == MEMBER_IN_SYNC;
-		return true;
+	if (writes && holder->late_value == r->value)
+		holder->late_value = 0;
+	if ((reads && has_chunk(d->unreadable, r->chunk)) ||
+	    (writes && has_chunk(d->unwritable, r->chunk))) {
+		m->facts.gates[g].state = GATE_HOLDING;
+		return false;
 	}
-	flush_disk(d);
-	if (r->phase != FLUSH)
-		d->bits = m->bits;
+	if (reads) {
+		read_chunk(w, m, d);
+	} else if (writes) {
+		write_chunk(w, d, r->chunk, r->value);
+		r->is_stored |= m->facts.gates[g].member == MEMBER_IN_SYNC;
+	} else {
+		flush_disk(d);
+		if (r->phase != FLUSH)
+			d->bits = m->bits;
+	}
 	return true;
+}
+
+static bool is_addressed(const struct model_request *r, const struct gate_facts *g)
+{
+	if (g->member != MEMBER_IN_SYNC && g->member != MEMBER_SYNCING)
+		return false;
+	if (r->phase == READ || r->phase == READ_FOR_COPY)
+		return g->session == r->source;
+	return r->phase != COPY || g->session != r->source;
+}
+
+static int next_phase(const struct model_request *r)
+{
+	if (r->phase == SET_BIT)
+		return WRITE;
+	if (r->phase == READ_FOR_COPY && r->is_stored)
+		return COPY;
+	return r->phase == WRITE && r->syncs ? FLUSH : IDLE;
 }
 
 static void continue_request(struct model *w, struct model_machine *m)
@@ -99,37 +175,76 @@ static void continue_request(struct model *w, struct model_machine *m)
 	bool is_done = true;
 
 	r->is_of_pod &= m->has_pod;
-	for (size_t g = 0; g < m->facts.gate_count; g++)
-		if (m->facts.gates[g].member == MEMBER_IN_SYNC ||
-		    m->facts.gates[g].member == MEMBER_SYNCING)
-			is_done &= m->paths[g].is_done =
-				m->paths[g].is_done || serve_request(w, m, g);
+	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		struct gate_facts *gate = &m->facts.gates[g];
+		struct model_path *path = &m->paths[g];
+		const int direction = r->phase >= READ ? READS : WRITES;
+
+		if (path->is_done || !(path->is_in_flight || is_addressed(r, gate)))
+			continue;
+		is_done &= path->is_done = serve_request(w, m, g);
+		gate->pending[direction] = !path->is_done;
+		gate->completed[direction] += path->is_done;
+	}
 	if (!is_done)
 		return;
-	if (r->phase == FLUSH && r->is_of_pod && r->is_stored)
+	if (r->phase == FLUSH && r->is_of_pod && r->is_stored) {
 		w->synced[r->chunk] = max(w->synced[r->chunk], r->value);
+		w->syncs++;
+	}
+	if (r->phase == COPY)
+		m->to_copy &= ~(1u << r->chunk);
 	if (r->phase == WRITE && r->is_of_pod && r->is_stored && r->is_late)
 		w->violation = "a former writer has completed a write";
-	enter_phase(m, r->phase == SET_BIT ? WRITE : r->phase == WRITE && r->syncs ? FLUSH : IDLE);
+	enter_phase(m, next_phase(r));
 }
 
-static void copy_next_chunk(struct model *w, struct model_machine *m)
+/* md prefers the copy on its own machine. */
+static void begin_read(struct model *w, struct model_machine *m, int phase, int chunk)
 {
-	for (size_t g = 0; g < m->facts.gate_count; g++) {
-		const struct model_disk *d = reach_disk(w, m, g);
+	m->request = (struct model_request){ .chunk = chunk, .is_of_pod = phase == READ };
+	for (size_t g = 0; g < m->facts.gate_count; g++)
+		if (m->facts.gates[g].member == MEMBER_IN_SYNC &&
+		    (m->request.source == 0 || m->paths[g].machine == m - w->machines))
+			m->request.source = m->facts.gates[g].session;
+	enter_phase(m, phase);
+}
 
-		if (m->to_copy == 0 && m->facts.gates[g].member == MEMBER_SYNCING)
-			m->facts.gates[g].member = MEMBER_IN_SYNC;
-		if (m->to_copy == 0 || m->facts.gates[g].member != MEMBER_IN_SYNC || d == NULL)
-			continue;
-		m->request = (struct model_request){ .chunk = __builtin_ctz(m->to_copy) };
-		m->request.value = d->cached[m->request.chunk];
-		m->to_copy &= m->to_copy - 1;
-		enter_phase(m, COPY);
-		return;
-	}
-	if (m->to_copy == 0)
+static void continue_sync(struct model *w, struct model_machine *m)
+{
+	if (count_members(m, MEMBER_IN_SYNC) + count_members(m, MEMBER_SYNCING) < 2)
+		m->to_copy = m->to_compare = 0;
+	if (m->to_compare != 0) {
+		begin_read(w, m, COMPARE, __builtin_ctz(m->to_compare));
+		m->to_compare &= m->to_compare - 1;
+	} else if (m->to_copy == 0) {
+		for (size_t g = 0; g < m->facts.gate_count; g++)
+			if (m->facts.gates[g].member == MEMBER_SYNCING)
+				m->facts.gates[g].member = MEMBER_IN_SYNC;
 		m->facts.array = ARRAY_IDLE;
+		m->facts.awaits_scan = false;
+	} else if (!m->facts.awaits_scan || __builtin_ctz(m->to_copy) < m->scanned) {
+		begin_read(w, m, READ_FOR_COPY, __builtin_ctz(m->to_copy));
+	}
+}
+
+static void observe_gate(struct model *w, struct model_machine *m, size_t g)
+{
+	struct gate_facts *gate = &m->facts.gates[g];
+	struct model_path *path = &m->paths[g];
+
+	if (gate->state == GATE_OPEN && reach_disk(w, m, g) == NULL && rng_chance(&w->rng, 200)) {
+		gate->state = w->flaw == FLAW_NO_GATE ? GATE_FAILING : GATE_HOLDING;
+		path->is_broken = true;
+	}
+	gate->is_connected = !path->is_broken;
+	if (gate->state == GATE_OPEN && !w->machines[path->machine].is_stalled)
+		gate->pending[READS] = 0; /* That of a job. */
+}
+
+bool model_takes_writes(const struct model_machine *m)
+{
+	return m->has_pod && m->request.phase == IDLE && count_members(m, MEMBER_BLOCKED) == 0;
 }
 
 void model_tick(struct model *w, int machine, bool pod_writes)
@@ -137,17 +252,17 @@ void model_tick(struct model *w, int machine, bool pod_writes)
 	struct model_machine *m = &w->machines[machine];
 
 	for (size_t g = 0; g < m->facts.gate_count; g++)
-		if (m->facts.gates[g].state == GATE_OPEN && reach_disk(w, m, g) == NULL &&
-		    rng_chance(&w->rng, 200))
-			m->facts.gates[g].state =
-				w->flaw == FLAW_NO_GATE ? GATE_FAILING : GATE_HOLDING;
+		observe_gate(w, m, g);
+	if (m->late_value != 0 && !m->is_stalled && rng_chance(&w->rng, 30)) {
+		write_chunk(w, &m->disk, m->late_chunk, m->late_value);
+		m->late_value = 0;
+	}
 	if (m->facts.array < ARRAY_IDLE)
 		return;
 	if (m->request.phase != IDLE) {
 		continue_request(w, m);
-	} else if (m->has_pod && pod_writes && count_members(m, MEMBER_BLOCKED) == 0 &&
-		   rng_chance(&w->rng, 400)) {
-		const int chunk = (int)rng_below(&w->rng, CHUNKS);
+	} else if (pod_writes && model_takes_writes(m) && rng_chance(&w->rng, 400)) {
+		const int chunk = (int)rng_below(&w->rng, USED_CHUNKS);
 
 		m->request = (struct model_request){ .chunk = chunk,
 						     .value = ++w->writes,
@@ -157,8 +272,10 @@ void model_tick(struct model *w, int machine, bool pod_writes)
 								w->newest_epoch };
 		enter_phase(m, (m->bits >> chunk & 1) != 0 ? WRITE : SET_BIT);
 		m->bits |= 1u << chunk;
+	} else if (m->has_pod && pod_writes && rng_chance(&w->rng, 150)) {
+		begin_read(w, m, READ, (int)rng_below(&w->rng, USED_CHUNKS));
 	} else if (m->facts.array != ARRAY_IDLE) {
-		copy_next_chunk(w, m);
+		continue_sync(w, m);
 	} else if (m->bits != 0 && count_members(m, MEMBER_IN_SYNC) == m->facts.slots) {
 		m->bits = 0;
 		enter_phase(m, CLEAR_BITS);
@@ -187,7 +304,7 @@ static const char *connect_copy(struct model *w, int machine, const struct volum
 	struct model_machine *m = &w->machines[machine];
 
 	if (w->machines[to].disk.number != job->number || w->is_cut[machine][to] ||
-	    (to != machine && w->machines[to].facts.exported_session != job->session))
+	    w->machines[to].facts.exported_session != job->session)
 		return "cannot connect";
 	ASSERT(m->facts.gate_count < REPLICATED_COPIES_MAX);
 	m->paths[m->facts.gate_count] = (struct model_path){ to };
@@ -214,6 +331,9 @@ static void add_members(struct model *w, struct model_machine *m, const struct v
 			continue;
 		if (starts || w->flaw != FLAW_NO_OWN_BITS)
 			m->bits |= reach_disk(w, m, g)->bits;
+		if (session_set_has(&job->rewritten, m->facts.gates[g].session) &&
+		    w->flaw != FLAW_NO_REWRITE)
+			m->bits = ALL_CHUNKS;
 		m->facts.gates[g].member = starts ? MEMBER_IN_SYNC : MEMBER_SYNCING;
 		m->facts.array = starts ? ARRAY_RESYNCING : ARRAY_RECOVERING;
 		m->to_copy = m->bits;
@@ -224,6 +344,12 @@ static void add_members(struct model *w, struct model_machine *m, const struct v
 		if (reach_disk(w, m, g)->bytes < job->bytes || job->bytes < m->facts.bytes)
 			w->violation = "the array does not fit its copies";
 	}
+	m->facts.awaits_scan = count_members(m, MEMBER_IN_SYNC) == 1 && m->facts.gate_count > 1 &&
+			       w->flaw != FLAW_NO_SCAN;
+	m->scanned = 0;
+	m->to_compare = 0;
+	if (m->facts.array == ARRAY_COMPARING)
+		m->facts.array = ARRAY_IDLE;
 	m->facts.slots = job->slots;
 	m->facts.bytes = job->bytes;
 	w->newest_epoch = max(w->newest_epoch, m->facts.gates[0].epoch);
@@ -234,6 +360,10 @@ static bool change_array(struct model *w, struct model_machine *m, const struct 
 			 struct job_result *ret)
 {
 	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		if (reach_disk(w, m, g) != NULL && w->machines[m->paths[g].machine].is_stalled) {
+			m->facts.gates[g].pending[READS] = 1;
+			return false;
+		}
 		if (reach_disk(w, m, g) == NULL && m->facts.gates[g].state != GATE_FAILING)
 			return false;
 		if (reach_disk(w, m, g) == NULL &&
@@ -259,26 +389,66 @@ static bool change_array(struct model *w, struct model_machine *m, const struct 
 	return true;
 }
 
+/* JOB_SCAN and JOB_REPAIR. */
+static bool read_source(struct model *w, struct model_machine *m, const struct volume_job *job,
+			struct job_result *ret)
+{
+	struct model_disk *d = NULL;
+
+	for (size_t g = 0; g < m->facts.gate_count && d == NULL; g++)
+		if (m->facts.gates[g].member == MEMBER_IN_SYNC)
+			d = reach_disk(w, m, g);
+	if (d == NULL) {
+		ret->error = "no device";
+	} else if (container_of(d, struct model_machine, disk)->is_stalled) {
+		return false;
+	} else if (job->type == JOB_REPAIR) {
+		for (int c = 0; c < CHUNKS; c++)
+			if (has_chunk(d->unreadable, c))
+				model_corrupt(w, d, c);
+		w->spoiled |= d->unreadable;
+		d->unreadable &= d->worn;
+	} else {
+		while (m->scanned < CHUNKS && !has_chunk(d->unreadable & m->bits, m->scanned))
+			m->scanned++;
+		m->facts.awaits_scan &= m->scanned < CHUNKS;
+		if (m->facts.awaits_scan)
+			*ret = (struct job_result){ "unreadable", m->scanned + 1 };
+	}
+	return true;
+}
+
 bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 		   struct job_result *ret)
 {
 	struct model_machine *m = &w->machines[machine];
 
+	if (job->type <= JOB_EXPORT &&
+	    (m->is_stalled || (m->late_value != 0 && w->flaw != FLAW_NO_DRAIN)))
+		return false;
 	switch (job->type) {
+	case JOB_SCAN:
+	case JOB_REPAIR:
+		return read_source(w, m, job, ret);
+	case JOB_ABORT:
+		for (size_t g = 0; g < m->facts.gate_count && w->flaw != FLAW_NO_ABORT; g++)
+			m->paths[g].is_broken |=
+				session_set_has(&job->members, m->facts.gates[g].session);
+		return true;
 	case JOB_PREPARE:
 		if (job->origin != ORIGIN_EXISTING && m->disk.number != job->number)
-			break_paths(w, machine, true);
+			break_paths(w, machine);
 		ret->error = prepare_copy(&m->disk, job, &ret->bytes);
 		return true;
 	case JOB_DELETE:
 		if (job->number < m->disk.number) /* The model has no data of a predecessor. */
 			return true;
 		m->disk = (struct model_disk){ 0 };
-		break_paths(w, machine, true);
+		break_paths(w, machine);
 		return true;
 	case JOB_EXPORT:
 		if (w->flaw != FLAW_NO_REVOCATION)
-			break_paths(w, machine, false);
+			break_paths(w, machine);
 		ret->error =
 			job->session != 0 && m->disk.number != job->number ? "no such file" : NULL;
 		m->facts.exported_session = ret->error == NULL ? job->session : 0;
@@ -288,6 +458,8 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 		return true;
 	case JOB_COMPARE:
 		m->facts.array = ARRAY_COMPARING;
+		m->facts.differing_bytes = 0;
+		m->to_compare = ALL_CHUNKS;
 		return true;
 	case JOB_EJECT:
 		for (size_t g = 0; g < m->facts.gate_count; g++)

@@ -2,6 +2,7 @@
 /*
  * Machines with one replicated volume, as far as the protocol depends on them: disks with a volatile
  * cache, connections that never come back, gates, and an array that ignores a failed flush like md.
+ * A disk may also stall, have bad blocks, and read or write the wrong place.
  */
 #ifndef TESTS_UNIT_REPLICATED_MODEL_H
 #define TESTS_UNIT_REPLICATED_MODEL_H
@@ -9,19 +10,24 @@
 #include "agent/replicated/step.h"
 #include "base/rand.h"
 
-#define MACHINES 4
-#define CHUNKS   6
+#define MACHINES    4
+#define CHUNKS      6
+#define USED_CHUNKS 5 /* The pod leaves the others alone. */
 
-/* A chunk holds the number of the write that changed it last. */
+/* A chunk holds the number of the write that changed it last, or a negative one for wrong data. */
 struct model_disk {
 	int64_t number, bytes; /* 0: the machine has no copy. */
 	int cached[CHUNKS], durable[CHUNKS];
 	unsigned bits;
+	/* Sets of chunks. A write heals an unreadable one, unless it is also worn. */
+	unsigned unreadable, worn, unwritable;
+	bool misdirects_read, misdirects_write; /* The next one. */
 };
 
 /* The array works on one request at a time, which each member gets at a time of its own. */
 struct model_request {
-	enum { IDLE, SET_BIT, WRITE, FLUSH, CLEAR_BITS, COPY } phase;
+	enum { IDLE, SET_BIT, WRITE, FLUSH, CLEAR_BITS, COPY, READ, READ_FOR_COPY, COMPARE } phase;
+	int64_t source; /* The session that is read. */
 	int chunk, value;
 	bool syncs, is_stored, is_of_pod;
 	bool is_late; /* It began after the array of a later epoch. */
@@ -30,15 +36,19 @@ struct model_request {
 struct model_path {
 	int machine;
 	bool is_broken, is_done;
+	bool is_in_flight; /* The request is past the gate, at a stalled disk. */
 };
 
 struct model_machine {
-	bool has_pod;
+	bool has_pod, is_stalled;
+	int late_chunk,
+		late_value; /* A write that the stalled disk has yet to make; value 0 = none. */
 	struct model_disk disk;
 	struct volume_facts facts;
 	struct model_path paths[REPLICATED_COPIES_MAX]; /* Of facts.gates. */
 	struct model_request request;
-	unsigned bits, to_copy;
+	unsigned bits, to_copy, to_compare;
+	int scanned; /* Chunks. */
 };
 
 /* Each leaves out a part of the design, to show that the checks would notice. */
@@ -50,6 +60,10 @@ enum flaw {
 	FLAW_NO_OWN_BITS,
 	FLAW_NO_SHARED_BITS,
 	FLAW_NO_REVOCATION,
+	FLAW_NO_DRAIN,
+	FLAW_NO_ABORT,
+	FLAW_NO_REWRITE,
+	FLAW_NO_SCAN,
 	FLAWS
 };
 
@@ -60,6 +74,9 @@ struct model {
 	bool is_cut[MACHINES][MACHINES];
 	int writes, synced[CHUNKS]; /* The last writes that a pod has seen synced. */
 	int64_t newest_epoch;       /* Of an array that has started. */
+	int syncs, kills;
+	/* Chunks in which md has copied wrong data, or that a repair has overwritten. */
+	unsigned spoiled;
 	const char *violation;
 };
 
@@ -68,6 +85,8 @@ void model_tick(struct model *w, int machine, bool pod_writes);
 bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 		   struct job_result *ret);
 void model_fail_disk(struct model *w, int machine); /* It loses its cache and all connections. */
+bool model_takes_writes(const struct model_machine *m);
+void model_corrupt(struct model *w, struct model_disk *d, int chunk);
 void model_cut_power(struct model *w, int machine);
 
 #endif

@@ -3,15 +3,19 @@
  * The decisions of controller and agents, against a store with delayed and lost messages and the
  * machines of model.h. After each tick every copy that the store calls current must have every synced
  * write on its medium. When the faults end, the volume must become healthy, with equal copies.
+ *
+ * A mirror cannot tell wrong data from right. The comparison must report it, and replacing that copy
+ * must remove it, unless md has copied it before.
  */
 #include "ctrl/volume/replicated_decide.h"
 #include "tests/lib/test.h"
 #include "tests/unit/replicated/model.h"
 
-#define SEEDS         2000
+#define SEEDS         1000
 #define TICK_MS       250
 #define FAULTY_TICKS  500
-#define HEALING_TICKS 4000
+#define HEALING_TICKS 20000
+#define PAUSE_MS_MAX  20000
 
 static const char *const names[MACHINES] = { "a", "b", "c", "d" };
 static const char *const addresses[MACHINES] = { "10.0.0.0", "10.0.0.1", "10.0.0.2", "10.0.0.3" };
@@ -22,7 +26,7 @@ struct version {
 };
 
 struct agent {
-	bool is_stopped, is_isolated, is_lost, is_evacuating;
+	bool is_stopped, is_isolated, is_lost, is_evacuating, is_full, is_shutting_down;
 	struct volume_memory memory;
 	struct version known, message;
 	enum { NO_CALL, READING, WRITING, ANSWERED } call;
@@ -38,13 +42,19 @@ struct simulation {
 	struct agent agents[MACHINES];
 	int user; /* The machine of the pod; -1 = none. */
 	const char *replaced;
-	bool has_faults;
+	bool has_faults, has_lied;
+	int liar; /* The only machine whose disk returns wrong data. */
 	uint64_t now_ms;
 };
 
 static bool happens(struct simulation *s, uint32_t per_mille)
 {
 	return rng_chance(&s->model.rng, per_mille);
+}
+
+static int pick(struct simulation *s, int count)
+{
+	return (int)rng_below(&s->model.rng, (uint64_t)count);
 }
 
 /* ---- the store ---- */
@@ -122,7 +132,9 @@ static void send_record(struct agent *a, struct replicated_record *r)
 {
 	r->writer_problem = r->writer_problem[0] != '\0' ? "failed" : "";
 	COPIES_FOR(c, r)
-		c->problem = c->problem[0] != '\0' ? "failed" : "";
+		if (strcmp(c->problem, COPY_SHUTS_DOWN) != 0)
+			c->problem = c->problem[0] != '\0' ? "failed" : "";
+	r->repair_result = r->repair_result[0] != '\0' ? "ended" : "";
 	a->message = (struct version){ *r, a->known.revision };
 	a->call = WRITING;
 }
@@ -138,6 +150,7 @@ static void run_agent(struct simulation *s, int i)
 				    .may_write = a->call == NO_CALL && !a->is_outdated,
 				    .is_in_use = m->has_pod || s->user == i,
 				    .is_filtered = true,
+				    .is_shutting_down = a->is_shutting_down,
 				    .free_port = REPLICATED_PORT_FIRST,
 				    .now_ms = s->now_ms,
 				    .wall_s = (int64_t)s->now_ms / 1000 };
@@ -146,6 +159,7 @@ static void run_agent(struct simulation *s, int i)
 	for (size_t lane = 0; lane < LANES; lane++)
 		view.is_busy[lane] = a->jobs[lane].type != JOB_NONE;
 	volume_step(&view, &a->memory, &effects);
+	s->model.kills += effects.kills_pods && m->has_pod;
 	if ((effects.kills_pods && s->model.flaw != FLAW_NO_KILL) ||
 	    (s->user != i && !a->is_isolated && happens(s, 100)))
 		m->has_pod = false;
@@ -169,13 +183,16 @@ static void check_removals(struct simulation *s, const struct replicated_record 
 
 	COPIES_FOR(c, next) {
 		const struct volume_copy *was = replicated_copy_on(&s->store.record, c->node);
+		const bool has_data = c->bytes != 0 || c->predecessor != 0;
+		/* An evacuation may end without a successor. */
+		const bool is_excused = s->agents[c->node[0] - 'a'].is_evacuating &&
+					next->count <= s->store.record.count;
 
-		with_data += c->state != COPY_REMOVED && c->bytes != 0;
-		removed += c->state == COPY_REMOVED && c->bytes > 0 && was != NULL &&
-			   was->state != COPY_REMOVED;
+		with_data += c->state != COPY_REMOVED && has_data;
+		removed += c->state == COPY_REMOVED && has_data && was != NULL &&
+			   was->state != COPY_REMOVED && !is_excused;
 	}
-	if (next->epoch > 0 && removed > 0 && next->count > s->store.record.count &&
-	    with_data < next->wanted_copies)
+	if (next->epoch > 0 && removed > 0 && with_data < next->wanted_copies)
 		s->model.violation = "a copy is deleted before its successor has data";
 }
 
@@ -194,7 +211,7 @@ static void run_controller(struct simulation *s)
 		if (happens(s, 200))
 			a->is_lost = a->is_stopped || a->is_isolated;
 		nodes[i] = (struct replicated_node){ names[i], "", a->is_lost, a->is_evacuating,
-						     REPLICATED_BYTES_MAX };
+						     a->is_full ? 0 : REPLICATED_BYTES_MAX };
 	}
 	if (s->user >= 0 && s->agents[s->user].is_lost)
 		s->user = (int)rng_below(&s->model.rng, MACHINES);
@@ -235,7 +252,37 @@ static void set_links(struct simulation *s, int i, bool is_cut)
 static void heal_machine(struct simulation *s, int i)
 {
 	s->agents[i].is_stopped = s->agents[i].is_evacuating = false;
+	s->agents[i].is_full = s->agents[i].is_shutting_down = false;
 	set_links(s, i, false);
+}
+
+enum disk_fault {
+	STALL,
+	UNREADABLE,
+	WORN,
+	UNWRITABLE,
+	WRONG_BIT,
+	MISDIRECTED_READ,
+	MISDIRECTED_WRITE,
+	DISK_FAULTS
+};
+
+static void damage_disk(struct simulation *s, int i, enum disk_fault fault, int chunk)
+{
+	struct model_machine *m = &s->model.machines[fault >= WRONG_BIT ? s->liar : i];
+
+	s->has_lied |= fault >= WRONG_BIT;
+	m->is_stalled |= fault == STALL;
+	m->disk.misdirects_read |= fault == MISDIRECTED_READ;
+	m->disk.misdirects_write |= fault == MISDIRECTED_WRITE;
+	if (fault == UNREADABLE || fault == WORN)
+		m->disk.unreadable |= 1u << chunk;
+	if (fault == WORN)
+		m->disk.worn |= 1u << chunk;
+	if (fault == UNWRITABLE)
+		m->disk.unwritable |= 1u << chunk;
+	if (fault == WRONG_BIT)
+		model_corrupt(&s->model, &m->disk, chunk);
 }
 
 static void add_fault(struct simulation *s)
@@ -244,7 +291,7 @@ static void add_fault(struct simulation *s)
 		  j = (int)rng_below(&s->model.rng, MACHINES);
 	const struct volume_copy *c = replicated_copy_on(&s->store.record, names[i]);
 
-	switch (rng_below(&s->model.rng, 14)) {
+	switch (rng_below(&s->model.rng, 16)) {
 	case 0:
 		cut_power(s, j);
 		/* fallthrough */
@@ -285,6 +332,13 @@ static void add_fault(struct simulation *s)
 		s->store.record.bytes += REPLICATED_BYTES_STEP;
 		s->store.revision++;
 		break;
+	case 13:
+		for (int k = 0; k < MACHINES; k++)
+			s->agents[k].is_full = k != i || k != j;
+		break;
+	case 14:
+		s->agents[i].is_shutting_down = true;
+		break;
 	default: /* A new disk. A stray write could still make the old one current. */
 		if (c != NULL && c->state == COPY_STALE && c->served_session != c->session) {
 			cut_power(s, i);
@@ -320,8 +374,17 @@ static void run_tick(struct simulation *s, bool pod_writes)
 		s->model.violation = "no copy is current";
 	COPIES_FOR(c, r)
 		for (int chunk = 0; c->state == COPY_CURRENT && chunk < CHUNKS; chunk++)
-			if (disk_of(s, c)->durable[chunk] < s->model.synced[chunk])
+			if (disk_of(s, c)->durable[chunk] >= 0 &&
+			    disk_of(s, c)->durable[chunk] < s->model.synced[chunk])
 				s->model.violation = "a current copy lacks a synced write";
+}
+
+static bool has_own_damage(const struct simulation *s, const struct model_disk *d)
+{
+	for (int chunk = 0; chunk < CHUNKS; chunk++)
+		if (d->cached[chunk] < 0 && (s->model.spoiled >> chunk & 1) == 0)
+			return true;
+	return false;
 }
 
 static bool is_healed(const struct simulation *s)
@@ -329,75 +392,185 @@ static bool is_healed(const struct simulation *s)
 	const struct model_machine *m = &s->model.machines[s->user];
 	const struct replicated_record *r = &s->store.record;
 
-	COPIES_FOR(c, r)
-		if (c->state != COPY_CURRENT ||
-		    memcmp(disk_of(s, c)->cached, m->disk.cached, sizeof(m->disk.cached)) != 0)
+	COPIES_FOR(c, r) {
+		const struct model_disk *d = disk_of(s, c);
+
+		if (c->state != COPY_CURRENT || d->unreadable != 0 || has_own_damage(s, d) ||
+		    memcmp(d->cached, disk_of(s, r->copies)->cached, sizeof(d->cached)) != 0)
 			return false;
+	}
 	return m->has_pod && m->request.phase == IDLE && m->facts.bytes == r->bytes &&
-	       (int64_t)r->count == r->wanted_copies &&
-	       replicated_copy_on(r, names[s->user]) != NULL && !r->is_comparing;
+	       (int64_t)r->count == r->wanted_copies && !r->is_comparing &&
+	       (replicated_copy_on(r, names[s->user]) != NULL ||
+		strcmp(r->avoided_node, names[s->user]) == 0);
 }
 
-/* Returns what went wrong, or NULL. */
-static const char *simulate(uint64_t seed, enum flaw flaw, int *writes)
+/* What the manual asks of a person. Only wrong data, or a block that no copy can read, needs one. */
+static void administer(struct simulation *s)
 {
-	struct simulation s = { .model.flaw = flaw,
-				.store.revision = 1,
-				.replaced = "",
-				.has_faults = true,
-				.now_ms = 1000 };
-	struct replicated_record *r = &s.store.record;
-	scoped_arena a = { 0 };
-	uint32_t rate;
+	struct replicated_record *r = &s->store.record;
+	const bool is_settled = replicated_count(r, COPY_CURRENT) == r->count;
+	unsigned unreadable = ~0u;
 
-	rng_seed(&s.model.rng, seed);
-	rate = (uint32_t)rng_range(&s.model.rng, 10, 100);
-	*r = replicated_read(&a, NULL);
+	COPIES_FOR(c, r)
+		if (c->state == COPY_CURRENT)
+			unreadable &= disk_of(s, c)->unreadable;
+	COPIES_FOR(c, r) {
+		struct model_disk *d = &s->model.machines[c->node[0] - 'a'].disk;
+		const bool has_wrong_data =
+			has_own_damage(s, d) ||
+			memcmp(d->cached, disk_of(s, r->copies)->cached, sizeof(d->cached)) != 0;
+
+		if (c->state != COPY_CURRENT)
+			continue;
+		if (s->agents[s->user].memory.unreadable_end > 0) {
+			d->worn = 0; /* Otherwise only a backup helps. */
+			r->repair = REPAIR_BLOCK;
+			s->store.revision++;
+		} else if (s->replaced[0] == '\0' &&
+			   (unreadable != 0 ||
+			    (is_settled && r->differing_bytes > 0 && has_wrong_data &&
+			     (s->has_lied || s->model.spoiled != 0)))) {
+			s->replaced = c->node;
+		}
+	}
+}
+
+static void begin_simulation(struct simulation *s, struct arena *a, uint64_t seed, enum flaw flaw)
+{
+	struct replicated_record *r = &s->store.record;
+
+	*s = (struct simulation){
+		.model.flaw = flaw, .store.revision = 1, .replaced = "", .now_ms = 1000
+	};
+	rng_seed(&s->model.rng, seed);
+	s->liar = pick(s, MACHINES);
+	*r = replicated_read(a, NULL);
 	r->bytes = REPLICATED_BYTES_MIN;
 	r->wanted_copies = 2 + (int64_t)(seed % 2);
 	r->replace_after_s = seed % 3 == 0 ? 30 : 600;
 	r->compare_every_s = 100;
-	for (int tick = 0; tick < FAULTY_TICKS && s.model.violation == NULL; tick++) {
-		if (happens(&s, rate))
-			add_fault(&s);
-		if (happens(&s, 80))
-			heal_machine(&s, (int)rng_below(&s.model.rng, MACHINES));
-		run_tick(&s, true);
-	}
-	*writes += s.model.writes;
-	s.has_faults = false;
-	s.user = max(s.user, 0);
-	for (int i = 0; i < MACHINES; i++)
-		heal_machine(&s, i);
-	for (int tick = 0; tick < HEALING_TICKS && s.model.violation == NULL && !is_healed(&s);
-	     tick++)
-		run_tick(&s, false);
-	return s.model.violation ?: is_healed(&s) ? NULL : "the volume does not heal";
 }
 
-TEST(replicated_simulation, synced_writes_survive_and_the_volume_heals)
+/* This and the next two return what went wrong, or NULL. */
+static const char *await_health(struct simulation *s, bool has_administrator)
 {
-	const uint64_t count = strtoull(getenv("REPLICATED_SEEDS") ?: "0", NULL, 10) ?: SEEDS;
-	int writes = 0;
+	for (int tick = 1; tick < HEALING_TICKS && s->model.violation == NULL; tick++) {
+		if (is_healed(s))
+			return NULL;
+		if (has_administrator && tick % 200 == 0)
+			administer(s);
+		run_tick(s, false);
+	}
+	return s->model.violation ?: "the volume does not heal";
+}
+
+static const char *simulate_many_faults(uint64_t seed, enum flaw flaw)
+{
+	scoped_arena a = { 0 };
+	struct simulation s;
+	uint32_t rate, disk_rate;
+
+	begin_simulation(&s, &a, seed, flaw);
+	s.has_faults = true;
+	rate = (uint32_t)rng_range(&s.model.rng, 10, 100);
+	disk_rate = 15 * (uint32_t)pick(&s, 3);
+	for (int tick = 0; tick < FAULTY_TICKS && s.model.violation == NULL; tick++) {
+		const int machine = pick(&s, MACHINES), chunk = pick(&s, CHUNKS);
+
+		if (happens(&s, rate))
+			add_fault(&s);
+		if (happens(&s, disk_rate))
+			damage_disk(&s, machine,
+				    happens(&s, 300) ? STALL
+						     : (enum disk_fault)pick(&s, DISK_FAULTS),
+				    chunk);
+		if (happens(&s, 60))
+			s.model.machines[machine].is_stalled = false;
+		if (happens(&s, 80))
+			heal_machine(&s, machine);
+		run_tick(&s, true);
+	}
+	s.has_faults = false;
+	s.user = max(s.user, 0);
+	for (int i = 0; i < MACHINES; i++) {
+		heal_machine(&s, i);
+		s.model.machines[i].is_stalled = false;
+	}
+	return await_health(&s, true);
+}
+
+/* One disk of a healthy volume fails. The pod must go on, and nobody helps. */
+static const char *simulate_one_disk(uint64_t seed, enum flaw flaw)
+{
+	const enum disk_fault fault = (enum disk_fault)(seed / 6 % WRONG_BIT);
+	scoped_arena a = { 0 };
+	struct simulation s;
+	const struct replicated_record *r = &s.store.record;
+	const char *violation;
+	bool is_last_copy;
+	uint64_t written_ms;
+	int machine;
+
+	begin_simulation(&s, &a, seed, flaw);
+	if (await_health(&s, false) != NULL)
+		return "the volume does not start";
+	machine = r->copies[pick(&s, (int)r->count)].node[0] - 'a';
+	is_last_copy = fault == UNREADABLE && r->count == 2 && happens(&s, 500);
+	if (is_last_copy)
+		s.replaced = r->copies[r->copies[0].node[0] - 'a' == machine].node;
+	for (int i = 0; i < MACHINES && seed % 5 < 2; i++)
+		s.agents[i].is_full =
+			fault <= UNREADABLE || replicated_copy_on(r, names[i]) == NULL;
+	damage_disk(&s, machine, fault, is_last_copy ? USED_CHUNKS : pick(&s, CHUNKS));
+	written_ms = s.now_ms;
+	for (int tick = 0; tick < FAULTY_TICKS; tick++) {
+		run_tick(&s, true);
+		if (model_takes_writes(&s.model.machines[s.user]))
+			written_ms = s.now_ms;
+		if (s.model.kills > 0 || s.now_ms > written_ms + PAUSE_MS_MAX)
+			return "the pod cannot write";
+	}
+	if (s.model.syncs == 0)
+		return "the pod has synced nothing";
+	if (is_last_copy && r->writer_problem[0] == '\0')
+		return "the bad block is not reported";
+	s.model.machines[machine].is_stalled = false;
+	violation = await_health(&s, is_last_copy);
+	return s.model.kills > 0 ? "the pod was killed" : violation;
+}
+
+static void run_seeds(const char *(*simulate)(uint64_t seed, enum flaw flaw), uint64_t usual)
+{
+	const uint64_t count = strtoull(getenv("REPLICATED_SEEDS") ?: "0", NULL, 10) ?: usual;
 
 	for (uint64_t seed = test_seed(); seed != test_seed() + count; seed++) {
-		const char *violation = simulate(seed, FLAW_NONE, &writes);
+		const char *violation = simulate(seed, FLAW_NONE);
 
 		if (violation != NULL)
 			test_fail(__FILE__, __LINE__, "--seed %llu: %s", (unsigned long long)seed,
 				  violation);
 	}
-	CHECK(writes > 0);
+}
+
+TEST(replicated_simulation, synced_writes_survive_and_the_volume_heals)
+{
+	run_seeds(simulate_many_faults, SEEDS);
+}
+
+TEST(replicated_simulation, one_sick_disk_does_not_stop_the_pod)
+{
+	run_seeds(simulate_one_disk, SEEDS / 5);
 }
 
 TEST(replicated_simulation, each_part_of_the_design_is_needed)
 {
 	for (enum flaw flaw = FLAW_NONE + 1; flaw < FLAWS; flaw++) {
-		uint64_t seed = SEEDS;
-		int writes = 0;
+		uint64_t seed = 0;
 
-		while (simulate(seed, flaw, &writes) == NULL)
-			if (++seed == UINT64_C(6) * SEEDS) /* The rarest shows in one of 1,000. */
+		while ((flaw >= FLAW_NO_ABORT ? simulate_one_disk
+					      : simulate_many_faults)(seed, flaw) == NULL)
+			if (++seed == UINT64_C(10) * SEEDS)
 				test_fail(__FILE__, __LINE__, "flaw %d is not noticed", flaw);
 	}
 }

@@ -247,3 +247,124 @@ TEST(replicated_step, a_copy_joins_before_it_grows_and_is_no_larger_than_was_req
 		arena_deinit(&s.arena);
 	}
 }
+
+static void add_second_member(struct scene *s)
+{
+	s->record.counter = 5;
+	s->record.copies[1].state = COPY_CURRENT;
+	s->facts.gates[s->facts.gate_count++] =
+		(struct gate_facts){ 3, 5, GATE_OPEN, MEMBER_IN_SYNC, .is_connected = true };
+}
+
+TEST(replicated_step, a_copy_is_blamed_only_for_its_own_disk)
+{
+	static const struct {
+		enum gate_state gate;
+		bool is_connected, progresses, other_waits;
+		enum copy_state want;
+		int errors, stalls;
+	} cases[] = {
+		{ GATE_OPEN, true, false, false, COPY_STALE, 0, 1 },
+		{ GATE_OPEN, true, true, false, COPY_CURRENT },
+		{ GATE_OPEN, true, false, true, COPY_CURRENT },
+		{ GATE_HOLDING, true, false, false, COPY_STALE, 1, 0 },
+		{ GATE_HOLDING, false, false, false, COPY_STALE },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct scene s;
+		const struct volume_copy *c = &s.effects.record.copies[1];
+		struct gate_facts *g = &s.facts.gates[1];
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		add_second_member(&s);
+		s.facts.gates[0].pending[WRITES] = cases[i].other_waits;
+		g->pending[WRITES] = 1;
+		next_job(&s, LANE_ABORT);
+		g->state = cases[i].gate;
+		g->is_connected = cases[i].is_connected;
+		g->completed[READS]++;
+		g->completed[WRITES] += cases[i].progresses;
+		s.view.now_ms += 10000;
+		CHECK_INT(next_job(&s, LANE_ABORT), JOB_NONE);
+		if (c->state != cases[i].want || c->errors != cases[i].errors ||
+		    c->stalls != cases[i].stalls || c->needs_rewrite != (c->errors > 0))
+			test_fail(__FILE__, __LINE__, "case %zu", i);
+		s.record = s.effects.record;
+		CHECK_INT(next_job(&s, LANE_ABORT), cases[i].stalls > 0 ? JOB_ABORT : JOB_NONE);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_step, a_stale_copy_loses_its_time_before_it_is_overwritten)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	add_array(&s, ARRAY_IDLE);
+	s.record.copies[1].stale_s = 7;
+	s.facts.gates[s.facts.gate_count++] = (struct gate_facts){ 3, 5 };
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_NONE);
+	s.record = s.effects.record;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_ARRANGE);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, the_export_for_the_own_array_lasts_as_long_as_its_gate)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	add_array(&s, ARRAY_IDLE);
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE); /* It has a loop device. */
+	s.facts.exported_session = 4;
+	s.view.address = "10.0.0.9";
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_NONE);
+	s.facts.gate_count = 0;
+	CHECK_INT(next_job(&s, LANE_EXPORT), JOB_EXPORT);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, no_writer_waits_for_a_machine_that_shuts_down)
+{
+	for (int shuts_down = 0; shuts_down < 2; shuts_down++) {
+		struct scene holder, writer;
+
+		set_scene(&holder, "a");
+		holder.record.copies[1].state = COPY_CURRENT;
+		holder.record.copies[1].served_session = 0;
+		holder.view.node = "b";
+		holder.view.address = "10.0.0.2";
+		holder.view.is_shutting_down = shuts_down;
+		CHECK_INT(next_job(&holder, LANE_EXPORT), shuts_down ? JOB_NONE : JOB_EXPORT);
+		set_scene(&writer, "a");
+		writer.record = holder.effects.record;
+		writer.facts = (struct volume_facts){ .gate_count = 1, .gates = { { 3, 4 } } };
+		next_job(&writer, LANE_ARRAY);
+		CHECK_INT(writer.effects.record.copies[1].state,
+			  shuts_down ? COPY_STALE : COPY_CURRENT);
+		arena_deinit(&holder.arena);
+		arena_deinit(&writer.arena);
+	}
+}
+
+TEST(replicated_step, a_repair_runs_once_and_mounts_wait_for_it)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	add_array(&s, ARRAY_IDLE);
+	add_second_member(&s);
+	s.record.repair = "ext4";
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	end_job(&s, LANE_ARRAY, NULL, 0);
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_REPAIR);
+	end_job(&s, LANE_MOUNT, "bad", 0);
+	s.view.now_ms += 60000;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	CHECK_STR(s.effects.record.repair_result, REPAIR_FAILED "bad");
+	CHECK(!volume_request_mount(&s.memory, &s.record, JOB_STAGE));
+	CHECK(volume_request_mount(&s.memory, &s.effects.record, JOB_STAGE));
+	arena_deinit(&s.arena);
+}
