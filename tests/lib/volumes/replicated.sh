@@ -5,6 +5,7 @@
 #   . "$(dirname "$0")/../../lib/volumes/replicated.sh"
 #   replicated_prepare [PACKAGE...]  the root directory $root, with Tripod and the images in $DIR/images
 #   replicated_up INIT JOIN JOIN     boots m1 to m3, and runs init and two joins with these options
+#   replicated_up_pair               boots only the master m1 and the node m2
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 BUILD=${BUILD:-$tree/build/release}
@@ -73,6 +74,14 @@ replicated_up() {
 	on 1 'cat /etc/tripod/admin.conf' >"$DIR/admin.conf" &&
 		machine_wait 2 && on 2 "tripod join 10.0.0.11 --token $token $2" &&
 		machine_wait 3 && on 3 "tripod join 10.0.0.11 --token $token $3" && soon k get storageclass replicated
+}
+replicated_up_pair() {
+	local token
+
+	machines_create "$root" 1 2 && machine_start 1 && machine_start 2 && machine_wait 1 && on 1 'tripod init' >"$DIR/init" || { cat "$DIR/init"; return 1; }
+	token=$(sed -n '/add a master/,/^  tripod join/s/^  tripod join.*--token \([^ ]*\).*/\1/p' "$DIR/init")
+	on 1 'cat /etc/tripod/admin.conf' >"$DIR/admin.conf" && machine_wait 2 &&
+		on 2 "tripod join 10.0.0.11 --role node --token $token" && soon k get storageclass replicated
 }
 link() { # MACHINE up|down: the machine does not notice it
 	in_vm_namespace bridge link set dev "tap$1" state "$([ "$2" = up ] && echo 3 || echo 0)" || { fail "link_of_m$1.goes_$2"; exit; }
