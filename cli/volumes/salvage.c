@@ -8,10 +8,10 @@
  * and the claim afterwards. An interrupted command can be repeated.
  */
 #include <stdio.h>
-#include <time.h>
 
 #include "api/machinery/text_format.h"
 #include "api/machinery/timestamp.h"
+#include "base/os/system_clock.h"
 #include "cli/volumes/record.h"
 
 #define NUMBER_DIGITS_MAX 15
@@ -33,6 +33,7 @@ static struct err *require_no_source(const struct replicated_record *r)
 
 static struct err *apply_choice(struct replicated_record *r, const void *data)
 {
+	const int64_t now_s = system_wall_s();
 	const struct choice *choice = data;
 	const struct volume_copy *c = replicated_copy_on(r, choice->node);
 
@@ -45,8 +46,8 @@ static struct err *apply_choice(struct replicated_record *r, const void *data)
 		return err_new(ERR_CONFLICT, "node %s is deleting its copy", c->node);
 	/* New copies must not get the numbers of files that the former cluster has left. */
 	if (r->epoch == 0)
-		r->counter = max(r->counter, (int64_t)time(NULL));
-	if (!replicated_salvage(r, choice->node, choice->number, time(NULL)))
+		r->counter = max(r->counter, now_s);
+	if (!replicated_salvage(r, choice->node, choice->number, now_s))
 		return err_new(ERR_TOO_LARGE, "the volume has too many copies: delete lost Nodes");
 	return NULL;
 }
