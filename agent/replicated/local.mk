@@ -8,11 +8,13 @@ agent_replicated_libreplicated_a_SOURCES = \
 	agent/replicated/filter_rules.h \
 	agent/replicated/host.c \
 	agent/replicated/kernel/array.c \
+	agent/replicated/kernel/blocks.c \
 	agent/replicated/kernel/fabric.c \
 	agent/replicated/kernel/gate.c \
 	agent/replicated/kernel/jobs.c \
 	agent/replicated/kernel/kernel.h \
 	agent/replicated/kernel/mounts.c \
+	agent/replicated/kernel/repair.c \
 	agent/replicated/kernel/storage.c \
 	agent/replicated/kernel/sysfs.c \
 	agent/replicated/layout.c \

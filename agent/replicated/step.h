@@ -25,11 +25,14 @@ enum member_state {
 	MEMBER_BLOCKED, /* Faulty, and the array's writes wait until that is acknowledged. */
 	MEMBER_FAULTY,
 };
+enum { READS, WRITES, DIRECTIONS }; /* A flush counts as a write. */
 /* The device between the array and one copy. */
 struct gate_facts {
 	int64_t epoch, session;
 	enum gate_state state;
 	enum member_state member;
+	int64_t pending[DIRECTIONS], completed[DIRECTIONS]; /* Requests. */
+	bool is_connected; /* The copy's machine answers, whatever its disk does. */
 };
 
 enum array_state {
@@ -48,6 +51,8 @@ struct volume_facts {
 	enum array_state array;
 	bool is_write_pending; /* The array waits for the keeper of its metadata. */
 	int64_t bytes, slots, percent, differing_bytes;
+	bool awaits_scan; /* The array copies only as far as JOB_SCAN has read. */
+	int64_t scanned_ahead_bytes;
 	size_t gate_count;
 	struct gate_facts gates[REPLICATED_COPIES_MAX];
 };
@@ -60,7 +65,7 @@ static inline bool facts_have_devices(const struct volume_facts *f)
 /* ---- jobs ---- */
 
 /* The jobs of a lane run one after the other. A job may wait for a gate as long as that holds. */
-enum lane { LANE_STORAGE, LANE_EXPORT, LANE_ARRAY, LANE_EJECT, LANE_MOUNT, LANES };
+enum lane { LANE_STORAGE, LANE_EXPORT, LANE_ARRAY, LANE_EJECT, LANE_MOUNT, LANE_ABORT, LANES };
 
 enum job_type {
 	JOB_NONE,
@@ -75,6 +80,7 @@ enum job_type {
 	JOB_ASSEMBLE, /* Starts the array with `members` in sync. */
 	JOB_ARRANGE,  /* Removes other gates than `members`, sets slots and size, adds `members`. */
 	JOB_FLUSH,    /* Makes `members` durable, and stamps them for an array of `slots`. */
+	JOB_SCAN,     /* Reads what the array copies next, and then lets it copy that. */
 	JOB_COMPARE,
 	JOB_STOP, /* Unmounts, and removes array and gates. */
 	/* LANE_EJECT */
@@ -84,6 +90,9 @@ enum job_type {
 	JOB_PUBLISH,
 	JOB_UNMOUNT,
 	JOB_EXPAND,
+	JOB_REPAIR, /* Overwrites unreadable blocks, and repairs the file system. */
+	/* LANE_ABORT */
+	JOB_ABORT, /* Ends the connections of `members`, which fails the requests under way. */
 	JOB_TYPES
 };
 
@@ -109,19 +118,30 @@ struct volume_job {
 	struct ip address; /* Of the export; none = the copy is on this node. */
 	uint16_t port;
 	struct session_set members;
-	int64_t local_session; /* The member that serves reads; 0 = all do. */
+	struct session_set rewritten; /* These members get all chunks when they are added. */
+	int64_t local_session;        /* The member that serves reads; 0 = all do. */
 };
 
 struct job_result {
-	const char *error;   /* NULL = success. */
-	int64_t bytes;       /* JOB_PREPARE, also after an error: the size, 0 or COPY_BYTES_LOST. */
-	const char *warning; /* NULL = none. */
+	const char *error; /* NULL = success. */
+	/*
+	 * Also after an error. JOB_PREPARE: the size, 0 or COPY_BYTES_LOST. JOB_SCAN: the end of an
+	 * unreadable block, or 0.
+	 */
+	int64_t bytes;
+	const char *warning; /* NULL = none. JOB_REPAIR: what it has done. */
 };
 
 /* ---- the step ---- */
 
 struct job_retry {
 	uint64_t at_ms, delay_ms;
+};
+
+struct gate_progress {
+	int64_t session, completed[DIRECTIONS];
+	uint64_t
+		since_ms[DIRECTIONS]; /* Requests have been pending, and none has ended; 0 = not. */
 };
 
 /* Zeroed at first. */
@@ -132,6 +152,8 @@ struct volume_memory {
 	int64_t taken_epoch;  /* This agent has asked for it, and not stopped its array since. */
 	enum { WRITER_WORKING, WRITER_COMPARING, WRITER_STOPPING } writer;
 	uint64_t awaiting_ms; /* Since when an assembly waits for further copies; 0 = not. */
+	int64_t own_session; /* JOB_EXPORT has ended for this node's array, perhaps without export. */
+	struct gate_progress progress[REPLICATED_COPIES_MAX]; /* In the order of facts->gates. */
 	size_t connect_turn;
 	struct session_set flushed;
 	int64_t flushed_slots;
@@ -139,6 +161,8 @@ struct volume_memory {
 	struct job_retry rejoin; /* Slows down copies and arrays that fail again and again. */
 	char problems[LANE_ARRAY + 1][REPLICATED_PROBLEM_MAX + 1];
 	char mount_problem[REPLICATED_PROBLEM_MAX + 1];
+	int64_t unreadable_end;                         /* The result of the last JOB_SCAN. */
+	char repair_result[REPLICATED_PROBLEM_MAX + 1]; /* Until the record has it. */
 	bool is_requested; /* For a pod, after any formatting has ended. */
 };
 
@@ -171,7 +195,7 @@ struct volume_effects {
 void volume_step(const struct volume_view *v, struct volume_memory *m, struct volume_effects *ret);
 void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		      const struct job_result *result, uint64_t now_ms);
-/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is recorded as blank. */
+/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank or to be repaired. */
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type);
 enum lane job_lane(enum job_type type);
@@ -185,6 +209,8 @@ struct volume_turn {
 };
 /* False: its lane is taken, or such a job has failed a moment ago. */
 bool turn_start_job(const struct volume_turn *t, struct volume_job job);
+/* Earlier sessions of this node's copy have ended, and its own array may connect. */
+bool turn_serves_itself(const struct volume_turn *t, int64_t session);
 void writer_step(const struct volume_turn *t);
 
 #endif

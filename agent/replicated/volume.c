@@ -160,6 +160,8 @@ static void start_job(struct replicated_volume *v, const struct volume_job *job)
 		return;
 	snprintf(request->uid, sizeof(request->uid), "%.*s",
 		 BYTES_ARGS(metadata_uid_bytes(&v->object)));
+	if (job->type == JOB_REPAIR && strcmp(v->record.repair, REPAIR_BLOCK) != 0)
+		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.repair);
 	v->lanes[lane].done = on_job;
 	v->lanes[lane].data = v;
 	e = job_process_start(&v->lanes[lane], v->all->config.loop, v->lock, request);
@@ -267,7 +269,9 @@ static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 	for (enum lane i = 0; i < LANES; i++)
 		view.is_busy[i] = job_process_is_busy(&v->lanes[i], v->lock, i);
 	TRY(array_observe(&k, &facts));
-	facts.exported_session = fabric_exported(&k, r->address, v->port);
+	facts.exported_session = view.is_busy[LANE_EXPORT]
+					 ? EXPORT_BROKEN
+					 : fabric_exported(&k, r->address, v->port);
 	volume_step(&view, &v->memory, &effects);
 	v->has_devices = facts_have_devices(&facts) || facts.exported_session != 0 ||
 			 view.is_busy[LANE_ARRAY] || view.is_busy[LANE_EXPORT];

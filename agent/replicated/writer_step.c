@@ -4,12 +4,16 @@
  *
  *   take: new epoch and sessions -> connect the current copies -> assemble -> ... -> stop -> release
  *   a copy fails:   its gate holds -> record it as stale, with a new session -> the gate fails -> eject
+ *   a copy stalls:  the same, and its connection is aborted
  *   a copy returns: connect -> add -> in sync -> flush -> record it as current
  *
  * Two rules keep synced writes safe. A gate fails only after the stored record has dropped its
  * session, or after the pods were killed. An array starts with exactly the copies that the stored
  * record calls current. So effects follow from view->record, never from the record to be written.
  */
+#include <stdio.h>
+
+#include "agent/replicated/layout.h"
 #include "agent/replicated/step.h"
 #include "base/backoff.h"
 
@@ -17,6 +21,10 @@
 #define REJOIN_MS       500
 #define REJOIN_MS_MAX   60000
 #define REJOIN_CALM_MS  60000
+#define STALL_MS        10000
+#define ABORT_MS        1000
+#define SCAN_AHEAD_S    5
+#define REPAIR_AWAIT_MS 60000
 #define PERCENT_STEP    10
 
 static void add_session(struct session_set *s, int64_t session)
@@ -68,6 +76,51 @@ static size_t count_sources(const struct volume_view *v, bool with_retiring)
 	return n;
 }
 
+/* ---- stalls ---- */
+
+static void watch_progress(const struct volume_turn *t)
+{
+	const struct volume_facts *f = t->view->facts;
+
+	for (size_t i = 0; i < f->gate_count; i++) {
+		struct gate_progress *p = &t->memory->progress[i];
+		const struct gate_facts *g = &f->gates[i];
+
+		if (p->session != g->session)
+			*p = (struct gate_progress){ g->session };
+		for (int d = 0; d < DIRECTIONS; d++) {
+			if (g->pending[d] == 0)
+				p->since_ms[d] = 0;
+			else if (p->since_ms[d] == 0 || p->completed[d] != g->completed[d])
+				p->since_ms[d] = t->view->now_ms;
+			p->completed[d] = g->completed[d];
+		}
+	}
+}
+
+static bool has_waited(const struct volume_turn *t, const struct gate_facts *g, uint64_t ms)
+{
+	const struct gate_progress *p = &t->memory->progress[g - t->view->facts->gates];
+
+	for (int d = 0; d < DIRECTIONS; d++)
+		if (p->since_ms[d] != 0 && t->view->now_ms >= p->since_ms[d] + ms)
+			return true;
+	return false;
+}
+
+/* If no copy answers, there is nothing better than to wait. */
+static bool is_stalled(const struct volume_turn *t, const struct gate_facts *g)
+{
+	if (g == NULL || !has_waited(t, g, STALL_MS))
+		return false;
+	COPIES_FOR(c, t->view->record)
+		if (is_source(t->view, c) && !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+			return true;
+	return false;
+}
+
+/* ---- failed gates ---- */
+
 static void delay_rejoin(const struct volume_turn *t)
 {
 	struct job_retry *r = &t->memory->rejoin;
@@ -83,7 +136,7 @@ static void delay_rejoin(const struct volume_turn *t)
 static size_t fail_gates(const struct volume_turn *t, bool all)
 {
 	const struct volume_facts *f = t->view->facts;
-	struct volume_job eject = { JOB_EJECT };
+	struct volume_job eject = { JOB_EJECT }, cancel = { JOB_ABORT };
 	size_t count = 0;
 
 	for (const struct gate_facts *g = f->gates; g < f->gates + f->gate_count; g++) {
@@ -92,6 +145,8 @@ static size_t fail_gates(const struct volume_turn *t, bool all)
 		count++;
 		if (g->state != GATE_FAILING)
 			add_session(&t->effects->failed_gates, g->session);
+		if (g->is_connected && g->state != GATE_HOLDING && has_waited(t, g, ABORT_MS))
+			add_session(&cancel.members, g->session);
 		/* The kernel keeps the last member, so ejecting all would not end. */
 		if (g->member == MEMBER_BLOCKED ||
 		    (!all && (g->member == MEMBER_SYNCING || g->member == MEMBER_IN_SYNC)))
@@ -99,6 +154,8 @@ static size_t fail_gates(const struct volume_turn *t, bool all)
 	}
 	if (eject.members.count > 0 && is_running(f))
 		turn_start_job(t, eject);
+	if (cancel.members.count > 0)
+		turn_start_job(t, cancel);
 	return count;
 }
 
@@ -134,7 +191,7 @@ static void stop_array(const struct volume_turn *t)
 	t->memory->taken_epoch = 0;
 	t->effects->kills_pods = true;
 	for (size_t i = 0; i < f->gate_count; i++)
-		is_sound &= works(&f->gates[i]);
+		is_sound &= works(&f->gates[i]) && !has_waited(t, &f->gates[i], STALL_MS);
 	if (!is_sound)
 		fail_gates(t, true);
 	t->effects->marks_active = f->is_write_pending;
@@ -180,21 +237,54 @@ static void take_or_release(const struct volume_turn *t)
 
 /* ---- the states of copies ---- */
 
+static bool has_staying_source(const struct volume_turn *t)
+{
+	COPIES_FOR(c, t->view->record)
+		if (is_source(t->view, c) && !c->is_retiring &&
+		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+			return true;
+	return false;
+}
+
 static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_copy *c)
 {
 	const struct volume_view *v = t->view;
 	const struct gate_facts *g = gate_of(v, c);
 
+	if (is_stalled(t, g))
+		return true;
 	if (c->state != COPY_CURRENT)
 		return g != NULL ? !works(g) : c->state == COPY_SYNCING;
-	if (c->is_retiring && count_sources(v, false) > 0)
+	if (c->is_retiring && has_staying_source(t))
 		return true;
 	if (g != NULL || is_running(v->facts))
 		return !is_source(v, c);
-	if (c->is_away || c->bytes < 0)
+	if (c->is_away || c->bytes < 0 || strcmp(c->problem, COPY_SHUTS_DOWN) == 0)
 		return true;
 	return v->now_ms >= t->memory->awaiting_ms + AWAIT_COPIES_MS &&
 	       (c->served_session != c->session || t->memory->retries[JOB_CONNECT].delay_ms > 0);
+}
+
+/* The copy's machine has answered a request with an error, which its gate or md now holds. */
+static bool has_disk_error(const struct gate_facts *g)
+{
+	if (g->state == GATE_HOLDING)
+		return g->pending[READS] + g->pending[WRITES] > 0;
+	return g->state == GATE_OPEN && g->member >= MEMBER_BLOCKED;
+}
+
+/* The kernel does not say which block has failed. A disk replaces a bad sector when it is written. */
+static void count_fault(const struct volume_turn *t, const struct gate_facts *g,
+			struct volume_copy *c)
+{
+	if (g == NULL || !g->is_connected)
+		return;
+	if (has_disk_error(g)) {
+		c->errors = min(c->errors + 1, COPY_FAULTS_COUNTED);
+		c->needs_rewrite = true;
+	} else if (is_stalled(t, g)) {
+		c->stalls = min(c->stalls + 1, COPY_FAULTS_COUNTED);
+	}
 }
 
 /* Needs a source, which it leaves current. */
@@ -208,7 +298,12 @@ static void record_copies(const struct volume_turn *t)
 		const struct gate_facts *g = gate_of(v, stored);
 		struct volume_copy *c = &next->copies[i];
 
+		if (works(g))
+			c->stale_s = 0;
 		if (is_to_be_dropped(t, stored)) {
+			if (c->state == COPY_CURRENT)
+				c->stale_s = v->wall_s;
+			count_fault(t, g, c);
 			c->state = COPY_STALE;
 			end_session(next, c);
 		} else if (g == NULL || c->state == COPY_CURRENT || !is_running(v->facts)) {
@@ -217,6 +312,9 @@ static void record_copies(const struct volume_turn *t)
 			   session_set_has(&t->memory->flushed, c->session)) {
 			c->state = COPY_CURRENT;
 			c->percent = 0;
+			/* A comparison reads every block, and so shows whether the disk works again. */
+			next->is_comparing |= c->needs_rewrite || replicated_keeps_failing(c);
+			c->needs_rewrite = false;
 		} else if (g->member == MEMBER_SYNCING) {
 			c->state = COPY_SYNCING;
 			c->percent =
@@ -228,6 +326,17 @@ static void record_copies(const struct volume_turn *t)
 }
 
 /* ---- the array ---- */
+
+/* A copy that keeps failing is tried again only now and then, and never delays its successor. */
+static bool may_rejoin(const struct volume_view *v, const struct volume_copy *c)
+{
+	if (c->is_retiring || c->is_away)
+		return false;
+	if (!replicated_keeps_failing(c))
+		return true;
+	return v->facts->array == ARRAY_IDLE && c->unhealthy_s != 0 &&
+	       v->wall_s >= c->unhealthy_s + v->record->replace_after_s * max(c->errors, 1);
+}
 
 /* The copies take turns, so that one which cannot be reached does not keep the others waiting. */
 static bool connect_copy(const struct volume_turn *t)
@@ -246,11 +355,11 @@ static bool connect_copy(const struct volume_turn *t)
 
 		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) || gate_of(v, c) != NULL ||
 		    c->served_session != c->session || c->bytes < max(v->facts->bytes, 1) ||
-		    (is_late && (c->is_retiring || c->is_away)))
+		    (is_late && !may_rejoin(v, c)))
 			continue;
-		/* The own copy may have a port too, which the filter has yet to open. */
-		if (strcmp(c->node, v->node) == 0 ? !v->is_filtered
-						  : !ip_parse(BYTES_STR(c->address), &job.address))
+		if (strcmp(c->node, v->node) == 0
+			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
+			    : !ip_parse(BYTES_STR(c->address), &job.address))
 			continue;
 		if (!turn_start_job(t, job))
 			return false;
@@ -276,6 +385,8 @@ static struct volume_job plan_array(const struct volume_view *v, enum job_type t
 		if (gate_of(v, c) == NULL)
 			continue;
 		add_session(&job.members, c->session);
+		if (c->needs_rewrite)
+			add_session(&job.rewritten, c->session);
 		job.bytes = min(job.bytes, c->bytes);
 		if (strcmp(c->node, v->node) == 0)
 			job.local_session = c->session;
@@ -308,6 +419,39 @@ static bool flush_members(const struct volume_turn *t)
 	       turn_start_job(t, job);
 }
 
+static const struct volume_copy *find_source(const struct volume_view *v)
+{
+	COPIES_FOR(c, v->record)
+		if (is_source(v, c))
+			return c;
+	return NULL;
+}
+
+static bool scan_source(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+
+	if (!v->facts->awaits_scan ||
+	    v->facts->scanned_ahead_bytes > SCAN_AHEAD_S * v->record->bytes_per_s)
+		return false;
+	return turn_start_job(t, (struct volume_job){ JOB_SCAN, .bytes = v->facts->bytes,
+						      .bytes_per_s = v->record->bytes_per_s });
+}
+
+static void report_unreadable(const struct volume_turn *t)
+{
+	const struct volume_copy *source = find_source(t->view);
+	struct volume_memory *m = t->memory;
+
+	if (!t->view->facts->awaits_scan)
+		m->unreadable_end = 0;
+	if (m->unreadable_end > 0 && source != NULL)
+		snprintf(m->problems[LANE_ARRAY], sizeof(m->problems[LANE_ARRAY]),
+			 "copying waits, since the only current copy, on node %s, cannot be read "
+			 "at byte %lld: see 'tripod volumes repair'",
+			 source->node, (long long)(m->unreadable_end - LAYOUT_BLOCK));
+}
+
 static void compare_copies(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
@@ -325,6 +469,9 @@ static void compare_copies(const struct volume_turn *t)
 		next->is_comparing = false;
 		next->compared_s = v->wall_s;
 		next->differing_bytes = v->facts->differing_bytes;
+		COPIES_FOR(c, next)
+			if (is_source(v, c))
+				c->errors = c->stalls = 0;
 	}
 }
 
@@ -346,6 +493,10 @@ static void keep_array(const struct volume_turn *t)
 	if (!is_sound || v->is_busy[LANE_ARRAY] || v->is_busy[LANE_EJECT] ||
 	    t->effects->jobs[LANE_EJECT].type != JOB_NONE)
 		return;
+	/* The record must not promise consistent data of a copy that is being overwritten. */
+	COPIES_FOR(c, v->record)
+		if (c->stale_s != 0 && gate_of(v, c) != NULL)
+			return;
 	if (dropped > 0 || (is_running(v->facts) && needs_arranging(v->facts, &arrange))) {
 		t->memory->writer = WRITER_WORKING;
 		turn_start_job(t, arrange);
@@ -356,10 +507,34 @@ static void keep_array(const struct volume_turn *t)
 			turn_start_job(t, plan_array(v, JOB_ASSEMBLE));
 		else /* An earlier agent has not finished stopping. */
 			stop_array(t);
-	} else if (!flush_members(t) && !connect_copy(t)) {
+	} else if (!flush_members(t) && !connect_copy(t) && !scan_source(t)) {
 		if ((int64_t)sources == arrange.slots && !v->record->is_comparing)
 			t->memory->problems[LANE_ARRAY][0] = '\0';
 		compare_copies(t);
+	}
+}
+
+/* An unreadable block is better replaced by its earlier version than by zeros. */
+static bool awaits_stale_copy(const struct volume_turn *t)
+{
+	COPIES_FOR(c, t->view->record)
+		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c))
+			return t->view->now_ms < t->memory->awaiting_ms + REPAIR_AWAIT_MS;
+	return false;
+}
+
+static void answer_repair(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct replicated_record *next = &t->effects->record;
+
+	if (next->repair[0] == '\0' || strcmp(v->record->writer, v->node) != 0) {
+		t->memory->repair_result[0] = '\0';
+	} else if (t->memory->repair_result[0] != '\0') {
+		next->repair = "";
+		next->repair_result = t->memory->repair_result;
+	} else if (t->effects->is_usable && !awaits_stale_copy(t)) {
+		turn_start_job(t, (struct volume_job){ JOB_REPAIR, .bytes = v->facts->bytes });
 	}
 }
 
@@ -371,6 +546,8 @@ void writer_step(const struct volume_turn *t)
 		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
 	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed;
 
+	watch_progress(t);
+	report_unreadable(t);
 	if (strcmp(v->record->writer, v->node) == 0) {
 		t->effects->record.writer_address = v->address;
 		t->effects->record.writer_problem = m->problems[LANE_ARRAY][0] != '\0'
@@ -392,4 +569,5 @@ void writer_step(const struct volume_turn *t)
 	} else if (!v->is_busy[LANE_ARRAY]) {
 		take_or_release(t);
 	}
+	answer_repair(t);
 }

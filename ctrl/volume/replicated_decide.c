@@ -6,7 +6,8 @@
  *     -> (the writer: Stale) -> the successor is Current -> Removed
  *     -> (its holder deletes the data and the entry)
  *
- * If no other node can take the successor, it takes over the entry of the stale copy.
+ * If no other node can take the successor, it takes over the entry of the stale copy. If that node
+ * has no room for both, the stale copy is rewritten.
  * A volume without a pod gets a writer only while there is something to copy or compare.
  */
 #include "ctrl/volume/replicated_decide.h"
@@ -35,11 +36,6 @@ static bool is_away(const struct replicated_situation *s, const char *name)
 	return n == NULL || n->is_lost;
 }
 
-static bool is_present(const struct volume_copy *c)
-{
-	return !c->is_away && c->bytes > 0 && c->state != COPY_REMOVED;
-}
-
 static bool has_no_data(const struct volume_copy *c)
 {
 	return c->bytes <= 0 && c->problem[0] != '\0';
@@ -47,7 +43,7 @@ static bool has_no_data(const struct volume_copy *c)
 
 static bool fails_to_grow(const struct replicated_record *r, const struct volume_copy *c)
 {
-	return is_present(c) && c->bytes < r->bytes && c->problem[0] != '\0';
+	return replicated_is_present(c) && c->bytes < r->bytes && c->problem[0] != '\0';
 }
 
 static int64_t replacement_time(const struct replicated_record *r, const struct volume_copy *c)
@@ -70,7 +66,7 @@ static bool must_go(const struct replicated_record *r, const struct volume_copy 
 static bool is_wanted(const struct replicated_record *r, const struct volume_copy *c,
 		      const struct replicated_situation *s)
 {
-	if (c->state == COPY_REMOVED || must_go(r, c, s))
+	if (c->state == COPY_REMOVED || must_go(r, c, s) || replicated_keeps_failing(c))
 		return false;
 	return s->now_s < replacement_time(r, c) ||
 	       (s->lacks_room_to_grow && c->state != COPY_STALE && fails_to_grow(r, c));
@@ -88,7 +84,7 @@ static struct census count_copies(const struct replicated_record *r,
 	struct census n = { 0 };
 
 	COPIES_FOR(c, r) {
-		const bool is_source = c->state == COPY_CURRENT && is_present(c);
+		const bool is_source = c->state == COPY_CURRENT && replicated_is_present(c);
 
 		n.wanted += is_wanted(r, c, s);
 		n.sources += is_source;
@@ -105,6 +101,8 @@ static void note_health(struct replicated_record *r, const struct replicated_sit
 		const bool has_returned = c->is_away && !is_away(s, c->node);
 		const bool is_quiet = !is_away(s, c->node) && c->problem[0] == '\0';
 
+		if (replicated_keeps_failing(c) && c->state != COPY_REMOVED)
+			r->avoided_node = c->node;
 		c->is_away = is_away(s, c->node);
 		/* A copy is not to blame for the time in which it could not catch up. */
 		if (has_returned || !had_source ||
@@ -126,6 +124,8 @@ static int rank_node(const struct replicated_record *r, const struct replicated_
 {
 	bool has_own_zone = true;
 
+	if (strcmp(n->name, r->avoided_node) == 0)
+		return -1;
 	COPIES_FOR(c, r)
 		if (is_wanted(r, c, s) && strcmp(find_node(s, c->node)->zone, n->zone) == 0)
 			has_own_zone = false;
@@ -213,7 +213,8 @@ static void add_copies(struct replicated_record *r, const struct replicated_situ
 		return;
 	/* A copy follows the pod, which then reads from its own disk. */
 	if (n.sound == r->wanted_copies && n.sound == (int64_t)r->count &&
-	    strcmp(r->writer, s->user) == 0 && can_take_copy(r, s, node))
+	    strcmp(r->writer, s->user) == 0 && strcmp(r->avoided_node, s->user) != 0 &&
+	    can_take_copy(r, s, node))
 		add_copy(r, node);
 	for (int64_t i = n.wanted; i < r->wanted_copies && (node = choose_node(r, s)) != NULL; i++)
 		add_copy(r, node);
@@ -249,8 +250,8 @@ static bool has_successor(const struct replicated_record *r, const struct volume
 			  const struct replicated_situation *s)
 {
 	COPIES_FOR(c, r)
-		if (c > old && c->state != COPY_CURRENT && !c->is_away && !c->is_retiring &&
-		    !find_node(s, c->node)->is_evacuating)
+		if (c > old && c->state != COPY_CURRENT && !replicated_keeps_failing(c) &&
+		    !c->is_away && !c->is_retiring && !find_node(s, c->node)->is_evacuating)
 			return true;
 	return false;
 }
@@ -258,7 +259,8 @@ static bool has_successor(const struct replicated_record *r, const struct volume
 static bool can_renew(const struct replicated_record *r, const struct volume_copy *c,
 		      const struct replicated_situation *s)
 {
-	return c->state == COPY_STALE && c->bytes != 0 && c->predecessor == 0 && !s->is_kept &&
+	return c->state == COPY_STALE && c->bytes != 0 &&
+	       (c->predecessor == 0 || c->bytes == COPY_BYTES_LOST) && !s->is_kept &&
 	       count_copies(r, s).sources > 0 && has_room(r, s, find_node(s, c->node));
 }
 
@@ -268,12 +270,24 @@ static void renew_copy(struct replicated_record *r, struct volume_copy *c)
 	r->counter++;
 	*c = (struct volume_copy){ .node = c->node,
 				   .number = r->counter,
-				   .predecessor = c->number,
+				   .predecessor = c->predecessor ?: c->number,
 				   .state = COPY_STALE,
 				   .session = r->counter,
 				   .address = c->address,
 				   .problem = "",
 				   .port = c->port };
+}
+
+/* There is no room for a successor. Each block stays until its replacement has been read. */
+static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
+			  const struct replicated_situation *s)
+{
+	if (!c->is_retiring || !replicated_is_present(c) || count_copies(r, s).sources == 0)
+		return;
+	c->is_retiring = false;
+	c->needs_rewrite = true;
+	c->state = COPY_STALE;
+	c->session = ++r->counter;
 }
 
 /*
@@ -291,23 +305,30 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 
 	COPIES_FOR(c, r) {
 		const bool is_sound =
-			c->state == COPY_CURRENT && is_present(c) && is_wanted(r, c, s);
+			c->state == COPY_CURRENT && replicated_is_present(c) && is_wanted(r, c, s);
+		const struct replicated_node *node = find_node(s, c->node);
+		const bool is_reserve = missing > 0 && node != NULL && c->state != COPY_CURRENT &&
+					(c->bytes != 0 || c->predecessor != 0);
+		const bool needs_other_blocks = c->errors >= COPY_ERRORS_MAX && can_renew(r, c, s);
 
 		if (strcmp(c->node, s->replaced) == 0 && n.sound > is_sound && c->predecessor == 0)
 			c->is_retiring = true;
 		if (c->state == COPY_REMOVED || is_wanted(r, c, s) ||
-		    !(is_replaceable || must_go(r, c, s)))
+		    !(is_replaceable || must_go(r, c, s) || needs_other_blocks))
 			continue;
-		if (c->state != COPY_CURRENT && c->bytes != 0 && find_node(s, c->node) != NULL &&
-		    missing > 0 && (awaits_successor || has_successor(r, c, s)))
+		if (is_reserve && (awaits_successor || has_successor(r, c, s))) {
 			missing--;
-		else if (missing > 0 && can_renew(r, c, s))
+		} else if (missing > 0 && can_renew(r, c, s)) {
 			renew_copy(r, c);
-		else if (r->epoch == 0 ? s->is_new || n.sound > 0
-				       : c->state != COPY_CURRENT && n.sources > 0)
+		} else if (is_reserve && !node->is_evacuating) {
+			keep_in_place(r, c, s);
+			missing--;
+		} else if (r->epoch == 0 ? s->is_new || n.sound > 0
+					 : c->state != COPY_CURRENT && n.sources > 0) {
 			c->state = COPY_REMOVED;
-		else if (c->state == COPY_CURRENT)
+		} else if (c->state == COPY_CURRENT) {
 			c->is_retiring = n.sound > 0 && (c->is_retiring || !awaits_successor);
+		}
 	}
 	if (count_copies(r, s).sound > r->wanted_copies)
 		retire_surplus(r, s);
@@ -330,8 +351,10 @@ static void forget_removed(struct replicated_record *r, const struct replicated_
 static bool needs_writer(const struct replicated_record *r, const struct replicated_situation *s)
 {
 	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT ? c->is_retiring : is_present(c))
+		if (c->state == COPY_CURRENT ? c->is_retiring : replicated_is_present(c))
 			return true;
+	if (r->repair[0] != '\0')
+		return true;
 	return r->is_comparing && !s->is_kept && count_copies(r, s).sources > 1;
 }
 
@@ -345,7 +368,7 @@ static const char *choose_writer(const struct replicated_record *r,
 	if (s->user[0] != '\0' || !needs_writer(r, s))
 		return s->user;
 	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT && is_present(c) &&
+		if (c->state == COPY_CURRENT && replicated_is_present(c) &&
 		    (holder[0] == '\0' || strcmp(c->node, r->writer) == 0))
 			holder = c->node;
 	return holder;
@@ -398,6 +421,16 @@ static void describe_copy(struct buf *out, const struct volume_copy *c, bool is_
 		buf_printf(out, "; node %s: %s", c->node, c->problem);
 	else if (c->bytes == 0)
 		buf_printf(out, "; node %s creates its copy", c->node);
+	else if (replicated_keeps_failing(c))
+		buf_printf(out,
+			   "; the disk of node %s keeps failing (I/O errors: %lld, stalls: %lld)",
+			   c->node, (long long)c->errors, (long long)c->stalls);
+	else if (c->needs_rewrite && !c->is_retiring)
+		buf_printf(out, "; the copy on node %s is rewritten%s", c->node,
+			   c->errors > 0 ? " after an I/O error of its disk" : "");
+	else if (c->state == COPY_STALE && c->stalls > 0 && !c->is_retiring)
+		buf_printf(out, "; the copy on node %s is stale, and its disk has stalled",
+			   c->node);
 	else if (c->state == COPY_SYNCING)
 		buf_printf(out, "; the copy on node %s catches up", c->node);
 	else if (c->state == COPY_STALE && c->is_retiring)
@@ -430,7 +463,8 @@ static bool has_outgrown_claim(const struct replicated_record *r)
 static bool has_failure(const struct replicated_record *r)
 {
 	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT && c->problem[0] != '\0' && c->bytes >= r->bytes)
+		if (c->state == COPY_CURRENT && (replicated_keeps_failing(c) ||
+						 (c->problem[0] != '\0' && c->bytes >= r->bytes)))
 			return true;
 	return r->writer_problem[0] != '\0';
 }
@@ -462,7 +496,8 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 			describe_copy(&text, c, n.sources == 0 && c->state == COPY_CURRENT);
 	if (!can_return(r, s) && !s->is_new && !s->is_deleted)
 		buf_add_str(&text, "; no node of the cluster has a current copy: "
-				   "'tripod volumes restore --lost' restores a backup");
+				   "'tripod volumes restore --lost' restores a backup, and 'tripod "
+				   "volumes salvage' accepts a stale copy");
 	else if (n.wanted < r->wanted_copies && !s->is_deleted && choose_node(r, s) == NULL)
 		buf_printf(&text, "; no further node can take a copy of %lld MiB",
 			   (long long)(size_of_new_copy(r, s) >> 20));

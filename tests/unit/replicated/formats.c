@@ -51,6 +51,13 @@ TEST(replicated_record, every_field_is_written_and_compared)
 		"'blank':true",
 		"'retiring':true",
 		"'predecessor':1",
+		"'errors':1",
+		"'stalls':1",
+		"'rewrite':true",
+		"'staleTime':'2026-01-01T00:00:00Z'",
+		"'avoidedNode':'x'",
+		"'repair':'x'",
+		"'repairResult':'x'",
 		"'unhealthyTime':'2026-01-01T00:00:00Z'",
 	};
 	scoped_arena a = { 0 };
@@ -98,6 +105,12 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 		{ "'blank':true," COPIES("", ""), COPIES(",'bytes':1", ""), "a" },
 		{ COPIES("", ""), COPIES("", ",'predecessor':1"), "" },
 		{ COPIES("", ",'predecessor':1"), COPIES(",'bytes':1", ""), "a" },
+		{ "'avoidedNode':'b','repair':'xfs','repairResult':'x'," COPIES(
+			  "", ",'errors':1,'stalls':1,'rewrite':true"),
+		  COPIES(",'bytes':1", ""), "a" },
+		{ "'writer':'c'," COPIES("", ""), "'writer':'c'," COPIES("", ",'errors':1"), "c" },
+		{ "'writer':'c'", "'writer':'c','repair':'xfs'", "" },
+		{ "'writer':'c','repair':'xfs'", "'writer':'c','repairResult':'x'", "c" },
 		{ "", "'wantedWriter':'c'", "" },
 		{ COPIES("", ",'state':'Removed'"), "'copies':[{'node':'a'}]", "b" },
 		{ COPIES("", CURRENT), "'copies':[{'node':'a'}]", "" },
@@ -113,6 +126,22 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 			    (strcmp(node, cases[i].allowed) == 0))
 				test_fail(__FILE__, __LINE__, "case %zu, node %s", i, node);
 	}
+}
+
+TEST(replicated_record, salvage_ends_all_sessions_and_neither_creates_nor_deletes_data)
+{
+	scoped_arena a = { 0 };
+	struct replicated_record r =
+		read_status(&a, "'writer':'a','epoch':3,'counter':6,'blank':true," COPIES(
+					CURRENT, ",'number':6,'predecessor':2"));
+
+	CHECK(replicated_salvage(&r, "b", 2, 100));
+	CHECK(r.epoch > 6 && r.writer[0] == '\0' && !r.is_blank);
+	CHECK(r.copies[0].session > r.epoch && r.copies[1].session > r.epoch);
+	CHECK(r.copies[0].state == COPY_STALE && r.copies[0].is_retiring);
+	CHECK(r.copies[1].state == COPY_CURRENT && r.copies[1].number == 2);
+	CHECK_INT(r.copies[1].predecessor, 0);
+	CHECK_INT(r.copies[1].bytes, COPY_BYTES_LOST);
 }
 
 static const char *rules_of(struct arena *a, const char *status, const char *node)
