@@ -151,12 +151,15 @@ struct err *database_check_file(const char *path)
 static struct err *scrub_slice(struct database *db, struct database_scrub *scrub, int64_t pages)
 {
 	sqlite3_file *log = get_file(&db->sql, SQLITE_FCNTL_JOURNAL_POINTER);
-	bool file_ends = true, log_ends = true;
+	bool file_ends = true, log_ends = true, is_durable;
 	int has_moved = 0;
 
 	sqlite3_file_control(db->sql.db, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
 	if (has_moved != 0)
 		return err_new(ERR_CORRUPT, "the database file was removed or replaced");
+	/* A reader has hindered the last checkpoint, and an idle store has no other for hours. */
+	if (!db->is_checkpointed && scrub->log_offset == 0)
+		TRY(database_checkpoint(db, &is_durable));
 	if (db->is_checkpointed)
 		TRY(read_pages(get_file(&db->sql, SQLITE_FCNTL_FILE_POINTER), &scrub->offset,
 			       PAGE_BYTES, pages, &file_ends));

@@ -206,6 +206,25 @@ TEST(database_check, a_damaged_frame_reaches_neither_the_database_nor_a_snapshot
 	fixture_close(&f);
 }
 
+TEST(database_check, a_scrub_completes_a_checkpoint_that_a_reader_has_hindered)
+{
+	sqlite3 *reader;
+	bool durable;
+
+	open_with_rows();
+	CHECK_INT(sqlite3_open(path_of("state.db"), &reader), SQLITE_OK);
+	CHECK_INT(sqlite3_exec(reader, "BEGIN; SELECT * FROM meta", NULL, NULL, NULL), SQLITE_OK);
+	do_put(&f, "later", "1");
+	fixture_run(&f, 1000);
+	CHECK_OK(database_checkpoint(f.state->database, &durable));
+	CHECK(!durable && scrub_all() == ERR_OK);
+	sqlite3_close(reader);
+	CHECK_INT(scrub_all(), ERR_OK);
+	damage_text("state.db", "the live value");
+	CHECK_INT(scrub_all(), ERR_CORRUPT);
+	fixture_close(&f);
+}
+
 TEST(database_check, a_scrub_finds_an_outdated_page_and_a_removed_file)
 {
 	struct bytes old;
