@@ -98,9 +98,13 @@ static bool release_is_protected(struct chart *c)
 	for (const struct cache_row *r = cache_first(reconcile_kind(c->rc, KIND_HELM_CHART), &at);
 	     r != NULL; r = cache_next(&at)) {
 		scoped_arena a = { 0 };
-		const struct value *other =
-			strcmp(r->name, c->rc->name) == 0 ? helm_object_read(&a, r->object) : NULL;
+		const struct value *other;
 
+		if (strcmp(r->name, c->rc->name) != 0)
+			continue;
+		other = helm_object_read(&a, r->object);
+		if (other == NULL) /* Its role and target are unknown. */
+			return true;
 		if (helm_role_of(other) == HELM_CLUSTER_ADMIN && !helm_chart_is_foreign(other) &&
 		    strcmp(helm_chart_target(&a, other), c->rc->ns) == 0)
 			return true;

@@ -197,11 +197,14 @@ static struct err *check_dependent(struct admission *ad, struct bytes stored, de
 	if (memmem(stored.data, stored.len, name, strlen(name)) == NULL)
 		return NULL;
 	owner = helm_object_read(&a, stored);
-	if (helm_role_of(owner) == HELM_NO_ROLE || !depends(r, owner, name))
+	if (owner != NULL && (helm_role_of(owner) == HELM_NO_ROLE || !depends(r, owner, name)))
 		return NULL;
 	/* Controllers for all namespaces, such as those that provide Secrets, can write the Job's copy too. */
 	if (is_allowed(r, r->at.verb, "", r->at.resource, ""))
 		return NULL;
+	if (owner == NULL)
+		return admission_forbid(ad,
+					"a chart that cannot be decoded may depend on this object");
 	return require_role_of(ad, owner);
 }
 
