@@ -140,8 +140,8 @@ struct job_retry {
 
 struct gate_progress {
 	int64_t session, completed[DIRECTIONS];
-	uint64_t
-		since_ms[DIRECTIONS]; /* Requests have been pending, and none has ended; 0 = not. */
+	/* Requests have been pending, and none has ended; 0 = not. */
+	uint64_t since_ms[DIRECTIONS];
 };
 
 /* Zeroed at first. */

@@ -8,8 +8,8 @@
 #include "api/server/orders/orders.h"
 #include "net/tls/pki.h"
 
-#define KUBERNETES_BACKDATE_S                                                                      \
-	300 /* Of the signers for CertificateSigningRequests, and of kubeadm. */
+/* Of the signers for CertificateSigningRequests, and of kubeadm. */
+#define KUBERNETES_BACKDATE_S 300
 
 bool removed_has(struct store *s, const char *prefix, const char *name)
 {

@@ -37,13 +37,13 @@ static char *text_or_empty(const char *text)
 	return (char *)(text != NULL ? text : "");
 }
 
-/* Describes the cluster as this master sees it. Strings are borrowed from st. */
 /* A store that waits for its disk publishes no status, and so still looks ready. */
 static bool hangs_beside_others(const struct store_status *st)
 {
 	return progress_is_stalled() && store_master_count(st) > 1;
 }
 
+/* Describes the cluster as this master sees it. Strings are borrowed from st. */
 static void fill_view(const struct session *s, const struct store_status *st,
 		      Tripod__V1__Master masters[MASTERS_MAX],
 		      Tripod__V1__Master *list[MASTERS_MAX], Tripod__V1__ClusterView *view)
