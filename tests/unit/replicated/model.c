@@ -114,14 +114,14 @@ static bool serve_request(struct model *w, struct model_machine *m, size_t g)
 	struct model_disk *d = reach_disk(w, m, g);
 	struct model_path *path = &m->paths[g];
 	struct model_machine *holder = &w->machines[path->machine];
+	const bool is_stalled = holder->is_stalled;
 	const bool reads = r->phase >= READ, writes = r->phase == WRITE || r->phase == COPY;
 
-	if (d != NULL && holder->is_stalled && writes) {
+	if (d != NULL && is_stalled && writes) {
 		holder->late_chunk = r->chunk;
 		holder->late_value = r->value;
 	}
-	path->is_in_flight =
-		holder->is_stalled && !path->is_broken && (d != NULL || path->is_in_flight);
+	path->is_in_flight = is_stalled && !path->is_broken && (d != NULL || path->is_in_flight);
 	if (path->is_in_flight)
 		return false;
 	if (m->facts.gates[g].state == GATE_FAILING) {
