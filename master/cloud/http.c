@@ -119,7 +119,7 @@ static void set_options(struct cloud_http *h, const struct cloud_request *q, con
 	}
 }
 
-/* {"errors": [{"field": "region", "reason": "..."}]} [fields: unchecked] */
+/* {"errors": [{"field": "region", "reason": "..."}]} */
 static struct err *read_refusal(struct cloud_http *h, const struct cloud_request *q, long status,
 				const struct value *answer)
 {
