@@ -34,7 +34,7 @@ static const char *format_synopsis(struct arena *a, const struct command *c)
 			text = arena_printf(a, "%s --%s %s", text, o->name, o->value);
 	}
 	if (strlen(c->arguments) > ARGUMENTS_COLUMNS)
-		return arena_printf(a, "%s [OPTIONS]\n       %s", text, c->arguments);
+		return arena_printf(a, "%s [OPTIONS]\n    %s", text, c->arguments);
 	return arena_printf(a, "%s [OPTIONS]%s%s", text, c->arguments[0] != '\0' ? " " : "",
 			    c->arguments);
 }
