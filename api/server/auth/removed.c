@@ -5,8 +5,8 @@
 #include "api/machinery/status.h"
 #include "api/machinery/tripod/own_names.h"
 #include "api/server/auth/auth.h"
-#include "api/server/orders/orders.h"
 #include "net/tls/pki.h"
+#include "proto/out/tripod/orders.pb-c.h"
 
 /* Of the signers for CertificateSigningRequests, and of kubeadm. */
 #define KUBERNETES_BACKDATE_S 300
@@ -25,14 +25,16 @@ int64_t removed_revocation_s(struct store *s, const char *node)
 {
 	scoped_free char *key = mem_printf(REVOKED_NODES_PREFIX "%s", node);
 	struct store_kv *kv = store_get_now(s, BYTES_STR(key), NULL);
-	const Tripod__V1__Machine *record;
-	scoped_arena a = { 0 };
+	Tripod__V1__Machine *record;
+	int64_t removed_s;
 
 	if (kv == NULL)
 		return 0;
-	record = orders_unpack(&a, &tripod__v1__machine__descriptor, store_kv_value(kv));
+	record = tripod__v1__machine__unpack(NULL, store_kv_value(kv).len, store_kv_value(kv).data);
 	store_kv_unref(kv);
-	return record != NULL ? record->removed_s : INT64_MAX;
+	removed_s = record != NULL ? record->removed_s : INT64_MAX;
+	tripod__v1__machine__free_unpacked(record, NULL);
+	return removed_s;
 }
 
 int64_t removed_issue_time_s(const struct user *u, int64_t not_before_s)
