@@ -203,8 +203,9 @@ void daemons_place(struct daemons *d)
 
 	observe_nodes(d);
 	owner_refs_claim(d->rc, &owner, KIND_POD, &claims);
-	qsort(claims.rows, claims.count, sizeof(*claims.rows), older_first);
-	d->strays = arena_alloc(d->rc->arena, (claims.count + 1) * sizeof(*d->strays));
+	qsort(claims.rows, claims.count, sizeof(const struct cache_row *), older_first);
+	d->strays =
+		arena_alloc(d->rc->arena, (claims.count + 1) * sizeof(const struct cache_row *));
 	for (size_t i = 0; i < claims.count; i++) {
 		const struct cache_row *pod = claims.rows[i];
 		struct bytes name = BYTES_STR(pod->node);
