@@ -420,6 +420,9 @@ static struct err *open_connection(struct database *db, struct machine *m,
 		TRY(database_check_pages(&db->sql));
 	TRY(database_measure(&db->sql, &db->db_bytes, &db->db_used));
 	TRY(database_load(&db->sql, m, ret_meta, &db->swept_id, &db->swept_revision));
+	/* The load may have stored the first hash. If the file lacked it, one lost write of its first
+	 * page would turn the check of all rows off. */
+	TRY(database_checkpoint(db, &durable));
 	db->keys = m->keys;
 	db->durable_index = durable ? ret_meta->applied_index : 0;
 	return NULL;

@@ -206,6 +206,15 @@ TEST(database_check, a_damaged_frame_reaches_neither_the_database_nor_a_snapshot
 	fixture_close(&f);
 }
 
+TEST(database_check, a_new_file_has_its_hash_before_any_rows)
+{
+	const size_t user_version_at = 60; /* In SQLite's header. */
+
+	fixture_open(&f, test_seed(), test_dir());
+	CHECK(memcmp(read_whole("state.db").data + user_version_at, "\0\0\0\0", 4) != 0);
+	fixture_close(&f);
+}
+
 TEST(database_check, a_scrub_completes_a_checkpoint_that_a_reader_has_hindered)
 {
 	sqlite3 *reader;
