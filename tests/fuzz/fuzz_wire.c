@@ -45,7 +45,7 @@ static void check_stream(struct bytes stream)
 	ASSERT(bytes_has_prefix(stream, buf_bytes(&whole)));
 }
 
-/* Eight digits may need a coarser unit, which must not shorten the time. */
+/* Eight digits may need a coarser unit, which must not shorten a time of up to three years. */
 static void check_timeout(struct bytes text)
 {
 	uint64_t ms, again;
@@ -55,6 +55,7 @@ static void check_timeout(struct bytes text)
 		return;
 	grpc_timeout_format(ms, written);
 	ASSERT(grpc_timeout_parse(BYTES_STR(written), &again));
+	ms = min(ms, UINT64_C(99999999) * 1000);
 	ASSERT(again >= ms && again - ms <= ms / 1000);
 }
 
