@@ -55,7 +55,7 @@ struct err *application_delete_pod(struct application *app, const char *name) MU
 struct err *application_add_holder(struct application *app, const char *node,
 				   const char *master) MUST_CHECK;
 struct err *application_delete_holder(struct application *app) MUST_CHECK; /* If there is one. */
-/* One attempt each. The time is that of the wall clock. */
+/* One attempt each. `after_ms` is a Unix time. */
 bool application_holder_has_renewed(struct application *app, int64_t after_ms);
 bool application_holder_has_exited(struct application *app);
 

@@ -54,11 +54,11 @@ static int on_stream_close(nghttp2_session *session, int32_t stream, uint32_t co
 	return 0;
 }
 
-static ssize_t read_body(nghttp2_session *session, int32_t stream, uint8_t *out, size_t room,
+static ssize_t read_body(nghttp2_session *session, int32_t stream, uint8_t *out, size_t size,
 			 uint32_t *flags, nghttp2_data_source *source, void *data)
 {
 	struct h2_client *c = data;
-	const size_t len = min(room, c->unsent.len);
+	const size_t len = min(size, c->unsent.len);
 
 	if (stream != c->stream)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;

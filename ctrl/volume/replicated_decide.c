@@ -7,7 +7,7 @@
  *     -> (its holder deletes the data and the entry)
  *
  * If no other node can take the successor, it takes over the entry of the stale copy. If that node
- * has no room for both, the stale copy is rewritten.
+ * lacks the disk space for both, the stale copy is rewritten.
  * A volume without a pod gets a writer only while there is something to copy or compare.
  */
 #include "ctrl/volume/replicated_decide.h"
@@ -278,7 +278,7 @@ static void renew_copy(struct replicated_record *r, struct volume_copy *c)
 				   .port = c->port };
 }
 
-/* There is no room for a successor. Each block stays until its replacement has been read. */
+/* No disk has space for a successor. Each block stays until its replacement has been read. */
 static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
 			  const struct replicated_situation *s)
 {

@@ -114,7 +114,7 @@ int64_t replicated_usable_bytes(const struct replicated_record *r);
 int64_t replicated_joining_bytes(const struct replicated_record *r);
 /*
  * Makes the data with this number on this node the only current copy, and has all others replaced.
- * False: the record has no room for another node.
+ * False: the record has REPLICATED_COPIES_MAX copies, and none on this node.
  */
 bool replicated_salvage(struct replicated_record *r, const char *node, int64_t number,
 			int64_t now_s);
