@@ -19,6 +19,7 @@
 #define CREATING_S        120
 #define ZEROS_BYTES_PER_S (INT64_C(10) << 20)
 #define CLOCK_SKEW_S      3600
+#define AWAIT_ROOM_S      30 /* A node that has just started may not know its free space yet. */
 
 static const struct replicated_node *find_node(const struct replicated_situation *s,
 					       const char *name)
@@ -150,7 +151,7 @@ static bool has_room(const struct replicated_record *r, const struct replicated_
 static bool can_take_copy(const struct replicated_record *r, const struct replicated_situation *s,
 			  const struct replicated_node *n)
 {
-	return has_room(r, s, n) && r->count < REPLICATED_COPIES_MAX &&
+	return has_room(r, s, n) && !n->is_closed && r->count < REPLICATED_COPIES_MAX &&
 	       replicated_copy_on(r, n->name) == NULL;
 }
 
@@ -282,7 +283,8 @@ static void renew_copy(struct replicated_record *r, struct volume_copy *c)
 static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
 			  const struct replicated_situation *s)
 {
-	if (!c->is_retiring || !replicated_is_present(c) || count_copies(r, s).sources == 0)
+	if (!c->is_retiring || !replicated_is_present(c) || count_copies(r, s).sources == 0 ||
+	    c->unhealthy_s == 0 || s->now_s < c->unhealthy_s + AWAIT_ROOM_S)
 		return;
 	c->is_retiring = false;
 	c->needs_rewrite = true;
@@ -466,7 +468,7 @@ static bool has_failure(const struct replicated_record *r)
 		if (c->state == COPY_CURRENT && (replicated_keeps_failing(c) ||
 						 (c->problem[0] != '\0' && c->bytes >= r->bytes)))
 			return true;
-	return r->writer_problem[0] != '\0';
+	return r->writer_problem[0] != '\0' || r->repair[0] != '\0';
 }
 
 void replicated_describe(struct arena *a, struct replicated_record *r,
@@ -508,6 +510,8 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 	if (r->differing_bytes > 0)
 		buf_printf(&text, "; the copies differ in up to %lld KiB",
 			   (long long)(r->differing_bytes >> 10));
+	if (r->repair[0] != '\0')
+		buf_add_str(&text, "; the volume is being repaired");
 	if (r->writer_problem[0] != '\0')
 		buf_printf(&text, "; node %s: %s", r->writer, r->writer_problem);
 	r->message = text.len == 0 ? "" : arena_text(a, buf_bytes(&text)) + 2;

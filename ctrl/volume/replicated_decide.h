@@ -12,7 +12,8 @@ struct replicated_node {
 	const char *name, *zone;
 	bool is_lost;       /* Its agent does not report, or cannot replicate. */
 	bool is_evacuating; /* Its copies are to move. */
-	int64_t free_bytes; /* For new copies; 0 if it takes none at present. */
+	int64_t free_bytes; /* For new copies. */
+	bool is_closed; /* It keeps and renews its copies, but gets no further one at present. */
 };
 
 struct replicated_situation {

@@ -43,10 +43,8 @@ static struct replicated_node read_node(struct arena *a, const struct cache_row 
 		.is_lost = replicated_lost_since(node) != 0 ||
 			   !cache_has_label(row, REPLICATED_NODE_LABEL, NULL),
 		.is_evacuating = volume_note(node, REPLICATED_EVACUATE_NOTE) != NULL,
-		.free_bytes =
-			takes_copies
-				? max(provisioner_bytes(volume_note(node, REPLICATED_FREE_NOTE)), 0)
-				: 0,
+		.free_bytes = max(provisioner_bytes(volume_note(node, REPLICATED_FREE_NOTE)), 0),
+		.is_closed = !takes_copies,
 	};
 }
 

@@ -357,9 +357,10 @@ TEST(replicated, copies_are_placed_and_given_up)
 		{ "csy-", ".l..", "a", 9999, "csy-" }, { "csc-", ".l..", "a", 600, "crc-" },
 		{ "cS--", "....", "a", 0, "cSs-" },    { "cSy-", "...f", "a", 9999, "cSy-" },
 		{ "cSs-", "...f", "a", 9999, "cSs-" }, { "cSs-", "....", "a", 9999, "cSrs" },
-		{ "cSc-", "....", "a", 0, "cRc-" },    { "cS--", ".fff", "a", 0, "cs--" },
-		{ "cS--", "..ff", "a", 0, "cs--" },    { "cS--", "l.ff", "", 0, "cS--" },
-		{ "cSs-", "..lf", "a", 9999, "css-" }, { "cSy-", "l...", "", 9999, "cSy-" },
+		{ "cSc-", "....", "a", 0, "cRc-" },    { "cS--", ".fff", "a", 30, "cs--" },
+		{ "cS--", ".fff", "a", 29, "cS--" },   { "cS--", "..ff", "a", 0, "cs--" },
+		{ "cS--", "l.ff", "", 0, "cS--" },     { "cSs-", "..lf", "a", 9999, "css-" },
+		{ "cSy-", "l...", "", 9999, "cSy-" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -392,6 +393,41 @@ TEST(replicated, without_a_spare_node_the_successor_is_made_beside_the_old_copy)
 	}
 	CHECK(strstr(world_events(&w), "CopyNotReplaced") == NULL);
 	world_deinit(&w);
+}
+
+TEST(replicated, a_copy_is_overwritten_only_if_its_node_lacks_the_room)
+{
+	static const struct {
+		const char *ready, *spec;
+		int free_gib;
+	} cases[] = {
+		{ "True", "{\"unschedulable\":true}", 9 },
+		{ "False", "{}", 9 },
+		{ "True", "{}", 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct replicated_record r;
+		struct world w;
+
+		start_bound(&w);
+		put_node(&w, "b", cases[i].ready, cases[i].free_gib);
+		fake_client_change(&w.client, "nodes", "", "b",
+				   arena_printf(&w.arena, "{\"spec\":%s}", cases[i].spec));
+		fake_client_change(&w.client, "nodes", "", "c",
+				   "{\"spec\":{\"unschedulable\":true}}");
+		r = read_record(&w);
+		r.copies[1].state = COPY_STALE;
+		r.copies[1].is_retiring = true;
+		write_record(&w, &r);
+		CHECK(!read_record(&w).copies[1].needs_rewrite);
+		world_run(&w, 45000);
+		r = read_record(&w);
+		CHECK_INT(r.count, 2);
+		CHECK_INT(r.copies[1].needs_rewrite, cases[i].free_gib == 0);
+		CHECK_INT(r.copies[1].predecessor != 0, cases[i].free_gib != 0);
+		world_deinit(&w);
+	}
 }
 
 TEST(replicated, a_sick_copy_keeps_its_data_until_a_successor_has_it)
