@@ -273,17 +273,26 @@ static bool has_disk_error(const struct gate_facts *g)
 	return g->state == GATE_OPEN && g->member >= MEMBER_BLOCKED;
 }
 
-/* The kernel does not say which block has failed. A disk replaces a bad sector when it is written. */
+/*
+ * The kernel does not say which block has failed. A disk replaces a bad sector when it is written.
+ * Many disks retry such a sector for longer than STALL_MS, so that each comparison ends in a stall.
+ */
 static void count_fault(const struct volume_turn *t, const struct gate_facts *g,
 			struct volume_copy *c)
 {
+	bool is_bad_block;
+
 	if (g == NULL || !g->is_connected)
 		return;
-	if (has_disk_error(g)) {
+	is_bad_block = has_disk_error(g);
+	if (!is_bad_block && is_stalled(t, g)) {
+		c->stalls = min(c->stalls + 1, COPY_FAULTS_COUNTED);
+		is_bad_block =
+			c->stalls >= COPY_STALLS_MAX && t->view->facts->array == ARRAY_COMPARING;
+	}
+	if (is_bad_block) {
 		c->errors = min(c->errors + 1, COPY_FAULTS_COUNTED);
 		c->needs_rewrite = true;
-	} else if (is_stalled(t, g)) {
-		c->stalls = min(c->stalls + 1, COPY_FAULTS_COUNTED);
 	}
 }
 

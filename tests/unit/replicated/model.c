@@ -114,8 +114,10 @@ static bool serve_request(struct model *w, struct model_machine *m, size_t g)
 	struct model_disk *d = reach_disk(w, m, g);
 	struct model_path *path = &m->paths[g];
 	struct model_machine *holder = &w->machines[path->machine];
-	const bool is_stalled = holder->is_stalled;
 	const bool reads = r->phase >= READ, writes = r->phase == WRITE || r->phase == COPY;
+	const bool is_stalled =
+		holder->is_stalled || (reads && holder->disk.retries_reads &&
+				       has_chunk(holder->disk.unreadable, r->chunk));
 
 	if (d != NULL && is_stalled && writes) {
 		holder->late_chunk = r->chunk;

@@ -21,6 +21,7 @@ struct model_disk {
 	unsigned bits;
 	/* Sets of chunks. A write heals an unreadable one, unless it is also worn. */
 	unsigned unreadable, worn, unwritable;
+	bool retries_reads; /* It gives no answer for an unreadable chunk, instead of an error. */
 	bool misdirects_read, misdirects_write; /* The next one. */
 };
 

@@ -405,7 +405,10 @@ static bool is_healed(const struct simulation *s)
 		strcmp(r->avoided_node, names[s->user]) == 0);
 }
 
-/* What the manual asks of a person. Only wrong data, or a block that no copy can read, needs one. */
+/*
+ * What the manual asks of a person. One is needed only for wrong data, a block that no copy can read,
+ * and a disk on which the new copy beside the old one fails too.
+ */
 static void administer(struct simulation *s)
 {
 	struct replicated_record *r = &s->store.record;
@@ -421,6 +424,8 @@ static void administer(struct simulation *s)
 			has_own_damage(s, d) ||
 			memcmp(d->cached, disk_of(s, r->copies)->cached, sizeof(d->cached)) != 0;
 
+		if (c->errors >= COPY_ERRORS_MAX && c->predecessor != 0)
+			d->worn = d->unwritable = 0;
 		if (c->state != COPY_CURRENT)
 			continue;
 		if (s->agents[s->user].memory.unreadable_end > 0) {
@@ -523,6 +528,7 @@ static const char *simulate_one_disk(uint64_t seed, enum flaw flaw)
 		s.agents[i].is_full =
 			fault <= UNREADABLE || replicated_copy_on(r, names[i]) == NULL;
 	damage_disk(&s, machine, fault, is_last_copy ? USED_CHUNKS : pick(&s, CHUNKS));
+	s.model.machines[machine].disk.retries_reads = !is_last_copy && happens(&s, 500);
 	written_ms = s.now_ms;
 	for (int tick = 0; tick < FAULTY_TICKS; tick++) {
 		run_tick(&s, true);

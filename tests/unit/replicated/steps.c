@@ -297,6 +297,113 @@ TEST(replicated_step, a_copy_is_blamed_only_for_its_own_disk)
 	}
 }
 
+static void stall_gate(struct scene *s, size_t gate)
+{
+	s->facts.gates[gate].pending[READS] = 1;
+	next_job(s, LANE_ARRAY);
+	s->view.now_ms += 10000;
+}
+
+TEST(replicated_step, only_repeated_stalls_in_comparisons_count_as_a_bad_block)
+{
+	for (int i = 0; i < 4; i++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, i % 2 == 0 ? ARRAY_IDLE : ARRAY_COMPARING);
+		add_second_member(&s);
+		s.record.copies[1].stalls = COPY_STALLS_MAX - 2 + i / 2;
+		stall_gate(&s, 1);
+		next_job(&s, LANE_ARRAY);
+		CHECK_INT(s.effects.record.copies[1].state, COPY_STALE);
+		CHECK_INT(s.effects.record.copies[1].needs_rewrite, i == 3);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_step, a_retiring_copy_stays_if_the_other_one_stalls)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	add_array(&s, ARRAY_IDLE);
+	add_second_member(&s);
+	stall_gate(&s, 1);
+	s.record.copies[0].is_retiring = true;
+	next_job(&s, LANE_ARRAY);
+	CHECK_INT(s.effects.record.copies[0].state, COPY_CURRENT);
+	CHECK_INT(s.effects.record.copies[1].state, COPY_STALE);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, only_a_copy_that_was_current_gets_a_time_for_salvage)
+{
+	for (enum copy_state state = COPY_SYNCING; state <= COPY_CURRENT; state++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		s.record.copies[1].state = state;
+		s.view.wall_s = 7;
+		next_job(&s, LANE_ARRAY);
+		CHECK_INT(s.effects.record.copies[1].state, COPY_STALE);
+		CHECK_INT(s.effects.record.copies[1].stale_s, state == COPY_CURRENT ? 7 : 0);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_step, a_rewritten_copy_is_compared)
+{
+	for (int is_rewritten = 0; is_rewritten < 2; is_rewritten++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		add_second_member(&s);
+		s.record.copies[1].state = COPY_SYNCING;
+		s.record.copies[1].needs_rewrite = is_rewritten;
+		CHECK_INT(next_job(&s, LANE_ARRAY), JOB_FLUSH);
+		end_job(&s, LANE_ARRAY, NULL, 0);
+		next_job(&s, LANE_ARRAY);
+		CHECK_INT(s.effects.record.copies[1].state, COPY_CURRENT);
+		CHECK_INT(s.effects.record.is_comparing, is_rewritten);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_step, a_copy_that_keeps_failing_is_tried_less_often_with_each_error)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	add_array(&s, ARRAY_IDLE);
+	s.record.replace_after_s = 600;
+	s.record.copies[1].errors = 3;
+	s.record.copies[1].unhealthy_s = 1;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_FLUSH);
+	end_job(&s, LANE_ARRAY, NULL, 0);
+	s.view.wall_s = 1800;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_NONE);
+	s.view.wall_s++;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_CONNECT);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, a_repair_waits_a_minute_for_a_stale_copy)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	add_array(&s, ARRAY_IDLE);
+	s.record.repair = "ext4";
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_FLUSH);
+	end_job(&s, LANE_ARRAY, NULL, 0);
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	s.view.now_ms += 60000;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_REPAIR);
+	arena_deinit(&s.arena);
+}
+
 TEST(replicated_step, a_stale_copy_loses_its_time_before_it_is_overwritten)
 {
 	struct scene s;
