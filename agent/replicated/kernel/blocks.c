@@ -19,9 +19,17 @@ struct disk_reader {
 	uint8_t *buffer; /* READ_BYTES, aligned for direct I/O. */
 };
 
-/* For the first member in this state. */
-static struct err *find_member(const struct kernel_volume *k, enum member_state state,
-			       struct disk_reader *ret)
+/* The device below the gate; NULL = none works. */
+static const char *disk_of(const struct kernel_volume *k, const struct gate *g)
+{
+	scoped_free char *disk = realpath(arena_printf(k->a, "/sys/dev/block/%s", g->path), NULL);
+
+	if (g->facts.state != GATE_OPEN || disk == NULL)
+		return NULL;
+	return arena_printf(k->a, "/dev%s", strrchr(disk, '/'));
+}
+
+static struct err *find_source(const struct kernel_volume *k, struct disk_reader *ret)
 {
 	uint8_t *space = arena_alloc(k->a, READ_BYTES + LAYOUT_BLOCK);
 	struct gates all;
@@ -29,11 +37,10 @@ static struct err *find_member(const struct kernel_volume *k, enum member_state 
 	*ret = (struct disk_reader){ "", space + (-(uintptr_t)space & (LAYOUT_BLOCK - 1)) };
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
-		scoped_free char *disk =
-			realpath(arena_printf(k->a, "/sys/dev/block/%s", g->path), NULL);
+		const char *disk = disk_of(k, g);
 
-		if (g->facts.member == state && g->facts.state == GATE_OPEN && disk != NULL) {
-			ret->device = arena_printf(k->a, "/dev%s", strrchr(disk, '/'));
+		if (g->facts.member == MEMBER_IN_SYNC && disk != NULL) {
+			ret->device = disk;
 			return NULL;
 		}
 	}
@@ -69,7 +76,7 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 	int64_t chunk = array_copy_limit(k), budget = min(2 * job->bytes_per_s, SCAN_BYTES_MAX);
 	struct disk_reader source;
 
-	TRY(find_member(k, MEMBER_IN_SYNC, &source));
+	TRY(find_source(k, &source));
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES); /* Stays if the bitmap is unreadable. */
 	err_free(device_transfer(source.device, false, LAYOUT_BITMAP_AT, bitmap,
 				 LAYOUT_BITMAP_BYTES));
@@ -93,12 +100,13 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 
 /* A copy that catches up has an earlier version of the block, or zeros if it is new. */
 static struct err *overwrite_block(const struct kernel_volume *k, const char *source,
-				   const char *stale, int64_t at)
+				   const char *const *stale, int64_t at)
 {
+	static const uint8_t zeros[LAYOUT_BLOCK];
 	uint8_t block[LAYOUT_BLOCK] = { 0 };
 
-	if (stale != NULL)
-		err_free(device_transfer(stale, false, LAYOUT_DATA_AT + at, block, sizeof(block)));
+	for (; *stale != NULL && memcmp(block, zeros, sizeof(block)) == 0; stale++)
+		err_free(device_transfer(*stale, false, LAYOUT_DATA_AT + at, block, sizeof(block)));
 	TRY(device_transfer(arena_printf(k->a, "/dev/%s", k->array), true, at, block,
 			    sizeof(block)));
 	return err_wrap(device_transfer(source, false, LAYOUT_DATA_AT + at, block, sizeof(block)),
@@ -110,24 +118,28 @@ static struct err *overwrite_block(const struct kernel_volume *k, const char *so
 struct err *blocks_overwrite_unreadable(const struct kernel_volume *k, int64_t *ret_count)
 {
 	const int64_t end = k->request->job.bytes;
-	struct disk_reader source, stale = { 0 };
-	size_t in_sync = 0;
+	const char *stale[REPLICATED_COPIES_MAX + 1] = { 0 };
+	size_t in_sync = 0, syncing = 0;
+	struct disk_reader source;
 	struct gates all;
 
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
 		in_sync += g->facts.member == MEMBER_IN_SYNC;
-		if (g->facts.member == MEMBER_SYNCING)
-			TRY(find_member(k, MEMBER_SYNCING, &stale));
+		if (g->facts.member != MEMBER_SYNCING)
+			continue;
+		stale[syncing] = disk_of(k, g);
+		if (stale[syncing++] == NULL)
+			return err_new(ERR_NOT_FOUND, "a device of %s has disappeared", k->array);
 	}
 	if (in_sync > 1)
 		return NULL;
-	TRY(find_member(k, MEMBER_IN_SYNC, &source));
+	TRY(find_source(k, &source));
 	for (int64_t at = 0;; at += LAYOUT_BLOCK) {
 		TRY(skip_readable(&source, &at, end));
 		if (at == end)
 			return NULL;
-		TRY(overwrite_block(k, source.device, stale.device, at));
+		TRY(overwrite_block(k, source.device, stale, at));
 		++*ret_count;
 	}
 }
