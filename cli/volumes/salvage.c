@@ -9,18 +9,46 @@
  */
 #include <stdio.h>
 
+#include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/timestamp.h"
 #include "base/os/system_clock.h"
 #include "cli/volumes/record.h"
 
 #define NUMBER_DIGITS_MAX 15
+#define PROVISIONER_NOTE  "pv.kubernetes.io/provisioned-by"
 
 struct choice {
 	const char *volume, *node;
 	int64_t number;
-	int64_t epoch; /* Of the record that the user was asked about. */
+	int64_t epoch, time_s; /* Of the record and the data that the user was asked about. */
 };
+
+/* NULL: the record does not name that file. */
+static const struct volume_copy *find_chosen(const struct replicated_record *r,
+					     const struct choice *choice)
+{
+	const struct volume_copy *c = replicated_copy_on(r, choice->node);
+
+	if (c == NULL || (c->number != choice->number && c->predecessor != choice->number))
+		return NULL;
+	return c;
+}
+
+static bool is_current(const struct replicated_record *r, const struct choice *choice)
+{
+	const struct volume_copy *c = find_chosen(r, choice);
+
+	return c != NULL && c->state == COPY_CURRENT && c->number == choice->number;
+}
+
+/* 0 = unknown. */
+static int64_t time_of_data(const struct replicated_record *r, const struct choice *choice)
+{
+	const struct volume_copy *c = find_chosen(r, choice);
+
+	return c != NULL && c->number == choice->number ? c->stale_s : 0;
+}
 
 static struct err *require_no_source(const struct replicated_record *r)
 {
@@ -31,19 +59,50 @@ static struct err *require_no_source(const struct replicated_record *r)
 	return err_new(ERR_PRECONDITION, "node %s works and has a current copy", source->node);
 }
 
+static struct err *check_choice(const struct replicated_record *r, const struct choice *choice)
+{
+	const struct volume_copy *c = replicated_copy_on(r, choice->node);
+
+	if (c != NULL && c->is_away)
+		return err_new(ERR_PRECONDITION, "node %s is away", c->node);
+	if (c != NULL && c->state == COPY_REMOVED)
+		return err_new(ERR_CONFLICT, "node %s is deleting its copy", c->node);
+	return is_current(r, choice) ? NULL : require_no_source(r);
+}
+
+/* For a record that has copies. */
+static struct err *confirm_loss(const struct claim_call *c, const struct replicated_record *r,
+				struct choice *choice)
+{
+	const char *time = "an unknown time";
+
+	TRY(check_choice(r, choice));
+	choice->epoch = r->epoch;
+	choice->time_s = time_of_data(r, choice);
+	if (choice->time_s != 0)
+		time = arena_time_text(c->a, choice->time_s * 1000);
+	else if (find_chosen(r, choice) != NULL && !is_current(r, choice) &&
+		 !call_has(c->call, "force"))
+		return err_new(ERR_PRECONDITION,
+			       "the copy on node %s may be incomplete, or a mix of old and new "
+			       "blocks: restore a backup, or accept that with '--force'",
+			       choice->node);
+	return claim_confirm(c, arena_printf(c->a,
+					     "this continues with the data of %s on node %s, and "
+					     "later writes are lost even if their node returns",
+					     time, choice->node));
+}
+
 static struct err *apply_choice(struct replicated_record *r, const void *data)
 {
 	const int64_t now_s = system_wall_s();
 	const struct choice *choice = data;
-	const struct volume_copy *c = replicated_copy_on(r, choice->node);
 
-	if (c != NULL && c->state == COPY_CURRENT && c->number == choice->number)
+	TRY(check_choice(r, choice));
+	if (is_current(r, choice))
 		return NULL;
-	TRY(require_no_source(r));
-	if (r->epoch != choice->epoch)
+	if (r->epoch != choice->epoch || time_of_data(r, choice) != choice->time_s)
 		return err_new(ERR_CONFLICT, "the volume has changed meanwhile: try again");
-	if (c != NULL && c->state == COPY_REMOVED)
-		return err_new(ERR_CONFLICT, "node %s is deleting its copy", c->node);
 	/* New copies must not get the numbers of files that the former cluster has left. */
 	if (r->epoch == 0)
 		r->counter = max(r->counter, now_s);
@@ -68,8 +127,9 @@ static struct err *make_current(const struct claim_call *c, const struct choice 
 		if (*ret_bytes > 0)
 			break;
 		if (!wait_again(&w))
-			return err_new(ERR_TIMEOUT, "node %s has not found the copy: %s",
-				       choice->node, terminal_printable(&a, r.message));
+			return err_new(ERR_TIMEOUT, "node %s has not found the copy %s.%lld: %s",
+				       choice->node, choice->volume, (long long)choice->number,
+				       terminal_printable(&a, r.message));
 	}
 	printf("The copy on node %s is now the current one.\n", choice->node);
 	return NULL;
@@ -77,8 +137,7 @@ static struct err *make_current(const struct claim_call *c, const struct choice 
 
 /* ---- a claim that exists ---- */
 
-static struct err *choose_stale(const struct claim_call *c, const struct replicated_record *r,
-				struct choice *choice, int64_t *ret_time_s)
+static struct err *choose_stale(const struct replicated_record *r, struct choice *choice)
 {
 	const struct volume_copy *best = NULL;
 
@@ -94,22 +153,16 @@ static struct err *choose_stale(const struct claim_call *c, const struct replica
 		return err_new(ERR_NOT_FOUND,
 			       "no stale copy is available%s: see 'tripod volumes restore'",
 			       choice->node != NULL ? " on that node" : "");
-	if (best->stale_s == 0 && !call_has(c->call, "force"))
-		return err_new(ERR_PRECONDITION,
-			       "the copy on node %s may be incomplete, or a mix of old and new "
-			       "blocks: restore a backup, or accept that with '--force'",
-			       best->node);
 	choice->node = best->node;
 	choice->number = best->predecessor ?: best->number;
-	*ret_time_s = best->stale_s;
 	return NULL;
 }
 
 static struct err *salvage_claim(const struct claim_call *c, struct choice *choice)
 {
 	struct replicated_record r;
-	int64_t time_s = 0, bytes;
 	struct value volume;
+	int64_t bytes;
 
 	if (call_has(c->call, "content"))
 		return err_new(ERR_BAD_REQUEST,
@@ -121,15 +174,9 @@ static struct err *salvage_claim(const struct claim_call *c, struct choice *choi
 	choice->volume = metadata_name(c->a, &volume);
 	TRY(claim_record_read(c, choice->volume, &r));
 	TRY(require_no_source(&r));
-	choice->epoch = r.epoch;
 	if (choice->number == 0)
-		TRY(choose_stale(c, &r, choice, &time_s));
-	TRY(claim_confirm(c, arena_printf(c->a,
-					  "this continues with the data of %s on node %s, and "
-					  "later writes are lost even if their node returns",
-					  time_s != 0 ? arena_time_text(c->a, time_s * 1000)
-						      : "an unknown time",
-					  choice->node)));
+		TRY(choose_stale(&r, choice));
+	TRY(confirm_loss(c, &r, choice));
 	return make_current(c, choice, &bytes);
 }
 
@@ -148,7 +195,7 @@ static struct value make_volume(const struct claim_call *c, const char *name, co
 	const char *json = arena_printf(
 		c->a,
 		"{\"metadata\":{\"name\":\"%s\",\"annotations\":{"
-		"\"pv.kubernetes.io/provisioned-by\":\"" REPLICATED_DRIVER "\"}},"
+		"\"" PROVISIONER_NOTE "\":\"" REPLICATED_DRIVER "\"}},"
 		"\"spec\":{\"accessModes\":[\"ReadWriteOnce\"],\"capacity\":{\"storage\":\"16Mi\"},"
 		"\"claimRef\":{\"namespace\":\"%s\",\"name\":\"%s\"},\"volumeMode\":\"%s\","
 		"\"persistentVolumeReclaimPolicy\":\"Retain\","
@@ -163,27 +210,60 @@ static struct value make_volume(const struct claim_call *c, const char *name, co
 	return volume_document_parse(c->a, BYTES_STR(json));
 }
 
-/* In this order, since the controller deletes a new ReplicatedVolume that nothing refers to. */
-static struct err *create_volume(const struct claim_call *c, const char *name, const char *content,
-				 struct value *ret)
+/* Only an earlier run of the same command may have created the PersistentVolume. */
+static struct err *check_volume(struct arena *a, const struct value *stored,
+				const struct value *wanted)
 {
-	const struct value volume = make_volume(c, name, content);
-	struct value finalizers = value_list(), record, stored;
+	static const char *const paths[] = {
+		"spec.claimRef.namespace", "spec.claimRef.name",
+		"spec.claimRef.uid",       "spec.volumeMode",
+		"spec.csi.driver",         "spec.csi.volumeHandle",
+		"spec.csi.fsType",         "spec.persistentVolumeReclaimPolicy",
+	};
+	const bool is_spare =
+		!value_is(value_path(stored, "status.phase"), "Bound") &&
+		value_is(value_path(stored, "spec.persistentVolumeReclaimPolicy"), "Retain");
+	bool is_same = value_is(metadata_annotation(stored, PROVISIONER_NOTE), REPLICATED_DRIVER);
 
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+		is_same &= bytes_eq(value_bytes(value_path(stored, paths[i])),
+				    value_bytes(value_path(wanted, paths[i])));
+	if (is_same || value_empty(stored))
+		return NULL;
+	return err_new(
+		ERR_CONFLICT, "the PersistentVolume %s exists, with another claim or content%s",
+		metadata_name(a, stored),
+		is_spare ? ": delete it, but not the ReplicatedVolume, which has the data" : "");
+}
+
+/* Changes nothing. *ret is the record that exists already, or an empty one. */
+static struct err *check_name_is_free(const struct claim_call *c, const struct value *volume,
+				      struct replicated_record *ret)
+{
+	const char *name = metadata_name(c->a, volume);
+	struct value stored;
+
+	*ret = replicated_read(c->a, NULL);
 	TRY(object_get(c, arena_printf(c->a, "/apis/tripod.io/v1/keptvolumes/%s", name), &stored));
 	if (!value_empty(&stored))
 		return err_new(ERR_CONFLICT, "the volume %s is kept: see 'tripod undo'", name);
-	TRY(object_ensure(c, PERSISTENT_VOLUMES, &volume, ret));
-	if (!value_is(value_path(ret, "spec.claimRef.namespace"), c->ns) ||
-	    !value_is(value_path(ret, "spec.claimRef.name"), c->name) ||
-	    !value_empty(value_path(ret, "spec.claimRef.uid")) ||
-	    !value_equal(c->a, value_path(ret, "spec.volumeMode"),
-			 value_path(&volume, "spec.volumeMode")) ||
-	    !bytes_eq(value_bytes(value_path(ret, "spec.csi.fsType")),
-		      value_bytes(value_path(&volume, "spec.csi.fsType"))))
+	TRY(object_get(c, arena_printf(c->a, PERSISTENT_VOLUMES "/%s", name), &stored));
+	TRY(check_volume(c->a, &stored, volume));
+	TRY(object_get(c, arena_printf(c->a, REPLICATED_VOLUMES "/%s", name), &stored));
+	if (metadata_is_deleting(&stored))
 		return err_new(ERR_CONFLICT,
-			       "the PersistentVolume %s exists, with another claim or content",
-			       name);
+			       "the volume %s is being deleted: give the file another name", name);
+	return value_empty(&stored) ? NULL : claim_record_read(c, name, ret);
+}
+
+/* In this order, since the controller deletes a new ReplicatedVolume that nothing refers to. */
+static struct err *create_volume(const struct claim_call *c, const struct value *volume)
+{
+	const char *name = metadata_name(c->a, volume);
+	struct value finalizers = value_list(), record, stored;
+
+	TRY(object_ensure(c, PERSISTENT_VOLUMES, volume, &stored));
+	TRY(check_volume(c->a, &stored, volume));
 	value_append(c->a, &finalizers, value_str(REPLICATED_FINALIZER));
 	record = OBJECT_OF(
 		c->a,
@@ -236,13 +316,17 @@ static struct err *adopt_file(const struct claim_call *c, struct choice *choice)
 	    strcmp(content, REPAIR_BLOCK) != 0)
 		return err_new(ERR_BAD_REQUEST,
 			       "a new claim needs '--content' with ext4, xfs or block");
+	TRY(object_request(c, "GET", arena_printf(c->a, "/api/v1/namespaces/%s", c->ns), NULL,
+			   NULL));
+	volume = make_volume(c, choice->volume, content);
+	TRY(check_name_is_free(c, &volume, &r));
+	if (r.count > 0 && !is_current(&r, choice))
+		TRY(confirm_loss(c, &r, choice));
 	TRY(claim_confirm(
 		c,
 		arena_printf(c->a, "this creates the claim %s/%s, whose pods then change that file",
 			     c->ns, c->name)));
-	TRY(create_volume(c, choice->volume, content, &volume));
-	TRY(claim_record_read(c, choice->volume, &r));
-	choice->epoch = r.epoch;
+	TRY(create_volume(c, &volume));
 	TRY(make_current(c, choice, &bytes));
 	return create_claim(c, &volume, bytes);
 }
