@@ -621,8 +621,9 @@ static struct err *kill_tree(const char *dir, void *data)
 	DIR_FOR(entry, d) {
 		if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
 			continue;
-		snprintf(path, sizeof(path), "%s/%s", dir, entry->d_name);
-		err_free(kill_tree(path, data));
+		/* A path that is cut could name this directory again. */
+		if (snprintf(path, sizeof(path), "%s/%s", dir, entry->d_name) < (int)sizeof(path))
+			err_free(kill_tree(path, data));
 	}
 	return NULL;
 }
@@ -639,8 +640,10 @@ static struct err *remove_tree(const char *dir, void *data)
 	while (e == NULL && (entry = readdir(d)) != NULL) {
 		if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
 			continue;
-		snprintf(path, sizeof(path), "%s/%s", dir, entry->d_name);
-		e = remove_tree(path, data);
+		if (snprintf(path, sizeof(path), "%s/%s", dir, entry->d_name) < (int)sizeof(path))
+			e = remove_tree(path, data);
+		else
+			e = err_errno(ENAMETOOLONG, "cannot remove the control groups in %s", dir);
 	}
 	closedir(d);
 	if (e == NULL && rmdir(dir) != 0 && errno != ENOENT)

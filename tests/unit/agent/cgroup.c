@@ -317,6 +317,26 @@ TEST(cgroup, removes_children_first_and_is_idempotent)
 	CHECK_OK(cgroup_remove(&l, "/a"));
 }
 
+/* A container with its own hierarchy chooses these names. */
+TEST(cgroup, children_with_overlong_paths_are_an_error)
+{
+	const char *root = test_dir();
+	scoped_buf path = { 0 };
+	struct cgroup_layout l;
+	scoped_arena a = { 0 };
+	struct err *e;
+
+	layout_at(root, true, &l);
+	buf_add_str(&path, root);
+	while (path.len < 1400) { /* One of the paths has the greatest length, or one byte less. */
+		make_dir(arena_text(&a, buf_bytes(&path)), "a");
+		buf_add_str(&path, "/a");
+	}
+	e = cgroup_remove(&l, "/a");
+	CHECK(e != NULL && strstr(e->message, "cannot remove the control groups in") != NULL);
+	err_free(e);
+}
+
 TEST(cgroup, reads_the_options_of_the_unified_hierarchy)
 {
 	struct cgroup_layout l;
