@@ -99,7 +99,7 @@ void stateful_add_volumes(struct stateful *s, struct value *pod_spec, int64_t or
 	VALUE_FOR(t, value_get(s->spec, "volumeClaimTemplates")) {
 		struct value v = value_object(), *source;
 
-		value_set(a, &v, "name", *value_path(t, "metadata.name"));
+		value_set(a, &v, "name", value_text(metadata_name_bytes(t)));
 		source = value_need_object(a, &v, "persistentVolumeClaim");
 		value_set_str(a, source, "claimName", claim_name(s, t, ordinal));
 		value_append(a, &volumes, v);

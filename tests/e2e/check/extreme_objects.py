@@ -77,6 +77,10 @@ def plant():
                              ("labels", envelope("v1", "PodTemplate", "t", metadata=b"\x5f")),
                              ("template", envelope("v1", "PodTemplate", "t", field(2, b"\xff")))):
         store(f"podtemplates/{namespace}/t", value)
+    label = field(1, "s") + field(2, "s")
+    template = field(1, field(11, label)) + field(2, field(2, field(1, "c"), field(2, "i")))
+    store("statefulsets/default/nameless", envelope("apps/v1", "StatefulSet", "nameless", field(
+        2, b"\x08\x01", field(2, field(1, label)), field(3, template), field(4))))
     size = field(1, "storage") + field(2, field(1, "1"))
     store("persistentvolumes/modes", envelope("v1", "PersistentVolume", "modes", field(
         2, field(1, size), field(2, field(3, field(1, "/none"))), field(3, "ReadOnlyMany") * 30000, field(3, "ReadWriteMany")), metadata=b""))
@@ -119,6 +123,7 @@ def empty_names():
     create(scalers, "h", spec={"maxReplicas": 1, "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "\0"}})
     eventually("empty_target_is_reported", scalers + "/h", "FailedGetScale")
     expect("empty_owner_deletes_nothing", api.get(CORE + "/secrets/owned"), 200)
+    eventually("stored_claim_template_without_name_is_reported", CORE + "/events?fieldSelector=involvedObject.name%3Dnameless", "FailedCreate")
     expect("stored_nul_is_listed", api.get(BUDGETS), 200, r'"\u0000b"')
     api.request("DELETE", BUDGETS)
     expect("stored_nul_is_deleted", api.get(BUDGETS), 200, '"items":[]')
