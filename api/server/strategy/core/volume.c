@@ -8,6 +8,7 @@
 
 #include "api/server/strategy/core/claim_rules.h"
 #include "api/server/strategy/resource_rules.h"
+#include "base/limits.h"
 
 /* ---- sources that only pods have ---- */
 
@@ -279,6 +280,7 @@ void check_volumes(struct pod_check *c, const struct field_path *p)
 					 value_get_bytes(value_at(volumes, i), "name"), SLOT_NONE,
 					 value_int((int64_t)i));
 	}
-	if (c->pod_name[0] != '\0' && !field_errors_full(c->e))
+	/* An overlong name is an error already, and would be copied for each volume. */
+	if (c->pod_name[0] != '\0' && strlen(c->pod_name) <= (size_t)LIMIT_NAME_BYTES)
 		check_claim_names(c, IN(p, "volumes"), volumes);
 }
