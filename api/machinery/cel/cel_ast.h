@@ -190,6 +190,9 @@ struct cel_value cel_semver_of(struct cel_run *run, struct bytes text);
 struct cel_value cel_no_overload(void);
 /* Adds to the cost. Returns false if the budget is exceeded; the evaluation must then end. */
 bool cel_spend(struct cel_run *run, uint64_t cost);
+/* For a pass over the text of a value that Kubernetes does not charge. Short texts stay free. */
+enum cel_pass { CEL_PASS_PARSE = 128, CEL_PASS_COMPARE = 1024 }; /* Bytes that cost one unit. */
+bool cel_spend_text(struct cel_run *run, const struct cel_value *v, enum cel_pass pass);
 struct cel_value cel_out_of_budget(void);
 
 static inline struct cel_value cel_from_bool(bool b)

@@ -8,6 +8,12 @@
 #include "api/machinery/timestamp.h"
 #include "base/array.h"
 
+#define SHOWN_TYPE_BYTES 16384 /* For all findings together. */
+#define NAME_PARTS_MAX   3     /* Of the names of types and functions. */
+/* For compiling the literal patterns of an expression. Each call compiles a further one itself. */
+#define PATTERN_STEPS          4000
+#define PATTERN_STEPS_PER_BYTE 100
+
 struct scope {
 	const struct scope *outer;
 	const char *name;
@@ -22,7 +28,8 @@ struct checker {
 	struct cel_bindings types;
 	const struct scope *scope;
 	bool *used;
-	size_t regexp_cap;
+	size_t regexp_cap, shown_bytes;
+	int64_t pattern_steps;
 	bool mixed; /* Allow lists with elements of different types: the arguments of format(). */
 };
 
@@ -32,7 +39,10 @@ static const struct cel_type *check_node(struct checker *c, struct cel_node *n);
 
 static const char *text_of(struct checker *c, const struct cel_type *t)
 {
-	return cel_type_text(c->arena, t);
+	const char *text = c->shown_bytes < SHOWN_TYPE_BYTES ? cel_type_text(c->arena, t) : "...";
+
+	c->shown_bytes += strlen(text);
+	return text;
 }
 
 static const struct cel_type *resolve_type(struct checker *c, const struct cel_type *t)
@@ -135,15 +145,15 @@ static bool is_variable(const struct checker *c, const char *name)
 }
 
 /* "a.b.c" for a chain of selections that begins with an undeclared identifier; else NULL. */
-static const char *qualified_name(struct checker *c, const struct cel_node *n)
+static const char *qualified_name(struct checker *c, const struct cel_node *n, unsigned parts_max)
 {
 	const char *front;
 
 	if (n->op == CEL_OP_IDENT)
 		return is_variable(c, n->name) ? NULL : n->name;
-	if (n->op != CEL_OP_SELECT)
+	if (n->op != CEL_OP_SELECT || parts_max == 1)
 		return NULL;
-	front = qualified_name(c, n->args[0]);
+	front = qualified_name(c, n->args[0], parts_max - 1);
 	return front == NULL ? NULL : arena_printf(c->arena, "%s.%s", front, n->name);
 }
 
@@ -191,7 +201,7 @@ static bool is_joined(const char *name, const char *front, const char *back)
 
 static const struct cel_type *check_select(struct checker *c, struct cel_node *n)
 {
-	const char *name = qualified_name(c, n);
+	const char *name = qualified_name(c, n, NAME_PARTS_MAX);
 	const struct cel_type *t = name == NULL ? NULL : type_named(name);
 
 	if (t != NULL)
@@ -350,7 +360,7 @@ static void check_literal(struct checker *c, struct cel_node *n)
 	if (arg == NULL || arg->op != CEL_OP_LITERAL || arg->literal.kind != CEL_STRING)
 		return;
 	if (matches || strcmp(n->name, "find") == 0 || strcmp(n->name, "findAll") == 0) {
-		e = regexp_new(cel_bytes_of(&arg->literal), &n->regexp);
+		e = regexp_new_within(cel_bytes_of(&arg->literal), &c->pattern_steps, &n->regexp);
 		if (e == NULL)
 			keep_regexp(c, n->regexp);
 	} else if (strcmp(n->name, "duration") == 0) {
@@ -362,7 +372,7 @@ static void check_literal(struct checker *c, struct cel_node *n)
 
 		e = timestamp_parse(cel_bytes_of(&arg->literal), false, &t);
 	}
-	if (e != NULL)
+	if (e != NULL && e->code != ERR_TOO_LARGE)
 		cel_find(c->findings, arg->at, "invalid %s argument", n->name);
 	err_free(e);
 }
@@ -384,7 +394,7 @@ static const struct cel_type *check_logic(struct checker *c, struct cel_node *n)
 /* math.f(x): a function whose name contains a dot, not a method call. */
 static bool find_qualified(struct checker *c, struct cel_node *n)
 {
-	const char *front = qualified_name(c, n->args[0]);
+	const char *front = qualified_name(c, n->args[0], NAME_PARTS_MAX - 1);
 	const struct cel_function *f;
 
 	if (front == NULL)
@@ -730,6 +740,7 @@ void cel_check(struct arena *a, struct cel_program *p, struct cel_findings *f)
 	struct checker c = { .arena = a, .program = p, .findings = f, .types = { .arena = a } };
 	struct scope *scopes = arena_alloc(a, (p->variable_count + 1) * sizeof(*scopes));
 
+	c.pattern_steps = PATTERN_STEPS + PATTERN_STEPS_PER_BYTE * (int64_t)f->source.len;
 	c.used = arena_zalloc(a, p->variable_count + 1);
 	p->used = c.used;
 	for (size_t i = 0; i < p->variable_count; i++) {

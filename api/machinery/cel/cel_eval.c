@@ -198,6 +198,8 @@ static struct cel_value eval_call(struct cel_run *run, const struct cel_node *n)
 		args[i] = eval_node(run, n->args[i]);
 		if (args[i].kind == CEL_ERROR)
 			return args[i];
+		if (args[i].kind == CEL_OPAQUE && !cel_spend_text(run, &args[i], CEL_PASS_PARSE))
+			return cel_out_of_budget();
 	}
 	if (!has_overload(n->function, args, n->arg_count))
 		return cel_no_overload();
@@ -382,6 +384,9 @@ struct cel_value cel_sort(struct cel_run *run, const struct cel_value *list,
 		return cel_out_of_budget();
 	for (size_t i = 0; i < list->len; i++) {
 		all[i] = (struct sorted){ cel_item(run, keys, i), cel_item(run, list, i), i };
+		/* Each key is compared several times. */
+		if (!cel_spend_text(run, &all[i].key, CEL_PASS_PARSE))
+			return cel_out_of_budget();
 		if (all[i].key.kind != all[0].key.kind)
 			return cel_failure(run, "list elements must have the same type");
 		if (cel_compare(&all[i].key, &all[i].key) == 2)

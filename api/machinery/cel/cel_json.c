@@ -49,6 +49,9 @@ static struct value from_map(struct cel_run *run, const struct cel_value *v)
 
 struct value cel_to_json(struct cel_run *run, const struct cel_value *v)
 {
+	/* A result can contain one value many times, each of which takes memory here. */
+	if (!cel_spend(run, 0))
+		return value_null();
 	if (v->is_data)
 		return value_copy(run->arena, v->data);
 	switch (v->kind) {

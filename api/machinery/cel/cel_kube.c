@@ -29,6 +29,8 @@ static struct cel_value to_quantity(struct cel_run *run, const struct cel_node *
 	struct cel_value wrong;
 	struct err *e;
 
+	if (!cel_spend_text(run, &args[0], CEL_PASS_PARSE))
+		return cel_out_of_budget();
 	e = quantity_parse(cel_bytes_of(&args[0]), q);
 	if (strcmp(n->name, "isQuantity") == 0) {
 		wrong = cel_from_bool(e == NULL);
@@ -177,6 +179,7 @@ static struct cel_value to_semver(struct cel_run *run, const struct cel_node *n,
 				  const struct cel_value *args, size_t count)
 {
 	struct semver *v = ARENA_NEW(run->arena, struct semver);
+	struct cel_value version = make_opaque(&cel_semver_type, v);
 	const char *text, *wrong;
 
 	text = arena_strndup(run->arena, args[0].text, args[0].len);
@@ -185,7 +188,8 @@ static struct cel_value to_semver(struct cel_run *run, const struct cel_node *n,
 	wrong = semver_parse(text, v);
 	if (strcmp(n->name, "isSemver") == 0)
 		return cel_from_bool(wrong == NULL);
-	return wrong == NULL ? make_opaque(&cel_semver_type, v) : cel_failure(run, "%s", wrong);
+	version.len = args[0].len;
+	return wrong == NULL ? version : cel_failure(run, "%s", wrong);
 }
 
 static struct cel_value semver_part(struct cel_run *run, const struct cel_node *n,

@@ -17,6 +17,8 @@ static struct cel_value is_sorted(struct cel_run *run, const struct cel_node *n,
 		struct cel_value v = cel_item(run, &args[0], i);
 		int order = i == 0 ? -1 : cel_compare(&before, &v);
 
+		if (!cel_spend_text(run, &v, CEL_PASS_COMPARE))
+			return cel_out_of_budget();
 		if (order == 2)
 			return cel_no_overload();
 		if (order == 1)
@@ -64,6 +66,8 @@ static struct cel_value find_extreme(struct cel_run *run, const struct cel_node 
 	for (size_t i = 1; i < args[0].len; i++) {
 		struct cel_value v = cel_item(run, &args[0], i);
 
+		if (!cel_spend_text(run, &v, CEL_PASS_COMPARE))
+			return cel_out_of_budget();
 		if (cel_compare(&v, &best) == better)
 			best = v;
 	}

@@ -185,6 +185,7 @@ static struct cel_value to_url(struct cel_run *run, const struct cel_node *n,
 			       const struct cel_value *args, size_t count)
 {
 	struct cel_url *u = ARENA_NEW(run->arena, struct cel_url);
+	struct cel_value url = make_opaque(&cel_url_type, u);
 	const char *text, *wrong;
 
 	text = arena_strndup(run->arena, args[0].text, args[0].len);
@@ -192,8 +193,9 @@ static struct cel_value to_url(struct cel_run *run, const struct cel_node *n,
 	wrong = read_url(text, &u->parts);
 	if (strcmp(n->name, "isURL") == 0)
 		return cel_from_bool(wrong == NULL);
+	url.len = args[0].len;
 	return wrong == NULL
-		       ? make_opaque(&cel_url_type, u)
+		       ? url
 		       : cel_failure(run,
 				     "URL parse error during conversion from string: parse %s: %s",
 				     go_quoted(run->arena, BYTES_STR(text)), wrong);

@@ -42,6 +42,8 @@ static struct cel_value compare_operands(struct cel_run *run, const struct cel_n
 
 	if (args[0].kind == CEL_STRING && !cel_spend(run, args[0].len / TEXT_PART))
 		return cel_out_of_budget();
+	if (args[0].kind == CEL_BYTES && !cel_spend_text(run, &args[0], CEL_PASS_COMPARE))
+		return cel_out_of_budget();
 	if (order == 2)
 		return args[0].kind == CEL_DOUBLE || args[1].kind == CEL_DOUBLE
 			       ? make_error("NaN values cannot be ordered")
@@ -323,6 +325,8 @@ static struct cel_value size_of(struct cel_run *run, const struct cel_node *n,
 	if (args[0].kind != CEL_STRING && args[0].kind != CEL_BYTES && args[0].kind != CEL_LIST &&
 	    args[0].kind != CEL_MAP)
 		return cel_no_overload();
+	if (args[0].kind == CEL_STRING && !cel_spend_text(run, &args[0], CEL_PASS_PARSE))
+		return cel_out_of_budget();
 	return cel_from_int((int64_t)cel_size(&args[0]));
 }
 

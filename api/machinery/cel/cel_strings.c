@@ -8,6 +8,8 @@
 #define TEXT_PART    10 /* Characters that cost one unit. */
 #define PATTERN_PART 4
 #define SEARCH_PART  1024 /* Each search may scan the rest of the text. */
+#define COMPILE_PART 20   /* Steps of regexp_new_within. */
+#define COMPILE_FREE 1000 /* Kubernetes charges none, and a plain pattern takes fewer. */
 
 static struct cel_value out_of_range(struct cel_run *run, int64_t i)
 {
@@ -83,16 +85,21 @@ static struct regexp *get_pattern(struct cel_run *run, const struct cel_node *n,
 				  const struct cel_value *text, const char *prefix,
 				  struct cel_value *ret_wrong)
 {
+	const int64_t charged = (int64_t)COMPILE_PART * (LIMIT_CEL_CALL_COST + 1);
+	int64_t steps = charged + COMPILE_FREE;
+	scoped_err struct err *e = NULL;
 	struct regexp *r = n->regexp;
-	struct err *e;
 
 	if (r != NULL)
 		return r;
-	e = regexp_new(cel_bytes_of(text), &r);
-	if (e == NULL)
+	e = regexp_new_within(cel_bytes_of(text), &steps, &r);
+	if (!cel_spend(run, (uint64_t)(max(charged - steps, 0) / COMPILE_PART)))
+		*ret_wrong = cel_out_of_budget();
+	else if (e != NULL)
+		*ret_wrong = cel_failure(run, "%s%s", prefix, e->message);
+	else
 		return r;
-	*ret_wrong = cel_failure(run, "%s%s", prefix, e->message);
-	err_free(e);
+	regexp_free(r);
 	return NULL;
 }
 
@@ -195,6 +202,8 @@ static struct cel_value char_at(struct cel_run *run, const struct cel_node *n,
 {
 	size_t from;
 
+	if (!cel_spend_text(run, &args[0], CEL_PASS_PARSE))
+		return cel_out_of_budget();
 	if (args[1].integer < 0 || args[1].integer > (int64_t)cel_size(&args[0]))
 		return out_of_range(run, args[1].integer);
 	from = byte_of(&args[0], (size_t)args[1].integer);

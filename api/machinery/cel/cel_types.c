@@ -11,6 +11,7 @@
 
 #define WEIGHT_MAX 500
 #define STEPS_MAX  10000000
+#define TEXT_MAX   4096
 
 #define SIMPLE(id, kind_, text) const struct cel_type id = { .kind = (kind_), .name = (text) }
 SIMPLE(cel_dyn, CEL_DYN, "dyn");
@@ -79,16 +80,27 @@ const struct cel_type *cel_map_of(struct arena *a, const struct cel_type *keys,
 	return cel_type_new(a, CEL_MAP, "map", keys, values);
 }
 
+static void write_type(struct buf *out, const struct cel_type *t)
+{
+	if (out->len > TEXT_MAX) {
+		buf_add_str(out, "...");
+		return;
+	}
+	buf_printf(out, "%.*s", TEXT_MAX, t->kind == CEL_ERROR ? "!error!" : t->name);
+	for (size_t i = 0; i < 2 && t->params[i] != NULL; i++) {
+		buf_add_str(out, i == 0 ? "(" : ", ");
+		write_type(out, t->params[i]);
+	}
+	if (t->params[0] != NULL)
+		buf_add_byte(out, ')');
+}
+
 const char *cel_type_text(struct arena *a, const struct cel_type *t)
 {
-	if (t->kind == CEL_ERROR)
-		return "!error!";
-	if (t->params[0] == NULL)
-		return t->name;
-	if (t->params[1] == NULL)
-		return arena_printf(a, "%s(%s)", t->name, cel_type_text(a, t->params[0]));
-	return arena_printf(a, "%s(%s, %s)", t->name, cel_type_text(a, t->params[0]),
-			    cel_type_text(a, t->params[1]));
+	scoped_buf text = { 0 };
+
+	write_type(&text, t);
+	return arena_text(a, buf_bytes(&text));
 }
 
 /* ---- field names ---- */

@@ -51,6 +51,15 @@ bool cel_spend(struct cel_run *run, uint64_t cost)
 	return !run->exhausted;
 }
 
+bool cel_spend_text(struct cel_run *run, const struct cel_value *v, enum cel_pass pass)
+{
+	/* Versions and URLs have the length of their text. */
+	const bool has_text =
+		v->kind == CEL_STRING || v->kind == CEL_BYTES || v->kind == CEL_OPAQUE;
+
+	return cel_spend(run, has_text ? v->len / (uint32_t)pass : 0);
+}
+
 struct cel_value cel_some(struct cel_run *run, struct cel_value v)
 {
 	struct cel_value *kept;
@@ -250,7 +259,7 @@ bool cel_lookup(struct cel_run *run, const struct cel_value *map, const struct c
 		*ret = (struct cel_value){ .kind = CEL_MAP };
 		return true;
 	}
-	if (key->kind != CEL_STRING)
+	if (key->kind != CEL_STRING || !cel_spend_text(run, key, CEL_PASS_COMPARE))
 		return false;
 	found = value_get_key(map->data, cel_bytes_of(key));
 	if (found == NULL)
@@ -414,10 +423,11 @@ bool cel_equal(struct cel_run *run, const struct cel_value *a, const struct cel_
 	case CEL_TYPE:
 		return a->type->kind == b->type->kind && strcmp(a->type->name, b->type->name) == 0;
 	case CEL_OPAQUE:
-		return a->type == b->type && cel_opaque_equal(a, b);
+		return a->type == b->type && cel_spend_text(run, a, CEL_PASS_PARSE) &&
+		       cel_opaque_equal(a, b);
 	case CEL_STRING:
 	case CEL_BYTES:
-		return a->len == b->len && cel_spend(run, a->len / (16 * STEP_PART)) &&
+		return a->len == b->len && cel_spend_text(run, a, CEL_PASS_COMPARE) &&
 		       cel_compare(a, b) == 0;
 	default:
 		return cel_compare(a, b) == 0;

@@ -24,14 +24,24 @@ struct regexp {
 
 /* ---- Go's syntax ---- */
 
-#define REPEAT_MAX 1000
-#define DEPTH_MAX  250
+#define REPEAT_MAX  1000
+#define DEPTH_MAX   250
+#define CODE_POINTS ((size_t)0x110000)
 
 struct scan {
 	struct bytes whole;
 	size_t at;
-	unsigned depth;
+	unsigned depth, names;
+	bool any_case; /* The flag i has occurred. */
+	int64_t *steps;
 };
+
+static struct err *spend_steps(int64_t *left, size_t steps)
+{
+	*left -= (int64_t)steps;
+	return *left < 0 ? err_new(ERR_TOO_LARGE, "error parsing regexp: expression too large")
+			 : NULL;
+}
 
 static struct err *syntax_error(const char *what, struct bytes text)
 {
@@ -144,6 +154,22 @@ static struct err *scan_escape(struct scan *s, bool outside)
 	return NULL;
 }
 
+/* An upper bound for the code point that is written here. */
+static size_t estimate_code_point(const struct scan *s)
+{
+	const uint8_t c = peek_byte(s, 0);
+	size_t bound = 1;
+
+	if (c == '\\' && peek_byte(s, 1) == 'x' && peek_byte(s, 2) == '{') {
+		for (size_t i = 3; is_hex(peek_byte(s, i)) && bound < CODE_POINTS; i++)
+			bound *= 16;
+		return min(bound, CODE_POINTS);
+	}
+	if (c >= 0xe0)
+		return c >= 0xf0 ? CODE_POINTS : 0x10000;
+	return c >= 0x80 ? 0x800 : 0x80;
+}
+
 /* After "[". */
 static struct err *scan_class(struct scan *s)
 {
@@ -164,6 +190,7 @@ static struct err *scan_class(struct scan *s)
 				s->at = (size_t)(end - s->whole.data) + 2;
 				continue;
 			}
+			TRY(spend_steps(s->steps, s->whole.len - s->at));
 		}
 		if (peek_byte(s, 0) == '\\') {
 			s->at++;
@@ -176,6 +203,9 @@ static struct err *scan_class(struct scan *s)
 		    s->at + 1 >= s->whole.len)
 			continue;
 		s->at++;
+		/* PCRE2 looks up the other case of each character of the range. */
+		if (s->any_case)
+			TRY(spend_steps(s->steps, 2 * estimate_code_point(s)));
 		if (peek_byte(s, 0) == '\\') {
 			s->at++;
 			TRY(scan_escape(s, false));
@@ -237,6 +267,7 @@ static struct err *scan_flags(struct scan *s, size_t start)
 		if (strchr("imsU-", c) == NULL || c == 0)
 			break;
 		any = any || c != '-';
+		s->any_case = s->any_case || c == 'i';
 	}
 	if (!has_more(s))
 		return syntax_error("missing closing )", s->whole);
@@ -269,7 +300,8 @@ static struct err *scan_open(struct scan *s)
 			      (c >= 'A' && c <= 'Z')))
 				return syntax_error_at(s, "invalid named capture", start, s->at);
 		}
-		return NULL;
+		return spend_steps(s->steps,
+				   s->names++); /* PCRE2 compares it with all earlier ones. */
 	}
 	return scan_flags(s, start);
 }
@@ -302,9 +334,9 @@ static struct err *scan_repeat(struct scan *s, bool subject, size_t *last_repeat
 	return NULL;
 }
 
-static struct err *check_syntax(struct bytes pattern)
+static struct err *check_syntax(struct bytes pattern, int64_t *steps)
 {
-	struct scan s = { .whole = pattern };
+	struct scan s = { .whole = pattern, .steps = steps };
 	size_t last_repeat = SIZE_MAX;
 	bool subject = false;
 
@@ -338,15 +370,18 @@ static struct err *check_syntax(struct bytes pattern)
 
 #define SCANNED_BYTES_PER_STEP 16
 
-struct err *regexp_new(struct bytes pattern, struct regexp **ret)
+struct err *regexp_new_within(struct bytes pattern, int64_t *steps, struct regexp **ret)
 {
 	pcre2_compile_context *context;
+	struct err *e;
 	struct regexp *r;
 	pcre2_code *code;
 	PCRE2_SIZE offset = 0;
+	size_t bytes = 0;
 	int error = 0;
 
-	TRY(check_syntax(pattern));
+	TRY(check_syntax(pattern, steps));
+	TRY(spend_steps(steps, pattern.len));
 	context = pcre2_compile_context_create(NULL);
 	pcre2_set_newline(context, PCRE2_NEWLINE_LF);
 	code = pcre2_compile(pattern.data == NULL ? (PCRE2_SPTR) "" : pattern.data, pattern.len,
@@ -360,9 +395,21 @@ struct err *regexp_new(struct bytes pattern, struct regexp **ret)
 	}
 	r = NEW(struct regexp);
 	r->code = code;
-	r->states = regexp_states_new(pattern);
-	*ret = r;
-	return NULL;
+	r->states = regexp_states_new(pattern, steps);
+	pcre2_pattern_info(code, PCRE2_INFO_SIZE, &bytes);
+	e = spend_steps(steps, bytes);
+	if (e == NULL)
+		*ret = r;
+	else
+		regexp_free(r);
+	return e;
+}
+
+struct err *regexp_new(struct bytes pattern, struct regexp **ret)
+{
+	int64_t steps = INT64_MAX;
+
+	return regexp_new_within(pattern, &steps, ret);
 }
 
 void regexp_free(struct regexp *r)
@@ -552,4 +599,15 @@ bool regexp_class_has(const struct regexp_class *c, struct bytes character)
 
 	pcre2_match_data_free(data);
 	return n >= 0;
+}
+
+void regexp_class_list_ascii(const struct regexp_class *c, uint64_t bits[2])
+{
+	pcre2_match_data *data = pcre2_match_data_create(1, NULL);
+
+	for (uint8_t i = 0; i < 128; i++) {
+		if (pcre2_match(c->code, &i, 1, 0, 0, data, NULL) >= 0)
+			bits[i / 64] |= UINT64_C(1) << (i % 64);
+	}
+	pcre2_match_data_free(data);
 }

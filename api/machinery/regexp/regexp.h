@@ -9,6 +9,9 @@
 struct regexp;
 /* ERR_BAD_REQUEST: "error parsing regexp: missing closing ]: `[a`". */
 struct err *regexp_new(struct bytes pattern, struct regexp **ret) MUST_CHECK;
+/* The same for patterns of clients: a few bytes can take milliseconds to compile. Subtracts its work
+ * from *steps, of which each takes about 10 ns and 2 bytes. ERR_TOO_LARGE: that became negative. */
+struct err *regexp_new_within(struct bytes pattern, int64_t *steps, struct regexp **ret) MUST_CHECK;
 void regexp_free(struct regexp *r); /* Accepts NULL. */
 /* Whether the text contains a match. Thread-safe. The time is limited by the length of pattern and
  * text. */

@@ -14,6 +14,9 @@
 
 #define INSTRUCTIONS_MAX 20000
 #define ENDLESS          (-1)
+/* See regexp_new_within. */
+#define CLASS_STEPS 1000
+#define NODE_STEPS  8
 
 enum node_type { NODE_EMPTY, NODE_ONE, NODE_ROW, NODE_CHOICE, NODE_REPEAT };
 enum op {
@@ -54,6 +57,7 @@ struct regexp_states {
 	size_t count, cap;
 	struct set *sets;
 	size_t set_count;
+	int64_t steps; /* Left for compiling. */
 };
 
 struct parser {
@@ -152,22 +156,32 @@ static struct node *of_set(struct parser *p, const struct set *s)
 /* A node for the source text from `from` to here, as a character class of PCRE2. */
 static struct node *make_class(struct parser *p, size_t from)
 {
-	struct set s = { .characters = regexp_class_new(BYTES(p->text.data + from, p->at - from),
-							p->any_case) };
+	struct set s = { 0 };
 
-	p->unknown = p->unknown || s.characters == NULL;
-	for (uint8_t c = 0; c < 128 && s.characters != NULL; c++) {
-		if (regexp_class_has(s.characters, BYTES(&c, 1)))
-			add_range(&s, c, c);
-	}
+	p->states->steps -= CLASS_STEPS;
+	if (p->states->steps >= 0)
+		s.characters =
+			regexp_class_new(BYTES(p->text.data + from, p->at - from), p->any_case);
+	if (s.characters == NULL)
+		p->unknown = true;
+	else
+		regexp_class_list_ascii(s.characters, s.ascii);
 	return of_set(p, &s);
 }
 
 static struct node *make_literal(struct parser *p, uint32_t c, size_t from)
 {
-	if (p->any_case && (is_letter(c) || c >= 128))
+	const uint32_t lower = c | 0x20, upper = c & ~0x20U;
+	struct set s = { 0 };
+
+	if (!p->any_case || (c < 128 && !is_letter(c)))
+		return make_matcher(p, OP_CHARACTER, c);
+	/* The Kelvin sign and the long s are cases of these two. */
+	if (c >= 128 || lower == 'k' || lower == 's')
 		return make_class(p, from);
-	return make_matcher(p, OP_CHARACTER, c);
+	add_range(&s, lower, lower);
+	add_range(&s, upper, upper);
+	return of_set(p, &s);
 }
 
 /* Adds \d and others to the set. */
@@ -544,7 +558,8 @@ static void emit_repeat(struct regexp_states *s, const struct node *n)
 
 static void emit_node(struct regexp_states *s, const struct node *n)
 {
-	if (s->count > INSTRUCTIONS_MAX)
+	s->steps -= NODE_STEPS;
+	if (s->count > INSTRUCTIONS_MAX || s->steps < 0)
 		return;
 	switch (n->type) {
 	case NODE_ONE:
@@ -565,19 +580,21 @@ static void emit_node(struct regexp_states *s, const struct node *n)
 	}
 }
 
-struct regexp_states *regexp_states_new(struct bytes pattern)
+struct regexp_states *regexp_states_new(struct bytes pattern, int64_t *steps)
 {
 	struct regexp_states *s = NEW(struct regexp_states);
 	struct parser p = { .text = pattern, .states = s };
 	const struct node *all;
 
+	s->steps = *steps;
 	arena_init(&p.arena, 0);
 	all = parse_choice(&p);
 	if (!p.unknown)
 		emit_node(s, all);
 	arena_deinit(&p.arena);
 	add_instruction(s, OP_MATCH, 0, 0);
-	if (!p.unknown && s->count <= INSTRUCTIONS_MAX)
+	*steps = s->steps;
+	if (!p.unknown && s->count <= INSTRUCTIONS_MAX && s->steps >= 0)
 		return s;
 	regexp_states_free(s);
 	return NULL;

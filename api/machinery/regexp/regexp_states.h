@@ -8,8 +8,8 @@
 
 struct regexp_states;
 /* Returns NULL if the pattern is too large with its repetitions expanded, or has an unsupported
- * part (\Q, \C). */
-struct regexp_states *regexp_states_new(struct bytes pattern);
+ * part (\Q, \C), or if *steps becomes negative. */
+struct regexp_states *regexp_states_new(struct bytes pattern, int64_t *steps);
 void regexp_states_free(struct regexp_states *s); /* Accepts NULL. */
 /* any: only whether there is a match matters; *ret is one of them. Thread-safe. */
 bool regexp_states_find(const struct regexp_states *s, struct bytes text, size_t from, bool any,
@@ -21,5 +21,7 @@ struct regexp_class;
 struct regexp_class *regexp_class_new(struct bytes text, bool any_case);
 void regexp_class_free(struct regexp_class *c); /* Accepts NULL. */
 bool regexp_class_has(const struct regexp_class *c, struct bytes character);
+/* Sets the bits of its ASCII characters. */
+void regexp_class_list_ascii(const struct regexp_class *c, uint64_t bits[2]);
 
 #endif

@@ -4,6 +4,7 @@
  * that is false results in a decision, a mutation in a patch. All evaluations share one CEL cost
  * budget.
  */
+#include "api/machinery/value_size.h"
 #include "api/server/policy/policy.h"
 #include "base/limits.h"
 
@@ -266,7 +267,10 @@ const char *policy_make_patch(const struct policy *p, const struct policy_mutati
 	} else {
 		struct value made = cel_to_json(&j.run, &v);
 
-		*ret = value_copy_deep(r->a, &made);
+		if (j.run.exhausted || value_measure(&made).bytes > (size_t)LIMIT_CEL_VALUE_BYTES)
+			wrong = failed_text(&j, m->patch.text, "the result is too large");
+		else
+			*ret = value_copy_deep(r->a, &made);
 	}
 	end_evaluation(&j, cost);
 	return wrong;

@@ -90,11 +90,15 @@ def plant():
         2, field(1, field(1, "pods"), field(2, field(1, "0"))), field(2, "BestEffort") * 20000, field(2, "NotTerminating") * 20000), metadata=field(3, "scopes")))
 
 
-def define(group, version="v1", schema=FREE_FORM, **more):
-    """The path of the new kind, and apiVersion and kind of its objects."""
-    create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "xs." + group, spec={
+def create_definition(group, version, schema, **more):
+    return create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "xs." + group, spec={
         "group": group, "scope": "Cluster", "names": {"plural": "xs", "kind": "X"},
         "versions": [{"name": version, "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}, **more}]})
+
+
+def define(group, version="v1", schema=FREE_FORM, **more):
+    """The path of the new kind, and apiVersion and kind of its objects."""
+    create_definition(group, version, schema, **more)
     path = f"/apis/{group}/{version}/xs"
     until_ok(20, lambda: api.get(path).status == 200)
     return path, {"apiVersion": f"{group}/{version}", "kind": "X"}
@@ -332,6 +336,25 @@ def costly_schemas():
     expect("long_defaults_are_bounded", patch(path + "/a", defaults=[{}] * 20000), 413)
 
 
+def costly_patterns():
+    pattern = "(?i)" + r"[\x{100}-\x{10ffff}]" * 400
+    selectors = [{"cel": {"expression": f"device.driver.matches(r'{pattern}')"}}] * 32
+    expect("costly_selectors_are_not_compiled", create("/apis/resource.k8s.io/v1/namespaces/default/resourceclaims?dryRun=All", "c", spec={
+        "devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "c", "selectors": selectors}}]}}), 201)
+    for name, pattern, count in (("class", "[" + "[:a" * 100000 + "]", 1), ("repetitions", "(a{999}){20}", 10000)):
+        schema = {"type": "object", "properties": {f"p{i}": {"type": "string", "pattern": pattern} for i in range(count)}}
+        expect(f"schema_with_long_{name}_is_refused", create_definition("patterns.test", "v1", schema), 422, "take too long to compile")
+
+    base = "/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolic"
+    rules = [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["secrets"]}]
+    for name, value in (("values", "[1]" + ".map(x, [x, x])" * 40), ("texts", "lists.range(10000).map(x, object.type)")):
+        create(base + "ies", name, spec={"reinvocationPolicy": "Never", "matchConstraints": {"resourceRules": rules}, "mutations": [{
+            "patchType": "JSONPatch", "jsonPatch": {"expression": f"[JSONPatch{{op: 'add', path: '/a', value: {value}}}]"}}]})
+        create(base + "ybindings", name, spec={"policyName": name})
+        expect(f"patch_with_repeated_{name}_is_refused", create(CORE + "/secrets", "s", type="t" * 500000), 403, "the result is too large")
+        api.request("DELETE", base + "ybindings/" + name)
+
+
 def many_webhooks():
     """Their Service is missing, so each call fails without any waiting."""
     hook = {"admissionReviewVersions": ["v1"], "sideEffects": "None", "failurePolicy": "Ignore",
@@ -424,7 +447,7 @@ for k in range(3):
     create("/api/v1/namespaces/held/secrets", f"s{k}", {"finalizers": [f"a.b/f{k}-{i:04}" for i in range(1000)]})
 api.request("DELETE", "/api/v1/namespaces/held")
 for part in (undecodable, long_names, empty_names, nesting, undeletable, limits_of_lists, node_ports, tables, repeated_references, greatest_numbers,
-             sidecars, field_managers, shared_address, products, costly_schemas, many_webhooks, stored_repeats, long_messages, many_objects):
+             sidecars, field_managers, shared_address, products, costly_schemas, costly_patterns, many_webhooks, stored_repeats, long_messages, many_objects):
     part()
 eventually("namespace_names_some_finalizers", "/api/v1/namespaces/held", 'a.b/f0-0099 in 1 resource instances"')
 sys.exit(check.failed)

@@ -17,6 +17,8 @@ static const char *const truths[] = {
 	"self.missing.field == 1 || true",
 	"!(false && self.missing)",
 	"'abc'.matches('^a(b|c)+$') && 'a1b22'.findAll('[0-9]+') == ['1', '22']",
+	/* Too costly to be compiled with the expression. */
+	"'b'.matches('a{1000}|c{1000}|b') && !'d'.matches('a{1000}|c{1000}|b')",
 	"duration('90m').getHours() == 1 && timestamp('2024-02-29T10:11:12Z').getDayOfYear() == 59",
 	"timestamp('2024-02-29T23:00:00Z') + duration('2h') == timestamp('2024-03-01T01:00:00Z')",
 	"quantity('1Gi').isGreaterThan(quantity('500Mi')) && !isQuantity('1x')",
@@ -160,6 +162,8 @@ TEST(cel, cost_is_limited)
 		"lists.range(3000).map(x, '').join('x'.replace('', '0123456789abcdef')"
 		".replace('', '0123456789abcdef')) == ''",
 		"lists.range(9000).transformMapEntry(i, x, {x: i}).size() > 0",
+		"lists.range(100).all(x, !''.matches('(a{999}){20}'))",
+		"lists.range(100).all(x, !''.matches('(a{999})' + '{20}'))",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -171,6 +175,31 @@ TEST(cel, cost_is_limited)
 		v = evaluate(&a, rows[i], &r);
 		CHECK_INT(v.kind, CEL_ERROR);
 		CHECK(r.exhausted && strstr(v.text, "cost limit exceeded") != NULL);
+	}
+}
+
+TEST(cel, passes_over_long_texts_are_charged)
+{
+	static const char *const rows[] = {
+		"size(s)",      "s.charAt(0)", "isQuantity(s)", "s in self", "[s, s].isSorted()",
+		"[s, s].max()", "[s].sort()",  "b < b",         "v == v",    "[v] == [v]",
+		"u.getHost()",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		for (int is_long = 0; is_long < 2; is_long++) {
+			scoped_arena a = { 0 };
+			struct cel_run r = { .arena = &a, .limit = 100000 };
+			const char *text = arena_printf(
+				&a,
+				"['%0*d'].all(s, [bytes(s)].all(b, [semver('1.0.0-a' + s)].all(v, "
+				"[url('http://a/' + s)].all(u, lists.range(2000).all(i, dyn(%s) != "
+				"null)))))",
+				is_long ? 60000 : 10, 0, rows[i]);
+
+			CHECK_INT(evaluate(&a, text, &r).kind, is_long ? CEL_ERROR : CEL_BOOL);
+			CHECK_INT(r.exhausted, is_long);
+		}
 	}
 }
 
@@ -206,6 +235,44 @@ TEST(cel, size_of_types_is_limited)
 	CHECK_OK(cel_compile(&a, buf_bytes(&text), &self, 1, &p));
 	CHECK(a.used < 4 * 1024 * 1024);
 	cel_program_free(p);
+}
+
+static void add_repeated(struct buf *out, const char *text, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		buf_add_str(out, text);
+}
+
+static void check_refused_in_little_memory(const struct buf *text, const char *finding)
+{
+	const struct cel_variable self = { "self", &cel_int };
+	struct cel_program *p;
+	scoped_arena a = { 0 };
+	scoped_err struct err *e = cel_compile(&a, buf_bytes(text), &self, 1, &p);
+
+	CHECK(e != NULL && strstr(e->message, finding) != NULL);
+	CHECK(a.used < 4 * 1024 * 1024);
+}
+
+TEST(cel, selections_from_a_long_name_take_little_memory)
+{
+	scoped_buf text = { 0 };
+
+	add_repeated(&text, "a", 9000);
+	add_repeated(&text, ".b", 150);
+	check_refused_in_little_memory(&text, "undeclared reference");
+}
+
+TEST(cel, findings_with_deep_types_take_little_memory)
+{
+	scoped_buf text = { 0 };
+
+	buf_add_str(&text, "[self]");
+	add_repeated(&text, ".map(a, [[[[[[[[a]]]]]]]])", 20);
+	buf_add_str(&text, ".all(a, size(a");
+	add_repeated(&text, ",a", 4000);
+	buf_add_str(&text, "))");
+	check_refused_in_little_memory(&text, "applied to '(list(list(");
 }
 
 /* ---- mutating expressions ---- */

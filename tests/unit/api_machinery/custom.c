@@ -299,6 +299,7 @@ TEST(regexp, patterns_have_the_syntax_of_go)
 		{ "^a.c$", "a\nc", 0 },
 		{ "a|b", "xxb", 1 },
 		{ "(?i)ABC", "xabcx", 1 },
+		{ "(?i)^ak\\x73$", "A\xe2\x84\xaa\xc5\xbf", 1 },
 		{ "\\d{2,3}$", "a1", 0 },
 		{ "[[:alpha:]]+", "1a", 1 },
 		{ "\\pL", "\xc3\xa4", 1 },
@@ -365,6 +366,36 @@ TEST(regexp, a_pattern_for_pcre2_has_a_budget_too)
 		CHECK_INT(steps >= 0, rows[i].is_affordable);
 	}
 	regexp_free(r);
+}
+
+TEST(regexp, compiling_has_a_budget)
+{
+	static const struct {
+		const char *head, *part, *tail;
+		size_t count;
+	} rows[] = {
+		{ "(?i)", "[\\x{100}-\\x{10ffff}]", "", 1 },
+		{ "(?i)", "[a-\xf4\x8f\xbf\xbf]", "", 1 },
+		{ "", "\\pL", "", 200 },
+		{ "", "a{1000}", "", 19 },
+		{ "[", "[:a", "]", 1000 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_buf pattern = { 0 };
+		struct regexp *r = NULL;
+		int64_t steps = 100000;
+
+		buf_add_str(&pattern, rows[i].head);
+		for (size_t k = 0; k < rows[i].count; k++)
+			buf_add_str(&pattern, rows[i].part);
+		buf_add_str(&pattern, rows[i].tail);
+		CHECK_ERR(regexp_new_within(buf_bytes(&pattern), &steps, &r), ERR_TOO_LARGE);
+		CHECK(steps < 0 && r == NULL);
+		steps = 10000000;
+		CHECK_OK(regexp_new_within(buf_bytes(&pattern), &steps, &r));
+		regexp_free(r);
+	}
 }
 
 static bool pcre2_finds(const char *pattern, const char *text, struct regexp_range *ret)

@@ -9,11 +9,17 @@
 
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/custom/custom_rules.h"
+#include "api/machinery/regexp/regexp.h"
+#include "api/machinery/value_size.h"
 #include "api/server/strategy/apiextensions/custom_expressions.h"
 #include "api/server/strategy/apiextensions/custom_resource.h"
 #include "api/server/strategy/apiextensions/custom_structure.h"
 #include "api/server/strategy/rules.h"
 #include "base/limits.h"
+
+/* For compiling all patterns of a schema; see regexp_new_within. */
+#define PATTERN_STEPS          3000000
+#define PATTERN_STEPS_PER_BYTE 50
 
 /* Context of a schema, which depends on its location. */
 struct view {
@@ -382,6 +388,21 @@ static size_t paths_length(const struct value *v, size_t above)
 	return sum;
 }
 
+/* Subtracts the work for the patterns at and below `v`, until *steps is negative. */
+static void charge_patterns(const struct value *v, int64_t *steps)
+{
+	const struct bytes pattern = value_get_bytes(v, "pattern");
+	struct regexp *r = NULL;
+
+	if (pattern.len > 0)
+		err_free(regexp_new_within(pattern, steps, &r));
+	regexp_free(r);
+	for (size_t i = 0; i < value_count(v) && *steps >= 0; i++)
+		charge_patterns(v->type == VALUE_LIST ? value_item(v, i)
+						      : &value_member_at(v, i)->value,
+				steps);
+}
+
 /* The status subresource uses only the schema of the status. Rules at the root would not apply to
  * it, so they are not allowed. */
 static void check_root_of_status(struct field_errors *e, const struct field_path *path,
@@ -472,6 +493,8 @@ void check_custom_schema(struct field_errors *e, const char *path_text, const st
 	const struct structural *s = NULL;
 	const struct view view = { 0 };
 	size_t before = e->count;
+	int64_t steps =
+		PATTERN_STEPS + PATTERN_STEPS_PER_BYTE * (int64_t)value_measure(schema).bytes;
 	struct err *large;
 
 	/* A schema takes two levels of JSON: properties and the schema itself. */
@@ -482,6 +505,11 @@ void check_custom_schema(struct field_errors *e, const char *path_text, const st
 	}
 	if (paths_length(schema, strlen(path_text)) > (size_t)LIMIT_CRD_PATH_BYTES) {
 		bad_value(e, path, NULL, "the names of its fields are too long");
+		return;
+	}
+	charge_patterns(schema, &steps);
+	if (steps < 0) {
+		bad_value(e, path, NULL, "its patterns take too long to compile");
 		return;
 	}
 	if (status)

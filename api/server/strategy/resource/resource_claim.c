@@ -123,6 +123,8 @@ static void check_expression(struct field_errors *e, const struct field_path *p,
 		bad_too_long(e, p, EXPRESSION_MAX);
 		return;
 	}
+	if (field_errors_full(e))
+		return;
 	wrong = cel_device_compile(e->arena, text, &program);
 	if (wrong != NULL) {
 		bad_text(e, p, text, "compilation failed: %s", wrong->message);
