@@ -291,6 +291,16 @@ static const Tripod__V1__MemberStatus *begin_row(const struct query *q, size_t i
 	return find_reported_state(q, r->name);
 }
 
+/* Nobody tells a master that was removed while it was down, so it still takes itself for a member. */
+static bool was_removed(const struct query *q, size_t i)
+{
+	const Tripod__V1__ClusterStatus *newest = query_newest(q), *own = q->masters[i].answer;
+
+	return !own->ready && newest->ready && newest->self != NULL &&
+	       newest->self->applied > own->self->applied &&
+	       find_reported_state(q, q->masters[i].name) == NULL;
+}
+
 struct member_row query_row(const struct query *q, size_t i)
 {
 	struct member_row r = { .role = "down", .api = "", .etcd = "", .peer = "", .version = "" };
@@ -306,7 +316,7 @@ struct member_row query_row(const struct query *q, size_t i)
 	r.version = m->version;
 	if (!r.up)
 		return r;
-	r.role = m->role;
+	r.role = i < q->count && was_removed(q, i) ? "removed" : m->role;
 	r.term = m->term;
 	r.virtual_ip_missing = m->virtual_ip_missing;
 	r.applied = m->applied;
@@ -332,6 +342,10 @@ static struct err *check_asked(const struct master_status *m, const struct membe
 	if (!r->up)
 		return err_new(ERR_UNAVAILABLE, "%s is down: %s", m->name,
 			       m->why != NULL ? m->why : "no answer");
+	if (strcmp(r->role, "removed") == 0)
+		return err_new(ERR_UNAVAILABLE,
+			       "%s was removed from the cluster, but runs: see 'tripod doctor'",
+			       m->name);
 	if (!m->answer->ready)
 		return err_new(ERR_UNAVAILABLE, "%s is not ready", m->name);
 	if (m->answer->n_alarm > 0)

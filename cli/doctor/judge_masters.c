@@ -178,6 +178,9 @@ static bool judge_contact(struct judge *j, const struct value *members, const st
 		      "start the machine and its master; 'tripod check' there finds what prevents "
 		      "that; if it is gone for good, run 'tripod machines remove'",
 		      judge_text(j, m, "why"));
+	else if (value_is(value_get(m, "role"), "removed"))
+		JUDGE(j, ERROR, subject, name, "was removed from the cluster, but runs",
+		      "switch it off, or run 'tripod reset' there");
 	else if (value_true(value_get(m, "isolated")) && has_full_disk(m))
 		JUDGE(j, ERROR, subject, name, "cannot follow the leader with its full disk",
 		      "free some space there; it then catches up by itself");

@@ -401,5 +401,7 @@ void judge_nodes(struct judge *j)
 		    doctor_find_object(nodes, "", judge_text(j, agent, "name")) == NULL)
 			blame_node(j, "node", judge_text(j, agent, "name"),
 				   "the agent is connected, but its Node was deleted",
-				   "restart the agent, or run 'tripod leave' there", NULL);
+				   "restart the agent, or run 'tripod leave' there; if its machine "
+				   "has just died, this ends within a minute",
+				   NULL);
 }

@@ -123,6 +123,7 @@ static const struct {
 	  "error certificate ; skipped node " },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, role: down, witness: true}"),
 	  "error witness k" },
+	{ MEMBERS("{name: m, role: removed, isolated: true}"), "error master m", "tripod reset" },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, unseen: [m]}"), "warning master m, k" },
 	{ MEMBERS("{name: a, role: down}") "," OBJECTS(NODE(IS("Ready", "Unknown"))),
 	  "error master a" },
