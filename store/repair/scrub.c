@@ -110,8 +110,14 @@ void scrub_tick(struct store *s)
 		scrub->last_entry = s->applied;
 		state_make_durable(s->state);
 	}
-	if (scrub->step == SCRUB_PAUSED && now >= scrub->until_ms)
+	if (scrub->step == SCRUB_PAUSED && now >= scrub->until_ms) {
+		scrub->error = disk_check_name(s->disk, "meta", s->meta.file);
 		begin_pass(s, now);
-	if (scrub->step == SCRUB_BETWEEN_SLICES)
+	}
+	if (scrub->step != SCRUB_BETWEEN_SLICES)
+		return;
+	if (scrub->error != NULL)
+		fail_store(s);
+	else
 		continue_pass(s, now);
 }

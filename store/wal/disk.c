@@ -15,3 +15,10 @@ struct err *disk_find_file(struct disk *d, const char *name, bool create, bool *
 	err_free(e);
 	return NULL;
 }
+
+struct err *disk_check_name(struct disk *d, const char *name, struct disk_file *f)
+{
+	if (d->ops->has_lost_name == NULL || !d->ops->has_lost_name(d, name, f))
+		return NULL;
+	return err_new(ERR_CORRUPT, "the file '%s' was removed or replaced", name);
+}

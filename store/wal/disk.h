@@ -35,6 +35,8 @@ struct disk_ops {
 	struct err *(*size)(struct disk_file *f, uint64_t *ret_size);
 	/* Makes the next read of these bytes reach the device. May be NULL. */
 	void (*drop_cache)(struct disk_file *f, uint64_t offset, uint64_t len);
+	/* The name is gone, or is that of another file. False if that is unknown. May be NULL. */
+	bool (*has_lost_name)(struct disk *d, const char *name, struct disk_file *f);
 	/* Reserves blocks, so that later writes to them cannot fail for lack of space
 	 * (fallocate). */
 	struct err *(*allocate)(struct disk_file *f, uint64_t size);
@@ -51,6 +53,8 @@ struct disk_ops {
 /* Whether the file exists, after `create` has made an empty one. */
 struct err *disk_find_file(struct disk *d, const char *name, bool create,
 			   bool *ret_found) MUST_CHECK;
+/* CORRUPT if the next start would not find this open file under its name. */
+struct err *disk_check_name(struct disk *d, const char *name, struct disk_file *f) MUST_CHECK;
 /* The real disk (store/wal/disk_posix.c). The directory must exist. ERR_CONFLICT if another
  * process holds the lock dir/lock. */
 struct err *disk_posix_open(const char *dir, struct disk **ret) MUST_CHECK;

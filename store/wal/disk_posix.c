@@ -179,6 +179,15 @@ static void posix_drop_cache(struct disk_file *f, uint64_t offset, uint64_t len)
 	posix_fadvise(file_of(f)->fd, (off_t)offset, (off_t)len, POSIX_FADV_DONTNEED);
 }
 
+static bool posix_has_lost_name(struct disk *d, const char *name, struct disk_file *f)
+{
+	struct stat named, opened;
+
+	if (fstatat(disk_of(d)->dir, name, &named, 0) != 0)
+		return errno == ENOENT;
+	return fstat(file_of(f)->fd, &opened) == 0 && opened.st_ino != named.st_ino;
+}
+
 static struct err *posix_allocate(struct disk_file *f, uint64_t size)
 {
 	struct posix_file *pf = file_of(f);
@@ -290,6 +299,7 @@ static const struct disk_ops posix_ops = {
 	.sync = posix_sync,
 	.size = posix_size,
 	.drop_cache = posix_drop_cache,
+	.has_lost_name = posix_has_lost_name,
 	.allocate = posix_allocate,
 	.rename = posix_rename,
 	.unlink = posix_unlink,

@@ -27,9 +27,12 @@ static struct err *check_records(const struct wal_scrub *scrub)
 
 static void scrub_work(struct loop_job *job)
 {
-	struct wal_scrub *scrub = container_of(job, struct wal_scrub, job);
+	struct wal *w = container_of(job, struct wal, scrub.job);
+	struct wal_scrub *scrub = &w->scrub;
+	char name[32];
 
-	scrub->error = check_records(scrub);
+	wal_segment_name(name, scrub->segment->number);
+	scrub->error = disk_check_name(w->disk, name, scrub->segment->file) ?: check_records(scrub);
 }
 
 static void scrub_done(struct loop_job *job)

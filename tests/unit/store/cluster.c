@@ -397,6 +397,11 @@ static struct err *filling_open(struct disk *d, const char *name, bool create,
 	return NULL;
 }
 
+static bool filling_has_lost_name(struct disk *d, const char *name, struct disk_file *f)
+{
+	return real_disk(d)->ops->has_lost_name(real_disk(d), name, real_file(f));
+}
+
 static struct err *filling_rename(struct disk *d, const char *from, const char *to)
 {
 	return real_disk(d)->ops->rename(real_disk(d), from, to);
@@ -432,6 +437,7 @@ static struct disk *filling_disk(struct node *n, struct disk *real)
 {
 	static const struct disk_ops ops = {
 		.open = filling_open,
+		.has_lost_name = filling_has_lost_name,
 		.rename = filling_rename,
 		.unlink = filling_unlink,
 		.list = filling_list,

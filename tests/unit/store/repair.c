@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "store/database/backup.h"
 #include "store/repair/repair.h"
 #include "store/state_impl.h"
 #include "store/store_private.h"
@@ -304,6 +305,43 @@ TEST(repair, an_only_master_saves_its_state_when_it_finds_its_log_damaged)
 	check_ends(0, 30000);
 	cluster_start(&c, 0);
 	check_value(cluster_leader(&c, 5000), "a", "deferred");
+	cluster_end(&c);
+}
+
+TEST(repair, a_running_member_notices_a_removed_or_replaced_file)
+{
+	static const char *const names[] = { "meta", SEGMENT, "state.db" };
+	scoped_arena a = { 0 };
+
+	start_cluster(3);
+	cluster_run(&c, 40000);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		const char *path = arena_printf(&a, "%s/%s", c.nodes[i].dir, names[i]);
+
+		CHECK(c.nodes[i].failed == NULL);
+		if (i == 0)
+			CHECK_OK(file_replace(path, BYTES_STR("another file"), 0600));
+		else
+			CHECK_INT(unlink(path), 0);
+		check_ends(i, 30000);
+	}
+	cluster_end(&c);
+}
+
+TEST(repair, an_only_master_saves_its_state_when_its_log_is_removed)
+{
+	scoped_free char *path = NULL;
+	int64_t revision;
+
+	start_cluster(1);
+	CHECK_INT(cluster_put(&c, 0, "a", "deferred"), ERR_OK);
+	path = mem_printf("%s/" SEGMENT, c.nodes[0].dir);
+	CHECK_INT(unlink(path), 0);
+	check_ends(0, 30000);
+	cluster_end(&c);
+	CHECK_OK(
+		backup_recover(&(struct backup_member){ c.nodes[0].dir, "test", "m1" }, &revision));
+	check_value(start_cluster(1), "a", "deferred");
 	cluster_end(&c);
 }
 
