@@ -296,6 +296,24 @@ TEST(repair, neither_a_forgotten_hash_nor_a_replaced_member_counts_as_different)
 	cluster_end(&c);
 }
 
+TEST(repair, the_hashes_from_before_a_snapshot_stand_for_no_later_entry)
+{
+	const size_t leader = start_cluster(3);
+	struct store *s = c.nodes[leader].store;
+	struct store_peer *p = store_peer_by_name(s, c.nodes[(leader + 1) % 3].name);
+	Tripod__Peer__Report report = TRIPOD__PEER__REPORT__INIT;
+
+	memset(s->checks.hashes, 1, sizeof(s->checks.hashes));
+	s->checks.last_hashed -= RECENT_HASHES;
+	reports_applied(s);
+	p->checks.known.state_index = 0;
+	report.hash_index = s->applied - 1;
+	report.hash = 3;
+	reports_message(s, p, &report);
+	CHECK_INT(p->checks.known.state, STATE_EQUAL);
+	cluster_end(&c);
+}
+
 TEST(repair, an_only_master_saves_its_state_when_it_finds_its_log_damaged)
 {
 	start_cluster(1);

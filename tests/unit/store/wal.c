@@ -420,6 +420,56 @@ TEST(wal, only_the_end_of_the_last_write_shows_that_the_log_is_complete)
 	rig_close(&r);
 }
 
+TEST(wal, an_intact_record_of_another_write_does_not_continue_the_log)
+{
+	static const struct {
+		int entry; /* Whose record is changed; 0: the segment's header. */
+		int index, term, batch, start; /* Added to its fields. */
+		uint8_t kind;                  /* 0: unchanged. */
+		int last;                      /* Last remaining entry; -1: refuses to start. */
+	} cases[] = {
+		{ 10, .last = 12 },
+		{ 10, .start = -8, .last = 9 },
+		{ 10, .kind = WAL_HEADER, .last = 9 },
+		{ 9, .batch = -2, .last = 8 },
+		{ 9, .start = -8, .last = 8 },
+		{ 0, .index = 1, .last = -1 },
+		{ 0, .term = 1, .last = -1 },
+		{ 0, .kind = WAL_BARRIER, .last = -1 },
+	};
+	scoped_free char *path = mem_printf("%s/wal-0000000000000001.log", test_dir());
+	const uint32_t salt = wal_salt(1, RAFT_ID);
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		uint32_t offsets[13] = { 0 };
+		struct wal_record record;
+		struct rig r = { 0 };
+		scoped_fd fd = -1;
+		uint8_t bytes[256];
+
+		unlink(path);
+		three_writes(&r, offsets);
+		fd = open(path, O_RDWR | O_CLOEXEC);
+		CHECK_INT(pread(fd, bytes, sizeof(bytes), offsets[cases[i].entry]), sizeof(bytes));
+		CHECK_INT(wal_record_decode(bytes, sizeof(bytes), salt, &record), WAL_GOOD);
+		record.index += cases[i].index;
+		record.term += cases[i].term;
+		record.batch += cases[i].batch;
+		record.start += cases[i].start;
+		record.kind = cases[i].kind ?: record.kind;
+		wal_record_encode_header(bytes, salt, &record, bytes + WAL_RECORD_HEADER);
+		CHECK_INT(pwrite(fd, bytes, sizeof(bytes), offsets[cases[i].entry]), sizeof(bytes));
+		if (cases[i].last < 0) {
+			CHECK_ERR(rig_try_open(&r), ERR_CORRUPT);
+			rig_free(&r);
+			continue;
+		}
+		rig_open(&r);
+		CHECK_INT(wal_last(r.wal), cases[i].last);
+		rig_close(&r);
+	}
+}
+
 TEST(wal, a_lost_end_of_a_segment_is_damage_also_before_an_empty_one)
 {
 	struct rig r = { 0 };
