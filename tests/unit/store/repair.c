@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "store/database/backup.h"
 #include "store/repair/repair.h"
 #include "store/state_impl.h"
 #include "store/store_private.h"
@@ -295,6 +296,24 @@ TEST(repair, neither_a_forgotten_hash_nor_a_replaced_member_counts_as_different)
 	cluster_end(&c);
 }
 
+TEST(repair, the_hashes_from_before_a_snapshot_stand_for_no_later_entry)
+{
+	const size_t leader = start_cluster(3);
+	struct store *s = c.nodes[leader].store;
+	struct store_peer *p = store_peer_by_name(s, c.nodes[(leader + 1) % 3].name);
+	Tripod__Peer__Report report = TRIPOD__PEER__REPORT__INIT;
+
+	memset(s->checks.hashes, 1, sizeof(s->checks.hashes));
+	s->checks.last_hashed -= RECENT_HASHES;
+	reports_applied(s);
+	p->checks.known.state_index = 0;
+	report.hash_index = s->applied - 1;
+	report.hash = 3;
+	reports_message(s, p, &report);
+	CHECK_INT(p->checks.known.state, STATE_EQUAL);
+	cluster_end(&c);
+}
+
 TEST(repair, an_only_master_saves_its_state_when_it_finds_its_log_damaged)
 {
 	start_cluster(1);
@@ -304,6 +323,43 @@ TEST(repair, an_only_master_saves_its_state_when_it_finds_its_log_damaged)
 	check_ends(0, 30000);
 	cluster_start(&c, 0);
 	check_value(cluster_leader(&c, 5000), "a", "deferred");
+	cluster_end(&c);
+}
+
+TEST(repair, a_running_member_notices_a_removed_or_replaced_file)
+{
+	static const char *const names[] = { "meta", SEGMENT, "state.db" };
+	scoped_arena a = { 0 };
+
+	start_cluster(3);
+	cluster_run(&c, 40000);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		const char *path = arena_printf(&a, "%s/%s", c.nodes[i].dir, names[i]);
+
+		CHECK(c.nodes[i].failed == NULL);
+		if (i == 0)
+			CHECK_OK(file_replace(path, BYTES_STR("another file"), 0600));
+		else
+			CHECK_INT(unlink(path), 0);
+		check_ends(i, 30000);
+	}
+	cluster_end(&c);
+}
+
+TEST(repair, an_only_master_saves_its_state_when_its_log_is_removed)
+{
+	scoped_free char *path = NULL;
+	int64_t revision;
+
+	start_cluster(1);
+	CHECK_INT(cluster_put(&c, 0, "a", "deferred"), ERR_OK);
+	path = mem_printf("%s/" SEGMENT, c.nodes[0].dir);
+	CHECK_INT(unlink(path), 0);
+	check_ends(0, 30000);
+	cluster_end(&c);
+	CHECK_OK(
+		backup_recover(&(struct backup_member){ c.nodes[0].dir, "test", "m1" }, &revision));
+	check_value(start_cluster(1), "a", "deferred");
 	cluster_end(&c);
 }
 
