@@ -25,7 +25,7 @@
 /* Maximum time for the answer to a heartbeat. A machine that is gone is noticed earlier (QUIET_MS); a
  * process that hangs is ended by its watchdog. */
 #define ANSWER_MS    10000
-#define BEAT_MS      5000 /* If the master sends no interval. */
+#define BEAT_MS      5000 /* At most, since only a heartbeat shows that a master is paused. */
 #define CA_REPORT_MS 500
 #define CA_RETRY_MS  15000
 #define SENT_CALLS   256
@@ -289,7 +289,7 @@ static void on_welcome(struct session *s, const Tripod__V1__Welcome *m)
 			 LOG_STR("node", s->node), LOG_STR("server", s->grpc.server_name));
 	sm_move(&s->sm, SESSION_CONNECTED);
 	s->moves++;
-	s->beat_ms = m->heartbeat_ms != 0 ? m->heartbeat_ms : BEAT_MS;
+	s->beat_ms = m->heartbeat_ms != 0 ? min(m->heartbeat_ms, (uint32_t)BEAT_MS) : BEAT_MS;
 	/* The heartbeat of a node that is known to be ready followed the Hello; others send it when
 	 * they become ready (session_report). After that, a random delay distributes the heartbeats
 	 * of nodes that connected together. */

@@ -60,6 +60,7 @@ static void welcome(struct fake *f, bool contact)
 	fill_view(&view, contact);
 	welcome.master = (char *)"m";
 	welcome.view = &view;
+	welcome.heartbeat_ms = f->heartbeat_ms;
 	m.welcome = &welcome;
 	f->link->ops->on_message(f->link->data, &m);
 }

@@ -145,6 +145,19 @@ TEST(session, an_unanswered_heartbeat_closes_the_link)
 	fake_close(&f);
 }
 
+TEST(session, a_long_grace_period_does_not_keep_a_node_at_a_paused_master)
+{
+	struct fake f;
+
+	fake_open(&f, 1);
+	f.heartbeat_ms = 360000;
+	fake_welcome(&f, true);
+	(void)fake_recorded(&f);
+	fake_run(&f, 15100);
+	CHECK(strncmp(fake_recorded(&f), "beat 1|abort|", 13) == 0);
+	fake_close(&f);
+}
+
 TEST(session, a_silent_machine_is_asked_again_and_then_left)
 {
 	static const struct {
