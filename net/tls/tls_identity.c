@@ -7,6 +7,7 @@
  * without text around the PEM blocks and without other blocks.
  */
 #include <ctype.h>
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
@@ -14,14 +15,66 @@
 #include "net/tls/tls_openssl.h"
 
 #define HOSTS_MAX 1000
+/* An RSA key of 16,384 bits, the most that OpenSSL verifies, has 9,300. */
+#define KEY_BYTES_MAX 10000
+
+static bool is_usable_algorithm(int nid)
+{
+	return nid == NID_rsaEncryption || nid == NID_rsassaPss ||
+	       nid == NID_X9_62_id_ecPublicKey || nid == NID_ED25519 || nid == NID_ED448;
+}
+
+/* OpenSSL computes the public part of a DSA or DH key in PKCS #8 while it reads it: 10 s for 8 kB. */
+static bool is_cheap_to_read(const uint8_t *der, long len)
+{
+	const ASN1_OBJECT *algorithm = NULL;
+	PKCS8_PRIV_KEY_INFO *info;
+	int nid;
+
+	if (len > KEY_BYTES_MAX)
+		return false;
+	ERR_set_mark();
+	info = d2i_PKCS8_PRIV_KEY_INFO(NULL, &der, len);
+	ERR_pop_to_mark();
+	if (info == NULL) /* The older formats contain the public part. */
+		return true;
+	PKCS8_pkey_get0(&algorithm, NULL, NULL, NULL, info);
+	nid = OBJ_obj2nid(algorithm);
+	PKCS8_PRIV_KEY_INFO_free(info);
+	return is_usable_algorithm(nid);
+}
+
+static struct err *decode_key(const uint8_t *der, long len, EVP_PKEY **ret)
+{
+	if (is_cheap_to_read(der, len)) {
+		EVP_PKEY *key = d2i_AutoPrivateKey(NULL, &der, len);
+
+		if (key == NULL)
+			return openssl_err(ERR_CORRUPT, "no private key could be read");
+		if (is_usable_algorithm(EVP_PKEY_get_base_id(key))) {
+			*ret = key;
+			return NULL;
+		}
+		EVP_PKEY_free(key);
+	}
+	return err_new(ERR_INVALID, "the key must be ECDSA, EdDSA, or RSA of at most 16,384 bits");
+}
 
 static struct err *read_key(struct bytes pem, EVP_PKEY **ret)
 {
 	BIO *bio = openssl_text_bio(BYTES(pem.data, min(pem.len, TLS_FILE_BYTES_MAX)));
+	uint8_t *der = NULL;
+	struct err *e;
+	long len = 0;
 
-	*ret = PEM_read_bio_PrivateKey(bio, NULL, openssl_no_passphrase, NULL);
+	if (PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_EVP_PKEY, bio, openssl_no_passphrase,
+			       NULL) == 1)
+		e = decode_key(der, len, ret);
+	else
+		e = openssl_err(ERR_CORRUPT, "no private key could be read");
+	OPENSSL_clear_free(der, (size_t)len);
 	BIO_free(bio);
-	return *ret != NULL ? NULL : openssl_err(ERR_CORRUPT, "no private key could be read");
+	return e;
 }
 
 static struct err *use_key(SSL_CTX *context, STACK_OF(X509) * certs, EVP_PKEY *key)

@@ -4,6 +4,7 @@
 #include "net/tls/pki.h"
 
 #include <dirent.h>
+#include <openssl/pem.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -336,6 +337,62 @@ TEST(tls_identity, only_usable_certificates_are_written)
 	CHECK_ERR(tls_identity_write(buf_bytes(&cert), buf_bytes(&cert), &out), ERR_CORRUPT);
 	CHECK_ERR(tls_identity_write(BYTES(NULL, 0), BYTES(NULL, 0), &out), ERR_CORRUPT);
 	CHECK_INT(out.len, 0);
+}
+
+static EVP_PKEY *generate_dsa_key(void)
+{
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "DSA", NULL);
+	EVP_PKEY *parameters = NULL, *key = NULL;
+
+	CHECK(EVP_PKEY_paramgen_init(context) == 1 && EVP_PKEY_paramgen(context, &parameters) == 1);
+	EVP_PKEY_CTX_free(context);
+	context = EVP_PKEY_CTX_new(parameters, NULL);
+	CHECK(EVP_PKEY_keygen_init(context) == 1 && EVP_PKEY_keygen(context, &key) == 1);
+	EVP_PKEY_CTX_free(context);
+	EVP_PKEY_free(parameters);
+	return key;
+}
+
+/* Frees the BIO, which has the key. */
+static void check_key_refusal(struct bytes cert, BIO *bio, const char *want)
+{
+	scoped_buf out = { 0 };
+	char *text;
+	const long len = BIO_get_mem_data(bio, &text);
+	scoped_err struct err *e = tls_identity_write(cert, BYTES(text, (size_t)len), &out);
+
+	CHECK(len > 0 && e != NULL && strstr(e->message, want) != NULL);
+	BIO_free(bio);
+}
+
+TEST(tls_identity, keys_that_can_take_long_to_read_are_refused)
+{
+	static const uint8_t large[10001];
+	const struct {
+		EVP_PKEY *key;
+		const char *want;
+	} cases[] = {
+		{ EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024), "not the certificate's" },
+		{ EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"), "not the certificate's" },
+		{ generate_dsa_key(), "the key must be" },
+	};
+	scoped_buf cert = { 0 };
+	BIO *bio;
+
+	make_authority();
+	CHECK_OK(file_read(in_dir("ca.crt"), 1 << 20, &cert));
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		bio = BIO_new(BIO_s_mem());
+		PEM_write_bio_PrivateKey(bio, cases[i].key, NULL, NULL, 0, NULL, NULL);
+		check_key_refusal(buf_bytes(&cert), bio, cases[i].want);
+		bio = BIO_new(BIO_s_mem());
+		PEM_write_bio_PrivateKey_traditional(bio, cases[i].key, NULL, NULL, 0, NULL, NULL);
+		check_key_refusal(buf_bytes(&cert), bio, cases[i].want);
+		EVP_PKEY_free(cases[i].key);
+	}
+	bio = BIO_new(BIO_s_mem());
+	PEM_write_bio(bio, PEM_STRING_RSA, "", large, sizeof(large));
+	check_key_refusal(buf_bytes(&cert), bio, "the key must be");
 }
 
 TEST(pki, the_holder_of_an_expired_certificate_needs_its_key_and_the_authority)
