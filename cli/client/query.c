@@ -301,6 +301,20 @@ static bool was_removed(const struct query *q, size_t i)
 	       find_reported_state(q, q->masters[i].name) == NULL;
 }
 
+/* Of a witness, only the leader knows it. */
+static bool has_full_disk(const struct query *q, uint64_t id)
+{
+	for (size_t i = 0; i < q->count; i++) {
+		const Tripod__V1__ClusterStatus *s = q->masters[i].answer;
+
+		for (size_t k = 0; s != NULL && k < s->n_member; k++) {
+			if (s->member[k]->id == id && s->member[k]->disk_full)
+				return true;
+		}
+	}
+	return false;
+}
+
 struct member_row query_row(const struct query *q, size_t i)
 {
 	struct member_row r = { .role = "down", .api = "", .etcd = "", .peer = "", .version = "" };
@@ -322,6 +336,7 @@ struct member_row query_row(const struct query *q, size_t i)
 	r.applied = m->applied;
 	r.disputed = m->disputed;
 	r.doubts_log = m->doubts_log;
+	r.disk_full = has_full_disk(q, m->id);
 	r.repairs = m->repairs;
 	r.set_aside = m->set_aside;
 	r.set_aside_count = m->n_set_aside;

@@ -52,7 +52,7 @@ struct member_row {
 	const char *safe_mode; /* Its cause; NULL: it is not in safe mode. */
 	int64_t expires_s;     /* 0 = unknown. */
 	uint32_t repairs;
-	bool up, witness, virtual_ip_missing, disputed, doubts_log;
+	bool up, witness, virtual_ip_missing, disputed, doubts_log, disk_full;
 };
 size_t query_count_rows(const struct query *q); /* The masters, then the others. */
 struct member_row query_row(const struct query *q, size_t i);

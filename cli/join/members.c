@@ -20,7 +20,7 @@ static void count_member(struct members_count *count, const struct member_row *m
 		return;
 	count->voters++;
 	count->working += words_have("leader follower candidate witness", m->role) &&
-			  !m->disputed && !m->doubts_log;
+			  !m->disputed && !m->doubts_log && !m->disk_full;
 	if (is_down && count->down++ == 0)
 		snprintf(count->first_down, sizeof(count->first_down), "%s", m->name);
 }

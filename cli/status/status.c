@@ -92,6 +92,8 @@ static void print_members(struct arena *a, const struct query *q, bool wide)
 		if (r.doubts_log)
 			listing_note(&l,
 				     "  it does not vote, since the end of its log may be missing");
+		if (r.disk_full)
+			listing_note(&l, "  its disk is full");
 		if (r.witness && strcmp(r.role, "leader") == 0)
 			listing_note(&l, "  writes wait until it has brought a master up to date");
 		if (r.virtual_ip_missing)
@@ -218,6 +220,8 @@ static struct value describe_member(struct arena *a, const struct query *q, size
 		value_set(a, &member, "disputed", value_bool(true));
 	if (r.doubts_log)
 		value_set(a, &member, "doubtsLog", value_bool(true));
+	if (r.disk_full)
+		value_set(a, &member, "diskFull", value_bool(true));
 	if (r.repairs > 0)
 		value_set(a, &member, "repairs", value_int(r.repairs));
 	value_set_nonempty(a, &member, "safeMode", r.safe_mode);

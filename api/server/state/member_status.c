@@ -21,6 +21,7 @@ static Tripod__V1__MemberStatus *describe_member(struct arena *a, const struct s
 	out->applied = is_self ? st->applied_index : m->reported.applied;
 	out->certificates_expire_s = m->reported.certificate_expires_s;
 	out->repairs = is_self ? st->repairs : m->reported.repairs;
+	out->disk_full = m->disk_full;
 	out->cas = m->reported.ca_id;
 	return out;
 }
