@@ -291,7 +291,7 @@ static const Tripod__V1__MemberStatus *begin_row(const struct query *q, size_t i
 	return find_reported_state(q, r->name);
 }
 
-/* Nobody tells a master that was removed while it was down, so it still takes itself for a member. */
+/* A master that was removed while it was down still reports itself as a member. */
 static bool was_removed(const struct query *q, size_t i)
 {
 	const Tripod__V1__ClusterStatus *newest = query_newest(q), *own = q->masters[i].answer;
