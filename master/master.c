@@ -75,6 +75,14 @@
 static const char *const watched_keys[] = { (CLUSTER_SETTINGS_KEY), (KEY_SYNC_STORED_KEY),
 					    (MASTER_NAMES_KEY), (ORDERS_PREFIX) };
 
+/* STARTING -> BOOTSTRAPPED -> READY, and from each of them to STOPPING. */
+enum master_stage {
+	MASTER_STARTING,
+	MASTER_BOOTSTRAPPED, /* The initial objects exist and RBAC has loaded the roles. */
+	MASTER_READY,        /* READY=1 was sent. */
+	MASTER_STOPPING, /* The authorizer may be freed, but the store still reports its status. */
+};
+
 struct master {
 	struct config config;
 	struct store *store;
@@ -86,7 +94,7 @@ struct master {
 	struct aggregate_documents *aggregated;
 	struct old_certificates *old_certificates, *old_etcd_certificates;
 	struct audit_log *audit;
-	/* NULL with storeOnly (a separate kube-apiserver is used), and after closing. */
+	/* NULL with storeOnly (a separate kube-apiserver is used). */
 	struct fairness_keeper *fairness;
 	struct bootstrap *bootstrap;
 	struct control *control; /* NULL with storeOnly. */
@@ -112,11 +120,9 @@ struct master {
 	struct memory_trim memory_trim;
 	struct vip *vip;
 	struct loop_post roles_post, settled_post;
-	/* The initial objects exist and RBAC has loaded the roles. Store's loop. */
-	bool bootstrapped;
-	bool announced;       /* READY=1 was sent. Store's loop. */
-	bool settings_differ; /* The message was logged. Store's loop. */
-	sem_t closed;         /* Posted when a part has closed. */
+	enum master_stage stage; /* Store's loop. */
+	bool settings_differ;    /* The message was logged. Store's loop. */
+	sem_t closed;            /* Posted when a part has closed. */
 };
 
 /* ---- callbacks of the store's state ---- */
@@ -158,17 +164,17 @@ static void on_status(void *data)
 	if (m->vip != NULL)
 		vip_hold(m->vip, st.ready && st.role == STORE_LEADER);
 	/* A new cluster is not ready before its namespaces and roles exist. */
-	if (!m->bootstrapped && auth_has_roles(m->auth) && m->settings.settled &&
+	if (m->stage == MASTER_STARTING && auth_has_roles(m->auth) && m->settings.settled &&
 	    (m->bootstrap != NULL ? api_bootstrap_done(m->bootstrap) : m->config.store_only)) {
-		m->bootstrapped = true;
+		m->stage = MASTER_BOOTSTRAPPED;
 		session_table_admit(m->sessions);
 		if (!m->config.store_only)
 			m->fairness = fairness_keeper_new(m->store_loop, m->store);
 		if (m->control != NULL)
 			control_ready(m->control);
 	}
-	if (st.ready && !m->announced && m->bootstrapped) {
-		m->announced = true;
+	if (st.ready && m->stage == MASTER_BOOTSTRAPPED) {
+		m->stage = MASTER_READY;
 		host_notify_send(m->config.name, "READY=1");
 		log_info("ready", LOG_STR("member", m->config.name),
 			 LOG_HEX("raft_id", st.member_id), LOG_UINT("term", st.term));
@@ -525,7 +531,6 @@ static void on_bootstrap_closed(void *data)
 {
 	struct master *m = data;
 
-	m->bootstrap = NULL; /* So on_status starts no keeper any more. */
 	fairness_keeper_free(m->fairness);
 	sem_post(&m->closed);
 }
@@ -546,6 +551,7 @@ static void on_close_control(struct loop_post *post)
 {
 	struct master *m = container_of(post, struct master, close_post);
 
+	m->stage = MASTER_STOPPING;
 	if (m->bootstrap != NULL)
 		api_bootstrap_close(m->bootstrap, on_bootstrap_closed, m);
 	else
