@@ -520,7 +520,7 @@ static struct err *open_all(struct master *m, const char *config_path)
 
 /* ---- closing ---- */
 
-static void on_store_closed(void *data)
+static void on_part_closed(void *data)
 {
 	struct master *m = data;
 
@@ -545,6 +545,13 @@ static void on_close_auth(struct loop_post *post)
 	master_settings_stop(&m->settings);
 	auth_close(m->auth);
 	sem_post(&m->closed);
+}
+
+static void on_close_fetcher(struct loop_post *post)
+{
+	struct master *m = container_of(post, struct master, close_post);
+
+	fetcher_close(&m->settings.login.fetcher, on_part_closed, m);
 }
 
 static void on_close_control(struct loop_post *post)
@@ -617,10 +624,13 @@ static void close_all(struct master *m)
 	wait_closed(m);
 	loop_post(m->auth_loop, &m->close_post, on_close_auth);
 	wait_closed(m);
-	store_close(m->store, on_store_closed, m);
+	store_close(m->store, on_part_closed, m);
 	wait_closed(m);
 	backup_schedule_end(m->backups);
 	master_servers_free(m->servers);
+	/* After the store, whose files must not wait for a resolver. */
+	loop_post(m->auth_loop, &m->close_post, on_close_fetcher);
+	wait_closed(m);
 	daemon_loop_end(m->auth_loop);
 	daemon_loop_end(m->store_loop);
 	watchdog_stop();

@@ -46,11 +46,15 @@ static void report_result(struct fetch *f, const struct err *e)
 /* No callback may be pending. */
 static void end_fetch(struct fetch *f, const struct err *e)
 {
+	struct fetcher *fetcher = f->fetcher;
+
 	report_result(f, e);
 	tls_unref(f->request.tls);
 	buf_deinit(&f->response);
 	arena_deinit(&f->arena);
 	free(f);
+	if (--fetcher->count == 0 && fetcher->closed != NULL)
+		fetcher->closed(fetcher->closed_data);
 }
 
 /* The pending callback ends the fetch. */
@@ -167,6 +171,7 @@ static void on_start(struct loop_post *post)
 	struct fetch *f = container_of(post, struct fetch, start);
 	struct conn *reused;
 
+	f->fetcher->count++;
 	list_push_back(&f->fetcher->running, &f->link);
 	loop_timer_init(&f->deadline, f->fetcher->loop, on_deadline);
 	if (f->fetcher->stopped || url_parse(BYTES_STR(f->request.url), &f->url) != NULL ||
@@ -219,4 +224,15 @@ void fetcher_stop(struct fetcher *f)
 {
 	f->stopped = true;
 	loop_post(f->loop, &f->stop, on_stop);
+}
+
+void fetcher_close(struct fetcher *f, void (*closed)(void *data), void *data)
+{
+	ASSERT(f->stopped);
+	if (f->count == 0) {
+		closed(data);
+		return;
+	}
+	f->closed = closed;
+	f->closed_data = data;
 }

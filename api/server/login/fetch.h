@@ -10,12 +10,20 @@ struct fetcher {
 	struct loop *loop;
 	struct http_pool pool;
 	struct list running;
+	size_t count; /* Of those running, and of those that only wait for their name lookup. */
 	struct loop_post stop;
 	_Atomic bool stopped;
+	void (*closed)(void *data);
+	void *closed_data;
 };
 void fetcher_init(struct fetcher *f, struct loop *loop);
 /* Fails the running requests and all later ones. Once; any thread. */
 void fetcher_stop(struct fetcher *f);
+/*
+ * After fetcher_stop and the last request, on the loop. Calls `closed`, possibly at once, when the
+ * loop may be freed. A name lookup cannot be canceled, so that can take the resolver's timeout.
+ */
+void fetcher_close(struct fetcher *f, void (*closed)(void *data), void *data);
 
 struct fetch_request {
 	struct tls *tls;

@@ -152,6 +152,37 @@ TEST(login_fetch, a_stop_fails_running_and_later_requests)
 			(struct exchange){ "HTTP", "error: the master is stopping", THEN_STOP });
 }
 
+static void on_closed(void *data)
+{
+	loop_stop(loop);
+}
+
+static void on_result_close(void *data, struct bytes body, const struct err *e)
+{
+	on_result(data, body, e);
+	fetcher_close(&fetcher, on_closed, NULL);
+}
+
+/* Both posts run before the loop takes the answer of the lookup. */
+TEST(login_fetch, closing_waits_for_a_name_lookup)
+{
+	struct fetch_request request = { .url = "https://127.0.0.1:1",
+					 .bearer = "",
+					 .timeout_ms = 60000,
+					 .done = on_result_close };
+
+	CHECK_OK(tls_open(&(struct tls_config){ 0 }, &request.tls));
+	loop = loop_new("test");
+	fetcher_init(&fetcher, loop);
+	submit_fetch(&fetcher, &request);
+	fetcher_stop(&fetcher);
+	loop_run(loop);
+	CHECK_STR(result, "error: the master is stopping");
+	CHECK_INT(fetcher.count, 0);
+	loop_free(loop);
+	tls_unref(request.tls);
+}
+
 TEST(login_fetch, a_server_with_another_name_gets_no_request)
 {
 	open_server("DNS:other.test");
