@@ -38,6 +38,7 @@ struct session_table {
 
 #define NODE_GRACE_MS 50000
 #define STOPPING_MS   30000 /* A master sends no reports while it completes its requests. */
+#define ALONE_MS_MAX  5000  /* Far longer than an election, whatever the grace period. */
 #define NOTE_MAX      500
 #define OBSERVERS     2   /* Agents of other nodes that each master asks. */
 #define OVERDUE_MS    500 /* After the interval of heartbeats. */
@@ -120,7 +121,7 @@ bool session_table_keeps(struct session_table *t, bool ready, uint64_t now_ms)
 		t->alone_ms = 0;
 	else if (t->alone_ms == 0)
 		t->alone_ms = max(now_ms, (uint64_t)1);
-	keeps = ready || now_ms < t->alone_ms + t->pace.beat_ms;
+	keeps = ready || now_ms < t->alone_ms + min(t->pace.beat_ms, (uint32_t)ALONE_MS_MAX);
 	pthread_mutex_unlock(&t->lock);
 	return keeps;
 }

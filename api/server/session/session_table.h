@@ -65,7 +65,7 @@ struct tunnels *session_table_tunnels(const struct session_table *t);
  * Whether agents should stay with this master; `ready` as in struct store_status. Contact with the
  * leader is missing during every election. If thousands of agents left then, each with a new TLS
  * handshake, they would need longer than the election. So they leave after one heartbeat interval
- * without contact.
+ * without contact, and after 5 s at the latest.
  */
 bool session_table_keeps(struct session_table *t, bool ready, uint64_t now_ms);
 struct session_pace session_table_pace(const struct session_table *t);

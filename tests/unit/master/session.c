@@ -428,6 +428,9 @@ TEST(session_table, agents_stay_during_an_election_and_leave_a_lonely_master)
 	CHECK(!session_table_keeps(t, false, 2000 + beat_ms));
 	CHECK(session_table_keeps(t, true, 9000));
 	CHECK(session_table_keeps(t, false, 9001));
+	session_table_set_grace(t, 3600000);
+	CHECK(session_table_keeps(t, false, 14000));
+	CHECK(!session_table_keeps(t, false, 14001));
 	session_table_free(t);
 }
 
