@@ -250,23 +250,14 @@ static struct err *remove_member(struct installation *m, const struct config *c,
 /* Before anything is changed: the others have to agree to the removal, and to work without this master. */
 static struct err *check_majority(const Tripod__V1__ClusterStatus *s)
 {
-	size_t voters = 0, alive = 0;
+	const struct members_count others = members_count(s, s->self->id);
 
-	for (size_t i = 0; i < s->n_member; i++) {
-		const Tripod__V1__MemberStatus *member = s->member[i];
-
-		if (member->id == s->self->id || strcmp(member->role, "learner") == 0)
-			continue;
-		voters++;
-		alive += strcmp(member->role, "down") != 0;
-	}
-	return alive > voters / 2
-		       ? NULL
-		       : err_new(ERR_CONFLICT,
-				 "only %zu of the other %zu %s work, which is no majority: "
-				 "repair them first, see 'tripod status'",
-				 alive, voters,
-				 members_count(s, s->self->id).witness ? "members" : "masters");
+	if (members_spare(others) >= 0)
+		return NULL;
+	return err_new(ERR_CONFLICT,
+		       "only %zu of the other %zu %s work, which is no majority: "
+		       "repair them first, see 'tripod status'",
+		       others.working, others.voters, others.witness ? "members" : "masters");
 }
 
 static struct err *check_other_master(const Tripod__V1__ClusterStatus *s)

@@ -13,14 +13,16 @@
 static void count_member(struct members_count *count, const struct member_row *m)
 {
 	const bool is_down = strcmp(m->role, "down") == 0;
+	const bool votes = words_have("leader follower candidate witness", m->role) &&
+			   !m->disputed && !m->doubts_log;
 
 	count->masters += !m->witness;
 	count->witness |= m->witness;
 	if (strcmp(m->role, "learner") == 0)
 		return;
 	count->voters++;
-	count->working += words_have("leader follower candidate witness", m->role) &&
-			  !m->disputed && !m->doubts_log && !m->disk_full;
+	count->working += votes && !m->disk_full;
+	count->full += votes && m->disk_full;
 	if (is_down && count->down++ == 0)
 		snprintf(count->first_down, sizeof(count->first_down), "%s", m->name);
 }
@@ -35,7 +37,8 @@ struct members_count members_count(const Tripod__V1__ClusterStatus *s, uint64_t 
 		if (m->id != without)
 			count_member(&count, &(struct member_row){ .name = m->name,
 								   .role = m->role,
-								   .witness = m->witness });
+								   .witness = m->witness,
+								   .disk_full = m->disk_full });
 	}
 	return count;
 }
@@ -118,7 +121,9 @@ static const char *describe_degraded(struct arena *a, struct members_count count
 	const int64_t spare = members_spare(count);
 	const char *outlook = "no majority", *advice = "";
 
-	if (spare == 0)
+	if (spare < 0 && spare + (int64_t)count.full >= 0)
+		outlook = "no majority has disk space, so writes fail";
+	else if (spare == 0)
 		outlook = "the next failure stops the cluster";
 	else if (spare > 0)
 		outlook = arena_printf(a, "it survives the failure of %lld more", (long long)spare);

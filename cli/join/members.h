@@ -11,6 +11,7 @@ struct members_count {
 	size_t masters;
 	bool witness;
 	size_t voters, working; /* Of the voters. */
+	size_t full;            /* Voters that would work if their disks had space. */
 	size_t down;
 	char first_down[64]; /* Its name. */
 };

@@ -11,6 +11,7 @@ TEST(members, only_working_voters_count)
 {
 	static const struct {
 		const char *text, *roles[6];
+		size_t full; /* So many of the first members have a full disk. */
 	} cases[] = {
 		{ "3 masters: it survives the failure of 1", { "leader", "follower", "follower" } },
 		{ "4 masters, 3 working: the next failure stops the cluster" ADVICE,
@@ -24,6 +25,16 @@ TEST(members, only_working_voters_count)
 		{ "2 masters and a witness, 2 working: the next failure stops the cluster" ADVICE,
 		  { "leader", "down", "witness" } },
 		{ "3 masters, 1 working: no majority", { "candidate", "down", "down" } },
+		{ "3 masters, 2 working: the next failure stops the cluster",
+		  { "follower", "leader", "follower" },
+		  .full = 1 },
+		{ "3 masters, 1 working: no majority has disk space, so writes fail",
+		  { "follower", "follower", "leader" },
+		  .full = 2 },
+		{ "1 master, 0 working: no majority has disk space, so writes fail",
+		  { "leader" },
+		  .full = 1 },
+		{ "3 masters, 0 working: no majority", { "candidate", "down", "down" }, .full = 1 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -38,6 +49,7 @@ TEST(members, only_working_voters_count)
 							    .role = (char *)cases[i].roles[n],
 							    .witness = strcmp(cases[i].roles[n],
 									      "witness") == 0 };
+			members[n].disk_full = n < cases[i].full;
 			list[s.n_member++] = &members[n];
 		}
 		CHECK_STR(members_describe(&a, members_count(&s, 0)), cases[i].text);
