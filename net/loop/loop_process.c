@@ -158,11 +158,12 @@ void loop_unwatch_fd(struct loop_fd_watch *w)
 
 uint64_t loop_process_start_time(int pid)
 {
+	const unsigned exiting = 0x4; /* The kernel's PF_EXITING. */
 	char path[40], text[512];
 	scoped_fd fd = -1;
 	unsigned long long start = 0;
 	const char *at;
-	char state;
+	unsigned flags;
 	ssize_t n;
 
 	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
@@ -177,12 +178,11 @@ uint64_t loop_process_start_time(int pid)
 	at = strrchr(text, ')');
 	if (at == NULL ||
 	    sscanf(at + 1,
-		   " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d "
+		   " %*c %*d %*d %*d %*d %*d %u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d "
 		   "%llu",
-		   &state, &start) != 2 ||
-	    state == 'Z' || state == 'X')
+		   &flags, &start) != 2)
 		return 0;
-	return start;
+	return (flags & exiting) != 0 ? 0 : start;
 }
 
 /* ---- children ---- */

@@ -2,6 +2,7 @@
 /* Tests of child processes: ends, output and its bound, descriptors, timeouts, other processes. */
 #include <fcntl.h>
 #include <pty.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
@@ -202,4 +203,43 @@ TEST(loop_process, the_end_of_another_process_is_reported)
 	CHECK(waitpid(pid, NULL, 0) == pid);
 	CHECK_ERR(loop_watch_pid(loop, &w.watch, pid), ERR_NOT_FOUND);
 	loop_free(loop);
+}
+
+static int fork_sleeper(void)
+{
+	const int pid = fork();
+
+	while (pid == 0)
+		pause();
+	CHECK(pid > 0);
+	return pid;
+}
+
+/* As the pause process of a pod whose container has ended, but is not reaped yet. */
+static void check_first_of_namespace(void)
+{
+	const int first = fork_sleeper(), second = fork_sleeper();
+	siginfo_t info;
+
+	CHECK(loop_process_start_time(first) != 0);
+	kill(first, SIGKILL);
+	CHECK(waitid(P_PID, (id_t)second, &info, WEXITED | WNOWAIT) == 0);
+	CHECK_INT(waitpid(first, NULL, WNOHANG), 0);
+	CHECK_INT(loop_process_start_time(first), 0);
+	CHECK_INT(waitpid(second, NULL, 0), second);
+	CHECK_INT(waitpid(first, NULL, 0), first);
+}
+
+TEST(loop_process, the_first_process_of_a_namespace_has_ended_before_the_others)
+{
+	const int pid = fork(); /* After the end of its namespace, a process cannot fork. */
+	int status;
+
+	if (pid == 0) {
+		if (unshare(CLONE_NEWPID) == 0) /* Needs root. */
+			check_first_of_namespace();
+		_exit(0);
+	}
+	CHECK_INT(waitpid(pid, &status, 0), pid);
+	CHECK_INT(status, 0);
 }
