@@ -24,6 +24,8 @@ base_libbase_a_SOURCES = \
 	base/crc32c.h \
 	base/os/dir_scan.c \
 	base/os/dir_scan.h \
+	base/os/disk_space.c \
+	base/os/disk_space.h \
 	base/encoding.c \
 	base/encoding.h \
 	base/err.c \

@@ -55,6 +55,7 @@ tests_unit_base_check_base_SOURCES = \
 	tests/unit/base/backoff.c \
 	tests/unit/base/buf.c \
 	tests/unit/base/dir_scan.c \
+	tests/unit/base/disk_space.c \
 	tests/unit/base/encoding.c \
 	tests/unit/base/err.c \
 	tests/unit/base/file.c \

@@ -4,11 +4,11 @@
  *
  *   list containers, also those of other clients -> list images -> remove ... -> list images
  */
-#include <sys/statvfs.h>
 
 #define LOG_COMPONENT "cri"
 #include "agent/cri/cri_impl.h"
 #include "base/log.h"
+#include "base/os/disk_space.h"
 
 #define UNUSED_MIN_MS 120000 /* kubelet's imageMinimumGCAge. */
 #define NAMES_MAX     5      /* Of an image in a Node's status. */
@@ -220,13 +220,11 @@ static void begin_collection(struct cri *c, uint64_t excess_bytes)
 
 void cri_collect_images(struct cri *c, unsigned high_percent, unsigned low_percent)
 {
-	struct statvfs fs;
+	struct disk_space disk;
 	uint64_t excess_bytes = 0;
 
-	if (statvfs(c->base.image_dir, &fs) == 0 &&
-	    (fs.f_blocks - fs.f_bavail) * 100 > fs.f_blocks * high_percent)
-		excess_bytes =
-			(fs.f_blocks - fs.f_bavail - fs.f_blocks * low_percent / 100) * fs.f_frsize;
+	if (disk_space_read(c->base.image_dir, &disk) && disk_space_excess(&disk, high_percent) > 0)
+		excess_bytes = disk_space_excess(&disk, low_percent);
 	begin_collection(c, excess_bytes); /* Without an excess it only notes which are in use. */
 }
 

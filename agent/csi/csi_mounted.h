@@ -12,7 +12,7 @@
 #define AGENT_CSI_CSI_MOUNTED_H
 
 #include "agent/csi/csi_volume.h"
-#include "agent/disk/usage.h"
+#include "base/os/disk_space.h"
 
 struct csi_mount;
 struct csi_mounts;

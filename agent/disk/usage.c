@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/disk/mount.h"
@@ -121,21 +120,4 @@ void disk_usage_add_growth(const char *directory, struct disk_usage *usage)
 		if (suffix != NULL && strcmp(suffix, MARK) == 0)
 			add_tree_growth(path, usage);
 	}
-}
-
-bool disk_space_read(const char *path, struct disk_space *ret)
-{
-	struct statvfs st;
-
-	if (statvfs(path, &st) != 0)
-		return false;
-	*ret = (struct disk_space){
-		.capacity = (uint64_t)st.f_blocks * st.f_frsize,
-		.available = (uint64_t)st.f_bavail * st.f_frsize,
-		.used = (uint64_t)(st.f_blocks - st.f_bfree) * st.f_frsize,
-		.inodes = st.f_files,
-		.inodes_free = st.f_ffree,
-		.inodes_used = st.f_files - st.f_ffree,
-	};
-	return true;
 }

@@ -16,12 +16,4 @@ struct err *disk_usage_mark(const char *path) MUST_CHECK;
 /* Adds by how much the marked trees in the directory have grown since then. */
 void disk_usage_add_growth(const char *directory, struct disk_usage *usage);
 
-/* Of a whole file system. */
-struct disk_space {
-	uint64_t capacity, available, used;
-	uint64_t inodes, inodes_free, inodes_used;
-};
-/* False: the path cannot be read. Blocks; any thread. */
-bool disk_space_read(const char *path, struct disk_space *ret);
-
 #endif

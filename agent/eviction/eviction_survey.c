@@ -11,11 +11,11 @@
 #include "agent/disk/mount.h"
 
 #include <stdio.h>
-#include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 
 #include "api/machinery/metadata.h"
 #include "base/os/directory.h"
+#include "base/os/disk_space.h"
 
 /* ---- Node ---- */
 
@@ -38,13 +38,12 @@ static uint64_t read_number(const char *path, const char *key)
 static void observe_disk(const char *path, struct eviction_observation *bytes,
 			 struct eviction_observation *inodes)
 {
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (statvfs(path, &fs) != 0)
+	if (!disk_space_read(path, &disk))
 		return;
-	*bytes = (struct eviction_observation){ (uint64_t)fs.f_bavail * fs.f_frsize,
-						(uint64_t)fs.f_blocks * fs.f_frsize };
-	*inodes = (struct eviction_observation){ fs.f_favail, fs.f_files };
+	*bytes = (struct eviction_observation){ disk.available, disk.capacity };
+	*inodes = (struct eviction_observation){ disk.inodes_free, disk.inodes };
 }
 
 void eviction_measure(const char *dir, const char *image_dir,

@@ -8,11 +8,10 @@
  */
 #include "agent/image/images_impl.h"
 
-#include <sys/statvfs.h>
-
 #define LOG_COMPONENT "image"
 #include "base/array.h"
 #include "base/log.h"
+#include "base/os/disk_space.h"
 
 #define AGE_MIN_MS (2 * 60 * 1000)
 #define ORPHAN_S   (60 * 60) /* Longer than the maximum back-off of pulls. */
@@ -67,12 +66,9 @@ static void remove_image(struct images *m, struct image *image)
 
 static bool is_fuller_than(const struct images *m, unsigned percent)
 {
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (statvfs(m->config.dir, &fs) != 0 || fs.f_blocks == 0)
-		return false;
-	/* As for kubelet and for eviction, blocks reserved for root count as used. */
-	return (fs.f_blocks - fs.f_bavail) * 100 > (uint64_t)percent * fs.f_blocks;
+	return disk_space_read(m->config.dir, &disk) && disk_space_excess(&disk, percent) > 0;
 }
 
 /* A recently pulled image may not have a container yet: kubelet's imageMinimumGCAge. */

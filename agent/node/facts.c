@@ -5,13 +5,13 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "agent/node/node.h"
 #include "base/os/directory.h"
+#include "base/os/disk_space.h"
 #include "base/os/processes.h"
 
 #define HUGE_PAGES_DIR "/sys/kernel/mm/hugepages"
@@ -135,7 +135,7 @@ static void read_huge_pages(struct arena *a, struct node_facts *f)
 void node_facts_read(struct arena *a, const char *dir, struct node_facts *ret)
 {
 	struct utsname name = { 0 };
-	struct statvfs fs;
+	struct disk_space disk;
 	char *uuid;
 
 	(void)uname(&name);
@@ -153,7 +153,7 @@ void node_facts_read(struct arena *a, const char *dir, struct node_facts *ret)
 		.swap_bytes = read_swap_size(),
 		.user_namespaces = has_user_namespaces(name.release),
 		.in_user_namespace = processes_in_user_namespace(),
-		.storage_bytes = statvfs(dir, &fs) == 0 ? (uint64_t)fs.f_blocks * fs.f_frsize : 0,
+		.storage_bytes = disk_space_read(dir, &disk) ? disk.capacity : 0,
 		.pods = NODE_PODS,
 	};
 	read_huge_pages(a, ret);

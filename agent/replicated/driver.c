@@ -10,9 +10,9 @@
 #define LOG_COMPONENT "replicated"
 #include "agent/csi/csi_plugins.h"
 #include "agent/csi/csi_volume.h"
-#include "agent/disk/usage.h"
 #include "agent/replicated/replicated_impl.h"
 #include "base/log.h"
+#include "base/os/disk_space.h"
 #include "net/grpc/grpc.h"
 
 #define WAIT_MS 30000 /* Then the pod gets an event with the cause, and asks again. */

@@ -3,11 +3,11 @@
 #include <unistd.h>
 
 #include "agent/disk/remove.h"
-#include "agent/disk/usage.h"
 #include "agent/network/nft.h"
 #include "agent/replicated/filter_rules.h"
 #include "agent/replicated/replicated_impl.h"
 #include "base/os/directory.h"
+#include "base/os/disk_space.h"
 
 #define KEPT_FREE_PERCENT 20 /* Images are deleted at 15 %, and pods evicted at 10 %. */
 

@@ -7,12 +7,9 @@
 #include "agent/runtime/runtime.h"
 #include "api/machinery/value.h"
 #include "base/map.h"
+#include "base/os/disk_space.h"
 
 /* Usage of a whole file system. */
-struct summary_disk {
-	uint64_t available, capacity, inodes_free, inodes;
-};
-
 /* Usage of a control group; cgroup "" = the node. */
 struct summary_use {
 	const char *cgroup;
@@ -102,7 +99,7 @@ struct summary {
 	int64_t now_ms, boot_ms;
 	struct summary_use node;
 	struct summary_system system;
-	struct summary_disk node_disk, image_disk;
+	struct disk_space node_disk, image_disk;
 	struct summary_network network;
 	int64_t processes, processes_max;
 	struct summary_pod *pods;

@@ -6,7 +6,6 @@
  * seconds. Results are therefore reused for a minute (kubelet's volumeStatsAggPeriod).
  */
 #include <stdio.h>
-#include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
@@ -108,17 +107,6 @@ static void measure_tree(struct summary *s, const struct summary *before, struct
 		return;
 	}
 	map_set(&s->trees, BYTES_STR(t->path), t);
-}
-
-static void measure_disk(const char *path, struct summary_disk *ret)
-{
-	struct statvfs fs;
-
-	if (statvfs(path, &fs) == 0)
-		*ret = (struct summary_disk){ .available = (uint64_t)fs.f_bavail * fs.f_frsize,
-					      .capacity = (uint64_t)fs.f_blocks * fs.f_frsize,
-					      .inodes_free = fs.f_ffree,
-					      .inodes = fs.f_files };
 }
 
 /* Volumes are in <pod>/volumes/<kind>/<name>. Claims are measured by agent/volume. */
@@ -281,8 +269,9 @@ static void measure_node(struct summary *s, const struct summary *before, const 
 	summary_node_stats(&s->node.stats);
 	cgroup_pressure_read("/proc/pressure", "", &s->node.stats);
 	compute_rate(s, before, &s->node);
-	measure_disk(s->dir, &s->node_disk);
-	measure_disk(image_dir ?: arena_printf(&s->a, "%s/images", s->dir), &s->image_disk);
+	(void)disk_space_read(s->dir, &s->node_disk);
+	(void)disk_space_read(image_dir ?: arena_printf(&s->a, "%s/images", s->dir),
+			      &s->image_disk);
 	s->network.main = find_main_interface(&s->a);
 	measure_network(&s->a, "self", &s->network);
 	if (sysinfo(&info) == 0) {

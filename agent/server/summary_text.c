@@ -81,7 +81,7 @@ static void set_usage(struct arena *a, struct value *o, const struct summary_use
 }
 
 /* Usage of trees and the capacity of their file system. NULL: usage of the whole file system. */
-static struct value disk_value(struct arena *a, int64_t at_ms, const struct summary_disk *d,
+static struct value disk_value(struct arena *a, int64_t at_ms, const struct disk_space *d,
 			       const struct disk_usage *usage)
 {
 	struct value v = value_object();
@@ -99,12 +99,8 @@ static struct value disk_value(struct arena *a, int64_t at_ms, const struct summ
 static void add_claim(struct arena *a, struct value *list, const struct summary *s,
 		      const struct summary_pod *p, const struct summary_claim *c)
 {
-	const struct summary_disk disk = { .available = c->space.available,
-					   .capacity = c->space.capacity,
-					   .inodes_free = c->space.inodes_free,
-					   .inodes = c->space.inodes };
 	const struct disk_usage used = { .bytes = c->space.used, .inodes = c->space.inodes_used };
-	struct value *v = value_append(a, list, disk_value(a, s->now_ms, &disk, &used)), *part;
+	struct value *v = value_append(a, list, disk_value(a, s->now_ms, &c->space, &used)), *part;
 
 	value_set_str(a, v, "name", c->volume);
 	if (c->claim[0] != '\0') {

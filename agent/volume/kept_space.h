@@ -6,8 +6,8 @@
 #ifndef AGENT_VOLUME_KEPT_SPACE_H
 #define AGENT_VOLUME_KEPT_SPACE_H
 
-#include "agent/disk/usage.h"
 #include "agent/eviction/eviction_step.h"
+#include "base/os/disk_space.h"
 
 /* Of one of the two types. */
 struct kept_space {

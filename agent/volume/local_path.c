@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define LOG_COMPONENT "volume"
@@ -23,6 +22,7 @@
 #include "base/os/file.h"
 #include "base/log.h"
 #include "base/os/directory.h"
+#include "base/os/disk_space.h"
 
 #define MEASURE_MS    60000
 #define MEASURE_SHARE 20 /* Measuring takes at most this part of the time. */
@@ -81,7 +81,7 @@ static void run_measure(struct loop_job *job)
 {
 	struct local_paths *l = container_of(job, struct local_paths, measure);
 	scoped_free char *directory = make_path(l, ".volumes", "");
-	struct statvfs fs;
+	struct disk_space disk;
 	int64_t bytes;
 	scoped_dir *dir = NULL;
 
@@ -90,14 +90,14 @@ static void run_measure(struct loop_job *job)
 	if (l->config.make_root) {
 		struct err *e = dir_make(l->config.root, 0700);
 
-		err_free(e); /* Reported by statvfs. */
+		err_free(e); /* Reported below. */
 	}
-	if (statvfs(l->config.root, &fs) != 0) {
+	if (!disk_space_read(l->config.root, &disk)) {
 		log_warn("this node offers no local volumes", LOG_STR("path", l->config.root),
 			 LOG_STR("err", strerror(errno)));
 		return;
 	}
-	bytes = (int64_t)(fs.f_bavail * fs.f_frsize) - l->config.reserved_bytes;
+	bytes = (int64_t)disk.available - l->config.reserved_bytes;
 	dir = opendir(directory);
 	DIR_FOR(d, dir)
 		if (d->d_name[0] != '.')

@@ -7,7 +7,7 @@
 #ifndef AGENT_VOLUME_VOLUME_USAGE_H
 #define AGENT_VOLUME_VOLUME_USAGE_H
 
-#include "agent/disk/usage.h"
+#include "base/os/disk_space.h"
 #include "net/loop/loop.h"
 
 struct volume_usage {

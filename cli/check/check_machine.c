@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/timex.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -19,6 +18,7 @@
 #include "base/os/directory.h"
 #include "base/os/file.h"
 #include "base/ip.h"
+#include "base/os/disk_space.h"
 #include "base/os/kernel_module.h"
 #include "base/os/program.h"
 #include "base/os/system_clock.h"
@@ -193,10 +193,10 @@ static void check_disk(struct check *c, const char *wanted, uint64_t quota)
 {
 	const char *dir = preflight_existing_directory(&c->arena, wanted);
 	uint64_t times[PROBES], space;
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (statvfs(dir, &fs) == 0) {
-		space = (uint64_t)fs.f_bavail * fs.f_frsize;
+	if (disk_space_read(dir, &disk)) {
+		space = disk.available;
 		check_add(c,
 			  space < SPACE_ERROR ? CHECK_ERROR
 			  : space < quota     ? CHECK_WARNING

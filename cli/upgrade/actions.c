@@ -14,12 +14,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <sys/statvfs.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "agent/disk/remove.h"
 #include "base/log.h"
+#include "base/os/disk_space.h"
 #include "base/os/file.h"
 #include "cli/backups/download.h"
 #include "cli/client/query.h"
@@ -166,7 +166,7 @@ static bool is_unpacked(const struct upgrade *u)
 static struct err *check_machine(struct upgrade *u)
 {
 	const char *own = trial_current(u->w->a);
-	struct statvfs disk;
+	struct disk_space disk;
 	uint64_t needed;
 
 	TRY(choose_archive(u));
@@ -176,7 +176,7 @@ static struct err *check_machine(struct upgrade *u)
 	else if (trial_is_needless(&u->machine, own))
 		return end_order(u->w, ORDER(NEEDLESS), "");
 	needed = is_unpacked(u) ? 0 : u->archive->size * SPACE_FACTOR;
-	if (statvfs(RELEASES_DIR, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < needed)
+	if (disk_space_read(RELEASES_DIR, &disk) && disk.available < needed)
 		return err_new(ERR_NO_SPACE, "needs %llu MiB of free space in " RELEASES_DIR,
 			       (unsigned long long)(needed >> 20));
 	u->w->order->message = arena_printf(u->w->a, "from %s", own);

@@ -2,8 +2,6 @@
 /* io: reads memory and the size of one file system, so it ends no idle period. [fields: unchecked] */
 #include "master/alerts/findings.h"
 
-#include <sys/statvfs.h>
-
 #include "api/machinery/storage_keys.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/replicated.h"
@@ -14,6 +12,7 @@
 #include "api/server/state/stored_objects.h"
 #include "api/server/state/volume_report.h"
 #include "base/crash/journal.h"
+#include "base/os/disk_space.h"
 #include "base/os/system_clock.h"
 #include "master/reboots/plan.h"
 
@@ -154,11 +153,12 @@ struct value alert_findings_of_cluster(struct arena *a, const struct alert_sourc
 static void check_disk(struct survey *s)
 {
 	const struct config *c = s->from->config;
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (statvfs(c->dir, &fs) == 0 && fs.f_bavail < fs.f_blocks / 100 * DISK_FREE_PERCENT)
+	if (disk_space_read(c->dir, &disk) &&
+	    disk.available < disk.capacity / 100 * DISK_FREE_PERCENT)
 		FOUND(s, "MasterDiskFilling", c->name, "has %llu MiB left for %s",
-		      (unsigned long long)fs.f_bavail * fs.f_frsize >> 20, c->dir);
+		      (unsigned long long)disk.available >> 20, c->dir);
 }
 
 static void check_backups(struct survey *s)

@@ -5,11 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/os/file.h"
 #include "base/limits.h"
+#include "base/os/disk_space.h"
 #include "base/os/system_clock.h"
 
 #define RESERVE_BYTES (INT64_C(256) * 1024 * 1024)
@@ -19,25 +19,25 @@
 int64_t backup_output_budget(const char *data_dir)
 {
 	scoped_free char *dir = mem_printf("%s/" BACKUP_DIRECTORY, data_dir);
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (statvfs(dir, &fs) != 0 || fs.f_blocks == 0)
+	if (!disk_space_read(dir, &disk) || disk.capacity == 0)
 		return INT64_MAX;
-	return (int64_t)(fs.f_blocks * fs.f_frsize) / 100 * LIMIT_BACKUP_DISK_PERCENT;
+	return (int64_t)(disk.capacity / 100) * LIMIT_BACKUP_DISK_PERCENT;
 }
 
 /* Leaves more than the store's own reserve, and room to install a snapshot (store/space.c). */
 static struct err *check_space(const struct backup_output *o)
 {
 	scoped_free char *database = mem_printf("%s/state.db", o->data_dir);
-	struct statvfs fs;
+	struct disk_space disk;
 	struct stat st;
 	int64_t reserve;
 
-	if (fstatvfs(o->fd, &fs) != 0 || stat(database, &st) != 0)
+	if (!disk_space_read_fd(o->fd, &disk) || stat(database, &st) != 0)
 		return err_errno(errno, "cannot get the free disk space");
-	reserve = min(RESERVE_BYTES, (int64_t)(fs.f_blocks * fs.f_frsize) / 2) + 2 * st.st_size;
-	if ((int64_t)(fs.f_bavail * fs.f_frsize) >= reserve)
+	reserve = min(RESERVE_BYTES, (int64_t)(disk.capacity / 2)) + 2 * st.st_size;
+	if (disk.available >= (uint64_t)reserve)
 		return NULL;
 	return err_new(ERR_NO_SPACE, "the disk is too full: %lld MiB stay free for the store",
 		       (long long)(reserve >> 20));

@@ -8,12 +8,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/os/directory.h"
+#include "base/os/disk_space.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "master/upgrade/plan_step.h"
@@ -58,10 +58,9 @@ struct err *archives_read(const char *dir, struct arena *a, Tripod__V1__Chunk *c
 static struct err *check_space(int fd, const char *dir, uint64_t bytes)
 {
 	const uint64_t needed_mib = (bytes >> 20) + RESERVE_MIB;
-	struct statvfs disk;
+	struct disk_space disk;
 
-	if (fstatvfs(fd, &disk) == 0 &&
-	    ((uint64_t)disk.f_bavail * disk.f_frsize) >> 20 < needed_mib)
+	if (disk_space_read_fd(fd, &disk) && disk.available >> 20 < needed_mib)
 		return err_new(ERR_NO_SPACE, "the archive needs %llu MiB of free space in %s",
 			       (unsigned long long)needed_mib, dir);
 	return NULL;

@@ -20,12 +20,12 @@
 #include <fcntl.h>
 #include <openssl/evp.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/os/directory.h"
+#include "base/os/disk_space.h"
 #include "store/raft/peer_tls.h"
 
 #define LOG_COMPONENT "peer"
@@ -398,7 +398,7 @@ static void file_was_synced(struct loop_job *job)
 static struct err *take_size(struct bulk_in *in, struct bytes frame)
 {
 	struct peer_tls *t = in->peer->t;
-	struct statvfs disk;
+	struct disk_space disk;
 
 	if (frame.len != 8)
 		return err_new(ERR_PROTOCOL, "size of %zu bytes", frame.len);
@@ -413,8 +413,7 @@ static struct err *take_size(struct bulk_in *in, struct bytes frame)
 		return NULL;
 	}
 	/* The receiver copies the contents elsewhere before the file is deleted. */
-	if (statvfs(t->staging, &disk) == 0 &&
-	    2 * in->size + RESERVE_BYTES > (uint64_t)disk.f_bavail * disk.f_frsize) {
+	if (disk_space_read(t->staging, &disk) && 2 * in->size + RESERVE_BYTES > disk.available) {
 		in_refuse(in, err_new(ERR_NO_SPACE, "no space for %llu bytes",
 				      (unsigned long long)in->size));
 		return NULL;

@@ -20,10 +20,10 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/os/disk_space.h"
 
 struct posix_disk {
 	struct disk super;
@@ -268,14 +268,12 @@ static struct err *posix_list(struct disk *d, struct arena *a, const char ***ret
 static struct err *posix_space(struct disk *d, int64_t *ret_free_bytes, int64_t *ret_total_bytes)
 {
 	struct posix_disk *pd = disk_of(d);
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (fstatvfs(pd->dir, &fs) != 0)
+	if (!disk_space_read_fd(pd->dir, &disk))
 		return err_errno(errno, "cannot get the free space of '%s'", pd->path);
-	/* f_bavail is the space for unprivileged processes, without the file system's own
-	 * reserve. */
-	*ret_free_bytes = (int64_t)fs.f_bavail * (int64_t)fs.f_frsize;
-	*ret_total_bytes = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize;
+	*ret_free_bytes = (int64_t)disk.available;
+	*ret_total_bytes = (int64_t)disk.capacity;
 	return NULL;
 }
 

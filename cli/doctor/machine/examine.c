@@ -4,13 +4,13 @@
 
 #include <libgen.h>
 #include <stdio.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/cri/cri.h"
 #include "agent/network/nft.h"
 #include "agent/preflight/preflight.h"
 #include "api/machinery/codec/json.h"
+#include "base/os/disk_space.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 #include "base/os/system_clock.h"
@@ -30,19 +30,17 @@
 
 static void add_disk(struct arena *a, const char *dir, struct value *disks)
 {
-	struct statvfs fs;
+	struct disk_space disk;
 
-	if (dir == NULL || statvfs(dir, &fs) != 0)
+	if (dir == NULL || !disk_space_read(dir, &disk))
 		return;
-	value_append(
-		a, disks,
-		OBJECT_OF(a, { "path", value_str(arena_strdup(a, dir)) },
-			  { "bytes", value_int((int64_t)((fs.f_blocks - fs.f_bfree + fs.f_bavail) *
-							 fs.f_frsize)) },
-			  { "freeBytes", value_int((int64_t)(fs.f_bavail * fs.f_frsize)) },
-			  { "inodes", value_int((int64_t)fs.f_files) },
-			  { "freeInodes", value_int((int64_t)fs.f_favail) },
-			  { "readOnly", value_bool((fs.f_flag & ST_RDONLY) != 0) }));
+	value_append(a, disks,
+		     OBJECT_OF(a, { "path", value_str(arena_strdup(a, dir)) },
+			       { "bytes", value_int((int64_t)(disk.used + disk.available)) },
+			       { "freeBytes", value_int((int64_t)disk.available) },
+			       { "inodes", value_int((int64_t)disk.inodes) },
+			       { "freeInodes", value_int((int64_t)disk.inodes_free) },
+			       { "readOnly", value_bool(disk.is_read_only) }));
 }
 
 /* The number that follows `after` in a file below /proc; 0 if there is none. */
