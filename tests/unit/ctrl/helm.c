@@ -151,3 +151,47 @@ TEST(helm, an_undecodable_chart_does_not_count_as_deleted)
 	}
 	cache_close(cache);
 }
+
+static struct plan plan_job(struct arena *a, struct cache_kind *const *kinds, const char *ns,
+			    const char *name)
+{
+	const struct helm_input input = { value_object(), value_list(), NULL, "c", "i" };
+	const struct value chart = value_object();
+	struct plan plan;
+	struct reconcile rc = { ns, name, a, kinds, &plan };
+
+	plan_init(&plan, a, 1);
+	CHECK_OK(helm_job_create(&rc, &chart, &input));
+	return plan;
+}
+
+static const char *describe_target(struct arena *a, const struct plan_op *op)
+{
+	return arena_printf(a, "%s %s/%s", op->target.resource, op->target.ns, op->target.name);
+}
+
+/* One team would otherwise get the values and the role of another. */
+TEST(helm, charts_of_different_namespaces_share_no_object)
+{
+	static const char *const charts[][2] = {
+		{ "shop", "db" }, { "blog", "db" }, { HELM_JOB_NAMESPACE, "db" },
+		{ "a-b", "c" },   { "a", "b-c" },
+	};
+	struct cache_kind *kinds[KIND_COUNT] = { NULL };
+	struct client client = { .ops = &ops };
+	struct cache *cache = cache_open(&client);
+	struct plan plans[ARRAY_SIZE(charts)];
+	scoped_arena a = { 0 };
+
+	kinds[KIND_SECRET] = cache_watch(cache, kind_resource(KIND_SECRET), NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(charts); i++) {
+		plans[i] = plan_job(&a, kinds, charts[i][0], charts[i][1]);
+		CHECK_INT(plans[i].op_count, 7); /* Three deletions of former rights come first. */
+		for (size_t other = 0; other < i; other++) {
+			for (size_t n = 0; n < plans[i].op_count; n++)
+				CHECK(strcmp(describe_target(&a, &plans[i].ops[n]),
+					     describe_target(&a, &plans[other].ops[n])) != 0);
+		}
+	}
+	cache_close(cache);
+}

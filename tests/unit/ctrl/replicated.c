@@ -360,7 +360,8 @@ TEST(replicated, copies_are_placed_and_given_up)
 		{ "cSc-", "....", "a", 0, "cRc-" },    { "cS--", ".fff", "a", 30, "cs--" },
 		{ "cS--", ".fff", "a", 29, "cS--" },   { "cS--", "..ff", "a", 0, "cs--" },
 		{ "cS--", "l.ff", "", 0, "cS--" },     { "cSs-", "..lf", "a", 9999, "css-" },
-		{ "cSy-", "l...", "", 9999, "cSy-" },
+		{ "cSy-", "l...", "", 9999, "cSy-" },  { "cs--", "le..", "", 9999, "cs--" },
+		{ "cs--", "lx..", "", 9999, "cs--" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

@@ -273,6 +273,22 @@ TEST(upgrade_plan, waits_for_a_master_for_any_time)
 	check_completes(&c);
 }
 
+/* The store may still take a member for reachable, so the plan does not rely on its obstacle. */
+TEST(upgrade_plan, gives_no_order_while_a_master_or_the_witness_is_down)
+{
+	for (size_t down = 1; down < MACHINES; down++) {
+		scoped_cluster c = start_upgrade();
+		enum presence presence[MACHINES];
+
+		for (size_t i = 0; i < MACHINES; i++)
+			presence[i] = i == down ? PRESENCE_DOWN : PRESENCE_UP;
+		presence[0] = PRESENCE_LEADS;
+		plan_step(&c.a, c.plan, c.orders,
+			  &(struct plan_facts){ presence, NULL, false, 1000, ANSWER_MS, 1 });
+		CHECK_INT(c.orders->n_order == 0, down < MEMBERS);
+	}
+}
+
 TEST(upgrade_plan, a_node_that_was_off_follows_after_the_orders_of_others)
 {
 	scoped_cluster c = start_upgrade();
