@@ -2,7 +2,7 @@
 EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/tripod-master.service.in dist/tripod-agent.service.in
 EXTRA_DIST += install.sh dist/release dist/release-tree dist/release-contents dist/openrc-service dist/logrotate dist/tripod.spec
 EXTRA_DIST += dist/components.py dist/repositories dist/sbom dist/security-check dist/sign
-EXTRA_DIST += SECURITY.md $(wildcard $(srcdir)/[a-z]*/README.md)
+EXTRA_DIST += dist/develop CONTRIBUTING.md SECURITY.md $(wildcard $(srcdir)/[a-z]*/README.md)
 
 systemdsystemunitdir = $(prefix)/lib/systemd/system
 nodist_systemdsystemunit_DATA = dist/tripod-master.service dist/tripod-agent.service
@@ -13,7 +13,7 @@ $(nodist_systemdsystemunit_DATA): %: %.in Makefile
 selinuxdir = $(pkgdatadir)
 dist_selinux_DATA = dist/tripod.cil
 
-doc_DATA = $(srcdir)/README.md $(srcdir)/SECURITY.md $(srcdir)/LICENSE
+doc_DATA = $(srcdir)/README.md $(srcdir)/CONTRIBUTING.md $(srcdir)/SECURITY.md $(srcdir)/LICENSE
 manualdir = $(docdir)/docs
 dist_manual_DATA = $(wildcard $(srcdir)/docs/*.md $(srcdir)/docs/*.png)
 internalsdir = $(manualdir)/internals

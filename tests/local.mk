@@ -1,7 +1,7 @@
 # tests: the harness, and the unit tests of the directories below. A directory that keeps its tests with its own list adds them there.
 
 check-local:
-	$(srcdir)/tests/tidy
+	$(srcdir)/tests/tidy --optional-format
 .PHONY: check-local
 EXTRA_DIST += tests/tidy tests/field_paths tests/lint runtests
 
@@ -11,7 +11,7 @@ thread_checks = $(filter tests/unit/base/% tests/unit/net/% tests/unit/store/che
 	tests/unit/store/check-store-threads%, $(check_PROGRAMS))
 
 # A generated header that cannot be made fails only the programs that need it.
-.PHONY: check-programs thread-check-programs extra-programs print-check-programs print-thread-check-programs print-lint-flags coverage coverage-report
+.PHONY: generated-sources check-programs thread-check-programs extra-programs print-check-programs print-thread-check-programs print-lint-flags coverage coverage-report
 # Each of these targets is a make of its own: two at once would write the same objects, so several goals are made one after the other.
 check-programs: $(filter all,$(MAKECMDGOALS))
 	-$(MAKE) $(AM_MAKEFLAGS) $(BUILT_SOURCES)
@@ -25,7 +25,8 @@ print-check-programs:
 	@echo $(check_PROGRAMS)
 print-thread-check-programs:
 	@echo $(thread_checks)
-# For tests/lint: the flags of all files, for clang.
+generated-sources: $(BUILT_SOURCES)
+# For tests/lint and dist/develop: the flags of all files, for clang.
 print-lint-flags:
 	@echo '-D_GNU_SOURCE -DPACKAGE_VERSION=\"$(PACKAGE_VERSION)\" -DLIBEXECDIR=\"/\" $(AM_CPPFLAGS) $(UV_CFLAGS) $(SQLITE_CFLAGS) $(PROTOBUF_C_CFLAGS) $(NGHTTP2_CFLAGS)' \
 		'$(OPENSSL_CFLAGS) $(RAFT_CFLAGS) $(URCU_CFLAGS) $(YYJSON_CFLAGS) $(YAML_CFLAGS) $(PCRE2_CFLAGS) $(LLHTTP_CFLAGS)' \
