@@ -31,6 +31,7 @@
 #include <unistd.h>
 
 #include "base/rand.h"
+#include "tests/lib/root.h"
 
 #define TIME_LIMIT_S 120
 
@@ -225,6 +226,11 @@ static void show_output(int fd)
 	fflush(stderr);
 }
 
+static bool lacked_root(int status)
+{
+	return geteuid() != 0 && WIFEXITED(status) && WEXITSTATUS(status) == TEST_STATUS_NEEDS_ROOT;
+}
+
 static bool run_forked(const struct test *t)
 {
 	char why[2048];
@@ -233,7 +239,7 @@ static bool run_forked(const struct test *t)
 	int reason[2];
 	int output = memfd_create("output", MFD_CLOEXEC);
 	int status = 0;
-	bool in_time;
+	bool in_time, has_failed = false;
 	ssize_t n;
 	pid_t pid;
 
@@ -253,7 +259,10 @@ static bool run_forked(const struct test *t)
 	close(reason[0]);
 	if (in_time && status == 0 && n <= 0) {
 		printf("PASS %s.%s\n", t->file, t->behaviour);
+	} else if (in_time && n <= 0 && lacked_root(status)) {
+		printf("SKIP %s.%s: needs root\n", t->file, t->behaviour);
 	} else {
+		has_failed = true;
 		if (n > 0)
 			why[n] = '\0';
 		else
@@ -264,7 +273,7 @@ static bool run_forked(const struct test *t)
 	}
 	fflush(stdout);
 	close(output);
-	return in_time && status == 0 && n <= 0;
+	return !has_failed;
 }
 
 static bool run_here(const struct test *t)

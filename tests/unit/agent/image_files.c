@@ -26,6 +26,7 @@
 #include "base/os/processes.h"
 #include "net/loop/loop.h"
 #include "tests/lib/fake_client.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
 
@@ -73,6 +74,7 @@ TEST(image_unpack, converts_files_links_and_whiteouts_for_overlayfs)
 	struct stat st;
 	int fd;
 
+	test_need_root();
 	CHECK_OK(unpack_entries(entries, ARRAY_SIZE(entries), dir));
 	snprintf(path, sizeof(path), "%s/etc/motd", dir);
 	fd = open(path, O_RDONLY);
@@ -115,6 +117,7 @@ TEST(image_unpack, an_unlisted_directory_keeps_its_lower_attributes)
 		{ "hidden/in", S_IFDIR | 0755 },
 	};
 
+	test_need_root();
 	CHECK(mkdir(dir, 0755) == 0 && mkdir(lower, 0755) == 0 && mkdir(middle, 0755) == 0);
 	fds[0] = open(middle, O_RDONLY | O_DIRECTORY);
 	fds[1] = open(lower, O_RDONLY | O_DIRECTORY);
@@ -184,6 +187,7 @@ TEST(image_unpack, nothing_is_written_outside_the_directory)
 	};
 	scoped_free char *outside = path_in_test_dir("escaped");
 
+	test_need_root();
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		scoped_free char *dir = mem_printf("%s/%zu", test_dir(), i);
 		scoped_free char *inside = mem_printf("%s/%s", dir, cases[i].at);
@@ -203,6 +207,7 @@ TEST(image_unpack, accepts_what_go_reads)
 	static const off_t lengths[] = { 1024, 512 + 4, 0 };
 	scoped_free char *file = path_in_test_dir("layer.tar");
 
+	test_need_root();
 	layer_file_write(file, &entry, 1);
 	for (size_t i = 0; i < ARRAY_SIZE(lengths); i++) {
 		scoped_free char *dir = mem_printf("%s/%zu", test_dir(), i);
@@ -251,6 +256,7 @@ TEST(image_unpack, keeps_names_times_and_attributes)
 	struct stat st;
 	char value[8];
 
+	test_need_root();
 	add_pax_entry(&tar, '5',
 		      (const char *[]){ "path=cafe\xcc\x81", "mtime=1234", "SCHILY.xattr.user.a=b",
 					"SCHILY.xattr.trusted.overlay.opaque=y", NULL });
@@ -278,6 +284,7 @@ TEST(image_unpack, rejects_huge_sparse_files)
 	unsigned sum = 0;
 	FILE *f = fopen(file, "w");
 
+	test_need_root();
 	strcpy(block, "big");
 	strcpy(block + 100, "0000644"); /* mode, uid, gid, size, mtime */
 	strcpy(block + 108, "0000000");
@@ -306,6 +313,7 @@ TEST(image_unpack, rejects_a_whiteout_without_name)
 	static const char *const names[] = { ".wh...", "a/.wh...", ".wh..", ".wh." };
 	scoped_free char *beside = path_in_test_dir("beside");
 
+	test_need_root();
 	CHECK(mkdir(beside, 0755) == 0);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		const struct layer_entry entries[] = { { "a/b", AE_IFREG, NULL, "x" },
@@ -336,6 +344,7 @@ TEST(image_unpack, a_whiteout_keeps_entries_of_its_own_layer)
 	struct stat st;
 	char value[8];
 
+	test_need_root();
 	CHECK_OK(unpack_entries(entries, ARRAY_SIZE(entries), dir));
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		scoped_free char *path = mem_printf("%s/%s", dir, files[i]);
@@ -370,6 +379,7 @@ TEST(image_unpack, a_hard_link_refers_to_a_file_of_the_layer)
 	int fd = open(secret, O_WRONLY | O_CREAT, 0600);
 	struct stat st;
 
+	test_need_root();
 	close(fd);
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		scoped_free char *dir = mem_printf("%s/%zu", test_dir(), i);
@@ -439,8 +449,7 @@ TEST(disk_remove, does_not_cross_mounts)
 	scoped_free char *outside = path_in_test_dir("outside");
 	scoped_free char *file = path_in_test_dir("outside/file");
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(mkdir(top, 0755) == 0 && mkdir(middle, 0755) == 0 && mkdir(inner, 0755) == 0);
 	CHECK(mkdir(outside, 0755) == 0 && close(creat(file, 0644)) == 0);
 	CHECK(unshare(CLONE_NEWNS) == 0);
@@ -476,8 +485,7 @@ TEST(disk_mount, a_private_mount_is_shared_on_request)
 	scoped_free char *below = mem_printf("%s/point/below", test_dir());
 	scoped_free char *copy = mem_printf("%s/copy", test_dir());
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(unshare(CLONE_NEWNS) == 0);
 	CHECK(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	CHECK(mkdir(point, 0755) == 0 && mkdir(copy, 0755) == 0);
@@ -498,6 +506,7 @@ TEST(image_unpack, rejects_a_different_digest_and_invalid_archives)
 	bool stop = true;
 	int fd;
 
+	test_need_root();
 	layer_file_write(file, entries, 1);
 	CHECK(mkdir(dir, 0755) == 0);
 	CHECK_ERR(unpack_file(file, dir, NULL,
@@ -523,8 +532,7 @@ TEST(image_blobs, mounts_many_and_repeated_layers)
 	char ids[LAYERS][IMAGE_DIGEST_MAX], text[32], top[32] = "";
 	const struct image_config config = { .diff_ids = ids, .diff_count = LAYERS };
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK_OK(image_blobs_open(dir));
 	for (int i = 0; i < LAYERS; i++) {
 		scoped_free char *layer = NULL;
@@ -557,8 +565,7 @@ TEST(image_blobs, an_image_without_layers_is_an_empty_directory)
 	scoped_free char *rootfs = NULL;
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK_OK(image_blobs_open(dir));
 	CHECK_OK(image_rootfs_mount(dir, &(struct image_config){ 0 }, "c1", "", NULL, true,
 				    &rootfs));
@@ -572,8 +579,7 @@ TEST(image_blobs, a_volatile_overlay_is_mounted_again_after_a_reboot)
 	scoped_free char *dir = path_in_test_dir("images");
 	scoped_free char *mark = mem_printf("%s/c/v/work/work/incompat/volatile/dirty", dir);
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK_OK(image_blobs_open(dir));
 	for (int boot = 0; boot < 3; boot++) {
 		const bool is_volatile = boot < 2;
@@ -649,8 +655,7 @@ TEST(image_blobs, concurrent_mounts_of_a_volume)
 	const struct image_config config = { .diff_ids = id, .diff_count = 1 };
 	pthread_barrier_t start;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK_OK(image_blobs_open(dir));
 	snprintf(id[0], sizeof(id[0]), "sha256:%064d", 1);
 	layer = image_layer_path(dir, id[0]);

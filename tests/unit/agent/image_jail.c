@@ -23,6 +23,7 @@
 #include "agent/image/image_registry.h"
 #include "agent/image/image_unpack.h"
 #include "base/os/file.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
 
@@ -96,6 +97,7 @@ TEST(image_jail, no_process_writes_outside_its_directory)
 	scoped_free char *outside = path_in_test_dir("outside");
 	scoped_arena a = { 0 };
 
+	test_need_root();
 	/* The modes let everyone write, so only the jail prevents it. */
 	CHECK(chdir(test_dir()) == 0 && chmod(".", 0777) == 0);
 	CHECK_OK(dir_make("own", 0777));
@@ -161,6 +163,7 @@ TEST(image_jail, nothing_is_parsed_without_confinement)
 	scoped_arena a = { 0 };
 	size_t count;
 
+	test_need_root();
 	store_text("{}", digest);
 	layer_file_write("layer.tar", &(struct layer_entry){ "file", AE_IFREG }, 1);
 	blob = open("layer.tar", O_RDONLY);
@@ -180,6 +183,7 @@ TEST(image_documents, the_cache_is_repaired_and_then_needs_no_process)
 	scoped_arena a = { 0 };
 	struct image_config c;
 
+	test_need_root();
 	store_text("{\"config\":{\"User\":\"someone\"}}", digest);
 	CHECK_OK(image_config_read(&a, "store", digest, &c));
 	CHECK_ERR(image_document_read(&a, "store", digest, &(struct image_document){ 0 }),

@@ -12,6 +12,7 @@
 #include "base/architecture.h"
 #include "base/os/file.h"
 #include "base/limits.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
 
@@ -171,8 +172,7 @@ TEST(image_layers, a_shared_layer_takes_its_directories_from_each_base)
 	const char *dir = open_store(&a);
 	struct image_config images[ARRAY_SIZE(bases)];
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	for (size_t i = 0; i < ARRAY_SIZE(bases); i++) {
 		const struct image_blob layers[] = { put_layer(dir, &bases[i], 1),
 						     put_layer(dir, &shared, 1) };
@@ -194,8 +194,7 @@ TEST(image_layers, a_blob_is_kept_until_its_last_use)
 					     put_layer(dir, &file, 1) };
 	struct image_config c;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	c = install(&a, dir, layers, 3);
 	CHECK(S_ISREG(look_at(dir, &c, "a").st_mode));
 	CHECK(!image_blob_has(dir, layers[0].digest));
@@ -211,8 +210,7 @@ TEST(image_layers, layers_named_by_diff_id_serve_until_the_next_pull)
 	struct image_layers chain, found;
 	struct image_config c;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	c = install(&a, dir, blobs, 2);
 	image_layers_chain(&c, &chain);
 	now = image_layer_path(dir, chain.ids[1]);
@@ -241,8 +239,7 @@ TEST(image_volume, is_a_copy_that_follows_no_link)
 	scoped_free char *root = image_layer_path(dir, layer.digest);
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	install(&a, dir, &layer, 1);
 	CHECK_OK(image_volume_create(arena_printf(&a, "%s/srv/db", root), to, ""));
 	CHECK(lstat(to, &st) == 0 && st.st_uid == 70 && st.st_mode == (S_IFDIR | 0640));

@@ -25,6 +25,7 @@
 #include "base/os/file.h"
 #include "net/loop/loop.h"
 #include "tests/lib/fake_client.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
 
@@ -107,6 +108,10 @@ static void begin(struct run *r)
 {
 	struct images_config config;
 
+	test_need_root();
+	/* If an import fails, the pull that follows must not reach a real registry. */
+	CHECK(setenv("https_proxy", "http://127.0.0.1:1", 1) == 0);
+	CHECK(setenv("no_proxy", "127.0.0.1", 1) == 0);
 	memset(r, 0, sizeof(*r));
 	r->dir = path_in_test_dir("images");
 	r->archives = path_in_test_dir("archives");

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 
 struct run {
@@ -172,7 +173,8 @@ static bool mount_with_quotas(const char *path)
 		"mount -o loop,prjquota '%s.disk' '%s'",
 		path, path, path, path, path);
 
-	return geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
+	test_need_root();
+	return unshare(CLONE_NEWNS) == 0 &&
 	       mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 && system(command) == 0;
 }
 
@@ -332,17 +334,16 @@ TEST(local_path, kept_volumes_make_room_only_where_that_helps)
 			test_fail(__FILE__, __LINE__, "case %zu", i);
 }
 
-/* Begins on a small file system with a volume that has a file. False: this user cannot mount one. */
-static bool begin_on_small_disk(struct run *r)
+/* Begins on a small file system with a volume that has a file. */
+static void begin_on_small_disk(struct run *r)
 {
+	test_need_root();
 	CHECK(chdir(test_dir()) == 0 && mkdir("local", 0700) == 0);
-	if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
-	    mount("none", "local", "tmpfs", 0, "size=1m,nr_inodes=16") != 0)
-		return false;
+	CHECK(unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	CHECK(mount("none", "local", "tmpfs", 0, "size=1m,nr_inodes=16") == 0);
 	begin(r);
 	CHECK_INT(call(r, LOCAL_PATH_CREATE, "a", 1), ERR_OK);
 	CHECK_OK(file_write("local/a/file", BYTES_STR("data"), 0600));
-	return true;
 }
 
 static void end_on_small_disk(struct run *r)
@@ -356,8 +357,7 @@ TEST(local_path, a_full_disk_gets_the_room_of_a_purged_volume)
 	char name[] = "local/a/a";
 	struct run r;
 
-	if (!begin_on_small_disk(&r))
-		return;
+	begin_on_small_disk(&r);
 	while (mkdir(name, 0700) == 0)
 		name[strlen(name) - 1]++;
 	CHECK_INT(call(&r, LOCAL_PATH_CREATE, "b", 1), ERR_NO_SPACE);
@@ -375,8 +375,7 @@ TEST(local_path, a_disk_that_became_read_only_confirms_no_change)
 							  LOCAL_PATH_REMOVE_EMPTY };
 	struct run r;
 
-	if (!begin_on_small_disk(&r))
-		return;
+	begin_on_small_disk(&r);
 	CHECK(mount(NULL, "local", NULL, MS_REMOUNT | MS_RDONLY, NULL) == 0);
 	for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
 		const enum err_code code = call(&r, actions[i], "a", 2);
@@ -390,8 +389,7 @@ TEST(local_path, a_removal_spares_what_is_mounted_or_linked_in_the_volume)
 {
 	struct run r;
 
-	if (!begin_on_small_disk(&r))
-		return;
+	begin_on_small_disk(&r);
 	CHECK_INT(call(&r, LOCAL_PATH_CREATE, "b", 1), ERR_OK);
 	CHECK_INT(call(&r, LOCAL_PATH_CREATE, "c", 1), ERR_OK);
 	CHECK(mkdir("local/b/m", 0700) == 0 &&

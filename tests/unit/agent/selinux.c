@@ -7,6 +7,7 @@
 #include "agent/selinux/selinux_host.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 
 static const struct selinux_policy policy = { .process = "system_u:system_r:container_t:s0",
@@ -185,8 +186,7 @@ TEST(selinux, labels_a_tree_without_following_links)
 	scoped_arena a = { 0 };
 	struct err *e;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	top = arena_printf(&a, "%s/volume", test_dir());
 	outside = arena_printf(&a, "%s/outside", test_dir());
 	CHECK_OK(dir_make(arena_printf(&a, "%s/d/e", top), 0755));

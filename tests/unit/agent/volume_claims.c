@@ -14,10 +14,7 @@ TEST(volumes, resolves_a_claim_to_its_directory)
 	struct stat st;
 	struct run r;
 
-	if (!start_test(&r)) {
-		free(path);
-		return;
-	}
+	start_test(&r);
 	set_up(&r, claim);
 	CHECK(r.error != NULL && strstr(r.error->message, "error processing PVC n/pvc") != NULL);
 	fake_client_put(
@@ -132,8 +129,7 @@ TEST(volumes, all_claims_of_a_pod_are_resolved_a_few_at_a_time)
 	scoped_buf list = { 0 };
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	put_local(&r, test_dir(), "", "");
 	for (int i = 0; i < 30; i++)
 		buf_printf(&list,
@@ -158,14 +154,13 @@ TEST(volumes, read_write_once_pod_is_for_one_pod_also_after_a_restart)
 	static const char mode[] = ",\"accessModes\":[\"ReadWriteOncePod\"]";
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	put_local(&r, test_dir(), "", mode);
 	set_up(&r, local_claim);
 	CHECK_OK(r.error);
 	finish_test(&r);
 
-	CHECK(start_test(&r));
+	start_test(&r);
 	put_local(&r, test_dir(), "", mode);
 	switch_pod(&r, "second");
 	set_up(&r, local_claim);
@@ -196,15 +191,14 @@ TEST(volumes, a_local_volume_in_use_keeps_its_group_also_after_a_restart)
 	scoped_free char *disk = mem_printf("%s/disk", test_dir());
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	CHECK(mkdir(disk, 0755) == 0 && chown(disk, 0, 1000) == 0);
 	put_local(&r, disk, "", "");
 	set_up(&r, local_claim);
 	CHECK_OK(r.error);
 	finish_test(&r);
 
-	CHECK(start_test(&r));
+	start_test(&r);
 	put_local(&r, arena_printf(&r.a, "%s/", disk), "", "");
 	r.grouped = true;
 	switch_pod(&r, "second");
@@ -243,8 +237,7 @@ TEST(volumes, uses_an_existing_local_volume_but_never_creates_one)
 	const char *path;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	path = arena_printf(&r.a, "%s/disk", test_dir());
 	put_local(&r, path, "", in_zone_a);
 	set_up(&r, local_claim);
@@ -275,8 +268,7 @@ TEST(volumes, an_export_is_no_block_device)
 {
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	put_local(&r, test_dir(), "", ",\"volumeMode\":\"Block\"");
 	fake_client_change(
 		&r.fake, "persistentvolumes", "", "pv",
@@ -304,8 +296,7 @@ TEST(volumes, an_annotation_gives_the_pod_a_group)
 		     { "staff", -1 }, { "7,8", -1 }, { "-5", -1 }, { "4294967296", -1 } };
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	put_local(&r, test_dir(), "", "");
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		uint32_t *groups;
@@ -435,8 +426,7 @@ TEST(volumes, a_local_volume_may_be_a_device)
 	struct statfs fs;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
 	if (device == NULL) {
 		finish_test(&r);
@@ -523,8 +513,7 @@ TEST(volumes, a_use_against_the_volume_mode_leaves_the_device_untouched)
 	const char *device;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
 	if (device == NULL) {
 		finish_test(&r);
@@ -563,8 +552,7 @@ TEST(volumes, the_file_system_of_a_local_device_is_expanded)
 	const char *device, *script;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
 	if (device == NULL) {
 		finish_test(&r);
@@ -615,8 +603,7 @@ TEST(volumes, the_claim_of_a_local_directory_is_expanded_unless_the_provisioner_
 {
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	put_local(&r, test_dir(), "", "");
 	CHECK_STR(expand_in_use(&r), "32Mi");
 	CHECK_STR(claim_field(&r, "status.allocatedResourceStatuses.storage"), "");
@@ -633,8 +620,7 @@ TEST(volumes, the_claim_of_a_raw_local_device_is_expanded)
 	const char *device, *size;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
 	if (device != NULL) {
 		put_local(&r, device, "", ",\"volumeMode\":\"Block\"");
@@ -653,8 +639,7 @@ TEST(volumes, a_lost_report_of_an_expansion_is_repeated)
 	};
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	put_local(&r, test_dir(), "", "");
 	fake_client_fail(&r.fake, &second_patch);
 	CHECK_STR(expand_in_use(&r), "32Mi");
@@ -702,8 +687,7 @@ TEST(volumes, an_iscsi_disk_is_mounted_for_the_pod_and_detached_after_it)
 	struct statfs fs;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	device = loop_device(&r, arena_printf(&r.a, "%s/file", test_dir()));
 	if (device == NULL) {
 		finish_test(&r);
@@ -764,8 +748,7 @@ TEST(volumes, nfs_exports_are_mounted_for_the_pod)
 	const char *directory, *bin;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	bin = arena_printf(&r.a, "%s/bin", test_dir());
 	replace_mount_program(&r, bin);
 	set_up(&r, "{\"name\":\"v\",\"nfs\":" NFS "}");
@@ -804,8 +787,7 @@ TEST(volumes, have_the_selinux_label_of_their_containers)
 	const char *bin;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	r.selinux = (struct selinux_policy){ .process = "u:r:p:s0", .file = "u:r:f:s0" };
 	set_pod(&r, "{\"name\":\"v\",\"emptyDir\":{}}");
 	CHECK_OK(json_parse(&r.a, BYTES_STR(level), &options));
@@ -853,8 +835,7 @@ TEST(volumes, an_ephemeral_volume_uses_the_claim_of_its_pod)
 	struct pod_mount m = { 0 };
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	fake_client_put(&r.fake,
 			arena_printf(&r.a,
 				     "{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolume\","

@@ -15,6 +15,7 @@
 #include "agent/volume/volume_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 
 static struct value object(struct arena *a, enum k8s_message id, const char *json)
@@ -536,8 +537,7 @@ TEST(volume_host, a_sub_path_stays_in_its_volume)
 	};
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(unshare(CLONE_NEWNS) == 0);
 	CHECK(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	CHECK(mkdir(volume, 0777) == 0 && mkdir(here, 0755) == 0 && close(creat(file, 0644)) == 0);
@@ -581,8 +581,7 @@ TEST(volume_host, a_sub_path_gets_its_mode_after_a_crash)
 	};
 	scoped_free char *volume = in_dir("volume");
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(unshare(CLONE_NEWNS) == 0);
 	CHECK(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	CHECK(mkdir(volume, 0777) == 0 && chmod(volume, 02777) == 0);
@@ -606,8 +605,7 @@ TEST(volume_host, a_sub_path_is_mounted_again_after_its_file_was_replaced)
 	scoped_free char *target = in_dir("target");
 	struct stat want, got;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(unshare(CLONE_NEWNS) == 0);
 	CHECK(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	CHECK(mkdir(volume, 0777) == 0 && close(creat(file, 0644)) == 0);
@@ -628,8 +626,7 @@ TEST(volume_host, the_path_of_a_volume_may_be_a_link)
 			 *link = in_dir("link");
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(mkdir(volume, 0755) == 0 && mkdir(inner, 0755) == 0 && symlink(volume, link) == 0);
 	CHECK_OK(host_set_group(link, 1234, true));
 	CHECK(stat(volume, &st) == 0 && st.st_gid == 1234);
@@ -644,8 +641,7 @@ TEST(volume_host, the_group_is_set_in_the_volume_but_not_behind_links)
 	scoped_free char *outside = in_dir("outside");
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(mkdir(volume, 0755) == 0 && close(creat(file, 0600)) == 0);
 	CHECK(close(creat(outside, 0600)) == 0 && symlink(outside, link) == 0);
 	CHECK_OK(host_set_group(volume, 2000, false));
@@ -685,8 +681,7 @@ TEST(volume_host, the_group_is_not_set_behind_a_link_that_replaced_a_directory)
 	struct swap swap = { .directory = directory, .link = link };
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
+	test_need_root();
 	CHECK(mkdir(volume, 0755) == 0 && mkdir(directory, 0755) == 0 && mkdir(outside, 0755) == 0);
 	CHECK(close(creat(file, 0600)) == 0 && close(creat(host_file, 0600)) == 0);
 	CHECK(symlink(outside, link) == 0);

@@ -13,8 +13,7 @@ TEST(volumes, a_changed_config_map_updates_the_files)
 	const char *directory;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	fake_client_put(&r.fake, CONFIG_MAP("one"));
 	set_up(&r, "{\"name\":\"v\",\"configMap\":{\"name\":\"cm\"}}");
 	CHECK_OK(r.error);
@@ -54,8 +53,7 @@ TEST(volumes, are_counted_by_plugin)
 	const char *text;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	set_up(&r, "{\"name\":\"v\",\"emptyDir\":{}},{\"name\":\"w\",\"emptyDir\":{}},"
 		   "{\"name\":\"x\",\"hostPath\":{\"path\":\"/no/such\",\"type\":\"Directory\"}}");
 	CHECK(r.error != NULL);
@@ -88,8 +86,7 @@ TEST(volumes, reports_missing_objects_and_finds_them_later)
 	};
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		set_up(&r, cases[i].volume);
 		CHECK(r.error != NULL);
@@ -111,8 +108,7 @@ TEST(volumes, renews_a_token_after_80_percent_of_its_lifetime)
 	const char *directory;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	set_up(&r, TOKEN);
 	CHECK_OK(r.error);
 	directory = mounted(&r, "{\"name\":\"v\",\"mountPath\":\"/x\"}", "", &m);
@@ -144,8 +140,7 @@ TEST(volumes, a_deleted_config_map_does_not_stop_other_volumes)
 	const char *files, *tokens;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	files = arena_printf(&r.a, "%s/volumes/kubernetes.io~configmap/m", r.dir);
 	tokens = arena_printf(&r.a, "%s/volumes/kubernetes.io~projected/v", r.dir);
 	fake_client_put(&r.fake, CONFIG_MAP("one"));
@@ -166,8 +161,7 @@ TEST(volumes, a_refused_first_token_fails_the_volume)
 {
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	r.tokens.refuse = true;
 	set_up(&r, TOKEN);
 	CHECK(r.error != NULL &&
@@ -187,8 +181,7 @@ TEST(volumes, an_image_volume_is_read_only)
 	struct value mount;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	CHECK(mkdir(image, 0755) == 0 && mkdir(directory, 0755) == 0);
 	set_up(&r, volume);
 	CHECK_OK(r.error);
@@ -215,8 +208,7 @@ TEST(volumes, an_empty_dir_in_memory_is_a_tmpfs_with_its_size_limit)
 	struct stat st;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	set_up(&r, "{\"name\":\"v\",\"emptyDir\":{\"medium\":\"Memory\",\"sizeLimit\":\"64Ki\"}},"
 		   "{\"name\":\"d\",\"emptyDir\":{}}");
 	CHECK_OK(r.error);
@@ -258,8 +250,7 @@ TEST(volumes, memory_volumes_are_not_swapped_and_limited_by_the_pod)
 	struct statfs fs;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	r.memory_bytes = 128 * 1024;
 	set_up(&r, "{\"name\":\"v\",\"emptyDir\":{\"medium\":\"Memory\"}}");
 	CHECK_OK(r.error);
@@ -289,8 +280,7 @@ TEST(volumes, the_group_is_set_once_even_after_a_restart)
 	struct run r;
 	scoped_fd fd = -1;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	r.grouped = true;
 	set_up(&r, volume);
 	CHECK_OK(r.error);
@@ -301,7 +291,7 @@ TEST(volumes, the_group_is_set_once_even_after_a_restart)
 	fd = open(file, O_WRONLY | O_CREAT, 0600);
 	CHECK(fd >= 0 && fchown(fd, 1000, 1000) == 0);
 	finish_test(&r);
-	CHECK(start_test(&r));
+	start_test(&r);
 	r.grouped = true;
 	set_up(&r, volume);
 	CHECK_OK(r.error);
@@ -320,8 +310,7 @@ TEST(volumes, a_sub_path_has_the_group_and_mode_of_its_volume)
 	struct stat st;
 	struct run r;
 
-	if (!start_test(&r))
-		return;
+	start_test(&r);
 	r.grouped = true;
 	set_up(&r, "{\"name\":\"v\",\"emptyDir\":{\"medium\":\"Memory\"}}");
 	CHECK_OK(r.error);

@@ -2,6 +2,8 @@
 /* See volume_run.h. */
 #include "tests/unit/agent/volume_run.h"
 
+#include "tests/lib/root.h"
+
 static struct token_client *tokens_of(struct client *c)
 {
 	return container_of(c, struct token_client, client);
@@ -90,10 +92,9 @@ static void on_warning(void *data, const char *pod_uid, const char *reason, cons
 	r->warning = arena_printf(&r->a, "%s: %s", reason, message);
 }
 
-bool start_test(struct run *r)
+void start_test(struct run *r)
 {
-	if (geteuid() != 0)
-		return false;
+	test_need_root();
 	CHECK(unshare(CLONE_NEWNS) == 0);
 	CHECK(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	memset(r, 0, sizeof(*r));
@@ -114,7 +115,6 @@ bool start_test(struct run *r)
 							    .selinux = &r->selinux,
 							    .on_warning = on_warning,
 							    .data = r });
-	return true;
 }
 
 static void on_closed(void *data)

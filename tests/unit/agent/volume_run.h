@@ -60,8 +60,8 @@ struct run {
 	struct pod_volumes_request request;
 };
 
-/* Returns false if mounts are not possible here. */
-bool start_test(struct run *r);
+/* Skips the test unless it runs as root. */
+void start_test(struct run *r);
 void finish_test(struct run *r);
 void settle_ms(struct run *r, uint64_t ms);
 void settle(struct run *r);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "net/loop/loop_process.h"
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 
 struct child {
@@ -232,12 +233,13 @@ static void check_first_of_namespace(void)
 
 TEST(loop_process, the_first_process_of_a_namespace_has_ended_before_the_others)
 {
-	const int pid = fork(); /* After the end of its namespace, a process cannot fork. */
-	int status;
+	int pid, status;
 
+	test_need_root();
+	pid = fork(); /* After the end of its namespace, a process cannot fork. */
 	if (pid == 0) {
-		if (unshare(CLONE_NEWPID) == 0) /* Needs root. */
-			check_first_of_namespace();
+		CHECK(unshare(CLONE_NEWPID) == 0);
+		check_first_of_namespace();
 		_exit(0);
 	}
 	CHECK_INT(waitpid(pid, &status, 0), pid);

@@ -77,6 +77,7 @@ TEST(pki, certificate_has_the_requested_names)
 
 TEST(pki, modes_do_not_depend_on_the_umask)
 {
+	(void)test_dir(); /* Created while the umask still allows access. */
 	umask(0777);
 	make_authority();
 	umask(0);

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 
 enum peer { LISTENS, REFUSES, DROPS };
@@ -36,6 +37,8 @@ static int open_peer(enum peer peer, struct address *ret)
 	socklen_t len = sizeof(own);
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
 
+	if (peer == DROPS)
+		test_need_root(); /* For a filter on a TCP socket. */
 	CHECK(fd >= 0);
 	CHECK(bind(fd, (struct sockaddr *)&own, len) == 0);
 	CHECK(getsockname(fd, (struct sockaddr *)&own, &len) == 0);
