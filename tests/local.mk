@@ -46,7 +46,7 @@ coverage-report:
 	awk -F, -f $(top_srcdir)/tests/runner/coverage.awk coverage/files.csv | sort | tee coverage/summary.txt
 
 check_LIBRARIES = tests/lib/libtest.a
-tests_lib_libtest_a_SOURCES = tests/unit/tables.h tests/lib/test.c tests/lib/root.h tests/lib/test.h
+tests_lib_libtest_a_SOURCES = tests/unit/tables.h tests/lib/test.c tests/unit/root.h tests/lib/test.h
 
 check_PROGRAMS += tests/unit/base/check-base
 tests_unit_base_check_base_SOURCES = \

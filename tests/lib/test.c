@@ -31,7 +31,7 @@
 #include <unistd.h>
 
 #include "base/rand.h"
-#include "tests/lib/root.h"
+#include "tests/unit/root.h"
 
 #define TIME_LIMIT_S 120
 

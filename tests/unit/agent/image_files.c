@@ -26,9 +26,9 @@
 #include "base/os/processes.h"
 #include "net/loop/loop.h"
 #include "tests/lib/fake_client.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
+#include "tests/unit/root.h"
 
 static const bool go_on = false;
 

@@ -23,9 +23,9 @@
 #include "agent/image/image_registry.h"
 #include "agent/image/image_unpack.h"
 #include "base/os/file.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
+#include "tests/unit/root.h"
 
 /* For all tests of this program. glibc passes the arguments of main to constructors. */
 __attribute__((constructor)) static void dispatch_jobs(int argc, char **argv)

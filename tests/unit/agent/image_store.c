@@ -12,9 +12,9 @@
 #include "base/architecture.h"
 #include "base/os/file.h"
 #include "base/limits.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
+#include "tests/unit/root.h"
 
 #define HERE  ",\"platform\":{\"os\":\"linux\",\"architecture\":\"" ARCHITECTURE "\"}"
 #define OTHER ",\"platform\":{\"os\":\"linux\",\"architecture\":\"vax\"}"

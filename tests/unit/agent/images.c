@@ -25,9 +25,9 @@
 #include "base/os/file.h"
 #include "net/loop/loop.h"
 #include "tests/lib/fake_client.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"
+#include "tests/unit/root.h"
 
 static const char *const names[] = { "registry.example/hello:1", "hello", NULL };
 static const struct image_file files[] = {

@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
+#include "tests/unit/root.h"
 
 struct run {
 	struct world *w;

@@ -7,8 +7,8 @@
 #include "agent/selinux/selinux_host.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
+#include "tests/unit/root.h"
 
 static const struct selinux_policy policy = { .process = "system_u:system_r:container_t:s0",
 					      .file = "system_u:object_r:container_file_t:s0" };

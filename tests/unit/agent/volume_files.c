@@ -15,8 +15,8 @@
 #include "agent/volume/volume_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
+#include "tests/unit/root.h"
 
 static struct value object(struct arena *a, enum k8s_message id, const char *json)
 {

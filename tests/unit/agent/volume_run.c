@@ -2,7 +2,7 @@
 /* See volume_run.h. */
 #include "tests/unit/agent/volume_run.h"
 
-#include "tests/lib/root.h"
+#include "tests/unit/root.h"
 
 static struct token_client *tokens_of(struct client *c)
 {

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "net/loop/loop_process.h"
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
+#include "tests/unit/root.h"
 
 struct child {
 	struct loop_process process;

@@ -7,8 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/lib/root.h"
 #include "tests/lib/test.h"
+#include "tests/unit/root.h"
 
 enum peer { LISTENS, REFUSES, DROPS };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* For unit tests that mount, change owners or confine processes. */
-#ifndef TESTS_LIB_ROOT_H
-#define TESTS_LIB_ROOT_H
+#ifndef TESTS_UNIT_ROOT_H
+#define TESTS_UNIT_ROOT_H
 
 #include <stdio.h>
 #include <unistd.h>
