@@ -210,8 +210,10 @@ static int fork_sleeper(void)
 {
 	const int pid = fork();
 
-	while (pid == 0)
+	if (pid == 0) {
 		pause();
+		_exit(0);
+	}
 	CHECK(pid > 0);
 	return pid;
 }
