@@ -4,7 +4,6 @@
  *
  *   list containers, also those of other clients -> list images -> remove ... -> list images
  */
-
 #define LOG_COMPONENT "cri"
 #include "agent/cri/cri_impl.h"
 #include "base/log.h"

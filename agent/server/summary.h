@@ -9,7 +9,6 @@
 #include "base/map.h"
 #include "base/os/disk_space.h"
 
-/* Usage of a whole file system. */
 /* Usage of a control group; cgroup "" = the node. */
 struct summary_use {
 	const char *cgroup;

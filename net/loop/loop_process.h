@@ -74,8 +74,8 @@ struct err *loop_watch_fd(struct loop *loop, struct loop_fd_watch *w, int fd) MU
 void loop_unwatch_fd(struct loop_fd_watch *w); /* No on_readable afterwards. Idempotent. */
 
 /* Clock ticks after boot at which a process began (field 22 of /proc/PID/stat): pid and this number
- * together name a process. 0 = there is none, or it exits or is a zombie. The first process of a PID
- * namespace becomes a zombie only after all others were reaped. Any thread. */
+ * together name a process. 0 = there is none, or it has begun to exit. That can be long before
+ * it is a zombie: the first process of a PID namespace waits for the others. Any thread. */
 uint64_t loop_process_start_time(int pid);
 
 #endif

@@ -10,7 +10,7 @@ struct fetcher {
 	struct loop *loop;
 	struct http_pool pool;
 	struct list running;
-	size_t count; /* Of those running, and of those that only wait for their name lookup. */
+	size_t count; /* Requests in `running`, and failed ones whose name lookup is pending. */
 	struct loop_post stop;
 	_Atomic bool stopped;
 	void (*closed)(void *data);
