@@ -34,6 +34,8 @@ include agent/local.mk
 include daemon/local.mk
 include master/local.mk
 include cli/local.mk
+include workers/local.mk
+include lab/local.mk
 include dist/local.mk
 include dist/monitoring/local.mk
 include tests/local.mk

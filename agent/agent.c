@@ -13,7 +13,7 @@
 
 #include <stdio.h>
 
-#include "agent/hollow/hollow.h"
+#include "agent/node/hollow/hollow.h"
 #include "agent/machine.h"
 #include "api/machinery/tripod/dns_endpoint.h"
 #include "api/machinery/tripod/gateway_table.h"

@@ -3,7 +3,7 @@
  * The node agent: its session with a master, its Node object and its pods, on one loop.
  *
  * A hollow node has no runtime. Its pods are reported as Running and Ready at once, with addresses
- * that do not exist (agent/hollow). Otherwise it behaves like a real node and has its own session;
+ * that do not exist (agent/node/hollow). Otherwise it behaves like a real node and has its own session;
  * one process can run many of them.
  */
 #ifndef AGENT_AGENT_H
@@ -12,7 +12,7 @@
 #include "agent/node/node.h"
 #include "agent/pod/confine/settings.h"
 #include "agent/machine.h"
-#include "agent/session/session.h"
+#include "agent/node/session/session.h"
 
 struct agent;
 struct agent_config {

@@ -28,7 +28,7 @@ struct machine_config {
 	const char *dir;           /* Absolute path. */
 	const char *file;          /* The configuration, for `tripod doctor`. */
 	const char *archives_dir;  /* Directory of image archives to import; NULL = none. */
-	/* Registry mirrors and credentials (agent/image/sources/sources.h). */
+	/* Registry mirrors and credentials (agent/runtime/image/sources/sources.h). */
 	const struct image_sources_settings *image_sources;
 	const char *cgroup;   /* "/tripod/agent-1": parent of all pods' cgroups. */
 	const char *runtime;  /* "runc" */
@@ -44,7 +44,7 @@ struct machine_config {
 	size_t master_count;
 	/* Ports of Ingress on the node; 0 = none. */
 	uint16_t ingress_http, ingress_https;
-	/* Networks of trusted proxies (agent/ingress/ingress.h). */
+	/* Networks of trusted proxies (agent/network/ingress/ingress.h). */
 	bool ingress_proxy_protocol;    /* Those proxies send a PROXY header. */
 	const char *ingress_access_log; /* NULL = none. */
 	const char *const *ingress_proxies;
@@ -62,12 +62,12 @@ struct machine_config {
 	int64_t pod_pids_limit;   /* 0 = none. */
 	bool log_query;           /* enableSystemLogQuery */
 	struct confine_settings confine;
-	const struct devices_settings *devices; /* agent/devices/settings.h */
+	const struct devices_settings *devices; /* agent/pod/devices/settings.h */
 	bool seccomp_default;                   /* See struct pods_config. */
 	const struct eviction_thresholds *eviction;
 	int64_t pressure_transition_ms;
 	const char *static_pods;              /* Directory of static pods; "" = none. */
-	const struct shutdown_plan *shutdown; /* agent/shutdown/shutdown_step.h */
+	const struct shutdown_plan *shutdown; /* agent/node/shutdown/shutdown_step.h */
 	bool graceful_shutdown;
 	const char *fencing_watchdog; /* Path of the device, or "none". */
 	uint64_t fencing_lease_ms;
@@ -81,7 +81,7 @@ struct machine_config {
 	/* machine_state would return something else now. Not called inside a call of this
 	 * module. */
 	void (*on_change)(void *data);
-	/* Sends resource metrics to the masters (agent/usage/node_usage.h). */
+	/* Sends resource metrics to the masters (agent/node/usage/node_usage.h). */
 	void (*send_usage)(void *data, Tripod__V1__Usage *usage);
 	/* The present master is too slow for the lease of fencing. */
 	void (*try_other_master)(void *data);

@@ -5,8 +5,8 @@
 
 #include "agent/machine.h"
 #include "agent/network/setup.h"
-#include "agent/preflight/preflight.h"
-#include "agent/selinux/selinux_host.h"
+#include "agent/node/preflight/preflight.h"
+#include "agent/runtime/selinux/selinux_host.h"
 
 struct machine {
 	struct machine_config config;

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/cri/cri.h"
-#include "agent/image/sources/settings_kept.h"
+#include "agent/runtime/cri/cri.h"
+#include "agent/runtime/image/sources/settings_kept.h"
 #include "api/machinery/input/kubeconfig.h"
 #include "api/server/auth/authn_file.h"
 #include "base/os/file.h"

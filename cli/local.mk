@@ -52,24 +52,15 @@ cli_libcli_a_SOURCES = \
 	cli/cis/survey.c \
 	cli/cis/survey.h \
 	cli/cis/workloads.c \
-	cli/client/endpoint.c \
-	cli/client/endpoint.h \
 	cli/client/etcd_lock.c \
 	cli/client/etcd_lock.h \
 	cli/client/masters.c \
 	cli/client/masters.h \
 	cli/client/query.c \
 	cli/client/query.h \
-	cli/client/request.c \
-	cli/client/request.h \
-	cli/client/rpc.c \
-	cli/client/rpc.h \
 	cli/client/state_client.c \
 	cli/client/state_client.h \
 	cli/config_check.c \
-	cli/dev/dev.c \
-	cli/dev/dev_cluster.c \
-	cli/dev/dev_cluster.h \
 	cli/doctor/collect.c \
 	cli/doctor/collect.h \
 	cli/doctor/collect_local.c \
@@ -83,26 +74,8 @@ cli_libcli_a_SOURCES = \
 	cli/doctor/judge_objects.c \
 	cli/doctor/judge_pods.c \
 	cli/doctor/judge_services.c \
-	cli/doctor/machine/examine.c \
-	cli/doctor/machine/examine.h \
-	cli/doctor/machine/probes.c \
 	cli/doctor/plan.c \
 	cli/doctor/plan.h \
-	cli/drill/application.c \
-	cli/drill/application.h \
-	cli/drill/drill.c \
-	cli/drill/h2_client.c \
-	cli/drill/h2_client.h \
-	cli/drill/lease_holder.c \
-	cli/drill/lease_holder.h \
-	cli/drill/renewal.c \
-	cli/drill/renewal.h \
-	cli/drill/report.c \
-	cli/drill/report.h \
-	cli/drill/samples.c \
-	cli/drill/samples.h \
-	cli/drill/traffic.c \
-	cli/drill/traffic.h \
 	cli/grammar/aliases.c \
 	cli/grammar/aliases.tbl \
 	cli/grammar/call.c \
@@ -113,9 +86,12 @@ cli_libcli_a_SOURCES = \
 	cli/grammar/grammar.h \
 	cli/grammar/help.c \
 	cli/grammar/line.c \
-	cli/helm/job.c \
-	cli/helm/job.h \
-	cli/helm/recovery.c \
+	cli/host/host.h \
+	cli/host/host_daemon.c \
+	cli/host/host_netns.c \
+	cli/host/installation.c \
+	cli/host/installation.h \
+	cli/host/leftover.c \
 	cli/join/address.c \
 	cli/join/announce.c \
 	cli/join/announce.h \
@@ -125,8 +101,6 @@ cli_libcli_a_SOURCES = \
 	cli/join/evacuate.c \
 	cli/join/evacuate.h \
 	cli/join/init.c \
-	cli/join/installation.c \
-	cli/join/installation.h \
 	cli/join/join.c \
 	cli/join/join_token.c \
 	cli/join/join_token.h \
@@ -134,51 +108,14 @@ cli_libcli_a_SOURCES = \
 	cli/join/machines.c \
 	cli/join/members.c \
 	cli/join/members.h \
-	cli/join/readmission.c \
-	cli/join/readmission.h \
-	cli/join/renew.c \
-	cli/join/renew.h \
 	cli/join/reset.c \
 	cli/join/setup.c \
 	cli/join/setup.h \
 	cli/join/setup_check.c \
 	cli/join/token_secret.c \
 	cli/join/token_secret.h \
-	cli/lab/cluster.c \
-	cli/lab/cluster.h \
-	cli/lab/damaged_disk.c \
-	cli/lab/damaged_disk.h \
-	cli/lab/down.c \
-	cli/lab/fault.c \
-	cli/lab/fault.h \
-	cli/lab/host.h \
-	cli/lab/host_daemon.c \
-	cli/lab/host_netns.c \
-	cli/lab/images.c \
-	cli/lab/images.h \
-	cli/lab/leftover.c \
-	cli/lab/topology.c \
-	cli/lab/topology.h \
-	cli/lab/traced_disk.c \
-	cli/lab/traced_disk.h \
-	cli/lab/up.c \
-	cli/machine/agent.c \
 	cli/machine/images.c \
-	cli/machine/master.c \
 	cli/machine/upgrade.c \
-	cli/orders/worker.c \
-	cli/orders/worker.h \
-	cli/upgrade/actions.c \
-	cli/upgrade/actions.h \
-	cli/upgrade/archive.c \
-	cli/upgrade/archive.h \
-	cli/upgrade/cluster.c \
-	cli/upgrade/display.c \
-	cli/upgrade/display.h \
-	cli/upgrade/download.c \
-	cli/upgrade/download.h \
-	cli/upgrade/trial.c \
-	cli/upgrade/trial.h \
 	cli/migrate/bolt.h \
 	cli/migrate/bolt_read.c \
 	cli/migrate/bolt_write.c \
@@ -217,10 +154,6 @@ cli_libcli_a_SOURCES = \
 	cli/objects/undo_deletions.h \
 	cli/output/listing.c \
 	cli/output/listing.h \
-	cli/output/terminal.c \
-	cli/output/terminal.h \
-	cli/reboots/action.c \
-	cli/reboots/action.h \
 	cli/reboots/command.c \
 	cli/reboots/display.c \
 	cli/reboots/display.h \
@@ -242,6 +175,11 @@ cli_libcli_a_SOURCES = \
 	cli/support/allowed.h \
 	cli/support/allowed_log.c \
 	cli/support/support.c \
+	cli/upgrade/archive.c \
+	cli/upgrade/archive.h \
+	cli/upgrade/cluster.c \
+	cli/upgrade/display.c \
+	cli/upgrade/display.h \
 	cli/volumes/backups.c \
 	cli/volumes/holder.c \
 	cli/volumes/kept.c \
@@ -255,17 +193,11 @@ cli_libcli_a_SOURCES = \
 	cli/volumes/restore.c \
 	cli/volumes/salvage.c \
 	cli/volumes/schedule.c \
-	cli/volumes/task/children.c \
-	cli/volumes/task/restic.c \
-	cli/volumes/task/restic_text.c \
-	cli/volumes/task/restic_text.h \
-	cli/volumes/task/task.c \
-	cli/volumes/task/task.h \
 	cli/volumes/users.c \
 	cli/volumes/volumes.h
 $(cli_libcli_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 # Libraries to link.
-CLI_LIBS = cli/libcli.a $(MASTER_LIBS)
+CLI_LIBS = cli/libcli.a agent/libmain.a $(MASTER_LIBS)
 
 bin_PROGRAMS += tripod
 tripod_SOURCES = cli/main.c

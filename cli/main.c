@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/image/confined/jobs.h"
-#include "agent/image/image_builtin.h"
-#include "agent/replicated/replicated.h"
-#include "agent/volume/volume_job.h"
+#include "workers/image/jobs.h"
+#include "agent/runtime/image/image_builtin.h"
+#include "agent/storage/replicated/replicated.h"
+#include "agent/storage/volume/volume_job.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "api/machinery/tripod/helm_chart.h"
 #include "api/machinery/tripod/volume_tasks.h"
@@ -18,14 +18,14 @@
 #include "base/os/system_clock.h"
 #include "base/release.h"
 #include "cli/client/masters.h"
-#include "cli/doctor/machine/examine.h"
-#include "cli/drill/lease_holder.h"
+#include "workers/diagnosis/examine.h"
+#include "lab/drill/lease_holder.h"
 #include "cli/grammar/grammar.h"
-#include "cli/helm/job.h"
-#include "cli/lab/cluster.h"
-#include "cli/orders/worker.h"
-#include "cli/output/terminal.h"
-#include "cli/volumes/task/task.h"
+#include "workers/helm/job.h"
+#include "lab/cluster.h"
+#include "workers/order/worker.h"
+#include "daemon/client/terminal.h"
+#include "workers/volume_task/task.h"
 #include "daemon/order_launch.h"
 
 /* Otherwise files and sockets would get the numbers of closed streams, and be taken for them. */

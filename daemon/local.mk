@@ -12,6 +12,18 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/address/rewrite.h \
 	daemon/address/source.c \
 	daemon/address/source.h \
+	daemon/client/endpoint.c \
+	daemon/client/endpoint.h \
+	daemon/client/readmission.c \
+	daemon/client/readmission.h \
+	daemon/client/renew.c \
+	daemon/client/renew.h \
+	daemon/client/request.c \
+	daemon/client/request.h \
+	daemon/client/rpc.c \
+	daemon/client/rpc.h \
+	daemon/client/terminal.c \
+	daemon/client/terminal.h \
 	daemon/config/agent_settings.c \
 	daemon/config/agent_settings.h \
 	daemon/config/cloud_settings.h \
@@ -19,8 +31,8 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/config/config.h \
 	daemon/config/config_file.c \
 	daemon/config/config_file.h \
-	daemon/config/config_reader.h \
 	daemon/config/config_reader.c \
+	daemon/config/config_reader.h \
 	daemon/config/keys.c \
 	daemon/config/keys.tbl \
 	daemon/config/layers.c \
@@ -41,17 +53,19 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/expiry.h \
 	daemon/host.c \
 	daemon/host.h \
-	daemon/order_launch.c \
-	daemon/order_launch.h \
-	daemon/order_restart.c \
-	daemon/order_restart.h \
 	daemon/identity.c \
 	daemon/identity.h \
 	daemon/memory_trim.c \
 	daemon/memory_trim.h \
 	daemon/memory_trim_step.c \
+	daemon/order_launch.c \
+	daemon/order_launch.h \
+	daemon/order_restart.c \
+	daemon/order_restart.h \
 	daemon/own_address.c \
 	daemon/own_address.h \
+	daemon/ownership.c \
+	daemon/ownership.h \
 	daemon/version.c \
 	daemon/version.h
 $(daemon_libdaemon_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Starts the worker that carries out orders (cli/orders/worker.h): as root, outside of the daemon's
+ * Starts the worker that carries out orders (workers/order/worker.h): as root, outside of the daemon's
  * sandbox, and so that it outlives the daemon.
  */
 #ifndef DAEMON_ORDER_LAUNCH_H

@@ -84,10 +84,10 @@ master_libmaster_a_SOURCES = \
 	master/failover/detector.c \
 	master/failover/liveness.c \
 	master/failover/liveness.h \
-	master/failover/verdict.c \
-	master/failover/verdict.h \
 	master/failover/observer.c \
 	master/failover/observer.h \
+	master/failover/verdict.c \
+	master/failover/verdict.h \
 	master/join_authority.c \
 	master/join_authority.h \
 	master/keys/cluster_keys.c \
@@ -99,6 +99,11 @@ master_libmaster_a_SOURCES = \
 	master/keys/key_sync.c \
 	master/keys/key_sync.h \
 	master/keys/seal.c \
+	master/machines/inventory.c \
+	master/machines/machines.h \
+	master/machines/removal.c \
+	master/machines/requests.c \
+	master/main.c \
 	master/manifests/manifest.h \
 	master/manifests/next.c \
 	master/manifests/read.c \
@@ -109,6 +114,11 @@ master_libmaster_a_SOURCES = \
 	master/master.h \
 	master/names.c \
 	master/names.h \
+	master/orders/calls.c \
+	master/orders/keeper.c \
+	master/orders/keeper.h \
+	master/orders/relay.c \
+	master/orders/relay.h \
 	master/peer_addresses.c \
 	master/peer_addresses.h \
 	master/privileges/call_filter.c \
@@ -118,8 +128,6 @@ master_libmaster_a_SOURCES = \
 	master/privileges/grants.c \
 	master/privileges/grants.h \
 	master/privileges/grants_load.c \
-	master/privileges/ownership.c \
-	master/privileges/ownership.h \
 	master/privileges/serve.c \
 	master/privileges/serve.h \
 	master/reboots/component.c \
@@ -132,30 +140,13 @@ master_libmaster_a_SOURCES = \
 	master/renewals.h \
 	master/servers.c \
 	master/servers.h \
-	master/store_start.c \
-	master/store_start.h \
+	master/settings/authority.c \
 	master/settings/follower.c \
 	master/settings/follower.h \
-	master/settings/authority.c \
 	master/settings/tuning.c \
 	master/settings/tuning.h \
-	master/vip.c \
-	master/vip.h \
-	master/vip_link.c \
-	master/vip_link.h \
-	master/withdrawal.c \
-	master/withdrawal.h \
-	master/watchdog.c \
-	master/watchdog.h \
-	master/machines/inventory.c \
-	master/machines/machines.h \
-	master/machines/removal.c \
-	master/machines/requests.c \
-	master/orders/calls.c \
-	master/orders/keeper.c \
-	master/orders/keeper.h \
-	master/orders/relay.c \
-	master/orders/relay.h \
+	master/store_start.c \
+	master/store_start.h \
 	master/upgrade/archives.c \
 	master/upgrade/archives.h \
 	master/upgrade/plan.c \
@@ -164,6 +155,14 @@ master_libmaster_a_SOURCES = \
 	master/upgrade/plan_step.h \
 	master/upgrade/target.c \
 	master/upgrade/target.h \
+	master/vip.c \
+	master/vip.h \
+	master/vip_link.c \
+	master/vip_link.h \
+	master/watchdog.c \
+	master/watchdog.h \
+	master/withdrawal.c \
+	master/withdrawal.h \
 	master/witness/witness_daemon.c \
 	master/witness/witness_daemon.h \
 	master/witness/witness_socket.c \

@@ -16,6 +16,6 @@ tests_unit_agent_check_node_SOURCES = \
 	tests/unit/agent_hollow/hollow.c \
 	tests/unit/agent/node_object.c \
 	tests/unit/agent/node_register.c
-tests_unit_agent_check_node_LDADD = tests/lib/libtest.a agent/hollow/libhollow.a agent/node/libnode.a api/client/libclient.a api/machinery/libmachinery.a \
+tests_unit_agent_check_node_LDADD = tests/lib/libtest.a agent/node/hollow/libhollow.a agent/node/libnode.a api/client/libclient.a api/machinery/libmachinery.a \
 	proto/libk8s.a base/libbase.a $(MACHINERY_LIBS)
 $(tests_unit_agent_check_node_OBJECTS): proto/out/k8s.stamp

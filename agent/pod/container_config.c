@@ -8,10 +8,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "agent/disk/inside.h"
-#include "agent/disk/remove.h"
-#include "agent/disk/usage.h"
-#include "agent/image/image_volume.h"
+#include "agent/storage/disk/inside.h"
+#include "agent/storage/disk/remove.h"
+#include "agent/storage/disk/usage.h"
+#include "agent/runtime/image/image_volume.h"
 #include "agent/pod/confine/swap.h"
 #include "agent/pod/container_start.h"
 #include "agent/pod/runtime_class.h"

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #define LOG_COMPONENT "pods"
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "agent/pod/confine/confine.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/runtime/userns/stage.h"

@@ -21,7 +21,7 @@
 #define LOG_COMPONENT "pods"
 #include "agent/pod/confine/confine.h"
 #include "agent/pod/container_start.h"
-#include "agent/selinux/selinux_host.h"
+#include "agent/runtime/selinux/selinux_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "base/encoding.h"

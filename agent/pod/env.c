@@ -7,7 +7,7 @@
  */
 #include "agent/pod/env.h"
 #include "agent/runtime/oci_spec.h"
-#include "agent/volume/downward.h"
+#include "agent/storage/volume/downward.h"
 #include "api/machinery/metadata.h"
 #include "base/limits.h"
 

@@ -82,8 +82,8 @@ tests_e2e_podcheck_SOURCES = \
 	tests/lib/fake_client.h \
 	tests/lib/fake_clock.c \
 	tests/lib/fake_clock.h
-POD_LIBS = agent/pod/libpod.a agent/image/libimage.a agent/volume/libvolume.a agent/san/libsan.a agent/selinux/libselinux.a agent/runtime/libruntime.a agent/disk/libdisk.a agent/network/libnetwork.a api/client/libclient.a
-tests_e2e_podcheck_LDADD = agent/cri/libcri.a agent/csi/libcsi.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
+POD_LIBS = agent/pod/libpod.a agent/runtime/image/libimage.a agent/storage/volume/libvolume.a agent/storage/san/libsan.a agent/runtime/selinux/libselinux.a agent/runtime/libruntime.a agent/storage/disk/libdisk.a agent/network/libnetwork.a api/client/libclient.a
+tests_e2e_podcheck_LDADD = agent/runtime/cri/libcri.a agent/storage/csi/libcsi.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_e2e_podcheck_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
@@ -100,6 +100,6 @@ tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/pod_user.c \
 	tests/unit/agent/shutdown_step.c \
 	tests/unit/agent/static_pod_read.c
-tests_unit_agent_check_pod_LDADD = tests/lib/libtest.a agent/shutdown/libshutdown.a agent/static/libstatic.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
+tests_unit_agent_check_pod_LDADD = tests/lib/libtest.a agent/node/shutdown/libshutdown.a agent/pod/static/libstatic.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_unit_agent_check_pod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

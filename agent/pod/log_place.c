@@ -11,7 +11,7 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "base/os/file.h"
 
 /* Returns false if there is no note. */

@@ -15,7 +15,7 @@
 #ifndef AGENT_POD_POD_H
 #define AGENT_POD_POD_H
 
-#include "agent/disk/mount.h"
+#include "agent/storage/disk/mount.h"
 #include "agent/pod/confine/settings.h"
 #include "agent/runtime/runtime.h"
 #include "api/client/client.h"
@@ -299,7 +299,7 @@ void agent_pods_warn(struct pods *p, const char *uid, const char *reason, const 
 /* While `refuse` is set, new pods fail with the reason NodeShutdown. */
 void agent_pods_refuse(struct pods *p, bool refuse);
 
-/* A static pod comes from a file of the node (agent/static/static_pods.h), and a list of the cluster's pods does not
+/* A static pod comes from a file of the node (agent/pod/static/static_pods.h), and a list of the cluster's pods does not
  * contain it. */
 bool agent_pod_is_static(const struct value *pod);
 #define POD_STATIC_UID_LEN 32

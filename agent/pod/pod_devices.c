@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: connects the worker of a pod and the starts of its containers to agent/devices. */
+/* wiring: connects the worker of a pod and the starts of its containers to agent/pod/devices. */
 #include "agent/pod/pod_devices.h"
 
 #include <errno.h>

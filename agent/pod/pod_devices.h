@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What pods require of agent/devices. The worker of a pod asks on every tick. After an answer that
+ * What pods require of agent/pod/devices. The worker of a pod asks on every tick. After an answer that
  * makes it wait, it is woken by agent_pods_wake.
  */
 #ifndef AGENT_POD_POD_DEVICES_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The interface that pods require for fencing; agent/fencing implements it. No callback runs inside a call. */
+/* The interface that pods require for fencing; agent/node/fencing implements it. No callback runs inside a call. */
 #ifndef AGENT_POD_POD_FENCER_H
 #define AGENT_POD_POD_FENCER_H
 

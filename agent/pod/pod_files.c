@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "pods"
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "agent/pod/pods_impl.h"
 #include "base/log.h"
 #include "base/os/directory.h"

@@ -24,7 +24,7 @@
 #include "agent/pod/log_place.h"
 #include "agent/pod/runtime_class.h"
 #include "agent/runtime/userns/stage.h"
-#include "agent/volume/volume_plan.h"
+#include "agent/storage/volume/volume_plan.h"
 #include "base/backoff.h"
 #include "base/log.h"
 #include "base/sm.h"

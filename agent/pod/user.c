@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/disk/inside.h"
+#include "agent/storage/disk/inside.h"
 #include "agent/pod/user.h"
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/metadata.h"

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "pods"
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "agent/pod/pod_devices.h"
 #include "agent/pod/pods_impl.h"
-#include "agent/volume/volume_plan.h"
+#include "agent/storage/volume/volume_plan.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"

@@ -8,7 +8,7 @@
 
 #include "agent/runtime/cgroup.h"
 #include "agent/runtime/memory_qos.h"
-#include "agent/selinux/selinux_label.h"
+#include "agent/runtime/selinux/selinux_label.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/value.h"
 

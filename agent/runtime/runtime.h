@@ -2,7 +2,7 @@
 /*
  * The container runtime: sandboxes (the namespaces of a pod) and containers in them.
  *
- * agent/cri leaves them to a daemon such as containerd; "CRI" marks what only it uses.
+ * agent/runtime/cri leaves them to a daemon such as containerd; "CRI" marks what only it uses.
  *
  * The built-in one (runtime_oci.c) runs an OCI runtime, such as runc, under one conmon for each
  * container. conmon outlives the agent: it holds the container's output, writes the log in CRI's

@@ -4,7 +4,7 @@
  *
  *   check the addresses -> WAITING for the probe pod -> RUNNING a process -> its output
  *
- * The process (cli/doctor/machine/) may hang on a disk without harm to the agent.
+ * The process (workers/diagnosis/) may hang on a disk without harm to the agent.
  */
 #include <errno.h>
 #include <signal.h>

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "agent/server/server_impl.h"
-#include "agent/volume/volume.h"
+#include "agent/storage/volume/volume.h"
 #include "base/array.h"
 #include "base/metrics.h"
 

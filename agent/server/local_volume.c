@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "agent/server/server_impl.h"
-#include "agent/volume/local_path.h"
+#include "agent/storage/volume/local_path.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/status.h"
 

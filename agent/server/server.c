@@ -13,7 +13,7 @@
 #define LOG_COMPONENT "server"
 #include "agent/server/server_impl.h"
 
-#include "agent/image/sharing/holder.h"
+#include "agent/runtime/image/sharing/holder.h"
 #include "agent/server/masters.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/tripod/diagnosis.h"

@@ -12,7 +12,7 @@
 #include "agent/runtime/oci_spec.h"
 #include "agent/server/server_impl.h"
 #include "agent/server/summary.h"
-#include "agent/volume/volume.h"
+#include "agent/storage/volume/volume.h"
 #include "api/machinery/metadata.h"
 #include "base/array.h"
 

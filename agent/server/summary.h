@@ -3,7 +3,7 @@
 #ifndef AGENT_SERVER_SUMMARY_H
 #define AGENT_SERVER_SUMMARY_H
 
-#include "agent/disk/usage.h"
+#include "agent/storage/disk/usage.h"
 #include "agent/runtime/runtime.h"
 #include "api/machinery/value.h"
 #include "base/map.h"

@@ -9,7 +9,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "agent/disk/mount.h"
+#include "agent/storage/disk/mount.h"
 #include "agent/runtime/cgroup.h"
 #include "agent/server/summary.h"
 #include "base/array.h"
@@ -109,7 +109,7 @@ static void measure_tree(struct summary *s, const struct summary *before, struct
 	map_set(&s->trees, BYTES_STR(t->path), t);
 }
 
-/* Volumes are in <pod>/volumes/<kind>/<name>. Claims are measured by agent/volume. */
+/* Volumes are in <pod>/volumes/<kind>/<name>. Claims are measured by agent/storage/volume. */
 static void find_volumes(struct arena *a, struct summary_pod *p)
 {
 	scoped_dir *kinds = opendir(p->volumes_dir);

@@ -6,7 +6,7 @@
  *   POST /volumeTasks with a task -> {"state": "unmounted|queued|running|done|failed", ...}
  *
  * The client repeats its request until the task has ended. The work is done by a process
- * (cli/volumes/task/task.c), which is killed when its pod ends, when nobody asks for it any more, and
+ * (workers/volume_task/task.c), which is killed when its pod ends, when nobody asks for it any more, and
  * with the agent. The next request then starts it again.
  */
 #include <errno.h>

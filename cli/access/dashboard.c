@@ -9,7 +9,7 @@
 
 #include "api/machinery/text_format.h"
 #include "cli/client/masters.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 #define NAMESPACE "kube-system"

@@ -9,7 +9,7 @@
 #include "base/os/system_clock.h"
 #include "cli/join/token_secret.h"
 #include "cli/client/masters.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 #define API_PORT 6443

@@ -13,7 +13,7 @@
 #include "net/tls/pki.h"
 #include "base/os/file.h"
 #include "api/machinery/metadata.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define GROUPS_MAX 16
 

@@ -3,7 +3,7 @@
 #include "cli/backups/age.h"
 
 #include "api/machinery/timestamp.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 const Tripod__V1__BackupStatus *backup_status_of(const Tripod__V1__ClusterStatus *c)
 {

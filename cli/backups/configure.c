@@ -10,7 +10,7 @@
 #include "cli/backups/actions.h"
 #include "store/database/backup.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 #define NS_PER_MS  1000000

@@ -8,10 +8,10 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/storage_keys.h"
 #include "base/os/file.h"
-#include "cli/client/rpc.h"
+#include "daemon/client/rpc.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "store/database/backup.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define READ_MS       30000
 #define SILENCE_MS    600000 /* A master copies its database before it sends the first byte. */

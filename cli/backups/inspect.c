@@ -4,17 +4,17 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "base/os/system_clock.h"
 #include "cli/backups/actions.h"
 #include "cli/backups/age.h"
 #include "cli/backups/machine.h"
 #include "cli/backups/review.h"
 #include "cli/client/query.h"
-#include "cli/join/installation.h"
+#include "cli/host/installation.h"
 #include "store/encryption/vault.h"
 #include "store/database/backup.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 #define REASON "reads the backups on a master's disk unless a SOURCE is given"

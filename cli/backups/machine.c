@@ -17,7 +17,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
@@ -34,9 +34,9 @@
 #include "daemon/identity.h"
 #include "daemon/own_address.h"
 #include "master/backup/files.h"
-#include "master/privileges/ownership.h"
+#include "daemon/ownership.h"
 #include "store/database/backup.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define API_PORT       6443
 #define MARK_BYTES_MAX 65536

@@ -11,7 +11,7 @@
 #include "proto/out/tripod/state.pb-c.h"
 #include "cli/backups/age.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define SECRETS        "/api/v1/namespaces/kube-system/secrets"
 #define POLL_MS        200

@@ -10,17 +10,17 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "cli/backups/machine.h"
 #include "cli/backups/review.h"
 #include "daemon/config/config.h"
 #include "base/os/file.h"
 #include "daemon/data_dir.h"
-#include "master/privileges/ownership.h"
+#include "daemon/ownership.h"
 #include "store/encryption/vault.h"
 #include "store/database/backup.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 static void print_next_steps(const struct config *c)
 {

@@ -15,7 +15,7 @@
 #include "master/backup/settings.h"
 #include "store/encryption/vault.h"
 #include "store/database/database_edit.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 /* A file can have any date, such as 1970, which would put the revisions far ahead of the clock. */
 #define SNAPSHOT_AGE_S_MAX (7 * 24 * 3600)

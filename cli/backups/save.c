@@ -17,7 +17,7 @@
 #include "cli/backups/download.h"
 #include "cli/client/masters.h"
 #include "store/database/backup.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 static struct err *save_snapshot(struct masters *m, const char *part, int fd)
 {

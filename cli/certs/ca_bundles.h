@@ -3,7 +3,7 @@
 #ifndef CLI_CERTS_CA_BUNDLES_H
 #define CLI_CERTS_CA_BUNDLES_H
 
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 
 /*
  * Adds the CAs (PEM) to the `caBundle` of every webhook, conversion webhook and APIService that has one of them.

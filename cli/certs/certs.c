@@ -5,7 +5,7 @@
 #include "api/machinery/timestamp.h"
 #include "cli/certs/rotation.h"
 #include "cli/client/query.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 /* [fields: unchecked] */

@@ -8,7 +8,7 @@
 #include "base/rand.h"
 #include "cli/settings/settings.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 #define CHANGE_MS 600000

@@ -12,7 +12,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/api_names.h"
 #include "cli/client/query.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define CONFIG_MAPS "/api/v1/namespaces/" SETTINGS_NAMESPACE "/configmaps"
 #define CONFIG_MAP  CONFIG_MAPS "/" API_NAMES_CONFIG_MAP

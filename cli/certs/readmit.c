@@ -2,7 +2,7 @@
 /*
  * wiring: `tripod certs readmit` permits machines to exchange their expired certificates.
  *
- * It only writes the permission; the machines ask by themselves (cli/join/readmission.h).
+ * It only writes the permission; the machines ask by themselves (daemon/client/readmission.h).
  */
 #include <stdio.h>
 

@@ -21,7 +21,7 @@
 #include "master/keys/key_files.h"
 #include "net/tls/pki.h"
 #include "store/witness/witness_identity.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define SECRETS     "/api/v1/namespaces/kube-system/secrets"
 #define SECRET_TYPE "tripod.io/cluster-keys"

@@ -6,7 +6,7 @@
 #ifndef CLI_CERTS_ROTATION_H
 #define CLI_CERTS_ROTATION_H
 
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 #include "cli/client/query.h"
 #include "master/keys/cluster_keys.h"
 

@@ -3,9 +3,9 @@
 #include "cli/check/check.h"
 
 #include "cli/cis/survey.h"
-#include "cli/join/installation.h"
+#include "cli/host/installation.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "daemon/config/config_file.h"
 #include "cli/output/listing.h"
 

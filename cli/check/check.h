@@ -43,7 +43,7 @@ void check_add(struct check *c, enum check_level level, const char *subject, con
 void check_machine(struct check *c);
 /* Does a process run with this configuration file as an argument? */
 bool check_is_running(const char *config);
-/* check_pods.c: the tests of agent/preflight. */
+/* check_pods.c: the tests of agent/node/preflight. */
 void check_preflight(struct check *c);
 /* check_unit.c: the directories that the master's systemd unit protects. */
 void check_unit(struct check *c);

@@ -6,7 +6,7 @@
 #include "base/os/system_clock.h"
 #include "cli/backups/age.h"
 #include "cli/check/check.h"
-#include "cli/join/renew.h"
+#include "daemon/client/renew.h"
 #include "cli/client/query.h"
 #include "cli/settings/settings.h"
 #include "master/backup/settings.h"

@@ -10,11 +10,11 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "agent/cri/cri.h"
+#include "agent/runtime/cri/cri.h"
 #include "agent/network/nft.h"
 #include "agent/network/proxy/health_ports.h"
-#include "agent/preflight/preflight.h"
-#include "agent/replicated/replicated.h"
+#include "agent/node/preflight/preflight.h"
+#include "agent/storage/replicated/replicated.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
 #include "base/ip.h"
@@ -24,7 +24,7 @@
 #include "base/os/system_clock.h"
 #include "cli/check/check.h"
 #include "master/privileges/drop.h"
-#include "master/privileges/ownership.h"
+#include "daemon/ownership.h"
 #include "daemon/config/config_file.h"
 #include "store/quota.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: asks the masters for this machine's Node and its tunnels, for `tripod check`. */
-#include "agent/session/masters_file.h"
+#include "agent/node/session/masters_file.h"
 #include "api/machinery/condition.h"
 #include "api/machinery/tripod/node_tunnel.h"
 #include "cli/check/check.h"
-#include "cli/client/endpoint.h"
-#include "cli/client/request.h"
+#include "daemon/client/endpoint.h"
+#include "daemon/client/request.h"
 
 #define ANSWER_MS 5000
 

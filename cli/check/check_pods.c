@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wiring: runs the tests by which the agent decides whether pods can start, for `tripod check`. */
-#include "agent/cri/cri.h"
-#include "agent/preflight/preflight.h"
+#include "agent/runtime/cri/cri.h"
+#include "agent/node/preflight/preflight.h"
 #include "cli/check/check.h"
 #include "daemon/own_address.h"
 

@@ -5,10 +5,10 @@
  */
 #include <unistd.h>
 
-#include "agent/preflight/preflight.h"
+#include "agent/node/preflight/preflight.h"
 #include "base/os/program.h"
 #include "cli/check/check.h"
-#include "cli/join/installation.h"
+#include "cli/host/installation.h"
 
 #define ANSWER_MS 15000
 

@@ -8,7 +8,7 @@
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "cli/cis/survey.h"
-#include "master/privileges/ownership.h"
+#include "daemon/ownership.h"
 #include "daemon/config/config_file.h"
 #include "net/tls/pki.h"
 

@@ -9,7 +9,7 @@
 #include "api/machinery/metadata.h"
 #include "api/server/admission/pod_security_checks.h"
 #include "cli/client/masters.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 #define BENCHMARK    "CIS Kubernetes Benchmark 2.0"

@@ -7,7 +7,7 @@
 #define CLI_CIS_SURVEY_H
 
 #include "cli/check/check.h"
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 
 /* Prints the results. *ret_status is 1 if a control is unmet or unknown. */
 struct err *survey_run(struct check *machine, bool json, int *ret_status) MUST_CHECK;

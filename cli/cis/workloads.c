@@ -4,7 +4,7 @@
 #include "api/machinery/metadata.h"
 #include "api/server/admission/pod_security_checks.h"
 #include "api/server/strategy/core/pod_rules.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/cis/survey.h"
 
 #define NAMESPACES "/api/v1/namespaces"

@@ -7,7 +7,7 @@
 #define CLI_CLIENT_MASTERS_H
 
 #include "api/machinery/tripod/api_names.h"
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 #include "cli/grammar/call.h"
 #include "daemon/config/config.h"
 #include "net/tls/tls.h"

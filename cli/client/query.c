@@ -8,7 +8,7 @@
 
 #include "base/address.h"
 #include "base/os/system_clock.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define ASK_TIMEOUT_MS 2000
 

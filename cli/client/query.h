@@ -4,7 +4,7 @@
 #define CLI_CLIENT_QUERY_H
 
 #include "cli/client/masters.h"
-#include "cli/client/rpc.h"
+#include "daemon/client/rpc.h"
 #include "proto/out/tripod/state.pb-c.h"
 
 struct master_status {

@@ -12,7 +12,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/kind_names.h"
 #include "api/machinery/metadata.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define RETRY_PAUSE_MS 500
 #define RETRY_CALL_MS  15000

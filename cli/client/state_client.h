@@ -5,7 +5,7 @@
 
 #include "api/machinery/schema.h"
 #include "cli/client/masters.h"
-#include "cli/client/rpc.h"
+#include "daemon/client/rpc.h"
 #include "proto/out/tripod/state.pb-c.h"
 
 #define STATE_ANSWER_MS 60000

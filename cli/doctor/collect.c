@@ -14,7 +14,7 @@
 #include "api/machinery/tripod/diagnosis.h"
 #include "base/os/system_clock.h"
 #include "cli/doctor/plan.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define LIST_MS      15000
 #define MACHINE_MS   20000

@@ -8,8 +8,8 @@
 #include "base/os/directory.h"
 #include "cli/check/check.h"
 #include "cli/doctor/collect.h"
-#include "cli/doctor/machine/examine.h"
-#include "cli/join/installation.h"
+#include "workers/diagnosis/examine.h"
+#include "cli/host/installation.h"
 #include "daemon/config/config_file.h"
 
 static bool has_answered(const struct collection *c, const char *name)

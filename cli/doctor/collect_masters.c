@@ -7,7 +7,7 @@
 #include "base/os/file.h"
 #include "cli/doctor/collect.h"
 #include "cli/migrate/kubeconfig.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/status/status.h"
 #include "cli/support/allowed.h"
 

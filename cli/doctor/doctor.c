@@ -3,7 +3,7 @@
 #include "cli/doctor/collect.h"
 #include "cli/doctor/judge.h"
 #include "cli/output/listing.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define PER_SUBJECT_MAX 10
 

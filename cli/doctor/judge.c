@@ -3,7 +3,7 @@
 #include "cli/doctor/judge.h"
 
 #include "api/machinery/timestamp.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define NAMES_MAX  4
 #define DETAIL_MAX 600

@@ -3,7 +3,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "cli/doctor/judge.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "store/store.h"
 
 #define CLOCK_WARN_MS  1000

@@ -7,7 +7,7 @@
 #include "api/machinery/tripod/diagnosis.h"
 #include "base/ip.h"
 #include "base/limits.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define SERVICE_SOURCES 3 /* So many nodes connect to a Service. */
 #define TRIALS_MAX      64

@@ -15,7 +15,7 @@
 #include "daemon/config/config_file.h"
 #include "daemon/own_address.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 /* How long a daemon is watched that may be unable to get ready before other machines are repaired. */
 #define BRIEF_WAIT_S 3

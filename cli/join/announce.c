@@ -17,7 +17,7 @@
 #include "base/ip.h"
 #include "daemon/address/identify.h"
 #include "proto/out/tripod/join.pb-c.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define AGENT_PORT 10250
 #define LIST_MS    10000

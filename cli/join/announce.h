@@ -3,7 +3,7 @@
 #ifndef CLI_JOIN_ANNOUNCE_H
 #define CLI_JOIN_ANNOUNCE_H
 
-#include "cli/join/installation.h"
+#include "cli/host/installation.h"
 #include "daemon/config/config.h"
 
 /* Between two requests to a daemon that restarts. */

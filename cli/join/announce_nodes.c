@@ -9,7 +9,7 @@
 
 #include "daemon/address/follow_step.h"
 #include "net/http/http_client.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define AT_ONCE          64
 #define CONNECT_MS       5000

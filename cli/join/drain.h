@@ -3,7 +3,7 @@
 #ifndef CLI_JOIN_DRAIN_H
 #define CLI_JOIN_DRAIN_H
 
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 
 struct drain_options {
 	const char *node;

@@ -24,7 +24,7 @@
 #include "cli/grammar/call.h"
 #include "cli/settings/seed.h"
 #include "daemon/config/layers.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define API_PORT    6443
 #define TOKEN_TTL_S (24 * 3600)

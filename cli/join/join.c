@@ -14,7 +14,7 @@
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
-#include "cli/client/endpoint.h"
+#include "daemon/client/endpoint.h"
 #include "cli/join/join_token.h"
 #include "cli/join/members.h"
 #include "cli/join/setup.h"
@@ -25,7 +25,7 @@
 #include "proto/out/tripod/join.pb-c.h"
 #include "store/witness/witness_identity.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define CLOCK_DIFFERENCE_S  300
 #define ADMISSION_WITHIN_MS 60000

@@ -12,18 +12,18 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/session/masters_file.h"
+#include "agent/node/session/masters_file.h"
 #include "cli/join/drain.h"
-#include "cli/client/endpoint.h"
+#include "daemon/client/endpoint.h"
 #include "cli/join/evacuate.h"
-#include "cli/join/installation.h"
+#include "cli/host/installation.h"
 #include "cli/join/members.h"
 #include "daemon/config/config.h"
 #include "net/tls/tls.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "proto/out/tripod/join.pb-c.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define REMOVED_WITHIN_S 120
 #define POLL_MS          200

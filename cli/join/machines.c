@@ -13,7 +13,7 @@
 #include "cli/client/state_client.h"
 #include "cli/join/members.h"
 #include "cli/output/listing.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "master/machines/machines.h"
 
 #define ELECTION_MS 10000

@@ -3,7 +3,7 @@
 #ifndef CLI_JOIN_MEMBERS_H
 #define CLI_JOIN_MEMBERS_H
 
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 #include "proto/out/tripod/state.pb-c.h"
 
 struct query;

@@ -2,7 +2,7 @@
 /* io: writes the configuration files of a machine. */
 #include "cli/join/setup.h"
 
-#include "agent/cri/cri.h"
+#include "agent/runtime/cri/cri.h"
 #include "api/machinery/text_format.h"
 #include "base/os/program.h"
 #include "daemon/config/config.h"
@@ -10,7 +10,7 @@
 #include "daemon/own_address.h"
 #include "cli/grammar/call.h"
 #include "daemon/config/layers.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 struct setup setup_of_call(const struct call *call)
 {

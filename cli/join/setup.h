@@ -4,7 +4,7 @@
 #define CLI_JOIN_SETUP_H
 
 #include "api/machinery/tripod/api_names.h"
-#include "cli/join/installation.h"
+#include "cli/host/installation.h"
 #include "daemon/address/source.h"
 #include "cli/grammar/call.h"
 

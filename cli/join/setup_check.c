@@ -10,7 +10,7 @@
 #include "base/os/file.h"
 #include "cli/check/check.h"
 #include "cli/join/setup.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 /* Prints the findings of at least this level. Returns whether one of them is an error. */
 static bool print_findings(const struct check *c, enum check_level least)

@@ -5,7 +5,7 @@
 
 #include "api/server/join/join_service.h"
 #include "cli/join/join_token.h"
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 
 #define TOKEN_SECRETS "/api/v1/namespaces/" BOOTSTRAP_TOKEN_NAMESPACE "/secrets"
 

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/image/images_socket.h"
+#include "agent/runtime/image/images_socket.h"
 #include "api/machinery/codec/json.h"
 #include "base/array.h"
 #include "base/os/file.h"

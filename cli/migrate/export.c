@@ -23,7 +23,7 @@
 #include "master/keys/cluster_keys.h"
 #include "store/database/backup.h"
 #include "api/server/settings/table.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define OWN_GROUP "tripod.io"
 

@@ -16,7 +16,7 @@
 #include "api/machinery/storage_keys.h"
 #include "base/array.h"
 #include "cli/migrate/migrant.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define PAGE_ITEMS   500
 #define RESTARTS_MAX 3

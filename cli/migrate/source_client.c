@@ -7,7 +7,7 @@
 #include "base/url.h"
 #include "cli/migrate/list_split.h"
 #include "cli/migrate/source.h"
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 #include "net/curl_library.h"
 
 #define CONNECT_S    15L

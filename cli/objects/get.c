@@ -12,7 +12,7 @@
 
 #include "api/machinery/status.h"
 #include "cli/client/state_client.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define DEAD_MS    3000
 #define RESUME_MS  500

@@ -13,7 +13,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/table/table.h"
 #include "base/os/system_clock.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 static struct type printer_type(const struct get_printer *p)
 {

@@ -11,7 +11,7 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/history/object_key.h"
 #include "cli/client/state_client.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
 
 struct lister {

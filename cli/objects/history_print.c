@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cli/objects/history.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 const char *history_subject(struct arena *a, const ProtobufCEnumDescriptor *words, int word,
 			    const Tripod__V1__ResourceName *name, const char *ns)

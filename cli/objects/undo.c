@@ -8,7 +8,7 @@
 #include "cli/objects/history.h"
 #include "cli/objects/undo_deletions.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 struct undoer {
 	const struct call *call;

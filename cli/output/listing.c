@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/array.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define WRAPPED_MIN 24 /* Text is not wrapped to a narrower column. */
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cli/output/listing.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/upgrade/display.h"
 
 #define LIVE_ROWS 20 /* With more machines, only the present one is drawn. */

@@ -7,7 +7,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
 #include "cli/output/listing.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/settings/settings.h"
 
 #define TEST_MS 60000

@@ -5,7 +5,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/server/settings/table.h"
 #include "base/os/system_clock.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/settings/document.h"
 #include "cli/settings/settings.h"
 

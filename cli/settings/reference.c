@@ -5,7 +5,7 @@
 
 #include "cli/settings/sections.h"
 #include "cli/grammar/call.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "daemon/config/config_reader.h"
 
 #define COLUMNS 100

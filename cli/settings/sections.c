@@ -4,7 +4,7 @@
 
 #include <libgen.h>
 
-#include "agent/image/sources/settings_kept.h"
+#include "agent/runtime/image/sources/settings_kept.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/tripod/api_names.h"
@@ -14,7 +14,7 @@
 #include "api/server/settings/rows.h"
 #include "base/limits.h"
 #include "base/os/file.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/settings/document.h"
 #include "master/backup/settings.h"
 

@@ -3,7 +3,7 @@
 #ifndef CLI_SETTINGS_SECTIONS_H
 #define CLI_SETTINGS_SECTIONS_H
 
-#include "cli/client/request.h"
+#include "daemon/client/request.h"
 
 const char *section_name_at(size_t i); /* NULL after the last. */
 bool section_exists(const char *name);

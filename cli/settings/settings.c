@@ -20,7 +20,7 @@
 #include "base/os/file.h"
 #include "cli/grammar/grammar.h"
 #include "cli/output/listing.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/settings/document.h"
 #include "cli/settings/seed.h"
 #include "cli/settings/sections.h"

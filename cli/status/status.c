@@ -10,7 +10,7 @@
 #include "cli/status/status.h"
 #include "cli/grammar/call.h"
 #include "cli/join/members.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/settings/settings.h"
 #include "cli/output/listing.h"
 

@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/image/image_library.h"
+#include "agent/runtime/image/image_library.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/system_clock.h"
 #include "cli/doctor/collect.h"
 #include "cli/doctor/judge.h"
 #include "cli/grammar/grammar.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/support/allowed.h"
 #include "daemon/version.h"
 

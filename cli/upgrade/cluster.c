@@ -12,7 +12,7 @@
 #include "api/server/orders/service.h"
 #include "base/array.h"
 #include "cli/client/state_client.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/upgrade/archive.h"
 #include "cli/upgrade/display.h"
 #include "master/upgrade/archives.h"

@@ -8,7 +8,7 @@
 #include "base/map.h"
 #include "cli/client/masters.h"
 #include "cli/output/listing.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "cli/volumes/volumes.h"
 
 /* The keys are those of describe_claim. */

@@ -5,7 +5,7 @@
 
 #include "api/machinery/tripod/volume_tasks.h"
 #include "cli/client/masters.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 
 #define VOLUMES_POLL_MS 300
 #define CLAIMS          "persistentvolumeclaims"

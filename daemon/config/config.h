@@ -3,11 +3,11 @@
 #ifndef DAEMON_CONFIG_CONFIG_H
 #define DAEMON_CONFIG_CONFIG_H
 
-#include "agent/devices/settings.h"
-#include "agent/eviction/eviction_step.h"
+#include "agent/pod/devices/settings.h"
+#include "agent/node/eviction/eviction_step.h"
 #include "agent/node/node.h"
 #include "agent/pod/confine/settings.h"
-#include "agent/shutdown/shutdown_step.h"
+#include "agent/node/shutdown/shutdown_step.h"
 #include "api/machinery/tripod/cluster_network.h"
 #include "api/server/admission_settings.h"
 #include "api/server/audit/log.h"

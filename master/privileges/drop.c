@@ -28,7 +28,7 @@
 #include "daemon/data_dir.h"
 #include "daemon/order_launch.h"
 #include "master/privileges/call_filter.h"
-#include "master/privileges/ownership.h"
+#include "daemon/ownership.h"
 #include "master/privileges/serve.h"
 
 #define SOCKET_VARIABLE "TRIPOD_BROKER_FD"

@@ -2,12 +2,12 @@
 /* See config_replies.h. The functions that would connect or wait are replaced. */
 #include "tests/fuzz/config_replies.h"
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "base/log.h"
 #include "base/os/file.h"
-#include "cli/client/rpc.h"
+#include "daemon/client/rpc.h"
 #include "cli/join/announce.h"
-#include "cli/output/terminal.h"
+#include "daemon/client/terminal.h"
 #include "daemon/address/identify.h"
 #include "net/http/http_client.h"
 #include "net/tls/pki.h"

@@ -7,12 +7,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/image/sharing/holder.h"
+#include "agent/runtime/image/sharing/holder.h"
 #include "agent/network/network.h"
 #include "agent/runtime/freezer.h"
 #include "agent/server/masters.h"
 #include "agent/server/server_impl.h"
-#include "agent/volume/local_path.h"
+#include "agent/storage/volume/local_path.h"
 #include "net/loop/loop_pipe.h"
 #include "tests/fuzz/fuzz_net.h"
 

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <urcu/urcu-memb.h>
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/text_format.h"
 #include "api/server/admission/setup.h"

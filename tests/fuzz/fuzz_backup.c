@@ -7,7 +7,7 @@
 #include <zlib.h>
 
 #include "cli/support/allowed.h"
-#include "cli/volumes/task/restic_text.h"
+#include "workers/volume_task/restic_text.h"
 #include "master/backup/catalog.h"
 #include "master/backup/key.h"
 #include "master/backup/records.h"

@@ -6,7 +6,7 @@
  */
 #include <stdarg.h>
 
-#include "agent/image/confined/registry_http.h"
+#include "workers/image/registry_http.h"
 #include "master/cloud/provider.h"
 #include "net/curl_library.h"
 #include "tests/fuzz/fuzz_parts.h"

@@ -4,7 +4,7 @@
  * Whatever they contain, HAProxy gets only lines of printable ASCII that fit into its buffer, and plain
  * words for its directives. How to build and run: docs/fuzzing.md.
  */
-#include "agent/ingress/gateway_routes.h"
+#include "agent/network/ingress/gateway_routes.h"
 #include "api/machinery/codec/json.h"
 #include "base/limits.h"
 #include "tests/fuzz/fuzz.h"

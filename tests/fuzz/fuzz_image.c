@@ -9,14 +9,14 @@
  */
 #include <arpa/inet.h>
 
-#include "agent/image/confined/jobs.h"
-#include "agent/image/confined/messages.h"
-#include "agent/image/image_auth.h"
-#include "agent/image/confined/image_challenge.h"
-#include "agent/image/image_index.h"
-#include "agent/image/confined/image_refusal.h"
-#include "agent/image/sources/provider_documents.h"
-#include "agent/image/sources/registries.h"
+#include "workers/image/jobs.h"
+#include "workers/image/messages.h"
+#include "agent/runtime/image/image_auth.h"
+#include "workers/image/image_challenge.h"
+#include "agent/runtime/image/image_index.h"
+#include "workers/image/image_refusal.h"
+#include "agent/runtime/image/sources/provider_documents.h"
+#include "agent/runtime/image/sources/registries.h"
 #include "api/server/proxy/image_offers.h"
 #include "base/ip.h"
 #include "tests/fuzz/fuzz.h"

@@ -10,9 +10,9 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "agent/image/confined/jail.h"
-#include "agent/image/confined/jobs.h"
-#include "agent/image/confined/messages.h"
+#include "workers/image/jail.h"
+#include "workers/image/jobs.h"
+#include "workers/image/messages.h"
 #include "tests/fuzz/fuzz.h"
 
 #define PLACE        "/dev/shm" /* Covered only in our own mount namespace. */

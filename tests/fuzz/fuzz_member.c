@@ -21,7 +21,7 @@
 #include <stdarg.h>
 #include <unistd.h>
 
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/remove.h"
 #include "base/log.h"
 #include "store/store_private.h"
 #include "tests/fuzz/fuzz_parts.h"

@@ -10,16 +10,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/bgp/bird_config.h"
-#include "agent/cdi/cdi.h"
-#include "agent/cpus/cpu_policy.h"
-#include "agent/ingress/password.h"
+#include "agent/network/bgp/bird_config.h"
+#include "agent/pod/cdi/cdi.h"
+#include "agent/pod/cpus/cpu_policy.h"
+#include "agent/network/ingress/password.h"
 #include "agent/network/dns/resolv_conf.h"
 #include "agent/pod/env.h"
 #include "agent/pod/user.h"
 #include "agent/runtime/cgroup.h"
 #include "agent/runtime/oci_grant.h"
-#include "agent/selinux/selinux_label.h"
+#include "agent/runtime/selinux/selinux_label.h"
 #include "agent/server/node_log_query.h"
 #include "api/machinery/codec/json.h"
 #include "base/crash/verdict.h"

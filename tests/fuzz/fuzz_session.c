@@ -4,8 +4,8 @@
  * has the messages of the session; an empty one lets time pass. Further parts answer the requests for
  * tunnels. The call ends exactly once, and the session can be closed.
  */
-#include "agent/session/link.h"
-#include "agent/session/session.h"
+#include "agent/node/session/link.h"
+#include "agent/node/session/session.h"
 #include "tests/fuzz/fuzz_net.h"
 
 #define PAUSE_MS 1000

@@ -54,7 +54,7 @@ print-fuzz-programs:
 fuzz_sources = tests/fuzz/fuzz.h tests/fuzz/fuzz_parts.h tests/fuzz/fuzz_types.h tests/fuzz/replay.c
 tests_fuzz_fuzz_backup_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 tests_fuzz_fuzz_backup_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_backup.c master/backup/catalog.c \
-	store/database/timeline_chunk.c cli/volumes/task/restic_text.c cli/support/allowed_log.c \
+	store/database/timeline_chunk.c workers/volume_task/restic_text.c cli/support/allowed_log.c \
 	master/backup/cipher.c master/backup/key.c master/backup/records.c master/backup/s3_text.c
 tests_fuzz_fuzz_backup_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_backup_LDADD = api/machinery/libmachinery.a proto/libk8s.a proto/libproto.a $(MACHINERY_LIBS) \
@@ -152,7 +152,7 @@ $(tests_fuzz_fuzz_yaml_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_config_CPPFLAGS = $(cli_libcli_a_CPPFLAGS) $(store_libstore_a_CPPFLAGS) $(YYJSON_CFLAGS)
 tests_fuzz_fuzz_config_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_config.c cli/join/join_token.c \
 	master/peer_addresses.c tests/fuzz/config_replies.c tests/fuzz/config_replies.h \
-	cli/client/request.c cli/join/announce.c cli/join/announce_nodes.c
+	daemon/client/request.c cli/join/announce.c cli/join/announce_nodes.c
 tests_fuzz_fuzz_config_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=daemon_restart_request \
 	-Wl,--wrap=wait_again,--wrap=request_open_tls,--wrap=identify_machine,--wrap=http_request_start
 tests_fuzz_fuzz_config_LDADD = $(DAEMON_LIBS)
@@ -214,7 +214,7 @@ tests_fuzz_fuzz_api_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_api.c \
 	tests/sim/stream.c tests/unit/store/etcd_single.c
 tests_fuzz_fuzz_api_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) \
 	-Wl,--wrap=conn_connect,--wrap=fetcher_submit,--wrap=tls_open
-tests_fuzz_fuzz_api_LDADD = agent/disk/libdisk.a $(fuzz_server_libs)
+tests_fuzz_fuzz_api_LDADD = agent/storage/disk/libdisk.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_api_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_clients_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
@@ -232,7 +232,7 @@ tests_fuzz_fuzz_messages_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_messages_LDADD = $(fuzz_server_libs)
 $(tests_fuzz_fuzz_messages_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
-tests_fuzz_fuzz_layer_CPPFLAGS = $(agent_image_libimage_a_CPPFLAGS)
+tests_fuzz_fuzz_layer_CPPFLAGS = $(agent_runtime_image_libimage_a_CPPFLAGS)
 tests_fuzz_fuzz_layer_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_layer.c
 tests_fuzz_fuzz_layer_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) \
 	-Wl,--wrap=jail_enter,--wrap=channel_send,--wrap=channel_expect
@@ -258,7 +258,7 @@ tests_fuzz_fuzz_curl_CPPFLAGS = $(api_server_librest_a_CPPFLAGS) $(CURL_CFLAGS)
 tests_fuzz_fuzz_curl_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_curl.c master/cloud/http.c master/cloud/linode.c \
 	ctrl/cloud/linode_balancer.c ctrl/cloud/linode_routes.c ctrl/cloud/machine_list.c
 tests_fuzz_fuzz_curl_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
-tests_fuzz_fuzz_curl_LDADD = agent/image/libimage.a $(fuzz_server_libs)
+tests_fuzz_fuzz_curl_LDADD = agent/runtime/image/libimage.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_curl_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_entries_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
@@ -276,7 +276,7 @@ $(tests_fuzz_fuzz_kms_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_member_CPPFLAGS = $(store_libstore_a_CPPFLAGS)
 tests_fuzz_fuzz_member_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_member.c tests/unit/store/cluster.c
 tests_fuzz_fuzz_member_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=raft_snapshot_received
-tests_fuzz_fuzz_member_LDADD = agent/disk/libdisk.a $(fuzz_server_libs)
+tests_fuzz_fuzz_member_LDADD = agent/storage/disk/libdisk.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_member_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_peer_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
@@ -288,5 +288,5 @@ $(tests_fuzz_fuzz_peer_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_session_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_session_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_session.c $(fuzz_net_sources)
 tests_fuzz_fuzz_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS) -Wl,--wrap=tcp_probes_send
-tests_fuzz_fuzz_session_LDADD = agent/session/libsession.a api/client/libclient.a $(fuzz_server_libs)
+tests_fuzz_fuzz_session_LDADD = agent/node/session/libsession.a api/client/libclient.a $(fuzz_server_libs)
 $(tests_fuzz_fuzz_session_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

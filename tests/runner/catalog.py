@@ -20,16 +20,16 @@ SCRIPT_LIMIT_S = 600
 # The source directories that scripts test, by the beginning of their path in tests/e2e. Without a
 # row it is the directory of the same name.
 SCRIPT_SUBJECTS = {
-    "agent/runtimes": ["agent/cri", "agent/runtime", "agent/pod"],
-    "agent/devices": ["agent/devices", "agent/cdi", "agent/cpus"],
-    "net/gateway": ["agent/ingress", "ctrl/gateway"],
-    "net/ingress": ["agent/ingress"],
+    "agent/runtimes": ["agent/runtime/cri", "agent/runtime", "agent/pod"],
+    "agent/devices": ["agent/pod/devices", "agent/pod/cdi", "agent/pod/cpus"],
+    "net/gateway": ["agent/network/ingress", "ctrl/gateway"],
+    "net/ingress": ["agent/network/ingress"],
     "net/": ["agent/network"],
-    "volume/": ["agent/volume", "agent/csi"],
+    "volume/": ["agent/storage/volume", "agent/storage/csi"],
     "install/": ["cli", "daemon"],
     "ctrl/resource-claims": ["sched"],
     "ctrl/scheduler": ["sched"],
-    "ctrl/fencing": ["ctrl", "agent/fencing"],
+    "ctrl/fencing": ["ctrl", "agent/node/fencing"],
 }
 
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: a simulated node: the components of cli/machine/agent.c for one hollow node. Nothing outlives its
+ * wiring: a simulated node: the components of agent/main.c for one hollow node. Nothing outlives its
  * process; the next one gets its pods from the masters.
  */
 #include <stdio.h>

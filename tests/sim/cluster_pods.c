@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: takes the place of agent/hollow on nodes with machines (linked with --wrap).
+ * wiring: takes the place of agent/node/hollow on nodes with machines (linked with --wrap).
  *
  *   WAITING -> RUNNING -> STOPPING -> STOPPED      a power cut: back to WAITING
  *
@@ -8,8 +8,8 @@
  */
 #include "tests/sim/cluster_pods.h"
 
-#include "agent/fencing/lease_call.h"
-#include "agent/hollow/hollow.h"
+#include "agent/node/fencing/lease_call.h"
+#include "agent/node/hollow/hollow.h"
 #include "agent/node/node.h"
 #include "api/machinery/tripod/fencing.h"
 

@@ -3,7 +3,7 @@
  * The pods of a simulated machine, as processes that outlive its agent but not its power. They take
  * time to become ready and to stop; one with the image "broken" never becomes ready.
  *
- * A pod with fencing runs by the agent's own decisions and requests (agent/fencing/lease_step.h,
+ * A pod with fencing runs by the agent's own decisions and requests (agent/node/fencing/lease_step.h,
  * lease_call.h), and stops at the latest moment that the watchdog allows. The run fails when such a
  * pod starts while another with the same label "app" runs on any machine.
  */

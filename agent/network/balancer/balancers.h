@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Load balancers on this node: attracts the packets to addresses that Services got from
- * LoadBalancerPools, on its link (announce.h) and by BGP (agent/bgp). The service proxy forwards them
+ * LoadBalancerPools, on its link (announce.h) and by BGP (agent/network/bgp). The service proxy forwards them
  * like those of any external address.
  */
 #ifndef AGENT_NETWORK_BALANCER_BALANCERS_H

@@ -15,8 +15,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/disk/mount.h"
-#include "agent/disk/remove.h"
+#include "agent/storage/disk/mount.h"
+#include "agent/storage/disk/remove.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"

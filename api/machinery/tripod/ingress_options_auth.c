@@ -78,7 +78,7 @@ const char *ingress_option_auth_type(struct ingress_reader *r, const char *text,
 
 /* ---- external authentication ---- */
 
-/* Whether all variables are among those that the proxy replaces (agent/ingress/auth.lua). Sets
+/* Whether all variables are among those that the proxy replaces (agent/network/ingress/auth.lua). Sets
  * *ret_host if one of them is a host, which the client sends. */
 static bool has_known_variables(const char *url, bool *ret_host)
 {
@@ -111,7 +111,7 @@ static bool is_url(const char *text, bool *ret_host)
 }
 
 /* Whether the URL is at an address of the node itself. Only its own programs are served there. Names are checked
- * when they are resolved (agent/ingress/config_options.c). */
+ * when they are resolved (agent/network/ingress/config_options.c). */
 static bool is_own_address(struct ingress_reader *r, const char *url)
 {
 	const char *host = strstr(url, "://") + 3;

@@ -21,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/disk/mount.h"
+#include "agent/storage/disk/mount.h"
 #include "base/os/file.h"
 #include "net/grpc/grpc.h"
 #include "net/loop/loop.h"

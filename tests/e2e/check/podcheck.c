@@ -21,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/cri/cri.h"
+#include "agent/runtime/cri/cri.h"
 #include "agent/pod/pod.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/bgp: BGPPeers, their passwords, and BIRD's configuration and state. */
-#include "agent/bgp/bird_config.h"
+/* agent/network/bgp: BGPPeers, their passwords, and BIRD's configuration and state. */
+#include "agent/network/bgp/bird_config.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"
 

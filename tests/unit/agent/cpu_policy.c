@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The choice of exclusive CPUs, on a machine that is described in files as by sysfs. */
-#include "agent/cpus/cpu_policy.h"
+#include "agent/pod/cpus/cpu_policy.h"
 
-#include "agent/devices/requests.h"
+#include "agent/pod/devices/requests.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "base/os/file.h"

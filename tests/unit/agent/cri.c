@@ -3,8 +3,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/cri/docker.h"
-#include "agent/cri/translate.h"
+#include "agent/runtime/cri/docker.h"
+#include "agent/runtime/cri/translate.h"
 #include "agent/runtime/apparmor/apparmor.h"
 #include "agent/runtime/oci_grant.h"
 #include "agent/server/relay.h"

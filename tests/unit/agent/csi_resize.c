@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a node expands a CSI volume, and what the claim shows afterwards. */
-#include "agent/csi/csi_resize.h"
+#include "agent/storage/csi/csi_resize.h"
 
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The messages to CSI drivers. */
-#include "agent/csi/csi_volume.h"
+#include "agent/storage/csi/csi_volume.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 

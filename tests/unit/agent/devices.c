@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* CDI files, lost plugins, and what pods ask for. [fields: unchecked] */
-#include "agent/cdi/cdi.h"
-#include "agent/devices/devices_impl.h"
-#include "agent/devices/requests.h"
+#include "agent/pod/cdi/cdi.h"
+#include "agent/pod/devices/devices_impl.h"
+#include "agent/pod/devices/requests.h"
 #include "agent/pod/admit.h"
 #include "agent/pod/pods_impl.h"
 #include "agent/runtime/oci_grant.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decisions of node-pressure eviction: thresholds, conditions over time, ranking of pods,
  * messages. */
-#include "agent/eviction/eviction_step.h"
+#include "agent/node/eviction/eviction_step.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 

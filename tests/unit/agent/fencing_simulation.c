@@ -6,8 +6,8 @@
  */
 #include <stdio.h>
 
-#include "agent/fencing/guard_step.h"
-#include "agent/fencing/lease_step.h"
+#include "agent/node/fencing/guard_step.h"
+#include "agent/node/fencing/lease_step.h"
 #include "base/rand.h"
 #include "ctrl/node/fencing_decide.h"
 #include "tests/lib/test.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The decisions of the guard and the agent about fencing, and the calls that follow from them. */
-#include "agent/fencing/guard_step.h"
-#include "agent/fencing/lease_call.h"
+#include "agent/node/fencing/guard_step.h"
+#include "agent/node/fencing/lease_call.h"
 #include "api/machinery/tripod/fencing.h"
 #include "tests/unit/tables.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Names and answers of FlexVolume drivers. */
-#include "agent/volume/flex/flex_protocol.h"
-#include "agent/volume/volume_disk.h"
+#include "agent/storage/volume/flex/flex_protocol.h"
+#include "agent/storage/volume/volume_disk.h"
 #include "api/machinery/codec/codec.h"
 #include "tests/lib/test.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/image: names, documents, credentials and the index of images. Mostly tables. */
-#include "agent/image/image_auth.h"
-#include "agent/image/confined/image_challenge.h"
-#include "agent/image/image_index.h"
-#include "agent/image/image_manifest.h"
-#include "agent/image/confined/image_refusal.h"
+/* agent/runtime/image: names, documents, credentials and the index of images. Mostly tables. */
+#include "agent/runtime/image/image_auth.h"
+#include "workers/image/image_challenge.h"
+#include "agent/runtime/image/image_index.h"
+#include "agent/runtime/image/image_manifest.h"
+#include "workers/image/image_refusal.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 

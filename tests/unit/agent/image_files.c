@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/image: layers, archives and root file systems on a real file system. Needs root. */
+/* agent/runtime/image: layers, archives and root file systems on a real file system. Needs root. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -13,15 +13,15 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "agent/disk/mount.h"
-#include "agent/disk/remove.h"
-#include "agent/disk/usage.h"
+#include "agent/storage/disk/mount.h"
+#include "agent/storage/disk/remove.h"
+#include "agent/storage/disk/usage.h"
 #include "base/os/file.h"
-#include "agent/image/image.h"
-#include "agent/image/image_archive.h"
-#include "agent/image/image_index.h"
-#include "agent/image/image_library.h"
-#include "agent/image/image_unpack.h"
+#include "agent/runtime/image/image.h"
+#include "agent/runtime/image/image_archive.h"
+#include "agent/runtime/image/image_index.h"
+#include "agent/runtime/image/image_library.h"
+#include "agent/runtime/image/image_unpack.h"
 #include "base/os/file.h"
 #include "base/os/processes.h"
 #include "net/loop/loop.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/image/confined: what a process can do in each jail, and what happens without one. Needs root. */
+/* workers/image: what a process can do in each jail, and what happens without one. Needs root. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>
@@ -15,13 +15,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "agent/image/confined/jail.h"
-#include "agent/image/confined/jobs.h"
-#include "agent/image/image_archive.h"
-#include "agent/image/image_documents.h"
-#include "agent/image/image_library.h"
-#include "agent/image/image_registry.h"
-#include "agent/image/image_unpack.h"
+#include "workers/image/jail.h"
+#include "workers/image/jobs.h"
+#include "agent/runtime/image/image_archive.h"
+#include "agent/runtime/image/image_documents.h"
+#include "agent/runtime/image/image_library.h"
+#include "agent/runtime/image/image_registry.h"
+#include "agent/runtime/image/image_unpack.h"
 #include "base/os/file.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/layer_file.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shared images: what a holder offers, and what a master makes of it. */
-#include "agent/image/image_index.h"
+#include "agent/runtime/image/image_index.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/server/proxy/image_offers.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/image/sources: settings for pulls. */
+/* agent/runtime/image/sources: settings for pulls. */
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/image/sources/provider_documents.h"
-#include "agent/image/sources/registries.h"
-#include "agent/image/sources/settings_kept.h"
+#include "agent/runtime/image/sources/provider_documents.h"
+#include "agent/runtime/image/sources/registries.h"
+#include "agent/runtime/image/sources/settings_kept.h"
 #include "api/machinery/regexp/regexp.h"
 #include "base/os/file.h"
 #include "tests/lib/test.h"

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/image: images in the store, from their documents to their root file systems. Needs root. */
+/* agent/runtime/image: images in the store, from their documents to their root file systems. Needs root. */
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/image/image_install.h"
-#include "agent/image/image_layers.h"
-#include "agent/image/image_library.h"
-#include "agent/image/image_select.h"
-#include "agent/image/image_volume.h"
+#include "agent/runtime/image/image_install.h"
+#include "agent/runtime/image/image_layers.h"
+#include "agent/runtime/image/image_library.h"
+#include "agent/runtime/image/image_select.h"
+#include "agent/runtime/image/image_volume.h"
 #include "base/architecture.h"
 #include "base/os/file.h"
 #include "base/limits.h"

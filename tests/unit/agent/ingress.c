@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/ingress: HAProxy's files and commands for Ingresses. */
-#include "agent/ingress/certificate_list.h"
-#include "agent/ingress/config.h"
-#include "agent/ingress/headers.h"
-#include "agent/ingress/refusals.h"
+/* agent/network/ingress: HAProxy's files and commands for Ingresses. */
+#include "agent/network/ingress/certificate_list.h"
+#include "agent/network/ingress/config.h"
+#include "agent/network/ingress/headers.h"
+#include "agent/network/ingress/refusals.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/ingress/hosts: which rules apply when Ingresses share a host, and in what order. */
-#include "agent/ingress/hosts.h"
+/* agent/network/ingress/hosts: which rules apply when Ingresses share a host, and in what order. */
+#include "agent/network/ingress/hosts.h"
 #include "base/limits.h"
 #include "tests/lib/test.h"
 #include "tests/unit/agent/proxy_world.h"

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "agent/image/image_library.h"
+#include "agent/runtime/image/image_library.h"
 #include "tests/lib/test.h"
 
 static const struct archive_library *lib;

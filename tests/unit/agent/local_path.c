@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Directories of the class local-path: creation, accounting, removal, names. */
-#include "agent/volume/local_path.h"
+#include "agent/storage/volume/local_path.h"
 
 #include <fcntl.h>
 #include <sched.h>

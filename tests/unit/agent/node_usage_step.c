@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Averages of resource usage between two samples. */
-#include "agent/usage/node_usage.h"
+#include "agent/node/usage/node_usage.h"
 #include "tests/lib/test.h"
 
 #define SECOND UINT64_C(1000000000)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Attaching and detaching disks of a storage area network, on the node of san_node.h. */
-#include "agent/san/san.h"
+#include "agent/storage/san/san.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

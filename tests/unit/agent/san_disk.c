@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the API says about iSCSI and Fibre Channel disks, and the commands for it. */
-#include "agent/san/san_disk.h"
+#include "agent/storage/san/san_disk.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"
 

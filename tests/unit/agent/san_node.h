@@ -9,7 +9,7 @@
 #ifndef TESTS_UNIT_AGENT_SAN_NODE_H
 #define TESTS_UNIT_AGENT_SAN_NODE_H
 
-#include "agent/san/scsi.h"
+#include "agent/storage/san/scsi.h"
 
 #define SAN_TARGET       "iqn.2026-01.example:a"
 #define SAN_OTHER_TARGET "iqn.2026-01.example:b"

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
-#include "agent/selinux/selinux_host.h"
+#include "agent/runtime/selinux/selinux_host.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
 #include "tests/lib/test.h"

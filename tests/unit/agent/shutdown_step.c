@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The order in which a node stops its pods, on virtual time. */
-#include "agent/shutdown/shutdown_step.h"
+#include "agent/node/shutdown/shutdown_step.h"
 #include "tests/lib/test.h"
 
 struct run {

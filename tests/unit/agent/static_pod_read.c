@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Files of static pods, and their mirror pods. */
-#include "agent/static/static_pods.h"
+#include "agent/pod/static/static_pods.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Claims of pods: directories, devices, disks and exports. Needs root. */
-#include "agent/disk/device.h"
-#include "agent/volume/volume_holder.h"
+#include "agent/storage/disk/device.h"
+#include "agent/storage/volume/volume_holder.h"
 #include "base/os/file.h"
 #include "tests/unit/agent/volume_run.h"
 

@@ -11,8 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "agent/volume/atomic_writer.h"
-#include "agent/volume/volume_host.h"
+#include "agent/storage/volume/atomic_writer.h"
+#include "agent/storage/volume/volume_host.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"

@@ -18,9 +18,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/disk/mount.h"
-#include "agent/selinux/selinux_label.h"
-#include "agent/volume/volume.h"
+#include "agent/storage/disk/mount.h"
+#include "agent/runtime/selinux/selinux_label.h"
+#include "agent/storage/volume/volume.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/csi_attachment.h"

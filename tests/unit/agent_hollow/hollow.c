@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The pods of a hollow node, on virtual time. */
-#include "agent/hollow/hollow.h"
+#include "agent/node/hollow/hollow.h"
 
 #include "tests/lib/fake_client.h"
 #include "tests/lib/test.h"

@@ -6,8 +6,8 @@
 #ifndef TESTS_UNIT_AGENT_SESSION_FAKE_MASTER_H
 #define TESTS_UNIT_AGENT_SESSION_FAKE_MASTER_H
 
-#include "agent/session/link.h"
-#include "agent/session/session.h"
+#include "agent/node/session/link.h"
+#include "agent/node/session/session.h"
 
 struct fake {
 	struct link_maker maker;

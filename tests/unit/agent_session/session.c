@@ -2,9 +2,9 @@
 /* A session: links, heartbeats and calls, with simulated masters and virtual time. */
 #include <stdio.h>
 
-#include "agent/session/choice.h"
-#include "agent/session/connect_limit.h"
-#include "agent/session/session_impl.h"
+#include "agent/node/session/choice.h"
+#include "agent/node/session/connect_limit.h"
+#include "agent/node/session/session_impl.h"
 #include "api/machinery/codec/codec.h"
 #include "base/limits.h"
 #include "base/rand.h"

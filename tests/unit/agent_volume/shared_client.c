@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shares of namespaces in the session of a node, in virtual time. The test stands for the session. */
-#include "agent/volume/shared_client.h"
+#include "agent/storage/volume/shared_client.h"
 
 #include "base/limits.h"
 #include "tests/lib/test.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests and renewals of pod certificates, in virtual time. The test answers for the API server. */
-#include "agent/volume/volume_certificate.h"
+#include "agent/storage/volume/volume_certificate.h"
 
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"

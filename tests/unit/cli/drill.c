@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cli/drill: the figures of a drill, and its verdict. */
-#include "cli/drill/report.h"
-#include "cli/drill/renewal.h"
+/* lab/drill: the figures of a drill, and its verdict. */
+#include "lab/drill/report.h"
+#include "lab/drill/renewal.h"
 #include "tests/lib/test.h"
 
 #define OK(sent, ended)                                                                            \

@@ -2,7 +2,7 @@
 /* Which HelmCharts are refused, and when a failed release may be uninstalled. */
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/tripod/helm_chart.h"
-#include "cli/helm/job.h"
+#include "workers/helm/job.h"
 #include "tests/lib/test.h"
 
 #define REVISION(status) "{\"status\":\"" status "\"}"

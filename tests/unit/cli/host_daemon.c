@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cli/lab/host_daemon.c: which process a pid file stands for. */
+/* cli/host/host_daemon.c: which process a pid file stands for. */
 #include <pthread.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
-#include "cli/lab/host.h"
+#include "cli/host/host.h"
 #include "tests/lib/test.h"
 
 static void *wait_for_signal(void *data)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/preflight: which addresses of a machine keep pods from starting. */
-#include "agent/preflight/preflight.h"
+/* agent/node/preflight: which addresses of a machine keep pods from starting. */
+#include "agent/node/preflight/preflight.h"
 
 #include "tests/lib/test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The output of restic 0.14 and 0.18. */
-#include "cli/volumes/task/restic_text.h"
+#include "workers/volume_task/restic_text.h"
 
 #include "api/machinery/codec/json.h"
 #include "tests/lib/test.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests of cli/client/rpc.c, against the service of tests/unit/net/grpc_service.h. */
-#include "cli/client/rpc.h"
+/* Tests of daemon/client/rpc.c, against the service of tests/unit/net/grpc_service.h. */
+#include "daemon/client/rpc.h"
 
 #include "tests/unit/net/grpc_service.h"
 

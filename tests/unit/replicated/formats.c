@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "agent/network/proxy/proxy.h"
-#include "agent/replicated/filter_rules.h"
-#include "agent/replicated/kernel/kernel.h"
+#include "agent/storage/replicated/filter_rules.h"
+#include "agent/storage/replicated/kernel/kernel.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
 #include "base/rand.h"

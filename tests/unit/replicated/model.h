@@ -7,7 +7,7 @@
 #ifndef TESTS_UNIT_REPLICATED_MODEL_H
 #define TESTS_UNIT_REPLICATED_MODEL_H
 
-#include "agent/replicated/step.h"
+#include "agent/storage/replicated/step.h"
 #include "base/rand.h"
 
 #define MACHINES    4

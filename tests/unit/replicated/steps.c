@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rules of a node's step whose absence the simulation does not notice. */
-#include "agent/replicated/step.h"
+#include "agent/storage/replicated/step.h"
 #include "tests/lib/test.h"
 
 #define SIZE REPLICATED_BYTES_MIN

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of Gateways as maps of HAProxy. tests/e2e/net/gateway sends requests. */
-#include "agent/ingress/gateway_routes.h"
+#include "agent/network/ingress/gateway_routes.h"
 #include "agent/network/proxy/backends.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/gateway_table.h"

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: watches the Secrets named by Ingresses and extracts their certificates as PEM.
+ *
+ * An invalid Secret is reported and treated as missing: its hosts use the default certificate, and hosts
+ * that need it to verify clients serve none.
+ */
+#include "agent/network/ingress/certificates.h"
+
+#include "api/machinery/codec/codec.h"
+#include "net/tls/tls.h"
+#include "net/tls/tls_clients.h"
+#include "net/tls/tls_identity.h"
+
+#define WAIT_MS 3000
+
+struct secret {
+	struct source_user user;
+	struct ingress_certificates *owner;
+	char *key;         /* "ns/name" */
+	uint64_t since_ms; /* Start of the watch. */
+	struct err *error; /* Why it is invalid; NULL = it is valid, or does not exist. */
+	/* What served Ingresses use it for, now and after this update. */
+	struct use {
+		bool identity, authorities;
+	} use, next;
+};
+
+static void forget_secret(struct secret *s)
+{
+	struct ingress_secrets *to = &s->owner->secrets;
+
+	err_free(s->error);
+	s->error = NULL;
+	blob_unref(map_remove(&to->pems, BYTES_STR(s->key)));
+	blob_unref(map_remove(&to->names, BYTES_STR(s->key)));
+	blob_unref(map_remove(&to->authorities, BYTES_STR(s->key)));
+	blob_unref(map_remove(&to->revocations, BYTES_STR(s->key)));
+}
+
+static struct err *add_pem(struct secret *s, struct map *to, struct err *e, const struct buf *pem)
+{
+	if (e == NULL)
+		map_set(to, BYTES_STR(s->key), blob_new(pem->data, pem->len));
+	return e;
+}
+
+static struct err *read_secret(struct secret *s, struct bytes object)
+{
+	struct ingress_secrets *to = &s->owner->secrets;
+	const struct value *data;
+	struct value secret;
+	struct type type;
+	scoped_buf pem = { 0 }, authorities = { 0 }, lists = { 0 }, names = { 0 };
+	scoped_arena a = { 0 };
+
+	TRY(codec_storage_read(&a, object, &type, &secret));
+	data = value_get(&secret, "data");
+	if (s->use.authorities) {
+		const struct value *revoked = value_get(data, "ca.crl");
+
+		/* Without a valid list, revoked certificates would be accepted. */
+		if (revoked != NULL)
+			TRY(add_pem(s, &to->revocations,
+				    tls_revocations_write(value_bytes(revoked), &lists), &lists));
+		TRY(add_pem(s, &to->authorities,
+			    tls_authorities_write(value_get_bytes(data, "ca.crt"), &authorities),
+			    &authorities));
+	}
+	if (!s->use.identity)
+		return NULL;
+	TRY(add_pem(s, &to->pems,
+		    tls_identity_write(value_get_bytes(data, "tls.crt"),
+				       value_get_bytes(data, "tls.key"), &pem),
+		    &pem));
+	return add_pem(s, &to->names, tls_identity_hosts(buf_bytes(&pem), &names), &names);
+}
+
+static void update_secret(struct secret *s)
+{
+	struct blob *object = source_object(&s->user);
+
+	forget_secret(s);
+	s->error = object == NULL ? NULL : read_secret(s, blob_bytes(object));
+	blob_unref(object);
+}
+
+static void on_secret(struct source_user *user)
+{
+	struct secret *s = container_of(user, struct secret, user);
+	struct ingress_certificates *c = s->owner;
+
+	update_secret(s);
+	c->on_change(c->data);
+}
+
+static void stop_watch(struct ingress_certificates *c, struct secret *s)
+{
+	source_detach(&c->sources, &s->user);
+	forget_secret(s);
+	map_remove(&c->watched, BYTES_STR(s->key));
+	free(s->key);
+	free(s);
+}
+
+static struct secret *start_watch(struct ingress_certificates *c, const char *key)
+{
+	struct secret *s = map_get(&c->watched, BYTES_STR(key));
+	const char *slash = strchr(key, '/');
+	scoped_free char *ns = mem_strndup(key, (size_t)(slash - key));
+
+	if (s == NULL) {
+		s = NEW(struct secret);
+		s->owner = c;
+		s->key = mem_strdup(key);
+		s->since_ms = loop_now_ms(c->loop);
+		s->user.on_change = on_secret;
+		map_set(&c->watched, BYTES_STR(s->key), s);
+		source_attach(&c->sources, SOURCE_SECRET, ns, slash + 1, &s->user);
+	}
+	return s;
+}
+
+void ingress_certificates_update(struct ingress_certificates *c,
+				 const struct ingress_row *const *rows, size_t count)
+{
+	MAP_FOR(struct secret, p, &c->watched)
+		p->next = (struct use){ 0 };
+	for (size_t i = 0; i < count; i++) {
+		for (size_t j = 0; j < rows[i]->tls_count; j++)
+			if (rows[i]->tls[j].secret != NULL)
+				start_watch(c, rows[i]->tls[j].secret)->next.identity = true;
+		if (rows[i]->clients != NULL)
+			start_watch(c, rows[i]->clients)->next.authorities = true;
+	}
+	MAP_FOR(struct secret, s, &c->watched) {
+		bool same = s->use.identity == s->next.identity &&
+			    s->use.authorities == s->next.authorities;
+
+		s->use = s->next;
+		if (!s->use.identity && !s->use.authorities)
+			stop_watch(c, s);
+		else if (!same)
+			update_secret(s);
+	}
+}
+
+/* Returns why a Secret is not in the map; NULL: it is, or is not known yet. */
+static const char *explain_secret(const struct ingress_certificates *c, const struct map *map,
+				  const char *key)
+{
+	const struct secret *s = key == NULL ? NULL : map_get(&c->watched, BYTES_STR(key));
+
+	if (s == NULL || !source_synced(&s->user) || map_get(map, BYTES_STR(key)) != NULL)
+		return NULL;
+	return s->error != NULL ? s->error->message : "it does not exist";
+}
+
+void ingress_certificates_problems(const struct ingress_certificates *c,
+				   const struct ingress_row *row, struct ingress_problems *problems)
+{
+	const char *why = explain_secret(c, &c->secrets.authorities, row->clients);
+
+	if (why != NULL)
+		ingress_problems_add(problems, row, "InvalidSecret",
+				     "auth-tls-secret %s: %s; all requests are refused",
+				     row->clients, why);
+	for (size_t i = 0; i < row->tls_count; i++) {
+		why = explain_secret(c, &c->secrets.pems, row->tls[i].secret);
+		if (why != NULL)
+			ingress_problems_add(problems, row, "InvalidSecret",
+					     "the certificate in %s is not used: %s",
+					     row->tls[i].secret, why);
+	}
+}
+
+uint64_t ingress_certificates_wait(const struct ingress_certificates *c)
+{
+	uint64_t until_ms = 0;
+
+	MAP_FOR(const struct secret, s, &c->watched) {
+		if (!source_synced(&s->user))
+			until_ms = max(until_ms, s->since_ms + WAIT_MS);
+	}
+	return until_ms > loop_now_ms(c->loop) ? until_ms : 0;
+}
+
+void ingress_certificates_init(struct ingress_certificates *c, struct loop *loop,
+			       struct client *client, void (*on_change)(void *data), void *data)
+{
+	*c = (struct ingress_certificates){ .loop = loop, .on_change = on_change, .data = data };
+	sources_init(&c->sources, client);
+}
+
+void ingress_certificates_deinit(struct ingress_certificates *c)
+{
+	ingress_certificates_update(c, NULL, 0);
+	sources_deinit(&c->sources);
+	map_deinit(&c->watched);
+	map_deinit(&c->secrets.pems);
+	map_deinit(&c->secrets.names);
+	map_deinit(&c->secrets.authorities);
+	map_deinit(&c->secrets.revocations);
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: the certificates of Gateways as files of HAProxy.
+ *
+ * Every line of a list names its hosts, so that no certificate is chosen for the host of another
+ * listener. The first line is for clients whose name no line has.
+ * [fields: unchecked]
+ */
+#include "agent/network/ingress/certificate_list.h"
+#include "agent/network/ingress/gateway_routes_impl.h"
+#include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/gateway_table.h"
+#include "base/limits.h"
+
+/* key: what the file is made of. */
+static const char *add_pem(struct gateway_maker *m, const char *key, struct bytes pem)
+{
+	char *name = arena_printf(m->a, "gateway-%zu.pem", m->pem_names.count);
+
+	if (pem.len == 0)
+		return NULL;
+	gateway_add_file(m, name, pem);
+	map_set(&m->pem_names, BYTES_STR(key), name);
+	return name;
+}
+
+static const struct gateway_row *find_row(const struct gateway_maker *m, const struct value *name)
+{
+	return value_bytes(name).len == 0 ? NULL : map_get(&m->rows->rows, value_bytes(name));
+}
+
+const char *gateway_identity_file(struct gateway_maker *m, const struct value *name)
+{
+	const struct gateway_row *row = find_row(m, name);
+
+	if (row == NULL)
+		return NULL;
+	return map_get(&m->pem_names, BYTES_STR(row->name)) ?: add_pem(m, row->name, row->identity);
+}
+
+const char *gateway_authorities_file(struct gateway_maker *m, const struct value *names)
+{
+	const char *key = names == NULL ? "[]" : arena_json_text(m->a, names),
+		   *file = map_get(&m->pem_names, BYTES_STR(key));
+	scoped_buf pem = { 0 };
+
+	if (file != NULL)
+		return file;
+	VALUE_FOR(name, names) {
+		const struct gateway_row *row = find_row(m, name);
+
+		if (row == NULL)
+			continue;
+		if (m->authority_bytes + pem.len + row->authorities.len >
+		    (size_t)LIMIT_GATEWAY_CA_BYTES) {
+			m->problem = "the CAs of Gateways and policies are too large";
+			return NULL;
+		}
+		buf_add(&pem, row->authorities.data, row->authorities.len);
+	}
+	m->authority_bytes += pem.len;
+	return add_pem(m, key, buf_bytes(&pem));
+}
+
+static void add_host(struct gateway_maker *m, struct certificate_list *list, const char *file,
+		     const char *host)
+{
+	if (strcmp(host, "*") != 0)
+		certificate_list_add(m->a, list, (struct certificate_use){ file, "", host });
+}
+
+/* One of several certificates serves those of its own names that belong to the listener. */
+static void add_own_hosts(struct gateway_maker *m, const struct gateway_listener *l,
+			  const struct gateway_row *row, const char *file,
+			  struct certificate_list *list)
+{
+	for (char *rest = arena_strdup(m->a, row->hosts); rest != NULL;) {
+		const char *name = strsep(&rest, "\n");
+		const struct gateway_host *host;
+
+		if (!gateway_host_is_valid(BYTES_STR(name)))
+			continue;
+		name = gateway_hosts_intersect(name, l->host);
+		host = gateway_find_host(m, l->port, name);
+		if (host != NULL && host->listener == l)
+			add_host(m, list, file, name);
+	}
+}
+
+/* The first certificate serves the hosts that the list has not got since `begin`. */
+static void add_other_hosts(struct gateway_maker *m, const struct gateway_listener *l,
+			    const char *file, struct certificate_list *list, size_t begin)
+{
+	struct map named = { 0 };
+
+	for (size_t i = begin; i < list->count; i++)
+		map_set(&named, BYTES_STR(list->items[i].host), list);
+	if (map_get(&named, BYTES_STR(l->host)) == NULL)
+		add_host(m, list, file, l->host);
+	/* A wildcard of HAProxy stands for one label only. */
+	for (size_t i = 0; i < l->deep_host_count; i++) {
+		const char *host = l->deep_hosts[i],
+			   *wildcard = arena_printf(m->a, "*%s", strchrnul(host, '.'));
+
+		if (map_get(&named, BYTES_STR(host)) == NULL &&
+		    map_get(&named, BYTES_STR(wildcard)) == NULL)
+			add_host(m, list, file, host);
+	}
+	map_deinit(&named);
+}
+
+/* Returns the file of its first certificate; NULL = none. */
+static const char *add_listener(struct gateway_maker *m, const struct gateway_listener *l,
+				struct certificate_list *list)
+{
+	const struct value *names = value_get(l->record, "certificates");
+	const size_t begin = list->count;
+	const char *first = NULL;
+
+	VALUE_FOR(name, names) {
+		const struct gateway_row *row = find_row(m, name);
+		const char *file = gateway_identity_file(m, name);
+
+		if (row != NULL && file != NULL && value_count(names) > 1)
+			add_own_hosts(m, l, row, file, list);
+		first = first ?: file;
+	}
+	if (first != NULL)
+		add_other_hosts(m, l, first, list, begin);
+	return first;
+}
+
+void gateway_write_certificates(struct gateway_maker *m, const struct gateway_port *port)
+{
+	struct certificate_list uses = { 0 };
+	scoped_buf list = { 0 };
+	const char *fallback = NULL;
+
+	for (size_t i = 0; i < port->listener_count; i++) {
+		const char *file = add_listener(m, port->listeners[i], &uses);
+
+		if (file != NULL &&
+		    (fallback == NULL || strcmp(port->listeners[i]->host, "*") == 0))
+			fallback = file;
+	}
+	certificate_list_write(&uses, fallback ?: INGRESS_DEFAULT_CERTIFICATE, &list);
+	gateway_add_file(m, arena_printf(m->a, "gateway-%s.list", port->served->name),
+			 buf_bytes(&list));
+}

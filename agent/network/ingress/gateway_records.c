@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: matches and rules of routes as the records that gateway.lua executes.
+ *
+ *   m14   method,GET, header,x-stage,beta rule,r3,      conditions, and the rule if all hold
+ *   r3    set,X-A,1 draw,10, backend,9,r3.0 backend,1,r3.1
+ *   r3.0  pool,gateway_shop:web:80:http,
+ *
+ * A record is a list of steps. Each has a name and two arguments, which are percent-encoded.
+ * [fields: unchecked]
+ */
+#include <ctype.h>
+
+#include "agent/network/ingress/gateway_routes_impl.h"
+#include "base/array.h"
+#include "base/limits.h"
+
+static void add_step(struct buf *out, const char *name, struct bytes first, struct bytes second)
+{
+	buf_printf(out, " %s,", name);
+	buf_add_escaped(out, first, "/:");
+	buf_add_byte(out, ',');
+	buf_add_escaped(out, second, "/:");
+}
+
+/* No step if the member is absent. */
+static void add_member(struct buf *out, const char *name, const struct value *object,
+		       const char *key)
+{
+	const struct value *v = value_get(object, key);
+
+	if (v != NULL && v->type == VALUE_INT)
+		buf_printf(out, " %s,%lld,", name, (long long)v->integer);
+	else if (v != NULL)
+		add_step(out, name, value_bytes(v), BYTES(NULL, 0));
+}
+
+/* HAProxy would split a line that is longer than its buffer. Requests that need a missing record get 500. */
+static void add_record(struct gateway_maker *m, const struct buf *line)
+{
+	if (line->len < (size_t)LIMIT_INGRESS_HEADER_BYTES)
+		buf_printf(&m->records, "%.*s\n", BYTES_ARGS(*line));
+	else
+		m->problem = "a rule of a route is too large";
+}
+
+/* ---- matches ---- */
+
+/* Of several with the same name, the API wants only the first. */
+static void add_comparisons(struct gateway_maker *m, struct buf *out, const struct value *list,
+			    bool headers)
+{
+	static const char *const steps[2][2] = { { "query_like", "query" },
+						 { "header_like", "header" } };
+	struct map seen = { 0 };
+
+	VALUE_FOR(item, list) {
+		char *name = value_get_cstr(m->a, item, "name");
+
+		for (char *c = name; headers && *c != '\0'; c++)
+			*c = (char)tolower((uint8_t)*c);
+		if (map_set(&seen, BYTES_STR(name), name) == NULL)
+			add_step(out, steps[headers][value_is(value_get(item, "type"), "Exact")],
+				 BYTES_STR(name), value_get_bytes(item, "value"));
+	}
+	map_deinit(&seen);
+}
+
+bool gateway_write_match(struct gateway_maker *m, size_t number, const struct value *match,
+			 size_t rule)
+{
+	scoped_buf line = { 0 };
+	bool has_conditions;
+	size_t begin;
+
+	buf_printf(&line, "m%zu", number);
+	begin = line.len;
+	add_member(&line, "method", match, "method");
+	add_member(&line, "suffix", match, "suffix");
+	add_comparisons(m, &line, value_get(match, "headers"), true);
+	add_comparisons(m, &line, value_get(match, "queryParams"), false);
+	if (value_is(value_path(match, "path.type"), "RegularExpression"))
+		add_member(&line, "path_like", value_get(match, "path"), "value");
+	has_conditions = line.len > begin;
+	buf_printf(&line, " rule,r%zu,", rule);
+	add_record(m, &line);
+	return has_conditions;
+}
+
+/* ---- filters ---- */
+
+static void add_modifier(struct buf *out, const struct value *modifier, bool response)
+{
+	VALUE_FOR(name, value_get(modifier, "remove"))
+		add_step(out, response ? "response_remove" : "remove", value_bytes(name),
+			 BYTES(NULL, 0));
+	VALUE_FOR(h, value_get(modifier, "set"))
+		add_step(out, response ? "response_set" : "set", value_get_bytes(h, "name"),
+			 value_get_bytes(h, "value"));
+	VALUE_FOR(h, value_get(modifier, "add"))
+		add_step(out, response ? "response_add" : "add", value_get_bytes(h, "name"),
+			 value_get_bytes(h, "value"));
+}
+
+static void add_target(struct buf *out, const struct value *target)
+{
+	add_member(out, "host", target, "hostname");
+	add_member(out, "path", value_get(target, "path"), "replaceFullPath");
+	add_member(out, "prefix", value_get(target, "path"), "replacePrefixMatch");
+}
+
+static void add_cors(struct buf *out, const struct value *cors)
+{
+	static const char *const lists[] = { "allowOrigins", "allowMethods", "allowHeaders",
+					     "exposeHeaders" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		scoped_buf text = { 0 };
+
+		VALUE_FOR(item, value_get(cors, lists[i])) {
+			buf_add_str(&text, text.len > 0 ? ", " : "");
+			buf_add(&text, value_bytes(item).data, value_bytes(item).len);
+		}
+		add_step(out, "cors", BYTES_STR(lists[i]), buf_bytes(&text));
+	}
+	buf_printf(out, " cors,maxAge,%lld cors,allowCredentials,%s",
+		   (long long)value_integer(value_get(cors, "maxAge")),
+		   value_true(value_get(cors, "allowCredentials")) ? "true" : "");
+}
+
+static void add_filters(struct buf *out, const struct value *filters)
+{
+	VALUE_FOR(filter, filters) {
+		const struct value *redirect = value_get(filter, "requestRedirect");
+
+		add_modifier(out, value_get(filter, "requestHeaderModifier"), false);
+		add_modifier(out, value_get(filter, "responseHeaderModifier"), true);
+		add_target(out, redirect ?: value_get(filter, "urlRewrite"));
+		add_member(out, "redirect", redirect, "statusCode");
+		add_member(out, "scheme", redirect, "scheme");
+		add_member(out, "port", redirect, "port");
+		if (value_get(filter, "cors") != NULL)
+			add_cors(out, value_get(filter, "cors"));
+	}
+}
+
+/* ---- backends ---- */
+
+/* False: a file is missing, so that no connection may be made. */
+static bool secure_pool(struct gateway_maker *m, const struct gateway_listener *l,
+			const struct value *tls, struct ingress_pool *pool)
+{
+	const struct value *identity = value_get(l->gateway, "identity");
+	bool system = value_true(value_get(tls, "system"));
+
+	pool->hostname = value_get_cstr(m->a, tls, "hostname");
+	pool->authorities = system ? m->node->system_authorities
+				   : gateway_authorities_file(m, value_get(tls, "authorities"));
+	pool->identity = gateway_identity_file(m, identity);
+	if (system && pool->authorities == NULL)
+		m->problem = "a BackendTLSPolicy needs the system's CAs, which are not installed";
+	if (pool->authorities == NULL || (identity != NULL && pool->identity == NULL))
+		return false;
+	pool->name = arena_printf(m->a, "%s:%s:%s:%s", pool->name, pool->hostname,
+				  system ? "system" : pool->authorities, pool->identity ?: "");
+	return true;
+}
+
+/* NULL: the backend is invalid. */
+static const char *need_pool(struct gateway_maker *m, const struct gateway_listener *l,
+			     const struct value *backend)
+{
+	const char *ns = value_get_cstr(m->a, backend, "namespace"),
+		   *name = value_get_cstr(m->a, backend, "name"), *variant = "http", *why;
+	const struct value *tls = value_get(backend, "tls");
+	struct ingress_pool pool = {
+		.service = arena_printf(m->a, "%s/%s", ns, name),
+		.port = arena_printf(m->a, "%d", (int)value_integer(value_get(backend, "port"))),
+		.of_gateway = true,
+	};
+	const struct service *service = services_get(m->node->services, BYTES_STR(pool.service));
+
+	if (l->protocol != INGRESS_LISTEN_HTTP && l->protocol != INGRESS_LISTEN_HTTPS) {
+		pool.stream = true;
+		variant = "tcp";
+	} else if (value_true(value_get(backend, "h2"))) {
+		pool.protocol = INGRESS_GRPC;
+		variant = "h2";
+	}
+	pool.name = arena_printf(m->a, "gateway_%s:%s:%s:%s", ns, name, pool.port, variant);
+	if (service == NULL || (tls != NULL && l->protocol != INGRESS_LISTEN_PASSTHROUGH &&
+				!secure_pool(m, l, tls, &pool)))
+		return NULL;
+	if (map_get(&m->pool_names, BYTES_STR(pool.name)) != NULL)
+		return pool.name;
+	why = ingress_pool_reserve(m->a, &m->quota, ns, service, pool.port);
+	if (why != NULL) {
+		m->problem = arena_printf(m->a, "the backend %s: %s", pool.service, why);
+		return NULL;
+	}
+	map_set(&m->pool_names, BYTES_STR(pool.name), m);
+	ARENA_GROW_BY_COUNT(m->a, m->pools, m->pool_count);
+	m->pools[m->pool_count++] = pool;
+	return pool.name;
+}
+
+struct gateway_rule gateway_write_rule(struct gateway_maker *m, const struct gateway_listener *l,
+				       const struct value *route, const struct value *rule)
+{
+	const struct value *backends = value_get(rule, "backends");
+	bool plain = value_count(backends) == 1 && value_empty(value_get(rule, "filters")) &&
+		     value_get(rule, "timeout") == NULL;
+	struct gateway_rule written = { .number = m->rule_count++ };
+	scoped_buf line = { 0 }, own = { 0 };
+	int64_t total = 0;
+	size_t n = 0;
+
+	/* Clients of gRPC read 503 as UNAVAILABLE. */
+	buf_printf(&line, "r%zu failure,%d,", written.number,
+		   value_true(value_get(route, "grpc")) ? 503 : 500);
+	add_filters(&line, value_get(rule, "filters"));
+	add_member(&line, "timeout", rule, "timeout");
+	VALUE_FOR(backend, backends)
+		total += value_integer(value_get(backend, "weight"));
+	if (total > 0)
+		buf_printf(&line, " draw,%lld,", (long long)total);
+	VALUE_FOR(backend, backends) {
+		const char *pool = need_pool(m, l, backend);
+
+		buf_printf(&line, " backend,%d,r%zu.%zu",
+			   (int)value_integer(value_get(backend, "weight")), written.number, n);
+		buf_reset(&own);
+		buf_printf(&own, "r%zu.%zu pool,%s,", written.number, n++, pool ?: "");
+		add_filters(&own, value_get(backend, "filters"));
+		add_record(m, &own);
+		if (plain && value_empty(value_get(backend, "filters")))
+			written.pool = pool;
+	}
+	add_record(m, &line);
+	return written;
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shared by the files that implement gateway_routes.h. */
+#ifndef AGENT_NETWORK_INGRESS_GATEWAY_ROUTES_IMPL_H
+#define AGENT_NETWORK_INGRESS_GATEWAY_ROUTES_IMPL_H
+
+#include "agent/network/ingress/gateway_routes.h"
+
+struct gateway_listener {
+	const struct value *gateway, *record;
+	struct gateway_port *port;
+	enum ingress_listening protocol;
+	const char *host;
+	size_t number;
+	/* Hosts of routes that are several labels below its wildcard. */
+	const char **deep_hosts;
+	size_t deep_host_count;
+};
+
+struct gateway_port {
+	const struct value *record;
+	struct ingress_port *served;
+	struct gateway_listener **listeners;
+	size_t listener_count;
+};
+
+/* The hostname of a listener or of a route, on one port. */
+struct gateway_host {
+	const char *key; /* "*.example|61000-80" */
+	const char *name;
+	struct gateway_listener *listener;
+	size_t number;
+	bool has_patterns;
+};
+
+struct gateway_maker {
+	struct arena *a;
+	const struct gateway_rows *rows;
+	const struct gateway_node *node;
+	const char *problem;
+	struct map listeners; /* By id. */
+	struct map hosts;     /* By key. */
+	struct map pem_names; /* Names of Secrets -> the name of their file. */
+	struct map pool_names;
+	struct ingress_pool_quota quota;
+	struct buf records; /* gateway-records.map */
+	size_t rule_count, authority_bytes;
+	struct ingress_file *files;
+	struct ingress_pool *pools;
+	size_t file_count, pool_count;
+};
+
+/* ---- gateway_routes.c ---- */
+
+void gateway_add_file(struct gateway_maker *m, const char *name, struct bytes content);
+/* The most specific host that covers the name; NULL = none. Accepts the name NULL. */
+struct gateway_host *gateway_find_host(struct gateway_maker *m, const struct gateway_port *port,
+				       const char *name);
+
+/* ---- gateway_records.c ---- */
+
+struct gateway_rule {
+	size_t number;
+	const char *pool; /* All its requests go there unchanged; NULL = they need gateway.lua. */
+};
+struct gateway_rule gateway_write_rule(struct gateway_maker *m, const struct gateway_listener *l,
+				       const struct value *route, const struct value *rule);
+/* Returns whether the match has conditions besides a literal path. */
+bool gateway_write_match(struct gateway_maker *m, size_t number, const struct value *match,
+			 size_t rule);
+
+/* ---- gateway_certificates.c ---- */
+
+/* These return the file with a Secret of the table, or with a list of them; NULL: none is valid. */
+const char *gateway_identity_file(struct gateway_maker *m, const struct value *name);
+const char *gateway_authorities_file(struct gateway_maker *m, const struct value *names);
+/* Writes the list of the certificates of a port. */
+void gateway_write_certificates(struct gateway_maker *m, const struct gateway_port *port);
+
+#endif

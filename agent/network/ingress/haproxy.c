@@ -1,0 +1,535 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: writes HAProxy's files, starts the process, and sends commands to its socket.
+ *
+ *   load: write files -> `haproxy -D -x SOCKET -sf OLD` -> delete keys -> on_done
+ *   check: write files elsewhere -> `haproxy -c` -> delete them -> on_done
+ *   send: one connection for each line -> on_done
+ *
+ * HAProxy reads its files only at start. It daemonizes after it has accepted all of them and
+ * listens; until then the old process serves. The exit status therefore shows whether the
+ * configuration is valid, and private keys are on disk (0600) only during the start.
+ *
+ * The processes to replace or stop are looked up in /proc. The pid file is not enough: if a start is
+ * interrupted after the fork, a daemon holds the ports that the file does not name.
+ *
+ * There is no master process (-W): it would double the memory, and the agent does its work.
+ */
+#include <errno.h>
+#include <netinet/in.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "agent/storage/disk/remove.h"
+#include "agent/network/ingress/haproxy.h"
+#include "base/limits.h"
+#include "base/os/file.h"
+#include "base/os/processes.h"
+#include "base/os/program.h"
+#include "base/sm.h"
+#include "net/loop/loop_process.h"
+#include "net/tls/pki.h"
+
+#define PROGRAM      "haproxy"
+#define START_MS     (60 * 1000)
+#define SEND_S       5
+#define ANSWER_BYTES (256 * 1024)
+#define NOBODY_ID    65534 /* The user "nobody" and its group, if there is no user "haproxy". */
+
+enum state { IDLE, WRITING, STARTING, PREPARING, CHECKING, CLEANING, SENDING };
+static const struct sm_state states[] = {
+	[IDLE] = { "idle", SM_TO(WRITING) | SM_TO(PREPARING) | SM_TO(SENDING), false },
+	[WRITING] = { "writing", SM_TO(STARTING) | SM_TO(CLEANING), false },
+	[STARTING] = { "starting", SM_TO(STARTING) | SM_TO(CLEANING), false },
+	[PREPARING] = { "preparing", SM_TO(CHECKING) | SM_TO(CLEANING), false },
+	[CHECKING] = { "checking", SM_TO(CLEANING), false },
+	[CLEANING] = { "cleaning", SM_TO(IDLE), false },
+	[SENDING] = { "sending", SM_TO(IDLE), false },
+};
+static const struct sm_conf machine = { "haproxy", states, ARRAY_SIZE(states) };
+
+struct haproxy {
+	struct haproxy_config config;
+	struct sm sm;
+	char *program, *dir, *files_dir, *check_dir, *config_path, *pid_path, *socket;
+	unsigned user_id, group_id;
+	int pid; /* 0 = not running. */
+	struct loop_pid_watch end;
+	struct loop_job job;
+	struct loop_process process;
+	const struct ingress_file *files;
+	size_t file_count;
+	const char *write_dir; /* files_dir or check_dir. */
+	struct bytes commands;
+	struct err *error;
+};
+
+char *ingress_haproxy_find(void)
+{
+	return program_find(PROGRAM);
+}
+
+static void complete_request(struct haproxy *h)
+{
+	struct err *e = h->error;
+
+	h->error = NULL;
+	sm_move(&h->sm, IDLE);
+	h->config.on_done(h->config.data, e);
+	err_free(e);
+}
+
+/* ---- process ---- */
+
+static void on_process_end(struct loop_pid_watch *w)
+{
+	struct haproxy *h = container_of(w, struct haproxy, end);
+
+	h->pid = 0;
+	if (sm_state(&h->sm) == IDLE)
+		h->config.on_end(h->config.data);
+}
+
+/* Adopts the running process named by the pid file. */
+static void find_process(struct haproxy *h)
+{
+	scoped_buf text = { 0 };
+	int pid = 0;
+
+	loop_unwatch_pid(&h->end);
+	err_free(file_read(h->pid_path, 64, &text));
+	buf_add_byte(&text, '\0');
+	if (sscanf((const char *)text.data, "%d", &pid) != 1 || pid <= 1 ||
+	    !processes_match(pid, PROGRAM, h->config_path)) /* The pid may have been reused. */
+		pid = 0;
+	if (pid != 0) {
+		struct err *e = loop_watch_pid(h->config.loop, &h->end, pid);
+
+		if (e != NULL)
+			pid = 0;
+		err_free(e);
+	}
+	h->pid = pid;
+}
+
+static void find_user(struct haproxy *h)
+{
+	const struct passwd *user = getpwnam("haproxy");
+
+	h->user_id = user != NULL ? user->pw_uid : NOBODY_ID;
+	h->group_id = user != NULL ? user->pw_gid : NOBODY_ID;
+}
+
+struct haproxy *ingress_haproxy_new(const struct haproxy_config *config)
+{
+	struct haproxy *h = NEW(struct haproxy);
+
+	h->config = *config;
+	h->program = ingress_haproxy_find();
+	ASSERT(h->program != NULL);
+	h->dir = mem_strdup(config->dir);
+	h->files_dir = mem_printf("%s/files", h->dir);
+	h->check_dir = mem_printf("%s/check", h->dir);
+	h->config_path = mem_printf("%s/haproxy.cfg", h->files_dir);
+	h->pid_path = mem_printf("%s/haproxy.pid", h->dir);
+	h->socket = mem_printf("%s/haproxy.sock", h->dir);
+	h->end.on_end = on_process_end;
+	sm_init(&h->sm, &machine, IDLE);
+	find_user(h);
+	find_process(h);
+	return h;
+}
+
+void ingress_haproxy_free(struct haproxy *h)
+{
+	if (h == NULL)
+		return;
+	ASSERT(sm_state(&h->sm) == IDLE);
+	loop_unwatch_pid(&h->end);
+	free(h->program);
+	free(h->dir);
+	free(h->files_dir);
+	free(h->check_dir);
+	free(h->config_path);
+	free(h->pid_path);
+	free(h->socket);
+	free(h);
+}
+
+void ingress_haproxy_settings(const struct haproxy *h, struct ingress_settings *ret)
+{
+	ret->socket = h->socket;
+	ret->user_id = h->user_id;
+	ret->group_id = h->group_id;
+}
+
+bool ingress_haproxy_runs(const struct haproxy *h)
+{
+	return h->pid != 0;
+}
+
+void ingress_haproxy_stop(struct haproxy *h)
+{
+	struct processes running = processes_find(PROGRAM, h->config_path);
+
+	for (size_t i = 0; i < running.count; i++)
+		kill(running.pids[i], SIGUSR1);
+	free(running.pids);
+	loop_unwatch_pid(&h->end);
+	unlink(h->pid_path);
+	h->pid = 0;
+}
+
+bool ingress_haproxy_continue(const struct haproxy *h)
+{
+	scoped_arena a = { 0 };
+	const char *stat = file_read_text(&a, arena_printf(&a, "/proc/%d/stat", h->pid), 4096);
+
+	return h->pid != 0 && strstr(stat, ") T ") != NULL && kill(h->pid, SIGCONT) == 0;
+}
+
+/* In ticks since the boot: field 22 of the file, whose second field ends with a parenthesis. */
+static uint64_t read_start_time(int pid)
+{
+	scoped_arena a = { 0 };
+	const char *at =
+		strrchr(file_read_text(&a, arena_printf(&a, "/proc/%d/stat", pid), 4096), ')');
+
+	for (int field = 2; field < 22 && at != NULL; field++)
+		at = strchr(at + 1, ' ');
+	return at == NULL ? 0 : strtoull(at, NULL, 10);
+}
+
+/* Each load leaves a process for as long as one of its connections lasts, with a copy of all rules. */
+static void limit_draining(const struct haproxy *h)
+{
+	struct processes all = processes_find(PROGRAM, h->config_path);
+
+	while (all.count > (size_t)LIMIT_INGRESS_DRAINING + 1) {
+		uint64_t earliest = UINT64_MAX;
+		size_t oldest = 0;
+
+		for (size_t i = 0; i < all.count; i++) {
+			uint64_t start = read_start_time(all.pids[i]);
+
+			if (all.pids[i] != h->pid && start < earliest) {
+				earliest = start;
+				oldest = i;
+			}
+		}
+		kill(all.pids[oldest], SIGTERM);
+		all.pids[oldest] = all.pids[--all.count];
+	}
+	free(all.pids);
+}
+
+/* With SO_REUSEADDR only a socket that listens is in the way. Unlike a connection, this leaves no
+ * line in the access log. */
+bool ingress_haproxy_port_is_free(uint16_t port, bool v6)
+{
+	struct sockaddr_storage address;
+	socklen_t len = ip_to_socket(&(struct ip){ .len = v6 ? 16 : 4 }, port, &address);
+	scoped_fd fd = socket(v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const int on = 1;
+
+	return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+	       (!v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on)) == 0) &&
+	       bind(fd, (const struct sockaddr *)&address, len) == 0;
+}
+
+/* ---- load ---- */
+
+/* Creates the self-signed certificate for hosts without one. It is kept, so that clients always
+ * see the same. */
+static struct err *make_default_certificate(const struct haproxy *h)
+{
+	scoped_free char *pem = mem_printf("%s/default.pem", h->dir),
+			 *cert = mem_printf("%s/default.crt", h->dir),
+			 *key = mem_printf("%s/default.key", h->dir);
+	const struct pki_request request = { .common_name = "Tripod Ingress default certificate" };
+	scoped_buf text = { 0 };
+	struct err *e;
+
+	if (access(pem, R_OK) == 0)
+		return NULL;
+	e = pki_create_authority(&request, cert, key);
+	if (e == NULL)
+		e = file_read(cert, ANSWER_BYTES, &text);
+	if (e == NULL)
+		e = file_read(key, ANSWER_BYTES, &text);
+	if (e == NULL)
+		e = file_replace(pem, buf_bytes(&text), 0600);
+	unlink(cert);
+	unlink(key);
+	return e;
+}
+
+static struct err *write_files(const struct haproxy *h)
+{
+	TRY(dir_make(h->dir, 0700));
+	TRY(make_default_certificate(h));
+	TRY(disk_remove(h->check_dir));
+	TRY(disk_remove(h->write_dir));
+	TRY(dir_make(h->write_dir, 0700));
+	for (size_t i = 0; i < h->file_count; i++) {
+		scoped_free char *path = mem_printf("%s/%s", h->write_dir, h->files[i].name);
+
+		TRY(file_write(path, h->files[i].content, 0600));
+	}
+	return NULL;
+}
+
+static void write_work(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+
+	h->error = write_files(h);
+}
+
+/* Deletes the keys. Maps and haproxy.cfg are kept for inspection. */
+static void delete_keys_work(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+
+	for (size_t i = 0; i < h->file_count; i++) {
+		scoped_free char *path = mem_printf("%s/%s", h->write_dir, h->files[i].name);
+
+		if (strstr(h->files[i].name, ".pem") != NULL)
+			unlink(path);
+	}
+	err_free(disk_remove(h->check_dir));
+}
+
+static void on_keys_deleted(struct loop_job *job)
+{
+	complete_request(container_of(job, struct haproxy, job));
+}
+
+static void delete_keys(struct haproxy *h)
+{
+	sm_move(&h->sm, CLEANING);
+	loop_job_submit(h->config.loop, &h->job, delete_keys_work, on_keys_deleted);
+}
+
+static void start_process(struct haproxy *h, bool take_sockets);
+
+/* HAProxy's first alert, or else its output, without the parts that differ each time: "[ALERT] (123) : ". */
+static struct err *output_error(enum err_code code, const struct loop_process_end *end)
+{
+	scoped_free char *output = mem_text(end->output);
+	const char *alert = strstr(output, "[ALERT]"),
+		   *text = alert == NULL ? NULL : strstr(alert, " : ");
+
+	if (end->timed_out)
+		return err_new(ERR_TIMEOUT, "haproxy was not ready within %d s", START_MS / 1000);
+	if (end->exit_code < 0)
+		return err_new(code, "haproxy was ended by signal %d", end->signal);
+	text = text == NULL ? output : text + strlen(" : ");
+	return err_new(code, "haproxy: %.*s",
+		       (int)min(strcspn(text, alert == NULL ? "" : "\n"), 2000), text);
+}
+
+static void on_started(struct loop_process *p, const struct loop_process_end *end)
+{
+	static const char no_sockets[] = "Failed to get the sockets";
+	struct haproxy *h = container_of(p, struct haproxy, process);
+
+	if (end->exit_code == 0) {
+		find_process(h);
+		if (h->pid == 0)
+			h->error = err_new(ERR_UNAVAILABLE, "haproxy exited after its start");
+		else
+			limit_draining(h);
+	} else if (end->output.len > 0 && memmem(end->output.data, end->output.len, no_sockets,
+						 strlen(no_sockets)) != NULL) {
+		start_process(h, false);
+		return;
+	} else {
+		h->error = output_error(ERR_UNAVAILABLE, end);
+	}
+	delete_keys(h);
+}
+
+/* If the new process cannot get the listening sockets, a signal lets the old one release the ports
+ * temporarily. */
+static void start_process(struct haproxy *h, bool take_sockets)
+{
+	struct processes old = processes_find(PROGRAM, h->config_path);
+	const char *const always[] = { h->program, "-D", "-f", h->config_path, "-p", h->pid_path };
+	size_t n = ARRAY_SIZE(always);
+	scoped_arena a = { 0 };
+	const char **argv;
+
+	sm_move(&h->sm, STARTING);
+	argv = arena_zalloc(&a, (n + 3 + old.count + 1) * sizeof(*argv));
+	memcpy(argv, always, sizeof(always));
+	if (old.count > 0 && take_sockets) {
+		argv[n++] = "-x";
+		argv[n++] = h->socket;
+	}
+	if (old.count > 0)
+		argv[n++] = "-sf";
+	for (size_t i = 0; i < old.count; i++)
+		argv[n++] = arena_printf(&a, "%d", old.pids[i]);
+	free(old.pids);
+	h->process = (struct loop_process){ .argv = argv,
+					    .dir = h->files_dir,
+					    .fds = { -1, -1, -1 },
+					    .extra_fds = { -1, -1 },
+					    .timeout_ms = START_MS,
+					    .done = on_started };
+	h->error = loop_process_start(h->config.loop, &h->process);
+	if (h->error != NULL)
+		delete_keys(h);
+}
+
+static void on_written(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+
+	if (h->error != NULL)
+		delete_keys(h);
+	else
+		start_process(h, true);
+}
+
+void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, size_t count)
+{
+	h->files = files;
+	h->file_count = count;
+	h->write_dir = h->files_dir;
+	sm_move(&h->sm, WRITING);
+	loop_job_submit(h->config.loop, &h->job, write_work, on_written);
+}
+
+/* ---- check ---- */
+
+/* Files may also crash HAProxy. SIGKILL is not their fault. */
+static void on_checked(struct loop_process *p, const struct loop_process_end *end)
+{
+	struct haproxy *h = container_of(p, struct haproxy, process);
+
+	if (end->exit_code != 0)
+		h->error =
+			output_error(end->signal == SIGKILL ? ERR_UNAVAILABLE : ERR_INVALID, end);
+	delete_keys(h);
+}
+
+static void on_prepared(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+	const char *const argv[] = { h->program, "-c", "-f", "haproxy.cfg", NULL };
+	struct err *e = h->error;
+
+	if (e == NULL) {
+		sm_move(&h->sm, CHECKING);
+		h->process = (struct loop_process){ .argv = argv,
+						    .dir = h->check_dir,
+						    .fds = { -1, -1, -1 },
+						    .extra_fds = { -1, -1 },
+						    .timeout_ms = START_MS,
+						    .done = on_checked };
+		e = loop_process_start(h->config.loop, &h->process);
+	}
+	if (e == NULL)
+		return;
+	h->error = err_new(ERR_UNAVAILABLE, "%s", e->message);
+	err_free(e);
+	delete_keys(h);
+}
+
+void ingress_haproxy_check(struct haproxy *h, const struct ingress_file *files, size_t count)
+{
+	h->files = files;
+	h->file_count = count;
+	h->write_dir = h->check_dir;
+	sm_move(&h->sm, PREPARING);
+	loop_job_submit(h->config.loop, &h->job, write_work, on_prepared);
+}
+
+/* ---- commands ---- */
+
+static struct err *open_socket(const char *path, int *ret)
+{
+	const struct timeval limit = { .tv_sec = SEND_S };
+	struct sockaddr_un address = { .sun_family = AF_UNIX };
+	int fd;
+
+	if (strlen(path) >= sizeof(address.sun_path))
+		return err_new(ERR_INVALID, "'%s' is too long for a socket path", path);
+	memcpy(address.sun_path, path, strlen(path) + 1);
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return err_errno(errno, "cannot open a socket");
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
+	if (connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0) {
+		struct err *e = err_errno(errno, "cannot reach haproxy at '%s'", path);
+
+		close(fd);
+		return e;
+	}
+	*ret = fd;
+	return NULL;
+}
+
+/* Successful commands print nothing, or what they changed. */
+static bool is_error(struct bytes answer)
+{
+	static const char *const words[] = { "No such", "Unknown", "Invalid", "Require", "denied" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(words) && answer.len > 0; i++)
+		if (memmem(answer.data, answer.len, words[i], strlen(words[i])) != NULL)
+			return true;
+	return false;
+}
+
+static struct err *send_line(const char *socket_path, struct bytes line)
+{
+	scoped_buf answer = { 0 };
+	scoped_fd fd = -1;
+	ssize_t n;
+
+	TRY(open_socket(socket_path, &fd));
+	if (send(fd, line.data, line.len, MSG_NOSIGNAL) != (ssize_t)line.len)
+		return err_errno(errno, "cannot send commands to haproxy");
+	while ((n = recv(fd, buf_reserve(&answer, 4096), 4096, 0)) > 0 && answer.len < ANSWER_BYTES)
+		answer.len += (size_t)n;
+	if (n < 0)
+		return err_errno(errno, "haproxy does not answer");
+	if (is_error(buf_bytes(&answer)))
+		return err_new(ERR_INVALID, "haproxy rejected a command: %.*s",
+			       (int)min(answer.len, 500), (const char *)answer.data);
+	return NULL;
+}
+
+static void send_work(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+	struct bytes rest = h->commands;
+
+	while (rest.len > 0 && h->error == NULL) {
+		const uint8_t *end = memchr(rest.data, '\n', rest.len);
+		size_t len = end == NULL ? rest.len : (size_t)(end - rest.data) + 1;
+
+		h->error = send_line(h->socket, BYTES(rest.data, len));
+		rest = BYTES(rest.data + len, rest.len - len);
+	}
+}
+
+static void on_sent(struct loop_job *job)
+{
+	complete_request(container_of(job, struct haproxy, job));
+}
+
+void ingress_haproxy_send(struct haproxy *h, struct bytes commands)
+{
+	h->commands = commands;
+	sm_move(&h->sm, SENDING);
+	loop_job_submit(h->config.loop, &h->job, send_work, on_sent);
+}

@@ -1,0 +1,553 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: configures HAProxy from Ingresses, their Secrets, Gateways, and the endpoints of Services.
+ *
+ *   ingresses, ingressclasses -> rows -> routes (maps) -> changed? -> load
+ *   secrets of these Ingresses ---------/
+ *   the table of Gateways -------------/
+ *   services, endpoints -> slots -> changed? -> send
+ *
+ * An update runs soon after a change, then pauses for four times its own duration. Changed rules
+ * need a new HAProxy process: at most once a second. If it does not start, checks of the configuration
+ * find the Ingresses that are the cause (refusals.c), and it starts with these closed. Endpoints of the
+ * running process are still updated meanwhile. A process or listener that is lost is replaced.
+ */
+#include "agent/network/ingress/ingress.h"
+
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "agent/network/ingress/auth_lua.h"
+#include "agent/network/ingress/certificates.h"
+#include "agent/network/ingress/gateway_lua.h"
+#include "agent/network/ingress/gateways.h"
+#include "agent/network/ingress/haproxy.h"
+#include "agent/network/ingress/headers.h"
+#include "agent/network/ingress/logins.h"
+#include "agent/network/ingress/refusals.h"
+#include "agent/network/ingress/reports.h"
+#include "api/machinery/tripod/proxy_health.h"
+#include "base/encoding.h"
+#include "base/limits.h"
+#include "base/log.h"
+
+#define LOG_COMPONENT "ingress"
+#define SOON_MS       50
+#define PAUSE_FACTOR  4
+#define LOAD_MS       1000
+#define RETRY_MS      2000 /* After a load has failed, and no Ingress was the cause. */
+#define INSPECT_MS    2000
+#define PART          "Ingress"
+
+enum kind { KIND_INGRESSES, KIND_CLASSES, KIND_COUNT };
+struct watch {
+	struct client_watch watch; /* First member. */
+	struct ingress *ingress;
+	enum kind kind;
+	bool synced;
+};
+
+enum doing { DOING_NOTHING, DOING_LOAD, DOING_CHECK, DOING_SEND };
+
+struct ingress {
+	struct ingress_config config;
+	struct haproxy *haproxy;
+	struct watch watches[KIND_COUNT];
+	struct ingress_rows rows;
+	struct ingress_certificates certificates;
+	struct ingress_headers headers;
+	struct ingress_gateways gateways;
+	struct ingress_logins *logins;
+	char logins_name[40]; /* Of their socket. */
+	/* Hash of the loaded rules. 0: unknown. */
+	uint64_t fingerprint;
+	bool has_ingresses; /* HAProxy listens at the ports of Ingress. */
+	bool is_down;       /* HAProxy is needed, and its last start has failed. */
+	struct ingress_slots slots;
+	/* The pending request. */
+	enum doing doing, done; /* The latter is the previous one. */
+	struct arena arena;
+	uint64_t next_fingerprint;
+	bool next_has_ingresses;
+	struct ingress_slots next_slots;
+	struct buf commands;
+	bool changed; /* Something changed during the request. */
+	struct ingress_search search;
+	struct loop_timer timer, inspection;
+	uint64_t due_ms, pause_until_ms, load_from_ms;
+	struct ingress_reports reports;
+	struct loop_later end;
+	void (*closed)(void *data);
+	void *closed_data;
+};
+
+/* ---- scheduling ---- */
+
+static void schedule_update(struct ingress *i, uint64_t when_ms)
+{
+	uint64_t now_ms = loop_now_ms(i->config.loop);
+
+	if (i->closed != NULL || (loop_timer_active(&i->timer) && i->due_ms <= when_ms))
+		return;
+	i->due_ms = when_ms;
+	loop_timer_start(&i->timer, when_ms > now_ms ? when_ms - now_ms : 0);
+}
+
+static void on_changed(struct ingress *i)
+{
+	if (i->doing != DOING_NOTHING)
+		i->changed = true;
+	else
+		schedule_update(i, max(loop_now_ms(i->config.loop) + SOON_MS, i->pause_until_ms));
+}
+
+const char *ingress_closed_ports(const struct ingress *i)
+{
+	return i->is_down ? PROXY_HEALTH_DOWN : i->gateways.closed_ports;
+}
+
+void ingress_services_changed(struct ingress *i)
+{
+	if (i->rows.rows.count > 0 || i->rows.gateways.count > 0)
+		on_changed(i);
+}
+
+/* ---- update ---- */
+
+static uint64_t hash_routes(const struct ingress_routes *r)
+{
+	scoped_buf all = { 0 };
+	uint64_t hash;
+
+	for (size_t i = 0; i < r->file_count; i++) {
+		hash = hash_bytes(r->files[i].content);
+		buf_printf(&all, "%s", r->files[i].name);
+		buf_add(&all, &hash, sizeof(hash));
+	}
+	for (size_t i = 0; i < r->pool_count; i++)
+		buf_printf(&all, "%s ", r->pools[i].name);
+	buf_printf(&all, " %d %d", r->has_options, r->has_ingresses);
+	buf_add(&all, &r->prefixes, sizeof(r->prefixes));
+	hash = hash_bytes(buf_bytes(&all));
+	return hash == 0 ? 1 : hash;
+}
+
+static void write_config(struct ingress *i, const struct ingress_routes *routes, enum doing doing)
+{
+	struct ingress_settings settings = { .http_port = i->config.http_port,
+					     .https_port = i->config.https_port,
+					     .v6 = i->config.v6,
+					     .proxies = i->config.proxies,
+					     .proxy_count = i->config.proxy_count,
+					     .proxy_protocol = i->config.proxy_protocol,
+					     .access_log = i->config.access_log,
+					     .dns = i->config.dns,
+					     .headers = i->config.headers,
+					     .header_count = i->config.header_count,
+					     .logins = i->logins_name };
+	struct ingress_file *files =
+		arena_alloc(&i->arena, (routes->file_count + 3) * sizeof(*files));
+	scoped_buf text = { 0 };
+
+	ingress_haproxy_settings(i->haproxy, &settings);
+	ingress_slots_make(&i->next_slots, routes->pools, routes->pool_count, i->config.services);
+	ingress_config_write(&settings, routes, &i->next_slots, &text);
+	for (size_t f = 0; f < routes->file_count; f++) {
+		struct bytes *b = &files[f].content;
+
+		/* The blobs of certificates may be replaced during loading. */
+		files[f] = routes->files[f];
+		b->data = arena_dup(&i->arena, b->data, b->len);
+	}
+	files[routes->file_count] =
+		(struct ingress_file){ "haproxy.cfg",
+				       BYTES(arena_dup(&i->arena, text.data, text.len), text.len) };
+	files[routes->file_count + 1] = (struct ingress_file){ "auth.lua", ingress_auth_lua };
+	files[routes->file_count + 2] = (struct ingress_file){ "gateway.lua", ingress_gateway_lua };
+	i->next_has_ingresses = routes->has_ingresses;
+	i->doing = doing;
+	(doing == DOING_LOAD ? ingress_haproxy_load
+			     : ingress_haproxy_check)(i->haproxy, files, routes->file_count + 3);
+}
+
+static void send_endpoints(struct ingress *i)
+{
+	buf_reset(&i->commands);
+	ingress_slots_update(&i->slots, i->config.services, &i->commands);
+	if (i->commands.len == 0)
+		return;
+	i->doing = DOING_SEND;
+	ingress_haproxy_send(i->haproxy, buf_bytes(&i->commands));
+}
+
+static void stop_haproxy(struct ingress *i)
+{
+	if (ingress_haproxy_runs(i->haproxy))
+		log_info("no Ingress left to serve; stopping haproxy");
+	ingress_haproxy_stop(i->haproxy);
+	ingress_slots_deinit(&i->slots);
+	i->fingerprint = 0;
+	ingress_search_end(&i->search, &i->rows);
+	loop_timer_stop(&i->inspection);
+	i->is_down = false;
+	setup_report(i->config.setup, PART, NULL);
+}
+
+/* left_out: the rows that follow the served ones. */
+static void make_routes(struct ingress *i, const struct ingress_row *const *rows, size_t count,
+			size_t left_out, struct ingress_routes *ret)
+{
+	struct ingress_problems problems = { .a = &i->arena };
+
+	for (size_t r = count; r < count + left_out; r++)
+		ingress_problems_add(&problems, rows[r], "TooManyPaths",
+				     "the Ingress is not served: a node serves %lld paths, and "
+				     "this namespace has the most",
+				     (long long)LIMIT_INGRESS_PATHS);
+	for (size_t r = 0; r < count; r++) {
+		if (rows[r]->refusal != NULL)
+			ingress_problems_add(&problems, rows[r], INGRESS_REFUSED_REASON,
+					     "its requests get 503, since the proxy refuses it: %s",
+					     rows[r]->refusal);
+		ingress_logins_problems(i->logins, rows[r], &problems);
+		ingress_certificates_problems(&i->certificates, rows[r], &problems);
+		ingress_headers_problems(&i->headers, rows[r], &problems);
+	}
+	ingress_routes_make(rows, count, i->config.services,
+			    i->config.https_port != 0 ? &i->certificates.secrets : NULL,
+			    &i->headers.config_maps, &problems, ret);
+	ingress_gateways_add(&i->gateways, &i->arena, ingress_haproxy_runs(i->haproxy), ret);
+	/* In a trial, closed Ingresses hide their problems. */
+	if (i->search.state == INGRESS_SEARCH_NONE)
+		ingress_reports_update(&i->reports, &problems);
+	ingress_problems_deinit(&problems);
+}
+
+/* Starts the request that is due, if any. */
+static void apply_routes(struct ingress *i, const struct ingress_routes *routes, bool runs)
+{
+	uint64_t from_ms = max(i->load_from_ms, ingress_certificates_wait(&i->certificates));
+
+	from_ms = max(from_ms, ingress_headers_wait(&i->headers));
+	i->next_fingerprint = hash_routes(routes);
+	if (runs && i->next_fingerprint == i->fingerprint &&
+	    ingress_slots_are_enough(&i->slots, i->config.services)) {
+		setup_report(i->config.setup, PART, NULL);
+		if (ingress_search_retry(&i->search, &i->rows))
+			on_changed(i);
+	} else if (from_ms <= loop_now_ms(i->config.loop)) {
+		write_config(i, routes, DOING_LOAD);
+		return;
+	} else {
+		schedule_update(i, from_ms);
+	}
+	if (runs)
+		send_endpoints(i);
+}
+
+static void update_haproxy(struct ingress *i)
+{
+	const struct ingress_row **rows;
+	struct ingress_routes routes;
+	size_t count, left_out;
+	bool runs = ingress_haproxy_runs(i->haproxy) && i->fingerprint != 0, trial, needed;
+
+	if (runs && i->done == DOING_CHECK)
+		send_endpoints(i);
+	if (i->doing != DOING_NOTHING) {
+		i->changed = true;
+		return;
+	}
+	arena_reset(&i->arena);
+	count = ingress_rows_served(&i->rows, (size_t)LIMIT_INGRESS_PATHS, &i->arena, &rows,
+				    &left_out);
+	ingress_certificates_update(&i->certificates, rows, i->config.https_port != 0 ? count : 0);
+	ingress_headers_update(&i->headers, rows, count, loop_now_ms(i->config.loop));
+	ingress_logins_update(i->logins, rows, count);
+	needed = count > 0 || i->rows.gateways.count > 0;
+	if (!needed)
+		stop_haproxy(i);
+	if (!i->config.services->known)
+		return;
+	trial = ingress_search_prepare(&i->search, &i->rows);
+	make_routes(i, rows, count, left_out, &routes);
+	if (trial)
+		write_config(i, &routes, DOING_CHECK);
+	else if (needed)
+		apply_routes(i, &routes, runs);
+}
+
+static void on_timer(struct loop_timer *timer)
+{
+	struct ingress *i = container_of(timer, struct ingress, timer);
+	uint64_t before_us = loop_now_us(i->config.loop), spent_us;
+
+	for (size_t k = 0; k < KIND_COUNT; k++)
+		if (!i->watches[k].synced)
+			return;
+	if (!ingress_gateways_are_known(&i->gateways))
+		return;
+	if (i->doing != DOING_NOTHING) {
+		i->changed = true;
+		return;
+	}
+	update_haproxy(i);
+	spent_us = loop_now_us(i->config.loop) - before_us;
+	i->pause_until_ms = loop_now_ms(i->config.loop) + spent_us * PAUSE_FACTOR / 1000;
+}
+
+/* ---- results ---- */
+
+static void on_loaded(struct ingress *i, const struct err *err)
+{
+	const char *cause = err == NULL ? NULL : err->message;
+
+	i->is_down = err != NULL && !ingress_haproxy_runs(i->haproxy);
+	if (i->is_down)
+		cause = arena_printf(&i->arena, "no haproxy runs: %s", cause);
+	i->load_from_ms = loop_now_ms(i->config.loop) + (err == NULL ? LOAD_MS : RETRY_MS);
+	setup_report(i->config.setup, PART, cause);
+	if (err != NULL) {
+		ingress_slots_deinit(&i->next_slots);
+		ingress_search_begin(&i->search, &i->rows);
+		i->changed = true;
+		return;
+	}
+	ingress_slots_deinit(&i->slots);
+	i->slots = i->next_slots;
+	i->next_slots = (struct ingress_slots){ 0 };
+	i->fingerprint = i->next_fingerprint;
+	i->has_ingresses = i->next_has_ingresses;
+	ingress_gateways_loaded(&i->gateways);
+	ingress_refusals_loaded(&i->rows);
+	log_info("Ingress rules are applied", LOG_UINT("pools", i->slots.pool_count));
+	if (i->closed == NULL)
+		loop_timer_start(&i->inspection, INSPECT_MS);
+	/* Refused Ingresses may have changed meanwhile. */
+	i->changed = true;
+}
+
+static void on_checked(struct ingress *i, const struct err *err)
+{
+	ingress_slots_deinit(&i->next_slots);
+	if (err != NULL && err->code != ERR_INVALID)
+		ingress_search_end(&i->search, &i->rows);
+	else if (ingress_search_result(&i->search, &i->rows, err == NULL ? NULL : err->message))
+		i->load_from_ms = 0;
+	i->changed = true;
+}
+
+static void finish_close(struct loop_later *later);
+
+static void on_done(void *data, const struct err *err)
+{
+	struct ingress *i = data;
+
+	if (i->doing == DOING_LOAD) {
+		on_loaded(i, err);
+	} else if (i->doing == DOING_CHECK) {
+		on_checked(i, err);
+	} else if (err != NULL) {
+		log_warn("cannot update the endpoints of haproxy; reloading it", LOG_ERR(err));
+		i->fingerprint = 0;
+		i->changed = true;
+	}
+	i->done = i->doing;
+	i->doing = DOING_NOTHING;
+	arena_reset(&i->arena);
+	if (i->closed != NULL) {
+		loop_later(i->config.loop, &i->end, finish_close);
+		return;
+	}
+	if (i->changed || !ingress_haproxy_runs(i->haproxy)) {
+		i->changed = false;
+		on_changed(i);
+	}
+}
+
+static void on_haproxy_exit(void *data)
+{
+	struct ingress *i = data;
+
+	setup_report(i->config.setup, PART, "haproxy exited unexpectedly");
+	on_changed(i);
+}
+
+static bool has_lost_port(const struct ingress *i, uint16_t port)
+{
+	return i->has_ingresses && port != 0 &&
+	       (ingress_haproxy_port_is_free(port, false) ||
+		(i->config.v6 && ingress_haproxy_port_is_free(port, true)));
+}
+
+/* Polls, since the agent gets no event when HAProxy is stopped by a signal or loses a listener
+ * (`ss --kill`). */
+static void on_inspection(struct loop_timer *timer)
+{
+	struct ingress *i = container_of(timer, struct ingress, inspection);
+
+	loop_timer_start(timer, INSPECT_MS);
+	ingress_logins_restore(i->logins);
+	if (ingress_haproxy_continue(i->haproxy))
+		log_warn("haproxy was stopped by a signal; continuing it");
+	if (i->doing != DOING_NOTHING || i->fingerprint == 0 || !ingress_haproxy_runs(i->haproxy))
+		return;
+	if (ingress_gateways_gained_port(&i->gateways))
+		on_changed(i);
+	if (has_lost_port(i, i->config.http_port) || ingress_gateways_lost_port(&i->gateways) ||
+	    has_lost_port(i, i->config.https_port)) {
+		setup_report(i->config.setup, PART, "haproxy has lost a listener");
+		ingress_haproxy_stop(i->haproxy);
+		on_changed(i);
+	}
+}
+
+/* ---- watches ---- */
+
+static void put_object(struct watch *w, const struct client_event *event)
+{
+	struct value object;
+	scoped_arena a = { 0 };
+
+	if (!client_event_read(&a, event, &object))
+		return;
+	if (w->kind == KIND_INGRESSES)
+		ingress_rows_put(&w->ingress->rows, &object);
+	else
+		ingress_rows_put_class(&w->ingress->rows, &object);
+}
+
+static void remove_object(struct watch *w, const struct client_event *event)
+{
+	scoped_free char *key = mem_printf("%s/%s", event->ns, event->name);
+
+	if (w->kind == KIND_INGRESSES)
+		ingress_rows_remove(&w->ingress->rows, BYTES_STR(key));
+	else
+		ingress_rows_remove_class(&w->ingress->rows, BYTES_STR(event->name));
+}
+
+static void on_event(struct client_watch *watch, const struct client_event *event)
+{
+	struct watch *w = (struct watch *)watch;
+	struct ingress_rows *rows = &w->ingress->rows;
+
+	switch (event->type) {
+	case CLIENT_RESET:
+		(w->kind == KIND_INGRESSES ? ingress_rows_mark : ingress_rows_mark_classes)(rows);
+		return;
+	case CLIENT_PUT:
+		put_object(w, event);
+		break;
+	case CLIENT_DELETE:
+		remove_object(w, event);
+		break;
+	case CLIENT_SYNCED:
+		(w->kind == KIND_INGRESSES ? ingress_rows_sweep : ingress_rows_sweep_classes)(rows);
+		w->synced = true;
+		break;
+	case CLIENT_PROGRESS:
+		return;
+	}
+	on_changed(w->ingress);
+}
+
+static void on_source(void *data)
+{
+	struct ingress *i = data;
+
+	ingress_refusals_expire(&i->rows);
+	on_changed(i);
+}
+
+/* ---- open and close ---- */
+
+/* The next agent of this node gets the same name, which the running HAProxy uses. */
+static void make_logins_name(struct ingress *i)
+{
+	uint8_t digest[32];
+	char text[2 * 8 + 1];
+
+	ASSERT(EVP_Digest(i->config.dir, strlen(i->config.dir), digest, NULL, EVP_sha256(), NULL) ==
+	       1);
+	hex_encode(digest, 8, text);
+	snprintf(i->logins_name, sizeof(i->logins_name), "tripod-logins-%s", text);
+}
+
+struct ingress *ingress_open(const struct ingress_config *config)
+{
+	static const struct client_target targets[KIND_COUNT] = {
+		[KIND_INGRESSES] = { "networking.k8s.io", "v1", "ingresses", "", "", "" },
+		[KIND_CLASSES] = { "networking.k8s.io", "v1", "ingressclasses", "", "", "" },
+	};
+	struct ingress *i = NEW(struct ingress);
+
+	i->config = *config;
+	i->reports = (struct ingress_reports){ .client = config->client,
+					       .clock = config->clock,
+					       .node = config->node,
+					       .addresses = { config->addresses[0],
+							      config->addresses[1] } };
+	ingress_certificates_init(&i->certificates, config->loop, config->client, on_source, i);
+	ingress_headers_init(&i->headers, config->client, config->headers, config->header_count,
+			     on_source, i);
+	make_logins_name(i);
+	i->logins = ingress_logins_new(config->loop, config->client, config->setup, i->logins_name,
+				       on_source, i);
+	loop_timer_init(&i->timer, config->loop, on_timer);
+	loop_timer_init(&i->inspection, config->loop, on_inspection);
+	i->haproxy = ingress_haproxy_new(&(struct haproxy_config){ .loop = config->loop,
+								   .dir = config->dir,
+								   .on_done = on_done,
+								   .on_end = on_haproxy_exit,
+								   .data = i });
+	ingress_gateways_init(&i->gateways, &i->config, &i->rows.gateways, on_source, i);
+	if (ingress_haproxy_runs(i->haproxy))
+		ingress_gateways_adopt(&i->gateways);
+	for (size_t k = 0; k < KIND_COUNT; k++) {
+		i->watches[k] =
+			(struct watch){ .watch = { .target = targets[k], .on_event = on_event },
+					.ingress = i,
+					.kind = (enum kind)k };
+		client_watch(config->client, &i->watches[k].watch);
+	}
+	return i;
+}
+
+static void on_logins_closed(void *data)
+{
+	struct ingress *i = data;
+	void (*closed)(void *data) = i->closed;
+	void *closed_data = i->closed_data;
+
+	ingress_haproxy_free(i->haproxy);
+	ingress_slots_deinit(&i->slots);
+	ingress_rows_deinit(&i->rows);
+	buf_deinit(&i->commands);
+	arena_deinit(&i->arena);
+	free(i);
+	closed(closed_data);
+}
+
+static void finish_close(struct loop_later *later)
+{
+	struct ingress *i = container_of(later, struct ingress, end);
+
+	ingress_logins_close(i->logins, on_logins_closed, i);
+}
+
+void ingress_close(struct ingress *i, void (*closed)(void *data), void *data)
+{
+	i->closed = closed;
+	i->closed_data = data;
+	loop_timer_stop(&i->timer);
+	loop_timer_stop(&i->inspection);
+	for (size_t k = 0; k < KIND_COUNT; k++)
+		client_unwatch(i->config.client, &i->watches[k].watch);
+	ingress_certificates_deinit(&i->certificates);
+	ingress_headers_deinit(&i->headers);
+	ingress_gateways_deinit(&i->gateways);
+	ingress_reports_deinit(&i->reports);
+	if (i->doing == DOING_NOTHING)
+		loop_later(i->config.loop, &i->end, finish_close);
+}

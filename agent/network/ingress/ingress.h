@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Ingress on this node: forwards external requests by host and path to the endpoints of Services.
+ *
+ * Every node with HAProxy installed serves all Ingresses of Tripod's class
+ * (api/machinery/tripod/ingress_class.h) on ports 80 and 443. HAProxy runs only while there are such
+ * Ingresses or Gateways (gateways.h), and continues when the agent ends. One loop's thread.
+ */
+#ifndef AGENT_NETWORK_INGRESS_INGRESS_H
+#define AGENT_NETWORK_INGRESS_INGRESS_H
+
+#include "agent/network/services.h"
+#include "agent/network/setup.h"
+#include "api/client/client.h"
+#include "api/client/clock.h"
+#include "net/loop/loop.h"
+
+struct ingress_config {
+	struct loop *loop;
+	struct client *client;
+	struct clock *clock; /* For events. */
+	struct setup *setup; /* Learns when the Ingress is missing. */
+	const struct services *services;
+	/* The strings and the list are borrowed until closed. */
+	const char *node, *addresses[2]; /* Of this node; an address may be NULL. */
+	const char *dir;
+	uint16_t http_port, https_port; /* 0 = disabled; at least one must be set. */
+	bool v6;                        /* Also on the IPv6 addresses of the node. */
+	/* Networks of trusted proxies, whose X-Forwarded-* headers are accepted. */
+	const char *const *proxies;
+	size_t proxy_count;
+	bool proxy_protocol; /* Their connections begin with a PROXY header. */
+	/* Headers that Ingresses may add to responses. */
+	const char *const *headers;
+	size_t header_count;
+	const char *access_log; /* Socket or address of a syslog server; NULL = none. */
+	const char *dns;        /* Address of the cluster DNS; "" = none. */
+};
+
+struct ingress;
+/* Requires HAProxy (ingress_haproxy_find). */
+struct ingress *ingress_open(const struct ingress_config *config);
+/* The value for PROXY_HEALTH_NOTE, or NULL. It changes only together with a report to `setup`. */
+const char *ingress_closed_ports(const struct ingress *i);
+/* Must be called after Services or endpoints changed. */
+void ingress_services_changed(struct ingress *i);
+/* Leaves HAProxy running. Calls closed(data) last, never inside this function. */
+void ingress_close(struct ingress *i, void (*closed)(void *data), void *data);
+
+#endif

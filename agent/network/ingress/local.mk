@@ -1,0 +1,82 @@
+# agent/network/ingress: requests from outside to Services, by HAProxy.
+noinst_LIBRARIES += agent/network/ingress/libingress.a
+NETWORK_LIBS += $(CRYPT_LIBS)
+agent_network_ingress_libingress_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+agent_network_ingress_libingress_a_SOURCES = \
+	agent/network/ingress/auth_lua.h \
+	agent/network/ingress/certificate_list.c \
+	agent/network/ingress/certificate_list.h \
+	agent/network/ingress/certificates.c \
+	agent/network/ingress/certificates.h \
+	agent/network/ingress/config.c \
+	agent/network/ingress/config.h \
+	agent/network/ingress/config_gateways.c \
+	agent/network/ingress/config_gateways.h \
+	agent/network/ingress/config_options.c \
+	agent/network/ingress/config_options.h \
+	agent/network/ingress/config_paths.c \
+	agent/network/ingress/config_paths.h \
+	agent/network/ingress/gateway_certificates.c \
+	agent/network/ingress/gateway_lua.h \
+	agent/network/ingress/gateway_records.c \
+	agent/network/ingress/gateway_routes.c \
+	agent/network/ingress/gateway_routes.h \
+	agent/network/ingress/gateway_routes_impl.h \
+	agent/network/ingress/gateway_rows.c \
+	agent/network/ingress/gateway_rows.h \
+	agent/network/ingress/gateways.c \
+	agent/network/ingress/gateways.h \
+	agent/network/ingress/haproxy.c \
+	agent/network/ingress/haproxy.h \
+	agent/network/ingress/headers.c \
+	agent/network/ingress/headers.h \
+	agent/network/ingress/hosts.c \
+	agent/network/ingress/hosts.h \
+	agent/network/ingress/ingress.c \
+	agent/network/ingress/ingress.h \
+	agent/network/ingress/logins.c \
+	agent/network/ingress/logins.h \
+	agent/network/ingress/password.c \
+	agent/network/ingress/password.h \
+	agent/network/ingress/problems.c \
+	agent/network/ingress/problems.h \
+	agent/network/ingress/refusals.c \
+	agent/network/ingress/refusals.h \
+	agent/network/ingress/reports.c \
+	agent/network/ingress/reports.h \
+	agent/network/ingress/routes.c \
+	agent/network/ingress/routes.h \
+	agent/network/ingress/rows.c \
+	agent/network/ingress/rows.h \
+	agent/network/ingress/slots.c \
+	agent/network/ingress/slots.h
+ingress_lua_c = agent/network/ingress/auth_lua.c agent/network/ingress/gateway_lua.c
+nodist_agent_ingress_libingress_a_SOURCES = $(ingress_lua_c)
+$(agent_network_ingress_libingress_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+EXTRA_DIST += agent/network/ingress/auth.lua agent/network/ingress/gateway.lua
+CLEANFILES += $(ingress_lua_c)
+
+$(ingress_lua_c): agent/network/ingress/%_lua.c: agent/network/ingress/%.lua
+	@$(MKDIR_P) agent/network/ingress
+	$(AM_V_GEN){ printf '#include "agent/network/ingress/$*_lua.h"\nstatic const uint8_t text[] = {\n'; \
+		od -An -v -tx1 $< | sed 's/ \(..\)/0x\1,/g'; \
+		printf '};\nconst struct bytes ingress_$*_lua = { text, sizeof(text) };\n'; } >$@.t && mv $@.t $@
+
+check_PROGRAMS += tests/unit/agent/check-ingress
+tests_unit_agent_check_ingress_CPPFLAGS = $(agent_network_ingress_libingress_a_CPPFLAGS)
+tests_unit_agent_check_ingress_SOURCES = \
+	tests/unit/agent/ingress/gateway.c \
+	tests/unit/agent/ingress.c \
+	tests/unit/agent/ingress_hosts.c \
+	tests/unit/agent/password.c \
+	tests/unit/agent/proxy_world.c \
+	tests/unit/agent/proxy_world.h
+tests_unit_agent_check_ingress_LDADD = tests/lib/libtest.a agent/network/ingress/libingress.a agent/storage/volume/libvolume.a \
+	agent/network/libnetwork.a agent/storage/disk/libdisk.a api/machinery/libmachinery.a net/libnet.a proto/libproto.a \
+	$(MACHINERY_LIBS) $(NET_LIBS) $(NETWORK_LIBS)
+$(tests_unit_agent_check_ingress_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+EXTRA_DIST += tests/bench/bench-ingress
+bench-ingress: all
+	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-ingress
+.PHONY: bench-ingress

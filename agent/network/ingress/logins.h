@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Verifies names and passwords for Ingresses with basic authentication. HAProxy sends them over a local
+ * socket, since it would verify them on the thread that serves all connections. One loop's thread.
+ */
+#ifndef AGENT_NETWORK_INGRESS_LOGINS_H
+#define AGENT_NETWORK_INGRESS_LOGINS_H
+
+#include "agent/network/ingress/problems.h"
+#include "agent/network/setup.h"
+#include "api/client/client.h"
+#include "net/loop/loop.h"
+
+struct ingress_logins;
+/* name: of the abstract Unix socket, copied. It is open while an Ingress needs it.
+ * on_change: the problems may have changed. Not called inside other functions. */
+struct ingress_logins *ingress_logins_new(struct loop *loop, struct client *client,
+					  struct setup *setup, const char *name,
+					  void (*on_change)(void *data), void *data);
+/* Sets the served Ingresses. Watches the Secrets with their users and no others. */
+void ingress_logins_update(struct ingress_logins *l, const struct ingress_row *const *rows,
+			   size_t count);
+/* Adds why users of a served Ingress cannot log in. */
+void ingress_logins_problems(struct ingress_logins *l, const struct ingress_row *row,
+			     struct ingress_problems *problems);
+/* Opens the socket if it is needed and could not be opened so far. */
+void ingress_logins_restore(struct ingress_logins *l);
+/* Calls closed(data) last, never inside this function. */
+void ingress_logins_close(struct ingress_logins *l, void (*closed)(void *data), void *data);
+
+#endif

@@ -1,0 +1,816 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: converts Ingresses to HAProxy maps.
+ *
+ *   hosts.map      a.example            a.example        selects the host whose rules apply: first
+ *   wildcards.map  b.example            *.b.example      the exact name, then without its first label
+ *   exact.map      a.example/login      shop:web:80
+ *   prefix.map     a.example/shop/      shop:web:http    the longest matching prefix
+ *   patterns.map   ^a\.example\|(?i:/v\d) shop:web:80@7  regular expressions, in their order
+ *   guards.map     ^a\.example\|owner\|(?:(?i:/a.+b)|) 1  matches, unless a guard takes too many steps
+ *   defaults.map   a.example            shop:web:80      the default backend of the host
+ *   options.map    shop/web:ssl         1                an annotation of the Ingress shop/web
+ *                  a.example:clients    on               whether the host verifies certificates of clients
+ *   rewrites.map   ^shop/web\|0:(?i:/a/(.*)) /\1         rewrite-target of its first path
+ *   redirects.map  ^shop/web\|...       https://b\3\4\5  permanent-redirect, with its variables
+ *   canary.map     shop/next|0          shop:next:80     the backend of a canary,
+ *   choices.map    ^shop/next\|(?:.*\n)?x-canary:...     and the headers that select it
+ *                  ^a\.example\|CN=ann$  client           names in certificates of clients
+ *
+ * The value of a rule is its backend. If the Ingress has annotations, its name and the number of the
+ * path follow ("shop:web:80|shop/web|0"), and then the same of a canary. On a host with regular
+ * expressions, each value ends with "@" and its place in the order of hosts.c.
+ *
+ * Prefixes and the paths looked up end with a slash, since "/foo" must match "/foo" and "/foo/bar"
+ * but not "/foobar".
+ *
+ * HAProxy splits lines that are longer than its buffer, which could inject entries for other hosts.
+ * Paths and annotations have limits with which their lines fit, also after escaping.
+ */
+#include "agent/network/ingress/routes.h"
+
+#include "agent/network/ingress/certificate_list.h"
+#include "agent/network/ingress/headers.h"
+#include "agent/network/ingress/hosts.h"
+#include "base/encoding.h"
+#include "base/limits.h"
+
+enum file {
+	FILE_HOSTS,
+	FILE_WILDCARDS,
+	FILE_EXACT,
+	FILE_PATTERNS,
+	FILE_PREFIX,
+	FILE_DEFAULTS,
+	FILE_OPTIONS,
+	FILE_REWRITES,
+	FILE_CANARY,
+	FILE_CHOICES,
+	FILE_GUARDS,
+	FILE_REDIRECTS,
+	FILE_MAPS
+};
+static const char *const file_names[FILE_MAPS] = {
+	"hosts.map",   "wildcards.map", "exact.map",  "patterns.map", "prefix.map", "defaults.map",
+	"options.map", "rewrites.map",  "canary.map", "choices.map",  "guards.map", "redirects.map"
+};
+
+/* A namespace gets so many pools although others have used up the limit. */
+#define ASSURED_POOLS 100
+
+struct maker {
+	struct arena *a;
+	const struct services *services;
+	struct buf maps[FILE_MAPS];
+	struct map keys[FILE_MAPS]; /* Keys already written. */
+	struct map pools;           /* By name. */
+	struct ingress_pool_quota quota;
+	const struct ingress_secrets *secrets;
+	const struct map *headers;
+	struct ingress_problems *problems;
+	struct ingress_hosts hosts;
+	struct map cookies; /* Host -> struct cookie. */
+};
+
+/* ---- escaping ---- */
+
+/* The API server admits nothing else; this is a second check. */
+static bool is_plain(const char *text)
+{
+	return text[0] != '\0' && strlen(text) <= 253 &&
+	       text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789.-")] == '\0';
+}
+
+/* ---- map entries ---- */
+
+/* Each pool has its own servers in HAProxy. Returns why a Service gets no further one, or NULL. */
+static const char *reserve_servers(struct arena *a, struct ingress_pool_quota *q, const char *ns,
+				   const struct service *service)
+{
+	size_t v4 = services_count_endpoints(service, 4),
+	       v6 = services_count_endpoints(service, 16);
+	size_t *used = map_get(&q->servers, BYTES_STR(service->key));
+
+	if (used == NULL) {
+		used = ARENA_NEW(a, size_t);
+		map_set(&q->servers, BYTES_STR(service->key), used);
+	} else if (*used + max(v4, v6) > (size_t)LIMIT_INGRESS_SERVICE_ENDPOINTS) {
+		return "Ingresses refer to too many ports of a Service with so many endpoints";
+	}
+	*used += max(v4, v6);
+	q->count++;
+	flow_pool_take(&q->counts, (struct flow_client){ ns, 0 }, 1);
+	return NULL;
+}
+
+void ingress_pool_quota_deinit(struct ingress_pool_quota *q)
+{
+	flow_pool_clear(&q->counts);
+	map_deinit(&q->servers);
+}
+
+const char *ingress_pool_reserve(struct arena *a, struct ingress_pool_quota *q, const char *ns,
+				 const struct service *service, const char *port)
+{
+	if (service == NULL)
+		return "the Service does not exist";
+	if (service->spec->external_name != NULL)
+		return "Services of the type ExternalName are not supported";
+	if (q->count >= (size_t)LIMIT_INGRESS_POOLS &&
+	    flow_pool_load(&q->counts, (struct flow_client){ ns, 0 }) >= ASSURED_POOLS)
+		return "Ingresses refer to too many ports of Services";
+	if (services_find_tcp_port(service->spec, port) != NULL)
+		return reserve_servers(a, q, ns, service);
+	return "the Service has no such TCP port";
+}
+
+static const char *get_pool(struct maker *m, const struct ingress_row *row,
+			    const struct ingress_backend *b, enum ingress_protocol protocol)
+{
+	static const char *const variants[] = { [INGRESS_HTTP] = "",
+						[INGRESS_HTTPS] = ":https",
+						[INGRESS_GRPC] = ":grpc",
+						[INGRESS_GRPCS] = ":grpcs" };
+	static const char *const headers[] = { "", ":proxy-v1", ":proxy-v2" };
+	struct ingress_pool *pool;
+	const char *name, *service, *why;
+
+	if (b->service == NULL)
+		ingress_problems_add(m->problems, row, "InvalidBackend",
+				     "a backend that is no Service answers 503");
+	if (row->closed || b->service == NULL || !is_plain(row->ns) || !is_plain(b->service) ||
+	    !is_plain(b->port))
+		return INGRESS_EMPTY_POOL;
+	name = arena_printf(m->a, "%s:%s:%s%s%s%s", row->ns, b->service, b->port,
+			    variants[protocol], row->options.sticky ? ":sticky" : "",
+			    headers[row->options.proxy_header]);
+	pool = map_get(&m->pools, BYTES_STR(name));
+	if (pool != NULL)
+		return pool->name;
+	service = arena_printf(m->a, "%s/%s", row->ns, b->service);
+	why = ingress_pool_reserve(m->a, &m->quota, row->ns,
+				   services_get(m->services, BYTES_STR(service)), b->port);
+	if (why != NULL) {
+		ingress_problems_add(m->problems, row, "InvalidBackend",
+				     "the backend %s:%s answers 503: %s", b->service, b->port, why);
+		return INGRESS_EMPTY_POOL;
+	}
+	pool = ARENA_NEW(m->a, struct ingress_pool);
+	*pool = (struct ingress_pool){ .name = name,
+				       .service = service,
+				       .port = b->port,
+				       .protocol = protocol,
+				       .sticky = row->options.sticky,
+				       .proxy_header = row->options.proxy_header };
+	map_set(&m->pools, BYTES_STR(name), pool);
+	return name;
+}
+
+/* Adds an entry unless the key already exists. */
+static void add_entry(struct maker *m, enum file file, struct bytes key, const char *value)
+{
+	const char *copy;
+
+	if (map_get(&m->keys[file], key) != NULL)
+		return;
+	ASSERT(key.len + strlen(value) < (size_t)LIMIT_INGRESS_HEADER_BYTES);
+	copy = arena_dup(m->a, key.data, key.len);
+	map_set(&m->keys[file], BYTES(copy, key.len), m);
+	buf_printf(&m->maps[file], "%s %s\n", copy, value);
+}
+
+/* ---- annotations ---- */
+
+static bool has_options(const struct ingress_row *row)
+{
+	return !row->closed && (row->options.count > 0 || row->headers != NULL);
+}
+
+/* `number`: that of the path; the default backend has the number after the last one. */
+static const char *name_path(struct maker *m, const struct ingress_row *row, size_t number)
+{
+	return arena_printf(m->a, "%s|%zu", (const char *)row->key.data, number);
+}
+
+/* For a host, an Ingress or a path. */
+static void add_named_option(struct maker *m, const char *owner, const char *name,
+			     const char *value)
+{
+	add_entry(m, FILE_OPTIONS, BYTES_STR(arena_printf(m->a, "%s:%s", owner, name)), value);
+}
+
+static void add_option(struct maker *m, const struct ingress_row *row, const char *name,
+		       const char *value)
+{
+	add_named_option(m, (const char *)row->key.data, name, value);
+}
+
+static void add_options(struct maker *m, const struct ingress_row *row)
+{
+	const struct ingress_header_list *headers =
+		row->headers == NULL ? NULL : map_get(m->headers, BYTES_STR(row->headers));
+
+	for (size_t i = 0; i < row->options.count; i++)
+		add_option(m, row, row->options.items[i].name, row->options.items[i].value);
+	if (row->headers != NULL && (headers == NULL || !headers->valid))
+		add_option(m, row, "closed", "1");
+	for (size_t i = 0; headers != NULL && i < headers->count; i++)
+		add_option(m, row, arena_printf(m->a, "header:%s", headers->items[i].name),
+			   headers->items[i].value);
+	if (row->options.location != NULL) {
+		scoped_buf key = { 0 };
+
+		buf_add_byte(&key, '^');
+		ingress_regex_quote(&key, row->key);
+		buf_add_str(&key, "\\|" INGRESS_LOCATION_PATTERN);
+		add_entry(m, FILE_REDIRECTS, buf_bytes(&key), row->options.location);
+	}
+	for (size_t i = 0; i < row->options.condition_count; i++) {
+		const struct ingress_option *c = &row->options.conditions[i];
+		scoped_buf key = { 0 };
+
+		buf_add_str(&key, "(?s)^");
+		ingress_regex_quote(&key, row->key);
+		buf_printf(&key, "\\|(?:.*\\n)?%s", c->name);
+		add_entry(m, FILE_CHOICES, buf_bytes(&key), c->value);
+	}
+}
+
+/*
+ * Writes a target, "/new/$2?a=$1", as a decoded text, like the groups. The result is escaped afterwards
+ * (config_options.c), except for characters behind a NUL, which no request has: those that structure
+ * the query, and a slash for targets that may begin with their own.
+ */
+static void add_target(struct buf *out, const char *target)
+{
+	bool query = false;
+
+	buf_add_str(out, target[0] == '$' ? "\\x00/" : "");
+	for (const char *c = target; *c != '\0'; c++) {
+		if (*c == '$') {
+			buf_printf(out, "\\%c", *++c);
+		} else if (*c == '%' && hex_digit_value((uint8_t)c[1]) >= 0 &&
+			   hex_digit_value((uint8_t)c[2]) >= 0) {
+			buf_printf(out, "\\x%c%c", c[1], c[2]);
+			c += 2;
+		} else if (strchr(query ? "&=+" : "?", *c) != NULL) {
+			buf_printf(out, "\\x00%c", *c);
+			query = true;
+		} else {
+			buf_printf(out, "%s%c", *c == '\\' ? "\\" : "", *c);
+		}
+	}
+}
+
+/* The subject is "shop/web|0:/the/path". The target replaces the whole path. */
+static void add_rewrite(struct maker *m, const struct ingress_rule *r)
+{
+	scoped_buf key = { 0 }, value = { 0 };
+
+	buf_add_byte(&key, '^');
+	ingress_regex_quote(&key, BYTES_STR(name_path(m, r->row, r->number)));
+	buf_add_byte(&key, ':');
+	if (r->match == INGRESS_PATTERN)
+		ingress_path_write(&key, BYTES_STR(r->path), true);
+	add_target(&value, r->row->options.rewrite);
+	buf_add_byte(&value, '\0');
+	add_entry(m, FILE_REWRITES, buf_bytes(&key), (const char *)value.data);
+}
+
+/* ---- rules ---- */
+
+struct cookie {
+	struct ingress_pool *pool;
+	size_t age; /* Of its oldest rule. */
+};
+
+/* Pools of one host would overwrite each other's cookie, so only the oldest has the usual one. Returns `name`. */
+static const char *use_pool(struct maker *m, const struct ingress_host *host, size_t age,
+			    const char *name)
+{
+	struct ingress_pool *pool = map_get(&m->pools, BYTES_STR(name));
+	struct cookie *c = map_get(&m->cookies, BYTES_STR(host->name));
+
+	if (pool == NULL || !pool->sticky)
+		return name;
+	if (c == NULL) {
+		c = ARENA_NEW(m->a, struct cookie);
+		*c = (struct cookie){ pool, age };
+		map_set(&m->cookies, BYTES_STR(host->name), c);
+	}
+	if (c->pool != pool)
+		(age < c->age ? c->pool : pool)->own_cookie = true;
+	if (age < c->age)
+		*c = (struct cookie){ pool, age };
+	return name;
+}
+
+/* A canary speaks the protocol of its Ingress, unless it names one. */
+static const char *add_canary(struct maker *m, const struct ingress_rule *r)
+{
+	const struct ingress_row *row = r->canary;
+	const char *name = name_path(m, row, r->canary_number);
+	enum ingress_protocol protocol =
+		(row->options.protocol != INGRESS_HTTP ? row : r->row)->options.protocol;
+
+	add_entry(m, FILE_CANARY, BYTES_STR(name),
+		  use_pool(m, r->host, r->age,
+			   get_pool(m, row, &row->paths[r->canary_number].backend, protocol)));
+	return name;
+}
+
+/* Returns the value of a rule, and adds the entries that it refers to. */
+static const char *write_route(struct maker *m, const struct ingress_rule *r)
+{
+	const struct ingress_row *row = r->row;
+	const struct ingress_path *p = &row->paths[r->number];
+	bool challenge =
+		(has_options(row) || r->host->clients != NULL) && ingress_rule_is_challenge(r);
+	const char *route, *name;
+
+	if (r->closed)
+		return INGRESS_EMPTY_POOL;
+	route = use_pool(m, r->host, r->age, get_pool(m, row, &p->backend, row->options.protocol));
+	if (!has_options(row) && r->canary == NULL && !challenge)
+		return route;
+	name = name_path(m, row, r->number);
+	if (challenge)
+		add_named_option(m, name, "challenge", "1");
+	if (ingress_options_rewrite(&row->options, p->path))
+		add_rewrite(m, r);
+	route = arena_printf(m->a, "%s|%s", route, name);
+	return r->canary == NULL ? route : arena_printf(m->a, "%s|%s", route, add_canary(m, r));
+}
+
+/* The subject is "a.example|/the/path". */
+static void begin_pattern(struct buf *key, const struct ingress_host *host, int64_t steps)
+{
+	buf_printf(key, "(*LIMIT_MATCH=%lld)^", (long long)steps);
+	ingress_regex_quote(key, BYTES_STR(host->name));
+	buf_add_str(key, "\\|");
+}
+
+/*
+ * Expressions ignore case. So beside them a guarded literal path must too, as in ingress-nginx, or "/ADMIN" would
+ * pass the guard of "/admin" by the open rule "/(.*)".
+ */
+static void add_other_cases(struct maker *m, const struct ingress_rule *r, const char *route)
+{
+	bool prefix = r->match == INGRESS_PREFIX;
+	scoped_buf key = { 0 }, quoted = { 0 };
+
+	ingress_regex_quote(&quoted, BYTES(r->path, strlen(r->path) - prefix));
+	begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS);
+	ingress_path_write(&key, buf_bytes(&quoted), true);
+	buf_add_str(&key, prefix ? "(?:/|$)" : "$");
+	add_entry(m, FILE_PATTERNS, buf_bytes(&key), route);
+}
+
+static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place)
+{
+	static const enum file files[] = { [INGRESS_EXACT] = FILE_EXACT,
+					   [INGRESS_PREFIX] = FILE_PREFIX,
+					   [INGRESS_PATTERN] = FILE_PATTERNS };
+	const char *route = write_route(m, r);
+	scoped_buf key = { 0 };
+
+	if (r->match == INGRESS_PATTERN) {
+		begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS);
+		ingress_path_write(&key, BYTES_STR(r->path), true);
+	} else {
+		buf_printf(&key, "%s%s", r->host->name, r->path);
+	}
+	if (r->host->patterns > 0)
+		route = arena_printf(m->a, "%s@%zu", route, place);
+	add_entry(m, files[r->match], buf_bytes(&key), route);
+	if (r->host->patterns > 0 && r->match != INGRESS_PATTERN && r->row->options.guarded)
+		add_other_cases(m, r, route);
+}
+
+/*
+ * For HAProxy, a match that takes too many steps is no match, and a client could so pass a guard. This
+ * expression tries the guards of the owner or of the guests, with fewer steps, and then matches in any
+ * case. If it does not, the rules from the first of these guards on refuse the request.
+ */
+static void add_guards(struct maker *m, const struct ingress_rule *rules, size_t count, bool guests)
+{
+	const char *name = guests ? "guests" : "owner";
+	scoped_buf key = { 0 };
+
+	for (size_t i = 0; i < count; i++) {
+		const struct ingress_rule *r = &rules[i];
+
+		if (r->match != INGRESS_PATTERN || !r->row->options.guarded ||
+		    (r->seniority > 0) != guests || !ingress_path_backtracks(BYTES_STR(r->path)))
+			continue;
+		if (key.len == 0) {
+			begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS - 1);
+			buf_printf(&key, "%s\\|(?:", name);
+			add_named_option(m, r->host->name, name, arena_printf(m->a, "%zu", i));
+		}
+		ingress_path_write(&key, BYTES_STR(r->path), true);
+		buf_add_byte(&key, '|');
+	}
+	if (key.len == 0)
+		return;
+	buf_add_byte(&key, ')');
+	add_entry(m, FILE_GUARDS, buf_bytes(&key), "1");
+}
+
+/* HAProxy tries expressions one by one. This one spares a host those of the following hosts, which have more. */
+static void end_patterns(struct maker *m, const struct ingress_host *host, size_t place)
+{
+	scoped_buf key = { 0 };
+
+	begin_pattern(&key, host, LIMIT_INGRESS_MATCH_STEPS);
+	add_entry(m, FILE_PATTERNS, buf_bytes(&key), arena_printf(m->a, "none@%zu", place));
+}
+
+static void add_rules(struct maker *m)
+{
+	const struct ingress_rule *rules = m->hosts.rules;
+
+	for (size_t begin = 0, end = 0; begin < m->hosts.rule_count; begin = end) {
+		const struct ingress_host *host = rules[begin].host;
+
+		for (; end < m->hosts.rule_count && rules[end].host == host; end++)
+			add_rule(m, &rules[end], end - begin);
+		if (host->patterns == 0)
+			continue;
+		add_named_option(m, host->name, "patterns", "1");
+		add_guards(m, rules + begin, end - begin, false);
+		add_guards(m, rules + begin, end - begin, true);
+		end_patterns(m, host, end - begin);
+	}
+}
+
+static void add_clients(struct maker *m, const struct ingress_row *row, const char *host)
+{
+	const struct ingress_clients *c = &row->options.clients;
+	scoped_buf key = { 0 };
+
+	if (row->closed || m->secrets == NULL ||
+	    map_get(&m->secrets->authorities, BYTES_STR(row->clients)) == NULL) {
+		add_named_option(m, host, "clients", "closed");
+		return;
+	}
+	add_named_option(m, host, "clients", c->optional ? "optional" : "on");
+	if (c->pass)
+		add_named_option(m, host, "pass", "1");
+	if (c->page != NULL)
+		add_named_option(m, host, "page", c->page);
+	if (c->name == NULL)
+		return;
+	add_named_option(m, host, "names", "1");
+	begin_pattern(&key, map_get(&m->hosts.by_name, BYTES_STR(host)), LIMIT_INGRESS_MATCH_STEPS);
+	ingress_path_write(&key, BYTES_STR(c->name), false);
+	buf_add_byte(&key, '$');
+	add_entry(m, FILE_CHOICES, buf_bytes(&key), "client");
+}
+
+static void add_host(struct maker *m, const struct ingress_host *host)
+{
+	const struct ingress_row *row = host->fallback;
+	const char *route;
+
+	if (strncmp(host->name, "*.", 2) == 0)
+		add_entry(m, FILE_WILDCARDS, BYTES_STR(host->name + 2), host->name);
+	else if (strcmp(host->name, "*") != 0)
+		add_entry(m, FILE_HOSTS, BYTES_STR(host->name), host->name);
+	if (host->clients != NULL)
+		add_clients(m, host->clients, host->name);
+	if (row == NULL)
+		return;
+	route = use_pool(m, host, SIZE_MAX,
+			 get_pool(m, row, &row->fallback, row->options.protocol));
+	if (has_options(row))
+		route = arena_printf(m->a, "%s|%s", route, name_path(m, row, row->path_count));
+	add_entry(m, FILE_DEFAULTS, BYTES_STR(host->name), route);
+}
+
+/* ---- certificates ---- */
+
+/* The certificates of administrators serve the hosts of all namespaces. */
+#define SHARED_NAMESPACE "kube-system"
+#define COVERING_MAX     32 /* Entries of `tls` that are searched for a host that none of them lists. */
+
+struct certificates {
+	const struct ingress_secrets *secrets;
+	const char *fallback; /* File. */
+	struct map files;     /* "KIND ns/name" -> struct ingress_file. */
+	struct map hosts;     /* Names with a certificate -> struct ingress_file. */
+	struct map rows;      /* The same names -> the struct ingress_row that has given it. */
+	/* "ns/name HOST" for the names in a certificate, and "ns/name" once they are added. */
+	struct map covered;
+	struct certificate_list list;
+};
+
+/* Returns the file with what is in the map of this kind; NULL: there is nothing. */
+static struct ingress_file *get_file(struct maker *m, struct certificates *c, const char *kind,
+				     const struct map *map, const char *secret)
+{
+	struct blob *pem = secret == NULL ? NULL : map_get(map, BYTES_STR(secret));
+	const char *key = arena_printf(m->a, "%s %s", kind, secret == NULL ? "" : secret);
+	struct ingress_file *file = map_get(&c->files, BYTES_STR(key));
+
+	if (pem == NULL || file != NULL)
+		return file;
+	file = ARENA_NEW(m->a, struct ingress_file);
+	*file = (struct ingress_file){
+		.name = arena_printf(m->a, "%s%zu.pem", kind, c->files.count + 1),
+		.content = blob_bytes(pem),
+	};
+	map_set(&c->files, BYTES_STR(key), file);
+	return file;
+}
+
+/* A name of the host "*.b.example"; NULL: the host has no wildcard above it. */
+static const char *wildcard_of(struct maker *m, const char *host)
+{
+	const char *dot = strchr(host, '.');
+
+	return dot == NULL || host[0] == '*' ? NULL : arena_printf(m->a, "*%s", dot);
+}
+
+/* An entry of certificates.list: the file, how clients are verified, the host. */
+static void add_line(struct maker *m, struct certificates *c, const char *name, const char *host)
+{
+	const struct ingress_host *served = ingress_hosts_find(&m->hosts, host);
+	const struct ingress_row *row = served == NULL ? NULL : served->clients;
+	const char *key = row == NULL || row->closed ? NULL : row->clients;
+	const struct ingress_file *file = get_file(m, c, "ca-", &c->secrets->authorities, key),
+				  *lists = get_file(m, c, "crl-", &c->secrets->revocations, key);
+	struct certificate_use use = { name, "", host };
+
+	if (file != NULL)
+		use.options = arena_printf(m->a, " [verify optional ca-file %s%s%s]", file->name,
+					   lists == NULL ? "" : " crl-file ",
+					   lists == NULL ? "" : lists->name);
+	certificate_list_add(m->a, &c->list, use);
+}
+
+/* The Ingress that keeps a row from giving a certificate for this name; NULL = none. A guest of a
+ * host may give one only if no older Ingress has one for it. */
+static const struct ingress_row *find_rival(struct maker *m, struct certificates *c,
+					    const struct ingress_row *row, const char *name)
+{
+	const struct ingress_host *host = ingress_hosts_find(&m->hosts, name);
+	const struct ingress_row *older = map_get(&c->rows, BYTES_STR(name));
+	const char *wildcard = wildcard_of(m, name);
+
+	if (older != NULL || host == NULL || ingress_host_trusts(host, row->ns))
+		return older;
+	if (ingress_host_excludes(host, row->ns))
+		return host->owner;
+	older = wildcard == NULL ? NULL : map_get(&c->rows, BYTES_STR(wildcard));
+	return older != NULL && ingress_host_trusts(host, older->ns) ? older : NULL;
+}
+
+static void add_certificate(struct maker *m, struct certificates *c, const struct ingress_row *row,
+			    const struct ingress_tls *tls)
+{
+	struct ingress_file *file = get_file(m, c, "", &c->secrets->pems, tls->secret);
+
+	for (size_t i = 0; i < tls->host_count && file != NULL; i++) {
+		const char *name = tls->hosts[i];
+		const struct ingress_row *rival = find_rival(m, c, row, name);
+		const struct ingress_file *used = map_get(&c->hosts, BYTES_STR(name));
+
+		if (rival != NULL && rival != row &&
+		    (used == NULL || !bytes_eq(used->content, file->content)))
+			ingress_problems_add(
+				m->problems, row, "RuleConflict",
+				"the certificate for %s is ignored: the older Ingress %s decides",
+				name, (const char *)rival->key.data);
+		if (rival != NULL || !ingress_host_is_valid(name))
+			continue;
+		map_set(&c->hosts, BYTES_STR(name), file);
+		map_set(&c->rows, BYTES_STR(name), (void *)row);
+		if (strcmp(name, "*") == 0)
+			c->fallback = file->name;
+		else
+			add_line(m, c, file->name, name);
+	}
+}
+
+/*
+ * The certificate that a host gets from its wildcard or from a rule without host; NULL = none. No admission
+ * plugin knows which hosts the latter affects, so it serves only those that trust its namespace.
+ */
+static const struct ingress_file *find_inherited(struct maker *m, struct certificates *c,
+						 const struct ingress_host *host)
+{
+	const char *wildcard = wildcard_of(m, host->name);
+	const struct ingress_row *row =
+		wildcard == NULL ? NULL : map_get(&c->rows, BYTES_STR(wildcard));
+
+	if (row != NULL &&
+	    (!ingress_host_excludes(host, row->ns) || strcmp(row->ns, SHARED_NAMESPACE) == 0))
+		return map_get(&c->hosts, BYTES_STR(wildcard));
+	row = map_get(&c->rows, BYTES_STR("*"));
+	if (row != NULL &&
+	    (ingress_host_trusts(host, row->ns) || strcmp(row->ns, SHARED_NAMESPACE) == 0))
+		return map_get(&c->hosts, BYTES_STR("*"));
+	return NULL;
+}
+
+static bool has_name(struct maker *m, struct certificates *c, const char *secret, const char *name)
+{
+	struct blob *names = secret == NULL ? NULL : map_get(&c->secrets->names, BYTES_STR(secret));
+	scoped_free char *key = NULL;
+
+	if (names == NULL || name == NULL)
+		return false;
+	if (map_set(&c->covered, BYTES_STR(secret), names) == NULL) {
+		for (char *rest = arena_text(m->a, blob_bytes(names)); rest != NULL;) {
+			const char *entry =
+				arena_printf(m->a, "%s %s", secret, strsep(&rest, "\n"));
+
+			map_set(&c->covered, BYTES_STR(entry), names);
+		}
+	}
+	key = mem_printf("%s %s", secret, name);
+	return map_get(&c->covered, BYTES_STR(key)) != NULL;
+}
+
+/* As in ingress-nginx, a host that `tls` does not list gets a certificate of its Ingress that covers it. */
+static void add_covered(struct maker *m, struct certificates *c, const struct ingress_row *row,
+			const char *name)
+{
+	const struct ingress_host *host = map_get(&m->hosts.by_name, BYTES_STR(name));
+	const char *wildcard = wildcard_of(m, name);
+
+	if (host == NULL || !ingress_host_trusts(host, row->ns) ||
+	    map_get(&c->hosts, BYTES_STR(name)) != NULL)
+		return;
+	for (size_t i = 0; i < min(row->tls_count, (size_t)COVERING_MAX); i++) {
+		const struct ingress_tls tls = { .secret = row->tls[i].secret,
+						 .hosts = &name,
+						 .host_count = 1 };
+
+		if (has_name(m, c, tls.secret, name) || has_name(m, c, tls.secret, wildcard)) {
+			add_certificate(m, c, row, &tls);
+			return;
+		}
+	}
+}
+
+/* As in nginx, an alias has the certificate of its Ingress, if it has no other. */
+static void add_aliases(struct maker *m, struct certificates *c, const struct ingress_row *row)
+{
+	const struct ingress_file *file = row->host_count == 0 || row->closed
+						  ? NULL
+						  : map_get(&c->hosts, BYTES_STR(row->hosts[0]));
+
+	for (size_t i = 0; i < row->options.alias_count && file != NULL; i++) {
+		const char *name = row->options.aliases[i];
+		const struct ingress_host *host = map_get(&m->hosts.by_name, BYTES_STR(name));
+
+		if (host == NULL || host->owner != row ||
+		    map_get(&c->rows, BYTES_STR(row->hosts[0])) != row ||
+		    map_get(&c->hosts, BYTES_STR(name)) != NULL ||
+		    find_inherited(m, c, host) != NULL)
+			continue;
+		map_set(&c->hosts, BYTES_STR(name), (void *)file);
+		add_line(m, c, file->name, name);
+	}
+}
+
+/* A host needs a line if it verifies clients, or if the proxy would choose another certificate. */
+static void add_other_hosts(struct maker *m, struct certificates *c)
+{
+	for (size_t i = 0; i < m->hosts.count; i++) {
+		const struct ingress_host *host = m->hosts.items[i];
+		const char *wildcard = wildcard_of(m, host->name);
+		const struct ingress_file *file, *chosen = NULL;
+		bool needs_line = host->clients != NULL;
+
+		if (map_get(&c->hosts, BYTES_STR(host->name)) != NULL)
+			continue;
+		file = find_inherited(m, c, host);
+		if (wildcard != NULL)
+			chosen = map_get(&c->hosts, BYTES_STR(wildcard));
+		if (chosen == NULL) {
+			chosen = map_get(&c->hosts, BYTES_STR("*"));
+			/* Its wildcard may get a line here too, which would then apply. */
+			needs_line |= chosen != NULL && wildcard != NULL &&
+				      map_get(&m->hosts.by_name, BYTES_STR(wildcard)) != NULL;
+		}
+		if (needs_line || file != chosen)
+			add_line(m, c, file == NULL ? INGRESS_DEFAULT_CERTIFICATE : file->name,
+				 host->name);
+	}
+}
+
+static void add_file(struct ingress_routes *r, struct arena *a, const char *name,
+		     const struct buf *content)
+{
+	r->files[r->file_count++] =
+		(struct ingress_file){ name, BYTES(arena_dup(a, content->data, content->len),
+						   content->len) };
+}
+
+static void write_certificates(struct maker *m, const struct ingress_row *const *rows, size_t count,
+			       struct ingress_routes *ret)
+{
+	struct certificates c = { .secrets = m->secrets, .fallback = INGRESS_DEFAULT_CERTIFICATE };
+	struct ingress_file *maps = ret->files;
+	scoped_buf list = { 0 };
+
+	for (size_t i = 0; i < count; i++)
+		for (size_t j = 0; j < rows[i]->tls_count && !rows[i]->closed; j++)
+			add_certificate(m, &c, rows[i], &rows[i]->tls[j]);
+	for (size_t i = 0; i < count; i++)
+		for (size_t j = 0; j < rows[i]->host_count && !rows[i]->closed; j++)
+			add_covered(m, &c, rows[i], rows[i]->hosts[j]);
+	for (size_t i = 0; i < count; i++)
+		add_aliases(m, &c, rows[i]);
+	add_other_hosts(m, &c);
+	ret->files = arena_alloc(m->a, (ret->file_count + 1 + c.files.count) * sizeof(*maps));
+	memcpy(ret->files, maps, ret->file_count * sizeof(*maps));
+	certificate_list_write(&c.list, c.fallback, &list);
+	add_file(ret, m->a, "certificates.list", &list);
+	MAP_FOR(void, file, &c.files)
+		ret->files[ret->file_count++] = *(struct ingress_file *)file;
+	map_deinit(&c.files);
+	map_deinit(&c.hosts);
+	map_deinit(&c.rows);
+	map_deinit(&c.covered);
+}
+
+/* ---- routes ---- */
+
+static int by_name(const void *x, const void *y)
+{
+	return strcmp(((const struct ingress_pool *)x)->name,
+		      ((const struct ingress_pool *)y)->name);
+}
+
+static int by_file_name(const void *x, const void *y)
+{
+	return strcmp(((const struct ingress_file *)x)->name,
+		      ((const struct ingress_file *)y)->name);
+}
+
+static void collect_pools(struct maker *m, struct ingress_routes *ret)
+{
+	ret->pools = arena_alloc(m->a, m->pools.count * sizeof(*ret->pools));
+	MAP_FOR(void, pool, &m->pools)
+		ret->pools[ret->pool_count++] = *(struct ingress_pool *)pool;
+	if (ret->pool_count > 0)
+		qsort(ret->pools, ret->pool_count, sizeof(*ret->pools), by_name);
+}
+
+static void add_prefixes(struct ingress_prefixes *to, const struct ingress_prefixes *from)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(to->v4); i++)
+		to->v4[i] |= from->v4[i];
+	for (size_t i = 0; i < ARRAY_SIZE(to->v6); i++)
+		to->v6[i] |= from->v6[i];
+}
+
+void ingress_routes_make(const struct ingress_row *const *rows, size_t count,
+			 const struct services *services, const struct ingress_secrets *secrets,
+			 const struct map *headers, struct ingress_problems *problems,
+			 struct ingress_routes *ret)
+{
+	struct arena *a = problems->a;
+	struct maker m = { .a = a,
+			   .services = services,
+			   .secrets = secrets,
+			   .headers = headers,
+			   .problems = problems };
+
+	*ret = (struct ingress_routes){ .files = arena_alloc(a, FILE_MAPS * sizeof(*ret->files)) };
+	ret->has_ingresses = count > 0;
+	ingress_hosts_make(rows, count, problems, &m.hosts);
+	add_rules(&m);
+	for (size_t i = 0; i < m.hosts.count; i++) {
+		add_host(&m, m.hosts.items[i]);
+		ret->has_patterns |= m.hosts.items[i]->patterns > 0;
+		ret->has_clients |= m.hosts.items[i]->clients != NULL;
+	}
+	ret->has_options = ret->has_clients;
+	for (size_t i = 0; i < count; i++) {
+		if (rows[i]->closed)
+			continue;
+		add_options(&m, rows[i]);
+		ret->has_options |= has_options(rows[i]) || rows[i]->options.canary;
+		add_prefixes(&ret->prefixes, &rows[i]->options.prefixes);
+		ret->has_auth |= rows[i]->options.auth;
+	}
+	collect_pools(&m, ret);
+	for (int i = 0; i < FILE_MAPS; i++)
+		add_file(ret, a, file_names[i], &m.maps[i]);
+	if (secrets != NULL)
+		write_certificates(&m, rows, count, ret);
+	for (int i = 0; i < FILE_MAPS; i++) {
+		buf_deinit(&m.maps[i]);
+		map_deinit(&m.keys[i]);
+	}
+	map_deinit(&m.pools);
+	ingress_pool_quota_deinit(&m.quota);
+	map_deinit(&m.cookies);
+	ingress_hosts_deinit(&m.hosts);
+	qsort(ret->files, ret->file_count, sizeof(*ret->files), by_file_name);
+}

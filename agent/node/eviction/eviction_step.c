@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: thresholds, pressure conditions, ranking of pods, messages.
+ *
+ * Hard thresholds take effect at once, soft ones after their grace period. Signals are in kubelet's
+ * order: memory first.
+ */
+#include "agent/node/eviction/eviction_step.h"
+
+#include "agent/pod/admit.h"
+#include "agent/runtime/oci_spec.h"
+#include "api/machinery/timestamp.h"
+
+#define AWAIT_ROOM_MS 60000
+
+#define MEBIBYTE (UINT64_C(1) << 20)
+
+static const struct {
+	const char *name, *resource;
+	enum eviction_condition condition;
+} signals[EVICTION_SIGNALS] = {
+	[EVICTION_MEMORY] = { "memory.available", "memory", EVICTION_MEMORY_PRESSURE },
+	[EVICTION_NODEFS] = { "nodefs.available", "ephemeral-storage", EVICTION_DISK_PRESSURE },
+	[EVICTION_NODEFS_INODES] = { "nodefs.inodesFree", "inodes", EVICTION_DISK_PRESSURE },
+	[EVICTION_IMAGEFS] = { "imagefs.available", "ephemeral-storage", EVICTION_DISK_PRESSURE },
+	[EVICTION_IMAGEFS_INODES] = { "imagefs.inodesFree", "inodes", EVICTION_DISK_PRESSURE },
+	[EVICTION_PIDS] = { "pid.available", "pids", EVICTION_PID_PRESSURE },
+};
+
+/* Kubelet's DefaultEvictionHard. */
+const struct eviction_thresholds eviction_defaults = { {
+	[EVICTION_MEMORY] = { .amount = 100 * MEBIBYTE },
+	[EVICTION_NODEFS] = { .percent = 10 },
+	[EVICTION_NODEFS_INODES] = { .percent = 5 },
+	[EVICTION_IMAGEFS] = { .percent = 15 },
+	[EVICTION_IMAGEFS_INODES] = { .percent = 5 },
+} };
+
+/* ---- thresholds ---- */
+
+static struct err *find_signal(const char *name, size_t *ret)
+{
+	size_t i = 0;
+
+	while (i < EVICTION_SIGNALS && strcmp(signals[i].name, name) != 0)
+		i++;
+	if (i == EVICTION_SIGNALS)
+		return err_new(ERR_BAD_REQUEST, "unsupported eviction signal %s", name);
+	*ret = i;
+	return NULL;
+}
+
+struct err *eviction_grace_set(struct eviction_thresholds *t, const char *signal, const char *text)
+{
+	int64_t nanos;
+	size_t i = 0;
+
+	TRY(find_signal(signal, &i));
+	TRY(err_wrap(duration_parse(BYTES_STR(text), &nanos), "%s", signal));
+	if (nanos < 1000000)
+		return err_new(ERR_BAD_REQUEST, "%s: must be a time of 1ms or more, not %s", signal,
+			       text);
+	t->soft_grace_ms[i] = nanos / 1000000;
+	return NULL;
+}
+
+static bool is_set(const struct eviction_threshold *t)
+{
+	return t->amount != 0 || t->percent != 0;
+}
+
+struct err *eviction_thresholds_check(const struct eviction_thresholds *t)
+{
+	for (size_t i = 0; i < EVICTION_SIGNALS; i++)
+		if (is_set(&t->soft[i]) && t->soft_grace_ms[i] == 0)
+			return err_new(ERR_BAD_REQUEST,
+				       "grace period must be specified for the soft eviction "
+				       "threshold %s",
+				       signals[i].name);
+	return NULL;
+}
+
+struct err *eviction_threshold_set(struct eviction_threshold list[EVICTION_SIGNALS],
+				   const char *signal, const char *text)
+{
+	struct quantity q;
+	char *end;
+	double percent;
+	size_t i = 0;
+
+	TRY(find_signal(signal, &i));
+	percent = strtod(text, &end);
+	if (end != text && strcmp(end, "%") == 0) {
+		if (!(percent >= 0 && percent <= 100))
+			return err_new(ERR_BAD_REQUEST, "%s: must be 0%% to 100%%, not %s", signal,
+				       text);
+		list[i] = (struct eviction_threshold){ .percent = percent };
+		return NULL;
+	}
+	TRY(err_wrap(quantity_parse(BYTES_STR(text), &q), "%s", signal));
+	if (q.nano < 0)
+		return err_new(ERR_BAD_REQUEST, "%s: %s is negative", signal, text);
+	list[i] = (struct eviction_threshold){ .amount = (uint64_t)quantity_value(&q) };
+	return NULL;
+}
+
+uint64_t eviction_threshold_amount(const struct eviction_threshold *t, uint64_t capacity)
+{
+	return t->amount != 0 ? t->amount : (uint64_t)((double)capacity * t->percent / 100);
+}
+
+void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
+			   uint64_t working_set)
+{
+	const uint64_t left = limit - min(limit, working_set);
+
+	if (limit != 0)
+		memory->available = min(memory->available, left);
+}
+
+/* Once under pressure, the minimum reclaim has to be available above the threshold. */
+static bool is_under_pressure(const struct eviction_threshold *t,
+			      const struct eviction_threshold *reclaim,
+			      const struct eviction_observation *o, bool was_short)
+{
+	uint64_t amount = eviction_threshold_amount(t, o->capacity);
+
+	if (o->capacity == 0 || amount == 0)
+		return false;
+	if (was_short)
+		amount += eviction_threshold_amount(reclaim, o->capacity);
+	return o->available < amount;
+}
+
+/* Updates one signal. Returns true if a hard threshold is met, or a soft one for its grace
+ * period. */
+static bool update_signal(struct eviction_state *s, const struct eviction_thresholds *t,
+			  const struct eviction_observation *o, size_t i, int64_t now_ms,
+			  bool *ret_short)
+{
+	bool soft = is_under_pressure(&t->soft[i], &t->reclaim[i], o, s->soft[i]);
+
+	s->hard[i] = is_under_pressure(&t->of[i], &t->reclaim[i], o, s->hard[i]);
+	if (!soft)
+		s->soft_since_ms[i] = 0;
+	else if (s->soft_since_ms[i] == 0)
+		s->soft_since_ms[i] = max(now_ms, 1);
+	s->soft[i] = soft && now_ms - s->soft_since_ms[i] >= t->soft_grace_ms[i];
+	*ret_short = s->hard[i] || soft;
+	return s->hard[i] || s->soft[i];
+}
+
+enum eviction_signal eviction_observe(struct eviction_state *s, const struct eviction_thresholds *t,
+				      const struct eviction_observation o[EVICTION_SIGNALS],
+				      int64_t now_ms, int64_t transition_ms)
+{
+	enum eviction_signal first = EVICTION_SIGNALS;
+	bool met[EVICTION_CONDITIONS] = { false };
+
+	for (size_t i = EVICTION_SIGNALS; i-- > 0;) {
+		bool shortage = false;
+
+		if (update_signal(s, t, &o[i], i, now_ms, &shortage))
+			first = (enum eviction_signal)i;
+		met[signals[i].condition] |= shortage;
+	}
+	for (size_t c = 0; c < EVICTION_CONDITIONS; c++) {
+		if (met[c]) {
+			s->pressure[c] = true;
+			s->seen_ms[c] = now_ms;
+		} else if (now_ms - s->seen_ms[c] >= transition_ms) {
+			s->pressure[c] = false;
+		}
+	}
+	if (first == EVICTION_SIGNALS || !eviction_is_disk(first))
+		s->disk_since_ms = 0;
+	else if (s->disk_since_ms == 0)
+		s->disk_since_ms = now_ms;
+	return first;
+}
+
+bool eviction_may_await_room(const struct eviction_state *s)
+{
+	return s->disk_since_ms != 0 &&
+	       s->seen_ms[EVICTION_DISK_PRESSURE] < s->disk_since_ms + AWAIT_ROOM_MS;
+}
+
+const char *eviction_resource(enum eviction_signal signal)
+{
+	return signals[signal].resource;
+}
+
+bool eviction_is_disk(enum eviction_signal signal)
+{
+	return signals[signal].condition == EVICTION_DISK_PRESSURE;
+}
+
+/* ---- Ranking of pods ---- */
+
+static int64_t get_priority(const struct eviction_pod *p)
+{
+	return value_integer(value_path(p->pod, "spec.priority"));
+}
+
+static uint64_t get_usage(enum eviction_signal signal, const struct eviction_pod *p)
+{
+	if (signal == EVICTION_MEMORY)
+		return p->memory_bytes;
+	if (signal == EVICTION_PIDS)
+		return p->processes;
+	return signal == EVICTION_NODEFS_INODES || signal == EVICTION_IMAGEFS_INODES
+		       ? p->disk.inodes
+		       : p->disk.bytes;
+}
+
+/* Usage above the request; there are no requests for inodes and processes. */
+static int64_t get_excess(enum eviction_signal signal, const struct eviction_pod *p)
+{
+	const struct quantity request =
+		oci_pod_resource(p->pod, "requests", BYTES_STR(signals[signal].resource));
+
+	return (int64_t)get_usage(signal, p) - quantity_value(&request);
+}
+
+/* Whether a is evicted before b. */
+static bool ranks_before(enum eviction_signal signal, const struct eviction_pod *a,
+			 const struct eviction_pod *b)
+{
+	int64_t x = get_excess(signal, a), y = get_excess(signal, b);
+
+	/* For processes only priority and number count. */
+	if (signal != EVICTION_PIDS && (x > 0) != (y > 0))
+		return x > 0;
+	if (get_priority(a) != get_priority(b))
+		return get_priority(a) < get_priority(b);
+	return x > y;
+}
+
+const struct eviction_pod *eviction_choose(enum eviction_signal signal,
+					   const struct eviction_pod *pods, size_t count)
+{
+	const struct eviction_pod *first = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!admit_is_critical(pods[i].pod) &&
+		    (first == NULL || ranks_before(signal, &pods[i], first)))
+			first = &pods[i];
+	}
+	return first;
+}
+
+static const char *format_amount(struct arena *a, enum eviction_signal signal, uint64_t amount)
+{
+	bool bytes = signal == EVICTION_MEMORY || signal == EVICTION_NODEFS ||
+		     signal == EVICTION_IMAGEFS;
+	const struct quantity q = quantity_from_int((int64_t)amount, bytes ? QUANTITY_BINARY_SI
+									   : QUANTITY_DECIMAL_SI);
+	char *text = arena_alloc(a, QUANTITY_TEXT_MAX);
+
+	quantity_format(&q, text);
+	return text;
+}
+
+static const struct value *find_container(const struct value *pod, const char *name)
+{
+	static const char *const lists[] = { "spec.containers", "spec.initContainers" };
+
+	for (size_t l = 0; l < ARRAY_SIZE(lists); l++) {
+		const struct value *list = value_path(pod, lists[l]);
+
+		for (size_t i = 0; i < value_count(list); i++) {
+			if (value_is(value_get(value_at(list, i), "name"), name))
+				return value_at(list, i);
+		}
+	}
+	return NULL;
+}
+
+/* ---- Limits of ephemeral-storage ---- */
+
+uint64_t eviction_disk_limit(const struct value *pod)
+{
+	const struct quantity q = oci_pod_resource(pod, "limits", BYTES_STR("ephemeral-storage"));
+
+	return (uint64_t)quantity_value(&q);
+}
+
+uint64_t eviction_volume_limit(const struct value *volume)
+{
+	const struct value *empty_dir = value_get(volume, "emptyDir");
+	const struct value *limit = value_get(empty_dir, "sizeLimit");
+	struct quantity q = { 0 };
+
+	/* A volume in memory is limited by the size of its tmpfs. */
+	if (limit == NULL || value_is(value_get(empty_dir, "medium"), "Memory"))
+		return 0;
+	err_free(quantity_parse(value_bytes(limit), &q));
+	return q.nano > 0 ? (uint64_t)quantity_value(&q) : 0;
+}
+
+static const char *volume_over_limit(struct arena *a, const struct eviction_pod *p)
+{
+	const struct value *list = value_path(p->pod, "spec.volumes");
+
+	for (size_t i = 0; i < p->volume_count; i++) {
+		const struct eviction_volume *v = &p->volumes[i];
+
+		VALUE_FOR(spec, list) {
+			uint64_t limit = eviction_volume_limit(spec);
+
+			if (limit != 0 && v->disk.bytes > limit &&
+			    value_is(value_get(spec, "name"), v->name))
+				return arena_printf(
+					a,
+					"Usage of EmptyDir volume \"%s\" exceeds the limit "
+					"\"%s\". ",
+					v->name,
+					value_cstr(a, value_path(spec, "emptyDir.sizeLimit")));
+		}
+	}
+	return NULL;
+}
+
+const char *eviction_over_limit(struct arena *a, const struct eviction_pod *p)
+{
+	uint64_t limit = eviction_disk_limit(p->pod);
+	const char *message = volume_over_limit(a, p);
+
+	if (message != NULL)
+		return message;
+	if (limit != 0 && p->disk.bytes > limit)
+		return arena_printf(a,
+				    "Pod ephemeral local storage usage exceeds the total limit of "
+				    "containers %s. ",
+				    format_amount(a, EVICTION_NODEFS, limit));
+	for (size_t i = 0; i < p->container_count; i++) {
+		const struct eviction_container *c = &p->containers[i];
+		const struct value *v =
+			value_get(value_path(find_container(p->pod, c->name), "resources.limits"),
+				  "ephemeral-storage");
+		struct quantity q = { 0 };
+
+		if (v == NULL)
+			continue;
+		err_free(quantity_parse(value_bytes(v), &q));
+		if (q.nano > 0 && c->disk.bytes > (uint64_t)quantity_value(&q))
+			return arena_printf(a,
+					    "Container %s exceeded its local ephemeral storage "
+					    "limit \"%s\". ",
+					    c->name, value_cstr(a, v));
+	}
+	return NULL;
+}
+
+/* ---- Messages ---- */
+
+/* Names the containers whose usage exceeds their request. */
+static void append_containers(struct arena *a, enum eviction_signal signal,
+			      const struct eviction_pod *p, struct buf *out)
+{
+	const char *resource = signals[signal].resource;
+
+	for (size_t i = 0; i < p->container_count; i++) {
+		const struct eviction_container *c = &p->containers[i];
+		const struct value *v =
+			value_get(value_path(find_container(p->pod, c->name), "resources.requests"),
+				  resource);
+		uint64_t used = signal == EVICTION_MEMORY ? c->memory_bytes : c->disk.bytes;
+		struct quantity request = { 0 };
+
+		if (v != NULL)
+			err_free(quantity_parse(value_bytes(v), &request));
+		if ((int64_t)used > quantity_value(&request))
+			buf_printf(out,
+				   "Container %s was using %s, request is %s, has larger "
+				   "consumption of %s. ",
+				   c->name, format_amount(a, signal, used),
+				   v != NULL ? value_cstr(a, v) : "0", resource);
+	}
+}
+
+const char *eviction_message(struct arena *a, enum eviction_signal signal,
+			     const struct eviction_threshold *threshold,
+			     const struct eviction_observation *seen,
+			     const struct eviction_pod *pod)
+{
+	scoped_buf out = { 0 };
+
+	buf_printf(&out,
+		   "The node was low on resource: %s. Threshold quantity: %s, available: %s. ",
+		   signals[signal].resource,
+		   format_amount(a, signal, eviction_threshold_amount(threshold, seen->capacity)),
+		   format_amount(a, signal, seen->available));
+	if (signal == EVICTION_MEMORY || signal == EVICTION_NODEFS || signal == EVICTION_IMAGEFS)
+		append_containers(a, signal, pod, &out);
+	return arena_text(a, buf_bytes(&out));
+}

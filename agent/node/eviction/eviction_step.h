@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Decisions of node-pressure eviction (Kubernetes: pkg/kubelet/eviction): which resource is under
+ * pressure, the node's conditions, and which pod is evicted. Pure.
+ */
+#ifndef AGENT_NODE_EVICTION_EVICTION_STEP_H
+#define AGENT_NODE_EVICTION_EVICTION_STEP_H
+
+#include "agent/storage/disk/usage.h"
+#include "api/machinery/value.h"
+
+/* Kubelet's signals, in order of precedence. */
+enum eviction_signal {
+	EVICTION_MEMORY,
+	EVICTION_NODEFS,
+	EVICTION_NODEFS_INODES,
+	EVICTION_IMAGEFS,
+	EVICTION_IMAGEFS_INODES,
+	EVICTION_PIDS,
+	EVICTION_SIGNALS /* Also stands for "none". */
+};
+enum eviction_condition {
+	EVICTION_MEMORY_PRESSURE,
+	EVICTION_DISK_PRESSURE,
+	EVICTION_PID_PRESSURE,
+	EVICTION_CONDITIONS
+};
+
+/* The threshold is met if less than this is available. Both 0 = never. */
+struct eviction_threshold {
+	uint64_t amount;
+	double percent; /* Of the capacity. */
+};
+struct eviction_thresholds {
+	/* Hard thresholds, with immediate effect. */
+	struct eviction_threshold of[EVICTION_SIGNALS];
+	/* Soft thresholds, which take effect after their grace period; pods get time to
+	 * terminate. */
+	struct eviction_threshold soft[EVICTION_SIGNALS];
+	int64_t soft_grace_ms[EVICTION_SIGNALS]; /* 0 = not configured. */
+	int64_t pod_grace_s;                     /* evictionMaxPodGracePeriod */
+	/* evictionMinimumReclaim: must be available above the threshold before the pressure
+	 * ends. */
+	struct eviction_threshold reclaim[EVICTION_SIGNALS];
+};
+extern const struct eviction_thresholds eviction_defaults;
+/* Sets a threshold in one of the lists, from kubelet's syntax: "memory.available", "10%" or
+ * "100Mi"; "0%" = never. BAD_REQUEST: unknown signal or invalid amount. */
+struct err *eviction_threshold_set(struct eviction_threshold list[EVICTION_SIGNALS],
+				   const char *signal, const char *text) MUST_CHECK;
+/* evictionSoftGracePeriod: "1m30s". */
+struct err *eviction_grace_set(struct eviction_thresholds *t, const char *signal,
+			       const char *text) MUST_CHECK;
+/* Checks that every soft threshold has a grace period. */
+struct err *eviction_thresholds_check(const struct eviction_thresholds *t) MUST_CHECK;
+uint64_t eviction_threshold_amount(const struct eviction_threshold *t, uint64_t capacity);
+
+/* What is available; capacity 0 = unknown. */
+struct eviction_observation {
+	uint64_t available, capacity;
+};
+/* Lowers the available memory to what the cgroup of all pods has left, since the OOM killer acts at
+ * its limit (kubelet: allocatableMemory.available). limit: 0 = none. */
+void eviction_bound_memory(struct eviction_observation *memory, uint64_t limit,
+			   uint64_t working_set);
+struct eviction_state {
+	bool pressure[EVICTION_CONDITIONS];
+	int64_t seen_ms[EVICTION_CONDITIONS]; /* Time of the last pressure, by condition. */
+	/* By signal: below the threshold, or above it by less than the minimum reclaim. */
+	bool hard[EVICTION_SIGNALS], soft[EVICTION_SIGNALS];
+	int64_t soft_since_ms[EVICTION_SIGNALS]; /* 0 = not below its soft threshold. */
+	int64_t disk_since_ms; /* Since when a disk is the resource to reclaim; 0 = it is not. */
+};
+/* Updates the conditions; one ends after transition_ms without pressure. Returns the signal to
+ * reclaim, or EVICTION_SIGNALS. */
+enum eviction_signal eviction_observe(struct eviction_state *s, const struct eviction_thresholds *t,
+				      const struct eviction_observation o[EVICTION_SIGNALS],
+				      int64_t now_ms, int64_t transition_ms);
+/* Whether the last observation found a disk so recently short that a purge may still relieve it. */
+bool eviction_may_await_room(const struct eviction_state *s);
+/* "memory", "ephemeral-storage", "inodes", "pids" */
+const char *eviction_resource(enum eviction_signal signal);
+bool eviction_is_disk(enum eviction_signal signal);
+
+struct eviction_container {
+	const char *name;
+	uint64_t memory_bytes;
+	struct disk_usage disk; /* Writable layer and logs. */
+};
+/* An emptyDir on disk that has a sizeLimit. */
+struct eviction_volume {
+	const char *name;
+	struct disk_usage disk;
+};
+struct eviction_pod {
+	const struct value *pod;
+	uint64_t memory_bytes, processes;
+	struct disk_usage disk; /* Everything that belongs to the pod on this node. */
+	const struct eviction_container *containers;
+	size_t container_count;
+	const struct eviction_volume *volumes;
+	size_t volume_count;
+};
+/*
+ * Selects the pod to evict: pods above their requests first, then by priority, then by usage above
+ * the request. Critical pods are never evicted. NULL: there is no candidate.
+ */
+const struct eviction_pod *eviction_choose(enum eviction_signal signal,
+					   const struct eviction_pod *pods, size_t count);
+/* Limit of ephemeral-storage of all containers together; 0 = none. */
+uint64_t eviction_disk_limit(const struct value *pod);
+/* sizeLimit of a volume in the pod's spec if it is an emptyDir on disk; 0 = none. */
+uint64_t eviction_volume_limit(const struct value *volume);
+/* Message for the eviction of a pod that exceeds a disk limit of its own, its volumes or
+ * containers; NULL: it does not. */
+const char *eviction_over_limit(struct arena *a, const struct eviction_pod *pod);
+/* Message for the pod's status and event; in the arena. threshold: the one that was met. */
+const char *eviction_message(struct arena *a, enum eviction_signal signal,
+			     const struct eviction_threshold *threshold,
+			     const struct eviction_observation *seen,
+			     const struct eviction_pod *pod);
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Graceful shutdown of the node: when the machine is about to stop, its pods end in the order of their priorities
+ * before it does. One loop's thread.
+ */
+#ifndef AGENT_NODE_SHUTDOWN_SHUTDOWN_H
+#define AGENT_NODE_SHUTDOWN_SHUTDOWN_H
+
+#include "agent/pod/pod.h"
+#include "agent/node/shutdown/shutdown_step.h"
+#include "agent/pod/static/static_pods.h"
+
+struct shutdown;
+struct shutdown_config {
+	struct loop *loop;
+	struct pods *pods;
+	struct static_pods *static_pods;
+	const struct shutdown_plan *plan; /* Borrowed until shutdown_close. */
+	bool by_default;                  /* The key gracefulShutdown, for a plan without groups. */
+	/* The shutdown began, or was cancelled. Not called inside a call of this module. */
+	void (*on_change)(void *data);
+	/* Asked repeatedly once the pods have ended. False delays the shutdown, for a limited time. */
+	bool (*release_volumes)(void *data);
+	void *data;
+};
+struct shutdown *shutdown_open(const struct shutdown_config *config);
+bool shutdown_is_active(const struct shutdown *s);
+void shutdown_set_default(struct shutdown *s, bool by_default);
+/*
+ * When the agent stops: asks the service manager whether the machine does, and then ends the pods.
+ * That covers shutdowns which logind has not announced. `done` is not called inside the call.
+ */
+void shutdown_quiesce(struct shutdown *s, void (*done)(void *data), void *data);
+void shutdown_close(struct shutdown *s, void (*closed)(void *data), void *data);
+
+#endif

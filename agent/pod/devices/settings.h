@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The agent's configuration keys for devices and CPUs. */
+#ifndef AGENT_POD_DEVICES_SETTINGS_H
+#define AGENT_POD_DEVICES_SETTINGS_H
+
+#include "agent/pod/cpus/cpu_policy.h"
+
+struct devices_settings {
+	struct cpu_settings cpus;
+	const char **cdi_dirs; /* cdiSpecDirs; none = the default. */
+	size_t cdi_dir_count;
+};
+
+#endif

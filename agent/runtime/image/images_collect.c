@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: lists images for the node's status and removes unused ones.
+ *
+ *   remove files that no image uses (worker)
+ *   -> disk too full? -> remove the least recently used image without container from the index
+ *   -> save the index -> repeat
+ */
+#include "agent/runtime/image/images_impl.h"
+
+#define LOG_COMPONENT "image"
+#include "base/array.h"
+#include "base/log.h"
+#include "base/os/disk_space.h"
+
+#define AGE_MIN_MS (2 * 60 * 1000)
+#define ORPHAN_S   (60 * 60) /* Longer than the maximum back-off of pulls. */
+
+static int by_size(const void *a, const void *b)
+{
+	const struct image *const *x = a, *const *y = b;
+
+	return (*x)->size < (*y)->size ? 1 : (*x)->size > (*y)->size ? -1 : 0;
+}
+
+size_t images_list(struct pod_images *base, struct image_view *ret, size_t max)
+{
+	struct images *m = images_of(base);
+	size_t count = min(max, m->index.count);
+
+	if (m->index.count > 1)
+		qsort(m->index.items, m->index.count, sizeof(struct image *), by_size);
+	for (size_t i = 0; i < count; i++) {
+		struct image *image = m->index.items[i];
+
+		/* NULL-terminated. */
+		ARRAY_RESIZE(image->names, image->name_count + 1);
+		image->names[image->name_count] = NULL;
+		ret[i] = (struct image_view){ (const char *const *)image->names, image->size };
+	}
+	return count;
+}
+
+static void remove_unused_files(struct images *m, int64_t before_s);
+
+static void on_collect_saved(struct change *c)
+{
+	struct images *m = c->images;
+
+	/* The saved list then still contains the image. The next start checks whether it is
+	 * complete. */
+	if (c->error != NULL)
+		log_error("cannot save the list of images", LOG_ERR(c->error));
+	err_free(c->error);
+	free(c);
+	remove_unused_files(m, 0);
+}
+
+static void remove_image(struct images *m, struct image *image)
+{
+	log_info("removing an image", LOG_STR("image", image->digest),
+		 LOG_INT("bytes", image->size));
+	image_index_remove(&m->index, image);
+	images_save(m, on_collect_saved, NULL);
+}
+
+static bool is_fuller_than(const struct images *m, unsigned percent)
+{
+	struct disk_space disk;
+
+	return disk_space_read(m->config.dir, &disk) && disk_space_excess(&disk, percent) > 0;
+}
+
+/* A recently pulled image may not have a container yet: kubelet's imageMinimumGCAge. */
+static struct image *find_least_recently_used(const struct images *m)
+{
+	uint64_t now_ms = loop_now_ms(m->config.loop);
+	struct image *oldest = NULL;
+
+	for (size_t i = 0; i < m->index.count; i++) {
+		struct image *image = m->index.items[i];
+
+		if (image->containers == 0 && !image_is_pinned(&m->index, image) &&
+		    (image->used_ms == 0 || now_ms - image->used_ms >= AGE_MIN_MS) &&
+		    (oldest == NULL || image->used_ms < oldest->used_ms))
+			oldest = image;
+	}
+	return oldest;
+}
+
+static void on_reclaimed(struct loop_post *post)
+{
+	struct images *m = container_of(post, struct images, reclaimed_post);
+	void (*done)(void *data) = m->reclaimed;
+
+	m->reclaimed = NULL;
+	post->fn = NULL;
+	if (done != NULL)
+		done(m->reclaimed_data);
+	m->jobs--;
+	images_try_close(m);
+}
+
+static void report_reclaimed(struct images *m)
+{
+	if (m->reclaimed == NULL || m->reclaimed_post.fn != NULL)
+		return;
+	m->jobs++;
+	loop_post(m->config.loop, &m->reclaimed_post, on_reclaimed);
+}
+
+static void collect_next(struct images *m)
+{
+	struct image *oldest = NULL;
+
+	m->collecting = false;
+	if (!m->closing && list_empty(&m->pulls) && is_fuller_than(m, m->collect_low))
+		oldest = find_least_recently_used(m);
+	if (oldest == NULL) {
+		images_run_held(m); /* Requests that arrived meanwhile. */
+		images_import_next(m);
+		report_reclaimed(m);
+		images_resume_sweep(m);
+		return;
+	}
+	m->collecting = true;
+	remove_image(m, oldest);
+}
+
+/* ---- files that no image uses ---- */
+
+struct sweep {
+	struct images *images;
+	struct loop_job job;
+	struct image_orphans *orphans;
+};
+
+static void remove_orphans(struct loop_job *job)
+{
+	image_orphans_remove(container_of(job, struct sweep, job)->orphans);
+}
+
+static void on_orphans_removed(struct loop_job *job)
+{
+	struct sweep *w = container_of(job, struct sweep, job);
+	struct images *m = w->images;
+
+	m->jobs--;
+	free(w);
+	collect_next(m);
+	images_try_close(m);
+}
+
+static void remove_unused_files(struct images *m, int64_t before_s)
+{
+	struct sweep *w = NEW(struct sweep);
+
+	w->images = m;
+	w->orphans = image_orphans_new(m, before_s);
+	m->collecting = true;
+	m->jobs++;
+	worker_submit(m->worker, &w->job, remove_orphans, on_orphans_removed);
+}
+
+/* Removes unused files, then images until usage is below collect_low. Does nothing while a pull
+ * runs. */
+static void start_collection(struct images *m, int64_t before_s)
+{
+	if (m->closing || !list_empty(&m->pulls))
+		collect_next(m);
+	else
+		remove_unused_files(m, before_s);
+}
+
+void images_collect(struct pod_images *base, unsigned high_percent, unsigned low_percent)
+{
+	struct images *m = images_of(base);
+	bool full = is_fuller_than(m, high_percent);
+
+	if (m->collecting || !list_empty(&m->imports))
+		return;
+	m->collect_low = full ? low_percent : 100;
+	start_collection(m, full ? 0 : loop_wall_ms(m->config.loop) / 1000 - ORPHAN_S);
+}
+
+void images_reclaim(struct pod_images *base, void (*done)(void *data), void *data)
+{
+	struct images *m = images_of(base);
+
+	ASSERT(done == NULL || m->reclaimed == NULL);
+	m->reclaimed = done;
+	m->reclaimed_data = data;
+	if (done == NULL)
+		return;
+	m->collect_low = 0;
+	if (m->collecting)
+		return;
+	if (list_empty(&m->imports))
+		start_collection(m, 0);
+	else
+		report_reclaimed(m);
+}
+
+void images_resume_sweep(struct images *m)
+{
+	if (!m->sweep_due || m->closing || m->collecting || !list_empty(&m->pulls) ||
+	    !list_empty(&m->imports))
+		return;
+	m->sweep_due = false;
+	m->collect_low = 100;
+	remove_unused_files(m, 0);
+}
+
+void images_sweep(struct images *m)
+{
+	m->sweep_due = true;
+	images_resume_sweep(m);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds where an image is pulled from, and the node's credentials for it. The loop's thread. */
+#ifndef AGENT_RUNTIME_IMAGE_SOURCES_SOURCES_H
+#define AGENT_RUNTIME_IMAGE_SOURCES_SOURCES_H
+
+#include "agent/runtime/image/sources/registries.h"
+#include "api/client/client.h"
+#include "net/loop/loop.h"
+
+/* From the agent's configuration. A path that is NULL or "" means none. */
+struct image_sources_settings {
+	struct registry_defaults defaults;
+	const char *registries_file;
+	const char *providers_file, *providers_dir;
+	const char *logins_dir; /* Has Docker's config.json. */
+	const char *pki, *node; /* Directory and name of the certificate for masters. */
+};
+/* Pointers are borrowed until image_sources_close has finished. */
+struct image_sources_config {
+	struct loop *loop;
+	struct client *client; /* For the cluster's settings. */
+	const char *dir;       /* For the last valid settings. */
+	struct image_sources_settings settings;
+	/* Called once for each new fault of the settings; may be NULL. */
+	void (*on_refused)(void *data, const char *message);
+	void *data;
+};
+struct image_sources;
+struct image_sources *image_sources_open(const struct image_sources_config *config);
+/* No request may be running. */
+void image_sources_close(struct image_sources *s, void (*closed)(void *data), void *data);
+
+/* A list of the present faults of the settings. */
+struct value image_sources_problems(const struct image_sources *s, struct arena *a);
+
+struct image_sources_request {
+	const struct image_ref *ref; /* NULL: only `sharing` is wanted. */
+	void (*done)(struct image_sources_request *r, struct err *e);
+	/* Results. The caller deinitializes their arena, also after an error. */
+	struct arena arena;
+	struct image_route route;
+	enum image_sharing sharing;
+	/* For the message of a failed pull: "", or remarks that begin with "; ". */
+	const char *notes;
+	void *internal;
+};
+void image_sources_find(struct image_sources *s, struct image_sources_request *r);
+/* Ends a credential provider that runs for it. done is still called. */
+void image_sources_cancel(struct image_sources_request *r);
+
+#endif

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: what `tripod check`, `tripod reset` and the agent need to know of the machine. */
+#include <unistd.h>
+
+#include "agent/storage/disk/remove.h"
+#include "agent/network/nft.h"
+#include "agent/storage/replicated/filter_rules.h"
+#include "agent/storage/replicated/replicated_impl.h"
+#include "base/os/directory.h"
+#include "base/os/disk_space.h"
+
+#define KEPT_FREE_PERCENT 20 /* Images are deleted at 15 %, and pods evicted at 10 %. */
+
+const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
+				const char *kubelet_dir)
+{
+	const char *module;
+
+	/* Only the initial network namespace has this file. */
+	if (access("/proc/sys/net/core/netdev_max_backlog", F_OK) != 0)
+		return "the kernel serves NVMe/TCP only outside of network namespaces";
+	if ((module = kernel_missing_module()) != NULL)
+		return arena_printf(a,
+				    "the kernel lacks the module %s (on Ubuntu, install "
+				    "linux-modules-extra-$(uname -r))",
+				    module);
+	if (is_behind_nat && strcmp(pod_network ?: "", "wireguard") != 0)
+		return "a node behind NAT needs podNetwork wireguard";
+	return kubelet_dir[0] == '\0' ? "kubeletDir is empty" : NULL;
+}
+
+int64_t replicated_directory_bytes(const char *directory)
+{
+	struct disk_space s;
+
+	return disk_space_read(directory, &s)
+		       ? max((int64_t)s.available - (int64_t)(s.capacity / 100 * KEPT_FREE_PERCENT),
+			     0)
+		       : 0;
+}
+
+/* As after a power cut: the other copies may be out of reach, and no agent would notice a wait. */
+static struct err *remove_volume(const char *name)
+{
+	scoped_free struct job_request *request = NEW(struct job_request);
+	struct session_set *all = &request->job.members;
+	scoped_arena a = { 0 };
+	struct kernel_volume k = kernel_volume_of(&a, name);
+	struct volume_facts facts;
+
+	k.request = request;
+	TRY(array_observe(&k, &facts));
+	for (size_t i = 0; i < facts.gate_count; i++)
+		all->items[all->count++] = facts.gates[i].session;
+	TRY(gates_fail(&k, all));
+	for (size_t i = 0; facts.array >= ARRAY_IDLE && i < facts.gate_count; i++) {
+		*all = (struct session_set){ 1, { facts.gates[i].session } };
+		err_free(array_eject(&k)); /* The kernel keeps the last member. */
+		TRY(array_mark_active(&k));
+	}
+	TRY(array_stop(&k));
+	return fabric_unexport(&k);
+}
+
+struct err *replicated_remove_devices(const char *node)
+{
+	scoped_free char *path = mem_printf(REPLICATED_RUN_DIR "/%s", node);
+	scoped_dir *dir = opendir(path);
+	struct nft *nft;
+	struct err *e;
+
+	if (dir == NULL)
+		return NULL;
+	DIR_FOR(d, dir)
+		if (d->d_name[0] != '.')
+			TRY(err_wrap(remove_volume(d->d_name), "volume %s", d->d_name));
+	nft = nft_new(NULL);
+	e = nft_now(nft, BYTES_STR(FILTER_RULES_DELETE));
+	nft_free(nft);
+	return e ?: disk_remove(path);
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The kernel's objects of a replicated volume. Their names tell an agent all that it needs to know:
+ *
+ *   writer:  md_tripodID (RAID 1) -> tripod-ID-EPOCH-SESSION (gates) -> NVMe host or loop device
+ *            nqn.2026-01.io.tripod:ID.own-SESSION (NVMe target) -> file or loop device
+ *   holder:  nqn.2026-01.io.tripod:ID-SESSION (NVMe target) -> file or loop device
+ *
+ * Only the functions that say so never wait for a disk or a gate. The others are for job processes.
+ */
+#ifndef AGENT_STORAGE_REPLICATED_KERNEL_KERNEL_H
+#define AGENT_STORAGE_REPLICATED_KERNEL_KERNEL_H
+
+#include <limits.h>
+
+#include "agent/storage/replicated/layout.h"
+#include "agent/storage/replicated/step.h"
+
+#define VOLUME_NAME_MAX 63
+#define LOOP_WARNING    "the copy on this node gets a slower loop device: "
+
+/* What a job process reads from its standard input. It is the same program as its agent. */
+struct job_request {
+	struct volume_job job;
+	char volume[VOLUME_NAME_MAX + 1];
+	char uid[40];     /* Of the record. The writer names it to the holders. */
+	struct ip source; /* This node's address. */
+	char storage[PATH_MAX];
+	bool makes_directory;
+	/* For LANE_MOUNT. fs_type "" = a raw device. */
+	char staging[PATH_MAX], target[PATH_MAX], fs_type[16], options[4096];
+	bool is_read_only;
+	bool is_blank; /* As in the record. */
+};
+
+struct kernel_volume {
+	struct arena *a;
+	const char *id, *array;            /* 16 hex digits; "md_tripodID" */
+	const struct job_request *request; /* NULL in the agent. */
+	struct buf *warning;               /* For the agent's log, if the job succeeds. */
+};
+
+/* ---- sysfs.c ---- */
+struct kernel_volume kernel_volume_of(struct arena *a, const char *name);
+const char *sysfs_read(struct arena *a, const char *dir, const char *file); /* "" after an error. */
+int64_t sysfs_number(struct arena *a, const char *dir, const char *file);
+struct err *sysfs_write(const char *dir, const char *file, const char *fmt, ...)
+	PRINTF_LIKE(3, 4) MUST_CHECK;
+/* For a loop that waits for the kernel's own threads or udev. Pauses; false after 10 s. */
+bool kernel_wait(unsigned *rounds);
+/* The first module that this kernel neither has nor can load; NULL = none. Never waits. */
+const char *kernel_missing_module(void);
+struct err *kernel_load_modules(void) MUST_CHECK;
+/* Reads or durably writes whole blocks of a device, past the page cache. */
+struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data,
+			    size_t len) MUST_CHECK;
+struct err *device_measure(const char *path, dev_t *ret_number, int64_t *ret_bytes) MUST_CHECK;
+
+/* ---- storage.c ---- */
+enum storage_kind { STORAGE_NONE, STORAGE_DIRECTORY, STORAGE_DISK, STORAGE_GROUP };
+enum storage_kind storage_kind_of(const char *storage); /* Pure. */
+struct err *storage_measure_group(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
+struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
+struct err *storage_delete(const struct kernel_volume *k) MUST_CHECK;
+/* The file of the copy, if the NVMe target can use it without a loop device; else NULL. */
+const char *storage_direct_file(const struct kernel_volume *k);
+/* A loop device for the copy. It lasts as long as this process, or anything else has it open. */
+struct err *storage_attach(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
+
+/* ---- fabric.c ---- */
+/* As volume_facts.exported_session. Never waits, unless JOB_EXPORT of the volume runs. */
+int64_t fabric_exported(const struct kernel_volume *k, const char *address, int64_t port);
+struct err *fabric_export(const struct kernel_volume *k) MUST_CHECK;
+struct err *fabric_unexport(const struct kernel_volume *k) MUST_CHECK;
+struct err *fabric_connect(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
+bool fabric_has_own(const struct kernel_volume *k); /* An export for this node and the session. */
+/* `path` as in struct gate. A loop device counts as connected. Never waits. */
+bool fabric_is_connected(const struct kernel_volume *k, const char *path);
+struct err *fabric_abort(const struct kernel_volume *k) MUST_CHECK;
+struct err *fabric_rescan(const struct kernel_volume *k) MUST_CHECK;
+struct err *fabric_disconnect_others(const struct kernel_volume *k,
+				     const struct session_set *kept) MUST_CHECK;
+
+/* ---- gate.c ---- */
+struct gate {
+	struct gate_facts facts;
+	const char *name, *device; /* "tripod-ID-7-8", "dm-3" */
+	const char *path;          /* The device of the copy, "7:0". */
+	dev_t number;
+	int64_t bytes;
+};
+struct gates {
+	size_t count;
+	struct gate items[REPLICATED_COPIES_MAX];
+};
+#define GATES_FOR(g, all)                                                                          \
+	for (__typeof__ (&(all)->items[0])(g) = (all)->items; (g) < (all)->items + (all)->count;   \
+	     (g)++)
+/* These three never wait. Leaves facts.member at MEMBER_NONE. */
+struct err *gates_list(const struct kernel_volume *k, struct gates *ret) MUST_CHECK;
+void gate_observe_requests(const struct kernel_volume *k, struct gate *g);
+struct err *gates_fail(const struct kernel_volume *k,
+		       const struct session_set *sessions) MUST_CHECK;
+struct err *gate_create(const struct kernel_volume *k, const char *device) MUST_CHECK;
+struct err *gate_hold(const struct kernel_volume *k, const struct gate *g) MUST_CHECK;
+struct err *gate_grow(const struct kernel_volume *k, const struct gate *g,
+		      int64_t bytes) MUST_CHECK;
+struct err *gates_remove_others(const struct kernel_volume *k,
+				const struct session_set *kept) MUST_CHECK;
+
+/* ---- array.c ---- */
+/* These two never wait. Sets all but exported_session. */
+struct err *array_observe(const struct kernel_volume *k, struct volume_facts *ret) MUST_CHECK;
+struct err *array_mark_active(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_assemble(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_arrange(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_flush(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_compare(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_eject(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_stop(const struct kernel_volume *k) MUST_CHECK;
+struct err *array_list_members(const struct kernel_volume *k, struct gates *ret) MUST_CHECK;
+/* The first chunk that the array has neither copied nor may copy. */
+int64_t array_copy_limit(const struct kernel_volume *k);
+struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk) MUST_CHECK;
+
+/* ---- blocks.c ---- */
+struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_end) MUST_CHECK;
+/* Does nothing with several current copies. Nothing else may write to the array. */
+struct err *blocks_overwrite_unreadable(const struct kernel_volume *k,
+					int64_t *ret_count) MUST_CHECK;
+
+/* ---- repair.c ---- */
+struct err *repair_volume(const struct kernel_volume *k) MUST_CHECK;
+
+/* ---- mounts.c ---- */
+struct err *mounts_stage(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_publish(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_require_none(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_remove(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_remove_all(const struct kernel_volume *k) MUST_CHECK;
+
+#endif

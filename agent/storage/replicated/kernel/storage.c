@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: the space of a copy, as a file or as a logical volume of LVM.
+ *
+ * All space is allocated and reads as zeros before the label counts it, so a full disk fails here and
+ * never in a write. A copy gets its name last, so that an interrupted creation begins again.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/loop.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <unistd.h>
+
+#include "agent/storage/disk/device.h"
+#include "agent/storage/replicated/kernel/kernel.h"
+#include "agent/storage/replicated/replicated.h"
+#include "base/os/directory.h"
+#include "base/os/file.h"
+#include "base/os/program.h"
+#include "base/os/system_clock.h"
+
+#define GROUP_OF_DISK "tripod"
+#define DRAFT         ".new"
+#define ZEROS_BYTES   (INT64_C(1) << 20)
+#define ZEROS_MS      30000
+/* LVM must not read what pods write, nor wait for a gate. */
+#define LVM(command, ...)                                                                          \
+	(const char *const[])                                                                      \
+	{                                                                                          \
+		"lvm", command, "--config",                                                        \
+			"devices/filter=[\"r|^/dev/md_tripod|\",\"r|^/dev/mapper/"                 \
+			"tripod-[0-9a-f]*-[0-9]*-[0-9]*$|\"]",                                     \
+			__VA_ARGS__, NULL                                                          \
+	}
+
+enum storage_kind storage_kind_of(const char *storage)
+{
+	if (storage[0] == '/')
+		return strncmp(storage, "/dev/", 5) == 0 ? STORAGE_DISK : STORAGE_DIRECTORY;
+	return storage[0] == '\0' || strcmp(storage, "none") == 0 ? STORAGE_NONE : STORAGE_GROUP;
+}
+
+/* NULL: copies are files. */
+static const char *group_of(const struct kernel_volume *k)
+{
+	const enum storage_kind kind = storage_kind_of(k->request->storage);
+
+	return kind == STORAGE_DISK    ? GROUP_OF_DISK
+	       : kind == STORAGE_GROUP ? k->request->storage
+				       : NULL;
+}
+
+static const char *path_of(const struct kernel_volume *k, const char *suffix)
+{
+	const struct job_request *r = k->request;
+
+	return arena_printf(k->a, "%s%s/%s.%lld%s", group_of(k) != NULL ? "/dev/" : "",
+			    group_of(k) ?: r->storage, r->volume, (long long)r->job.number, suffix);
+}
+
+/* The standard output of a program; "" if it fails. */
+static struct err *ask_program(struct arena *a, const char *const *argv, const char **ret)
+{
+	scoped_buf out = { 0 };
+	int status = 0;
+
+	TRY(program_run((struct program){ argv, .streams = PROGRAM_QUIET }, &out, &status));
+	*ret = status == 0 ? arena_text(a, bytes_trim(buf_bytes(&out), " \n")) : "";
+	return NULL;
+}
+
+static struct err *claim_disk(const struct kernel_volume *k)
+{
+	const char *disk = k->request->storage, *group = "";
+	scoped_buf signatures = { 0 };
+
+	TRY(ask_program(k->a, LVM("pvs", "--noheadings", "-o", "vg_name", disk), &group));
+	if (strcmp(group, GROUP_OF_DISK) == 0)
+		return NULL;
+	TRY(program_run(
+		(struct program){ (const char *const[]){ "wipefs", "--no-act", "--noheadings",
+							 "--output", "TYPE", disk, NULL } },
+		&signatures, NULL));
+	if (signatures.len > 0)
+		return err_new(ERR_CONFLICT,
+			       "the disk %s is not used, since it has a signature: %.*s", disk,
+			       BYTES_ARGS(signatures));
+	TRY(disk_require_zeros(disk, DISK_ZERO_BYTES));
+	return program_check(LVM("vgcreate", GROUP_OF_DISK, disk), 0);
+}
+
+struct err *storage_measure_group(const struct kernel_volume *k, int64_t *ret_bytes)
+{
+	const char *text = "";
+
+	if (storage_kind_of(k->request->storage) == STORAGE_DISK)
+		TRY(claim_disk(k));
+	TRY(ask_program(k->a,
+			LVM("vgs", "--noheadings", "--nosuffix", "--units", "b", "-o", "vg_free",
+			    "--", group_of(k)),
+			&text));
+	*ret_bytes = max(strtoll(text, NULL, 10) - LAYOUT_DATA_AT, 0);
+	return text[0] != '\0' ? NULL
+			       : err_new(ERR_NOT_FOUND, "there is no volume group %s", group_of(k));
+}
+
+/* A logical volume has no device until it is activated. */
+static bool exists(const struct kernel_volume *k, const char *path)
+{
+	if (group_of(k) != NULL && access(path, F_OK) != 0)
+		err_free(program_check(LVM("lvchange", "--activate", "y", path), 0));
+	return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+static struct err *remove_copy(const struct kernel_volume *k, const char *path)
+{
+	if (!exists(k, path))
+		return NULL;
+	if (group_of(k) != NULL)
+		return program_check(LVM("lvremove", "--yes", path), 0);
+	return unlink(path) == 0 ? dir_sync(k->request->storage)
+				 : err_errno(errno, "cannot delete %s", path);
+}
+
+/* A file system refuses all flags if it lacks one. */
+static void try_flag(int fd, int flag)
+{
+	int flags = 0;
+
+	if (ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0)
+		(void)ioctl(fd, FS_IOC_SETFLAGS, &(int){ flags | flag });
+}
+
+/*
+ * The first write to a block that is only allocated also commits the journal of the node's file
+ * system. Zeros do that in advance, as far as they get while a pod can be expected to wait. One small
+ * request at a time leaves the disk to a master's log in between. Returns 0, or -1 with errno.
+ */
+static int write_zeros(int fd, int64_t from, int64_t to)
+{
+	const uint64_t end_ms = system_monotonic_ms() + ZEROS_MS;
+	void *zeros = mmap(NULL, ZEROS_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	ssize_t n = 1;
+
+	if (zeros == MAP_FAILED)
+		return -1;
+	for (; n > 0 && from < to && system_monotonic_ms() < end_ms; from += n)
+		n = pwrite(fd, zeros, (size_t)min(to - from, ZEROS_BYTES), from);
+	munmap(zeros, ZEROS_BYTES);
+	return n < 0 ? -1 : 0;
+}
+
+static struct err *extend_file(const struct kernel_volume *k, const char *path, int64_t from,
+			       int64_t to)
+{
+	const bool is_filled_by_md = k->request->job.origin == ORIGIN_NEW_STALE;
+	scoped_fd fd = open(path, O_RDWR | O_CREAT | O_DIRECT | O_CLOEXEC, 0600);
+	struct stat st;
+	int error;
+
+	if (fd < 0 || fstat(fd, &st) != 0)
+		return err_errno(errno, "cannot create %s", path);
+	if (to - st.st_size > replicated_directory_bytes(k->request->storage))
+		return err_new(ERR_NO_SPACE, "%s has no space for %lld MiB more",
+			       k->request->storage, (long long)((to - from) >> 20));
+	if (from == 0) {
+		try_flag(fd, FS_NOCOW_FL); /* Btrfs would need new space for each write. */
+		try_flag(fd, FS_NOATIME_FL);
+	}
+	if (fallocate(fd, 0, from, to - from) == 0 &&
+	    (is_filled_by_md || write_zeros(fd, from, to) == 0) && fsync(fd) == 0)
+		return NULL;
+	error = errno;
+	(void)!ftruncate(fd, st.st_size);
+	return err_errno(error, "cannot allocate %s", path);
+}
+
+static struct err *extend_logical_volume(const struct kernel_volume *k, const char *path,
+					 int64_t from, int64_t to)
+{
+	const char *size = arena_printf(k->a, "%lldb", (long long)to);
+	const uint64_t range[2] = { (uint64_t)from, (uint64_t)(to - from) };
+	scoped_fd fd = -1;
+	int64_t has = 0;
+	dev_t number;
+
+	if (from == 0)
+		TRY(program_check(LVM("lvcreate", "--wipesignatures", "n", "--size", size, "--name",
+				      strrchr(path, '/') + 1, "--", group_of(k)),
+				  0));
+	TRY(device_measure(path, &number, &has));
+	if (has < to)
+		TRY(program_check(LVM("lvextend", "--size", size, path), 0));
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	return fd >= 0 && ioctl(fd, BLKZEROOUT, range) == 0 && fsync(fd) == 0
+		       ? NULL
+		       : err_errno(errno, "cannot erase %s", path);
+}
+
+/* `from` counts the first megabyte. */
+static struct err *extend_copy(const struct kernel_volume *k, const char *path, int64_t from)
+{
+	const int64_t bytes = k->request->job.bytes;
+	uint8_t label[LAYOUT_BLOCK];
+
+	TRY((group_of(k) != NULL ? extend_logical_volume : extend_file)(k, path, from,
+									LAYOUT_DATA_AT + bytes));
+	layout_write_label(label, bytes);
+	return device_transfer(path, true, 0, label, sizeof(label));
+}
+
+static struct err *create_copy(const struct kernel_volume *k)
+{
+	const char *draft = path_of(k, DRAFT);
+
+	if (k->request->makes_directory) {
+		TRY(dir_make(k->request->storage, 0700));
+		TRY(dir_sync(arena_printf(k->a, "%s/..", k->request->storage)));
+	}
+	TRY(remove_copy(k, draft));
+	TRY(extend_copy(k, draft, 0));
+	return group_of(k) != NULL ? program_check(LVM("lvrename", draft, path_of(k, "")), 0)
+				   : file_publish(draft, path_of(k, ""));
+}
+
+/*
+ * A later copy differs in every chunk, and is otherwise treated like one that returns. It may exist
+ * already with other data: a store that was restored from a backup gives its numbers again.
+ */
+static struct err *set_all_bits(const struct kernel_volume *k, const char *path)
+{
+	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
+
+	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
+	return device_transfer(path, true, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES);
+}
+
+static struct err *grow_loop_devices(struct arena *a, const char *path)
+{
+	scoped_free char *real = realpath(path, NULL);
+	scoped_dir *dir = opendir("/sys/block");
+
+	DIR_FOR(d, dir) {
+		scoped_fd fd = -1;
+
+		if (strcmp(sysfs_read(a, arena_printf(a, "/sys/block/%s", d->d_name),
+				      "loop/backing_file"),
+			   real ?: path) != 0)
+			continue;
+		fd = open(arena_printf(a, "/dev/%s", d->d_name), O_RDONLY | O_CLOEXEC);
+		if (fd < 0 || ioctl(fd, LOOP_SET_CAPACITY) != 0)
+			return err_errno(errno, "cannot grow %s", d->d_name);
+	}
+	return NULL;
+}
+
+static struct err *read_size(const char *path, int64_t *ret_bytes)
+{
+	uint8_t label[LAYOUT_BLOCK];
+	int64_t has = 0;
+	dev_t number;
+
+	TRY(device_measure(path, &number, &has));
+	TRY(device_transfer(path, false, 0, label, sizeof(label)));
+	if (layout_read_label(label) == 0 || has < LAYOUT_DATA_AT + layout_read_label(label))
+		return err_new(ERR_CORRUPT, "%s is damaged", path);
+	*ret_bytes = layout_read_label(label);
+	return NULL;
+}
+
+struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes)
+{
+	const struct volume_job *job = &k->request->job;
+	const char *path = path_of(k, "");
+
+	*ret_bytes = job->origin == ORIGIN_EXISTING ? COPY_BYTES_LOST : 0;
+	if (storage_kind_of(k->request->storage) == STORAGE_NONE)
+		return err_new(ERR_PRECONDITION, "replicatedStorage is none");
+	if (!exists(k, path) && job->origin != ORIGIN_EXISTING)
+		TRY(create_copy(k));
+	if (job->origin == ORIGIN_NEW_STALE)
+		TRY(set_all_bits(k, path));
+	TRY(read_size(path, ret_bytes));
+	if (*ret_bytes < job->bytes)
+		TRY(extend_copy(k, path, LAYOUT_DATA_AT + *ret_bytes));
+	TRY(grow_loop_devices(k->a, path));
+	*ret_bytes = max(*ret_bytes, job->bytes);
+	return NULL;
+}
+
+struct err *storage_delete(const struct kernel_volume *k)
+{
+	if (storage_kind_of(k->request->storage) == STORAGE_NONE)
+		return NULL;
+	TRY(remove_copy(k, path_of(k, DRAFT)));
+	return remove_copy(k, path_of(k, ""));
+}
+
+/* The target takes its sector size from the file system's blocks, up to 4 KiB. */
+const char *storage_direct_file(const struct kernel_volume *k)
+{
+	const char *path = path_of(k, "");
+	struct statfs fs;
+
+	if (group_of(k) != NULL || statfs(path, &fs) != 0 || fs.f_bsize < LAYOUT_BLOCK)
+		return NULL;
+	return fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ? path : NULL;
+}
+
+struct err *storage_attach(const struct kernel_volume *k, const char **ret_device)
+{
+	scoped_fd control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+	scoped_fd file = open(path_of(k, ""), O_RDWR | O_DIRECT | O_NOATIME | O_CLOEXEC);
+	const struct loop_config config = { .fd = (uint32_t)file,
+					    .block_size = LAYOUT_BLOCK,
+					    .info.lo_flags =
+						    LO_FLAGS_AUTOCLEAR | LO_FLAGS_DIRECT_IO };
+	unsigned rounds = 0;
+	int error;
+
+	if (file < 0)
+		return err_errno(errno, "cannot open %s", path_of(k, ""));
+	do { /* Another process may take the free device first. */
+		scoped_fd loop = -1;
+
+		*ret_device = arena_printf(k->a, "/dev/loop%d", ioctl(control, LOOP_CTL_GET_FREE));
+		loop = open(*ret_device, O_RDWR | O_CLOEXEC);
+		if (loop >= 0 && ioctl(loop, LOOP_CONFIGURE, &config) == 0) {
+			loop = -1;
+			return NULL;
+		}
+		error = errno;
+	} while (error == EBUSY && kernel_wait(&rounds));
+	return err_errno(error, "cannot set up %s", *ret_device);
+}

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* step: reads and writes the first megabyte of a copy. */
+#include "agent/storage/replicated/layout.h"
+
+#include <assert.h>
+#include <endian.h>
+
+#include "api/machinery/tripod/replicated.h"
+
+#define LABEL          "Tripod copy 1\n"
+#define LABEL_BYTES_AT 16
+#define CLEAR_AFTER_S  10 /* Setting a bit costs a flush of all copies. */
+#define LIST_BYTES     4000
+
+/* bitmap_super_t of Linux' drivers/md/md-bitmap.h, which is not among the kernel's public headers. */
+struct bitmap_superblock {
+	uint32_t magic, version;
+	uint8_t uuid[16];
+	uint64_t events, events_cleared, sectors;
+	uint32_t state, chunk_bytes, clear_after_s, write_behind, reserved_sectors;
+	uint8_t unused[188];
+};
+static_assert(sizeof(struct bitmap_superblock) == 256, "the bits follow it");
+static_assert(256 + REPLICATED_BYTES_MAX / LAYOUT_CHUNK / 8 <= LAYOUT_BITMAP_BYTES,
+	      "the kernel would enlarge the chunks");
+
+void layout_write_label(uint8_t block[LAYOUT_BLOCK], int64_t bytes)
+{
+	const uint64_t stored = htole64((uint64_t)bytes);
+
+	memset(block, 0, LAYOUT_BLOCK);
+	memcpy(block, LABEL, sizeof(LABEL));
+	memcpy(block + LABEL_BYTES_AT, &stored, sizeof(stored));
+}
+
+int64_t layout_read_label(const uint8_t block[LAYOUT_BLOCK])
+{
+	uint64_t stored;
+
+	memcpy(&stored, block + LABEL_BYTES_AT, sizeof(stored));
+	return memcmp(block, LABEL, sizeof(LABEL)) == 0 &&
+			       replicated_is_size((int64_t)le64toh(stored))
+		       ? (int64_t)le64toh(stored)
+		       : 0;
+}
+
+void layout_write_stamp(uint8_t block[LAYOUT_BLOCK], struct layout_stamp stamp)
+{
+	const uint64_t stored[] = { htole64(stamp.number), htole64(stamp.oldest) };
+
+	memset(block, 0, LAYOUT_BLOCK);
+	memcpy(block, stored, sizeof(stored));
+}
+
+struct layout_stamp layout_read_stamp(const uint8_t block[LAYOUT_BLOCK])
+{
+	uint64_t stored[2];
+
+	memcpy(stored, block, sizeof(stored));
+	return (struct layout_stamp){ le64toh(stored[0]), le64toh(stored[1]) };
+}
+
+bool layout_bitmaps_suffice(struct layout_stamp current, struct layout_stamp stale)
+{
+	return stale.number >= current.oldest && stale.oldest <= current.oldest;
+}
+
+void layout_write_bitmap_superblock(uint8_t *bitmap, int64_t bytes)
+{
+	const struct bitmap_superblock s = {
+		.magic = htole32(0x6d746962),
+		.version = htole32(4),
+		/* If it equalled `events`, a degraded array would take the bits for obsolete. */
+		.events_cleared = htole64(1),
+		.sectors = htole64((uint64_t)bytes / 512),
+		.chunk_bytes = htole32(LAYOUT_CHUNK),
+		.clear_after_s = htole32(CLEAR_AFTER_S),
+		.reserved_sectors = htole32(LAYOUT_BITMAP_BYTES / 512),
+	};
+
+	memcpy(bitmap, &s, sizeof(s));
+}
+
+bool layout_has_bit(const uint8_t *bitmap, int64_t chunk)
+{
+	return (bitmap[sizeof(struct bitmap_superblock) + (size_t)chunk / 8] >> chunk % 8 & 1) != 0;
+}
+
+void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, struct buf *out)
+{
+	for (; *chunk < chunks && out->len < LIST_BYTES; ++*chunk) {
+		const int64_t first = *chunk;
+
+		if (!layout_has_bit(bitmap, first))
+			continue;
+		while (*chunk + 1 < chunks && layout_has_bit(bitmap, *chunk + 1))
+			++*chunk;
+		buf_printf(out, "%s%lld-%lld", out->len > 0 ? " " : "", (long long)first,
+			   (long long)*chunk);
+	}
+}

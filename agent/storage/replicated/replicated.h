@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Replicated volumes on a node: its copies, the arrays of the volumes that its pods use, and the
+ * built-in CSI driver that mounts them. The kernel keeps serving while no agent runs. Without a
+ * volume there is only a watch. The loop's thread.
+ */
+#ifndef AGENT_STORAGE_REPLICATED_REPLICATED_H
+#define AGENT_STORAGE_REPLICATED_REPLICATED_H
+
+#include "agent/network/setup.h"
+#include "api/client/client.h"
+#include "base/ip.h"
+#include "net/loop/loop.h"
+
+struct csi_driver;
+struct nft;
+struct replicated;
+struct replicated_config {
+	/* All borrowed. */
+	struct loop *loop;
+	struct client *client;
+	struct setup *setup;
+	struct nft *nft;
+	const char *node, *dir;
+	const char *storage; /* The key replicatedStorage; NULL = a directory in `dir`. */
+	bool (*is_in_use)(void *data, const char *volume);
+	/* Fails the pods that have the volume mounted. True: all their processes have got SIGKILL. */
+	bool (*kill_pods)(void *data, const char *volume, const char *message);
+	void (*on_change)(void *data); /* Of replicated_free_bytes. */
+	void *data;
+};
+struct replicated *replicated_open(const struct replicated_config *config);
+/* At which other nodes reach this one. Nothing happens to a volume before the first call. */
+void replicated_set_address(struct replicated *r, const struct ip *address);
+/* For new copies, if kept volumes with so many bytes make room. */
+int64_t replicated_free_bytes(struct replicated *r, int64_t kept_bytes);
+struct kept_space;
+void replicated_kept_space(struct replicated *r, struct kept_space *ret);
+/* Starts the driver if necessary. NULL: that has failed. */
+const struct csi_driver *replicated_driver(struct replicated *r);
+/*
+ * At a shutdown, while the network and the masters still work: stops the arrays. True once the records
+ * let other nodes take over without waiting for this one.
+ */
+bool replicated_release(struct replicated *r);
+void replicated_resume(struct replicated *r); /* The shutdown was cancelled. */
+/*
+ * Precedes the closing of pods. If the machine shuts down, it kills their processes and stops the
+ * arrays: without a network, the final unmount would wait for ever.
+ */
+void replicated_quiesce(struct replicated *r, bool is_shutdown, void (*done)(void *data),
+			void *data);
+void replicated_close(struct replicated *r, void (*closed)(void *data), void *data);
+
+/* ---- without an agent ---- */
+
+/* Why a node cannot have replicated volumes; NULL if it can. */
+const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
+				const char *kubelet_dir);
+/* What copies may take of a directory's file system. They leave enough that no pod is evicted. */
+int64_t replicated_directory_bytes(const char *directory);
+/* Removes the devices, exports and rules of a node whose pods were killed. The copies stay. */
+struct err *replicated_remove_devices(const char *node) MUST_CHECK;
+/* A job process, which reads its request from standard input, and exits. */
+#define REPLICATED_JOB_COMMAND "__replicated-job"
+int replicated_job_main(char **args);
+
+#endif

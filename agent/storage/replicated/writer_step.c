@@ -1,0 +1,582 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: the writer of a volume.
+ *
+ *   take: new epoch and sessions -> connect the current copies -> assemble -> ... -> stop -> release
+ *   a copy fails:   its gate holds -> record it as stale, with a new session -> the gate fails -> eject
+ *   a copy stalls:  the same, and its connection is aborted
+ *   a copy returns: connect -> add -> in sync -> flush -> record it as current
+ *
+ * Two rules keep synced writes safe. A gate fails only after the stored record has dropped its
+ * session, or after the pods were killed. An array starts with exactly the copies that the stored
+ * record calls current. So effects follow from view->record, never from the record to be written.
+ */
+#include <stdio.h>
+
+#include "agent/storage/replicated/layout.h"
+#include "agent/storage/replicated/step.h"
+#include "base/backoff.h"
+
+#define AWAIT_COPIES_MS 10000 /* For a current copy whose node is not known to be lost. */
+#define REJOIN_MS       500
+#define REJOIN_MS_MAX   60000
+#define REJOIN_CALM_MS  60000
+#define STALL_MS        10000
+#define ABORT_MS        1000
+#define SCAN_AHEAD_S    5
+#define REPAIR_AWAIT_MS 60000
+#define PERCENT_STEP    10
+
+static void add_session(struct session_set *s, int64_t session)
+{
+	s->items[s->count++] = session;
+}
+
+static bool is_running(const struct volume_facts *f)
+{
+	return f->array >= ARRAY_IDLE;
+}
+
+static const struct gate_facts *gate_of(const struct volume_view *v, const struct volume_copy *c)
+{
+	for (size_t i = 0; c->state != COPY_REMOVED && i < v->facts->gate_count; i++)
+		if (v->facts->gates[i].session == c->session)
+			return &v->facts->gates[i];
+	return NULL;
+}
+
+static bool is_recorded(const struct volume_view *v, const struct gate_facts *g)
+{
+	COPIES_FOR(c, v->record)
+		if (gate_of(v, c) == g)
+			return true;
+	return false;
+}
+
+static bool works(const struct gate_facts *g)
+{
+	return g != NULL && g->state == GATE_OPEN && g->member < MEMBER_BLOCKED;
+}
+
+/* A current copy that gets every write. */
+static bool is_source(const struct volume_view *v, const struct volume_copy *c)
+{
+	const struct gate_facts *g = gate_of(v, c);
+
+	return c->state == COPY_CURRENT && works(g) &&
+	       (is_running(v->facts) ? g->member == MEMBER_IN_SYNC : c->bytes > 0);
+}
+
+static size_t count_sources(const struct volume_view *v, bool with_retiring)
+{
+	size_t n = 0;
+
+	COPIES_FOR(c, v->record)
+		n += is_source(v, c) && (with_retiring || !c->is_retiring);
+	return n;
+}
+
+/* ---- stalls ---- */
+
+static void watch_progress(const struct volume_turn *t)
+{
+	const struct volume_facts *f = t->view->facts;
+
+	for (size_t i = 0; i < f->gate_count; i++) {
+		struct gate_progress *p = &t->memory->progress[i];
+		const struct gate_facts *g = &f->gates[i];
+
+		if (p->session != g->session)
+			*p = (struct gate_progress){ g->session };
+		for (int d = 0; d < DIRECTIONS; d++) {
+			if (g->pending[d] == 0)
+				p->since_ms[d] = 0;
+			else if (p->since_ms[d] == 0 || p->completed[d] != g->completed[d])
+				p->since_ms[d] = t->view->now_ms;
+			p->completed[d] = g->completed[d];
+		}
+	}
+}
+
+static bool has_waited(const struct volume_turn *t, const struct gate_facts *g, uint64_t ms)
+{
+	const struct gate_progress *p = &t->memory->progress[g - t->view->facts->gates];
+
+	for (int d = 0; d < DIRECTIONS; d++)
+		if (p->since_ms[d] != 0 && t->view->now_ms >= p->since_ms[d] + ms)
+			return true;
+	return false;
+}
+
+/* If no copy answers, there is nothing better than to wait. */
+static bool is_stalled(const struct volume_turn *t, const struct gate_facts *g)
+{
+	if (g == NULL || !has_waited(t, g, STALL_MS))
+		return false;
+	COPIES_FOR(c, t->view->record)
+		if (is_source(t->view, c) && !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+			return true;
+	return false;
+}
+
+/* ---- failed gates ---- */
+
+static void delay_rejoin(const struct volume_turn *t)
+{
+	struct job_retry *r = &t->memory->rejoin;
+
+	if (t->view->now_ms < r->at_ms)
+		return;
+	r->delay_ms = backoff_next(t->view->now_ms > r->at_ms + REJOIN_CALM_MS ? 0 : r->delay_ms,
+				   REJOIN_MS, REJOIN_MS_MAX);
+	r->at_ms = t->view->now_ms + r->delay_ms;
+}
+
+/* Takes the gates out of the array that the record has dropped, or all. Returns their number. */
+static size_t fail_gates(const struct volume_turn *t, bool all)
+{
+	const struct volume_facts *f = t->view->facts;
+	struct volume_job eject = { JOB_EJECT }, cancel = { JOB_ABORT };
+	size_t count = 0;
+
+	for (const struct gate_facts *g = f->gates; g < f->gates + f->gate_count; g++) {
+		if (!all && is_recorded(t->view, g))
+			continue;
+		count++;
+		if (g->state != GATE_FAILING)
+			add_session(&t->effects->failed_gates, g->session);
+		if (g->is_connected && g->state != GATE_HOLDING && has_waited(t, g, ABORT_MS))
+			add_session(&cancel.members, g->session);
+		/* The kernel keeps the last member, so ejecting all would not end. */
+		if (g->member == MEMBER_BLOCKED ||
+		    (!all && (g->member == MEMBER_SYNCING || g->member == MEMBER_IN_SYNC)))
+			add_session(&eject.members, g->session);
+	}
+	if (eject.members.count > 0 && is_running(f))
+		turn_start_job(t, eject);
+	if (cancel.members.count > 0)
+		turn_start_job(t, cancel);
+	return count;
+}
+
+/* ---- beginning and end ---- */
+
+static bool has_epoch(const struct volume_view *v, const struct volume_memory *m)
+{
+	for (size_t i = 0; i < v->facts->gate_count; i++)
+		if (v->facts->gates[i].epoch != v->record->epoch)
+			return false;
+	return strcmp(v->record->writer, v->node) == 0 &&
+	       (v->facts->gate_count > 0 || m->taken_epoch == v->record->epoch);
+}
+
+static bool is_wanted(const struct volume_view *v)
+{
+	return strcmp(v->record->wanted_writer, v->node) == 0 && !v->is_shutting_down;
+}
+
+/* A copy that has failed may have lost its cache, so the mounted file system cannot use it again. */
+static bool has_lost_all_copies(const struct volume_view *v)
+{
+	return v->facts->gate_count > 0 && count_sources(v, true) == 0;
+}
+
+/* With sound gates, the unmount still writes what the pods have left in the page cache. */
+static void stop_array(const struct volume_turn *t)
+{
+	const struct volume_facts *f = t->view->facts;
+	bool is_sound = true;
+
+	t->memory->writer = WRITER_STOPPING;
+	t->memory->taken_epoch = 0;
+	t->effects->kills_pods = true;
+	for (size_t i = 0; i < f->gate_count; i++)
+		is_sound &= works(&f->gates[i]) && !has_waited(t, &f->gates[i], STALL_MS);
+	if (!is_sound)
+		fail_gates(t, true);
+	t->effects->marks_active = f->is_write_pending;
+	if (!t->view->is_busy[LANE_MOUNT])
+		turn_start_job(t, (struct volume_job){ JOB_STOP });
+}
+
+static void end_session(struct replicated_record *next, struct volume_copy *c)
+{
+	c->session = ++next->counter;
+	c->percent = 0;
+	if (c->state == COPY_SYNCING)
+		c->state = COPY_STALE;
+}
+
+static void take_or_release(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct replicated_record *next = &t->effects->record;
+	const bool is_writer = strcmp(next->writer, v->node) == 0;
+
+	t->memory->writer = WRITER_WORKING;
+	t->memory->awaiting_ms = 0;
+	t->memory->flushed.count = 0;
+	t->memory->mount_problem[0] = '\0';
+	if (is_writer && !is_wanted(v)) {
+		next->writer = next->writer_address = next->writer_problem = "";
+		t->memory->taken_epoch = 0;
+		t->memory->problems[LANE_ARRAY][0] = '\0';
+	}
+	if (!is_wanted(v) || (!is_writer && next->writer[0] != '\0') || !v->may_write ||
+	    !v->is_filtered || v->now_ms < t->memory->rejoin.at_ms ||
+	    replicated_count(next, COPY_CURRENT) == 0)
+		return;
+	next->writer = v->node;
+	next->writer_address = v->address;
+	next->is_blank |= next->epoch == 0;
+	next->epoch = t->memory->taken_epoch = ++next->counter;
+	t->memory->retries[JOB_CONNECT] = (struct job_retry){ 0 };
+	COPIES_FOR(c, next)
+		end_session(next, c);
+}
+
+/* ---- the states of copies ---- */
+
+static bool has_staying_source(const struct volume_turn *t)
+{
+	COPIES_FOR(c, t->view->record)
+		if (is_source(t->view, c) && !c->is_retiring &&
+		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+			return true;
+	return false;
+}
+
+static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_copy *c)
+{
+	const struct volume_view *v = t->view;
+	const struct gate_facts *g = gate_of(v, c);
+
+	if (is_stalled(t, g))
+		return true;
+	if (c->state != COPY_CURRENT)
+		return g != NULL ? !works(g) : c->state == COPY_SYNCING;
+	if (c->is_retiring && has_staying_source(t))
+		return true;
+	if (g != NULL || is_running(v->facts))
+		return !is_source(v, c);
+	if (c->is_away || c->bytes < 0 || strcmp(c->problem, COPY_SHUTS_DOWN) == 0)
+		return true;
+	return v->now_ms >= t->memory->awaiting_ms + AWAIT_COPIES_MS &&
+	       (c->served_session != c->session || t->memory->retries[JOB_CONNECT].delay_ms > 0);
+}
+
+/* The copy's machine has answered a request with an error, which its gate or md now holds. */
+static bool has_disk_error(const struct gate_facts *g)
+{
+	if (g->state == GATE_HOLDING)
+		return g->pending[READS] + g->pending[WRITES] > 0;
+	return g->state == GATE_OPEN && g->member >= MEMBER_BLOCKED;
+}
+
+/*
+ * The kernel does not say which block has failed. A disk replaces a bad sector when it is written.
+ * Many disks retry such a sector for longer than STALL_MS, so that each comparison ends in a stall.
+ */
+static void count_fault(const struct volume_turn *t, const struct gate_facts *g,
+			struct volume_copy *c)
+{
+	bool is_bad_block;
+
+	if (g == NULL || !g->is_connected)
+		return;
+	is_bad_block = has_disk_error(g);
+	if (!is_bad_block && is_stalled(t, g)) {
+		c->stalls = min(c->stalls + 1, COPY_FAULTS_COUNTED);
+		is_bad_block =
+			c->stalls >= COPY_STALLS_MAX && t->view->facts->array == ARRAY_COMPARING;
+	}
+	if (is_bad_block) {
+		c->errors = min(c->errors + 1, COPY_FAULTS_COUNTED);
+		c->needs_rewrite = true;
+	}
+}
+
+/* Needs a source, which it leaves current. */
+static void record_copies(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct replicated_record *next = &t->effects->record;
+
+	for (size_t i = 0; i < next->count; i++) {
+		const struct volume_copy *stored = &v->record->copies[i];
+		const struct gate_facts *g = gate_of(v, stored);
+		struct volume_copy *c = &next->copies[i];
+
+		if (works(g))
+			c->stale_s = 0;
+		if (is_to_be_dropped(t, stored)) {
+			if (c->state == COPY_CURRENT)
+				c->stale_s = v->wall_s;
+			count_fault(t, g, c);
+			c->state = COPY_STALE;
+			end_session(next, c);
+		} else if (g == NULL || c->state == COPY_CURRENT || !is_running(v->facts)) {
+			continue;
+		} else if (g->member == MEMBER_IN_SYNC &&
+			   session_set_has(&t->memory->flushed, c->session)) {
+			c->state = COPY_CURRENT;
+			c->percent = 0;
+			/* A comparison reads every block, and so shows whether the disk works again. */
+			next->is_comparing |= c->needs_rewrite || replicated_keeps_failing(c);
+			c->needs_rewrite = false;
+		} else if (g->member == MEMBER_SYNCING) {
+			c->state = COPY_SYNCING;
+			c->percent =
+				max(c->percent, v->facts->percent / PERCENT_STEP * PERCENT_STEP);
+		} else if (g->member != MEMBER_IN_SYNC) {
+			c->state = COPY_STALE;
+		}
+	}
+}
+
+/* ---- the array ---- */
+
+/* A copy that keeps failing is tried again only now and then, and never delays its successor. */
+static bool may_rejoin(const struct volume_view *v, const struct volume_copy *c)
+{
+	if (c->is_retiring || c->is_away)
+		return false;
+	if (!replicated_keeps_failing(c))
+		return true;
+	return v->facts->array == ARRAY_IDLE && c->unhealthy_s != 0 &&
+	       v->wall_s >= c->unhealthy_s + v->record->replace_after_s * max(c->errors, 1);
+}
+
+/* The copies take turns, so that one which cannot be reached does not keep the others waiting. */
+static bool connect_copy(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	const struct replicated_record *r = v->record;
+	const bool is_late = is_running(v->facts);
+
+	/* A recovery clears bits of the bitmap that an unfinished resync still needs. */
+	if (is_late && (v->facts->array == ARRAY_RESYNCING || v->now_ms < t->memory->rejoin.at_ms))
+		return false;
+	for (size_t i = 1; i <= r->count; i++) {
+		const struct volume_copy *c = &r->copies[(t->memory->connect_turn + i) % r->count];
+		struct volume_job job = { JOB_CONNECT, .epoch = r->epoch, .session = c->session,
+					  .number = c->number, .port = (uint16_t)c->port };
+
+		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) || gate_of(v, c) != NULL ||
+		    c->served_session != c->session || c->bytes < max(v->facts->bytes, 1) ||
+		    (is_late && !may_rejoin(v, c)))
+			continue;
+		if (strcmp(c->node, v->node) == 0
+			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
+			    : !ip_parse(BYTES_STR(c->address), &job.address))
+			continue;
+		if (!turn_start_job(t, job))
+			return false;
+		t->memory->connect_turn += i;
+		return true;
+	}
+	return false;
+}
+
+/*
+ * The array as it should be. It has a slot for each stale copy too: the kernel keeps the bits of the
+ * bitmap only while a slot is empty.
+ */
+static struct volume_job plan_array(const struct volume_view *v, enum job_type type)
+{
+	const struct replicated_record *r = v->record;
+	struct volume_job job = { type, .bytes = REPLICATED_BYTES_MAX,
+				  .bytes_per_s = r->bytes_per_s,
+				  .slots =
+					  (int64_t)(r->count - replicated_count(r, COPY_REMOVED)) };
+
+	COPIES_FOR(c, r) {
+		if (gate_of(v, c) == NULL)
+			continue;
+		add_session(&job.members, c->session);
+		if (c->needs_rewrite)
+			add_session(&job.rewritten, c->session);
+		job.bytes = min(job.bytes, c->bytes);
+		if (strcmp(c->node, v->node) == 0)
+			job.local_session = c->session;
+	}
+	job.bytes = max(job.bytes, v->facts->bytes);
+	return job;
+}
+
+static bool needs_arranging(const struct volume_facts *f, const struct volume_job *wanted)
+{
+	for (size_t i = 0; i < f->gate_count; i++)
+		if (f->gates[i].member <= MEMBER_SPARE)
+			return true;
+	return f->array == ARRAY_FROZEN || f->slots != wanted->slots || f->bytes != wanted->bytes;
+}
+
+static bool flush_members(const struct volume_turn *t)
+{
+	const struct volume_facts *f = t->view->facts;
+	struct volume_job job = { JOB_FLUSH, .slots = f->slots };
+	bool is_flushed = f->slots == t->memory->flushed_slots;
+
+	for (size_t i = 0; i < f->gate_count; i++) {
+		if (f->gates[i].member != MEMBER_IN_SYNC)
+			continue;
+		add_session(&job.members, f->gates[i].session);
+		is_flushed &= session_set_has(&t->memory->flushed, f->gates[i].session);
+	}
+	return !(is_flushed && job.members.count == t->memory->flushed.count) &&
+	       turn_start_job(t, job);
+}
+
+static const struct volume_copy *find_source(const struct volume_view *v)
+{
+	COPIES_FOR(c, v->record)
+		if (is_source(v, c))
+			return c;
+	return NULL;
+}
+
+static bool scan_source(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+
+	if (!v->facts->awaits_scan ||
+	    v->facts->scanned_ahead_bytes > SCAN_AHEAD_S * v->record->bytes_per_s)
+		return false;
+	return turn_start_job(t, (struct volume_job){ JOB_SCAN, .bytes = v->facts->bytes,
+						      .bytes_per_s = v->record->bytes_per_s });
+}
+
+static void report_unreadable(const struct volume_turn *t)
+{
+	const struct volume_copy *source = find_source(t->view);
+	struct volume_memory *m = t->memory;
+
+	if (!t->view->facts->awaits_scan)
+		m->unreadable_end = 0;
+	if (m->unreadable_end > 0 && source != NULL)
+		snprintf(m->problems[LANE_ARRAY], sizeof(m->problems[LANE_ARRAY]),
+			 "copying waits, since the only current copy, on node %s, cannot be read "
+			 "at byte %lld: see 'tripod volumes repair'",
+			 source->node, (long long)(m->unreadable_end - LAYOUT_BLOCK));
+}
+
+static void compare_copies(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct replicated_record *next = &t->effects->record;
+
+	if (!next->is_comparing || count_sources(v, false) < 2 ||
+	    count_sources(v, false) != v->facts->gate_count) {
+		t->memory->writer = WRITER_WORKING;
+	} else if (v->facts->array == ARRAY_COMPARING) {
+		t->memory->writer = WRITER_COMPARING;
+	} else if (v->facts->array == ARRAY_IDLE && t->memory->writer != WRITER_COMPARING) {
+		turn_start_job(
+			t, (struct volume_job){ JOB_COMPARE, .bytes_per_s = next->bytes_per_s });
+	} else if (v->facts->array == ARRAY_IDLE) {
+		next->is_comparing = false;
+		next->compared_s = v->wall_s;
+		next->differing_bytes = v->facts->differing_bytes;
+		COPIES_FOR(c, next)
+			if (is_source(v, c))
+				c->errors = c->stalls = 0;
+	}
+}
+
+static void keep_array(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	const struct volume_job arrange = plan_array(v, JOB_ARRANGE);
+	const size_t dropped = fail_gates(t, false), sources = count_sources(v, true);
+	const bool is_whole = sources == replicated_count(v->record, COPY_CURRENT);
+	bool is_sound = true;
+
+	COPIES_FOR(c, v->record)
+		is_sound &= gate_of(v, c) == NULL || works(gate_of(v, c));
+	t->effects->marks_active = v->facts->is_write_pending && is_sound;
+	/* Before the first flush, discards may not be turned off yet. */
+	t->effects->is_usable = is_running(v->facts) && is_whole && t->memory->flushed.count > 0;
+	if (t->effects->failed_gates.count > 0)
+		delay_rejoin(t);
+	if (!is_sound || v->is_busy[LANE_ARRAY] || v->is_busy[LANE_EJECT] ||
+	    t->effects->jobs[LANE_EJECT].type != JOB_NONE)
+		return;
+	/* The record must not promise consistent data of a copy that is being overwritten. */
+	COPIES_FOR(c, v->record)
+		if (c->stale_s != 0 && gate_of(v, c) != NULL)
+			return;
+	if (dropped > 0 || (is_running(v->facts) && needs_arranging(v->facts, &arrange))) {
+		t->memory->writer = WRITER_WORKING;
+		turn_start_job(t, arrange);
+	} else if (!is_running(v->facts)) {
+		if (!is_whole)
+			connect_copy(t);
+		else if (sources == v->facts->gate_count)
+			turn_start_job(t, plan_array(v, JOB_ASSEMBLE));
+		else /* An earlier agent has not finished stopping. */
+			stop_array(t);
+	} else if (!flush_members(t) && !connect_copy(t) && !scan_source(t)) {
+		if ((int64_t)sources == arrange.slots && !v->record->is_comparing)
+			t->memory->problems[LANE_ARRAY][0] = '\0';
+		compare_copies(t);
+	}
+}
+
+/* An unreadable block is better replaced by its earlier version than by zeros. */
+static bool awaits_stale_copy(const struct volume_turn *t)
+{
+	COPIES_FOR(c, t->view->record)
+		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c))
+			return t->view->now_ms < t->memory->awaiting_ms + REPAIR_AWAIT_MS;
+	return false;
+}
+
+static void answer_repair(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct replicated_record *next = &t->effects->record;
+
+	if (next->repair[0] == '\0' || strcmp(v->record->writer, v->node) != 0) {
+		t->memory->repair_result[0] = '\0';
+	} else if (t->memory->repair_result[0] != '\0') {
+		next->repair = "";
+		next->repair_result = t->memory->repair_result;
+	} else if (t->effects->is_usable && !awaits_stale_copy(t)) {
+		turn_start_job(t, (struct volume_job){ JOB_REPAIR, .bytes = v->facts->bytes });
+	}
+}
+
+void writer_step(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	struct volume_memory *m = t->memory;
+	const bool is_needed =
+		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
+	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed;
+
+	watch_progress(t);
+	report_unreadable(t);
+	if (strcmp(v->record->writer, v->node) == 0) {
+		t->effects->record.writer_address = v->address;
+		t->effects->record.writer_problem = m->problems[LANE_ARRAY][0] != '\0'
+							    ? m->problems[LANE_ARRAY]
+							    : m->mount_problem;
+		t->effects->record.is_blank &= !m->is_requested;
+	}
+	if (continues && has_lost_all_copies(v)) {
+		delay_rejoin(t);
+		stop_array(t);
+	} else if (continues) {
+		if (count_sources(v, true) > 0) {
+			m->awaiting_ms = m->awaiting_ms ?: v->now_ms;
+			record_copies(t);
+		}
+		keep_array(t);
+	} else if (facts_have_devices(v->facts)) {
+		stop_array(t);
+	} else if (!v->is_busy[LANE_ARRAY]) {
+		take_or_release(t);
+	}
+	answer_repair(t);
+}

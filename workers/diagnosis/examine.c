@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: the facts of a machine for `tripod doctor`, with the findings of `tripod check`. [fields: unchecked] */
+#include "workers/diagnosis/examine.h"
+
+#include <libgen.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/runtime/cri/cri.h"
+#include "agent/network/nft.h"
+#include "agent/node/preflight/preflight.h"
+#include "api/machinery/codec/json.h"
+#include "base/os/disk_space.h"
+#include "base/os/file.h"
+#include "base/os/program.h"
+#include "base/os/system_clock.h"
+#include "base/release.h"
+#include "cli/check/check.h"
+#include "daemon/client/request.h"
+#include "daemon/client/terminal.h"
+#include "cli/support/allowed.h"
+#include "daemon/config/config_file.h"
+#include "daemon/host.h"
+#include "master/manifests/manifest.h"
+#include "net/tls/tls.h"
+
+#define INPUT_BYTES ((size_t)16 << 20)
+#define PROGRAM_MS  5000
+#define LOG_BYTES   ((size_t)256 << 10)
+
+static void add_disk(struct arena *a, const char *dir, struct value *disks)
+{
+	struct disk_space disk;
+
+	if (dir == NULL || !disk_space_read(dir, &disk))
+		return;
+	value_append(a, disks,
+		     OBJECT_OF(a, { "path", value_str(arena_strdup(a, dir)) },
+			       { "bytes", value_int((int64_t)(disk.used + disk.available)) },
+			       { "freeBytes", value_int((int64_t)disk.available) },
+			       { "inodes", value_int((int64_t)disk.inodes) },
+			       { "freeInodes", value_int((int64_t)disk.inodes_free) },
+			       { "readOnly", value_bool(disk.is_read_only) }));
+}
+
+/* The number that follows `after` in a file below /proc; 0 if there is none. */
+static struct value read_number(struct arena *a, const char *file, const char *after)
+{
+	const char *at =
+		strstr(file_read_text(a, arena_printf(a, "/proc/%s", file), 64 << 10), after);
+
+	return value_int(at != NULL ? strtoll(at + strlen(after), NULL, 10) : 0);
+}
+
+static struct value read_kernel_tables(struct arena *a)
+{
+	static const struct {
+		const char *sysctl, *limit, *used, *after;
+	} tables[] = {
+		{ "net.netfilter.nf_conntrack_max", "sys/net/netfilter/nf_conntrack_max",
+		  "sys/net/netfilter/nf_conntrack_count", "" },
+		{ "fs.file-max", "sys/fs/file-max", "sys/fs/file-nr", "" },
+		{ "kernel.pid_max", "sys/kernel/pid_max", "loadavg", "/" },
+	};
+	struct value list = value_list();
+
+	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
+		value_append(
+			a, &list,
+			OBJECT_OF(a, { "name", value_str(tables[i].sysctl) },
+				  { "limit", read_number(a, tables[i].limit, "") },
+				  { "used", read_number(a, tables[i].used, tables[i].after) }));
+	return list;
+}
+
+/* The nftables tables of other programs that drop or reject any packet. */
+static struct value list_filters(struct arena *a)
+{
+	struct value tables = value_list();
+	struct nft *nft = nft_new(NULL);
+	const char *table = NULL;
+	scoped_buf rules = { 0 };
+
+	err_free(nft_list(nft, &rules));
+	nft_free(nft);
+	for (char *rest = arena_text(a, buf_bytes(&rules)), *line;
+	     (line = strsep(&rest, "\n")) != NULL;) {
+		if (strncmp(line, "table ", 6) == 0) {
+			table = strstr(line, " tripod") != NULL ? NULL : strsep(&line, "{") + 6;
+		} else if (table != NULL &&
+			   (strstr(line, "drop") != NULL || strcasestr(line, "reject") != NULL)) {
+			value_append(a, &tables, value_text(bytes_trim(BYTES_STR(table), " ")));
+			table = NULL;
+		}
+	}
+	return tables;
+}
+
+/* The log is beside the data directory without a service manager, and in /var/log with OpenRC. */
+static struct value read_log(struct arena *a, const char *daemon, const char *dir)
+{
+	const char *const argv[] = { "journalctl",
+				     "--quiet",
+				     "--output=cat",
+				     "--lines=2000",
+				     arena_printf(a, "--unit=tripod-%s", daemon),
+				     NULL };
+	const char *text = "";
+	scoped_buf journal = { 0 };
+
+	if (dir != NULL)
+		text = host_tail(a,
+				 arena_printf(a, "%s/log/%s.log", dirname(arena_strdup(a, dir)),
+					      basename(arena_strdup(a, dir))),
+				 LOG_BYTES);
+	if (text[0] == '\0')
+		text = host_tail(a, arena_printf(a, "/var/log/tripod-%s.log", daemon), LOG_BYTES);
+	if (text[0] != '\0')
+		return value_str(allowed_log(a, BYTES_STR(text)));
+	err_free(
+		program_run((struct program){ argv, .streams = PROGRAM_QUIET,
+					      .output_max = INPUT_BYTES, .timeout_ms = PROGRAM_MS },
+			    &journal, NULL));
+	return value_str(allowed_log(a, buf_bytes(&journal)));
+}
+
+static struct value list_manifests(struct arena *a, const char *dir)
+{
+	struct manifest_files files = { 0 };
+	struct value list = value_list();
+
+	for (int i = 0; i < 2 && dir[0] != '\0'; i++) /* A file counts after two scans. */
+		err_free(manifest_files_scan(&files, dir));
+	for (size_t i = 0; i < files.count; i++)
+		value_append(a, &list,
+			     OBJECT_OF(a, { "name", value_str(files.items[i]->path) },
+				       { "hash", value_str(files.items[i]->hash) },
+				       { "error", value_str(files.items[i]->error ?: "") }));
+	list = value_copy_deep(a, &list);
+	manifest_files_deinit(&files);
+	return list;
+}
+
+static void describe_agent(struct arena *a, const struct config_agent *agent, struct value *facts)
+{
+	const struct value network =
+		OBJECT_OF(a, { "podNetwork", value_str(agent->pod_network) },
+			  { "serviceCIDR", value_str(agent->service_cidr) },
+			  { "cni", value_str(agent->cni ?: "builtin") },
+			  { "serviceProxy", value_str(agent->service_proxy ?: "builtin") },
+			  { "clusterDNS", value_str(agent->cluster_dns) },
+			  { "clusterDomain", value_str(agent->cluster_domain) });
+
+	value_set(a, facts, "network", value_copy_deep(a, &network));
+	value_set(a, facts, "agentFile", allowed_settings(a, &agent->values));
+	add_disk(a, agent->dir, value_need_list(a, facts, "disks"));
+	add_disk(a, agent->local_path, value_need_list(a, facts, "disks"));
+	add_disk(a, agent->pod_logs, value_need_list(a, facts, "disks"));
+	for (const struct preflight_address *p = preflight_list_addresses(a); p != NULL;
+	     p = p->next) {
+		if (strcmp(arena_ip_text(a, &p->cidr.ip), agent->address) != 0)
+			continue;
+		value_set_str(a, facts, "device", p->device);
+		value_set(a, facts, "mtu", value_int(examine_read_mtu(p->device)));
+	}
+}
+
+/* What the running agent would notice only at the next start of a container, or of itself. */
+static void try_files(struct check *c)
+{
+	const char *const programs[] = { c->agent->runtime, "conmon" };
+	struct tls *tls = NULL;
+	scoped_err struct err *e =
+		request_open_tls(c->agent->pki, "ca", c->agent->name, "h2", &tls);
+
+	tls_unref(tls);
+	if (e != NULL)
+		check_add(c, CHECK_ERROR, "certificate",
+			  "restore the file, or see 'tripod certs issue-node'",
+			  "the agent will not start again: %s", e->message);
+	for (size_t i = 0; i < ARRAY_SIZE(programs) && cri_socket_of(programs[0]) == NULL; i++) {
+		scoped_err struct err *failure = program_check(
+			(const char *[]){ programs[i], "--version", NULL }, PROGRAM_MS);
+
+		if (failure != NULL && failure->code != ERR_NOT_FOUND)
+			check_add(c, CHECK_ERROR, "program", "install it again",
+				  "'%s --version' fails or hangs", programs[i]);
+	}
+}
+
+void examine_files(struct arena *a, struct check *c, bool with_logs, struct value *facts)
+{
+	check_certificates(c);
+	if (c->agent != NULL)
+		describe_agent(a, c->agent, facts);
+	if (c->master != NULL) {
+		value_set_str(a, facts, "master", arena_strdup(a, c->master->self->name));
+		value_set(a, facts, "masterFile", allowed_settings(a, &c->master->values));
+		add_disk(a, c->master->dir, value_need_list(a, facts, "disks"));
+		if (!c->master->self->witness)
+			value_set(a, facts, "manifests",
+				  list_manifests(a, c->master->manifests ?: ""));
+	}
+	if (with_logs && config_file_exists(c->agent_file))
+		value_set(a, facts, "agentLog",
+			  read_log(a, "agent", c->agent != NULL ? c->agent->dir : NULL));
+	if (with_logs && config_file_exists(c->master_file))
+		value_set(a, facts, "masterLog",
+			  read_log(a, "master", c->master != NULL ? c->master->dir : NULL));
+	value_set(a, facts, "checks", check_describe(a, c));
+}
+
+static struct value describe_machine(struct arena *a, const struct value *input)
+{
+	struct check c = { .agent_file = value_get_cstr(a, input, "file"), .is_for_agent = true };
+	struct value facts = OBJECT_OF(a, { "kernelTables", read_kernel_tables(a) },
+				       { "filters", list_filters(a) });
+
+	c.master_file = arena_printf(a, "%s/master.json", dirname(arena_strdup(a, c.agent_file)));
+	check_load(&c);
+	if (c.agent != NULL) {
+		check_machine(&c);
+		try_files(&c);
+	}
+	examine_files(a, &c, value_true(value_path(input, "request.logs")), &facts);
+	check_deinit(&c);
+	value_take(a, &facts, input, "pod");
+	value_take(a, &facts, input, "begunMs");
+	value_set(a, &facts, "endedMs", value_int(system_wall_ms()));
+	return facts;
+}
+
+static struct err *answer_request(struct arena *a, struct value *ret)
+{
+	const char *text = file_read_text(a, "/proc/self/fd/0", INPUT_BYTES);
+	struct value input;
+
+	release_init();
+	TRY(json_parse(a, BYTES_STR(text), &input));
+	json_numbers(&input);
+	if (value_path(&input, "request.probes") != NULL)
+		return examine_run_probes(a, &input, ret);
+	*ret = describe_machine(a, &input);
+	return NULL;
+}
+
+int examine_main(char **args)
+{
+	scoped_arena a = { 0 };
+	struct value answer;
+	scoped_err struct err *e = answer_request(&a, &answer);
+
+	fputs(e != NULL ? e->message : arena_json_text(&a, &answer), stdout);
+	return e != NULL;
+}

@@ -1,0 +1,55 @@
+# workers: processes that do one job and exit. They use the client of the commands, so they are in
+# that library.
+cli_libcli_a_SOURCES += \
+	workers/diagnosis/examine.c \
+	workers/diagnosis/examine.h \
+	workers/diagnosis/probes.c \
+	workers/helm/job.c \
+	workers/helm/job.h \
+	workers/helm/recovery.c \
+	workers/order/download.c \
+	workers/order/download.h \
+	workers/order/reboot.c \
+	workers/order/reboot.h \
+	workers/order/trial.c \
+	workers/order/trial.h \
+	workers/order/upgrade.c \
+	workers/order/upgrade.h \
+	workers/order/worker.c \
+	workers/order/worker.h \
+	workers/volume_task/children.c \
+	workers/volume_task/restic.c \
+	workers/volume_task/restic_text.c \
+	workers/volume_task/restic_text.h \
+	workers/volume_task/task.c \
+	workers/volume_task/task.h
+
+# The agent and its confined children share the code of their messages.
+agent_runtime_image_libimage_a_SOURCES += \
+	workers/image/channel.c \
+	workers/image/channel.h \
+	workers/image/fields.c \
+	workers/image/fields.h \
+	workers/image/image_challenge.c \
+	workers/image/image_challenge.h \
+	workers/image/image_docker.c \
+	workers/image/image_docker.h \
+	workers/image/image_refusal.c \
+	workers/image/image_refusal.h \
+	workers/image/jail.c \
+	workers/image/jail.h \
+	workers/image/jail_filter.c \
+	workers/image/job_archive.c \
+	workers/image/job_decompress.c \
+	workers/image/job_documents.c \
+	workers/image/job_extract.c \
+	workers/image/job_registry.c \
+	workers/image/job_resolve.c \
+	workers/image/jobs.c \
+	workers/image/jobs.h \
+	workers/image/messages.c \
+	workers/image/messages.h \
+	workers/image/registry_http.c \
+	workers/image/registry_http.h \
+	workers/image/registry_names.c \
+	workers/image/registry_names.h
