@@ -51,7 +51,7 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/slots.c \
 	agent/network/ingress/slots.h
 ingress_lua_c = agent/network/ingress/auth_lua.c agent/network/ingress/gateway_lua.c
-nodist_agent_ingress_libingress_a_SOURCES = $(ingress_lua_c)
+nodist_agent_network_ingress_libingress_a_SOURCES = $(ingress_lua_c)
 $(agent_network_ingress_libingress_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 EXTRA_DIST += agent/network/ingress/auth.lua agent/network/ingress/gateway.lua
 CLEANFILES += $(ingress_lua_c)
