@@ -35,7 +35,8 @@ AC_SUBST([COVERAGE])
 AC_ARG_ENABLE([werror], [AS_HELP_STRING([--enable-werror], [warnings are errors])], [], [enable_werror=no])
 AS_IF([test "$enable_werror" = yes], [TRIPOD_WARN="$TRIPOD_WARN -Werror"])
 
-dnl Hardening, as Debian builds its packages (dpkg-buildflags, hardening=+all). Fortified functions of glibc need
+dnl Hardening, as Debian builds its packages (dpkg-buildflags, hardening=+all), with fortification at level 3
+dnl and zeroed local variables. Fortified functions of glibc need
 dnl optimization, and the sanitizers have checks of their own in their place.
 m4_define([TRIPOD_TRY], [
 	saved="$$1"
@@ -46,10 +47,13 @@ m4_define([TRIPOD_TRY], [
 TRIPOD_TRY([CFLAGS], [-fstack-protector-strong], [TRIPOD_CFLAGS])
 TRIPOD_TRY([CFLAGS], [-fstack-clash-protection], [TRIPOD_CFLAGS])
 TRIPOD_TRY([CFLAGS], [-fcf-protection], [TRIPOD_CFLAGS])
+TRIPOD_TRY([CFLAGS], [-mbranch-protection=standard], [TRIPOD_CFLAGS])
 AS_IF([test "$enable_sanitize" = no], [
+	dnl A variable that is read before it is set then holds zero, not what an earlier call left on the stack.
+	TRIPOD_TRY([CFLAGS], [-ftrivial-auto-var-init=zero], [TRIPOD_CFLAGS])
 	TRIPOD_TRY([CFLAGS], [-fPIE -pie], [HARDEN_PIE])
 	AS_IF([test -n "$HARDEN_PIE"], [TRIPOD_CFLAGS="$TRIPOD_CFLAGS -fPIE"; TRIPOD_LDFLAGS="$TRIPOD_LDFLAGS -pie"])
-	AS_CASE([" $CFLAGS "], [*" -O0 "*], [], [*" -O"*], [TRIPOD_CFLAGS="$TRIPOD_CFLAGS -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2"])])
+	AS_CASE([" $CFLAGS "], [*" -O0 "*], [], [*" -O"*], [TRIPOD_CFLAGS="$TRIPOD_CFLAGS -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3"])])
 TRIPOD_TRY([LDFLAGS], [-Wl,-z,relro], [TRIPOD_LDFLAGS])
 TRIPOD_TRY([LDFLAGS], [-Wl,-z,now], [TRIPOD_LDFLAGS])
 dnl Relocations of a position-independent executable in a hundredth of the space. glibc reads them since 2.36, that of Debian 12.
