@@ -33,7 +33,7 @@ $(agent_libagent_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 # The main program. It uses daemon/, which uses the libraries above.
 noinst_LIBRARIES += agent/libmain.a
 agent_libmain_a_CPPFLAGS = $(AM_CPPFLAGS) $(YYJSON_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
-agent_libmain_a_SOURCES = agent/main.c
+agent_libmain_a_SOURCES = agent/main.c agent/main.h
 $(agent_libmain_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 # Libraries to link.

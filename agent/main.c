@@ -7,6 +7,8 @@
  * service manager is notified (sd_notify) when the cluster reports every node of this process as
  * ready.
  */
+#include "agent/main.h"
+
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <unistd.h>
@@ -43,7 +45,6 @@
 #include "daemon/ownership.h"
 #include "net/tls/pki.h"
 #include "daemon/config/agent_settings.h"
-#include "cli/grammar/call.h"
 
 /* Interval at which a node checks whether the CA has changed. */
 #define CA_CHECK_MINUTES 10
@@ -620,29 +621,27 @@ static struct err *run_until_signal(struct daemon *d, enum daemon_end *ret_end)
 	return d->error;
 }
 
-struct err *run_agent(struct call *call)
+struct err *agent_main(const struct daemon_options *options)
 {
 	enum daemon_end end = DAEMON_EXITS;
-	struct daemon_options options = { .config = call_text(call, "config"),
-					  .debug = call_has(call, "debug") };
 	struct daemon *d;
 	struct err *e;
 
-	TRY(follow_agent_address(options.config));
+	TRY(follow_agent_address(options->config));
 	d = NEW(struct daemon);
-	e = config_agent_load(options.config, &d->config);
+	e = config_agent_load(options->config, &d->config);
 	if (e != NULL) {
 		free(d);
 		return e;
 	}
-	d->config_path = options.config;
+	d->config_path = options->config;
 	sem_init(&d->opened, 0, 0);
 	sem_init(&d->closed, 0, 0);
 	host_notify_status(
 		"waiting for a master, and for the node to be Ready; see 'tripod check'");
-	order_launch_init("agent", options.config);
+	order_launch_init("agent", options->config);
 	order_restart_init(d->config.dir);
-	daemon_process_init(&options, d->config.log_format, d->config.log_level);
+	daemon_process_init(options, d->config.log_format, d->config.log_level);
 	log_info("starting", LOG_STR("node", d->config.name), LOG_STR("version", tripod_version),
 		 LOG_STR("dir", d->config.dir));
 	crash_handler_open(d->config.dir, "agent", getenv(AGENT_RESTART_VARIABLE) != NULL);
@@ -651,5 +650,5 @@ struct err *run_agent(struct call *call)
 	if (e == NULL)
 		e = run_until_signal(d, &end);
 	stop_agent(d);
-	return end == DAEMON_RESTARTS ? daemon_restart("agent", &options) : e;
+	return end == DAEMON_RESTARTS ? daemon_restart("agent", options) : e;
 }

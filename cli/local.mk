@@ -114,6 +114,7 @@ cli_libcli_a_SOURCES = \
 	cli/join/setup_check.c \
 	cli/join/token_secret.c \
 	cli/join/token_secret.h \
+	cli/machine/daemons.c \
 	cli/machine/images.c \
 	cli/machine/upgrade.c \
 	cli/migrate/bolt.h \

@@ -7,6 +7,7 @@
 #include "daemon/identity.h"
 
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
 #include <time.h>
 
 #include "api/machinery/codec/json.h"
@@ -508,4 +509,14 @@ struct err *identity_renew_admin(const char *pki, const char *kubeconfig, bool *
 	TRY(broker_call((struct broker_request){ .verb = BROKER_RENEW_KUBECONFIG }, &result));
 	*ret_changed = result.number != 0;
 	return NULL;
+}
+
+uint64_t ca_file_id(struct bytes content)
+{
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	uint64_t id;
+
+	ASSERT(EVP_Digest(content.data, content.len, hash, NULL, EVP_sha256(), NULL) == 1);
+	memcpy(&id, hash, sizeof(id));
+	return id != 0 ? id : 1;
 }

@@ -91,4 +91,7 @@ struct err *identity_write_user_kubeconfig(const char *ca_file, const char *path
 					   const struct identity_endpoint *endpoints,
 					   size_t n) MUST_CHECK;
 
+/* The file ca.crt as tripod.v1.ClusterView identifies it; never 0. */
+uint64_t ca_file_id(struct bytes content);
+
 #endif

@@ -104,6 +104,7 @@ master_libmaster_a_SOURCES = \
 	master/machines/removal.c \
 	master/machines/requests.c \
 	master/main.c \
+	master/main.h \
 	master/manifests/manifest.h \
 	master/manifests/next.c \
 	master/manifests/read.c \

@@ -7,6 +7,7 @@
 #include "api/machinery/tripod/agent_node.h"
 #include "base/os/system_clock.h"
 #include "cli/certs/rotation.h"
+#include "daemon/identity.h"
 
 /* Longest time for which Kubernetes extends the token of a pod. */
 #define TOKEN_LIFE_S (INT64_C(365) * 24 * 3600)

@@ -18,6 +18,7 @@
 #include "api/machinery/metadata.h"
 #include "base/os/system_clock.h"
 #include "cli/certs/ca_bundles.h"
+#include "daemon/identity.h"
 #include "master/keys/key_files.h"
 #include "net/tls/pki.h"
 #include "store/witness/witness_identity.h"

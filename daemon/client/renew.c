@@ -14,7 +14,7 @@
 #include "daemon/client/request.h"
 #include "daemon/client/readmission.h"
 #include "daemon/config/config.h"
-#include "master/keys/cluster_keys.h"
+#include "daemon/identity.h"
 #include "net/tls/pki.h"
 #include "net/tls/tls.h"
 #include "proto/out/tripod/join.pb-c.h"

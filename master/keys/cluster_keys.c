@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "api/machinery/metadata.h"
+#include "daemon/identity.h"
 
 const struct keys_ca_name keys_ca_names[KEYS_CAS] = {
 	[KEYS_API_CA] = { "ca", "kubernetes" },
@@ -181,16 +182,6 @@ void cluster_keys_drop_sa(struct arena *a, struct cluster_keys *k)
 {
 	k->generation++;
 	k->sa_public = first_block(a, k->sa_public);
-}
-
-uint64_t ca_file_id(struct bytes content)
-{
-	uint8_t hash[EVP_MAX_MD_SIZE];
-	uint64_t id;
-
-	ASSERT(EVP_Digest(content.data, content.len, hash, NULL, EVP_sha256(), NULL) == 1);
-	memcpy(&id, hash, sizeof(id));
-	return id != 0 ? id : 1;
 }
 
 uint64_t cluster_keys_cas_id(const struct cluster_keys *k)

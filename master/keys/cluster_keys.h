@@ -71,9 +71,7 @@ void cluster_keys_switch_sa(struct arena *a, struct cluster_keys *k, int64_t now
 void cluster_keys_drop_sa(struct arena *a, struct cluster_keys *k);
 
 size_t pem_count(const char *text);
-/* The file ca.crt as tripod.v1.ClusterView identifies it; never 0. */
-uint64_t ca_file_id(struct bytes content);
-/* Identifies the files of all CAs in the same way. */
+/* Identifies the files of all CAs like ca_file_id. */
 uint64_t cluster_keys_cas_id(const struct cluster_keys *k);
 
 /* Takes the next block from a text of PEM blocks; empty: there is none. Text between blocks is

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/old_certificates.h"
+#include "daemon/identity.h"
 #include "master/keys/key_files.h"
 #include "master/keys/key_sync.h"
 #include "master/keys/key_reload.h"

@@ -26,7 +26,7 @@ SCRIPT_SUBJECTS = {
     "net/ingress": ["agent/network/ingress"],
     "net/": ["agent/network"],
     "volume/": ["agent/storage/volume", "agent/storage/csi"],
-    "install/": ["cli", "daemon"],
+    "install/": ["cli", "daemon", "lab", "workers"],
     "ctrl/resource-claims": ["sched"],
     "ctrl/scheduler": ["sched"],
     "ctrl/fencing": ["ctrl", "agent/node/fencing"],
