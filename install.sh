@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Installs, upgrades and removes a release archive of Tripod; see docs/archive.md. For any POSIX
+# Installs, upgrades and removes a release archive of Tripod; see docs/install/install.md. For any POSIX
 # shell, with the tools of GNU or BusyBox.
 #
 #   fetch -> signature or checksum -> members -> unpack -> machine fits -> program runs -> switch `current`

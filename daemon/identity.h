@@ -10,7 +10,7 @@
  *   admin.crt, .key           CN kubernetes-admin, O system:masters
  *   etcd-client.crt, .key     CN root
  *
- * Separate CAs, so that a certificate for one API is not valid for another (docs/security.md).
+ * Separate CAs, so that a certificate for one API is not valid for another (docs/reference/security.md).
  */
 #ifndef DAEMON_IDENTITY_H
 #define DAEMON_IDENTITY_H

@@ -14,10 +14,8 @@ selinuxdir = $(pkgdatadir)
 dist_selinux_DATA = dist/tripod.cil
 
 doc_DATA = $(srcdir)/README.md $(srcdir)/CONTRIBUTING.md $(srcdir)/SECURITY.md $(srcdir)/LICENSE
-manualdir = $(docdir)/docs
-dist_manual_DATA = $(wildcard $(srcdir)/docs/*.md $(srcdir)/docs/*.png)
-internalsdir = $(manualdir)/internals
-dist_internals_DATA = $(wildcard $(srcdir)/docs/internals/*.md)
+manualdir = $(docdir)
+nobase_dist_manual_DATA = $(wildcard $(srcdir)/docs/*.md $(srcdir)/docs/*.png $(srcdir)/docs/*/*.md)
 examplesdir = $(docdir)/examples
 examples_DATA = $(wildcard $(srcdir)/examples/*.yaml)
 

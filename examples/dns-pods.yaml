@@ -1,5 +1,5 @@
 # DNS pods for clusters whose network provider enforces policies that select `k8s-app: kube-dns`.
-# They pass each query to the server of their node. docs/other-networks.md has the steps.
+# They pass each query to the server of their node. docs/reference/network.md has the steps.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -242,8 +242,8 @@ static struct err *review_volumes(struct reviewer *r)
 		 "object: create a PersistentVolume for each that you need");
 	if (r->has_replicated)
 		progress("warning: replicated volumes overwrite the copies that were not current "
-			 "at that time, even newer ones. Start all nodes first, and see 'Restoring "
-			 "the masters from a backup' in replicated-volumes.md");
+			 "at that time, even newer ones. Start all nodes first, and see "
+			 "docs/repair/restore.md#after-a-restore");
 	return NULL;
 }
 

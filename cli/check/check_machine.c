@@ -381,7 +381,8 @@ static void check_master_user(struct check *c)
 	}
 	cause = privileges_explain_root(c->master_file);
 	check_add(c, CHECK_WARNING, "privileges",
-		  "stop the master, remove the cause and start it again, see privileges.md",
+		  "stop the master, remove the cause and start it again, see "
+		  "docs/reference/security.md#privileges-of-a-master",
 		  "the master runs as root: %s", cause->message);
 }
 

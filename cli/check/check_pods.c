@@ -83,7 +83,7 @@ static void check_link(struct check *c, const struct config_agent *agent)
 		check_add(c, CHECK_WARNING, "pod network",
 			  "if nodes are in different subnets, set podNetwork to auto, vxlan or "
 			  "wireguard "
-			  "on all machines, see network.md",
+			  "on all machines, see docs/reference/network.md#pod-network",
 			  "host-gw reaches only pods of nodes on the same link, and the master %s "
 			  "is not "
 			  "in the subnet of %s",

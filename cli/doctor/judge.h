@@ -7,7 +7,7 @@
 #include "api/machinery/metadata.h"
 #include "cli/doctor/plan.h"
 
-/* Returns the lists `findings`, with errors first, and `skipped`, as docs/doctor.md describes them. */
+/* Returns the lists `findings`, with errors first, and `skipped`, as docs/repair/doctor.md describes them. */
 struct value doctor_judge(struct arena *a, const struct value *facts);
 /* "a, b, c and 7 more" for a list of strings. */
 const char *doctor_join_names(struct arena *a, const struct value *names);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: the help texts, the manual page and docs/commands.md, all made from the table of commands. */
+/* io: the help texts, the manual page and docs/reference/commands.md, all made from the table of commands. */
 #include <stdio.h>
 
 #include "cli/grammar/grammar.h"
@@ -9,6 +9,7 @@
 #define ARGUMENTS_COLUMNS 64 /* Longer ones get a line of their own. */
 #define HELP_COLUMNS      80
 #define LABEL_MAX         30 /* The choices of a longer option move to its description. */
+#define SHARED_MIN        3  /* The reference page explains an option of so many commands once. */
 #define TITLE             "a Kubernetes-compatible, highly available cluster in one program"
 
 /* Placeholders that are explained below each command that has them. */
@@ -126,19 +127,96 @@ void help_write(const struct command *c, struct buf *out)
 	}
 }
 
+/* ---- the reference page ---- */
+
+static bool is_same_option(const struct command_option *x, const struct command_option *y)
+{
+	return x != NULL && y != NULL && strcmp(x->help, y->help) == 0 &&
+	       strcmp(x->value ?: "", y->value ?: "") == 0 &&
+	       strcmp(x->preset ?: "", y->preset ?: "") == 0;
+}
+
+/* The first of the most frequent options with this name; NULL if too few commands have it. */
+static const struct command_option *find_shared_option(const char *name)
+{
+	const struct command_option *best = NULL;
+	size_t most = SHARED_MIN - 1;
+
+	for (const struct command *c = commands; c->name != NULL; c++) {
+		const struct command_option *o = command_option(c, name);
+		size_t count = 0;
+
+		for (const struct command *d = c; o != NULL && d->name != NULL; d++)
+			count += is_same_option(o, command_option(d, name));
+		if (count > most) {
+			best = o;
+			most = count;
+		}
+	}
+	return best;
+}
+
+static void write_shared_options(struct arena *a, struct buf *out)
+{
+	struct listing l = { .a = a };
+
+	buf_add_str(out, "\nShared options:\n");
+	for (const struct command *c = commands; c->name != NULL; c++) {
+		for (const struct command_option *o = c->options; o->name != NULL; o++) {
+			const char *help, *label = format_option(a, o, &help);
+
+			if (o == find_shared_option(o->name))
+				LISTING_ROW(&l, "", label, help);
+		}
+	}
+	listing_write(&l, HELP_COLUMNS, out);
+}
+
+/* Like write_command, but shared options are only named, and there are no examples. */
+static void write_entry(struct arena *a, const struct command *c, struct buf *out)
+{
+	struct listing l = { .a = a };
+	const char *shared = "";
+	bool has_own = false;
+
+	buf_printf(out, "%s\n", format_synopsis(a, c));
+	write_paragraphs(a, c->description, out);
+	for (const struct command_option *o = c->options; o->name != NULL; o++) {
+		const char *help, *label = format_option(a, o, &help);
+
+		if (is_same_option(o, find_shared_option(o->name))) {
+			shared = arena_printf(a, "%s --%s", shared, o->name);
+		} else {
+			LISTING_ROW(&l, "", label, help);
+			has_own = true;
+		}
+	}
+	if (has_own)
+		buf_add_str(out, "\n");
+	listing_write(&l, HELP_COLUMNS, out);
+	if (shared[0] != '\0')
+		write_paragraphs(a, arena_printf(a, "Shared:%s", shared), out);
+}
+
 static void write_markdown(struct arena *a, struct buf *out)
 {
-	buf_add_str(out, "# Commands\n\n`tripod COMMAND --help` and `man tripod` show the same as "
-			 "this page, which is the output of\n`tripod help -o markdown`.\n\n```\n");
+	buf_add_str(out,
+		    "# Commands\n\nThis page is the output of `tripod help -o markdown`. "
+		    "Options that many commands share are\nexplained once, after the overview. "
+		    "`tripod COMMAND --help` and `man tripod` also have examples.\n\n```\n");
 	write_overview(a, NULL, out);
+	write_shared_options(a, out);
 	for (size_t i = 0; i < ARRAY_SIZE(terms); i++)
 		write_paragraphs(a, terms[i].text, out);
-	for (const struct command *c = commands; c->name != NULL; c++) {
-		buf_printf(out, "```\n\n%s %s\n\n```\n", command_is_below(c, NULL) ? "##" : "###",
-			   c->name);
-		(c->run != NULL ? write_command : write_overview)(a, c, out);
-	}
 	buf_add_str(out, "```\n");
+	for (const struct command *c = commands; c->name != NULL; c++) {
+		buf_printf(out, "\n%s %s\n", command_is_below(c, NULL) ? "##" : "###", c->name);
+		if (c->run == NULL)
+			continue;
+		buf_add_str(out, "\n```\n");
+		write_entry(a, c, out);
+		buf_add_str(out, "```\n");
+	}
 }
 
 /* ---- the manual page ---- */

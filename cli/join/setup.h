@@ -35,7 +35,7 @@ struct setup_cluster {
 	size_t master_count;
 	struct value settings; /* Further keys of a master's configuration. */
 	int api_port;
-	bool existing; /* See initialClusterState in docs/configuration.md. */
+	bool existing; /* See initialClusterState in docs/reference/keys.md. */
 };
 
 /* The content of master.json and agent.json, in the arena of `m`. */

@@ -191,8 +191,8 @@ static void report_root_user(const char *dir)
 	struct stat st;
 
 	if (no_user == NULL && stat(dir, &st) == 0 && st.st_uid == 0)
-		progress("the master runs as root, not as " MASTER_USER_DEFAULT
-			 ": see its log and docs/privileges.md");
+		progress("the master runs as root, not as " MASTER_USER_DEFAULT ": see its log and "
+			 "docs/reference/security.md#privileges-of-a-master");
 }
 
 static struct err *upgrade_master(struct upgrade *u, const char *config)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: which objects of a source stay behind. docs/migration.md lists the same for users. */
+/* step: which objects of a source stay behind. docs/reference/migration.md lists the same for users. */
 #include <fnmatch.h>
 
 #include "api/machinery/metadata.h"

@@ -11,11 +11,11 @@
 #define COLUMNS 100
 
 static const char introduction[] =
-	"Each entry names the daemons whose [file](configuration.md) takes the key. A key that is "
-	"marked as a setting is best given once for the cluster, with `tripod settings set KEY "
-	"VALUE`. "
-	"The [setting](settings.md) has precedence over the files. A path that begins with `./` is "
-	"beside the configuration file. This page is the output of `tripod config reference`.";
+	"Each entry names the daemons whose [file](../operate/settings.md#files-of-a-machine) "
+	"takes the key. A key that is marked as a setting is best given once for the cluster, with "
+	"`tripod settings set KEY VALUE`. The [setting](../operate/settings.md) has precedence "
+	"over the files. A path that begins with `./` is beside the configuration file. This page "
+	"is the output of `tripod config reference`.";
 
 /* Turns "[text](page)" into "text". */
 static const char *remove_links(struct arena *a, const char *text)

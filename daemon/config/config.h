@@ -22,7 +22,7 @@ struct config_master {
 	const char *address; /* Without a port. */
 	const char *listen;  /* Address to bind; by default `address`. */
 	bool listen_given;   /* Given in the file. */
-	bool witness;        /* It only votes (docs/witness.md). */
+	bool witness;        /* It only votes (docs/install/sites.md). */
 };
 
 /* A string without a default is NULL unless it is given. `other_` fields have the other IP family. */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Alerting rules for the /metrics of masters (6443) and nodes (10250); see docs/alerts.md.
+# Alerting rules for the /metrics of masters (6443) and nodes (10250); see docs/reference/metrics.md.
 groups:
 - name: tripod
   rules:

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The machines of a cluster, and the removal of a dead one (docs/machines.md). */
+/* The machines of a cluster, and the removal of a dead one (docs/repair/replace-machine.md). */
 #ifndef MASTER_MACHINES_MACHINES_H
 #define MASTER_MACHINES_MACHINES_H
 

@@ -147,7 +147,9 @@ static struct err *prepare_directory(struct drop *d, const char *name)
 		return err_new(ERR_BAD_REQUEST, MASTER_USER_VARIABLE ": %s", obstacle->message);
 	TRY(ownership_take_back(d->dir_fd, dir, d->user));
 	d->user = (struct account){ 0 };
-	log_warn("the master keeps the user root, see privileges.md", LOG_ERR(obstacle));
+	log_warn("the master keeps the user root, see "
+		 "docs/reference/security.md#privileges-of-a-master",
+		 LOG_ERR(obstacle));
 	return NULL;
 }
 

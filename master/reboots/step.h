@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decisions about reboots in turn (docs/reboots.md). Pure. */
+/* Decisions about reboots in turn (docs/operate/reboot.md). Pure. */
 #ifndef MASTER_REBOOTS_STEP_H
 #define MASTER_REBOOTS_STEP_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `tripod master` with the configuration of a witness (docs/witness.md). */
+/* `tripod master` with the configuration of a witness (docs/install/sites.md). */
 #ifndef MASTER_WITNESS_WITNESS_DAEMON_H
 #define MASTER_WITNESS_WITNESS_DAEMON_H
 

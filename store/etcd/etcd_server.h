@@ -27,7 +27,7 @@ struct etcd_server_config {
 	struct address address;
 	struct tls *tls; /* Mutual TLS; NULL = plain text (tests). */
 	/* A full cluster: only the API server writes keys under /registry/
-	 * (docs/etcd.md). */
+	 * (docs/reference/grpc.md). */
 	bool registry_read_only;
 	size_t txn_ops_max; /* 0 = LIMIT_TXN_OPS. */
 	/* Interval of progress notifications for watches that request them; 0 = 10 minutes. */

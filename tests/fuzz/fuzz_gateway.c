@@ -2,7 +2,7 @@
 /*
  * Fuzz driver: the table of Gateways. Input: the record of a Gateway in the first line, then those of routes.
  * Whatever they contain, HAProxy gets only lines of printable ASCII that fit into its buffer, and plain
- * words for its directives. How to build and run: docs/fuzzing.md.
+ * words for its directives. How to build and run: docs/internals/fuzzing.md.
  */
 #include "agent/network/ingress/gateway_routes.h"
 #include "api/machinery/codec/json.h"

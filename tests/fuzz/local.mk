@@ -1,4 +1,4 @@
-# Fuzz drivers. See docs/fuzzing.md.
+# Fuzz drivers. See docs/internals/fuzzing.md.
 fuzz_programs = \
 	tests/fuzz/fuzz-backup \
 	tests/fuzz/fuzz-cel \

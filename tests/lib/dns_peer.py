@@ -131,7 +131,7 @@ def mutate(rng, name):
 
 
 def is_intended(name, kind, ours, theirs, aliases):
-    """The differences that docs/services.md names, and faults of CoreDNS 1.8."""
+    """The differences that docs/reference/network.md names, and faults of CoreDNS 1.8."""
     if name.endswith(".arpa"):  # Unknown ones are forwarded, to nobody. CoreDNS repeats names and ignores surplus labels.
         return ours == (theirs[0], sorted(set(theirs[1]))) or (ours[0] == SERVFAIL and (not theirs[1] or name.startswith("x.")))
     if any(name.endswith("." + alias) for alias in aliases):  # 1.8 takes every name below an ExternalName for it.

@@ -69,7 +69,10 @@ class Tree:
 
 
 def long_lines(tree: Tree, page: str) -> Iterator[str]:
+    """The row of a table cannot be wrapped, so the targets of its links do not count."""
     for number, line in enumerate(tree.pages[page].expandtabs().split("\n"), 1):
+        if line.lstrip().startswith("|"):
+            line = LINK.sub("]", line)
         if len(line) > COLUMNS:
             yield f"{page}:{number}: {len(line)} columns, at most {COLUMNS}"
 

@@ -3,7 +3,7 @@
 network namespaces.
 
 Each test prints "PASS name", "FAIL name: why" or "SKIP name: why". The last line counts them, and
-the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/testing.md.
+the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/internals/testing.md.
 """
 import argparse
 import contextlib

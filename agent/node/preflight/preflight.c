@@ -208,11 +208,13 @@ static struct preflight_result test_selinux(struct arena *a, const struct prefli
 {
 	if (!selinux_host_needs_module(a))
 		return (struct preflight_result){ .verdict = PREFLIGHT_NOT_NEEDED };
-	return (struct preflight_result){ PREFLIGHT_DOUBTFUL,
-					  "is enforcing without Tripod's module, so runc and "
-					  "HAProxy may be denied their files",
-					  "install tripod.cil with 'semodule -i', and run "
-					  "'restorecon' on this program (docs/selinux.md)" };
+	return (struct preflight_result){
+		PREFLIGHT_DOUBTFUL,
+		"is enforcing without Tripod's module, so runc and "
+		"HAProxy may be denied their files",
+		"install tripod.cil with 'semodule -i', and run "
+		"'restorecon' on this program (docs/reference/nodes.md#selinux)"
+	};
 }
 
 /* ---- all tests ---- */

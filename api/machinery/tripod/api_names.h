@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Further DNS names and IP addresses in the certificate of the API (docs/names.md). A list of them
+ * Further DNS names and IP addresses in the certificate of the API (docs/operate/laptop.md). A list of them
  * holds each once, in canonical form, so they can be compared as text. Pure.
  */
 #ifndef API_MACHINERY_TRIPOD_API_NAMES_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Own entries, rewrites and upstream servers of the cluster DNS (docs/dns.md). The API server checks
+ * Own entries, rewrites and upstream servers of the cluster DNS (docs/reference/network.md). The API server checks
  * them with the parser that nodes use. Pure.
  *
  * Names are in lower case and have no final dot. The lookups accept NULL for no settings.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The names that `tripod machines remove` has shut out (docs/machines.md). Their keys are no API objects,
+ * The names that `tripod machines remove` has shut out (docs/repair/replace-machine.md). Their keys are no API objects,
  * so no role of RBAC can delete them. Any thread with RCU; nothing waits.
  */
 #ifndef API_SERVER_AUTH_REMOVED_H

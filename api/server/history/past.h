@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The history of objects (docs/history.md), for gRPC and the dashboard. All calls are on the request's
+ * The history of objects (docs/operate/history.md), for gRPC and the dashboard. All calls are on the request's
  * loop and copy their arguments. Callbacks may come inside the call, and never once r->x is NULL.
  */
 #ifndef API_SERVER_HISTORY_PAST_H

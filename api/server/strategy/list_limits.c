@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: walks an object beside its schema and notes the lists that are too long. Only if there is
- * one, the stored object is measured too. docs/api-differences.md repeats the tables.
+ * one, the stored object is measured too. docs/reference/differences.md repeats the tables.
  */
 #include "api/server/strategy/list_limits.h"
 

@@ -211,7 +211,7 @@ def record():
             time.sleep(5)
             if end == "write":
                 maps.write("master-2", "create", "a") or maps.write("master-2", "patch", "a")
-            elif end == "crash":  # docs/failures.md: each Lease then counts as renewed.
+            elif end == "crash":  # docs/repair/failures.md: each Lease then counts as renewed.
                 for name in NAMES:
                     leases.calls[name].append(Call("patch", time.monotonic(), time.monotonic(), "unknown", EXTENDED))
                 crash_all()
