@@ -21,7 +21,8 @@
 #include "api/machinery/tripod/replicated.h"
 
 struct agent {
-	struct agent_config config;
+	struct agent_config
+		config; /* With the first keys; the agent itself reads none that change. */
 	struct node_identity identity;
 	struct session *session;
 	struct client *client;
@@ -105,7 +106,7 @@ static const char *find_master(void *data)
 	struct agent *a = data;
 	const char *address = session_master_address(a->session);
 
-	return address != NULL ? address : a->config.fallback_server;
+	return address != NULL ? address : a->config.keys->fallback_server;
 }
 
 /* A hollow node runs nothing, so every figure is 0. */
@@ -156,11 +157,11 @@ static void on_pod(struct client_watch *watch, const struct client_event *event)
  * (ctrl/load_balancer/ingress_status.c, ctrl/gateway/endpoints.c, ctrl/endpoints/dns_endpoint.c). */
 static size_t set_node_labels(struct agent *a)
 {
-	size_t n = a->config.label_count;
+	size_t n = a->config.keys->label_count;
 
 	a->labels = mem_alloc((n + 4) * sizeof(*a->labels));
 	if (n > 0)
-		memcpy(a->labels, a->config.labels, n * sizeof(*a->labels));
+		memcpy(a->labels, a->config.keys->labels, n * sizeof(*a->labels));
 	if (a->machine == NULL)
 		return n;
 	a->labels[n++] = (struct node_label){ DNS_ENDPOINT_LABEL,
@@ -180,19 +181,19 @@ static void open_node(struct agent *a)
 
 	a->identity = (struct node_identity){
 		.name = a->config.name,
-		.addresses = { a->config.address, a->config.other_address },
-		.address_count = a->config.other_address != NULL ? 2 : 1,
-		.external_ips = { a->config.external_ips[0], a->config.external_ips[1] },
+		.addresses = { a->config.keys->address, a->config.keys->other_address },
+		.address_count = a->config.keys->other_address != NULL ? 2 : 1,
+		.external_ips = { a->config.keys->external_ip, a->config.keys->other_external_ip },
 		.version = a->config.kubernetes_version,
 		.runtime_version =
 			a->machine != NULL ? machine_runtime_version(a->machine) : "hollow://1",
-		.port = a->machine != NULL ? a->config.machine.port : 0,
+		.port = a->machine != NULL ? (uint16_t)a->config.keys->port : 0,
 		.tunnel = a->config.tunnel_tls != NULL,
 		.labels = a->labels,
 		.label_count = label_count,
-		.external_cloud = a->config.external_cloud,
-		.taints = a->config.taints,
-		.taint_count = a->config.taint_count,
+		.external_cloud = a->config.keys->cloud_provider != NULL,
+		.taints = a->config.keys->taints,
+		.taint_count = a->config.keys->taint_count,
 	};
 	a->node = node_open(&(struct node_config){ .client = a->client,
 						   .clock = a->config.clock,
@@ -253,9 +254,9 @@ static char *on_settings(void *data, const char *json)
 		       : a->config.on_settings(a->config.data, json);
 }
 
-void agent_tune(struct agent *a, const struct machine_tuning *t)
+void agent_reconfigure(struct agent *a, const struct config_agent *keys)
 {
-	machine_tune(a->machine, t);
+	machine_reconfigure(a->machine, keys);
 	node_changed(a->node);
 }
 
@@ -274,7 +275,7 @@ static struct err *open_session(struct agent *a)
 						.on_settings = on_settings,
 						.data = a,
 						.masters_file = c->masters_file,
-						.fallback_server = c->fallback_server,
+						.fallback_server = c->keys->fallback_server,
 						.tunnel_tls = c->tunnel_tls,
 						.tunnel_server = &a->tunnel_socket,
 						.connects = c->connects,
@@ -284,7 +285,7 @@ static struct err *open_session(struct agent *a)
 	snprintf(a->user_agent, sizeof(a->user_agent), "kubelet/%s (linux/%s) tripod/%s",
 		 c->kubernetes_version, c->facts->architecture, c->version);
 	if (c->tunnel_tls != NULL) {
-		scoped_free char *path = mem_printf("unix:%s/tunnel.sock", c->machine.dir);
+		scoped_free char *path = mem_printf("unix:%s/tunnel.sock", c->keys->dir);
 
 		TRY(address_parse(path, &a->tunnel_socket));
 	}
@@ -301,9 +302,7 @@ static struct err *open_machine(struct agent *a)
 	machine.loop = c->loop;
 	machine.clock = c->clock;
 	machine.client = a->client;
-	machine.name = c->name;
-	machine.address = c->address;
-	machine.other_address = c->other_address;
+	machine.keys = c->keys;
 	machine.masters = c->masters;
 	machine.master_count = c->master_count;
 	machine.facts = c->facts;
@@ -329,13 +328,13 @@ struct err *agent_open(const struct agent_config *config, struct agent **ret)
 		return e;
 	}
 	*ret = a;
-	if (config->hollow)
+	if (config->keys->hollow > 0)
 		a->hollow = hollow_open(&(struct hollow_config){
 			.client = a->client,
 			.clock = config->clock,
 			.node = config->name,
-			.address = config->address,
-			.send_usage = config->hollow_metrics ? on_hollow_usage : NULL,
+			.address = config->keys->address,
+			.send_usage = config->keys->hollow_metrics ? on_hollow_usage : NULL,
 			.data = a,
 		});
 	else

@@ -10,22 +10,16 @@
 #define AGENT_AGENT_H
 
 #include "agent/node/node.h"
-#include "agent/pod/confine/settings.h"
 #include "agent/machine.h"
 #include "agent/node/session/session.h"
 
 struct agent;
 struct agent_config {
 	struct loop *loop;
-	struct clock *clock; /* Of the same loop. Borrowed until agent_close. */
+	struct clock *clock;             /* Of the same loop. Borrowed until agent_close. */
+	const struct config_agent *keys; /* See config_agent.h. */
 	/* Strings, lists and the TLS context are borrowed until agent_close. */
-	const char *name;
-	const char *address;         /* InternalIP. */
-	const char *other_address;   /* Another one of the other IP family; NULL = none. */
-	const char *external_ips[2]; /* NULL = none. */
-	const char *fallback_server; /* See struct session_config. */
-	const struct node_label *labels;
-	size_t label_count;
+	const char *name;               /* That of the keys, unless the node is hollow. */
 	const char *version;            /* Version of this program. */
 	const char *kubernetes_version; /* "v1.36.0" */
 	struct tls *tls;                /* Client certificate of the node. */
@@ -34,14 +28,8 @@ struct agent_config {
 	const char *masters_file;       /* Where the known masters are saved; NULL = nowhere. */
 	struct connect_limit *connects; /* See struct session_config. */
 	const struct node_facts *facts;
-	bool hollow;
-	bool hollow_metrics; /* A hollow node reports resource metrics. */
 	/* For real nodes. The agent adds its client and callbacks, and the members that this struct has too. */
 	struct machine_config machine;
-	/* Of a node that registers for the first time. */
-	bool external_cloud; /* See struct node_identity. */
-	const struct node_taint *taints;
-	size_t taint_count;
 
 	struct tls *tunnel_tls; /* As `tls`, for HTTP/1.1. NULL: the node opens no tunnels. */
 
@@ -58,7 +46,7 @@ struct agent_config {
  * which the caller also closes with agent_close. */
 struct err *agent_open(const struct agent_config *config, struct agent **ret) MUST_CHECK;
 /* For a real node, whose facts may have another number of pods too. */
-void agent_tune(struct agent *a, const struct machine_tuning *t);
+void agent_reconfigure(struct agent *a, const struct config_agent *keys);
 /* Containers keep running. Calls closed(data) last. */
 void agent_close(struct agent *a, void (*closed)(void *data), void *data);
 

@@ -8,7 +8,6 @@
  * closes the others and exits; the service manager restarts it.
  */
 #define LOG_COMPONENT "agent"
-#include "api/machinery/codec/json.h"
 #include "base/log.h"
 #include "agent/machine.h"
 
@@ -26,6 +25,8 @@
 #include "agent/network/ingress/haproxy.h"
 #include "agent/network/ingress/ingress.h"
 #include "agent/machine_impl.h"
+#include "agent/node/kubelet_config.h"
+#include "agent/runtime/image/collect_step.h"
 #include "agent/network/network.h"
 #include "agent/network/setup.h"
 #include "agent/pod/pod.h"
@@ -46,10 +47,7 @@
 #include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/replicated.h"
 
-/* Kubelet's imageGCHighThresholdPercent, imageGCLowThresholdPercent and ImageGCPeriod. */
-#define IMAGES_HIGH_PERCENT 85
-#define IMAGES_LOW_PERCENT  80
-#define IMAGES_COLLECT_MS   300000
+#define IMAGES_COLLECT_MS 300000 /* Kubelet's ImageGCPeriod. */
 
 static void on_change(void *data)
 {
@@ -81,29 +79,31 @@ static bool is_choice(const char *value, const char *choice)
 
 static enum cni_mode choose_cni_mode(const struct machine_config *c)
 {
-	if (is_choice(c->cni, "external"))
+	if (is_choice(c->keys->cni, "external"))
 		return CNI_MODE_EXTERNAL;
-	return is_choice(c->cni, "chained") || cri_socket_of(c->runtime) != NULL ? CNI_MODE_CHAINED
-										 : CNI_MODE_BUILTIN;
+	return is_choice(c->keys->cni, "chained") || cri_socket_of(c->keys->runtime) != NULL
+		       ? CNI_MODE_CHAINED
+		       : CNI_MODE_BUILTIN;
 }
 
 static struct err *open_runtime(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 	const struct cri_config cri = { .loop = c->loop,
-					.socket = cri_socket_of(c->runtime),
-					.node = c->name,
-					.dir = c->dir,
-					.cgroup = c->cgroup,
+					.keys = c->keys,
+					.socket = cri_socket_of(c->keys->runtime),
+					.node = c->keys->name,
+					.dir = c->keys->dir,
+					.cgroup = c->keys->cgroup,
 					.on_change = on_change,
 					.data = m };
 	const struct runtime_oci_config oci = {
-		.program = c->runtime,
+		.program = c->keys->runtime,
 		.conmon = "conmon",
-		.root = join_path(m, c->dir, "runtime"),
+		.root = join_path(m, c->keys->dir, "runtime"),
 		.pause = join_path(m, c->programs, "tripod-pause"),
 		.always_pause = choose_cni_mode(c) != CNI_MODE_BUILTIN,
-		.handlers = c->confine.handlers,
+		.handlers = c->keys->confine.handlers,
 	};
 
 	if (cri.socket != NULL) {
@@ -122,7 +122,7 @@ static const char *name_runtime(struct machine *m)
 	const char *version = m->runtime->version;
 
 	return m->cri != NULL ? arena_strndup(&m->arena, version, strcspn(version, ":"))
-			      : m->config.runtime;
+			      : m->config.keys->runtime;
 }
 
 static enum network_backend parse_backend(const char *name)
@@ -147,7 +147,7 @@ static void on_services(void *data)
 /* The node's address of an IP family; NULL = none. */
 static const char *find_address(const struct machine_config *c, bool v6)
 {
-	return host_is_v6(c->address) == v6 ? c->address : c->other_address;
+	return host_is_v6(c->keys->address) == v6 ? c->keys->address : c->keys->other_address;
 }
 
 static void on_balancers(void *data, const struct ip *addresses, size_t count)
@@ -161,33 +161,34 @@ static void on_balancers(void *data, const struct ip *addresses, size_t count)
 static struct err *open_network(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
-	const bool external_proxy = is_choice(c->service_proxy, "external");
+	const bool external_proxy = is_choice(c->keys->service_proxy, "external");
 
-	return network_open(&(struct network_config){ .loop = c->loop,
-						      .client = c->client,
-						      .setup = &m->setup,
-						      .node_name = c->name,
-						      .node_address = find_address(c, false),
-						      .node_address_v6 = find_address(c, true),
-						      .service_cidr = c->service_cidr,
-						      .dir = join_path(m, c->dir, "network"),
-						      .backend = parse_backend(c->pod_network),
-						      .cluster_cidr = c->pod_cidr,
-						      .cni = choose_cni_mode(c),
-						      .external_proxy = external_proxy,
-						      .cni_conf_dir = c->cni_conf,
-						      .resolv_conf = c->resolv_conf,
-						      .clock = c->clock,
-						      .masters = c->masters,
-						      .master_count = c->master_count,
-						      .cluster_dns = c->cluster_dns,
-						      .cluster_domain = c->cluster_domain,
-						      .on_change = on_change,
-						      .on_services = on_services,
-						      .on_balancers = on_balancers,
-						      .on_pod_range = on_pod_range,
-						      .data = m },
-			    &m->network);
+	return network_open(
+		&(struct network_config){ .loop = c->loop,
+					  .client = c->client,
+					  .setup = &m->setup,
+					  .node_name = c->keys->name,
+					  .node_address = find_address(c, false),
+					  .node_address_v6 = find_address(c, true),
+					  .service_cidr = c->keys->service_cidr,
+					  .dir = join_path(m, c->keys->dir, "network"),
+					  .backend = parse_backend(c->keys->pod_network),
+					  .cluster_cidr = c->keys->pod_cidr,
+					  .cni = choose_cni_mode(c),
+					  .external_proxy = external_proxy,
+					  .cni_conf_dir = c->keys->cni_conf,
+					  .resolv_conf = c->keys->resolv_conf,
+					  .clock = c->clock,
+					  .masters = c->masters,
+					  .master_count = c->master_count,
+					  .cluster_dns = c->keys->cluster_dns,
+					  .cluster_domain = c->keys->cluster_domain,
+					  .on_change = on_change,
+					  .on_services = on_services,
+					  .on_balancers = on_balancers,
+					  .on_pod_range = on_pod_range,
+					  .data = m },
+		&m->network);
 }
 
 static void open_bgp(struct machine *m)
@@ -197,8 +198,8 @@ static void open_bgp(struct machine *m)
 				     .setup = &m->setup,
 				     .client = c->client,
 				     .clock = c->clock,
-				     .node_name = c->name,
-				     .dir = join_path(m, c->dir, "bgp") };
+				     .node_name = c->keys->name,
+				     .dir = join_path(m, c->keys->dir, "bgp") };
 
 	for (size_t v6 = 0; v6 < 2; v6++) {
 		const char *address = find_address(c, v6);
@@ -215,7 +216,7 @@ static void open_ingress(struct machine *m)
 	const struct machine_config *c = &m->config;
 	scoped_free char *program = NULL;
 
-	if (c->ingress_http == 0 && c->ingress_https == 0)
+	if (c->keys->ingress_http == 0 && c->keys->ingress_https == 0)
 		return;
 	program = ingress_haproxy_find();
 	if (program == NULL) {
@@ -227,20 +228,20 @@ static void open_ingress(struct machine *m)
 					  .client = c->client,
 					  .services = network_services(m->network),
 					  .clock = c->clock,
-					  .node = c->name,
-					  .addresses = { c->address, c->other_address },
+					  .node = c->keys->name,
+					  .addresses = { c->keys->address, c->keys->other_address },
 					  .setup = &m->setup,
-					  .dir = join_path(m, c->dir, "ingress"),
-					  .http_port = c->ingress_http,
-					  .https_port = c->ingress_https,
+					  .dir = join_path(m, c->keys->dir, "ingress"),
+					  .http_port = (uint16_t)c->keys->ingress_http,
+					  .https_port = (uint16_t)c->keys->ingress_https,
 					  .v6 = find_address(c, true) != NULL,
-					  .proxies = c->ingress_proxies,
-					  .headers = c->ingress_headers,
-					  .header_count = c->ingress_header_count,
-					  .proxy_protocol = c->ingress_proxy_protocol,
-					  .access_log = c->ingress_access_log,
-					  .dns = c->cluster_dns,
-					  .proxy_count = c->ingress_proxy_count });
+					  .proxies = c->keys->ingress_proxies,
+					  .headers = c->keys->ingress_headers,
+					  .header_count = c->keys->ingress_header_count,
+					  .proxy_protocol = c->keys->ingress_proxy_protocol,
+					  .access_log = c->keys->ingress_access_log,
+					  .dns = c->keys->cluster_dns,
+					  .proxy_count = c->keys->ingress_proxy_count });
 }
 
 static void on_images_ready(void *data)
@@ -270,17 +271,18 @@ static void on_collect(struct clock_timer *t)
 {
 	struct machine *m = container_of(t, struct machine, collect);
 
-	images_collect(m->images, IMAGES_HIGH_PERCENT, IMAGES_LOW_PERCENT);
+	images_collect(m->images);
 	if (m->cri != NULL)
-		cri_collect_images(m->cri, IMAGES_HIGH_PERCENT, IMAGES_LOW_PERCENT);
+		cri_collect_images(m->cri);
 	clock_timer_start(t, IMAGES_COLLECT_MS);
 }
 
 static void open_local_paths(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
-	const char *root =
-		c->local_path != NULL ? c->local_path : join_path(m, c->dir, LOCAL_PATH_CLASS);
+	const char *root = c->keys->local_path != NULL
+				   ? c->keys->local_path
+				   : join_path(m, c->keys->dir, LOCAL_PATH_CLASS);
 
 	if (root[0] == '\0')
 		return;
@@ -289,7 +291,7 @@ static void open_local_paths(struct machine *m)
 		.counter = m->counter,
 		.remover = m->remover,
 		.root = root,
-		.make_root = c->local_path == NULL,
+		.make_root = c->keys->local_path == NULL,
 		.reserved_bytes = (int64_t)c->facts->reserved_storage_bytes,
 		.on_change = on_change,
 		.data = m });
@@ -323,7 +325,7 @@ static void on_attach_limit(void *data, const char *pod_uid, const char *message
 /* NULL = none. */
 static const char *get_kubelet_dir(const struct machine_config *c)
 {
-	return c->kubelet_dir[0] != '\0' ? c->kubelet_dir : NULL;
+	return c->keys->kubelet_dir[0] != '\0' ? c->keys->kubelet_dir : NULL;
 }
 
 static void open_devices(struct machine *m)
@@ -334,13 +336,13 @@ static void open_devices(struct machine *m)
 		.runtime = m->runtime,
 		.loop = c->loop,
 		.client = c->client,
-		.node = c->name,
-		.dir = join_path(m, c->dir, "devices"),
+		.node = c->keys->name,
+		.dir = join_path(m, c->keys->dir, "devices"),
 		.kubelet = get_kubelet_dir(c),
-		.cgroup = c->cgroup,
+		.cgroup = c->keys->cgroup,
 		.reserved_cpu_milli = c->facts->reserved_cpu_milli,
-		.cdi = { .dirs = c->devices->cdi_dirs,
-			 .dir_count = c->devices->cdi_dir_count,
+		.cdi = { .dirs = c->keys->devices.cdi_dirs,
+			 .dir_count = c->keys->devices.cdi_dir_count,
 			 .runtime = arena_strdup(&m->arena, machine_runtime_version(m)) },
 		.on_capacity = on_change,
 		.data = m });
@@ -372,7 +374,7 @@ static bool kill_volume_users(void *data, const char *volume, const char *messag
 	struct machine *m = data;
 
 	return m->pods != NULL &&
-	       replicated_kill_users(m->pods, m->config.kubelet_dir, volume, message);
+	       replicated_kill_users(m->pods, m->config.keys->kubelet_dir, volume, message);
 }
 
 static bool release_volumes(void *data)
@@ -396,8 +398,8 @@ static void set_replication_address(struct machine *m)
 {
 	struct ip ip = { 0 };
 
-	if (!is_choice(m->config.pod_network, "wireguard"))
-		ip_parse(BYTES_STR(m->config.address), &ip);
+	if (!is_choice(m->config.keys->pod_network, "wireguard"))
+		ip_parse(BYTES_STR(m->config.keys->address), &ip);
 	else if (m->pod_ranges[0].ip.len != 0)
 		ip = cidr_first(&m->pod_ranges[0]);
 	if (m->replicated != NULL && ip.len != 0)
@@ -408,17 +410,17 @@ static void open_replicated(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 
-	if (replicated_obstacle(&m->arena, c->tunnel_socket.text[0] != '\0', c->pod_network,
-				c->kubelet_dir) != NULL)
+	if (replicated_obstacle(&m->arena, c->tunnel_socket.text[0] != '\0', c->keys->pod_network,
+				c->keys->kubelet_dir) != NULL)
 		return;
 	m->replicated =
 		replicated_open(&(struct replicated_config){ .loop = c->loop,
 							     .client = c->client,
 							     .setup = &m->setup,
 							     .nft = network_nft(m->network),
-							     .node = c->name,
-							     .dir = c->dir,
-							     .storage = c->replicated_storage,
+							     .node = c->keys->name,
+							     .dir = c->keys->dir,
+							     .storage = c->keys->replicated_storage,
 							     .is_in_use = is_volume_in_use,
 							     .kill_pods = kill_volume_users,
 							     .on_change = on_change,
@@ -445,7 +447,7 @@ static void open_csi(struct machine *m)
 	m->csi_plugins =
 		csi_plugins_open(&(struct csi_plugins_config){ .loop = c->loop,
 							       .client = c->client,
-							       .node = c->name,
+							       .node = c->keys->name,
 							       .kubelet = dir,
 							       .on_refused = on_driver_refused,
 							       .on_other = on_plugin,
@@ -459,11 +461,34 @@ static void open_csi(struct machine *m)
 							     .plugins = m->csi_plugins,
 							     .gate = fencing_gate(m->fencer),
 							     .selinux = &m->selinux,
-							     .node = c->name,
+							     .node = c->keys->name,
 							     .kubelet = dir,
 							     .on_change = on_change,
 							     .on_attach_limit = on_attach_limit,
 							     .data = m });
+}
+
+static struct image_sources_settings make_image_sources(struct arena *a,
+							const struct config_agent *c)
+{
+	struct image_registry *replaced =
+		arena_alloc(a, (c->registry_count + 1) * sizeof(*replaced));
+	const struct image_sources_settings settings = {
+		.defaults = { replaced, c->registry_count, c->no_default_endpoint },
+		.registries_file = c->registries_file,
+		.providers_file = c->credential_providers,
+		.providers_dir = c->credential_programs,
+		.logins_dir = c->kubelet_dir,
+		.pki = c->pki,
+		.node = c->name,
+	};
+
+	for (size_t i = 0; i < c->registry_count; i++) {
+		const struct config_registry *r = &c->registries[i];
+
+		replaced[i] = (struct image_registry){ r->name, r->endpoint, r->ca_file };
+	}
+	return settings;
 }
 
 static struct err *open_storage(struct machine *m)
@@ -471,17 +496,18 @@ static struct err *open_storage(struct machine *m)
 	const struct machine_config *c = &m->config;
 
 	TRY(images_open(&(struct images_config){ .loop = c->loop,
+						 .keys = c->keys,
 						 .client = c->client,
-						 .dir = join_path(m, c->dir, "images"),
-						 .archives_dir = c->archives_dir,
-						 .sources = *c->image_sources,
+						 .dir = join_path(m, c->keys->dir, "images"),
+						 .archives_dir = c->keys->images,
+						 .sources = make_image_sources(&m->arena, c->keys),
 						 .on_refused = on_image_settings_refused,
 						 .find_master = find_master,
 						 .remover = m->remover },
 			on_images_ready, m, &m->images));
 	if (m->cri != NULL)
 		cri_set_store(m->cri, m->images, images_find_credentials);
-	m->images_socket = images_socket_open(m->images, c->dir);
+	m->images_socket = images_socket_open(m->images, c->keys->dir);
 	clock_timer_init(&m->collect, c->clock, on_collect);
 	clock_timer_start(&m->collect, IMAGES_COLLECT_MS);
 	open_replicated(m);
@@ -534,12 +560,12 @@ static void open_fencing(struct machine *m)
 	m->fencer = fencing_open(
 		&(struct fencing_config){ .loop = c->loop,
 					  .client = c->client,
-					  .node = c->name,
-					  .dir = c->dir,
-					  .cgroup = c->cgroup,
+					  .node = c->keys->name,
+					  .dir = c->keys->dir,
+					  .cgroup = c->keys->cgroup,
 					  .program = join_path(m, c->programs, "tripod-fence"),
-					  .watchdog = c->fencing_watchdog,
-					  .lease_ms = c->fencing_lease_ms,
+					  .watchdog = c->keys->fencing_watchdog,
+					  .lease_ms = (uint64_t)c->keys->fencing_lease_ms,
 					  .has_pod = has_pod,
 					  .is_unmounting = is_unmounting,
 					  .on_timeout = on_fencing_timeout,
@@ -548,14 +574,15 @@ static void open_fencing(struct machine *m)
 
 static const char *pod_log_path(struct machine *m, const char *name)
 {
-	return m->config.pod_logs != NULL ? join_path(m, m->config.pod_logs, name) : NULL;
+	return m->config.keys->pod_logs != NULL ? join_path(m, m->config.keys->pod_logs, name)
+						: NULL;
 }
 
 /* Refuses a lower limit that would make the kernel kill running pods, or the agent evict them. */
 static struct err *check_pods_fit(struct machine *m, uint64_t limit, uint64_t threshold)
 {
 	struct runtime_stats now = { 0 };
-	scoped_err struct err *e = m->runtime->ops->stats(m->runtime, m->config.cgroup, &now);
+	scoped_err struct err *e = m->runtime->ops->stats(m->runtime, m->config.keys->cgroup, &now);
 
 	if (e != NULL || limit == 0 || now.pids == 0 ||
 	    (now.memory_limit_bytes != 0 && now.memory_limit_bytes <= limit) ||
@@ -574,17 +601,17 @@ static struct err *limit_pods(struct machine *m)
 	const struct machine_config *c = &m->config;
 	const uint64_t total = c->facts->memory_bytes;
 	const uint64_t threshold =
-		eviction_threshold_amount(&c->eviction->of[EVICTION_MEMORY], total);
+		eviction_threshold_amount(&c->keys->eviction.of[EVICTION_MEMORY], total);
 	const uint64_t reserved = c->facts->reserved_memory_bytes - threshold;
 	const int64_t limit = reserved > 0 && reserved < total ? (int64_t)(total - reserved) : 0;
 	const uint64_t shares = oci_cpu_shares(node_allocatable_cpu_milli(c->facts));
 	struct runtime *r = m->runtime;
 
 	/* Shares count among siblings, and by default the system's slices are those of /tripod. */
-	if (strncmp(c->cgroup, "/tripod/", strlen("/tripod/")) == 0)
+	if (strncmp(c->keys->cgroup, "/tripod/", strlen("/tripod/")) == 0)
 		TRY(r->ops->cgroup_set_share(r, "/tripod", shares, NULL));
 	TRY(check_pods_fit(m, (uint64_t)limit, threshold));
-	return r->ops->cgroup_set_share(r, c->cgroup, shares, &limit);
+	return r->ops->cgroup_set_share(r, c->keys->cgroup, shares, &limit);
 }
 
 static const char *kubelet_seccomp_dir(struct machine *m)
@@ -598,7 +625,6 @@ static struct err *open_pods(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 	const struct pods_allocatable allocatable = {
-		.pods = (int64_t)c->facts->pods,
 		.cpu_milli = node_allocatable_cpu_milli(c->facts),
 		.memory_bytes = (int64_t)node_allocatable_memory(c->facts),
 	};
@@ -606,76 +632,34 @@ static struct err *open_pods(struct machine *m)
 
 	if (e != NULL)
 		log_warn("cannot limit the cgroup of all pods", LOG_ERR(e));
-	TRY(devices_manage_cpus(m->devices, &c->devices->cpus));
-	return agent_pods_open(&(struct pods_config){ .loop = c->loop,
-						      .clock = c->clock,
-						      .client = c->client,
-						      .runtime = m->runtime,
-						      .images = m->images,
-						      .volumes = m->volumes,
-						      .network = network_pods(m->network),
-						      .fencer = m->fencer,
-						      .devices = devices_for_pods(m->devices),
-						      .dir = c->dir,
-						      .node_name = c->name,
-						      .host_ips = { c->address, c->other_address },
-						      .cgroup = c->cgroup,
-						      .cluster_dns = c->cluster_dns,
-						      .cluster_domain = c->cluster_domain,
-						      .resolv_conf = c->resolv_conf,
-						      .seccomp_dir = kubelet_seccomp_dir(m),
-						      .log_dir = pod_log_path(m, "pods"),
-						      .log_links = pod_log_path(m, "containers"),
-						      .runtime_name = name_runtime(m),
-						      .pids_limit = c->pod_pids_limit,
-						      .allocatable = allocatable,
-						      .seccomp_default = c->seccomp_default,
-						      .confine = c->confine,
-						      .selinux = &m->selinux,
-						      .on_set_aside = on_change,
-						      .data = m },
-			       &m->pods);
-}
-
-/*
- * The settings that have a field in kubelet's configuration. [fields: unchecked]
- */
-static void write_kubelet_config(const struct machine_config *c, struct buf *out)
-{
-	struct value v = value_object();
-	scoped_arena a = { 0 };
-
-	value_set_str(&a, &v, "apiVersion", "kubelet.config.k8s.io/v1beta1");
-	value_set_str(&a, &v, "kind", "KubeletConfiguration");
-	value_set_str(&a, &v, "address", c->address);
-	value_set(&a, &v, "port", value_int(c->port));
-	value_set(&a, &v, "maxPods", value_int((int64_t)c->facts->pods));
-	value_set(&a, &v, "podPidsLimit",
-		  value_int(c->pod_pids_limit != 0 ? c->pod_pids_limit : -1));
-	value_set(&a, &v, "enableSystemLogQuery", value_bool(c->log_query));
-	value_set(&a, &v, "seccompDefault", value_bool(c->seccomp_default));
-	value_set_str(&a, value_need_object(&a, &v, "memorySwap"), "swapBehavior",
-		      c->confine.limited_swap ? "LimitedSwap" : "NoSwap");
-	if (c->confine.memory_throttling_factor > 0)
-		value_set(&a, &v, "memoryThrottlingFactor",
-			  value_double(c->confine.memory_throttling_factor));
-	value_set_str(&a, &v, "memoryReservationPolicy",
-		      c->confine.reserves_memory ? "TieredReservation" : "None");
-	value_set(&a, value_need_object(&a, &v, "userNamespaces"), "idsPerPod",
-		  value_int(c->confine.ids_per_pod ?: ID_RANGE_UNIT));
-	for (size_t i = 0; i < c->confine.unsafe_sysctl_count; i++)
-		value_append(&a, value_need_list(&a, &v, "allowedUnsafeSysctls"),
-			     value_str(c->confine.unsafe_sysctls[i]));
-	value_set_str(&a, &v, "cpuManagerPolicy", c->devices->cpus.is_static ? "static" : "none");
-	value_set_str(&a, &v, "reservedSystemCPUs",
-		      cpu_list_format(&a, &c->devices->cpus.reserved));
-	value_set_str(&a, &v, "staticPodPath", c->static_pods);
-	value_set_str(&a, &v, "resolvConf",
-		      c->resolv_conf != NULL ? c->resolv_conf : "/etc/resolv.conf");
-	value_set_str(&a, &v, "clusterDomain", c->cluster_domain);
-	if (c->cluster_dns[0] != '\0')
-		value_append(&a, value_need_list(&a, &v, "clusterDNS"), value_str(c->cluster_dns));
-	json_write(out, &v);
+	TRY(devices_manage_cpus(m->devices, &c->keys->devices.cpus));
+	return agent_pods_open(
+		&(struct pods_config){ .loop = c->loop,
+				       .keys = c->keys,
+				       .clock = c->clock,
+				       .client = c->client,
+				       .runtime = m->runtime,
+				       .images = m->images,
+				       .volumes = m->volumes,
+				       .network = network_pods(m->network),
+				       .fencer = m->fencer,
+				       .devices = devices_for_pods(m->devices),
+				       .dir = c->keys->dir,
+				       .node_name = c->keys->name,
+				       .host_ips = { c->keys->address, c->keys->other_address },
+				       .cgroup = c->keys->cgroup,
+				       .cluster_dns = c->keys->cluster_dns,
+				       .cluster_domain = c->keys->cluster_domain,
+				       .resolv_conf = c->keys->resolv_conf,
+				       .seccomp_dir = kubelet_seccomp_dir(m),
+				       .log_dir = pod_log_path(m, "pods"),
+				       .log_links = pod_log_path(m, "containers"),
+				       .runtime_name = name_runtime(m),
+				       .allocatable = allocatable,
+				       .selinux = &m->selinux,
+				       .on_set_aside = on_change,
+				       .data = m },
+		&m->pods);
 }
 
 static struct err *open_server(struct machine *m)
@@ -685,11 +669,11 @@ static struct err *open_server(struct machine *m)
 	struct agent_server_config config = { .loop = c->loop,
 					      .tls = c->server_tls,
 					      .tunnel_socket = c->tunnel_socket,
-					      .log_query = c->log_query,
+					      .log_query = c->keys->log_query,
 					      .network = m->network,
-					      .chains_plugins = is_choice(c->cni, "chained"),
+					      .chains_plugins = is_choice(c->keys->cni, "chained"),
 					      .file = c->file,
-					      .cgroup = c->cgroup,
+					      .cgroup = c->keys->cgroup,
 					      .client = c->client,
 					      .pods = m->pods,
 					      .runtime = m->runtime,
@@ -697,11 +681,11 @@ static struct err *open_server(struct machine *m)
 					      .images = m->images,
 					      .local_paths = m->local_paths,
 					      .counter = m->counter,
-					      .node_name = c->name,
-					      .dir = c->dir };
+					      .node_name = c->keys->name,
+					      .dir = c->keys->dir };
 
-	TRY(address_from_host(c->address, c->port, &config.address));
-	write_kubelet_config(c, &settings);
+	TRY(address_from_host(c->keys->address, (uint16_t)c->keys->port, &config.address));
+	kubelet_config_write(c->keys, &settings);
 	config.settings = buf_bytes(&settings);
 	return agent_server_open(&config, &m->server);
 }
@@ -710,21 +694,21 @@ static void open_eviction(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 
-	m->eviction =
-		eviction_open(&(struct eviction_config){ .loop = c->loop,
-							 .clock = c->clock,
-							 .client = c->client,
-							 .pods = m->pods,
-							 .images = m->images,
-							 .runtime = m->runtime,
-							 .counter = m->counter,
-							 .dir = c->dir,
-							 .node_name = c->name,
-							 .cgroup = c->cgroup,
-							 .thresholds = c->eviction,
-							 .transition_ms = c->pressure_transition_ms,
-							 .on_change = on_change,
-							 .data = m });
+	m->eviction = eviction_open(
+		&(struct eviction_config){ .loop = c->loop,
+					   .clock = c->clock,
+					   .client = c->client,
+					   .pods = m->pods,
+					   .images = m->images,
+					   .runtime = m->runtime,
+					   .counter = m->counter,
+					   .dir = c->keys->dir,
+					   .node_name = c->keys->name,
+					   .cgroup = c->keys->cgroup,
+					   .thresholds = &c->keys->eviction,
+					   .transition_ms = c->keys->pressure_transition_ms,
+					   .on_change = on_change,
+					   .data = m });
 }
 
 static struct err *open_all(struct machine *m)
@@ -733,7 +717,7 @@ static struct err *open_all(struct machine *m)
 	m->counter = worker_new(m->config.loop, "count");
 	m->remover = worker_new(m->config.loop, "remove");
 	m->selinux = selinux_host_policy(&m->arena);
-	m->selinux.mounts_all = m->config.confine.selinux_mount;
+	m->selinux.mounts_all = m->config.keys->confine.selinux_mount;
 	TRY(open_runtime(m));
 	TRY(open_network(m));
 	open_bgp(m);
@@ -747,19 +731,17 @@ static struct err *open_all(struct machine *m)
 		static_pods_open(&(struct static_pods_config){ .loop = m->config.loop,
 							       .client = m->config.client,
 							       .pods = m->pods,
-							       .dir = m->config.static_pods,
+							       .dir = m->config.keys->static_pods,
 							       .validate = m->config.validate_pod,
-							       .node_name = m->config.name });
+							       .node_name = m->config.keys->name });
 	open_eviction(m);
-	m->shutdown =
-		shutdown_open(&(struct shutdown_config){ .loop = m->config.loop,
-							 .pods = m->pods,
-							 .static_pods = m->static_pods,
-							 .plan = m->config.shutdown,
-							 .by_default = m->config.graceful_shutdown,
-							 .on_change = on_shutdown_change,
-							 .release_volumes = release_volumes,
-							 .data = m });
+	m->shutdown = shutdown_open(&(struct shutdown_config){ .loop = m->config.loop,
+							       .pods = m->pods,
+							       .static_pods = m->static_pods,
+							       .keys = m->config.keys,
+							       .on_change = on_shutdown_change,
+							       .release_volumes = release_volumes,
+							       .data = m });
 	m->usage = node_usage_open(&(struct node_usage_config){ .loop = m->config.loop,
 								.clock = m->config.clock,
 								.pods = m->pods,
@@ -899,25 +881,22 @@ void machine_event(struct machine *m, const struct client_event *event)
 	}
 }
 
-void machine_tune(struct machine *m, const struct machine_tuning *t)
+void machine_reconfigure(struct machine *m, const struct config_agent *keys)
 {
-	struct machine_config *c = &m->config;
+	const bool collects_now = !image_collection_is_same(m->config.keys, keys);
 	scoped_buf settings = { 0 };
 
-	c->pod_pids_limit = t->pod_pids_limit;
-	c->seccomp_default = t->seccomp_default;
-	c->confine.apparmor_default = t->confine->apparmor_default;
-	m->selinux.mounts_all = c->confine.selinux_mount = t->confine->selinux_mount;
-	c->confine.unsafe_sysctls = t->confine->unsafe_sysctls;
-	c->confine.unsafe_sysctl_count = t->confine->unsafe_sysctl_count;
-	shutdown_set_default(m->shutdown, t->graceful_shutdown);
-	agent_pods_tune(m->pods,
-			&(struct pods_config){ .pids_limit = c->pod_pids_limit,
-					       .seccomp_default = c->seccomp_default,
-					       .confine = c->confine,
-					       .allocatable.pods = (int64_t)c->facts->pods });
-	write_kubelet_config(c, &settings);
+	m->config.keys = keys;
+	m->selinux.mounts_all = keys->confine.selinux_mount;
+	images_reconfigure(m->images, keys);
+	if (m->cri != NULL)
+		cri_reconfigure(m->cri, keys);
+	agent_pods_reconfigure(m->pods, keys);
+	shutdown_reconfigure(m->shutdown, keys);
+	kubelet_config_write(keys, &settings);
 	agent_server_set_settings(m->server, buf_bytes(&settings));
+	if (collects_now)
+		clock_timer_start(&m->collect, 0);
 }
 
 void machine_set_node(struct machine *m, const struct value *node)

@@ -47,8 +47,8 @@ static const struct value *list_volumes(struct machine *m)
 	*list = value_list();
 	if (m->csi_mounts != NULL)
 		csi_mounts_in_use(m->csi_mounts, &m->state, list);
-	flex_add_in_use(&m->state, arena_printf(&m->state, "%s/pods", m->config.dir), list);
-	san_add_in_use(&m->state, arena_printf(&m->state, "%s/pods", m->config.dir), list);
+	flex_add_in_use(&m->state, arena_printf(&m->state, "%s/pods", m->config.keys->dir), list);
+	san_add_in_use(&m->state, arena_printf(&m->state, "%s/pods", m->config.keys->dir), list);
 	return list;
 }
 
@@ -58,15 +58,15 @@ static const struct value *list_volumes(struct machine *m)
  */
 static const char *find_obstacles(struct machine *m)
 {
-	struct preflight_node node = { .dir = m->config.dir,
-				       .cgroup = m->config.cgroup,
+	struct preflight_node node = { .dir = m->config.keys->dir,
+				       .cgroup = m->config.keys->cgroup,
 				       .cri = m->cri != NULL,
 				       .own_bridge = network_has_own_bridge(m->network),
 				       .pods = { m->pod_ranges[0], m->pod_ranges[1] } };
 	const char *obstacles;
 
-	ip_parse(BYTES_STR(m->config.address), &node.addresses[0]);
-	ip_parse(BYTES_STR(m->config.other_address ?: ""), &node.addresses[1]);
+	ip_parse(BYTES_STR(m->config.keys->address), &node.addresses[0]);
+	ip_parse(BYTES_STR(m->config.keys->other_address ?: ""), &node.addresses[1]);
 	obstacles = preflight_find_obstacles(&m->state, &node, &m->preflight);
 	if (obstacles != NULL && !m->obstructed)
 		log_error("the node is not ready", LOG_STR("reason", obstacles));
@@ -92,7 +92,7 @@ static void observe_disk(struct kept_space *s)
 
 static void report_storage(struct machine *m, struct node_state *ret)
 {
-	struct kept_space local = { 0 }, copies = { 0 }, own = { m->config.dir };
+	struct kept_space local = { 0 }, copies = { 0 }, own = { m->config.keys->dir };
 
 	if (m->local_paths != NULL)
 		local = local_paths_kept_space(m->local_paths);
@@ -114,8 +114,9 @@ static void report_storage(struct machine *m, struct node_state *ret)
 						    copies.kept_bytes +
 							    kept_space_shared(&copies, &local))
 		};
-	ret->local_paths.needs_room = kept_space_is_needed(&local, &copies, m->config.eviction);
-	ret->copies.needs_room = kept_space_is_needed(&copies, &local, m->config.eviction);
+	ret->local_paths.needs_room =
+		kept_space_is_needed(&local, &copies, &m->config.keys->eviction);
+	ret->copies.needs_room = kept_space_is_needed(&copies, &local, &m->config.keys->eviction);
 	eviction_expect_room(m->eviction,
 			     kept_space_shared(&own, &local) + kept_space_shared(&own, &copies) >
 				     0);

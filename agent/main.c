@@ -19,7 +19,6 @@
 #include "base/parallel.h"
 #include "base/metrics.h"
 #include "agent/agent.h"
-#include "agent/runtime/image/sources/sources.h"
 #include "agent/server/masters.h"
 #include "agent/node/session/connect_limit.h"
 #include "agent/node/session/masters_file.h"
@@ -160,18 +159,19 @@ static void on_ca(void *data)
 	daemon_wake();
 }
 
+static void reconfigure_node(void *data, const struct config_agent *keys)
+{
+	struct agent_node *n = data;
+
+	n->daemon->facts.pods = (uint64_t)keys->max_pods;
+	agent_reconfigure(n->agent, keys);
+}
+
 static char *on_settings(void *data, const char *json)
 {
 	struct agent_node *n = data;
-	struct daemon *d = n->daemon;
-	const struct config_agent *c = &d->settings.current;
-	char *note = agent_settings_update(&d->settings, json);
 
-	d->facts.pods = (uint64_t)c->max_pods;
-	agent_tune(n->agent,
-		   &(struct machine_tuning){ max(c->pod_pids_limit, 0), c->seccomp_default,
-					     &c->confine, c->graceful_shutdown });
-	return note;
+	return agent_settings_update(&n->daemon->settings, json, reconfigure_node, n);
 }
 
 static bool lacks_address(const struct daemon *d)
@@ -251,86 +251,13 @@ static struct err *open_tls_of_nodes(struct daemon *d)
 	return NULL;
 }
 
-static const struct image_sources_settings *make_image_sources(struct arena *a,
-							       const struct config_agent *c)
-{
-	struct image_registry *replaced =
-		arena_alloc(a, (c->registry_count + 1) * sizeof(*replaced));
-	const struct image_sources_settings settings = {
-		.defaults = { replaced, c->registry_count, c->no_default_endpoint },
-		.registries_file = c->registries_file,
-		.providers_file = c->credential_providers,
-		.providers_dir = c->credential_programs,
-		.logins_dir = c->kubelet_dir,
-		.pki = c->pki,
-		.node = c->name,
-	};
-
-	for (size_t i = 0; i < c->registry_count; i++) {
-		const struct config_registry *r = &c->registries[i];
-
-		replaced[i] = (struct image_registry){ r->name, r->endpoint, r->ca_file };
-	}
-	return arena_dup(a, &settings, sizeof(settings));
-}
-
 static struct err *open_node(struct daemon *d, struct agent_node *n)
 {
-	const struct machine_config machine = {
-		.dir = d->config.dir,
-		.file = d->config_path,
-		.archives_dir = d->config.images,
-		.image_sources = make_image_sources(&d->arena, &d->config),
-		.cgroup = d->config.cgroup,
-		.runtime = d->config.runtime,
-		.programs = d->programs,
-		.cluster_dns = d->config.cluster_dns,
-		.cluster_domain = d->config.cluster_domain,
-		.pod_network = d->config.pod_network,
-		.pod_cidr = d->config.pod_cidr,
-		.cni = d->config.cni,
-		.service_proxy = d->config.service_proxy,
-		.cni_conf = d->config.cni_conf,
-		.resolv_conf = d->config.resolv_conf,
-		.pod_logs = d->config.pod_logs,
-		.local_path = d->config.local_path,
-		.replicated_storage = d->config.replicated_storage,
-		.kubelet_dir = d->config.kubelet_dir,
-		.ingress_http = (uint16_t)d->config.ingress_http,
-		.ingress_https = (uint16_t)d->config.ingress_https,
-		.ingress_proxy_protocol = d->config.ingress_proxy_protocol,
-		.ingress_access_log = d->config.ingress_access_log,
-		.ingress_proxies = d->config.ingress_proxies,
-		.ingress_proxy_count = d->config.ingress_proxy_count,
-		.ingress_headers = d->config.ingress_headers,
-		.ingress_header_count = d->config.ingress_header_count,
-		.eviction = &d->config.eviction,
-		.pressure_transition_ms = d->config.pressure_transition_ms,
-		.static_pods = d->config.static_pods,
-		.validate_pod = check_pod,
-		.shutdown = &d->config.shutdown,
-		.graceful_shutdown = d->config.graceful_shutdown,
-		.fencing_watchdog = d->config.fencing_watchdog,
-		.fencing_lease_ms = (uint64_t)d->config.fencing_lease_ms,
-		.service_cidr = d->config.service_cidr,
-		.pod_pids_limit = max(d->config.pod_pids_limit, 0),
-		.seccomp_default = d->config.seccomp_default,
-		.confine = d->config.confine,
-		.devices = &d->config.devices,
-		.log_query = d->config.log_query,
-		.server_tls = n->server_tls,
-		.port = (uint16_t)d->config.port,
-	};
 	const struct agent_config config = {
 		.loop = d->loop,
 		.clock = &d->clock.clock,
+		.keys = &d->config,
 		.name = n->name,
-		.address = d->config.address,
-		.other_address = d->config.other_address,
-		.external_ips = { d->config.external_ip, d->config.other_external_ip },
-		.fallback_server = d->config.fallback_server,
-		.labels = d->config.labels,
-		.label_count = d->config.label_count,
 		.version = tripod_version,
 		.kubernetes_version = KUBERNETES_VERSION,
 		.tls = n->tls,
@@ -339,14 +266,12 @@ static struct err *open_node(struct daemon *d, struct agent_node *n)
 		.masters_file = d->masters_file,
 		.connects = d->config.hollow > 0 ? &d->connects : NULL,
 		.facts = &d->facts,
-		.hollow = d->config.hollow > 0,
-		.hollow_metrics = d->config.hollow_metrics,
-		.external_cloud = d->config.cloud_provider != NULL,
-		.taints = d->config.taints,
-		.taint_count = d->config.taint_count,
 		.tunnel_tls = n->tunnel_tls,
 		.ca = &d->ca,
-		.machine = machine,
+		.machine = { .file = d->config_path,
+			     .programs = d->programs,
+			     .validate_pod = check_pod,
+			     .server_tls = n->server_tls },
 		.on_ca = on_ca,
 		.on_order = d->config.hollow == 0 ? on_order : NULL,
 		.on_settings = on_settings,

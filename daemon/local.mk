@@ -29,6 +29,8 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/config/cloud_settings.h \
 	daemon/config/config.c \
 	daemon/config/config.h \
+	daemon/config/config_agent.h \
+	daemon/config/config_fields.h \
 	daemon/config/config_file.c \
 	daemon/config/config_file.h \
 	daemon/config/config_reader.c \

@@ -406,7 +406,7 @@ struct err *container_config_write(struct container_start *s)
 		.cgroup =
 			arena_printf(&s->a, "%s/%s", pod_cgroup(&s->a, w), s->rootfs.container_id),
 		.seccomp = s->seccomp,
-		.seccomp_default = w->pods->config.seccomp_default,
+		.seccomp_default = w->pods->config.keys->seccomp_default,
 		.apparmor = s->apparmor,
 		.users = w->users,
 		.swap_bytes = swap_of_container(&s->tree->pod, s->spec, &w->pods->host),

@@ -23,7 +23,6 @@
 #include "base/log.h"
 #include "base/os/directory.h"
 
-#define LOG_CHECK_MS   (10 * 1000) /* kubelet's containerLogMonitorInterval. */
 #define UID_LEN_MAX    36
 #define STATUS_WAIT_MS 10000 /* For the status of a pod whose record is lost. */
 
@@ -166,7 +165,7 @@ static void on_log_timer(struct loop_timer *timer)
 	struct pods *p = container_of(timer, struct pods, log_timer);
 
 	logs_rotate(p);
-	loop_timer_start(&p->log_timer, LOG_CHECK_MS);
+	loop_timer_start(&p->log_timer, (uint64_t)p->config.keys->log_check_ms);
 }
 
 static char *copy_or_default(const char *text, const char *otherwise)
@@ -181,6 +180,7 @@ static void copy_config(struct pods *p, const struct pods_config *from)
 	scoped_free char *logs = mem_printf("%s/logs", from->dir);
 
 	*c = *from;
+	c->allocatable.pods = from->keys->max_pods;
 	c->dir = mem_strdup(from->dir);
 	c->node_name = mem_strdup(from->node_name);
 	c->cgroup = mem_strdup(from->cgroup);
@@ -253,7 +253,7 @@ struct err *agent_pods_open(const struct pods_config *config, struct pods **ret)
 	p->services = services_open(config->client);
 	p->known = known_new(KNOWN_BYTES_MAX);
 	loop_timer_init(&p->log_timer, config->loop, on_log_timer);
-	loop_timer_start(&p->log_timer, LOG_CHECK_MS);
+	loop_timer_start(&p->log_timer, (uint64_t)p->config.keys->log_check_ms);
 	loop_timer_init(&p->set_aside_timer, config->loop, pods_check_set_aside);
 	e = adopt_pods(p);
 	if (e != NULL)
@@ -662,6 +662,17 @@ void agent_pods_synced(struct pods *p)
 	qsort(list, arrived, sizeof(struct pod_worker *), compare_ages);
 	for (size_t i = 0; i < arrived; i++)
 		begin_pod(list[i]);
+}
+
+void agent_pods_reconfigure(struct pods *p, const struct config_agent *keys)
+{
+	const struct config_agent *before = p->config.keys;
+
+	p->config.keys = keys;
+	p->config.allocatable.pods = keys->max_pods;
+	if (keys->log_check_ms != before->log_check_ms)
+		loop_timer_start(&p->log_timer, (uint64_t)keys->log_check_ms);
+	confine_reconfigure(p, before);
 }
 
 void agent_pods_set_node(struct pods *p, const struct value *node)

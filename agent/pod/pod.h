@@ -168,8 +168,10 @@ struct pod_fencer;
 struct pods_allocatable {
 	int64_t pods, cpu_milli, memory_bytes;
 };
+struct config_agent;
 struct pods_config {
 	struct loop *loop;
+	const struct config_agent *keys; /* See config_agent.h. */
 	struct clock *clock; /* Client for events, of the same loop. Borrowed until closed. */
 	struct client *client;
 	struct runtime *runtime;
@@ -191,11 +193,9 @@ struct pods_config {
 	const char *log_links; /* Directory of links to the logs, as in /var/log/containers; NULL =
 			    * none. */
 	const char *runtime_name; /* "runc": the scheme of container ids. */
-	int64_t pids_limit;       /* Processes of a pod started from now on; 0 = no limit. */
-	bool seccomp_default;     /* Containers without a seccomp profile get RuntimeDefault. */
-	/* The Node may still show the amounts from before a reboot. Zeroed: not known. */
+	/* The Node may still show the amounts from before a reboot. Zeroed: not known. The
+	 * number of pods comes from the keys. */
 	struct pods_allocatable allocatable;
-	struct confine_settings confine;
 	const struct selinux_policy *selinux; /* Borrowed; NULL = off. */
 	void (*on_set_aside)(void *data); /* agent_pods_set_aside may have changed. May be NULL. */
 	void *data;
@@ -220,8 +220,8 @@ void agent_pods_synced(struct pods *p);     /* The list is complete (CLIENT_SYNC
 /* Sets the Node object (copied): its status.allocatable and labels are used for admission. Before
  * the first call pods are admitted without regard to resources. */
 void agent_pods_set_node(struct pods *p, const struct value *node);
-/* Takes pids_limit, seccomp_default, confine and allocatable.pods for what starts from now on. */
-void agent_pods_tune(struct pods *p, const struct pods_config *config);
+/* Limits and confinement apply to what starts from now on; the rotation of logs to all pods. */
+void agent_pods_reconfigure(struct pods *p, const struct config_agent *keys);
 
 /* Results of a container's probes since the agent started or created it. */
 struct pod_probe_counts {

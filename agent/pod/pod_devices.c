@@ -293,7 +293,7 @@ struct err *container_grant_add(struct container_start *s, struct oci_spec_input
 	struct err *e = add_nodes(&s->a, &s->grant.nodes, in);
 
 	s->runtime_refuses = e != NULL;
-	if (s->c->worker->pods->config.confine.own_devices)
+	if (s->c->worker->pods->config.keys->confine.own_devices)
 		give_to_user(&s->a, in);
 	add_mounts(&s->a, &s->grant.mounts, in);
 	in->grant = &s->grant.oci;

@@ -23,9 +23,6 @@
 #include "base/log.h"
 #include "base/os/directory.h"
 
-#define LOG_BYTES_MAX (10 * 1024 * 1024) /* kubelet's containerLogMaxSize. */
-#define LOG_FILES_MAX 5                  /* containerLogMaxFiles. */
-
 char *pod_dir(struct arena *a, const struct pod_worker *w)
 {
 	return arena_printf(a, "%s/pods/%s", w->pods->config.dir, w->uid);
@@ -240,12 +237,16 @@ void log_links_sweep(const char *links, const char *dir)
 	}
 }
 
-/* Renames x.log.3 to x.log.4 and so on, and x.log to x.log.1. */
-static struct err *rename_logs(struct arena *a, const char *path)
+/* Renames x.log.3 to x.log.4 and so on, and x.log to x.log.1. With the new x.log, `files_max` stay. */
+static struct err *rename_logs(struct arena *a, const char *path, int files_max)
 {
 	/* A rotation that has failed has made room already. */
-	const int last = access(arena_printf(a, "%s.1", path), F_OK) == 0 ? LOG_FILES_MAX - 1 : 1;
+	const int last = access(arena_printf(a, "%s.1", path), F_OK) == 0 ? files_max - 1 : 1;
+	int excess = files_max;
 
+	/* These files are from the time of a higher limit. */
+	while (unlink(arena_printf(a, "%s.%d", path, excess)) == 0)
+		excess++;
 	for (int i = last; i >= 1; i--) {
 		const char *from = i == 1 ? path : arena_printf(a, "%s.%d", path, i - 1);
 
@@ -258,6 +259,7 @@ static struct err *rename_logs(struct arena *a, const char *path)
 static struct err *check_log(struct container_run *c)
 {
 	struct runtime *r = c->worker->pods->config.runtime;
+	const struct config_agent *keys = c->worker->pods->config.keys;
 	struct runtime_container rc = { 0 };
 	scoped_arena a = { 0 };
 	struct stat st;
@@ -271,9 +273,9 @@ static struct err *check_log(struct container_run *c)
 		TRY(dir_make(arena_printf(&a, "%s/%s", pod_log_dir(&a, c->worker), c->name), 0755));
 		return r->ops->log_reopen(r, &rc, NULL);
 	}
-	if (st.st_size < LOG_BYTES_MAX)
+	if (st.st_size < keys->log_bytes_max)
 		return NULL;
-	TRY(rename_logs(&a, rc.log_path));
+	TRY(rename_logs(&a, rc.log_path, (int)keys->log_files_max));
 	return r->ops->log_reopen(r, &rc, arena_printf(&a, "%s.1", rc.log_path));
 }
 

@@ -35,6 +35,7 @@
 #include "base/os/file.h"
 #include "base/map.h"
 #include "base/sm.h"
+#include "daemon/config/config_agent.h"
 
 /* Maximum size of an object, a record or a seccomp profile. */
 #define POD_FILE_BYTES_MAX ((size_t)4 * 1024 * 1024)

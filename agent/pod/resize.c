@@ -140,7 +140,7 @@ static struct runtime_limits pod_limits(struct arena *a, const struct pod_worker
 	struct runtime_limits limits = get_allocated_limits(w);
 
 	limits.swap_bytes = swap_of_pod(&w->tree->pod, &w->pods->host);
-	limits.pids = w->pods->config.pids_limit;
+	limits.pids = max(w->pods->config.keys->pod_pids_limit, 0);
 	oci_pod_huge_pages(&w->tree->pod, &w->pods->host, &limits);
 	for (size_t i = 0; i < w->record.count; i++) {
 		const struct pod_container *c = &w->record.containers[i];

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: see agent_settings.h. [fields: unchecked] */
+/*
+ * io: merges the settings of the cluster with an agent's file. Keys that apply at once go to the
+ * agent's parts; the others wait for a restart. What does not fit the file, or cannot be saved, is
+ * named in a note, and the agent continues without it. [fields: unchecked]
+ */
 #define LOG_COMPONENT "agent"
 #include "daemon/config/agent_settings.h"
 
@@ -13,6 +17,7 @@
 struct err *agent_settings_init(struct agent_settings *s, const char *path,
 				const struct config_agent *started)
 {
+	s->path = path;
 	s->started = started;
 	return config_agent_parse(path, NULL, &s->file);
 }
@@ -30,25 +35,70 @@ static struct err *save_copy(struct arena *a, const char *dir, const char *json,
 	return NULL;
 }
 
-char *agent_settings_update(struct agent_settings *s, const char *json)
+static void free_keys(struct config_agent *keys)
+{
+	if (keys != NULL)
+		config_agent_deinit(keys);
+	free(keys);
+}
+
+/* `values` are valid, but a master of another release may write them in another form. */
+static struct value read_canonical(struct arena *a, const struct value *values)
+{
+	struct config_agent keys;
+	struct value canonical;
+
+	ASSERT(config_agent_parse(NULL, values, &keys) == NULL);
+	canonical = value_copy_deep(a, &keys.values);
+	config_agent_deinit(&keys);
+	return canonical;
+}
+
+static struct err *apply_live_keys(struct agent_settings *s, const struct value *wanted,
+				   agent_settings_fn *reconfigure, void *data)
+{
+	scoped_arena a = { 0 };
+	const struct value values = config_apply_live(&a, &s->started->values, wanted);
+	struct config_agent *keys = NEW(struct config_agent);
+	struct err *e = config_agent_parse(s->path, &values, keys);
+
+	if (e != NULL) {
+		free(keys);
+		return err_wrap(e, "not in use");
+	}
+	reconfigure(data, keys);
+	free_keys(s->current);
+	s->current = keys;
+	return NULL;
+}
+
+char *agent_settings_update(struct agent_settings *s, const char *json,
+			    agent_settings_fn *reconfigure, void *data)
 {
 	struct value layers, values = s->started->values, problems = value_object();
 	scoped_arena a = { 0 };
 	scoped_buf note = { 0 };
 	scoped_err struct err *e = json_parse(&a, BYTES_STR(json), &layers);
 	const struct value *network = e == NULL ? value_get(&layers, "podNetwork") : NULL;
-	const char *pending;
+	scoped_err struct err *not_applied = NULL;
+	const char *pending, *own_network;
+	struct value own;
 	char *text;
 
 	if (e == NULL)
 		values = config_layers_merge(&a, &s->file.values, &layers, &problems);
-	config_agent_deinit(&s->current);
-	ASSERT(config_agent_parse(NULL, &values, &s->current) == NULL);
-	pending = config_list_pending(&a, &s->started->values, &s->current.values);
-	e = e ?: save_copy(&a, s->file.dir, json, pending[0] != '\0');
-	if (network != NULL && s->current.hollow == 0 && !value_is(network, s->current.pod_network))
-		buf_printf(&note, CONFIG_NETWORK_NOTE "%s, but its master has %s; ",
-			   s->current.pod_network, value_cstr(&a, network));
+	values = read_canonical(&a, &values);
+	not_applied = apply_live_keys(s, &values, reconfigure, data);
+	pending = config_list_pending(&a, &s->started->values, &values);
+	if (e == NULL)
+		e = save_copy(&a, s->file.dir, json, pending[0] != '\0');
+	own = config_value_of(&values, config_key_find(BYTES_STR("podNetwork")));
+	own_network = value_cstr(&a, &own);
+	if (network != NULL && s->started->hollow == 0 && !value_is(network, own_network))
+		buf_printf(&note, CONFIG_NETWORK_NOTE "%s, but its master has %s; ", own_network,
+			   value_cstr(&a, network));
+	if (not_applied != NULL)
+		buf_printf(&note, "%s; ", not_applied->message);
 	if (e != NULL)
 		buf_printf(&note, "%s; ", e->message);
 	for (size_t i = 0; i < value_member_count(&problems); i++)
@@ -65,5 +115,5 @@ char *agent_settings_update(struct agent_settings *s, const char *json)
 void agent_settings_deinit(struct agent_settings *s)
 {
 	config_agent_deinit(&s->file);
-	config_agent_deinit(&s->current);
+	free_keys(s->current);
 }

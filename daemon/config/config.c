@@ -172,6 +172,17 @@ static void complete_shutdown(struct config_reader *r, struct config_agent *c)
 		shutdown_plan_set(&c->shutdown, total_s, critical_s);
 }
 
+static void check_image_collection(struct config_reader *r, const struct config_agent *c)
+{
+	if (c->images_low_percent >= c->images_high_percent)
+		REFUSE(r,
+		       "imageGCLowThresholdPercent: %d must be less than "
+		       "imageGCHighThresholdPercent, %d",
+		       (int)c->images_low_percent, (int)c->images_high_percent);
+	if (c->image_age_max_ms > 0 && c->image_age_max_ms <= c->image_age_min_ms)
+		REFUSE(r, "imageMaximumGCAge: must be 0, or longer than imageMinimumGCAge");
+}
+
 static void read_agent(struct config_reader *r, const struct value *tree, struct config_agent *c)
 {
 	struct ip_ranges services;
@@ -196,6 +207,7 @@ static void read_agent(struct config_reader *r, const struct value *tree, struct
 	choose_pod_network(r, &c->values, &c->pod_network);
 	complete_runtime(r, c);
 	complete_shutdown(r, c);
+	check_image_collection(r, c);
 	if (r->errors != NULL)
 		return;
 	ASSERT(ip_ranges_parse(r->a, c->service_cidr, &services) == NULL);

@@ -281,6 +281,48 @@ static struct err *read_grace(const struct config_item *it)
 	return eviction_grace_set(it->field, it->name, it->text);
 }
 
+/* ---- the table ---- */
+
+#define M(field)        .master = offsetof(struct config, field)
+#define A(field)        .agent = offsetof(struct config_agent, field)
+#define IN(type, field) .master = offsetof(struct type, field)
+#define ITEMS(type, field, number, most)                                                           \
+	.max = (most), .size = sizeof(*((struct type *)0)->field),                                 \
+	.count = offsetof(struct type, number) - offsetof(struct type, field)
+#define SCOPE(which)     .scope = SCOPE_##which
+#define RANGE(low, high) .min = (low), .max = (high)
+#define ONE_OF(...)                                                                                \
+	.choices = (const char *const[])                                                           \
+	{                                                                                          \
+		__VA_ARGS__, NULL                                                                  \
+	}
+#define MEMBERS(...)                                                                               \
+	.members = (const struct config_key[])                                                     \
+	{                                                                                          \
+		__VA_ARGS__,                                                                       \
+		{                                                                                  \
+			0                                                                          \
+		}                                                                                  \
+	}
+#define LEVEL(mode)                                                                                \
+	{                                                                                          \
+#mode, KEY_TEXT, IN(admission_settings, mode),                                     \
+			ONE_OF("privileged", "baseline", "restricted")                             \
+	}
+#define LARGE (INT64_C(1) << 40)
+#define OF_NETWORK                                                                                 \
+	.scope = SCOPE_FIXED, .reason = "existing nodes, pods and Services depend on the network"
+#define OF_START                                                                                   \
+	.scope = SCOPE_FIXED, .reason = "a master needs it before it can read the settings, so "   \
+					"change it in the files of all masters"
+
+#define COMPOUND_KEY(key, type, ...)      { key, KEY_##type, __VA_ARGS__ },
+#define MASTER_KEY(key, type, field, ...) { key, KEY_##type, M(field), __VA_ARGS__ },
+#define AGENT_KEY(key, type, field, ...)  { key, KEY_##type, A(field), __VA_ARGS__ },
+#define SHARED_KEY(key, type, field, ...) { key, KEY_##type, M(field), A(field), __VA_ARGS__ },
+#define AGENT_LIST(key, field, number, most, ...)                                                  \
+	{ key, KEY_LIST, A(field), ITEMS(config_agent, field, number, most), __VA_ARGS__ },
+
 const struct config_key config_keys[] = {
 #include "daemon/config/keys.tbl"
 	{ 0 },

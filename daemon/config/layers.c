@@ -82,6 +82,24 @@ const char *config_list_pending(struct arena *a, const struct value *running,
 	return names;
 }
 
+struct value config_apply_live(struct arena *a, const struct value *running,
+			       const struct value *wanted)
+{
+	struct value applied = value_copy_shallow(a, running);
+
+	for (EACH_CONFIG_KEY(k)) {
+		const struct value *v = value_get(wanted, k->name);
+
+		if (k->scope != SCOPE_LIVE)
+			continue;
+		if (v != NULL)
+			value_set(a, &applied, k->name, *v);
+		else
+			value_remove(&applied, k->name);
+	}
+	return applied;
+}
+
 const struct config_key *config_cluster_key(struct bytes name)
 {
 	const struct config_key *k = config_key_find(name);

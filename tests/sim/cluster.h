@@ -86,6 +86,7 @@ struct cluster_node {
 	struct process process;
 	char name[32], ip[32];
 	const char *zone; /* "" = none */
+	struct config_agent keys;
 	struct control_clock clock;
 	struct agent *agent;
 	struct node_pods *pods; /* NULL unless the cluster has machines. */

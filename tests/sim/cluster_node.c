@@ -29,6 +29,10 @@ void node_init(struct cluster *c, int index)
 	snprintf(n->name, sizeof(n->name), "node-%d", index + 1);
 	snprintf(n->ip, sizeof(n->ip), "10.1.%d.%d", index / 250, index % 250 + 1);
 	n->zone = c->shape.zone != NULL ? c->shape.zone((size_t)index) : "";
+	n->keys = (struct config_agent){ .address = n->ip,
+					 .hollow = 1,
+					 .labels = { { "topology.kubernetes.io/zone", n->zone } },
+					 .label_count = n->zone[0] != '\0' };
 	snprintf(user, sizeof(user), "system:node:%s", n->name);
 	process_init(&n->process, n->name, n->ip);
 	n->tls = stream_identity(user, "system:nodes", "h2");
@@ -40,19 +44,15 @@ void node_start(struct cluster_node *n)
 {
 	struct cluster *c = n->cluster;
 	struct address *masters = mem_zalloc(CLUSTER_MASTERS * sizeof(*masters));
-	const struct node_label zone = { "topology.kubernetes.io/zone", n->zone };
 	struct agent_config config = { .clock = &n->clock.clock,
 				       .name = n->name,
-				       .labels = &zone,
-				       .label_count = n->zone[0] != '\0',
-				       .address = n->ip,
+				       .keys = &n->keys,
 				       .version = "0.1.0",
 				       .kubernetes_version = "v1.36.0",
 				       .tls = n->tls,
 				       .masters = masters,
 				       .master_count = CLUSTER_MASTERS,
-				       .facts = &facts,
-				       .hollow = true };
+				       .facts = &facts };
 	struct err *e;
 
 	for (int i = 0; i < CLUSTER_MASTERS; i++)

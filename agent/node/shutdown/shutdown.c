@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/os/file.h"
 #include "base/os/own_machine.h"
+#include "daemon/config/config_agent.h"
 #include "net/loop/loop_process.h"
 
 #define STEP_MS            100
@@ -154,13 +155,16 @@ static void on_shutdown(void *data, bool begins)
 		logind_release(s->logind);
 }
 
-void shutdown_set_default(struct shutdown *s, bool by_default)
+void shutdown_reconfigure(struct shutdown *s, const struct config_agent *keys)
 {
-	if (s->config.plan->count == 0 && !s->active)
+	const bool by_default = keys->graceful_shutdown;
+
+	s->config.keys = keys;
+	if (s->config.keys->shutdown.count == 0 && !s->active)
 		shutdown_plan_set(&s->plan, by_default ? DEFAULT_TOTAL_S : 0, DEFAULT_CRITICAL_S);
 	/* The lock may change the configuration of logind, which a mere default must not do to a host. */
 	if (s->logind == NULL &&
-	    (s->config.plan->count > 0 || (by_default && process_owns_machine())))
+	    (s->config.keys->shutdown.count > 0 || (by_default && process_owns_machine())))
 		s->logind = logind_open(&(struct logind_config){
 			.loop = s->config.loop,
 			.need_ms = (uint64_t)shutdown_plan_total_s(&s->plan) * 1000,
@@ -203,8 +207,8 @@ struct shutdown *shutdown_open(const struct shutdown_config *config)
 
 	s->config = *config;
 	loop_timer_init(&s->timer, config->loop, on_step);
-	s->plan = *config->plan;
-	shutdown_set_default(s, config->by_default);
+	s->plan = config->keys->shutdown;
+	shutdown_reconfigure(s, config->keys);
 	return s;
 }
 

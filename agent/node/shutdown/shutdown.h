@@ -11,12 +11,12 @@
 #include "agent/pod/static/static_pods.h"
 
 struct shutdown;
+struct config_agent;
 struct shutdown_config {
 	struct loop *loop;
 	struct pods *pods;
 	struct static_pods *static_pods;
-	const struct shutdown_plan *plan; /* Borrowed until shutdown_close. */
-	bool by_default;                  /* The key gracefulShutdown, for a plan without groups. */
+	const struct config_agent *keys; /* See config_agent.h. */
 	/* The shutdown began, or was cancelled. Not called inside a call of this module. */
 	void (*on_change)(void *data);
 	/* Asked repeatedly once the pods have ended. False delays the shutdown, for a limited time. */
@@ -25,7 +25,7 @@ struct shutdown_config {
 };
 struct shutdown *shutdown_open(const struct shutdown_config *config);
 bool shutdown_is_active(const struct shutdown *s);
-void shutdown_set_default(struct shutdown *s, bool by_default);
+void shutdown_reconfigure(struct shutdown *s, const struct config_agent *keys);
 /*
  * When the agent stops: asks the service manager whether the machine does, and then ends the pods.
  * That covers shutdowns which logind has not announced. `done` is not called inside the call.

@@ -31,29 +31,24 @@ static bool is_built_in(const struct pods *p)
 
 static void warn_of_apparmor(const struct pods *p)
 {
-	if (p->config.confine.apparmor_default && apparmor_is_enabled() && !apparmor_has_default())
+	if (p->config.keys->confine.apparmor_default && apparmor_is_enabled() &&
+	    !apparmor_has_default())
 		log_warn("containers get no default AppArmor profile",
 			 LOG_STR("reason",
 				 apparmor_obstacle() ?: "apparmor_parser is not installed"));
 }
 
-void agent_pods_tune(struct pods *p, const struct pods_config *config)
+void confine_reconfigure(struct pods *p, const struct config_agent *before)
 {
-	const bool had_apparmor = p->config.confine.apparmor_default;
-
-	p->config.pids_limit = config->pids_limit;
-	p->config.seccomp_default = config->seccomp_default;
-	p->config.confine = config->confine;
-	p->config.allocatable.pods = config->allocatable.pods;
-	if (!had_apparmor)
+	if (!before->confine.apparmor_default)
 		warn_of_apparmor(p);
 }
 
 static void open_memory_qos(struct pods *p)
 {
 	const struct memory_qos_policy policy = {
-		.reserves = p->config.confine.reserves_memory,
-		.throttling_factor = p->config.confine.memory_throttling_factor,
+		.reserves = p->config.keys->confine.reserves_memory,
+		.throttling_factor = p->config.keys->confine.memory_throttling_factor,
 		.allocatable_bytes = p->config.allocatable.memory_bytes,
 		.page_bytes = getpagesize(),
 	};
@@ -76,9 +71,9 @@ void confine_open(struct pods *p)
 		p->host.capabilities = UINT64_MAX;
 	err_free(r->ops->stats(r, p->config.cgroup, &stats));
 	p->host.limits_swap = stats.swap != RUNTIME_SWAP_NO_CONTROL;
-	if (p->config.confine.limited_swap && !p->host.limits_swap)
+	if (p->config.keys->confine.limited_swap && !p->host.limits_swap)
 		log_warn("LimitedSwap has no effect: it needs cgroup v2 with swap accounting");
-	else if (p->config.confine.limited_swap && sysinfo(&info) == 0)
+	else if (p->config.keys->confine.limited_swap && sysinfo(&info) == 0)
 		p->host.swap_bytes = (uint64_t)info.totalswap * info.mem_unit;
 	open_memory_qos(p);
 	warn_of_apparmor(p);
@@ -95,7 +90,7 @@ bool confine_admit(struct arena *a, const struct pod_worker *w, struct admit_ref
 		return false;
 	}
 	ret->reason = "SysctlForbidden";
-	ret->message = sysctls_refusal(a, pod, &w->pods->config.confine);
+	ret->message = sysctls_refusal(a, pod, &w->pods->config.keys->confine);
 	return ret->message == NULL;
 }
 
@@ -104,9 +99,9 @@ struct err *confine_choose_profile(struct container_start *s)
 	const struct pods *p = s->c->worker->pods;
 	struct err *e;
 
-	s->apparmor =
-		apparmor_profile_of(&s->a, &s->tree->pod, s->spec,
-				    p->config.confine.apparmor_default && apparmor_has_default());
+	s->apparmor = apparmor_profile_of(&s->a, &s->tree->pod, s->spec,
+					  p->config.keys->confine.apparmor_default &&
+						  apparmor_has_default());
 	if (s->apparmor == NULL)
 		return NULL;
 	/* Without AppArmor, CRI-O and Docker ignore the profile. Ephemeral containers pass no admission. */
@@ -153,7 +148,7 @@ void confine_adopt_users(struct pod_worker *w)
 
 static struct err *choose_range(struct arena *a, const struct pods *p, struct id_range *ret)
 {
-	const uint32_t per_pod = p->config.confine.ids_per_pod ?: ID_RANGE_UNIT;
+	const uint32_t per_pod = p->config.keys->confine.ids_per_pod ?: ID_RANGE_UNIT;
 	struct id_range pool, *used = arena_alloc(a, p->workers.count * sizeof(*used));
 	scoped_buf subuid = { 0 }, subgid = { 0 };
 	size_t count = 0;

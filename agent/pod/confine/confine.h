@@ -8,6 +8,7 @@
 
 /* Completes p->host, and logs settings that the node cannot follow. */
 void confine_open(struct pods *p);
+void confine_reconfigure(struct pods *p, const struct config_agent *before);
 bool confine_admit(struct arena *a, const struct pod_worker *w, struct admit_refusal *ret);
 /* Sets s->apparmor to a profile that the kernel has. Blocks. */
 struct err *confine_choose_profile(struct container_start *s) MUST_CHECK;

@@ -6,11 +6,11 @@
  */
 #define LOG_COMPONENT "cri"
 #include "agent/runtime/cri/cri_impl.h"
+#include "agent/runtime/image/collect_step.h"
 #include "base/log.h"
 #include "base/os/disk_space.h"
 
-#define UNUSED_MIN_MS 120000 /* kubelet's imageMinimumGCAge. */
-#define NAMES_MAX     5      /* Of an image in a Node's status. */
+#define NAMES_MAX 5 /* Of an image in a Node's status. */
 
 struct use {
 	uint64_t at_ms;
@@ -116,16 +116,18 @@ static bool is_needed(const struct cri *c, const Cri__Containers *list, const Cr
 }
 
 /* Takes it out of the list; NULL: no image may go. */
-static Cri__Image *take_oldest(struct cri *c, Cri__Images *list)
+static Cri__Image *take_oldest(struct cri *c, Cri__Images *list, bool needs_space)
 {
 	Cri__Image **oldest = NULL, *image;
-	uint64_t longest_ms = UNUSED_MIN_MS;
+	uint64_t longest_ms = 0;
 
 	for (size_t i = 0; i < list->n_items; i++) {
 		const struct use *u = map_get(&c->image_uses, BYTES_STR(list->items[i]->id));
 		const uint64_t unused_ms = u != NULL ? loop_now_ms(c->config.loop) - u->at_ms : 0;
+		const struct unused_image unused = { .unused_ms = unused_ms, .was_touched = true };
 
-		if (unused_ms > longest_ms) {
+		if (unused_ms > longest_ms &&
+		    image_is_removable(c->config.keys, unused, needs_space)) {
 			longest_ms = unused_ms;
 			oldest = &list->items[i];
 		}
@@ -155,13 +157,14 @@ static void finish_collection(struct cri_task *t, struct err *e)
 static void remove_next(struct cri_task *t, void *response, struct err *e)
 {
 	struct collection *run = t->data;
-	const Cri__Image *image = take_oldest(t->cri, run->images);
+	const bool needs_space = run->excess_bytes > 0 || t->cri->reclaimed != NULL;
+	const Cri__Image *image = take_oldest(t->cri, run->images, needs_space);
 	Cri__ImageRequest request = CRI__IMAGE_REQUEST__INIT;
 
 	if (e != NULL)
 		log_warn("cannot remove an image", LOG_ERR(e));
 	err_free(e);
-	if (image == NULL || (run->excess_bytes == 0 && t->cri->reclaimed == NULL)) {
+	if (image == NULL) {
 		finish_collection(t, NULL);
 		return;
 	}
@@ -217,14 +220,21 @@ static void begin_collection(struct cri *c, uint64_t excess_bytes)
 	cri_ask(t, CRI_LIST_CONTAINERS, NULL, on_containers);
 }
 
-void cri_collect_images(struct cri *c, unsigned high_percent, unsigned low_percent)
+void cri_reconfigure(struct cri *c, const struct config_agent *keys)
 {
+	c->config.keys = keys;
+}
+
+void cri_collect_images(struct cri *c)
+{
+	const unsigned high_percent = (unsigned)c->config.keys->images_high_percent;
+	const unsigned low_percent = (unsigned)c->config.keys->images_low_percent;
 	struct disk_space disk;
 	uint64_t excess_bytes = 0;
 
 	if (disk_space_read(c->base.image_dir, &disk) && disk_space_excess(&disk, high_percent) > 0)
 		excess_bytes = disk_space_excess(&disk, low_percent);
-	begin_collection(c, excess_bytes); /* Without an excess it only notes which are in use. */
+	begin_collection(c, excess_bytes);
 }
 
 void cri_reclaim_images(struct runtime *r, void (*done)(void *data), void *data)

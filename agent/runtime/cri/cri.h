@@ -16,8 +16,10 @@ static inline const char *cri_socket_of(const char *runtime)
 }
 
 struct cri;
+struct config_agent;
 struct cri_config {
 	struct loop *loop;
+	const struct config_agent *keys; /* See config_agent.h. */
 	/* Borrowed until closed. `dir` is that of the agent, `cgroup` that of all pods. */
 	const char *socket, *node, *dir, *cgroup;
 	void (*on_change)(void *data); /* Of cri_not_ready or cri_list_images. */
@@ -37,7 +39,8 @@ const char *cri_not_ready(const struct cri *c);
 
 /* As images_list, with the lists of names in the arena, and images_collect. */
 size_t cri_list_images(struct cri *c, struct arena *a, struct image_view *ret, size_t max);
-void cri_collect_images(struct cri *c, unsigned high_percent, unsigned low_percent);
+void cri_collect_images(struct cri *c);
+void cri_reconfigure(struct cri *c, const struct config_agent *keys);
 
 /* Blocks. *ret is "containerd://1.6.20", in the arena. */
 struct err *cri_read_version(struct arena *a, const char *socket, const char **ret) MUST_CHECK;

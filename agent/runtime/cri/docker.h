@@ -6,7 +6,7 @@
 #include "base/mem.h"
 
 #define DOCKER_LOG_SUFFIX   ".docker"
-#define DOCKER_LOG_COPY_MAX ((off_t)10 * 1024 * 1024) /* kubelet's containerLogMaxSize. */
+#define DOCKER_LOG_COPY_MAX ((off_t)10 * 1024 * 1024) /* Kept of a removed container's log. */
 
 /* Before the container is created. Docker gets `log_path` with the suffix. */
 struct err *docker_link_log(const char *bundle, const char *log_path) MUST_CHECK;

@@ -20,9 +20,10 @@
 
 struct images_config {
 	struct loop *loop;
-	struct client *client;    /* For the Secrets of imagePullSecrets. */
-	const char *dir;          /* Directory of the image store, absolute. */
-	const char *archives_dir; /* Directory with provided archives; NULL = none. */
+	const struct config_agent *keys; /* See config_agent.h. */
+	struct client *client;           /* For the Secrets of imagePullSecrets. */
+	const char *dir;                 /* Directory of the image store, absolute. */
+	const char *archives_dir;        /* Directory with provided archives; NULL = none. */
 	struct image_sources_settings
 		sources; /* Its pointers are borrowed until the images have closed. */
 	/* As in struct image_sources_config, with the `data` of images_open. */
@@ -57,9 +58,10 @@ struct image_view {
 	int64_t size_bytes;
 };
 size_t images_list(struct pod_images *i, struct image_view *ret, size_t max);
-/* While usage of the file system exceeds high_percent, removes unused images, least recently
- * used first, down to low_percent (kubelet: 85 and 80). */
-void images_collect(struct pod_images *i, unsigned high_percent, unsigned low_percent);
+void images_reconfigure(struct pod_images *i, const struct config_agent *keys);
+/* Removes unused images, least recently used first: those above the maximum age and, if the usage of
+ * the file system exceeds the high threshold, others down to the low one. */
+void images_collect(struct pod_images *i);
 /* Removes all unused images, because the disk is full, then calls done(data). Only one caller may
  * wait; done NULL: it no longer waits. */
 void images_reclaim(struct pod_images *i, void (*done)(void *data), void *data);

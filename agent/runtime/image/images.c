@@ -388,6 +388,7 @@ struct err *images_open(const struct images_config *config, void (*ready)(void *
 	m = NEW(struct images);
 	m->base.ops = &ops;
 	m->config = *config;
+	m->opened_ms = loop_now_ms(config->loop);
 	m->ready = ready;
 	m->ready_data = data;
 	list_init(&m->pulls);

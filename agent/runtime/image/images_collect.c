@@ -3,18 +3,18 @@
  * wiring: lists images for the node's status and removes unused ones.
  *
  *   remove files that no image uses (worker)
- *   -> disk too full? -> remove the least recently used image without container from the index
+ *   -> remove the least recently used image from the index, if it is too old or the disk too full
  *   -> save the index -> repeat
  */
 #include "agent/runtime/image/images_impl.h"
 
 #define LOG_COMPONENT "image"
+#include "agent/runtime/image/collect_step.h"
 #include "base/array.h"
 #include "base/log.h"
 #include "base/os/disk_space.h"
 
-#define AGE_MIN_MS (2 * 60 * 1000)
-#define ORPHAN_S   (60 * 60) /* Longer than the maximum back-off of pulls. */
+#define ORPHAN_S (60 * 60) /* Longer than the maximum back-off of pulls. */
 
 static int by_size(const void *a, const void *b)
 {
@@ -71,18 +71,24 @@ static bool is_fuller_than(const struct images *m, unsigned percent)
 	return disk_space_read(m->config.dir, &disk) && disk_space_excess(&disk, percent) > 0;
 }
 
-/* A recently pulled image may not have a container yet: kubelet's imageMinimumGCAge. */
+/* NULL: no image may go. */
 static struct image *find_least_recently_used(const struct images *m)
 {
-	uint64_t now_ms = loop_now_ms(m->config.loop);
+	const bool needs_space = is_fuller_than(m, m->collect_low);
+	const uint64_t now_ms = loop_now_ms(m->config.loop);
 	struct image *oldest = NULL;
 
 	for (size_t i = 0; i < m->index.count; i++) {
 		struct image *image = m->index.items[i];
+		const struct unused_image unused = {
+			.unused_ms = now_ms - max(image->used_ms, m->opened_ms),
+			.was_touched = image->used_ms != 0,
+		};
 
-		if (image->containers == 0 && !image_is_pinned(&m->index, image) &&
-		    (image->used_ms == 0 || now_ms - image->used_ms >= AGE_MIN_MS) &&
-		    (oldest == NULL || image->used_ms < oldest->used_ms))
+		if (image->containers > 0 || image_is_pinned(&m->index, image) ||
+		    !image_is_removable(m->config.keys, unused, needs_space))
+			continue;
+		if (oldest == NULL || image->used_ms < oldest->used_ms)
 			oldest = image;
 	}
 	return oldest;
@@ -114,7 +120,7 @@ static void collect_next(struct images *m)
 	struct image *oldest = NULL;
 
 	m->collecting = false;
-	if (!m->closing && list_empty(&m->pulls) && is_fuller_than(m, m->collect_low))
+	if (!m->closing && list_empty(&m->pulls))
 		oldest = find_least_recently_used(m);
 	if (oldest == NULL) {
 		images_run_held(m); /* Requests that arrived meanwhile. */
@@ -172,14 +178,19 @@ static void start_collection(struct images *m, int64_t before_s)
 		remove_unused_files(m, before_s);
 }
 
-void images_collect(struct pod_images *base, unsigned high_percent, unsigned low_percent)
+void images_reconfigure(struct pod_images *base, const struct config_agent *keys)
+{
+	images_of(base)->config.keys = keys;
+}
+
+void images_collect(struct pod_images *base)
 {
 	struct images *m = images_of(base);
-	bool full = is_fuller_than(m, high_percent);
+	bool full = is_fuller_than(m, (unsigned)m->config.keys->images_high_percent);
 
 	if (m->collecting || !list_empty(&m->imports))
 		return;
-	m->collect_low = full ? low_percent : 100;
+	m->collect_low = full ? (unsigned)m->config.keys->images_low_percent : 100;
 	start_collection(m, full ? 0 : loop_wall_ms(m->config.loop) / 1000 - ORPHAN_S);
 }
 

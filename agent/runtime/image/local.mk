@@ -45,6 +45,7 @@ agent_runtime_image_libimage_a_SOURCES = \
 	agent/runtime/image/image_volume.c \
 	agent/runtime/image/image_volume.h \
 	agent/runtime/image/images.c \
+	agent/runtime/image/collect_step.h \
 	agent/runtime/image/images_collect.c \
 	agent/runtime/image/images_ensure.c \
 	agent/runtime/image/images_impl.h \

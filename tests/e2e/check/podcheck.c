@@ -25,6 +25,7 @@
 #include "agent/pod/pod.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "daemon/config/config_agent.h"
 #include "daemon/control_clock.h"
 #include "tests/lib/fake_client.h"
 
@@ -57,6 +58,11 @@ struct driver {
 	int next_ip;
 	bool closing, closed;
 };
+static const struct config_agent keys = { .log_bytes_max = 10 << 20,
+					  .log_files_max = 5,
+					  .log_check_ms = 10000,
+					  .image_age_min_ms = 120000 };
+
 static struct driver d;
 
 static void on_late(struct loop_timer *timer)
@@ -465,6 +471,7 @@ static void on_cri_change(void *data)
 static struct err *open_cri(const char *socket)
 {
 	TRY(cri_open(&(struct cri_config){ .loop = d.loop,
+					   .keys = &keys,
 					   .socket = socket,
 					   .node = "node-1",
 					   .dir = d.dir,
@@ -493,6 +500,7 @@ static struct err *open_all(char **argv)
 								  .pause = argv[3] },
 				    &d.runtime));
 	TRY(agent_pods_open(&(struct pods_config){ .loop = d.loop,
+						   .keys = &keys,
 						   .clock = &d.clock.clock,
 						   .client = &d.client.client,
 						   .runtime = d.runtime,

@@ -16,6 +16,7 @@
 
 #include "agent/storage/disk/mount.h"
 #include "agent/storage/disk/remove.h"
+#include "agent/runtime/image/collect_step.h"
 #include "agent/runtime/image/image.h"
 #include "agent/runtime/image/image_archive.h"
 #include "agent/runtime/image/image_index.h"
@@ -63,6 +64,10 @@ TEST(image_archive, the_same_files_give_the_same_archive)
 	CHECK_OK(image_archive_write(two, &hello));
 	CHECK(file_hash(one) == file_hash(two));
 }
+
+static const struct config_agent default_keys = { .images_high_percent = 85,
+						  .images_low_percent = 80,
+						  .image_age_min_ms = 120000 };
 
 struct run {
 	struct world *w;
@@ -120,6 +125,7 @@ static void begin(struct run *r)
 	fake_clock_init(&r->clock, test_seed());
 	fake_client_init(&r->client, &r->clock);
 	config = (struct images_config){ .loop = r->loop,
+					 .keys = &default_keys,
 					 .client = &r->client.client,
 					 .dir = r->dir,
 					 .archives_dir = r->archives };
@@ -348,6 +354,77 @@ TEST(images, a_full_disk_removes_unused_images)
 	images_reclaim(r.images, on_reclaimed, NULL); /* No caller waits any more. */
 	images_reclaim(r.images, NULL, NULL);
 	err_free(r.error);
+	end(&r);
+}
+
+TEST(images, the_ages_decide_which_unused_image_may_go)
+{
+	static const struct {
+		int64_t min_ms, max_ms;
+		struct unused_image image;
+		bool needs_space, is_removable;
+	} rows[] = {
+		{ 100, 0, { 1000000, true }, false, false },
+		{ 100, 0, { 99, true }, true, false },
+		{ 100, 0, { 100, true }, true, true },
+		{ 100, 0, { 0, false }, true, true },
+		{ 100, 500, { 500, true }, false, false },
+		{ 100, 500, { 501, true }, false, true },
+		{ 100, 500, { 499, false }, false, false },
+		{ 100, 500, { 501, false }, false, true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const struct config_agent keys = { .image_age_min_ms = rows[i].min_ms,
+						   .image_age_max_ms = rows[i].max_ms };
+
+		CHECK_INT(image_is_removable(&keys, rows[i].image, rows[i].needs_space),
+			  rows[i].is_removable);
+	}
+}
+
+static size_t collect_after(struct run *r, uint64_t ms)
+{
+	struct image_view views[4];
+
+	world_run_until(r->w, world_now_ms(r->w) + ms);
+	images_collect(r->images);
+	settle(r);
+	return images_list(r->images, views, ARRAY_SIZE(views));
+}
+
+TEST(images, an_image_goes_after_the_maximum_age_since_its_last_use)
+{
+	const uint64_t hour_ms = 3600000;
+	const struct config_agent without_age = { .images_high_percent = 100 };
+	const struct config_agent with_age = { .images_high_percent = 100,
+					       .image_age_max_ms = (int64_t)hour_ms };
+	scoped_free char *archives = path_in_test_dir("archives");
+	scoped_free char *archive = path_in_test_dir("archives/hello.tar");
+	struct run r;
+
+	CHECK(mkdir(archives, 0755) == 0);
+	CHECK_OK(image_archive_write(archive, &hello));
+	begin(&r);
+	settle(&r);
+	images_reconfigure(r.images, &with_age);
+	CHECK_INT(collect_after(&r, 2 * hour_ms), 1); /* Its archive is still provided. */
+	end(&r);
+	forget_archives();
+
+	begin(&r);
+	settle(&r);
+	images_reconfigure(r.images, &with_age);
+	CHECK_INT(collect_after(&r, hour_ms / 2), 1); /* The age began with this start. */
+	ensure(&r, "hello", "Never");
+	rootfs(&r, true);
+	CHECK_INT(collect_after(&r, 2 * hour_ms), 1);
+	rootfs(&r, false);
+	CHECK_INT(collect_after(&r, hour_ms / 2), 1);
+	images_reconfigure(r.images, &without_age);
+	CHECK_INT(collect_after(&r, hour_ms), 1);
+	images_reconfigure(r.images, &with_age);
+	CHECK_INT(collect_after(&r, 0), 0);
 	end(&r);
 }
 

@@ -588,6 +588,44 @@ TEST(config, a_setting_precedes_the_file_which_precedes_defaults)
 	config_agent_deinit(&c);
 }
 
+TEST(config, only_live_keys_change_in_a_running_daemon)
+{
+	scoped_arena a = { 0 };
+	const struct value *running =
+		parse_yaml(&a, "{maxPods: 2, podPidsLimit: 2, ingressHTTP: 81}");
+	const struct value *wanted =
+		parse_yaml(&a, "{maxPods: 3, containerLogMaxFiles: 2, ingressHTTPS: 444}");
+	const struct value applied = config_apply_live(&a, running, wanted);
+
+	CHECK(value_equal(
+		&a, &applied,
+		parse_yaml(&a, "{maxPods: 3, containerLogMaxFiles: 2, ingressHTTP: 81}")));
+	CHECK_INT(value_integer(value_get(running, "maxPods")), 2);
+}
+
+TEST(config, keys_for_logs_and_images_have_the_rules_of_kubelet)
+{
+	static const char *const rows[][2] = {
+		{ "{containerLogMaxSize: 50Mi, containerLogMaxFiles: 2}", "" },
+		{ "{containerLogMaxFiles: 1}", "containerLogMaxFiles: must be a number from 2" },
+		{ "{containerLogMonitorInterval: 2s}", "must be a duration from 3s" },
+		{ "{imageGCHighThresholdPercent: 55, imageGCLowThresholdPercent: 50}", "" },
+		{ "{imageGCHighThresholdPercent: 80}",
+		  "80 must be less than imageGCHighThresholdPercent, 80" },
+		{ "{imageGCHighThresholdPercent: 101}", "must be a number from 1 to 100" },
+		{ "{imageMaximumGCAge: 168h}", "" },
+		{ "{imageMaximumGCAge: 2m}", "longer than imageMinimumGCAge" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_err struct err *e = config_settings_check(&a, parse_yaml(&a, rows[i][0]));
+
+		CHECK_INT(e != NULL, rows[i][1][0] != '\0');
+		CHECK(e == NULL || strstr(e->message, rows[i][1]) != NULL);
+	}
+}
+
 TEST(config, a_rewritten_yaml_file_keeps_its_comments)
 {
 	static const char *const rows[][3] = {
