@@ -340,7 +340,7 @@ static struct err *open_control(struct master *m)
 	scoped_free char *front_proxy_file = mem_printf("%s/front-proxy-ca.crt", m->config.pki);
 
 	struct control_config config = { .store = m->store,
-
+					 .keys = &m->config,
 					 .manifests = m->config.manifests,
 					 .auth = m->auth,
 					 .sessions = m->sessions,

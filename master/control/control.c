@@ -100,7 +100,8 @@ static void start_components(struct lane *l, uint64_t term)
 	log_info("starting components", LOG_STR("lane", LANE_NAME(l)), LOG_UINT("term", term));
 	l->term = term;
 	for (size_t i = 0; i < l->count; i++) {
-		if (l->running[i].component == &control_failover && !l->lane.config->fast_failover)
+		if (l->running[i].component == &control_failover &&
+		    !l->lane.config->keys->fast_failover)
 			continue;
 		if (l->running[i].component->lead != NULL)
 			l->running[i].component->lead(l->running[i].self, term);
@@ -242,7 +243,7 @@ static void open_controllers(struct lane *l)
 	open_components(l, lane_table[l - l->lane.control->lanes].controllers);
 	if (l == &l->lane.control->lanes[0] && l->lane.config->cloud != NULL)
 		open_component(l, l->lane.config->cloud);
-	if (l == &l->lane.control->lanes[0] && l->lane.config->fast_failover)
+	if (l == &l->lane.control->lanes[0] && l->lane.config->keys->fast_failover)
 		open_component(l, &control_failover);
 	l->state = LANE_OPEN;
 }
@@ -289,48 +290,51 @@ void control_ready(struct control *c)
 		loop_post(c->lanes[i].lane.loop, &c->lanes[i].ready_post, on_ready);
 }
 
-/* The components begin to lead anew, so that they judge every object by the new values. */
-static void on_tuning(struct loop_post *post)
-{
-	const struct control_tuning *t = container_of(post, struct control_tuning, post);
-	struct control_config *config = &t->control->config;
-	struct lane *l = &t->control->lanes[0];
-	const bool same = config->event_ttl_ms == t->event_ttl_ms &&
-			  config->fast_failover == t->fast_failover &&
-			  config->gateway_api == t->gateway_api &&
-			  config->ended_pods_max == t->ended_pods_max &&
-			  config->helm_charts == t->helm_charts &&
-			  config->history_ms == t->history_ms &&
-			  strcmp(config->reboot_window ?: "", t->reboot_window ?: "") == 0 &&
-			  strcmp(config->recycler_image ?: "", t->recycler_image ?: "") == 0;
+struct reconfiguration {
+	struct loop_post post;
+	struct control *control;
+	const struct config *keys;
+};
 
-	config->node_grace_ms = t->node_grace_ms;
-	config->event_ttl_ms = t->event_ttl_ms;
-	config->fast_failover = t->fast_failover;
-	config->recycler_image = t->recycler_image;
-	config->gateway_api = t->gateway_api;
-	config->ended_pods_max = t->ended_pods_max;
-	config->helm_charts = t->helm_charts;
-	config->history_ms = t->history_ms;
-	config->reboot_window = t->reboot_window;
+static bool is_same_text(const char *x, const char *y)
+{
+	return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
+}
+
+/* The keys by which components judge objects. */
+static bool are_same_for_components(const struct config *x, const struct config *y)
+{
+	return x->event_ttl_ms == y->event_ttl_ms && x->fast_failover == y->fast_failover &&
+	       x->gateway_api == y->gateway_api && x->ended_pods_max == y->ended_pods_max &&
+	       x->helm_charts == y->helm_charts && x->history_ms == y->history_ms &&
+	       x->recycle_volumes == y->recycle_volumes &&
+	       is_same_text(x->recycler_image, y->recycler_image) &&
+	       is_same_text(x->reboot_window, y->reboot_window);
+}
+
+/* The components begin to lead anew, so that they judge every object by the new values. */
+static void on_reconfiguration(struct loop_post *post)
+{
+	scoped_free struct reconfiguration *r = container_of(post, struct reconfiguration, post);
+	const bool same = are_same_for_components(r->control->config.keys, r->keys);
+	struct lane *l = &r->control->lanes[0];
+
+	r->control->config.keys = r->keys;
 	if (same || l->state != LANE_OPEN)
 		return;
 	stop_components(l);
-	manager_set_settings(l->lane.manager,
-			     (struct manager_settings){ .recycler_image = t->recycler_image,
-							.gateway_api = t->gateway_api,
-							.helm_charts = t->helm_charts,
-							.history_ms = t->history_ms,
-							.ended_pods_max = t->ended_pods_max });
-	if (t->fast_failover && l->running[l->count - 1].component != &control_failover)
+	manager_set_settings(l->lane.manager, control_manager_settings(r->keys));
+	if (r->keys->fast_failover && l->running[l->count - 1].component != &control_failover)
 		open_component(l, &control_failover);
 	on_status(l);
 }
 
-void control_tune(struct control *c, struct control_tuning *t)
+void control_reconfigure(struct control *c, const struct config *keys)
 {
-	t->control = c;
-	loop_post(c->lanes[0].lane.loop, &t->post, on_tuning);
+	struct reconfiguration *r = NEW(struct reconfiguration);
+
+	*r = (struct reconfiguration){ .control = c, .keys = keys };
+	loop_post(c->lanes[0].lane.loop, &r->post, on_reconfiguration);
 }
 
 /* ---- closing ---- */

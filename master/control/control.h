@@ -11,6 +11,7 @@
 #include "api/client/client.h"
 #include "api/server/server.h"
 #include "ctrl/core/signer.h"
+#include "daemon/config/config.h"
 #include "daemon/control_clock.h"
 
 struct cloud_settings;
@@ -32,16 +33,7 @@ struct control_config {
 	const char *version;
 	const char *kubernetes_version;
 	int64_t api_port;
-	int64_t node_grace_ms; /* Time without a heartbeat after which a node is lost; 0 = 50 s. */
-	bool fast_failover;    /* Machines of nodes are probed. */
-	const char *recycler_image; /* From here: see struct manager_settings. */
-	bool gateway_api;
-	size_t ended_pods_max;
-	bool helm_charts;
-	int64_t history_ms;
-	const char *reboot_window; /* NULL = none. */
-	/* Lifetime of Events after their last write; 0 = 1 h, -1 = for ever. */
-	int64_t event_ttl_ms;
+	const struct config *keys;   /* Borrowed until control_free; see control_reconfigure. */
 	const char *manifests;       /* Directory of manifests; NULL or "" = none. */
 	const char *root_ca;         /* PEM: the CA of the API server's certificate. */
 	const char *front_proxy_ca;  /* PEM; NULL = there is none. */
@@ -57,23 +49,10 @@ void control_start(struct control *c); /* Runs the loops' threads. */
 /* The cluster has other CAs, see root_ca and front_proxy_ca of control_config: publishes them. Copies the texts. Any
  * thread. */
 void control_set_cas(struct control *c, const char *root_ca, const char *front_proxy_ca);
-/* The members of struct control_config that settings of the cluster change. */
-struct control_tuning {
-	int64_t node_grace_ms; /* Has an effect only before control_ready. */
-	int64_t event_ttl_ms;
-	bool fast_failover;
-	const char *recycler_image;
-	bool gateway_api;
-	size_t ended_pods_max;
-	bool helm_charts;
-	int64_t history_ms;
-	const char *reboot_window;
-	/* Private. */
-	struct control *control;
-	struct loop_post post;
-};
-/* Borrows `t` until control_free. Any thread. */
-void control_tune(struct control *c, struct control_tuning *t);
+/* Replaces the keys of struct control_config, and borrows these too. Any thread. `nodeGrace` has an
+ * effect only before control_ready. */
+void control_reconfigure(struct control *c, const struct config *keys);
+struct manager_settings control_manager_settings(const struct config *keys);
 /* The initial objects of the cluster (roles, namespaces) exist: the components start to watch,
  * and act when this master leads. Any thread, once. */
 void control_ready(struct control *c);

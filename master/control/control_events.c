@@ -143,7 +143,7 @@ static void on_round(struct loop_timer *timer)
 /* The samples were spaced for the former lifetime, so a new one begins without them. */
 static void follow_ttl(struct event_sweep *s)
 {
-	const int64_t ttl_ms = s->lane->config->event_ttl_ms ?: (int64_t)TTL_MS_DEFAULT;
+	const int64_t ttl_ms = s->lane->config->keys->event_ttl_ms ?: (int64_t)TTL_MS_DEFAULT;
 
 	if ((uint64_t)ttl_ms == s->clock.ttl_ms)
 		return;
@@ -171,7 +171,7 @@ static void sweep_lead(void *component, uint64_t term)
 
 	follow_ttl(s);
 	s->term = term;
-	if (s->lane->config->event_ttl_ms >= 0)
+	if (s->lane->config->keys->event_ttl_ms >= 0)
 		begin_sweep(s, LEAD_PAUSE_MS);
 }
 

@@ -25,6 +25,17 @@ static struct client *client_for(void *data, const char *account)
 	return control_lane_client(data, user, groups, AGENT, account);
 }
 
+struct manager_settings control_manager_settings(const struct config *keys)
+{
+	return (struct manager_settings){
+		.recycler_image = keys->recycle_volumes ? keys->recycler_image : NULL,
+		.gateway_api = keys->gateway_api,
+		.helm_charts = keys->helm_charts,
+		.history_ms = keys->history_ms,
+		.ended_pods_max = (size_t)keys->ended_pods_max,
+	};
+}
+
 static void *open_manager(struct control_lane *l)
 {
 	static const char *const groups[] = { NULL };
@@ -39,12 +50,8 @@ static void *open_manager(struct control_lane *l)
 		.quota_rules = &control_quota_rules,
 		.signer = l->config->signer,
 		.zone_offset = time_zone_offset,
-		.periods.node_grace_ms = (uint64_t)l->config->node_grace_ms,
-		.settings.recycler_image = l->config->recycler_image,
-		.settings.gateway_api = l->config->gateway_api,
-		.settings.helm_charts = l->config->helm_charts,
-		.settings.history_ms = l->config->history_ms,
-		.settings.ended_pods_max = l->config->ended_pods_max,
+		.periods.node_grace_ms = (uint64_t)l->config->keys->node_grace_ms,
+		.settings = control_manager_settings(l->config->keys),
 	};
 
 	l->manager = manager_open(&config);

@@ -137,7 +137,7 @@ static void survey_cluster(struct reboots *r, const struct store_status *st,
 	r->progress = plan->progress;
 	v->waited_ms = loop_now_ms(r->lane->loop) - r->progress_ms;
 	v->random = rng_u64(loop_rng(r->lane->loop));
-	v->node_grace_ms = (uint64_t)r->lane->config->node_grace_ms;
+	v->node_grace_ms = (uint64_t)r->lane->config->keys->node_grace_ms;
 	v->refusal = r->refusal;
 	v->obstacle =
 		orders_obstacle(r->store, &r->arena) ?: find_unready_master(r->lane, &r->arena, st);
@@ -268,7 +268,7 @@ static void make_calls(struct reboots *r, const Tripod__V1__RebootPlan *plan,
 	if (r->call_count > 0 || reboot_is_active(plan))
 		call_next(r);
 	else
-		end_round(r, r->lane->config->reboot_window != NULL ? WINDOW_MS : UINT64_MAX);
+		end_round(r, r->lane->config->keys->reboot_window != NULL ? WINDOW_MS : UINT64_MAX);
 }
 
 /* ---- rounds ---- */
@@ -302,7 +302,7 @@ static bool follow_window(struct reboots *r, Tripod__V1__RebootPlan *plan)
 	scoped_err struct err *e = NULL;
 	struct time_window window;
 
-	if (!time_window_parse(r->lane->config->reboot_window ?: "", &window) ||
+	if (!time_window_parse(r->lane->config->keys->reboot_window ?: "", &window) ||
 	    !time_window_contains(&window, now_s))
 		return false;
 	if (reboot_plan_delays_window(plan) && plan->requested_s <= now_s &&

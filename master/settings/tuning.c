@@ -21,7 +21,6 @@ struct generation {
 	struct generation *previous;
 	struct config config;
 	const char *for_agents;
-	struct control_tuning control;
 	struct store *store;
 	struct store_tuning for_store;
 	struct loop_post post;
@@ -134,24 +133,14 @@ static void use_generation(struct master_tuning *t, const struct value *values,
 	session_table_set_settings(t->sessions, g->for_agents);
 	if (t->started == NULL)
 		session_table_set_grace(t->sessions, (uint32_t)c->node_grace_ms);
-	g->control = (struct control_tuning){ .node_grace_ms = (t->started ?: c)->node_grace_ms,
-					      .event_ttl_ms = c->event_ttl_ms,
-					      .fast_failover = c->fast_failover,
-					      .gateway_api = c->gateway_api,
-					      .recycler_image =
-						      c->recycle_volumes ? c->recycler_image : NULL,
-					      .helm_charts = c->helm_charts,
-					      .history_ms = c->history_ms,
-					      .reboot_window = c->reboot_window,
-					      .ended_pods_max = (size_t)c->ended_pods_max };
 	if (t->control != NULL)
-		control_tune(t->control, &g->control);
+		control_reconfigure(t->control, c);
 }
 
 void master_tuning_update(struct master_tuning *t, struct arena *a, const struct value *settings,
 			  const struct value *defaults, bool settled, struct value *report)
 {
-	struct value layers = value_object(), values;
+	struct value layers = value_object(), values, in_effect;
 	const char *for_agents;
 
 	value_set(a, &layers, "settings", config_select(a, settings, CONFIG_MASTER, SCOPE_RESTART));
@@ -159,9 +148,11 @@ void master_tuning_update(struct master_tuning *t, struct arena *a, const struct
 	values = config_layers_merge(a, &t->file->values, &layers,
 				     value_need_object(a, report, "problems"));
 	for_agents = describe_for_agents(a, settings, &values, !value_empty(defaults));
-	if (t->current == NULL || !value_equal(a, &values, &t->current->values) ||
+	in_effect =
+		t->started != NULL ? config_apply_live(a, &t->started->values, &values) : values;
+	if (t->current == NULL || !value_equal(a, &in_effect, &t->current->values) ||
 	    strcmp(for_agents, t->generations->for_agents) != 0 || (settled && t->started == NULL))
-		use_generation(t, &values, for_agents, settled);
+		use_generation(t, &in_effect, for_agents, settled);
 	if (settled && t->started == NULL)
 		t->started = t->current;
 	value_set(a, report, "keys", config_select(a, &values, CONFIG_MASTER, SCOPE_ALIKE));

@@ -12,7 +12,7 @@ struct master_tuning {
 	struct loop *store_loop;
 	struct session_table *sessions;
 	struct control *control; /* NULL with storeOnly. */
-	/* The keys now, and when controllers and sessions began; NULL before that. */
+	/* The keys in effect now, and when controllers and sessions began; NULL before that. */
 	const struct config *current, *started;
 	struct generation *generations;
 };

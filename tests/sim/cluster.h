@@ -52,6 +52,7 @@ struct cluster_master {
 	struct cluster *cluster;
 	struct process process;
 	int index;
+	struct config keys;
 	char vfs[32], dir[32], address[32], api_url[64];
 	struct sim_fs *fs;
 	struct store *store;

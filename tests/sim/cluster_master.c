@@ -130,10 +130,11 @@ static struct err *open_all(struct cluster_master *m)
 					  .version = PACKAGE_VERSION,
 					  .kubernetes_version = KUBERNETES,
 					  .api_port = 6443,
-					  .node_grace_ms = m->cluster->shape.node_grace_ms,
-					  .fast_failover = m->cluster->shape.has_machines,
+					  .keys = &m->keys,
 					  .root_ca = "no certificate\n" };
 
+	m->keys = (struct config){ .node_grace_ms = m->cluster->shape.node_grace_ms,
+				   .fast_failover = m->cluster->shape.has_machines };
 	m->store_loop = loop_new("store");
 	m->sessions = session_table_new(m->cluster->shape.node_grace_ms);
 	TRY(open_store(m));

@@ -16,6 +16,7 @@
 struct bench {
 	struct world *world;
 	struct store *store;
+	struct config keys;
 	struct control_config config;
 	struct control_lane lane;
 	void *sweep;
@@ -84,7 +85,8 @@ static struct bench *bench_open(int64_t ttl_ms)
 	urcu_memb_register_thread();
 	b->lane.loop = world_loop_new(b->world, "control");
 	b->store = single_open(b->lane.loop, test_dir());
-	b->config = (struct control_config){ .store = b->store, .event_ttl_ms = ttl_ms };
+	b->keys.event_ttl_ms = ttl_ms;
+	b->config = (struct control_config){ .store = b->store, .keys = &b->keys };
 	b->lane.config = &b->config;
 	return b;
 }
@@ -269,13 +271,13 @@ TEST(control_events, events_with_an_etcd_lease_or_disabled_expiry_stay)
 	grant_lease(b, 5);
 	put_event(b, "leased", 300 * MINUTE_MS, 300 * MINUTE_MS, 5);
 	put_event(b, "old", 300 * MINUTE_MS, 300 * MINUTE_MS, 0);
-	b->config.event_ttl_ms = -1;
+	b->keys.event_ttl_ms = -1;
 	open_sweep(b);
 	lead(b);
 	run_for(b, 70 * MINUTE_MS);
 	CHECK(is_there(b, "old"));
 	close_sweep(b);
-	b->config.event_ttl_ms = 0;
+	b->keys.event_ttl_ms = 0;
 	open_sweep(b);
 	lead(b);
 	run_for(b, 70 * MINUTE_MS);
