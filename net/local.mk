@@ -15,6 +15,7 @@ net_libnet_a_SOURCES = \
 	net/conn/conn_handshake.c \
 	net/conn/conn_impl.h \
 	net/conn/conn_listen.c \
+	net/conn/conn_liveness.c \
 	net/conn/conn_output.c \
 	net/conn/tcp_probe.c \
 	net/conn/tcp_probe.h \

@@ -277,7 +277,7 @@ static void on_reviewed(void *data, struct err *e)
 	/* Other responses to clients with a token stay within the limits for unknown clients. */
 	if (p->is_stream) {
 		http_claim(x, HTTP_READER_PATIENT);
-		conn_allow_pauses(x->conn);
+		conn_set_liveness(x->conn, CONN_LIVENESS_OF_STREAMS);
 		if (http_header_get(x, "upgrade").len > 0)
 			conn_set_long_linger(x->conn);
 	}

@@ -88,7 +88,7 @@ void request_claim(struct api_request *r)
 	http_claim(r->x, is_stream ? HTTP_READER_PATIENT : HTTP_READER_PROMPT);
 	/* The client of a watch can continue on a new connection, and loses nothing. */
 	if (is_stream && r->x->conn != NULL && strcmp(r->at.verb, "watch") != 0)
-		conn_allow_pauses(r->x->conn);
+		conn_set_liveness(r->x->conn, CONN_LIVENESS_OF_STREAMS);
 }
 
 #define WARNINGS_MAX        32

@@ -32,9 +32,6 @@
 #include "net/conn/conn_error.h"
 #include "net/conn/conn_impl.h"
 
-#define STREAM_DEAD_MS  30000
-#define STREAM_CHECK_MS 10000
-
 METRIC_GAUGE(connections_open, "tripod_connections_open", "Connections that exist");
 METRIC_COUNTER(handshakes_failed, "tripod_tls_handshake_failures_total",
 	       "TLS handshakes that failed or timed out");
@@ -184,25 +181,6 @@ void conn_begin_linger(struct conn *conn)
 	conn_start_reading(conn);
 }
 
-/*
- * With output on its way there are no keepalives, and the kernel would try for 15 minutes. Silence
- * alone proves nothing, since probes of a closed window can be two minutes apart.
- */
-static void check_peer(struct conn *conn)
-{
-	struct tcp_info info;
-	socklen_t len = sizeof(info);
-	uv_os_fd_t fd;
-
-	if (uv_fileno(&conn->uv.handle, &fd) == 0 &&
-	    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
-	    info.tcpi_last_ack_recv >= STREAM_DEAD_MS &&
-	    (info.tcpi_retransmits >= 3 || info.tcpi_probes >= 3))
-		conn_drop(conn, conn_stream_err(conn, UV_ETIMEDOUT));
-	else
-		loop_timer_start(&conn->deadline, STREAM_CHECK_MS);
-}
-
 static void deadline_cb(struct loop_timer *timer)
 {
 	struct conn *conn = container_of(timer, struct conn, deadline);
@@ -216,7 +194,7 @@ static void deadline_cb(struct loop_timer *timer)
 			  err_new(ERR_TIMEOUT, "TLS handshake with %s timed out", conn->remote));
 		break;
 	case CONN_OPEN:
-		check_peer(conn);
+		conn_check_peer(conn);
 		break;
 	case CONN_FLUSHING:
 		conn_drop(conn, err_new(ERR_TIMEOUT, "%s does not read the remaining output",
@@ -639,40 +617,4 @@ void conn_abort(struct conn *conn)
 	if (conn->uv.handle.type == UV_TCP && uv_fileno(&conn->uv.handle, &fd) == 0)
 		setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
 	conn_drop(conn, &aborted);
-}
-
-void conn_set_dead_after(struct conn *conn, uint32_t ms)
-{
-	/* Keepalive, in seconds, detects a dead peer of an idle connection; TCP_USER_TIMEOUT, in
-	 * milliseconds, bounds unacknowledged data. */
-	int one = 1, interval_s = (int)max(ms / 3000, 1), count = 3, user_ms = (int)ms;
-	uv_os_fd_t fd;
-
-	if (conn->uv.handle.type != UV_TCP || uv_fileno(&conn->uv.handle, &fd) != 0)
-		return;
-	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &interval_s, sizeof(interval_s));
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
-	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_ms, sizeof(user_ms));
-}
-
-void conn_allow_pauses(struct conn *conn)
-{
-	const int none = 0;
-	uv_os_fd_t fd;
-
-	if (conn->allows_pauses || !conn_is_open(conn))
-		return;
-	conn->allows_pauses = true;
-	if (conn->uv.handle.type != UV_TCP || uv_fileno(&conn->uv.handle, &fd) != 0)
-		return;
-	conn_set_dead_after(conn, STREAM_DEAD_MS);
-	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &none, sizeof(none));
-	loop_timer_start(&conn->deadline, STREAM_CHECK_MS);
-}
-
-bool conn_allows_pauses(const struct conn *conn)
-{
-	return conn->allows_pauses;
 }

@@ -100,15 +100,31 @@ void conn_set_close_within(struct conn *conn, uint64_t ms);
  * of what the peer has not read yet.
  */
 void conn_set_long_linger(struct conn *conn);
-/* Detects a dead peer sooner: TCP_USER_TIMEOUT and keepalive. */
-void conn_set_dead_after(struct conn *conn, uint32_t ms);
-/*
- * For the open connection of a stream. TCP_USER_TIMEOUT also expires while a living peer reads
- * nothing, so it is replaced: the peer is dead when its kernel has not answered for 30 to 40 s, or
- * for some minutes if it dies in a long pause. A later conn_set_dead_after restores the timeout.
- */
-void conn_allow_pauses(struct conn *conn);
+
+/* When the peer of a TCP connection counts as dead. Zeroed: as Linux decides, after many minutes. */
+struct conn_liveness {
+	/* Its kernel has acknowledged neither output nor keepalives for this time, or the peer has read
+	 * nothing for as long while output waits (TCP_USER_TIMEOUT). */
+	uint32_t dead_after_ms;
+	/* The peer may stop reading for any time. If it dies in such a pause, that is noticed only after
+	 * some minutes. */
+	bool allows_pauses;
+	bool is_watched; /* A keepalive follows each second of silence, for conn_silence. */
+};
+/* For logs, exec and other streams, whose reader may be a person. */
+#define CONN_LIVENESS_OF_STREAMS                                                                   \
+	((struct conn_liveness){ .dead_after_ms = 30000, .allows_pauses = true })
+/* Replaces all of the earlier policy. Does nothing unless the connection is open. */
+void conn_set_liveness(struct conn *conn, struct conn_liveness policy);
 bool conn_allows_pauses(const struct conn *conn);
+
+/* What the kernel knows of the other machine of a connection, whatever the programs at its ends do. */
+struct tcp_silence {
+	uint32_t for_ms;        /* Since its last packet. Answers to keepalives count. */
+	uint32_t round_trip_ms; /* With a margin for its variation, as in RFC 6298. */
+};
+/* Zeroed if this is not an established connection of TCP. */
+struct tcp_silence conn_silence(const struct conn *conn);
 
 /* Listener for at most max_connections at a time. With `shared`, several loops of this process
  * can listen on an address, each with a listener with the same `tls`; other processes and services

@@ -93,12 +93,13 @@ struct conn {
 	struct conn_shared *shared;
 	const struct conn_ops *ops; /* NULL: on_close is not called. */
 	void *data;
-	struct listener *listener;  /* The listener that counts it; NULL on the client side. */
-	uint64_t source;            /* See conn_source. */
-	struct tls_session *tls;    /* NULL: plain. */
-	uint64_t close_ms;          /* Time limit for flushing; 0 = LIMIT_CONNECTION_CLOSE_MS. */
-	uint64_t linger_ms;         /* The same for lingering. */
-	struct loop_timer deadline; /* For connecting, the handshake, check_peer and closing. */
+	struct listener *listener; /* The listener that counts it; NULL on the client side. */
+	uint64_t source;           /* See conn_source. */
+	struct tls_session *tls;   /* NULL: plain. */
+	uint64_t close_ms;         /* Time limit for flushing; 0 = LIMIT_CONNECTION_CLOSE_MS. */
+	uint64_t linger_ms;        /* The same for lingering. */
+	struct loop_timer
+		deadline; /* For connecting, the handshake, conn_check_peer and closing. */
 	/* Client: time for TCP and TLS together, and what conn_limit_connect leaves for TLS. */
 	uint64_t connect_ms, handshake_ms;
 	struct loop_later later; /* Flushes, and completes conn_resume and conn_close. */
@@ -117,7 +118,7 @@ struct conn {
 	bool socket_ended; /* FIN. */
 	bool tls_broken;   /* No close_notify any more. */
 	bool wants_writable;
-	bool allows_pauses;
+	struct conn_liveness liveness;
 	char remote[64];
 };
 
@@ -151,6 +152,16 @@ void conn_handshake_cancel(struct conn *conn); /* Does nothing if the connection
 /* net/conn/conn_flush.c: writes until the queue is empty or the kernel takes no more. From the loop's
  * callbacks only. */
 void conn_flush(struct conn *conn);
+
+/* net/conn/conn_liveness.c */
+struct tcp_timeouts {
+	int keepalive_s; /* The silence before the first keepalive, and between them; 0 = none. */
+	int keepalives;  /* How many may stay unanswered. */
+	int user_timeout_ms; /* 0 = none. */
+};
+struct tcp_timeouts conn_liveness_timeouts(struct conn_liveness policy); /* Pure. */
+void conn_liveness_apply(int fd, struct conn_liveness policy);
+void conn_check_peer(struct conn *conn); /* The deadline of an open connection has expired. */
 
 /* net/conn/conn_listen.c */
 void listener_connection_ended(struct conn *conn); /* The connection no longer counts. */

@@ -32,10 +32,7 @@
 #include "base/metrics.h"
 #include "net/conn/conn_impl.h"
 
-#define BACKLOG              4096 /* net.core.somaxconn may lower it. */
-#define KEEPALIVE_IDLE_S     30
-#define KEEPALIVE_INTERVAL_S 10
-#define KEEPALIVE_PROBES     3
+#define BACKLOG 4096 /* net.core.somaxconn may lower it. */
 
 METRIC_COUNTER(connections_accepted, "tripod_connections_accepted_total", "Connections accepted");
 METRIC_COUNTER(connections_refused, "tripod_connections_refused_total",
@@ -225,10 +222,7 @@ static void set_tcp_options(int fd, const struct listener_config *config, bool i
 	else if (config->freebind)
 		set_int(fd, IPPROTO_IP, IP_FREEBIND, 1);
 	set_int(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-	set_int(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-	set_int(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
-	set_int(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
-	set_int(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+	conn_liveness_apply(fd, CONN_LIVENESS_OF_STREAMS);
 }
 
 /* Returns whether the socket's file belongs to a dead process. */

@@ -96,8 +96,8 @@ void splice_begin(struct splices *s, struct conn *a, struct conn *b, struct byte
 		conn_close(b);
 		return;
 	}
-	conn_allow_pauses(a);
-	conn_allow_pauses(b);
+	conn_set_liveness(a, CONN_LIVENESS_OF_STREAMS);
+	conn_set_liveness(b, CONN_LIVENESS_OF_STREAMS);
 	conn_set_long_linger(a);
 	/* A command in a pod may read its input long after the client that sent it has gone. */
 	conn_set_close_within(b, (uint64_t)LIMIT_STREAM_CLOSE_MS);

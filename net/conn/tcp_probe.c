@@ -191,30 +191,3 @@ void tcp_probes_close(struct tcp_probes *p)
 		close(p->epoll_fd);
 	free(p);
 }
-
-struct tcp_silence tcp_silence_of(const struct conn *conn)
-{
-	struct tcp_info info;
-	socklen_t len = sizeof(info);
-	uv_os_fd_t fd;
-
-	if (uv_fileno(&conn->uv.handle, &fd) != 0 ||
-	    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0 ||
-	    info.tcpi_state != TCP_ESTABLISHED)
-		return (struct tcp_silence){ 0 };
-	return (struct tcp_silence){ .for_ms =
-					     min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv),
-				     .round_trip_ms =
-					     (info.tcpi_rtt + 4 * info.tcpi_rttvar) / 1000 };
-}
-
-void tcp_silence_watch(struct conn *conn)
-{
-	const int interval_s = 1;
-	uv_os_fd_t fd;
-
-	if (uv_fileno(&conn->uv.handle, &fd) != 0)
-		return;
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &interval_s, sizeof(interval_s));
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
-}

@@ -27,14 +27,4 @@ struct err *tcp_probes_send(struct tcp_probes *p, const char *name,
 			    const struct address *to) MUST_CHECK;
 size_t tcp_probes_running(const struct tcp_probes *p);
 
-/* What the kernel knows of the other machine of a connection, whatever the programs at its ends do. */
-struct tcp_silence {
-	uint32_t for_ms;        /* Since its last packet. Answers to keepalives count. */
-	uint32_t round_trip_ms; /* With a margin for its variation, as in RFC 6298. */
-};
-/* Zeroed if this is not an established connection of TCP. */
-struct tcp_silence tcp_silence_of(const struct conn *conn);
-/* After conn_set_dead_after, whose limit stays: a keepalive follows each second of silence. */
-void tcp_silence_watch(struct conn *conn);
-
 #endif

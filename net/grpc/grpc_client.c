@@ -138,7 +138,7 @@ static void on_open(struct conn *conn)
 	struct grpc_client *c = conn_data(conn);
 
 	c->open = true;
-	conn_set_dead_after(conn, c->dead_after_ms);
+	conn_set_liveness(conn, (struct conn_liveness){ .dead_after_ms = c->dead_after_ms });
 	grpc_client_work_soon(c);
 }
 

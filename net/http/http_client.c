@@ -206,7 +206,9 @@ static void keep_connection(struct http_request *r)
 static void on_open(struct conn *conn)
 {
 	((struct http_request *)conn_data(conn))->opened = true;
-	conn_allow_pauses(conn); /* Nothing else would notice the death of a stream's server. */
+	conn_set_liveness(
+		conn,
+		CONN_LIVENESS_OF_STREAMS); /* Nothing else would notice the death of a stream's server. */
 }
 
 static void end_connection(struct http_request *r)

@@ -16,7 +16,7 @@
 
 enum http_reader {
 	HTTP_READER_PROMPT,  /* A response that is not read is aborted. */
-	HTTP_READER_PATIENT, /* No time limit here; see also conn_allow_pauses. */
+	HTTP_READER_PATIENT, /* No time limit here; see also struct conn_liveness. */
 };
 /* The handler knows the client and limits what it holds. See also http_server_config.claims. */
 void http_claim(struct http_exchange *x, enum http_reader reader);

@@ -309,7 +309,7 @@ static void on_open(struct conn *conn)
 	struct http_connection *c = conn_data(conn);
 
 	c->received_ms = loop_now_ms(c->server->loop);
-	conn_set_dead_after(conn, DEAD_AFTER_MS);
+	conn_set_liveness(conn, (struct conn_liveness){ .dead_after_ms = DEAD_AFTER_MS });
 	if (strcmp(conn_alpn(conn), "h2") == 0)
 		select_protocol(c, &h2_protocol);
 	else if (strcmp(conn_alpn(conn), "http/1.1") == 0)

@@ -144,7 +144,8 @@ static void on_open(struct conn *conn)
 		return;
 	}
 	if (pc->t->dead_after_ms > 0)
-		conn_set_dead_after(conn, dead_after_of(pc));
+		conn_set_liveness(conn,
+				  (struct conn_liveness){ .dead_after_ms = dead_after_of(pc) });
 	pc->state = PEER_CONN_PREAMBLE;
 	loop_timer_start(&pc->deadline, PEER_HELLO_MS);
 	if (!pc->initiator)
@@ -505,7 +506,8 @@ static void set_dead_after(struct transport *transport, uint32_t ms)
 		struct peer_conn *pc = container_of(link, struct peer_conn, link);
 
 		if (pc->state != PEER_CONN_OPENING && pc->state != PEER_CONN_CLOSING)
-			conn_set_dead_after(pc->conn, dead_after_of(pc));
+			conn_set_liveness(pc->conn, (struct conn_liveness){
+							    .dead_after_ms = dead_after_of(pc) });
 	}
 }
 

@@ -64,13 +64,3 @@ void tcp_probes_close(struct tcp_probes *p)
 	if (p != NULL)
 		p->on_result = NULL;
 }
-
-/* Only tunnels ask for these two, and no simulated node is behind NAT. */
-struct tcp_silence tcp_silence_of(const struct conn *conn)
-{
-	return (struct tcp_silence){ 0 };
-}
-
-void tcp_silence_watch(struct conn *conn)
-{
-}

@@ -748,17 +748,19 @@ void conn_abort(struct conn *conn)
 	drop_conn(conn, &aborted);
 }
 
-void conn_set_dead_after(struct conn *conn, uint32_t ms)
+/* A simulated peer never counts as dead for not reading. */
+void conn_set_liveness(struct conn *conn, struct conn_liveness policy)
 {
-	conn->dead_after_ms = ms;
+	conn->allows_pauses = policy.allows_pauses;
+	conn->dead_after_ms = policy.dead_after_ms;
 	if (conn->state == OPEN)
-		loop_timer_start(&conn->probe, ms / 4);
+		loop_timer_start(&conn->probe, policy.dead_after_ms / 4);
 }
 
-/* A simulated peer never counts as dead for not reading. */
-void conn_allow_pauses(struct conn *conn)
+/* The simulated kernel sends no keepalives. */
+struct tcp_silence conn_silence(const struct conn *conn)
 {
-	conn->allows_pauses = true;
+	return (struct tcp_silence){ 0 };
 }
 
 bool conn_allows_pauses(const struct conn *conn)

@@ -128,7 +128,7 @@ static struct tcp_silence link_silence(const struct link *l)
 {
 	const struct conn *conn = l->closing ? NULL : grpc_client_conn(l->client);
 
-	return conn == NULL ? (struct tcp_silence){ 0 } : tcp_silence_of(conn);
+	return conn == NULL ? (struct tcp_silence){ 0 } : conn_silence(conn);
 }
 
 void link_grpc_init(struct link_grpc *g, struct tls *tls)

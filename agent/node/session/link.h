@@ -6,7 +6,7 @@
 #ifndef AGENT_NODE_SESSION_LINK_H
 #define AGENT_NODE_SESSION_LINK_H
 
-#include "net/conn/tcp_probe.h"
+#include "net/conn/conn.h"
 #include "proto/out/tripod/agent.pb-c.h"
 
 struct link;

@@ -218,7 +218,7 @@ static void on_control_dialed(struct tunnel_dial *dial, struct conn *conn, struc
 	c->retry_ms = RETRY_MS;
 	c->quiet_until_ms = 0;
 	conn_set(conn, &ops, c);
-	conn_set_dead_after(conn, CONTROL_DEAD_MS);
+	conn_set_liveness(conn, (struct conn_liveness){ .dead_after_ms = CONTROL_DEAD_MS });
 	loop_timer_start(&c->timer, FILLER_MS);
 	log_info("opened a tunnel", LOG_STR("master", c->master),
 		 LOG_STR("address", dial->route.address.text));

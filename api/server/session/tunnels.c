@@ -24,10 +24,11 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/metrics.h"
-#include "net/conn/tcp_probe.h"
+#include "net/conn/conn.h"
 
-#define QUIET_MS  1150 /* Plus a round trip: until a keepalive is missed. */
-#define SILENT_MS 250  /* Interval of checks from then on. */
+#define QUIET_MS  1150  /* Plus a round trip: until a keepalive is missed. */
+#define SILENT_MS 250   /* Interval of checks from then on. */
+#define DEAD_MS   30000 /* The connection is closed. */
 
 METRIC_GAUGE(open_tunnels, "tripod_node_tunnels", "Control connections of nodes with a tunnel");
 
@@ -189,7 +190,7 @@ static void on_post(struct loop_post *post)
 static void on_check(struct loop_timer *timer)
 {
 	struct tunnel *n = container_of(timer, struct tunnel, check);
-	const struct tcp_silence silence = tcp_silence_of(n->conn);
+	const struct tcp_silence silence = conn_silence(n->conn);
 	uint64_t quiet_ms = (uint64_t)QUIET_MS + silence.round_trip_ms;
 	bool silent = silence.for_ms >= quiet_ms;
 
@@ -233,7 +234,8 @@ void tunnels_add(struct tunnels *t, const char *node, struct conn *conn, void (*
 			      .state = TUNNEL_ANSWERING };
 	list_init(&n->waiting);
 	conn_set(conn, &ops, n);
-	tcp_silence_watch(conn);
+	conn_set_liveness(conn,
+			  (struct conn_liveness){ .dead_after_ms = DEAD_MS, .is_watched = true });
 	loop_timer_init(&n->check, n->loop, on_check);
 	loop_timer_start(&n->check, QUIET_MS);
 	metric_add(&open_tunnels, 1);

@@ -3,12 +3,14 @@
  * Tests of connections without TLS, on real sockets of the loopback: order and completeness of
  * bytes, backpressure, ends of all kinds.
  */
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "net/conn/conn_impl.h"
 #include "net/conn/name_lookup.h"
 #include "tests/unit/net/fixture.h"
 
@@ -617,6 +619,52 @@ TEST(conn, listeners_share_an_address_and_one_may_be_bound_early)
 	fixture_close(&f);
 }
 
+TEST(conn, the_options_of_a_socket_follow_from_its_policy)
+{
+	static const struct {
+		struct conn_liveness policy;
+		struct tcp_timeouts want;
+	} rows[] = {
+		{ { 0 }, { 0, 3, 0 } },
+		{ { .dead_after_ms = 500 }, { 1, 3, 500 } },
+		{ { .dead_after_ms = 20000 }, { 6, 3, 20000 } },
+		{ { .dead_after_ms = 30000, .allows_pauses = true }, { 10, 3, 0 } },
+		{ { .dead_after_ms = 20000, .is_watched = true }, { 1, 20, 20000 } },
+		{ { .dead_after_ms = 600000, .allows_pauses = true, .is_watched = true },
+		  { 1, 127, 0 } },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const struct tcp_timeouts got = conn_liveness_timeouts(rows[i].policy);
+
+		CHECK_INT(got.keepalive_s, rows[i].want.keepalive_s);
+		CHECK_INT(got.keepalives, rows[i].want.keepalives);
+		CHECK_INT(got.user_timeout_ms, rows[i].want.user_timeout_ms);
+	}
+}
+
+static int read_tcp_option(int fd, int option)
+{
+	socklen_t len = sizeof(int);
+	int value = -1;
+
+	CHECK(getsockopt(fd, IPPROTO_TCP, option, &value, &len) == 0);
+	return value;
+}
+
+TEST(conn, a_policy_leaves_nothing_of_the_one_before)
+{
+	scoped_fd fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	conn_liveness_apply(fd,
+			    (struct conn_liveness){ .dead_after_ms = 9000, .is_watched = true });
+	CHECK_INT(read_tcp_option(fd, TCP_USER_TIMEOUT), 9000);
+	conn_liveness_apply(fd, CONN_LIVENESS_OF_STREAMS);
+	CHECK_INT(read_tcp_option(fd, TCP_USER_TIMEOUT), 0);
+	CHECK_INT(read_tcp_option(fd, TCP_KEEPINTVL), 10);
+	CHECK_INT(read_tcp_option(fd, TCP_KEEPCNT), 3);
+}
+
 /* A peer that takes nothing: what we sent stays unacknowledged in its window, the kernel gives up
  * after the time we set. */
 static void talk_to_the_dead(struct end *end, enum event event, struct bytes data)
@@ -624,7 +672,7 @@ static void talk_to_the_dead(struct end *end, enum event event, struct bytes dat
 	static const uint8_t piece[64 * 1024];
 
 	if (event == ON_OPEN)
-		conn_set_dead_after(end->conn, 300);
+		conn_set_liveness(end->conn, (struct conn_liveness){ .dead_after_ms = 300 });
 	if (event != ON_OPEN && event != ON_WRITABLE)
 		return;
 	while (conn_write_pending(end->conn) < (size_t)LIMIT_CONNECTION_WRITE_BYTES / 2)

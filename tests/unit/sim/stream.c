@@ -194,7 +194,7 @@ TEST(stream, the_end_of_a_process_is_reported_and_that_of_a_machine_detected)
 	dial();
 	run(10);
 	CHECK_INT(client.opened, 2);
-	conn_set_dead_after(client.conn, 3000);
+	conn_set_liveness(client.conn, (struct conn_liveness){ .dead_after_ms = 3000 });
 	world_loop_kill(server.loop);
 	stream_host_crash(server.host, true);
 	run(1000);
