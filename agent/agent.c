@@ -19,6 +19,7 @@
 #include "api/machinery/tripod/gateway_table.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/replicated.h"
+#include "base/closing.h"
 
 struct agent {
 	struct agent_config
@@ -35,8 +36,7 @@ struct agent {
 	char selector[300];
 	char user_agent[96];
 	bool ready;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- Callbacks of the parts ---- */
@@ -135,7 +135,7 @@ static void on_reported(void *data, bool ready)
 
 	a->ready = ready;
 	session_report(a->session, ready, count_pods(a));
-	if (a->config.on_ready != NULL && a->closed == NULL)
+	if (a->config.on_ready != NULL && !a->closing.has_begun)
 		a->config.on_ready(a->config.data, ready || (a->machine != NULL &&
 							     machine_is_obstructed(a->machine)));
 }
@@ -222,7 +222,7 @@ static void on_session_change(void *data)
 	struct agent *a = data;
 	struct session_status st;
 
-	if (a->closed != NULL)
+	if (a->closing.has_begun)
 		return;
 	session_status_get(a->session, &st);
 	if (st.connected && a->node != NULL)
@@ -249,7 +249,7 @@ static char *on_settings(void *data, const char *json)
 {
 	struct agent *a = data;
 
-	return a->machine == NULL || a->node == NULL || a->closed != NULL
+	return a->machine == NULL || a->node == NULL || a->closing.has_begun
 		       ? NULL
 		       : a->config.on_settings(a->config.data, json);
 }
@@ -347,12 +347,11 @@ struct err *agent_open(const struct agent_config *config, struct agent **ret)
 static void on_session_closed(void *data)
 {
 	struct agent *a = data;
-	void (*closed)(void *) = a->closed;
-	void *closed_data = a->closed_data;
+	const struct closing closing = a->closing;
 
 	free(a->labels);
 	free(a);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 static void on_pods_closed(void *data)
@@ -390,8 +389,7 @@ static void close_node(void *data)
 /* Pods that end for a shutdown still need calls: for their status, their volumes and the lease of fencing. */
 void agent_close(struct agent *a, void (*closed)(void *data), void *data)
 {
-	a->closed = closed;
-	a->closed_data = data;
+	closing_begin(&a->closing, closed, data);
 	if (a->machine != NULL && a->node != NULL)
 		machine_quiesce(a->machine, close_node, a);
 	else

@@ -53,7 +53,7 @@ static void on_change(void *data)
 {
 	struct machine *m = data;
 
-	if (m->pods != NULL && m->closed == NULL)
+	if (m->pods != NULL && !m->closing.has_begun)
 		m->config.on_change(m->config.data);
 }
 
@@ -61,7 +61,7 @@ static void on_pod_range(void *data, bool v6, const struct cidr *former)
 {
 	struct machine *m = data;
 
-	if (m->pods != NULL && m->closed == NULL)
+	if (m->pods != NULL && !m->closing.has_begun)
 		agent_pods_leave_range(m->pods, v6, former);
 }
 
@@ -760,8 +760,7 @@ static void on_closed(void *data)
 
 static void finish_close(struct machine *m)
 {
-	void (*closed)(void *) = m->closed;
-	void *data = m->closed_data;
+	const struct closing closing = m->closing;
 
 	if (m->runtime != NULL)
 		m->runtime->ops->free(m->runtime);
@@ -771,7 +770,7 @@ static void finish_close(struct machine *m)
 	arena_deinit(&m->arena);
 	arena_deinit(&m->state);
 	free(m);
-	closed(data);
+	closing_end(closing);
 }
 
 /* Begins to close a subsystem that is open, and returns from the calling function. */
@@ -829,8 +828,7 @@ void machine_quiesce(struct machine *m, void (*done)(void *data), void *data)
 
 void machine_close(struct machine *m, void (*closed)(void *data), void *data)
 {
-	m->closed = closed;
-	m->closed_data = data;
+	closing_begin(&m->closing, closed, data);
 	flex_set_stopping(true);
 	if (m->devices != NULL)
 		devices_set_pods(m->devices, NULL);

@@ -7,6 +7,7 @@
 #include "agent/network/setup.h"
 #include "agent/node/preflight/preflight.h"
 #include "agent/runtime/selinux/selinux_host.h"
+#include "base/closing.h"
 
 struct machine {
 	struct machine_config config;
@@ -42,8 +43,7 @@ struct machine {
 	struct shutdown *shutdown;
 	struct node_usage *usage;
 	struct agent_server *server;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 #endif

@@ -20,6 +20,7 @@ base_libbase_a_SOURCES = \
 	base/crash/verdict.h \
 	base/crash/work.c \
 	base/crash/work.h \
+	base/closing.h \
 	base/crc32c.c \
 	base/crc32c.h \
 	base/os/dir_scan.c \

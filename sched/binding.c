@@ -421,7 +421,7 @@ static void tick_binding(struct binding *b)
 	if (b->unknown) {
 		struct pod *p = find_pod(b);
 
-		if (p == NULL || p->node_name != NULL || b->sched->closing) {
+		if (p == NULL || p->node_name != NULL || b->sched->closing.has_begun) {
 			end_binding(b);
 			return;
 		}
@@ -439,7 +439,7 @@ static void tick_verifying(struct binding *b)
 {
 	struct pod *p = find_pod(b);
 
-	if (b->error != NULL && b->status != 404 && !b->sched->closing) {
+	if (b->error != NULL && b->status != 404 && !b->sched->closing.has_begun) {
 		sm_move(&b->sm, PAUSED);
 		clock_timer_start(&b->timer, PAUSE_MS);
 	} else if (p != NULL && p->node_name != NULL) {

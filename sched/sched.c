@@ -50,7 +50,7 @@ static void measure_queue(const struct sched *s)
 
 void sched_wake(struct sched *s)
 {
-	if (s->term != 0 && !s->closing)
+	if (s->term != 0 && !s->closing.has_begun)
 		clock_timer_start(&s->pump_timer, 0);
 }
 
@@ -59,7 +59,7 @@ void sched_failed(struct sched *s, struct pod *p, const char *message)
 	metric_add(&attempts_error, 1);
 	if (p->queued != NULL)
 		sched_queue_failed(&s->queue, p->queued, clock_now_ms(s->clock));
-	if (s->term == 0 || s->closing || message == NULL)
+	if (s->term == 0 || s->closing.has_begun || message == NULL)
 		return;
 	sched_status_write(s, p, "SchedulerError", message, "");
 }
@@ -185,7 +185,7 @@ static void on_pump(struct clock_timer *timer)
 	uint64_t now = clock_now_ms(s->clock), begin_us = clock_now_us(s->clock);
 	struct queued *w = NULL;
 
-	if (s->term == 0 || s->closing || !sched_watches_synced(s))
+	if (s->term == 0 || s->closing.has_begun || !sched_watches_synced(s))
 		return;
 	sched_bindings_continue(s);
 	sched_queue_tick(&s->queue, now);
@@ -279,18 +279,17 @@ static void free_all(struct sched *s)
 
 static void finish_close(struct sched *s)
 {
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	free_all(s);
-	closed(data);
+	closing_end(closing);
 }
 
 void sched_write_ended(struct sched *s)
 {
 	if (s->writes-- == LIMIT_SCHED_WRITES)
 		sched_wake(s);
-	if (s->closing && s->writes == 0)
+	if (s->closing.has_begun && s->writes == 0)
 		finish_close(s);
 }
 
@@ -304,9 +303,7 @@ static void on_idle(struct clock_timer *timer)
 
 void sched_close(struct sched *s, void (*closed)(void *data), void *data)
 {
-	s->closing = true;
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	s->term = 0;
 	clock_timer_stop(&s->pump_timer);
 	sched_watches_close(s);

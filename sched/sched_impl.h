@@ -8,6 +8,7 @@
 
 #include "api/client/events.h"
 #include "api/machinery/tripod/object_work.h"
+#include "base/closing.h"
 #include "sched/cycle.h"
 #include "sched/follow.h"
 #include "sched/sched.h"
@@ -62,9 +63,7 @@ struct sched {
 	uint64_t term;            /* 0 if this master does not lead. */
 	uint64_t bound, attempts;
 	uint64_t attempt_us; /* Begin of the last attempt. */
-	bool closing;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* sched.c */

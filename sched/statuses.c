@@ -70,7 +70,7 @@ static void on_done(struct write *w, const struct client_answer *answer)
 	(void)answer;
 	map_remove(&s->status_writes, BYTES_STR(x->key));
 	status_free(x);
-	if (s->closing)
+	if (s->closing.has_begun)
 		return;
 	start_next(s);
 	if (awaited) {

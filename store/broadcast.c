@@ -26,7 +26,7 @@ static void send_broadcast(struct loop_post *post)
 	body.payload = (ProtobufCBinaryData){ .len = b->len, .data = b->payload };
 	m.body_case = TRIPOD__PEER__MESSAGE__BODY_BROADCAST;
 	m.broadcast = &body;
-	if (!s->failed && !s->closing) {
+	if (!s->failed && !s->stopping) {
 		buf_reset(&s->packed);
 		peer_pack(&m, &s->packed);
 		part = (struct transport_part){ .bytes = buf_bytes(&s->packed) };

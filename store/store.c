@@ -172,7 +172,7 @@ static void on_database(void *data)
 
 	if (s->failed)
 		return;
-	if (s->core != NULL && !s->closing)
+	if (s->core != NULL && !s->stopping)
 		raft_loop_compact(s);
 	raft_loop_turn(s);
 }
@@ -327,7 +327,7 @@ static void check_contact(struct store *s, uint64_t now)
 
 static bool is_idle(const struct store *s)
 {
-	return s->idle.index != 0 && s->leader != 0 && !s->closing;
+	return s->idle.index != 0 && s->leader != 0 && !s->stopping;
 }
 
 /* Most of a tick's work is to repeat messages for requests and steps. */
@@ -521,14 +521,13 @@ struct err *store_open_with(const struct store_config *config,
 static void call_closed(struct loop_post *post)
 {
 	struct store *s = container_of(post, struct store, close_post);
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	s->transport->ops->free(s->transport);
 	s->disk->ops->free(s->disk);
 	free_all(s);
 	free(s);
-	closed(data);
+	closing_end(closing);
 }
 
 static void transport_stopped(void *data)
@@ -630,7 +629,7 @@ static void begin_close(struct loop_post *post)
 
 	if (s->failed)
 		return;
-	s->closing = true;
+	s->stopping = true;
 	s->close_step = CLOSE_IDLE;
 	s->closing_ms = loop_now_ms(s->loop) + CLOSE_IDLE_MS;
 	continue_closing(s);
@@ -638,8 +637,7 @@ static void begin_close(struct loop_post *post)
 
 void store_close(struct store *s, void (*closed)(void *data), void *data)
 {
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	loop_post(s->loop, &s->close_post, begin_close);
 }
 

@@ -354,7 +354,7 @@ void store_maintenance_tick(struct store *s)
 	witness_count_silence(s);
 	if (s->config.witness)
 		witness_tick(s);
-	if (s->failed || !store_serves_as_leader(s) || s->closing)
+	if (s->failed || !store_serves_as_leader(s) || s->stopping)
 		return;
 	space_hand_over(s); /* With a full disk, it may never reach the floor. */
 	if (s->failed || s->applied < s->floor || store_is_disputed(s))

@@ -63,7 +63,7 @@ static void on_down(void *data, const char *name, bool refused)
 	led = p->raft_id != 0 && p->raft_id == s->leader;
 	p->up = false;
 	form_loop_down(s, p);
-	if (refused && led && s->core != NULL && !s->closing)
+	if (refused && led && s->core != NULL && !s->stopping)
 		raft_loop_leader_gone(s);
 	s->publication.dirty = true;
 	raft_loop_turn(s);
@@ -80,7 +80,7 @@ static void on_unknown(void *data, const char *name, struct bytes packed)
 
 	if (hello == NULL)
 		return;
-	if (!s->failed && !s->closing && (s->meta.formed != WAL_NEW || hello->formed))
+	if (!s->failed && !s->stopping && (s->meta.formed != WAL_NEW || hello->formed))
 		(void)peer_set_add(s, name, hello->address);
 	tripod__peer__hello__free_unpacked(hello, NULL);
 }

@@ -122,7 +122,7 @@ static void dispatch_request(struct store *s, struct pending *p)
 		heap_push(&s->requests.deadlines, &p->deadline, loop_now_ms(s->loop) + timeout_ms);
 	if (s->failed)
 		return;
-	if (s->closing) {
+	if (s->stopping) {
 		pending_answer(p, &store_err_closed);
 		return;
 	}

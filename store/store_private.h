@@ -13,6 +13,7 @@
 
 #include <pthread.h>
 
+#include "base/closing.h"
 #include "base/heap.h"
 #include "base/map.h"
 #include "store/encryption/member.h"
@@ -309,9 +310,8 @@ struct store {
 	struct member_encryption encryption;
 
 	bool failed;
-	bool closing;
-	void (*closed)(void *data);
-	void *closed_data;
+	bool stopping;
+	struct closing closing;
 	uint64_t closing_ms;
 	enum {
 		CLOSE_NOT,

@@ -100,7 +100,7 @@ static void fill_status(const struct store *s, struct store_status *st)
 		.leader_id = s->leader,
 		.role = role_of(s),
 		.ready = s->core != NULL && s->leader != 0 && !s->contact_lost && s->caught_up &&
-			 !s->closing && !s->witness.removed && !is_disputed,
+			 !s->stopping && !s->witness.removed && !is_disputed,
 		.removed = s->witness.removed,
 		.caught_up = s->caught_up,
 		.is_disputed = is_disputed,

@@ -18,6 +18,7 @@
 
 #define LOG_COMPONENT "node"
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "agent/node/node.h"
 #include "api/client/events.h"
@@ -57,8 +58,7 @@ struct node {
 	uint64_t reported_ms;
 	uint64_t wait_ms;
 	bool registered, watching, seen, reported_ready, changed;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void tick_status(struct node *n);
@@ -67,11 +67,10 @@ static void tick_status(struct node *n);
 
 static bool finish_close(struct node *n)
 {
-	if (n->closed == NULL)
+	if (!n->closing.has_begun)
 		return false;
 	if (!n->object.busy && !n->status.busy) {
-		void (*closed)(void *) = n->closed;
-		void *data = n->closed_data;
+		const struct closing closing = n->closing;
 		struct call *const calls[] = { &n->object, &n->status };
 
 		/* The last answer can arrive before the timer that node_close has started. */
@@ -83,7 +82,7 @@ static bool finish_close(struct node *n)
 		events_close(n->events);
 		arena_deinit(&n->arena);
 		free(n);
-		closed(data);
+		closing_end(closing);
 	}
 	return true;
 }
@@ -398,7 +397,7 @@ static void on_check(struct clock_timer *t)
 
 void node_changed(struct node *n)
 {
-	if (n->closed != NULL)
+	if (n->closing.has_begun)
 		return;
 	n->changed = true;
 	clock_timer_start(&n->check_timer, 0);
@@ -406,7 +405,7 @@ void node_changed(struct node *n)
 
 void node_registration_retry(struct node *n)
 {
-	if (n->closed == NULL && clock_timer_active(&n->retry))
+	if (!n->closing.has_begun && clock_timer_active(&n->retry))
 		clock_timer_start(&n->retry, 0);
 }
 
@@ -437,7 +436,6 @@ void node_close(struct node *n, void (*closed)(void *data), void *data)
 	clock_timer_stop(&n->check_timer);
 	if (n->watching)
 		client_unwatch(n->config.client, &n->watch);
-	n->closed = closed;
-	n->closed_data = data;
+	closing_begin(&n->closing, closed, data);
 	clock_timer_start(&n->retry, 0);
 }

@@ -304,17 +304,16 @@ static void remove_empty_cgroup(struct pods *p)
 static void on_closed(struct loop_timer *timer)
 {
 	struct pods *p = container_of(timer, struct pods, log_timer);
-	void (*closed)(void *data) = p->closed;
-	void *data = p->data;
+	const struct closing closing = p->closing;
 
 	release_cgroup(p);
 	pods_free(p);
-	closed(data);
+	closing_end(closing);
 }
 
 void pods_worker_gone(struct pods *p)
 {
-	if (!p->closing || p->workers.count > 0 || p->reservation != NULL ||
+	if (!p->closing.has_begun || p->workers.count > 0 || p->reservation != NULL ||
 	    loop_timer_active(&p->log_timer))
 		return;
 	loop_timer_init(&p->log_timer, p->config.loop, on_closed);
@@ -340,10 +339,8 @@ void agent_pods_close(struct pods *p, void (*closed)(void *data), void *data)
 
 	if (count == 0)
 		remove_empty_cgroup(p);
-	p->closing = true;
 	p->config.runtime->observer = NULL;
-	p->closed = closed;
-	p->data = data;
+	closing_begin(&p->closing, closed, data);
 	for (size_t i = 0; i < count; i++)
 		pod_worker_detach(list[i]);
 	if (p->config.network->ops->stop != NULL)

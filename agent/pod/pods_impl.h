@@ -32,6 +32,7 @@
 #include "agent/runtime/oci_spec.h"
 #include "api/client/events.h"
 #include "api/client/known.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/map.h"
 #include "base/sm.h"
@@ -78,9 +79,7 @@ struct pods {
 	struct memory_qos reserved;      /* The sum of all pods, as last written. */
 	struct reservation *reservation; /* A write is in progress. */
 	bool refuses;                    /* See agent_pods_refuse(). */
-	bool closing;
-	void (*closed)(void *data);
-	void *data;
+	struct closing closing;
 };
 
 struct container_start;

@@ -46,7 +46,7 @@ void agent_pods_warn(struct pods *p, const char *uid, const char *reason, const 
 	};
 	struct pod_worker *w = uid != NULL ? map_get(&p->workers, BYTES_STR(uid)) : NULL;
 
-	if (p->closing)
+	if (p->closing.has_begun)
 		return;
 	if (w != NULL)
 		pod_worker_event(w, NULL, EVENT_WARNING, reason, "%s", message);

@@ -65,7 +65,7 @@ void report_announce_change(const struct pod_worker *w)
 {
 	struct pod_devices *d = w->pods->config.devices;
 
-	if (d != NULL && !w->pods->closing)
+	if (d != NULL && !w->pods->closing.has_begun)
 		d->ops->pods_changed(d);
 }
 

@@ -95,7 +95,7 @@ void reservation_update(struct pods *p)
 {
 	struct memory_qos sum;
 
-	if (!p->host.memory_qos.reserves || p->reservation != NULL || p->closing)
+	if (!p->host.memory_qos.reserves || p->reservation != NULL || p->closing.has_begun)
 		return;
 	sum = sum_pods(p);
 	if (sum.min != p->reserved.min || sum.low != p->reserved.low)

@@ -143,7 +143,7 @@ void pod_worker_take_back(struct pod_worker *w)
 		return;
 	blob_unref(w->set_aside);
 	w->set_aside = NULL;
-	if (!p->closing)
+	if (!p->closing.has_begun)
 		loop_timer_start(&p->set_aside_timer, 0);
 }
 

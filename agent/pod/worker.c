@@ -93,7 +93,7 @@ int64_t pod_worker_clock(const struct pod_worker *w)
 
 bool pod_worker_closing(const struct pod_worker *w)
 {
-	return w->pods->closing || pod_worker_is(w, WORKER_DETACHED);
+	return w->pods->closing.has_begun || pod_worker_is(w, WORKER_DETACHED);
 }
 
 struct pod_container *pod_worker_container(const struct container_run *c)
@@ -169,7 +169,7 @@ static void free_worker(struct pod_worker *w)
 
 	work_forget(w);
 	pod_worker_take_back(w);
-	if (w->record.stage == POD_STAGE_CLEARED && !p->closing)
+	if (w->record.stage == POD_STAGE_CLEARED && !p->closing.has_begun)
 		remove_dir(w);
 	loop_later_cancel(p->config.loop, &w->later);
 	loop_timer_stop(&w->wake);
@@ -187,7 +187,7 @@ static void free_worker(struct pod_worker *w)
 	free(w->name);
 	free(w->mirror_uid);
 	free(w);
-	if (successor != NULL && !p->closing)
+	if (successor != NULL && !p->closing.has_begun)
 		pods_add(p, successor, has_remains);
 	pod_tree_unref(successor);
 	pods_capacity_changed(p);
@@ -209,7 +209,7 @@ static void cancel_volumes(struct pod_worker *w)
 	struct pod_volumes *v = w->pods->config.volumes;
 
 	if (w->record.busy && !w->record.volumes_ready && v->ops->cancel != NULL &&
-	    (w->pods->closing || pod_is_deleted(&w->record) ||
+	    (w->pods->closing.has_begun || pod_is_deleted(&w->record) ||
 	     pod_is_finished(&w->tree->pod, &w->record)))
 		v->ops->cancel(v, w->uid);
 }

@@ -67,7 +67,7 @@ void request_unref(struct api_request *r)
 	api_release_kinds(r);
 	arena_deinit(&r->arena);
 	free(r);
-	if (--s->requests == 0 && s->closing)
+	if (--s->requests == 0 && s->stopping)
 		api_server_end(s);
 }
 

@@ -127,7 +127,7 @@ static void on_splice_end(struct splices *splices, void *upgraded)
 
 	if (upgraded != NULL)
 		request_unref(upgraded);
-	if (--s->requests == 0 && s->closing)
+	if (--s->requests == 0 && s->stopping)
 		api_server_end(s);
 }
 
@@ -203,8 +203,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 /* Requests may wait for the store after the listener is closed: the last one frees the server. */
 void api_server_end(struct api_server *s)
 {
-	void (*closed)(void *) = s->closed;
-	void *closed_data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	grpc_server_free(s->grpc);
 	documents_free(&s->documents);
@@ -226,14 +225,14 @@ void api_server_end(struct api_server *s)
 	pod_index_free(s->pod_index);
 	arena_deinit(&s->scratch);
 	free(s);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 static void on_closed(void *data)
 {
 	struct api_server *s = data;
 
-	s->closing = true;
+	s->stopping = true;
 	/* These calls have no waiting request any more. The extra count keeps the server until all
 	 * have ended. */
 	s->requests++;
@@ -248,8 +247,7 @@ static void on_closed(void *data)
 void api_server_close(struct api_server *s, uint64_t grace_ms, void (*closed)(void *data),
 		      void *data)
 {
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	session_end_all(s);
 	http_pool_close(&s->pool, s->loop, NULL);
 	splice_abort_all(&s->splices);

@@ -5,6 +5,7 @@
 
 #include "api/server/flow.h"
 #include "api/server/server.h"
+#include "base/closing.h"
 #include "base/map.h"
 #include "net/conn/splice.h"
 #include "net/http/http_pool.h"
@@ -15,8 +16,7 @@ struct api_server {
 	struct http_server *http;
 	char too_large[256]; /* Response to a body above the limit: a Status. */
 	struct grpc_server *grpc;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 	struct list sessions;      /* Agent sessions. (session.c) */
 	struct splices splices;    /* Upgraded connections. */
 	struct list watch_sockets; /* Watches over a WebSocket. (watch.c) */
@@ -25,7 +25,7 @@ struct api_server {
 	struct backlog *backlog;
 	uint64_t requests; /* Alive: some outlive their exchange. */
 	/* The listener is closed; the last request frees the server. */
-	bool closing;
+	bool stopping;
 	struct list documents; /* Created at first use. (documents.c) */
 	struct map hashes;     /* Of the OpenAPI documents of built-in groups. (paths.c) */
 	struct custom_kinds *kinds;

@@ -19,6 +19,7 @@
 
 #include <stdio.h>
 
+#include "base/closing.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/sm.h"
@@ -87,10 +88,8 @@ struct manager {
 	bool recheck;       /* The cache has changed: check the parked keys. */
 	bool needs_changed; /* Or may have: ask all controllers again. */
 	int64_t wall_offset_ms; /* From the monotonic clock, when all objects were last enqueued. */
-	struct clock_timer work, delayed, catch_up, closing;
-	bool closed;
-	void (*on_closed)(void *data);
-	void *closed_data;
+	struct clock_timer work, delayed, catch_up, close_timer;
+	struct closing closing;
 };
 
 static void schedule_work(struct manager *m)
@@ -580,7 +579,7 @@ static void on_lease_written(struct leader_lease *l, int64_t revision)
 
 void manager_lead(struct manager *m, uint64_t term)
 {
-	if (m->closed || (sm_state(&m->sm) != FOLLOWING && m->term == term))
+	if (m->closing.has_begun || (sm_state(&m->sm) != FOLLOWING && m->term == term))
 		return;
 	manager_stop_leading(m);
 	m->term = term;
@@ -823,7 +822,7 @@ struct manager *manager_open(const struct manager_config *config)
 	clock_timer_init(&m->work, config->clock, on_work);
 	clock_timer_init(&m->delayed, config->clock, on_delayed);
 	clock_timer_init(&m->catch_up, config->clock, on_catch_up);
-	clock_timer_init(&m->closing, config->clock, on_closing);
+	clock_timer_init(&m->close_timer, config->clock, on_closing);
 	m->lease = (struct leader_lease){ .client = config->client,
 					  .clock = config->clock,
 					  .name = "kube-controller-manager",
@@ -844,9 +843,8 @@ struct manager *manager_open(const struct manager_config *config)
 
 static void on_closing(struct clock_timer *timer)
 {
-	struct manager *m = container_of(timer, struct manager, closing);
-	void (*closed)(void *data) = m->on_closed;
-	void *data = m->closed_data;
+	struct manager *m = container_of(timer, struct manager, close_timer);
+	const struct closing closing = m->closing;
 
 	for (size_t i = 0; i < m->instance_count; i++) {
 		queue_deinit(&m->instances[i].queue);
@@ -857,14 +855,14 @@ static void on_closing(struct clock_timer *timer)
 	leader_lease_deinit(&m->lease);
 	free(m->instances);
 	free(m);
-	closed(data);
+	closing_end(closing);
 }
 
 static void close_when_idle(struct manager *m)
 {
-	if (m->closed && m->quota.in_flight == 0 && !m->lease.in_flight &&
-	    !clock_timer_active(&m->closing))
-		clock_timer_start(&m->closing, 0);
+	if (m->closing.has_begun && m->quota.in_flight == 0 && !m->lease.in_flight &&
+	    !clock_timer_active(&m->close_timer))
+		clock_timer_start(&m->close_timer, 0);
 }
 
 static void on_lease_idle(struct leader_lease *l)
@@ -883,9 +881,7 @@ static void on_quota_idle(struct run_quota *q)
 void manager_close(struct manager *m, void (*closed)(void *data), void *data)
 {
 	manager_stop_leading(m);
-	m->closed = true;
-	m->on_closed = closed;
-	m->closed_data = data;
+	closing_begin(&m->closing, closed, data);
 	m->quota.on_idle = on_quota_idle;
 	cache_close(m->cache);
 	m->cache = NULL;

@@ -453,8 +453,7 @@ static void begin_check(struct gc *gc, struct queue_key *key, const struct gc_no
 
 static void free_all(struct gc *gc)
 {
-	void (*closed)(void *data) = gc->closed;
-	void *data = gc->closed_data;
+	const struct closing closing = gc->closing;
 
 	clock_timer_stop(&gc->work);
 	aggregated_kinds_deinit(&gc->aggregated);
@@ -466,7 +465,7 @@ static void free_all(struct gc *gc)
 	}
 	free(gc->watches);
 	free(gc);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_work(struct clock_timer *timer)
@@ -475,7 +474,7 @@ static void on_work(struct clock_timer *timer)
 	uint64_t now_ms = clock_now_ms(gc->clock), next_ms;
 	struct queue_key *key;
 
-	if (gc->closed != NULL && gc->running == 0 && gc->aggregated.running == 0) {
+	if (gc->closing.has_begun && gc->running == 0 && gc->aggregated.running == 0) {
 		free_all(gc);
 		return;
 	}
@@ -559,8 +558,7 @@ void gc_close(struct gc *gc, void (*closed)(void *data), void *data)
 	}
 	events_close(gc->events);
 	aggregated_kinds_close(&gc->aggregated);
-	gc->closed = closed;
-	gc->closed_data = data;
+	closing_begin(&gc->closing, closed, data);
 	gc_schedule_work(gc, 0);
 }
 

@@ -3,6 +3,7 @@
 #ifndef CTRL_GC_GC_IMPL_H
 #define CTRL_GC_GC_IMPL_H
 
+#include "base/closing.h"
 #include "ctrl/core/queue.h"
 #include "ctrl/gc/aggregated_kinds.h"
 #include "ctrl/gc/gc.h"
@@ -35,8 +36,7 @@ struct gc {
 	uint64_t checked, deleted, patched;
 	void (*count_changed)(void *data, const char *ns);
 	void *count_data;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- gc.c ---- */

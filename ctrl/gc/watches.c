@@ -155,7 +155,7 @@ void gc_watch_aggregated(struct aggregated_kinds *kinds)
 	scoped_arena a = { 0 };
 	size_t count;
 
-	if (gc->closed != NULL) {
+	if (gc->closing.has_begun) {
 		gc_schedule_work(gc, 0);
 		return;
 	}

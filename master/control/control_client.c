@@ -75,7 +75,7 @@ static void on_answer(struct api_local_call *call, int status, struct bytes body
 
 	if (run->timed_out)
 		failure = err_new(ERR_TIMEOUT, "the request timed out");
-	else if (run->owner->closing)
+	else if (run->owner->closing.has_begun)
 		failure = err_new(ERR_CLOSED, "the client is closing");
 	else if (e != NULL)
 		failure = err_new(e->code, "%s", e->message);
@@ -145,7 +145,7 @@ static void submit_call(struct client *client, struct client_call *client_call)
 		.done = on_answer,
 	};
 	api_local_call(c->server, &run->call);
-	if (c->closing)
+	if (c->closing.has_begun)
 		api_local_cancel(&run->call.local);
 	loop_timer_start(&run->timer,
 			 client_call->timeout_ms == 0 ? CALL_MS : client_call->timeout_ms);
@@ -220,20 +220,19 @@ struct client *control_client_new(const struct control_client_config *config)
 static void on_closed(struct loop_later *later)
 {
 	struct control_client *c = container_of(later, struct control_client, later);
-	void (*closed)(void *data) = c->closed;
-	void *data = c->closed_data;
+	const struct closing closing = c->closing;
 
 	/* A `done` callback may have started another call, whose end calls this again. */
 	if (!list_empty(&c->calls) || !list_empty(&c->remotes))
 		return;
 	arena_deinit(&c->arena);
 	free(c);
-	closed(data);
+	closing_end(closing);
 }
 
 void control_client_check(struct control_client *c)
 {
-	if (c->closing && list_empty(&c->calls) && list_empty(&c->remotes))
+	if (c->closing.has_begun && list_empty(&c->calls) && list_empty(&c->remotes))
 		loop_later(c->loop, &c->later, on_closed);
 }
 
@@ -247,9 +246,7 @@ void control_client_close(struct client *client, void (*closed)(void *data), voi
 		return;
 	}
 	c = container_of(client, struct control_client, client);
-	c->closing = true;
-	c->closed = closed;
-	c->closed_data = data;
+	closing_begin(&c->closing, closed, data);
 	while ((l = list_first(&c->watches)) != NULL)
 		control_watch_end(client, container_of(l, struct client_watch, link));
 	control_remote_end_all(c);

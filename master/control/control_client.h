@@ -13,6 +13,7 @@
 
 #include "api/client/client.h"
 #include "api/server/local.h"
+#include "base/closing.h"
 
 struct control_client_config {
 	struct loop *loop; /* Also the API server's. */
@@ -53,10 +54,8 @@ struct control_client {
 	struct list calls, watches;
 	struct list remotes; /* Watches of aggregated APIs. */
 	uint64_t lag_ms;     /* control_client_set_lag */
-	bool closing;
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 void control_watch_begin(struct client *client, struct client_watch *watch);
 void control_watch_end(struct client *client, struct client_watch *watch);

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/closing.h"
 #include "base/map.h"
 #include "base/metrics.h"
 #include "net/conn/conn_impl.h"
@@ -52,9 +53,7 @@ struct listener {
 	size_t connections;     /* Structs that refer to this one. */
 	size_t places;          /* Connections that have not ended. */
 	struct map sources;     /* conn_source -> number of connections, as a pointer. */
-	void (*closed)(void *data);
-	void *closed_data;
-	bool closing;
+	struct closing closing;
 	bool gone;    /* The socket is closed; the struct remains while it has connections. */
 	dev_t device; /* Inode of the Unix socket's file. */
 	ino_t inode;
@@ -304,8 +303,8 @@ static void closed_cb(uv_handle_t *handle)
 	struct listener *l = container_of(handle, struct listener, uv.handle);
 
 	l->gone = true;
-	if (l->closed != NULL)
-		l->closed(l->closed_data);
+	if (l->closing.has_begun)
+		closing_end(l->closing);
 	release_listener(l);
 }
 
@@ -373,10 +372,8 @@ static void remove_file(const struct listener *l)
 
 void listener_close(struct listener *l, void (*closed)(void *data), void *data)
 {
-	ASSERT(!l->closing);
-	l->closing = true;
-	l->closed = closed;
-	l->closed_data = data;
+	ASSERT(!l->closing.has_begun);
+	closing_begin(&l->closing, closed, data);
 	if (is_unix(l))
 		remove_file(l);
 	pthread_mutex_lock(&shared_lock);

@@ -17,6 +17,7 @@
 #include <time.h>
 
 #include "base/log.h"
+#include "base/closing.h"
 #include "base/progress.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_metrics.h"
@@ -52,8 +53,7 @@ struct http_server {
 	struct loop_timer grace;
 	struct loop_post gone;
 	bool gone_posted;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 bool http_server_is_lax(const struct http_server *s)
@@ -178,12 +178,10 @@ static void server_free(struct http_server *s)
 static void server_gone(struct loop_post *post)
 {
 	struct http_server *s = container_of(post, struct http_server, gone);
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	server_free(s);
-	if (closed != NULL)
-		closed(data);
+	closing_end(closing);
 }
 
 static void server_check_gone(struct http_server *s)
@@ -573,8 +571,7 @@ void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(
 {
 	ASSERT(!s->draining);
 	s->draining = true;
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	if (s->listener != NULL)
 		listener_close(s->listener, on_listener_closed, s);
 	for (size_t i = 0; i < HTTP_ALSO_MAX; i++) {

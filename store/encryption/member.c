@@ -98,7 +98,7 @@ void encryption_tick(struct store *s)
 	struct member_encryption *x = &s->encryption;
 	bool database_done;
 
-	if (keys->generation == 0 || s->closing || s->snapshot_in != NULL)
+	if (keys->generation == 0 || s->stopping || s->snapshot_in != NULL)
 		return;
 	if (!x->marked && s->config.mark_encrypted != NULL)
 		mark_directory(s);

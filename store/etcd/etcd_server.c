@@ -107,15 +107,14 @@ void etcd_reply_packed(struct grpc_call *call)
 
 static void free_if_closed(struct etcd_server *server)
 {
-	void (*closed)(void *data) = server->closed;
-	void *data = server->closed_data;
+	const struct closing closing = server->closing;
 
 	if (!server->http_closed || server->held > 0)
 		return;
 	grpc_server_free(server->grpc);
 	etcd_pack_deinit(&server->pack);
 	free(server);
-	closed(data);
+	closing_end(closing);
 }
 
 void etcd_hold(struct etcd_server *server)
@@ -127,7 +126,7 @@ void etcd_release(struct etcd_server *server)
 {
 	ASSERT(server->held > 0);
 	server->held--;
-	if (server->closing)
+	if (server->closing.has_begun)
 		free_if_closed(server);
 }
 
@@ -206,9 +205,7 @@ void etcd_server_close(struct etcd_server *server, uint64_t grace_ms, void (*clo
 {
 	struct list *first;
 
-	server->closing = true;
-	server->closed = closed;
-	server->closed_data = data;
+	closing_begin(&server->closing, closed, data);
 	grpc_server_set_health(server->grpc, "", false);
 	/* The listener first, so that no new streams start. */
 	http_server_close(server->http, grace_ms, on_http_closed, server);

@@ -9,6 +9,7 @@
 #ifndef STORE_ETCD_ETCD_SERVICE_H
 #define STORE_ETCD_ETCD_SERVICE_H
 
+#include "base/closing.h"
 #include "net/grpc/grpc.h"
 #include "store/etcd/etcd_error.h"
 #include "store/etcd/etcd_pack.h"
@@ -33,10 +34,8 @@ struct etcd_server {
 
 	struct list streams; /* struct etcd_stream; finished when the server closes. */
 	size_t held;         /* Number of requests held by the store. */
-	bool closing;
 	bool http_closed;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* A call without an end of its own (watch, keep-alive). finish() ends it. */

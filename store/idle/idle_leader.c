@@ -115,7 +115,7 @@ static bool may_idle(struct store *s)
 		if (p != NULL && !p->witness && space_peer_is_full(p))
 			return false;
 	}
-	return !s->closing && !space_is_short(s);
+	return !s->stopping && !space_is_short(s);
 }
 
 /* ---- keys ---- */

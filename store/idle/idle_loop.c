@@ -149,7 +149,7 @@ static void on_step(struct store *s, struct store_peer *p, const Tripod__Peer__I
 
 static void on_ask(struct store *s, struct store_peer *p)
 {
-	if (s->closing || !(s->config.witness || s->idle.renewals.in_memory))
+	if (s->stopping || !(s->config.witness || s->idle.renewals.in_memory))
 		return;
 	s->idle.part = IDLE_AGREED;
 	idle_send(s, p, TRIPOD__PEER__IDLE__TYPE__AGREE, 0);
@@ -173,7 +173,7 @@ void idle_message(struct store *s, struct store_peer *p, const Tripod__Peer__Idl
 		on_step(s, p, m);
 	else if (m->type == TRIPOD__PEER__IDLE__TYPE__APPLY && takes_steps(s, m))
 		apply_up_to(s, m->number);
-	else if (m->type == TRIPOD__PEER__IDLE__TYPE__RELEASE && s->closing)
+	else if (m->type == TRIPOD__PEER__IDLE__TYPE__RELEASE && s->stopping)
 		release_at(s, m->number);
 }
 

@@ -140,7 +140,7 @@ void form_loop_written(struct store *s, uint64_t index)
 	struct form_event ev = { .type = FORM_PERSISTED, .peer = s->formation.form.self };
 	struct blob *encoded;
 
-	if (!s->formation.writing || index < FORM_FIRST_ENTRIES || s->closing)
+	if (!s->formation.writing || index < FORM_FIRST_ENTRIES || s->stopping)
 		return;
 	s->formation.writing = false;
 	encoded = conf_encode(&s->formation.form.conf);
@@ -482,7 +482,7 @@ void membership_tick(struct store *s)
 	uint64_t id = 0;
 
 	if (!store_serves_as_leader(s) || s->applied < s->floor ||
-	    raft_core_conf_pending(s->core) || raft_core_transferring(s->core) || s->closing)
+	    raft_core_conf_pending(s->core) || raft_core_transferring(s->core) || s->stopping)
 		return;
 	get_membership_view(s, now, &in);
 	report_foreign_peers(s, &in.conf);

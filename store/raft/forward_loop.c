@@ -645,7 +645,7 @@ static bool take_command(struct store *s, struct store_peer *p, ProtobufCBinaryD
 	*ret_session = c->id->session;
 	*ret_sequence = c->id->sequence;
 	*ret_code = TRIPOD__PEER__FORWARD_REFUSED__CODE__NOT_LEADER;
-	if (!store_serves_as_leader(s) || raft_core_transferring(s->core) || s->closing)
+	if (!store_serves_as_leader(s) || raft_core_transferring(s->core) || s->stopping)
 		return false;
 	*ret_code = TRIPOD__PEER__FORWARD_REFUSED__CODE__BUSY;
 	if (s->forward.proposal_bytes + packed.len > (size_t)LIMIT_STORE_PENDING_BYTES)

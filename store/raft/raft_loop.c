@@ -656,7 +656,7 @@ static void leader_changed(struct store *s, uint64_t leader, uint64_t term)
 {
 	bool leads = store_leads(s);
 
-	if (s->leader != 0 && s->raft.hurried_until_ms == 0 && !s->closing &&
+	if (s->leader != 0 && s->raft.hurried_until_ms == 0 && !s->stopping &&
 	    !witness_is(s, s->leader))
 		election_pace_lost(&s->raft.pace, loop_now_ms(s->loop));
 

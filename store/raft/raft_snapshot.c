@@ -128,7 +128,7 @@ static void on_made(struct state_snapshot *sn, struct err *made_error)
 	struct err *e = made_error;
 
 	out->needed = e == NULL ? sn->index : out->needed;
-	if (e == NULL && (!out->peer->up || !store_leads(s) || s->closing || sn->conf == NULL))
+	if (e == NULL && (!out->peer->up || !store_leads(s) || s->stopping || sn->conf == NULL))
 		e = err_new(ERR_UNAVAILABLE, "no longer needed");
 	if (e == NULL) {
 		pack_header(out);
@@ -166,7 +166,7 @@ void raft_snapshot_send(struct store *s, struct store_peer *p)
 {
 	struct snapshot_out *out;
 
-	if (p->snapshot != NULL || s->closing || s->snapshots_out >= TRANSFERS_MAX ||
+	if (p->snapshot != NULL || s->stopping || s->snapshots_out >= TRANSFERS_MAX ||
 	    loop_now_ms(s->loop) < p->snapshot_quiet_ms)
 		return;
 	if (!can_send(s, p)) {
@@ -340,7 +340,7 @@ static struct err *receive_snapshot(struct store *s, const char *peer, struct by
 	struct raft_fx fx;
 	struct err *e;
 
-	if (s->core == NULL || s->closing || p == NULL || !p->up)
+	if (s->core == NULL || s->stopping || p == NULL || !p->up)
 		return err_new(ERR_UNAVAILABLE, "not expected");
 	if (s->snapshot_in != NULL)
 		return err_new(ERR_CONFLICT, "another snapshot is being installed");

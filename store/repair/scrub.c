@@ -96,7 +96,7 @@ void scrub_tick(struct store *s)
 	struct store_scrub *scrub = &s->scrub;
 	const uint64_t now = loop_now_ms(s->loop);
 
-	if (s->closing || scrub->step == SCRUB_IN_SLICE)
+	if (s->stopping || scrub->step == SCRUB_IN_SLICE)
 		return;
 	if (scrub->step == SCRUB_SAVING_STATE) {
 		if (state_durable_index(s->state) >= scrub->last_entry || now >= scrub->until_ms)

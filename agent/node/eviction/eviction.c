@@ -22,6 +22,7 @@
 #include "agent/pod/admit.h"
 #include "api/client/events.h"
 #include "api/machinery/metadata.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/metrics.h"
 
@@ -63,8 +64,7 @@ struct eviction {
 	char *victim; /* uid of the last evicted pod; NULL = none. */
 	uint64_t evicted_ms;
 	bool expects_room;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void reclaim_images(struct eviction *e, void (*done)(void *data))
@@ -106,13 +106,12 @@ static enum eviction_signal observe_node(struct eviction *e)
 
 static void finish_close(struct eviction *e)
 {
-	void (*closed)(void *data) = e->closed;
-	void *data = e->closed_data;
+	const struct closing closing = e->closing;
 
 	events_close(e->events);
 	free(e->victim);
 	free(e);
-	closed(data);
+	closing_end(closing);
 }
 
 /* ---- Eviction of pods ---- */
@@ -174,12 +173,12 @@ static void on_surveyed(struct eviction_survey *s)
 	bool limits = s->kind == SURVEY_LIMITS, enough = true;
 
 	e->busy = e->measuring = false;
-	if (e->closed == NULL && limits)
+	if (!e->closing.has_begun && limits)
 		enough = evict_over_limit(e);
-	else if (e->closed == NULL)
+	else if (!e->closing.has_begun)
 		evict_pod(e);
 	eviction_survey_deinit(s);
-	if (e->closed != NULL)
+	if (e->closing.has_begun)
 		finish_close(e);
 	else if (!enough)
 		relieve_pressure(e);
@@ -303,8 +302,7 @@ static void on_end(struct clock_timer *t)
 
 void eviction_close(struct eviction *e, void (*closed)(void *data), void *data)
 {
-	e->closed = closed;
-	e->closed_data = data;
+	closing_begin(&e->closing, closed, data);
 	reclaim_images(e, NULL);
 	clock_timer_stop(&e->check_timer);
 	if (e->measuring)

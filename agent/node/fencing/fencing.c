@@ -17,6 +17,7 @@
 #include "agent/node/fencing/guard_link.h"
 #include "agent/node/fencing/lease_call.h"
 #include "agent/runtime/userns/stage.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/os/own_machine.h"
 #include "base/os/system_clock.h"
@@ -66,8 +67,7 @@ struct fencing {
 	struct fencing_lease lease;
 	struct call call;
 	char *problem; /* Why pods cannot start; NULL = nothing is known. */
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void tick_soon(struct fencing *f)
@@ -212,10 +212,11 @@ static void end_call(struct fencing *f, struct call *c, const struct client_answ
 {
 	const enum err_code code = answer->err == NULL ? ERR_OK : answer->err->code;
 
-	if (code != ERR_OK && code != ERR_NOT_FOUND && code != ERR_CONFLICT && f->closed == NULL)
+	if (code != ERR_OK && code != ERR_NOT_FOUND && code != ERR_CONFLICT &&
+	    !f->closing.has_begun)
 		set_problem(f, arena_printf(&c->arena, "cannot %s %s: %s", c->call.verb,
 					    c->call.target.resource, answer->err->message));
-	if (code == ERR_TIMEOUT && c == &f->call && f->closed == NULL && has_running_pods(f))
+	if (code == ERR_TIMEOUT && c == &f->call && !f->closing.has_begun && has_running_pods(f))
 		f->config.on_timeout(f->config.data);
 	arena_deinit(&c->arena);
 	tick_soon(f);
@@ -440,8 +441,7 @@ static bool needs_lease(const struct fencing *f)
 
 static void try_close(struct fencing *f)
 {
-	void (*closed)(void *data) = f->closed;
-	void *data = f->closed_data;
+	const struct closing closing = f->closing;
 
 	LIST_FOR_SAFE(link, &f->entries) {
 		struct entry *entry = container_of(link, struct entry, link);
@@ -454,7 +454,7 @@ static void try_close(struct fencing *f)
 	guard_link_free(f->guard);
 	free(f->problem);
 	free(f);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_tick(struct loop_timer *timer)
@@ -463,7 +463,7 @@ static void on_tick(struct loop_timer *timer)
 	bool has_guard;
 
 	release_entries(f);
-	if (f->closed != NULL) {
+	if (f->closing.has_begun) {
 		try_close(f);
 		return;
 	}
@@ -651,7 +651,6 @@ void fencing_close(struct pod_fencer *fencer, void (*closed)(void *data), void *
 {
 	struct fencing *f = container_of(fencer, struct fencing, fencer);
 
-	f->closed = closed;
-	f->closed_data = data;
+	closing_begin(&f->closing, closed, data);
 	tick_soon(f);
 }

@@ -12,6 +12,7 @@
 
 #define LOG_COMPONENT "hollow"
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "agent/node/hollow/hollow.h"
 #include "api/machinery/codec/codec.h"
@@ -50,13 +51,12 @@ struct hollow {
 	struct clock_timer work, usage;
 	void (*send_usage)(void *data, char **containers, size_t count);
 	void *data;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void schedule_work(struct hollow *h)
 {
-	if (!clock_timer_active(&h->work) && h->closed == NULL)
+	if (!clock_timer_active(&h->work) && !h->closing.has_begun)
 		clock_timer_start(&h->work, 0);
 }
 
@@ -76,11 +76,10 @@ static void free_pod(struct pod *p)
 
 static bool finish_close(struct hollow *h)
 {
-	void (*closed)(void *) = h->closed;
-	void *data = h->closed_data;
+	const struct closing closing = h->closing;
 	struct list *const lists[] = { &h->queue, &h->idle };
 
-	if (closed == NULL)
+	if (!closing.has_begun)
 		return false;
 	if (h->calls > 0)
 		return true;
@@ -95,7 +94,7 @@ static bool finish_close(struct hollow *h)
 	free(h->address);
 	free(h->cidr);
 	free(h);
-	closed(data);
+	closing_end(closing);
 	return true;
 }
 
@@ -400,8 +399,7 @@ struct hollow *hollow_open(const struct hollow_config *config)
 
 void hollow_close(struct hollow *h, void (*closed)(void *data), void *data)
 {
-	h->closed = closed;
-	h->closed_data = data;
+	closing_begin(&h->closing, closed, data);
 	clock_timer_stop(&h->usage);
 	clock_timer_start(&h->work, 0);
 }

@@ -7,6 +7,7 @@
 #define LOG_COMPONENT "session"
 #include "agent/node/session/fallback.h"
 
+#include "base/closing.h"
 #include "base/ip.h"
 #include "base/log.h"
 #include "net/conn/name_lookup.h"
@@ -19,8 +20,7 @@ struct fallback {
 	uint16_t port;
 	enum state state; /* CANCELLED: the lookup still runs. */
 	struct address address;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 struct fallback *fallback_new(struct loop *loop, const char *server)
@@ -40,8 +40,7 @@ struct fallback *fallback_new(struct loop *loop, const char *server)
 void fallback_close(struct fallback *f, void (*closed)(void *data), void *data)
 {
 	if (f != NULL && (f->state == RESOLVING || f->state == CANCELLED)) {
-		f->closed = closed;
-		f->closed_data = data;
+		closing_begin(&f->closing, closed, data);
 		return;
 	}
 	if (f != NULL)
@@ -64,8 +63,8 @@ static void on_address(void *data, const struct address *to, const struct err *e
 	if (e == NULL)
 		f->address = *to;
 	take_result(f, e);
-	if (f->closed != NULL)
-		fallback_close(f, f->closed, f->closed_data);
+	if (f->closing.has_begun)
+		fallback_close(f, f->closing.closed, f->closing.data);
 }
 
 void fallback_prepare(struct fallback *f)

@@ -367,8 +367,7 @@ static void stop_timers(struct session *s)
 static void free_session(void *session)
 {
 	struct session *s = session;
-	void (*closed)(void *) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 	struct fallback *fallback = s->fallback;
 
 	loop_later_cancel(s->loop, &s->work);
@@ -384,7 +383,7 @@ static void free_session(void *session)
 	free(s->virtual_ip);
 	free(s->other_virtual_ip);
 	free(s);
-	fallback_close(fallback, closed, data);
+	fallback_close(fallback, closing.closed, closing.data);
 }
 
 static void finish_close(struct session *s)
@@ -613,8 +612,7 @@ void session_close(struct session *s, void (*closed)(void *data), void *data)
 {
 	ASSERT(list_empty(&s->watches));
 	sm_move(&s->sm, SESSION_CLOSING);
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	stop_timers(s);
 	connect_limit_leave(s->connects, &s->connecting);
 	loop_later_cancel(s->loop, &s->work);

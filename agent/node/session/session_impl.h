@@ -7,6 +7,7 @@
 #include "agent/node/session/connect_limit.h"
 #include "agent/node/session/fallback.h"
 #include "agent/node/session/link.h"
+#include "base/closing.h"
 #include "base/limits.h"
 #include "base/map.h"
 #include "base/sm.h"
@@ -100,8 +101,7 @@ struct session {
 	struct list watches;
 	struct loop_later work;
 	/* Set by session_close. */
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static inline bool session_is(const struct session *s, int state)

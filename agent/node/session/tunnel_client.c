@@ -17,6 +17,7 @@
 #include "agent/node/session/tunnel_dial.h"
 #include "api/machinery/tripod/node_tunnel.h"
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/sm.h"
@@ -74,27 +75,26 @@ struct tunnel_client {
 	size_t control_count, data_count; /* Until they are freed. */
 	uint64_t quiet_until_ms;          /* No warning about data connections before. */
 	struct loop_later later;
-	void (*closed)(void *data); /* Set while closing. */
-	void *closed_data;
+	struct closing closing;
 };
 
 static void on_closed(struct loop_later *later)
 {
 	struct tunnel_client *t = container_of(later, struct tunnel_client, later);
 
-	t->closed(t->closed_data);
+	closing_end(t->closing);
 	free(t);
 }
 
 static void check_closed(struct tunnel_client *t)
 {
-	if (t->closed != NULL && t->control_count == 0 && t->data_count == 0)
+	if (t->closing.has_begun && t->control_count == 0 && t->data_count == 0)
 		loop_later(t->loop, &t->later, on_closed);
 }
 
 static bool may_warn(const struct tunnel_client *t, uint64_t *quiet_until_ms)
 {
-	if (t->closed != NULL || loop_now_ms(t->loop) < *quiet_until_ms)
+	if (t->closing.has_begun || loop_now_ms(t->loop) < *quiet_until_ms)
 		return false;
 	*quiet_until_ms = loop_now_ms(t->loop) + WARN_MS;
 	return true;
@@ -351,8 +351,7 @@ struct tunnel_client *tunnel_client_open(struct loop *loop, struct tls *tls,
 
 void tunnel_client_close(struct tunnel_client *t, void (*closed)(void *data), void *data)
 {
-	t->closed = closed;
-	t->closed_data = data;
+	closing_begin(&t->closing, closed, data);
 	LIST_FOR_SAFE(link, &t->controls)
 		close_control(container_of(link, struct control, link));
 	LIST_FOR(link, &t->dials)

@@ -17,6 +17,7 @@
 #define LOG_COMPONENT "shutdown"
 #include "agent/node/shutdown/bus_library.h"
 #include "agent/node/shutdown/logind.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
 
@@ -56,8 +57,7 @@ struct logind {
 	bool working;
 	bool reported; /* The error was logged. */
 	struct loop_later later;
-	void (*closed)(void *data); /* Set while closing. */
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- the bus, on the worker ---- */
@@ -293,8 +293,8 @@ static void on_job_done(struct loop_job *job)
 
 	l->working = false;
 	l->connection.error = NULL;
-	if (l->closed != NULL) {
-		logind_close(l, l->closed, l->closed_data);
+	if (l->closing.has_begun) {
+		logind_close(l, l->closing.closed, l->closing.data);
 		return;
 	}
 	if (e == NULL) {
@@ -332,8 +332,7 @@ void logind_release(struct logind *l)
 static void on_closed(struct loop_later *later)
 {
 	struct logind *l = container_of(later, struct logind, later);
-	void (*closed)(void *data) = l->closed;
-	void *data = l->closed_data;
+	const struct closing closing = l->closing;
 
 	worker_free(l->worker);
 	disconnect_bus(&l->connection);
@@ -341,13 +340,12 @@ static void on_closed(struct loop_later *later)
 	close_fd(&l->wake[0]);
 	close_fd(&l->wake[1]);
 	free(l);
-	closed(data);
+	closing_end(closing);
 }
 
 void logind_close(struct logind *l, void (*closed)(void *data), void *data)
 {
-	l->closed = closed;
-	l->closed_data = data;
+	closing_begin(&l->closing, closed, data);
 	loop_timer_stop(&l->retry);
 	if (l->working)
 		close_fd(&l->wake[1]); /* Ends the poll of the worker. */

@@ -11,6 +11,7 @@
 #include "agent/node/shutdown/shutdown.h"
 #include "agent/node/shutdown/logind.h"
 #include "api/machinery/metadata.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/os/file.h"
 #include "base/os/own_machine.h"
@@ -38,8 +39,7 @@ struct shutdown {
 	void (*quiesced)(void *data); /* Set once the agent stops. */
 	void *quiesced_data;
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 struct survey {
@@ -220,11 +220,10 @@ bool shutdown_is_active(const struct shutdown *s)
 static void on_logind_closed(void *data)
 {
 	struct shutdown *s = data;
-	void (*closed)(void *data) = s->closed;
-	void *closed_data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	free(s);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 static void on_later(struct loop_later *later)
@@ -234,8 +233,7 @@ static void on_later(struct loop_later *later)
 
 void shutdown_close(struct shutdown *s, void (*closed)(void *data), void *data)
 {
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	loop_timer_stop(&s->timer);
 	if (s->logind != NULL)
 		logind_close(s->logind, on_logind_closed, s);

@@ -10,6 +10,7 @@
 
 #include "agent/server/summary.h"
 #include "base/array.h"
+#include "base/closing.h"
 #include "base/os/system_clock.h"
 
 #define INTERVAL_MS 10000
@@ -27,8 +28,7 @@ struct node_usage {
 	struct sample samples[2]; /* The previous one and the one being taken, at `now`. */
 	int now;
 	bool known; /* There is a previous sample. */
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- measuring ---- */
@@ -74,13 +74,12 @@ static void measure_work(struct loop_job *job)
 
 static void finish_close(struct node_usage *u)
 {
-	void (*closed)(void *) = u->closed;
-	void *data = u->closed_data;
+	const struct closing closing = u->closing;
 
 	arena_deinit(&u->samples[0].a);
 	arena_deinit(&u->samples[1].a);
 	free(u);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_measured(struct loop_job *job)
@@ -90,7 +89,7 @@ static void on_measured(struct loop_job *job)
 	scoped_arena a = { 0 };
 
 	u->measuring = false;
-	if (u->closed != NULL) {
+	if (u->closing.has_begun) {
 		finish_close(u);
 		return;
 	}
@@ -106,7 +105,7 @@ static void on_timer(struct clock_timer *t)
 	struct node_usage *u = container_of(t, struct node_usage, timer);
 	struct sample *s = &u->samples[u->now];
 
-	if (u->closed != NULL) {
+	if (u->closing.has_begun) {
 		finish_close(u);
 		return;
 	}
@@ -136,8 +135,7 @@ struct node_usage *node_usage_open(const struct node_usage_config *config)
 
 void node_usage_close(struct node_usage *u, void (*closed)(void *data), void *data)
 {
-	u->closed = closed;
-	u->closed_data = data;
+	closing_begin(&u->closing, closed, data);
 	clock_timer_stop(&u->timer);
 	if (!u->measuring)
 		clock_timer_start(&u->timer, 0);

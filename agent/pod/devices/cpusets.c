@@ -207,7 +207,7 @@ static void on_soon(struct loop_timer *timer)
 	c->wanted = value_object();
 	c->shared = format_shared(c->d, &c->arena);
 	agent_pods_each(c->d->pods, add_container, c);
-	c->d->pending++;
+	closing_hold(&c->d->closing);
 	loop_job_submit(c->d->config.loop, &c->job, run_write, on_written);
 	loop_timer_start(&c->period, PERIOD_MS);
 }

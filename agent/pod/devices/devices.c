@@ -11,8 +11,7 @@
 
 static void finish_close(struct devices *d)
 {
-	void (*closed)(void *) = d->closed;
-	void *data = d->closed_data;
+	const struct closing closing = d->closing;
 
 	LIST_FOR_SAFE(l, &d->holders) {
 		holder_free(HOLDER_OF(l));
@@ -25,7 +24,7 @@ static void finish_close(struct devices *d)
 	}
 	cpusets_free(d->cpusets);
 	free(d);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_later(struct loop_later *later)
@@ -36,7 +35,7 @@ static void on_later(struct loop_later *later)
 		LIST_FOR_SAFE(l, &d->holders) {
 			holder_tick(HOLDER_OF(l));
 		}
-	} else if (d->closed != NULL && d->pending == 0) {
+	} else if (closing_is_due(&d->closing)) {
 		finish_close(d);
 	}
 }
@@ -48,9 +47,9 @@ void devices_tick_soon(struct devices *d)
 
 bool devices_end_operation(struct devices *d)
 {
-	d->pending--;
+	closing_release(&d->closing);
 	devices_tick_soon(d);
-	return d->closed == NULL;
+	return !d->closing.has_begun;
 }
 
 void devices_retry(struct devices *d)
@@ -251,8 +250,7 @@ void devices_set_pods(struct devices *d, struct pods *pods)
 
 void devices_close(struct devices *d, void (*closed)(void *data), void *data)
 {
-	d->closed = closed;
-	d->closed_data = data;
+	closing_begin(&d->closing, closed, data);
 	kubelet_socket_close(&d->registration);
 	kubelet_socket_close(&d->lister);
 	kubelet_socket_close(&d->pods_api);

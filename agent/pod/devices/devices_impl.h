@@ -6,6 +6,7 @@
 #include "agent/storage/csi/csi_call.h"
 #include "agent/pod/devices/devices.h"
 #include "agent/pod/devices/requests.h"
+#include "base/closing.h"
 #include "base/limits.h"
 #include "base/map.h"
 #include "base/sm.h"
@@ -26,17 +27,15 @@ struct devices {
 	struct list holders, resources, drivers, pods_watches;
 	struct kubelet_socket registration, lister, pods_api;
 	struct loop_later later;
-	struct list calls;          /* To plugins. */
-	size_t pending;             /* Those and other operations that closing waits for. */
-	struct cpusets *cpusets;    /* NULL without a CPU policy. */
-	void (*closed)(void *data); /* Not NULL: closing. */
-	void *closed_data;
+	struct list calls;       /* To plugins. */
+	struct cpusets *cpusets; /* NULL without a CPU policy. */
+	struct closing closing;  /* Counts those calls and other operations. */
 };
 
 /* ---- devices.c ---- */
 /* Advances all holders, or the closing, at the end of the turn. */
 void devices_tick_soon(struct devices *d);
-/* Ends one of `pending`. False: the module is closing. */
+/* Ends an operation that closing_hold has counted. False: the module is closing. */
 bool devices_end_operation(struct devices *d);
 /* Something that holders may wait for has become available: they try again at once. */
 void devices_retry(struct devices *d);

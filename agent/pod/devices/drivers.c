@@ -186,7 +186,7 @@ static void watch_instance(struct instance *i)
 				      .method = i->health_method,
 				      .on_message = on_health,
 				      .done = on_watch_end };
-	d->pending++;
+	closing_hold(&d->closing);
 	csi_call_start(d->config.loop, &d->calls, &i->watch, &request.base);
 }
 
@@ -226,7 +226,7 @@ static void wipe_slices(struct driver *v)
 		.query = v->wipe_query,
 		.done = on_wiped,
 	};
-	v->d->pending++;
+	closing_hold(&v->d->closing);
 	client_call(v->d->config.client, &v->wipe);
 }
 
@@ -256,7 +256,7 @@ static void on_tick(struct loop_timer *timer)
 {
 	struct driver *v = container_of(timer, struct driver, timer);
 
-	if (v->d->closed != NULL)
+	if (v->d->closing.has_begun)
 		return;
 	LIST_FOR_SAFE(l, &v->instances) {
 		tick_instance(INSTANCE_OF(l));

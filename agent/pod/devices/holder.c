@@ -84,7 +84,7 @@ char *holder_text(struct holder *h, const struct value *object, const char *key)
 void holder_begin(struct holder *h)
 {
 	h->busy = true;
-	h->d->pending++;
+	closing_hold(&h->d->closing);
 }
 
 bool holder_end(struct holder *h)

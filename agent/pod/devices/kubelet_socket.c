@@ -85,7 +85,7 @@ void kubelet_socket_close(struct kubelet_socket *s)
 {
 	if (s->http == NULL)
 		return;
-	s->d->pending++;
+	closing_hold(&s->d->closing);
 	http_server_close(s->http, 0, on_closed, s);
 	s->http = NULL;
 }

@@ -65,7 +65,7 @@ static void begin_call(struct resource *r)
 	const Plugin__Empty request = PLUGIN__EMPTY__INIT;
 
 	r->busy = true;
-	r->d->pending++;
+	closing_hold(&r->d->closing);
 	r->call.socket = r->endpoint;
 	csi_call_start(r->d->config.loop, &r->d->calls, &r->call, &request.base);
 }
@@ -169,7 +169,7 @@ static void on_timer(struct loop_timer *timer)
 {
 	struct resource *r = container_of(timer, struct resource, timer);
 
-	if (r->d->closed != NULL)
+	if (r->d->closing.has_begun)
 		return;
 	if (r->state != RESOURCE_REGISTERED) {
 		if (r->state == RESOURCE_LOST) {

@@ -16,6 +16,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/status.h"
 #include "base/array.h"
+#include "base/closing.h"
 #include "base/os/dir_scan.h"
 #include "base/os/file.h"
 #include "base/limits.h"
@@ -66,8 +67,7 @@ struct static_pods {
 	bool calling;
 	uint64_t retry_ms;
 	struct loop_later later;
-	void (*closed)(void *data); /* Set while closing. */
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- files ---- */
@@ -351,8 +351,8 @@ static void on_called(struct client_call *call, const struct client_answer *answ
 	    answer->err->code != ERR_CLOSED && answer->err->code != ERR_UNAVAILABLE)
 		log_warn("cannot update the mirror of a static pod",
 			 LOG_STR("pod", call->target.name), LOG_ERR(answer->err));
-	if (s->closed != NULL)
-		static_pods_close(s, s->closed, s->closed_data);
+	if (s->closing.has_begun)
+		static_pods_close(s, s->closing.closed, s->closing.data);
 }
 
 static void start_call(struct static_pods *s, const char *verb, const char *ns, const char *name)
@@ -401,7 +401,7 @@ static bool has_file(const struct static_pods *s, const struct mirror *m)
 static void reconcile_mirrors(struct static_pods *s)
 {
 	if (s->calling || s->scanning || !s->synced || s->node_uid == NULL ||
-	    loop_now_ms(s->config.loop) < s->retry_ms || s->closed != NULL)
+	    loop_now_ms(s->config.loop) < s->retry_ms || s->closing.has_begun)
 		return;
 	for (size_t i = 0; i < s->file_count; i++) {
 		const struct static_file *f = s->files[i];
@@ -515,8 +515,8 @@ static void on_scanned(struct loop_job *job)
 	struct static_pods *s = container_of(job, struct static_pods, job);
 
 	s->scanning = false;
-	if (s->closed != NULL) {
-		static_pods_close(s, s->closed, s->closed_data);
+	if (s->closing.has_begun) {
+		static_pods_close(s, s->closing.closed, s->closing.data);
 		return;
 	}
 	note_problem(s);
@@ -550,8 +550,7 @@ struct static_pods *static_pods_open(const struct static_pods_config *config)
 static void on_closed(struct loop_later *later)
 {
 	struct static_pods *s = container_of(later, struct static_pods, later);
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	for (size_t i = 0; i < s->file_count; i++)
 		free_file(s->files[i]);
@@ -565,13 +564,12 @@ static void on_closed(struct loop_later *later)
 	free(s->problem);
 	free(s->node_uid);
 	free(s);
-	closed(data);
+	closing_end(closing);
 }
 
 void static_pods_close(struct static_pods *s, void (*closed)(void *data), void *data)
 {
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	loop_timer_stop(&s->timer);
 	if (!s->scanning && !s->calling)
 		loop_later(s->config.loop, &s->later, on_closed);

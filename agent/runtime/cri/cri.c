@@ -275,17 +275,15 @@ struct err *cri_open(const struct cri_config *config, struct cri **ret)
 static void on_tasks_ended(struct loop_timer *timer)
 {
 	struct cri *c = container_of(timer, struct cri, end);
-	void (*closed)(void *data) = c->closed;
-	void *data = c->closed_data;
+	const struct closing closing = c->closing;
 
 	cri_free(c);
-	closed(data);
+	closing_end(closing);
 }
 
 void cri_close(struct cri *c, void (*closed)(void *data), void *data)
 {
-	c->closed = closed;
-	c->closed_data = data;
+	closing_begin(&c->closing, closed, data);
 	loop_timer_init(&c->end, c->config.loop, on_tasks_ended);
 	cri_tasks_cancel(c);
 }

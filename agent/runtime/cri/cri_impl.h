@@ -7,6 +7,7 @@
 #include "agent/runtime/cri/translate.h"
 #include "agent/storage/csi/csi_call.h"
 #include "agent/runtime/runtime_op.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/map.h"
 
@@ -38,8 +39,7 @@ struct cri {
 	void (*reclaimed)(void *data);
 	void *reclaimed_data;
 	struct loop_timer end;
-	void (*closed)(void *data); /* Not NULL: closing. */
-	void *closed_data;
+	struct closing closing;
 };
 
 static inline struct cri *cri_of(struct runtime *r)

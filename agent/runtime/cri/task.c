@@ -61,7 +61,7 @@ static void start_call(struct loop *loop, struct list *calls, struct csi_call *c
 
 static void run_step(struct cri_task *t, void *response, struct err *e)
 {
-	if (t->cri->closed != NULL)
+	if (t->cri->closing.has_begun)
 		cri_task_end(t, NULL, e);
 	else
 		t->next(t, response, e);
@@ -161,7 +161,7 @@ void cri_task_end(struct cri_task *t, void *response, struct err *e)
 	list_remove(&t->link);
 	arena_deinit(&t->a);
 	free(t);
-	if (c->closed != NULL && list_empty(&c->tasks))
+	if (c->closing.has_begun && list_empty(&c->tasks))
 		loop_timer_start(&c->end, 0);
 }
 

@@ -165,7 +165,7 @@ static void on_saved(struct loop_job *job)
 	struct change *c = container_of(job, struct change, job);
 	struct images *m = c->images;
 
-	m->jobs--;
+	closing_release(&m->closing);
 	buf_deinit(&c->text);
 	c->done(c);
 	images_try_close(m);
@@ -179,7 +179,7 @@ void images_save(struct images *m, void (*done)(struct change *c), void *data)
 	c->done = done;
 	c->data = data;
 	image_index_format(&m->index, &c->text);
-	m->jobs++;
+	closing_hold(&m->closing);
 	worker_submit(m->worker, &c->job, save_index, on_saved);
 }
 
@@ -264,7 +264,7 @@ static void renew_if_incomplete(struct images *m, struct image *i)
 	const char *archive = image_pinning_archive(&m->index, i);
 	struct image_layers layers;
 
-	if (m->closing || i->name_count == 0 ||
+	if (m->closing.has_begun || i->name_count == 0 ||
 	    image_layers_find(m->config.dir, &i->parsed, &layers))
 		return;
 	log_warn("an image has lost layers", LOG_STR("image", i->digest));
@@ -281,7 +281,7 @@ static void finish_rootfs(struct rootfs_job *j)
 	struct pod_rootfs_request *r = j->request;
 	struct err *e = j->error;
 
-	m->jobs--;
+	closing_release(&m->closing);
 	if (e != NULL && j->config != NULL)
 		renew_if_incomplete(m, j->image);
 	if ((j->remove && e == NULL) || (!j->remove && e != NULL))
@@ -324,7 +324,7 @@ static void submit_rootfs(struct images *m, struct pod_rootfs_request *r, bool r
 	*j = (struct rootfs_job){ .images = m, .request = r, .remove = remove };
 	j->id = mem_strdup(r->container_id);
 	j->label = mem_strdup(r->label != NULL ? r->label : "");
-	m->jobs++;
+	closing_hold(&m->closing);
 	if (!remove) {
 		j->image = at != NULL ? image_index_find_digest(&m->index, at + 1) : NULL;
 		j->config = j->image != NULL ? images_config_of(m, j->image) : NULL;
@@ -436,13 +436,13 @@ static void finish_close(struct loop_post *post)
 	map_deinit(&m->containers);
 	known_free(m->known);
 	image_index_deinit(&m->index);
-	image_sources_close(m->sources, m->closed, m->closed_data);
+	image_sources_close(m->sources, m->closing.closed, m->closing.data);
 	free(m);
 }
 
 void images_try_close(struct images *m)
 {
-	if (m->closing && m->jobs == 0 && list_empty(&m->pulls) && m->close_post.fn == NULL)
+	if (closing_is_due(&m->closing) && list_empty(&m->pulls) && m->close_post.fn == NULL)
 		loop_post(m->config.loop, &m->close_post, finish_close);
 }
 
@@ -450,9 +450,7 @@ void images_close(struct pod_images *base, void (*closed)(void *data), void *dat
 {
 	struct images *m = images_of(base);
 
-	m->closing = true;
-	m->closed = closed;
-	m->closed_data = data;
+	closing_begin(&m->closing, closed, data);
 	__atomic_store_n(&m->stop, true, __ATOMIC_RELAXED);
 	images_cancel_all(m);
 	images_try_close(m);

@@ -103,7 +103,7 @@ static void on_reclaimed(struct loop_post *post)
 	post->fn = NULL;
 	if (done != NULL)
 		done(m->reclaimed_data);
-	m->jobs--;
+	closing_release(&m->closing);
 	images_try_close(m);
 }
 
@@ -111,7 +111,7 @@ static void report_reclaimed(struct images *m)
 {
 	if (m->reclaimed == NULL || m->reclaimed_post.fn != NULL)
 		return;
-	m->jobs++;
+	closing_hold(&m->closing);
 	loop_post(m->config.loop, &m->reclaimed_post, on_reclaimed);
 }
 
@@ -120,7 +120,7 @@ static void collect_next(struct images *m)
 	struct image *oldest = NULL;
 
 	m->collecting = false;
-	if (!m->closing && list_empty(&m->pulls))
+	if (!m->closing.has_begun && list_empty(&m->pulls))
 		oldest = find_least_recently_used(m);
 	if (oldest == NULL) {
 		images_run_held(m); /* Requests that arrived meanwhile. */
@@ -151,7 +151,7 @@ static void on_orphans_removed(struct loop_job *job)
 	struct sweep *w = container_of(job, struct sweep, job);
 	struct images *m = w->images;
 
-	m->jobs--;
+	closing_release(&m->closing);
 	free(w);
 	collect_next(m);
 	images_try_close(m);
@@ -164,7 +164,7 @@ static void remove_unused_files(struct images *m, int64_t before_s)
 	w->images = m;
 	w->orphans = image_orphans_new(m, before_s);
 	m->collecting = true;
-	m->jobs++;
+	closing_hold(&m->closing);
 	worker_submit(m->worker, &w->job, remove_orphans, on_orphans_removed);
 }
 
@@ -172,7 +172,7 @@ static void remove_unused_files(struct images *m, int64_t before_s)
  * runs. */
 static void start_collection(struct images *m, int64_t before_s)
 {
-	if (m->closing || !list_empty(&m->pulls))
+	if (m->closing.has_begun || !list_empty(&m->pulls))
 		collect_next(m);
 	else
 		remove_unused_files(m, before_s);
@@ -214,7 +214,7 @@ void images_reclaim(struct pod_images *base, void (*done)(void *data), void *dat
 
 void images_resume_sweep(struct images *m)
 {
-	if (!m->sweep_due || m->closing || m->collecting || !list_empty(&m->pulls) ||
+	if (!m->sweep_due || m->closing.has_begun || m->collecting || !list_empty(&m->pulls) ||
 	    !list_empty(&m->imports))
 		return;
 	m->sweep_due = false;

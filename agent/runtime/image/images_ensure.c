@@ -252,7 +252,7 @@ static void report_joined(struct pull *p, const struct err *e, struct image *i)
 		if (sm_state(&q->sm) != PULL_JOINED || !same_pull(p, q))
 			continue;
 		differs = p->outage != NULL && strcmp(p->request->policy, q->request->policy) != 0;
-		if ((canceled || differs) && !m->closing && !q->stop)
+		if ((canceled || differs) && !m->closing.has_begun && !q->stop)
 			start_pull(q);
 		else if (e != NULL)
 			report_failure(q, e);
@@ -416,7 +416,7 @@ static void on_pulled(struct loop_job *job)
 		if (e == NULL)
 			return;
 	}
-	m->jobs--;
+	closing_release(&m->closing);
 	p->puller->pulls--;
 	if (e != NULL) {
 		fail_pull(p, e);
@@ -525,7 +525,7 @@ static void on_sources(struct image_sources_request *r, struct err *e)
 		.present = present == NULL ? NULL : arena_strdup(&p->a, present->digest),
 		.cancel = &p->stop
 	};
-	m->jobs++;
+	closing_hold(&m->closing);
 	loop_timer_init(&p->pause, m->config.loop, on_delay_end);
 	p->puller = choose_puller(m, &p->ref);
 	submit_pull(p);
@@ -588,7 +588,7 @@ static void on_secret(struct client_call *call, const struct client_answer *got)
 	const char *why = "cannot be read";
 	struct bytes body;
 
-	p->images->jobs--;
+	closing_release(&p->images->closing);
 	/* As in kubelet, the pull is tried without a Secret that is missing. */
 	if (known_object(p->images->known, &call->target, got, &body)) {
 		struct value *secret = ARENA_NEW(&p->a, struct value);
@@ -605,7 +605,7 @@ static void on_secret(struct client_call *call, const struct client_answer *got)
 	}
 	if (why != NULL && p->unused.len < UNUSED_BYTES_MAX)
 		buf_printf(&p->unused, "; the pull secret \"%.253s\" %s", call->target.name, why);
-	if (p->stop || p->images->closing)
+	if (p->stop || p->images->closing.has_begun)
 		report_canceled(p);
 	else
 		read_next_secret(p);
@@ -636,7 +636,7 @@ static void read_next_secret(struct pull *p)
 		.done = on_secret,
 	};
 	p->call.timeout_ms = known_timeout_ms(p->images->known, &p->call.target);
-	p->images->jobs++;
+	closing_hold(&p->images->closing);
 	client_call(p->images->config.client, &p->call);
 }
 
@@ -661,7 +661,7 @@ static void on_start(struct loop_post *post)
 {
 	struct pull *p = container_of(post, struct pull, post);
 
-	if (p->stop || p->images->closing)
+	if (p->stop || p->images->closing.has_begun)
 		report_canceled(p);
 	else if (p->images->imported && !p->images->collecting)
 		check_policy(p);

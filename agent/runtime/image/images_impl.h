@@ -7,6 +7,7 @@
 #include "agent/runtime/image/image.h"
 #include "agent/runtime/image/image_index.h"
 #include "api/client/known.h"
+#include "base/closing.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "net/loop/loop.h"
@@ -39,19 +40,17 @@ struct images {
 	void (*ready)(void *data);
 	void *ready_data;
 	struct loop_post usable_post;
-	size_t jobs;              /* Number of running operations of any kind. */
-	int offers, uploads;      /* Those among them that serve other nodes. */
+	int offers, uploads;      /* Running operations that serve other nodes. */
 	unsigned sharing_lookups; /* For imports. Packed layers stay while one runs. */
 	bool stop;                /* Relaxed atomic, read by the jobs. */
-	bool closing, collecting;
+	bool collecting;
 	unsigned collect_low; /* The usage in percent down to which this collection removes. */
 	uint64_t opened_ms;
 	/* Called at the end of the collection; NULL = none. */
 	void (*reclaimed)(void *data);
 	void *reclaimed_data;
 	struct loop_post reclaimed_post;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing; /* Counts running operations of any kind. */
 	struct loop_post close_post;
 };
 

@@ -312,7 +312,7 @@ static void finish_import(struct import *im)
 	buf_deinit(&im->names);
 	image_index_deinit(&im->known);
 	free(im);
-	m->jobs--;
+	closing_release(&m->closing);
 	m->imported = true;
 	images_import_next(m);
 	images_announce(m);
@@ -371,7 +371,7 @@ static void queue_import(struct images *m, struct import like)
 
 	*im = like;
 	im->images = m;
-	m->jobs++;
+	closing_hold(&m->closing);
 	list_push_back(&m->imports, &im->link);
 	if (is_first)
 		images_import_next(m);
@@ -400,7 +400,7 @@ static void on_usable(struct loop_post *post)
 {
 	struct images *m = container_of(post, struct images, usable_post);
 
-	m->jobs--;
+	closing_release(&m->closing);
 	if (m->ready != NULL && !m->imported)
 		m->ready(m->ready_data);
 	images_try_close(m);
@@ -410,7 +410,7 @@ void images_import_begin(struct images *m)
 {
 	/* Pods may be running, and a node that is not ready would lose them. */
 	if (m->index.count > 0) {
-		m->jobs++;
+		closing_hold(&m->closing);
 		loop_post(m->config.loop, &m->usable_post, on_usable);
 	}
 	queue_import(m, (struct import){ .kind = IMPORT_START });

@@ -192,7 +192,7 @@ static void on_sharing_known(struct image_sources_request *r, struct err *e)
 	arena_deinit(&r->arena);
 	free(l);
 	m->sharing_lookups--;
-	m->jobs--;
+	closing_release(&m->closing);
 	m->sweep_due |= !m->index.shares;
 	images_resume_sweep(m);
 	images_try_close(m);
@@ -207,7 +207,7 @@ static void run_import(struct image_command *c)
 
 	*l = (struct sharing_lookup){ .images = m, .settings = { .done = on_sharing_known } };
 	m->sharing_lookups++;
-	m->jobs++;
+	closing_hold(&m->closing);
 	image_sources_find(m->sources, &l->settings);
 	c->import = (struct images_file_import){ .path = c->argument, .done = on_imported };
 	images_import_file(m, &c->import);

@@ -79,7 +79,7 @@ static void on_scanned(struct loop_job *job)
 		images_import_changes(m, buf_bytes(&w->settled));
 	buf_reset(&w->settled);
 	loop_timer_start(&w->timer, e != NULL || w->scan.settled ? SCAN_MS : SETTLE_MS);
-	m->jobs--;
+	closing_release(&m->closing);
 	images_try_close(m);
 }
 
@@ -87,9 +87,9 @@ static void on_scan_due(struct loop_timer *timer)
 {
 	struct images_watch *w = container_of(timer, struct images_watch, timer);
 
-	if (w->images->closing)
+	if (w->images->closing.has_begun)
 		return;
-	w->images->jobs++;
+	closing_hold(&w->images->closing);
 	loop_job_submit(w->images->config.loop, &w->job, scan_directory, on_scanned);
 }
 

@@ -158,7 +158,7 @@ static void call_driver(struct csi_expand *x)
 	struct quantity wanted = csi_resize_read(&x->object, "spec.capacity.storage");
 	struct arena *a = &x->arena;
 
-	if (d == NULL || x->all->closing) {
+	if (d == NULL || x->all->stopping) {
 		fail_expansion(x, "NodeExpandVolume", &gone);
 		return;
 	}

@@ -729,7 +729,7 @@ static void tick_mount(struct csi_mount *c)
 {
 	const struct csi_driver *d = csi_plugins_find(c->all->config.plugins, c->volume.driver);
 
-	if (c->all->closing) {
+	if (c->all->stopping) {
 		finish_mount(c, err_new(ERR_CANCELED, "the agent is closing"));
 		return;
 	}

@@ -103,7 +103,7 @@ static void on_expanded(struct csi_expand *x, struct err *e)
 	if (x->expanded) {
 		emit_pod_event(v, EVENT_NORMAL, "FileSystemResizeSuccessful", text);
 		emit_claim_event(v, EVENT_NORMAL, "FileSystemResizeSuccessful", text);
-	} else if (e != NULL && x->is_requested && !v->gone && !v->all->closing) {
+	} else if (e != NULL && x->is_requested && !v->gone && !v->all->stopping) {
 		log_warn("cannot expand a volume", LOG_STR("volume", v->volume.name), LOG_ERR(e));
 		emit_pod_event(v, EVENT_WARNING, "VolumeResizeFailed", e->message);
 	}
@@ -115,7 +115,7 @@ static void on_turn(struct csi_turn *turn)
 {
 	struct mounted *v = container_of(turn, struct mounted, turn);
 
-	if (!v->gone && !v->all->closing) {
+	if (!v->gone && !v->all->stopping) {
 		csi_expand_begin(v->all, &v->expand);
 		return;
 	}
@@ -148,7 +148,7 @@ static void on_published(struct csi_mount *c, struct err *e)
 	csi_mount_deinit(c);
 	v->publishing = false;
 	v->publish_ms = loop_now_ms(v->all->config.loop) + REPUBLISH_MS;
-	if (e != NULL && !v->gone && !v->all->closing) {
+	if (e != NULL && !v->gone && !v->all->stopping) {
 		scoped_free char *text =
 			mem_printf("%s for volume \"%s\"", e->message, v->volume.name);
 

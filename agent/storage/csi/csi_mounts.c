@@ -234,7 +234,7 @@ void csi_use_check(struct csi_mounts *m, const struct csi_volume *v)
 {
 	struct use *u = find_use(m, v);
 
-	if (u == NULL || u->mounts > 0 || m->closing || csi_unstage_is_pending(m, u->volume) ||
+	if (u == NULL || u->mounts > 0 || m->stopping || csi_unstage_is_pending(m, u->volume) ||
 	    csi_has_users(m, v, false))
 		return;
 	free_use(m, u);
@@ -285,15 +285,14 @@ struct csi_mounts *csi_mounts_open(const struct csi_mounts_config *config)
 
 void csi_mounts_stop(struct csi_mounts *m)
 {
-	m->closing = true;
+	m->stopping = true;
 	csi_calls_cancel(&m->running);
 }
 
 static void on_close(struct loop_post *post)
 {
 	struct csi_mounts *m = container_of(post, struct csi_mounts, close_post);
-	void (*closed)(void *) = m->closed;
-	void *data = m->closed_data;
+	const struct closing closing = m->closing;
 
 	ASSERT(m->turns.count == 0);
 	MAP_FOR(void, use, &m->in_use)
@@ -302,12 +301,12 @@ static void on_close(struct loop_post *post)
 	map_deinit(&m->turns);
 	events_close(m->events);
 	free(m);
-	closed(data);
+	closing_end(closing);
 }
 
 void csi_mounts_try_close(struct csi_mounts *m)
 {
-	if (m->closed != NULL && m->close_post.fn == NULL && !csi_mounted_busy(m) &&
+	if (m->closing.has_begun && m->close_post.fn == NULL && !csi_mounted_busy(m) &&
 	    list_empty(&m->orphans) && list_empty(&m->unstages))
 		loop_post(m->config.loop, &m->close_post, on_close);
 }
@@ -318,7 +317,6 @@ void csi_mounts_close(struct csi_mounts *m, void (*closed)(void *data), void *da
 	csi_mounted_close(m);
 	csi_orphans_close(m);
 	csi_unstages_close(m);
-	m->closed = closed;
-	m->closed_data = data;
+	closing_begin(&m->closing, closed, data);
 	csi_mounts_try_close(m);
 }

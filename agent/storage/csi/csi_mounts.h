@@ -21,6 +21,7 @@
 #include "agent/storage/disk/mount_gate.h"
 #include "agent/runtime/selinux/selinux_label.h"
 #include "api/client/events.h"
+#include "base/closing.h"
 #include "base/map.h"
 
 struct csi_mounts;
@@ -147,10 +148,9 @@ struct csi_mounts {
 	struct loop_timer tick;
 	struct list orphans;  /* See csi_orphans.c. */
 	struct list unstages; /* See csi_unstage.c. */
-	bool closing;
+	bool stopping;
 	struct loop_post close_post;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 void csi_orphans_close(struct csi_mounts *m); /* csi_mounts_try_close follows. */
 void csi_mounts_try_close(struct csi_mounts *m);

@@ -35,7 +35,7 @@ static void on_unmounted(struct csi_unmount *unmount, struct err *e)
 	struct orphan *o = container_of(unmount, struct orphan, unmount);
 
 	o->busy = false;
-	if (e == NULL || o->all->closing) {
+	if (e == NULL || o->all->stopping) {
 		err_free(e);
 		free_orphan(o);
 		return;
@@ -75,7 +75,7 @@ void csi_orphans_unmount(struct csi_mounts *m, bool (*is_known)(void *data, cons
 	for (size_t i = 0; i < count; i++) {
 		struct orphan *o;
 
-		if (m->closing || !volumes[i].is_own || is_listed(m, volumes[i].pod) ||
+		if (m->stopping || !volumes[i].is_own || is_listed(m, volumes[i].pod) ||
 		    is_known(data, volumes[i].pod))
 			continue;
 		o = NEW(struct orphan);

@@ -21,6 +21,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
 #include "base/os/directory.h"
@@ -76,10 +77,9 @@ struct csi_plugins {
 	struct buf body;
 	struct buf csi_node; /* To be written after the Node. */
 	bool has_csi_node;   /* It exists. */
-	bool api_busy, closing;
+	bool api_busy;
 	struct loop_post close_post;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void tick_plugin(struct plugin *g);
@@ -174,7 +174,7 @@ static void on_info(struct csi_call *call, struct bytes answer, const struct err
 		read_answer(g, &pluginregistration__plugin_info__descriptor, answer, e);
 
 	if (info != NULL && strcmp(info->type, "CSIPlugin") != 0) {
-		if (!g->gone && !g->all->closing)
+		if (!g->gone && !g->all->closing.has_begun)
 			register_other(g, info);
 	} else if (info != NULL && (info->name[0] == '\0' || strchr(info->name, '/') != NULL)) {
 		g->state = FOREIGN;
@@ -359,7 +359,7 @@ static void on_node_patched(struct client_call *call, const struct client_answer
 	struct csi_plugins *p = container_of(call, struct csi_plugins, api);
 
 	p->api_busy = false;
-	if (answer->err != NULL || p->closing) {
+	if (answer->err != NULL || p->closing.has_begun) {
 		end_publishing(p, answer->err);
 		try_close(p);
 	} else {
@@ -432,7 +432,7 @@ static void on_csi_node(struct client_call *call, const struct client_answer *an
 	struct err *e;
 
 	p->api_busy = false;
-	if (p->closing || (answer->err != NULL && answer->err->code != ERR_NOT_FOUND)) {
+	if (p->closing.has_begun || (answer->err != NULL && answer->err->code != ERR_NOT_FOUND)) {
 		end_publishing(p, answer->err);
 		try_close(p);
 		return;
@@ -532,7 +532,7 @@ static void on_csi_driver(struct client_call *call, const struct client_answer *
 	g->limit_ms =
 		now_ms + (period_s > 0 ? max((uint64_t)period_s * 1000, (uint64_t)LIMIT_MS_MIN)
 				       : (uint64_t)LIMIT_READ_MS);
-	if (period_s > 0 && !g->busy && !p->closing && g->state == READY)
+	if (period_s > 0 && !g->busy && !p->closing.has_begun && g->state == READY)
 		ask_plugin(g, g->endpoint, "/csi.v1.Node/NodeGetInfo", &request.base, on_limit);
 	try_close(p);
 }
@@ -568,7 +568,7 @@ static void tick_plugin(struct plugin *g)
 
 	if (g->busy)
 		return;
-	if (p->closing) {
+	if (p->closing.has_begun) {
 		try_close(p);
 		return;
 	}
@@ -740,8 +740,7 @@ struct csi_plugins *csi_plugins_open(const struct csi_plugins_config *config)
 static void on_close(struct loop_post *post)
 {
 	struct csi_plugins *p = container_of(post, struct csi_plugins, close_post);
-	void (*closed)(void *) = p->closed;
-	void *data = p->closed_data;
+	const struct closing closing = p->closing;
 
 	LIST_FOR_SAFE(l, &p->plugins) {
 		plugin_free(container_of(l, struct plugin, link));
@@ -751,12 +750,12 @@ static void on_close(struct loop_post *post)
 	arena_deinit(&p->label_arena);
 	free(p->node_uid);
 	free(p);
-	closed(data);
+	closing_end(closing);
 }
 
 static void try_close(struct csi_plugins *p)
 {
-	if (!p->closing || p->api_busy || p->close_post.fn != NULL)
+	if (!p->closing.has_begun || p->api_busy || p->close_post.fn != NULL)
 		return;
 	LIST_FOR(l, &p->plugins) {
 		if (container_of(l, struct plugin, link)->busy)
@@ -767,9 +766,7 @@ static void try_close(struct csi_plugins *p)
 
 void csi_plugins_close(struct csi_plugins *p, void (*closed)(void *data), void *data)
 {
-	p->closing = true;
-	p->closed = closed;
-	p->closed_data = data;
+	closing_begin(&p->closing, closed, data);
 	loop_timer_stop(&p->scan);
 	csi_calls_cancel(&p->running);
 	try_close(p);

@@ -140,7 +140,7 @@ static void tick_unmount(struct csi_unmount *c)
 {
 	const struct csi_volume *v = &c->volumes[c->at];
 
-	if (c->all->closing) {
+	if (c->all->stopping) {
 		finish_unmount(c, err_new(ERR_CANCELED, "the agent is closing"));
 		return;
 	}

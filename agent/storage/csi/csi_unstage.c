@@ -49,7 +49,7 @@ static void end_attempt(struct unstage *u, struct err *e)
 {
 	if (e == NULL)
 		e = csi_record_remove(u->directory);
-	if (e == NULL || u->all->closing) {
+	if (e == NULL || u->all->stopping) {
 		err_free(e);
 		free_unstage(u);
 		return;
@@ -88,7 +88,7 @@ static void on_turn(struct csi_turn *turn)
 		end_attempt(u, NULL);
 		return;
 	}
-	if (d == NULL || m->closing) {
+	if (d == NULL || m->stopping) {
 		end_attempt(
 			u, err_new(ERR_UNAVAILABLE,
 				   "driver name %s not found in the list of registered CSI drivers",
@@ -166,7 +166,7 @@ struct err *csi_unstage_later(struct csi_mounts *m, const struct csi_volume *v)
 	if (staging != NULL)
 		*staging = (struct csi_staging){ 0 };
 	TRY(csi_record_save(m, csi_volume_unstage_directory(&a, m->config.kubelet, v), v));
-	if (m->closing)
+	if (m->stopping)
 		return NULL; /* The next agent finds the record. */
 	if (u == NULL) {
 		add_unstage(m, v);

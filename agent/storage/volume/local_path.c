@@ -19,6 +19,7 @@
 #include "agent/storage/disk/quota.h"
 #include "agent/storage/disk/remove.h"
 #include "agent/storage/disk/usage.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
 #include "base/os/directory.h"
@@ -40,10 +41,8 @@ struct local_paths {
 	bool measuring, cleaning, clean_again;
 	/* Volumes were created or removed during the measurement, so its result is old. */
 	bool changed;
-	bool closing;
 	struct loop_post close_post;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void try_close(struct local_paths *l);
@@ -114,7 +113,7 @@ static void on_measured(struct loop_job *job)
 	bool moved = l->free_bytes != l->measured_bytes || l->kept_bytes != l->measured_kept_bytes;
 
 	l->measuring = false;
-	if (l->closing) {
+	if (l->closing.has_begun) {
 		try_close(l);
 		return;
 	}
@@ -132,7 +131,7 @@ static void on_measured(struct loop_job *job)
 static void begin_measure(struct local_paths *l)
 {
 	l->changed = l->measuring;
-	if (l->measuring || l->closing)
+	if (l->measuring || l->closing.has_begun)
 		return;
 	loop_timer_stop(&l->timer);
 	l->measuring = true;
@@ -171,7 +170,7 @@ static void on_cleaned(struct loop_job *job)
 	struct local_paths *l = container_of(job, struct local_paths, clean);
 
 	l->cleaning = false;
-	if (l->closing)
+	if (l->closing.has_begun)
 		try_close(l);
 	else if (l->clean_again)
 		begin_clean(l);
@@ -182,7 +181,7 @@ static void on_cleaned(struct loop_job *job)
 static void begin_clean(struct local_paths *l)
 {
 	l->clean_again = l->cleaning;
-	if (l->cleaning || l->closing)
+	if (l->cleaning || l->closing.has_begun)
 		return;
 	l->cleaning = true;
 	worker_submit(l->config.remover, &l->clean, run_clean, on_cleaned);
@@ -444,11 +443,10 @@ struct local_paths *local_paths_open(const struct local_paths_config *config)
 static void on_close(struct loop_post *post)
 {
 	struct local_paths *l = container_of(post, struct local_paths, close_post);
-	void (*closed)(void *) = l->closed;
-	void *data = l->closed_data;
+	const struct closing closing = l->closing;
 
 	free(l);
-	closed(data);
+	closing_end(closing);
 }
 
 static void try_close(struct local_paths *l)
@@ -459,9 +457,7 @@ static void try_close(struct local_paths *l)
 
 void local_paths_close(struct local_paths *l, void (*closed)(void *data), void *data)
 {
-	l->closing = true;
-	l->closed = closed;
-	l->closed_data = data;
+	closing_begin(&l->closing, closed, data);
 	loop_timer_stop(&l->timer);
 	try_close(l);
 }

@@ -276,7 +276,7 @@ static void end_run(struct volume_pod *p, struct err *e)
 	loop_timer_stop(&p->timeout);
 	free_job_output(p);
 	sm_move(&p->sm, POD_IDLE);
-	v->busy--;
+	closing_release(&v->closing);
 	if (e == NULL) {
 		p->live = true;
 		loop_timer_start(&p->expansion, 0);
@@ -345,7 +345,7 @@ static void on_refusal(struct loop_post *post)
 	struct err *e = f->error;
 
 	free(f);
-	v->busy--;
+	closing_release(&v->closing);
 	r->done(r, e);
 	try_close(v);
 }
@@ -355,7 +355,7 @@ static void fail_later(struct volumes *v, struct pod_volumes_request *r, struct 
 	struct refusal *f = NEW(struct refusal);
 
 	*f = (struct refusal){ .request = r, .volumes = v, .error = e };
-	v->busy++;
+	closing_hold(&v->closing);
 	loop_post(v->config.loop, &f->post, on_refusal);
 }
 
@@ -386,7 +386,7 @@ static bool begin_run(struct volume_pod *p)
 		return false;
 	}
 	list_splice_back(&p->waiting, &p->next);
-	p->all->busy++;
+	closing_hold(&p->all->closing);
 	sm_move(&p->sm, POD_SOURCES);
 	loop_timer_start(&p->timeout, SOURCES_WAIT_MS);
 	return true;
@@ -432,7 +432,7 @@ static void on_removed(struct loop_job *job)
 	struct volumes *v = p->all;
 	struct err *e = p->error;
 
-	v->busy--;
+	closing_release(&v->closing);
 	if (p->worker != NULL) {
 		worker_free(p->worker);
 		if (v->config.on_change != NULL)
@@ -503,7 +503,7 @@ static void begin_teardown(struct volume_pod *p)
 {
 	static struct err gone = ERR_STATIC(ERR_CANCELED, "the pod is being removed");
 
-	p->all->busy++;
+	closing_hold(&p->all->closing);
 	sm_move(&p->sm, POD_FILES);
 	answer_all(&p->next, &gone);
 	volume_certificates_free(p->certificates);
@@ -531,7 +531,7 @@ static void pod_tick(struct volume_pod *p)
 				begin_teardown(p);
 			return;
 		}
-		if (p->all->closing || (list_empty(&p->next) && !p->again))
+		if (p->all->closing.has_begun || (list_empty(&p->next) && !p->again))
 			return;
 		if (!begin_run(p))
 			return;
@@ -593,7 +593,7 @@ static void on_expansion(struct loop_timer *t)
 	struct volume_pod *p = container_of(t, struct volume_pod, expansion);
 	VOLUME_WORK(p);
 
-	if (p->teardown != NULL || p->all->closing)
+	if (p->teardown != NULL || p->all->closing.has_begun)
 		return;
 	if (sm_state(&p->sm) != POD_IDLE || volume_claims_busy(p->claims) ||
 	    volume_claims_expand(p->claims))
@@ -647,7 +647,7 @@ static void setup_volumes(struct pod_volumes *base, struct pod_volumes_request *
 	struct volume_pod *p = map_get(&v->pods, BYTES_STR(r->uid));
 	struct waiting *w;
 
-	if (v->closing || (p != NULL && p->teardown != NULL)) {
+	if (v->closing.has_begun || (p != NULL && p->teardown != NULL)) {
 		fail_later(v, r, err_new(ERR_CANCELED, "the pod's volumes are being removed"));
 		return;
 	}
@@ -677,7 +677,7 @@ static void teardown_volumes(struct pod_volumes *base, struct pod_volumes_reques
 	struct volumes *v = volumes_of(base);
 	struct volume_pod *p = map_get(&v->pods, BYTES_STR(r->uid));
 
-	if (v->closing || (p != NULL && p->teardown != NULL)) {
+	if (v->closing.has_begun || (p != NULL && p->teardown != NULL)) {
 		fail_later(v, r, err_new(ERR_CANCELED, "the pod's volumes are being removed"));
 		return;
 	}
@@ -713,7 +713,7 @@ static void on_survey_ended(void *data)
 {
 	struct volumes *v = data;
 
-	v->busy--;
+	closing_release(&v->closing);
 	try_close(v);
 }
 
@@ -753,8 +753,7 @@ void volumes_set_node(struct pod_volumes *base, const struct value *node)
 static void on_close(struct loop_post *post)
 {
 	struct volumes *v = container_of(post, struct volumes, close_post);
-	void (*closed)(void *) = v->closed;
-	void *data = v->closed_data;
+	const struct closing closing = v->closing;
 
 	map_deinit(&v->pods);
 	sources_deinit(&v->sources);
@@ -764,7 +763,7 @@ static void on_close(struct loop_post *post)
 	if (v->key_worker != NULL)
 		worker_free(v->key_worker);
 	free(v);
-	closed(data);
+	closing_end(closing);
 }
 
 static bool calls_busy(const struct volumes *v)
@@ -781,7 +780,7 @@ static void try_close(struct volumes *v)
 {
 	static struct err canceled = ERR_STATIC(ERR_CANCELED, "the agent is closing");
 
-	if (!v->closing || v->busy > 0 || v->close_post.fn != NULL || calls_busy(v))
+	if (!closing_is_due(&v->closing) || v->close_post.fn != NULL || calls_busy(v))
 		return;
 	MAP_FOR(struct volume_pod, p, &v->pods) {
 		answer_all(&p->next, &canceled);
@@ -794,13 +793,11 @@ void volumes_close(struct pod_volumes *base, void (*closed)(void *data), void *d
 {
 	struct volumes *v = volumes_of(base);
 
-	v->closing = true;
+	closing_begin(&v->closing, closed, data);
 	if (v->config.csi != NULL)
 		csi_mounts_stop(v->config.csi);
-	v->closed = closed;
-	v->closed_data = data;
 	if (!volume_survey_stop(v->survey))
-		v->busy++;
+		closing_hold(&v->closing);
 	MAP_FOR(struct volume_pod, p, &v->pods) {
 		volume_claims_stop(p->claims);
 		if (sm_state(&p->sm) == POD_SOURCES)

@@ -10,6 +10,7 @@
 #include "agent/storage/volume/volume_certificate.h"
 #include "agent/storage/volume/volume_claim.h"
 #include "agent/storage/volume/volume_token.h"
+#include "base/closing.h"
 #include "base/sm.h"
 #include "net/loop/loop.h"
 
@@ -68,10 +69,7 @@ struct volumes {
 	struct map pods;   /* uid -> struct volume_pod */
 	struct volume_survey *survey;
 	struct worker *key_worker; /* NULL until a pod has a certificate. */
-	size_t busy; /* Number of runs and teardowns in progress, and the survey at the end. */
-	bool closing;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;    /* Counts runs, teardowns, and the survey at the end. */
 	struct loop_post close_post;
 };
 

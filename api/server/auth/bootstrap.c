@@ -16,6 +16,7 @@
 
 #include "api/machinery/timestamp.h"
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/limits.h"
 #include "base/rand.h"
 
@@ -34,13 +35,12 @@ struct bootstrap {
 	uint64_t check_ms;
 	unsigned checks; /* Checks without progress while another member leads. */
 	struct store_write write;
-	bool writing, done, closing;
+	bool writing, done;
 	struct loop_post close_post;
 	size_t written;
 	const char *defaults;
 	struct value default_objects;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 	void (*on_done)(void *data);
 	void *on_done_data;
 };
@@ -129,11 +129,10 @@ static void check_later(struct bootstrap *b, uint64_t ms)
 
 static void free_bootstrap(struct bootstrap *b)
 {
-	void (*closed)(void *) = b->closed;
-	void *data = b->closed_data;
+	const struct closing closing = b->closing;
 
 	free(b);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_written(struct store_write *w, const struct store_result *result)
@@ -142,7 +141,7 @@ static void on_written(struct store_write *w, const struct store_result *result)
 
 	b->writing = false;
 	b->checks = 0;
-	if (b->closing) {
+	if (b->closing.has_begun) {
 		free_bootstrap(b);
 		return;
 	}
@@ -253,9 +252,7 @@ static void on_close(struct loop_post *post)
 
 void api_bootstrap_close(struct bootstrap *b, void (*closed)(void *data), void *data)
 {
-	b->closing = true;
-	b->closed = closed;
-	b->closed_data = data;
+	closing_begin(&b->closing, closed, data);
 	loop_timer_stop(&b->check);
 	if (!b->writing)
 		loop_post(b->loop, &b->close_post, on_close);

@@ -365,7 +365,7 @@ static void on_name_allowed(struct store_write *w, const struct store_result *re
 			    &c->reply.base);
 	}
 	free(c);
-	if (--s->requests == 0 && s->closing)
+	if (--s->requests == 0 && s->stopping)
 		api_server_end(s);
 }
 

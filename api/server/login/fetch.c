@@ -53,8 +53,8 @@ static void end_fetch(struct fetch *f, const struct err *e)
 	buf_deinit(&f->response);
 	arena_deinit(&f->arena);
 	free(f);
-	if (--fetcher->count == 0 && fetcher->closed != NULL)
-		fetcher->closed(fetcher->closed_data);
+	if (closing_release(&fetcher->closing))
+		closing_end(fetcher->closing);
 }
 
 /* The pending callback ends the fetch. */
@@ -171,7 +171,7 @@ static void on_start(struct loop_post *post)
 	struct fetch *f = container_of(post, struct fetch, start);
 	struct conn *reused;
 
-	f->fetcher->count++;
+	closing_hold(&f->fetcher->closing);
 	list_push_back(&f->fetcher->running, &f->link);
 	loop_timer_init(&f->deadline, f->fetcher->loop, on_deadline);
 	if (f->fetcher->stopped || url_parse(BYTES_STR(f->request.url), &f->url) != NULL ||
@@ -229,10 +229,7 @@ void fetcher_stop(struct fetcher *f)
 void fetcher_close(struct fetcher *f, void (*closed)(void *data), void *data)
 {
 	ASSERT(f->stopped);
-	if (f->count == 0) {
-		closed(data);
-		return;
-	}
-	f->closed = closed;
-	f->closed_data = data;
+	closing_begin(&f->closing, closed, data);
+	if (closing_is_due(&f->closing))
+		closing_end(f->closing);
 }

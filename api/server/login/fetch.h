@@ -3,6 +3,7 @@
 #ifndef API_SERVER_LOGIN_FETCH_H
 #define API_SERVER_LOGIN_FETCH_H
 
+#include "base/closing.h"
 #include "net/http/http_pool.h"
 
 /* Must live until its loop has ended. */
@@ -10,11 +11,10 @@ struct fetcher {
 	struct loop *loop;
 	struct http_pool pool;
 	struct list running;
-	size_t count; /* Requests in `running`, and failed ones whose name lookup is pending. */
 	struct loop_post stop;
 	_Atomic bool stopped;
-	void (*closed)(void *data);
-	void *closed_data;
+	/* Counts the requests in `running`, and failed ones whose name lookup is pending. */
+	struct closing closing;
 };
 void fetcher_init(struct fetcher *f, struct loop *loop);
 /* Fails the running requests and all later ones. Once; any thread. */

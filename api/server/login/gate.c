@@ -97,7 +97,7 @@ static void on_answered(struct login_attempt *t)
 		pass_gate(g);
 	}
 	free(g);
-	if (--s->requests == 0 && s->closing)
+	if (--s->requests == 0 && s->stopping)
 		api_server_end(s);
 }
 

@@ -117,7 +117,7 @@ static void on_answered(struct loop_post *post)
 	}
 	arena_deinit(&p->c.arena);
 	free(p);
-	if (--s->requests == 0 && s->closing)
+	if (--s->requests == 0 && s->stopping)
 		api_server_end(s);
 }
 

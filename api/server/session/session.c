@@ -155,7 +155,7 @@ void session_end(struct session *s)
 	usage_unref(s->usage);
 	arena_deinit(&s->arena);
 	free(s);
-	if (--server->requests == 0 && server->closing)
+	if (--server->requests == 0 && server->stopping)
 		api_server_end(server);
 }
 

@@ -36,7 +36,7 @@ static void on_control_ended(void *owner)
 {
 	struct api_server *s = owner;
 
-	if (--s->requests == 0 && s->closing)
+	if (--s->requests == 0 && s->stopping)
 		api_server_end(s);
 }
 

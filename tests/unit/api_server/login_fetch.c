@@ -178,7 +178,7 @@ TEST(login_fetch, closing_waits_for_a_name_lookup)
 	fetcher_stop(&fetcher);
 	loop_run(loop);
 	CHECK_STR(result, "error: the master is stopping");
-	CHECK_INT(fetcher.count, 0);
+	CHECK_INT(fetcher.closing.pending, 0);
 	loop_free(loop);
 	tls_unref(request.tls);
 }

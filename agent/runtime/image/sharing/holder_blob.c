@@ -49,7 +49,7 @@ static void upload_free(struct upload *u)
 	free(u->path);
 	free(u);
 	m->uploads--;
-	m->jobs--;
+	closing_release(&m->closing);
 	images_try_close(m);
 }
 
@@ -192,7 +192,7 @@ struct err *images_send_blob(struct pod_images *base, struct http_exchange *x, c
 	x->ops = &ops;
 	x->data = u;
 	m->uploads++;
-	m->jobs++;
+	closing_hold(&m->closing);
 	loop_job_submit(m->config.loop, &u->job, open_blob, on_opened);
 	return NULL;
 }

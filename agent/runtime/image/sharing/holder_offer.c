@@ -35,7 +35,7 @@ static void end_offer(struct offer *o, int status, struct bytes body)
 	arena_deinit(&o->a);
 	free(o);
 	m->offers--;
-	m->jobs--;
+	closing_release(&m->closing);
 	images_try_close(m);
 }
 
@@ -81,7 +81,7 @@ static void restore_layers(struct offer *o, const char *archive)
 {
 	struct images *m = o->images;
 
-	if (!list_empty(&m->imports) || m->closing) {
+	if (!list_empty(&m->imports) || m->closing.has_begun) {
 		end_offer(o, 429, BYTES_STR("is reading an archive"));
 		return;
 	}
@@ -148,7 +148,7 @@ struct err *images_send_offer(struct pod_images *base, struct http_exchange *x, 
 	x->ops = &ops;
 	x->data = o;
 	m->offers++;
-	m->jobs++;
+	closing_hold(&m->closing);
 	e = image_ref_parse(&o->a, image, &o->ref);
 	i = e == NULL ? image_index_find(&m->index, &o->ref) : NULL;
 	if (i == NULL) {

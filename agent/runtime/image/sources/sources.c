@@ -17,6 +17,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/tripod/registries.h"
 #define LOG_COMPONENT "image"
+#include "base/closing.h"
 #include "base/log.h"
 
 #define REVIEW_MS 5000
@@ -34,8 +35,7 @@ struct image_sources {
 	struct providers providers;
 	struct loop_timer review;
 	bool reviewing;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 struct lookup {
@@ -300,13 +300,12 @@ static void on_reviewed(struct loop_job *job)
 	report_problem(l, PART_LOGINS);
 	lookup_free(l);
 	s->reviewing = false;
-	loop_timer_start(&s->review, s->closed != NULL ? 0 : REVIEW_MS);
+	loop_timer_start(&s->review, s->closing.has_begun ? 0 : REVIEW_MS);
 }
 
 static void finish_close(struct image_sources *s)
 {
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	for (size_t i = 0; i < PARTS; i++)
 		free(s->problems[i]);
@@ -314,7 +313,7 @@ static void finish_close(struct image_sources *s)
 	providers_deinit(&s->providers);
 	pthread_mutex_destroy(&s->copies);
 	free(s);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_review_due(struct loop_timer *timer)
@@ -322,7 +321,7 @@ static void on_review_due(struct loop_timer *timer)
 	struct image_sources *s = container_of(timer, struct image_sources, review);
 	struct lookup *l;
 
-	if (s->closed != NULL) {
+	if (s->closing.has_begun) {
 		finish_close(s);
 		return;
 	}
@@ -346,8 +345,7 @@ struct image_sources *image_sources_open(const struct image_sources_config *conf
 
 void image_sources_close(struct image_sources *s, void (*closed)(void *data), void *data)
 {
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	if (!s->reviewing)
 		loop_timer_start(&s->review, 0);
 }
