@@ -50,7 +50,26 @@ TRIPOD_TRY([CFLAGS], [-fcf-protection], [TRIPOD_CFLAGS])
 TRIPOD_TRY([CFLAGS], [-mbranch-protection=standard], [TRIPOD_CFLAGS])
 AS_IF([test "$enable_sanitize" = no], [
 	dnl A variable that is read before it is set then holds zero, not what an earlier call left on the stack.
-	TRIPOD_TRY([CFLAGS], [-ftrivial-auto-var-init=zero], [TRIPOD_CFLAGS])
+	dnl With this option, GCC 12.2 of Debian 12 also clears members that have a value (GCC's bug 115527), so a
+	dnl program has to show that the compiler is right.
+	saved=$CFLAGS
+	CFLAGS="$CFLAGS -ftrivial-auto-var-init=zero"
+	AC_MSG_CHECKING([whether $CC zeroes local variables correctly])
+	AC_RUN_IFELSE([AC_LANG_SOURCE([[
+		struct item { char flag; int kind; long rest[5]; };
+		#define ROW { { { 1, argc, { 1, 2, 3, 4, 5 } }, { 1, argc, { 1, 2, 3, 4, 5 } } }, 1 }
+		int main(int argc, char **argv)
+		{
+			struct { struct item items[2]; char last; } rows[] = { ROW, ROW, ROW, ROW, ROW, ROW, ROW, ROW };
+
+			for (int i = 0; i < 8; i++)
+				if (rows[i].items[0].kind != argc || rows[i].items[1].kind != argc || !rows[i].last)
+					return 1;
+			return 0;
+		}]])],
+		[AC_MSG_RESULT([yes]); TRIPOD_CFLAGS="$TRIPOD_CFLAGS -ftrivial-auto-var-init=zero"],
+		[AC_MSG_RESULT([no])], [AC_MSG_RESULT([not known when cross-compiling])])
+	CFLAGS=$saved
 	TRIPOD_TRY([CFLAGS], [-fPIE -pie], [HARDEN_PIE])
 	AS_IF([test -n "$HARDEN_PIE"], [TRIPOD_CFLAGS="$TRIPOD_CFLAGS -fPIE"; TRIPOD_LDFLAGS="$TRIPOD_LDFLAGS -pie"])
 	AS_CASE([" $CFLAGS "], [*" -O0 "*], [], [*" -O"*], [TRIPOD_CFLAGS="$TRIPOD_CFLAGS -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3"])])

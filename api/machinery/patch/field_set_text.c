@@ -215,7 +215,7 @@ static struct err *parse_level(struct arena *a, const struct value *v, struct fi
 	for (uint32_t i = 0; i < value_member_count(v); i++) {
 		struct bytes key = member_key(value_member_at(v, i));
 		struct field_set_item item = { 0 };
-		bool known;
+		bool known = false;
 
 		if (bytes_eq_str(key, ".")) {
 			ret->member = true;
