@@ -254,7 +254,7 @@ bench-witness: tripod tests/bench/etcdload
 	BUILD=$(abs_top_builddir) $(top_srcdir)/tests/bench/bench-witness-distant
 .PHONY: bench-witness
 
-# The API under load, with nginx beside it and kube-apiserver after it (docs/internals/measurements.md), as root. BENCH_API_FLAGS: see tests/bench/bench-api --help.
+# The API under load, with nginx beside it and kube-apiserver after it (docs/reference/benchmarks.md), as root. BENCH_API_FLAGS: see tests/bench/bench-api --help.
 EXTRA_PROGRAMS += tests/bench/watchload
 tests_bench_watchload_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_bench_watchload_SOURCES = tests/bench/watchload.c
@@ -328,7 +328,7 @@ bench-services: all tests/bench/connload
 	$(top_srcdir)/tests/bench/bench-services --build $(abs_top_builddir) $(BENCH_SERVICES_FLAGS)
 .PHONY: bench-services
 
-# Pods on a real node (docs/internals/measurements.md), as root.
+# Pods on a real node (docs/reference/benchmarks.md), as root.
 EXTRA_DIST += tests/bench/bench-pods
 bench-pods: all
 	$(top_srcdir)/tests/bench/bench-pods --build $(abs_top_builddir) $(BENCH_PODS_FLAGS)

@@ -2,7 +2,7 @@
 """For tests/e2e/long/ingress-beside-nginx. Arguments: seed, the node's address, this machine's, a directory.
 
 nginx gets the locations that ingress-nginx makes of the same Ingresses. The generator avoids the differences in the order of rules that
-docs/internals/ingress.md names: a host has either literal paths or expressions, and "/(.*)" is shorter than all others.
+docs/reference/annotations.md names: a host has either literal paths or expressions, and "/(.*)" is shorter than all others.
 """
 import http.server
 import json

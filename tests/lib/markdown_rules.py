@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rules of tests/tidy for Markdown: short lines, links that lead somewhere, names of files that exist.
+"""The rules of tests/tidy for Markdown: short lines, links that lead somewhere, names of files that exist,
+and a manual that stays short and tells no history (docs/internals/manual.md).
 
 It reads the Markdown that this tree writes: headings with #, inline links, code spans and fenced blocks.
 """
@@ -11,6 +12,11 @@ from pathlib import Path
 
 COLUMNS = 100
 INDEX = "docs/README.md"
+INTERNALS = "docs/internals/"
+GUIDES = ("docs/start/", "docs/install/", "docs/applications/", "docs/operate/", "docs/repair/")
+GUIDE_WORDS = 900
+MANUAL_WORDS = 65000
+FORMATS_PAGE = "docs/reference/releases.md"
 
 FENCED = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 SPAN = re.compile(r"`([^`]+)`")
@@ -18,6 +24,12 @@ LINK = re.compile(r"\]\(([^)\s]*)\)")
 HEADING = re.compile(r"^#+ (.*)", re.MULTILINE)
 # Not one with a placeholder, as in tests/e2e/SUBJECT.
 PATH = re.compile(r"(?!.*\b(?:NAME|SUBJECT|DIR)\b)[\w.*-]+(?:/[\w.*-]*)*")
+INDENTED = re.compile(r"(?<=\n\n)(?: {4}.*\n)+")
+FORMATS_TABLE = re.compile(r"(?<=^## Data formats\n)(?:(?![|#]).*\n)*((?:\|.*\n)+)", re.MULTILINE)
+# After the word commit, or in a version. A hash that stands alone needs a digit and a letter.
+NAMED_COMMIT = re.compile(r"(?:\b[Cc]ommits?\s+`?|\d-g)([0-9a-f]{7,40})\b")
+LONE_COMMIT = re.compile(r"(?<![\w-])(?=[a-f]*\d)(?=\d*[a-f])([0-9a-f]{7,12}|[0-9a-f]{40})\b")
+TEST_PATH = re.compile(r"(?<![\w-])tests/")
 SOURCE_ENDINGS = (".c", ".h", ".tbl", ".proto", ".mk", ".md", ".js", ".lua", ".py", ".sh")
 
 
@@ -88,7 +100,7 @@ def broken_links(tree: Tree, page: str) -> Iterator[str]:
 def missing_files(tree: Tree, page: str) -> Iterator[str]:
     """A path that begins like one of the tree must exist. Source files, and directories in the README of a
     module, may be named by the end of their path. api/client/cache stands for its .c and .h file."""
-    in_module = posixpath.basename(page) == "README.md" and posixpath.dirname(page) not in ("", "docs")
+    in_module = posixpath.basename(page) == "README.md" and posixpath.dirname(page) not in ("", "docs", "docs/internals")
     for match in SPAN.finditer(blank(FENCED, tree.pages[page])):
         name = (match[1].split() or [""])[0].removeprefix("./")
         if not PATH.fullmatch(name) or name.startswith(".") or "/out/" in name:
@@ -99,11 +111,42 @@ def missing_files(tree: Tree, page: str) -> Iterator[str]:
             yield place(page, match, f"there is no {name}")
 
 
+def named_commits(tree: Tree, page: str) -> Iterator[str]:
+    """Examples in blocks of code have other ids that look like a hash."""
+    text = tree.pages[page]
+    if page == FORMATS_PAGE and (table := FORMATS_TABLE.search(text)):
+        text = text[: table.start(1)] + re.sub(r"[^\n]", " ", table[1]) + text[table.end(1) :]
+    prose = blank(INDENTED, blank(FENCED, text))
+    matches = {match.start(1): match for match in [*NAMED_COMMIT.finditer(text), *LONE_COMMIT.finditer(prose)]}
+    for _, match in sorted(matches.items()):
+        yield place(page, match, f"{match[1]} names a commit")
+
+
+def faults_of_a_guide(tree: Tree, page: str) -> Iterator[str]:
+    if page.startswith(GUIDES):
+        if (words := len(tree.pages[page].split())) > GUIDE_WORDS:
+            yield f"{page}: {words} words, at most {GUIDE_WORDS}"
+        for match in TEST_PATH.finditer(tree.pages[page]):
+            yield place(page, match, "a guide names no tests")
+
+
+def long_manual(tree: Tree) -> Iterator[str]:
+    pages = [page for page in tree.pages if page.startswith("docs/") and not page.startswith(INTERNALS)]
+    for page in pages:
+        if page != INDEX and not page.startswith((*GUIDES, "docs/reference/")):
+            yield f"{page}: in none of the manual's directories"
+    if (words := sum(len(tree.pages[page].split()) for page in pages)) > MANUAL_WORDS:
+        yield f"docs: the pages for users have {words} words, at most {MANUAL_WORDS}"
+
+
 def missing_pages(tree: Tree) -> Iterator[str]:
-    listed = {path for _, path, _ in tree.links(INDEX)} | {INDEX}
+    """The index of the users links that of the developers, which links their other pages."""
+    inner = f"{INTERNALS}README.md"
+    listed = {index: {path for _, path, _ in tree.links(index)} for index in (INDEX, inner) if index in tree.pages}
     for page in tree.pages:
-        if page.startswith("docs/") and page not in listed:
-            yield f"{INDEX}: no link to {page}"
+        index = inner if page.startswith(INTERNALS) and page != inner else INDEX
+        if page.startswith("docs/") and page != INDEX and page not in listed.get(index, ()):
+            yield f"{index}: no link to {page}"
     for directory in sorted(tree.directories):
         is_module = "/" not in directory and tree.has(f"/{directory}/*local.mk")
         if is_module and f"{directory}/README.md" not in tree.pages:
@@ -117,4 +160,7 @@ def problems(top: str, files: list[str]) -> Iterator[str]:
         yield from long_lines(tree, page)
         yield from broken_links(tree, page)
         yield from missing_files(tree, page)
+        yield from named_commits(tree, page)
+        yield from faults_of_a_guide(tree, page)
+    yield from long_manual(tree)
     yield from missing_pages(tree)
