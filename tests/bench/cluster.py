@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For benchmarks: three masters of `tripod up` in a temporary directory, and requests as their administrator."""
+"""For benchmarks: three masters of `tripod lab up` in a temporary directory, and requests as their administrator."""
 import http.client
 import json
 import os
-import shutil
-import ssl
-import subprocess
+import sys
 import tempfile
 import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+from script import Lab  # noqa: E402
 
 CONNECTIONS = 8
 
@@ -18,33 +19,19 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-class Cluster:
+class Cluster(Lab):
     """Masters are numbered from 0."""
 
     def __init__(self, build, name):
-        self.tripod = os.path.join(build, "tripod")
-        self.dir = tempfile.mkdtemp(prefix=f"tripod-bench-{name}.", dir="/tmp")
+        super().__init__(tempfile.mkdtemp(prefix=f"tripod-bench-{name}.", dir="/tmp"), build)
 
     def up(self, *options):
-        """Also starts masters that have ended."""
-        subprocess.run([self.tripod, "up", "--agents", "0", "--dir", self.dir, *options], check=True, timeout=1800, capture_output=True)
-        with open(f"{self.dir}/conf/master-1.json") as f:
-            self.hosts = [m["address"] for m in json.load(f)["masters"]]
-        self.pids = [self.pid_of(f"master-{i + 1}") for i in range(3)]
-        self.context = ssl.create_default_context(cafile=f"{self.dir}/pki/ca.crt")
-        self.context.load_cert_chain(f"{self.dir}/pki/admin.crt", f"{self.dir}/pki/admin.key")
-
-    def down(self):
-        subprocess.run([self.tripod, "down", "--purge", "--dir", self.dir], timeout=120, capture_output=True)
-        shutil.rmtree(self.dir, ignore_errors=True)
-
-    def pid_of(self, daemon):
-        with open(f"{self.dir}/run/{daemon}.pid") as f:
-            return int(f.read())
+        super().up("--agents", "0", *options)
+        self.hosts = list(self.addresses.values())
+        self.pids = [self.pid_of(name) for name in self.addresses]
 
     def leader(self):
-        out = subprocess.run([self.tripod, "status", "--dir", self.dir, "-o", "json"], timeout=60, capture_output=True).stdout
-        return next(int(m["name"].split("-")[1]) - 1 for m in json.loads(out)["members"] if m["role"] == "leader")
+        return list(self.addresses).index(self.leader_name())
 
     def connect(self, master=0):
         return http.client.HTTPSConnection(self.hosts[master % 3], 6443, context=self.context, timeout=120)

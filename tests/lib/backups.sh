@@ -3,9 +3,6 @@
 export no_proxy='*' NO_PROXY='*'
 unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN TRIPOD_RECOVERY_KEY AWS_REGION AWS_DEFAULT_REGION AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3
 
-at() { # MASTER COMMAND...
-	on "$1" tripod "${@:2}" --config "$DIR/$1/etc/master.json"
-}
 api() { # MASTER PATH [OPTION OF CURL]...
 	curl -sSf --unix-socket "$DIR/$1/data/master/api.sock" "http://localhost$2" "${@:3}"
 }

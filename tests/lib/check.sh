@@ -32,7 +32,17 @@ check() {
 		return 1
 	fi
 }
-# The same for a bound on memory, which does not apply under the sanitizers.
+# check_here NAME COMMAND...: like check, but in this shell, for a command that sets variables or leaves processes. Its
+# output stays in the file $CHECK_LOG.
+check_here() {
+	if "${@:2}" >"$CHECK_LOG" 2>&1 </dev/null; then
+		pass "$1"
+	else
+		fail "$1" "$(tail -n 8 "$CHECK_LOG" | tr '\n' ' ')"
+		return 1
+	fi
+}
+# The same as check for a bound on memory, which does not apply under the sanitizers.
 check_memory() {
 	[ -n "${SANITIZED:-}" ] || check "$@"
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For scripts of tests/e2e: a cluster of `tripod up` in a directory of its own, removed at the end, also after a failure.
+# For scripts of tests/e2e: a cluster of `tripod lab up` in a directory of its own, removed at the end, also after a failure.
 #
 #   . "$(dirname "$0")/../../lib/cluster.sh"
 #   cluster_up            DIR, MASTERS, ETCDCTL_*, TLS_ARGS and ENDPOINTS are set
@@ -27,7 +27,7 @@ cluster_end() {
 	cri_end
 	end_jobs
 	wait 2>/dev/null
-	[ ! -e "$DIR/cluster.json" ] || tripod down --dir "$DIR" >/dev/null
+	[ ! -e "$DIR/cluster.json" ] || tripod lab down --cluster "$DIR" >/dev/null
 	forbid_crashes "$DIR"/log/*.log
 	if [ $failed -ne 0 ]; then
 		for f in $(ls "$DIR"/log/*.log 2>/dev/null); do
@@ -43,8 +43,11 @@ cluster_end() {
 trap cluster_end EXIT
 trap 'exit 1' INT TERM
 
+lab_up() {
+	tripod lab up --cluster "$DIR" "$@"
+}
 cluster_up() {
-	tripod up --agents 0 --dir "$DIR" "$@" >"$DIR.up" 2>&1 || {
+	lab_up --agents 0 "$@" >"$DIR.up" 2>&1 || {
 		cat "$DIR.up"
 		rm -f "$DIR.up"
 		fail up
@@ -93,7 +96,7 @@ reconfigure_master() { # NAME, FILTER of jq for its configuration
 	echo $! >"$DIR/run/$1.pid"
 }
 status_json() {
-	tripod status --dir "$DIR" -o json
+	tripod status --cluster "$DIR" -o json
 }
 current_leader() {
 	status_json | jq -enr 'input | [.members[] | select(.role == "leader")][0].name // empty'

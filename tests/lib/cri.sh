@@ -197,7 +197,7 @@ reconfigure_agent() {
 
 	config=$(jq "$2" "$DIR/conf/$1.json") && echo "$config" >"$DIR/conf/$1.json"
 	end_processes TERM "$(pid_of "$1")"
-	tripod up --dir "$DIR" >"$DIR/up.out" 2>&1 || {
+	tripod lab up --cluster "$DIR" >"$DIR/up.out" 2>&1 || {
 		fail "$1.restarts" "$(<"$DIR/up.out")"
 		exit 1
 	}

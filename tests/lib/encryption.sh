@@ -2,10 +2,10 @@
 # cluster.sh for scripts about encryption at rest. Each Secret repeats "classified-NAME".
 . "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
 
-encryption() { tripod encryption --dir "$DIR" "$@"; }
+encryption() { tripod encryption --cluster "$DIR" "$@"; }
 configure() { # ITEM...: of an EncryptionConfiguration
 	printf '%s\r\n' 'apiVersion: apiserver.config.k8s.io/v1' 'kind: EncryptionConfiguration' resources: "${@/#/- }" >"$DIR/file"
-	tripod settings set encryption "$DIR/file" --dir "$DIR"
+	tripod settings set encryption "$DIR/file" --cluster "$DIR"
 }
 api() { # MASTER PATH CURL-OPTION...
 	curl -sSf --max-time 30 --retry 3 --unix-socket "$DIR/$1/api.sock" -H 'Content-Type: application/json' \
@@ -22,7 +22,7 @@ on_disk() { # TEXT: lists the members' files that have it
 	grep -rlaF -D skip "$1" "$DIR"/master-* "$DIR"/witness* "$DIR/log" 2>/dev/null | grep .
 }
 stop() { end_processes KILL "$(pid_of "$1")"; }
-start() { tripod fault heal "$1" --dir "$DIR" >/dev/null 2>&1; }
+start() { tripod lab fault heal "$1" --cluster "$DIR" >/dev/null 2>&1; }
 run_master() { # NAME: for one that refuses to start
 	timeout 60 nsenter --net="/run/netns/$TAG-$1" tripod master --config "$DIR/conf/$1.json"
 }

@@ -79,10 +79,17 @@ on() {
 	nsenter --net="/run/netns/$TAG-$m" "$@"
 }
 machine() {
-	local m=$1 command=$2
-
-	shift 2
-	on "$m" tripod "$command" "$@" --config-dir "$DIR/$m/etc" --data-dir "$DIR/$m/data"
+	case $2 in
+	token | user) on "$1" tripod "${@:2}" --cluster "$DIR/$1/etc" ;;
+	*) on "$1" tripod "${@:2}" --config-dir "$DIR/$1/etc" --data-dir "$DIR/$1/data" ;;
+	esac
+}
+# at NUMBER COMMAND...: a command on that master, with its configuration.
+at() {
+	case "$2 ${3:-}" in
+	'backup restore' | 'cluster recover') on "$1" tripod "${@:2}" --config "$DIR/$1/etc/master.json" ;;
+	*) on "$1" tripod "${@:2}" --cluster "$DIR/$1/etc/master.json" ;;
+	esac
 }
 kube() {
 	local m=$1

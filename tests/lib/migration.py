@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For the tests of `tripod import` and `tripod export`: servers, sample objects, and comparison."""
+"""For the tests of `tripod cluster import` and `tripod cluster export`: servers, sample objects, and comparison."""
 import base64
 import fnmatch
 import http.client
@@ -14,12 +14,9 @@ import tempfile
 from pathlib import Path
 
 import yaml
-from wait import until_ok
+from script import BUILD, TOOLS, check, exit_status, until_ok
 
 TREE = Path(__file__).resolve().parents[2]
-BUILD = os.environ.get("BUILD", f"{TREE}/build/release")
-TOOLS = os.environ.get("TOOLS", f"{TREE}/build/tools/bin")
-failures = []
 
 
 def isolated(main):
@@ -27,7 +24,7 @@ def isolated(main):
     if "MIGRATION_DIR" in os.environ:
         run("ip", "link", "set", "lo", "up")
         main()
-        sys.exit(bool(failures))
+        sys.exit(exit_status())
     with tempfile.TemporaryDirectory(prefix="tripod-e2e.") as directory:
         env = {name: text for name, text in os.environ.items() if not name.lower().endswith("_proxy")}
         env.update(MIGRATION_DIR=directory, TMPDIR=directory, PATH=f"{BUILD}:{TOOLS}:{env['PATH']}")
@@ -37,12 +34,6 @@ def isolated(main):
         for log in Path(directory).rglob("[!w]*.log") if status != 0 else []:  # Not wal-*.log.
             print(f"--- {log}", *(line[:300] for line in log.read_text(errors="replace").splitlines()[-5:]), sep="\n")
     sys.exit(status)
-
-
-def check(name, holds, why=""):
-    print(f"PASS {name}" if holds else f"FAIL {name}: {why}")
-    if not holds:
-        failures.append(name)
 
 
 def same(name, got, want):
@@ -184,7 +175,7 @@ class Master:
 
     def __init__(self, name, port, **settings):
         self.name, self.config, self.api = name, f"{name}.json", Api(f"{name}/api.sock")
-        run("tripod", "pki", "--dir", f"{name}-pki")
+        run("tripod", "certs", "init", "--pki-dir", f"{name}-pki")
         Path(self.config).write_text(json.dumps({
             "name": name, "cluster": name, "dir": os.path.abspath(name), "pki": os.path.abspath(f"{name}-pki"), "stallMs": 0,
             "masters": [{"name": name, "address": "127.0.0.1"}], "apiPort": port, "etcdPort": port + 1, "peerPort": port + 2, **settings}))
@@ -199,7 +190,7 @@ class Master:
         self.process.wait()
 
     def importing(self, *options):
-        return "tripod", "import", "--config", self.config, *options
+        return "tripod", "cluster", "import", "--config", self.config, *options
 
     def stop_and_import(self, *options):
         """Returns status and output. A stop can interrupt a write, and the command then asks for another start."""

@@ -67,7 +67,7 @@ nat_up() {
 }
 nat_join() {
 	machine "$1" join "$2" --name "n$1" --tunnel --token "$(nat_token node)" --timeout 90 >/dev/null || exit 1
-	on "$1" tripod images import "$DIR/box.tar" --config "$DIR/$1/etc/agent.json" >/dev/null || exit 1
+	on "$1" tripod images import "$DIR/box.tar" --cluster "$DIR/$1/etc/agent.json" >/dev/null || exit 1
 }
 nat_pod() {
 	until_ok 10 kube 1 run "web$1" --image=box --image-pull-policy=Never --overrides="{\"spec\":{\"nodeName\":\"n$1\"}}" \

@@ -24,7 +24,7 @@ import time
 import uuid
 
 import image as oci_image
-from wait import BUSY, until_ok
+from script import BUSY, check, exit_status, failures, until_ok
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("BUILD", TREE + "/build/release")
@@ -47,7 +47,6 @@ class Test:
         name = "pods-" + uuid.uuid4().hex[:7]
         self.work = f"{self.dir}/{name}"
         self.cgroup = "podcheck-" + name
-        self.failed = 0
         self.process = None
         self.runtime = "unix://" + CRI if CRI else OCI_RUNTIME
         os.mkdir(self.work)
@@ -179,11 +178,7 @@ class Test:
     # ---- reports ----
 
     def check(self, name, ok, shown=""):
-        if ok:
-            print("PASS " + name, flush=True)
-        else:
-            self.failed += 1
-            print(f"FAIL {name}: {str(shown)[:1500]}", flush=True)
+        check(name, ok, shown)
 
     def mounts(self):
         return [line.split()[1] for line in open("/proc/mounts") if self.dir + "/" in line.split()[1]]
@@ -224,9 +219,9 @@ class Test:
         until_ok(10, lambda: all(not count.exists() or count.read_text() == "0\n" for count in counts))
         self.check("the driver closes", self.quit() == 0)
         self.check("no control group is left", not self.cgroups(), self.cgroups())
-        if self.failed:
+        if failures:
             print("--- log\n" + open(self.dir + "/log").read()[-4000:])
-        sys.exit(1 if self.failed else 0)
+        sys.exit(exit_status())
 
     def remove(self):
         signal.signal(signal.SIGTERM, signal.SIG_IGN)  # A second one would leave containers behind.

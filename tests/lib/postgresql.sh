@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For scripts of tests/e2e/long, after cluster.sh and before `tripod up`: the image postgresql:test, with the files of this machine's
+# For scripts of tests/e2e/long, after cluster.sh and before `tripod lab up`: the image postgresql:test, with the files of this machine's
 # package, their libraries and a shell. Skips the test if the package is missing.
 postgresql_image() {
 	local root=$DIR/postgresql bin library tool

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 
-from wait import until_ok
+from script import until_ok
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("BUILD", os.path.join(TREE, "build/release"))
@@ -243,7 +243,7 @@ class Tripod(System):
     def prepare(self):
         self.program = os.path.join(self.build, "tripod")
         pki = os.path.join(self.dir, "pki")
-        run(self.program, "pki", "--dir", pki)
+        run(self.program, "certs", "init", "--pki-dir", pki)
         self.ca, self.cert, self.key = (os.path.join(pki, n) for n in ("etcd-ca.crt", "etcd-client.crt", "etcd-client.key"))
         for i in range(MEMBERS):
             with open(os.path.join(self.dir, f"m{i}.json"), "w") as f:

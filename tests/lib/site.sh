@@ -32,7 +32,7 @@ restart_agent() { # FILTER of jq for its configuration, [NODE]
 	replace "$DIR/conf/$node.json" "$(jq "$1" "$DIR/conf/$node.json")"
 	nsenter "--net=/run/netns/$TAG-$node" tripod agent --config "$DIR/conf/$node.json" >>"$DIR/log/$node.log" 2>&1 &
 	echo $! >"$DIR/run/$node.pid"
-	until_ok 20 tripod images list --dir "$DIR" --node "$node" || { fail agent.starts; exit 1; }
+	until_ok 20 tripod images list --cluster "$DIR" --node "$node" || { fail agent.starts; exit 1; }
 }
 use_own_resolver() { # NODE
 	replace "$DIR/resolv.conf" "nameserver 127.0.0.1"
@@ -52,5 +52,5 @@ pod_state() {
 	k get pod "$1" -o 'jsonpath={.status.containerStatuses[0].state}'
 }
 pull() {
-	tripod images pull --dir "$DIR" "$@"
+	tripod images pull --cluster "$DIR" "$@"
 }

@@ -5,9 +5,6 @@
 join() { # MACHINE TOKEN-FILE OPTION...
 	machine "$1" join 10.0.0.1 --token-file "$DIR/$2" --name "m$1" "${@:3}"
 }
-at() { # MACHINE COMMAND...: with its configuration
-	on "$1" tripod "${@:2}" --config "$DIR/$1/etc/master.json"
-}
 roles() { # MACHINE
 	at "$1" status -o json | jq -r '[.members[] | "\(.name):\(.role | sub("leader|follower"; "master"))"] | sort | join(" ")'
 }

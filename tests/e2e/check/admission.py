@@ -34,7 +34,7 @@ cases.check_all(api)
 lab.check("external_ips.kept", api.write("default/services/old", {"spec": {"externalIPs": ["192.0.2.2"]}}, method="PATCH"), "ok")
 lab.check("tolerations.bounded", api.try_pod("plain", cases.pod(tolerations=[cases.tolerate(f"k{i}") for i in range(257)])),
           cases.refused("PodTolerationRestriction allows 256 tolerations in a pod or an annotation"))
-shown = subprocess.run(["tripod", "settings", "--dir", lab.DIR, "show", "admission"], capture_output=True, text=True, check=True).stdout
+shown = subprocess.run(["tripod", "settings", "--cluster", lab.DIR, "show", "admission"], capture_output=True, text=True, check=True).stdout
 lab.check("show.hides_secrets", [text for text in ("PRIVATE", "hook-secret", "of-the-master", "YTpi", "pool=all") if text in shown], ["pool=all"])
 
 api.make("/apis/apps/v1/namespaces/team/deployments", "d", spec={"selector": {"matchLabels": {"a": "b"}}, "template": {**cases.pod("app:1"), "metadata": {"labels": {"a": "b"}}}})

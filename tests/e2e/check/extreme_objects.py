@@ -4,8 +4,7 @@ import json
 import subprocess
 import sys
 
-from api import Api, checker
-from wait import until_ok
+from script import Api, checker, exit_status, until_ok
 
 sys.setrecursionlimit(5000)
 api, check = Api(sys.argv[1]), checker("extreme")
@@ -450,4 +449,4 @@ for part in (undecodable, long_names, empty_names, nesting, undeletable, limits_
              sidecars, field_managers, shared_address, products, costly_schemas, costly_patterns, many_webhooks, stored_repeats, long_messages, many_objects):
     part()
 eventually("namespace_names_some_finalizers", "/api/v1/namespaces/held", 'a.b/f0-0099 in 1 resource instances"')
-sys.exit(check.failed)
+sys.exit(exit_status())

@@ -16,8 +16,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from api import Api, checker
-from wait import until_ok
+from script import Api, checker, exit_status, until_ok
 
 DIR = sys.argv[1]
 api = Api(DIR)
@@ -82,7 +81,7 @@ def etcdctl(*arguments):
 
 
 def settings(*arguments):
-    subprocess.run(["tripod", "settings", *arguments, "--dir", DIR], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["tripod", "settings", *arguments, "--cluster", DIR], check=True, stdout=subprocess.DEVNULL)
 
 
 def now(offset_s=0):
@@ -467,4 +466,4 @@ allow("write", ["clustertrustbundles", "podcertificaterequests/status", "podtemp
 for part in (check_unreadable_objects, check_bundle_rules, check_bundle_volumes, check_request_rules, check_certificate_volumes,
              check_taint_rules, check_migrations, check_pod_fields, check_sysctls, check_stored_set, check_compressed_watches, check_server):
     part()
-sys.exit(check.failed)
+sys.exit(exit_status())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""linearizability.py DIR SEED: records what concurrent clients see in a cluster of `tripod up`, and checks it.
+"""linearizability.py DIR SEED: records what concurrent clients see in a cluster of `tripod lab up`, and checks it.
 
 Clients use the masters' Unix sockets, so they also reach a master that is cut off from the others.
 """
@@ -21,9 +21,8 @@ import time
 import urllib.parse
 
 import consistency
-from api import checker
+from script import checker, exit_status, until_ok
 from consistency import Call
-from wait import until_ok
 
 DIR, SEED = sys.argv[1:]
 MASTERS = ["master-1", "master-2", "master-3"]
@@ -172,7 +171,7 @@ def clients(*resources, rivals):
 
 def fault(*words):
     print("fault", *words, flush=True)
-    command = ["tripod", "fault", *words, "--dir", DIR]
+    command = ["tripod", "lab", "fault", *words, "--cluster", DIR]
     assert until_ok(10, lambda: subprocess.run(command, stdout=subprocess.DEVNULL).returncode == 0), words
 
 
@@ -261,4 +260,4 @@ check("no_request_is_refused_as_wrong", not surprises, surprises)
 check_history("config_maps", maps)
 check_history("leases", leases)
 plant_stale_read()
-sys.exit(check.failed)
+sys.exit(exit_status())

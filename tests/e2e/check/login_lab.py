@@ -16,9 +16,13 @@ from pathlib import Path
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lib"))
+import script  # noqa: E402
+
+check, failures = script.check_equal, script.failures
+
 DIR, MASTER = sys.argv[1:3]
 URL = "https://127.0.0.1:9443"
-failures = []
 os.chdir(DIR)
 subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=lab -addext subjectAltName=IP:127.0.0.1,IP:{MASTER} -keyout lab.key -out lab.crt".split(),
                check=True, capture_output=True)
@@ -30,12 +34,6 @@ down = set()  # Issuers that answer with an error.
 received = []  # (path, body) of each POST.
 release = threading.Event()  # Until then the token "slow" gets no answer.
 flood_ends = threading.Event()  # The same for reviews with the word "flood".
-
-
-def check(name, got, want):
-    print(f"PASS {name}" if got == want else f"FAIL {name}: {got!r}, not {want!r}", flush=True)
-    if got != want:
-        failures.append(name)
 
 
 def becomes(name, get, want):
@@ -161,7 +159,7 @@ def configuration(kind, **fields):
 
 def settings(*words):
     """Returns the error, or ""."""
-    done = subprocess.run(["tripod", "settings", "--dir", DIR, *words], capture_output=True, text=True, check=False)
+    done = subprocess.run(["tripod", "settings", "--cluster", DIR, *words], capture_output=True, text=True, check=False)
     return "" if done.returncode == 0 else done.stderr or "failed"
 
 

@@ -12,7 +12,7 @@ import odd_grpc
 import odd_http
 import odd_lab as lab
 from odd_peer import Peer
-from wait import until_ok
+from script import exit_status, until_ok
 
 TLS = lab.server_tls(lab.issue_certificate("proxy", "/CN=proxy"))
 TLS.set_alpn_protocols(["h2", "http/1.1"])
@@ -105,4 +105,4 @@ store_channel = open_channel(2379, "etcd-ca.crt", "etcd-client.key", "etcd-clien
 join_channel = open_channel(6443, "ca.crt", token=TOKEN.split(":")[0])
 with grpc.insecure_channel(f"unix:{lab.SOCKET}") as channel:
     lab.run_cases(commands)
-sys.exit(lab.check.failed)
+sys.exit(exit_status())

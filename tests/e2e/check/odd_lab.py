@@ -15,9 +15,8 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from api import Api, checker
+from script import Api, checker, until_ok
 from odd_peer import SEED
-from wait import until_ok
 
 DIR = Path(sys.argv[1])
 SOCKET = DIR / "master-1/api.sock"
@@ -110,7 +109,7 @@ def has_condition(path, kind):
     return any(c["type"] == kind and c["status"] == "True" for c in call("GET", path).get("status", {}).get("conditions") or [])
 
 
-def run_command(*words, cluster=("--dir", DIR)):
+def run_command(*words, cluster=("--cluster", DIR)):
     """The command may fail, but not crash."""
     options = os.environ["ASAN_OPTIONS"] + ":detect_leaks=0"
     done = subprocess.run(["tripod", *words, *cluster], capture_output=True, text=True, errors="replace", check=False,

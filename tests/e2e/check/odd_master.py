@@ -18,7 +18,7 @@ from odd_grpc import GrpcPeer, read_field
 from odd_http import HttpPeer, Reply, encode
 from odd_lab import CORE, DIR, call, configure, create, exercise, exhaust, new_name, send
 from odd_peer import IS_LONG, SEED, distort, play
-from wait import until_ok
+from script import exit_status, until_ok
 
 NODE = lab.issue_certificate("odd", "/O=system:nodes/O=tripod:agents/CN=system:node:odd")
 SERVER = lab.server_tls(NODE)
@@ -412,4 +412,4 @@ lab.run_cases(admission_webhooks, conversion_webhook, token_webhook, authorizati
 lab.run_cases(pod_metrics)
 if IS_LONG:
     lab.run_cases(aggregated_objects)
-sys.exit(lab.check.failed)
+sys.exit(exit_status())

@@ -17,7 +17,7 @@ from odd_grpc import GrpcPeer
 from odd_http import HttpPeer, Reply, encode
 from odd_lab import DIR, exercise, new_name, send
 from odd_peer import CONTENT, SEED, Peer, break_stream, close, distort, in_background, play, to_bytes
-from wait import until_ok
+from script import exit_status, until_ok
 
 OCI = "application/vnd.oci.image."
 blobs = {}
@@ -198,4 +198,4 @@ lab.restart_agent(
     imageCredentialProviderConfig=lab.write_file({"apiVersion": "kubelet.config.k8s.io/v1", "kind": "CredentialProviderConfig", "providers": [
         {**PROVIDER_API, "name": "odd", "matchImages": ["private.test"], "defaultCacheDuration": "0s"}]}))
 lab.run_cases(probes, proxied_pod, network_plugin, upstream_dns, registry, credential_provider, requests_to_agent)
-sys.exit(lab.check.failed)
+sys.exit(exit_status())

@@ -10,7 +10,7 @@ from odd_grpc import NOT_FOUND, UNIMPLEMENTED, GrpcPeer, Reply, read_field, unpa
 from odd_http import HttpPeer
 from odd_http import Reply as HttpReply
 from odd_lab import DIR, call, create, create_pod, exercise_with_pods, new_name, send
-from wait import until_ok
+from script import exit_status, until_ok
 
 SOCKETS = DIR / "agent-1/kubelet/plugins_registry"
 IMAGE = {1: "sha256:" + "1" * 64, 2: ["busybox:latest"], 3: ["busybox@sha256:" + "2" * 64], 4: 1000, 5: {1: 0}}
@@ -160,4 +160,4 @@ RUNTIME = GrpcPeer("runtime", make_runtime()).listen(f"{DIR}/cri.sock")
 lab.restart_agent(runtime=f"unix://{RUNTIME.address}", cniConf=f"{DIR}/cni")
 lab.run_cases(csi_driver, device_plugin, dra_driver, runtime_streams, broken_calls_are_no_success)
 lab.run_cases(runtime)
-sys.exit(lab.check.failed)
+sys.exit(exit_status())

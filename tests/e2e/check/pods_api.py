@@ -7,8 +7,7 @@ import sys
 
 import grpc
 
-from api import Api, checker
-from wait import until_ok
+from script import Api, checker, exit_status, until_ok
 
 DIR = sys.argv[1]
 PODS = "/api/v1/namespaces/default/pods"
@@ -107,4 +106,4 @@ check("deleted_pod_is_not_found", call("GetPod", by_uid) == grpc.StatusCode.NOT_
 check("malformed_request_is_refused", isinstance(call("WatchPods", b"\x0a\x7f"), grpc.StatusCode) and call("ListPods") == b"")
 os.mkdir(f"{DIR}/flags/end")
 channel.close()
-sys.exit(check.failed)
+sys.exit(exit_status())

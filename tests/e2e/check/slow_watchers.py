@@ -5,7 +5,7 @@ import http.client
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from api import Api, checker
+from script import Api, checker, exit_status
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 COUNT = 40
@@ -37,4 +37,4 @@ check("reader_gets_all", read.result() == COUNT, read.result())
 counts = [count_events(response) for response in stalled]
 check("nothing_is_queued_behind_a_full_socket", max(counts) < COUNT, counts)
 check("large_list_is_complete", count_events(watch(10, "gzip")) == COUNT)
-sys.exit(check.failed)
+sys.exit(exit_status())

@@ -30,7 +30,7 @@ gateway_cluster_up() { # MASTERS NODES [ipv6|dual]; with both families, the vari
 	END
 }
 enable_gateways() {
-	tripod settings set gatewayAPI true --dir "$DIR" >/dev/null
+	tripod settings set gatewayAPI true --cluster "$DIR" >/dev/null
 	check setting.installs_the_class until_ok 20 curl -sf --unix-socket "$DIR/master-1/api.sock" \
 		http://master/apis/gateway.networking.k8s.io/v1/gatewayclasses/tripod || exit 1
 	k wait --for condition=Established crd --all >/dev/null

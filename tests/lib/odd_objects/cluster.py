@@ -9,8 +9,9 @@ import os
 import re
 import signal
 import socket
-import subprocess
 import time
+
+from script import Lab
 
 DAEMONS = ("master-1", "agent-1")
 FATAL = re.compile(rb"Sanitizer|assertion failed|runtime error:|out of memory|a thread hangs|starting after a crash")
@@ -48,27 +49,24 @@ def seconds_of(stat):
     return (int(stat[11]) + int(stat[12])) / os.sysconf("SC_CLK_TCK")
 
 
-class Cluster:
+class Cluster(Lab):
+    Error = Finding
+
     def __init__(self, directory):
-        self.directory = directory
+        super().__init__(directory)
         self.connection = Connection(f"{directory}/master-1/api.sock")
         self.statuses = collections.Counter()
         self.internal_errors = {}  # One example for each beginning of a message.
         self.last_request = ""
         self.pids, self.logs = {}, {}
 
-    def tripod(self, *words):
-        done = subprocess.run(["tripod", *words, "--cluster", self.directory], capture_output=True, text=True)
-        if done.returncode != 0:
-            raise Finding(f"tripod {' '.join(words)} failed: {done.stderr[-500:]}")
-
     def create(self):
         self.logs, self.starts = {}, collections.Counter()
         self.start()
         for setting in ("gatewayAPI", "helmCharts"):
-            self.tripod("settings", "set", setting, "true")
+            self.run("settings", "set", setting, "true")
         # The sanitizers slow a thread down about fourfold. The watchdog warns at half of its limit.
-        with open(f"{self.directory}/conf/master-1.json", "r+") as f:
+        with open(f"{self.dir}/conf/master-1.json", "r+") as f:
             config = {**json.load(f), "stallMs": 20000}
             f.seek(0)
             json.dump(config, f)
@@ -82,17 +80,16 @@ class Cluster:
             if self.is_running(pid):
                 os.kill(pid, signal.SIGKILL)
         self.pids = {}
-        self.tripod("lab", "down", "--purge")
+        self.run("lab", "down", "--purge")
 
     def start(self):
         self.connection.close()
         self.starts.update(DAEMONS)
-        self.tripod("lab", "up", "--masters", "1", "--agents", "1")
+        self.run("lab", "up", "--masters", "1", "--agents", "1")
         for name in DAEMONS:
-            with open(f"{self.directory}/run/{name}.pid") as f:
-                self.pids[name] = int(f.read())
+            self.pids[name] = self.pid_of(name)
             if name not in self.logs:
-                self.logs[name] = open(f"{self.directory}/log/{name}.log", "rb")
+                self.logs[name] = open(f"{self.dir}/log/{name}.log", "rb")
 
     def stop(self):
         """An orderly end, at which LeakSanitizer reports."""

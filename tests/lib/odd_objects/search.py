@@ -117,7 +117,7 @@ class Search:
               f"{case.group}, {case.mode}", *case.notes, f"last attempt: {case.attempt}", f"last request: {self.cluster.last_request}",
               sep="\n#   ")
         if kept := os.environ.get("FINDINGS"):
-            shutil.copytree(f"{self.cluster.directory}/log", f"{kept}/{name}", dirs_exist_ok=True)
+            shutil.copytree(f"{self.cluster.dir}/log", f"{kept}/{name}", dirs_exist_ok=True)
             for c in cases:
                 pathlib.Path(f"{kept}/{name}/{c.number}.txt").write_text("\n".join([f"{c.group}, {c.mode}", *c.notes, ""]))
                 pathlib.Path(f"{kept}/{name}/{c.number}.json").write_text("\n".join(json.dumps(o.content) for o in c.changed))

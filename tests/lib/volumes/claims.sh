@@ -57,7 +57,7 @@ prepare_node() { # MACHINE
 	cp "$DIR/agent.json" "$config"
 	end_processes TERM "$(agent_pid "$1")"
 	start_agent "$1"
-	until_ok 20 on "$1" tripod images import "$DIR/box.tar" --config "$config" || exit 1
+	until_ok 20 on "$1" tripod images import "$DIR/box.tar" --cluster "$config" || exit 1
 }
 first_node_up() {
 	machine 1 init --name m1 >"$DIR/init" 2>&1 || { cat "$DIR/init"; exit 1; }

@@ -70,7 +70,7 @@ start_pod() { # MACHINE: the pod "box" logs its token and nothing else
 	mkdir -p "$DIR/box/bin"
 	cp /bin/busybox "$DIR/box/bin"
 	python3 "$tree/tests/lib/image.py" "$DIR/box" docker.io/library/box:latest "$DIR/box.tar"
-	on "$1" tripod images import "$DIR/box.tar" --config "$DIR/$1/etc/agent.json" || return
+	on "$1" tripod images import "$DIR/box.tar" --cluster "$DIR/$1/etc/agent.json" || return
 	until_ok 10 create $CORE/pods '{"metadata": {"name": "box"}, "spec": {"nodeName": "m'"$1"'", "tolerations": [{"operator": "Exists"}],
 		"containers": [{"name": "box", "image": "box", "imagePullPolicy": "Never", "command": ["/bin/busybox", "sh", "-c",
 		"while busybox cat /var/run/secrets/kubernetes.io/serviceaccount/token; do echo; busybox sleep 2; done"]}]}}' &&

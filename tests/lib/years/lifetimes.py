@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parent.parent))
-from api import checker
+from script import checker, exit_status
 
 DIR, COUNT = Path(sys.argv[1]), int(sys.argv[2])
 JOBS, PARALLELISM, REPLICAS = 10, 4, 200
@@ -129,7 +129,7 @@ def main():
                         "disk_KiB": 32768}.items():
         values = [sample[key] for sample in samples]
         check(f"plateau_of_{key}", min(values[-3:]) <= max(values[:4]) + margin, values)
-    return check.failed
+    return exit_status()
 
 
 sys.exit(main())

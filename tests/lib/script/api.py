@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raw requests to the API of a cluster of `tripod up`, as its administrator, for end-to-end tests."""
+"""Raw requests to the API of a cluster of `tripod lab up`, as its administrator, for end-to-end tests."""
 import base64
 import http.client
 import json
@@ -26,19 +26,32 @@ class Answer:
         return f"{self.status} {dict(self.headers)} {self.body[:300]!r}"
 
 
-class Api:
-    def __init__(self, directory, master="master-1"):
-        conf = {}
-        with open(f"{directory}/admin.conf") as f:
-            for line in f:
-                key, _, value = line.strip().lstrip("- ").partition(": ")
-                conf.setdefault(key, []).append(value.strip('"'))
-        self.tls = ssl.create_default_context(cadata=base64.b64decode(conf["certificate-authority-data"][0]).decode())
-        self.tls.set_alpn_protocols(["http/1.1"])
+def read_kubeconfig(directory):
+    """The values of each key in admin.conf, in the order of the file."""
+    values = {}
+    with open(f"{directory}/admin.conf") as f:
+        for line in f:
+            key, _, value = line.strip().lstrip("- ").partition(": ")
+            values.setdefault(key, []).append(value.strip('"'))
+    return values
+
+
+def admin_tls(directory, with_identity=True):
+    """A context that trusts the cluster's CA and has the administrator's certificate."""
+    conf = read_kubeconfig(directory)
+    tls = ssl.create_default_context(cadata=base64.b64decode(conf["certificate-authority-data"][0]).decode())
+    if with_identity:
         with tempfile.NamedTemporaryFile("wb") as identity:
             identity.write(base64.b64decode(conf["client-certificate-data"][0]) + base64.b64decode(conf["client-key-data"][0]))
             identity.flush()
-            self.tls.load_cert_chain(identity.name)
+            tls.load_cert_chain(identity.name)
+    return tls
+
+
+class Api:
+    def __init__(self, directory, master="master-1"):
+        self.tls = admin_tls(directory)
+        self.tls.set_alpn_protocols(["http/1.1"])
         with open(f"{directory}/conf/{master}.json") as f:
             self.host = next(m["address"] for m in json.load(f)["masters"] if m["name"] == master)
 
@@ -77,13 +90,3 @@ class Api:
 
     def get(self, path, **headers):
         return self.request("GET", path, **headers)
-
-
-def checker(prefix):
-    """check(name, condition, what came): prints PASS or FAIL; check.failed says whether one failed."""
-    def check(name, condition, came=""):
-        check.failed = check.failed or not condition
-        print(f"{'PASS' if condition else 'FAIL'} {prefix}.{name}{'' if condition else ': ' + str(came)[:400]}", flush=True)
-
-    check.failed = False
-    return check
