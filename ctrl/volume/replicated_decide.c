@@ -387,6 +387,40 @@ static int64_t plan_comparison(struct replicated_record *r, const struct replica
 	return r->is_comparing ? INT64_MAX : due_s;
 }
 
+/* For a volume that has had a writer. These hold for any record, also for one that a user has edited. */
+static void assert_data_is_kept(const struct replicated_record *before,
+				const struct replicated_record *after,
+				const struct replicated_situation *s)
+{
+	const bool has_source = count_copies(before, s).sources > 0;
+
+	for (size_t i = 0; i < after->count; i++) {
+		const struct volume_copy *c = &after->copies[i];
+
+		if (i >= before->count) {
+			ASSERT(c->state == COPY_STALE);
+			continue;
+		}
+		/* Only the writer knows which copies are current. */
+		ASSERT((c->state == COPY_CURRENT) == (before->copies[i].state == COPY_CURRENT));
+		/* Without a source, a stale copy may be all that is left. */
+		if (!has_source)
+			ASSERT(c->state == before->copies[i].state &&
+			       c->number == before->copies[i].number);
+	}
+}
+
+static void place_copies(struct replicated_record *r, const struct replicated_situation *s)
+{
+	const struct replicated_situation assessed = assess_growth(r, s);
+	const struct replicated_record before = *r;
+
+	give_up_copies(r, &assessed);
+	add_copies(r, &assessed);
+	if (r->epoch != 0)
+		assert_data_is_kept(&before, r, &assessed);
+}
+
 int64_t replicated_decide(struct replicated_record *r, const struct replicated_situation *s)
 {
 	int64_t again_s = plan_comparison(r, s);
@@ -394,12 +428,8 @@ int64_t replicated_decide(struct replicated_record *r, const struct replicated_s
 	note_health(r, s);
 	if (r->writer[0] != '\0' && is_away(s, r->writer) && !s->writer_has_pods)
 		r->writer = r->writer_address = r->writer_problem = "";
-	if (!s->is_deleted) {
-		const struct replicated_situation assessed = assess_growth(r, s);
-
-		give_up_copies(r, &assessed);
-		add_copies(r, &assessed);
-	}
+	if (!s->is_deleted)
+		place_copies(r, s);
 	COPIES_FOR(c, r) {
 		if (s->is_deleted && r->writer[0] == '\0')
 			c->state = COPY_REMOVED;

@@ -29,6 +29,7 @@
 
 static void add_session(struct session_set *s, int64_t session)
 {
+	ASSERT(s->count < ARRAY_SIZE(s->items));
 	s->items[s->count++] = session;
 }
 
@@ -332,6 +333,7 @@ static void record_copies(const struct volume_turn *t)
 			c->state = COPY_STALE;
 		}
 	}
+	ASSERT(replicated_count(next, COPY_CURRENT) > 0);
 }
 
 /* ---- the array ---- */
@@ -547,6 +549,31 @@ static void answer_repair(const struct volume_turn *t)
 	}
 }
 
+/* The first rule of the opening comment. It holds for any record, also for one that a user has edited. */
+static void assert_gates_fail_safely(const struct volume_turn *t)
+{
+	if (t->effects->kills_pods)
+		return;
+	COPIES_FOR(c, t->view->record) {
+		const struct gate_facts *g = gate_of(t->view, c);
+
+		ASSERT(g == NULL || !session_set_has(&t->effects->failed_gates, g->session));
+	}
+}
+
+/* A copy becomes current only when the array has filled it and a flush has reached its disk. */
+static void assert_new_current_copies_are_flushed(const struct volume_turn *t)
+{
+	const struct replicated_record *stored = t->view->record, *next = &t->effects->record;
+
+	ASSERT(next->count == stored->count);
+	for (size_t i = 0; i < next->count; i++) {
+		if (next->copies[i].state == COPY_CURRENT &&
+		    stored->copies[i].state != COPY_CURRENT)
+			ASSERT(session_set_has(&t->memory->flushed, stored->copies[i].session));
+	}
+}
+
 void writer_step(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
@@ -579,4 +606,6 @@ void writer_step(const struct volume_turn *t)
 		take_or_release(t);
 	}
 	answer_repair(t);
+	assert_gates_fail_safely(t);
+	assert_new_current_copies_are_flushed(t);
 }
