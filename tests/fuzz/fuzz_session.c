@@ -6,6 +6,7 @@
  */
 #include "agent/node/session/link.h"
 #include "agent/node/session/session.h"
+#include "net/conn/tcp_probe.h"
 #include "tests/fuzz/fuzz_net.h"
 
 #define PAUSE_MS 1000
