@@ -672,6 +672,9 @@ static struct err *open_server(struct machine *m)
 					      .log_query = c->keys->log_query,
 					      .network = m->network,
 					      .chains_plugins = is_choice(c->keys->cni, "chained"),
+					      .ingress_port = c->keys->ingress_http != 0
+								      ? c->keys->ingress_http
+								      : c->keys->ingress_https,
 					      .file = c->file,
 					      .cgroup = c->keys->cgroup,
 					      .client = c->client,

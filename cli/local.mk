@@ -66,16 +66,6 @@ cli_libcli_a_SOURCES = \
 	cli/doctor/collect_local.c \
 	cli/doctor/collect_masters.c \
 	cli/doctor/doctor.c \
-	cli/doctor/judge.c \
-	cli/doctor/judge.h \
-	cli/doctor/judge_masters.c \
-	cli/doctor/judge_network.c \
-	cli/doctor/judge_nodes.c \
-	cli/doctor/judge_objects.c \
-	cli/doctor/judge_pods.c \
-	cli/doctor/judge_services.c \
-	cli/doctor/plan.c \
-	cli/doctor/plan.h \
 	cli/grammar/aliases.c \
 	cli/grammar/aliases.tbl \
 	cli/grammar/call.c \
@@ -171,6 +161,7 @@ cli_libcli_a_SOURCES = \
 	cli/status/status.c \
 	cli/status/status.h \
 	cli/status/status_agents.c \
+	cli/status/status_facts.c \
 	cli/status/status_agents.h \
 	cli/support/allowed.c \
 	cli/support/allowed.h \
@@ -212,7 +203,7 @@ tests_unit_cli_check_cli_SOURCES = \
 	tests/unit/cli/archive_copy.c \
 	tests/unit/cli/check_unit.c \
 	tests/unit/cli/daemon.c \
-	tests/unit/cli/doctor.c \
+	tests/unit/cli/support.c \
 	tests/unit/cli/drill.c \
 	tests/unit/cli/grammar.c \
 	tests/unit/cli/helm.c \

@@ -53,6 +53,39 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/data_dir.h \
 	daemon/expiry.c \
 	daemon/expiry.h \
+	daemon/health/checks.tbl \
+	daemon/health/examination.c \
+	daemon/health/examination.h \
+	daemon/health/explain.c \
+	daemon/health/explain.h \
+	daemon/health/finding.c \
+	daemon/health/finding.h \
+	daemon/health/health.h \
+	daemon/health/judge.c \
+	daemon/health/judge.h \
+	daemon/health/judge_addresses.c \
+	daemon/health/judge_clocks.c \
+	daemon/health/judge_containers.c \
+	daemon/health/judge_extensions.c \
+	daemon/health/judge_ingresses.c \
+	daemon/health/judge_machines.c \
+	daemon/health/judge_masters.c \
+	daemon/health/judge_network.c \
+	daemon/health/judge_node_services.c \
+	daemon/health/judge_nodes.c \
+	daemon/health/judge_pods.c \
+	daemon/health/judge_policies.c \
+	daemon/health/judge_scheduling.c \
+	daemon/health/judge_services.c \
+	daemon/health/judge_store.c \
+	daemon/health/judge_volumes.c \
+	daemon/health/judge_workloads.c \
+	daemon/health/objects.c \
+	daemon/health/plan.c \
+	daemon/health/plan.h \
+	daemon/health/plan_requests.c \
+	daemon/health/thresholds.c \
+	daemon/health/thresholds.h \
 	daemon/host.c \
 	daemon/host.h \
 	daemon/identity.c \
@@ -90,6 +123,10 @@ tests_unit_daemon_check_daemon_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(
 tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/address.c \
 	tests/unit/daemon/config.c \
+	tests/unit/daemon/health.c \
+	tests/unit/daemon/health_cases.c \
+	tests/unit/daemon/health_cases.h \
+	tests/unit/daemon/health_objects.c \
 	tests/unit/daemon/identity.c \
 	tests/unit/daemon/memory_trim.c
 tests_unit_daemon_check_daemon_LDADD = tests/lib/libtest.a $(DAEMON_LIBS)

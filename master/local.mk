@@ -88,6 +88,16 @@ master_libmaster_a_SOURCES = \
 	master/failover/observer.h \
 	master/failover/verdict.c \
 	master/failover/verdict.h \
+	master/health/facts.c \
+	master/health/facts.h \
+	master/health/metric.c \
+	master/health/metric.h \
+	master/health/monitor.c \
+	master/health/monitor.h \
+	master/health/objects.c \
+	master/health/rollouts.c \
+	master/health/watch_step.c \
+	master/health/watch_step.h \
 	master/join_authority.c \
 	master/join_authority.h \
 	master/keys/cluster_keys.c \
@@ -191,6 +201,7 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/event_rate.c \
 	tests/unit/master/encryption_plan.c \
 	tests/unit/master/fair_requests.c \
+	tests/unit/master/health.c \
 	tests/unit/master/kubernetes_service.c \
 	tests/unit/master/list_pages.c \
 	tests/unit/master/liveness.c \

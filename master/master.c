@@ -112,6 +112,7 @@ struct master {
 	struct master_peers peers;
 	struct orders_keeper orders;
 	struct backup_schedule *backups;
+	struct health_monitor *health;
 	struct notifier *notifier;
 	struct master_servers *servers;
 	struct loop_post close_post;
@@ -455,12 +456,17 @@ static void keep_orders(struct master *m)
 	orders_keeper_init(&m->orders);
 }
 
+static void open_health(struct master *m)
+{
+	const struct health_sources sources = { &m->config, m->store, m->sessions, &m->certificates,
+						&m->settings.login };
+
+	m->health = health_monitor_new(&sources);
+}
+
 static void open_notifier(struct master *m)
 {
-	const struct alert_sources sources = { &m->config, m->store, m->sessions, &m->certificates,
-					       &m->settings.login };
-
-	m->notifier = notifier_new(&sources, m->auth_loop);
+	m->notifier = notifier_new(&m->config, m->store, m->health, m->auth_loop);
 	m->settings.authority.notifier = m->notifier;
 	m->settings.authority.describe_alerts = notifier_describe;
 }
@@ -503,6 +509,7 @@ static struct err *open_all(struct master *m, const char *config_path)
 	store_deferral_set(m->store, STORE_DEFERRAL_MS);
 	store_broadcast_watch(m->store, on_broadcast, m);
 	TRY(open_auth(m));
+	open_health(m);
 	keep_orders(m);
 	TRY(open_control(m));
 	TRY(follow_settings(m));
@@ -619,6 +626,7 @@ static void close_all(struct master *m)
 	master_servers_close(m->servers);
 	orders_keeper_stop(&m->orders);
 	notifier_free(m->notifier);
+	health_monitor_free(m->health);
 	backup_schedule_stop(m->backups);
 	loop_post(m->store_loop, &m->close_post, on_close_control);
 	wait_closed(m);

@@ -3,6 +3,8 @@
 cli_libcli_a_SOURCES += \
 	workers/diagnosis/examine.c \
 	workers/diagnosis/examine.h \
+	workers/diagnosis/kernel.c \
+	workers/diagnosis/link.c \
 	workers/diagnosis/probes.c \
 	workers/helm/job.c \
 	workers/helm/job.h \

@@ -89,7 +89,8 @@ static struct err *await_pod(struct diagnosis *d)
 
 	if (d->x == NULL || d->server->closing)
 		return err_new(ERR_UNAVAILABLE, "the agent stops");
-	if (!probe_pod_use(d->server, &d->x->arena, &pod, &netns)) {
+	if (!probe_pod_use(d->server, &d->x->arena,
+			   value_integer(value_path(&d->input, "request.keepMs")), &pod, &netns)) {
 		if (loop_now_ms(d->server->config.loop) < d->begun_ms + POD_MS) {
 			loop_timer_start(&d->timer, POLL_MS);
 			return NULL;
@@ -136,6 +137,7 @@ static struct err *make_input(struct agent_server *s, struct arena *a, struct by
 	if (s->diagnoses >= LIMIT_DIAGNOSES)
 		return err_new(ERR_TOO_MANY_REQUESTS, "too many examinations run on this node");
 	TRY(json_parse(a, BYTES(arena_dup(a, body.data, body.len), body.len), &request));
+	json_numbers(&request);
 	if (value_count(value_get(&request, "probes")) > LIMIT_DIAGNOSIS_PROBES)
 		return err_new(ERR_TOO_LARGE, "the request has too many probes");
 	VALUE_FOR(probe, value_get(&request, "probes")) {
@@ -150,6 +152,7 @@ static struct err *make_input(struct agent_server *s, struct arena *a, struct by
 	value_set(a, ret, "allowed", allowed);
 	value_set(a, ret, "kubelet", value_raw(BYTES_STR(arena_strdup(a, s->settings))));
 	value_set(a, ret, "begunMs", value_int(system_wall_ms()));
+	value_set(a, ret, "ingressPort", value_int(s->config.ingress_port));
 	value_set_str(a, ret, "file", s->config.file);
 	return NULL;
 }

@@ -24,6 +24,7 @@
 
 #define OWN_NETNS    "/proc/thread-self/ns/net"
 #define UNUSED_MS    60000
+#define KEEP_MS_MAX  INT64_C(1800000)
 #define FAILED_MS    1000
 #define BUFFER_BYTES (8 << 20) /* A busy agent must not look like packet loss. */
 #define PER_TURN     64
@@ -178,7 +179,8 @@ static void start_pod(struct agent_server *s, struct pod_network *network)
 	loop_job_submit(s->config.loop, &p->job, create_namespace, on_namespace);
 }
 
-bool probe_pod_use(struct agent_server *s, struct arena *a, struct value *ret, int *ret_netns)
+bool probe_pod_use(struct agent_server *s, struct arena *a, int64_t keep_ms, struct value *ret,
+		   int *ret_netns)
 {
 	struct probe_pod *p = s->probe_pod;
 
@@ -198,7 +200,7 @@ bool probe_pod_use(struct agent_server *s, struct arena *a, struct value *ret, i
 	for (int i = 0; i < p->request.ip_count; i++)
 		value_append(a, value_need_list(a, ret, "addresses"),
 			     value_str(arena_strdup(a, p->request.ips[i])));
-	loop_timer_start(&p->unused, UNUSED_MS);
+	loop_timer_start(&p->unused, (uint64_t)min(max(keep_ms, (int64_t)UNUSED_MS), KEEP_MS_MAX));
 	*ret_netns = p->netns;
 	return true;
 }

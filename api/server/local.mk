@@ -171,6 +171,10 @@ api_server_librest_a_SOURCES = \
 	api/server/orders/service.h \
 	api/server/state/backup_report.c \
 	api/server/state/backup_report.h \
+	api/server/state/health_report.c \
+	api/server/state/health_report.h \
+	api/server/state/refusal_report.c \
+	api/server/state/refusal_report.h \
 	api/server/state/member_status.c \
 	api/server/state/member_status.h \
 	api/server/session/node_lease.c \

@@ -21,6 +21,7 @@
 #include "api/server/proxy/image_relay.h"
 #include "api/server/server_impl.h"
 #include "api/server/settings/table.h"
+#include "api/server/state/health_report.h"
 #include "api/server/state/machine_report.h"
 #include "api/server/state/volume_report.h"
 #include "api/server/verbs/verbs.h"
@@ -448,6 +449,7 @@ static void serve_metrics(struct api_request *r, bool indicators)
 		volume_report_write_metrics(r->server->config.store, loop_wall_ms(r->loop) / 1000,
 					    &text);
 		machine_report_write_metrics(r->server->config.store, &text);
+		(void)health_report_write(HEALTH_METRICS, &text);
 		aggregate_write_metrics(r->server, &text);
 		series_write_all(&text, protobuf);
 	}

@@ -9,9 +9,7 @@
 #include "daemon/config/config_file.h"
 #include "cli/output/listing.h"
 
-static const char *const level_names[] = { "ok", "warning", "error" };
-
-void check_add(struct check *c, enum check_level level, const char *subject, const char *advice,
+void check_add(struct check *c, enum finding_level level, const char *subject, const char *advice,
 	       const char *text_fmt, ...)
 {
 	struct err *text;
@@ -22,7 +20,8 @@ void check_add(struct check *c, enum check_level level, const char *subject, con
 	va_start(args, text_fmt);
 	text = err_newv(ERR_INTERNAL, text_fmt, args);
 	va_end(args);
-	c->findings[c->count++] = (struct finding){ .level = level,
+	c->findings[c->count++] = (struct finding){ .check = CHECK_MachineTest,
+						    .level = level,
 						    .subject = arena_strdup(&c->arena, subject),
 						    .text = arena_strdup(&c->arena, text->message),
 						    .advice = arena_strdup(&c->arena, advice) };
@@ -35,7 +34,7 @@ struct value check_describe(struct arena *a, const struct check *c)
 
 	for (const struct finding *f = c->findings; f < c->findings + c->count; f++)
 		value_append(a, &list,
-			     OBJECT_OF(a, { "level", value_str(level_names[f->level]) },
+			     OBJECT_OF(a, { "level", value_str(finding_level_name(f->level)) },
 				       { "subject", value_str(f->subject) },
 				       { "text", value_str(f->text) },
 				       { "advice", value_str(f->advice) }));
@@ -50,7 +49,7 @@ static void print_findings(struct check *c, bool json)
 	for (const struct finding *f = c->findings; f < c->findings + c->count; f++) {
 		char *lines = arena_strdup(a, f->text);
 
-		LISTING_ROW(&l, level_names[f->level], f->subject, strsep(&lines, "\n"));
+		LISTING_ROW(&l, finding_level_name(f->level), f->subject, strsep(&lines, "\n"));
 		while (lines != NULL)
 			LISTING_ROW(&l, "", "", strsep(&lines, "\n"));
 		if (f->advice[0] != '\0')
@@ -63,11 +62,11 @@ static void print_findings(struct check *c, bool json)
 static bool load_file(struct check *c, const char *file, struct err *e)
 {
 	if (e == NULL) {
-		check_add(c, CHECK_GOOD, "configuration", "", "%s is valid", file);
+		check_add(c, FINDING_OK, "configuration", "", "%s is valid", file);
 		return true;
 	}
 	if (config_file_exists(file))
-		check_add(c, CHECK_ERROR, "configuration", "correct the file", "%s", e->message);
+		check_add(c, FINDING_ERROR, "configuration", "correct the file", "%s", e->message);
 	err_free(e);
 	return false;
 }
@@ -94,7 +93,7 @@ void check_deinit(struct check *c)
 
 static int find_worst(const struct check *c)
 {
-	enum check_level worst = CHECK_GOOD;
+	enum finding_level worst = FINDING_OK;
 
 	for (size_t i = 0; i < c->count; i++)
 		worst = max(worst, c->findings[i].level);
@@ -112,7 +111,7 @@ static int report_health(struct check *c, bool json)
 	check_node(c, fetch_error);
 	check_tunnel(c);
 	print_findings(c, json);
-	return find_worst(c) == CHECK_ERROR ? 1 : 0;
+	return find_worst(c) == FINDING_ERROR ? 1 : 0;
 }
 
 struct err *run_check(struct call *call)

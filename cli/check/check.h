@@ -4,15 +4,7 @@
 #define CLI_CHECK_CHECK_H
 
 #include "daemon/config/config.h"
-
-enum check_level { CHECK_GOOD, CHECK_WARNING, CHECK_ERROR };
-
-struct finding {
-	enum check_level level;
-	const char *subject; /* "disk latency" */
-	const char *text;    /* What was found. */
-	const char *advice;  /* What to do; "" for CHECK_GOOD. */
-};
+#include "daemon/health/thresholds.h"
 
 #define CHECK_FINDINGS_MAX 128
 
@@ -36,7 +28,7 @@ void check_deinit(struct check *c);
 struct value check_describe(struct arena *a, const struct check *c); /* A copy of the findings. */
 
 /* `text` and `advice` are copied. */
-void check_add(struct check *c, enum check_level level, const char *subject, const char *advice,
+void check_add(struct check *c, enum finding_level level, const char *subject, const char *advice,
 	       const char *text_fmt, ...) PRINTF_LIKE(5, 6);
 
 /* check_machine.c: kernel, control groups, programs, disk, ports, clock. */

@@ -15,9 +15,6 @@
 
 #define DAY_S     86400
 #define ANSWER_MS 10000
-/* Tokens and Leases are checked with tolerances of some seconds. */
-#define CLOCK_WARN_MS  500
-#define CLOCK_ERROR_MS 5000
 
 static void check_certificate(struct check *c, const char *path, const char *renewal)
 {
@@ -26,7 +23,7 @@ static void check_certificate(struct check *c, const char *path, const char *ren
 	int64_t now = system_wall_s(), left;
 
 	if (e != NULL) {
-		check_add(c, CHECK_ERROR, "certificate", renewal, "%s", e->message);
+		check_add(c, FINDING_ERROR, "certificate", renewal, "%s", e->message);
 		err_free(e);
 		return;
 	}
@@ -34,10 +31,10 @@ static void check_certificate(struct check *c, const char *path, const char *ren
 	if (left > 0 && fnmatch("*[/-]ca.crt", path, 0) == 0)
 		renewal = "run 'tripod certs rotate-ca' for this CA on a master";
 	if (names.not_before_s > now)
-		check_add(c, CHECK_ERROR, "certificate", "correct the clock, or issue it again",
+		check_add(c, FINDING_ERROR, "certificate", "correct the clock, or issue it again",
 			  "%s is not valid yet", path);
 	else if (expiry_is_near(&names, now))
-		check_add(c, left < 0 ? CHECK_ERROR : CHECK_WARNING, "certificate", renewal,
+		check_add(c, left < 0 ? FINDING_ERROR : FINDING_WARNING, "certificate", renewal,
 			  left < 0 ? "%s expired %lld days ago" : "%s expires in %lld days", path,
 			  (long long)((left < 0 ? -left : left) / DAY_S));
 }
@@ -55,10 +52,11 @@ static void check_directory(struct check *c, const char *dir, const char *renewa
 		check_certificate(c, arena_printf(&c->arena, "%s/%s", dir, entry->d_name), renewal);
 	}
 	if (count == 0)
-		check_add(c, CHECK_ERROR, "certificate", renewal, "%s has no certificates", dir);
+		check_add(c, FINDING_ERROR, "certificate", renewal, "%s has no certificates", dir);
 	else if (c->count == before)
-		check_add(c, CHECK_GOOD, "certificate", "",
-			  "%zu in %s are valid for 30 days or more", count, dir);
+		check_add(c, FINDING_OK, "certificate", "",
+			  "%zu in %s are valid for %d days or more", count, dir,
+			  HEALTH_CERTIFICATE_DAYS);
 }
 
 /* Masters verify the address when they connect for logs and exec. */
@@ -68,7 +66,7 @@ static void check_node_address(struct check *c, const struct config_agent *agent
 
 	if (!node_certificate_lacks(agent->pki, agent->name, node_certificate_address(agent)))
 		return;
-	check_add(c, CHECK_ERROR, "certificate",
+	check_add(c, FINDING_ERROR, "certificate",
 		  arena_printf(&c->arena,
 			       "the agent requests a new one and logs why that fails. Or "
 			       "run 'tripod certs issue-node %s --address %s --out "
@@ -101,14 +99,12 @@ static void check_offset(struct check *c, const struct master_status *m)
 	int64_t offset = m->answer->time_ms - m->queried_ms;
 	/* The least that is certain: a late answer is no difference of the clocks. */
 	int64_t amount = max((offset < 0 ? -offset : offset) - m->half_trip_ms, (int64_t)0);
+	const enum finding_level level = health_rate_clock(amount);
 
 	if (m->answer->time_ms == 0) /* An older version, or the witness of this machine. */
 		return;
-	check_add(c,
-		  amount >= CLOCK_ERROR_MS  ? CHECK_ERROR
-		  : amount >= CLOCK_WARN_MS ? CHECK_WARNING
-					    : CHECK_GOOD,
-		  "clock", amount >= CLOCK_WARN_MS ? "synchronize the clocks of both machines" : "",
+	check_add(c, level, "clock",
+		  level != FINDING_OK ? "synchronize the clocks of both machines" : "",
 		  "%s is %lld ms %s this machine", m->name, (long long)amount,
 		  offset < 0 ? "behind" : "ahead of");
 }
@@ -120,12 +116,12 @@ static void check_members(struct check *c, const struct query *q)
 
 		if (s->answer != NULL && s->answer->self != NULL &&
 		    s->answer->self->virtual_ip_missing)
-			check_add(c, CHECK_ERROR, "virtual IP", "its log has the reason",
+			check_add(c, FINDING_ERROR, "virtual IP", "its log has the reason",
 				  "%s cannot hold it", s->name);
 		if (s->answer != NULL)
 			check_offset(c, s);
 		else
-			check_add(c, q->socket != NULL ? CHECK_ERROR : CHECK_WARNING,
+			check_add(c, q->socket != NULL ? FINDING_ERROR : FINDING_WARNING,
 				  q->socket != NULL ? "witness" : "masters",
 				  "start it, or check the network", "%s does not answer: %s",
 				  s->name, s->why != NULL ? s->why : "no reason");
@@ -134,7 +130,7 @@ static void check_members(struct check *c, const struct query *q)
 		const Tripod__V1__MemberStatus *m = q->others[i];
 
 		if (strcmp(m->role, "down") == 0)
-			check_add(c, CHECK_WARNING, m->witness ? "witness" : "masters",
+			check_add(c, FINDING_WARNING, m->witness ? "witness" : "masters",
 				  "start it, or check the network to its peer port",
 				  "%s is not connected", m->name);
 	}
@@ -151,7 +147,7 @@ static void check_recovery_key(struct check *c)
 		    ?: request_api(&to, "GET", BACKUP_REMINDER_PATH "?resourceVersion=0", NULL,
 				   &c->arena, &reminder);
 	if (e == NULL)
-		check_add(c, CHECK_WARNING, "recovery key",
+		check_add(c, FINDING_WARNING, "recovery key",
 			  "run 'tripod backup key', and keep the key outside the cluster",
 			  "it was never shown, and no backup can be restored without it");
 }
@@ -165,14 +161,15 @@ static void check_backups(struct check *c, const struct query *q)
 		if (b == NULL)
 			continue;
 		if (!b->on) {
-			check_add(c, CHECK_WARNING, "backups", "run 'tripod backup configure --on'",
+			check_add(c, FINDING_WARNING, "backups",
+				  "run 'tripod backup configure --on'",
 				  "scheduled backups are off");
 			return;
 		}
 		if (q->masters[i].dir != NULL)
 			check_recovery_key(c);
 		good = !b->out_of_date && b->problem[0] == '\0';
-		check_add(c, good ? CHECK_GOOD : CHECK_WARNING, "backups",
+		check_add(c, good ? FINDING_OK : FINDING_WARNING, "backups",
 			  good ? "" : "see that master's log; 'tripod backup now' tries again",
 			  "%s: %s", q->masters[i].name,
 			  backup_age_text(&c->arena, q->masters[i].answer));
@@ -187,15 +184,15 @@ static void check_quorum(struct check *c, const struct query *q)
 	if (q->socket != NULL && up == 0) /* Only the witness could tell. */
 		return;
 	if (up * 2 <= all)
-		check_add(c, CHECK_ERROR, "quorum",
+		check_add(c, FINDING_ERROR, "quorum",
 			  "start more masters; a new cluster needs all of them once",
 			  "%zu of %zu %s answer, and writes need %zu", up, all, kind, all / 2 + 1);
 	else if (!query_has_leader(q))
-		check_add(c, CHECK_ERROR, "quorum",
+		check_add(c, FINDING_ERROR, "quorum",
 			  "check that the masters reach each other's peer port",
 			  "%zu of %zu %s answer, but they have no leader", up, all, kind);
 	else
-		check_add(c, CHECK_GOOD, "quorum", "", "%zu of %zu %s answer", up, all, kind);
+		check_add(c, FINDING_OK, "quorum", "", "%zu of %zu %s answer", up, all, kind);
 }
 
 static void check_differences(struct check *c, const struct query *q)
@@ -203,7 +200,7 @@ static void check_differences(struct check *c, const struct query *q)
 	const struct value found = settings_find_differences(&c->arena, q);
 
 	for (size_t i = 0; i < value_item_count(&found); i++)
-		check_add(c, CHECK_WARNING, "settings",
+		check_add(c, FINDING_WARNING, "settings",
 			  "make the files equal and restart, or see 'tripod settings set'", "%s",
 			  value_cstr(&c->arena, value_item(&found, i)));
 }
@@ -218,7 +215,8 @@ void check_masters(struct check *c)
 		return;
 	e = masters_open_master(c->master_file, &m) ?: query_masters(&m, &q);
 	if (e != NULL) {
-		check_add(c, CHECK_ERROR, "masters", "correct the configuration", "%s", e->message);
+		check_add(c, FINDING_ERROR, "masters", "correct the configuration", "%s",
+			  e->message);
 		return;
 	}
 	check_members(c, &q);
@@ -228,6 +226,6 @@ void check_masters(struct check *c)
 		check_volume_backups(c);
 	check_differences(c, &q);
 	if (query_newest(&q) != NULL && query_newest(&q)->n_alarm > 0)
-		check_add(c, CHECK_ERROR, "store", "delete objects, or raise quotaBytes",
+		check_add(c, FINDING_ERROR, "store", "delete objects, or raise quotaBytes",
 			  "alarm %s: writes are refused", query_newest(&q)->alarm[0]);
 }

@@ -115,7 +115,8 @@ static void add_warning(const struct wall *w, struct buf *commands, const char *
 	if (w->listing->kind == FIREWALL_FIREWALLD)
 		buf_add_str(commands, "; firewall-cmd --reload");
 	advice = arena_strndup(a, (const char *)commands->data, commands->len);
-	check_add(w->check, CHECK_WARNING, "firewall", advice, "%s blocks %s%s", wall_name(w), what,
+	check_add(w->check, FINDING_WARNING, "firewall", advice, "%s blocks %s%s", wall_name(w),
+		  what,
 		  strstr(advice, "NODES") != NULL
 			  ? " (NODES is the network of the cluster's machines)"
 			  : "");
@@ -248,7 +249,7 @@ static void check_table(struct check *c, const struct firewall_listing *l, const
 		check_gateways(&w);
 	}
 	if (c->count == before)
-		check_add(c, CHECK_GOOD, "firewall", "", "%s needs no further rule", wall_name(&w));
+		check_add(c, FINDING_OK, "firewall", "", "%s needs no further rule", wall_name(&w));
 }
 
 static void check_iptables(struct check *c, bool v6, bool legacy)
@@ -295,8 +296,8 @@ void check_firewall(struct check *c)
 		if (has[i / 2])
 			check_iptables(c, i / 2, i % 2);
 	if (e != NULL)
-		check_add(c, CHECK_WARNING, "firewall", "run as root, which this check needs",
+		check_add(c, FINDING_WARNING, "firewall", "run as root, which this check needs",
 			  "the rules cannot be listed");
 	else if (c->count == before)
-		check_add(c, CHECK_GOOD, "firewall", "", "none drops packets by default");
+		check_add(c, FINDING_OK, "firewall", "", "none drops packets by default");
 }

@@ -40,7 +40,7 @@ static void check_kernel_version(struct check *c, const char *release)
 	bool good = sscanf(release, "%u.%u", &major, &minor) == 2 &&
 		    (major > KERNEL_MAJOR || (major == KERNEL_MAJOR && minor >= KERNEL_MINOR));
 
-	check_add(c, good ? CHECK_GOOD : CHECK_ERROR, "kernel",
+	check_add(c, good ? FINDING_OK : FINDING_ERROR, "kernel",
 		  good ? "" : "install Linux 5.8 or later", "Linux %s", release);
 }
 
@@ -74,16 +74,16 @@ static void check_features(struct check *c)
 	const struct {
 		bool works;
 		const char *module, *use;
-		enum check_level level; /* If it is missing. */
+		enum finding_level level; /* If it is missing. */
 	} features[] = {
-		{ has_overlay(), "overlay", "file systems of containers", CHECK_ERROR },
-		{ has_nftables(), "nf_tables", "Services and network policies", CHECK_ERROR },
+		{ has_overlay(), "overlay", "file systems of containers", FINDING_ERROR },
+		{ has_nftables(), "nf_tables", "Services and network policies", FINDING_ERROR },
 		{ access("/proc/sys/net/bridge", F_OK) == 0, "br_netfilter",
-		  "Services between pods of one node", CHECK_WARNING },
+		  "Services between pods of one node", FINDING_WARNING },
 		{ !vxlan || access("/sys/module/vxlan", F_OK) == 0, "vxlan", "podNetwork vxlan",
-		  CHECK_WARNING },
+		  FINDING_WARNING },
 		{ !wireguard || access("/sys/module/wireguard", F_OK) == 0, "wireguard",
-		  "podNetwork wireguard", CHECK_ERROR },
+		  "podNetwork wireguard", FINDING_ERROR },
 	};
 	size_t missing = 0;
 
@@ -98,7 +98,7 @@ static void check_features(struct check *c)
 			  features[i].use);
 	}
 	if (missing == 0)
-		check_add(c, CHECK_GOOD, "kernel feature", "", "all are available");
+		check_add(c, FINDING_OK, "kernel feature", "", "all are available");
 }
 
 /* ---- programs ---- */
@@ -109,9 +109,9 @@ static void check_cri(struct check *c, const char *socket)
 	scoped_err struct err *e = cri_read_version(&c->arena, socket, &version);
 
 	if (e == NULL)
-		check_add(c, CHECK_GOOD, "runtime", "", "%s", version);
+		check_add(c, FINDING_OK, "runtime", "", "%s", version);
 	else
-		check_add(c, CHECK_ERROR, "runtime",
+		check_add(c, FINDING_ERROR, "runtime",
 			  "start it, or correct the agent's key 'runtime'", "%s", e->message);
 }
 
@@ -120,11 +120,11 @@ static void check_programs(struct check *c)
 	const char *socket = c->agent != NULL ? cri_socket_of(c->agent->runtime) : NULL;
 	const struct {
 		const char *name, *package;
-		enum check_level level;
+		enum finding_level level;
 	} programs[] = {
-		{ c->agent != NULL ? c->agent->runtime : "runc", "runc", CHECK_ERROR },
-		{ "conmon", "conmon", CHECK_ERROR },
-		{ "haproxy", "haproxy", CHECK_WARNING },
+		{ c->agent != NULL ? c->agent->runtime : "runc", "runc", FINDING_ERROR },
+		{ "conmon", "conmon", FINDING_ERROR },
+		{ "haproxy", "haproxy", FINDING_WARNING },
 	};
 	size_t missing = 0;
 
@@ -141,11 +141,11 @@ static void check_programs(struct check *c)
 		missing++;
 		check_add(c, programs[i].level, "program", advice, "%s is missing%s",
 			  programs[i].name,
-			  programs[i].level == CHECK_ERROR ? ""
-							   : ": this node will serve no Ingress");
+			  programs[i].level == FINDING_ERROR ? ""
+							     : ": this node will serve no Ingress");
 	}
 	if (missing == 0)
-		check_add(c, CHECK_GOOD, "program", "", "all are installed");
+		check_add(c, FINDING_OK, "program", "", "all are installed");
 }
 
 /* ---- disk ---- */
@@ -153,10 +153,6 @@ static void check_programs(struct check *c)
 #define PROBES    100
 #define PROBE_LEN 4096
 #define PROBES_US 3000000 /* After this time, the samples so far stand for the rest. */
-/* A commit waits for one fdatasync on two machines, and the heartbeat is 50 ms. */
-#define LATENCY_WARN_US  25000
-#define LATENCY_ERROR_US 250000
-#define SPACE_ERROR      (UINT64_C(512) << 20)
 
 static int compare_numbers(const void *a, const void *b)
 {
@@ -189,38 +185,43 @@ static bool measure_syncs(const char *dir, uint64_t times[PROBES])
 	return true;
 }
 
+static void check_space(struct check *c, const char *dir, uint64_t quota)
+{
+	enum finding_level level;
+	struct disk_space disk;
+
+	if (!disk_space_read(dir, &disk))
+		return;
+	level = health_rate_disk((int64_t)(disk.used + disk.available), (int64_t)disk.available);
+	if (c->planned && disk.available < quota) /* The directory can still be chosen. */
+		level = max(level, (enum finding_level)FINDING_WARNING);
+	check_add(c, level, "disk space",
+		  level != FINDING_OK ? "free some space, or choose another directory as 'dir'"
+				      : "",
+		  "%s has %llu of %llu MiB available; the store may need %llu MiB", dir,
+		  (unsigned long long)disk.available >> 20,
+		  (unsigned long long)(disk.used + disk.available) >> 20,
+		  (unsigned long long)quota >> 20);
+}
+
 static void check_disk(struct check *c, const char *wanted, uint64_t quota)
 {
 	const char *dir = preflight_existing_directory(&c->arena, wanted);
-	uint64_t times[PROBES], space;
-	struct disk_space disk;
+	enum finding_level level;
+	uint64_t times[PROBES];
 
-	if (disk_space_read(dir, &disk)) {
-		space = disk.available;
-		check_add(c,
-			  space < SPACE_ERROR ? CHECK_ERROR
-			  : space < quota     ? CHECK_WARNING
-					      : CHECK_GOOD,
-			  "disk space",
-			  space < quota ? "free some space, or choose another directory as 'dir'"
-					: "",
-			  "%s has %llu MiB available; the store may need %llu MiB", dir,
-			  (unsigned long long)space >> 20, (unsigned long long)quota >> 20);
-	}
+	check_space(c, dir, quota);
 	if (c->planned) /* On a slow disk the measurement takes many seconds. */
 		return;
 	if (!measure_syncs(dir, times)) {
-		check_add(c, CHECK_ERROR, "disk latency", "run as root, and check the disk",
+		check_add(c, FINDING_ERROR, "disk latency", "run as root, and check the disk",
 			  "cannot write to %s: %s", dir, strerrordesc_np(errno));
 		return;
 	}
 	qsort(times, PROBES, sizeof(times[0]), compare_numbers);
-	check_add(c,
-		  times[PROBES - 2] >= LATENCY_ERROR_US  ? CHECK_ERROR
-		  : times[PROBES - 2] >= LATENCY_WARN_US ? CHECK_WARNING
-							 : CHECK_GOOD,
-		  "disk latency",
-		  times[PROBES - 2] >= LATENCY_WARN_US
+	level = health_rate_sync((int64_t)(times[PROBES - 2] / 1000));
+	check_add(c, level, "disk latency",
+		  level != FINDING_OK
 			  ? "use a faster disk, or raise heartbeatMs and electionMs on all masters"
 			  : "",
 		  "fdatasync in %s: median %.1f ms, 99%% within %.1f ms", dir,
@@ -258,7 +259,7 @@ bool check_is_running(const char *config)
 	return false;
 }
 
-static void check_socket(struct check *c, enum check_level level, const char *ip, int64_t port,
+static void check_socket(struct check *c, enum finding_level level, const char *ip, int64_t port,
 			 int type, const char *use)
 {
 	int reuse = type == SOCK_STREAM;
@@ -288,7 +289,7 @@ static void check_socket(struct check *c, enum check_level level, const char *ip
 
 static void check_port(struct check *c, const char *ip, int64_t port)
 {
-	check_socket(c, CHECK_ERROR, ip, port, SOCK_STREAM, "");
+	check_socket(c, FINDING_ERROR, ip, port, SOCK_STREAM, "");
 }
 
 /* The agent starts without all but the first, and opens them when they become free. */
@@ -299,14 +300,14 @@ static void check_agent_ports(struct check *c)
 
 	check_port(c, agent != NULL ? agent->address : any, agent != NULL ? agent->port : 10250);
 	for (int udp = 0; udp < 2 && (agent == NULL || agent->cluster_dns[0] != '\0'); udp++)
-		check_socket(c, CHECK_WARNING, any, PROXY_DNS_PORT, udp ? SOCK_DGRAM : SOCK_STREAM,
-			     ", for the cluster DNS");
-	check_socket(c, CHECK_WARNING, any, HEALTH_PROXY_PORT, SOCK_STREAM,
+		check_socket(c, FINDING_WARNING, any, PROXY_DNS_PORT,
+			     udp ? SOCK_DGRAM : SOCK_STREAM, ", for the cluster DNS");
+	check_socket(c, FINDING_WARNING, any, HEALTH_PROXY_PORT, SOCK_STREAM,
 		     ", for health checks of load balancers");
-	check_socket(c, CHECK_WARNING, any, agent != NULL ? agent->ingress_http : 80, SOCK_STREAM,
+	check_socket(c, FINDING_WARNING, any, agent != NULL ? agent->ingress_http : 80, SOCK_STREAM,
 		     ", for Ingress");
-	check_socket(c, CHECK_WARNING, any, agent != NULL ? agent->ingress_https : 443, SOCK_STREAM,
-		     ", for Ingress");
+	check_socket(c, FINDING_WARNING, any, agent != NULL ? agent->ingress_https : 443,
+		     SOCK_STREAM, ", for Ingress");
 }
 
 static void check_ports(struct check *c)
@@ -314,7 +315,7 @@ static void check_ports(struct check *c)
 	size_t before = c->count;
 
 	if (c->master != NULL && check_is_running(c->master_file)) {
-		check_add(c, CHECK_GOOD, c->master->self->witness ? "witness" : "master", "",
+		check_add(c, FINDING_OK, c->master->self->witness ? "witness" : "master", "",
 			  "is running");
 	} else if (c->master != NULL || c->agent == NULL) {
 		const char *ip = c->master != NULL ? c->master->self->listen : "0.0.0.0";
@@ -326,11 +327,11 @@ static void check_ports(struct check *c)
 		check_port(c, ip, c->master != NULL ? c->master->peer_port : 2380);
 	}
 	if (c->agent != NULL && check_is_running(c->agent_file))
-		check_add(c, CHECK_GOOD, "agent", "", "is running");
+		check_add(c, FINDING_OK, "agent", "", "is running");
 	else if (c->agent != NULL || c->master == NULL)
 		check_agent_ports(c);
 	if (c->count == before)
-		check_add(c, CHECK_GOOD, "port", "", "all are free");
+		check_add(c, FINDING_OK, "port", "", "all are free");
 }
 
 /* No error, since the check is also meant for the time before the first start. */
@@ -341,10 +342,10 @@ static void check_stopped(struct check *c)
 	if (c->planned)
 		return;
 	if (c->master != NULL && !check_is_running(c->master_file))
-		check_add(c, CHECK_WARNING, c->master->self->witness ? "witness" : "master", advice,
-			  "is not running");
+		check_add(c, FINDING_WARNING, c->master->self->witness ? "witness" : "master",
+			  advice, "is not running");
 	if (c->agent != NULL && !check_is_running(c->agent_file))
-		check_add(c, CHECK_WARNING, "agent", advice, "is not running");
+		check_add(c, FINDING_WARNING, "agent", advice, "is not running");
 }
 
 /* ---- clock ---- */
@@ -356,13 +357,13 @@ static void check_clock(struct check *c)
 	if (adjtimex(&t) < 0)
 		return;
 	if ((t.status & STA_UNSYNC) != 0)
-		check_add(c, CHECK_WARNING, "clock",
+		check_add(c, FINDING_WARNING, "clock",
 			  "install chrony, or run 'timedatectl set-ntp true': certificates and "
 			  "leases "
 			  "depend on the time",
 			  "is not synchronized");
 	else
-		check_add(c, CHECK_GOOD, "clock", "", "is synchronized");
+		check_add(c, FINDING_OK, "clock", "", "is synchronized");
 }
 
 /* ---- the master's user ---- */
@@ -376,11 +377,11 @@ static void check_master_user(struct check *c)
 	    stat(c->master->dir, &st) != 0)
 		return;
 	if (st.st_uid != 0) {
-		check_add(c, CHECK_GOOD, "privileges", "", "the master runs as user %u", st.st_uid);
+		check_add(c, FINDING_OK, "privileges", "", "the master runs as user %u", st.st_uid);
 		return;
 	}
 	cause = privileges_explain_root(c->master_file);
-	check_add(c, CHECK_WARNING, "privileges",
+	check_add(c, FINDING_WARNING, "privileges",
 		  "stop the master, remove the cause and start it again, see "
 		  "docs/reference/security.md#privileges-of-a-master",
 		  "the master runs as root: %s", cause->message);
@@ -390,8 +391,8 @@ static void check_master_user(struct check *c)
 static void tolerate_in_plan(struct check *c, size_t first)
 {
 	for (size_t i = first; c->planned && i < c->count; i++) {
-		if (c->findings[i].level == CHECK_ERROR)
-			c->findings[i].level = CHECK_WARNING;
+		if (c->findings[i].level == FINDING_ERROR)
+			c->findings[i].level = FINDING_WARNING;
 	}
 }
 
@@ -407,9 +408,9 @@ static void check_replication(struct check *c)
 		agent != NULL && strcmp(agent->replicated_storage ?: "none", "none") != 0;
 
 	if (why == NULL)
-		check_add(c, CHECK_GOOD, "replication", "", "the node can have replicated volumes");
+		check_add(c, FINDING_OK, "replication", "", "the node can have replicated volumes");
 	else
-		check_add(c, is_wanted ? CHECK_WARNING : CHECK_GOOD, "replication",
+		check_add(c, is_wanted ? FINDING_WARNING : FINDING_OK, "replication",
 			  is_wanted ? "remove the cause, or the key replicatedStorage" : "",
 			  "no replicated volumes on this node: %s", why);
 }

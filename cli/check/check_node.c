@@ -73,7 +73,8 @@ void check_node(struct check *c, const struct err *fetch_error)
 
 	/* Before the agent's first start there is no Node, and perhaps no master. */
 	if (fetch_error != NULL)
-		check_add(c, check_is_running(c->agent_file) ? CHECK_ERROR : CHECK_WARNING, "node",
+		check_add(c, check_is_running(c->agent_file) ? FINDING_ERROR : FINDING_WARNING,
+			  "node",
 			  fetch_error->code == ERR_NOT_FOUND
 				  ? "start or restart the agent, which registers the node"
 				  : "check the network, and run 'tripod status' on a master",
@@ -81,12 +82,12 @@ void check_node(struct check *c, const struct err *fetch_error)
 	if (c->node == NULL)
 		return;
 	if (condition_is(status, "Ready", "True"))
-		check_add(c, CHECK_GOOD, "node", "", "%s is Ready", c->agent->name);
+		check_add(c, FINDING_OK, "node", "", "%s is Ready", c->agent->name);
 	else
-		check_add(c, CHECK_ERROR, "node", "start the agent, or read its log",
+		check_add(c, FINDING_ERROR, "node", "start the agent, or read its log",
 			  "%s is not Ready: %s", c->agent->name, read_message(c, status, "Ready"));
 	if (condition_is(status, "SetupIncomplete", "True"))
-		check_add(c, CHECK_WARNING, "node", "remove the cause; the agent keeps trying",
+		check_add(c, FINDING_WARNING, "node", "remove the cause; the agent keeps trying",
 			  "the setup is incomplete: %s",
 			  read_message(c, status, "SetupIncomplete"));
 }
@@ -101,18 +102,18 @@ static bool check_server(struct check *c, const char *server)
 	const char *master;
 
 	if (e != NULL && e->code != ERR_FORBIDDEN) {
-		check_add(c, CHECK_WARNING, "tunnel", "start it, or check the network",
+		check_add(c, FINDING_WARNING, "tunnel", "start it, or check the network",
 			  "%s does not answer: %s", server, e->message);
 		return false;
 	}
 	master = value_get_cstr(&c->arena, &reply, "master");
 	if (e != NULL)
-		check_add(c, CHECK_ERROR, "tunnel", "upgrade that master",
+		check_add(c, FINDING_ERROR, "tunnel", "upgrade that master",
 			  "%s runs a version without tunnels", server);
 	else if (value_true(value_get(&reply, "connected")))
-		check_add(c, CHECK_GOOD, "tunnel", "", "open to %s at %s", master, server);
+		check_add(c, FINDING_OK, "tunnel", "", "open to %s at %s", master, server);
 	else
-		check_add(c, CHECK_WARNING, "tunnel", "start the agent, or read its log",
+		check_add(c, FINDING_WARNING, "tunnel", "start the agent, or read its log",
 			  "not open to %s at %s", master, server);
 	return true;
 }

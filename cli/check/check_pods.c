@@ -61,10 +61,10 @@ static struct preflight_node describe_node(struct check *c)
 static void add_result(struct check *c, const char *subject, struct preflight_result r)
 {
 	if (r.verdict == PREFLIGHT_PASSED)
-		check_add(c, CHECK_GOOD, subject, "", "%s", r.text);
+		check_add(c, FINDING_OK, subject, "", "%s", r.text);
 	else if (r.verdict != PREFLIGHT_NOT_NEEDED)
-		check_add(c, r.verdict == PREFLIGHT_FAILED ? CHECK_ERROR : CHECK_WARNING, subject,
-			  r.remedy, "%s", r.text);
+		check_add(c, r.verdict == PREFLIGHT_FAILED ? FINDING_ERROR : FINDING_WARNING,
+			  subject, r.remedy, "%s", r.text);
 }
 
 /*
@@ -80,7 +80,7 @@ static void check_link(struct check *c, const struct config_agent *agent)
 		if (!ip_parse(BYTES_STR(host), &ip) || own_address_exists(host) ||
 		    own_network_has(agent->address, host))
 			continue;
-		check_add(c, CHECK_WARNING, "pod network",
+		check_add(c, FINDING_WARNING, "pod network",
 			  "if nodes are in different subnets, set podNetwork to auto, vxlan or "
 			  "wireguard "
 			  "on all machines, see docs/reference/network.md#pod-network",

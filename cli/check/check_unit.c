@@ -93,7 +93,7 @@ void check_unit(struct check *c)
 	err_free(program_run((struct program){ argv, .timeout_ms = ANSWER_MS }, &properties, NULL));
 	lacking = check_unit_lacks(a, arena_text(a, buf_bytes(&properties)), c->master->dir);
 	if (lacking != NULL)
-		check_add(c, CHECK_ERROR, "data directory",
+		check_add(c, FINDING_ERROR, "data directory",
 			  arena_printf(
 				  a,
 				  "choose another one, or run 'systemctl edit tripod-master' and "

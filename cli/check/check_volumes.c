@@ -68,15 +68,15 @@ static void report_claims(const struct volume_check *v)
 		scheduled++;
 		problem = find_problem(v, claim, schedule);
 		if (problem != NULL && bad++ < NAMED_MAX)
-			check_add(v->check, CHECK_WARNING, SUBJECT, advice, "%s/%s: %.500s",
+			check_add(v->check, FINDING_WARNING, SUBJECT, advice, "%s/%s: %.500s",
 				  metadata_namespace(a, claim), metadata_name(a, claim),
 				  terminal_printable(a, problem));
 	}
 	if (bad > NAMED_MAX)
-		check_add(v->check, CHECK_WARNING, SUBJECT, advice, "%zu claims have a problem",
+		check_add(v->check, FINDING_WARNING, SUBJECT, advice, "%zu claims have a problem",
 			  bad);
 	if (bad == 0 && scheduled > 0)
-		check_add(v->check, CHECK_GOOD, SUBJECT, "",
+		check_add(v->check, FINDING_OK, SUBJECT, "",
 			  "%zu of %zu claims have a schedule, and their backups are recent",
 			  scheduled, bound);
 }
@@ -108,7 +108,7 @@ void check_volume_backups(struct check *c)
 		return;
 	e = read_objects(&call, &v);
 	if (e != NULL)
-		check_add(c, CHECK_WARNING, SUBJECT, "see 'tripod volumes'", "%s", e->message);
+		check_add(c, FINDING_WARNING, SUBJECT, "see 'tripod volumes'", "%s", e->message);
 	else
 		report_claims(&v);
 }

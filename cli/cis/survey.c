@@ -188,7 +188,7 @@ struct err *survey_run(struct check *machine, bool json, int *ret_status)
 	struct value rows = value_list();
 
 	for (size_t i = 0; i < machine->count; i++) {
-		if (machine->findings[i].level == CHECK_ERROR)
+		if (machine->findings[i].level == FINDING_ERROR)
 			return err_new(ERR_INVALID, "%s", machine->findings[i].text);
 	}
 	if (machine->master == NULL && machine->agent == NULL)

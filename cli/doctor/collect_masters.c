@@ -91,21 +91,6 @@ static struct err *try_virtual_ip(struct collection *c)
 	return NULL;
 }
 
-static void describe_answer(struct arena *a, const struct master_status *s, struct value *member)
-{
-	const int64_t offset_ms = s->answer->time_ms - s->queried_ms;
-
-	value_set(a, member, "isolated", value_bool(!s->answer->ready));
-	if (s->answer->time_ms != 0)
-		value_set(a, member, "clock",
-			  OBJECT_OF(a, { "leastMs", value_int(offset_ms - s->half_trip_ms) },
-				    { "mostMs", value_int(offset_ms + s->half_trip_ms) }));
-	for (size_t i = 0; i < s->answer->n_member; i++)
-		if (strcmp(s->answer->member[i]->role, "down") == 0)
-			value_append(a, value_need_list(a, member, "unseen"),
-				     value_str(arena_strdup(a, s->answer->member[i]->name)));
-}
-
 /* The kernel accepts connections for a process that hangs. */
 static bool is_listening(const char *address, int64_t port)
 {
@@ -137,13 +122,11 @@ static struct err *ask_members(struct collection *c, const struct query *q, stru
 		struct request_target to;
 		int rank;
 
-		value_set_str(c->a, value_at(members, i), "why", arena_strdup(c->a, s->why ?: ""));
 		if (s->answer == NULL) {
 			value_set(c->a, value_at(members, i), "listens",
 				  value_bool(is_listening(s->address, c->masters.api_port)));
 			continue;
 		}
-		describe_answer(c->a, s, value_at(members, i));
 		TRY(masters_target(&c->masters, MASTERS_REST, s->address, &to));
 		to.timeout_ms = ANSWER_MS;
 		rank = 1 + 2 * s->answer->ready + (strcmp(query_row(q, i).role, "leader") == 0);
@@ -163,8 +146,10 @@ static struct err *ask_members(struct collection *c, const struct query *q, stru
 			  allowed_metrics(c->a, value_bytes(&jobs[2 * i].reply)));
 		value_set(c->a, asked[i], "settings",
 			  allowed_settings(c->a, value_get(state, "settings")));
+		/* A master of an earlier release has these only here. */
 		value_take(c->a, asked[i], value_get(state, "report"), "problems");
 		value_take(c->a, asked[i], value_get(state, "report"), "pending");
+		value_take(c->a, asked[i], value_get(state, "agents"), "notes");
 		err_free(jobs[2 * i].error);
 		err_free(jobs[2 * i + 1].error);
 	}
@@ -183,5 +168,6 @@ struct err *collect_masters(struct collection *c)
 	status = value_copy_deep(c->a, &status);
 	TRY(ask_members(c, &q, value_get(&status, "members")));
 	value_set(c->a, &c->facts, "status", status);
+	status_add_facts(c->a, &c->masters, &q, &c->facts);
 	return c->masters.pki != NULL && query_has_leader(&q) ? try_virtual_ip(c) : NULL;
 }

@@ -1,20 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wiring: `tripod doctor` collects facts, judges them and prints the findings. [fields: unchecked] */
 #include "cli/doctor/collect.h"
-#include "cli/doctor/judge.h"
 #include "cli/output/listing.h"
 #include "daemon/client/terminal.h"
+#include "daemon/health/health.h"
 
 #define PER_SUBJECT_MAX 10
+#define EFFECTS_MAX     10
+
+static void add_headline(struct listing *l, const char *level, const struct value *finding)
+{
+	struct arena *a = l->a;
+	const char *where = health_join_names(a, value_get(finding, "where"));
+
+	LISTING_ROW(l, level, value_get_cstr(a, finding, "subject"),
+		    arena_printf(a, "%s%s%s", where, where[0] != '\0' ? ": " : "",
+				 value_get_cstr(a, finding, "text")));
+}
 
 static void add_rows(struct listing *l, const struct value *finding)
 {
 	struct arena *a = l->a;
-	const char *where = doctor_join_names(a, value_get(finding, "where"));
 
-	LISTING_ROW(l, value_get_cstr(a, finding, "level"), value_get_cstr(a, finding, "subject"),
-		    arena_printf(a, "%s%s%s", where, where[0] != '\0' ? ": " : "",
-				 value_get_cstr(a, finding, "text")));
+	add_headline(l, value_get_cstr(a, finding, "level"), finding);
 	for (char *rest = value_get_cstr(a, finding, "detail"); rest != NULL && rest[0] != '\0';)
 		LISTING_ROW(l, "", "", strsep(&rest, "\n"));
 	LISTING_ROW(l, "", "", arena_printf(a, "-> %s", value_get_cstr(a, finding, "advice")));
@@ -24,10 +32,12 @@ struct err *run_doctor(struct call *call)
 {
 	struct value facts, report, counts = value_object();
 	struct listing l = { .a = call->a };
-	size_t hidden = 0;
+	struct findings found;
+	size_t hidden = 0, effects = 0;
 
 	TRY(doctor_collect(call, false, &facts));
-	report = doctor_judge(call->a, &facts);
+	found = health_judge(call->a, &facts);
+	report = findings_report(call->a, &found);
 	VALUE_FOR(finding, value_get(&report, "findings")) {
 		const char *subject = value_get_cstr(call->a, finding, "subject");
 		const int64_t count = value_integer(value_get(&counts, subject));
@@ -36,6 +46,12 @@ struct err *run_doctor(struct call *call)
 		call->status |= value_is(value_get(finding, "level"), "error");
 		if (count < PER_SUBJECT_MAX)
 			add_rows(&l, finding);
+		else
+			hidden++;
+	}
+	VALUE_FOR(effect, value_get(&report, "effects")) {
+		if (effects++ < EFFECTS_MAX)
+			add_headline(&l, "effect", effect);
 		else
 			hidden++;
 	}

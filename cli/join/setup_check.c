@@ -13,7 +13,7 @@
 #include "daemon/client/terminal.h"
 
 /* Prints the findings of at least this level. Returns whether one of them is an error. */
-static bool print_findings(const struct check *c, enum check_level least)
+static bool print_findings(const struct check *c, enum finding_level least)
 {
 	bool failed = false;
 
@@ -22,9 +22,9 @@ static bool print_findings(const struct check *c, enum check_level least)
 
 		if (f->level >= least)
 			progress("%s: %s: %s\n  -> %s",
-				 f->level == CHECK_ERROR ? "error" : "warning", f->subject, f->text,
-				 f->advice);
-		failed |= f->level == CHECK_ERROR;
+				 f->level == FINDING_ERROR ? "error" : "warning", f->subject,
+				 f->text, f->advice);
+		failed |= f->level == FINDING_ERROR;
 	}
 	return failed;
 }
@@ -68,7 +68,7 @@ static struct err *check_plan(struct installation *m, const struct setup *s,
 		c->agent = agent;
 	}
 	check_machine(c);
-	if (!print_findings(c, CHECK_WARNING) || s->ignore_checks)
+	if (!print_findings(c, FINDING_WARNING) || s->ignore_checks)
 		return NULL;
 	return err_new(ERR_CONFLICT,
 		       "nothing was installed: remove the errors above and repeat the "
@@ -102,7 +102,7 @@ struct err *setup_node_state(struct installation *m, const struct setup *s, cons
 	err_free(check_fetch_node(&c));
 	agent.service_cidr = NULL; /* An overlap with that range leaves the node Ready. */
 	check_preflight(&c);
-	failed = print_findings(&c, CHECK_ERROR);
+	failed = print_findings(&c, FINDING_ERROR);
 	*ret = failed ? "registered, but not Ready"
 	       : config_is_external(agent.cni)
 		       ? "registered, and Ready once a network provider runs on it"

@@ -6,6 +6,7 @@
 
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/address.h"
+#include "base/os/system_clock.h"
 #include "cli/backups/age.h"
 #include "cli/status/status.h"
 #include "cli/grammar/call.h"
@@ -13,9 +14,11 @@
 #include "daemon/client/terminal.h"
 #include "cli/settings/settings.h"
 #include "cli/output/listing.h"
+#include "daemon/health/health.h"
 
-#define WATCH_MS 1000
-#define MIB      (1024.0 * 1024)
+#define WATCH_MS         1000
+#define VERDICT_ROWS_MAX 5
+#define MIB              (1024.0 * 1024)
 
 /* "2027-01-31", or "" if it is not known. */
 static const char *format_day(struct arena *a, int64_t unix_s)
@@ -159,8 +162,42 @@ static void describe_problems(const struct agent_rows *agents, struct listing *l
 		LISTING_ROW(l, "", arena_printf(l->a, "and %zu more", n - AGENT_PROBLEMS_MAX));
 }
 
+static const char *count_findings(struct arena *a, const struct value *items)
+{
+	size_t errors = 0, warnings;
+
+	VALUE_FOR(item, items)
+		errors += value_is(value_get(item, "level"), "error");
+	warnings = value_count(items) - errors;
+	return arena_printf(a, "%zu error%s, %zu warning%s", errors, errors == 1 ? "" : "s",
+			    warnings, warnings == 1 ? "" : "s");
+}
+
+static void describe_verdict(const struct findings *found, struct listing *l)
+{
+	const struct value report = findings_report(l->a, found),
+			   *items = value_get(&report, "findings");
+
+	if (value_empty(items)) {
+		LISTING_ROW(l, "VERDICT", "no fault in the state of masters and nodes");
+		return;
+	}
+	LISTING_ROW(l, "VERDICT",
+		    arena_printf(l->a, "%s; 'tripod doctor' explains them",
+				 count_findings(l->a, items)));
+	for (size_t i = 0; i < min(value_count(items), (size_t)VERDICT_ROWS_MAX); i++) {
+		const struct value *item = value_at(items, i);
+		const char *where = health_join_names(l->a, value_get(item, "where"));
+
+		LISTING_ROW(l, "",
+			    arena_printf(l->a, "%s%s%s", where, where[0] != '\0' ? ": " : "",
+					 value_get_cstr(l->a, item, "text")));
+	}
+}
+
 /* These lines come last, because scripts find the earlier ones by their numbers. */
-static void print_notes(struct arena *a, const struct query *q, const struct agent_rows *agents)
+static void print_notes(struct arena *a, const struct query *q, const struct agent_rows *agents,
+			const struct findings *found)
 {
 	const struct value differences = settings_find_differences(a, q);
 	const struct members_count members = members_count_answers(q);
@@ -181,8 +218,8 @@ static void print_notes(struct arena *a, const struct query *q, const struct age
 			"none: the API answers only from old state, and nothing can be changed");
 	if (members.voters > 0)
 		LISTING_ROW(&l, "MAJORITY", members_describe(a, members));
-	if (l.count > 1)
-		listing_print(&l);
+	describe_verdict(found, &l);
+	listing_print(&l);
 }
 
 /* ---- JSON ---- */
@@ -265,19 +302,47 @@ struct value status_describe(struct arena *a, const struct query *q,
 
 /* ---- the command ---- */
 
+/* By the judges of `tripod doctor`, without objects and probes. */
+static struct findings judge_status(struct arena *a, struct masters *m, const struct query *q,
+				    const struct value *status)
+{
+	struct value *facts = ARENA_NEW(a, struct value);
+
+	*facts = OBJECT_OF(a, { "status", value_copy(a, status) },
+			   { "nowMs", value_int(system_wall_ms()) });
+	status_add_facts(a, m, q, facts);
+	return health_judge(a, facts);
+}
+
+static const char *name_verdict(const struct findings *found)
+{
+	if (findings_count(found, FINDING_ERROR) > 0)
+		return finding_level_name(FINDING_ERROR);
+	return finding_level_name(findings_count(found, FINDING_WARNING) > 0 ? FINDING_WARNING
+									     : FINDING_OK);
+}
+
 /* `separator` precedes the tables. */
 static struct err *show_status(struct call *call, struct masters *m, const char *separator)
 {
 	scoped_query q = { 0 };
 	scoped_arena a = { 0 };
 	struct agent_rows agents;
+	struct findings found;
+	struct value status;
 
 	TRY(query_masters(m, &q));
 	agents = query_agents(&a, m, &q);
 	call->status =
 		query_count_up(&q) * 2 > query_count_rows(&q) && query_has_leader(&q) ? 0 : 1;
+	status = status_describe(&a, &q, &agents);
+	found = judge_status(&a, m, &q, &status);
 	if (call_wants_json(call)) {
-		terminal_print_json(status_describe(&a, &q, &agents));
+		const struct value report = findings_report(&a, &found);
+
+		value_set_str(&a, &status, "verdict", name_verdict(&found));
+		value_take(&a, &status, &report, "findings");
+		terminal_print_json(status);
 		return NULL;
 	}
 	fputs(separator, stdout);
@@ -285,7 +350,7 @@ static struct err *show_status(struct call *call, struct masters *m, const char 
 	print_members(&a, &q,
 		      !isatty(STDOUT_FILENO) || strcmp(call_text(call, "output"), "wide") == 0);
 	print_agents(&a, &agents);
-	print_notes(&a, &q, &agents);
+	print_notes(&a, &q, &agents, &found);
 	return NULL;
 }
 

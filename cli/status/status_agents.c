@@ -37,7 +37,7 @@ static const struct master_status *choose_master(const struct query *q)
 	return best;
 }
 
-static struct err *open_target(struct arena *a, struct masters *m, const struct master_status *s,
+struct err *status_open_target(struct arena *a, struct masters *m, const struct master_status *s,
 			       struct request_target *to)
 {
 	if (s->dir != NULL && access(arena_printf(a, "%s/api.sock", s->dir), W_OK) == 0)
@@ -162,7 +162,7 @@ struct agent_rows query_agents(struct arena *a, struct masters *m, const struct 
 
 	if (master == NULL)
 		return rows;
-	e = open_target(a, m, master, &to);
+	e = status_open_target(a, m, master, &to);
 	to.timeout_ms = ANSWER_MS;
 	if (e == NULL)
 		e = add_nodes(a, to, &rows);

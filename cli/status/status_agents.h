@@ -23,5 +23,8 @@ struct agent_rows {
 };
 /* Reads the Nodes and merges them with the sessions. The result is in the arena and borrows from `q`. */
 struct agent_rows query_agents(struct arena *a, struct masters *m, const struct query *q);
+/* For REST requests to one master: its local socket if this user may use that. */
+struct err *status_open_target(struct arena *a, struct masters *m, const struct master_status *s,
+			       struct request_target *to) MUST_CHECK;
 
 #endif

@@ -22,7 +22,7 @@
 #define WEBHOOKS                                                                                   \
 	"webhooks(# name failurePolicy clientConfig(service(# namespace name)) rules(operations "  \
 	"apiGroups resources))"
-#define FINDING "(level subject where text advice) "
+#define FINDING "(level check subject where text advice) "
 
 static const struct {
 	const char *resource, *pattern;
@@ -54,6 +54,7 @@ static const struct {
 	{ "statefulsets", PLAIN },
 	{ "daemonsets", PLAIN },
 	{ "jobs", PLAIN },
+	{ "cronjobs", PLAIN },
 	{ "horizontalpodautoscalers", PLAIN },
 	{ "poddisruptionbudgets", PLAIN },
 	{ "apiservices", PLAIN },
@@ -64,7 +65,7 @@ static const struct {
 
 static const char status_pattern[] = "# alarms agents(# name address version certificateUntil) "
 				     "members(# name id role api peer version certificatesUntil "
-				     "unseen clock(#) backup(#) metrics(#))";
+				     "unseen clock(#) backup(#) disk(#) metrics(#))";
 static const char machine_pattern[] =
 	"# name master code device filters clock(#) pod(addresses) disks(# "
 	"path) kernelTables(# name) checks(level subject) "
@@ -161,7 +162,7 @@ struct value allowed_files(struct arena *a, const struct value *facts, const str
 	struct value files = value_object();
 
 	value_set(a, &files, "doctor.json",
-		  select_fields(a, report, "findings" FINDING "skipped" FINDING));
+		  select_fields(a, report, "findings" FINDING "effects" FINDING "skipped" FINDING));
 	value_set(a, &files, "status.json",
 		  select_fields(a, value_get(facts, "status"), status_pattern));
 	VALUE_FOR(member, value_path(facts, "status.members"))

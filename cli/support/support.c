@@ -9,10 +9,10 @@
 #include "api/machinery/codec/json.h"
 #include "base/os/system_clock.h"
 #include "cli/doctor/collect.h"
-#include "cli/doctor/judge.h"
 #include "cli/grammar/grammar.h"
 #include "daemon/client/terminal.h"
 #include "cli/support/allowed.h"
+#include "daemon/health/health.h"
 #include "daemon/version.h"
 
 static bool write_file(const struct archive_library *lib, struct archive *tar,
@@ -78,6 +78,7 @@ struct err *run_support(struct call *call)
 {
 	const char *path = call->arguments[0];
 	struct value facts, report, files;
+	struct findings found;
 	scoped_fd fd = -1;
 	struct err *e;
 
@@ -91,7 +92,8 @@ struct err *run_support(struct call *call)
 	if (e != NULL)
 		progress("the archive describes only this machine: %s", e->message);
 	err_free(e);
-	report = doctor_judge(call->a, &facts);
+	found = health_judge(call->a, &facts);
+	report = findings_report(call->a, &found);
 	files = allowed_files(call->a, &facts, &report);
 	value_set_str(call->a, &files, "version", arena_printf(call->a, "%s\n", tripod_version));
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

@@ -1,20 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Looks for the faults that alerts are about; step.h describes findings. Any thread with RCU. */
+/* Turns the findings of daemon/health into those of step.h. Pure. */
 #ifndef MASTER_ALERTS_FINDINGS_H
 #define MASTER_ALERTS_FINDINGS_H
 
-#include "master/certificates.h"
+#include "daemon/health/finding.h"
 
-struct alert_sources {
-	const struct config *config;
-	struct store *store;
-	struct session_table *sessions;
-	const struct master_certificates *certificates;
-	struct login *login;
-};
-/* Those that every master with a majority sees alike. */
-struct value alert_findings_of_cluster(struct arena *a, const struct alert_sources *from);
-/* Those that only this master knows. */
-struct value alert_findings_of_master(struct arena *a, const struct alert_sources *from);
+/*
+ * Those with an alert that this master sends, or else the leader.
+ * Of several with one key, the first counts.
+ */
+struct value alert_findings_select(struct arena *a, const struct findings *all, bool are_own,
+				   bool with_workloads);
+/* For a leader that has not probed yet: adds the alerts of a record that only probes can end. */
+void alert_findings_assume(struct arena *a, const struct value *record, struct value *findings);
 
 #endif

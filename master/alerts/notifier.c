@@ -21,6 +21,7 @@
 #include "base/log.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
+#include "master/alerts/findings.h"
 #include "master/alerts/webhook.h"
 
 #define RECORD_KEY       CLUSTER_SETTINGS_KEY "-alerts"
@@ -28,6 +29,7 @@
 #define RECORD_BYTES_MAX (1 << 20)
 #define ROUND_MS_MAX     INT64_C(30000)
 #define RETRY_ROUNDS_MAX 10
+#define JUDGING_SHARE    50 /* A pause is at least so many times as long as the judging before it. */
 
 struct group {
 	char *record, *pending; /* JSON; NULL: empty. */
@@ -35,7 +37,9 @@ struct group {
 };
 
 struct notifier {
-	struct alert_sources from;
+	const struct config *config;
+	struct store *store;
+	struct health_monitor *health;
 	struct loop *loop;
 	pthread_t thread;
 	bool has_thread;
@@ -57,6 +61,8 @@ struct round {
 	struct notifier *n;
 	struct arena *a;
 	struct alert_settings settings;
+	struct health_round health;
+	struct findings findings;
 	uint64_t pause_ms;
 	struct value alerts; /* For the report. */
 	bool has_news;
@@ -82,7 +88,7 @@ static void replace_text(char **place, const char *text)
 
 static const char *read_stored(struct notifier *n, struct arena *a, const char *key)
 {
-	struct store_kv *kv = store_get_now(n->from.store, BYTES_STR(key), NULL);
+	struct store_kv *kv = store_get_now(n->store, BYTES_STR(key), NULL);
 	const char *text = kv != NULL ? arena_text(a, store_kv_value(kv)) : "{}";
 
 	store_kv_unref(kv);
@@ -93,7 +99,7 @@ static const char *read_stored(struct notifier *n, struct arena *a, const char *
 
 static struct err *post_message(struct round *r, const struct alert_decision *d)
 {
-	const char *cluster = r->n->from.config->cluster;
+	const char *cluster = r->n->config->cluster;
 
 	return alert_webhook_post(&r->settings,
 				  alert_message_make(r->a, r->settings.format, cluster, d),
@@ -122,7 +128,7 @@ static bool deliver_news(struct round *r, const struct alert_decision *d)
 
 static void send_test(struct round *r)
 {
-	const char *name = r->n->from.config->name;
+	const char *name = r->n->config->name;
 	struct alert_decision d = { .record = value_object(),
 				    .firing = value_object(),
 				    .group = "test" };
@@ -192,7 +198,7 @@ static void store_record(struct notifier *n, struct arena *a)
 	command.txn = &commit.txn;
 	command.leader_term = n->led_term;
 	sem_init(&w.done, 0, 0);
-	store_write_submit(n->from.store, &w.write);
+	store_write_submit(n->store, &w.write);
 	while (sem_wait(&w.done) != 0)
 		;
 	sem_destroy(&w.done);
@@ -203,17 +209,24 @@ static void store_record(struct notifier *n, struct arena *a)
 static void run_cluster_group(struct round *r)
 {
 	struct notifier *n = r->n;
+	struct value findings =
+		alert_findings_select(r->a, &r->findings, false, r->settings.workloads);
 	struct store_status st;
 	bool sends;
 
-	store_status_get(n->from.store, &st);
+	store_status_get(n->store, &st);
 	sends = st.ready && st.role == STORE_LEADER && st.term == n->led_term;
 	n->led_term = st.role == STORE_LEADER ? st.term : 0;
 	n->cluster.is_unsaved &= sends;
 	if (!n->cluster.is_unsaved)
 		replace_text(&n->cluster.record, read_stored(n, r->a, RECORD_KEY));
-	run_group(r, &n->cluster, alert_findings_of_cluster(r->a, &n->from),
-		  sends ? "cluster" : NULL);
+	if (!r->health.has_probes) {
+		const struct value record =
+			parse_object(r->a, arena_strdup(r->a, n->cluster.record));
+
+		alert_findings_assume(r->a, &record, &findings);
+	}
+	run_group(r, &n->cluster, findings, sends ? "cluster" : NULL);
 	if (n->cluster.is_unsaved)
 		store_record(n, r->a);
 }
@@ -221,13 +234,13 @@ static void run_cluster_group(struct round *r)
 static void run_own_group(struct round *r)
 {
 	struct notifier *n = r->n;
-	const char *path = arena_printf(r->a, RECORD_FILE, n->from.config->dir);
+	const char *path = arena_printf(r->a, RECORD_FILE, n->config->dir);
 	scoped_err struct err *e = NULL;
 
 	if (n->own.record == NULL)
 		n->own.record = mem_strdup(file_read_text(r->a, path, RECORD_BYTES_MAX));
-	run_group(r, &n->own, alert_findings_of_master(r->a, &n->from),
-		  arena_printf(r->a, "masters/%s", n->from.config->name));
+	run_group(r, &n->own, alert_findings_select(r->a, &r->findings, true, false),
+		  arena_printf(r->a, "masters/%s", n->config->name));
 	if (n->own.is_unsaved)
 		e = file_replace_durably(path, BYTES_STR(n->own.record), 0600);
 	n->own.is_unsaved = e != NULL;
@@ -239,16 +252,27 @@ static void publish_report(struct round *r)
 {
 	struct value report = value_object();
 	struct notifier *n = r->n;
+	const char *problem = n->failure != NULL && r->has_news ? n->failure->message : NULL;
 
 	value_set(r->a, &report, "alerts", r->alerts);
 	value_set(r->a, &report, "tested", value_int(n->tests_done));
-	if (n->failure != NULL && r->has_news)
-		value_set_str(r->a, &report, "problem", n->failure->message);
+	value_set_nonempty(r->a, &report, "problem", problem);
+	health_monitor_set_alert_problem(n->health, problem);
 	if (n->test_failure != NULL)
 		value_set_str(r->a, &report, "testProblem", n->test_failure->message);
 	pthread_mutex_lock(&n->lock);
 	replace_text(&n->report, arena_json_text(r->a, &report));
 	pthread_mutex_unlock(&n->lock);
+}
+
+static void judge_cluster(struct round *r)
+{
+	const uint64_t begun_us = system_thread_cpu_us(pthread_self());
+
+	r->health = (struct health_round){ (uint64_t)r->settings.for_ms, r->settings.workloads };
+	r->findings = health_monitor_round(r->n->health, r->a, &r->health);
+	r->pause_ms = max((uint64_t)min(r->settings.for_ms / 5, ROUND_MS_MAX),
+			  JUDGING_SHARE * (system_thread_cpu_us(pthread_self()) - begun_us) / 1000);
 }
 
 /* Returns the time until the next round; 0: there is no valid setting. */
@@ -263,9 +287,10 @@ static uint64_t run_round(struct notifier *n)
 	if (e != NULL) {
 		replace_text(&n->own.pending, "{}");
 		replace_text(&n->cluster.pending, "{}");
+		health_monitor_set_alert_problem(n->health, NULL);
 		return 0;
 	}
-	r.pause_ms = (uint64_t)min(r.settings.for_ms / 5, ROUND_MS_MAX);
+	judge_cluster(&r);
 	if (n->tests_done != n->tests_requested)
 		send_test(&r);
 	run_own_group(&r);
@@ -294,11 +319,14 @@ static void *run_thread(void *data)
 	return NULL;
 }
 
-struct notifier *notifier_new(const struct alert_sources *sources, struct loop *loop)
+struct notifier *notifier_new(const struct config *config, struct store *store,
+			      struct health_monitor *health, struct loop *loop)
 {
 	struct notifier *n = NEW(struct notifier);
 
-	n->from = *sources;
+	n->config = config;
+	n->store = store;
+	n->health = health;
 	n->loop = loop;
 	sem_init(&n->wake, 0, 0);
 	pthread_mutex_init(&n->lock, NULL);

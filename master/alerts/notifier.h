@@ -3,11 +3,12 @@
 #ifndef MASTER_ALERTS_NOTIFIER_H
 #define MASTER_ALERTS_NOTIFIER_H
 
-#include "master/alerts/findings.h"
+#include "master/health/monitor.h"
 
 struct notifier;
 /* `loop` gets the answers of the store. These three belong to the main thread. */
-struct notifier *notifier_new(const struct alert_sources *sources, struct loop *loop);
+struct notifier *notifier_new(const struct config *config, struct store *store,
+			      struct health_monitor *health, struct loop *loop);
 void notifier_update(struct notifier *n, const struct store_kv *settings); /* NULL: none. */
 void notifier_free(struct notifier *n); /* After the API has closed, and before the store. */
 /*

@@ -680,19 +680,34 @@ int64_t openssl_unix_seconds(const ASN1_TIME *t)
 	return ASN1_TIME_to_tm(t, &tm) == 1 ? (int64_t)timegm(&tm) : 0;
 }
 
-struct err *pki_read_certificate(const char *cert_file, struct arena *arena, struct pki_names *ret)
+/* Takes the list. */
+static void describe_first(STACK_OF(X509) * certs, struct arena *arena, struct pki_names *ret)
 {
-	STACK_OF(X509) * certs;
+	X509 *cert = sk_X509_value(certs, 0);
 	struct tls_peer peer;
-	X509 *cert;
 
-	TRY(openssl_file_certs(cert_file, &certs));
-	cert = sk_X509_value(certs, 0);
 	tls_peer_fill(&peer, arena, cert);
 	*ret = names_of(&peer);
 	ret->not_before_s = openssl_unix_seconds(X509_get0_notBefore(cert));
 	ret->not_after_s = openssl_unix_seconds(X509_get0_notAfter(cert));
 	sk_X509_pop_free(certs, X509_free);
+}
+
+struct err *pki_read_certificate(const char *cert_file, struct arena *arena, struct pki_names *ret)
+{
+	STACK_OF(X509) * certs;
+
+	TRY(openssl_file_certs(cert_file, &certs));
+	describe_first(certs, arena, ret);
+	return NULL;
+}
+
+struct err *pki_parse_certificate(struct bytes pem, struct arena *arena, struct pki_names *ret)
+{
+	STACK_OF(X509) * certs;
+
+	TRY(openssl_text_certs(pem, "the text", &certs));
+	describe_first(certs, arena, ret);
 	return NULL;
 }
 

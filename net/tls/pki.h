@@ -95,6 +95,8 @@ struct pki_names {
 };
 struct err *pki_read_certificate(const char *cert_file, struct arena *arena,
 				 struct pki_names *ret) MUST_CHECK;
+struct err *pki_parse_certificate(struct bytes pem, struct arena *arena,
+				  struct pki_names *ret) MUST_CHECK;
 /*
  * Returns whether a certificate should be renewed: in the last third of its lifetime, if it cannot
  * be read, and if it is not valid yet, because the clock was ahead when it was issued.

@@ -8,7 +8,6 @@
 
 #include "agent/runtime/cri/cri.h"
 #include "agent/network/nft.h"
-#include "agent/node/preflight/preflight.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/disk_space.h"
 #include "base/os/file.h"
@@ -41,36 +40,6 @@ static void add_disk(struct arena *a, const char *dir, struct value *disks)
 			       { "inodes", value_int((int64_t)disk.inodes) },
 			       { "freeInodes", value_int((int64_t)disk.inodes_free) },
 			       { "readOnly", value_bool(disk.is_read_only) }));
-}
-
-/* The number that follows `after` in a file below /proc; 0 if there is none. */
-static struct value read_number(struct arena *a, const char *file, const char *after)
-{
-	const char *at =
-		strstr(file_read_text(a, arena_printf(a, "/proc/%s", file), 64 << 10), after);
-
-	return value_int(at != NULL ? strtoll(at + strlen(after), NULL, 10) : 0);
-}
-
-static struct value read_kernel_tables(struct arena *a)
-{
-	static const struct {
-		const char *sysctl, *limit, *used, *after;
-	} tables[] = {
-		{ "net.netfilter.nf_conntrack_max", "sys/net/netfilter/nf_conntrack_max",
-		  "sys/net/netfilter/nf_conntrack_count", "" },
-		{ "fs.file-max", "sys/fs/file-max", "sys/fs/file-nr", "" },
-		{ "kernel.pid_max", "sys/kernel/pid_max", "loadavg", "/" },
-	};
-	struct value list = value_list();
-
-	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
-		value_append(
-			a, &list,
-			OBJECT_OF(a, { "name", value_str(tables[i].sysctl) },
-				  { "limit", read_number(a, tables[i].limit, "") },
-				  { "used", read_number(a, tables[i].used, tables[i].after) }));
-	return list;
 }
 
 /* The nftables tables of other programs that drop or reject any packet. */
@@ -156,13 +125,7 @@ static void describe_agent(struct arena *a, const struct config_agent *agent, st
 	add_disk(a, agent->dir, value_need_list(a, facts, "disks"));
 	add_disk(a, agent->local_path, value_need_list(a, facts, "disks"));
 	add_disk(a, agent->pod_logs, value_need_list(a, facts, "disks"));
-	for (const struct preflight_address *p = preflight_list_addresses(a); p != NULL;
-	     p = p->next) {
-		if (strcmp(arena_ip_text(a, &p->cidr.ip), agent->address) != 0)
-			continue;
-		value_set_str(a, facts, "device", p->device);
-		value_set(a, facts, "mtu", value_int(examine_read_mtu(p->device)));
-	}
+	examine_link(a, agent, facts);
 }
 
 /* What the running agent would notice only at the next start of a container, or of itself. */
@@ -175,7 +138,7 @@ static void try_files(struct check *c)
 
 	tls_unref(tls);
 	if (e != NULL)
-		check_add(c, CHECK_ERROR, "certificate",
+		check_add(c, FINDING_ERROR, "certificate",
 			  "restore the file, or see 'tripod certs issue-node'",
 			  "the agent will not start again: %s", e->message);
 	for (size_t i = 0; i < ARRAY_SIZE(programs) && cri_socket_of(programs[0]) == NULL; i++) {
@@ -183,7 +146,7 @@ static void try_files(struct check *c)
 			(const char *[]){ programs[i], "--version", NULL }, PROGRAM_MS);
 
 		if (failure != NULL && failure->code != ERR_NOT_FOUND)
-			check_add(c, CHECK_ERROR, "program", "install it again",
+			check_add(c, FINDING_ERROR, "program", "install it again",
 				  "'%s --version' fails or hangs", programs[i]);
 	}
 }
@@ -210,21 +173,29 @@ void examine_files(struct arena *a, struct check *c, bool with_logs, struct valu
 	value_set(a, facts, "checks", check_describe(a, c));
 }
 
+/* A brief look is repeated for as long as the node runs. It starts no program, and writes nothing. */
 static struct value describe_machine(struct arena *a, const struct value *input)
 {
+	const bool is_brief = value_true(value_path(input, "request.brief"));
 	struct check c = { .agent_file = value_get_cstr(a, input, "file"), .is_for_agent = true };
-	struct value facts = OBJECT_OF(a, { "kernelTables", read_kernel_tables(a) },
-				       { "filters", list_filters(a) });
+	struct value facts = OBJECT_OF(a, { "kernelTables", examine_kernel_tables(a, is_brief) });
 
 	c.master_file = arena_printf(a, "%s/master.json", dirname(arena_strdup(a, c.agent_file)));
 	check_load(&c);
-	if (c.agent != NULL) {
+	if (c.agent != NULL && is_brief) {
+		describe_agent(a, c.agent, &facts);
+		value_remove(&facts, "agentFile");
+	} else if (c.agent != NULL) {
 		check_machine(&c);
 		try_files(&c);
 	}
-	examine_files(a, &c, value_true(value_path(input, "request.logs")), &facts);
+	if (!is_brief) {
+		value_set(a, &facts, "filters", list_filters(a));
+		examine_files(a, &c, value_true(value_path(input, "request.logs")), &facts);
+	}
 	check_deinit(&c);
 	value_take(a, &facts, input, "pod");
+	value_take(a, &facts, input, "ingressPort");
 	value_take(a, &facts, input, "begunMs");
 	value_set(a, &facts, "endedMs", value_int(system_wall_ms()));
 	return facts;

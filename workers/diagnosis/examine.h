@@ -11,6 +11,17 @@ int examine_main(char **args);
 struct check;
 void examine_files(struct arena *a, struct check *c, bool with_logs, struct value *facts);
 
+/* kernel.c: a list of {name, limit, used}. A brief look does not search all processes. */
+struct value examine_kernel_tables(struct arena *a, bool is_brief);
+
+/* link.c: adds resolvers, searches, and of the node's interface: device, mtu, subnets, hardware. */
+struct config_agent;
+void examine_link(struct arena *a, const struct config_agent *agent, struct value *facts);
+struct value examine_list_resolvers(struct arena *a, const struct config_agent *agent);
+/* For the probes of the type `arp` whose address is on that link: address -> hardware addresses. */
+struct value examine_find_owners(struct arena *a, const struct config_agent *agent,
+				 const struct value *probes);
+
 /* probes.c: runs all probes at once, for a few seconds. *ret has a result for each. */
 struct err *examine_run_probes(struct arena *a, const struct value *input,
 			       struct value *ret) MUST_CHECK;

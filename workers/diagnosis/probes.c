@@ -22,32 +22,63 @@
 #include "base/os/system_clock.h"
 #include "workers/diagnosis/examine.h"
 #include "daemon/client/terminal.h"
+#include "daemon/config/config.h"
 #include "net/link/netlink.h"
 
 #define WITHIN_MS  5000 /* The cluster DNS asks its third server after 4 s. */
 #define TICK_MS    25
 #define DNS_HEADER 12
+#define DNS_PORT   53
+#define NXDOMAIN   3
+/* The proxy refuses this itself, so no application sees it. */
+#define PROXY_QUESTION "?\r\n\r\n"
 
 enum probe_type {
 	PROBE_HOST,
+	PROBE_INGRESS,
+	PROBE_RESOLVER,
+	PROBE_ARP,
 	PROBE_TCP,
 	PROBE_ECHO,
 	PROBE_LARGE,
 	PROBE_DNS,
 	PROBE_ZONE,
+	PROBE_SEARCH,
+	PROBE_OUTSIDE,
 	PROBE_TYPES
+};
+enum destination {
+	TO_NOWHERE,
+	TO_PORT,        /* The address and TCP port of the request. */
+	TO_PROBE_POD,   /* The address of the request. */
+	TO_CLUSTER_DNS, /* The node's own. */
+	TO_RESOLVER,    /* The target, if the node's resolv.conf has it. */
 };
 static const struct {
 	const char *name;
+	enum destination to;
+	bool is_of_machine;     /* Otherwise the probe pod sends it. */
 	int datagrams, answers; /* At most so many are sent, until so many are back. */
 	unsigned interval_ms;
-} types[PROBE_TYPES] = {
-	[PROBE_HOST] = { "host" },
-	[PROBE_TCP] = { "tcp" },
-	[PROBE_ECHO] = { "echo", DIAGNOSIS_ECHOES, DIAGNOSIS_ECHOES, TICK_MS },
-	[PROBE_LARGE] = { "large", 16, 1, 250 },
-	[PROBE_DNS] = { "dns", 4, 1, 1000 },
-	[PROBE_ZONE] = { "zone", 4, 1, 1000 },
+} types[PROBE_TYPES + 1] = {
+	[PROBE_HOST] = { "host", TO_PORT, true },
+	[PROBE_INGRESS] = { "ingress", TO_PORT, true },
+	[PROBE_RESOLVER] = { "resolver", TO_RESOLVER, true, 4, 1, 1000 },
+	[PROBE_ARP] = { "arp", TO_NOWHERE, true },
+	[PROBE_TCP] = { "tcp", TO_PORT },
+	[PROBE_ECHO] = { "echo", TO_PROBE_POD, false, DIAGNOSIS_ECHOES, DIAGNOSIS_ECHOES, TICK_MS },
+	[PROBE_LARGE] = { "large", TO_PROBE_POD, false, 16, 1, 250 },
+	[PROBE_DNS] = { "dns", TO_CLUSTER_DNS, false, 4, 1, 1000 },
+	[PROBE_ZONE] = { "zone", TO_CLUSTER_DNS, false, 4, 1, 1000 },
+	[PROBE_SEARCH] = { "search", TO_CLUSTER_DNS, false, 4, 1, 1000 },
+	[PROBE_OUTSIDE] = { "outside", TO_RESOLVER, false, 4, 1, 1000 },
+};
+
+/* What the probes of one request share. */
+struct probing {
+	struct arena *a;
+	const struct value *input, *wanted;
+	struct value resolvers, owners;
 };
 
 struct probe {
@@ -117,36 +148,79 @@ static void write_query(char *name, bool is_zone, struct buf *out)
 	buf_add(out, (uint8_t[]){ 0, 0, is_zone ? 6 : 1, 0, 1 }, 5);
 }
 
-static void start_probe(struct arena *a, const struct value *input, size_t i, struct probe *p)
+/* Returns NULL, or the result of a probe that is not sent. */
+static const char *find_destination(const struct probing *all, size_t i, enum probe_type type,
+				    struct ip *ret_ip, int64_t *ret_port)
 {
-	const struct value *wanted = value_at(value_path(input, "request.probes"), i);
-	const bool is_dns = p->type == PROBE_DNS || p->type == PROBE_ZONE;
-	const bool is_tcp = p->type == PROBE_HOST || p->type == PROBE_TCP;
-	const struct value *address = is_dns ? value_at(value_path(input, "kubelet.clusterDNS"), 0)
-					     : value_at(value_get(input, "allowed"), i);
-	const int64_t port = is_dns   ? 53
-			     : is_tcp ? value_integer(value_get(wanted, "port"))
-				      : DIAGNOSIS_PORT;
-	struct sockaddr_storage to;
-	socklen_t len;
-	struct ip ip;
+	const struct value *wanted = value_at(all->wanted, i), *address = NULL;
+	const struct value *target = value_get(wanted, "target");
 
-	if (p->type == PROBE_TYPES || !ip_parse(value_bytes(address), &ip)) {
-		end_probe(p, p->type == PROBE_TYPES || is_dns ? "unsupported" : "foreign");
-		return;
+	*ret_port = DNS_PORT;
+	switch (types[type].to) {
+	case TO_PORT:
+	case TO_PROBE_POD:
+		address = value_at(value_get(all->input, "allowed"), i);
+		*ret_port = types[type].to == TO_PORT ? value_integer(value_get(wanted, "port"))
+						      : DIAGNOSIS_PORT;
+		return ip_parse(value_bytes(address), ret_ip) ? NULL : "foreign";
+	case TO_CLUSTER_DNS:
+		address = value_at(value_path(all->input, "kubelet.clusterDNS"), 0);
+		break;
+	case TO_RESOLVER:
+		if (!value_list_has(&all->resolvers, value_bytes(target)))
+			return "foreign";
+		address = target;
+		break;
+	case TO_NOWHERE:
+		break;
 	}
+	/* A pod has its own loopback, and clouds keep it from their link-local addresses. */
+	if (!ip_parse(value_bytes(address), ret_ip) ||
+	    (type == PROBE_OUTSIDE && !ip_is_global_unicast(ret_ip)))
+		return "unsupported";
+	return NULL;
+}
+
+static void write_datagram(const struct probing *all, size_t i, const struct ip *ip,
+			   struct probe *p)
+{
+	struct arena *a = all->a;
+	char *target = value_get_cstr(a, value_at(all->wanted, i), "target");
+
 	if (p->type == PROBE_DNS)
-		write_query(arena_printf(a, "kubernetes.default.svc.%s",
-					 value_cstr(a, value_path(input, "kubelet.clusterDomain"))),
+		write_query(arena_printf(
+				    a, "kubernetes.default.svc.%s",
+				    value_cstr(a, value_path(all->input, "kubelet.clusterDomain"))),
 			    false, &p->datagram);
 	else if (p->type == PROBE_ZONE)
-		write_query(value_get_cstr(a, wanted, "target"), true, &p->datagram);
+		write_query(target, true, &p->datagram);
+	else if (p->type == PROBE_SEARCH)
+		write_query(arena_printf(a, "tripod-doctor.invalid.%s", target), false,
+			    &p->datagram);
+	else if (types[p->type].to == TO_RESOLVER)
+		write_query(arena_strdup(a, "."), true, &p->datagram);
 	else if (p->type == PROBE_ECHO)
 		buf_add_byte(&p->datagram, DIAGNOSIS_QUESTION);
 	else if (p->type == PROBE_LARGE) /* With the headers of IP and UDP, it fills the MTU. */
 		buf_printf(&p->datagram, "%-*c",
-			   (int)examine_read_mtu(CNI_INTERFACE) - (ip_is_v6(&ip) ? 48 : 28),
+			   (int)examine_read_mtu(CNI_INTERFACE) - (ip_is_v6(ip) ? 48 : 28),
 			   DIAGNOSIS_QUESTION);
+}
+
+static void start_probe(const struct probing *all, size_t i, struct probe *p)
+{
+	const bool is_tcp = types[p->type].to == TO_PORT;
+	struct sockaddr_storage to;
+	int64_t port;
+	socklen_t len;
+	struct ip ip;
+	const char *refusal = find_destination(all, i, p->type, &ip, &port);
+
+	if (refusal != NULL) {
+		end_probe(p, refusal);
+		return;
+	}
+	write_datagram(all, i, &ip, p);
 	len = ip_to_socket(&ip, (uint16_t)port, &to);
 	p->socket->events = is_tcp ? POLLOUT : POLLIN;
 	p->socket->fd =
@@ -157,22 +231,37 @@ static void start_probe(struct arena *a, const struct value *input, size_t i, st
 		take_error(p, errno);
 }
 
+static const char *rate_answer(enum probe_type type, const uint8_t head[DNS_HEADER])
+{
+	const int rcode = head[3] & 0xf;
+
+	if (types[type].to == TO_PROBE_POD)
+		return "ok";
+	if (rcode == NXDOMAIN) /* That shows that the servers work. */
+		return type == PROBE_DNS ? "failure" : "ok";
+	if (rcode != 0)
+		return "failure";
+	if (type != PROBE_SEARCH)
+		return "ok";
+	return head[6] != 0 || head[7] != 0 ? "answered" : "empty";
+}
+
 static void read_answers(struct probe *p)
 {
 	uint8_t head[DNS_HEADER] = { 0 };
 
+	if (p->type == PROBE_INGRESS) { /* To hang up is an answer too. */
+		end_probe(p, "ok");
+		return;
+	}
 	for (ssize_t len; (len = recv(p->socket->fd, head, sizeof(head), MSG_TRUNC)) >= 0;) {
-		const int rcode = p->type == PROBE_DNS || p->type == PROBE_ZONE ? head[3] & 0xf : 0;
-
 		if (p->type == PROBE_LARGE && (size_t)len < p->datagram.len) {
 			p->passes = max(p->passes, (size_t)len);
 			continue;
 		}
 		if (++p->answers < types[p->type].answers)
 			continue;
-		/* NXDOMAIN shows that the servers of a zone work. */
-		end_probe(p,
-			  rcode == 0 || (rcode == 3 && p->type == PROBE_ZONE) ? "ok" : "failure");
+		end_probe(p, rate_answer(p->type, head));
 		return;
 	}
 	take_error(p, errno);
@@ -186,10 +275,15 @@ static void read_handshake(struct probe *p)
 	(void)getsockopt(p->socket->fd, SOL_SOCKET, SO_ERROR, &eno, &(socklen_t){ sizeof(eno) });
 	(void)getsockopt(p->socket->fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){ sizeof(info) });
 	p->trip_us = info.tcpi_rtt;
-	if (eno == 0 || eno == ECONNRESET || eno == EPIPE) /* A server may hang up at once. */
+	if (eno == 0 && p->type == PROBE_INGRESS) { /* The kernel accepts for a proxy that hangs. */
+		(void)send(p->socket->fd, PROXY_QUESTION, strlen(PROXY_QUESTION), MSG_NOSIGNAL);
+		p->socket->events = POLLIN;
+	} else if (eno == 0 || eno == ECONNRESET ||
+		   eno == EPIPE) { /* A server may hang up at once. */
 		end_probe(p, "ok");
-	else
+	} else {
 		take_error(p, eno);
+	}
 }
 
 /* One step of a binary search. */
@@ -234,8 +328,11 @@ static void await_probes(struct probe *probes, struct pollfd *sockets, size_t co
 	}
 }
 
-static struct value describe_result(struct arena *a, const struct probe *p)
+static struct value describe_result(const struct probing *all, size_t i, const struct probe *p)
 {
+	struct arena *a = all->a;
+	const struct value *owners =
+		value_get_key(&all->owners, value_get_bytes(value_at(all->wanted, i), "address"));
 	struct value v = OBJECT_OF(a, { "result", value_str(p->result) },
 				   { "tripMs", value_int(p->trip_us / 1000) },
 				   { "lost", value_int(p->sent - p->answers) });
@@ -243,29 +340,55 @@ static struct value describe_result(struct arena *a, const struct probe *p)
 	value_set_nonempty(a, &v, "device", p->device);
 	if (p->passes > 0 && p->answers == 0)
 		value_set(a, &v, "excess", value_int((int64_t)(p->datagram.len - p->passes)));
+	if (p->type == PROBE_ARP && owners != NULL) {
+		value_set_str(a, &v, "result", "ok");
+		value_set(a, &v, "owners", *owners);
+	}
 	return v;
+}
+
+static enum probe_type find_type(const struct value *wanted)
+{
+	enum probe_type type = 0;
+
+	while (type < PROBE_TYPES && !value_is(value_get(wanted, "type"), types[type].name))
+		type++;
+	return type;
+}
+
+/* With an invalid file, the probes that need it are not sent. */
+static void look_around(struct probing *all)
+{
+	struct config_agent agent;
+	scoped_err struct err *e =
+		config_agent_load(value_get_cstr(all->a, all->input, "file"), &agent);
+
+	if (e != NULL)
+		return;
+	all->resolvers = examine_list_resolvers(all->a, &agent);
+	all->owners = examine_find_owners(all->a, &agent, all->wanted);
+	config_agent_deinit(&agent);
 }
 
 struct err *examine_run_probes(struct arena *a, const struct value *input, struct value *ret)
 {
-	const struct value *wanted = value_path(input, "request.probes");
-	const size_t count = value_count(wanted);
+	struct probing all = { a, input, value_path(input, "request.probes") };
+	const size_t count = value_count(all.wanted);
 	struct probe *probes = arena_zalloc(a, count * sizeof(*probes));
 	struct pollfd *sockets = arena_zalloc(a, count * sizeof(*sockets));
 	struct rlimit files;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
 		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files.rlim_max, files.rlim_max });
+	look_around(&all);
 	for (size_t i = 0; i < count; i++) {
 		struct probe *p = &probes[i];
 
 		p->socket = &sockets[i];
 		p->socket->fd = -1;
-		while (p->type < PROBE_TYPES &&
-		       !value_is(value_get(value_at(wanted, i), "type"), types[p->type].name))
-			p->type++;
-		if (p->type == PROBE_HOST)
-			start_probe(a, input, i, p);
+		p->type = find_type(value_at(all.wanted, i));
+		if (types[p->type].is_of_machine)
+			start_probe(&all, i, p);
 		if (p->type == PROBE_ECHO)
 			find_route(value_at(value_get(input, "allowed"), i), p);
 	}
@@ -273,13 +396,16 @@ struct err *examine_run_probes(struct arena *a, const struct value *input, struc
 	    setns(DIAGNOSIS_NETNS_FD, CLONE_NEWNET) != 0)
 		return err_errno(errno, "cannot enter the probe pod");
 	for (size_t i = 0; i < count; i++)
-		if (probes[i].type != PROBE_HOST)
-			start_probe(a, input, i, &probes[i]);
+		if (!types[probes[i].type].is_of_machine)
+			start_probe(&all, i, &probes[i]);
 	await_probes(probes, sockets, count);
 	*ret = value_list();
-	for (struct probe *p = probes; p < probes + count; p++) {
-		end_probe(p, p->result ?: p->answers > 0 ? "ok" : "timeout");
-		value_append(a, ret, describe_result(a, p));
+	for (size_t i = 0; i < count; i++) {
+		struct probe *p = &probes[i];
+
+		if (p->result == NULL)
+			end_probe(p, p->answers > 0 ? "ok" : "timeout");
+		value_append(a, ret, describe_result(&all, i, p));
 		buf_deinit(&p->datagram);
 	}
 	return NULL;

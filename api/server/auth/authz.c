@@ -10,6 +10,7 @@
 #include "api/server/auth/auth.h"
 #include "api/server/auth/authz_node.h"
 #include "api/server/login/login.h"
+#include "api/server/state/refusal_report.h"
 
 /*
  * Masters of the previous release need the binding of the role tripod:node-network to agents. It
@@ -90,6 +91,14 @@ enum decision api_authorize(struct api_server *s, const struct user *u, const st
 	return decide_request(s, u, at, a, ret_reason, &outline);
 }
 
+/* A pod may keep this to its log, or to itself. Returns `e`. */
+static struct err *note_denial(const struct api_request *r, struct err *e)
+{
+	if (r->impersonator.name == NULL && user_in_group(&r->user, "system:serviceaccounts"))
+		refusal_note(REFUSAL_OF_ACCOUNT, r->user.name, e->message, loop_now_ms(r->loop));
+	return e;
+}
+
 /* ret_reason NULL: not needed. */
 static struct err *check_attributes(struct api_request *r, const struct attributes *at,
 				    const char **ret_reason)
@@ -112,7 +121,7 @@ static struct err *check_attributes(struct api_request *r, const struct attribut
 		*ret_reason = reason;
 	if (reason == login_unanswered)
 		return login_unanswered_error();
-	return forbidden_error(&r->user, at, reason);
+	return note_denial(r, forbidden_error(&r->user, at, reason));
 }
 
 struct err *api_check_authorized(struct api_request *r)

@@ -8,6 +8,7 @@
 #include "api/server/login/login.h"
 #include "api/server/query.h"
 #include "api/server/request.h"
+#include "api/server/state/health_report.h"
 #include "api/server/state/volume_report.h"
 #include "base/url.h"
 
@@ -158,6 +159,16 @@ static void serve_volumes(struct api_server *s, struct http_exchange *x)
 	send_json(x, &out);
 }
 
+static void serve_health(struct http_exchange *x, enum health_document document)
+{
+	scoped_buf out = { 0 };
+
+	if (health_report_write(document, &out))
+		send_json(x, &out);
+	else
+		send_failure(x, 404, "NotFound");
+}
+
 static void serve_provider(struct api_server *s, struct http_exchange *x)
 {
 	const struct value setting = login_copy(s->config.login, LOGIN_DASHBOARD, &x->arena);
@@ -186,8 +197,9 @@ bool dashboard_needs_right(const char *path, struct attributes *at)
 		at->verb = "list";
 		at->version = "v1";
 		at->resource = "persistentvolumeclaims";
-	} else if (strcmp(path, "/ui/upgrade") == 0) {
-		/* As for `tripod upgrade status`. */
+	} else if (strcmp(path, "/ui/upgrade") == 0 || strcmp(path, "/ui/findings") == 0 ||
+		   strcmp(path, "/ui/examination") == 0 || strcmp(path, "/ui/facts") == 0) {
+		/* As for `tripod upgrade status`. Findings quote objects of any kind. */
 		at->is_resource = true;
 		at->verb = at->group = at->version = at->resource = "*";
 	}
@@ -237,6 +249,12 @@ bool dashboard_serve(struct api_server *s, struct http_exchange *x)
 		serve_usage(s, x, &q);
 	else if (strcmp(name, "volumes") == 0)
 		serve_volumes(s, x);
+	else if (strcmp(name, "findings") == 0)
+		serve_health(x, HEALTH_FINDINGS);
+	else if (strcmp(name, "examination") == 0)
+		serve_health(x, HEALTH_EXAMINATION);
+	else if (strcmp(name, "facts") == 0)
+		serve_health(x, HEALTH_FACTS);
 	else
 		http_reply(x, 404, "text/plain; charset=utf-8", BYTES_STR("404 page not found\n"));
 	return true;

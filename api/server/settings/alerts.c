@@ -22,7 +22,11 @@ const char *alert_severity(struct bytes name)
 		{ "SafeMode", "critical" },          { "WorkSetAside", "warning" },
 		{ "PodsSetAside", "warning" },       { "RebootsStopped", "warning" },
 		{ "UpgradeStopped", "warning" },     { "StoreRepaired", "warning" },
-		{ "StoreDisputed", "critical" },
+		{ "StoreDisputed", "critical" },     { "ClockOff", "warning" },
+		{ "NodeFailing", "warning" },        { "NodeSetupIncomplete", "warning" },
+		{ "PodNetworkDown", "critical" },    { "ClusterDNSDown", "critical" },
+		{ "IngressDown", "critical" },       { "WebhookFailing", "warning" },
+		{ ALERT_OF_WORKLOADS, "info" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(alerts); i++) {
@@ -54,7 +58,8 @@ struct err *alert_settings_read(struct arena *a, const struct value *document,
 
 	TRY(setting_check_shape(
 		&v,
-		"{webhookURL: s, token: s, format: s, caFile: s, for: s, repeat: s, ignore: [s]}"));
+		"{webhookURL: s, token: s, format: s, caFile: s, for: s, repeat: s, ignore: [s], "
+		"workloads: true}"));
 	if (value_get(&v, "format") == NULL)
 		value_set_str(a, &v, "format", "alertmanager");
 	TRY(setting_check_choice(&v, "format", "alertmanager, slack, discord, text"));
@@ -64,7 +69,8 @@ struct err *alert_settings_read(struct arena *a, const struct value *document,
 					.for_ms = 5 * MINUTE_MS,
 					.repeat_ms = DAY_MS,
 					.ignore = value_get(&v, "ignore"),
-					.token = value_get_cstr(a, &v, "token") };
+					.token = value_get_cstr(a, &v, "token"),
+					.workloads = value_true(value_get(&v, "workloads")) };
 	url = url_split(BYTES_STR(ret->url));
 	if (!url_is_http(&url) || url.port == 0 || !http_target_is_clean(BYTES_STR(ret->url)))
 		return SETTING_ERROR("webhookURL: must be a URL with https or http");

@@ -5,7 +5,8 @@
 
 #include "api/server/settings/table.h"
 
-#define ALERTS_SETTING "alerts"
+#define ALERTS_SETTING     "alerts"
+#define ALERT_OF_WORKLOADS "WorkloadFailing" /* It is sent only on request. */
 
 /* Borrows from the arena and the document. */
 struct alert_settings {
@@ -16,6 +17,7 @@ struct alert_settings {
 	int64_t repeat_ms;          /* 0 = never. */
 	const struct value *ignore; /* Names of alerts; may be NULL. */
 	const char *token;          /* A secret bearer token, or "". */
+	bool workloads;
 };
 /* BAD_REQUEST, without the URL in its message. */
 struct err *alert_settings_read(struct arena *a, const struct value *document,

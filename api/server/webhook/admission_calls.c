@@ -20,6 +20,7 @@
 #include "api/server/request_work.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/conversion.h"
+#include "api/server/state/refusal_report.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/rand.h"
@@ -299,6 +300,7 @@ static struct err *apply_failure_policy(const struct review_call *q, struct err 
 	const struct webhook_run *run = q->run;
 	const struct webhook *w = q->webhook;
 
+	refusal_note(REFUSAL_OF_WEBHOOK, w->name, why->message, loop_now_ms(run->r->loop));
 	if (!w->ignores_failures)
 		return webhook_failed(w, why);
 	annotate_call(q, w->mutating ? "failed-open.mutation" : "failed-open.validating", w->name);
@@ -433,6 +435,7 @@ static struct err *read_response(struct review_call *q, int status, struct bytes
 		ret->patch = value_null();
 		return apply_failure_policy(q, e);
 	}
+	refusal_clear(REFUSAL_OF_WEBHOOK, q->webhook->name, loop_now_ms(r->loop));
 	return ret->allowed ? NULL : webhook_denied(r->a, q->webhook, &ret->status);
 }
 

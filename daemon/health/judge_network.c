@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: verdicts on the probes between pods, to the API and to the DNS. [fields: unchecked]
+ * step: findings from the probes between pods. [fields: unchecked]
  *
  * Each pair of nodes gets its worst fault. The node with most pairs of one fault is named and its
  * pairs are removed, until none is left.
  */
 #include "api/machinery/tripod/diagnosis.h"
 #include "api/machinery/tripod/node_tunnel.h"
-#include "cli/doctor/judge.h"
+#include "daemon/health/judge.h"
 
-#define LOST_MAX    (DIAGNOSIS_ECHOES / 10)
-#define TRIP_MAX_MS 300
-#define USUAL_MTU   1500
+#define LOST_MAX  (DIAGNOSIS_ECHOES / 10)
+#define USUAL_MTU 1500
 
 enum symptom {
 	PROBED = 1,
@@ -35,27 +34,28 @@ enum fault {
 	FAULTS
 };
 static const struct {
-	const char *subject, *text, *advice; /* Without advice, that depends on the pod network. */
+	enum check_id check;
+	const char *text, *advice; /* Without advice, that depends on the pod network. */
 } faults[FAULTS] = {
-	[FAULT_NAT] = { "pod network", "pods behind NAT are not connected to those on",
+	[FAULT_NAT] = { CHECK_PodsBehindNAT, "pods behind NAT are not connected to those on",
 			"set podNetwork to wireguard, or keep pods that need each other on one "
 			"side" },
-	[FAULT_HOST] = { "network", "neither the machine nor its pods reach",
+	[FAULT_HOST] = { CHECK_MachinesCutOff, "neither the machine nor its pods reach",
 			 "check routes, firewalls and switches between the machines" },
-	[FAULT_PODS] = { "pod network",
+	[FAULT_PODS] = { CHECK_PodsCutOff,
 			 "the machines reach each other, but pods do not reach those on" },
-	[FAULT_TCP] = { "pod network",
+	[FAULT_TCP] = { CHECK_PodsCutOff,
 			"UDP passes, but TCP does not, between its pods and those on" },
-	[FAULT_UDP] = { "pod network",
+	[FAULT_UDP] = { CHECK_PodsCutOff,
 			"TCP passes, but UDP does not, between its pods and those on" },
-	[FAULT_LOSS] = { "network",
+	[FAULT_LOSS] = { CHECK_PacketsLost,
 			 "more than a tenth of the packets are lost between its pods and those on",
 			 "check the link for errors and overload ('ip -s link', 'tc -s qdisc'), "
 			 "and for a duplicate address" },
-	[FAULT_DELAY] = { "network",
+	[FAULT_DELAY] = { CHECK_NetworkSlow,
 			  "a round trip is slow, 300 ms or more, between its pods and those on",
 			  "check the link for overload ('tc -s qdisc')" },
-	[FAULT_MTU] = { "MTU",
+	[FAULT_MTU] = { CHECK_LargePacketsLost,
 			"small packets pass, but large ones are lost between its pods and those on",
 			"give the machines' interfaces one MTU that the network carries, then "
 			"restart the agents and their pods" },
@@ -82,19 +82,20 @@ static unsigned read_symptom(const struct value *probe)
 
 	if (value_is(type, "host"))
 		return failed && !value_is(value_get(probe, "result"), "refused") ? NO_HOST : 0;
+	if (value_is(type, "tcp") && failed)
+		return PROBED | NO_TCP;
 	if (value_is(type, "tcp"))
-		return PROBED | (failed                                         ? NO_TCP
-				 : judge_number(probe, "tripMs") >= TRIP_MAX_MS ? LAGS
-										: 0);
+		return PROBED | (judge_number(probe, "tripMs") >= HEALTH_TRIP_MS ? LAGS : 0);
+	if (value_is(type, "echo") && failed)
+		return NO_UDP;
 	if (value_is(type, "echo"))
-		return failed ? NO_UDP : judge_number(probe, "lost") > LOST_MAX ? LOSES : 0;
+		return judge_number(probe, "lost") > LOST_MAX ? LOSES : 0;
 	return value_is(type, "large") && failed ? NO_LARGE : 0;
 }
 
 static bool is_behind_nat(const struct mesh *m, size_t i)
 {
-	return node_uses_tunnel(
-		       doctor_find_object(judge_list(m->j, "nodes"), "", name_machine(m, i))) &&
+	return node_uses_tunnel(judge_find(m->j, "nodes", "", name_machine(m, i))) &&
 	       !value_is(value_path(value_at(m->machines, i), "network.podNetwork"), "wireguard");
 }
 
@@ -104,8 +105,10 @@ static enum fault find_fault(const struct mesh *m, size_t from, size_t to)
 
 	if ((s & LOSES) != 0) /* Then any other probe may fail by chance. */
 		return FAULT_LOSS;
+	if ((s & (NO_TCP | NO_UDP | NO_LARGE)) == 0)
+		return (s & LAGS) != 0 ? FAULT_DELAY : FAULT_NONE;
 	if ((s & (NO_TCP | NO_UDP)) == 0)
-		return (s & NO_LARGE) != 0 ? FAULT_MTU : (s & LAGS) != 0 ? FAULT_DELAY : FAULT_NONE;
+		return FAULT_MTU;
 	if ((s & NO_HOST) != 0 && (is_behind_nat(m, from) || is_behind_nat(m, to)))
 		return FAULT_NAT;
 	if ((s & NO_TCP) == 0 || (s & NO_UDP) == 0)
@@ -140,9 +143,8 @@ static void fill_mesh(struct mesh *m)
 			m->faults[from * m->count + to] = (uint8_t)find_fault(m, from, to);
 }
 
-/* What is known of a machine's firewalls, before the general advice. */
-static const char *suspect_firewall(const struct judge *j, const struct value *machine,
-				    const char *advice)
+const char *judge_suspect_firewall(const struct judge *j, const struct value *machine,
+				   const char *advice)
 {
 	const char *name = judge_text(j, machine, "name");
 
@@ -157,7 +159,7 @@ static const char *suspect_firewall(const struct judge *j, const struct value *m
 	return arena_printf(j->a,
 			    "look at the firewall of %s, which drops packets in the nftables table "
 			    "%s; otherwise %s",
-			    name, doctor_join_names(j->a, value_get(machine, "filters")), advice);
+			    name, health_join_names(j->a, value_get(machine, "filters")), advice);
 }
 
 /* A failed probe to other pods that leaves by neither the node's interface nor one of Tripod. */
@@ -208,11 +210,20 @@ static const char *advise(const struct mesh *m, enum fault fault, const struct v
 	else if ((value_is(mode, "vxlan") || value_is(mode, "auto")) && fault == FAULT_PODS)
 		advice = "open 8472/UDP (VXLAN) between the machines, and check 'ip route' and 'ip "
 			 "rule'";
-	return suspect_firewall(
-		m->j, machine,
-		advice
-			?: "check 'ip route' and 'ip rule'; if the network drops packets with the "
-			   "addresses of pods, set podNetwork to vxlan");
+	else if (advice == NULL)
+		advice = "check 'ip route' and 'ip rule'; if the network drops packets with the "
+			 "addresses of pods, set podNetwork to vxlan";
+	return judge_suspect_firewall(m->j, machine, advice);
+}
+
+/* How much a machine stands out as the cause of a fault. */
+static long long weigh_suspicion(const struct value *machine, enum fault fault)
+{
+	if (fault == FAULT_MTU)
+		return llabs(judge_number(machine, "mtu") - USUAL_MTU);
+	if (find_detour(machine) != NULL)
+		return INT32_MAX;
+	return (long long)value_count(value_get(machine, "filters"));
 }
 
 /* The node with most pairs of this fault; among equals, one that stands out. `count`: none. */
@@ -222,12 +233,7 @@ static size_t find_suspect(const struct mesh *m, enum fault fault)
 	long long best_hint = 0;
 
 	for (size_t i = 0; i < m->count; i++) {
-		const struct value *machine = value_at(m->machines, i);
-		const long long hint =
-			fault == FAULT_MTU ? llabs(judge_number(machine, "mtu") - USUAL_MTU)
-			: find_detour(machine) != NULL
-				? INT32_MAX
-				: (long long)value_count(value_get(machine, "filters"));
+		const long long hint = weigh_suspicion(value_at(m->machines, i), fault);
 		size_t pairs = 0;
 
 		for (size_t k = 0; k < m->count; k++)
@@ -255,93 +261,47 @@ static bool is_everywhere(const struct mesh *m, enum fault fault)
 	return cells > 2 && fault != FAULT_NAT;
 }
 
-/* Removes the pairs of a node that have this fault, and names its peers in them. */
-static const char *take_peers(struct mesh *m, size_t i, enum fault fault)
+/* Removes the pairs of a node that have this fault, and returns its peers in them. */
+static struct value take_peers(struct mesh *m, size_t i, enum fault fault)
 {
 	struct value peers = value_list();
-	size_t probed = 0;
 
 	for (size_t k = 0; k < m->count; k++) {
-		probed += m->symptoms[i * m->count + k] & PROBED;
 		if (find_fault(m, i, k) != fault)
 			continue;
 		m->faults[i * m->count + k] = m->faults[k * m->count + i] = FAULT_NONE;
 		value_append(m->j->a, &peers, value_str(name_machine(m, k)));
 	}
-	return peers.len == probed && probed > 1 ? "any other node"
-						 : doctor_join_names(m->j->a, &peers);
+	return peers;
+}
+
+static const char *name_peers(const struct mesh *m, size_t i, const struct value *peers)
+{
+	size_t probed = 0;
+
+	for (size_t k = 0; k < m->count; k++)
+		probed += m->symptoms[i * m->count + k] & PROBED;
+	if (peers->len == probed && probed > 1)
+		return "any other node";
+	return health_join_names(m->j->a, peers);
 }
 
 static void judge_fault(struct mesh *m, enum fault fault)
 {
 	const bool is_general = is_everywhere(m, fault);
-	struct verdict v = { fault == FAULT_NAT || fault == FAULT_DELAY ? VERDICT_WARNING
-									: VERDICT_ERROR,
-			     faults[fault].subject };
+	const bool is_mild = fault == FAULT_NAT || fault == FAULT_DELAY;
+	struct finding f = { faults[fault].check, is_mild ? FINDING_WARNING : FINDING_ERROR };
 
 	for (size_t i; (i = find_suspect(m, fault)) < m->count;) {
-		v.where = is_general ? "every node" : name_machine(m, i);
-		v.text =
-			arena_printf(m->j->a, "%s %s", faults[fault].text, take_peers(m, i, fault));
-		v.advice = advise(m, fault, value_at(m->machines, i));
-		judge_add(m->j, v);
+		f.where = is_general ? FINDING_EVERY_NODE : name_machine(m, i);
+		f.peers = take_peers(m, i, fault);
+		f.text = arena_printf(m->j->a, "%s %s", faults[fault].text,
+				      name_peers(m, i, &f.peers));
+		f.advice = advise(m, fault, value_at(m->machines, i));
+		judge_add(m->j, f);
 		for (size_t k = 0; k < m->count && fault != FAULT_DELAY; k++)
 			if (k == i || is_general)
 				judge_blame(m->j, "network of", name_machine(m, k));
-	}
-}
-
-/* ---- the API and the DNS ---- */
-
-static const struct value *find_probe(const struct value *machine, const char *type,
-				      const char *target)
-{
-	VALUE_FOR(probe, value_get(machine, "probes"))
-		if (value_is(value_get(probe, "type"), type) &&
-		    value_is(value_get(probe, "target"), target))
-			return probe;
-	return NULL;
-}
-
-static void judge_own_services(struct judge *j, const char *name, const struct value *m)
-{
-	const struct value *api = find_probe(m, "tcp", DOCTOR_API_SERVICE);
-	const bool lacks_dns = judge_probe_failed(find_probe(m, "dns", ""));
-
-	if (value_is(value_get(api, "result"), "foreign")) {
-		JUDGE(j, ERROR, "settings", name,
-		      "the agent's serviceCIDR is not that of the masters",
-		      "correct its file, and restart it");
-	} else if (judge_probe_failed(api) && !judge_has_error(j, "master")) {
-		JUDGE(j, ERROR, "Service", name,
-		      lacks_dns ? "pods reach neither the API's Service nor the cluster DNS"
-				: "pods do not reach the API at the Service kubernetes",
-		      suspect_firewall(j, m,
-				       "look for rules of another service proxy, and check the way "
-				       "from pods to the masters (6443/TCP)"));
-		judge_blame(j, "network of", name);
-	} else if (lacks_dns) {
-		JUDGE(j, ERROR, "DNS", name, "the cluster DNS does not answer pods",
-		      suspect_firewall(j, m,
-				       "open port 10253 (UDP and TCP) for pods, or stop another "
-				       "program that uses it"));
-	}
-	VALUE_FOR(probe, value_get(m, "probes")) {
-		const char *zone = judge_text(j, probe, "target");
-
-		if (lacks_dns || !value_is(value_get(probe, "type"), "zone") ||
-		    !judge_probe_failed(probe))
-			continue;
-		if (strcmp(zone, ".") == 0)
-			JUDGE(j, WARNING, "DNS", name,
-			      "pods cannot resolve names outside the cluster, since no upstream "
-			      "server answers",
-			      "check the servers in the node's resolv.conf, and 'forward' in the "
-			      "setting 'dns'");
-		else
-			JUDGE(j, WARNING, "DNS", name,
-			      "the servers of a forwarded domain do not answer",
-			      "start them, or correct 'forward' in the setting 'dns'", zone, zone);
 	}
 }
 
@@ -354,16 +314,4 @@ void judge_network(struct judge *j)
 	fill_mesh(&mesh);
 	for (enum fault fault = FAULT_NAT; fault < FAULTS; fault++)
 		judge_fault(&mesh, fault);
-	VALUE_FOR(m, machines) {
-		const char *name = judge_text(j, m, "name");
-
-		if (judge_is_blamed(j, "node", name) || judge_is_blamed(j, "network of", name))
-			continue;
-		judge_own_services(j, name, m);
-		if (value_get(m, "probes") != NULL && value_path(m, "pod.addresses") == NULL)
-			JUDGE(j, SKIPPED, "pod network", name,
-			      "other CNI plugins connect the pods, so Services and DNS were probed "
-			      "from the machine, and other pods not at all",
-			      "use the test of the network's provider");
-	}
 }

@@ -1,19 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The judges of `tripod doctor`, and the allow-list of `tripod support`. */
-#include "api/machinery/codec/json.h"
-#include "api/machinery/codec/yaml.h"
-#include "cli/doctor/judge.h"
-#include "cli/support/allowed.h"
+/* The judges of masters, machines and the network. health_objects.c has those of objects. */
+#include "api/server/settings/alerts.h"
+#include "daemon/health/judge.h"
 #include "tests/lib/test.h"
+#include "tests/unit/daemon/health_cases.h"
 
-#define OLD           "'1970-01-01T00:00:00Z'"
-#define NEW_TIME      "'1970-01-01T00:59:50Z'"
-#define MEMBERS(m)    "status: {hasLeader: true, members: [" m "]}"
-#define OBJECTS(o)    "objects: {" o "}"
-#define NODE(rest)    "nodes: [{metadata: {name: a}, " rest "}]"
-#define MACHINE(m)    OBJECTS(NODE("")) ", machines: [{name: a, " m "}]"
-#define IS(t, s)      "status: {conditions: [{type: " t ", status: '" s "'}]}"
-#define META(time)    "metadata: {namespace: s, name: x, creationTimestamp: " time "}, "
+#define MEMBERS(m) "status: {hasLeader: true, members: [" m "]}"
+#define NODE(rest) "nodes: [{metadata: {name: a}, " rest "}]"
+#define READY      "status: {conditions: [{type: Ready, status: 'True'}]}"
+#define MACHINE(m) OBJECTS(NODE(READY)) ", machines: [{name: a, " m "}]"
+#define READY_BUT(type, message)                                                                   \
+	"status: {conditions: [{type: Ready, status: 'True'}, {type: " type                        \
+	", status: 'True', message: " message "}]}"
+#define PROBED(facts, probes)       MACHINE("pod: {addresses: []}, " facts "probes: [" probes "]")
+#define PROBE(type, target, result) "{type: " type ", target: '" target "', result: " result "},"
+#define SERVED                                                                                     \
+	"ingresses: [{" META(                                                                      \
+		OLD) "spec: {ingressClassName: tripod}, status: {loadBalancer: {ingress: [{}]}}}]"
+#define PROXIES(own, other)                                                                        \
+	OBJECTS(NODE(READY) "," SERVED)                                                            \
+	", machines: [{name: a, pod: {addresses: []}, probes: [" PROBE(                            \
+		"ingress", "a",                                                                    \
+		own) "]}, {name: b, pod: {addresses: []}, probes: [" PROBE("ingress", "a",         \
+									   other) "]}]"
+#define OWNERS(name, list)                                                                         \
+	"{name: " name ", hardware: [" name                                                        \
+	"], pod: {addresses: []}, probes: [{type: arp, target: " name                              \
+	", result: ok, owners: [" list "]}]}"
 #define CLOCK(a, b)   "clock: {leastMs: " #a ", mostMs: " #b "}"
 #define PENDING(time) "pods: [{" META(time) "spec: {nodeName: a}, status: {phase: Pending}}]"
 #define STUCK         "namespaces: [{metadata: {name: s, deletionTimestamp: " OLD "}}]"
@@ -26,7 +39,8 @@
 #define SERVICE "services: [{" META(OLD) "spec: {selector: {app: x}}}]"
 #define SILENT(policy)                                                                             \
 	"machines: [{name: a, pod: {addresses: []}, probes: [{type: tcp, target: s/x, result: "    \
-	"timeout}]}], objects: {pods: [{metadata: {uid: u, labels: {app: x}}, status: {phase: "    \
+	"timeout}]}], objects: {services: [{metadata: {namespace: s, name: x}}], pods: "           \
+	"[{metadata: {namespace: s, uid: u, labels: {app: x}}, status: {phase: "                   \
 	"Failed}}], endpointslices: [{metadata: {namespace: s, labels: "                           \
 	"{kubernetes.io/service-name: x}}, endpoints: [{targetRef: {uid: u}}]}], "                 \
 	"networkpolicies: [{metadata: {namespace: s}, spec: {policyTypes: [Ingress], " policy      \
@@ -50,46 +64,52 @@
 		", annotations: {haproxy.org/auth-type: a, " mark                                  \
 		"}") "spec: {ingressClassName: tripod}, status: {loadBalancer: {ingress: [{}]}}}]"
 
-static struct value parse(struct arena *a, const char *members)
-{
-	const char *text = arena_printf(a, "{%s}", members);
-	struct value v;
-
-	CHECK_OK(yaml_parse(a, BYTES_STR(text), &v));
-	json_numbers(&v);
-	return v;
-}
-
-/* "error node a; warning pod s/x" */
-static const char *summarize(struct arena *a, struct value facts, const char *words)
-{
-	const char *text = "";
-	struct value report;
-
-	value_set(a, &facts, "nowMs", value_int(3600000));
-	value_set(a, &facts, "graceMs", value_int(60000));
-	if (value_get(&facts, "status") == NULL)
-		value_set(a, &facts, "status", parse(a, "hasLeader: true"));
-	report = doctor_judge(a, &facts);
-	for (int i = 0; i < 2; i++)
-		VALUE_FOR(f, value_get(&report, i == 0 ? "findings" : "skipped")) {
-			CHECK(!value_empty(value_get(f, "advice")));
-			text = arena_printf(a, "%s%s%s %s %s", text, text[0] != '\0' ? "; " : "",
-					    value_get_cstr(a, f, "level"),
-					    value_get_cstr(a, f, "subject"),
-					    doctor_join_names(a, value_get(f, "where")));
-		}
-	return strstr(arena_json_text(a, &report), words ?: "") != NULL
-		       ? text
-		       : arena_json_text(a, &report);
-}
-
-static const struct {
-	const char *facts, *findings, *words;
-} cases[] = {
+static const struct health_case cases[] = {
 	{ MEMBERS("{name: m, role: down, listens: true}"), "error master m", "hangs" },
 	{ MEMBERS("{name: m, role: down, listens: true, why: certificate}"), "error master m",
 	  "its clock" },
+	{ "status: {members: [{name: m, role: joining, applied: 0}]}",
+	  "error master m; skipped node ", "mount the disk" },
+	{ MEMBERS("{name: m, alertProblem: x}"), "warning alerts m" },
+	{ MEMBERS("{name: m, encryptionProblem: x}"), "error encryption m" },
+	{ MEMBERS("{name: m, isolated: true, safeMode: x}"), "error master m; effect crash m" },
+	{ MEMBERS("{name: m, pending: x, notes: {a: 'pending until a restart: y'}}"),
+	  "warning settings m, a", "machines restart" },
+	{ MEMBERS("{name: m, notes: {a: 'not in use: x; pending until a restart: y'}}"),
+	  "warning settings a; warning settings a", "does not use" },
+	{ MEMBERS("{name: m, disk: {bytes: 1000, freeBytes: 179}}"), "warning disk space m" },
+	{ MEMBERS("{name: m, disk: {bytes: 1000, freeBytes: 180}}"), "" },
+	{ "stopped: {upgrade: x, restarts: y}, overdueBackups: [s/x]",
+	  "warning upgrade ; warning restarts ; warning volume s/x" },
+	{ "status: {hasLeader: true, agents: [{name: a, problem: x}, {name: b, problem: ''}]}",
+	  "error node a" },
+	{ "self: m, " OBJECTS(NODE(IS("Ready", "Unknown"))), "error node a", "is not ready" },
+	{ OBJECTS(NODE(READY_BUT("SetupIncomplete", "'Ingress: a: b; c, d; routes: e'"))),
+	  "warning node a; warning node a", "\"Ingress: a: b; c, d\"" },
+	{ PROBED("", PROBE("search", "x", "answered")), "warning DNS a", "wildcard" },
+	{ PROBED("", PROBE("search", "x", "empty")), "warning DNS a", "musl" },
+	{ PROBED("", PROBE("search", "x", "ok") PROBE("search", "y", "unsupported")), "" },
+	{ PROBED("resolvers: [], ", PROBE("zone", ".", "failure") PROBE("search", "x", "failure")),
+	  "warning DNS a", "names no upstream" },
+	{ PROBED("resolvers: [10.96.0.1], network: {serviceCIDR: '10.96.0.0/16,fd00::/112'}, ",
+		 PROBE("zone", ".", "failure")),
+	  "warning DNS a", "range of Services" },
+	{ PROBED("resolvers: [r, s], ", PROBE("resolver", "r", "timeout")), "warning DNS a",
+	  "delays" },
+	{ PROBED("resolvers: [r, s], ",
+		 PROBE("resolver", "s", "timeout") PROBE("outside", "s", "timeout")),
+	  "" },
+	{ PROBED("", PROBE("resolver", "r", "ok") PROBE("outside", "r", "timeout")),
+	  "warning pod network a", "masquerades" },
+	{ PROBED("", PROBE("resolver", "r", "ok") PROBE("outside", "r", "timeout")
+			     PROBE("resolver", "s", "ok") PROBE("outside", "s", "ok")),
+	  "" },
+	{ PROXIES("timeout", "timeout"), "error Ingress a" },
+	{ PROXIES("ok", "timeout"), "warning Ingress a", "but not others" },
+	{ PROXIES("ok", "unsupported"), "" },
+	{ "machines: [" OWNERS("a", "x") "]", "error address a" },
+	{ "machines: [" OWNERS("a", "a") "]", "" },
+	{ "machines: [" OWNERS("a", "x") "," OWNERS("b", "x") "]", "" },
 	{ SILENT("podSelector: {matchLabels: {app: x}}, ingress: [{}]"), "" },
 	{ SILENT("podSelector: {matchLabels: {app: x}}"), "warning Service s/x", "isolates" },
 	{ SILENT("podSelector: {matchLabels: {app: z}}"), "warning Service s/x", "not answer" },
@@ -126,7 +146,7 @@ static const struct {
 	{ MEMBERS("{name: m, role: removed, isolated: true}"), "error master m", "tripod reset" },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, unseen: [m]}"), "warning master m, k" },
 	{ MEMBERS("{name: a, role: down}") "," OBJECTS(NODE(IS("Ready", "Unknown"))),
-	  "error master a" },
+	  "error master a; effect node a" },
 	{ MEMBERS("{name: m, role: leader, version: b}, {name: k, version: a}"),
 	  "warning version k" },
 	{ MEMBERS("{name: m, certificatesUntil: '1970-01-20'}, {name: k, "
@@ -139,17 +159,17 @@ static const struct {
 	{ "status: {hasLeader: true, storeBytes: 85, quotaBytes: 100}", "warning store " },
 	{ "status: {hasLeader: true, alarms: [NOSPACE], storeBytes: 100, quotaBytes: "
 	  "100}," OBJECTS(PENDING(OLD)),
-	  "error store ", "quotaBytes" },
+	  "error store ; effect store ; effect pod s/x", "quotaBytes" },
 	{ "status: {hasLeader: true, alarms: [NOSPACE], members: [{name: m, metrics: "
 	  "{tripod_store_disk_free_bytes: 0}}]}",
-	  "error store m" },
+	  "error store m; effect disk space m" },
 	{ "status: {hasLeader: true, members: [{name: m, metrics: {tripod_store_disk_free_bytes: "
 	  "0}}]}",
 	  "warning disk space m" },
 	{ MACHINE("code: NOT_FOUND, error: x"), "skipped node a", "too old" },
 	{ MACHINE("code: FORBIDDEN, error: x"), "error API a" },
 	{ MACHINE("code: UNAVAILABLE, error: certificate has expired"), "error certificate a" },
-	{ MACHINE("disks: [{bytes: 1000, freeBytes: 100}]"), "" },
+	{ MACHINE("disks: [{bytes: 1000, freeBytes: 180}]"), "" },
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 50}]"), "warning disk space a", "95%" },
 	{ MACHINE("disks: [{inodes: 1000}], pod: {problem: x}"), "error disk space a", "inodes" },
 	{ MACHINE("disks: [{readOnly: true}]"), "error disk a" },
@@ -167,13 +187,14 @@ static const struct {
 	{ "machines: [{name: a, pod: {addresses: []}, probes: [{type: tcp, target: b, "
 	  "tripMs: 400}]}, {name: b}]",
 	  "warning network a", "slow" },
-	{ OBJECTS("nodes: [{metadata: {name: b}, status: {declaredFeatures: "
+	{ OBJECTS("nodes: [{metadata: {name: b}, status: {conditions: [{type: Ready, status: "
+		  "'True'}], declaredFeatures: "
 		  "[TripodTunnel]}}]") ", machines: [{name: a, pod: {addresses: []}, "
 				       "probes: [{type: tcp, target: b, result: timeout}, "
 				       "{type: host, target: b, result: timeout}]}, {name: "
 				       "b}]",
 	  "warning pod network b", "wireguard" },
-	{ OBJECTS(NODE("spec: {taints: [{key: k, effect: NoSchedule}]}")),
+	{ OBJECTS(NODE(READY ", spec: {taints: [{key: k, effect: NoSchedule}]}")),
 	  "warning node every node" },
 	{ OBJECTS("jobs: [{" OF_CRON IS("Failed", "True") "}]"), "warning workload x" },
 	{ OBJECTS("jobs: [{" OF_CRON IS(
@@ -181,26 +202,27 @@ static const struct {
 	  "" },
 	{ OBJECTS(PENDING(NEW_TIME)), "" },
 	{ OBJECTS(PENDING(OLD)), "warning pod s/x" },
-	{ OBJECTS(PENDING(OLD) "," NODE(IS("MemoryPressure", "True"))), "error memory a" },
-	{ OBJECTS(PENDING(OLD) "," STUCK), "warning namespace s" },
+	{ OBJECTS(PENDING(OLD) "," NODE(READY_BUT("MemoryPressure", "''"))),
+	  "error memory a; effect pod s/x" },
+	{ OBJECTS(PENDING(OLD) "," STUCK), "warning namespace s; effect pod s/x" },
 	{ OBJECTS(STUCK ", apiservices: [{metadata: {name: v}, " IS("Available", "False") "}]"),
-	  "error APIService v" },
+	  "error APIService v; effect namespace s" },
 	{ OBJECTS(WEBHOOK("Fail") ", endpointslices: []," SERVICE), "error webhook w",
 	  "no ready pod" },
 	{ OBJECTS(WEBHOOK("Ignore") ", endpointslices: [], services: []"), "warning webhook w" },
 	{ OBJECTS(WEBHOOK("Fail")) ", unread: [{name: services}]", "error API services" },
 	{ "trials: [{}, {error: denied}]", "" },
 	{ "trials: [{error: denied}, {error: denied}]", "warning admission " },
-	{ OBJECTS(SERVICE), "warning Service s/x" },
+	{ OBJECTS("pods: [], " SERVICE), "warning Service s/x" },
 	{ OBJECTS(FAILED_JOB), "warning workload x", "restartPolicy Never" },
 	{ OBJECTS(FAILED_JOB ", pods: [{" OF_CRON "status: {phase: Failed}}]"),
 	  "warning workload x", "read the logs" },
-	{ OBJECTS(SERVICE ", deployments: [{" META(
+	{ OBJECTS("pods: [], " SERVICE ", deployments: [{" META(
 		  OLD) "spec: {template: {metadata: {labels: {app: x}}}}}]"),
 	  "" },
-	{ OBJECTS(SERVICE
+	{ OBJECTS("pods: [], " SERVICE
 		  ", ingresses: [{" META(OLD) "spec: {defaultBackend: {service: {name: z}}}}]"),
-	  "warning Service s/x; warning Ingress s/x", "z does not exist" },
+	  "warning Service s/x; warning Ingress s/x; warning Ingress s/x", "z does not exist" },
 	{ OBJECTS("poddisruptionbudgets: [{" META(
 		  OLD) "status: {expectedPods: 2, desiredHealthy: 2}}]"),
 	  "warning workload s/x" },
@@ -210,18 +232,12 @@ static const struct {
 	  "" },
 };
 
-TEST(doctor, names_causes_and_hides_their_symptoms)
+TEST(health, names_causes_and_hides_their_symptoms)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		scoped_arena a = { 0 };
-		const char *found = summarize(&a, parse(&a, cases[i].facts), cases[i].words);
-
-		CHECK_STR(arena_printf(&a, "%zu: %s", i, found),
-			  arena_printf(&a, "%zu: %s", i, cases[i].findings));
-	}
+	health_cases_check(cases, ARRAY_SIZE(cases));
 }
 
-TEST(doctor, shows_only_the_hosts_of_urls)
+TEST(health, shows_only_the_hosts_of_urls)
 {
 	static const char *const urls[][2] = {
 		{ "Post \"https://h:8443/XX?t=XX\": EOF", "Post \"https://h:8443/(hidden)\": EOF" },
@@ -232,11 +248,11 @@ TEST(doctor, shows_only_the_hosts_of_urls)
 
 	for (size_t i = 0; i < ARRAY_SIZE(urls); i++) {
 		scoped_arena a = { 0 };
-		struct judge j = { .a = &a, .findings = value_object() };
+		struct findings list = { 0 };
 
-		JUDGE(&j, WARNING, "webhook", "w", "fails", "repair it", urls[i][0]);
-		CHECK_STR(value_get_cstr(&a, &value_member_at(&j.findings, 0)->value, "detail"),
-			  urls[i][1]);
+		health_findings_add(&a, &list,
+				    (struct finding){ .text = "fails", .detail = urls[i][0] });
+		CHECK_STR(list.items[0].detail, urls[i][1]);
 	}
 }
 
@@ -248,20 +264,18 @@ struct cut {
 
 static struct value probe_cluster(struct arena *a, const struct cut *c)
 {
-	struct value facts = parse(a, "machines: []"), *machines = value_get(&facts, "machines"),
-		     plans;
+	struct value facts = health_case_parse(a, "machines: []"),
+		     *machines = value_get(&facts, "machines"), plans;
 
 	for (size_t i = 0; i < c->nodes; i++)
-		value_append(
-			a, machines,
-			parse(a,
-			      arena_printf(
-				      a,
-				      "name: n%02zu, ready: true, pod: {addresses: [10.244.%zu.2]}",
-				      i, i)));
-	plans = doctor_plan_probes(a, &facts);
+		value_append(a, machines,
+			     health_case_parse(a, arena_printf(a,
+							       "name: n%02zu, ready: true, pod: "
+							       "{addresses: [10.244.%zu.2]}",
+							       i, i)));
+	plans = health_plan_probes(a, &facts, HEALTH_DOCTOR);
 	for (size_t i = 0; i < c->nodes; i++) {
-		CHECK_INT(value_item(&plans, i)->len, 2 + 4 * (c->nodes - 1));
+		CHECK_INT(value_item(&plans, i)->len, 4 + 4 * (c->nodes - 1));
 		for (struct value *p = value_items(value_item(&plans, i));
 		     p < value_items(value_item(&plans, i)) + value_item(&plans, i)->len; p++) {
 			const bool fails =
@@ -277,7 +291,7 @@ static struct value probe_cluster(struct arena *a, const struct cut *c)
 	return facts;
 }
 
-TEST(doctor, makes_one_finding_of_many_failed_pairs)
+TEST(health, makes_one_finding_of_many_failed_pairs)
 {
 	static const struct cut cuts[] = {
 		{ 100, "n", "n42", "tcp echo large", "error pod network n42", "any other node" },
@@ -292,60 +306,71 @@ TEST(doctor, makes_one_finding_of_many_failed_pairs)
 	for (size_t i = 0; i < ARRAY_SIZE(cuts); i++) {
 		scoped_arena a = { 0 };
 
-		CHECK_STR(summarize(&a, probe_cluster(&a, &cuts[i]), cuts[i].words),
+		CHECK_STR(health_case_summarize(&a, probe_cluster(&a, &cuts[i]), cuts[i].words),
 			  cuts[i].findings);
 	}
 }
 
-TEST(doctor, support_takes_only_listed_fields)
+TEST(health, tells_a_rollout_what_concerns_its_machine)
 {
 	scoped_arena a = { 0 };
-	const struct value facts = parse(
+	const struct value facts = health_case_parse(
 		&a,
-		OBJECTS("secrets: [{}], pods: [{metadata: {name: x, uid: {a: b}, labels: {a: b}}, "
-			"spec: {priority: 1, future: b, containers: [{name: c, args: [b]}]}}]"));
-	const struct value report = parse(&a, "findings: [{text: t, detail: b}]"),
-			   files = allowed_files(&a, &facts, &report);
-	const struct value settings =
-				   parse(&a, "maxPods: 9, logLevel: b, cni: external, pin: 1234"),
-			   kept = allowed_settings(&a, &settings);
+		"status: {hasLeader: true}, nowMs: 3600000, " CUT("tun0") "," OBJECTS(
+			NODE(READY_BUT(
+				"SetupIncomplete",
+				"'Ingress: x'") ", spec: {unschedulable: true}") "," PENDING(OLD)));
+	const struct findings judged = health_judge(&a, &facts),
+			      found = health_findings_copy(&a, &judged);
+	const char *text = "";
 
-	CHECK_STR(arena_json_text(&a, &files),
-		  "{\"doctor.json\":{\"findings\":[{\"text\":\"t\"}]},\"status.json\":{},\"objects/"
-		  "pods.json\":"
-		  "[{\"metadata\":{\"name\":\"x\",\"uid\":null},\"spec\":{\"priority\":1,"
-		  "\"containers\":[{\"name\":\"c\"}]}}]}");
-	CHECK_STR(arena_json_text(&a, &kept),
-		  "{\"maxPods\":9,\"logLevel\":\"(set)\",\"cni\":\"external\",\"pin\":\"(set)\"}");
+	for (const struct finding *f = found.items; f < found.items + found.count; f++)
+		text = arena_printf(&a, "%s%s %d%d%d; ", text, finding_key(&a, f),
+				    finding_stops_rollout(f), finding_concerns(f, "a"),
+				    finding_concerns(f, "c"));
+	CHECK_STR(text, "NodeSetupIncomplete a Ingress 110; NodeCordoned a 010; PodsCutOff b 110; "
+			"PodNotStarted s/x 010; ");
 }
 
-TEST(doctor, support_takes_no_free_text_from_a_log)
+TEST(health, repeats_only_few_and_harmless_probes)
 {
-	static const char *const lines[][2] = {
-		{ "ts=1 level=warn comp=a msg=\"b c\" err=\"secret\"", "1 warn a: b c\n" },
-		{ "secret\nts=1 level=info comp=a msg=b url=secret\n", "1 info a: b\n" },
-		{ "{\"ts\":\"1\",\"level\":\"warn\",\"comp\":\"a\",\"msg\":\"b "
-		  "c\",\"err\":\"secret\"}",
-		  "1 warn a: b c\n" },
-		{ "ts=1 level=warn comp=a msg=b err=\"secret: No space left on device\" pod=s/x "
-		  "term=7",
-		  "1 warn a: b pod=s/x term=7 (No space left on device)\n" },
-		{ "ts=1 level=warn comp=a msg=b err=\"\\\" pod=secret \\\\\" pin=1234 node=k",
-		  "1 warn a: b node=k\n" },
-		{ "ts=1 level=warn comp=a msg=b address=u:secret@h name=https://h/secret err=\"\\",
-		  "1 warn a: b\n" },
-		{ "{\"ts\":\"1\",\"level\":\"warn\",\"comp\":\"a\",\"msg\":\"b\",\"node\":\"k\","
-		  "\"term\":7}",
-		  "1 warn a: b node=k term=7\n" },
-		{ "../a/b.c:12: assertion failed: x\ntrace: secret",
-		  "../a/b.c:12: assertion failed\n" },
-		{ "tripod-agent.service: Main process exited, code=dumped, status=11/SEGV",
-		  "tripod-agent.service: Main process exited, code=dumped, status=11\n" },
-		{ "time=1 level=error msg=\"secret\"", "" },
-		{ "ts=1 level=warn comp=a msg=\"cut secret", "" },
-	};
 	scoped_arena a = { 0 };
+	struct value facts = probe_cluster(&a, &(struct cut){ 40, "", "", "" }), plans;
 
-	for (size_t i = 0; i < ARRAY_SIZE(lines); i++)
-		CHECK_STR(allowed_log(&a, BYTES_STR(lines[i][0])), lines[i][1]);
+	value_set(&a, &facts, "objects",
+		  health_case_parse(
+			  &a,
+			  "services: [{" META(
+				  OLD) "spec: {clusterIP: 10.96.0.9, ports: [{protocol: TCP}]}}], "
+				       "endpointslices: [{metadata: {namespace: s, labels: "
+				       "{kubernetes.io/service-name: x}}, endpoints: [{}]}]"));
+	plans = health_plan_probes(&a, &facts, HEALTH_WATCH);
+	VALUE_FOR(plan, &plans)
+		CHECK_INT(plan->len, 1 + 4 * 4);
+	plans = health_plan_probes(&a, &facts, HEALTH_DOCTOR);
+	CHECK_INT(value_at(&plans, 0)->len, value_at(&plans, 9)->len + 1);
+}
+
+TEST(health, has_one_limit_for_each_quantity)
+{
+	const int64_t day_s = 86400, tib = INT64_C(1) << 40;
+
+	CHECK_INT(health_rate_disk(0, 0), FINDING_OK);
+	CHECK_INT(health_rate_disk(1000, 9), FINDING_ERROR);
+	CHECK_INT(health_rate_disk(tib, tib / 200), FINDING_WARNING);
+	CHECK_INT(health_rate_inodes(1000, 99), FINDING_WARNING);
+	CHECK_INT(health_rate_clock(-999), FINDING_OK);
+	CHECK_INT(health_rate_clock(-1000), FINDING_WARNING);
+	CHECK_INT(health_rate_clock(INT64_MIN), FINDING_ERROR);
+	CHECK_INT(health_rate_certificate(29 * day_s, 365 * day_s), FINDING_WARNING);
+	CHECK_INT(health_rate_certificate(29 * day_s, 90 * day_s), FINDING_OK);
+	CHECK_INT(health_rate_certificate(0, 0), FINDING_ERROR);
+}
+
+TEST(health, names_only_known_alerts)
+{
+	for (const struct check_row *row = check_rows; row < check_rows + CHECKS; row++) {
+		CHECK(row->alert == NULL || alert_severity(BYTES_STR(row->alert)) != NULL);
+		CHECK(row->alert != NULL || row->sender != SENDER_PROBES);
+	}
 }

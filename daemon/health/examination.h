@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Has the agents examine their machines and probe the network, for `tripod doctor` and the leader. */
+#ifndef DAEMON_HEALTH_EXAMINATION_H
+#define DAEMON_HEALTH_EXAMINATION_H
+
+#include "daemon/client/request.h"
+#include "daemon/health/plan.h"
+
+struct examination {
+	struct arena *a;
+	struct request_target api; /* A master with a leader. */
+	enum health_depth depth;
+	const struct value *wanted; /* Names of nodes; NULL or empty: all. */
+	bool with_logs;
+	int64_t keep_ms; /* How long the agents should keep their probe pods; 0: a minute. */
+};
+/* Adds `machines` and `leftOut` to facts that have `objects`. Blocks for up to 40 s. */
+void examination_run(const struct examination *x, struct value *facts);
+
+bool examination_is_hollow(const struct value *node); /* There is no machine to examine. */
+/* Moves the error of a job into `to`, as `code` and `error`. Returns whether there was one. */
+bool examination_take_error(struct arena *a, struct request_job *job, struct value *to);
+
+#endif

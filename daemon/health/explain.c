@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: tables of messages and their causes. A row has alternatives between '|', and applies if the
+ * message contains one of them, in any case. A '*' stands for any text. The first such row counts, so
+ * the specific ones come first.
+ */
+#include "daemon/health/explain.h"
+
+#include "base/mem.h"
+
+struct cause {
+	const char *words, *text, *advice;
+};
+
+static const struct cause pull_causes[] = {
+	{ "not present with pull policy", "the node lacks it, and imagePullPolicy is Never",
+	  "import it on each node with 'tripod images import', or change the policy" },
+	{ "invalid reference|couldn't parse image|cannot parse image|InvalidImageName",
+	  "its name is invalid", "correct the name: lower case, no scheme, one tag" },
+	{ "no space left", "the node's disk is full", "free some space there" },
+	{ "no match for platform|no manifest for", "it is not built for the node's architecture",
+	  "build it for that architecture, or select nodes by kubernetes.io/arch" },
+	{ "schema 1", "it has an obsolete format", "push it again with a current tool" },
+	{ "proxy", "the node's HTTP proxy fails or refuses",
+	  "correct HTTPS_PROXY and NO_PROXY in the agent's environment" },
+	{ "wrong version number|HTTP response to HTTPS|packet length too long|record layer failure",
+	  "the registry speaks plain HTTP, and the node expects TLS",
+	  "give it an endpoint with http:// in the setting 'registries'" },
+	{ "certificate has expired|certificate is not yet valid",
+	  "the registry's certificate is not valid at the node's time",
+	  "renew that certificate, or correct the node's clock" },
+	{ "subject name|certificate is valid for", "the registry's certificate is for another name",
+	  "use that name, or issue the certificate again" },
+	{ "certificate|x509", "the node does not trust the registry's certificate",
+	  "add its CA to the setting 'registries'" },
+	{ "toomanyrequests|too many requests|: 429|rate limit",
+	  "the registry limits the rate of pulls",
+	  "log in to it, or use a mirror; see the setting 'registries'" },
+	{ "resolve host|no such host|resolving timed out",
+	  "the node cannot resolve the registry's name",
+	  "check the name and the node's resolv.conf; nodes do not know the names of Services" },
+	{ "access denied|authorization|unauthorized|: 401|: 403|denied",
+	  "the registry wants a valid login, or has no such repository",
+	  "check the name, and give the pod imagePullSecrets for that registry" },
+	{ ": not found|manifest unknown", "the registry has no such image or tag",
+	  "correct the name or tag, or push the image" },
+	{ "failed to connect|couldn't connect|connection refused|timed out|timeout|unreachable|no "
+	  "route",
+	  "the node does not reach the registry",
+	  "start the registry, and check firewalls, proxy and the mirrors of the setting "
+	  "'registries'" },
+	{ "unexpected status", "the registry or its mirror answers with an error",
+	  "repair it, or correct the setting 'registries'" },
+	{ 0 },
+};
+
+static const struct cause start_causes[] = {
+	{ "find key*configmap|non-existent config key", "a key is missing in its ConfigMap",
+	  "add the key, or correct its name in the pod" },
+	{ "find key*secret|non-existent secret key", "a key is missing in its Secret",
+	  "add the key, or correct its name in the pod" },
+	{ "configmap \"*not found", "its ConfigMap does not exist",
+	  "create it in the pod's namespace, or correct its name" },
+	{ "secret \"*not found", "its Secret does not exist",
+	  "create it in the pod's namespace, or correct its name" },
+	{ "runAsNonRoot", "it must not run as root, and its image has no other numeric user",
+	  "set runAsUser" },
+	{ "exec format error", "its program is for another architecture, or a script lacks '#!'",
+	  "use an image for the node's architecture" },
+	{ "executable file not found|exec*no such file", "its command does not exist in the image",
+	  "correct 'command', and check that no volume hides it" },
+	{ "exec*permission denied", "its command is not executable",
+	  "correct its mode in the image, or the volume's defaultMode" },
+	{ "hostPath type check", "its hostPath is missing on the node, or is of another type",
+	  "create it there, or select the node that has it" },
+	{ "not a directory|is a directory", "a file is mounted on a directory, or the reverse",
+	  "correct mountPath and subPath" },
+	{ "not found in the list of registered CSI|csi*not registered",
+	  "the CSI driver of its volume does not run on the node", "install or repair the driver" },
+	{ "multi-attach", "its volume is attached to another node",
+	  "end the pod that uses it there, or use the strategy Recreate" },
+	{ "helper program|bad option|unknown filesystem|mount.nfs*not found",
+	  "the node lacks the program or driver that mounts its volume",
+	  "install it on each node, such as nfs-common or open-iscsi" },
+	{ "no IP addresses available|failed to allocate",
+	  "the node's range of pods has no free address",
+	  "end pods there, or give nodes larger ranges" },
+	{ "runtime handler|runtimeclass|no runtime for", "the node lacks the runtime of its class",
+	  "install that runtime, or remove runtimeClassName" },
+	{ "too many open files|inotify", "the node is out of open files or inotify instances",
+	  "raise fs.inotify.max_user_instances or fs.file-max there" },
+	{ "no space left", "a disk of the node is full", "free some space there" },
+	{ "read-only file system", "a mount point cannot be created in a read-only volume",
+	  "do not nest it in a ConfigMap or Secret; use a projected volume" },
+	{ "seccomp|apparmor", "the node lacks its security profile",
+	  "install the profile on each node" },
+	{ "address already in use", "its port is taken on the node", "choose another hostPort" },
+	{ "memory limit too low|OOM", "its memory limit is too small to start it",
+	  "raise the limit, and check its unit: 'm' is a thousandth of a byte" },
+	{ "poststart", "its postStart hook fails", "correct the hook" },
+	{ "mount|volume", "a volume cannot be mounted",
+	  "check the volume's path or server, and the node's way to it" },
+	{ "sandbox|cni", "its network or sandbox cannot be set up",
+	  "run 'tripod check' on its node" },
+	{ 0 },
+};
+
+static const struct cause program_causes[] = {
+	{ "exec format error", "its program is for another architecture, or a script lacks '#!'",
+	  "use an image for the node's architecture" },
+	{ "forbidden*system:serviceaccount|403 forbidden",
+	  "it is refused access, as by RBAC for its service account",
+	  "bind a role with the rights that it needs to that account" },
+	{ "serviceaccount/token*no such file", "it has no token of its service account",
+	  "set automountServiceAccountToken to true" },
+	{ "inotify|too many open files|fsnotify|file watchers",
+	  "it is out of inotify instances, watches or open files",
+	  "raise fs.inotify.max_user_instances and max_user_watches on the node" },
+	{ "max_map_count", "the node's vm.max_map_count is too low", "raise it with sysctl" },
+	{ "no space left|disk quota exceeded", "its volume or the node's disk is full",
+	  "free some space, or enlarge the volume" },
+	{ "read-only file system", "it writes to a read-only file system",
+	  "mount an emptyDir there, or unset readOnlyRootFilesystem" },
+	{ "bind*permission denied", "it may not open its port",
+	  "use a port above 1023, or add the capability NET_BIND_SERVICE" },
+	{ "address already in use|address in use", "its port is taken",
+	  "choose another port; containers of a pod, and pods with hostNetwork, share theirs" },
+	{ "permission denied|operation not permitted",
+	  "it lacks a permission, as for a file or volume",
+	  "check runAsUser, fsGroup, capabilities and the owner of the volume" },
+	{ "can't fork|cannot fork|fork*temporarily unavailable|pthread_create failed",
+	  "it may start no more processes", "raise 'podPidsLimit', or stop what leaks them" },
+	{ "out of memory|OutOfMemoryError|cannot allocate memory", "it is out of memory",
+	  "raise its limit, or the size of its heap" },
+	{ "x509|certificate verify failed|certificate has expired",
+	  "it does not accept the certificate of a server",
+	  "renew that certificate, or give the pod its CA" },
+	{ "no such host|bad address|could not resolve|can't resolve|name or service not known|"
+	  "name resolution|ENOTFOUND|EAI_AGAIN|UnknownHost|NXDOMAIN|host not found|translate host "
+	  "name",
+	  "it cannot resolve a name",
+	  "check that name: a Service of another namespace is NAME.NAMESPACE" },
+	{ "connection refused|ECONNREFUSED", "a server that it needs refuses the connection",
+	  "check that server, its Service and the port" },
+	{ "timed out|i/o timeout|no route to host|unreachable|ETIMEDOUT",
+	  "a server that it needs does not answer",
+	  "check that server, NetworkPolicies and firewalls" },
+	{ "authentication failed|access denied|unauthorized", "a server refuses its login",
+	  "correct its Secret" },
+	{ "no matches for kind|could not find the requested resource",
+	  "an API that it needs is not installed", "install its CustomResourceDefinitions" },
+	{ "no such file or directory|: not found", "a file or program that it needs is missing",
+	  "check its command, and what its volumes hide" },
+	{ 0 },
+};
+
+static const struct cause probe_causes[] = {
+	{ "connection refused", "nothing listens at the probe's port on the pod's address",
+	  "correct the port, let the program listen on all addresses, or give it more time" },
+	{ "statuscode: 404", "the probe's path does not exist", "correct the path" },
+	{ "statuscode: 401|statuscode: 403", "the probe's path needs a login",
+	  "probe a path without one" },
+	{ "statuscode: 400|HTTP response to HTTPS|wrong version|malformed",
+	  "the probe and the program differ in their protocol", "correct the probe's scheme" },
+	{ "statuscode", "the program answers the probe with an error", "read its log" },
+	{ "timeout|timed out|deadline exceeded", "the probe gets no answer in time",
+	  "raise its timeoutSeconds, or the container's CPU limit" },
+	{ "not found|no such file", "the probe's command or file is missing", "correct the probe" },
+	{ 0 },
+};
+
+static const struct cause creation_causes[] = {
+	{ "quota*must specify", "a ResourceQuota refuses its pods, which lack requests or limits",
+	  "set them in the pod template, or add a LimitRange with defaults" },
+	{ "quota", "a ResourceQuota refuses its pods", "raise the quota, or lower the requests" },
+	{ "PodSecurity", "Pod Security refuses its pods",
+	  "change the pod template, or the label pod-security.kubernetes.io/enforce of the "
+	  "namespace" },
+	{ "usage per|limit to request ratio", "a LimitRange refuses its pods",
+	  "change their requests and limits, or the LimitRange" },
+	{ "serviceaccount*not found|service account*not found",
+	  "the service account of its pods does not exist", "create it, or correct its name" },
+	{ "PriorityClass", "the PriorityClass of its pods does not exist or is not allowed",
+	  "create it, or correct its name" },
+	{ "RuntimeClass", "the RuntimeClass of its pods does not exist",
+	  "create it, or correct its name" },
+	{ "failed calling webhook", "a webhook for its pods cannot be called",
+	  "repair or delete the webhook" },
+	{ "admission webhook|AdmissionPolicy", "an admission policy or webhook refuses its pods",
+	  "change the pod template, or the policy" },
+	{ "is invalid", "its pods are invalid",
+	  "correct the pod template, or the LimitRange or webhook that changes it" },
+	{ 0 },
+};
+
+static const struct cause eviction_causes[] = {
+	{ "emptyDir", "an emptyDir volume exceeds its sizeLimit",
+	  "raise the limit, or write less" },
+	{ "ephemeral*exceeds|exceeded*ephemeral",
+	  "it writes more than its limit of ephemeral-storage",
+	  "raise the limit, or write to a volume" },
+	{ "ephemeral-storage|DiskPressure|inodes", "its node was short of disk space",
+	  "free some space there, and limit what pods write" },
+	{ "memory", "its node was short of memory", "give pods fitting requests and limits" },
+	{ "sysctl", "its node does not allow a sysctl",
+	  "remove it, or list it in 'allowedUnsafeSysctls'" },
+	{ "enough resource|OutOf", "its node has no room for it",
+	  "remove nodeName, so that the scheduler chooses, or lower its requests" },
+	{ "affinity|ports", "it does not fit its node",
+	  "remove nodeName, or correct its selectors" },
+	{ 0 },
+};
+
+static const struct cause autoscaler_causes[] = {
+	{ "missing request", "a container has no request for the resource",
+	  "give each container of the pods that request" },
+	{ "controlled by*HPAs|also controlled", "another autoscaler selects the same pods",
+	  "delete one, or make the selectors of the workloads differ" },
+	{ "custom metrics|external metrics|custom.metrics|external.metrics",
+	  "no adapter serves its custom or external metric", "install or repair the adapter" },
+	{ 0 },
+};
+
+static const struct cause webhook_causes[] = {
+	{ "expired|not yet valid", "its certificate has expired or is not valid yet",
+	  "renew the certificate and the caBundle" },
+	{ "valid for|mismatch|not valid for", "its certificate is for another name",
+	  "issue it for SERVICE.NAMESPACE.svc" },
+	{ "certificate|x509", "its certificate does not fit the caBundle", "correct the caBundle" },
+	{ "tls|ssl|handshake|wrong version", "the TLS handshake with it fails",
+	  "let its server speak TLS at that port" },
+	{ "refused", "nothing listens at its port", "start its server, or correct the port" },
+	{ "timeout|timed out|deadline|not answered", "it does not answer in time",
+	  "check its server, and NetworkPolicies and firewalls before it" },
+	{ 0 },
+};
+
+/* `pattern` has no '|'. */
+static bool matches_pattern(const char *message, char *pattern)
+{
+	for (const char *part; (part = strsep(&pattern, "*")) != NULL;) {
+		message = strcasestr(message, part);
+		if (message == NULL)
+			return false;
+		message += strlen(part);
+	}
+	return true;
+}
+
+static bool matches_row(const char *message, const struct cause *row)
+{
+	scoped_free char *words = mem_strdup(row->words);
+	char *rest = words;
+
+	for (char *pattern; (pattern = strsep(&rest, "|")) != NULL;)
+		if (matches_pattern(message, pattern))
+			return true;
+	return false;
+}
+
+struct explanation explain_message(enum message_kind kind, const char *message)
+{
+	static const struct cause *const tables[] = {
+		[MESSAGE_OF_PULL] = pull_causes,
+		[MESSAGE_OF_START] = start_causes,
+		[MESSAGE_OF_PROGRAM] = program_causes,
+		[MESSAGE_OF_PROBE] = probe_causes,
+		[MESSAGE_OF_CREATION] = creation_causes,
+		[MESSAGE_OF_EVICTION] = eviction_causes,
+		[MESSAGE_OF_AUTOSCALER] = autoscaler_causes,
+		[MESSAGE_OF_WEBHOOK] = webhook_causes,
+	};
+
+	for (const struct cause *row = tables[kind]; row->words != NULL; row++)
+		if (matches_row(message, row))
+			return (struct explanation){ row->text, row->advice };
+	return (struct explanation){ NULL, NULL };
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Turns facts into findings; docs/internals/doctor.md describes the facts. Pure. */
+#ifndef DAEMON_HEALTH_HEALTH_H
+#define DAEMON_HEALTH_HEALTH_H
+
+#include "daemon/health/finding.h"
+
+#define HEALTH_FACTS_PATH "/ui/facts" /* What only one master knows. */
+
+/* Nothing is concluded from a part that is absent. The result borrows from the facts. */
+struct findings health_judge(struct arena *a, const struct value *facts);
+
+/* The lists of `objects`. Stored ones may have further items, or lack those that are well. */
+struct health_list {
+	const char *name, *group, *resource;
+	bool is_of_workloads; /* No alert needs it but that of workloads. */
+	const char *selector; /* Of fields; NULL: none. */
+	/* The same choice among stored objects: a word that they have, or one "namespace/name". */
+	const char *word, *only;
+};
+const char *health_list_version(const struct health_list *list);
+extern const struct health_list health_lists[];
+extern const size_t health_list_count;
+
+/* An item of `secrets`: the type, and of a certificate its names and times. Nothing secret. */
+struct value health_describe_secret(struct arena *a, const struct value *secret);
+
+#endif

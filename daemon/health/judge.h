@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Between the judges of health.h. */
+#ifndef DAEMON_HEALTH_JUDGE_H
+#define DAEMON_HEALTH_JUDGE_H
+
+#include "api/machinery/condition.h"
+#include "api/machinery/metadata.h"
+#include "daemon/health/explain.h"
+#include "daemon/health/health.h"
+#include "daemon/health/plan.h"
+#include "daemon/health/thresholds.h"
+
+struct judge {
+	struct arena *a;
+	const struct value *facts;
+	int64_t now_ms; /* By the clocks of the cluster. */
+	struct findings found;
+	bool finds_effects; /* What is found now follows from an earlier finding. */
+	/* Its keys are the subjects of errors, and "node NAME", "service NAME" and the like. */
+	struct value blamed;
+	struct value endpoints;    /* Of health_index_endpoints. */
+	struct value events;       /* The last warning of each object, by its uid. */
+	struct value fatal_probes; /* The same for failures of liveness and startup probes. */
+	struct value pods;         /* By their uids. */
+	struct value owned;        /* Lists of pods and Jobs, by the uid of their controller. */
+	struct value names;        /* "RESOURCE NAMESPACE/NAME" -> object */
+	struct value namespaces;   /* "RESOURCE NAMESPACE" -> list of objects */
+};
+
+/* ---- the judges, in the order of their calls: causes first ---- */
+
+void judge_clocks(struct judge *j);
+void judge_store(struct judge *j);
+void judge_masters(struct judge *j);
+void judge_files(struct judge *j);
+void judge_addresses(struct judge *j);
+void judge_nodes(struct judge *j);
+void judge_network(struct judge *j);
+void judge_node_services(struct judge *j);
+void judge_extensions(struct judge *j);
+void judge_deletions(struct judge *j);
+void judge_volumes(struct judge *j);
+void judge_access(struct judge *j);
+void judge_workloads(struct judge *j);
+void judge_pods(struct judge *j);
+void judge_services(struct judge *j);
+void judge_balancers(struct judge *j);
+void judge_ingresses(struct judge *j);
+
+/* ---- findings (judge.c) ---- */
+
+void judge_add(struct judge *j, struct finding f);
+/* The further arguments are where, text, advice, detail and cause. */
+#define JUDGE(j, check, level, ...)                                                                \
+	judge_add(j, (struct finding){ CHECK_##check, FINDING_##level, __VA_ARGS__ })
+#define JUDGE_AS(j, check, level, ...)                                                             \
+	judge_add(j, (struct finding){ CHECK_##check, level, __VA_ARGS__ })
+void judge_blame(struct judge *j, const char *kind, const char *name);
+bool judge_is_blamed(const struct judge *j, const char *kind, const char *name);
+bool judge_has_error(const struct judge *j, const char *subject);
+bool judge_is_unfit(const struct judge *j, const char *node); /* It or its network is blamed. */
+const char *judge_describe(const struct judge *j, const char *advice, const char *resource,
+			   const struct value *object); /* Appends a kubectl command. */
+
+#define JUDGE_SET_ASIDE_ADVICE                                                                     \
+	"change or delete the object, and report this bug of Tripod with 'tripod support'"
+
+/* ---- facts (judge.c) ---- */
+
+const struct value *judge_list(const struct judge *j, const char *resource); /* NULL: not read. */
+const struct value *judge_list_in(const struct judge *j, const char *resource, const char *ns);
+const struct value *judge_find(const struct judge *j, const char *resource, const char *ns,
+			       const char *name);
+/* Its list was read, and lacks it. */
+bool judge_is_missing(const struct judge *j, const char *resource, const char *ns,
+		      const char *name);
+const struct value *judge_find_named(const struct value *list, const char *name);
+/* `state`: "ready" or "unready". NULL: there are none. */
+const struct value *judge_endpoints(const struct judge *j, const char *service, const char *state);
+const struct value *judge_event(const struct judge *j, const struct value *object);
+const char *judge_text(const struct judge *j, const struct value *v, const char *path);
+long long judge_number(const struct value *v, const char *path);
+/* Milliseconds since the time at this path; negative if there is none. */
+int64_t judge_age_ms(const struct judge *j, const struct value *v, const char *path);
+/* Whether there is a time at this path, and the grace period has passed since. */
+bool judge_is_old(const struct judge *j, const struct value *v, const char *path);
+bool judge_is_settled(const struct judge *j, const struct value *object); /* By its creation. */
+bool judge_is_within(const struct judge *j, const struct value *v, const char *path, int64_t ms);
+/* A selector that cannot be read matches everything. */
+bool judge_selects(const struct judge *j, const struct value *selector, const struct value *object);
+bool judge_has_labels(const struct value *wanted, const struct value *labels);
+bool judge_probe_failed(const struct value *probe);
+const struct value *judge_find_probe(const struct value *machine, const char *type,
+				     const char *target);
+
+/* ---- shared by some judges ---- */
+
+/* `last_day`: "2027-01-31", or "" if it is not known. (judge_masters.c) */
+void judge_certificate(struct judge *j, enum check_id check, const char *machine,
+		       const char *last_day);
+/* `disk`: path, bytes, freeBytes, inodes, freeInodes. *ret_text says what is short. (judge_machines.c) */
+enum finding_level judge_rate_disk(const struct judge *j, const struct value *disk,
+				   const char **ret_text);
+void judge_machine(struct judge *j, const char *name, const struct value *machine);
+/* What is known of a machine's firewalls, before the general advice. (judge_network.c) */
+const char *judge_suspect_firewall(const struct judge *j, const struct value *machine,
+				   const char *advice);
+
+/* Returns `f` with "because" and the cause after its text, and with that advice, if it is known. */
+struct finding judge_because(const struct judge *j, struct finding f, struct explanation why);
+/* Of a pod that no node fits, by the scheduler's message. (judge_scheduling.c) */
+struct explanation judge_explain_unscheduled(const struct judge *j, const struct value *pod,
+					     const char *message);
+/* Of a container that has ended. *ret_detail: its last words. (judge_containers.c) */
+struct explanation judge_explain_exit(const struct judge *j, const struct value *pod,
+				      const struct value *container, const char **ret_detail);
+/* Returns whether the container's status gives a finding. */
+bool judge_container(struct judge *j, const struct value *pod, const struct value *container);
+/* Adds a finding about a pod; those of one controller are shown as one. (judge_pods.c) */
+void judge_report_pod(struct judge *j, const struct value *pod, struct finding f);
+/* The telling line of its log, or "". (judge_containers.c) */
+const char *judge_last_words(const struct judge *j, const struct value *pod);
+
+/* judge_policies.c. Returns whether NetworkPolicies may keep the probe pod out, rightly or not. */
+bool judge_policies_of_service(struct judge *j, const struct value *service);
+void judge_policies_of_backend(struct judge *j, const struct value *ingress, const char *service);
+/* The name of a policy that limits the connections of this pod to others; NULL: there is none. */
+const char *judge_find_egress_policy(const struct judge *j, const struct value *pod);
+/* The port of a pod to which a port of a Service leads; 0: it has none of that name. (judge_services.c) */
+int64_t judge_resolve_port(const struct value *service_port, const struct value *pod);
+/* A container's port by its name, or by its number and the protocol; NULL: none declares it. */
+const struct value *judge_find_port(const struct value *pod, const struct value *wanted,
+				    const struct value *protocol);
+
+#endif

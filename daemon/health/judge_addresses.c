@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings about addresses on the nodes' link: those of nodes and load balancers that a stranger
+ * answers for, and load balancers that have none or an unreachable one. [fields: unchecked]
+ */
+#include "api/machinery/tripod/load_balancer.h"
+#include "base/ip.h"
+#include "daemon/health/judge.h"
+
+/* ---- answers to ARP ---- */
+
+static bool is_of_a_node(const struct judge *j, const struct value *hardware)
+{
+	VALUE_FOR(m, value_get(j->facts, "machines"))
+		if (value_list_has(value_get(m, "hardware"), value_bytes(hardware)))
+			return true;
+	return false;
+}
+
+/* A router with proxy ARP answers for the addresses of all nodes. */
+static bool answers_for_many(const struct judge *j, const struct value *hardware)
+{
+	size_t count = 0;
+
+	VALUE_FOR(m, value_get(j->facts, "machines")) {
+		const struct value *own = judge_find_probe(m, "arp", judge_text(j, m, "name"));
+
+		count += value_list_has(value_get(own, "owners"), value_bytes(hardware));
+	}
+	return count > 1;
+}
+
+/* The hardware addresses that answer for a target, but belong to no machine that was examined. */
+static struct value list_strangers(const struct judge *j, const char *target)
+{
+	struct value strangers = value_list();
+
+	VALUE_FOR(m, value_get(j->facts, "machines"))
+		VALUE_FOR(owner, value_get(judge_find_probe(m, "arp", target), "owners"))
+			if (!value_list_has(&strangers, value_bytes(owner)) &&
+			    !is_of_a_node(j, owner) && !answers_for_many(j, owner))
+				value_append(j->a, &strangers, *owner);
+	return strangers;
+}
+
+void judge_addresses(struct judge *j)
+{
+	VALUE_FOR(m, value_get(j->facts, "machines")) {
+		const char *name = judge_text(j, m, "name");
+		const struct value strangers = list_strangers(j, name);
+
+		/* If the machine has not told its own, one of them may be that. */
+		if (strangers.len <= (value_get(m, "hardware") == NULL ? 1u : 0u))
+			continue;
+		JUDGE(j, AddressTaken, ERROR, name,
+		      arena_printf(j->a, "another host also has its address %s",
+				   health_node_address(j->a, judge_find(j, "nodes", "", name))),
+		      "find that host by its hardware address, and give it another address",
+		      health_join_names(j->a, &strangers));
+		judge_blame(j, "node", name);
+	}
+}
+
+/* ---- load balancers ---- */
+
+static bool are_all_examined(const struct judge *j)
+{
+	size_t count = 0;
+
+	VALUE_FOR(m, value_get(j->facts, "machines"))
+		count += value_get(m, "hardware") != NULL;
+	return count > 0 && count == value_count(judge_list(j, "nodes"));
+}
+
+static bool is_on_a_link(const struct judge *j, const struct value *address)
+{
+	struct cidr subnet;
+	struct ip ip;
+
+	if (!ip_parse(value_bytes(address), &ip))
+		return true;
+	VALUE_FOR(m, value_get(j->facts, "machines"))
+		VALUE_FOR(text, value_get(m, "subnets"))
+			if (cidr_parse(value_bytes(text), &subnet) && cidr_has(&subnet, &ip))
+				return true;
+	return false;
+}
+
+static bool may_any_announce(const struct judge *j)
+{
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (metadata_label(node,
+				   "node.kubernetes.io/exclude-from-external-load-balancers") ==
+		    NULL)
+			return true;
+	return value_empty(judge_list(j, "nodes"));
+}
+
+static void judge_pool_address(struct judge *j, const char *name, const struct value *address)
+{
+	const char *text = value_cstr(j->a, address);
+	const struct value strangers = list_strangers(j, text);
+	const bool uses_arp =
+		judge_list(j, "bgppeers") != NULL && value_empty(judge_list(j, "bgppeers"));
+
+	if (!may_any_announce(j))
+		JUDGE(j, BalancerUnreachable, WARNING, name,
+		      "no node announces its address, since all are excluded from load balancers",
+		      "remove the label node.kubernetes.io/exclude-from-external-load-balancers");
+	else if (strangers.len > (are_all_examined(j) ? 0u : 1u))
+		JUDGE(j, BalancerUnreachable, WARNING, name,
+		      arena_printf(j->a, "another host also has the LoadBalancer's address %s",
+				   text),
+		      "take the address out of the LoadBalancerPool, or out of that host and DHCP",
+		      health_join_names(j->a, &strangers));
+	else if (uses_arp && are_all_examined(j) && !is_on_a_link(j, address))
+		JUDGE(j, BalancerUnreachable, WARNING, name,
+		      arena_printf(j->a,
+				   "the LoadBalancer's address %s is outside the nodes' subnet, "
+				   "where no client asks for it by ARP",
+				   text),
+		      "give the LoadBalancerPool free addresses of the nodes' subnet, add a "
+		      "BGPPeer, "
+		      "or let the router send the pool to that link");
+}
+
+static struct explanation explain_no_address(const struct judge *j, const struct value *service)
+{
+	const struct value *class = value_path(service, "spec.loadBalancerClass"),
+			   *pools = judge_list(j, "loadbalancerpools");
+
+	if (class != NULL && !value_is(class, LOAD_BALANCER_CLASS))
+		return (struct explanation){ ", since no controller serves its loadBalancerClass",
+					     "start that controller, or create the Service without "
+					     "the class" };
+	if (pools != NULL && value_empty(pools))
+		return (struct explanation){
+			", since there is no LoadBalancerPool",
+			"create one with free addresses of the nodes' subnet"
+		};
+	if (!value_empty(value_path(service, "spec.loadBalancerIP")))
+		return (struct explanation){
+			", since the one that it asks for is taken or in no pool",
+			"correct loadBalancerIP, or the pools; see 'kubectl get lbpool'"
+		};
+	return (struct explanation){
+		", since the pools that it may use have none left",
+		"add addresses to a LoadBalancerPool, or open one to it; see 'kubectl get lbpool'"
+	};
+}
+
+void judge_balancers(struct judge *j)
+{
+	VALUE_FOR(service, judge_list(j, "services")) {
+		const struct value *entries = value_path(service, "status.loadBalancer.ingress");
+		const char *name;
+
+		if (!value_is(value_path(service, "spec.type"), "LoadBalancer") ||
+		    !judge_is_settled(j, service))
+			continue;
+		name = health_name_object(j->a, service);
+		if (value_empty(entries)) {
+			const struct explanation why = explain_no_address(j, service);
+
+			JUDGE(j, BalancerWithoutAddress, WARNING, name,
+			      arena_printf(j->a, "the LoadBalancer has no address%s", why.text),
+			      why.advice, judge_text(j, judge_event(j, service), "message"));
+		}
+		if (metadata_has_finalizer(service, LOAD_BALANCER_FINALIZER))
+			VALUE_FOR(entry, entries)
+				judge_pool_address(j, name, value_get(entry, "ip"));
+	}
+}

@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings from the status of a container: it has no image, does not start, or keeps ending. The
+ * cause comes from messages, the exit status and, if it was read, the log. [fields: unchecked]
+ */
+#include "daemon/health/judge.h"
+
+#define MINUTE_MS      INT64_C(60000)
+#define RECENT_MS      (10 * MINUTE_MS)
+#define SHORT_RUN_MS   (60 * MINUTE_MS)
+#define LINE_MAX_BYTES 300
+
+const char *judge_last_words(const struct judge *j, const struct value *pod)
+{
+	const struct value *owner = metadata_controller(pod);
+	const struct bytes uid =
+		owner != NULL ? value_get_bytes(owner, "uid") : metadata_uid_bytes(pod);
+	char *rest = value_cstr(j->a, value_get_key(value_get(j->facts, "logs"), uid));
+	const char *last = "", *telling = NULL;
+
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		if (line[0] != '\0')
+			last = line;
+		if (explain_message(MESSAGE_OF_PROGRAM, line).text != NULL)
+			telling = line;
+	}
+	return arena_printf(j->a, "%.*s", LINE_MAX_BYTES, telling != NULL ? telling : last);
+}
+
+/* ---- images ---- */
+
+static struct explanation explain_pull_secrets(const struct judge *j, const struct value *pod)
+{
+	VALUE_FOR(item, value_path(pod, "spec.imagePullSecrets")) {
+		const char *name = arena_printf(j->a, "%s/%s", metadata_namespace(j->a, pod),
+						judge_text(j, item, "name"));
+		const struct value *secret = value_get(value_get(j->facts, "secrets"), name);
+
+		if (value_true(value_get(secret, "missing")))
+			return (struct explanation){
+				arena_printf(j->a, "its imagePullSecret %s does not exist", name),
+				"create it in the pod's namespace"
+			};
+		if (secret != NULL && strstr(judge_text(j, secret, "type"), "docker") == NULL)
+			return (struct explanation){
+				arena_printf(j->a, "its imagePullSecret %s has the wrong type",
+					     name),
+				"create it with 'kubectl create secret docker-registry'"
+			};
+	}
+	return (struct explanation){ NULL, NULL };
+}
+
+static void report_pull(struct judge *j, const struct value *pod, const struct value *c)
+{
+	const char *image = judge_text(j, c, "image"),
+		   *message = judge_text(j, c, "state.waiting.message");
+	/* The name of an image may have any of the words that are looked for. */
+	const char *quote = strstr(message, "\": ");
+	struct explanation why = explain_message(MESSAGE_OF_PULL, quote != NULL ? quote : message);
+	const struct explanation of_secrets = explain_pull_secrets(j, pod);
+	struct finding f = { CHECK_PodWithoutImage, .text = "the image cannot be pulled",
+			     .advice =
+				     "check its name, imagePullSecrets, and the node's way to the "
+				     "registry",
+			     .detail = message };
+
+	if (of_secrets.text != NULL && why.advice != NULL && strstr(why.advice, "Secrets") != NULL)
+		why = of_secrets;
+	/* Pulls from one registry mostly fail for one reason. */
+	f.cause = strchr(image, '/') != NULL ? arena_strndup(j->a, image, strcspn(image, "/")) : "";
+	judge_report_pod(j, pod, judge_because(j, f, why));
+}
+
+/* ---- exits ---- */
+
+static const struct value *find_last_run(const struct value *c)
+{
+	const struct value *ended = value_path(c, "state.terminated");
+
+	return ended != NULL ? ended : value_path(c, "lastState.terminated");
+}
+
+static const struct value *find_spec(const struct value *pod, const struct value *c)
+{
+	VALUE_FOR(spec, value_path(pod, "spec.containers"))
+		if (value_same_text(spec, c, "name"))
+			return spec;
+	VALUE_FOR(spec, value_path(pod, "spec.initContainers"))
+		if (value_same_text(spec, c, "name"))
+			return spec;
+	return NULL;
+}
+
+/* The message of a probe that may have ended the container; NULL: there is none. */
+static const char *find_fatal_probe(const struct judge *j, const struct value *pod)
+{
+	const struct value *event = value_get(&j->fatal_probes, metadata_uid(j->a, pod));
+
+	if (!judge_is_within(j, event, "lastTimestamp", RECENT_MS))
+		return NULL;
+	return judge_text(j, event, "message");
+}
+
+static struct explanation explain_probe(const struct judge *j, const char *message)
+{
+	const struct explanation why = explain_message(MESSAGE_OF_PROBE, message);
+	const char *text =
+		message[0] == 'S' ? "its startup probe fails" : "its liveness probe fails";
+
+	if (why.text == NULL)
+		return (struct explanation){ text,
+					     "correct the probe, or give the program more time "
+					     "with a startupProbe" };
+	return (struct explanation){ arena_printf(j->a, "%s: %s", text, why.text), why.advice };
+}
+
+static struct explanation explain_memory(const struct judge *j, const struct value *spec)
+{
+	const char *limit = judge_text(j, spec, "resources.limits.memory");
+
+	if (limit[0] == '\0')
+		return (struct explanation){ "it is killed for lack of memory on its node",
+					     "give the pods there memory requests and limits" };
+	return (struct explanation){
+		arena_printf(j->a, "it is killed for lack of memory, at its limit of %s", limit),
+		"raise its memory limit"
+	};
+}
+
+static struct explanation explain_status(long long status)
+{
+	static const struct {
+		long long status;
+		struct explanation why;
+	} statuses[] = {
+		{ 0,
+		  { "its command finishes, and the pod restarts it",
+		    "give it a command that stays in the foreground, or use a Job" } },
+		{ 126, { "its command is not executable", "correct its mode or its interpreter" } },
+		{ 127, { "its command is not found", "correct the command, or the image" } },
+		{ 132,
+		  { "the node's processor lacks an instruction",
+		    "use another image, or give the virtual machine the host's type of CPU" } },
+		{ 139, { "of a segmentation fault", "try another version of the image" } },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(statuses); i++)
+		if (statuses[i].status == status)
+			return statuses[i].why;
+	return (struct explanation){ NULL, NULL };
+}
+
+struct explanation judge_explain_exit(const struct judge *j, const struct value *pod,
+				      const struct value *c, const char **ret_detail)
+{
+	const struct value *run = find_last_run(c), *event = judge_event(j, pod);
+	const long long status = judge_number(run, "exitCode");
+	/* A program that is told to end mostly gives 0, or the number of the signal above 128. */
+	const bool seems_stopped = status == 0 || status > 128;
+	const char *probe = find_fatal_probe(j, pod), *message = judge_text(j, run, "message");
+	struct explanation why;
+
+	*ret_detail = message[0] != '\0' ? message : judge_last_words(j, pod);
+	if (value_is(value_get(run, "reason"), "OOMKilled"))
+		return explain_memory(j, find_spec(pod, c));
+	if (value_is(value_get(run, "reason"), "StartError"))
+		return explain_message(MESSAGE_OF_START, message);
+	if (value_is(value_get(event, "reason"), "FailedPostStartHook"))
+		return explain_message(MESSAGE_OF_START, "postStart");
+	why = explain_message(MESSAGE_OF_PROGRAM, *ret_detail);
+	if (why.text == NULL)
+		why = explain_status(status);
+	if (probe == NULL || (why.text != NULL && !seems_stopped))
+		return why;
+	*ret_detail = probe;
+	return explain_probe(j, probe);
+}
+
+/* A container that runs is still failing until it has lasted much longer than the time before. */
+static bool is_between_crashes(const struct judge *j, const struct value *pod,
+			       const struct value *c)
+{
+	const struct value *last = value_path(c, "lastState.terminated");
+	const int64_t since_ms = judge_age_ms(j, last, "finishedAt"),
+		      lasted_ms = judge_age_ms(j, last, "startedAt") - since_ms;
+	const bool was_killed = value_is(value_get(last, "reason"), "OOMKilled") ||
+				find_fatal_probe(j, pod) != NULL;
+
+	if (last == NULL || since_ms < 0 || lasted_ms > SHORT_RUN_MS ||
+	    strstr(judge_text(j, last, "reason"), "Unknown") != NULL)
+		return false;
+	if (!was_killed && judge_number(c, "restartCount") <= HEALTH_RESTARTS_USUAL)
+		return false;
+	return since_ms < 2 * lasted_ms + judge_number(j->facts, "graceMs");
+}
+
+static bool keeps_ending(const struct judge *j, const struct value *pod, const struct value *c)
+{
+	const struct value *ended = value_path(c, "state.terminated");
+	const bool must_run = value_is(value_path(pod, "spec.restartPolicy"), "Always") &&
+			      !value_is(value_path(pod, "status.phase"), "Pending") &&
+			      !value_true(value_get(c, "ready"));
+
+	if (value_is(value_path(c, "state.waiting.reason"), "CrashLoopBackOff"))
+		return true;
+	if (ended == NULL)
+		return is_between_crashes(j, pod, c);
+	return judge_number(c, "restartCount") > 0 &&
+	       (must_run || judge_number(ended, "exitCode") != 0);
+}
+
+static void report_crash(struct judge *j, const struct value *pod, const struct value *c)
+{
+	struct finding f = { CHECK_PodCrashes, .advice = "read 'kubectl logs --previous'" };
+	const struct explanation why = judge_explain_exit(j, pod, c, &f.detail);
+
+	f.text = arena_printf(j->a, "the container %s ends again and again with status %lld",
+			      judge_text(j, c, "name"), judge_number(find_last_run(c), "exitCode"));
+	judge_report_pod(j, pod, judge_because(j, f, why));
+}
+
+bool judge_container(struct judge *j, const struct value *pod, const struct value *c)
+{
+	const char *reason = judge_text(j, c, "state.waiting.reason"),
+		   *message = judge_text(j, c, "state.waiting.message");
+	const struct finding unstarted = { CHECK_PodNotStarted,
+					   .text = "a container cannot be started",
+					   .advice = "create what is missing, or correct the pod",
+					   .detail = message };
+
+	if (strstr(reason, "Image") != NULL)
+		report_pull(j, pod, c);
+	else if (strstr(reason, "Error") != NULL)
+		judge_report_pod(
+			j, pod,
+			judge_because(j, unstarted, explain_message(MESSAGE_OF_START, message)));
+	else if (keeps_ending(j, pod, c))
+		report_crash(j, pod, c);
+	else
+		return false;
+	return true;
+}

@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings about Ingresses (class, backends, certificates, rivals) and about Gateways and their
+ * routes. Only an Ingress without any of these is judged by its last event. [fields: unchecked]
+ */
+#include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/ingress_class.h"
+#include "api/machinery/tripod/ingress_guards.h"
+#include "daemon/health/judge.h"
+
+static void report_ingress(struct judge *j, const struct value *ingress, struct finding f)
+{
+	f.level = FINDING_WARNING;
+	f.where = health_name_object(j->a, ingress);
+	f.advice = judge_describe(j, f.advice, "ingress", ingress);
+	judge_add(j, f);
+}
+
+/* ---- backends ---- */
+
+static bool has_backend_port(const struct value *service, const struct value *backend)
+{
+	const struct value *wanted = value_get(backend, "port");
+
+	VALUE_FOR(port, value_path(service, "spec.ports")) {
+		if (!value_empty(value_get(wanted, "name")) &&
+		    value_same_text(port, wanted, "name"))
+			return true;
+		if (judge_number(port, "port") == judge_number(wanted, "number"))
+			return true;
+	}
+	return false;
+}
+
+static void judge_backend(struct judge *j, const struct value *ingress, const struct value *backend,
+			  bool is_ours)
+{
+	const char *ns = metadata_namespace(j->a, ingress), *name = judge_text(j, backend, "name");
+	const char *full = arena_printf(j->a, "%s/%s", ns, name), *state;
+	const struct value *service = judge_find(j, "services", ns, name);
+	const bool is_external = value_is(value_path(service, "spec.type"), "ExternalName");
+	struct finding f = { CHECK_IngressWithoutBackend, .advice = "correct the backend" };
+
+	if (backend == NULL || judge_list(j, "services") == NULL || (is_external && !is_ours))
+		return;
+	if (service == NULL) {
+		state = "does not exist";
+	} else if (is_external) {
+		state = "has the type ExternalName, which this Ingress does not support";
+	} else if (!has_backend_port(service, backend)) {
+		state = "lacks the port of the backend";
+	} else if (judge_list(j, "endpointslices") != NULL &&
+		   judge_endpoints(j, full, "ready") == NULL) {
+		state = "has no ready pod, so requests get 503";
+		f.advice = "start or repair its pods";
+		f.is_effect = judge_is_blamed(j, "service", full) ||
+			      judge_endpoints(j, full, "unready") != NULL;
+	} else {
+		if (is_ours)
+			judge_policies_of_backend(j, ingress, full);
+		return;
+	}
+	f.text = arena_printf(j->a, "the Service %s %s", name, state);
+	report_ingress(j, ingress, f);
+}
+
+/* `owners` has the first Ingress for each class, host and path. */
+static void judge_rivalry(struct judge *j, const struct value *ingress, const struct value *rule,
+			  const struct value *path, struct value *owners)
+{
+	const char *route = arena_printf(j->a, "%s%s", judge_text(j, rule, "host"),
+					 judge_text(j, path, "path"));
+	const char *key = arena_printf(j->a, "%s %s", judge_text(j, path, "pathType"), route);
+	const char *name = health_name_object(j->a, ingress),
+		   *owner = value_get_cstr(j->a, owners, key);
+	struct finding f = { CHECK_IngressPartRefused, .advice = "remove the rule from one of them",
+			     .detail = route };
+
+	if (metadata_annotation(ingress, "nginx.ingress.kubernetes.io/canary") != NULL)
+		return;
+	if (owner[0] == '\0') {
+		value_set_str(j->a, owners, key, name);
+	} else if (strcmp(owner, name) != 0) {
+		f.text = arena_printf(
+			j->a, "%s has the same host and path, and only the older is served", owner);
+		report_ingress(j, ingress, f);
+	}
+}
+
+/* ---- certificates ---- */
+
+/* RFC 6125, section 6.4.3: a wildcard stands for one label. */
+static bool covers_host(const struct judge *j, const struct value *names, const char *host)
+{
+	const char *parent = strchrnul(host, '.');
+
+	VALUE_FOR(item, names) {
+		const char *name = value_cstr(j->a, item);
+
+		if (strncmp(name, "DNS:", 4) != 0)
+			continue;
+		if (strcasecmp(name + 4, host) == 0 ||
+		    (name[4] == '*' && strcasecmp(name + 5, parent) == 0))
+			return true;
+	}
+	return false;
+}
+
+static void judge_validity(struct judge *j, const struct value *ingress, const char *name,
+			   const struct value *cert)
+{
+	const long long ends_s = judge_number(cert, "endsS");
+	const enum finding_level level = health_rate_certificate(
+		ends_s - j->now_ms / 1000, ends_s - judge_number(cert, "beginsS"));
+	struct finding f = { CHECK_IngressCertificateEnds,
+			     .advice = "replace it, or repair what should renew it" };
+
+	if (level == FINDING_OK)
+		return;
+	f.text = arena_printf(j->a, "the certificate in the Secret %s %s on %.10s", name,
+			      level == FINDING_ERROR ? "has expired" : "ends",
+			      arena_time_text(j->a, ends_s * 1000));
+	report_ingress(j, ingress, f);
+}
+
+static void judge_tls(struct judge *j, const struct value *ingress, const struct value *tls)
+{
+	const char *name = arena_printf(j->a, "%s/%s", metadata_namespace(j->a, ingress),
+					judge_text(j, tls, "secretName"));
+	const struct value *secret = value_get(value_get(j->facts, "secrets"), name),
+			   *cert = value_get(secret, "certificate");
+	struct finding f = { CHECK_IngressCertificateWrong };
+	const char *state = NULL;
+
+	if (secret == NULL)
+		return;
+	if (value_true(value_get(secret, "missing"))) {
+		state = "does not exist, so clients get a self-signed certificate";
+		f.advice =
+			"create it in the namespace of the Ingress, or repair what should issue it";
+	} else if (cert == NULL || !value_true(value_get(secret, "hasKey"))) {
+		state = "lacks a certificate in tls.crt or a key in tls.key";
+		f.advice = "create it with 'kubectl create secret tls'";
+	} else {
+		judge_validity(j, ingress, name, cert);
+	}
+	VALUE_FOR(host, state == NULL ? value_get(tls, "hosts") : NULL) {
+		if (covers_host(j, value_get(cert, "names"), value_cstr(j->a, host)))
+			continue;
+		state = "has a certificate that is not valid for a host of the Ingress";
+		f.advice = "issue one with that host as a subjectAltName";
+		f.detail = value_cstr(j->a, host);
+	}
+	if (state == NULL)
+		return;
+	f.text = arena_printf(j->a, "the TLS Secret %s %s", name, state);
+	report_ingress(j, ingress, f);
+}
+
+/* ---- the whole Ingress ---- */
+
+static void judge_guards(struct judge *j, const struct value *ingress)
+{
+	const struct value *annotations = metadata_annotations(ingress),
+			   *mark = value_get(annotations, INGRESS_GUARDS);
+	const char *name = health_name_object(j->a, ingress);
+
+	if (value_is(mark, "ignore"))
+		return;
+	for (size_t i = 0; i < value_member_count(annotations); i++) {
+		const struct member *m = value_member_at(annotations, i);
+		const enum ingress_guard guard = ingress_guard_of(m);
+
+		if (guard == INGRESS_GUARD_NONE || (guard == INGRESS_GUARD_TLS && mark != NULL))
+			continue;
+		JUDGE(j, IngressUnguarded, WARNING, name,
+		      mark == NULL
+			      ? "it serves all clients despite an annotation of another controller"
+			      : "it answers 503 because of an annotation of another controller",
+		      "replace it with supported annotations, or set " INGRESS_GUARDS "=ignore",
+		      arena_text(j->a, member_key(m)), name);
+		return;
+	}
+}
+
+/* For one without an address. Other controllers need not publish theirs. */
+static void judge_class(struct judge *j, const struct value *ingress, bool is_ours)
+{
+	const char *class = arena_text(j->a, ingress_class_name(ingress));
+	struct finding f = { CHECK_IngressUnserved, .text = "no controller serves it",
+			     .advice = "set 'ingressClassName: tripod'" };
+	struct explanation why = { "it has no class, and no IngressClass is the default",
+				   f.advice };
+
+	if (!is_ours && judge_find(j, "ingressclasses", "", class) != NULL)
+		return;
+	if (is_ours) {
+		why = (struct explanation){
+			"no ready node runs the proxy",
+			"install haproxy on the nodes, and check 'ingressHTTP'"
+		};
+		f.is_effect = judge_has_error(j, "Ingress") || judge_has_error(j, "node");
+	} else if (class[0] != '\0') {
+		why.text = "its IngressClass does not exist";
+		f.detail = f.cause = class;
+	}
+	report_ingress(j, ingress, judge_because(j, f, why));
+}
+
+static void judge_ingress(struct judge *j, const struct value *ingress, struct value *owners)
+{
+	const bool is_ours = health_serves_ingress(j->a, j->facts, ingress);
+	const struct value *event = judge_event(j, ingress);
+	const size_t before = j->found.count;
+
+	if (is_ours)
+		judge_guards(j, ingress);
+	judge_backend(j, ingress, value_path(ingress, "spec.defaultBackend.service"), is_ours);
+	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
+		VALUE_FOR(path, value_path(rule, "http.paths")) {
+			judge_backend(j, ingress, value_path(path, "backend.service"), is_ours);
+			if (is_ours)
+				judge_rivalry(j, ingress, rule, path, owners);
+		}
+	VALUE_FOR(tls, value_path(ingress, "spec.tls"))
+		judge_tls(j, ingress, tls);
+	if (value_empty(value_path(ingress, "status.loadBalancer.ingress")))
+		judge_class(j, ingress, is_ours);
+	if (j->found.count == before && event != NULL)
+		report_ingress(j, ingress,
+			       (struct finding){ CHECK_IngressPartRefused,
+						 .text = "a part of it was refused recently",
+						 .advice = "correct that part",
+						 .detail = judge_text(j, event, "message"),
+						 .cause = metadata_uid(j->a, ingress) });
+}
+
+/* ---- Gateways ---- */
+
+static const struct value *find_refusal(const struct value *status)
+{
+	static const char *const types[] = { "Accepted", "ResolvedRefs", "Programmed" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
+		if (condition_is(status, types[i], "False"))
+			return condition_find(status, types[i]);
+	return NULL;
+}
+
+static void judge_gateway(struct judge *j, const struct value *gateway)
+{
+	const struct value *status = value_get(gateway, "status"), *refusal = find_refusal(status);
+	const char *text = "is not served", *advice = "correct its listeners or addresses";
+
+	VALUE_FOR(listener, refusal == NULL ? value_get(status, "listeners") : NULL) {
+		if (refusal == NULL)
+			refusal = find_refusal(listener);
+		text = "a listener is not served";
+	}
+	if (refusal == NULL && condition_is(status, "Accepted", "Unknown")) {
+		refusal = condition_find(status, "Accepted");
+		text = "no controller has accepted it";
+		advice = "correct gatewayClassName, or run 'tripod settings set gatewayAPI true'";
+	}
+	if (refusal != NULL)
+		JUDGE(j, GatewayUnserved, WARNING, health_name_object(j->a, gateway), text,
+		      judge_describe(j, advice, "gateway", gateway),
+		      judge_text(j, refusal, "message"), judge_text(j, refusal, "message"));
+}
+
+static void report_route(struct judge *j, const struct value *route, const char *text,
+			 const char *detail)
+{
+	JUDGE(j, RouteRefused, WARNING, health_name_object(j->a, route), text,
+	      judge_describe(j,
+			     "correct its parentRefs, hostnames or backends, the Gateway's "
+			     "allowedRoutes, or add a ReferenceGrant",
+			     "httproute", route),
+	      detail, detail);
+}
+
+static void judge_route(struct judge *j, const struct value *route)
+{
+	VALUE_FOR(parent, value_path(route, "spec.parentRefs")) {
+		const char *ns = judge_text(j, parent, "namespace"),
+			   *name = judge_text(j, parent, "name");
+
+		if (ns[0] == '\0')
+			ns = metadata_namespace(j->a, route);
+		if (value_is(value_get(parent, "kind"), "Gateway") &&
+		    judge_is_missing(j, "gateways", ns, name))
+			report_route(j, route,
+				     arena_printf(j->a, "the route's Gateway %s/%s does not exist",
+						  ns, name),
+				     NULL);
+	}
+	VALUE_FOR(parent, value_path(route, "status.parents")) {
+		const struct value *refusal = find_refusal(parent);
+
+		if (refusal != NULL)
+			report_route(j, route,
+				     arena_printf(j->a, "the route is not served as written: %s",
+						  judge_text(j, refusal, "reason")),
+				     judge_text(j, refusal, "message"));
+	}
+}
+
+void judge_ingresses(struct judge *j)
+{
+	struct value owners = value_object();
+
+	VALUE_FOR(ingress, judge_list(j, "ingresses"))
+		if (judge_is_settled(j, ingress))
+			judge_ingress(j, ingress, &owners);
+	VALUE_FOR(gateway, judge_list(j, "gateways"))
+		if (judge_is_settled(j, gateway))
+			judge_gateway(j, gateway);
+	VALUE_FOR(route, judge_list(j, "httproutes"))
+		if (judge_is_settled(j, route))
+			judge_route(j, route);
+}

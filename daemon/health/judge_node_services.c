@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings about what each node offers: Services and DNS to its pods, a way out of the cluster,
+ * and the Ingress. A node that is blamed already has none. [fields: unchecked]
+ */
+#include "api/machinery/tripod/proxy_health.h"
+#include "base/ip.h"
+#include "daemon/health/judge.h"
+
+static bool has_result(const struct value *probe, const char *result)
+{
+	return value_is(value_get(probe, "result"), result);
+}
+
+static bool has_type(const struct value *probe, const char *type)
+{
+	return value_is(value_get(probe, "type"), type);
+}
+
+/* ---- Services and the cluster DNS ---- */
+
+/* Returns whether the cluster DNS answers. */
+static bool judge_cluster_services(struct judge *j, const char *name, const struct value *m)
+{
+	const struct value *api = judge_find_probe(m, "tcp", HEALTH_API_SERVICE);
+	const bool lacks_dns = judge_probe_failed(judge_find_probe(m, "dns", ""));
+
+	if (has_result(api, "foreign")) {
+		JUDGE(j, SettingsDiffer, ERROR, name,
+		      "the agent's serviceCIDR is not that of the masters",
+		      "correct its file, and restart it");
+	} else if (judge_probe_failed(api) && !judge_has_error(j, "master")) {
+		JUDGE(j, ServicesDown, ERROR, name,
+		      lacks_dns ? "pods reach neither the API's Service nor the cluster DNS"
+				: "pods do not reach the API at the Service kubernetes",
+		      judge_suspect_firewall(j, m,
+					     "look for rules of another service proxy, and check "
+					     "the way from pods to the masters (6443/TCP)"));
+		judge_blame(j, "network of", name);
+	} else if (lacks_dns) {
+		JUDGE(j, ClusterDNSDown, ERROR, name, "the cluster DNS does not answer pods",
+		      judge_suspect_firewall(j, m,
+					     "open port 10253 (UDP and TCP) for pods, or stop "
+					     "another program that uses it"));
+	}
+	return !lacks_dns;
+}
+
+/* ---- names outside the cluster ---- */
+
+static bool is_in_range(const struct value *range, const struct value *address)
+{
+	struct cidr net;
+	struct ip ip;
+	const struct bytes text = value_bytes(range);
+	const uint8_t *comma = text.len > 0 ? memchr(text.data, ',', text.len) : NULL;
+
+	return cidr_parse(BYTES(text.data, comma != NULL ? (size_t)(comma - text.data) : text.len),
+			  &net) &&
+	       ip_parse(value_bytes(address), &ip) && cidr_has(&net, &ip);
+}
+
+static const char *describe_upstream(const struct judge *j, const struct value *m)
+{
+	const struct value *servers = value_get(m, "resolvers");
+
+	if (servers == NULL || health_forwards_all(j->a, j->facts))
+		return "no upstream server answers";
+	if (servers->len == 0)
+		return "the node's resolv.conf names no upstream server";
+	VALUE_FOR(server, servers)
+		if (is_in_range(value_path(m, "network.serviceCIDR"), server))
+			return arena_printf(j->a,
+					    "the upstream server %s is in the range of Services",
+					    value_cstr(j->a, server));
+	return arena_printf(j->a, "no upstream server (%s) gives an answer",
+			    health_join_names(j->a, servers));
+}
+
+/* Returns whether pods resolve names outside the cluster. */
+static bool judge_zones(struct judge *j, const char *name, const struct value *m)
+{
+	VALUE_FOR(probe, value_get(m, "probes")) {
+		const char *zone = judge_text(j, probe, "target");
+
+		if (!has_type(probe, "zone") || !judge_probe_failed(probe))
+			continue;
+		if (strcmp(zone, ".") == 0)
+			JUDGE(j, UpstreamDNSDown, WARNING, name,
+			      arena_printf(
+				      j->a,
+				      "pods cannot resolve names outside the cluster, since %s",
+				      describe_upstream(j, m)),
+			      "check the servers in the node's resolv.conf, and 'forward' in the "
+			      "setting 'dns'");
+		else
+			JUDGE(j, UpstreamDNSDown, WARNING, name,
+			      "the servers of a forwarded domain do not answer",
+			      "start them, or correct 'forward' in the setting 'dns'", zone, zone);
+	}
+	return !judge_probe_failed(judge_find_probe(m, "zone", "."));
+}
+
+static void judge_first_resolver(struct judge *j, const char *name, const struct value *m)
+{
+	const char *first = value_cstr(j->a, value_at(value_get(m, "resolvers"), 0));
+
+	if (value_count(value_get(m, "resolvers")) > 1 && !health_forwards_all(j->a, j->facts) &&
+	    judge_probe_failed(judge_find_probe(m, "resolver", first)))
+		JUDGE(j, UpstreamDNSDown, WARNING, name,
+		      arena_printf(j->a,
+				   "the first upstream server, %s, does not answer, which delays "
+				   "lookups",
+				   first),
+		      "repair it, or remove it from the node's resolv.conf");
+}
+
+static void judge_search(struct judge *j, const char *name, const struct value *probe)
+{
+	static const char advice[] =
+		"remove the search domain from the nodes' resolv.conf, or name a file without it "
+		"as 'resolvConf'; then create the pods again";
+	const char *domain = judge_text(j, probe, "target");
+
+	if (has_result(probe, "answered"))
+		JUDGE(j, SearchDomainHarmful, WARNING, name,
+		      "a search domain has a wildcard record, so pods get its address for names "
+		      "outside the cluster",
+		      advice, domain, domain);
+	else if (has_result(probe, "empty"))
+		JUDGE(j, SearchDomainHarmful, WARNING, name,
+		      "the servers of a search domain never deny a name, so pods with musl "
+		      "(Alpine) "
+		      "cannot resolve names outside the cluster",
+		      advice, domain, domain);
+	else if (judge_probe_failed(probe))
+		JUDGE(j, SearchDomainHarmful, WARNING, name,
+		      "the servers of a search domain fail, so lookups of pods are slow or fail",
+		      advice, domain, domain);
+}
+
+/* The machine and a pod have sent the same query to the same server. */
+static void judge_egress(struct judge *j, const char *name, const struct value *m)
+{
+	const char *silent = NULL;
+
+	VALUE_FOR(probe, value_get(m, "probes")) {
+		const char *server = judge_text(j, probe, "target");
+
+		if (!has_type(probe, "outside") ||
+		    !has_result(judge_find_probe(m, "resolver", server), "ok"))
+			continue;
+		if (has_result(probe, "ok") || has_result(probe, "failure"))
+			return;
+		if (judge_probe_failed(probe))
+			silent = server;
+	}
+	if (silent != NULL)
+		JUDGE(j, PodsWithoutEgress, WARNING, name,
+		      arena_printf(
+			      j->a,
+			      "pods do not reach outside the cluster: the DNS server %s answers "
+			      "the machine, but not its pods",
+			      silent),
+		      judge_suspect_firewall(j, m,
+					     "check that the machine forwards and masquerades the "
+					     "packets of pods, and 'ip rule'"));
+}
+
+static void judge_names(struct judge *j, const char *name, const struct value *m)
+{
+	if (!judge_zones(j, name, m))
+		return;
+	judge_first_resolver(j, name, m);
+	VALUE_FOR(probe, value_get(m, "probes"))
+		if (has_type(probe, "search"))
+			judge_search(j, name, probe);
+}
+
+/* ---- the Ingress ---- */
+
+static void report_proxy(struct judge *j, const struct value *node, const char *text)
+{
+	const char *name = metadata_name(j->a, node);
+
+	JUDGE(j, IngressDown, ERROR, name, text,
+	      "read the log of its agent, check that haproxy runs there, and that no other program "
+	      "has its port",
+	      .is_effect = judge_is_unfit(j, name) ||
+			   condition_is(value_get(node, "status"), "SetupIncomplete", "True"));
+	judge_blame(j, "ingress of", name);
+}
+
+static void judge_proxy(struct judge *j, const struct value *node)
+{
+	const char *name = metadata_name(j->a, node);
+	const struct value *m = judge_find_named(value_get(j->facts, "machines"), name),
+			   *own = judge_find_probe(m, "ingress", name);
+
+	if (proxy_health_is_down(proxy_health_read(j->a, node)))
+		report_proxy(j, node, "its proxy does not run, so it serves no Ingress");
+	else if (judge_probe_failed(own))
+		report_proxy(j, node,
+			     arena_printf(j->a,
+					  "its proxy for Ingresses does not answer at port %lld",
+					  judge_number(own, "port")));
+}
+
+static void judge_way_to_proxy(struct judge *j, const char *from, const struct value *probe)
+{
+	const char *name = judge_text(j, probe, "target");
+	const struct value *m = judge_find_named(value_get(j->facts, "machines"), name);
+
+	if (judge_is_unfit(j, name) || judge_is_blamed(j, "ingress of", name))
+		return;
+	JUDGE(j, IngressPortClosed, WARNING, name,
+	      arena_printf(j->a, "port %lld of the Ingress answers the node itself, but not others",
+			   judge_number(probe, "port")),
+	      judge_suspect_firewall(j, m,
+				     arena_printf(j->a,
+						  "open it in firewalls, as between %s and %s",
+						  from, name)));
+}
+
+void judge_node_services(struct judge *j)
+{
+	if (health_has_ingresses(j->a, j->facts))
+		VALUE_FOR(node, judge_list(j, "nodes"))
+			judge_proxy(j, node);
+	VALUE_FOR(m, value_get(j->facts, "machines")) {
+		const char *name = judge_text(j, m, "name");
+
+		if (judge_is_unfit(j, name))
+			continue;
+		if (judge_cluster_services(j, name, m))
+			judge_names(j, name, m);
+		if (!judge_is_unfit(j, name))
+			judge_egress(j, name, m);
+		VALUE_FOR(probe, value_get(m, "probes"))
+			if (has_type(probe, "ingress") && judge_probe_failed(probe))
+				judge_way_to_proxy(j, name, probe);
+		if (value_get(m, "probes") != NULL && value_path(m, "pod.addresses") == NULL)
+			JUDGE(j, PodNetworkNotProbed, SKIPPED, name,
+			      "other CNI plugins connect the pods, so Services and DNS were probed "
+			      "from the machine, and other pods not at all",
+			      "use the test of the network's provider");
+	}
+}

@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings about each node, from its Node, its agent's answer and the probes of others. The
+ * first error blames the node, which makes effects of its conditions. [fields: unchecked]
+ */
+#include "api/machinery/tripod/node_tunnel.h"
+#include "daemon/health/judge.h"
+
+#define PART_NAME_MAX 40
+
+/* An error that explains whatever else fails on the node. */
+#define BLAME_NODE(j, check, name, ...)                                                            \
+	do {                                                                                       \
+		JUDGE(j, check, ERROR, name, __VA_ARGS__);                                         \
+		judge_blame(j, "node", name);                                                      \
+	} while (0)
+
+/* ---- contact ---- */
+
+static bool is_seen_as(const struct judge *j, const char *name, const char *result)
+{
+	VALUE_FOR(m, value_get(j->facts, "machines"))
+		if (value_is(value_get(judge_find_probe(m, "host", name), "result"), result))
+			return true;
+	return false;
+}
+
+/* The agent has no session, or its Node has no heartbeat. */
+static void judge_lost(struct judge *j, const char *name, const struct value *m)
+{
+	const char *error = judge_text(j, m, "error");
+
+	if (value_get(m, "checks") != NULL)
+		BLAME_NODE(j, NodeLost, name, "the agent runs, but reaches no master",
+			   "open its way to the masters (6443/TCP), and check 'masters' in its "
+			   "file");
+	else if (is_seen_as(j, name, "refused") || strstr(error, "refused") != NULL)
+		BLAME_NODE(j, NodeLost, name, "the machine is up, but its agent does not run",
+			   "start it ('systemctl start tripod-agent'); if it ends again, run "
+			   "'tripod check' there");
+	else if (is_seen_as(j, name, "ok"))
+		BLAME_NODE(j, NodeLost, name,
+			   "the machine is up, but its agent hangs or is cut off from the masters",
+			   "run 'tripod check' there, and restart the agent", error);
+	else if (judge_is_blamed(j, "master", name))
+		judge_blame(j, "node", name);
+	else
+		BLAME_NODE(j, NodeLost, name,
+			   "the machine does not answer: it is off, or cut off from the network",
+			   "start or reconnect it and its agent; if it is gone permanently, run "
+			   "'tripod machines remove'");
+}
+
+static void judge_contact(struct judge *j, const struct value *node, const struct value *m,
+			  const struct value *agent)
+{
+	const char *name = metadata_name(j->a, node), *error = judge_text(j, m, "error");
+	const struct value *code = value_get(m, "code");
+	/* A master knows only its own sessions, so there a Ready node counts as connected. */
+	const bool is_connected =
+		value_get(j->facts, "self") != NULL || value_true(value_get(agent, "connected"));
+
+	if (code != NULL && strstr(error, "certificate") != NULL)
+		BLAME_NODE(j, NodeUnreachable, name,
+			   "the agent and the masters do not accept each other's certificates",
+			   "check its clock; 'tripod check' there names the file and the remedy",
+			   error, .subject = "certificate");
+	else if (condition_is(value_get(node, "status"), "Ready", "Unknown"))
+		judge_lost(j, name, m);
+	else if (code == NULL)
+		return;
+	else if (value_is(code, "NOT_FOUND"))
+		JUDGE(j, NodeNotExamined, SKIPPED, name,
+		      "the agent is too old to examine its machine and network",
+		      "upgrade it, or run 'tripod check' there");
+	else if (value_is(code, "FORBIDDEN") || value_is(code, "TOO_MANY_REQUESTS"))
+		JUDGE(j, APIRefuses, ERROR, name, "the request to examine the machine was refused",
+		      "use an administrator's kubeconfig, and one command at a time", error);
+	else if (strstr(error, "the examination") != NULL)
+		BLAME_NODE(j, NodeUnreachable, name, "the agent cannot examine its machine",
+			   "run 'tripod check' and dmesg there", error);
+	else if (!is_connected || (value_is(code, "TIMEOUT") && is_seen_as(j, name, "ok")))
+		judge_lost(j, name, m);
+	else
+		BLAME_NODE(j, NodeUnreachable, name,
+			   "the masters get no answer from the agent, so logs, exec and webhooks "
+			   "fail",
+			   node_uses_tunnel(node)
+				   ? "run 'tripod check' there, which tests its tunnels"
+				   : "if the machine is up, open its port (10250/TCP) for the "
+				     "masters, or set 'tunnel' behind NAT",
+			   error);
+}
+
+/* ---- the Node ---- */
+
+/* Conditions that are faults if they are True. */
+static const struct {
+	const char *type;
+	enum check_id check;
+	const char *text, *advice;
+} pressures[] = {
+	{ "DiskPressure", CHECK_NodeDiskPressure, "is short of disk space, and evicts pods",
+	  "free some space, or correct 'evictionHard'" },
+	{ "MemoryPressure", CHECK_NodeMemoryPressure, "is short of memory, and evicts pods",
+	  "give pods memory limits, add memory, or correct 'evictionHard'" },
+	{ "PIDPressure", CHECK_NodeKernelLimit, "is short of process ids, and evicts pods",
+	  "set 'podPidsLimit', or raise kernel.pid_max" },
+	{ "NetworkUnavailable", CHECK_PodsNotConnected, "has no network for pods",
+	  "repair the network provider, or the routes of the cloud" },
+};
+
+static const char *read_message(const struct judge *j, const struct value *status, const char *type)
+{
+	return judge_text(j, condition_find(status, type), "message");
+}
+
+static void report_not_ready(struct judge *j, const char *name, const char *message)
+{
+	JUDGE(j, NodeNotReady, ERROR, name, "is not ready",
+	      "start it, or remove the cause; see 'tripod check' there", message, message,
+	      .is_effect = judge_is_blamed(j, "node", name) || judge_is_blamed(j, "master", name));
+	judge_blame(j, "node", name);
+}
+
+/* The message is "PART: CAUSE; PART: CAUSE". A cause may have "; " too, but then rarely a short head. */
+static bool begins_part(const char *text)
+{
+	const size_t len = strcspn(text, ":;,'\"(");
+
+	return len > 0 && len <= PART_NAME_MAX && strncmp(text + len, ": ", 2) == 0;
+}
+
+static void judge_setup(struct judge *j, const char *name, const char *message)
+{
+	while (message != NULL) {
+		const char *end = strstr(message, "; "), *item, *part = "";
+
+		while (end != NULL && !begins_part(end + 2))
+			end = strstr(end + 2, "; ");
+		item = end != NULL ? arena_strndup(j->a, message, (size_t)(end - message))
+				   : message;
+		if (begins_part(item))
+			part = arena_strndup(j->a, item, strcspn(item, ":"));
+		JUDGE(j, NodeSetupIncomplete, WARNING, name,
+		      "the agent could not set up a part of the node",
+		      "remove the cause; the agent keeps trying", item, part, .part = part,
+		      .is_effect = judge_is_blamed(j, "node", name));
+		message = end != NULL ? end + 2 : NULL;
+	}
+}
+
+static void judge_conditions(struct judge *j, const char *name, const struct value *node)
+{
+	const struct value *status = value_get(node, "status");
+
+	if (condition_is(status, "PodsSetAside", "True"))
+		JUDGE(j, PodsSetAside, ERROR, name, "skips pods that have crashed its agent",
+		      JUDGE_SET_ASIDE_ADVICE, read_message(j, status, "PodsSetAside"),
+		      .is_effect = judge_is_blamed(j, "node", name));
+	if (!condition_is(status, "Ready", "True"))
+		report_not_ready(j, name, read_message(j, status, "Ready"));
+	for (size_t i = 0; i < ARRAY_SIZE(pressures); i++) {
+		const char *message = read_message(j, status, pressures[i].type);
+
+		if (!condition_is(status, pressures[i].type, "True"))
+			continue;
+		judge_add(j, (struct finding){ pressures[i].check, FINDING_ERROR, name,
+					       pressures[i].text, pressures[i].advice, message,
+					       message,
+					       .is_effect = judge_is_blamed(j, "node", name) });
+		judge_blame(j, "node", name);
+	}
+	if (condition_is(status, "SetupIncomplete", "True"))
+		judge_setup(j, name, read_message(j, status, "SetupIncomplete"));
+	if (value_true(value_path(node, "spec.unschedulable")))
+		JUDGE(j, NodeCordoned, WARNING, name, "is cordoned, and gets no new pods",
+		      "after the maintenance, run 'kubectl uncordon'",
+		      .is_effect = judge_is_blamed(j, "node", name));
+}
+
+/* ---- nodes compared ---- */
+
+/* `owners` has the first node with each value. */
+static void judge_unique(struct judge *j, struct value *owners, const char *name, const char *kind,
+			 const char *value)
+{
+	static const char advice[] =
+		"delete the Node that is outdated, or correct the file of one agent";
+	const char *other = value_get_cstr(j->a, owners, value);
+	const char *text = arena_printf(j->a, "have the same %s %s", kind, value);
+
+	if (value[0] == '\0')
+		return;
+	if (other[0] != '\0') {
+		BLAME_NODE(j, NodeDuplicate, other, text, advice);
+		BLAME_NODE(j, NodeDuplicate, name, text, advice);
+	}
+	value_set_str(j->a, owners, value, name);
+}
+
+/* Hollow nodes share their addresses, and are never examined. */
+static void judge_duplicates(struct judge *j)
+{
+	struct value owners = value_object();
+
+	VALUE_FOR(m, value_get(j->facts, "machines")) {
+		const char *name = judge_text(j, m, "name");
+		const struct value *node = judge_find(j, "nodes", "", name);
+
+		judge_unique(j, &owners, name, "address", health_node_address(j->a, node));
+		judge_unique(j, &owners, name, "podCIDR", judge_text(j, node, "spec.podCIDR"));
+	}
+}
+
+/* A machine whose file has the most frequent value of a key. */
+static const struct value *find_usual(const struct value *machines, const char *key)
+{
+	const struct value *usual = NULL;
+	size_t most = 0;
+
+	VALUE_FOR(m, machines) {
+		size_t same = 0;
+
+		VALUE_FOR(other, machines)
+			same += value_get(other, "network") != NULL &&
+				value_same_text(value_get(m, "network"),
+						value_get(other, "network"), key);
+		if (same > most && value_get(m, "network") != NULL) {
+			most = same;
+			usual = m;
+		}
+	}
+	return usual;
+}
+
+static void judge_key(struct judge *j, const struct value *machines, const char *key)
+{
+	const struct value *usual = find_usual(machines, key),
+			   *others = value_get(usual, "network");
+
+	VALUE_FOR(m, machines) {
+		const struct value *own = value_get(m, "network");
+		const char *name = judge_text(j, m, "name");
+
+		if (own == NULL || value_same_text(own, others, key))
+			continue;
+		BLAME_NODE(j, SettingsDiffer, name,
+			   arena_printf(j->a,
+					"the agent's file has %s '%s', but that of %s has '%s'",
+					key, judge_text(j, own, key), judge_text(j, usual, "name"),
+					judge_text(j, others, key)),
+			   "make the files equal, and restart the agent");
+	}
+}
+
+/* Tripod's own taints follow from conditions, which have their findings. */
+static void judge_taints(struct judge *j, const struct value *nodes)
+{
+	const char *key = NULL;
+
+	VALUE_FOR(node, nodes) {
+		key = NULL;
+		VALUE_FOR(taint, value_path(node, "spec.taints"))
+			if (!value_is(value_get(taint, "effect"), "PreferNoSchedule") &&
+			    !bytes_has_prefix(value_get_bytes(taint, "key"),
+					      BYTES_STR("node.kubernetes.io/")))
+				key = judge_text(j, taint, "key");
+		if (key == NULL)
+			return;
+	}
+	if (key != NULL)
+		JUDGE(j, NodesTainted, WARNING, FINDING_EVERY_NODE,
+		      arena_printf(j->a, "has a taint, such as %s, so ordinary pods run nowhere",
+				   key),
+		      "remove it with 'kubectl taint node NAME KEY-'");
+}
+
+static void judge_agent(struct judge *j, const struct value *agent)
+{
+	const char *name = judge_text(j, agent, "name");
+
+	if (judge_is_missing(j, "nodes", "", name))
+		BLAME_NODE(j, NodeDeleted, name, "the agent is connected, but its Node was deleted",
+			   "restart the agent, or run 'tripod leave' there; if its machine has "
+			   "just died, this ends within a minute");
+	/* `tripod status` has only a row for each Node. */
+	if (judge_list(j, "nodes") == NULL && !value_empty(value_get(agent, "problem")))
+		report_not_ready(j, name, judge_text(j, agent, "problem"));
+	judge_certificate(j, CHECK_CertificateEnds, name, judge_text(j, agent, "certificateUntil"));
+}
+
+void judge_nodes(struct judge *j)
+{
+	static const char *const keys[] = { "podNetwork",  "cni",        "serviceProxy",
+					    "serviceCIDR", "clusterDNS", "clusterDomain" };
+	const struct value *machines = value_get(j->facts, "machines"),
+			   *nodes = judge_list(j, "nodes"),
+			   *agents = value_path(j->facts, "status.agents");
+
+	judge_duplicates(j);
+	judge_taints(j, nodes);
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+		judge_key(j, machines, keys[i]);
+	VALUE_FOR(node, nodes) {
+		const char *name = metadata_name(j->a, node);
+		const struct value *m = judge_find_named(machines, name);
+
+		judge_machine(j, name, m);
+		if (m != NULL && !judge_is_blamed(j, "node", name))
+			judge_contact(j, node, m, judge_find_named(agents, name));
+		judge_conditions(j, name, node);
+	}
+	VALUE_FOR(agent, agents)
+		judge_agent(j, agent);
+}

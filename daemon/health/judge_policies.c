@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings about NetworkPolicies. They may keep anybody out by intention, also the probe pod. So
+ * they are a fault only if they admit no client that exists, or not the Ingress that leads to their
+ * pods. [fields: unchecked]
+ */
+#include "daemon/health/judge.h"
+
+/* What the policies for a pod admit at one port, from the least to the most. */
+enum admission { ADMITS_NOTHING, ADMITS_OTHER_PORTS, ADMITS_NO_PEER, ADMITS_PODS, ADMITS_NODES };
+
+static bool isolates(const struct judge *j, const struct value *policy, const struct value *pod,
+		     const char *direction)
+{
+	return value_list_has(value_path(policy, "spec.policyTypes"), BYTES_STR(direction)) &&
+	       judge_selects(j, value_path(policy, "spec.podSelector"), pod);
+}
+
+const char *judge_find_egress_policy(const struct judge *j, const struct value *pod)
+{
+	const char *found = NULL;
+
+	VALUE_FOR(policy, judge_list_in(j, "networkpolicies", metadata_namespace(j->a, pod))) {
+		if (!isolates(j, policy, pod, "Egress"))
+			continue;
+		VALUE_FOR(rule, value_path(policy, "spec.egress"))
+			if (value_empty(value_get(rule, "to")) &&
+			    value_empty(value_get(rule, "ports")))
+				return NULL;
+		found = health_name_object(j->a, policy);
+	}
+	return found;
+}
+
+/* ---- rules for incoming connections ---- */
+
+/* `number` 0: any port. */
+static bool admits_port(const struct value *rule, const struct value *pod, int64_t number)
+{
+	VALUE_FOR(item, value_get(rule, "ports")) {
+		const struct value *port = value_get(item, "port"),
+				   *protocol = value_get(item, "protocol");
+		int64_t first = value_integer(port);
+
+		if (protocol != NULL && !value_is(protocol, "TCP"))
+			continue;
+		if (port != NULL && port->type == VALUE_STRING)
+			first = judge_number(judge_find_port(pod, port, NULL), "containerPort");
+		if (port == NULL || number == first ||
+		    (number > first && number <= judge_number(item, "endPort")))
+			return true;
+	}
+	return number == 0 || value_empty(value_get(rule, "ports"));
+}
+
+/* Templates count, since their pods may come later. */
+static bool has_client_in(const struct judge *j, const char *ns, const struct value *selector)
+{
+	static const char *const kinds[][2] = { { "pods", NULL },
+						{ "deployments", "spec.template" },
+						{ "statefulsets", "spec.template" },
+						{ "cronjobs", "spec.jobTemplate.spec.template" } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
+		VALUE_FOR(item, judge_list_in(j, kinds[i][0], ns))
+			if (judge_selects(j, selector,
+					  kinds[i][1] != NULL ? value_path(item, kinds[i][1])
+							      : item))
+				return true;
+	return value_empty(selector);
+}
+
+static bool has_client(const struct judge *j, const struct value *policy, const struct value *peer)
+{
+	const struct value *namespaces = value_get(peer, "namespaceSelector"),
+			   *pods = value_get(peer, "podSelector");
+
+	if (namespaces == NULL)
+		return has_client_in(j, metadata_namespace(j->a, policy), pods);
+	VALUE_FOR(ns, judge_list(j, "namespaces"))
+		if (judge_selects(j, namespaces, ns) &&
+		    has_client_in(j, metadata_name(j->a, ns), pods))
+			return true;
+	return false;
+}
+
+static enum admission rate_rule(const struct judge *j, const struct value *policy,
+				const struct value *rule, const struct value *pod, int64_t port)
+{
+	enum admission most = ADMITS_NO_PEER;
+
+	if (!admits_port(rule, pod, port))
+		return ADMITS_OTHER_PORTS;
+	if (value_empty(value_get(rule, "from")))
+		return ADMITS_NODES;
+	VALUE_FOR(peer, value_get(rule, "from")) {
+		if (value_get(peer, "ipBlock") != NULL)
+			return ADMITS_NODES;
+		if (has_client(j, policy, peer))
+			most = ADMITS_PODS;
+	}
+	return most;
+}
+
+/* *ret_policy: one that isolates the pod, or NULL. */
+static enum admission rate_pod(const struct judge *j, const struct value *pod, int64_t port,
+			       const struct value **ret_policy)
+{
+	enum admission most = ADMITS_NOTHING;
+
+	*ret_policy = NULL;
+	VALUE_FOR(policy, judge_list_in(j, "networkpolicies", metadata_namespace(j->a, pod))) {
+		if (!isolates(j, policy, pod, "Ingress"))
+			continue;
+		if (*ret_policy == NULL || !value_empty(value_path(policy, "spec.ingress")))
+			*ret_policy = policy;
+		VALUE_FOR(rule, value_path(policy, "spec.ingress"))
+			most = max(most, rate_rule(j, policy, rule, pod, port));
+	}
+	return most;
+}
+
+/* One pod stands for the others. NULL: none is known. */
+static const struct value *find_backend(const struct judge *j, const char *service)
+{
+	VALUE_FOR(endpoint, judge_endpoints(j, service, "ready")) {
+		const struct value *pod =
+			value_get(&j->pods, judge_text(j, endpoint, "targetRef.uid"));
+
+		if (pod != NULL)
+			return pod;
+	}
+	return NULL;
+}
+
+/* Policies often leave out the ports for metrics, so one open port of the Service is enough. */
+static enum admission rate_service(const struct judge *j, const struct value *service,
+				   const struct value *pod, const struct value **ret_policy)
+{
+	enum admission most = rate_pod(j, pod, -1, ret_policy);
+
+	VALUE_FOR(port, value_path(service, "spec.ports"))
+		most = max(most, rate_pod(j, pod, judge_resolve_port(port, pod), ret_policy));
+	return most;
+}
+
+bool judge_policies_of_service(struct judge *j, const struct value *service)
+{
+	static const struct explanation faults[] = {
+		[ADMITS_NOTHING] = { "none admits a client",
+				     "add a policy that admits the clients" },
+		[ADMITS_OTHER_PORTS] = { "none admits the port of the pods",
+					 "name the Service's targetPort in the policy, not its "
+					 "port" },
+		[ADMITS_NO_PEER] = { "the selectors of its clients match no pod or namespace",
+				     "correct the labels; a podSelector alone means the policy's "
+				     "own namespace" },
+	};
+	const char *name = health_name_object(j->a, service);
+	const struct value *pod = find_backend(j, name), *policy;
+	enum admission most;
+
+	if (pod == NULL)
+		return false;
+	most = rate_service(j, service, pod, &policy);
+	if (policy != NULL && most < ADMITS_PODS)
+		JUDGE(j, ServiceIsolated, WARNING, name,
+		      arena_printf(j->a, "the NetworkPolicy %s isolates the pods, and %s",
+				   health_name_object(j->a, policy), faults[most].text),
+		      faults[most].advice);
+	return policy != NULL;
+}
+
+void judge_policies_of_backend(struct judge *j, const struct value *ingress, const char *service)
+{
+	const struct value *pod = find_backend(j, service), *policy;
+
+	/* A node always reaches its own pods. */
+	if (pod == NULL || value_count(judge_list(j, "nodes")) < 2 ||
+	    rate_pod(j, pod, 0, &policy) == ADMITS_NODES || policy == NULL)
+		return;
+	JUDGE(j, IngressWithoutBackend, WARNING, health_name_object(j->a, ingress),
+	      arena_printf(j->a,
+			   "the NetworkPolicy %s does not admit the nodes, so their proxies do not "
+			   "reach the pods of %s on other nodes",
+			   health_name_object(j->a, policy), service),
+	      "admit the addresses of the nodes with an ipBlock");
+}

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* step: findings about volumes and claims. A blamed claim explains its pods. [fields: unchecked] */
+#include "daemon/health/judge.h"
+
+#define HOSTNAME_LABEL "kubernetes.io/hostname"
+
+static void judge_copies(struct judge *j, const struct value *volume)
+{
+	const struct value *phase = value_path(volume, "status.phase");
+	const char *claim = judge_text(j, volume, "status.claim");
+	struct finding f = { CHECK_VolumeDegraded, .where = metadata_name(j->a, volume),
+			     .detail = judge_text(j, volume, "status.message"), .instance = claim };
+
+	if (value_is(phase, "Unavailable")) {
+		f.level = FINDING_ERROR;
+		f.text = "no node with a current copy works";
+		f.advice = "start one of those nodes";
+		judge_blame(j, "claim", claim);
+	} else if (value_is(phase, "Degraded") && judge_is_settled(j, volume)) {
+		f.level = FINDING_WARNING;
+		f.text = "a copy is missing, stale or different";
+		f.advice = "start its node, or make room on another one";
+	} else {
+		return;
+	}
+	if (claim[0] != '\0')
+		f.where = claim;
+	f.advice = judge_describe(j, f.advice, "replicatedvolume", volume);
+	judge_add(j, f);
+}
+
+/* ---- PersistentVolumes ---- */
+
+/* The one node to which a volume is bound; NULL if its affinity is anything else. */
+static const char *find_home(const struct judge *j, const struct value *volume)
+{
+	const struct value *terms =
+		value_path(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
+	const struct value *rule = value_at(value_get(value_at(terms, 0), "matchExpressions"), 0);
+	const struct value *field = value_at(value_get(value_at(terms, 0), "matchFields"), 0);
+
+	if (!value_is(value_get(rule, "key"), HOSTNAME_LABEL))
+		rule = field;
+	if (value_count(terms) != 1 || !value_is(value_get(rule, "operator"), "In") ||
+	    value_count(value_get(rule, "values")) != 1)
+		return NULL;
+	return value_cstr(j->a, value_at(value_get(rule, "values"), 0));
+}
+
+static bool is_node_gone(const struct judge *j, const char *name)
+{
+	if (!judge_is_missing(j, "nodes", "", name))
+		return false;
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (value_is(metadata_label(node, HOSTNAME_LABEL), name))
+			return false;
+	return true;
+}
+
+static void judge_volume(struct judge *j, const struct value *volume)
+{
+	const struct value *phase = value_path(volume, "status.phase");
+	const char *home = find_home(j, volume);
+	const char *claim =
+		arena_printf(j->a, "%s/%s", judge_text(j, volume, "spec.claimRef.namespace"),
+			     judge_text(j, volume, "spec.claimRef.name"));
+
+	if (value_is(phase, "Failed") && judge_is_settled(j, volume))
+		JUDGE(j, VolumeFailed, WARNING, metadata_name(j->a, volume),
+		      "the PersistentVolume could not be reclaimed",
+		      judge_describe(j, "remove its data, and delete it", "pv", volume),
+		      judge_text(j, volume, "status.message"));
+	if (!value_is(phase, "Bound") || home == NULL || !is_node_gone(j, home))
+		return;
+	JUDGE(j, VolumeWithoutNode, WARNING, claim,
+	      arena_printf(j->a, "the claim's volume is on the node %s, which does not exist",
+			   home),
+	      judge_describe(j,
+			     "let that machine join under this name again; otherwise run 'tripod "
+			     "volumes restore', or delete the claim for an empty volume",
+			     "pv", volume));
+	judge_blame(j, "claim", claim);
+}
+
+/* ---- claims ---- */
+
+static bool has_released_volume(const struct judge *j, const struct value *claim)
+{
+	VALUE_FOR(volume, judge_list(j, "persistentvolumes"))
+		if (value_is(value_path(volume, "status.phase"), "Released") &&
+		    value_same_text(value_get(volume, "spec"), value_get(claim, "spec"),
+				    "storageClassName"))
+			return true;
+	return false;
+}
+
+static struct explanation explain_wanted_volume(const struct judge *j, const char *name)
+{
+	const struct value *volume = judge_find(j, "persistentvolumes", "", name);
+	const char *state = "differs in class, size or access modes";
+
+	if (volume == NULL)
+		state = "does not exist";
+	else if (value_path(volume, "spec.claimRef") != NULL)
+		state = "still belongs to another or an earlier claim";
+	return (struct explanation){
+		arena_printf(j->a, "the claim's PersistentVolume %s %s", name, state),
+		"correct either one; removing its claimRef frees a Released volume"
+	};
+}
+
+static struct explanation explain_pending(const struct judge *j, const struct value *claim,
+					  const struct value *class)
+{
+	const char *wanted = judge_text(j, claim, "spec.storageClassName"),
+		   *volume = judge_text(j, claim, "spec.volumeName"),
+		   *provisioner = judge_text(j, class, "provisioner");
+	const bool is_static =
+		class == NULL || strcmp(provisioner, "kubernetes.io/no-provisioner") == 0;
+
+	if (volume[0] != '\0')
+		return explain_wanted_volume(j, volume);
+	if (!is_static)
+		return (struct explanation){
+			arena_printf(j->a, "the claim gets no volume from the provisioner %s",
+				     provisioner),
+			"install or repair the provisioner, or ask for access modes that it has"
+		};
+	if (has_released_volume(j, claim))
+		return (struct explanation){
+			"no PersistentVolume fits the claim: one of its class is Released, and "
+			"still belongs to an earlier claim",
+			"remove that volume's claimRef, if the claim may have its data"
+		};
+	if (class != NULL)
+		return (struct explanation){
+			"no PersistentVolume fits the claim, and its class has no provisioner",
+			"create one with the claim's class, size and access modes"
+		};
+	if (wanted[0] != '\0')
+		return (struct explanation){
+			arena_printf(j->a,
+				     "the claim's StorageClass %s does not exist, and no "
+				     "PersistentVolume fits",
+				     wanted),
+			"create the class, or create the claim with another"
+		};
+	return (struct explanation){ "the claim has no StorageClass, and no PersistentVolume fits",
+				     "make a class the default, or create the claim with one" };
+}
+
+static void judge_pending(struct judge *j, const struct value *claim)
+{
+	const char *name = health_name_object(j->a, claim);
+	const struct value *class =
+		judge_find(j, "storageclasses", "", judge_text(j, claim, "spec.storageClassName"));
+	struct explanation why;
+
+	if (judge_list(j, "storageclasses") == NULL || !judge_is_settled(j, claim))
+		return;
+	if (value_is(value_get(class, "volumeBindingMode"), "WaitForFirstConsumer") &&
+	    value_empty(value_path(claim, "spec.volumeName")) &&
+	    metadata_annotation(claim, "volume.kubernetes.io/selected-node") == NULL)
+		return;
+	why = explain_pending(j, claim, class);
+	JUDGE(j, ClaimPending, WARNING, name, why.text, judge_describe(j, why.advice, "pvc", claim),
+	      judge_text(j, judge_event(j, claim), "message"));
+	judge_blame(j, "claim", name);
+}
+
+static void judge_claim(struct judge *j, const struct value *claim)
+{
+	const struct value *phase = value_path(claim, "status.phase"),
+			   *event = judge_event(j, claim);
+	const char *name = health_name_object(j->a, claim);
+
+	if (value_is(phase, "Pending")) {
+		judge_pending(j, claim);
+	} else if (value_is(phase, "Lost")) {
+		JUDGE(j, ClaimLost, ERROR, name, "the claim has lost its PersistentVolume",
+		      judge_describe(j, "create that again, or run 'tripod volumes restore'", "pvc",
+				     claim));
+		judge_blame(j, "claim", name);
+	} else if (value_is(value_get(event, "reason"), "VolumeResizeFailed") &&
+		   !value_same_text(value_path(claim, "spec.resources.requests"),
+				    value_path(claim, "status.capacity"), "storage")) {
+		JUDGE(j, ClaimNotResized, WARNING, name, "the claim's volume cannot be enlarged",
+		      judge_describe(j, "remove the cause", "pvc", claim),
+		      judge_text(j, event, "message"));
+	}
+}
+
+void judge_volumes(struct judge *j)
+{
+	VALUE_FOR(volume, judge_list(j, "replicatedvolumes"))
+		judge_copies(j, volume);
+	VALUE_FOR(volume, judge_list(j, "persistentvolumes"))
+		judge_volume(j, volume);
+	VALUE_FOR(claim, judge_list(j, "persistentvolumeclaims"))
+		judge_claim(j, claim);
+	VALUE_FOR(claim, value_get(j->facts, "overdueBackups"))
+		JUDGE(j, VolumeBackupOld, WARNING, value_cstr(j->a, claim),
+		      "the claim has no recent backup", "see 'tripod volumes list -A'");
+}

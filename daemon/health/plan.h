@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What an examination tries, given the facts so far. Pure. */
+#ifndef DAEMON_HEALTH_PLAN_H
+#define DAEMON_HEALTH_PLAN_H
+
+#include "api/machinery/value.h"
+
+#define HEALTH_API_SERVICE  "default/kubernetes"
+#define HEALTH_MACHINES_MAX 128
+
+enum health_depth {
+	/* Repeated without a person: a few peers for each node, and nothing that applications see. */
+	HEALTH_WATCH,
+	HEALTH_ROLLOUT, /* Also the tests of `tripod check`, all pairs, and the way out. */
+	HEALTH_DOCTOR,  /* Also every Service. */
+};
+
+/* ---- plan.c ---- */
+
+/* For each item of `machines`, a list of probes, which may be empty. */
+struct value health_plan_probes(struct arena *a, const struct value *facts,
+				enum health_depth depth);
+
+const struct value *health_find_object(const struct value *list, const char *ns, const char *name);
+const char *health_name_object(struct arena *a, const struct value *object); /* "shop/web" */
+const char *health_node_address(struct arena *a, const struct value *node);
+/* For each Service by that name, the lists of its `ready` and `unready` endpoints. */
+struct value health_index_endpoints(struct arena *a, const struct value *facts);
+/* Whether the setting `dns` replaces the servers of the nodes' resolv.conf. */
+bool health_forwards_all(struct arena *a, const struct value *facts);
+bool health_serves_ingress(struct arena *a, const struct value *facts, const struct value *ingress);
+/* Whether Tripod has served one for the grace period, so that the nodes' proxies must run. */
+bool health_has_ingresses(struct arena *a, const struct value *facts);
+
+/* ---- plan_requests.c ---- */
+
+/* Requests with `method`, `path` and perhaps `body`, which change nothing. */
+struct value health_plan_trials(struct arena *a, const struct value *facts);
+/* "shop/tls" of each Secret that a judge wants to know. */
+struct value health_plan_secrets(struct arena *a, const struct value *facts);
+/* The logs that may explain a pod, with the request's `path`, and the `uid` of the pod's controller or else its own. */
+struct value health_plan_logs(struct arena *a, const struct value *facts);
+/* All admission webhooks, each with its `configuration` as kubectl names it. */
+struct value health_list_webhooks(struct arena *a, const struct value *facts);
+
+#endif

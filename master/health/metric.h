@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Findings as metrics, on which the rules of dist/monitoring are written. Pure. */
+#ifndef MASTER_HEALTH_METRIC_H
+#define MASTER_HEALTH_METRIC_H
+
+#include "daemon/health/finding.h"
+
+#define HEALTH_SERIES_OF_A_CHECK 50 /* Further findings are only counted. */
+
+/* Without `leads`, only those that no other master knows. So each finding has one series. */
+void health_metric_write(const struct findings *list, bool leads, struct buf *out);
+
+#endif

@@ -1,0 +1,479 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: facts of this master (+ answers of agents) -> health_judge -> findings. [fields: unchecked]
+ *
+ * The thread has three jobs, in this order: an examination for a rollout, the periodic probes, and a
+ * new report for readers. A reader gets the last report at once, and causes the next one. Agents are
+ * reached through this master's own local socket, like any client's request, so also behind NAT.
+ *
+ * Nothing is stored. If the socket or an agent does not answer, that is a finding.
+ */
+#include "master/health/monitor.h"
+
+#include <pthread.h>
+#include <urcu/urcu-memb.h>
+
+#include "api/machinery/codec/json.h"
+#include "api/machinery/condition.h"
+#include "api/machinery/metadata.h"
+#include "api/server/state/health_report.h"
+#include "base/crash/journal.h"
+#include "base/os/system_clock.h"
+#include "daemon/client/terminal.h"
+#include "daemon/daemon.h"
+#include "daemon/health/examination.h"
+#include "daemon/health/health.h"
+#include "master/health/metric.h"
+#include "master/health/watch_step.h"
+
+#define PEERS_MAX     4
+#define REPORT_MIN_MS UINT64_C(2000)   /* A report is used for at least so long, */
+#define REPORT_SHARE  50               /* and for so many times as long as it took. */
+#define REPORT_MAX_MS UINT64_C(600000) /* An older one is not shown. */
+#define POLL_PAUSE_MS 10000            /* After that, the next request is of another dashboard. */
+#define SHOWN_MAX     200              /* Items of each list of a report. */
+#define NAMED_MAX     20               /* Places of each item. */
+
+enum thread_state { THREAD_UNUSED, THREAD_RUNNING, THREAD_ENDED, THREAD_CLOSED };
+
+struct health_monitor {
+	struct health_source source;
+	struct health_sources from;
+	uint64_t started_ms;
+	pthread_mutex_t lock; /* For the rest. */
+	pthread_t thread;
+	enum thread_state state;
+	char *alert_problem;
+	struct {
+		uint64_t requested, begun, done; /* Tickets. */
+		char *machine;
+		struct arena arena;
+		struct findings result;
+	} examination;
+	struct {
+		uint64_t ticket, last_ms;
+	} poller; /* The dashboard that has asked for an examination. */
+	struct {
+		bool is_wanted; /* Until it has ended. */
+		struct watch_schedule schedule;
+		char *facts; /* JSON: `machines` and `leftOut`. */
+	} watch;
+	struct {
+		bool is_wanted;
+		uint64_t made_ms, renew_at_ms;
+		char *json, *metrics;
+	} report;
+};
+
+/* 0: this master does not lead. */
+static uint64_t read_led_term(const struct health_monitor *m)
+{
+	struct store_status st;
+
+	store_status_get(m->from.store, &st);
+	return st.ready && st.role == STORE_LEADER ? st.term : 0;
+}
+
+static void replace_text(char **place, const char *text)
+{
+	free(*place);
+	*place = text != NULL ? mem_strdup(text) : NULL;
+}
+
+/* ---- facts ---- */
+
+static struct value describe_master(struct health_monitor *m, struct arena *a)
+{
+	struct value own = health_facts_of_master(a, &m->from);
+
+	pthread_mutex_lock(&m->lock);
+	if (m->alert_problem != NULL)
+		value_set_str(a, value_get(&own, "member"), "alertProblem",
+			      arena_strdup(a, m->alert_problem));
+	pthread_mutex_unlock(&m->lock);
+	return own;
+}
+
+static struct value collect_facts(struct health_monitor *m, struct arena *a, bool with_workloads)
+{
+	const struct value own = describe_master(m, a);
+	struct value facts =
+		health_facts_of_cluster(a, &m->from, &own, system_monotonic_ms() - m->started_ms);
+
+	/* Any object may be the cause of a safe mode. */
+	health_facts_add_objects(a, m->from.store, with_workloads && safe_mode_cause(a) == NULL,
+				 &facts);
+	return facts;
+}
+
+static bool is_ready(const struct value *node)
+{
+	return condition_is(value_get(node, "status"), "Ready", "True");
+}
+
+/* Returns whether there are current ones. Those of a node that has failed since are dropped. */
+static bool add_last_probes(struct health_monitor *m, struct arena *a, struct value *facts)
+{
+	const uint64_t term = read_led_term(m);
+	struct value last, machines = value_list();
+	scoped_err struct err *e = NULL;
+	const char *json = NULL;
+
+	pthread_mutex_lock(&m->lock);
+	if (watch_is_current(&m->watch.schedule, term, system_monotonic_ms()))
+		json = arena_strdup(a, m->watch.facts);
+	pthread_mutex_unlock(&m->lock);
+	if (json == NULL)
+		return false;
+	e = json_parse(a, BYTES_STR(json), &last);
+	if (e != NULL)
+		return false;
+	json_numbers(&last);
+	VALUE_FOR(machine, value_get(&last, "machines"))
+		if (is_ready(health_find_object(value_path(facts, "objects.nodes"), "",
+						value_get_cstr(a, machine, "name"))))
+			value_append(a, &machines, *machine);
+	value_set(a, facts, "machines", machines);
+	value_take(a, facts, &last, "leftOut");
+	return true;
+}
+
+struct findings health_monitor_judge(struct health_monitor *m, struct arena *a)
+{
+	struct value *facts = ARENA_NEW(a, struct value);
+
+	*facts = collect_facts(m, a, true);
+	(void)add_last_probes(m, a, facts);
+	return health_judge(a, facts);
+}
+
+/* ---- the jobs of the thread ---- */
+
+static void ask_agents(struct health_monitor *m, struct examination x, struct value *facts)
+{
+	const char *path = arena_printf(x.a, "unix:%s/api.sock", m->from.config->dir);
+
+	/* The server listens at this address, so it is valid. */
+	ASSERT(address_parse(path, &x.api.address) == NULL);
+	examination_run(&x, facts);
+}
+
+/* The same peers for as long as they are ready, so that two results can be compared. */
+static struct value choose_nodes(struct arena *a, const struct value *facts, const char *machine)
+{
+	struct value names = value_list();
+
+	if (machine == NULL)
+		return names;
+	value_append(a, &names, value_str(machine));
+	VALUE_FOR(node, value_path(facts, "objects.nodes"))
+		if (names.len <= PEERS_MAX && is_ready(node) && !examination_is_hollow(node) &&
+		    !bytes_eq_str(metadata_name_bytes(node), machine))
+			value_append(a, &names, value_str(metadata_name(a, node)));
+	return names;
+}
+
+static void run_examination(struct health_monitor *m, uint64_t ticket, const char *machine)
+{
+	scoped_arena a = { 0 };
+	struct value facts = collect_facts(m, &a, true);
+	const struct value wanted = choose_nodes(&a, &facts, machine);
+	struct findings found;
+
+	ask_agents(m, (struct examination){ &a, .depth = HEALTH_ROLLOUT, .wanted = &wanted },
+		   &facts);
+	found = health_judge(&a, &facts);
+	pthread_mutex_lock(&m->lock);
+	arena_deinit(&m->examination.arena);
+	m->examination.arena = (struct arena){ 0 };
+	m->examination.result = health_findings_copy(&m->examination.arena, &found);
+	m->examination.done = ticket;
+	pthread_mutex_unlock(&m->lock);
+	daemon_wake();
+}
+
+static bool has_failing_machine(const struct findings *found)
+{
+	for (size_t i = 0; i < found->count; i++)
+		if (check_rows[found->items[i].check].sender == SENDER_PROBES &&
+		    !found->items[i].is_effect)
+			return true;
+	return false;
+}
+
+static void run_watch(struct health_monitor *m)
+{
+	const uint64_t term = read_led_term(m);
+	scoped_arena a = { 0 };
+	struct value facts = collect_facts(m, &a, false), kept = value_object();
+	struct findings found;
+
+	/* Connecting a probe pod writes to the node's disk, so it stays from one time to the next. */
+	ask_agents(m,
+		   (struct examination){ &a, .depth = HEALTH_WATCH,
+					 .keep_ms = 3 * (int64_t)WATCH_INTERVAL_MS },
+		   &facts);
+	found = health_judge(&a, &facts);
+	value_take(&a, &kept, &facts, "machines");
+	value_take(&a, &kept, &facts, "leftOut");
+	pthread_mutex_lock(&m->lock);
+	replace_text(&m->watch.facts, arena_json_text(&a, &kept));
+	watch_record(&m->watch.schedule, term, has_failing_machine(&found), system_monotonic_ms());
+	m->watch.is_wanted = false;
+	pthread_mutex_unlock(&m->lock);
+}
+
+/* A browser asks every few seconds, so the lists are cut. `places` has the full length of `where`. */
+static struct value describe_findings(struct arena *a, const struct findings *found)
+{
+	struct value report = findings_report(a, found);
+
+	for (size_t i = 0; i < value_member_count(&report); i++) {
+		struct value *items = &value_member_at(&report, i)->value;
+
+		while (items->len > SHOWN_MAX)
+			value_remove_at(items, items->len - 1);
+		for (size_t k = 0; k < value_item_count(items); k++) {
+			struct value *item = value_item(items, k),
+				     *where = value_get(item, "where");
+			const int64_t places = where->len;
+
+			while (where->len > NAMED_MAX)
+				value_remove_at(where, where->len - 1);
+			value_set(a, item, "places", value_int(places));
+		}
+	}
+	value_set(a, &report, "judgedMs", value_int(system_wall_ms()));
+	return report;
+}
+
+static void make_report(struct health_monitor *m)
+{
+	const uint64_t begun_ms = system_monotonic_ms();
+	scoped_arena a = { 0 };
+	scoped_buf metrics = { 0 };
+	const struct findings found = health_monitor_judge(m, &a);
+	const struct value report = describe_findings(&a, &found);
+	uint64_t now_ms;
+
+	health_metric_write(&found, read_led_term(m) != 0, &metrics);
+	now_ms = system_monotonic_ms();
+	pthread_mutex_lock(&m->lock);
+	replace_text(&m->report.json, arena_json_text(&a, &report));
+	replace_text(&m->report.metrics, arena_text(&a, buf_bytes(&metrics)));
+	m->report.made_ms = now_ms;
+	m->report.renew_at_ms = now_ms + max(REPORT_MIN_MS, REPORT_SHARE * (now_ms - begun_ms));
+	m->report.is_wanted = false;
+	pthread_mutex_unlock(&m->lock);
+}
+
+/* With the lock, which it releases meanwhile. Returns whether there was a job. */
+static bool run_next_job(struct health_monitor *m)
+{
+	const uint64_t ticket = m->examination.requested;
+	const bool examines = m->examination.begun != ticket, watches = m->watch.is_wanted;
+	scoped_free char *machine = NULL;
+
+	if (m->state == THREAD_CLOSED || !(examines || watches || m->report.is_wanted))
+		return false;
+	m->examination.begun = ticket;
+	replace_text(&machine, m->examination.machine);
+	pthread_mutex_unlock(&m->lock);
+	if (examines)
+		run_examination(m, ticket, machine);
+	else if (watches)
+		run_watch(m);
+	else
+		make_report(m);
+	pthread_mutex_lock(&m->lock);
+	return true;
+}
+
+static void *run_thread(void *data)
+{
+	struct health_monitor *m = data;
+
+	pthread_setname_np(pthread_self(), "health");
+	urcu_memb_register_thread();
+	pthread_mutex_lock(&m->lock);
+	while (run_next_job(m))
+		;
+	if (m->state == THREAD_RUNNING)
+		m->state = THREAD_ENDED;
+	pthread_mutex_unlock(&m->lock);
+	urcu_memb_unregister_thread();
+	return NULL;
+}
+
+/* With the lock. If no thread can be made, the next call tries again. */
+static void wake_thread(struct health_monitor *m)
+{
+	if (m->state == THREAD_ENDED) {
+		pthread_join(m->thread, NULL);
+		m->state = THREAD_UNUSED;
+	}
+	if (m->state == THREAD_UNUSED && pthread_create(&m->thread, NULL, run_thread, m) == 0)
+		m->state = THREAD_RUNNING;
+}
+
+/* ---- demands ---- */
+
+/* With the lock. */
+static void want_probes(struct health_monitor *m, uint64_t interval_ms)
+{
+	const uint64_t term = read_led_term(m);
+
+	if (term == 0 ||
+	    !watch_is_due(&m->watch.schedule, term, interval_ms, system_monotonic_ms()))
+		return;
+	m->watch.is_wanted = true;
+	wake_thread(m);
+}
+
+struct findings health_monitor_round(struct health_monitor *m, struct arena *a,
+				     struct health_round *round)
+{
+	struct value *facts = ARENA_NEW(a, struct value);
+
+	pthread_mutex_lock(&m->lock);
+	want_probes(m, watch_interval(round->for_ms));
+	pthread_mutex_unlock(&m->lock);
+	*facts = collect_facts(m, a, round->with_workloads);
+	round->has_probes = add_last_probes(m, a, facts);
+	return health_judge(a, facts);
+}
+
+void health_monitor_set_alert_problem(struct health_monitor *m, const char *text)
+{
+	pthread_mutex_lock(&m->lock);
+	replace_text(&m->alert_problem, text);
+	pthread_mutex_unlock(&m->lock);
+}
+
+uint64_t health_monitor_examine(struct health_monitor *m, const char *machine)
+{
+	uint64_t ticket;
+
+	pthread_mutex_lock(&m->lock);
+	ticket = ++m->examination.requested;
+	replace_text(&m->examination.machine, machine);
+	wake_thread(m);
+	pthread_mutex_unlock(&m->lock);
+	return ticket;
+}
+
+enum examination_state health_monitor_result(struct health_monitor *m, uint64_t ticket,
+					     struct arena *a, struct findings *ret)
+{
+	enum examination_state state = EXAMINATION_UNKNOWN;
+
+	pthread_mutex_lock(&m->lock);
+	if (ticket != 0 && ticket == m->examination.done) {
+		state = EXAMINATION_DONE;
+		*ret = health_findings_copy(a, &m->examination.result);
+	} else if (ticket != 0 && ticket == m->examination.requested) {
+		state = EXAMINATION_RUNNING;
+		wake_thread(m);
+	}
+	pthread_mutex_unlock(&m->lock);
+	return state;
+}
+
+static void write_report(struct health_monitor *m, enum health_document document, struct buf *out)
+{
+	const uint64_t now_ms = system_monotonic_ms();
+
+	pthread_mutex_lock(&m->lock);
+	if (m->report.json != NULL && now_ms < m->report.made_ms + REPORT_MAX_MS)
+		buf_add_str(out, document == HEALTH_METRICS ? m->report.metrics : m->report.json);
+	else if (document == HEALTH_FINDINGS)
+		buf_add_str(out, "{}");
+	if (watch_note_reader(&m->watch.schedule, now_ms))
+		want_probes(m, WATCH_INTERVAL_MS);
+	if (now_ms >= m->report.renew_at_ms) {
+		m->report.is_wanted = true;
+		wake_thread(m);
+	}
+	pthread_mutex_unlock(&m->lock);
+}
+
+/* Writes "{}" until there is a result. It waits for a rollout's examination, and never replaces it. */
+static void write_examination(struct health_monitor *m, struct buf *out)
+{
+	const uint64_t now_ms = system_monotonic_ms();
+	struct value report = value_object();
+	scoped_arena a = { 0 };
+	struct findings found;
+	uint64_t ticket;
+	bool is_busy;
+
+	pthread_mutex_lock(&m->lock);
+	ticket = now_ms < m->poller.last_ms + POLL_PAUSE_MS ? m->poller.ticket : 0;
+	is_busy = m->examination.done != m->examination.requested;
+	pthread_mutex_unlock(&m->lock);
+	if (health_monitor_result(m, ticket, &a, &found) == EXAMINATION_DONE) {
+		report = describe_findings(&a, &found);
+		ticket = 0;
+	} else if (!is_busy) {
+		ticket = health_monitor_examine(m, NULL);
+	}
+	pthread_mutex_lock(&m->lock);
+	m->poller.ticket = ticket;
+	m->poller.last_ms = now_ms;
+	pthread_mutex_unlock(&m->lock);
+	json_write(out, &report);
+}
+
+static void write_facts(struct health_monitor *m, struct buf *out)
+{
+	scoped_arena a = { 0 };
+	const struct value own = describe_master(m, &a);
+
+	json_write(out, &own);
+}
+
+static void write_document(struct health_source *source, enum health_document document,
+			   struct buf *out)
+{
+	struct health_monitor *m = container_of(source, struct health_monitor, source);
+
+	if (document == HEALTH_FACTS)
+		write_facts(m, out);
+	else if (document == HEALTH_EXAMINATION)
+		write_examination(m, out);
+	else
+		write_report(m, document, out);
+}
+
+struct health_monitor *health_monitor_new(const struct health_sources *sources)
+{
+	struct health_monitor *m = NEW(struct health_monitor);
+
+	m->source.write = write_document;
+	m->from = *sources;
+	m->started_ms = system_monotonic_ms();
+	pthread_mutex_init(&m->lock, NULL);
+	health_report_set_source(&m->source);
+	return m;
+}
+
+void health_monitor_free(struct health_monitor *m)
+{
+	bool has_thread;
+
+	health_report_set_source(NULL);
+	pthread_mutex_lock(&m->lock);
+	has_thread = m->state != THREAD_UNUSED;
+	m->state = THREAD_CLOSED;
+	pthread_mutex_unlock(&m->lock);
+	if (has_thread) /* Its requests have failed with the servers. */
+		pthread_join(m->thread, NULL);
+	free(m->alert_problem);
+	free(m->examination.machine);
+	arena_deinit(&m->examination.arena);
+	free(m->watch.facts);
+	free(m->report.json);
+	free(m->report.metrics);
+	pthread_mutex_destroy(&m->lock);
+	free(m);
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the judges on the facts of a case, and on variants in which one value has another type. */
+#include "tests/unit/daemon/health_cases.h"
+
+#include "api/machinery/codec/json.h"
+#include "api/machinery/codec/yaml.h"
+#include "daemon/health/health.h"
+#include "daemon/health/plan.h"
+#include "tests/lib/test.h"
+
+struct value health_case_parse(struct arena *a, const char *members)
+{
+	const char *text = arena_printf(a, "{%s}", members);
+	struct value v;
+
+	CHECK_OK(yaml_parse(a, BYTES_STR(text), &v));
+	json_numbers(&v);
+	return v;
+}
+
+static void add_defaults(struct arena *a, struct value *facts)
+{
+	value_set(a, facts, "nowMs", value_int(3600000));
+	value_set(a, facts, "graceMs", value_int(60000));
+	if (value_get(facts, "status") == NULL)
+		value_set(a, facts, "status", health_case_parse(a, "hasLeader: true"));
+}
+
+const char *health_case_summarize(struct arena *a, struct value facts, const char *words)
+{
+	static const char *const lists[] = { "findings", "effects", "skipped" };
+	const char *text = "", *json;
+	struct findings found;
+	struct value report;
+
+	add_defaults(a, &facts);
+	found = health_judge(a, &facts);
+	report = findings_report(a, &found);
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		VALUE_FOR(f, value_get(&report, lists[i])) {
+			CHECK(!value_empty(value_get(f, "advice")));
+			text = arena_printf(a, "%s%s%s %s %s", text, text[0] != '\0' ? "; " : "",
+					    i == 1 ? "effect" : value_get_cstr(a, f, "level"),
+					    value_get_cstr(a, f, "subject"),
+					    health_join_names(a, value_get(f, "where")));
+		}
+	json = arena_json_text(a, &report);
+	return words == NULL || strstr(json, words) != NULL ? text : json;
+}
+
+/* Agents and users write the facts, and a master must survive whatever they write. */
+static void try_other_types(const struct value *facts, struct value *part)
+{
+	const struct value others[] = { value_null(), value_int(INT64_MIN), value_str("%s"),
+					value_list(), value_object() };
+	const struct value original = *part;
+
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+		scoped_arena a = { 0 };
+		struct findings found;
+
+		*part = others[i];
+		found = health_judge(&a, facts);
+		CHECK_INT(findings_report(&a, &found).len, 3);
+		(void)health_plan_probes(&a, facts, HEALTH_DOCTOR);
+		(void)health_plan_trials(&a, facts);
+		(void)health_plan_secrets(&a, facts);
+		(void)health_plan_logs(&a, facts);
+	}
+	*part = original;
+	for (size_t i = 0; i < value_item_count(part); i++)
+		try_other_types(facts, value_item(part, i));
+	for (size_t i = 0; i < value_member_count(part); i++)
+		try_other_types(facts, &value_member_at(part, i)->value);
+}
+
+void health_cases_check(const struct health_case *cases, size_t count)
+{
+	scoped_buf wrong = { 0 };
+
+	for (const struct health_case *c = cases; c < cases + count; c++) {
+		scoped_arena a = { 0 };
+		struct value facts = health_case_parse(&a, c->facts);
+		const char *found;
+
+		add_defaults(&a, &facts);
+		found = health_case_summarize(&a, facts, c->words);
+		if (strcmp(found, c->findings) != 0)
+			buf_printf(&wrong, "case %td: '%s' instead of '%s'\n", c - cases, found,
+				   c->findings);
+		for (size_t i = 0; i < value_member_count(&facts); i++)
+			try_other_types(&facts, &value_member_at(&facts, i)->value);
+	}
+	buf_add_byte(&wrong, '\0');
+	CHECK_STR((const char *)wrong.data, "");
+}

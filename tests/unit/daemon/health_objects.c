@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The judges of pods, workloads, volumes, Services, Ingresses and webhooks. */
+#include "api/machinery/codec/json.h"
+#include "daemon/health/judge.h"
+#include "tests/lib/test.h"
+#include "tests/unit/daemon/health_cases.h"
+
+#define EVENT(reason, message)                                                                     \
+	", events: [{involvedObject: {uid: x}, lastTimestamp: " NEW_TIME ", reason: " reason       \
+	", message: '" message "'}]"
+
+/* ---- pods ---- */
+
+#define POD(spec, status)                                                                          \
+	"pods: [{" META(LATELY) "spec: {nodeName: a, " spec "}, status: {" status "}}]"
+#define CONTAINER(state) "phase: Running, containerStatuses: [{name: c, " state "}]"
+#define WAITS(reason, message)                                                                     \
+	POD("imagePullSecrets: [{name: k}]",                                                       \
+	    CONTAINER("state: {waiting: {reason: " reason ", message: '" message "'}}"))
+#define CRASHES(last)                                                                              \
+	POD("containers: [{name: c, resources: {limits: {memory: 9Mi}}}]",                         \
+	    CONTAINER(                                                                             \
+		    "state: {waiting: {reason: CrashLoopBackOff}}, lastState: {terminated: {" last \
+		    "}}"))
+#define RAN(restarts, from, to, reason)                                                            \
+	POD("", CONTAINER("restartCount: " restarts                                                \
+			  ", state: {running: {}}, lastState: {terminated: {exitCode: 1, "         \
+			  "startedAt: '1970-01-01T00:" from                                        \
+			  ":00Z', finishedAt: '1970-01-01T00:" to ":00Z', reason: " reason "}}"))
+#define UNREADY(state)                                                                             \
+	POD("", CONTAINER("state: {" state ": {}}") ", conditions: [{type: Ready, status: "        \
+						    "'False', lastTransitionTime: " OLD "}]")
+#define UNSCHEDULED(message)                                                                       \
+	"pods: [{" META(OLD) "spec: {tolerations: [{key: t, operator: Exists}]}, status: "         \
+			     "{conditions: [{type: PodScheduled, message: '" message "'}]}}]"
+#define EVICTED(name, time)                                                                        \
+	"{metadata: {name: " name ", creationTimestamp: " time                                     \
+	", ownerReferences: [{uid: u, controller: true}]}, "                                       \
+	"status: {phase: Failed, reason: Evicted, message: Usage of EmptyDir volume}},"
+#define DENIED(count, ago)                                                                         \
+	"status: {hasLeader: true, members: [{denials: [{who: 'system:serviceaccount:s:k', "       \
+	"lastedMs: 9000, count: " count ", agoMs: " ago                                            \
+	"}]}]}, " OBJECTS(POD("serviceAccountName: k", ""))
+
+static const struct health_case pods[] = {
+	{ OBJECTS(WAITS("ErrImagePull", "pull \"proxy/denied\": x: not found")), "warning pod s/x",
+	  "no such image" },
+	{ OBJECTS(WAITS("ErrImagePull", "access denied")) ", secrets: {s/k: {missing: true}}",
+	  "warning pod s/x", "s/k does not exist" },
+	{ OBJECTS(WAITS("ErrImagePull", "access denied")) ", secrets: {s/k: {type: Opaque}}",
+	  "warning pod s/x", "wrong type" },
+	{ OBJECTS(WAITS("ErrImagePull", "timed out")) ", secrets: {s/k: {missing: true}}",
+	  "warning pod s/x", "does not reach" },
+	{ OBJECTS(WAITS("CreateContainerConfigError", "couldn''t find key a in ConfigMap s/b")),
+	  "warning pod s/x", "missing in its ConfigMap" },
+	{ OBJECTS(WAITS("ContainerCreating", "")), "" },
+	{ OBJECTS(CRASHES("exitCode: 137, reason: OOMKilled")), "warning pod s/x", "limit of 9Mi" },
+	{ OBJECTS(CRASHES("exitCode: 0")), "warning pod s/x", "foreground" },
+	{ OBJECTS(CRASHES("exitCode: 0")
+			  EVENT("Unhealthy", "Liveness probe failed: statuscode: 404")),
+	  "warning pod s/x", "path does not exist" },
+	{ OBJECTS(CRASHES("exitCode: 1")) ", logs: {x: \"/d: Permission denied\\nbye\"}",
+	  "warning pod s/x", "fsGroup" },
+	{ OBJECTS(CRASHES("exitCode: 1")
+			  EVENT("Unhealthy", "Liveness probe failed")) ", logs: {x: no such host}",
+	  "warning pod s/x", "resolve a name" },
+	{ OBJECTS(CRASHES("exitCode: 1") ", networkpolicies: [{" META(
+		  OLD) "spec: {policyTypes: [Egress]}}]"),
+	  "warning pod s/x", "s/x limits" },
+	{ OBJECTS(RAN("3", "50", "55", "Error")), "warning pod s/x" },
+	{ OBJECTS(RAN("3", "54", "55", "Error")), "" },
+	{ OBJECTS(RAN("2", "50", "55", "Error")), "" },
+	{ OBJECTS(RAN("3", "50", "55", "Unknown")), "" },
+	{ OBJECTS(RAN("1", "50", "55", "OOMKilled")), "warning pod s/x", "on its node" },
+	{ OBJECTS(UNREADY("running") EVENT("Unhealthy", "connection refused")), "warning pod s/x",
+	  "nothing listens" },
+	{ OBJECTS(UNREADY("waiting") EVENT("FailedMount", "mount failed")), "warning pod s/x",
+	  "cannot be mounted" },
+	{ OBJECTS(POD("",
+		      "phase: Pending, initContainerStatuses: [{name: i, state: {running: {}}}]")),
+	  "warning pod s/x", "container i does not finish" },
+	{ OBJECTS(UNSCHEDULED(
+		  "1 Insufficient cpu, 1 node(s) were unschedulable. preemption: anti-affinity")),
+	  "warning pod s/x", "unrequested CPU" },
+	{ OBJECTS(UNSCHEDULED("untolerated taint") ", nodes: [{spec: {taints: [{key: t}, {key: "
+						   "gpu}]}, " IS("Ready", "True") "}]"),
+	  "warning node every node; warning pod s/x", "have the taint gpu\"" },
+	{ OBJECTS("pods: [" EVICTED("a", LATELY) EVICTED("b", LATELY) EVICTED("c", OLD) "]"),
+	  "warning pod a, b", "sizeLimit" },
+	{ OBJECTS("pods: [" EVICTED("a", LATELY) EVICTED("c", OLD) "]"), "" },
+	{ OBJECTS(POD("", "phase: Failed, reason: Terminated")), "" },
+	{ OBJECTS(POD("", "phase: Failed, reason: SysctlForbidden, message: sysctl")),
+	  "warning pod s/x", "refused by its node" },
+	{ DENIED("3", "0"), "warning RBAC s/k" },
+	{ DENIED("2", "0"), "" },
+	{ DENIED("3", "999999"), "" },
+};
+
+TEST(health, explains_pods)
+{
+	health_cases_check(pods, ARRAY_SIZE(pods));
+}
+
+/* ---- workloads and volumes ---- */
+
+#define A_NODE "nodes: [{metadata: {name: a}, " IS("Ready", "True") "}], "
+#define DAEMONS(label)                                                                             \
+	A_NODE "daemonsets: [{" META(OLD) "spec: {template: {spec: {nodeSelector: {" label         \
+					  "}}}}, status: {observedGeneration: 1}}]"
+#define CRON(event_time)                                                                           \
+	"cronjobs: [{" META(OLD) "status: {active: [{name: x}]}}], jobs: [{" META(                 \
+		LATELY) "}], "                                                                     \
+			"blockedjobs: [{involvedObject: {uid: x}, lastTimestamp: " event_time "}]"
+#define BUDGET(name, app)                                                                          \
+	"{metadata: {namespace: s, name: " name "}, spec: {selector: {matchLabels: {" app "}}}},"
+#define VOLUME_ON(node)                                                                            \
+	A_NODE "persistentvolumes: [{status: {phase: Bound}, spec: {claimRef: {namespace: s, "     \
+	       "name: v}, nodeAffinity: {required: "                                               \
+	       "{nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: " \
+	       "In, values: [" node "]}]}]}}}}], " POD(                                            \
+		       "volumes: [{persistentVolumeClaim: {claimName: v}}]", "phase: Pending")
+#define CLAIM(spec)                                                                                \
+	"storageclasses: [], persistentvolumeclaims: [{" META(OLD) "spec: {" spec                  \
+								   "}, status: {phase: Pending}}]"
+
+static const struct health_case workloads[] = {
+	{ OBJECTS("statefulsets: [{" META(OLD) "spec: {replicas: 1}}]" EVENT(
+		  "FailedCreate", "violates PodSecurity")),
+	  "warning workload s/x", "Pod Security" },
+	{ OBJECTS("services: [], statefulsets: [{" META(
+		  OLD) "spec: {replicas: 2, serviceName: h}}]"),
+	  "warning workload s/x", "no DNS names" },
+	{ OBJECTS(DAEMONS("disk: ssd")), "warning workload s/x" },
+	{ OBJECTS(DAEMONS("kubernetes.io/os: windows")), "" },
+	{ OBJECTS(CRON(NEW_TIME)), "warning workload s/x", "Forbid" },
+	{ OBJECTS(CRON(OLD)), "" },
+	{ OBJECTS("cronjobs: [{" META(OLD) "}]" EVENT("FailedCreate", "")),
+	  "warning workload s/x" },
+	{ OBJECTS("cronjobs: [{" META(OLD) "status: {lastScheduleTime: " NEW_TIME
+					   "}}]" EVENT("FailedCreate", "")),
+	  "" },
+	{ OBJECTS("horizontalpodautoscalers: [{" META(
+		  OLD) "status: {conditions: [{type: ScalingActive, status: 'False', message: "
+		       "missing request for cpu}]}}]"),
+	  "warning workload s/x", "has no request" },
+	{ OBJECTS(POD("", "") ", poddisruptionbudgets: [" BUDGET("a", "") BUDGET("b", "") "]"),
+	  "warning workload s/a, s/b" },
+	{ OBJECTS(POD("", "") ", poddisruptionbudgets: [" BUDGET("a", "") BUDGET("b", "k: v") "]"),
+	  "" },
+	{ OBJECTS(VOLUME_ON("gone")), "warning volume s/v; effect pod s/x", "node gone" },
+	{ OBJECTS(VOLUME_ON("a")), "warning pod s/x" },
+	{ OBJECTS(CLAIM("volumeName: v")), "warning volume s/x", "v does not exist" },
+	{ OBJECTS(CLAIM("storageClassName: c") ", persistentvolumes: [{spec: {storageClassName: "
+					       "c}, status: {phase: Released}}]"),
+	  "warning volume s/x", "Released" },
+	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {phase: Degraded, claim: s/c}}]"),
+	  "warning volume s/c" },
+};
+
+TEST(health, explains_workloads_and_volumes)
+{
+	health_cases_check(workloads, ARRAY_SIZE(workloads));
+}
+
+/* ---- Services and Ingresses ---- */
+
+#define BACKEND(port)                                                                              \
+	"services: [{" META(                                                                       \
+		OLD) "spec: {ports: [{port: 80, protocol: TCP, targetPort: " port "}]}}], "        \
+		     "endpointslices: [{metadata: {namespace: s, labels: "                         \
+		     "{kubernetes.io/service-name: x}}, endpoints: [{targetRef: {uid: "            \
+		     "x}}]}], " POD("containers: [{ports: [{name: web, containerPort: 8080, "      \
+				    "protocol: TCP}, {containerPort: 53, protocol: UDP}]}]",       \
+				    "")
+#define PROBED(type, result)                                                                       \
+	", machines: [{name: a, pod: {addresses: []}, probes: [{type: " type                       \
+	", target: s/x, port: 80, result: " result "}]}]"
+#define POLICY(rule)                                                                               \
+	", networkpolicies: [{" META(OLD) "spec: {policyTypes: [Ingress], ingress: [{" rule "}]}}" \
+					  "]"
+#define BALANCER(address, owners)                                                                  \
+	OBJECTS(A_NODE "bgppeers: [], services: [{metadata: {name: x, creationTimestamp: " OLD     \
+		       ", finalizers: [tripod.io/load-balancer]}, spec: {type: LoadBalancer}, "    \
+		       "status: {loadBalancer: {ingress: [{ip: " address "}]}}}]")                 \
+	", machines: [{name: a, hardware: [a], subnets: [10.0.0.1/24], pod: {addresses: []}, "     \
+	"probes: [{type: arp, target: " address ", owners: [" owners "]}]}]"
+#define INGRESS(name, spec)                                                                        \
+	"{metadata: {namespace: s, name: " name ", creationTimestamp: " OLD                        \
+	"}, spec: {ingressClassName: tripod, " spec "}, status: {loadBalancer: {ingress: [{}]}}},"
+#define TLS(secret)                                                                                \
+	OBJECTS("ingresses: [" INGRESS("i", "tls: [{hosts: [a.b.c], secretName: k}]") "]")         \
+	", secrets: {s/k: {" secret "}}"
+#define CERTIFICATE(name, end)                                                                     \
+	"hasKey: true, certificate: {names: ['DNS:" name "'], endsS: " end "}"
+#define RULE(path) "rules: [{host: h, http: {paths: [{path: " path "}]}}]"
+#define TO_X                                                                                       \
+	"ingresses: [" INGRESS("i",                                                                \
+			       "defaultBackend: {service: {name: x, port: {number: 80}}}") "], "
+#define TWO_NODES                                                                                  \
+	"nodes: [{metadata: {name: a}, " IS("Ready", "True") "}, {metadata: {name: b}, " IS(       \
+		"Ready", "True") "}], "
+
+static const struct health_case services[] = {
+	{ OBJECTS(BACKEND("web")), "" },
+	{ OBJECTS(BACKEND("http")) PROBED("tcp", "refused"), "warning Service s/x",
+	  "the name http" },
+	{ OBJECTS(BACKEND("53")), "warning Service s/x", "as UDP" },
+	{ OBJECTS(BACKEND("80")) PROBED("tcp", "refused"), "warning Service s/x", "declare 8080" },
+	{ OBJECTS(BACKEND("8080")) PROBED("tcp", "refused"), "warning Service s/x", "localhost" },
+	{ OBJECTS(BACKEND("web")) PROBED("host", "timeout"), "warning Service s/x", "node port" },
+	{ OBJECTS(BACKEND("web") POLICY("ports: [{port: 80}]")) PROBED("tcp", "timeout"),
+	  "warning Service s/x", "not its port" },
+	{ OBJECTS(BACKEND("web") POLICY("ports: [{port: web}]")) PROBED("tcp", "timeout"), "" },
+	{ OBJECTS(BACKEND("web") POLICY("from: [{podSelector: {matchLabels: {a: b}}}]"))
+		  PROBED("tcp", "timeout"),
+	  "warning Service s/x", "match no pod" },
+	{ OBJECTS(BACKEND("web") POLICY("from: [{podSelector: {}}]")) PROBED("tcp", "timeout"),
+	  "" },
+	{ OBJECTS(TWO_NODES TO_X BACKEND("web") POLICY("from: [{podSelector: {}}]")),
+	  "warning Ingress s/i", "ipBlock" },
+	{ OBJECTS(TWO_NODES TO_X BACKEND("web") POLICY("from: [{ipBlock: {}}]")), "" },
+	{ OBJECTS("pods: [], endpointslices: [], services: [{" META(OLD) "}]"),
+	  "warning Service s/x", "neither" },
+	{ OBJECTS("pods: [], services: [{" META(
+		  OLD) "spec: {type: ExternalName, externalName: 10.0.0.1}}]"),
+	  "warning Service s/x" },
+	{ OBJECTS("loadbalancerpools: [], services: [{" META(OLD) "spec: {type: LoadBalancer}}]"),
+	  "warning Service s/x", "no LoadBalancerPool" },
+	{ BALANCER("10.0.0.9", "a"), "" },
+	{ BALANCER("10.0.0.9", "a, b"), "warning Service x", "another host" },
+	{ BALANCER("10.0.1.9", ""), "warning Service x", "outside the nodes' subnet" },
+	{ TLS("missing: true"), "warning Ingress s/i", "s/k does not exist" },
+	{ TLS("hasKey: true"), "warning Ingress s/i", "lacks a certificate" },
+	{ TLS(CERTIFICATE("*.b.c", "99999999")), "" },
+	{ TLS(CERTIFICATE("*.c", "99999999")), "warning Ingress s/i", "not valid for a host" },
+	{ TLS(CERTIFICATE("a.b.c", "3600")), "warning Ingress s/i", "has expired" },
+	{ TLS(CERTIFICATE("a.b.c", "3700")), "warning Ingress s/i", "ends on" },
+	{ OBJECTS("ingresses: [" INGRESS("i", RULE("/")) INGRESS("k", RULE("/"))
+			  INGRESS("l", RULE("/a")) "]"),
+	  "warning Ingress s/k" },
+	{ OBJECTS("gateways: [], httproutes: [{" META(
+		  OLD) "spec: {parentRefs: [{kind: Gateway, name: g}]}}]"),
+	  "warning Gateway s/x", "s/g does not" },
+	{ OBJECTS("httproutes: [{" META(OLD) "status: {parents: [{conditions: [{type: "
+					     "ResolvedRefs, status: 'False', reason: R}]}]}}]"),
+	  "warning Gateway s/x" },
+};
+
+TEST(health, explains_services_and_ingresses)
+{
+	health_cases_check(services, ARRAY_SIZE(services));
+}
+
+/* ---- webhooks ---- */
+
+#define DEFINITION                                                                                 \
+	"customresourcedefinitions: [{metadata: {name: d}, spec: {group: g, scope: Namespaced, "   \
+	"names: {kind: K, plural: ks}, "                                                           \
+	"conversion: {strategy: Webhook, webhook: {clientConfig: {service: {namespace: s, name: "  \
+	"w}}}}, versions: [{name: v0}, "                                                           \
+	"{name: v1, served: true, schema: {openAPIV3Schema: {required: [spec], properties: "       \
+	"{spec: {required: [a, b], "                                                               \
+	"properties: {a: {type: string, enum: [e]}, b: {type: integer}, c: {}}}}}}}]}}]"
+#define HOOK                                                                                       \
+	"validatingwebhookconfigurations: [{webhooks: [{name: w, rules: [{operations: ['*'], "     \
+	"apiGroups: [g], resources: [ks]}]}]}]"
+#define CALLS(first, second)                                                                       \
+	OBJECTS(HOOK)                                                                              \
+	", status: {hasLeader: true, members: [{webhookCalls: [{who: w, what: 'Post \"timeout\": " \
+	"x509', " first "}]}, {webhookCalls: [{who: w, " second "}]}]}"
+
+static const struct health_case webhooks[] = {
+	{ OBJECTS(DEFINITION), "" },
+	{ OBJECTS(DEFINITION ", services: [], endpointslices: []"), "error webhook d",
+	  "s/w does not exist" },
+	{ OBJECTS(DEFINITION) ", trials: [{definition: d, error: 'conversion webhook: expired'}]",
+	  "error webhook d", "renew" },
+	{ CALLS("count: 1, agoMs: 5", "count: 0, agoMs: 9"), "error webhook w",
+	  "fit the caBundle" },
+	{ CALLS("count: 1, agoMs: 9", "count: 0, agoMs: 5"), "" },
+	{ CALLS("count: 1, agoMs: 999999", "agoMs: 9999999"), "" },
+};
+
+TEST(health, explains_webhooks)
+{
+	health_cases_check(webhooks, ARRAY_SIZE(webhooks));
+}
+
+TEST(health, reaches_the_webhooks_of_custom_resources)
+{
+	scoped_arena a = { 0 };
+	const struct value facts = health_case_parse(
+		&a, OBJECTS("namespaces: [{metadata: {name: s}}], " DEFINITION "," HOOK));
+	const struct value trials = health_plan_trials(&a, &facts);
+
+	CHECK_INT(trials.len, 4);
+	CHECK_STR(value_get_cstr(&a, value_at(&trials, 2), "path"),
+		  "/apis/g/v1/namespaces/s/ks?dryRun=All");
+	CHECK_STR(arena_json_text(&a, value_path(value_at(&trials, 2), "body.spec")),
+		  "{\"a\":\"e\",\"b\":1}");
+	CHECK_STR(value_get_cstr(&a, value_at(&trials, 3), "path"), "/apis/g/v1/ks?limit=1");
+}
+
+TEST(health, asks_only_for_secrets_with_valid_names)
+{
+	scoped_arena a = { 0 };
+	const struct value facts = health_case_parse(
+		&a, OBJECTS("ingresses: [" INGRESS(
+			    "i", "tls: [{}, {secretName: k}, {secretName: k}, {secretName: ../x}, "
+				 "{secretName: 'a?b'}]") "]"));
+	const struct value names = health_plan_secrets(&a, &facts);
+
+	CHECK_STR(arena_json_text(&a, &names), "[\"s/k\"]");
+}

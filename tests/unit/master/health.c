@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a master makes of findings: the choice of pods, the schedule of probes, alerts and the metric. */
+#include "api/machinery/codec/json.h"
+#include "master/alerts/findings.h"
+#include "master/health/facts.h"
+#include "master/health/metric.h"
+#include "master/health/watch_step.h"
+#include "tests/lib/test.h"
+#include "tests/unit/tables.h"
+
+#define READY "conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'True'}]"
+
+TEST(health, decodes_only_pods_that_may_be_troubled)
+{
+	static const struct {
+		const char *pod;
+		bool is_well;
+	} cases[] = {
+		{ "{status: {" READY ", containerStatuses: [{restartCount: 2}]}}", true },
+		{ "{status: {phase: Succeeded}}", true },
+		{ "{status: {" READY ", containerStatuses: [{}, {restartCount: 3}]}}", false },
+		{ "{metadata: {deletionTimestamp: '2020-01-01T00:00:00Z'}, status: {" READY "}}",
+		  false },
+		{ "{status: {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, "
+		  "status: 'False'}]}}",
+		  false },
+		{ "{}", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		scoped_arena a = { 0 };
+		const char *yaml =
+			arena_printf(&a, "{apiVersion: v1, kind: Pod, %s", cases[i].pod + 1);
+
+		CHECK_INT(health_is_pod_well(table_store(&a, yaml)), cases[i].is_well);
+	}
+	CHECK(!health_is_pod_well(BYTES_STR("damaged")));
+}
+
+TEST(health, probes_again_soon_after_a_fault_and_in_a_new_term)
+{
+	const uint64_t interval_ms = watch_interval(86400000);
+	struct watch_schedule s = { 0 };
+
+	CHECK_INT(interval_ms, WATCH_INTERVAL_MS);
+	CHECK_INT(watch_interval(1000), WATCH_INTERVAL_MIN_MS);
+	CHECK(watch_is_due(&s, 1, interval_ms, 5) && !watch_is_current(&s, 0, 5));
+	watch_record(&s, 1, false, 1000);
+	CHECK(!watch_is_due(&s, 1, interval_ms, 999 + interval_ms));
+	CHECK(watch_is_due(&s, 1, interval_ms, 1000 + interval_ms));
+	CHECK(watch_is_due(&s, 2, interval_ms, 1000));
+	CHECK(watch_is_current(&s, 1, 2000) && !watch_is_current(&s, 2, 2000));
+	CHECK(!watch_is_current(&s, 1, 1000 + 3 * interval_ms));
+	watch_record(&s, 1, true, 1000);
+	CHECK(watch_is_due(&s, 1, interval_ms, 1000 + WATCH_RETRY_MS));
+	for (int i = 0; i < 9; i++)
+		watch_record(&s, 1, true, 1000);
+	CHECK(!watch_is_due(&s, 1, interval_ms, 999 + interval_ms));
+}
+
+TEST(health, probes_only_for_readers_that_keep_coming)
+{
+	struct watch_schedule s = { 0 };
+	uint64_t now_ms = 1000000;
+
+	for (int minute = 0; minute < 5; minute++, now_ms += 60000)
+		CHECK(!watch_note_reader(&s, now_ms));
+	CHECK(watch_note_reader(&s, now_ms));
+	CHECK(!watch_note_reader(&s, now_ms + WATCH_INTERVAL_MS + 1));
+}
+
+static struct findings make_findings(struct arena *a)
+{
+	static const struct finding all[] = {
+		{ CHECK_MasterIsolated, FINDING_ERROR, "m", "t" },
+		{ CHECK_NodeLost, FINDING_ERROR, "n", "t" },
+		{ CHECK_NodeNotReady, FINDING_ERROR, "n", "t", .detail = "d", .is_effect = true },
+		{ CHECK_NodeNotReady, FINDING_ERROR, "n", "again", .is_effect = true },
+		{ CHECK_StoreFull, FINDING_ERROR, NULL, "t", .instance = "store" },
+		{ CHECK_PodCrashes, FINDING_WARNING, "s/\"\n", "t" },
+		{ CHECK_NodeNotExamined, FINDING_SKIPPED, "k", "t" },
+	};
+	struct findings list = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+		health_findings_add(a, &list, all[i]);
+	return list;
+}
+
+TEST(health, gives_alerts_their_released_keys)
+{
+	scoped_arena a = { 0 };
+	const struct findings list = make_findings(&a);
+	const struct value own = alert_findings_select(&a, &list, true, false);
+	const struct value record =
+		*table_parse(&a, "alerts: {PodNetworkDown n: {summary: s}, MemberLost m: {}}");
+	struct value cluster = alert_findings_select(&a, &list, false, false);
+
+	CHECK_STR(arena_json_text(&a, &own), "{\"NoMajority m\":\"m: t\"}");
+	alert_findings_assume(&a, &record, &cluster);
+	CHECK_STR(arena_json_text(&a, &cluster), "{\"NodeNotReady n\":\"n: t (d)\",\"StoreFull "
+						 "store\":\"t\",\"PodNetworkDown n\":\"s\"}");
+	CHECK_INT(alert_findings_select(&a, &list, false, true).len, 3);
+}
+
+static const char *write_series(struct arena *a, const struct findings *list, bool leads)
+{
+	scoped_buf out = { 0 };
+	const char *series = "";
+	char *rest;
+
+	health_metric_write(list, leads, &out);
+	rest = arena_text(a, buf_bytes(&out));
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
+		if (line[0] == 't')
+			series = arena_printf(a, "%s%s\n", series, line + strlen("tripod_"));
+	return series;
+}
+
+TEST(health, publishes_each_finding_once)
+{
+	scoped_arena a = { 0 };
+	const struct findings list = make_findings(&a);
+
+	CHECK_STR(write_series(&a, &list, true),
+		  "finding{check=\"MasterIsolated\",alert=\"NoMajority\",where=\"m\"} 1\n"
+		  "finding{check=\"NodeLost\",alert=\"\",where=\"n\"} 1\n"
+		  "finding{check=\"NodeNotReady\",alert=\"NodeNotReady\",where=\"n\"} 1\n"
+		  "finding{check=\"StoreFull\",alert=\"StoreFull\",where=\"store\"} 1\n"
+		  "finding{check=\"PodCrashes\",alert=\"WorkloadFailing\",where=\"s/\\\"?\"} 1\n"
+		  "findings{level=\"warning\"} 1\nfindings{level=\"error\"} 3\n");
+	CHECK_STR(write_series(&a, &list, false),
+		  "finding{check=\"MasterIsolated\",alert=\"NoMajority\",where=\"m\"} 1\n"
+		  "findings{level=\"warning\"} 0\nfindings{level=\"error\"} 1\n");
+}
