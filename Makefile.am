@@ -31,6 +31,7 @@ include ctrl/local.mk
 include ctrl/gc/local.mk
 include sched/local.mk
 include agent/local.mk
+include edge/local.mk
 include daemon/local.mk
 include master/local.mk
 include cli/local.mk

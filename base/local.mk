@@ -37,12 +37,19 @@ base_libbase_a_SOURCES = \
 	base/os/file.h \
 	base/fair_queue.c \
 	base/fair_queue.h \
+	base/fields.c \
+	base/fields.h \
 	base/flow_pool.c \
 	base/flow_pool.h \
 	base/heap.c \
 	base/heap.h \
 	base/ip.c \
 	base/ip.h \
+	base/os/code_pages.c \
+	base/os/code_pages.h \
+	base/os/jail.c \
+	base/os/jail.h \
+	base/os/jail_filter.c \
 	base/os/kernel_module.c \
 	base/os/kernel_module.h \
 	base/os/library.c \

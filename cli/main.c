@@ -27,6 +27,7 @@
 #include "daemon/client/terminal.h"
 #include "workers/volume_task/task.h"
 #include "daemon/order_launch.h"
+#include "edge/main.h"
 
 /* Otherwise files and sockets would get the numbers of closed streams, and be taken for them. */
 static struct err *open_standard_streams(void)
@@ -146,6 +147,7 @@ static const struct hidden_command {
 	int (*run)(char **args); /* Gets what follows the word. */
 } hidden_commands[] = {
 	{ JOB_PROGRAM, 0, 1, 1, image_job_main },
+	{ EDGE_COMMAND, 1, 1, 1, edge_main },
 	{ VOLUME_JOB_COMMAND, 1, 4, 4, volume_job_main },
 	{ REPLICATED_JOB_COMMAND, 1, 0, 0, replicated_job_main },
 	{ DIAGNOSIS_COMMAND, 1, 0, 0, examine_main },

@@ -9,11 +9,11 @@
  */
 #include "daemon/memory_trim.h"
 
-#include <link.h>
 #include <malloc.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <unistd.h>
+
+#include "base/os/code_pages.h"
 
 #define CHECK_MS (15 * 1000)
 
@@ -41,31 +41,13 @@ static struct memory_usage measure_usage(void)
 				      .unused = resident > allocated ? resident - allocated : 0 };
 }
 
-/* Segments that are not writable equal the file and can be dropped. */
-static int release_code_pages(struct dl_phdr_info *object, size_t size, void *data)
-{
-	uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
-
-	if (strchr(object->dlpi_name, '/') == NULL && object->dlpi_name[0] != '\0')
-		return 0; /* The vDSO. "" is this program. */
-	for (size_t i = 0; i < object->dlpi_phnum; i++) {
-		const ElfW(Phdr) *p = &object->dlpi_phdr[i];
-		uintptr_t begin = object->dlpi_addr + p->p_vaddr;
-
-		if (p->p_type == PT_LOAD && (p->p_flags & PF_W) == 0)
-			madvise((void *)(begin & ~(page - 1)), p->p_memsz + (begin & (page - 1)),
-				MADV_DONTNEED);
-	}
-	return 0;
-}
-
 static void on_timer(struct loop_timer *timer)
 {
 	struct memory_trim *h = container_of(timer, struct memory_trim, timer);
 	enum memory_trim_reason reason = memory_trim_decide(&h->state, measure_usage());
 
 	if (!h->started || reason == MEMORY_TRIM_IDLE)
-		dl_iterate_phdr(release_code_pages, NULL);
+		code_pages_release();
 	/* Trims once after the start, which often frees less than the thresholds. */
 	if (!h->started || reason != MEMORY_TRIM_NOT)
 		malloc_trim(0);
@@ -92,5 +74,5 @@ void memory_trim_above(size_t bytes)
 	if (read_resident_bytes(true) <= bytes)
 		return;
 	malloc_trim(0);
-	dl_iterate_phdr(release_code_pages, NULL);
+	code_pages_release();
 }

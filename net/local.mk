@@ -19,6 +19,7 @@ net_libnet_a_SOURCES = \
 	net/conn/conn_output.c \
 	net/conn/tcp_probe.c \
 	net/conn/tcp_probe.h \
+	net/conn/handover.h \
 	net/conn/name_lookup.c \
 	net/conn/name_lookup.h \
 	net/conn/splice.c \

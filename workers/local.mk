@@ -38,9 +38,6 @@ agent_runtime_image_libimage_a_SOURCES += \
 	workers/image/image_docker.h \
 	workers/image/image_refusal.c \
 	workers/image/image_refusal.h \
-	workers/image/jail.c \
-	workers/image/jail.h \
-	workers/image/jail_filter.c \
 	workers/image/job_archive.c \
 	workers/image/job_decompress.c \
 	workers/image/job_documents.c \

@@ -4,6 +4,8 @@ agent_network_libnetwork_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(NFTA
 # Libraries to link after agent/network/libnetwork.a.
 NETWORK_LIBS = $(NFTABLES_LIBS) $(CONNTRACK_LIBS) $(LDNS_LIBS)
 agent_network_libnetwork_a_SOURCES = \
+	agent/edge/process.c \
+	agent/edge/process.h \
 	agent/network/balancer/announce.c \
 	agent/network/balancer/announce.h \
 	agent/network/balancer/balancer_addresses.c \
@@ -12,17 +14,14 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/balancer/balancers.h \
 	agent/network/balancer/election.c \
 	agent/network/balancer/election.h \
-	agent/network/dns/dns.h \
-	agent/network/dns/dns_forward.c \
-	agent/network/dns/dns_forward.h \
-	agent/network/dns/dns_records.c \
+	agent/network/dns/dns_feed.c \
+	agent/network/dns/dns_feed.h \
 	agent/network/dns/dns_saved.c \
 	agent/network/dns/dns_saved.h \
-	agent/network/dns/dns_server.c \
-	agent/network/dns/dns_server.h \
+	agent/network/dns/dns_text.c \
+	agent/network/dns/dns_text.h \
 	agent/network/dns/dns_watch.c \
 	agent/network/dns/dns_watch.h \
-	agent/network/dns/dns_wire.c \
 	agent/network/dns/resolv_conf.c \
 	agent/network/dns/resolv_conf.h \
 	agent/network/firewall.c \

@@ -3,7 +3,7 @@
  * wiring: the network of a node.
  *
  *   services, endpointslices -> services (rows) -> rules -> nftables
- *                                               -> DNS
+ *                                               -> DNS and health ports, in edge/
  *   nodes -> node_rows -> routes -> netlink
  *                      -> rules (pod networks)
  *                      -> attach (podCIDR)
@@ -20,7 +20,7 @@
 #include <stdio.h>
 
 #include "agent/network/balancer/balancers.h"
-#include "agent/network/dns/dns_server.h"
+#include "agent/network/dns/dns_feed.h"
 #include "agent/network/firewall.h"
 #include "agent/network/network.h"
 #include "agent/network/node_rows.h"
@@ -83,10 +83,9 @@ struct network {
 	struct firewall *firewall;
 	struct sysctl_needs sysctls;
 	struct loop_timer check;
-	struct dns_saved *names; /* NULL: the node serves no DNS. */
-	struct dns_server *dns;
-	struct dns_watch *dns_settings; /* NULL like `names`. */
-	struct health_ports *health;    /* NULL with another service proxy. */
+	struct edge_process *edge;
+	struct dns_feed *dns;        /* NULL: the node serves no DNS. */
+	struct health_ports *health; /* NULL with another service proxy. */
 	struct balancers *balancers;
 	struct events *events; /* NULL = none. */
 	struct loop_later nodes_later;
@@ -241,6 +240,27 @@ static size_t list_masters(const struct network *n, struct cidr *out)
 	return count;
 }
 
+/* The node's own addresses are known before any Node is. */
+static void set_dns_pods(struct network *n)
+{
+	scoped_free struct cidr *ranges =
+		mem_alloc((n->pods.count * POD_IPS_MAX + 2) * sizeof(*ranges));
+	size_t count = 0;
+
+	if (n->dns == NULL)
+		return;
+	for (int v6 = 0; v6 < 2; v6++) {
+		if (get_node_address(n, v6) != NULL)
+			count += cidr_parse_network(BYTES_STR(get_node_address(n, v6)),
+						    &ranges[count]);
+	}
+	MAP_FOR(const struct pod_addresses, pod, &n->pods) {
+		for (size_t i = 0; i < pod->count; i++)
+			ranges[count++] = cidr_of_ip(&pod->ips[i]);
+	}
+	dns_feed_set_clients(n->dns, EDGE_DNS_PODS, ranges, count);
+}
+
 static void set_neighbours(struct network *n, const struct node_lists *l)
 {
 	size_t count = 0, max = l->cidr_count + l->address_count;
@@ -261,29 +281,8 @@ static void set_neighbours(struct network *n, const struct node_lists *l)
 	n->reserved_count =
 		n->neighbour_count + list_masters(n, n->neighbours + n->neighbour_count);
 	rules_set_reserved(n->rules, n->neighbours, n->reserved_count);
-}
-
-/* True for pods, nodes and local processes. */
-static bool is_neighbour(void *data, const struct ip *ip)
-{
-	const struct network *n = data;
-	char text[IP_TEXT_MAX];
-	const char *own;
-
-	if (ip->len == 4 && ip->bytes[0] == 127)
-		return true;
-	for (size_t i = 0; i < n->neighbour_count; i++)
-		if (cidr_has(&n->neighbours[i], ip))
-			return true;
-	MAP_FOR(const struct pod_addresses, pod, &n->pods) {
-		for (size_t i = 0; i < pod->count; i++)
-			if (ip_cmp(&pod->ips[i], ip) == 0)
-				return true;
-	}
-	own = get_node_address(n, ip->len == 16);
-	ip_text(ip, text);
-	return (own != NULL && strcmp(own, text) == 0) ||
-	       strcmp(n->config.cluster_dns, text) == 0 || strcmp(text, "::1") == 0;
+	if (n->dns != NULL)
+		dns_feed_set_clients(n->dns, EDGE_DNS_NODES, n->neighbours, n->neighbour_count);
 }
 
 /* count 0: the pod was removed. */
@@ -499,8 +498,8 @@ static void on_event(struct client_watch *watch, const struct client_event *even
 		return;
 	if (masters)
 		loop_later(w->network->config.loop, &w->network->nodes_later, on_nodes_later);
-	if (w->network->names != NULL)
-		dns_saved_changed(w->network->names);
+	if (w->network->dns != NULL)
+		dns_feed_note(w->network->dns, event, w->kind == KIND_SLICES);
 	if (w->network->begun && w->network->health != NULL)
 		health_ports_update(w->network->health);
 	rules_update(w->network->rules);
@@ -579,6 +578,7 @@ static void set_host_ports(void *data, const char *uid, const struct ip *pods, s
 	struct network *n = data;
 
 	set_pod_addresses(n, uid, pods, pod_count);
+	set_dns_pods(n);
 	rules_set_host_ports(n->rules, uid, pods, pod_count, ports, count);
 	if (n->config.cni == CNI_MODE_EXTERNAL && n->closing == 0)
 		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
@@ -616,18 +616,6 @@ static void open_balancers(struct network *n)
 	n->balancers = balancers_new(&config);
 }
 
-static void open_names(struct network *n)
-{
-	const struct dns_watch_config config = { .client = n->config.client,
-						 .events = n->events,
-						 .dir = n->config.dir,
-						 .domain = n->config.cluster_domain,
-						 .address = n->config.cluster_dns };
-
-	n->names = dns_saved_open(n->config.loop, n->config.dir, &n->services);
-	n->dns_settings = dns_watch_new(&config);
-}
-
 const char *network_dns_endpoint(const struct network *n)
 {
 	const struct network_config *c = &n->config;
@@ -637,24 +625,36 @@ const char *network_dns_endpoint(const struct network *n)
 	return get_node_address(n, strchr(c->cluster_dns, ':') != NULL);
 }
 
-static void open_dns(struct network *n)
+/* One process serves DNS and health ports. */
+static void open_edge(struct network *n)
 {
-	struct dns_server_config config = { .loop = n->config.loop,
-					    .names = n->names,
-					    .settings = n->dns_settings,
-					    .address = n->config.cluster_dns,
-					    .endpoint = network_dns_endpoint(n),
-					    .port = PROXY_DNS_PORT,
-					    .domain = n->config.cluster_domain,
-					    .resolv_conf = n->config.resolv_conf,
-					    .is_allowed = is_neighbour,
-					    .data = n };
-	scoped_err struct err *e = NULL;
+	const struct network_config *c = &n->config;
 
-	if (n->names == NULL || n->dns != NULL)
-		return;
-	e = dns_server_open(&config, &n->dns);
-	setup_report(n->config.setup, "DNS server", e == NULL ? NULL : e->message);
+	n->edge = edge_process_new(
+		&(struct edge_process_config){ .loop = c->loop,
+					       .setup = c->setup,
+					       .role = EDGE_SERVICES,
+					       .title = "process of DNS and health ports" });
+	if (!c->external_proxy)
+		n->health = health_ports_new(c->loop, n->edge, &n->services, n->rules, c->setup,
+					     c->node_address_v6 != NULL);
+	if (c->cluster_dns[0] != '\0')
+		n->dns = dns_feed_open(
+			&(struct dns_feed_config){ .loop = c->loop,
+						   .edge = n->edge,
+						   .setup = c->setup,
+						   .client = c->client,
+						   .events = n->events,
+						   .services = &n->services,
+						   .dir = c->dir,
+						   .domain = c->cluster_domain,
+						   .address = c->cluster_dns,
+						   .endpoint = network_dns_endpoint(n),
+						   .port = PROXY_DNS_PORT,
+						   .resolv_conf = c->resolv_conf });
+	set_dns_pods(n);
+	if (n->health != NULL || n->dns != NULL)
+		edge_process_start(n->edge);
 }
 
 static void add_running_pod(void *data, const char *ns, const char *name, const char *uid,
@@ -731,9 +731,6 @@ static void open_rules(struct network *n)
 	nft_watch(rules_nft(n->rules), n->config.loop, n->config.setup, on_iptables, n);
 	n->firewall = firewall_open(n->config.loop, n->config.setup, n->config.node_address != NULL,
 				    config.v6);
-	if (!config.external_proxy)
-		n->health = health_ports_new(n->config.loop, &n->services, n->rules,
-					     n->config.setup, n->config.node_address_v6 != NULL);
 }
 
 /* Parses "10.0.0.1:6443"; host names are skipped. */
@@ -800,7 +797,8 @@ static void on_check(struct loop_timer *timer)
 	firewall_check(n->firewall);
 	if (n->bridge != NULL)
 		pod_bridge_check(n->bridge);
-	open_dns(n);
+	if (n->dns != NULL)
+		dns_feed_check(n->dns);
 	if (n->health != NULL)
 		health_ports_check(n->health);
 	attach_check(n->attach);
@@ -869,9 +867,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 	network_sysctl_tune();
 	check_kernel(n);
 	open_balancers(n);
-	if (n->config.cluster_dns[0] != '\0')
-		open_names(n);
-	open_dns(n);
+	open_edge(n);
 	open_routing(n);
 	loop_timer_init(&n->check, n->config.loop, on_check);
 	loop_timer_start(&n->check, CHECK_MS);
@@ -912,8 +908,8 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	loop_timer_stop(&n->check);
 	events_close(n->events);
 	n->events = NULL;
-	n->closing = 5 + (n->health != NULL) + (n->dns != NULL) + (n->names != NULL) +
-		     (n->policies != NULL) + (n->bridge != NULL) + (n->wireguard != NULL);
+	n->closing = 6 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL) +
+		     (n->wireguard != NULL);
 	if (n->wireguard != NULL)
 		wireguard_close(n->wireguard, on_part_closed, n);
 	nft_unwatch(rules_nft(n->rules), on_part_closed, n);
@@ -925,13 +921,12 @@ void network_close(struct network *n, void (*closed)(void *data), void *data)
 	balancers_close(n->balancers, on_part_closed, n);
 	firewall_close(n->firewall, on_part_closed, n);
 	routing_free(n->routing);
-	if (n->health != NULL)
-		health_ports_close(n->health, on_part_closed, n);
+	edge_process_close(n->edge, on_part_closed, n);
+	health_ports_free(n->health);
+	n->health = NULL;
 	if (n->dns != NULL)
-		dns_server_close(n->dns, on_part_closed, n);
-	dns_watch_free(n->dns_settings);
-	if (n->names != NULL)
-		dns_saved_close(n->names, on_part_closed, n);
+		dns_feed_close(n->dns, on_part_closed, n);
+	n->dns = NULL;
 }
 
 struct pod_network *network_pods(struct network *n)

@@ -32,8 +32,10 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "net/conn/conn_impl.h"
+#include "net/conn/handover.h"
 
 #define BACKLOG 4096 /* net.core.somaxconn may lower it. */
+#define DESCRIPTOR_PREFIX "descriptor:"
 
 METRIC_COUNTER(connections_accepted, "tripod_connections_accepted_total", "Connections accepted");
 METRIC_COUNTER(connections_refused, "tripod_connections_refused_total",
@@ -267,6 +269,49 @@ static struct err *make_socket(const struct listener_config *config,
 	return NULL;
 }
 
+struct err *listener_bind(const struct listener_config *config, int *ret_fd)
+{
+	struct address_socket address;
+	scoped_fd fd = -1;
+
+	ASSERT(!config->shared);
+	TRY(address_to_socket(&config->address, &address));
+	TRY(make_socket(config, &address, &fd));
+	if (listen(fd, BACKLOG) != 0)
+		return err_errno(errno, "cannot listen on %s", config->address.text);
+	*ret_fd = fd;
+	fd = -1;
+	return NULL;
+}
+
+struct address address_of_descriptor(int fd)
+{
+	struct address address;
+
+	snprintf(address.text, sizeof(address.text), DESCRIPTOR_PREFIX "%d", fd);
+	return address;
+}
+
+/* A new socket for the address, or the one that it names. */
+static struct err *get_socket(const struct listener_config *config,
+			      struct address_socket *ret_address, int *ret_fd)
+{
+	const size_t prefix_len = strlen(DESCRIPTOR_PREFIX);
+	scoped_fd fd = -1;
+
+	if (strncmp(config->address.text, DESCRIPTOR_PREFIX, prefix_len) != 0) {
+		TRY(address_to_socket(&config->address, ret_address));
+		return make_socket(config, ret_address, ret_fd);
+	}
+	fd = (int)strtol(config->address.text + prefix_len, NULL, 10);
+	*ret_address = (struct address_socket){ .len = sizeof(ret_address->local) };
+	if (getsockname(fd, &ret_address->any, &ret_address->len) != 0)
+		return err_errno(errno, "cannot use %s", config->address.text);
+	*ret_fd = fd;
+	fd = -1;
+	return NULL;
+}
+
 /* Passes the socket to libuv and reads its actual address. libuv owns fd in any case. */
 static int open_stream(struct listener *l, int fd, const struct address_socket *address)
 {
@@ -319,8 +364,7 @@ static struct err *open_listener(struct loop *loop, const struct listener_config
 
 	if (loop_uv(loop) == NULL)
 		return err_new(ERR_UNIMPLEMENTED, "a virtual loop has no sockets");
-	TRY(address_to_socket(&config->address, &address));
-	TRY(make_socket(config, &address, &fd));
+	TRY(get_socket(config, &address, &fd));
 	l = NEW(struct listener);
 	list_init(&l->shared);
 	l->loop = loop;

@@ -4,7 +4,7 @@
  * response of an upstream server to a valid query. A reply must match the query and fit its
  * transport. Or it selects a text of the DNS settings, or of the names of the API.
  */
-#include "agent/network/dns/dns.h"
+#include "edge/dns/dns.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/api_names.h"
 #include "tests/fuzz/fuzz.h"

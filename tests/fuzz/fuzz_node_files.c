@@ -13,7 +13,7 @@
 #include "agent/network/bgp/bird_config.h"
 #include "agent/pod/cdi/cdi.h"
 #include "agent/pod/cpus/cpu_policy.h"
-#include "agent/network/ingress/password.h"
+#include "edge/logins/password.h"
 #include "agent/network/dns/resolv_conf.h"
 #include "agent/pod/env.h"
 #include "agent/pod/user.h"

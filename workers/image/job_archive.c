@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #include "workers/image/image_docker.h"
-#include "workers/image/jail.h"
+#include "base/os/jail.h"
 #include "workers/image/jobs.h"
 #include "workers/image/messages.h"
 #include "agent/runtime/image/image_library.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: decompresses a layer with gzip or zstd. Any other content passes unchanged. */
-#include "workers/image/jail.h"
+#include "base/os/jail.h"
 #include "workers/image/jobs.h"
 #include "agent/runtime/image/image_library.h"
 #include "base/os/file.h"

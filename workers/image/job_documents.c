@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: parses an index, a manifest or a configuration. */
-#include "workers/image/jail.h"
+#include "base/os/jail.h"
 #include "workers/image/jobs.h"
 #include "workers/image/messages.h"
 

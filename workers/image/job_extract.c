@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "agent/storage/disk/remove.h"
-#include "workers/image/jail.h"
+#include "base/os/jail.h"
 #include "workers/image/jobs.h"
 #include "workers/image/messages.h"
 #include "agent/runtime/image/image_attributes.h"

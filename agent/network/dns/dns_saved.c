@@ -2,13 +2,13 @@
 /*
  * io: saves and loads the Services and EndpointSlices behind the names of the cluster.
  *
- * The file has one object in JSON for each line, with the fields that DNS needs, and a last line
+ * The file has the lines of dns_text.h, and a last line
  * that shows it to be complete. It is not synced, and a damaged one is ignored: the names are then
  * unknown until a master answers.
  */
 #include "agent/network/dns/dns_saved.h"
 
-#include "api/machinery/codec/json.h"
+#include "agent/network/dns/dns_text.h"
 #include "base/os/file.h"
 #include "base/log.h"
 
@@ -40,85 +40,14 @@ struct dns_saved {
 
 /* ---- text ---- */
 
-static void write_member(struct buf *out, const char *before, const char *text)
-{
-	buf_add_str(out, before);
-	json_write_string(out, BYTES_STR(text));
-}
-
-/* Leaves the metadata open. */
-static void write_names(struct buf *out, const struct service *row, const char *key)
-{
-	buf_add_str(out, "{\"metadata\":{\"namespace\":");
-	json_write_string(out, BYTES(row->key, row->ns_len));
-	write_member(out, ",\"name\":", key + row->ns_len + 1);
-}
-
-static void write_port(struct buf *out, size_t i, const char *name, enum protocol protocol,
-		       uint16_t port)
-{
-	static const char *const protocols[PROTOCOL_COUNT] = { "TCP", "UDP", "SCTP" };
-
-	write_member(out, i == 0 ? "{\"name\":" : ",{\"name\":", name);
-	buf_printf(out, ",\"protocol\":\"%s\",\"port\":%u}", protocols[protocol], port);
-}
-
-static void write_service(struct buf *out, const struct service *row)
-{
-	const struct service_spec *spec = row->spec;
-	char text[IP_TEXT_MAX];
-
-	write_names(out, row, row->key);
-	buf_add_str(out, "},\"spec\":{");
-	if (spec->external_name != NULL)
-		write_member(out,
-			     "\"type\":\"ExternalName\",\"externalName\":", spec->external_name);
-	else
-		buf_printf(out, "\"clusterIP\":\"%s\"", spec->headless ? "None" : "");
-	if (spec->publish_not_ready)
-		buf_add_str(out, ",\"publishNotReadyAddresses\":true");
-	buf_add_str(out, ",\"clusterIPs\":[");
-	for (size_t i = 0; i < spec->cluster_ip_count; i++)
-		write_member(out, i == 0 ? "" : ",", ip_text(&spec->cluster_ips[i], text));
-	buf_add_str(out, "],\"ports\":[");
-	for (size_t i = 0; i < spec->port_count; i++)
-		write_port(out, i, spec->ports[i].name, spec->ports[i].protocol,
-			   spec->ports[i].port);
-	buf_add_str(out, "]}}\n");
-}
-
-static void write_slice(struct buf *out, const struct slice *slice)
-{
-	char text[IP_TEXT_MAX];
-
-	write_names(out, slice->service, slice->key);
-	write_member(out, ",\"labels\":{\"kubernetes.io/service-name\":", slice->service->name);
-	buf_printf(out, "}},\"addressType\":\"IPv%d\",\"ports\":[", slice->ip_len == 4 ? 4 : 6);
-	for (size_t i = 0; i < slice->port_count; i++)
-		write_port(out, i, slice->ports[i].name, slice->ports[i].protocol,
-			   slice->ports[i].port);
-	buf_add_str(out, "],\"endpoints\":[");
-	for (size_t i = 0; i < slice->endpoint_count; i++) {
-		const struct endpoint *e = &slice->endpoints[i];
-
-		write_member(out, i == 0 ? "{\"addresses\":[" : ",{\"addresses\":[",
-			     ip_text(&e->address, text));
-		buf_add_byte(out, ']');
-		if (e->hostname[0] != '\0')
-			write_member(out, ",\"hostname\":", e->hostname);
-		buf_add_str(out, e->ready ? "}" : ",\"conditions\":{\"ready\":false}}");
-	}
-	buf_add_str(out, "]}\n");
-}
-
 static void write_services(struct buf *out, const struct services *services)
 {
 	MAP_FOR(const struct service, row, &services->services) {
 		if (!row->present)
 			continue;
-		write_service(out, row);
+		dns_text_write_service(out, row);
 		LIST_FOR(link, &row->slices) {
-			write_slice(out, container_of(link, struct slice, link));
+			dns_text_write_slice(out, container_of(link, struct slice, link));
 		}
 	}
 	buf_add_str(out, LAST_LINE);
@@ -128,19 +57,12 @@ static struct err *read_services(struct bytes text, struct services *services)
 {
 	while (!bytes_eq_str(text, LAST_LINE)) {
 		const uint8_t *end = text.len == 0 ? NULL : memchr(text.data, '\n', text.len);
-		scoped_arena a = { 0 };
-		struct value object;
 		size_t len;
 
 		if (end == NULL)
 			return err_new(ERR_INVALID, "the file is incomplete");
 		len = (size_t)(end - text.data);
-		TRY(json_parse(&a, BYTES(text.data, len), &object));
-		json_numbers(&object);
-		if (value_get(&object, "spec") != NULL)
-			services_put(services, &object);
-		else
-			(void)services_put_slice(services, &object);
+		TRY(dns_text_read(BYTES(text.data, len), services));
 		text = BYTES(end + 1, text.len - len - 1);
 	}
 	return NULL;

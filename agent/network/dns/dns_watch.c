@@ -22,26 +22,30 @@ struct dns_watch {
 	struct dns_watch_config config;
 	struct client_watch watch;
 	char *path;
-	struct dns_settings *settings;
-	bool listed; /* The ConfigMap has been seen since the last CLIENT_RESET. */
+	struct buf settings; /* Checked. */
+	bool listed;         /* The ConfigMap has been seen since the last CLIENT_RESET. */
 };
 
 static struct err *use_settings(struct dns_watch *w, const struct value *config_map)
 {
+	struct value kept = value_object();
 	struct dns_settings *settings;
+	scoped_arena a = { 0 };
 	struct ip own = { 0 };
 
 	ip_parse(BYTES_STR(w->config.address), &own);
 	TRY(dns_settings_read(config_map, w->config.domain, &own, &settings));
-	dns_settings_free(w->settings);
-	w->settings = settings;
+	dns_settings_free(settings);
+	value_take(&a, &kept, config_map, "data");
+	buf_reset(&w->settings);
+	json_write(&w->settings, &kept);
 	return NULL;
 }
 
 static void drop_settings(struct dns_watch *w)
 {
-	dns_settings_free(w->settings);
-	w->settings = NULL;
+	buf_deinit(&w->settings);
+	w->config.on_change(w->config.data);
 	if (unlink(w->path) != 0 && errno != ENOENT)
 		log_warn("cannot remove the saved DNS settings", LOG_STR("file", w->path));
 }
@@ -58,15 +62,10 @@ static struct err *load_file(struct dns_watch *w)
 }
 
 /* Not synced, so the loop does not wait for the disk. */
-static void save_file(struct dns_watch *w, struct arena *a, const struct value *config_map)
+static void save_file(const struct dns_watch *w)
 {
-	struct value saved = value_object();
-	scoped_err struct err *e = NULL;
-	scoped_buf text = { 0 };
+	scoped_err struct err *e = file_replace(w->path, buf_bytes(&w->settings), 0600);
 
-	value_take(a, &saved, config_map, "data");
-	json_write(&text, &saved);
-	e = file_replace(w->path, buf_bytes(&text), 0600);
 	if (e != NULL)
 		log_warn("cannot save the DNS settings", LOG_ERR(e));
 }
@@ -86,7 +85,8 @@ static void on_put(struct dns_watch *w, const struct client_event *event)
 	e = use_settings(w, &config_map);
 	if (e == NULL) {
 		log_info("using the DNS settings", LOG_INT("revision", event->revision));
-		save_file(w, &a, &config_map);
+		save_file(w);
+		w->config.on_change(w->config.data);
 		return;
 	}
 	log_warn("the DNS settings are wrong, the previous ones stay", LOG_ERR(e));
@@ -133,12 +133,12 @@ void dns_watch_free(struct dns_watch *w)
 	if (w == NULL)
 		return;
 	client_unwatch(w->config.client, &w->watch);
-	dns_settings_free(w->settings);
+	buf_deinit(&w->settings);
 	free(w->path);
 	free(w);
 }
 
-const struct dns_settings *dns_watch_settings(const struct dns_watch *w)
+struct bytes dns_watch_settings(const struct dns_watch *w)
 {
-	return w->settings;
+	return buf_bytes(&w->settings);
 }

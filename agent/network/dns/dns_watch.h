@@ -10,13 +10,15 @@ struct dns_watch;
 /* Everything is borrowed until dns_watch_free. */
 struct dns_watch_config {
 	struct client *client;
-	struct events *events;        /* NULL = none. */
-	const char *dir;              /* They are saved there, for a start without a master. */
-	const char *domain, *address; /* Of the cluster DNS. */
+	struct events *events;         /* NULL = none. */
+	const char *dir;               /* They are saved there, for a start without a master. */
+	const char *domain, *address;  /* Of the cluster DNS. */
+	void (*on_change)(void *data); /* Not called inside other functions. */
+	void *data;
 };
 struct dns_watch *dns_watch_new(const struct dns_watch_config *config);
 void dns_watch_free(struct dns_watch *w);
-/* NULL = none. Valid until the next callback of the loop. */
-const struct dns_settings *dns_watch_settings(const struct dns_watch *w);
+/* The ConfigMap in JSON; empty = none. Valid until the next change. */
+struct bytes dns_watch_settings(const struct dns_watch *w);
 
 #endif

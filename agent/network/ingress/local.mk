@@ -36,8 +36,6 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/ingress.h \
 	agent/network/ingress/logins.c \
 	agent/network/ingress/logins.h \
-	agent/network/ingress/password.c \
-	agent/network/ingress/password.h \
 	agent/network/ingress/problems.c \
 	agent/network/ingress/problems.h \
 	agent/network/ingress/refusals.c \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Verifies names and passwords for Ingresses with basic authentication. HAProxy sends them over a local
- * socket, since it would verify them on the thread that serves all connections. One loop's thread.
+ * The agent's half of basic authentication for Ingresses: it binds the socket on which HAProxy asks, and
+ * supplies the process that answers there (edge/logins) with users. One loop's thread.
  */
 #ifndef AGENT_NETWORK_INGRESS_LOGINS_H
 #define AGENT_NETWORK_INGRESS_LOGINS_H

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: HTTP servers for healthCheckNodePorts and the proxy's health.
+ * wiring: binds the healthCheckNodePorts and the ports of the proxy's health, and answers for them.
+ *
+ *   request -> edge/health -> question: a port, and one of a few paths -> answer -> edge/health
+ *
+ * So the ports also fall silent if the agent hangs.
  *
  * Answers have kube-proxy's format: {"service":{"namespace","name"},"localEndpoints":N,
  * "serviceProxyHealthy":bool}. While the rules are not applied, every Service reports no endpoints.
@@ -8,21 +12,20 @@
  * /healthz and /livez report whether the last nftables transaction succeeded. /healthz also fails
  * while the node is being deleted, so that load balancers send it no new connections (KEP-3836).
  */
-#include <stdio.h>
+#include <unistd.h>
 
 #include "agent/network/proxy/health_ports.h"
 #include "api/machinery/timestamp.h"
 #include "base/metrics.h"
 #include "base/metrics_protobuf.h"
-#include "net/http/http.h"
+#include "net/conn/handover.h"
 
 #define STATUS_PORT 10249 /* On 127.0.0.1. */
 #define PART        "health check ports"
 
 struct port {
 	struct list link;
-	struct health_ports *owner;
-	struct http_server *server;
+	int fd;
 	uint16_t number;
 	bool wanted;
 	char *key; /* The service; "" for the proxy's own ports. */
@@ -30,6 +33,8 @@ struct port {
 
 struct health_ports {
 	struct loop *loop;
+	struct edge_process *edge;
+	struct edge_part part;
 	struct services *services;
 	const struct rules *rules;
 	struct setup *setup;
@@ -37,11 +42,7 @@ struct health_ports {
 	bool v6;
 	struct list ports;
 	struct loop_later later;
-	size_t closing;
-	bool ending;
 	bool leaving; /* The node is being deleted. */
-	void (*closed)(void *data);
-	void *closed_data;
 };
 
 /* A pod may be in two slices, and has an address of each IP family. */
@@ -74,16 +75,33 @@ static void add_time(struct buf *out, const char *key, int64_t ms)
 	buf_printf(out, "\"%s\":\"%s\",", key, text);
 }
 
-static void answer_not_found(struct http_exchange *x)
+static void send_answer(const struct health_ports *h, const struct edge_question *q,
+			struct edge_answer answer)
 {
-	http_reply(x, 404, "text/plain", BYTES_STR("404 page not found\n"));
+	answer.id = q->id;
+	edge_process_send(h->edge,
+			  &(struct edge_message){ .type = EDGE_HEALTH_ANSWER, .answer = answer });
+}
+
+static void answer_text(const struct health_ports *h, const struct edge_question *q,
+			uint16_t status, const char *text)
+{
+	send_answer(h, q,
+		    (struct edge_answer){ .status = status,
+					  .content_type = "text/plain",
+					  .body = BYTES_STR(text) });
+}
+
+static void answer_not_found(const struct health_ports *h, const struct edge_question *q)
+{
+	answer_text(h, q, 404, "404 page not found\n");
 }
 
 /* This port has no authentication, so it has only the metrics that kube-proxy has there. */
-static void answer_metrics(struct http_exchange *x)
+static void answer_metrics(const struct health_ports *h, const struct edge_question *q)
 {
 	static const char help[] = "# HELP ", wanted[] = "# HELP kubeproxy_";
-	const bool protobuf = metrics_prefers_protobuf(http_header_get(x, "accept"));
+	const bool protobuf = q->prefers_protobuf;
 	scoped_buf all = { 0 }, body = { 0 };
 	bool is_wanted = false;
 
@@ -101,30 +119,32 @@ static void answer_metrics(struct http_exchange *x)
 	}
 	if (protobuf)
 		metrics_to_protobuf(&body);
-	http_reply(x, 200, protobuf ? METRICS_PROTOBUF_TYPE : "text/plain; version=0.0.4",
-		   buf_bytes(&body));
+	send_answer(h, q,
+		    (struct edge_answer){ .status = 200,
+					  .content_type = protobuf ? METRICS_PROTOBUF_TYPE
+								   : "text/plain; version=0.0.4",
+					  .body = buf_bytes(&body) });
 }
 
-static void answer_status(struct http_exchange *x)
+static void answer_status(const struct health_ports *h, const struct edge_question *q)
 {
-	if (bytes_eq_str(x->path, "/proxyMode"))
-		http_reply(x, 200, "text/plain", BYTES_STR("nftables"));
-	else if (bytes_eq_str(x->path, "/healthz"))
-		http_reply(x, 200, "text/plain", BYTES_STR("ok"));
-	else if (bytes_eq_str(x->path, "/metrics"))
-		answer_metrics(x);
+	if (q->path == EDGE_PATH_PROXY_MODE)
+		answer_text(h, q, 200, "nftables");
+	else if (q->path == EDGE_PATH_HEALTHZ)
+		answer_text(h, q, 200, "ok");
+	else if (q->path == EDGE_PATH_METRICS)
+		answer_metrics(h, q);
 	else
-		answer_not_found(x);
+		answer_not_found(h, q);
 }
 
-static void answer_proxy(const struct port *port, struct http_exchange *x)
+static void answer_proxy(const struct health_ports *h, const struct edge_question *q)
 {
-	const struct health_ports *h = port->owner;
-	bool healthy = rules_healthy(h->rules), live = bytes_eq_str(x->path, "/livez");
+	bool healthy = rules_healthy(h->rules), live = q->path == EDGE_PATH_LIVEZ;
 	scoped_buf body = { 0 };
 
-	if (!live && !bytes_eq_str(x->path, "/healthz")) {
-		answer_not_found(x);
+	if (!live && q->path != EDGE_PATH_HEALTHZ) {
+		answer_not_found(h, q);
 		return;
 	}
 	buf_add_byte(&body, '{');
@@ -134,22 +154,20 @@ static void answer_proxy(const struct port *port, struct http_exchange *x)
 	if (!live)
 		buf_printf(&body, ",\"nodeEligible\":%s", h->leaving ? "false" : "true");
 	buf_add_byte(&body, '}');
-	http_reply(x, healthy && (live || !h->leaving) ? 200 : 503, "application/json",
-		   buf_bytes(&body));
+	send_answer(h, q,
+		    (struct edge_answer){ .status = healthy && (live || !h->leaving) ? 200 : 503,
+					  .content_type = "application/json",
+					  .body = buf_bytes(&body) });
 }
 
 /* The header also has the number of endpoints, which load balancers may use as a weight. */
-static void answer_service(const struct port *port, struct http_exchange *x)
+static void answer_service(const struct health_ports *h, const struct edge_question *q,
+			   const char *key)
 {
-	const struct service *row = services_get(port->owner->services, BYTES_STR(port->key));
+	const struct service *row = services_get(h->services, BYTES_STR(key));
 	size_t n = row == NULL ? 0 : local_endpoints(row);
-	bool healthy = rules_healthy(port->owner->rules);
-	struct http_header headers[] = {
-		{ BYTES_STR("content-type"), BYTES_STR("application/json") },
-		{ BYTES_STR("x-load-balancing-endpoint-weight"),
-		  BYTES_STR(arena_printf(&x->arena, "%zu", n)) },
-		{ BYTES_STR("content-length"), { 0 } },
-	};
+	bool healthy = rules_healthy(h->rules);
+	scoped_free char *weight = mem_printf("%zu", n);
 	scoped_buf body = { 0 };
 
 	buf_printf(&body,
@@ -157,10 +175,11 @@ static void answer_service(const struct port *port, struct http_exchange *x)
 		   "\"serviceProxyHealthy\":%s}",
 		   row == NULL ? 0 : (int)row->ns_len, row == NULL ? "" : row->key,
 		   row == NULL ? "" : row->name, n, healthy ? "true" : "false");
-	headers[2].value = BYTES_STR(arena_printf(&x->arena, "%zu", body.len));
-	http_respond(x, n > 0 && healthy ? 200 : 503, headers, ARRAY_SIZE(headers), false);
-	http_write(x, buf_bytes(&body));
-	http_end(x, NULL, 0);
+	send_answer(h, q,
+		    (struct edge_answer){ .status = n > 0 && healthy ? 200 : 503,
+					  .content_type = "application/json",
+					  .weight = weight,
+					  .body = buf_bytes(&body) });
 }
 
 static bool is_status_port(uint16_t number, const char *key)
@@ -168,83 +187,88 @@ static bool is_status_port(uint16_t number, const char *key)
 	return number == STATUS_PORT && key[0] == '\0';
 }
 
-static void on_request(void *data, struct http_exchange *x)
-{
-	static const struct http_ops ops = { 0 };
-	struct port *port = data;
-
-	x->ops = &ops;
-	if (is_status_port(port->number, port->key))
-		answer_status(x);
-	else if (port->key[0] == '\0')
-		answer_proxy(port, x);
-	else
-		answer_service(port, x);
-}
-
-static void on_server_closed(void *data)
-{
-	struct port *port = data;
-	struct health_ports *h = port->owner;
-
-	free(port->key);
-	free(port);
-	h->closing--;
-	if (h->ending && h->closing == 0) {
-		void (*closed)(void *data) = h->closed;
-		void *closed_data = h->closed_data;
-
-		free(h);
-		closed(closed_data);
-	}
-}
-
-static void close_port(struct port *port)
-{
-	list_remove(&port->link);
-	port->owner->closing++;
-	http_server_close(port->server, 0, on_server_closed, port);
-}
-
-static void open_port(struct health_ports *h, uint16_t number, const char *key)
-{
-	struct http_server_config config = { .on_request = on_request, .name = "health" };
-	struct port *port = NEW(struct port);
-	struct err *e;
-
-	err_free(address_from_host(is_status_port(number, key) ? "127.0.0.1"
-				   : h->v6                     ? "::"
-							       : "0.0.0.0",
-				   number, &config.listener.address));
-	config.listener.max_connections = 64;
-	config.data = port;
-	*port = (struct port){
-		.owner = h, .number = number, .wanted = true, .key = mem_strdup(key)
-	};
-	e = http_server_open(h->loop, &config, &port->server);
-	if (e == NULL) {
-		list_push_back(&h->ports, &port->link);
-		return;
-	}
-	if (h->failure == NULL)
-		h->failure = key[0] == '\0' ? e : err_wrap(e, "Service %s", key);
-	else
-		err_free(e);
-	free(port->key);
-	free(port);
-}
-
-static void keep_port(struct health_ports *h, uint16_t number, const char *key)
+static struct port *find_port(const struct health_ports *h, uint16_t number)
 {
 	LIST_FOR(link, &h->ports) {
 		struct port *port = container_of(link, struct port, link);
 
-		if (port->number == number && strcmp(port->key, key) == 0) {
-			port->wanted = true;
-			return;
-		}
+		if (port->number == number)
+			return port;
 	}
-	open_port(h, number, key);
+	return NULL;
+}
+
+static void on_question(struct edge_part *part, const struct edge_message *m)
+{
+	const struct health_ports *h = container_of(part, struct health_ports, part);
+	const struct port *port = find_port(h, m->question.port);
+
+	if (port == NULL)
+		answer_text(h, &m->question, 503, "the port is being closed\n");
+	else if (is_status_port(port->number, port->key))
+		answer_status(h, &m->question);
+	else if (port->key[0] == '\0')
+		answer_proxy(h, &m->question);
+	else
+		answer_service(h, &m->question, port->key);
+}
+
+/* ---- sockets ---- */
+
+static void send_port(const struct health_ports *h, const struct port *port, enum edge_type type)
+{
+	edge_process_send(h->edge, &(struct edge_message){
+					   .type = type, .fd = port->fd, .port = port->number });
+}
+
+static void on_start(struct edge_part *part)
+{
+	const struct health_ports *h = container_of(part, struct health_ports, part);
+
+	LIST_FOR(link, &h->ports)
+		send_port(h, container_of(link, struct port, link), EDGE_HEALTH_OPEN);
+}
+
+static void close_port(const struct health_ports *h, struct port *port)
+{
+	send_port(h, port, EDGE_HEALTH_CLOSE);
+	list_remove(&port->link);
+	close(port->fd);
+	free(port->key);
+	free(port);
+}
+
+static struct err *open_port(struct health_ports *h, uint16_t number, const char *key)
+{
+	const char *host = h->v6 ? "::" : "0.0.0.0";
+	struct listener_config config = { 0 };
+	struct port *port;
+	int fd;
+
+	if (is_status_port(number, key))
+		host = "127.0.0.1";
+	TRY(address_from_host(host, number, &config.address));
+	TRY(listener_bind(&config, &fd));
+	port = NEW(struct port);
+	*port = (struct port){ .fd = fd, .number = number, .wanted = true, .key = mem_strdup(key) };
+	list_push_back(&h->ports, &port->link);
+	send_port(h, port, EDGE_HEALTH_OPEN);
+	return NULL;
+}
+
+static void keep_port(struct health_ports *h, uint16_t number, const char *key)
+{
+	struct port *port = find_port(h, number);
+	struct err *e;
+
+	if (port != NULL && strcmp(port->key, key) == 0) {
+		port->wanted = true;
+		return;
+	}
+	e = open_port(h, number, key);
+	if (key[0] != '\0')
+		e = err_wrap(e, "Service %s", key);
+	h->failure = err_keep_first(h->failure, e);
 }
 
 static void update_ports(struct loop_later *later)
@@ -267,16 +291,22 @@ static void update_ports(struct loop_later *later)
 		struct port *port = container_of(link, struct port, link);
 
 		if (!port->wanted)
-			close_port(port);
+			close_port(h, port);
 	}
 }
 
-struct health_ports *health_ports_new(struct loop *loop, struct services *services,
-				      const struct rules *rules, struct setup *setup, bool v6)
+struct health_ports *health_ports_new(struct loop *loop, struct edge_process *edge,
+				      struct services *services, const struct rules *rules,
+				      struct setup *setup, bool v6)
 {
 	struct health_ports *h = NEW(struct health_ports);
 
 	h->loop = loop;
+	h->edge = edge;
+	h->part = (struct edge_part){ .on_start = on_start,
+				      .accepts = EDGE_TYPE(EDGE_HEALTH_QUESTION),
+				      .on_message = on_question };
+	edge_process_add(edge, &h->part);
 	h->services = services;
 	h->rules = rules;
 	h->setup = setup;
@@ -293,8 +323,7 @@ void health_ports_set_leaving(struct health_ports *h, bool leaving)
 
 void health_ports_update(struct health_ports *h)
 {
-	if (!h->ending)
-		loop_later(h->loop, &h->later, update_ports);
+	loop_later(h->loop, &h->later, update_ports);
 }
 
 void health_ports_check(struct health_ports *h)
@@ -303,26 +332,13 @@ void health_ports_check(struct health_ports *h)
 		health_ports_update(h);
 }
 
-static void on_nothing_open(struct loop_later *later)
+void health_ports_free(struct health_ports *h)
 {
-	struct health_ports *h = container_of(later, struct health_ports, later);
-	void (*closed)(void *data) = h->closed;
-	void *closed_data = h->closed_data;
-
-	free(h);
-	closed(closed_data);
-}
-
-void health_ports_close(struct health_ports *h, void (*closed)(void *data), void *data)
-{
-	err_free(h->failure);
-	h->failure = NULL;
-	h->ending = true;
-	h->closed = closed;
-	h->closed_data = data;
+	if (h == NULL)
+		return;
 	loop_later_cancel(h->loop, &h->later);
-	while (!list_empty(&h->ports))
-		close_port(container_of(list_first(&h->ports), struct port, link));
-	if (h->closing == 0)
-		loop_later(h->loop, &h->later, on_nothing_open);
+	LIST_FOR_SAFE(link, &h->ports)
+		close_port(h, container_of(link, struct port, link));
+	err_free(h->failure);
+	free(h);
 }

@@ -7,12 +7,14 @@
 #ifndef AGENT_NETWORK_PROXY_HEALTH_PORTS_H
 #define AGENT_NETWORK_PROXY_HEALTH_PORTS_H
 
+#include "agent/edge/process.h"
 #include "agent/network/proxy/rules.h"
 
 struct health_ports;
-/* All arguments are borrowed until closed. v6: also listens on IPv6 addresses. */
-struct health_ports *health_ports_new(struct loop *loop, struct services *services,
-				      const struct rules *rules, struct setup *setup, bool v6);
+/* All arguments are borrowed until health_ports_free. v6: also listens on IPv6 addresses. */
+struct health_ports *health_ports_new(struct loop *loop, struct edge_process *edge,
+				      struct services *services, const struct rules *rules,
+				      struct setup *setup, bool v6);
 #define HEALTH_PROXY_PORT 10256
 /* The node is being deleted: load balancers should use others. */
 void health_ports_set_leaving(struct health_ports *h, bool leaving);
@@ -20,6 +22,7 @@ void health_ports_set_leaving(struct health_ports *h, bool leaving);
 void health_ports_update(struct health_ports *h);
 /* Tries again to open ports that could not be opened. */
 void health_ports_check(struct health_ports *h);
-void health_ports_close(struct health_ports *h, void (*closed)(void *data), void *data);
+/* After edge_process_close, in the same turn. Accepts NULL. */
+void health_ports_free(struct health_ports *h);
 
 #endif

@@ -23,6 +23,7 @@
 #include "agent/network/network.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "edge/main.h"
 #include "net/conn/conn.h"
 
 struct fake {
@@ -414,6 +415,8 @@ int main(int argc, char **argv)
 					 .cluster_domain = "cluster.local" };
 	struct err *e;
 
+	if (argc == 3 && strcmp(argv[1], EDGE_COMMAND) == 0)
+		return edge_main(argv + 2);
 	if (argc < 7 || argc > 10) {
 		fprintf(stderr,
 			"Usage: netnode NODE ADDRESS DIR OBJECTS host-gw|vxlan|auto RESOLV_CONF "

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/network/dns/dns_records.c, dns_saved.c and dns_wire.c: resolution of names, and messages byte by byte. */
+/* edge/dns/dns_records.c, dns_saved.c and dns_wire.c: resolution of names, and messages byte by byte. */
 #include <stdio.h>
 
-#include "agent/network/dns/dns.h"
+#include "edge/dns/dns.h"
 #include "agent/network/dns/dns_saved.h"
 #include "base/os/file.h"
 #include "base/limits.h"

@@ -15,7 +15,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "workers/image/jail.h"
+#include "base/os/jail.h"
 #include "workers/image/jobs.h"
 #include "agent/runtime/image/image_archive.h"
 #include "agent/runtime/image/image_documents.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* agent/network/ingress/password: hashes of htpasswd. Those of Apache's MD5 and crypt(3) were made by `openssl passwd`. */
-#include "agent/network/ingress/password.h"
+/* edge/logins/password: hashes of htpasswd. Those of Apache's MD5 and crypt(3) were made by `openssl passwd`. */
+#include "edge/logins/password.h"
 #include "tests/lib/test.h"
 
 TEST(password, formats_of_htpasswd)

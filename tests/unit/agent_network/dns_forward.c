@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shares of the queries that wait for an upstream server. */
-#include "agent/network/dns/dns_forward.h"
+#include "edge/dns/dns_forward.h"
 
 #include <netinet/in.h>
 
@@ -44,7 +44,7 @@ TEST(dns_forward, one_client_leaves_room_for_the_queries_of_another)
 	CHECK(ip_from_socket((struct sockaddr *)&at, &servers.ips[0]));
 	servers.ports[0] = ntohs(at.sin_port);
 	loop = loop_new("dns");
-	f = dns_forward_new(loop, "/dev/null", &servers.ips[0]);
+	f = dns_forward_new(loop);
 	for (int i = 0; i <= LIMIT_DNS_FORWARDS; i++) {
 		struct dns_forward_query *q = NEW(struct dns_forward_query);
 
@@ -80,7 +80,7 @@ TEST(dns_forward, it_closes_once_if_its_last_query_ends_first)
 	int closed = 0;
 
 	loop = loop_new("dns");
-	f = dns_forward_new(loop, "/dev/null", &(struct ip){ .len = 4, .bytes = { 127, 0, 0, 1 } });
+	f = dns_forward_new(loop);
 	*q = (struct dns_forward_query){ .query = BYTES(header, sizeof(header)),
 					 .from = { .len = 4 },
 					 .done = on_done };

@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "agent/network/dns/dns.h"
+#include "edge/dns/dns.h"
 #include "base/array.h"
 #include "base/encoding.h"
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: the system calls of each jail, as a seccomp filter.
+ * The system calls of each jail, as a seccomp filter.
  *
  * Root leaves a chroot by another chroot, a mount, a file handle, a device, a descriptor from outside
  * or another process. None of the calls for these is listed. Layers contain devices, so mknodat is,
  * but openat only with flags that cannot open one.
+ *
+ * Filters add up, so the listener may call all that its children may. Processes of edge/ share a user
+ * with their siblings: signals, ptrace and /proc must stay out of the reach of those that parse input.
  *
  * ENOSYS makes the C library fall back from calls whose arguments a filter cannot see, such as clone3.
  */
@@ -14,15 +17,20 @@
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
-#include "workers/image/jail.h"
+#include "base/os/jail.h"
 #include "base/os/seccomp.h"
 
 #ifdef SECCOMP_SUPPORTED
 
-#define ALL             (JAIL_STREAMS | JAIL_NETWORK | JAIL_DIRECTORY)
+#define IMAGES          (JAIL_STREAMS | JAIL_NETWORK | JAIL_DIRECTORY)
+#define EDGE            (JAIL_SERVICES | JAIL_LOGINS | JAIL_LISTENER | JAIL_CONNECTION)
+#define ALL             (IMAGES | EDGE)
+#define SOCKETS         (JAIL_NETWORK | EDGE)
+#define THREADS         (JAIL_NETWORK | JAIL_LOGINS)
 #define FILES           (JAIL_NETWORK | JAIL_DIRECTORY)
 #define EQUALS(n, v)    .argument = (n), .mask = UINT32_MAX, .value = (v)
 #define HAS(n, flags)   .argument = (n), .mask = (flags), .value = (flags)
@@ -33,6 +41,9 @@ static const struct rule {
 	unsigned jails;
 	uint16_t call;
 	uint32_t argument, mask, value; /* Of its lower 32 bits; mask 0 = any. */
+	struct {
+		uint32_t argument, mask, value;
+	} also;
 } rules[] = {
 	{ ALL, SYS_read },
 	{ ALL, SYS_write },
@@ -47,9 +58,10 @@ static const struct rule {
 	{ ALL, SYS_close },
 	{ ALL, SYS_lseek },
 	{ ALL, SYS_fstat },
-	{ ALL, SYS_newfstatat },
+	{ IMAGES, SYS_newfstatat },
 	{ ALL, SYS_brk },
-	{ ALL, SYS_mmap },
+	{ IMAGES, SYS_mmap },
+	{ EDGE, SYS_mmap, LACKS(2, PROT_EXEC) },
 	{ ALL, SYS_mremap },
 	{ ALL, SYS_munmap },
 	{ ALL, SYS_madvise, EQUALS(2, MADV_DONTNEED) },
@@ -67,10 +79,10 @@ static const struct rule {
 	{ ALL, SYS_exit },
 	{ ALL, SYS_exit_group },
 
-	{ FILES, SYS_fcntl, EQUALS(1, F_GETFD) },
-	{ FILES, SYS_fcntl, EQUALS(1, F_SETFD) },
-	{ FILES, SYS_fcntl, EQUALS(1, F_GETFL) },
-	{ FILES, SYS_fcntl, EQUALS(1, F_SETFL) },
+	{ FILES | EDGE, SYS_fcntl, EQUALS(1, F_GETFD) },
+	{ FILES | EDGE, SYS_fcntl, EQUALS(1, F_SETFD) },
+	{ FILES | EDGE, SYS_fcntl, EQUALS(1, F_GETFL) },
+	{ FILES | EDGE, SYS_fcntl, EQUALS(1, F_SETFL) },
 	{ FILES, SYS_getdents64 },
 	{ FILES, SYS_readlinkat },
 	{ FILES, SYS_statx },
@@ -101,33 +113,61 @@ static const struct rule {
 	{ JAIL_NETWORK, SYS_socket, EQUALS(0, AF_INET) },
 	{ JAIL_NETWORK, SYS_socket, EQUALS(0, AF_INET6) },
 	/* A pair for datagrams could send to any address. */
-	{ JAIL_NETWORK, SYS_socketpair, 1, ~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK), SOCK_STREAM },
-	{ JAIL_NETWORK, SYS_connect },
-	{ JAIL_NETWORK, SYS_shutdown },
-	{ JAIL_NETWORK, SYS_getsockname },
-	{ JAIL_NETWORK, SYS_getpeername },
-	{ JAIL_NETWORK, SYS_getsockopt },
-	{ JAIL_NETWORK, SYS_setsockopt },
-	{ JAIL_NETWORK, SYS_sendmsg },
+	{ JAIL_NETWORK | JAIL_LISTENER | JAIL_CONNECTION, SYS_socketpair, 1,
+	  ~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK), SOCK_STREAM },
+	{ JAIL_NETWORK | JAIL_SERVICES, SYS_connect },
+	{ SOCKETS, SYS_shutdown },
+	{ SOCKETS, SYS_getsockname },
+	{ SOCKETS, SYS_getpeername },
+	{ SOCKETS, SYS_getsockopt },
+	{ SOCKETS, SYS_setsockopt },
+	{ SOCKETS, SYS_sendmsg },
 	{ JAIL_NETWORK, SYS_sendmmsg },
-	{ JAIL_NETWORK, SYS_recvmsg },
+	{ SOCKETS, SYS_recvmsg },
 	{ JAIL_NETWORK, SYS_ioctl, EQUALS(1, FIONREAD) },
-	{ JAIL_NETWORK, SYS_pipe2 },
-	{ JAIL_NETWORK, SYS_eventfd2 },
+	{ SOCKETS, SYS_pipe2 },
+	{ SOCKETS, SYS_eventfd2 },
 	{ JAIL_NETWORK, SYS_pselect6 },
-	{ JAIL_NETWORK, SYS_clock_nanosleep },
-	{ JAIL_NETWORK, SYS_clone, HAS(0, CLONE_THREAD) },
+	{ SOCKETS, SYS_clock_nanosleep },
+	{ THREADS, SYS_clone, HAS(0, CLONE_THREAD) },
 	{ JAIL_NETWORK, SYS_mprotect },
-	{ JAIL_NETWORK, SYS_rseq },
-	{ JAIL_NETWORK, SYS_set_robust_list },
-	{ JAIL_NETWORK, SYS_sched_getaffinity },
-	{ JAIL_NETWORK, SYS_sched_yield },
+	{ THREADS, SYS_rseq },
+	{ THREADS | JAIL_LISTENER, SYS_set_robust_list },
+	{ THREADS, SYS_sched_getaffinity },
+	{ SOCKETS, SYS_sched_yield },
 	{ JAIL_NETWORK, SYS_sysinfo },
 	{ JAIL_NETWORK, SYS_uname },
-	{ JAIL_NETWORK, SYS_getuid },
-	{ JAIL_NETWORK, SYS_geteuid },
-	{ JAIL_NETWORK, SYS_getgid },
-	{ JAIL_NETWORK, SYS_getegid },
+	{ SOCKETS, SYS_getuid },
+	{ SOCKETS, SYS_geteuid },
+	{ SOCKETS, SYS_getgid },
+	{ SOCKETS, SYS_getegid },
+
+	{ EDGE, SYS_mprotect, LACKS(2, PROT_EXEC) },
+	{ EDGE, SYS_ioctl, EQUALS(1, FIONBIO) },
+	{ EDGE, SYS_epoll_create1 },
+	{ EDGE, SYS_epoll_ctl },
+	{ EDGE, SYS_epoll_pwait },
+#ifdef SYS_epoll_wait
+	{ EDGE, SYS_epoll_wait },
+#endif
+	{ EDGE, SYS_clock_getres },
+	{ JAIL_SERVICES | JAIL_LOGINS | JAIL_LISTENER, SYS_accept4 },
+	/* libuv repeats this call for a socket that it is given. */
+	{ JAIL_SERVICES | JAIL_LOGINS, SYS_listen },
+	/* The protocol 0 is TCP or UDP. Others would expose more of the kernel. */
+	{ JAIL_SERVICES, SYS_socket, EQUALS(0, AF_INET), .also = { EQUALS(2, 0) } },
+	{ JAIL_SERVICES, SYS_socket, EQUALS(0, AF_INET6), .also = { EQUALS(2, 0) } },
+
+	{ JAIL_LISTENER, SYS_clone,
+	  LACKS(0, ~(uint32_t)(CSIGNAL | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)) },
+	{ JAIL_LISTENER, SYS_wait4 },
+	{ JAIL_LISTENER, SYS_kill },
+	{ JAIL_LISTENER, SYS_getppid },
+	{ JAIL_LISTENER, SYS_signalfd4 },
+	{ JAIL_LISTENER, SYS_prctl, EQUALS(0, PR_SET_PDEATHSIG) },
+	{ JAIL_LISTENER | JAIL_LOGINS, SYS_prctl, EQUALS(0, PR_SET_NAME) },
+	{ JAIL_LISTENER, SYS_prctl, EQUALS(0, PR_SET_NO_NEW_PRIVS) },
+	{ JAIL_LISTENER, SYS_seccomp, EQUALS(0, SECCOMP_SET_MODE_FILTER) },
 };
 
 struct err *jail_filter_install(enum jail jail)
@@ -136,7 +176,9 @@ struct err *jail_filter_install(enum jail jail)
 
 	for (const struct rule *r = rules; r < rules + ARRAY_SIZE(rules); r++) {
 		const struct seccomp_rule rule = { r->call,
-						   { { r->argument, r->mask, r->value } } };
+						   { { r->argument, r->mask, r->value },
+						     { r->also.argument, r->also.mask,
+						       r->also.value } } };
 
 		if ((r->jails & jail) != 0)
 			seccomp_program_add(&p, rule, SECCOMP_RET_ALLOW);

@@ -3,17 +3,19 @@
  * Forwards queries to upstream servers. Each query uses a connected socket of its own with a random
  * port and id, and accepts only answers from that server with the same id and question (RFC 5452).
  */
-#ifndef AGENT_NETWORK_DNS_DNS_FORWARD_H
-#define AGENT_NETWORK_DNS_DNS_FORWARD_H
+#ifndef EDGE_DNS_DNS_FORWARD_H
+#define EDGE_DNS_DNS_FORWARD_H
 
-#include "agent/network/dns/dns.h"
+#include "edge/dns/dns.h"
+#include "edge/link/messages.h"
 #include "net/conn/conn.h"
 #include "net/loop/loop_process.h"
 
 struct dns_forward;
-/* own: the address of this server, which is skipped. Copies both. */
-struct dns_forward *dns_forward_new(struct loop *loop, const char *resolv_conf,
-				    const struct ip *own);
+struct dns_forward *dns_forward_new(struct loop *loop);
+/* The servers of the node's resolv.conf. */
+void dns_forward_set_upstreams(struct dns_forward *f, const struct edge_upstream *servers,
+			       size_t count);
 
 struct dns_forward_query {
 	/* Set by the caller. Copies `query` and `servers`. */

@@ -8,7 +8,7 @@
 #include <crypt.h>
 #include <openssl/evp.h>
 
-#include "agent/network/ingress/password.h"
+#include "edge/logins/password.h"
 #include "base/encoding.h"
 
 #define BCRYPT_COST_MAX 12

@@ -7,35 +7,22 @@
  *        v
  *   next server, at most TRIES in total --> done without an answer
  *
- * The server that answered last is tried first. This server's own address is skipped, since it
- * would cause a forwarding loop. Each list of servers has its own limit of queries, so one that is down does not affect other domains.
+ * The server that answered last is tried first. Each list of servers has its own limit of queries, so
+ * one that is down does not affect other domains.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <net/if.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/network/dns/dns_forward.h"
-#include "agent/network/dns/resolv_conf.h"
 #include "base/flow_pool.h"
 #include "base/limits.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "edge/dns/dns_forward.h"
+#include "edge/link/metrics.h"
 
-METRIC_COUNTER(dns_forwarded, "tripod_dns_forwarded_total",
-	       "Queries forwarded to upstream servers");
-METRIC_COUNTER(dns_forward_failures, "tripod_dns_forward_failures_total",
-	       "Forwarded queries without an answer from any upstream server");
-
-#define LOG_COMPONENT "dns"
-#define TRY_MS        2000
-#define TRIES         3
-#define DNS_PORT      53
-#define FILE_MAX      65536
+#define TRY_MS   2000
+#define TRIES    3
+#define DNS_PORT 53
 
 struct server {
 	struct sockaddr_storage address;
@@ -54,12 +41,9 @@ struct server_list {
 
 struct dns_forward {
 	struct loop *loop;
-	char *path;
-	struct ip own;
 	struct server_list of_node;
 	/* Of domains, the last used one first. They outlive the settings, as their queries do. */
 	struct list lists;
-	struct timespec read_at; /* Modification time of the file. */
 	struct list queries;
 	size_t query_count;
 	bool closing;
@@ -71,22 +55,6 @@ struct dns_forward {
 static void try_next(struct dns_forward_query *q);
 
 /* ---- servers ---- */
-
-/* "fe80::1%eth0", as routers announce themselves. *ret_zone is 0 without one. */
-static bool parse_server(const char *text, struct ip *ret, unsigned *ret_zone)
-{
-	size_t len = strcspn(text, "%");
-
-	*ret_zone = 0;
-	if (!ip_parse(BYTES(text, len), ret))
-		return false;
-	if (text[len] == '\0')
-		return true;
-	*ret_zone = if_nametoindex(text + len + 1);
-	if (*ret_zone == 0)
-		*ret_zone = (unsigned)strtoul(text + len + 1, NULL, 10);
-	return ip_is_v6(ret) && *ret_zone != 0;
-}
 
 static void add_server(struct server_list *list, const struct ip *ip, uint16_t port, unsigned zone)
 {
@@ -102,44 +70,13 @@ static void add_server(struct server_list *list, const struct ip *ip, uint16_t p
 	err_free(address_from_host(host, port, &s->tcp));
 }
 
-static void read_servers(struct dns_forward *f)
+void dns_forward_set_upstreams(struct dns_forward *f, const struct edge_upstream *servers,
+			       size_t count)
 {
-	scoped_fd fd = open(f->path, O_RDONLY | O_CLOEXEC);
-	const char *names[DNS_SERVERS_MAX];
-	scoped_buf text = { 0 };
-	scoped_arena a = { 0 };
-	ssize_t n = fd < 0 ? 0 : read(fd, buf_reserve(&text, FILE_MAX), FILE_MAX);
-
-	text.len = n > 0 ? (size_t)n : 0;
+	ASSERT(count <= DNS_SERVERS_MAX);
 	f->of_node.count = f->of_node.preferred = 0;
-	for (size_t i = 0,
-		    count = resolv_conf_nameservers(&a, buf_bytes(&text), names, DNS_SERVERS_MAX);
-	     i < count; i++) {
-		unsigned zone;
-		struct ip ip;
-
-		if (!parse_server(names[i], &ip, &zone))
-			log_warn("ignoring a nameserver that is not an IP address",
-				 LOG_STR("nameserver", names[i]));
-		else if (ip_cmp(&f->own, &ip) == 0)
-			log_warn("ignoring a nameserver that is this server itself",
-				 LOG_STR("nameserver", names[i]));
-		else
-			add_server(&f->of_node, &ip, DNS_PORT, zone);
-	}
-}
-
-/* Calls stat for each query, and reads the file again only after a change. */
-static void reload_if_changed(struct dns_forward *f)
-{
-	struct stat st = { 0 };
-
-	if (stat(f->path, &st) != 0)
-		st.st_mtim = (struct timespec){ 0 };
-	if (st.st_mtim.tv_sec == f->read_at.tv_sec && st.st_mtim.tv_nsec == f->read_at.tv_nsec)
-		return;
-	f->read_at = st.st_mtim;
-	read_servers(f);
+	for (size_t i = 0; i < count; i++)
+		add_server(&f->of_node, &servers[i].ip, DNS_PORT, servers[i].zone);
 }
 
 /* Frees those without queries behind the first `keep`. */
@@ -201,7 +138,6 @@ static void check_closed(struct dns_forward *f)
 	loop_later_cancel(f->loop, &f->later); /* The last query can end before on_close runs. */
 	trim_lists(f, 0);
 	flow_pool_deinit(&f->of_node.started);
-	free(f->path);
 	free(f);
 	closed(data);
 }
@@ -218,7 +154,7 @@ static void complete_query(struct dns_forward_query *q, struct bytes answer)
 	q->list->query_count--;
 	f->query_count--;
 	if (answer.len == 0)
-		metric_add(&dns_forward_failures, 1);
+		edge_count(EDGE_COUNT_DNS_FORWARD_FAILURES);
 	q->done(q, answer); /* Frees q. */
 	buf_deinit(&message);
 	buf_deinit(&input);
@@ -370,8 +306,7 @@ static void on_start(struct loop_later *later)
 		return;
 	}
 	q->share = flow_pool_take(&q->list->started, client, 1);
-	metric_add(&dns_forwarded, 1);
-	reload_if_changed(q->owner);
+	edge_count(EDGE_COUNT_DNS_FORWARDED);
 	q->first = q->list->preferred;
 	try_next(q);
 }
@@ -394,15 +329,11 @@ void dns_forward_send(struct dns_forward *f, struct dns_forward_query *q)
 	loop_later(f->loop, &q->later, on_start);
 }
 
-struct dns_forward *dns_forward_new(struct loop *loop, const char *resolv_conf,
-				    const struct ip *own)
+struct dns_forward *dns_forward_new(struct loop *loop)
 {
 	struct dns_forward *f = NEW(struct dns_forward);
 
 	f->loop = loop;
-	f->path = mem_strdup(resolv_conf);
-	f->read_at.tv_nsec = -1;
-	f->own = *own;
 	list_init(&f->queries);
 	list_init(&f->lists);
 	return f;

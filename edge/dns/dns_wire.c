@@ -11,7 +11,7 @@
 #include <ldns/ldns.h>
 #include <stdio.h>
 
-#include "agent/network/dns/dns.h"
+#include "edge/dns/dns.h"
 
 #define HEADER_BYTES 12
 #define RECORD_BYTES 16 /* Minimum size of a record: compressed name, ten bytes, IPv4 address. */

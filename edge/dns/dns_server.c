@@ -5,32 +5,23 @@
  *   query -> dns_answer (step) -> answer
  *                              -> dns_forward -> dns_continue, or unchanged -> answer
  *
- * The address may be bound before an interface has it (IP_FREEBIND). Forwarded answers for closed
- * TCP connections are discarded, and so are UDP answers that cannot be sent.
+ * Forwarded answers for closed TCP connections are discarded, and so are UDP answers that cannot be sent.
  */
-#include <arpa/inet.h>
-#include <errno.h>
-#include <netinet/in.h>
-#include <stdio.h>
+#include "edge/dns/dns_server.h"
+
 #include <sys/socket.h>
-#include <unistd.h>
 
-#include "agent/network/dns/dns_forward.h"
-#include "agent/network/dns/dns_server.h"
-#include "base/limits.h"
-#include "base/metrics.h"
+#include "edge/dns/dns_forward.h"
+#include "edge/dns/dns_tables.h"
+#include "edge/link/metrics.h"
+#include "net/conn/handover.h"
 
-METRIC_COUNTER(dns_udp, "tripod_dns_udp_requests_total", "Queries by UDP");
-METRIC_COUNTER(dns_tcp, "tripod_dns_tcp_requests_total", "Queries by TCP");
-
-#define LOG_COMPONENT "dns"
-#define BATCH         64 /* Messages read in one loop iteration. */
-#define TCP_IDLE_MS   10000
-#define TCP_CLIENTS   128
+#define BATCH       64 /* Messages read in one loop iteration. */
+#define TCP_IDLE_MS 10000
+#define TCP_CLIENTS 128
 /* Connections of clients that will be refused. The lower limit keeps them from blocking pods. */
 #define TCP_REFUSED_MAX 8
 #define PIPELINED_MAX   32 /* Forwarded queries of one connection. */
-#define RECEIVE_BUFFER  (512 * 1024)
 
 struct udp {
 	struct dns_server *server;
@@ -39,10 +30,9 @@ struct udp {
 };
 
 struct tcp_client {
-	struct list link;
 	struct dns_server *server;
 	struct ip ip;
-	bool allowed; /* See dns_server_config.is_allowed. */
+	bool allowed; /* See dns_tables_allow. */
 	/* NULL: closed; the struct remains until its forwarded queries are complete. */
 	struct conn *conn;
 	struct buf input;
@@ -64,58 +54,22 @@ struct relay {
 };
 
 struct dns_server {
-	struct dns_server_config config;
-	struct dns_config dns;
-	char *domain;
-	struct udp udp; /* fd -1 = none. */
+	struct loop *loop;
+	struct dns_tables tables;
+	struct udp udp;
 	struct listener *listener;
 	struct dns_forward *forward;
-	struct list clients;
-	size_t refused_count; /* Number of clients to be refused in `clients`. */
+	size_t refused_count; /* Number of TCP clients to be refused. */
 	struct arena arena;   /* Reset after each query. */
 	uint32_t rotate;
-	bool closing;
-	/* Listeners, clients and the forwarder, which must close before `closed` is called. */
-	size_t open;
-	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
 };
-
-static void server_free(struct dns_server *s)
-{
-	if (s->udp.fd >= 0)
-		close(s->udp.fd);
-	arena_deinit(&s->arena);
-	free(s->domain);
-	free(s);
-}
-
-static void on_last(struct loop_later *later)
-{
-	struct dns_server *s = container_of(later, struct dns_server, later);
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
-
-	server_free(s);
-	if (closed != NULL)
-		closed(data);
-}
-
-static void release_part(struct dns_server *s)
-{
-	if (--s->open == 0)
-		loop_later(s->config.loop, &s->later, on_last);
-}
 
 /* ---- answers ---- */
 
 static void answer_query(struct dns_server *s, struct bytes query, bool tcp, struct dns_reply *ret)
 {
 	arena_reset(&s->arena);
-	s->dns.services = dns_saved_services(s->config.names);
-	s->dns.settings = dns_watch_settings(s->config.settings);
-	dns_answer(&s->dns, query, tcp, s->rotate++, &s->arena, ret);
+	dns_answer(&s->tables.config, query, tcp, s->rotate++, &s->arena, ret);
 }
 
 static void send_udp(struct udp *u, const struct sockaddr_storage *to, socklen_t len,
@@ -143,11 +97,9 @@ static void free_client_if_unused(struct tcp_client *c)
 	if (c->conn != NULL || c->waiting > 0)
 		return;
 	s->refused_count -= !c->allowed;
-	list_remove(&c->link);
 	loop_timer_stop(&c->idle);
 	buf_deinit(&c->input);
 	free(c);
-	release_part(s);
 }
 
 /* ---- forwarding ---- */
@@ -197,11 +149,10 @@ static struct relay *relay_new(struct dns_server *s, struct bytes query,
 
 static bool is_client_allowed(const struct udp *u, const struct sockaddr_storage *from)
 {
-	const struct dns_server_config *config = &u->server->config;
 	struct ip ip;
 
 	return ip_from_socket((const struct sockaddr *)from, &ip) &&
-	       config->is_allowed(config->data, &ip);
+	       dns_tables_allow(&u->server->tables, &ip);
 }
 
 static void on_udp_query(struct udp *u, struct bytes query, const struct sockaddr_storage *from,
@@ -211,7 +162,7 @@ static void on_udp_query(struct udp *u, struct bytes query, const struct sockadd
 	struct dns_reply reply = { 0 };
 	struct relay *r;
 
-	metric_add(&dns_udp, 1);
+	edge_count(EDGE_COUNT_DNS_UDP);
 	answer_query(s, query, false, &reply);
 	if (reply.outcome != DNS_IGNORED && !is_client_allowed(u, from)) {
 		buf_reset(&reply.out);
@@ -248,30 +199,10 @@ static void on_udp_readable(struct loop_fd_watch *watch)
 	}
 }
 
-static struct err *open_udp(struct dns_server *s, const char *address, uint16_t port)
+static struct err *serve_udp(struct dns_server *s, int fd)
 {
-	struct udp *u = &s->udp;
-	int one = 1, size = RECEIVE_BUFFER;
-	struct sockaddr_storage to;
-	socklen_t len;
-	struct ip ip;
-
-	if (!ip_parse(BYTES_STR(address), &ip))
-		return err_new(ERR_INVALID, "'%s' is not an IP address", address);
-	len = ip_to_socket(&ip, port, &to);
-	u->server = s;
-	u->watch = (struct loop_fd_watch){ .on_readable = on_udp_readable };
-	u->fd = socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (u->fd < 0)
-		return err_errno(errno, "cannot create a socket");
-	if (ip.len == 4)
-		setsockopt(u->fd, IPPROTO_IP, IP_FREEBIND, &one, sizeof(one));
-	else
-		setsockopt(u->fd, IPPROTO_IPV6, IPV6_FREEBIND, &one, sizeof(one));
-	setsockopt(u->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
-	if (bind(u->fd, (struct sockaddr *)&to, len) != 0)
-		return err_errno(errno, "cannot bind UDP port %u of %s", port, address);
-	return loop_watch_fd(s->config.loop, &u->watch, u->fd);
+	s->udp = (struct udp){ .server = s, .watch.on_readable = on_udp_readable, .fd = fd };
+	return loop_watch_fd(s->loop, &s->udp.watch, fd);
 }
 
 /* ---- TCP ---- */
@@ -282,7 +213,7 @@ static void on_tcp_query(struct tcp_client *c, struct bytes query)
 	struct dns_reply reply = { 0 };
 	struct relay *r;
 
-	metric_add(&dns_tcp, 1);
+	edge_count(EDGE_COUNT_DNS_TCP);
 	answer_query(s, query, true, &reply);
 	if (reply.outcome != DNS_IGNORED && !c->allowed) {
 		buf_reset(&reply.out);
@@ -310,7 +241,7 @@ static void on_tcp_data(struct conn *conn, struct bytes data)
 
 	loop_timer_start(&c->idle, TCP_IDLE_MS);
 	buf_add(&c->input, data.data, data.len);
-	while (c->input.len >= 2 && !c->server->closing) {
+	while (c->input.len >= 2) {
 		size_t len = (size_t)c->input.data[0] << 8 | c->input.data[1];
 
 		if (c->input.len < len + 2)
@@ -344,9 +275,9 @@ static bool on_accept(void *data, struct conn *conn)
 	struct tcp_client *c;
 	struct ip ip;
 	bool allowed = address_split(conn_remote(conn), &host, &port) && ip_parse(host, &ip) &&
-		       s->config.is_allowed(s->config.data, &ip);
+		       dns_tables_allow(&s->tables, &ip);
 
-	if (s->closing || (!allowed && s->refused_count == TCP_REFUSED_MAX))
+	if (!allowed && s->refused_count == TCP_REFUSED_MAX)
 		return false;
 	s->refused_count += !allowed;
 	c = NEW(struct tcp_client);
@@ -355,70 +286,45 @@ static bool on_accept(void *data, struct conn *conn)
 	if (allowed)
 		c->ip = ip;
 	c->conn = conn;
-	list_push_back(&s->clients, &c->link);
-	s->open++;
-	loop_timer_init(&c->idle, s->config.loop, on_tcp_idle);
+	loop_timer_init(&c->idle, s->loop, on_tcp_idle);
 	loop_timer_start(&c->idle, TCP_IDLE_MS);
 	conn_set(conn, &ops, c);
 	return true;
 }
 
-static struct err *open_tcp(struct dns_server *s, const char *address, uint16_t port)
+static struct err *serve_tcp(struct dns_server *s, int fd)
 {
-	struct listener_config config = {
-		.freebind = true, .max_connections = TCP_CLIENTS, .on_accept = on_accept, .data = s
-	};
+	const struct listener_config config = { .address = address_of_descriptor(fd),
+						.max_connections = TCP_CLIENTS,
+						.on_accept = on_accept,
+						.data = s };
 
-	TRY(address_from_host(address, port, &config.address));
-	TRY(listener_open(s->config.loop, &config, &s->listener));
-	s->open++;
-	return NULL;
+	return listener_open(s->loop, &config, &s->listener);
 }
 
-/* ---- open and close ---- */
+/* ---- messages of the agent ---- */
 
-static void on_listener_closed(void *data)
+struct dns_server *dns_server_new(struct loop *loop)
 {
-	release_part(data);
-}
-
-void dns_server_close(struct dns_server *s, void (*closed)(void *data), void *data)
-{
-	s->closing = true;
-	s->closed = closed;
-	s->closed_data = data;
-	loop_unwatch_fd(&s->udp.watch);
-	if (s->listener != NULL)
-		listener_close(s->listener, on_listener_closed, s);
-	LIST_FOR_SAFE(link, &s->clients) {
-		struct tcp_client *c = container_of(link, struct tcp_client, link);
-
-		if (c->conn != NULL)
-			conn_abort(c->conn);
-	}
-	dns_forward_close(s->forward, on_listener_closed, s);
-}
-
-struct err *dns_server_open(const struct dns_server_config *config, struct dns_server **ret)
-{
-	const char *address = config->endpoint != NULL ? config->endpoint : config->address;
 	struct dns_server *s = NEW(struct dns_server);
-	struct err *e;
 
-	s->udp.fd = -1;
-	s->config = *config;
-	s->domain = mem_strdup(config->domain);
-	s->dns = (struct dns_config){ .domain = s->domain };
-	ip_parse(BYTES_STR(config->address), &s->dns.server);
-	list_init(&s->clients);
-	s->open = 1;
-	s->forward = dns_forward_new(config->loop, config->resolv_conf, &s->dns.server);
-	e = open_udp(s, address, config->port);
-	if (e == NULL)
-		e = open_tcp(s, address, config->port);
-	if (e == NULL)
-		*ret = s;
-	else
-		dns_server_close(s, NULL, NULL);
-	return e;
+	s->loop = loop;
+	s->forward = dns_forward_new(loop);
+	dns_tables_init(&s->tables);
+	return s;
+}
+
+struct err *dns_server_apply(struct dns_server *s, const struct edge_message *m)
+{
+	switch (m->type) {
+	case EDGE_DNS_UDP:
+		return serve_udp(s, m->fd);
+	case EDGE_DNS_TCP:
+		return serve_tcp(s, m->fd);
+	case EDGE_DNS_UPSTREAMS:
+		dns_forward_set_upstreams(s->forward, m->upstreams.items, m->upstreams.count);
+		return NULL;
+	default:
+		return dns_tables_apply(&s->tables, m);
+	}
 }

@@ -6,8 +6,8 @@
  * (github.com/kubernetes/dns/blob/master/docs/specification.md). What it leaves open is done as in
  * CoreDNS' kubernetes plugin: TTL 5, `pods insecure`, other reverse lookups are forwarded.
  */
-#ifndef AGENT_NETWORK_DNS_DNS_H
-#define AGENT_NETWORK_DNS_DNS_H
+#ifndef EDGE_DNS_DNS_H
+#define EDGE_DNS_DNS_H
 
 #include "agent/network/services.h"
 #include "api/machinery/tripod/dns_settings.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passwords in the formats of Apache's htpasswd. Pure. */
-#ifndef AGENT_NETWORK_INGRESS_PASSWORD_H
-#define AGENT_NETWORK_INGRESS_PASSWORD_H
+#ifndef EDGE_LOGINS_PASSWORD_H
+#define EDGE_LOGINS_PASSWORD_H
 
 #include "base/mem.h"
 

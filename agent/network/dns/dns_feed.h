@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The agent's half of the cluster DNS: binds the sockets, and keeps the DNS server (edge/dns) supplied
+ * with names, settings, clients and upstream servers. It reads no query and no answer.
+ */
+#ifndef AGENT_NETWORK_DNS_DNS_FEED_H
+#define AGENT_NETWORK_DNS_DNS_FEED_H
+
+#include "agent/edge/process.h"
+#include "agent/network/dns/dns_watch.h"
+#include "agent/network/services.h"
+
+struct dns_feed;
+/* Everything is borrowed until closed. */
+struct dns_feed_config {
+	struct loop *loop;
+	struct edge_process *edge;
+	struct setup *setup;
+	struct client *client;
+	struct events *events; /* NULL = none. */
+	const struct services *services;
+	const char *dir;
+	const char *domain;
+	const char *address;  /* No interface needs to have it yet. */
+	const char *endpoint; /* Where to listen instead of `address`, or NULL. */
+	uint16_t port;
+	const char *resolv_conf;
+};
+struct dns_feed *dns_feed_open(const struct dns_feed_config *config);
+/* After config.services has taken this event of the watch of Services, or of EndpointSlices. */
+void dns_feed_note(struct dns_feed *f, const struct client_event *event, bool is_slice);
+/* Who may ask. type: EDGE_DNS_NODES or EDGE_DNS_PODS. Copies the ranges. */
+void dns_feed_set_clients(struct dns_feed *f, enum edge_type type, const struct cidr *ranges,
+			  size_t count);
+/* Call it periodically: binds sockets that are missing, and follows resolv.conf. */
+void dns_feed_check(struct dns_feed *f);
+/* After edge_process_close, in the same turn. */
+void dns_feed_close(struct dns_feed *f, void (*closed)(void *data), void *data);
+
+#endif

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: writes and reads messages. One function describes a body for both directions (base/fields.h).
+ * The type comes first, so the agent never runs the code for a body that it does not expect.
+ */
+#include "edge/link/messages.h"
+
+_Static_assert(EDGE_TYPE_COUNT <= 64, "a set of types has 64 bits");
+
+static void describe_ip(struct fields *f, struct ip *ip)
+{
+	FIELDS_NUMBER(f, ip);
+	f->failed |= ip->len != 0 && ip->len != 4 && ip->len != 16;
+}
+
+static void describe_counts(struct fields *f, struct edge_message *m)
+{
+	for (size_t i = 0; i < EDGE_COUNTS; i++) {
+		FIELDS_NUMBER(f, &m->counts[i]);
+		f->failed |= m->counts[i] < 0;
+	}
+}
+
+static void describe_text(struct fields *f, struct edge_message *m)
+{
+	fields_bytes(f, &m->text);
+}
+
+static void describe_zone(struct fields *f, struct edge_message *m)
+{
+	fields_text(f, &m->zone.domain);
+	describe_ip(f, &m->zone.address);
+}
+
+static void describe_clients(struct fields *f, struct edge_message *m)
+{
+	FIELDS_ARRAY(f, m->clients.items, m->clients.count, SIZE_MAX);
+	for (size_t i = 0; i < m->clients.count; i++) {
+		struct cidr *range = &m->clients.items[i];
+
+		describe_ip(f, &range->ip);
+		FIELDS_NUMBER(f, &range->bits);
+		f->failed |= range->bits > ip_bits(&range->ip);
+	}
+}
+
+static void describe_upstreams(struct fields *f, struct edge_message *m)
+{
+	fields_count(f, &m->upstreams.count, EDGE_UPSTREAMS);
+	for (size_t i = 0; i < m->upstreams.count; i++) {
+		describe_ip(f, &m->upstreams.items[i].ip);
+		FIELDS_NUMBER(f, &m->upstreams.items[i].zone);
+	}
+}
+
+static void describe_port(struct fields *f, struct edge_message *m)
+{
+	FIELDS_NUMBER(f, &m->port);
+}
+
+static void describe_question(struct fields *f, struct edge_message *m)
+{
+	size_t path = m->question.path;
+
+	FIELDS_NUMBER(f, &m->question.id);
+	FIELDS_NUMBER(f, &m->question.port);
+	fields_count(f, &path, EDGE_PATH_PROXY_MODE);
+	m->question.path = (enum edge_health_path)path;
+	fields_bool(f, &m->question.prefers_protobuf);
+}
+
+static void describe_answer(struct fields *f, struct edge_message *m)
+{
+	FIELDS_NUMBER(f, &m->answer.id);
+	FIELDS_NUMBER(f, &m->answer.status);
+	fields_text(f, &m->answer.content_type);
+	fields_text_or_null(f, &m->answer.weight);
+	fields_bytes(f, &m->answer.body);
+}
+
+static void describe_users(struct fields *f, struct edge_message *m)
+{
+	struct edge_users *u = &m->users;
+
+	fields_text(f, &u->name);
+	fields_text(f, &u->secret);
+	fields_bool(f, &u->is_known);
+	fields_bool(f, &u->is_usable);
+	fields_bytes(f, &u->file);
+	FIELDS_ARRAY(f, u->items, u->count, SIZE_MAX);
+	for (size_t i = 0; i < u->count; i++) {
+		fields_text(f, &u->items[i].name);
+		fields_bytes(f, &u->items[i].hash);
+	}
+}
+
+static void describe_ingresses(struct fields *f, struct edge_message *m)
+{
+	FIELDS_ARRAY(f, m->ingresses.items, m->ingresses.count, SIZE_MAX);
+	for (size_t i = 0; i < m->ingresses.count; i++) {
+		fields_text(f, &m->ingresses.items[i].key);
+		fields_text(f, &m->ingresses.items[i].realm);
+		fields_text(f, &m->ingresses.items[i].users);
+	}
+}
+
+/* Types without a row have neither body nor socket. */
+static const struct format {
+	void (*describe)(struct fields *f, struct edge_message *m);
+	bool has_socket;
+} formats[EDGE_TYPE_COUNT] = {
+	[EDGE_PONG] = { describe_counts },
+	[EDGE_DNS_ZONE] = { describe_zone },
+	[EDGE_DNS_ROW] = { describe_text },
+	[EDGE_DNS_NO_SERVICE] = { describe_text },
+	[EDGE_DNS_NO_SLICE] = { describe_text },
+	[EDGE_DNS_SETTINGS] = { describe_text },
+	[EDGE_DNS_NODES] = { describe_clients },
+	[EDGE_DNS_PODS] = { describe_clients },
+	[EDGE_DNS_UPSTREAMS] = { describe_upstreams },
+	[EDGE_DNS_UDP] = { .has_socket = true },
+	[EDGE_DNS_TCP] = { .has_socket = true },
+	[EDGE_HEALTH_OPEN] = { describe_port, .has_socket = true },
+	[EDGE_HEALTH_CLOSE] = { describe_port },
+	[EDGE_HEALTH_QUESTION] = { describe_question },
+	[EDGE_HEALTH_ANSWER] = { describe_answer },
+	[EDGE_LOGIN_USERS] = { describe_users },
+	[EDGE_LOGIN_INGRESSES] = { describe_ingresses },
+	[EDGE_LOGIN_SOCKET] = { .has_socket = true },
+};
+
+bool edge_type_has_socket(enum edge_type type)
+{
+	return formats[type].has_socket;
+}
+
+void edge_message_write(const struct edge_message *m, struct buf *out)
+{
+	struct edge_message copy = *m;
+	struct fields f = { .out = out };
+
+	buf_add_byte(out, (uint8_t)m->type);
+	if (formats[m->type].describe != NULL)
+		formats[m->type].describe(&f, &copy);
+}
+
+struct err *edge_message_read(struct arena *a, struct bytes in, uint64_t types,
+			      struct edge_message *ret)
+{
+	struct fields f = { .a = a, .in = in };
+	uint8_t type;
+
+	FIELDS_NUMBER(&f, &type);
+	if (f.failed || type >= EDGE_TYPE_COUNT || (types & EDGE_TYPE(type)) == 0)
+		return err_new(ERR_PROTOCOL, "a confined process sent an unexpected message");
+	memset(ret, 0, sizeof(*ret));
+	ret->type = type;
+	ret->fd = -1;
+	if (formats[type].describe != NULL)
+		formats[type].describe(&f, ret);
+	return fields_end(&f);
+}

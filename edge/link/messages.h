@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The messages between the agent and the processes of edge/. Both run the same program file, so the
+ * format has no versions. Pure. Reading accepts arbitrary bytes, and a message that was read is within
+ * the bounds that are stated here.
+ */
+#ifndef EDGE_LINK_MESSAGES_H
+#define EDGE_LINK_MESSAGES_H
+
+#include "base/fields.h"
+#include "base/ip.h"
+
+#define EDGE_COMMAND    "__edge" /* Its argument is one of the next. */
+#define EDGE_SERVICES   "services"
+#define EDGE_LOGINS     "logins"
+#define EDGE_CHANNEL_FD 3
+
+#define EDGE_COUNTS    24 /* See metrics.h. */
+#define EDGE_UPSTREAMS 3
+
+/* "Up" is towards the agent. All others go down. The union's member is named after the colon. */
+enum edge_type {
+	EDGE_PING,
+	EDGE_PONG, /* Up: counts. */
+
+	EDGE_DNS_ZONE,  /* zone; before the other messages of DNS. */
+	EDGE_DNS_BEGIN, /* The rows until EDGE_DNS_END replace all earlier ones. */
+	EDGE_DNS_END,
+	EDGE_DNS_ROW,        /* text: a line of dns_text.h. */
+	EDGE_DNS_NO_SERVICE, /* text: "namespace/name". */
+	EDGE_DNS_NO_SLICE,   /* The same. */
+	EDGE_DNS_SETTINGS,   /* text: the ConfigMap in JSON; empty = none. */
+	EDGE_DNS_NODES,      /* clients: nodes and their ranges. */
+	EDGE_DNS_PODS,       /* clients: pods of this node. */
+	EDGE_DNS_UPSTREAMS,  /* upstreams */
+	EDGE_DNS_UDP,        /* With a socket. */
+	EDGE_DNS_TCP,        /* With a socket. */
+
+	EDGE_HEALTH_OPEN,     /* port, with a socket. */
+	EDGE_HEALTH_CLOSE,    /* port */
+	EDGE_HEALTH_QUESTION, /* Up: question. */
+	EDGE_HEALTH_ANSWER,   /* answer */
+
+	EDGE_LOGIN_USERS,     /* users; they replace those of the same name. */
+	EDGE_LOGIN_INGRESSES, /* ingresses; users that none of them names are dropped. */
+	EDGE_LOGIN_SOCKET,    /* With a socket. */
+
+	EDGE_TYPE_COUNT,
+};
+/* Sets of types. */
+#define EDGE_TYPE(type) (UINT64_C(1) << (type))
+#define EDGE_ANY_TYPE   UINT64_MAX
+
+enum edge_health_path {
+	EDGE_PATH_OTHER,
+	EDGE_PATH_HEALTHZ,
+	EDGE_PATH_LIVEZ,
+	EDGE_PATH_METRICS,
+	EDGE_PATH_PROXY_MODE,
+};
+
+struct edge_question {
+	uint64_t id;
+	uint16_t port;
+	enum edge_health_path path;
+	bool prefers_protobuf;
+};
+struct edge_answer {
+	uint64_t id;
+	uint16_t status;
+	const char *content_type;
+	const char *weight; /* For load balancers; NULL = none. */
+	struct bytes body;
+};
+
+struct edge_upstream {
+	struct ip ip;
+	uint32_t zone; /* Index of an interface; 0 = none. */
+};
+
+/* The users of a Secret: a file of htpasswd, or else a hash for each name. */
+struct edge_users {
+	const char *name;   /* Unique. */
+	const char *secret; /* "namespace/name" */
+	bool is_known;      /* The Secret, or its absence. */
+	bool is_usable;     /* A user can log in. */
+	struct bytes file;
+	struct edge_user {
+		const char *name;
+		struct bytes hash;
+	} * items;
+	size_t count;
+};
+struct edge_ingress {
+	const char *key; /* "namespace/name" */
+	const char *realm;
+	const char *users; /* Their name. */
+};
+
+struct edge_message {
+	enum edge_type type;
+	int fd; /* Only for types with a socket. The sender keeps its own, the receiver owns this one. */
+	union {
+		int64_t counts[EDGE_COUNTS];
+		struct bytes text;
+		struct {
+			const char *domain;
+			struct ip address;
+		} zone;
+		struct {
+			struct cidr *items;
+			size_t count;
+		} clients;
+		struct {
+			struct edge_upstream items[EDGE_UPSTREAMS];
+			size_t count;
+		} upstreams;
+		uint16_t port;
+		struct edge_question question;
+		struct edge_answer answer;
+		struct edge_users users;
+		struct {
+			struct edge_ingress *items;
+			size_t count;
+		} ingresses;
+	};
+};
+
+bool edge_type_has_socket(enum edge_type type);
+void edge_message_write(const struct edge_message *m, struct buf *out);
+/* PROTOCOL unless it is a valid message of one of these types. The result is in the arena, without its socket. */
+struct err *edge_message_read(struct arena *a, struct bytes in, uint64_t types,
+			      struct edge_message *ret) MUST_CHECK;
+
+#endif

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* io: the list of metrics: those of DNS, then those of each HTTP server. */
+#include "edge/link/metrics.h"
+
+#include "net/http/http_metrics.h"
+
+/* No honest report comes near it, and false ones need centuries to overflow a counter with it. */
+#define STEP_MAX ((int64_t)1 << 28)
+
+METRIC_COUNTER(dns_udp, "tripod_dns_udp_requests_total", "Queries by UDP");
+METRIC_COUNTER(dns_tcp, "tripod_dns_tcp_requests_total", "Queries by TCP");
+METRIC_COUNTER(dns_forwarded, "tripod_dns_forwarded_total",
+	       "Queries forwarded to upstream servers");
+METRIC_COUNTER(dns_forward_failures, "tripod_dns_forward_failures_total",
+	       "Forwarded queries without an answer from any upstream server");
+
+static struct metric *const counters[] = {
+	[EDGE_COUNT_DNS_UDP] = &dns_udp,
+	[EDGE_COUNT_DNS_TCP] = &dns_tcp,
+	[EDGE_COUNT_DNS_FORWARDED] = &dns_forwarded,
+	[EDGE_COUNT_DNS_FORWARD_FAILURES] = &dns_forward_failures,
+};
+
+void edge_count(enum edge_counter counter)
+{
+	metric_add(counters[counter], 1);
+}
+
+static void list_metrics(struct metric *ret[EDGE_COUNTS])
+{
+	static const char *const servers[] = { EDGE_HEALTH_SERVER, EDGE_LOGINS_SERVER };
+	size_t count = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(counters); i++)
+		ret[count++] = counters[i];
+	for (size_t i = 0; i < ARRAY_SIZE(servers); i++) {
+		struct http_metrics *http = http_metrics_for(servers[i]);
+
+		for (size_t k = 0; k < HTTP_CODE_CLASSES; k++)
+			ret[count++] = &http->requests[k];
+		ret[count++] = &http->in_flight;
+		ret[count++] = &http->connections;
+		ret[count++] = &http->received;
+		ret[count++] = &http->sent;
+	}
+	ASSERT(count == EDGE_COUNTS);
+}
+
+void edge_metrics_read(int64_t ret[EDGE_COUNTS])
+{
+	struct metric *metrics[EDGE_COUNTS];
+
+	list_metrics(metrics);
+	for (size_t i = 0; i < EDGE_COUNTS; i++)
+		ret[i] = __atomic_load_n(&metrics[i]->value, __ATOMIC_RELAXED);
+}
+
+void edge_metrics_add(int64_t last[EDGE_COUNTS], const int64_t now[EDGE_COUNTS])
+{
+	struct metric *metrics[EDGE_COUNTS];
+
+	list_metrics(metrics);
+	for (size_t i = 0; i < EDGE_COUNTS; i++) {
+		const int64_t change = now[i] - last[i];
+
+		if (metrics[i]->type == METRIC_GAUGE_TYPE)
+			metric_add(metrics[i], change);
+		else if (change > 0)
+			metric_add(metrics[i], min(change, STEP_MAX));
+		last[i] = now[i];
+	}
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * wiring: the main function of a process of edge/.
+ *
+ *   enter the jail -> apply the agent's messages -> exit when it closes the channel
+ *
+ * The process has no socket to the network before it is confined. It keeps nothing that the agent could
+ * not send again, so after any error it says why and exits.
+ */
+#include "edge/main.h"
+
+#include <malloc.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "base/os/code_pages.h"
+#include "base/os/jail.h"
+#include "edge/dns/dns_server.h"
+#include "edge/health/health_server.h"
+#include "edge/link/metrics.h"
+#include "edge/logins/login_server.h"
+
+#define SETTLE_MS                                                                                  \
+	5000 /* From the start, or from a whole list of names, to the release of memory. */
+
+struct edge {
+	struct edge_link agent;
+	struct loop_timer settle;
+	struct dns_server *dns; /* These two, */
+	struct health_server *health;
+	struct login_server *logins; /* or this one. */
+};
+
+/* Handlers of exit(3), such as those of sanitizers, need more than the jail permits. */
+static __attribute__((noreturn)) void exit_with(const struct err *e)
+{
+	if (e == NULL || e->code == ERR_CLOSED)
+		_exit(0);
+	dprintf(STDERR_FILENO, "%s\n", e->message);
+	_exit(1);
+}
+
+static void on_settled(struct loop_timer *timer)
+{
+	malloc_trim(0);
+	code_pages_release();
+}
+
+static struct err *apply_message(struct edge *edge, const struct edge_message *m)
+{
+	struct edge_message pong = { .type = EDGE_PONG };
+
+	if (m->type == EDGE_PING) {
+		edge_metrics_read(pong.counts);
+		edge_link_send(&edge->agent, &pong);
+		return NULL;
+	}
+	if (edge->logins != NULL)
+		return login_server_apply(edge->logins, m);
+	if (m->type == EDGE_HEALTH_OPEN || m->type == EDGE_HEALTH_CLOSE ||
+	    m->type == EDGE_HEALTH_ANSWER)
+		return health_server_apply(edge->health, m);
+	if (m->type == EDGE_DNS_END)
+		loop_timer_start(&edge->settle, SETTLE_MS);
+	return dns_server_apply(edge->dns, m);
+}
+
+static void on_message(struct edge_link *link, const struct edge_message *m)
+{
+	scoped_err struct err *e = apply_message(container_of(link, struct edge, agent), m);
+
+	if (e != NULL)
+		exit_with(e);
+}
+
+static void on_broken(struct edge_link *link, const struct err *e)
+{
+	exit_with(e);
+}
+
+static struct err *run_servers(enum jail jail)
+{
+	struct edge edge = { .agent = { .on_message = on_message, .on_broken = on_broken } };
+	struct loop *loop;
+
+	TRY(jail_enter(jail));
+	loop = loop_new("edge");
+	if (jail == JAIL_LOGINS) {
+		edge.logins = login_server_new(loop);
+	} else {
+		edge.dns = dns_server_new(loop);
+		edge.health = health_server_new(loop, &edge.agent);
+	}
+	edge_link_open(&edge.agent, loop, EDGE_CHANNEL_FD, false, EDGE_ANY_TYPE);
+	loop_timer_init(&edge.settle, loop, on_settled);
+	loop_timer_start(&edge.settle, SETTLE_MS);
+	loop_run(loop);
+	return NULL;
+}
+
+static struct err *run_role(const char *role)
+{
+	if (strcmp(role, EDGE_SERVICES) == 0) {
+		prctl(PR_SET_NAME, "tripod-dns");
+		return run_servers(JAIL_SERVICES);
+	}
+	if (strcmp(role, EDGE_LOGINS) == 0) {
+		prctl(PR_SET_NAME, "tripod-logins");
+		return run_servers(JAIL_LOGINS);
+	}
+	return err_new(ERR_BAD_REQUEST, "'%s' is no role", role);
+}
+
+int edge_main(char **args)
+{
+	signal(SIGPIPE, SIG_IGN);
+	exit_with(run_role(args[0]));
+}
