@@ -36,7 +36,7 @@
 #include "agent/storage/replicated/users.h"
 #include "agent/runtime/oci_spec.h"
 #include "agent/runtime/selinux/selinux_host.h"
-#include "agent/server/server.h"
+#include "agent/server/port.h"
 #include "agent/node/shutdown/shutdown.h"
 #include "agent/pod/static/static_pods.h"
 #include "agent/node/usage/node_usage.h"
@@ -686,11 +686,16 @@ static struct err *open_server(struct machine *m)
 					      .counter = m->counter,
 					      .node_name = c->keys->name,
 					      .dir = c->keys->dir };
+	struct agent_port_config port = { .loop = config.loop,
+					  .setup = &m->setup,
+					  .tls = config.tls };
 
-	TRY(address_from_host(c->keys->address, (uint16_t)c->keys->port, &config.address));
+	TRY(address_from_host(c->keys->address, (uint16_t)c->keys->port, &port.address));
 	kubelet_config_write(c->keys, &settings);
 	config.settings = buf_bytes(&settings);
-	return agent_server_open(&config, &m->server);
+	TRY(agent_server_open(&config, &m->server));
+	port.server = m->server;
+	return agent_port_open(&port, &m->port);
 }
 
 static void open_eviction(struct machine *m)
@@ -790,6 +795,7 @@ static void finish_close(struct machine *m)
 /* Closes the subsystem that was opened last; on_closed continues with the next. */
 static void close_next(struct machine *m)
 {
+	CLOSE_IF_OPEN(m, port, agent_port_close);
 	CLOSE_IF_OPEN(m, server, agent_server_close);
 	CLOSE_IF_OPEN(m, usage, node_usage_close);
 	CLOSE_IF_OPEN(m, shutdown, shutdown_close);

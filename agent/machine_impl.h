@@ -43,6 +43,7 @@ struct machine {
 	struct shutdown *shutdown;
 	struct node_usage *usage;
 	struct agent_server *server;
+	struct agent_port *port;
 	struct closing closing;
 };
 

@@ -25,5 +25,32 @@ agent_network_libnetwork_a_SOURCES += \
 	edge/logins/password.c \
 	edge/logins/password.h \
 	edge/main.c \
-	edge/main.h
+	edge/main.h \
+	edge/port/connection.c \
+	edge/port/connection.h \
+	edge/port/gate.c \
+	edge/port/gate.h \
+	edge/port/listener.c \
+	edge/port/listener.h \
+	edge/port/target.c \
+	edge/port/target.h
 EXTRA_DIST += edge/README.md
+
+check_PROGRAMS += tests/unit/edge/check-edge
+tests_unit_edge_check_edge_CPPFLAGS = $(agent_network_libnetwork_a_CPPFLAGS) $(OPENSSL_CFLAGS)
+tests_unit_edge_check_edge_SOURCES = \
+	agent/server/port.c \
+	agent/server/port_step.c \
+	tests/unit/edge/hostile.c \
+	tests/unit/edge/jail.c \
+	tests/unit/edge/keeper.c \
+	tests/unit/edge/link.c \
+	tests/unit/edge/tables.c
+tests_unit_edge_check_edge_LDADD = $(tests_unit_agent_check_network_LDADD)
+$(tests_unit_edge_check_edge_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_edge_SOURCES = tests/fuzz/fuzz.h tests/fuzz/fuzz_edge.c tests/fuzz/replay.c
+tests_fuzz_fuzz_edge_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_edge_LDADD = $(tests_fuzz_fuzz_dns_LDADD)
+$(tests_fuzz_fuzz_edge_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+EXTRA_DIST += tests/bench/bench-edge

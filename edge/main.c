@@ -21,6 +21,8 @@
 #include "edge/health/health_server.h"
 #include "edge/link/metrics.h"
 #include "edge/logins/login_server.h"
+#include "edge/port/listener.h"
+#include "net/tls/tls_keyless.h"
 
 #define SETTLE_MS                                                                                  \
 	5000 /* From the start, or from a whole list of names, to the release of memory. */
@@ -109,6 +111,12 @@ static struct err *run_role(const char *role)
 	if (strcmp(role, EDGE_LOGINS) == 0) {
 		prctl(PR_SET_NAME, "tripod-logins");
 		return run_servers(JAIL_LOGINS);
+	}
+	if (strcmp(role, EDGE_LISTENER) == 0) {
+		prctl(PR_SET_NAME, "tripod-port");
+		tls_keyless_init();
+		TRY(jail_enter(JAIL_LISTENER));
+		return port_listener_run();
 	}
 	return err_new(ERR_BAD_REQUEST, "'%s' is no role", role);
 }

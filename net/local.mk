@@ -60,12 +60,20 @@ net_libnet_a_SOURCES = \
 	net/tls/tls_clients.h \
 	net/tls/tls_identity.c \
 	net/tls/tls_identity.h \
+	net/tls/tls_keeper.c \
+	net/tls/tls_keeper.h \
+	net/tls/tls_keyless.c \
+	net/tls/tls_keyless.h \
 	net/tls/tls_openssl.h \
 	net/tls/tls_probe.c \
 	net/tls/tls_probe.h \
 	net/tls/tls_peer.c \
 	net/tls/tls_session.c \
 	net/tls/tls_session.h \
+	net/tls/tls_stand_in.c \
+	net/tls/tls_stand_in.h \
+	net/tls/tls_transcript.c \
+	net/tls/tls_transcript.h \
 	net/tls/tls_ticket.c
 
 check_PROGRAMS += tests/unit/net/check-net
@@ -118,6 +126,7 @@ net_libnet_a_SOURCES += \
 	net/http/h2_memory.h \
 	net/http/h2_write.c \
 	net/http/http.h \
+	net/http/http_adopt.h \
 	net/http/http_client.c \
 	net/http/http_client.h \
 	net/http/http_exchange.c \

@@ -2,7 +2,7 @@
 /*
  * wiring: supervises a process of edge/.
  *
- *   idle -> waiting -> starting -> running -> ending -> waiting or idle
+ *   idle -> waiting -> starting -> running -> ending -> resting -> waiting or idle
  *                         |   first pong        ^   its end
  *                         +---------------------+
  *
@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/sm.h"
@@ -35,13 +36,14 @@
 METRIC_COUNTER(failures, "tripod_edge_failures_total",
 	       "Confined processes of a node that crashed, hung or broke the protocol");
 
-enum state { IDLE, WAITING, STARTING, RUNNING, ENDING };
+enum state { IDLE, WAITING, STARTING, RUNNING, ENDING, RESTING };
 static const struct sm_state states[] = {
-	[IDLE] = { "idle", SM_TO(WAITING), false },
-	[WAITING] = { "waiting", SM_TO(WAITING) | SM_TO(STARTING), false },
+	[IDLE] = { "idle", SM_TO(WAITING) | SM_TO(RESTING), false },
+	[WAITING] = { "waiting", SM_TO(RESTING) | SM_TO(STARTING), false },
+	[RESTING] = { "resting", SM_TO(RESTING) | SM_TO(WAITING) | SM_TO(IDLE), false },
 	[STARTING] = { "starting", SM_TO(RUNNING) | SM_TO(ENDING), false },
 	[RUNNING] = { "running", SM_TO(ENDING), false },
-	[ENDING] = { "ending", SM_TO(WAITING), false },
+	[ENDING] = { "ending", SM_TO(RESTING), false },
 };
 static const struct sm_conf conf = { "edge", states, ARRAY_SIZE(states) };
 
@@ -57,19 +59,18 @@ struct edge_process {
 	uint64_t pongs;  /* Of the present process. */
 	char *complaint; /* Why the agent has ended it; NULL = it has not. */
 	int64_t counts[EDGE_COUNTS];
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- the end of a process ---- */
 
-static void wait_for_restart(struct edge_process *p)
+static void begin_rest(struct edge_process *p)
 {
 	if (loop_now_ms(p->config.loop) - p->started_ms >= STEADY_MS)
 		p->delay_ms = 0;
 	p->delay_ms = backoff_next(p->delay_ms, RESTART_FIRST_MS, RESTART_LAST_MS);
-	sm_move(&p->sm, WAITING);
-	loop_timer_start(&p->timer, p->closed != NULL ? 0 : p->delay_ms);
+	sm_move(&p->sm, RESTING);
+	loop_timer_start(&p->timer, p->closing.has_begun ? 0 : p->delay_ms);
 }
 
 static void begin_ending(struct edge_process *p)
@@ -108,21 +109,23 @@ static void report_failure(struct edge_process *p, const struct loop_process_end
 	/* What it wrote may be hostile, and stays out of the Node. */
 	if (p->pongs == 0)
 		setup_report(p->config.setup, p->config.title,
-			     "it does not start; see the agent's log");
+			     "it does not start, see the agent's log");
 }
 
 static void on_child_end(struct loop_process *child, const struct loop_process_end *end)
 {
 	static const int64_t zeros[EDGE_COUNTS];
 	struct edge_process *p = container_of(child, struct edge_process, child);
+	const bool is_idle =
+		p->config.on_idle != NULL && end->exit_code == 0 && p->complaint == NULL;
 
 	begin_ending(p);
 	edge_metrics_add(p->counts, zeros);
-	if (p->closed == NULL)
+	if (!p->closing.has_begun && !is_idle)
 		report_failure(p, end);
 	free(p->complaint);
 	p->complaint = NULL;
-	wait_for_restart(p);
+	begin_rest(p);
 }
 
 /* ---- messages ---- */
@@ -237,7 +240,7 @@ static void start_child(struct edge_process *p)
 	p->started_ms = loop_now_ms(p->config.loop);
 	if (e != NULL) {
 		setup_report(p->config.setup, p->config.title, e->message);
-		wait_for_restart(p);
+		begin_rest(p);
 		return;
 	}
 	sm_move(&p->sm, STARTING);
@@ -256,25 +259,37 @@ static void start_child(struct edge_process *p)
 
 static void finish_close(struct edge_process *p)
 {
-	void (*closed)(void *data) = p->closed;
-	void *data = p->closed_data;
+	const struct closing closing = p->closing;
 
 	free(p);
-	closed(data);
+	closing_end(closing);
+}
+
+static void end_rest(struct edge_process *p)
+{
+	if (p->closing.has_begun) {
+		finish_close(p);
+	} else if (p->config.on_idle != NULL) {
+		sm_move(&p->sm, IDLE);
+		p->config.on_idle(p->config.data);
+	} else {
+		sm_move(&p->sm, WAITING);
+		start_child(p);
+	}
 }
 
 static void on_timer(struct loop_timer *timer)
 {
 	struct edge_process *p = container_of(timer, struct edge_process, timer);
 
-	if (sm_state(&p->sm) == ENDING)
-		loop_process_kill(&p->child, SIGKILL);
-	else if (sm_state(&p->sm) != WAITING)
-		check_child(p);
-	else if (p->closed != NULL)
-		finish_close(p);
-	else
+	if (sm_state(&p->sm) == WAITING)
 		start_child(p);
+	else if (sm_state(&p->sm) == ENDING)
+		loop_process_kill(&p->child, SIGKILL);
+	else if (sm_state(&p->sm) == RESTING)
+		end_rest(p);
+	else
+		check_child(p);
 }
 
 /* ---- calls of the owner ---- */
@@ -318,11 +333,10 @@ void edge_process_send(struct edge_process *p, const struct edge_message *m)
 
 void edge_process_close(struct edge_process *p, void (*closed)(void *data), void *data)
 {
-	p->closed = closed;
-	p->closed_data = data;
+	closing_begin(&p->closing, closed, data);
 	list_init(&p->parts);
-	if (sm_state(&p->sm) == IDLE || sm_state(&p->sm) == WAITING)
-		wait_for_restart(p);
+	if (sm_state(&p->sm) == IDLE || sm_state(&p->sm) == WAITING || sm_state(&p->sm) == RESTING)
+		begin_rest(p);
 	else
 		begin_ending(p);
 }

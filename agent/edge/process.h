@@ -24,6 +24,10 @@ struct edge_process_config {
 	struct setup *setup; /* Is told while the process cannot start. May be NULL. */
 	const char *role;    /* EDGE_SERVICES and so on. Static, like the next. */
 	const char *title;   /* For the setup and the log. */
+	/* If set, the process may exit when it has nothing to do, and is never replaced unasked. This is
+	 * called after each end; the owner calls edge_process_start when there is work. */
+	void (*on_idle)(void *data);
+	void *data;
 };
 struct edge_process *edge_process_new(const struct edge_process_config *config);
 /* Before edge_process_start. The part is borrowed until edge_process_close. */

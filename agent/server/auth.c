@@ -12,6 +12,7 @@
 #include "agent/server/server_impl.h"
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
+#include "edge/port/gate.h"
 
 /* Identity of the masters for this port only; see identity.h. */
 #define API_SERVER_NAME  "kube-apiserver-kubelet-client"
@@ -196,26 +197,11 @@ static void on_token(struct client_call *call, const struct client_answer *clien
 	review_access(r);
 }
 
-/* The token of "Authorization: Bearer ..."; len 0 = none. */
-static struct bytes bearer_token(const struct http_exchange *x)
+static struct server_review *make_review(struct agent_server *s, const char *verb,
+					 const char *subresource, server_review_fn *then,
+					 void *data)
 {
-	static const char scheme[] = "bearer ";
-	struct bytes header = http_header_get(x, "authorization");
-	size_t len = sizeof(scheme) - 1;
-
-	if (header.len <= len || strncasecmp((const char *)header.data, scheme, len) != 0)
-		return BYTES(NULL, 0);
-	return BYTES(header.data + len, header.len - len);
-}
-
-struct server_review *server_review_begin(struct agent_server *s, struct http_exchange *x,
-					  const char *verb, const char *subresource,
-					  server_review_fn *then, void *data)
-{
-	const struct tls_peer *peer = conn_peer(x->conn);
 	struct server_review *r = NEW(struct server_review);
-	struct bytes token = bearer_token(x);
-	struct value spec = value_object();
 
 	arena_init(&r->a, 4096);
 	r->server = s;
@@ -224,17 +210,41 @@ struct server_review *server_review_begin(struct agent_server *s, struct http_ex
 	r->then = then;
 	r->data = data;
 	r->subject = value_object();
+	return r;
+}
+
+struct server_review *server_review_token(struct agent_server *s, struct bytes token,
+					  const char *verb, const char *subresource,
+					  server_review_fn *then, void *data)
+{
+	struct server_review *r = make_review(s, verb, subresource, then, data);
+	struct value spec = value_object();
+
+	if (token.len == 0) {
+		report_later(r, err_new(ERR_UNAUTHORIZED, "Unauthorized"));
+		return r;
+	}
+	value_set_str(&r->a, &spec, "token", arena_text(&r->a, token));
+	create_review(r, "authentication.k8s.io", "TokenReview", "tokenreviews", &spec, on_token);
+	return r;
+}
+
+struct server_review *server_review_begin(struct agent_server *s, struct http_exchange *x,
+					  const char *verb, const char *subresource,
+					  server_review_fn *then, void *data)
+{
+	const struct tls_peer *peer = conn_peer(x->conn);
+	struct server_review *r;
+
+	if (!peer->verified)
+		return server_review_token(s, gate_find_token(http_header_get(x, "authorization")),
+					   verb, subresource, then, data);
+	r = make_review(s, verb, subresource, then, data);
 	if (server_client_is_master(x)) {
 		report_later(r, NULL);
-	} else if (peer->verified) {
+	} else {
 		set_user_from_certificate(r, peer);
 		review_access(r);
-	} else if (token.len > 0) {
-		value_set_str(&r->a, &spec, "token", arena_text(&r->a, token));
-		create_review(r, "authentication.k8s.io", "TokenReview", "tokenreviews", &spec,
-			      on_token);
-	} else {
-		report_later(r, err_new(ERR_UNAUTHORIZED, "Unauthorized"));
 	}
 	return r;
 }

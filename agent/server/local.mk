@@ -20,6 +20,10 @@ agent_server_libserver_a_SOURCES = \
 	agent/server/node_log_query.c \
 	agent/server/node_log_query.h \
 	agent/server/node_log_services.c \
+	agent/server/port.c \
+	agent/server/port.h \
+	agent/server/port_step.c \
+	agent/server/port_step.h \
 	agent/server/port_forward.c \
 	agent/server/port_forward_channels.c \
 	agent/server/probe_pod.c \
@@ -42,7 +46,6 @@ agent_server_libserver_a_SOURCES = \
 	agent/server/summary_measure.c \
 	agent/server/summary_system.c \
 	agent/server/summary_text.c \
-	agent/server/target.c \
 	agent/server/tunnel.c \
 	agent/server/usage_text.c \
 	agent/server/volume_task.c

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: the agent's HTTP server.
+ * wiring: the agent's HTTP server. Its connections come from port.c, or from the tunnels of masters.
  *
  *   request -> route -> authentication, authorization (auth.c) -> handler
  *
@@ -10,7 +10,6 @@
  * A body is read only from a master, for a route that takes one. Whatever outlives its exchange (a
  * followed log, upgraded connections) is a server_stream and is aborted when the server closes.
  */
-#define LOG_COMPONENT "server"
 #include "agent/server/server_impl.h"
 
 #include "agent/runtime/image/sharing/holder.h"
@@ -20,7 +19,7 @@
 #include "api/machinery/tripod/image_sharing.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/limits.h"
-#include "base/log.h"
+#include "edge/link/messages.h"
 #include "net/http/http_guard.h"
 
 struct pending {
@@ -48,7 +47,7 @@ static void check_closed(struct agent_server *s)
 	void (*closed)(void *) = s->closed;
 	void *data = s->closed_data;
 
-	if (s->listeners > 0 || !list_empty(&s->streams))
+	if (s->http != NULL || !list_empty(&s->streams))
 		return;
 	server_volume_tasks_deinit(s);
 	summaries_free(s->summaries);
@@ -227,9 +226,9 @@ static const char *default_verb(const char *method)
 }
 
 /* Among several routes for a path, prefers one that accepts the method. */
-static void find_route(struct pending *p, const char **subresource, const char **verb)
+static void find_route(struct pending *p, const char *method, const char **subresource,
+		       const char **verb)
 {
-	const char *method = p->x->method;
 	bool found = false;
 
 	*subresource = "proxy";
@@ -253,6 +252,19 @@ static void find_route(struct pending *p, const char **subresource, const char *
 	if (p->run == NULL)
 		p->no_route = found ? err_new(ERR_METHOD_NOT_ALLOWED, "405: Method Not Allowed")
 				    : err_new(ERR_NOT_FOUND, "404 page not found");
+}
+
+struct server_review *server_review_first_request(struct agent_server *s,
+						  const struct edge_request *request,
+						  server_review_fn *then, void *data)
+{
+	struct pending p = { .target = { .parts = { request->route },
+					 .part_count = request->part_count } };
+	const char *subresource, *verb;
+
+	find_route(&p, request->method, &subresource, &verb);
+	err_free(p.no_route);
+	return server_review_token(s, BYTES_STR(request->token), verb, subresource, then, data);
 }
 
 static void on_reviewed(void *data, struct err *e)
@@ -335,7 +347,7 @@ static void on_request(void *data, struct http_exchange *x)
 	p->server = data;
 	p->x = x;
 	if (server_target_parse(&x->arena, x->path, &p->target))
-		find_route(p, &subresource, &verb);
+		find_route(p, x->method, &subresource, &verb);
 	else
 		p->no_route = err_new(ERR_BAD_REQUEST, "the path has too many components");
 	x->ops = &ops;
@@ -351,31 +363,12 @@ static void on_request(void *data, struct http_exchange *x)
 
 /* ---- open and close ---- */
 
-/* Programs of the node, and pods in its network, expect kubelet at 127.0.0.1. The port may be taken there,
- * by another agent for example; the node works without it. */
-static void open_loopback(struct agent_server *s, struct http_server_config http)
-{
-	const char *own = s->config.address.text;
-	scoped_err struct err *e = NULL;
-
-	if (strncmp(own, "127.", 4) == 0)
-		return;
-	http.also[0] = (struct address){ "" };
-	e = address_from_host("127.0.0.1", atoi(strrchr(own, ':') + 1), &http.listener.address);
-	if (e == NULL)
-		e = http_server_open(s->config.loop, &http, &s->loopback);
-	if (e == NULL)
-		s->listeners++;
-	else
-		log_warn("the agent's port is not served on the loopback address", LOG_ERR(e));
-}
-
 struct err *agent_server_open(const struct agent_server_config *config, struct agent_server **ret)
 {
 	struct agent_server *s = NEW(struct agent_server);
 	const struct http_server_config http = {
-		.listener = { .address = config->address, .tls = config->tls },
-		.also = { config->tunnel_socket },
+		.listener = { .address = config->tunnel_socket, .tls = config->tls },
+		.no_listener = config->tunnel_socket.text[0] == '\0',
 		.on_request = on_request,
 		.data = s,
 		.name = "agent",
@@ -389,12 +382,10 @@ struct err *agent_server_open(const struct agent_server_config *config, struct a
 	if (e != NULL) {
 		summaries_free(s->summaries);
 		free(s);
-		return err_wrap(e, "cannot serve the agent's port");
+		return err_wrap(e, "cannot serve the tunnels of the masters");
 	}
-	s->listeners = 1;
 	server_volume_tasks_init(s);
 	s->settings = mem_text(config->settings);
-	open_loopback(s, http);
 	*ret = s;
 	return NULL;
 }
@@ -403,7 +394,7 @@ static void on_closed(void *data)
 {
 	struct agent_server *s = data;
 
-	s->listeners--;
+	s->http = NULL;
 	check_closed(s);
 }
 
@@ -417,8 +408,6 @@ void agent_server_close(struct agent_server *s, void (*closed)(void *data), void
 
 		stream->abort(stream);
 	}
-	if (s->loopback != NULL)
-		http_server_close(s->loopback, 0, on_closed, s);
 	http_server_close(s->http, 0, on_closed, s);
 }
 

@@ -5,7 +5,7 @@
  *
  * All clients are authenticated. The API server is recognized by its certificate; others need
  * permission for the resource nodes, checked by a SubjectAccessReview as in kubelet's webhook mode.
- * Loop's thread.
+ * It has no socket to the network: see port.h. Loop's thread.
  */
 #ifndef AGENT_SERVER_SERVER_H
 #define AGENT_SERVER_SERVER_H
@@ -18,9 +18,8 @@ struct local_paths;
 struct network;
 struct agent_server_config {
 	struct loop *loop;
-	struct address address;
-	struct address tunnel_socket; /* A further one, with the same TLS; "" = none. */
-	struct tls *tls;              /* For a server; client certificates are optional. */
+	struct address tunnel_socket; /* A Unix socket, on which only masters arrive; "" = none. */
+	struct tls *tls;              /* For that socket. */
 	struct client *client;        /* For TokenReviews and SubjectAccessReviews. */
 	struct pods *pods;
 	struct pod_images *images;

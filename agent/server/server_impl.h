@@ -5,30 +5,11 @@
 
 #include "agent/server/backup_queue.h"
 #include "agent/server/server.h"
-
-#define SERVER_PATH_PARTS 8
-
-struct server_parameter {
-	const char *name, *value;
-};
-/* Path and query of a request, decoded. Strings are in the arena. */
-struct server_target {
-	const char *parts[SERVER_PATH_PARTS];
-	size_t part_count;
-	struct server_parameter *query;
-	size_t query_count;
-	struct bytes body; /* For a route that takes one. */
-};
-/* Returns false if the path has too many components. Pure. (target.c) */
-bool server_target_parse(struct arena *a, struct bytes path_and_query, struct server_target *ret);
-/* Returns "" if absent. */
-const char *server_target_get(const struct server_target *t, const char *name);
-bool server_target_flag(const struct server_target *t, const char *name);
+#include "edge/port/target.h"
 
 struct agent_server {
 	struct agent_server_config config;
-	struct http_server *http, *loopback; /* loopback may be NULL. */
-	size_t listeners;                    /* Those of both that have not closed yet. */
+	struct http_server *http; /* NULL: it has closed. */
 	char *settings;
 	struct list streams; /* List of struct server_stream, which outlive their exchange. */
 	size_t stream_count;
@@ -75,6 +56,15 @@ typedef void server_review_fn(void *data, struct err *e);
 struct server_review *server_review_begin(struct agent_server *s, struct http_exchange *x,
 					  const char *verb, const char *subresource,
 					  server_review_fn *then, void *data);
+/* The same for a client that has only this token. */
+struct server_review *server_review_token(struct agent_server *s, struct bytes token,
+					  const char *verb, const char *subresource,
+					  server_review_fn *then, void *data);
+/* The same with the permission that a request's route needs, before its connection is admitted. (server.c) */
+struct edge_request;
+struct server_review *server_review_first_request(struct agent_server *s,
+						  const struct edge_request *request,
+						  server_review_fn *then, void *data);
 bool server_client_is_master(const struct http_exchange *x);
 /* Cancels the callback. */
 void server_review_cancel(struct server_review *r);

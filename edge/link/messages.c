@@ -104,6 +104,59 @@ static void describe_ingresses(struct fields *f, struct edge_message *m)
 	}
 }
 
+static void describe_client(struct fields *f, struct edge_message *m)
+{
+	describe_ip(f, &m->client.ip);
+	FIELDS_NUMBER(f, &m->client.port);
+	f->failed |= m->client.ip.len == 0;
+}
+
+static void describe_identity(struct fields *f, struct edge_message *m)
+{
+	fields_bytes(f, &m->identity.chain);
+	fields_bytes(f, &m->identity.authorities);
+}
+
+static void describe_process(struct fields *f, struct edge_message *m)
+{
+	FIELDS_NUMBER(f, &m->process.id);
+	fields_text(f, &m->process.nonce);
+}
+
+static void describe_signing(struct fields *f, struct edge_message *m)
+{
+	fields_bytes(f, &m->signing.text);
+	FIELDS_NUMBER(f, &m->signing.hash_bits);
+	fields_bool(f, &m->signing.is_pss);
+}
+
+bool edge_is_word(struct bytes text, size_t max)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.data[i] <= ' ' || text.data[i] > '~')
+			return false;
+	}
+	return text.len <= max;
+}
+
+static void describe_word(struct fields *f, const char **text, size_t max)
+{
+	struct bytes word = f->out != NULL ? BYTES_STR(*text) : BYTES("", 0);
+
+	fields_bytes(f, &word);
+	f->failed |= !edge_is_word(word, max);
+	*text = (const char *)word.data;
+}
+
+static void describe_request(struct fields *f, struct edge_message *m)
+{
+	describe_word(f, &m->request.method, EDGE_WORD_BYTES);
+	describe_word(f, &m->request.route, EDGE_WORD_BYTES);
+	fields_count(f, &m->request.part_count, UINT8_MAX);
+	describe_word(f, &m->request.token, EDGE_TOKEN_BYTES);
+	f->failed |= m->request.token[0] == '\0';
+}
+
 /* Types without a row have neither body nor socket. */
 static const struct format {
 	void (*describe)(struct fields *f, struct edge_message *m);
@@ -127,6 +180,17 @@ static const struct format {
 	[EDGE_LOGIN_USERS] = { describe_users },
 	[EDGE_LOGIN_INGRESSES] = { describe_ingresses },
 	[EDGE_LOGIN_SOCKET] = { .has_socket = true },
+	[EDGE_PORT_SOCKET] = { .has_socket = true },
+	[EDGE_PORT_CLIENT] = { describe_client },
+	[EDGE_PORT_IDENTITY] = { describe_identity },
+	[EDGE_PORT_SERVE] = { describe_process, .has_socket = true },
+	[EDGE_PORT_KILL] = { describe_process },
+	[EDGE_SIGN] = { describe_signing },
+	[EDGE_SIGNATURE] = { describe_text },
+	[EDGE_PROOF] = { describe_text },
+	[EDGE_REQUEST] = { describe_request },
+	[EDGE_ADMITTED] = { .has_socket = true },
+	[EDGE_REFUSED] = { describe_answer },
 };
 
 bool edge_type_has_socket(enum edge_type type)

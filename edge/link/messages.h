@@ -9,14 +9,18 @@
 
 #include "base/fields.h"
 #include "base/ip.h"
+#include "net/tls/tls_keeper.h"
 
 #define EDGE_COMMAND    "__edge" /* Its argument is one of the next. */
 #define EDGE_SERVICES   "services"
 #define EDGE_LOGINS     "logins"
+#define EDGE_LISTENER   "listener"
 #define EDGE_CHANNEL_FD 3
 
-#define EDGE_COUNTS    24 /* See metrics.h. */
-#define EDGE_UPSTREAMS 3
+#define EDGE_COUNTS      24 /* See metrics.h. */
+#define EDGE_UPSTREAMS   3
+#define EDGE_WORD_BYTES  32
+#define EDGE_TOKEN_BYTES ((size_t)64 * 1024)
 
 /* "Up" is towards the agent. All others go down. The union's member is named after the colon. */
 enum edge_type {
@@ -44,6 +48,22 @@ enum edge_type {
 	EDGE_LOGIN_USERS,     /* users; they replace those of the same name. */
 	EDGE_LOGIN_INGRESSES, /* ingresses; users that none of them names are dropped. */
 	EDGE_LOGIN_SOCKET,    /* With a socket. */
+
+	EDGE_PORT_SOCKET,   /* With a socket that listens. */
+	EDGE_PORT_CLIENT,   /* Up: client. The listener waits for EDGE_PORT_SERVE or _DROP. */
+	EDGE_PORT_IDENTITY, /* identity, for all further connections. */
+	EDGE_PORT_SERVE,    /* process, with the socket of its own channel. */
+	EDGE_PORT_DROP,
+	EDGE_PORT_KILL, /* process; it may have ended. */
+
+	/* On the channel of one connection. */
+	EDGE_SIGN,      /* Up: signing. */
+	EDGE_SIGNATURE, /* text */
+	EDGE_PROOF,     /* Up: text, the handshake of a client with a certificate. */
+	EDGE_ANONYMOUS, /* Up: the handshake is complete, without one. */
+	EDGE_REQUEST,   /* Up: request. */
+	EDGE_ADMITTED,  /* With a socket to the agent's HTTP server. */
+	EDGE_REFUSED,   /* answer */
 
 	EDGE_TYPE_COUNT,
 };
@@ -97,6 +117,16 @@ struct edge_ingress {
 	const char *users; /* Their name. */
 };
 
+/* What decides whether a client with a token may make its first request. All texts are edge_is_word. */
+struct edge_request {
+	const char *method,
+		*route;    /* The first component of the path. At most EDGE_WORD_BYTES each. */
+	size_t part_count; /* Components of the path. */
+	const char *token; /* Not empty; at most EDGE_TOKEN_BYTES. */
+};
+/* Printable ASCII without blanks, of at most `max` bytes. */
+bool edge_is_word(struct bytes text, size_t max);
+
 struct edge_message {
 	enum edge_type type;
 	int fd; /* Only for types with a socket. The sender keeps its own, the receiver owns this one. */
@@ -123,6 +153,19 @@ struct edge_message {
 			struct edge_ingress *items;
 			size_t count;
 		} ingresses;
+		struct {
+			struct ip ip; /* Not empty. */
+			uint16_t port;
+		} client;
+		struct {
+			struct bytes chain, authorities;
+		} identity;
+		struct {
+			uint64_t id;
+			const char *nonce;
+		} process;
+		struct tls_signing signing;
+		struct edge_request request;
 	};
 };
 

@@ -98,6 +98,8 @@ static void close_cb(uv_handle_t *handle)
 
 	if (conn->ops != NULL)
 		conn->ops->on_close(conn, conn->error);
+	if (conn->origin != NULL)
+		conn->origin->on_gone(conn->origin, conn->error);
 	/* on_close must not start anything, but may have: the memory is freed here. */
 	loop_timer_stop(&conn->deadline);
 	loop_later_cancel(conn->loop, &conn->later);
@@ -533,6 +535,45 @@ struct err *conn_adopt(struct loop *loop, int fd, struct tls *tls, const char *s
 	return NULL;
 }
 
+struct err *conn_adopt_accepted(struct loop *loop, int fd, struct tls *tls,
+				const struct conn_ops *ops, void *data, struct conn **ret_conn)
+{
+	struct tls_session *session = NULL;
+	struct err *e = tls_session_new(tls, NULL, &session);
+	struct conn *conn;
+	int rc;
+
+	if (e != NULL) {
+		close(fd);
+		return e;
+	}
+	conn = conn_new(loop, session, false);
+	conn->ops = ops;
+	conn->data = data;
+	snprintf(conn->remote, sizeof(conn->remote), "the client");
+	rc = uv_tcp_open(&conn->uv.tcp, fd);
+	ASSERT(rc == 0);
+	conn_accepted(conn, (uint64_t)LIMIT_HANDSHAKE_MS);
+	*ret_conn = conn;
+	return NULL;
+}
+
+void conn_set_origin(struct conn *conn, struct conn_origin *origin)
+{
+	struct sockaddr_storage address;
+
+	ASSERT(conn->tls == NULL && conn->listener == NULL);
+	ip_to_socket(&origin->ip, origin->port, &address);
+	address_from_socket((const struct sockaddr *)&address, conn->remote, sizeof(conn->remote));
+	conn->source = conn_source_of(&origin->ip);
+	conn->origin = origin;
+}
+
+void conn_count_failed_handshake(void)
+{
+	metric_add(&handshakes_failed, 1);
+}
+
 /* ---- calls of the owner ---- */
 
 void *conn_data(const struct conn *conn)
@@ -555,6 +596,8 @@ const struct tls_peer *conn_peer(const struct conn *conn)
 {
 	static const struct tls_peer anonymous = { .common_name = "" };
 
+	if (conn->origin != NULL)
+		return &conn->origin->peer;
 	return conn->tls == NULL ? &anonymous : tls_session_peer(conn->tls);
 }
 

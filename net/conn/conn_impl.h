@@ -8,7 +8,7 @@
 #include <sys/un.h>
 
 #include "base/sm.h"
-#include "net/conn/conn.h"
+#include "net/conn/handover.h"
 #include "net/loop/loop_uv.h"
 #include "net/tls/tls_session.h"
 
@@ -93,11 +93,12 @@ struct conn {
 	struct conn_shared *shared;
 	const struct conn_ops *ops; /* NULL: on_close is not called. */
 	void *data;
-	struct listener *listener; /* The listener that counts it; NULL on the client side. */
-	uint64_t source;           /* See conn_source. */
-	struct tls_session *tls;   /* NULL: plain. */
-	uint64_t close_ms;         /* Time limit for flushing; 0 = LIMIT_CONNECTION_CLOSE_MS. */
-	uint64_t linger_ms;        /* The same for lingering. */
+	struct listener *listener;  /* The listener that counts it; NULL on the client side. */
+	uint64_t source;            /* See conn_source. */
+	struct tls_session *tls;    /* NULL: plain. */
+	struct conn_origin *origin; /* NULL: the peer is the client. */
+	uint64_t close_ms;          /* Time limit for flushing; 0 = LIMIT_CONNECTION_CLOSE_MS. */
+	uint64_t linger_ms;         /* The same for lingering. */
 	struct loop_timer
 		deadline; /* For connecting, the handshake, conn_check_peer and closing. */
 	/* Client: time for TCP and TLS together, and what conn_limit_connect leaves for TLS. */

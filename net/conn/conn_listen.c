@@ -32,9 +32,8 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "net/conn/conn_impl.h"
-#include "net/conn/handover.h"
 
-#define BACKLOG 4096 /* net.core.somaxconn may lower it. */
+#define BACKLOG           4096 /* net.core.somaxconn may lower it. */
 #define DESCRIPTOR_PREFIX "descriptor:"
 
 METRIC_COUNTER(connections_accepted, "tripod_connections_accepted_total", "Connections accepted");
@@ -123,6 +122,21 @@ static uint64_t source_of(const struct address_socket *remote)
 	for (int i = 0; i < 8; i++)
 		source = source << 8 | v6[i];
 	return max(source, (uint64_t)1);
+}
+
+uint64_t conn_source_of(const struct ip *ip)
+{
+	struct address_socket remote = { 0 };
+	struct sockaddr_storage storage;
+	const socklen_t len = ip_to_socket(ip, 0, &storage);
+
+	memcpy(&remote.v6, &storage, min(len, sizeof(remote.v6)));
+	return source_of(&remote);
+}
+
+void conn_count_accepted(void)
+{
+	metric_add(&connections_accepted, 1);
 }
 
 static void fill_remote(struct conn *conn, bool is_local)

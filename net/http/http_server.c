@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/closing.h"
 #include "base/progress.h"
+#include "net/http/http_adopt.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_metrics.h"
 
@@ -436,6 +437,12 @@ static bool on_accept(void *data, struct conn *conn)
 	metric_add(&s->metrics->connections, 1);
 	conn_set(conn, &connection_ops, c);
 	return true;
+}
+
+void http_server_adopt(struct http_server *s, struct conn *conn)
+{
+	if (!on_accept(s, conn))
+		conn_abort(conn);
 }
 
 /* Closes the connection that has been idle for the longest time. HTTP clients reconnect when

@@ -390,16 +390,11 @@ static char *dup_or_null(const char *s)
 	return s == NULL ? NULL : mem_strdup(s);
 }
 
-struct err *tls_open(const struct tls_config *config, struct tls **ret_tls)
+static struct err *make_tls(const struct tls_config *config, struct tls **ret_tls)
 {
 	struct tls *tls;
 	struct err *e;
 
-	if ((config->cert_file == NULL) != (config->key_file == NULL))
-		return err_new(ERR_INVALID,
-			       "a certificate requires a key, and a key a certificate");
-	if (config->server && config->cert_file == NULL)
-		return err_new(ERR_INVALID, "a TLS server needs a certificate");
 	tls = NEW(struct tls);
 	tls->refs = 1;
 	pthread_mutex_init(&tls->lock, NULL);
@@ -429,6 +424,25 @@ struct err *tls_open(const struct tls_config *config, struct tls **ret_tls)
 		return e;
 	}
 	*ret_tls = tls;
+	return NULL;
+}
+
+struct err *tls_open(const struct tls_config *config, struct tls **ret_tls)
+{
+	if ((config->cert_file == NULL) != (config->key_file == NULL))
+		return err_new(ERR_INVALID,
+			       "a certificate requires a key, and a key a certificate");
+	if (config->server && config->cert_file == NULL)
+		return err_new(ERR_INVALID, "a TLS server needs a certificate");
+	return make_tls(config, ret_tls);
+}
+
+struct err *tls_open_bare(const struct tls_config *config, struct tls **ret_tls,
+			  SSL_CTX **ret_context)
+{
+	ASSERT(config->cert_file == NULL);
+	TRY(make_tls(config, ret_tls));
+	*ret_context = (*ret_tls)->context;
 	return NULL;
 }
 

@@ -28,6 +28,9 @@ struct err *openssl_text_certs(struct bytes pem, const char *name,
 /* Never prompts for a passphrase. EVP_PKEY_free by the caller. */
 struct err *openssl_file_key(const char *path, EVP_PKEY **ret_key) MUST_CHECK;
 
+/* tls_open for a server without files, whose identity the caller adds to the context. It is never reloaded. */
+struct err *tls_open_bare(const struct tls_config *config, struct tls **ret_tls,
+			  SSL_CTX **ret_context) MUST_CHECK;
 /* A new SSL under the context's present files. */
 struct err *tls_ssl_new(struct tls *tls, SSL **ret_ssl) MUST_CHECK;
 bool tls_is_server(const struct tls *tls);

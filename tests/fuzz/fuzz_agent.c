@@ -190,7 +190,7 @@ static struct agent_server *open_server(void)
 	static struct runtime runtime = { &runtime_ops };
 	static struct client client = { &client_ops };
 	const struct agent_server_config config = { .loop = fuzz_net_loop(),
-						    .address = { FUZZ_OWN },
+						    .tunnel_socket = { FUZZ_OWN },
 						    .client = &client,
 						    .runtime = &runtime,
 						    .local_paths = (struct local_paths *)&container,

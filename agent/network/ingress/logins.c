@@ -14,6 +14,7 @@
 #include "agent/edge/process.h"
 #include "agent/storage/volume/sources.h"
 #include "api/machinery/codec/codec.h"
+#include "base/closing.h"
 #include "edge/logins/password.h"
 #include "net/conn/handover.h"
 
@@ -50,8 +51,7 @@ struct ingress_logins {
 	struct edge_part part;
 	int fd; /* -1 = not bound. */
 	uint64_t last_version;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- Secrets ---- */
@@ -338,19 +338,17 @@ struct ingress_logins *ingress_logins_new(struct loop *loop, struct client *clie
 static void on_edge_closed(void *data)
 {
 	struct ingress_logins *l = data;
-	void (*closed)(void *data) = l->closed;
-	void *closed_data = l->closed_data;
+	const struct closing closing = l->closing;
 
 	map_deinit(&l->secrets);
 	sources_deinit(&l->sources);
 	free(l);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 void ingress_logins_close(struct ingress_logins *l, void (*closed)(void *data), void *data)
 {
-	l->closed = closed;
-	l->closed_data = data;
+	closing_begin(&l->closing, closed, data);
 	edge_process_close(l->edge, on_edge_closed, l);
 	fd_cleanup(&l->fd);
 	drop_ingresses(l);

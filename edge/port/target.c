@@ -3,7 +3,8 @@
  * step: parses path and query of a request (RFC 3986). They are split before decoding, so that an
  * escaped slash is not a separator.
  */
-#include "agent/server/server_impl.h"
+#include "edge/port/target.h"
+
 #include "base/encoding.h"
 
 static const char *decode_part(struct arena *a, struct bytes text, bool plus_is_space)
