@@ -10,6 +10,9 @@
  * The agent trusts this server's certificate, so all authorization happens here. Errors of an agent
  * about a log become a Status, as in Kubernetes. A pod receives the original request without
  * headers that are meant for this server; its response is forwarded.
+ *
+ * A connection costs an agent a process, so that of a log is kept for the next one. If the agent has
+ * closed it meanwhile, the request is repeated on a new one.
  */
 #include "api/server/proxy/node_proxy.h"
 
@@ -49,6 +52,8 @@ struct node_proxy {
 	struct proxy_html page; /* context NULL: the response is not an HTML page. */
 	bool blocked;
 };
+
+static struct err *send_to_agent(struct node_proxy *p, bool may_reuse);
 
 static void end_proxy(struct node_proxy *p)
 {
@@ -174,6 +179,13 @@ static void on_done(struct http_request *request, const struct err *e)
 	struct api_request *r = p->r;
 
 	p->running = false;
+	if (e != NULL && r->x != NULL && http_request_is_stale(request, e)) {
+		struct err *failure = send_to_agent(p, false);
+
+		if (failure != NULL)
+			fail_proxy(p, failure);
+		return;
+	}
 	if (e == NULL && p->passed && r->x != NULL)
 		end_response(p);
 	else if (e == NULL && !p->passed)
@@ -286,7 +298,20 @@ static void wait_for_response(struct node_proxy *p)
 	flow_leave(r);
 }
 
-static struct err *send_to_agent(struct node_proxy *p)
+static void use_pool(struct node_proxy *p, const char *address, bool may_reuse)
+{
+	struct http_request *request = &p->request;
+
+	request->pool = &p->r->server->pool;
+	request->pool_key = address;
+	if (may_reuse)
+		request->reused = http_pool_take(request->pool, request->tls, address);
+	/* There is no connect that would time out if the node has gone. */
+	if (request->reused != NULL)
+		conn_set_liveness(request->reused, CONN_LIVENESS_OF_STREAMS);
+}
+
+static struct err *send_to_agent(struct node_proxy *p, bool may_reuse)
 {
 	struct api_request *r = p->r;
 	const struct proxy_target *t = &p->target;
@@ -311,10 +336,11 @@ static struct err *send_to_agent(struct node_proxy *p)
 		TRY(tunnel_service_dial(r->server, t->tunnel_of, &p->request.connected));
 	} else {
 		TRY(address_parse(text, &p->request.to));
+		if (strcmp(r->at.subresource, "log") == 0)
+			use_pool(p, text, may_reuse);
 	}
 	TRY(http_request_start(r->loop, &p->request));
 	p->running = true;
-	wait_for_response(p);
 	return NULL;
 }
 
@@ -471,7 +497,9 @@ static struct err *connect_target(struct node_proxy *p)
 		end_proxy(p);
 		return NULL;
 	}
-	return send_to_agent(p);
+	TRY(send_to_agent(p, true));
+	wait_for_response(p);
+	return NULL;
 }
 
 static struct err *start_proxy(struct node_proxy *p);
