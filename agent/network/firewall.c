@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "agent/network/firewall_listing.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 #include "net/loop/loop_process.h"
@@ -41,8 +42,7 @@ struct firewall {
 	struct loop_process process;
 	struct loop_later later;
 	uint64_t polled_ms;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* Listing the table would create it. */
@@ -153,14 +153,13 @@ static void on_process_end(struct loop_process *p, const struct loop_process_end
 static void on_next(struct loop_later *later)
 {
 	struct firewall *f = container_of(later, struct firewall, later);
-	void (*closed)(void *data) = f->closed;
-	void *data = f->closed_data;
+	const struct closing closing = f->closing;
 
 	if (f->state != IDLE)
 		return;
-	if (closed != NULL) {
+	if (closing.has_begun) {
 		free(f);
-		closed(data);
+		closing_end(closing);
 		return;
 	}
 	for (struct back_end *b = f->back_ends; b < f->back_ends + BACK_ENDS; b++) {
@@ -212,7 +211,6 @@ void firewall_check(struct firewall *f)
 
 void firewall_close(struct firewall *f, void (*closed)(void *data), void *data)
 {
-	f->closed = closed;
-	f->closed_data = data;
+	closing_begin(&f->closing, closed, data);
 	loop_later(f->loop, &f->later, on_next);
 }

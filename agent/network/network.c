@@ -37,6 +37,7 @@
 #include "agent/network/wireguard/wireguard.h"
 #include "api/client/events.h"
 #include "base/array.h"
+#include "base/closing.h"
 #include "base/ip.h"
 #include "base/log.h"
 #include "base/release.h"
@@ -99,9 +100,7 @@ struct network {
 	 * the podCIDR. */
 	struct map pods;
 	bool begun, v6_prepared, was_ready, nodes_known;
-	int closing; /* Parts that have not closed yet. */
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- nodes ---- */
@@ -363,7 +362,7 @@ static void update_nodes(struct network *n)
 	struct node_lists l;
 	scoped_arena a = { 0 };
 
-	if (!n->watches[KIND_NODES].synced || n->closing > 0)
+	if (!n->watches[KIND_NODES].synced || n->closing.has_begun)
 		return;
 	gather_nodes(n, &a, &l);
 	set_neighbours(n, &l);
@@ -404,7 +403,7 @@ void network_set_virtual_ips(struct network *n, const char *ip, const char *othe
 
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
 		(void)ip_parse(BYTES_STR(texts[i]), &ips[i]);
-	if (n->closing > 0 || memcmp(ips, n->virtual_ips, sizeof(ips)) == 0)
+	if (n->closing.has_begun || memcmp(ips, n->virtual_ips, sizeof(ips)) == 0)
 		return;
 	memcpy(n->virtual_ips, ips, sizeof(ips));
 	loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
@@ -580,7 +579,7 @@ static void set_host_ports(void *data, const char *uid, const struct ip *pods, s
 	set_pod_addresses(n, uid, pods, pod_count);
 	set_dns_pods(n);
 	rules_set_host_ports(n->rules, uid, pods, pod_count, ports, count);
-	if (n->config.cni == CNI_MODE_EXTERNAL && n->closing == 0)
+	if (n->config.cni == CNI_MODE_EXTERNAL && !n->closing.has_begun)
 		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
 }
 
@@ -879,13 +878,20 @@ struct err *network_open(const struct network_config *config, struct network **r
 static void on_part_closed(void *data)
 {
 	struct network *n = data;
-	void (*closed)(void *data) = n->closed;
-	void *closed_data = n->closed_data;
+	struct closing closing;
 
-	if (--n->closing > 0)
+	if (!closing_release(&n->closing))
 		return;
+	closing = n->closing;
 	network_free(n);
-	closed(closed_data);
+	closing_end(closing);
+}
+
+/* The data for on_part_closed. The first part, the edge, never calls that inside its close function. */
+static struct network *hold_open(struct network *n)
+{
+	closing_hold(&n->closing);
+	return n;
 }
 
 /* Attachments close first, because they remove host ports from the rules. */
@@ -894,38 +900,35 @@ static void on_attach_closed(void *data)
 	struct network *n = data;
 
 	n->attach = NULL;
-	pod_sources_close(n->sources, on_part_closed, n);
-	rules_close(n->rules, on_part_closed, n);
+	pod_sources_close(n->sources, on_part_closed, hold_open(n));
+	rules_close(n->rules, on_part_closed, n); /* Takes over the hold of the attachments. */
 }
 
 void network_close(struct network *n, void (*closed)(void *data), void *data)
 {
-	n->closed = closed;
-	n->closed_data = data;
+	closing_begin(&n->closing, closed, data);
 	for (size_t i = 0; i < KIND_COUNT; i++)
 		client_unwatch(n->config.client, &n->watches[i].watch);
 	loop_later_cancel(n->config.loop, &n->nodes_later);
 	loop_timer_stop(&n->check);
 	events_close(n->events);
 	n->events = NULL;
-	n->closing = 6 + (n->dns != NULL) + (n->policies != NULL) + (n->bridge != NULL) +
-		     (n->wireguard != NULL);
+	edge_process_close(n->edge, on_part_closed, hold_open(n));
 	if (n->wireguard != NULL)
-		wireguard_close(n->wireguard, on_part_closed, n);
-	nft_unwatch(rules_nft(n->rules), on_part_closed, n);
+		wireguard_close(n->wireguard, on_part_closed, hold_open(n));
+	nft_unwatch(rules_nft(n->rules), on_part_closed, hold_open(n));
 	if (n->bridge != NULL)
-		pod_bridge_close(n->bridge, on_part_closed, n);
+		pod_bridge_close(n->bridge, on_part_closed, hold_open(n));
 	if (n->policies != NULL)
-		policies_close(n->policies, on_part_closed, n);
-	attach_close(n->attach, on_attach_closed, n);
-	balancers_close(n->balancers, on_part_closed, n);
-	firewall_close(n->firewall, on_part_closed, n);
+		policies_close(n->policies, on_part_closed, hold_open(n));
+	attach_close(n->attach, on_attach_closed, hold_open(n));
+	balancers_close(n->balancers, on_part_closed, hold_open(n));
+	firewall_close(n->firewall, on_part_closed, hold_open(n));
 	routing_free(n->routing);
-	edge_process_close(n->edge, on_part_closed, n);
 	health_ports_free(n->health);
 	n->health = NULL;
 	if (n->dns != NULL)
-		dns_feed_close(n->dns, on_part_closed, n);
+		dns_feed_close(n->dns, on_part_closed, hold_open(n));
 	n->dns = NULL;
 }
 

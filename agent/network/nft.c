@@ -15,6 +15,7 @@
 
 #include "agent/network/nft.h"
 #include "agent/network/proxy/conntrack.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "net/loop/loop_process.h"
@@ -58,8 +59,7 @@ struct nft {
 	struct loop_timer sweep_timer;
 	struct loop_job sweep_job;
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static const char *const parts[NFT_TABLE_COUNT] = {
@@ -151,7 +151,7 @@ struct err *nft_list(struct nft *n, struct buf *out)
 
 static void restore_later(struct nft *n, struct owner *owner, uint64_t delay_ms)
 {
-	if (n->closed == NULL && !loop_timer_active(&owner->retry))
+	if (!n->closing.has_begun && !loop_timer_active(&owner->retry))
 		loop_timer_start(&owner->retry, delay_ms);
 }
 
@@ -167,7 +167,7 @@ static void on_retry(struct loop_timer *timer)
  * rewrite after the other. */
 static void handle_changes(struct nft *n, const struct nft_changes *changes)
 {
-	if (n->closed != NULL)
+	if (n->closing.has_begun)
 		return;
 	if (changes->unknown)
 		log_info(
@@ -191,7 +191,7 @@ static void on_closed(struct loop_later *later)
 {
 	struct nft *n = container_of(later, struct nft, later);
 
-	n->closed(n->closed_data);
+	closing_end(n->closing);
 }
 
 static void close_when_idle(struct nft *n)
@@ -213,7 +213,7 @@ static void on_events_read(struct loop_job *job)
 
 	n->is_reading = false;
 	handle_changes(n, &n->reading.changes);
-	if (n->closed != NULL)
+	if (n->closing.has_begun)
 		close_when_idle(n);
 	else
 		loop_timer_start(&n->pause, PAUSE_MS);
@@ -242,7 +242,7 @@ static void on_pause_over(struct loop_timer *timer)
 static void request_sweep(struct nft *n)
 {
 	n->sweep_is_outdated = n->sweep != SWEEP_IDLE;
-	if (n->sweep != SWEEP_IDLE || n->loop == NULL || n->closed != NULL)
+	if (n->sweep != SWEEP_IDLE || n->loop == NULL || n->closing.has_begun)
 		return;
 	n->sweep = SWEEP_WAITING;
 	loop_timer_start(&n->sweep_timer, CONNTRACK_UNANSWERED_MS);
@@ -258,7 +258,7 @@ static void on_swept(struct loop_job *job)
 	struct nft *n = container_of(job, struct nft, sweep_job);
 
 	n->sweep = SWEEP_IDLE;
-	if (n->closed != NULL)
+	if (n->closing.has_begun)
 		close_when_idle(n);
 	else if (n->sweep_is_outdated)
 		request_sweep(n);
@@ -300,8 +300,7 @@ void nft_keep(struct nft *n, enum nft_table table, void (*restore)(void *data), 
 
 void nft_unwatch(struct nft *n, void (*closed)(void *data), void *data)
 {
-	n->closed = closed;
-	n->closed_data = data;
+	closing_begin(&n->closing, closed, data);
 	loop_unwatch_fd(&n->watch);
 	loop_timer_stop(&n->pause);
 	loop_timer_stop(&n->sweep_timer);

@@ -87,7 +87,7 @@ static struct err *await_pod(struct diagnosis *d)
 	struct value pod = value_object();
 	int netns;
 
-	if (d->x == NULL || d->server->closing)
+	if (d->x == NULL || d->server->closing.has_begun)
 		return err_new(ERR_UNAVAILABLE, "the agent stops");
 	if (!probe_pod_use(d->server, &d->x->arena,
 			   value_integer(value_path(&d->input, "request.keepMs")), &pod, &netns)) {

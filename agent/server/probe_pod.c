@@ -114,7 +114,7 @@ static void on_added(struct pod_network_request *r, struct err *e)
 	p->error = e ?: loop_watch_fd(loop, &p->datagrams, p->udp);
 	p->state = p->error == NULL ? SERVING : FAILED;
 	loop_timer_start(&p->unused, p->state == SERVING ? UNUSED_MS : FAILED_MS);
-	if (p->server->closing)
+	if (p->server->closing.has_begun)
 		remove_pod(&p->stream);
 }
 

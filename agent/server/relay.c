@@ -99,7 +99,7 @@ static void on_limit(struct loop_timer *timer)
 static void continue_without_client(struct relay *r)
 {
 	conn_resume(r->conn);
-	loop_timer_start(&r->limit, r->wanted.in && !r->wanted.tty && !r->server->closing
+	loop_timer_start(&r->limit, r->wanted.in && !r->wanted.tty && !r->server->closing.has_begun
 					    ? LEFT_READING_MS
 					    : 0);
 }

@@ -44,8 +44,7 @@ void server_fail(struct http_exchange *x, struct err *e)
 
 static void check_closed(struct agent_server *s)
 {
-	void (*closed)(void *) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	if (s->http != NULL || !list_empty(&s->streams))
 		return;
@@ -53,7 +52,7 @@ static void check_closed(struct agent_server *s)
 	summaries_free(s->summaries);
 	free(s->settings);
 	free(s);
-	closed(data);
+	closing_end(closing);
 }
 
 void server_stream_begin(struct agent_server *s, struct server_stream *stream)
@@ -66,7 +65,7 @@ void server_stream_end(struct agent_server *s, struct server_stream *stream)
 {
 	list_remove(&stream->link);
 	s->stream_count--;
-	if (s->closing)
+	if (s->closing.has_begun)
 		check_closed(s);
 }
 
@@ -400,9 +399,7 @@ static void on_closed(void *data)
 
 void agent_server_close(struct agent_server *s, void (*closed)(void *data), void *data)
 {
-	s->closing = true;
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	LIST_FOR_SAFE(l, &s->streams) {
 		struct server_stream *stream = container_of(l, struct server_stream, link);
 

@@ -5,6 +5,7 @@
 
 #include "agent/server/backup_queue.h"
 #include "agent/server/server.h"
+#include "base/closing.h"
 #include "edge/port/target.h"
 
 struct agent_server {
@@ -19,9 +20,7 @@ struct agent_server {
 	struct backup_queue backups;
 	struct probe_pod *probe_pod; /* NULL = none. */
 	size_t diagnoses;
-	bool closing;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* An operation that must end before the server closes, such as a followed log or exec. */

@@ -269,7 +269,7 @@ static struct err *start_process(struct volume_task *t, struct arena *a,
 
 static struct value start_task(struct agent_server *s, struct arena *a, const struct value *request)
 {
-	int slot = s->closing ? -1 : take_slot(s, a, request);
+	int slot = s->closing.has_begun ? -1 : take_slot(s, a, request);
 	scoped_err struct err *e = NULL;
 	struct volume_task *t;
 

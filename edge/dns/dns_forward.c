@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/flow_pool.h"
+#include "base/closing.h"
 #include "base/limits.h"
 #include "edge/dns/dns_forward.h"
 #include "edge/link/metrics.h"
@@ -46,10 +47,8 @@ struct dns_forward {
 	struct list lists;
 	struct list queries;
 	size_t query_count;
-	bool closing;
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void try_next(struct dns_forward_query *q);
@@ -130,16 +129,15 @@ static void drop_socket(struct dns_forward_query *q)
 
 static void check_closed(struct dns_forward *f)
 {
-	void (*closed)(void *data) = f->closed;
-	void *data = f->closed_data;
+	const struct closing closing = f->closing;
 
-	if (!f->closing || f->query_count > 0)
+	if (!f->closing.has_begun || f->query_count > 0)
 		return;
 	loop_later_cancel(f->loop, &f->later); /* The last query can end before on_close runs. */
 	trim_lists(f, 0);
 	flow_pool_deinit(&f->of_node.started);
 	free(f);
-	closed(data);
+	closing_end(closing);
 }
 
 static void complete_query(struct dns_forward_query *q, struct bytes answer)
@@ -300,7 +298,7 @@ static void on_start(struct loop_later *later)
 	char text[IP_TEXT_MAX];
 	const struct flow_client client = { ip_text(&q->from, text), 0 };
 
-	if (q->owner->closing ||
+	if (q->owner->closing.has_begun ||
 	    !flow_pool_has_room(&q->list->started, client, LIMIT_DNS_FORWARDS)) {
 		complete_query(q, BYTES(NULL, 0));
 		return;
@@ -358,8 +356,6 @@ static void on_close(struct loop_later *later)
 
 void dns_forward_close(struct dns_forward *f, void (*closed)(void *data), void *data)
 {
-	f->closing = true;
-	f->closed = closed;
-	f->closed_data = data;
+	closing_begin(&f->closing, closed, data);
 	loop_later(f->loop, &f->later, on_close);
 }

@@ -17,6 +17,7 @@
 
 #include "agent/network/balancer/announce.h"
 #include "base/array.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/progress.h"
 #include "base/os/system_clock.h"
@@ -39,7 +40,7 @@ struct announce {
 	pthread_t thread;
 	bool running;
 	int wake_fd;
-	atomic_bool closing;
+	atomic_bool stopping;
 
 	pthread_mutex_t lock;          /* For the members up to `posted`. */
 	struct election_address *next; /* New addresses; NULL: no change. */
@@ -49,8 +50,7 @@ struct announce {
 	struct err *failure; /* Of the last attempt to open the sockets. */
 	bool posted;
 	struct loop_post post;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 
 	/* Of the thread. */
 	struct arp arp;
@@ -258,8 +258,7 @@ static void announce_free(struct announce *a)
 static void on_post(struct loop_post *post)
 {
 	struct announce *a = container_of(post, struct announce, post);
-	void (*closed)(void *data) = a->closed;
-	void *closed_data = a->closed_data;
+	const struct closing closing = a->closing;
 	struct ip *taken;
 	size_t count;
 
@@ -270,13 +269,13 @@ static void on_post(struct loop_post *post)
 	a->taken_count = 0;
 	a->posted = false;
 	pthread_mutex_unlock(&a->lock);
-	for (size_t i = 0; i < count && closed == NULL; i++)
+	for (size_t i = 0; i < count && !closing.has_begun; i++)
 		a->config.on_taken(a->config.data, &taken[i]);
 	free(taken);
-	if (closed == NULL)
+	if (!closing.has_begun)
 		return;
 	announce_free(a);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 /* Under the lock. */
@@ -420,7 +419,7 @@ static void *announce_run(void *data)
 	pthread_setname_np(pthread_self(), "announce");
 	progress_register("announce");
 	progress_set_wake(wake_thread, a);
-	while (!atomic_load(&a->closing)) {
+	while (!atomic_load(&a->stopping)) {
 		struct pollfd fds[] = { { .fd = a->wake_fd, .events = POLLIN },
 					{ .fd = a->arp.fd, .events = POLLIN },
 					{ .fd = a->ndp.fd, .events = POLLIN },
@@ -508,14 +507,13 @@ const char *announce_failure(struct announce *a, struct arena *arena)
 
 void announce_close(struct announce *a, void (*closed)(void *data), void *data)
 {
-	atomic_store(&a->closing, true);
+	atomic_store(&a->stopping, true);
 	if (a->running) {
 		wake_thread(a);
 		pthread_join(a->thread, NULL);
 	}
 	pthread_mutex_lock(&a->lock);
-	a->closed = closed;
-	a->closed_data = data;
+	closing_begin(&a->closing, closed, data);
 	post_once(a);
 	pthread_mutex_unlock(&a->lock);
 }

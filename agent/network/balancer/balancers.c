@@ -11,6 +11,7 @@
 #include "agent/network/balancer/announce.h"
 #include "agent/network/balancer/balancer_addresses.h"
 #include "api/client/events.h"
+#include "base/closing.h"
 #include "base/log.h"
 
 #define LOG_COMPONENT "network"
@@ -24,8 +25,7 @@ struct balancers {
 	struct loop_later later;
 	struct balancer_node node;
 	bool node_known, excluded;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void report_addresses(const struct balancers *b, struct arena *a,
@@ -71,7 +71,7 @@ static void on_timer(struct loop_timer *timer)
 
 void balancers_update(struct balancers *b)
 {
-	if (b->node_known && b->config.services->known && b->closed == NULL)
+	if (b->node_known && b->config.services->known && !b->closing.has_begun)
 		loop_later(b->config.loop, &b->later, on_update_later);
 }
 
@@ -141,17 +141,15 @@ struct balancers *balancers_new(const struct balancers_config *config)
 static void on_announce_closed(void *data)
 {
 	struct balancers *b = data;
-	void (*closed)(void *data) = b->closed;
-	void *closed_data = b->closed_data;
+	const struct closing closing = b->closing;
 
 	free(b);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 void balancers_close(struct balancers *b, void (*closed)(void *data), void *data)
 {
-	b->closed = closed;
-	b->closed_data = data;
+	closing_begin(&b->closing, closed, data);
 	loop_timer_stop(&b->timer);
 	loop_later_cancel(b->config.loop, &b->later);
 	events_close(b->events);

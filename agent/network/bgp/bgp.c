@@ -18,6 +18,7 @@
 #include "api/machinery/metadata.h"
 #include "base/array.h"
 #include "base/backoff.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "base/metrics.h"
 
@@ -67,8 +68,7 @@ struct bgp {
 	struct loop_later later;
 	struct loop_timer retry, query;
 	struct loop_timer passwords; /* Runs from the first list of BGPPeers. */
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void update_sessions(struct bgp *b);
@@ -80,7 +80,7 @@ static void on_update_later(struct loop_later *later)
 
 static void schedule_update(struct bgp *b)
 {
-	if (b->closed == NULL)
+	if (!b->closing.has_begun)
 		loop_later(b->config.loop, &b->later, on_update_later);
 }
 
@@ -232,7 +232,7 @@ static void update_sessions(struct bgp *b)
 	scoped_arena a = { 0 };
 	size_t count;
 
-	if (!b->synced || !b->node_known || !b->addresses_known || b->closed != NULL ||
+	if (!b->synced || !b->node_known || !b->addresses_known || b->closing.has_begun ||
 	    waits_for_password(b))
 		return;
 	if (b->bird != NULL && bird_busy(b->bird)) {
@@ -517,15 +517,14 @@ struct bgp *bgp_open(const struct bgp_config *config)
 static void on_bird_closed(void *data)
 {
 	struct bgp *b = data;
-	void (*closed)(void *data) = b->closed;
-	void *closed_data = b->closed_data;
+	const struct closing closing = b->closing;
 
 	buf_deinit(&b->loaded);
 	buf_deinit(&b->next);
 	arena_deinit(&b->node_arena);
 	free(b->addresses);
 	free(b);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 static void on_close_later(struct loop_later *later)
@@ -538,8 +537,7 @@ void bgp_close(struct bgp *b, void (*closed)(void *data), void *data)
 	size_t pos = 0;
 	struct bytes key;
 
-	b->closed = closed;
-	b->closed_data = data;
+	closing_begin(&b->closing, closed, data);
 	loop_later_cancel(b->config.loop, &b->later);
 	loop_timer_stop(&b->retry);
 	loop_timer_stop(&b->passwords);

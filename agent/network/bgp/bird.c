@@ -12,6 +12,7 @@
 
 #include <signal.h>
 
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 #include "base/sm.h"
@@ -60,8 +61,7 @@ struct bird {
 	struct loop_later later;
 	struct buf text; /* The configuration that is written. */
 	struct err *error;
-	void (*closed)(void *data); /* Not NULL after bird_close. */
-	void *closed_data;
+	struct closing closing;
 };
 
 struct bird *bird_new(const struct bird_config *config)
@@ -99,10 +99,9 @@ static bool is_idle(const struct bird *b)
 
 static void free_if_idle(struct bird *b)
 {
-	void (*closed)(void *data) = b->closed;
-	void *data = b->closed_data;
+	const struct closing closing = b->closing;
 
-	if (closed == NULL || !is_idle(b))
+	if (!closing.has_begun || !is_idle(b))
 		return;
 	free(b->program);
 	free(b->client);
@@ -110,7 +109,7 @@ static void free_if_idle(struct bird *b)
 	free(b->conf_path);
 	buf_deinit(&b->text);
 	free(b);
-	closed(data);
+	closing_end(closing);
 }
 
 /* Includes the end of the output, where BIRD writes why it stops. */
@@ -130,7 +129,7 @@ static void complete_request(struct bird *b, struct bytes text)
 
 	b->error = NULL;
 	sm_move(&b->request, REQUEST_NONE);
-	if (b->closed == NULL)
+	if (!b->closing.has_begun)
 		b->config.on_done(b->config.data, e, text);
 	err_free(e);
 	free_if_idle(b);
@@ -203,7 +202,7 @@ static void on_daemon_end(struct loop_process *p, const struct loop_process_end 
 {
 	struct bird *b = container_of(p, struct bird, daemon);
 	struct err *e = command_error("bird ended", end);
-	bool is_unexpected = bird_runs(b) && b->closed == NULL;
+	bool is_unexpected = bird_runs(b) && !b->closing.has_begun;
 
 	sm_move(&b->process, PROCESS_ABSENT);
 	if (is_unexpected)
@@ -243,7 +242,7 @@ static void on_written(struct loop_job *job)
 {
 	struct bird *b = container_of(job, struct bird, job);
 
-	if (b->error != NULL || b->closed != NULL) {
+	if (b->error != NULL || b->closing.has_begun) {
 		complete_request(b, BYTES(NULL, 0));
 		return;
 	}
@@ -279,8 +278,7 @@ void bird_stop(struct bird *b)
 
 void bird_close(struct bird *b, void (*closed)(void *data), void *data)
 {
-	b->closed = closed;
-	b->closed_data = data;
+	closing_begin(&b->closing, closed, data);
 	loop_process_kill(&b->daemon, SIGKILL);
 	loop_process_kill(&b->command, SIGKILL);
 	if (is_idle(b)) /* Nothing else would call free_if_idle. */

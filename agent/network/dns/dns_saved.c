@@ -9,6 +9,7 @@
 #include "agent/network/dns/dns_saved.h"
 
 #include "agent/network/dns/dns_text.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
 
@@ -34,8 +35,7 @@ struct dns_saved {
 	struct err *err;
 	struct loop_timer timer;
 	struct loop_job job;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- text ---- */
@@ -108,7 +108,7 @@ static void schedule_next(struct dns_saved *s)
 {
 	if (s->state == WRITING)
 		return;
-	if (s->closed != NULL)
+	if (s->closing.has_begun)
 		loop_timer_start(&s->timer, 0);
 	else if (s->changed && s->state == IDLE)
 		loop_timer_start(&s->timer, DELAY_MS + s->size / BYTES_PER_MS);
@@ -151,16 +151,15 @@ static bool start_write(struct dns_saved *s)
 static void on_timer(struct loop_timer *timer)
 {
 	struct dns_saved *s = container_of(timer, struct dns_saved, timer);
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	s->state = start_write(s) ? WRITING : IDLE;
-	if (s->state == WRITING || closed == NULL)
+	if (s->state == WRITING || !closing.has_begun)
 		return;
 	drop_loaded(s);
 	free(s->path);
 	free(s);
-	closed(data);
+	closing_end(closing);
 }
 
 struct dns_saved *dns_saved_open(struct loop *loop, const char *dir, const struct services *live)
@@ -191,7 +190,6 @@ void dns_saved_changed(struct dns_saved *s)
 
 void dns_saved_close(struct dns_saved *s, void (*closed)(void *data), void *data)
 {
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	schedule_next(s);
 }

@@ -27,6 +27,7 @@
 #include "agent/network/ingress/refusals.h"
 #include "agent/network/ingress/reports.h"
 #include "api/machinery/tripod/proxy_health.h"
+#include "base/closing.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -77,8 +78,7 @@ struct ingress {
 	uint64_t due_ms, pause_until_ms, load_from_ms;
 	struct ingress_reports reports;
 	struct loop_later end;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- scheduling ---- */
@@ -87,7 +87,7 @@ static void schedule_update(struct ingress *i, uint64_t when_ms)
 {
 	uint64_t now_ms = loop_now_ms(i->config.loop);
 
-	if (i->closed != NULL || (loop_timer_active(&i->timer) && i->due_ms <= when_ms))
+	if (i->closing.has_begun || (loop_timer_active(&i->timer) && i->due_ms <= when_ms))
 		return;
 	i->due_ms = when_ms;
 	loop_timer_start(&i->timer, when_ms > now_ms ? when_ms - now_ms : 0);
@@ -321,7 +321,7 @@ static void on_loaded(struct ingress *i, const struct err *err)
 	ingress_gateways_loaded(&i->gateways);
 	ingress_refusals_loaded(&i->rows);
 	log_info("Ingress rules are applied", LOG_UINT("pools", i->slots.pool_count));
-	if (i->closed == NULL)
+	if (!i->closing.has_begun)
 		loop_timer_start(&i->inspection, INSPECT_MS);
 	/* Refused Ingresses may have changed meanwhile. */
 	i->changed = true;
@@ -355,7 +355,7 @@ static void on_done(void *data, const struct err *err)
 	i->done = i->doing;
 	i->doing = DOING_NOTHING;
 	arena_reset(&i->arena);
-	if (i->closed != NULL) {
+	if (i->closing.has_begun) {
 		loop_later(i->config.loop, &i->end, finish_close);
 		return;
 	}
@@ -517,8 +517,7 @@ struct ingress *ingress_open(const struct ingress_config *config)
 static void on_logins_closed(void *data)
 {
 	struct ingress *i = data;
-	void (*closed)(void *data) = i->closed;
-	void *closed_data = i->closed_data;
+	const struct closing closing = i->closing;
 
 	ingress_haproxy_free(i->haproxy);
 	ingress_slots_deinit(&i->slots);
@@ -526,7 +525,7 @@ static void on_logins_closed(void *data)
 	buf_deinit(&i->commands);
 	arena_deinit(&i->arena);
 	free(i);
-	closed(closed_data);
+	closing_end(closing);
 }
 
 static void finish_close(struct loop_later *later)
@@ -538,8 +537,7 @@ static void finish_close(struct loop_later *later)
 
 void ingress_close(struct ingress *i, void (*closed)(void *data), void *data)
 {
-	i->closed = closed;
-	i->closed_data = data;
+	closing_begin(&i->closing, closed, data);
 	loop_timer_stop(&i->timer);
 	loop_timer_stop(&i->inspection);
 	for (size_t k = 0; k < KIND_COUNT; k++)

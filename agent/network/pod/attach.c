@@ -39,6 +39,7 @@
 #include "agent/network/sysctl.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
 #include "base/os/program.h"
@@ -98,10 +99,9 @@ struct attach {
 	struct err *conf_err; /* Why there is no usable one in conf_dir, if it is needed. */
 	struct list waiting, running;
 	size_t running_count;
-	bool closing;
+	bool refuses;
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void start_waiting(struct attach *t);
@@ -693,19 +693,18 @@ static void start_waiting(struct attach *t)
 
 		if (t->running_count == RUNNING_MAX)
 			break;
-		if (!t->closing && (must_wait(t, m) || is_running(t, m->request->uid)))
+		if (!t->refuses && (must_wait(t, m) || is_running(t, m->request->uid)))
 			continue;
 		list_remove(&m->link);
 		list_push_back(&t->running, &m->link);
 		t->running_count++;
-		if (t->closing)
+		if (t->refuses)
 			finish_attachment(m, err_new(ERR_CANCELED, "the network is closed"));
 		else
 			begin_request(m);
 	}
-	if (t->closed != NULL && list_empty(&t->waiting) && list_empty(&t->running)) {
-		void (*closed)(void *data) = t->closed;
-		void *data = t->closed_data;
+	if (t->closing.has_begun && list_empty(&t->waiting) && list_empty(&t->running)) {
+		const struct closing closing = t->closing;
 
 		for (size_t i = 0; i < t->cidr_count; i++)
 			free(t->cidrs[i]);
@@ -715,7 +714,7 @@ static void start_waiting(struct attach *t)
 		free(t->path);
 		err_free(t->conf_err);
 		free(t);
-		closed(data);
+		closing_end(closing);
 	}
 }
 
@@ -751,7 +750,7 @@ static void stop_requests(struct pod_network *n)
 {
 	struct attach *t = container_of(n, struct attach, network);
 
-	t->closing = true;
+	t->refuses = true;
 	loop_later(t->config.loop, &t->later, on_start_waiting);
 }
 
@@ -810,7 +809,7 @@ void attach_set_cidrs(struct attach *t, const char *const *cidrs, size_t count)
 		t->cidrs[i] = mem_strdup(cidrs[i]);
 	if (t->conf_err != NULL)
 		attach_check(t);
-	if (!t->closing)
+	if (!t->refuses)
 		loop_later(t->config.loop, &t->later, on_start_waiting);
 }
 
@@ -940,7 +939,6 @@ void attach_each(struct attach *t,
 
 void attach_close(struct attach *t, void (*closed)(void *data), void *data)
 {
-	t->closed = closed;
-	t->closed_data = data;
+	closing_begin(&t->closing, closed, data);
 	stop_requests(&t->network);
 }

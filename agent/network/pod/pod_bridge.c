@@ -21,6 +21,7 @@
 #include "agent/network/pod/leases.h"
 #include "agent/network/pod/routes.h"
 #include "agent/network/sysctl.h"
+#include "base/closing.h"
 #include "base/log.h"
 #include "net/link/link_change.h"
 #include "net/link/netlink.h"
@@ -35,10 +36,9 @@ struct pod_bridge {
 	struct setup *setup;
 	char cidrs[2][CIDR_TEXT_MAX]; /* "" = none. */
 	char mac[18];                 /* In the rules; "" = they must be written. */
-	bool busy, closing;
+	bool busy;
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 void pod_bridge_rules(const char *const *cidrs, size_t count, const char *mac, struct buf *out)
@@ -149,12 +149,11 @@ struct err *pod_bridge_leave_former(const char *dir, const struct cidr *own, str
 static void finish_close(struct loop_later *later)
 {
 	struct pod_bridge *b = container_of(later, struct pod_bridge, later);
-	void (*closed)(void *data) = b->closed;
-	void *data = b->closed_data;
+	const struct closing closing = b->closing;
 
 	buf_deinit(&b->commands);
 	free(b);
-	closed(data);
+	closing_end(closing);
 }
 
 static void on_done(struct nft_run *run, struct err *e)
@@ -163,7 +162,7 @@ static void on_done(struct nft_run *run, struct err *e)
 
 	b->busy = false;
 	err_free(e);
-	if (b->closing)
+	if (b->closing.has_begun)
 		loop_later(b->loop, &b->later, finish_close);
 	else if (b->mac[0] == '\0')
 		pod_bridge_check(b);
@@ -175,7 +174,7 @@ void pod_bridge_check(struct pod_bridge *b)
 	scoped_err struct err *e = NULL;
 	char mac[18];
 
-	if (b->busy || b->closing || cidrs[0][0] == '\0')
+	if (b->busy || b->closing.has_begun || cidrs[0][0] == '\0')
 		return;
 	/* A deleted bridge is restored with its ports and its MAC address (routing.h). */
 	if (b->mac[0] != '\0' && (!read_mac(mac) || strcmp(mac, b->mac) == 0))
@@ -226,9 +225,7 @@ void pod_bridge_set_cidrs(struct pod_bridge *b, const char *const *cidrs, size_t
 
 void pod_bridge_close(struct pod_bridge *b, void (*closed)(void *data), void *data)
 {
-	b->closing = true;
-	b->closed = closed;
-	b->closed_data = data;
+	closing_begin(&b->closing, closed, data);
 	if (!b->busy)
 		loop_later(b->loop, &b->later, finish_close);
 }

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "agent/network/pod/cni.h"
+#include "base/closing.h"
 #include "base/log.h"
 
 #define LOG_COMPONENT "network"
@@ -32,10 +33,9 @@ struct pod_sources {
 	struct list waiting;
 	uint64_t transactions; /* Begun so far. */
 	bool known;            /* The namespaces have been listed. */
-	bool busy, changed, closing;
+	bool busy, changed;
 	struct loop_later update, end;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- step: CNI result and rules ---- */
@@ -177,8 +177,7 @@ static void write_addition(const struct pod_source *p, struct buf *out)
 static void finish_close(struct loop_later *later)
 {
 	struct pod_sources *s = container_of(later, struct pod_sources, end);
-	void (*closed)(void *data) = s->closed;
-	void *data = s->closed_data;
+	const struct closing closing = s->closing;
 
 	MAP_FOR(void, p, &s->pods)
 		free(p);
@@ -187,7 +186,7 @@ static void finish_close(struct loop_later *later)
 	buf_deinit(&s->commands);
 	buf_deinit(&s->additions);
 	free(s);
-	closed(data);
+	closing_end(closing);
 }
 
 static void write_rules(struct loop_later *later);
@@ -207,7 +206,7 @@ static void on_written(struct nft_run *run, struct err *e)
 		list_remove(link);
 		w->done(w);
 	}
-	if (s->closing)
+	if (s->closing.has_begun)
 		loop_later(s->loop, &s->end, finish_close);
 	else if (s->changed)
 		loop_later(s->loop, &s->update, write_rules);
@@ -242,7 +241,7 @@ static void write_rules(struct loop_later *later)
 static void schedule_rules(struct pod_sources *s)
 {
 	s->changed = true;
-	if (s->known && !s->busy && !s->closing)
+	if (s->known && !s->busy && !s->closing.has_begun)
 		loop_later(s->loop, &s->update, write_rules);
 }
 
@@ -364,9 +363,7 @@ void pod_sources_ports(const struct pod_sources *s, struct map *out)
 
 void pod_sources_close(struct pod_sources *s, void (*closed)(void *data), void *data)
 {
-	s->closing = true;
-	s->closed = closed;
-	s->closed_data = data;
+	closing_begin(&s->closing, closed, data);
 	client_unwatch(s->client, &s->namespaces);
 	loop_later_cancel(s->loop, &s->update);
 	if (!s->busy)

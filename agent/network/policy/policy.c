@@ -18,6 +18,7 @@
 
 #include "agent/network/policy/policy_rows.h"
 #include "api/machinery/tripod/diagnosis.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -61,11 +62,10 @@ struct policies {
 	struct list waiting;
 	size_t passed_on; /* Number of requests passed on. */
 	struct loop_timer timer, unknown;
-	bool busy, dirty, closing;
+	bool busy, dirty, refuses;
 	bool lost; /* The kernel's table may differ from `applied`. */
 	struct loop_later later;
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 /* ---- closing ---- */
@@ -73,20 +73,19 @@ struct policies {
 static void on_closed(struct loop_later *later)
 {
 	struct policies *p = container_of(later, struct policies, later);
-	void (*closed)(void *data) = p->closed;
-	void *data = p->closed_data;
+	const struct closing closing = p->closing;
 
 	policy_rows_deinit(&p->rows);
 	buf_deinit(&p->commands);
 	buf_deinit(&p->applied);
 	free(p->marker);
 	free(p);
-	closed(data);
+	closing_end(closing);
 }
 
 static void check_closed(struct policies *p)
 {
-	if (p->closed != NULL && !p->busy && p->passed_on == 0)
+	if (p->closing.has_begun && !p->busy && p->passed_on == 0)
 		loop_later(p->loop, &p->later, on_closed);
 }
 
@@ -195,7 +194,7 @@ static void write_rules(struct policies *p)
 
 static void start_transaction(struct policies *p)
 {
-	if (p->busy || p->closing || !p->dirty || !is_known(p))
+	if (p->busy || p->refuses || !p->dirty || !is_known(p))
 		return;
 	p->dirty = false;
 	buf_reset(&p->commands);
@@ -221,7 +220,7 @@ static void on_timer(struct loop_timer *timer)
 
 static void schedule_transaction(struct policies *p, uint64_t ms)
 {
-	if (p->busy || p->closing)
+	if (p->busy || p->refuses)
 		return;
 	if (!loop_timer_active(&p->timer) || ms == 0)
 		loop_timer_start(&p->timer, ms);
@@ -413,8 +412,8 @@ static void on_request(struct pod_network_request *r, struct err *e)
 	if (e == NULL)
 		policy_rows_set_local(&p->rows, r->ns, r->name, r->uid, r->pod, ips, count);
 	none = is_known(p) && p->rows.rows[POLICY_POLICIES].count == 0;
-	if (!g->add || e != NULL || p->closing || none) {
-		if (e == NULL && !none && !p->closing)
+	if (!g->add || e != NULL || p->refuses || none) {
+		if (e == NULL && !none && !p->refuses)
 			on_rows_changed(p);
 		complete_request(g, e);
 		check_closed(p);
@@ -460,7 +459,7 @@ static void cancel_waiting(struct policies *p)
 {
 	static const struct err canceled = ERR_STATIC(ERR_CANCELED, "the network is closed");
 
-	p->closing = true;
+	p->refuses = true;
 	fail_all_requests(p, &canceled);
 }
 
@@ -514,8 +513,7 @@ struct pod_network *policies_pods(struct policies *p)
 
 void policies_close(struct policies *p, void (*closed)(void *data), void *data)
 {
-	p->closed = closed;
-	p->closed_data = data;
+	closing_begin(&p->closing, closed, data);
 	loop_timer_stop(&p->timer);
 	loop_timer_stop(&p->unknown);
 	for (int kind = 0; kind < POLICY_KINDS; kind++)

@@ -14,6 +14,7 @@
 
 #include "agent/network/proxy/change_times.h"
 #include "agent/network/sysctl.h"
+#include "base/closing.h"
 #include "base/log.h"
 
 #define LOG_COMPONENT "network"
@@ -36,12 +37,11 @@ struct rules {
 	struct loop_later later;
 	enum next next;
 	enum proxy_resync resync; /* For NEXT_RESYNC. */
-	bool begun, busy, healthy, closing;
+	bool begun, busy, healthy;
 	bool lost; /* The kernel's table may differ from what was written. */
 	struct change_times changes;
 	int64_t begun_ms, synced_ms; /* Unix time. */
-	void (*closed)(void *data);
-	void *closed_data;
+	struct closing closing;
 };
 
 static void on_done(struct nft_run *run, struct err *err);
@@ -71,7 +71,7 @@ static void plan_resync(struct rules *r)
 
 static void start_transaction(struct rules *r)
 {
-	if (!r->begun || r->busy || r->closing)
+	if (!r->begun || r->busy || r->closing.has_begun)
 		return;
 	if (r->lost && r->next != NEXT_RESYNC)
 		plan_resync(r);
@@ -138,8 +138,8 @@ static void on_done(struct nft_run *run, struct err *err)
 		r->synced_ms = loop_wall_ms(r->loop);
 	}
 	err_free(err);
-	if (r->closing && r->closed != NULL)
-		r->closed(r->closed_data);
+	if (r->closing.has_begun)
+		closing_end(r->closing);
 	else
 		loop_later(r->loop, &r->later, on_changes);
 }
@@ -176,14 +176,12 @@ static void on_idle_close(struct loop_later *later)
 {
 	struct rules *r = container_of(later, struct rules, later);
 
-	r->closed(r->closed_data);
+	closing_end(r->closing);
 }
 
 void rules_close(struct rules *r, void (*closed)(void *data), void *data)
 {
-	r->closing = true;
-	r->closed = closed;
-	r->closed_data = data;
+	closing_begin(&r->closing, closed, data);
 	loop_later_cancel(r->loop, &r->later);
 	if (!r->busy)
 		loop_later(r->loop, &r->later, on_idle_close);
@@ -191,7 +189,7 @@ void rules_close(struct rules *r, void (*closed)(void *data), void *data)
 
 void rules_update(struct rules *r)
 {
-	if (r->begun && !r->busy && !r->closing)
+	if (r->begun && !r->busy && !r->closing.has_begun)
 		loop_later(r->loop, &r->later, on_changes);
 }
 

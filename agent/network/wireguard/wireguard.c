@@ -20,6 +20,7 @@
 #include "agent/network/wireguard/wg_routes.h"
 #include "agent/network/wireguard/wg_rules.h"
 #include "api/client/events.h"
+#include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
 #include "net/link/link_change.h"
@@ -76,8 +77,7 @@ struct wireguard {
 	bool rules_busy, rules_lost;
 
 	struct loop_later end;
-	void (*closed)(void *data); /* NULL: not closing. */
-	void *closed_data;
+	struct closing closing;
 };
 
 unsigned wireguard_mtu(unsigned link_mtu, bool v6)
@@ -91,7 +91,7 @@ static void on_end(struct loop_later *later)
 	struct wireguard *w = container_of(later, struct wireguard, end);
 
 	if (w->round == ROUND_NONE && !w->rules_busy)
-		w->closed(w->closed_data);
+		closing_end(w->closing);
 }
 
 static void record_event(struct wireguard *w, const char *node, const char *reason,
@@ -116,7 +116,7 @@ static void on_rules_written(struct nft_run *run, struct err *e)
 
 	err_free(e);
 	w->rules_busy = false;
-	if (w->closed != NULL)
+	if (w->closing.has_begun)
 		loop_later(w->config->loop, &w->end, on_end);
 	else
 		write_rules(w);
@@ -310,7 +310,7 @@ static void on_round_done(struct loop_job *job)
 	report_round(w);
 	arena_reset(&w->kernel.arena);
 	w->round = ROUND_NONE;
-	if (w->closed != NULL)
+	if (w->closing.has_begun)
 		loop_later(w->config->loop, &w->end, on_end);
 	else
 		schedule_round(w);
@@ -457,8 +457,7 @@ const char *wireguard_not_ready(const struct wireguard *w)
 
 void wireguard_close(struct wireguard *w, void (*closed)(void *data), void *data)
 {
-	w->closed = closed;
-	w->closed_data = data;
+	closing_begin(&w->closing, closed, data);
 	client_unwatch(w->config->client, &w->watch);
 	nft_keep(w->nft, NFT_TABLE_WIREGUARD, NULL, NULL);
 	loop_timer_stop(&w->timer);
