@@ -52,7 +52,7 @@ agent_server_libserver_a_SOURCES = \
 $(agent_server_libserver_a_OBJECTS): proto/out/k8s.stamp
 
 check_PROGRAMS += tests/unit/agent_server/check-agent-server
-tests_unit_agent_server_check_agent_server_SOURCES = tests/unit/agent_server/backup_queue.c tests/unit/agent_server/channels.c tests/unit/agent_server/log_lines.c tests/unit/agent_server/node_log_query.c tests/unit/agent_server/spdy.c tests/unit/agent_server/summary.c
+tests_unit_agent_server_check_agent_server_SOURCES = edge/port/target.c tests/unit/agent_server/backup_queue.c tests/unit/agent_server/channels.c tests/unit/agent_server/log_lines.c tests/unit/agent_server/node_log_query.c tests/unit/agent_server/spdy.c tests/unit/agent_server/summary.c
 tests_unit_agent_server_check_agent_server_LDADD = tests/lib/libtest.a agent/server/libserver.a agent/runtime/libruntime.a agent/storage/disk/libdisk.a api/client/libclient.a \
 	api/machinery/libmachinery.a proto/libk8s.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS) $(MACHINERY_LIBS) $(ZLIB_LIBS)
 $(tests_unit_agent_server_check_agent_server_OBJECTS): proto/out/k8s.stamp

@@ -3,7 +3,8 @@
 """listeners.py PID: lists the sockets that listen in the network of this agent, with the rights of their processes.
 
 Fails if one is not in EXPECTED, or is served with more rights than its row gives. The agent may hold a socket that
-another process serves, but must not wait for input on it. docs/reference/security.md has the same list.
+another process serves, but must not wait for input on it. It does for port 10250 while that has no
+listener, so connect there first. docs/reference/security.md has the same list.
 """
 import re
 import sys
@@ -29,7 +30,7 @@ EXPECTED = [
     (r"(tcp|udp) \d+", "tripod-dns", None),
     (r"tcp 10250", "tripod-port", None),
     (r"unix @tripod-logins-\w+", "tripod-logins", None),
-    (r"tcp \d+|unix @tripod-logins-.*", "haproxy", "HAProxy changes to a user of its own, without a filter"),
+    (r"(tcp|udp) \d+|unix @tripod-logins-.*", "haproxy", "HAProxy changes to a user of its own, without a filter"),
     (r"tcp 179|udp \d+", "bird", "BIRD runs as root, and only while a BGP peer is configured"),
     (r"udp 8473|packet .*|raw .*", "tripod", "claims, ARP and NDP for load balancers: fixed sizes, from the local link"),
     (r"udp 847[24]|tcp 10[678]\d\d", "kernel", "VXLAN, WireGuard and copies of volumes"),
