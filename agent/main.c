@@ -19,6 +19,7 @@
 #include "base/parallel.h"
 #include "base/metrics.h"
 #include "agent/agent.h"
+#include "agent/edge/inherited.h"
 #include "agent/server/masters.h"
 #include "agent/node/session/connect_limit.h"
 #include "agent/node/session/masters_file.h"
@@ -322,6 +323,7 @@ static struct err *prepare_process(struct daemon *d)
 {
 	const struct config_agent *c = &d->config;
 
+	edge_inherited_end();
 	TRY(ownership_check_outside(c->dir));
 	TRY(dir_make(c->dir, 0755));
 	TRY(data_dir_check(c->dir, "agent"));

@@ -4,6 +4,8 @@ agent_network_libnetwork_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(NFTA
 # Libraries to link after agent/network/libnetwork.a.
 NETWORK_LIBS = $(NFTABLES_LIBS) $(CONNTRACK_LIBS) $(LDNS_LIBS)
 agent_network_libnetwork_a_SOURCES = \
+	agent/edge/inherited.c \
+	agent/edge/inherited.h \
 	agent/edge/process.c \
 	agent/edge/process.h \
 	agent/network/balancer/announce.c \
