@@ -253,7 +253,7 @@ static void on_process_message(struct edge_link *link, const struct edge_message
 static void make_room(struct agent_port *p)
 {
 	struct port_client *clients[PORT_CONNECTIONS_MAX];
-	struct port_place places[PORT_CONNECTIONS_MAX];
+	struct port_place places[PORT_CONNECTIONS_MAX] = { 0 };
 	size_t count = 0, victim;
 
 	LIST_FOR(link, &p->clients) {
