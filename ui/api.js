@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the masters. Every request begins at the master that answered last; one that cannot be reached is
 // replaced by another one, so the page continues after a failover.
+import { parseYaml } from "./yaml.js";
 
 let token = sessionStorage.getItem("token") || "";
 let masters = [location.origin], connected = true;
@@ -101,6 +102,12 @@ export function probeMasters() {
 
 export const isSilent = (origin) => silent.has(origin);
 
+// A refusal has the format that was asked for.
+async function readStatus(answer) {
+	if (!answer.headers.get("Content-Type")?.includes("yaml")) return answer.json();
+	return Object.fromEntries(parseYaml(await answer.text()));
+}
+
 // A read is repeated at other masters for 10 seconds. A write is sent once: its result is unknown when the connection breaks.
 export async function request(path, options = {}) {
 	const reads = !options.method || options.method === "GET" || options.reads;
@@ -121,7 +128,7 @@ export async function request(path, options = {}) {
 			if (answer.status === 503 && reads && Date.now() < end && !options.once) continue;
 			masters = [origin, ...masters.filter((m) => m !== origin)];
 			report(true);
-			if (!answer.ok) throw new ApiError(answer.status, await answer.json().catch(() => ({})));
+			if (!answer.ok) throw new ApiError(answer.status, await readStatus(answer).catch(() => ({})));
 			return answer;
 		}
 		if (Date.now() > end) {
@@ -277,6 +284,7 @@ export function resources({ fresh } = {}) {
 				group: g.metadata.name || "", version: v.version, resource: r.resource, kind: r.responseKind?.kind,
 				namespaced: r.scope === "Namespaced", verbs: r.verbs || [],
 				scalable: (r.subresources || []).some((s) => s.subresource === "scale"),
+				hasStatus: (r.subresources || []).some((s) => s.subresource === "status"),
 			})));
 		}));
 	discovery.catch(() => { discovery = undefined; });

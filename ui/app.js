@@ -4,7 +4,9 @@
 import { can, firstNamespace, whoAmI } from "./access.js";
 import { ApiError, findMasters, get, hasToken, isTemporary, onConnection, pause, probeMasters, resources, setToken } from "./api.js";
 import { showCreate } from "./create.js";
-import { h, icon, replace } from "./dom.js";
+import { h, icon, loading, replace } from "./dom.js";
+import { keepDraftsOf } from "./drafts.js";
+import { carryFocus, keepFocusInDialogs } from "./focus.js";
 import { showList } from "./list.js";
 import { showObject } from "./object.js";
 import { showOverview } from "./overview.js";
@@ -61,12 +63,18 @@ function link(title, href, name) {
 	return h("a", { href, title }, name && icon(name), h("span", {}, title));
 }
 
+function logOut() {
+	setToken("");
+	keepDraftsOf("");
+	location.reload();
+}
+
 function navigation() {
 	return h("nav", { className: "menu", ariaLabel: "Main" }, h("a", { className: "brand", href: "#/" }, h("img", { src: "icon.svg", alt: "" }), h("span", {}, "Tripod")),
 		menu.map(([name, title, href, items]) => (items ? h("details", { open: !phone.matches, ontoggle: closeOthers }, h("summary", { title }, icon(name), h("span", {}, title)),
 			h("div", {}, items.map(([text, path]) => link(text, `#/list/${path}`)))) : link(title, href, name))),
 		h("footer", {}, h("button", { title: "Light or dark", onclick: switchTheme }, icon("theme")), h("span", { className: "user", title: user }, user),
-			hasToken() && h("button", { title: "Log out", onclick: () => { setToken(""); location.reload(); } }, icon("leave"))));
+			hasToken() && h("button", { title: "Log out", onclick: logOut }, icon("leave"))));
 }
 
 // Leaves out the lists that the user may not read.
@@ -129,7 +137,7 @@ async function showAll(body) {
 async function showPage() {
 	const { parts, query } = address();
 	const pages = { "": showOverview, list: showList, object: showObject, create: showCreate, all: showAll, search: showSearch, timeline: showTimeline };
-	const body = h("div", {});
+	const body = h("div", {}, loading());
 
 	current.abort();
 	const mine = current = new AbortController();
@@ -142,14 +150,14 @@ async function showPage() {
 
 	trimMenu(chosen).catch(() => { menuNamespace = null; });
 	document.title = `${parts[0] === "object" ? parts[5] : parts[3] || { timeline: "History", search: "Search" }[parts[0]] || "Overview"} · Tripod`;
+	carryFocus(page, mine.signal);
 	replace(page, h("div", {}, connection, spaces), body);
-	// So that Tab continues in the page, not in the rest of the menu.
-	page.focus({ preventScroll: true });
 	try {
 		if (!pages[parts[0]]) throw new Error("There is no such page.");
 		await pages[parts[0]](body, { signal: mine.signal, parts: parts.slice(1), query, setQuery, space, namespace, reload: showPage });
 	} catch (e) {
 		if (mine.signal.aborted) return;
+		body.querySelectorAll(".loading").forEach((sign) => sign.remove());
 		if (e instanceof ApiError && e.code === 401) showLogin("The token is not valid any more.");
 		else body.prepend(h("p", { className: "bad-text", role: "alert" }, e.message));
 		if (!isTemporary(e)) return;
@@ -165,14 +173,26 @@ function showLogin(message) {
 	const token = h("textarea", { rows: 5, required: true, spellcheck: false, ariaLabel: "Token", autocomplete: "off" });
 	const problem = h("p", { className: "bad-text", role: "alert" }, message || "");
 
+	token.addEventListener("keydown", (event) => {
+		if (event.key !== "Enter" || event.isComposing) return;
+		event.preventDefault();
+		token.form.requestSubmit();
+	});
 	current.abort();
 	replace(document.body, h("form", { className: "login card", onsubmit: async (event) => {
 		event.preventDefault();
 		setToken(token.value);
-		if (!await start()) problem.textContent = "The masters do not accept this token.";
+		replace(problem, h("span", { className: "dim" }, "Logging in…"));
+		try {
+			if (!await start()) problem.textContent = "The masters do not accept this token.";
+		} catch (e) {
+			problem.textContent = e.message;
+		}
 	} }, h("img", { src: "icon.svg", alt: "" }), h("h1", {}, "Tripod"), h("label", {}, "Token", token), problem,
 	h("button", { className: "primary" }, "Log in"),
-	h("p", { className: "dim" }, "kubectl create token NAME prints one for a service account. With a client certificate in the browser no token is needed.")));
+	h("p", { className: "dim" }, h("code", {}, "tripod dashboard login"), " prints a token, and ",
+		h("code", {}, "kubectl create token NAME"), " one for a service account. ",
+		"With a client certificate in the browser no token is needed.")));
 	token.focus();
 	findProvider().then((provider) => {
 		const onclick = () => beginLogin(provider).catch((e) => { problem.textContent = e.message; });
@@ -197,6 +217,7 @@ async function start() {
 		return false;
 	}
 	user = name;
+	keepDraftsOf(user);
 	chosen = sessionStorage.getItem(`namespace of ${user}`) || await firstNamespace(user);
 	menuNamespace = null;
 	replace(document.body, navigation(), page);
@@ -208,6 +229,7 @@ async function start() {
 
 onConnection((reachable) => { connection.hidden = reachable; });
 probeMasters();
+keepFocusInDialogs(page);
 space.addEventListener("change", () => {
 	const before = location.hash;
 
@@ -224,6 +246,10 @@ addEventListener("keydown", (event) => {
 	const typing = /^(INPUT|TEXTAREA|SELECT)$/.test(event.target.tagName) || event.target.classList.contains("terminal");
 	const filter = document.querySelector(".filter");
 
+	if (event.key === "Escape" && phone.matches) {
+		event.target.closest(".menu details")?.querySelector("summary").focus();
+		resetMenu();
+	}
 	if (event.key === "/" && !typing && page.isConnected && !document.querySelector("dialog")) {
 		event.preventDefault();
 		if (filter) filter.focus();
@@ -231,4 +257,5 @@ addEventListener("keydown", (event) => {
 	}
 });
 if (localStorage.getItem("theme")) document.documentElement.dataset.theme = localStorage.getItem("theme");
+replace(document.body, loading());
 openPage().catch((e) => replace(document.body, h("p", { className: "card login" }, e.message)));

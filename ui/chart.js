@@ -30,21 +30,40 @@ export function chart({ title, points, format, max = 0, className = "" }) {
 			svg("path", { class: "line", d: `M${p.join("L")}${p.length === 1 ? "h1" : ""}` }),
 		]), mark);
 
+	let marked = known.length - 1;
+
+	function markPoint(index) {
+		const point = known[index];
+
+		if (!point) return;
+		const time = new Date(point.time).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
+
+		marked = index;
+		mark.setAttribute("visibility", "visible");
+		mark.setAttribute("x1", x(point.time));
+		mark.setAttribute("x2", x(point.time));
+		reading.textContent = `${format(point.value)} at ${time}`;
+	}
+	function unmark() {
+		mark.setAttribute("visibility", "hidden");
+		reading.textContent = now == null ? "no data" : format(now);
+	}
+
+	drawing.setAttribute("tabindex", 0);
 	drawing.addEventListener("pointermove", (event) => {
 		const box = drawing.getBoundingClientRect();
 		const time = first + ((event.clientX - box.left) / box.width) * (last - first);
-		const near = known.reduce((a, b) => (Math.abs(b.time - time) < Math.abs(a.time - time) ? b : a), known[0]);
+		const distances = known.map((p) => Math.abs(p.time - time));
 
-		if (!near) return;
-		mark.setAttribute("visibility", "visible");
-		mark.setAttribute("x1", x(near.time));
-		mark.setAttribute("x2", x(near.time));
-		reading.textContent = `${format(near.value)} at ${new Date(near.time).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" })}`;
+		markPoint(distances.indexOf(Math.min(...distances)));
 	});
-	drawing.addEventListener("pointerleave", () => {
-		mark.setAttribute("visibility", "hidden");
-		reading.textContent = now == null ? "no data" : format(now);
+	drawing.addEventListener("keydown", (event) => {
+		const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+
+		if (step && !event.altKey) markPoint(known[marked + step] ? marked + step : marked);
 	});
+	drawing.addEventListener("pointerleave", unmark);
+	drawing.addEventListener("blur", unmark);
 	return h("figure", { className: `chart ${className}` }, h("figcaption", {}, h("span", {}, title), reading), drawing,
 		h("div", { className: "axis" }, h("span", {}, first ? new Date(first).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" }) : ""),
 			max > 0 && h("span", {}, `of ${format(max)}`), h("span", {}, "now")));

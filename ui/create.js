@@ -37,7 +37,13 @@ export async function showCreate(page, { signal, parts: [group, version, resourc
 	const { kind } = await findResource(group, resource);
 	const space = h("input", { value: chosen || "default" }), results = h("ul", { className: "lines card results", hidden: true });
 	const created = new Map(); // By namespace and text, so that a second attempt sends only what has failed or was changed.
-	const view = editor("Create", async (text) => {
+	const kinds = new Set((await resources()).map((r) => r.kind));
+	// A document whose kind is not yet known may become a Secret.
+	const isConfidential = (text) => /\bSecret\b/.test(text) ||
+		splitDocuments(text).some((d) => !kinds.has(d.kind));
+	const load = () => `apiVersion: ${group ? `${group}/` : ""}${version}\nkind: ${kind}\nmetadata:\n  name: \n`;
+	const name = `new ${group}/${version}/${resource}`;
+	const view = editor({ name, action: "Create", load, isConfidential, save: async (text) => {
 		const sources = splitDocuments(text), namespace = space.value.trim() || "default", earlier = new Map(created);
 		let deadline = 0, failures = 0;
 
@@ -59,10 +65,11 @@ export async function showCreate(page, { signal, parts: [group, version, resourc
 			}
 		}
 		if (failures > 0) throw new Error(`${failures} of ${sources.length} failed. Correct them and press Create again.`);
-		return "Created.";
-	});
+		return { message: "Created.", text };
+	} });
 
 	replace(page, h("header", { className: "bar" }, h("h1", {}, `New ${kind}`), h("span", { className: "dim" }, "Add objects of any kind after a line ---")),
-		h("div", { className: "bar" }, view.button, h("label", {}, "Default namespace ", space), view.message), results, view.element);
-	view.show(`apiVersion: ${group ? `${group}/` : ""}${version}\nkind: ${kind}\nmetadata:\n  name: \n`);
+		h("div", { className: "bar" }, view.buttons, h("label", {}, "Default namespace ", space), view.message),
+		results, view.element);
+	await view.open();
 }

@@ -52,7 +52,8 @@ async function podsCard(namespace, labelSelector, signal) {
 // ---- ConfigMaps and Secrets ----
 
 function dataText(text) {
-	return h("pre", { className: "data" }, text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}\n(the rest is in the YAML)` : text);
+	return h("pre", { className: "data", tabIndex: 0 },
+		text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}\n(the rest is in the YAML)` : text);
 }
 
 function decoded(base64) {

@@ -47,13 +47,22 @@ export function icon(name) {
 	return svg("svg", { viewBox: "0 0 24 24", class: "icon", "aria-hidden": "true" }, svg("path", { d: icons[name] }));
 }
 
-// Call the result after a redraw: it gives the focus to the successor of the link or column heading that had it.
+// Call the result after a redraw: it gives the focus to the successor of the element that had it. That is the one in
+// its place, whose text may have changed. For a link, or if the places have moved, it is its equal.
 function saveFocus(element) {
 	const old = document.activeElement;
-	const twins = () => [...element.querySelectorAll("a, th button")].filter((e) => e.isEqualNode(old));
-	const index = element.contains(old) ? twins().indexOf(old) : -1;
 
-	return () => index >= 0 && !old.isConnected && twins()[index]?.focus({ preventScroll: true });
+	if (old === element || !element.contains(old)) return () => {};
+	const peers = () => [...element.querySelectorAll(old.localName)];
+	const twins = () => peers().filter((e) => e.isEqualNode(old));
+	const count = peers().length;
+	const twin = twins().indexOf(old), place = old.localName === "a" ? -1 : peers().indexOf(old);
+
+	return () => {
+		const successor = (peers().length !== count && twins()[twin]) || peers()[place] || twins()[twin];
+
+		if (!old.isConnected) successor?.focus({ preventScroll: true });
+	};
 }
 
 export function replace(element, ...children) {
@@ -84,6 +93,16 @@ export function card(title, ...children) {
 }
 
 export const chip = (tone, text) => h("span", { className: `chip ${tone}` }, text);
+
+// Stands in for content that is on its way.
+export const loading = () => h("p", { className: "dim loading", role: "status" }, "Loading…");
+
+export function diffLines(diff) {
+	const classes = { "+": "added", "-": "removed", "@": "dim" };
+
+	return h("pre", { className: "diff", tabIndex: 0, ariaLabel: "Difference" },
+		diff.trimEnd().split("\n").map((line) => h("div", { className: classes[line[0]] }, line)));
+}
 
 // On a phone the cells of a row flow, each behind the name of its column.
 export function tableCell(name, content) {

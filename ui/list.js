@@ -2,7 +2,7 @@
 // A list of any resource, in the columns that the masters define (as kubectl shows them), kept current by a watch.
 import { can } from "./access.js";
 import { findResource, followTable, get, pause, resourcePath, resources, rowKey } from "./api.js";
-import { age, bytes, cores, h, quantity, replace, tableCell } from "./dom.js";
+import { age, bytes, cores, h, loading, quantity, replace, tableCell } from "./dom.js";
 import { eventTime } from "./events.js";
 import { NODES, objectLink, referenceLink } from "./links.js";
 import { onlySeemsReady, podStatus, statusCell } from "./status.js";
@@ -66,15 +66,16 @@ export async function showList(page, { signal, parts, query, setQuery, space, na
 	let data = null, order = isEvents ? { name: "Last Seen", direction: 1 } : null, drawing = false;
 	const filter = h("input", { type: "search", placeholder: "Filter, or a label as app=web", value: query.get("filter") || selector, ariaLabel: "Filter", className: "filter" });
 	const count = h("span", { className: "dim" });
-	const table = h("div", { className: "table" });
+	const table = h("div", { className: "table" }, loading());
 	const problem = h("p", { className: "bad-text", role: "status" });
 	const create = found.verbs.includes("create") && await can("create", where) &&
 		h("button", { onclick: () => { location.hash = `#/create/${group}/${version}/${resource}`; } }, "Create");
 
 	function heading({ name, description }) {
 		const direction = order?.name === name ? order.direction : 0;
+		const ariaSort = ["descending", null, "ascending"][direction + 1];
 
-		return h("th", { ariaSort: direction ? (direction > 0 ? "ascending" : "descending") : null }, h("button", { type: "button", title: description, onclick: () => {
+		return h("th", { ariaSort }, h("button", { type: "button", title: description, onclick: () => {
 			order = { name, direction: -direction || 1 };
 			draw();
 		} }, name));
@@ -116,5 +117,8 @@ export async function showList(page, { signal, parts, query, setQuery, space, na
 		data = current;
 		problem.textContent = "";
 		drawSoon();
-	}, (e) => { problem.textContent = e.message; });
+	}, (e) => {
+		problem.textContent = e.message;
+		if (!data) replace(table);
+	});
 }

@@ -71,7 +71,9 @@ async function followLog(path, previous, signal, add) {
 
 export async function showLogs(body, { signal, object }) {
 	const selector = podSelector(object), { namespace, name } = object.metadata;
-	const out = h("pre", { className: "log", tabIndex: 0 }), filter = h("input", { type: "search", placeholder: "Filter lines", ariaLabel: "Filter lines", oninput: draw });
+	const out = h("pre", { className: "log", tabIndex: 0, ariaLabel: "Log" });
+	const filter = h("input", { type: "search", placeholder: "Filter lines", ariaLabel: "Filter lines",
+		oninput: draw });
 	const previous = h("input", { type: "checkbox", onchange: start }), times = h("input", { type: "checkbox", onchange: () => out.classList.toggle("times", times.checked) });
 	const choice = containerChoice(selector ? object.spec.template : object, start), note = h("span", { className: "dim", role: "status" });
 	const pods = new Map(); // By name, what ends the stream of each.

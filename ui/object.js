@@ -2,9 +2,9 @@
 // One object: its tabs (summary, YAML, events, logs, terminal, history) and actions (scale, restart, run, cordon, drain, delete), as far as the user may use them.
 import { can, canAll } from "./access.js";
 import { findResource, get, patch, pause, resourcePath, send } from "./api.js";
-import { h, replace, update } from "./dom.js";
+import { h, loading, replace, update } from "./dom.js";
 import { askDrain } from "./drain.js";
-import { showYaml } from "./editor.js";
+import { showYaml } from "./edit.js";
 import { eventLines } from "./events.js";
 import { JOBS, listAddress, objectAddress, PODS, podSelector } from "./links.js";
 import { showLogs } from "./logs.js";
@@ -22,7 +22,7 @@ const hasHistory = ({ kind }) => !["Lease", "Event"].includes(kind);
 function ask(title, fields, action, danger) {
 	return new Promise((resolve) => {
 		const inputs = fields.map(([name, attributes]) => h("label", {}, name, h("input", attributes)));
-		const dialog = h("dialog", { onclose: () => {
+		const dialog = h("dialog", { ariaLabel: title, onclose: () => {
 			resolve(dialog.returnValue === "yes" ? inputs.map((i) => i.querySelector("input").value) : null);
 			dialog.remove();
 		} }, h("form", { method: "dialog" }, h("h2", {}, title), inputs,
@@ -117,7 +117,8 @@ export async function showObject(page, { signal, parts, reload }) {
 	const context = { signal, where, path, kind, object };
 
 	if (!object) return signal.aborted ? undefined : showAbsent(page, context);
-	const problem = h("p", { className: "bad-text", role: "status" }), body = h("section", { className: "tab" });
+	const problem = h("p", { className: "bad-text", role: "status" });
+	const body = h("section", { className: "tab" }, loading());
 	const [tabs, buttons] = await Promise.all([tabsOf(context), actions(context, reload, (e) => { problem.textContent = e.message; })]);
 	const [current, , show] = tabs.find(([id]) => id === wanted) || tabs[0];
 

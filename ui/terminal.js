@@ -14,7 +14,8 @@ const keys = { Enter: "\r", Backspace: "\x7f", Tab: "\t", Escape: "\x1b", ArrowU
 
 // What a terminal sends for a key; "" for keys that the browser keeps.
 function keyText(event, screen) {
-	if (event.metaKey) return "";
+	if (event.metaKey || (event.shiftKey && event.key === "Tab")) return "";
+	if (event.getModifierState("AltGraph")) return event.key.length === 1 ? event.key : "";
 	if (event.ctrlKey && !event.altKey) {
 		if (event.shiftKey) return "";
 		const code = event.key.length === 1 ? event.key.toUpperCase().charCodeAt(0) : 0;
@@ -28,7 +29,13 @@ function keyText(event, screen) {
 }
 
 export async function showTerminal(body, { signal, path, object }) {
-	const view = h("pre", { className: "terminal", tabIndex: 0, ariaLabel: "Terminal" });
+	const view = h("pre", { className: "terminal", tabIndex: -1 });
+	// Input methods and dead keys only write into a field. This one has the focus, except while text is selected.
+	const field = h("textarea", { ariaLabel: "Terminal", autocapitalize: "off", autocomplete: "off",
+		spellcheck: false });
+	const frame = h("div", { className: "terminal-frame" }, field, view);
+	const hint = h("p", { className: "dim keys" },
+		"Shift+Tab leaves the terminal. Shift+PageUp and PageDown scroll.");
 	const state = h("span", { className: "dim", role: "status" });
 	const choice = containerChoice(object, connect);
 	const encoder = new TextEncoder();
@@ -64,7 +71,7 @@ export async function showTerminal(body, { signal, path, object }) {
 
 		mine.binaryType = "arraybuffer";
 		state.textContent = "connecting";
-		mine.onopen = () => { state.textContent = ""; resize(); view.focus(); };
+		mine.onopen = () => { state.textContent = ""; resize(); field.focus(); };
 		mine.onmessage = ({ data }) => {
 			const message = new Uint8Array(data);
 
@@ -81,27 +88,50 @@ export async function showTerminal(body, { signal, path, object }) {
 		mine.onclose = () => { if (mine === socket) state.textContent ||= "The connection has ended."; };
 	}
 
-	view.addEventListener("keydown", (event) => {
-		const text = keyText(event, screen);
+	function sendField() {
+		if (field.value) sendTo(STDIN, field.value.replaceAll("\n", "\r"));
+		field.value = field.className = "";
+	}
 
-		if (!text || event.isComposing) return;
+	frame.addEventListener("keydown", (event) => {
+		const text = keyText(event, screen), pages = event.shiftKey && { PageUp: -1, PageDown: 1 }[event.key];
+
+		// 229: an input method has taken the key.
+		if (!text || event.isComposing || event.keyCode === 229) return;
+		if (!pages && socket.readyState !== WebSocket.OPEN) return;
 		event.preventDefault();
-		sendTo(STDIN, text);
+		field.focus();
+		if (pages) view.scrollTop += pages * view.clientHeight;
+		else sendTo(STDIN, text);
 	});
-	view.addEventListener("paste", (event) => {
+	field.addEventListener("compositionstart", () => {
+		const cursor = (view.querySelector(".cursor") || view).getBoundingClientRect();
+		const corner = frame.getBoundingClientRect();
+
+		field.className = "composing";
+		field.style.left = `${cursor.left - corner.left}px`;
+		field.style.top = `${Math.min(cursor.top, corner.bottom - field.offsetHeight) - corner.top}px`;
+	});
+	field.addEventListener("compositionend", sendField);
+	field.addEventListener("input", (event) => { if (!event.isComposing) sendField(); });
+	view.addEventListener("click", () => { if (getSelection().isCollapsed) field.focus(); });
+	frame.addEventListener("paste", (event) => {
 		const text = event.clipboardData.getData("text").replace(/\r?\n/g, "\r");
 
 		event.preventDefault();
 		sendTo(STDIN, screen.bracketedPaste ? `\x1b[200~${text}\x1b[201~` : text);
 	});
-	// Phones have no keydown events for letters.
-	const typed = h("input", { className: "phone-input", placeholder: "Type a command", ariaLabel: "Type a command", autocapitalize: "off", onchange: () => {
-		sendTo(STDIN, `${typed.value}\r`);
-		typed.value = "";
-	} });
+	// The keyboards of phones correct words, which suits a line better than single keys.
+	const typed = h("input", { className: "phone-input", placeholder: "Type a command", ariaLabel: "Type a command",
+		autocapitalize: "off", enterKeyHint: "send", onkeydown: (event) => {
+			if (event.key !== "Enter" || event.isComposing) return;
+			sendTo(STDIN, `${typed.value}\r`);
+			typed.value = "";
+		} });
 	const observer = new ResizeObserver(() => { if (screen) resize(); });
 
-	replace(body, h("div", { className: "bar" }, choice, h("button", { onclick: connect }, "Reconnect"), state), view, typed);
+	replace(body, h("div", { className: "bar" }, choice, h("button", { onclick: connect }, "Reconnect"), state),
+		typed, frame, hint);
 	connect();
 	observer.observe(view);
 	signal.addEventListener("abort", () => { observer.disconnect(); socket.close(); });

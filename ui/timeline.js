@@ -2,19 +2,14 @@
 // The history of changes with diffs and undo: a page for a namespace or the cluster, and a tab of an object.
 import { canAll } from "./access.js";
 import { get, readLines } from "./api.js";
-import { h, replace } from "./dom.js";
+import { diffLines, h, loading, replace } from "./dom.js";
 
 const TONES = { CREATED: "good", RESTORED: "good", CHANGED: "good", DELETING: "warn", DELETED: "bad", CONFLICT: "bad", FAILED: "bad" };
 const UNDO_VERBS = { CREATED: "delete", MODIFIED: "update", DELETING: "create", DELETED: "create" };
-const SIGNS = { "+": "added", "-": "removed", "@": "dim" };
 
 const chip = (word) => h("span", { className: `chip ${TONES[word] || ""}` }, word.toLowerCase());
 const subject = (o) => [h("b", {}, ` ${o.resource}/${o.name}`), o.namespace && ` in ${o.namespace}`];
 const queryOf = ({ group = "", resource = "", namespace = "", name = "" }, more) => new URLSearchParams({ group, resource, namespace, name, ...more });
-
-function diffLines(diff) {
-	return h("pre", { className: "diff" }, diff.trimEnd().split("\n").map((line) => h("div", { className: SIGNS[line[0]] }, line)));
-}
 
 function stepLine(step) {
 	if (step.error) return h("li", { className: "bad-text", role: "alert" }, step.error);
@@ -39,6 +34,7 @@ async function runUndo(change, dryRun, list) {
 async function askUndo(change, refresh) {
 	const list = h("ul", { className: "lines" }), state = h("p", { className: "dim", role: "status" }, "A dry run; nothing is changed yet.");
 	const confirm = h("button", { className: "danger", disabled: true, onclick: async () => {
+		confirm.previousSibling.focus();
 		confirm.remove();
 		state.textContent = "Running.";
 		await runUndo(change, false, list);
@@ -84,12 +80,15 @@ export async function showChanges(body, { signal, where }) {
 	} });
 
 	async function addPage(list, footer, revision) {
-		replace(footer);
+		const hadFocus = footer.contains(document.activeElement), known = list.children.length;
+
+		replace(footer, loading());
 		try {
 			const page = await get(`/ui/history?${queryOf(where, { ...options, revision, limit: 50 })}`, { signal });
 
 			if ((options.people || options.user) && !page.filtered) throw new Error("This master runs an older Tripod, which cannot select changes by user.");
 			list.append(...page.changes.map((change) => changeLine(change, refresh)));
+			if (hadFocus) list.children[known]?.querySelector("summary").focus();
 			replace(footer, page.next ? h("button", { onclick: () => addPage(list, footer, page.next) }, "Earlier changes") :
 				`${list.children.length === 0 ? "No changes found. " : ""}The history of this master begins at ${new Date(page.since).toLocaleString()}.`);
 		} catch (e) {
@@ -98,7 +97,7 @@ export async function showChanges(body, { signal, where }) {
 	}
 
 	function refresh() {
-		const list = h("ul", { className: "lines" }), footer = h("p", { className: "dim" });
+		const list = h("ul", { className: "lines" }), footer = h("div", { className: "dim" });
 
 		replace(card, list, footer);
 		return addPage(list, footer, 0);

@@ -11,79 +11,18 @@ import os
 import pathlib
 import subprocess
 import sys
-import tempfile
 import time
 
 from selenium import webdriver
-from selenium.common.exceptions import WebDriverException
-from selenium.webdriver.chrome.service import Service
-from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
-import script  # noqa: E402
+from dashboard_page import (call, check_soon, click, enter, find, kubectl, log_in, open_page, show,  # noqa: E402
+                            submit_edit, texts)
+from script import exit_status  # noqa: E402
 
 url, pod, kill = sys.argv[1:]
-
-
-def find(selector, text=""):
-    # In one script: between two calls of the driver, the page may replace the elements.
-    return browser.execute_script(r"""return [...document.querySelectorAll(arguments[0])].find((e) => arguments[1] === "" ||
-        (e.checkVisibility() && e.innerText.replace(/\t/g, " ").replace(/\n+/g, "\n").includes(arguments[1])))""", selector, text)
-
-
-def check_soon(name, condition, seconds=40):
-    """Passes when the condition holds within this time."""
-    end = time.monotonic() + seconds
-    why = "not true"
-    while time.monotonic() < end:
-        try:
-            if condition():
-                script.check(name, True)
-                if "SCREENSHOTS" in os.environ:
-                    browser.save_screenshot(f"{os.environ['SCREENSHOTS']}/{name}.png")
-                return
-        except (WebDriverException, AttributeError) as e:
-            why = str(e).splitlines()[0]
-        time.sleep(0.2)
-    script.check(name, False, f"{why}; the page: {browser.find_element(By.TAG_NAME, 'body').text[:600]!r}")
-
-
-def show(address):
-    browser.execute_script("location.hash = arguments[0]", address)
-
-
-def click(selector, text=""):
-    find(selector, text).click()
-    return True
-
-
-def texts(selector):
-    return browser.execute_script("return [...document.querySelectorAll(arguments[0])].filter((e) => e.checkVisibility()).map((e) => e.textContent)", selector)
-
-
-def kubectl(*arguments, text=None):
-    return subprocess.run(["kubectl-1.36", *arguments], input=text, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
-
-
-def submit_edit(old, new):
-    browser.execute_script("const t = document.querySelector('.yaml'); t.value = t.value.replace(arguments[0], arguments[1]); t.dispatchEvent(new Event('input'))", old, new)
-    click(".bar button.primary")
-
-
-def call(module, expression, argument):
-    """Evaluates the expression with the page's module as m and the argument as x."""
-    return browser.execute_script(f"const x = arguments[0]; return import('/ui/{module}.js').then((m) => {expression})", argument)
-
-
-def enter(selector, text):
-    find(selector).send_keys(Keys.CONTROL + "a" + Keys.NULL + text + Keys.ENTER)
-
-
-def log_in(token):
-    find(".login textarea").clear()
-    find(".login textarea").send_keys(token)
-    click(".login button")
 
 
 def change_user(name, namespace, account):
@@ -201,6 +140,7 @@ def changes():
     submit_edit("  replica: 3", "     replicas: 3")
     check_soon("yaml.syntax_error_is_explained", lambda: find(".bad-text", "line"))
     submit_edit("     replicas: 3", "  replicas: 3")
+    check_soon("yaml.is_reviewed", lambda: click(".review button", "Apply"))
     check_soon("yaml.is_applied", lambda: find("p", "Applied.") and kubectl("get", "deployment/web", "-o", "jsonpath={.spec.replicas}") == "3")
 
 
@@ -421,24 +361,7 @@ def drain():
     check_soon("drain.leaves_the_node_cordoned", lambda: find(".buttons button", "Uncordon"))
 
 
-options = webdriver.ChromeOptions()
-options.binary_location = "/usr/bin/chromium"
-with tempfile.TemporaryDirectory() as profile:
-    # The browser resolves no names, so that its own services reach nothing.
-    for argument in ("--headless=new", "--no-sandbox", "--ignore-certificate-errors", "--disable-dev-shm-usage", "--window-size=1300,900", f"--user-data-dir={profile}",
-                     "--no-proxy-server", "--host-resolver-rules=MAP *.* ~NOTFOUND, EXCLUDE " + url.split("/")[2].rsplit(".", 1)[0] + ".*"):
-        options.add_argument(argument)
-    options.add_experimental_option("prefs", {"download.default_directory": profile})
-    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
-    try:
-        browser.set_script_timeout(300)
-        browser.get(f"{url}/ui/")
-        for part in (overview, lists, summaries, streams, changes, timeline, documents, search, run_now, health, busy_master, keyboard, few_rights, phone, failover, drain):
-            part()
-        errors = [e["message"] for e in browser.get_log("browser") if "Content Security Policy" in e["message"] or "Uncaught" in e["message"]]
-        check_soon("page.has_no_errors", lambda: not errors, 0.1)
-        print("".join(f"  {e}\n" for e in errors), end="")
-    finally:
-        browser.quit()
-sys.exit(script.exit_status())
+with open_page(url) as (browser, profile):
+    for part in (overview, lists, summaries, streams, changes, timeline, documents, search, run_now, health, busy_master, keyboard, few_rights, phone, failover, drain):
+        part()
+sys.exit(exit_status())
