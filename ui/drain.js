@@ -1,50 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
-// The dialog that drains a node, by the rules of `kubectl drain --ignore-daemonsets`. The browser does the work, so closing it stops the drain.
+// The dialog that drains a node. /ui/drain says which pods go and how, by the rules that reboots and `tripod leave` have too.
+// The browser sends the evictions, so closing the dialog stops the drain.
 import { get, patch, pause, resourcePath, send } from "./api.js";
 import { chip, h, update } from "./dom.js";
 import { NODES, PODS } from "./links.js";
 
 const RETRY_MS = 5000, POLL_MS = 1000;
 
-const controller = (pod) => pod.metadata.ownerReferences?.find((r) => r.controller);
-const isFinished = (pod) => ["Succeeded", "Failed"].includes(pod.status.phase);
-const stays = (pod) => "kubernetes.io/config.mirror" in (pod.metadata.annotations || {}) ||
-	(controller(pod)?.kind === "DaemonSet" && controller(pod).apiVersion === "apps/v1" && !isFinished(pod));
-
 // What needs consent: kubectl's --force and --delete-emptydir-data.
 const RISKS = [
-	{ name: "no controller", consent: "Delete pods that no controller will replace", applies: (pod) => !controller(pod) },
-	{ name: "emptyDir", consent: "Delete the data in emptyDir volumes", applies: (pod) => pod.spec.volumes?.some((v) => v.emptyDir) },
+	{ name: "no controller", consent: "Delete pods that no controller will replace", applies: (pod) => pod.isLost },
+	{ name: "emptyDir", consent: "Delete the data in emptyDir volumes", applies: (pod) => pod.losesFiles },
 ];
-const risksOf = (pod) => RISKS.filter((risk) => !isFinished(pod) && risk.applies(pod));
-const podLine = ({ metadata }, ...state) => h("li", {}, `${metadata.namespace}/${metadata.name} `, state);
-
-async function podsToEvict(node, signal) {
-	return (await get(`${resourcePath(PODS)}?${new URLSearchParams({ fieldSelector: `spec.nodeName=${node}` })}`, { signal })).items.filter((pod) => !stays(pod));
-}
+const risksOf = (pod) => RISKS.filter((risk) => risk.applies(pod));
+const podLine = ({ namespace, name }, ...state) => h("li", {}, `${namespace}/${name} `, state);
+const podsToEvict = (node, signal) => get(`/ui/drain?${new URLSearchParams({ node })}`, { signal });
 
 // Resolves with the reason for a refusal, or "".
-function evict({ metadata: { namespace, name, uid } }) {
-	// The UID: not the successor of a StatefulSet's pod.
-	const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name }, deleteOptions: { preconditions: { uid } } };
-
-	return send("POST", `${resourcePath({ ...PODS, namespace, name })}/eviction`, JSON.stringify(eviction)).then(() => "", (e) => (e.code === 404 ? "" : e.message));
+function evict({ namespace, name, eviction }) {
+	return send("POST", `${resourcePath({ ...PODS, namespace, name })}/eviction`, JSON.stringify(eviction))
+		.then(() => "", (e) => (e.code === 404 ? "" : e.message));
 }
 
 // Only these pods: one that tolerates the cordon may return to the node for ever.
 async function evictAll(node, pods, list, signal) {
-	const wanted = new Set(pods.map((pod) => pod.metadata.uid));
+	const wanted = new Set(pods.map((pod) => pod.uid));
 
 	while (pods.length > 0) {
 		const refusals = [];
 
 		for (const pod of pods) {
 			signal.throwIfAborted();
-			refusals.push(pod.metadata.deletionTimestamp ? "" : await evict(pod));
+			refusals.push(pod.eviction ? await evict(pod) : "");
 		}
 		update(list, pods.map((pod, i) => podLine(pod, refusals[i] ? [chip("bad", "refused"), ` ${refusals[i]}`] : chip("warn", "terminating"))));
 		await pause(refusals.some(Boolean) ? RETRY_MS : POLL_MS);
-		pods = (await podsToEvict(node, signal)).filter((pod) => wanted.has(pod.metadata.uid));
+		pods = (await podsToEvict(node, signal)).filter((pod) => wanted.has(pod.uid));
 	}
 	update(list);
 }

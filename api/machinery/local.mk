@@ -114,6 +114,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/kind_names.h \
 	api/machinery/metadata.c \
 	api/machinery/metadata.h \
+	api/machinery/tripod/drain.c \
+	api/machinery/tripod/drain.h \
 	api/machinery/tripod/object_work.c \
 	api/machinery/tripod/object_work.h \
 	api/machinery/node_match.c \

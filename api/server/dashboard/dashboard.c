@@ -5,10 +5,13 @@
 #include "api/server/dashboard/dashboard.h"
 
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/drain.h"
+#include "api/machinery/metadata.h"
 #include "api/server/login/login.h"
 #include "api/server/query.h"
 #include "api/server/request.h"
 #include "api/server/state/health_report.h"
+#include "api/server/state/stored_objects.h"
 #include "api/server/state/volume_report.h"
 #include "base/url.h"
 
@@ -169,6 +172,32 @@ static void serve_health(struct http_exchange *x, enum health_document document)
 		send_failure(x, 404, "NotFound");
 }
 
+/* The page sends the evictions itself, and so with the rights of its user. [fields: unchecked] */
+static void serve_drain(struct api_server *s, struct http_exchange *x, const struct query *q)
+{
+	struct arena *a = &x->arena;
+	const struct drain drain = {
+		.pods = stored_pods_of_node(s->config.store, a, query_get(q, "node"), INT64_MAX),
+		.removes_ended = true,
+	};
+	const struct value pods = drain_pods_to_evict(a, &drain);
+	struct value rows = value_list();
+	scoped_buf out = { 0 };
+
+	VALUE_FOR(pod, &pods) {
+		struct value *row = value_append(a, &rows, value_object());
+
+		value_set_str(a, row, "namespace", metadata_namespace(a, pod));
+		value_set_str(a, row, "name", metadata_name(a, pod));
+		value_set_str(a, row, "uid", metadata_uid(a, pod));
+		value_set(a, row, "isLost", value_bool(drain_fate_of(pod) == DRAIN_LOST));
+		value_set(a, row, "losesFiles", value_bool(drain_loses_files(pod)));
+		value_set(a, row, "eviction", drain_eviction(a, &drain, pod));
+	}
+	json_write(&out, &rows);
+	send_json(x, &out);
+}
+
 static void serve_provider(struct api_server *s, struct http_exchange *x)
 {
 	const struct value setting = login_copy(s->config.login, LOGIN_DASHBOARD, &x->arena);
@@ -197,6 +226,11 @@ bool dashboard_needs_right(const char *path, struct attributes *at)
 		at->verb = "list";
 		at->version = "v1";
 		at->resource = "persistentvolumeclaims";
+	} else if (strcmp(path, "/ui/drain") == 0) {
+		at->is_resource = true;
+		at->verb = "list";
+		at->version = "v1";
+		at->resource = "pods";
 	} else if (strcmp(path, "/ui/upgrade") == 0 || strcmp(path, "/ui/findings") == 0 ||
 		   strcmp(path, "/ui/examination") == 0 || strcmp(path, "/ui/facts") == 0) {
 		/* As for `tripod upgrade status`. Findings quote objects of any kind. */
@@ -239,7 +273,9 @@ bool dashboard_serve(struct api_server *s, struct http_exchange *x)
 	}
 	if (dashboard_needs_right(path, &right) && !check_access(s, x, &right))
 		return true;
-	if (strcmp(name, "provider") == 0)
+	if (strcmp(name, "drain") == 0)
+		serve_drain(s, x, &q);
+	else if (strcmp(name, "provider") == 0)
 		serve_provider(s, x);
 	else if (strcmp(name, "status") == 0)
 		serve_status(s, x);

@@ -11,8 +11,8 @@
 /*
  * Answers requests for /ui and below; returns false for others. The files of the page are public.
  * /ui/status requires the right to read /metrics, /ui/usage the right to list node metrics,
- * /ui/volumes the right to list the claims of all namespaces; /ui/upgrade, /ui/findings, /ui/examination and
- * /ui/facts all rights.
+ * /ui/volumes the right to list the claims of all namespaces, /ui/drain the same for pods; /ui/upgrade,
+ * /ui/findings, /ui/examination and /ui/facts all rights.
  */
 bool dashboard_serve(struct api_server *s, struct http_exchange *x);
 

@@ -3,6 +3,8 @@
 #include "api/server/state/stored_objects.h"
 
 #include "api/machinery/codec/codec.h"
+#include "api/machinery/storage_keys.h"
+#include "api/machinery/stored_pod.h"
 #include "api/server/verbs/prefix_state.h"
 
 struct value stored_object_decode(struct arena *a, const struct store_kv *kv)
@@ -63,4 +65,23 @@ struct value stored_objects_list(struct store *s, struct arena *a, const char *p
 
 	stored_objects_visit(s, prefix, text, collect_object, &c);
 	return c.list;
+}
+
+struct value stored_pods_of_node(struct store *s, struct arena *a, const char *node,
+				 int64_t until_revision)
+{
+	struct store_range_result all = { 0 };
+	struct value pods = value_list();
+	scoped_arena range = { 0 };
+
+	if (node == NULL || node[0] == '\0')
+		return pods;
+	prefix_range(s, &range, KEYS_PODS, &all);
+	for (size_t i = 0; i < all.kv_count; i++) {
+		if (all.kvs[i]->create_revision <= until_revision &&
+		    bytes_eq_str(stored_pod_node_name(store_kv_value(all.kvs[i])), node))
+			value_append(a, &pods, stored_object_decode(a, all.kvs[i]));
+		store_kv_unref(all.kvs[i]);
+	}
+	return pods;
 }

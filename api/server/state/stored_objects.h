@@ -15,5 +15,8 @@ void stored_objects_visit(struct store *s, const char *prefix, const char *text,
 			  void (*visit)(void *data, const struct value *object), void *data);
 struct value stored_objects_list(struct store *s, struct arena *a, const char *prefix,
 				 const char *text);
+/* The pods that are bound to a node, and were created up to a revision. None for NULL or "". */
+struct value stored_pods_of_node(struct store *s, struct arena *a, const char *node,
+				 int64_t until_revision);
 
 #endif
