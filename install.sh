@@ -343,6 +343,9 @@ place() {
 	fi
 	errors=$("$home/$release/bin/tripod" --version 2>&1) ||
 		die "the program does not run (is $home mounted with noexec?): $(first_error)"
+	# Agents start it only for an Ingress, which may come long after the old release is gone.
+	[ ! -e "$home/$release/libexec/haproxy" ] || errors=$("$home/$release/libexec/haproxy" -v 2>&1) ||
+		die "the HAProxy of the release does not run: $(first_error)"
 }
 # Lets the program read its options without acting. The first --help may become the value of one.
 check_options() { # ARGUMENT...
