@@ -145,9 +145,11 @@ cli_libcli_a_SOURCES = \
 	cli/objects/undo_deletions.h \
 	cli/output/listing.c \
 	cli/output/listing.h \
-	cli/reboots/command.c \
-	cli/reboots/display.c \
-	cli/reboots/display.h \
+	cli/rollout/commands.c \
+	cli/rollout/display.c \
+	cli/rollout/display.h \
+	cli/rollout/follow.c \
+	cli/rollout/follow.h \
 	cli/settings/alerts.c \
 	cli/settings/document.c \
 	cli/settings/document.h \
@@ -170,8 +172,6 @@ cli_libcli_a_SOURCES = \
 	cli/upgrade/archive.c \
 	cli/upgrade/archive.h \
 	cli/upgrade/cluster.c \
-	cli/upgrade/display.c \
-	cli/upgrade/display.h \
 	cli/volumes/backups.c \
 	cli/volumes/holder.c \
 	cli/volumes/kept.c \

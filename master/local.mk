@@ -141,12 +141,29 @@ master_libmaster_a_SOURCES = \
 	master/privileges/grants_load.c \
 	master/privileges/serve.c \
 	master/privileges/serve.h \
-	master/reboots/component.c \
-	master/reboots/drain.c \
-	master/reboots/plan.c \
-	master/reboots/plan.h \
-	master/reboots/step.c \
-	master/reboots/step.h \
+	master/rollout/arguments.h \
+	master/rollout/component.c \
+	master/rollout/examiner.c \
+	master/rollout/examiner.h \
+	master/rollout/formats.c \
+	master/rollout/formats.h \
+	master/rollout/gate.c \
+	master/rollout/orders.c \
+	master/rollout/plan.c \
+	master/rollout/plan.h \
+	master/rollout/reboot.c \
+	master/rollout/requests.c \
+	master/rollout/requests.h \
+	master/rollout/restart.c \
+	master/rollout/stages.h \
+	master/rollout/step.c \
+	master/rollout/step.h \
+	master/rollout/store.c \
+	master/rollout/store.h \
+	master/rollout/survey.c \
+	master/rollout/survey.h \
+	master/rollout/upgrade.c \
+	master/rollout/waits.c \
 	master/renewals.c \
 	master/renewals.h \
 	master/servers.c \
@@ -160,10 +177,6 @@ master_libmaster_a_SOURCES = \
 	master/store_start.h \
 	master/upgrade/archives.c \
 	master/upgrade/archives.h \
-	master/upgrade/plan.c \
-	master/upgrade/plan.h \
-	master/upgrade/plan_step.c \
-	master/upgrade/plan_step.h \
 	master/upgrade/target.c \
 	master/upgrade/target.h \
 	master/vip.c \
@@ -208,11 +221,12 @@ tests_unit_master_check_master_SOURCES = \
 	tests/unit/master/manifests.c \
 	tests/unit/master/privileges.c \
 	tests/unit/master/machines.c \
-	tests/unit/master/reboots.c \
+	tests/unit/master/rollout_formats.c \
+	tests/unit/master/rollout_reboot.c \
+	tests/unit/master/rollout_upgrade.c \
 	tests/unit/master/renewals.c \
 	tests/unit/master/session.c \
 	tests/unit/master/upgrade_archives.c \
-	tests/unit/master/upgrade_plan.c \
 	tests/unit/master/verdict.c \
 	tests/unit/store/etcd_single.c \
 	tests/unit/store/etcd_single.h

@@ -345,6 +345,7 @@ static struct err *open_control(struct master *m)
 					 .manifests = m->config.manifests,
 					 .auth = m->auth,
 					 .sessions = m->sessions,
+					 .health = m->health,
 					 .kinds = m->kinds,
 					 .agents = m->certificates.tls[CERTIFICATE_AGENT],
 					 .front_proxy_cert = m->certificates.front_proxy_cert,
@@ -358,8 +359,10 @@ static struct err *open_control(struct master *m)
 					 .endpoint = m->config.virtual_ip,
 					 .api_port = m->config.api_port };
 
-	if (m->config.store_only)
+	if (m->config.store_only) {
+		m->control = control_new(&config);
 		return NULL;
+	}
 	if (m->config.cloud.provider != NULL) {
 		config.cloud = &cloud_component;
 		config.cloud_settings = &m->config.cloud;
@@ -449,7 +452,6 @@ static void keep_orders(struct master *m)
 {
 	m->orders = (struct orders_keeper){ .store = m->store,
 					    .loop = m->auth_loop,
-					    .auth = m->auth,
 					    .sessions = m->sessions,
 					    .name = m->config.name,
 					    .dir = m->config.dir };

@@ -13,10 +13,14 @@ cli_libcli_a_SOURCES += \
 	workers/order/download.h \
 	workers/order/reboot.c \
 	workers/order/reboot.h \
+	workers/order/restart.c \
+	workers/order/restart.h \
 	workers/order/trial.c \
 	workers/order/trial.h \
 	workers/order/upgrade.c \
 	workers/order/upgrade.h \
+	workers/order/verdict.c \
+	workers/order/verdict.h \
 	workers/order/worker.c \
 	workers/order/worker.h \
 	workers/volume_task/children.c \

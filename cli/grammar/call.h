@@ -36,7 +36,7 @@ const char *call_verb(const struct call *call); /* The last word of the command'
 struct err *call_run(char **argv) MUST_CHECK;
 
 command_run run_init, run_join, run_leave, run_reset, run_address_update, run_check, run_upgrade;
-command_run run_upgrade_cluster, run_upgrade_status, run_upgrade_resume, run_upgrade_cancel;
+command_run run_upgrade_cluster, run_upgrade_verb;
 command_run run_status, run_get, run_history, run_undo, run_erase, run_images;
 command_run run_token_create, run_token_list, run_token_revoke, run_user_create,
 	run_dashboard_login;
@@ -45,7 +45,7 @@ command_run run_certs, run_certs_init, run_certs_issue_node, run_certs_issue_wit
 command_run run_certs_readmit;
 command_run run_backup, run_backup_save, run_backup_restore, run_recover, run_import, run_export;
 command_run run_lab_up, run_lab_down, run_lab_fault, run_lab_drill, run_dev, run_encryption;
-command_run run_reboot, run_alerts;
+command_run run_reboot, run_reboot_verb, run_alerts;
 command_run run_machines_list, run_machines_remove, run_machines_allow, run_machines_restart;
 command_run run_master, run_agent, run_completion, run_help, run_version;
 command_run run_volumes_kept, run_volumes_purge, run_volumes_salvage, run_volumes_repair,

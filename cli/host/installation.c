@@ -271,6 +271,21 @@ static const char *read_log(struct installation *m, enum installation_daemon d, 
 	return arena_text(&m->arena, bytes_trim(buf_bytes(&text), "\n"));
 }
 
+const char *installation_last_error(struct installation *m, enum installation_daemon d)
+{
+	const char *prefix = arena_printf(&m->arena, "tripod %s: ", daemon_names[d]);
+	char *rest = arena_strdup(&m->arena, read_log(m, d, "12"));
+	const char *last = "";
+
+	while (rest != NULL) {
+		const char *line = strsep(&rest, "\n");
+
+		if (bytes_has_prefix(BYTES_STR(line), BYTES_STR(prefix)))
+			last = line + strlen(prefix);
+	}
+	return last;
+}
+
 static struct err *give_up(struct installation *m, enum installation_daemon d)
 {
 	static const char *const needs[INSTALLATION_DAEMONS] = {

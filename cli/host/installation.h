@@ -77,6 +77,8 @@ struct err *installation_restart(struct installation *m, enum installation_daemo
 /* Also starts a daemon that has ended, and waits for at most ready_s. Enables no service. */
 struct err *installation_replace(struct installation *m, enum installation_daemon d) MUST_CHECK;
 pid_t installation_pid(struct installation *m, enum installation_daemon d); /* 0: it is stopped. */
+/* The error with which the daemon has ended, from the end of its log; or "". */
+const char *installation_last_error(struct installation *m, enum installation_daemon d);
 
 /* Texts of the file `removal`, besides that of a master that has asked to be removed (leave.c). */
 #define REMOVAL_LEFT  "left"

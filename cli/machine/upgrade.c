@@ -20,8 +20,7 @@
 #include "daemon/data_dir.h"
 #include "daemon/version.h"
 #include "daemon/ownership.h"
-#include "master/reboots/step.h"
-#include "master/upgrade/plan_step.h"
+#include "master/rollout/formats.h"
 #include "master/upgrade/target.h"
 #include "daemon/config/config_file.h"
 #include "daemon/client/terminal.h"
@@ -61,44 +60,38 @@ static struct err *check_versions(const struct query *q)
 	return NULL;
 }
 
-/* The lock keeps the leader from giving new orders. Older masters and witnesses have no plan to tell. */
-static struct err *check_no_installation(struct masters *m)
+/* Older masters and witnesses have no plan to tell. */
+static struct err *check_plan(struct masters *m, const char *path, const ProtobufCMessage *get,
+			      const ProtobufCMessageDescriptor *reply)
 {
-	const Tripod__V1__UpgradeRequest get = TRIPOD__V1__UPGRADE_REQUEST__INIT;
-	Tripod__V1__UpgradePlan *plan;
 	scoped_err struct err *e = NULL;
+	ProtobufCMessage *stored = NULL;
 	struct request_target to;
 	scoped_arena a = { 0 };
+	struct rollout plan;
 
-	e = masters_socket(m->local, &to)
-		    ?: request_grpc(&to, MAINTENANCE_PATH "Upgrade", &get.base,
-				    &tripod__v1__upgrade_plan__descriptor, &a, &plan);
-	for (size_t i = 0; e == NULL && i < plan->n_machine; i++) {
-		if (plan->machine[i]->action == ACTION(INSTALL))
-			return err_new(ERR_CONFLICT, "%s is being upgraded",
-				       plan->machine[i]->name);
-	}
-	return NULL;
+	e = masters_socket(m->local, &to);
+	if (e == NULL)
+		e = request_grpc(&to, path, get, reply, &a, &stored);
+	if (e != NULL)
+		return NULL;
+	plan = rollout_decode(&a, stored);
+	if (!rollout_is_changing(&plan))
+		return NULL;
+	return err_new(ERR_CONFLICT, "it is the turn of %s: see '%s status'",
+		       plan.turn.machine->name, rollout_words[plan.kind].command);
 }
 
-/* A member that has its order still looks healthy for a while. */
-static struct err *check_no_reboot(struct masters *m)
+/* The lock keeps the leader from giving new orders. A member that has one still looks healthy for a while. */
+static struct err *check_no_rollout(struct masters *m)
 {
-	const Tripod__V1__RebootRequest get = TRIPOD__V1__REBOOT_REQUEST__INIT;
-	const Tripod__V1__RebootMachine *present = NULL;
-	scoped_err struct err *e = NULL;
-	Tripod__V1__RebootPlan *plan;
-	struct request_target to;
-	scoped_arena a = { 0 };
+	const Tripod__V1__UpgradeRequest upgrade = TRIPOD__V1__UPGRADE_REQUEST__INIT;
+	const Tripod__V1__RebootRequest reboot = TRIPOD__V1__REBOOT_REQUEST__INIT;
 
-	e = masters_socket(m->local, &to)
-		    ?: request_grpc(&to, MAINTENANCE_PATH "Reboot", &get.base,
-				    &tripod__v1__reboot_plan__descriptor, &a, &plan);
-	if (e == NULL && reboot_is_active(plan))
-		present = reboot_present_machine(plan);
-	if (present == NULL || present->stage < REBOOT_STAGE(REBOOTING))
-		return NULL;
-	return err_new(ERR_CONFLICT, "%s is being rebooted", reboot_machine_name(present));
+	TRY(check_plan(m, MAINTENANCE_PATH "Upgrade", &upgrade.base,
+		       &tripod__v1__upgrade_plan__descriptor));
+	return check_plan(m, MAINTENANCE_PATH "Reboot", &reboot.base,
+			  &tripod__v1__reboot_plan__descriptor);
 }
 
 static struct err *check_cluster(struct upgrade *u, bool versions)
@@ -107,8 +100,7 @@ static struct err *check_cluster(struct upgrade *u, bool versions)
 
 	TRY(query_masters(u->masters, &q));
 	TRY(query_check_healthy(&q));
-	TRY(check_no_installation(u->masters));
-	TRY(check_no_reboot(u->masters));
+	TRY(check_no_rollout(u->masters));
 	return versions ? check_versions(&q) : NULL;
 }
 
@@ -247,8 +239,8 @@ struct err *run_upgrade(struct call *call)
 {
 	static const char *const of_machine[] = { "restart-command", "config-dir", "master",
 						  "agent", NULL };
-	static const char *const of_cluster[] = { "dry-run", "allow-downgrade", "cluster",
-						  "context", NULL };
+	static const char *const of_cluster[] = { "dry-run", "allow-downgrade", "ignore-findings",
+						  "cluster", "context",         NULL };
 	const bool has_archive = call->arguments[0] != NULL;
 
 	for (const char *const *name = has_archive ? of_machine : of_cluster; *name != NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: `tripod upgrade FILE` and its verbs.
+ * wiring: `tripod upgrade FILE`.
  *
  *   read the archives -> send them to one master -> store the plan -> show it while it runs
  *
@@ -11,124 +11,11 @@
 
 #include "api/server/orders/service.h"
 #include "base/array.h"
-#include "cli/client/state_client.h"
-#include "daemon/client/terminal.h"
+#include "cli/rollout/follow.h"
 #include "cli/upgrade/archive.h"
-#include "cli/upgrade/display.h"
+#include "daemon/client/terminal.h"
 #include "master/upgrade/archives.h"
 #include "master/upgrade/target.h"
-
-#define POLL_MS      500
-#define POLL_CALL_MS 15000
-#define ELECTION_MS  5000
-#define OUTAGE_MS    1800000 /* The only master that the kubeconfig names restarts too. */
-
-#define VERB(name) TRIPOD__V1__UPGRADE_REQUEST__VERB__##name
-
-/* ---- calls ---- */
-
-static struct err *call_any(struct state_client *c, const ProtobufCMessage *request,
-			    struct arena *a, void *ret)
-{
-	const bool writes = request->descriptor == &tripod__v1__chunk__descriptor;
-	struct err *e = NULL;
-
-	ASSERT(c->target_count > 0);
-	for (size_t i = 0; i < c->target_count; i++) {
-		struct request_target to = c->targets[c->current];
-
-		err_free(e);
-		to.timeout_ms = writes ? 0 : POLL_CALL_MS;
-		e = request_grpc(
-			&to, writes ? MAINTENANCE_PATH "Write" : MAINTENANCE_PATH "Upgrade",
-			request,
-			writes ? request->descriptor : &tripod__v1__upgrade_plan__descriptor, a,
-			ret);
-		if (e != NULL && e->code == ERR_UNIMPLEMENTED)
-			return err_wrap(e, "the master at %s has an older Tripod: upgrade it there",
-					to.address.text);
-		if (!request_is_unanswered(e))
-			break;
-		c->current = (c->current + 1) % c->target_count;
-	}
-	return e;
-}
-
-static struct err *send_request(struct state_client *c, const Tripod__V1__UpgradeRequest *r,
-				uint64_t within_ms, struct arena *a, Tripod__V1__UpgradePlan **ret)
-{
-	struct wait wait = { within_ms, POLL_MS, "a master" };
-	struct err *e;
-
-	do
-		e = call_any(c, &r->base, a, ret);
-	while (request_is_unanswered(e) && wait_retry(&wait, e));
-	return e;
-}
-
-static struct err *send_verb(struct state_client *c, const struct call *call,
-			     Tripod__V1__UpgradeRequest__Verb verb, Tripod__V1__UpgradePlan **ret)
-{
-	Tripod__V1__UpgradeRequest r = TRIPOD__V1__UPGRADE_REQUEST__INIT;
-
-	r.verb = verb;
-	TRY(state_client_init(c, call));
-	return send_request(c, &r, ELECTION_MS, call->a, ret);
-}
-
-/* ---- following ---- */
-
-static bool is_busy(const Tripod__V1__UpgradePlan *plan)
-{
-	for (size_t i = 0; i < plan->n_machine; i++) {
-		if (plan->machine[i]->action != ACTION(NONE))
-			return true;
-	}
-	return plan->state == PLAN(RUNNING);
-}
-
-/* Of `plan`, only the state is brought up to date. */
-static struct err *follow_plan(struct state_client *c, const struct call *call,
-			       Tripod__V1__UpgradePlan *plan)
-{
-	Tripod__V1__UpgradeRequest r = TRIPOD__V1__UPGRADE_REQUEST__INIT;
-	Tripod__V1__UpgradePlan *before = NULL, *now = plan;
-	scoped_arena even = { 0 }, odd = { 0 };
-
-	r.dry_run = plan->dry_run;
-	for (struct arena *a = &even; is_busy(now); a = a == &even ? &odd : &even) {
-		request_pause(POLL_MS);
-		arena_reset(a);
-		TRY(err_wrap(send_request(c, &r, OUTAGE_MS, a, &now),
-			     "cannot follow the upgrade, which continues"));
-		if (now->id != plan->id)
-			return err_new(ERR_CONFLICT, "somebody has started another one");
-		if (now->state == PLAN(RUNNING))
-			display_progress(before, now);
-		before = now;
-	}
-	if (before != NULL)
-		display_clear();
-	display_plan(now, call_wants_json(call));
-	plan->state = now->state;
-	return NULL;
-}
-
-static struct err *follow_to_success(struct state_client *c, const struct call *call,
-				     Tripod__V1__UpgradePlan *plan)
-{
-	TRY(follow_plan(c, call, plan));
-	if (plan->state == PLAN(CANCELED))
-		return err_new(ERR_CANCELED, "the upgrade was canceled");
-	if (plan->state != PLAN(STOPPED))
-		return NULL;
-	if (plan->dry_run)
-		return err_new(ERR_CONFLICT, "the upgrade would stop");
-	return err_new(ERR_CONFLICT, "the upgrade has stopped: repair the cause and run 'tripod "
-				     "upgrade resume', or start another one");
-}
-
-/* ---- starting ---- */
 
 struct upload {
 	struct archive_copy copy;
@@ -149,10 +36,27 @@ static struct err *read_file(struct archive_copy *c, struct arena *a, Tripod__V1
 	return NULL;
 }
 
-static struct err *write_to_master(struct archive_copy *c, struct arena *a,
+/* A chunk on a slow link may take any time. */
+static struct err *write_to_master(struct archive_copy *copy, struct arena *a,
 				   Tripod__V1__Chunk **chunk)
 {
-	return call_any(container_of(c, struct upload, copy)->client, &(*chunk)->base, a, chunk);
+	struct state_client *c = container_of(copy, struct upload, copy)->client;
+	const ProtobufCMessage *request = &(*chunk)->base;
+	struct err *e = NULL;
+
+	ASSERT(c->target_count > 0);
+	for (size_t i = 0; i < c->target_count; i++) {
+		struct request_target to = c->targets[c->current];
+
+		err_free(e);
+		to.timeout_ms = 0;
+		e = request_grpc(&to, MAINTENANCE_PATH "Write", request, request->descriptor, a,
+				 chunk);
+		if (!request_is_unanswered(e))
+			break;
+		c->current = (c->current + 1) % c->target_count;
+	}
+	return e;
 }
 
 static struct err *show_percent(struct archive_copy *c, unsigned percent)
@@ -162,7 +66,7 @@ static struct err *show_percent(struct archive_copy *c, unsigned percent)
 }
 
 static struct err *start_upgrade(struct state_client *c, const struct call *call,
-				 struct upload *uploads, Tripod__V1__UpgradePlan **ret)
+				 struct upload *uploads)
 {
 	Tripod__V1__UpgradeRequest r = TRIPOD__V1__UPGRADE_REQUEST__INIT;
 	Tripod__V1__UpgradeTarget t = TRIPOD__V1__UPGRADE_TARGET__INIT;
@@ -174,9 +78,10 @@ static struct err *start_upgrade(struct state_client *c, const struct call *call
 		t.archive[t.n_archive++] = &u->archive;
 	}
 	t.allow_downgrade = call_has(call, "allow-downgrade");
+	t.ignore_findings = call_has(call, "ignore-findings");
 	t.timeout_s = (uint32_t)call_seconds(call, "timeout");
 	TRY(upgrade_check_target(&t));
-	r.verb = VERB(START);
+	r.verb = UPGRADE_VERB(START);
 	r.dry_run = call_has(call, "dry-run");
 	r.id = rand_secure_u64();
 	r.target = &t;
@@ -184,61 +89,29 @@ static struct err *start_upgrade(struct state_client *c, const struct call *call
 		progress("sending %s for %s", t.version, t.archive[i]->architecture);
 		TRY(archive_copy(&uploads[i].copy));
 	}
-	return send_request(c, &r, ELECTION_MS, call->a, ret);
+	return follow_request(c, call, &r.base, FOLLOW_TO_SUCCESS);
 }
 
 struct err *run_upgrade_cluster(struct call *call)
 {
 	const size_t count = texts_count((const char *const *)call->arguments);
 	struct upload *uploads = arena_alloc(call->a, count * sizeof(*uploads));
-	Tripod__V1__UpgradePlan *plan;
+	const Tripod__V1__UpgradeRequest get = TRIPOD__V1__UPGRADE_REQUEST__INIT;
 	scoped_client c = { 0 };
+	struct shown_plan last;
 	struct err *e;
 
-	TRY(send_verb(&c, call, VERB(GET), &plan));
-	if (plan->state == PLAN(RUNNING))
+	TRY(state_client_init(&c, call));
+	TRY(follow_send(&c, &get.base, call->a, &last));
+	if (last.plan.state == ROLLOUT_RUNNING)
 		return err_new(ERR_CONFLICT,
 			       "an upgrade is running: see 'tripod upgrade status --watch'");
 	for (struct upload *u = uploads; u < uploads + count; u++)
 		*u = (struct upload){ { &u->archive, read_file, write_to_master, show_percent },
 				      .client = &c,
 				      .fd = -1 };
-	e = start_upgrade(&c, call, uploads, &plan);
+	e = start_upgrade(&c, call, uploads);
 	for (size_t i = 0; i < count; i++)
 		fd_cleanup(&uploads[i].fd);
-	return e ?: follow_to_success(&c, call, plan);
-}
-
-/* ---- verbs ---- */
-
-struct err *run_upgrade_status(struct call *call)
-{
-	Tripod__V1__UpgradePlan *plan;
-	scoped_client c = { 0 };
-
-	TRY(send_verb(&c, call, VERB(GET), &plan));
-	if (call_has(call, "watch"))
-		return follow_to_success(&c, call, plan);
-	display_plan(plan, call_wants_json(call));
-	return NULL;
-}
-
-struct err *run_upgrade_resume(struct call *call)
-{
-	Tripod__V1__UpgradePlan *plan;
-	scoped_client c = { 0 };
-
-	TRY(send_verb(&c, call, VERB(RESUME), &plan));
-	return follow_to_success(&c, call, plan);
-}
-
-struct err *run_upgrade_cancel(struct call *call)
-{
-	Tripod__V1__UpgradePlan *plan;
-	scoped_client c = { 0 };
-
-	TRY(send_verb(&c, call, VERB(CANCEL), &plan));
-	if (is_busy(plan))
-		progress("canceled; a machine that is restarting finishes that first");
-	return follow_plan(&c, call, plan);
+	return e;
 }

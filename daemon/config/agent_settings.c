@@ -13,6 +13,7 @@
 #include "base/os/file.h"
 #include "daemon/config/layers.h"
 #include "daemon/daemon.h"
+#include "daemon/order_restart.h"
 
 struct err *agent_settings_init(struct agent_settings *s, const char *path,
 				const struct config_agent *started)
@@ -90,6 +91,7 @@ char *agent_settings_update(struct agent_settings *s, const char *json,
 	values = read_canonical(&a, &values);
 	not_applied = apply_live_keys(s, &values, reconfigure, data);
 	pending = config_list_pending(&a, &s->started->values, &values);
+	order_restart_note_pending(pending);
 	if (e == NULL)
 		e = save_copy(&a, s->file.dir, json, pending[0] != '\0');
 	own = config_value_of(&values, config_key_find(BYTES_STR("podNetwork")));

@@ -70,10 +70,9 @@ static const struct {
 	const struct control_component *controllers[COMPONENTS_MAX];
 } lane_table[] = {
 	{ "control",
-	  { &control_crashes, &control_service, &control_leases, &control_load,
-	    &control_token_uses },
-	  { &control_manager, &control_gc, &control_events, &control_manifests,
-	    &control_reboots } },
+	  { &control_crashes, &control_service, &control_leases, &control_load, &control_token_uses,
+	    &control_rollouts },
+	  { &control_manager, &control_gc, &control_events, &control_manifests } },
 	{ "sched", { NULL }, { &control_sched } },
 };
 #define LANE_NAME(l) (lane_table[(l) - (l)->lane.control->lanes].name)
@@ -238,7 +237,8 @@ static void open_controllers(struct lane *l)
 {
 	scoped_arena a = { 0 };
 
-	if (l->state == LANE_OPEN || safe_mode_cause(&a) != NULL)
+	if (l->state == LANE_OPEN || l->lane.config->keys->store_only ||
+	    safe_mode_cause(&a) != NULL)
 		return;
 	open_components(l, lane_table[l - l->lane.control->lanes].controllers);
 	if (l == &l->lane.control->lanes[0] && l->lane.config->cloud != NULL)
@@ -254,7 +254,11 @@ static void on_ready(struct loop_post *post)
 
 	if (l->state == LANE_CLOSING)
 		return;
-	open_components(l, lane_table[l - l->lane.control->lanes].basic);
+	/* A mere store leaves the objects to another control plane, but upgrades its own masters. */
+	if (!l->lane.config->keys->store_only)
+		open_components(l, lane_table[l - l->lane.control->lanes].basic);
+	else if (l == &l->lane.control->lanes[0])
+		open_component(l, &control_rollouts);
 	l->state = LANE_SAFE_MODE;
 	open_controllers(l);
 	on_status(l);

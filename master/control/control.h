@@ -17,11 +17,13 @@
 struct cloud_settings;
 struct control_component;
 struct control;
+struct health_monitor;
 /* All pointers are borrowed until control_free returns. */
 struct control_config {
 	struct store *store;
 	struct api_auth *auth;
 	struct session_table *sessions; /* Sessions of agents with this master. */
+	struct health_monitor *health;
 	struct custom_kinds *kinds;
 	struct tls *agents; /* Connections to agents: a webhook may run on a node. */
 	/* Files of the front proxy's client certificate: aggregated APIs have autoscalers' metrics. */
@@ -115,8 +117,8 @@ extern const struct control_component control_manifests;
 extern const struct control_component control_token_uses;
 /* master/failover/detector.c: finds nodes whose machines have failed. */
 extern const struct control_component control_failover;
-/* master/reboots/component.c: reboots machines in turn. */
-extern const struct control_component control_reboots;
+/* master/rollout/component.c: upgrades, reboots and restarts machines in turn. */
+extern const struct control_component control_rollouts;
 /* control_gc.c: the garbage collector. */
 extern const struct control_component control_gc;
 /* control_manager.c: the controllers of Kubernetes. */

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: reads the stored plans of upgrades and reboots for those that have stopped. [fields: unchecked] */
+/* io: reads the stored plans of rollouts for those that have stopped. */
 #include "master/health/facts.h"
-#include "master/reboots/plan.h"
+#include "master/rollout/store.h"
 
 struct value health_stopped_rollouts(struct store *store, struct arena *a)
 {
-	const Tripod__V1__RebootPlan *reboots = reboot_plan_read(store, a, NULL);
-	const Tripod__V1__UpgradePlan *upgrade = upgrade_status_read(store, a, false);
+	static const enum rollout_slot slots[] = { SLOT_UPGRADE, SLOT_REBOOTS_AND_RESTARTS };
 	struct value stopped = value_object();
 
-	if (reboots->state == REBOOT_STATE(STOPPED))
-		value_set_str(a, &stopped, "reboots", reboots->message);
-	if (upgrade->state == TRIPOD__V1__UPGRADE_PLAN__STATE__STOPPED)
-		value_set_str(a, &stopped, "upgrade", upgrade->message);
+	for (size_t i = 0; i < ARRAY_SIZE(slots); i++) {
+		const struct rollout plan = rollout_read(store, a, slots[i]).plan;
+
+		if (plan.state == ROLLOUT_STOPPED)
+			value_set_str(a, &stopped, rollout_words[plan.kind].subject, plan.message);
+	}
 	return stopped;
 }

@@ -6,12 +6,10 @@
 #include <semaphore.h>
 
 #include "base/limits.h"
-#include "base/os/system_clock.h"
 #include "master/machines/machines.h"
 #include "master/orders/keeper.h"
-#include "master/reboots/plan.h"
+#include "master/rollout/requests.h"
 #include "master/upgrade/archives.h"
-#include "master/upgrade/plan.h"
 
 #define ATTEMPTS 8
 #define STORE_MS 3000
@@ -113,28 +111,15 @@ static struct err *answer_report(struct orders_keeper *k, struct orders_call *c)
 	return NULL;
 }
 
-static struct err *answer_reboot(struct orders_keeper *k, struct orders_call *c)
-{
-	const Tripod__V1__RebootRequest *request = (const void *)c->request;
-	struct orders_change change = { REBOOT_PLAN_KEY };
-	Tripod__V1__RebootPlan *plan = reboot_plan_read(k->store, &c->arena, &change.revision);
-
-	c->reply = change.message = &plan->base;
-	if (request->verb == REBOOT_VERB(GET))
-		return NULL;
-	TRY(reboot_plan_apply(k->store, &c->arena, request, system_wall_s(), plan));
-	return orders_write(k, &change, 1);
-}
-
 static struct err *answer_from_store(struct orders_keeper *k, struct orders_call *c)
 {
 	if (strcmp(c->method, "Report") == 0)
 		return answer_report(k, c);
 	if (strcmp(c->method, "Reboot") == 0)
-		return answer_reboot(k, c);
+		return rollout_answer_reboot(k, c);
 	if (strcmp(c->method, "Machines") == 0)
 		return machines_answer(k, c);
-	return upgrade_plan_answer(k, c);
+	return rollout_answer_upgrade(k, c);
 }
 
 struct err *orders_answer(struct orders_keeper *k, struct orders_call *c)

@@ -9,17 +9,15 @@
 #include "daemon/order_launch.h"
 #include "master/orders/relay.h"
 #include "master/upgrade/archives.h"
-#include "master/upgrade/plan.h"
 
 #define ROUND_MS           1000
 #define CALLS_OF_A_MACHINE 8
 
-static bool has_work(struct orders_keeper *k, enum plan_pace at_least)
+static bool has_work(struct orders_keeper *k)
 {
 	scoped_arena a = { 0 };
 
-	return orders_read(k->store, &a, NULL)->owner[0] != '\0' ||
-	       upgrade_plan_pace(k->store) >= at_least;
+	return orders_read(k->store, &a, NULL)->owner[0] != '\0';
 }
 
 static void run_round(struct orders_keeper *k)
@@ -29,10 +27,6 @@ static void run_round(struct orders_keeper *k)
 	store_status_get(k->store, &st);
 	if (!st.ready)
 		return;
-	if (st.role == STORE_LEADER) {
-		upgrade_plan_advance(k, &st, true);
-		upgrade_plan_advance(k, &st, false);
-	}
 	for (size_t i = 0; i < st.member_count; i++) {
 		const struct store_member *m = &st.members[i];
 		Tripod__V1__RelayedCall notice = TRIPOD__V1__RELAYED_CALL__INIT;
@@ -65,8 +59,7 @@ static void *run_thread(void *data)
 	pthread_setname_np(pthread_self(), "orders");
 	urcu_memb_register_thread();
 	pthread_mutex_lock(&k->lock);
-	while (k->call_count > 0 ||
-	       (k->state == KEEPER_RUNNING && (k->is_due || has_work(k, PLAN_PACE_EACH_ROUND)))) {
+	while (k->call_count > 0 || (k->state == KEEPER_RUNNING && (k->is_due || has_work(k)))) {
 		const struct timespec until = system_deadline(ROUND_MS);
 
 		if (k->call_count > 0)
@@ -148,7 +141,7 @@ void orders_keeper_wake(struct orders_keeper *k)
 
 	urcu_memb_register_thread();
 	archives_prune(k->dir, k->store);
-	is_needed = has_work(k, PLAN_PACE_WHEN_WOKEN);
+	is_needed = has_work(k);
 	urcu_memb_unregister_thread();
 	pthread_mutex_lock(&k->lock);
 	k->is_due = is_needed && wake_thread(k);

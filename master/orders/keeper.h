@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A master's part in orders (docs/internals/orders.md). It answers tripod.v1.Maintenance, delivers the
- * orders for itself and the witness, and as the leader advances the upgrade. All of that runs on one
- * thread, which may block and exists only while there is work.
+ * A master's part in orders (docs/internals/orders.md). It answers tripod.v1.Maintenance, and delivers the
+ * orders for itself and the witness. Both run on one thread, which may block and exists only while there
+ * is work.
  */
 #ifndef MASTER_ORDERS_KEEPER_H
 #define MASTER_ORDERS_KEEPER_H
@@ -18,7 +18,6 @@ struct orders_keeper {
 	/* Set by the caller; borrowed. */
 	struct store *store;
 	struct loop *loop; /* For the answers of the store. */
-	struct api_auth *auth;
 	struct session_table *sessions;
 	const char *name, *dir;
 
@@ -30,11 +29,6 @@ struct orders_keeper {
 	bool is_due;
 	struct list calls;
 	size_t call_count;
-	/* Since when this leader has seen the plan and the dry run unchanged. */
-	struct plan_sighting {
-		int64_t revision;
-		uint64_t term, since_ms;
-	} seen[2];
 };
 
 void orders_keeper_init(struct orders_keeper *k);

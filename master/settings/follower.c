@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "daemon/config/layers.h"
+#include "daemon/order_restart.h"
 
 /* If they cannot be read, each row gets a document that it refuses. */
 static struct value read_settings(struct arena *a, const struct store_kv *stored)
@@ -109,6 +110,7 @@ static void apply_stored(struct master_settings *s, struct store_kv *stored,
 	defaults = read_defaults(s, &a, recorded, settled);
 	value_set(&a, &report, "problems", apply_rows(s, &a, stored, failed));
 	master_tuning_update(&s->tuning, &a, &settings, &defaults, settled, &report);
+	order_restart_note_pending(value_get_cstr(&a, &report, "pending"));
 	value_set(&a, &report, "revision", value_int(stored != NULL ? stored->mod_revision : 0));
 	value_take(&a, &report, &last, "encryption"); /* Of master/encryption/keeper.h. */
 	err_free(login_set(&s->login, LOGIN_REPORT, &report));

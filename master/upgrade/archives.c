@@ -16,11 +16,10 @@
 #include "base/os/disk_space.h"
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
-#include "master/upgrade/plan_step.h"
+#include "master/rollout/store.h"
 #include "net/tls/file_signature.h"
 
-#define KEEP_S      3600
-#define RESERVE_MIB 256 /* The store must not run out of space. */
+#define KEEP_S 3600
 
 const char *archives_path(struct arena *a, const char *dir, ProtobufCBinaryData sha256)
 {
@@ -57,7 +56,7 @@ struct err *archives_read(const char *dir, struct arena *a, Tripod__V1__Chunk *c
 
 static struct err *check_space(int fd, const char *dir, uint64_t bytes)
 {
-	const uint64_t needed_mib = (bytes >> 20) + RESERVE_MIB;
+	const uint64_t needed_mib = (bytes + ARCHIVE_RESERVE_BYTES) >> 20;
 	struct disk_space disk;
 
 	if (disk_space_read_fd(fd, &disk) && disk.available >> 20 < needed_mib)
@@ -110,17 +109,16 @@ struct err *archives_write(const char *dir, Tripod__V1__Chunk *chunk)
 
 static bool is_needed(struct arena *a, const char *dir, struct store *store, const char *path)
 {
-	const Tripod__V1__UpgradePlan *plan = orders_read_key(
-		store, a, UPGRADE_PLAN_KEY, &tripod__v1__upgrade_plan__descriptor, NULL);
+	const struct rollout plan = rollout_read(store, a, SLOT_UPGRADE).plan;
 	struct store_status st;
 
 	store_status_get(store, &st);
 	if (!st.ready)
 		return true;
-	if (plan->target == NULL || (!plan_is_active(plan) && plan->state != PLAN(STOPPED)))
+	if (!rollout_is_active(&plan) && plan.state != ROLLOUT_STOPPED)
 		return false;
-	for (size_t i = 0; i < plan->target->n_archive; i++) {
-		if (strcmp(path, archives_path(a, dir, plan->target->archive[i]->sha256)) == 0)
+	for (size_t i = 0; i < plan.target->n_archive; i++) {
+		if (strcmp(path, archives_path(a, dir, plan.target->archive[i]->sha256)) == 0)
 			return true;
 	}
 	return false;

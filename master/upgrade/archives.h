@@ -10,7 +10,8 @@
 
 #define ARCHIVE_SHA256_BYTES  32
 #define ARCHIVE_CHUNK_BYTES   ((size_t)1024 * 1024)
-#define ARCHIVE_RELAYED_BYTES ((size_t)128 * 1024) /* These share a connection with Raft. */
+#define ARCHIVE_RELAYED_BYTES ((size_t)128 * 1024)  /* These share a connection with Raft. */
+#define ARCHIVE_RESERVE_BYTES (UINT64_C(256) << 20) /* The store must not run out of space. */
 
 /* Both turn the request into the reply. Only a complete archive with the right checksum can be read. */
 struct err *archives_read(const char *dir, struct arena *a, Tripod__V1__Chunk *chunk,

@@ -52,6 +52,12 @@ struct err *upgrade_check_target(const Tripod__V1__UpgradeTarget *t)
 		return err_new(ERR_BAD_REQUEST, "an upgrade needs 1 to %d archives", ARCHIVES_MAX);
 	if (!is_name(t->version) || !parse_version(t->version, numbers))
 		return err_new(ERR_BAD_REQUEST, "the release has no valid version");
+	/* Its install.sh would refuse to end the trial, after the daemons have restarted with it. */
+	if (numbers[0] == 0 && numbers[1] < 2)
+		return err_new(ERR_PRECONDITION,
+			       "a cluster cannot be taken to %s, which knows no trials: run the "
+			       "install.sh of that release on each machine",
+			       t->version);
 	if (t->timeout_s == 0 || t->timeout_s > TIMEOUT_S_MAX)
 		return err_new(ERR_BAD_REQUEST, "the timeout must be between 1s and 24h");
 	for (size_t i = 0; i < t->n_archive; i++) {

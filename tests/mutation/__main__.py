@@ -19,7 +19,7 @@ LOGS = BUILD / "logs"  # For each change, the output of the last test that ran w
 # Where a wrong decision loses data or lets someone in.
 DEFAULT_PATHS = ["store", "agent/node/fencing", "ctrl/node/fencing*", "master/failover", "master/backup",
                  "api/server/login", "api/server/auth", "api/server/fairness", "agent/storage/replicated",
-                 "ctrl/volume/replicated*", "ctrl/helm", "ctrl/gateway", "master/upgrade", "master/reboots"]
+                 "ctrl/volume/replicated*", "ctrl/helm", "ctrl/gateway", "master/upgrade", "master/rollout"]
 CPU_LIMIT_S = 20  # Of one test. A limit of wall time would take a busy machine for a noticed change.
 
 

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: answers the leader's questions, or runs the reboot command and waits for the machine's end.
- * Also asks a daemon to restart. */
+/*
+ * io: answers the leader's questions, or runs the reboot command and waits for the machine's end.
+ *
+ * The order names the boot that it is to end, so in the next one it is done at once.
+ */
 #include "workers/order/reboot.h"
 
-#include <errno.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
-#include <unistd.h>
 
 #include "base/os/file.h"
 #include "base/os/own_machine.h"
@@ -14,14 +15,11 @@
 #include "base/os/system_clock.h"
 #include "daemon/client/request.h"
 #include "daemon/config/config.h"
-#include "daemon/order_restart.h"
-#include "master/reboots/step.h"
+#include "master/rollout/arguments.h"
 
-#define POLL_MS         2000
-#define COMMAND_MS      600000
-#define COMMAND_DONE    "rebooting"  /* Tells a later worker of the same boot. */
-#define RESTART_ASKED   "restarting" /* Likewise. */
-#define RESTART_POLL_MS 500
+#define POLL_MS      2000
+#define COMMAND_MS   600000
+#define COMMAND_DONE "rebooting" /* Tells a later worker of the same boot. */
 
 /* From the file alone: nothing that a master sends may choose a command of root. */
 static struct err *read_keys(struct order_worker *w, const char **ret_command,
@@ -101,39 +99,5 @@ struct err *reboot_action(struct order_worker *w)
 	else if (is_reboot)
 		return reboot_machine(w, command);
 	w->order->message = (char *)boot_id;
-	return NULL;
-}
-
-/* Also fails if the daemon could not start with its configuration. */
-static struct err *name_restart_file(struct order_worker *w, const char **ret)
-{
-	struct config_agent agent = { 0 };
-	struct config master = { 0 };
-
-	TRY(w->member ? config_load(w->config, &master) : config_agent_load(w->config, &agent));
-	*ret = arena_printf(w->a, "%s/" ORDER_RESTART_FILE, w->member ? master.dir : agent.dir);
-	config_deinit(&master);
-	config_agent_deinit(&agent);
-	return NULL;
-}
-
-struct err *restart_action(struct order_worker *w)
-{
-	const char *file = "";
-
-	TRY(name_restart_file(w, &file));
-	/* The directory may belong to a master without privileges, and mknod follows no link. */
-	if (strcmp(w->order->message, RESTART_ASKED) != 0 && mknod(file, S_IFREG | 0600, 0) != 0 &&
-	    errno != EEXIST)
-		return err_errno(errno, "cannot create %s", file);
-	for (; access(file, F_OK) == 0; request_pause(RESTART_POLL_MS)) {
-		struct err *e = order_report(w, RESTART_ASKED);
-
-		if (e != NULL && e->code == ERR_NOT_FOUND) { /* The order was withdrawn. */
-			unlink(file);
-			return e;
-		}
-		err_free(e);
-	}
 	return NULL;
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a machine does with an order REBOOT; master/reboots/step.h has its arguments. */
+/* What a machine does with an order REBOOT; master/rollout/arguments.h has its arguments. */
 #ifndef WORKERS_ORDER_REBOOT_H
 #define WORKERS_ORDER_REBOOT_H
 
 #include "workers/order/worker.h"
 
 order_action reboot_action;
-order_action restart_action; /* See daemon/order_restart.h. */
 
 #endif

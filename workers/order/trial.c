@@ -2,7 +2,7 @@
 /*
  * io: see trial.h. The old program does all of this, so nothing depends on the new one starting.
  *
- *   point the services to it -> restart master and agent -> they last -> `install.sh --keep`
+ *   point the services to it -> restart master and agent -> they last -> verdict -> `install.sh --keep`
  *
  * systemd gets the units of the release in a directory that precedes /etc. OpenRC's script follows a link.
  */
@@ -71,6 +71,7 @@ static struct err *switch_daemon(struct installation *m, enum installation_daemo
 				 const char *release)
 {
 	scoped_err struct err *e = NULL;
+	const char *last_words;
 
 	if (!installation_has(m, d) || runs_release(m, d, release))
 		return NULL;
@@ -80,8 +81,12 @@ static struct err *switch_daemon(struct installation *m, enum installation_daemo
 	if (e != NULL && e->code == ERR_TIMEOUT)
 		return err_new(ERR_TIMEOUT, "the %s was not ready within %ld s", names[d],
 			       m->ready_s);
-	return e == NULL ? NULL
-			 : err_new(e->code, "the %s did not start: %s", names[d], e->message);
+	if (e == NULL)
+		return NULL;
+	/* A service manager says only that the process has ended. */
+	last_words = installation_last_error(m, d);
+	return err_new(e->code, "the %s did not start: %s", names[d],
+		       last_words[0] != '\0' ? last_words : e->message);
 }
 
 static struct err *ask_master(struct installation *m)
@@ -196,14 +201,20 @@ struct err *trial_end(struct installation *m)
 	return e;
 }
 
-struct err *trial_run(struct installation *m, const char *release)
+struct err *trial_begin(struct installation *m, const char *release)
 {
-	struct err *e = redirect_services(m, release);
+	TRY(redirect_services(m, release));
+	return prove_daemons(m, release);
+}
+
+struct err *trial_finish(struct installation *m, const char *release, struct err *failure)
+{
 	scoped_err struct err *at_end = NULL;
+	struct err *e = failure;
 	const char *current;
 
-	e = e ?: prove_daemons(m, release);
-	e = e ?: trial_run_script(release, "--keep", release);
+	if (e == NULL)
+		e = trial_run_script(release, "--keep", release);
 	if (e == NULL)
 		return trial_end(m);
 	at_end = trial_end(m);

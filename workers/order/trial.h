@@ -8,8 +8,11 @@
 
 #include "cli/host/installation.h"
 
-/* Makes an unpacked release the current one, or returns to the old one and says why. */
-struct err *trial_run(struct installation *m, const char *release) MUST_CHECK;
+/* Runs the daemons with an unpacked release until they have lasted a while. trial_finish must follow. */
+struct err *trial_begin(struct installation *m, const char *release) MUST_CHECK;
+/* Makes the release the current one. With a `failure`, which it takes, returns to the old one. */
+struct err *trial_finish(struct installation *m, const char *release,
+			 struct err *failure) MUST_CHECK;
 bool trial_is_open(void);
 /* Makes all daemons run the current release. */
 struct err *trial_end(struct installation *m) MUST_CHECK;

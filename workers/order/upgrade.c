@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: see actions.h. PREPARE includes CHECK, and INSTALL both, since a master can send any order.
+ * wiring: see upgrade.h. PREPARE includes CHECK, and INSTALL both, since a master can send any order.
  * Files in upgrade_directory make them repeatable:
  *
  *   archives/   the download, until it is unpacked
@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -26,10 +27,11 @@
 #include "cli/upgrade/archive.h"
 #include "workers/order/download.h"
 #include "workers/order/trial.h"
+#include "workers/order/verdict.h"
 #include "daemon/order_launch.h"
 #include "daemon/version.h"
 #include "master/upgrade/archives.h"
-#include "master/upgrade/plan_step.h"
+#include "master/rollout/plan.h"
 #include "master/upgrade/target.h"
 #include "net/tls/file_signature.h"
 
@@ -183,6 +185,65 @@ static struct err *check_machine(struct upgrade *u)
 	return NULL;
 }
 
+/* What PREPARE and BACKUP will write to a directory. */
+struct demand {
+	const char *dir;
+	uint64_t bytes;
+};
+
+/* A master keeps the archives of all architectures, and the first one also a copy of its store.
+ * [fields: unchecked] */
+static struct err *add_demands_of_master(struct upgrade *u, struct demand *own,
+					 struct demand *master)
+{
+	const Tripod__V1__UpgradeTarget *t = u->w->order->target;
+	struct stat st;
+
+	TRY(installation_text(&u->machine, INSTALLATION_MASTER, "dir", &master->dir));
+	for (size_t i = 0; i < t->n_archive; i++) {
+		if (access(archives_path(u->w->a, master->dir, t->archive[i]->sha256), F_OK) != 0)
+			master->bytes += t->archive[i]->size;
+	}
+	if (stat(arena_printf(u->w->a, "%s/state.db", master->dir), &st) == 0)
+		own->bytes += (uint64_t)st.st_blocks * S_BLKSIZE;
+	return NULL;
+}
+
+static bool share_disk(const char *dir, const char *other)
+{
+	struct stat a, b;
+
+	return stat(dir, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev;
+}
+
+static struct err *check_space(struct upgrade *u)
+{
+	const uint64_t size = is_unpacked(u) ? 0 : u->archive->size;
+	struct demand demands[] = {
+		{ access(u->dir, F_OK) == 0 ? u->dir : u->machine.data_dir, size },
+		{ "", 0 },
+		{ RELEASES_DIR, size * SPACE_FACTOR },
+	};
+
+	if (u->w->member && !installation_is_witness(&u->machine))
+		TRY(add_demands_of_master(u, &demands[0], &demands[1]));
+	/* The two that receive archives. check_machine has looked at the last by itself. */
+	for (size_t i = 0; i < 2; i++) {
+		uint64_t needed = ARCHIVE_RESERVE_BYTES;
+		struct disk_space disk;
+
+		for (size_t j = 0; j < ARRAY_SIZE(demands); j++) {
+			if (share_disk(demands[i].dir, demands[j].dir))
+				needed += demands[j].bytes;
+		}
+		if (demands[i].bytes > 0 && disk_space_read(demands[i].dir, &disk) &&
+		    disk.available < needed)
+			return err_new(ERR_NO_SPACE, "needs %llu MiB of free space in %s",
+				       (unsigned long long)(needed >> 20), demands[i].dir);
+	}
+	return NULL;
+}
+
 /* What would refuse PREPARE or INSTALL is named by a dry run, and before any machine has changed. */
 static struct err *check_in_advance(struct upgrade *u)
 {
@@ -192,6 +253,7 @@ static struct err *check_in_advance(struct upgrade *u)
 	TRY(check_machine(u));
 	if (has_ended(u))
 		return NULL;
+	TRY(check_space(u));
 	do
 		e = trial_check_daemons(&u->machine);
 	while (wait_retry(&wait, e));
@@ -346,7 +408,10 @@ static struct err *install_release(struct upgrade *u)
 		return postpone_order(u->w, e);
 	TRY(write_note(u, "trials", arena_printf(u->w->a, "%ld", trials + 1)));
 	u->machine.ready_s = u->w->order->target->timeout_s;
-	e = trial_run(&u->machine, u->archive->release);
+	e = trial_begin(&u->machine, u->archive->release);
+	if (e == NULL)
+		e = verdict_await(u->w, trials + 1);
+	e = trial_finish(&u->machine, u->archive->release, e);
 	if (e != NULL)
 		err_free(write_note(u, "failure", e->message));
 	return e;

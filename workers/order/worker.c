@@ -24,6 +24,7 @@
 #include "daemon/client/endpoint.h"
 #include "cli/client/masters.h"
 #include "workers/order/reboot.h"
+#include "workers/order/restart.h"
 #include "workers/order/upgrade.h"
 
 #define CONNECT_MS 3000

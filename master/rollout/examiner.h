@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Has a machine examined for the gate of a rollout, again and again. One thread with RCU. */
+#ifndef MASTER_ROLLOUT_EXAMINER_H
+#define MASTER_ROLLOUT_EXAMINER_H
+
+#include "master/rollout/step.h"
+
+struct health_monitor;
+/* Zeroed at first. */
+struct examiner {
+	enum { EXAMINER_IDLE, EXAMINER_WAITING } state;
+	uint64_t ticket;  /* While it waits. */
+	uint64_t next_ms; /* While it is idle. */
+	struct arena arena;
+	const struct rollout_examination *last; /* NULL: none has ended. */
+};
+/* In each round in which the step wants the machine examined. */
+void examiner_advance(struct examiner *x, struct health_monitor *monitor,
+		      const struct rollout_machine *m, uint64_t now_ms);
+/* Drops the last result and that of a running examination, and frees all. */
+void examiner_forget(struct examiner *x);
+
+#endif
