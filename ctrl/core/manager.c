@@ -84,6 +84,7 @@ struct manager {
 	struct leader_lease lease;
 	struct events *events; /* About the leader. */
 	uint64_t term;
+	uint64_t reported_term; /* A change of settings leads again in the same term. */
 	int64_t barrier;    /* Revision that the cache must reach; 0 until the Lease is written. */
 	bool recheck;       /* The cache has changed: check the parked keys. */
 	bool needs_changed; /* Or may have: ask all controllers again. */
@@ -562,7 +563,9 @@ static void report_leader(struct manager *m)
 					   .name = m->lease.name };
 	scoped_free char *text = mem_printf("%s became leader", m->lease.identity);
 
-	events_emit(m->events, &lease, EVENT_NORMAL, "LeaderElection", text);
+	if (m->reported_term != m->term)
+		events_emit(m->events, &lease, EVENT_NORMAL, "LeaderElection", text);
+	m->reported_term = m->term;
 }
 
 static void on_lease_written(struct leader_lease *l, int64_t revision)
