@@ -37,10 +37,13 @@ void check_machine(struct check *c);
 bool check_is_running(const char *config);
 /* check_pods.c: the tests of agent/node/preflight. */
 void check_preflight(struct check *c);
-/* check_unit.c: the directories that the master's systemd unit protects. */
+/* check_unit.c: the directories that the systemd units protect, and wait for. */
 void check_unit(struct check *c);
 /* For the output of `systemctl show`: the settings by which `dir` would be writable; NULL = it is. */
 const char *check_unit_lacks(struct arena *a, const char *properties, const char *dir);
+/* The same: a mount point above `dir` that the boot need not wait for, nor the unit; NULL = none. */
+const char *check_unit_unawaited(struct arena *a, const char *fstab, const char *properties,
+				 const char *dir);
 /* check_firewall.c: iptables, ufw, nftables, firewalld. */
 void check_firewall(struct check *c);
 /* check_cluster.c: certificates and masters. */

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: whether the master's systemd unit lets it write to its directory. systemd is asked for the
- * settings, because a drop-in may have changed them.
+ * io: whether the master's systemd unit lets it write to its directory, and whether the units wait
+ * for the disks of their data. systemd is asked for the settings, because a drop-in may have
+ * changed them.
  */
+#include <mntent.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "agent/node/preflight/preflight.h"
@@ -11,6 +14,7 @@
 #include "cli/host/installation.h"
 
 #define ANSWER_MS 15000
+#define FSTAB     "/etc/fstab"
 
 /* Resolves the links in the part of the path that exists: /home is one on some systems. */
 static const char *resolve_path(struct arena *a, const char *path)
@@ -74,7 +78,51 @@ const char *check_unit_lacks(struct arena *a, const char *properties, const char
 	return NULL;
 }
 
-void check_unit(struct check *c)
+const char *check_unit_unawaited(struct arena *a, const char *fstab, const char *properties,
+				 const char *dir)
+{
+	const char *path = resolve_path(a, dir), *found = NULL;
+	char *awaited = arena_strdup(a, find_property(a, properties, "RequiresMountsFor"));
+	FILE *table = setmntent(fstab, "re");
+
+	if (table == NULL)
+		return NULL;
+	for (const struct mntent *m; (m = getmntent(table)) != NULL;)
+		if (hasmntopt(m, "nofail") != NULL && strcmp(m->mnt_dir, "/") != 0 &&
+		    is_below_any(a, path, m->mnt_dir))
+			found = arena_strdup(a, m->mnt_dir);
+	endmntent(table);
+	for (const char *word; found != NULL && (word = strsep(&awaited, " ")) != NULL;)
+		if (word[0] == '/' && is_below_any(a, resolve_path(a, word), found))
+			return NULL;
+	return found;
+}
+
+/* The units name only the default directories. */
+static void check_mount(struct check *c, const char *daemon, const char *dir)
+{
+	struct arena *a = &c->arena;
+	const char *const argv[] = { "systemctl", "show", "--property=RequiresMountsFor",
+				     arena_printf(a, "tripod-%s.service", daemon), NULL };
+	scoped_buf properties = { 0 };
+	const char *mount;
+
+	if (check_unit_unawaited(a, FSTAB, "", dir) == NULL)
+		return;
+	err_free(program_run((struct program){ argv, .timeout_ms = ANSWER_MS }, &properties, NULL));
+	mount = check_unit_unawaited(a, FSTAB, arena_text(a, buf_bytes(&properties)), dir);
+	if (mount != NULL)
+		check_add(c, FINDING_WARNING, "data directory",
+			  arena_printf(
+				  a,
+				  "run 'systemctl edit tripod-%s' and set RequiresMountsFor=%s in "
+				  "the section [Unit]",
+				  daemon, dir),
+			  "the %s may start before %s is mounted, and then has no data", daemon,
+			  mount);
+}
+
+static void check_protection(struct check *c)
 {
 	const char *const argv[] = {
 		"systemctl", "show",
@@ -85,7 +133,7 @@ void check_unit(struct check *c)
 	struct arena *a = &c->arena;
 	const char *lacking;
 
-	if (c->master == NULL || access("/run/systemd/system", F_OK) != 0 ||
+	if (c->master == NULL ||
 	    strcmp(resolve_path(a, c->master_file),
 		   resolve_path(a, INSTALLATION_CONFIG_DIR "/master.json")) != 0 ||
 	    check_is_running(c->master_file))
@@ -101,4 +149,15 @@ void check_unit(struct check *c)
 				  lacking, preflight_existing_directory(a, c->master->dir)),
 			  "the unit tripod-master does not let the master write to %s",
 			  c->master->dir);
+}
+
+void check_unit(struct check *c)
+{
+	if (access("/run/systemd/system", F_OK) != 0)
+		return;
+	check_protection(c);
+	if (c->master != NULL)
+		check_mount(c, "master", c->master->dir);
+	if (c->agent != NULL)
+		check_mount(c, "agent", c->agent->dir);
 }
