@@ -4,6 +4,7 @@ import { isSilent, optional, pause, resources, setMasters } from "./api.js";
 import { chart, meter } from "./chart.js";
 import { age, bytes, card, cores, h, quantity, replace, update } from "./dom.js";
 import { eventCount, eventLines, loadEvents } from "./events.js";
+import { findingsCard, loadFindings } from "./findings.js";
 import { followHealth, healthCards, isUnfinished, upgradeCard } from "./health.js";
 import { loadVolumeCards } from "./volumes.js";
 
@@ -76,7 +77,9 @@ function usagePoints(values) {
 }
 
 export function usageCharts(usage, nodes) {
-	const total = (resource) => nodes.reduce((sum, n) => sum + quantity((n.status.capacity || {})[resource]), 0);
+	// A lost node offers nothing, but its own page still shows its size.
+	const counted = nodes.length === 1 ? nodes : nodes.filter(isReady);
+	const total = (resource) => counted.reduce((sum, n) => sum + quantity((n.status.capacity || {})[resource]), 0);
 
 	return h("div", { className: "cards charts" },
 		h("article", { className: "card" }, chart({ title: "CPU", points: usagePoints(usage.cpu), format: cores, max: total("cpu") })),
@@ -105,12 +108,15 @@ const row = (...cards) => cards.some(Boolean) && h("div", { className: "cards" }
 
 // Resolves with a function that draws all that is read from the store, around the section of the masters.
 async function loadObjects({ namespace, signal }, tables) {
-	const [all, volumes, upgrade, nodes, usage, warnings, changes] = await Promise.all([resources(), loadVolumeCards(signal), optional("/ui/upgrade", signal),
+	const [findings, all, volumes, upgrade, nodes, usage, warnings, changes] = await Promise.all([
+		loadFindings(signal), resources(), loadVolumeCards(signal), optional("/ui/upgrade", signal),
 		optional("/api/v1/nodes?resourceVersion=0", signal), optional("/ui/usage", signal), loadEvents(namespace, { type: "Warning" }, signal),
 		loadEvents("kube-system", { reason: "LeaderElection", "involvedObject.name": "kube-controller-manager" }, signal)]);
+	const hasLostNode = nodes?.items.some((n) => !isReady(n));
 
-	return (masters) => [isUnfinished(upgrade) && upgradeCard(upgrade), row(...healthCards(tables, namespace)), volumes,
-		row(nodesSection(nodes), !isUnfinished(upgrade) && upgradeCard(upgrade), changes && changesSection(changes)),
+	return (masters) => [isUnfinished(upgrade) && upgradeCard(upgrade), findingsCard(findings, namespace),
+		row(hasLostNode && nodesSection(nodes), ...healthCards(tables, namespace)), volumes,
+		row(!hasLostNode && nodesSection(nodes), !isUnfinished(upgrade) && upgradeCard(upgrade), changes && changesSection(changes)),
 		masters, usage && nodes && usageCharts(usage, nodes.items), warnings && warningsSection(warnings, all)];
 }
 

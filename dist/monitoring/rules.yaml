@@ -1,122 +1,177 @@
 # SPDX-License-Identifier: Apache-2.0
-# Alerting rules for the /metrics of masters (6443) and nodes (10250); see docs/reference/metrics.md.
+# Alerting rules for the /metrics of masters (6443); see docs/reference/metrics.md. The masters judge, so no
+# limit stands here, and `tripod doctor` explains each alert. Only the first two are no findings.
 groups:
 - name: tripod
   rules:
-  - alert: TripodNoMajority
-    expr: max by (cluster) (tripod_master_ready) == 0
-    for: 1m
-    labels: {severity: critical}
-    annotations:
-      summary: "No master reaches a majority of the members."
   - alert: TripodMastersNotScraped
     expr: absent(tripod_master_ready)
     for: 5m
     labels: {severity: critical}
     annotations:
       summary: "Prometheus reaches no master."
-  - alert: TripodMemberLost
-    expr: |
-      min by (cluster, member) (tripod_member_reachable
-      and ignoring (member) tripod_master_ready == 1) == 0
-    for: 5m
-    labels: {severity: critical}
-    annotations:
-      summary: "The master or witness {{ $labels.member }} does not answer."
-  - alert: TripodNodeNotReady
-    expr: max by (cluster, node) (tripod_node_problem{problem="NotReady"})
-    for: 5m
-    labels: {severity: warning}
-    annotations:
-      summary: "{{ $labels.node }} is not ready."
-  - alert: TripodNodeDiskFilling
-    expr: max by (cluster, node) (tripod_node_problem{problem="DiskPressure"})
-    for: 5m
-    labels: {severity: warning}
-    annotations:
-      summary: "{{ $labels.node }} has little disk space left, and evicts pods."
-  - alert: TripodMasterDiskFilling
-    expr: |
-      (tripod_store_disk_free_bytes < 2^30
-      or predict_linear(tripod_store_disk_free_bytes[6h], 24 * 3600) < 0)
-      and tripod_master_ready
-    for: 15m
-    labels: {severity: warning}
-    annotations:
-      summary: "{{ $labels.instance }} has less than 1 GiB for its store, or will have nothing in a day."
-  - alert: TripodStoreFilling
-    expr: max by (cluster) (tripod_store_used_bytes / (tripod_store_quota_bytes > 0)) > 0.8
-    for: 5m
-    labels: {severity: warning}
-    annotations:
-      summary: "The store uses more than 80 % of quotaBytes."
-  - alert: TripodStoreFull
-    expr: max by (cluster) (tripod_store_alarm_nospace) == 1
-    for: 1m
-    labels: {severity: critical}
-    annotations:
-      summary: "The store refuses writes for lack of space."
   - alert: TripodLeaderChanges
     expr: sum by (cluster) (increase(tripod_raft_leader_terms_total[15m])) > 4
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "The leader changes often. Look at the disks and the network of the masters."
-  - alert: TripodBackupOld
-    expr: |
-      tripod_backup_failing == 1
-      or time() - (tripod_backup_local_timestamp_seconds > 0) > 600
-      or time() - (tripod_backup_s3_timestamp_seconds > 0) > 600
+  - alert: TripodNoMajority
+    expr: max by (cluster, instance, where) (tripod_finding{alert="NoMajority"})
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.where }} has no leader, and cannot write."
+  - alert: TripodMemberLost
+    expr: max by (cluster, where) (tripod_finding{alert="MemberLost"})
+    for: 5m
+    labels: {severity: critical, member: "{{ $labels.where }}"}
+    annotations:
+      summary: "The master or witness {{ $labels.where }} does not answer."
+  - alert: TripodStoreFull
+    expr: max by (cluster, where) (tripod_finding{alert="StoreFull"})
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "The store refuses writes for lack of space."
+  - alert: TripodStoreFilling
+    expr: max by (cluster, where) (tripod_finding{alert="StoreFilling"})
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} has no complete backup of recent changes. See 'tripod status'."
-  - alert: TripodVolumeBackupOld
-    expr: max by (cluster, namespace, persistentvolumeclaim) (tripod_volume_backup_overdue) == 1
-    for: 5m
+      summary: "The store has nearly reached quotaBytes."
+  - alert: TripodStoreRepaired
+    expr: max by (cluster, instance, where) (tripod_finding{alert="StoreRepaired"})
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} has no recent backup."
-  - alert: TripodVolumeDegraded
-    expr: max by (cluster) (tripod_replicated_unhealthy_volumes) > 0
+      summary: "{{ $labels.where }} had damaged files."
+  - alert: TripodStoreDisputed
+    expr: max by (cluster, instance, where) (tripod_finding{alert="StoreDisputed"})
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.where }} differs from another master."
+  - alert: TripodMasterDiskFilling
+    expr: max by (cluster, instance, where) (tripod_finding{alert="MasterDiskFilling"})
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: "A replicated volume lacks a copy. See 'kubectl get replicatedvolumes'."
-  - alert: TripodCertificateExpires
-    expr: (tripod_certificate_expiration_timestamp_seconds > 0) - time() < 30 * 24 * 3600
+      summary: "{{ $labels.where }} has little space left for its store."
+  - alert: TripodBackupOld
+    expr: max by (cluster, instance, where) (tripod_finding{alert="BackupOld"})
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} has a certificate that ends within 30 days."
-  - alert: TripodStoreRepaired
-    expr: tripod_store_repairs > 0
-    labels: {severity: warning}
-    annotations:
-      summary: "{{ $labels.instance }} had damaged files. See 'tripod doctor'."
-  - alert: TripodStoreDisputed
-    expr: tripod_store_disputed == 1
-    labels: {severity: critical}
-    annotations:
-      summary: "{{ $labels.instance }} differs from another master. See 'tripod doctor'."
-  - alert: TripodSafeMode
-    expr: tripod_safe_mode == 1
-    labels: {severity: critical}
-    annotations:
-      summary: "{{ $labels.instance }} kept crashing, and runs no controllers. See 'tripod doctor'."
-  - alert: TripodWorkSetAside
-    expr: max(tripod_work_set_aside) > 0
-    labels: {severity: warning}
-    annotations:
-      summary: "Masters skip objects or requests that have crashed them. See 'tripod doctor'."
-  - alert: TripodPodsSetAside
-    expr: tripod_pods_set_aside > 0
-    labels: {severity: warning}
-    annotations:
-      summary: "{{ $labels.instance }} skips pods that have crashed its agent. See 'tripod doctor'."
+      summary: "{{ $labels.where }} has no complete backup of recent changes."
   - alert: TripodEncryptionFailing
-    expr: tripod_encryption_failing == 1
+    expr: max by (cluster, instance, where) (tripod_finding{alert="EncryptionFailing"})
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }} may be unable to restart. See 'tripod encryption status'."
+      summary: "{{ $labels.where }} may be unable to restart, since a key fails."
+  - alert: TripodSafeMode
+    expr: max by (cluster, instance, where) (tripod_finding{alert="SafeMode"})
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.where }} kept crashing, and runs no controllers."
+  - alert: TripodWorkSetAside
+    expr: max by (cluster, where) (tripod_finding{alert="WorkSetAside"})
+    labels: {severity: warning}
+    annotations:
+      summary: "Masters skip {{ $labels.where }}, which has crashed them."
+  - alert: TripodCertificateExpires
+    expr: max by (cluster, where) (tripod_finding{alert="CertificateExpires"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "A certificate of {{ $labels.where }} ends soon."
+  - alert: TripodClockOff
+    expr: max by (cluster, where) (tripod_finding{alert="ClockOff"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The clock of {{ $labels.where }} differs from the others."
+  - alert: TripodUpgradeStopped
+    expr: max by (cluster, where) (tripod_finding{alert="UpgradeStopped"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "An upgrade waits for a person."
+  - alert: TripodRebootsStopped
+    expr: max by (cluster, where) (tripod_finding{alert="RebootsStopped"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The {{ $labels.where }} of machines wait for a person."
+  - alert: TripodNodeNotReady
+    expr: max by (cluster, where) (tripod_finding{alert="NodeNotReady"})
+    for: 5m
+    labels: {severity: warning, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "{{ $labels.where }} is not ready."
+  - alert: TripodNodeDiskFilling
+    expr: max by (cluster, where) (tripod_finding{alert="NodeDiskFilling"})
+    for: 5m
+    labels: {severity: warning, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "{{ $labels.where }} has little disk space left."
+  - alert: TripodNodeFailing
+    expr: max by (cluster, where) (tripod_finding{alert="NodeFailing"})
+    for: 5m
+    labels: {severity: warning, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "{{ $labels.where }} lacks memory, a writable disk, room in the kernel, or contact."
+  - alert: TripodNodeSetupIncomplete
+    expr: max by (cluster, where) (tripod_finding{alert="NodeSetupIncomplete"})
+    for: 5m
+    labels: {severity: warning, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "A part of {{ $labels.where }} could not be set up."
+  - alert: TripodPodsSetAside
+    expr: max by (cluster, where) (tripod_finding{alert="PodsSetAside"})
+    labels: {severity: warning, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "{{ $labels.where }} skips pods that have crashed its agent."
+  - alert: TripodPodNetworkDown
+    expr: max by (cluster, where) (tripod_finding{alert="PodNetworkDown"})
+    for: 5m
+    labels: {severity: critical, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "Pods on {{ $labels.where }} do not reach other pods or Services."
+  - alert: TripodClusterDNSDown
+    expr: max by (cluster, where) (tripod_finding{alert="ClusterDNSDown"})
+    for: 5m
+    labels: {severity: critical, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "The cluster DNS does not answer pods on {{ $labels.where }}."
+  - alert: TripodIngressDown
+    expr: max by (cluster, where) (tripod_finding{alert="IngressDown"})
+    for: 5m
+    labels: {severity: critical, node: "{{ $labels.where }}"}
+    annotations:
+      summary: "{{ $labels.where }} serves no Ingress."
+  - alert: TripodWebhookFailing
+    expr: max by (cluster, where) (tripod_finding{alert="WebhookFailing"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The webhook or APIService {{ $labels.where }} fails."
+  - alert: TripodVolumeDegraded
+    expr: max by (cluster, where) (tripod_finding{alert="VolumeDegraded"})
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "The volume of {{ $labels.where }} lacks a copy."
+  - alert: TripodVolumeBackupOld
+    expr: |
+      label_replace(label_replace(max by (cluster, where) (tripod_finding{alert="VolumeBackupOld"}),
+      "namespace", "$1", "where", "(.*)/.*"), "persistentvolumeclaim", "$1", "where", ".*/(.*)")
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.where }} has no recent backup."
+  - alert: TripodWorkloadFailing
+    expr: max by (cluster, where) (tripod_finding{alert="WorkloadFailing"})
+    for: 15m
+    labels: {severity: info}
+    annotations:
+      summary: "{{ $labels.where }} does not work."

@@ -26,7 +26,7 @@ static const char *name_series(struct arena *a, const struct finding *f)
 	return arena_text(a, buf_bytes(&out));
 }
 
-void health_metric_write(const struct findings *list, bool leads, struct buf *out)
+void health_metric_write(const struct findings *list, bool has_majority, struct buf *out)
 {
 	size_t of_check[CHECKS] = { 0 }, of_level[FINDING_SKIPPED] = { 0 };
 	struct value written = value_object();
@@ -38,7 +38,7 @@ void health_metric_write(const struct findings *list, bool leads, struct buf *ou
 		const char *series;
 
 		if (f->level == FINDING_SKIPPED ||
-		    (!leads && check_rows[f->check].sender != SENDER_MASTER))
+		    (!has_majority && check_rows[f->check].sender != SENDER_MASTER))
 			continue;
 		of_level[f->level] += !f->is_effect;
 		series = name_series(&a, f);

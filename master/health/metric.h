@@ -7,7 +7,7 @@
 
 #define HEALTH_SERIES_OF_A_CHECK 50 /* Further findings are only counted. */
 
-/* Without `leads`, only those that no other master knows. So each finding has one series. */
-void health_metric_write(const struct findings *list, bool leads, struct buf *out);
+/* A master without a majority knows nothing current about the cluster, and writes only its own. */
+void health_metric_write(const struct findings *list, bool has_majority, struct buf *out);
 
 #endif

@@ -254,9 +254,11 @@ static void make_report(struct health_monitor *m)
 	scoped_buf metrics = { 0 };
 	const struct findings found = health_monitor_judge(m, &a);
 	const struct value report = describe_findings(&a, &found);
+	struct store_status st;
 	uint64_t now_ms;
 
-	health_metric_write(&found, read_led_term(m) != 0, &metrics);
+	store_status_get(m->from.store, &st);
+	health_metric_write(&found, st.ready, &metrics);
 	now_ms = system_monotonic_ms();
 	pthread_mutex_lock(&m->lock);
 	replace_text(&m->report.json, arena_json_text(&a, &report));

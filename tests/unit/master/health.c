@@ -103,13 +103,13 @@ TEST(health, gives_alerts_their_released_keys)
 	CHECK_INT(alert_findings_select(&a, &list, false, true).len, 3);
 }
 
-static const char *write_series(struct arena *a, const struct findings *list, bool leads)
+static const char *write_series(struct arena *a, const struct findings *list, bool has_majority)
 {
 	scoped_buf out = { 0 };
 	const char *series = "";
 	char *rest;
 
-	health_metric_write(list, leads, &out);
+	health_metric_write(list, has_majority, &out);
 	rest = arena_text(a, buf_bytes(&out));
 	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
 		if (line[0] == 't')
