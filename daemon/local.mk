@@ -63,9 +63,11 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/health/health.h \
 	daemon/health/judge.c \
 	daemon/health/judge.h \
+	daemon/health/judge_access.c \
 	daemon/health/judge_addresses.c \
 	daemon/health/judge_clocks.c \
 	daemon/health/judge_containers.c \
+	daemon/health/judge_events.c \
 	daemon/health/judge_extensions.c \
 	daemon/health/judge_ingresses.c \
 	daemon/health/judge_machines.c \

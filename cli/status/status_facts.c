@@ -5,9 +5,9 @@
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
+#include "api/server/state/health_report.h"
 #include "cli/status/status.h"
 #include "daemon/client/terminal.h"
-#include "daemon/health/health.h"
 
 #define ANSWER_MS 2000
 

@@ -8,6 +8,8 @@
 
 #include "base/mem.h"
 
+#define WORDS_MAX 256
+
 struct cause {
 	const char *words, *text, *advice;
 };
@@ -138,8 +140,7 @@ static const struct cause program_causes[] = {
 	{ "no such host|bad address|could not resolve|can't resolve|name or service not known|"
 	  "name resolution|ENOTFOUND|EAI_AGAIN|UnknownHost|NXDOMAIN|host not found|translate host "
 	  "name",
-	  "it cannot resolve a name",
-	  "check that name: a Service of another namespace is NAME.NAMESPACE" },
+	  EXPLAIN_UNRESOLVED, "check that name: a Service of another namespace is NAME.NAMESPACE" },
 	{ "connection refused|ECONNREFUSED", "a server that it needs refuses the connection",
 	  "check that server, its Service and the port" },
 	{ "timed out|i/o timeout|no route to host|unreachable|ETIMEDOUT",
@@ -249,9 +250,10 @@ static bool matches_pattern(const char *message, char *pattern)
 
 static bool matches_row(const char *message, const struct cause *row)
 {
-	scoped_free char *words = mem_strdup(row->words);
-	char *rest = words;
+	char words[WORDS_MAX], *rest = words;
 
+	ASSERT(strlen(row->words) < sizeof(words));
+	memcpy(words, row->words, strlen(row->words) + 1);
 	for (char *pattern; (pattern = strsep(&rest, "|")) != NULL;)
 		if (matches_pattern(message, pattern))
 			return true;

@@ -8,6 +8,8 @@ struct explanation {
 	const char *text, *advice;
 };
 
+#define EXPLAIN_UNRESOLVED "it cannot resolve a name" /* A judge may know more about this cause. */
+
 enum message_kind {
 	MESSAGE_OF_PULL,
 	MESSAGE_OF_START,    /* Of a container, a volume or a sandbox. */

@@ -5,15 +5,18 @@
 
 #include "daemon/health/finding.h"
 
-#define HEALTH_FACTS_PATH "/ui/facts" /* What only one master knows. */
-
 /* Nothing is concluded from a part that is absent. The result borrows from the facts. */
 struct findings health_judge(struct arena *a, const struct value *facts);
 
+enum health_need {
+	HEALTH_FOR_ALERTS,
+	HEALTH_FOR_WORKLOADS, /* No alert needs it but that of workloads. */
+	HEALTH_FOR_DOCTOR,    /* Its judges need all pods, which a master does not read. */
+};
 /* The lists of `objects`. Stored ones may have further items, or lack those that are well. */
 struct health_list {
 	const char *name, *group, *resource;
-	bool is_of_workloads; /* No alert needs it but that of workloads. */
+	enum health_need need;
 	const char *selector; /* Of fields; NULL: none. */
 	/* The same choice among stored objects: a word that they have, or one "namespace/name". */
 	const char *word, *only;

@@ -260,11 +260,13 @@ static void judge_objects(struct judge *j)
 	judge_deletions(j);
 	judge_volumes(j);
 	judge_access(j);
+	judge_policies(j);
 	judge_workloads(j);
 	judge_pods(j);
 	judge_services(j);
 	judge_balancers(j);
 	judge_ingresses(j);
+	judge_events(j);
 }
 
 struct findings health_judge(struct arena *a, const struct value *facts)
@@ -277,6 +279,7 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	judge_clocks(&j);
 	judge_store(&j);
 	judge_masters(&j);
+	judge_elections(&j);
 	judge_files(&j);
 	if (!value_true(value_path(facts, "status.hasLeader"))) {
 		JUDGE(&j, NodeNotExamined, SKIPPED, NULL,

@@ -32,6 +32,7 @@ struct judge {
 void judge_clocks(struct judge *j);
 void judge_store(struct judge *j);
 void judge_masters(struct judge *j);
+void judge_elections(struct judge *j);
 void judge_files(struct judge *j);
 void judge_addresses(struct judge *j);
 void judge_nodes(struct judge *j);
@@ -41,11 +42,13 @@ void judge_extensions(struct judge *j);
 void judge_deletions(struct judge *j);
 void judge_volumes(struct judge *j);
 void judge_access(struct judge *j);
+void judge_policies(struct judge *j);
 void judge_workloads(struct judge *j);
 void judge_pods(struct judge *j);
 void judge_services(struct judge *j);
 void judge_balancers(struct judge *j);
 void judge_ingresses(struct judge *j);
+void judge_events(struct judge *j);
 
 /* ---- findings (judge.c) ---- */
 
@@ -118,6 +121,10 @@ struct explanation judge_explain_exit(const struct judge *j, const struct value 
 bool judge_container(struct judge *j, const struct value *pod, const struct value *container);
 /* Adds a finding about a pod; those of one controller are shown as one. (judge_pods.c) */
 void judge_report_pod(struct judge *j, const struct value *pod, struct finding f);
+/* A pod that uses the claim; NULL: none is known. (judge_volumes.c) */
+const struct value *judge_find_user(const struct judge *j, const struct value *claim);
+/* The examined machine whose Node has this address, or NULL. (judge_addresses.c) */
+const struct value *judge_find_machine_at(const struct judge *j, const char *address);
 /* The telling line of its log, or "". (judge_containers.c) */
 const char *judge_last_words(const struct judge *j, const struct value *pod);
 

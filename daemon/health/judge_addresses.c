@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: findings about addresses on the nodes' link: those of nodes and load balancers that a stranger
- * answers for, and load balancers that have none or an unreachable one. [fields: unchecked]
+ * answers for, networks within the cluster's ranges, and load balancers that have no address or an
+ * unreachable one. [fields: unchecked]
  */
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/ip.h"
@@ -43,12 +44,50 @@ static struct value list_strangers(const struct judge *j, const char *target)
 	return strangers;
 }
 
+/* ---- routes ---- */
+
+/* `ranges` are separated by commas. A route for the whole range may be intended. */
+static const char *find_outer_range(const struct judge *j, const char *ranges,
+				    const struct cidr *route)
+{
+	char *rest = arena_strdup(j->a, ranges);
+	struct cidr range;
+
+	for (const char *text; (text = strsep(&rest, ",")) != NULL;)
+		if (cidr_parse(BYTES_STR(text), &range) && range.bits < route->bits &&
+		    cidr_contains(&range, route))
+			return text;
+	return NULL;
+}
+
+static void judge_route(struct judge *j, const struct value *m, const struct value *route)
+{
+	const char *to = judge_text(j, route, "to"), *range;
+	struct cidr network;
+
+	if (!cidr_parse(BYTES_STR(to), &network))
+		return;
+	range = find_outer_range(j, judge_text(j, m, "network.serviceCIDR"), &network);
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (range == NULL && value_is(value_path(m, "network.cni"), "builtin"))
+			range = find_outer_range(j, judge_text(j, node, "spec.podCIDR"), &network);
+	if (range != NULL)
+		JUDGE(j, RouteShadowed, WARNING, judge_text(j, m, "name"),
+		      arena_printf(j->a,
+				   "the network %s at %s lies in the cluster's range %s, so their "
+				   "addresses collide",
+				   to, judge_text(j, route, "device"), range),
+		      "move that network, or create the cluster with other ranges", .part = to);
+}
+
 void judge_addresses(struct judge *j)
 {
 	VALUE_FOR(m, value_get(j->facts, "machines")) {
 		const char *name = judge_text(j, m, "name");
 		const struct value strangers = list_strangers(j, name);
 
+		VALUE_FOR(route, value_get(m, "routes"))
+			judge_route(j, m, route);
 		/* If the machine has not told its own, one of them may be that. */
 		if (strangers.len <= (value_get(m, "hardware") == NULL ? 1u : 0u))
 			continue;
@@ -96,10 +135,22 @@ static bool may_any_announce(const struct judge *j)
 	return value_empty(judge_list(j, "nodes"));
 }
 
+const struct value *judge_find_machine_at(const struct judge *j, const char *address)
+{
+	VALUE_FOR(m, value_get(j->facts, "machines")) {
+		const struct value *node = judge_find(j, "nodes", "", judge_text(j, m, "name"));
+
+		if (address[0] != '\0' && strcmp(health_node_address(j->a, node), address) == 0)
+			return m;
+	}
+	return NULL;
+}
+
 static void judge_pool_address(struct judge *j, const char *name, const struct value *address)
 {
 	const char *text = value_cstr(j->a, address);
-	const struct value strangers = list_strangers(j, text);
+	const struct value strangers = list_strangers(j, text),
+			   *owner = judge_find_machine_at(j, text);
 	const bool uses_arp =
 		judge_list(j, "bgppeers") != NULL && value_empty(judge_list(j, "bgppeers"));
 
@@ -107,6 +158,11 @@ static void judge_pool_address(struct judge *j, const char *name, const struct v
 		JUDGE(j, BalancerUnreachable, WARNING, name,
 		      "no node announces its address, since all are excluded from load balancers",
 		      "remove the label node.kubernetes.io/exclude-from-external-load-balancers");
+	else if (owner != NULL)
+		JUDGE(j, BalancerUnreachable, WARNING, name,
+		      arena_printf(j->a, "the LoadBalancer's address %s is that of the node %s",
+				   text, judge_text(j, owner, "name")),
+		      "give the LoadBalancerPool only addresses that no machine has");
 	else if (strangers.len > (are_all_examined(j) ? 0u : 1u))
 		JUDGE(j, BalancerUnreachable, WARNING, name,
 		      arena_printf(j->a, "another host also has the LoadBalancer's address %s",

@@ -225,17 +225,6 @@ static void judge_namespace(struct judge *j, const struct value *ns)
 	      detail, detail, .is_effect = judge_has_error(j, "APIService"));
 }
 
-static const struct value *find_user(const struct judge *j, const struct value *claim)
-{
-	VALUE_FOR(pod, judge_list_in(j, "pods", metadata_namespace(j->a, claim)))
-		VALUE_FOR(volume, value_path(pod, "spec.volumes"))
-			if (bytes_eq(value_bytes(
-					     value_path(volume, "persistentVolumeClaim.claimName")),
-				     metadata_name_bytes(claim)))
-				return pod;
-	return NULL;
-}
-
 static struct explanation explain_finalizer(const struct judge *j, const char *resource,
 					    const struct value *object)
 {
@@ -245,7 +234,7 @@ static struct explanation explain_finalizer(const struct judge *j, const char *r
 		return (struct explanation){ "objects of that kind still have finalizers",
 					     "start their operator again, or remove those" };
 	if (strcmp(resource, "persistentvolumeclaims") == 0)
-		user = find_user(j, object);
+		user = judge_find_user(j, object);
 	if (user == NULL)
 		return (struct explanation){ NULL, NULL };
 	return (struct explanation){ arena_printf(j->a, "the pod %s still uses it",
@@ -285,4 +274,6 @@ void judge_deletions(struct judge *j)
 		VALUE_FOR(object, judge_list(j, resource))
 			judge_finalizers(j, resource, object);
 	}
+	VALUE_FOR(object, value_get(j->facts, "deletions"))
+		judge_finalizers(j, judge_text(j, object, "resource"), object);
 }

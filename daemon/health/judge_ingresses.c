@@ -199,6 +199,8 @@ static void judge_class(struct judge *j, const struct value *ingress, bool is_ou
 			"no ready node runs the proxy",
 			"install haproxy on the nodes, and check 'ingressHTTP'"
 		};
+		f.check = CHECK_IngressWithoutProxy;
+		f.instance = FINDING_EVERY_NODE;
 		f.is_effect = judge_has_error(j, "Ingress") || judge_has_error(j, "node");
 	} else if (class[0] != '\0') {
 		why.text = "its IngressClass does not exist";

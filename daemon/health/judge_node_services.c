@@ -17,7 +17,27 @@ static bool has_type(const struct value *probe, const char *type)
 	return value_is(value_get(probe, "type"), type);
 }
 
+/* False also if the machine has not told its routes. */
+static bool lacks_default_route(const struct value *m)
+{
+	VALUE_FOR(route, value_get(m, "routes"))
+		if (value_is(value_get(route, "to"), "0.0.0.0/0"))
+			return false;
+	return !value_empty(value_get(m, "routes"));
+}
+
 /* ---- Services and the cluster DNS ---- */
+
+static void judge_machine_services(struct judge *j, const char *name, const struct value *m)
+{
+	if (judge_probe_failed(judge_find_probe(m, "host", HEALTH_API_SERVICE)) &&
+	    !judge_has_error(j, "master"))
+		JUDGE(j, ServicesDownForMachine, WARNING, name,
+		      "pods with hostNetwork do not reach the API at the Service kubernetes",
+		      lacks_default_route(m)
+			      ? "add a default route, or a route for the range of Services"
+			      : judge_suspect_firewall(j, m, "check 'ip route' and 'ip rule'"));
+}
 
 /* Returns whether the cluster DNS answers. */
 static bool judge_cluster_services(struct judge *j, const char *name, const struct value *m)
@@ -73,8 +93,9 @@ static const char *describe_upstream(const struct judge *j, const struct value *
 			return arena_printf(j->a,
 					    "the upstream server %s is in the range of Services",
 					    value_cstr(j->a, server));
-	return arena_printf(j->a, "no upstream server (%s) gives an answer",
-			    health_join_names(j->a, servers));
+	return arena_printf(j->a, "no upstream server (%s) gives an answer%s",
+			    health_join_names(j->a, servers),
+			    lacks_default_route(m) ? ", and the node has no default route" : "");
 }
 
 /* Returns whether pods resolve names outside the cluster. */
@@ -204,6 +225,9 @@ static void judge_proxy(struct judge *j, const struct value *node)
 			     arena_printf(j->a,
 					  "its proxy for Ingresses does not answer at port %lld",
 					  judge_number(own, "port")));
+	else if (value_get(m, "probes") != NULL && value_get(m, "ingressPort") == NULL)
+		JUDGE(j, IngressNotProbed, SKIPPED, name, "the agent is too old to probe its proxy",
+		      "upgrade it");
 }
 
 static void judge_way_to_proxy(struct judge *j, const char *from, const struct value *probe)
@@ -234,8 +258,10 @@ void judge_node_services(struct judge *j)
 			continue;
 		if (judge_cluster_services(j, name, m))
 			judge_names(j, name, m);
-		if (!judge_is_unfit(j, name))
+		if (!judge_is_unfit(j, name)) {
+			judge_machine_services(j, name, m);
 			judge_egress(j, name, m);
+		}
 		VALUE_FOR(probe, value_get(m, "probes"))
 			if (has_type(probe, "ingress") && judge_probe_failed(probe))
 				judge_way_to_proxy(j, name, probe);

@@ -150,6 +150,19 @@ static void judge_setup(struct judge *j, const char *name, const char *message)
 	}
 }
 
+static void judge_room(struct judge *j, const char *name, const struct value *status)
+{
+	static const char *const resources[] = { "cpu", "memory" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(resources); i++)
+		if (value_is(value_get(value_get(status, "allocatable"), resources[i]), "0"))
+			JUDGE(j, NodeWithoutRoom, ERROR, name,
+			      arena_printf(j->a, "reserves all its %s, and has none for pods",
+					   resources[i]),
+			      "lower 'kubeReserved', 'systemReserved' or 'evictionHard'",
+			      .part = resources[i]);
+}
+
 static void judge_conditions(struct judge *j, const char *name, const struct value *node)
 {
 	const struct value *status = value_get(node, "status");
@@ -158,6 +171,7 @@ static void judge_conditions(struct judge *j, const char *name, const struct val
 		JUDGE(j, PodsSetAside, ERROR, name, "skips pods that have crashed its agent",
 		      JUDGE_SET_ASIDE_ADVICE, read_message(j, status, "PodsSetAside"),
 		      .is_effect = judge_is_blamed(j, "node", name));
+	judge_room(j, name, status);
 	if (!condition_is(status, "Ready", "True"))
 		report_not_ready(j, name, read_message(j, status, "Ready"));
 	for (size_t i = 0; i < ARRAY_SIZE(pressures); i++) {
@@ -280,7 +294,15 @@ static void judge_agent(struct judge *j, const struct value *agent)
 {
 	const char *name = judge_text(j, agent, "name");
 
-	if (judge_is_missing(j, "nodes", "", name))
+	if (judge_list(j, "nodes") != NULL && value_empty(judge_list(j, "nodes")))
+		BLAME_NODE(j, NodeDeleted, name,
+			   "the agent is connected, but the cluster has no Node: they were "
+			   "deleted, or "
+			   "a single master has begun anew in an empty data directory",
+			   "if other objects are gone too, stop the master and mount the disk with "
+			   "its "
+			   "data, or see 'tripod backup restore'; otherwise restart the agent");
+	else if (judge_is_missing(j, "nodes", "", name))
 		BLAME_NODE(j, NodeDeleted, name, "the agent is connected, but its Node was deleted",
 			   "restart the agent, or run 'tripod leave' there; if its machine has "
 			   "just died, this ends within a minute");

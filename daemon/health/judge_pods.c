@@ -22,15 +22,39 @@ static bool is_explained(const struct judge *j, const struct value *pod)
 	       judge_is_blamed(j, "namespace", ns);
 }
 
+static const struct value *find_running_init(const struct value *pod)
+{
+	VALUE_FOR(c, value_path(pod, "status.initContainerStatuses"))
+		if (value_path(c, "state.running") != NULL && !value_true(value_get(c, "ready")))
+			return c;
+	return NULL;
+}
+
+/* NULL: the pod asks the cluster DNS. */
+static const char *name_other_dns(const struct value *pod)
+{
+	const struct value *policy = value_path(pod, "spec.dnsPolicy");
+
+	if (value_is(policy, "None") || value_is(policy, "Default"))
+		return "its dnsPolicy bypasses the cluster DNS: use ClusterFirst";
+	if (value_is(policy, "ClusterFirst") && value_true(value_path(pod, "spec.hostNetwork")))
+		return "with hostNetwork it bypasses the cluster DNS: set dnsPolicy to "
+		       "ClusterFirstWithHostNet";
+	return NULL;
+}
+
 void judge_report_pod(struct judge *j, const struct value *pod, struct finding f)
 {
 	const struct value *owner = metadata_controller(pod);
-	const bool has_run = f.check == CHECK_PodCrashes || f.check == CHECK_PodNotReady;
+	const bool has_run = f.check == CHECK_PodCrashes || f.check == CHECK_PodNotReady ||
+			     find_running_init(pod) != NULL;
 	const char *policy = has_run ? judge_find_egress_policy(j, pod) : NULL;
 
 	f.level = FINDING_WARNING;
 	f.where = health_name_object(j->a, pod);
 	f.machine = judge_text(j, pod, "spec.nodeName");
+	if (strstr(f.text, EXPLAIN_UNRESOLVED) != NULL && name_other_dns(pod) != NULL)
+		f.advice = name_other_dns(pod);
 	if (policy != NULL)
 		f.advice =
 			arena_printf(j->a, "%s; the NetworkPolicy %s limits what it may connect to",
@@ -62,14 +86,6 @@ static void judge_unscheduled(struct judge *j, const struct value *pod)
 	/* A lost node has a taint. */
 	f.is_effect = judge_has_error(j, "node") && strstr(message, "taint") != NULL;
 	judge_report_pod(j, pod, judge_because(j, f, judge_explain_unscheduled(j, pod, message)));
-}
-
-static const struct value *find_running_init(const struct value *pod)
-{
-	VALUE_FOR(c, value_path(pod, "status.initContainerStatuses"))
-		if (value_path(c, "state.running") != NULL && !value_true(value_get(c, "ready")))
-			return c;
-	return NULL;
 }
 
 static void judge_unstarted(struct judge *j, const struct value *pod)

@@ -6,6 +6,8 @@
  */
 #include "daemon/health/judge.h"
 
+#define DNS_PORT 53
+
 /* What the policies for a pod admit at one port, from the least to the most. */
 enum admission { ADMITS_NOTHING, ADMITS_OTHER_PORTS, ADMITS_NO_PEER, ADMITS_PODS, ADMITS_NODES };
 
@@ -119,6 +121,59 @@ static enum admission rate_pod(const struct judge *j, const struct value *pod, i
 	}
 	return most;
 }
+
+/* ---- rules for outgoing connections ---- */
+
+/* Policies name the DNS pods of other clusters. Here a pod always reaches the DNS of its node. */
+static bool is_for_dns(const struct value *rule)
+{
+	VALUE_FOR(port, value_get(rule, "ports"))
+		if (judge_number(port, "port") == DNS_PORT)
+			return true;
+	return false;
+}
+
+static bool leads_somewhere(const struct judge *j, const struct value *policy,
+			    const struct value *rule)
+{
+	VALUE_FOR(peer, value_get(rule, "to"))
+		if (value_get(peer, "ipBlock") != NULL || has_client(j, policy, peer))
+			return true;
+	return value_empty(value_get(rule, "to"));
+}
+
+/* Whether the policy has rules that were meant to allow something, and all of them miss. */
+static bool misses_all(const struct judge *j, const struct value *policy)
+{
+	size_t rules = 0;
+
+	VALUE_FOR(rule, value_path(policy, "spec.egress")) {
+		if (is_for_dns(rule))
+			continue;
+		if (leads_somewhere(j, policy, rule))
+			return false;
+		rules++;
+	}
+	return rules > 0;
+}
+
+void judge_policies(struct judge *j)
+{
+	/* A master does not know the pods that are well. */
+	if (value_get(j->facts, "self") != NULL || judge_list(j, "pods") == NULL ||
+	    judge_list(j, "namespaces") == NULL)
+		return;
+	VALUE_FOR(policy, judge_list(j, "networkpolicies"))
+		if (value_list_has(value_path(policy, "spec.policyTypes"), BYTES_STR("Egress")) &&
+		    judge_is_settled(j, policy) && misses_all(j, policy))
+			JUDGE(j, PolicyAdmitsNothing, WARNING, health_name_object(j->a, policy),
+			      "the egress rules of the NetworkPolicy match no pod or namespace, so "
+			      "they allow nothing",
+			      "correct the labels; a podSelector alone means the policy's own "
+			      "namespace, and the API and other machines need an ipBlock");
+}
+
+/* ---- Services and Ingresses ---- */
 
 /* One pod stands for the others. NULL: none is known. */
 static const struct value *find_backend(const struct judge *j, const char *service)

@@ -3,6 +3,7 @@
  * step: findings about Services: first what their selectors and ports show, then the connections that
  * nodes have tried, unless something else explains those. [fields: unchecked]
  */
+#include "api/machinery/codec/json.h"
 #include "base/ip.h"
 #include "daemon/health/judge.h"
 
@@ -51,13 +52,16 @@ static void judge_selector(struct judge *j, const struct value *service)
 	if (value_get(j->facts, "unread") != NULL || value_get(j->facts, "tooMany") != NULL ||
 	    find_selected(j, service, metadata_namespace(j->a, service)) != NULL)
 		return;
+	f.detail = arena_json_text(j->a, value_path(service, "spec.selector"));
+	f.cause = health_name_object(j->a, service);
 	VALUE_FOR(ns, value_get(j->facts, "self") == NULL ? judge_list(j, "namespaces") : NULL) {
 		if (find_selected(j, service, metadata_name(j->a, ns)) == NULL)
 			continue;
-		f.text = arena_printf(
-			j->a, "the selector matches nothing in its namespace, but pods in %s",
-			metadata_name(j->a, ns));
-		f.advice = "create the Service in that namespace";
+		f.text = arena_printf(j->a,
+				      "the selector matches no pod and no workload in its "
+				      "namespace, but some in %s",
+				      metadata_name(j->a, ns));
+		f.advice = "correct it, or create the Service in that namespace";
 	}
 	report_service(j, service, f);
 }
@@ -182,6 +186,27 @@ static void judge_external_name(struct judge *j, const struct value *service)
 						    "EndpointSlice" });
 }
 
+/* Nodes with taints have few clients, and DaemonSets often leave them out. */
+static void judge_locality(struct judge *j, const char *name, const struct value *service)
+{
+	struct value served = value_object(), unserved = value_list();
+	struct finding f = { CHECK_ServiceOnlyLocal,
+			     .advice = "set it to Cluster, or run the pods on every node" };
+
+	VALUE_FOR(endpoint, judge_endpoints(j, name, "ready"))
+		value_set(j->a, &served, judge_text(j, endpoint, "nodeName"), value_bool(true));
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (value_empty(value_path(node, "spec.taints")) &&
+		    value_get_key(&served, metadata_name_bytes(node)) == NULL)
+			value_append(j->a, &unserved, value_text(metadata_name_bytes(node)));
+	if (served.len == 0 || unserved.len == 0)
+		return;
+	f.text = arena_printf(
+		j->a, "its internalTrafficPolicy is Local, so clients on %s reach no pod of it",
+		health_join_names(j->a, &unserved));
+	report_service(j, service, f);
+}
+
 static void judge_service(struct judge *j, const char *name, const struct value *service)
 {
 	const struct value pods = list_ready_pods(j, name);
@@ -190,6 +215,8 @@ static void judge_service(struct judge *j, const char *name, const struct value 
 		judge_external_name(j, service);
 	else if (value_get(&j->endpoints, name) == NULL)
 		judge_no_endpoints(j, service);
+	else if (value_is(value_path(service, "spec.internalTrafficPolicy"), "Local"))
+		judge_locality(j, name, service);
 	VALUE_FOR(port, value_path(service, "spec.ports"))
 		judge_port(j, service, port, &pods);
 }
@@ -220,19 +247,37 @@ static const struct value *find_stranger(const struct value *pods)
 	return NULL;
 }
 
+/* For a Service whose endpoints somebody else writes. */
+static struct explanation explain_slices(const struct judge *j, const struct value *service,
+					 const struct value *wanted)
+{
+	VALUE_FOR(slice, judge_list_in(j, "endpointslices", metadata_namespace(j->a, service))) {
+		if (!bytes_eq(value_bytes(metadata_label(slice, "kubernetes.io/service-name")),
+			      metadata_name_bytes(service)))
+			continue;
+		VALUE_FOR(port, value_get(slice, "ports"))
+			if (value_same_text(port, wanted, "name"))
+				return (struct explanation){ NULL, NULL };
+	}
+	return (struct explanation){ "its endpoints have no port of the same name",
+				     "give the ports of Service and endpoints equal names" };
+}
+
 static struct explanation explain_refusal(const struct judge *j, const struct value *service,
 					  int64_t number)
 {
 	const struct value pods = list_ready_pods(j, health_name_object(j->a, service));
 	const struct value *pod = value_at(&pods, 0), *stranger = find_stranger(&pods);
 	const struct value declared = list_declared_ports(j, pod);
-	struct value target = value_int(0);
+	const struct value *refusing = NULL;
+	struct value target;
 
 	VALUE_FOR(port, value_path(service, "spec.ports"))
 		if (judge_number(port, "port") == number)
-			target = value_int(judge_resolve_port(port, pod));
+			refusing = port;
+	target = value_int(judge_resolve_port(refusing, pod));
 	if (pod == NULL)
-		return (struct explanation){ NULL, NULL };
+		return explain_slices(j, service, refusing);
 	if (stranger != NULL)
 		return (struct explanation){
 			arena_printf(j->a,
@@ -296,17 +341,6 @@ static void judge_connection(struct judge *j, const struct value *m, const struc
 	report_service(j, service, f);
 }
 
-static const struct value *find_machine_at(const struct judge *j, const char *address)
-{
-	VALUE_FOR(m, value_get(j->facts, "machines")) {
-		const struct value *node = judge_find(j, "nodes", "", judge_text(j, m, "name"));
-
-		if (strcmp(health_node_address(j->a, node), address) == 0)
-			return m;
-	}
-	return NULL;
-}
-
 static void judge_node_port(struct judge *j, const struct value *m, const struct value *probe)
 {
 	const struct value *service = find_probed(j, judge_text(j, m, "name"), probe), *to;
@@ -314,7 +348,7 @@ static void judge_node_port(struct judge *j, const struct value *m, const struct
 
 	if (service == NULL || judge_policies_of_service(j, service))
 		return;
-	to = find_machine_at(j, judge_text(j, probe, "address"));
+	to = judge_find_machine_at(j, judge_text(j, probe, "address"));
 	if (judge_is_unfit(j, judge_text(j, to, "name")))
 		return;
 	f.text = arena_printf(j->a, "its node port %lld on %s does not answer other machines",

@@ -84,6 +84,17 @@ static void judge_volume(struct judge *j, const struct value *volume)
 
 /* ---- claims ---- */
 
+const struct value *judge_find_user(const struct judge *j, const struct value *claim)
+{
+	VALUE_FOR(pod, judge_list_in(j, "pods", metadata_namespace(j->a, claim)))
+		VALUE_FOR(volume, value_path(pod, "spec.volumes"))
+			if (bytes_eq(value_bytes(
+					     value_path(volume, "persistentVolumeClaim.claimName")),
+				     metadata_name_bytes(claim)))
+				return pod;
+	return NULL;
+}
+
 static bool has_released_volume(const struct judge *j, const struct value *claim)
 {
 	VALUE_FOR(volume, judge_list(j, "persistentvolumes"))
@@ -160,9 +171,18 @@ static void judge_pending(struct judge *j, const struct value *claim)
 		return;
 	if (value_is(value_get(class, "volumeBindingMode"), "WaitForFirstConsumer") &&
 	    value_empty(value_path(claim, "spec.volumeName")) &&
-	    metadata_annotation(claim, "volume.kubernetes.io/selected-node") == NULL)
-		return;
-	why = explain_pending(j, claim, class);
+	    metadata_annotation(claim, "volume.kubernetes.io/selected-node") == NULL) {
+		const struct value *pod = judge_find_user(j, claim);
+
+		if (value_empty(value_path(pod, "spec.nodeName")) || !judge_is_settled(j, pod))
+			return;
+		why = (struct explanation){
+			"the claim waits for the scheduler, which its pod bypasses with nodeName",
+			"give the pod a nodeSelector for kubernetes.io/hostname instead"
+		};
+	} else {
+		why = explain_pending(j, claim, class);
+	}
 	JUDGE(j, ClaimPending, WARNING, name, why.text, judge_describe(j, why.advice, "pvc", claim),
 	      judge_text(j, judge_event(j, claim), "message"));
 	judge_blame(j, "claim", name);

@@ -1,12 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: findings about controllers, Jobs, autoscalers, budgets, and the rights of pods. [fields: unchecked] */
+/* step: findings about controllers, Jobs, autoscalers and disruption budgets. [fields: unchecked] */
 #include "daemon/health/judge.h"
-
-/* An application that is refused once may only have asked what it is allowed to do. */
-#define DENIALS_MIN        3
-#define DENIALS_LASTING_MS 5000
-#define DENIALS_RECENT_MS  120000
-#define ACCOUNT_PREFIX     "system:serviceaccount:"
 
 static void report_object(struct judge *j, const char *resource, const struct value *object,
 			  struct finding f)
@@ -15,47 +9,6 @@ static void report_object(struct judge *j, const char *resource, const struct va
 	f.where = health_name_object(j->a, object);
 	f.advice = judge_describe(j, f.advice, resource, object);
 	judge_add(j, f);
-}
-
-/* ---- rights ---- */
-
-static bool is_account_in_use(const struct judge *j, const char *ns, const char *account)
-{
-	VALUE_FOR(pod, judge_list_in(j, "pods", ns))
-		if (value_is(value_path(pod, "spec.serviceAccountName"), account))
-			return true;
-	return false;
-}
-
-static void judge_denial(struct judge *j, const struct value *denial)
-{
-	const char *user = judge_text(j, denial, "who"), *ns;
-	char *account;
-
-	if (strncmp(user, ACCOUNT_PREFIX, strlen(ACCOUNT_PREFIX)) != 0 ||
-	    judge_number(denial, "count") < DENIALS_MIN ||
-	    judge_number(denial, "lastedMs") < DENIALS_LASTING_MS ||
-	    judge_number(denial, "agoMs") > DENIALS_RECENT_MS)
-		return;
-	account = arena_strdup(j->a, user + strlen(ACCOUNT_PREFIX));
-	ns = strsep(&account, ":");
-	if (account == NULL || !is_account_in_use(j, ns, account))
-		return;
-	JUDGE(j, AccessDenied, WARNING, arena_printf(j->a, "%s/%s", ns, account),
-	      "the API keeps refusing requests of this service account, which lacks the right",
-	      arena_printf(
-		      j->a,
-		      "bind a role with that right to it, and check the names and namespaces in "
-		      "its bindings; see 'kubectl auth can-i --list --as %s'",
-		      user),
-	      judge_text(j, denial, "what"), user);
-}
-
-void judge_access(struct judge *j)
-{
-	VALUE_FOR(m, value_path(j->facts, "status.members"))
-		VALUE_FOR(denial, value_get(m, "denials"))
-			judge_denial(j, denial);
 }
 
 /* ---- controllers ---- */

@@ -7,11 +7,15 @@
 
 #define OF_CLUSTER(group, resource, ...)                                                           \
 	{                                                                                          \
-		resource, group, resource, false, __VA_ARGS__                                      \
+		resource, group, resource, HEALTH_FOR_ALERTS, __VA_ARGS__                          \
 	}
 #define OF_WORKLOADS(group, resource, ...)                                                         \
 	{                                                                                          \
-		resource, group, resource, true, __VA_ARGS__                                       \
+		resource, group, resource, HEALTH_FOR_WORKLOADS, __VA_ARGS__                       \
+	}
+#define OF_ACCESS(resource)                                                                        \
+	{                                                                                          \
+		resource, "rbac.authorization.k8s.io", resource, HEALTH_FOR_DOCTOR                 \
 	}
 
 const struct health_list health_lists[] = {
@@ -32,7 +36,10 @@ const struct health_list health_lists[] = {
 	OF_WORKLOADS("", "persistentvolumeclaims"),
 	OF_WORKLOADS("", "persistentvolumes"),
 	OF_WORKLOADS("", "events", "type=Warning", "Warning"),
-	{ "blockedjobs", "", "events", true, "reason=JobAlreadyActive", "JobAlreadyActive" },
+	{ "blockedjobs", "", "events", HEALTH_FOR_WORKLOADS, "reason=JobAlreadyActive",
+	  "JobAlreadyActive" },
+	{ "elections", "", "events", HEALTH_FOR_WORKLOADS, "reason=LeaderElection",
+	  "LeaderElection" },
 	OF_WORKLOADS("apps", "deployments"),
 	OF_WORKLOADS("apps", "statefulsets"),
 	OF_WORKLOADS("apps", "daemonsets"),
@@ -47,6 +54,10 @@ const struct health_list health_lists[] = {
 	OF_WORKLOADS("helm.cattle.io", "helmcharts"),
 	OF_WORKLOADS("tripod.io", "loadbalancerpools"),
 	OF_WORKLOADS("tripod.io", "bgppeers"),
+	OF_ACCESS("roles"),
+	OF_ACCESS("rolebindings"),
+	OF_ACCESS("clusterroles"),
+	OF_ACCESS("clusterrolebindings"),
 };
 const size_t health_list_count = ARRAY_SIZE(health_lists);
 

@@ -265,6 +265,10 @@ static void plan_service(struct planner *p, const struct value *service, size_t 
 			if (value_is(value_get(port, "protocol"), "TCP"))
 				add_probe(p, at, "tcp", name, address,
 					  value_integer(value_get(port, "port")));
+		if (is_api && p->depth != HEALTH_WATCH)
+			add_probe(p, at, "host", name, address,
+				  value_integer(value_get(
+					  value_at(value_path(service, "spec.ports"), 0), "port")));
 		plan_node_ports(p, service, at);
 	}
 }

@@ -40,6 +40,8 @@ struct value health_plan_trials(struct arena *a, const struct value *facts);
 struct value health_plan_secrets(struct arena *a, const struct value *facts);
 /* The logs that may explain a pod, with the request's `path`, and the `uid` of the pod's controller or else its own. */
 struct value health_plan_logs(struct arena *a, const struct value *facts);
+/* Further lists, with `resource` and `path`, of which only the objects that are being deleted matter. */
+struct value health_plan_deletions(struct arena *a, const struct value *facts);
 /* All admission webhooks, each with its `configuration` as kubectl names it. */
 struct value health_list_webhooks(struct arena *a, const struct value *facts);
 

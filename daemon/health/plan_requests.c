@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: the further requests to the API that the facts so far call for: dry runs that reach each
- * webhook, Secrets of Ingresses and pulls, and logs of pods that fail. [fields: unchecked]
+ * webhook, further kinds that may be stuck in deletion, Secrets of Ingresses and pulls, and logs of
+ * pods that fail. [fields: unchecked]
  */
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
@@ -10,11 +11,13 @@
 #include "daemon/health/plan.h"
 #include "daemon/health/thresholds.h"
 
-#define TRIALS_MAX       64
-#define SECRETS_MAX      256
-#define LOGS_MAX         32
-#define LOG_QUERY        "tailLines=25&limitBytes=32768"
-#define SCHEMA_DEPTH_MAX 8
+#define TRIALS_MAX         64
+#define DELETION_LISTS_MAX 128
+#define DELETIONS_PAGE     2000
+#define SECRETS_MAX        256
+#define LOGS_MAX           32
+#define LOG_QUERY          "tailLines=25&limitBytes=32768"
+#define SCHEMA_DEPTH_MAX   8
 
 struct value health_list_webhooks(struct arena *a, const struct value *facts)
 {
@@ -230,6 +233,39 @@ struct value health_plan_trials(struct arena *a, const struct value *facts)
 		if (value_is(value_path(crd, "spec.conversion.strategy"), "Webhook"))
 			plan_conversion(a, crd, &trials);
 	return trials;
+}
+
+/* ---- deletions ---- */
+
+static void want_list(struct arena *a, const char *api, const char *plural, const char *resource,
+		      struct value *lists)
+{
+	const char *path = arena_printf(a, "%s/%s?limit=%d", api, plural, DELETIONS_PAGE);
+
+	if (lists->len < DELETION_LISTS_MAX)
+		value_append(a, lists,
+			     OBJECT_OF(a, { "resource", value_str(resource) },
+				       { "path", value_str(path) }));
+}
+
+struct value health_plan_deletions(struct arena *a, const struct value *facts)
+{
+	static const char *const core[] = { "configmaps", "secrets", "serviceaccounts" };
+	struct value lists = value_list();
+
+	for (size_t i = 0; i < ARRAY_SIZE(core); i++)
+		want_list(a, "/api/v1", core[i], core[i], &lists);
+	VALUE_FOR(crd, value_path(facts, "objects.customresourcedefinitions")) {
+		const char *plural = value_cstr(a, value_path(crd, "spec.names.plural"));
+
+		if (value_get(value_get(facts, "objects"), plural) != NULL)
+			continue;
+		VALUE_FOR(version, value_path(crd, "spec.versions"))
+			if (value_true(value_get(version, "storage")))
+				want_list(a, name_api(a, crd, version), plural,
+					  metadata_name(a, crd), &lists);
+	}
+	return lists;
 }
 
 /* ---- Secrets ---- */

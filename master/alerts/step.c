@@ -61,6 +61,9 @@ static bool has_room(const struct value *alerts, struct bytes key)
 	for (size_t i = 0; i < alerts->len; i++) {
 		const struct bytes other = member_key(value_member_at(alerts, i));
 
+		/* Nor must teams hide an alert about a machine, such as for its certificate. */
+		if (prefix.len == 0 && find_namespace_prefix(other).len > 0)
+			continue;
 		count += bytes_eq(alert_name(other), alert_name(key));
 		if (bytes_has_prefix(other, prefix))
 			places = LIMIT_ALERTS_OF_A_NAME;

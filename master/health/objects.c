@@ -187,7 +187,8 @@ void health_facts_add_objects(struct arena *a, struct store *store, bool with_wo
 		const char *prefix = find_prefix(a, l);
 		struct value items;
 
-		if (prefix == NULL || (l->is_of_workloads && !with_workloads))
+		if (prefix == NULL ||
+		    l->need > (with_workloads ? HEALTH_FOR_WORKLOADS : HEALTH_FOR_ALERTS))
 			continue;
 		items = read_list(a, store, l, prefix);
 		if (items.type == VALUE_LIST)

@@ -185,6 +185,7 @@ static struct value describe_machine(struct arena *a, const struct value *input)
 	if (c.agent != NULL && is_brief) {
 		describe_agent(a, c.agent, &facts);
 		value_remove(&facts, "agentFile");
+		value_remove(&facts, "routes");
 	} else if (c.agent != NULL) {
 		check_machine(&c);
 		try_files(&c);

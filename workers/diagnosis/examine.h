@@ -14,7 +14,7 @@ void examine_files(struct arena *a, struct check *c, bool with_logs, struct valu
 /* kernel.c: a list of {name, limit, used}. A brief look does not search all processes. */
 struct value examine_kernel_tables(struct arena *a, bool is_brief);
 
-/* link.c: adds resolvers, searches, and of the node's interface: device, mtu, subnets, hardware. */
+/* link.c: adds resolvers, searches, routes, and of the node's interface: device, mtu, subnets, hardware. */
 struct config_agent;
 void examine_link(struct arena *a, const struct config_agent *agent, struct value *facts);
 struct value examine_list_resolvers(struct arena *a, const struct config_agent *agent);

@@ -24,11 +24,16 @@
 
 #define RESOLVED_CONF "/run/systemd/resolve/resolv.conf"
 #define RESOLV_BYTES  (64 << 10)
+#define ROUTES_BYTES  (1 << 20)
+#define ROUTES_MAX    256
 #define SERVERS_MAX   3
 #define SEARCHES_MAX  6
 #define ARP_ROUNDS    2
 #define ARP_ROUND_MS  150
 #define OWNERS_MAX    4
+
+/* Of /proc/net/route. */
+enum { ROUTE_DEVICE, ROUTE_TO, ROUTE_MASK = 7, ROUTE_COLUMNS };
 
 /* ---- resolvers ---- */
 
@@ -116,6 +121,36 @@ static struct value list_subnets(struct arena *a, const char *device)
 	return list;
 }
 
+/* The IPv4 routes of the main table, without those of Tripod's own interfaces. */
+static struct value list_routes(struct arena *a)
+{
+	char *rest = arena_strdup(a, file_read_text(a, "/proc/net/route", ROUTES_BYTES));
+	struct value list = value_list();
+
+	for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const char *columns[ROUTE_COLUMNS] = { 0 };
+		struct cidr to;
+		uint32_t address;
+
+		for (size_t i = 0; i < ROUTE_COLUMNS; i++)
+			columns[i] = strsep(&line, "\t");
+		if (columns[ROUTE_MASK] == NULL || strcmp(columns[ROUTE_DEVICE], "Iface") == 0 ||
+		    strncmp(columns[ROUTE_DEVICE], "tripod-", 7) == 0 ||
+		    strcmp(columns[ROUTE_DEVICE], "cni0") == 0)
+			continue;
+		/* The kernel prints the bytes as a number of this machine. */
+		address = (uint32_t)strtoul(columns[ROUTE_TO], NULL, 16);
+		to.bits = (uint8_t)__builtin_popcount(
+			(uint32_t)strtoul(columns[ROUTE_MASK], NULL, 16));
+		if (ip_from_bytes(BYTES(&address, sizeof(address)), &to.ip) &&
+		    list.len < ROUTES_MAX)
+			value_append(a, &list,
+				     OBJECT_OF(a, { "to", value_str(arena_cidr_text(a, &to)) },
+					       { "device", value_str(columns[ROUTE_DEVICE]) }));
+	}
+	return list;
+}
+
 void examine_link(struct arena *a, const struct config_agent *agent, struct value *facts)
 {
 	const char *device = find_device(a, agent);
@@ -123,6 +158,7 @@ void examine_link(struct arena *a, const struct config_agent *agent, struct valu
 
 	value_set(a, facts, "resolvers", examine_list_resolvers(a, agent));
 	value_set(a, facts, "searches", list_searches(a, agent));
+	value_set(a, facts, "routes", list_routes(a));
 	if (device[0] == '\0')
 		return;
 	value_set_str(a, facts, "device", device);

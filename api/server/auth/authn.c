@@ -13,6 +13,7 @@
 #include "api/server/local.h"
 #include "api/server/login/login.h"
 #include "api/server/server_impl.h"
+#include "api/server/state/health_report.h"
 #include "base/encoding.h"
 
 #define CREDENTIAL_ID "authentication.kubernetes.io/credential-id"
@@ -100,7 +101,9 @@ static struct err *authenticate_peer(struct api_request *r)
 			return unauthorized_error();
 		set_certificate_user(r->a, peer, &r->user);
 		TRY(removed_check_node(r->server->config.store, &r->user, peer->not_before_s));
-		auth_note_certificate(r->server, peer, loop_wall_ms(r->loop) / 1000);
+		/* `tripod status` reads this while a CA is replaced, and is no user of the old one. */
+		if (!bytes_eq_str(r->x->path, HEALTH_FACTS_PATH))
+			auth_note_certificate(r->server, peer, loop_wall_ms(r->loop) / 1000);
 	} else if (token.len > 0) {
 		TRY(authenticate_token(r, token));
 	} else if (!login_allows_anonymous(login_of(r->server), r->at.path)) {

@@ -232,7 +232,7 @@ bool dashboard_needs_right(const char *path, struct attributes *at)
 		at->version = "v1";
 		at->resource = "pods";
 	} else if (strcmp(path, "/ui/upgrade") == 0 || strcmp(path, "/ui/findings") == 0 ||
-		   strcmp(path, "/ui/examination") == 0 || strcmp(path, "/ui/facts") == 0) {
+		   strcmp(path, "/ui/examination") == 0 || strcmp(path, HEALTH_FACTS_PATH) == 0) {
 		/* As for `tripod upgrade status`. Findings quote objects of any kind. */
 		at->is_resource = true;
 		at->verb = at->group = at->version = at->resource = "*";

@@ -5,6 +5,8 @@
 
 #include "base/mem.h"
 
+#define HEALTH_FACTS_PATH "/ui/facts"
+
 enum health_document {
 	HEALTH_FINDINGS,    /* The last report, as JSON. */
 	HEALTH_EXAMINATION, /* The same after new probes; "{}" means: ask again. */

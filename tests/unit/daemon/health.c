@@ -19,7 +19,7 @@
 		OLD) "spec: {ingressClassName: tripod}, status: {loadBalancer: {ingress: [{}]}}}]"
 #define PROXIES(own, other)                                                                        \
 	OBJECTS(NODE(READY) "," SERVED)                                                            \
-	", machines: [{name: a, pod: {addresses: []}, probes: [" PROBE(                            \
+	", machines: [{name: a, ingressPort: 80, pod: {addresses: []}, probes: [" PROBE(           \
 		"ingress", "a",                                                                    \
 		own) "]}, {name: b, pod: {addresses: []}, probes: [" PROBE("ingress", "a",         \
 									   other) "]}]"
@@ -65,6 +65,18 @@
 		"}") "spec: {ingressClassName: tripod}, status: {loadBalancer: {ingress: [{}]}}}]"
 
 static const struct health_case cases[] = {
+	{ OBJECTS(NODE("status: {allocatable: {cpu: '1', memory: '0'}, conditions: [{type: Ready, "
+		       "status: 'True'}]}")),
+	  "error settings a", "all its memory" },
+	{ PROBED("network: {serviceCIDR: 10.96.0.0/16}, routes: [{to: 10.96.3.0/24}], ", ""),
+	  "warning address a" },
+	{ PROBED("network: {serviceCIDR: 10.96.0.0/16}, routes: [{to: 10.96.0.0/16}, {to: "
+		 "10.0.0.0/8}], ",
+		 ""),
+	  "" },
+	{ PROBED("routes: [{to: 10.0.0.0/24}], ",
+		 PROBE("host", "default/kubernetes", "unreachable")),
+	  "warning Service a", "default route" },
 	{ MEMBERS("{name: m, role: down, listens: true}"), "error master m", "hangs" },
 	{ MEMBERS("{name: m, role: down, listens: true, why: certificate}"), "error master m",
 	  "its clock" },
@@ -107,6 +119,11 @@ static const struct health_case cases[] = {
 	{ PROXIES("timeout", "timeout"), "error Ingress a" },
 	{ PROXIES("ok", "timeout"), "warning Ingress a", "but not others" },
 	{ PROXIES("ok", "unsupported"), "" },
+	{ OBJECTS(NODE(
+		  READY) "," SERVED) ", machines: [{name: a, pod: {addresses: []}, probes: []}]",
+	  "skipped Ingress a" },
+	{ OBJECTS("ingresses: [{" META(OLD) "spec: {ingressClassName: tripod}}]"),
+	  "warning Ingress s/x", "IngressWithoutProxy" },
 	{ "machines: [" OWNERS("a", "x") "]", "error address a" },
 	{ "machines: [" OWNERS("a", "a") "]", "" },
 	{ "machines: [" OWNERS("a", "x") "," OWNERS("b", "x") "]", "" },

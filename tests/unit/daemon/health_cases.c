@@ -64,6 +64,7 @@ static void try_other_types(const struct value *facts, struct value *part)
 		CHECK_INT(findings_report(&a, &found).len, 3);
 		(void)health_plan_probes(&a, facts, HEALTH_DOCTOR);
 		(void)health_plan_trials(&a, facts);
+		(void)health_plan_deletions(&a, facts);
 		(void)health_plan_secrets(&a, facts);
 		(void)health_plan_logs(&a, facts);
 	}

@@ -42,7 +42,48 @@
 	"lastedMs: 9000, count: " count ", agoMs: " ago                                            \
 	"}]}]}, " OBJECTS(POD("serviceAccountName: k", ""))
 
+#define BINDING(ns, role)                                                                          \
+	OBJECTS(POD("serviceAccountName: k",                                                       \
+		    "") ", rolebindings: [], clusterroles: [{metadata: {name: r}}], "              \
+			"clusterrolebindings: [{metadata: {name: b, creationTimestamp: " OLD       \
+			"}, roleRef: {name: " role                                                 \
+			"}, subjects: [{kind: ServiceAccount, name: k, namespace: " ns "}]}]")
+#define EGRESS(rules)                                                                              \
+	OBJECTS(POD("", "") ", namespaces: [], networkpolicies: [{" META(                          \
+		OLD) "spec: {policyTypes: [Egress], egress: [" rules "]}}]")
+#define TO_NOTHING "to: [{podSelector: {matchLabels: {a: b}}}]"
+#define WARNED(about, count)                                                                       \
+	"events: [{type: Warning, firstTimestamp: " OLD ", lastTimestamp: " LATELY                 \
+	", count: " count ", involvedObject: {namespace: s, name: x, " about "}}]"
+#define ELECTED(count, last)                                                                       \
+	OBJECTS("elections: [{involvedObject: {name: kube-controller-manager}, firstTimestamp: "   \
+		"'1970-01-01T00:30:00Z', lastTimestamp: " last ", count: " count "}]")
+
 static const struct health_case pods[] = {
+	{ BINDING("s", "r"), "" },
+	{ BINDING("s", "gone"), "warning RBAC b", "does not exist" },
+	{ BINDING("default", "r"), "warning RBAC b", "is in s" },
+	{ EGRESS("{" TO_NOTHING "}"), "warning policy s/x" },
+	{ EGRESS("{" TO_NOTHING "}, {to: [{ipBlock: {}}]}"), "" },
+	{ EGRESS("{" TO_NOTHING ", ports: [{port: 53}]}"), "" },
+	{ OBJECTS(WARNED("apiVersion: a.b/v1", "3")), "warning event s/x" },
+	{ OBJECTS(WARNED("apiVersion: a.b/v1", "2")), "" },
+	{ OBJECTS(WARNED("apiVersion: apps/v1", "3")), "" },
+	{ OBJECTS(WARNED("kind: ConfigMap", "1") ", configmaps: [{" META(OLD) "}]"),
+	  "warning event s/x" },
+	{ OBJECTS(WARNED("kind: ConfigMap", "1") ", configmaps: [{" META(
+		  OLD ", managedFields: [{time: " NEW_TIME "}]") "}]"),
+	  "" },
+	{ ELECTED("10", LATELY), "warning master " },
+	{ ELECTED("9", LATELY), "" },
+	{ ELECTED("10", OLD), "" },
+	{ "deletions: [{resource: r, metadata: {name: x, finalizers: [f], deletionTimestamp: " OLD
+	  "}}]",
+	  "warning finalizer x" },
+	{ OBJECTS(POD("hostNetwork: true, dnsPolicy: ClusterFirst",
+		      CONTAINER("state: {waiting: {reason: CrashLoopBackOff}}"))) ", logs: {x: bad "
+										  "address}",
+	  "warning pod s/x", "WithHostNet" },
 	{ OBJECTS(WAITS("ErrImagePull", "pull \"proxy/denied\": x: not found")), "warning pod s/x",
 	  "no such image" },
 	{ OBJECTS(WAITS("ErrImagePull", "access denied")) ", secrets: {s/k: {missing: true}}",
@@ -124,6 +165,13 @@ TEST(health, explains_pods)
 								   "}, status: {phase: Pending}}]"
 
 static const struct health_case workloads[] = {
+	{ OBJECTS("storageclasses: [{metadata: {name: c}, volumeBindingMode: "
+		  "WaitForFirstConsumer}], persistentvolumeclaims: [{" META(
+			  OLD) "spec: {storageClassName: c}, status: {phase: "
+			       "Pending}}], " POD("volumes: [{persistentVolumeClaim: "
+						  "{claimName: x}}]",
+						  "phase: Pending")),
+	  "warning volume s/x; effect pod s/x", "nodeName" },
 	{ OBJECTS("statefulsets: [{" META(OLD) "spec: {replicas: 1}}]" EVENT(
 		  "FailedCreate", "violates PodSecurity")),
 	  "warning workload s/x", "Pod Security" },
@@ -140,7 +188,8 @@ static const struct health_case workloads[] = {
 					   "}}]" EVENT("FailedCreate", "")),
 	  "" },
 	{ OBJECTS("horizontalpodautoscalers: [{" META(
-		  OLD) "status: {conditions: [{type: ScalingActive, status: 'False', message: "
+		  OLD) "status: {conditions: [{type: ScalingActive, status: 'False', "
+		       "message: "
 		       "missing request for cpu}]}}]"),
 	  "warning workload s/x", "has no request" },
 	{ OBJECTS(POD("", "") ", poddisruptionbudgets: [" BUDGET("a", "") BUDGET("b", "") "]"),
@@ -200,7 +249,21 @@ TEST(health, explains_workloads_and_volumes)
 	"nodes: [{metadata: {name: a}, " IS("Ready", "True") "}, {metadata: {name: b}, " IS(       \
 		"Ready", "True") "}], "
 
+#define OWN_SLICE(spec, port)                                                                      \
+	"pods: [], services: [{" META(                                                             \
+		OLD) "spec: {" spec                                                                \
+		     "ports: [{name: a, port: 80}]}}], endpointslices: [{metadata: {namespace: "   \
+		     "s, labels: {kubernetes.io/service-name: x}}, ports: [{name: " port           \
+		     "}], endpoints: [{nodeName: a}]}]"
+
 static const struct health_case services[] = {
+	{ OBJECTS(OWN_SLICE("", "b")) PROBED("tcp", "refused"), "warning Service s/x",
+	  "same name" },
+	{ OBJECTS(OWN_SLICE("", "a")) PROBED("tcp", "refused"), "warning Service s/x",
+	  "addresses and ports" },
+	{ OBJECTS(TWO_NODES OWN_SLICE("internalTrafficPolicy: Local, ", "a")),
+	  "warning Service s/x", "clients on b" },
+	{ OBJECTS(A_NODE OWN_SLICE("internalTrafficPolicy: Local, ", "a")), "" },
 	{ OBJECTS(BACKEND("web")), "" },
 	{ OBJECTS(BACKEND("http")) PROBED("tcp", "refused"), "warning Service s/x",
 	  "the name http" },
@@ -311,4 +374,12 @@ TEST(health, asks_only_for_secrets_with_valid_names)
 	const struct value names = health_plan_secrets(&a, &facts);
 
 	CHECK_STR(arena_json_text(&a, &names), "[\"s/k\"]");
+}
+
+TEST(health, guesses_nothing_from_an_unknown_message)
+{
+	for (enum message_kind kind = MESSAGE_OF_PULL; kind <= MESSAGE_OF_WEBHOOK; kind++) {
+		CHECK(explain_message(kind, "").text == NULL);
+		CHECK(explain_message(kind, "all is well").text == NULL);
+	}
 }

@@ -109,13 +109,14 @@ TEST(alerts, many_of_one_name_make_a_short_text_and_hide_no_other)
 
 TEST(alerts, one_namespace_hides_no_other)
 {
-	const char *found = "VolumeBackupOld small/c: old\n", *body;
+	const char *found = "VolumeBackupOld small/c: old\nVolumeBackupOld machine: old\n", *body;
 
 	for (int i = 0; i < LIMIT_ALERTS_OF_A_NAME + 7; i++)
 		found = arena_printf(&arena, "VolumeBackupOld large/c%d: x\n%s", i, found);
 	deliver_at(0, found);
 	deliver_at(300, found);
 	CHECK(value_get(&last.firing, "VolumeBackupOld small/c") != NULL);
+	CHECK(value_get(&last.firing, "VolumeBackupOld machine") != NULL);
 	body = alert_message_make(&arena, "alertmanager", "c", &last).body;
 	CHECK(strstr(body, "\"cluster\":\"c\",\"severity\":\"warning\"},\"commonAnnotations\":{},"
 			   "\"truncatedAlerts\":7") != NULL);

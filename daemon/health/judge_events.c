@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: findings that only Events show: frequent elections, settings that nodes have refused, and
+ * operators that keep complaining. An Event outlives its cause, so only a recent one counts.
+ * [fields: unchecked]
+ */
+#include "daemon/health/judge.h"
+
+#define RECENT_MS   (INT64_C(10) * 60000)
+#define REPEATS_MIN 3
+
+void judge_elections(struct judge *j)
+{
+	bool is_recent = false;
+	long long count = 0;
+
+	VALUE_FOR(event, judge_list(j, "elections")) {
+		if (!value_is(value_path(event, "involvedObject.name"),
+			      "kube-controller-manager") ||
+		    !judge_is_within(j, event, "firstTimestamp", 6 * RECENT_MS))
+			continue;
+		count += min(judge_number(event, "count"), 1000000LL);
+		is_recent |= judge_is_within(j, event, "lastTimestamp", RECENT_MS);
+	}
+	if (is_recent && count >= HEALTH_ELECTIONS_AN_HOUR)
+		JUDGE(j, LeaderUnsteady, WARNING, NULL,
+		      arena_printf(j->a, "the leader has changed %lld times within an hour", count),
+		      "check the disks, load and network of the masters, or raise heartbeatMs and "
+		      "electionMs");
+}
+
+static bool has_changed_since(const struct judge *j, const struct value *object,
+			      const struct value *event)
+{
+	const char *time = judge_text(j, event, "lastTimestamp");
+
+	VALUE_FOR(entry, value_path(object, "metadata.managedFields"))
+		if (strcmp(judge_text(j, entry, "time"), time) > 0)
+			return true;
+	return false;
+}
+
+/* Nodes report these once, when they read the object. */
+static bool is_refused_setting(const struct judge *j, const struct value *event)
+{
+	static const char *const kinds[][2] = { { "ConfigMap", "configmaps" },
+						{ "NetworkPolicy", "networkpolicies" },
+						{ "BGPPeer", "bgppeers" } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		const struct value *object =
+			judge_find(j, kinds[i][1], judge_text(j, event, "involvedObject.namespace"),
+				   judge_text(j, event, "involvedObject.name"));
+
+		if (value_is(value_path(event, "involvedObject.kind"), kinds[i][0]))
+			return object != NULL && !has_changed_since(j, object, event);
+	}
+	return false;
+}
+
+/* Built-in kinds have judges of their own. Their groups have no dot, or end with k8s.io. */
+static bool is_complaint_of_operator(const struct judge *j, const struct value *event)
+{
+	const char *version = judge_text(j, event, "involvedObject.apiVersion");
+
+	return strchr(version, '.') != NULL && strstr(version, "k8s.io/") == NULL &&
+	       strstr(version, "tripod.io/") == NULL &&
+	       strstr(version, "helm.cattle.io/") == NULL &&
+	       judge_number(event, "count") >= REPEATS_MIN &&
+	       judge_is_old(j, event, "firstTimestamp");
+}
+
+void judge_events(struct judge *j)
+{
+	VALUE_FOR(event, judge_list(j, "events")) {
+		const char *ns = judge_text(j, event, "involvedObject.namespace"),
+			   *name = judge_text(j, event, "involvedObject.name"),
+			   *kind = judge_text(j, event, "involvedObject.kind");
+
+		if (!value_is(value_get(event, "type"), "Warning") ||
+		    !judge_is_within(j, event, "lastTimestamp", RECENT_MS) ||
+		    !(is_refused_setting(j, event) || is_complaint_of_operator(j, event)))
+			continue;
+		JUDGE(j, ObjectRefused, WARNING,
+		      arena_printf(j->a, "%s%s%s", ns, ns[0] != '\0' ? "/" : "", name),
+		      arena_printf(j->a, "the %s has had the warning %s in the last ten minutes",
+				   kind, judge_text(j, event, "reason")),
+		      "unless that has passed, correct the object; see 'kubectl get events -A'",
+		      judge_text(j, event, "message"));
+	}
+}
