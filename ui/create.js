@@ -5,6 +5,7 @@ import { splitDocuments } from "./documents.js";
 import { chip, h, replace } from "./dom.js";
 import { editor } from "./editor.js";
 import { objectAddress, objectLink } from "./links.js";
+import { withFinalBreak } from "./yaml.js";
 
 const DOCUMENTS_MAX = 500, DEFINITION_WAIT_MS = 10000;
 
@@ -28,7 +29,7 @@ async function createObject(source, namespace, deadline) {
 	const kind = await findKind(source, deadline);
 	// With the empty lines, the masters' messages have the editor's line numbers.
 	const { metadata } = await send("POST", resourcePath({ ...kind, namespace: kind.namespaced && (source.namespace || namespace) }),
-		"\n".repeat(source.line - 1) + source.text, "application/yaml");
+		"\n".repeat(source.line - 1) + withFinalBreak(source.text), "application/yaml");
 
 	return { ...kind, namespace: metadata.namespace, name: metadata.name };
 }

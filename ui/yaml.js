@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reads one document of YAML or JSON as the masters do (YAML 1.1: yes and off are booleans, 0644 is octal).
+// Reads one document of YAML or JSON as kubectl does (YAML 1.1: yes and off are booleans, 0644 is octal).
 // Mappings become Maps, so that any key is just a key, and integers BigInts, so that they keep all digits.
 // What it does not understand, such as tags other than !!str, is an error with the number of the line.
+// So is what kubectl would read differently from the standard, because either reading could surprise the author.
 
 const DEPTH_MAX = 1000, ALIASED_CHARACTERS_MAX = 3 << 20;
 
@@ -20,6 +21,8 @@ const MARKER = /(?<![^\n])(?:---|\.\.\.)(?![^ \t\n])/y;
 const ITEM = /-(?![^ \t\n])/y, LONG_KEY = /\?(?![^ \t\n])/y, COLON = /[ \t]*:(?![^ \t\n])/y;
 const DOUBLE_QUOTED = /"[^"\\]*(?:\\[^][^"\\]*)*"/y, SINGLE_QUOTED = /'[^']*(?:''[^']*)*'/y;
 const PLAIN_START = /(?=[^-?:,[\]{}#&*!|>'"%@` \t\n]|[-?:][^ \t\n])/y;
+// kubectl refuses these characters, or takes them for line breaks. The masters write them as escapes.
+const UNPRINTABLE = /(?![\t\n\x7f-\x9f])\p{Cc}|[\x85\u2028\u2029]/u;
 // Where text without quotes ends in its line.
 const BLOCK_END = /\n|$|:(?![^ \t\n])|[ \t]#/g, FLOW_END = /[\n,[\]{}]|$|:(?![^ \t\n])|[ \t]#/g;
 
@@ -39,6 +42,7 @@ function resolvePlain(text) {
 
 	if (word) return word[1];
 	if (integer) return BigInt(`${integer[1]}1`) * BigInt(integer[2].replace(/^0(?=\d)/, "0o"));
+	// Unlike in kubectl, 1_0.5 stays a text, because the masters write that text without quotes.
 	if (/^[-+]?(\.\d+|\d+(\.\d*)?)(e[-+]?\d+)?$/i.test(text) && Number.isFinite(Number(text))) return Number(text);
 	return text;
 }
@@ -209,18 +213,33 @@ class Reader {
 
 		for (const { key, value, at } of entries) {
 			if (key instanceof Map || Array.isArray(key)) this.fail("a key must be a text", at);
+			if (key === null || typeof key === "number") this.fail("this key needs quotes", at);
 			if (map.has(String(key))) this.fail(`the key ${key} is repeated`, at);
-			if (key === "<<" && this.text[at] === "<") defaults.push(...[value].flat());
-			else map.set(String(key), value);
-			if (!defaults.every((other) => other instanceof Map)) this.fail("<< needs mappings", at);
+			if (key === "<<" && this.text[at] === "<") {
+				defaults.push(...this.merged(value, [map, ...defaults], at));
+			} else {
+				map.set(String(key), value);
+			}
 		}
 		return new Map([...defaults.reverse().flatMap((other) => [...other]), ...map]);
+	}
+
+	// The mappings that << names. In kubectl they override the keys of `earlier`, and by the standard they do not.
+	merged(value, earlier, at) {
+		const mappings = [value].flat();
+
+		if (!mappings.every((other) => other instanceof Map)) this.fail("<< needs mappings", at);
+		for (const key of mappings.flatMap((other) => [...other.keys()])) {
+			if (earlier.some((map) => map.has(key))) this.fail(`<< repeats the key ${key}; put << first`, at);
+		}
+		return mappings;
 	}
 
 	flowValue() {
 		this.take(SPACE);
 		return this.node((asText) => {
 			this.take(SPACE);
+			if (this.peek(/\?/y)) this.fail("a value that begins with ? needs quotes");
 			return this.peek(/[,}]/y) ? null : this.leaf(-1, FLOW_END, asText);
 		});
 	}
@@ -314,11 +333,20 @@ class Reader {
 	}
 }
 
-export function parseYaml(text) {
-	const reader = new Reader(text.replace(/^\uFEFF/, "").replace(/\r\n?/g, "\n"));
+// kubectl ends the last line too, which decides whether a text after | or > ends with a line break.
+export const withFinalBreak = (text) => (text.endsWith("\n") ? text : `${text}\n`);
 
+export function parseYaml(text) {
+	const reader = new Reader(withFinalBreak(text.replace(/^\uFEFF/, "").replace(/\r\n?/g, "\n")));
+	const unprintable = UNPRINTABLE.exec(reader.text);
+
+	if (unprintable) {
+		const code = unprintable[0].charCodeAt(0).toString(16).padStart(4, "0");
+
+		reader.fail(`remove an invisible character, or write it as \\u${code} in double quotes`, unprintable.index);
+	}
 	reader.take(SPACE);
-	reader.take(MARKER);
+	while (reader.take(MARKER)) reader.take(SPACE);
 	const value = reader.block(-1, false);
 
 	if (reader.next()) reader.fail("unexpected text; check the indentation");

@@ -16,7 +16,8 @@ from script import check, check_equal, exit_status  # noqa: E402
 
 WEB = "apps/v1/deployments/default/web"
 AWKWARD = ["", " a", "a ", "no", "010", "1e3", "~", "a: b", "a #b", "- a", "<b>&", "é\u2028\x85😀", "a\r\nb", "\ta",
-           "a\n", "a\n\n", "a\n b\n\nc", "é\n\xa0\n", "---\n...\n", "'\"\\", "2001-01-01", "\x00\x7f", "x" * 2000]
+           "a\n", "a\n\n", "a\n b\n\nc", "é\n\xa0\n", "---\n...\n", "'\"\\", "2001-01-01", "\x00\x7f", "x" * 2000,
+           "1_0.5", "1.10", "\x1b\x9b"]
 
 
 def stored(name):
@@ -130,6 +131,14 @@ def values():
                     json.loads(kubectl("get", "--raw", path))["items"])
 
 
+def open_last_line():
+    show("#/create//v1/configmaps")
+    check_soon("open_last_line.opens", lambda: "kind: ConfigMap" in text())
+    submit_edit("name: \n", "name: script\ndata:\n  run: |\n    true")
+    check_soon("open_last_line.is_created", lambda: find("h1", "ConfigMap script"))
+    check_equal("open_last_line.is_ended_as_by_kubectl", stored("configmap/script")["data"], {"run": "true\n"})
+
+
 def drafts():
     kubectl("create", "secret", "generic", "key", "--from-literal=a=b")
     open_editor("draft", WEB, "kind: Deployment")
@@ -163,6 +172,6 @@ def drafts():
 with open_page(sys.argv[1]) as (browser, _):
     check_soon("login.is_asked_for", lambda: find(".login textarea"))
     log_in(kubectl("create", "token", "default"))
-    for part in (beside_others, successor, values, drafts):
+    for part in (beside_others, successor, values, open_last_line, drafts):
         part()
 sys.exit(exit_status())
