@@ -21,11 +21,12 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/os/code_pages.h"
 #include "base/os/jail.h"
 #include "base/os/system_clock.h"
 #include "edge/port/connection.h"
 
-#define IDLE_MS     60000
+#define IDLE_MS     10000
 #define SOCKETS_MAX 2 /* The node's address, and loopback. */
 
 struct port_listener {
@@ -120,7 +121,10 @@ static struct err *set_identity(struct port_listener *l, const struct edge_messa
 
 	tls_keyless_free(l->tls);
 	l->tls = NULL;
-	return tls_keyless_open(m->identity.chain, m->identity.authorities, alpn, &l->tls);
+	TRY(tls_keyless_open(m->identity.chain, m->identity.authorities, alpn, &l->tls));
+	/* Only children run that code again, and a fork does not copy its mappings. */
+	code_pages_release();
+	return NULL;
 }
 
 static struct err *apply_message(struct port_listener *l, const struct edge_message *m)

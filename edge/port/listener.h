@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 
-/* In JAIL_LISTENER, with the channel at EDGE_CHANNEL_FD. Returns when it has been idle for a minute, or
+/* In JAIL_LISTENER, with the channel at EDGE_CHANNEL_FD. Returns when it has been idle for some seconds, or
  * the agent has closed the channel. */
 struct err *port_listener_run(void) MUST_CHECK;
 
