@@ -26,8 +26,9 @@
 #include "net/conn/handover.h"
 #include "net/http/http_adopt.h"
 
-#define ADMISSION_MS ((uint64_t)3 * LIMIT_HANDSHAKE_MS) /* Handshake, header and review. */
-#define ABORT_MS     200 /* For output that the server had written before it aborted. */
+#define ADMISSION_MS       ((uint64_t)3 * LIMIT_HANDSHAKE_MS) /* Handshake, header and review. */
+#define ABORT_MS           200 /* For output that the server had written before it aborted. */
+#define RELAY_BUFFER_BYTES (1024 * 1024)
 
 struct agent_port {
 	struct agent_port_config config;
@@ -173,6 +174,9 @@ static struct err *admit_client(struct port_client *c)
 
 	TRY(make_pair(ends));
 	theirs = ends[1];
+	/* As large as that of TCP becomes. Behind a small one, bulk output is copied again while it waits. */
+	(void)setsockopt(ends[0], SOL_SOCKET, SO_SNDBUFFORCE, &(int){ RELAY_BUFFER_BYTES },
+			 sizeof(int));
 	TRY(conn_adopt(config->loop, ends[0], NULL, NULL, 0, NULL, NULL, &c->conn));
 	move_client(c, PORT_ADMITTED);
 	loop_timer_stop(&c->deadline);
