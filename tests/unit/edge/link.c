@@ -109,13 +109,14 @@ TEST(edge_channel, sockets_arrive_with_their_messages_also_behind_a_full_buffer)
 	struct pair p;
 
 	open_pair(&p);
-	for (uint16_t i = 0; i < COUNT; i++) {
+	for (size_t i = 0; i < COUNT; i++) {
 		scoped_fd fd = socket(AF_UNIX, SOCK_STREAM, 0);
 
 		inodes[i] = get_inode(fd);
-		CHECK_OK(edge_channel_queue(
-			&p.agent,
-			&(struct edge_message){ .type = EDGE_HEALTH_OPEN, .fd = fd, .port = i }));
+		CHECK_OK(edge_channel_queue(&p.agent,
+					    &(struct edge_message){ .type = EDGE_HEALTH_OPEN,
+								    .fd = fd,
+								    .port = (uint16_t)i }));
 		if (i % 2 == 0)
 			CHECK_OK(edge_channel_queue(
 				&p.agent,
