@@ -40,45 +40,70 @@ static bool is_plain(struct bytes text)
 	if (text.len >= 10 && text.data[0] >= '0' && text.data[0] <= '9' && text.data[4] == '-' &&
 	    text.data[7] == '-')
 		return false;
+	/* kubectl's parser drops every underscore before it tries to read a number. */
+	if (strchr("0123456789+-.", text.data[0]) != NULL &&
+	    memchr(text.data, '_', text.len) != NULL)
+		return false;
 	return yaml_is_string(text);
 }
 
-/* JSON strings are valid double-quoted YAML, except that NEL, a line break in YAML, must be
- * escaped. What JSON escapes only for the sake of HTML stays readable. */
+/*
+ * The length of the character at the start of `text`, if YAML has no raw form of it (YAML 1.1, 4.1.1) or
+ * takes it for a line break or a byte order mark; otherwise 0.
+ */
+static size_t measure_unprintable(struct bytes text, unsigned *ret_code)
+{
+	const uint8_t *p = text.data;
+
+	*ret_code = p[0];
+	if (p[0] == 0x7f)
+		return 1;
+	if (text.len >= 2 && p[0] == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f) {
+		*ret_code = p[1];
+		return 2;
+	}
+	if (text.len < 3 || (p[0] != 0xe2 && p[0] != 0xef))
+		return 0;
+	*ret_code = (p[0] & 0x0fU) << 12 | (p[1] & 0x3fU) << 6 | (p[2] & 0x3fU);
+	if (*ret_code == 0x2028 || *ret_code == 0x2029 || *ret_code == 0xfeff ||
+	    *ret_code >= 0xfffe)
+		return 3;
+	return 0;
+}
+
+/* JSON strings are valid double-quoted YAML, except that more characters must be escaped. What JSON
+ * escapes only for the sake of HTML stays readable. */
 static void write_quoted(struct buf *out, struct bytes text)
 {
 	/* The last row keeps an escaped backslash from beginning another escape. */
 	static const char *const changes[][2] = {
-		{ "\xc2\x85", "\\u0085" }, { "\\u003c", "<" }, { "\\u003e", ">" },
-		{ "\\u0026", "&" },        { "\\\\", "\\\\" },
+		{ "\\u003c", "<" },
+		{ "\\u003e", ">" },
+		{ "\\u0026", "&" },
+		{ "\\\\", "\\\\" },
 	};
 	scoped_buf json = { 0 };
 
 	json_write_string(&json, text);
 	for (size_t i = 0; i < json.len; i++) {
 		struct bytes rest = BYTES(json.data + i, json.len - i);
-		size_t row = json.data[i] == 0xc2 || json.data[i] == '\\' ? 0 : ARRAY_SIZE(changes);
+		size_t row = json.data[i] == '\\' ? 0 : ARRAY_SIZE(changes);
+		unsigned code;
+		const size_t unprintable = measure_unprintable(rest, &code);
 
 		while (row < ARRAY_SIZE(changes) &&
 		       !bytes_has_prefix(rest, BYTES_STR(changes[row][0])))
 			row++;
-		if (row < ARRAY_SIZE(changes)) {
+		if (unprintable > 0) {
+			buf_printf(out, "\\u%04x", code);
+			i += unprintable - 1;
+		} else if (row < ARRAY_SIZE(changes)) {
 			buf_add_str(out, changes[row][1]);
 			i += strlen(changes[row][0]) - 1;
 		} else {
 			buf_add_byte(out, json.data[i]);
 		}
 	}
-}
-
-/* Line breaks of YAML besides '\n' and '\r': NEL, LS, PS. */
-static bool is_line_end(struct bytes text, size_t at)
-{
-	const uint8_t *p = text.data + at;
-
-	return (at + 1 < text.len && p[0] == 0xc2 && p[1] == 0x85) ||
-	       (at + 2 < text.len && p[0] == 0xe2 && p[1] == 0x80 &&
-		(p[2] == 0xa8 || p[2] == 0xa9));
 }
 
 static bool fits_literal(struct bytes text)
@@ -88,8 +113,10 @@ static bool fits_literal(struct bytes text)
 		return false;
 	for (size_t i = 0; i < text.len; i++) {
 		uint8_t c = text.data[i];
+		unsigned code;
 
-		if ((c < 0x20 && c != '\n') || c == 0x7f || is_line_end(text, i))
+		if ((c < 0x20 && c != '\n') ||
+		    measure_unprintable(BYTES(text.data + i, text.len - i), &code) > 0)
 			return false;
 		if (c == ' ' && (i + 1 == text.len || text.data[i + 1] == '\n'))
 			return false;

@@ -263,6 +263,31 @@ TEST(yaml, line_breaks_of_yaml_are_escaped)
 	CHECK(value_equal(&a, &got, &want));
 }
 
+TEST(yaml, text_that_kubectl_reads_otherwise_is_quoted)
+{
+	static const char *const rows[][2] = {
+		{ "1_0.5", "k: \"1_0.5\"\n" },
+		{ "a_1", "k: a_1\n" },
+		{ "a\x7f", "k: \"a\\u007f\"\n" },
+		{ "a\xc2\x9f\n", "k: \"a\\u009f\\n\"\n" },
+		{ "a\xef\xbb\xbf\n", "k: \"a\\ufeff\\n\"\n" },
+		{ "a\xef\xbf\xbf", "k: \"a\\uffff\"\n" },
+		{ "\xc2\xa0\xe2\x82\xac\n", "k: |\n  \xc2\xa0\xe2\x82\xac\n" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct value written = value_object(), read;
+		scoped_buf out = { 0 };
+
+		value_set_str(&a, &written, "k", rows[i][0]);
+		yaml_from_json(BYTES_STR(arena_json_text(&a, &written)), &out);
+		CHECK_STR(arena_text(&a, buf_bytes(&out)), rows[i][1]);
+		CHECK_OK(yaml_parse(&a, buf_bytes(&out), &read));
+		CHECK(value_equal(&a, &read, &written));
+	}
+}
+
 TEST(yaml, markup_is_not_escaped)
 {
 	scoped_buf yaml = { 0 };
