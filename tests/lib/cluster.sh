@@ -61,9 +61,23 @@ cluster_up() {
 	TLS_ARGS=(--ca "$ETCDCTL_CACERT" --cert "$ETCDCTL_CERT" --key "$ETCDCTL_KEY")
 	TAG=$(jq -r .tag "$DIR/cluster.json")
 	MASTERS=(master-1 master-2 master-3)
+	[ -n "${ISOLATED:-}" ] || keep_queries_inside
 	until_ok 20 has_default_objects || fail up "the namespace default lacks its objects"
 	[ -z "${BACK_END:-}" ] || use_cri agent-1
 	[ -z "${OCI_RUNTIME:-}" ] || reconfigure_agent agent-1 ".runtime = \"$OCI_RUNTIME\""
+}
+# Nodes read this machine's resolv.conf. Their queries end at the lab's bridge, so that a test sends none outside.
+keep_queries_inside() {
+	local rules='' word address
+
+	while read -r word address _; do
+		case $word:$address in
+		nameserver:*:*) rules+="ip6 daddr ${address%%%*} th dport 53 drop; " ;;
+		nameserver:*) rules+="ip daddr $address th dport 53 drop; " ;;
+		esac
+	done </etc/resolv.conf
+	nsenter --net="/run/netns/$TAG-fabric" nft "table bridge queries { chain forward { type filter hook forward priority 0; $rules}; }" ||
+		fail up "the lab's queries are not kept inside"
 }
 # Controllers create them a moment after the masters are ready.
 has_default_objects() {
