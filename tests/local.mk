@@ -168,6 +168,7 @@ tests_sim_cluster_SOURCES = \
 	tests/sim/job.c \
 	tests/sim/job.h \
 	tests/sim/stream.c \
+	tests/sim/stream_handover.c \
 	tests/sim/stream.h
 $(tests_sim_cluster_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_sim_cluster_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rand_secure -Wl,--wrap=rand_secure_u64 -Wl,--wrap=loop_new \
