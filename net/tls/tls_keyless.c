@@ -98,17 +98,30 @@ static void warm_up(struct tls_keyless *k)
 	ERR_clear_error();
 }
 
+/*
+ * The keeper does not decompress certificates (RFC 8879). The options are set by name, since a program
+ * that was built with OpenSSL 3.0 also runs with later versions. Those that lack the names never compress.
+ */
+static void refuse_compression(SSL_CTX *context)
+{
+	SSL_CONF_CTX *commands = SSL_CONF_CTX_new();
+
+	ASSERT(commands != NULL);
+	SSL_CONF_CTX_set_flags(commands, SSL_CONF_FLAG_FILE | SSL_CONF_FLAG_SERVER);
+	SSL_CONF_CTX_set_ssl_ctx(commands, context);
+	(void)SSL_CONF_cmd(commands, "Options",
+			   "-RxCertificateCompression,-TxCertificateCompression");
+	SSL_CONF_CTX_free(commands);
+	ERR_clear_error();
+}
+
 static struct err *set_up_context(struct tls_keyless *k, const struct tls_config *config,
 				  struct bytes chain)
 {
 	TRY(tls_open_bare(config, &k->tls, &k->context));
 	if (SSL_CTX_set1_sigalgs_list(k->context, SCHEMES) != 1)
 		return openssl_err(ERR_INTERNAL, "cannot choose the kinds of signatures");
-#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION
-	/* The keeper decompresses nothing. */
-	SSL_CTX_set_options(k->context, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION |
-						SSL_OP_NO_TX_CERTIFICATE_COMPRESSION);
-#endif
+	refuse_compression(k->context);
 	TRY(use_chain(k, chain));
 	warm_up(k);
 	return NULL;
