@@ -35,6 +35,9 @@
 #define EQUALS(n, v)    .argument = (n), .mask = UINT32_MAX, .value = (v)
 #define HAS(n, flags)   .argument = (n), .mask = (flags), .value = (flags)
 #define LACKS(n, flags) .argument = (n), .mask = (flags)
+#define TYPE_MASK       (~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK))
+#define PLAIN_SOCKET(family, type)                                                                 \
+	EQUALS(0, family), .also = { { 1, TYPE_MASK, (type) }, { EQUALS(2, 0) } }
 
 /* A call is allowed if one of its rules matches. */
 static const struct rule {
@@ -43,7 +46,7 @@ static const struct rule {
 	uint32_t argument, mask, value; /* Of its lower 32 bits; mask 0 = any. */
 	struct {
 		uint32_t argument, mask, value;
-	} also;
+	} also[2];
 } rules[] = {
 	{ ALL, SYS_read },
 	{ ALL, SYS_write },
@@ -113,8 +116,8 @@ static const struct rule {
 	{ JAIL_NETWORK, SYS_socket, EQUALS(0, AF_INET) },
 	{ JAIL_NETWORK, SYS_socket, EQUALS(0, AF_INET6) },
 	/* A pair for datagrams could send to any address. */
-	{ JAIL_NETWORK | JAIL_LISTENER | JAIL_CONNECTION, SYS_socketpair, 1,
-	  ~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK), SOCK_STREAM },
+	{ JAIL_NETWORK | JAIL_LISTENER | JAIL_CONNECTION, SYS_socketpair, 1, TYPE_MASK,
+	  SOCK_STREAM },
 	{ JAIL_NETWORK | JAIL_SERVICES, SYS_connect },
 	{ SOCKETS, SYS_shutdown },
 	{ SOCKETS, SYS_getsockname },
@@ -154,9 +157,11 @@ static const struct rule {
 	{ JAIL_SERVICES | JAIL_LOGINS | JAIL_LISTENER, SYS_accept4 },
 	/* libuv repeats this call for a socket that it is given. */
 	{ JAIL_SERVICES | JAIL_LOGINS, SYS_listen },
-	/* The protocol 0 is TCP or UDP. Others would expose more of the kernel. */
-	{ JAIL_SERVICES, SYS_socket, EQUALS(0, AF_INET), .also = { EQUALS(2, 0) } },
-	{ JAIL_SERVICES, SYS_socket, EQUALS(0, AF_INET6), .also = { EQUALS(2, 0) } },
+	/* Only TCP and UDP. With other types, the protocol 0 would make the kernel load SCTP or DCCP. */
+	{ JAIL_SERVICES, SYS_socket, PLAIN_SOCKET(AF_INET, SOCK_STREAM) },
+	{ JAIL_SERVICES, SYS_socket, PLAIN_SOCKET(AF_INET, SOCK_DGRAM) },
+	{ JAIL_SERVICES, SYS_socket, PLAIN_SOCKET(AF_INET6, SOCK_STREAM) },
+	{ JAIL_SERVICES, SYS_socket, PLAIN_SOCKET(AF_INET6, SOCK_DGRAM) },
 
 	{ JAIL_LISTENER, SYS_clone,
 	  LACKS(0, ~(uint32_t)(CSIGNAL | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)) },
@@ -175,10 +180,12 @@ struct err *jail_filter_install(enum jail jail)
 	struct seccomp_program p = { .count = 0 };
 
 	for (const struct rule *r = rules; r < rules + ARRAY_SIZE(rules); r++) {
-		const struct seccomp_rule rule = { r->call,
-						   { { r->argument, r->mask, r->value },
-						     { r->also.argument, r->also.mask,
-						       r->also.value } } };
+		const struct seccomp_rule rule = {
+			r->call,
+			{ { r->argument, r->mask, r->value },
+			  { r->also[0].argument, r->also[0].mask, r->also[0].value },
+			  { r->also[1].argument, r->also[1].mask, r->also[1].value } }
+		};
 
 		if ((r->jails & jail) != 0)
 			seccomp_program_add(&p, rule, SECCOMP_RET_ALLOW);

@@ -41,8 +41,10 @@ static void add_jump(struct seccomp_program *p, uint32_t value, size_t skip_if_e
 
 void seccomp_program_add(struct seccomp_program *p, struct seccomp_rule rule, uint32_t action)
 {
-	size_t tests = rule.tests[1].mask != 0 ? 2 : rule.tests[0].mask != 0 ? 1 : 0;
+	size_t tests = 0;
 
+	while (tests < ARRAY_SIZE(rule.tests) && rule.tests[tests].mask != 0)
+		tests++;
 	if (p->count == 0) {
 		add_load(p, offsetof(struct seccomp_data, arch));
 		add_jump(p, OWN_ARCHITECTURE, 1, 0);

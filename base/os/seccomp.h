@@ -12,12 +12,15 @@
 #define SECCOMP_SUPPORTED
 #endif
 
-/* Matches a call if (argument & mask) == value holds for the lower 32 bits in both tests. */
+/*
+ * Matches a call if (argument & mask) == value holds for the lower 32 bits in each test.
+ * The first test with the mask 0 ends the list.
+ */
 struct seccomp_rule {
 	uint16_t call;
 	struct {
 		uint32_t argument, mask, value;
-	} tests[2];
+	} tests[3];
 };
 /* Zeroed: no rules. The first rule that matches decides. A call by another ABI kills the process. */
 struct seccomp_program {

@@ -39,6 +39,9 @@ static void check_inside(enum jail jail, uid_t id)
 	      MAP_FAILED);
 	CHECK(socket(AF_UNIX, SOCK_STREAM, 0) < 0 && socket(AF_NETLINK, SOCK_RAW, 0) < 0);
 	CHECK(socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP) < 0 && errno == ENOSYS);
+	CHECK(socket(AF_INET, SOCK_SEQPACKET, 0) < 0 && errno == ENOSYS);
+	CHECK(socket(AF_INET6, SOCK_DCCP, 0) < 0 && errno == ENOSYS);
+	CHECK_INT(socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0) >= 0, jail == JAIL_SERVICES);
 	CHECK_INT(socket(AF_INET, SOCK_DGRAM, 0) >= 0, jail == JAIL_SERVICES);
 	CHECK_INT(!is_filtered(SYS_connect), jail == JAIL_SERVICES);
 	CHECK_INT(!is_filtered(SYS_accept4), jail != JAIL_CONNECTION);
