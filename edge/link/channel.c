@@ -17,6 +17,8 @@
 
 /* This bounds the work that a confined process can give to one turn of the agent's loop. */
 #define READ_BYTES 4096
+/* The other end takes a socket's buffer at once, so that tables and pings keep up with a flood of queries. */
+#define DOWN_READS 64
 
 union control {
 	struct cmsghdr header;
@@ -128,7 +130,7 @@ struct err *edge_channel_flush(struct edge_channel *c)
 
 /* ---- input ---- */
 
-struct err *edge_channel_fill(struct edge_channel *c)
+static struct err *read_part(struct edge_channel *c, size_t *ret_len)
 {
 	uint8_t bytes[READ_BYTES];
 	struct iovec part = { bytes, sizeof(bytes) };
@@ -137,6 +139,7 @@ struct err *edge_channel_fill(struct edge_channel *c)
 	ssize_t n;
 	int fd;
 
+	*ret_len = 0;
 	if (!c->is_agent) {
 		message.msg_control = &control;
 		message.msg_controllen = sizeof(control);
@@ -159,6 +162,17 @@ struct err *edge_channel_fill(struct edge_channel *c)
 		buf_consume(&c->in, c->in_taken);
 	c->in_taken = 0;
 	buf_add(&c->in, bytes, (size_t)n);
+	*ret_len = (size_t)n;
+	return NULL;
+}
+
+struct err *edge_channel_fill(struct edge_channel *c)
+{
+	const size_t reads = c->is_agent ? 1 : DOWN_READS;
+	size_t len = READ_BYTES;
+
+	for (size_t i = 0; i < reads && len == READ_BYTES; i++)
+		TRY(read_part(c, &len));
 	return NULL;
 }
 

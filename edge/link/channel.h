@@ -35,7 +35,7 @@ struct err *edge_channel_queue(struct edge_channel *c, const struct edge_message
 struct err *edge_channel_flush(struct edge_channel *c) MUST_CHECK;
 size_t edge_channel_pending(const struct edge_channel *c);
 
-/* Reads once, if there is input. CLOSED: the other end is. */
+/* Reads a bounded part of the input, if there is any. CLOSED: the other end is, and untaken messages are void. */
 struct err *edge_channel_fill(struct edge_channel *c) MUST_CHECK;
 /* Takes the next message from what was read. *ret_found is false if that is incomplete. */
 struct err *edge_channel_take(struct edge_channel *c, struct arena *a, struct edge_message *ret,

@@ -93,6 +93,36 @@ static struct edge_message pass_down(struct pair *p)
 	}
 }
 
+static size_t count_after_one_fill(struct edge_channel *from, struct edge_channel *to,
+				   struct arena *a)
+{
+	static const uint8_t text[1000];
+	const struct edge_message sent = { .type = EDGE_DNS_ROW, .text = { text, sizeof(text) } };
+	struct edge_message m;
+	size_t count = 0;
+	bool found;
+
+	for (size_t i = 0; i < 100; i++)
+		CHECK_OK(edge_channel_queue(from, &sent));
+	CHECK_OK(edge_channel_flush(from));
+	CHECK_OK(edge_channel_fill(to));
+	do {
+		CHECK_OK(edge_channel_take(to, a, &m, &found));
+		count += found;
+	} while (found);
+	return count;
+}
+
+TEST(edge_channel, one_turn_takes_all_from_the_agent_but_little_from_a_process)
+{
+	struct pair p;
+
+	open_pair(&p);
+	CHECK_INT(count_after_one_fill(&p.agent, &p.edge, &p.a), 100);
+	CHECK_INT(count_after_one_fill(&p.edge, &p.agent, &p.a), 4);
+	close_pair(&p);
+}
+
 static ino_t get_inode(int fd)
 {
 	struct stat st;
