@@ -8,6 +8,7 @@
  * closes the others and exits; the service manager restarts it.
  */
 #define LOG_COMPONENT "agent"
+#include "base/limits.h"
 #include "base/log.h"
 #include "agent/machine.h"
 
@@ -688,7 +689,8 @@ static struct err *open_server(struct machine *m)
 					      .dir = c->keys->dir };
 	struct agent_port_config port = { .loop = config.loop,
 					  .setup = &m->setup,
-					  .tls = config.tls };
+					  .tls = config.tls,
+					  .drain_ms = (uint64_t)LIMIT_STREAM_CLOSE_MS };
 
 	TRY(address_from_host(c->keys->address, (uint16_t)c->keys->port, &port.address));
 	kubelet_config_write(c->keys, &settings);

@@ -10,7 +10,8 @@
  * a pipe for its last words, and of the environment only what libraries read. A closed channel asks it
  * to exit, and the kernel kills it if the agent dies (base/os/jail.h).
  *
- * Pings are counted and not timed, so that a pause of the whole machine kills nothing.
+ * Pings are counted and not timed, so that a pause of the whole machine kills nothing. A process may
+ * answer the first and then fail on its tables, so a series of short lives is reported too.
  */
 #include "agent/edge/process.h"
 
@@ -64,9 +65,20 @@ struct edge_process {
 
 /* ---- the end of a process ---- */
 
+static bool is_steady(const struct edge_process *p)
+{
+	return loop_now_ms(p->config.loop) - p->started_ms >= STEADY_MS;
+}
+
+/* So many short lives have followed each other that the delay is at its greatest. */
+static bool keeps_ending(const struct edge_process *p)
+{
+	return p->delay_ms == RESTART_LAST_MS && !is_steady(p);
+}
+
 static void begin_rest(struct edge_process *p)
 {
-	if (loop_now_ms(p->config.loop) - p->started_ms >= STEADY_MS)
+	if (is_steady(p))
 		p->delay_ms = 0;
 	p->delay_ms = backoff_next(p->delay_ms, RESTART_FIRST_MS, RESTART_LAST_MS);
 	sm_move(&p->sm, RESTING);
@@ -110,6 +122,9 @@ static void report_failure(struct edge_process *p, const struct loop_process_end
 	if (p->pongs == 0)
 		setup_report(p->config.setup, p->config.title,
 			     "it does not start, see the agent's log");
+	else if (keeps_ending(p))
+		setup_report(p->config.setup, p->config.title,
+			     "it keeps ending, see the agent's log");
 }
 
 static void on_child_end(struct loop_process *child, const struct loop_process_end *end)
@@ -123,6 +138,8 @@ static void on_child_end(struct loop_process *child, const struct loop_process_e
 	edge_metrics_add(p->counts, zeros);
 	if (!p->closing.has_begun && !is_idle)
 		report_failure(p, end);
+	if (!p->closing.has_begun && is_idle)
+		setup_report(p->config.setup, p->config.title, NULL);
 	free(p->complaint);
 	p->complaint = NULL;
 	begin_rest(p);
@@ -147,10 +164,10 @@ static void on_pong(struct edge_process *p, const struct edge_message *m)
 	p->pings_missed = 0;
 	p->pongs++;
 	edge_metrics_add(p->counts, m->counts);
-	if (sm_state(&p->sm) == RUNNING)
-		return;
-	sm_move(&p->sm, RUNNING);
-	setup_report(p->config.setup, p->config.title, NULL);
+	if (sm_state(&p->sm) == STARTING)
+		sm_move(&p->sm, RUNNING);
+	if (!keeps_ending(p))
+		setup_report(p->config.setup, p->config.title, NULL);
 }
 
 static void on_message(struct edge_link *link, const struct edge_message *m)

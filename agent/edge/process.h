@@ -21,9 +21,10 @@ struct edge_part {
 struct edge_process;
 struct edge_process_config {
 	struct loop *loop;
-	struct setup *setup; /* Is told while the process cannot start. May be NULL. */
-	const char *role;    /* EDGE_SERVICES and so on. Static, like the next. */
-	const char *title;   /* For the setup and the log. */
+	struct setup
+		*setup; /* Is told while the process cannot start, or keeps ending. May be NULL. */
+	const char *role;  /* EDGE_SERVICES and so on. Static, like the next. */
+	const char *title; /* For the setup and the log. */
 	/* If set, the process may exit when it has nothing to do, and is never replaced unasked. This is
 	 * called after each end; the owner calls edge_process_start when there is work. */
 	void (*on_idle)(void *data);

@@ -29,6 +29,7 @@
 #define ADMISSION_MS       ((uint64_t)3 * LIMIT_HANDSHAKE_MS) /* Handshake, header and review. */
 #define ABORT_MS           200 /* For output that the server had written before it aborted. */
 #define RELAY_BUFFER_BYTES (1024 * 1024)
+#define PROCESSES_PART     "connections to the agent's port"
 
 struct agent_port {
 	struct agent_port_config config;
@@ -92,7 +93,10 @@ static void on_release(struct loop_later *later)
 	continue_close(p);
 }
 
-/* The record stays while the server has its connection, which may still hold input. Idempotent. */
+/*
+ * The record stays while the server has its connection, which may still hold input. A server that has
+ * paused does not see the end of that, so it gets a deadline. Idempotent.
+ */
 static void end_process(struct port_client *c)
 {
 	const struct edge_message kill = { .type = EDGE_PORT_KILL, .process = { c->id, "" } };
@@ -105,6 +109,8 @@ static void end_process(struct port_client *c)
 	c->review = NULL;
 	if (c->conn == NULL)
 		loop_later(c->port->config.loop, &c->release, on_release);
+	else
+		loop_timer_start(&c->deadline, c->port->config.drain_ms);
 }
 
 static void abort_client(struct port_client *c)
@@ -123,7 +129,12 @@ static void lose_process(struct port_client *c)
 
 static void on_deadline(struct loop_timer *timer)
 {
-	lose_process(container_of(timer, struct port_client, deadline));
+	struct port_client *c = container_of(timer, struct port_client, deadline);
+
+	if (c->conn != NULL)
+		conn_abort(c->conn);
+	else
+		lose_process(c);
 }
 
 static void on_broken(struct edge_link *link, const struct err *e)
@@ -151,8 +162,7 @@ static void on_conn_gone(struct conn_origin *origin, const struct err *e)
 	c->conn = NULL;
 	move_client(c, PORT_DRAINING);
 	if (edge_link_is_open(&c->process))
-		loop_timer_start(&c->deadline,
-				 is_aborted ? ABORT_MS : (uint64_t)LIMIT_STREAM_CLOSE_MS);
+		loop_timer_start(&c->deadline, is_aborted ? ABORT_MS : c->port->config.drain_ms);
 	else
 		end_process(c);
 }
@@ -227,6 +237,7 @@ static struct err *apply_message(struct port_client *c, const struct edge_messag
 {
 	switch (m->type) {
 	case EDGE_SIGN:
+		setup_report(c->port->config.setup, PROCESSES_PART, NULL);
 		return sign_handshake(c, &m->signing);
 	case EDGE_PROOF:
 		TRY(tls_keeper_verify(c->keeper, m->text, &c->arena, &c->origin.peer));
@@ -333,9 +344,8 @@ static struct err *add_client(struct agent_port *p, const struct edge_message *m
 	return NULL;
 }
 
-static void on_client(struct edge_part *part, const struct edge_message *m)
+static void on_client(struct agent_port *p, const struct edge_message *m)
 {
-	struct agent_port *p = container_of(part, struct agent_port, part);
 	scoped_err struct err *e = add_client(p, m);
 
 	conn_count_accepted();
@@ -346,6 +356,18 @@ static void on_client(struct edge_part *part, const struct edge_message *m)
 }
 
 /* ---- the listener ---- */
+
+static void on_listener_message(struct edge_part *part, const struct edge_message *m)
+{
+	struct agent_port *p = container_of(part, struct agent_port, part);
+
+	if (m->type == EDGE_PORT_CLIENT)
+		on_client(p, m);
+	else
+		setup_report(p->config.setup, PROCESSES_PART,
+			     "no process can be created for one, because memory or process IDs "
+			     "are used up (TasksMax, ulimit -u, kernel.pid_max)");
+}
 
 static void on_listener_start(struct edge_part *part)
 {
@@ -432,8 +454,9 @@ struct err *agent_port_open(const struct agent_port_config *config, struct agent
 					       .on_idle = await_knock,
 					       .data = p });
 	p->part = (struct edge_part){ .on_start = on_listener_start,
-				      .accepts = EDGE_TYPE(EDGE_PORT_CLIENT),
-				      .on_message = on_client };
+				      .accepts = EDGE_TYPE(EDGE_PORT_CLIENT) |
+						 EDGE_TYPE(EDGE_PORT_NO_PROCESS),
+				      .on_message = on_listener_message };
 	edge_process_add(p->listener, &p->part);
 	await_knock(p);
 	*ret = p;

@@ -18,6 +18,8 @@ struct agent_port_config {
 	struct address address;
 	struct tls *tls; /* For a server. A reload applies to the next connection. */
 	struct agent_server *server;
+	uint64_t
+		drain_ms; /* After one side of a connection has ended, for the other to read the rest. */
 };
 struct err *agent_port_open(const struct agent_port_config *config,
 			    struct agent_port **ret) MUST_CHECK;

@@ -54,7 +54,8 @@ enum edge_type {
 	EDGE_PORT_IDENTITY, /* identity, for all further connections. */
 	EDGE_PORT_SERVE,    /* process, with the socket of its own channel. */
 	EDGE_PORT_DROP,
-	EDGE_PORT_KILL, /* process; it may have ended. */
+	EDGE_PORT_KILL,       /* process; it may have ended. */
+	EDGE_PORT_NO_PROCESS, /* Up: a fork has failed. */
 
 	/* On the channel of one connection. */
 	EDGE_SIGN,      /* Up: signing. */

@@ -90,7 +90,7 @@ static void drop_client(struct port_listener *l)
 	l->client_fd = -1;
 }
 
-/* If the fork fails, the client and the agent see their sockets closed. */
+/* If the fork fails, the client sees its socket closed, and the other connections continue. */
 static struct err *start_child(struct port_listener *l, const struct edge_message *m)
 {
 	const pid_t parent = getpid();
@@ -110,7 +110,9 @@ static struct err *start_child(struct port_listener *l, const struct edge_messag
 	}
 	close(m->fd);
 	drop_client(l);
-	return NULL;
+	if (pid > 0)
+		return NULL;
+	return edge_channel_send(&l->agent, &(struct edge_message){ .type = EDGE_PORT_NO_PROCESS });
 }
 
 /* ---- the agent ---- */

@@ -23,6 +23,7 @@
  * in libuv's close callback.
  */
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -296,6 +297,15 @@ static int socket_error(const struct conn *conn)
 	return error;
 }
 
+/* A relay passes on a close_notify by closing one direction, and exits if its client is gone. */
+static bool has_lost_relay(const struct conn *conn)
+{
+	struct pollfd socket = { 0 };
+
+	return conn->origin != NULL && uv_fileno(&conn->uv.handle, &socket.fd) == 0 &&
+	       poll(&socket, 1, 0) == 1 && (socket.revents & POLLHUP) != 0;
+}
+
 static void handle_socket_eof(struct conn *conn)
 {
 	int error = socket_error(conn);
@@ -311,7 +321,7 @@ static void handle_socket_eof(struct conn *conn)
 			  err_new(ERR_CLOSED, "%s closed during the TLS handshake", conn->remote));
 		break;
 	case CONN_OPEN:
-		if (conn->tls == NULL)
+		if (conn->tls == NULL && !has_lost_relay(conn))
 			handle_eof(conn);
 		else if (!conn->peer_ended)
 			conn_drop(conn, &cut);

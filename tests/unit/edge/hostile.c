@@ -4,12 +4,14 @@
  * the agent's code starts it in the place of `tripod`. The server behind the port is replaced too.
  */
 #include <netinet/in.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "agent/edge/process.h"
 #include "agent/server/port.h"
 #include "agent/server/port_step.h"
 #include "agent/server/server_impl.h"
+#include "base/os/file.h"
 #include "net/tls/pki.h"
 #include "tests/lib/test.h"
 
@@ -27,6 +29,14 @@
 	{                                                                                          \
 		.type = EDGE_REQUEST, .request = { "GET", "exec", 4, token }                       \
 	}
+
+/* The number of the port tells the listener what to play. */
+enum play {
+	PLAY_INTRUDERS = 10250,
+	PLAY_LOST_WHILE_WAITING,
+	PLAY_LOST_WHILE_PAUSED,
+	PLAY_NO_PROCESS,
+};
 
 /* After the last message of each, the agent must close the channel and have the process killed. */
 static const struct attempt {
@@ -77,7 +87,7 @@ static uint64_t make_attempt(struct edge_channel *agent, struct arena *a,
 	return serve.process.id;
 }
 
-static void play_listener(struct edge_channel *agent, struct arena *a)
+static void play_intruders(struct edge_channel *agent, struct arena *a)
 {
 	static const struct attempt last = {
 		3, { SIGN("server"), { .type = EDGE_ANONYMOUS }, REQUEST("all-were-refused") }
@@ -93,6 +103,51 @@ static void play_listener(struct edge_channel *agent, struct arena *a)
 		ASSERT(await_type(agent, a, EDGE_PORT_KILL).process.id == id);
 	}
 	make_attempt(agent, a, &last, &own);
+}
+
+/* Its process is admitted, sends a request, and ends without a word. */
+static void play_lost_client(struct edge_channel *agent, struct arena *a, const char *request)
+{
+	static const struct attempt entry = {
+		3, { SIGN("server"), { .type = EDGE_ANONYMOUS }, REQUEST("admit") }
+	};
+	struct edge_channel own;
+	char byte;
+	int fd;
+
+	make_attempt(agent, a, &entry, &own);
+	own.accepts = EDGE_TYPE(EDGE_ADMITTED);
+	fd = await_type(&own, a, EDGE_ADMITTED).fd;
+	ASSERT(fd_write(fd, BYTES_STR(request)) == NULL);
+	if (strstr(request, "Upgrade") != NULL)
+		ASSERT(read(fd, &byte, 1) == 1);
+	close(fd);
+	edge_channel_deinit(&own);
+}
+
+static void play_listener(struct edge_channel *agent, struct arena *a)
+{
+	const int fd = await_type(agent, a, EDGE_PORT_SOCKET).fd;
+	struct sockaddr_in own = { 0 };
+	socklen_t len = sizeof(own);
+
+	ASSERT(getsockname(fd, (struct sockaddr *)&own, &len) == 0);
+	switch (ntohs(own.sin_port)) {
+	case PLAY_INTRUDERS:
+		play_intruders(agent, a);
+		break;
+	case PLAY_LOST_WHILE_WAITING:
+		play_lost_client(agent, a, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n");
+		break;
+	case PLAY_LOST_WHILE_PAUSED:
+		play_lost_client(agent, a,
+				 "GET /exec HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: "
+				 "a\r\n\r\n");
+		break;
+	default:
+		ASSERT(edge_channel_send(agent, &(struct edge_message){
+							.type = EDGE_PORT_NO_PROCESS }) == NULL);
+	}
 }
 
 /* glibc passes the arguments of main to constructors. */
@@ -126,7 +181,7 @@ __attribute__((constructor)) static void play_role(int argc, char **argv)
 
 static struct loop *loop;
 static char *reviewed_token;
-static int starts;
+static int starts, starts_wanted;
 
 static void stop_loop(void *data)
 {
@@ -135,11 +190,11 @@ static void stop_loop(void *data)
 
 static void on_start(struct edge_part *part)
 {
-	if (++starts == 3)
+	if (++starts == starts_wanted)
 		loop_stop(loop);
 }
 
-static bool is_missing_after_restarts(const char *role)
+static bool is_missing_after_restarts(const char *role, int count)
 {
 	struct edge_part part = { .on_start = on_start };
 	struct edge_process *p;
@@ -147,6 +202,7 @@ static bool is_missing_after_restarts(const char *role)
 	bool is_missing;
 
 	starts = 0;
+	starts_wanted = count;
 	loop = loop_new("agent");
 	setup_init(&setup, NULL, NULL);
 	p = edge_process_new(&(struct edge_process_config){
@@ -157,7 +213,7 @@ static bool is_missing_after_restarts(const char *role)
 	is_missing = setup_is_missing(&setup, role);
 	edge_process_close(p, stop_loop, NULL);
 	loop_run(loop);
-	CHECK_INT(starts, 3);
+	CHECK_INT(starts, count);
 	setup_deinit(&setup);
 	loop_free(loop);
 	return is_missing;
@@ -165,13 +221,29 @@ static bool is_missing_after_restarts(const char *role)
 
 TEST(edge_process, one_that_breaks_the_protocol_is_replaced)
 {
-	CHECK(!is_missing_after_restarts("chatty"));
-	CHECK(!is_missing_after_restarts("asking"));
+	CHECK(!is_missing_after_restarts("chatty", 3));
+	CHECK(!is_missing_after_restarts("asking", 3));
 }
 
 TEST(edge_process, one_that_cannot_start_is_reported_and_tried_again)
 {
-	CHECK(is_missing_after_restarts("failing"));
+	CHECK(is_missing_after_restarts("failing", 3));
+}
+
+TEST(edge_process, one_that_answers_but_keeps_ending_is_reported)
+{
+	CHECK(is_missing_after_restarts("asking", 10));
+}
+
+static struct {
+	struct loop_later later;
+	server_review_fn *then;
+	void *data;
+} admission;
+
+static void on_admission(struct loop_later *later)
+{
+	admission.then(admission.data, NULL);
 }
 
 struct server_review *server_review_first_request(struct agent_server *s,
@@ -180,7 +252,12 @@ struct server_review *server_review_first_request(struct agent_server *s,
 {
 	CHECK(reviewed_token == NULL);
 	reviewed_token = mem_strdup(request->token);
-	loop_stop(loop);
+	admission.then = then;
+	admission.data = data;
+	if (strcmp(request->token, "admit") == 0)
+		loop_later(loop, &admission.later, on_admission);
+	else
+		loop_stop(loop);
 	return NULL;
 }
 
@@ -188,18 +265,59 @@ void server_review_cancel(struct server_review *r)
 {
 }
 
-static void on_setup(void *data)
+struct outcome {
+	char token[32];
+	enum err_code end; /* Of the request or stream. */
+	bool lacks_processes;
+};
+static struct outcome outcome;
+
+static void note_end(const struct err *e)
 {
+	CHECK(e != NULL);
+	outcome.end = e->code;
 	loop_stop(loop);
 }
 
-TEST(agent_port, a_process_gets_one_signature_as_a_server_and_no_admission_without_proof)
+static void on_stream_close(struct conn *conn, const struct err *e)
 {
+	note_end(e);
+}
+
+static void on_request_done(struct http_exchange *x, const struct err *e)
+{
+	note_end(e);
+}
+
+/* Never answers a request, and never reads from a stream. */
+static void on_request(void *data, struct http_exchange *x)
+{
+	static const struct http_ops request_ops = { .on_done = on_request_done };
+	static const struct conn_ops stream_ops = { .on_close = on_stream_close };
+	const struct http_header upgrade = { BYTES_STR("upgrade"), BYTES_STR("a") };
+	struct bytes rest;
+	struct conn *conn;
+
+	if (bytes_eq_str(x->path, "/slow")) {
+		x->ops = &request_ops;
+		return;
+	}
+	conn = http_upgrade(x, &upgrade, 1, &rest);
+	CHECK(conn != NULL);
+	conn_set(conn, &stream_ops, NULL);
+	conn_pause(conn);
+}
+
+/* Runs the port until a token is reviewed, a request ends or the setup changes. */
+static struct outcome run_port(enum play play, uint64_t drain_ms)
+{
+	const struct http_server_config http = { .no_listener = true, .on_request = on_request };
 	scoped_fd knock = socket(AF_INET, SOCK_STREAM, 0);
+	struct agent_server server = { 0 };
 	struct sockaddr_storage to;
 	struct bytes host, number;
 	struct ip ip;
-	struct agent_port_config config = { 0 };
+	struct agent_port_config config = { .server = &server, .drain_ms = drain_ms };
 	struct agent_port *port;
 	struct setup setup;
 
@@ -212,20 +330,53 @@ TEST(agent_port, a_process_gets_one_signature_as_a_server_and_no_admission_witho
 						.server = true },
 			  &config.tls));
 	loop = config.loop = loop_new("agent");
-	setup_init(&setup, on_setup, NULL);
+	CHECK_OK(http_server_open(loop, &http, &server.http));
+	setup_init(&setup, stop_loop, NULL);
 	config.setup = &setup;
-	test_address(10250, config.address.text);
+	test_address((uint16_t)play, config.address.text);
 	CHECK_OK(agent_port_open(&config, &port));
 	CHECK(address_split(config.address.text, &host, &number) && ip_parse(host, &ip));
-	CHECK_INT(connect(knock, (struct sockaddr *)&to, ip_to_socket(&ip, 10250, &to)), 0);
+	CHECK_INT(connect(knock, (struct sockaddr *)&to, ip_to_socket(&ip, (uint16_t)play, &to)),
+		  0);
+	outcome = (struct outcome){ 0 };
 	loop_run(loop);
-	CHECK_STR(reviewed_token, "all-were-refused");
+	if (reviewed_token != NULL)
+		snprintf(outcome.token, sizeof(outcome.token), "%s", reviewed_token);
+	outcome.lacks_processes = setup_is_missing(&setup, "connections to the agent's port");
 	agent_port_close(port, stop_loop, NULL);
 	loop_run(loop);
+	http_server_close(server.http, 0, stop_loop, NULL);
+	loop_run(loop);
 	free(reviewed_token);
+	reviewed_token = NULL;
 	setup_deinit(&setup);
 	tls_unref(config.tls);
 	loop_free(loop);
+	return outcome;
+}
+
+#define DAY_MS 86400000
+
+TEST(agent_port, a_process_gets_one_signature_as_a_server_and_no_admission_without_proof)
+{
+	const struct outcome got = run_port(PLAY_INTRUDERS, DAY_MS);
+
+	CHECK_STR(got.token, "all-were-refused");
+}
+
+TEST(agent_port, a_request_is_canceled_when_its_process_ends)
+{
+	CHECK_INT(run_port(PLAY_LOST_WHILE_WAITING, DAY_MS).end, ERR_CLOSED);
+}
+
+TEST(agent_port, a_paused_stream_is_aborted_some_time_after_its_process_has_ended)
+{
+	CHECK_INT(run_port(PLAY_LOST_WHILE_PAUSED, 1).end, ERR_CANCELED);
+}
+
+TEST(agent_port, a_fork_that_fails_is_reported)
+{
+	CHECK(run_port(PLAY_NO_PROCESS, DAY_MS).lacks_processes);
 }
 
 static size_t fill_places(struct port_place *places, size_t at, size_t count, uint64_t source,
