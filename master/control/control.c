@@ -56,7 +56,8 @@ struct published_cas {
 };
 
 struct control {
-	struct control_config config;
+	struct control_config config; /* Only lanes[0] may read `keys`, which it replaces. */
+	bool is_store_only;
 	struct lane lanes[2];
 	struct published_cas
 		*cas; /* The newest; NULL: those of the start. On the loop of lanes[0]. */
@@ -183,6 +184,7 @@ struct control *control_new(const struct control_config *config)
 	struct control *c = NEW(struct control);
 
 	c->config = *config;
+	c->is_store_only = config->keys->store_only;
 	sem_init(&c->closed, 0, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(c->lanes); i++)
 		lane_init(c, i);
@@ -237,8 +239,7 @@ static void open_controllers(struct lane *l)
 {
 	scoped_arena a = { 0 };
 
-	if (l->state == LANE_OPEN || l->lane.config->keys->store_only ||
-	    safe_mode_cause(&a) != NULL)
+	if (l->state == LANE_OPEN || l->lane.control->is_store_only || safe_mode_cause(&a) != NULL)
 		return;
 	open_components(l, lane_table[l - l->lane.control->lanes].controllers);
 	if (l == &l->lane.control->lanes[0] && l->lane.config->cloud != NULL)
@@ -255,7 +256,7 @@ static void on_ready(struct loop_post *post)
 	if (l->state == LANE_CLOSING)
 		return;
 	/* A mere store leaves the objects to another control plane, but upgrades its own masters. */
-	if (!l->lane.config->keys->store_only)
+	if (!l->lane.control->is_store_only)
 		open_components(l, lane_table[l - l->lane.control->lanes].basic);
 	else if (l == &l->lane.control->lanes[0])
 		open_component(l, &control_rollouts);
