@@ -177,6 +177,7 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/claim_usage.c \
 	ctrl/volume/ephemeral_volume.c \
 	ctrl/volume/kept.c \
+	ctrl/volume/kept.h \
 	ctrl/volume/kept_room.c \
 	ctrl/volume/local_path.c \
 	ctrl/volume/local_path.h \

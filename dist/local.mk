@@ -40,4 +40,5 @@ CLEANFILES += $(nodist_systemdsystemunit_DATA) $(man_MANS) $(completions)
 # Directories of scripts and recorded data are copied from the source tree only: EXTRA_DIST would add what was built in them.
 dist-hook:
 	@if test -e $(srcdir)/commit; then cp $(srcdir)/commit $(distdir)/commit; else GIT_OPTIONAL_LOCKS=0 git -C $(srcdir) describe --always --dirty --abbrev=12 --exclude='*' >$(distdir)/commit; fi
-	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters tests/runner | tar -C $(distdir) --mode=u+w -x
+	@tar -C $(srcdir) --exclude=golden-results --exclude=__pycache__ -c tests/e2e tests/golden tests/lib tests/bench tests/fuzz tests/linters tests/runner \
+		tests/consistency tests/mutation tests/ui | tar -C $(distdir) --mode=u+w -x

@@ -40,6 +40,7 @@ master_libmaster_a_SOURCES = \
 	master/backup/schedule.c \
 	master/backup/schedule.h \
 	master/backup/scrub.c \
+	master/backup/scrub.h \
 	master/backup/series.c \
 	master/backup/series.h \
 	master/backup/settings.c \

@@ -3,7 +3,7 @@
 check-local:
 	$(srcdir)/tests/tidy --optional-format
 .PHONY: check-local
-EXTRA_DIST += tests/tidy tests/field_paths tests/lint runtests
+EXTRA_DIST += tests/tidy tests/field_paths tests/lint tests/mutate runtests
 
 # What ./runtests builds. The check programs that have threads also run under ThreadSanitizer; the store's
 # other tests use virtual loops, which have no threads.

@@ -13,6 +13,7 @@ agent_storage_volume_libvolume_a_SOURCES = \
 	agent/storage/volume/kubelet_paths.c \
 	agent/storage/volume/kubelet_paths.h \
 	agent/storage/volume/kept_space.c \
+	agent/storage/volume/kept_space.h \
 	agent/storage/volume/local_path.c \
 	agent/storage/volume/local_path.h \
 	agent/storage/volume/shared_client.c \
