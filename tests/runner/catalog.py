@@ -22,7 +22,13 @@ SCRIPT_LIMIT_S = 600
 SCRIPT_SUBJECTS = {
     "agent/runtimes": ["agent/runtime/cri", "agent/runtime", "agent/pod"],
     "agent/devices": ["agent/pod/devices", "agent/pod/cdi", "agent/pod/cpus"],
+    "agent/container-streams": ["agent", "edge/port"],
+    "agent/image": ["agent", "workers/image"],
+    "agent/privileges": ["agent", "edge"],
+    "net/cluster-dns": ["agent/network", "edge/dns"],
+    "net/dns-settings": ["agent/network", "edge/dns"],
     "net/gateway": ["agent/network/ingress", "ctrl/gateway"],
+    "net/ingress-authentication": ["agent/network/ingress", "edge"],
     "net/ingress": ["agent/network/ingress"],
     "net/": ["agent/network"],
     "volume/": ["agent/storage/volume", "agent/storage/csi"],
@@ -131,7 +137,7 @@ def program_test(name: str, directory: str, path: str, arguments: list[str]) -> 
 def declaring_directories() -> dict[str, str]:
     """The directory of the local.mk that names a check program, by the path of the program."""
     found = {}
-    for file in [*TREE.glob("*/local.mk"), *TREE.glob("*/*/local.mk")]:
+    for file in [*TREE.glob("*/local.mk"), *TREE.glob("*/*/local.mk"), *TREE.glob("agent/*/*/local.mk")]:
         for path in re.findall(r"^check_PROGRAMS \+= (\S+)", file.read_text(), re.M):
             found[path] = file.parent.relative_to(TREE).as_posix()
     return found
