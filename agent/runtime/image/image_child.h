@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A confined process (confined/jobs.h), as the agent sees it. Blocks; any thread that outlives it. */
+/* A confined process (workers/image/jobs.h), as the agent sees it. Blocks; any thread that
+ * outlives it. */
 #ifndef AGENT_RUNTIME_IMAGE_IMAGE_CHILD_H
 #define AGENT_RUNTIME_IMAGE_IMAGE_CHILD_H
 

@@ -58,7 +58,7 @@ class Proxy(Peer):
 def exercise(peer, *commands, share=1):
     for command in commands:
         def works(words=command):
-            return lab.run_command(*words.split(), cluster=("--config", CONFIG)).returncode == 0
+            return lab.run_command(*words.split(), cluster=("--cluster", CONFIG)).returncode == 0
 
         assert until_ok(2, works), command
         lab.exercise(peer, works, contents=20, most=4, share=share)
@@ -89,8 +89,8 @@ def commands():
     changed = lab.create(f"{lab.CORE}/configmaps", "a", data={"a": "1"})
     lab.call("PATCH", changed, {"data": {"a": "2"}})
     exercise(GRPC, "status", "status -o json", "get services", "get configmap a -o yaml", "history configmap a", "undo configmap a --dry-run")
-    exercise(REST, "settings", "encryption", "backup configure")
-    exercise(GRPC, f"export {lab.DIR}/exported", share=0.5)
+    exercise(REST, "settings list", "encryption status", "backup configure")
+    exercise(GRPC, f"cluster export {lab.DIR}/exported", share=0.5)
     subprocess.run(["ip", "address", "add", NEW_ADDRESS, "dev", "eth0"], check=True)
     assert until_ok(2, join)
     lab.exercise(GRPC, join, contents=20, most=4, share=0.5)
