@@ -212,23 +212,34 @@ static bool is_half_built(struct cluster *c, const struct topology_node *n)
 	return host_netns_exists(n->netns) && !is_running(c, n) && !shows_something(route);
 }
 
+/*
+ * Takes the error of a change to the machine's link. The kernel deletes the link some time after the
+ * end of a namespace that only its processes have held, so it may go between any two commands.
+ */
+static struct err *forgive_lost_link(const struct topology *t, const struct topology_node *n,
+				     struct err *e)
+{
+	const char *const show[] = { "ip", "-n", t->fabric, "link", "show", n->fabric_if, NULL };
+
+	if (e == NULL || shows_something(show))
+		return e;
+	err_free(e);
+	return NULL;
+}
+
 /* The link goes first, since a machine without power closes no connections. */
 static struct err *power_off(struct cluster *c, const struct topology_node *n)
 {
 	const struct topology *t = &c->topology;
-	const char *const show[] = { "ip", "-n", t->fabric, "link", "show", n->fabric_if, NULL };
-	bool has_link = is_running(c, n) || shows_something(show);
 	scoped_buf link = { 0 }, netns = { 0 };
 
-	if (has_link)
-		TRY(set_connected(t, n, false));
+	TRY(forgive_lost_link(t, n, set_connected(t, n, false)));
 	TRY(signal_if_running(c, n, SIGKILL));
 	if (!n->master)
 		TRY(host_leftovers_remove(cluster_path(c, "%s", n->name),
 					  arena_printf(&c->arena, "/%s/%s", t->tag, n->name)));
-	if (has_link)
-		buf_printf(&link, "link delete %s\n", n->fabric_if);
-	TRY(host_ip(t->fabric, &link));
+	buf_printf(&link, "link delete %s\n", n->fabric_if);
+	TRY(forgive_lost_link(t, n, host_ip(t->fabric, &link)));
 	buf_printf(&netns, "netns delete %s\n", n->netns);
 	return host_ip(NULL, &netns);
 }
