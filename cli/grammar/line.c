@@ -121,11 +121,31 @@ static const char *get_word_below(const void *noun, size_t i)
 	return NULL;
 }
 
+/* By their spelling alone, these would lead to 'reset' and 'remove'. */
+static const char *find_guessed(const struct command *noun, const char *word)
+{
+	static const struct {
+		const char *noun, *word, *command;
+	} guesses[] = {
+		{ "", "restart", "tripod machines restart" },
+		{ "machines", "reboot", "tripod reboot" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(guesses); i++) {
+		if (strcmp(guesses[i].noun, noun != NULL ? noun->name : "") == 0 &&
+		    strcmp(guesses[i].word, word) == 0)
+			return guesses[i].command;
+	}
+	return NULL;
+}
+
 static struct err *refuse_word(const struct command *noun, const char *word)
 {
-	const char *like = config_name_like(word, get_word_below, noun);
+	const char *like = find_guessed(noun, word);
 	scoped_buf text = { 0 };
 
+	if (like == NULL)
+		like = config_name_like(word, get_word_below, noun);
 	buf_printf(&text, noun != NULL ? "'%s' is no subcommand" : "unknown command '%s'", word);
 	if (like != NULL)
 		buf_printf(&text, "; did you mean '%s'?", like);

@@ -94,6 +94,8 @@ TEST(grammar, present_forms)
 		{ "backup verfy .", "!'verfy' is no subcommand; did you mean 'verify'?" },
 		{ "user create anna --gr a", "!unknown option '--gr'" },
 		{ "status --clus x", "!unknown option '--clus'" },
+		{ "restart", "!unknown command 'restart'; did you mean 'tripod machines restart'?" },
+		{ "machines reboot m", "!'reboot' is no subcommand; did you mean 'tripod reboot'?" },
 		{ "lab up --dir x", "!unknown option '--dir'; did you mean '--cluster'?" },
 		{ "join --tokn=secret", "!unknown option '--tokn'; did you mean '--token'?" },
 		{ "agent -c f --restart", "!unknown option '--restart'" },
