@@ -4,6 +4,7 @@
 #include "daemon/order_restart.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -46,8 +47,13 @@ void order_restart_note_pending(const char *names)
 
 	if (restart.pending_path == NULL) /* This process takes no orders. */
 		return;
-	if (strcmp(file_read_text(&a, restart.pending_path, NAMES_BYTES_MAX), names) != 0)
+	if (names[0] == '\0')
+		unlink(restart.pending_path);
+	else if (strcmp(file_read_text(&a, restart.pending_path, NAMES_BYTES_MAX), names) != 0)
 		e = file_replace(restart.pending_path, BYTES_STR(names), 0600);
-	if (e != NULL)
-		log_warn("cannot note the settings that wait for a restart", LOG_ERR(e));
+	if (e == NULL)
+		return;
+	log_warn("cannot note the settings that wait for a restart", LOG_ERR(e));
+	/* Without a file, nothing would seem to wait. An empty one also fits on a full disk. */
+	(void)mknod(restart.pending_path, S_IFREG | 0600, 0);
 }

@@ -2,7 +2,8 @@
 /*
  * A daemon's part in the order RESTART. The worker creates a file in the daemon's directory. The daemon then
  * restarts itself, which needs no service manager, and its new process deletes the file. A second file
- * tells the worker which settings wait for that.
+ * tells the worker which settings wait for that. It exists only while some do, and is empty if their names
+ * could not be written.
  */
 #ifndef DAEMON_ORDER_RESTART_H
 #define DAEMON_ORDER_RESTART_H

@@ -81,7 +81,13 @@ struct err *restart_action(struct order_worker *w)
 	if (strcmp(argument, RESTART_MEMBER) == 0 || strcmp(argument, RESTART_AGENT) == 0)
 		return restart_daemon(w, dir);
 	w->order->message = (char *)read_pending(w->a, dir);
-	if (strcmp(argument, RESTART_ASK_PENDING) == 0 && w->order->message[0] == '\0')
-		w->order->state = TRIPOD__V1__ORDER__STATE__NEEDLESS;
+	if (strcmp(argument, RESTART_ASK_PENDING) != 0 || w->order->message[0] != '\0')
+		return NULL;
+	if (access(arena_printf(w->a, "%s/" ORDER_PENDING_FILE, dir), F_OK) == 0)
+		return err_new(ERR_IO,
+			       "it could not note which settings wait: free space in %s, and "
+			       "restart it by name",
+			       dir);
+	w->order->state = TRIPOD__V1__ORDER__STATE__NEEDLESS;
 	return NULL;
 }
