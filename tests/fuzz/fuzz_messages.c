@@ -17,6 +17,8 @@
 #include "api/server/session/session_table.h"
 #include "api/server/webhook/conversion.h"
 #include "ctrl/cloud/machine_list.h"
+#include "master/rollout/formats.h"
+#include "master/rollout/step.h"
 #include "master/upgrade/target.h"
 #include "net/arp.h"
 #include "net/tls/pki.h"
@@ -24,6 +26,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #define PART_BYTES_MAX 4096
+#define PLAN_STEPS     40
 
 static bool is_ok(struct err *e)
 {
@@ -54,6 +57,48 @@ static void read_upgrade_target(struct arena *a, struct bytes in)
 		ASSERT(is_ok(upgrade_check_versions(t->version, release, true)));
 		ASSERT(!is_ok(upgrade_check_versions(t->version, release, false)));
 	}
+}
+
+static struct rollout_readiness read_no_pods(void *data, const Tripod__V1__RolloutWorkload *w)
+{
+	return (struct rollout_readiness){ 0 };
+}
+
+/* Every leader reads the same plan, so none may reach an assertion of the steps. All orders succeed. */
+static void run_plan(struct arena *a, ProtobufCMessage *stored)
+{
+	static const struct rollout_examination examination = { 0 };
+	const size_t count = rollout_decode(a, stored).machine_count;
+	Tripod__V1__Orders orders = TRIPOD__V1__ORDERS__INIT;
+	struct rollout_facts facts = {
+		.machines = arena_zalloc(a, (count + 1) * sizeof(*facts.machines)),
+		.node = { .boot_id = "boot", .is_cordoned = true },
+		.examination = &examination,
+		.read_readiness = read_no_pods,
+	};
+
+	for (int step = 0; step < PLAN_STEPS; step++) {
+		struct rollout plan = rollout_decode(a, stored);
+
+		facts.first_id += 1000;
+		facts.waited_ms = step == PLAN_STEPS / 2 ? UINT64_MAX : 0;
+		if (!rollout_is_active(&plan) && !rollout_resume(&plan))
+			return;
+		rollout_step(a, &facts, &plan, &orders);
+		rollout_encode(a, &plan, stored);
+		for (size_t i = 0; i < orders.n_order && step % 2 == 0; i++)
+			orders.order[i]->state = ORDER(DONE);
+	}
+}
+
+static void read_upgrade_plan(struct arena *a, struct bytes in)
+{
+	run_plan(a, orders_unpack(a, &tripod__v1__upgrade_plan__descriptor, in));
+}
+
+static void read_reboot_plan(struct arena *a, struct bytes in)
+{
+	run_plan(a, orders_unpack(a, &tripod__v1__reboot_plan__descriptor, in));
 }
 
 /* A refusal never reaches the client as a success. */
@@ -253,6 +298,8 @@ static const struct {
 	{ 'a', read_arp },
 	{ 'b', read_claims },
 	{ 'u', read_upgrade_target },
+	{ 'U', read_upgrade_plan },
+	{ 'R', read_reboot_plan },
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

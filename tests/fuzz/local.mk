@@ -228,7 +228,9 @@ tests_fuzz_fuzz_messages_CPPFLAGS = $(api_server_librest_a_CPPFLAGS)
 tests_fuzz_fuzz_messages_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_messages.c \
 	agent/network/balancer/announce.c agent/network/balancer/election.c \
 	agent/server/remote_status.c api/client/rest_answer.c ctrl/cloud/machine_list.c \
-	master/upgrade/target.c
+	master/rollout/formats.c master/rollout/gate.c master/rollout/orders.c master/rollout/plan.c \
+	master/rollout/reboot.c master/rollout/restart.c master/rollout/step.c master/rollout/upgrade.c \
+	master/rollout/waits.c master/upgrade/target.c
 tests_fuzz_fuzz_messages_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_messages_LDADD = $(fuzz_server_libs)
 $(tests_fuzz_fuzz_messages_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
