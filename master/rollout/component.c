@@ -216,6 +216,13 @@ static bool follow_window(struct rollouts *r, struct stored_rollout *stored)
 	return true;
 }
 
+static void examine_machine(struct rollouts *r, struct examiner *x, const struct rollout_machine *m)
+{
+	const struct rollout_machine whole = rollout_add_node(r->store, &r->arena, m);
+
+	examiner_advance(x, r->lane->config->health, &whole, loop_now_ms(r->lane->loop));
+}
+
 static struct rollout_effects decide_step(struct rollouts *r, enum rollout_slot slot,
 					  struct stored_rollout *stored, Tripod__V1__Orders *orders,
 					  struct rollout_facts *ret_facts)
@@ -234,8 +241,7 @@ static struct rollout_effects decide_step(struct rollouts *r, enum rollout_slot 
 	ret_facts->is_window_open = is_window_open;
 	effects = rollout_step(&r->arena, ret_facts, plan, orders);
 	if (effects.examine != NULL)
-		examiner_advance(&seen->examiner, r->lane->config->health, effects.examine,
-				 loop_now_ms(r->lane->loop));
+		examine_machine(r, &seen->examiner, effects.examine);
 	else
 		examiner_forget(&seen->examiner);
 	/* The former leader may be the machine that fails and is removed, which would void both. */

@@ -18,34 +18,52 @@ static bool concerns_machine(const struct finding *f, const struct rollout_machi
 	       (m->member[0] != '\0' && finding_concerns(f, m->member));
 }
 
-/* A machine that could not be examined has not shown that it is healthy. */
+/* A node with kubelet can never be examined. That is no gap, and counts only if it is new. */
 static bool counts_against(const struct finding *f, const struct rollout_machine *m)
 {
 	if (f->check == CHECK_NodeNotExamined)
-		return f->where[0] == '\0' || strcmp(f->where, m->name) == 0;
+		return concerns_machine(f, m);
 	return finding_stops_rollout(f) && concerns_machine(f, m);
 }
 
-static void keep_result(struct examiner *x, const struct findings *all,
-			const struct rollout_machine *m)
+/* The agent has not been asked, or has not answered, so any other fault would be unseen. */
+static bool is_gap(const struct finding *f, const struct rollout_machine *m)
 {
-	struct arena *a = &x->arena;
-	struct rollout_examination result = { 0 };
-	struct rollout_finding *kept;
+	if (f->check == CHECK_NodeNotExamined)
+		return f->where[0] == '\0';
+	if (f->check == CHECK_APIRefuses || f->check == CHECK_NodeUnreachable)
+		return m->node[0] != '\0' && strcmp(f->where, m->node) == 0;
+	return false;
+}
 
-	arena_reset(a);
-	kept = arena_alloc(a, (all->count + 1) * sizeof(*kept));
+struct rollout_examination examiner_select(struct arena *a, const struct findings *all,
+					   const struct rollout_machine *m)
+{
+	struct rollout_finding *kept = arena_alloc(a, (all->count + 1) * sizeof(*kept));
+	struct rollout_examination result = { .findings = kept };
+
 	for (size_t i = 0; i < all->count; i++) {
 		const struct finding *f = &all->items[i];
 
+		if (is_gap(f, m))
+			result.gap = arena_strdup(a, finding_summary(a, f));
 		if (counts_against(f, m))
 			kept[result.count++] = (struct rollout_finding){
 				arena_strdup(a, finding_key(a, f)),
 				arena_strdup(a, finding_summary(a, f)),
 			};
 	}
-	result.findings = kept;
-	x->last = arena_dup(a, &result, sizeof(result));
+	return result;
+}
+
+static void keep_result(struct examiner *x, const struct findings *all,
+			const struct rollout_machine *m)
+{
+	struct rollout_examination result;
+
+	arena_reset(&x->arena);
+	result = examiner_select(&x->arena, all, m);
+	x->last = arena_dup(&x->arena, &result, sizeof(result));
 }
 
 void examiner_advance(struct examiner *x, struct health_monitor *monitor,
@@ -58,7 +76,7 @@ void examiner_advance(struct examiner *x, struct health_monitor *monitor,
 	if (x->state == EXAMINER_IDLE) {
 		if (now_ms < x->next_ms)
 			return;
-		x->ticket = health_monitor_examine(monitor, m->name);
+		x->ticket = health_monitor_examine(monitor, m->node[0] != '\0' ? m->node : m->name);
 		x->state = EXAMINER_WAITING;
 	}
 	state = health_monitor_result(monitor, x->ticket, &a, &all);

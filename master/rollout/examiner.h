@@ -5,7 +5,13 @@
 
 #include "master/rollout/step.h"
 
+struct findings;
 struct health_monitor;
+
+/* What concerns the machine. Pure. */
+struct rollout_examination examiner_select(struct arena *a, const struct findings *all,
+					   const struct rollout_machine *m);
+
 /* Zeroed at first. */
 struct examiner {
 	enum { EXAMINER_IDLE, EXAMINER_WAITING } state;
@@ -14,7 +20,7 @@ struct examiner {
 	struct arena arena;
 	const struct rollout_examination *last; /* NULL: none has ended. */
 };
-/* In each round in which the step wants the machine examined. */
+/* In each round in which the step wants the machine examined. See rollout_add_node for `m`. */
 void examiner_advance(struct examiner *x, struct health_monitor *monitor,
 		      const struct rollout_machine *m, uint64_t now_ms);
 /* Drops the last result and that of a running examination, and frees all. */

@@ -7,7 +7,8 @@
  * holds up nothing, since the rollout may be its cure.
  *
  * Findings come and go just after a start, so the machine is examined again and again until it has
- * no new one or the timeout ends. An examination without a result never opens the gate.
+ * no new one or the timeout ends. An examination that has no result, or has not reached the machine,
+ * counts neither before nor after the change.
  */
 #include "api/machinery/metadata.h"
 #include "base/array.h"
@@ -19,17 +20,31 @@
 
 /* ---- findings ---- */
 
+/* Why the last examination says nothing about the machine, or NULL. */
+static const char *describe_gap(const struct step *s)
+{
+	const struct rollout_examination *examination = s->facts->examination;
+
+	if (examination == NULL)
+		return "its examination has not ended";
+	if (examination->gap == NULL)
+		return NULL;
+	return arena_printf(s->a, "it cannot be examined (see --ignore-findings): %s",
+			    examination->gap);
+}
+
 bool gate_note_findings(struct step *s, struct rollout_machine *m)
 {
+	const char *gap = describe_gap(s);
 	const struct rollout_examination *examination = s->facts->examination;
 	struct rollout_turn *turn = &s->plan->turn;
 
 	ASSERT(m == turn->machine);
 	if (turn->is_examined || s->plan->ignores_findings)
 		return true;
-	if (examination == NULL) {
+	if (gap != NULL) {
 		s->effects.examine = m;
-		step_wait(s, m, WAIT_FIRST_EXAMINATION, "its examination has not ended");
+		step_wait(s, m, WAIT_FIRST_EXAMINATION, gap);
 		return false;
 	}
 	turn->is_examined = true;
@@ -38,6 +53,12 @@ bool gate_note_findings(struct step *s, struct rollout_machine *m)
 	for (size_t i = 0; i < turn->finding_count; i++)
 		turn->findings[i] = arena_strdup(s->a, examination->findings[i].key);
 	return true;
+}
+
+void gate_forget_findings(struct step *s)
+{
+	s->plan->turn.is_examined = false;
+	s->plan->turn.finding_count = 0;
 }
 
 static bool was_found_before(const struct rollout_turn *turn, const char *key)
@@ -70,9 +91,8 @@ enum gate_verdict gate_judge(struct step *s, struct rollout_machine *m, const ch
 	/* The user's choice, or a leader of an earlier release has begun this turn. */
 	if (!s->plan->turn.is_examined)
 		return GATE_OPEN;
-	if (s->facts->examination == NULL) {
-		*ret_why = "its examination has not ended";
-	} else {
+	*ret_why = describe_gap(s);
+	if (*ret_why == NULL) {
 		*ret_why = describe_new_finding(s);
 		wait = WAIT_STEP;
 	}
@@ -159,7 +179,7 @@ static const char *find_weakened_workload(const struct step *s)
 }
 
 /* The node is uncordoned by now, since some pods can run nowhere else. */
-void gate_recover(struct step *s, struct rollout_machine *m)
+bool gate_await_workloads(struct step *s, struct rollout_machine *m)
 {
 	const char *why = NULL;
 
@@ -167,6 +187,5 @@ void gate_recover(struct step *s, struct rollout_machine *m)
 		why = find_weakened_workload(s);
 	if (why != NULL)
 		step_wait(s, m, WAIT_STEP, why);
-	else
-		step_move_on(s, m);
+	return why == NULL;
 }

@@ -25,6 +25,11 @@ static struct drain describe_drain(const struct step *s)
 			       .longest_grace_s = step_longest_grace_s(s) };
 }
 
+bool reboot_may_have_happened(const struct step *s, const struct rollout_machine *m)
+{
+	return !step_is_up(s, m) || strcmp(s->facts->node.boot_id, m->boot_id) != 0;
+}
+
 /* ---- obstacles ---- */
 
 /* The phase follows the copies only when the controller has run. */
@@ -138,6 +143,12 @@ static void evict_pods(struct step *s, struct rollout_machine *m, const struct d
 {
 	const char *why = s->facts->refusal;
 
+	/*
+	 * An evicted pod may be the node's DNS server, and able to run nowhere else. It returns only
+	 * after the gate, so the gate compares with the drained node.
+	 */
+	if (!reboot_may_have_happened(s, m))
+		gate_forget_findings(s);
 	gate_note_workloads(s, pods);
 	s->effects.evictions = value_list();
 	VALUE_FOR(pod, pods) {
@@ -169,7 +180,7 @@ void reboot_drain(struct step *s, struct rollout_machine *m)
 			  facts->refusal != NULL ? facts->refusal : "it is not cordoned yet");
 	else if (value_count(&pods) > 0)
 		evict_pods(s, m, &drain, &pods);
-	else
+	else if (gate_note_findings(s, m))
 		step_move_on(s, m);
 }
 
@@ -194,14 +205,15 @@ static void await_member(struct step *s, struct rollout_machine *m)
 	const struct order_name question = { m, true, ACTION(REBOOT), REBOOT_ASK_ALIVE };
 	const Tripod__V1__Order *o = step_need_order(s, question);
 
-	if (o->state != ORDER(DONE))
+	if (o->state != ORDER(DONE)) {
 		step_wait(s, m, WAIT_STEP, "its store has not caught up");
-	else if (m->node[0] != '\0' && strcmp(o->message, s->facts->node.boot_id) != 0)
-		step_skip(s, m,
-			  arena_printf(s->a, "it has rebooted, but master %s is on another machine",
-				       m->member));
-	else
-		step_move_on(s, m);
+		return;
+	}
+	m->message = "";
+	if (m->node[0] != '\0' && strcmp(o->message, s->facts->node.boot_id) != 0)
+		m->message = arena_printf(
+			s->a, "it has rebooted, but master %s is on another machine", m->member);
+	step_move_on(s, m);
 }
 
 /* A node that was back within its grace period is ready by the status of its former boot. */
@@ -214,6 +226,17 @@ void reboot_return(struct step *s, struct rollout_machine *m)
 		step_wait(s, m, WAIT_STEP, "it is not ready");
 	else if (m->member[0] != '\0')
 		await_member(s, m);
+	else
+		step_move_on(s, m);
+}
+
+/* A machine with a message has rebooted only in part. It counts as skipped, but not before the gate. */
+void reboot_recover(struct step *s, struct rollout_machine *m)
+{
+	if (!gate_await_workloads(s, m))
+		return;
+	if (m->message[0] != '\0')
+		step_skip(s, m, m->message);
 	else
 		step_move_on(s, m);
 }

@@ -48,7 +48,7 @@ enum rollout_wait {
 	WAIT_STEP,
 	WAIT_DRAIN,
 	WAIT_INSTALL,
-	WAIT_FIRST_EXAMINATION, /* It follows WAIT_CLUSTER without progress. */
+	WAIT_FIRST_EXAMINATION,
 	WAIT_EXAMINATION,
 };
 bool step_has_waited(const struct step *s, enum rollout_wait wait);
@@ -85,17 +85,22 @@ void step_assert_orders(const struct step *s);
 
 /* False: the plan waits for the examination. */
 bool gate_note_findings(struct step *s, struct rollout_machine *m);
+void gate_forget_findings(struct step *s); /* They have to be noted again. */
 enum gate_verdict { GATE_WAITS, GATE_OPEN, GATE_SHUT };
 /* Has the machine new findings? Sets the plan's message while it waits, and *ret_why if it is shut. */
 enum gate_verdict gate_judge(struct step *s, struct rollout_machine *m, const char **ret_why);
 void gate_note_workloads(struct step *s, const struct value *pods);
-stage_function gate_verify, gate_recover;
+/* False: the plan waits for a workload, or has stopped. */
+bool gate_await_workloads(struct step *s, struct rollout_machine *m);
+stage_function gate_verify;
 
 /* ---- the kinds: upgrade.c, reboot.c, restart.c ---- */
 
 stage_function upgrade_ask, upgrade_fetch, upgrade_begin, upgrade_change, upgrade_verify;
 bool upgrade_has_backup(struct step *s); /* Otherwise it orders one. */
-stage_function reboot_ask, reboot_begin, reboot_drain, reboot_change, reboot_return;
+stage_function reboot_ask, reboot_begin, reboot_drain, reboot_change, reboot_return, reboot_recover;
+/* For STAGE_DRAINING, to which a resume also returns a machine that has had its order. */
+bool reboot_may_have_happened(const struct step *s, const struct rollout_machine *m);
 const char *reboot_find_obstacle(const struct step *s, const struct rollout_machine *m);
 stage_function restart_ask, restart_begin, restart_change, restart_return;
 

@@ -39,7 +39,7 @@ static const struct {
 			     SM_TO(STAGE_PENDING) | SM_TO(STAGE_DRAINING) | SM_TO(STAGE_DONE) },
 	[STAGE_RETURNING] = { { NULL, reboot_return, restart_return } },
 	[STAGE_VERIFYING] = { { upgrade_verify, gate_verify, gate_verify }, SM_TO(STAGE_CHANGING) },
-	[STAGE_RECOVERING] = { { NULL, gate_recover, NULL } },
+	[STAGE_RECOVERING] = { { NULL, reboot_recover, NULL } },
 };
 
 /* ---- machines ---- */
@@ -146,12 +146,13 @@ void step_skip(struct step *s, struct rollout_machine *m, const char *why)
 	step_move(s, m, STAGE_SKIPPED);
 }
 
-/* A node that could not be drained is uncordoned. */
+/* A node that could not be drained is uncordoned, but not one that has yet to pass the gate. */
 static void end_plan(struct step *s, enum rollout_state state, const char *message)
 {
 	struct rollout_machine *m = s->plan->turn.machine;
 
-	if (m != NULL && m->stage == STAGE_DRAINING)
+	if (m != NULL && m->stage == STAGE_DRAINING &&
+	    (state != ROLLOUT_STOPPED || !reboot_may_have_happened(s, m)))
 		step_move(s, m, STAGE_PENDING);
 	/* After a cancel, only the cordon of a reboot is a reason to wait for a person. */
 	if (state == ROLLOUT_STOPPED && s->plan->state == ROLLOUT_CANCELING &&

@@ -33,6 +33,7 @@ struct rollout_finding {
 struct rollout_examination {
 	const struct rollout_finding *findings;
 	size_t count;
+	const char *gap; /* Why the machine's network and proxy were not tried, or NULL. */
 };
 
 struct rollout_facts {

@@ -14,6 +14,7 @@
 #include "api/server/orders/orders.h"
 #include "api/server/state/machine_report.h"
 #include "api/server/state/stored_objects.h"
+#include "master/machines/machines.h"
 
 static struct value read_object(struct store *s, struct arena *a, const char *key)
 {
@@ -27,6 +28,22 @@ static struct value read_object(struct store *s, struct arena *a, const char *ke
 struct value rollout_read_node(struct store *s, struct arena *a, const char *name)
 {
 	return read_object(s, a, arena_printf(a, KEYS_NODES "%s", name));
+}
+
+struct rollout_machine rollout_add_node(struct store *s, struct arena *a,
+					const struct rollout_machine *m)
+{
+	struct rollout_machine whole = *m;
+	const Tripod__V1__Machine *found;
+	Tripod__V1__MachineList all;
+
+	if (m->node[0] != '\0')
+		return whole;
+	all = machines_read(s, a);
+	found = machines_find(&all, m->member);
+	if (found != NULL)
+		whole.node = found->node;
+	return whole;
 }
 
 /* ---- workloads ---- */

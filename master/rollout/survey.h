@@ -14,5 +14,8 @@
 struct rollout_facts rollout_survey(struct store *s, struct session_table *sessions,
 				    uint64_t now_ms, struct arena *a, const struct rollout *plan);
 struct value rollout_read_node(struct store *s, struct arena *a, const char *name); /* Or null. */
+/* An upgrade names only the member, but its order also replaces the agent, whatever its node is called. */
+struct rollout_machine rollout_add_node(struct store *s, struct arena *a,
+					const struct rollout_machine *m);
 
 #endif

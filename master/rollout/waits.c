@@ -47,6 +47,14 @@ static uint64_t limit_cluster_s(const struct rollout *plan)
 	return max((uint64_t)plan->timeout_s, (uint64_t)CLUSTER_S);
 }
 
+/* It follows the wait for the cluster or for a drain, and the time of that still counts. */
+static uint64_t limit_first_examination_s(const struct rollout *plan)
+{
+	if (plan->turn.machine->stage == STAGE_DRAINING)
+		return (uint64_t)plan->timeout_s + GRACE_MARGIN_S + EXAMINATION_S;
+	return limit_cluster_s(plan) + EXAMINATION_S;
+}
+
 static uint64_t limit_wait_s(const struct step *s, enum rollout_wait wait)
 {
 	const uint64_t timeout_s = s->plan->timeout_s;
@@ -67,7 +75,7 @@ static uint64_t limit_wait_s(const struct step *s, enum rollout_wait wait)
 	case WAIT_INSTALL:
 		return BOOT_S + INSTALL_STEPS * timeout_s;
 	case WAIT_FIRST_EXAMINATION:
-		return limit_cluster_s(s->plan) + EXAMINATION_S;
+		return limit_first_examination_s(s->plan);
 	case WAIT_EXAMINATION:
 		return max(timeout_s, (uint64_t)EXAMINATION_S);
 	case WAIT_STEP:

@@ -7,6 +7,8 @@
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/input/time_window.h"
 #include "api/server/orders/orders.h"
+#include "daemon/health/finding.h"
+#include "master/rollout/examiner.h"
 #include "master/rollout/formats.h"
 #include "master/rollout/step.h"
 #include "tests/lib/test.h"
@@ -187,8 +189,13 @@ TEST(reboots, a_master_with_another_boot_id_than_its_node_has_not_rebooted)
 	answer_orders(ORDER(DONE));
 	orders.order[0]->state = ORDER(DONE);
 	orders.order[0]->message = (char *)"elsewhere";
+	examination.count = 1;
+	settle_plan();
+	CHECK_STR(plan.message, "m1: it has a new finding: its disk fills");
+	examination.count = 0;
 	settle_plan();
 	CHECK_INT(m1.stage, REBOOT_STAGE(SKIPPED));
+	CHECK_STR(m1.message, "it has rebooted, but master m1 is on another machine");
 }
 
 TEST(reboots, a_lost_member_withdraws_an_order_that_is_not_taken)
@@ -464,6 +471,127 @@ TEST(reboots, a_new_finding_stops_them_until_it_is_gone)
 	settle_plan();
 	CHECK_INT(m1.stage, REBOOT_STAGE(REBOOTED));
 	CHECK_STR(find_cordoned(), "n2");
+}
+
+TEST(reboots, an_examination_with_a_gap_counts_neither_before_nor_after)
+{
+	static const char message[] = "m1: it cannot be examined (see --ignore-findings): busy";
+
+	examination.gap = "busy";
+	view.node.is_cordoned = true;
+	start_plan();
+	answer_orders(ORDER(DONE));
+	CHECK_STR(plan.message, message);
+	CHECK(m1.stage == REBOOT_STAGE(PENDING) && effects.examine != NULL);
+	examination.gap = NULL;
+	settle_plan();
+	examination.gap = "busy";
+	boot_first_machine();
+	wait_seconds(600);
+	CHECK_INT(plan.state, REBOOT_STATE(STOPPED));
+	CHECK_STR(plan.message, message);
+}
+
+TEST(reboots, what_the_drain_causes_is_no_new_finding)
+{
+	view.node.pods = parse_yaml("[" POD_OF("ReplicaSet") "]");
+	view.node.is_cordoned = true;
+	start_plan();
+	answer_orders(ORDER(DONE));
+	view.node.pods = value_list();
+	view.examination = NULL;
+	wait_seconds(600 + 300 + 119);
+	CHECK(m1.stage == REBOOT_STAGE(DRAINING) && effects.examine != NULL);
+	view.examination = &examination;
+	examination.count = 1;
+	settle_plan();
+	examination.count = 2;
+	boot_first_machine();
+	CHECK_STR(plan.message, "m1: it has a new finding: its pods reach no others");
+	examination.count = 1;
+	settle_plan();
+	CHECK_INT(m1.stage, REBOOT_STAGE(REBOOTED));
+}
+
+static void stop_at_a_finding(void)
+{
+	order_reboot();
+	examination.count = 1;
+	boot_first_machine();
+	wait_seconds(600);
+	CHECK_INT(plan.state, REBOOT_STATE(STOPPED));
+}
+
+TEST(reboots, a_second_drain_does_not_excuse_a_finding)
+{
+	stop_at_a_finding();
+	view.node.pods = parse_yaml("[" POD_OF("ReplicaSet") "]");
+	send_request(rollout_resume);
+	CHECK_INT(settle_plan(), 1);
+	view.node.pods = value_list();
+	settle_plan();
+	boot_first_machine();
+	CHECK_STR(plan.message, "m1: it has a new finding: its disk fills");
+}
+
+TEST(reboots, a_resume_that_fails_keeps_the_cordon)
+{
+	stop_at_a_finding();
+	view.obstacle = "w is down";
+	send_request(rollout_resume);
+	wait_seconds(600);
+	CHECK_INT(plan.state, REBOOT_STATE(STOPPED));
+	CHECK_STR(find_cordoned(), "m1");
+	send_request(rollout_cancel);
+	CHECK_STR(find_cordoned(), "");
+}
+
+TEST(reboots, a_resume_before_the_return_keeps_the_cordon)
+{
+	order_reboot();
+	answer_orders(ORDER(TAKEN));
+	sights[0].node = DAEMON_DOWN;
+	wait_seconds(600);
+	send_request(rollout_resume);
+	wait_seconds(600);
+	CHECK_INT(plan.state, REBOOT_STATE(STOPPED));
+	CHECK_STR(find_cordoned(), "m1");
+}
+
+TEST(reboots, which_findings_count)
+{
+	static const struct rollout_machine m = { .name = "m", .member = "m", .node = "n" };
+	static const struct {
+		const char *where;
+		enum check_id check;
+		enum finding_level level;
+		bool counts, is_gap;
+	} cases[] = {
+		{ "n", CHECK_PodsCutOff, FINDING_ERROR, true, false },
+		{ FINDING_EVERY_NODE, CHECK_PodsCutOff, FINDING_ERROR, true, false },
+		{ "other", CHECK_PodsCutOff, FINDING_ERROR, false, false },
+		{ "m", CHECK_SafeMode, FINDING_ERROR, true, false },
+		{ "n", CHECK_NodeCordoned, FINDING_WARNING, false, false },
+		{ "n", CHECK_PodNetworkNotProbed, FINDING_SKIPPED, false, false },
+		{ "n", CHECK_NodeNotExamined, FINDING_SKIPPED, true, false },
+		{ "", CHECK_NodeNotExamined, FINDING_SKIPPED, false, true },
+		{ "n", CHECK_APIRefuses, FINDING_ERROR, false, true },
+		{ "other", CHECK_APIRefuses, FINDING_ERROR, false, false },
+		{ "n", CHECK_NodeUnreachable, FINDING_ERROR, true, true },
+		{ "other", CHECK_NodeUnreachable, FINDING_ERROR, false, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct rollout_examination result;
+		struct findings all = { 0 };
+
+		health_findings_add(&arena, &all,
+				    (struct finding){ cases[i].check, cases[i].level,
+						      cases[i].where, "text" });
+		result = examiner_select(&arena, &all, &m);
+		CHECK_INT(result.count, cases[i].counts);
+		CHECK_INT(result.gap != NULL, cases[i].is_gap);
+	}
 }
 
 TEST(reboots, cancel_does_not_wait_for_the_gate)
