@@ -585,9 +585,9 @@ TEST(reboots, which_findings_count)
 		struct rollout_examination result;
 		struct findings all = { 0 };
 
-		health_findings_add(&arena, &all,
-				    (struct finding){ cases[i].check, cases[i].level,
-						      cases[i].where, "text" });
+		health_findings_add(
+			&arena, &all,
+			(struct finding){ cases[i].check, cases[i].level, cases[i].where, "text" });
 		result = examiner_select(&arena, &all, &m);
 		CHECK_INT(result.count, cases[i].counts);
 		CHECK_INT(result.gap != NULL, cases[i].is_gap);
