@@ -173,8 +173,6 @@ api_server_librest_a_SOURCES = \
 	api/server/state/backup_report.h \
 	api/server/state/health_report.c \
 	api/server/state/health_report.h \
-	api/server/state/refusal_report.c \
-	api/server/state/refusal_report.h \
 	api/server/state/member_status.c \
 	api/server/state/member_status.h \
 	api/server/session/node_lease.c \
@@ -530,6 +528,8 @@ $(tests_unit_api_server_check_api_list_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 noinst_LIBRARIES += api/server/libauth.a
 api_server_libauth_a_CPPFLAGS = $(AM_CPPFLAGS) $(LLHTTP_CFLAGS) $(PROTOBUF_C_CFLAGS) $(OPENSSL_CFLAGS)
 api_server_libauth_a_SOURCES = \
+	api/server/state/refusal_report.c \
+	api/server/state/refusal_report.h \
 	api/server/admission/certificates.c \
 	api/server/auth/auth.c \
 	api/server/auth/auth.h \
