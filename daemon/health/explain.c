@@ -6,8 +6,6 @@
  */
 #include "daemon/health/explain.h"
 
-#include "base/mem.h"
-
 #define WORDS_MAX 256
 
 struct cause {
@@ -22,6 +20,8 @@ static const struct cause pull_causes[] = {
 	{ "no space left", "the node's disk is full", "free some space there" },
 	{ "no match for platform|no manifest for", "it is not built for the node's architecture",
 	  "build it for that architecture, or select nodes by kubernetes.io/arch" },
+	{ "registries* is not applied", "the node's file of registries is invalid, and not used",
+	  "correct that file" },
 	{ "schema 1", "it has an obsolete format", "push it again with a current tool" },
 	{ "proxy", "the node's HTTP proxy fails or refuses",
 	  "correct HTTPS_PROXY and NO_PROXY in the agent's environment" },
@@ -38,8 +38,7 @@ static const struct cause pull_causes[] = {
 	{ "toomanyrequests|too many requests|: 429|rate limit",
 	  "the registry limits the rate of pulls",
 	  "log in to it, or use a mirror; see the setting 'registries'" },
-	{ "resolve host|no such host|resolving timed out",
-	  "the node cannot resolve the registry's name",
+	{ "resolve host|no such host|resolving timed out", EXPLAIN_REGISTRY_UNKNOWN,
 	  "check the name and the node's resolv.conf; nodes do not know the names of Services" },
 	{ "access denied|authorization|unauthorized|: 401|: 403|denied",
 	  "the registry wants a valid login, or has no such repository",
@@ -48,7 +47,7 @@ static const struct cause pull_causes[] = {
 	  "correct the name or tag, or push the image" },
 	{ "failed to connect|couldn't connect|connection refused|timed out|timeout|unreachable|no "
 	  "route",
-	  "the node does not reach the registry",
+	  EXPLAIN_REGISTRY_SILENT,
 	  "start the registry, and check firewalls, proxy and the mirrors of the setting "
 	  "'registries'" },
 	{ "unexpected status", "the registry or its mirror answers with an error",
@@ -92,8 +91,11 @@ static const struct cause start_causes[] = {
 	{ "too many open files|inotify", "the node is out of open files or inotify instances",
 	  "raise fs.inotify.max_user_instances or fs.file-max there" },
 	{ "no space left", "a disk of the node is full", "free some space there" },
-	{ "read-only file system", "a mount point cannot be created in a read-only volume",
+	{ "rootfs*read-only file system|mountpoint*read-only file system",
+	  "a mount point cannot be created in a read-only volume",
 	  "do not nest it in a ConfigMap or Secret; use a projected volume" },
+	{ "read-only file system", "a disk of the node is read-only",
+	  "look for disk errors in dmesg there, then repair and mount it again" },
 	{ "seccomp|apparmor", "the node lacks its security profile",
 	  "install the profile on each node" },
 	{ "address already in use", "its port is taken on the node", "choose another hostPort" },
@@ -236,6 +238,21 @@ static const struct cause webhook_causes[] = {
 	{ 0 },
 };
 
+static const struct cause daemon_causes[] = {
+	{ "cannot assign requested address|has no address", "its machine no longer has its address",
+	  "give the machine that address again, or run 'tripod address update' there" },
+	{ "address already in use", "another program has its port",
+	  "stop that program; 'ss -ltnp' names it" },
+	{ "no space left|disk quota exceeded", "its disk is full", "free some space there" },
+	{ "read-only file system|input/output error", "its disk has failed or is read-only",
+	  "look for disk errors in dmesg, then repair and mount it again" },
+	{ "damaged|corrupt|malformed|not a database", "its data is damaged",
+	  "check its disk; for a master without others, see 'tripod backup restore'" },
+	{ "permission denied|operation not permitted", "it lacks a permission",
+	  "check the owner and mode of its files, and SELinux or AppArmor" },
+	{ 0 },
+};
+
 /* `pattern` has no '|'. */
 static bool matches_pattern(const char *message, char *pattern)
 {
@@ -271,10 +288,29 @@ struct explanation explain_message(enum message_kind kind, const char *message)
 		[MESSAGE_OF_EVICTION] = eviction_causes,
 		[MESSAGE_OF_AUTOSCALER] = autoscaler_causes,
 		[MESSAGE_OF_WEBHOOK] = webhook_causes,
+		[MESSAGE_OF_DAEMON] = daemon_causes,
 	};
 
 	for (const struct cause *row = tables[kind]; row->words != NULL; row++)
 		if (matches_row(message, row))
 			return (struct explanation){ row->text, row->advice };
 	return (struct explanation){ NULL, NULL };
+}
+
+/* The other lines are those of the service manager. */
+const char *explain_find_last_words(struct arena *a, const char *log)
+{
+	char *rest = arena_strdup(a, log);
+	const char *words = "";
+
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const struct bytes text = BYTES_STR(line);
+
+		if (bytes_has_prefix(text, BYTES_STR("tripod master: ")) ||
+		    bytes_has_prefix(text, BYTES_STR("tripod agent: ")))
+			words = strchr(line, ':') + strlen(": ");
+		else if (bytes_has_prefix(text, BYTES_STR("ts=")) || line[0] == '{')
+			words = "";
+	}
+	return words;
 }

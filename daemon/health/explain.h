@@ -3,12 +3,17 @@
 #ifndef DAEMON_HEALTH_EXPLAIN_H
 #define DAEMON_HEALTH_EXPLAIN_H
 
+#include "base/mem.h"
+
 /* Why something fails, as a clause that can follow "because". Both are NULL if that is not known. */
 struct explanation {
 	const char *text, *advice;
 };
 
-#define EXPLAIN_UNRESOLVED "it cannot resolve a name" /* A judge may know more about this cause. */
+/* A judge may know more about these causes. */
+#define EXPLAIN_UNRESOLVED       "it cannot resolve a name"
+#define EXPLAIN_REGISTRY_UNKNOWN "the node cannot resolve the registry's name"
+#define EXPLAIN_REGISTRY_SILENT  "the node does not reach the registry"
 
 enum message_kind {
 	MESSAGE_OF_PULL,
@@ -19,8 +24,11 @@ enum message_kind {
 	MESSAGE_OF_EVICTION,
 	MESSAGE_OF_AUTOSCALER,
 	MESSAGE_OF_WEBHOOK,
+	MESSAGE_OF_DAEMON, /* Why a master or an agent has ended, or cannot do its work. */
 };
 /* The texts are constant, so they never quote the message. */
 struct explanation explain_message(enum message_kind kind, const char *message);
+/* The error with which a daemon has ended, if its log has no later record; otherwise "". */
+const char *explain_find_last_words(struct arena *a, const char *log);
 
 #endif

@@ -104,6 +104,8 @@ void judge_certificate(struct judge *j, enum check_id check, const char *machine
 /* `disk`: path, bytes, freeBytes, inodes, freeInodes. *ret_text says what is short. (judge_machines.c) */
 enum finding_level judge_rate_disk(const struct judge *j, const struct value *disk,
 				   const char **ret_text);
+/* Reports the last words of a daemon ("master" or "agent"), and returns whether any are known. */
+bool judge_ended_daemon(struct judge *j, enum check_id check, const char *daemon, const char *name);
 void judge_machine(struct judge *j, const char *name, const struct value *machine);
 /* What is known of a machine's firewalls, before the general advice. (judge_network.c) */
 const char *judge_suspect_firewall(const struct judge *j, const struct value *machine,

@@ -5,6 +5,7 @@
  * unreachable one. [fields: unchecked]
  */
 #include "api/machinery/tripod/load_balancer.h"
+#include "api/machinery/tripod/node_tunnel.h"
 #include "base/ip.h"
 #include "daemon/health/judge.h"
 
@@ -80,6 +81,42 @@ static void judge_route(struct judge *j, const struct value *m, const struct val
 		      "move that network, or create the cluster with other ranges", .part = to);
 }
 
+static bool has_address(const struct value *m, const struct ip *wanted)
+{
+	struct cidr own;
+
+	VALUE_FOR(text, value_get(m, "subnets"))
+		if (cidr_parse(value_bytes(text), &own) && ip_eq(&own.ip, wanted))
+			return true;
+	return false;
+}
+
+/* No probe shows this: a machine hears no answer of its own, and the hardware is no stranger's. */
+static void judge_stolen_address(struct judge *j, const char *name)
+{
+	const char *address = health_node_address(j->a, judge_find(j, "nodes", "", name));
+	struct ip ip;
+
+	if (!ip_parse(BYTES_STR(address), &ip))
+		return;
+	VALUE_FOR(other, value_get(j->facts, "machines")) {
+		const char *thief = judge_text(j, other, "name");
+		const struct value *node = judge_find(j, "nodes", "", thief);
+
+		/* Two Nodes with one address have their own finding. Sites behind NAT are apart. */
+		if (!has_address(other, &ip) || node_uses_tunnel(node) ||
+		    strcmp(health_node_address(j->a, node), address) == 0)
+			continue;
+		JUDGE(j, AddressTaken, ERROR, name,
+		      arena_printf(j->a, "the node %s also has its address %s", thief, address),
+		      arena_printf(j->a,
+				   "remove it from the interface %s there, and correct what has "
+				   "added it, such as kube-vip or keepalived",
+				   judge_text(j, other, "device")));
+		judge_blame(j, "node", name);
+	}
+}
+
 void judge_addresses(struct judge *j)
 {
 	VALUE_FOR(m, value_get(j->facts, "machines")) {
@@ -88,6 +125,8 @@ void judge_addresses(struct judge *j)
 
 		VALUE_FOR(route, value_get(m, "routes"))
 			judge_route(j, m, route);
+		if (!node_uses_tunnel(judge_find(j, "nodes", "", name)))
+			judge_stolen_address(j, name);
 		/* If the machine has not told its own, one of them may be that. */
 		if (strangers.len <= (value_get(m, "hardware") == NULL ? 1u : 0u))
 			continue;

@@ -51,6 +51,18 @@ static struct explanation explain_pull_secrets(const struct judge *j, const stru
 	return (struct explanation){ NULL, NULL };
 }
 
+/* A mirror for the host without its port, or for another spelling of it, is silently unused. */
+static const char *advise_mirror(const struct judge *j, const char *advice, const char *message,
+				 const char *registry)
+{
+	if (strpbrk(registry, ".:") == NULL || strstr(message, "; mirror ") != NULL)
+		return advice;
+	return arena_printf(j->a,
+			    "%s; no mirror was tried: in 'registries', one would need exactly the "
+			    "name %s",
+			    advice, registry);
+}
+
 static void report_pull(struct judge *j, const struct value *pod, const struct value *c)
 {
 	const char *image = judge_text(j, c, "image"),
@@ -69,6 +81,9 @@ static void report_pull(struct judge *j, const struct value *pod, const struct v
 		why = of_secrets;
 	/* Pulls from one registry mostly fail for one reason. */
 	f.cause = strchr(image, '/') != NULL ? arena_strndup(j->a, image, strcspn(image, "/")) : "";
+	if (why.text != NULL && (strcmp(why.text, EXPLAIN_REGISTRY_UNKNOWN) == 0 ||
+				 strcmp(why.text, EXPLAIN_REGISTRY_SILENT) == 0))
+		why.advice = advise_mirror(j, why.advice, message, f.cause);
 	judge_report_pod(j, pod, judge_because(j, f, why));
 }
 

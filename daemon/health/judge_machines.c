@@ -84,7 +84,9 @@ static void judge_test(struct judge *j, const char *name, const struct value *te
 		return;
 	if (rule != NULL && (is_error || rule->warns)) {
 		JUDGE_AS(j, MachineTest, is_error ? FINDING_ERROR : FINDING_WARNING, name, text,
-			 advice, .subject = subject, .part = subject);
+			 advice, .subject = subject, .part = subject,
+			 .is_effect = strcmp(subject, "certificate") == 0 &&
+				      judge_has_error(j, "clock"));
 		judge_blame(j, is_error && rule->stops_pods ? "node" : subject, name);
 	} else if (is_error && strcmp(subject, "configuration") == 0) {
 		JUDGE(j, ConfigurationInvalid, ERROR, name,
@@ -133,6 +135,37 @@ void judge_machine(struct judge *j, const char *name, const struct value *m)
 	      "check the CNI plugins, and whether the node's podCIDR has free addresses",
 	      judge_text(j, m, "pod.problem"));
 	judge_blame(j, "node", name);
+}
+
+/* ---- daemons that have ended ---- */
+
+static const char *find_last_words(const struct judge *j, const char *daemon, const char *name)
+{
+	static const char *const sources[] = { "local", "machines" };
+	const char *name_key = strcmp(daemon, "master") == 0 ? "master" : "name";
+
+	for (size_t i = 0; i < ARRAY_SIZE(sources); i++)
+		VALUE_FOR(m, value_get(j->facts, sources[i]))
+			if (value_is(value_get(m, name_key), name))
+				return judge_text(j, m, arena_printf(j->a, "%sLastWords", daemon));
+	return "";
+}
+
+bool judge_ended_daemon(struct judge *j, enum check_id check, const char *daemon, const char *name)
+{
+	const char *words = find_last_words(j, daemon, name);
+	const struct finding f = { check,
+				   FINDING_ERROR,
+				   name,
+				   arena_printf(j->a, "the %s has ended with an error", daemon),
+				   "remove the cause, and start it again",
+				   words,
+				   words };
+
+	if (words[0] == '\0')
+		return false;
+	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_DAEMON, words)));
+	return true;
 }
 
 /* ---- files of the masters ---- */

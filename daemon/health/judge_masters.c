@@ -53,7 +53,14 @@ static void judge_silence(struct judge *j, const struct value *m)
 	const struct value *asked = server != NULL ? server : m;
 	const char *why = judge_text(j, asked, "why");
 
-	if (strstr(why, "certificate") != NULL)
+	/* A master renews its certificate by its own clock, so at that time it is valid. */
+	if (strstr(why, "is refused: certificate has expired") != NULL ||
+	    strstr(why, "is refused: certificate is not yet valid") != NULL)
+		JUDGE(j, ClockOff, ERROR, judge_text(j, asked, "name"),
+		      "its clock and that of this machine differ so much that its certificate is "
+		      "refused",
+		      "compare 'date' on both, correct the clock, and restart the master", why);
+	else if (strstr(why, "certificate") != NULL)
 		JUDGE(j, CertificateInvalid, ERROR, NULL,
 		      "this machine and the masters do not accept each other's certificates",
 		      "check the clocks, and copy admin.conf from a master again", why);
@@ -76,6 +83,8 @@ static void judge_no_leader(struct judge *j, const struct value *members)
 	VALUE_FOR(m, members) {
 		const char *name = judge_text(j, m, "name");
 
+		if (is_down(m) && judge_ended_daemon(j, CHECK_NoMajority, "master", name))
+			continue;
 		if (up == 0)
 			judge_silence(j, m);
 		else if (has_no_data(m))
@@ -129,11 +138,27 @@ static struct explanation explain_absence(const struct judge *j, const struct va
 			"is connected to the leader, but its API does not answer",
 			"open the API's port (6443/TCP)"
 		};
+	if (strstr(judge_text(j, m, "why"), "refused") != NULL)
+		return (struct explanation){
+			"the machine is up, but its master does not run",
+			"start it; if it ends again, 'tripod doctor' there names the cause"
+		};
 	return (struct explanation){
 		"is down or cut off; the others still have a majority",
-		"start the machine and its master; 'tripod check' there finds what prevents that; "
-		"if it is gone for good, run 'tripod machines remove'"
+		"start the machine and its master; if it has got another address, run 'tripod "
+		"address update' there; if it is gone for good, run 'tripod machines remove'"
 	};
+}
+
+static void report_absence(struct judge *j, const struct value *members, const struct value *m,
+			   const char *subject)
+{
+	const struct explanation absence = explain_absence(j, members, m);
+	const char *name = judge_text(j, m, "name");
+
+	if (!judge_ended_daemon(j, CHECK_MemberLost, "master", name))
+		JUDGE(j, MemberLost, ERROR, name, absence.text, absence.advice,
+		      judge_text(j, m, "why"), .subject = subject);
 }
 
 /* Returns whether the member takes part. */
@@ -141,11 +166,9 @@ static bool judge_contact(struct judge *j, const struct value *members, const st
 {
 	const char *name = judge_text(j, m, "name");
 	const char *subject = value_true(value_get(m, "witness")) ? "witness" : "master";
-	const struct explanation absence = explain_absence(j, members, m);
 
 	if (is_down(m))
-		JUDGE(j, MemberLost, ERROR, name, absence.text, absence.advice,
-		      judge_text(j, m, "why"), .subject = subject);
+		report_absence(j, members, m, subject);
 	else if (has_role(m, "removed"))
 		JUDGE(j, MemberRemoved, ERROR, name, "was removed from the cluster, but runs",
 		      "switch it off, or run 'tripod reset' there", .subject = subject);

@@ -143,11 +143,33 @@ static void fill_mesh(struct mesh *m)
 			m->faults[from * m->count + to] = (uint8_t)find_fault(m, from, to);
 }
 
+/* A probe to another node that has not left by the interface at which that node's packets arrive. */
+static const struct value *find_other_way_back(const struct judge *j, const struct value *machine)
+{
+	VALUE_FOR(probe, value_get(machine, "probes"))
+		if (value_is(value_get(probe, "type"), "host") &&
+		    judge_find(j, "nodes", "", judge_text(j, probe, "target")) != NULL &&
+		    value_get(probe, "device") != NULL &&
+		    !value_same_text(probe, machine, "device") &&
+		    !bytes_has_prefix(value_get_bytes(probe, "device"), BYTES_STR("tripod-")))
+			return probe;
+	return NULL;
+}
+
 const char *judge_suspect_firewall(const struct judge *j, const struct value *machine,
 				   const char *advice)
 {
 	const char *name = judge_text(j, machine, "name");
+	const struct value *detour = find_other_way_back(j, machine);
 
+	if (detour != NULL && value_true(value_get(machine, "checksReversePath")))
+		return arena_printf(
+			j->a,
+			"%s has its address on %s, but answers %s through %s, so its strict "
+			"rp_filter drops their packets: correct the route ('ip route get "
+			"%s'), or set rp_filter to 2",
+			name, judge_text(j, machine, "device"), judge_text(j, detour, "target"),
+			judge_text(j, detour, "device"), judge_text(j, detour, "address"));
 	VALUE_FOR(check, value_get(machine, "checks"))
 		if (value_is(value_get(check, "subject"), "firewall") &&
 		    !value_is(value_get(check, "level"), "ok"))
@@ -166,7 +188,8 @@ const char *judge_suspect_firewall(const struct judge *j, const struct value *ma
 static const struct value *find_detour(const struct value *machine)
 {
 	VALUE_FOR(probe, value_get(machine, "probes"))
-		if (judge_probe_failed(probe) && value_get(probe, "device") != NULL &&
+		if (value_is(value_get(probe, "type"), "echo") && judge_probe_failed(probe) &&
+		    value_get(probe, "device") != NULL &&
 		    !value_same_text(probe, machine, "device") &&
 		    !bytes_has_prefix(value_get_bytes(probe, "device"), BYTES_STR("tripod-")))
 			return probe;

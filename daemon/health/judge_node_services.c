@@ -80,22 +80,91 @@ static bool is_in_range(const struct value *range, const struct value *address)
 	       ip_parse(value_bytes(address), &ip) && cidr_has(&net, &ip);
 }
 
-static const char *describe_upstream(const struct judge *j, const struct value *m)
+/* The node takes such an address for one of the cluster. NULL: it is in no such range. */
+static const char *name_cluster_range(const struct judge *j, const struct value *m,
+				      const struct value *address)
 {
+	if (is_in_range(value_path(m, "network.serviceCIDR"), address))
+		return "Services";
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (is_in_range(value_path(node, "spec.podCIDR"), address))
+			return "pods";
+	return NULL;
+}
+
+/* A further interface may well lead to a server, but one of pods or containers does not. */
+static bool is_virtual_device(struct bytes device)
+{
+	static const char *const prefixes[] = { "veth", "cni", "docker", "br-", "virbr" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++)
+		if (bytes_has_prefix(device, BYTES_STR(prefixes[i])))
+			return true;
+	return false;
+}
+
+/* What the node itself does wrong with the packets for a silent server. */
+static struct explanation explain_way_to_server(const struct judge *j, const struct value *m,
+						const struct value *server)
+{
+	const char *address = value_cstr(j->a, server), *range = name_cluster_range(j, m, server);
+	const struct value *probe = judge_find_probe(m, "resolver", address);
+	const char *device = judge_text(j, probe, "device");
+
+	if (range != NULL)
+		return (struct explanation){
+			arena_printf(j->a, "the upstream server %s is in the range of %s", address,
+				     range),
+			"if the machines' network overlaps that range, move the network, or create "
+			"the cluster with other ranges; otherwise correct the node's resolv.conf"
+		};
+	if (judge_probe_failed(probe) && is_virtual_device(BYTES_STR(device)))
+		return (struct explanation){
+			arena_printf(j->a,
+				     "a route of the node leads the upstream server %s to %s, an "
+				     "interface of pods or containers",
+				     address, device),
+			arena_printf(j->a,
+				     "delete that route ('ip route get %s'), and keep connman, "
+				     "dhcpcd and NetworkManager off such interfaces",
+				     address)
+		};
+	return (struct explanation){ NULL, NULL };
+}
+
+static struct explanation explain_upstream(const struct judge *j, const struct value *m)
+{
+	static const char advice[] =
+		"check the servers in the node's resolv.conf, and 'forward' in the setting 'dns'";
 	const struct value *servers = value_get(m, "resolvers");
 
 	if (servers == NULL || health_forwards_all(j->a, j->facts))
-		return "no upstream server answers";
+		return (struct explanation){ "no upstream server answers", advice };
 	if (servers->len == 0)
-		return "the node's resolv.conf names no upstream server";
-	VALUE_FOR(server, servers)
-		if (is_in_range(value_path(m, "network.serviceCIDR"), server))
-			return arena_printf(j->a,
-					    "the upstream server %s is in the range of Services",
-					    value_cstr(j->a, server));
-	return arena_printf(j->a, "no upstream server (%s) gives an answer%s",
-			    health_join_names(j->a, servers),
-			    lacks_default_route(m) ? ", and the node has no default route" : "");
+		return (struct explanation){ "the node's resolv.conf names no upstream server",
+					     advice };
+	VALUE_FOR(server, servers) {
+		const struct explanation why = explain_way_to_server(j, m, server);
+
+		if (why.text != NULL)
+			return why;
+	}
+	return (struct explanation){
+		arena_printf(j->a, "no upstream server (%s) gives an answer%s",
+			     health_join_names(j->a, servers),
+			     lacks_default_route(m) ? ", and the node has no default route" : ""),
+		advice
+	};
+}
+
+static void report_upstream(struct judge *j, const char *name, const struct value *m)
+{
+	const struct explanation why = explain_upstream(j, m);
+
+	JUDGE(j, UpstreamDNSDown, WARNING, name,
+	      arena_printf(j->a, "pods cannot resolve names outside the cluster, since %s",
+			   why.text),
+	      why.advice);
 }
 
 /* Returns whether pods resolve names outside the cluster. */
@@ -107,13 +176,7 @@ static bool judge_zones(struct judge *j, const char *name, const struct value *m
 		if (!has_type(probe, "zone") || !judge_probe_failed(probe))
 			continue;
 		if (strcmp(zone, ".") == 0)
-			JUDGE(j, UpstreamDNSDown, WARNING, name,
-			      arena_printf(
-				      j->a,
-				      "pods cannot resolve names outside the cluster, since %s",
-				      describe_upstream(j, m)),
-			      "check the servers in the node's resolv.conf, and 'forward' in the "
-			      "setting 'dns'");
+			report_upstream(j, name, m);
 		else
 			JUDGE(j, UpstreamDNSDown, WARNING, name,
 			      "the servers of a forwarded domain do not answer",

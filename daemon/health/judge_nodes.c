@@ -34,6 +34,8 @@ static void judge_lost(struct judge *j, const char *name, const struct value *m)
 		BLAME_NODE(j, NodeLost, name, "the agent runs, but reaches no master",
 			   "open its way to the masters (6443/TCP), and check 'masters' in its "
 			   "file");
+	else if (judge_ended_daemon(j, CHECK_NodeLost, "agent", name))
+		judge_blame(j, "node", name);
 	else if (is_seen_as(j, name, "refused") || strstr(error, "refused") != NULL)
 		BLAME_NODE(j, NodeLost, name, "the machine is up, but its agent does not run",
 			   "start it ('systemctl start tripod-agent'); if it ends again, run "

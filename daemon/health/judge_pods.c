@@ -66,6 +66,16 @@ void judge_report_pod(struct judge *j, const struct value *pod, struct finding f
 	judge_add(j, f);
 }
 
+static bool wants_blamed_node(const struct judge *j, const struct value *pod)
+{
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (!value_empty(value_path(node, "spec.taints")) &&
+		    judge_has_labels(value_path(pod, "spec.nodeSelector"), metadata_labels(node)) &&
+		    judge_is_blamed(j, "node", metadata_name(j->a, node)))
+			return true;
+	return false;
+}
+
 static void judge_unscheduled(struct judge *j, const struct value *pod)
 {
 	const struct value *condition = condition_find(value_get(pod, "status"), "PodScheduled");
@@ -83,8 +93,9 @@ static void judge_unscheduled(struct judge *j, const struct value *pod)
 		f.advice = "start its scheduler, or correct schedulerName";
 		f.detail = judge_text(j, pod, "spec.schedulerName");
 	}
-	/* A lost node has a taint. */
-	f.is_effect = judge_has_error(j, "node") && strstr(message, "taint") != NULL;
+	/* A node that is lost or under pressure has a taint. */
+	f.is_effect = strstr(message, "taint") != NULL &&
+		      (judge_has_error(j, "node") || wants_blamed_node(j, pod));
 	judge_report_pod(j, pod, judge_because(j, f, judge_explain_unscheduled(j, pod, message)));
 }
 
@@ -141,7 +152,7 @@ static void judge_unready(struct judge *j, const struct value *pod)
 		why = explain_message(MESSAGE_OF_START, message);
 	} else if (why.text != NULL) {
 		f.detail = arena_printf(j->a, "%s\n%s", words, message);
-	} else {
+	} else if (!judge_is_blamed(j, "node", judge_text(j, pod, "spec.nodeName"))) {
 		f.text = "runs, but fails its readiness probe";
 		why = explain_message(MESSAGE_OF_PROBE, message);
 	}

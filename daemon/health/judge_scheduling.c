@@ -6,6 +6,10 @@
  */
 #include "daemon/health/judge.h"
 
+#define LACKS_LABELS      "no usable node has the labels of its nodeSelector or affinity"
+#define LACKS_TOLERATION  "it does not tolerate the taints of the nodes"
+#define TOLERATION_ADVICE "add a toleration, or remove the taint"
+
 /* In the reverse order of the filters. */
 static const struct {
 	const char *words;
@@ -55,12 +59,8 @@ static const struct {
 	{ "free ports",
 	  { "other pods have its hostPort on the nodes",
 	    "use a Service instead, or lower replicas and maxSurge" } },
-	{ "node affinity/selector",
-	  { "no usable node has the labels of its nodeSelector or affinity",
-	    "label a node, or correct the pod" } },
-	{ "untolerated taint",
-	  { "it does not tolerate the taints of the nodes",
-	    "add a toleration, or remove the taint" } },
+	{ "node affinity/selector", { LACKS_LABELS, "label a node, or correct the pod" } },
+	{ "untolerated taint", { LACKS_TOLERATION, TOLERATION_ADVICE } },
 	{ "were unschedulable", { "the nodes are cordoned", "run 'kubectl uncordon'" } },
 };
 
@@ -112,6 +112,10 @@ struct explanation judge_explain_unscheduled(const struct judge *j, const struct
 	if (why.text == NULL || strstr(message, "untolerated taint") == NULL)
 		return why;
 	taints = list_taints(j, pod);
+	/* A node has the labels, and the filter for taints has come first. */
+	if (taints.len > 0 && strcmp(why.text, LACKS_LABELS) == 0 &&
+	    value_path(pod, "spec.affinity.nodeAffinity") == NULL)
+		why = (struct explanation){ LACKS_TOLERATION, TOLERATION_ADVICE };
 	if (taints.len > 0)
 		why.text = arena_printf(j->a, "%s; nodes that it could use have the taint %s",
 					why.text, health_join_names(j->a, &taints));

@@ -2,6 +2,8 @@
 /* io: the facts of a machine for `tripod doctor`, with the findings of `tripod check`. [fields: unchecked] */
 #include "workers/diagnosis/examine.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -19,6 +21,7 @@
 #include "daemon/client/terminal.h"
 #include "cli/support/allowed.h"
 #include "daemon/config/config_file.h"
+#include "daemon/health/explain.h"
 #include "daemon/host.h"
 #include "master/manifests/manifest.h"
 #include "net/tls/tls.h"
@@ -27,7 +30,23 @@
 #define PROGRAM_MS  5000
 #define LOG_BYTES   ((size_t)256 << 10)
 
-static void add_disk(struct arena *a, const char *dir, struct value *disks)
+/*
+ * After an error, ext4 (since Linux 6.15) and XFS refuse writes although their mount still says "rw".
+ * They also refuse to open a file for writing, which changes nothing on a disk that works.
+ */
+static bool refuses_writes(struct arena *a, const char *dir, const char *file)
+{
+	scoped_fd fd = -1;
+
+	if (file == NULL)
+		return false;
+	fd = open(arena_printf(a, "%s/%s", dir, file),
+		  O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	return fd < 0 && (errno == EROFS || errno == EIO);
+}
+
+/* `file`: one that the directory always has, or NULL. */
+static void add_disk(struct arena *a, const char *dir, const char *file, struct value *disks)
 {
 	struct disk_space disk;
 
@@ -39,7 +58,8 @@ static void add_disk(struct arena *a, const char *dir, struct value *disks)
 			       { "freeBytes", value_int((int64_t)disk.available) },
 			       { "inodes", value_int((int64_t)disk.inodes) },
 			       { "freeInodes", value_int((int64_t)disk.inodes_free) },
-			       { "readOnly", value_bool(disk.is_read_only) }));
+			       { "readOnly",
+				 value_bool(disk.is_read_only || refuses_writes(a, dir, file)) }));
 }
 
 /* The nftables tables of other programs that drop or reject any packet. */
@@ -66,7 +86,7 @@ static struct value list_filters(struct arena *a)
 }
 
 /* The log is beside the data directory without a service manager, and in /var/log with OpenRC. */
-static struct value read_log(struct arena *a, const char *daemon, const char *dir)
+static const char *read_log(struct arena *a, const char *daemon, const char *dir)
 {
 	const char *const argv[] = { "journalctl",
 				     "--quiet",
@@ -85,12 +105,33 @@ static struct value read_log(struct arena *a, const char *daemon, const char *di
 	if (text[0] == '\0')
 		text = host_tail(a, arena_printf(a, "/var/log/tripod-%s.log", daemon), LOG_BYTES);
 	if (text[0] != '\0')
-		return value_str(allowed_log(a, BYTES_STR(text)));
+		return text;
 	err_free(
 		program_run((struct program){ argv, .streams = PROGRAM_QUIET,
 					      .output_max = INPUT_BYTES, .timeout_ms = PROGRAM_MS },
 			    &journal, NULL));
-	return value_str(allowed_log(a, buf_bytes(&journal)));
+	return arena_text(a, buf_bytes(&journal));
+}
+
+/* Adds DAEMONLog if that is wanted, and DAEMONLastWords if the daemon has ended with an error. */
+static void describe_log(struct arena *a, const char *daemon, const char *file, const char *dir,
+			 bool with_log, struct value *facts)
+{
+	const char *log;
+	bool is_running;
+
+	if (!config_file_exists(file))
+		return;
+	is_running = check_is_running(file);
+	if (is_running && !with_log)
+		return;
+	log = read_log(a, daemon, dir);
+	if (with_log)
+		value_set_str(a, facts, arena_printf(a, "%sLog", daemon),
+			      allowed_log(a, BYTES_STR(log)));
+	if (!is_running)
+		value_set_nonempty(a, facts, arena_printf(a, "%sLastWords", daemon),
+				   explain_find_last_words(a, log));
 }
 
 static struct value list_manifests(struct arena *a, const char *dir)
@@ -122,9 +163,9 @@ static void describe_agent(struct arena *a, const struct config_agent *agent, st
 
 	value_set(a, facts, "network", value_copy_deep(a, &network));
 	value_set(a, facts, "agentFile", allowed_settings(a, &agent->values));
-	add_disk(a, agent->dir, value_need_list(a, facts, "disks"));
-	add_disk(a, agent->local_path, value_need_list(a, facts, "disks"));
-	add_disk(a, agent->pod_logs, value_need_list(a, facts, "disks"));
+	add_disk(a, agent->dir, "agent.format", value_need_list(a, facts, "disks"));
+	add_disk(a, agent->local_path, NULL, value_need_list(a, facts, "disks"));
+	add_disk(a, agent->pod_logs, NULL, value_need_list(a, facts, "disks"));
 	examine_link(a, agent, facts);
 }
 
@@ -159,17 +200,15 @@ void examine_files(struct arena *a, struct check *c, bool with_logs, struct valu
 	if (c->master != NULL) {
 		value_set_str(a, facts, "master", arena_strdup(a, c->master->self->name));
 		value_set(a, facts, "masterFile", allowed_settings(a, &c->master->values));
-		add_disk(a, c->master->dir, value_need_list(a, facts, "disks"));
+		add_disk(a, c->master->dir, "master.format", value_need_list(a, facts, "disks"));
 		if (!c->master->self->witness)
 			value_set(a, facts, "manifests",
 				  list_manifests(a, c->master->manifests ?: ""));
 	}
-	if (with_logs && config_file_exists(c->agent_file))
-		value_set(a, facts, "agentLog",
-			  read_log(a, "agent", c->agent != NULL ? c->agent->dir : NULL));
-	if (with_logs && config_file_exists(c->master_file))
-		value_set(a, facts, "masterLog",
-			  read_log(a, "master", c->master != NULL ? c->master->dir : NULL));
+	describe_log(a, "agent", c->agent_file, c->agent != NULL ? c->agent->dir : NULL, with_logs,
+		     facts);
+	describe_log(a, "master", c->master_file, c->master != NULL ? c->master->dir : NULL,
+		     with_logs, facts);
 	value_set(a, facts, "checks", check_describe(a, c));
 }
 

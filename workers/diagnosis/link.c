@@ -22,15 +22,17 @@
 #include "daemon/config/config.h"
 #include "workers/diagnosis/examine.h"
 
-#define RESOLVED_CONF "/run/systemd/resolve/resolv.conf"
-#define RESOLV_BYTES  (64 << 10)
-#define ROUTES_BYTES  (1 << 20)
-#define ROUTES_MAX    256
-#define SERVERS_MAX   3
-#define SEARCHES_MAX  6
-#define ARP_ROUNDS    2
-#define ARP_ROUND_MS  150
-#define OWNERS_MAX    4
+#define RESOLVED_CONF    "/run/systemd/resolve/resolv.conf"
+#define RESOLV_BYTES     (64 << 10)
+#define ROUTES_BYTES     (1 << 20)
+#define SYSCTL_BYTES     64
+#define RP_FILTER_STRICT 1
+#define ROUTES_MAX       256
+#define SERVERS_MAX      3
+#define SEARCHES_MAX     6
+#define ARP_ROUNDS       2
+#define ARP_ROUND_MS     150
+#define OWNERS_MAX       4
 
 /* Of /proc/net/route. */
 enum { ROUTE_DEVICE, ROUTE_TO, ROUTE_MASK = 7, ROUTE_COLUMNS };
@@ -151,6 +153,12 @@ static struct value list_routes(struct arena *a)
 	return list;
 }
 
+static int read_rp_filter(struct arena *a, const char *device)
+{
+	return atoi(file_read_text(
+		a, arena_printf(a, "/proc/sys/net/ipv4/conf/%s/rp_filter", device), SYSCTL_BYTES));
+}
+
 void examine_link(struct arena *a, const struct config_agent *agent, struct value *facts)
 {
 	const char *device = find_device(a, agent);
@@ -163,6 +171,9 @@ void examine_link(struct arena *a, const struct config_agent *agent, struct valu
 		return;
 	value_set_str(a, facts, "device", device);
 	value_set(a, facts, "mtu", value_int(examine_read_mtu(device)));
+	value_set(a, facts, "checksReversePath",
+		  value_bool(max(read_rp_filter(a, "all"), read_rp_filter(a, device)) ==
+			     RP_FILTER_STRICT));
 	value_set(a, facts, "subnets", list_subnets(a, device));
 	value_set(a, facts, "hardware", list_hardware(a, device, &link));
 }

@@ -389,8 +389,10 @@ struct err *examine_run_probes(struct arena *a, const struct value *input, struc
 		p->type = find_type(value_at(all.wanted, i));
 		if (types[p->type].is_of_machine)
 			start_probe(&all, i, p);
-		if (p->type == PROBE_ECHO)
+		if (p->type == PROBE_ECHO || p->type == PROBE_HOST)
 			find_route(value_at(value_get(input, "allowed"), i), p);
+		else if (p->type == PROBE_RESOLVER)
+			find_route(value_get(value_at(all.wanted, i), "target"), p);
 	}
 	if (value_path(input, "pod.addresses") != NULL &&
 	    setns(DIAGNOSIS_NETNS_FD, CLONE_NEWNET) != 0)

@@ -27,6 +27,24 @@
 	"{name: " name ", hardware: [" name                                                        \
 	"], pod: {addresses: []}, probes: [{type: arp, target: " name                              \
 	", result: ok, owners: [" list "]}]}"
+#define ANSWERS(device, is_strict)                                                                 \
+	OBJECTS(NODE(READY))                                                                       \
+	", machines: [{name: b, device: eth0, checksReversePath: " is_strict                       \
+	", pod: {addresses: []}, probes: [{type: dns, target: '', result: timeout}, {type: host, " \
+	"target: a, result: ok, device: " device "}]}]"
+#define ENDED(words) "local: [{name: m, master: m, masterLastWords: " words "}]"
+#define NODE_AT(name, address)                                                                     \
+	"{metadata: {name: " name "}, status: {conditions: [{type: Ready, status: 'True'}], "      \
+	"addresses: [{type: InternalIP, address: " address "}]}},"
+#define HOLDS(further)                                                                             \
+	OBJECTS("nodes: [" NODE_AT("a", "10.0.0.1") NODE_AT("b", "10.0.0.2") "]")                  \
+	", machines: [{name: a, subnets: [10.0.0.1/24, " further                                   \
+	"]}, {name: b, subnets: [10.0.0.2/24]}]"
+#define UPSTREAM(server, device)                                                                   \
+	OBJECTS(NODE(READY ", spec: {podCIDR: 10.244.0.0/24}"))                                    \
+	", machines: [{name: a, pod: {addresses: []}, resolvers: [" server                         \
+	"], probes: [{type: zone, target: ., result: timeout}, {type: resolver, target: " server   \
+	", result: timeout, device: " device "}]}]"
 #define CLOCK(a, b)   "clock: {leastMs: " #a ", mostMs: " #b "}"
 #define PENDING(time) "pods: [{" META(time) "spec: {nodeName: a}, status: {phase: Pending}}]"
 #define STUCK         "namespaces: [{metadata: {name: s, deletionTimestamp: " OLD "}}]"
@@ -190,6 +208,27 @@ static const struct health_case cases[] = {
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 50}]"), "warning disk space a", "95%" },
 	{ MACHINE("disks: [{inodes: 1000}], pod: {problem: x}"), "error disk space a", "inodes" },
 	{ MACHINE("disks: [{readOnly: true}]"), "error disk a" },
+	{ MEMBERS("{name: m, role: down, why: connection refused}"), "error master m",
+	  "the machine is up" },
+	{ MEMBERS("{name: m, role: down}") "," ENDED("Cannot assign requested address"),
+	  "error master m", "no longer has its address" },
+	{ "status: {members: [{name: m, role: down}]}," ENDED("state.db is damaged"),
+	  "error quorum m; skipped node ", "its data is damaged" },
+	{ MEMBERS("{name: m}") "," ENDED("Address already in use"), "" },
+	{ OBJECTS(NODE(IS("Ready", "Unknown"))) ", machines: [{name: a}], local: [{name: a, "
+						"agentLastWords: Address already in use}]",
+	  "error node a; effect node a", "another program has its port" },
+	{ HOLDS("10.0.0.2/32"), "error address b", "the node a also has" },
+	{ HOLDS("10.0.0.3/32"), "" },
+	{ ANSWERS("eth1", "true"), "error DNS b", "strict rp_filter" },
+	{ ANSWERS("eth1", "false"), "error DNS b", "\"open port" },
+	{ ANSWERS("eth0", "true"), "error DNS b", "\"open port" },
+	{ "status: {members: [{name: m, role: down, why: 'is refused: certificate has expired'}]}, "
+	  "local: [{name: m, checks: [{level: error, subject: certificate, advice: x}]}]",
+	  "error clock m; effect certificate m; skipped node " },
+	{ UPSTREAM("10.244.0.9", "cni0"), "warning DNS a", "in the range of pods" },
+	{ UPSTREAM("10.0.0.9", "veth1"), "warning DNS a", "leads the upstream server" },
+	{ UPSTREAM("10.0.0.9", "eth1"), "warning DNS a", "gives an answer" },
 	{ MACHINE("kernelTables: [{limit: 1000, used: 950}]"), "error kernel a" },
 	{ MACHINE("kernelTables: [{limit: 64, used: 3}]"), "" },
 	{ MACHINE("checks: [{level: warning, subject: firewall}, {level: error, subject: "
@@ -252,6 +291,21 @@ static const struct health_case cases[] = {
 TEST(health, names_causes_and_hides_their_symptoms)
 {
 	health_cases_check(cases, ARRAY_SIZE(cases));
+}
+
+TEST(health, takes_last_words_only_of_the_last_run)
+{
+	static const char *const logs[][2] = {
+		{ "ts=1 msg=starting\ntripod master: no: space\nunit: Failed\n", "no: space" },
+		{ "tripod agent: one\nts=1 msg=starting\ntripod agent: two", "two" },
+		{ "tripod agent: one\nts=1 msg=ready\n", "" },
+		{ "tripod master: one\n{\"msg\":\"ready\"}\n", "" },
+		{ "", "" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(logs); i++)
+		CHECK_STR(explain_find_last_words(&a, logs[i][0]), logs[i][1]);
 }
 
 TEST(health, shows_only_the_hosts_of_urls)

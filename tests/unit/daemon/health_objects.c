@@ -17,6 +17,9 @@
 #define WAITS(reason, message)                                                                     \
 	POD("imagePullSecrets: [{name: k}]",                                                       \
 	    CONTAINER("state: {waiting: {reason: " reason ", message: '" message "'}}"))
+#define PULLS(message)                                                                             \
+	POD("", CONTAINER("image: 'r.test:5000/i', state: {waiting: {reason: ErrImagePull, "       \
+			  "message: '" message "'}}"))
 #define CRASHES(last)                                                                              \
 	POD("containers: [{name: c, resources: {limits: {memory: 9Mi}}}]",                         \
 	    CONTAINER(                                                                             \
@@ -126,6 +129,25 @@ static const struct health_case pods[] = {
 	{ OBJECTS(UNSCHEDULED("untolerated taint") ", nodes: [{spec: {taints: [{key: t}, {key: "
 						   "gpu}]}, " IS("Ready", "True") "}]"),
 	  "warning node every node; warning pod s/x", "have the taint gpu\"" },
+	{ OBJECTS(UNSCHEDULED(
+		  "node affinity/selector, untolerated taint") ", nodes: [{metadata: {name: a}, "
+							       "spec: {taints: [{key: "
+							       "node.kubernetes.io/"
+							       "disk-pressure}]}, status: "
+							       "{conditions: [{type: Ready, "
+							       "status: 'True'}, {type: "
+							       "DiskPressure, status: 'True'}]}}]"),
+	  "error disk space a; effect pod s/x", "does not tolerate" },
+	{ OBJECTS(PULLS("Could not resolve host")), "warning pod s/x",
+	  "exactly the name r.test:5000" },
+	{ OBJECTS(PULLS("Could not resolve host; /registries.yaml is not applied: x")),
+	  "warning pod s/x", "file of registries" },
+	{ OBJECTS(PULLS("Could not resolve host; mirror m: down")), "warning pod s/x",
+	  "of Services; see" },
+	{ OBJECTS(WAITS("CreateContainerError", "mkdir /data/pods: Read-only file system")),
+	  "warning pod s/x", "a disk of the node" },
+	{ OBJECTS(WAITS("CreateContainerError", "mounting to rootfs: read-only file system")),
+	  "warning pod s/x", "a mount point" },
 	{ OBJECTS("pods: [" EVICTED("a", LATELY) EVICTED("b", LATELY) EVICTED("c", OLD) "]"),
 	  "warning pod a, b", "sizeLimit" },
 	{ OBJECTS("pods: [" EVICTED("a", LATELY) EVICTED("c", OLD) "]"), "" },
@@ -378,7 +400,7 @@ TEST(health, asks_only_for_secrets_with_valid_names)
 
 TEST(health, guesses_nothing_from_an_unknown_message)
 {
-	for (enum message_kind kind = MESSAGE_OF_PULL; kind <= MESSAGE_OF_WEBHOOK; kind++) {
+	for (enum message_kind kind = MESSAGE_OF_PULL; kind <= MESSAGE_OF_DAEMON; kind++) {
 		CHECK(explain_message(kind, "").text == NULL);
 		CHECK(explain_message(kind, "all is well").text == NULL);
 	}
