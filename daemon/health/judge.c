@@ -247,6 +247,10 @@ static void judge_gaps(struct judge *j)
 	VALUE_FOR(name, value_get(j->facts, "tooMany"))
 		JUDGE(j, ObjectsNotExamined, SKIPPED, value_cstr(j->a, name),
 		      "there are too many for a master to examine them all", "run 'tripod doctor'");
+	if (value_member_count(value_get(j->facts, "secrets")) >= health_secrets_max(j->facts))
+		JUDGE(j, ObjectsNotExamined, SKIPPED, "secrets",
+		      "there are too many to examine the certificates of all Ingresses",
+		      "watch them by other means, such as the metrics of cert-manager");
 	VALUE_FOR(name, value_get(j->facts, "leftOut"))
 		JUDGE(j, NodeNotExamined, SKIPPED, value_cstr(j->a, name),
 		      "there are too many machines for one run",
@@ -273,7 +277,7 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 {
 	struct judge j = { .a = a, .facts = facts, .now_ms = judge_number(facts, "nowMs") };
 
-	j.blamed = j.events = j.fatal_probes = value_object();
+	j.blamed = j.ports = j.events = j.fatal_probes = value_object();
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	index_facts(&j);
 	judge_clocks(&j);

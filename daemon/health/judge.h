@@ -24,7 +24,8 @@ struct judge {
 	struct value pods;         /* By their uids. */
 	struct value owned;        /* Lists of pods and Jobs, by the uid of their controller. */
 	struct value names;        /* "RESOURCE NAMESPACE/NAME" -> object */
-	struct value namespaces;   /* "RESOURCE NAMESPACE" -> list of objects */
+	struct value ports; /* Names and "#NUMBER", for the Services that Ingresses have named. */
+	struct value namespaces; /* "RESOURCE NAMESPACE" -> list of objects */
 };
 
 /* ---- the judges, in the order of their calls: causes first ---- */

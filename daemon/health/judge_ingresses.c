@@ -8,6 +8,9 @@
 #include "api/machinery/tripod/ingress_guards.h"
 #include "daemon/health/judge.h"
 
+/* For the paths of one Ingress, and again for its certificates. One mistake often repeats in all. */
+#define FINDINGS_OF_A_PART_MAX 8
+
 static void report_ingress(struct judge *j, const struct value *ingress, struct finding f)
 {
 	f.level = FINDING_WARNING;
@@ -18,18 +21,29 @@ static void report_ingress(struct judge *j, const struct value *ingress, struct 
 
 /* ---- backends ---- */
 
-static bool has_backend_port(const struct value *service, const struct value *backend)
+/* A Service may have thousands of ports, and an Ingress as many paths, so the ports get an index. */
+static const struct value *index_ports(struct judge *j, const char *name,
+				       const struct value *service)
 {
-	const struct value *wanted = value_get(backend, "port");
+	struct value ports = value_object();
 
+	if (value_get(&j->ports, name) != NULL)
+		return value_get(&j->ports, name);
 	VALUE_FOR(port, value_path(service, "spec.ports")) {
-		if (!value_empty(value_get(wanted, "name")) &&
-		    value_same_text(port, wanted, "name"))
-			return true;
-		if (judge_number(port, "port") == judge_number(wanted, "number"))
-			return true;
+		value_set(j->a, &ports, arena_printf(j->a, "#%lld", judge_number(port, "port")),
+			  value_bool(true));
+		if (!value_empty(value_get(port, "name")))
+			value_set(j->a, &ports, judge_text(j, port, "name"), value_bool(true));
 	}
-	return false;
+	return value_set(j->a, &j->ports, name, ports);
+}
+
+static bool has_backend_port(struct judge *j, const struct value *ports,
+			     const struct value *backend)
+{
+	return value_get(ports, judge_text(j, backend, "port.name")) != NULL ||
+	       value_get(ports,
+			 arena_printf(j->a, "#%lld", judge_number(backend, "port.number"))) != NULL;
 }
 
 static void judge_backend(struct judge *j, const struct value *ingress, const struct value *backend,
@@ -47,7 +61,7 @@ static void judge_backend(struct judge *j, const struct value *ingress, const st
 		state = "does not exist";
 	} else if (is_external) {
 		state = "has the type ExternalName, which this Ingress does not support";
-	} else if (!has_backend_port(service, backend)) {
+	} else if (!has_backend_port(j, index_ports(j, full, service), backend)) {
 		state = "lacks the port of the backend";
 	} else if (judge_list(j, "endpointslices") != NULL &&
 		   judge_endpoints(j, full, "ready") == NULL) {
@@ -209,6 +223,30 @@ static void judge_class(struct judge *j, const struct value *ingress, bool is_ou
 	report_ingress(j, ingress, judge_because(j, f, why));
 }
 
+static void judge_paths(struct judge *j, const struct value *ingress, bool is_ours,
+			struct value *owners)
+{
+	const size_t most = j->found.count + FINDINGS_OF_A_PART_MAX;
+
+	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
+		VALUE_FOR(path, value_path(rule, "http.paths")) {
+			if (j->found.count >= most)
+				return;
+			judge_backend(j, ingress, value_path(path, "backend.service"), is_ours);
+			if (is_ours)
+				judge_rivalry(j, ingress, rule, path, owners);
+		}
+}
+
+static void judge_certificates(struct judge *j, const struct value *ingress)
+{
+	const size_t most = j->found.count + FINDINGS_OF_A_PART_MAX;
+
+	VALUE_FOR(tls, value_path(ingress, "spec.tls"))
+		if (j->found.count < most)
+			judge_tls(j, ingress, tls);
+}
+
 static void judge_ingress(struct judge *j, const struct value *ingress, struct value *owners)
 {
 	const bool is_ours = health_serves_ingress(j->a, j->facts, ingress);
@@ -218,14 +256,8 @@ static void judge_ingress(struct judge *j, const struct value *ingress, struct v
 	if (is_ours)
 		judge_guards(j, ingress);
 	judge_backend(j, ingress, value_path(ingress, "spec.defaultBackend.service"), is_ours);
-	VALUE_FOR(rule, value_path(ingress, "spec.rules"))
-		VALUE_FOR(path, value_path(rule, "http.paths")) {
-			judge_backend(j, ingress, value_path(path, "backend.service"), is_ours);
-			if (is_ours)
-				judge_rivalry(j, ingress, rule, path, owners);
-		}
-	VALUE_FOR(tls, value_path(ingress, "spec.tls"))
-		judge_tls(j, ingress, tls);
+	judge_paths(j, ingress, is_ours, owners);
+	judge_certificates(j, ingress);
 	if (value_empty(value_path(ingress, "status.loadBalancer.ingress")))
 		judge_class(j, ingress, is_ours);
 	if (j->found.count == before && event != NULL)

@@ -228,8 +228,11 @@ bool judge_policies_of_service(struct judge *j, const struct value *service)
 
 void judge_policies_of_backend(struct judge *j, const struct value *ingress, const char *service)
 {
-	const struct value *pod = find_backend(j, service), *policy;
+	const struct value *pod, *policy;
 
+	if (judge_list_in(j, "networkpolicies", metadata_namespace(j->a, ingress)) == NULL)
+		return;
+	pod = find_backend(j, service);
 	/* A node always reaches its own pods. */
 	if (pod == NULL || value_count(judge_list(j, "nodes")) < 2 ||
 	    rate_pod(j, pod, 0, &policy) == ADMITS_NODES || policy == NULL)

@@ -36,8 +36,9 @@ bool health_has_ingresses(struct arena *a, const struct value *facts);
 
 /* Requests with `method`, `path` and perhaps `body`, which change nothing. */
 struct value health_plan_trials(struct arena *a, const struct value *facts);
-/* "shop/tls" of each Secret that a judge wants to know. */
+/* "shop/tls" of each Secret that a judge wants to know. If they are too many, namespaces take turns. */
 struct value health_plan_secrets(struct arena *a, const struct value *facts);
+size_t health_secrets_max(const struct value *facts);
 /* The logs that may explain a pod, with the request's `path`, and the `uid` of the pod's controller or else its own. */
 struct value health_plan_logs(struct arena *a, const struct value *facts);
 /* Further lists, with `resource` and `path`, of which only the objects that are being deleted matter. */

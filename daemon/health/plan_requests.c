@@ -14,7 +14,8 @@
 #define TRIALS_MAX         64
 #define DELETION_LISTS_MAX 128
 #define DELETIONS_PAGE     2000
-#define SECRETS_MAX        256
+#define SECRETS_MAX        256  /* Each is a request. */
+#define OWN_SECRETS_MAX    4096 /* A master has them in memory. */
 #define LOGS_MAX           32
 #define LOG_QUERY          "tailLines=25&limitBytes=32768"
 #define SCHEMA_DEPTH_MAX   8
@@ -270,23 +271,44 @@ struct value health_plan_deletions(struct arena *a, const struct value *facts)
 
 /* ---- Secrets ---- */
 
+size_t health_secrets_max(const struct value *facts)
+{
+	return value_get(facts, "self") != NULL ? OWN_SECRETS_MAX : SECRETS_MAX;
+}
+
+/* `wanted` has the set of full names for each namespace. */
 static void want_secret(struct arena *a, const struct value *user, const struct value *name,
 			struct value *wanted)
 {
-	const char *text = value_cstr(a, name);
-	const char *full = arena_printf(a, "%s/%s", metadata_namespace(a, user), text);
+	const char *text = value_cstr(a, name), *ns = metadata_namespace(a, user);
 
 	/* The API does not validate all of these names, and they become parts of paths. */
-	if (text[0] == '\0' || text[0] == '.' || wanted->len == SECRETS_MAX ||
+	if (text[0] == '\0' || text[0] == '.' ||
 	    text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789.-")] != '\0')
 		return;
-	if (!value_list_has(wanted, BYTES_STR(full)))
-		value_append(a, wanted, value_str(full));
+	value_set(a, value_need_object(a, wanted, ns), arena_printf(a, "%s/%s", ns, text),
+		  value_bool(true));
+}
+
+/* The first of each namespace, then the second, and so on, so that one team hides no other. */
+static struct value take_turns(struct arena *a, const struct value *wanted, size_t most)
+{
+	struct value names = value_list();
+
+	for (size_t turn = 0; turn <= names.len && names.len < most; turn++)
+		for (size_t i = 0; i < value_member_count(wanted) && names.len < most; i++) {
+			const struct value *set = &value_member_at(wanted, i)->value;
+
+			if (turn < value_member_count(set))
+				value_append(a, &names,
+					     value_text(member_key(value_member_at(set, turn))));
+		}
+	return names;
 }
 
 struct value health_plan_secrets(struct arena *a, const struct value *facts)
 {
-	struct value wanted = value_list();
+	struct value wanted = value_object();
 
 	VALUE_FOR(ingress, value_path(facts, "objects.ingresses"))
 		VALUE_FOR(tls, value_path(ingress, "spec.tls"))
@@ -295,7 +317,7 @@ struct value health_plan_secrets(struct arena *a, const struct value *facts)
 		if (value_is(value_path(pod, "status.phase"), "Pending"))
 			VALUE_FOR(secret, value_path(pod, "spec.imagePullSecrets"))
 				want_secret(a, pod, value_get(secret, "name"), &wanted);
-	return wanted;
+	return take_turns(a, &wanted, health_secrets_max(facts));
 }
 
 /* ---- logs ---- */

@@ -7,6 +7,14 @@
 
 #include "master/alerts/step.h"
 
+/* The detail of a workload may be its own output: the end of its log, or what a probe has printed. */
+static const char *summarize(struct arena *a, struct finding f)
+{
+	if (strcmp(check_rows[f.check].alert, ALERT_OF_WORKLOADS) == 0)
+		f.detail = "";
+	return finding_summary(a, &f);
+}
+
 struct value alert_findings_select(struct arena *a, const struct findings *all, bool are_own,
 				   bool with_workloads)
 {
@@ -23,7 +31,7 @@ struct value alert_findings_select(struct arena *a, const struct findings *all, 
 			continue;
 		key = arena_printf(a, "%s %s", row->alert, f->instance);
 		if (value_get(&selected, key) == NULL)
-			value_set_str(a, &selected, key, finding_summary(a, f));
+			value_set_str(a, &selected, key, summarize(a, *f));
 	}
 	return selected;
 }

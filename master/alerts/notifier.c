@@ -29,7 +29,9 @@
 #define RECORD_BYTES_MAX (1 << 20)
 #define ROUND_MS_MAX     INT64_C(30000)
 #define RETRY_ROUNDS_MAX 10
-#define JUDGING_SHARE    50 /* A pause is at least so many times as long as the judging before it. */
+#define JUDGING_SHARE    50 /* A pause is at least so many times as long as the judging before it, */
+#define PAUSE_MS_MAX                                                                               \
+	UINT64_C(60000) /* but objects that are hard to judge put off no alert for longer. */
 
 struct group {
 	char *record, *pending; /* JSON; NULL: empty. */
@@ -273,6 +275,7 @@ static void judge_cluster(struct round *r)
 	r->findings = health_monitor_round(r->n->health, r->a, &r->health);
 	r->pause_ms = max((uint64_t)min(r->settings.for_ms / 5, ROUND_MS_MAX),
 			  JUDGING_SHARE * (system_thread_cpu_us(pthread_self()) - begun_us) / 1000);
+	r->pause_ms = min(r->pause_ms, PAUSE_MS_MAX);
 }
 
 /* Returns the time until the next round; 0: there is no valid setting. */

@@ -398,6 +398,38 @@ TEST(health, asks_only_for_secrets_with_valid_names)
 	CHECK_STR(arena_json_text(&a, &names), "[\"s/k\"]");
 }
 
+TEST(health, lets_no_large_ingress_hide_another)
+{
+	scoped_arena a = { 0 };
+	struct value facts = health_case_parse(
+		&a, "nowMs: 3600000, status: {hasLeader: true}, secrets: {}, " OBJECTS(
+			    "services: [], ingresses: [" INGRESS(
+				    "i", "tls: [], rules: []") "{metadata: {namespace: t}, spec: "
+							       "{tls: [{secretName: k}]}}]"));
+	const struct value *large =
+		value_get(value_at(value_path(&facts, "objects.ingresses"), 0), "spec");
+	const size_t most = health_secrets_max(&facts);
+	struct findings found;
+	struct value names;
+
+	for (size_t i = 0; i < 2 * most; i++) {
+		value_append(&a, value_get(large, "tls"),
+			     health_case_parse(&a, arena_printf(&a, "secretName: k%zu", i)));
+		value_append(&a, value_get(large, "rules"),
+			     health_case_parse(
+				     &a, "http: {paths: [{backend: {service: {name: gone}}}]}"));
+	}
+	names = health_plan_secrets(&a, &facts);
+	CHECK_INT(names.len, most);
+	CHECK(value_list_has(&names, BYTES_STR("t/k")));
+	VALUE_FOR(name, &names)
+		value_set_key(&a, value_get(&facts, "secrets"), value_bytes(name),
+			      health_case_parse(&a, "missing: true"));
+	found = health_judge(&a, &facts);
+	CHECK(found.count < 20);
+	CHECK_INT(findings_count(&found, FINDING_SKIPPED), 1);
+}
+
 TEST(health, guesses_nothing_from_an_unknown_message)
 {
 	for (enum message_kind kind = MESSAGE_OF_PULL; kind <= MESSAGE_OF_DAEMON; kind++) {

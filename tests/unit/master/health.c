@@ -117,6 +117,23 @@ static const char *write_series(struct arena *a, const struct findings *list, bo
 	return series;
 }
 
+TEST(health, sends_no_output_of_a_workload)
+{
+	scoped_arena a = { 0 };
+	struct findings list = { 0 };
+	struct value alerts;
+
+	health_findings_add(&a, &list,
+			    (struct finding){ CHECK_PodCrashes, FINDING_WARNING, "s/x", "ends",
+					      .detail = "PASSWORD=x" });
+	health_findings_add(&a, &list,
+			    (struct finding){ CHECK_NodeNotReady, FINDING_ERROR, "n", "is down",
+					      .detail = "why" });
+	alerts = alert_findings_select(&a, &list, false, true);
+	CHECK_STR(value_get_cstr(&a, &alerts, "WorkloadFailing s/x"), "s/x: ends");
+	CHECK_STR(value_get_cstr(&a, &alerts, "NodeNotReady n"), "n: is down (why)");
+}
+
 TEST(health, publishes_each_finding_once)
 {
 	scoped_arena a = { 0 };
