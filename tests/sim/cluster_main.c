@@ -124,7 +124,7 @@ static struct result run_rollout(void)
 	struct sweep s = { 0 };
 	struct cluster *c = rollout_begin(&options);
 
-	for (uint64_t at = 1; rollout_step(c) && s.result.why[0] == '\0'; at++) {
+	for (uint64_t at = 1; rollout_advance(c) && s.result.why[0] == '\0'; at++) {
 		/* Different steps for each seed. */
 		if ((at + options.seed) % stride != 0)
 			continue;
@@ -146,7 +146,7 @@ static struct result run_strike(enum rollout_fault fault, uint64_t at)
 	struct cluster *c = rollout_begin(&options);
 	struct result r = { 0 };
 
-	for (uint64_t i = 0; i < at && rollout_step(c); i++)
+	for (uint64_t i = 0; i < at && rollout_advance(c); i++)
 		;
 	rollout_strike(c, fault, at);
 	snprintf(r.why, sizeof(r.why), "%s", c->failure);

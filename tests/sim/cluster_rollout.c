@@ -59,7 +59,7 @@ struct cluster *rollout_begin(const struct cluster_options *o)
 	return c;
 }
 
-bool rollout_step(struct cluster *c)
+bool rollout_advance(struct cluster *c)
 {
 	int64_t before = c->revision;
 

@@ -22,7 +22,7 @@ bool rollout_fault_parse(const char *text, enum rollout_fault *ret);
 /* Creates a cluster whose Deployment was just given a new template. */
 struct cluster *rollout_begin(const struct cluster_options *o);
 /* Runs to the next revision. False: the rollout is complete, or the run has failed. */
-bool rollout_step(struct cluster *c);
+bool rollout_advance(struct cluster *c);
 /* Makes the leader fail now; then the cluster must reach the requested state. `at` is the number
  * of this step. */
 void rollout_strike(struct cluster *c, enum rollout_fault fault, uint64_t at);
