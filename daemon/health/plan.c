@@ -10,6 +10,7 @@
 #include "base/ip.h"
 #include "base/limits.h"
 #include "daemon/client/terminal.h"
+#include "daemon/health/judge.h"
 
 #define SERVICE_SOURCES 3 /* So many nodes connect to a Service. */
 #define WATCHED_PEERS   2 /* On each side of a node, in the order of the list. */
@@ -97,8 +98,7 @@ bool health_serves_ingress(struct arena *a, const struct value *facts, const str
 bool health_has_ingresses(struct arena *a, const struct value *facts)
 {
 	const char *settled =
-		arena_time_text(a, value_integer(value_get(facts, "nowMs")) -
-					   value_integer(value_get(facts, "graceMs")));
+		arena_time_text(a, judge_number(facts, "nowMs") - judge_number(facts, "graceMs"));
 
 	VALUE_FOR(ingress, value_path(facts, "objects.ingresses"))
 		if (health_serves_ingress(a, facts, ingress) &&
