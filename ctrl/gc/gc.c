@@ -519,17 +519,15 @@ void gc_on_count_change(struct gc *gc, void (*changed)(void *data, const char *n
 
 void gc_stop_leading(struct gc *gc)
 {
-	struct list *e;
-
 	gc->term = 0;
 	LIST_FOR(l, &gc->checks) {
 		container_of(l, struct check, link)->abandoned = true;
 	}
-	while ((e = list_first(&gc->waiting)) != NULL) {
-		struct check *l = container_of(e, struct check, link);
+	LIST_FOR_SAFE(l, &gc->waiting) {
+		struct check *c = container_of(l, struct check, link);
 
-		l->abandoned = true;
-		end_check(l, CHECK_DONE);
+		c->abandoned = true;
+		end_check(c, CHECK_DONE);
 	}
 	queue_clear(&gc->queue);
 }

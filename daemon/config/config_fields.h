@@ -23,7 +23,9 @@
 	size_t number;
 #endif
 
+#ifdef MASTER_KEY /* Not when an editor or a linter reads this file alone. */
 #include "daemon/config/keys.tbl"
+#endif
 
 #undef FIELD_TEXT
 #undef FIELD_PATH
