@@ -9,8 +9,8 @@
 #include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
 
-/* Sums and differences of the numbers that machines report cannot overflow. */
-#define NUMBER_MAX (INT64_MAX / 256)
+/* Sums of the numbers that machines report cannot overflow, nor can seconds as milliseconds. */
+#define NUMBER_MAX (INT64_MAX / 4096)
 
 /* ---- findings ---- */
 
