@@ -239,7 +239,8 @@ static const struct cause webhook_causes[] = {
 };
 
 static const struct cause daemon_causes[] = {
-	{ "cannot assign requested address|has no address", "its machine no longer has its address",
+	{ "cannot assign requested address|has no address|no interface has*address",
+	  "its machine no longer has its address",
 	  "give the machine that address again, or run 'tripod address update' there" },
 	{ "address already in use", "another program has its port",
 	  "stop that program; 'ss -ltnp' names it" },
@@ -250,6 +251,53 @@ static const struct cause daemon_causes[] = {
 	  "check its disk; for a master without others, see 'tripod backup restore'" },
 	{ "permission denied|operation not permitted", "it lacks a permission",
 	  "check the owner and mode of its files, and SELinux or AppArmor" },
+	{ 0 },
+};
+
+/* OpenSSL's words for a certificate that no trusted CA has signed, and the peer's alerts for one. */
+#define UNKNOWN_ISSUER                                                                             \
+	"issuer certificate|self-signed|self signed|signature failure|verify the first"
+#define UNKNOWN_TO_PEER "unknown ca|decrypt error"
+
+static const struct cause master_tls_causes[] = {
+	{ "address mismatch|hostname mismatch",
+	  "the master's certificate lacks the name or address at which it is asked",
+	  "add that with 'tripod names add' on a master, or use the server of admin.conf" },
+	{ UNKNOWN_ISSUER, "the master's certificate is from a CA that this machine does not know",
+	  "if the kubeconfig is of another or a former cluster, copy admin.conf from a master "
+	  "again; otherwise check what answers at that address" },
+	{ UNKNOWN_TO_PEER, "the master does not know the CA of this machine's certificate",
+	  "copy admin.conf from a master again; if other masters accept it, run 'tripod check' on "
+	  "that one" },
+	{ "alert certificate expired",
+	  "this machine's certificate has expired by the master's clock",
+	  "copy admin.conf from a master again; if it is new, correct the master's clock" },
+	{ "has expired|not yet valid", "a certificate has expired or is not valid yet",
+	  "compare 'date' on both; 'tripod check' on the master names the file and the remedy" },
+	{ "bad certificate", "the master refuses this machine's certificate",
+	  "copy admin.conf from a master again; if it is new, correct the master's clock" },
+	{ 0 },
+};
+
+static const struct cause agent_tls_causes[] = {
+	{ "address mismatch|hostname mismatch",
+	  "the agent's certificate lacks the address of its Node",
+	  "correct 'address' in its file, or run 'tripod address update' there; its log says why "
+	  "it gets no new certificate" },
+	{ UNKNOWN_ISSUER, "the agent's certificate is from a CA that the masters do not know",
+	  "run 'tripod check' there; if it is of another or a former cluster, join it again" },
+	{ UNKNOWN_TO_PEER, "the agent does not know the CA of the masters",
+	  "compare its ca.crt with a master's; if it is of another or a former cluster, join it "
+	  "again" },
+	{ "alert certificate expired", "the master's certificate has expired by the agent's clock",
+	  "compare 'date' on both, and correct the clock" },
+	{ "has expired", "the agent's certificate has expired",
+	  "'tripod check' there names the file and the remedy" },
+	{ "not yet valid", "the agent's certificate is not valid yet by the master's clock",
+	  "compare 'date' on the masters, and correct the clock" },
+	{ "bad certificate",
+	  "the agent refuses the master's certificate, as one that is not valid yet",
+	  "check its clock; 'tripod check' there names the file and the remedy" },
 	{ 0 },
 };
 
@@ -289,6 +337,8 @@ struct explanation explain_message(enum message_kind kind, const char *message)
 		[MESSAGE_OF_AUTOSCALER] = autoscaler_causes,
 		[MESSAGE_OF_WEBHOOK] = webhook_causes,
 		[MESSAGE_OF_DAEMON] = daemon_causes,
+		[MESSAGE_OF_MASTER_TLS] = master_tls_causes,
+		[MESSAGE_OF_AGENT_TLS] = agent_tls_causes,
 	};
 
 	for (const struct cause *row = tables[kind]; row->words != NULL; row++)

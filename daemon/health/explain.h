@@ -24,7 +24,9 @@ enum message_kind {
 	MESSAGE_OF_EVICTION,
 	MESSAGE_OF_AUTOSCALER,
 	MESSAGE_OF_WEBHOOK,
-	MESSAGE_OF_DAEMON, /* Why a master or an agent has ended, or cannot do its work. */
+	MESSAGE_OF_DAEMON,     /* Why a master or an agent has ended, or cannot do its work. */
+	MESSAGE_OF_MASTER_TLS, /* Why this machine and a master refuse each other's certificates. */
+	MESSAGE_OF_AGENT_TLS,  /* The same between a master and an agent. */
 };
 /* The texts are constant, so they never quote the message. */
 struct explanation explain_message(enum message_kind kind, const char *message);

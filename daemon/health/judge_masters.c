@@ -47,6 +47,20 @@ static bool has_no_data(const struct value *member)
 	       judge_number(member, "applied") == 0;
 }
 
+static void report_certificates(struct judge *j, const char *why)
+{
+	const struct finding f = {
+		CHECK_CertificateInvalid,
+		FINDING_ERROR,
+		NULL,
+		"this machine and the masters do not accept each other's certificates",
+		"copy admin.conf from a master again, and run 'tripod check' there",
+		why
+	};
+
+	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_MASTER_TLS, why)));
+}
+
 static void judge_silence(struct judge *j, const struct value *m)
 {
 	const struct value *server = value_get(j->facts, "deadServer");
@@ -61,9 +75,7 @@ static void judge_silence(struct judge *j, const struct value *m)
 		      "refused",
 		      "compare 'date' on both, correct the clock, and restart the master", why);
 	else if (strstr(why, "certificate") != NULL)
-		JUDGE(j, CertificateInvalid, ERROR, NULL,
-		      "this machine and the masters do not accept each other's certificates",
-		      "check the clocks, and copy admin.conf from a master again", why);
+		report_certificates(j, why);
 	else
 		JUDGE(j, NoMajority, ERROR, judge_text(j, asked, "name"), "no master answers",
 		      "start the masters, and check the way to them. A virtual IP needs a "
@@ -120,14 +132,20 @@ static bool is_seen_by_leader(const struct value *members, const char *name)
 	return false;
 }
 
+static struct explanation explain_certificates(const struct judge *j, const char *why)
+{
+	struct finding f = { .text = "it and this machine do not accept each other's certificates",
+			     .advice = "'tripod check' there names the file and the remedy" };
+
+	f = judge_because(j, f, explain_message(MESSAGE_OF_MASTER_TLS, why));
+	return (struct explanation){ f.text, f.advice };
+}
+
 static struct explanation explain_absence(const struct judge *j, const struct value *members,
 					  const struct value *m)
 {
 	if (strstr(judge_text(j, m, "why"), "certificate") != NULL)
-		return (struct explanation){
-			"it and this machine do not accept each other's certificates",
-			"check its clock; 'tripod check' there names the file and the remedy"
-		};
+		return explain_certificates(j, judge_text(j, m, "why"));
 	if (value_true(value_get(m, "listens")))
 		return (struct explanation){
 			"its port is open, but the master hangs",

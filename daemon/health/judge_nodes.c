@@ -4,6 +4,7 @@
  * first error blames the node, which makes effects of its conditions. [fields: unchecked]
  */
 #include "api/machinery/tripod/node_tunnel.h"
+#include "base/ip.h"
 #include "daemon/health/judge.h"
 
 #define PART_NAME_MAX 40
@@ -25,10 +26,74 @@ static bool is_seen_as(const struct judge *j, const char *name, const char *resu
 	return false;
 }
 
+/* `text`: "ADDRESS", "ADDRESS:PORT" or "[ADDRESS]:PORT". */
+static bool parse_source(const struct judge *j, const char *text, struct ip *ret)
+{
+	const size_t start = text[0] == '[' ? 1 : 0;
+	const size_t len = strcspn(text + start, start > 0 ? "]" : ":");
+
+	return ip_parse(BYTES_STR(text), ret) ||
+	       ip_parse(BYTES_STR(arena_strndup(j->a, text + start, len)), ret);
+}
+
+/*
+ * The address from which the agent is connected, if its Node lacks that and no other node reaches the
+ * one that it has; otherwise NULL. Alone this is no fault, since a machine may have several addresses.
+ */
+static const char *find_other_address(const struct judge *j, const char *name)
+{
+	const struct value *node = judge_find(j, "nodes", "", name);
+	const struct value *agent = judge_find_named(value_path(j->facts, "status.agents"), name);
+	struct ip source, own;
+
+	if (!value_true(value_get(agent, "connected")) || node_uses_tunnel(node) ||
+	    is_seen_as(j, name, "ok") || health_node_address(j->a, node)[0] == '\0' ||
+	    !parse_source(j, judge_text(j, agent, "address"), &source))
+		return NULL;
+	VALUE_FOR(address, value_path(node, "status.addresses"))
+		if (value_is(value_get(address, "type"), "InternalIP") &&
+		    ip_parse(value_get_bytes(address, "address"), &own) && ip_eq(&own, &source))
+			return NULL;
+	return arena_ip_text(j->a, &source);
+}
+
+static void report_other_address(struct judge *j, enum check_id check, const char *name,
+				 const char *other)
+{
+	const char *own = health_node_address(j->a, judge_find(j, "nodes", "", name));
+
+	judge_add(j, (struct finding){
+			     check, FINDING_ERROR, name,
+			     arena_printf(j->a,
+					  "its agent connects from %s and does not answer at its "
+					  "Node's address %s, so logs, exec and webhooks fail",
+					  other, own),
+			     "if that address is outdated or of a NAT interface, correct 'address' "
+			     "in its file and restart the agent; behind NAT, set 'tunnel'; "
+			     "otherwise open its port (10250/TCP)" });
+	judge_blame(j, "node", name);
+}
+
+static void report_certificates(struct judge *j, const char *name, const char *error)
+{
+	const struct finding f = {
+		CHECK_NodeUnreachable,
+		FINDING_ERROR,
+		name,
+		"the agent and the masters do not accept each other's certificates",
+		"'tripod check' there names the file and the remedy",
+		error,
+		.subject = "certificate"
+	};
+
+	judge_add(j, judge_because(j, f, explain_message(MESSAGE_OF_AGENT_TLS, error)));
+	judge_blame(j, "node", name);
+}
+
 /* The agent has no session, or its Node has no heartbeat. */
 static void judge_lost(struct judge *j, const char *name, const struct value *m)
 {
-	const char *error = judge_text(j, m, "error");
+	const char *error = judge_text(j, m, "error"), *other = find_other_address(j, name);
 
 	if (value_get(m, "checks") != NULL)
 		BLAME_NODE(j, NodeLost, name, "the agent runs, but reaches no master",
@@ -36,6 +101,8 @@ static void judge_lost(struct judge *j, const char *name, const struct value *m)
 			   "file");
 	else if (judge_ended_daemon(j, CHECK_NodeLost, "agent", name))
 		judge_blame(j, "node", name);
+	else if (other != NULL)
+		report_other_address(j, CHECK_NodeLost, name, other);
 	else if (is_seen_as(j, name, "refused") || strstr(error, "refused") != NULL)
 		BLAME_NODE(j, NodeLost, name, "the machine is up, but its agent does not run",
 			   "start it ('systemctl start tripod-agent'); if it ends again, run "
@@ -48,8 +115,10 @@ static void judge_lost(struct judge *j, const char *name, const struct value *m)
 		judge_blame(j, "node", name);
 	else
 		BLAME_NODE(j, NodeLost, name,
-			   "the machine does not answer: it is off, or cut off from the network",
-			   "start or reconnect it and its agent; if it is gone permanently, run "
+			   "the machine does not answer: it is off, cut off from the network, or "
+			   "has another address",
+			   "start or reconnect it and its agent; if it has got another address, "
+			   "run 'tripod address update' there; if it is gone permanently, run "
 			   "'tripod machines remove'");
 }
 
@@ -57,16 +126,14 @@ static void judge_contact(struct judge *j, const struct value *node, const struc
 			  const struct value *agent)
 {
 	const char *name = metadata_name(j->a, node), *error = judge_text(j, m, "error");
+	const char *other = find_other_address(j, name);
 	const struct value *code = value_get(m, "code");
 	/* A master knows only its own sessions, so there a Ready node counts as connected. */
 	const bool is_connected =
 		value_get(j->facts, "self") != NULL || value_true(value_get(agent, "connected"));
 
 	if (code != NULL && strstr(error, "certificate") != NULL)
-		BLAME_NODE(j, NodeUnreachable, name,
-			   "the agent and the masters do not accept each other's certificates",
-			   "check its clock; 'tripod check' there names the file and the remedy",
-			   error, .subject = "certificate");
+		report_certificates(j, name, error);
 	else if (condition_is(value_get(node, "status"), "Ready", "Unknown"))
 		judge_lost(j, name, m);
 	else if (code == NULL)
@@ -83,6 +150,8 @@ static void judge_contact(struct judge *j, const struct value *node, const struc
 			   "run 'tripod check' and dmesg there", error);
 	else if (!is_connected || (value_is(code, "TIMEOUT") && is_seen_as(j, name, "ok")))
 		judge_lost(j, name, m);
+	else if (other != NULL)
+		report_other_address(j, CHECK_NodeUnreachable, name, other);
 	else
 		BLAME_NODE(j, NodeUnreachable, name,
 			   "the masters get no answer from the agent, so logs, exec and webhooks "

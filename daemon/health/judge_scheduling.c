@@ -96,6 +96,34 @@ static struct value list_taints(const struct judge *j, const struct value *pod)
 	return keys;
 }
 
+/* The filter for cordons comes first, so the message does not tell whether such a node has the labels. */
+static struct explanation explain_cordons(const struct judge *j, const struct value *pod,
+					  struct explanation why)
+{
+	const struct value *affinity = value_path(pod, "spec.affinity.nodeAffinity");
+	struct value cordoned = value_list();
+	const char *names;
+
+	VALUE_FOR(node, judge_list(j, "nodes"))
+		if (value_true(value_path(node, "spec.unschedulable")) &&
+		    judge_has_labels(value_path(pod, "spec.nodeSelector"), metadata_labels(node)))
+			value_append(j->a, &cordoned, value_str(metadata_name(j->a, node)));
+	if (cordoned.len == 0)
+		return why;
+	names = health_join_names(j->a, &cordoned);
+	if (value_get(affinity, "requiredDuringSchedulingIgnoredDuringExecution") != NULL)
+		return (struct explanation){
+			why.text,
+			arena_printf(j->a,
+				     "if it is meant for %s, run 'kubectl uncordon'; otherwise %s",
+				     names, why.advice)
+		};
+	return (struct explanation){
+		arena_printf(j->a, "its nodeSelector asks for a node that is cordoned: %s", names),
+		"after the maintenance, run 'kubectl uncordon', or let the pod use other nodes"
+	};
+}
+
 struct explanation judge_explain_unscheduled(const struct judge *j, const struct value *pod,
 					     const char *message)
 {
@@ -109,6 +137,9 @@ struct explanation judge_explain_unscheduled(const struct judge *j, const struct
 	for (size_t i = 0; i < ARRAY_SIZE(reasons) && why.text == NULL; i++)
 		if (strstr(message, reasons[i].words) != NULL)
 			why = reasons[i].why;
+	if (why.text != NULL && strcmp(why.text, LACKS_LABELS) == 0 &&
+	    strstr(message, "were unschedulable") != NULL)
+		why = explain_cordons(j, pod, why);
 	if (why.text == NULL || strstr(message, "untolerated taint") == NULL)
 		return why;
 	taints = list_taints(j, pod);

@@ -7,6 +7,9 @@
 #include "base/ip.h"
 #include "daemon/health/judge.h"
 
+/* With a tenth of a core, a start that needs seconds takes minutes. */
+#define SLOW_MILLICORES_MAX 100
+
 static void report_service(struct judge *j, const struct value *service, struct finding f)
 {
 	f.level = FINDING_WARNING;
@@ -263,6 +266,40 @@ static struct explanation explain_slices(const struct judge *j, const struct val
 				     "give the ports of Service and endpoints equal names" };
 }
 
+/* A CPU limit of the pod that is so low; NULL: it has none. The API writes those in thousandths. */
+static const char *find_low_cpu_limit(const struct judge *j, const struct value *pod)
+{
+	VALUE_FOR(c, value_path(pod, "spec.containers")) {
+		const char *limit = judge_text(j, c, "resources.limits.cpu");
+		char *unit;
+		const long long millicores = strtoll(limit, &unit, 10);
+
+		if (strcmp(unit, "m") == 0 && millicores > 0 && millicores <= SLOW_MILLICORES_MAX)
+			return limit;
+	}
+	return NULL;
+}
+
+/* No fact shows another port, so targetPort may well be right. */
+static struct explanation explain_closed_port(const struct judge *j, const struct value *pod,
+					      long long target)
+{
+	const char *limit = find_low_cpu_limit(j, pod);
+	struct explanation why = {
+		arena_printf(j->a, "nothing listens at its targetPort %lld on the address of a pod",
+			     target),
+		"if the program is still starting, give it a readinessProbe; otherwise see in its "
+		"log whether it listens at another port, or only on localhost"
+	};
+
+	if (limit != NULL) {
+		why.text = arena_printf(j->a, "%s, whose CPU limit of %s may slow its start",
+					why.text, limit);
+		why.advice = arena_printf(j->a, "raise that limit; %s", why.advice);
+	}
+	return why;
+}
+
 static struct explanation explain_refusal(const struct judge *j, const struct value *service,
 					  int64_t number)
 {
@@ -291,11 +328,7 @@ static struct explanation explain_refusal(const struct judge *j, const struct va
 				     (long long)target.integer, health_join_names(j->a, &declared)),
 			"set targetPort to the port of the pods"
 		};
-	return (struct explanation){
-		arena_printf(j->a, "nothing listens at its targetPort %lld on the address of a pod",
-			     (long long)target.integer),
-		"set targetPort to the port of the pods, which must not listen only on localhost"
-	};
+	return explain_closed_port(j, pod, target.integer);
 }
 
 /* NULL: the probe says nothing about a Service. */

@@ -81,6 +81,14 @@
 		OLD                                                                                \
 		", annotations: {haproxy.org/auth-type: a, " mark                                  \
 		"}") "spec: {ingressClassName: tripod}, status: {loadBalancer: {ingress: [{}]}}}]"
+#define API_FAILS(words)   "status: {members: [{role: down, why: 'certificate " words "'}]}"
+#define AGENT_FAILS(words) MACHINE("code: UNAVAILABLE, error: 'certificate " words "'")
+#define TIMED_OUT          "code: TIMEOUT, error: x"
+#define CONNECTS(ready, from, connected, machine)                                                  \
+	"status: {hasLeader: true, agents: [{name: a, address: '" from "', connected: " connected  \
+	"}]}, objects: {nodes: [{metadata: {name: a}, status: {conditions: [{type: Ready, "        \
+	"status: '" ready "'}], addresses: [{type: InternalIP, address: 10.0.2.15}]}}]}, "         \
+			  "machines: [{name: a, " machine "}]"
 
 static const struct health_case cases[] = {
 	{ OBJECTS(NODE("status: {allocatable: {cpu: '1', memory: '0'}, conditions: [{type: Ready, "
@@ -97,7 +105,53 @@ static const struct health_case cases[] = {
 	  "warning Service a", "default route" },
 	{ MEMBERS("{name: m, role: down, listens: true}"), "error master m", "hangs" },
 	{ MEMBERS("{name: m, role: down, listens: true, why: certificate}"), "error master m",
-	  "its clock" },
+	  "\"'tripod check' there" },
+	{ MEMBERS("{name: m, role: down, why: 'certificate is refused: certificate has expired'}"),
+	  "error master m", "compare 'date'" },
+	{ API_FAILS("is refused: IP address mismatch"), "error certificate ; skipped node ",
+	  "tripod names add" },
+	{ API_FAILS("is refused: hostname mismatch"), "error certificate ; skipped node ",
+	  "tripod names add" },
+	{ API_FAILS("is refused: unable to get local issuer certificate"),
+	  "error certificate ; skipped node ", "a CA that this machine does not know" },
+	{ API_FAILS("tlsv1 alert unknown ca"), "error certificate ; skipped node ",
+	  "master does not know the CA" },
+	{ API_FAILS("sslv3 alert certificate expired"), "error certificate ; skipped node ",
+	  "this machine's certificate has expired" },
+	{ API_FAILS("sslv3 alert bad certificate"), "error certificate ; skipped node ",
+	  "the master refuses" },
+	{ AGENT_FAILS("is refused: certificate has expired"), "error certificate a",
+	  "agent's certificate has expired" },
+	{ AGENT_FAILS("is refused: certificate is not yet valid"), "error certificate a",
+	  "correct the clock" },
+	{ AGENT_FAILS("is refused: IP address mismatch"), "error certificate a",
+	  "lacks the address" },
+	{ AGENT_FAILS("is refused: self-signed certificate"), "error certificate a",
+	  "the masters do not know" },
+	{ AGENT_FAILS("tlsv1 alert unknown ca"), "error certificate a",
+	  "agent does not know the CA" },
+	{ AGENT_FAILS("sslv3 alert certificate expired"), "error certificate a",
+	  "by the agent's clock" },
+	{ AGENT_FAILS("sslv3 alert bad certificate"), "error certificate a", "check its clock" },
+	{ AGENT_FAILS("x"), "error certificate a", "\"'tripod check' there" },
+	{ CONNECTS("True", "10.0.0.9:4000", "true", TIMED_OUT), "error node a",
+	  "from 10.0.0.9 and does not answer at its Node's address 10.0.2.15" },
+	{ CONNECTS("True", "[fd00::9]:4000", "true", TIMED_OUT), "error node a",
+	  "from fd00::9 and" },
+	{ CONNECTS("True", "10.0.2.15:4000", "true", TIMED_OUT), "error node a", "get no answer" },
+	{ CONNECTS("True", "10.0.0.9:4000", "true", ""), "" },
+	{ CONNECTS("True", "10.0.0.9:4000", "true",
+		   "code: UNAVAILABLE}, {name: b, pod: {addresses: []}, probes: [" PROBE(
+			   "host", "a", "ok") "]"),
+	  "error node a", "get no answer" },
+	{ CONNECTS("Unknown", "10.0.0.9", "true", TIMED_OUT), "error node a; effect node a",
+	  "from 10.0.0.9 and" },
+	{ CONNECTS("Unknown", "10.0.0.9", "false", TIMED_OUT), "error node a; effect node a",
+	  "tripod address update" },
+	{ CONNECTS("Unknown", "10.0.2.15", "false",
+		   TIMED_OUT) ", local: [{name: a, agentLastWords: \"no interface has the node's "
+			      "address 10.0.2.15\"}]",
+	  "error node a; effect node a", "no longer has its address" },
 	{ "status: {members: [{name: m, role: joining, applied: 0}]}",
 	  "error master m; skipped node ", "mount the disk" },
 	{ MEMBERS("{name: m, alertProblem: x}"), "warning alerts m" },

@@ -61,8 +61,21 @@
 #define ELECTED(count, last)                                                                       \
 	OBJECTS("elections: [{involvedObject: {name: kube-controller-manager}, firstTimestamp: "   \
 		"'1970-01-01T00:30:00Z', lastTimestamp: " last ", count: " count "}]")
+#define PINNED(spec, label)                                                                        \
+	"objects: {pods: [{" META(                                                                 \
+		OLD) "spec: {" spec "}, status: {conditions: [{type: PodScheduled, message: '1 "   \
+				    "were unschedulable, 3 node affinity/selector'}]}}], nodes: "  \
+				    "[{metadata: {name: a, labels: {" label                        \
+		     "}}, spec: {unschedulable: true}, " IS("Ready", "True") "}]}"
 
 static const struct health_case pods[] = {
+	{ PINNED("nodeSelector: {k: v}", "k: v"), "warning node a; warning pod s/x",
+	  "that is cordoned: a" },
+	{ PINNED("nodeSelector: {k: v}", "k: w"), "warning node a; warning pod s/x",
+	  "\"label a node" },
+	{ PINNED("affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {}}}",
+		 ""),
+	  "warning node a; warning pod s/x", "if it is meant for a," },
 	{ BINDING("s", "r"), "" },
 	{ BINDING("s", "gone"), "warning RBAC b", "does not exist" },
 	{ BINDING("default", "r"), "warning RBAC b", "is in s" },
@@ -277,8 +290,20 @@ TEST(health, explains_workloads_and_volumes)
 		     "ports: [{name: a, port: 80}]}}], endpointslices: [{metadata: {namespace: "   \
 		     "s, labels: {kubernetes.io/service-name: x}}, ports: [{name: " port           \
 		     "}], endpoints: [{nodeName: a}]}]"
+#define LIMITED(cpu)                                                                               \
+	"services: [{" META(                                                                       \
+		OLD) "spec: {ports: [{port: 80}]}}], endpointslices: [{metadata: {namespace: s, "  \
+		     "labels: {kubernetes.io/service-name: x}}, endpoints: [{targetRef: {uid: "    \
+		     "x}}]}], " POD("containers: [{resources: {limits: {cpu: '" cpu "'}}}]", "")
 
 static const struct health_case services[] = {
+	{ OBJECTS(LIMITED("100m")) PROBED("tcp", "refused"), "warning Service s/x",
+	  "CPU limit of 100m" },
+	{ OBJECTS(LIMITED("101m")) PROBED("tcp", "refused"), "warning Service s/x",
+	  "\"if the program is still starting" },
+	{ OBJECTS(LIMITED("2")) PROBED("tcp", "refused"), "warning Service s/x",
+	  "\"if the program is still starting" },
+	{ OBJECTS(LIMITED("10m")) PROBED("tcp", "ok"), "" },
 	{ OBJECTS(OWN_SLICE("", "b")) PROBED("tcp", "refused"), "warning Service s/x",
 	  "same name" },
 	{ OBJECTS(OWN_SLICE("", "a")) PROBED("tcp", "refused"), "warning Service s/x",
