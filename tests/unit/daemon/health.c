@@ -88,7 +88,7 @@
 	"status: {hasLeader: true, agents: [{name: a, address: '" from "', connected: " connected  \
 	"}]}, objects: {nodes: [{metadata: {name: a}, status: {conditions: [{type: Ready, "        \
 	"status: '" ready "'}], addresses: [{type: InternalIP, address: 10.0.2.15}]}}]}, "         \
-			  "machines: [{name: a, " machine "}]"
+	"machines: [{name: a, " machine "}]"
 
 static const struct health_case cases[] = {
 	{ OBJECTS(NODE("status: {allocatable: {cpu: '1', memory: '0'}, conditions: [{type: Ready, "

@@ -64,8 +64,8 @@
 #define PINNED(spec, label)                                                                        \
 	"objects: {pods: [{" META(                                                                 \
 		OLD) "spec: {" spec "}, status: {conditions: [{type: PodScheduled, message: '1 "   \
-				    "were unschedulable, 3 node affinity/selector'}]}}], nodes: "  \
-				    "[{metadata: {name: a, labels: {" label                        \
+		     "were unschedulable, 3 node affinity/selector'}]}}], nodes: "                 \
+		     "[{metadata: {name: a, labels: {" label                                       \
 		     "}}, spec: {unschedulable: true}, " IS("Ready", "True") "}]}"
 
 static const struct health_case pods[] = {
