@@ -7,11 +7,11 @@
  *                         +---------------------+
  *
  * The process is this program file, also if an upgrade has replaced it on the disk. It gets a channel,
- * a pipe for its last words, and of the environment only what libraries read. A closed channel asks it
+ * a pipe for its error output, and of the environment only what libraries read. A closed channel asks it
  * to exit, and the kernel kills it if the agent dies (base/os/jail.h).
  *
  * Pings are counted and not timed, so that a pause of the whole machine kills nothing. A process may
- * answer the first and then fail on its tables, so a series of short lives is reported too.
+ * answer the first and then fail on its tables, so repeated early exits are reported too.
  */
 #include "agent/edge/process.h"
 
@@ -31,7 +31,7 @@
 #define PINGS_MISSED_MAX 5
 #define RESTART_FIRST_MS 10
 #define RESTART_LAST_MS  500
-#define STEADY_MS        10000 /* After so long a life, the delay begins anew. */
+#define STEADY_MS        10000 /* A process that ran this long resets the restart delay. */
 #define EXIT_MS          2000  /* From the end of the channel to SIGKILL. */
 
 METRIC_COUNTER(failures, "tripod_edge_failures_total",
@@ -70,7 +70,7 @@ static bool is_steady(const struct edge_process *p)
 	return loop_now_ms(p->config.loop) - p->started_ms >= STEADY_MS;
 }
 
-/* So many short lives have followed each other that the delay is at its greatest. */
+/* The process has exited early so often that the restart delay is at its maximum. */
 static bool keeps_ending(const struct edge_process *p)
 {
 	return p->delay_ms == RESTART_LAST_MS && !is_steady(p);

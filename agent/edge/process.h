@@ -9,7 +9,7 @@
 #include "agent/network/setup.h"
 #include "edge/link/link.h"
 
-/* Embedded by whoever has something for the process. */
+/* Embedded in each part of the agent that sends sockets or tables to the process. */
 struct edge_part {
 	struct list link;
 	/* There is a new process, which knows nothing yet. */
@@ -21,8 +21,8 @@ struct edge_part {
 struct edge_process;
 struct edge_process_config {
 	struct loop *loop;
-	struct setup
-		*setup; /* Is told while the process cannot start, or keeps ending. May be NULL. */
+	struct setup *
+		setup; /* Gets a report if the process cannot start or keeps exiting. May be NULL. */
 	const char *role;  /* EDGE_SERVICES and so on. Static, like the next. */
 	const char *title; /* For the setup and the log. */
 	/* If set, the process may exit when it has nothing to do, and is never replaced unasked. This is

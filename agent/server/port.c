@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: starts the listener when a client knocks, and decides what the process of each connection gets.
+ * wiring: starts the listener when a client connects, and decides what the process of each connection gets.
  *
  *   client -> channel and nonce -> one signature -> proof or token -> socket to the server
  *
- * A process may be in the hands of its client. It is believed nothing: the identity that the server sees
+ * A client may have taken over its process, so that process is not trusted: the identity that the server sees
  * comes from a handshake that was verified here, and a token is reviewed again with each request. A message
  * out of order, or one that fails, ends the process.
  *

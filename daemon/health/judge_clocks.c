@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: findings about clocks. Each clock is known relative to that of whoever asked, within the time
+ * step: findings about clocks. Each clock is known relative to the caller's clock, within the time
  * that its answer took. The clock with which most others agree counts as right. [fields: unchecked]
  */
 #include "api/machinery/timestamp.h"

@@ -2,9 +2,9 @@
 /*
  * step: decides whether a machine has come through its change, so that the next one may follow.
  *
- * The turn notes how things were: the machine's findings before it goes down, and the ready pods of
- * each workload before the first eviction. Afterwards nothing may be worse. What was broken before
- * holds up nothing, since the rollout may be its cure.
+ * The turn records the earlier state: the machine's findings before it goes down, and the ready pods of
+ * each workload before the first eviction. Afterwards nothing may be worse. A fault that existed before
+ * does not stop the rollout, since the rollout may repair it.
  *
  * Findings come and go just after a start, so the machine is examined again and again until it has
  * no new one or the timeout ends. An examination that has no result, or has not reached the machine,
