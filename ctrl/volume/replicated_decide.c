@@ -201,6 +201,7 @@ static void add_copy(struct replicated_record *r, const struct replicated_node *
 				      .number = r->counter,
 				      .session = r->counter,
 				      .state = r->epoch == 0 ? COPY_CURRENT : COPY_STALE,
+				      .is_empty = r->epoch != 0,
 				      .address = "",
 				      .problem = "" };
 }
@@ -273,6 +274,7 @@ static void renew_copy(struct replicated_record *r, struct volume_copy *c)
 				   .number = r->counter,
 				   .predecessor = c->predecessor ?: c->number,
 				   .state = COPY_STALE,
+				   .is_empty = true,
 				   .session = r->counter,
 				   .address = c->address,
 				   .problem = "",

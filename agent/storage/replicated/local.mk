@@ -23,6 +23,7 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/replicated.c \
 	agent/storage/replicated/replicated.h \
 	agent/storage/replicated/replicated_impl.h \
+	agent/storage/replicated/snapshot.h \
 	agent/storage/replicated/step.c \
 	agent/storage/replicated/step.h \
 	agent/storage/replicated/users.c \

@@ -37,6 +37,8 @@ static struct volume_copy read_copy(struct arena *a, const struct value *v)
 		.stalls = value_integer(value_get(v, "stalls")),
 		.stale_s = read_time(value_get(v, "staleTime")),
 		.needs_rewrite = value_true(value_get(v, "rewrite")),
+		.is_empty = value_true(value_get(v, "empty")),
+		.map_answer = value_integer(value_get(v, "mapAnswer")),
 		.address = value_get_cstr(a, v, "address"),
 		.problem = value_get_cstr(a, v, "problem"),
 		.served_session = value_integer(value_get(v, "servedSession")),
@@ -60,6 +62,8 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.bytes_per_s = value_integer(value_get(spec, "copyBytesPerSecond")),
 		.replace_after_s = value_integer(value_get(spec, "replaceAfterSeconds")),
 		.compare_every_s = value_integer(value_get(spec, "compareEverySeconds")),
+		.source = value_get_cstr(a, spec, "source"),
+		.data_s = read_time(value_get(spec, "dataTime")),
 		.phase = value_get_cstr(a, status, "phase"),
 		.message = value_get_cstr(a, status, "message"),
 		.claim = value_get_cstr(a, status, "claim"),
@@ -72,6 +76,8 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.writer_problem = value_get_cstr(a, status, "writerProblem"),
 		.epoch = value_integer(value_get(status, "epoch")),
 		.counter = value_integer(value_get(status, "counter")),
+		.map_request = value_integer(value_get(status, "mapRequest")),
+		.filled_s = read_time(value_get(status, "filledTime")),
 		.is_blank = value_true(value_get(status, "blank")),
 		.is_comparing = value_true(value_get(status, "comparing")),
 		.compared_s = read_time(value_get(status, "comparedTime")),
@@ -111,6 +117,8 @@ static struct value write_copy(struct arena *a, const struct volume_copy *c)
 	value_set(a, &v, "stalls", value_int(c->stalls));
 	value_set(a, &v, "staleTime", write_time(a, c->stale_s));
 	value_set(a, &v, "rewrite", value_bool(c->needs_rewrite));
+	value_set(a, &v, "empty", value_bool(c->is_empty));
+	value_set(a, &v, "mapAnswer", value_int(c->map_answer));
 	value_set_str(a, &v, "address", c->address);
 	value_set_str(a, &v, "problem", c->problem);
 	value_set(a, &v, "servedSession", value_int(c->served_session));
@@ -136,6 +144,8 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set_str(a, &v, "writerProblem", r->writer_problem);
 	value_set(a, &v, "epoch", value_int(r->epoch));
 	value_set(a, &v, "counter", value_int(r->counter));
+	value_set(a, &v, "mapRequest", value_int(r->map_request));
+	value_set(a, &v, "filledTime", write_time(a, r->filled_s));
 	value_set(a, &v, "blank", value_bool(r->is_blank));
 	value_set(a, &v, "comparing", value_bool(r->is_comparing));
 	value_set(a, &v, "comparedTime", write_time(a, r->compared_s));
@@ -179,12 +189,13 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 
 		if (c->state != d->state || c->percent != d->percent || c->session != d->session ||
 		    c->errors != d->errors || c->stalls != d->stalls || c->stale_s != d->stale_s ||
-		    c->needs_rewrite != d->needs_rewrite)
+		    c->needs_rewrite != d->needs_rewrite || c->is_empty != d->is_empty)
 			return false;
 	}
 	return is_same(x->writer, y->writer) && is_same(x->writer_address, y->writer_address) &&
 	       is_same(x->writer_problem, y->writer_problem) && x->epoch == y->epoch &&
 	       x->counter == y->counter && x->is_blank == y->is_blank &&
+	       x->map_request == y->map_request && x->filled_s == y->filled_s &&
 	       x->is_comparing == y->is_comparing && x->compared_s == y->compared_s &&
 	       x->differing_bytes == y->differing_bytes &&
 	       is_same(x->repair_result, y->repair_result);
@@ -198,7 +209,7 @@ static bool same_by_holders(const struct replicated_record *x, const struct repl
 
 		if ((!is_same(c->address, d->address) || !is_same(c->problem, d->problem) ||
 		     c->served_session != d->served_session || c->port != d->port ||
-		     c->bytes != d->bytes) &&
+		     c->bytes != d->bytes || c->map_answer != d->map_answer) &&
 		    !is_same(c->node, except))
 			return false;
 	}
@@ -224,6 +235,10 @@ static bool counts_in_steps(const struct replicated_record *old,
 static void drop_newer_fields(struct replicated_record *was, const struct replicated_record *next)
 {
 	was->is_blank &= next->is_blank;
+	if (next->map_request == 0)
+		was->map_request = 0;
+	if (next->filled_s == 0)
+		was->filled_s = 0;
 	if (next->avoided_node[0] == '\0')
 		was->avoided_node = "";
 	if (next->repair[0] == '\0')
@@ -234,6 +249,9 @@ static void drop_newer_fields(struct replicated_record *was, const struct replic
 		const struct volume_copy *d = &next->copies[i];
 		struct volume_copy *c = &was->copies[i];
 
+		c->is_empty &= d->is_empty;
+		if (d->map_answer == 0)
+			c->map_answer = 0;
 		if (d->predecessor == 0)
 			c->predecessor = 0;
 		if (d->errors == 0 && d->stalls == 0 && d->stale_s == 0 && !d->needs_rewrite) {

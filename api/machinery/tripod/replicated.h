@@ -55,17 +55,20 @@ struct volume_copy {
 	enum copy_state state;
 	int64_t percent, session, errors, stalls, stale_s;
 	bool needs_rewrite; /* The controller sets it too. */
+	bool is_empty;      /* The controller sets it, and the writer resets it. */
 	/* By the holder. */
 	const char *address, *problem;
-	int64_t served_session, port, bytes;
+	int64_t served_session, port, bytes, map_answer;
 };
 
 struct replicated_record {
 	int64_t bytes, former_bytes, wanted_copies, bytes_per_s, replace_after_s, compare_every_s;
+	const char *source; /* Unless it is "", no pod may get the volume. */
+	int64_t data_s;
 	const char *phase, *message, *claim, *avoided_node;
 	const char *repair, *repair_result; /* An administrator asks, and the writer answers. */
 	const char *wanted_writer, *writer, *writer_address, *writer_problem;
-	int64_t epoch, counter;
+	int64_t epoch, counter, map_request, filled_s;
 	bool is_blank, is_comparing;
 	int64_t compared_s, differing_bytes;
 	size_t count;
