@@ -47,6 +47,9 @@ static void on_job(struct job_process *p, const struct job_result *result)
 {
 	struct replicated_volume *v = p->data;
 
+	if (result->warning != NULL)
+		log_warn("a volume was mounted with a warning", LOG_STR("volume", v->name),
+			 LOG_STR("err", result->warning));
 	volume_job_ended(&v->memory, &p->job, result, loop_now_ms(v->all->config.loop));
 	LIST_FOR_SAFE(l, &v->all->driver->calls) {
 		struct driver_call *c = container_of(l, struct driver_call, link);
@@ -87,6 +90,7 @@ static void continue_call(struct driver_call *c)
 	}
 	c->state = CALL_RUNS;
 	c->request->is_blank = v->record.is_blank;
+	c->request->is_filled = v->record.data_s != 0;
 	p->done = on_job;
 	p->data = v;
 	e = job_process_start(p, c->call->loop, v->lock, c->request);

@@ -6,8 +6,10 @@
 #include <endian.h>
 
 #include "api/machinery/tripod/replicated.h"
+#include "base/crc32c.h"
 
 #define LABEL          "Tripod copy 1\n"
+#define EMPTY_MARK     "Tripod empty\n"
 #define LABEL_BYTES_AT 16
 #define CLEAR_AFTER_S  10 /* Setting a bit costs a flush of all copies. */
 #define LIST_BYTES     4000
@@ -86,6 +88,18 @@ bool layout_has_bit(const uint8_t *bitmap, int64_t chunk)
 	return (bitmap[sizeof(struct bitmap_superblock) + (size_t)chunk / 8] >> chunk % 8 & 1) != 0;
 }
 
+void layout_clear_bit(uint8_t *bitmap, int64_t chunk)
+{
+	bitmap[sizeof(struct bitmap_superblock) + (size_t)chunk / 8] &=
+		(uint8_t) ~(1u << chunk % 8);
+}
+
+void layout_merge_bits(uint8_t *bitmap, const uint8_t *other)
+{
+	for (size_t i = sizeof(struct bitmap_superblock); i < LAYOUT_BITMAP_BYTES; i++)
+		bitmap[i] |= other[i];
+}
+
 void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, struct buf *out)
 {
 	for (; *chunk < chunks && out->len < LIST_BYTES; ++*chunk) {
@@ -98,4 +112,42 @@ void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, str
 		buf_printf(out, "%s%lld-%lld", out->len > 0 ? " " : "", (long long)first,
 			   (long long)*chunk);
 	}
+}
+
+void layout_mark_empty(uint8_t *bitmap)
+{
+	memcpy(bitmap, EMPTY_MARK, sizeof(EMPTY_MARK));
+}
+
+bool layout_is_marked_empty(const uint8_t *bitmap)
+{
+	return memcmp(bitmap, EMPTY_MARK, sizeof(EMPTY_MARK)) == 0;
+}
+
+struct map_header {
+	uint64_t checksum, request, oldest;
+};
+
+static struct map_header make_map_header(const uint8_t *map, int64_t request,
+					 struct layout_stamp stamp)
+{
+	const size_t bits_at = sizeof(struct bitmap_superblock);
+
+	return (struct map_header){ htole64(crc32c(0, map + bits_at,
+						   LAYOUT_BITMAP_BYTES - bits_at)),
+				    htole64((uint64_t)request), htole64(stamp.oldest) };
+}
+
+void layout_seal_map(uint8_t *map, int64_t request, struct layout_stamp stamp)
+{
+	const struct map_header header = make_map_header(map, request, stamp);
+
+	memcpy(map, &header, sizeof(header));
+}
+
+bool layout_is_map(const uint8_t *map, int64_t request, struct layout_stamp current)
+{
+	const struct map_header expected = make_map_header(map, request, current);
+
+	return memcmp(map, &expected, sizeof(expected)) == 0;
 }

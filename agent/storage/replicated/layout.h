@@ -4,7 +4,10 @@
  *
  *   0        label: "Tripod copy 1\n", and at byte 16 the size of the data. Written by the holder
  *   4 KiB    stamp: the two numbers of struct layout_stamp. Written by the writer
- *   64 KiB   md's write-intent bitmap: its superblock, then one bit for each chunk
+ *   64 KiB   md's write-intent bitmap: its superblock, then one bit for each chunk. A later copy
+ *            has "Tripod empty\n" instead of the superblock until it first joins an array
+ *   256 KiB  data map: three numbers (CRC-32C of its bits, request, `oldest` of the stamp), and from
+ *            byte 256 on one bit for each chunk. Written by the holder
  *   1 MiB    the data
  *
  * There is no md superblock, so no program takes a copy for a part of an array.
@@ -18,6 +21,7 @@
 #define LAYOUT_STAMP_AT     4096
 #define LAYOUT_BITMAP_AT    (INT64_C(64) << 10)
 #define LAYOUT_BITMAP_BYTES ((size_t)128 << 10)
+#define LAYOUT_MAP_AT       (INT64_C(256) << 10)
 #define LAYOUT_DATA_AT      (INT64_C(1) << 20)
 #define LAYOUT_CHUNK        (INT64_C(16) << 20)
 
@@ -42,7 +46,18 @@ static inline int64_t layout_chunks(int64_t bytes)
 /* A bitmap has LAYOUT_BITMAP_BYTES. This one leaves its bits as they are. */
 void layout_write_bitmap_superblock(uint8_t *bitmap, int64_t bytes);
 bool layout_has_bit(const uint8_t *bitmap, int64_t chunk);
+void layout_clear_bit(uint8_t *bitmap, int64_t chunk);
+void layout_merge_bits(uint8_t *bitmap, const uint8_t *other);
 /* Appends the ranges of set bits from *chunk on, "0-3 7-7", as many as sysfs takes at once. */
 void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, struct buf *out);
+
+/* The data of this copy is all zeros. md overwrites the mark, also under an earlier release. */
+void layout_mark_empty(uint8_t *bitmap);
+bool layout_is_marked_empty(const uint8_t *bitmap);
+
+/* A data map has the size and the bits of a bitmap. `stamp` is from before the data was read. */
+void layout_seal_map(uint8_t *map, int64_t request, struct layout_stamp stamp);
+/* False: it is damaged, answers another request, or the array has since forgotten writes. */
+bool layout_is_map(const uint8_t *map, int64_t request, struct layout_stamp current);
 
 #endif

@@ -9,14 +9,21 @@ agent_storage_replicated_libreplicated_a_SOURCES = \
 	agent/storage/replicated/host.c \
 	agent/storage/replicated/kernel/array.c \
 	agent/storage/replicated/kernel/blocks.c \
+	agent/storage/replicated/kernel/data_map.c \
+	agent/storage/replicated/kernel/devices.c \
 	agent/storage/replicated/kernel/fabric.c \
+	agent/storage/replicated/kernel/fill.c \
 	agent/storage/replicated/kernel/gate.c \
 	agent/storage/replicated/kernel/jobs.c \
 	agent/storage/replicated/kernel/kernel.h \
+	agent/storage/replicated/kernel/mapper.c \
+	agent/storage/replicated/kernel/mapper.h \
 	agent/storage/replicated/kernel/mounts.c \
 	agent/storage/replicated/kernel/repair.c \
+	agent/storage/replicated/kernel/snapshot.c \
 	agent/storage/replicated/kernel/storage.c \
 	agent/storage/replicated/kernel/sysfs.c \
+	agent/storage/replicated/kernel/top.c \
 	agent/storage/replicated/layout.c \
 	agent/storage/replicated/layout.h \
 	agent/storage/replicated/process.c \

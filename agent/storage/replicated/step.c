@@ -14,11 +14,12 @@
 
 #include "base/backoff.h"
 
-#define RETRY_MS     250
-#define RETRY_MS_MAX 10000
-#define LINGER_MS    10000
-#define RESCAN_MS    60000  /* A disk may spend seconds on each attempt at a bad block. */
-#define RECHECK_MS   300000 /* No request fails if a copy is unused, or deleted while open. */
+#define RETRY_MS      250
+#define RETRY_MS_MAX  10000
+#define REFILL_MS_MAX 300000 /* Each attempt slows the source down. */
+#define LINGER_MS     10000
+#define RESCAN_MS     60000  /* A disk may spend seconds on each attempt at a bad block. */
+#define RECHECK_MS    300000 /* No request fails if a copy is unused, or deleted while open. */
 
 enum lane job_lane(enum job_type type)
 {
@@ -30,6 +31,10 @@ enum lane job_lane(enum job_type type)
 		return LANE_ARRAY;
 	if (type == JOB_ABORT)
 		return LANE_ABORT;
+	if (type == JOB_UPDATE_TOP)
+		return LANE_TOP;
+	if (type == JOB_MAP)
+		return LANE_MAP;
 	return type == JOB_EJECT ? LANE_EJECT : LANE_MOUNT;
 }
 
@@ -58,6 +63,8 @@ static void keep_storage(const struct volume_turn *t, struct volume_copy *c)
 		job.bytes = replicated_joining_bytes(r);
 	if (c->bytes == 0)
 		job.origin = c->state == COPY_CURRENT ? ORIGIN_NEW_CURRENT : ORIGIN_NEW_STALE;
+	if (job.origin == ORIGIN_NEW_CURRENT && r->source[0] != '\0')
+		job.origin = ORIGIN_NEW_FILLED;
 	if (!is_known || m->prepared_bytes < job.bytes ||
 	    t->view->now_ms >= m->prepared_ms + RECHECK_MS)
 		turn_start_job(t, job);
@@ -161,11 +168,29 @@ static bool delete_data(const struct volume_turn *t, int64_t number)
 	return false;
 }
 
+/* A failure is an answer too: the writer then finds no map, and copies all chunks. */
+static void answer_map_request(const struct volume_turn *t, const struct volume_copy *stored,
+			       struct volume_copy *c)
+{
+	const int64_t request = t->view->record->map_request;
+
+	if (stored == NULL || stored->state != COPY_CURRENT || stored->session > request ||
+	    t->view->is_shutting_down)
+		t->effects->cancels[JOB_MAP] = true;
+	else if (t->memory->map_answer == request)
+		c->map_answer = request;
+	else if (stored->map_answer != request)
+		turn_start_job(t, (struct volume_job){ JOB_MAP, .number = stored->number,
+						       .bytes = stored->bytes,
+						       .map_request = request });
+}
+
 static void holder_step(const struct volume_turn *t)
 {
 	const struct volume_copy *stored = replicated_copy_on(t->view->record, t->view->node);
 	struct volume_copy *c = replicated_copy_on(&t->effects->record, t->view->node);
 
+	answer_map_request(t, stored, c);
 	if (stored != NULL && stored->state != COPY_REMOVED) {
 		hold_copy(t, stored, c);
 		if (stored->state == COPY_CURRENT && delete_data(t, stored->predecessor))
@@ -197,7 +222,7 @@ void volume_step(const struct volume_view *v, struct volume_memory *m, struct vo
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type)
 {
-	if (r->repair[0] != '\0' && type != JOB_UNMOUNT)
+	if ((r->repair[0] != '\0' || r->source[0] != '\0') && type != JOB_UNMOUNT)
 		return false;
 	if (type != JOB_PUBLISH)
 		return true;
@@ -210,14 +235,16 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 {
 	struct job_retry *retry = &m->retries[job->type];
 	const enum lane lane = job_lane(job->type);
+	const uint64_t delay_max_ms = job->type == JOB_FILL ? REFILL_MS_MAX : RETRY_MS_MAX;
 
 	/* Devices are often busy for a moment, so users only learn of a second failure. */
 	if (lane <= LANE_ARRAY && (result->error == NULL || retry->delay_ms > 0))
 		snprintf(m->problems[lane], sizeof(m->problems[lane]), "%s", result->error ?: "");
-	if (job->type == JOB_STAGE && (result->error == NULL || retry->delay_ms > 0))
+	if ((job->type == JOB_STAGE || job->type == JOB_FILL) &&
+	    (result->error == NULL || retry->delay_ms > 0))
 		snprintf(m->mount_problem, sizeof(m->mount_problem), "%s", result->error ?: "");
 	retry->delay_ms =
-		result->error == NULL ? 0 : backoff_next(retry->delay_ms, RETRY_MS, RETRY_MS_MAX);
+		result->error == NULL ? 0 : backoff_next(retry->delay_ms, RETRY_MS, delay_max_ms);
 	retry->at_ms = now_ms + retry->delay_ms;
 	if (job->type == JOB_SCAN && result->bytes > 0)
 		retry->at_ms = now_ms + RESCAN_MS;
@@ -233,6 +260,8 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		m->prepared_bytes = result->bytes;
 		m->prepared_ms = now_ms;
 	}
+	if (job->type == JOB_MAP)
+		m->map_answer = job->map_request;
 	if (job->type == JOB_EXPORT)
 		m->own_session = result->error == NULL && job->address.len == 0 ? job->session : 0;
 	if (result->error != NULL) {
@@ -244,6 +273,9 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 	} else if (job->type == JOB_REPAIR) {
 		snprintf(m->repair_result, sizeof(m->repair_result), REPAIR_SUCCEEDED "%s",
 			 result->warning ?: "");
+	} else if (job->type == JOB_FILL) {
+		m->filled_epoch = job->epoch;
+		m->filled_s = result->bytes;
 	} else if (job->type == JOB_FLUSH) {
 		m->flushed = job->members;
 		m->flushed_slots = job->slots;

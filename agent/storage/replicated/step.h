@@ -53,6 +53,7 @@ struct volume_facts {
 	int64_t bytes, slots, percent, differing_bytes;
 	bool awaits_scan; /* The array copies only as far as JOB_SCAN has read. */
 	int64_t scanned_ahead_bytes;
+	bool is_top_outdated; /* JOB_UPDATE_TOP has something to do. */
 	size_t gate_count;
 	struct gate_facts gates[REPLICATED_COPIES_MAX];
 };
@@ -65,7 +66,17 @@ static inline bool facts_have_devices(const struct volume_facts *f)
 /* ---- jobs ---- */
 
 /* The jobs of a lane run one after the other. A job may wait for a gate as long as that holds. */
-enum lane { LANE_STORAGE, LANE_EXPORT, LANE_ARRAY, LANE_EJECT, LANE_MOUNT, LANE_ABORT, LANES };
+enum lane {
+	LANE_STORAGE,
+	LANE_EXPORT,
+	LANE_ARRAY,
+	LANE_EJECT,
+	LANE_MOUNT,
+	LANE_ABORT,
+	LANE_TOP,
+	LANE_MAP,
+	LANES
+};
 
 enum job_type {
 	JOB_NONE,
@@ -91,8 +102,13 @@ enum job_type {
 	JOB_UNMOUNT,
 	JOB_EXPAND,
 	JOB_REPAIR, /* Overwrites unreadable blocks, and repairs the file system. */
+	JOB_FILL,   /* Writes the data of a snapshot of the source to the array. */
 	/* LANE_ABORT */
 	JOB_ABORT, /* Ends the connections of `members`, which fails the requests under way. */
+	/* LANE_TOP */
+	JOB_UPDATE_TOP, /* Adapts the top device to the array and its snapshots, and resumes it. */
+	/* LANE_MAP */
+	JOB_MAP, /* Writes the data map of the copy `number` for `map_request`. */
 	JOB_TYPES
 };
 
@@ -108,25 +124,27 @@ static inline bool session_set_has(const struct session_set *s, int64_t session)
 	return false;
 }
 
-enum copy_origin { ORIGIN_EXISTING, ORIGIN_NEW_CURRENT, ORIGIN_NEW_STALE };
+enum copy_origin { ORIGIN_EXISTING, ORIGIN_NEW_CURRENT, ORIGIN_NEW_FILLED, ORIGIN_NEW_STALE };
 
 /* Has no pointers, since another process gets its bytes. */
 struct volume_job {
 	enum job_type type;
-	int64_t epoch, session, number, bytes, slots, bytes_per_s;
+	int64_t epoch, session, number, bytes, slots, bytes_per_s, map_request;
 	enum copy_origin origin;
 	struct ip address; /* Of the export; none = the copy is on this node. */
 	uint16_t port;
 	struct session_set members;
 	struct session_set rewritten; /* These members get all chunks when they are added. */
-	int64_t local_session;        /* The member that serves reads; 0 = all do. */
+	struct session_set
+		mapped;        /* These get only the chunks of the data map, if they are empty. */
+	int64_t local_session; /* The member that serves reads; 0 = all do. */
 };
 
 struct job_result {
 	const char *error; /* NULL = success. */
 	/*
 	 * Also after an error. JOB_PREPARE: the size, 0 or COPY_BYTES_LOST. JOB_SCAN: the end of an
-	 * unreadable block, or 0.
+	 * unreadable block, or 0. JOB_FILL: the Unix time of the snapshot.
 	 */
 	int64_t bytes;
 	const char *warning; /* NULL = none. JOB_REPAIR: what it has done. */
@@ -163,7 +181,10 @@ struct volume_memory {
 	char mount_problem[REPLICATED_PROBLEM_MAX + 1];
 	int64_t unreadable_end;                         /* The result of the last JOB_SCAN. */
 	char repair_result[REPLICATED_PROBLEM_MAX + 1]; /* Until the record has it. */
-	bool is_requested; /* For a pod, after any formatting has ended. */
+	bool is_requested;              /* For a pod, after any formatting has ended. */
+	int64_t map_answer;             /* The request of the last JOB_MAP that has ended. */
+	uint64_t map_ms;                /* Since when this writer waits for a data map; 0 = not. */
+	int64_t filled_epoch, filled_s; /* Of the last JOB_FILL that has succeeded. */
 };
 
 struct volume_view {
@@ -176,8 +197,9 @@ struct volume_view {
 	bool is_in_use;   /* A pod has the volume, or waits for it. */
 	bool is_filtered; /* The packet filter has the rules for this record. */
 	bool is_shutting_down;
-	int64_t free_port; /* 0 = none. */
-	uint64_t now_ms;   /* Monotonic, above 0. */
+	bool may_read_source; /* The volume record->source runs on this node, and can be read now. */
+	int64_t free_port;    /* 0 = none. */
+	uint64_t now_ms;      /* Monotonic, above 0. */
 	int64_t wall_s;
 };
 
@@ -186,6 +208,7 @@ struct volume_effects {
 	bool kills_pods;
 	struct session_set failed_gates; /* All of them hold before the first one fails. */
 	bool marks_active;
+	bool cancels[JOB_TYPES]; /* Such a job is killed if it runs. */
 	struct volume_job jobs[LANES];
 	/* Written if it differs and may_write is set, on the condition that the record is unchanged. */
 	struct replicated_record record;
@@ -195,7 +218,7 @@ struct volume_effects {
 void volume_step(const struct volume_view *v, struct volume_memory *m, struct volume_effects *ret);
 void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		      const struct job_result *result, uint64_t now_ms);
-/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank or to be repaired. */
+/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank, unfilled or to be repaired. */
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type);
 enum lane job_lane(enum job_type type);

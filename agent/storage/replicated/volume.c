@@ -5,6 +5,7 @@
  * Nothing here waits for a disk, so the agent can fail a gate even while I/O hangs. Until the masters
  * have answered once, the volume is left as it is.
  */
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #define CALL_RETRY_MS     100
 #define CALL_RETRY_MS_MAX 2000
 #define PREPARING_MAX     8
+#define FILLS_MAX         2 /* From one source, whose writes each snapshot multiplies. */
 
 static uint64_t now_ms(const struct replicated_volume *v)
 {
@@ -124,6 +126,47 @@ static void call_for_record(struct replicated_volume *v, const struct replicated
 	client_call(v->all->config.client, &v->call);
 }
 
+/* ---- the source ---- */
+
+static bool runs_job(const struct replicated_volume *v, enum job_type type)
+{
+	const struct job_process *p = &v->lanes[job_lane(type)];
+
+	return p->state == PROCESS_RUNNING && p->job.type == type;
+}
+
+/* NULL: none can be read now. A job of LANE_MOUNT may be formatting or repairing it. */
+static const struct replicated_volume *find_source(const struct replicated_volume *v)
+{
+	const struct replicated_volume *source =
+		map_get(&v->all->volumes, BYTES_STR(v->record.source));
+	size_t fills = 0;
+
+	if (source == NULL || source->usable_bytes == 0 || source->record.source[0] != '\0' ||
+	    source->record.repair[0] != '\0' || source->lanes[LANE_MOUNT].state != PROCESS_IDLE)
+		return NULL;
+	MAP_FOR(const struct replicated_volume, other, &v->all->volumes)
+		fills += runs_job(other, JOB_FILL) &&
+			 strcmp(other->record.source, source->name) == 0;
+	return fills < FILLS_MAX ? source : NULL;
+}
+
+static void describe_source(const struct replicated_volume *source, struct job_request *r)
+{
+	const struct config_agent *keys;
+	const struct volume_copy *own;
+
+	ASSERT(source != NULL);
+	keys = source->all->config.keys;
+	own = replicated_copy_on(&source->record, keys->name);
+	snprintf(r->fill.volume, sizeof(r->fill.volume), "%s", source->name);
+	snprintf(r->fill.room_dir, sizeof(r->fill.room_dir), "%s", keys->dir);
+	if (own != NULL && own->state == COPY_CURRENT) {
+		r->fill.number = own->number;
+		r->fill.session = own->session;
+	}
+}
+
 /* ---- jobs ---- */
 
 static void end_job(struct replicated_volume *v, const struct volume_job *job,
@@ -162,6 +205,8 @@ static void start_job(struct replicated_volume *v, const struct volume_job *job)
 		 BYTES_ARGS(metadata_uid_bytes(&v->object)));
 	if (job->type == JOB_REPAIR && strcmp(v->record.repair, REPAIR_BLOCK) != 0)
 		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.repair);
+	if (job->type == JOB_FILL)
+		describe_source(find_source(v), request);
 	v->lanes[lane].done = on_job;
 	v->lanes[lane].data = v;
 	e = job_process_start(&v->lanes[lane], v->all->config.loop, v->lock, request);
@@ -215,6 +260,9 @@ static struct err *apply_effects(struct replicated_volume *v, const struct kerne
 		TRY(gates_fail(k, &effects->failed_gates));
 	if (effects->marks_active)
 		TRY(array_mark_active(k));
+	for (enum job_type type = JOB_NONE; type < JOB_TYPES; type++)
+		if (effects->cancels[type] && runs_job(v, type))
+			loop_process_kill(&v->lanes[job_lane(type)].process, SIGKILL);
 	for (size_t i = 0; i < LANES; i++)
 		if (effects->jobs[i].type != JOB_NONE)
 			start_job(v, &effects->jobs[i]);
@@ -261,6 +309,7 @@ static struct err *run_step(struct replicated_volume *v, uint64_t *ret_ms)
 		.is_in_use = r->config.is_in_use(r->config.data, v->name),
 		.is_filtered = port_filter_is_current(r),
 		.is_shutting_down = r->state == NODE_SHUTTING_DOWN,
+		.may_read_source = find_source(v) != NULL,
 		.free_port = v->port,
 		.now_ms = now_ms(v),
 		.wall_s = loop_wall_ms(r->config.loop) / 1000,

@@ -6,6 +6,7 @@
  *   a copy fails:   its gate holds -> record it as stale, with a new session -> the gate fails -> eject
  *   a copy stalls:  the same, and its connection is aborted
  *   a copy returns: connect -> add -> in sync -> flush -> record it as current
+ *   a copy is new:  give it a slot -> request a data map -> the same
  *
  * Two rules keep synced writes safe. A gate fails only after the stored record has dropped its
  * session, or after the pods were killed. An array starts with exactly the copies that the stored
@@ -25,6 +26,7 @@
 #define ABORT_MS        1000
 #define SCAN_AHEAD_S    5
 #define REPAIR_AWAIT_MS 60000
+#define MAP_AWAIT_S_MIN 10
 #define PERCENT_STEP    10
 
 static void add_session(struct session_set *s, int64_t session)
@@ -190,7 +192,7 @@ static void stop_array(const struct volume_turn *t)
 
 	t->memory->writer = WRITER_STOPPING;
 	t->memory->taken_epoch = 0;
-	t->effects->kills_pods = true;
+	t->effects->kills_pods = t->effects->cancels[JOB_FILL] = true;
 	for (size_t i = 0; i < f->gate_count; i++)
 		is_sound &= works(&f->gates[i]) && !has_waited(t, &f->gates[i], STALL_MS);
 	if (!is_sound)
@@ -217,6 +219,7 @@ static void take_or_release(const struct volume_turn *t)
 	t->memory->writer = WRITER_WORKING;
 	t->memory->awaiting_ms = 0;
 	t->memory->flushed.count = 0;
+	t->memory->filled_epoch = 0;
 	t->memory->mount_problem[0] = '\0';
 	if (is_writer && !is_wanted(v)) {
 		next->writer = next->writer_address = next->writer_problem = "";
@@ -229,9 +232,10 @@ static void take_or_release(const struct volume_turn *t)
 		return;
 	next->writer = v->node;
 	next->writer_address = v->address;
-	next->is_blank |= next->epoch == 0;
+	next->is_blank |= next->epoch == 0 && next->source[0] == '\0';
+	next->map_request = 0;
 	next->epoch = t->memory->taken_epoch = ++next->counter;
-	t->memory->retries[JOB_CONNECT] = (struct job_retry){ 0 };
+	t->memory->retries[JOB_CONNECT] = t->memory->retries[JOB_FILL] = (struct job_retry){ 0 };
 	COPIES_FOR(c, next)
 		end_session(next, c);
 }
@@ -310,6 +314,8 @@ static void record_copies(const struct volume_turn *t)
 
 		if (works(g))
 			c->stale_s = 0;
+		if (g != NULL && g->member != MEMBER_NONE)
+			c->is_empty = false;
 		if (is_to_be_dropped(t, stored)) {
 			if (c->state == COPY_CURRENT)
 				c->stale_s = v->wall_s;
@@ -334,6 +340,59 @@ static void record_copies(const struct volume_turn *t)
 		}
 	}
 	ASSERT(replicated_count(next, COPY_CURRENT) > 0);
+}
+
+/* ---- data maps ---- */
+
+static bool needs_map(const struct volume_copy *c)
+{
+	return c->is_empty && c->state == COPY_STALE && !c->needs_rewrite;
+}
+
+/* The array has had an empty slot since the request, so its bitmap has all writes that a map lacks. */
+static bool is_map_requested(const struct replicated_record *r, const struct volume_copy *c)
+{
+	return r->map_request > c->number && r->map_request > r->epoch;
+}
+
+/* Only while the array has a slot for each copy, and its members are equal. */
+static void request_map(const struct volume_turn *t)
+{
+	const struct replicated_record *r = t->view->record;
+	struct replicated_record *next = &t->effects->record;
+
+	next->map_request = 0;
+	t->memory->map_ms = t->memory->map_ms ?: t->view->now_ms;
+	COPIES_FOR(c, r) {
+		if (!needs_map(c) || gate_of(t->view, c) != NULL)
+			continue;
+		if (!is_map_requested(r, c)) {
+			next->map_request = ++next->counter;
+			t->memory->map_ms = t->view->now_ms;
+			return;
+		}
+		next->map_request = r->map_request;
+	}
+}
+
+/*
+ * An agent of an earlier release never answers. The wait ends long before a whole copy would be done,
+ * and before the controller gives the copy up.
+ */
+static bool awaits_map(const struct volume_turn *t, const struct volume_copy *c)
+{
+	const struct replicated_record *r = t->view->record;
+	const int64_t copy_s = t->view->facts->bytes / max(r->bytes_per_s, 1);
+	const int64_t limit_s = max(min(copy_s, r->replace_after_s) / 2, MAP_AWAIT_S_MIN);
+
+	if (!needs_map(c))
+		return false;
+	if (!is_map_requested(r, c))
+		return true;
+	COPIES_FOR(other, r)
+		if (is_source(t->view, other) && other->map_answer == r->map_request)
+			return false;
+	return t->view->now_ms < t->memory->map_ms + (uint64_t)limit_s * 1000;
 }
 
 /* ---- the array ---- */
@@ -366,7 +425,7 @@ static bool connect_copy(const struct volume_turn *t)
 
 		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) || gate_of(v, c) != NULL ||
 		    c->served_session != c->session || c->bytes < max(v->facts->bytes, 1) ||
-		    (is_late && !may_rejoin(v, c)))
+		    (is_late && (!may_rejoin(v, c) || awaits_map(t, c))))
 			continue;
 		if (strcmp(c->node, v->node) == 0
 			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
@@ -388,7 +447,7 @@ static struct volume_job plan_array(const struct volume_view *v, enum job_type t
 {
 	const struct replicated_record *r = v->record;
 	struct volume_job job = { type, .bytes = REPLICATED_BYTES_MAX,
-				  .bytes_per_s = r->bytes_per_s,
+				  .bytes_per_s = r->bytes_per_s, .map_request = r->map_request,
 				  .slots =
 					  (int64_t)(r->count - replicated_count(r, COPY_REMOVED)) };
 
@@ -398,6 +457,8 @@ static struct volume_job plan_array(const struct volume_view *v, enum job_type t
 		add_session(&job.members, c->session);
 		if (c->needs_rewrite)
 			add_session(&job.rewritten, c->session);
+		if (needs_map(c) && is_map_requested(r, c))
+			add_session(&job.mapped, c->session);
 		job.bytes = min(job.bytes, c->bytes);
 		if (strcmp(c->node, v->node) == 0)
 			job.local_session = c->session;
@@ -518,7 +579,11 @@ static void keep_array(const struct volume_turn *t)
 			turn_start_job(t, plan_array(v, JOB_ASSEMBLE));
 		else /* An earlier agent has not finished stopping. */
 			stop_array(t);
-	} else if (!flush_members(t) && !connect_copy(t) && !scan_source(t)) {
+	} else if (!flush_members(t)) {
+		if (v->facts->array != ARRAY_RESYNCING)
+			request_map(t);
+		if (connect_copy(t) || scan_source(t))
+			return;
 		if ((int64_t)sources == arrange.slots && !v->record->is_comparing)
 			t->memory->problems[LANE_ARRAY][0] = '\0';
 		compare_copies(t);
@@ -547,6 +612,41 @@ static void answer_repair(const struct volume_turn *t)
 	} else if (t->effects->is_usable && !awaits_stale_copy(t)) {
 		turn_start_job(t, (struct volume_job){ JOB_REPAIR, .bytes = v->facts->bytes });
 	}
+}
+
+static bool is_unfilled(const struct replicated_record *r)
+{
+	return r->source[0] != '\0' && r->filled_s == 0;
+}
+
+/* A late write of an earlier agent could report its fill while this one repeats it, but not in a new epoch. */
+static bool must_take_anew(const struct volume_view *v, const struct volume_memory *m)
+{
+	return is_unfilled(v->record) && m->taken_epoch != v->record->epoch;
+}
+
+/* The result counts only while the array is usable: failing gates report lost writes as complete. */
+static void fill_from_source(const struct volume_turn *t)
+{
+	const struct volume_view *v = t->view;
+	const struct volume_copy *own = replicated_copy_on(v->record, v->node);
+	struct volume_job job = { JOB_FILL, .epoch = v->record->epoch, .bytes = v->facts->bytes,
+				  .bytes_per_s = v->record->bytes_per_s };
+
+	if (!is_unfilled(v->record) || !t->effects->is_usable)
+		return;
+	if (t->memory->filled_epoch == v->record->epoch) {
+		t->effects->record.filled_s = t->memory->filled_s;
+		return;
+	}
+	if (own != NULL && own->state == COPY_CURRENT) {
+		job.number = own->number;
+		job.local_session = own->session;
+	}
+	/* The job reads one copy to see what an earlier attempt has left, so all must be equal. */
+	if (v->may_read_source && v->facts->array != ARRAY_RESYNCING &&
+	    v->facts->array != ARRAY_FROZEN)
+		turn_start_job(t, job);
 }
 
 /* The first rule of the opening comment. It holds for any record, also for one that a user has edited. */
@@ -580,7 +680,8 @@ void writer_step(const struct volume_turn *t)
 	struct volume_memory *m = t->memory;
 	const bool is_needed =
 		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
-	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed;
+	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed &&
+			       !must_take_anew(v, m);
 
 	watch_progress(t);
 	report_unreadable(t);
@@ -605,7 +706,10 @@ void writer_step(const struct volume_turn *t)
 	} else if (!v->is_busy[LANE_ARRAY]) {
 		take_or_release(t);
 	}
+	if (v->facts->is_top_outdated)
+		turn_start_job(t, (struct volume_job){ JOB_UPDATE_TOP });
 	answer_repair(t);
+	fill_from_source(t);
 	assert_gates_fail_safely(t);
 	assert_new_current_copies_are_flushed(t);
 }

@@ -111,7 +111,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 		ret->percent = min(sysfs_number(k->a, md_dir(k), "sync_completed") * 512 * 100 /
 					   ret->bytes,
 				   100);
-	return NULL;
+	return top_observe(k, &ret->is_top_outdated);
 }
 
 struct err *array_mark_active(const struct kernel_volume *k)
@@ -226,8 +226,7 @@ static struct err *read_bitmaps(const struct kernel_volume *k, const struct gate
 
 	GATES_FOR(g, members) {
 		TRY(transfer(k, g, false, LAYOUT_BITMAP_AT, one, LAYOUT_BITMAP_BYTES));
-		for (size_t i = 0; i < LAYOUT_BITMAP_BYTES; i++)
-			merged[i] |= one[i];
+		layout_merge_bits(merged, one);
 	}
 	return NULL;
 }
@@ -261,6 +260,26 @@ static struct err *set_bits(const struct kernel_volume *k, const uint8_t *bitmap
 	return sysfs_write(md_dir(k), "resync_start", "%s", resync_start);
 }
 
+/*
+ * Turns an empty copy into a stale one that lacks the chunks of a data map, or all chunks. Its mark must
+ * be gone before the array writes to it.
+ */
+static struct err *apply_data_map(const struct kernel_volume *k, const struct gates *sources,
+				  const struct gate *g, struct layout_stamp current)
+{
+	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES), *map = NULL;
+
+	TRY(transfer(k, g, false, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES));
+	if (!layout_is_marked_empty(bitmap))
+		return NULL;
+	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
+	if (session_set_has(&k->request->job.mapped, g->facts.session))
+		map = data_map_read(k, sources, current);
+	TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, map ?: bitmap, LAYOUT_BITMAP_BYTES));
+	return write_stamps(k, &(struct gates){ 1, { *g } },
+			    (struct layout_stamp){ current.oldest, current.oldest });
+}
+
 static struct err *import_bits(const struct kernel_volume *k, const struct gates *sources,
 			       const struct gate *g)
 {
@@ -268,6 +287,7 @@ static struct err *import_bits(const struct kernel_volume *k, const struct gates
 	struct layout_stamp current, own = { 0 };
 
 	TRY(read_highest_stamp(k, sources, &current));
+	TRY(apply_data_map(k, sources, g, current));
 	TRY(read_stamp(k, g, &own));
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
 	if (layout_bitmaps_suffice(current, own))
@@ -275,7 +295,7 @@ static struct err *import_bits(const struct kernel_volume *k, const struct gates
 	return set_bits(k, bitmap);
 }
 
-/* Makes it like a new copy. Nothing is read, since the bad block may be in its stamp or bitmap. */
+/* Makes it lack all chunks. Nothing is read, since the bad block may be in its stamp or bitmap. */
 static struct err *reset_bits(const struct kernel_volume *k, const struct gate *g)
 {
 	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
@@ -428,7 +448,7 @@ struct err *array_assemble(const struct kernel_volume *k)
 
 struct err *array_stop(const struct kernel_volume *k)
 {
-	TRY(mounts_remove_all(k));
+	TRY(top_remove(k));
 	TRY(remove_array(k));
 	return gates_remove_others(k, &(struct session_set){ 0 });
 }

@@ -11,33 +11,21 @@
 
 #include "agent/storage/replicated/kernel/kernel.h"
 
-#define READ_BYTES     (INT64_C(1) << 20)
 #define SCAN_BYTES_MAX (INT64_C(1) << 30)
 
 struct disk_reader {
 	const char *device;
-	uint8_t *buffer; /* READ_BYTES, aligned for direct I/O. */
+	uint8_t *buffer; /* PIECE_BYTES, aligned for direct I/O. */
 };
-
-/* The device below the gate; NULL = none works. */
-static const char *disk_of(const struct kernel_volume *k, const struct gate *g)
-{
-	scoped_free char *disk = realpath(arena_printf(k->a, "/sys/dev/block/%s", g->path), NULL);
-
-	if (g->facts.state != GATE_OPEN || disk == NULL)
-		return NULL;
-	return arena_printf(k->a, "/dev%s", strrchr(disk, '/'));
-}
 
 static struct err *find_source(const struct kernel_volume *k, struct disk_reader *ret)
 {
-	uint8_t *space = arena_alloc(k->a, READ_BYTES + LAYOUT_BLOCK);
 	struct gates all;
 
-	*ret = (struct disk_reader){ "", space + (-(uintptr_t)space & (LAYOUT_BLOCK - 1)) };
+	*ret = (struct disk_reader){ "", device_new_piece(k->a) };
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
-		const char *disk = disk_of(k, g);
+		const char *disk = gate_disk(k, g);
 
 		if (g->facts.member == MEMBER_IN_SYNC && disk != NULL) {
 			ret->device = disk;
@@ -56,7 +44,8 @@ static struct err *skip_readable(const struct disk_reader *r, int64_t *at, int64
 	if (fd < 0)
 		return err_errno(errno, "cannot open %s", r->device);
 	while (*at < end) {
-		const int64_t bytes = *at < suspect_end ? LAYOUT_BLOCK : min(end - *at, READ_BYTES);
+		const int64_t bytes =
+			*at < suspect_end ? LAYOUT_BLOCK : min(end - *at, PIECE_BYTES);
 
 		if (pread(fd, r->buffer, (size_t)bytes, LAYOUT_DATA_AT + *at) == bytes)
 			*at += bytes;
@@ -102,13 +91,13 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 static struct err *overwrite_block(const struct kernel_volume *k, const char *source,
 				   const char *const *stale, int64_t at)
 {
-	static const uint8_t zeros[LAYOUT_BLOCK];
 	uint8_t block[LAYOUT_BLOCK] = { 0 };
+	const char *volume = "";
 
-	for (; *stale != NULL && memcmp(block, zeros, sizeof(block)) == 0; stale++)
+	for (; *stale != NULL && device_is_zeros(block, sizeof(block)); stale++)
 		err_free(device_transfer(*stale, false, LAYOUT_DATA_AT + at, block, sizeof(block)));
-	TRY(device_transfer(arena_printf(k->a, "/dev/%s", k->array), true, at, block,
-			    sizeof(block)));
+	TRY(top_find(k, &volume));
+	TRY(device_transfer(volume, true, at, block, sizeof(block)));
 	return err_wrap(device_transfer(source, false, LAYOUT_DATA_AT + at, block, sizeof(block)),
 			"the disk does not replace its bad block at byte %lld, so move or restore "
 			"the claim",
@@ -128,7 +117,7 @@ struct err *blocks_overwrite_unreadable(const struct kernel_volume *k, int64_t *
 		in_sync += g->facts.member == MEMBER_IN_SYNC;
 		if (g->facts.member != MEMBER_SYNCING)
 			continue;
-		stale[syncing] = disk_of(k, g);
+		stale[syncing] = gate_disk(k, g);
 		if (stale[syncing++] == NULL)
 			return err_new(ERR_NOT_FOUND, "a device of %s has disappeared", k->array);
 	}

@@ -6,6 +6,7 @@
  * agent from being replaced by the one that could end the wait.
  */
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -48,6 +49,7 @@ static struct err *connect_copy(const struct kernel_volume *k)
 
 static struct err *expand_file_system(const struct kernel_volume *k)
 {
+	TRY(top_update(k));
 	return k->request->fs_type[0] == '\0' ? NULL : disk_grow_mounted(k->request->staging);
 }
 
@@ -62,7 +64,8 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 		[JOB_EJECT] = array_eject,         [JOB_STAGE] = mounts_stage,
 		[JOB_PUBLISH] = mounts_publish,    [JOB_UNMOUNT] = mounts_remove,
 		[JOB_EXPAND] = expand_file_system, [JOB_ABORT] = fabric_abort,
-		[JOB_REPAIR] = repair_volume,
+		[JOB_REPAIR] = repair_volume,      [JOB_MAP] = data_map_write,
+		[JOB_UPDATE_TOP] = top_update,
 	};
 	const enum job_type type = request->job.type;
 	scoped_arena a = { 0 };
@@ -73,6 +76,10 @@ static struct err *run_job(const struct job_request *request, struct buf *warnin
 	if (type == JOB_PREPARE || type == JOB_CONNECT ||
 	    (type == JOB_EXPORT && request->job.session != 0))
 		TRY(kernel_load_modules());
+	if (type == JOB_FILL || type == JOB_MAP) /* The next agent would not learn the result. */
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (type == JOB_FILL)
+		return fill_volume(&k, ret_bytes);
 	if (type == JOB_MEASURE)
 		return storage_measure_group(&k, ret_bytes);
 	if (type == JOB_SCAN)

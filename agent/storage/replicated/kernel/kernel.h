@@ -2,7 +2,8 @@
 /*
  * The kernel's objects of a replicated volume. Their names tell an agent all that it needs to know:
  *
- *   writer:  md_tripodID (RAID 1) -> tripod-ID-EPOCH-SESSION (gates) -> NVMe host or loop device
+ *   writer:  tripod-volume-ID (top device), tripod-snapshot-ID-NUMBER -> md_tripodID
+ *            md_tripodID (RAID 1) -> tripod-ID-EPOCH-SESSION (gates) -> NVMe host or loop device
  *            nqn.2026-01.io.tripod:ID.own-SESSION (NVMe target) -> file or loop device
  *   holder:  nqn.2026-01.io.tripod:ID-SESSION (NVMe target) -> file or loop device
  *
@@ -17,6 +18,10 @@
 #include "agent/storage/replicated/step.h"
 
 #define VOLUME_NAME_MAX 63
+#define TOP_PREFIX      "tripod-volume-"
+#define SNAPSHOT_PREFIX "tripod-snapshot-"
+#define SNAPSHOT_ORIGIN "snapshot-origin"
+#define PIECE_BYTES     REPLICATED_BYTES_STEP
 #define LOOP_WARNING    "the copy on this node gets a slower loop device: "
 
 /* What a job process reads from its standard input. It is the same program as its agent. */
@@ -30,7 +35,13 @@ struct job_request {
 	/* For LANE_MOUNT. fs_type "" = a raw device. */
 	char staging[PATH_MAX], target[PATH_MAX], fs_type[16], options[4096];
 	bool is_read_only;
-	bool is_blank; /* As in the record. */
+	bool is_blank;  /* As in the record. */
+	bool is_filled; /* The record has a dataTime. */
+	/* For JOB_FILL. number and session are of the source's current copy on this node; 0 = none. */
+	struct {
+		char volume[VOLUME_NAME_MAX + 1], room_dir[PATH_MAX];
+		int64_t number, session;
+	} fill;
 };
 
 struct kernel_volume {
@@ -42,6 +53,7 @@ struct kernel_volume {
 
 /* ---- sysfs.c ---- */
 struct kernel_volume kernel_volume_of(struct arena *a, const char *name);
+struct kernel_volume kernel_volume_with_id(struct arena *a, const char *id);
 const char *sysfs_read(struct arena *a, const char *dir, const char *file); /* "" after an error. */
 int64_t sysfs_number(struct arena *a, const char *dir, const char *file);
 struct err *sysfs_write(const char *dir, const char *file, const char *fmt, ...)
@@ -51,6 +63,13 @@ bool kernel_wait(unsigned *rounds);
 /* The first module that this kernel neither has nor can load; NULL = none. Never waits. */
 const char *kernel_missing_module(void);
 struct err *kernel_load_modules(void) MUST_CHECK;
+
+/* ---- devices.c ---- */
+uint8_t *device_new_piece(struct arena *a); /* PIECE_BYTES, aligned for direct I/O. */
+bool device_is_zeros(const uint8_t *data, size_t len);
+/* The device lasts as long as *ret_fd, or anything else has it open. */
+struct err *device_attach_loop(struct arena *a, int file, const char **ret_device,
+			       int *ret_fd) MUST_CHECK;
 /* Reads or durably writes whole blocks of a device, past the page cache. */
 struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data,
 			    size_t len) MUST_CHECK;
@@ -62,6 +81,7 @@ enum storage_kind storage_kind_of(const char *storage); /* Pure. */
 struct err *storage_measure_group(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
 struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes) MUST_CHECK;
 struct err *storage_delete(const struct kernel_volume *k) MUST_CHECK;
+const char *storage_path(const struct kernel_volume *k); /* Of the file or logical volume. */
 /* The file of the copy, if the NVMe target can use it without a loop device; else NULL. */
 const char *storage_direct_file(const struct kernel_volume *k);
 /* A loop device for the copy. It lasts as long as this process, or anything else has it open. */
@@ -101,6 +121,8 @@ struct err *gates_list(const struct kernel_volume *k, struct gates *ret) MUST_CH
 void gate_observe_requests(const struct kernel_volume *k, struct gate *g);
 struct err *gates_fail(const struct kernel_volume *k,
 		       const struct session_set *sessions) MUST_CHECK;
+/* The device below the gate; NULL = none works. */
+const char *gate_disk(const struct kernel_volume *k, const struct gate *g);
 struct err *gate_create(const struct kernel_volume *k, const char *device) MUST_CHECK;
 struct err *gate_hold(const struct kernel_volume *k, const struct gate *g) MUST_CHECK;
 struct err *gate_grow(const struct kernel_volume *k, const struct gate *g,
@@ -123,6 +145,43 @@ struct err *array_list_members(const struct kernel_volume *k, struct gates *ret)
 int64_t array_copy_limit(const struct kernel_volume *k);
 struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk) MUST_CHECK;
 
+/* ---- top.c ---- */
+/* These three never wait. Without a top device, top_find returns the path of the array. */
+const char *top_name(const struct kernel_volume *k);
+struct err *top_observe(const struct kernel_volume *k, bool *ret_is_outdated) MUST_CHECK;
+struct err *top_find(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
+/* Creates it first, unless an earlier release has given the array itself to pods. */
+struct err *top_need(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
+/* The caller closes *ret_fd, also after an error. */
+struct err *top_lock(const struct kernel_volume *k, int *ret_fd) MUST_CHECK;
+/* Resumes it with the right target and size, and removes an abandoned snapshot. */
+struct err *top_update(const struct kernel_volume *k) MUST_CHECK;
+struct err *top_update_locked(const struct kernel_volume *k) MUST_CHECK;
+struct err *top_remove(const struct kernel_volume *k) MUST_CHECK; /* With snapshots and mounts. */
+
+/* ---- snapshot.c, besides snapshot.h ---- */
+struct disk_space;
+/* What a snapshot gets of this disk; 0 = too little. Pure. */
+int64_t snapshot_room_bytes(const struct disk_space *s, int64_t volume_bytes);
+
+/* ---- data_map.c ---- */
+struct err *data_map_write(const struct kernel_volume *k) MUST_CHECK; /* On a holder. */
+/* The answer of one of these members to the job's request; NULL = none. */
+uint8_t *data_map_read(const struct kernel_volume *k, const struct gates *sources,
+		       struct layout_stamp current);
+/* On the writer, without reading data: at least all chunks that were written so far. */
+const uint8_t *data_map_estimate(const struct kernel_volume *k);
+
+/* ---- fill.c ---- */
+struct fill_side {
+	int fd;
+	const uint8_t *map; /* Other chunks are zeros. */
+};
+struct err *fill_copy_data(const struct fill_side *from, const struct fill_side *to, int64_t bytes,
+			   int64_t bytes_per_s) MUST_CHECK;
+/* The snapshot lasts until the process exits. */
+struct err *fill_volume(const struct kernel_volume *k, int64_t *ret_time_s) MUST_CHECK;
+
 /* ---- blocks.c ---- */
 struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_end) MUST_CHECK;
 /* Does nothing with several current copies. Nothing else may write to the array. */
@@ -135,6 +194,8 @@ struct err *repair_volume(const struct kernel_volume *k) MUST_CHECK;
 /* ---- mounts.c ---- */
 struct err *mounts_stage(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_publish(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_exist(const struct kernel_volume *k, bool *ret) MUST_CHECK;
+struct err *mounts_sync(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_require_none(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_remove(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_remove_all(const struct kernel_volume *k) MUST_CHECK;

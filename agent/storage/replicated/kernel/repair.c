@@ -39,7 +39,7 @@ static int replay_xfs_log(const char *device)
 
 	if (mkdtemp(dir) == NULL)
 		return errno;
-	if (mount(device, dir, "xfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0 ||
+	if (mount(device, dir, "xfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "nouuid") != 0 ||
 	    umount(dir) != 0)
 		error = errno;
 	(void)!rmdir(dir);
@@ -73,11 +73,12 @@ static struct err *repair_xfs(const struct kernel_volume *k, const char *device)
 
 struct err *repair_volume(const struct kernel_volume *k)
 {
-	const char *device = arena_printf(k->a, "/dev/%s", k->array), *type = k->request->fs_type;
+	const char *device = "", *type = k->request->fs_type;
 	int64_t blocks = 0;
 	struct err *e;
 
 	TRY(mounts_require_none(k));
+	TRY(top_need(k, &device));
 	e = blocks_overwrite_unreadable(k, &blocks);
 	buf_printf(k->warning, "unreadable blocks overwritten: %lld", (long long)blocks);
 	if (e == NULL && type[0] != '\0')

@@ -27,14 +27,16 @@
 #define GROUP_OF_DISK "tripod"
 #define DRAFT         ".new"
 #define ZEROS_BYTES   (INT64_C(1) << 20)
-#define ZEROS_MS      30000
+#define ZEROS_MS      5000
 /* LVM must not read what pods write, nor wait for a gate. */
 #define LVM(command, ...)                                                                          \
 	(const char *const[])                                                                      \
 	{                                                                                          \
 		"lvm", command, "--config",                                                        \
 			"devices/filter=[\"r|^/dev/md_tripod|\",\"r|^/dev/mapper/"                 \
-			"tripod-[0-9a-f]*-[0-9]*-[0-9]*$|\"]",                                     \
+			"tripod-[0-9a-f]*-[0-9]*-[0-9]*$|\","                                      \
+			"\"r|^/dev/mapper/" TOP_PREFIX "|\",\"r|^/dev/mapper/" SNAPSHOT_PREFIX     \
+			"|\"]",                                                                    \
 			__VA_ARGS__, NULL                                                          \
 	}
 
@@ -61,6 +63,11 @@ static const char *path_of(const struct kernel_volume *k, const char *suffix)
 
 	return arena_printf(k->a, "%s%s/%s.%lld%s", group_of(k) != NULL ? "/dev/" : "",
 			    group_of(k) ?: r->storage, r->volume, (long long)r->job.number, suffix);
+}
+
+const char *storage_path(const struct kernel_volume *k)
+{
+	return path_of(k, "");
 }
 
 /* The standard output of a program; "" if it fails. */
@@ -138,8 +145,8 @@ static void try_flag(int fd, int flag)
 
 /*
  * The first write to a block that is only allocated also commits the journal of the node's file
- * system. Zeros do that in advance, as far as they get while a pod can be expected to wait. One small
- * request at a time leaves the disk to a master's log in between. Returns 0, or -1 with errno.
+ * system. Zeros do that in advance, but only briefly: a pod waits, and each data map must read them.
+ * One small request at a time leaves the disk to a master's log. Returns 0, or -1 with errno.
  */
 static int write_zeros(int fd, int64_t from, int64_t to)
 {
@@ -158,7 +165,8 @@ static int write_zeros(int fd, int64_t from, int64_t to)
 static struct err *extend_file(const struct kernel_volume *k, const char *path, int64_t from,
 			       int64_t to)
 {
-	const bool is_filled_by_md = k->request->job.origin == ORIGIN_NEW_STALE;
+	const enum copy_origin origin = k->request->job.origin;
+	const bool gets_data = origin == ORIGIN_NEW_STALE || origin == ORIGIN_NEW_FILLED;
 	scoped_fd fd = open(path, O_RDWR | O_CREAT | O_DIRECT | O_CLOEXEC, 0600);
 	struct stat st;
 	int error;
@@ -173,7 +181,7 @@ static struct err *extend_file(const struct kernel_volume *k, const char *path, 
 		try_flag(fd, FS_NOATIME_FL);
 	}
 	if (fallocate(fd, 0, from, to - from) == 0 &&
-	    (is_filled_by_md || write_zeros(fd, from, to) == 0) && fsync(fd) == 0)
+	    (gets_data || write_zeros(fd, from, to) == 0) && fsync(fd) == 0)
 		return NULL;
 	error = errno;
 	(void)!ftruncate(fd, st.st_size);
@@ -214,6 +222,17 @@ static struct err *extend_copy(const struct kernel_volume *k, const char *path, 
 	return device_transfer(path, true, 0, label, sizeof(label));
 }
 
+/* Without a data map a later copy gets every chunk, and is otherwise treated like one that returns. */
+static struct err *set_all_bits(const struct kernel_volume *k, const char *path, bool is_empty)
+{
+	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
+
+	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
+	if (is_empty)
+		layout_mark_empty(bitmap);
+	return device_transfer(path, true, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES);
+}
+
 static struct err *create_copy(const struct kernel_volume *k)
 {
 	const char *draft = path_of(k, DRAFT);
@@ -224,20 +243,19 @@ static struct err *create_copy(const struct kernel_volume *k)
 	}
 	TRY(remove_copy(k, draft));
 	TRY(extend_copy(k, draft, 0));
+	if (k->request->job.origin == ORIGIN_NEW_STALE)
+		TRY(set_all_bits(k, draft, true));
 	return group_of(k) != NULL ? program_check(LVM("lvrename", draft, path_of(k, "")), 0)
 				   : file_publish(draft, path_of(k, ""));
 }
 
-/*
- * A later copy differs in every chunk, and is otherwise treated like one that returns. It may exist
- * already with other data: a store that was restored from a backup gives its numbers again.
- */
-static struct err *set_all_bits(const struct kernel_volume *k, const char *path)
+/* A later copy may exist already with other data: a restored store gives its numbers again. */
+static struct err *reuse_as_later_copy(const struct kernel_volume *k, const char *path)
 {
-	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
+	uint8_t head[LAYOUT_BLOCK];
 
-	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
-	return device_transfer(path, true, LAYOUT_BITMAP_AT, bitmap, LAYOUT_BITMAP_BYTES);
+	TRY(device_transfer(path, false, LAYOUT_BITMAP_AT, head, sizeof(head)));
+	return layout_is_marked_empty(head) ? NULL : set_all_bits(k, path, false);
 }
 
 static struct err *grow_loop_devices(struct arena *a, const char *path)
@@ -284,7 +302,7 @@ struct err *storage_prepare(const struct kernel_volume *k, int64_t *ret_bytes)
 	if (!exists(k, path) && job->origin != ORIGIN_EXISTING)
 		TRY(create_copy(k));
 	if (job->origin == ORIGIN_NEW_STALE)
-		TRY(set_all_bits(k, path));
+		TRY(reuse_as_later_copy(k, path));
 	TRY(read_size(path, ret_bytes));
 	if (*ret_bytes < job->bytes)
 		TRY(extend_copy(k, path, LAYOUT_DATA_AT + *ret_bytes));
@@ -314,27 +332,10 @@ const char *storage_direct_file(const struct kernel_volume *k)
 
 struct err *storage_attach(const struct kernel_volume *k, const char **ret_device)
 {
-	scoped_fd control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
 	scoped_fd file = open(path_of(k, ""), O_RDWR | O_DIRECT | O_NOATIME | O_CLOEXEC);
-	const struct loop_config config = { .fd = (uint32_t)file,
-					    .block_size = LAYOUT_BLOCK,
-					    .info.lo_flags =
-						    LO_FLAGS_AUTOCLEAR | LO_FLAGS_DIRECT_IO };
-	unsigned rounds = 0;
-	int error;
+	int loop;
 
 	if (file < 0)
 		return err_errno(errno, "cannot open %s", path_of(k, ""));
-	do { /* Another process may take the free device first. */
-		scoped_fd loop = -1;
-
-		*ret_device = arena_printf(k->a, "/dev/loop%d", ioctl(control, LOOP_CTL_GET_FREE));
-		loop = open(*ret_device, O_RDWR | O_CLOEXEC);
-		if (loop >= 0 && ioctl(loop, LOOP_CONFIGURE, &config) == 0) {
-			loop = -1;
-			return NULL;
-		}
-		error = errno;
-	} while (error == EBUSY && kernel_wait(&rounds));
-	return err_errno(error, "cannot set up %s", *ret_device);
+	return device_attach_loop(k->a, file, ret_device, &loop);
 }

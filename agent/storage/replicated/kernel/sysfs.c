@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: files of sysfs and configfs, kernel modules, and blocks of devices. */
+/* io: files of sysfs and configfs, and kernel modules. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/storage/replicated/kernel/kernel.h"
@@ -22,12 +21,15 @@
 static const char *const modules[] = { "nvmet-tcp",    "nvme-tcp",       "raid1",
 				       "dm-multipath", "dm-round-robin", "loop" };
 
+struct kernel_volume kernel_volume_with_id(struct arena *a, const char *id)
+{
+	return (struct kernel_volume){ a, id, arena_printf(a, "md_tripod%s", id) };
+}
+
 struct kernel_volume kernel_volume_of(struct arena *a, const char *name)
 {
-	const char *id =
-		arena_printf(a, "%016llx", (unsigned long long)stable_hash(BYTES_STR(name)));
-
-	return (struct kernel_volume){ a, id, arena_printf(a, "md_tripod%s", id) };
+	return kernel_volume_with_id(
+		a, arena_printf(a, "%016llx", (unsigned long long)stable_hash(BYTES_STR(name))));
 }
 
 const char *sysfs_read(struct arena *a, const char *dir, const char *file)
@@ -81,33 +83,5 @@ struct err *kernel_load_modules(void)
 	if (access("/sys/kernel/config/nvmet", F_OK) != 0 &&
 	    mount("configfs", "/sys/kernel/config", "configfs", 0, NULL) != 0 && errno != EBUSY)
 		return err_errno(errno, "cannot mount /sys/kernel/config");
-	return NULL;
-}
-
-struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data, size_t len)
-{
-	scoped_free uint8_t *space = mem_alloc(len + LAYOUT_BLOCK);
-	uint8_t *aligned = space + (-(uintptr_t)space & (LAYOUT_BLOCK - 1));
-	scoped_fd fd = open(path, (writes ? O_WRONLY : O_RDONLY) | O_DIRECT | O_CLOEXEC);
-	ssize_t n;
-
-	if (fd < 0)
-		return err_errno(errno, "cannot open %s", path);
-	n = writes ? pwrite(fd, memcpy(aligned, data, len), len, at) : pread(fd, aligned, len, at);
-	if (n != (ssize_t)len)
-		return err_errno(n < 0 ? errno : EIO, "cannot %s %s", writes ? "write" : "read",
-				 path);
-	memcpy(data, aligned, len);
-	return !writes || fsync(fd) == 0 ? NULL : err_errno(errno, "cannot flush %s", path);
-}
-
-struct err *device_measure(const char *path, dev_t *ret_number, int64_t *ret_bytes)
-{
-	scoped_fd fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct stat st;
-
-	if (fd < 0 || fstat(fd, &st) != 0 || (*ret_bytes = lseek(fd, 0, SEEK_END)) < 0)
-		return err_errno(errno, "cannot open %s", path);
-	*ret_number = st.st_rdev;
 	return NULL;
 }
