@@ -54,11 +54,13 @@ K_WRAPPER=(in_vm_namespace)
 replicated_prepare() {
 	local unit
 
-	machines_unpack "$root" fio lvm2 xfsprogs "$@" && vm_add_tripod "$root" || return
+	machines_unpack "$root" fio lvm2 nfs-common restic xfsprogs "$@" && vm_add_tripod "$root" || return
 	for unit in tripod-master.service tripod-agent.service; do
 		sed 's|@bindir@|/usr/bin|; /@docdir@/d' "$tree/dist/$unit.in" >"$root/usr/lib/systemd/system/$unit"
 	done
 	machines_shorten_boot "$root" || return
+	# A client of NFS version 4 needs no daemon.
+	chroot "$root" systemctl --quiet mask rpcbind.{service,socket} nfs-client.target || return
 	mkdir -p "$DIR/images" && install -D "$root/bin/busybox" "$DIR/box/bin/busybox" && chroot "$DIR/box" /bin/busybox --install -s /bin &&
 		"$tree/tests/lib/image.py" "$DIR/box" docker.io/library/box:1 "$DIR/images/box.tar" &&
 		install -D -t "$root/var/lib/tripod/agent/archives" "$DIR"/images/*.tar
