@@ -41,6 +41,7 @@ $(agent_storage_replicated_libreplicated_a_OBJECTS): proto/out/k8s.stamp | $(pb_
 
 check_PROGRAMS += tests/unit/replicated/check-replicated
 tests_unit_replicated_check_replicated_SOURCES = \
+	tests/unit/replicated/data.c \
 	tests/unit/replicated/formats.c \
 	tests/unit/replicated/model.c \
 	tests/unit/replicated/model.h \

@@ -54,6 +54,10 @@ TEST(replicated_record, every_field_is_written_and_compared)
 		"'errors':1",
 		"'stalls':1",
 		"'rewrite':true",
+		"'empty':true",
+		"'mapRequest':1",
+		"'mapAnswer':1",
+		"'filledTime':'2026-01-01T00:00:00Z'",
 		"'staleTime':'2026-01-01T00:00:00Z'",
 		"'avoidedNode':'x'",
 		"'repair':'x'",
@@ -263,6 +267,7 @@ TEST(replicated_storage, a_new_copy_trusts_no_file_of_its_name)
 		CHECK_OK(storage_prepare(&k, &bytes));
 		CHECK_OK(device_transfer(path, false, LAYOUT_BITMAP_AT, block, sizeof(block)));
 		CHECK_INT(block[256], is_new ? 0xff : 0);
+		CHECK(!layout_is_marked_empty(block));
 	}
 }
 

@@ -194,8 +194,10 @@ static void continue_request(struct model *w, struct model_machine *m)
 		w->synced[r->chunk] = max(w->synced[r->chunk], r->value);
 		w->syncs++;
 	}
-	if (r->phase == COPY)
+	if (r->phase == COPY) {
 		m->to_copy &= ~(1u << r->chunk);
+		w->copied |= 1u << r->chunk;
+	}
 	if (r->phase == WRITE && r->is_of_pod && r->is_stored && r->is_late)
 		w->violation = "a former writer has completed a write";
 	enter_phase(m, next_phase(r));
@@ -293,9 +295,9 @@ static const char *prepare_copy(struct model_disk *d, const struct volume_job *j
 	if (d->number != job->number && job->origin == ORIGIN_EXISTING)
 		return "no such file";
 	if (d->number != job->number)
-		*d = (struct model_disk){ job->number, .bits = job->origin == ORIGIN_NEW_STALE
-								       ? ALL_CHUNKS
-								       : 0 };
+		*d = (struct model_disk){ job->number,
+					  .bits = job->origin == ORIGIN_NEW_STALE ? ALL_CHUNKS : 0,
+					  .is_empty = job->origin == ORIGIN_NEW_STALE };
 	*ret_bytes = d->bytes = max(d->bytes, job->bytes);
 	return NULL;
 }
@@ -324,6 +326,35 @@ static void remove_other_gates(struct model_machine *m, const struct session_set
 	}
 }
 
+/* True: the map is complete. */
+static bool map_chunk(struct model *w, struct model_disk *d, const struct volume_job *job)
+{
+	if (d->map_request != job->map_request && w->flaw != FLAW_OLD_MAP) {
+		d->map = 0;
+		d->mapped = 0;
+	}
+	d->map_request = job->map_request;
+	if (d->mapped == CHUNKS)
+		return true;
+	if (d->cached[d->mapped] != 0 || has_chunk(d->unreadable, d->mapped))
+		d->map |= 1u << d->mapped;
+	d->mapped++;
+	return false;
+}
+
+static unsigned read_map(struct model *w, struct model_machine *m, int64_t request)
+{
+	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		const struct model_disk *d = reach_disk(w, m, g);
+		const struct gate_facts *gate = &m->facts.gates[g];
+
+		if (gate->member == MEMBER_IN_SYNC && gate->session < request &&
+		    d->map_request == request && d->mapped == CHUNKS)
+			return d->map;
+	}
+	return ALL_CHUNKS;
+}
+
 static void add_members(struct model *w, struct model_machine *m, const struct volume_job *job)
 {
 	const bool starts = job->type == JOB_ASSEMBLE;
@@ -331,6 +362,10 @@ static void add_members(struct model *w, struct model_machine *m, const struct v
 	for (size_t g = 0; g < m->facts.gate_count; g++) {
 		if (m->facts.gates[g].member != MEMBER_NONE)
 			continue;
+		if (reach_disk(w, m, g)->is_empty &&
+		    session_set_has(&job->mapped, m->facts.gates[g].session))
+			reach_disk(w, m, g)->bits = read_map(w, m, job->map_request);
+		reach_disk(w, m, g)->is_empty = false;
 		if (starts || w->flaw != FLAW_NO_OWN_BITS)
 			m->bits |= reach_disk(w, m, g)->bits;
 		if (session_set_has(&job->rewritten, m->facts.gates[g].session) &&
@@ -432,6 +467,8 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 	case JOB_SCAN:
 	case JOB_REPAIR:
 		return read_source(w, m, job, ret);
+	case JOB_MAP:
+		return !m->is_stalled && map_chunk(w, &m->disk, job);
 	case JOB_ABORT:
 		for (size_t g = 0; g < m->facts.gate_count && w->flaw != FLAW_NO_ABORT; g++)
 			m->paths[g].is_broken |=

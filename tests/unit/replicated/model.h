@@ -19,6 +19,11 @@ struct model_disk {
 	int64_t number, bytes; /* 0: the machine has no copy. */
 	int cached[CHUNKS], durable[CHUNKS];
 	unsigned bits;
+	bool is_empty; /* It has never joined an array. */
+	/* The data map, which is read chunk by chunk. */
+	int64_t map_request;
+	unsigned map;
+	int mapped;
 	/* Sets of chunks. A write heals an unreadable one, unless it is also worn. */
 	unsigned unreadable, worn, unwritable;
 	bool retries_reads; /* It gives no answer for an unreadable chunk, instead of an error. */
@@ -62,6 +67,7 @@ enum flaw {
 	FLAW_NO_SHARED_BITS,
 	FLAW_NO_REVOCATION,
 	FLAW_NO_DRAIN,
+	FLAW_OLD_MAP,
 	FLAW_NO_ABORT,
 	FLAW_NO_REWRITE,
 	FLAW_NO_SCAN,
@@ -76,6 +82,7 @@ struct model {
 	int writes, synced[CHUNKS]; /* The last writes that a pod has seen synced. */
 	int64_t newest_epoch;       /* Of an array that has started. */
 	int syncs, kills;
+	unsigned copied; /* Chunks. */
 	/* Chunks in which md has copied wrong data, or that a repair has overwritten. */
 	unsigned spoiled;
 	const char *violation;

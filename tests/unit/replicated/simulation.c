@@ -546,6 +546,31 @@ static const char *simulate_one_disk(uint64_t seed, enum flaw flaw)
 	return s.model.kills > 0 ? "the pod was killed" : violation;
 }
 
+/* The pod begins to write at about the time at which a copy is replaced. */
+static const char *simulate_new_copy(uint64_t seed, enum flaw flaw)
+{
+	scoped_arena a = { 0 };
+	struct simulation s;
+	int quiet_ticks;
+
+	begin_simulation(&s, &a, seed, flaw);
+	s.store.record.compare_every_s = 0;
+	s.store.record.replace_after_s = 600;
+	quiet_ticks = pick(&s, 80);
+	for (int round = 0; round < 2; round++) {
+		const char *violation = await_health(&s, false);
+
+		if (violation != NULL)
+			return violation;
+		s.replaced = s.store.record.copies[pick(&s, 2)].node;
+		for (int tick = 0; tick < 100; tick++)
+			run_tick(&s, tick >= quiet_ticks && tick < quiet_ticks + 20);
+	}
+	if ((s.model.copied >> USED_CHUNKS) != 0)
+		return "a chunk without data was copied";
+	return await_health(&s, false);
+}
+
 static void run_seeds(const char *(*simulate)(uint64_t seed, enum flaw flaw), uint64_t usual)
 {
 	const uint64_t count = strtoull(getenv("REPLICATED_SEEDS") ?: "0", NULL, 10) ?: usual;
@@ -567,6 +592,11 @@ TEST(replicated_simulation, synced_writes_survive_and_the_volume_heals)
 TEST(replicated_simulation, one_sick_disk_does_not_stop_the_pod)
 {
 	run_seeds(simulate_one_disk, SEEDS / 5);
+}
+
+TEST(replicated_simulation, a_new_copy_gets_the_chunks_with_data_and_no_others)
+{
+	run_seeds(simulate_new_copy, SEEDS / 5);
 }
 
 TEST(replicated_simulation, each_part_of_the_design_is_needed)

@@ -545,3 +545,149 @@ TEST(replicated_step, a_repair_runs_once_and_mounts_wait_for_it)
 	CHECK(volume_request_mount(&s.memory, &s.effects.record, JOB_STAGE));
 	arena_deinit(&s.arena);
 }
+
+/* ---- data maps ---- */
+
+static void add_flushed_array(struct scene *s)
+{
+	set_scene(s, "a");
+	add_array(s, ARRAY_IDLE);
+	s->record.counter = 5;
+	s->memory = (struct volume_memory){ .taken_epoch = 3,
+					    .flushed = { 1, { 4 } },
+					    .flushed_slots = 2 };
+}
+
+TEST(replicated_step, a_map_is_requested_only_while_the_bitmap_keeps_all_writes)
+{
+	static const struct {
+		enum array_state array;
+		int64_t slots, number, request, expected;
+	} cases[] = {
+		{ ARRAY_IDLE, 2, 2, 0, 6 },
+		{ ARRAY_IDLE, 1, 2, 0, 0 }, /* The copy has no slot yet. */
+		{ ARRAY_RESYNCING, 2, 2, 0, 0 },
+		{ ARRAY_IDLE, 2, 2, 4, 4 },
+		{ ARRAY_IDLE, 2, 5, 4, 6 }, /* The request is older than the copy. */
+		{ ARRAY_IDLE, 2, 1, 2, 6 }, /* It is older than the array. */
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct scene s;
+
+		add_flushed_array(&s);
+		s.facts.array = cases[i].array;
+		s.facts.slots = cases[i].slots;
+		s.record.map_request = cases[i].request;
+		s.record.copies[1].number = cases[i].number;
+		s.record.copies[1].is_empty = true;
+		CHECK(next_job(&s, LANE_ARRAY) != JOB_CONNECT);
+		CHECK_INT(s.effects.record.map_request, cases[i].expected);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_step, a_new_copy_joins_without_a_map_before_the_controller_gives_it_up)
+{
+	struct scene s;
+
+	add_flushed_array(&s);
+	s.record.replace_after_s = 600;
+	s.record.copies[1].is_empty = true;
+	next_job(&s, LANE_ARRAY);
+	s.record = s.effects.record;
+	s.view.now_ms += 299000;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_NONE);
+	s.view.now_ms += 1000;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_CONNECT);
+	arena_deinit(&s.arena);
+}
+
+/* ---- filling and snapshots ---- */
+
+static void add_source(struct scene *s)
+{
+	add_flushed_array(s);
+	s->record.source = "other";
+	s->view.may_read_source = true;
+}
+
+TEST(replicated_step, a_volume_is_filled_once_and_mounted_only_without_a_source)
+{
+	struct scene s;
+
+	add_source(&s);
+	s.facts.array = ARRAY_RESYNCING;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	s.facts.array = ARRAY_IDLE;
+	s.view.may_read_source = false;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	s.view.may_read_source = true;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_FILL);
+	end_job(&s, LANE_MOUNT, "the snapshot is lost", 1000);
+	s.view.now_ms += 1000;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_FILL);
+	CHECK_INT(s.effects.record.filled_s, 0);
+	end_job(&s, LANE_MOUNT, NULL, 2000);
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	CHECK_INT(s.effects.record.filled_s, 2000);
+	s.record = s.effects.record;
+	s.memory.filled_epoch = 0;
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	CHECK(!volume_request_mount(&s.memory, &s.record, JOB_STAGE));
+	s.record.source = "";
+	s.record.filled_s = 0; /* An agent of an earlier release has dropped it. */
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_NONE);
+	CHECK(volume_request_mount(&s.memory, &s.record, JOB_STAGE));
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, a_fill_does_not_count_after_its_array_has_failed)
+{
+	struct scene s;
+
+	add_source(&s);
+	CHECK_INT(next_job(&s, LANE_MOUNT), JOB_FILL);
+	end_job(&s, LANE_MOUNT, NULL, 2000);
+	s.facts.gates[0].state = GATE_HOLDING;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_STOP);
+	CHECK(s.effects.cancels[JOB_FILL]);
+	CHECK_INT(s.effects.record.filled_s, 0);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, a_new_agent_fills_only_in_a_new_epoch)
+{
+	struct scene s;
+
+	add_source(&s);
+	s.memory.taken_epoch = 0;
+	CHECK_INT(next_job(&s, LANE_ARRAY), JOB_STOP);
+	CHECK_INT(s.effects.jobs[LANE_MOUNT].type, JOB_NONE);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, a_volume_with_a_source_is_never_blank)
+{
+	struct scene s;
+
+	set_scene(&s, "a");
+	s.record.epoch = 0;
+	s.record.writer = "";
+	s.record.source = "other";
+	s.view.may_write = true;
+	next_job(&s, LANE_ARRAY);
+	CHECK(s.effects.record.epoch > 0 && !s.effects.record.is_blank);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_step, a_suspended_volume_is_resumed_while_other_jobs_wait_for_it)
+{
+	struct scene s;
+
+	add_flushed_array(&s);
+	s.record.writer = "b";
+	s.facts.is_top_outdated = s.view.is_busy[LANE_MOUNT] = s.view.is_busy[LANE_ARRAY] = true;
+	CHECK_INT(next_job(&s, LANE_TOP), JOB_UPDATE_TOP);
+	arena_deinit(&s.arena);
+}
