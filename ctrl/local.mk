@@ -194,7 +194,11 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/scales.h \
 	ctrl/volume/attach_detach.c \
 	ctrl/volume/attachments.h \
+	ctrl/volume/backup_check.c \
 	ctrl/volume/backup_claim.c \
+	ctrl/volume/backup_group.c \
+	ctrl/volume/backup_list.c \
+	ctrl/volume/backup_outcome.c \
 	ctrl/volume/backup_repository.c \
 	ctrl/volume/backup_take.c \
 	ctrl/volume/backups.h \

@@ -43,10 +43,17 @@ cli_libcli_a_SOURCES += \
 	workers/order/verdict.h \
 	workers/order/worker.c \
 	workers/order/worker.h \
+	workers/volume_task/backup.c \
+	workers/volume_task/changes.c \
+	workers/volume_task/check.c \
 	workers/volume_task/children.c \
+	workers/volume_task/clone.c \
+	workers/volume_task/moment.c \
 	workers/volume_task/restic.c \
+	workers/volume_task/restic.h \
 	workers/volume_task/restic_text.c \
 	workers/volume_task/restic_text.h \
+	workers/volume_task/source.h \
 	workers/volume_task/task.c \
 	workers/volume_task/task.h
 

@@ -19,11 +19,13 @@
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/limits.h"
 #include "base/os/file.h"
+#include "base/os/system_clock.h"
 #include "net/loop/loop_process.h"
 
-#define WATCH_MS   250
-#define UNASKED_MS (5 * 60 * 1000)
-#define RESULT_MS  (60 * 1000)
+#define WATCH_MS         250
+#define UNASKED_MS       (5 * 60 * 1000)
+#define RESULT_MS        (60 * 1000)
+#define ANSWER_BYTES_MAX ((size_t)256 << 10)
 /* Only the first slots run scheduled work, so that a restore does not wait for backups. */
 #define BACKGROUND_SLOTS ((int)LIMIT_VOLUME_BACKUP_TASKS)
 
@@ -33,9 +35,11 @@ struct volume_task {
 	struct agent_server *server;
 	struct arena arena;
 	enum { TASK_RUNNING, TASK_KILLED, TASK_ENDED } state;
-	const char *id, *pod, *ns, *source;
-	struct value users; /* The pods that used the source at the start, by uid. */
+	const char *id, *pod, *ns;
+	struct value sources; /* The names of claims. */
+	struct value users;   /* The pods that used a source at the start, by uid. */
 	bool has_new_user;
+	uint64_t same_users_ms; /* system_monotonic_ms of the last search without a new user. */
 	int slot;
 	uint64_t asked_ms;
 	struct value answer;
@@ -78,8 +82,10 @@ static void examine_pod(void *data, const struct value *pod, const struct value 
 			arena_strdup(a, runtime_cgroup_path(t->server->config.runtime, a, cgroup)));
 	}
 	/* One that has ended is listed without members: it may have run between two searches. */
-	if (!volume_pod_is_holder(pod) && volume_name_of_claim(a, pod, t->source) != NULL)
-		value_set(a, &search->users, metadata_uid(a, pod), user);
+	VALUE_FOR(claim, &t->sources)
+		if (!volume_pod_is_holder(pod) &&
+		    volume_name_of_claim(a, pod, value_cstr(a, claim)) != NULL)
+			value_set(a, &search->users, metadata_uid(a, pod), user);
 }
 
 static struct pod_search search_pods(struct arena *a, const struct volume_task *t)
@@ -103,6 +109,8 @@ static bool watch_pods(struct volume_task *t)
 		t->has_new_user |=
 			value_get_key(&t->users, member_key(value_member_at(&now.users, i))) ==
 			NULL;
+	if (!t->has_new_user)
+		t->same_users_ms = system_monotonic_ms();
 	return t->pod[0] == '\0' || now.pod != NULL;
 }
 
@@ -114,17 +122,17 @@ static void thaw_pod(void *data, const struct value *pod, const struct value *st
 	freezer_thaw(make_pod_dir(&a, data, pod));
 }
 
-/* Sets `key` of the paths to the directory or device of the claim that the request names there. */
+/* The directory or device of a claim; "" for no name. */
 static struct err *locate_claim(struct arena *a, struct agent_server *s, const struct value *pod,
-				const struct value *request, const char *key, struct value *paths)
+				const char *claim, const char **ret)
 {
-	const char *claim = value_get_cstr(a, request, key),
-		   *name = volume_name_of_claim(a, pod, claim);
+	const char *name = volume_name_of_claim(a, pod, claim);
 	struct pod_volumes *v = s->config.volumes;
 	struct value use = value_object();
 	struct pod_mount m = { 0 };
 	struct err *e;
 
+	*ret = "";
 	if (claim[0] == '\0')
 		return NULL;
 	if (name == NULL || v == NULL)
@@ -136,7 +144,7 @@ static struct err *locate_claim(struct arena *a, struct agent_server *s, const s
 		e = v->ops->device_of(v, pod, name, a, &m.source, &m.read_only);
 	}
 	TRY(e);
-	value_set_str(a, paths, key, m.source);
+	*ret = m.source;
 	return NULL;
 }
 
@@ -186,6 +194,19 @@ static void on_timer(struct loop_timer *timer)
 		loop_timer_start(timer, WATCH_MS);
 }
 
+/* A pod that arrives after the moment of a backup cannot change it. */
+static void revoke_consistency(struct volume_task *t)
+{
+	const int64_t captured_ms = value_integer(value_get(&t->answer, "capturedMs"));
+	const struct value *siblings = value_get(&t->answer, "siblings");
+
+	if (captured_ms > 0 && (uint64_t)captured_ms < t->same_users_ms)
+		return;
+	value_remove(&t->answer, "consistent");
+	for (size_t i = 0; i < value_item_count(siblings); i++)
+		value_remove(value_item(siblings, i), "consistent");
+}
+
 static void on_ended(struct loop_process *p, const struct loop_process_end *end)
 {
 	struct volume_task *t = container_of(p, struct volume_task, process);
@@ -206,7 +227,7 @@ static void on_ended(struct loop_process *p, const struct loop_process_end *end)
 			arena_printf(a, "the task ended with status %d",
 				     end->signal != 0 ? 128 + end->signal : end->exit_code));
 	if (t->has_new_user)
-		value_remove(&t->answer, "consistent");
+		revoke_consistency(t);
 	t->state = TASK_ENDED;
 	release_slot(t);
 	loop_timer_start(&t->timer, RESULT_MS);
@@ -217,7 +238,8 @@ static void on_ended(struct loop_process *p, const struct loop_process_end *end)
 static int take_slot(struct agent_server *s, struct arena *a, const struct value *request)
 {
 	const struct value *action = value_get(request, "action");
-	const bool is_background = value_is(action, "backup") || value_is(action, "erase");
+	const bool is_background = value_is(action, "backup") || value_is(action, "check") ||
+				   value_is(action, "erase");
 	uint32_t taken = 0;
 
 	LIST_FOR(link, &s->volume_tasks) {
@@ -244,13 +266,19 @@ static struct err *start_process(struct volume_task *t, struct arena *a,
 	static const char *const argv[] = { "/proc/self/exe", VOLUME_TASK_COMMAND, NULL };
 	const struct pod_search found = search_pods(a, t);
 	scoped_fd fd = memfd_create("task", MFD_CLOEXEC);
-	struct value input = value_object();
+	struct value input = value_object(), paths = value_list();
 	struct agent_server *s = t->server;
+	const char *path;
 
 	if (fd < 0)
 		return err_errno(errno, "cannot create a file in memory");
-	TRY(locate_claim(a, s, found.pod, request, "source", &input));
-	TRY(locate_claim(a, s, found.pod, request, "target", &input));
+	VALUE_FOR(claim, &t->sources) {
+		TRY(locate_claim(a, s, found.pod, value_cstr(a, claim), &path));
+		value_append(a, &paths, value_str(path));
+	}
+	value_set(a, &input, "sources", paths);
+	TRY(locate_claim(a, s, found.pod, value_get_cstr(a, request, "target"), &path));
+	value_set_nonempty(a, &input, "target", path);
 	if (value_get(&input, "target") != NULL && !volume_pod_is_holder(found.pod))
 		return err_new(ERR_FORBIDDEN, "the volume of a running pod is never overwritten");
 	t->users = value_copy_deep(&t->arena, &found.users);
@@ -263,8 +291,21 @@ static struct err *start_process(struct volume_task *t, struct arena *a,
 					    .fds = { fd, -1, -1 },
 					    .extra_fds = { -1, -1 },
 					    .timeout_ms = LIMIT_VOLUME_TASK_MS,
+					    .output_max = ANSWER_BYTES_MAX,
 					    .done = on_ended };
 	return loop_process_start(s->config.loop, &t->process);
+}
+
+/* At most VOLUME_GROUP_MAX: the process refuses a task with more. */
+static struct value list_sources(struct arena *a, const struct value *request)
+{
+	struct value names = value_list();
+
+	value_append(a, &names, value_str(value_get_cstr(a, request, "source")));
+	VALUE_FOR(sibling, value_get(request, "siblings"))
+		if (names.len < VOLUME_GROUP_MAX)
+			value_append(a, &names, value_str(value_get_cstr(a, sibling, "source")));
+	return names;
 }
 
 static struct value start_task(struct agent_server *s, struct arena *a, const struct value *request)
@@ -281,7 +322,7 @@ static struct value start_task(struct agent_server *s, struct arena *a, const st
 	t->id = value_get_cstr(&t->arena, request, "id");
 	t->pod = value_get_cstr(&t->arena, request, "pod");
 	t->ns = value_get_cstr(&t->arena, request, "namespace");
-	t->source = value_get_cstr(&t->arena, request, "source");
+	t->sources = list_sources(&t->arena, request);
 	t->asked_ms = loop_now_ms(s->config.loop);
 	t->answer = make_answer(&t->arena, "running", "");
 	t->stream.abort = kill_task;

@@ -38,6 +38,7 @@ static void take_facts(struct arena *a, const struct value *reply, struct value 
 		return;
 	value_take(a, facts, reply, "stopped");
 	value_take(a, facts, reply, "overdueBackups");
+	value_take(a, facts, reply, "backupChecks");
 }
 
 void status_add_facts(struct arena *a, struct masters *m, const struct query *q,

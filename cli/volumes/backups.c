@@ -14,12 +14,48 @@ static int compare_backups(const void *x, const void *y)
 	return bytes_cmp(value_get_bytes(x, "time"), value_get_bytes(y, "time"));
 }
 
+bool backups_share_moment(const struct value *one, const struct value *other)
+{
+	return value_get(one, "moment") != NULL && value_same_text(one, other, "moment") &&
+	       value_same_text(one, other, "namespace") && value_same_text(one, other, "time");
+}
+
+/* `backups` is sorted, so those of one moment are neighbours. */
+static void link_siblings(struct arena *a, const struct value *backups)
+{
+	for (size_t i = 0; i < backups->len; i++) {
+		struct value *one = value_item(backups, i);
+
+		for (size_t k = i + 1;
+		     k < backups->len && compare_backups(one, value_item(backups, k)) == 0; k++) {
+			struct value *other = value_item(backups, k);
+
+			if (!backups_share_moment(one, other))
+				continue;
+			value_append(a, value_get(one, "with"),
+				     value_text(value_get_bytes(other, "claim")));
+			value_append(a, value_get(other, "with"),
+				     value_text(value_get_bytes(one, "claim")));
+		}
+	}
+}
+
+const char *backups_name_siblings(struct arena *a, const struct value *backup)
+{
+	const char *text = "";
+
+	VALUE_FOR(name, value_get(backup, "with"))
+		text = arena_printf(a, "%s%s%s", text, text[0] != '\0' ? "," : "",
+				    value_cstr(a, name));
+	return terminal_printable(a, text);
+}
+
 struct err *backups_list(const struct claim_call *c, const char *ns, const char *claim,
 			 struct value *ret)
 {
-	static const char *const shared[] = { "namespace", "claim", "uid", "repository",
-					      "template" };
-	struct value secrets;
+	static const char *const shared[] = { "namespace",  "claim",    "uid",
+					      "repository", "template", "damage" };
+	struct value secrets, all = value_list();
 
 	TRY(object_list(c, SECRETS "?fieldSelector=type%3D" VOLUME_REPOSITORY_TYPE, &secrets));
 	*ret = value_list();
@@ -27,8 +63,7 @@ struct err *backups_list(const struct claim_call *c, const char *ns, const char 
 		const struct value state =
 			volume_document_get(c->a, secret, VOLUME_REPOSITORY_NOTE);
 
-		if ((ns != NULL && !value_is(value_get(&state, "namespace"), ns)) ||
-		    (claim != NULL && !value_is(value_get(&state, "claim"), claim)))
+		if (ns != NULL && !value_is(value_get(&state, "namespace"), ns))
 			continue;
 		VALUE_FOR(backup, value_get(&state, "backups")) {
 			struct value row = value_copy(c->a, backup);
@@ -38,11 +73,16 @@ struct err *backups_list(const struct claim_call *c, const char *ns, const char 
 			for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
 				value_take(c->a, &row, &state, shared[i]);
 			value_set_str(c->a, &row, "secret", metadata_name(c->a, secret));
-			value_append(c->a, ret, row);
+			value_set(c->a, &row, "with", value_list());
+			value_append(c->a, &all, row);
 		}
 	}
-	if (ret->len > 0)
-		qsort(value_items(ret), ret->len, sizeof(*value_items(ret)), compare_backups);
+	if (all.len > 0)
+		qsort(value_items(&all), all.len, sizeof(all), compare_backups);
+	link_siblings(c->a, &all);
+	VALUE_FOR(backup, &all)
+		if (claim == NULL || value_is(value_get(backup, "claim"), claim))
+			value_append(c->a, ret, *backup);
 	return NULL;
 }
 
@@ -104,7 +144,8 @@ struct err *run_volumes_backups(struct call *call)
 
 	TRY(claim_call_open(call, &masters, &c));
 	TRY(backups_list(&c, call_text(call, "namespace"), c.name, &backups));
-	LISTING_ROW(&l, "NAMESPACE", "CLAIM", "UID", "BACKUP", "TIME", "SIZE", "CONSISTENT");
+	LISTING_ROW(&l, "NAMESPACE", "CLAIM", "UID", "BACKUP", "TIME", "SIZE", "CONSISTENT",
+		    "WITH");
 	for (size_t i = 0; i < value_count(&backups); i++) {
 		struct value *b = value_at(&backups, i);
 
@@ -113,7 +154,8 @@ struct err *run_volumes_backups(struct call *call)
 			    arena_printf(a, "%.8s", value_get_cstr(a, b, "uid")),
 			    value_get_cstr(a, b, "id"), value_get_cstr(a, b, "time"),
 			    format_size(a, b),
-			    value_true(value_get(b, "consistent")) ? "yes" : "no");
+			    value_true(value_get(b, "consistent")) ? "yes" : "no",
+			    value_empty(value_get(b, "with")) ? "-" : backups_name_siblings(a, b));
 	}
 	listing_print_as(&l, call_wants_json(call), backups);
 	return NULL;
@@ -143,6 +185,15 @@ static struct err *wait_for_status(const struct claim_call *c, struct value *ret
 	return err_new(ERR_TIMEOUT, "the backup has not ended yet, and continues");
 }
 
+static void print_saved(struct arena *a, const struct value *backup)
+{
+	const int64_t claims = value_integer(value_get(backup, "claims"));
+
+	printf("Saved the %s.\n", backups_describe(a, backup));
+	if (claims > 1)
+		printf("%lld claims of the pod were saved together.\n", (long long)claims);
+}
+
 struct err *run_volumes_backup(struct call *call)
 {
 	const char *request =
@@ -160,7 +211,7 @@ struct err *run_volumes_backup(struct call *call)
 			    request));
 	TRY(wait_for_status(&c, &status));
 	if (!value_same_text(value_get(&before, "last"), value_get(&status, "last"), "id"))
-		printf("Saved the %s.\n", backups_describe(c.a, value_get(&status, "last")));
+		print_saved(c.a, value_get(&status, "last"));
 	if (value_get(&status, "problem") != NULL)
 		return err_new(ERR_IO, "%s",
 			       terminal_printable(c.a, value_get_cstr(c.a, &status, "problem")));

@@ -26,5 +26,6 @@ struct err *run_volumes_move(struct call *call)
 		return err_new(ERR_CONFLICT, "the claim has no volume");
 	TRY(claim_confirm(&c, "the pods of the claim are stopped while its data is copied"));
 	r.template = volume_claim_template(c.a, &r.old);
-	return replace_volume(&c, &r);
+	r.claim = c.name;
+	return replace_volumes(&c, &r, 1);
 }

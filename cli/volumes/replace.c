@@ -3,10 +3,11 @@
  * io: gives a claim another volume, for moves and restores. [fields: unchecked]
  *
  *   preparing  a temporary claim gets an empty volume, which a holder mounts
- *   filling    a task copies or restores the data; the claim's pods are stopped
+ *   filling    a task copies or restores the data
+ *   filled     when all claims of the command are, their pods are stopped
  *   switching  both volumes are retained, both claims deleted, and the claim is created again
  *   finishing  pods are admitted again
- *   canceling  after an error or `volumes cancel` in the first two phases
+ *   canceling  after an error or `volumes cancel` in the first three phases
  *
  * The state is an annotation of the admission policy of users.c, and each phase can be repeated. A
  * write of the state names its revision, so of two commands only one reaches the next phase. The old
@@ -22,6 +23,15 @@ struct replacer {
 	const char *name; /* Of the policy, the temporary claim and the holder. */
 	struct value policy, state;
 };
+
+/* The claims that one command replaces together. */
+struct replacers {
+	struct replacer all[VOLUME_GROUP_MAX];
+	size_t count;
+	bool is_partial; /* Some have no state: they are not begun, canceled or finished. */
+};
+#define REPLACER_FOR(r, set)                                                                       \
+	for (struct replacer *r = (set)->all; (r) < (set)->all + (set)->count; (r)++)
 
 static const char *get_text(const struct replacer *r, const char *key)
 {
@@ -48,6 +58,40 @@ static struct err *load_state(const struct claim_call *c, struct replacer *r)
 	*r = (struct replacer){ c, c->a, claim_derived_name(c, "new") };
 	TRY(object_get(c, make_policy_path(r), &r->policy));
 	r->state = volume_document_get(r->a, &r->policy, VOLUME_REPLACEMENT_NOTE);
+	return NULL;
+}
+
+static const struct claim_call *call_for(const struct claim_call *c, const char *claim)
+{
+	struct claim_call *other = ARENA_NEW(c->a, struct claim_call);
+
+	*other = *c;
+	other->name = claim;
+	return other;
+}
+
+static struct err *load_states(const struct claim_call *c, struct replacers *set)
+{
+	const struct value *names;
+	struct replacer own, r;
+
+	*set = (struct replacers){ 0 };
+	TRY(load_state(c, &own));
+	if (value_empty(&own.policy))
+		return NULL;
+	set->all[set->count++] = own;
+	names = value_get(&own.state, "together");
+	VALUE_FOR(name, names) {
+		if (value_is(name, c->name))
+			continue;
+		TRY(claim_check_name(value_cstr(c->a, name)));
+		TRY(load_state(call_for(c, value_cstr(c->a, name)), &r));
+		if (value_same_text(&r.state, &own.state, "command") &&
+		    set->count < VOLUME_GROUP_MAX)
+			set->all[set->count++] = r;
+		else
+			set->is_partial = true;
+	}
 	return NULL;
 }
 
@@ -79,6 +123,34 @@ static struct value make_claim(const struct replacer *r, const char *name)
 
 	value_set_str(r->a, value_need_object(r->a, &claim, "metadata"), "name", name);
 	return claim;
+}
+
+static struct value make_list(struct arena *a, struct value item)
+{
+	struct value list = value_list();
+
+	value_append(a, &list, item);
+	return list;
+}
+
+static struct value make_node_term(struct arena *a, const char *node)
+{
+	const struct value match =
+		OBJECT_OF(a, { "key", value_str("metadata.name") }, { "operator", value_str("In") },
+			  { "values", make_list(a, value_str(node)) });
+
+	return OBJECT_OF(a, { "matchFields", make_list(a, match) });
+}
+
+static void prefer_node(struct arena *a, struct value *placement, const char *node)
+{
+	const struct value term = OBJECT_OF(a, { "weight", value_int(100) },
+					    { "preference", make_node_term(a, node) });
+	struct value *affinity = value_need_object(a, placement, "affinity");
+
+	if (node[0] != '\0')
+		value_set(a, value_need_object(a, affinity, "nodeAffinity"),
+			  "preferredDuringSchedulingIgnoredDuringExecution", make_list(a, term));
 }
 
 /* ---- phases ---- */
@@ -160,13 +232,22 @@ static struct err *copy_volume(struct replacer *r, const struct value *holder)
 		       : err_new(ERR_CONFLICT, "a pod has used the claim during the copy");
 }
 
+static struct err *check_new_claim(const struct replacer *r)
+{
+	struct value claim;
+
+	TRY(object_get(r->c, claim_path(r->c, CLAIMS, r->name), &claim));
+	if (!bytes_eq_str(metadata_uid_bytes(&claim), get_text(r, "newUid")))
+		return err_new(ERR_CONFLICT, "the temporary claim %s was deleted", r->name);
+	return NULL;
+}
+
 static struct err *fill_volume(struct replacer *r)
 {
 	struct value claim, holder;
 
 	TRY(mount_volumes(r, &claim));
-	if (!bytes_eq_str(metadata_uid_bytes(&claim), get_text(r, "newUid")))
-		return err_new(ERR_CONFLICT, "the temporary claim %s was deleted", r->name);
+	TRY(check_new_claim(r));
 	TRY(object_request(r->c, "GET", claim_path(r->c, "pods", r->name), NULL, &holder));
 	value_set_str(r->a, &r->state, "node",
 		      value_cstr(r->a, value_path(&holder, "spec.nodeName")));
@@ -174,8 +255,7 @@ static struct err *fill_volume(struct replacer *r)
 	TRY(is_move(r) ? copy_volume(r, &holder)
 		       : backups_restore(r->c, get_text(r, "repository"), get_text(r, "backup"),
 					 &holder, r->name));
-	TRY(stop_users(r));
-	return enter_phase(r, "switching");
+	return enter_phase(r, "filled");
 }
 
 static struct err *patch_volume(const struct replacer *r, const char *key, const char *field,
@@ -253,46 +333,79 @@ static struct err *finish_replacement(struct replacer *r)
 	return object_remove(r->c, make_policy_path(r), NULL);
 }
 
-static bool is_reversible(const struct replacer *r)
+static bool is_any_in(struct replacers *set, const char *phase)
 {
-	return !is_in(r, "switching") && !is_in(r, "finishing");
+	REPLACER_FOR(r, set)
+	if (is_in(r, phase))
+		return true;
+	return false;
 }
 
-static struct err *cancel_replacement(struct replacer *r)
+static bool is_reversible(struct replacers *set)
 {
-	TRY(enter_phase(r, "canceling"));
-	TRY(users_unblock(r->c, value_get(&r->state, "owners")));
-	TRY(remove_temporaries(r));
-	return object_remove(r->c, make_policy_path(r), NULL);
+	return !is_any_in(set, "switching") && !is_any_in(set, "finishing");
 }
 
-static struct err *run_phases(struct replacer *r)
+/* The state of the first claim goes last, so that the same command finds what is left. */
+static struct err *cancel_replacements(struct replacers *set)
 {
-	if (is_in(r, "preparing"))
-		TRY(prepare_volume(r));
-	if (is_in(r, "filling"))
-		TRY(fill_volume(r));
-	if (is_in(r, "switching"))
-		TRY(switch_volumes(r));
-	return is_in(r, "finishing")
-		       ? finish_replacement(r)
-		       : err_new(ERR_CORRUPT, "the phase '%s' is unknown", get_text(r, "phase"));
+	for (size_t i = set->count; i-- > 0;) {
+		struct replacer *r = &set->all[i];
+
+		TRY(enter_phase(r, "canceling"));
+		TRY(users_unblock(r->c, value_get(&r->state, "owners")));
+		TRY(remove_temporaries(r));
+		TRY(object_remove(r->c, make_policy_path(r), NULL));
+	}
+	return NULL;
 }
 
-static struct err *run_replacement(struct replacer *r)
+static struct err *run_phases(struct replacers *set)
 {
-	struct err *e = run_phases(r);
+	REPLACER_FOR(r, set)
+	{
+		/* The volumes of one pod must be on one node. */
+		if (r != set->all)
+			prefer_node(r->a, value_need_object(r->a, &r->state, "placement"),
+				    get_text(set->all, "node"));
+		if (is_in(r, "preparing"))
+			TRY(prepare_volume(r));
+		if (is_in(r, "filling"))
+			TRY(fill_volume(r));
+	}
+	REPLACER_FOR(r, set)
+	if (is_in(r, "filled"))
+		TRY(check_new_claim(r) ?: stop_users(r));
+	REPLACER_FOR(r, set)
+	{
+		if (is_in(r, "filled"))
+			TRY(enter_phase(r, "switching"));
+		if (is_in(r, "switching"))
+			TRY(switch_volumes(r));
+		if (!is_in(r, "finishing"))
+			return err_new(ERR_CORRUPT, "the phase '%s' is unknown",
+				       get_text(r, "phase"));
+	}
+	for (size_t i = set->count; i-- > 0;)
+		TRY(finish_replacement(&set->all[i]));
+	return NULL;
+}
+
+static struct err *run_replacements(struct replacers *set)
+{
+	const struct claim_call *c = set->all[0].c;
+	struct err *e = run_phases(set);
 	scoped_err struct err *left = NULL;
 
 	if (e == NULL || e->code == ERR_CANCELED)
 		return e;
-	if (!is_reversible(r))
+	if (!is_reversible(set))
 		return err_wrap(e, "the new volume is complete, but the command must be repeated");
-	left = cancel_replacement(r);
+	left = cancel_replacements(set);
 	if (left != NULL)
-		progress("warning: run 'tripod volumes cancel %s -n %s': %s", r->c->name, r->c->ns,
+		progress("warning: run 'tripod volumes cancel %s -n %s': %s", c->name, c->ns,
 			 left->message);
-	return err_wrap(e, "the claim is unchanged");
+	return err_wrap(e, "the %s unchanged", set->count > 1 ? "claims are" : "claim is");
 }
 
 /* ---- the beginning ---- */
@@ -310,24 +423,7 @@ static const char *describe_command(const struct claim_call *c)
 		if (call_text(c->call, options[i]) != NULL)
 			text = arena_printf(c->a, "%s --%s %s", text, options[i],
 					    call_text(c->call, options[i]));
-	return text;
-}
-
-static struct value make_list(struct arena *a, struct value item)
-{
-	struct value list = value_list();
-
-	value_append(a, &list, item);
-	return list;
-}
-
-static struct value make_node_term(struct arena *a, const char *node)
-{
-	const struct value match =
-		OBJECT_OF(a, { "key", value_str("metadata.name") }, { "operator", value_str("In") },
-			  { "values", make_list(a, value_str(node)) });
-
-	return OBJECT_OF(a, { "matchFields", make_list(a, match) });
+	return call_has(c->call, "together") ? arena_printf(c->a, "%s --together", text) : text;
 }
 
 /* The new volume must be where the claim's pods can run. `user` is one of them, or NULL. */
@@ -354,11 +450,8 @@ static struct value make_placement(const struct replacer *r, const struct value 
 		value_append(a, value_get(&placement, "tolerations"),
 			     OBJECT_OF(a, { "operator", value_str("Exists") },
 				       { "effect", value_str("NoSchedule") }));
-	if (preferred[0] != '\0')
-		value_set(a, &affinity, "preferredDuringSchedulingIgnoredDuringExecution",
-			  make_list(a, OBJECT_OF(a, { "weight", value_int(100) },
-						 { "preference", make_node_term(a, preferred) })));
 	value_set(a, &placement, "affinity", OBJECT_OF(a, { "nodeAffinity", affinity }));
+	prefer_node(a, &placement, preferred);
 	return placement;
 }
 
@@ -423,7 +516,8 @@ static struct err *check_name_is_free(const struct replacer *r, const char *reso
 				 r->name);
 }
 
-struct err *replace_volume(const struct claim_call *c, struct replacement *wanted)
+static struct err *plan_replacement(const struct claim_call *c, struct replacement *wanted,
+				    struct replacer *ret)
 {
 	struct replacer r = { c, c->a, claim_derived_name(c, "new"), users_policy(c) };
 	struct value pods, owners = value_list();
@@ -455,46 +549,68 @@ struct err *replace_volume(const struct claim_call *c, struct replacement *wante
 	value_set_nonempty(a, &r.state, "repository", wanted->repository);
 	value_set_nonempty(a, &r.state, "backup", wanted->backup);
 	value_set(a, &r.state, "placement", make_placement(&r, user, wanted->node));
-	volume_document_set(a, &r.policy, VOLUME_REPLACEMENT_NOTE, &r.state);
-	TRY(object_request(c, "POST", POLICIES, &r.policy, &r.policy));
-	TRY(run_replacement(&r));
-	wanted->node = get_text(&r, "node");
+	*ret = r;
+	return NULL;
+}
+
+struct err *replace_volumes(const struct claim_call *c, struct replacement *all, size_t count)
+{
+	struct replacers set = { .count = count };
+	struct value names = value_list();
+
+	ASSERT(count >= 1 && count <= VOLUME_GROUP_MAX);
+	for (size_t i = 0; i < count; i++) {
+		TRY(plan_replacement(call_for(c, all[i].claim), &all[i], &set.all[i]));
+		value_append(c->a, &names, value_str(all[i].claim));
+	}
+	REPLACER_FOR(r, &set)
+	{
+		value_set(c->a, &r->state, "together", names);
+		volume_document_set(c->a, &r->policy, VOLUME_REPLACEMENT_NOTE, &r->state);
+		TRY(object_request(c, "POST", POLICIES, &r->policy, &r->policy));
+	}
+	TRY(run_replacements(&set));
+	for (size_t i = 0; i < count; i++)
+		all[i].node = get_text(&set.all[i], "node");
 	return NULL;
 }
 
 struct err *replace_resume(const struct claim_call *c, bool *ret_found)
 {
-	struct replacer r;
+	struct replacers set;
 
 	*ret_found = false;
-	TRY(load_state(c, &r));
-	if (value_empty(&r.policy))
+	TRY(load_states(c, &set));
+	if (set.count == 0)
 		return NULL;
-	if (is_in(&r, "canceling"))
-		return cancel_replacement(&r);
+	if (is_reversible(&set) && (set.is_partial || is_any_in(&set, "canceling")))
+		return cancel_replacements(&set);
 	*ret_found = true;
-	if (strcmp(get_text(&r, "command"), describe_command(c)) != 0)
+	if (strcmp(get_text(set.all, "command"), describe_command(c)) != 0)
 		return err_new(ERR_CONFLICT,
 			       "'%s' is unfinished: repeat it, or run 'tripod volumes cancel'",
-			       get_text(&r, "command"));
+			       get_text(set.all, "command"));
 	progress("continuing the interrupted command");
-	return enter_phase(&r, get_text(&r, "phase")) ?: run_replacement(&r);
+	REPLACER_FOR(r, &set)
+	TRY(enter_phase(r, get_text(r, "phase")));
+	return run_replacements(&set);
 }
 
 struct err *run_volumes_cancel(struct call *call)
 {
 	scoped_masters masters = { 0 };
+	struct replacers set;
 	struct claim_call c;
-	struct replacer r;
 
 	TRY(claim_call_open(call, &masters, &c));
-	TRY(load_state(&c, &r));
-	if (value_empty(&r.policy))
+	TRY(load_states(&c, &set));
+	if (set.count == 0)
 		return err_new(ERR_NOT_FOUND, "the claim has no unfinished move or restore");
-	if (!is_reversible(&r))
+	if (!is_reversible(&set))
 		return err_new(ERR_CONFLICT, "the new volume is already complete: repeat '%s'",
-			       get_text(&r, "command"));
-	TRY(cancel_replacement(&r));
-	printf("The claim %s/%s is unchanged.\n", c.ns, c.name);
+			       get_text(set.all, "command"));
+	TRY(cancel_replacements(&set));
+	REPLACER_FOR(r, &set)
+	printf("The claim %s/%s is unchanged.\n", c.ns, r->c->name);
 	return NULL;
 }

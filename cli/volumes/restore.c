@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: `tripod volumes restore`, of one claim or of all that have lost their volume. */
+/* wiring: `tripod volumes restore`, of the claims of one moment or of all that are lost. */
 #include <stdio.h>
 
 #include "api/machinery/condition.h"
@@ -28,7 +28,8 @@ static struct err *choose_backup(const struct claim_call *c, const struct value 
 	*ret = NULL;
 	TRY(backups_list(c, c->ns, c->name, &backups));
 	VALUE_FOR(backup, &backups)
-		if (id == NULL || value_is(value_get(backup, "id"), id))
+		if (id == NULL || value_is(value_get(backup, "id"), id) ||
+		    value_is(value_get(backup, "time"), id))
 			*ret = backup;
 	if (*ret == NULL)
 		return err_new(ERR_NOT_FOUND, "the claim %s/%s has no %sbackup", c->ns, c->name,
@@ -52,11 +53,12 @@ static const char *describe_choice(const struct claim_call *c, const struct valu
 }
 
 /* r->old is set. */
-static struct err *restore_backup(const struct claim_call *c, const struct value *backup,
-				  struct replacement *r)
+static struct err *plan_restore(const struct claim_call *c, const struct value *backup,
+				struct replacement *r)
 {
 	const struct value *saved = value_get(backup, "template");
 
+	r->claim = c->name;
 	r->repository = value_get_cstr(c->a, backup, "secret");
 	r->backup = wants_latest(c) ? "latest" : value_get_cstr(c->a, backup, "id");
 	r->backup_uid = value_get_cstr(c->a, backup, "uid");
@@ -66,13 +68,113 @@ static struct err *restore_backup(const struct claim_call *c, const struct value
 	if (volume_claim_is_block(saved) != volume_claim_is_block(&r->template))
 		return err_new(ERR_CONFLICT, "the backup has another volumeMode than the claim");
 	progress("restoring %s/%s from the %s", c->ns, c->name, describe_choice(c, backup));
-	return replace_volume(c, r);
+	return NULL;
+}
+
+/* The claims and backups of one restore. */
+struct restore_set {
+	struct claim_call calls[VOLUME_GROUP_MAX];
+	const struct value *backups[VOLUME_GROUP_MAX];
+	struct replacement replacements[VOLUME_GROUP_MAX];
+	size_t count;
+};
+
+static void add_to_set(struct restore_set *set, const struct claim_call *c,
+		       const struct value *backup, struct replacement r)
+{
+	ASSERT(set->count < VOLUME_GROUP_MAX);
+	set->calls[set->count] = *c;
+	set->backups[set->count] = backup;
+	set->replacements[set->count++] = r;
+}
+
+static struct err *restore_set(struct restore_set *set)
+{
+	for (size_t i = 0; i < set->count; i++)
+		TRY(plan_restore(&set->calls[i], set->backups[i], &set->replacements[i]));
+	return replace_volumes(set->calls, set->replacements, set->count);
+}
+
+static struct err *add_siblings(const struct claim_call *c, struct restore_set *set)
+{
+	const struct value *own = set->backups[0];
+	struct value backups;
+
+	if (value_get(own, "moment") == NULL)
+		return err_new(ERR_CONFLICT, "no other claim was saved with the %s",
+			       backups_describe(c->a, own));
+	TRY(backups_list(c, c->ns, NULL, &backups));
+	VALUE_FOR(backup, &backups) {
+		struct claim_call sibling = *c;
+		struct replacement r = { 0 };
+
+		if (!backups_share_moment(backup, own) || value_same_text(backup, own, "claim") ||
+		    set->count == VOLUME_GROUP_MAX)
+			continue;
+		sibling.name = value_get_cstr(c->a, backup, "claim");
+		TRY(claim_check_name(sibling.name));
+		TRY(object_get(c, claim_path(c, CLAIMS, sibling.name), &r.old));
+		progress("%s/%s goes back too, to the %s", c->ns, sibling.name,
+			 backups_describe(c->a, backup));
+		add_to_set(set, &sibling, backup, r);
+	}
+	if ((int64_t)set->count != value_integer(value_get(own, "claims")))
+		return err_new(ERR_NOT_FOUND,
+			       "not all claims still have their backup of that moment");
+	return NULL;
+}
+
+/* The newest backup of the claim that was taken together with others; NULL = none. */
+static const struct value *find_last_shared(const struct value *backups, const struct claim_call *c)
+{
+	const struct value *found = NULL;
+
+	VALUE_FOR(backup, backups)
+		if (value_is(value_get(backup, "claim"), c->name) &&
+		    value_is(value_get(backup, "namespace"), c->ns) &&
+		    !value_empty(value_get(backup, "with")))
+			found = backup;
+	return found;
+}
+
+static void warn_of_mixed_moments(const struct claim_call *c, const struct value *shared)
+{
+	progress("warning: %s/%s may not match %s afterwards. To restore them to one moment, run "
+		 "'tripod volumes restore %s -n %s --together --backup %s'",
+		 c->ns, c->name, backups_name_siblings(c->a, shared), c->name, c->ns,
+		 terminal_printable(c->a, value_get_cstr(c->a, shared, "id")));
+}
+
+static struct err *warn_if_alone(const struct claim_call *c, const struct value *backup)
+{
+	struct value backups;
+
+	if (value_empty(value_get(backup, "with"))) {
+		TRY(backups_list(c, c->ns, c->name, &backups));
+		backup = find_last_shared(&backups, c);
+	}
+	if (backup != NULL)
+		warn_of_mixed_moments(c, backup);
+	return NULL;
+}
+
+static struct err *confirm_restart(const struct claim_call *c, const struct restore_set *set)
+{
+	const char *sentence =
+		arena_printf(c->a, "the pods of the claim are restarted with the data of the %s",
+			     describe_choice(c, set->backups[0]));
+
+	for (size_t i = 0; i < set->count; i++)
+		if (!value_empty(&set->replacements[i].old))
+			return claim_confirm(c, sentence);
+	return NULL;
 }
 
 static struct err *restore_claim(const struct claim_call *c)
 {
 	const char *as = call_text(c->call, "as"), *slash = as != NULL ? strchr(as, '/') : NULL;
 	struct claim_call target = *c;
+	struct restore_set set = { 0 };
 	struct replacement r = { 0 };
 	const struct value *backup;
 	bool resumed;
@@ -87,21 +189,25 @@ static struct err *restore_claim(const struct claim_call *c)
 	TRY(object_get(c, claim_path(&target, CLAIMS, target.name), &r.old));
 	if (!value_empty(&r.old) && as != NULL)
 		return err_new(ERR_CONFLICT, "the claim %s/%s exists", target.ns, target.name);
-	if (!value_empty(&r.old))
-		TRY(claim_confirm(
-			c,
-			arena_printf(c->a,
-				     "the pods of the claim are restarted with the data of the %s",
-				     describe_choice(c, backup))));
-	return restore_backup(&target, backup, &r);
+	add_to_set(&set, &target, backup, r);
+	if (call_has(c->call, "together"))
+		TRY(add_siblings(c, &set));
+	else if (as == NULL)
+		TRY(warn_if_alone(c, backup));
+	else if (!value_empty(value_get(backup, "with")) && !wants_latest(c))
+		progress("for the same moment, restore %s with '--backup %s'",
+			 backups_name_siblings(c->a, backup),
+			 terminal_printable(c->a, value_get_cstr(c->a, backup, "time")));
+	return confirm_restart(c, &set) ?: restore_set(&set);
 }
 
 /* ---- --lost ---- */
 
 struct candidate {
 	struct claim_call c;
-	enum { CANDIDATE_SKIPPED, CANDIDATE_PROBED, CANDIDATE_LOST } state;
+	enum { CANDIDATE_SKIPPED, CANDIDATE_PROBED, CANDIDATE_LOST, CANDIDATE_RESTORED } state;
 	const struct value *backup;
+	const struct value *shared; /* See find_last_shared. */
 	struct replacement replacement;
 	struct value users;
 	const struct value *waiting; /* A user whose node cannot set up its volumes; NULL = none. */
@@ -301,11 +407,13 @@ static void report_failure(struct candidate *k, struct err *e)
 }
 
 /* The volumes of one pod must be on one node. */
-static const char *find_shared_node(const struct candidate *first, const struct candidate *k)
+static const char *find_shared_node(const struct candidate *first, const struct candidate *end,
+				    const struct candidate *k)
 {
-	for (; first < k; first++)
+	for (; first < end; first++)
 		VALUE_FOR(pod, &k->users)
-			if (first->state == CANDIDATE_LOST && strcmp(first->c.ns, k->c.ns) == 0 &&
+			if (first->state == CANDIDATE_RESTORED &&
+			    strcmp(first->c.ns, k->c.ns) == 0 &&
 			    volume_name_of_claim(k->c.a, pod, first->c.name) != NULL)
 				return first->replacement.node;
 	return NULL;
@@ -329,10 +437,52 @@ static struct err *list_candidates(const struct claim_call *c, struct candidate 
 		if (value_get(&seen, path) != NULL)
 			continue;
 		value_set(c->a, &seen, path, value_bool(true));
+		k.shared = find_last_shared(&backups, &k.c);
 		ARENA_GROW_BY_COUNT(c->a, *ret, *ret_count);
 		(*ret)[(*ret_count)++] = k;
 	}
 	return NULL;
+}
+
+static bool is_lost_with(const struct candidate *k, const struct candidate *other)
+{
+	return other->state == CANDIDATE_LOST &&
+	       (other == k || backups_share_moment(k->backup, other->backup));
+}
+
+/* A sibling may still have its volume, or a later backup. */
+static void warn_unless_whole(const struct candidate *all, size_t count, const struct candidate *k)
+{
+	size_t lost = 0;
+
+	if (k->state != CANDIDATE_LOST || k->shared == NULL)
+		return;
+	for (size_t i = 0; i < count; i++)
+		lost += is_lost_with(k, &all[i]);
+	if (wants_latest(&k->c) || lost <= value_count(value_get(k->shared, "with")))
+		warn_of_mixed_moments(&k->c, k->shared);
+}
+
+/* Restores the candidate, and the later ones that have its moment. */
+static void restore_moment(struct candidate *k, const struct candidate *end)
+{
+	struct candidate *members[VOLUME_GROUP_MAX];
+	struct restore_set set = { 0 };
+	size_t count = 0;
+	struct err *e;
+
+	for (struct candidate *m = k; m < end && count < VOLUME_GROUP_MAX; m++) {
+		if (!is_lost_with(k, m))
+			continue;
+		members[count++] = m;
+		add_to_set(&set, &m->c, m->backup, m->replacement);
+	}
+	e = restore_set(&set);
+	for (size_t i = 0; i < count; i++) {
+		members[i]->state = e == NULL ? CANDIDATE_RESTORED : CANDIDATE_SKIPPED;
+		members[i]->replacement = set.replacements[i];
+	}
+	report_failure(k, e);
 }
 
 static struct err *restore_lost(const struct claim_call *c)
@@ -363,6 +513,8 @@ static struct err *restore_lost(const struct claim_call *c)
 			printf("There is no claim to restore.\n");
 		return NULL;
 	}
+	for (size_t i = 0; i < count; i++)
+		warn_unless_whole(all, count, &all[i]);
 	TRY(claim_confirm(
 		c, arena_printf(c->a, "%zu of the claims will be restored to new volumes", lost)));
 	for (size_t i = 0; i < count; i++) {
@@ -370,8 +522,8 @@ static struct err *restore_lost(const struct claim_call *c)
 
 		if (k->state != CANDIDATE_LOST)
 			continue;
-		k->replacement.node = find_shared_node(all, k) ?: k->replacement.node;
-		report_failure(k, restore_backup(&k->c, k->backup, &k->replacement));
+		k->replacement.node = find_shared_node(all, all + count, k) ?: k->replacement.node;
+		restore_moment(k, all + count);
 	}
 	return NULL;
 }
@@ -389,5 +541,9 @@ struct err *run_volumes_restore(struct call *call)
 		     (call_has(call, "backup") && !wants_latest(&c))))
 		return err_new(ERR_BAD_REQUEST,
 			       "'--as', '--size' and the ID of a backup need a claim");
+	if (call_has(call, "together") &&
+	    (lost || call_has(call, "as") || call_has(call, "size") || wants_latest(&c)))
+		return err_new(ERR_BAD_REQUEST, "'--together' cannot be combined with '--lost', "
+						"'--as', '--size' or '--backup latest'");
 	return lost ? restore_lost(&c) : restore_claim(&c);
 }

@@ -89,6 +89,7 @@ struct err *schedule_carry_over(const struct claim_call *c, const struct value *
 /* ---- replace.c ---- */
 
 struct replacement {
+	const char *claim;
 	struct value old;      /* The claim; null if there is none. */
 	struct value template; /* Of the new one. */
 	/* The Secret of a repository and a backup in it; NULL: the old volume is copied. */
@@ -96,16 +97,25 @@ struct replacement {
 	const char *backup_uid; /* Of the claim that was saved. */
 	const char *node; /* Preferred for the new volume; may be NULL. Afterwards its node. */
 };
-/* Gives the claim a new volume with that content, by --class, --size and --node. */
-struct err *replace_volume(const struct claim_call *c, struct replacement *r) MUST_CHECK;
+/*
+ * Gives claims of c->ns new volumes with that content, by --class, --size and --node. No pod runs with
+ * only some of the new volumes.
+ */
+struct err *replace_volumes(const struct claim_call *c, struct replacement *all,
+			    size_t count) MUST_CHECK;
 /* Completes a replacement if the same command has begun one. That of another one is an error. */
 struct err *replace_resume(const struct claim_call *c, bool *ret_found) MUST_CHECK;
 
 /* ---- backups.c ---- */
 
-/* Oldest first, with `namespace`, `claim`, `uid`, `template` and `secret`. NULL matches all. */
+/*
+ * Oldest first, with `namespace`, `claim`, `uid`, `template`, `secret`, and in `with` the other claims
+ * that have a backup of the same moment. NULL matches all.
+ */
 struct err *backups_list(const struct claim_call *c, const char *ns, const char *claim,
 			 struct value *ret) MUST_CHECK;
+bool backups_share_moment(const struct value *one, const struct value *other);
+const char *backups_name_siblings(struct arena *a, const struct value *backup); /* "" = none. */
 const char *backups_describe(struct arena *a, const struct value *backup);
 /* Has the controller restore a backup to the claim `target` of a holder. */
 struct err *backups_restore(const struct claim_call *c, const char *secret, const char *backup,

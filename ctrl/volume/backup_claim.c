@@ -119,6 +119,8 @@ static void read_policy(const struct policy_reader *p)
 {
 	struct backup_claim *c = p->claim;
 
+	c->is_off = volume_backup_is_forbidden(p->storage_class) ||
+		    strcasecmp(read_note(p, VOLUME_BACKUP_NOTE, ""), "off") == 0;
 	if (volume_backup_is_forbidden(p->storage_class)) {
 		if (c->request[0] != '\0' ||
 		    volume_backup_schedule(p->a, c->object, p->storage_class) != NULL)
@@ -159,6 +161,12 @@ bool backup_claim_read(struct reconcile *rc, const struct cache_row *row, struct
 	read_policy(&(struct policy_reader){
 		a, ret, storage_class != NULL ? cache_read(a, storage_class) : NULL });
 	return true;
+}
+
+bool backup_claim_is_shared(const struct backup_claim *c)
+{
+	return value_list_has(value_path(c->object, "status.accessModes"),
+			      BYTES_STR("ReadWriteMany"));
 }
 
 bool backup_claim_save(struct reconcile *rc, const struct backup_claim *c)

@@ -5,8 +5,8 @@
  *   current: gets backups -> retired: its claim is gone, or has backups in a newer repository
  *     -> erasing -> deleted
  *
- * It serves restores until it is erased. Only a repository of the cluster's present epoch is written
- * to, so a restored cluster leaves those of the original as they are.
+ * It is checked and serves restores until it is erased. Only a repository of the cluster's present
+ * epoch is written to, so a restored cluster leaves those of the original as they are.
  */
 #include "api/machinery/codec/json.h"
 #include "ctrl/controllers.h"
@@ -24,6 +24,45 @@ struct task_memory {
 	uint64_t begun_ms, blocked_ms;
 };
 
+bool backup_repository_read(struct reconcile *rc, const struct cache_row *row,
+			    struct backup_repository *ret)
+{
+	*ret = (struct backup_repository){ rc, row };
+	if (row != NULL && strcmp(row->ns, VOLUME_REPOSITORY_NAMESPACE) == 0)
+		ret->secret = cache_read(rc->arena, row);
+	ret->state = volume_document_get(rc->arena, ret->secret, VOLUME_REPOSITORY_NOTE);
+	return ret->secret != NULL && value_get(&ret->state, "repository") != NULL;
+}
+
+const struct cache_row *backup_repository_find(const struct backup_repository *r,
+					       const struct cache_row *claim)
+{
+	return cache_get(reconcile_kind(r->rc, KIND_VOLUME_REPOSITORY), VOLUME_REPOSITORY_NAMESPACE,
+			 backup_repository_name(r->rc->arena, claim->uid, r->target.epoch));
+}
+
+/* A class may be deleted only to be created again. Its absence must not make backups expire. */
+static void apply_last_policy(const struct backup_repository *r, struct backup_claim *c)
+{
+	if (c->has_class || value_get(&r->state, "keep") == NULL)
+		return;
+	c->keep = max(c->keep, value_integer(value_get(&r->state, "keep")));
+	c->retain_ms = max(c->retain_ms, value_integer(value_get(&r->state, "retainMs")));
+	c->min_age_ms = value_integer(value_get(&r->state, "minAgeMs"));
+}
+
+bool backup_repository_claim(const struct backup_repository *r, struct backup_claim *ret)
+{
+	const struct cache_row *row =
+		cache_get_uid(reconcile_kind(r->rc, KIND_PERSISTENT_VOLUME_CLAIM),
+			      value_get_cstr(r->rc->arena, &r->state, "uid"));
+
+	if (!backup_claim_read(r->rc, row, ret))
+		return false;
+	apply_last_policy(r, ret);
+	return true;
+}
+
 void backup_repository_save(struct backup_repository *r)
 {
 	volume_document_set(r->rc->arena, r->secret, VOLUME_REPOSITORY_NOTE, &r->state);
@@ -40,6 +79,12 @@ static void poll_later(struct reconcile *rc)
 	m->begun_ms = m->begun_ms ?: rc->monotonic_ms;
 	plan_again(rc->plan,
 		   min(POLL_MS + (rc->monotonic_ms - m->begun_ms) / 20, (uint64_t)POLL_MS_MAX));
+}
+
+/* The count of the retention goes on. */
+static void forget_task(struct reconcile *rc)
+{
+	*reconcile_memory(rc, struct task_memory) = (struct task_memory){ 0 };
 }
 
 static struct value make_failure(struct arena *a, const char *why)
@@ -60,9 +105,18 @@ bool backup_task_wait(struct backup_repository *r, const char *why, struct value
 		poll_later(r->rc);
 		return false;
 	}
-	reconcile_forget(r->rc);
+	forget_task(r->rc);
 	*ret = make_failure(r->rc->arena, why);
 	return true;
+}
+
+void backup_task_add_access(const struct backup_repository *r, struct value *task)
+{
+	struct arena *a = r->rc->arena;
+
+	value_take(a, task, &r->state, "repository");
+	value_set(a, task, "password",
+		  value_text(value_bytes(value_path(r->secret, "data.password"))));
 }
 
 static void send_task(struct backup_repository *r, const char *node, struct value *task)
@@ -71,9 +125,7 @@ static void send_task(struct backup_repository *r, const char *node, struct valu
 	struct plan_op *op =
 		plan_node_call(r->rc->plan, arena_strdup(a, node), VOLUME_TASK_PATH, "");
 
-	value_take(a, task, &r->state, "repository");
-	value_set(a, task, "password",
-		  value_text(value_bytes(value_path(r->secret, "data.password"))));
+	backup_task_add_access(r, task);
 	value_set_str(a, task, "bucket", r->target.bucket);
 	op->body = BYTES_STR(arena_json_text(a, task));
 	op->tag = value_get_cstr(a, task, "id");
@@ -105,7 +157,7 @@ bool backup_task_poll(struct backup_repository *r, const char *node, struct valu
 	value_set_str(a, ret, "message", message);
 	state = value_get(ret, "state");
 	if (value_is(state, "done") || value_is(state, "failed")) {
-		reconcile_forget(rc);
+		forget_task(rc);
 		return true;
 	}
 	if (!value_is(state, "running") && !value_is(state, "queued"))
@@ -117,6 +169,15 @@ bool backup_task_poll(struct backup_repository *r, const char *node, struct valu
 
 /* ---- restores ---- */
 
+bool backup_repository_is_restoring(const struct backup_repository *r)
+{
+	const struct value request =
+		volume_document_get(r->rc->arena, r->secret, VOLUME_RESTORE_NOTE);
+
+	return value_is(value_get(&request, "action"), "restore") &&
+	       value_get(&request, "state") == NULL;
+}
+
 /* A request is a task. It is in the Secret, so only who can read the password can make one. */
 static bool serve_restore(struct backup_repository *r, const char *problem)
 {
@@ -125,8 +186,7 @@ static bool serve_restore(struct backup_repository *r, const char *problem)
 	const struct cache_row *pod =
 		cache_get_uid(reconcile_kind(r->rc, KIND_POD), value_get_cstr(a, &request, "pod"));
 
-	if (!value_is(value_get(&request, "action"), "restore") ||
-	    value_get(&request, "state") != NULL)
+	if (!backup_repository_is_restoring(r))
 		return false;
 	if (problem != NULL || pod == NULL || pod->deleting)
 		answer = make_failure(a, problem ?: "the pod that held the new volume is gone");
@@ -142,7 +202,7 @@ static bool serve_restore(struct backup_repository *r, const char *problem)
 /* ---- expiry ---- */
 
 /* If possible the node of the last backup, which has had the credentials before. */
-static const char *choose_node(const struct backup_repository *r)
+const char *backup_repository_node(const struct backup_repository *r)
 {
 	const char *best = "";
 	struct cache_cursor at;
@@ -164,7 +224,7 @@ static void erase_repository(struct backup_repository *r)
 
 	value_set_str(rc->arena, &task, "id", r->row->uid);
 	value_set_str(rc->arena, &task, "action", "erase");
-	if (!backup_task_poll(r, choose_node(r), task, &answer))
+	if (!backup_task_poll(r, backup_repository_node(r), task, &answer))
 		return;
 	if (value_is(value_get(&answer, "state"), "done")) {
 		plan_delete(rc->plan, r->row, NULL);
@@ -257,16 +317,6 @@ static void retire_repository(struct backup_repository *r, bool is_superseded)
 
 /* ---- the controller ---- */
 
-/* A class may be deleted only to be created again. Its absence must not make backups expire. */
-static void apply_last_policy(struct backup_repository *r, struct backup_claim *c)
-{
-	if (c->has_class || value_get(&r->state, "keep") == NULL)
-		return;
-	c->keep = max(c->keep, value_integer(value_get(&r->state, "keep")));
-	c->retain_ms = max(c->retain_ms, value_integer(value_get(&r->state, "retainMs")));
-	c->min_age_ms = value_integer(value_get(&r->state, "minAgeMs"));
-}
-
 /* Of several repositories of a claim, the one that gets its backups does this. */
 static void correct_status(struct backup_repository *r)
 {
@@ -288,6 +338,16 @@ static void correct_status(struct backup_repository *r)
 	backup_claim_correct(rc, &c, is_newest ? &r->state : backup_newest_state(rc, c.row));
 }
 
+static bool serve_claim(struct backup_repository *r, struct backup_claim *c)
+{
+	if (backup_outcome_settle(r, c) || backup_take(r, c))
+		return true;
+	if (!backup_list_drop_extras(r))
+		return backup_check_begin(r, c);
+	backup_repository_save(r);
+	return true;
+}
+
 /* True: a task or the time of retention runs, so the key keeps its state. */
 static bool maintain_repository(struct backup_repository *r)
 {
@@ -306,6 +366,13 @@ static bool maintain_repository(struct backup_repository *r)
 		erase_repository(r);
 		return true;
 	}
+	if (backup_check_is_running(r)) {
+		backup_remove_holder(r);
+		backup_check_poll(r);
+		return true;
+	}
+	if ((row == NULL || row->deleting || !is_current) && backup_check_begin(r, NULL))
+		return true;
 	if (row == NULL && serves_successor(r)) {
 		if (end_retirement(r))
 			backup_repository_save(r);
@@ -317,9 +384,8 @@ static bool maintain_repository(struct backup_repository *r)
 		backup_remove_holder(r);
 		return true;
 	}
-	if (!backup_claim_read(rc, row, &c))
+	if (!backup_repository_claim(r, &c))
 		return false;
-	apply_last_policy(r, &c);
 	if (end_retirement(r) ||
 	    (c.retain_ms > 0 && c.retain_ms != value_integer(value_get(&r->state, "retainMs")))) {
 		if (c.retain_ms > 0)
@@ -327,19 +393,17 @@ static bool maintain_repository(struct backup_repository *r)
 		backup_repository_save(r);
 		return true;
 	}
-	return is_current && backup_take(r, &c);
+	return is_current && serve_claim(r, &c);
 }
 
 static struct err *backup_repository_reconcile(struct reconcile *rc)
 {
-	struct backup_repository r = { rc, cache_get(reconcile_kind(rc, KIND_VOLUME_REPOSITORY),
-						     rc->ns, rc->name) };
+	const struct cache_row *row =
+		cache_get(reconcile_kind(rc, KIND_VOLUME_REPOSITORY), rc->ns, rc->name);
+	struct backup_repository r;
 	const char *problem;
 
-	if (r.row != NULL && strcmp(rc->ns, VOLUME_REPOSITORY_NAMESPACE) == 0)
-		r.secret = cache_read(rc->arena, r.row);
-	r.state = volume_document_get(rc->arena, r.secret, VOLUME_REPOSITORY_NOTE);
-	if (r.secret == NULL || value_get(&r.state, "repository") == NULL) {
+	if (!backup_repository_read(rc, row, &r)) {
 		reconcile_forget(rc);
 		return NULL;
 	}
@@ -397,7 +461,7 @@ static void enqueue_repositories(struct enqueue *e, const struct cache_row *old,
 const struct controller backup_repository_controller = {
 	.name = "volume-backup-controller",
 	.account = BACKUP_ACCOUNT,
-	.watches = { { KIND_VOLUME_REPOSITORY, enqueue_self },
+	.watches = { { KIND_VOLUME_REPOSITORY, backup_outcome_enqueue },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_claim },
 		     { KIND_STORAGE_CLASS, enqueue_repositories },
 		     { KIND_BACKUP_SETTINGS, enqueue_repositories },

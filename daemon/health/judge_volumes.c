@@ -410,6 +410,25 @@ static void judge_claim(struct judge *j, const struct value *claim)
 	}
 }
 
+static void judge_backup_check(struct judge *j, const struct value *check)
+{
+	const char *claim = arena_printf(j->a, "%s/%s", judge_text(j, check, "namespace"),
+					 judge_text(j, check, "claim"));
+	const char *detail = arena_printf(j->a, "%s (Secret %s)", judge_text(j, check, "message"),
+					  judge_text(j, check, "secret"));
+
+	if (value_true(value_get(check, "damaged")))
+		JUDGE(j, VolumeBackupDamaged, ERROR, claim,
+		      "some backups of the claim may not restore",
+		      "take a new one with 'tripod volumes backup'; see "
+		      "docs/repair/volumes.md#backups-are-damaged",
+		      detail);
+	else
+		JUDGE(j, VolumeBackupUnchecked, WARNING, claim,
+		      "the backups of the claim cannot be checked",
+		      "remove the cause; the check is repeated each hour", detail);
+}
+
 void judge_volumes(struct judge *j)
 {
 	VALUE_FOR(volume, judge_list(j, "replicatedvolumes"))
@@ -418,6 +437,8 @@ void judge_volumes(struct judge *j)
 		judge_volume(j, volume);
 	VALUE_FOR(claim, judge_list(j, "persistentvolumeclaims"))
 		judge_claim(j, claim);
+	VALUE_FOR(check, value_get(j->facts, "backupChecks"))
+		judge_backup_check(j, check);
 	VALUE_FOR(claim, value_get(j->facts, "overdueBackups"))
 		JUDGE(j, VolumeBackupOld, WARNING, value_cstr(j->a, claim),
 		      "the claim has no recent backup", "see 'tripod volumes list -A'");

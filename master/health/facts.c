@@ -78,7 +78,8 @@ struct value health_facts_of_master(struct arena *a, const struct health_sources
 			  *value_path(&report, "encryption.problem"));
 	return OBJECT_OF(a, { "member", member },
 			 { "stopped", health_stopped_rollouts(from->store, a) },
-			 { "overdueBackups", list_overdue_backups(a, from->store) });
+			 { "overdueBackups", list_overdue_backups(a, from->store) },
+			 { "backupChecks", volume_report_failed_checks(from->store, a) });
 }
 
 /* ---- the cluster ---- */
@@ -201,5 +202,6 @@ struct value health_facts_of_cluster(struct arena *a, const struct health_source
 						{ "agents", list_agents(a, from->sessions) }) });
 	value_take(a, &facts, own, "stopped");
 	value_take(a, &facts, own, "overdueBackups");
+	value_take(a, &facts, own, "backupChecks");
 	return facts;
 }

@@ -17,7 +17,7 @@ struct health_sources {
 	struct login *login;
 };
 
-/* facts.c: what State/Status lacks, for commands: {member, stopped, overdueBackups}. */
+/* facts.c: what State/Status lacks, for commands: {member, stopped, overdueBackups, backupChecks}. */
 struct value health_facts_of_master(struct arena *a, const struct health_sources *from);
 /* All but `objects`. `member` is that of the function above, with whatever the caller has added. */
 struct value health_facts_of_cluster(struct arena *a, const struct health_sources *from,

@@ -101,8 +101,13 @@ static void read_restic(struct arena *a, struct bytes in)
 
 	ASSERT(e != NULL || restic_is_id(BYTES_STR(summary.id)));
 	err_free(restic_parse_snapshots(a, in, &list));
+	for (size_t i = 0; i < value_member_count(&list); i++)
+		ASSERT(restic_is_id(member_key(value_member_at(&list, i))));
+	list = restic_parse_damaged_packs(a, in);
 	VALUE_FOR(id, &list)
-		ASSERT(restic_is_id(value_bytes(id)));
+		ASSERT(strspn(value_cstr(a, id), "0123456789abcdef") == id->len);
+	ASSERT(restic_parse_version(in) >= 0);
+	ASSERT(restic_classify(1, in) != RESTIC_DONE);
 	restic_missed_only_deleted(a, in, &list);
 	VALUE_FOR(path, &list)
 		ASSERT(!value_empty(path));

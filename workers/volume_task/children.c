@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -44,6 +45,15 @@ static struct err *read_output(struct arena *a, const char *file, struct bytes *
 	return NULL;
 }
 
+static bool ends_in_time(int pid, uint64_t deadline_ms)
+{
+	const int64_t left_ms = (int64_t)(deadline_ms - system_monotonic_ms());
+	scoped_fd process = (int)syscall(SYS_pidfd_open, pid, 0);
+	struct pollfd ended = { process, POLLIN };
+
+	return process >= 0 && poll(&ended, 1, (int)max(left_ms, 0)) == 1;
+}
+
 struct err *task_program_run(struct arena *a, struct task_program *p)
 {
 	scoped_free char *path = program_find(p->argv[0]);
@@ -59,9 +69,14 @@ struct err *task_program_run(struct arena *a, struct task_program *p)
 		if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
 		    redirect_stream(STDIN_FILENO, p->input, "/dev/null") &&
 		    redirect_stream(STDOUT_FILENO, p->output, "output") &&
-		    redirect_stream(STDERR_FILENO, 0, "errors"))
+		    redirect_stream(STDERR_FILENO, 0, "errors") && chdir(p->dir ?: ".") == 0)
 			execve(path, (char *const *)p->argv, (char *const *)p->environment);
 		_exit(127);
+	}
+	if (p->deadline_ms != 0 && !ends_in_time(pid, p->deadline_ms)) {
+		kill(pid, SIGKILL);
+		wait_for_status(pid);
+		return err_new(ERR_TIMEOUT, "%s took too long", p->argv[0]);
 	}
 	p->status = wait_for_status(pid);
 	if (p->output == 0)
@@ -77,9 +92,8 @@ struct err *task_program_run(struct arena *a, struct task_program *p)
 /* ---- freezing ---- */
 
 /* Sends why it cannot freeze, or an empty text. True: the socket was closed in time. */
-static bool keep_frozen(const struct task *t, int socket, int limit_ms)
+static bool keep_frozen(const struct task *t, int socket, uint64_t deadline_ms)
 {
-	const uint64_t deadline_ms = system_monotonic_ms() + (uint64_t)limit_ms;
 	struct pollfd closed = { socket, POLLIN };
 	scoped_err struct err *e = NULL;
 	const char *message;
@@ -104,17 +118,18 @@ static void thaw_users(const struct task *t)
 
 struct err *task_freeze_begin(const struct task *t, int limit_ms, struct task_freeze *ret)
 {
+	const uint64_t deadline_ms = system_monotonic_ms() + (uint64_t)limit_ms;
 	char message[MESSAGE_MAX] = "no process has taken the job";
 	int pair[2];
 
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
 		return err_errno(errno, "cannot create a socket");
-	*ret = (struct task_freeze){ fork(), pair[0] };
+	*ret = (struct task_freeze){ fork(), pair[0], deadline_ms };
 	if (ret->pid == 0) {
 		bool in_time;
 
 		close(pair[0]);
-		in_time = keep_frozen(t, pair[1], limit_ms);
+		in_time = keep_frozen(t, pair[1], deadline_ms);
 		thaw_users(t);
 		_exit(in_time ? 0 : 1);
 	}

@@ -5,6 +5,8 @@
  * restic gets its secrets in an environment of its own. That always has credentials, since restic
  * would otherwise look for some in files and at the metadata address of EC2.
  */
+#include "workers/volume_task/restic.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -16,47 +18,46 @@
 #include "base/os/system_clock.h"
 #include "base/release.h"
 #include "daemon/client/request.h"
-#include "workers/volume_task/restic_text.h"
-#include "workers/volume_task/task.h"
-#include "master/backup/s3.h"
 
-#define STATUS_INCOMPLETE 3
-#define CA_FILE           "ca.pem"
-#define WORDS(...)        ((const char *[]){ __VA_ARGS__, NULL })
+#define CA_FILE "ca.pem"
+/* The date of a snapshot that lacks files on purpose, so that it is never the latest one. */
+#define LONG_AGO "2000-01-01 00:00:00"
 
-struct repository {
-	struct task *task;
-	struct arena *a;
-	Tripod__Backup__Bucket *bucket;
-	const char *folder; /* Below the prefix of the bucket, with a slash at its end. */
-	struct s3 *s3;
-};
-
-static void close_repository(struct repository *r)
+void restic_deinit(struct restic *r)
 {
 	s3_free(r->s3);
 }
-#define scoped_repository __attribute__((cleanup(close_repository))) struct repository
 
-static struct err *open_repository(struct task *t, struct repository *r)
+struct err *restic_reach(struct restic *r)
+{
+	struct catalog none = { 0 };
+	struct err *e = s3_list(r->s3, r->folder, &none);
+
+	catalog_deinit(&none);
+	return e;
+}
+
+struct err *restic_init(struct restic *r, struct task *t, const struct value *request)
 {
 	ProtobufCAllocator allocator = { arena_protobuf_alloc, arena_protobuf_free, t->a };
 	const struct bytes packed = request_decode(t->a, value_get(t->request, "bucket"));
-	const char *name = value_get_cstr(t->a, t->request, "repository");
-	struct catalog none = { 0 };
-	struct err *e;
+	const char *name = value_get_cstr(t->a, request, "repository");
 
-	*r = (struct repository){
-		t, t->a, tripod__backup__bucket__unpack(&allocator, packed.len, packed.data),
-		arena_printf(t->a, "volumes/%s/", name)
+	*r = (struct restic){
+		.task = t,
+		.a = t->a,
+		.request = request,
+		.bucket = tripod__backup__bucket__unpack(&allocator, packed.len, packed.data),
+		.folder = arena_printf(t->a, "volumes/%s/", name),
+		.snapshots = value_object(),
+		.missing = value_list(),
+		.added = value_list(),
 	};
 	if (r->bucket == NULL || name[0] == '\0' || name[strspn(name, "0123456789abcdef")] != '\0')
 		return err_new(ERR_BAD_REQUEST, "the task names no repository");
 	TRY(s3_new(r->bucket, NULL, &r->s3));
-	/* restic would try for many minutes to reach a bucket that is away. */
-	e = s3_list(r->s3, r->folder, &none);
-	catalog_deinit(&none);
-	return e ?: file_write(CA_FILE, BYTES_STR(r->bucket->ca), 0600);
+	TRY(restic_reach(r));
+	return file_write(CA_FILE, BYTES_STR(r->bucket->ca), 0600);
 }
 
 /* ---- running restic ---- */
@@ -82,7 +83,7 @@ static void add_variable(struct arena *a, struct words *w, const char *name, con
 		add_words(a, w, WORDS(arena_printf(a, "%s=%s", name, value)));
 }
 
-static struct err *make_environment(struct repository *r, struct words *w)
+static struct err *make_environment(struct restic *r, struct words *w)
 {
 	static const char *const inherited[] = { "http_proxy", "https_proxy", "HTTPS_PROXY",
 						 "no_proxy", "NO_PROXY" };
@@ -98,16 +99,18 @@ static struct err *make_environment(struct repository *r, struct words *w)
 	add_variable(a, w, "AWS_DEFAULT_REGION", b->region);
 	add_variable(a, w, "RESTIC_REPOSITORY",
 		     arena_printf(a, "s3:%s/%s/%s%s", b->endpoint, b->name, b->prefix, r->folder));
-	add_variable(a, w, "RESTIC_PASSWORD", value_get_cstr(a, r->task->request, "password"));
+	add_variable(a, w, "RESTIC_PASSWORD", value_get_cstr(a, r->request, "password"));
 	add_variable(a, w, "SSL_CERT_FILE", release_ca_file());
+	add_variable(a, w, "RESTIC_CACHE_DIR", arena_printf(a, "%s/cache", r->task->dir));
+	add_variable(a, w, "TMPDIR", r->task->dir);
 	/* Its memory grows with the number of cores that it uses. */
-	add_words(a, w, WORDS("RESTIC_CACHE_DIR=cache", "TMPDIR=.", "GOMAXPROCS=2"));
+	add_variable(a, w, "GOMAXPROCS", "2");
 	for (size_t i = 0; i < ARRAY_SIZE(inherited); i++)
 		add_variable(a, w, inherited[i], getenv(inherited[i]));
 	return NULL;
 }
 
-static struct err *run_restic(struct repository *r, struct task_program *p)
+static struct err *run_once(struct restic *r, struct task_program *p)
 {
 	struct words argv = { 0 }, environment = { 0 };
 
@@ -117,47 +120,106 @@ static struct err *run_restic(struct repository *r, struct task_program *p)
 		WORDS("restic", "--quiet", "--option",
 		      r->bucket->virtual_host ? "s3.bucket-lookup=dns" : "s3.bucket-lookup=path"));
 	if (r->bucket->ca[0] != '\0')
-		add_words(r->a, &argv, WORDS("--cacert", CA_FILE));
+		add_words(r->a, &argv,
+			  WORDS("--cacert", arena_printf(r->a, "%s/" CA_FILE, r->task->dir)));
 	add_words(r->a, &argv, p->argv);
 	p->argv = argv.items;
 	p->environment = environment.items;
 	return task_program_run(r->a, p);
 }
 
-static struct err *list_snapshots(struct repository *r, struct value *ret)
+/*
+ * restic respects even stale locks. `unlock` removes those of dead processes on this node, and those
+ * that were not renewed for 30 minutes. A command that finds a lock has not read its input yet.
+ */
+struct err *restic_run(struct restic *r, struct task_program *p)
+{
+	const struct task_program given = *p;
+	struct err *e = run_once(r, p);
+
+	if (restic_classify(p->status, p->errors) != RESTIC_LOCKED)
+		return e;
+	err_free(e);
+	*p = given;
+	TRY(run_once(r, &(struct task_program){ WORDS("unlock"), .deadline_ms = p->deadline_ms }));
+	e = run_once(r, p);
+	if (restic_classify(p->status, p->errors) != RESTIC_LOCKED)
+		return e;
+	err_free(e);
+	return err_new(ERR_CONFLICT, "the repository is locked; the lock of a node that has failed "
+				     "ends after 30 minutes");
+}
+
+struct err *restic_read_version(struct restic *r, int *ret)
+{
+	struct task_program p = { WORDS("version") };
+
+	TRY(restic_run(r, &p));
+	*ret = restic_parse_version(p.printed);
+	return NULL;
+}
+
+/* ---- the repository ---- */
+
+static struct err *drop_piece(void *data, struct bytes piece)
+{
+	return NULL;
+}
+
+/* Before 0.17, restic does not tell a missing repository from one that it cannot read. */
+struct err *restic_find_repository(struct restic *r, bool *ret_exists)
+{
+	struct err *e = s3_get(r->s3, arena_printf(r->a, "%sconfig", r->folder),
+			       (struct byte_sink){ drop_piece });
+
+	*ret_exists = e == NULL;
+	if (e != NULL && strstr(e->message, "HTTP 404 NoSuchKey") == NULL)
+		return e;
+	err_free(e);
+	return NULL;
+}
+
+static void find_missing(struct restic *r)
+{
+	VALUE_FOR(id, value_get(r->request, "keep"))
+		if (value_get_key(&r->snapshots, value_bytes(id)) == NULL)
+			value_append(r->a, &r->missing, *id);
+}
+
+struct err *restic_create_repository(struct restic *r)
+{
+	/* An interrupted `init` leaves a key, which restic would refuse or mistake for the new one. */
+	if (value_empty(value_get(r->request, "keep")))
+		TRY(s3_delete_folder(r->s3, arena_printf(r->a, "%skeys/", r->folder)));
+	find_missing(r);
+	return restic_run(r, &(struct task_program){ WORDS("init") });
+}
+
+struct err *restic_list_snapshots(struct restic *r)
 {
 	struct task_program p = { WORDS("snapshots", "--json", "--no-lock") };
 
-	return run_restic(r, &p) ?: restic_parse_snapshots(r->a, p.printed, ret);
+	TRY(restic_run(r, &p));
+	TRY(restic_parse_snapshots(r->a, p.printed, &r->snapshots));
+	/* restic only warns of snapshots that it cannot load. They must not count as lost. */
+	if (p.errors.len == 0)
+		find_missing(r);
+	return NULL;
 }
 
 /* ---- backups ---- */
 
-/* `init` refuses a repository that exists. `unlock` removes only the locks of dead processes. */
-static struct err *prepare_repository(struct repository *r, struct value *ret_snapshots)
-{
-	scoped_err struct err *e = list_snapshots(r, ret_snapshots);
-
-	if (e == NULL)
-		return run_restic(r, &(struct task_program){ WORDS("unlock") });
-	if (e->code == ERR_NOT_FOUND)
-		return err_new(e->code, "%s", e->message);
-	*ret_snapshots = value_list();
-	return err_wrap(run_restic(r, &(struct task_program){ WORDS("init") }),
-			"%s; nor can the repository be created", e->message);
-}
-
 /* Pods delete files while restic runs, and may create them again. Any other unread file is an error. */
-static bool were_deleted(struct arena *a, struct bytes errors, int64_t since_ms)
+static bool were_deleted(struct arena *a, const char *dir, struct bytes errors, int64_t since_ms)
 {
+	scoped_fd at = open(dir, O_PATH | O_CLOEXEC);
 	struct value paths;
 	struct statx st;
 
 	if (!restic_missed_only_deleted(a, errors, &paths))
 		return false;
 	VALUE_FOR(path, &paths) {
-		if (statx(AT_FDCWD, value_cstr(a, path), AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) !=
-		    0) {
+		if (statx(at, value_cstr(a, path), AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) != 0) {
 			if (errno != ENOENT)
 				return false;
 		} else if ((st.stx_mask & STATX_BTIME) == 0 ||
@@ -168,176 +230,92 @@ static bool were_deleted(struct arena *a, struct bytes errors, int64_t since_ms)
 	return true;
 }
 
-/* Files that have not changed since the snapshot in the request's field `parent` are not read. */
-static struct err *take_snapshot(struct repository *r, const struct value *snapshots,
-				 const char *parent)
+static const char *const *make_backup_command(struct arena *a, const struct restic_pass *pass,
+					      bool is_device)
 {
-	struct task *t = r->task;
-	const char *id = value_get_cstr(r->a, t->request, parent);
-	struct task_program p = { .input = t->is_device ? t->volume : 0 };
-	const int64_t time_ms = system_wall_ms();
-	struct restic_summary summary;
 	struct words argv = { 0 };
-	struct err *e;
 
-	/* The next write to a mapped page now changes the times of its file. */
-	TRY(task_sync_volume(t));
-	if (t->is_device && lseek(t->volume, 0, SEEK_SET) != 0)
-		return err_errno(errno, "cannot read the volume");
-	add_words(r->a, &argv, WORDS("backup", "--json", "--host", "tripod"));
-	add_words(r->a, &argv,
-		  value_list_has(snapshots, BYTES_STR(id)) ? WORDS("--parent", id)
-							   : WORDS("--force"));
-	add_words(r->a, &argv,
-		  t->is_device ? WORDS("--stdin", "--stdin-filename", TASK_VOLUME)
-			       : WORDS(TASK_VOLUME));
-	p.argv = argv.items;
-	e = run_restic(r, &p);
-	if (e != NULL && (p.status != STATUS_INCOMPLETE || t->is_device ||
-			  !were_deleted(r->a, p.errors, time_ms)))
-		return e;
-	err_free(e);
-	TRY(restic_parse_summary(r->a, p.printed, &summary));
-	value_set_str(r->a, &t->answer, "id", summary.id);
-	value_set(r->a, &t->answer, "bytes", value_int(summary.bytes));
-	value_set(r->a, &t->answer, "timeMs", value_int(time_ms));
-	return NULL;
+	add_words(a, &argv, WORDS("backup", "--json", "--host", "tripod"));
+	add_words(a, &argv,
+		  pass->parent != NULL ? WORDS("--parent", pass->parent) : WORDS("--force"));
+	if (pass->tag != NULL)
+		add_words(a, &argv, WORDS("--tag", pass->tag));
+	if (pass->exclude_file != NULL)
+		add_words(a, &argv,
+			  WORDS("--exclude-file", pass->exclude_file, "--time", LONG_AGO));
+	if (is_device)
+		add_words(a, &argv, WORDS("--stdin", "--stdin-filename"));
+	add_words(a, &argv, WORDS(TASK_VOLUME));
+	return argv.items;
 }
 
-/*
- * The parent must be consistent too: a file that was written through a mapping while it was read
- * can have the same times afterwards.
- */
-static struct err *take_consistent_snapshot(struct repository *r, const struct value *snapshots,
-					    int freeze_ms)
+struct err *restic_save(struct restic *r, const struct task_volume *v, struct restic_pass pass,
+			struct restic_summary *ret)
 {
-	struct task_freeze freeze;
-	struct err *e;
+	struct task_program p = { .argv = make_backup_command(r->a, &pass, v->is_device),
+				  .input = v->is_device ? v->fd : 0,
+				  .dir = v->dir,
+				  .deadline_ms = pass.deadline_ms };
+	const int64_t begun_ms = system_wall_ms();
+	struct err *e, *unsaved;
 
-	if (freeze_ms > 0)
-		TRY(task_sync_volume(r->task) ?: task_freeze_begin(r->task, freeze_ms, &freeze));
-	e = take_snapshot(r, snapshots, "consistentParent");
-	if (freeze_ms > 0 && !task_freeze_end(&freeze) && e == NULL)
-		e = err_new(ERR_TIMEOUT, "it took longer than the pods may be frozen");
-	value_set(r->a, &r->task->answer, "consistent", value_bool(e == NULL));
+	if (v->is_device && lseek(v->fd, 0, SEEK_SET) != 0)
+		return err_errno(errno, "cannot read the volume");
+	e = restic_run(r, &p);
+	if (e != NULL && restic_classify(p.status, p.errors) != RESTIC_INCOMPLETE)
+		return e;
+	unsaved = restic_parse_summary(r->a, p.printed, ret);
+	if (unsaved == NULL)
+		value_append(r->a, &r->added, value_str(ret->id));
+	if (e == NULL ||
+	    (pass.is_live && !v->is_device && were_deleted(r->a, v->dir, p.errors, begun_ms))) {
+		err_free(e);
+		return unsaved;
+	}
+	err_free(unsaved);
 	return e;
 }
 
-/* Only among those from before this task, which may have been replaced by one on another node. */
-static struct err *forget_snapshots(struct repository *r, const struct value *snapshots)
+struct err *restic_forget(struct restic *r, const struct value *ids)
 {
 	struct words argv = { 0 };
 
-	VALUE_FOR(id, snapshots) {
-		if (value_list_has(value_get(r->task->request, "keep"), value_bytes(id)))
-			continue;
-		if (argv.count == 0)
-			add_words(r->a, &argv, WORDS("forget", "--prune"));
-		add_words(r->a, &argv, WORDS(value_cstr(r->a, id)));
-	}
-	return argv.count > 0 ? run_restic(r, &(struct task_program){ argv.items }) : NULL;
-}
-
-static void note_warning(struct task *t, struct err *e)
-{
-	const char *before = value_get_cstr(t->a, &t->answer, "message");
-
-	if (e != NULL)
-		value_set_str(t->a, &t->answer, "message",
-			      arena_printf(t->a, "%s%s%s", before, before[0] != '\0' ? "; " : "",
-					   e->message));
-	err_free(e);
-}
-
-/*
- * restic uploads nothing that its index lists, so an object that has left the bucket would be missing
- * from all later backups too. Returns the snapshots that can serve as parents.
- */
-static struct err *check_repository(struct repository *r, const struct value *snapshots,
-				    struct value *ret_parents)
-{
-	struct err *e = run_restic(
-		r, &(struct task_program){ WORDS("check", "--no-lock", "--with-cache") });
-
-	*ret_parents = e == NULL ? *snapshots : value_list();
-	if (e == NULL)
+	if (value_count(ids) == 0)
 		return NULL;
-	note_warning(r->task, err_wrap(e, "earlier backups may be damaged"));
-	return err_wrap(run_restic(r, &(struct task_program){ WORDS("rebuild-index") }),
-			"the repository fails its check, and cannot be repaired");
-}
-
-static void note_missing(struct task *t, const struct value *snapshots)
-{
-	struct value missing = value_list();
-
-	VALUE_FOR(id, value_get(t->request, "keep"))
-		if (!value_list_has(snapshots, value_bytes(id)))
-			value_append(t->a, &missing, *id);
-	value_set(t->a, &t->answer, "missing", missing);
-	if (value_count(&missing) > 0)
-		note_warning(t, err_new(ERR_NOT_FOUND,
-					"the bucket has lost %zu of the earlier backups",
-					value_count(&missing)));
-}
-
-struct err *task_back_up(struct task *t)
-{
-	const int freeze_ms = (int)value_integer(value_get(t->request, "freezeMs"));
-	struct value snapshots, parents;
-	scoped_repository r = { 0 };
-	bool is_empty;
-
-	/* It may stand in for a lost one, whose backups must not be displaced. */
-	TRY(task_check_empty(t, &is_empty));
-	if (is_empty)
-		return err_new(ERR_CONFLICT, "the volume is empty");
-	TRY(open_repository(t, &r));
-	TRY(prepare_repository(&r, &snapshots));
-	note_missing(t, &snapshots);
-	TRY(check_repository(&r, &snapshots, &parents));
-	if (value_count(t->users) == 0) {
-		TRY(take_consistent_snapshot(&r, &parents, 0));
-	} else {
-		/* Before a freeze, this uploads most of the data while the pods still run. */
-		TRY(take_snapshot(&r, &parents, "parent"));
-		if (freeze_ms > 0)
-			note_warning(t, err_wrap(take_consistent_snapshot(&r, &parents, freeze_ms),
-						 "the backup is not consistent"));
-	}
-	note_warning(t, err_wrap(forget_snapshots(&r, &snapshots), "old backups were not deleted"));
-	return NULL;
+	TRY(restic_reach(r));
+	add_words(r->a, &argv, WORDS("forget", "--prune"));
+	VALUE_FOR(id, ids)
+		add_words(r->a, &argv, WORDS(value_cstr(r->a, id)));
+	return restic_run(r, &(struct task_program){ argv.items });
 }
 
 /* ---- restoring and erasing ---- */
 
 /* Without a lock, so that a copy of a cluster writes nothing to the repositories of the original. */
-struct err *task_restore(struct task *t)
+struct err *task_restore(struct task *t, const struct task_volume *target)
 {
-	const char *id = value_get_cstr(t->a, t->request, "backup");
-	struct task_program help = { WORDS("help", "restore") };
-	scoped_repository r = { 0 };
-	struct value snapshots;
-	const char *sparse;
+	const char *id = value_get_cstr(t->a, t->request, "backup"), *sparse;
+	scoped_restic r = { 0 };
+	int version;
 
-	TRY(open_repository(t, &r));
-	TRY(list_snapshots(&r, &snapshots));
-	if (strcmp(id, "latest") != 0 && !value_list_has(&snapshots, BYTES_STR(id)))
+	TRY(restic_init(&r, t, t->request));
+	TRY(restic_list_snapshots(&r));
+	if (strcmp(id, "latest") != 0 && value_get(&r.snapshots, id) == NULL)
 		return err_new(ERR_NOT_FOUND,
 			       "the bucket no longer has the backup %s: try '--backup latest'", id);
-	if (t->is_device)
-		return run_restic(
+	if (target->is_device)
+		return restic_run(
 			&r, &(struct task_program){ WORDS("dump", "--no-lock", id, TASK_VOLUME),
-						    .output = t->volume });
-	TRY(run_restic(&r, &help)); /* The option came with 0.15. */
-	sparse = strstr(arena_text(t->a, help.printed), "--sparse") != NULL ? "--sparse" : NULL;
-	return run_restic(&r, &(struct task_program){
+						    .output = target->fd });
+	TRY(restic_read_version(&r, &version));
+	sparse = version >= RESTIC_VERSION(0, 15) ? "--sparse" : NULL;
+	return restic_run(&r, &(struct task_program){
 				      WORDS("restore", "--no-lock", id, "--target", ".", sparse) });
 }
 
 struct err *task_erase(struct task *t)
 {
-	scoped_repository r = { 0 };
+	scoped_restic r = { 0 };
 
-	return open_repository(t, &r) ?: s3_delete_folder(r.s3, r.folder);
+	return restic_init(&r, t, t->request) ?: s3_delete_folder(r.s3, r.folder);
 }

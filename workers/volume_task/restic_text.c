@@ -2,11 +2,24 @@
 /* step: see restic_text.h. [fields: unchecked] */
 #include "workers/volume_task/restic_text.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/encoding.h"
+
+#define FULL_ID_LEN      64
+#define VERSION_PART_MAX 999
+
+enum {
+	STATUS_FATAL = 1,
+	STATUS_INCOMPLETE = 3,
+	STATUS_NO_REPOSITORY = 10,
+	STATUS_LOCKED = 11,
+	STATUS_NO_KEY = 12,
+};
 
 bool restic_is_id(struct bytes text)
 {
@@ -47,10 +60,10 @@ struct err *restic_parse_snapshots(struct arena *a, struct bytes text, struct va
 	TRY(err_wrap(json_parse(a, text, &snapshots), "cannot read restic's list of snapshots"));
 	if (snapshots.type != VALUE_LIST && snapshots.type != VALUE_NULL)
 		return err_new(ERR_PROTOCOL, "restic has printed no list of snapshots");
-	*ret = value_list();
+	*ret = value_object();
 	VALUE_FOR(snapshot, &snapshots) {
 		TRY(read_id(a, value_get(snapshot, "id"), &id));
-		value_append(a, ret, value_str(id));
+		value_set(a, ret, id, value_copy(a, value_get(snapshot, "tags")));
 	}
 	return NULL;
 }
@@ -88,4 +101,93 @@ bool restic_missed_only_deleted(struct arena *a, struct bytes text, struct value
 		any = true;
 	}
 	return any;
+}
+
+int restic_parse_version(struct bytes text)
+{
+	scoped_free char *line = mem_text(text);
+	unsigned long major, minor;
+	char *end;
+
+	if (!bytes_has_prefix(text, BYTES_STR("restic ")))
+		return 0;
+	major = strtoul(line + strlen("restic "), &end, 10);
+	if (*end != '.')
+		return 0;
+	minor = strtoul(end + 1, NULL, 10);
+	return max(major, minor) <= VERSION_PART_MAX ? (int)RESTIC_VERSION(major, minor) : 0;
+}
+
+/* The statuses from 10 came with 0.17. Earlier versions have only the message. */
+enum restic_end restic_classify(int status, struct bytes errors)
+{
+	static const struct {
+		int status;
+		enum restic_end end;
+		const char *text;
+	} rows[] = {
+		{ 0, RESTIC_DONE, "" },
+		{ STATUS_INCOMPLETE, RESTIC_INCOMPLETE, "" },
+		{ STATUS_NO_REPOSITORY, RESTIC_DAMAGED, "" },
+		{ STATUS_LOCKED, RESTIC_LOCKED, "" },
+		{ STATUS_NO_KEY, RESTIC_DAMAGED, "" },
+		{ STATUS_FATAL, RESTIC_LOCKED, "repository is already locked" },
+		{ STATUS_FATAL, RESTIC_DAMAGED, "repository contains errors" },
+		{ STATUS_FATAL, RESTIC_DAMAGED, "LoadIndex returned errors" },
+		{ STATUS_FATAL, RESTIC_DAMAGED, "wrong password or no key found" },
+		{ STATUS_FATAL, RESTIC_DAMAGED, "ciphertext verification failed" },
+	};
+	scoped_free char *text = mem_text(errors);
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (status == rows[i].status && strstr(text, rows[i].text) != NULL)
+			return rows[i].end;
+	return RESTIC_FAILED;
+}
+
+/* The full ID in a line that begins with `before`, the ID and `after`; otherwise empty. */
+static struct bytes find_id_between(const char *line, const char *before, const char *after)
+{
+	if (!bytes_has_prefix(BYTES_STR(line), BYTES_STR(before)))
+		return BYTES_STR("");
+	line += strlen(before);
+	if (strspn(line, "0123456789abcdef") != FULL_ID_LEN ||
+	    !bytes_has_prefix(BYTES_STR(line + FULL_ID_LEN), BYTES_STR(after)))
+		return BYTES_STR("");
+	return BYTES(line, FULL_ID_LEN);
+}
+
+struct value restic_parse_damaged_packs(struct arena *a, struct bytes errors)
+{
+	struct value packs = value_list();
+
+	for (char *lines = arena_text(a, errors); lines != NULL;) {
+		const char *line = strsep(&lines, "\n");
+		struct bytes id = find_id_between(line, "pack ", " contains ");
+
+		if (id.len == 0)
+			id = find_id_between(line, "Pack ID does not match, want ", ",");
+		if (id.len > 0 && strstr(line, "download error") == NULL)
+			value_append(a, &packs, value_text(id));
+	}
+	return packs;
+}
+
+/*
+ * restic trims these lines, expands variables in them, and has no way to write a newline. So one '*'
+ * stands for each run of other bytes than letters, digits and slashes.
+ */
+void restic_add_pattern(struct buf *patterns, const char *path)
+{
+	char last = '\0';
+
+	for (; *path != '\0'; path++) {
+		const bool is_plain = *path == '/' || (isascii(*path) && isalnum(*path));
+
+		if (is_plain || last != '*') {
+			last = (char)(is_plain ? *path : '*');
+			buf_add_byte(patterns, (uint8_t)last);
+		}
+	}
+	buf_add_byte(patterns, '\n');
 }

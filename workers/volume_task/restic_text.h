@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads what restic 0.14 and later print with --json. Pure. */
+/* The texts that restic 0.14 and later print and read. Pure. */
 #ifndef WORKERS_VOLUME_TASK_RESTIC_TEXT_H
 #define WORKERS_VOLUME_TASK_RESTIC_TEXT_H
 
@@ -8,7 +8,24 @@
 #define RESTIC_ID_LEN 8 /* Hexadecimal digits of the short ID of a snapshot. */
 bool restic_is_id(struct bytes text);
 
-/* The list of IDs in the output of `snapshots`. */
+#define RESTIC_VERSION(major, minor) (1000 * (major) + (minor))
+/* From the output of `version`; 0 if it has none. */
+int restic_parse_version(struct bytes text);
+
+enum restic_end {
+	RESTIC_DONE,
+	RESTIC_INCOMPLETE, /* A snapshot was saved without some files. */
+	RESTIC_LOCKED,
+	RESTIC_DAMAGED, /* `check` has found errors, or the repository cannot be opened. */
+	RESTIC_FAILED,
+};
+enum restic_end restic_classify(int status, struct bytes errors);
+/* From the standard error of `check`: the full IDs of packs that were read whole and are wrong. */
+struct value restic_parse_damaged_packs(struct arena *a, struct bytes errors);
+/* Adds a line for --exclude-file that matches this path, and possibly others. */
+void restic_add_pattern(struct buf *patterns, const char *path);
+
+/* From the output of `snapshots`: an object with the list of tags for each ID. */
 struct err *restic_parse_snapshots(struct arena *a, struct bytes text,
 				   struct value *ret) MUST_CHECK;
 

@@ -53,24 +53,44 @@ static struct err *bind_directory(const char *path, const char *name, bool writa
 	return NULL;
 }
 
-static struct err *open_volume(struct task *t, const char *path, bool writable)
+const char *task_volume_path(struct arena *a, const struct task_volume *v)
+{
+	return v->is_device ? arena_printf(a, "/proc/self/fd/%d", v->fd)
+			    : arena_printf(a, "%s/" TASK_VOLUME, v->dir);
+}
+
+struct err *task_volume_open(struct arena *a, const char *path, const char *dir, bool writable,
+			     struct task_volume *ret)
 {
 	struct stat st;
 
 	if (stat(path, &st) != 0)
 		return err_errno(errno, "cannot open the volume '%s'", path);
-	t->is_device = S_ISBLK(st.st_mode);
-	if (t->is_device) {
-		t->volume = open(path, (writable ? O_WRONLY | O_EXCL : O_RDONLY) | O_CLOEXEC);
+	*ret = (struct task_volume){ dir, -1, S_ISBLK(st.st_mode) };
+	TRY(dir_make(dir, 0700));
+	if (ret->is_device) {
+		ret->fd = open(path, (writable ? O_WRONLY | O_EXCL : O_RDONLY) | O_CLOEXEC);
 	} else {
-		TRY(bind_directory(path, TASK_VOLUME, writable));
-		t->volume = open(TASK_VOLUME, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		TRY(bind_directory(path, task_volume_path(a, ret), writable));
+		ret->fd = open(task_volume_path(a, ret), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
-	return t->volume < 0 ? err_errno(errno, "cannot open the volume '%s'", path) : NULL;
+	return ret->fd < 0 ? err_errno(errno, "cannot open the volume '%s'", path) : NULL;
+}
+
+void task_volume_close(struct task_volume *v)
+{
+	scoped_arena a = { 0 };
+
+	if (v->dir == NULL)
+		return;
+	if (!v->is_device)
+		umount2(task_volume_path(&a, v), MNT_DETACH);
+	fd_cleanup(&v->fd);
+	v->dir = NULL;
 }
 
 /* Where unmounts do not propagate, this namespace would keep the devices of all pods busy. */
-static struct err *release_other_volumes(struct task *t)
+struct err *task_release_other_volumes(struct task *t)
 {
 	/* The working directory is volume-tasks/SLOT in that of the agent. */
 	scoped_free char *own = realpath(".", NULL);
@@ -92,9 +112,11 @@ static struct err *release_other_volumes(struct task *t)
 	return NULL;
 }
 
-struct err *task_check_empty(const struct task *t, bool *ret)
+struct err *task_volume_check_empty(const struct task_volume *v, bool *ret)
 {
-	return disk_check_empty(arena_printf(t->a, "/proc/self/fd/%d", t->volume), INT64_MAX, ret);
+	scoped_free char *path = mem_printf("/proc/self/fd/%d", v->fd);
+
+	return disk_check_empty(path, INT64_MAX, ret);
 }
 
 static struct err *empty_directory(void)
@@ -109,72 +131,97 @@ static struct err *empty_directory(void)
 	return NULL;
 }
 
-struct err *task_sync_volume(const struct task *t)
+struct err *task_volume_sync(const struct task_volume *v)
 {
-	if ((t->is_device ? fsync(t->volume) : syncfs(t->volume)) != 0)
+	if ((v->is_device ? fsync(v->fd) : syncfs(v->fd)) != 0)
 		return err_errno(errno, "cannot write the volume to its disk");
-	if (t->is_device) /* Its users may bypass the page cache. */
-		posix_fadvise(t->volume, 0, 0, POSIX_FADV_DONTNEED);
+	if (v->is_device) /* Its users may bypass the page cache. */
+		posix_fadvise(v->fd, 0, 0, POSIX_FADV_DONTNEED);
 	return NULL;
+}
+
+struct err *task_copy_directory(struct arena *a, const char *from, const char *to,
+				const char *reflink, uint64_t deadline_ms)
+{
+	/* With --archive alone, attributes that cannot be copied are no error. */
+	struct task_program cp = {
+		.argv = WORDS("cp", "--archive", "--preserve=xattr", "--no-target-directory",
+			      arena_printf(a, "--reflink=%s", reflink), from, to),
+		.environment = (const char *[]){ NULL },
+		.deadline_ms = deadline_ms,
+	};
+
+	return task_program_run(a, &cp);
 }
 
 /* ---- actions ---- */
 
-static struct err *write_piece(void *task, struct bytes piece)
+static struct err *write_piece(void *fd, struct bytes piece)
 {
-	return fd_write(((const struct task *)task)->volume, piece);
+	return fd_write(*(const int *)fd, piece);
 }
 
-static struct err *copy_volume(struct task *t, const char *source)
+struct byte_sink task_sink_of_file(int *fd)
 {
-	/* With --archive alone, attributes that cannot be copied are no error. */
-	static const char *const argv[] = {
-		"cp",        "--archive", "--preserve=xattr", "--no-target-directory", ORIGINAL,
-		TASK_VOLUME, NULL
-	};
+	return (struct byte_sink){ write_piece, fd };
+}
+
+static struct err *copy_volume(struct task *t, const char *source, struct task_volume *target)
+{
 	scoped_fd device = -1;
 
 	if (value_count(t->users) > 0)
 		return err_new(ERR_CONFLICT, "a pod still uses the claim");
 	value_set(t->a, &t->answer, "consistent", value_bool(true));
-	if (!t->is_device)
-		return bind_directory(source, ORIGINAL, false) ?: release_other_volumes(t)
-			       ?: task_program_run(t->a, &(struct task_program){
-								 argv, (const char *[]){ NULL } });
+	if (!target->is_device) {
+		TRY(bind_directory(source, ORIGINAL, false));
+		TRY(task_release_other_volumes(t));
+		return task_copy_directory(t->a, ORIGINAL, TASK_VOLUME, "auto", 0);
+	}
 	device = open(source, O_RDONLY | O_CLOEXEC);
 	if (device < 0)
 		return err_errno(errno, "cannot open the volume '%s'", source);
-	return release_other_volumes(t) ?: file_pour(device, (struct byte_sink){ write_piece, t });
+	return task_release_other_volumes(t) ?: file_pour(device, task_sink_of_file(&target->fd));
 }
 
-static struct err *inspect_volume(struct task *t)
+static struct err *inspect_volume(struct task *t, const char *source)
 {
+	struct task_volume volume;
 	bool is_empty;
 
-	TRY(task_check_empty(t, &is_empty));
+	TRY(task_volume_open(t->a, source, ".", false, &volume));
+	TRY(task_release_other_volumes(t));
+	TRY(task_volume_check_empty(&volume, &is_empty));
 	value_set(t->a, &t->answer, "empty", value_bool(is_empty));
 	return NULL;
 }
 
-static struct err *run_action(struct task *t, const char *source, const char *target)
+static struct err *run_action(struct task *t, const struct value *sources, const char *target)
 {
+	const char *source = value_cstr(t->a, value_at(sources, 0));
 	const struct value *action = value_get(t->request, "action");
+	struct task_volume volume;
 
 	if (value_is(action, "erase"))
-		return release_other_volumes(t) ?: task_erase(t);
+		return task_release_other_volumes(t) ?: task_erase(t);
+	if (value_is(action, "check"))
+		return task_release_other_volumes(t) ?: task_check(t);
 	if (value_is(action, "inspect"))
-		return open_volume(t, source, false) ?: release_other_volumes(t) ?: inspect_volume(t);
+		return inspect_volume(t, source);
 	if (value_is(action, "backup"))
-		return open_volume(t, source, false) ?: release_other_volumes(t) ?: task_back_up(t);
+		return task_back_up(t, sources);
 	if (!value_is(action, "copy") && !value_is(action, "restore"))
 		return err_new(ERR_UNIMPLEMENTED, "this node does not know the action of the task");
 	if (strcmp(source, target) == 0)
 		return err_new(ERR_INVALID, "source and target are the same volume");
-	TRY(open_volume(t, target, true));
-	if (!t->is_device)
+	TRY(task_volume_open(t->a, target, ".", true, &volume));
+	if (!volume.is_device)
 		TRY(empty_directory());
-	TRY(value_is(action, "copy") ? copy_volume(t, source) : release_other_volumes(t) ?: task_restore(t));
-	return task_sync_volume(t);
+	if (value_is(action, "copy"))
+		TRY(copy_volume(t, source, &volume));
+	else
+		TRY(task_release_other_volumes(t) ?: task_restore(t, &volume));
+	return task_volume_sync(&volume);
 }
 
 /* ---- the process ---- */
@@ -210,12 +257,12 @@ static struct err *run_task(struct task *t)
 		if (!value_empty(&value_member_at(pods, i)->value))
 			value_append(t->a, users, value_member_at(pods, i)->value);
 	t->users = users;
-	TRY(enter_directory(value_get_cstr(t->a, input, "dir")));
-	e = run_action(t, value_get_cstr(t->a, input, "source"),
-		       value_get_cstr(t->a, input, "target"));
+	t->dir = value_get_cstr(t->a, input, "dir");
+	TRY(enter_directory(t->dir));
+	e = run_action(t, value_get(input, "sources"), value_get_cstr(t->a, input, "target"));
 	umount2(TASK_VOLUME, MNT_DETACH);
 	umount2(ORIGINAL, MNT_DETACH);
-	err_free(disk_remove(value_get_cstr(t->a, input, "dir"))); /* It never enters a mount. */
+	err_free(disk_remove(t->dir)); /* It never enters a mount. */
 	return e;
 }
 

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -154,8 +155,14 @@ static void run_clean(struct loop_job *job)
 
 	DIR_FOR(d, dir) {
 		scoped_err struct err *e = NULL;
+		scoped_fd lock = -1;
 
 		if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
+			continue;
+		/* A backup locks the clone that it reads (workers/volume_task/clone.c). */
+		lock = openat(dirfd(dir), d->d_name,
+			      O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+		if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 			continue;
 		e = disk_remove_at(dirfd(dir), d->d_name);
 		if (e != NULL)

@@ -36,6 +36,8 @@
 #define VOLUME_REPOSITORY_NOTE      "tripod.io/repository"
 #define VOLUME_RESTORE_NOTE         "tripod.io/restore"
 
+#define VOLUME_GROUP_MAX 16 /* Claims that are saved as of one moment. */
+
 #define VOLUME_TASK_PATH    "volumeTasks"   /* On the agent's port. */
 #define VOLUME_TASK_COMMAND "__volume-task" /* The argument with which an agent runs `tripod`. */
 

@@ -13,12 +13,14 @@
 #include "api/server/verbs/prefix_state.h"
 #include "base/metrics.h"
 
+#define CHECK_FAILURES_MIN 3 /* Fewer may be the reboot of a node. */
+
 struct report {
 	struct store *store;
 	struct arena *a;
 	int64_t now_s;
 	struct value classes; /* By name: those with annotations for backups. */
-	struct value backups, replacements;
+	struct value backups, replacements, checks;
 };
 
 /* Decodes only the objects that contain `text`. The object and its arena last for one call. */
@@ -126,6 +128,33 @@ struct value volume_report_make(struct store *store, struct arena *a, int64_t no
 	value_set(a, &made, "backups", r.backups);
 	value_set(a, &made, "replacements", r.replacements);
 	return made;
+}
+
+static void add_check(struct report *r, struct arena *a, const struct value *secret)
+{
+	const struct value state = volume_document_get(a, secret, VOLUME_REPOSITORY_NOTE);
+	const struct value *damage = value_get(&state, "damage");
+	struct value row = value_object();
+
+	if (value_empty(value_get(&state, "backups")) ||
+	    (damage == NULL &&
+	     value_integer(value_path(&state, "check.failures")) < CHECK_FAILURES_MIN))
+		return;
+	set_text(r, &row, "namespace", value_get_cstr(a, &state, "namespace"));
+	set_text(r, &row, "claim", value_get_cstr(a, &state, "claim"));
+	set_text(r, &row, "secret", metadata_name(a, secret));
+	set_text(r, &row, "message", value_cstr(a, damage ?: value_path(&state, "check.message")));
+	value_set(r->a, &row, "damaged", value_bool(damage != NULL));
+	value_append(r->a, &r->checks, row);
+}
+
+struct value volume_report_failed_checks(struct store *store, struct arena *a)
+{
+	struct report r = { store, a, .checks = value_list() };
+
+	visit_objects(&r, KEYS_SECRETS VOLUME_REPOSITORY_NAMESPACE "/", VOLUME_REPOSITORY_NOTE,
+		      add_check);
+	return r.checks;
 }
 
 /* ---- metrics ---- */

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * io: the backup of a claim and its siblings. [fields: unchecked]
+ *
+ *   check the repositories -> save all claims as of one moment -> delete old snapshots
+ *
+ * If one claim cannot be saved, the task fails for all. Only a sibling that is empty fails alone.
+ */
+#include "api/machinery/tripod/volume_tasks.h"
+#include "workers/volume_task/source.h"
+
+/* It may stand in for a lost one, whose backups must not be displaced. */
+#define EMPTY_MESSAGE "the volume is empty"
+
+struct backup {
+	struct task *task;
+	struct task_source sources[VOLUME_GROUP_MAX];
+	size_t count;
+	struct value answers[VOLUME_GROUP_MAX]; /* For the siblings. */
+};
+
+static struct err *open_source(struct backup *b, const char *path, const struct value *request,
+			       struct value *answer)
+{
+	struct task_source *s = &b->sources[b->count++];
+	struct task *t = b->task;
+	bool is_empty;
+
+	*s = (struct task_source){ t->a, request, answer };
+	TRY(task_volume_open(t->a, path, arena_printf(t->a, "%s/%zu", t->dir, b->count), false,
+			     &s->volume));
+	TRY(task_volume_check_empty(&s->volume, &is_empty));
+	if (is_empty && request == t->request)
+		return err_new(ERR_CONFLICT, EMPTY_MESSAGE);
+	if (is_empty) {
+		value_set_str(t->a, answer, "state", "failed");
+		value_set_str(t->a, answer, "message", EMPTY_MESSAGE);
+		task_volume_close(&s->volume);
+		b->count--;
+		return NULL;
+	}
+	s->tag = source_make_tag(s);
+	source_prepare_clone(s, path);
+	return NULL;
+}
+
+static struct err *open_sources(struct backup *b, const struct value *paths)
+{
+	struct task *t = b->task;
+	const struct value *siblings = value_get(t->request, "siblings");
+
+	if (value_count(siblings) >= VOLUME_GROUP_MAX)
+		return err_new(ERR_BAD_REQUEST, "the task has too many claims");
+	TRY(open_source(b, value_cstr(t->a, value_at(paths, 0)), t->request, &t->answer));
+	for (size_t i = 0; i < value_count(siblings); i++) {
+		b->answers[i] = value_object();
+		TRY(open_source(b, value_cstr(t->a, value_at(paths, i + 1)), value_at(siblings, i),
+				&b->answers[i]));
+	}
+	return task_release_other_volumes(t);
+}
+
+/* Damage in the structure may come from a wrong pack, which only a check of all data names. */
+static struct err *prepare_repository(struct task *t, struct task_source *s)
+{
+	const bool is_suspect = value_true(value_get(s->request, "suspect"));
+	struct restic *r = &s->restic;
+	bool exists;
+
+	TRY(restic_init(r, t, s->request));
+	TRY(restic_find_repository(r, &exists));
+	if (!exists)
+		return restic_create_repository(r);
+	TRY(restic_list_snapshots(r));
+	if (!is_suspect)
+		TRY(restic_check(r, NULL, 0, &s->damage));
+	if (is_suspect ||
+	    (s->damage.message != NULL && value_empty(value_get(s->request, "damage"))))
+		TRY(restic_check(r, "1/1", 0, &s->damage));
+	if (s->damage.message == NULL)
+		return NULL;
+	source_warn(s,
+		    err_new(ERR_CORRUPT, "earlier backups may be damaged: %s", s->damage.message));
+	return err_wrap(restic_repair(r, &s->damage),
+			"the repository fails its check, and cannot be repaired");
+}
+
+/* Only among those from before this task, which may have been replaced by one on another node. */
+static struct err *forget_unlisted(struct restic *r)
+{
+	struct value ids = value_list();
+	struct err *e;
+
+	for (size_t i = 0; i < value_member_count(&r->snapshots); i++) {
+		const struct bytes id = member_key(value_member_at(&r->snapshots, i));
+
+		if (!value_list_has(value_get(r->request, "keep"), id))
+			value_append(r->a, &ids, value_text(id));
+	}
+	e = restic_forget(r, &ids);
+	if (e == NULL || e->code != ERR_CONFLICT)
+		return err_wrap(e, "old backups were not deleted");
+	err_free(e); /* A backup after the end of the lock deletes them. */
+	return NULL;
+}
+
+/* The new backup may have uploaded all that the earlier ones lacked. */
+static struct err *check_again(struct task_source *s)
+{
+	struct restic_damage left;
+
+	TRY(restic_check(&s->restic, NULL, 0, &left));
+	s->damage = left;
+	return NULL;
+}
+
+static void finish_source(struct task_source *s)
+{
+	source_warn(s, restic_check_missing(&s->restic));
+	source_warn(s, forget_unlisted(&s->restic));
+	if (s->damage.message != NULL)
+		source_warn(s, check_again(s));
+	value_set_str(s->a, s->answer, "state", "done");
+	value_set_str(s->a, s->answer, "id", s->saved.id);
+	value_set(s->a, s->answer, "bytes", value_int(s->saved.bytes));
+	value_set(s->a, s->answer, "consistent", value_bool(s->method != SOURCE_LIVE));
+	value_set(s->a, s->answer, "missing", s->restic.missing);
+	value_set_str(s->a, s->answer, "damage", s->damage.message ?: "");
+}
+
+static struct err *run_backup(struct backup *b, const struct value *paths)
+{
+	struct task *t = b->task;
+	struct value answers = value_list();
+
+	TRY(open_sources(b, paths));
+	for (size_t i = 0; i < b->count; i++)
+		TRY(err_wrap(prepare_repository(t, &b->sources[i]), "claim %s",
+			     value_get_cstr(t->a, b->sources[i].request, "source")));
+	TRY(sources_save(t, b->sources, b->count));
+	for (size_t i = 0; i < b->count; i++)
+		finish_source(&b->sources[i]);
+	for (size_t i = 0; i < value_count(value_get(t->request, "siblings")); i++)
+		value_append(t->a, &answers, b->answers[i]);
+	value_set(t->a, &t->answer, "siblings", answers);
+	return NULL;
+}
+
+struct err *task_back_up(struct task *t, const struct value *paths)
+{
+	struct backup b = { t };
+	struct err *e = run_backup(&b, paths);
+
+	for (struct task_source *s = b.sources; s < b.sources + b.count; s++) {
+		source_remove_clone(s);
+		task_volume_close(&s->volume);
+		if (e != NULL) /* `restore --backup latest` must not find them. */
+			err_free(restic_forget(&s->restic, &s->restic.added));
+		restic_deinit(&s->restic);
+	}
+	return e;
+}

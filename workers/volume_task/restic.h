@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The restic repository of a claim, as a task uses it. All calls block. */
+#ifndef WORKERS_VOLUME_TASK_RESTIC_H
+#define WORKERS_VOLUME_TASK_RESTIC_H
+
+#include "master/backup/s3.h"
+#include "workers/volume_task/restic_text.h"
+#include "workers/volume_task/task.h"
+
+/* ---- restic.c ---- */
+
+struct restic {
+	struct task *task;
+	struct arena *a;
+	const struct value *request; /* The task or a sibling: `repository`, `password`, `keep`. */
+	Tripod__Backup__Bucket *bucket;
+	const char *folder; /* Below the prefix of the bucket, with a slash at its end. */
+	struct s3 *s3;
+	struct value snapshots; /* From before this task: the list of tags for each ID. */
+	struct value missing;   /* The IDs in `keep` that are certainly gone. */
+	struct value added;     /* The IDs that this task has saved. */
+};
+/* Needs restic_deinit also after an error. */
+struct err *restic_init(struct restic *r, struct task *t, const struct value *request) MUST_CHECK;
+void restic_deinit(struct restic *r);
+#define scoped_restic __attribute__((cleanup(restic_deinit))) struct restic
+
+/* restic itself would try for many minutes to reach a bucket that is away. */
+struct err *restic_reach(struct restic *r) MUST_CHECK;
+/* p->argv begins with the command. CONFLICT: the repository is locked. */
+struct err *restic_run(struct restic *r, struct task_program *p) MUST_CHECK;
+struct err *restic_read_version(struct restic *r, int *ret) MUST_CHECK;
+struct err *restic_find_repository(struct restic *r, bool *ret_exists) MUST_CHECK;
+/* Either of these sets `snapshots` and `missing`. */
+struct err *restic_create_repository(struct restic *r) MUST_CHECK;
+struct err *restic_list_snapshots(struct restic *r) MUST_CHECK;
+
+/* One run of `restic backup`. All fields may be zero. */
+struct restic_pass {
+	const char *parent; /* Files with the same inode, size and times as there are not read. */
+	const char *tag;
+	const char *exclude_file;
+	uint64_t deadline_ms;
+	bool is_live; /* Files may be deleted meanwhile. */
+};
+struct err *restic_save(struct restic *r, const struct task_volume *v, struct restic_pass pass,
+			struct restic_summary *ret) MUST_CHECK;
+/* Deletes these snapshots, and the data that no other one needs. */
+struct err *restic_forget(struct restic *r, const struct value *ids) MUST_CHECK;
+
+/* ---- check.c ---- */
+
+struct restic_damage {
+	const char *message; /* NULL: there is none. */
+	struct value packs;  /* The IDs of those with wrong content. */
+};
+/* Checks the structure, and reads the data of `share` ("N/T" or NULL). Damage is not an error. */
+struct err *restic_check(struct restic *r, const char *share, uint64_t deadline_ms,
+			 struct restic_damage *ret) MUST_CHECK;
+/* Afterwards a pass without a parent is whole. Earlier snapshots may stay damaged. */
+struct err *restic_repair(struct restic *r, const struct restic_damage *damage) MUST_CHECK;
+/* An error if `missing` has any. */
+struct err *restic_check_missing(const struct restic *r) MUST_CHECK;
+
+#endif
