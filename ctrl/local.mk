@@ -117,6 +117,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/core/shared_lists.c \
 	ctrl/core/shared_lists.h \
 	ctrl/core/signer.h \
+	ctrl/definitions.c \
+	ctrl/definitions.h \
 	ctrl/devices/claim_users.c \
 	ctrl/devices/claim_users.h \
 	ctrl/devices/device_taints.h \
@@ -203,7 +205,11 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/backup_take.c \
 	ctrl/volume/backups.h \
 	ctrl/volume/claim_usage.c \
+	ctrl/volume/data_source.c \
+	ctrl/volume/definitions_yaml.h \
 	ctrl/volume/ephemeral_volume.c \
+	ctrl/volume/fill.c \
+	ctrl/volume/fill.h \
 	ctrl/volume/kept.c \
 	ctrl/volume/kept.h \
 	ctrl/volume/kept_room.c \
@@ -225,6 +231,12 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/replicated_volume.c \
 	ctrl/volume/retention.c \
 	ctrl/volume/retention.h \
+	ctrl/volume/snapshot_binder.c \
+	ctrl/volume/snapshot_content.c \
+	ctrl/volume/snapshot_definitions.c \
+	ctrl/volume/snapshot_protection.c \
+	ctrl/volume/snapshots.c \
+	ctrl/volume/snapshots.h \
 	ctrl/volume/storage_capacity.c \
 	ctrl/volume/volume_binder.c \
 	ctrl/volume/volume_expander.c \
@@ -235,15 +247,20 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/volume/volume_users.c \
 	ctrl/volume/volumes.h
 $(ctrl_libctrl_a_OBJECTS): proto/out/k8s.stamp
-nodist_ctrl_libctrl_a_SOURCES = ctrl/gateway/definitions_yaml.c
-EXTRA_DIST += ctrl/gateway/definitions.yaml
-CLEANFILES += ctrl/gateway/definitions_yaml.c
+CTRL_DEFINITIONS = ctrl/gateway/definitions_yaml.c ctrl/volume/definitions_yaml.c
+nodist_ctrl_libctrl_a_SOURCES = $(CTRL_DEFINITIONS)
+EXTRA_DIST += ctrl/gateway/definitions.yaml ctrl/volume/definitions.yaml
+CLEANFILES += $(CTRL_DEFINITIONS)
 
+CTRL_EMBED = $(MKDIR_P) $(@D) && \
+	{ printf '\043include "$(@D)/definitions_yaml.h"\nstatic const uint8_t text[] = {\n'; \
+	od -An -v -tx1 $< | sed 's/ \(..\)/0x\1,/g'; \
+	printf '};\nconst struct bytes %s_definitions_yaml = { text, sizeof(text) };\n' "$$(basename $(@D))"; \
+	} >$@.t && mv $@.t $@
 ctrl/gateway/definitions_yaml.c: ctrl/gateway/definitions.yaml
-	@$(MKDIR_P) ctrl/gateway
-	$(AM_V_GEN){ printf '#include "ctrl/gateway/definitions_yaml.h"\nstatic const uint8_t text[] = {\n'; \
-		od -An -v -tx1 $< | sed 's/ \(..\)/0x\1,/g'; \
-		printf '};\nconst struct bytes gateway_definitions_yaml = { text, sizeof(text) };\n'; } >$@.t && mv $@.t $@
+	$(AM_V_GEN)$(CTRL_EMBED)
+ctrl/volume/definitions_yaml.c: ctrl/volume/definitions.yaml
+	$(AM_V_GEN)$(CTRL_EMBED)
 
 # Libraries to link after ctrl/libctrl.a.
 CTRL_LIBS = api/client/libclient.a $(CLIENT_LIBS) $(ZLIB_LIBS)

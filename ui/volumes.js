@@ -6,6 +6,7 @@ import { CLAIMS, listAddress, objectLink } from "./links.js";
 import { statusCell } from "./status.js";
 
 const SHOWN = 5;
+const SNAPSHOT_LABEL = "tripod.io/snapshot-namespace";
 const VOLUMES = { group: "tripod.io", version: "v1", resource: "replicatedvolumes" };
 
 const dim = (text) => text !== "" && h("p", { className: "dim" }, text);
@@ -14,14 +15,14 @@ const claimLink = (namespace, name) => [h("span", { className: "dim" }, `${names
 const firstOf = (items, draw) => [...items.slice(0, SHOWN).flatMap(draw), items.length > SHOWN && dim(`and ${items.length - SHOWN} more`)];
 
 function copiesCard(records) {
-	const volumes = records.map((v) => ({ name: v.metadata.name, copies: [], ...v.status })).filter((v) => v.phase !== "Kept");
+	const volumes = records.map((v) => ({ name: v.metadata.name, copies: [], isSnapshot: SNAPSHOT_LABEL in (v.metadata.labels ?? {}), ...v.status })).filter((v) => v.phase !== "Kept");
 	const troubled = volumes.filter((v) => v.message).sort((a, b) => (b.phase === "Unavailable") - (a.phase === "Unavailable"));
 	const describe = (c) => `${c.node}: ${c.away ? "away" : c.state === "Syncing" ? `${c.percent || 0}%` : c.state.toLowerCase()}`;
 
 	return volumes.length > 0 && card(["Replicated volumes", h("a", { href: listAddress(VOLUMES) }, "all")],
 		h("p", { className: "figure" }, `${volumes.filter((v) => v.phase === "Healthy").length}`, h("small", {}, ` of ${volumes.length} healthy`)),
 		firstOf(troubled, (v) => [
-			h("p", {}, v.claim ? claimLink(...v.claim.split("/")) : objectLink(VOLUMES, "", v.name), " ", statusCell("Status", { Status: v.phase }), ` ${v.copies.map(describe).join(", ")}`),
+			h("p", {}, v.claim && !v.isSnapshot ? claimLink(...v.claim.split("/")) : objectLink(VOLUMES, "", v.name), " ", statusCell("Status", { Status: v.phase }), ` ${v.copies.map(describe).join(", ")}`),
 			dim(v.message)]));
 }
 

@@ -209,6 +209,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/dns_settings.c \
 	api/machinery/tripod/dns_settings.h \
 	api/machinery/tripod/fencing.h \
+	api/machinery/tripod/filled_volume.h \
 	api/machinery/tripod/gateway_table.c \
 	api/machinery/tripod/gateway_table.h \
 	api/machinery/tripod/helm_chart.c \

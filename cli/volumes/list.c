@@ -4,6 +4,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/filled_volume.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/map.h"
 #include "cli/output/listing.h"
@@ -105,7 +106,7 @@ static void print_rows(struct call *call, struct value rows)
 	}
 }
 
-/* By name. Older masters lack the kind. */
+/* By name, and new clones also by the uid of their claim. Older masters lack the kind. */
 static struct err *index_records(const struct claim_call *c, struct map *ret)
 {
 	struct value list;
@@ -116,8 +117,13 @@ static struct err *index_records(const struct claim_call *c, struct map *ret)
 	if (e != NULL)
 		return error_unless(error_unless(e, ERR_FORBIDDEN), ERR_NOT_FOUND);
 	json_numbers(&list);
-	VALUE_FOR(record, &list)
+	VALUE_FOR(record, &list) {
+		const struct value *owner = metadata_label(record, FILL_OWNER_LABEL);
+
 		map_set(ret, metadata_name_bytes(record), (void *)record);
+		if (owner != NULL && !metadata_is_deleting(record))
+			map_set(ret, value_bytes(owner), (void *)record);
+	}
 	return NULL;
 }
 
@@ -129,7 +135,7 @@ static const struct value *find_record(struct arena *a, const struct map *record
 
 	if (name[0] == '\0')
 		name = arena_printf(a, "pvc-%s", metadata_uid(a, claim));
-	return map_get(records, BYTES_STR(name));
+	return map_get(records, BYTES_STR(name)) ?: map_get(records, metadata_uid_bytes(claim));
 }
 
 struct err *run_volumes_list(struct call *call)

@@ -17,6 +17,7 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/device_claims.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/filled_volume.h"
 #include "ctrl/controllers.h"
 #include "ctrl/core/aggregated.h"
 #include "ctrl/core/custom_resource.h"
@@ -35,8 +36,9 @@ struct quota_memory {
 
 struct resource {
 	const char *group, *version, *name;
-	bool remote; /* Of an aggregated API. */
-	bool silent; /* Its list failed. */
+	bool remote;                 /* Of an aggregated API. */
+	bool silent;                 /* Its list failed. */
+	const char *namespace_label; /* For a resource without namespaces, otherwise NULL. */
 };
 
 struct counting {
@@ -109,6 +111,8 @@ static void find_remote_resources(struct counting *c)
 
 static void find_resources(struct counting *c)
 {
+	static const struct resource snapshots = { "tripod.io", "v1", "replicatedvolumes",
+						   .namespace_label = SNAPSHOT_NAMESPACE_LABEL };
 	const struct cache_kind *definitions =
 		reconcile_kind(c->rc, KIND_CUSTOM_RESOURCE_DEFINITION);
 	const struct schema *s = &schema_builtin;
@@ -128,6 +132,7 @@ static void find_resources(struct counting *c)
 							      schema_string(s, k->plural), false,
 							      false });
 	}
+	add_if_limited(c, &snapshots);
 	/* Most quotas contain no custom resources, and reading definitions is slow. */
 	if (!limits_group(c->quota, NULL))
 		return;
@@ -145,10 +150,11 @@ static void plan_lists(struct counting *c)
 {
 	plan_group_begin(c->rc->plan, false);
 	for (size_t i = 0; i < c->count; i++) {
+		const char *label = c->resources[i].namespace_label;
 		const struct client_target target = { .group = c->resources[i].group,
 						      .version = c->resources[i].version,
 						      .resource = c->resources[i].name,
-						      .ns = c->row->ns,
+						      .ns = label == NULL ? c->row->ns : "",
 						      .name = "",
 						      .subresource = "" };
 
@@ -157,6 +163,9 @@ static void plan_lists(struct counting *c)
 		op->tag = arena_printf(c->rc->arena, "l%zu", i);
 		op->json = c->resources[i].remote;
 		op->alone = true;
+		if (label != NULL)
+			op->query = arena_printf(c->rc->arena, "labelSelector=%s%%3D%s", label,
+						 c->row->ns);
 		/* Other servers need not tell how many objects remain. */
 		if (!c->resources[i].remote &&
 		    !c->rc->quota_rules->reads_objects(target.group, target.resource))
@@ -460,6 +469,18 @@ static void enqueue_of_changed(struct enqueue *e, const struct cache_row *old,
 		enqueue_quotas(e, old->ns);
 }
 
+static void enqueue_of_snapshot(struct enqueue *e, const struct cache_row *old,
+				const struct cache_row *row)
+{
+	scoped_free char *ns = NULL;
+
+	if (old == NULL || old->deleting || (row != NULL && !row->deleting))
+		return;
+	ns = mem_text(cache_label(old, SNAPSHOT_NAMESPACE_LABEL));
+	if (ns[0] != '\0')
+		enqueue_quotas(e, ns);
+}
+
 /* It decides as which extended resource its devices count. */
 static void enqueue_of_class(struct enqueue *e, const struct cache_row *old,
 			     const struct cache_row *row)
@@ -475,6 +496,7 @@ const struct controller resource_quota_controller = {
 		     { KIND_POD, enqueue_of_pod },
 		     { KIND_SERVICE, enqueue_of_changed },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_changed },
+		     { KIND_REPLICATED_VOLUME, enqueue_of_snapshot },
 		     { KIND_DEVICE_CLASS, enqueue_of_class },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL },
 		     { KIND_API_SERVICE, NULL } },

@@ -34,6 +34,7 @@ struct manager_settings {
 	bool gateway_api;           /* Install the definitions of Gateway API. */
 	bool traefik_middlewares;   /* Install the definition of Traefik's Middleware. */
 	bool helm_charts;           /* Install the definitions of HelmChart and HelmChartConfig. */
+	bool volume_snapshots;      /* Install the definitions of VolumeSnapshots. */
 	int64_t history_ms;         /* For this time the volumes of deleted claims are kept. */
 };
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The kinds of Gateway API's standard channel, from which definitions.c makes CustomResourceDefinitions.
+# The kinds of Gateway API's standard channel, from which ctrl/definitions.c makes CustomResourceDefinitions.
 # Routes also have externalAuth and sessionPersistence of the experimental channel.
 # Raise the revision of each kind whose schema changes. The first version of a kind is the stored one.
 group: gateway.networking.k8s.io

@@ -3,15 +3,20 @@
  * step: provisions and expands replicated volumes. A key is a claim.
  *
  *   ReplicatedVolume -> at least two nodes have created a copy -> PersistentVolume
+ *   with a data source: ReplicatedVolume -> it is filled (fill.c) -> PersistentVolume
  *   a larger request -> all current copies have grown -> PersistentVolume -> the writer's turn
+ *
+ * A second controller creates the ReplicatedVolumes of claims that name a VolumeSnapshot, so that no other
+ * claim waits for the caches of that API.
  */
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
 #include "ctrl/controllers.h"
-#include "ctrl/volume/replicated.h"
+#include "ctrl/volume/snapshots.h"
 
 #define FS_TYPE_PARAMETER "csi.storage.k8s.io/fstype"
 #define XFS_BYTES_MIN     (INT64_C(300) << 20) /* Of mkfs.xfs. */
+#define SOURCE_AGAIN_MS   5000
 
 static int64_t size_of_request(const struct value *claim)
 {
@@ -62,8 +67,7 @@ static struct err *read_parameter(struct arena *a, const struct member *m, struc
 
 static struct err *make_spec(struct provision *p, struct value *spec)
 {
-	static const char *const unsupported[] = { "selector", "dataSource", "dataSourceRef",
-						   "volumeAttributesClassName" };
+	static const char *const unsupported[] = { "selector", "volumeAttributesClassName" };
 	const struct value *parameters = value_get(p->storage_class, "parameters");
 
 	VALUE_FOR(mode, value_path(p->claim, "spec.accessModes"))
@@ -80,10 +84,24 @@ static struct err *make_spec(struct provision *p, struct value *spec)
 			     "parameter %.*s",
 			     BYTES_ARGS(member_key(value_member_at(parameters, i)))));
 	if (value_is(value_get(parameters, FS_TYPE_PARAMETER), "xfs") &&
+	    data_source_of(p->claim) == NULL &&
 	    !value_is(value_path(p->claim, "spec.volumeMode"), "Block") &&
 	    size_of_request(p->claim) < XFS_BYTES_MIN)
 		return err_new(ERR_INVALID, "a volume with xfs needs at least 300Mi");
 	value_set(p->rc->arena, spec, "bytes", value_int(size_of_request(p->claim)));
+	return NULL;
+}
+
+static struct err *add_source(struct provision *p, struct value *object)
+{
+	struct fill_source source;
+
+	TRY(data_source_read(p, &source));
+	if (size_of_request(p->claim) < source.bytes)
+		return err_new(ERR_INVALID,
+			       "the claim must request at least the %lldMi of its source",
+			       (long long)(source.bytes >> 20));
+	fill_prepare_target(p->rc, object, "pvc", p->row->uid, &source);
 	return NULL;
 }
 
@@ -103,16 +121,30 @@ static void create_record(struct provision *p)
 	meta = value_need_object(a, &object, "metadata");
 	value_set_str(a, meta, "name", p->volume);
 	value_append(a, value_need_list(a, meta, "finalizers"), value_str(REPLICATED_FINALIZER));
+	if (data_source_of(p->claim) != NULL && (e = add_source(p, &object)) != NULL) {
+		provisioner_report_failure(p, e->message);
+		plan_again(p->rc->plan, SOURCE_AGAIN_MS);
+		return;
+	}
 	plan_create(p->rc->plan, kind_resource(KIND_REPLICATED_VOLUME),
 		    kind_message(KIND_REPLICATED_VOLUME), &object)
 		->on_failure =
 		(struct plan_op_event){ p->about, EVENT_WARNING, "ProvisioningFailed", "%s" };
 }
 
-static void create_volume(struct provision *p)
+/* A filled volume has the file system of its source, whatever its class says. NULL: the default. */
+static const struct value *choose_fs_type(const struct provision *p, const struct value *record)
 {
-	const struct value *fs_type =
-		value_get(value_get(p->storage_class, "parameters"), FS_TYPE_PARAMETER);
+	const struct value *content = volume_note(record, FILL_CONTENT_NOTE);
+
+	if (content != NULL && !value_is(content, FILL_CONTENT_BLOCK))
+		return content;
+	return value_get(value_get(p->storage_class, "parameters"), FS_TYPE_PARAMETER);
+}
+
+static void create_volume(struct provision *p, const struct value *record)
+{
+	const struct value *fs_type = choose_fs_type(p, record);
 	struct arena *a = p->rc->arena;
 	struct value volume = provisioner_make_volume(p, REPLICATED_DRIVER, REPLICATED_NODE_LABEL,
 						      value_str("true"));
@@ -130,30 +162,47 @@ static void create_volume(struct provision *p)
 /* Such a controller fills the volume of a claim of its own, and then binds the volume to this claim. */
 static bool needs_populator(const struct value *claim)
 {
-	const struct value *kind = value_path(claim, "spec.dataSourceRef.kind");
+	const struct value *ref = data_source_of(claim);
 
-	return kind != NULL && !value_is(kind, "PersistentVolumeClaim") &&
-	       !value_is(kind, "VolumeSnapshot");
+	return ref != NULL && !data_source_is_claim(ref) && !data_source_is_snapshot(ref);
+}
+
+/* Sets the class and the name of the volume. False: the claim needs none from this provisioner. */
+static bool needs_volume(struct provision *p)
+{
+	struct reconcile *rc = p->rc;
+	const struct cache_row *target =
+		fill_find_target(reconcile_kind(rc, KIND_REPLICATED_VOLUME), p->row->uid);
+
+	p->volume = target != NULL ? target->name : arena_printf(rc->arena, "pvc-%s", p->row->uid);
+	p->storage_class =
+		provisioner_read(rc, KIND_STORAGE_CLASS, "", volume_class(rc->arena, p->claim));
+	return value_is(value_get(p->storage_class, "provisioner"), REPLICATED_DRIVER) &&
+	       cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), "", p->volume) == NULL;
+}
+
+static bool is_usable(const struct value *record)
+{
+	const struct value *phase = value_path(record, "status.phase");
+
+	return !metadata_is_deleting(record) && metadata_label(record, FILL_SOURCE_LABEL) == NULL &&
+	       (value_is(phase, "Healthy") || value_is(phase, "Degraded"));
 }
 
 static void provision_volume(struct provision *p)
 {
-	const struct value *object = provisioner_read(p->rc, KIND_REPLICATED_VOLUME, "", p->volume);
-	const struct value *phase = value_path(object, "status.phase");
+	const struct value *record = provisioner_read(p->rc, KIND_REPLICATED_VOLUME, "", p->volume);
 
-	p->storage_class = provisioner_read(p->rc, KIND_STORAGE_CLASS, "",
-					    volume_class(p->rc->arena, p->claim));
-	if (!value_is(value_get(p->storage_class, "provisioner"), REPLICATED_DRIVER) ||
-	    cache_get(reconcile_kind(p->rc, KIND_PERSISTENT_VOLUME), "", p->volume) != NULL)
-		return;
 	if (needs_populator(p->claim))
 		plan_event(p->rc->plan, p->about, EVENT_NORMAL, "Provisioning",
 			   "waiting for the volume populator of spec.dataSourceRef");
-	else if (object == NULL)
+	else if (is_usable(record))
+		create_volume(p, record);
+	else if (record == NULL && !data_source_is_snapshot(data_source_of(p->claim)))
 		create_record(p);
-	else if (!metadata_is_deleting(object) &&
-		 (value_is(phase, "Healthy") || value_is(phase, "Degraded")))
-		create_volume(p);
+	else if (record == NULL && !snapshot_needs(p->rc->kinds, KIND_VOLUME_SNAPSHOT))
+		provisioner_report_failure(p, "the cluster has no VolumeSnapshots: run 'tripod "
+					      "settings set volumeSnapshots true'");
 }
 
 /* ---- expansion ---- */
@@ -215,23 +264,41 @@ static void expand_volume(struct provision *p)
 	}
 }
 
+/* False: the claim is gone, or going. */
+static bool read_claim(struct reconcile *rc, struct provision *p)
+{
+	*p = (struct provision){ .rc = rc,
+				 .row = cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME_CLAIM),
+						  rc->ns, rc->name) };
+	if (p->row == NULL || p->row->deleting)
+		return false;
+	p->claim = cache_read(rc->arena, p->row);
+	p->about = owner_refs_about(rc->arena, p->row, KIND_PERSISTENT_VOLUME_CLAIM);
+	p->volume = value_cstr(rc->arena, value_path(p->claim, "spec.volumeName"));
+	return true;
+}
+
 static struct err *replicated_claim_reconcile(struct reconcile *rc)
 {
-	struct provision p = { .rc = rc,
-			       .row = cache_get(reconcile_kind(rc, KIND_PERSISTENT_VOLUME_CLAIM),
-						rc->ns, rc->name) };
+	struct provision p;
 
-	if (p.row == NULL || p.row->deleting)
+	if (!read_claim(rc, &p))
 		return NULL;
-	p.claim = cache_read(rc->arena, p.row);
-	p.about = owner_refs_about(rc->arena, p.row, KIND_PERSISTENT_VOLUME_CLAIM);
-	p.volume = value_cstr(rc->arena, value_path(p.claim, "spec.volumeName"));
-	if (p.volume[0] != '\0') {
+	if (p.volume[0] != '\0')
 		expand_volume(&p);
-		return NULL;
-	}
-	p.volume = arena_printf(rc->arena, "pvc-%s", p.row->uid);
-	provision_volume(&p);
+	else if (needs_volume(&p))
+		provision_volume(&p);
+	return NULL;
+}
+
+static struct err *snapshot_restore_reconcile(struct reconcile *rc)
+{
+	struct provision p;
+
+	if (read_claim(rc, &p) && p.volume[0] == '\0' &&
+	    data_source_is_snapshot(data_source_of(p.claim)) && needs_volume(&p) &&
+	    cache_get(reconcile_kind(rc, KIND_REPLICATED_VOLUME), "", p.volume) == NULL)
+		create_record(&p);
 	return NULL;
 }
 
@@ -255,8 +322,13 @@ static void enqueue_of_record(struct enqueue *e, const struct cache_row *old,
 	char *claim =
 		value_cstr(&a, value_path(cache_read(&a, row != NULL ? row : old), "status.claim"));
 	const char *ns = strsep(&claim, "/");
+	const struct cache_row *owner =
+		cache_get_uid(e->kinds[KIND_PERSISTENT_VOLUME_CLAIM],
+			      arena_text(&a, cache_label(row ?: old, FILL_OWNER_LABEL)));
 
-	if (claim != NULL)
+	if (owner != NULL)
+		enqueue_key(e, owner->ns, owner->name);
+	else if (claim != NULL)
 		enqueue_key(e, ns, claim);
 }
 
@@ -279,7 +351,22 @@ const struct controller replicated_claim_controller = {
 	.watches = { { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_claim },
 		     { KIND_REPLICATED_VOLUME, enqueue_of_record },
 		     { KIND_STORAGE_CLASS, enqueue_of_class },
+		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL },
 		     { KIND_PERSISTENT_VOLUME, NULL } },
 	.backoff_ms_max = 60000,
 	.reconcile = replicated_claim_reconcile,
+};
+
+const struct controller snapshot_restore_controller = {
+	.name = REPLICATED_CONTROLLER,
+	.account = REPLICATED_CONTROLLER,
+	.watches = { { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_claim },
+		     { KIND_REPLICATED_VOLUME, enqueue_of_record },
+		     { KIND_STORAGE_CLASS, enqueue_of_class },
+		     { KIND_PERSISTENT_VOLUME, NULL },
+		     { KIND_VOLUME_SNAPSHOT, NULL },
+		     { KIND_SNAPSHOT_CONTENT, NULL } },
+	.needs = snapshot_needs,
+	.backoff_ms_max = 60000,
+	.reconcile = snapshot_restore_reconcile,
 };

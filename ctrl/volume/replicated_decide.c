@@ -9,6 +9,7 @@
  * If no other node can take the successor, it takes over the entry of the stale copy. If that node
  * lacks the disk space for both, the stale copy is rewritten.
  * A volume without a pod gets a writer only while there is something to copy or compare.
+ * One that awaits the data of another volume gets the writer of that volume.
  */
 #include "ctrl/volume/replicated_decide.h"
 
@@ -47,10 +48,55 @@ static bool fails_to_grow(const struct replicated_record *r, const struct volume
 	return replicated_is_present(c) && c->bytes < r->bytes && c->problem[0] != '\0';
 }
 
+int64_t replicated_count_readable(const struct replicated_record *r)
+{
+	int64_t count = 0;
+
+	COPIES_FOR(c, r)
+		count += c->state == COPY_CURRENT && replicated_is_present(c);
+	return count;
+}
+
+bool replicated_awaits_data(const struct replicated_record *r)
+{
+	if (r->source[0] == '\0' || r->filled_s != 0)
+		return false;
+	if (r->epoch != 0)
+		return true;
+	COPIES_FOR(c, r)
+		if (c->state == COPY_CURRENT && c->bytes == 0 && !c->is_away && !has_no_data(c))
+			return false;
+	return replicated_count_readable(r) >= 2;
+}
+
+/* The writer for a volume without a pod; "" = none. */
+static const char *choose_holder(const struct replicated_record *r)
+{
+	const char *holder = "";
+
+	COPIES_FOR(c, r)
+		if (c->state == COPY_CURRENT && replicated_is_present(c) &&
+		    (holder[0] == '\0' || strcmp(c->node, r->writer) == 0))
+			holder = c->node;
+	return holder;
+}
+
+/* The node that is going to copy the data of the source; "" = none. */
+static const char *predict_filler(const struct replicated_situation *s)
+{
+	if (s->source == NULL)
+		return "";
+	return s->source->wanted_writer[0] != '\0' ? s->source->wanted_writer
+						   : choose_holder(s->source);
+}
+
 static int64_t replacement_time(const struct replicated_record *r, const struct volume_copy *c)
 {
 	if (c->unhealthy_s == 0)
 		return INT64_MAX;
+	/* A user waits for the second copy of a snapshot or clone. */
+	if (r->source[0] != '\0' && c->is_away)
+		return c->unhealthy_s + FAILING_S;
 	return c->unhealthy_s + (has_no_data(c) || r->epoch == 0 ? FAILING_S : r->replace_after_s);
 }
 
@@ -130,7 +176,8 @@ static int rank_node(const struct replicated_record *r, const struct replicated_
 	COPIES_FOR(c, r)
 		if (is_wanted(r, c, s) && strcmp(find_node(s, c->node)->zone, n->zone) == 0)
 			has_own_zone = false;
-	return 2 * has_own_zone + (strcmp(n->name, s->preferred) == 0);
+	return 4 * has_own_zone + 2 * (strcmp(n->name, s->preferred) == 0) +
+	       (strcmp(n->name, predict_filler(s)) == 0);
 }
 
 static int64_t size_of_new_copy(const struct replicated_record *r,
@@ -170,7 +217,10 @@ static struct replicated_situation assess_growth(const struct replicated_record 
 	return assessed;
 }
 
-/* Another zone counts most, then the pod's node, then free space. NULL: no node can take a copy. */
+/*
+ * Another zone counts most, then the pod's node, then the node that fills the volume, then free space.
+ * NULL: no node can take a copy.
+ */
 static const struct replicated_node *choose_node(const struct replicated_record *r,
 						 const struct replicated_situation *s)
 {
@@ -357,7 +407,7 @@ static bool needs_writer(const struct replicated_record *r, const struct replica
 	COPIES_FOR(c, r)
 		if (c->state == COPY_CURRENT ? c->is_retiring : replicated_is_present(c))
 			return true;
-	if (r->repair[0] != '\0')
+	if (r->repair[0] != '\0' || s->is_read)
 		return true;
 	return r->is_comparing && !s->is_kept && count_copies(r, s).sources > 1;
 }
@@ -365,17 +415,13 @@ static bool needs_writer(const struct replicated_record *r, const struct replica
 static const char *choose_writer(const struct replicated_record *r,
 				 const struct replicated_situation *s)
 {
-	const char *holder = "";
-
+	if (!s->is_deleted && replicated_awaits_data(r))
+		return s->source != NULL ? s->source->wanted_writer : "";
 	if (s->is_deleted || s->is_new)
 		return "";
 	if (s->user[0] != '\0' || !needs_writer(r, s))
 		return s->user;
-	COPIES_FOR(c, r)
-		if (c->state == COPY_CURRENT && replicated_is_present(c) &&
-		    (holder[0] == '\0' || strcmp(c->node, r->writer) == 0))
-			holder = c->node;
-	return holder;
+	return choose_holder(r);
 }
 
 static int64_t plan_comparison(struct replicated_record *r, const struct replicated_situation *s)
@@ -503,6 +549,18 @@ static bool has_failure(const struct replicated_record *r)
 	return r->writer_problem[0] != '\0' || r->repair[0] != '\0';
 }
 
+static void describe_fill(struct buf *out, const struct replicated_record *r,
+			  const struct replicated_situation *s)
+{
+	if (r->filled_s != 0)
+		buf_add_str(out, "; the data is copied, and needs two current copies");
+	else if (s->source == NULL || replicated_count_readable(s->source) == 0)
+		buf_printf(out, "; the source %s is unavailable", r->source);
+	else if (replicated_awaits_data(r))
+		buf_printf(out, "; waiting for node %s to copy the data of %s", predict_filler(s),
+			   r->source);
+}
+
 void replicated_describe(struct arena *a, struct replicated_record *r,
 			 const struct replicated_situation *given)
 {
@@ -517,7 +575,7 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 	}
 	if (s->is_deleted)
 		r->phase = "Deleting";
-	else if (s->is_new && r->epoch == 0 && n.sound < max(n.wanted, 2))
+	else if (r->source[0] != '\0' || (s->is_new && r->epoch == 0 && n.sound < max(n.wanted, 2)))
 		r->phase = "Pending";
 	else if (n.sources == 0)
 		r->phase = "Unavailable";
@@ -525,6 +583,8 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		r->phase = "Degraded";
 	else
 		r->phase = "Healthy";
+	if (r->source[0] != '\0' && !s->is_deleted)
+		describe_fill(&text, r, s);
 	COPIES_FOR(c, r)
 		if (c->state != COPY_REMOVED || s->is_deleted)
 			describe_copy(&text, c, n.sources == 0 && c->state == COPY_CURRENT);

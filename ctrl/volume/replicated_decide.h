@@ -26,10 +26,18 @@ struct replicated_situation {
 	bool is_new;  /* It has no PersistentVolume yet. */
 	bool is_kept; /* Its claim was deleted, so it gets no new copies and no comparison. */
 	bool is_deleted;
+	const struct replicated_record *source; /* The record of spec.source; NULL = none. */
+	bool has_targets;                       /* It is the source of other volumes, */
+	bool is_read;                           /* and one of them can take the data now. */
 	bool wants_comparison;
 	int64_t now_s;
 	bool lacks_room_to_grow; /* Not set by the caller: too few nodes can have the requested size. */
 };
+
+/* The copies that are current and present. */
+int64_t replicated_count_readable(const struct replicated_record *r);
+/* Its copies exist, and still lack the data of spec.source. */
+bool replicated_awaits_data(const struct replicated_record *r);
 
 /* Changes the record. Returns the time at which to decide again if nothing happens, or INT64_MAX. */
 int64_t replicated_decide(struct replicated_record *r, const struct replicated_situation *s);

@@ -7,14 +7,15 @@
  *     -> the ReplicatedVolume is deleted -> each node deletes its copy -> the finalizer is removed
  *
  * The copies stay while the PersistentVolume exists, even if a user deletes the ReplicatedVolume.
+ * They also stay while another volume is filled from them. A snapshot has no PersistentVolume.
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/tripod/node_unreachable.h"
 #include "base/array.h"
 #include "ctrl/controllers.h"
+#include "ctrl/volume/fill.h"
 #include "ctrl/volume/kept.h"
-#include "ctrl/volume/replicated.h"
 
 /* Free space changes without a key being enqueued. */
 #define UNSETTLED_AGAIN_MS 10000
@@ -118,8 +119,25 @@ static void set_note(struct reconcile *rc, const struct cache_row *row, const ch
 	plan_patch(rc->plan, row, "", CLIENT_MERGE_PATCH, arena_json_text(a, &patch));
 }
 
+static const struct event_about *about_snapshot(const struct upkeep *u)
+{
+	struct arena *a = u->rc->arena;
+	struct event_about *about = ARENA_NEW(a, struct event_about);
+
+	*about = (struct event_about){
+		.api_version = kind_api_version(KIND_VOLUME_SNAPSHOT),
+		.kind = kind_name(KIND_VOLUME_SNAPSHOT),
+		.ns = arena_text(a, cache_label(u->row, SNAPSHOT_NAMESPACE_LABEL)),
+		.name = value_cstr(a, volume_note(u->object, SNAPSHOT_NAME_NOTE)),
+		.uid = arena_text(a, cache_label(u->row, FILL_OWNER_LABEL)),
+	};
+	return about;
+}
+
 static const struct event_about *event_subject(const struct upkeep *u)
 {
+	if (fill_is_snapshot(u->row))
+		return about_snapshot(u);
 	return u->claim != NULL
 		       ? owner_refs_about(u->rc->arena, u->claim, KIND_PERSISTENT_VOLUME_CLAIM)
 		       : owner_refs_about(u->rc->arena, u->row, KIND_REPLICATED_VOLUME);
@@ -222,7 +240,9 @@ static const struct cache_row *find_claim(const struct upkeep *u)
 {
 	const char *uid = value_cstr(u->rc->arena, value_path(u->volume, "spec.claimRef.uid"));
 
-	if (u->volume == NULL && strncmp(u->rc->name, "pvc-", 4) == 0)
+	if (u->volume == NULL && cache_has_label(u->row, FILL_OWNER_LABEL, NULL))
+		uid = arena_text(u->rc->arena, cache_label(u->row, FILL_OWNER_LABEL));
+	else if (u->volume == NULL && strncmp(u->rc->name, "pvc-", 4) == 0)
 		uid = u->rc->name + 4;
 	return cache_get_uid(reconcile_kind(u->rc, KIND_PERSISTENT_VOLUME_CLAIM), uid);
 }
@@ -245,7 +265,10 @@ static void read_situation(struct upkeep *u)
 				    (replaced[0] != '\0' && u->old.differing_bytes > 0),
 		.now_s = reconcile_now_s(u->rc),
 	};
-	if (u->claim != NULL)
+	fill_read_situation(u->rc, &u->old, s);
+	if (s->has_targets)
+		s->is_new = s->is_deleted = false;
+	if (u->claim != NULL && !fill_is_pending(u->row))
 		replicated_follow_pods(u->rc, u->claim, &u->old, s);
 	s->preferred = s->is_new ? value_cstr(a, volume_note(claim, SELECTED_NODE)) : s->user;
 	list_nodes(u, false);
@@ -253,6 +276,40 @@ static void read_situation(struct upkeep *u)
 		list_nodes(u, true);
 		plan_again(u->rc->plan, UNSETTLED_AGAIN_MS);
 	}
+}
+
+/* It was made for a claim, and no pod can have used it. */
+static bool is_unclaimed(const struct upkeep *u)
+{
+	if (fill_is_snapshot(u->row) || u->volume != NULL || u->kept != KEPT_NONE)
+		return false;
+	if (cache_has_label(u->row, FILL_OWNER_LABEL, NULL))
+		return u->claim == NULL || (u->claim->ready && fill_is_pending(u->row));
+	return u->situation.is_new && u->claim == NULL;
+}
+
+/* From then on a clone is like any volume, whose data outlasts its claim. True if it plans that. */
+static bool hand_over_clone(struct upkeep *u)
+{
+	if (u->volume == NULL || fill_is_snapshot(u->row) ||
+	    !cache_has_label(u->row, FILL_OWNER_LABEL, NULL) ||
+	    (u->claim != NULL && !u->claim->ready))
+		return false;
+	value_remove(metadata_labels(u->object), FILL_OWNER_LABEL);
+	plan_update(u->rc->plan, kind_resource(KIND_REPLICATED_VOLUME),
+		    kind_message(KIND_REPLICATED_VOLUME), u->object);
+	return true;
+}
+
+static const char *describe_owner(const struct upkeep *u)
+{
+	const struct event_about *owner = event_subject(u);
+
+	if (fill_is_snapshot(u->row))
+		return arena_printf(u->rc->arena, "%s/%s (snapshot)", owner->ns, owner->name);
+	if (u->claim != NULL)
+		return arena_printf(u->rc->arena, "%s/%s", owner->ns, owner->name);
+	return u->old.claim;
 }
 
 static void keep_volume(struct upkeep *u)
@@ -268,16 +325,20 @@ static void keep_volume(struct upkeep *u)
 					     REPLICATED_FINALIZER);
 		return;
 	}
-	if (u->situation.is_new && u->claim == NULL && !u->row->deleting) {
+	if (is_unclaimed(u) && !u->row->deleting) {
 		plan_delete(rc->plan, u->row,
 			    &(struct plan_delete_options){ .grace_s = -1,
 							   .revision = u->row->revision });
 		return;
 	}
+	if (hand_over_clone(u))
+		return;
 	again_s = replicated_decide(&u->record, &u->situation);
+	if (fill_is_pending(u->row) && !u->row->deleting &&
+	    fill_end(rc, u->row, &u->record, &u->situation, event_subject(u)))
+		return;
 	replicated_describe(rc->arena, &u->record, &u->situation);
-	if (u->claim != NULL)
-		u->record.claim = arena_printf(rc->arena, "%s/%s", u->claim->ns, u->claim->name);
+	u->record.claim = describe_owner(u);
 	if (again_s != INT64_MAX)
 		plan_again(rc->plan, (uint64_t)(again_s * 1000 - rc->now_ms));
 	write_status(u);
@@ -322,12 +383,15 @@ static void enqueue_of_volume(struct enqueue *e, const struct cache_row *old,
 static void enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 			     const struct cache_row *row)
 {
-	const struct cache_row *claim = row != NULL ? row : old;
+	const struct cache_row *claim = row != NULL ? row : old, *target;
 	scoped_free char *name = NULL;
 	struct bytes bound;
 
 	if (claim == NULL || !has_volumes(e))
 		return;
+	target = fill_find_target(e->kinds[KIND_REPLICATED_VOLUME], claim->uid);
+	if (target != NULL)
+		enqueue_key(e, "", target->name);
 	bound = wire_payload(wire_payload(cache_message(claim), 2), 3);
 	name = bound.len > 0 ? mem_text(bound) : mem_printf("pvc-%s", claim->uid);
 	if (cache_get(e->kinds[KIND_REPLICATED_VOLUME], "", name) != NULL)
@@ -372,7 +436,7 @@ static void enqueue_of_node(struct enqueue *e, const struct cache_row *old,
 const struct controller replicated_volume_controller = {
 	.name = REPLICATED_CONTROLLER,
 	.account = REPLICATED_CONTROLLER,
-	.watches = { { KIND_REPLICATED_VOLUME, enqueue_self },
+	.watches = { { KIND_REPLICATED_VOLUME, fill_enqueue_related },
 		     { KIND_PERSISTENT_VOLUME, enqueue_of_volume },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, enqueue_of_claim },
 		     { KIND_POD, enqueue_of_pod },

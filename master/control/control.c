@@ -313,6 +313,7 @@ static bool are_same_for_components(const struct config *x, const struct config 
 	       x->traefik_middlewares == y->traefik_middlewares &&
 	       x->gateway_api == y->gateway_api && x->ended_pods_max == y->ended_pods_max &&
 	       x->helm_charts == y->helm_charts && x->history_ms == y->history_ms &&
+	       x->volume_snapshots == y->volume_snapshots &&
 	       x->recycle_volumes == y->recycle_volumes &&
 	       is_same_text(x->recycler_image, y->recycler_image) &&
 	       is_same_text(x->reboot_window, y->reboot_window);

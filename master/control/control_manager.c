@@ -30,6 +30,7 @@ struct manager_settings control_manager_settings(const struct config *keys)
 	return (struct manager_settings){
 		.recycler_image = keys->recycle_volumes ? keys->recycler_image : NULL,
 		.gateway_api = keys->gateway_api,
+		.volume_snapshots = keys->volume_snapshots,
 		.traefik_middlewares = keys->traefik_middlewares,
 		.helm_charts = keys->helm_charts,
 		.history_ms = keys->history_ms,

@@ -8,11 +8,13 @@
 #include "api/machinery/device_claims.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/filled_volume.h"
 #include "api/server/strategy/core/pod_rules.h"
 #include "api/server/strategy/core/service.h"
 #include "api/server/strategy/resource_rules.h"
 #include "api/server/strategy/rules.h"
 
+#define STORAGE_OF_CLASS ".storageclass.storage.k8s.io/requests.storage"
 #define DEVICES_OF_CLASS ".deviceclass.resource.k8s.io/devices"
 
 static bool is_core(const char *group, const char *resource, const char *expected)
@@ -126,6 +128,15 @@ static void service_usage(struct amounts *list, const struct value *service)
 	}
 }
 
+static void add_storage(struct amounts *list, const char *class_name, const struct quantity *size)
+{
+	const char *of_class = arena_printf(list->arena, "%s" STORAGE_OF_CLASS, class_name);
+
+	quantity_add(amounts_need(list, BYTES_STR("requests.storage")), size);
+	if (class_name[0] != '\0')
+		quantity_add(amounts_need(list, BYTES_STR(of_class)), size);
+}
+
 static void claim_usage(struct amounts *list, const struct value *claim)
 {
 	const struct value *storage = value_path(claim, "spec.resources.requests.storage"),
@@ -148,14 +159,25 @@ static void claim_usage(struct amounts *list, const struct value *claim)
 	/* A request may be lowered again while the volume is being expanded (KEP-1790). */
 	if (quantity_cmp(&allocated, &q) > 0)
 		q = allocated;
-	quantity_add(amounts_need(list, BYTES_STR("requests.storage")), &q);
-	if (name[0] != '\0')
-		quantity_add(amounts_need(list,
-					  BYTES_STR(arena_printf(
-						  list->arena,
-						  "%s.storageclass.storage.k8s.io/requests.storage",
-						  name))),
-			     &q);
+	add_storage(list, name, &q);
+}
+
+/* ---- snapshots ---- */
+
+bool quota_is_replicated_volume(const char *group, const char *resource)
+{
+	return strcmp(group, "tripod.io") == 0 && strcmp(resource, "replicatedvolumes") == 0;
+}
+
+/* A deleted one may wait for a lost node for any time, which its namespace cannot help. */
+static void snapshot_usage(struct amounts *list, const struct value *record)
+{
+	const struct quantity size = quantity_from_int(
+		value_integer(value_path(record, "spec.bytes")), QUANTITY_BINARY_SI);
+	const struct value *class_name = metadata_annotation(record, SNAPSHOT_STORAGE_CLASS_NOTE);
+
+	if (!metadata_is_deleting(record))
+		add_storage(list, value_cstr(list->arena, class_name), &size);
 }
 
 /* ---- devices ---- */
@@ -253,6 +275,10 @@ void quota_usage(struct amounts *list, const char *group, const char *resource,
 	static const char *const counted[] = { "configmaps", "secrets", "replicationcontrollers",
 					       "resourcequotas" };
 
+	if (quota_is_replicated_volume(group, resource)) {
+		snapshot_usage(list, object);
+		return;
+	}
 	add_number(list, count_name(list->arena, group, resource), 1);
 	if (is_core(group, resource, "pods"))
 		pod_usage(list, object, now_s);
@@ -271,22 +297,28 @@ void quota_usage(struct amounts *list, const char *group, const char *resource,
 bool quota_reads_objects(const char *group, const char *resource)
 {
 	return is_core(group, resource, "pods") || quota_is_device_claim(group, resource) ||
+	       quota_is_replicated_volume(group, resource) ||
 	       is_core(group, resource, "services") ||
 	       is_core(group, resource, "persistentvolumeclaims");
 }
 
+static bool is_storage(struct bytes name)
+{
+	return bytes_eq_str(name, "requests.storage") || text_ends_with(name, STORAGE_OF_CLASS);
+}
+
 static bool is_of_claims(struct bytes name)
 {
-	return bytes_eq_str(name, "persistentvolumeclaims") ||
-	       bytes_eq_str(name, "requests.storage") ||
-	       text_ends_with(name, ".storageclass.storage.k8s.io/persistentvolumeclaims") ||
-	       text_ends_with(name, ".storageclass.storage.k8s.io/requests.storage");
+	return is_storage(name) || bytes_eq_str(name, "persistentvolumeclaims") ||
+	       text_ends_with(name, ".storageclass.storage.k8s.io/persistentvolumeclaims");
 }
 
 bool quota_name_concerns(struct bytes name, const char *group, const char *resource)
 {
 	scoped_buf count = { 0 };
 
+	if (quota_is_replicated_volume(group, resource))
+		return is_storage(name);
 	buf_printf(&count, "count/%s%s%s", resource, group[0] != '\0' ? "." : "", group);
 	if (bytes_eq(name, buf_bytes(&count)))
 		return true;

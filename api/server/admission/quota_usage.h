@@ -23,6 +23,8 @@ void quota_extended_usage(struct amounts *list, const struct value *claim,
 void quota_add_increase(struct amounts *to, const struct amounts *now,
 			const struct amounts *before);
 bool quota_is_device_claim(const char *group, const char *resource);
+/* Such an object counts only if it is a snapshot, in the namespace of its label. Callers select these. */
+bool quota_is_replicated_volume(const char *group, const char *resource);
 /* An equivalent spec that names each scope once. A stored one may repeat a scope 100,000 times. */
 const struct value *quota_without_repeats(struct arena *a, const struct value *quota_spec);
 /* Returns true if the object matches scopes and scopeSelector of the quota. */

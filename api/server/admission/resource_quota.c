@@ -11,8 +11,10 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/patch/managed_fields.h"
 #include "api/machinery/storage_keys.h"
+#include "api/machinery/tripod/filled_volume.h"
 #include "api/server/admission/optional.h"
 #include "api/server/admission/quota_usage.h"
+#include "api/server/state/stored_objects.h"
 #include "api/server/strategy/resource_rules.h"
 
 struct quota_run {
@@ -29,6 +31,14 @@ struct quota_run {
 static void append_amount(struct buf *list, struct bytes name, const char *amount_text)
 {
 	buf_printf(list, "%s%.*s=%s", list->len > 0 ? "," : "", BYTES_ARGS(name), amount_text);
+}
+
+/* The namespace whose quotas count the object of a request; "" = none. */
+static const char *find_namespace(const struct api_request *r)
+{
+	if (quota_is_replicated_volume(r->at.group, r->at.resource))
+		return value_cstr(r->a, metadata_label(&r->object, SNAPSHOT_NAMESPACE_LABEL));
+	return r->at.ns;
 }
 
 /* ---- devices ---- */
@@ -105,6 +115,30 @@ static bool visit_counted(void *data, const char *key, int64_t revision, struct 
 	return true;
 }
 
+static bool visit_snapshot(void *data, const char *key, int64_t revision, struct value *record)
+{
+	struct census *c = data;
+
+	if (value_is(metadata_label(record, SNAPSHOT_NAMESPACE_LABEL), find_namespace(c->ad->r)))
+		quota_usage(&c->total, "tripod.io", c->resource, record, api_now_s(c->ad->r));
+	return true;
+}
+
+static struct err *add_snapshots(struct admission *ad, const struct value *spec, struct bytes name,
+				 struct quantity *sum)
+{
+	struct census c = { .ad = ad,
+			    .resource = "replicatedvolumes",
+			    .total = { .arena = ad->r->a } };
+
+	if (!quota_name_concerns(name, "tripod.io", c.resource) ||
+	    !quota_matches(ad->r->a, spec, "tripod.io", c.resource, NULL))
+		return NULL;
+	TRY(admission_each(ad, KEYS_REPLICATED_VOLUMES, visit_snapshot, &c));
+	quantity_add(sum, amounts_need(&c.total, name));
+	return NULL;
+}
+
 /* Returns the key prefix of the objects counted by "count/deployments.apps", such as
  * "deployments/ns/", or NULL if the kind is not stored. */
 static const char *counted_prefix(struct admission *ad, struct bytes name)
@@ -172,6 +206,7 @@ static struct err *count_usage(struct admission *ad, const struct value *spec, s
 		TRY(count_devices(ad, NULL, &devices));
 		quantity_add(ret, amounts_need(&devices, name));
 	}
+	TRY(add_snapshots(ad, spec, name, ret));
 	for (size_t i = 0; i < ARRAY_SIZE(sources); i++) {
 		struct census c = { .ad = ad,
 				    .spec = spec,
@@ -181,8 +216,9 @@ static struct err *count_usage(struct admission *ad, const struct value *spec, s
 
 		if (!quota_name_concerns(name, "", sources[i].resource))
 			continue;
-		TRY(admission_each(ad, arena_printf(a, "%s%s/", sources[i].prefix, ad->r->at.ns),
-				   visit_counted, &c));
+		TRY(admission_each(
+			ad, arena_printf(a, "%s%s/", sources[i].prefix, find_namespace(ad->r)),
+			visit_counted, &c));
 		found = amounts_find(&c.total, name);
 		if (found != NULL)
 			quantity_add(ret, found);
@@ -334,7 +370,7 @@ static bool is_counted(const struct admission *ad)
 {
 	const struct api_request *r = ad->r;
 
-	if (r->at.ns[0] == '\0' || strcmp(r->at.resource, "namespaces") == 0 ||
+	if (find_namespace(r)[0] == '\0' || strcmp(r->at.resource, "namespaces") == 0 ||
 	    strcmp(r->at.resource, "events") == 0)
 		return false;
 	if (ad->operation == OPERATION_UPDATE && strcmp(r->at.subresource, "resize") == 0 &&
@@ -354,7 +390,7 @@ static struct err *check_limited(struct quota_run *run)
 	const struct value *limited =
 		value_get(admission_configuration(setup, "ResourceQuota"), "limitedResources");
 
-	if (limited == NULL)
+	if (limited == NULL || run->ad->r->at.ns[0] == '\0')
 		return NULL;
 	find_delta(run, NULL);
 	if (run->err != NULL || run->delta->count == 0)
@@ -371,8 +407,9 @@ struct err *resource_quota_validate(struct admission *ad)
 	if (!is_counted(ad))
 		return NULL;
 	TRY(check_limited(&run));
-	TRY(admission_each(ad, arena_printf(ad->r->a, KEYS_RESOURCE_QUOTAS "%s/", ad->r->at.ns),
-			   visit_quota, &run));
+	TRY(admission_each(
+		ad, arena_printf(ad->r->a, KEYS_RESOURCE_QUOTAS "%s/", find_namespace(ad->r)),
+		visit_quota, &run));
 	if (run.err != NULL)
 		return run.err;
 	return run.refusal == NULL ? NULL : admission_forbid(ad, "%s", run.refusal);

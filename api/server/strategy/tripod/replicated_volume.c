@@ -49,11 +49,15 @@ static void validate_volume(const struct value *object, struct field_errors *e)
 {
 	const struct value *spec = value_get(object, "spec");
 	const int64_t former_bytes = value_integer(value_get(spec, "formerBytes"));
+	const struct bytes source = value_get_bytes(spec, "source");
 
 	validate_object_meta(value_get(object, "metadata"), false, name_dns_label, "metadata", e);
 	check_size(e, ROOT("spec.bytes"), value_integer(value_get(spec, "bytes")));
 	if (former_bytes != 0)
 		check_size(e, ROOT("spec.formerBytes"), former_bytes);
+	if (source.len > 0 && (!format_ok(FORMAT_DNS1123_LABEL, source) ||
+			       bytes_eq(source, metadata_name_bytes(object))))
+		bad_text(e, ROOT("spec.source"), source, "must be the name of another volume");
 	check_range(e, ROOT("spec"), spec, "copies", 2, 3);
 	check_range(e, ROOT("spec"), spec, "copyBytesPerSecond", INT64_C(1) << 20,
 		    INT64_C(1) << 36);
@@ -64,8 +68,16 @@ static void validate_volume(const struct value *object, struct field_errors *e)
 static void validate_volume_update(const struct value *object, const struct value *old,
 				   struct field_errors *e)
 {
+	const struct replicated_record r = replicated_read(e->arena, object),
+				       was = replicated_read(e->arena, old);
+
 	validate_volume(object, e);
 	check_object_meta_update(e, object, old);
+	if (r.source[0] != '\0' && strcmp(r.source, was.source) != 0)
+		bad_forbidden(e, ROOT("spec.source"), "can only be removed");
+	if (r.source[0] == '\0' && was.source[0] != '\0' && was.filled_s == 0)
+		bad_forbidden(e, ROOT("spec.source"),
+			      "cannot be removed before the volume is filled");
 }
 
 static void check_report(struct field_errors *e, const struct field_path *p, const char *address,
