@@ -23,13 +23,16 @@
 #define FSCK_LEFT     4      /* fsck: uncorrected errors. */
 #define BLANK_BYTES   ((size_t)1 << 20)
 
-static struct err *format_device(const char *device, const char *fs_type)
+static struct err *format_device(const char *device, const char *fs_type, bool is_compact)
 {
 	scoped_free char *program = mem_printf("mkfs.%s", fs_type);
 	const char *const ext[] = { program, "-F", "-m0", device, NULL };
+	const char *const compact[] = { program, "-F", "-m0", "-G256", device, NULL };
 	const char *const xfs[] = { program, "-f", device, NULL };
 	const char *const other[] = { program, device, NULL };
 
+	if (is_compact && strcmp(fs_type, "ext4") == 0)
+		return program_check(compact, 0);
 	if (strncmp(fs_type, "ext", 3) == 0)
 		return program_check(ext, 0);
 	return program_check(strcmp(fs_type, "xfs") == 0 ? xfs : other, 0);
@@ -64,7 +67,7 @@ struct err *disk_require_zeros(const char *device, int64_t bytes)
 
 /* Checks the device's content; formats it if it is empty. Does not write if it is read-only. */
 static struct err *prepare_device(const char *device, const char *fs_type, bool read_only,
-				  int64_t zero_bytes)
+				  struct disk_format format)
 {
 	const char *const blkid[] = { "blkid",  "-p", "-s",    "TYPE", "-s",
 				      "PTTYPE", "-o", "value", device, NULL };
@@ -79,7 +82,8 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 			       "read-only mode",
 			       device);
 	if (status == BLKID_NOTHING)
-		return disk_require_zeros(device, zero_bytes) ?: format_device(device, fs_type);
+		return disk_require_zeros(device, format.zero_bytes)
+			       ?: format_device(device, fs_type, format.is_compact);
 	if (status != 0)
 		return err_new(ERR_IO, "cannot determine the contents of %s: %.*s", device,
 			       BYTES_ARGS(out));
@@ -138,7 +142,7 @@ static struct err *mount_beside_writer(const char *device, const char *path, con
 }
 
 struct err *disk_mount_device(const char *device, const char *path, const char *fs_type,
-			      const char *options, int64_t zero_bytes)
+			      const char *options, struct disk_format format)
 {
 	bool read_only = has_option(options, "ro");
 	struct err *e;
@@ -148,7 +152,7 @@ struct err *disk_mount_device(const char *device, const char *path, const char *
 		return NULL;
 	if (!disk_device_is_used(device))
 		TRY(prepare_device(device, fs_type[0] != '\0' ? fs_type : "ext4", read_only,
-				   zero_bytes));
+				   format));
 	e = run_mount(device, path, fs_type, options);
 	if (e == NULL || !read_only || !disk_device_is_used(device))
 		return e;

@@ -12,6 +12,12 @@
 /* CORRUPT unless the device begins with so many zeros. Blocks. */
 struct err *disk_require_zeros(const char *device, int64_t bytes) MUST_CHECK;
 
+struct disk_format {
+	int64_t zero_bytes;
+	bool is_compact; /* ext4 gets its bitmaps and inodes every 32 GiB instead of every 2 GiB. */
+};
+#define DISK_FORMAT_USUAL ((struct disk_format){ DISK_ZERO_BYTES })
+
 /*
  * Mounts the device at a directory, which is created; an existing mount stays. A device that has no
  * signature and begins with `zero_bytes` zeros is formatted first, with ext4 by default, except with
@@ -19,7 +25,7 @@ struct err *disk_require_zeros(const char *device, int64_t bytes) MUST_CHECK;
  * options: "noatime,discard", or "". Blocks, for minutes on a large disk.
  */
 struct err *disk_mount_device(const char *device, const char *path, const char *fs_type,
-			      const char *options, int64_t zero_bytes) MUST_CHECK;
+			      const char *options, struct disk_format format) MUST_CHECK;
 
 /* Is the device mounted, also in another namespace or after a lazy unmount, or part of another device? */
 bool disk_device_is_used(const char *device);

@@ -230,7 +230,7 @@ static struct err *mount_local(struct claim *k, const char *dir)
 		return NULL;
 	if (!S_ISBLK(st.st_mode))
 		return err_new(ERR_INVALID, "only directory and block device are supported");
-	TRY(disk_mount_device(k->path, dir, k->fs_type, k->options, DISK_ZERO_BYTES));
+	TRY(disk_mount_device(k->path, dir, k->fs_type, k->options, DISK_FORMAT_USUAL));
 	/* Never replaced, since volume_claims_path returns it. */
 	if (k->mounted == NULL)
 		k->mounted = mem_strdup(dir);

@@ -194,7 +194,7 @@ struct err *volume_disk_mount(struct volume_disk *d, const struct scsi_roots *ro
 		return NULL;
 	TRY(san_attach(&a, roots, pod_dir, &d->disk, &d->secret, &device));
 	if (!d->is_block)
-		return disk_mount_device(device, dir, d->fs_type, d->options, DISK_ZERO_BYTES);
+		return disk_mount_device(device, dir, d->fs_type, d->options, DISK_FORMAT_USUAL);
 	*ret_path = d->device = arena_strdup(&d->arena, device);
 	return NULL;
 }

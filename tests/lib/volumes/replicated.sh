@@ -6,6 +6,7 @@
 #   replicated_prepare [PACKAGE...]  the root directory $root, with Tripod and the images in $DIR/images
 #   replicated_up INIT JOIN JOIN     boots m1 to m3, and runs init and two joins with these options
 #   replicated_up_pair               boots only the master m1 and the node m2
+#   replicated_up_nodes [N...]       boots these nodes, or m1 to m3. Their master is a process of this machine, which saves its emulation
 set -u
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 BUILD=${BUILD:-$tree/build/release}
@@ -33,6 +34,11 @@ replicated_end() {
 		echo "--- m$n"
 		on "$n" 'cat /proc/mdstat; dmesg | tail -n 12; journalctl --no-pager -q -o cat -n 25 -u tripod-agent; journalctl --no-pager -q -o cat -n 25 -u tripod-master'
 	done
+	if [ -e "$DIR/master/run/master.pid" ]; then
+		[ "$failed" = 0 ] || tail -n 25 "$DIR/master/log/master.log"
+		forbid_crashes "$DIR/master/log/master.log"
+		end_processes KILL "$(cat "$DIR/master/run/master.pid")"
+	fi
 	machines_end
 	rm -rf --one-file-system "${DIR:?}"
 	exit $((failed ? 1 : status))
@@ -83,12 +89,41 @@ replicated_up_pair() {
 	on 1 'cat /etc/tripod/admin.conf' >"$DIR/admin.conf" && machine_wait 2 &&
 		on 2 "tripod join 10.0.0.11 --role node --token $token" && soon k get storageclass replicated
 }
+replicated_up_nodes() {
+	local token n
+
+	[ $# != 0 ] || set -- 1 2 3
+	machines_create "$root" "$@" || return
+	for n; do
+		machine_start "$n"
+	done
+	in_vm_namespace "$BUILD/tripod" init --name master --role master --address 10.0.0.1 --config-dir "$DIR/etc" --data-dir "$DIR/master" \
+		>"$DIR/init" || { cat "$DIR/init"; return 1; }
+	cp "$DIR/etc/admin.conf" "$DIR/admin.conf"
+	token=$(sed -n '/add a node/,/^  tripod join/s/^  tripod join.*--token \([^ ]*\).*/\1/p' "$DIR/init")
+	for n; do
+		machine_wait "$n" && on "$n" "tripod join 10.0.0.1 --role node --token $token" || return
+	done
+	soon k get storageclass replicated
+}
+outside() { # ARGUMENT...: a command of tripod on this machine, after replicated_up_nodes
+	in_vm_namespace "$BUILD/tripod" "$@" --cluster "$DIR/etc/master.json"
+}
+enable_snapshots() {
+	outside settings set volumeSnapshots true && soon k get volumesnapshotclass replicated
+}
+nodes_are_ready() { # All three, and without taints.
+	prints TrueTrueTrue k get nodes -o 'jsonpath={range .items[*]}{.status.conditions[?(@.type=="Ready")].status}{.spec.taints}{end}'
+}
 link() { # MACHINE up|down: the machine does not notice it
 	in_vm_namespace bridge link set dev "tap$1" state "$([ "$2" = up ] && echo 3 || echo 0)" || { fail "link_of_m$1.goes_$2"; exit; }
 }
 
-record() { # CLAIM FILTER: jq's output for the status of its ReplicatedVolume
-	k get replicatedvolumes -o json | jq -enr --arg claim "default/$1" "input | .items[].status | select(.claim == \$claim) | $2"
+record() { # [NAMESPACE/]CLAIM FILTER: jq's output for the status of its ReplicatedVolume
+	local claim=$1
+
+	[[ $claim = */* ]] || claim=default/$claim
+	k get replicatedvolumes -o json | jq -enr --arg claim "$claim" "input | .items[].status | select(.claim == \$claim) | $2"
 }
 volume_of() { # CLAIM
 	k get pvc "$1" -o 'jsonpath={.spec.volumeName}'

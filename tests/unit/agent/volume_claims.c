@@ -366,7 +366,8 @@ TEST(volumes, a_file_system_that_blkid_does_not_recognize_is_not_formatted)
 				     cases[i].erased);
 
 		CHECK(system(damage) == 0);
-		CHECK_ERR(disk_mount_device("disk", "mount", "ext4", "", cases[i].zero_bytes),
+		CHECK_ERR(disk_mount_device("disk", "mount", "ext4", "",
+					    (struct disk_format){ cases[i].zero_bytes }),
 			  ERR_CORRUPT);
 		CHECK(system("cmp disk before") == 0);
 	}
@@ -411,7 +412,7 @@ TEST(volumes, no_failure_of_a_device_or_program_leads_to_formatting)
 		write_program("blkid", cases[i].blkid);
 		write_program("fsck", cases[i].fsck);
 		e = disk_mount_device(cases[i].device, "target", "", cases[i].options,
-				      DISK_ZERO_BYTES);
+				      DISK_FORMAT_USUAL);
 		CHECK(e != NULL);
 		CHECK_STR(file_read_text(&a, "calls", 100), cases[i].calls);
 		CHECK(unlink("calls") == 0);
@@ -442,7 +443,7 @@ TEST(volumes, a_local_volume_may_be_a_device)
 	CHECK(mkdir(arena_printf(&r.a, "%s/kept", directory), 0755) == 0);
 	/* Another pod can have it read-only meanwhile. */
 	name = arena_printf(&r.a, "%s/reader", test_dir());
-	CHECK_OK(disk_mount_device(device, name, "ext4", "ro,nodev", DISK_ZERO_BYTES));
+	CHECK_OK(disk_mount_device(device, name, "ext4", "ro,nodev", DISK_FORMAT_USUAL));
 	CHECK(statfs(arena_printf(&r.a, "%s/kept", name), &fs) == 0);
 	CHECK_INT(fs.f_flags & (ST_RDONLY | ST_NODEV), ST_RDONLY | ST_NODEV);
 	CHECK(statfs(directory, &fs) == 0 && (fs.f_flags & ST_RDONLY) == 0);

@@ -41,6 +41,8 @@ static const char *options_of(const struct kernel_volume *k)
 struct err *mounts_stage(const struct kernel_volume *k)
 {
 	const struct job_request *r = k->request;
+	/* Each place with metadata costs every new copy a whole chunk. */
+	const struct disk_format format = { r->is_blank ? 0 : INT64_MAX, .is_compact = true };
 	const char *device = "";
 
 	if (r->fs_type[0] == '\0')
@@ -49,8 +51,7 @@ struct err *mounts_stage(const struct kernel_volume *k)
 	/* A blank volume may have the remains of an interrupted mkfs. Any other must be all zeros. */
 	if (r->is_blank && !disk_is_mount(r->staging))
 		TRY(erase_unfinished_xfs(device));
-	TRY(disk_mount_device(device, r->staging, r->fs_type, options_of(k),
-			      r->is_blank ? 0 : INT64_MAX));
+	TRY(disk_mount_device(device, r->staging, r->fs_type, options_of(k), format));
 	/* Its source may have been smaller. A file system that is too full to grow is still usable. */
 	if (r->is_filled && access(r->staging, W_OK) == 0) {
 		scoped_err struct err *e = disk_grow_mounted(r->staging);

@@ -314,7 +314,7 @@ static struct err *mount_device(struct work *w)
 	if (w->answer.is_supported || device[0] == '\0')
 		return NULL;
 	return disk_mount_device(device, w->mount, value_get_cstr(w->a, w->v->source, "fsType"),
-				 w->v->read_only ? "ro" : "", DISK_ZERO_BYTES);
+				 w->v->read_only ? "ro" : "", DISK_FORMAT_USUAL);
 }
 
 static struct err *mount_for_pod(struct work *w, const char *dir)
