@@ -12,13 +12,13 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
-#include "api/machinery/tripod/gateway_table.h"
+#include "api/machinery/tripod/installed.h"
 #include "ctrl/core/custom_resource.h"
 
 static bool is_outdated(struct arena *a, const struct cache_row *row, int64_t revision)
 {
 	const char *text = value_cstr(
-		a, metadata_annotation(custom_definition_head(a, row->object), GATEWAY_INSTALLED));
+		a, metadata_annotation(custom_definition_head(a, row->object), INSTALLED_NOTE));
 	long long installed, generation;
 
 	return sscanf(text, "%18lld/%18lld", &installed, &generation) == 2 &&
@@ -32,7 +32,7 @@ static bool is_outdated(struct arena *a, const struct cache_row *row, int64_t re
 static void yield_fields(struct reconcile *rc, const struct cache_row *row)
 {
 	static const char kept[] =
-		"{\"f:metadata\":{\"f:annotations\":{\"f:" GATEWAY_INSTALLED "\":{}}}}";
+		"{\"f:metadata\":{\"f:annotations\":{\"f:" INSTALLED_NOTE "\":{}}}}";
 	struct arena *a = rc->arena;
 	const struct value *entries =
 		value_path(custom_definition_head(a, row->object), "metadata.managedFields");
@@ -42,7 +42,7 @@ static void yield_fields(struct reconcile *rc, const struct cache_row *row)
 		const char *fields = arena_json_text(a, entry);
 
 		if (!value_is(value_get(entry, "manager"), "kube-controller-manager") ||
-		    strstr(fields, "\"f:" GATEWAY_INSTALLED "\"") == NULL ||
+		    strstr(fields, "\"f:" INSTALLED_NOTE "\"") == NULL ||
 		    strstr(fields, "\"f:spec\"") == NULL)
 			continue;
 		value_set(a, entry, "fieldsV1", value_raw(BYTES_STR(kept)));
@@ -115,7 +115,7 @@ static void plan_definition(struct reconcile *rc, const struct value *group,
 		yield_fields(rc, row);
 		return;
 	}
-	value_set_str(a, &annotations, GATEWAY_INSTALLED,
+	value_set_str(a, &annotations, INSTALLED_NOTE,
 		      arena_printf(a, "%lld/%lld", (long long)revision,
 				   row == NULL ? 1 : (long long)row->generation + 1));
 	value_set_str(a, &meta, "name", name);

@@ -277,6 +277,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/api_registration.c \
 	tests/unit/ctrl/attach_detach.c \
 	tests/unit/ctrl/autoscaling.c \
+	tests/unit/ctrl/clones.c \
 	tests/unit/ctrl/cloud.c \
 	tests/unit/ctrl/cluster.c \
 	tests/unit/ctrl/cluster_role.c \
@@ -307,6 +308,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/runner.c \
 	tests/unit/ctrl/scaling.c \
 	tests/unit/ctrl/schedule.c \
+	tests/unit/ctrl/snapshots.c \
 	tests/unit/ctrl/stateful_update.c \
 	tests/unit/ctrl/status_conditions.c \
 	tests/unit/ctrl/sets.c \

@@ -240,6 +240,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/volume_tasks.c \
 	api/machinery/tripod/volume_tasks.h \
 	api/machinery/tripod/wireguard_key.h \
+	api/machinery/tripod/installed.h \
 	api/machinery/tripod/kept_volume.c \
 	api/machinery/tripod/kept_volume.h \
 	api/machinery/tripod/replicated.c \

@@ -122,6 +122,10 @@ struct err *fill_read_snapshot(struct reconcile *rc, const char *handle, struct 
 	if (metadata_label(ret->object, SNAPSHOT_NAMESPACE_LABEL) == NULL)
 		return err_new(ERR_INVALID, "the ReplicatedVolume \"%s\" is not a snapshot",
 			       handle);
+	/* As when a tool has restored the object without its status. Its copies are zeros. */
+	if (value_integer(value_path(ret->object, "status.epoch")) == 0)
+		return err_new(ERR_INVALID, "the ReplicatedVolume \"%s\" has never had data",
+			       handle);
 	ret->content = value_cstr(rc->arena, volume_note(ret->object, FILL_CONTENT_NOTE));
 	return NULL;
 }

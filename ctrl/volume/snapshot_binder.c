@@ -12,7 +12,6 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/quantity.h"
 #include "ctrl/controllers.h"
-#include "ctrl/volume/local_path.h"
 #include "ctrl/volume/snapshots.h"
 
 #define SOURCE_FINALIZER SNAPSHOT_PREFIX "volumesnapshot-as-source-protection"
@@ -52,8 +51,7 @@ static enum driver find_driver(const struct binding *b)
 	volume = provisioner_read(rc, KIND_PERSISTENT_VOLUME, "",
 				  value_cstr(rc->arena, value_path(claim, "spec.volumeName")));
 	if (volume != NULL)
-		return replicated_made(volume) || local_path_made(volume) ? DRIVER_BUILT_IN
-									  : DRIVER_OTHER;
+		return snapshot_has_other_driver(volume) ? DRIVER_OTHER : DRIVER_BUILT_IN;
 	return volume_note(b->snapshot, DRIVER_NOTE) != NULL ? DRIVER_BUILT_IN : DRIVER_UNKNOWN;
 }
 

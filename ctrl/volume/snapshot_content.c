@@ -130,10 +130,12 @@ static struct err *check_progress(const struct capture *c)
 {
 	struct arena *a = c->rc->arena;
 	const struct replicated_record r = replicated_read(a, cache_read(a, c->target));
-	const bool lacks_nodes =
-		r.message[0] != '\0' && r.count - replicated_count(&r, COPY_REMOVED) < 2;
+	size_t working = 0;
 
-	if (lacks_nodes || r.writer_problem[0] != '\0')
+	COPIES_FOR(copy, &r)
+		working +=
+			copy->state != COPY_REMOVED && !copy->is_away && copy->problem[0] == '\0';
+	if (r.message[0] != '\0' && (working < 2 || r.writer_problem[0] != '\0'))
 		return err_new(ERR_UNAVAILABLE, "%s", r.message);
 	return NULL;
 }

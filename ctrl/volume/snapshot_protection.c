@@ -35,7 +35,7 @@ static struct err *snapshot_protection_reconcile(struct reconcile *rc)
 
 	/* An installed controller also protects claims whose snapshots only fail. */
 	if (metadata_has_finalizer(claim, SNAPSHOT_CLAIM_FINALIZER) &&
-	    (replicated_made(volume) || value_path(volume, "spec.csi") == NULL) && !is_needed(rc))
+	    !snapshot_has_other_driver(volume) && !is_needed(rc))
 		provisioner_remove_finalizer(rc, KIND_PERSISTENT_VOLUME_CLAIM, claim,
 					     SNAPSHOT_CLAIM_FINALIZER);
 	return NULL;

@@ -96,6 +96,11 @@ bool snapshot_content_is_replicated(const struct value *content)
 	return value_is(value_path(content, "spec.driver"), REPLICATED_DRIVER);
 }
 
+bool snapshot_has_other_driver(const struct value *volume)
+{
+	return value_path(volume, "spec.csi") != NULL && !replicated_made(volume);
+}
+
 bool snapshot_is_named(const struct value *snapshot, const struct value *content)
 {
 	const struct value *ref = value_path(content, "spec.volumeSnapshotRef");

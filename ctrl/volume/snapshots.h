@@ -37,6 +37,8 @@ const char *snapshot_claim_name(struct arena *a, const struct value *snapshot); 
 const char *snapshot_content_name(struct arena *a, const struct value *snapshot);
 const char *snapshot_handle(struct arena *a, const struct value *content); /* "" = none yet. */
 bool snapshot_content_is_replicated(const struct value *content);
+/* Of a PersistentVolume. One without any CSI driver gets its error from these controllers. */
+bool snapshot_has_other_driver(const struct value *volume);
 /* The content names the snapshot; the second function also compares the uid. */
 bool snapshot_is_named(const struct value *snapshot, const struct value *content);
 bool snapshot_is_bound(const struct value *snapshot, const struct value *content);

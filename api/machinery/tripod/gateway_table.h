@@ -14,9 +14,6 @@
 #define GATEWAY_TABLE_TYPE      "tripod.io/gateway-table"
 #define GATEWAY_ACCOUNT         "gateway-controller"
 
-/* Annotation of the definitions that Tripod has installed: "REVISION/GENERATION". */
-#define GATEWAY_INSTALLED "tripod.io/installed"
-
 /* Label of the Services and EndpointSlices of Gateways. */
 #define GATEWAY_MANAGED_LABEL "tripod.io/gateway"
 

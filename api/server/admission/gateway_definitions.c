@@ -6,7 +6,7 @@
 #include "api/server/admission/gateway_definitions.h"
 
 #include "api/machinery/metadata.h"
-#include "api/machinery/tripod/gateway_table.h"
+#include "api/machinery/tripod/installed.h"
 
 /* "v1.6" of "v1.6.1": patch releases add no fields. */
 static const char *read_release(struct arena *a, const struct value *definition)
@@ -27,7 +27,7 @@ struct err *gateway_definitions_validate(struct admission *ad)
 
 	if (!admission_is(ad, OPERATION_UPDATE, "apiextensions.k8s.io",
 			  "customresourcedefinitions") ||
-	    metadata_annotation(&r->old, GATEWAY_INSTALLED) == NULL)
+	    metadata_annotation(&r->old, INSTALLED_NOTE) == NULL)
 		return NULL;
 	stored = read_release(r->a, &r->old);
 	written = read_release(r->a, &r->object);
@@ -37,6 +37,6 @@ struct err *gateway_definitions_validate(struct admission *ad)
 		ad,
 		"Gateway API %.20s is installed (setting gatewayAPI), and %.20s would drop fields "
 		"of its objects; leave this definition out (helm --skip-crds, or serverSide: "
-		"\"false\" in a HelmChart), or first remove its annotation " GATEWAY_INSTALLED,
+		"\"false\" in a HelmChart), or first remove its annotation " INSTALLED_NOTE,
 		stored, written);
 }

@@ -101,10 +101,12 @@ TEST(replicated, what_is_not_supported_gets_an_event)
 		{ "'parameters':{'csi.storage.k8s.io/fstype':'xfs'}",
 		  "'accessModes':['ReadWriteOnce']", "at least 300Mi" },
 		{ "'parameters':{}", "'accessModes':['ReadWriteMany']", "only the access modes" },
-		{ "'parameters':{}", "'dataSource':{'kind':'VolumeSnapshot','name':'x'}",
-		  "spec.dataSource is not supported" },
+		{ "'parameters':{}",
+		  "'dataSource':{'apiGroup':'snapshot.storage.k8s.io',"
+		  "'kind':'VolumeSnapshot','name':'x'}",
+		  "the cluster has no VolumeSnapshots" },
 		{ "'parameters':{}", "'dataSourceRef':{'kind':'PersistentVolumeClaim','name':'x'}",
-		  "spec.dataSourceRef is not supported" },
+		  "does not exist" },
 		{ "'parameters':{}", "'dataSourceRef':{'kind':'K','name':'x'}",
 		  "waiting for the volume populator" },
 	};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: ReplicatedVolume. Nodes write its status, and other nodes pass that to their kernels. */
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/filled_volume.h"
 #include "api/machinery/tripod/replicated.h"
 #include "api/server/strategy/strategies.h"
 
@@ -65,6 +66,19 @@ static void validate_volume(const struct value *object, struct field_errors *e)
 	check_range(e, ROOT("spec"), spec, "compareEverySeconds", 0, SECONDS_MAX);
 }
 
+/* The controller deletes volumes by these labels, and takes one without them for complete. */
+static void check_fill_label(struct field_errors *e, const struct value *object,
+			     const struct value *old, const char *label)
+{
+	const struct value *now = metadata_label(object, label), *was = metadata_label(old, label);
+
+	if (now != NULL && (was == NULL || !bytes_eq(value_bytes(now), value_bytes(was))))
+		bad_forbidden(e, ROOT("metadata.labels"), "%s can only be removed", label);
+	if (now == NULL && was != NULL && !value_empty(value_path(object, "spec.source")))
+		bad_forbidden(e, ROOT("metadata.labels"), "%s must stay while spec.source is set",
+			      label);
+}
+
 static void validate_volume_update(const struct value *object, const struct value *old,
 				   struct field_errors *e)
 {
@@ -73,6 +87,8 @@ static void validate_volume_update(const struct value *object, const struct valu
 
 	validate_volume(object, e);
 	check_object_meta_update(e, object, old);
+	check_fill_label(e, object, old, FILL_SOURCE_LABEL);
+	check_fill_label(e, object, old, FILL_OWNER_LABEL);
 	if (r.source[0] != '\0' && strcmp(r.source, was.source) != 0)
 		bad_forbidden(e, ROOT("spec.source"), "can only be removed");
 	if (r.source[0] == '\0' && was.source[0] != '\0' && was.filled_s == 0)
