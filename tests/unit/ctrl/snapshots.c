@@ -12,7 +12,7 @@
 #define DELETED "metadata: {deletionTimestamp: " TIME "}"
 #define RELEASED                                                                                   \
 	"metadata: {deletionTimestamp: " TIME ", annotations: {" SNAPSHOT_RELEASED_NOTE ": "       \
-											"'yes'}}"
+	"'yes'}}"
 #define UNFILLED "metadata: {labels: {" FILL_SOURCE_LABEL ": v}}"
 #define RETAINS  "spec: {deletionPolicy: Retain}"
 #define FOREIGN  "spec: {driver: other.example}"
