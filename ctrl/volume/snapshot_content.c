@@ -260,6 +260,7 @@ static void enqueue_of_record(struct enqueue *e, const struct cache_row *old,
 	const struct cache_row *record = row ?: old;
 	scoped_free char *name = NULL;
 
+	ASSERT(record != NULL);
 	if (!fill_is_snapshot(record))
 		return;
 	name = mem_printf(SNAPSHOT_CONTENT_PREFIX "%.*s",
