@@ -336,8 +336,8 @@ static struct err *finish_replacement(struct replacer *r)
 static bool is_any_in(struct replacers *set, const char *phase)
 {
 	REPLACER_FOR(r, set)
-	if (is_in(r, phase))
-		return true;
+		if (is_in(r, phase))
+			return true;
 	return false;
 }
 
@@ -362,8 +362,7 @@ static struct err *cancel_replacements(struct replacers *set)
 
 static struct err *run_phases(struct replacers *set)
 {
-	REPLACER_FOR(r, set)
-	{
+	REPLACER_FOR(r, set) {
 		/* The volumes of one pod must be on one node. */
 		if (r != set->all)
 			prefer_node(r->a, value_need_object(r->a, &r->state, "placement"),
@@ -374,10 +373,9 @@ static struct err *run_phases(struct replacers *set)
 			TRY(fill_volume(r));
 	}
 	REPLACER_FOR(r, set)
-	if (is_in(r, "filled"))
-		TRY(check_new_claim(r) ?: stop_users(r));
-	REPLACER_FOR(r, set)
-	{
+		if (is_in(r, "filled"))
+			TRY(check_new_claim(r) ?: stop_users(r));
+	REPLACER_FOR(r, set) {
 		if (is_in(r, "filled"))
 			TRY(enter_phase(r, "switching"));
 		if (is_in(r, "switching"))
@@ -563,8 +561,7 @@ struct err *replace_volumes(const struct claim_call *c, struct replacement *all,
 		TRY(plan_replacement(call_for(c, all[i].claim), &all[i], &set.all[i]));
 		value_append(c->a, &names, value_str(all[i].claim));
 	}
-	REPLACER_FOR(r, &set)
-	{
+	REPLACER_FOR(r, &set) {
 		value_set(c->a, &r->state, "together", names);
 		volume_document_set(c->a, &r->policy, VOLUME_REPLACEMENT_NOTE, &r->state);
 		TRY(object_request(c, "POST", POLICIES, &r->policy, &r->policy));
@@ -592,7 +589,7 @@ struct err *replace_resume(const struct claim_call *c, bool *ret_found)
 			       get_text(set.all, "command"));
 	progress("continuing the interrupted command");
 	REPLACER_FOR(r, &set)
-	TRY(enter_phase(r, get_text(r, "phase")));
+		TRY(enter_phase(r, get_text(r, "phase")));
 	return run_replacements(&set);
 }
 
@@ -611,6 +608,6 @@ struct err *run_volumes_cancel(struct call *call)
 			       get_text(set.all, "command"));
 	TRY(cancel_replacements(&set));
 	REPLACER_FOR(r, &set)
-	printf("The claim %s/%s is unchanged.\n", c.ns, r->c->name);
+		printf("The claim %s/%s is unchanged.\n", c.ns, r->c->name);
 	return NULL;
 }

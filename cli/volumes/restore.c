@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: `tripod volumes restore`, of the claims of one moment or of all that are lost. */
+/*
+ * wiring: `tripod volumes restore`, of one claim, of those of one moment, or of all that have lost
+ * their volume. [fields: unchecked]
+ */
 #include <stdio.h>
 
 #include "api/machinery/condition.h"

@@ -95,6 +95,10 @@ static void note_damage(struct backup_repository *r, const struct value *answer)
 
 static void end_check(struct backup_repository *r, const struct value *answer)
 {
+	/* After a repair, checks go on to report what old backups lack. Only a wrong pack is news. */
+	const bool is_known = value_get(&r->state, "damage") != NULL &&
+			      value_get(&r->state, "suspect") == NULL &&
+			      value_empty(value_get(answer, "wrongPacks"));
 	struct arena *a = r->rc->arena;
 
 	set_number(r, "timeMs", r->rc->now_ms);
@@ -108,7 +112,7 @@ static void end_check(struct backup_repository *r, const struct value *answer)
 	value_remove(need_check(r), "failures");
 	value_remove(need_check(r), "message");
 	note_damage(r, answer);
-	if (value_get(&r->state, "damage") != NULL)
+	if (value_get(&r->state, "damage") != NULL && !is_known)
 		value_set(a, &r->state, "suspect", value_bool(true));
 	else
 		set_number(r, "share", backup_repository_number(r, "check.share") + 1);
@@ -118,18 +122,18 @@ void backup_check_poll(struct backup_repository *r)
 {
 	struct value task = value_object(), answer;
 	struct arena *a = r->rc->arena;
+	const char *share;
 
 	choose_share(r);
+	share = arena_printf(a, "%d/%d", (int)backup_repository_number(r, "check.share"),
+			     (int)backup_repository_number(r, "check.shares"));
 	value_set_str(a, &task, "id",
-		      arena_printf(a, "%s/check/%lld/%s", r->row->uid,
-				   (long long)backup_repository_number(r, "check.timeMs"),
-				   backup_outcome_base(r)));
+		      arena_printf(a, "%s/%s/%lld/%s", r->row->uid, backup_outcome_base(r),
+				   (long long)backup_repository_number(r, "check.timeMs"), share));
 	value_set_str(a, &task, "action", "check");
 	value_take(a, &task, &r->state, "namespace");
 	value_set(a, &task, "keep", backup_list_ids(r));
-	value_set_str(a, &task, "share",
-		      arena_printf(a, "%d/%d", (int)backup_repository_number(r, "check.share"),
-				   (int)backup_repository_number(r, "check.shares")));
+	value_set_str(a, &task, "share", share);
 	if (!backup_task_poll(r, value_get_cstr(a, need_check(r), "node"), task, &answer))
 		return;
 	end_check(r, &answer);

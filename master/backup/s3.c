@@ -437,6 +437,29 @@ struct err *s3_list(struct s3 *s, const char *prefix, struct catalog *c)
 	return err_new(ERR_TOO_LARGE, "the list of objects has more than %d pages", PAGES_MAX);
 }
 
+struct err *s3_has_objects(struct s3 *s, const char *prefix, bool *ret)
+{
+	struct exchange x = { .s3 = s, .method = "GET" };
+	scoped_arena a = { 0 };
+	scoped_buf url = { 0 };
+	struct bytes xml, object;
+	const char *truncated;
+	struct err *e;
+
+	buf_printf(&url, "%s%s?list-type=2&prefix=", s3_bucket_url(&a, s->bucket),
+		   s->bucket->virtual_host ? "/" : "");
+	buf_add_escaped(&url, BYTES_STR(arena_printf(&a, "%s%s", s->bucket->prefix, prefix)), "");
+	x.url = arena_text(&a, buf_bytes(&url));
+	e = send_request(&x);
+	xml = buf_bytes(&x.answer);
+	truncated = e == NULL ? s3_xml_text(&a, xml, "IsTruncated") : "";
+	if (e == NULL && truncated[0] == '\0')
+		e = err_new(ERR_PROTOCOL, "the endpoint does not answer with a list of objects");
+	*ret = strcmp(truncated, "false") != 0 || s3_xml_next(&xml, "Contents", &object);
+	buf_deinit(&x.answer);
+	return e;
+}
+
 static struct err *delete_listed(struct s3 *s, const char *prefix, struct bytes xml, bool *ret_more)
 {
 	scoped_arena a = { 0 };

@@ -18,6 +18,8 @@ void s3_free(struct s3 *s);
 
 /* Adds the objects whose names begin with `prefix`. */
 struct err *s3_list(struct s3 *s, const char *prefix, struct catalog *c) MUST_CHECK;
+/* Does the name of any object, at any depth, begin with `prefix`? */
+struct err *s3_has_objects(struct s3 *s, const char *prefix, bool *ret) MUST_CHECK;
 struct err *s3_get(struct s3 *s, const char *name, struct byte_sink to) MUST_CHECK;
 /* Uploads the whole file and reads it back. CORRUPT: the server returned something else. */
 struct err *s3_put(struct s3 *s, const char *name, int fd) MUST_CHECK;

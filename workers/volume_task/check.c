@@ -90,5 +90,6 @@ struct err *task_check(struct task *t)
 	if (loss != NULL)
 		damage.message = arena_strdup(t->a, loss->message);
 	value_set_nonempty(t->a, &t->answer, "damage", damage.message);
+	value_set(t->a, &t->answer, "wrongPacks", value_int((int64_t)value_count(&damage.packs)));
 	return NULL;
 }

@@ -5,6 +5,7 @@
  * The copy is among the deleted volumes of agent/storage/volume/local_path.c, where the agent removes
  * whatever is not locked. So a task that is killed leaves nothing for ever.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <linux/fs.h>
@@ -25,23 +26,33 @@ static bool has_reflinks(const char *dir)
 	return from >= 0 && to >= 0 && ioctl(to, FICLONE, from) == 0;
 }
 
+static struct err *make_locked_directory(struct task_source *s, const char *removed)
+{
+	const char *dir = arena_printf(s->a, "%s/removed", s->volume.dir);
+
+	TRY(dir_make(removed, 0700));
+	TRY(task_volume_open(s->a, removed, dir, true, &s->clone.parent));
+	TRY(disk_remove_at(s->clone.parent.fd, s->clone.name));
+	if (mkdirat(s->clone.parent.fd, s->clone.name, 0700) != 0)
+		return err_errno(errno, "cannot create a directory in %s", removed);
+	s->clone.fd = openat(s->clone.parent.fd, s->clone.name, O_RDONLY | O_CLOEXEC);
+	if (s->clone.fd < 0 || flock(s->clone.fd, LOCK_EX | LOCK_NB) != 0)
+		return err_errno(errno, "cannot lock a directory in %s", removed);
+	return NULL;
+}
+
 void source_prepare_clone(struct task_source *s, const char *path)
 {
 	const char *root = dirname(arena_strdup(s->a, path));
 	const char *name = basename(arena_strdup(s->a, path));
-	const char *removed = arena_printf(s->a, "%s/.removed", root);
+	const char *record = arena_printf(s->a, "%s/.volumes/%s", root, name);
 	scoped_err struct err *e = NULL;
 
-	if (access(arena_printf(s->a, "%s/.volumes/%s", root, name), F_OK) != 0 ||
-	    !has_reflinks(root))
+	if (access(record, F_OK) != 0 || !has_reflinks(root))
 		return;
 	s->clone.name = arena_printf(s->a, "clone-of-%s", name);
-	e = dir_make(removed, 0700)
-		?: task_volume_open(s->a, removed, arena_printf(s->a, "%s/removed", s->volume.dir), true, &s->clone.parent)
-		?: disk_remove_at(s->clone.parent.fd, s->clone.name);
-	if (e == NULL && mkdirat(s->clone.parent.fd, s->clone.name, 0700) == 0)
-		s->clone.fd = openat(s->clone.parent.fd, s->clone.name, O_RDONLY | O_CLOEXEC);
-	if (s->clone.fd <= 0 || flock(s->clone.fd, LOCK_EX | LOCK_NB) != 0)
+	e = make_locked_directory(s, arena_printf(s->a, "%s/.removed", root));
+	if (e != NULL)
 		source_remove_clone(s);
 }
 

@@ -57,8 +57,8 @@ static enum source_method choose_method(const struct moment *m, const struct tas
 static bool uses_method(const struct moment *m, enum source_method method)
 {
 	SOURCE_FOR(s, m)
-	if (s->method == method)
-		return true;
+		if (s->method == method)
+			return true;
 	return false;
 }
 
@@ -84,10 +84,10 @@ static struct err *run_first_pass(struct task_source *s)
 static struct err *prepare_sources(struct moment *m)
 {
 	SOURCE_FOR(s, m)
-	if (s->method != SOURCE_SNAPSHOT && s->method != SOURCE_CLONE && s->saved.id == NULL)
-		TRY(run_first_pass(s));
-	SOURCE_FOR(s, m)
-	{
+		if (s->method != SOURCE_SNAPSHOT && s->method != SOURCE_CLONE &&
+		    s->saved.id == NULL)
+			TRY(run_first_pass(s));
+	SOURCE_FOR(s, m) {
 		if (s->method != SOURCE_SNAPSHOT)
 			continue;
 		TRY(block_snapshot_prepare(s->a, task_volume_path(s->a, &s->volume), m->task->dir,
@@ -102,8 +102,8 @@ static struct err *prepare_sources(struct moment *m)
 static struct err *sync_volumes(const struct moment *m)
 {
 	SOURCE_FOR(s, m)
-	if (s->method != SOURCE_LIVE)
-		TRY(task_volume_sync(&s->volume));
+		if (s->method != SOURCE_LIVE)
+			TRY(task_volume_sync(&s->volume));
 	return NULL;
 }
 
@@ -115,8 +115,7 @@ static struct err *take_snapshots(struct moment *m)
 
 static struct err *capture_files(struct moment *m, uint64_t deadline_ms)
 {
-	SOURCE_FOR(s, m)
-	{
+	SOURCE_FOR(s, m) {
 		if (s->method == SOURCE_CLONE)
 			TRY(source_take_clone(s, deadline_ms));
 		else if (s->method == SOURCE_FROZEN)
@@ -151,7 +150,7 @@ static void release_moment(struct moment *m)
 		fd_cleanup(&m->snapshots[i].fd);
 	m->snapshot_count = 0;
 	SOURCE_FOR(s, m)
-	source_remove_clone(s);
+		source_remove_clone(s);
 	err_free(m->lapse);
 	m->lapse = NULL;
 }
@@ -195,8 +194,7 @@ static struct err *read_moment(struct moment *m)
 {
 	struct block_snapshot *snapshot = m->snapshots;
 
-	SOURCE_FOR(s, m)
-	{
+	SOURCE_FOR(s, m) {
 		if (s->method == SOURCE_SNAPSHOT) {
 			TRY(read_snapshot(s, snapshot++, m->lapse == NULL));
 		} else if (s->method == SOURCE_CLONE) {
@@ -217,7 +215,7 @@ static struct err *save_moment(struct moment *m)
 	struct task *t = m->task;
 
 	SOURCE_FOR(s, m)
-	s->method = choose_method(m, s);
+		s->method = choose_method(m, s);
 	note_time(t);
 	TRY(prepare_sources(m));
 	if (!uses_method(m, SOURCE_SNAPSHOT) && !uses_method(m, SOURCE_CLONE) &&
@@ -227,7 +225,7 @@ static struct err *save_moment(struct moment *m)
 	if (m->lapse != NULL && uses_method(m, SOURCE_CLONE)) {
 		release_moment(m);
 		SOURCE_FOR(s, m)
-		s->method = choose_method(m, s);
+			s->method = choose_method(m, s);
 		TRY(prepare_sources(m));
 		TRY(capture_moment(m));
 	}

@@ -161,22 +161,15 @@ struct err *restic_read_version(struct restic *r, int *ret)
 
 /* ---- the repository ---- */
 
-static struct err *drop_piece(void *data, struct bytes piece)
+static struct err *has_objects(struct restic *r, const char *prefix, bool *ret)
 {
-	return NULL;
+	return s3_has_objects(r->s3, arena_printf(r->a, "%s%s", r->folder, prefix), ret);
 }
 
 /* Before 0.17, restic does not tell a missing repository from one that it cannot read. */
 struct err *restic_find_repository(struct restic *r, bool *ret_exists)
 {
-	struct err *e = s3_get(r->s3, arena_printf(r->a, "%sconfig", r->folder),
-			       (struct byte_sink){ drop_piece });
-
-	*ret_exists = e == NULL;
-	if (e != NULL && strstr(e->message, "HTTP 404 NoSuchKey") == NULL)
-		return e;
-	err_free(e);
-	return NULL;
+	return has_objects(r, "config", ret_exists);
 }
 
 static void find_missing(struct restic *r)
@@ -188,6 +181,12 @@ static void find_missing(struct restic *r)
 
 struct err *restic_create_repository(struct restic *r)
 {
+	bool has_data, has_snapshots;
+
+	TRY(has_objects(r, "data/", &has_data));
+	TRY(has_objects(r, "snapshots/", &has_snapshots));
+	if (has_data || has_snapshots)
+		return err_new(ERR_CORRUPT, "the bucket has lost the object %sconfig", r->folder);
 	/* An interrupted `init` leaves a key, which restic would refuse or mistake for the new one. */
 	if (value_empty(value_get(r->request, "keep")))
 		TRY(s3_delete_folder(r->s3, arena_printf(r->a, "%skeys/", r->folder)));

@@ -175,14 +175,15 @@ struct value restic_parse_damaged_packs(struct arena *a, struct bytes errors)
 
 /*
  * restic trims these lines, expands variables in them, and has no way to write a newline. So one '*'
- * stands for each run of other bytes than letters, digits and slashes.
+ * stands for each run of bytes that are not in portable paths.
  */
 void restic_add_pattern(struct buf *patterns, const char *path)
 {
 	char last = '\0';
 
 	for (; *path != '\0'; path++) {
-		const bool is_plain = *path == '/' || (isascii(*path) && isalnum(*path));
+		const bool is_plain =
+			strchr("/._-", *path) != NULL || (isascii(*path) && isalnum(*path));
 
 		if (is_plain || last != '*') {
 			last = (char)(is_plain ? *path : '*');
