@@ -45,3 +45,67 @@ TEST(restic_text, ids_are_shortened_and_never_become_options)
 	CHECK_ERR(restic_parse_snapshots(&a, BYTES_STR("[{\"id\":\"--unsafe\"}]"), &ids),
 		  ERR_PROTOCOL);
 }
+
+TEST(restic_text, old_versions_have_messages_instead_of_statuses)
+{
+	static const struct {
+		const char *errors;
+		int status;
+		enum restic_end end;
+	} rows[] = {
+		{ "", 0, RESTIC_DONE },
+		{ "open repository is already locked: permission denied", 3, RESTIC_INCOMPLETE },
+		{ "", 10, RESTIC_DAMAGED },
+		{ "", 11, RESTIC_LOCKED },
+		{ "", 12, RESTIC_DAMAGED },
+		{ "x: repository is already locked exclusively", 1, RESTIC_LOCKED },
+		{ "x\nFatal: repository contains errors", 1, RESTIC_DAMAGED },
+		{ "Fatal: wrong password or no key found", 1, RESTIC_DAMAGED },
+		{ "Fatal: Access Denied", 1, RESTIC_FAILED },
+		{ "ciphertext verification failed", 137, RESTIC_FAILED },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		CHECK_INT(restic_classify(rows[i].status, BYTES_STR(rows[i].errors)), rows[i].end);
+	CHECK_INT(restic_parse_version(BYTES_STR("restic 0.14.0 compiled")), RESTIC_VERSION(0, 14));
+	CHECK(restic_parse_version(BYTES_STR("restic 1.0.0")) > RESTIC_VERSION(0, 18));
+	CHECK_INT(restic_parse_version(BYTES_STR("restic -1.2")), 0);
+}
+
+#define PACK "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+TEST(restic_text, a_pack_is_damaged_only_if_it_was_read_whole)
+{
+	static const char *const rows[][2] = {
+		{ "Pack ID does not match, want " PACK ", got 00", PACK },
+		{ "x\npack " PACK " contains 2 errors: []\ny", PACK },
+		{ "pack " PACK " contains 1 errors: [partial download error: EOF]", "" },
+		{ "pack " PACK " failed to download", "" },
+		{ "pack " PACK ": does not exist", "" },
+		{ "  file \"pack " PACK " contains \" blob not found", "" },
+		{ "pack 01234567 contains 1 errors", "" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const struct value packs = restic_parse_damaged_packs(&a, BYTES_STR(rows[i][0]));
+
+		CHECK_STR(value_cstr(&a, value_at(&packs, 0)), rows[i][1]);
+	}
+}
+
+TEST(restic_text, a_name_never_becomes_the_syntax_of_a_pattern)
+{
+	static const char *const rows[][2] = {
+		{ "volume/pg_wal/1-2.3", "volume/pg_wal/1-2.3\n" },
+		{ "volume/$HOME\n![a] ", "volume/*HOME*a*\n" },
+		{ "volume/**/\xff\\", "volume/*/*\n" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		scoped_buf line = { 0 };
+
+		restic_add_pattern(&line, rows[i][0]);
+		CHECK(bytes_eq_str(buf_bytes(&line), rows[i][1]));
+	}
+}

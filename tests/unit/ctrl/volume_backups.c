@@ -10,11 +10,15 @@
 #define OFTEN          "'tripod.io/backup':'10m','tripod.io/backup-retain':'30m'"
 #define DONE(id, more) "{\"state\":\"done\",\"id\":\"" id "\"" more "}"
 
+/* Instead of an answer: each backup succeeds with its siblings, and has the number of its task. */
+static const char AGENT[] = "";
+
 struct cluster {
 	struct world w;
 	struct signer signer;
 	struct backup_target target;
-	struct value task; /* The last one that was sent to a node. */
+	struct value task;  /* The last one that was sent to a node. */
+	struct value tasks; /* The IDs that AGENT has seen. */
 };
 
 static struct err *read_target(const struct signer *s, const struct value *secret, struct arena *a,
@@ -29,6 +33,33 @@ static struct client *client_for(void *data, const char *account)
 	return rights_client(data, account);
 }
 
+static const char *answer_as_agent(struct cluster *c)
+{
+	struct arena *a = &c->w.arena;
+	const char *id = value_get_cstr(a, &c->task, "id");
+	int number;
+
+	if (value_get(&c->tasks, id) == NULL)
+		value_set(a, &c->tasks, id, value_int(c->tasks.len + 1));
+	number = (int)value_integer(value_get(&c->tasks, id));
+	return arena_printf(a, DONE("%d", ",\"siblings\":[" DONE("%d", "") "]"), number, number);
+}
+
+/* False: nothing happens before that time. */
+static bool step(struct cluster *c, uint64_t until_ms, const char *answer)
+{
+	const struct client_call *next =
+		container_of(c->w.client.calls.next, struct client_call, link);
+
+	if (&next->link != &c->w.client.calls &&
+	    strcmp(next->target.path ?: "", VOLUME_TASK_PATH) == 0) {
+		c->task = volume_document_parse(&c->w.arena,
+						BYTES_STR(arena_text(&c->w.arena, next->body)));
+		c->w.client.node_answer = answer == AGENT ? answer_as_agent(c) : answer;
+	}
+	return fake_client_step(&c->w.client) || fake_clock_step(&c->w.clock, until_ms);
+}
+
 /* Returns the action of the last task in that time, or "". */
 static const char *run(struct cluster *c, uint64_t ms, const char *answer)
 {
@@ -36,15 +67,8 @@ static const char *run(struct cluster *c, uint64_t ms, const char *answer)
 
 	c->w.client.node_answer = answer;
 	c->task = value_object();
-	do {
-		LIST_FOR(link, &c->w.client.calls) {
-			const struct client_call *call =
-				container_of(link, struct client_call, link);
-
-			if (strcmp(call->target.path ?: "", VOLUME_TASK_PATH) == 0)
-				c->task = volume_document_parse(&c->w.arena, call->body);
-		}
-	} while (fake_client_step(&c->w.client) || fake_clock_step(&c->w.clock, until_ms));
+	while (step(c, until_ms, answer))
+		continue;
 	return value_get_cstr(&c->w.arena, &c->task, "action");
 }
 
@@ -80,6 +104,21 @@ static void put_claim(struct cluster *c, const char *uid, const char *annotation
 		  uid, annotations, uid);
 }
 
+static void open_manager(struct cluster *c)
+{
+	struct world *w = &c->w;
+
+	w->managers[0] =
+		manager_open(&(struct manager_config){ .client = &w->client.client,
+						       .client_for = client_for,
+						       .data = &w->client.client,
+						       .clock = &w->clock.clock,
+						       .identity = "m",
+						       .signer = &c->signer,
+						       .periods.node_grace_ms = 100000 * MINUTE });
+	world_lead(w, 0);
+}
+
 static void start(struct cluster *c, const char *of_claim, const char *of_class)
 {
 	struct world *w = &c->w;
@@ -95,15 +134,8 @@ static void start(struct cluster *c, const char *of_claim, const char *of_class)
 		  of_class);
 	put_claim(c, "u", of_claim);
 	put_pod(c);
-	w->managers[0] =
-		manager_open(&(struct manager_config){ .client = &w->client.client,
-						       .client_for = client_for,
-						       .data = &w->client.client,
-						       .clock = &w->clock.clock,
-						       .identity = "m",
-						       .signer = &c->signer,
-						       .periods.node_grace_ms = 100000 * MINUTE });
-	world_lead(w, 0);
+	c->tasks = value_object();
+	open_manager(c);
 }
 
 /* The IDs in the repository of an epoch, or "none". */
@@ -443,7 +475,7 @@ TEST(volume_backups, a_wrong_date_does_not_shorten_the_retention)
 	fake_client_remove(&c.w.client, CLAIMS, "n", "c");
 	run(&c, MINUTE, NULL);
 	c.w.clock.wall_offset_ms = 50000 * MINUTE;
-	CHECK_STR(run(&c, 88 * MINUTE, DONE("", "")), "");
+	CHECK_STR(run(&c, 88 * MINUTE, DONE("", "")), "check");
 	CHECK_STR(run(&c, 2 * MINUTE, DONE("", "")), "erase");
 	world_deinit(&c.w);
 }
@@ -475,5 +507,240 @@ TEST(volume_backups, a_wrong_date_costs_two_backups_of_the_minimum_age)
 	c.w.clock.wall_offset_ms = 50000 * MINUTE;
 	run(&c, 10 * MINUTE, DONE("2", ""));
 	CHECK_STR(list_backups(&c, "e1"), "1112");
+	world_deinit(&c.w);
+}
+
+/* ---- siblings ---- */
+
+#define HOUR                  (60 * MINUTE)
+#define EVERY(interval, keep) "'tripod.io/backup':'" interval "','tripod.io/backup-keep':'" keep "'"
+#define REQUEST(text)         "'tripod.io/backup-request':'" text "'"
+
+/* The pod has the claims c and d, with the UIDs u and w. Each has had the backup 0, if any. */
+static void start_pair(struct cluster *c, const char *of_c, const char *of_d)
+{
+	start(c, of_c, "");
+	world_put(&c->w, "{'apiVersion':'v1','kind':'PersistentVolume','metadata':{'name':'w'},"
+			 "'spec':{'claimRef':{'namespace':'n','name':'d','uid':'w'}}}");
+	world_put(&c->w,
+		  "{'apiVersion':'v1','kind':'PersistentVolumeClaim','metadata':{"
+		  "'name':'d','namespace':'n','uid':'w','annotations':{%s}},"
+		  "'spec':{'storageClassName':'s','volumeName':'w'}}",
+		  of_d);
+	world_change(&c->w, "pods", "p",
+		     "{'spec':{'containers':[{'volumeMounts':[{'name':'v'},{'name':'w'}]}],"
+		     "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}},"
+		     "{'name':'w','persistentVolumeClaim':{'claimName':'d'}}]}}");
+	run(c, 100, "{\"state\":\"running\"}");
+	run(c, MINUTE, DONE("0", ",\"siblings\":[" DONE("0", "") "]"));
+}
+
+static const struct value *get_state(struct cluster *c, const char *uid, const char *path)
+{
+	struct arena *a = &c->w.arena;
+	const struct value *secret = fake_client_get(&c->w.client, a, "secrets", "kube-system",
+						     backup_repository_name(a, uid, "e1"));
+	const struct value state = volume_document_get(a, secret, VOLUME_REPOSITORY_NOTE);
+
+	return value_path(&state, path);
+}
+
+/* The IDs of both claims. An extra backup of d has a '+'. */
+static const char *list_pair(struct cluster *c)
+{
+	struct arena *a = &c->w.arena;
+	const char *text = arena_printf(a, "%s ", list_backups(c, "e1"));
+
+	VALUE_FOR(backup, get_state(c, "w", "backups"))
+		text = arena_printf(a, "%s%s%s", text, value_get_cstr(a, backup, "id"),
+				    value_true(value_get(backup, "extra")) ? "+" : "");
+	return text;
+}
+
+static void request_backup(struct cluster *c)
+{
+	world_change(&c->w, CLAIMS, "c", "{'metadata':{'annotations':{" REQUEST("now") "}}}");
+}
+
+TEST(volume_backups, siblings_come_along_without_losing_their_own_history)
+{
+	static const char *const rows[][3] = {
+		{ EVERY("10m", "2"), EVERY("10m", "2"), "34 34" },
+		{ EVERY("10m", "3"), EVERY("10m", "1"), "234 2+3+4" },
+		{ EVERY("10m", "2"), EVERY("24h", "1"), "034 03+4+" },
+		{ EVERY("10m", "2"), "", "34 " },
+		{ EVERY("10m", "2"), EVERY("10m", "none"), "34 " },
+		{ EVERY("10m", "2"), REQUEST("once"), "034 0" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster c;
+
+		start_pair(&c, rows[i][0], rows[i][1]);
+		run(&c, 40 * MINUTE, AGENT);
+		CHECK_STR(list_pair(&c), rows[i][2]);
+		world_deinit(&c.w);
+	}
+}
+
+TEST(volume_backups, a_request_saves_the_siblings_that_the_node_reports)
+{
+	static const char *const rows[][3] = {
+		{ OFTEN, AGENT, "01 01+" },
+		{ REQUEST("once"), AGENT, "01 01+" },
+		{ REQUEST("once") ",'tripod.io/backup':'off'", AGENT, "01 0" },
+		{ OFTEN, "{\"state\":\"failed\",\"siblings\":[" DONE("1", "") "]}", "0 0" },
+		{ OFTEN, DONE("1", ",\"siblings\":[{\"state\":\"failed\"}]"), "01 0" },
+		{ OFTEN, DONE("1", ""), "01 0" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster c;
+
+		start_pair(&c, OFTEN, rows[i][0]);
+		request_backup(&c);
+		run(&c, 10000, rows[i][1]);
+		CHECK_STR(list_pair(&c), rows[i][2]);
+		CHECK_STR(get_status(&c, "request"), "now");
+		world_deinit(&c.w);
+	}
+}
+
+TEST(volume_backups, an_older_agent_saves_siblings_one_by_one)
+{
+	struct cluster c;
+
+	start_pair(&c, OFTEN, OFTEN);
+	run(&c, 10 * MINUTE, DONE("1", ""));
+	CHECK_STR(list_pair(&c), "01 01");
+	CHECK(value_get(value_at(get_state(&c, "w", "backups"), 1), "moment") == NULL);
+	run(&c, 10 * MINUTE, AGENT);
+	CHECK_STR(list_pair(&c), "011 011");
+	world_deinit(&c.w);
+}
+
+/* The node is away afterwards, so no second task can make up for a lost write. */
+TEST(volume_backups, an_election_at_any_step_lists_a_moment_for_all_claims_or_none)
+{
+	bool is_answered = false;
+
+	for (int steps = 0; !is_answered; steps++) {
+		struct cluster c;
+		bool is_stored;
+
+		ASSERT(steps < 1000);
+		start_pair(&c, OFTEN, OFTEN);
+		request_backup(&c);
+		for (int i = 0; i < steps; i++)
+			step(&c, UINT64_MAX, AGENT);
+		is_answered = get_status(&c, "request")[0] != '\0';
+		if (is_answered)
+			CHECK_STR(list_pair(&c), "01 01+");
+		fake_client_drop_calls(&c.w.client);
+		world_close_manager(&c.w, 0);
+		is_stored =
+			get_state(&c, "u", "outcomes") != NULL || strcmp(list_pair(&c), "0 0") != 0;
+		fake_client_remove(&c.w.client, "pods", "n", "p");
+		open_manager(&c);
+		run(&c, 10000, NULL);
+		CHECK_STR(list_pair(&c), is_stored ? "01 01+" : "0 0");
+		CHECK(get_state(&c, "u", "outcomes") == NULL);
+		world_deinit(&c.w);
+	}
+}
+
+TEST(volume_backups, a_write_that_fails_records_no_backup_twice)
+{
+	for (int i = 0; i < 6; i++) {
+		const struct fake_fault fault = { "update",
+						  "secrets",
+						  i % 2 == 0 ? FAKE_LOSE : FAKE_REFUSE,
+						  ERR_CONFLICT,
+						  "conflict",
+						  i / 2,
+						  1 };
+		struct cluster c;
+
+		start_pair(&c, OFTEN, OFTEN);
+		fake_client_fail(&c.w.client, &fault);
+		run(&c, 12 * MINUTE, AGENT);
+		CHECK_INT(c.w.client.faults[0].times, 0);
+		CHECK_STR(list_pair(&c), "01 01");
+		CHECK(value_equal(&c.w.arena, get_state(&c, "u", "backups"),
+				  get_state(&c, "w", "backups")));
+		world_deinit(&c.w);
+	}
+}
+
+/* ---- checks ---- */
+
+#define SOUND   DONE("1", ",\"damage\":\"\"")
+#define DAMAGED DONE("1", ",\"damage\":\"bad\"")
+
+TEST(volume_backups, daily_checks_read_each_share_also_of_a_deleted_claim)
+{
+	struct cluster c;
+
+	start(&c, REQUEST("once"), "");
+	CHECK_STR(run(&c, HOUR, SOUND), "backup");
+	for (int day = 0; day < 9; day++) {
+		if (day == 4)
+			fake_client_remove(&c.w.client, CLAIMS, "n", "c");
+		CHECK_STR(run(&c, 24 * HOUR, SOUND), "check");
+		CHECK_STR(value_get_cstr(&c.w.arena, &c.task, "share"),
+			  arena_printf(&c.w.arena, "%d/7", day % 7 + 1));
+	}
+	world_deinit(&c.w);
+}
+
+TEST(volume_backups, damage_ends_only_when_a_node_has_seen_it_gone)
+{
+	static const struct {
+		const char *share; /* Of the check; "" for a backup. */
+		const char *answer;
+		bool is_damaged, is_suspect;
+	} days[] = {
+		{ "1/7", DAMAGED, true, true },
+		{ "1/7", SOUND, false, false },
+		{ "2/7", DAMAGED, true, true },
+		{ "", DONE("1", ""), true, true },
+		{ "", DAMAGED, true, false },
+		{ "2/7", DAMAGED, true, false },
+		{ "3/7", DONE("", ",\"damage\":\"bad\",\"wrongPacks\":1"), true, true },
+		{ "3/7", "{\"state\":\"failed\"}", true, true },
+		{ "", SOUND, false, false },
+	};
+	struct cluster c;
+	struct arena *a = &c.w.arena;
+
+	start(&c, REQUEST("once"), "");
+	run(&c, MINUTE, SOUND);
+	for (size_t i = 0; i < ARRAY_SIZE(days); i++) {
+		const bool is_backup = days[i].share[0] == '\0';
+
+		if (is_backup)
+			world_change(
+				&c.w, CLAIMS, "c",
+				arena_printf(a, "{'metadata':{'annotations':{" REQUEST("%zu") "}}}",
+					     i));
+		run(&c, is_backup ? MINUTE : 24 * HOUR, days[i].answer);
+		CHECK_STR(value_get_cstr(a, &c.task, "share"), days[i].share);
+		CHECK_INT(value_true(value_get(&c.task, "suspect")), is_backup);
+		CHECK_INT(get_state(&c, "u", "damage") != NULL, days[i].is_damaged);
+		CHECK_INT(get_state(&c, "u", "suspect") != NULL, days[i].is_suspect);
+	}
+	world_deinit(&c.w);
+}
+
+TEST(volume_backups, no_backup_runs_beside_the_check_of_a_sibling)
+{
+	struct cluster c;
+
+	start_pair(&c, "", REQUEST("once"));
+	CHECK_STR(run(&c, 24 * HOUR, "{\"state\":\"running\"}"), "check");
+	request_backup(&c);
+	run(&c, MINUTE, "{\"state\":\"running\"}");
+	CHECK_STR(get_status(&c, "waiting"), "it waits for a check of the backups of claim d");
+	CHECK_STR(run(&c, MINUTE, AGENT), "backup");
 	world_deinit(&c.w);
 }
