@@ -9,6 +9,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
+#include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/settings/encryption.h"
 #include "base/os/system_clock.h"
@@ -26,9 +27,8 @@ struct reviewer {
 	struct restore_review *options;
 	struct database_edit *store;
 	struct arena *a;
-	struct value volumes, kept, repositories; /* Lists of their keys. */
-	struct value labeled;                     /* The keys of claims, as a set. */
-	bool has_replicated;
+	struct value volumes, kept, replicated, repositories; /* Lists of their keys. */
+	struct value labeled;                                 /* The keys of claims, as a set. */
 	size_t writes;
 };
 
@@ -137,7 +137,8 @@ static struct err *note_volume(void *data, const struct database_row *row)
 		value_append(r->a, &r->volumes, value_str(arena_text(r->a, row->key)));
 	if (bytes_has_prefix(row->key, BYTES_STR(KEYS_KEPT_VOLUMES)))
 		value_append(r->a, &r->kept, value_str(arena_text(r->a, row->key)));
-	r->has_replicated |= bytes_has_prefix(row->key, BYTES_STR(REPLICATED));
+	if (bytes_has_prefix(row->key, BYTES_STR(REPLICATED)))
+		value_append(r->a, &r->replicated, value_str(arena_text(r->a, row->key)));
 	if (bytes_has_prefix(row->key, BYTES_STR(REPOSITORIES)))
 		value_append(r->a, &r->repositories, value_str(arena_text(r->a, row->key)));
 	return NULL;
@@ -185,6 +186,28 @@ static struct err *hold_kept_volume(struct reviewer *r, const char *key)
 	return write_object(r, key, "tripod.io/v1", "KeptVolume", &kept);
 }
 
+/*
+ * A clone may have been in use since, and would be overwritten. A record without copies is deleted
+ * without its files, and its claim or snapshot gets a volume of another name.
+ */
+static struct err *abandon_if_unfilled(struct reviewer *r, const char *key)
+{
+	struct value volume = value_null(), *meta;
+	scoped_arena a = { 0 };
+
+	TRY(read_object(r, &a, key, &volume));
+	if (value_empty(value_path(&volume, "spec.source")) || metadata_is_deleting(&volume))
+		return NULL;
+	progress("the snapshot or clone %s was unfinished at that time, and is made again. Its "
+		 "files stay on the nodes: delete them, or see 'tripod volumes salvage --file'",
+		 metadata_name(&a, &volume));
+	value_remove(&volume, "status");
+	meta = value_need_object(&a, &volume, "metadata");
+	value_set_str(&a, meta, "deletionTimestamp", arena_time_text(&a, system_wall_ms()));
+	value_set(&a, meta, "deletionGracePeriodSeconds", value_int(0));
+	return write_object(r, key, "tripod.io/v1", "ReplicatedVolume", &volume);
+}
+
 /* Before any node sees the claim, so that none starts its pods on a blank disk. [fields: unchecked] */
 static struct err *label_saved_claim(struct reviewer *r, const char *repository)
 {
@@ -221,6 +244,7 @@ void restore_review_advise(size_t unverified)
 static struct err *find_volumes(struct reviewer *r)
 {
 	r->kept = value_list();
+	r->replicated = value_list();
 	return database_edit_each(r->store, note_volume, r);
 }
 
@@ -231,6 +255,8 @@ static struct err *review_volumes(struct reviewer *r)
 		TRY(hold_kept_volume(r, value_cstr(r->a, key)));
 	for (size_t i = 0; i < value_count(&r->volumes); i++)
 		TRY(retain_if_released(r, value_cstr(r->a, value_at(&r->volumes, i))));
+	VALUE_FOR(key, &r->replicated)
+		TRY(abandon_if_unfilled(r, value_cstr(r->a, key)));
 	VALUE_FOR(key, &r->repositories)
 		TRY(label_saved_claim(r, value_cstr(r->a, key)));
 	r->options->unverified = value_count(&r->labeled);
@@ -240,7 +266,7 @@ static struct err *review_volumes(struct reviewer *r)
 			 "claim");
 	progress("volumes that were created after that time keep their storage, but have no "
 		 "object: create a PersistentVolume for each that you need");
-	if (r->has_replicated)
+	if (value_count(&r->replicated) > 0)
 		progress("warning: replicated volumes overwrite the copies that were not current "
 			 "at that time, even newer ones. Start all nodes first, and see "
 			 "docs/repair/restore.md#after-a-restore");

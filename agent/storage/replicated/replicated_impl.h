@@ -9,12 +9,6 @@
 #include "base/map.h"
 #include "net/loop/loop_process.h"
 
-/*
- * Has a directory for each node, with a file for each volume that may have devices. A job holds a lock
- * on the byte of its lane, by which the next agent knows that it still runs.
- */
-#define REPLICATED_RUN_DIR "/run/tripod-replicated"
-
 /* ---- process.c ---- */
 
 struct job_process {

@@ -27,7 +27,7 @@ struct err *block_snapshot_prepare(struct arena *a, const char *path, const char
 				   struct block_snapshot *ret) MUST_CHECK;
 /*
  * Gives prepared snapshots of different volumes the same moment, as a power cut would: they lack what is
- * only in the page cache. Requests pause for less than a second at a time.
+ * only in the page cache. New requests wait until those that are under way have ended.
  */
 struct err *block_snapshots_take(const struct block_snapshot *snapshots, size_t count) MUST_CHECK;
 /* Read-only, after replaying the journal. The caller needs a mount namespace of its own. */

@@ -100,13 +100,13 @@ TEST(replicated_fill, erases_an_earlier_attempt_and_writes_no_other_zeros)
 	CHECK_ERR(fill_copy_data(&source, &target, bytes, GIB), ERR_IO);
 }
 
-TEST(replicated_snapshot, takes_a_quarter_of_the_space_above_the_eviction_threshold)
+TEST(replicated_snapshot, takes_a_quarter_of_the_space_that_the_node_can_spare)
 {
 	static const struct {
 		int64_t capacity, available, volume, room; /* GiB */
 	} cases[] = {
-		{ 100, 50, 1, 1 },  { 100, 50, 30, 10 }, { 100, 14, 30, 1 },
-		{ 100, 10, 30, 0 }, { 100, 0, 30, 0 },   { 9000, 5000, 3000, 64 },
+		{ 100, 50, 1, 1 },  { 100, 50, 30, 8 }, { 100, 22, 30, 1 },
+		{ 100, 18, 30, 0 }, { 100, 0, 30, 0 },  { 9000, 5000, 3000, 64 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

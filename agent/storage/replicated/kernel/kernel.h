@@ -24,6 +24,12 @@
 #define PIECE_BYTES     REPLICATED_BYTES_STEP
 #define LOOP_WARNING    "the copy on this node gets a slower loop device: "
 
+/*
+ * Has a directory for each node, with a file for each volume that may have devices. A job holds a lock
+ * on the byte of its lane, by which the next agent knows that it still runs.
+ */
+#define REPLICATED_RUN_DIR "/run/tripod-replicated"
+
 /* What a job process reads from its standard input. It is the same program as its agent. */
 struct job_request {
 	struct volume_job job;

@@ -12,6 +12,7 @@
 #include <linux/magic.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -27,15 +28,16 @@
 #include "base/os/kernel_module.h"
 #include "base/os/system_clock.h"
 
-#define CHUNK_BYTES      (64 << 10)
-#define ROOM_BYTES_MAX   (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
-#define EVICTION_PERCENT 10
-#define ROOM_SHARES      4
-#define SUSPEND_US       800000
-#define INTERRUPT_US     20000
-#define ATTEMPTS         10
-#define ATTEMPT_PAUSE_MS 2000
-#define MESSAGE_BYTES    400
+#define CHUNK_BYTES       (64 << 10)
+#define ROOM_BYTES_MAX    (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
+#define KEPT_FREE_PERCENT 18 /* At 17 % kept volumes are purged, and at 15 % pods evicted. */
+#define ROOM_SHARES       4
+#define SUSPEND_MS        800
+#define INTERRUPT_US      20000
+#define ATTEMPTS          10
+#define SHORT_ATTEMPTS    5
+#define ATTEMPT_PAUSE_MS  2000
+#define MESSAGE_BYTES     400
 
 /* ---- preparing ---- */
 
@@ -84,11 +86,11 @@ bool block_snapshot_is_possible(const char *path)
 	return e == NULL;
 }
 
-/* Each snapshot takes a share of what is left, so that no number of them gets pods evicted. */
+/* Each snapshot takes a share of what is left, so that no number of them takes all. */
 int64_t snapshot_room_bytes(const struct disk_space *s, int64_t volume_bytes)
 {
 	const int64_t spare =
-		(int64_t)s->available - (int64_t)(s->capacity / 100 * EVICTION_PERCENT);
+		(int64_t)s->available - (int64_t)(s->capacity / 100 * KEPT_FREE_PERCENT);
 	const int64_t share = min(spare / ROOM_SHARES, ROOM_BYTES_MAX);
 
 	return share < REPLICATED_BYTES_MIN ? 0 : min(share - share % CHUNK_BYTES, volume_bytes);
@@ -97,14 +99,18 @@ int64_t snapshot_room_bytes(const struct disk_space *s, int64_t volume_bytes)
 static struct err *allocate_room(const char *dir, int64_t volume_bytes, struct block_snapshot *s,
 				 int *ret_fd)
 {
+	scoped_fd turn = open(REPLICATED_RUN_DIR, O_RDONLY | O_CLOEXEC);
 	struct disk_space space;
 
+	if (turn < 0 || flock(turn, LOCK_EX) != 0) /* Or several would count the same free space. */
+		return err_errno(errno, "cannot lock " REPLICATED_RUN_DIR);
 	*ret_fd = open(dir, O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600);
 	if (*ret_fd < 0 || !disk_space_read_fd(*ret_fd, &space))
 		return err_errno(errno, "cannot create a file in %s", dir);
 	s->room_bytes = snapshot_room_bytes(&space, volume_bytes);
 	if (s->room_bytes == 0)
-		return err_new(ERR_NO_SPACE, "the disk of %s is too full for a snapshot", dir);
+		return err_new(ERR_NO_SPACE, "a snapshot needs more than %d %% of free space in %s",
+			       KEPT_FREE_PERCENT, dir);
 	if (fallocate(*ret_fd, 0, 0, s->room_bytes) != 0)
 		return err_errno(errno, "cannot allocate space in %s", dir);
 	return NULL;
@@ -178,9 +184,11 @@ static void on_alarm(int signal)
 }
 
 /* A request that waits for a failed copy must not hold up the other volumes. */
-static struct err *suspend_volumes(const struct kernel_volume *volumes, size_t count)
+static struct err *suspend_volumes(const struct kernel_volume *volumes, size_t count, long limit_ms)
 {
-	const struct itimerval limit = { { 0, INTERRUPT_US }, { 0, SUSPEND_US } }, none = { 0 };
+	const struct itimerval limit = { { 0, INTERRUPT_US },
+					 { limit_ms / 1000, limit_ms % 1000 * 1000 } },
+			       none = { 0 };
 	struct err *e = NULL;
 
 	sigaction(SIGALRM, &(struct sigaction){ .sa_handler = on_alarm }, NULL);
@@ -197,7 +205,8 @@ static int compare_ids(const void *x, const void *y)
 }
 
 /* In a process of its own, whose exit releases the locks. TIMEOUT: no snapshot has started. */
-static struct err *start_snapshots(const struct block_snapshot *snapshots, size_t count)
+static struct err *start_snapshots(const struct block_snapshot *snapshots, size_t count,
+				   long limit_ms)
 {
 	scoped_arena a = { 0 };
 	struct kernel_volume *volumes = arena_alloc(&a, count * sizeof(*volumes));
@@ -210,7 +219,7 @@ static struct err *start_snapshots(const struct block_snapshot *snapshots, size_
 	for (size_t i = 0; i < count; i++)
 		if (i == 0 || compare_ids(&volumes[i - 1], &volumes[i]) != 0)
 			TRY(top_lock(&volumes[i], &lock));
-	e = suspend_volumes(volumes, count);
+	e = suspend_volumes(volumes, count, limit_ms);
 	if (e != NULL)
 		e->code = ERR_TIMEOUT;
 	for (size_t i = 0; i < count && e == NULL; i++)
@@ -221,7 +230,8 @@ static struct err *start_snapshots(const struct block_snapshot *snapshots, size_
 }
 
 /* The caller may be killed with its agent. Its child still resumes the volumes. */
-static struct err *start_in_child(const struct block_snapshot *snapshots, size_t count)
+static struct err *start_in_child(const struct block_snapshot *snapshots, size_t count,
+				  long limit_ms)
 {
 	char message[MESSAGE_BYTES] = { 0 };
 	int ends[2], status = 0, pid;
@@ -237,7 +247,7 @@ static struct err *start_in_child(const struct block_snapshot *snapshots, size_t
 		struct err *e;
 
 		setsid();
-		e = start_snapshots(snapshots, count);
+		e = start_snapshots(snapshots, count, limit_ms);
 		if (e != NULL)
 			err_free(fd_write(writer, BYTES_STR(e->message)));
 		_exit(e != NULL ? (int)e->code : ERR_OK);
@@ -251,10 +261,12 @@ static struct err *start_in_child(const struct block_snapshot *snapshots, size_t
 	return err_new(WEXITSTATUS(status), "%s", message);
 }
 
+/* A volume whose queue is always long must get its snapshot too. Its requests wait as long anyway. */
 struct err *block_snapshots_take(const struct block_snapshot *snapshots, size_t count)
 {
 	for (int attempt = 1; count > 0; attempt++) {
-		struct err *e = start_in_child(snapshots, count);
+		const long limit_ms = SUSPEND_MS << max(attempt - SHORT_ATTEMPTS, 0);
+		struct err *e = start_in_child(snapshots, count, limit_ms);
 
 		if (e == NULL || e->code != ERR_TIMEOUT)
 			return err_wrap(e, "cannot take a snapshot");
