@@ -42,7 +42,6 @@ static void reply_path(struct http_exchange *x, const char *path)
 	http_reply(x, 200, "application/json", buf_bytes(&text));
 }
 
-/* [fields: unchecked] */
 static void reply_names(struct http_exchange *x, const struct buf *names)
 {
 	struct value v = value_object(), *list = value_need_list(&x->arena, &v, "empty");

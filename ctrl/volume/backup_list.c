@@ -133,10 +133,12 @@ bool backup_list_drop_extras(struct backup_repository *r)
 	return count < before;
 }
 
-/* A claim that asks for consistent backups keeps its last one, however many others follow. */
-static void trim_backups(struct backup_repository *r, const struct backup_claim *c)
+/* The last consistent backup stays if the claim asks for such, or if a snapshot may have failed. */
+static void trim_backups(struct backup_repository *r, const struct backup_claim *c,
+			 bool has_problem)
 {
-	const struct value *spared = c->freeze_ms > 0 ? backup_list_newest(r, true) : NULL;
+	const struct value *spared =
+		c->freeze_ms > 0 || has_problem ? backup_list_newest(r, true) : NULL;
 	int64_t left = (int64_t)(value_count(get_backups(r)) - count_extras(r));
 	int64_t drops = c->min_age_ms > 0 ? AGED_DROPS_MAX : left;
 	struct value kept = value_list();
@@ -193,7 +195,7 @@ void backup_list_add(struct backup_repository *r, struct backup_claim *c,
 	/* Its annotations may have become invalid, or its class forbids backups, since the task ended. */
 	if (c->problem != NULL || c->keep == 0)
 		return;
-	trim_backups(r, c);
+	trim_backups(r, c, !value_empty(value_get(outcome, "message")));
 	backup_list_drop_extras(r);
 	if (c->has_class) {
 		value_set(a, &r->state, "keep", value_int(c->keep));

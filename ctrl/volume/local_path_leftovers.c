@@ -39,7 +39,6 @@ static bool is_needed(struct reconcile *rc, const char *directory)
 	       value_is(volume_note(cache_read(a, row), SELECTED_NODE), rc->name);
 }
 
-/* [fields: unchecked] */
 static void remove_leftovers(struct reconcile *rc, const struct plan_op *listed)
 {
 	struct value answer = value_null();

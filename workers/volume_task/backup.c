@@ -4,7 +4,8 @@
  *
  *   check the repositories -> save all claims as of one moment -> delete old snapshots
  *
- * If one claim cannot be saved, the task fails for all. Only a sibling that is empty fails alone.
+ * If one claim cannot be saved, the task fails for all. Only a sibling that is empty, or whose
+ * repository is unusable, fails alone: that can last, and must not cost the others all their backups.
  */
 #include "api/machinery/tripod/volume_tasks.h"
 #include "workers/volume_task/source.h"
@@ -18,6 +19,22 @@ struct backup {
 	size_t count;
 	struct value answers[VOLUME_GROUP_MAX]; /* For the siblings. */
 };
+
+static void close_source(struct task_source *s)
+{
+	source_remove_clone(s);
+	task_volume_close(&s->volume);
+	restic_deinit(&s->restic);
+}
+
+static void drop_sibling(struct backup *b, struct task_source *s, const char *why)
+{
+	ASSERT(s != b->sources);
+	value_set_str(s->a, s->answer, "state", "failed");
+	value_set_str(s->a, s->answer, "message", arena_strdup(s->a, why));
+	close_source(s);
+	*s = b->sources[--b->count];
+}
 
 static struct err *open_source(struct backup *b, const char *path, const struct value *request,
 			       struct value *answer)
@@ -33,10 +50,7 @@ static struct err *open_source(struct backup *b, const char *path, const struct 
 	if (is_empty && request == t->request)
 		return err_new(ERR_CONFLICT, EMPTY_MESSAGE);
 	if (is_empty) {
-		value_set_str(t->a, answer, "state", "failed");
-		value_set_str(t->a, answer, "message", EMPTY_MESSAGE);
-		task_volume_close(&s->volume);
-		b->count--;
+		drop_sibling(b, s, EMPTY_MESSAGE);
 		return NULL;
 	}
 	s->tag = source_make_tag(s);
@@ -83,6 +97,21 @@ static struct err *prepare_repository(struct task *t, struct task_source *s)
 		    err_new(ERR_CORRUPT, "earlier backups may be damaged: %s", s->damage.message));
 	return err_wrap(restic_repair(r, &s->damage),
 			"the repository fails its check, and cannot be repaired");
+}
+
+static struct err *prepare_repositories(struct backup *b)
+{
+	TRY(prepare_repository(b->task, b->sources));
+	for (struct task_source *s = b->sources + b->count - 1; s > b->sources; s--) {
+		struct err *e = prepare_repository(b->task, s);
+		const char *claim = value_get_cstr(s->a, s->request, "source");
+
+		if (e == NULL)
+			continue;
+		drop_sibling(b, s, e->message);
+		source_warn(b->sources, err_wrap(e, "the claim %s was not saved with it", claim));
+	}
+	return NULL;
 }
 
 /* Only among those from before this task, which may have been replaced by one on another node. */
@@ -134,9 +163,7 @@ static struct err *run_backup(struct backup *b, const struct value *paths)
 	struct value answers = value_list();
 
 	TRY(open_sources(b, paths));
-	for (size_t i = 0; i < b->count; i++)
-		TRY(err_wrap(prepare_repository(t, &b->sources[i]), "claim %s",
-			     value_get_cstr(t->a, b->sources[i].request, "source")));
+	TRY(prepare_repositories(b));
 	TRY(sources_save(t, b->sources, b->count));
 	for (size_t i = 0; i < b->count; i++)
 		finish_source(&b->sources[i]);
@@ -152,11 +179,9 @@ struct err *task_back_up(struct task *t, const struct value *paths)
 	struct err *e = run_backup(&b, paths);
 
 	for (struct task_source *s = b.sources; s < b.sources + b.count; s++) {
-		source_remove_clone(s);
-		task_volume_close(&s->volume);
 		if (e != NULL) /* `restore --backup latest` must not find them. */
 			err_free(restic_forget(&s->restic, &s->restic.added));
-		restic_deinit(&s->restic);
+		close_source(s);
 	}
 	return e;
 }

@@ -26,7 +26,8 @@ struct moment {
 	struct block_snapshot snapshots[VOLUME_GROUP_MAX]; /* In the order of their sources. */
 	size_t snapshot_count;
 	struct restic_summary frozen[VOLUME_GROUP_MAX]; /* For each source. */
-	struct err *lapse; /* Why the work with frozen pods does not count; NULL: it does. */
+	const char *no_snapshots; /* Why none could be prepared; NULL: no attempt has failed. */
+	struct err *lapse;        /* Why the work with frozen pods does not count; NULL: it does. */
 };
 
 #define SOURCE_FOR(s, m)                                                                           \
@@ -47,7 +48,8 @@ static enum source_method choose_method(const struct moment *m, const struct tas
 {
 	if (value_count(m->task->users) == 0)
 		return SOURCE_UNUSED;
-	if (block_snapshot_is_possible(task_volume_path(s->a, &s->volume)))
+	if (m->no_snapshots == NULL &&
+	    block_snapshot_is_possible(task_volume_path(s->a, &s->volume)))
 		return SOURCE_SNAPSHOT;
 	if (m->freeze_ms <= 0)
 		return SOURCE_LIVE;
@@ -81,12 +83,19 @@ static struct err *run_first_pass(struct task_source *s)
 	return restic_save(&s->restic, &s->volume, pass, &s->saved);
 }
 
-static struct err *prepare_sources(struct moment *m)
+static struct err *run_first_passes(struct moment *m)
 {
-	SOURCE_FOR(s, m)
+	SOURCE_FOR(s, m) {
+		s->method = choose_method(m, s);
 		if (s->method != SOURCE_SNAPSHOT && s->method != SOURCE_CLONE &&
 		    s->saved.id == NULL)
 			TRY(run_first_pass(s));
+	}
+	return NULL;
+}
+
+static struct err *prepare_snapshots(struct moment *m)
+{
 	SOURCE_FOR(s, m) {
 		if (s->method != SOURCE_SNAPSHOT)
 			continue;
@@ -95,6 +104,31 @@ static struct err *prepare_sources(struct moment *m)
 		m->snapshot_count++;
 	}
 	return NULL;
+}
+
+static void close_snapshots(struct moment *m)
+{
+	for (size_t i = 0; i < m->snapshot_count; i++)
+		fd_cleanup(&m->snapshots[i].fd);
+	m->snapshot_count = 0;
+}
+
+/* A node without space for snapshots still saves its volumes, like those of other classes. */
+static struct err *prepare_sources(struct moment *m)
+{
+	scoped_err struct err *e = NULL;
+
+	TRY(run_first_passes(m));
+	e = prepare_snapshots(m);
+	if (e == NULL)
+		return NULL;
+	close_snapshots(m);
+	m->no_snapshots = arena_strdup(m->task->a, e->message);
+	SOURCE_FOR(s, m)
+		if (s->method == SOURCE_SNAPSHOT && choose_method(m, s) == SOURCE_LIVE)
+			source_warn(s, err_new(e->code, "the backup is not consistent: %s",
+					       m->no_snapshots));
+	return run_first_passes(m);
 }
 
 /* ---- the moment ---- */
@@ -127,11 +161,13 @@ static struct err *capture_files(struct moment *m, uint64_t deadline_ms)
 
 static struct err *capture_moment(struct moment *m)
 {
+	const bool reads_files = uses_method(m, SOURCE_CLONE) || uses_method(m, SOURCE_FROZEN);
+	const int limit_ms = reads_files ? m->freeze_ms : SNAPSHOT_FREEZE_MS;
 	struct task_freeze freeze;
 	struct err *e;
 
 	TRY(sync_volumes(m)); /* Leaves little for the sync during the freeze. */
-	m->lapse = task_freeze_begin(m->task, m->freeze_ms ?: SNAPSHOT_FREEZE_MS, &freeze);
+	m->lapse = task_freeze_begin(m->task, limit_ms, &freeze);
 	if (m->lapse != NULL)
 		return take_snapshots(m);
 	e = sync_volumes(m) ?: take_snapshots(m);
@@ -146,9 +182,7 @@ static struct err *capture_moment(struct moment *m)
 
 static void release_moment(struct moment *m)
 {
-	for (size_t i = 0; i < m->snapshot_count; i++)
-		fd_cleanup(&m->snapshots[i].fd);
-	m->snapshot_count = 0;
+	close_snapshots(m);
 	SOURCE_FOR(s, m)
 		source_remove_clone(s);
 	err_free(m->lapse);
@@ -214,8 +248,6 @@ static struct err *save_moment(struct moment *m)
 {
 	struct task *t = m->task;
 
-	SOURCE_FOR(s, m)
-		s->method = choose_method(m, s);
 	note_time(t);
 	TRY(prepare_sources(m));
 	if (!uses_method(m, SOURCE_SNAPSHOT) && !uses_method(m, SOURCE_CLONE) &&
@@ -224,8 +256,6 @@ static struct err *save_moment(struct moment *m)
 	TRY(capture_moment(m));
 	if (m->lapse != NULL && uses_method(m, SOURCE_CLONE)) {
 		release_moment(m);
-		SOURCE_FOR(s, m)
-			s->method = choose_method(m, s);
 		TRY(prepare_sources(m));
 		TRY(capture_moment(m));
 	}

@@ -219,6 +219,17 @@ TEST(volume_backups, the_last_consistent_backup_outlasts_the_others)
 	world_deinit(&c.w);
 }
 
+TEST(volume_backups, a_backup_without_its_snapshot_displaces_no_consistent_one)
+{
+	struct cluster c;
+
+	start(&c, OFTEN, "'tripod.io/backup-keep':'1'");
+	run(&c, MINUTE, DONE("1", ",\"consistent\":true"));
+	run(&c, 18 * MINUTE, DONE("2", ",\"message\":\"the backup is not consistent\""));
+	CHECK_STR(list_backups(&c, "e1"), "12");
+	world_deinit(&c.w);
+}
+
 TEST(volume_backups, a_failure_is_shown_and_tried_again_before_the_interval)
 {
 	struct cluster c;

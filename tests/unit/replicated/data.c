@@ -105,8 +105,9 @@ TEST(replicated_snapshot, takes_a_quarter_of_the_space_that_the_node_can_spare)
 	static const struct {
 		int64_t capacity, available, volume, room; /* GiB */
 	} cases[] = {
-		{ 100, 50, 1, 1 },  { 100, 50, 30, 8 }, { 100, 22, 30, 1 },
-		{ 100, 18, 30, 0 }, { 100, 0, 30, 0 },  { 9000, 5000, 3000, 64 },
+		{ 100, 50, 1, 1 },    { 100, 50, 30, 8 },       { 100, 22, 30, 1 },
+		{ 1000, 178, 30, 2 }, { 1000, 162, 30, 3 },     { 100, 15, 30, 0 },
+		{ 100, 0, 30, 0 },    { 9000, 5000, 3000, 64 },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

@@ -28,16 +28,15 @@
 #include "base/os/kernel_module.h"
 #include "base/os/system_clock.h"
 
-#define CHUNK_BYTES       (64 << 10)
-#define ROOM_BYTES_MAX    (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
-#define KEPT_FREE_PERCENT 18 /* At 17 % kept volumes are purged, and at 15 % pods evicted. */
-#define ROOM_SHARES       4
-#define SUSPEND_MS        800
-#define INTERRUPT_US      20000
-#define ATTEMPTS          10
-#define SHORT_ATTEMPTS    5
-#define ATTEMPT_PAUSE_MS  2000
-#define MESSAGE_BYTES     400
+#define CHUNK_BYTES      (64 << 10)
+#define ROOM_BYTES_MAX   (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
+#define ROOM_SHARES      4
+#define SUSPEND_MS       800
+#define INTERRUPT_US     20000
+#define ATTEMPTS         10
+#define SHORT_ATTEMPTS   5
+#define ATTEMPT_PAUSE_MS 2000
+#define MESSAGE_BYTES    400
 
 /* ---- preparing ---- */
 
@@ -86,12 +85,21 @@ bool block_snapshot_is_possible(const char *path)
 	return e == NULL;
 }
 
-/* Each snapshot takes a share of what is left, so that no number of them takes all. */
+/* Below these shares of free space a node warns, purges kept volumes, and evicts pods, by default. */
+static int64_t measure_spare(const struct disk_space *s)
+{
+	static const unsigned percents[] = { 18, 17, 15 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(percents); i++)
+		if (s->available > s->capacity / 100 * percents[i])
+			return (int64_t)(s->available - s->capacity / 100 * percents[i]);
+	return 0;
+}
+
+/* Each snapshot takes a share of what is left, so that no number of them crosses such a threshold. */
 int64_t snapshot_room_bytes(const struct disk_space *s, int64_t volume_bytes)
 {
-	const int64_t spare =
-		(int64_t)s->available - (int64_t)(s->capacity / 100 * KEPT_FREE_PERCENT);
-	const int64_t share = min(spare / ROOM_SHARES, ROOM_BYTES_MAX);
+	const int64_t share = min(measure_spare(s) / ROOM_SHARES, ROOM_BYTES_MAX);
 
 	return share < REPLICATED_BYTES_MIN ? 0 : min(share - share % CHUNK_BYTES, volume_bytes);
 }
@@ -109,8 +117,7 @@ static struct err *allocate_room(const char *dir, int64_t volume_bytes, struct b
 		return err_errno(errno, "cannot create a file in %s", dir);
 	s->room_bytes = snapshot_room_bytes(&space, volume_bytes);
 	if (s->room_bytes == 0)
-		return err_new(ERR_NO_SPACE, "a snapshot needs more than %d %% of free space in %s",
-			       KEPT_FREE_PERCENT, dir);
+		return err_new(ERR_NO_SPACE, "the disk of %s is too full for a snapshot", dir);
 	if (fallocate(*ret_fd, 0, 0, s->room_bytes) != 0)
 		return err_errno(errno, "cannot allocate space in %s", dir);
 	return NULL;
