@@ -67,6 +67,7 @@ replicated_prepare() {
 	machines_shorten_boot "$root" || return
 	# A client of NFS version 4 needs no daemon.
 	chroot "$root" systemctl --quiet mask rpcbind.{service,socket} nfs-client.target || return
+	rm -f "$root"/usr/lib/udev/rules.d/*-nfs.rules # They start a slow program for each new block device.
 	mkdir -p "$DIR/images" && install -D "$root/bin/busybox" "$DIR/box/bin/busybox" && chroot "$DIR/box" /bin/busybox --install -s /bin &&
 		"$tree/tests/lib/image.py" "$DIR/box" docker.io/library/box:1 "$DIR/images/box.tar" &&
 		install -D -t "$root/var/lib/tripod/agent/archives" "$DIR"/images/*.tar
