@@ -345,7 +345,10 @@ static struct err *snapshot_binder_reconcile(struct reconcile *rc)
 		keep_snapshot(&b);
 	else if (driver == DRIVER_UNKNOWN && rc->settings.volume_snapshots && !b.row->deleting)
 		plan_event(rc->plan, b.about, EVENT_NORMAL, "WaitingForSource",
-			   "spec.source names no bound claim and no VolumeSnapshotContent");
+			   arena_printf(a,
+					"\"%.253s\" in spec.source is no bound claim and no "
+					"VolumeSnapshotContent",
+					b.claim[0] != '\0' ? b.claim : b.content_name));
 	return NULL;
 }
 
