@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -129,6 +130,8 @@ struct err *task_freeze_begin(const struct task *t, int limit_ms, struct task_fr
 		bool in_time;
 
 		close(pair[0]);
+		/* A busy processor must not delay the thaw. */
+		sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){ 1 });
 		in_time = keep_frozen(t, pair[1], deadline_ms);
 		thaw_users(t);
 		_exit(in_time ? 0 : 1);

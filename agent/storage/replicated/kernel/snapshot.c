@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/mount.h>
@@ -254,6 +255,8 @@ static struct err *start_in_child(const struct block_snapshot *snapshots, size_t
 		struct err *e;
 
 		setsid();
+		/* Pods wait for this process, so a busy processor must not delay it. */
+		sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){ 1 });
 		e = start_snapshots(snapshots, count, limit_ms);
 		if (e != NULL)
 			err_free(fd_write(writer, BYTES_STR(e->message)));
