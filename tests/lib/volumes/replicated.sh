@@ -110,6 +110,14 @@ replicated_up_nodes() {
 outside() { # ARGUMENT...: a command of tripod on this machine, after replicated_up_nodes
 	in_vm_namespace "$BUILD/tripod" "$@" --cluster "$DIR/etc/master.json"
 }
+# For tests with many volumes. In emulation, udev's rules make the start of a volume several times slower.
+stop_udev() { # MACHINE...
+	local n
+
+	for n; do
+		on "$n" 'systemctl stop systemd-udevd-{kernel,control}.socket systemd-udevd' || return
+	done
+}
 enable_snapshots() {
 	outside settings set volumeSnapshots true && soon k get volumesnapshotclass replicated
 }
