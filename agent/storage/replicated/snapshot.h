@@ -14,7 +14,7 @@ struct block_snapshot {
 	const char *device;    /* Its path. */
 	const char *fs_type;   /* NULL: a raw device. */
 	int fd;                /* For reading, once the snapshot is taken. The caller closes it. */
-	int64_t room_bytes;
+	int64_t cow_bytes;     /* The size of its copy-on-write file. */
 };
 
 /*
@@ -22,8 +22,8 @@ struct block_snapshot {
  * earlier release has mounted, and if the kernel lacks dm-snapshot.
  */
 bool block_snapshot_is_possible(const char *path);
-/* Does the slow part. What pods overwrite later is kept in a file without a name in `room_dir`. */
-struct err *block_snapshot_prepare(struct arena *a, const char *path, const char *room_dir,
+/* Does the slow part. What pods overwrite later is kept in a file without a name in `cow_dir`. */
+struct err *block_snapshot_prepare(struct arena *a, const char *path, const char *cow_dir,
 				   struct block_snapshot *ret) MUST_CHECK;
 /*
  * Gives prepared snapshots of different volumes the same moment, as a power cut would: they lack what is

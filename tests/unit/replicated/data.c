@@ -103,7 +103,7 @@ TEST(replicated_fill, erases_an_earlier_attempt_and_writes_no_other_zeros)
 TEST(replicated_snapshot, takes_a_quarter_of_the_space_that_the_node_can_spare)
 {
 	static const struct {
-		int64_t capacity, available, volume, room; /* GiB */
+		int64_t capacity, available, volume, expected; /* GiB */
 	} cases[] = {
 		{ 100, 50, 1, 1 },    { 100, 50, 30, 8 },       { 100, 22, 30, 1 },
 		{ 1000, 178, 30, 2 }, { 1000, 162, 30, 3 },     { 100, 15, 30, 0 },
@@ -114,6 +114,6 @@ TEST(replicated_snapshot, takes_a_quarter_of_the_space_that_the_node_can_spare)
 		const struct disk_space s = { (uint64_t)(cases[i].capacity * GIB),
 					      (uint64_t)(cases[i].available * GIB) };
 
-		CHECK_INT(snapshot_room_bytes(&s, cases[i].volume * GIB), cases[i].room * GIB);
+		CHECK_INT(snapshot_cow_bytes(&s, cases[i].volume * GIB), cases[i].expected * GIB);
 	}
 }

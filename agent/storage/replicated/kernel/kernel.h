@@ -45,7 +45,7 @@ struct job_request {
 	bool is_filled; /* The record has a dataTime. */
 	/* For JOB_FILL. number and session are of the source's current copy on this node; 0 = none. */
 	struct {
-		char volume[VOLUME_NAME_MAX + 1], room_dir[PATH_MAX];
+		char volume[VOLUME_NAME_MAX + 1], cow_dir[PATH_MAX];
 		int64_t number, session;
 	} fill;
 };
@@ -168,7 +168,7 @@ struct err *top_remove(const struct kernel_volume *k) MUST_CHECK; /* With snapsh
 /* ---- snapshot.c, besides snapshot.h ---- */
 struct disk_space;
 /* What a snapshot gets of this disk; 0 = too little. Pure. */
-int64_t snapshot_room_bytes(const struct disk_space *s, int64_t volume_bytes);
+int64_t snapshot_cow_bytes(const struct disk_space *s, int64_t volume_bytes);
 
 /* ---- data_map.c ---- */
 struct err *data_map_write(const struct kernel_volume *k) MUST_CHECK; /* On a holder. */

@@ -30,8 +30,8 @@
 #include "base/os/system_clock.h"
 
 #define CHUNK_BYTES      (64 << 10)
-#define ROOM_BYTES_MAX   (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
-#define ROOM_SHARES      4
+#define COW_BYTES_MAX    (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
+#define COW_SHARES       4
 #define SUSPEND_MS       800
 #define INTERRUPT_US     20000
 #define ATTEMPTS         10
@@ -98,15 +98,15 @@ static int64_t measure_spare(const struct disk_space *s)
 }
 
 /* Each snapshot takes a share of what is left, so that no number of them crosses such a threshold. */
-int64_t snapshot_room_bytes(const struct disk_space *s, int64_t volume_bytes)
+int64_t snapshot_cow_bytes(const struct disk_space *s, int64_t volume_bytes)
 {
-	const int64_t share = min(measure_spare(s) / ROOM_SHARES, ROOM_BYTES_MAX);
+	const int64_t share = min(measure_spare(s) / COW_SHARES, COW_BYTES_MAX);
 
 	return share < REPLICATED_BYTES_MIN ? 0 : min(share - share % CHUNK_BYTES, volume_bytes);
 }
 
-static struct err *allocate_room(const char *dir, int64_t volume_bytes, struct block_snapshot *s,
-				 int *ret_fd)
+static struct err *allocate_cow_file(const char *dir, int64_t volume_bytes,
+				     struct block_snapshot *s, int *ret_fd)
 {
 	scoped_fd turn = open(REPLICATED_RUN_DIR, O_RDONLY | O_CLOEXEC);
 	struct disk_space space;
@@ -116,20 +116,20 @@ static struct err *allocate_room(const char *dir, int64_t volume_bytes, struct b
 	*ret_fd = open(dir, O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600);
 	if (*ret_fd < 0 || !disk_space_read_fd(*ret_fd, &space))
 		return err_errno(errno, "cannot create a file in %s", dir);
-	s->room_bytes = snapshot_room_bytes(&space, volume_bytes);
-	if (s->room_bytes == 0)
+	s->cow_bytes = snapshot_cow_bytes(&space, volume_bytes);
+	if (s->cow_bytes == 0)
 		return err_new(ERR_NO_SPACE, "the disk of %s is too full for a snapshot", dir);
-	if (fallocate(*ret_fd, 0, 0, s->room_bytes) != 0)
+	if (fallocate(*ret_fd, 0, 0, s->cow_bytes) != 0)
 		return err_errno(errno, "cannot allocate space in %s", dir);
 	return NULL;
 }
 
-static struct err *create_snapshot(const struct kernel_volume *k, const char *room_dir,
+static struct err *create_snapshot(const struct kernel_volume *k, const char *cow_dir,
 				   struct block_snapshot *s)
 {
 	struct mapper_table table = { "snapshot" };
 	scoped_fd lock = -1;
-	scoped_fd room = -1;
+	scoped_fd cow_file = -1;
 	scoped_fd loop = -1;
 	const char *loop_path = "";
 	struct mapper_device d;
@@ -140,8 +140,8 @@ static struct err *create_snapshot(const struct kernel_volume *k, const char *ro
 	if (!d.exists)
 		return err_new(ERR_NOT_FOUND, "the volume has stopped on this node");
 	TRY(device_measure(arena_printf(k->a, "/dev/%s", k->array), &array, &table.bytes));
-	TRY(allocate_room(room_dir, table.bytes, s, &room));
-	TRY(device_attach_loop(k->a, room, &loop_path, &loop));
+	TRY(allocate_cow_file(cow_dir, table.bytes, s, &cow_file));
+	TRY(device_attach_loop(k->a, cow_file, &loop_path, &loop));
 	table.parameters = arena_printf(k->a, "%u:%u %s N %d", major(array), minor(array),
 					loop_path, CHUNK_BYTES / 512);
 	s->name = arena_printf(k->a, SNAPSHOT_PREFIX "%s-%llu", k->id,
@@ -168,7 +168,7 @@ static struct err *flush_volume(const struct kernel_volume *k)
 	return fd >= 0 && fsync(fd) == 0 ? NULL : err_errno(errno, "cannot flush the volume");
 }
 
-struct err *block_snapshot_prepare(struct arena *a, const char *path, const char *room_dir,
+struct err *block_snapshot_prepare(struct arena *a, const char *path, const char *cow_dir,
 				   struct block_snapshot *ret)
 {
 	struct kernel_volume k;
@@ -177,7 +177,7 @@ struct err *block_snapshot_prepare(struct arena *a, const char *path, const char
 	TRY(examine_volume(a, path, ret));
 	k = kernel_volume_with_id(a, ret->id);
 	TRY(flush_volume(&k));
-	e = create_snapshot(&k, room_dir, ret);
+	e = create_snapshot(&k, cow_dir, ret);
 	if (e != NULL) {
 		fd_cleanup(&ret->fd);
 		ret->fd = -1;
@@ -317,6 +317,6 @@ struct err *block_snapshot_check(const struct block_snapshot *s)
 		return err_new(ERR_NO_SPACE,
 			       "the snapshot is lost: pods have changed more than the %lld MiB "
 			       "that it had on the agent's disk, or a disk has failed",
-			       (long long)(s->room_bytes >> 20));
+			       (long long)(s->cow_bytes >> 20));
 	return NULL;
 }
