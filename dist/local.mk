@@ -2,6 +2,7 @@
 EXTRA_DIST += .clang-format .clang-tidy LICENSE README.md quickstart examples dist/deb dist/dependencies dist/deb-scripts dist/image dist/packages dist/tripod-master.service.in dist/tripod-agent.service.in
 EXTRA_DIST += install.sh dist/release dist/release-tree dist/release-contents dist/openrc-service dist/logrotate dist/tripod.spec
 EXTRA_DIST += dist/components.py dist/repositories dist/sbom dist/security-check dist/sign dist/client dist/ansible
+EXTRA_DIST += dist/archive dist/debian-root dist/inputs.lock dist/lib dist/lock
 EXTRA_DIST += dist/develop CONTRIBUTING.md SECURITY.md $(wildcard $(srcdir)/[a-z]*/README.md)
 
 systemdsystemunitdir = $(prefix)/lib/systemd/system

@@ -9,11 +9,12 @@
 debian_archives=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)/build/debian
 debian_running=
 
+debian_site() {
+	# shellcheck disable=SC2016 # A field of apt.
+	apt-get indextargets --format '$(SITE)' 'Created-By: Packages' 'Origin: Debian' 'Label: Debian' 'Component: main' | head -n 1
+}
 debian_bootstrap() { # SUITE ROOT
-	local site
-
-	site=$(apt-get indextargets --format '$(SITE)' 'Created-By: Packages' 'Origin: Debian' 'Label: Debian' 'Component: main' | head -n 1)
-	debootstrap --variant=minbase --include=ca-certificates "$1" "$2" "$site" || return
+	debootstrap --variant=minbase --include=ca-certificates "$1" "$2" "$(debian_site)" || return
 	# Uses the mirror or proxy in the apt configuration of this machine.
 	apt-config dump | grep '^Acquire::' >"$2/etc/apt/apt.conf.d/00-machine"
 	# The directory is removed soon: packages need not reach the disk.
