@@ -1,0 +1,51 @@
+# Needs the secret RELEASE_KEY; see docs/internals/releasing.md.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  archive:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: sudo dist/archive --licences
+      - uses: actions/upload-artifact@v4
+        with:
+          name: archive-${{ matrix.runner }}
+          path: build/dist/tripod-*
+          if-no-files-found: error
+
+  publish:
+    needs: archive
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: archive-*
+          merge-multiple: true
+          path: build/archives
+      # A .deb from Debian 12 installs on Debian 12 and 13.
+      - run: sudo --preserve-env=RELEASE_KEY,ACCEPTED_FINDINGS dist/debian-root --suite bookworm .ci/release build/archives
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+          ACCEPTED_FINDINGS: ${{ vars.ACCEPTED_FINDINGS }}
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file docs/reference/releases.md build/dist/*
+        env:
+          GH_TOKEN: ${{ github.token }}
