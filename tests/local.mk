@@ -10,6 +10,9 @@ EXTRA_DIST += tests/tidy tests/field_paths tests/lint tests/mutate runtests
 thread_checks = $(filter tests/unit/base/% tests/unit/net/% tests/unit/store/check-peer% tests/unit/store/check-etcd-server% \
 	tests/unit/store/check-store-threads%, $(check_PROGRAMS))
 
+# For the tests alone, not for the code that they test.
+tests/unit/%.o: private CFLAGS += $(UNIT_CFLAGS)
+
 # A generated header that cannot be made fails only the programs that need it.
 .PHONY: generated-sources check-programs thread-check-programs extra-programs print-check-programs print-thread-check-programs print-lint-flags coverage coverage-report
 # Each of these targets is a make of its own: two at once would write the same objects, so several goals are made one after the other.

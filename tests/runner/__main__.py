@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Installs what the tests need, builds, and runs them. Run it as root: the end-to-end tests make
-network namespaces.
+network namespaces. Without arguments it runs the basic tests: all unit tests, the simulations, and
+scripts for each module, for failover and for gRPC.
 
 Each test prints "PASS name", "FAIL name: why" or "SKIP name: why". The last line counts them, and
 the exit status is 1 if one has failed. Logs are in build/test-logs. See docs/internals/testing.md.
@@ -18,6 +19,7 @@ from tests.runner.builds import BUILD, CORES, TREE
 from tests.runner.job import Pool
 from tests.runner.report import Report
 from tests.runner.scheduler import Interrupted, Scheduler
+from tests.runner.selection import Extent
 
 TOTAL_S = 4800  # Without long tests: a result is printed even if many tests hang.
 EXAMPLES = """examples:
@@ -43,15 +45,29 @@ def parse_arguments() -> argparse.Namespace:
     )
     add = parser.add_argument
     add("names", nargs="*", metavar="NAME", help="a directory of sources or tests, or of job names")
-    extent = parser.add_mutually_exclusive_group().add_argument
-    extent("--quick", action="store_true", help="rules of the tree, unit tests and a few scripts")
-    extent("--long", action="store_true", help="also the long tests, which take hours")
+    extents = parser.add_mutually_exclusive_group()
+    for extent, text in [
+        (Extent.QUICK, "rules of the tree, unit tests with sanitizers and a few scripts"),
+        (Extent.ALL, "also linters, sanitizers and the other scripts, as in continuous integration"),
+        (Extent.REST, "--all without the basic tests, whose logs stay"),
+        (Extent.LONG, "--all and the long tests, which take hours"),
+    ]:
+        extents.add_argument(f"--{extent.name.lower()}", dest="extent", action="store_const", const=extent, help=text)
     add("--filter", default="", metavar="TEXT", help="only jobs and unit tests with such a name")
     add("--coverage", action="store_true", help="count the lines and branches that the tests execute")
     add("--list", action="store_true", help="print the names of the selected jobs and run none")
     add("--scripts", type=positive, default=min(2 * CORES + 1, 12), metavar="N",
         help="end-to-end scripts at the same time (here: %(default)s)")
-    return parser.parse_intermixed_args()
+    options = parser.parse_intermixed_args()
+    if not options.extent:
+        options.extent = Extent.ALL if options.names or options.filter or options.coverage else Extent.BASIC
+    return options
+
+
+def package_options(options: argparse.Namespace, long: bool) -> list[str]:
+    if options.list or options.extent is Extent.BASIC:
+        return ["--basic-test"]
+    return ["--test", "--long"] if long else ["--test"]
 
 
 def set_environment(long: bool) -> None:
@@ -79,16 +95,14 @@ def set_environment(long: bool) -> None:
 
 
 def run(options: argparse.Namespace, report: Report) -> int:
-    long = options.long or any(map(selection.names_long_tests, options.names))
+    long = options.extent is Extent.LONG or any(map(selection.names_long_tests, options.names))
     places = {Pool.WAITING: options.scripts, Pool.COMPUTING: CORES}
     scheduler = Scheduler(report, places, math.inf if long else TOTAL_S)
     with contextlib.redirect_stdout(sys.stderr if options.list else sys.stdout):
-        scheduler.run(builds.preparation(long and not options.list))
+        scheduler.run(builds.preparation(package_options(options, long)))
     if report.counts["FAIL"]:
         return report.finish()
-    tests = selection.select(
-        catalog.all_tests(), TREE, options.names, options.filter, options.quick, options.long
-    )
+    tests = selection.select(catalog.all_tests(), TREE, options.names, options.filter, options.extent)
     if options.coverage:
         tests = catalog.with_coverage(tests)
     if options.list:
@@ -104,14 +118,14 @@ def run(options: argparse.Namespace, report: Report) -> int:
 
 def main() -> int:
     options = parse_arguments()
-    set_environment(options.long)
+    set_environment(options.extent is Extent.LONG)
     with (BUILD / "runtests.lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             print("runtests: it runs already in this tree", file=sys.stderr)
             return 2
-        if not options.list:
+        if not options.list and options.extent is not Extent.REST:
             shutil.rmtree(catalog.LOGS, ignore_errors=True)
         catalog.LOGS.mkdir(exist_ok=True)
         try:

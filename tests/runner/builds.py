@@ -14,10 +14,11 @@ BACKGROUND = 10  # Niceness of what computes, so that it does not slow the clust
 
 # -g1 has the functions and lines that reports name, and saves a fifth of the compile time. With
 # sanitizers, -Og compiles in 60% of the time of -O1. Flow-sensitive warnings are unreliable there.
-INSTRUMENTED = (
-    "CFLAGS=-Og -g1 -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized"
+HARDLY_OPTIMIZED = (
+    "-Og -g1 -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized"
     " -Wno-stringop-overflow -Wno-stringop-overread -Wno-stringop-truncation -Wno-array-bounds"
 )
+INSTRUMENTED = f"CFLAGS={HARDLY_OPTIMIZED}"
 # UBSan finds the same without code for its messages, which takes a third of the compile time.
 TRAPPING = f"{INSTRUMENTED} -fsanitize-undefined-trap-on-error"
 ADDRESS_SANITIZED = ["CC=ccache gcc", TRAPPING, "--enable-sanitize"]
@@ -42,12 +43,14 @@ def configuration(directory: str) -> list[Job]:
     if (BUILD / directory / "Makefile").exists():
         return []
     command = [str(TREE / "configure"), *OPTIONS[directory]]
-    return [Job(f"configure/{directory}", command, Kind.STEP, directory=BUILD / directory)]
+    job = Job(f"configure/{directory}", command, Kind.STEP, directory=BUILD / directory)
+    job.environment = {"CONFIG_SHELL": "/bin/sh"}  # make starts it for each file; bash is slower.
+    return [job]
 
 
-def preparation(long: bool) -> list[Job]:
+def preparation(package_options: list[str]) -> list[Job]:
     """What must be done, in this order, before make can list the test programs."""
-    jobs = [Job("packages", ["dist/packages", "--test", *(["--long"] if long else [])], Kind.STEP)]
+    jobs = [Job("packages", ["dist/packages", *package_options], Kind.STEP, limit_s=3600)]
     if not (TREE / "configure").exists():
         jobs.append(Job("autoreconf", ["autoreconf", "--install"], Kind.STEP))
     jobs += configuration("release")
@@ -85,7 +88,7 @@ def coverage_report() -> Job:
 
 def name_of(directory: str) -> str:
     """Of the job that builds test programs in this directory."""
-    return "build/simulators" if directory == "release" else f"build/{directory}"
+    return "build/release-tests" if directory == "release" else f"build/{directory}"
 
 
 def test_programs(directory: str, paths: list[str]) -> list[Job]:
@@ -93,6 +96,8 @@ def test_programs(directory: str, paths: list[str]) -> list[Job]:
     arguments = ["check-programs", "check_LIBRARIES=", f"check_PROGRAMS={' '.join(paths)}"]
     if directory == "fuzz":
         arguments.append("FUZZ_LDFLAGS=-fsanitize=fuzzer")
+    if directory == "release":
+        arguments.append(f"UNIT_CFLAGS={HARDLY_OPTIMIZED}")
     first = configuration(directory)
     job = make(name_of(directory), directory, arguments)
     job.after = [j.name for j in first]

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """All tests of the tree, and the jobs that run a selection of them."""
 import os
+import platform
 import re
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -17,6 +18,7 @@ INSTALLED_PROGRAMS = "tripod tripod-fence tripod-pause"
 # With the programs and files that scripts use beside them.
 SCRIPT_PROGRAMS = f"{INSTALLED_PROGRAMS} $(filter-out $(fuzz_programs),$(EXTRA_PROGRAMS)) dist/tripod-master.service"
 SCRIPT_LIMIT_S = 600
+BASIC_SCRIPTS = re.findall(r"^[^#\n]+$", (TREE / "tests/runner/basic-scripts").read_text(), re.M)
 # Of one unit test. At its low priority it may get less than a twentieth of a core while builds and
 # scripts run, so the limit that suits a run by hand would end tests that do not hang.
 UNIT_LIMIT_S = 900
@@ -48,6 +50,7 @@ class Test:
     subjects: list[str] = field(default_factory=list)  # Directories by which it is selected.
     program: tuple[str, str] | None = None  # Build directory and path of what must be built for it.
     is_quick: bool = False
+    is_basic: bool = False  # Part of a run without arguments.
     is_unit: bool = False  # Its program takes --filter.
     takes_any_build: bool = False  # A script that also works with instrumented programs.
 
@@ -85,6 +88,7 @@ def script_test(script: Path, top: Path, declared: dict[str, str], part: str) ->
     rows = (subjects for start, subjects in SCRIPT_SUBJECTS.items() if path.startswith(start))
     subjects = [f"tests/e2e/{path}", *next(rows, [script.parent.name])]
     test = Test(job, subjects, is_quick=declared.get("quick") == "yes")
+    test.is_basic = path in BASIC_SCRIPTS
     test.takes_any_build = "sanitized" not in declared
     if declared.get("sanitized") == "yes":
         test.program = ("asan", INSTALLED_PROGRAMS)
@@ -148,7 +152,7 @@ def declaring_directories() -> dict[str, str]:
     return found
 
 
-def unit_tests(directory: str, paths: list[str], prefix: str = "") -> list[Test]:
+def unit_tests(directory: str, paths: list[str], prefix: str) -> list[Test]:
     tests = []
     declared_in = declaring_directories()
     for path in paths:
@@ -157,9 +161,10 @@ def unit_tests(directory: str, paths: list[str], prefix: str = "") -> list[Test]
         group, program = os.path.split(path.removeprefix("tests/unit/"))
         part = program.removeprefix("check-")
         name = group if part == group else f"{group}/{part}"
-        test = program_test(f"{prefix}{directory}/{name}", directory, path, ["--time-limit", str(UNIT_LIMIT_S)])
+        test = program_test(f"{prefix}/{name}", directory, path, ["--time-limit", str(UNIT_LIMIT_S)])
         test.subjects += [name.replace("_", "/"), declared_in.get(path, "tests")]
         test.is_quick, test.is_unit = directory == "asan", True
+        test.is_basic = directory == "release"
         if os.environ.get("LONG") != "yes":
             test.job.command += ["--seed", "1"]  # The same commit gets the same verdict.
         tests.append(test)
@@ -237,7 +242,8 @@ def simulations() -> list[Test]:
             chosen = seeds(first + part * size, size)
             rows.append((f"long/sim/{name}/{part + 1}", directory, path, arguments + chosen))
     tests = [program_test(*row) for row in rows]
-    for test, (_, _, path, _) in zip(tests, rows):
+    for test, (_, directory, path, _) in zip(tests, rows):
+        test.is_basic = directory == "release" and not test.is_long
         test.subjects += ["store"] if path == SIM else ["ctrl", "sched"]
         if test.is_long:
             test.job.exclusive = frozenset(["simulator"])  # A part uses all cores.
@@ -247,6 +253,8 @@ def simulations() -> list[Test]:
 def tool_tests() -> list[Test]:
     """Of the tree and of the tests' own tools."""
     tidy = Job("tidy", ["tests/tidy"], niceness=BACKGROUND)
+    if platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
+        tidy.command.append("--optional-format")  # Later releases lack that version of clang-format.
     lint = Job("lint", ["tests/lint", "--build", str(BUILD / "release")], niceness=BACKGROUND)
     lint.after, lint.limit_s = [builds.RELEASE], 1800
     clang = builds.make("long/build/clang", "clang", ["all", "check-programs"])
@@ -260,10 +268,12 @@ def tool_tests() -> list[Test]:
 
 def all_tests() -> list[Test]:
     scripts = script_tests(TREE / "tests/e2e")
+    check_programs = builds.programs("print-check-programs")
     return [
         *tool_tests(),
-        *unit_tests("asan", builds.programs("print-check-programs")),
-        *unit_tests("tsan", builds.programs("print-thread-check-programs"), "long/"),
+        *unit_tests("release", check_programs, "unit"),
+        *unit_tests("asan", check_programs, "asan"),
+        *unit_tests("tsan", builds.programs("print-thread-check-programs"), "tsan"),
         *fuzz_tests(builds.programs("print-fuzz-programs")),
         *simulations(),
         *scripts,

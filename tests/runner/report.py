@@ -9,6 +9,7 @@ from pathlib import Path
 from tests.runner.job import Ending, Job, Kind
 
 SKIPPED = 77  # Exit status of a script that lacks something.
+SILENCE_S = 20  # After that time without output, the progress is shown.
 RESULT = re.compile(r"(PASS|FAIL|SKIP) (.*)")
 Result = tuple[str, str]  # PASS, FAIL or SKIP, and the rest of the line.
 
@@ -53,10 +54,19 @@ def own_output(lines: list[str]) -> list[str]:
     return [line[:200] for line in own if not RESULT.fullmatch(line)][-12:]
 
 
+def state_of(job: Job, lines: list[str]) -> str:
+    if job.kind is Kind.BUILD:
+        return f"{job.name} ({sum(line.startswith('  CC  ') for line in lines)} files compiled)"
+    if job.kind is Kind.STEP:
+        return f"{job.name} ({lines[-1].strip()[:80]})"
+    return job.name
+
+
 class Report:
     def __init__(self, logs: Path) -> None:
         self.logs = logs
         self.begin = time.monotonic()
+        self.last_output = self.begin
         self.counts: collections.Counter[str] = collections.Counter()
         self.tests = 0  # Results of tests, as opposed to those of builds.
         self.repeated: list[str] = []  # At the end.
@@ -66,8 +76,19 @@ class Report:
     def log_of(self, job: Job) -> Path:
         return self.logs / (job.name.replace("/", "-") + ".log")
 
+    def lines_of(self, job: Job) -> list[str]:
+        log = self.log_of(job)
+        text = log.read_bytes().decode(errors="replace") if log.exists() else ""
+        return text.removesuffix("\n").split("\n")
+
     def say(self, text: str) -> None:
-        print(f"== {text} (at {time.monotonic() - self.begin:.0f} s)", flush=True)
+        self.last_output = time.monotonic()
+        print(f"== {text} (at {self.last_output - self.begin:.0f} s)", flush=True)
+
+    def progress(self, running: list[Job], waiting: int) -> None:
+        if running and time.monotonic() - self.last_output >= SILENCE_S:
+            states = ", ".join(state_of(job, self.lines_of(job)) for job in running)
+            self.say(f"{len(self.endings)} jobs are done, {waiting} wait; running: {states}")
 
     def add(self, verdict: str, text: str) -> None:
         print(verdict, text, flush=True)
@@ -85,7 +106,7 @@ class Report:
     def ended(self, job: Job, ending: Ending) -> bool:
         """Returns whether the job has done its work; a build with a warning has."""
         log = self.log_of(job)
-        lines = log.read_bytes().decode(errors="replace").removesuffix("\n").split("\n")
+        lines = self.lines_of(job)
         results = judge(job, ending, lines)
         for verdict, text in results:
             self.add(verdict, text)
@@ -107,7 +128,8 @@ class Report:
             self.fail("runtests: no test has run")
         by_cpu = sorted(self.endings.items(), key=lambda item: -item[1].cpu_seconds)
         table = [f"{e.seconds:5.0f} {e.cpu_seconds:5.0f} {name}\n" for name, e in by_cpu]
-        (self.logs / "times").write_text("".join(["# seconds, seconds of CPU, job\n", *table]))
+        with (self.logs / "times").open("a") as file:
+            file.writelines(["# seconds, seconds of CPU, job\n", *table])
         total = sum(ending.cpu_seconds for ending in self.endings.values())
         self.say(f"done, {total:.0f} s of CPU, logs in {self.logs}")
         print("most CPU:", ", ".join(f"{name} {e.cpu_seconds:.0f} s" for name, e in by_cpu[:12]))

@@ -67,6 +67,7 @@ class Scheduler:
                 waiting = [job for job in waiting if not self.take(job)]
                 if self.runs:
                     self.wait()
+                    self.report.progress([run.job for run in self.runs.values()], len(waiting))
                 elif len(waiting) == count:
                     raise ValueError(f"{waiting[0].name} needs a job that never runs")
         finally:

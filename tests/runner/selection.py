@@ -1,9 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which tests the arguments of ./runtests mean."""
+import enum
 import os
 from pathlib import Path
 
 from tests.runner.catalog import Test
+
+
+class Extent(enum.Enum):
+    QUICK = enum.auto()
+    BASIC = enum.auto()
+    REST = enum.auto()  # ALL without BASIC.
+    ALL = enum.auto()  # Long tests only if they are named.
+    LONG = enum.auto()
+
+    def has(self, test: Test) -> bool:
+        narrow = {Extent.QUICK: test.is_quick, Extent.BASIC: test.is_basic, Extent.REST: not test.is_basic}
+        return narrow.get(self, True)
 
 
 class NoMatch(Exception):
@@ -47,16 +60,14 @@ def filtered(tests: list[Test], text: str) -> list[Test]:
 
 
 def select(
-    tests: list[Test], tree: Path, words: list[str], text: str = "", quick: bool = False,
-    long: bool = False,
+    tests: list[Test], tree: Path, words: list[str], text: str = "", extent: Extent = Extent.ALL,
 ) -> list[Test]:
-    usual = [test for test in tests if long or not test.is_long]
+    usual = [test for test in tests if extent is Extent.LONG or not test.is_long]
     chosen = usual
     if words:
         found = [named_by(word, tests if names_long_tests(word) else usual, tree) for word in words]
         chosen = list({test.job.name: test for some in found for test in some}.values())
-    if quick:
-        chosen = [test for test in chosen if test.is_quick]
+    chosen = [test for test in chosen if extent.has(test)]
     if text:
         chosen = filtered(chosen, text)
     if not chosen:
