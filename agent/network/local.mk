@@ -3,6 +3,8 @@ noinst_LIBRARIES += agent/network/libnetwork.a
 agent_network_libnetwork_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS) $(NFTABLES_CFLAGS) $(CONNTRACK_CFLAGS) $(LDNS_CFLAGS)
 # Libraries to link after agent/network/libnetwork.a.
 NETWORK_LIBS = $(NFTABLES_LIBS) $(CONNTRACK_LIBS) $(LDNS_LIBS)
+# For the functions that nft_library.c defines in place of those of libnftnl.
+AM_LDFLAGS += '-Wl,--export-dynamic-symbol=nftnl_*'
 agent_network_libnetwork_a_SOURCES = \
 	agent/edge/inherited.c \
 	agent/edge/inherited.h \
@@ -36,8 +38,14 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/network.h \
 	agent/network/nft.c \
 	agent/network/nft.h \
+	agent/network/nft_child.c \
+	agent/network/nft_child.h \
 	agent/network/nft_events.c \
 	agent/network/nft_events.h \
+	agent/network/nft_library.c \
+	agent/network/nft_library.h \
+	agent/network/nft_userdata.c \
+	agent/network/nft_userdata.h \
 	agent/network/node_rows.c \
 	agent/network/node_rows.h \
 	agent/network/pod/attach.c \
@@ -138,6 +146,7 @@ tests_unit_agent_check_network_SOURCES = \
 	tests/unit/agent/election.c \
 	tests/unit/agent/firewall_listing.c \
 	tests/unit/agent/nft.c \
+	tests/unit/agent_network/nft_child.c \
 	tests/unit/agent/policy.c \
 	tests/unit/agent/policy_wait.c \
 	tests/unit/agent/proxy.c \

@@ -3,17 +3,16 @@
  * io: runs nftables commands.
  *
  * libnftables is used instead of netlink because the encoding of intervals, concatenations and
- * verdict maps depends on the kernel. One context is reused, since a new one reads all tables
- * first.
+ * verdict maps depends on the kernel. It runs in a child process, which serves a series of transactions
+ * and ends after IDLE_MS without one.
  *
  * Notifications about the transactions of other programs are read on the same thread: before each of
  * ours, and when there are any, at most every PAUSE_MS.
  */
-#include <malloc.h>
-#include <nftables/libnftables.h>
 #include <unistd.h>
 
 #include "agent/network/nft.h"
+#include "agent/network/nft_child.h"
 #include "agent/network/proxy/conntrack.h"
 #include "base/closing.h"
 #include "base/log.h"
@@ -28,17 +27,15 @@ METRIC_COUNTER(flows_forgotten, "tripod_proxy_udp_flows_deleted_total",
 	       "UDP flows deleted because their endpoint went away");
 
 #define LOG_COMPONENT "network"
-#define MESSAGE_MAX   500
+#define IDLE_MS       5000
 #define PAUSE_MS      250
 #define RETRY_MS      3000
 /* A large table that the kernel refuses is tried less often: the pause is this many times its transaction. */
 #define RETRY_FACTOR 10
-/* Above this size the memory used for parsing is returned to the system. */
-#define LARGE_BYTES (256 * 1024)
 
 struct nft {
 	struct worker *worker;
-	struct nft_ctx *context;
+	struct nft_child child;   /* Of the worker. */
 	struct nft_events events; /* Of the worker; fd -1 = none. */
 	/* From nft_watch on. */
 	struct loop *loop;
@@ -58,6 +55,9 @@ struct nft {
 	bool sweep_is_outdated; /* The rules changed again after the wait had begun. */
 	struct loop_timer sweep_timer;
 	struct loop_job sweep_job;
+	struct loop_timer idle_timer;
+	struct loop_job stop_job;
+	enum { STOP_NONE, STOP_RUNNING } stop; /* Of the idle child. */
 	struct loop_later later;
 	struct closing closing;
 };
@@ -84,51 +84,34 @@ void nft_free(struct nft *n)
 {
 	if (n == NULL)
 		return;
-	if (n->context != NULL)
-		nft_ctx_free(n->context);
+	nft_child_stop(&n->child);
 	if (n->events.fd >= 0)
 		close(n->events.fd);
 	free(n);
 }
 
-static struct err *open_context(struct nft *n)
+static struct err *commit_text(struct nft *n, struct bytes text, struct nft_changes *changes)
 {
-	if (n->context != NULL)
-		return NULL;
-	n->context = nft_ctx_new(NFT_CTX_DEFAULT);
-	if (n->context == NULL)
-		return err_new(ERR_IO, "cannot open nftables");
-	nft_ctx_buffer_error(n->context);
-	nft_ctx_buffer_output(n->context);
-	return NULL;
-}
-
-static struct err *commit_text(struct nft *n, const char *text, struct nft_changes *changes)
-{
-	bool committed;
+	scoped_buf output = { 0 };
+	struct err *e;
 
 	if (n->events.fd >= 0)
 		nft_events_pause(&n->events, changes);
-	committed = nft_run_cmd_from_buffer(n->context, text) == 0;
+	e = nft_child_run(&n->child, text, NFT_SCOPE_OWN, &output);
 	if (n->events.fd >= 0)
-		nft_events_resume(&n->events, committed, changes);
-	return committed ? NULL
-			 : err_new(ERR_IO, "nftables: %.*s", MESSAGE_MAX,
-				   nft_ctx_get_error_buffer(n->context));
+		nft_events_resume(&n->events, e == NULL, changes);
+	return e;
 }
 
 static struct err *run_commands(struct nft *n, struct bytes commands, struct nft_changes *changes)
 {
 	const char *rest = (const char *)commands.data, *end;
 
-	TRY(open_context(n));
 	while ((end = strstr(rest, PROXY_COMMIT)) != NULL) {
-		scoped_free char *part = mem_printf("%.*s", (int)(end - rest), rest);
-
-		TRY(commit_text(n, part, changes));
+		TRY(commit_text(n, BYTES(rest, (size_t)(end - rest)), changes));
 		rest = end + strlen(PROXY_COMMIT);
 	}
-	return commit_text(n, rest, changes);
+	return commit_text(n, BYTES_STR(rest), changes);
 }
 
 struct err *nft_now(struct nft *n, struct bytes commands)
@@ -140,11 +123,7 @@ struct err *nft_now(struct nft *n, struct bytes commands)
 
 struct err *nft_list(struct nft *n, struct buf *out)
 {
-	TRY(open_context(n));
-	nft_ctx_output_set_flags(n->context, NFT_CTX_OUTPUT_TERSE);
-	TRY(nft_now(n, BYTES_STR("list ruleset")));
-	buf_add_str(out, nft_ctx_get_output_buffer(n->context));
-	return NULL;
+	return nft_child_run(&n->child, BYTES_STR("list ruleset"), NFT_SCOPE_ALL, out);
 }
 
 /* ---- restoring tables ---- */
@@ -196,7 +175,7 @@ static void on_closed(struct loop_later *later)
 
 static void close_when_idle(struct nft *n)
 {
-	if (!n->is_reading && n->sweep != SWEEP_RUNNING)
+	if (!n->is_reading && n->sweep != SWEEP_RUNNING && n->stop != STOP_RUNNING)
 		loop_later(n->loop, &n->later, on_closed);
 }
 
@@ -272,6 +251,30 @@ static void on_sweep_due(struct loop_timer *timer)
 	worker_submit(n->worker, &n->sweep_job, run_sweep, on_swept);
 }
 
+static void stop_child(struct loop_job *job)
+{
+	nft_child_stop(&container_of(job, struct nft, stop_job)->child);
+}
+
+static void on_child_stopped(struct loop_job *job)
+{
+	struct nft *n = container_of(job, struct nft, stop_job);
+
+	n->stop = STOP_NONE;
+	if (n->closing.has_begun)
+		close_when_idle(n);
+}
+
+static void on_idle(struct loop_timer *timer)
+{
+	struct nft *n = container_of(timer, struct nft, idle_timer);
+
+	if (n->stop == STOP_RUNNING)
+		return;
+	n->stop = STOP_RUNNING;
+	worker_submit(n->worker, &n->stop_job, stop_child, on_child_stopped);
+}
+
 void nft_watch(struct nft *n, struct loop *loop, struct setup *setup,
 	       void (*on_iptables)(void *data), void *data)
 {
@@ -282,6 +285,7 @@ void nft_watch(struct nft *n, struct loop *loop, struct setup *setup,
 	n->iptables = (struct owner){ .restore = on_iptables, .data = data };
 	n->watch.on_readable = on_readable;
 	loop_timer_init(&n->sweep_timer, loop, on_sweep_due);
+	loop_timer_init(&n->idle_timer, loop, on_idle);
 	loop_timer_init(&n->pause, loop, on_pause_over);
 	for (size_t i = 0; i < NFT_TABLE_COUNT; i++)
 		loop_timer_init(&n->owners[i].retry, loop, on_retry);
@@ -303,6 +307,7 @@ void nft_unwatch(struct nft *n, void (*closed)(void *data), void *data)
 	closing_begin(&n->closing, closed, data);
 	loop_unwatch_fd(&n->watch);
 	loop_timer_stop(&n->pause);
+	loop_timer_stop(&n->idle_timer);
 	loop_timer_stop(&n->sweep_timer);
 	for (size_t i = 0; i < NFT_TABLE_COUNT; i++)
 		loop_timer_stop(&n->owners[i].retry);
@@ -321,8 +326,6 @@ static void run_transaction(struct loop_job *job)
 	run->took_us = loop_now_us(job->home) - start;
 	if (run->err == NULL && run->flows.count > 0)
 		run->forgotten = conntrack_delete_stale(&run->flows);
-	if (run->commands.len > LARGE_BYTES)
-		malloc_trim(0);
 }
 
 static void on_transaction_done(struct loop_job *job)
@@ -340,6 +343,8 @@ static void on_transaction_done(struct loop_job *job)
 	} else if (run->table == NFT_TABLE_SERVICES) {
 		request_sweep(n);
 	}
+	if (n->loop != NULL && !n->closing.has_begun)
+		loop_timer_start(&n->idle_timer, IDLE_MS);
 	handle_changes(n, &run->changes);
 	run->done(run, run->err);
 }

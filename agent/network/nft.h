@@ -2,7 +2,8 @@
 /*
  * Runs nftables commands through libnftables. A text is one transaction, or several that
  * PROXY_COMMIT separates. They run sequentially on a thread of their own, since a large one takes
- * 0.2 s. Affects the network namespace of the process.
+ * 0.2 s. Affects the network namespace of the process. Of the existing tables, commands see only those
+ * whose names begin with "tripod". A crash of the library is an error like any other.
  *
  * The owner of a table is asked to write it again when another program has changed or deleted it,
  * and some time after a failed transaction.

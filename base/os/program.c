@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -76,6 +77,13 @@ static int spawn_program(struct program *p, const char *path, int input, int out
 	return code;
 }
 
+static int open_output(const struct program *p, int ends[2])
+{
+	if (p->streams == PROGRAM_DIALOG)
+		return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends);
+	return pipe2(ends, O_CLOEXEC);
+}
+
 struct err *program_start(struct program *p)
 {
 	scoped_fd input = p->input.len > 0 ? memfd_create("input", MFD_CLOEXEC)
@@ -86,9 +94,9 @@ struct err *program_start(struct program *p)
 	if (path == NULL)
 		return err_errno(errno, "cannot run %s", p->argv[0]);
 	TRY(fd_write(input, p->input));
-	if (lseek(input, 0, SEEK_SET) != 0 || pipe2(ends, O_CLOEXEC) != 0)
+	if (lseek(input, 0, SEEK_SET) != 0 || open_output(p, ends) != 0)
 		return err_errno(errno, "cannot run %s", p->argv[0]);
-	code = spawn_program(p, path, input, ends[1]);
+	code = spawn_program(p, path, p->streams == PROGRAM_DIALOG ? ends[1] : input, ends[1]);
 	close(ends[1]);
 	p->output = ends[0];
 	if (code == 0)

@@ -20,6 +20,7 @@ enum program_streams {
 	PROGRAM_QUIET,       /* Standard error is discarded. */
 	PROGRAM_VISIBLE,     /* Standard error is that of this process. */
 	PROGRAM_INTERACTIVE, /* So is standard input. */
+	PROGRAM_DIALOG,      /* As VISIBLE, but `output` is a socket that is also standard input. */
 };
 struct program {
 	const char *const *argv;  /* argv[0] is looked up by program_find. */

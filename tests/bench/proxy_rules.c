@@ -5,8 +5,9 @@
  *   ip netns add NAME; nsenter --net=/run/netns/NAME proxy-rules [SERVICES [ENDPOINTS [AFFINITY]]]
  *
  * Times to decide and to carry out: everything at once, again (a restart of the agent), one service
- * more, one endpoint replaced; and the memory of the process. Refuses to run where a table `tripod`
- * could be another's: the namespace must have no interface but lo.
+ * more, one endpoint replaced; and the memory of the process, without its child for libnftables.
+ * Refuses to run where a table `tripod` could be another's: the namespace must have no
+ * interface but lo.
  */
 #include <net/if.h>
 #include <stdio.h>
@@ -16,17 +17,12 @@
 #include "agent/network/nft.h"
 #include "api/machinery/codec/json.h"
 
-static double clock_ms(clockid_t clock)
+static double now_ms(void)
 {
 	struct timespec t;
 
-	clock_gettime(clock, &t);
+	clock_gettime(CLOCK_MONOTONIC, &t);
 	return (double)t.tv_sec * 1e3 + (double)t.tv_nsec / 1e6;
-}
-
-static double now_ms(void)
-{
-	return clock_ms(CLOCK_MONOTONIC);
 }
 
 static void check(struct err *e)
@@ -109,13 +105,13 @@ struct bench {
 
 static void carry_out(struct bench *b, const char *what, double start)
 {
-	double decided = now_ms(), cpu = clock_ms(CLOCK_PROCESS_CPUTIME_ID);
+	double decided = now_ms();
 	size_t len = b->commands.len;
 
 	buf_add_byte(&b->commands, 0);
 	check(nft_now(b->nft, BYTES(b->commands.data, len)));
-	printf("%-36s decide %7.2f ms, nftables %8.2f ms (CPU %7.2f), %8zu bytes\n", what,
-	       decided - start, now_ms() - decided, clock_ms(CLOCK_PROCESS_CPUTIME_ID) - cpu, len);
+	printf("%-36s decide %7.2f ms, nftables %8.2f ms, %8zu bytes\n", what, decided - start,
+	       now_ms() - decided, len);
 	buf_reset(&b->commands);
 }
 
