@@ -404,6 +404,8 @@ choose_links() {
 	links=${wanted:-$links}
 }
 check_targets() {
+	[ ! -e /etc/NIXOS ] || is_writable $units ||
+		die "NixOS is not supported, since Tripod installs and upgrades its own units: use a virtual machine with another Linux"
 	[ -L $current ] || [ ! -e $current ] || die "$current is not a link: move it away"
 	for file in $links/tripod $(service_files | sed 's/.* //'); do
 		! exists "$file" || is_ours "$file" || die "$file belongs to another installation: remove it first"
