@@ -13,6 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/release.h"
+
 #define COMMAND         "__nftables"
 #define MESSAGE_MAX     500
 #define ANSWER_LIMIT_S  300
@@ -95,6 +97,7 @@ __attribute__((constructor)) static void serve_if_child(int argc, char **argv)
 {
 	if (argc != 2 || strcmp(argv[1], COMMAND) != 0)
 		return;
+	release_init(); /* The library looks up the names of protocols. */
 	prctl(PR_SET_NAME, "tripod-nftables");
 	/* A failed transaction is repeated every few seconds, and its cores would fill the disk. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0 });
