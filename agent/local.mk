@@ -22,6 +22,7 @@ include agent/network/bgp/local.mk
 include agent/network/ingress/local.mk
 include agent/node/shutdown/local.mk
 include agent/pod/static/local.mk
+include agent/pod/test_pod/local.mk
 include agent/node/usage/local.mk
 
 # The wiring of a node.

@@ -40,6 +40,7 @@
 #include "agent/server/port.h"
 #include "agent/node/shutdown/shutdown.h"
 #include "agent/pod/static/static_pods.h"
+#include "agent/pod/test_pod/test_pod.h"
 #include "agent/node/usage/node_usage.h"
 #include "agent/storage/volume/flex/flex.h"
 #include "agent/storage/volume/local_path.h"
@@ -608,6 +609,7 @@ static struct err *open_server(struct machine *m)
 					      .tls = c->server_tls,
 					      .tunnel_socket = c->tunnel_socket,
 					      .network = m->network,
+					      .test_pod = m->test_pod,
 					      .traffic = find_traffic(m),
 					      .file = c->file,
 					      .cgroup = c->keys->cgroup,
@@ -669,6 +671,7 @@ static struct err *open_all(struct machine *m)
 					      .client = m->config.client,
 					      .pods = m->pods,
 					      .validate = m->config.validate_pod });
+	m->test_pod = test_pod_open(m->pods, m->network);
 	open_eviction(m);
 	m->shutdown = shutdown_open(&(struct shutdown_config){ .loop = m->config.loop,
 							       .pods = m->pods,
@@ -728,6 +731,7 @@ static void close_next(struct machine *m)
 	CLOSE_IF_OPEN(m, usage, node_usage_close);
 	CLOSE_IF_OPEN(m, shutdown, shutdown_close);
 	CLOSE_IF_OPEN(m, eviction, eviction_close);
+	CLOSE_IF_OPEN(m, test_pod, test_pod_close);
 	CLOSE_IF_OPEN(m, static_pods, static_pods_close);
 	CLOSE_IF_OPEN(m, pods, agent_pods_close);
 	CLOSE_IF_OPEN(m, local_paths, local_paths_close);

@@ -40,6 +40,7 @@ struct machine {
 	struct devices *devices;
 	struct pods *pods;
 	struct static_pods *static_pods;
+	struct test_pod *test_pod;
 	struct eviction *eviction;
 	struct shutdown *shutdown;
 	struct node_usage *usage;

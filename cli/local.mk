@@ -41,6 +41,7 @@ cli_libcli_a_SOURCES = \
 	cli/check/check.h \
 	cli/check/check_cluster.c \
 	cli/check/check_node.c \
+	cli/check/check_test_pod.c \
 	cli/check/check_volumes.c \
 	cli/cis/access.c \
 	cli/cis/controls.tbl \

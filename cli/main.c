@@ -14,11 +14,13 @@
 #include "agent/storage/volume/volume_job.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "api/machinery/tripod/helm_chart.h"
+#include "api/machinery/tripod/test_pod.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/log.h"
 #include "base/os/system_clock.h"
 #include "base/release.h"
 #include "workers/diagnosis/examine.h"
+#include "workers/diagnosis/test_container.h"
 #include "lab/drill/lease_holder.h"
 #include "cli/grammar/grammar.h"
 #include "workers/acme/worker.h"
@@ -163,6 +165,7 @@ static const struct hidden_command {
 	{ VOLUME_JOB_COMMAND, 1, 4, 4, volume_job_main },
 	{ REPLICATED_JOB_COMMAND, 1, 0, 0, replicated_job_main },
 	{ DIAGNOSIS_COMMAND, 1, 0, 0, examine_main },
+	{ TEST_POD_COMMAND, 1, 0, 1, test_container_main },
 	{ VOLUME_TASK_COMMAND, 1, 0, 0, run_volume_task },
 	{ HELM_JOB_COMMAND, 1, 1, INT_MAX, helm_job_main },
 	{ ACME_ORDER_COMMAND, 1, 2, 2, acme_order_main },

@@ -24,6 +24,8 @@ cli_libcli_a_SOURCES += \
 	workers/diagnosis/machine/tests.h \
 	workers/diagnosis/pods.c \
 	workers/diagnosis/probes.c \
+	workers/diagnosis/test_container.c \
+	workers/diagnosis/test_container.h \
 	workers/helm/job.c \
 	workers/helm/job.h \
 	workers/helm/recovery.c \

@@ -355,8 +355,9 @@ void agent_pods_close(struct pods *p, void (*closed)(void *data), void *data)
  * so that their replacements are admitted (as in kubelet's podManager). */
 static bool counts_for_admission(const struct pod_worker *w)
 {
-	return pod_worker_is(w, WORKER_MANAGING) && !pod_object_is(w, OBJECT_DELETED) &&
-	       w->record.stage != POD_STAGE_CLEARED && !pod_is_finished(&w->tree->pod, &w->record);
+	return !w->is_test && pod_worker_is(w, WORKER_MANAGING) &&
+	       !pod_object_is(w, OBJECT_DELETED) && w->record.stage != POD_STAGE_CLEARED &&
+	       !pod_is_finished(&w->tree->pod, &w->record);
 }
 
 const struct value **pods_admitted(struct pods *p, const struct pod_worker *but, struct arena *a,
@@ -466,6 +467,8 @@ static void admit_pod(struct pods *p, struct pod_worker *w)
 	const struct value *node = p->node.type == VALUE_OBJECT ? &p->node : NULL;
 	size_t count;
 
+	if (w->is_test) /* It runs on a full node too, and must preempt no pod. */
+		return;
 	others = pods_admitted(p, w, &a, &count);
 	if (p->refuses)
 		refusal =
@@ -812,7 +815,8 @@ void agent_pods_each(struct pods *p, void (*fn)(void *data, const struct pod_con
 	scoped_free struct pod_worker **list = copy_workers(p, &count);
 
 	for (size_t i = 0; i < count; i++)
-		for (size_t k = 0; k < list[i]->record.count && !list[i]->is_placeholder; k++) {
+		for (size_t k = 0; k < list[i]->record.count && pod_worker_is_listed(list[i]);
+		     k++) {
 			scoped_arena a = { 0 };
 			struct pod_container_view view;
 
@@ -833,7 +837,7 @@ void agent_pods_each_pod(struct pods *p,
 	for (size_t i = 0; i < count; i++) {
 		scoped_arena a = { 0 };
 
-		if (!list[i]->is_placeholder)
+		if (pod_worker_is_listed(list[i]))
 			fn(data, &list[i]->tree->pod, report_status(list[i]),
 			   pod_cgroup(&a, list[i]));
 	}

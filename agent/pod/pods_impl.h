@@ -160,6 +160,8 @@ struct pod_worker {
 	struct list cleanups;      /* Exited instances that are being cleaned up. */
 	bool changed;              /* The record must be saved and the status reported. */
 	bool is_static;            /* See agent_pod_is_static(). */
+	bool is_test;              /* The test pod: it has no events, and is in no list. */
+	char *flow_error;          /* Of the last operation on volumes or sandbox, or NULL. */
 	char *mirror_uid;          /* NULL = none. */
 	bool has_dir;              /* The pod's directory exists. */
 	int64_t grace_s;           /* Grace period of an eviction; -1 = the pod's own. */
@@ -177,6 +179,12 @@ static inline bool pod_worker_is(const struct pod_worker *w, enum worker_state s
 static inline bool pod_object_is(const struct pod_worker *w, enum object_state state)
 {
 	return sm_state(&w->object) == (int)state;
+}
+
+/* Whether other modules see the pod. */
+static inline bool pod_worker_is_listed(const struct pod_worker *w)
+{
+	return !w->is_placeholder && !w->is_test;
 }
 
 /* ---- worker.c ---- */

@@ -163,7 +163,7 @@ void agent_pods_each_assigned(struct pods *p,
 	MAP_FOR(struct pod_worker, w, &p->workers) {
 		const struct value *interim = &w->report->interim;
 
-		if (!w->is_placeholder && !pod_object_is(w, OBJECT_DELETED))
+		if (pod_worker_is_listed(w) && !pod_object_is(w, OBJECT_DELETED))
 			fn(data, &w->tree->pod,
 			   interim->type != VALUE_NULL ? interim : report_status(w));
 	}

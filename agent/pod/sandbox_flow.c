@@ -191,6 +191,7 @@ static void finish_flow(struct sandbox_flow *f, struct err *e)
 	struct pod_worker *w = f->w;
 
 	w->record.busy = false;
+	record_set(&w->flow_error, e != NULL ? e->message : NULL);
 	if (!pod_worker_closing(w)) {
 		if (e != NULL) {
 			report_failure(f, e);

@@ -19,6 +19,7 @@
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/test_pod.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/os/directory.h"
@@ -125,7 +126,7 @@ void pod_worker_event(struct pod_worker *w, const struct pod_container *c, const
 	};
 	va_list args;
 
-	if (w->is_placeholder)
+	if (w->is_placeholder || w->is_test)
 		return;
 	va_start(args, fmt);
 	vsnprintf(message, sizeof(message), fmt, args);
@@ -186,6 +187,7 @@ static void free_worker(struct pod_worker *w)
 	free(w->ns);
 	free(w->name);
 	free(w->mirror_uid);
+	free(w->flow_error);
 	free(w);
 	if (successor != NULL && !p->closing.has_begun)
 		pods_add(p, successor, has_remains);
@@ -302,6 +304,7 @@ struct pod_worker *pod_worker_new(struct pods *p, struct pod_tree *tree, enum ob
 	w->name = copy_member(tree, "metadata.name");
 	w->family = object_family(tree->stored);
 	w->is_static = agent_pod_is_static(&tree->pod);
+	w->is_test = strcmp(w->uid, TEST_POD_UID) == 0;
 	pod_cgroup_choose(w);
 	w->grace_s = -1;
 	list_init(&w->cleanups);

@@ -30,6 +30,7 @@ struct agent_server_config {
 	struct local_paths *local_paths; /* NULL: this node has no local volumes. */
 	struct worker *counter; /* Thread for counting the files of pods; NULL = the loop's pool. */
 	struct network *network;              /* NULL: there is no /diagnosis. */
+	struct test_pod *test_pod;            /* For /diagnosis. */
 	const char *file;                     /* The agent's configuration. */
 	const struct traffic_totals *traffic; /* NULL = none. */
 	const char *node_name;

@@ -232,6 +232,7 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/proxy_health.c \
 	api/machinery/tripod/proxy_health.h \
 	api/machinery/tripod/traffic.c \
+	api/machinery/tripod/test_pod.h \
 	api/machinery/tripod/traffic.h \
 	api/machinery/tripod/registries.h \
 	api/machinery/tripod/node_tunnel.h \

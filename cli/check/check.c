@@ -2,11 +2,14 @@
 /* io: `tripod check` prints what prevents or endangers the operation of a machine, and what to do. */
 #include "cli/check/check.h"
 
+#include "api/machinery/tripod/test_pod.h"
 #include "cli/cis/survey.h"
 #include "cli/grammar/call.h"
 #include "cli/host/options.h"
 #include "daemon/client/terminal.h"
 #include "cli/output/listing.h"
+
+#define WITHOUT_MASTER_MS 5000 /* New pods may wait for a master. */
 
 static void print_findings(struct check *c, bool json)
 {
@@ -40,6 +43,9 @@ static int report_health(struct check *c, bool json)
 	scoped_err struct err *fetch_error = check_fetch_node(c);
 
 	check_machine(c);
+	/* After an error, the pod would only wait for the same cause. */
+	if (c->agent != NULL && find_worst(c) != FINDING_ERROR && check_is_running(c->agent_file))
+		check_test_pod(c, fetch_error == NULL ? TEST_POD_LIMIT_MS : WITHOUT_MASTER_MS);
 	check_certificates(c);
 	check_masters(c);
 	check_node(c, fetch_error);

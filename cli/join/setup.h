@@ -53,7 +53,7 @@ struct err *setup_write_configs(struct installation *m, const struct setup *s,
 void setup_warn_unused(const char *option, const char *given, const char *present);
 /* Marks the node of a master as `control-plane`, which kubectl shows as its role. */
 struct err *setup_label_node(struct installation *m) MUST_CHECK;
-/* Completes "the node is" after its agent has started. CONFLICT: pods cannot start. */
+/* Completes "the node is" after a run of the test pod. CONFLICT: pods cannot start. */
 struct err *setup_node_state(struct installation *m, const struct setup *s,
 			     const char **ret) MUST_CHECK;
 /* Checks --external-ip and --runtime before anything is written. */

@@ -91,6 +91,28 @@ struct err *setup_check_machine(struct installation *m, const struct setup *s,
 	return e;
 }
 
+static enum finding_level run_test_pod(const struct installation *m,
+				       const struct config_agent *agent, const char **ret_state)
+{
+	struct check c = { .agent = agent };
+	enum finding_level level;
+
+	check_test_pod(&c, (uint64_t)m->ready_s * 1000);
+	level = c.count > 0 ? c.findings[0].level : FINDING_OK;
+	if (c.count > 0 && level == FINDING_OK)
+		progress("%s", c.findings[0].text);
+	print_findings(&c, FINDING_WARNING);
+	arena_deinit(&c.arena);
+	if (level == FINDING_ERROR)
+		*ret_state = "registered, but starts no pods";
+	else if (config_is_external(agent->cni))
+		*ret_state = "registered, and Ready once a network provider runs on it";
+	else
+		*ret_state =
+			level == FINDING_OK ? "ready" : "ready, but its test pod has not passed";
+	return level;
+}
+
 struct err *setup_node_state(struct installation *m, const struct setup *s, const char **ret)
 {
 	struct config_agent agent;
@@ -103,10 +125,10 @@ struct err *setup_node_state(struct installation *m, const struct setup *s, cons
 	agent.service_cidr = NULL; /* An overlap with that range leaves the node Ready. */
 	check_preflight(&c);
 	failed = print_findings(&c, FINDING_ERROR);
-	*ret = failed ? "registered, but not Ready"
-	       : config_is_external(agent.cni)
-		       ? "registered, and Ready once a network provider runs on it"
-		       : "ready";
+	if (failed)
+		*ret = "registered, but not Ready";
+	else
+		failed = run_test_pod(m, &agent, ret) == FINDING_ERROR;
 	config_agent_deinit(&agent);
 	arena_deinit(&c.arena);
 	if (!failed || s->ignore_checks)

@@ -11,6 +11,7 @@
 
 #include "api/machinery/tripod/acme.h"
 #include "api/machinery/tripod/helm_chart.h"
+#include "api/machinery/tripod/test_pod.h"
 #include "base/array.h"
 #include "base/os/program.h"
 #include "base/release.h"
@@ -29,6 +30,7 @@ static const struct builtin {
 	{ HELM_IMAGE, "helm", HELM_JOB_COMMAND,
 	  "install a statically linked helm 4 as /usr/local/bin/helm on every node" },
 	{ LEASE_HOLDER_IMAGE, NULL, LEASE_HOLDER_COMMAND },
+	{ TEST_POD_IMAGE, NULL, TEST_POD_COMMAND },
 	{ ACME_IMAGE, "lego", ACME_ORDER_COMMAND, ACME_LEGO_ADVICE, .needs_curl = true },
 };
 
@@ -103,7 +105,7 @@ struct err *image_builtin_make(const char *name, const char *dir, const bool *ca
 			       char digest[IMAGE_DIGEST_MAX], char manifest[IMAGE_DIGEST_MAX])
 {
 	const struct builtin *b = &builtins[__builtin_ctz(image_builtin_bit(name))];
-	scoped_free char *file = mem_printf("%s/builtin-%s.tar", dir, b->program ?: "tripod");
+	scoped_free char *file = mem_printf("%s/tmp/builtin%s.tar", dir, b->command);
 	struct image_archive_entry *entries;
 	scoped_arena a = { 0 };
 	size_t count;
