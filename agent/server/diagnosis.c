@@ -2,7 +2,7 @@
 /*
  * wiring: POST /diagnosis, for `tripod doctor` (docs/internals/doctor.md). [fields: unchecked]
  *
- *   check the addresses -> WAITING for the probe pod -> RUNNING a process -> its output
+ *   check the addresses -> WAITING for the probe pod and the test pod -> RUNNING a process -> its output
  *
  * The process (workers/diagnosis/) may hang on a disk without harm to the agent.
  */
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/network/network.h"
+#include "agent/pod/test_pod/test_pod.h"
 #include "agent/server/probe_pod.h"
 #include "agent/server/kubelet_config.h"
 #include "api/machinery/codec/json.h"
@@ -23,6 +24,7 @@
 
 #define POLL_MS      20
 #define POD_MS       10000
+#define TEST_POD_MS  4000 /* A later examination gets the report of a longer run. */
 #define PROCESS_MS   15000
 #define OUTPUT_BYTES ((size_t)4 << 20)
 
@@ -83,6 +85,21 @@ static struct err *start_process(struct diagnosis *d, int netns)
 	return NULL;
 }
 
+/* Returns false while the examination waits for the report. */
+static bool add_test_report(struct diagnosis *d)
+{
+	scoped_arena a = { 0 };
+	struct value report;
+
+	if (!value_true(value_path(&d->input, "request.testPod")))
+		return true;
+	if (!test_pod_poll(d->server->config.test_pod, &a, &report) &&
+	    loop_now_ms(d->server->config.loop) < d->begun_ms + TEST_POD_MS)
+		return false;
+	value_set(&d->x->arena, &d->input, "testPod", value_copy_deep(&d->x->arena, &report));
+	return true;
+}
+
 static struct err *await_pod(struct diagnosis *d)
 {
 	struct value pod = value_object();
@@ -97,6 +114,10 @@ static struct err *await_pod(struct diagnosis *d)
 			return NULL;
 		}
 		value_set_str(&d->x->arena, &pod, "problem", "the CNI plugins take too long");
+	}
+	if (!add_test_report(d)) {
+		loop_timer_start(&d->timer, POLL_MS);
+		return NULL;
 	}
 	value_set(&d->x->arena, &d->input, "pod", pod);
 	return start_process(d, netns);

@@ -81,6 +81,11 @@ static struct value bound_clock(struct arena *a, const struct request_job *job)
 		{ "mostMs", value_int(judge_number(&job->reply, "begunMs") - job->begun_ms) });
 }
 
+static bool is_tested(const struct examination *x, const struct value *machine)
+{
+	return x->tested != NULL && value_is(value_get(machine, "name"), x->tested);
+}
+
 static void ask_for_facts(const struct examination *x, struct value *machines)
 {
 	struct request_job *jobs = arena_alloc(x->a, machines->len * sizeof(*jobs));
@@ -88,10 +93,12 @@ static void ask_for_facts(const struct examination *x, struct value *machines)
 	const bool is_brief = x->depth == HEALTH_WATCH || x->is_passive;
 
 	for (size_t i = 0; i < value_item_count(machines); i++)
-		jobs[i] = ask_machine(x, value_item(machines, i),
-				      OBJECT_OF(x->a, { "logs", value_bool(x->with_logs) },
-						{ "brief", value_bool(is_brief) },
-						{ "passive", value_bool(x->is_passive) }));
+		jobs[i] = ask_machine(
+			x, value_item(machines, i),
+			OBJECT_OF(x->a, { "logs", value_bool(x->with_logs) },
+				  { "brief", value_bool(is_brief) },
+				  { "testPod", value_bool(is_tested(x, value_item(machines, i))) },
+				  { "passive", value_bool(x->is_passive) }));
 	request_api_all(jobs, machines->len, x->a);
 	for (size_t i = 0; i < value_item_count(machines); i++) {
 		struct value *m = value_item(machines, i), *reply = &jobs[i].reply;

@@ -12,8 +12,9 @@ struct examination {
 	enum health_depth depth;
 	const struct value *wanted; /* Names of nodes; NULL or empty: all. */
 	bool with_logs;
-	int64_t keep_ms; /* How long the agents should keep their probe pods; 0: a minute. */
-	bool is_passive; /* The machines leave out the tests that write to their disks. */
+	int64_t keep_ms;    /* How long the agents should keep their probe pods; 0: a minute. */
+	bool is_passive;    /* The machines leave out the tests that write to their disks. */
+	const char *tested; /* The node that runs its test pod; NULL = none. */
 };
 /* Adds `machines` and `leftOut` to facts that have `objects`. Blocks for up to 40 s. */
 void examination_run(const struct examination *x, struct value *facts);

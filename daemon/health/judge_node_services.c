@@ -5,6 +5,7 @@
  */
 #include "api/machinery/tripod/proxy_health.h"
 #include "base/ip.h"
+#include "api/machinery/tripod/test_pod.h"
 #include "daemon/health/judge_firewall.h"
 
 static bool has_result(const struct value *probe, const char *result)
@@ -397,6 +398,34 @@ static void judge_way_to_proxy(struct judge *j, const char *from, const struct v
 	      advice);
 }
 
+/*
+ * A fault that the probes show has its finding already. A second one would count as new after an upgrade
+ * from a release without a test pod. [fields: unchecked]
+ */
+static bool is_shown_by_probes(const struct value *m, const char *outcome)
+{
+	if (value_path(m, "pod.problem") != NULL)
+		return true;
+	return strcmp(outcome, TEST_POD_NO_SERVICE) == 0 &&
+	       (judge_probe_failed(judge_find_probe(m, "dns", "")) ||
+		judge_probe_failed(judge_find_probe(m, "tcp", HEALTH_API_SERVICE)));
+}
+
+static void judge_test_pod(struct judge *j, const char *name, const struct value *m)
+{
+	const char *outcome = judge_text(j, m, "testPod.outcome"),
+		   *advice = judge_text(j, m, "testPod.advice"),
+		   *text = judge_text(j, m, "testPod.text");
+
+	if (outcome[0] == '\0' || strcmp(outcome, TEST_POD_PASSED) == 0)
+		return;
+	if (strcmp(outcome, TEST_POD_RUNNING) == 0)
+		JUDGE(j, TestPodFails, SKIPPED, name, "its test pod has not ended", advice, text);
+	else if (!is_shown_by_probes(m, outcome))
+		JUDGE(j, TestPodFails, ERROR, name, "its test pod fails", advice, text,
+		      .part = outcome);
+}
+
 void judge_node_services(struct judge *j)
 {
 	if (health_has_ingresses(j->a, j->facts))
@@ -405,6 +434,7 @@ void judge_node_services(struct judge *j)
 	VALUE_FOR(m, value_get(j->facts, "machines")) {
 		const char *name = judge_text(j, m, "name");
 
+		judge_test_pod(j, name, m);
 		if (judge_is_unfit(j, name))
 			continue;
 		if (judge_cluster_services(j, name, m))

@@ -231,7 +231,9 @@ static void run_examination(struct health_monitor *m, uint64_t ticket, const cha
 	const struct value wanted = choose_nodes(&a, &facts, machine);
 	struct findings found;
 
-	ask_agents(m, (struct examination){ &a, .depth = HEALTH_ROLLOUT, .wanted = &wanted },
+	ask_agents(m,
+		   (struct examination){ &a, .depth = HEALTH_ROLLOUT, .wanted = &wanted,
+					 .tested = machine },
 		   &facts);
 	found = health_judge(&a, &facts);
 	pthread_mutex_lock(&m->lock);

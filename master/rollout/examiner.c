@@ -27,11 +27,13 @@ static bool counts_against(const struct finding *f, const struct rollout_machine
 	return finding_stops_rollout(f) && concerns_machine(f, m);
 }
 
-/* The agent has not been asked, or has not answered, so any other fault would be unseen. */
+/* The agent has not been asked, or has not answered in full, so a fault could be unseen. */
 static bool is_gap(const struct finding *f, const struct rollout_machine *m)
 {
 	if (f->check == CHECK_NodeNotExamined)
 		return f->where[0] == '\0';
+	if (f->check == CHECK_TestPodFails)
+		return f->level == FINDING_SKIPPED && concerns_machine(f, m);
 	if (f->check == CHECK_APIRefuses || f->check == CHECK_NodeUnreachable)
 		return m->node[0] != '\0' && strcmp(f->where, m->node) == 0;
 	return false;

@@ -302,6 +302,7 @@ static struct value describe_machine(struct arena *a, const struct value *input)
 	}
 	check_deinit(&c);
 	value_take(a, &facts, input, "pod");
+	value_take(a, &facts, input, "testPod");
 	value_take(a, &facts, input, "ingressPort");
 	value_take(a, &facts, input, "begunMs");
 	value_set(a, &facts, "endedMs", value_int(system_wall_ms()));

@@ -313,6 +313,14 @@ static const struct health_case cases[] = {
 		  "advice: x}]"),
 	  "error program a" },
 	{ MACHINE("pod: {problem: x}"), "error pod network a" },
+	{ MACHINE("testPod: {outcome: Passed}"), "" },
+	{ MACHINE("testPod: {outcome: Running, advice: x}"), "skipped test pod a" },
+	{ MACHINE("testPod: {outcome: NotStarted, text: no keyring, advice: x}"),
+	  "error test pod a", "no keyring" },
+	{ MACHINE("testPod: {outcome: NotStarted}, pod: {problem: x}"), "error pod network a" },
+	{ PROBED("testPod: {outcome: NoService, advice: x}, ", PROBE("dns", "", "ok")),
+	  "error test pod a" },
+	{ PROBED("testPod: {outcome: NoService}, ", PROBE("dns", "", "timeout")), "error DNS a" },
 	{ MACHINE("probes: [{type: dns, target: '', result: timeout}, {type: zone, target: "
 		  "., "
 		  "result: timeout}]"),

@@ -647,6 +647,8 @@ TEST(reboots, which_findings_count)
 		{ "n", CHECK_PodNetworkNotProbed, FINDING_SKIPPED, false, false },
 		{ "n", CHECK_NodeNotExamined, FINDING_SKIPPED, true, false },
 		{ "", CHECK_NodeNotExamined, FINDING_SKIPPED, false, true },
+		{ "n", CHECK_TestPodFails, FINDING_ERROR, true, false },
+		{ "n", CHECK_TestPodFails, FINDING_SKIPPED, false, true },
 		{ "n", CHECK_APIRefuses, FINDING_ERROR, false, true },
 		{ "other", CHECK_APIRefuses, FINDING_ERROR, false, false },
 		{ "n", CHECK_NodeUnreachable, FINDING_ERROR, true, true },
