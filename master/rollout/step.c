@@ -97,10 +97,8 @@ const char *step_find_obstacle(const struct step *s, const struct rollout_machin
 	/* An agent holds no vote and its pods keep running, so it restarts while a member is down. */
 	const bool needs_members =
 		kind != ROLLOUT_RESTART || (m->member[0] != '\0' && !m->spares_member);
-	const char *why = NULL;
+	const char *why = find_relapse(s);
 
-	if (kind != ROLLOUT_UPGRADE)
-		why = find_relapse(s);
 	if (why == NULL && needs_members)
 		why = find_missing_member(s);
 	if (why == NULL && kind == ROLLOUT_REBOOT)
@@ -369,7 +367,7 @@ static const char *find_hold(const struct step *s, const char *owner)
 	if (owner[0] != '\0' && strcmp(owner, rollout_owner(s->plan)) != 0)
 		return arena_printf(s->a, "the machines are busy with %s", owner);
 	if (s->plan->kind == ROLLOUT_UPGRADE && !rollout_is_changing(s->plan))
-		return find_missing_member(s);
+		return find_missing_member(s) ?: find_relapse(s);
 	return NULL;
 }
 

@@ -393,6 +393,21 @@ TEST(rollout_upgrade, stops_after_an_hour_without_a_master_or_the_witness)
 	}
 }
 
+TEST(rollout_upgrade, a_node_that_fails_after_its_turn_holds_up_the_others)
+{
+	scoped_cluster c = start_upgrade();
+
+	for (int tick = 0; tick < TICKS_MAX && !c.machines[3].is_new; tick++)
+		run_tick(&c);
+	cut_power(&c, 8, 2 * TICKS_MAX);
+	run_until(&c, PLAN(STOPPED));
+	CHECK_STR(c.plan->message, "x is not ready");
+	CHECK_STR(c.trials, "bwax");
+	c.machines[3].off_ticks = 0;
+	CHECK(send_request(&c, rollout_resume));
+	check_completes(&c);
+}
+
 TEST(rollout_upgrade, a_master_that_flaps_stops_it)
 {
 	scoped_cluster c = start_upgrade();
