@@ -20,7 +20,7 @@ describe_progress() { # LOG
 		sources=$(cd "$tree" && find . -path ./build -prune -o -path ./tests -prune -o -name '*.c' -print | wc -l)
 		echo "compiled $compiled of about $(((sources + 99) / 100 * 100)) files"
 	else
-		tail -n 1 "$1" | tr -d '\r' | cut -c -100
+		tail -n 1 "$1" | tr -d '\r' | cut -c -100 | grep . || echo 'still running'
 	fi
 }
 # Until it is killed, or the script has ended. sleep must not keep a pipe or the lock on descriptor 9 open.
