@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <sys/mman.h>
 
+#include "agent/runtime/cgroup.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
+#include "base/os/program.h"
 #include "cli/check/check.h"
 #include "cli/join/setup.h"
 #include "daemon/client/terminal.h"
@@ -51,6 +53,22 @@ static struct err *load_planned(struct value config, struct config *ret_master,
 	return renamed;
 }
 
+/* The agent's service would start them too, but only after the tests. */
+static void start_openrc_cgroups(const struct installation *m)
+{
+	static const char *const argv[] = { "rc-service", "cgroups", "start", NULL };
+	struct cgroup_layout layout;
+	scoped_err struct err *absence = cgroup_layout_read(&layout);
+	scoped_err struct err *e = NULL;
+
+	if (absence == NULL)
+		return;
+	progress("starting the service cgroups");
+	e = program_check(argv, (uint64_t)m->ready_s * 1000);
+	if (e != NULL)
+		progress("warning: %s", e->message);
+}
+
 static struct err *check_plan(struct installation *m, const struct setup *s,
 			      const struct setup_cluster *cluster, struct check *c)
 {
@@ -67,6 +85,8 @@ static struct err *check_plan(struct installation *m, const struct setup *s,
 		TRY(load_planned(setup_describe_agent(m, s, cluster), NULL, agent));
 		c->agent = agent;
 	}
+	if (s->node && m->manager == MANAGER_OPENRC)
+		start_openrc_cgroups(m);
 	check_machine(c);
 	if (!print_findings(c, FINDING_WARNING) || s->ignore_checks)
 		return NULL;

@@ -46,9 +46,15 @@ static struct preflight_result test_cgroups(struct arena *a, const struct prefli
 		"enable the controllers cpu, memory and pids: remove 'cgroup_disable' from the "
 		"kernel's command line, or on Raspberry Pi OS add 'cgroup_enable=memory' to "
 		"/boot/firmware/cmdline.txt, and reboot";
-	struct cgroup_layout layout;
+	struct cgroup_layout layout = { 0 };
 	scoped_err struct err *e = cgroup_layout_read(&layout);
 
+	if (e != NULL && layout.v1_count == 0 && layout.unified[0] == '\0')
+		return (struct preflight_result){
+			PREFLIGHT_FAILED, "no control groups are mounted",
+			"with OpenRC, run 'rc-service cgroups start'; otherwise mount cgroup2 at "
+			"/sys/fs/cgroup, also in /etc/fstab"
+		};
 	if (e == NULL)
 		e = cgroup_check_controllers(&layout);
 	if (e == NULL && geteuid() == 0) {
@@ -203,11 +209,22 @@ static struct preflight_result test_ranges(struct arena *a, const struct preflig
 
 /* ---- SELinux ---- */
 
+static struct preflight_result test_container_types(struct arena *a)
+{
+	if (!selinux_host_lacks_container_types(a))
+		return (struct preflight_result){ .verdict = PREFLIGHT_NOT_NEEDED };
+	return (struct preflight_result){
+		PREFLIGHT_DOUBTFUL,
+		"the policy lacks the types for containers, which pods with seLinuxOptions need",
+		"install the package container-selinux (docs/reference/nodes.md#selinux)"
+	};
+}
+
 /* Only doubtful: an administrator may have written other rules. */
 static struct preflight_result test_selinux(struct arena *a, const struct preflight_node *n)
 {
 	if (!selinux_host_needs_module(a))
-		return (struct preflight_result){ .verdict = PREFLIGHT_NOT_NEEDED };
+		return test_container_types(a);
 	return (struct preflight_result){
 		PREFLIGHT_DOUBTFUL,
 		"is enforcing without Tripod's module, so runc and "

@@ -49,6 +49,23 @@ struct selinux_policy selinux_host_policy(struct arena *a)
 	return selinux_policy_read(a, BYTES_STR(file_read_text(a, path, TEXT_MAX)));
 }
 
+/* The kernel validates what is written to this file. Other errors say nothing about the label. */
+static bool is_unknown_label(const char *label)
+{
+	scoped_fd fd = open("/sys/fs/selinux/context", O_RDWR | O_CLOEXEC);
+
+	return fd >= 0 && write(fd, label, strlen(label) + 1) < 0 && errno == EINVAL;
+}
+
+bool selinux_host_lacks_container_types(struct arena *a)
+{
+	const struct selinux_policy policy = selinux_host_policy(a);
+
+	if (policy.process[0] == '\0')
+		return access("/sys/fs/selinux/enforce", F_OK) == 0;
+	return is_unknown_label(policy.process) || is_unknown_label(policy.file);
+}
+
 /* ---- labels of files ---- */
 
 static bool has_label(const char *path, const char *label)

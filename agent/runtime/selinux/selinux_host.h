@@ -7,6 +7,8 @@
 
 /* Both labels are "" where SELinux is off. */
 struct selinux_policy selinux_host_policy(struct arena *a);
+/* SELinux is on, but the policy names no labels for containers, or the kernel does not know them. */
+bool selinux_host_lacks_container_types(struct arena *a);
 /* Debian's policy is enforced, and this program lacks the label of dist/tripod.cil. */
 bool selinux_host_needs_module(struct arena *a);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io: checks of `tripod check` that need no other machine. Nothing is changed; a probe file is removed. */
+/* io: checks of `tripod check` that need no other machine. They leave only modules and a profile loaded. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -12,6 +12,7 @@
 
 #include "agent/network/nft.h"
 #include "agent/network/proxy/health_ports.h"
+#include "agent/node/preflight/operations.h"
 #include "agent/node/preflight/preflight.h"
 #include "agent/runtime/cri/cri.h"
 #include "agent/storage/replicated/replicated.h"
@@ -99,6 +100,40 @@ static void check_features(struct check *c)
 	}
 	if (missing == 0)
 		check_add(c, FINDING_OK, "kernel feature", "", "all are available");
+}
+
+/* A running agent reports the failures of its own operations. */
+static bool may_try_operations(const struct check *c)
+{
+	return !c->is_for_agent && !c->is_passive && geteuid() == 0;
+}
+
+/* Takes ownership of e. */
+static void report_operation(struct check *c, const char *subject, bool is_needed,
+			     const char *advice, struct err *e)
+{
+	if (e != NULL)
+		check_add(c,
+			  is_needed && e->code == ERR_UNIMPLEMENTED ? FINDING_ERROR
+								    : FINDING_WARNING,
+			  subject, advice, "%s", e->message);
+	err_free(e);
+}
+
+static void check_operations(struct check *c)
+{
+	const struct config_agent *agent = c->agent;
+
+	report_operation(
+		c, "nftables", agent == NULL || !config_is_external(agent->service_proxy),
+		"install the kernel's package of modules; for a container, load them on its host",
+		preflight_try_nftables());
+	/* On an installed node the test pod shows this, with the settings of the cluster. */
+	if (agent == NULL || (c->planned && cri_socket_of(agent->runtime) == NULL))
+		report_operation(c, "AppArmor", false,
+				 "allow this machine to load profiles, or turn the setting "
+				 "appArmorDefault off",
+				 preflight_try_apparmor());
 }
 
 /* ---- programs ---- */
@@ -407,7 +442,13 @@ static void check_replication(struct check *c)
 				  : replicated_obstacle(&c->arena, false, NULL, "/var/lib/kubelet");
 	const bool is_wanted =
 		agent != NULL && strcmp(agent->replicated_storage ?: "none", "none") != 0;
+	scoped_err struct err *e = NULL;
 
+	/* An installation prints only warnings, and should load no modules for nothing. */
+	if (why == NULL && may_try_operations(c) && (is_wanted || !c->planned))
+		e = preflight_try_array();
+	if (e != NULL)
+		why = e->message;
 	if (why == NULL)
 		check_add(c, FINDING_OK, "replication", "", "the node can have replicated volumes");
 	else
@@ -431,6 +472,8 @@ void check_machine(struct check *c)
 	check_kernel_version(c, name.release);
 	if (is_node)
 		check_features(c);
+	if (is_node && may_try_operations(c))
+		check_operations(c);
 	tolerate_in_plan(c, first);
 	check_preflight(c);
 	if (is_node) {
