@@ -97,7 +97,7 @@ tests_unit_agent_check_pod_SOURCES = \
 	tests/unit/agent/pod_user.c \
 	tests/unit/agent/shutdown_step.c \
 	tests/unit/agent/static_pod_read.c \
-	tests/unit/agent/test_pod_step.c
+	tests/unit/agent/test_pod/step.c
 tests_unit_agent_check_pod_LDADD = tests/lib/libtest.a agent/node/shutdown/libshutdown.a agent/pod/static/libstatic.a $(POD_LIBS) api/machinery/libmachinery.a net/libnet.a \
 	proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_unit_agent_check_pod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

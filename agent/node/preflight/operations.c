@@ -46,10 +46,11 @@ static struct err *add_samples(struct nft *nft)
 {
 	scoped_buf missing = { 0 };
 
-	TRY(nft_now(nft, BYTES_STR("add table ip preflight")));
+	TRY(nft_now(nft, BYTES_STR("add table ip tripod_preflight")));
 	for (size_t i = 0; i < ARRAY_SIZE(samples); i++) {
-		scoped_free char *text = mem_printf("table ip preflight { chain %s { %s; }; }",
-						    samples[i].module, samples[i].chain);
+		scoped_free char *text =
+			mem_printf("table ip tripod_preflight { chain %s { %s; }; }",
+				   samples[i].module, samples[i].chain);
 		scoped_err struct err *e = nft_now(nft, BYTES_STR(text));
 
 		if (e != NULL)
