@@ -9,6 +9,9 @@
  * Each backend has the endpoints themselves as servers. If a connection fails because the endpoint
  * has just been removed, HAProxy tries another one.
  *
+ * Requests with unsafe methods (RFC 9110, 9.2.1) need the filter of once.lua. A filter slows down all requests
+ * of its backend, so these requests go to a copy of the backend.
+ *
  * A replaced process keeps its connections. It closes an idle one only after the next request, which a client
  * might be sending at that moment. It learns of no further endpoints, so it passes that request to the frontend
  * "successor" of the current process.
@@ -32,9 +35,11 @@
 #define TRUSTED_HEADERS                                                                            \
 	"forwarded|x.forwarded.(?:for|host|port|proto|scheme)|x.real.ip|x.scheme|"                 \
 	"ssl.client.(?:cert|verify|subject.dn|issuer.dn)"
-#define POOL_HEADER "Tripod-Pool"
+#define POOL_HEADER  "Tripod-Pool"
+#define POOL_BACKEND "%[var(txn.pool),map_str(" INGRESS_POOLS_FILE ")]"
 #define USE_BACKEND                                                                                \
-	"\tuse_backend %[var(txn.pool),map_str(" INGRESS_POOLS_FILE ")]\n"                         \
+	"\tuse_backend " POOL_BACKEND " if { method GET HEAD OPTIONS }\n"                          \
+	"\tuse_backend " POOL_BACKEND INGRESS_ONCE_SUFFIX "\n"                                     \
 	"\tdefault_backend " INGRESS_EMPTY_POOL "\n"
 
 static const char defaults[] = "defaults\n"
@@ -93,6 +98,11 @@ static const char from_predecessor[] =
 	"\thttp-request del-header " POOL_HEADER "\n"
 	"\thttp-request deny if { var(txn.pool) -m end " INGRESS_VERIFIED_POOL " }\n"
 	"\thttp-request set-var(txn.timeout) int(2073600000)\n" USE_BACKEND;
+
+static const char once_filter[] = "\t.if feature(LUA)\n"
+				  "\tfilter lua.once\n"
+				  "\t.endif\n"
+				  "\thttp-after-response set-var(txn.answered) bool(true)\n";
 
 /* noreuseport: otherwise other programs on the node could bind the same ports and receive part
  * of the connections. The next HAProxy process inherits the sockets. */
@@ -355,6 +365,10 @@ static void write_backends(const struct ingress_routes *routes, const struct ing
 			continue;
 		buf_printf(out, "backend b%zu\n", i);
 		write_backend(routes, &slots->backends[i], out);
+		if (streams)
+			continue;
+		buf_printf(out, "backend b%zu" INGRESS_ONCE_SUFFIX "\n%s", i, once_filter);
+		write_backend(routes, &slots->backends[i], out);
 	}
 }
 
@@ -374,6 +388,7 @@ static void write_scripts(const struct ingress_settings *s, const struct ingress
 {
 	const bool has_auth = routes->has_auth || routes->has_clients || routes->has_guards;
 
+	buf_add_str(out, "\t.if feature(LUA)\n\tlua-load-per-thread once.lua\n\t.endif\n");
 	if (has_auth || routes->port_count > 0)
 		buf_printf(out,
 			   "\t.if feature(LUA)\n"

@@ -147,6 +147,7 @@ static void write_config(struct ingress *i, struct ingress_routes *routes, enum 
 	add_fixed_file(i, routes, INGRESS_POOLS_FILE, buf_bytes(&i->next.slots.pools.current));
 	add_fixed_file(i, routes, "auth.lua", ingress_auth_lua);
 	add_fixed_file(i, routes, "gateway.lua", ingress_gateway_lua);
+	add_fixed_file(i, routes, "once.lua", ingress_once_lua);
 	add_fixed_file(i, routes, "request.lua", ingress_request_lua);
 	add_fixed_file(i, routes, "guards.lua", ingress_guards_lua);
 	add_fixed_file(i, routes, "guards_auth.lua", ingress_guards_auth_lua);

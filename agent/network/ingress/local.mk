@@ -75,6 +75,7 @@ agent_network_ingress_libingress_a_SOURCES = \
 ingress_lua = \
 	agent/network/ingress/auth.lua \
 	agent/network/ingress/gateway.lua \
+	agent/network/ingress/once.lua \
 	agent/network/ingress/request.lua \
 	agent/network/ingress/guards/guards.lua \
 	agent/network/ingress/guards/guards_auth.lua \
@@ -82,6 +83,7 @@ ingress_lua = \
 ingress_lua_c = \
 	agent/network/ingress/auth_lua.c \
 	agent/network/ingress/gateway_lua.c \
+	agent/network/ingress/once_lua.c \
 	agent/network/ingress/request_lua.c \
 	agent/network/ingress/guards/guards_lua.c \
 	agent/network/ingress/guards/guards_auth_lua.c \

@@ -7,6 +7,7 @@
 
 extern const struct bytes ingress_auth_lua;
 extern const struct bytes ingress_gateway_lua;
+extern const struct bytes ingress_once_lua;
 extern const struct bytes ingress_request_lua;
 extern const struct bytes ingress_guards_lua;
 extern const struct bytes ingress_guards_auth_lua;

@@ -2,7 +2,7 @@
 """Backends for tests of Gateways: servers.py ADDRESS CERTIFICATE KEY.
 
 Ports 8001 and 8002 speak HTTP and UDP, 8003 HTTPS. Each answers with its name, and HTTP also with the request.
-The body of /held follows once /release has been requested.
+The body of /held follows once /release has been requested. A POST to a path with /lost/ is printed and gets no answer.
 """
 import http.server
 import socket
@@ -32,7 +32,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             RELEASED.set()
         self.wfile.write(body)
 
-    do_POST = do_GET
+    def do_POST(self):
+        if "/lost/" not in self.path:
+            self.do_GET()
+            return
+        self.wfile.flush()  # Any "100 Continue".
+        self.rfile.read(int(self.headers["Content-Length"]))
+        print("executed", self.path, flush=True)
+        self.close_connection = True
 
     def log_message(self, *arguments):
         pass

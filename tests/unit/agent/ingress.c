@@ -828,11 +828,11 @@ static void put_service(struct fixture *f, const char *ips)
 			     (const char *)endpoints.data));
 }
 
-/* The lines of the commands, with "b" for the backend. */
+/* The lines of the commands, with "b" for the backend. Its copy must get the same ones. */
 static const char *update_slots(struct fixture *f, struct ingress_slots *slots, uint64_t now_ms)
 {
 	struct ingress_commands commands = { 0 };
-	scoped_buf text = { 0 };
+	scoped_buf text = { 0 }, copy = { 0 };
 
 	CHECK(ingress_slots_are_enough(slots, &f->routes, &f->world.services));
 	ingress_slots_assign(slots, &f->routes, now_ms);
@@ -841,8 +841,10 @@ static const char *update_slots(struct fixture *f, struct ingress_slots *slots, 
 		const char *line = commands.items[i].line, *server = strchr(line, '/');
 
 		if (server != NULL)
-			buf_printf(&text, "%.12s%s\n", line, server);
+			buf_printf(strstr(line, INGRESS_ONCE_SUFFIX "/") != NULL ? &copy : &text,
+				   "%.12s%s\n", line, server);
 	}
+	CHECK(bytes_eq(buf_bytes(&text), buf_bytes(&copy)));
 	ingress_commands_deinit(&commands);
 	return arena_text(&f->world.arena, buf_bytes(&text));
 }

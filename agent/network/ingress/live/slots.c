@@ -367,6 +367,17 @@ struct update {
 	struct ingress_commands *out;
 };
 
+static void command_server(const struct update *u, const char *answer, const char *verb, size_t i,
+			   const char *arguments)
+{
+	ingress_commands_add(u->out, answer, "%s server b%zu/s%zu %s", verb, u->number, i,
+			     arguments);
+	if (!u->backend->pool.stream)
+		ingress_commands_add(u->out, answer,
+				     "%s server b%zu" INGRESS_ONCE_SUFFIX "/s%zu %s", verb,
+				     u->number, i, arguments);
+}
+
 /* HAProxy 2.6.12 gives an added server no pool of idle connections by default. */
 static void add_server(const struct update *u)
 {
@@ -377,26 +388,28 @@ static void add_server(const struct update *u)
 	ingress_slots_write_server(b, b->count - 1, &arguments);
 	if (ingress_pool_uses_offsets(&b->pool))
 		buf_add_str(&arguments, " pool-max-conn -1 pool-purge-delay 5s");
-	ingress_commands_add(u->out, "New server registered", "add server b%zu/s%zu %.*s",
-			     u->number, b->count - 1, BYTES_ARGS(arguments));
+	buf_add_byte(&arguments, '\0');
+	command_server(u, "New server registered", "add", b->count - 1,
+		       (const char *)arguments.data);
 }
 
 static void enable_server(const struct update *u, size_t i, const struct backend *to)
 {
 	struct ingress_backend_slots *b = u->backend;
 	char text[IP_TEXT_MAX];
+	scoped_free char *address =
+		mem_printf("addr %s port %s%u", ip_text(&to->address, text),
+			   ingress_pool_uses_offsets(&b->pool) ? "+" : "", to->port);
 
-	ingress_commands_add(u->out, "change", "set server b%zu/s%zu addr %s port %s%u", u->number,
-			     i, ip_text(&to->address, text),
-			     ingress_pool_uses_offsets(&b->pool) ? "+" : "", to->port);
+	command_server(u, "change", "set", i, address);
 	if (b->slots[i].address.len == 0)
-		ingress_commands_add(u->out, "", "set server b%zu/s%zu state ready", u->number, i);
+		command_server(u, "", "set", i, "state ready");
 	b->slots[i] = (struct ingress_slot){ to->address, to->port };
 }
 
 static void disable_server(const struct update *u, size_t i)
 {
-	ingress_commands_add(u->out, "", "set server b%zu/s%zu state maint", u->number, i);
+	command_server(u, "", "set", i, "state maint");
 	u->backend->slots[i] = (struct ingress_slot){ 0 };
 }
 

@@ -14,6 +14,8 @@
 #include "agent/network/services.h"
 
 #define INGRESS_POOLS_FILE "pools.map"
+/* Each backend of HTTP has a copy with this suffix and the same servers, for unsafe methods (config.c). */
+#define INGRESS_ONCE_SUFFIX "-once"
 
 struct ingress_slot {
 	struct ip address; /* len 0: disabled. */
