@@ -106,6 +106,7 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/health/judge_storage_use.c \
 	daemon/health/judge_store.c \
 	daemon/health/judge_volumes.c \
+	daemon/health/judge_work.c \
 	daemon/health/judge_workloads.c \
 	daemon/health/objects.c \
 	daemon/health/plan.c \

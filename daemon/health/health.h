@@ -9,6 +9,7 @@
 struct findings health_judge(struct arena *a, const struct value *facts);
 
 enum health_need {
+	HEALTH_FOR_SAFE_MODE, /* No user of a namespace can write it. */
 	HEALTH_FOR_ALERTS,
 	HEALTH_FOR_WORKLOADS, /* No alert needs it but that of workloads. */
 	HEALTH_FOR_DOCTOR,    /* Its judges need all pods, as a full examination has them. */

@@ -278,7 +278,7 @@ static void index_object(struct judge *j, const char *resource, const struct val
 		value_set(j->a, &j->homes,
 			  arena_printf(j->a, "%s %s", resource, metadata_name(j->a, object)),
 			  *object);
-	if (owner != NULL && (is_pod || strcmp(resource, "jobs") == 0))
+	if (owner != NULL && is_pod)
 		value_append(j->a, value_need_list(j->a, &j->owned, judge_text(j, owner, "uid")),
 			     *object);
 }
@@ -326,8 +326,21 @@ static void judge_gaps(struct judge *j)
 		      "choose them with 'tripod doctor --node'");
 }
 
+static void describe_all_objects(const struct work *w, struct work_name *ret)
+{
+	WORK_TEXT_SET(ret->name, "workloads");
+}
+
 static void judge_objects(struct judge *j)
 {
+	/* For memory that many objects take together. */
+	WORK(work, JUDGE_ACTOR, describe_all_objects, j, NULL);
+
+	if (work_is_set_aside(&work)) {
+		JUDGE(j, ObjectsNotExamined, SKIPPED, "workloads",
+		      "examining them has crashed a master", "run 'tripod doctor'");
+		return;
+	}
 	/* While writes are refused, no status is current. */
 	j->finds_effects = judge_has_error(j, "store");
 	judge_deletions(j);
@@ -359,6 +372,7 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	j.blamed = j.ports = j.events = j.fatal_probes = value_object();
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	j.homes = j.addresses = j.running = j.last_words = value_object();
+	j.completions = j.certified = value_object();
 	j.searches = ARENA_NEW(a, size_t);
 	j.compared = ARENA_NEW(a, size_t);
 	index_facts(&j);

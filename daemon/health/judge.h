@@ -5,6 +5,7 @@
 
 #include "api/machinery/condition.h"
 #include "api/machinery/metadata.h"
+#include "base/crash/work.h"
 #include "daemon/health/destination.h"
 #include "daemon/health/explain.h"
 #include "daemon/health/health.h"
@@ -23,17 +24,19 @@ struct judge {
 	struct value events;       /* The last warning of each object, by its uid. */
 	struct value fatal_probes; /* The same for failures of liveness and startup probes. */
 	struct value pods;         /* By their uids. */
-	struct value owned;        /* Lists of pods and Jobs, by the uid of their controller. */
+	struct value owned;        /* Lists of pods, by the uid of their controller. */
 	struct value names;        /* "RESOURCE NAMESPACE/NAME" -> object */
 	struct value ports; /* Names and "#NUMBER", for the Services that Ingresses have named. */
-	struct value protocols;  /* The results of such probes, by health_name_backend. */
-	struct value namespaces; /* "RESOURCE NAMESPACE" -> list of objects */
-	struct value homes;      /* "RESOURCE NAME" -> an object of that name, in any namespace */
-	struct value addresses;  /* "RESOURCE ADDRESS" -> Service or pod */
-	struct value running;    /* What the nodes know about their pods, by uid. */
-	size_t *searches;        /* How many there have been for near misses. */
-	size_t *compared;        /* See judge_may_compare. */
-	struct value last_words; /* By health_name_log. */
+	struct value protocols;   /* The results of such probes, by health_name_backend. */
+	struct value namespaces;  /* "RESOURCE NAMESPACE" -> list of objects */
+	struct value homes;       /* "RESOURCE NAME" -> an object of that name, in any namespace */
+	struct value addresses;   /* "RESOURCE ADDRESS" -> Service or pod */
+	struct value running;     /* What the nodes know about their pods, by uid. */
+	size_t *searches;         /* How many there have been for near misses. */
+	size_t *compared;         /* See judge_may_compare. */
+	struct value completions; /* When a Job last succeeded, by the uid of its controller. */
+	struct value certified;   /* The names of a certificate in lower case, by its Secret. */
+	struct value last_words;  /* By health_name_log. */
 };
 
 /* ---- the judges, in the order of their calls: causes first ---- */
@@ -118,6 +121,29 @@ bool judge_has_labels(const struct value *wanted, const struct value *labels);
 bool judge_probe_failed(const struct value *probe);
 const struct value *judge_find_probe(const struct value *machine, const char *type,
 				     const char *target);
+
+/* ---- objects as work (judge_work.c) ---- */
+
+#define JUDGE_ACTOR "the health checks"
+
+struct judge_cursor {
+	const struct health_list *list;
+	struct value_cursor items;
+	struct bytes ns, name, owner_uid;
+	struct work work; /* Has a subject while an object is judged. */
+};
+struct judge_cursor judge_cursor_begin(const struct judge *j, const char *resource);
+const struct value *judge_cursor_next(struct judge_cursor *c); /* NULL: there are no more. */
+void judge_cursor_end(struct judge_cursor *c);
+/*
+ * For the outermost loop over a list of health_lists. A crash counts against the present object, and
+ * objects that are set aside are skipped. Lookups still find those.
+ */
+#define JUDGE_FOR(name, j, resource)                                                               \
+	for (struct judge_cursor name##_cursor                                                     \
+	     __attribute__((cleanup(judge_cursor_end))) = judge_cursor_begin(j, resource);         \
+	     !name##_cursor.items.done; name##_cursor.items.done = true)                           \
+		for (const struct value *name; (name = judge_cursor_next(&name##_cursor)) != NULL;)
 
 /* ---- near misses (judge_likeness.c). Only the first searches of a judgement find any. ---- */
 

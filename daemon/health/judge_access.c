@@ -236,7 +236,7 @@ static void judge_subject(struct judge *j, const char *resource, const struct va
 
 static void judge_bindings(struct judge *j, const char *resource, const struct value *unbound)
 {
-	VALUE_FOR(binding, judge_list(j, resource)) {
+	JUDGE_FOR(binding, j, resource) {
 		size_t count = 0;
 
 		if (!judge_is_settled(j, binding))

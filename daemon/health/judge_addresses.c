@@ -250,7 +250,7 @@ static struct explanation explain_no_address(const struct judge *j, const struct
 
 void judge_balancers(struct judge *j)
 {
-	VALUE_FOR(service, judge_list(j, "services")) {
+	JUDGE_FOR(service, j, "services") {
 		const struct value *entries = value_path(service, "status.loadBalancer.ingress");
 		const char *name;
 

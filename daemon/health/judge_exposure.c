@@ -105,7 +105,7 @@ void judge_exposure(struct judge *j)
 
 	if (!judge_knows_all_pods(j))
 		return;
-	VALUE_FOR(service, judge_list(j, "services")) {
+	JUDGE_FOR(service, j, "services") {
 		const struct value *type = value_path(service, "spec.type"),
 				   *addresses = value_path(service, "spec.externalIPs");
 
@@ -120,6 +120,6 @@ void judge_exposure(struct judge *j)
 			judge_external_address(j, service,
 					       value_cstr(j->a, value_item(addresses, i)), &owners);
 	}
-	VALUE_FOR(pod, judge_list(j, "pods"))
+	JUDGE_FOR(pod, j, "pods")
 		judge_host_ports(j, pod);
 }

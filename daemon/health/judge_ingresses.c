@@ -3,6 +3,8 @@
  * step: findings about Ingresses (class, backends, certificates, rivals) and about Gateways and their
  * routes. Only an Ingress without any of these is judged by its last event. [fields: unchecked]
  */
+#include <ctype.h>
+
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_guards.h"
@@ -172,21 +174,38 @@ static void judge_wildcard(struct judge *j, const struct value *ingress,
 
 /* ---- certificates ---- */
 
-/* RFC 6125, section 6.4.3: a wildcard stands for one label. */
-static bool covers_host(const struct judge *j, const struct value *names, const char *host)
+static const char *copy_in_lower_case(struct arena *a, const struct value *name)
 {
-	const char *parent = strchrnul(host, '.');
+	char *text = arena_text(a, value_bytes(name));
 
-	VALUE_FOR(item, names) {
-		const char *name = value_cstr(j->a, item);
+	for (char *c = text; *c != '\0'; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return text;
+}
 
-		if (strncmp(name, "DNS:", 4) != 0)
-			continue;
-		if (strcasecmp(name + 4, host) == 0 ||
-		    (name[4] == '*' && strcasecmp(name + 5, parent) == 0))
-			return true;
-	}
-	return false;
+/* A certificate may have thousands of names, and an Ingress as many hosts. */
+static const struct value *index_names(struct judge *j, const char *secret,
+				       const struct value *cert)
+{
+	struct value names = value_object();
+
+	if (value_get(&j->certified, secret) != NULL)
+		return value_get(&j->certified, secret);
+	VALUE_FOR(name, value_get(cert, "names"))
+		if (bytes_has_prefix(value_bytes(name), BYTES_STR("DNS:")))
+			value_set(j->a, &names, copy_in_lower_case(j->a, name) + strlen("DNS:"),
+				  value_bool(true));
+	return value_set(j->a, &j->certified, secret, names);
+}
+
+/* RFC 6125, section 6.4.3: a wildcard stands for one label. */
+static bool covers_host(const struct value *names, const struct value *host)
+{
+	scoped_arena a = { 0 };
+	const char *name = copy_in_lower_case(&a, host);
+
+	return value_get(names, name) != NULL ||
+	       value_get(names, arena_printf(&a, "*%s", strchrnul(name, '.'))) != NULL;
 }
 
 static void judge_validity(struct judge *j, const struct value *ingress, const char *name,
@@ -262,7 +281,7 @@ static void judge_tls(struct judge *j, const struct value *ingress, const struct
 		judge_validity(j, ingress, name, cert);
 	}
 	VALUE_FOR(host, state == NULL ? value_get(tls, "hosts") : NULL) {
-		if (covers_host(j, value_get(cert, "names"), value_cstr(j->a, host)))
+		if (covers_host(index_names(j, name, cert), host))
 			continue;
 		state = "has a certificate that is not valid for a host of the Ingress";
 		f.advice = "issue one with that host as a subjectAltName";
@@ -502,13 +521,13 @@ void judge_ingresses(struct judge *j)
 	struct value owners = value_object();
 
 	index_protocols(j);
-	VALUE_FOR(ingress, judge_list(j, "ingresses"))
+	JUDGE_FOR(ingress, j, "ingresses")
 		if (judge_is_settled(j, ingress))
 			judge_ingress(j, ingress, &owners);
-	VALUE_FOR(gateway, judge_list(j, "gateways"))
+	JUDGE_FOR(gateway, j, "gateways")
 		if (judge_is_settled(j, gateway))
 			judge_gateway(j, gateway);
-	VALUE_FOR(route, judge_list(j, "httproutes"))
+	JUDGE_FOR(route, j, "httproutes")
 		if (judge_is_settled(j, route))
 			judge_route(j, route);
 }

@@ -263,7 +263,7 @@ static bool judge_containers(struct judge *j, const struct value *pod)
 
 void judge_pods(struct judge *j)
 {
-	VALUE_FOR(pod, judge_list(j, "pods")) {
+	JUDGE_FOR(pod, j, "pods") {
 		const struct value *phase = value_path(pod, "status.phase");
 
 		judge_limits(j, pod);

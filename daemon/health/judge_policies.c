@@ -380,7 +380,7 @@ void judge_policies(struct judge *j)
 {
 	if (!judge_knows_all_pods(j) || judge_list(j, "namespaces") == NULL)
 		return;
-	VALUE_FOR(policy, judge_list(j, "networkpolicies"))
+	JUDGE_FOR(policy, j, "networkpolicies")
 		if (value_list_has(value_path(policy, "spec.policyTypes"), BYTES_STR("Egress")) &&
 		    judge_is_settled(j, policy) && misses_all(j, policy))
 			JUDGE(j, PolicyAdmitsNothing, WARNING, health_name_object(j->a, policy),
@@ -388,7 +388,7 @@ void judge_policies(struct judge *j)
 			      "they allow nothing",
 			      "correct the labels; a podSelector alone means the policy's own "
 			      "namespace, and the API and other machines need an ipBlock");
-	VALUE_FOR(policy, judge_list(j, "networkpolicies"))
+	JUDGE_FOR(policy, j, "networkpolicies")
 		if (judge_is_settled(j, policy))
 			judge_selectors(j, policy);
 }

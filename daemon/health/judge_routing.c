@@ -285,7 +285,7 @@ static void judge_answers(struct judge *j, const char *resource)
 
 	if (traffic == NULL)
 		return;
-	VALUE_FOR(object, judge_list(j, resource)) {
+	JUDGE_FOR(object, j, resource) {
 		const char *name = health_name_object(j->a, object);
 		const struct answer *a = find_answer(j, object, value_get(traffic, name));
 

@@ -508,7 +508,7 @@ void judge_services(struct judge *j)
 {
 	if (judge_list(j, "pods") == NULL)
 		return;
-	VALUE_FOR(service, judge_list(j, "services")) {
+	JUDGE_FOR(service, j, "services") {
 		const char *name = health_name_object(j->a, service);
 
 		if (judge_is_settled(j, service) && !judge_is_blamed(j, "service", name))

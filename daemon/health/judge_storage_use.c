@@ -155,7 +155,7 @@ void judge_storage_use(struct judge *j)
 
 	if (!judge_knows_all_pods(j) || value_empty(judge_list(j, "persistentvolumes")))
 		return;
-	VALUE_FOR(pod, judge_list(j, "pods"))
+	JUDGE_FOR(pod, j, "pods")
 		if (value_is(value_path(pod, "status.phase"), "Running") &&
 		    judge_is_settled(j, pod))
 			judge_claims_of_pod(j, pod);
@@ -164,6 +164,6 @@ void judge_storage_use(struct judge *j)
 		    value_empty(value_path(volume, "spec.storageClassName")) &&
 		    unused.len < COMPARED_MAX)
 			value_append(j->a, &unused, *volume);
-	VALUE_FOR(claim, judge_list(j, "persistentvolumeclaims"))
+	JUDGE_FOR(claim, j, "persistentvolumeclaims")
 		judge_bypassed(j, claim, &unused);
 }

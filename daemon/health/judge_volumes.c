@@ -435,7 +435,7 @@ void judge_volumes(struct judge *j)
 		judge_copies(j, volume);
 	VALUE_FOR(volume, judge_list(j, "persistentvolumes"))
 		judge_volume(j, volume);
-	VALUE_FOR(claim, judge_list(j, "persistentvolumeclaims"))
+	JUDGE_FOR(claim, j, "persistentvolumeclaims")
 		judge_claim(j, claim);
 	VALUE_FOR(check, value_get(j->facts, "backupChecks"))
 		judge_backup_check(j, check);

@@ -114,18 +114,30 @@ static void judge_held_update(struct judge *j, const struct value *set)
 
 /* ---- Jobs ---- */
 
+static void index_completions(struct judge *j)
+{
+	VALUE_FOR(job, judge_list(j, "jobs")) {
+		const struct bytes owner = value_get_bytes(metadata_controller(job), "uid");
+		const struct value *time = value_path(job, "status.completionTime");
+
+		if (time != NULL &&
+		    bytes_cmp(value_bytes(time),
+			      value_bytes(value_get_key(&j->completions, owner))) > 0)
+			value_set_key(j->a, &j->completions, owner, *time);
+	}
+}
+
 /* A CronJob keeps a failed Job after later ones have succeeded. Other owners report for theirs. */
 static bool is_superseded(const struct judge *j, const struct value *job)
 {
 	const struct value *owner = metadata_controller(job);
+	const struct value *completed =
+		value_get_key(&j->completions, value_get_bytes(owner, "uid"));
 
 	if (!value_is(value_get(owner, "kind"), "CronJob"))
 		return owner != NULL;
-	VALUE_FOR(other, value_get_key(&j->owned, value_get_bytes(owner, "uid")))
-		if (strcmp(judge_text(j, other, "status.completionTime"),
-			   judge_text(j, job, "metadata.creationTimestamp")) > 0)
-			return true;
-	return false;
+	return bytes_cmp(value_bytes(completed),
+			 value_bytes(value_path(job, "metadata.creationTimestamp"))) > 0;
 }
 
 static void judge_job(struct judge *j, const struct value *job)
@@ -332,12 +344,13 @@ void judge_workloads(struct judge *j)
 		{ "poddisruptionbudgets", judge_budget },
 	};
 
+	index_completions(j);
 	for (size_t i = 0; i < ARRAY_SIZE(controllers); i++)
-		VALUE_FOR(object, judge_list(j, controllers[i].resource))
+		JUDGE_FOR(object, j, controllers[i].resource)
 			if (judge_number(object, controllers[i].present) <
 			    judge_number(object, controllers[i].wanted))
 				judge_controller(j, controllers[i].resource, object);
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		VALUE_FOR(object, judge_list(j, kinds[i].resource))
+		JUDGE_FOR(object, j, kinds[i].resource)
 			kinds[i].judge(j, object);
 }

@@ -14,7 +14,11 @@
 
 #define OF_CLUSTER(group, resource, ...)                                                           \
 	{                                                                                          \
-		resource, group, resource, HEALTH_FOR_ALERTS, __VA_ARGS__                          \
+		resource, group, resource, HEALTH_FOR_SAFE_MODE, __VA_ARGS__                       \
+	}
+#define OF_TRAFFIC(group, resource)                                                                \
+	{                                                                                          \
+		resource, group, resource, HEALTH_FOR_ALERTS                                       \
 	}
 #define OF_WORKLOADS(group, resource, ...)                                                         \
 	{                                                                                          \
@@ -27,14 +31,14 @@
 
 const struct health_list health_lists[] = {
 	OF_CLUSTER("", "nodes"),
-	OF_CLUSTER("", "services"),
+	OF_TRAFFIC("", "services"),
 	OF_CLUSTER("", "configmaps", "metadata.namespace=kube-system,metadata.name=tripod-dns",
 		   .only = "kube-system/tripod-dns"),
-	{ "acme", "", "configmaps", HEALTH_FOR_ALERTS,
+	{ "acme", "", "configmaps", HEALTH_FOR_SAFE_MODE,
 	  "metadata.namespace=kube-system,metadata.name=tripod-acme-status",
 	  .only = "kube-system/tripod-acme-status" },
-	OF_CLUSTER("discovery.k8s.io", "endpointslices"),
-	OF_CLUSTER("networking.k8s.io", "ingresses"),
+	OF_TRAFFIC("discovery.k8s.io", "endpointslices"),
+	OF_TRAFFIC("networking.k8s.io", "ingresses"),
 	OF_CLUSTER("networking.k8s.io", "ingressclasses"),
 	OF_CLUSTER("apiregistration.k8s.io", "apiservices"),
 	OF_CLUSTER("apiextensions.k8s.io", "customresourcedefinitions", .word = "Webhook"),

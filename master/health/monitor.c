@@ -131,7 +131,7 @@ static struct value collect_facts(struct health_monitor *m, struct arena *a, enu
 
 	/* Any object may be the cause of a safe mode. */
 	health_facts_add_objects(a, m->from.store,
-				 safe_mode_cause(a) == NULL ? need : HEALTH_FOR_ALERTS, &facts);
+				 safe_mode_cause(a) == NULL ? need : HEALTH_FOR_SAFE_MODE, &facts);
 	return facts;
 }
 

@@ -14,6 +14,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/table/table_rows.h"
 #include "ctrl/gc/decide.h"
+#include "daemon/health/judge.h"
 #include "sched/sched_impl.h"
 #include "tests/e2e/check/planted.h"
 
@@ -129,6 +130,13 @@ struct err *__wrap_table_rows_write_stored(struct table_rows *rows, struct arena
 {
 	meet_fault("table", stored);
 	return __real_table_rows_write_stored(rows, scratch, stored, revision, out);
+}
+
+WRAPPED(judge_is_settled);
+bool __wrap_judge_is_settled(const struct judge *j, const struct value *object)
+{
+	meet_fault("judge", mark_of(object));
+	return __real_judge_is_settled(j, object);
 }
 
 WRAPPED(pod_step);

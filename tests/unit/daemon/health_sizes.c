@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Masters judge what any user may store, so the cost must not be the product of two sizes. */
-#include "daemon/health/health.h"
+#include "daemon/health/judge.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 
@@ -55,6 +55,14 @@ TEST(health, needs_little_memory_for_large_objects)
 		  "spec: {nodeName: a, imagePullSecrets: [<{name: a},>]}, status: "
 		  "{containerStatuses: [{image: r.test/a, state: {waiting: {reason: ErrImagePull, "
 		  "message: unauthorized}}}]}}]}" },
+		{ "hosts and the names of a certificate",
+		  "secrets: {s/a: {hasKey: true, certificate: {names: "
+		  "[<'DNS:www.one.example',>]}}}, objects: {ingresses: [{" X
+		  "spec: {tls: [{secretName: a, hosts: [<two.example,>]}]}}]}" },
+		{ "failed Jobs of one CronJob",
+		  "objects: {jobs: [<{metadata: {name: x, creationTimestamp: " OLD
+		  ", ownerReferences: [{kind: CronJob, uid: c, controller: true}]}, " IS(
+			  "Failed", "True") "},>]}" },
 		{ "pods and their log",
 		  "logs: {x: a~}, objects: {pods: [<{" X "spec: {nodeName: a}, status: {phase: "
 		  "Running, conditions: [{type: Ready, status: 'False'}]}},>]}" },
@@ -76,6 +84,32 @@ TEST(health, needs_little_memory_for_large_objects)
 	}
 	buf_add_byte(&wrong, '\0');
 	CHECK_STR((const char *)wrong.data, "");
+}
+
+TEST(health, skips_only_what_is_set_aside)
+{
+	static const struct {
+		struct work_name name;
+		const char *findings;
+	} cases[] = {
+		{ { JUDGE_ACTOR, "batch", "jobs", "s", "x" }, "warning workload s/y" },
+		{ { JUDGE_ACTOR, "batch", "jobs", "s", "y" }, "warning workload s/x" },
+		{ { JUDGE_ACTOR, .name = "workloads" }, "skipped API workloads" },
+	};
+	scoped_arena a = { 0 };
+	const struct value facts = expand_facts(
+		&a,
+		"objects: {jobs: [{" X IS(
+			"Failed",
+			"True") "}, {metadata: {namespace: s, name: 'y', creationTimestamp: " OLD
+				"}, " IS("Failed", "True") "}]}");
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		set_aside_replace(&(struct set_aside){ cases[i].name, WORK_ITSELF }, 1);
+		CHECK_STR(health_case_summarize(&a, facts, NULL), cases[i].findings);
+		CHECK(work_thread.current == NULL);
+	}
+	set_aside_replace(NULL, 0);
 }
 
 TEST(health, says_when_policies_are_too_large_to_compare)
