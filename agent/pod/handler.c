@@ -5,6 +5,8 @@
  * The first of the following determines the result: the process exits, the connection is made or
  * fails, the timer fires. The run is freed when everything that it started has ended.
  *
+ * If the host is a name, its addresses are tried in turn until one accepts the connection.
+ *
  * The answers to httpGet and grpc need parsers, so these actions go to a confined process
  * (agent/edge/prober.h). It also keeps their time limit, so that its own delays fail no probe.
  */
@@ -18,7 +20,8 @@
 #include "net/conn/conn.h"
 #include "net/conn/name_lookup.h"
 
-#define CONNECT_MS 30000 /* For a hook, which has no time limit. */
+#define CONNECT_MS    30000 /* For a hook, which has no time limit. */
+#define ADDRESSES_MAX 8     /* That are tried for a name. */
 
 /* Outlives the run, since a name lookup cannot be canceled. */
 struct handler_lookup {
@@ -41,6 +44,11 @@ struct handler_run {
 	/* For the last three. */
 	struct probe_peer peer;
 	struct handler_lookup *lookup;
+	/* For a host that is a name. */
+	struct address first, last;
+	size_t addresses_tried;
+	const char *first_failure;
+	uint64_t lookup_ms;
 	struct arena a;
 };
 
@@ -211,6 +219,8 @@ static struct err *resolve_host_port(struct handler_run *run, const struct value
 	return NULL;
 }
 
+static void try_next_address(struct handler_run *run, const char *failure);
+
 /* ---- tcpSocket ---- */
 
 static void on_conn_open(struct conn *conn)
@@ -227,8 +237,8 @@ static void on_conn_close(struct conn *conn, const struct err *e)
 	struct handler_run *run = conn_data(conn);
 
 	run->conn = NULL;
-	set_result(run, HANDLER_FAILED,
-		   mem_strdup(probe_text_broken(&run->a, &run->peer, false, e)));
+	if (!run->settled)
+		try_next_address(run, probe_text_broken(&run->a, &run->peer, false, e));
 	finish_if_idle(run);
 }
 
@@ -254,7 +264,10 @@ static void on_prober_done(struct prober_request *r, const struct edge_result *r
 	};
 	struct handler_run *run = container_of(r, struct handler_run, request);
 
-	set_result(run, results[result->verdict], mem_text(result->reason));
+	if (result->verdict == EDGE_UNREACHED)
+		try_next_address(run, arena_text(&run->a, result->reason));
+	else
+		set_result(run, results[result->verdict], mem_text(result->reason));
 	finish_if_idle(run);
 }
 
@@ -268,6 +281,7 @@ static void describe_http(struct handler_run *run, struct edge_probe *ret)
 	ret->port = (uint16_t)run->peer.url.port;
 	ret->path = run->peer.url.path;
 	ret->user_agent = run->h->user_agent;
+	ret->header_count = 0;
 	ret->headers = arena_alloc(&run->a, (value_count(headers) + 1) * sizeof(*ret->headers));
 	VALUE_FOR(item, headers) {
 		struct edge_header *header = &ret->headers[ret->header_count++];
@@ -277,7 +291,7 @@ static void describe_http(struct handler_run *run, struct edge_probe *ret)
 	}
 }
 
-static void ask_prober(struct handler_run *run, uint64_t lookup_ms)
+static void ask_prober(struct handler_run *run)
 {
 	const struct handler *h = run->h;
 	struct edge_probe *probe = &run->request.probe;
@@ -290,7 +304,8 @@ static void ask_prober(struct handler_run *run, uint64_t lookup_ms)
 	}
 	probe->address = run->peer.address;
 	if (h->timeout_ms != 0)
-		probe->timeout_ms = h->timeout_ms > lookup_ms ? h->timeout_ms - lookup_ms : 1;
+		probe->timeout_ms =
+			h->timeout_ms > run->lookup_ms ? h->timeout_ms - run->lookup_ms : 1;
 	loop_timer_stop(&run->timer);
 	run->request.done = on_prober_done;
 	prober_send(h->prober, &run->request);
@@ -298,13 +313,12 @@ static void ask_prober(struct handler_run *run, uint64_t lookup_ms)
 
 /* ---- Actions with an address ---- */
 
-static struct err *reach_address(struct handler_run *run, const struct address *to,
-				 uint64_t lookup_ms)
+static struct err *reach_address(struct handler_run *run, const struct address *to)
 {
 	run->peer.address = arena_strdup(&run->a, to->text);
 	if (run->peer.protocol == PROBE_BY_TCP)
 		return connect_tcp(run, to);
-	ask_prober(run, lookup_ms);
+	ask_prober(run);
 	return NULL;
 }
 
@@ -322,9 +336,52 @@ static void on_address(void *data, const struct address *to, const struct err *e
 				 mem_strdup(probe_text_cause(&run->a, &run->peer, e->message)));
 		return;
 	}
-	error = reach_address(run, to, loop_now_ms(run->h->loop) - lookup->began_ms);
+	if (strcmp(to->text, run->first.text) == 0) {
+		set_result_later(run, HANDLER_FAILED, mem_strdup(run->first_failure));
+		return;
+	}
+	if (run->addresses_tried++ == 0)
+		run->first = *to;
+	run->last = *to;
+	run->lookup_ms += loop_now_ms(run->h->loop) - lookup->began_ms;
+	error = reach_address(run, to);
 	if (error != NULL)
 		set_result_later(run, HANDLER_ERROR, mem_strdup(error->message));
+}
+
+static struct err *look_up_host(struct handler_run *run)
+{
+	const struct probe_url *url = &run->peer.url;
+	struct err *e;
+
+	run->lookup = NEW(struct handler_lookup);
+	*run->lookup = (struct handler_lookup){ run, loop_now_ms(run->h->loop) };
+	e = name_lookup_next(run->h->loop, url->host, (uint16_t)url->port, &run->last, on_address,
+			     run->lookup);
+	if (e != NULL) {
+		free(run->lookup);
+		run->lookup = NULL;
+	}
+	return e;
+}
+
+/* If all addresses fail, the result is the failure of the first one. */
+static void try_next_address(struct handler_run *run, const char *failure)
+{
+	scoped_err struct err *e = NULL;
+
+	if (run->first_failure == NULL)
+		run->first_failure = failure;
+	if (run->addresses_tried == 0 || run->addresses_tried == ADDRESSES_MAX) {
+		set_result(run, HANDLER_FAILED, mem_strdup(run->first_failure));
+		return;
+	}
+	/* The prober has kept the time limit so far. */
+	if (run->peer.protocol != PROBE_BY_TCP && run->h->timeout_ms != 0)
+		loop_timer_start(&run->timer, run->request.probe.timeout_ms);
+	e = look_up_host(run);
+	if (e != NULL)
+		set_result(run, HANDLER_ERROR, mem_strdup(e->message));
 }
 
 static struct err *reach_host(struct handler_run *run)
@@ -336,16 +393,9 @@ static struct err *reach_host(struct handler_run *run)
 	run->peer.address = arena_address(&run->a, url->host, url->port);
 	e = address_parse(run->peer.address, &to);
 	if (e == NULL)
-		return reach_address(run, &to, 0);
+		return reach_address(run, &to);
 	err_free(e); /* The host is a name. */
-	run->lookup = NEW(struct handler_lookup);
-	*run->lookup = (struct handler_lookup){ run, loop_now_ms(run->h->loop) };
-	e = name_lookup(run->h->loop, url->host, (uint16_t)url->port, on_address, run->lookup);
-	if (e != NULL) {
-		free(run->lookup);
-		run->lookup = NULL;
-	}
-	return e;
+	return look_up_host(run);
 }
 
 static void run_connection(struct handler_run *run, const struct value *action,

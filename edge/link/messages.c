@@ -204,7 +204,7 @@ static void describe_result(struct fields *f, struct edge_message *m)
 	size_t verdict = m->result.verdict;
 
 	FIELDS_NUMBER(f, &m->result.id);
-	fields_count(f, &verdict, EDGE_UNKNOWN);
+	fields_count(f, &verdict, EDGE_UNREACHED);
 	m->result.verdict = (enum edge_verdict)verdict;
 	fields_bytes(f, &m->result.reason);
 	f->failed |= m->result.reason.len > EDGE_REASON_BYTES;

@@ -176,7 +176,8 @@ enum edge_verdict {
 	EDGE_SUCCESS,
 	EDGE_WARNING, /* A success with a reason. */
 	EDGE_FAILURE,
-	EDGE_UNKNOWN, /* The request could not be made. */
+	EDGE_UNKNOWN,   /* The request could not be made. */
+	EDGE_UNREACHED, /* A failure before any request was sent: another address may be tried. */
 };
 struct edge_result {
 	uint64_t id;

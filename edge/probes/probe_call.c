@@ -159,7 +159,8 @@ static void on_response_end(struct http_request *r, const struct err *e)
 	} else if (c->http == HTTP_WAITING && (r->status >= 200 || r->status == 101)) {
 		judge_status(c, r->status);
 	} else if (c->http == HTTP_WAITING) {
-		set_result(c, EDGE_FAILURE, probe_text_broken(&c->a, &c->peer, r->opened, e));
+		set_result(c, r->opened || c->redirects > 0 ? EDGE_FAILURE : EDGE_UNREACHED,
+			   probe_text_broken(&c->a, &c->peer, r->opened, e));
 	}
 	c->http = HTTP_NONE;
 	if (!c->settled)

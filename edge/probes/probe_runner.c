@@ -70,7 +70,7 @@ static void on_done(void *data, enum edge_verdict verdict, const char *reason)
 	};
 
 	check_for_stall(job);
-	if (job->state == JOB_STALLED && verdict == EDGE_FAILURE) {
+	if (job->state == JOB_STALLED && (verdict == EDGE_FAILURE || verdict == EDGE_UNREACHED)) {
 		start_call(job);
 		return;
 	}

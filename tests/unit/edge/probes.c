@@ -109,7 +109,7 @@ TEST(edge_messages, a_result_has_a_known_verdict_and_a_short_reason)
 		bool is_valid;
 	} table[] = {
 		{ { 1, EDGE_UNKNOWN, { text, EDGE_REASON_BYTES } }, true },
-		{ { 1, EDGE_UNKNOWN + 1, { text, 0 } }, false },
+		{ { 1, EDGE_UNREACHED + 1, { text, 0 } }, false },
 		{ { 1, EDGE_FAILURE, { text, EDGE_REASON_BYTES + 1 } }, false },
 	};
 
