@@ -16,9 +16,17 @@
 #include "agent/runtime/runtime_impl.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
+#include "base/os/program.h"
 
-#define OPTIONS_MAX      12 /* Arguments of the runtime, and the final NULL. */
+#define OPTIONS_MAX      14 /* Arguments of the shell and the runtime, and the final NULL. */
 #define CONFIG_BYTES_MAX ((size_t)64 << 20)
+
+/*
+ * Unlike runc, crun ignores oomScoreAdj for `exec`, and the command would inherit the agent's protection from the
+ * OOM killer. So a shell sets the score before the runtime starts. Only lowering it can be refused.
+ */
+static const char with_oom_score[] =
+	"echo \"$0\" 2>/dev/null >/proc/self/oom_score_adj; exec \"$@\"";
 
 struct exec_run {
 	struct loop_process process;
@@ -67,17 +75,20 @@ static void on_exec_end(struct loop_process *p, const struct loop_process_end *e
  * Describes the command with all settings of the container's process, in a memory file. Given only a
  * command line, crun would run it as root and without no_new_privs. [fields: unchecked]
  */
-static struct err *write_process(const struct runtime_exec *e, int fd)
+static struct err *write_process(const struct runtime_exec *e, int fd, int *ret_oom_score)
 {
 	scoped_arena a = { 0 };
 	scoped_buf config = { 0 }, text = { 0 };
-	struct value spec, *process, *args;
+	struct value spec, *process, *args, score;
 
 	TRY(file_read(arena_printf(&a, "%s/config.json", e->bundle), CONFIG_BYTES_MAX, &config));
 	TRY(json_parse(&a, buf_bytes(&config), &spec));
 	process = value_get(&spec, "process");
 	if (process == NULL || process->type != VALUE_OBJECT)
 		return err_new(ERR_INTERNAL, "%s/config.json has no process", e->bundle);
+	score = value_copy(&a, value_get(process, "oomScoreAdj"));
+	json_numbers(&score);
+	*ret_oom_score = (int)value_integer(&score);
 	args = value_set(&a, process, "args", value_list());
 	for (size_t i = 0; e->command[i] != NULL; i++)
 		value_append(&a, args, value_str(e->command[i]));
@@ -93,19 +104,32 @@ struct err *runtime_exec_start(struct runtime *base, struct runtime_exec *e)
 	struct runtime_oci *r = runtime_oci_of(base);
 	scoped_fd fd = memfd_create("process", MFD_CLOEXEC);
 	const char *argv[OPTIONS_MAX];
-	char process_file[64], pid_name[32], program[PATH_MAX];
+	char process_file[64], pid_name[32], score_text[16], path[PATH_MAX];
+	const char *name = runtime_bare_program_of(r, e->bundle, path);
+	scoped_free char *program = NULL;
+	int oom_score = 0;
 	struct exec_run *run;
 	struct err *err;
 	size_t n = 0;
 
 	if (fd < 0)
 		return err_errno(errno, "cannot make a file in memory");
-	TRY(write_process(e, fd));
+	TRY(write_process(e, fd, &oom_score));
+	program = program_find(runtime_path_to_run(r, name));
+	if (program == NULL)
+		return err_errno(errno, "cannot run %s", name);
 	snprintf(process_file, sizeof(process_file), "/proc/%d/fd/%d", getpid(), fd);
 	run = NEW(struct exec_run);
 	snprintf(pid_name, sizeof(pid_name), "exec-%llu.pid", (unsigned long long)++r->execs);
 	run->pid_file = runtime_pid_path(e->bundle, pid_name);
-	argv[n++] = runtime_path_to_run(r, runtime_bare_program_of(r, e->bundle, program));
+	if (strcmp(basename(name), "runc") != 0) {
+		snprintf(score_text, sizeof(score_text), "%d", oom_score);
+		argv[n++] = "/bin/sh";
+		argv[n++] = "-c";
+		argv[n++] = with_oom_score;
+		argv[n++] = score_text;
+	}
+	argv[n++] = program;
 	argv[n++] = "--root";
 	argv[n++] = r->root;
 	argv[n++] = "exec";
