@@ -140,7 +140,8 @@ static void set_annotations(struct arena *a, const struct gateway *g, struct val
 	replace_entries(a, value_get(service, "metadata"), "annotations", &annotations);
 }
 
-/* The policy Local keeps the addresses of clients. UDP goes directly to pods, which may be on any node. */
+/* The policy Local keeps the addresses of clients. UDP goes directly to pods, which may be on any node.
+ * Agents keep the TCP ports local with either policy. */
 static void set_spec(struct arena *a, const struct gateway *g, struct value *service)
 {
 	struct value *spec = value_need_object(a, service, "spec"), ports = value_list();

@@ -7,6 +7,9 @@
  *   on other nodes only           possible                        not
  *   none                          not                             not
  *
+ * The TCP ports of a Gateway are always Local (proxy_elements.c). So while any node runs its proxy, only
+ * those endpoints count.
+ *
  * Services that share an address have the same endpoints or the policy Cluster
  * (ctrl/load_balancer/load_balancer_pools.c), so the best rank of any of them applies.
  */
@@ -18,21 +21,40 @@ static bool is_serving(const struct endpoint *e)
 	return e->ready || (e->serving && e->terminating);
 }
 
+static bool is_of_proxies(const struct slice *slice)
+{
+	return slice->service->spec->of_gateway && slice->port_count > 0 &&
+	       slice->ports[0].protocol == PROTOCOL_TCP;
+}
+
+static bool has_proxies(const struct service *row, uint8_t ip_len)
+{
+	LIST_FOR(link, &row->slices) {
+		const struct slice *slice = container_of(link, struct slice, link);
+
+		if (slice->ip_len == ip_len && is_of_proxies(slice))
+			return true;
+	}
+	return false;
+}
+
 static enum election_rank rank_service(const struct service *row, uint8_t ip_len)
 {
+	const bool needs_proxy = has_proxies(row, ip_len);
 	enum election_rank rank = ELECTION_NOT;
 
 	LIST_FOR(link, &row->slices) {
 		const struct slice *slice = container_of(link, struct slice, link);
 
-		if (slice->ip_len != ip_len || slice->other_proxy)
+		if (slice->ip_len != ip_len || slice->other_proxy ||
+		    (needs_proxy && !is_of_proxies(slice)))
 			continue;
 		for (size_t i = 0; i < slice->endpoint_count; i++) {
 			const struct endpoint *e = &slice->endpoints[i];
 
 			if (is_serving(e) && e->local)
 				return ELECTION_PREFERRED;
-			if (is_serving(e) && !row->spec->external_local)
+			if (is_serving(e) && !row->spec->external_local && !needs_proxy)
 				rank = ELECTION_POSSIBLE;
 		}
 	}

@@ -40,7 +40,7 @@ struct family {
 };
 
 struct frontend {
-	bool v6, node_port;
+	bool v6, node_port, external_local;
 	char key[96]; /* "10.96.0.1 . tcp . 80", "tcp . 30080" */
 	uint32_t affinity_s;
 };
@@ -132,7 +132,7 @@ static void add_frontend(struct element_list *out, const struct service *row,
 			add_entry(out, f, false, MASQUERADE_OTHERS, b->cluster, b->cluster_count);
 		return;
 	}
-	if (row->spec->external_local) {
+	if (f->external_local) {
 		add_entry(out, f, false, MASQUERADE_OTHERS, b->cluster, b->cluster_count);
 		add_entry(out, f, true, MASQUERADE_NONE, b->local, b->local_count);
 	} else {
@@ -140,12 +140,20 @@ static void add_frontend(struct element_list *out, const struct service *row,
 	}
 }
 
+/* A UDP listener gives a Gateway's Service the policy Cluster, but guards need the addresses of clients. */
+static bool is_external_local(const struct service_spec *spec, const struct service_port *port)
+{
+	return spec->external_local || (spec->of_gateway && port->protocol == PROTOCOL_TCP);
+}
+
 static void ip_frontend(const struct service *row, const struct ip *ip,
 			const struct service_port *port, struct frontend *ret)
 {
 	char text[IP_TEXT_MAX];
 
-	*ret = (struct frontend){ .v6 = ip->len == 16, .affinity_s = row->spec->affinity_s };
+	*ret = (struct frontend){ .v6 = ip->len == 16,
+				  .external_local = is_external_local(row->spec, port),
+				  .affinity_s = row->spec->affinity_s };
 	snprintf(ret->key, sizeof(ret->key), "%s . %s . %u", ip_text(ip, text),
 		 protocol_name(port->protocol), port->port);
 }
@@ -155,6 +163,7 @@ static void port_frontend(const struct service *row, const struct service_port *
 {
 	*ret = (struct frontend){ .v6 = v6,
 				  .node_port = true,
+				  .external_local = is_external_local(row->spec, port),
 				  .affinity_s = row->spec->affinity_s };
 	snprintf(ret->key, sizeof(ret->key), "%s . %u", protocol_name(port->protocol),
 		 port->node_port);

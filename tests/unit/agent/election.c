@@ -290,6 +290,59 @@ TEST(election, an_address_without_endpoints_has_no_holder)
 	"'}},'addressType':'IPv4','ports':[{'name':'','port':80}],'endpoints':[{'addresses':"      \
 	"['10.244.0.9'],'nodeName':'" node "','conditions':{'ready':" ready "}}]}"
 
+static void put_gateway_slice(struct proxy_world *w, const char *protocol, const char *node)
+{
+	proxy_world_put_slice(
+		w, arena_printf(&w->arena,
+				"{'metadata':{'name':'%s','namespace':'n','labels':{'kubernetes.io/"
+				"service-name':'g'}},'addressType':'IPv4','ports':[{'name':'%s','"
+				"protocol':'%s','port':80}],'endpoints':[{'addresses':['10.244.0.9'"
+				"],'nodeName':'%s'}]}",
+				protocol, protocol, protocol, node));
+}
+
+TEST(balancer_addresses, a_gateway_with_udp_keeps_tcp_on_the_nodes_of_its_proxy)
+{
+	static const struct {
+		const char *proxy_node, *udp_node;
+		enum election_rank want;
+		bool drops_tcp;
+	} cases[] = {
+		{ "this", "other", ELECTION_PREFERRED, false },
+		{ "other", "this", ELECTION_NOT, true },
+		{ NULL, "other", ELECTION_POSSIBLE, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct election_address *list;
+		struct proxy_world w;
+		const char *commands;
+
+		proxy_world_init(&w, "10.96.0.10");
+		w.services.node = "this";
+		proxy_world_put(&w,
+				"{'metadata':{'name':'g','namespace':'n','labels':{'tripod.io/"
+				"gateway':'true'},'finalizers':['tripod.io/"
+				"load-balancer']},'spec':{'type':'LoadBalancer','clusterIPs':['10."
+				"96.0.9'],'externalTrafficPolicy':'Cluster','ports':[{'name':'TCP',"
+				"'port':80,'nodePort':30080},{'name':'UDP','protocol':'UDP','port':"
+				"80}]},'status':{'loadBalancer':{'ingress':[{'ip':'10.0.1.1'}]}}}");
+		put_gateway_slice(&w, "UDP", cases[i].udp_node);
+		if (cases[i].proxy_node != NULL)
+			put_gateway_slice(&w, "TCP", cases[i].proxy_node);
+		CHECK_INT(balancer_addresses(&w.services, &(struct balancer_node){ 0 }, &w.arena,
+					     &list),
+			  1);
+		CHECK_INT(list[0].rank, cases[i].want);
+		commands = proxy_world_step(&w);
+		CHECK_INT(strstr(commands, "10.0.1.1 . tcp . 80 : drop") != NULL,
+			  cases[i].drops_tcp);
+		CHECK_INT(strstr(commands, "tcp . 30080 : drop") != NULL, cases[i].drops_tcp);
+		CHECK(strstr(commands, "udp . 80 : drop") == NULL);
+		proxy_world_deinit(&w);
+	}
+}
+
 TEST(balancer_addresses, ranks_of_this_node)
 {
 	static const struct {
