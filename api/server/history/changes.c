@@ -37,10 +37,11 @@ struct change_search {
 };
 
 /* For a search of all resources. The timeline of a namespace includes the Namespace. */
-static bool is_visible(struct change_search *h, struct bytes key, const struct object_name *n)
+static bool is_visible(struct change_search *h, const struct timeline_change *c,
+		       const struct object_name *n)
 {
 	struct arena *a = &h->search.arena;
-	struct bytes prefix = BYTES(key.data, key.len - strlen(n->name));
+	struct bytes prefix = BYTES(c->key.data, c->key.len - strlen(n->name));
 	bool *allowed;
 
 	if (h->name.ns[0] != '\0' &&
@@ -53,6 +54,8 @@ static bool is_visible(struct change_search *h, struct bytes key, const struct o
 		map_set(&h->visible, BYTES(arena_dup(a, prefix.data, prefix.len), prefix.len),
 			allowed);
 	}
+	/* All further changes are older. */
+	*allowed = *allowed && search_list_reaches(&h->search, n, c->revision);
 	return *allowed;
 }
 
@@ -106,8 +109,12 @@ static struct err *select_change(void *data, const struct timeline_change *c, bo
 	arena_reset(&h->scratch);
 	if ((!h->q.status && classify_change(c) == TRIPOD__V1__CHANGE__TYPE__STATUS) ||
 	    !has_wanted_user(h, c) || !object_key_parse(&h->scratch, c->key, &n) ||
-	    (h->name.resource[0] == '\0' && !is_visible(h, c->key, &n)))
+	    (h->name.resource[0] == '\0' && !is_visible(h, c, &n)))
 		return NULL;
+	if (h->name.resource[0] != '\0' && !search_reaches(&h->search, c->revision)) {
+		*ret_stop = true;
+		return NULL;
+	}
 	*ret_stop = (int64_t)h->count >= h->q.limit &&
 		    c->revision != h->entries[h->count - 1].change.revision;
 	if (*ret_stop)

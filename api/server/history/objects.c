@@ -42,6 +42,11 @@ static bool take_object(void *data, struct store_kv *kv)
 		store_kv_unref(kv);
 		return true;
 	}
+	/* They are all of one revision, so the first one decides. */
+	if (o->result.kv_count == 0 && !search_reaches(&o->search, o->result.revision)) {
+		store_kv_unref(kv);
+		return false;
+	}
 	ARENA_GROW_BY_COUNT(&o->search.arena, o->result.kvs, o->result.kv_count);
 	o->result.kvs[o->result.kv_count++] = kv;
 	o->result.more = o->bytes >= PAGE_BYTES;
@@ -69,6 +74,16 @@ static struct err *find_objects(struct past_search *s, struct timeline *t)
 		       search_span_text(&s->arena, t));
 }
 
+static void forget_objects(struct past_search *s)
+{
+	struct object_search *o = container_of(s, struct object_search, search);
+
+	for (size_t i = 0; i < o->result.kv_count; i++)
+		store_kv_unref(o->result.kvs[i]);
+	o->result = (struct store_range_result){ .revision = o->result.revision };
+	o->bytes = 0;
+}
+
 static void on_found(struct past_search *s, struct err *e)
 {
 	struct object_search *o = container_of(s, struct object_search, search);
@@ -77,8 +92,7 @@ static void on_found(struct past_search *s, struct err *e)
 		o->q.done(s->r, e, &o->result);
 	else
 		err_free(e);
-	for (size_t i = 0; i < o->result.kv_count; i++)
-		store_kv_unref(o->result.kvs[i]);
+	forget_objects(s);
 	search_end(s);
 }
 
@@ -87,9 +101,11 @@ void past_read_objects(struct api_request *r, const struct past_objects *q)
 	struct object_search *o = ARENA_NEW(r->a, struct object_search);
 	struct err *e = object_key_check_history(q->key, r->at.resource);
 
-	o->search = (struct past_search){
-		.r = r, .work = find_objects, .done = on_found, .is_authorized = true
-	};
+	o->search = (struct past_search){ .r = r,
+					  .work = find_objects,
+					  .done = on_found,
+					  .reset = forget_objects,
+					  .is_authorized = true };
 	o->q = (struct past_objects){ .key = arena_strdup(r->a, q->key),
 				      .start = q->start == NULL ? NULL
 								: arena_strdup(r->a, q->start),

@@ -45,6 +45,38 @@ bool search_is_allowed(const struct past_search *s, const char *verb, const stru
 	return api_authorize(s->r->server, &s->r->user, &at, &a, NULL) == DECISION_ALLOW;
 }
 
+static bool reaches_revision(const struct past_search *s, struct attributes at, int64_t revision)
+{
+	scoped_arena a = { 0 };
+	struct store_kv *ns;
+
+	if (at.ns[0] == '\0')
+		return true;
+	ns = store_get_now(api_store(s->r->server),
+			   BYTES_STR(arena_printf(&a, KEYS_NAMESPACES "%s", at.ns)), NULL);
+	/* Without the Namespace, the right is checked again: its RoleBindings may just have been deleted. */
+	if (ns != NULL) {
+		const int64_t created = ns->create_revision;
+
+		store_kv_unref(ns);
+		if (revision >= created)
+			return true;
+		at.ns = "";
+	}
+	at.version = state_authorized_version(s->r->server, &a, &at);
+	return api_authorize(s->r->server, &s->r->user, &at, &a, NULL) == DECISION_ALLOW;
+}
+
+bool search_reaches(const struct past_search *s, int64_t revision)
+{
+	return reaches_revision(s, s->r->at, revision);
+}
+
+bool search_list_reaches(const struct past_search *s, const struct object_name *n, int64_t revision)
+{
+	return reaches_revision(s, make_attributes("list", n), revision);
+}
+
 /* The parts become a key, which must be that of the authorized objects. */
 static struct err *check_name(struct arena *a, const struct object_name *n)
 {

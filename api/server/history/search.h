@@ -13,8 +13,7 @@ struct past_search {
 	struct err *(*work)(struct past_search *s, struct timeline *t);
 	/* Owns the error. Called exactly once, also without a client and inside search_begin. */
 	void (*done)(struct past_search *s, struct err *e);
-	/* Forgets what work() has found, so that it can run again when a webhook has answered. May be
-	 * NULL if work() checks no rights. */
+	/* Forgets what work() has found, so that it can run again when a webhook has answered. */
 	void (*reset)(struct past_search *s);
 	bool is_authorized; /* By a pipeline of the caller, which does not use search_admit. */
 	struct login_attempt attempt;
@@ -37,6 +36,14 @@ void search_end(struct past_search *s);
 struct err *search_check_resource(struct past_search *s, const struct object_name *n) MUST_CHECK;
 /* Whether the user has a right for all objects of this resource and namespace. */
 bool search_is_allowed(const struct past_search *s, const char *verb, const struct object_name *n);
+/*
+ * Rights in a namespace do not reach back before its creation, since the name may have been another
+ * team's. Returns whether the right for the request reaches this revision.
+ */
+bool search_reaches(const struct past_search *s, int64_t revision);
+/* The same for the right to list other objects, which search_is_allowed has confirmed. */
+bool search_list_reaches(const struct past_search *s, const struct object_name *n,
+			 int64_t revision);
 /* For a search that reads only this key: the timeline begins as early as it can. No effect for a prefix. */
 struct err *search_focus_on_key(struct timeline *t, struct bytes key) MUST_CHECK;
 /* One key, or all with this prefix if it ends with a slash. */

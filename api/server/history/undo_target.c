@@ -67,6 +67,10 @@ static struct err *visit_change(void *data, const struct timeline_change *c, boo
 {
 	struct target_walk *w = data;
 
+	if (!search_reaches(&w->plan->search, c->revision)) {
+		*ret_stop = true;
+		return NULL;
+	}
 	if (w->state == TARGET_BEFORE_CREATION)
 		return err_new(ERR_PRECONDITION,
 			       "it was deleted and created again; to get the earlier object back, "
