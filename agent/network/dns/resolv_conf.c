@@ -102,6 +102,12 @@ static bool next_word(struct bytes *line, struct bytes *ret)
 	return true;
 }
 
+/* As in kubelet, "." is dropped. systemd-resolved writes it, and musl 1.2.3 then finds no full name. */
+static struct bytes trim_final_dot(struct bytes domain)
+{
+	return BYTES(domain.data, domain.len - (domain.data[domain.len - 1] == '.'));
+}
+
 /* resolv.conf(5): the last search and options lines apply. */
 static void read_file(struct bytes text, struct settings *s)
 {
@@ -116,7 +122,7 @@ static void read_file(struct bytes text, struct settings *s)
 		} else if (bytes_eq_str(key, "search") || bytes_eq_str(key, "domain")) {
 			s->searches.count = 0;
 			while (next_word(&line, &word))
-				words_add(&s->searches, word);
+				words_add(&s->searches, trim_final_dot(word));
 		} else if (bytes_eq_str(key, "options")) {
 			s->options.count = 0;
 			while (next_word(&line, &word))

@@ -119,6 +119,35 @@ TEST(resolv_conf, recognizes_the_stub_of_systemd_resolved)
 	CHECK(!resolv_conf_is_stub(BYTES_STR("search a.b\n")));
 }
 
+TEST(resolv_conf, search_domains_of_the_node_lose_their_final_dot)
+{
+	static const struct {
+		const char *host, *spec, *want;
+	} cases[] = {
+		{ "search .\n", "{}",
+		  "search n.svc.c svc.c c\nnameserver 10.96.0.10\noptions ndots:5\n" },
+		{ "search .\n", "{\"dnsPolicy\":\"Default\"}", "" },
+		{ "search lan. . lan a.b.\n", "{\"dnsPolicy\":\"Default\"}", "search lan a.b\n" },
+		{ "domain lan.\n",
+		  "{\"dnsPolicy\":\"Default\",\"dnsConfig\":{\"searches\":[\"own.\",\".\"]}}",
+		  "search lan own. .\n" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct resolv_conf_input in = { .cluster_dns = "10.96.0.10",
+						      .cluster_domain = "c",
+						      .host = BYTES_STR(cases[i].host) };
+		const struct value pod = read_json(
+			&a, arena_printf(&a, "{\"metadata\":{\"namespace\":\"n\"},\"spec\":%s}",
+					 cases[i].spec));
+		scoped_buf out = { 0 };
+
+		resolv_conf_for_pod(&pod, &in, &out, NULL);
+		CHECK_STR(arena_text(&a, buf_bytes(&out)), cases[i].want);
+	}
+}
+
 TEST(resolv_conf, formats_a_line_for_events)
 {
 	static const char file[] = "search a.b c\nnameserver 1.1.1.1\nnameserver 8.8.8.8\n";
