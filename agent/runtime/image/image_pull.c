@@ -27,7 +27,7 @@
 
 /* Also sends a request for images that exist locally, since the registry decides which credentials
  * give access to them. The digest of a fetched tag is computed locally and not taken from a header. */
-static struct err *resolve_digest(struct registry *r, const struct image_pull *p,
+static struct err *resolve_digest(struct registry *r, struct image_pull *p,
 				  char ret_digest[IMAGE_DIGEST_MAX])
 {
 	const char *digest = p->ref->digest[0] != '\0' ? p->ref->digest : NULL;
@@ -38,6 +38,10 @@ static struct err *resolve_digest(struct registry *r, const struct image_pull *p
 		TRY(registry_resolve(r, what, ret_digest));
 		if (strcmp(ret_digest, have) == 0)
 			return NULL;
+	}
+	if (p->stage == IMAGE_PULL_CHECK) {
+		p->stage = IMAGE_PULL_MOVED;
+		return err_new(ERR_CONFLICT, "the name refers to another image now");
 	}
 	return registry_fetch(r, "manifests", what, digest, ret_digest);
 }
@@ -170,6 +174,11 @@ struct err *image_pull_run(struct image_pull *pull)
 		const char *url = pull->route->endpoints[pull->endpoint].url;
 		struct err *e = pull_from_endpoint(pull);
 
+		if (pull->stage == IMAGE_PULL_MOVED) {
+			pull->key[0] = '\0';
+			pull->used = NULL;
+			return e;
+		}
 		if (e == NULL && pull->shares && pull->key[0] == '\0')
 			image_endpoint_key(&pull->route->endpoints[pull->endpoint], pull->key);
 		pull->refused |= e != NULL && pull->again_ms == 0 && !image_failure_is_outage(e);

@@ -16,6 +16,8 @@ struct image_pull {
 	const char *present; /* Digest to which the name referred so far; NULL = none. */
 	const bool *cancel;  /* Relaxed atomic. */
 	bool shares;         /* Also fetches layers that are unpacked already, for other nodes. */
+	/* With CHECK, a name that may have moved ends the call with an error and MOVED. Call again with DOWNLOAD. */
+	enum { IMAGE_PULL_DOWNLOAD, IMAGE_PULL_CHECK, IMAGE_PULL_MOVED } stage;
 	/* Output. */
 	/* Digest to which the name refers, possibly that of an index. */
 	char digest[IMAGE_DIGEST_MAX];

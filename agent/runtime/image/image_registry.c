@@ -39,7 +39,7 @@ struct registry {
 
 /* ---- one call ---- */
 
-/* Pulls from one registry run one after the other, so a silent request delays all of them. */
+/* Only a few pulls run at once, so a silent request may delay others. */
 static void log_silence(const struct image_pull *p, const struct channel *c)
 {
 	struct fields f = { .in = buf_bytes(&c->body) };

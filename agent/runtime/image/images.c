@@ -426,11 +426,10 @@ static void finish_close(struct loop_post *post)
 	worker_free(m->worker);
 	if (m->importer != NULL)
 		worker_free(m->importer);
-	for (size_t i = 0; i < IMAGE_PULLERS; i++) {
-		if (m->pullers[i].worker != NULL)
-			worker_free(m->pullers[i].worker);
-		free(m->pullers[i].registry);
-	}
+	for (size_t queue = 0; queue < IMAGE_QUEUES; queue++)
+		for (size_t i = 0; i < IMAGE_PULLERS; i++)
+			if (m->pullers[queue][i].worker != NULL)
+				worker_free(m->pullers[queue][i].worker);
 	MAP_FOR(void, use, &m->containers)
 		free(use);
 	map_deinit(&m->containers);

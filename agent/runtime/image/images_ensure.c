@@ -3,9 +3,11 @@
  * wiring: makes an image available for a pod.
  *
  *   STARTING <-> HELD
- *      '-> SECRETS -> SOURCES -> PULLING <-> PAUSED    every state but PAUSED can lead to ANSWERED
- *             |        ^            '-> SAVING
+ *      '-> SECRETS -> SOURCES -> QUEUED <-> PULLING -> SAVING
+ *             |        ^           '- PAUSED <-'
  *             '---> JOINED
+ *
+ * Every state but QUEUED and PAUSED can lead to ANSWERED.
  *
  * An image that a registry provided for certain credentials is available only to pods that have
  * them, or a Secret that had them (KEP-2535). For other pods the registry decides again, without
@@ -40,7 +42,8 @@ enum {
 	PULL_SECRETS,  /* Reads the pod's pull secrets, one after the other. */
 	PULL_JOINED,   /* Waits for the pull of the same name with the same credentials. */
 	PULL_SOURCES,  /* Finds the endpoints and the node's credentials. */
-	PULL_PULLING,  /* The registry's worker downloads and unpacks. */
+	PULL_QUEUED,   /* Waits for a free worker. */
+	PULL_PULLING,  /* A worker checks the name, or downloads and unpacks. */
 	PULL_PAUSED,   /* The registry is overloaded, or the connection was lost. */
 	PULL_SAVING,   /* The image is in the index, which is being written. */
 	PULL_ANSWERED, /* report_result is posted. */
@@ -54,10 +57,11 @@ static const struct sm_state pull_states[] = {
 	/* When the other pull is canceled, this one replaces it or joins the one that does. */
 	[PULL_JOINED] = { "joined",
 			  SM_TO(PULL_SOURCES) | SM_TO(PULL_JOINED) | SM_TO(PULL_ANSWERED) },
-	[PULL_SOURCES] = { "sources", SM_TO(PULL_PULLING) | SM_TO(PULL_ANSWERED) },
-	[PULL_PULLING] = { "pulling", SM_TO(PULL_PULLING) | SM_TO(PULL_PAUSED) |
-					      SM_TO(PULL_SAVING) | SM_TO(PULL_ANSWERED) },
-	[PULL_PAUSED] = { "paused", SM_TO(PULL_PULLING) },
+	[PULL_SOURCES] = { "sources", SM_TO(PULL_QUEUED) | SM_TO(PULL_ANSWERED) },
+	[PULL_QUEUED] = { "queued", SM_TO(PULL_PULLING) },
+	[PULL_PULLING] = { "pulling", SM_TO(PULL_QUEUED) | SM_TO(PULL_PAUSED) | SM_TO(PULL_SAVING) |
+					      SM_TO(PULL_ANSWERED) },
+	[PULL_PAUSED] = { "paused", SM_TO(PULL_QUEUED) },
 	[PULL_SAVING] = { "saving", SM_TO(PULL_ANSWERED) },
 	[PULL_ANSWERED] = { "answered", 0, .final = true },
 };
@@ -215,8 +219,8 @@ static bool can_be_joined(const struct pull *p)
 {
 	int state = sm_state(&p->sm);
 
-	return state == PULL_SOURCES || state == PULL_PULLING || state == PULL_PAUSED ||
-	       state == PULL_SAVING;
+	return state == PULL_SOURCES || state == PULL_QUEUED || state == PULL_PULLING ||
+	       state == PULL_PAUSED || state == PULL_SAVING;
 }
 
 static void start_pull(struct pull *p);
@@ -319,7 +323,7 @@ static struct err *pull_and_install(struct pull *p)
 	TRY(download_image(p));
 	e = image_install(&install);
 	if (e != NULL && e->code == ERR_NOT_FOUND) {
-		/* A pull from another registry has used up a blob that both need. */
+		/* Another pull has used up a blob that both need. */
 		err_free(e);
 		TRY(download_image(p));
 		e = image_install(&install);
@@ -350,6 +354,7 @@ static bool has_access(const struct image *i, const struct image_auths *auths)
 }
 
 static void submit_pull(struct pull *p);
+static void run_queued(struct images *m);
 
 static struct err *ask_other_nodes(struct pull *p)
 {
@@ -372,6 +377,7 @@ static struct err *ask_other_nodes(struct pull *p)
 		.image = arena_strdup(&p->a, r->image),
 		.digest = digest,
 	};
+	p->pull.stage = IMAGE_PULL_DOWNLOAD;
 	submit_pull(p);
 	return NULL;
 }
@@ -400,6 +406,14 @@ static void on_pulled(struct loop_job *job)
 	char key[IMAGE_DIGEST_MAX];
 
 	p->error = NULL;
+	p->puller->registry = NULL;
+	run_queued(m);
+	if (p->pull.stage == IMAGE_PULL_MOVED) {
+		err_free(e);
+		p->pull.stage = IMAGE_PULL_DOWNLOAD;
+		submit_pull(p);
+		return;
+	}
 	if (e != NULL && p->pull.again_ms > 0) {
 		log_info("a pull failed temporarily; continuing after a delay",
 			 LOG_STR("image", p->ref.name), LOG_INT("pause_ms", p->pull.again_ms),
@@ -417,7 +431,6 @@ static void on_pulled(struct loop_job *job)
 			return;
 	}
 	closing_release(&m->closing);
-	p->puller->pulls--;
 	if (e != NULL) {
 		fail_pull(p, e);
 		return;
@@ -442,37 +455,53 @@ static void on_pulled(struct loop_job *job)
 	images_save(m, on_pull_saved, p);
 }
 
-static void submit_pull(struct pull *p)
+/* NULL: the pull must wait. The job of a canceled pull only cleans up, so it waits for no download. */
+static struct image_puller *find_puller(const struct pull *p)
 {
+	const bool is_brief = p->pull.stage == IMAGE_PULL_CHECK || p->stop;
+	struct image_puller *all = p->images->pullers[is_brief ? IMAGE_CHECKS : IMAGE_DOWNLOADS];
+	size_t usable = IMAGE_PULLERS;
+
+	for (size_t i = 0; i < IMAGE_PULLERS; i++)
+		if (all[i].registry != NULL && strcmp(all[i].registry, p->ref.registry) == 0)
+			usable = IMAGE_PULLERS_SHARED;
+	for (size_t i = 0; i < usable; i++)
+		if (all[i].registry == NULL)
+			return &all[i];
+	return NULL;
+}
+
+static void run_if_possible(struct pull *p)
+{
+	p->puller = find_puller(p);
+	if (p->puller == NULL)
+		return;
+	if (p->puller->worker == NULL)
+		p->puller->worker = worker_new(p->images->config.loop, "pull");
+	p->puller->registry = p->ref.registry;
 	sm_move(&p->sm, PULL_PULLING);
 	worker_submit(p->puller->worker, &p->job, pull_image, on_pulled);
+}
+
+static void run_queued(struct images *m)
+{
+	LIST_FOR(link, &m->pulls) {
+		struct pull *p = container_of(link, struct pull, link);
+
+		if (sm_state(&p->sm) == PULL_QUEUED)
+			run_if_possible(p);
+	}
+}
+
+static void submit_pull(struct pull *p)
+{
+	sm_move(&p->sm, PULL_QUEUED);
+	run_if_possible(p);
 }
 
 static void on_delay_end(struct loop_timer *timer)
 {
 	submit_pull(container_of(timer, struct pull, pause));
-}
-
-/* Returns the worker that already serves this registry, a free one, or one of
- * the busy ones. */
-static struct image_puller *choose_puller(struct images *m, const struct image_ref *ref)
-{
-	struct image_puller *found =
-		&m->pullers[hash_bytes(BYTES_STR(ref->registry)) % IMAGE_PULLERS];
-
-	for (size_t i = 0; i < IMAGE_PULLERS; i++)
-		if (m->pullers[i].pulls == 0)
-			found = &m->pullers[i];
-	for (size_t i = 0; i < IMAGE_PULLERS; i++)
-		if (m->pullers[i].pulls > 0 && strcmp(m->pullers[i].registry, ref->registry) == 0)
-			found = &m->pullers[i];
-	if (found->worker == NULL)
-		found->worker = worker_new(m->config.loop, "pull");
-	if (found->pulls++ == 0) {
-		free(found->registry);
-		found->registry = mem_strdup(ref->registry);
-	}
-	return found;
 }
 
 static void copy_credentials(struct pull *p, const struct image_auths *from)
@@ -523,11 +552,11 @@ static void on_sources(struct image_sources_request *r, struct err *e)
 		.route = &r->route,
 		.shares = m->index.shares && image_builtin_bit(p->ref.name) == 0,
 		.present = present == NULL ? NULL : arena_strdup(&p->a, present->digest),
+		.stage = present == NULL ? IMAGE_PULL_DOWNLOAD : IMAGE_PULL_CHECK,
 		.cancel = &p->stop
 	};
 	closing_hold(&m->closing);
 	loop_timer_init(&p->pause, m->config.loop, on_delay_end);
-	p->puller = choose_puller(m, &p->ref);
 	submit_pull(p);
 }
 
@@ -729,6 +758,9 @@ static void cancel_pull(struct pull *p)
 		break;
 	case PULL_SOURCES:
 		image_sources_cancel(&p->sources);
+		break;
+	case PULL_QUEUED:
+		run_if_possible(p);
 		break;
 	case PULL_PAUSED:
 		loop_timer_start(&p->pause, 0); /* The job then sees `stop`. */

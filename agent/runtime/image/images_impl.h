@@ -12,13 +12,15 @@
 #include "base/map.h"
 #include "net/loop/loop.h"
 
-#define IMAGE_PULLERS 4
+/* Checks of images that the node has never wait for downloads. */
+enum image_queue { IMAGE_CHECKS, IMAGE_DOWNLOADS, IMAGE_QUEUES };
+#define IMAGE_PULLERS 7 /* For each queue. */
+/* So many of them serve any pull. The others are for registries without one, which a slow one must not delay. */
+#define IMAGE_PULLERS_SHARED 4
 
-/* Worker for the pulls from one registry at a time. */
 struct image_puller {
 	struct worker *worker; /* NULL: not started yet. */
-	char *registry;
-	size_t pulls; /* Number of pulls. 0: available for any registry. */
+	const char *registry;  /* Borrowed from its pull; NULL: it is free. */
 };
 
 struct images {
@@ -26,7 +28,7 @@ struct images {
 	struct images_config config;
 	struct image_sources *sources;
 	struct worker *worker;
-	struct image_puller pullers[IMAGE_PULLERS];
+	struct image_puller pullers[IMAGE_QUEUES][IMAGE_PULLERS];
 	struct image_index index;
 	struct map containers; /* container id -> struct container_use */
 	struct list pulls;     /* All running ensure requests. */
