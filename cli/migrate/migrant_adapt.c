@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: changes to imported objects, and warnings about them; one function for a kind. */
+#include "agent/pod/confine/sysctls.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/helm_chart.h"
@@ -78,6 +79,21 @@ static const char *find_placement(struct arena *a, const struct value *spec)
 	return NULL;
 }
 
+/* k3s allows those for forwarding without being asked, so its users may not know that they are unsafe. */
+static void check_sysctls(struct migrant *m, struct findings *f, const struct value *spec)
+{
+	scoped_buf names = { 0 };
+
+	VALUE_FOR(item, value_path(spec, "securityContext.sysctls")) {
+		const struct bytes name = value_get_bytes(item, "name");
+
+		if (!sysctl_is_safe(name))
+			buf_printf(&names, "%s%.*s", names.len > 0 ? ", " : "", BYTES_ARGS(name));
+	}
+	if (names.len > 0)
+		findings_add(f, FINDING_SYSCTL, m->name, arena_text(m->a, buf_bytes(&names)));
+}
+
 static void check_pod_spec(struct migrant *m, struct findings *f, const struct value *spec)
 {
 	const struct value *owner = value_get(metadata_controller(&m->value), "apiVersion");
@@ -90,6 +106,7 @@ static void check_pod_spec(struct migrant *m, struct findings *f, const struct v
 		findings_add(f, FINDING_POD_FEATURE, m->name, feature);
 	if (placement != NULL)
 		findings_add(f, FINDING_PLACEMENT, m->name, placement);
+	check_sysctls(m, f, spec);
 	VALUE_FOR(volume, volumes)
 		check_volume_type(m, f, volume);
 }

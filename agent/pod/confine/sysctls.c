@@ -71,6 +71,13 @@ struct err *sysctl_pattern_check(struct bytes pattern)
 	return NULL;
 }
 
+bool sysctl_is_safe(struct bytes name)
+{
+	scoped_free char *normal = normalize_name(mem_text(name));
+
+	return matches_any(normal, safe, ARRAY_SIZE(safe));
+}
+
 const char *sysctls_refusal(struct arena *a, const struct value *pod,
 			    const struct confine_settings *settings)
 {
@@ -80,7 +87,7 @@ const char *sysctls_refusal(struct arena *a, const struct value *pod,
 		const char *name = normalize_name(value_get_cstr(a, item, "name"));
 		const bool net = strncmp(name, "net.", strlen("net.")) == 0;
 
-		if (!matches_any(name, safe, ARRAY_SIZE(safe)) &&
+		if (!sysctl_is_safe(BYTES_STR(name)) &&
 		    !matches_any(name, settings->unsafe_sysctls, settings->unsafe_sysctl_count))
 			return arena_printf(a,
 					    "forbidden sysctl: \"%s\" not allowlisted: see "

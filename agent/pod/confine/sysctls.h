@@ -8,6 +8,8 @@
 
 /* An item of allowedUnsafeSysctls: a name, or the beginning of names followed by "*". */
 struct err *sysctl_pattern_check(struct bytes pattern) MUST_CHECK;
+/* Whether pods may set it without allowedUnsafeSysctls. */
+bool sysctl_is_safe(struct bytes name);
 /* The message of the reason SysctlForbidden, in the arena; NULL: all are allowed. */
 const char *sysctls_refusal(struct arena *a, const struct value *pod,
 			    const struct confine_settings *settings);

@@ -219,6 +219,26 @@ TEST(migrate, objects_are_adapted_and_reported)
 	}
 }
 
+TEST(migrate, only_unsafe_sysctls_are_reported)
+{
+	static const char json[] =
+		LOCAL("apps/v1",
+		      "Deployment") "},'spec':{'template':{'spec':{'securityContext':{'sysctls':[{'"
+				    "name':'net.ipv4.ip_forward'},{'name':'net/ipv4/"
+				    "tcp_rmem'},{'name':'net.ipv6.conf.all.forwarding'}]}}}}}";
+	struct findings f = { 0 };
+	scoped_arena a = { 0 };
+	struct migrant m;
+
+	CHECK(migrant_init(&m, &a, "/registry/deployments/n/a"));
+	CHECK_OK(migrant_decode(&m, BYTES_STR(with_quotes(&a, json))));
+	migrant_adapt(&m, &f);
+	CHECK_INT(f.counts[FINDING_SYSCTL], 1);
+	CHECK(strstr(arena_text(&a, buf_bytes(&f.lines[FINDING_SYSCTL])),
+		     "net.ipv4.ip_forward, net.ipv6.conf.all.forwarding") != NULL);
+	findings_deinit(&f);
+}
+
 TEST(migrate, values_that_cannot_be_used_name_the_cause)
 {
 	static const char *const rows[][2] = {
