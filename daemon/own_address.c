@@ -19,6 +19,10 @@
 #include "daemon/own_address.h"
 
 #define FILE_BYTES_MAX ((size_t)16 << 20)
+/* Ranks after all metrics. A VPN may have routes for both halves of all addresses. */
+#define RANK_PARTIAL_ROUTE (UINT64_MAX - 1)
+#define RANK_NO_ROUTE      UINT64_MAX
+#define LISTED_MAX         8
 
 const char *own_host_name(struct arena *a)
 {
@@ -105,24 +109,43 @@ static struct err *list_addresses(struct arena *a, bool v6, struct own **ret)
 	return NULL;
 }
 
-/* Does a default route lead through the interface? proc(5) describes /proc/net/route. */
-static bool has_default_route(const char *routes, bool v6, const char *interface)
+/* Interface, destination, gateway, flags, two counters, metric, mask. */
+static uint64_t rank_v4_route(const char *line, const char *interface)
 {
+	unsigned destination, metric, mask;
 	char name[IF_NAMESIZE + 1];
-	unsigned long destination;
-	unsigned prefix, flags;
+
+	if (sscanf(line, "%16s %x %*s %*s %*s %*s %u %x", name, &destination, &metric, &mask) !=
+		    4 ||
+	    destination != 0 || strcmp(name, interface) != 0)
+		return RANK_NO_ROUTE;
+	return mask == 0 ? metric : RANK_PARTIAL_ROUTE;
+}
+
+/* Destination and source with their prefix lengths, gateway, metric, two counters, flags, interface. */
+static uint64_t rank_v6_route(const char *line, const char *interface)
+{
+	unsigned prefix, metric, flags;
+	char name[IF_NAMESIZE + 1];
+
+	if (sscanf(line, "%*s %x %*s %*s %*s %x %*s %*s %x %16s", &prefix, &metric, &flags, name) !=
+		    4 ||
+	    prefix != 0 || (flags & RTF_REJECT) != 0 || strcmp(name, interface) != 0)
+		return RANK_NO_ROUTE;
+	return metric;
+}
+
+/* The lowest metric of the default routes through the interface. */
+static uint64_t rank_interface(const char *routes, bool v6, const char *interface)
+{
+	uint64_t best = RANK_NO_ROUTE;
 
 	for (const char *line = routes; line[0] != '\0'; line = next_line(line)) {
-		bool found =
-			v6 ? sscanf(line, "%*s %x %*s %*s %*s %*s %*s %*s %x %16s", &prefix, &flags,
-				    name) == 3 &&
-					prefix == 0 && (flags & RTF_REJECT) == 0
-			   : sscanf(line, "%16s %lx", name, &destination) == 2 && destination == 0;
+		const uint64_t rank = (v6 ? rank_v6_route : rank_v4_route)(line, interface);
 
-		if (found && strcmp(name, interface) == 0)
-			return true;
+		best = min(best, rank);
 	}
-	return false;
+	return best;
 }
 
 /* ---- choices ---- */
@@ -147,35 +170,47 @@ struct err *own_address_towards(struct arena *a, const struct address *to, const
 	return NULL;
 }
 
+static struct err *ask_for_address(enum err_code code, const char *has)
+{
+	return err_new(
+		code,
+		"this machine has %s: choose the one at which the others reach it with --address",
+		has);
+}
+
+static const char *describe_addresses(struct arena *a, const struct own *o)
+{
+	scoped_buf text = { 0 };
+
+	for (size_t i = 0; o != NULL && i < LISTED_MAX; i++, o = o->next)
+		buf_printf(&text, "%s on %s%s", o->text, o->interface, o->next != NULL ? ", " : "");
+	return arena_printf(a, "several addresses (%.*s%s)", BYTES_ARGS(text),
+			    o != NULL ? "..." : "");
+}
+
 struct err *own_address_find(struct arena *a, bool v6, const char **ret)
 {
 	const char *routes =
 		file_read_text(a, v6 ? "/proc/net/ipv6_route" : "/proc/net/route", FILE_BYTES_MAX);
-	size_t count = 0, routed = 0;
-	const char *any = NULL;
+	uint64_t best = RANK_NO_ROUTE;
+	size_t best_count = 0;
 	struct own *list;
 
 	TRY(list_addresses(a, v6, &list));
+	if (list == NULL)
+		return ask_for_address(ERR_NOT_FOUND,
+				       v6 ? "no lasting global IPv6 address" : "no IPv4 address");
 	for (const struct own *o = list; o != NULL; o = o->next) {
-		count++;
-		any = o->text;
-		if (has_default_route(routes, v6, o->interface)) {
-			routed++;
-			*ret = o->text;
-		}
+		const uint64_t rank = rank_interface(routes, v6, o->interface);
+
+		if (rank > best)
+			continue;
+		best_count = rank == best ? best_count + 1 : 1;
+		best = rank;
+		*ret = o->text;
 	}
-	if (routed == 1)
-		return NULL;
-	if (routed == 0 && count == 1) {
-		*ret = any;
-		return NULL;
-	}
-	return err_new(count == 0 ? ERR_NOT_FOUND : ERR_BAD_REQUEST,
-		       "this machine has %s: choose the one at which the others reach it with "
-		       "--address",
-		       count > 0 ? "several addresses"
-		       : v6      ? "no lasting global IPv6 address"
-				 : "no IPv4 address");
+	return best_count == 1 ? NULL
+			       : ask_for_address(ERR_BAD_REQUEST, describe_addresses(a, list));
 }
 
 const char *own_address_other(struct arena *a, const char *address)

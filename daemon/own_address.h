@@ -12,8 +12,8 @@ const char *own_host_name(struct arena *a);
 /* The address from which this machine reaches another one, without sending anything. */
 struct err *own_address_towards(struct arena *a, const struct address *to,
 				const char **ret) MUST_CHECK;
-/* The only IPv4 or IPv6 address of this machine, or the one of its default route. NOT_FOUND: there is none;
- * BAD_REQUEST: it must be given. */
+/* The only IPv4 or IPv6 address of this machine, or the one of its default route with the lowest metric.
+ * NOT_FOUND: there is none; BAD_REQUEST: it must be given. */
 struct err *own_address_find(struct arena *a, bool v6, const char **ret) MUST_CHECK;
 /* An address of the other IP family on the interface that has this one; NULL = none. */
 const char *own_address_other(struct arena *a, const char *address);

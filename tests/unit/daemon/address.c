@@ -1,11 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Following an interface, and addresses in configuration files. */
+#include <sched.h>
+
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
 #include "daemon/address/follow_step.h"
 #include "daemon/address/rewrite.h"
 #include "daemon/address/source.h"
+#include "daemon/own_address.h"
 #include "tests/lib/test.h"
+#include "tests/unit/root.h"
+
+TEST(address, the_default_route_with_the_lowest_metric_decides)
+{
+	static const struct {
+		const char *command;
+		bool v6;
+		const char *want; /* The address, or a part of the error. */
+	} steps[] = {
+		{ "ip link add cable up type veth peer name wifi && ip link set wifi up", false,
+		  "no IPv4 address" },
+		{ "ip address add 192.0.2.1/24 dev cable", false, "192.0.2.1" },
+		{ "ip address add 192.0.2.2/24 dev wifi", false, "192.0.2.1 on cable" },
+		{ "ip route add default dev wifi metric 600", false, "192.0.2.2" },
+		{ "ip route add default dev cable metric 100", false, "192.0.2.1" },
+		{ "ip route add 0.0.0.0/1 dev wifi", false, "192.0.2.1" },
+		{ "ip route append default dev wifi metric 100", false, "192.0.2.2 on wifi" },
+		{ "ip route add default dev wifi metric 99", false, "192.0.2.2" },
+		{ "ip address add 192.0.2.3/24 dev wifi", false, "192.0.2.3 on wifi" },
+		{ "ip address add fd00::1/64 dev cable nodad", true, "fd00::1" },
+		{ "ip address add fd00::2/64 dev wifi nodad", true, "fd00::2 on wifi" },
+		{ "ip -6 route add default dev wifi metric 175", true, "fd00::2" },
+		{ "ip -6 route add default dev cable metric 100", true, "fd00::1" },
+	};
+	scoped_arena a = { 0 };
+
+	test_need_root();
+	CHECK(unshare(CLONE_NEWNET) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+		scoped_err struct err *e = NULL;
+		const char *address = NULL;
+
+		CHECK_INT(system(steps[i].command), 0);
+		e = own_address_find(&a, steps[i].v6, &address);
+		if (strchr(steps[i].want, ' ') != NULL)
+			CHECK(e != NULL && strstr(e->message, steps[i].want) != NULL);
+		else
+			CHECK_STR(e != NULL ? e->message : address, steps[i].want);
+	}
+}
 
 TEST(address, another_one_is_taken_only_when_it_lasts)
 {
