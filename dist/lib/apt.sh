@@ -80,8 +80,8 @@ find_archives() {
 	[ "$valid" = - ] || source_options+=" check-valid-until=$valid"
 	# shellcheck disable=SC2016 # A field of apt.
 	security_site=$(apt-get indextargets --format '$(SITE)' 'Created-By: Packages' "Codename: $codename-security" 'Component: main' | sed -n 1p)
-	# A root of debootstrap has no such source. Mirrors keep that archive beside the main one.
-	security_site=${security_site:-$site-security}
+	# A root of debootstrap has no such source. Most mirrors keep that archive beside the main one.
+	security_site=${DEBIAN_SECURITY_MIRROR:-${security_site:-$site-security}}
 }
 site_of() { # SUITE
 	case $1 in
@@ -96,6 +96,7 @@ source_deb822() {
 			n = split(text, part, /[ \t\n]+/)
 			for (i = 1; i <= n; i++) {
 				sub(/\/$/, "", part[i])
+				sub(/:\/\/\//, ":/", part[i]) # As apt prints the mirror+file: of cloud images.
 				if (part[i] == word)
 					return 1
 			}
@@ -156,6 +157,7 @@ source_line() {
 			}
 			split(line, word, " ")
 			sub(/\/$/, "", word[1])
+			sub(/:\/\/\//, ":/", word[1])
 			if (word[1] == site) {
 				print site, option("signed-by"), option("trusted"), option("check-valid-until")
 				found = 1

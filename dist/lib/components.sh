@@ -113,7 +113,8 @@ install_toolchain() {
 	say "downloading the compiler and the libraries"
 	fetch_all_locked "$private/toolchain" <<<"$rows"
 	say "installing them"
-	logged apt_own install --fix-broken --no-install-recommends --allow-downgrades "$private"/toolchain/*.deb || die "cannot install them (see above)"
+	logged apt_own install --fix-broken --no-remove --no-install-recommends --allow-downgrades "$private"/toolchain/*.deb ||
+		die "cannot install them (see above): remove build/roots/archive, run dist/lock, and try again"
 	rm -rf "$private/toolchain"
 }
 

@@ -70,6 +70,7 @@ fetch_all_locked() { # DIRECTORY
 fetch_any_version() { # ARCHITECTURE PACKAGE/SUITE
 	local suite=${2#*/} row
 
+	find_archives
 	row=$(locked_rows "$1" '.*' "${2%/*}" "$suite") && fetch_from_mirror "$row" 2>/dev/null && return
 	{ [[ $fetched == *" $suite "* ]] || private_fetch_lists "$suite"; } && downloaded=$(download "$2") && return
 	[ -n "$row" ] && fetch_from_snapshot "$row"

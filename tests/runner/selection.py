@@ -41,6 +41,8 @@ def named_by(word: str, tests: list[Test], tree: Path) -> list[Test]:
         if is_within(path, "tests") or not (tree / path).exists():
             break
         path = os.path.dirname(path)
+    if names_long_tests(word) and "long/" in word:  # An earlier release may have called it long.
+        return named_by(word.replace("long/", "", 1), tests, tree)
     raise NoMatch(word)
 
 
