@@ -92,6 +92,15 @@ bool command_needs_installation(const struct command *c, bool has_arguments)
 	return !takes_kubeconfig;
 }
 
+bool command_is_destructive(const struct command *c)
+{
+	/* By the last word, so that a new noun with such a verb is covered too. */
+	return words_have(
+		"leave reset erase remove purge revoke unset undo restore recover salvage "
+		"repair reboot down off drop-service-account-keys",
+		command_last_word(c));
+}
+
 bool words_have(const char *list, const char *word)
 {
 	while (*list != '\0') {

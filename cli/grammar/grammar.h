@@ -52,6 +52,8 @@ const struct command_option *command_option(const struct command *c, const char 
 const char *command_argument(struct arena *a, const struct command *c, size_t index);
 /* Does it act on this machine or start daemons, which the client of a release cannot do? */
 bool command_needs_installation(const struct command *c, bool has_arguments);
+/* Can it lose data, access or a machine? Then it is never offered as a correction of spelling. */
+bool command_is_destructive(const struct command *c);
 /* Is `word` in a list that spaces or bars separate? */
 bool words_have(const char *list, const char *word);
 

@@ -121,13 +121,28 @@ static const char *get_word_below(const void *noun, size_t i)
 	return NULL;
 }
 
-/* By their spelling alone, these would lead to 'reset' and 'remove'. */
+/* The second best match would only mislead, so a destructive best match gives NULL. */
+static const char *correct_spelling(const struct command *noun, const char *word)
+{
+	const char *like = config_name_like(word, get_word_below, noun);
+
+	for (const struct command *c = commands; like != NULL && c->name != NULL; c++) {
+		if (command_is_below(c, noun) && strcmp(command_last_word(c), like) == 0)
+			return command_is_destructive(c) ? NULL : like;
+	}
+	return NULL;
+}
+
+/* Words that users know from other programs. */
 static const char *find_guessed(const struct command *noun, const char *word)
 {
 	static const struct {
 		const char *noun, *word, *command;
 	} guesses[] = {
 		{ "", "restart", "tripod machines restart" },
+		{ "", "server", "tripod init" },
+		{ "", "save", "tripod backup save" },
+		{ "", "uninstall", "tripod help leave" },
 		{ "machines", "reboot", "tripod reboot" },
 	};
 
@@ -145,7 +160,7 @@ static struct err *refuse_word(const struct command *noun, const char *word)
 	scoped_buf text = { 0 };
 
 	if (like == NULL)
-		like = config_name_like(word, get_word_below, noun);
+		like = correct_spelling(noun, word);
 	buf_printf(&text, noun != NULL ? "'%s' is no subcommand" : "unknown command '%s'", word);
 	if (like != NULL)
 		buf_printf(&text, "; did you mean '%s'?", like);
