@@ -13,6 +13,7 @@
 #include "api/machinery/codec/codec.h"
 #include "master/control/control.h"
 #include "master/manifests/manifest.h"
+#include "store/store.h"
 
 #define SCAN_MS 1000
 #define APPLY   "application/apply-patch+yaml"
@@ -253,8 +254,12 @@ static void continue_work(struct manifests *m)
 		return;
 	}
 	if (m->renewed) {
+		struct store_status status;
+
+		store_status_get(m->lane->config->store, &status);
 		manifest_state_deinit(&m->state);
-		m->state = (struct manifest_state){ .master = m->lane->config->name };
+		m->state = (struct manifest_state){ .master = m->lane->config->name,
+						    .member_id = status.member_id };
 		m->loaded = m->renewed = false;
 	}
 	if (m->term == 0)

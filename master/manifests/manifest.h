@@ -104,7 +104,9 @@ struct manifest_record {
 	const char *name;
 	const char *path;   /* Of the file. */
 	const char *master; /* The master that applied it last. */
-	const char *hash;   /* Of the content that was applied completely; "" = none. */
+	uint64_t
+		member_id; /* The Raft id of that master; 0: an earlier release wrote the record. */
+	const char *hash;  /* Of the content that was applied completely; "" = none. */
 	char *versions; /* Short hashes of the last contents that were tried, the latest first. */
 	struct manifest_entry *entries;
 	size_t count, cap;
@@ -119,7 +121,8 @@ struct manifest_record *manifest_record_read(const struct value *config_map);
 void manifest_record_write(const struct manifest_record *r, struct buf *out);
 void manifest_record_add(struct manifest_record *r, const struct manifest_object *o);
 /* `master` is about to apply the content with this hash. */
-void manifest_record_begin(struct manifest_record *r, const char *master, const char *hash);
+void manifest_record_begin(struct manifest_record *r, const char *master, uint64_t member_id,
+			   const char *hash);
 /* Whether the content with this hash was applied once, and has been replaced. */
 bool manifest_record_supersedes(const struct manifest_record *r, const char *hash);
 void manifest_record_free(struct manifest_record *r);
@@ -136,6 +139,7 @@ struct manifest_note {
 
 struct manifest_state {
 	const char *master; /* The name of this one. */
+	uint64_t member_id; /* Its Raft id. */
 	struct manifest_files files;
 	struct manifest_record **records;
 	size_t record_count;

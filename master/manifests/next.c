@@ -69,6 +69,12 @@ static struct manifest_record *need_record(struct manifest_state *s, const char 
 	return r;
 }
 
+/* A machine that is set up again keeps its name, but has another Raft id and may never have had the file. */
+static bool is_own_record(const struct manifest_state *s, const struct manifest_record *r)
+{
+	return strcmp(r->master, s->master) == 0 && r->member_id == s->member_id;
+}
+
 static struct manifest_file *find_file(const struct manifest_state *s, const char *path)
 {
 	for (size_t i = 0; i < s->files.count; i++) {
@@ -379,7 +385,7 @@ static void mark_seen(struct manifest_state *s, struct manifest_record *r)
 static void keep_doubtful(struct manifest_state *s, struct manifest_record *r,
 			  const struct map *new_kinds)
 {
-	const bool takes_over = strcmp(r->master, s->master) != 0;
+	const bool takes_over = !is_own_record(s, r);
 
 	hold_objects(s);
 	for (size_t i = r->count; i-- > 0;) {
@@ -388,9 +394,9 @@ static void keep_doubtful(struct manifest_state *s, struct manifest_record *r,
 		if (map_get(&s->held, identify_entry(&s->arena, e)) != NULL)
 			continue;
 		if (takes_over && !e->seen)
-			keep_entry(
-				s, r, i,
-				arena_printf(&s->arena, "only the file of %s had it", r->master));
+			keep_entry(s, r, i,
+				   arena_printf(&s->arena, "only an earlier file on %s had it",
+						r->master));
 		else if (holds_data(e->kind) && map_get(new_kinds, BYTES_STR(e->kind)) != NULL)
 			keep_entry(s, r, i, "it may hold data and seems to have been renamed");
 	}
@@ -452,7 +458,7 @@ static struct manifest_record *record_objects(struct manifest_state *s, struct m
 	}
 	drop_entries(s, f, r, is_kept);
 	keep_doubtful(s, r, &new_kinds);
-	manifest_record_begin(r, s->master, f->hash);
+	manifest_record_begin(r, s->master, s->member_id, f->hash);
 	map_deinit(&known);
 	map_deinit(&new_kinds);
 	return r;
@@ -525,8 +531,7 @@ static bool skip_outdated(struct manifest_state *s, struct manifest_file *f)
 {
 	struct manifest_record *r = find_record(s, f->path);
 
-	if (r == NULL || strcmp(r->master, s->master) == 0 ||
-	    !manifest_record_supersedes(r, f->hash))
+	if (r == NULL || is_own_record(s, r) || !manifest_record_supersedes(r, f->hash))
 		return false;
 	f->outdated = f->tried = true;
 	mark_seen(s, r);
@@ -653,7 +658,7 @@ static bool next_of_record(struct manifest_state *s, struct manifest_record *r, 
 {
 	struct manifest_file *f = find_file(s, r->path);
 
-	if (now_ms < r->next_ms || strcmp(r->master, s->master) != 0)
+	if (now_ms < r->next_ms || !is_own_record(s, r))
 		return false;
 	if (may_delete(s) && (f == NULL || f->count > 0)) {
 		hold_objects(s);

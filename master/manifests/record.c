@@ -88,9 +88,11 @@ static void add_version(struct manifest_record *r, const char *hash)
 	free(earlier);
 }
 
-void manifest_record_begin(struct manifest_record *r, const char *master, const char *hash)
+void manifest_record_begin(struct manifest_record *r, const char *master, uint64_t member_id,
+			   const char *hash)
 {
-	if (strcmp(r->master, master) != 0) {
+	if (strcmp(r->master, master) != 0 || r->member_id != member_id) {
+		r->member_id = member_id;
 		r->master = arena_strdup(&r->arena, master);
 		r->dirty = true;
 	}
@@ -122,6 +124,7 @@ struct manifest_record *manifest_record_read(const struct value *config_map)
 	r = manifest_record_new(value_get_cstr(&a, data, "file"));
 	r->name = metadata_name(&r->arena, config_map);
 	r->master = value_get_cstr(&r->arena, data, "master");
+	r->member_id = strtoull(value_get_cstr(&a, data, "memberID"), NULL, 16);
 	r->hash = value_get_cstr(&r->arena, data, "hash");
 	free(r->versions);
 	r->versions = mem_text(value_get_bytes(data, "versions"));
@@ -171,6 +174,8 @@ void manifest_record_write(const struct manifest_record *r, struct buf *out)
 	data = value_need_object(&a, &config_map, "data");
 	value_set_str(&a, data, "file", r->path);
 	value_set_str(&a, data, "master", r->master);
+	value_set_str(&a, data, "memberID",
+		      arena_printf(&a, "%llx", (unsigned long long)r->member_id));
 	value_set_str(&a, data, "hash", r->hash);
 	value_set_str(&a, data, "versions", r->versions);
 	value_set(&a, data, "objects", value_text(buf_bytes(&entries)));

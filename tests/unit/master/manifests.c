@@ -383,6 +383,40 @@ static void change_leader(struct cluster *c, const char *master)
 	c->state = next;
 }
 
+TEST(manifests, a_master_that_was_set_up_again_deletes_nothing_that_it_never_had)
+{
+	static const struct {
+		uint64_t id_before, id_after;
+		const char *text; /* NULL: the file is missing. */
+		bool deletes;
+	} cases[] = {
+		{ 0xa1, 0xa1, NULL, true },  { 0xa1, 0xa1, MAP("one"), true },
+		{ 0xa1, 0xb2, NULL, false }, { 0xa1, 0xb2, MAP("one"), false },
+		{ 0, 0xb2, NULL, false },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct cluster c = { test_dir(), { "m1", cases[i].id_before }, .now_ms = 1000 };
+
+		write_manifest(&c, "a.yaml", MAP("one") MAP("two"));
+		run_seconds(&c, &a, 3);
+		change_leader(&c, "m1");
+		c.state.member_id = cases[i].id_after;
+		remove_manifest(&c, "a.yaml");
+		if (cases[i].text != NULL)
+			write_manifest(&c, "a.yaml", cases[i].text);
+		CHECK_INT(strstr(run_seconds(&c, &a, 9), "delete configmaps") != NULL,
+			  cases[i].deletes);
+		write_manifest(&c, "a.yaml", MAP("three"));
+		run_seconds(&c, &a, 9);
+		remove_manifest(&c, "a.yaml");
+		CHECK_STR(run_seconds(&c, &a, 9), "delete configmaps default/three\n");
+		manifest_state_deinit(&c.state);
+		buf_deinit(&c.calls);
+	}
+}
+
 struct edit {
 	const char *leader, *file, *text;
 	const char *expected, *forbidden; /* Parts of the calls and events that follow. */
