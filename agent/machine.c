@@ -265,6 +265,7 @@ static void open_local_paths(struct machine *m)
 		.make_root = c->keys->local_path == NULL,
 		.reserved_bytes = (int64_t)c->facts->reserved_storage_bytes,
 		.on_change = on_change,
+		.node_dir = c->keys->dir,
 		.data = m });
 }
 

@@ -90,9 +90,21 @@ static void observe_disk(struct kept_space *s)
 		s->device = st.st_dev;
 }
 
+static struct kept_pressure observe_pressure(struct machine *m, uint64_t node_device)
+{
+	struct kept_space images = {
+		m->runtime->image_dir ?: arena_printf(&m->state, "%s/images", m->config.keys->dir)
+	};
+
+	observe_disk(&images);
+	return (struct kept_pressure){ &m->config.keys->eviction, node_device, images.device,
+				       eviction_outlasts_images(m->eviction) };
+}
+
 static void report_storage(struct machine *m, struct node_state *ret)
 {
 	struct kept_space local = { 0 }, copies = { 0 }, own = { m->config.keys->dir };
+	struct kept_pressure pressure = { 0 };
 
 	if (m->local_paths != NULL)
 		local = local_paths_kept_space(m->local_paths);
@@ -102,6 +114,7 @@ static void report_storage(struct machine *m, struct node_state *ret)
 		observe_disk(&local);
 		observe_disk(&copies);
 		observe_disk(&own);
+		pressure = observe_pressure(m, own.device);
 	}
 	if (m->local_paths != NULL) {
 		local_paths_share_space(m->local_paths, kept_space_shared(&local, &copies));
@@ -114,9 +127,8 @@ static void report_storage(struct machine *m, struct node_state *ret)
 						    copies.kept_bytes +
 							    kept_space_shared(&copies, &local))
 		};
-	ret->local_paths.needs_room =
-		kept_space_is_needed(&local, &copies, &m->config.keys->eviction);
-	ret->copies.needs_room = kept_space_is_needed(&copies, &local, &m->config.keys->eviction);
+	ret->local_paths.needs_room = kept_space_is_needed(&local, &copies, &pressure);
+	ret->copies.needs_room = kept_space_is_needed(&copies, &local, &pressure);
 	eviction_expect_room(m->eviction,
 			     kept_space_shared(&own, &local) + kept_space_shared(&own, &copies) >
 				     0);

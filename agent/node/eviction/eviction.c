@@ -64,6 +64,7 @@ struct eviction {
 	char *victim; /* uid of the last evicted pod; NULL = none. */
 	uint64_t evicted_ms;
 	bool expects_room;
+	int64_t reclaimed_since_ms; /* state.disk_since_ms after the last removal of images. */
 	struct closing closing;
 };
 
@@ -199,6 +200,7 @@ static void on_reclaimed(void *data)
 
 	e->busy = false;
 	e->signal = observe_node(e);
+	e->reclaimed_since_ms = e->state.disk_since_ms;
 	if (e->signal == EVICTION_SIGNALS)
 		return;
 	if (!eviction_is_disk(e->signal))
@@ -289,6 +291,11 @@ struct eviction *eviction_open(const struct eviction_config *config)
 bool eviction_pressure(const struct eviction *e, enum eviction_condition condition)
 {
 	return e->state.pressure[condition];
+}
+
+bool eviction_outlasts_images(const struct eviction *e)
+{
+	return e->state.disk_since_ms != 0 && e->state.disk_since_ms == e->reclaimed_since_ms;
 }
 
 void eviction_expect_room(struct eviction *e, bool is_expected)

@@ -27,6 +27,8 @@ struct eviction_config {
 };
 struct eviction *eviction_open(const struct eviction_config *config);
 bool eviction_pressure(const struct eviction *e, enum eviction_condition condition);
+/* Whether a disk is still below a threshold after the unused images were removed. */
+bool eviction_outlasts_images(const struct eviction *e);
 /* Disk pressure evicts pods a minute later while erasing kept volumes can still free space. */
 void eviction_expect_room(struct eviction *e, bool is_expected);
 /* Call before closing pods and images. Calls closed(data) when no measurement is in progress. */

@@ -2,8 +2,14 @@
 /* step: decides when a node needs the room of its kept volumes. */
 #include "agent/storage/volume/kept_space.h"
 
-#define MARGIN_PERCENT                                                                             \
-	2 /* Above the thresholds of eviction, so that kept volumes go before pods. */
+#define FULL_SHARE  50   /* A file system with less than this part free is about to fill. */
+#define WORTH_SHARE 1000 /* Freeing less than this part does not help such a file system. */
+
+/* Bytes or inodes of a file system. */
+struct room {
+	uint64_t capacity, available, kept;
+	enum eviction_signal node_signal, image_signal;
+};
 
 static bool is_shared(const struct kept_space *s, const struct kept_space *other)
 {
@@ -15,13 +21,30 @@ int64_t kept_space_shared(const struct kept_space *s, const struct kept_space *o
 	return is_shared(s, other) ? other->kept_bytes : 0;
 }
 
-static bool is_near(const struct eviction_thresholds *t, enum eviction_signal signal,
-		    uint64_t available, uint64_t capacity)
+/* What must be available for evictions to end. */
+static uint64_t find_target(const struct eviction_thresholds *t, enum eviction_signal signal,
+			    uint64_t capacity)
 {
-	const uint64_t threshold = max(eviction_threshold_amount(&t->of[signal], capacity),
-				       eviction_threshold_amount(&t->soft[signal], capacity));
+	return max(eviction_threshold_amount(&t->of[signal], capacity),
+		   eviction_threshold_amount(&t->soft[signal], capacity)) +
+	       eviction_threshold_amount(&t->reclaim[signal], capacity);
+}
 
-	return capacity > 0 && available < threshold + capacity / 100 * MARGIN_PERCENT;
+static bool would_relieve(const struct kept_pressure *p, uint64_t device, struct room r)
+{
+	const uint64_t for_node = device == p->node_device
+					  ? find_target(p->thresholds, r.node_signal, r.capacity)
+					  : 0;
+	const uint64_t for_images = device == p->image_device
+					    ? find_target(p->thresholds, r.image_signal, r.capacity)
+					    : 0;
+	const uint64_t target = max(for_node, for_images);
+
+	if (r.available < target && !p->outlasts_images)
+		return false;
+	if (r.available < target && r.available + r.kept >= target)
+		return true;
+	return r.available < r.capacity / FULL_SHARE && r.kept > r.capacity / WORTH_SHARE;
 }
 
 /* A request that cannot be met anyway must not cost the kept volumes. */
@@ -32,16 +55,18 @@ static bool would_fit(const struct kept_space *s, const struct kept_space *other
 }
 
 bool kept_space_is_needed(const struct kept_space *s, const struct kept_space *other,
-			  const struct eviction_thresholds *t)
+			  const struct kept_pressure *p)
 {
-	const struct disk_space *d = &s->disk;
+	const struct room bytes = { s->disk.capacity, s->disk.available,
+				    (uint64_t)(s->kept_bytes + kept_space_shared(s, other)),
+				    EVICTION_NODEFS, EVICTION_IMAGEFS };
+	const struct room inodes = { s->disk.inodes, s->disk.inodes_free, s->kept_inodes,
+				     EVICTION_NODEFS_INODES, EVICTION_IMAGEFS_INODES };
 
 	if (s->kept_bytes == 0 || s->is_erasing || (is_shared(s, other) && other->is_erasing))
 		return false;
 	if (s->lacks_ports || would_fit(s, other) || (is_shared(s, other) && would_fit(other, s)))
 		return true;
-	return is_near(t, EVICTION_NODEFS, d->available, d->capacity) ||
-	       is_near(t, EVICTION_IMAGEFS, d->available, d->capacity) ||
-	       is_near(t, EVICTION_NODEFS_INODES, d->inodes_free, d->inodes) ||
-	       is_near(t, EVICTION_IMAGEFS_INODES, d->inodes_free, d->inodes);
+	return s->device != 0 &&
+	       (would_relieve(p, s->device, bytes) || would_relieve(p, s->device, inodes));
 }

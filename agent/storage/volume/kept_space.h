@@ -16,14 +16,22 @@ struct kept_space {
 	int64_t lacking_bytes; /* The least that would let a failed allocation succeed; 0 = none. */
 	bool lacks_ports;
 	bool is_erasing; /* Space is about to become free. */
+	uint64_t kept_inodes;
 	/* Of the directory; zero without one. */
 	uint64_t device;
 	struct disk_space disk;
 };
 
+/* The file systems to which the thresholds of eviction apply. */
+struct kept_pressure {
+	const struct eviction_thresholds *thresholds;
+	uint64_t node_device, image_device;
+	bool outlasts_images; /* Removing the unused images has not ended the disk pressure. */
+};
+
 /* What the kept volumes of the other type add to the free space. */
 int64_t kept_space_shared(const struct kept_space *s, const struct kept_space *other);
 bool kept_space_is_needed(const struct kept_space *s, const struct kept_space *other,
-			  const struct eviction_thresholds *t);
+			  const struct kept_pressure *p);
 
 #endif

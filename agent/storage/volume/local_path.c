@@ -28,6 +28,7 @@
 
 #define MEASURE_MS    60000
 #define MEASURE_SHARE 20 /* Measuring takes at most this part of the time. */
+#define RESERVE_SHARE 10 /* At most this part of a separate disk is reserved. */
 #define RECORD_MAX    32
 #define LIST_MAX      1000
 #define RECORD_KEPT   "kept" /* An earlier release reads it as the size 0. */
@@ -36,6 +37,7 @@ struct local_paths {
 	struct local_paths_config config;
 	int64_t free_bytes, measured_bytes;
 	int64_t kept_bytes, measured_kept_bytes, shared_bytes;
+	uint64_t kept_inodes, measured_kept_inodes;
 	uint64_t began_ms;
 	struct loop_timer timer;
 	struct loop_job measure, clean;
@@ -72,9 +74,23 @@ static int64_t measure_volume(struct local_paths *l, const char *name)
 	scoped_arena a = { 0 };
 
 	disk_usage_add(path, &used);
-	if (strncmp(file_read_text(&a, record, RECORD_MAX), RECORD_KEPT, strlen(RECORD_KEPT)) == 0)
+	if (strncmp(file_read_text(&a, record, RECORD_MAX), RECORD_KEPT, strlen(RECORD_KEPT)) ==
+	    0) {
 		l->measured_kept_bytes += max((int64_t)used.bytes, (int64_t)1);
+		l->measured_kept_inodes += used.inodes;
+	}
 	return max(read_record(record) - (int64_t)used.bytes, (int64_t)0);
+}
+
+/* The reserve of a large system disk could exceed a whole disk for volumes. */
+static int64_t find_reserve(const struct local_paths_config *c, const struct disk_space *disk)
+{
+	struct stat root, node;
+
+	if (c->node_dir == NULL || stat(c->root, &root) != 0 || stat(c->node_dir, &node) != 0 ||
+	    root.st_dev == node.st_dev)
+		return c->reserved_bytes;
+	return min(c->reserved_bytes, (int64_t)(disk->capacity / RESERVE_SHARE));
 }
 
 static void run_measure(struct loop_job *job)
@@ -87,6 +103,7 @@ static void run_measure(struct loop_job *job)
 
 	l->measured_bytes = -1;
 	l->measured_kept_bytes = 0;
+	l->measured_kept_inodes = 0;
 	if (l->config.make_root) {
 		struct err *e = dir_make(l->config.root, 0700);
 
@@ -97,7 +114,7 @@ static void run_measure(struct loop_job *job)
 			 LOG_STR("err", strerror(errno)));
 		return;
 	}
-	bytes = (int64_t)disk.available - l->config.reserved_bytes;
+	bytes = (int64_t)disk.available - find_reserve(&l->config, &disk);
 	dir = opendir(directory);
 	DIR_FOR(d, dir)
 		if (d->d_name[0] != '.')
@@ -125,6 +142,7 @@ static void on_measured(struct loop_job *job)
 	loop_timer_start(&l->timer, max((uint64_t)MEASURE_MS, took_ms * MEASURE_SHARE));
 	l->free_bytes = l->measured_bytes;
 	l->kept_bytes = l->measured_kept_bytes;
+	l->kept_inodes = l->measured_kept_inodes;
 	if (moved)
 		l->config.on_change(l->config.data);
 }
@@ -426,7 +444,8 @@ int64_t local_paths_free_bytes(const struct local_paths *l)
 
 struct kept_space local_paths_kept_space(const struct local_paths *l)
 {
-	return (struct kept_space){ l->config.root, l->kept_bytes, .is_erasing = l->cleaning };
+	return (struct kept_space){ l->config.root, l->kept_bytes, .is_erasing = l->cleaning,
+				    .kept_inodes = l->kept_inodes };
 }
 
 void local_paths_share_space(struct local_paths *l, int64_t kept_bytes)

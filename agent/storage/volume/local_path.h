@@ -23,7 +23,9 @@ struct local_paths_config {
 	const char *root; /* Absolute path; borrowed. */
 	/* The root is created if it is missing. Otherwise its disk may not be mounted. */
 	bool make_root;
-	int64_t reserved_bytes;        /* Of the file system: not available for volumes. */
+	int64_t reserved_bytes; /* Of the file system: not available for volumes. */
+	const char *
+		node_dir; /* Its disk is the one that reserved_bytes was computed for; NULL = any. */
 	void (*on_change)(void *data); /* local_paths_free_bytes returns something else. */
 	void *data;
 };

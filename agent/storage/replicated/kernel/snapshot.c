@@ -86,7 +86,7 @@ bool block_snapshot_is_possible(const char *path)
 	return e == NULL;
 }
 
-/* Below these shares of free space a node warns, purges kept volumes, and evicts pods, by default. */
+/* By default a node warns below the first share of free space, and evicts pods below the last. */
 static int64_t measure_spare(const struct disk_space *s)
 {
 	static const unsigned percents[] = { 18, 17, 15 };
