@@ -5,8 +5,10 @@
  */
 #include "base/os/mountinfo.h"
 
-#define POINT_FIELD 4
-#define FIELDS      6 /* Before the optional ones. */
+#define DEVICE_FIELD 2
+#define ROOT_FIELD   3
+#define POINT_FIELD  4
+#define FIELDS       6 /* Before the optional ones. */
 
 static bool is_escape(const char *text)
 {
@@ -41,9 +43,12 @@ bool mountinfo_parse(char *line, struct mountinfo *ret)
 	if (line == NULL || fields[POINT_FIELD][0] != '/')
 		return false;
 	*ret = (struct mountinfo){ .id = strtoull(fields[0], &end, 10),
-				   .point = fields[POINT_FIELD] };
+				   .point = fields[POINT_FIELD],
+				   .device = fields[DEVICE_FIELD],
+				   .root = fields[ROOT_FIELD] };
 	if (end == fields[0] || *end != '\0')
 		return false;
+	decode_escapes(fields[ROOT_FIELD]);
 	decode_escapes(fields[POINT_FIELD]);
 	while ((optional = strsep(&line, " ")) != NULL && strcmp(optional, "-") != 0) {
 		ret->is_shared |= strncmp(optional, "shared:", strlen("shared:")) == 0;

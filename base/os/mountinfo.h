@@ -9,6 +9,8 @@ struct mountinfo {
 	uint64_t id;
 	const char *point; /* Absolute, without escapes. */
 	bool is_shared, is_slave;
+	const char *device; /* "8:1" */
+	const char *root;   /* What is mounted, as a path within its file system. */
 };
 
 /* Changes the line, into which *ret points. False: it describes no mount. */

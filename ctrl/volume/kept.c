@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "api/machinery/codec/wire.h"
+#include "ctrl/volume/local_path.h"
 #include "ctrl/volume/retention.h"
 
 #define OBSTACLE_AGAIN_MS 15000
@@ -141,6 +142,61 @@ static bool return_volume(struct reconcile *rc, const struct value *kept)
 	return true;
 }
 
+/* The path of a PersistentVolume or its CSI handle, between slashes. */
+static char *locate_data(struct arena *a, const struct value *volume)
+{
+	const struct value *path =
+		value_path(volume, "spec.hostPath.path") ?: value_path(volume, "spec.local.path");
+
+	return arena_printf(a, "/%s/",
+			    value_cstr(a, path ?: value_path(volume, "spec.csi.volumeHandle")));
+}
+
+/*
+ * A PersistentVolume of another name for the data or a part of it; NULL = none. The directory's name
+ * has a UID, so it identifies the data under any path.
+ */
+static const char *find_other_volume(struct reconcile *rc, const struct value *kept)
+{
+	const struct value *volume = value_path(kept, "spec.volume");
+	const char *name =
+		local_path_made(volume) ? local_path_directory_of(rc->arena, volume) : rc->name;
+	struct cache_cursor at;
+
+	for (const struct cache_row *row =
+		     cache_first(reconcile_kind(rc, KIND_PERSISTENT_VOLUME), &at);
+	     row != NULL; row = cache_next(&at)) {
+		scoped_arena a = { 0 };
+
+		if (provisioner_mentions(row, name) &&
+		    strstr(locate_data(&a, cache_read(&a, row)), arena_printf(&a, "/%s/", name)) !=
+			    NULL)
+			return row->name;
+	}
+	return NULL;
+}
+
+/* True: another PersistentVolume has the data. The hold outlasts it, since its policy may be Retain. */
+static bool hold_if_named(struct reconcile *rc, const struct cache_row *row, struct value *kept)
+{
+	struct value *spec = value_get(kept, "spec");
+	const char *other = find_other_volume(rc, kept);
+
+	if (other == NULL || (value_true(value_get(spec, "held")) && !row->deleting))
+		return false;
+	plan_event(rc->plan, owner_refs_about(rc->arena, row, KIND_KEPT_VOLUME), EVENT_WARNING,
+		   "VolumeHeld",
+		   arena_printf(rc->arena,
+				"the data is not erased, since the PersistentVolume %s names it",
+				other));
+	if (row->deleting)
+		return true;
+	value_set(rc->arena, spec, "held", value_bool(true));
+	plan_update(rc->plan, kind_resource(KIND_KEPT_VOLUME), kind_message(KIND_KEPT_VOLUME),
+		    kept);
+	return true;
+}
+
 /* Only a live read shows that nobody has created the PersistentVolume again. */
 static enum kept_state confirm_purge(struct reconcile *rc)
 {
@@ -201,6 +257,8 @@ enum kept_state kept_reconcile(struct reconcile *rc, bool is_reclaimed)
 		return follow_volume(rc, volume, kept, is_reclaimed);
 	if (row == NULL)
 		return KEPT_NONE;
+	if (hold_if_named(rc, row, kept))
+		return KEPT_CHANGING;
 	if (row->deleting)
 		return metadata_has_finalizer(kept, KEPT_VOLUME_FINALIZER) ? confirm_purge(rc)
 									   : KEPT_NONE;
@@ -218,4 +276,20 @@ void kept_enqueue_of_claim(struct enqueue *e, const struct cache_row *old,
 	name = mem_text(wire_payload(wire_payload(cache_message(row), 2), 3));
 	if (cache_get(e->kinds[KIND_KEPT_VOLUME], "", name) != NULL)
 		enqueue_key(e, "", name);
+}
+
+/* The name of a directory begins with that of its volume and an underscore. */
+void kept_enqueue_of_volume(struct enqueue *e, const struct cache_row *old,
+			    const struct cache_row *row)
+{
+	scoped_arena a = { 0 };
+	char *rest, *name;
+
+	if (e->kinds[KIND_KEPT_VOLUME]->count == 0)
+		return;
+	rest = locate_data(&a, cache_read(&a, row ?: old));
+	while ((name = strsep(&rest, "/_")) != NULL) {
+		if (cache_get(e->kinds[KIND_KEPT_VOLUME], "", name) != NULL)
+			enqueue_key(e, "", name);
+	}
 }

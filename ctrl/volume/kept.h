@@ -27,5 +27,7 @@ enum kept_state kept_reconcile(struct reconcile *rc, bool is_reclaimed);
 void kept_forget(struct reconcile *rc);
 /* Enqueues the kept volume that a claim names. */
 enqueue_fn kept_enqueue_of_claim;
+/* Enqueues the kept volume whose data a PersistentVolume names. */
+enqueue_fn kept_enqueue_of_volume;
 
 #endif

@@ -166,10 +166,17 @@ static void enqueue_of_node(struct enqueue *e, const struct cache_row *old,
 		enqueue_key(e, "", v->name);
 }
 
+static void enqueue_of_volume(struct enqueue *e, const struct cache_row *old,
+			      const struct cache_row *row)
+{
+	enqueue_self(e, old, row);
+	kept_enqueue_of_volume(e, old, row);
+}
+
 const struct controller local_path_volume_controller = {
 	.name = "local-path-provisioner",
 	.account = "local-path-provisioner",
-	.watches = { { KIND_PERSISTENT_VOLUME, enqueue_self },
+	.watches = { { KIND_PERSISTENT_VOLUME, enqueue_of_volume },
 		     { KIND_NODE, enqueue_of_node },
 		     { KIND_KEPT_VOLUME, enqueue_self },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, kept_enqueue_of_claim },

@@ -377,6 +377,7 @@ static void enqueue_of_volume(struct enqueue *e, const struct cache_row *old,
 
 	if (provisioner_mentions(volume, REPLICATED_DRIVER))
 		enqueue_key(e, "", volume->name);
+	kept_enqueue_of_volume(e, old, row);
 }
 
 /* v1.PersistentVolumeClaim: spec 2, and there volumeName 3. */

@@ -10,6 +10,8 @@
 
 #define LOG_COMPONENT "disk"
 #include "base/log.h"
+#include "base/map.h"
+#include "base/os/directory.h"
 #include "base/os/mountinfo.h"
 
 static bool is_root(int directory, const char *path, int flags)
@@ -31,21 +33,102 @@ bool disk_is_mount_fd(int fd)
 	return is_root(fd, "", AT_EMPTY_PATH);
 }
 
-/* Whether the mount gets mounts from others, and unless a slave is enough, also passes them on. */
-static bool propagates(uint64_t mount_id, bool slave_is_enough)
+/* *ret points into *ret_line, which the caller frees in any case. */
+static bool find_mount(uint64_t mount_id, char **ret_line, struct mountinfo *ret)
 {
 	FILE *f = fopen("/proc/self/mountinfo", "re");
-	scoped_free char *line = NULL;
-	struct mountinfo m;
 	bool found = false;
 	size_t cap = 0;
 
 	if (f == NULL)
 		return false;
-	while (!found && getline(&line, &cap, f) > 0)
-		found = mountinfo_parse(line, &m) && m.id == mount_id;
+	while (!found && getline(ret_line, &cap, f) > 0)
+		found = mountinfo_parse(*ret_line, ret) && ret->id == mount_id;
 	fclose(f);
-	return found && (m.is_shared || (slave_is_enough && m.is_slave));
+	return found;
+}
+
+/* Whether the mount gets mounts from others, and unless a slave is enough, also passes them on. */
+static bool propagates(uint64_t mount_id, bool slave_is_enough)
+{
+	scoped_free char *line = NULL;
+	struct mountinfo m;
+
+	return find_mount(mount_id, &line, &m) && (m.is_shared || (slave_is_enough && m.is_slave));
+}
+
+/* "/b" for "/a/b" in "/a", "" for the directory itself, and NULL for a path outside. */
+static const char *find_below(const char *path, const char *directory)
+{
+	const size_t len = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
+
+	return strncmp(path, directory, len) == 0 && (path[len] == '/' || path[len] == '\0')
+		       ? path + len
+		       : NULL;
+}
+
+static bool has_bound(const char *pid, const char *device, const char *root)
+{
+	scoped_free char *path = mem_printf("/proc/%s/mountinfo", pid);
+	scoped_free char *line = NULL;
+	FILE *f = fopen(path, "re");
+	struct mountinfo m;
+	bool found = false;
+	size_t cap = 0;
+
+	if (f == NULL) /* The process has ended. */
+		return false;
+	while (!found && getline(&line, &cap, f) > 0)
+		found = mountinfo_parse(line, &m) && strcmp(m.device, device) == 0 &&
+			find_below(m.root, root) != NULL;
+	fclose(f);
+	return found;
+}
+
+/* Looks at one process of each mount namespace. */
+static struct err *search_processes(const char *device, const char *root)
+{
+	scoped_dir *processes = opendir("/proc");
+	struct map seen = { 0 };
+	scoped_arena a = { 0 };
+	struct err *e = NULL;
+
+	if (processes == NULL)
+		return err_errno(errno, "cannot list the processes");
+	DIR_FOR(d, processes) {
+		struct stat ns;
+
+		if (e != NULL || strspn(d->d_name, "0123456789") == 0)
+			continue;
+		if (stat(arena_printf(&a, "/proc/%s/ns/mnt", d->d_name), &ns) == 0 &&
+		    map_set(&seen,
+			    BYTES(arena_dup(&a, &ns.st_ino, sizeof(ns.st_ino)), sizeof(ns.st_ino)),
+			    &seen) != NULL)
+			continue;
+		if (has_bound(d->d_name, device, root))
+			e = err_new(ERR_CONFLICT, "process %s has the directory mounted",
+				    d->d_name);
+	}
+	map_deinit(&seen);
+	return e;
+}
+
+struct err *disk_require_unbound(const char *path)
+{
+	scoped_free char *real = realpath(path, NULL);
+	scoped_free char *line = NULL;
+	scoped_free char *root = NULL;
+	const char *below;
+	struct mountinfo m;
+	struct statx sx;
+
+	if (real == NULL || statx(AT_FDCWD, real, AT_NO_AUTOMOUNT, STATX_MNT_ID, &sx) != 0)
+		return err_errno(errno, "cannot look at %s", path);
+	below = find_mount(sx.stx_mnt_id, &line, &m) ? find_below(real, m.point) : NULL;
+	if (below == NULL)
+		return err_new(ERR_IO, "cannot find the mount that has %s", path);
+	root = mem_printf("%s%s", strcmp(m.root, "/") == 0 ? "" : m.root, below);
+	return search_processes(m.device, root);
 }
 
 struct err *disk_share_mount(const char *path, bool slave_is_enough)

@@ -13,6 +13,9 @@ bool disk_is_mount_fd(int fd);
  * changed. With slave_is_enough, a slave mount, which receives the node's mounts, is left as it is. Follows links. */
 struct err *disk_share_mount(const char *path, bool slave_is_enough) MUST_CHECK;
 
+/* CONFLICT if any process has a mount of this directory, or of something in it. Blocks. */
+struct err *disk_require_unbound(const char *path) MUST_CHECK;
+
 /* A user namespace for idmapped mounts, in which files of user 0 belong to the namespace's root. */
 struct disk_idmap {
 	const char *userns; /* Its path; NULL = none. */

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define LOG_COMPONENT "volume"
+#include "agent/storage/disk/mount.h"
 #include "agent/storage/disk/quota.h"
 #include "agent/storage/disk/remove.h"
 #include "agent/storage/disk/usage.h"
@@ -292,10 +293,12 @@ static struct err *move_to_removed(const struct local_path_call *c)
 }
 
 /* The rename can fail on a full disk; the removal must still run, since it frees space. */
-static struct err *remove_directory(const struct local_path_call *c)
+static struct err *remove_directory(const struct local_path_call *c, mode_t mode)
 {
 	struct err *e;
 
+	if (S_ISDIR(mode))
+		TRY(disk_require_unbound(c->path));
 	err_free(disk_quota_set(c->path, 0)); /* The quota of a missing project has no effect. */
 	e = move_to_removed(c);
 	if (e != NULL && e->code == ERR_NO_SPACE) {
@@ -315,7 +318,7 @@ static struct err *remove_volume(struct local_path_call *c)
 	if (stat(l->config.root, &st) != 0)
 		return err_errno(errno, "cannot open %s", l->config.root);
 	if (lstat(c->path, &st) == 0)
-		TRY(remove_directory(c));
+		TRY(remove_directory(c, st.st_mode));
 	else if (errno != ENOENT)
 		return err_errno(errno, "cannot examine %s", c->path);
 	if (unlink(record) != 0 && errno != ENOENT)

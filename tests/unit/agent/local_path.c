@@ -407,6 +407,24 @@ TEST(local_path, a_full_disk_gets_the_room_of_a_purged_volume)
 	end_on_small_disk(&r);
 }
 
+TEST(local_path, a_volume_stays_while_any_part_of_it_is_mounted)
+{
+	static const char *const sources[] = { "local/ab", "local/ab/sub path" };
+	struct run r;
+
+	begin_on_small_disk(&r);
+	CHECK_INT(call(&r, LOCAL_PATH_CREATE, "ab", 1), ERR_OK);
+	CHECK(mkdir(sources[1], 0700) == 0 && mkdir("target", 0700) == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(sources); i++) {
+		CHECK(mount(sources[i], "target", NULL, MS_BIND, NULL) == 0);
+		CHECK_INT(call(&r, LOCAL_PATH_REMOVE, "ab", 0), ERR_CONFLICT);
+		CHECK_INT(call(&r, LOCAL_PATH_REMOVE, "a", 0), ERR_OK);
+		CHECK(exists(&r, "ab/sub path") && umount("target") == 0);
+	}
+	CHECK_INT(call(&r, LOCAL_PATH_REMOVE, "ab", 0), ERR_OK);
+	end_on_small_disk(&r);
+}
+
 TEST(local_path, a_disk_that_became_read_only_confirms_no_change)
 {
 	static const enum local_path_action actions[] = { LOCAL_PATH_GROW, LOCAL_PATH_KEEP,

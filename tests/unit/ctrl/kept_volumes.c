@@ -141,6 +141,37 @@ TEST(kept_volumes, only_the_restored_claim_gets_the_data)
 	}
 }
 
+TEST(kept_volumes, data_that_another_volume_names_is_held)
+{
+	static const struct {
+		const char *source, *path;
+		bool is_held;
+	} cases[] = {
+		{ "hostPath", "/data/v", true }, { "local", "/link/v/", true },
+		{ "local", "/data/v/db", true }, { "hostPath", "/data/v2", false },
+		{ "hostPath", "/data", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct world w;
+
+		start_world(&w, HISTORY_MS);
+		put_released(&w, "v", "n");
+		world_run(&w, 1000);
+		world_put(&w,
+			  "{'apiVersion':'v1','kind':'PersistentVolume','metadata':{'name':'own'},"
+			  "'spec':{'%s':{'path':'%s'}}}",
+			  cases[i].source, cases[i].path);
+		world_run(&w, 1000);
+		put_node(&w, "a", "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'true'");
+		world_run(&w, HISTORY_MS);
+		fake_client_remove(&w.client, "persistentvolumes", "", "own");
+		world_run(&w, HISTORY_MS + 1000);
+		CHECK_INT(has_called(&w, "remove", "v"), !cases[i].is_held);
+		world_deinit(&w);
+	}
+}
+
 TEST(kept_volumes, no_lost_answer_erases_the_data)
 {
 	static const char *const resources[] = { "keptvolumes", "persistentvolumes", "nodes" };
