@@ -65,6 +65,43 @@ struct err *disk_require_zeros(const char *device, int64_t bytes)
 						: "");
 }
 
+/* By the kernel, since e2fsck corrects superblocks and group descriptors even with journal_only. */
+static struct err *replay_journal(const char *device, const char *fs_type)
+{
+	scoped_fd fs = fsopen(fs_type, FSOPEN_CLOEXEC);
+
+	if (fs < 0 || fsconfig(fs, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
+	    fsconfig(fs, FSCONFIG_SET_FLAG, "ro", NULL, 0) != 0 ||
+	    fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
+		return err_errno(errno, "cannot open the file system");
+	return NULL;
+}
+
+/*
+ * A repair would read one copy, perhaps a bad one, and write to all. So would a writable mount, which
+ * writes whole blocks of inodes. e2fsck reads everything only if the kernel has recorded an error.
+ */
+static struct err *check_mirror(const char *device, const char *fs_type)
+{
+	const char *const fsck[] = { "fsck.ext4", "-n", device, NULL };
+	scoped_err struct err *e = NULL;
+	scoped_buf out = { 0 };
+	int status = 0;
+
+	if (strncmp(fs_type, "ext", 3) != 0) /* The fsck of XFS does nothing. */
+		return NULL;
+	e = replay_journal(device, fs_type);
+	if (e == NULL)
+		TRY(program_run((struct program){ fsck }, &out, &status));
+	if (e == NULL && status == 0)
+		return NULL;
+	return err_new(
+		ERR_CORRUPT,
+		"%s; compare the copies (tripod.io/compare), and replace a bad one "
+		"(tripod.io/replace-copy); only if they are equal, run 'tripod volumes repair'",
+		e != NULL ? e->message : "the file system fails a read-only fsck");
+}
+
 /* Checks the device's content; formats it if it is empty. Does not write if it is read-only. */
 static struct err *prepare_device(const char *device, const char *fs_type, bool read_only,
 				  struct disk_format format)
@@ -89,6 +126,8 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 			       BYTES_ARGS(out));
 	if (read_only)
 		return NULL;
+	if (format.is_mirrored)
+		return check_mirror(device, fs_type);
 	buf_reset(&out);
 	TRY(program_run((struct program){ fsck }, &out, &status));
 	if ((status & FSCK_LEFT) != 0 && status < 128)

@@ -42,7 +42,8 @@ struct err *mounts_stage(const struct kernel_volume *k)
 {
 	const struct job_request *r = k->request;
 	/* Each place with metadata costs every new copy a whole chunk. */
-	const struct disk_format format = { r->is_blank ? 0 : INT64_MAX, .is_compact = true };
+	const struct disk_format format = { r->is_blank ? 0 : INT64_MAX, .is_compact = true,
+					    .is_mirrored = true };
 	const char *device = "";
 
 	if (r->fs_type[0] == '\0')

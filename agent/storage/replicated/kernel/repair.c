@@ -13,7 +13,7 @@
 
 static struct err *repair_ext4(const struct kernel_volume *k, const char *device)
 {
-	const char *const argv[] = { "e2fsck", "-f", "-y", device, NULL };
+	const char *const argv[] = { "fsck.ext4", "-f", "-y", device, NULL };
 	scoped_buf out = { 0 };
 	int status = E2FSCK_FAILED, runs = 0;
 
