@@ -475,6 +475,7 @@ struct store_status {
 	uint64_t term;
 	uint64_t commit_index;
 	uint64_t applied_index;
+	uint64_t last_log_term, last_log_index; /* Only while there is no leader. */
 	int64_t revision;
 	int64_t compact_revision;
 	int64_t live_bytes;

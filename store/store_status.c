@@ -118,6 +118,10 @@ static void fill_status(const struct store *s, struct store_status *st)
 		.keys = state_keys(s->state),
 		.key_generation = state_key_state(s->state)->generation,
 	};
+	if (s->core != NULL && s->leader == 0) {
+		st->last_log_index = raft_core_last(s->core);
+		st->last_log_term = raft_log_term(s, st->last_log_index);
+	}
 	st->db_bytes = state_db_bytes(s->state, &st->db_bytes_used);
 	st->alarm_nospace = state_alarm_nospace(s->state, &st->alarm_member);
 	for (size_t i = 0; i < s->applied_conf.count && i < ARRAY_SIZE(st->members); i++)

@@ -262,6 +262,10 @@ static struct value describe_member(struct arena *a, const struct query *q, size
 		value_set(a, &member, "disputed", value_bool(true));
 	if (r.doubts_log)
 		value_set(a, &member, "doubtsLog", value_bool(true));
+	if (r.last_log_term > 0) {
+		value_set(a, &member, "lastLogTerm", value_int((int64_t)r.last_log_term));
+		value_set(a, &member, "lastLogIndex", value_int((int64_t)r.last_log_index));
+	}
 	if (r.disk_full)
 		value_set(a, &member, "diskFull", value_bool(true));
 	if (r.repairs > 0)

@@ -336,6 +336,8 @@ struct member_row query_row(const struct query *q, size_t i)
 	r.applied = m->applied;
 	r.disputed = m->disputed;
 	r.doubts_log = m->doubts_log;
+	r.last_log_term = m->last_log_term;
+	r.last_log_index = m->last_log_index;
 	r.disk_full = has_full_disk(q, m->id);
 	r.repairs = m->repairs;
 	r.set_aside = m->set_aside;

@@ -46,7 +46,7 @@ struct err *query_check_healthy(const struct query *q) MUST_CHECK;
 /* A member as the answers describe it. */
 struct member_row {
 	const char *name, *role, *api, *etcd, *peer, *version;
-	uint64_t id, term, applied, lag;
+	uint64_t id, term, applied, lag, last_log_term, last_log_index;
 	char *const *set_aside;
 	size_t set_aside_count;
 	const char *safe_mode; /* Its cause; NULL: it is not in safe mode. */

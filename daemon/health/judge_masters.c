@@ -98,14 +98,23 @@ static bool are_all_connected(const struct value *members)
 	return true;
 }
 
+static void report_awaited(struct judge *j, const struct value *m)
+{
+	if (is_down(m))
+		JUDGE(j, NoMajority, ERROR, judge_text(j, m, "name"),
+		      "is down, and too few of the others vote, so nothing can be changed",
+		      "start or reconnect it", judge_text(j, m, "why"));
+}
+
 static void judge_no_leader(struct judge *j, const struct value *members)
 {
 	const size_t all = value_count(members);
-	size_t up = 0, empty = 0;
+	size_t up = 0, empty = 0, doubting = 0;
 
 	VALUE_FOR(m, members) {
 		up += !is_down(m);
 		empty += has_no_data(m);
+		doubting += !has_no_data(m) && value_true(value_get(m, "doubtsLog"));
 	}
 	VALUE_FOR(m, members) {
 		const char *name = judge_text(j, m, "name");
@@ -126,6 +135,8 @@ static void judge_no_leader(struct judge *j, const struct value *members)
 			      "the masters are connected, but have no leader, so nothing can be "
 			      "changed",
 			      MTU_ADVICE ", and run 'tripod check' on each");
+		else if (up < all && (up - empty) * 2 > all && (up - empty - doubting) * 2 <= all)
+			report_awaited(j, m);
 		else if ((up - empty) * 2 > all)
 			JUDGE(j, NoMajority, ERROR, name,
 			      "the masters run, but have no leader, so nothing can be changed",
@@ -363,6 +374,40 @@ static void judge_member(struct judge *j, const struct value *m)
 			  name, judge_text(j, m, "certificatesUntil"));
 }
 
+/* Raft paper, 5.4.1. */
+static bool has_newer_log(const struct value *m, const struct value *other)
+{
+	const char *key = judge_number(m, "lastLogTerm") != judge_number(other, "lastLogTerm")
+				  ? "lastLogTerm"
+				  : "lastLogIndex";
+
+	return judge_number(m, key) > judge_number(other, key);
+}
+
+/* A log with a torn end may be ahead of the intact ones, or far behind. */
+static const char *advise_on_doubt(struct judge *j, const struct value *members)
+{
+	const struct value *newest = NULL;
+	bool knows_all = true;
+
+	VALUE_FOR(m, members) {
+		if (is_down(m) || has_no_data(m) || value_true(value_get(m, "witness")))
+			continue;
+		knows_all &= judge_number(m, "lastLogTerm") > 0;
+		if (newest == NULL || has_newer_log(m, newest))
+			newest = m;
+	}
+	return arena_printf(j->a,
+			    "start all other members. If one is gone for good, stop the rest, keep "
+			    "copies of their data, and run 'tripod cluster recover' on %s; writes "
+			    "that only other members have are lost",
+			    knows_all && newest != NULL
+				    ? arena_printf(j->a,
+						   "%s, the running master with the newest log",
+						   judge_text(j, newest, "name"))
+				    : "the master that has applied most ('tripod status')");
+}
+
 /* Returns whether masters have different states, which explains that they are not ready. */
 static bool judge_damage(struct judge *j, const struct value *members, bool has_leader)
 {
@@ -378,8 +423,7 @@ static bool judge_damage(struct judge *j, const struct value *members, bool has_
 		if (value_true(value_get(m, "doubtsLog")) && !has_leader)
 			JUDGE(j, MasterDoubtsLog, ERROR, name,
 			      "does not vote, since the end of its log may be missing",
-			      "start all other members; if one is gone for good, run 'tripod "
-			      "cluster recover' on another master");
+			      advise_on_doubt(j, members));
 		if (judge_number(m, "repairs") > 0)
 			judge_add(j,
 				  (struct finding){

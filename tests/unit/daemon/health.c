@@ -33,7 +33,11 @@
 	", machines: [{name: b, device: eth0, checksReversePath: " is_strict                       \
 	", pod: {addresses: []}, probes: [{type: dns, target: '', result: timeout}, {type: host, " \
 	"target: a, result: ok, device: " device "}]}]"
-#define ENDED(words) "local: [{name: m, master: m, masterLastWords: " words "}]"
+#define TORN(own, other)                                                                           \
+	"status: {members: [{name: m, doubtsLog: true, " own "}, {name: k, " other                 \
+	"}, {name: d, role: down}]}"
+#define LOG_END(term, index) "lastLogTerm: " #term ", lastLogIndex: " #index
+#define ENDED(words)         "local: [{name: m, master: m, masterLastWords: " words "}]"
 #define NODE_AT(name, address)                                                                     \
 	"{metadata: {name: " name "}, status: {conditions: [{type: Ready, status: 'True'}], "      \
 	"addresses: [{type: InternalIP, address: " address "}]}},"
@@ -255,6 +259,14 @@ static const struct health_case cases[] = {
 	  "error certificate ; skipped node " },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, role: down, witness: true}"),
 	  "error witness k" },
+	{ TORN(LOG_END(2, 8), LOG_END(2, 9)), "error master m; error quorum d; skipped node ",
+	  "on k," },
+	{ TORN(LOG_END(2, 9), LOG_END(2, 8)), "error master m; error quorum d; skipped node ",
+	  "on m," },
+	{ TORN(LOG_END(2, 9), LOG_END(3, 5)), "error master m; error quorum d; skipped node ",
+	  "on k," },
+	{ TORN(LOG_END(2, 9), "applied: 20"), "error master m; error quorum d; skipped node ",
+	  "applied most" },
 	{ MEMBERS("{name: m, role: removed, isolated: true}"), "error master m", "tripod reset" },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, unseen: [m]}"), "warning master m, k" },
 	{ MEMBERS("{name: a, role: down}") "," OBJECTS(NODE(IS("Ready", "Unknown"))),
