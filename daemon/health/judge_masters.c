@@ -429,10 +429,12 @@ static bool judge_damage(struct judge *j, const struct value *members, bool has_
 				  (struct finding){
 					  is_witness ? CHECK_WitnessRepaired : CHECK_StoreRepaired,
 					  FINDING_WARNING, name,
-					  "had damaged files, and was repaired from the other "
-					  "masters",
-					  "check its disk and memory, then remove the files "
-					  "damaged-* from its data directory" });
+					  "had damaged files or another state, and was repaired "
+					  "from the other masters",
+					  "keep the files damaged-* of its data directory if other "
+					  "masters were rolled back: they may have the only copy "
+					  "of later writes. Otherwise check its disk and memory, "
+					  "then move the files away" });
 	}
 	return is_disputed;
 }
