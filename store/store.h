@@ -485,7 +485,7 @@ struct store_status {
 	int64_t db_bytes_used;
 	int64_t keys;
 	uint32_t key_generation; /* Of encryption at rest; 0: it has never been on. */
-	bool removed;            /* This witness is no longer a member. */
+	bool removed;            /* Its Raft id is no longer a member. */
 	bool fell_behind;        /* It is not ready because its disk was full or stalled. */
 	bool alarm_nospace;
 	uint64_t alarm_member;

@@ -200,7 +200,7 @@ void store_maintenance(struct store *s, struct pending *p)
 {
 	struct store_hash *h;
 
-	if (store_is_disputed(s) && (p->kind == PENDING_SNAPSHOT || p->kind == PENDING_TIMELINE)) {
+	if (store_hides_state(s) && (p->kind == PENDING_SNAPSHOT || p->kind == PENDING_TIMELINE)) {
 		pending_answer(p, &store_err_no_leader);
 		return;
 	}

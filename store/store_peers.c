@@ -45,6 +45,8 @@ static void on_up(void *data, const char *name, uint64_t raft_id, struct bytes p
 	peer_set_announce(s, p, hello->address);
 	peer_addresses_up(s, p, hello->address);
 	form_loop_up(s, p, hello);
+	if (hello->formed && !s->failed)
+		reports_tell_retired(s, p);
 	tripod__peer__hello__free_unpacked(hello, NULL);
 	if (raft_id == s->leader)
 		forward_again(s);

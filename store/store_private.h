@@ -416,10 +416,16 @@ static inline bool store_is_disputed(const struct store *s)
 	return s->checks.verdict == STATE_DISPUTED;
 }
 
+/* Not even to a client that accepts an old state. */
+static inline bool store_hides_state(const struct store *s)
+{
+	return store_is_disputed(s) || s->checks.is_retired;
+}
+
 /* It would never learn the result of a request, or might answer wrongly. */
 static inline bool store_refuses_requests(const struct store *s)
 {
-	return s->space.fell_behind || store_is_disputed(s);
+	return s->space.fell_behind || store_hides_state(s);
 }
 
 /* ---- raft_send.c ---- */

@@ -100,8 +100,8 @@ static void fill_status(const struct store *s, struct store_status *st)
 		.leader_id = s->leader,
 		.role = role_of(s),
 		.ready = s->core != NULL && s->leader != 0 && !s->contact_lost && s->caught_up &&
-			 !s->stopping && !s->witness.removed && !is_disputed,
-		.removed = s->witness.removed,
+			 !s->stopping && !s->witness.removed && !store_hides_state(s),
+		.removed = s->witness.removed || s->checks.is_retired,
 		.caught_up = s->caught_up,
 		.is_disputed = is_disputed,
 		.doubts_log = s->checks.doubts_log,

@@ -227,8 +227,11 @@ static bool judge_contact(struct judge *j, const struct value *members, const st
 	if (is_down(m))
 		report_absence(j, members, m, subject);
 	else if (has_role(m, "removed"))
-		JUDGE(j, MemberRemoved, ERROR, name, "was removed from the cluster, but runs",
-		      "switch it off, or run 'tripod reset' there", .subject = subject);
+		JUDGE(j, MemberRemoved, ERROR, name,
+		      "was removed from the cluster or replaced, but runs with its old data",
+		      "to let it join again, stop it, move its data directory away, and start it; "
+		      "after 'tripod machines remove', switch it off, or run 'tripod reset' there",
+		      .subject = subject);
 	else if (!value_true(value_get(m, "isolated")))
 		return true;
 	else if (judge_is_blamed(j, "full disk", name))

@@ -78,7 +78,7 @@ void read_deliver_range(struct pending *p)
 void read_submit(struct store *s, struct pending *p)
 {
 	if (p->kind == PENDING_READ && ((struct store_read *)p->request)->range.serializable &&
-	    !store_is_disputed(s)) {
+	    !store_hides_state(s)) {
 		range_ready(p);
 		return;
 	}

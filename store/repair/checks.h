@@ -21,6 +21,7 @@ struct peer_checks {
 
 struct store_checks {
 	bool doubts_log;     /* The log may lack acknowledged entries at its end. */
+	bool is_retired;     /* See STORE_RETIRED_FILE. */
 	uint64_t first_term; /* At the start of this process. */
 	uint64_t led_term;   /* The last one that this process has led; 0 = none. */
 	enum state_verdict verdict;
@@ -40,6 +41,8 @@ void reports_peer_up(struct store_peer *p, uint64_t raft_id, const Tripod__Peer_
 void reports_applied(struct store *s); /* After each entry and snapshot. */
 void reports_tick(struct store *s);
 void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__Report *report);
+/* For a peer that has connected: it would serve its old state until the next report. */
+void reports_tell_retired(struct store *s, struct store_peer *p);
 /* False: Raft must not get this message, since it would make the member vote. */
 bool reports_admit(struct store *s, const struct raft_rpc *rpc);
 /* False while the state may be wrong: its copy would count as a second opinion. */

@@ -17,7 +17,8 @@ static bool has_data(const char *name)
 {
 	return strcmp(name, "meta") == 0 || strcmp(name, STORE_DOUBT_FILE) == 0 ||
 	       strcmp(name, STORE_DISPUTE_FILE) == 0 || strcmp(name, "for-masters") == 0 ||
-	       begins_with(name, "wal-") || begins_with(name, "state.db");
+	       strcmp(name, STORE_RETIRED_FILE) == 0 || begins_with(name, "wal-") ||
+	       begins_with(name, "state.db");
 }
 
 bool store_owns_file(const char *name)

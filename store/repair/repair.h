@@ -17,6 +17,8 @@
 #define STORE_DOUBT_FILE "log-in-doubt"
 /* Has the Raft id of a master that differs, so that a restart without it does not end the dispute. */
 #define STORE_DISPUTE_FILE "disputed"
+/* While this empty file exists, the master serves no client: a leader did not know its Raft id. */
+#define STORE_RETIRED_FILE "retired"
 /* Of the files that were set aside; a number, a dot and the former name follow. */
 #define STORE_ASIDE_PREFIX "damaged-"
 /* A disk that keeps failing must not be filled with copies. */

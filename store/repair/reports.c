@@ -134,6 +134,51 @@ bool reports_admit(struct store *s, const struct raft_rpc *rpc)
 	return is_complete(s, end);
 }
 
+/* ---- a Raft id that is no longer a member ---- */
+
+static bool knows_as_retired(const struct store *s, const struct store_peer *p)
+{
+	struct conf conf;
+
+	if (!store_leads(s) || conf_find(&s->applied_conf, p->raft_id) != NULL)
+		return false;
+	raft_core_conf(s->core, &conf);
+	return conf_find(&conf, p->raft_id) == NULL;
+}
+
+/* The files stay as they are: after a restore of the others, they may have the newest data. */
+static void begin_retirement(struct store *s, const struct store_peer *leader, uint64_t term)
+{
+	/* A deposed leader does not know the members that have joined since. */
+	const bool is_deposed = term < s->meta.term && has_voter(&s->applied_conf, leader->raft_id);
+	scoped_err struct err *e = NULL;
+	bool exists;
+
+	if (s->checks.is_retired || is_deposed || s->leader != 0 || s->meta.formed != WAL_FORMED ||
+	    s->config.witness)
+		return;
+	s->checks.is_retired = true;
+	s->publication.dirty = s->publication.urgent = true;
+	status_end_watches(s);
+	log_error("this master was removed or replaced, and serves nothing: with an empty data "
+		  "directory it joins again",
+		  LOG_STR("member", s->config.name), LOG_HEX("raft_id", s->meta.raft_id));
+	e = disk_find_file(s->disk, STORE_RETIRED_FILE, true, &exists);
+	if (e != NULL)
+		log_warn("cannot record the removal for the next start", LOG_ERR(e));
+}
+
+/* A leader sends its log only to members. */
+static void check_retirement(struct store *s)
+{
+	if (!s->checks.is_retired || s->leader == 0)
+		return;
+	s->checks.is_retired = false;
+	s->publication.dirty = s->publication.urgent = true;
+	/* A file that stays only makes the next start wait for a leader. */
+	err_free(s->disk->ops->unlink(s->disk, STORE_RETIRED_FILE));
+}
+
 /* ---- hashes of the state ---- */
 
 void reports_applied(struct store *s)
@@ -246,6 +291,7 @@ struct err *reports_open(struct store *s)
 		s->checks.verdict = STATE_DISPUTED;
 		log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
 	}
+	TRY(disk_find_file(s->disk, STORE_RETIRED_FILE, false, &s->checks.is_retired));
 	return open_doubt(s);
 }
 
@@ -309,6 +355,7 @@ static void send_report(struct store *s, struct store_peer *p, bool wants_answer
 	report.hash = hash_at(&s->checks, report.hash_index);
 	report.agreed_index = judge_agreed_index(k.peers, k.count, k.is_voter, report.hash_index);
 	report.wants_answer = wants_answer;
+	report.is_retired = knows_as_retired(s, p);
 	m.body_case = TRIPOD__PEER__MESSAGE__BODY_REPORT;
 	m.report = &report;
 	raft_send_message(s, p, &m);
@@ -339,6 +386,7 @@ void reports_tick(struct store *s)
 		send_reports(s, asks);
 	if (asks)
 		raft_loop_turn(s);
+	check_retirement(s);
 	check_doubt(s);
 	if (!s->failed)
 		check_state(s);
@@ -348,6 +396,8 @@ void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__
 {
 	if (s->core == NULL)
 		return;
+	if (report->is_retired)
+		begin_retirement(s, p, report->leader_term);
 	if (report->wants_answer)
 		send_report(s, p, false);
 	/* A busy leader is always ahead, so its first report stands until this log has reached it. */
@@ -363,6 +413,12 @@ void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__
 	check_doubt(s);
 	if (!s->failed)
 		check_state(s);
+}
+
+void reports_tell_retired(struct store *s, struct store_peer *p)
+{
+	if (compares_state(s, p) && knows_as_retired(s, p))
+		send_report(s, p, false);
 }
 
 bool reports_allow_snapshot(const struct store *s)

@@ -126,6 +126,8 @@ static bool send_status(struct grpc_call *call)
 		reply.self->doubts_log = st.doubts_log;
 		reply.self->last_log_term = st.last_log_term;
 		reply.self->last_log_index = st.last_log_index;
+		if (st.removed)
+			reply.self->role = (char *)"removed";
 		describe_crashes(&a, reply.self);
 		reply.self->virtual_ip_missing = s->config.virtual_ip_missing != NULL &&
 						 atomic_load(s->config.virtual_ip_missing);

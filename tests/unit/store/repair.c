@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Members with a damaged log, a damaged vote or a wrong state. */
 #include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os/file.h"
@@ -391,6 +393,44 @@ static void check_refuses_local_read(size_t member)
 	store_read_submit(c.nodes[member].store, &read);
 	cluster_run(&c, 100);
 	CHECK(read.done == NULL);
+}
+
+TEST(repair, a_master_with_a_retired_id_serves_nothing_even_after_a_restart)
+{
+	const size_t leader = start_cluster(3), old = (leader + 1) % 3;
+	scoped_free char *saved = mem_printf("%s.saved", c.nodes[old].dir);
+
+	CHECK_INT(cluster_put(&c, leader, "a", "1"), ERR_OK);
+	cluster_close(&c, old);
+	CHECK(rename(c.nodes[old].dir, saved) == 0 && mkdir(c.nodes[old].dir, 0700) == 0);
+	cluster_start(&c, old);
+	cluster_run(&c, 10000);
+	CHECK(cluster_ready(&c, old) && !status_of(old).removed);
+	cluster_close(&c, old);
+	CHECK(renameat2(AT_FDCWD, saved, AT_FDCWD, c.nodes[old].dir, RENAME_EXCHANGE) == 0);
+	for (int start = 0; start < 2; start++) {
+		cluster_start(&c, old);
+		cluster_run(&c, 100);
+		CHECK(status_of(old).removed && store_is_unreliable(c.nodes[old].store));
+		check_refuses_local_read(old);
+		cluster_kill(&c, old);
+		cluster_cut(&c, old, true);
+	}
+	cluster_end(&c);
+}
+
+TEST(repair, a_member_that_was_taken_for_retired_serves_again_with_a_leader)
+{
+	const size_t member = (start_cluster(3) + 1) % 3;
+	scoped_free char *path = mem_printf("%s/" STORE_RETIRED_FILE, c.nodes[member].dir);
+
+	cluster_close(&c, member);
+	CHECK_OK(file_write(path, BYTES_STR(""), 0600));
+	cluster_start(&c, member);
+	CHECK(status_of(member).removed);
+	cluster_run(&c, 3000);
+	CHECK(cluster_ready(&c, member) && access(path, F_OK) != 0);
+	cluster_end(&c);
 }
 
 static void on_no_snapshot(struct store_snapshot *sn, const struct err *e)
