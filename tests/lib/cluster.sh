@@ -18,6 +18,7 @@ export KUBECACHEDIR=$DIR.cache # Not the user's: kubectl finds it by address, wh
 K_CONFIG=$DIR/admin.conf
 K_WRAPPER=(timeout --foreground 300)
 
+. "$tree/tests/lib/hosts/installed.sh"
 . "$tree/tests/lib/cri.sh"
 [ -z "${BACK_END:-}" ] || cri_isolate "$@"
 
@@ -37,6 +38,7 @@ cluster_end() {
 		done
 	fi
 	umount "$DIR"/master-* "$DIR"/agent-* 2>/dev/null
+	release_disk
 	rm -rf "$DIR" "$DIR.cache"
 	[ $failed -eq 0 ] || exit 1
 	exit $status
@@ -44,6 +46,17 @@ cluster_end() {
 trap cluster_end EXIT
 trap 'exit 1' INT TERM
 
+# as_installed AGENTS: the first command of a test of disks, memory or runtimes. A lab lowers the
+# thresholds of eviction unless the agent's file has the key, and an empty map means the defaults.
+as_installed() {
+	local i
+
+	prepare_host
+	mkdir -m 700 "$DIR/conf"
+	for ((i = 1; i <= $1; i++)); do
+		echo '{"evictionHard": {}}' >"$DIR/conf/agent-$i.json"
+	done
+}
 lab_up() {
 	tripod lab up --cluster "$DIR" "$@"
 }

@@ -15,11 +15,8 @@ BUILD=${BUILD:-$tree/build/release}
 TOOLS=${TOOLS:-$tree/build/tools/bin}
 PATH=$BUILD:$TOOLS:$PATH
 DIR=$(mktemp -d /tmp/tripod-e2e.XXXXXX)
-# Nodes with the default settings refuse pods if less than 15 % of their disk is free, however large it is.
-if (($(stat -f -c '%a * 100 / %b' "$DIR") < 17)); then
-	mkfs.ext4 -q -E lazy_journal_init "$DIR.img" 20G >/dev/null && mount -o loop,noinit_itable "$DIR.img" "$DIR" && chmod 700 "$DIR"
-	rm -f "$DIR.img"
-fi
+. "$tree/tests/lib/hosts/installed.sh"
+prepare_host
 [ -z "${TRIPOD_MASTER_USER:-}" ] || chmod 711 "$DIR" # Otherwise masters keep the user root.
 export KUBECACHEDIR=$DIR/kubectl-cache
 TAG=tm$$
@@ -43,7 +40,7 @@ machines_end() {
 		ip netns delete "$TAG-$m" 2>/dev/null
 	done
 	ip netns delete "$TAG-bridge" 2>/dev/null
-	! mountpoint -q "$DIR" || umount --lazy "$DIR"
+	release_disk
 	rm -rf "$DIR"
 	[ $failed -eq 0 ] || exit 1
 	exit $status

@@ -41,6 +41,7 @@ def container(name, script, **more):
 class Test:
     def __init__(self, disk=None):
         """disk: everything lies on a file system of that size ("64m")."""
+        subprocess.run([TREE + "/tests/lib/hosts/unit-limits", str(os.getpid()), TREE + "/dist/tripod-agent.service.in"], check=True)
         self.dir = tempfile.mkdtemp(prefix="tripod-pods.", dir="/tmp")
         if disk:
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=" + disk, "disk", self.dir], check=True)
