@@ -23,16 +23,27 @@
 #define FSCK_LEFT     4      /* fsck: uncorrected errors. */
 #define BLANK_BYTES   ((size_t)1 << 20)
 
+/* After a crash, Linux before 5.15 cannot write to a file system with orphan_file. */
+static struct err *format_portable(const char *device)
+{
+	const char *const argv[] = { "mkfs.ext4",      "-F",   "-m0", "-G256",
+				     "-O^orphan_file", device, NULL };
+	const char *const older[] = { "mkfs.ext4", "-F", "-m0", "-G256", device, NULL };
+	scoped_err struct err *e = program_check(argv, 0);
+
+	/* mke2fs before 1.47 lacks the feature, and refuses its name. */
+	return e == NULL ? NULL : program_check(older, 0);
+}
+
 static struct err *format_device(const char *device, const char *fs_type, bool is_compact)
 {
 	scoped_free char *program = mem_printf("mkfs.%s", fs_type);
 	const char *const ext[] = { program, "-F", "-m0", device, NULL };
-	const char *const compact[] = { program, "-F", "-m0", "-G256", device, NULL };
 	const char *const xfs[] = { program, "-f", device, NULL };
 	const char *const other[] = { program, device, NULL };
 
 	if (is_compact && strcmp(fs_type, "ext4") == 0)
-		return program_check(compact, 0);
+		return format_portable(device);
 	if (strncmp(fs_type, "ext", 3) == 0)
 		return program_check(ext, 0);
 	return program_check(strcmp(fs_type, "xfs") == 0 ? xfs : other, 0);

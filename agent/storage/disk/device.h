@@ -14,7 +14,8 @@ struct err *disk_require_zeros(const char *device, int64_t bytes) MUST_CHECK;
 
 struct disk_format {
 	int64_t zero_bytes;
-	bool is_compact; /* ext4 gets its bitmaps and inodes every 32 GiB instead of every 2 GiB. */
+	/* ext4 gets its bitmaps and inodes every 32 GiB instead of every 2 GiB, and no orphan file. */
+	bool is_compact;
 	bool is_mirrored; /* Nothing is repaired, and a file system with errors is CORRUPT. */
 };
 #define DISK_FORMAT_USUAL ((struct disk_format){ DISK_ZERO_BYTES })

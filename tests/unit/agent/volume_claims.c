@@ -419,6 +419,27 @@ static void write_program(const char *name, const char *last_line)
 	CHECK_OK(file_write(name, BYTES_STR(text), 0700));
 }
 
+TEST(volumes, a_replicated_volume_gets_no_orphan_file)
+{
+	const struct disk_format format = { .is_compact = true };
+	scoped_free char *path = mem_printf("%s:/usr/sbin:/usr/bin:/sbin:/bin", test_dir());
+
+	CHECK(chdir(test_dir()) == 0 && setenv("PATH", path, 1) == 0);
+	CHECK(setenv("MKE2FS_CONFIG", "conf", 1) == 0);
+	CHECK_OK(file_write("conf",
+			    BYTES_STR("[fs_types]\next4 = {\nfeatures = "
+				      "has_journal,extent,flex_bg,orphan_file\n}\n"),
+			    0600));
+	write_program("mount", "exit 0");
+	run_shell("truncate -s 16M usual new old");
+	CHECK_OK(disk_mount_device("usual", "v", "ext4", "", DISK_FORMAT_USUAL));
+	CHECK_OK(disk_mount_device("new", "v", "ext4", "", format));
+	run_shell("dumpe2fs -h usual 2>&1 | grep -q orphan_file");
+	run_shell("dumpe2fs -h new 2>&1 | grep has_journal | grep -qv orphan_file");
+	write_program("mkfs.ext4", "case $* in *orphan_file*) exit 1 ;; esac");
+	CHECK_OK(disk_mount_device("old", "v", "ext4", "", format));
+}
+
 TEST(volumes, no_failure_of_a_device_or_program_leads_to_formatting)
 {
 	static const struct {
