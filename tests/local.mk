@@ -10,6 +10,9 @@ EXTRA_DIST += tests/tidy tests/field_paths tests/lint tests/mutate runtests
 thread_checks = $(filter tests/unit/base/% tests/unit/net/% tests/unit/store/check-peer% tests/unit/store/check-etcd-server% \
 	tests/unit/store/check-store-threads%, $(check_PROGRAMS))
 
+# For the tests alone, not for the code that they test.
+tests/unit/%.o: private CFLAGS += $(UNIT_CFLAGS)
+
 # A generated header that cannot be made fails only the programs that need it.
 .PHONY: generated-sources check-programs thread-check-programs extra-programs print-check-programs print-thread-check-programs print-lint-flags coverage coverage-report
 # Each of these targets is a make of its own: two at once would write the same objects, so several goals are made one after the other.
@@ -221,7 +224,7 @@ tests_e2e_planted_tripod_LDADD = $(CLI_LIBS)
 tests_e2e_planted_tripod_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=cache_read,--wrap=cache_row_new,--wrap=sched_cycle_run,--wrap=sched_pod_new,--wrap=gc_decide \
 	-Wl,--wrap=table_rows_write_stored,--wrap=api_admit_validate,--wrap=decode_stored,--wrap=pod_step \
-	-Wl,--wrap=cache_read_work,--wrap=pod_tree_new
+	-Wl,--wrap=cache_read_work,--wrap=pod_tree_new,--wrap=judge_is_settled
 $(tests_e2e_planted_tripod_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 EXTRA_PROGRAMS += tests/e2e/etcdcheck

@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <sys/mman.h>
 
+#include "agent/runtime/cgroup.h"
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
+#include "base/os/program.h"
 #include "cli/check/check.h"
 #include "cli/join/setup.h"
 #include "daemon/client/terminal.h"
@@ -51,6 +53,22 @@ static struct err *load_planned(struct value config, struct config *ret_master,
 	return renamed;
 }
 
+/* The agent's service would start them too, but only after the tests. */
+static void start_openrc_cgroups(const struct installation *m)
+{
+	static const char *const argv[] = { "rc-service", "cgroups", "start", NULL };
+	struct cgroup_layout layout;
+	scoped_err struct err *absence = cgroup_layout_read(&layout);
+	scoped_err struct err *e = NULL;
+
+	if (absence == NULL)
+		return;
+	progress("starting the service cgroups");
+	e = program_check(argv, (uint64_t)m->ready_s * 1000);
+	if (e != NULL)
+		progress("warning: %s", e->message);
+}
+
 static struct err *check_plan(struct installation *m, const struct setup *s,
 			      const struct setup_cluster *cluster, struct check *c)
 {
@@ -67,6 +85,8 @@ static struct err *check_plan(struct installation *m, const struct setup *s,
 		TRY(load_planned(setup_describe_agent(m, s, cluster), NULL, agent));
 		c->agent = agent;
 	}
+	if (s->node && m->manager == MANAGER_OPENRC)
+		start_openrc_cgroups(m);
 	check_machine(c);
 	if (!print_findings(c, FINDING_WARNING) || s->ignore_checks)
 		return NULL;
@@ -91,6 +111,28 @@ struct err *setup_check_machine(struct installation *m, const struct setup *s,
 	return e;
 }
 
+static enum finding_level run_test_pod(const struct installation *m,
+				       const struct config_agent *agent, const char **ret_state)
+{
+	struct check c = { .agent = agent };
+	enum finding_level level;
+
+	check_test_pod(&c, (uint64_t)m->ready_s * 1000);
+	level = c.count > 0 ? c.findings[0].level : FINDING_OK;
+	if (c.count > 0 && level == FINDING_OK)
+		progress("%s", c.findings[0].text);
+	print_findings(&c, FINDING_WARNING);
+	arena_deinit(&c.arena);
+	if (level == FINDING_ERROR)
+		*ret_state = "registered, but starts no pods";
+	else if (config_is_external(agent->cni))
+		*ret_state = "registered, and Ready once a network provider runs on it";
+	else
+		*ret_state =
+			level == FINDING_OK ? "ready" : "ready, but its test pod has not passed";
+	return level;
+}
+
 struct err *setup_node_state(struct installation *m, const struct setup *s, const char **ret)
 {
 	struct config_agent agent;
@@ -103,10 +145,10 @@ struct err *setup_node_state(struct installation *m, const struct setup *s, cons
 	agent.service_cidr = NULL; /* An overlap with that range leaves the node Ready. */
 	check_preflight(&c);
 	failed = print_findings(&c, FINDING_ERROR);
-	*ret = failed ? "registered, but not Ready"
-	       : config_is_external(agent.cni)
-		       ? "registered, and Ready once a network provider runs on it"
-		       : "ready";
+	if (failed)
+		*ret = "registered, but not Ready";
+	else
+		failed = run_test_pod(m, &agent, ret) == FINDING_ERROR;
 	config_agent_deinit(&agent);
 	arena_deinit(&c.arena);
 	if (!failed || s->ignore_checks)

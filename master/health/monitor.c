@@ -131,7 +131,7 @@ static struct value collect_facts(struct health_monitor *m, struct arena *a, enu
 
 	/* Any object may be the cause of a safe mode. */
 	health_facts_add_objects(a, m->from.store,
-				 safe_mode_cause(a) == NULL ? need : HEALTH_FOR_ALERTS, &facts);
+				 safe_mode_cause(a) == NULL ? need : HEALTH_FOR_SAFE_MODE, &facts);
 	return facts;
 }
 
@@ -231,7 +231,9 @@ static void run_examination(struct health_monitor *m, uint64_t ticket, const cha
 	const struct value wanted = choose_nodes(&a, &facts, machine);
 	struct findings found;
 
-	ask_agents(m, (struct examination){ &a, .depth = HEALTH_ROLLOUT, .wanted = &wanted },
+	ask_agents(m,
+		   (struct examination){ &a, .depth = HEALTH_ROLLOUT, .wanted = &wanted,
+					 .tested = machine },
 		   &facts);
 	found = health_judge(&a, &facts);
 	pthread_mutex_lock(&m->lock);
