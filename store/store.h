@@ -475,6 +475,7 @@ struct store_status {
 	uint64_t term;
 	uint64_t commit_index;
 	uint64_t applied_index;
+	uint64_t last_log_term, last_log_index; /* Only while there is no leader. */
 	int64_t revision;
 	int64_t compact_revision;
 	int64_t live_bytes;
@@ -484,7 +485,7 @@ struct store_status {
 	int64_t db_bytes_used;
 	int64_t keys;
 	uint32_t key_generation; /* Of encryption at rest; 0: it has never been on. */
-	bool removed;            /* This witness is no longer a member. */
+	bool removed;            /* Its Raft id is no longer a member. */
 	bool fell_behind;        /* It is not ready because its disk was full or stalled. */
 	bool alarm_nospace;
 	uint64_t alarm_member;

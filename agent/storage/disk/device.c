@@ -23,16 +23,27 @@
 #define FSCK_LEFT     4      /* fsck: uncorrected errors. */
 #define BLANK_BYTES   ((size_t)1 << 20)
 
+/* After a crash, Linux before 5.15 cannot write to a file system with orphan_file. */
+static struct err *format_portable(const char *device)
+{
+	const char *const argv[] = { "mkfs.ext4",      "-F",   "-m0", "-G256",
+				     "-O^orphan_file", device, NULL };
+	const char *const older[] = { "mkfs.ext4", "-F", "-m0", "-G256", device, NULL };
+	scoped_err struct err *e = program_check(argv, 0);
+
+	/* mke2fs before 1.47 lacks the feature, and refuses its name. */
+	return e == NULL ? NULL : program_check(older, 0);
+}
+
 static struct err *format_device(const char *device, const char *fs_type, bool is_compact)
 {
 	scoped_free char *program = mem_printf("mkfs.%s", fs_type);
 	const char *const ext[] = { program, "-F", "-m0", device, NULL };
-	const char *const compact[] = { program, "-F", "-m0", "-G256", device, NULL };
 	const char *const xfs[] = { program, "-f", device, NULL };
 	const char *const other[] = { program, device, NULL };
 
 	if (is_compact && strcmp(fs_type, "ext4") == 0)
-		return program_check(compact, 0);
+		return format_portable(device);
 	if (strncmp(fs_type, "ext", 3) == 0)
 		return program_check(ext, 0);
 	return program_check(strcmp(fs_type, "xfs") == 0 ? xfs : other, 0);
@@ -65,6 +76,43 @@ struct err *disk_require_zeros(const char *device, int64_t bytes)
 						: "");
 }
 
+/* By the kernel, since e2fsck corrects superblocks and group descriptors even with journal_only. */
+static struct err *replay_journal(const char *device, const char *fs_type)
+{
+	scoped_fd fs = fsopen(fs_type, FSOPEN_CLOEXEC);
+
+	if (fs < 0 || fsconfig(fs, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
+	    fsconfig(fs, FSCONFIG_SET_FLAG, "ro", NULL, 0) != 0 ||
+	    fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
+		return err_errno(errno, "cannot open the file system");
+	return NULL;
+}
+
+/*
+ * A repair would read one copy, perhaps a bad one, and write to all. So would a writable mount, which
+ * writes whole blocks of inodes. e2fsck reads everything only if the kernel has recorded an error.
+ */
+static struct err *check_mirror(const char *device, const char *fs_type)
+{
+	const char *const fsck[] = { "fsck.ext4", "-n", device, NULL };
+	scoped_err struct err *e = NULL;
+	scoped_buf out = { 0 };
+	int status = 0;
+
+	if (strncmp(fs_type, "ext", 3) != 0) /* The fsck of XFS does nothing. */
+		return NULL;
+	e = replay_journal(device, fs_type);
+	if (e == NULL)
+		TRY(program_run((struct program){ fsck }, &out, &status));
+	if (e == NULL && status == 0)
+		return NULL;
+	return err_new(
+		ERR_CORRUPT,
+		"%s; compare the copies (tripod.io/compare), and replace a bad one "
+		"(tripod.io/replace-copy); only if they are equal, run 'tripod volumes repair'",
+		e != NULL ? e->message : "the file system fails a read-only fsck");
+}
+
 /* Checks the device's content; formats it if it is empty. Does not write if it is read-only. */
 static struct err *prepare_device(const char *device, const char *fs_type, bool read_only,
 				  struct disk_format format)
@@ -89,6 +137,8 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 			       BYTES_ARGS(out));
 	if (read_only)
 		return NULL;
+	if (format.is_mirrored)
+		return check_mirror(device, fs_type);
 	buf_reset(&out);
 	TRY(program_run((struct program){ fsck }, &out, &status));
 	if ((status & FSCK_LEFT) != 0 && status < 128)
