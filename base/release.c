@@ -90,6 +90,11 @@ bool release_is_client(void)
 	return is_client;
 }
 
+bool release_has_own_libraries(void)
+{
+	return own_ca_file != NULL;
+}
+
 const char *release_cni_path(void)
 {
 	return cni_path != NULL ? cni_path : SITE_PLUGINS ":" SYSTEM_PLUGINS;

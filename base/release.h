@@ -16,6 +16,8 @@ void release_init(void);
 
 /* Is this the client of a release? It has only libraries and CAs, and /proc/self/exe is its loader. */
 bool release_is_client(void);
+/* The libraries are not those of the machine, whose plugins for them must not be loaded. */
+bool release_has_own_libraries(void);
 /* Directories of CNI plugins, as in CNI_PATH. */
 const char *release_cni_path(void);
 /* The system's directory of time zones, or else that of the release. */

@@ -98,6 +98,9 @@ __attribute__((constructor)) static void serve_if_child(int argc, char **argv)
 	if (argc != 2 || strcmp(argv[1], COMMAND) != 0)
 		return;
 	release_init(); /* The library looks up the names of protocols. */
+	/* Without the extensions of iptables, a listing has only the names of matches and targets. */
+	if (release_has_own_libraries())
+		setenv("XTABLES_LIBDIR", "/proc/self/none", 1);
 	prctl(PR_SET_NAME, "tripod-nftables");
 	/* A failed transaction is repeated every few seconds, and its cores would fill the disk. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0 });
