@@ -11,7 +11,7 @@ $(nodist_systemdsystemunit_DATA): %: %.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed -e 's,[@]bindir[@],$(bindir),g' -e 's,[@]docdir[@],$(docdir),g' $< >$@.new && mv $@.new $@
 
 selinuxdir = $(pkgdatadir)
-dist_selinux_DATA = dist/tripod.cil
+dist_selinux_DATA = dist/tripod.cil dist/tripod-targeted.cil
 
 doc_DATA = $(srcdir)/README.md $(srcdir)/CONTRIBUTING.md $(srcdir)/SECURITY.md $(srcdir)/LICENSE
 manualdir = $(docdir)

@@ -22,6 +22,8 @@ Summary: Kubernetes-compatible, highly available cluster in one program
 License: Apache-2.0, and those in /opt/tripod/current/licenses
 AutoReqProv: no
 Requires(post,preun): coreutils findutils grep sed
+# It has the types of pods with seLinuxOptions. Other pods run without it.
+Recommends: (container-selinux if selinux-policy-targeted)
 
 %description
 API server with etcd API, scheduler, controllers, node agent, service proxy,
@@ -33,10 +35,19 @@ cp -al %{tripod_tree} %{buildroot}%{content}
 ln -s ../../opt/tripod/current/bin/tripod %{buildroot}/usr/bin/tripod
 
 %post
+if [ -d /etc/selinux/targeted/policy ]; then
+	semodule -s targeted -i %{content}/share/tripod/tripod-targeted.cil ||
+		echo "tripod: without its SELinux module, pods with seLinuxOptions cannot use replicated volumes" >&2
+fi
 %{content}/install.sh package-installed %{content}
 
 %preun
 [ "$1" != 0 ] || %{content}/install.sh package-removed
+
+%postun
+if [ "$1" = 0 ] && [ -d /etc/selinux/targeted/policy ]; then
+	semodule -s targeted -r tripod-targeted || true
+fi
 
 %files
 %defattr(-,root,root,-)
