@@ -6,7 +6,8 @@
 #   machines_unpack ROOT PACKAGE...   a root directory with these further packages, which does not have Tripod yet
 #   machines_shorten_boot ROOT        for tests with many boots: no hardware but disk, network and console is set up
 #   machines_create ROOT N...         a disk for each machine, and their network
-#   machine_start N; machine_wait N   powers it on; waits until it has an address and runs commands
+#   machine_start N [OPTION...]       powers it on, with these further options of QEMU
+#   machine_wait N                    waits until it has an address and runs commands
 #   on N COMMANDS                     runs shell commands there
 #   machine_cut N                     cuts its power
 #   machine_limit_disk N IOPS         limits the reads and writes of its disk; 0 = no limit
@@ -56,6 +57,7 @@ seal_root() {
 	: >"$root/etc/machine-id" # Empty, so that the first boot does not enable every unit.
 	: >"$root/etc/resolv.conf"
 	echo '/dev/vda / ext4 errors=remount-ro 0 0' >"$root/etc/fstab"
+	mkdir -p "$root/etc/network"
 	printf 'auto lo\niface lo inet loopback\nallow-hotplug eth0\niface eth0 inet dhcp\n' >"$root/etc/network/interfaces"
 	cat >"$root/etc/systemd/system/commands.service" <<-END
 		[Service]
@@ -113,7 +115,7 @@ machine_start() {
 		-serial "file:$machines_root-$1.console" -kernel "$machines_root"/boot/vmlinuz-* -initrd "$machines_root"/boot/initrd.img-* \
 		-append "$vm_parameters systemd.hostname=m$1" \
 		-drive "file=$machines_root-$1.img,format=raw,if=virtio" -monitor "unix:$machines_root-$1.monitor,server,nowait" \
-		-nic "tap,ifname=tap$1,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:0$1" >"$machines_root-$1.qemu" 2>&1 &
+		-nic "tap,ifname=tap$1,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:0$1" "${@:2}" >"$machines_root-$1.qemu" 2>&1 &
 	machine_pids[$1]=$!
 }
 machine_wait() {
