@@ -9,6 +9,7 @@
 
 #include "agent/runtime/image/sharing/holder.h"
 #include "agent/network/network.h"
+#include "agent/pod/test_pod/test_pod.h"
 #include "agent/runtime/freezer.h"
 #include "agent/server/masters.h"
 #include "agent/server/server_impl.h"
@@ -49,6 +50,12 @@ void agent_pods_each(struct pods *p, void (*fn)(void *data, const struct pod_con
 		     void *data)
 {
 	fn(data, &container);
+}
+
+bool test_pod_poll(struct test_pod *t, struct arena *a, struct value *ret)
+{
+	*ret = value_object();
+	return true;
 }
 
 struct pod_network *network_bridge_pods(struct network *n)

@@ -75,7 +75,7 @@ $(tests_fuzz_fuzz_cel_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 tests_fuzz_fuzz_import_CPPFLAGS = $(cli_libcli_a_CPPFLAGS)
 tests_fuzz_fuzz_import_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_import.c cli/migrate/bolt_read.c cli/migrate/bolt_write.c \
 	cli/migrate/findings.c cli/migrate/list_split.c cli/migrate/migrant.c cli/migrate/migrant_adapt.c \
-	cli/migrate/migrant_rules.c cli/migrate/snapshot.c cli/migrate/spool.c
+	cli/migrate/migrant_rules.c cli/migrate/snapshot.c cli/migrate/spool.c agent/pod/confine/sysctls.c
 tests_fuzz_fuzz_import_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_import_LDADD = $(fuzz_server_libs) $(OPENSSL_LIBS)
 $(tests_fuzz_fuzz_import_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
