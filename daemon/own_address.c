@@ -43,10 +43,18 @@ struct own {
 	struct own *next;
 };
 
+bool own_interface_is_for_pods(const char *name)
+{
+	return strcmp(name, "cni0") == 0 || strncmp(name, "tripod-", strlen("tripod-")) == 0;
+}
+
 static void add_own(struct arena *a, struct own **list, const char *interface, const struct ip *ip)
 {
-	struct own *o = ARENA_NEW(a, struct own);
+	struct own *o;
 
+	if (own_interface_is_for_pods(interface))
+		return;
+	o = ARENA_NEW(a, struct own);
 	o->text = arena_ip_text(a, ip);
 	snprintf(o->interface, sizeof(o->interface), "%s", interface);
 	while (*list != NULL)

@@ -12,6 +12,8 @@ const char *own_host_name(struct arena *a);
 /* The address from which this machine reaches another one, without sending anything. */
 struct err *own_address_towards(struct arena *a, const struct address *to,
 				const char **ret) MUST_CHECK;
+/* The bridge or a tunnel of the pod network, whose addresses are never chosen for the machine. */
+bool own_interface_is_for_pods(const char *name);
 /* The only IPv4 or IPv6 address of this machine, or the one of its default route with the lowest metric.
  * NOT_FOUND: there is none; BAD_REQUEST: it must be given. */
 struct err *own_address_find(struct arena *a, bool v6, const char **ret) MUST_CHECK;

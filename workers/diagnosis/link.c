@@ -22,6 +22,7 @@
 #include "daemon/client/terminal.h"
 #include "daemon/config/config.h"
 #include "workers/diagnosis/examine.h"
+#include "daemon/own_address.h"
 
 #define RESOLVED_CONF    "/run/systemd/resolve/resolv.conf"
 #define RESOLV_BYTES     (64 << 10)
@@ -138,8 +139,7 @@ static struct value list_routes(struct arena *a)
 		for (size_t i = 0; i < ROUTE_COLUMNS; i++)
 			columns[i] = strsep(&line, "\t");
 		if (columns[ROUTE_MASK] == NULL || strcmp(columns[ROUTE_DEVICE], "Iface") == 0 ||
-		    strncmp(columns[ROUTE_DEVICE], "tripod-", 7) == 0 ||
-		    strcmp(columns[ROUTE_DEVICE], "cni0") == 0)
+		    own_interface_is_for_pods(columns[ROUTE_DEVICE]))
 			continue;
 		/* The kernel prints the bytes as a number of this machine. */
 		address = (uint32_t)strtoul(columns[ROUTE_TO], NULL, 16);

@@ -21,6 +21,8 @@ TEST(address, the_default_route_with_the_lowest_metric_decides)
 		{ "ip link add cable up type veth peer name wifi && ip link set wifi up", false,
 		  "no IPv4 address" },
 		{ "ip address add 192.0.2.1/24 dev cable", false, "192.0.2.1" },
+		{ "ip link add cni0 up type bridge && ip address add 10.244.0.1/24 dev cni0", false,
+		  "192.0.2.1" },
 		{ "ip address add 192.0.2.2/24 dev wifi", false, "192.0.2.1 on cable" },
 		{ "ip route add default dev wifi metric 600", false, "192.0.2.2" },
 		{ "ip route add default dev cable metric 100", false, "192.0.2.1" },
