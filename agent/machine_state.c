@@ -16,9 +16,20 @@
 #include "agent/node/shutdown/shutdown.h"
 #include "agent/storage/volume/flex/flex.h"
 #include "agent/storage/volume/local_path.h"
+#include "api/machinery/tripod/agent_crashes.h"
+#include "base/crash/journal.h"
 #include "base/log.h"
 
 #define IMAGES_MAX 50 /* Kubelet's nodeStatusMaxImages. */
+
+static const char *describe_crashes(struct machine *m)
+{
+	size_t count;
+	const struct crash *crashes = crash_journal_list(&count);
+
+	return agent_crashes_note(&m->state,
+				  agent_crashes_find(crashes, count, loop_wall_ms(m->config.loop)));
+}
 
 static const struct value *list_images(struct machine *m)
 {
@@ -164,6 +175,7 @@ void machine_state(struct machine *m, struct node_state *ret)
 	if (m->ingress != NULL && ingress_closed_ports(m->ingress) != NULL)
 		ret->closed_proxy_ports = arena_strdup(&m->state, ingress_closed_ports(m->ingress));
 	ret->set_aside = agent_pods_set_aside(m->pods, &m->state);
+	ret->crashes = describe_crashes(m);
 	ret->runtime = &m->runtime->features;
 	ret->images = list_images(m);
 	ret->devices = devices_capacity(m->devices, &m->state);

@@ -31,6 +31,7 @@
 #include "daemon/config/config.h"
 #include "daemon/config/earlier_settings.h"
 #include "daemon/control_clock.h"
+#include "daemon/crash/agent_report.h"
 #include "daemon/crash/agent_watchdog.h"
 #include "daemon/crash/handler.h"
 #include "daemon/daemon.h"
@@ -356,6 +357,7 @@ static struct err *prepare_process(struct daemon *d)
 		d->master_count = masters_file_read(d->masters_file, d->masters, d->master_count,
 						    ARRAY_SIZE(d->masters));
 	}
+	agent_report_crashes(c, d->masters, d->master_count);
 	connect_limit_init(&d->connects, HOLLOW_CONNECTS);
 	d->node_count = c->hollow > 0 ? (size_t)c->hollow : 1;
 	d->nodes = arena_zalloc(&d->arena, d->node_count * sizeof(*d->nodes));

@@ -49,6 +49,8 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/config/layers.h \
 	daemon/control_clock.c \
 	daemon/control_clock.h \
+	daemon/crash/agent_report.c \
+	daemon/crash/agent_report.h \
 	daemon/crash/agent_watchdog.c \
 	daemon/crash/agent_watchdog.h \
 	daemon/crash/handler.c \
@@ -80,6 +82,7 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/health/judge_clients.c \
 	daemon/health/judge_clocks.c \
 	daemon/health/judge_containers.c \
+	daemon/health/judge_crashes.c \
 	daemon/health/judge_destinations.c \
 	daemon/health/judge_events.c \
 	daemon/health/judge_exposure.c \
@@ -169,6 +172,7 @@ tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/health_pod_paths.c \
 	tests/unit/daemon/health_sizes.c \
 	tests/unit/daemon/health_causes.c \
+	tests/unit/daemon/health_crashes.c \
 	tests/unit/daemon/health_hosts.c \
 	tests/unit/daemon/health_mistakes.c \
 	tests/unit/daemon/health_objects.c \

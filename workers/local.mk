@@ -16,6 +16,7 @@ cli_libcli_a_SOURCES += \
 	workers/diagnosis/kernel.c \
 	workers/diagnosis/link.c \
 	workers/diagnosis/machine/check_certificates.c \
+	workers/diagnosis/machine/check_crashes.c \
 	workers/diagnosis/machine/check_firewall.c \
 	workers/diagnosis/machine/check_machine.c \
 	workers/diagnosis/machine/check_pods.c \

@@ -18,6 +18,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/quantity.h"
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/agent_crashes.h"
 #include "api/machinery/tripod/cloud_names.h"
 #include "api/machinery/tripod/kept_volume.h"
 #include "api/machinery/tripod/local_path.h"
@@ -467,15 +468,15 @@ static void note_room(struct arena *a, const struct value *notes, const char *ke
 		value_set(a, changed, key, s->needs_room ? value_str("true") : value_null());
 }
 
-static void note_closed_ports(struct arena *a, const struct value *notes, const char *ports,
-			      struct value *changed)
+static void note_text(struct arena *a, const struct value *notes, const char *key, const char *text,
+		      struct value *changed)
 {
-	const struct value *note = value_get(notes, PROXY_HEALTH_NOTE);
+	const struct value *note = value_get(notes, key);
 
-	if (ports == NULL && note != NULL)
-		value_set(a, changed, PROXY_HEALTH_NOTE, value_null());
-	else if (ports != NULL && !value_is(note, ports))
-		value_set_str(a, changed, PROXY_HEALTH_NOTE, ports);
+	if (text == NULL && note != NULL)
+		value_set(a, changed, key, value_null());
+	else if (text != NULL && !value_is(note, text))
+		value_set_str(a, changed, key, text);
 }
 
 /* The annotations that are not current, for a patch. */
@@ -488,7 +489,8 @@ static struct value build_notes(struct arena *a, const struct value *notes,
 	note_free_bytes(a, notes, REPLICATED_FREE_NOTE, &state->copies, &changed);
 	note_room(a, notes, KEPT_LOCAL_PATH_ROOM_NOTE, &state->local_paths, &changed);
 	note_room(a, notes, KEPT_REPLICATED_ROOM_NOTE, &state->copies, &changed);
-	note_closed_ports(a, notes, state->closed_proxy_ports, &changed);
+	note_text(a, notes, AGENT_CRASHES_NOTE, state->crashes, &changed);
+	note_text(a, notes, PROXY_HEALTH_NOTE, state->closed_proxy_ports, &changed);
 	if (id->external_cloud && !value_is(value_get(notes, CLOUD_ADDRESS_NOTE), id->addresses[0]))
 		value_set_str(a, &changed, CLOUD_ADDRESS_NOTE, id->addresses[0]);
 	return changed;

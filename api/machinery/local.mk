@@ -198,6 +198,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/timestamp.h \
 	api/machinery/tripod/acme.c \
 	api/machinery/tripod/acme.h \
+	api/machinery/tripod/agent_crashes.c \
+	api/machinery/tripod/agent_crashes.h \
 	api/machinery/tripod/agent_node.h \
 	api/machinery/tripod/api_names.c \
 	api/machinery/tripod/api_names.h \

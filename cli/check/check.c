@@ -43,6 +43,7 @@ static int report_health(struct check *c, bool json)
 	scoped_err struct err *fetch_error = check_fetch_node(c);
 
 	check_machine(c);
+	check_crashes(c);
 	/* After an error, the pod would only wait for the same cause. */
 	if (c->agent != NULL && find_worst(c) != FINDING_ERROR && check_is_running(c->agent_file))
 		check_test_pod(c, fetch_error == NULL ? TEST_POD_LIMIT_MS : WITHOUT_MASTER_MS);

@@ -226,6 +226,8 @@ enum finding_level judge_rate_disk(const struct judge *j, const struct value *di
 /* Reports the last words of a daemon ("master" or "agent"), and returns whether any are known. */
 bool judge_ended_daemon(struct judge *j, enum check_id check, const char *daemon, const char *name);
 void judge_machine(struct judge *j, const char *name, const struct value *machine);
+/* Reports repeated crashes of an agent. Returns whether they would explain its silence. (judge_crashes.c) */
+bool judge_agent_crashes(struct judge *j, const char *name);
 /* What is known of a machine's firewalls, before the general advice. (judge_network.c) */
 const char *judge_suspect_firewall(const struct judge *j, const struct value *machine,
 				   const char *advice);

@@ -59,6 +59,9 @@ static void judge_agent(struct judge *j, const struct value *m)
 	const struct value *session = judge_find_named(value_get(status, "agents"), name);
 	const bool is_unknown = status == NULL || judge_is_missing(j, "nodes", "", name);
 
+	/* judge_nodes reports the crashes of an agent that has a Node. */
+	if (judge_find(j, "nodes", "", name) == NULL && judge_agent_crashes(j, name))
+		return;
 	if (judge_is_blamed(j, "node", name) || judge_is_blamed(j, "configuration", name) ||
 	    judge_is_blamed(j, "certificate", name))
 		return;
@@ -66,7 +69,7 @@ static void judge_agent(struct judge *j, const struct value *m)
 		return;
 	if (status != NULL && !value_true(value_get(status, "hasLeader")))
 		return;
-	if (!value_empty(value_get(m, "agentObstacle")) &&
+	if (!value_empty(value_get(m, "agentObstacle")) && value_get(m, "agentCrashes") == NULL &&
 	    (is_unknown || !value_true(value_get(session, "connected"))))
 		report_obstacle(j, name, m);
 }

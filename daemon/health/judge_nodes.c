@@ -143,18 +143,28 @@ static void judge_lost(struct judge *j, const char *name, const struct value *m)
 			   "'tripod machines remove'");
 }
 
+/* A rollout would wait for the end of NodeUnreachable, even if its release ends the crashes. */
+static void report_crashed(struct judge *j, const char *name, const char *error)
+{
+	BLAME_NODE(j, NodeLost, name, "the agent does not run long enough to answer",
+		   "remove the cause of its crashes", error, .is_effect = true);
+}
+
 static void judge_contact(struct judge *j, const struct value *node, const struct value *m,
-			  const struct value *agent)
+			  const struct value *agent, bool is_crashing)
 {
 	const char *name = metadata_name(j->a, node), *error = judge_text(j, m, "error");
 	const char *other = find_other_address(j, name);
 	const struct value *code = value_get(m, "code");
+	const bool is_refused = value_is(code, "FORBIDDEN") || value_is(code, "TOO_MANY_REQUESTS");
 	/* A master knows only its own sessions, so there a Ready node counts as connected. */
 	const bool is_connected =
 		value_get(j->facts, "self") != NULL || value_true(value_get(agent, "connected"));
 
 	if (code != NULL && strstr(error, "certificate") != NULL)
 		report_certificates(j, name, error);
+	else if (is_crashing && code != NULL && !is_refused)
+		report_crashed(j, name, error);
 	else if (condition_is(value_get(node, "status"), "Ready", "Unknown"))
 		judge_lost(j, name, m);
 	else if (code == NULL)
@@ -163,7 +173,7 @@ static void judge_contact(struct judge *j, const struct value *node, const struc
 		JUDGE(j, NodeNotExamined, SKIPPED, name,
 		      "the agent is too old to examine its machine and network",
 		      "upgrade it, or run 'tripod check' there");
-	else if (value_is(code, "FORBIDDEN") || value_is(code, "TOO_MANY_REQUESTS"))
+	else if (is_refused)
 		JUDGE(j, APIRefuses, ERROR, name, "the request to examine the machine was refused",
 		      "use an administrator's kubeconfig, and one command at a time", error);
 	else if (strstr(error, "the examination") != NULL)
@@ -520,10 +530,11 @@ void judge_nodes(struct judge *j)
 	VALUE_FOR(node, nodes) {
 		const char *name = metadata_name(j->a, node);
 		const struct value *m = judge_find_named(machines, name);
+		const bool is_crashing = judge_agent_crashes(j, name);
 
 		judge_machine(j, name, m);
 		if (m != NULL && !judge_is_blamed(j, "node", name))
-			judge_contact(j, node, m, judge_find_named(agents, name));
+			judge_contact(j, node, m, judge_find_named(agents, name), is_crashing);
 		judge_conditions(j, name, node);
 		judge_first_taints(j, name, node);
 	}

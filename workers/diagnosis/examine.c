@@ -13,6 +13,7 @@
 #include "agent/runtime/cri/cri.h"
 #include "agent/runtime/image/image_index.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/agent_crashes.h"
 #include "base/os/disk_space.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
@@ -257,6 +258,9 @@ void examine_files(struct arena *a, struct check *c, bool with_logs, struct valu
 	describe_log(a, "master", c->master_file, c->master != NULL ? c->master->dir : NULL,
 		     with_logs, facts);
 	describe_obstacle(a, c, facts);
+	if (!c->is_for_agent)
+		value_set_nonempty(a, facts, "agentCrashes",
+				   agent_crashes_note(a, check_find_crashes(c)) ?: "");
 	value_set(a, facts, "checks", check_describe(a, c));
 }
 

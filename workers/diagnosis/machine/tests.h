@@ -47,6 +47,9 @@ const char *check_unit_lacks(struct arena *a, const char *properties, const char
 /* The same: a mount point above `dir` that the boot need not wait for, nor the unit; NULL = none. */
 const char *check_unit_unawaited(struct arena *a, const char *fstab, const char *properties,
 				 const char *dir);
+/* check_crashes.c: repeated recent crashes of the agent. */
+void check_crashes(struct check *c);
+const struct crash_record *check_find_crashes(struct check *c); /* The last of those, or NULL. */
 /* check_firewall.c: iptables, ufw, nftables, firewalld. */
 void check_firewall(struct check *c);
 /* check_certificates.c: their lifetimes, and the address in that of the node. */
