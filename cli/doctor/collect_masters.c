@@ -107,7 +107,7 @@ static bool is_listening(const char *address, int64_t port)
 	fd = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	return fd >= 0 &&
 	       setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
-	       connect(fd, (struct sockaddr *)&to, len) == 0;
+	       TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&to, len)) == 0;
 }
 
 /* Each master that has answered gets two requests. */

@@ -461,7 +461,6 @@ TEST(regexp, matches_equal_those_of_pcre2)
 		"()*b",
 		"(a*)*b",
 		"(|a)+$",
-		"a{,2}",
 		"x{a",
 		"\\.",
 		"(?P<n>a)b",
@@ -499,6 +498,17 @@ TEST(regexp, matches_equal_those_of_pcre2)
 		}
 		regexp_free(r);
 	}
+}
+
+/* PCRE2 reads it as a repetition since 10.43. */
+TEST(regexp, a_brace_without_a_minimum_is_text_as_in_go)
+{
+	struct regexp *r = NULL;
+
+	CHECK_OK(regexp_new(BYTES_STR("a{,2}"), &r));
+	CHECK(regexp_match(r, BYTES_STR("a{,2}")));
+	CHECK(!regexp_match(r, BYTES_STR("aa")));
+	regexp_free(r);
 }
 
 /* ---- malicious objects ---- */

@@ -3,6 +3,7 @@
  * Tests of connections without TLS, on real sockets of the loopback: order and completeness of
  * bytes, backpressure, ends of all kinds.
  */
+#include <errno.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -424,7 +425,7 @@ TEST(conn, half_closed_peer_still_gets_its_answer)
 	CHECK_INT(send(fd, "question", 8, 0), 8);
 	shutdown(fd, SHUT_WR);
 	loop_thread_start(f.loop);
-	CHECK_INT(recv(fd, reply, sizeof(reply), MSG_WAITALL), 6);
+	CHECK_INT(TEMP_FAILURE_RETRY(recv(fd, reply, sizeof(reply), MSG_WAITALL)), 6);
 	CHECK_STR(reply, "answer");
 	close(fd);
 	loop_thread_join(f.loop);
@@ -446,7 +447,7 @@ TEST(conn, without_on_eof_the_end_of_the_peer_closes)
 	CHECK_INT(send(fd, "echo", 4, 0), 4);
 	shutdown(fd, SHUT_WR);
 	loop_thread_start(f.loop);
-	CHECK_INT(recv(fd, reply, sizeof(reply), MSG_WAITALL), 4);
+	CHECK_INT(TEMP_FAILURE_RETRY(recv(fd, reply, sizeof(reply), MSG_WAITALL)), 4);
 	close(fd);
 	loop_thread_join(f.loop);
 	CHECK(!f.server[0].failed);

@@ -3,6 +3,7 @@
  * Tests of connections with TLS, on real sockets of the loopback: who is let in and who is not,
  * what each side learns of the other, reload, ALPN, ends, and bytes that are not TLS at all.
  */
+#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
@@ -586,7 +587,7 @@ static void drain(int fd)
 {
 	uint8_t buf[4096];
 
-	while (recv(fd, buf, sizeof(buf), 0) > 0)
+	while (TEMP_FAILURE_RETRY(recv(fd, buf, sizeof(buf), 0)) > 0)
 		;
 }
 
@@ -684,7 +685,7 @@ TEST(conn_tls, silent_client_is_closed_at_the_deadline)
 	fd = raw_connect(&f);
 	loop_run(f.loop);
 	CHECK_INT(f.server[0].code, ERR_TIMEOUT);
-	CHECK_INT(recv(fd, &byte, 1, 0), 0);
+	CHECK_INT(TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)), 0);
 	close(fd);
 	fixture_close(&f);
 	tls_unref(f.listen.tls);

@@ -871,7 +871,7 @@ static void check_closed(int fd)
 {
 	char byte;
 
-	CHECK(recv(fd, &byte, 1, 0) <= 0 && errno != EAGAIN);
+	CHECK(TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)) <= 0 && errno != EAGAIN);
 	close(fd);
 }
 

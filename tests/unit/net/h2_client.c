@@ -182,7 +182,7 @@ bool h2_client_turn(struct h2_client *c)
 	h2_client_flush(c);
 	if (c->eof)
 		return false;
-	n = recv(c->fd, bytes, sizeof(bytes), 0);
+	n = TEMP_FAILURE_RETRY(recv(c->fd, bytes, sizeof(bytes), 0));
 	if (n == 0 || (n < 0 && errno == ECONNRESET)) {
 		c->eof = true;
 		return false;

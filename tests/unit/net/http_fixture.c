@@ -393,7 +393,7 @@ void client_send(int fd, struct bytes data)
 /* Appends received bytes; 0 = the end. */
 static size_t read_some(int fd, struct buf *into)
 {
-	ssize_t n = recv(fd, buf_reserve(into, 65536), 65536, 0);
+	ssize_t n = TEMP_FAILURE_RETRY(recv(fd, buf_reserve(into, 65536), 65536, 0));
 
 	if (n < 0 && errno == ECONNRESET)
 		return 0;

@@ -78,7 +78,7 @@ static struct tls *open_client(void)
 struct pair {
 	struct tls_session *server, *client;
 	struct buf to_server, to_client;
-	size_t server_bytes; /* What the server sent during the handshake. */
+	size_t server_bytes; /* What the server sent during the handshake, after its ServerHello. */
 };
 
 /* Reads what the other side wrote. */
@@ -113,7 +113,9 @@ static void connect_pair(struct pair *p, struct tls *server, struct tls *client)
 	CHECK_OK(tls_session_new(client, "server.test", &p->client));
 	CHECK_INT(advance(p->client, &p->to_client, &p->to_server), TLS_AGAIN);
 	CHECK_INT(advance(p->server, &p->to_server, &p->to_client), TLS_AGAIN);
-	p->server_bytes = p->to_client.len;
+	/* The first record has the key share, which is over 1 KiB with ML-KEM. */
+	p->server_bytes =
+		p->to_client.len - ((size_t)p->to_client.data[3] << 8 | p->to_client.data[4]);
 	CHECK_INT(advance(p->client, &p->to_client, &p->to_server), TLS_OK);
 	CHECK_INT(advance(p->server, &p->to_server, &p->to_client), TLS_OK);
 	CHECK_OK(tls_session_write(p->server, BYTES_STR("hello"), &p->to_client));
@@ -144,7 +146,7 @@ static bool is_resumed(struct tls *server, struct tls *client)
 	resumed = tls_session_resumed(p.server);
 	CHECK_INT(tls_session_resumed(p.client), resumed);
 	/* A certificate alone is longer. */
-	CHECK_INT(p.server_bytes < 400, resumed);
+	CHECK_INT(p.server_bytes < 250, resumed);
 	free_pair(&p);
 	return resumed;
 }
