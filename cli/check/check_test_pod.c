@@ -19,8 +19,15 @@ static struct err *await_report(struct arena *a, const char *dir, uint64_t withi
 
 	TRY(address_parse(arena_printf(a, "unix:%s/" TEST_POD_SOCKET, dir), &to.address));
 	TRY(request_api(&to, "POST", TEST_POD_PATH, NULL, a, ret));
-	while (value_is(value_get(ret, "outcome"), TEST_POD_RUNNING) && wait_again(&w))
-		TRY(request_api(&to, "GET", TEST_POD_PATH, NULL, a, ret));
+	while (value_is(value_get(ret, "outcome"), TEST_POD_RUNNING) && wait_again(&w)) {
+		struct err *e;
+
+		/* An agent that restarts meanwhile begins another run. */
+		do
+			e = request_api(&to, "GET", TEST_POD_PATH, NULL, a, ret);
+		while (wait_retry(&w, e));
+		TRY(e);
+	}
 	return NULL;
 }
 
