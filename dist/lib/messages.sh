@@ -18,7 +18,8 @@ say_count() { # DONE ALL THINGS
 describe_progress() { # LOG
 	if compiled=$(grep -c '^  CC  ' "$1"); then
 		sources=$(cd "$tree" && find . -path ./build -prune -o -path ./tests -prune -o -name '*.c' -print | wc -l)
-		echo "compiled $compiled of about $(((sources + 99) / 100 * 100)) files"
+		# About 50 more are generated.
+		echo "compiled $compiled of about $(((sources + 150) / 100 * 100)) files"
 	else
 		tail -n 1 "$1" | tr -d '\r' | cut -c -100 | grep . || echo 'still running'
 	fi
