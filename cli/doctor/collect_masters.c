@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: the facts of `tripod status`, and further ones of each master. [fields: unchecked] */
+#include <errno.h>
+#include <unistd.h>
+
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/server/settings/table.h"

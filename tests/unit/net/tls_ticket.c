@@ -3,6 +3,7 @@
  * Tests of session resumption, without sockets: when a client that returns is spared the
  * certificates, and when not.
  */
+#include <sys/time.h>
 #include <time.h>
 
 #include "net/tls/tls_session.h"
@@ -20,6 +21,16 @@ __attribute__((visibility("default"))) time_t time(time_t *ret)
 	if (ret != NULL)
 		*ret = t.tv_sec;
 	return t.tv_sec;
+}
+
+/* Later versions of OpenSSL take the age of a session from here. */
+__attribute__((visibility("default"))) int gettimeofday(struct timeval *ret, void *zone)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_REALTIME, &t);
+	*ret = (struct timeval){ t.tv_sec + time_offset_s, t.tv_nsec / 1000 };
+	return 0;
 }
 
 static void write_secret(const char *name, const char *text)
