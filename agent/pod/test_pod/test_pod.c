@@ -191,15 +191,23 @@ bool test_pod_poll(struct test_pod *t, struct arena *a, struct value *ret)
 static void on_request(void *data, struct http_exchange *x)
 {
 	struct test_pod *t = data;
+	const bool is_post = strcmp(x->method, "POST") == 0;
+	/* A GET follows a POST, which this process has then not seen. */
+	const bool has_restarted =
+		!is_post && sm_state(&t->sm) == IDLE && t->report.type == VALUE_NULL;
 	struct value report;
 
 	if (t->closing.has_begun || !bytes_eq_str(x->path, TEST_POD_PATH)) {
 		http_reply(x, 404, "text/plain", BYTES_STR("404 page not found"));
 		return;
 	}
-	/* Without a report, the agent has restarted since the POST. */
-	if (sm_state(&t->sm) == IDLE &&
-	    (strcmp(x->method, "POST") == 0 || t->report.type == VALUE_NULL))
+	/* The command asks again. A run would now leave the network out. */
+	if (has_restarted && is_builtin(t->pods->started->cni) &&
+	    !network_ready(t->network, NULL)) {
+		http_reply(x, 503, "text/plain", BYTES_STR("the pod network is not ready"));
+		return;
+	}
+	if (has_restarted || (is_post && sm_state(&t->sm) == IDLE))
 		begin_run(t);
 	report = sm_state(&t->sm) == IDLE ? t->report : describe_progress(t, &x->arena);
 	http_reply(x, 200, "application/json", BYTES_STR(arena_json_text(&x->arena, &report)));
