@@ -87,6 +87,9 @@ def set_environment(long: bool) -> None:
         CCACHE_DEPEND="1",
         # With --coverage, a process that cannot write its counts must not say so in its output.
         GCOV_ERROR_FILE=os.devnull,
+        # LeakSanitizer of GCC 12 guesses the bounds of a loaded library's thread-local data from its
+        # address, and crashes when the guess is wrong.
+        LSAN_OPTIONS=f"intercept_tls_get_addr=0:{os.environ.get('LSAN_OPTIONS', '')}",
         # A stack trace for undefined behaviour, which is a trap in build/asan.
         ASAN_OPTIONS=f"handle_sigill=1:handle_sigtrap=1:{os.environ.get('ASAN_OPTIONS', '')}",
     )
