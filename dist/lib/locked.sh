@@ -3,7 +3,6 @@
 # Downloads the files of dist/inputs.lock. Needs apt.sh, and `downloads`, a directory that keeps them.
 # Each fetch_ function that takes a row or a package sets `downloaded` to the file.
 lock=$tree/dist/inputs.lock
-debian_snapshot=${DEBIAN_SNAPSHOT:-https://snapshot.debian.org}
 helm_archive=${HELM_ARCHIVE:-https://get.helm.sh}
 
 # Fails if there is none.
@@ -38,12 +37,21 @@ fetch_from_mirror() { # ROW
 	find_archives
 	fetch_row "$1" "$(site_of "$suite")"
 }
-# Debian keeps every file there that it has ever published.
+# The apt of Debian 13 knows the address; that of Debian 12 does not.
+snapshot_site() {
+	local template
+
+	template=$(apt-config dump --format '%v' Acquire::Snapshots::URI::Origin::Debian)
+	echo "${DEBIAN_SNAPSHOT:-${template%/archive/*}}"
+}
+# Debian's snapshot service keeps every file that Debian has published.
 fetch_from_snapshot() { # ROW
-	local name suite time archive=debian
+	local name suite time debian_snapshot archive=debian
 
 	read -r _ _ name _ suite _ _ time <<<"$1"
 	[[ $suite != *-security ]] || archive=debian-security
+	debian_snapshot=$(snapshot_site)
+	[ -n "$debian_snapshot" ] || { say "the mirror lacks $name: set DEBIAN_SNAPSHOT to the URL of Debian's snapshot service"; return 1; }
 	say "taking $name from $debian_snapshot"
 	fetch_row "$1" "$debian_snapshot/archive/$archive/$time"
 }
