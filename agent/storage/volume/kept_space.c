@@ -6,7 +6,7 @@
 #define WORTH_SHARE 1000 /* Freeing less than this part does not help such a file system. */
 
 /* Bytes or inodes of a file system. */
-struct room {
+struct amounts {
 	uint64_t capacity, available, kept;
 	enum eviction_signal node_signal, image_signal;
 };
@@ -30,7 +30,7 @@ static uint64_t find_target(const struct eviction_thresholds *t, enum eviction_s
 	       eviction_threshold_amount(&t->reclaim[signal], capacity);
 }
 
-static bool would_relieve(const struct kept_pressure *p, uint64_t device, struct room r)
+static bool would_relieve(const struct kept_pressure *p, uint64_t device, struct amounts r)
 {
 	const uint64_t for_node = device == p->node_device
 					  ? find_target(p->thresholds, r.node_signal, r.capacity)
@@ -57,11 +57,11 @@ static bool would_fit(const struct kept_space *s, const struct kept_space *other
 bool kept_space_is_needed(const struct kept_space *s, const struct kept_space *other,
 			  const struct kept_pressure *p)
 {
-	const struct room bytes = { s->disk.capacity, s->disk.available,
-				    (uint64_t)(s->kept_bytes + kept_space_shared(s, other)),
-				    EVICTION_NODEFS, EVICTION_IMAGEFS };
-	const struct room inodes = { s->disk.inodes, s->disk.inodes_free, s->kept_inodes,
-				     EVICTION_NODEFS_INODES, EVICTION_IMAGEFS_INODES };
+	const struct amounts bytes = { s->disk.capacity, s->disk.available,
+				       (uint64_t)(s->kept_bytes + kept_space_shared(s, other)),
+				       EVICTION_NODEFS, EVICTION_IMAGEFS };
+	const struct amounts inodes = { s->disk.inodes, s->disk.inodes_free, s->kept_inodes,
+					EVICTION_NODEFS_INODES, EVICTION_IMAGEFS_INODES };
 
 	if (s->kept_bytes == 0 || s->is_erasing || (is_shared(s, other) && other->is_erasing))
 		return false;
