@@ -178,8 +178,8 @@ private_fetch_lists() {
 	mkdir -p "$private/lists/partial" "$private/cache/archives/partial" "$private/debs"
 	find_archives
 	for suite in "$@"; do
-		printf 'deb [%s targets=Packages] %s %s main\n' "$source_options" "$(site_of "$suite")" "$suite"
-		[ "$with_sources" = no ] || printf 'deb-src [%s targets=Sources] %s %s main\n' "$source_options" "$(site_of "$suite")" "$suite"
+		printf 'deb [%s target=Packages] %s %s main\n' "$source_options" "$(site_of "$suite")" "$suite"
+		[ "$with_sources" = no ] || printf 'deb-src [%s target=Sources] %s %s main\n' "$source_options" "$(site_of "$suite")" "$suite"
 	done >"$private/sources.list"
 	say "fetching the package lists of $* from $site"
 	fetched=''
