@@ -52,7 +52,7 @@ static const char defaults[] = "defaults\n"
 			       "\ttimeout http-keep-alive 60s\n"
 			       "\ttimeout tunnel 1h\n"
 			       "\ttimeout client-fin 30s\n"
-			       "\toption abortonclose\n"
+			       "\tno option abortonclose\n"
 			       "\toption idle-close-on-response\n"
 			       "\tretries 3\n"
 			       "\toption redispatch 1\n";
@@ -98,6 +98,10 @@ static const char from_predecessor[] =
 	"\thttp-request del-header " POOL_HEADER "\n"
 	"\thttp-request deny if { var(txn.pool) -m end " INGRESS_VERIFIED_POOL " }\n"
 	"\thttp-request set-var(txn.timeout) int(2073600000)\n" USE_BACKEND;
+
+/* Ends a request when its client closes the connection. A client of HTTP/1 that has closed only its sending
+ * side looks the same, so this is only for backends whose clients speak HTTP/2. */
+static const char abort_on_close[] = "\toption abortonclose\n";
 
 static const char once_filter[] = "\t.if feature(LUA)\n"
 				  "\tfilter lua.once\n"
@@ -326,6 +330,8 @@ static void write_successor(const struct ingress_settings *s, const struct ingre
 		   from_predecessor);
 	for (int version = 1; version <= 2; version++) {
 		buf_printf(out, "backend successor-%d\n", version);
+		if (version == 2)
+			buf_add_str(out, abort_on_close);
 		write_timeouts(routes, out);
 		buf_printf(out,
 			   "\thttp-request set-header " POOL_HEADER " %%[var(txn.pool)]\n"
@@ -368,6 +374,8 @@ static void write_backends(const struct ingress_routes *routes, const struct ing
 		if (streams)
 			continue;
 		buf_printf(out, "backend b%zu" INGRESS_ONCE_SUFFIX "\n%s", i, once_filter);
+		if (ingress_pool_speaks_h2(&slots->backends[i].pool)) /* Calls of gRPC. */
+			buf_add_str(out, abort_on_close);
 		write_backend(routes, &slots->backends[i], out);
 	}
 }

@@ -13,6 +13,7 @@ import signal
 import socket
 import socketserver
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -36,7 +37,6 @@ TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "=="}
 marks = itertools.count()
-is_waiting, is_abandoned = threading.Event(), threading.Event()
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -57,10 +57,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(b"HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: any\r\n\r\n")
             self.wfile.write(self.rfile.readline())
             return
-        is_waiting.set()
         with contextlib.suppress(ConnectionError):
             self.rfile.read()
-        is_abandoned.set()
 
 
 # ---- objects ----
@@ -172,13 +170,32 @@ def is_echoed(connection):
     return stream.readline() == b"hello\n"
 
 
-def tells_the_pod_of_its_end(connection):
-    is_waiting.clear()
-    is_abandoned.clear()
-    connection.request("GET", "/")
-    has_arrived = is_waiting.wait(20)
-    connection.close()
-    return has_arrived and is_abandoned.wait(20)
+def answers_after_a_half_close(connection):
+    connection.request("POST", "/", b"hello")
+    connection.sock.shutdown(socket.SHUT_WR)
+    return connection.getresponse().read() == b"hello"
+
+
+def ends_a_call_of_a_client_that_is_gone():
+    """The pod reads frames of HTTP/2 (RFC 9113 section 4.1), and never answers."""
+    headers, reset, empty_settings = 1, 3, b"\0\0\0\4" + bytes(5)
+
+    def read_until(stream, kind):
+        while (head := stream.read(9)) and head[3] != kind:
+            stream.read(int.from_bytes(head[:3], "big"))
+        stream.read(int.from_bytes(head[:3], "big"))
+        return head[3:4] == bytes([kind])
+
+    with socket.create_server((BACKENDS, 8012)) as server, subprocess.Popen(
+            ["curl", "-sk", "-m30", "--http2", "-dx", "--resolve", f"calls.test:443:{NODE}", "https://calls.test/"]) as client:
+        server.settimeout(20)
+        with server.accept()[0] as pod, pod.makefile("rb") as stream:
+            pod.settimeout(20)
+            stream.read(24)  # The preface.
+            pod.sendall(empty_settings)
+            has_arrived = read_until(stream, headers)
+            client.kill()
+            return has_arrived and (read_until(stream, reset) or stream.read() == b"")
 
 
 # ---- checks ----
@@ -186,13 +203,16 @@ def tells_the_pod_of_its_end(connection):
 def check_connections():
     put_service("h2c", 8011, appProtocol="kubernetes.io/h2c")
     put_route("h2c", "h2c.test", "h2c")
+    put_service("calls", 8012, appProtocol="kubernetes.io/h2c")
+    put_route("calls", "calls.test", "calls")
     put_route("own", "own.test", "own")
     put_service("moving", 8001)
     put_route("moving", "moving.test", "moving", sessionPersistence={"sessionName": "id"})
     put_ingress("brief", "brief.test", "own", nginx(proxy_read_timeout="1", proxy_send_timeout="1"))
     settle()
     check("websocket.reaches_a_port_of_h2c", is_echoed(connect("h2c.test")))
-    check("disconnection.reaches_the_pod", tells_the_pod_of_its_end(connect("own.test")))
+    check("half_close.gets_an_answer", answers_after_a_half_close(connect("own.test")))
+    check("disconnection.ends_a_call", ends_a_call_of_a_client_that_is_gone())
 
     idle = [connect("own.test") for _ in range(5)]
     for connection in idle:
@@ -204,7 +224,7 @@ def check_connections():
     settle()
     check("successor.has_started", get_pid("agent-1") != pid)
     check("successor.passes_a_websocket", is_echoed(idle[0]))
-    check("successor.passes_a_disconnection", tells_the_pod_of_its_end(idle[1]))
+    check("successor.answers_after_a_half_close", answers_after_a_half_close(idle[1]))
     body = os.urandom(20_000_000)
     idle[2].request("POST", "/", body)
     check("successor.passes_large_bodies", idle[2].getresponse().read() == body)

@@ -53,7 +53,7 @@ bool ingress_pool_uses_offsets(const struct ingress_pool *pool)
 	return !pool->stream && pool->proxy_header == 0;
 }
 
-static bool speaks_h2(const struct ingress_pool *pool)
+bool ingress_pool_speaks_h2(const struct ingress_pool *pool)
 {
 	return pool->protocol == INGRESS_GRPC || pool->protocol == INGRESS_GRPCS;
 }
@@ -61,7 +61,7 @@ static bool speaks_h2(const struct ingress_pool *pool)
 /* `add server` does not take max-reuse, which keeps such a pool from sharing connections among clients. */
 static bool can_add_servers(const struct ingress_pool *pool)
 {
-	return !speaks_h2(pool) || pool->proxy_header == 0;
+	return !ingress_pool_speaks_h2(pool) || pool->proxy_header == 0;
 }
 
 static void write_verification(const struct ingress_pool *pool, struct buf *out)
@@ -70,7 +70,7 @@ static void write_verification(const struct ingress_pool *pool, struct buf *out)
 		   pool->authorities, pool->hostname, pool->hostname);
 	if (pool->identity != NULL)
 		buf_printf(out, " crt %s", pool->identity);
-	if (speaks_h2(pool))
+	if (ingress_pool_speaks_h2(pool))
 		buf_add_str(out, " alpn h2 proto h2");
 }
 
@@ -123,7 +123,7 @@ static void fill_backend(struct ingress_backend_slots *b, const struct services 
 
 	for (size_t i = 0; i < e.count; i++)
 		add_slot(b, &e.items[i]);
-	while (speaks_h2(&b->pool) && b->count < max(2 * e.count, (size_t)SLOTS_MIN))
+	while (ingress_pool_speaks_h2(&b->pool) && b->count < max(2 * e.count, (size_t)SLOTS_MIN))
 		add_slot(b, NULL);
 	/* An added server can name only those CAs and certificates that HAProxy has read at its start. */
 	if (b->count == 0 && b->pool.hostname != NULL)

@@ -56,6 +56,7 @@ struct ingress_slots {
  * real port.
  */
 bool ingress_pool_uses_offsets(const struct ingress_pool *pool);
+bool ingress_pool_speaks_h2(const struct ingress_pool *pool);
 /* What follows the name of the server with this index, in a directive or a command. */
 void ingress_slots_write_server(const struct ingress_backend_slots *b, size_t index,
 				struct buf *out);
