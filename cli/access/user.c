@@ -3,6 +3,7 @@
  * wiring: `tripod user create` writes a kubeconfig for a person or program with the permissions that RBAC
  * gives to its name and groups. A certificate cannot be revoked, so it is valid for a limited time.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -35,6 +36,7 @@ struct issue {
 	const char *groups[GROUPS_MAX + 1]; /* NULL-terminated. */
 	int64_t ttl_s;
 	struct colleague colleague; /* Only with a namespace. */
+	const char *kept_path;      /* For a foreign file that the kubeconfig replaces, or NULL. */
 };
 
 /* "system:masters" cannot be restricted, and the others identify components. */
@@ -163,17 +165,29 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 			endpoints[i].name =
 				arena_printf(o->a, "%s-%s", o->user.name, endpoints[i].name);
 	}
+	if (o->kept_path != NULL && rename(out, o->kept_path) != 0)
+		return err_errno(errno, "cannot rename %s", out);
 	TRY(identity_write_user_kubeconfig(m->ca_file, out, server.port, &o->user, endpoints, n));
 	print_summary(o, server, out);
 	return NULL;
 }
 
-/* The default for a user named admin is admin.conf. */
-static struct err *check_output(const struct call *call, const char *name, const char *out)
+static bool is_kubeconfig_of(struct arena *a, const char *path, const char *name)
 {
-	const char *prefix = arena_printf(call->a, "%s@", name);
-	scoped_err struct err *unread = NULL;
 	struct kubeconfig k;
+	scoped_err struct err *unread = kubeconfig_load(a, path, NULL, &k);
+
+	if (unread != NULL)
+		return false;
+	return strcmp(k.user, name) == 0 ||
+	       bytes_has_prefix(BYTES_STR(k.user), BYTES_STR(arena_printf(a, "%s@", name)));
+}
+
+/* The default name may be taken: for a user named admin it is admin.conf. */
+static struct err *check_output(struct issue *o, const struct call *call, const char *out)
+{
+	const char *problem;
+	unsigned number = 1;
 	struct stat st;
 
 	if (stat(out, &st) != 0)
@@ -181,18 +195,18 @@ static struct err *check_output(const struct call *call, const char *name, const
 	if (S_ISDIR(st.st_mode))
 		return err_new(ERR_PRECONDITION, "'%s' is a directory: name a file with --out",
 			       out);
-	if (call_has(call, "out"))
+	if (call_has(call, "out") || is_kubeconfig_of(o->a, out, o->user.name))
 		return NULL;
-	unread = kubeconfig_load(call->a, out, NULL, &k);
-	/* Without a namespace, earlier releases replace such a file, and scripts may rely on that. */
-	if (unread != NULL && call_has(call, "namespace"))
-		return err_new(ERR_CONFLICT,
-			       "'%s' is not a usable kubeconfig: name a file with --out", out);
-	if (unread != NULL || strcmp(k.user, name) == 0 ||
-	    bytes_has_prefix(BYTES_STR(k.user), BYTES_STR(prefix)))
-		return NULL;
-	return err_new(ERR_CONFLICT,
-		       "'%s' is the kubeconfig of another user: name a file with --out", out);
+	problem = arena_printf(o->a, "'%s' belongs to another user or program", out);
+	if (call_has(call, "namespace"))
+		return err_new(ERR_CONFLICT, "%s: name a file with --out", problem);
+	/* Without a namespace, scripts for earlier releases expect the new kubeconfig under this name. */
+	do
+		o->kept_path = arena_printf(o->a, "%s.~%u~", out, number++);
+	while (lstat(o->kept_path, &st) == 0);
+	return terminal_confirm_or_warn(
+		arena_printf(o->a, "%s, and is renamed to '%s'; --out names another file", problem,
+			     o->kept_path));
 }
 
 struct err *run_user_create(struct call *call)
@@ -214,7 +228,7 @@ struct err *run_user_create(struct call *call)
 		return err_new(ERR_BAD_REQUEST, "option '--cluster-role' needs '--namespace'");
 	o.colleague = (struct colleague){ name, call_text(call, "namespace"),
 					  call_text(call, "cluster-role"), o.ttl_s };
-	TRY(check_output(call, name, out));
+	TRY(check_output(&o, call, out));
 	TRY(masters_find(call, &m));
 	TRY(masters_open_api(&m, &o.api));
 	TRY(split_groups(&o, arena_strdup(a, call_text(call, "group") ?: "")));
