@@ -98,13 +98,15 @@ function checkIdentity(base, mine, theirs) {
 	}
 }
 
-// Returns { patch, conflicts: [{ path, mine, theirs }] }. The patch is JSON, or "" if there is nothing to change.
+// Returns { patch, update, conflicts: [{ path, mine, theirs }] }. The patch is JSON, or "" if there is nothing to
+// change. The update is the whole object with the same changes, and with the resourceVersion of theirs.
 // `hasStatus`: the status is a subresource, which an edit cannot change. Throws if the three are not the same object.
 export function planPatch(base, mine, theirs, hasStatus) {
 	checkIdentity(base, mine, theirs);
 	const parts = [base, mine, theirs].map((object) => editablePart(object, hasStatus)), conflicts = [];
-	const changes = operations(parts[2], merge(...parts, "", conflicts), "");
+	const merged = merge(...parts, "", conflicts), changes = operations(parts[2], merged, "");
+	const update = toJson(merge(parts[2], merged, theirs, "", []));
 	const sameObject = operation("test", "/metadata/uid", base.get("metadata").get("uid") ?? null);
 
-	return { patch: changes.length > 0 ? toJson([sameObject, ...changes]) : "", conflicts };
+	return { patch: changes.length > 0 ? toJson([sameObject, ...changes]) : "", update, conflicts };
 }

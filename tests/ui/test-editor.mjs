@@ -159,9 +159,20 @@ check("patch.tests_the_uid_and_what_it_replaces", () => {
 });
 check("patch.changes_a_status_that_is_no_subresource", () =>
 	ok(planPatch(object("status: 1"), object("status: 2"), object("status: 1"), false).patch));
-check("patch.ignores_what_masters_set", () => deepStrictEqual(planPatch(
-	object("", "name: a, namespace: b, uid: u, resourceVersion: '1'"), object("", "name: a"),
-	object("", "name: a, namespace: b, uid: u, resourceVersion: '2'"), true), { patch: "", conflicts: [] }));
+check("patch.ignores_what_masters_set", () => {
+	const { patch, conflicts } = planPatch(
+		object("", "name: a, namespace: b, uid: u, resourceVersion: '1'"), object("", "name: a"),
+		object("", "name: a, namespace: b, uid: u, resourceVersion: '2'"), true);
+
+	deepStrictEqual([patch, conflicts], ["", []]);
+});
+check("update.has_both_changes_and_the_current_version", () => {
+	const at = (version, more = "") => `name: a, uid: u, resourceVersion: '${version}'${more}`;
+	const { update } = planPatch(object("a: 1, b: 1, c: 1, status: 1", at(1)),
+		object("a: 2, b: 1, status: 9", at(1, ", labels: {x: z}")), object("a: 1, b: 2, c: 1, status: 2", at(2)), true);
+
+	deepStrictEqual(parseYaml(update), object("a: 2, b: 2, status: 2", at(2, ", labels: {x: z}")));
+});
 
 for (const [name, mine, theirs, message] of [
 	["a_successor", object("a: 1"), object("", "name: a, uid: v"), /was deleted/],

@@ -169,9 +169,27 @@ def drafts():
     check_soon("logout.drops_drafts", lambda: find(".login") and "# mine" not in storage())
 
 
+def without_the_right_to_patch():
+    kubectl("create", "serviceaccount", "updater")
+    kubectl("create", "role", "updater", "--verb=get,list,watch,update", "--resource=deployments")
+    kubectl("create", "rolebinding", "updater", "--role=updater", "--serviceaccount=default:updater")
+    kubectl("create", "deployment", "plain", "--image=busybox", "--replicas=0")
+    log_in(kubectl("create", "token", "updater"))
+    open_editor("update", "apps/v1/deployments/default/plain", "image: busybox")
+    submit_edit("replicas: 0", "replicas: 2")
+    check_soon("update.review_opens", lambda: find(".review .primary"))
+    kubectl("scale", "deployment/plain", "--replicas=1")
+    click(".review .primary")
+    check_soon("update.conflict_is_told", lambda: find(".review li", "spec.replicas\nnow: 1\nyours: 2"))
+    kubectl("label", "deployment/plain", "late=yes")
+    confirm("update", "Overwrite")
+    plain = stored("deployment/plain")
+    check_equal("update.keeps_both_changes", (plain["spec"]["replicas"], plain["metadata"]["labels"].get("late")), (2, "yes"))
+
+
 with open_page(sys.argv[1]) as (browser, _):
     check_soon("login.is_asked_for", lambda: find(".login textarea"))
     log_in(kubectl("create", "token", "default"))
-    for part in (beside_others, successor, values, open_last_line, drafts):
+    for part in (beside_others, successor, values, open_last_line, drafts, without_the_right_to_patch):
         part()
 sys.exit(exit_status())
