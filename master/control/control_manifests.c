@@ -259,7 +259,7 @@ static void continue_work(struct manifests *m)
 		store_status_get(m->lane->config->store, &status);
 		manifest_state_deinit(&m->state);
 		m->state = (struct manifest_state){ .master = m->lane->config->name,
-						    .member_id = status.member_id };
+						    .is_sole_master = status.member_count == 1 };
 		m->loaded = m->renewed = false;
 	}
 	if (m->term == 0)

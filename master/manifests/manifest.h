@@ -22,6 +22,8 @@
 #define MANIFEST_MANAGER "tripod-manifests"
 /* Label of the records. */
 #define MANIFEST_LABEL "tripod.io/manifest"
+/* Directories within directories. */
+#define MANIFEST_DEPTH_MAX 8
 
 /* ---- objects and files ---- */
 
@@ -62,9 +64,10 @@ struct manifest_file {
 	struct arena arena;
 	const char *path; /* Relative to the directory. */
 	struct file_stamp stamp;
-	char hash[65];     /* SHA-256 of the content. */
-	const char *error; /* The content cannot be used; NULL = it can. */
-	bool skipped;      /* There is a file NAME.skip; this one has no objects. */
+	uint64_t devices[MANIFEST_DEPTH_MAX + 1]; /* Of the directories on its path; 0 = none. */
+	char hash[65];                            /* SHA-256 of the content. */
+	const char *error;                        /* The content cannot be used; NULL = it can. */
+	bool skipped; /* There is a file NAME.skip; this one has no objects. */
 	struct manifest_object *objects;
 	size_t count;
 	/* Progress, kept by next.c. */
@@ -96,7 +99,7 @@ void manifest_files_deinit(struct manifest_files *files);
 
 struct manifest_entry {
 	const char *api_version, *kind, *ns, *name;
-	bool seen; /* This leader has found it in its own copy of the file. Not stored. */
+	bool seen; /* This leader has found it in its own files. Not stored. */
 };
 /* What the objects of a file are called in the cluster: the ConfigMap `name` in kube-system. */
 struct manifest_record {
@@ -104,10 +107,10 @@ struct manifest_record {
 	const char *name;
 	const char *path;   /* Of the file. */
 	const char *master; /* The master that applied it last. */
-	uint64_t
-		member_id; /* The Raft id of that master; 0: an earlier release wrote the record. */
-	const char *hash;  /* Of the content that was applied completely; "" = none. */
-	char *versions; /* Short hashes of the last contents that were tried, the latest first. */
+	/* What this leader has done in its term. Not stored, since no name or id proves what a disk had. */
+	enum { RECORD_INHERITED, RECORD_REPORTED_MISSING, RECORD_APPLIED } state;
+	const char *hash; /* Of the content that was applied completely; "" = none. */
+	char *versions;   /* Short hashes of the last contents that were tried, the latest first. */
 	struct manifest_entry *entries;
 	size_t count, cap;
 	bool dirty; /* Differs from the ConfigMap. */
@@ -121,8 +124,7 @@ struct manifest_record *manifest_record_read(const struct value *config_map);
 void manifest_record_write(const struct manifest_record *r, struct buf *out);
 void manifest_record_add(struct manifest_record *r, const struct manifest_object *o);
 /* `master` is about to apply the content with this hash. */
-void manifest_record_begin(struct manifest_record *r, const char *master, uint64_t member_id,
-			   const char *hash);
+void manifest_record_begin(struct manifest_record *r, const char *master, const char *hash);
 /* Whether the content with this hash was applied once, and has been replaced. */
 bool manifest_record_supersedes(const struct manifest_record *r, const char *hash);
 void manifest_record_free(struct manifest_record *r);
@@ -139,7 +141,7 @@ struct manifest_note {
 
 struct manifest_state {
 	const char *master; /* The name of this one. */
-	uint64_t member_id; /* Its Raft id. */
+	bool is_sole_master;
 	struct manifest_files files;
 	struct manifest_record **records;
 	size_t record_count;

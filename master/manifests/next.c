@@ -10,15 +10,16 @@
  * Nothing is deleted while a file cannot be read or applied: its objects may have moved there, or be mistyped.
  * A file without any object keeps those that it had: more often than not, a generator failed.
  *
- * Masters may have different copies of a file, or none. A leader deletes only what has left its own copy, and does
- * not apply a version that another master has replaced. An object that stays in doubt leaves the record, so that
- * no later leader deletes it either.
+ * Masters may have different copies of a file, or none, and a machine may be reinstalled or rolled back. So a leader
+ * deletes only what it has seen leave its own files during its term, and does not apply a version that was replaced
+ * before. An object that stays in doubt leaves the record.
  *
  * New content takes over fields of other managers. Later attempts do not: what a user or an autoscaler has
  * changed since stays as it is.
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/helm_chart.h"
+#include "api/machinery/tripod/loss.h"
 #include "base/array.h"
 #include "base/backoff.h"
 #include "master/manifests/manifest.h"
@@ -67,12 +68,6 @@ static struct manifest_record *need_record(struct manifest_state *s, const char 
 	r = manifest_record_new(path);
 	s->records[s->record_count++] = r;
 	return r;
-}
-
-/* A machine that is set up again keeps its name, but has another Raft id and may never have had the file. */
-static bool is_own_record(const struct manifest_state *s, const struct manifest_record *r)
-{
-	return strcmp(r->master, s->master) == 0 && r->member_id == s->member_id;
 }
 
 static struct manifest_file *find_file(const struct manifest_state *s, const char *path)
@@ -381,24 +376,31 @@ static void mark_seen(struct manifest_state *s, struct manifest_record *r)
 			map_get(&s->held, identify_entry(&s->arena, &r->entries[i])) != NULL;
 }
 
+/* For an entry that no file has. */
+static struct loss assess_entry(const struct manifest_entry *e)
+{
+	return (struct loss){ holds_data(e->kind) ? LOSS_OF_DATA : LOSS_OF_OBJECTS,
+			      e->seen ? LOSS_REQUESTED : LOSS_INFERRED };
+}
+
 /* Drops the entries that no file has, if that may not be the user's wish. */
 static void keep_doubtful(struct manifest_state *s, struct manifest_record *r,
 			  const struct map *new_kinds)
 {
-	const bool takes_over = !is_own_record(s, r);
-
-	hold_objects(s);
+	mark_seen(s, r);
 	for (size_t i = r->count; i-- > 0;) {
 		const struct manifest_entry *e = &r->entries[i];
+		const char *why = "the leader has not seen it leave the file";
+		struct loss loss = assess_entry(e);
 
 		if (map_get(&s->held, identify_entry(&s->arena, e)) != NULL)
 			continue;
-		if (takes_over && !e->seen)
-			keep_entry(s, r, i,
-				   arena_printf(&s->arena, "only an earlier file on %s had it",
-						r->master));
-		else if (holds_data(e->kind) && map_get(new_kinds, BYTES_STR(e->kind)) != NULL)
-			keep_entry(s, r, i, "it may hold data and seems to have been renamed");
+		if (e->seen && map_get(new_kinds, BYTES_STR(e->kind)) != NULL) {
+			loss.cause = LOSS_IMPLIED;
+			why = "it may hold data and seems to have been renamed";
+		}
+		if (loss_judge(&loss) != LOSS_ALLOWED)
+			keep_entry(s, r, i, why);
 	}
 }
 
@@ -458,7 +460,7 @@ static struct manifest_record *record_objects(struct manifest_state *s, struct m
 	}
 	drop_entries(s, f, r, is_kept);
 	keep_doubtful(s, r, &new_kinds);
-	manifest_record_begin(r, s->master, s->member_id, f->hash);
+	manifest_record_begin(r, s->master, f->hash);
 	map_deinit(&known);
 	map_deinit(&new_kinds);
 	return r;
@@ -531,7 +533,10 @@ static bool skip_outdated(struct manifest_state *s, struct manifest_file *f)
 {
 	struct manifest_record *r = find_record(s, f->path);
 
-	if (r == NULL || is_own_record(s, r) || !manifest_record_supersedes(r, f->hash))
+	if (r == NULL || r->state == RECORD_APPLIED || !manifest_record_supersedes(r, f->hash))
+		return false;
+	/* The rollback of a sole master would have taken the record back too. */
+	if (s->is_sole_master && strcmp(r->master, s->master) == 0)
 		return false;
 	f->outdated = f->tried = true;
 	mark_seen(s, r);
@@ -610,6 +615,7 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 	for (size_t i = r->count; i-- > 0;) {
 		const struct manifest_entry *e = &r->entries[i];
 		const char *resource, *problem;
+		struct loss loss = assess_entry(e);
 		const struct holding *holder;
 		struct bytes id;
 		bool namespaced;
@@ -622,7 +628,9 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 				remove_entry(r, i); /* It has moved to the other file. */
 			continue;
 		}
-		if (contains_objects(s, e)) {
+		ASSERT(e->seen); /* keep_doubtful has dropped the others. */
+		loss.is_in_use = contains_objects(s, e);
+		if (loss_judge(&loss) != LOSS_ALLOWED) {
 			keep_entry(s, r, i, "objects of manifests would be deleted with it");
 			continue;
 		}
@@ -653,12 +661,33 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 	return false;
 }
 
+static void report_missing(struct manifest_state *s, struct manifest_record *r)
+{
+	size_t count = 0;
+
+	r->state = RECORD_REPORTED_MISSING;
+	hold_objects(s);
+	for (size_t i = 0; i < r->count; i++)
+		count += map_get(&s->held, identify_entry(&s->arena, &r->entries[i])) == NULL;
+	if (count > 0)
+		add_warning(
+			s, r, "Kept",
+			arena_printf(
+				&s->arena,
+				"%s lacks the file but has not seen it go, so its objects stay; "
+				"copy the file there, or delete them and this ConfigMap with "
+				"kubectl",
+				s->master));
+}
+
 static bool next_of_record(struct manifest_state *s, struct manifest_record *r, uint64_t now_ms,
 			   struct manifest_action *ret)
 {
 	struct manifest_file *f = find_file(s, r->path);
 
-	if (now_ms < r->next_ms || !is_own_record(s, r))
+	if (f == NULL && r->state == RECORD_INHERITED && s->files.scan.settled)
+		report_missing(s, r);
+	if (now_ms < r->next_ms || r->state != RECORD_APPLIED)
 		return false;
 	if (may_delete(s) && (f == NULL || f->count > 0)) {
 		hold_objects(s);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: the record of a manifest, a ConfigMap in kube-system with the objects that the file created. A
- * later leader compares it with the file and deletes the objects that were removed in between.
+ * later leader compares it with its own file.
  */
 #include <ctype.h>
 
@@ -88,11 +88,10 @@ static void add_version(struct manifest_record *r, const char *hash)
 	free(earlier);
 }
 
-void manifest_record_begin(struct manifest_record *r, const char *master, uint64_t member_id,
-			   const char *hash)
+void manifest_record_begin(struct manifest_record *r, const char *master, const char *hash)
 {
-	if (strcmp(r->master, master) != 0 || r->member_id != member_id) {
-		r->member_id = member_id;
+	r->state = RECORD_APPLIED;
+	if (strcmp(r->master, master) != 0) {
 		r->master = arena_strdup(&r->arena, master);
 		r->dirty = true;
 	}
@@ -124,7 +123,6 @@ struct manifest_record *manifest_record_read(const struct value *config_map)
 	r = manifest_record_new(value_get_cstr(&a, data, "file"));
 	r->name = metadata_name(&r->arena, config_map);
 	r->master = value_get_cstr(&r->arena, data, "master");
-	r->member_id = strtoull(value_get_cstr(&a, data, "memberID"), NULL, 16);
 	r->hash = value_get_cstr(&r->arena, data, "hash");
 	free(r->versions);
 	r->versions = mem_text(value_get_bytes(data, "versions"));
@@ -174,8 +172,6 @@ void manifest_record_write(const struct manifest_record *r, struct buf *out)
 	data = value_need_object(&a, &config_map, "data");
 	value_set_str(&a, data, "file", r->path);
 	value_set_str(&a, data, "master", r->master);
-	value_set_str(&a, data, "memberID",
-		      arena_printf(&a, "%llx", (unsigned long long)r->member_id));
 	value_set_str(&a, data, "hash", r->hash);
 	value_set_str(&a, data, "versions", r->versions);
 	value_set(&a, data, "objects", value_text(buf_bytes(&entries)));

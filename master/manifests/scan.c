@@ -7,13 +7,13 @@
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "api/machinery/tripod/helm_chart.h"
+#include "base/os/broker.h"
 #include "base/os/file.h"
 #include "base/limits.h"
 #include "master/manifests/manifest.h"
-
-#define DEPTH_MAX 8 /* Directories within directories. */
 
 #define SKIP ".skip"
 
@@ -38,12 +38,18 @@ static bool is_manifest(const char *path)
 
 /* ---- files ---- */
 
+static void drop_objects(struct manifest_file *f)
+{
+	for (size_t i = 0; i < f->count; i++)
+		free(f->objects[i].problem);
+	f->count = 0;
+}
+
 void manifest_file_free(struct manifest_file *f)
 {
 	if (f == NULL)
 		return;
-	for (size_t i = 0; i < f->count; i++)
-		free(f->objects[i].problem);
+	drop_objects(f);
 	arena_deinit(&f->arena);
 	free(f);
 }
@@ -83,6 +89,38 @@ static struct manifest_file *new_file(const char *path)
 	return f;
 }
 
+static void read_devices(const char *directory, const char *path, uint64_t *ret)
+{
+	const char *end = path;
+
+	for (size_t i = 0; i <= MANIFEST_DEPTH_MAX && end != NULL; i++) {
+		scoped_free char *parent =
+			mem_printf("%s/%.*s", directory, (int)(end - path), path);
+		struct stat st;
+
+		ret[i] = broker_stat(parent, &st) == 0 ? st.st_dev : 0;
+		end = strchr(end + 1, '/');
+	}
+}
+
+/* For a file that has disappeared. True: it went with its file system, and stays with an error. */
+static bool keep_unmounted(const char *directory, struct manifest_file *f)
+{
+	uint64_t now[ARRAY_SIZE(f->devices)] = { 0 };
+	bool is_unmounted = false;
+
+	read_devices(directory, f->path, now);
+	for (size_t i = 0; i < ARRAY_SIZE(now); i++)
+		is_unmounted |= now[i] != 0 && f->devices[i] != 0 && now[i] != f->devices[i];
+	if (is_unmounted && f->stamp.error != ENODEV) {
+		drop_objects(f);
+		f->stamp.error = ENODEV;
+		f->error = "the file system that had the file is no longer mounted there";
+		f->has_report = true;
+	}
+	return is_unmounted;
+}
+
 static struct manifest_file *read_file(const char *directory, const struct dir_file *found)
 {
 	scoped_free char *whole = mem_printf("%s/%s", directory, found->path);
@@ -91,6 +129,7 @@ static struct manifest_file *read_file(const char *directory, const struct dir_f
 	struct err *e;
 
 	f->stamp = found->stamp;
+	read_devices(directory, f->path, f->devices);
 	e = read_content(whole, &found->stamp, &content);
 	if (e == NULL) {
 		hash_content(buf_bytes(&content), f->hash);
@@ -135,15 +174,17 @@ static bool has_skip_file(const struct dir_scan *scan, size_t i)
 }
 
 /* As with k3s, NAME.skip stands for a file NAME that is neither applied nor removed. */
-static struct manifest_file *take_skipped(struct manifest_files *files, const char *skip_path)
+static struct manifest_file *take_skipped(struct manifest_files *files, const char *directory,
+					  const char *skip_path)
 {
 	scoped_free char *path = mem_strndup(skip_path, strlen(skip_path) - strlen(SKIP));
 	struct manifest_file *f = take_file(files, path);
 
-	if (f != NULL && f->skipped)
+	if (f != NULL && f->skipped && f->error == NULL)
 		return f;
 	manifest_file_free(f);
 	f = new_file(path);
+	read_devices(directory, path, f->devices);
 	f->skipped = f->tried = f->has_report = true;
 	return f;
 }
@@ -165,22 +206,26 @@ struct err *manifest_files_scan(struct manifest_files *files, const char *direct
 	struct manifest_file **items;
 	size_t count = 0;
 
-	TRY(dir_scan_run(&files->scan, directory, DEPTH_MAX, (size_t)LIMIT_MANIFEST_FILES,
+	TRY(dir_scan_run(&files->scan, directory, MANIFEST_DEPTH_MAX, (size_t)LIMIT_MANIFEST_FILES,
 			 is_manifest));
-	items = mem_alloc((files->scan.count + 1) * sizeof(struct manifest_file *));
+	items = mem_alloc((files->scan.count + files->count + 1) * sizeof(struct manifest_file *));
 	for (size_t i = 0; i < files->scan.count; i++) {
 		const struct dir_file *found = &files->scan.files[i];
 		struct manifest_file *f = NULL;
 
 		if (has_suffix(BYTES_STR(found->path), SKIP))
-			f = take_skipped(files, found->path);
+			f = take_skipped(files, directory, found->path);
 		else if (!has_skip_file(&files->scan, i))
 			f = take_current(files, directory, found);
 		if (f != NULL)
 			items[count++] = f;
 	}
-	for (size_t i = 0; i < files->count; i++)
-		manifest_file_free(files->items[i]);
+	for (size_t i = 0; i < files->count; i++) {
+		if (files->items[i] != NULL && keep_unmounted(directory, files->items[i]))
+			items[count++] = files->items[i];
+		else
+			manifest_file_free(files->items[i]);
+	}
 	free(files->items);
 	files->items = items;
 	files->count = count;

@@ -7,6 +7,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "base/os/file.h"
+#include "base/rand.h"
 #include "master/manifests/manifest.h"
 #include "tests/lib/test.h"
 
@@ -282,34 +283,6 @@ TEST(manifests, wait_for_their_kinds)
 	buf_deinit(&c.calls);
 }
 
-/* Another master takes over: m2 has the file or not, and m1 had applied it. */
-TEST(manifests, of_another_master_are_deleted_only_by_it)
-{
-	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
-	struct value map = value_null();
-	scoped_arena a = { 0 };
-	scoped_buf stored = { 0 };
-
-	write_manifest(&c, "a.yaml", MAP("one"));
-	run_seconds(&c, &a, 3);
-	CHECK_INT(c.state.record_count, 1);
-	manifest_record_write(c.state.records[0], &stored);
-	CHECK_OK(json_parse(&a, buf_bytes(&stored), &map));
-	manifest_state_deinit(&c.state);
-	remove_manifest(&c, "a.yaml");
-
-	for (int master = 2; master >= 1; master--) {
-		c.state = (struct manifest_state){ .master = master == 1 ? "m1" : "m2" };
-		c.state.records = mem_alloc(sizeof(struct manifest_record *));
-		c.state.records[c.state.record_count++] = manifest_record_read(&map);
-		CHECK_STR(run_seconds(&c, &a, 5),
-			  master == 1 ? "delete configmaps default/one\n" : "");
-		CHECK_INT(c.state.record_count, master == 1 ? 0 : 1);
-		manifest_state_deinit(&c.state);
-	}
-	buf_deinit(&c.calls);
-}
-
 TEST(manifests, are_found_in_any_letter_case)
 {
 	struct cluster c = { .dir = test_dir(), .state.master = "m1", .now_ms = 1000 };
@@ -383,31 +356,41 @@ static void change_leader(struct cluster *c, const char *master)
 	c->state = next;
 }
 
-TEST(manifests, a_master_that_was_set_up_again_deletes_nothing_that_it_never_had)
+TEST(manifests, a_leader_deletes_nothing_that_went_before_its_term)
 {
 	static const struct {
-		uint64_t id_before, id_after;
+		const char *leader;
+		bool is_sole;
 		const char *text; /* NULL: the file is missing. */
-		bool deletes;
+		const char *expected;
 	} cases[] = {
-		{ 0xa1, 0xa1, NULL, true },  { 0xa1, 0xa1, MAP("one"), true },
-		{ 0xa1, 0xb2, NULL, false }, { 0xa1, 0xb2, MAP("one"), false },
-		{ 0, 0xb2, NULL, false },
+		{ "m1", false, NULL, "Kept a.yaml: m1 lacks the file" },
+		{ "m1", true, NULL, "Kept a.yaml: m1 lacks the file" },
+		{ "m2", false, NULL, "Kept a.yaml: m2 lacks the file" },
+		{ "m1", false, MAP("two"), "Kept a.yaml: ConfigMap default/one" },
+		{ "m1", false, MAP("one"), "Outdated" },
+		{ "m2", true, MAP("one"), "Outdated" },
+		{ "m1", true, MAP("one"), "Applied" },
 	};
 	scoped_arena a = { 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct cluster c = { test_dir(), { "m1", cases[i].id_before }, .now_ms = 1000 };
+		struct cluster c = { test_dir(), { "m1" }, .now_ms = 1000 };
+		const char *calls;
 
+		write_manifest(&c, "a.yaml", MAP("one"));
+		run_seconds(&c, &a, 3);
 		write_manifest(&c, "a.yaml", MAP("one") MAP("two"));
 		run_seconds(&c, &a, 3);
-		change_leader(&c, "m1");
-		c.state.member_id = cases[i].id_after;
+		change_leader(&c, cases[i].leader);
+		c.state.is_sole_master = cases[i].is_sole;
 		remove_manifest(&c, "a.yaml");
 		if (cases[i].text != NULL)
 			write_manifest(&c, "a.yaml", cases[i].text);
-		CHECK_INT(strstr(run_seconds(&c, &a, 9), "delete configmaps") != NULL,
-			  cases[i].deletes);
+		calls = run_seconds(&c, &a, 9);
+		CHECK(strstr(calls, cases[i].expected) != NULL);
+		CHECK(strstr(calls, "delete configmaps") == NULL);
+		CHECK_STR(run_seconds(&c, &a, 9), "");
 		write_manifest(&c, "a.yaml", MAP("three"));
 		run_seconds(&c, &a, 9);
 		remove_manifest(&c, "a.yaml");
@@ -415,6 +398,53 @@ TEST(manifests, a_master_that_was_set_up_again_deletes_nothing_that_it_never_had
 		manifest_state_deinit(&c.state);
 		buf_deinit(&c.calls);
 	}
+}
+
+/* Writes or removes a file, and returns the set of its objects as bits. */
+static unsigned edit_at_random(struct cluster *c, struct arena *a, const char *file, uint64_t *seed)
+{
+	const unsigned objects = rng_next_of_seed(seed) % 8;
+	const char *text = rng_next_of_seed(seed) % 8 == 0 ? MAP("refused, stray: 1") : "";
+
+	for (unsigned i = 0; i < 3; i++) {
+		if ((objects >> i & 1) != 0)
+			text = arena_printf(a, "%s" MAP("o%u"), text, i);
+	}
+	write_manifest(c, file, text);
+	if (objects == 0)
+		remove_manifest(c, file);
+	return objects;
+}
+
+TEST(manifests, whatever_is_deleted_has_left_the_files_of_the_present_leader)
+{
+	struct cluster c = { test_dir(), { "m1" }, .now_ms = 1000 };
+	unsigned files[2] = { 0 }, seen = 0, deletions = 0;
+	uint64_t seed = test_seed();
+
+	for (int step = 0; step < 1000; step++) {
+		const size_t file = rng_next_of_seed(&seed) % 2;
+		scoped_arena a = { 0 };
+		const char *calls;
+
+		if (rng_next_of_seed(&seed) % 4 == 0) {
+			change_leader(&c, rng_next_of_seed(&seed) % 2 == 0 ? "m1" : "m2");
+			seen = 0;
+		}
+		files[file] = edit_at_random(&c, &a, arena_printf(&a, "%zu.yaml", file), &seed);
+		seen |= files[0] | files[1];
+		calls = run_seconds(&c, &a, 4);
+		for (unsigned i = 0; i < 3; i++) {
+			if (strstr(calls, arena_printf(&a, "delete configmaps default/o%u", i)) ==
+			    NULL)
+				continue;
+			CHECK((seen & ~(files[0] | files[1]) & 1U << i) != 0);
+			deletions++;
+		}
+	}
+	CHECK(deletions > 0);
+	manifest_state_deinit(&c.state);
+	buf_deinit(&c.calls);
 }
 
 struct edit {
