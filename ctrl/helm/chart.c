@@ -9,6 +9,7 @@
  * in the status, and leaves the release alone.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/loss.h"
 #include "ctrl/conditions.h"
 #include "ctrl/core/owner_refs.h"
 #include "ctrl/helm/helm.h"
@@ -438,8 +439,32 @@ static bool has_release(struct chart *c)
 	return target != NULL && !target->deleting && find_last_record(c) != NULL;
 }
 
+/* As after a move of the chart to another namespace. A lesser chart cannot keep the release. */
+static bool release_is_shared(struct chart *c)
+{
+	struct cache_cursor at;
+
+	for (const struct cache_row *r = cache_first(reconcile_kind(c->rc, KIND_HELM_CHART), &at);
+	     r != NULL; r = cache_next(&at)) {
+		scoped_arena a = { 0 };
+		const struct value *other;
+
+		if (r->deleting || strcmp(r->name, c->rc->name) != 0)
+			continue;
+		other = helm_object_read(&a, r->object);
+		if (other == NULL ||
+		    (helm_role_of(other) == HELM_CLUSTER_ADMIN &&
+		     strcmp(helm_chart_target(&a, other), helm_chart_target(&a, c->object)) == 0))
+			return true;
+	}
+	return false;
+}
+
 static void uninstall_chart(struct chart *c)
 {
+	const struct loss loss = { LOSS_OF_DATA, LOSS_REQUESTED,
+				   .is_in_use = release_is_shared(c) };
+
 	if (remove_job(c, find_job(c, false)))
 		return;
 	c->job = find_job(c, true);
@@ -448,6 +473,11 @@ static void uninstall_chart(struct chart *c)
 	} else if (job_is(c, "Complete")) {
 		helm_job_revoke(c->rc);
 		set_finalizer(c, false);
+	} else if (c->job == NULL && loss_judge(&loss) != LOSS_ALLOWED) {
+		plan_event(c->rc->plan, owner_refs_about(c->a, c->row, KIND_HELM_CHART),
+			   EVENT_WARNING, "ReleaseKept",
+			   "the release stays, since another HelmChart names it");
+		let_go(c);
 	} else {
 		manage_chart(c);
 	}

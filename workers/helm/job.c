@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "api/machinery/tripod/helm_chart.h"
+#include "api/machinery/tripod/loss.h"
 #include "api/machinery/value.h"
 #include "base/address.h"
 #include "base/encoding.h"
@@ -266,14 +267,17 @@ static bool may_hold_data(struct job *j, const char *part)
 	return e != NULL || helm_manifest_holds_data(BYTES_STR(j->output));
 }
 
+/* The failurePolicy asks for a working release, not for the deletion of its objects. */
 static bool may_reinstall(struct job *j)
 {
+	struct loss loss = { LOSS_OF_DATA, LOSS_IMPLIED };
+
 	/* Such objects were there before the release. */
-	for (const char *const *option = j->options; *option != NULL; option++) {
-		if (strcmp(*option, "--take-ownership") == 0)
-			return false;
-	}
-	return !may_hold_data(j, "manifest") && !may_hold_data(j, "hooks");
+	for (const char *const *option = j->options; *option != NULL; option++)
+		loss.is_held |= strcmp(*option, "--take-ownership") == 0;
+	if (!may_hold_data(j, "manifest") && !may_hold_data(j, "hooks"))
+		loss.content = LOSS_OF_OBJECTS;
+	return loss_judge(&loss) == LOSS_ALLOWED;
 }
 
 static struct err *reinstall_release(struct job *j)

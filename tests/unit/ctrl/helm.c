@@ -569,6 +569,29 @@ TEST(helm, only_a_deleted_chart_uninstalls_and_only_its_own_release)
 	}
 }
 
+TEST(helm, a_release_stays_while_another_chart_names_it)
+{
+	static const struct {
+		const char *metadata, *rest;
+		bool uninstalls;
+	} cases[] = {
+		{ ROLE("cluster-admin"), "spec: {targetNamespace: shop}", false },
+		{ ROLE("cluster-admin") DELETED, "spec: {targetNamespace: shop}", true },
+		{ ROLE("cluster-admin"), "", true },
+		{ ROLE("admin"), "spec: {targetNamespace: shop}", true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct scene s;
+
+		open_chart(&s, FINALIZED ROLE("cluster-admin") DELETED, "");
+		put_object(&s, KIND_SECRET, "shop", "v1", RECORD("deployed"), "");
+		put_object(&s, KIND_HELM_CHART, "ops", "db", cases[i].metadata, cases[i].rest);
+		CHECK_INT(strstr(run_scene(&s), "+jobs") != NULL, cases[i].uninstalls);
+		close_scene(&s);
+	}
+}
+
 TEST(helm, an_undecodable_chart_protects_the_releases_of_its_name)
 {
 	struct scene s;
