@@ -287,6 +287,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/legacy_token.c \
 	tests/unit/ctrl/lifecycle.c \
 	tests/unit/ctrl/load_balancer.c \
+	tests/unit/ctrl/kept_in_use.c \
 	tests/unit/ctrl/kept_volumes.c \
 	tests/unit/ctrl/local_path.c \
 	tests/unit/ctrl/volume_backups.c \

@@ -8,7 +8,9 @@
  * A key is a node. The agent itself keeps every directory that has content.
  */
 #include "api/machinery/codec/json.h"
+#include "api/machinery/tripod/loss.h"
 #include "ctrl/controllers.h"
+#include "ctrl/volume/kept.h"
 #include "ctrl/volume/local_path.h"
 
 #define SELECTED_NODE "volume.kubernetes.io/selected-node"
@@ -48,8 +50,11 @@ static void remove_leftovers(struct reconcile *rc, const struct plan_op *listed)
 	err_free(e);
 	VALUE_FOR(item, list) {
 		const char *directory = value_cstr(rc->arena, item);
+		const struct loss loss = { LOSS_OF_NOTHING, LOSS_INFERRED,
+					   .is_in_use = is_needed(rc, directory) ||
+							kept_find_user(rc, directory) != NULL };
 
-		if (!is_needed(rc, directory))
+		if (loss_judge(&loss) == LOSS_ALLOWED)
 			local_path_request(rc, rc->name, "removeEmpty", directory, 0)->alone = true;
 	}
 }
@@ -92,6 +97,7 @@ const struct controller local_path_leftovers_controller = {
 	.account = "local-path-provisioner",
 	.watches = { { KIND_NODE, enqueue_self },
 		     { KIND_PERSISTENT_VOLUME, NULL },
+		     { KIND_POD, NULL },
 		     { KIND_KEPT_VOLUME, NULL },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, NULL } },
 	.reconcile = local_path_leftovers_reconcile,

@@ -180,6 +180,7 @@ const struct controller local_path_volume_controller = {
 		     { KIND_NODE, enqueue_of_node },
 		     { KIND_KEPT_VOLUME, enqueue_self },
 		     { KIND_PERSISTENT_VOLUME_CLAIM, kept_enqueue_of_claim },
+		     { KIND_POD, NULL },
 		     { KIND_STORAGE_CLASS, NULL },
 		     { KIND_NAMESPACE, NULL } },
 	.backoff_ms = 1000,
