@@ -160,7 +160,8 @@ static void judge_definition(struct judge *j, const struct value *crd)
 	if (value_is(value_get(names, "status"), "False"))
 		JUDGE(j, DefinitionUnserved, WARNING, metadata_name(j->a, crd),
 		      "another definition has one of its names, so it is not served as written",
-		      judge_describe(j, "change or delete one of them", "crd", crd),
+		      judge_describe(j, "change one of them; deleting one deletes its objects",
+				     "crd", crd),
 		      judge_text(j, names, "message"));
 	if (value_is(value_path(crd, "spec.conversion.strategy"), "Webhook") &&
 	    value_count(value_path(crd, "spec.versions")) > 1)
@@ -233,13 +234,19 @@ static struct explanation explain_finalizer(const struct judge *j, const char *r
 	if (strcmp(resource, "customresourcedefinitions") == 0)
 		return (struct explanation){ "objects of that kind still have finalizers",
 					     "start their operator again, or remove those" };
+	if (strcmp(resource, "persistentvolumes") == 0 &&
+	    metadata_has_finalizer(object, "kubernetes.io/pv-protection"))
+		return (struct explanation){ "a claim still uses it",
+					     "if you need the data, first run 'tripod undo' for "
+					     "the volume; then delete the claim" };
 	if (strcmp(resource, "persistentvolumeclaims") == 0)
 		user = judge_find_user(j, object);
 	if (user == NULL)
 		return (struct explanation){ NULL, NULL };
-	return (struct explanation){ arena_printf(j->a, "the pod %s still uses it",
-						  metadata_name(j->a, user)),
-				     "delete that pod" };
+	return (struct explanation){
+		arena_printf(j->a, "the pod %s still uses it", metadata_name(j->a, user)),
+		"if you need the data, first run 'tripod undo' for the claim; then delete that pod"
+	};
 }
 
 static void judge_finalizers(struct judge *j, const char *resource, const struct value *object)

@@ -3,6 +3,7 @@
  * step: which deleted objects are created again, in what order, and without which fields.
  */
 #include "api/machinery/metadata.h"
+#include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "api/server/history/content.h"
 
@@ -125,6 +126,19 @@ static const char *explain_lost_volume(const struct value *claim, const struct v
 	return NULL;
 }
 
+/* Without its finalizers a PersistentVolume goes at once, and nobody erases or keeps its directory. */
+static const char *locate_leftovers(struct arena *a, const struct value *claim, const char *volume)
+{
+	const struct value *node = metadata_annotation(claim, "volume.kubernetes.io/selected-node");
+
+	if (!bytes_eq_str(volume_class_name(claim), LOCAL_PATH_CLASS))
+		return "";
+	return arena_printf(a,
+			    "; if the volume's finalizers were removed, the files are still in the "
+			    "local-path directory %s_* of %s%s",
+			    volume, node != NULL ? "node " : "its node", value_cstr(a, node));
+}
+
 static const char *restore_claim(struct arena *a, struct value *claim, const struct value *old,
 				 const struct value *volume)
 {
@@ -148,10 +162,15 @@ static const char *restore_claim(struct arena *a, struct value *claim, const str
 			       ? arena_printf(a, "the volume %s was not retained and may be empty",
 					      name)
 			       : NULL;
+	if (volume->type == VALUE_NULL && value_is(value_path(old, "status.phase"), "Lost"))
+		return arena_printf(a,
+				    "it waits for its volume, which was deleted before it: run "
+				    "'tripod undo pv/%s'%s",
+				    name, locate_leftovers(a, old, name));
 	content_remove(claim, "spec", "volumeName");
 	return arena_printf(
-		a, "its data does not return: the volume %s %s, and the claim needs a new one",
-		name, lost);
+		a, "its data does not return: the volume %s %s, and the claim needs a new one%s",
+		name, lost, volume->type == VALUE_NULL ? locate_leftovers(a, old, name) : "");
 }
 
 bool restore_is_kept(const struct value *claim, const struct value *kept)

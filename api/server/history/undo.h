@@ -11,6 +11,7 @@
 #include "api/server/history/search.h"
 #include "base/map.h"
 
+#define UNDO_EARLIER_MAX  5
 #define UNDO_RESULT(name) TRIPOD__V1__UNDO_STEP__RESULT__##name
 
 struct undo_item {
@@ -30,8 +31,11 @@ struct undo_plan {
 	int64_t revision; /* As requested, then as found. */
 	enum { UNDO_CREATION, UNDO_CHANGE, UNDO_DELETION } type;
 	struct store_kv *after; /* A reference to the root after the change; may be NULL. */
-	bool changed_later;     /* The root, by a client. */
-	bool owns_data; /* Deleting the root would delete claims or other objects with data. */
+	/* Deletions of earlier objects with the root's name and other data, the latest first. */
+	int64_t earlier_deletions[UNDO_EARLIER_MAX];
+	size_t earlier_count;
+	bool changed_later; /* The root, by a client. */
+	bool owns_data;     /* Deleting the root would delete claims or other objects with data. */
 	bool may_lack_dependents; /* Some namespaces have lost their history of the deletion. */
 	struct undo_item **items; /* In order, with the root. */
 	size_t count;
@@ -44,7 +48,7 @@ static inline bool undo_is_container(const struct object_name *n)
 {
 	return object_name_is(n, "namespaces") || object_name_is(n, RESOURCE_CRDS);
 }
-/* Both on a pool thread. The first sets revision, type, after, changed_later and root.before. */
+/* Both on a pool thread. The first sets root.before, and the fields from revision to changed_later. */
 struct err *undo_find_target(struct undo_plan *p, struct timeline *t) MUST_CHECK;
 struct err *undo_plan_make(struct undo_plan *p, struct timeline *t) MUST_CHECK;
 

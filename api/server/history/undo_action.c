@@ -291,6 +291,47 @@ static struct err *read_claim_data(const struct undo_action *x, const struct val
 	return NULL;
 }
 
+static void warn_of_earlier_deletions(struct undo_action *x)
+{
+	const struct undo_plan *p = x->plan;
+	const char *options = "";
+
+	if (x->item != &p->root || p->earlier_count == 0)
+		return;
+	for (size_t i = 0; i < p->earlier_count; i++)
+		options = arena_printf(x->a, "%s%s'--revision %lld'", options, i > 0 ? " or " : "",
+				       (long long)p->earlier_deletions[i]);
+	add_warning(
+		x,
+		arena_printf(
+			x->a,
+			"it was deleted several times, and this is the last one, which may be "
+			"empty; for the data of an earlier one, delete it again and undo with %s",
+			options));
+}
+
+/* A claim that has outlived its volume binds again only to a volume that has its uid. */
+static struct err *rejoin_claim(struct undo_action *x, const struct value *old,
+				const char **warning)
+{
+	const struct value *ref = value_path(old, "spec.claimRef");
+	struct value claim;
+
+	if (!object_name_is(&x->name, "persistentvolumes") || value_empty(value_get(ref, "uid")))
+		return NULL;
+	TRY(read_live(x,
+		      arena_printf(x->a, KEYS_CLAIMS "%s/%s",
+				   value_get_cstr(x->a, ref, "namespace"),
+				   value_get_cstr(x->a, ref, "name")),
+		      &claim));
+	if (bytes_eq(metadata_uid_bytes(&claim), value_get_bytes(ref, "uid")) &&
+	    !metadata_is_deleting(&claim)) {
+		value_take(x->a, value_path(&x->body, "spec.claimRef"), ref, "uid");
+		*warning = NULL;
+	}
+	return NULL;
+}
+
 static struct err *decide_restoration(struct undo_action *x, const struct value *old,
 				      const struct value *live)
 {
@@ -311,21 +352,26 @@ static struct err *decide_restoration(struct undo_action *x, const struct value 
 				  restore_advise_terminating(x->a, &x->name, live, &data.volume));
 	x->api_version = value_get_cstr(x->a, old, "apiVersion");
 	x->body = restore_object(x->a, &x->name, old, &data.volume, &warning);
+	TRY(rejoin_claim(x, old, &warning));
 	if (is_kept)
 		restore_request_kept(x->a, &x->body, old);
 	if (is_kept || (data.volume.type != VALUE_NULL &&
 			volume_claim_continues(live, metadata_uid_bytes(old))))
 		warning = NULL;
 	add_warning(x, warning); /* Also for a repetition, whose user may not have seen it. */
+	warn_of_earlier_deletions(x);
 	if (x->item == &x->plan->root && x->plan->may_lack_dependents)
 		add_warning(x, "objects that it owned do not return if their namespace has lost "
 			       "that part of its history");
 	if (live->type != VALUE_NULL && x->item->progress == UNDO_RESTORED)
 		return set_result(x, UNDO_RESULT(UNCHANGED), "it is restored already");
 	if (is_kept && live->type != VALUE_NULL)
-		return set_result(x, UNDO_RESULT(CONFLICT),
-				  "another claim has its name now; the data is kept, so delete "
-				  "that claim and repeat the undo");
+		return set_result(
+			x, UNDO_RESULT(CONFLICT),
+			arena_printf(x->a,
+				     "another claim has its name now; the data is kept, so delete "
+				     "that claim and repeat the undo with '--revision %lld'",
+				     (long long)x->plan->revision));
 	if (x->service_loss != 0)
 		add_warning(x, restore_service_without(&x->body, x->service_loss));
 	TRY(renew_owners(x));

@@ -91,17 +91,55 @@ static struct err *visit_change(void *data, const struct timeline_change *c, boo
 	return NULL;
 }
 
+struct namesake_walk {
+	struct undo_plan *plan;
+	int64_t before; /* Changes from this revision on are skipped. */
+};
+
+static struct err *visit_namesake(void *data, const struct timeline_change *c, bool *ret_stop)
+{
+	struct namesake_walk *w = data;
+	struct undo_plan *p = w->plan;
+
+	*ret_stop =
+		p->earlier_count == UNDO_EARLIER_MAX || !search_reaches(&p->search, c->revision);
+	if (*ret_stop || c->revision >= w->before)
+		return NULL;
+	if (c->type == TIMELINE_DELETED)
+		p->earlier_deletions[p->earlier_count++] = c->revision;
+	else if (c->type == TIMELINE_CREATED && c->origin.undoes != 0)
+		w->before =
+			c->origin.undoes; /* It has the data of the object that was deleted then. */
+	return NULL;
+}
+
+/* A controller may have created an empty successor, whose deletion is not the one that the user means. */
+static struct err *find_earlier_deletions(struct undo_plan *p, struct timeline *t)
+{
+	struct namesake_walk w = { p, p->revision };
+
+	p->earlier_count = 0;
+	if (p->type != UNDO_DELETION || restore_explain_loss(&p->root.name, NULL, NULL) == NULL)
+		return NULL;
+	return timeline_walk(
+		t, &(struct timeline_walk){ .keys = search_keys(&p->search.arena, p->root.key),
+					    .backwards = true,
+					    .visit = visit_namesake,
+					    .data = &w });
+}
+
 struct err *undo_find_target(struct undo_plan *p, struct timeline *t)
 {
 	struct arena *a = &p->search.arena;
 	struct target_walk w = { .plan = p, .t = t, .wanted = p->revision };
+	const bool is_named = p->revision != 0;
 
 	TRY(timeline_walk(t, &(struct timeline_walk){ .keys = search_keys(a, p->root.key),
 						      .backwards = true,
 						      .visit = visit_change,
 						      .data = &w }));
 	if (w.state == TARGET_FOUND)
-		return NULL;
+		return is_named ? NULL : find_earlier_deletions(p, t);
 	if (w.state == TARGET_BEFORE_CREATION)
 		return err_new(ERR_PRECONDITION,
 			       "its last change is its creation; to delete it with all that it "
