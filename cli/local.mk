@@ -71,6 +71,8 @@ cli_libcli_a_SOURCES = \
 	cli/grammar/commands.c \
 	cli/grammar/commands.tbl \
 	cli/grammar/completion.c \
+	cli/grammar/confirm.c \
+	cli/grammar/confirm.h \
 	cli/grammar/grammar.h \
 	cli/grammar/help.c \
 	cli/grammar/line.c \
@@ -80,6 +82,8 @@ cli_libcli_a_SOURCES = \
 	cli/host/options.c \
 	cli/host/options.h \
 	cli/join/address.c \
+	cli/join/agent_data.c \
+	cli/join/agent_data.h \
 	cli/join/announce.c \
 	cli/join/announce.h \
 	cli/join/announce_nodes.c \

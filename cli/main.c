@@ -22,6 +22,7 @@
 #include "workers/diagnosis/examine.h"
 #include "workers/diagnosis/test_container.h"
 #include "lab/drill/lease_holder.h"
+#include "cli/grammar/confirm.h"
 #include "cli/grammar/grammar.h"
 #include "workers/acme/worker.h"
 #include "workers/helm/job.h"
@@ -136,6 +137,7 @@ static struct err *run_line(struct line *l, struct call *call)
 		TRY(masters_confirm_default(call));
 	if (changes_claim(call))
 		TRY(masters_confirm_namespace(call, "default"));
+	TRY(confirm_before_run(call));
 	return call->command->run(call);
 }
 

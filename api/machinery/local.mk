@@ -231,6 +231,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/load_balancer.c \
 	api/machinery/tripod/load_balancer.h \
 	api/machinery/tripod/local_path.h \
+	api/machinery/tripod/local_volume.c \
+	api/machinery/tripod/local_volume.h \
 	api/machinery/tripod/loss.c \
 	api/machinery/tripod/loss.h \
 	api/machinery/tripod/proxy_health.c \

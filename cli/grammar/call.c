@@ -92,6 +92,16 @@ static const char *get_option_name(const void *options, size_t i)
 	return ((const struct command_option *)options)[i].name;
 }
 
+/* Never an option that destroys something, or that skips the question about it. */
+static const char *correct_option(const struct command *c, const char *name)
+{
+	const char *like = config_name_like(name, get_option_name, c->options);
+
+	if (like == NULL || command_option(c, like)->loss != NULL || strcmp(like, "yes") == 0)
+		return NULL;
+	return like;
+}
+
 /* The message lacks the value, which may be a token. */
 static struct err *refuse_option(const struct command *c, const struct line_option *given)
 {
@@ -103,7 +113,7 @@ static struct err *refuse_option(const struct command *c, const struct line_opti
 		return err_new(ERR_BAD_REQUEST, "option '%s' is not for 'tripod %s'", given->typed,
 			       c->name);
 	if (like == NULL && given->typed[1] == '-')
-		like = config_name_like(given->name, get_option_name, c->options);
+		like = correct_option(c, given->name);
 	if (like != NULL)
 		return err_new(ERR_BAD_REQUEST, "unknown option '%s'; did you mean '--%s'?",
 			       given->typed, like);
@@ -205,6 +215,20 @@ bool call_only_reads(const struct call *call)
 	return call_has(call, "dry-run") ||
 	       words_have("status doctor support get history list show diff verify backups kept",
 			  call_verb(call));
+}
+
+const char *call_describe_loss(const struct call *call)
+{
+	const char *loss = call->command->loss;
+
+	for (const struct command_option *o = call->command->options; o->name != NULL; o++) {
+		if (o->loss != NULL && call_is_given(call, o->name))
+			loss = loss != NULL ? arena_printf(call->a, "%s; also %s", loss, o->loss)
+					    : o->loss;
+	}
+	if (loss == NULL || call_has(call, "dry-run"))
+		return NULL;
+	return arena_printf(call->a, "this destroys %s", loss);
 }
 
 int64_t call_number(const struct call *call, const char *name)

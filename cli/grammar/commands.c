@@ -20,9 +20,12 @@
 	{ name, "DURATION", __VA_ARGS__, .min = from, to, OPTION_DURATION },
 #define OPTIONS(...)                  (const struct command_option[]){ __VA_ARGS__ { 0 } }
 #define NOUN(name, heading, summary)  { name, heading, summary, NULL, "", "", "", OPTIONS() },
-#define COMMAND(name, arguments, run, heading, summary, description, examples, ...) \
-	{ name, heading, summary, run, arguments, description, examples, OPTIONS(__VA_ARGS__) },
-#define VERB(name, arguments, run, ...) COMMAND(name, arguments, run, NULL, __VA_ARGS__)
+#define COMMAND(name, words, function, heading, summary, text, examples, ...) \
+	{ name, heading, summary, function, .arguments = words, text, examples, OPTIONS(__VA_ARGS__) },
+#define VERB(name, words, function, summary, text, examples, ...) \
+	{ name, NULL, summary, function, .arguments = words, text, examples, OPTIONS(__VA_ARGS__) },
+#define DISRUPTS(function)            function, .harm = HARM_DISRUPTS
+#define DESTROYS(function, how, what) function, .harm = HARM_##how, .loss = what
 /* clang-format on */
 
 const struct command commands[] = {
@@ -90,15 +93,6 @@ bool command_needs_installation(const struct command *c, bool has_arguments)
 			return false;
 	}
 	return !takes_kubeconfig;
-}
-
-bool command_is_destructive(const struct command *c)
-{
-	/* By the last word, so that a new noun with such a verb is covered too. */
-	return words_have(
-		"leave reset erase remove purge revoke unset undo restore recover salvage "
-		"repair reboot down off drop-service-account-keys",
-		command_last_word(c));
 }
 
 bool words_have(const char *list, const char *word)

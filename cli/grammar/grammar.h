@@ -23,10 +23,20 @@ struct command_option {
 	const char *value; /* A placeholder such as "FILE", or all choices: "table|json". */
 	const char *help;
 	const char *preset; /* The default, as a user would write it. */
+	const char *loss;   /* What the command destroys only with this option; NULL = nothing. */
 	int64_t min, max;   /* Of a number or duration. A duration from -1 accepts "forever". */
 	enum option_type type;
 	char letter;
 	bool required;
+};
+
+/* Only a harmless command is offered as a correction of spelling. See also confirm.h. */
+enum command_harm {
+	HARM_NONE,
+	HARM_DISRUPTS, /* It ends a service or an access, but destroys only what its options say. */
+	HARM_ASKS_FIRST,  /* The question comes before the command runs. A script gets a warning. */
+	HARM_ASKS_ITSELF, /* The same, once the command knows the details. */
+	HARM_NEEDS_YES,   /* It asks itself, and refuses a script without --yes. */
 };
 
 struct command {
@@ -38,6 +48,8 @@ struct command {
 	const char *description;              /* One line for each paragraph. */
 	const char *examples;                 /* One in each line, without "tripod". */
 	const struct command_option *options; /* Ends with one without a name. */
+	enum command_harm harm;
+	const char *loss; /* What it destroys; NULL unless it asks. */
 };
 
 /* ---- commands.c ---- */
@@ -52,8 +64,6 @@ const struct command_option *command_option(const struct command *c, const char 
 const char *command_argument(struct arena *a, const struct command *c, size_t index);
 /* Does it act on this machine or start daemons, which the client of a release cannot do? */
 bool command_needs_installation(const struct command *c, bool has_arguments);
-/* Can it lose data, access or a machine? Then it is never offered as a correction of spelling. */
-bool command_is_destructive(const struct command *c);
 /* Is `word` in a list that spaces or bars separate? */
 bool words_have(const char *list, const char *word);
 
@@ -92,6 +102,8 @@ bool line_resembles_verb(const char *word); /* Of any command. */
 
 struct err *call_bind(const struct line *l, const struct command *c, int64_t now_ms,
 		      struct call *ret) MUST_CHECK;
+/* "this destroys ...", by the marks of the command and its given options; NULL = nothing. */
+const char *call_describe_loss(const struct call *call);
 
 /* ---- aliases.c ---- */
 

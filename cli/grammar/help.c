@@ -99,6 +99,8 @@ static void write_command(struct arena *a, const struct command *c, struct buf *
 
 	buf_printf(out, "usage: %s\n", format_synopsis(a, c));
 	write_paragraphs(a, c->description, out);
+	if (c->loss != NULL)
+		write_paragraphs(a, arena_printf(a, "It destroys %s.", c->loss), out);
 	buf_add_str(out, "\nOptions:\n");
 	for (const struct command_option *o = c->options; o->name != NULL; o++) {
 		const char *help, *label = format_option(a, o, &help);

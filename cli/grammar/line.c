@@ -128,7 +128,7 @@ static const char *correct_spelling(const struct command *noun, const char *word
 
 	for (const struct command *c = commands; like != NULL && c->name != NULL; c++) {
 		if (command_is_below(c, noun) && strcmp(command_last_word(c), like) == 0)
-			return command_is_destructive(c) ? NULL : like;
+			return c->harm == HARM_NONE ? like : NULL;
 	}
 	return NULL;
 }
@@ -140,6 +140,7 @@ static const char *find_guessed(const struct command *noun, const char *word)
 		const char *noun, *word, *command;
 	} guesses[] = {
 		{ "", "restart", "tripod machines restart" },
+		{ "", "serve", "tripod init" },
 		{ "", "server", "tripod init" },
 		{ "", "save", "tripod backup save" },
 		{ "", "uninstall", "tripod help leave" },

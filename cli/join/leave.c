@@ -2,7 +2,7 @@
 /*
  * wiring: `tripod leave` removes this machine from its cluster.
  *
- *   pods are evicted -> copies of volumes move -> Node deleted
+ *   question -> pods are evicted -> copies of volumes move -> Node deleted
  *     -> master removed from the Raft configuration -> reset
  *
  * The removal of a master is refused while the remaining ones have no majority, and leadership is
@@ -23,16 +23,16 @@
 #include "net/tls/tls.h"
 #include "proto/out/etcd/rpc.pb-c.h"
 #include "proto/out/tripod/join.pb-c.h"
-#include "cli/grammar/call.h"
+#include "cli/grammar/confirm.h"
 #include "daemon/client/terminal.h"
 
 #define REMOVED_WITHIN_S 120
+#define ELECTION_MS      10000
 #define POLL_MS          200
 
 struct leaving {
 	struct installation machine;
-	bool force;
-	long timeout_s;
+	const struct call *call;
 };
 
 /* ---- the node ---- */
@@ -54,8 +54,11 @@ static struct err *delete_restricted(struct installation *m, const char *node, c
 
 /* With the node's own identity, which may evict its pods and delete itself. */
 static struct err *leave_by_master(struct leaving *l, const struct config_agent *c,
-				   const char *address, const struct drain_options *options)
+				   const char *address)
 {
+	const struct drain_options options = { .node = c->name,
+					       .force = call_has(l->call, "force"),
+					       .timeout_s = call_seconds(l->call, "timeout") };
 	Tripod__V1__LeaveRequest request = TRIPOD__V1__LEAVE_REQUEST__INIT;
 	struct request_target rest = { .server_name = arena_host(&l->machine.arena, address) };
 	struct request_target rpc = { .server_name = rest.server_name };
@@ -64,7 +67,7 @@ static struct err *leave_by_master(struct leaving *l, const struct config_agent 
 	TRY(endpoint_resolve(address, &rest.address));
 	rpc.address = rest.address;
 	TRY(request_open_tls(c->pki, "ca", c->name, "http/1.1", &rest.tls));
-	e = drain_node(&rest, options) ?: evacuate_node(&rest, options);
+	e = drain_node(&rest, &options) ?: evacuate_node(&rest, &options);
 	tls_unref(rest.tls);
 	if (e != NULL)
 		return e;
@@ -79,11 +82,44 @@ static struct err *leave_by_master(struct leaving *l, const struct config_agent 
 	return err_wrap(e, "cannot remove node %s", c->name);
 }
 
-static struct err *remove_node(struct leaving *l, const struct config_agent *c)
+/* Replicated volumes need no warning, since the node stays until their copies have moved. */
+static struct err *warn_of_claims(struct leaving *l, const struct config_agent *c,
+				  const char *address)
 {
-	const struct drain_options options = { .node = c->name,
-					       .force = l->force,
-					       .timeout_s = l->timeout_s };
+	Tripod__V1__LeaveRequest request = TRIPOD__V1__LEAVE_REQUEST__INIT;
+	struct arena *a = &l->machine.arena;
+	struct request_target to = { .server_name = arena_host(a, address) };
+	Tripod__V1__CheckLeaveReply *reply;
+	struct err *e;
+
+	TRY(endpoint_resolve(address, &to.address));
+	TRY(request_open_tls(c->pki, "ca", c->name, "h2", &to.tls));
+	e = request_grpc(&to, "/tripod.v1.Join/CheckLeave", &request.base,
+			 &tripod__v1__check_leave_reply__descriptor, a, &reply);
+	tls_unref(to.tls);
+	if (e != NULL && e->code == ERR_UNIMPLEMENTED) {
+		progress("warning: the masters' release cannot tell whether this machine has the "
+			 "last copy of a claim");
+		err_free(e);
+		return NULL;
+	}
+	TRY(e);
+	for (size_t i = 0; i < reply->n_local_claim; i++)
+		progress("warning: this machine has the last copy of the claim %s",
+			 terminal_printable(a, reply->local_claim[i]));
+	if (reply->n_local_claim > 0)
+		progress("the data stays on this disk, and its pods wait until the machine joins "
+			 "again as %s; to avoid that, run 'tripod volumes move' first",
+			 c->name);
+	return NULL;
+}
+
+typedef struct err *master_step(struct leaving *l, const struct config_agent *c,
+				const char *address);
+
+/* Tries the masters until one answers. */
+static struct err *try_masters(struct leaving *l, const struct config_agent *c, master_step *step)
+{
 	struct address masters[CONFIG_AGENT_MASTERS_MAX];
 	scoped_free char *file = mem_printf("%s/masters", c->dir);
 	/* The present ones first. */
@@ -92,18 +128,31 @@ static struct err *remove_node(struct leaving *l, const struct config_agent *c)
 
 	for (size_t i = 0; i < c->master_count && n < ARRAY_SIZE(masters); i++)
 		TRY(address_parse(c->masters[i], &masters[n++]));
-	progress("moving the pods of node %s to other nodes", c->name);
 	e = err_new(ERR_UNAVAILABLE, "no master is known");
 	for (size_t i = 0; i < n && request_is_unanswered(e); i++) {
 		err_free(e);
-		e = leave_by_master(l, c, masters[i].text, &options);
+		e = step(l, c, masters[i].text);
 		if (e == NULL)
 			return NULL;
 	}
 	if (c->fallback_server == NULL || !request_is_unanswered(e))
 		return e;
 	err_free(e);
-	return leave_by_master(l, c, c->fallback_server, &options);
+	return step(l, c, c->fallback_server);
+}
+
+static struct err *remove_node(struct leaving *l, const struct config_agent *c)
+{
+	struct wait w = { ELECTION_MS, POLL_MS, "a master" };
+	struct err *e;
+
+	do
+		e = try_masters(l, c, warn_of_claims);
+	while (request_is_unanswered(e) && wait_retry(&w, e));
+	TRY(e);
+	TRY(confirm_destruction(l->call, NULL));
+	progress("moving the pods of node %s to other nodes", c->name);
+	return try_masters(l, c, leave_by_master);
 }
 
 static struct err *leave_as_node(struct leaving *l)
@@ -299,6 +348,8 @@ static struct err *remove_master(struct leaving *l, const struct config *c)
 	TRY(check_majority(status));
 	if (installation_has(m, INSTALLATION_AGENT))
 		TRY(leave_as_node(l));
+	else
+		TRY(confirm_destruction(l->call, NULL));
 	TRY(remove_member(m, c, status));
 	progress("master %s is removed, the cluster has %s", c->name,
 		 members_describe(&m->arena, members_count(status, status->self->id)));
@@ -350,8 +401,9 @@ static struct err *wait_witness_removed(const struct request_target *to)
 		       REMOVED_WITHIN_S);
 }
 
-static struct err *remove_witness(struct installation *m, const struct config *c)
+static struct err *remove_witness(struct leaving *l, const struct config *c)
 {
+	struct installation *m = &l->machine;
 	Tripod__V1__ClusterStatus *status = NULL;
 	struct request_target to;
 
@@ -360,6 +412,7 @@ static struct err *remove_witness(struct installation *m, const struct config *c
 		     "the witness of this machine does not answer"));
 	if (is_removed(status))
 		return NULL;
+	TRY(confirm_destruction(l->call, NULL));
 	TRY(mark_witness(&to, status));
 	TRY(wait_witness_removed(&to));
 	progress("witness %s is removed, the cluster has %s", c->name,
@@ -373,7 +426,7 @@ static struct err *leave_as_master(struct leaving *l)
 	struct err *e;
 
 	TRY(config_load(installation_config(&l->machine, "master.json"), &c));
-	e = c.self->witness ? remove_witness(&l->machine, &c) : remove_master(l, &c);
+	e = c.self->witness ? remove_witness(l, &c) : remove_master(l, &c);
 	config_deinit(&c);
 	return e;
 }
@@ -399,8 +452,7 @@ static struct err *leave_cluster(struct leaving *l)
 
 struct err *run_leave(struct call *call)
 {
-	struct leaving l = { .force = call_has(call, "force"),
-			     .timeout_s = call_seconds(call, "timeout") };
+	struct leaving l = { .call = call };
 	struct err *e;
 
 	TRY(installation_of_call(&l.machine, call));

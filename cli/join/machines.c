@@ -10,6 +10,7 @@
 
 #include "api/server/orders/service.h"
 #include "cli/client/state_client.h"
+#include "cli/grammar/confirm.h"
 #include "cli/join/members.h"
 #include "cli/output/listing.h"
 #include "daemon/client/query.h"
@@ -204,10 +205,10 @@ struct err *run_machines_remove(struct call *call)
 		printf("%s would be removed\n", subject);
 		return NULL;
 	}
-	if (!call_has(call, "yes"))
-		TRY(terminal_confirm_or_warn(arena_printf(
-			a, "this removes %s, which must be switched off and not just cut off",
-			subject)));
+	TRY(confirm_destruction(
+		call,
+		arena_printf(a, "this removes %s, which must be switched off and not just cut off",
+			     subject)));
 	r.dry_run = false;
 	TRY(send_request(&c, &r, a, &found));
 	if (m->node[0] != '\0')

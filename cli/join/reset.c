@@ -30,19 +30,18 @@
 #include "agent/node/shutdown/logind.h"
 #include "agent/storage/volume/flex/flex.h"
 #include "agent/storage/volume/kubelet_paths.h"
-#include "api/machinery/tripod/local_path.h"
-#include "api/machinery/tripod/replicated.h"
 #include "base/os/directory.h"
 #include "base/os/program.h"
 #include "cli/backups/machine.h"
 #include "cli/check/check.h"
 #include "cli/host/host.h"
 #include "cli/host/options.h"
+#include "cli/join/agent_data.h"
 #include "cli/join/reset.h"
 #include "daemon/address/source.h"
 #include "daemon/config/config.h"
 #include "net/link/link_change.h"
-#include "cli/grammar/call.h"
+#include "cli/grammar/confirm.h"
 #include "daemon/client/terminal.h"
 #include "workers/order/upgrade.h"
 
@@ -286,31 +285,6 @@ static struct err *remove_agent(struct installation *m)
 	return e;
 }
 
-/* Removes the agent's data except local-path volumes and copies of replicated volumes. */
-static struct err *remove_agent_data(const struct installation *m, const char *path)
-{
-	scoped_dir *dir = opendir(path);
-
-	if (dir == NULL && errno != ENOENT && errno != ENOTDIR)
-		return err_errno(errno, "cannot read %s", path);
-	if (dir == NULL)
-		return disk_remove(path);
-	DIR_FOR(d, dir) {
-		const char *name = d->d_name;
-
-		if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-			continue;
-		if (strcmp(name, LOCAL_PATH_CLASS) != 0 && strcmp(name, REPLICATED_CLASS) != 0)
-			TRY(disk_remove_at(dirfd(dir), name));
-		else if (unlinkat(dirfd(dir), name, AT_REMOVEDIR) != 0)
-			progress("volumes are kept in %s/%s; 'tripod reset --delete-volumes "
-				 "--data-dir %s' deletes them",
-				 path, name, m->data_dir);
-	}
-	(void)!rmdir(path);
-	return NULL;
-}
-
 /* `patterns` ends with NULL. Also removes the directories of preflight tests that were killed. */
 static void remove_matching(const char *path, const char *const *patterns)
 {
@@ -356,8 +330,7 @@ static struct err *remove_data(struct installation *m, enum installation_daemon 
 			 backups);
 	remove_matching(installation_data(m, "run"), run);
 	remove_matching(installation_data(m, "log"), log);
-	return d == INSTALLATION_AGENT && !delete_volumes ? remove_agent_data(m, path)
-							  : disk_remove(path);
+	return d == INSTALLATION_AGENT ? agent_data_remove(m, delete_volumes) : disk_remove(path);
 }
 
 static struct err *remove_files(struct installation *m, bool delete_volumes)
@@ -424,16 +397,14 @@ struct err *reset_machine(struct installation *m, bool delete_volumes)
 
 struct err *run_reset(struct call *call)
 {
+	const bool delete_volumes = call_has(call, "delete-volumes");
 	struct installation m;
 	struct err *e;
 
-	if (!call_has(call, "yes") && !isatty(STDIN_FILENO))
-		return err_new(ERR_BAD_REQUEST, "option '--yes' is required without a terminal");
-	if (!call_has(call, "yes"))
-		TRY(terminal_confirm("this deletes all containers on this machine, and the data of "
-				     "its master with\nits backups and the recovery key"));
 	TRY(installation_of_call(&m, call));
-	e = reset_machine(&m, call_has(call, "delete-volumes"));
+	if (delete_volumes && owns_data(&m, INSTALLATION_AGENT, installation_data(&m, "agent")))
+		agent_data_warn_of_volumes(&m);
+	e = confirm_destruction(call, NULL) ?: reset_machine(&m, delete_volumes);
 	installation_close(&m);
 	if (e == NULL)
 		printf("Tripod is removed from this machine\n");

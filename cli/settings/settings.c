@@ -21,6 +21,7 @@
 #include "base/os/file.h"
 #include "cli/client/find.h"
 #include "cli/grammar/grammar.h"
+#include "cli/grammar/confirm.h"
 #include "cli/output/listing.h"
 #include "daemon/client/terminal.h"
 #include "cli/settings/document.h"
@@ -511,9 +512,10 @@ static struct err *confirm_unset(struct settings_run *r, const struct value *cur
 		if (value_get_key(wanted, value_bytes(name)) == NULL)
 			buf_printf(&list, "%s%s", list.len > 0 ? ", " : "", value_cstr(r->a, name));
 	}
-	if (list.len == 0 || call_has(r->call, "yes"))
+	if (list.len == 0)
 		return NULL;
-	return terminal_confirm_or_warn(
+	return confirm_destruction(
+		r->call,
 		arena_printf(r->a, "this unsets what the document lacks: %.*s", BYTES_ARGS(list)));
 }
 

@@ -5,6 +5,7 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/filled_volume.h"
+#include "api/machinery/tripod/local_path.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/map.h"
 #include "cli/output/listing.h"
@@ -138,6 +139,40 @@ static const struct value *find_record(struct arena *a, const struct map *record
 	return map_get(records, BYTES_STR(name)) ?: map_get(records, metadata_uid_bytes(claim));
 }
 
+/* Sets the problem of rows whose local-path volume has no node. A team may not see that. */
+static struct err *mark_stranded(const struct claim_call *c, struct value *rows)
+{
+	struct map present = { 0 }, stranded = { 0 };
+	struct value volumes, nodes;
+	struct err *e = object_list(c, "/api/v1/persistentvolumes", &volumes)
+				?: object_list(c, "/api/v1/nodes", &nodes);
+
+	if (e != NULL)
+		return error_unless(e, ERR_FORBIDDEN);
+	VALUE_FOR(node, &nodes)
+		map_set(&present, metadata_name_bytes(node), (void *)node);
+	VALUE_FOR(volume, &volumes) {
+		const struct value *node = metadata_annotation(volume, LOCAL_PATH_NODE_NOTE);
+
+		if (!value_empty(node) && map_get(&present, value_bytes(node)) == NULL)
+			map_set(&stranded, metadata_name_bytes(volume), (void *)node);
+	}
+	for (size_t i = 0; i < value_count(rows); i++) {
+		struct value *row = value_at(rows, i);
+		const struct value *node = map_get(&stranded, value_get_bytes(row, "volume"));
+
+		if (node != NULL && value_empty(value_get(row, "dataProblem")))
+			value_set_str(c->a, row, "dataProblem",
+				      arena_printf(c->a,
+						   "it is on the node %s, which does not exist: "
+						   "see 'tripod doctor'",
+						   value_cstr(c->a, node)));
+	}
+	map_deinit(&present);
+	map_deinit(&stranded);
+	return NULL;
+}
+
 struct err *run_volumes_list(struct call *call)
 {
 	struct value claims, rows = value_list();
@@ -158,6 +193,7 @@ struct err *run_volumes_list(struct call *call)
 		value_append(call->a, &rows,
 			     describe_claim(call->a, claim, find_record(call->a, &records, claim)));
 	map_deinit(&records);
+	TRY(mark_stranded(&c, &rows));
 	print_rows(call, rows);
 	return NULL;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* io: requests for the objects around a claim. Each can be repeated. */
-#include <unistd.h>
 
 #include "api/machinery/text_format.h"
 #include "base/encoding.h"
+#include "cli/grammar/confirm.h"
 #include "cli/client/find.h"
 #include "cli/volumes/volumes.h"
 #include "master/backup/digest.h"
@@ -59,11 +59,7 @@ struct wait claim_wait(const struct claim_call *c, const char *subject)
 
 struct err *claim_confirm(const struct claim_call *c, const char *sentence)
 {
-	if (call_has(c->call, "yes"))
-		return NULL;
-	if (!isatty(STDIN_FILENO))
-		return err_new(ERR_BAD_REQUEST, "%s: confirm with '--yes'", sentence);
-	return terminal_confirm(sentence);
+	return confirm_destruction(c->call, sentence);
 }
 
 struct err *claims_count_unverified(struct request_target api, size_t *ret)

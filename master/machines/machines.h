@@ -27,11 +27,9 @@ Tripod__V1__Machine *machines_find(const Tripod__V1__MachineList *all,
 /* May the machine be removed, as far as members and daemons go? */
 struct err *machine_check_removal(const Tripod__V1__Machine *m,
 				  const struct store_status *st) MUST_CHECK;
-/* Of a ReplicatedVolume: its claim, if this node has a current copy and no running node has one; or NULL. */
+/* Of a ReplicatedVolume: its claim, if this node has a current copy and no running node has an equal one; or NULL. */
 const char *machine_find_last_copy(struct arena *a, const Tripod__V1__MachineList *all,
 				   const char *node, const struct value *volume);
-/* Of a PersistentVolume: its claim, if only this node can use it; or NULL. */
-const char *machine_find_local_claim(struct arena *a, const char *node, const struct value *volume);
 
 /* ---- requests.c: on the keeper's thread ---- */
 

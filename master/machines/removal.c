@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: what speaks against the removal of a machine. */
+#include "api/machinery/tripod/loss.h"
 #include "api/machinery/tripod/replicated.h"
 #include "master/machines/machines.h"
 
@@ -45,45 +46,18 @@ const char *machine_find_last_copy(struct arena *a, const Tripod__V1__MachineLis
 {
 	const struct replicated_record r = replicated_read(a, volume);
 	const struct volume_copy *own = replicated_copy_on(&r, node);
+	struct loss loss = { LOSS_OF_DATA, LOSS_IMPLIED, .is_disputed = r.differing_bytes > 0 };
 
-	if (own == NULL || own->state != COPY_CURRENT || strcmp(r.phase, "Deleting") == 0)
+	if (own == NULL || own->state != COPY_CURRENT)
 		return NULL;
+	if (strcmp(r.phase, "Deleting") == 0)
+		loss.content = LOSS_OF_DELETED_DATA;
 	COPIES_FOR(c, &r) {
 		const Tripod__V1__Machine *holder = machines_find(all, c->node);
 
 		if (c != own && c->state == COPY_CURRENT && c->bytes != COPY_BYTES_LOST &&
 		    holder != NULL && holder->node_up)
-			return NULL;
+			loss.other_copies++;
 	}
-	return r.claim;
-}
-
-/* Drivers have their own labels for the name of a node, so any key counts. */
-static bool requires_node(const struct value *requirements, const char *node)
-{
-	VALUE_FOR(r, requirements) {
-		const struct value *values = value_get(r, "values");
-
-		if (value_is(value_get(r, "operator"), "In") && value_item_count(values) == 1 &&
-		    value_is(value_item(values, 0), node))
-			return true;
-	}
-	return false;
-}
-
-const char *machine_find_local_claim(struct arena *a, const char *node, const struct value *volume)
-{
-	const struct value *terms =
-		value_path(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
-	const struct value *claim = value_path(volume, "spec.claimRef");
-
-	if (claim == NULL || value_item_count(terms) == 0)
-		return NULL;
-	VALUE_FOR(term, terms) {
-		if (!requires_node(value_get(term, "matchExpressions"), node) &&
-		    !requires_node(value_get(term, "matchFields"), node))
-			return NULL;
-	}
-	return arena_printf(a, "%s/%s", value_cstr(a, value_get(claim, "namespace")),
-			    value_cstr(a, value_get(claim, "name")));
+	return loss_judge(&loss) == LOSS_ALLOWED ? NULL : r.claim;
 }

@@ -9,6 +9,7 @@
  */
 #define LOG_COMPONENT "machines"
 #include "api/machinery/storage_keys.h"
+#include "api/machinery/tripod/local_volume.h"
 #include "api/server/auth/removed.h"
 #include "api/server/session/session_table.h"
 #include "api/server/state/stored_objects.h"
@@ -44,7 +45,7 @@ static void visit_persistent(void *data, const struct value *volume)
 {
 	struct volume_search *s = data;
 
-	add_claim(s, machine_find_local_claim(s->a, s->node, volume));
+	add_claim(s, local_volume_find_loss(s->a, s->node, volume));
 }
 
 /* A member's name is also refused as a node, since somebody may have deleted its Node before. */

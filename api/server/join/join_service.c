@@ -9,6 +9,7 @@
  *   Renew      a node, for its own name, and for its address or an unclaimed one from which it calls
  *   Readmit    the holder of an expired certificate, with permission (join_readmission.h)
  *   Leave      a node, for itself, unless it would lose what only administrators may remove
+ *   CheckLeave a node, for itself
  *   Move       the group system:masters, since roles may be unknown without a leader
  *
  * A token for nodes must not be able to get the identity of a node that exists, since a node can
@@ -18,8 +19,10 @@
 #include "api/server/join/join_service.h"
 
 #include "api/machinery/metadata.h"
+#include "api/machinery/storage_keys.h"
 #include "api/machinery/tripod/api_names.h"
 #include "api/machinery/tripod/cluster_network.h"
+#include "api/machinery/tripod/local_volume.h"
 #include "api/server/auth/auth.h"
 #include "api/server/auth/removed.h"
 #include "api/server/local.h"
@@ -28,6 +31,8 @@
 #include "api/server/join/join_members.h"
 #include "api/server/join/join_names.h"
 #include "api/server/join/join_readmission.h"
+#include "api/server/state/stored_objects.h"
+#include "base/array.h"
 #include "base/log.h"
 #include "proto/out/tripod/join.desc.h"
 
@@ -672,19 +677,61 @@ static struct err *check_leaving(struct grpc_call *call, const char *name)
 				      held, name);
 }
 
+static struct err *identify_leaving(struct grpc_call *call, struct user *u, const char **ret_node)
+{
+	TRY(authenticate_caller(call, u));
+	*ret_node = user_node_name(u);
+	if (*ret_node == NULL || (*ret_node)[0] == '\0')
+		return err_new(ERR_FORBIDDEN, "only a node can leave, not \"%s\"", u->name);
+	return NULL;
+}
+
+struct claim_search {
+	struct arena *a;
+	const char *node;
+	Tripod__V1__CheckLeaveReply reply;
+};
+
+static void visit_volume(void *data, const struct value *volume)
+{
+	struct claim_search *s = data;
+	const char *claim = local_volume_find_loss(s->a, s->node, volume);
+
+	if (claim == NULL)
+		return;
+	ARENA_GROW_BY_COUNT(s->a, s->reply.local_claim, s->reply.n_local_claim);
+	s->reply.local_claim[s->reply.n_local_claim++] = (char *)claim;
+}
+
+/* A node may read only the volumes of its present pods. */
+static void handle_check_leave(struct grpc_call *call, const ProtobufCMessage *message)
+{
+	struct claim_search search = { call->arena, NULL, TRIPOD__V1__CHECK_LEAVE_REPLY__INIT };
+	const struct api_server *s = call->user;
+	struct user u = { 0 };
+	struct err *e = identify_leaving(call, &u, &search.node);
+	struct store_status st;
+
+	store_status_get(s->config.store, &st);
+	if (e == NULL && !st.ready)
+		e = err_new(ERR_UNAVAILABLE,
+			    "this master has no contact with the cluster's leader");
+	if (e == NULL)
+		stored_objects_visit(s->config.store, KEYS_VOLUMES, search.node, visit_volume,
+				     &search);
+	join_audit(call, &(struct join_outcome){ &u, "", e });
+	finish_call(call, e, &search.reply.base);
+}
+
 /* Nodes have no permission to delete nodes, so the server does it for them. */
 static void handle_leave(struct grpc_call *call, const ProtobufCMessage *message)
 {
 	static const char *const groups[] = { "system:masters", "system:authenticated" };
 	struct leave_call *l;
 	struct user u = { 0 };
-	struct err *e = authenticate_caller(call, &u);
-	const char *node = e == NULL ? user_node_name(&u) : NULL;
+	const char *node = NULL;
+	struct err *e = identify_leaving(call, &u, &node) ?: check_leaving(call, node);
 
-	if (e == NULL && (node == NULL || node[0] == '\0'))
-		e = err_new(ERR_FORBIDDEN, "only a node can leave, not \"%s\"", u.name);
-	if (e == NULL)
-		e = check_leaving(call, node);
 	join_audit(call, &(struct join_outcome){ &u, "", e });
 	if (e != NULL) {
 		grpc_finish(call, e);
@@ -744,6 +791,7 @@ static const struct grpc_method methods[] = {
 	METHOD("Renew", handle_renew, renew_request, renew_reply),
 	METHOD("Readmit", handle_readmit, readmit_request, readmit_reply),
 	METHOD("Leave", handle_leave, leave_request, leave_reply),
+	METHOD("CheckLeave", handle_check_leave, leave_request, check_leave_reply),
 	METHOD("Move", handle_move, move_request, move_reply),
 };
 

@@ -100,6 +100,8 @@ TEST(grammar, present_forms)
 		  "!'reboot' is no subcommand; did you mean 'tripod reboot'?" },
 		{ "server", "!unknown command 'server'; did you mean 'tripod init'?" },
 		{ "uninstall", "!unknown command 'uninstall'; did you mean 'tripod help leave'?" },
+		{ "reset --delete-volume5", "!unknown option '--delete-volume5' (see" },
+		{ "leave --yet", "!unknown option '--yet' (see" },
 		{ "lease", "!unknown command 'lease'; the first word must" },
 		{ "rest", "!unknown command 'rest'; the first word must" },
 		{ "machines move m", "!'move' is no subcommand; choose from" },
@@ -228,6 +230,50 @@ static bool is_known(struct arena *a, const char *command, const char *option)
 			return true;
 	}
 	return false;
+}
+
+TEST(grammar, whatever_destroys_takes_yes_and_is_no_correction)
+{
+	scoped_arena a = { 0 };
+
+	for (const struct command *c = commands; c->name != NULL; c++) {
+		const char *answer = read_line(&a, arena_printf(&a, "%sx a b", c->name));
+		bool destroys = c->loss != NULL;
+
+		for (const struct command_option *o = c->options; o->name != NULL; o++)
+			destroys |= o->loss != NULL;
+		if (destroys != (command_option(c, "yes") != NULL))
+			test_fail(__FILE__, __LINE__, "%s: its marks and --yes disagree", c->name);
+		if (c->harm != HARM_NONE)
+			CHECK(strstr(answer, arena_printf(&a, "mean '%s'", command_last_word(c))) ==
+			      NULL);
+	}
+}
+
+TEST(grammar, a_call_names_what_it_destroys)
+{
+	static const char *const rows[][2] = {
+		{ "status", NULL },
+		{ "lab down", NULL },
+		{ "lab down --purge", "volumes, backups and keys" },
+		{ "undo pvc/a --force", "later changes" },
+		{ "undo pvc/a --force --dry-run", NULL },
+		{ "leave", "recovery key" },
+		{ "reset --delete-volumes", "recovery key; also the volumes" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct line l = line_split(&a, split_words(&a, rows[i][0]));
+		struct call call;
+		const char *loss;
+
+		CHECK_OK(line_command(&l, &call.command));
+		CHECK_OK(call_bind(&l, call.command, 0, &call));
+		loss = call_describe_loss(&call);
+		CHECK_INT(loss != NULL, rows[i][1] != NULL);
+		CHECK(loss == NULL || strstr(loss, rows[i][1]) != NULL);
+	}
 }
 
 TEST(grammar, every_released_option_is_known)

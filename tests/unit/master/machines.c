@@ -4,6 +4,7 @@
 
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
+#include "api/machinery/tripod/local_volume.h"
 #include "api/server/auth/removed.h"
 #include "api/server/request.h"
 #include "tests/lib/test.h"
@@ -59,10 +60,12 @@ TEST(machines, a_copy_is_the_last_unless_a_running_node_has_a_current_one)
 	static const struct {
 		const char *own, *other_node, *other;
 		bool is_last;
+		int differing_bytes;
 	} cases[] = {
-		{ "Current", "up", "Current", false },     { "Current", "up", "Syncing", true },
-		{ "Current", "up", "Stale", true },        { "Current", "down", "Current", true },
-		{ "Current", "deleted", "Current", true }, { "Stale", "down", "Current", false },
+		{ "Current", "up", "Current", false },      { "Current", "up", "Syncing", true },
+		{ "Current", "up", "Stale", true },         { "Current", "down", "Current", true },
+		{ "Current", "deleted", "Current", true },  { "Stale", "down", "Current", false },
+		{ "Current", "up", "Current", true, 4096 },
 	};
 	Tripod__V1__Machine up = { .node = (char *)"up", .member = (char *)"", .node_up = true };
 	Tripod__V1__Machine down = { .node = (char *)"down", .member = (char *)"" };
@@ -71,12 +74,12 @@ TEST(machines, a_copy_is_the_last_unless_a_running_node_has_a_current_one)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		scoped_arena a = { 0 };
-		const struct value volume = parse_yaml(
-			&a,
-			arena_printf(
-				&a,
-				"status: {copies: [{node: a, state: %s}, {node: %s, state: %s}]}",
-				cases[i].own, cases[i].other_node, cases[i].other));
+		const struct value volume =
+			parse_yaml(&a, arena_printf(&a,
+						    "status: {differingBytes: %d, copies: [{node: "
+						    "a, state: %s}, {node: %s, state: %s}]}",
+						    cases[i].differing_bytes, cases[i].own,
+						    cases[i].other_node, cases[i].other));
 
 		CHECK_INT(machine_find_last_copy(&a, &all, "a", &volume) != NULL, cases[i].is_last);
 	}
@@ -103,7 +106,7 @@ TEST(machines, a_volume_is_local_if_no_other_node_can_use_it)
 					 "nodeAffinity: {required: {nodeSelectorTerms: [%s]}}}",
 					 cases[i][0]));
 
-		CHECK_STR(machine_find_local_claim(&a, "a", &volume) ?: "", cases[i][1]);
+		CHECK_STR(local_volume_find_loss(&a, "a", &volume) ?: "", cases[i][1]);
 	}
 }
 
