@@ -96,6 +96,9 @@ void space_check(struct store *s)
 		s->space.capacity = 0;
 		wal_space_check(s->wal);
 	}
+	/* Appends prepare the next segment, but after a start the last one may have no room for any. */
+	if (s->wal != NULL && !wal_fits(s->wal, wal_entry_bytes_max(s->wal), 1))
+		wal_space_check(s->wal);
 	if (was_full != (s->space.capacity == 0)) {
 		s->space.changed_ms = loop_now_ms(s->loop);
 		s->publication.dirty = true;
