@@ -82,6 +82,20 @@ static struct err *issue_certificate(const struct config *c, const struct value 
 				     certificates[i].organization, cert, key);
 }
 
+/* Reads and deletions must work on a full disk, so the certificate of the last start has to do. */
+static struct err *issue_or_keep(const struct master_certificates *c, size_t i, const char *cert)
+{
+	struct err *e = issue_certificate(c->config, &c->names, i);
+
+	if (e == NULL || e->code != ERR_NO_SPACE ||
+	    identity_is_due(c->config->pki, certificates[i].ca, cert))
+		return e;
+	log_warn("keeping the earlier certificate", LOG_STR("name", certificates[i].name),
+		 LOG_ERR(e));
+	err_free(e);
+	return NULL;
+}
+
 static struct err *open_certificate(struct master_certificates *c, size_t i)
 {
 	const struct config *config = c->config;
@@ -101,7 +115,7 @@ static struct err *open_certificate(struct master_certificates *c, size_t i)
 		.alpn = certificates[i].server ? alpn : alpn + 1,
 	};
 
-	TRY(issue_certificate(config, &c->names, i));
+	TRY(issue_or_keep(c, i, cert));
 	return tls_open(&tls, &c->tls[i]);
 }
 

@@ -16,6 +16,12 @@ static const char *pem_path(const struct store_config *c, struct arena *a, const
 	return arena_printf(a, "%s/%s", c->dir, name);
 }
 
+static const char *format_san(const struct store_config *c, struct arena *a, uint64_t raft_id)
+{
+	return arena_printf(a, "URI:tripod://%s/%s/%016llx", c->cluster, c->name,
+			    (unsigned long long)raft_id);
+}
+
 static struct err *issue_certificate(const struct store_config *c, uint64_t raft_id)
 {
 	scoped_arena a = { 0 };
@@ -26,10 +32,32 @@ static struct err *issue_certificate(const struct store_config *c, uint64_t raft
 				       .client = true,
 				       .cross_file = c->peer_ca_cross };
 
-	sans[0] = arena_printf(&a, "URI:tripod://%s/%s/%016llx", c->cluster, c->name,
-			       (unsigned long long)raft_id);
+	sans[0] = format_san(c, &a, raft_id);
 	return pki_issue(c->peer_ca_cert, c->peer_ca_key, &request, pem_path(c, &a, "peer.crt"),
 			 pem_path(c, &a, "peer.key"));
+}
+
+static bool has_certificate(const struct store_config *c, uint64_t raft_id)
+{
+	scoped_arena a = { 0 };
+	const char *cert = pem_path(c, &a, "peer.crt");
+	struct pki_names names = { 0 };
+	scoped_err struct err *e = pki_read_certificate(cert, &a, &names);
+
+	return e == NULL && names.san_count == 1 &&
+	       strcmp(names.sans[0], format_san(c, &a, raft_id)) == 0 &&
+	       names.not_after_s > system_wall_s() && pki_is_signed_by(cert, c->peer_ca_cert);
+}
+
+/* A member must start on a full disk too. */
+static struct err *issue_or_keep(const struct store_config *c, uint64_t raft_id)
+{
+	struct err *e = issue_certificate(c, raft_id);
+
+	if (e == NULL || e->code != ERR_NO_SPACE || !has_certificate(c, raft_id))
+		return e;
+	err_free(e);
+	return NULL;
 }
 
 struct err *identity_open(const struct store_config *c, uint64_t raft_id,
@@ -43,7 +71,7 @@ struct err *identity_open(const struct store_config *c, uint64_t raft_id,
 	tls.cert_file = c->witness ? c->witness_cert : pem_path(c, &a, "peer.crt");
 	tls.key_file = c->witness ? c->witness_key : pem_path(c, &a, "peer.key");
 	if (!c->witness)
-		TRY(issue_certificate(c, raft_id));
+		TRY(issue_or_keep(c, raft_id));
 	TRY(tls_open(&tls, &id.server));
 	tls.server = false;
 	e = tls_open(&tls, &id.client);
