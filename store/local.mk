@@ -38,6 +38,7 @@ store_libstore_a_SOURCES += \
 	store/database/database_kine.h \
 	store/database/database_load.c \
 	store/database/database_read.c \
+	store/database/database_rebuild.c \
 	store/database/database_redo.c \
 	store/database/database_idle.c \
 	store/database/database_rewrite.c \
@@ -169,9 +170,16 @@ store_libstore_a_SOURCES += \
 	store/repair/judge.c \
 	store/repair/judge.h \
 	store/repair/majority_probe.c \
+	store/repair/points.c \
+	store/repair/rebuild.c \
 	store/repair/repair.h \
 	store/repair/reports.c \
 	store/repair/scrub.c \
+	store/repair/standing.c \
+	store/repair/standing.h \
+	store/repair/standing_loop.c \
+	store/repair/terms.c \
+	store/repair/terms.h \
 	store/result_copy.c \
 	store/raft/send_window.c \
 	store/raft/send_window.h \
@@ -213,6 +221,7 @@ tests_unit_store_check_store_raft_SOURCES = \
 	tests/unit/store/cluster.h \
 	tests/unit/store/form.c \
 	tests/unit/store/repair.c \
+	tests/unit/store/standing.c \
 	tests/unit/store/raft.c \
 	tests/unit/store/raft_messages.c \
 	tests/unit/store/raft_timers.c \

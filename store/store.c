@@ -47,6 +47,9 @@
 /* A witness seldom reads its log, and has an index in memory for each entry of its segments. */
 #define WITNESS_CACHE_BYTES   ((size_t)64 * 1024)
 #define WITNESS_SEGMENT_BYTES (4u * 1024 * 1024)
+/* Keeps the blocks of SQLite's state.db-shm while the store is closed, for a start on a full disk. */
+#define SHM_SPARE_FILE  "spare-shm"
+#define SHM_SPARE_BYTES 32768
 
 void store_fail(struct store *s, struct err *e)
 {
@@ -166,6 +169,11 @@ static void on_fatal(void *data, struct err *e)
 	store_fail(data, e);
 }
 
+static void on_database_fatal(void *data, struct err *e)
+{
+	rebuild_and_fail(data, e);
+}
+
 static void on_database(void *data)
 {
 	struct store *s = data;
@@ -187,7 +195,7 @@ static void on_idle(void *data)
 		continue_closing(s);
 }
 
-/* Files of transfers that an earlier process did not finish. */
+/* Files of transfers that an earlier process did not finish, and the space that it has kept. */
 static struct err *remove_leftovers(struct store *s)
 {
 	const char **names;
@@ -196,7 +204,8 @@ static struct err *remove_leftovers(struct store *s)
 	arena_reset(&s->scratch);
 	TRY(s->disk->ops->list(s->disk, &s->scratch, &names, &n));
 	for (size_t i = 0; i < n; i++) {
-		if (strncmp(names[i], "snapshot-", 9) == 0 || strncmp(names[i], "backup-", 7) == 0)
+		if (strncmp(names[i], "snapshot-", 9) == 0 ||
+		    strncmp(names[i], "backup-", 7) == 0 || strcmp(names[i], SHM_SPARE_FILE) == 0)
 			TRY(s->disk->ops->unlink(s->disk, names[i]));
 	}
 	return NULL;
@@ -236,7 +245,7 @@ static struct err *open_state(struct store *s)
 		.watch_window_bytes = s->environment.watch_window_bytes,
 		.on_result = forward_result,
 		.on_database = on_database,
-		.on_fatal = on_fatal,
+		.on_fatal = on_database_fatal,
 		.data = s,
 	};
 
@@ -443,6 +452,8 @@ static struct err *open_all(struct store *s)
 	TRY(reconcile_states(s));
 	TRY(reports_open(s));
 	TRY(raft_loop_replay(s));
+	TRY(standing_check_own_id(s));
+	TRY(rebuild_check_unneeded(s));
 	/* Only after the log was found complete: if not, the next start needs the recorded end
 	 * too. */
 	s->meta.clean = false;
@@ -555,6 +566,17 @@ static void stop_timers(struct store *s)
 	loop_later_cancel(s->loop, &s->raft.turn);
 }
 
+static struct err *keep_space_for_start(struct disk *disk)
+{
+	struct disk_file *f;
+	struct err *e;
+
+	TRY(disk->ops->open(disk, SHM_SPARE_FILE, true, &f));
+	e = f->ops->allocate(f, SHM_SPARE_BYTES);
+	f->ops->close(f);
+	return e;
+}
+
 /* The log is complete: records its end and frees log and state. */
 static void close_log(struct store *s)
 {
@@ -571,6 +593,7 @@ static void close_log(struct store *s)
 	}
 	state_close(s->state);
 	s->state = NULL;
+	err_free(keep_space_for_start(s->disk));
 	s->close_step = CLOSE_TRANSPORT;
 	s->failed = true; /* Late messages must not find the freed core. */
 	s->transport->ops->stop(s->transport, transport_stopped, s);

@@ -486,6 +486,7 @@ struct store_status {
 	int64_t keys;
 	uint32_t key_generation; /* Of encryption at rest; 0: it has never been on. */
 	bool removed;            /* Its Raft id is no longer a member. */
+	bool has_diverged;       /* Other members have committed entries that contradict its own. */
 	bool fell_behind;        /* It is not ready because its disk was full or stalled. */
 	bool alarm_nospace;
 	uint64_t alarm_member;

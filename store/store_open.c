@@ -162,36 +162,43 @@ static void on_probe_done(struct majority_probe *probe)
 }
 
 /* On a loop of its own, since that of the store does not run yet. */
-static struct err *find_majority(struct store_config config, bool *ret_found)
+struct err *store_probe_peers(struct store_config config, uint64_t wait_ms,
+			      struct majority_probe *ret)
 {
-	struct majority_probe probe = { .config = &config,
-					.raft_id = rand_secure_u64() | 1,
-					.done = on_probe_done };
 	struct store_identity id;
 	struct err *e;
 
-	TRY(identity_open(&config, probe.raft_id, &id));
+	*ret = (struct majority_probe){ .raft_id = rand_secure_u64() | 1,
+					.done = on_probe_done,
+					.wait_ms = wait_ms };
+	TRY(identity_open(&config, ret->raft_id, &id));
 	config.loop = loop_new("repair");
-	e = open_transport(&config, &id, &probe.transport) ?: majority_probe_start(&probe);
+	ret->config = &config;
+	e = open_transport(&config, &id, &ret->transport) ?: majority_probe_start(ret);
+	ret->config = NULL;
 	if (e == NULL)
 		loop_run(config.loop);
-	if (probe.transport != NULL)
-		probe.transport->ops->free(probe.transport);
+	if (ret->transport != NULL)
+		ret->transport->ops->free(ret->transport);
 	loop_free(config.loop);
 	identity_close(&id);
-	*ret_found = probe.found;
 	return e;
 }
 
 static struct err *repair_directory(const struct store_config *config, struct disk *disk,
 				    const char *damage)
 {
-	bool found = false;
+	struct majority_probe probe;
+	bool is_rebuilt = false;
 
+	TRY(err_wrap(rebuild_install(disk, config->dir, damage, &is_rebuilt),
+		     "%s; cannot repair it", damage));
+	if (is_rebuilt)
+		return NULL;
 	log_error("the store is damaged, looking for a majority of the other members",
 		  LOG_STR("damage", damage));
-	TRY(err_wrap(find_majority(*config, &found), "%s; cannot repair it", damage));
-	if (!found)
+	TRY(err_wrap(store_probe_peers(*config, 0, &probe), "%s; cannot repair it", damage));
+	if (!probe.found)
 		return advise_on_damage(err_new(ERR_CORRUPT, "%s", damage));
 	TRY(err_wrap(damage_set_aside(disk, config->cluster, rand_secure_u64() | 1, damage),
 		     "%s; cannot repair it", damage));

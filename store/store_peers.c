@@ -20,7 +20,7 @@ static void on_up(void *data, const char *name, uint64_t raft_id, struct bytes p
 	struct store_peer *p = store_peer_by_name(s, name);
 	Tripod__Peer__Hello *hello;
 
-	if (s->failed || p == NULL)
+	if (s->failed || p == NULL || standing_refuses_id(s, p, raft_id))
 		return;
 	hello = tripod__peer__hello__unpack(NULL, packed.len, packed.data);
 	if (hello == NULL || raft_id == 0) {
@@ -45,8 +45,8 @@ static void on_up(void *data, const char *name, uint64_t raft_id, struct bytes p
 	peer_set_announce(s, p, hello->address);
 	peer_addresses_up(s, p, hello->address);
 	form_loop_up(s, p, hello);
-	if (hello->formed && !s->failed)
-		reports_tell_retired(s, p);
+	if (!s->failed)
+		reports_ask(s, p);
 	tripod__peer__hello__free_unpacked(hello, NULL);
 	if (raft_id == s->leader)
 		forward_again(s);
@@ -89,6 +89,8 @@ static void on_unknown(void *data, const char *name, struct bytes packed)
 
 static void dispatch_message(struct store *s, struct store_peer *p, const Tripod__Peer__Message *m)
 {
+	if (standing_contradicts(p) && m->body_case != TRIPOD__PEER__MESSAGE__BODY_REPORT)
+		return;
 	switch (m->body_case) {
 	case TRIPOD__PEER__MESSAGE__BODY_FORWARD:
 	case TRIPOD__PEER__MESSAGE__BODY_FORWARD_REFUSED:

@@ -416,10 +416,15 @@ static inline bool store_is_disputed(const struct store *s)
 	return s->checks.verdict == STATE_DISPUTED;
 }
 
+static inline bool store_doubts_log(const struct store *s)
+{
+	return s->checks.doubt != DOUBT_NONE;
+}
+
 /* Not even to a client that accepts an old state. */
 static inline bool store_hides_state(const struct store *s)
 {
-	return store_is_disputed(s) || s->checks.is_retired;
+	return store_is_disputed(s) || s->checks.standing != STANDING_MEMBER;
 }
 
 /* It would never learn the result of a request, or might answer wrongly. */
@@ -476,6 +481,7 @@ void form_loop_written(struct store *s, uint64_t index);
 /* A configuration was applied. */
 void form_loop_configuration(struct store *s, const struct conf *c);
 void form_loop_hello(struct store *s);
+bool form_loop_was_removed(struct store *s, const char *name); /* See STORE_REMOVED_PREFIX. */
 void membership_tick(struct store *s);
 /* Begins a transfer of leadership. False: no other master that votes is connected, or Raft refuses. */
 bool membership_hand_over(struct store *s);

@@ -20,6 +20,8 @@ static const char *own_role(enum store_role role)
 
 const char *store_member_role(const struct store_status *st, const struct store_member *m)
 {
+	if (m->id == st->member_id && st->has_diverged)
+		return "diverged";
 	if (m->witness && m->voter && m->reachable && m->id != st->leader_id)
 		return "witness";
 	if (m->id == st->member_id)

@@ -40,6 +40,7 @@ static const struct store_peer *reachable_peer(const struct store *s, uint64_t i
 {
 	for (size_t i = 0; i < s->peer_count; i++) {
 		if (s->peers[i].up && s->peers[i].raft_id == id &&
+		    !standing_contradicts(&s->peers[i]) &&
 		    s->peers[i].silent_ticks <= SILENT_TICKS_MAX)
 			return &s->peers[i];
 	}
@@ -101,10 +102,12 @@ static void fill_status(const struct store *s, struct store_status *st)
 		.role = role_of(s),
 		.ready = s->core != NULL && s->leader != 0 && !s->contact_lost && s->caught_up &&
 			 !s->stopping && !s->witness.removed && !store_hides_state(s),
-		.removed = s->witness.removed || s->checks.is_retired,
+		.removed = s->witness.removed || s->checks.standing == STANDING_RETIRED,
+		.has_diverged = s->checks.standing == STANDING_CONTESTED ||
+				s->checks.standing == STANDING_DIVERGED,
 		.caught_up = s->caught_up,
 		.is_disputed = is_disputed,
-		.doubts_log = s->checks.doubts_log,
+		.doubts_log = store_doubts_log(s),
 		.repairs = s->maintenance.repairs,
 		.fell_behind = s->space.fell_behind,
 		.term = s->meta.term,

@@ -126,6 +126,7 @@ tests_sim_sim_SOURCES = \
 	tests/sim/client.c \
 	tests/sim/elector.c \
 	tests/sim/damage.c \
+	tests/sim/disaster.c \
 	tests/sim/encryption.c \
 	tests/sim/fault.c \
 	tests/sim/job.c \

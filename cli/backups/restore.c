@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "agent/storage/disk/remove.h"
+#include "base/address.h"
+#include "base/log.h"
 #include "cli/backups/machine.h"
 #include "cli/backups/review.h"
 #include "daemon/config/config.h"
@@ -19,12 +21,16 @@
 #include "daemon/ownership.h"
 #include "store/encryption/vault.h"
 #include "store/database/backup.h"
+#include "store/repair/repair.h"
 #include "cli/grammar/call.h"
 #include "daemon/client/terminal.h"
 
+#define PEERS_MS 2500 /* Members that the configuration lacks connect within a second. */
+
 static void print_next_steps(const struct config *c)
 {
-	printf("%s is now a cluster with one member. Start it; then start the other masters with "
+	printf("%s is now a cluster with one member. Stop the other masters, and start this one; "
+	       "then start them with "
 	       "empty data directories:\n",
 	       c->name);
 	for (size_t i = 0; i < c->master_count; i++) {
@@ -35,6 +41,75 @@ static void print_next_steps(const struct config *c)
 	       "Move the old directories away, and delete them only when the cluster works: they "
 	       "may\n"
 	       "have later changes and the only copies of backups.\n");
+}
+
+static struct err *probe_peers(const struct config *c, struct majority_probe *ret)
+{
+	scoped_arena a = { 0 };
+	struct store_peer_config peers[CONFIG_MASTERS_MAX];
+	const struct store_config config = {
+		.name = c->name,
+		.cluster = c->cluster,
+		.dir = c->dir,
+		.peers = peers,
+		.peer_count = c->master_count,
+		.peer_listen = arena_address(&a, c->self->listen, c->peer_port),
+		.peer_ca_cert = arena_printf(&a, "%s/peer-ca.crt", c->pki),
+		.peer_ca_key = arena_printf(&a, "%s/peer-ca.key", c->pki),
+		.peer_ca_cross = arena_printf(&a, "%s/peer-ca-cross.crt", c->pki),
+	};
+
+	for (size_t i = 0; i < c->master_count; i++)
+		peers[i] = (struct store_peer_config){
+			c->masters[i].name, arena_address(&a, c->masters[i].address, c->peer_port)
+		};
+	log_level_min = max(log_level_min, LOG_WARN);
+	return store_probe_peers(config, PEERS_MS, ret);
+}
+
+/* What a recovery of a log with this end would lose, as a sentence; NULL: nothing that is known. */
+static const char *describe_loss(struct arena *a, const struct majority_probe *probe,
+				 struct log_end own)
+{
+	const struct probed_peer *newest = NULL;
+
+	if (probe->found)
+		return "The other members have a majority, and work. A recovery loses the writes "
+		       "that "
+		       "only they have: save those first with 'tripod backup save'.";
+	for (size_t i = 0; i < probe->peer_count; i++) {
+		if (!log_end_reaches(newest != NULL ? newest->log_end : own,
+				     probe->peers[i].log_end))
+			newest = &probe->peers[i];
+	}
+	if (newest == NULL)
+		return NULL;
+	return arena_printf(
+		a,
+		"%s has a newer log, up to entry %llu of term %llu. That of this master ends "
+		"at entry %llu of term %llu, so a recovery here loses writes: recover "
+		"there, unless that is a witness.",
+		newest->name, (unsigned long long)newest->log_end.index,
+		(unsigned long long)newest->log_end.term, (unsigned long long)own.index,
+		(unsigned long long)own.term);
+}
+
+static struct err *confirm_recovery(const void *config, uint64_t term, uint64_t index)
+{
+	struct majority_probe probe;
+	scoped_err struct err *e = probe_peers(config, &probe);
+	scoped_arena a = { 0 };
+	const char *loss;
+
+	if (e != NULL)
+		return terminal_confirm_or_warn(arena_printf(
+			&a, "Other members may have newer logs, and cannot be asked: %s.",
+			e->message));
+	loss = describe_loss(&a, &probe, (struct log_end){ term, index });
+	if (loss != NULL)
+		return terminal_confirm_or_warn(loss);
+	progress("no newer log was reported; other members reached: %zu", probe.peer_count);
+	return NULL;
 }
 
 /* source and snapshot NULL: from the directory itself. */
@@ -51,7 +126,9 @@ static struct err *create_cluster(const struct config *c, const struct source *s
 					      .name = c->name,
 					      .vault = &vault,
 					      .review = restore_review_run,
-					      .review_data = &review };
+					      .review_data = &review,
+					      .confirm = confirm_recovery,
+					      .confirm_data = c };
 	int64_t revision = 0;
 
 	if (source != NULL && source->catalog.count == 0)

@@ -260,12 +260,21 @@ struct err *backup_restore(const struct backup_member *m, const char *file, int6
 
 /* ---- recover: state and log of a stopped member ---- */
 
+/* What the log is applied to, in the order in which it is tried. */
+enum replay_base {
+	BASE_REBUILT, /* STORE_REBUILT_FILE, which exists only while it is the newest state. */
+	BASE_DATABASE,
+	BASE_EMPTY, /* Needs the log from its first entry on. */
+	BASE_COUNT,
+};
+
 struct replay_state {
+	enum replay_base base;
 	struct vault *vault;
 	struct loop *loop;
 	struct state *state;
 	struct wal *wal;
-	uint64_t applied;
+	struct log_end applied;
 };
 
 static void on_stopped(void *data)
@@ -369,7 +378,10 @@ static struct err *open_and_replay_log(struct replay_state *r, struct disk *disk
 			 "scheduled backup may be newer");
 	else if (!meta->clean && wal_end_is_doubtful(r->wal))
 		log_warn("the end of the log may be missing: a scheduled backup may be newer");
-	e = replay_log(r);
+	if (r->base == BASE_EMPTY && wal_end_is_doubtful(r->wal))
+		e = err_new(ERR_CORRUPT, "the log is incomplete");
+	else
+		e = replay_log(r);
 	wal_close(r->wal, &segment, &offset);
 	return e;
 }
@@ -381,7 +393,8 @@ static struct err *replay_with(struct replay_state *r, struct disk *disk,
 
 	TRY(open_copy(r, dir));
 	e = open_and_replay_log(r, disk, meta);
-	r->applied = state_meta(r->state)->applied_index;
+	r->applied = (struct log_end){ state_meta(r->state)->applied_term,
+				       state_meta(r->state)->applied_index };
 	state_stop(r->state, on_stopped, r);
 	loop_run(r->loop);
 	state_close(r->state);
@@ -410,39 +423,80 @@ static struct err *read_remaining_meta(struct disk *disk, const struct backup_me
 	return NULL;
 }
 
+/* Replaces the database in REPLAY. */
+static struct err *copy_base(struct disk *disk, const char *dir, enum replay_base base)
+{
+	static const char *const suffixes[] = { "", "-wal" };
+	const char *name = base == BASE_REBUILT ? STORE_REBUILT_FILE : "state.db";
+
+	for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++) {
+		scoped_free char *from = mem_printf("%s/%s%s", dir, name, suffixes[i]);
+		scoped_free char *copy = mem_printf(REPLAY "/state.db%s", suffixes[i]);
+		scoped_free char *to = mem_printf("%s/%s", dir, copy);
+
+		TRY(base == BASE_EMPTY ? disk->ops->unlink(disk, copy) : copy_file(from, to));
+	}
+	return NULL;
+}
+
+static struct err *replay_onto(enum replay_base base, struct disk *disk,
+			       const struct backup_member *m, const struct wal_meta *meta,
+			       struct log_end *ret_applied)
+{
+	scoped_free char *dir = mem_printf("%s/" REPLAY, m->dir);
+	struct replay_state r = { .base = base, .vault = m->vault };
+	struct err *e;
+
+	TRY(dir_make(dir, 0700));
+	TRY(copy_base(disk, m->dir, base));
+	r.loop = loop_new("replay");
+	urcu_memb_register_thread();
+	e = replay_with(&r, disk, meta, dir);
+	urcu_memb_unregister_thread();
+	loop_free(r.loop);
+	*ret_applied = r.applied;
+	if (e == NULL && r.applied.index == 0)
+		e = err_new(ERR_CORRUPT, "the database and the log are empty");
+	return e;
+}
+
 /* Creates replay/state.db: a copy of the state with all entries of the log applied. */
 static struct err *make_replayed_copy(struct disk *disk, const struct backup_member *m,
-				      uint64_t *ret_applied)
+				      struct log_end *ret_applied)
 {
-	static const char *const files[] = { "state.db", "state.db-wal" };
-	scoped_free char *dir = mem_printf("%s/" REPLAY, m->dir);
-	struct replay_state r = { .vault = m->vault };
 	struct wal_meta meta;
-	struct err *e;
+	struct err *e = NULL;
+	bool has_rebuilt;
 
 	TRY(read_remaining_meta(disk, m, &meta));
 	if (meta.formed == WAL_NEW)
 		return err_new(ERR_NOT_FOUND, "'%s' has never belonged to a cluster", m->dir);
-	TRY(dir_make(dir, 0700));
-	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-		scoped_free char *from = mem_printf("%s/%s", m->dir, files[i]);
-		scoped_free char *to = mem_printf("%s/%s", dir, files[i]);
+	TRY(disk_find_file(disk, STORE_REBUILT_FILE, false, &has_rebuilt));
+	for (enum replay_base base = has_rebuilt ? BASE_REBUILT : BASE_DATABASE; base < BASE_COUNT;
+	     base++) {
+		struct err *next = replay_onto(base, disk, m, &meta, ret_applied);
 
-		TRY(copy_file(from, to));
+		if (next == NULL || next->code != ERR_CORRUPT) {
+			err_free(e);
+			return next;
+		}
+		e = err_keep_first(e, next);
 	}
-	r.loop = loop_new("replay");
-	urcu_memb_register_thread();
-	e = replay_with(&r, disk, &meta, dir);
-	urcu_memb_unregister_thread();
-	loop_free(r.loop);
-	*ret_applied = r.applied;
-	if (e == NULL && r.applied == 0)
-		e = err_new(ERR_CORRUPT, "the database and the log are empty");
-	if (e != NULL && e->code == ERR_CORRUPT)
-		return err_wrap(e,
-				"'%s' is too damaged to recover; move it away and use 'tripod "
-				"backup restore'",
-				m->dir);
+	return err_wrap(
+		e, "'%s' is too damaged to recover; move it away and use 'tripod backup restore'",
+		m->dir);
+}
+
+/* The copy of a recovery that was declined must not keep its disk space. */
+static struct err *confirm_copy(struct disk *disk, const struct backup_member *m,
+				struct log_end applied)
+{
+	struct err *e = m->confirm != NULL
+				? m->confirm(m->confirm_data, applied.term, applied.index)
+				: NULL;
+
+	if (e != NULL)
+		err_free(copy_base(disk, m->dir, BASE_EMPTY));
 	return e;
 }
 
@@ -481,16 +535,17 @@ static struct err *recover_member(struct disk *disk, const struct backup_member 
 {
 	scoped_free char *path = mem_printf("%s/" REPLAY "/state.db", m->dir);
 	scoped_free char *aside = mem_printf("%s/" ASIDE, m->dir);
-	uint64_t id = rand_secure_u64() | 1, applied = 0;
+	uint64_t id = rand_secure_u64() | 1;
+	struct log_end applied = { 0 };
 
 	TRY(refuse_witness(m->dir));
 	if (access(aside, F_OK) != 0)
-		TRY(make_replayed_copy(disk, m, &applied));
+		TRY(make_replayed_copy(disk, m, &applied) ?: confirm_copy(disk, m, applied));
 	else if (!backup_is_unfinished(m->dir))
 		return err_new(ERR_CONFLICT,
 			       "'%s' is there from an earlier recovery: move it away first", aside);
 	TRY(begin_cluster(path, m, id, ret));
-	if (ret->applied_index < applied)
+	if (ret->applied_index < applied.index)
 		return err_new(ERR_NO_SPACE, "the disk has no space for a second state");
 	TRY(put_aside(disk, m->dir));
 	return install_state(disk, m, id, ret, REPLAY "/state.db");

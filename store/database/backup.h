@@ -22,6 +22,9 @@ struct backup_member {
 	/* If set, backup_restore calls it to change the new database before that is installed. */
 	struct err *(*review)(void *data, const char *database);
 	void *review_data;
+	/* If set, backup_recover calls it with the last entry of the log, before it changes anything. */
+	struct err *(*confirm)(const void *data, uint64_t term, uint64_t index);
+	const void *confirm_data;
 };
 
 /* Verifies the checksum and the database; CORRUPT if one is wrong. */

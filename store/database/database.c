@@ -363,10 +363,35 @@ static struct err *wal_mode(struct sql *s)
 	return is_wal ? NULL : err_new(ERR_IO, "the database cannot use a write-ahead log");
 }
 
+struct err *database_create_tables(struct sql *s)
+{
+	return sql_exec(s, schema);
+}
+
+/* A full disk must not keep a database from opening that has its tables. */
+static struct err *ensure_tables(struct sql *s)
+{
+	int64_t exists = 0;
+	struct err *e;
+
+	TRY(sql_read_number(s, "SELECT count(*) FROM sqlite_schema WHERE name = 'history_key'",
+			    &exists));
+	e = sql_begin_write(s) ?: database_create_tables(s);
+	e = database_rollback(s, e ?: sql_exec(s, "COMMIT"));
+	if (e == NULL || e->code != ERR_NO_SPACE || exists == 0)
+		return e;
+	err_free(e);
+	return NULL;
+}
+
 static struct err *set_pragmas(struct sql *s)
 {
-	/* Affects only a new database, and must be the first setting. */
-	TRY(sql_exec(s, "PRAGMA auto_vacuum = INCREMENTAL"));
+	int64_t auto_vacuum = 0;
+
+	/* Affects only a new database, and must be the first setting. To repeat it is a write. */
+	TRY(sql_read_number(s, "PRAGMA auto_vacuum", &auto_vacuum));
+	if (auto_vacuum == 0)
+		TRY(sql_exec(s, "PRAGMA auto_vacuum = INCREMENTAL"));
 	TRY(wal_mode(s));
 	TRY(sql_exec(s, "PRAGMA synchronous = NORMAL"));
 	TRY(sql_exec(s, "PRAGMA wal_autocheckpoint = 0"));
@@ -375,9 +400,7 @@ static struct err *set_pragmas(struct sql *s)
 	/* With ON, compaction would need as much space as it frees. WAL mode leaves no holes. */
 	TRY(sql_exec(s, "PRAGMA secure_delete = FAST"));
 	TRY(sql_exec(s, "PRAGMA temp_store = MEMORY"));
-	TRY(sql_begin_write(s));
-	TRY(sql_exec(s, schema));
-	return sql_exec(s, "COMMIT");
+	return ensure_tables(s);
 }
 
 /* A full disk must not keep a master from starting after an upgrade. The next start tries again. */

@@ -78,6 +78,7 @@ struct database_backlog *database_backlog_copy(const struct database *db,
 					       const struct leases *leases);
 /* Drops compacted rows that still wait, unless the timeline needs them. Returns their bytes. */
 int64_t database_sift(struct database *db);
+bool database_was_verified(const struct database *db); /* It had a hash when it was opened. */
 int64_t database_backlog(const struct database *db);
 uint64_t database_committed_id(const struct database *db); /* Rows below this id are committed. */
 uint64_t database_durable_index(const struct database *db);
@@ -190,6 +191,10 @@ struct err *database_check_file(const char *path) MUST_CHECK;
  * is intact shows when database_open compares it with its hash.
  */
 struct err *database_salvage(const char *path) MUST_CHECK;
+
+/* Creates such a file from memory, and syncs it. All old revisions count as compacted. Blocks. */
+struct err *database_rebuild(const char *path, const char *vfs, const struct machine *m,
+			     struct database_meta meta) MUST_CHECK;
 
 /* For such a file: fails unless the vault opens its encryption keys, if it has any. */
 struct err *database_keys_check(const char *path, struct vault *vault) MUST_CHECK;

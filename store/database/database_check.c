@@ -85,6 +85,7 @@ struct err *database_hash_check(struct sql *s, const struct machine *loaded)
 		return NULL;
 	TRY(read_hash(s, &stored));
 	TRY(hash_small_tables(s, &hash));
+	s->has_verified_hash = stored == hash;
 	/* Otherwise a new or migrated database would accept any rows until its first commit. */
 	if (stored == 0 && s->vfs->is_only_writer)
 		return write_hash(s, hash);

@@ -169,7 +169,8 @@ enum sql_id {
 struct sql {
 	sqlite3 *db;
 	struct checked_vfs *vfs;
-	struct vault *vault; /* Set by who reads values. */
+	struct vault *vault;    /* Set by who reads values. */
+	bool has_verified_hash; /* By database_hash_check. */
 	sqlite3_stmt *stmts[SQL_COUNT];
 };
 
@@ -265,6 +266,7 @@ struct err *sql_run_id(struct sql *s, enum sql_id id) MUST_CHECK;
 /* Borrowed until the statement is reset. */
 void sql_bind_bytes(sqlite3_stmt *stmt, int i, struct bytes b);
 struct bytes sql_column_bytes(sqlite3_stmt *stmt, int i);
+struct err *database_create_tables(struct sql *s) MUST_CHECK;
 struct err *database_meta_read(struct sql *s, struct database_meta *ret, uint64_t *ret_swept_id,
 			       int64_t *ret_swept_revision) MUST_CHECK;
 struct err *database_load(struct sql *s, struct machine *m, struct database_meta *ret,
@@ -305,6 +307,8 @@ void database_rewrite_next(struct database *db, enum rewrite_outcome outcome); /
 void database_batch_free(struct database_batch *b);
 /* Inside a transaction. */
 struct err *database_write_meta(struct sql *s, const struct database_meta *meta) MUST_CHECK;
+/* Ends a transaction with all of the batch but its encryption keys and timeline. */
+struct err *database_commit_batch(struct sql *s, const struct database_batch *b) MUST_CHECK;
 /* Under the lock. */
 struct err *database_write(struct database *db, struct database_batch *b, bool durable) MUST_CHECK;
 /* Under the lock. *ret_durable: everything committed is synced. A full disk is not an error

@@ -118,6 +118,16 @@ struct err *database_write_meta(struct sql *s, const struct database_meta *meta)
 	return database_hash_write(s, meta->hash);
 }
 
+struct err *database_commit_batch(struct sql *s, const struct database_batch *b)
+{
+	TRY(write_rows(s, b));
+	TRY(write_members(s, b));
+	if (b->idle_changed)
+		TRY(database_idle_write(s, b->idle));
+	TRY(database_write_meta(s, &b->meta));
+	return sql_run_id(s, SQL_COMMIT);
+}
+
 static struct err *write_all(struct database *db, const struct database_batch *b)
 {
 	struct sql *s = &db->sql;
@@ -127,12 +137,7 @@ static struct err *write_all(struct database *db, const struct database_batch *b
 		TRY(database_keys_write(s, &b->keys));
 	db->keys = b->keys;
 	TRY(database_timeline_write(db, b));
-	TRY(write_rows(s, b));
-	TRY(write_members(s, b));
-	if (b->idle_changed)
-		TRY(database_idle_write(s, b->idle));
-	TRY(database_write_meta(s, &b->meta));
-	return sql_run_id(s, SQL_COMMIT);
+	return database_commit_batch(s, b);
 }
 
 /* Gives e back, after undoing what the transaction did if it is still open. */
@@ -534,6 +539,11 @@ void database_drain(struct database *db, void (*drained)(void *data), void *data
 }
 
 /* ---- queries ---- */
+
+bool database_was_verified(const struct database *db)
+{
+	return db->sql.has_verified_hash;
+}
 
 int64_t database_backlog(const struct database *db)
 {

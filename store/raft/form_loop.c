@@ -41,6 +41,7 @@ void form_loop_hello(struct store *s)
 	h.term = s->meta.term;
 	h.address = (char *)peer_set_own_address(s);
 	h.sends_reports = true;
+	h.compares_history = true;
 	h.witness = s->config.witness;
 	if (h.formed && meta->conf != NULL) {
 		h.configuration.data = meta->conf->data;
@@ -290,7 +291,7 @@ static void on_form(struct store *s, struct store_peer *p, enum form_event_type 
 	handle_event(s, &ev);
 }
 
-static bool was_removed(struct store *s, const char *name)
+bool form_loop_was_removed(struct store *s, const char *name)
 {
 	scoped_free char *key = mem_printf(STORE_REMOVED_PREFIX "%s", name);
 	struct store_kv *kv = store_get_now(s, BYTES_STR(key), NULL);
@@ -307,7 +308,7 @@ static void on_join(struct store *s, struct store_peer *p, const Tripod__Peer__J
 	const struct conf_member *leader = conf_find(&s->applied_conf, s->leader);
 	const char *address = leader != NULL ? peer_set_address(s, leader) : NULL;
 
-	if (join->raft_id != p->raft_id || was_removed(s, p->name))
+	if (join->raft_id != p->raft_id || form_loop_was_removed(s, p->name))
 		return;
 	p->joining_ms = max(loop_now_ms(s->loop), 1);
 	r.code = store_leads(s) ? TRIPOD__PEER__JOIN_RESULT__CODE__LEADER_WORKS_ON_IT
@@ -420,7 +421,7 @@ static void get_membership_view(struct store *s, uint64_t now, struct membership
 
 		in->peers[i] = (struct membership_peer){
 			.name = p->name,
-			.up = p->up,
+			.up = p->up && !standing_contradicts(p),
 			.raft_id = p->raft_id,
 			.joining = p->joining_ms != 0 && now - p->joining_ms < JOIN_RECENT_MS,
 			.match = raft_core_match(s->core, p->raft_id),

@@ -123,6 +123,8 @@ bool raft_loop_handle(struct store *s, struct err *e, const struct raft_fx *fx)
 	if (fx->append_count > 0)
 		wal_append(s->wal, fx->append_index, fx->append, fx->append_count);
 	wal_commit(s->wal, raft_core_commit(s->core));
+	if (fx->role_changed && store_leads(s))
+		reports_announce_leader(s);
 	for (size_t i = 0; i < fx->message_count && !s->failed; i++)
 		raft_send(s, &fx->messages[i]);
 	raft_loop_turn(s);
@@ -316,7 +318,7 @@ static void raft_timer_fired(struct loop_timer *timer)
 		return;
 	s->raft.timer_due_ms = 0;
 	raft_core_now(s->core, now);
-	if (s->checks.doubts_log) /* A candidate votes for itself. */
+	if (store_doubts_log(s)) /* A candidate votes for itself. */
 		raft_core_defer_election(
 			s->core, now + rng_range(loop_rng(s->loop), 1, s->raft.election_ms));
 	if (raft_core_deadline(s->core) <= now) {
@@ -531,9 +533,16 @@ static uint32_t pick_trailing(struct store *s, uint64_t marker)
 	return (uint32_t)low;
 }
 
-static void move_marker(struct store *s, const struct raft_marker *m)
+static bool compact_core(struct store *s, const struct raft_marker *m, uint32_t trailing)
 {
 	struct raft_fx fx;
+
+	points_save(s);
+	return raft_loop_handle(s, raft_core_compact(s->core, m, trailing, &fx), &fx);
+}
+
+static void move_marker(struct store *s, const struct raft_marker *m)
+{
 	uint32_t trailing;
 
 	if (s->config.witness) {
@@ -546,7 +555,7 @@ static void move_marker(struct store *s, const struct raft_marker *m)
 	} else {
 		trailing = pick_trailing(s, m->index);
 	}
-	if (!raft_loop_handle(s, raft_core_compact(s->core, m, trailing, &fx), &fx))
+	if (!compact_core(s, m, trailing))
 		return;
 	wal_remove_prefix(s->wal, raft_core_first(s->core));
 	if (s->config.witness)
@@ -605,15 +614,13 @@ void raft_loop_compact(struct store *s)
 void raft_loop_compact_before(struct store *s, uint64_t first)
 {
 	struct raft_marker m;
-	struct raft_fx fx;
 
 	if (!find_marker(s, &m) || m.index < first) {
 		state_make_durable(s->state);
 		return;
 	}
 	first = max(first, raft_core_first(s->core));
-	if (raft_loop_handle(
-		    s, raft_core_compact(s->core, &m, (uint32_t)(m.index - first + 1), &fx), &fx))
+	if (compact_core(s, &m, (uint32_t)(m.index - first + 1)))
 		wal_remove_prefix(s->wal, raft_core_first(s->core));
 }
 
@@ -622,7 +629,6 @@ void raft_loop_drop_log(struct store *s)
 	const struct state_meta *meta = state_meta(s->state);
 	const struct raft_marker m = { s->applied, meta->applied_term, meta->conf_index,
 				       blob_bytes(meta->conf) };
-	struct raft_fx fx;
 
 	if (m.index != raft_core_last(s->core) || m.index != raft_core_last_stored(s->core) ||
 	    m.index <= raft_core_marker(s->core) || raft_snapshot_needed(s) < m.index ||
@@ -630,7 +636,7 @@ void raft_loop_drop_log(struct store *s)
 		return;
 	if (state_durable_index(s->state) < m.index)
 		state_make_durable(s->state);
-	else if (raft_loop_handle(s, raft_core_compact(s->core, &m, 0, &fx), &fx))
+	else if (compact_core(s, &m, 0))
 		wal_reset(s->wal, m.index);
 }
 
@@ -817,7 +823,7 @@ struct err *raft_loop_replay(struct store *s)
 		TRY(apply_some(s, find_replay_end(s), &conf));
 		blob_unref(conf.encoded);
 	}
-	s->has_replayed = s->meta.formed == WAL_FORMED && !s->checks.doubts_log &&
+	s->has_replayed = s->meta.formed == WAL_FORMED && !store_doubts_log(s) &&
 			  s->applied >= wal_committed(s->wal);
 	return NULL;
 }

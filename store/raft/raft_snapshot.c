@@ -139,7 +139,7 @@ static void on_made(struct state_snapshot *sn, struct err *made_error)
 		return;
 	finish_transfer(out, e);
 	if (e->code == ERR_CORRUPT)
-		store_fail(s, e);
+		rebuild_and_fail(s, e);
 	else
 		err_free(e);
 }
@@ -347,17 +347,19 @@ static struct err *receive_snapshot(struct store *s, const char *peer, struct by
 	h = tripod__peer__snapshot_header__unpack(NULL, packed.len, packed.data);
 	if (h == NULL)
 		return err_new(ERR_PROTOCOL, "malformed snapshot header");
-	e = accept_file(s, h, &path);
-	if (e != NULL) {
-		tripod__peer__snapshot_header__free_unpacked(h, NULL);
-		return e;
-	}
 	rpc.peer = p->raft_id;
 	rpc.term = h->term;
 	rpc.install.index = h->index;
 	rpc.install.index_term = h->index_term;
 	rpc.install.conf_index = h->configuration_index;
 	rpc.install.conf = BYTES(h->configuration.data, h->configuration.len);
+	e = standing_admit(s, p, &rpc)
+		    ? accept_file(s, h, &path)
+		    : err_new(ERR_UNAVAILABLE, "the logs are not known to match");
+	if (e != NULL) {
+		tripod__peer__snapshot_header__free_unpacked(h, NULL);
+		return e;
+	}
 	raft_core_now(s->core, loop_now_ms(s->loop));
 	if (raft_loop_handle(s, raft_core_receive(s->core, &rpc, &fx), &fx) && fx.install)
 		begin_install(s, p, &rpc, path);

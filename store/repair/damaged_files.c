@@ -15,10 +15,22 @@ static bool begins_with(const char *name, const char *prefix)
 
 static bool has_data(const char *name)
 {
-	return strcmp(name, "meta") == 0 || strcmp(name, STORE_DOUBT_FILE) == 0 ||
-	       strcmp(name, STORE_DISPUTE_FILE) == 0 || strcmp(name, "for-masters") == 0 ||
-	       strcmp(name, STORE_RETIRED_FILE) == 0 || begins_with(name, "wal-") ||
-	       begins_with(name, "state.db");
+	static const char *const names[] = { "meta",
+					     "for-masters",
+					     STORE_DOUBT_FILE,
+					     STORE_LOST_FILE,
+					     STORE_DISPUTE_FILE,
+					     STORE_RETIRED_FILE,
+					     STORE_CONTESTED_FILE,
+					     STORE_DIVERGED_FILE,
+					     STORE_TERMS_FILE,
+					     STORE_UNVERIFIED_FILE };
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	}
+	return begins_with(name, "wal-") || begins_with(name, "state.db");
 }
 
 bool store_owns_file(const char *name)
@@ -27,16 +39,21 @@ bool store_owns_file(const char *name)
 	       strcmp(name, STORE_DAMAGE_FILE) == 0;
 }
 
-struct err *damage_note(struct disk *disk, const char *reason)
+static struct err *write_reason(struct disk *disk, const char *name, const char *reason)
 {
 	scoped_free char *line = mem_printf("%s\n", reason);
 	struct disk_file *f;
 	struct err *e;
 
-	TRY(disk->ops->open(disk, STORE_DAMAGE_FILE, true, &f));
+	TRY(disk->ops->open(disk, name, true, &f));
 	e = f->ops->write(f, 0, line, strlen(line)) ?: f->ops->sync(f);
 	f->ops->close(f);
 	return e;
+}
+
+struct err *damage_note(struct disk *disk, const char *reason)
+{
+	return write_reason(disk, STORE_DAMAGE_FILE, reason);
 }
 
 struct err *damage_check_note(struct disk *disk)
@@ -104,6 +121,36 @@ static struct err *write_joining_meta(struct disk *disk, const char *cluster, ui
 	return e;
 }
 
+static struct err *begin_repair(struct disk *disk, struct arena *a, struct listing *ret_files,
+				const char **ret_prefix)
+{
+	TRY(list_files(disk, a, ret_files));
+	*ret_prefix = arena_printf(a, STORE_ASIDE_PREFIX "%lu.", ret_files->last_number + 1);
+	if (ret_files->repairs < STORE_REPAIRS_MAX)
+		return NULL;
+	return err_new(ERR_PRECONDITION,
+		       "this member was repaired %u times: replace its disk, or move the "
+		       "files '" STORE_ASIDE_PREFIX "*' away for another repair",
+		       ret_files->repairs);
+}
+
+struct err *damage_replace_database(struct disk *disk, const char *reason)
+{
+	scoped_arena a = { 0 };
+	struct listing files;
+	const char *prefix;
+
+	TRY(begin_repair(disk, &a, &files, &prefix));
+	TRY(write_reason(disk, arena_printf(&a, "%s" REASON_NAME, prefix), reason));
+	for (size_t i = 0; i < files.count; i++) {
+		const char *name = files.names[i];
+
+		if (begins_with(name, "state.db") && strcmp(name, STORE_REBUILT_FILE) != 0)
+			TRY(disk->ops->rename(disk, name, arena_printf(&a, "%s%s", prefix, name)));
+	}
+	return disk->ops->rename(disk, STORE_REBUILT_FILE, "state.db");
+}
+
 struct err *damage_set_aside(struct disk *disk, const char *cluster, uint64_t new_raft_id,
 			     const char *reason)
 {
@@ -111,13 +158,8 @@ struct err *damage_set_aside(struct disk *disk, const char *cluster, uint64_t ne
 	struct listing files;
 	const char *prefix;
 
-	TRY(list_files(disk, &a, &files));
-	if (files.repairs >= STORE_REPAIRS_MAX)
-		return err_new(ERR_PRECONDITION,
-			       "this member was repaired %u times: replace its disk, or move the "
-			       "files '" STORE_ASIDE_PREFIX "*' away for another repair",
-			       files.repairs);
-	prefix = arena_printf(&a, STORE_ASIDE_PREFIX "%lu.", files.last_number + 1);
+	ASSERT(new_raft_id != 0);
+	TRY(begin_repair(disk, &a, &files, &prefix));
 	TRY(damage_note(disk, reason));
 	for (size_t i = 0; i < files.count; i++) {
 		if (has_data(files.names[i]))

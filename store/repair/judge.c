@@ -24,6 +24,37 @@ bool judge_log_is_complete(struct log_end end, const struct peer_knowledge *peer
 	return reaches_all_voters;
 }
 
+bool judge_majority_has_reported(const struct peer_knowledge *peers, size_t count, bool is_voter)
+{
+	size_t voters = is_voter ? 1 : 0, reported = voters;
+
+	for (size_t i = 0; i < count; i++) {
+		voters += peers[i].is_voter;
+		reported += peers[i].is_voter && peers[i].log != LOG_UNREPORTED;
+	}
+	return reported > voters / 2;
+}
+
+bool judge_torn_log_is_complete(struct log_end end, const struct peer_knowledge *peers,
+				size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (peers[i].is_voter && peers[i].log != LOG_UNREPORTED &&
+		    !log_end_reaches(end, peers[i].log_end))
+			return false;
+	}
+	return true;
+}
+
+/* Both have applied the same log, so either state has every acknowledged write. */
+enum state_verdict judge_tie(enum state_origin own, enum state_origin other)
+{
+	ASSERT(own != ORIGIN_UNKNOWN);
+	if (other == ORIGIN_UNKNOWN || other == own)
+		return STATE_DISPUTED;
+	return own == ORIGIN_VERIFIED ? STATE_CONFIRMED : STATE_OUTVOTED;
+}
+
 enum state_verdict judge_state(const struct peer_knowledge *peers, size_t count, bool is_voter)
 {
 	size_t voters = is_voter ? 1 : 0, equal = 0, different = 0;
@@ -42,6 +73,7 @@ enum state_verdict judge_state(const struct peer_knowledge *peers, size_t count,
 	for (size_t i = 0; i < count; i++)
 		equal += peers[i].is_voter && peers[i].state == STATE_EQUAL &&
 			 (peers[i].is_awaited || peers[i].state_index >= different_from);
+	ASSERT(equal + different + is_voter <= voters);
 	if (different > voters / 2 && others_agree)
 		return STATE_OUTVOTED;
 	if (different > 0 && equal + is_voter <= voters / 2)

@@ -35,6 +35,15 @@ struct peer_knowledge {
 bool judge_log_is_complete(struct log_end end, const struct peer_knowledge *peers, size_t count,
 			   bool knows_voters);
 
+/* Whether this member and the voters that have reported their logs are a majority. */
+bool judge_majority_has_reported(const struct peer_knowledge *peers, size_t count, bool is_voter);
+/*
+ * As judge_log_is_complete, if the member's last write was torn. A torn write was never acknowledged.
+ * The accepted risk: the disk has lost an acknowledged write instead, and only absent voters have it.
+ */
+bool judge_torn_log_is_complete(struct log_end end, const struct peer_knowledge *peers,
+				size_t count);
+
 enum state_verdict {
 	STATE_UNCONFIRMED,
 	STATE_CONFIRMED, /* Another voter has it; if one differs, a majority has it. */
@@ -42,6 +51,10 @@ enum state_verdict {
 	STATE_OUTVOTED,  /* A majority has one other state. */
 };
 enum state_verdict judge_state(const struct peer_knowledge *peers, size_t count, bool is_voter);
+/* UNVERIFIED: its database had no hash, as after an edit, and no master has agreed with it since. */
+enum state_origin { ORIGIN_UNKNOWN, ORIGIN_VERIFIED, ORIGIN_UNVERIFIED };
+/* For two masters that differ, and whose third voter is a witness. */
+enum state_verdict judge_tie(enum state_origin own, enum state_origin other);
 /* The last index at or after which a majority was seen with this member's state; 0: none. */
 uint64_t judge_agreed_index(const struct peer_knowledge *peers, size_t count, bool is_voter,
 			    uint64_t own_index);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: asks every member that connects for a ReadIndex. A leader of any version answers one only
- * after a majority has confirmed its term, and the probe's Raft id is part of no majority.
+ * wiring: asks every member that connects for its report and for a ReadIndex. A leader of any version
+ * answers the latter only after a majority has confirmed its term, and the probe's Raft id is part
+ * of no majority.
  */
 #include "store/raft/peer_codec.h"
 #include "store/repair/repair.h"
@@ -9,19 +10,40 @@
 #define ASK_MS  200
 #define WAIT_MS 10000
 
+static void send_message(struct majority_probe *probe, const char *name,
+			 const Tripod__Peer__Message *m)
+{
+	struct transport_part part = { 0 };
+	scoped_buf packed = { 0 };
+
+	peer_pack(m, &packed);
+	part.bytes = buf_bytes(&packed);
+	probe->transport->ops->send(probe->transport, name, &part, 1, false);
+}
+
 static void ask_peer(struct majority_probe *probe, const char *name)
 {
 	Tripod__Peer__Message m = TRIPOD__PEER__MESSAGE__INIT;
 	Tripod__Peer__ReadIndex read = TRIPOD__PEER__READ_INDEX__INIT;
-	struct transport_part part = { 0 };
-	scoped_buf packed = { 0 };
+	Tripod__Peer__Report report = TRIPOD__PEER__REPORT__INIT;
 
+	report.wants_answer = true;
+	m.body_case = TRIPOD__PEER__MESSAGE__BODY_REPORT;
+	m.report = &report;
+	send_message(probe, name, &m);
 	read.sequence = probe->raft_id;
 	m.body_case = TRIPOD__PEER__MESSAGE__BODY_READ_INDEX;
 	m.read_index = &read;
-	peer_pack(&m, &packed);
-	part.bytes = buf_bytes(&packed);
-	probe->transport->ops->send(probe->transport, name, &part, 1, false);
+	send_message(probe, name, &m);
+}
+
+static struct probed_peer *find_peer(struct majority_probe *probe, const char *name)
+{
+	for (size_t i = 0; i < probe->peer_count; i++) {
+		if (strcmp(probe->peers[i].name, name) == 0)
+			return &probe->peers[i];
+	}
+	return NULL;
 }
 
 static void on_stopped(void *data)
@@ -40,7 +62,7 @@ static void on_timer(struct loop_timer *timer)
 		return;
 	}
 	for (size_t i = 0; i < probe->peer_count; i++)
-		ask_peer(probe, probe->peers[i]);
+		ask_peer(probe, probe->peers[i].name);
 	loop_timer_start(timer, ASK_MS);
 }
 
@@ -49,12 +71,9 @@ static void on_up(void *data, const char *name, uint64_t raft_id, struct bytes h
 	struct majority_probe *probe = data;
 
 	ask_peer(probe, name);
-	for (size_t i = 0; i < probe->peer_count; i++) {
-		if (strcmp(probe->peers[i], name) == 0)
-			return;
-	}
-	if (probe->peer_count < CONF_MEMBERS_MAX && conf_name_valid(name))
-		memcpy(probe->peers[probe->peer_count++], name, strlen(name) + 1);
+	if (find_peer(probe, name) == NULL && probe->peer_count < CONF_MEMBERS_MAX &&
+	    conf_name_valid(name))
+		memcpy(probe->peers[probe->peer_count++].name, name, strlen(name) + 1);
 }
 
 static void on_down(void *data, const char *name, bool refused)
@@ -65,9 +84,13 @@ static void on_message(void *data, const char *name, uint64_t raft_id, struct by
 {
 	Tripod__Peer__Message *m = tripod__peer__message__unpack(NULL, packed.len, packed.data);
 	struct majority_probe *probe = data;
+	struct probed_peer *peer = find_peer(probe, name);
 
 	if (m == NULL)
 		return;
+	if (peer != NULL && m->body_case == TRIPOD__PEER__MESSAGE__BODY_REPORT)
+		peer->log_end =
+			(struct log_end){ m->report->last_log_term, m->report->last_log_index };
 	probe->found |= m->body_case == TRIPOD__PEER__MESSAGE__BODY_READ_INDEX_RESULT &&
 			m->read_index_result->ok &&
 			m->read_index_result->sequence == probe->raft_id;
@@ -103,8 +126,9 @@ struct err *majority_probe_start(struct majority_probe *probe)
 {
 	static const struct transport_events events = { on_up, on_down, on_message, on_unknown };
 
+	ASSERT(probe->raft_id != 0 && !probe->found && probe->peer_count == 0);
 	probe->loop = probe->config->loop;
-	probe->until_ms = loop_now_ms(probe->loop) + WAIT_MS;
+	probe->until_ms = loop_now_ms(probe->loop) + (probe->wait_ms ?: WAIT_MS);
 	set_hello(probe);
 	TRY(probe->transport->ops->start(probe->transport, &events, probe));
 	loop_timer_init(&probe->timer, probe->loop, on_timer);

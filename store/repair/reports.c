@@ -2,15 +2,20 @@
 /*
  * wiring: once a second, members tell each other the end of their log and the hash of their state.
  * judge.c decides by these reports whether a member may vote, and whether its state is right.
+ * The first reports on a connection are those by which standing_loop.c admits the peer.
  */
+#include <stdio.h>
+
 #include "base/log.h"
 #include "store/repair/repair.h"
+#include "store/state_impl.h"
 #include "store/store_private.h"
 
 #define LOG_COMPONENT "store"
 
 #define REPORT_MS  1000
 #define AWAIT_MS   3000
+#define ABSENT_MS  10000 /* So long a majority waits for the others before a log counts as torn. */
 #define ASK_MS     50
 #define CONFIRM_MS 2000 /* The other masters may be too far behind for a comparison. */
 
@@ -44,6 +49,7 @@ static struct knowledge collect_knowledge(const struct store *s, const struct co
 	}
 	for (; unmet_voters > 0; unmet_voters--)
 		k.peers[k.count++].is_voter = true;
+	ASSERT(k.count <= ARRAY_SIZE(k.peers));
 	return k;
 }
 
@@ -52,20 +58,30 @@ void reports_peer_up(struct store_peer *p, uint64_t raft_id, const Tripod__Peer_
 	if (p->raft_id != raft_id)
 		p->checks = (struct peer_checks){ 0 };
 	p->checks.sends_reports = hello->sends_reports;
+	p->checks.has_history = false;
+	/* An earlier version does not say what its log has. */
+	p->checks.history =
+		(struct peer_history){ .match = hello->compares_history ? HISTORY_UNASKED
+									: HISTORY_UNPROVEN };
+	snprintf(p->checks.address, sizeof(p->checks.address), "%s", hello->address);
 }
 
 /* ---- a log whose end is in doubt ---- */
 
 static struct err *open_doubt(struct store *s)
 {
-	bool is_new_doubt = s->meta.formed != WAL_NEW && wal_end_is_doubtful(s->wal);
+	const bool is_new = s->meta.formed != WAL_NEW && wal_end_is_doubtful(s->wal);
+	bool is_lost = is_new && s->meta.formed == WAL_FORMED && wal_end_is_lost(s->wal), doubts;
 
 	s->checks.first_term = s->meta.term;
-	TRY(disk_find_file(s->disk, STORE_DOUBT_FILE, is_new_doubt, &s->checks.doubts_log));
-	if (s->checks.doubts_log)
-		log_warn("the end of the log may be missing, so this member votes only after it "
-			 "has heard from a leader or from all other members",
-			 LOG_STR("member", s->config.name));
+	TRY(disk_find_file(s->disk, STORE_LOST_FILE, is_lost, &is_lost));
+	TRY(disk_find_file(s->disk, STORE_DOUBT_FILE, is_new, &doubts));
+	if (!doubts) /* An earlier version removes only one of the files. */
+		return is_lost ? s->disk->ops->unlink(s->disk, STORE_LOST_FILE) : NULL;
+	s->checks.doubt = is_lost ? DOUBT_LOST : DOUBT_AWAITS_MAJORITY;
+	log_warn(
+		"the end of the log may be missing, so this member asks the others before it votes",
+		LOG_STR("member", s->config.name));
 	return NULL;
 }
 
@@ -74,26 +90,70 @@ static struct log_end end_at(const struct store *s, uint64_t index)
 	return (struct log_end){ raft_log_term(s, index), index };
 }
 
+/* A member that has reported and left cannot be elected, and may never return. */
+static struct knowledge collect_connected(const struct store *s, const struct conf *conf)
+{
+	struct knowledge k = collect_knowledge(s, conf);
+
+	for (size_t i = 0; i < s->peer_count; i++) {
+		if (!s->peers[i].up)
+			k.peers[i].log = LOG_UNREPORTED;
+	}
+	return k;
+}
+
 static bool is_complete(const struct store *s, struct log_end end)
 {
 	struct knowledge k;
 	struct conf conf;
 
+	ASSERT(store_doubts_log(s));
 	raft_core_conf(s->core, &conf);
 	k = collect_knowledge(s, &conf);
-	return judge_log_is_complete(end, k.peers, k.count, k.voters > 0);
+	if (judge_log_is_complete(end, k.peers, k.count, k.voters > 0))
+		return true;
+	k = collect_connected(s, &conf);
+	return s->checks.doubt == DOUBT_TAKEN_AS_TORN &&
+	       judge_majority_has_reported(k.peers, k.count, k.is_voter) &&
+	       judge_torn_log_is_complete(end, k.peers, k.count);
+}
+
+/* The wait counts only while it is the doubt that keeps the cluster from working. */
+static void await_absent_voters(struct store *s)
+{
+	struct store_checks *c = &s->checks;
+	struct knowledge k;
+	struct conf conf;
+
+	raft_core_conf(s->core, &conf);
+	k = collect_connected(s, &conf);
+	if (!s->contact_lost || !judge_majority_has_reported(k.peers, k.count, k.is_voter)) {
+		c->doubt = DOUBT_AWAITS_MAJORITY;
+	} else if (c->doubt == DOUBT_AWAITS_MAJORITY) {
+		c->doubt = DOUBT_AWAITS_ABSENT;
+		c->torn_from_ms = loop_now_ms(s->loop) + ABSENT_MS;
+	} else if (c->doubt == DOUBT_AWAITS_ABSENT && loop_now_ms(s->loop) >= c->torn_from_ms) {
+		c->doubt = DOUBT_TAKEN_AS_TORN;
+		log_warn("a member stays absent, so the last write of the log counts as torn",
+			 LOG_STR("member", s->config.name));
+	}
 }
 
 static void check_doubt(struct store *s)
 {
 	struct err *e;
 
-	if (!s->checks.doubts_log || !is_complete(s, end_at(s, raft_core_last_stored(s->core))))
+	if (!store_doubts_log(s))
 		return;
-	s->checks.doubts_log = false;
+	if (s->checks.doubt != DOUBT_LOST)
+		await_absent_voters(s);
+	if (!is_complete(s, end_at(s, raft_core_last_stored(s->core))))
+		return;
+	s->checks.doubt = DOUBT_NONE;
 	s->publication.dirty = true;
 	log_info("the log is complete", LOG_STR("member", s->config.name));
-	e = s->disk->ops->unlink(s->disk, STORE_DOUBT_FILE);
+	e = s->disk->ops->unlink(s->disk, STORE_LOST_FILE)
+		    ?: s->disk->ops->unlink(s->disk, STORE_DOUBT_FILE);
 	if (e != NULL)
 		store_fail(s, e);
 }
@@ -119,11 +179,13 @@ static void note_heartbeat(const struct store *s, struct store_peer *p, const st
 
 bool reports_admit(struct store *s, const struct raft_rpc *rpc)
 {
-	struct store_peer *p = s->checks.doubts_log ? store_peer_by_id(s, rpc->peer) : NULL;
+	struct store_peer *p = store_peer_by_id(s, rpc->peer);
 	struct log_end end;
 
-	if (p == NULL)
-		return !s->checks.doubts_log;
+	if (p == NULL || !standing_admit(s, p, rpc))
+		return false;
+	if (!store_doubts_log(s))
+		return true;
 	if (rpc->type == RAFT_RPC_APPEND)
 		note_heartbeat(s, p, rpc);
 	if (rpc->type != RAFT_RPC_VOTE)
@@ -132,51 +194,6 @@ bool reports_admit(struct store *s, const struct raft_rpc *rpc)
 	if (!p->checks.sends_reports)
 		note_log(s, p, end, 0);
 	return is_complete(s, end);
-}
-
-/* ---- a Raft id that is no longer a member ---- */
-
-static bool knows_as_retired(const struct store *s, const struct store_peer *p)
-{
-	struct conf conf;
-
-	if (!store_leads(s) || conf_find(&s->applied_conf, p->raft_id) != NULL)
-		return false;
-	raft_core_conf(s->core, &conf);
-	return conf_find(&conf, p->raft_id) == NULL;
-}
-
-/* The files stay as they are: after a restore of the others, they may have the newest data. */
-static void begin_retirement(struct store *s, const struct store_peer *leader, uint64_t term)
-{
-	/* A deposed leader does not know the members that have joined since. */
-	const bool is_deposed = term < s->meta.term && has_voter(&s->applied_conf, leader->raft_id);
-	scoped_err struct err *e = NULL;
-	bool exists;
-
-	if (s->checks.is_retired || is_deposed || s->leader != 0 || s->meta.formed != WAL_FORMED ||
-	    s->config.witness)
-		return;
-	s->checks.is_retired = true;
-	s->publication.dirty = s->publication.urgent = true;
-	status_end_watches(s);
-	log_error("this master was removed or replaced, and serves nothing: with an empty data "
-		  "directory it joins again",
-		  LOG_STR("member", s->config.name), LOG_HEX("raft_id", s->meta.raft_id));
-	e = disk_find_file(s->disk, STORE_RETIRED_FILE, true, &exists);
-	if (e != NULL)
-		log_warn("cannot record the removal for the next start", LOG_ERR(e));
-}
-
-/* A leader sends its log only to members. */
-static void check_retirement(struct store *s)
-{
-	if (!s->checks.is_retired || s->leader == 0)
-		return;
-	s->checks.is_retired = false;
-	s->publication.dirty = s->publication.urgent = true;
-	/* A file that stays only makes the next start wait for a leader. */
-	err_free(s->disk->ops->unlink(s->disk, STORE_RETIRED_FILE));
 }
 
 /* ---- hashes of the state ---- */
@@ -225,11 +242,8 @@ static void compare_hash(struct store *s, struct store_peer *p)
 		  LOG_STR("peer", p->name), LOG_UINT("index", index));
 }
 
-static void give_up_state(struct store *s)
+void reports_give_up_files(struct store *s, const char *reason)
 {
-	static const char reason[] = "the state of this master differs from that of the majority";
-
-	/* Its files may be intact, so the next start would find nothing. */
 	store_fail(s, damage_note(s->disk, reason) ?: err_new(ERR_CORRUPT, "%s", reason));
 }
 
@@ -283,6 +297,42 @@ static bool is_opponent_replaced(const struct store *s)
 	return false;
 }
 
+static struct err *open_origin(struct store *s)
+{
+	bool is_unverified = !s->config.witness && state_meta(s->state)->applied_index > 0 &&
+			     !database_was_verified(s->state->database);
+
+	TRY(disk_find_file(s->disk, STORE_UNVERIFIED_FILE, is_unverified, &is_unverified));
+	s->checks.origin = is_unverified ? ORIGIN_UNVERIFIED : ORIGIN_VERIFIED;
+	return NULL;
+}
+
+static void verify_origin(struct store *s)
+{
+	s->checks.origin = ORIGIN_VERIFIED;
+	/* If the file stays, the next start compares again. */
+	err_free(s->disk->ops->unlink(s->disk, STORE_UNVERIFIED_FILE));
+}
+
+/* With a witness, no third master will ever decide. */
+static enum state_verdict break_tie(const struct store *s)
+{
+	const struct conf *conf = &s->applied_conf;
+	const uint64_t opponent = find_opponent(s);
+	bool has_witness = false;
+
+	for (size_t i = 0; i < conf->count; i++)
+		has_witness |=
+			conf->members[i].role == CONF_VOTER && witness_is(s, conf->members[i].id);
+	if (!has_witness || conf_voters(conf) != 3 || !has_voter(conf, s->meta.raft_id))
+		return STATE_DISPUTED;
+	for (size_t i = 0; i < s->peer_count; i++) {
+		if (s->peers[i].raft_id == opponent)
+			return judge_tie(s->checks.origin, s->peers[i].checks.origin);
+	}
+	return STATE_DISPUTED;
+}
+
 struct err *reports_open(struct store *s)
 {
 	TRY(disk_find_file(s->disk, STORE_DISPUTE_FILE, false, &s->checks.inherits_dispute));
@@ -291,7 +341,8 @@ struct err *reports_open(struct store *s)
 		s->checks.verdict = STATE_DISPUTED;
 		log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
 	}
-	TRY(disk_find_file(s->disk, STORE_RETIRED_FILE, false, &s->checks.is_retired));
+	TRY(standing_open(s));
+	TRY(open_origin(s));
 	return open_doubt(s);
 }
 
@@ -325,6 +376,10 @@ static void check_state(struct store *s)
 		compare_hash(s, &s->peers[i]);
 	k = collect_knowledge(s, &s->applied_conf);
 	s->checks.verdict = judge_state(k.peers, k.count, k.is_voter);
+	if (s->checks.verdict == STATE_DISPUTED)
+		s->checks.verdict = break_tie(s);
+	if (s->checks.verdict == STATE_CONFIRMED && s->checks.origin == ORIGIN_UNVERIFIED)
+		verify_origin(s);
 	if (s->checks.verdict == STATE_UNCONFIRMED && s->checks.inherits_dispute &&
 	    !is_opponent_replaced(s))
 		s->checks.verdict = STATE_DISPUTED;
@@ -332,7 +387,8 @@ static void check_state(struct store *s)
 		return;
 	s->publication.dirty = s->publication.urgent = true;
 	if (s->checks.verdict == STATE_OUTVOTED)
-		give_up_state(s);
+		reports_give_up_files(s,
+				      "the state of this master differs from that of the majority");
 	else if (s->checks.verdict == STATE_DISPUTED)
 		begin_dispute(s);
 	else if (before == STATE_DISPUTED)
@@ -345,6 +401,7 @@ static void send_report(struct store *s, struct store_peer *p, bool wants_answer
 {
 	Tripod__Peer__Message m = TRIPOD__PEER__MESSAGE__INIT;
 	Tripod__Peer__Report report = TRIPOD__PEER__REPORT__INIT;
+	Tripod__Peer__History history = TRIPOD__PEER__HISTORY__INIT;
 	const struct log_end end = end_at(s, raft_core_last(s->core));
 	const struct knowledge k = collect_knowledge(s, &s->applied_conf);
 
@@ -355,15 +412,32 @@ static void send_report(struct store *s, struct store_peer *p, bool wants_answer
 	report.hash = hash_at(&s->checks, report.hash_index);
 	report.agreed_index = judge_agreed_index(k.peers, k.count, k.is_voter, report.hash_index);
 	report.wants_answer = wants_answer;
-	report.is_retired = knows_as_retired(s, p);
+	report.origin = (Tripod__Peer__Report__Origin)s->checks.origin;
+	standing_describe(s, p, &history);
+	report.history = &history;
 	m.body_case = TRIPOD__PEER__MESSAGE__BODY_REPORT;
 	m.report = &report;
 	raft_send_message(s, p, &m);
 }
 
+void reports_ask(struct store *s, struct store_peer *p)
+{
+	if (s->core != NULL && p->checks.sends_reports)
+		send_report(s, p, true);
+}
+
+void reports_announce_leader(struct store *s)
+{
+	for (size_t i = 0; i < s->peer_count; i++) {
+		if (s->peers[i].up && s->peers[i].checks.has_history)
+			send_report(s, &s->peers[i], false);
+	}
+}
+
 static bool compares_state(const struct store *s, const struct store_peer *p)
 {
-	return p->up && p->checks.sends_reports && !p->witness && !s->config.witness;
+	return p->up && p->checks.sends_reports && !p->witness && !s->config.witness &&
+	       !standing_contradicts(p);
 }
 
 static void send_reports(struct store *s, bool wants_answer)
@@ -372,53 +446,69 @@ static void send_reports(struct store *s, bool wants_answer)
 	for (size_t i = 0; i < s->peer_count; i++) {
 		struct store_peer *p = &s->peers[i];
 
-		if (compares_state(s, p) || (p->up && s->checks.doubts_log))
+		if (compares_state(s, p))
 			send_report(s, p, wants_answer);
+		else if (p->up && (store_doubts_log(s) || s->contact_lost ||
+				   p->checks.history.match == HISTORY_MISSING))
+			reports_ask(s, p);
 	}
+}
+
+static void check_all(struct store *s)
+{
+	standing_check(s);
+	if (!s->failed)
+		check_doubt(s);
+	if (!s->failed)
+		check_state(s);
 }
 
 void reports_tick(struct store *s)
 {
 	const struct store_checks *c = &s->checks;
-	const bool asks = c->doubts_log || (c->unconfirmed_from_ms != 0 && !s->caught_up);
+	const bool asks = store_doubts_log(s) || (c->unconfirmed_from_ms != 0 && !s->caught_up);
 
 	if (loop_now_ms(s->loop) - c->reported_ms >= (asks ? ASK_MS : REPORT_MS))
 		send_reports(s, asks);
 	if (asks)
 		raft_loop_turn(s);
-	check_retirement(s);
-	check_doubt(s);
-	if (!s->failed)
-		check_state(s);
+	for (size_t i = 0; i < s->peer_count; i++) {
+		if (s->peers[i].up && s->peers[i].checks.history.match == HISTORY_UNASKED)
+			reports_ask(s, &s->peers[i]);
+	}
+	check_all(s);
 }
 
-void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__Report *report)
+static void note_report(struct store *s, struct store_peer *p, const Tripod__Peer__Report *report)
 {
-	if (s->core == NULL)
-		return;
-	if (report->is_retired)
-		begin_retirement(s, p, report->leader_term);
-	if (report->wants_answer)
-		send_report(s, p, false);
 	/* A busy leader is always ahead, so its first report stands until this log has reached it. */
 	if (p->checks.known.log != LOG_OF_LEADER || report->leader_term == 0 ||
 	    report->last_log_term != p->checks.known.log_end.term)
 		note_log(s, p, (struct log_end){ report->last_log_term, report->last_log_index },
 			 report->leader_term);
 	p->checks.known.agreed_index = report->agreed_index;
-	if (p->checks.hash_index == 0 && report->hash != 0) {
+	p->checks.origin = (unsigned)report->origin <= ORIGIN_UNVERIFIED
+				   ? (enum state_origin)report->origin
+				   : ORIGIN_UNKNOWN;
+	/* A state that follows from another log is not wrong, and must not be outvoted. */
+	if (p->checks.hash_index == 0 && report->hash != 0 &&
+	    standing_admits(s->checks.standing, p->checks.history.match, false)) {
 		p->checks.hash_index = report->hash_index;
 		p->checks.hash = report->hash;
 	}
-	check_doubt(s);
-	if (!s->failed)
-		check_state(s);
 }
 
-void reports_tell_retired(struct store *s, struct store_peer *p)
+void reports_message(struct store *s, struct store_peer *p, const Tripod__Peer__Report *report)
 {
-	if (compares_state(s, p) && knows_as_retired(s, p))
+	if (s->core == NULL)
+		return;
+	if (report->history != NULL)
+		standing_receive(s, p, report->history);
+	if (report->wants_answer)
 		send_report(s, p, false);
+	if (!standing_contradicts(p))
+		note_report(s, p, report);
+	check_all(s);
 }
 
 bool reports_allow_snapshot(const struct store *s)

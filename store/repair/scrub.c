@@ -54,10 +54,13 @@ static void fail_store(struct store *s)
 static void on_slice_read(struct database_job *job)
 {
 	struct store *s = container_of(job, struct store, scrub.job);
+	struct err *e = s->scrub.error;
 
+	ASSERT(s->scrub.step == SCRUB_IN_SLICE);
 	s->scrub.step = SCRUB_BETWEEN_SLICES;
-	if (s->scrub.error != NULL)
-		fail_store(s);
+	s->scrub.error = NULL;
+	if (e != NULL)
+		rebuild_and_fail(s, e);
 }
 
 static void begin_pass(struct store *s, uint64_t now)
@@ -78,6 +81,7 @@ static void continue_pass(struct store *s, uint64_t now)
 	struct store_scrub *scrub = &s->scrub;
 	const bool log_is_read = scrub->entry > min(scrub->last_entry, wal_written(s->wal));
 
+	ASSERT(scrub->step == SCRUB_BETWEEN_SLICES && scrub->error == NULL);
 	if (!log_is_read)
 		scrub->entry = wal_scrub(s->wal, scrub->entry, SLICE_BYTES, scrub->from_device);
 	if (!scrub->database.is_complete) {

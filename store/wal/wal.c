@@ -85,6 +85,7 @@ static struct err *open_files(struct wal *w)
 	TRY(w->disk->ops->space(w->disk, &available, &total));
 	w->segment_bytes = pick_segment_bytes(w, total);
 	TRY(wal_scan(w));
+	w->was_cut = w->segment_count == 0 || w->limit < (w->config.segment_bytes ?: SEGMENT_MIN);
 	if (w->spare_count == 0 && w->segment_count == 0) {
 		struct wal_spare spare;
 
@@ -179,6 +180,11 @@ uint64_t wal_written(const struct wal *w)
 bool wal_end_is_doubtful(const struct wal *w)
 {
 	return !w->has_end && !w->config.clean;
+}
+
+bool wal_end_is_lost(const struct wal *w)
+{
+	return w->was_cut;
 }
 
 void wal_commit(struct wal *w, uint64_t index)

@@ -52,6 +52,8 @@ struct wal;
 struct err *wal_open(const struct wal_config *config, struct wal **ret) MUST_CHECK;
 /* After wal_open: the last write was torn, or acknowledged entries are missing; nothing tells which. */
 bool wal_end_is_doubtful(const struct wal *w);
+/* Such a log is missing, or its file is cut short. A torn write does neither. */
+bool wal_end_is_lost(const struct wal *w);
 /* The commit index is stored with the next write. After wal_open it is that of the last write, or 0. */
 void wal_commit(struct wal *w, uint64_t index);
 uint64_t wal_committed(const struct wal *w);

@@ -82,6 +82,7 @@ struct wal {
 	uint64_t released;
 	uint64_t written;
 	uint64_t committed;
+	bool was_cut; /* See wal_end_is_lost. */
 	bool has_end; /* The scan at start has found the END of the last write. */
 
 	/* Segments segment_base .. segment_base + segment_count - 1; the last one is written to. */

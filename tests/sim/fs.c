@@ -379,6 +379,26 @@ void sim_fs_wipe(struct sim_fs *fs)
 		detach_file(fs->files);
 }
 
+void sim_fs_copy(struct sim_fs *to, const char *to_dir, struct sim_fs *from)
+{
+	sim_fs_wipe(to);
+	sim_fs_restart(to);
+	for (const struct sim_file *f = from->files; f != NULL; f = f->next) {
+		scoped_free char *path = mem_printf("%s%s", to_dir, strrchr(f->path, '/'));
+		struct sim_file *copy = sim_file_open(to, path, true);
+
+		for (size_t i = 0; i < f->page_count; i++) {
+			if (f->pages[i] != NULL)
+				write_bytes(copy, i * PAGE, f->pages[i], PAGE);
+		}
+		pages_cover(copy, f->size);
+		copy->size = f->size;
+		copy->charged = f->charged;
+		to->used += (int64_t)f->charged;
+		sim_file_close(copy);
+	}
+}
+
 void sim_fs_crash(struct sim_fs *fs, enum sim_crash how)
 {
 	fs->dead = true;

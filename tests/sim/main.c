@@ -59,11 +59,12 @@ static bool print(uint64_t seed, const struct sim_result *r, bool verbose)
 		       verbose ? ": " : "", verbose ? r->summary : "");
 	else
 		printf("FAIL sim.%s%s%s-%" PRIu64 ": %s (repeat: tests/sim/sim --seed %" PRIu64
-		       " --seconds %u%s%s%s%s --bad-disks %u --trace)\n",
+		       " --seconds %u%s%s%s%s%s --bad-disks %u --trace)\n",
 		       encryption, idle, kind, seed, r->why, seed, options.seconds,
 		       options.membership ? " --membership" : "",
 		       options.witness ? " --witness" : "", options.idle ? " --idle" : "",
-		       options.encryption ? " --encryption" : "", options.bad_disks);
+		       options.encryption ? " --encryption" : "",
+		       options.disasters ? " --disasters" : "", options.bad_disks);
 	if (verbose)
 		printf("trace hash %016" PRIx64 "\n", r->trace_hash);
 	fflush(stdout);
@@ -178,7 +179,7 @@ static int usage(FILE *out, int status)
 		"Usage: tests/sim/sim [--seed N] [--seeds COUNT] [--seconds VIRTUAL] [--jobs "
 		"N] [--trace] [--verbose] [--no-fork]\n"
 		"                     [--quiet] [--membership] [--witness] [--idle] "
-		"[--encryption] [--bad-disks N]\n"
+		"[--encryption] [--bad-disks N] [--disasters]\n"
 		"                     [--sabotage "
 		"lose-synced|sync-lies|stale-reads|forget|never-extend|all-renew] [--self-test]\n"
 		"Runs the store's three members in a simulated world, once a seed. --quiet: "
@@ -186,7 +187,9 @@ static int usage(FILE *out, int status)
 		"shrinks again.\n--witness: one member is a distant witness.\n"
 		"--idle: most writes are renewals, which stay in memory.\n"
 		"--encryption: it is turned on and off, and its key changes.\n"
-		"--bad-disks: the files of so many members get damaged; not with --membership.\n");
+		"--bad-disks: the files of so many members get damaged; not with --membership.\n"
+		"--disasters: machines are lost, copied and rolled back; with neither of those "
+		"two.\n");
 	return status;
 }
 
@@ -225,6 +228,7 @@ int main(int argc, char **argv)
 		{ "idle", no_argument, NULL, 'r' },
 		{ "encryption", no_argument, NULL, 'e' },
 		{ "bad-disks", required_argument, NULL, 'd' },
+		{ "disasters", no_argument, NULL, 'D' },
 		{ "sabotage", required_argument, NULL, 'b' },
 		{ "self-test", no_argument, NULL, 'y' },
 		{ "help", no_argument, NULL, 'h' },
@@ -281,6 +285,9 @@ int main(int argc, char **argv)
 		case 'd':
 			options.bad_disks = (uint32_t)strtoul(optarg, NULL, 0);
 			break;
+		case 'D':
+			options.disasters = true;
+			break;
 		case 'b':
 			if (!set_sabotage(optarg))
 				return usage(stderr, 2);
@@ -293,7 +300,8 @@ int main(int argc, char **argv)
 			return usage(stderr, 2);
 		}
 	}
-	if (options.bad_disks > (options.membership ? 0 : SIM_MEMBERS))
+	if (options.bad_disks > (options.membership ? 0 : SIM_MEMBERS) ||
+	    (options.disasters && (options.membership || options.bad_disks > 0)))
 		return usage(stderr, 2);
 	if (argc == 1)
 		return self_test() | run_all(1, 10, jobs, false);

@@ -348,18 +348,6 @@ static bool has_committed_since_outage(const struct sim_membership *c)
 	return false;
 }
 
-/* After a torn write, a member may have to hear from those that are down before it votes. */
-static unsigned doubting_members(const struct sim *s)
-{
-	unsigned set = 0;
-
-	for (size_t i = 0; i < s->member_count; i++) {
-		if (sim_member_serves(&s->members[i]) && s->members[i].store->checks.doubts_log)
-			set |= 1u << i;
-	}
-	return set;
-}
-
 static void on_poll(void *data)
 {
 	struct sim_membership *c = data;
@@ -381,8 +369,7 @@ static void on_poll(void *data)
 		break;
 	case OUTAGE:
 		/* A leader may begin a change before it notices that members are down. */
-		if (has_committed_since_outage(c) ||
-		    !is_majority_of_all(c, c->running & ~doubting_members(s)))
+		if (has_committed_since_outage(c) || !is_majority_of_all(c, c->running))
 			end_outage(c);
 		else if (sim_ms(s) >= c->until_ms)
 			sim_fail(s,

@@ -110,11 +110,11 @@ static void run_step(struct sim *s)
 		sim_fail(s, "nothing is left to run");
 		return;
 	}
-	for (size_t i = 0; i < s->member_count; i++)
+	for (size_t i = 0; i < s->member_count && !s->has_forked; i++)
 		sim_member_look(&s->members[i]);
 	if (s->membership != NULL)
 		sim_membership_look(s->membership);
-	if (s->witness != NULL)
+	if (s->witness != NULL && !s->has_forked)
 		sim_witness_look(s);
 	if (++s->counts.fired > STEPS_MAX)
 		sim_fail(s, "more than %" PRIu64 " steps", STEPS_MAX);
@@ -240,6 +240,8 @@ static void run_phases(struct sim *s)
 	sim_faults_heal(s->faults);
 	sim_trace(s, "healed");
 	sim_run_until(s, sim_ms(s) + AFTERLOAD_MS);
+	if (o->disasters)
+		sim_disasters_run(s);
 	if (o->idle && o->bad_disks == 0) /* A repair may still come, and writes. */
 		sim_idle_check_silence(s);
 	s->stopping = true;
@@ -252,6 +254,8 @@ static void run_phases(struct sim *s)
 	sim_leases_check(s->leases);
 	if (o->encryption && o->bad_disks == 0 && !sim_failed(s))
 		sim_encryption_check(s);
+	if (o->disasters && !sim_failed(s))
+		sim_disasters_fork(s);
 }
 
 static void sim_setup(struct sim *s)

@@ -31,6 +31,7 @@ struct sim_options {
 	bool witness;       /* One of the members is a distant witness. */
 	bool idle;          /* Clients pause, so that only the renewals of electors remain. */
 	bool encryption;    /* It is turned on and off, and its key changes. */
+	bool disasters;     /* They follow the random faults. */
 	uint32_t bad_disks; /* So many members get damaged files. */
 	enum sim_sabotage sabotage;
 	bool stale_reads;         /* Sabotage: serializable reads are recorded as linearizable. */
@@ -127,6 +128,11 @@ void sim_faults_heal(struct sim_faults *f);
 struct sim_damage *sim_damage_begin(struct sim *s); /* For free(), after sim_damage_end. */
 void sim_damage_end(struct sim_damage *d);
 
+/* ---- lost, copied and rolled-back machines (disaster.c); both run steps ---- */
+
+void sim_disasters_run(struct sim *s);  /* Those that must lose no write. */
+void sim_disasters_fork(struct sim *s); /* Loses writes, so it follows all other checks. */
+
 /* ---- changes of membership (membership.c) ---- */
 
 struct sim_membership;
@@ -186,7 +192,8 @@ struct sim {
 	uint64_t tick;
 	uint64_t trace_hash;
 	uint64_t next_value;
-	bool stopping; /* No new requests are sent. */
+	bool stopping;   /* No new requests are sent. */
+	bool has_forked; /* Members have two histories, to which no invariant of Raft applies. */
 	bool only_renewals;
 	bool compacts;
 	bool small; /* Short logs and small windows, which cause snapshots and slow watchers. */

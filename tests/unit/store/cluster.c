@@ -474,7 +474,8 @@ void cluster_init(struct cluster *c, size_t count)
 		n->number = i;
 		snprintf(n->name, sizeof(n->name), "m%zu", i + 1);
 		snprintf(n->dir, sizeof(n->dir), "%s/m%zu", test_dir(), i + 1);
-		c->peers[i] = (struct store_peer_config){ .name = n->name, .address = "" };
+		c->peers[i] =
+			(struct store_peer_config){ .name = n->name, .address = "10.0.0.1:2379" };
 		CHECK_OK(dir_make(n->dir, 0700));
 	}
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Members with a damaged log, a damaged vote or a wrong state. */
 #include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -187,13 +188,43 @@ TEST(repair, a_member_without_the_end_of_its_log_elects_nobody_who_is_behind)
 	cluster_close(&c, damaged); /* An orderly stop does not end the doubt. */
 	cluster_start(&c, damaged);
 	cluster_start(&c, behind);
-	cluster_run(&c, 10000);
+	cluster_run(&c, 9000);
 	CHECK(status_of(behind).leader_id == 0 && status_of(damaged).doubts_log);
 	CHECK(store_is_unreliable(c.nodes[damaged].store));
 	cluster_start(&c, intact);
 	cluster_run(&c, 3000);
 	check_value(damaged, "a", "acknowledged");
 	CHECK(!status_of(damaged).doubts_log && !store_is_unreliable(c.nodes[damaged].store));
+	cluster_end(&c);
+}
+
+TEST(repair, without_the_third_member_a_torn_log_votes_and_a_cut_one_does_not)
+{
+	const size_t intact = start_cluster(3), torn = (intact + 1) % 3;
+	scoped_free char *log = mem_printf("%s/" SEGMENT, c.nodes[torn].dir);
+
+	CHECK_INT(cluster_put(&c, intact, "a", "torn-write"), ERR_OK);
+	cluster_run(&c, 100);
+	cluster_kill(&c, torn);
+	damage_log_at(torn, "torn-write", 4096);
+	CHECK_INT(cluster_put(&c, intact, "a", "later"), ERR_OK);
+	cluster_kill(&c, (intact + 2) % 3);
+	cluster_kill(&c, intact);
+	cluster_start(&c, torn);
+	cluster_run(&c, 30000); /* The wait begins with a majority. */
+	cluster_start(&c, intact);
+	cluster_run(&c, 9000);
+	CHECK(status_of(torn).doubts_log);
+	cluster_run(&c, 5000);
+	check_value(torn, "a", "later");
+
+	cluster_kill(&c, intact);
+	cluster_kill(&c, torn);
+	CHECK_INT(truncate(log, 400), 0);
+	cluster_start(&c, intact);
+	cluster_start(&c, torn);
+	cluster_run(&c, 14000);
+	CHECK(status_of(torn).doubts_log && status_of(intact).leader_id == 0);
 	cluster_end(&c);
 }
 
@@ -239,10 +270,10 @@ TEST(repair, a_leader_of_an_earlier_term_ends_no_doubt)
 
 	report.leader_term = s->checks.first_term - 1;
 	reports_message(s, p, &report);
-	CHECK(s->checks.doubts_log && !reports_admit(s, &transfer));
+	CHECK(store_doubts_log(s) && !reports_admit(s, &transfer));
 	report.leader_term++;
 	reports_message(s, p, &report);
-	CHECK(!s->checks.doubts_log && reports_admit(s, &transfer));
+	CHECK(!store_doubts_log(s) && reports_admit(s, &transfer));
 	cluster_end(&c);
 }
 
@@ -260,7 +291,7 @@ TEST(repair, a_heartbeat_of_an_earlier_version_ends_the_doubt_once_its_entries_a
 	p->checks.sends_reports = false;
 	raft_loop_receive(s, &rpc, true);
 	reports_tick(s);
-	CHECK(s->checks.doubts_log);
+	CHECK(store_doubts_log(s));
 
 	entry.term = term;
 	rpc.append.entries = &entry;
@@ -270,9 +301,9 @@ TEST(repair, a_heartbeat_of_an_earlier_version_ends_the_doubt_once_its_entries_a
 	rpc.append.count = 0;
 	raft_loop_receive(s, &rpc, true);
 	reports_tick(s);
-	CHECK(s->checks.doubts_log);
+	CHECK(store_doubts_log(s));
 	cluster_run(&c, 200);
-	CHECK(!s->checks.doubts_log);
+	CHECK(!store_doubts_log(s));
 	cluster_end(&c);
 }
 
@@ -395,9 +426,10 @@ static void check_refuses_local_read(size_t member)
 	CHECK(read.done == NULL);
 }
 
-TEST(repair, a_master_with_a_retired_id_serves_nothing_even_after_a_restart)
+/* Returns a stopped member whose files are from before its replacement. */
+static size_t retire_member(size_t leader)
 {
-	const size_t leader = start_cluster(3), old = (leader + 1) % 3;
+	const size_t old = (leader + 1) % 3;
 	scoped_free char *saved = mem_printf("%s.saved", c.nodes[old].dir);
 
 	CHECK_INT(cluster_put(&c, leader, "a", "1"), ERR_OK);
@@ -408,10 +440,33 @@ TEST(repair, a_master_with_a_retired_id_serves_nothing_even_after_a_restart)
 	CHECK(cluster_ready(&c, old) && !status_of(old).removed);
 	cluster_close(&c, old);
 	CHECK(renameat2(AT_FDCWD, saved, AT_FDCWD, c.nodes[old].dir, RENAME_EXCHANGE) == 0);
+	return old;
+}
+
+TEST(repair, a_master_that_was_replaced_joins_again)
+{
+	const size_t old = retire_member(start_cluster(3));
+
+	cluster_start(&c, old);
+	check_ends(old, 2000);
+	set_aside(old);
+	cluster_start(&c, old);
+	cluster_run(&c, 10000);
+	check_value(old, "a", "1");
+	cluster_end(&c);
+}
+
+TEST(repair, a_master_that_was_removed_serves_nothing_even_after_a_restart)
+{
+	const size_t leader = start_cluster(3), old = retire_member(leader);
+	scoped_free char *key = mem_printf(STORE_REMOVED_PREFIX "%s", c.nodes[old].name);
+
+	CHECK_INT(cluster_put(&c, leader, key, "1"), ERR_OK);
 	for (int start = 0; start < 2; start++) {
 		cluster_start(&c, old);
 		cluster_run(&c, 100);
 		CHECK(status_of(old).removed && store_is_unreliable(c.nodes[old].store));
+		cluster_run(&c, 5000);
 		check_refuses_local_read(old);
 		cluster_kill(&c, old);
 		cluster_cut(&c, old, true);
@@ -430,6 +485,148 @@ TEST(repair, a_member_that_was_taken_for_retired_serves_again_with_a_leader)
 	CHECK(status_of(member).removed);
 	cluster_run(&c, 3000);
 	CHECK(cluster_ready(&c, member) && access(path, F_OK) != 0);
+	cluster_end(&c);
+}
+
+TEST(repair, a_leader_of_an_earlier_version_cannot_replace_a_committed_entry)
+{
+	const size_t leader = start_cluster(3), intact = (leader + 1) % 3;
+	struct store *s = c.nodes[intact].store;
+	struct raft_rpc rpc = { RAFT_RPC_APPEND, status_of(leader).member_id, s->meta.term + 1,
+				.append = { s->applied, s->meta.term + 1 } };
+
+	raft_loop_receive(s, &rpc, true);
+	cluster_run(&c, 2000);
+	CHECK(status_of(intact).has_diverged && c.nodes[intact].failed == NULL);
+	check_refuses_local_read(intact);
+	cluster_end(&c);
+}
+
+static void copy_directory(const char *from, const char *to)
+{
+	scoped_arena a = { 0 };
+	glob_t found;
+
+	CHECK_INT(mkdir(to, 0700), 0);
+	CHECK(glob(arena_printf(&a, "%s/*", from), 0, NULL, &found) == 0);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		scoped_buf content = { 0 };
+
+		CHECK_OK(file_read(found.gl_pathv[i], 1 << 25, &content));
+		CHECK_OK(file_write(arena_printf(&a, "%s%s", to, strrchr(found.gl_pathv[i], '/')),
+				    buf_bytes(&content), 0600));
+	}
+	globfree(&found);
+}
+
+TEST(repair, members_that_were_rolled_back_elect_the_one_that_was_not)
+{
+	const size_t intact = start_cluster(3);
+	scoped_arena a = { 0 };
+
+	for (size_t i = 1; i < 3; i++) {
+		const char *dir = c.nodes[(intact + i) % 3].dir;
+
+		copy_directory(dir, arena_printf(&a, "%s.old", dir));
+	}
+	for (int i = 0; i < 3; i++)
+		CHECK_INT(cluster_put(&c, intact, "a", "acknowledged"), ERR_OK);
+	for (size_t i = 0; i < 3; i++)
+		cluster_kill(&c, i);
+	for (size_t i = 1; i < 3; i++) {
+		const char *dir = c.nodes[(intact + i) % 3].dir;
+
+		CHECK(renameat2(AT_FDCWD, arena_printf(&a, "%s.old", dir), AT_FDCWD, dir,
+				RENAME_EXCHANGE) == 0);
+	}
+	cluster_start_all(&c);
+	raft_core_defer_election(c.nodes[intact].store->core, world_now_ms(c.world) + 3000);
+	CHECK_INT(cluster_leader(&c, 10000), intact);
+	check_value((intact + 1) % 3, "a", "acknowledged");
+	cluster_end(&c);
+}
+
+static bool install_rebuilt(size_t member)
+{
+	struct disk *disk;
+	bool is_installed;
+
+	CHECK_ERR(cluster_try_start(&c, member), ERR_CORRUPT);
+	CHECK_OK(disk_posix_open(c.nodes[member].dir, &disk));
+	CHECK_OK(rebuild_install(disk, c.nodes[member].dir, "test", &is_installed));
+	disk->ops->free(disk);
+	return is_installed;
+}
+
+/* Afterwards only the memory has the key "a". */
+static void destroy_database(size_t member)
+{
+	struct store *s;
+
+	CHECK_INT(cluster_put(&c, member, "a", "1"), ERR_OK);
+	cluster_close(&c, member);
+	cluster_start(&c, member);
+	cluster_leader(&c, 5000);
+	CHECK_INT(cluster_put(&c, member, "b", "1"), ERR_OK);
+	s = c.nodes[member].store;
+	store_deferral_set(s, 600000);
+	for (int i = 0; i < 3; i++) {
+		raft_loop_drop_log(s);
+		cluster_run(&c, 300);
+	}
+	CHECK(wal_first(s->wal) > 1);
+	CHECK_INT(cluster_put(&c, member, "b", "2"), ERR_OK);
+	write_zeros(c.nodes[member].dir, "state.db", 4096, 32768);
+}
+
+TEST(repair, an_only_master_rewrites_its_database_from_memory)
+{
+	struct machine *m;
+	uint64_t hash;
+
+	destroy_database(start_cluster(1));
+	m = &c.nodes[0].store->state->machine;
+	m->compact_revision = m->revision;
+	hash = machine_hash(m);
+	check_ends(0, 30000);
+	CHECK(install_rebuilt(0));
+	cluster_start(&c, 0);
+	CHECK(state_hash(c.nodes[0].store->state) == hash && status_of(0).repairs == 1);
+	CHECK(database_was_verified(c.nodes[0].store->state->database));
+	check_value(cluster_leader(&c, 5000), "a", "1");
+	check_value(0, "b", "2");
+	cluster_end(&c);
+}
+
+TEST(repair, the_last_master_saves_its_memory_for_a_recovery)
+{
+	int64_t revision;
+
+	start_cluster(3);
+	destroy_database(0);
+	cluster_kill(&c, 1);
+	cluster_kill(&c, 2);
+	check_ends(0, 30000);
+	CHECK(!install_rebuilt(0));
+	cluster_end(&c);
+	CHECK_OK(
+		backup_recover(&(struct backup_member){ c.nodes[0].dir, "test", "m1" }, &revision));
+	check_value(start_cluster(1), "a", "1");
+	check_value(0, "b", "2");
+	cluster_end(&c);
+}
+
+TEST(repair, a_recovery_does_without_the_database_if_the_log_is_whole)
+{
+	int64_t revision;
+
+	CHECK_INT(cluster_put(&c, start_cluster(1), "a", "1"), ERR_OK);
+	cluster_close(&c, 0);
+	cluster_end(&c);
+	write_zeros(c.nodes[0].dir, "state.db", 4096, 32768);
+	CHECK_OK(
+		backup_recover(&(struct backup_member){ c.nodes[0].dir, "test", "m1" }, &revision));
+	check_value(start_cluster(1), "a", "1");
 	cluster_end(&c);
 }
 
