@@ -173,6 +173,7 @@ tests_unit_daemon_check_daemon_SOURCES = \
 	tests/unit/daemon/health_sizes.c \
 	tests/unit/daemon/health_causes.c \
 	tests/unit/daemon/health_crashes.c \
+	tests/unit/daemon/health_masters.c \
 	tests/unit/daemon/health_hosts.c \
 	tests/unit/daemon/health_mistakes.c \
 	tests/unit/daemon/health_objects.c \

@@ -363,6 +363,9 @@ static struct err *check_asked(const struct master_status *m, const struct membe
 		return err_new(ERR_UNAVAILABLE,
 			       "%s was removed from the cluster, but runs: see 'tripod doctor'",
 			       m->name);
+	if (strcmp(r->role, "diverged") == 0)
+		return err_new(ERR_UNAVAILABLE, "%s has another history: see 'tripod doctor'",
+			       m->name);
 	if (!m->answer->ready)
 		return err_new(ERR_UNAVAILABLE, "%s is not ready", m->name);
 	if (m->answer->n_alarm > 0)

@@ -348,11 +348,6 @@ static const struct cause daemon_causes[] = {
 	{ "no space left|disk quota exceeded", "its disk is full", "free some space there" },
 	{ "read-only file system|input/output error", "its disk has failed or is read-only",
 	  "look for disk errors in dmesg, then repair and mount it again" },
-	/* libraft's text for RAFT_SHUTDOWN. */
-	{ "raft*server is shutting down",
-	  "its log contradicts that of the leader, as after a rollback of masters",
-	  "stop all masters and keep their data, since each side may have writes that the other "
-	  "lacks; then run 'tripod cluster recover' on the one to continue with" },
 	{ "damaged|corrupt|malformed|not a database", "its data is damaged",
 	  "check its disk; for a master without others, see 'tripod backup restore'" },
 	{ "permission denied|operation not permitted", "it lacks a permission",

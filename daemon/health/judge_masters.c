@@ -47,6 +47,12 @@ static bool is_down(const struct value *member)
 	return has_role(member, "down");
 }
 
+/* It runs, but neither votes nor serves. */
+static bool is_excluded(const struct value *member)
+{
+	return has_role(member, "removed") || has_role(member, "diverged");
+}
+
 static bool has_no_data(const struct value *member)
 {
 	return (has_role(member, "joining") || has_role(member, "unformed")) &&
@@ -109,11 +115,12 @@ static void report_awaited(struct judge *j, const struct value *m)
 static void judge_no_leader(struct judge *j, const struct value *members)
 {
 	const size_t all = value_count(members);
-	size_t up = 0, empty = 0, doubting = 0;
+	size_t up = 0, empty = 0, doubting = 0, excluded = 0;
 
 	VALUE_FOR(m, members) {
 		up += !is_down(m);
 		empty += has_no_data(m);
+		excluded += is_excluded(m);
 		doubting += !has_no_data(m) && value_true(value_get(m, "doubtsLog"));
 	}
 	VALUE_FOR(m, members) {
@@ -130,6 +137,8 @@ static void judge_no_leader(struct judge *j, const struct value *members)
 			      "stop it, mount the disk that has its data, and start it again; if "
 			      "that is lost, see 'tripod backup restore'. A new cluster needs all "
 			      "its masters once");
+		else if (excluded > 0 && (up - empty - excluded) * 2 <= all)
+			report_awaited(j, m);
 		else if (empty == 0 && all > 1 && are_all_connected(members))
 			JUDGE(j, NoMajority, ERROR, name,
 			      "the masters are connected, but have no leader, so nothing can be "
@@ -224,14 +233,10 @@ static bool judge_contact(struct judge *j, const struct value *members, const st
 	const char *name = judge_text(j, m, "name");
 	const char *subject = value_true(value_get(m, "witness")) ? "witness" : "master";
 
+	if (is_excluded(m))
+		return false;
 	if (is_down(m))
 		report_absence(j, members, m, subject);
-	else if (has_role(m, "removed"))
-		JUDGE(j, MemberRemoved, ERROR, name,
-		      "was removed from the cluster or replaced, but runs with its old data",
-		      "to let it join again, stop it, move its data directory away, and start it; "
-		      "after 'tripod machines remove', switch it off, or run 'tripod reset' there",
-		      .subject = subject);
 	else if (!value_true(value_get(m, "isolated")))
 		return true;
 	else if (judge_is_blamed(j, "full disk", name))
@@ -267,7 +272,8 @@ static void judge_links(struct judge *j, const struct value *members, const stru
 		const char *const pair[] = { name, value_cstr(j->a, unseen) };
 		const struct value *other = judge_find_named(members, pair[1]);
 
-		if (is_down(other) || value_true(value_get(other, "isolated")))
+		if (is_down(other) || is_excluded(other) ||
+		    value_true(value_get(other, "isolated")))
 			continue;
 		for (size_t i = 0; i < ARRAY_SIZE(pair); i++)
 			JUDGE(j, MastersUnconnected, WARNING, pair[i],
@@ -341,7 +347,7 @@ static void judge_crashes(struct judge *j, const char *name, const struct value 
 	if (value_get(m, "safeMode") != NULL)
 		JUDGE(j, SafeMode, ERROR, name,
 		      "kept crashing, and runs in safe mode without controllers and scheduler",
-		      "delete the object that is named, or undo the last changes ('tripod "
+		      "change the object that is named, or undo the last changes ('tripod "
 		      "history'); the master leaves safe mode by itself",
 		      judge_text(j, m, "safeMode"));
 	VALUE_FOR(item, value_get(m, "setAside")) {
@@ -400,15 +406,78 @@ static const char *advise_on_doubt(struct judge *j, const struct value *members)
 		if (newest == NULL || has_newer_log(m, newest))
 			newest = m;
 	}
-	return arena_printf(j->a,
-			    "start all other members. If one is gone for good, stop the rest, keep "
-			    "copies of their data, and run 'tripod cluster recover' on %s; writes "
-			    "that only other members have are lost",
-			    knows_all && newest != NULL
-				    ? arena_printf(j->a,
-						   "%s, the running master with the newest log",
-						   judge_text(j, newest, "name"))
-				    : "the master that has applied most ('tripod status')");
+	return arena_printf(
+		j->a,
+		"start all other members; a majority continues without the rest after 10 s. "
+		"If it does not, and they are gone for good, run 'tripod cluster recover' "
+		"on %s; writes that only other members have are lost",
+		knows_all && newest != NULL
+			? arena_printf(j->a, "%s, the running master with the newest log",
+				       judge_text(j, newest, "name"))
+			: "the master that has applied most ('tripod status')");
+}
+
+static const char *describe_logs(struct judge *j, const struct value *members)
+{
+	const char *text = NULL;
+
+	VALUE_FOR(m, members) {
+		if (judge_number(m, "applied") > 0)
+			text = arena_printf(
+				j->a, "%s%s%s (%s) has %lld", text ?: "",
+				text != NULL ? ", " : "log entries: ", judge_text(j, m, "name"),
+				judge_text(j, m, "role"), (long long)judge_number(m, "applied"));
+	}
+	return text;
+}
+
+static const char *advise_on_divergence(const struct value *m, bool has_leader)
+{
+	if (!has_leader)
+		return "start the missing members. If none leads then, run 'tripod cluster "
+		       "recover' on "
+		       "the master whose writes you need, and keep the data of the others";
+	if (value_true(value_get(m, "witness")))
+		return "stop it, move its data directory away, and start it";
+	return "choose one history. For the leader's, stop this master, move its data directory "
+	       "away, keep that, and start it. For its own, first save the leader's with 'tripod "
+	       "backup save'; then stop all members, run 'tripod cluster recover' on it, and start "
+	       "the others with empty data directories";
+}
+
+static void judge_exclusion(struct judge *j, const struct value *members, const struct value *m,
+			    bool has_leader)
+{
+	const char *name = judge_text(j, m, "name");
+	const char *subject = value_true(value_get(m, "witness")) ? "witness" : "master";
+
+	if (has_role(m, "diverged"))
+		JUDGE(j, MemberDiverged, ERROR, name,
+		      "serves nothing, since its log contradicts that of other members. The side "
+		      "that "
+		      "was not rolled back has the writes from before the rollback, and the other "
+		      "those since",
+		      advise_on_divergence(m, has_leader), describe_logs(j, members),
+		      .subject = subject);
+	else
+		JUDGE(j, MemberRemoved, ERROR, name,
+		      "was removed from the cluster or replaced, but runs with its old data",
+		      "to let it join again, stop it, move its data directory away, keep that, and "
+		      "start it; "
+		      "after 'tripod machines remove', switch it off, or run 'tripod reset' there",
+		      .subject = subject);
+	judge_blame(j, "master", name);
+}
+
+/* One master and the witness are a majority, so together they have every acknowledged write. */
+static const char *advise_on_dispute(const struct value *members)
+{
+	VALUE_FOR(m, members) {
+		if (value_count(members) == 3 && value_true(value_get(m, "witness")) && !is_down(m))
+			return "stop the master that you do not trust, move its data directory "
+			       "away, and start it";
+	}
+	return STORE_DISPUTE_REMEDY;
 }
 
 /* Returns whether masters have different states, which explains that they are not ready. */
@@ -422,22 +491,24 @@ static bool judge_damage(struct judge *j, const struct value *members, bool has_
 
 		is_disputed |= value_true(value_get(m, "disputed"));
 		if (value_true(value_get(m, "disputed")))
-			JUDGE(j, StoreDisputed, ERROR, name, STORE_DISPUTE, STORE_DISPUTE_REMEDY);
+			JUDGE(j, StoreDisputed, ERROR, name, STORE_DISPUTE,
+			      advise_on_dispute(members));
+		if (is_excluded(m))
+			judge_exclusion(j, members, m, has_leader);
 		if (value_true(value_get(m, "doubtsLog")) && !has_leader)
 			JUDGE(j, MasterDoubtsLog, ERROR, name,
 			      "does not vote, since the end of its log may be missing",
 			      advise_on_doubt(j, members));
 		if (judge_number(m, "repairs") > 0)
-			judge_add(j,
-				  (struct finding){
-					  is_witness ? CHECK_WitnessRepaired : CHECK_StoreRepaired,
-					  FINDING_WARNING, name,
-					  "had damaged files or another state, and was repaired "
-					  "from the other masters",
-					  "keep the files damaged-* of its data directory if other "
-					  "masters were rolled back: they may have the only copy "
-					  "of later writes. Otherwise check its disk and memory, "
-					  "then move the files away" });
+			judge_add(j, (struct finding){ is_witness ? CHECK_WitnessRepaired
+								  : CHECK_StoreRepaired,
+						       FINDING_WARNING, name,
+						       "had damaged files, outdated ones or "
+						       "another state, and was repaired",
+						       "keep the files damaged-* of its data "
+						       "directory until you miss no data. "
+						       "Read damaged-*.reason, check its disk and "
+						       "memory, then move the files away" });
 	}
 	return is_disputed;
 }

@@ -268,9 +268,6 @@ static const struct health_case cases[] = {
 	{ TORN(LOG_END(2, 9), "applied: 20"), "error master m; error quorum d; skipped node ",
 	  "applied most" },
 	{ MEMBERS("{name: m, repairs: 1}"), "warning master m", "keep the files" },
-	{ MEMBERS("{name: m, role: down}") "," ENDED(
-		  "'raft failed at event 2: server is shutting down'"),
-	  "error master m", "contradicts" },
 	{ MEMBERS("{name: m, role: removed, isolated: true}"), "error master m", "tripod reset" },
 	{ MEMBERS("{name: m, unseen: [k]}, {name: k, unseen: [m]}"), "warning master m, k" },
 	{ MEMBERS("{name: a, role: down}") "," OBJECTS(NODE(IS("Ready", "Unknown"))),
