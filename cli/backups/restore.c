@@ -30,8 +30,7 @@
 static void print_next_steps(const struct config *c)
 {
 	printf("%s is now a cluster with one member. Stop the other masters, and start this one; "
-	       "then start them with "
-	       "empty data directories:\n",
+	       "then start them with empty data directories:\n",
 	       c->name);
 	for (size_t i = 0; i < c->master_count; i++) {
 		if (&c->masters[i] != c->self)
@@ -75,8 +74,7 @@ static const char *describe_loss(struct arena *a, const struct majority_probe *p
 
 	if (probe->found)
 		return "The other members have a majority, and work. A recovery loses the writes "
-		       "that "
-		       "only they have: save those first with 'tripod backup save'.";
+		       "that only they have: save those first with 'tripod backup save'.";
 	for (size_t i = 0; i < probe->peer_count; i++) {
 		if (!log_end_reaches(newest != NULL ? newest->log_end : own,
 				     probe->peers[i].log_end))

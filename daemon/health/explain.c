@@ -349,7 +349,8 @@ static const struct cause daemon_causes[] = {
 	{ "read-only file system|input/output error", "its disk has failed or is read-only",
 	  "look for disk errors in dmesg, then repair and mount it again" },
 	{ "damaged|corrupt|malformed|not a database", "its data is damaged",
-	  "check its disk; for a master without others, see 'tripod backup restore'" },
+	  "check its disk; for a master without others, try 'tripod cluster recover' before "
+	  "'tripod backup restore'" },
 	{ "permission denied|operation not permitted", "it lacks a permission",
 	  "check the owner and mode of its files, and SELinux or AppArmor" },
 	{ 0 },

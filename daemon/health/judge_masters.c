@@ -135,8 +135,9 @@ static void judge_no_leader(struct judge *j, const struct value *members)
 			      "its data directory was empty when it started, so it waits to join a "
 			      "cluster",
 			      "stop it, mount the disk that has its data, and start it again; if "
-			      "that is lost, see 'tripod backup restore'. A new cluster needs all "
-			      "its masters once");
+			      "that is lost, run 'tripod cluster recover' on a master with data, "
+			      "or without one 'tripod backup restore'. A new cluster needs all its "
+			      "masters once");
 		else if (excluded > 0 && (up - empty - excluded) * 2 <= all)
 			report_awaited(j, m);
 		else if (empty == 0 && all > 1 && are_all_connected(members))
@@ -435,8 +436,8 @@ static const char *advise_on_divergence(const struct value *m, bool has_leader)
 {
 	if (!has_leader)
 		return "start the missing members. If none leads then, run 'tripod cluster "
-		       "recover' on "
-		       "the master whose writes you need, and keep the data of the others";
+		       "recover' on the master whose writes you need, and keep the data of the "
+		       "others";
 	if (value_true(value_get(m, "witness")))
 		return "stop it, move its data directory away, and start it";
 	return "choose one history. For the leader's, stop this master, move its data directory "
@@ -454,17 +455,16 @@ static void judge_exclusion(struct judge *j, const struct value *members, const 
 	if (has_role(m, "diverged"))
 		JUDGE(j, MemberDiverged, ERROR, name,
 		      "serves nothing, since its log contradicts that of other members. The side "
-		      "that "
-		      "was not rolled back has the writes from before the rollback, and the other "
-		      "those since",
+		      "that was not rolled back has the writes from before the rollback, and the "
+		      "other those since",
 		      advise_on_divergence(m, has_leader), describe_logs(j, members),
 		      .subject = subject);
 	else
 		JUDGE(j, MemberRemoved, ERROR, name,
 		      "was removed from the cluster or replaced, but runs with its old data",
 		      "to let it join again, stop it, move its data directory away, keep that, and "
-		      "start it; "
-		      "after 'tripod machines remove', switch it off, or run 'tripod reset' there",
+		      "start it; after 'tripod machines remove', switch it off, or run 'tripod "
+		      "reset' there",
 		      .subject = subject);
 	judge_blame(j, "master", name);
 }
@@ -500,15 +500,15 @@ static bool judge_damage(struct judge *j, const struct value *members, bool has_
 			      "does not vote, since the end of its log may be missing",
 			      advise_on_doubt(j, members));
 		if (judge_number(m, "repairs") > 0)
-			judge_add(j, (struct finding){ is_witness ? CHECK_WitnessRepaired
-								  : CHECK_StoreRepaired,
-						       FINDING_WARNING, name,
-						       "had damaged files, outdated ones or "
-						       "another state, and was repaired",
-						       "keep the files damaged-* of its data "
-						       "directory until you miss no data. "
-						       "Read damaged-*.reason, check its disk and "
-						       "memory, then move the files away" });
+			judge_add(j,
+				  (struct finding){
+					  is_witness ? CHECK_WitnessRepaired : CHECK_StoreRepaired,
+					  FINDING_WARNING, name,
+					  "had damaged files, outdated ones or another state, and "
+					  "was repaired",
+					  "keep the files damaged-* of its data directory until "
+					  "you miss no data. Read damaged-*.reason, check its disk "
+					  "and memory, then move the files away" });
 	}
 	return is_disputed;
 }

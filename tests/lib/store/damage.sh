@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # As cluster.sh, for scripts that stop masters and change their files.
 # shellcheck source=tests/lib/cluster.sh
-. "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../cluster.sh"
 
 damage() {
 	python3 "$tree/tests/e2e/check/damage.py" "$@"
