@@ -4,6 +4,7 @@
  * another. Each disaster begins with a whole cluster under load, which must recover without a person.
  */
 #include "store/store_private.h"
+#include "store/wal/wal_private.h"
 #include "tests/sim/sim.h"
 
 #define ALL        ((1u << SIM_MEMBERS) - 1)
@@ -62,6 +63,8 @@ static void roll_back(struct sim_member *m, struct sim_fs *snapshot)
 {
 	sim_trace(m->sim, "%s is rolled back", m->name);
 	switch_off(m);
+	m->sim->has_rolled_back = true;
+	sim_fs_wipe(m->fs);
 	sim_fs_copy(m->fs, m->dir, snapshot);
 	sim_fs_free(snapshot);
 }
@@ -131,19 +134,29 @@ static void demand_writes(struct sim_member *m, uint64_t count, const char *afte
 
 /* ---- disasters that lose nothing ---- */
 
-/* The disk fails between a write and its sync, so that the power cut can tear that write. */
+/* Chance alone seldom tears a write, so the next one is begun here. It overwrites the record END. */
 static void cut_power_within_write(struct sim_member *m)
 {
 	struct sim *s = m->sim;
-	const uint64_t end = sim_ms(s) + 1000;
+	scoped_free char *path = NULL;
+	const struct wal *wal;
+	struct sim_file *f;
+	uint32_t offset;
+	char name[32];
 
-	m->held = m->has_bad_disk = true;
-	sim_fs_break(m->fs, 2);
-	while (m->up && sim_ms(s) < end && !sim_failed(s))
+	while (!sim_failed(s) && !wal_idle(m->store->wal))
 		run_for(s, 1, 1);
+	if (sim_failed(s))
+		return;
+	wal = m->store->wal;
+	offset = wal->offset;
+	wal_segment_name(name, wal->segments[wal->segment_count - 1]->number);
+	path = mem_printf("%s/%s", m->dir, name);
 	switch_off(m);
-	sim_fs_crash(m->fs, SIM_CRASH_POWER);
-	m->has_bad_disk = false;
+	sim_fs_restart(m->fs);
+	f = sim_file_open(m->fs, path, false);
+	sim_file_damage(f, offset, BYTES_STR("the first bytes of a record"));
+	sim_file_close(f);
 }
 
 static void lose_in_power_cut(struct sim_member *lost)
@@ -152,7 +165,9 @@ static void lose_in_power_cut(struct sim_member *lost)
 
 	cut_power_within_write(member_after(lost, 1));
 	run_for(s, 0, 300);
-	cut_power_within_write(member_after(lost, 2));
+	if (rng_chance(&s->rng, 500))
+		cut_power_within_write(member_after(lost, 2));
+	switch_off(member_after(lost, 2));
 	switch_off(lost);
 	for (int i = 1; i < SIM_MEMBERS; i++) {
 		run_for(s, 0, 3000);

@@ -381,7 +381,7 @@ void sim_fs_wipe(struct sim_fs *fs)
 
 void sim_fs_copy(struct sim_fs *to, const char *to_dir, struct sim_fs *from)
 {
-	sim_fs_wipe(to);
+	ASSERT(to->files == NULL);
 	sim_fs_restart(to);
 	for (const struct sim_file *f = from->files; f != NULL; f = f->next) {
 		scoped_free char *path = mem_printf("%s%s", to_dir, strrchr(f->path, '/'));

@@ -34,7 +34,7 @@ void sim_fs_free(struct sim_fs *fs);
 void sim_fs_crash(struct sim_fs *fs, enum sim_crash how);
 void sim_fs_restart(struct sim_fs *fs);
 void sim_fs_wipe(struct sim_fs *fs); /* Empties the directory; between crash and restart. */
-/* Replaces all files by those of `from`, with its unsynced writes; they are durable then. */
+/* Fills an empty disk with the files of `from`, with its unsynced writes; they are durable then. */
 void sim_fs_copy(struct sim_fs *to, const char *to_dir, struct sim_fs *from);
 /* Another program uses the disk except for `free` bytes; INT64_MAX ends that. */
 void sim_fs_fill(struct sim_fs *fs, int64_t free_bytes);

@@ -114,7 +114,7 @@ static void run_step(struct sim *s)
 		sim_member_look(&s->members[i]);
 	if (s->membership != NULL)
 		sim_membership_look(s->membership);
-	if (s->witness != NULL && !s->has_forked)
+	if (s->witness != NULL && !s->has_rolled_back)
 		sim_witness_look(s);
 	if (++s->counts.fired > STEPS_MAX)
 		sim_fail(s, "more than %" PRIu64 " steps", STEPS_MAX);

@@ -192,7 +192,8 @@ struct sim {
 	uint64_t tick;
 	uint64_t trace_hash;
 	uint64_t next_value;
-	bool stopping;   /* No new requests are sent. */
+	bool stopping;        /* No new requests are sent. */
+	bool has_rolled_back; /* So a master may need entries that the witness has rightly removed. */
 	bool has_forked; /* Members have two histories, to which no invariant of Raft applies. */
 	bool only_renewals;
 	bool compacts;
