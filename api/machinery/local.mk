@@ -231,6 +231,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/load_balancer.c \
 	api/machinery/tripod/load_balancer.h \
 	api/machinery/tripod/local_path.h \
+	api/machinery/tripod/loss.c \
+	api/machinery/tripod/loss.h \
 	api/machinery/tripod/proxy_health.c \
 	api/machinery/tripod/proxy_health.h \
 	api/machinery/tripod/traffic.c \
@@ -284,6 +286,7 @@ tests_unit_api_machinery_check_api_machinery_SOURCES = \
 	tests/unit/api_machinery/json_write.c \
 	tests/unit/api_machinery/kind_names.c \
 	tests/unit/api_machinery/line_diff.c \
+	tests/unit/api_machinery/loss.c \
 	tests/unit/api_machinery/patch.c \
 	tests/unit/api_machinery/patch_properties.c \
 	tests/unit/api_machinery/quantity.c \
