@@ -12,6 +12,8 @@
 /* Of a Node: it needs the room that its kept volumes of this type take. */
 #define KEPT_LOCAL_PATH_ROOM_NOTE "tripod.io/local-path-needs-room"
 #define KEPT_REPLICATED_ROOM_NOTE "tripod.io/replicated-needs-room"
+/* Of a Node: the part of its space for copies that kept volumes take. */
+#define KEPT_BYTES_NOTE "tripod.io/replicated-kept"
 /* The phase of the ReplicatedVolume. */
 #define KEPT_PHASE "Kept"
 
