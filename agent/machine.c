@@ -386,7 +386,8 @@ static void open_replicated(struct machine *m)
 	if (replicated_obstacle(&m->arena, c->tunnel_socket.text[0] != '\0', c->keys->pod_network,
 				c->keys->kubelet_dir) != NULL)
 		return;
-	m->replicated = replicated_open(&(struct replicated_config){ .loop = c->loop,
+	m->replicated = replicated_open(&(struct replicated_config){ .disks = &m->space.disks,
+								     .loop = c->loop,
 								     .keys = c->keys,
 								     .client = c->client,
 								     .setup = &m->setup,
@@ -620,6 +621,7 @@ static struct err *open_server(struct machine *m)
 					      .volumes = m->volumes,
 					      .images = m->images,
 					      .local_paths = m->local_paths,
+					      .disks = &m->space.disks,
 					      .counter = m->counter,
 					      .node_name = c->keys->name,
 					      .dir = c->keys->dir };
@@ -638,16 +640,21 @@ static void open_eviction(struct machine *m)
 {
 	const struct machine_config *c = &m->config;
 
-	m->eviction = eviction_open(&(struct eviction_config){ .loop = c->loop,
-							       .keys = c->keys,
-							       .clock = c->clock,
-							       .client = c->client,
-							       .pods = m->pods,
-							       .images = m->images,
-							       .runtime = m->runtime,
-							       .counter = m->counter,
-							       .on_change = on_change,
-							       .data = m });
+	m->images_dir = join_path(m, c->keys->dir, "images");
+	m->logs_dir = pod_log_path(m, "pods") ?: join_path(m, c->keys->dir, "logs");
+	machine_measure_space(m);
+	m->eviction =
+		eviction_open(&(struct eviction_config){ .space = &m->space,
+							 .measure_space = machine_measure_space,
+							 .keys = c->keys,
+							 .clock = c->clock,
+							 .client = c->client,
+							 .pods = m->pods,
+							 .images = m->images,
+							 .runtime = m->runtime,
+							 .counter = m->counter,
+							 .on_change = on_change,
+							 .data = m });
 }
 
 static struct err *open_all(struct machine *m)

@@ -5,6 +5,7 @@
 
 #include "agent/machine.h"
 #include "agent/network/setup.h"
+#include "agent/node/eviction/node_space.h"
 #include "agent/node/preflight/preflight.h"
 #include "agent/runtime/selinux/selinux_host.h"
 #include "base/closing.h"
@@ -41,6 +42,8 @@ struct machine {
 	struct pods *pods;
 	struct static_pods *static_pods;
 	struct test_pod *test_pod;
+	struct node_space space;
+	const char *images_dir, *logs_dir;
 	struct eviction *eviction;
 	struct shutdown *shutdown;
 	struct node_usage *usage;
@@ -48,5 +51,8 @@ struct machine {
 	struct agent_port *port;
 	struct closing closing;
 };
+
+/* Brings m->space up to date. `data` is the machine. */
+void machine_measure_space(void *data);
 
 #endif

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wiring: collects what the subsystems of a real node report in its Node object. */
-#include <sys/stat.h>
-
 #define LOG_COMPONENT "agent"
 #include "agent/runtime/cri/cri.h"
 #include "agent/storage/csi/csi_mounts.h"
@@ -17,6 +15,8 @@
 #include "agent/storage/volume/flex/flex.h"
 #include "agent/storage/volume/local_path.h"
 #include "api/machinery/tripod/agent_crashes.h"
+#include "api/machinery/tripod/local_path.h"
+#include "api/machinery/tripod/replicated.h"
 #include "base/crash/journal.h"
 #include "base/log.h"
 
@@ -92,57 +92,67 @@ bool machine_is_obstructed(const struct machine *m)
 	return m->obstructed;
 }
 
-static void observe_disk(struct kept_space *s)
+static struct node_space_facts measure_space(struct machine *m, struct arena *a)
 {
-	struct stat st;
-
-	if (s->directory != NULL && stat(s->directory, &st) == 0 &&
-	    disk_space_read(s->directory, &s->disk))
-		s->device = st.st_dev;
-}
-
-static struct kept_pressure observe_pressure(struct machine *m, uint64_t node_device)
-{
-	struct kept_space images = {
-		m->runtime->image_dir ?: arena_printf(&m->state, "%s/images", m->config.keys->dir)
+	struct node_space_facts facts = {
+		.keys = m->config.keys,
+		.now_ms = clock_now_ms(m->config.clock),
+		.of[SPACE_FOR_NODE].path = m->config.keys->dir,
+		.of[SPACE_FOR_IMAGES].path = m->runtime->image_dir ?: m->images_dir,
+		.of[SPACE_FOR_LOGS].path = m->logs_dir,
+		.has_unused_images = m->cri == NULL && images_has_unused(m->images),
 	};
 
-	observe_disk(&images);
-	return (struct kept_pressure){ &m->config.keys->eviction, node_device, images.device,
-				       eviction_outlasts_images(m->eviction) };
+	if (m->local_paths != NULL)
+		facts.of[SPACE_FOR_CLAIMS] = local_paths_storage(m->local_paths);
+	if (m->replicated != NULL)
+		replicated_describe_storage(m->replicated, a, &facts.of[SPACE_FOR_COPIES]);
+	node_space_measure(&m->space, &facts);
+	return facts;
+}
+
+void machine_measure_space(void *data)
+{
+	scoped_arena a = { 0 };
+
+	measure_space(data, &a);
+}
+
+static bool is_low(const struct space_disk *d)
+{
+	for (size_t unit = 0; unit < SPACE_UNITS; unit++)
+		if (d->accounts[unit].available < space_find_levels(&d->accounts[unit]).warning)
+			return true;
+	return false;
 }
 
 static void report_storage(struct machine *m, struct node_state *ret)
 {
-	struct kept_space local = { 0 }, copies = { 0 }, own = { m->config.keys->dir };
-	struct kept_pressure pressure = { 0 };
+	const struct node_space_facts facts = measure_space(m, &m->state);
+	const struct space_disk *claims = space_disk_of(&m->space.disks, SPACE_FOR_CLAIMS),
+				*copies = space_disk_of(&m->space.disks, SPACE_FOR_COPIES);
 
-	if (m->local_paths != NULL)
-		local = local_paths_kept_space(m->local_paths);
-	if (m->replicated != NULL)
-		replicated_kept_space(m->replicated, &copies);
-	if (local.kept_bytes > 0 || copies.kept_bytes > 0) {
-		observe_disk(&local);
-		observe_disk(&copies);
-		observe_disk(&own);
-		pressure = observe_pressure(m, own.device);
-	}
 	if (m->local_paths != NULL) {
-		local_paths_share_space(m->local_paths, kept_space_shared(&local, &copies));
+		local_paths_share_space(m->local_paths,
+					(int64_t)claims->accounts[SPACE_BYTES].kept);
 		ret->local_paths.free_bytes = local_paths_free_bytes(m->local_paths);
 		ret->local_paths.is_offered = ret->local_paths.free_bytes >= 0;
 	}
-	if (m->replicated != NULL)
-		ret->copies = (struct node_storage){
-			true, replicated_free_bytes(m->replicated,
-						    copies.kept_bytes +
-							    kept_space_shared(&copies, &local))
-		};
-	ret->local_paths.needs_room = kept_space_is_needed(&local, &copies, &pressure);
-	ret->copies.needs_room = kept_space_is_needed(&copies, &local, &pressure);
-	eviction_expect_room(m->eviction,
-			     kept_space_shared(&own, &local) + kept_space_shared(&own, &copies) >
-				     0);
+	if (m->replicated != NULL) {
+		ret->copies.is_offered = true;
+		ret->copies.free_bytes = replicated_free_bytes(
+			m->replicated, (int64_t)copies->accounts[SPACE_BYTES].kept);
+		ret->kept_bytes =
+			min((int64_t)copies->accounts[SPACE_BYTES].kept, ret->copies.free_bytes);
+	}
+	ret->local_paths.request =
+		node_space_request(&m->space, &m->state, &facts, SPACE_FOR_CLAIMS);
+	ret->copies.request = node_space_request(&m->space, &m->state, &facts, SPACE_FOR_COPIES);
+	if (is_low(claims))
+		ret->low_space =
+			is_low(copies) ? LOCAL_PATH_CLASS "," REPLICATED_CLASS : LOCAL_PATH_CLASS;
+	else if (is_low(copies))
+		ret->low_space = REPLICATED_CLASS;
 }
 
 void machine_state(struct machine *m, struct node_state *ret)

@@ -86,3 +86,9 @@ agent_runtime_image_libimage_a_SOURCES += \
 	workers/image/registry_http.h \
 	workers/image/registry_names.c \
 	workers/image/registry_names.h
+
+check_PROGRAMS += tests/unit/volume_task/check-moment
+tests_unit_volume_task_check_moment_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_unit_volume_task_check_moment_SOURCES = tests/unit/volume_task/moment.c workers/volume_task/moment.c
+tests_unit_volume_task_check_moment_LDADD = tests/lib/libtest.a api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_unit_volume_task_check_moment_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -461,13 +461,6 @@ static void note_free_bytes(struct arena *a, const struct value *notes, const ch
 		value_set_str(a, changed, key, arena_printf(a, "%lld", (long long)s->free_bytes));
 }
 
-static void note_room(struct arena *a, const struct value *notes, const char *key,
-		      const struct node_storage *s, struct value *changed)
-{
-	if (s->needs_room != (value_get(notes, key) != NULL))
-		value_set(a, changed, key, s->needs_room ? value_str("true") : value_null());
-}
-
 static void note_text(struct arena *a, const struct value *notes, const char *key, const char *text,
 		      struct value *changed)
 {
@@ -487,8 +480,12 @@ static struct value build_notes(struct arena *a, const struct value *notes,
 
 	note_free_bytes(a, notes, LOCAL_PATH_FREE_NOTE, &state->local_paths, &changed);
 	note_free_bytes(a, notes, REPLICATED_FREE_NOTE, &state->copies, &changed);
-	note_room(a, notes, KEPT_LOCAL_PATH_ROOM_NOTE, &state->local_paths, &changed);
-	note_room(a, notes, KEPT_REPLICATED_ROOM_NOTE, &state->copies, &changed);
+	note_free_bytes(a, notes, KEPT_BYTES_NOTE,
+			&(struct node_storage){ state->kept_bytes > 0, state->kept_bytes },
+			&changed);
+	note_text(a, notes, KEPT_LOCAL_PATH_ROOM_NOTE, state->local_paths.request, &changed);
+	note_text(a, notes, KEPT_REPLICATED_ROOM_NOTE, state->copies.request, &changed);
+	note_text(a, notes, KEPT_LOW_SPACE_NOTE, state->low_space, &changed);
 	note_text(a, notes, AGENT_CRASHES_NOTE, state->crashes, &changed);
 	note_text(a, notes, PROXY_HEALTH_NOTE, state->closed_proxy_ports, &changed);
 	if (id->external_cloud && !value_is(value_get(notes, CLOUD_ADDRESS_NOTE), id->addresses[0]))

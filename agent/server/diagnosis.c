@@ -16,6 +16,7 @@
 #include "agent/server/probe_pod.h"
 #include "agent/server/kubelet_config.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/space/disks.h"
 #include "api/machinery/tripod/diagnosis.h"
 #include "base/limits.h"
 #include "base/os/file.h"
@@ -173,6 +174,7 @@ static struct err *make_input(struct agent_server *s, struct arena *a, struct by
 	*ret = value_object();
 	value_set(a, ret, "request", request);
 	value_set(a, ret, "allowed", allowed);
+	value_set(a, ret, "space", space_describe(a, s->config.disks));
 	value_set(a, ret, "kubelet", value_raw(BYTES_STR(kubelet_config_format(a, keys))));
 	value_set(a, ret, "begunMs", value_int(system_wall_ms()));
 	value_set(a, ret, "ingressPort",

@@ -28,6 +28,7 @@ struct agent_server_config {
 	struct runtime *runtime;
 	struct pod_volumes *volumes;     /* For their usage and backups; NULL = none. */
 	struct local_paths *local_paths; /* NULL: this node has no local volumes. */
+	const struct space_disks *disks; /* For /diagnosis and backups. */
 	struct worker *counter; /* Thread for counting the files of pods; NULL = the loop's pool. */
 	struct network *network;              /* NULL: there is no /diagnosis. */
 	struct test_pod *test_pod;            /* For /diagnosis. */

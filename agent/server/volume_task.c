@@ -16,6 +16,7 @@
 #include "agent/runtime/freezer.h"
 #include "agent/server/server_impl.h"
 #include "api/machinery/codec/json.h"
+#include "api/machinery/space/disks.h"
 #include "api/machinery/tripod/volume_tasks.h"
 #include "base/limits.h"
 #include "base/os/file.h"
@@ -259,6 +260,17 @@ static int take_slot(struct agent_server *s, struct arena *a, const struct value
 	return -1;
 }
 
+/* For the saved blocks of snapshots. */
+static void add_places(struct arena *a, const struct space_disks *disks, struct value *input)
+{
+	const struct space_place node = space_place_of(disks, SPACE_FOR_NODE),
+				 copies = space_place_of(disks, SPACE_FOR_COPIES);
+
+	value_set(a, input, "dirThreshold", value_int((int64_t)node.threshold_bytes));
+	value_set_str(a, input, "storage", copies.path);
+	value_set(a, input, "storageThreshold", value_int((int64_t)copies.threshold_bytes));
+}
+
 /* The request has credentials, so it is passed in memory. NOT_FOUND: a volume is not mounted. */
 static struct err *start_process(struct volume_task *t, struct arena *a,
 				 const struct value *request)
@@ -284,6 +296,7 @@ static struct err *start_process(struct volume_task *t, struct arena *a,
 	t->users = value_copy_deep(&t->arena, &found.users);
 	value_set(a, &input, "users", found.users);
 	value_set(a, &input, "request", *request);
+	add_places(a, s->config.disks, &input);
 	value_set_str(a, &input, "dir",
 		      arena_printf(a, "%s/volume-tasks/%d", s->config.dir, t->slot));
 	TRY(fd_write(fd, BYTES_STR(arena_json_text(a, &input))));

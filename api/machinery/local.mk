@@ -246,6 +246,10 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/volume_tasks.h \
 	api/machinery/tripod/wireguard_key.h \
 	api/machinery/tripod/installed.h \
+	api/machinery/space/account.c \
+	api/machinery/space/account.h \
+	api/machinery/space/disks.c \
+	api/machinery/space/disks.h \
 	api/machinery/tripod/kept_volume.c \
 	api/machinery/tripod/kept_volume.h \
 	api/machinery/tripod/replicated.c \

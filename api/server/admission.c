@@ -10,6 +10,7 @@
 #include "api/machinery/codec/wire.h"
 #include "api/machinery/metadata.h"
 #include "api/machinery/storage_keys.h"
+#include "api/server/admission/claim_deletion.h"
 #include "api/server/admission/device_access.h"
 #include "api/server/admission/gateway_definitions.h"
 #include "api/server/admission/gateway_table.h"
@@ -52,7 +53,7 @@ static const struct {
 	{ { "EventRateLimit", NULL, NULL }, OFF }, /* See event_rate_charge(). */
 	{ { "ExtendedResourceToleration", extended_tolerations_mutate, NULL }, OFF },
 	{ { "DefaultStorageClass", default_storage_class_mutate, NULL }, ON },
-	{ { "StorageObjectInUseProtection", storage_protection_mutate, NULL }, ON },
+	{ { "StorageObjectInUseProtection", storage_protection_mutate, claim_deletion_warn }, ON },
 	{ { "OwnerReferencesPermissionEnforcement", NULL, owner_references_validate }, OFF },
 	{ { "PersistentVolumeClaimResize", NULL, claim_resize_validate }, ON },
 	{ { "RuntimeClass", runtime_class_mutate, runtime_class_validate }, ON },

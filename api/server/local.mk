@@ -44,6 +44,8 @@ api_server_librest_a_SOURCES = \
 	api/server/admission/namespace_lifecycle.c \
 	api/server/admission/device_access.c \
 	api/server/admission/device_access.h \
+	api/server/admission/claim_deletion.c \
+	api/server/admission/claim_deletion.h \
 	api/server/admission/claim_resize.c \
 	api/server/admission/priority.c \
 	api/server/admission/runtime_class.c \

@@ -36,12 +36,3 @@ bool disk_space_read_fd(int fd, struct disk_space *ret)
 	*ret = convert_blocks(&fs);
 	return true;
 }
-
-uint64_t disk_space_excess(const struct disk_space *s, unsigned percent)
-{
-	/* In two parts, since some network file systems report exabytes. */
-	const uint64_t allowed = s->capacity / 100 * percent + s->capacity % 100 * percent / 100;
-	const uint64_t taken = s->capacity > s->available ? s->capacity - s->available : 0;
-
-	return taken > allowed ? taken - allowed : 0;
-}

@@ -16,7 +16,4 @@ struct disk_space {
 bool disk_space_read(const char *path, struct disk_space *ret);
 bool disk_space_read_fd(int fd, struct disk_space *ret);
 
-/* The bytes above that share of the capacity. As for kubelet, the reserved blocks count too. */
-uint64_t disk_space_excess(const struct disk_space *s, unsigned percent);
-
 #endif

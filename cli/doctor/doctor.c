@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/collect.h"
+#include "cli/doctor/space.h"
 #include "cli/output/listing.h"
 #include "daemon/client/terminal.h"
 #include "daemon/health/health.h"
@@ -30,7 +31,7 @@ static void add_rows(struct listing *l, const struct value *finding)
 	LISTING_ROW(l, "", "", arena_printf(a, "-> %s", value_get_cstr(a, finding, "advice")));
 }
 
-static void print_findings(struct call *call, const struct findings *found)
+static void print_findings(struct call *call, const struct findings *found, struct value space)
 {
 	struct value report = findings_report(call->a, found), counts = value_object();
 	struct listing l = { .a = call->a };
@@ -57,6 +58,9 @@ static void print_findings(struct call *call, const struct findings *found)
 		add_rows(&l, gap);
 	if (hidden > 0)
 		listing_note(&l, arena_printf(call->a, "'-o json' shows %zu more", hidden));
+	value_set(call->a, &report, "space", space);
+	if (!call_wants_json(call))
+		doctor_print_space(call->a, &space);
 	if (counts.len == 0 && !call_wants_json(call))
 		progress("no problem found");
 	listing_print_as(&l, call_wants_json(call), report);
@@ -79,6 +83,6 @@ struct err *run_doctor(struct call *call)
 		return e;
 	found = health_judge(call->a, &facts);
 	if (e == NULL || findings_count(&found, FINDING_ERROR) > 0)
-		print_findings(call, &found);
+		print_findings(call, &found, doctor_list_space(call->a, &facts));
 	return e;
 }

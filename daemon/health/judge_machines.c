@@ -4,14 +4,24 @@
 
 /* ---- disks ---- */
 
+static enum finding_level rate_amounts(enum space_unit unit, int64_t capacity, int64_t left,
+				       int64_t threshold)
+{
+	return health_rate_space(&(struct space_account){ unit, (uint64_t)max(capacity, 0),
+							  (uint64_t)max(left, 0),
+							  (uint64_t)max(threshold, 0) });
+}
+
 enum finding_level judge_rate_disk(const struct judge *j, const struct value *disk,
 				   const char **ret_text)
 {
 	const long long bytes = judge_number(disk, "bytes"), left = judge_number(disk, "freeBytes"),
 			inodes_left = judge_number(disk, "freeInodes");
-	const enum finding_level space = health_rate_disk(bytes, left),
-				 inodes = health_rate_inodes(judge_number(disk, "inodes"),
-							     inodes_left);
+	const enum finding_level space =
+		rate_amounts(SPACE_BYTES, bytes, left, judge_number(disk, "evictionBytes"));
+	const enum finding_level inodes =
+		rate_amounts(SPACE_INODES, judge_number(disk, "inodes"), inodes_left,
+			     judge_number(disk, "evictionInodes"));
 	const char *path = judge_text(j, disk, "path");
 
 	if (inodes > space)
@@ -193,7 +203,8 @@ static void judge_manifests(struct judge *j, const struct value *m, const struct
 
 		if (error[0] != '\0')
 			JUDGE(j, ManifestsFaulty, WARNING, judge_text(j, m, "master"),
-			      "a file cannot be applied", "correct or remove it",
+			      "a file cannot be applied",
+			      "correct it; removing it deletes its objects",
 			      arena_printf(j->a, "%s: %s", path, error), path);
 		VALUE_FOR(other, all)
 			compare_manifest(j, file, other);

@@ -2,24 +2,15 @@
 /* step: compares quantities with their limits. Any numbers are accepted, since machines report them. */
 #include "daemon/health/thresholds.h"
 
-/* A disk is full with less than a hundredth of its size, unless that is still so much. */
-#define DISK_AMPLE_BYTES (INT64_C(512) << 20)
-#define DAY_S            INT64_C(86400)
+#define DAY_S INT64_C(86400)
 
-enum finding_level health_rate_disk(int64_t bytes, int64_t free_bytes)
+enum finding_level health_rate_space(const struct space_account *s)
 {
-	if (free_bytes < min(bytes / 100, DISK_AMPLE_BYTES))
-		return FINDING_ERROR;
-	return free_bytes < bytes / 100 * HEALTH_DISK_FREE_PERCENT ? FINDING_WARNING : FINDING_OK;
-}
+	const struct space_levels levels = space_find_levels(s);
 
-enum finding_level health_rate_inodes(int64_t inodes, int64_t free_inodes)
-{
-	if (free_inodes < inodes / 100)
+	if (s->available < levels.full)
 		return FINDING_ERROR;
-	if (free_inodes < inodes / 100 * HEALTH_INODES_FREE_PERCENT)
-		return FINDING_WARNING;
-	return FINDING_OK;
+	return s->available < levels.warning ? FINDING_WARNING : FINDING_OK;
 }
 
 enum finding_level health_rate_clock(int64_t offset_ms)

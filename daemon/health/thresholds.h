@@ -3,11 +3,9 @@
 #ifndef DAEMON_HEALTH_THRESHOLDS_H
 #define DAEMON_HEALTH_THRESHOLDS_H
 
+#include "api/machinery/space/account.h"
 #include "daemon/health/finding.h"
 
-/* Nodes evict pods below 15 %, and the removal of unused images stops at 20 %. */
-#define HEALTH_DISK_FREE_PERCENT   18
-#define HEALTH_INODES_FREE_PERCENT 10
 #define HEALTH_STORE_USED_PERCENT  80 /* Of the quota. */
 #define HEALTH_KERNEL_USED_PERCENT 90 /* Of a table, such as that of connections. */
 /* Tokens and Leases are checked with tolerances of some seconds. */
@@ -25,8 +23,7 @@
 #define HEALTH_SYNC_LASTING_MS 100 /* For the fastest of a master's last ones. */
 
 /* Each gives FINDING_OK, FINDING_WARNING or FINDING_ERROR. A total of 0 is unknown, and well. */
-enum finding_level health_rate_disk(int64_t bytes, int64_t free_bytes);
-enum finding_level health_rate_inodes(int64_t inodes, int64_t free_inodes);
+enum finding_level health_rate_space(const struct space_account *s);
 enum finding_level health_rate_clock(int64_t offset_ms);
 enum finding_level health_rate_sync(int64_t duration_ms);
 /* A certificate of a short life gets its warning in the last quarter of that. 0: it is unknown. */

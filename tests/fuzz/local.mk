@@ -31,6 +31,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz-scalar \
 	tests/fuzz/fuzz-schedule \
 	tests/fuzz/fuzz-selector \
+	tests/fuzz/fuzz-space \
 	tests/fuzz/fuzz-stream \
 	tests/fuzz/fuzz-api \
 	tests/fuzz/fuzz-clients \
@@ -197,6 +198,12 @@ tests_fuzz_fuzz_schedule_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_schedule.c ct
 tests_fuzz_fuzz_schedule_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 tests_fuzz_fuzz_schedule_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
 $(tests_fuzz_fuzz_schedule_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
+
+tests_fuzz_fuzz_space_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
+tests_fuzz_fuzz_space_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_space.c
+tests_fuzz_fuzz_space_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+tests_fuzz_fuzz_space_LDADD = api/machinery/libmachinery.a $(MACHINERY_LIBS)
+$(tests_fuzz_fuzz_space_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
 tests_fuzz_fuzz_stream_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_fuzz_fuzz_stream_SOURCES = $(fuzz_sources) tests/fuzz/fuzz_stream.c

@@ -66,6 +66,23 @@ static void add_disk(struct arena *a, const char *dir, const char *file, struct 
 				 value_bool(disk.is_read_only || refuses_writes(a, dir, file)) }));
 }
 
+/* The agent knows the uses and levels of its file systems, but may not have measured them lately. */
+static void add_accounts(struct arena *a, const struct value *accounts, struct value *facts)
+{
+	VALUE_FOR(account, accounts) {
+		struct value v = value_copy_deep(a, account);
+		struct disk_space disk;
+
+		if (!disk_space_read(value_get_cstr(a, account, "path"), &disk))
+			continue;
+		value_set(a, &v, "bytes", value_int((int64_t)disk.capacity));
+		value_set(a, &v, "freeBytes", value_int((int64_t)disk.available));
+		value_set(a, &v, "inodes", value_int((int64_t)disk.inodes));
+		value_set(a, &v, "freeInodes", value_int((int64_t)disk.inodes_free));
+		value_append(a, value_need_list(a, facts, "disks"), v);
+	}
+}
+
 /* The nftables tables of other programs that drop or reject any packet. */
 static struct value list_filters(struct arena *a)
 {
@@ -305,6 +322,7 @@ static struct value describe_machine(struct arena *a, const struct value *input)
 		examine_files(a, &c, value_true(value_path(input, "request.logs")), &facts);
 	}
 	check_deinit(&c);
+	add_accounts(a, value_get(input, "space"), &facts);
 	value_take(a, &facts, input, "pod");
 	value_take(a, &facts, input, "testPod");
 	value_take(a, &facts, input, "ingressPort");

@@ -6,7 +6,7 @@
  *
  * Pods are frozen, never file systems, since only that has a time limit. If it runs out, block snapshots
  * are still consistent, as after a power cut. Clones give way to frozen passes, and those to their first
- * passes.
+ * passes. If a block snapshot overflows, all claims are saved again without snapshots.
  */
 #include <poll.h>
 
@@ -26,8 +26,9 @@ struct moment {
 	struct block_snapshot snapshots[VOLUME_GROUP_MAX]; /* In the order of their sources. */
 	size_t snapshot_count;
 	struct restic_summary frozen[VOLUME_GROUP_MAX]; /* For each source. */
-	const char *no_snapshots; /* Why none could be prepared; NULL: no attempt has failed. */
+	const char *no_snapshots; /* Why none can be used; NULL: no attempt has failed. */
 	struct err *lapse;        /* Why the work with frozen pods does not count; NULL: it does. */
+	bool has_lost_snapshot;
 };
 
 #define SOURCE_FOR(s, m)                                                                           \
@@ -99,8 +100,8 @@ static struct err *prepare_snapshots(struct moment *m)
 	SOURCE_FOR(s, m) {
 		if (s->method != SOURCE_SNAPSHOT)
 			continue;
-		TRY(block_snapshot_prepare(s->a, task_volume_path(s->a, &s->volume), m->task->dir,
-					   &m->snapshots[m->snapshot_count]));
+		TRY(block_snapshot_prepare(s->a, task_volume_path(s->a, &s->volume),
+					   m->task->places, &m->snapshots[m->snapshot_count]));
 		m->snapshot_count++;
 	}
 	return NULL;
@@ -113,6 +114,16 @@ static void close_snapshots(struct moment *m)
 	m->snapshot_count = 0;
 }
 
+static void give_up_snapshots(struct moment *m, const struct err *e)
+{
+	close_snapshots(m);
+	m->no_snapshots = arena_strdup(m->task->a, e->message);
+	SOURCE_FOR(s, m)
+		if (s->method == SOURCE_SNAPSHOT && choose_method(m, s) == SOURCE_LIVE)
+			source_warn(s, err_new(e->code, "the backup is not consistent: %s",
+					       m->no_snapshots));
+}
+
 /* A node without space for snapshots still saves its volumes, like those of other classes. */
 static struct err *prepare_sources(struct moment *m)
 {
@@ -122,12 +133,7 @@ static struct err *prepare_sources(struct moment *m)
 	e = prepare_snapshots(m);
 	if (e == NULL)
 		return NULL;
-	close_snapshots(m);
-	m->no_snapshots = arena_strdup(m->task->a, e->message);
-	SOURCE_FOR(s, m)
-		if (s->method == SOURCE_SNAPSHOT && choose_method(m, s) == SOURCE_LIVE)
-			source_warn(s, err_new(e->code, "the backup is not consistent: %s",
-					       m->no_snapshots));
+	give_up_snapshots(m, e);
 	return run_first_passes(m);
 }
 
@@ -192,8 +198,8 @@ static void release_moment(struct moment *m)
 /* ---- after the moment ---- */
 
 /* Unless the pods were frozen throughout, the times in a snapshot do not tell what has changed. */
-static struct err *read_snapshot(struct task_source *s, struct block_snapshot *snapshot,
-				 bool was_frozen)
+static struct err *read_snapshot(struct moment *m, struct task_source *s,
+				 struct block_snapshot *snapshot)
 {
 	struct task_volume v = { arena_printf(s->a, "%s/snapshot", s->volume.dir), snapshot->fd,
 				 s->volume.is_device };
@@ -201,7 +207,7 @@ static struct err *read_snapshot(struct task_source *s, struct block_snapshot *s
 	struct restic_pass pass = { 0 };
 	struct err *e, *cause;
 
-	if (was_frozen)
+	if (m->lapse == NULL)
 		pass = (struct restic_pass){ source_find_parent(s, true), s->tag };
 	e = dir_make(point, 0700);
 	if (e == NULL && !v.is_device)
@@ -213,6 +219,7 @@ static struct err *read_snapshot(struct task_source *s, struct block_snapshot *s
 	if (cause == NULL)
 		return e;
 	err_free(e);
+	m->has_lost_snapshot = cause->code == ERR_NO_SPACE;
 	return cause;
 }
 
@@ -230,7 +237,7 @@ static struct err *read_moment(struct moment *m)
 
 	SOURCE_FOR(s, m) {
 		if (s->method == SOURCE_SNAPSHOT) {
-			TRY(read_snapshot(s, snapshot++, m->lapse == NULL));
+			TRY(read_snapshot(m, s, snapshot++));
 		} else if (s->method == SOURCE_CLONE) {
 			TRY(read_clone(s));
 		} else if (s->method == SOURCE_FROZEN && m->lapse == NULL) {
@@ -263,6 +270,21 @@ static struct err *save_moment(struct moment *m)
 	return read_moment(m);
 }
 
+/* The claims of a pod must share their moment, so nothing of the first attempt counts. */
+static struct err *save_without_snapshots(struct moment *m, struct err *cause)
+{
+	release_moment(m);
+	value_remove(&m->task->answer, "capturedMs");
+	give_up_snapshots(m, cause);
+	err_free(cause);
+	SOURCE_FOR(s, m) {
+		TRY(restic_forget(&s->restic, &s->restic.added)); /* They may lack files. */
+		s->restic.added = value_list();
+		s->saved = (struct restic_summary){ 0 };
+	}
+	return save_moment(m);
+}
+
 struct err *sources_save(struct task *t, struct task_source *all, size_t count)
 {
 	struct moment m = { t, all, count, (int)value_integer(value_get(t->request, "freezeMs")) };
@@ -270,6 +292,8 @@ struct err *sources_save(struct task *t, struct task_source *all, size_t count)
 
 	ASSERT(count <= VOLUME_GROUP_MAX);
 	e = save_moment(&m);
+	if (m.has_lost_snapshot)
+		e = save_without_snapshots(&m, e);
 	release_moment(&m);
 	return e;
 }

@@ -258,6 +258,12 @@ static struct err *run_task(struct task *t)
 			value_append(t->a, users, value_member_at(pods, i)->value);
 	t->users = users;
 	t->dir = value_get_cstr(t->a, input, "dir");
+	t->places[0] =
+		(struct space_place){ t->dir,
+				      (uint64_t)value_integer(value_get(input, "dirThreshold")) };
+	t->places[1] = (struct space_place){ value_get_cstr(t->a, input, "storage"),
+					     (uint64_t)value_integer(
+						     value_get(input, "storageThreshold")) };
 	TRY(enter_directory(t->dir));
 	e = run_action(t, value_get(input, "sources"), value_get_cstr(t->a, input, "target"));
 	umount2(TASK_VOLUME, MNT_DETACH);

@@ -3,6 +3,7 @@
 #ifndef WORKERS_VOLUME_TASK_TASK_H
 #define WORKERS_VOLUME_TASK_TASK_H
 
+#include "api/machinery/space/disks.h"
 #include "api/machinery/value.h"
 #include "master/backup/cipher.h"
 
@@ -15,8 +16,9 @@ int volume_task_main(void);
 struct task {
 	struct arena *a;
 	const struct value *request;
-	const struct value *users; /* The pods that can write to a source: `dir`, `cgroup`. */
-	const char *dir;           /* The working directory. */
+	const struct value *users;    /* The pods that can write to a source: `dir`, `cgroup`. */
+	const char *dir;              /* The working directory. */
+	struct space_place places[2]; /* For snapshots: that directory, and the one of copies. */
 	struct value answer;
 };
 

@@ -3,21 +3,20 @@
  * wiring: node-pressure eviction.
  *
  *   every 10 s: observe the node -> conditions
- *     -> measure pods with disk limits and evict those above them; then nothing else until the next
- *        observation
- *     -> disk pressure: remove unused images -> observe again -> still under pressure:
- *     -> measure all pods -> evict one pod -> next observation
+ *     -> memory or processes are short: evict one pod
+ *     -> or else measure pods with disk limits, and evict those above them
+ *     -> no pod was evicted: take the next action of a disk's account -> observe again -> repeat
  *
  * Memory pressure is handled without waiting for disk measurements.
  *
  * Like kubelet, evicts one pod at a time, and the next one only after the last has ended or had
- * time to do so, since its memory and files still count. Exited containers need no garbage
- * collection; their cleanup follows their exit.
+ * time to do so, since its memory and files still count.
  */
 #include "agent/node/eviction/eviction.h"
 
 #define LOG_COMPONENT "eviction"
 #include "agent/node/eviction/eviction_survey.h"
+#include "agent/node/eviction/finished_logs.h"
 #include "agent/runtime/image/image.h"
 #include "agent/pod/admit.h"
 #include "api/client/events.h"
@@ -55,16 +54,16 @@ struct eviction {
 	struct eviction_config config;
 	struct events *events;
 	struct clock_timer check_timer;
-	struct eviction_state state;
 	struct eviction_observation seen[EVICTION_SIGNALS];
 	enum eviction_signal signal; /* The resource that is being reclaimed. */
 	struct eviction_survey survey;
-	bool busy; /* Images are being removed, or pods measured. */
-	bool measuring;
+	enum { IDLE, REMOVING_IMAGES, REMOVING_LOGS, MEASURING_PODS } state;
+	/* The action for a disk that is under way. */
+	enum space_action action;
+	const struct space_account *account;
+	struct shortage *shortage;
 	char *victim; /* uid of the last evicted pod; NULL = none. */
 	uint64_t evicted_ms;
-	bool expects_room;
-	int64_t reclaimed_since_ms; /* state.disk_since_ms after the last removal of images. */
 	struct closing closing;
 };
 
@@ -93,15 +92,20 @@ static void observe_pods(struct eviction *e)
  * EVICTION_SIGNALS. */
 static enum eviction_signal observe_node(struct eviction *e)
 {
-	struct eviction_state before = e->state;
+	const struct config_agent *keys = e->config.keys;
+	const uint64_t now_ms = clock_now_ms(e->config.clock);
+	struct node_space *space = e->config.space;
+	const struct eviction_state before = space->pressure;
 	enum eviction_signal signal;
 
-	eviction_measure(e->config.keys->dir, e->config.runtime->image_dir, e->seen);
+	e->config.measure_space(e->config.data);
+	eviction_measure(e->seen);
+	node_space_observe(space, e->seen);
 	observe_pods(e);
-	signal = eviction_observe(&e->state, &e->config.keys->eviction, e->seen,
-				  (int64_t)clock_now_ms(e->config.clock),
-				  e->config.keys->pressure_transition_ms);
-	if (memcmp(before.pressure, e->state.pressure, sizeof(before.pressure)) != 0)
+	signal = eviction_observe(&space->pressure, &keys->eviction, e->seen, (int64_t)now_ms,
+				  keys->pressure_transition_ms);
+	node_space_follow_pressure(space, &keys->eviction, now_ms);
+	if (memcmp(before.pressure, space->pressure.pressure, sizeof(before.pressure)) != 0)
 		e->config.on_change(e->config.data);
 	return signal;
 }
@@ -118,12 +122,32 @@ static void finish_close(struct eviction *e)
 
 /* ---- Eviction of pods ---- */
 
-static void evict_pod(struct eviction *e)
+static const struct eviction_pod *choose_pod(struct eviction *e)
 {
-	const struct eviction_pod *p =
-		eviction_choose(e->signal, eviction_survey_pods(&e->survey), e->survey.pod_count);
+	struct eviction_pod *pods = eviction_survey_pods(&e->survey);
+	struct space_item *items =
+		arena_alloc(&e->survey.arena, e->survey.pod_count * sizeof(*items));
+	size_t count = 0;
+
+	if (e->survey.kind == SURVEY_MEMORY || e->action == SPACE_EVICT_ANY)
+		return eviction_choose(e->signal, pods, e->survey.pod_count);
+	for (struct eviction_pod *p = pods; p < pods + e->survey.pod_count; p++)
+		if (!admit_is_critical(p->pod))
+			items[count++] = (struct space_item){
+				e->account->unit == SPACE_BYTES ? p->disk.bytes : p->disk.inodes, p
+			};
+	count = space_find_holders(e->account, items, count);
+	for (size_t i = 0; i < count; i++)
+		pods[i] = *(const struct eviction_pod *)items[i].data;
+	return eviction_choose(e->signal, pods, count);
+}
+
+/* Returns whether there was one. */
+static bool evict_pod(struct eviction *e)
+{
+	const struct eviction_pod *p = choose_pod(e);
 	const struct eviction_thresholds *t = &e->config.keys->eviction;
-	bool hard = e->state.hard[e->signal];
+	bool hard = e->config.space->pressure.hard[e->signal];
 	struct arena *a = &e->survey.arena;
 	const char *uid, *message;
 	struct err *err;
@@ -131,7 +155,7 @@ static void evict_pod(struct eviction *e)
 	if (p == NULL) {
 		log_warn("the node is under pressure, but no pod can be evicted",
 			 LOG_STR("resource", eviction_resource(e->signal)));
-		return;
+		return false;
 	}
 	uid = metadata_uid(a, p->pod);
 	message = eviction_message(a, e->signal, hard ? &t->of[e->signal] : &t->soft[e->signal],
@@ -144,6 +168,7 @@ static void evict_pod(struct eviction *e)
 	free(e->victim);
 	e->victim = mem_strdup(uid);
 	e->evicted_ms = clock_now_ms(e->config.clock);
+	return true;
 }
 
 /* Evicts the pods that exceed their own disk limits, regardless of node pressure. Returns whether
@@ -165,66 +190,6 @@ static bool evict_over_limit(struct eviction *e)
 		err_free(err); /* The pod ended meanwhile. */
 	}
 	return any;
-}
-
-static void relieve_pressure(struct eviction *e);
-
-static void on_surveyed(struct eviction_survey *s)
-{
-	struct eviction *e = s->data;
-	bool limits = s->kind == SURVEY_LIMITS, enough = true;
-
-	e->busy = e->measuring = false;
-	if (!e->closing.has_begun && limits)
-		enough = evict_over_limit(e);
-	else if (!e->closing.has_begun)
-		evict_pod(e);
-	eviction_survey_deinit(s);
-	if (e->closing.has_begun)
-		finish_close(e);
-	else if (!enough)
-		relieve_pressure(e);
-}
-
-static void measure_pods(struct eviction *e, enum survey_kind kind)
-{
-	e->busy = e->measuring = eviction_survey_start(&e->survey, e->config.loop,
-						       e->config.counter, e->config.pods, kind);
-}
-
-/* ---- Node resources ---- */
-
-static void on_reclaimed(void *data)
-{
-	struct eviction *e = data;
-
-	e->busy = false;
-	e->signal = observe_node(e);
-	e->reclaimed_since_ms = e->state.disk_since_ms;
-	if (e->signal == EVICTION_SIGNALS)
-		return;
-	if (!eviction_is_disk(e->signal))
-		measure_pods(e, SURVEY_MEMORY);
-	else if (!e->expects_room || !eviction_may_await_room(&e->state))
-		measure_pods(e, SURVEY_DISKS);
-}
-
-static void reclaim_resource(struct eviction *e)
-{
-	const struct event_about about = { .api_version = "v1",
-					   .kind = "Node",
-					   .name = e->config.keys->name,
-					   .uid = e->config.keys->name };
-	scoped_free char *message =
-		mem_printf("Attempting to reclaim %s", eviction_resource(e->signal));
-
-	events_emit(e->events, &about, EVENT_WARNING, "EvictionThresholdMet", message);
-	if (!eviction_is_disk(e->signal)) {
-		measure_pods(e, SURVEY_MEMORY);
-		return;
-	}
-	e->busy = true;
-	reclaim_images(e, on_reclaimed);
 }
 
 struct search {
@@ -250,26 +215,159 @@ static bool victim_is_running(struct eviction *e)
 	return s.runs;
 }
 
-/* Observes the node and reclaims the resource under pressure. */
-static void relieve_pressure(struct eviction *e)
+/* Returns false if there is no such pod. */
+static bool measure_pods(struct eviction *e, enum survey_kind kind)
 {
-	e->signal = observe_node(e);
-	if (e->signal != EVICTION_SIGNALS && !victim_is_running(e))
-		reclaim_resource(e);
+	if (!eviction_survey_start(&e->survey, e->config.counter, e->config.pods, kind))
+		return false;
+	e->state = MEASURING_PODS;
+	return true;
+}
+
+static void report_threshold(struct eviction *e, enum eviction_signal signal)
+{
+	const struct event_about about = { .api_version = "v1",
+					   .kind = "Node",
+					   .name = e->config.keys->name,
+					   .uid = e->config.keys->name };
+	scoped_free char *message =
+		mem_printf("Attempting to reclaim %s", eviction_resource(signal));
+
+	events_emit(e->events, &about, EVENT_WARNING, "EvictionThresholdMet", message);
+}
+
+/* ---- Disks ---- */
+
+/* The next round begins with the cheapest action again. */
+static void end_round(struct eviction *e)
+{
+	bool has_changed = false;
+
+	for (size_t i = 0; i < SPACE_USES; i++) {
+		for (size_t unit = 0; unit < SPACE_UNITS; unit++) {
+			struct shortage *h = &e->config.space->shortages[i][unit];
+
+			has_changed |= h->reached != h->next;
+			h->reached = h->next;
+			h->next = SPACE_REMOVE_IMAGES;
+		}
+	}
+	if (has_changed)
+		e->config.on_change(e->config.data);
+}
+
+static void on_acted(void *data);
+
+/* Returns false if there is nothing to wait for. */
+static bool begin_action(struct eviction *e, const struct space_account *s, uint64_t device)
+{
+	if (e->action == SPACE_REMOVE_IMAGES) {
+		e->state = REMOVING_IMAGES;
+		reclaim_images(e, on_acted);
+		return true;
+	}
+	if (e->action == SPACE_REMOVE_LOGS) {
+		e->state = REMOVING_LOGS;
+		finished_logs_remove(
+			&(struct finished_logs_request){ e->config.pods, e->config.counter, device,
+							 s->unit, space_lacking(s), on_acted, e });
+		return true;
+	}
+	e->signal = node_space_signal(e->config.space, s);
+	memcpy(e->survey.uses, s->uses, sizeof(s->uses));
+	return measure_pods(e, SURVEY_DISKS);
+}
+
+static void continue_round(struct eviction *e)
+{
+	ASSERT(e->state == IDLE);
+	for (size_t i = 0; i < SPACE_USES; i++) {
+		const struct space_disk *d = &e->config.space->disks.items[i];
+
+		for (enum space_unit unit = 0; unit < SPACE_UNITS; unit++) {
+			const struct space_account *s = &d->accounts[unit];
+			struct shortage *h = &e->config.space->shortages[i][unit];
+
+			e->account = s;
+			e->shortage = h;
+			while ((e->action = space_next_action(s, h->next)) != SPACE_NO_ACTION) {
+				if (begin_action(e, s, d->device))
+					return;
+				h->next = e->action + 1;
+			}
+		}
+	}
+	end_round(e);
+}
+
+/* The action has freed all that it can. */
+static void on_acted(void *data)
+{
+	struct eviction *e = data;
+
+	e->state = IDLE;
+	if (e->closing.has_begun) {
+		finish_close(e);
+		return;
+	}
+	e->shortage->next = e->action + 1;
+	observe_node(e);
+	continue_round(e);
+}
+
+/* signal: the result of an observation in this turn. */
+static void begin_round(struct eviction *e, enum eviction_signal signal)
+{
+	if (victim_is_running(e))
+		return;
+	if (signal != EVICTION_SIGNALS && eviction_is_disk(signal))
+		report_threshold(e, signal);
+	continue_round(e);
+}
+
+/* ---- Checks ---- */
+
+static void on_surveyed(struct eviction_survey *s)
+{
+	struct eviction *e = s->data;
+	bool has_evicted = false;
+
+	e->state = IDLE;
+	if (!e->closing.has_begun)
+		has_evicted = s->kind == SURVEY_LIMITS ? evict_over_limit(e) : evict_pod(e);
+	eviction_survey_deinit(s);
+	if (e->closing.has_begun)
+		finish_close(e);
+	else if (has_evicted)
+		end_round(e);
+	else if (s->kind == SURVEY_DISKS)
+		on_acted(e);
+	else
+		begin_round(e, observe_node(e));
 }
 
 static void on_check(struct clock_timer *t)
 {
 	struct eviction *e = container_of(t, struct eviction, check_timer);
+	const struct eviction_state *pressure = &e->config.space->pressure;
+	enum survey_kind kind = SURVEY_LIMITS;
 
 	clock_timer_start(t, CHECK_MS);
-	if (e->busy)
+	if (e->state != IDLE)
 		return;
 	e->signal = observe_node(e);
-	if (e->signal == EVICTION_SIGNALS || eviction_is_disk(e->signal))
-		measure_pods(e, SURVEY_LIMITS);
-	if (!e->busy)
-		relieve_pressure(e);
+	/* Disk pressure can last without any eviction, and must not hide this signal. */
+	if (e->signal != EVICTION_MEMORY &&
+	    (pressure->hard[EVICTION_PIDS] || pressure->soft[EVICTION_PIDS]))
+		e->signal = EVICTION_PIDS;
+	if (e->signal == EVICTION_MEMORY || e->signal == EVICTION_PIDS) {
+		if (victim_is_running(e))
+			return;
+		report_threshold(e, e->signal);
+		kind = SURVEY_MEMORY;
+	}
+	if (!measure_pods(e, kind))
+		begin_round(e, e->signal);
 }
 
 /* ---- Open and close ---- */
@@ -290,17 +388,7 @@ struct eviction *eviction_open(const struct eviction_config *config)
 
 bool eviction_pressure(const struct eviction *e, enum eviction_condition condition)
 {
-	return e->state.pressure[condition];
-}
-
-bool eviction_outlasts_images(const struct eviction *e)
-{
-	return e->state.disk_since_ms != 0 && e->state.disk_since_ms == e->reclaimed_since_ms;
-}
-
-void eviction_expect_room(struct eviction *e, bool is_expected)
-{
-	e->expects_room = is_expected;
+	return e->config.space->pressure.pressure[condition];
 }
 
 static void on_end(struct clock_timer *t)
@@ -313,7 +401,7 @@ void eviction_close(struct eviction *e, void (*closed)(void *data), void *data)
 	closing_begin(&e->closing, closed, data);
 	reclaim_images(e, NULL);
 	clock_timer_stop(&e->check_timer);
-	if (e->measuring)
+	if (e->state == MEASURING_PODS || e->state == REMOVING_LOGS)
 		return;
 	clock_timer_init(&e->check_timer, e->config.clock, on_end);
 	clock_timer_start(&e->check_timer, 0);

@@ -11,8 +11,6 @@
 #include "agent/runtime/oci_spec.h"
 #include "api/machinery/timestamp.h"
 
-#define AWAIT_ROOM_MS 60000
-
 #define MEBIBYTE (UINT64_C(1) << 20)
 
 static const struct {
@@ -172,17 +170,7 @@ enum eviction_signal eviction_observe(struct eviction_state *s, const struct evi
 			s->pressure[c] = false;
 		}
 	}
-	if (first == EVICTION_SIGNALS || !eviction_is_disk(first))
-		s->disk_since_ms = 0;
-	else if (s->disk_since_ms == 0)
-		s->disk_since_ms = now_ms;
 	return first;
-}
-
-bool eviction_may_await_room(const struct eviction_state *s)
-{
-	return s->disk_since_ms != 0 &&
-	       s->seen_ms[EVICTION_DISK_PRESSURE] < s->disk_since_ms + AWAIT_ROOM_MS;
 }
 
 const char *eviction_resource(enum eviction_signal signal)

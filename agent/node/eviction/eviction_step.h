@@ -69,15 +69,12 @@ struct eviction_state {
 	/* By signal: below the threshold, or above it by less than the minimum reclaim. */
 	bool hard[EVICTION_SIGNALS], soft[EVICTION_SIGNALS];
 	int64_t soft_since_ms[EVICTION_SIGNALS]; /* 0 = not below its soft threshold. */
-	int64_t disk_since_ms; /* Since when a disk is the resource to reclaim; 0 = it is not. */
 };
 /* Updates the conditions; one ends after transition_ms without pressure. Returns the signal to
  * reclaim, or EVICTION_SIGNALS. */
 enum eviction_signal eviction_observe(struct eviction_state *s, const struct eviction_thresholds *t,
 				      const struct eviction_observation o[EVICTION_SIGNALS],
 				      int64_t now_ms, int64_t transition_ms);
-/* Whether the last observation found a disk so recently short that a purge may still relieve it. */
-bool eviction_may_await_room(const struct eviction_state *s);
 /* "memory", "ephemeral-storage", "inodes", "pids" */
 const char *eviction_resource(enum eviction_signal signal);
 bool eviction_is_disk(enum eviction_signal signal);

@@ -15,7 +15,6 @@
 
 #include "api/machinery/metadata.h"
 #include "base/os/directory.h"
-#include "base/os/disk_space.h"
 
 /* ---- Node ---- */
 
@@ -35,21 +34,8 @@ static uint64_t read_number(const char *path, const char *key)
 	return n;
 }
 
-static void observe_disk(const char *path, struct eviction_observation *bytes,
-			 struct eviction_observation *inodes)
+void eviction_measure(struct eviction_observation ret[EVICTION_SIGNALS])
 {
-	struct disk_space disk;
-
-	if (!disk_space_read(path, &disk))
-		return;
-	*bytes = (struct eviction_observation){ disk.available, disk.capacity };
-	*inodes = (struct eviction_observation){ disk.inodes_free, disk.inodes };
-}
-
-void eviction_measure(const char *dir, const char *image_dir,
-		      struct eviction_observation ret[EVICTION_SIGNALS])
-{
-	scoped_free char *images = mem_printf("%s/images", dir);
 	uint64_t pid_max = read_number("/proc/sys/kernel/pid_max", "");
 	struct sysinfo info = { 0 };
 
@@ -57,8 +43,6 @@ void eviction_measure(const char *dir, const char *image_dir,
 	ret[EVICTION_MEMORY] =
 		(struct eviction_observation){ read_number("/proc/meminfo", "MemAvailable:") * 1024,
 					       read_number("/proc/meminfo", "MemTotal:") * 1024 };
-	observe_disk(dir, &ret[EVICTION_NODEFS], &ret[EVICTION_NODEFS_INODES]);
-	observe_disk(image_dir ?: images, &ret[EVICTION_IMAGEFS], &ret[EVICTION_IMAGEFS_INODES]);
 	if (sysinfo(&info) == 0)
 		ret[EVICTION_PIDS] =
 			(struct eviction_observation){ pid_max - min(pid_max, (uint64_t)info.procs),
@@ -177,6 +161,11 @@ static void measure_volumes(struct surveyed_pod *p)
 			measure_plugin(p, d->d_name);
 }
 
+static bool counts_use(const struct eviction_survey *s, enum space_use use)
+{
+	return s->kind == SURVEY_LIMITS || s->uses[use];
+}
+
 static void run_measure(struct loop_job *job)
 {
 	struct eviction_survey *s = container_of(job, struct eviction_survey, job);
@@ -186,13 +175,17 @@ static void run_measure(struct loop_job *job)
 	for (size_t i = 0; i < s->pod_count; i++) {
 		struct surveyed_pod *p = &s->pods[i];
 
-		measure_volumes(p);
+		if (counts_use(s, SPACE_FOR_NODE))
+			measure_volumes(p);
 		for (size_t k = 0; k < p->container_count; k++) {
 			struct surveyed_container *c = &p->containers[k];
 
-			disk_usage_add(c->layer, &c->usage.disk);
-			disk_usage_add_growth(c->bundle, &c->usage.disk);
-			disk_usage_add(c->logs, &c->usage.disk);
+			if (counts_use(s, SPACE_FOR_IMAGES))
+				disk_usage_add(c->layer, &c->usage.disk);
+			if (counts_use(s, SPACE_FOR_NODE))
+				disk_usage_add_growth(c->bundle, &c->usage.disk);
+			if (counts_use(s, SPACE_FOR_LOGS))
+				disk_usage_add(c->logs, &c->usage.disk);
 			p->disk.bytes += c->usage.disk.bytes;
 			p->disk.inodes += c->usage.disk.inodes;
 		}
@@ -206,8 +199,8 @@ static void on_measured(struct loop_job *job)
 	s->done(s);
 }
 
-bool eviction_survey_start(struct eviction_survey *s, struct loop *loop, struct worker *counter,
-			   struct pods *pods, enum survey_kind kind)
+bool eviction_survey_start(struct eviction_survey *s, struct worker *counter, struct pods *pods,
+			   enum survey_kind kind)
 {
 	s->kind = kind;
 	arena_init(&s->arena, 0);
@@ -220,10 +213,7 @@ bool eviction_survey_start(struct eviction_survey *s, struct loop *loop, struct 
 		return false;
 	}
 	agent_pods_each(pods, add_container, s);
-	if (counter != NULL)
-		worker_submit(counter, &s->job, run_measure, on_measured);
-	else
-		loop_job_submit(loop, &s->job, run_measure, on_measured);
+	worker_submit(counter, &s->job, run_measure, on_measured);
 	return true;
 }
 

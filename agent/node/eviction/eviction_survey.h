@@ -5,10 +5,10 @@
 
 #include "agent/node/eviction/eviction_step.h"
 #include "agent/pod/pod.h"
+#include "api/machinery/space/account.h"
 
-/* Reads a few kernel files. `dir` is the agent's directory; image_dir NULL = <dir>/images. */
-void eviction_measure(const char *dir, const char *image_dir,
-		      struct eviction_observation ret[EVICTION_SIGNALS]);
+/* Reads memory and processes from a few kernel files. */
+void eviction_measure(struct eviction_observation ret[EVICTION_SIGNALS]);
 
 struct surveyed_container {
 	struct eviction_container usage;
@@ -33,6 +33,7 @@ enum survey_kind {
 };
 struct eviction_survey {
 	enum survey_kind kind;
+	bool uses[SPACE_USES]; /* For SURVEY_DISKS: only the files of these count. */
 	struct loop_job job;
 	struct arena arena; /* All other members. */
 	struct runtime *runtime;
@@ -44,8 +45,8 @@ struct eviction_survey {
 };
 /* Copies all pods that have not finished, then measures them on another thread. Returns false if
  * there are none; done is not called then. */
-bool eviction_survey_start(struct eviction_survey *s, struct loop *loop, struct worker *counter,
-			   struct pods *pods, enum survey_kind kind);
+bool eviction_survey_start(struct eviction_survey *s, struct worker *counter, struct pods *pods,
+			   enum survey_kind kind);
 void eviction_survey_deinit(struct eviction_survey *s);
 /* Input for eviction_choose; in the survey's arena. */
 struct eviction_pod *eviction_survey_pods(struct eviction_survey *s);

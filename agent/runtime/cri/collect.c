@@ -7,8 +7,8 @@
 #define LOG_COMPONENT "cri"
 #include "agent/runtime/cri/cri_impl.h"
 #include "agent/runtime/image/collect_step.h"
+#include "api/machinery/space/disks.h"
 #include "base/log.h"
-#include "base/os/disk_space.h"
 
 #define NAMES_MAX 5 /* Of an image in a Node's status. */
 
@@ -227,14 +227,15 @@ void cri_reconfigure(struct cri *c, const struct config_agent *keys)
 
 void cri_collect_images(struct cri *c)
 {
-	const unsigned high_percent = (unsigned)c->config.keys->images_high_percent;
-	const unsigned low_percent = (unsigned)c->config.keys->images_low_percent;
-	struct disk_space disk;
-	uint64_t excess_bytes = 0;
+	const struct config_agent *keys = c->config.keys;
+	struct disk_space disk = { 0 };
+	struct space_account account;
+	uint64_t target;
 
-	if (disk_space_read(c->base.image_dir, &disk) && disk_space_excess(&disk, high_percent) > 0)
-		excess_bytes = disk_space_excess(&disk, low_percent);
-	begin_collection(c, excess_bytes);
+	(void)disk_space_read(c->base.image_dir, &disk);
+	account = space_account_of(&disk, SPACE_BYTES);
+	target = space_images_target(&account, keys->images_high_percent, keys->images_low_percent);
+	begin_collection(c, target - min(target, disk.available));
 }
 
 void cri_reclaim_images(struct runtime *r, void (*done)(void *data), void *data)

@@ -63,5 +63,7 @@ void images_collect(struct pod_images *i);
 /* Removes all unused images, because the disk is full, then calls done(data). Only one caller may
  * wait; done NULL: it no longer waits. */
 void images_reclaim(struct pod_images *i, void (*done)(void *data), void *data);
+/* Those outlast a collection while they are new, or while a pull runs. */
+bool images_has_unused(struct pod_images *i);
 
 #endif

@@ -10,9 +10,9 @@
 
 #define LOG_COMPONENT "image"
 #include "agent/runtime/image/collect_step.h"
+#include "api/machinery/space/disks.h"
 #include "base/array.h"
 #include "base/log.h"
-#include "base/os/disk_space.h"
 
 #define ORPHAN_S (60 * 60) /* Longer than the maximum back-off of pulls. */
 
@@ -64,17 +64,34 @@ static void remove_image(struct images *m, struct image *image)
 	images_save(m, on_collect_saved, NULL);
 }
 
-static bool is_fuller_than(const struct images *m, unsigned percent)
+static struct space_account measure_disk(const struct images *m)
 {
-	struct disk_space disk;
+	struct disk_space disk = { 0 };
 
-	return disk_space_read(m->config.dir, &disk) && disk_space_excess(&disk, percent) > 0;
+	(void)disk_space_read(m->config.dir, &disk);
+	return space_account_of(&disk, SPACE_BYTES);
+}
+
+static bool is_unused(const struct images *m, const struct image *image)
+{
+	return image->containers == 0 && !image_is_pinned(&m->index, image);
+}
+
+bool images_has_unused(struct pod_images *base)
+{
+	const struct images *m = images_of(base);
+
+	for (size_t i = 0; i < m->index.count; i++)
+		if (is_unused(m, m->index.items[i]))
+			return true;
+	return false;
 }
 
 /* NULL: no image may go. */
 static struct image *find_least_recently_used(const struct images *m)
 {
-	const bool needs_space = is_fuller_than(m, m->collect_low);
+	const struct space_account disk = measure_disk(m);
+	const bool needs_space = disk.capacity > 0 && disk.available < m->collect_target;
 	const uint64_t now_ms = loop_now_ms(m->config.loop);
 	struct image *oldest = NULL;
 
@@ -85,7 +102,7 @@ static struct image *find_least_recently_used(const struct images *m)
 			.was_touched = image->used_ms != 0,
 		};
 
-		if (image->containers > 0 || image_is_pinned(&m->index, image) ||
+		if (!is_unused(m, image) ||
 		    !image_is_removable(m->config.keys, unused, needs_space))
 			continue;
 		if (oldest == NULL || image->used_ms < oldest->used_ms)
@@ -168,7 +185,7 @@ static void remove_unused_files(struct images *m, int64_t before_s)
 	worker_submit(m->worker, &w->job, remove_orphans, on_orphans_removed);
 }
 
-/* Removes unused files, then images until usage is below collect_low. Does nothing while a pull
+/* Removes unused files, then images until collect_target is reached. Does nothing while a pull
  * runs. */
 static void start_collection(struct images *m, int64_t before_s)
 {
@@ -186,12 +203,14 @@ void images_reconfigure(struct pod_images *base, const struct config_agent *keys
 void images_collect(struct pod_images *base)
 {
 	struct images *m = images_of(base);
-	bool full = is_fuller_than(m, (unsigned)m->config.keys->images_high_percent);
+	const struct space_account disk = measure_disk(m);
+	const uint64_t target = space_images_target(&disk, m->config.keys->images_high_percent,
+						    m->config.keys->images_low_percent);
 
 	if (m->collecting || !list_empty(&m->imports))
 		return;
-	m->collect_low = full ? (unsigned)m->config.keys->images_low_percent : 100;
-	start_collection(m, full ? 0 : loop_wall_ms(m->config.loop) / 1000 - ORPHAN_S);
+	m->collect_target = target;
+	start_collection(m, target > 0 ? 0 : loop_wall_ms(m->config.loop) / 1000 - ORPHAN_S);
 }
 
 void images_reclaim(struct pod_images *base, void (*done)(void *data), void *data)
@@ -203,7 +222,7 @@ void images_reclaim(struct pod_images *base, void (*done)(void *data), void *dat
 	m->reclaimed_data = data;
 	if (done == NULL)
 		return;
-	m->collect_low = 0;
+	m->collect_target = UINT64_MAX;
 	if (m->collecting)
 		return;
 	if (list_empty(&m->imports))
@@ -218,7 +237,7 @@ void images_resume_sweep(struct images *m)
 	    !list_empty(&m->imports))
 		return;
 	m->sweep_due = false;
-	m->collect_low = 100;
+	m->collect_target = 0;
 	remove_unused_files(m, 0);
 }
 

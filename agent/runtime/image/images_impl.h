@@ -46,7 +46,7 @@ struct images {
 	unsigned sharing_lookups; /* For imports. Packed layers stay while one runs. */
 	bool stop;                /* Relaxed atomic, read by the jobs. */
 	bool collecting;
-	unsigned collect_low; /* The usage in percent down to which this collection removes. */
+	uint64_t collect_target; /* This collection ends when so many bytes are available. */
 	uint64_t opened_ms;
 	/* Called at the end of the collection; NULL = none. */
 	void (*reclaimed)(void *data);

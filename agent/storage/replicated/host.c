@@ -6,10 +6,8 @@
 #include "agent/network/nft.h"
 #include "agent/storage/replicated/filter_rules.h"
 #include "agent/storage/replicated/replicated_impl.h"
+#include "api/machinery/space/disks.h"
 #include "base/os/directory.h"
-#include "base/os/disk_space.h"
-
-#define KEPT_FREE_PERCENT 20 /* Images are deleted at 15 %, and pods evicted at 10 %. */
 
 const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
 				const char *kubelet_dir)
@@ -29,14 +27,15 @@ const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char 
 	return kubelet_dir[0] == '\0' ? "kubeletDir is empty" : NULL;
 }
 
-int64_t replicated_directory_bytes(const char *directory)
+int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_bytes)
 {
-	struct disk_space s;
+	struct disk_space disk = { 0 };
+	struct space_account account;
 
-	return disk_space_read(directory, &s)
-		       ? max((int64_t)s.available - (int64_t)(s.capacity / 100 * KEPT_FREE_PERCENT),
-			     0)
-		       : 0;
+	(void)disk_space_read(directory, &disk);
+	account = space_account_of(&disk, SPACE_BYTES);
+	account.threshold = threshold_bytes;
+	return (int64_t)space_above(&account, space_find_levels(&account).copies);
 }
 
 /* As after a power cut: the other copies may be out of reach, and no agent would notice a wait. */

@@ -5,8 +5,9 @@
 
 #define LOG_COMPONENT "replicated"
 #include "agent/storage/replicated/replicated_impl.h"
-#include "agent/storage/volume/kept_space.h"
+#include "api/machinery/space/disks.h"
 #include "api/machinery/tripod/kept_volume.h"
+#include "base/array.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/os/directory.h"
@@ -67,6 +68,10 @@ struct job_request *replicated_new_request(const struct replicated *r, const str
 	request->makes_directory = r->config.keys->replicated_storage == NULL;
 	snprintf(request->volume, sizeof(request->volume), "%s", volume);
 	snprintf(request->storage, sizeof(request->storage), "%s", r->storage);
+	snprintf(request->node_dir, sizeof(request->node_dir), "%s", r->config.keys->dir);
+	request->node_threshold = space_place_of(r->config.disks, SPACE_FOR_NODE).threshold_bytes;
+	request->storage_threshold =
+		space_place_of(r->config.disks, SPACE_FOR_COPIES).threshold_bytes;
 	ip_parse(BYTES_STR(r->address), &request->source);
 	return request;
 }
@@ -161,8 +166,10 @@ static const char *find_directory(const struct replicated *r)
 static int64_t measure_unused(const struct replicated *r)
 {
 	const char *directory = find_directory(r);
+	const uint64_t threshold =
+		space_place_of(r->config.disks, SPACE_FOR_COPIES).threshold_bytes;
 
-	return directory != NULL ? replicated_directory_bytes(directory) - LAYOUT_DATA_AT
+	return directory != NULL ? replicated_directory_bytes(directory, threshold) - LAYOUT_DATA_AT
 				 : r->group_bytes;
 }
 
@@ -188,12 +195,19 @@ static bool has_failed_to_grow(const struct replicated_volume *v, const struct v
 	       v->lanes[LANE_STORAGE].state == PROCESS_IDLE;
 }
 
-void replicated_kept_space(struct replicated *r, struct kept_space *ret)
+static void add_kept(struct arena *a, const char *name, int64_t bytes, struct space_storage *s)
+{
+	ARENA_GROW_BY_COUNT(a, s->kept, s->kept_count);
+	s->kept[s->kept_count++] =
+		(struct space_volume){ arena_strdup(a, name), { (uint64_t)max(bytes, 0), 1 } };
+}
+
+void replicated_describe_storage(struct replicated *r, struct arena *a, struct space_storage *ret)
 {
 	int64_t wanted = INT64_MAX;
 
-	*ret = (struct kept_space){ find_directory(r),
-				    .is_erasing = r->measure.state == PROCESS_RUNNING };
+	*ret = (struct space_storage){ find_directory(r),
+				       .is_erasing = r->measure.state == PROCESS_RUNNING };
 	MAP_FOR(const struct replicated_volume, v, &r->volumes) {
 		const struct volume_copy *c = replicated_copy_on(&v->record, r->config.keys->name);
 
@@ -202,14 +216,14 @@ void replicated_kept_space(struct replicated *r, struct kept_space *ret)
 		if (c->state == COPY_REMOVED)
 			ret->is_erasing |= c->problem[0] == '\0';
 		else if (is_kept(v))
-			ret->kept_bytes += max(c->bytes, 0);
+			add_kept(a, v->name, c->bytes, ret);
 		else if (v->port == 0 && r->volumes.count > REPLICATED_PORTS)
 			ret->lacks_ports = true;
 		else if (has_failed_to_grow(v, c))
 			wanted = min(wanted, v->record.bytes - c->bytes);
 	}
 	if (wanted != INT64_MAX)
-		ret->lacking_bytes = max(wanted - measure_unused(r), 0);
+		ret->wanted_bytes = (uint64_t)max(wanted - measure_unused(r), 0);
 }
 
 /* ---- open and close ---- */

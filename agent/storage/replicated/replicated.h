@@ -26,6 +26,7 @@ struct replicated_config {
 	bool (*is_in_use)(void *data, const char *volume);
 	/* Fails the pods that have the volume mounted. True: all their processes have got SIGKILL. */
 	bool (*kill_pods)(void *data, const char *volume, const char *message);
+	const struct space_disks *disks;
 	void (*on_change)(void *data); /* Of replicated_free_bytes. */
 	void *data;
 };
@@ -34,8 +35,8 @@ struct replicated *replicated_open(const struct replicated_config *config);
 void replicated_set_address(struct replicated *r, const struct ip *address);
 /* For new copies, if kept volumes with so many bytes make room. */
 int64_t replicated_free_bytes(struct replicated *r, int64_t kept_bytes);
-struct kept_space;
-void replicated_kept_space(struct replicated *r, struct kept_space *ret);
+struct space_storage;
+void replicated_describe_storage(struct replicated *r, struct arena *a, struct space_storage *ret);
 /* Starts the driver if necessary. NULL: that has failed. */
 const struct csi_driver *replicated_driver(struct replicated *r);
 /*
@@ -58,7 +59,7 @@ void replicated_close(struct replicated *r, void (*closed)(void *data), void *da
 const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
 				const char *kubelet_dir);
 /* What copies may take of a directory's file system. They leave enough that no pod is evicted. */
-int64_t replicated_directory_bytes(const char *directory);
+int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_bytes);
 /* Removes the devices, exports and rules of a node whose pods were killed. The copies stay. */
 struct err *replicated_remove_devices(const char *node) MUST_CHECK;
 /* A job process, which reads its request from standard input, and exits. */

@@ -7,7 +7,7 @@
 #ifndef AGENT_STORAGE_REPLICATED_SNAPSHOT_H
 #define AGENT_STORAGE_REPLICATED_SNAPSHOT_H
 
-#include "base/mem.h"
+#include "api/machinery/space/disks.h"
 
 struct block_snapshot {
 	const char *id, *name; /* Of the volume, and of the device. */
@@ -22,8 +22,12 @@ struct block_snapshot {
  * earlier release has mounted, and if the kernel lacks dm-snapshot.
  */
 bool block_snapshot_is_possible(const char *path);
-/* Does the slow part. What pods overwrite later is kept in a file without a name in `cow_dir`. */
-struct err *block_snapshot_prepare(struct arena *a, const char *path, const char *cow_dir,
+/* The directory for the saved blocks, and their space there; 0 if both places are too full. */
+const char *block_snapshot_choose_place(const struct space_place places[2], int64_t volume_bytes,
+					int64_t *ret_bytes);
+/* Does the slow part. What pods overwrite later is kept in a file without a name, in the place with more room. */
+struct err *block_snapshot_prepare(struct arena *a, const char *path,
+				   const struct space_place places[2],
 				   struct block_snapshot *ret) MUST_CHECK;
 /*
  * Gives prepared snapshots of different volumes the same moment, as a power cut would: they lack what is

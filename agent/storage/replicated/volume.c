@@ -160,7 +160,6 @@ static void describe_source(const struct replicated_volume *source, struct job_r
 	keys = source->all->config.keys;
 	own = replicated_copy_on(&source->record, keys->name);
 	snprintf(r->fill.volume, sizeof(r->fill.volume), "%s", source->name);
-	snprintf(r->fill.cow_dir, sizeof(r->fill.cow_dir), "%s", keys->dir);
 	if (own != NULL && own->state == COPY_CURRENT) {
 		r->fill.number = own->number;
 		r->fill.session = own->session;

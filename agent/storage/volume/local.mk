@@ -12,8 +12,6 @@ agent_storage_volume_libvolume_a_SOURCES = \
 	agent/storage/volume/flex/flex_protocol.h \
 	agent/storage/volume/kubelet_paths.c \
 	agent/storage/volume/kubelet_paths.h \
-	agent/storage/volume/kept_space.c \
-	agent/storage/volume/kept_space.h \
 	agent/storage/volume/local_path.c \
 	agent/storage/volume/local_path.h \
 	agent/storage/volume/shared_client.c \
@@ -80,6 +78,6 @@ tests_unit_agent_check_volume_SOURCES = \
 	tests/unit/agent/volume_pods.c \
 	tests/unit/agent/volume_run.c \
 	tests/unit/agent/volume_run.h
-tests_unit_agent_check_volume_LDADD = tests/lib/libtest.a agent/storage/volume/libvolume.a agent/node/eviction/libeviction.a agent/storage/csi/libcsi.a agent/storage/san/libsan.a agent/runtime/selinux/libselinux.a agent/storage/disk/libdisk.a api/client/libclient.a \
+tests_unit_agent_check_volume_LDADD = tests/lib/libtest.a agent/storage/volume/libvolume.a agent/storage/csi/libcsi.a agent/storage/san/libsan.a agent/runtime/selinux/libselinux.a agent/storage/disk/libdisk.a api/client/libclient.a \
 	api/machinery/libmachinery.a net/libnet.a proto/libproto.a base/libbase.a $(MACHINERY_LIBS) $(NET_LIBS)
 $(tests_unit_agent_check_volume_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)

@@ -21,6 +21,7 @@
 #include "agent/storage/disk/quota.h"
 #include "agent/storage/disk/remove.h"
 #include "agent/storage/disk/usage.h"
+#include "base/array.h"
 #include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
@@ -29,16 +30,21 @@
 
 #define MEASURE_MS    60000
 #define MEASURE_SHARE 20 /* Measuring takes at most this part of the time. */
-#define RESERVE_SHARE 10 /* At most this part of a separate disk is reserved. */
 #define RECORD_MAX    32
 #define LIST_MAX      1000
 #define RECORD_KEPT   "kept" /* An earlier release reads it as the size 0. */
 
+struct measurement {
+	struct arena arena;
+	struct space_storage storage;
+	int64_t kept_bytes;
+};
+
 struct local_paths {
 	struct local_paths_config config;
 	int64_t free_bytes, measured_bytes;
-	int64_t kept_bytes, measured_kept_bytes, shared_bytes;
-	uint64_t kept_inodes, measured_kept_inodes;
+	int64_t shared_bytes;
+	struct measurement last, next; /* The second belongs to the job. */
 	uint64_t began_ms;
 	struct loop_timer timer;
 	struct loop_job measure, clean;
@@ -66,6 +72,34 @@ static int64_t read_record(const char *path)
 	return text[0] != '\0' ? strtoll(text, NULL, 10) : -1;
 }
 
+/* A mounted volume cannot be erased. The search reads the mounts of all processes, so it skips tiny ones. */
+static void add_kept(struct measurement *m, const char *path, const char *name,
+		     struct disk_usage used)
+{
+	struct space_storage *s = &m->storage;
+	scoped_err struct err *e = NULL;
+
+	if (!space_is_negligible(SPACE_BYTES, used.bytes) ||
+	    !space_is_negligible(SPACE_INODES, used.inodes))
+		e = disk_require_unbound(path);
+	if (e != NULL)
+		return;
+	/* The name of a directory begins with that of its volume and an underscore. */
+	ARENA_GROW_BY_COUNT(&m->arena, s->kept, s->kept_count);
+	s->kept[s->kept_count++] =
+		(struct space_volume){ arena_text(&m->arena, BYTES(name, strcspn(name, "_"))),
+				       { used.bytes, used.inodes } };
+	m->kept_bytes += (int64_t)used.bytes;
+}
+
+/* The next measurement may take long, and the volume must not be offered meanwhile. */
+static void forget_kept(struct space_storage *s, const char *name)
+{
+	for (size_t i = s->kept_count; i-- > 0;)
+		if (bytes_eq_str(BYTES(name, strcspn(name, "_")), s->kept[i].name))
+			s->kept[i] = s->kept[--s->kept_count];
+}
+
 /* Returns what a volume may still fill up, and counts a kept one. */
 static int64_t measure_volume(struct local_paths *l, const char *name)
 {
@@ -75,52 +109,53 @@ static int64_t measure_volume(struct local_paths *l, const char *name)
 	scoped_arena a = { 0 };
 
 	disk_usage_add(path, &used);
-	if (strncmp(file_read_text(&a, record, RECORD_MAX), RECORD_KEPT, strlen(RECORD_KEPT)) ==
-	    0) {
-		l->measured_kept_bytes += max((int64_t)used.bytes, (int64_t)1);
-		l->measured_kept_inodes += used.inodes;
-	}
+	if (strncmp(file_read_text(&a, record, RECORD_MAX), RECORD_KEPT, strlen(RECORD_KEPT)) == 0)
+		add_kept(&l->next, path, name, used);
 	return max(read_record(record) - (int64_t)used.bytes, (int64_t)0);
 }
 
-/* The reserve of a large system disk could exceed a whole disk for volumes. */
-static int64_t find_reserve(const struct local_paths_config *c, const struct disk_space *disk)
+static int64_t measure_unreserved(const struct local_paths_config *c,
+				  const struct space_storage *root)
 {
-	struct stat root, node;
+	struct space_account s = space_account_of(&root->disk, SPACE_BYTES);
+	struct stat node;
 
-	if (c->node_dir == NULL || stat(c->root, &root) != 0 || stat(c->node_dir, &node) != 0 ||
-	    root.st_dev == node.st_dev)
-		return c->reserved_bytes;
-	return min(c->reserved_bytes, (int64_t)(disk->capacity / RESERVE_SHARE));
+	s.reserved = (uint64_t)c->reserved_bytes;
+	s.uses[SPACE_FOR_NODE] =
+		c->node_dir == NULL || stat(c->node_dir, &node) != 0 || node.st_dev == root->device;
+	return (int64_t)s.available - (int64_t)space_find_levels(&s).claims;
 }
 
 static void run_measure(struct loop_job *job)
 {
 	struct local_paths *l = container_of(job, struct local_paths, measure);
 	scoped_free char *directory = make_path(l, ".volumes", "");
-	struct disk_space disk;
+	struct space_storage *root = &l->next.storage;
+	struct stat st;
 	int64_t bytes;
 	scoped_dir *dir = NULL;
 
 	l->measured_bytes = -1;
-	l->measured_kept_bytes = 0;
-	l->measured_kept_inodes = 0;
+	arena_deinit(&l->next.arena);
+	l->next = (struct measurement){ 0 };
 	if (l->config.make_root) {
 		struct err *e = dir_make(l->config.root, 0700);
 
 		err_free(e); /* Reported below. */
 	}
-	if (!disk_space_read(l->config.root, &disk)) {
+	if (stat(l->config.root, &st) != 0 || !disk_space_read(l->config.root, &root->disk)) {
 		log_warn("this node offers no local volumes", LOG_STR("path", l->config.root),
 			 LOG_STR("err", strerror(errno)));
 		return;
 	}
-	bytes = (int64_t)disk.available - find_reserve(&l->config, &disk);
+	root->path = l->config.root;
+	root->device = st.st_dev;
+	bytes = measure_unreserved(&l->config, root);
 	dir = opendir(directory);
 	DIR_FOR(d, dir)
 		if (d->d_name[0] != '.')
 			bytes -= measure_volume(l, d->d_name);
-	l->measured_bytes = max(bytes + l->measured_kept_bytes, (int64_t)0);
+	l->measured_bytes = max(bytes + l->next.kept_bytes, (int64_t)0);
 }
 
 static void begin_measure(struct local_paths *l);
@@ -129,7 +164,7 @@ static void on_measured(struct loop_job *job)
 {
 	struct local_paths *l = container_of(job, struct local_paths, measure);
 	uint64_t took_ms = loop_now_ms(l->config.loop) - l->began_ms;
-	bool moved = l->free_bytes != l->measured_bytes || l->kept_bytes != l->measured_kept_bytes;
+	bool moved = l->free_bytes != l->measured_bytes || l->last.kept_bytes != l->next.kept_bytes;
 
 	l->measuring = false;
 	if (l->closing.has_begun) {
@@ -142,8 +177,9 @@ static void on_measured(struct loop_job *job)
 	}
 	loop_timer_start(&l->timer, max((uint64_t)MEASURE_MS, took_ms * MEASURE_SHARE));
 	l->free_bytes = l->measured_bytes;
-	l->kept_bytes = l->measured_kept_bytes;
-	l->kept_inodes = l->measured_kept_inodes;
+	arena_deinit(&l->last.arena);
+	l->last = l->next;
+	l->next = (struct measurement){ 0 };
 	if (moved)
 		l->config.on_change(l->config.data);
 }
@@ -411,6 +447,10 @@ static void on_called(struct loop_job *job)
 	struct err *e = c->error;
 
 	c->error = NULL;
+	if (e == NULL && (c->action == LOCAL_PATH_REMOVE || c->action == LOCAL_PATH_RESUME)) {
+		forget_kept(&l->last.storage, c->name);
+		l->changed = l->measuring;
+	}
 	if (e == NULL && c->action == LOCAL_PATH_REMOVE) {
 		begin_clean(l);
 		l->config.on_change(l->config.data);
@@ -445,15 +485,23 @@ int64_t local_paths_free_bytes(const struct local_paths *l)
 	return l->free_bytes < 0 ? -1 : l->free_bytes + l->shared_bytes;
 }
 
-struct kept_space local_paths_kept_space(const struct local_paths *l)
+/* A file server may hang, so the loop measures this disk only while there is something to decide. */
+struct space_storage local_paths_storage(const struct local_paths *l)
 {
-	return (struct kept_space){ l->config.root, l->kept_bytes, .is_erasing = l->cleaning,
-				    .kept_inodes = l->kept_inodes };
+	struct space_storage s = l->last.storage;
+
+	if (s.kept_count > 0)
+		s = (struct space_storage){ s.path, .kept = s.kept, .kept_count = s.kept_count };
+	s.is_erasing = l->cleaning;
+	/* After a start, evictions wait for the first count of the kept volumes. */
+	if (l->config.make_root && s.path == NULL && (l->cleaning || l->measuring))
+		return (struct space_storage){ l->config.root, .is_erasing = true };
+	return s;
 }
 
 void local_paths_share_space(struct local_paths *l, int64_t kept_bytes)
 {
-	l->shared_bytes = kept_bytes;
+	l->shared_bytes = max(kept_bytes - l->last.kept_bytes, (int64_t)0);
 }
 
 /* ---- open and close ---- */
@@ -474,6 +522,8 @@ static void on_close(struct loop_post *post)
 	struct local_paths *l = container_of(post, struct local_paths, close_post);
 	const struct closing closing = l->closing;
 
+	arena_deinit(&l->last.arena);
+	arena_deinit(&l->next.arena);
 	free(l);
 	closing_end(closing);
 }

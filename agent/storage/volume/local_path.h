@@ -12,7 +12,7 @@
 #ifndef AGENT_STORAGE_VOLUME_LOCAL_PATH_H
 #define AGENT_STORAGE_VOLUME_LOCAL_PATH_H
 
-#include "agent/storage/volume/kept_space.h"
+#include "api/machinery/space/disks.h"
 #include "net/loop/loop.h"
 
 struct local_paths;
@@ -38,8 +38,8 @@ void local_paths_close(struct local_paths *l, void (*closed)(void *data), void *
  * promised and do not use yet. -1: not measured yet, or the root is missing.
  */
 int64_t local_paths_free_bytes(const struct local_paths *l);
-struct kept_space local_paths_kept_space(const struct local_paths *l);
-/* Counts the bytes of other kept volumes on the same file system as free. */
+struct space_storage local_paths_storage(const struct local_paths *l);
+/* Counts the bytes of all kept volumes on its file system as free, not only its own. */
 void local_paths_share_space(struct local_paths *l, int64_t kept_bytes);
 
 enum local_path_action {

@@ -9,11 +9,13 @@
 #define KEPT_VOLUME_FINALIZER "tripod.io/kept-data"
 /* Of a StorageClass: "false" has its volumes erased at once. */
 #define KEPT_VOLUME_CLASS_NOTE "tripod.io/keep-deleted"
-/* Of a Node: it needs the room that its kept volumes of this type take. */
+/* Of a Node: it needs the room that its kept volumes of this type take (space/disks.h). */
 #define KEPT_LOCAL_PATH_ROOM_NOTE "tripod.io/local-path-needs-room"
 #define KEPT_REPLICATED_ROOM_NOTE "tripod.io/replicated-needs-room"
 /* Of a Node: the part of its space for copies that kept volumes take. */
 #define KEPT_BYTES_NOTE "tripod.io/replicated-kept"
+/* Of a Node: the classes whose disk is below the level of the warning, with commas. */
+#define KEPT_LOW_SPACE_NOTE "tripod.io/low-space"
 /* The phase of the ReplicatedVolume. */
 #define KEPT_PHASE "Kept"
 

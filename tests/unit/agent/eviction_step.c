@@ -296,27 +296,3 @@ TEST(eviction_step, builds_messages)
 		  "available: 1Mi. Container c was using 3Mi, request is 0, has larger consumption "
 		  "of ephemeral-storage. ");
 }
-
-TEST(eviction_step, a_short_disk_waits_a_minute_for_a_purge)
-{
-	static const struct {
-		int64_t now_s;
-		enum eviction_signal exhausted;
-		bool waits;
-	} rounds[] = {
-		{ 1, EVICTION_MEMORY, false },         { 100, EVICTION_NODEFS, true },
-		{ 159, EVICTION_NODEFS_INODES, true }, { 160, EVICTION_NODEFS, false },
-		{ 170, EVICTION_SIGNALS, false },      { 180, EVICTION_IMAGEFS, true },
-	};
-	struct eviction_state s = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(rounds); i++) {
-		struct eviction_observation seen[EVICTION_SIGNALS];
-
-		memcpy(seen, enough, sizeof(seen));
-		if (rounds[i].exhausted != EVICTION_SIGNALS)
-			seen[rounds[i].exhausted].available = 0;
-		eviction_observe(&s, &eviction_defaults, seen, rounds[i].now_s * 1000, 300000);
-		CHECK_INT(eviction_may_await_room(&s), rounds[i].waits);
-	}
-}

@@ -299,78 +299,14 @@ TEST(local_path, a_kept_volume_has_its_files_but_no_promised_space)
 	CHECK_OK(file_write(file, BYTES_STR("data"), 0600));
 	CHECK_INT(call(&r, LOCAL_PATH_CREATE, "pvc-2", most), ERR_NO_SPACE);
 	CHECK_INT(call(&r, LOCAL_PATH_KEEP, "pvc-1", most), ERR_OK);
-	CHECK(local_paths_kept_space(r.l).kept_bytes > 0);
-	CHECK_INT(local_paths_kept_space(r.l).kept_inodes, 2);
+	CHECK_INT(local_paths_storage(r.l).kept_count, 1);
+	CHECK_INT(local_paths_storage(r.l).kept->amounts[SPACE_INODES], 2);
 	CHECK_INT(call(&r, LOCAL_PATH_CREATE, "pvc-2", most), ERR_OK);
 	CHECK_INT(call(&r, LOCAL_PATH_RESUME, "pvc-1", most), ERR_OK);
-	CHECK_INT(local_paths_kept_space(r.l).kept_bytes, 0);
+	CHECK_INT(local_paths_storage(r.l).kept_count, 0);
 	CHECK_INT(local_paths_free_bytes(r.l), 0);
 	CHECK(exists(&r, "pvc-1/file"));
 	end(&r);
-}
-
-TEST(local_path, kept_volumes_make_room_only_where_that_helps)
-{
-	static const struct {
-		struct kept_space own, other;
-		bool is_needed;
-	} cases[] = {
-		{ { .kept_bytes = 0, .lacks_ports = true }, { 0 }, false },
-		{ { .kept_bytes = 5, .lacks_ports = true, .is_erasing = true }, { 0 }, false },
-		{ { .kept_bytes = 5, .lacks_ports = true }, { 0 }, true },
-		{ { .kept_bytes = 5, .lacking_bytes = 5 }, { 0 }, true },
-		{ { .kept_bytes = 5, .lacking_bytes = 6 }, { .kept_bytes = 1 }, false },
-		{ { .kept_bytes = 5, .device = 1 },
-		  { .kept_bytes = 1, .lacking_bytes = 6, .device = 1 },
-		  true },
-		{ { .kept_bytes = 5, .device = 1 }, { .lacking_bytes = 1, .device = 2 }, false },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
-		if (kept_space_is_needed(&cases[i].own, &cases[i].other,
-					 &(struct kept_pressure){ &eviction_defaults }) !=
-		    cases[i].is_needed)
-			test_fail(__FILE__, __LINE__, "case %zu", i);
-}
-
-TEST(local_path, kept_volumes_go_after_images_and_by_the_thresholds_of_their_own_disk)
-{
-	enum { NODE = 1, IMAGES, VOLUMES, SIZE = 10000 };
-	static const struct {
-		uint64_t device, available, kept;
-		bool outlasts_images, for_bytes, for_inodes;
-	} cases[] = {
-		{ IMAGES, 1600, 900, true, false, false },
-		{ IMAGES, 1400, 900, false, false, false },
-		{ IMAGES, 1400, 101, true, true, false },
-		{ IMAGES, 1400, 99, true, false, false },
-		{ NODE, 1400, 900, true, false, false },
-		{ NODE, 900, 101, true, true, false },
-		{ NODE, 400, 101, true, false, true },
-		{ NODE, 100, 50, false, false, false },
-		{ NODE, 100, 50, true, true, true },
-		{ VOLUMES, 200, 5000, true, false, false },
-		{ VOLUMES, 199, 11, false, true, true },
-		{ VOLUMES, 0, 1, true, false, false },
-	};
-	const struct kept_space none = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		const struct kept_pressure p = { &eviction_defaults, NODE, IMAGES,
-						 cases[i].outlasts_images };
-		const struct kept_space bytes = { .kept_bytes = (int64_t)cases[i].kept,
-						  .device = cases[i].device,
-						  .disk = { SIZE, cases[i].available } };
-		const struct kept_space inodes = { .kept_bytes = 1,
-						   .kept_inodes = cases[i].kept,
-						   .device = cases[i].device,
-						   .disk = { .inodes = SIZE,
-							     .inodes_free = cases[i].available } };
-
-		if (kept_space_is_needed(&bytes, &none, &p) != cases[i].for_bytes ||
-		    kept_space_is_needed(&inodes, &none, &p) != cases[i].for_inodes)
-			test_fail(__FILE__, __LINE__, "case %zu", i);
-	}
 }
 
 /* Begins on a small file system with a volume that has a file. */

@@ -29,23 +29,3 @@ TEST(disk_space, a_failure_changes_nothing)
 	CHECK(!disk_space_read_fd(-1, &s));
 	CHECK_INT(s.capacity, 7);
 }
-
-TEST(disk_space, the_excess_is_what_lies_above_the_threshold)
-{
-	static const struct {
-		uint64_t capacity, available;
-		unsigned percent;
-		uint64_t excess;
-	} cases[] = {
-		{ 1000, 150, 85, 0 },  { 1000, 149, 85, 1 },
-		{ 1050, 0, 50, 525 },  { 1000, 0, 100, 0 },
-		{ 1000, 999, 0, 1 },   { 0, 0, 85, 0 },
-		{ 1000, 2000, 85, 0 }, { UINT64_C(1) << 63, UINT64_C(1) << 62, 50, 0 },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		const struct disk_space s = { cases[i].capacity, cases[i].available };
-
-		CHECK_INT(disk_space_excess(&s, cases[i].percent), cases[i].excess);
-	}
-}

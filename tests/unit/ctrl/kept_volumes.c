@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kept volumes of deleted claims, with local-path as the example. */
+#include "api/machinery/space/account.h"
 #include "base/limits.h"
 #include "ctrl/volume/kept.h"
 #include "ctrl/volume/local_path.h"
@@ -218,7 +219,7 @@ TEST(kept_volumes, a_node_gets_room_from_the_largest_namespace_first)
 	static const char request[] = "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'true'";
 	struct world w;
 
-	start_world(&w, HISTORY_MS);
+	start_world(&w, HOUR_MS);
 	put_node(&w, "b", request);
 	for (size_t i = 0; i < ARRAY_SIZE(volumes); i++) {
 		put_released(&w, volumes[i][0], volumes[i][1]);
@@ -226,7 +227,7 @@ TEST(kept_volumes, a_node_gets_room_from_the_largest_namespace_first)
 	}
 	fake_client_change(&w.client, KEPT, "", "held", "{\"spec\":{\"held\":true}}");
 	put_node(&w, "b", request);
-	world_run(&w, 100);
+	world_run(&w, SPACE_KEPT_MIN_MS);
 	put_node(&w, "a", request);
 	world_run(&w, 2000);
 	put_node(&w, "a", "");
@@ -236,8 +237,76 @@ TEST(kept_volumes, a_node_gets_room_from_the_largest_namespace_first)
 	put_node(&w, "a", request);
 	world_run(&w, 20000);
 	CHECK_STR(world_only(&w, KEPT), "held");
-	world_run(&w, HISTORY_MS);
+	world_run(&w, HOUR_MS);
 	CHECK_STR(world_only(&w, KEPT), "held");
+	world_deinit(&w);
+}
+
+/* `request` is JSON with single quotes. */
+static void ask_for_room(struct world *w, const char *request)
+{
+	scoped_buf text = { 0 };
+
+	for (const char *c = request; *c != '\0'; c++)
+		buf_printf(&text, "%s%c", *c == '\'' ? "\\" : "", *c);
+	put_node(w, "a",
+		 arena_printf(&w->arena, "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'%.*s'",
+			      BYTES_ARGS(buf_bytes(&text))));
+}
+
+TEST(kept_volumes, only_those_go_that_help_and_recent_ones_only_if_it_is_urgent)
+{
+	/* a and b are old, h is held, r is recent, and x does not exist. */
+	static const char *const names[] = { "a", "b", "h", "r" };
+	static const char *const cases[][2] = {
+		{ "{'lacking':500,'volumes':{'a':1,'b':900}}", "b" },
+		{ "{'lacking':500,'volumes':{'a':900,'b':900}}", "a" },
+		{ "{'lacking':500,'volumes':{'a':300,'b':300,'r':900}}", "ab" },
+		{ "{'lacking':500,'volumes':{'a':300,'h':900}}", "" },
+		{ "{'lacking':500,'volumes':{'a':300},'others':200}", "a" },
+		{ "{'lacking':500,'volumes':{'a':300,'r':300}}", "" },
+		{ "{'lacking':500,'volumes':{'a':1,'r':300},'urgent':true}", "r" },
+		{ "{'lacking':500,'volumes':{'a':1,'h':900},'urgent':true}", "" },
+		{ "{'lacking':500,'volumes':{'a':900,'x':900}}", "" },
+		{ "{'lacking':-1,'volumes':{'a':900},'urgent':true}", "" },
+		{ "{'lacking':1,'volumes':['a']}", "" },
+		{ "true", "ab" },
+		{ "false", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct world w;
+
+		start_world(&w, HOUR_MS);
+		for (size_t k = 0; k < ARRAY_SIZE(names); k++) {
+			put_released(&w, names[k], "n");
+			world_run(&w, k == 2 ? SPACE_KEPT_MIN_MS : 2000);
+		}
+		fake_client_change(&w.client, KEPT, "", "h", "{\"spec\":{\"held\":true}}");
+		world_run(&w, 100);
+		ask_for_room(&w, cases[i][0]);
+		world_run(&w, 20000);
+		for (size_t k = 0; k < ARRAY_SIZE(names); k++)
+			if (has_called(&w, "remove", names[k]) !=
+			    (strstr(cases[i][1], names[k]) != NULL))
+				test_fail(__FILE__, __LINE__, "%s: %s", cases[i][0], names[k]);
+		world_deinit(&w);
+	}
+}
+
+TEST(kept_volumes, a_new_claim_of_the_same_name_waits_an_hour_for_the_room)
+{
+	struct world w;
+
+	start_world(&w, 2 * HOUR_MS);
+	put_released(&w, "v", "n");
+	put_claim(&w, "n", 2000, "", "", "1Gi");
+	ask_for_room(&w, "{'lacking':5,'volumes':{'v':9,'unknown':9}}");
+	world_run(&w, HOUR_MS - 10000);
+	CHECK(!has_called(&w, "remove", "v"));
+	CHECK(strstr(world_events(&w), "VolumePurgePending") != NULL);
+	world_run(&w, 20000);
+	CHECK(has_called(&w, "remove", "v"));
 	world_deinit(&w);
 }
 
@@ -306,9 +375,9 @@ TEST(kept_volumes, a_node_gets_room_soon_after_a_long_failure)
 {
 	struct world w;
 
-	start_world(&w, HISTORY_MS);
+	start_world(&w, HOUR_MS);
 	put_released(&w, "v", "n");
-	world_run(&w, 1000);
+	world_run(&w, SPACE_KEPT_MIN_MS);
 	world_refuse(&w, "delete", "keptvolumes");
 	put_node(&w, "a", "'" KEPT_LOCAL_PATH_ROOM_NOTE "':'true'");
 	world_run(&w, 200000);

@@ -530,10 +530,13 @@ TEST(health, has_one_limit_for_each_quantity)
 {
 	const int64_t day_s = 86400, tib = INT64_C(1) << 40;
 
-	CHECK_INT(health_rate_disk(0, 0), FINDING_OK);
-	CHECK_INT(health_rate_disk(1000, 9), FINDING_ERROR);
-	CHECK_INT(health_rate_disk(tib, tib / 200), FINDING_WARNING);
-	CHECK_INT(health_rate_inodes(1000, 99), FINDING_WARNING);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_BYTES, 0, 0 }), FINDING_OK);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_BYTES, 1000, 9 }),
+		  FINDING_ERROR);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_BYTES, tib, tib / 200 }),
+		  FINDING_WARNING);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_INODES, 1000, 99 }),
+		  FINDING_WARNING);
 	CHECK_INT(health_rate_clock(-999), FINDING_OK);
 	CHECK_INT(health_rate_clock(-1000), FINDING_WARNING);
 	CHECK_INT(health_rate_clock(INT64_MIN), FINDING_ERROR);

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Data maps, the copying of a fill, and the space of snapshots. Files stand in for devices. */
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
 
 #include "agent/storage/replicated/kernel/kernel.h"
-#include "base/os/disk_space.h"
+#include "agent/storage/replicated/snapshot.h"
 #include "base/rand.h"
+#include "tests/unit/root.h"
 #include "tests/lib/test.h"
 
 #define GIB (INT64_C(1) << 30)
@@ -100,20 +104,32 @@ TEST(replicated_fill, erases_an_earlier_attempt_and_writes_no_other_zeros)
 	CHECK_ERR(fill_copy_data(&source, &target, bytes, GIB), ERR_IO);
 }
 
-TEST(replicated_snapshot, takes_a_quarter_of_the_space_that_the_node_can_spare)
+TEST(replicated_snapshot, takes_a_quarter_of_what_the_emptier_disk_can_spare)
 {
 	static const struct {
-		int64_t capacity, available, volume, expected; /* GiB */
+		struct space_place places[2];
+		int64_t volume, expected; /* GiB */
+		const char *path;
 	} cases[] = {
-		{ 100, 50, 1, 1 },    { 100, 50, 30, 8 },       { 100, 22, 30, 1 },
-		{ 1000, 178, 30, 2 }, { 1000, 162, 30, 3 },     { 100, 15, 30, 0 },
-		{ 100, 0, 30, 0 },    { 9000, 5000, 3000, 64 },
+		{ { { "node", 20 * GIB }, { "copies" } }, 1, 1, "node" },
+		{ { { "node", 20 * GIB }, { "" } }, 30, 20, "node" },
+		{ { { "node", 20 * GIB }, { "copies" } }, 30, 30, "copies" },
+		{ { { "node", 100 * GIB }, { "copies" } }, 300, 64, "copies" },
+		{ { { "node", 100 * GIB }, { "missing" } }, 30, 0, "node" },
 	};
 
+	test_need_root();
+	CHECK(chdir(test_dir()) == 0 && mkdir("node", 0700) == 0 && mkdir("copies", 0700) == 0);
+	CHECK(unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	CHECK(mount("none", "node", "tmpfs", 0, "size=100g") == 0);
+	CHECK(mount("none", "copies", "tmpfs", 0, "size=900g") == 0);
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		const struct disk_space s = { (uint64_t)(cases[i].capacity * GIB),
-					      (uint64_t)(cases[i].available * GIB) };
+		int64_t bytes;
 
-		CHECK_INT(snapshot_cow_bytes(&s, cases[i].volume * GIB), cases[i].expected * GIB);
+		CHECK_STR(
+			block_snapshot_choose_place(cases[i].places, cases[i].volume * GIB, &bytes),
+			cases[i].path);
+		CHECK_INT(bytes, cases[i].expected * GIB);
 	}
+	CHECK(umount("node") == 0 && umount("copies") == 0);
 }

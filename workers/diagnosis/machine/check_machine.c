@@ -228,7 +228,8 @@ static void check_space(struct check *c, const char *dir, uint64_t quota)
 
 	if (!disk_space_read(dir, &disk))
 		return;
-	level = health_rate_disk((int64_t)(disk.used + disk.available), (int64_t)disk.available);
+	level = health_rate_space(
+		&(struct space_account){ SPACE_BYTES, disk.used + disk.available, disk.available });
 	if (c->planned && disk.available < quota) /* The directory can still be chosen. */
 		level = max(level, (enum finding_level)FINDING_WARNING);
 	check_add(c, level, "disk space",

@@ -110,7 +110,7 @@ struct err *fill_volume(const struct kernel_volume *k, int64_t *ret_time_s)
 
 	TRY(mounts_require_none(k));
 	TRY(top_need(&source, &device));
-	TRY(block_snapshot_prepare(k->a, device, k->request->fill.cow_dir, &snapshot));
+	TRY(snapshot_prepare_in_job(k, device, &snapshot));
 	TRY(mounts_sync(&source));
 	TRY(block_snapshots_take(&snapshot, 1));
 	*ret_time_s = system_wall_s();

@@ -36,7 +36,8 @@ struct job_request {
 	char volume[VOLUME_NAME_MAX + 1];
 	char uid[40];     /* Of the record. The writer names it to the holders. */
 	struct ip source; /* This node's address. */
-	char storage[PATH_MAX];
+	char storage[PATH_MAX], node_dir[PATH_MAX];
+	uint64_t storage_threshold, node_threshold; /* Of eviction on their disks, in bytes. */
 	bool makes_directory;
 	/* For LANE_MOUNT. fs_type "" = a raw device. */
 	char staging[PATH_MAX], target[PATH_MAX], fs_type[16], options[4096];
@@ -45,7 +46,7 @@ struct job_request {
 	bool is_filled; /* The record has a dataTime. */
 	/* For JOB_FILL. number and session are of the source's current copy on this node; 0 = none. */
 	struct {
-		char volume[VOLUME_NAME_MAX + 1], cow_dir[PATH_MAX];
+		char volume[VOLUME_NAME_MAX + 1];
 		int64_t number, session;
 	} fill;
 };
@@ -166,9 +167,10 @@ struct err *top_update_locked(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_remove(const struct kernel_volume *k) MUST_CHECK; /* With snapshots and mounts. */
 
 /* ---- snapshot.c, besides snapshot.h ---- */
-struct disk_space;
-/* What a snapshot gets of this disk; 0 = too little. Pure. */
-int64_t snapshot_cow_bytes(const struct disk_space *s, int64_t volume_bytes);
+struct block_snapshot;
+/* block_snapshot_prepare with the directories of the request. */
+struct err *snapshot_prepare_in_job(const struct kernel_volume *k, const char *device,
+				    struct block_snapshot *ret) MUST_CHECK;
 
 /* ---- data_map.c ---- */
 struct err *data_map_write(const struct kernel_volume *k) MUST_CHECK; /* On a holder. */

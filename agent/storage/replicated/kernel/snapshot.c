@@ -31,7 +31,6 @@
 
 #define CHUNK_BYTES      (64 << 10)
 #define COW_BYTES_MAX    (INT64_C(64) << 30) /* The kernel needs 32 bytes for each chunk. */
-#define COW_SHARES       4
 #define SUSPEND_MS       800
 #define INTERRUPT_US     20000
 #define ATTEMPTS         10
@@ -86,46 +85,51 @@ bool block_snapshot_is_possible(const char *path)
 	return e == NULL;
 }
 
-/* By default a node warns below the first share of free space, and evicts pods below the last. */
-static int64_t measure_spare(const struct disk_space *s)
+/* 0: too little. */
+static int64_t measure_room(const struct space_place *place)
 {
-	static const unsigned percents[] = { 18, 17, 15 };
+	struct disk_space disk = { 0 };
+	struct space_account account;
+	int64_t share;
 
-	for (size_t i = 0; i < ARRAY_SIZE(percents); i++)
-		if (s->available > s->capacity / 100 * percents[i])
-			return (int64_t)(s->available - s->capacity / 100 * percents[i]);
-	return 0;
+	(void)disk_space_read(place->path, &disk);
+	account = space_account_of(&disk, SPACE_BYTES);
+	account.threshold = place->threshold_bytes;
+	share = min((int64_t)space_for_snapshot(&account), COW_BYTES_MAX);
+	return share < REPLICATED_BYTES_MIN || disk.is_read_only ? 0 : share - share % CHUNK_BYTES;
 }
 
-/* Each snapshot takes a share of what is left, so that no number of them crosses such a threshold. */
-int64_t snapshot_cow_bytes(const struct disk_space *s, int64_t volume_bytes)
+const char *block_snapshot_choose_place(const struct space_place places[2], int64_t volume_bytes,
+					int64_t *ret_bytes)
 {
-	const int64_t share = min(measure_spare(s) / COW_SHARES, COW_BYTES_MAX);
+	const int64_t first = min(measure_room(&places[0]), volume_bytes),
+		      second = min(measure_room(&places[1]), volume_bytes);
 
-	return share < REPLICATED_BYTES_MIN ? 0 : min(share - share % CHUNK_BYTES, volume_bytes);
+	*ret_bytes = max(first, second);
+	return places[second > first].path;
 }
 
-static struct err *allocate_cow_file(const char *dir, int64_t volume_bytes,
+static struct err *allocate_cow_file(const struct space_place places[2], int64_t volume_bytes,
 				     struct block_snapshot *s, int *ret_fd)
 {
 	scoped_fd turn = open(REPLICATED_RUN_DIR, O_RDONLY | O_CLOEXEC);
-	struct disk_space space;
+	const char *dir;
 
 	if (turn < 0 || flock(turn, LOCK_EX) != 0) /* Or several would count the same free space. */
 		return err_errno(errno, "cannot lock " REPLICATED_RUN_DIR);
-	*ret_fd = open(dir, O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600);
-	if (*ret_fd < 0 || !disk_space_read_fd(*ret_fd, &space))
-		return err_errno(errno, "cannot create a file in %s", dir);
-	s->cow_bytes = snapshot_cow_bytes(&space, volume_bytes);
+	dir = block_snapshot_choose_place(places, volume_bytes, &s->cow_bytes);
 	if (s->cow_bytes == 0)
 		return err_new(ERR_NO_SPACE, "the disk of %s is too full for a snapshot", dir);
+	*ret_fd = open(dir, O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600);
+	if (*ret_fd < 0)
+		return err_errno(errno, "cannot create a file in %s", dir);
 	if (fallocate(*ret_fd, 0, 0, s->cow_bytes) != 0)
 		return err_errno(errno, "cannot allocate space in %s", dir);
 	return NULL;
 }
 
-static struct err *create_snapshot(const struct kernel_volume *k, const char *cow_dir,
-				   struct block_snapshot *s)
+static struct err *create_snapshot(const struct kernel_volume *k,
+				   const struct space_place places[2], struct block_snapshot *s)
 {
 	const char *array_path = arena_printf(k->a, "/dev/%s", k->array);
 	struct mapper_table table = { "snapshot" };
@@ -138,7 +142,7 @@ static struct err *create_snapshot(const struct kernel_volume *k, const char *co
 
 	/* Before the lock, so that a slow disk does not keep the volume from stopping. */
 	TRY(device_measure(array_path, &array, &table.bytes));
-	TRY(allocate_cow_file(cow_dir, table.bytes, s, &cow_file));
+	TRY(allocate_cow_file(places, table.bytes, s, &cow_file));
 	TRY(device_attach_loop(k->a, cow_file, &loop_path, &loop));
 	TRY(top_lock(k, &lock));
 	TRY(mapper_read(k->a, top_name(k), &d));
@@ -171,8 +175,8 @@ static struct err *flush_volume(const struct kernel_volume *k)
 	return fd >= 0 && fsync(fd) == 0 ? NULL : err_errno(errno, "cannot flush the volume");
 }
 
-struct err *block_snapshot_prepare(struct arena *a, const char *path, const char *cow_dir,
-				   struct block_snapshot *ret)
+struct err *block_snapshot_prepare(struct arena *a, const char *path,
+				   const struct space_place places[2], struct block_snapshot *ret)
 {
 	struct kernel_volume k;
 	struct err *e;
@@ -180,12 +184,24 @@ struct err *block_snapshot_prepare(struct arena *a, const char *path, const char
 	TRY(examine_volume(a, path, ret));
 	k = kernel_volume_with_id(a, ret->id);
 	TRY(flush_volume(&k));
-	e = create_snapshot(&k, cow_dir, ret);
+	e = create_snapshot(&k, places, ret);
 	if (e != NULL) {
 		fd_cleanup(&ret->fd);
 		ret->fd = -1;
 	}
 	return e;
+}
+
+struct err *snapshot_prepare_in_job(const struct kernel_volume *k, const char *device,
+				    struct block_snapshot *ret)
+{
+	const struct job_request *r = k->request;
+	const bool has_directory = storage_kind_of(r->storage) == STORAGE_DIRECTORY;
+	const struct space_place places[] = { { r->node_dir, r->node_threshold },
+					      { has_directory ? r->storage : "",
+						r->storage_threshold } };
+
+	return block_snapshot_prepare(k->a, device, places, ret);
 }
 
 /* ---- taking ---- */
@@ -317,7 +333,7 @@ struct err *block_snapshot_check(const struct block_snapshot *s)
 	if (strchr(status, '/') == NULL) /* "Invalid" instead of "USED/TOTAL METADATA" */
 		return err_new(ERR_NO_SPACE,
 			       "the snapshot is lost: pods have changed more than the %lld MiB "
-			       "that it had on the agent's disk, or a disk has failed",
+			       "that it had on the node's disk, or a disk has failed",
 			       (long long)(s->cow_bytes >> 20));
 	return NULL;
 }

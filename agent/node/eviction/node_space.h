@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps the accounts of this node's file systems. One loop's thread. */
+#ifndef AGENT_NODE_EVICTION_NODE_SPACE_H
+#define AGENT_NODE_EVICTION_NODE_SPACE_H
+
+#include "api/machinery/space/disks.h"
+#include "daemon/config/config_agent.h"
+
+struct node_space {
+	struct space_disks disks;
+	/* By the index of the disk. */
+	struct shortage {
+		uint64_t since_ms, critical_since_ms; /* 0: it is not. */
+		/* The first action that this round has not tried, and the same for the last round. */
+		enum space_action next, reached;
+	} shortages[SPACE_USES][SPACE_UNITS];
+	struct eviction_state pressure;
+};
+
+struct node_space_facts {
+	const struct config_agent *keys;
+	uint64_t now_ms;
+	struct space_storage of[SPACE_USES]; /* The paths must outlive the accounts. */
+	bool has_unused_images;
+};
+/* Measures the file systems. */
+void node_space_measure(struct node_space *n, const struct node_space_facts *facts);
+/* Sets the signals of nodefs and imagefs. */
+void node_space_observe(const struct node_space *n,
+			struct eviction_observation ret[EVICTION_SIGNALS]);
+/* Carries a change of `pressure` over to the accounts. */
+void node_space_follow_pressure(struct node_space *n, const struct eviction_thresholds *t,
+				uint64_t now_ms);
+/* The signal for which the account has a target. */
+enum eviction_signal node_space_signal(const struct node_space *n, const struct space_account *s);
+/* The annotation that asks for the room of the kept volumes of that use; NULL = none. */
+const char *node_space_request(const struct node_space *n, struct arena *a,
+			       const struct node_space_facts *facts, enum space_use use);
+
+#endif

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The levels of a file system, and single decisions. */
+#include "api/machinery/space/disks.h"
+#include "tests/lib/test.h"
+
+#define GIB (UINT64_C(1) << 30)
+
+TEST(space_account, levels_follow_the_size_and_the_threshold)
+{
+	static const struct {
+		uint64_t capacity, threshold, copies, warning, snapshots, critical; /* GiB */
+	} cases[] = {
+		{ 100, 15, 20, 18, 15, 2 },
+		{ 100, 0, 20, 18, 4, 2 },
+		{ 100, 30, 35, 33, 30, 2 },
+		{ 20000, 0, 4000, 3600, 16, 8 },
+		{ 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct space_account s = { .capacity = cases[i].capacity * GIB,
+						 .threshold = cases[i].threshold * GIB };
+		const struct space_levels levels = space_find_levels(&s);
+
+		CHECK_INT(levels.copies, cases[i].copies * GIB);
+		CHECK_INT(levels.warning, cases[i].warning * GIB);
+		CHECK_INT(levels.snapshots, cases[i].snapshots * GIB);
+		CHECK_INT(levels.critical, cases[i].critical * GIB);
+	}
+}
+
+TEST(space_account, images_are_collected_from_the_high_threshold_to_the_low_one)
+{
+	static const struct {
+		uint64_t capacity, available;
+		int high, low;
+		uint64_t target;
+	} cases[] = {
+		{ 1000, 150, 85, 80, 0 },
+		{ 1000, 149, 85, 80, 200 },
+		{ 1050, 0, 60, 50, 525 },
+		{ 1000, 0, 100, 80, 0 },
+		{ 0, 0, 85, 80, 0 },
+		{ 1000, 2000, 85, 80, 0 },
+		{ UINT64_C(1) << 63, 0, 85, 50, UINT64_C(1) << 62 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct space_account s = { SPACE_BYTES, cases[i].capacity,
+						 cases[i].available };
+
+		CHECK_INT(space_images_target(&s, cases[i].high, cases[i].low), cases[i].target);
+	}
+}
+
+TEST(space_account, pods_and_kept_volumes_wait_for_each_other_only_while_that_helps)
+{
+	static const struct {
+		struct space_account s; /* GiB, of 100. */
+		enum space_action action;
+		uint64_t need;
+	} cases[] = {
+		{ { .available = 14, .kept = 5 }, SPACE_NO_ACTION, 1 },
+		{ { .available = 14, .kept = 5, .short_ms = 660000 }, SPACE_EVICT_HOLDER, 1 },
+		{ { .available = 14, .kept = 5, .awaits_images = true }, SPACE_NO_ACTION, 0 },
+		{ { .available = 14, .kept = 5, .is_erasing = true }, SPACE_NO_ACTION, 0 },
+		{ { .available = 1, .kept = 5 }, SPACE_EVICT_HOLDER, 0 },
+		{ { .available = 1, .kept = 50 }, SPACE_NO_ACTION, 3 },
+		{ { .available = 1, .kept = 50, .critical_ms = 60000 }, SPACE_EVICT_HOLDER, 3 },
+		{ { .available = 20, .kept = 5, .wanted = 5 }, SPACE_NO_ACTION, 5 },
+		{ { .available = 20, .kept = 5, .wanted = 6 }, SPACE_NO_ACTION, 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct space_account s = cases[i].s;
+
+		s.capacity = 100 * GIB;
+		s.target = 15 * GIB;
+		s.available *= GIB;
+		s.kept *= GIB;
+		s.wanted *= GIB;
+		s.uses[SPACE_FOR_IMAGES] = true;
+		CHECK_INT(space_find_need(&s, SPACE_REMOVE_IMAGES).amount, 0);
+		CHECK_INT(space_next_action(&s, SPACE_EVICT_HOLDER), cases[i].action);
+		CHECK_INT(space_find_need(&s, SPACE_EVICT_HOLDER).amount, cases[i].need * GIB);
+	}
+}
+
+TEST(space_account, pods_that_hold_little_of_what_is_lacking_stay)
+{
+	static const struct {
+		uint64_t lacking, first, second; /* Inodes. */
+		size_t holders;
+	} cases[] = { { 10, 99, 99, 0 },
+		      { 10, 99, 100, 1 },
+		      { 50000, 500, 500, 0 },
+		      { 50000, 500, 501, 2 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct space_account s = { SPACE_INODES, .target = cases[i].lacking };
+		struct space_item pods[] = { { cases[i].first }, { cases[i].second } };
+		const size_t count = space_find_holders(&s, pods, ARRAY_SIZE(pods));
+
+		CHECK_INT(count, cases[i].holders);
+		CHECK(count == 0 || pods[count - 1].amount == cases[i].second);
+	}
+}
+
+TEST(space_account, a_request_names_the_largest_volumes)
+{
+	struct space_item items[SPACE_REQUEST_VOLUMES + 3];
+	scoped_arena a = { 0 };
+	struct space_request r;
+	const char *text;
+
+	for (size_t i = 0; i < ARRAY_SIZE(items); i++)
+		items[i] = (struct space_item){ i + 1, arena_printf(&a, "v%zu", i + 1) };
+	text = space_request_format(&a, (struct space_need){ 9, true }, items, ARRAY_SIZE(items));
+	r = space_request_parse(&a, BYTES_STR(text));
+	CHECK(r.need.amount == 9 && r.need.is_urgent);
+	CHECK_INT(r.others, 1 + 2 + 3);
+	CHECK_INT(space_request_amount(&r, "v3"), 0);
+	CHECK_INT(space_request_amount(&r, "v4"), 4);
+}
