@@ -23,6 +23,9 @@ bool judge_agent_crashes(struct judge *j, const char *name)
 	/* The annotation stays on a machine that is off, or that has returned to an earlier release. */
 	if (e != NULL || !judge_is_within(j, &note, "time", AGENT_CRASHES_MS))
 		return false;
+	/* A time from a clock that was far ahead would stay recent. */
+	if (judge_age_ms(j, &note, "time") < -AGENT_CRASHES_MS)
+		return false;
 	cause = judge_text(j, &note, "cause");
 	/* With the version as its part, crashes of the next release are a new finding for a rollout. */
 	JUDGE(j, AgentCrashes, ERROR, name, AGENT_CRASHES_TEXT, AGENT_CRASHES_ADVICE, cause, cause,

@@ -47,6 +47,7 @@ TEST(health, names_a_crashing_agent)
 		{ NODE(NOTE("59"), "True"), "error crash a", "SIGILL" },
 		{ NODE(NOTE("50"), "True"), "" },
 		{ NODE("'{'", "True"), "" },
+		{ NODE("'{\"time\":\"1971-01-01T00:00:00Z\"}'", "True") SILENT, "error node a" },
 		{ NODE(NOTE("59"), "True") SILENT, "error crash a; effect node a" },
 		{ NODE(NOTE("59"), "Unknown") SILENT,
 		  "error crash a; effect node a; effect node a" },
