@@ -34,10 +34,38 @@ enum finding_level judge_rate_disk(const struct judge *j, const struct value *di
 	return max(space, inodes);
 }
 
-/* Returns whether there is a finding. */
-static bool judge_disk(struct judge *j, const char *name, const struct value *disk)
+static bool has_kept_volumes(const struct value *disk)
 {
-	static const char advice[] = "delete files there, or enlarge it";
+	return !space_is_negligible(SPACE_BYTES, (uint64_t)judge_number(disk, "keptBytes")) ||
+	       !space_is_negligible(SPACE_INODES, (uint64_t)judge_number(disk, "keptInodes"));
+}
+
+/* Of equally full disks, one with kept volumes has the better advice. NULL: all are well. */
+static const struct value *find_worst_disk(const struct judge *j, const struct value *m)
+{
+	enum finding_level worst_level = FINDING_OK;
+	const struct value *worst = NULL;
+
+	VALUE_FOR(disk, value_get(m, "disks")) {
+		const char *text;
+		const enum finding_level level = judge_rate_disk(j, disk, &text);
+
+		if (value_true(value_get(disk, "readOnly")))
+			return disk;
+		if (level > worst_level ||
+		    (worst != NULL && level == worst_level && has_kept_volumes(disk))) {
+			worst = disk;
+			worst_level = level;
+		}
+	}
+	return worst;
+}
+
+static void judge_disk(struct judge *j, const char *name, const struct value *disk)
+{
+	const char *advice = has_kept_volumes(disk) ? "delete files there, enlarge it, or purge "
+						      "what nobody needs of 'tripod volumes kept'"
+						    : "delete files there, or enlarge it";
 	const struct value *status = value_get(judge_find(j, "nodes", "", name), "status");
 	const char *text = NULL;
 	const enum finding_level level = judge_rate_disk(j, disk, &text);
@@ -47,17 +75,14 @@ static bool judge_disk(struct judge *j, const char *name, const struct value *di
 		      arena_printf(j->a, "the file system of %s is read-only",
 				   judge_text(j, disk, "path")),
 		      "look for disk errors in dmesg, then repair and mount it again");
-	} else if (level == FINDING_OK) {
-		return false;
 	} else if (level == FINDING_ERROR || condition_is(status, "DiskPressure", "True")) {
 		JUDGE(j, NodeDiskPressure, ERROR, name, text, advice);
 	} else {
 		JUDGE(j, NodeDiskFilling, WARNING, name, text, advice,
 		      .is_effect = judge_is_blamed(j, "disk", name));
-		return true;
+		return;
 	}
 	judge_blame(j, "node", name);
-	return true;
 }
 
 /* ---- the tests of `tripod check` ---- */
@@ -131,9 +156,10 @@ static void judge_kernel_table(struct judge *j, const char *name, const struct v
 
 void judge_machine(struct judge *j, const char *name, const struct value *m)
 {
-	VALUE_FOR(disk, value_get(m, "disks"))
-		if (judge_disk(j, name, disk))
-			break;
+	const struct value *disk = find_worst_disk(j, m);
+
+	if (disk != NULL)
+		judge_disk(j, name, disk);
 	if (judge_is_blamed(j, "node", name))
 		return;
 	VALUE_FOR(test, value_get(m, "checks"))
