@@ -67,53 +67,58 @@ static const char *find_below(const char *path, const char *directory)
 		       : NULL;
 }
 
-static bool has_bound(const char *pid, const char *device, const char *root)
+static void add_bound(struct arena *a, const char *pid, const char *device, const char *root,
+		      struct map *bound)
 {
 	scoped_free char *path = mem_printf("/proc/%s/mountinfo", pid);
 	scoped_free char *line = NULL;
 	FILE *f = fopen(path, "re");
 	struct mountinfo m;
-	bool found = false;
 	size_t cap = 0;
 
 	if (f == NULL) /* The process has ended. */
-		return false;
-	while (!found && getline(&line, &cap, f) > 0)
-		found = mountinfo_parse(line, &m) && strcmp(m.device, device) == 0 &&
-			find_below(m.root, root) != NULL;
+		return;
+	while (getline(&line, &cap, f) > 0) {
+		const char *below = mountinfo_parse(line, &m) && strcmp(m.device, device) == 0
+					    ? find_below(m.root, root)
+					    : NULL;
+
+		if (below == NULL)
+			continue;
+		below += below[0] == '/';
+		map_set(bound, BYTES(arena_strdup(a, below), strcspn(below, "/")),
+			arena_strdup(a, pid));
+	}
 	fclose(f);
-	return found;
 }
 
 /* Looks at one process of each mount namespace. */
-static struct err *search_processes(const char *device, const char *root)
+static struct err *search_processes(struct arena *results, const char *device, const char *root,
+				    struct map *bound)
 {
 	scoped_dir *processes = opendir("/proc");
 	struct map seen = { 0 };
 	scoped_arena a = { 0 };
-	struct err *e = NULL;
 
 	if (processes == NULL)
 		return err_errno(errno, "cannot list the processes");
 	DIR_FOR(d, processes) {
 		struct stat ns;
 
-		if (e != NULL || strspn(d->d_name, "0123456789") == 0)
+		if (strspn(d->d_name, "0123456789") == 0)
 			continue;
 		if (stat(arena_printf(&a, "/proc/%s/ns/mnt", d->d_name), &ns) == 0 &&
 		    map_set(&seen,
 			    BYTES(arena_dup(&a, &ns.st_ino, sizeof(ns.st_ino)), sizeof(ns.st_ino)),
 			    &seen) != NULL)
 			continue;
-		if (has_bound(d->d_name, device, root))
-			e = err_new(ERR_CONFLICT, "process %s has the directory mounted",
-				    d->d_name);
+		add_bound(results, d->d_name, device, root, bound);
 	}
 	map_deinit(&seen);
-	return e;
+	return NULL;
 }
 
-struct err *disk_require_unbound(const char *path)
+struct err *disk_find_bound(struct arena *a, const char *path, struct map *ret)
 {
 	scoped_free char *real = realpath(path, NULL);
 	scoped_free char *line = NULL;
@@ -128,7 +133,19 @@ struct err *disk_require_unbound(const char *path)
 	if (below == NULL)
 		return err_new(ERR_IO, "cannot find the mount that has %s", path);
 	root = mem_printf("%s%s", strcmp(m.root, "/") == 0 ? "" : m.root, below);
-	return search_processes(m.device, root);
+	return search_processes(a, m.device, root, ret);
+}
+
+struct err *disk_require_unbound(const char *path)
+{
+	scoped_arena a = { 0 };
+	struct map bound = { 0 };
+	struct err *e = disk_find_bound(&a, path, &bound);
+
+	MAP_FOR(const char, pid, &bound)
+		e = e ?: err_new(ERR_CONFLICT, "process %s has the directory mounted", pid);
+	map_deinit(&bound);
+	return e;
 }
 
 struct err *disk_share_mount(const char *path, bool slave_is_enough)

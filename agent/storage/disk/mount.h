@@ -15,6 +15,10 @@ struct err *disk_share_mount(const char *path, bool slave_is_enough) MUST_CHECK;
 
 /* CONFLICT if any process has a mount of this directory, or of something in it. Blocks. */
 struct err *disk_require_unbound(const char *path) MUST_CHECK;
+/* The same for all entries of a directory in one search. Maps the names of those that are mounted, and ""
+ * for the directory itself, to a process ID as text. Keys and values are in the arena. */
+struct map;
+struct err *disk_find_bound(struct arena *a, const char *path, struct map *ret) MUST_CHECK;
 
 /* A user namespace for idmapped mounts, in which files of user 0 belong to the namespace's root. */
 struct disk_idmap {

@@ -25,6 +25,7 @@
 #include "base/closing.h"
 #include "base/os/file.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/os/directory.h"
 #include "base/os/disk_space.h"
 
@@ -72,24 +73,37 @@ static int64_t read_record(const char *path)
 	return text[0] != '\0' ? strtoll(text, NULL, 10) : -1;
 }
 
-/* A mounted volume cannot be erased. The search reads the mounts of all processes, so it skips tiny ones. */
-static void add_kept(struct measurement *m, const char *path, const char *name,
-		     struct disk_usage used)
+static void add_kept(struct measurement *m, const char *name, struct disk_usage used)
 {
 	struct space_storage *s = &m->storage;
-	scoped_err struct err *e = NULL;
 
-	if (!space_is_negligible(SPACE_BYTES, used.bytes) ||
-	    !space_is_negligible(SPACE_INODES, used.inodes))
-		e = disk_require_unbound(path);
-	if (e != NULL)
-		return;
-	/* The name of a directory begins with that of its volume and an underscore. */
 	ARENA_GROW_BY_COUNT(&m->arena, s->kept, s->kept_count);
 	s->kept[s->kept_count++] =
-		(struct space_volume){ arena_text(&m->arena, BYTES(name, strcspn(name, "_"))),
-				       { used.bytes, used.inodes } };
-	m->kept_bytes += (int64_t)used.bytes;
+		(struct space_volume){ arena_strdup(&m->arena, name), { used.bytes, used.inodes } };
+}
+
+/* Leaves out mounted directories, which cannot be erased, and names the others by their volumes. */
+static void select_erasable(struct measurement *m)
+{
+	struct space_storage *s = &m->storage;
+	const size_t count = s->kept_count;
+	scoped_arena a = { 0 };
+	struct map bound = { 0 };
+	scoped_err struct err *e = count > 0 ? disk_find_bound(&a, s->path, &bound) : NULL;
+
+	s->kept_count = 0;
+	for (size_t i = 0; i < count && e == NULL; i++) {
+		const struct space_volume v = s->kept[i];
+
+		if (map_get(&bound, BYTES_STR(v.name)) != NULL ||
+		    disk_is_mount(arena_printf(&a, "%s/%s", s->path, v.name)))
+			continue;
+		/* The name of a directory begins with that of its volume and an underscore. */
+		v.name[strcspn(v.name, "_")] = '\0';
+		s->kept[s->kept_count++] = v;
+		m->kept_bytes += (int64_t)v.amounts[SPACE_BYTES];
+	}
+	map_deinit(&bound);
 }
 
 /* The next measurement may take long, and the volume must not be offered meanwhile. */
@@ -110,7 +124,7 @@ static int64_t measure_volume(struct local_paths *l, const char *name)
 
 	disk_usage_add(path, &used);
 	if (strncmp(file_read_text(&a, record, RECORD_MAX), RECORD_KEPT, strlen(RECORD_KEPT)) == 0)
-		add_kept(&l->next, path, name, used);
+		add_kept(&l->next, name, used);
 	return max(read_record(record) - (int64_t)used.bytes, (int64_t)0);
 }
 
@@ -155,6 +169,7 @@ static void run_measure(struct loop_job *job)
 	DIR_FOR(d, dir)
 		if (d->d_name[0] != '.')
 			bytes -= measure_volume(l, d->d_name);
+	select_erasable(&l->next);
 	l->measured_bytes = max(bytes + l->next.kept_bytes, (int64_t)0);
 }
 
