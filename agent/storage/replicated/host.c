@@ -35,7 +35,7 @@ int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_byt
 	(void)disk_space_read(directory, &disk);
 	account = space_account_of(&disk, SPACE_BYTES);
 	account.threshold = threshold_bytes;
-	return (int64_t)space_above(&account, space_find_levels(&account).copies);
+	return (int64_t)account.available - (int64_t)space_find_levels(&account).copies;
 }
 
 /* As after a power cut: the other copies may be out of reach, and no agent would notice a wait. */

@@ -58,7 +58,8 @@ void replicated_close(struct replicated *r, void (*closed)(void *data), void *da
 /* Why a node cannot have replicated volumes; NULL if it can. */
 const char *replicated_obstacle(struct arena *a, bool is_behind_nat, const char *pod_network,
 				const char *kubelet_dir);
-/* What copies may take of a directory's file system. They leave enough that no pod is evicted. */
+/* What copies may take of a directory's file system. They leave enough that no pod is evicted.
+ * Negative: so much must be freed before they get anything. */
 int64_t replicated_directory_bytes(const char *directory, uint64_t threshold_bytes);
 /* Removes the devices, exports and rules of a node whose pods were killed. The copies stay. */
 struct err *replicated_remove_devices(const char *node) MUST_CHECK;

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "agent/storage/replicated/kernel/kernel.h"
+#include "agent/storage/replicated/replicated.h"
 #include "agent/storage/replicated/snapshot.h"
 #include "base/rand.h"
 #include "tests/unit/root.h"
@@ -102,6 +103,17 @@ TEST(replicated_fill, erases_an_earlier_attempt_and_writes_no_other_zeros)
 	}
 	CHECK_INT(ftruncate(from, bytes - 1), 0);
 	CHECK_ERR(fill_copy_data(&source, &target, bytes, GIB), ERR_IO);
+}
+
+/* Otherwise a kept volume would be erased for a copy that still does not fit. */
+TEST(replicated_space, is_negative_below_what_copies_leave)
+{
+	test_need_root();
+	CHECK(unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	CHECK(mount("none", test_dir(), "tmpfs", 0, "size=100g") == 0);
+	CHECK_INT(replicated_directory_bytes(test_dir(), 15 * GIB), 80 * GIB);
+	CHECK_INT(replicated_directory_bytes(test_dir(), 99 * GIB), -4 * GIB);
+	CHECK(umount(test_dir()) == 0);
 }
 
 TEST(replicated_snapshot, takes_a_quarter_of_what_the_emptier_disk_can_spare)

@@ -174,7 +174,7 @@ static struct err *extend_file(const struct kernel_volume *k, const char *path, 
 	if (fd < 0 || fstat(fd, &st) != 0)
 		return err_errno(errno, "cannot create %s", path);
 	if (to - st.st_size >
-	    replicated_directory_bytes(k->request->storage, k->request->storage_threshold))
+	    max(replicated_directory_bytes(k->request->storage, k->request->storage_threshold), 0))
 		return err_new(ERR_NO_SPACE, "%s has no space for %lld MiB more",
 			       k->request->storage, (long long)((to - from) >> 20));
 	if (from == 0) {
