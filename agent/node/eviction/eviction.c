@@ -291,6 +291,7 @@ static void continue_round(struct eviction *e)
 			e->account = s;
 			e->shortage = h;
 			while ((e->action = space_next_action(s, h->next)) != SPACE_NO_ACTION) {
+				h->next = e->action;
 				if (begin_action(e, s, d->device))
 					return;
 				h->next = e->action + 1;
@@ -310,7 +311,8 @@ static void on_acted(void *data)
 		finish_close(e);
 		return;
 	}
-	e->shortage->next = e->action + 1;
+	if (e->shortage->next == e->action) /* Otherwise the round has begun again. */
+		e->shortage->next++;
 	observe_node(e);
 	continue_round(e);
 }
@@ -335,6 +337,9 @@ static void on_surveyed(struct eviction_survey *s)
 	e->state = IDLE;
 	if (!e->closing.has_begun)
 		has_evicted = s->kind == SURVEY_LIMITS ? evict_over_limit(e) : evict_pod(e);
+	if (has_evicted && (s->kind == SURVEY_LIMITS ||
+			    (s->kind == SURVEY_DISKS && e->action == SPACE_EVICT_HOLDER)))
+		e->config.space->cleanup_end_ms = clock_now_ms(e->config.clock) + CLEANUP_MS;
 	eviction_survey_deinit(s);
 	if (e->closing.has_begun)
 		finish_close(e);

@@ -114,20 +114,30 @@ static uint64_t count_time(uint64_t *since_ms, bool lasts, uint64_t now_ms)
 	return now_ms - *since_ms;
 }
 
+static void follow_shortage(struct shortage *h, struct space_account *s, uint64_t now_ms)
+{
+	const bool is_critical = space_is_critical(s) && !s->awaits_victim;
+
+	/* What has just filled the disk may be cheap to remove, so earlier attempts do not count. */
+	if (is_critical && h->critical_since_ms == 0)
+		h->reached = h->next = SPACE_REMOVE_IMAGES;
+	if (space_lacking(s) == 0)
+		h->reached = SPACE_REMOVE_IMAGES;
+	s->short_ms = count_time(&h->since_ms, space_lacking(s) > 0, now_ms);
+	s->critical_ms = count_time(&h->critical_since_ms, is_critical, now_ms);
+	s->erasing_ms = count_time(&h->erasing_since_ms, s->is_erasing, now_ms);
+}
+
 void node_space_follow_pressure(struct node_space *n, const struct eviction_thresholds *t,
 				uint64_t now_ms)
 {
 	for (size_t i = 0; i < SPACE_USES; i++) {
 		for (size_t unit = 0; unit < SPACE_UNITS; unit++) {
 			struct space_account *s = &n->disks.items[i].accounts[unit];
-			struct shortage *h = &n->shortages[i][unit];
 
 			apply_thresholds(s, t, &n->pressure);
-			s->short_ms = count_time(&h->since_ms, space_lacking(s) > 0, now_ms);
-			s->critical_ms =
-				count_time(&h->critical_since_ms, space_is_critical(s), now_ms);
-			if (space_lacking(s) == 0)
-				h->reached = SPACE_REMOVE_IMAGES;
+			s->awaits_victim = s->target > 0 && now_ms < n->cleanup_end_ms;
+			follow_shortage(&n->shortages[i][unit], s, now_ms);
 		}
 	}
 }

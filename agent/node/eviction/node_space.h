@@ -10,11 +10,13 @@ struct node_space {
 	struct space_disks disks;
 	/* By the index of the disk. */
 	struct shortage {
-		uint64_t since_ms, critical_since_ms; /* 0: it is not. */
+		uint64_t since_ms, critical_since_ms, erasing_since_ms; /* 0: it is not. */
 		/* The first action that this round has not tried, and the same for the last round. */
 		enum space_action next, reached;
 	} shortages[SPACE_USES][SPACE_UNITS];
 	struct eviction_state pressure;
+	uint64_t
+		cleanup_end_ms; /* Until then, a pod that was evicted for its files may free space. */
 };
 
 struct node_space_facts {

@@ -61,7 +61,7 @@ struct space_levels space_find_levels(const struct space_account *s)
 	};
 }
 
-uint64_t space_above(const struct space_account *s, uint64_t level)
+static uint64_t measure_above(const struct space_account *s, uint64_t level)
 {
 	return s->available - min(s->available, level);
 }
@@ -73,7 +73,7 @@ static uint64_t measure_below(const struct space_account *s, uint64_t level)
 
 uint64_t space_for_snapshot(const struct space_account *s)
 {
-	return space_above(s, space_find_levels(s).snapshots) / SNAPSHOT_SHARES;
+	return measure_above(s, space_find_levels(s).snapshots) / SNAPSHOT_SHARES;
 }
 
 /* As for kubelet, the blocks that are reserved for root count as used. */
@@ -134,10 +134,9 @@ static bool would_purge_help(const struct space_account *s, struct space_need ne
 }
 
 /* The wait is bounded: the masters may be away, or the volumes held. */
-static bool awaits_purge(const struct space_account *s, struct space_need need)
+static bool awaits_purge(const struct space_account *s)
 {
-	return (s->is_erasing || would_purge_help(s, need)) &&
-	       s->short_ms < SPACE_KEPT_MIN_MS + PURGE_MS && s->critical_ms < PURGE_MS;
+	return would_purge_help(s, need_for_writes(s)) && s->critical_ms < PURGE_MS;
 }
 
 static bool may_remove_images(const struct space_account *s)
@@ -153,31 +152,28 @@ enum space_action space_next_action(const struct space_account *s, enum space_ac
 		return SPACE_REMOVE_IMAGES;
 	if (from <= SPACE_REMOVE_LOGS && s->uses[SPACE_FOR_LOGS])
 		return SPACE_REMOVE_LOGS;
-	if (need_for_pods(s).amount == 0 || awaits_purge(s, need_for_pods(s)))
+	if (need_for_pods(s).amount == 0 || (s->is_erasing && s->erasing_ms < PURGE_MS))
 		return SPACE_NO_ACTION;
 	if (from <= SPACE_EVICT_HOLDER)
 		return SPACE_EVICT_HOLDER;
-	if (from <= SPACE_EVICT_ANY && space_is_critical(s) && !awaits_purge(s, need_for_writes(s)))
+	if (from <= SPACE_EVICT_ANY && space_is_critical(s) && !s->awaits_victim &&
+	    !awaits_purge(s))
 		return SPACE_EVICT_ANY;
 	return SPACE_NO_ACTION;
 }
 
 struct space_need space_find_need(const struct space_account *s, enum space_action from)
 {
-	const enum space_action next = space_next_action(s, from);
-	const bool spares_pods = would_purge_help(s, need_for_pods(s));
 	const struct space_need none = { 0 };
 
-	if (s->is_erasing || next < SPACE_EVICT_HOLDER)
-		return none;
-	/* Pods must go in any case, and that may be enough. */
-	if (next == SPACE_EVICT_HOLDER && !spares_pods)
+	/* A pod can be created again, and data cannot. */
+	if (s->is_erasing || s->awaits_victim || space_next_action(s, from) <= SPACE_EVICT_HOLDER)
 		return none;
 	if (would_purge_help(s, need_for_writes(s)))
 		return need_for_writes(s);
 	if (s->awaits_images && may_remove_images(s) && s->short_ms < SPACE_KEPT_MIN_MS)
 		return none;
-	return spares_pods ? need_for_pods(s) : need_for_copy(s);
+	return need_for_copy(s);
 }
 
 /* ---- choosing ---- */
@@ -206,6 +202,15 @@ size_t space_choose(struct space_item *items, size_t count, uint64_t lacking)
 	return count - first;
 }
 
+/* Where kept volumes alone make a disk short, pods go only if that ends the shortage. */
+static struct space_need need_of_holders(const struct space_account *s)
+{
+	const struct space_need all = { space_is_critical(s) ? need_for_writes(s).amount
+							     : need_for_pods(s).amount };
+
+	return (struct space_need){ all.amount, !would_purge_help(s, all) };
+}
+
 size_t space_find_holders(const struct space_account *s, struct space_item *items, size_t count)
 {
 	uint64_t total = 0;
@@ -217,7 +222,7 @@ size_t space_find_holders(const struct space_account *s, struct space_item *item
 		total += items[i].amount;
 		items[found++] = items[i];
 	}
-	return total > take_percent(space_lacking(s), HELPFUL_PERCENT) ? found : 0;
+	return space_would_help(need_of_holders(s), total) ? found : 0;
 }
 
 static int compare_amounts(const void *a, const void *b)

@@ -38,10 +38,12 @@ struct space_account {
 	uint64_t kept;     /* What erasing all kept volumes would free. */
 	uint64_t wanted;   /* What a copy lacks that could not be created or expanded. */
 	bool uses[SPACE_USES];
-	bool keeps_images;              /* The periodic collection is turned off. */
-	bool awaits_images;             /* Unused ones cannot be removed yet. */
-	bool is_erasing;                /* Space is about to become free. */
-	uint64_t short_ms, critical_ms; /* For how long it has been short, and about to fill. */
+	bool keeps_images;  /* The periodic collection is turned off. */
+	bool awaits_images; /* Unused ones cannot be removed yet. */
+	bool is_erasing;    /* Space is about to become free. */
+	bool awaits_victim; /* The files of an evicted pod may not be gone yet. */
+	/* For how long it has been short, about to fill with no victim to await, and erasing. */
+	uint64_t short_ms, critical_ms, erasing_ms;
 };
 
 /* Amounts that are available. */
@@ -52,7 +54,6 @@ struct space_levels {
 	uint64_t full;
 };
 struct space_levels space_find_levels(const struct space_account *s);
-uint64_t space_above(const struct space_account *s, uint64_t level);
 /* For the saved blocks of a snapshot. No number of snapshots costs a pod or a kept volume. */
 uint64_t space_for_snapshot(const struct space_account *s);
 /* What must be available for the periodic collection of images to end; 0: it does not begin. */
@@ -66,7 +67,7 @@ bool space_is_negligible(enum space_unit unit, uint64_t amount);
 /* `from`: the actions before this one have been tried, and have left the account as it is now. */
 enum space_action space_next_action(const struct space_account *s, enum space_action from);
 
-/* What kept volumes are to free. */
+/* What kept volumes are to free: for a disk that is about to fill, or for a copy. */
 struct space_need {
 	uint64_t amount; /* 0 = nothing. */
 	bool is_urgent;  /* A part of the amount helps too, and no minimum time applies. */

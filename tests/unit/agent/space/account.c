@@ -53,20 +53,26 @@ TEST(space_account, images_are_collected_from_the_high_threshold_to_the_low_one)
 	}
 }
 
-TEST(space_account, pods_and_kept_volumes_wait_for_each_other_only_while_that_helps)
+TEST(space_account, kept_volumes_go_after_holders_and_before_other_pods)
 {
 	static const struct {
-		struct space_account s; /* GiB, of 100. */
-		enum space_action action;
+		struct space_account s;   /* GiB, of 100. */
+		enum space_action action; /* If no pod holds enough. */
 		uint64_t need;
 	} cases[] = {
-		{ { .available = 14, .kept = 5 }, SPACE_NO_ACTION, 1 },
-		{ { .available = 14, .kept = 5, .short_ms = 660000 }, SPACE_EVICT_HOLDER, 1 },
-		{ { .available = 14, .kept = 5, .awaits_images = true }, SPACE_NO_ACTION, 0 },
-		{ { .available = 14, .kept = 5, .is_erasing = true }, SPACE_NO_ACTION, 0 },
-		{ { .available = 1, .kept = 5 }, SPACE_EVICT_HOLDER, 0 },
-		{ { .available = 1, .kept = 50 }, SPACE_NO_ACTION, 3 },
-		{ { .available = 1, .kept = 50, .critical_ms = 60000 }, SPACE_EVICT_HOLDER, 3 },
+		{ { .available = 14, .kept = 5 }, SPACE_NO_ACTION, 0 },
+		{ { .available = 2, .kept = 50, .short_ms = 9000000 }, SPACE_NO_ACTION, 0 },
+		{ { .available = 1 }, SPACE_EVICT_ANY, 0 },
+		{ { .available = 1, .awaits_victim = true }, SPACE_NO_ACTION, 0 },
+		{ { .available = 1, .is_erasing = true }, SPACE_NO_ACTION, 0 },
+		{ { .available = 1, .is_erasing = true, .erasing_ms = 60000 }, SPACE_EVICT_ANY, 0 },
+		{ { .available = 1, .kept = 5, .short_ms = 9000000 }, SPACE_NO_ACTION, 3 },
+		{ { .available = 1, .kept = 5, .awaits_victim = true }, SPACE_NO_ACTION, 0 },
+		{ { .available = 1, .kept = 5, .is_erasing = true }, SPACE_NO_ACTION, 0 },
+		{ { .available = 1, .kept = 5, .critical_ms = 60000 }, SPACE_EVICT_ANY, 3 },
+		{ { .available = 20, .kept = 5, .wanted = 5, .awaits_images = true },
+		  SPACE_NO_ACTION,
+		  0 },
 		{ { .available = 20, .kept = 5, .wanted = 5 }, SPACE_NO_ACTION, 5 },
 		{ { .available = 20, .kept = 5, .wanted = 6 }, SPACE_NO_ACTION, 0 },
 	};
@@ -81,8 +87,9 @@ TEST(space_account, pods_and_kept_volumes_wait_for_each_other_only_while_that_he
 		s.wanted *= GIB;
 		s.uses[SPACE_FOR_IMAGES] = true;
 		CHECK_INT(space_find_need(&s, SPACE_REMOVE_IMAGES).amount, 0);
-		CHECK_INT(space_next_action(&s, SPACE_EVICT_HOLDER), cases[i].action);
-		CHECK_INT(space_find_need(&s, SPACE_EVICT_HOLDER).amount, cases[i].need * GIB);
+		CHECK_INT(space_next_action(&s, SPACE_EVICT_ANY), cases[i].action);
+		CHECK(!space_find_need(&s, SPACE_EVICT_HOLDER).is_urgent);
+		CHECK_INT(space_find_need(&s, SPACE_EVICT_ANY).amount, cases[i].need * GIB);
 	}
 }
 
@@ -91,13 +98,20 @@ TEST(space_account, pods_that_hold_little_of_what_is_lacking_stay)
 	static const struct {
 		uint64_t lacking, first, second; /* Inodes. */
 		size_t holders;
-	} cases[] = { { 10, 99, 99, 0 },
-		      { 10, 99, 100, 1 },
-		      { 50000, 500, 500, 0 },
-		      { 50000, 500, 501, 2 } };
+		uint64_t kept;
+	} cases[] = {
+		{ 10, 99, 99, 0 },
+		{ 10, 99, 100, 1 },
+		{ 50000, 500, 500, 0 },
+		{ 50000, 500, 501, 2 },
+		{ 50000, 500, 501, 2, 49999 },
+		{ 50000, 500, 49499, 0, 50000 },
+		{ 50000, 500, 49500, 2, 50000 },
+	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		const struct space_account s = { SPACE_INODES, .target = cases[i].lacking };
+		const struct space_account s = { SPACE_INODES, .target = cases[i].lacking,
+						 .kept = cases[i].kept };
 		struct space_item pods[] = { { cases[i].first }, { cases[i].second } };
 		const size_t count = space_find_holders(&s, pods, ARRAY_SIZE(pods));
 

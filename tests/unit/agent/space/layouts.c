@@ -159,8 +159,6 @@ static bool take_action(struct layout *l, struct disk *d, enum space_action acti
 	}
 	check_nothing_is_cheaper(l, d);
 	CHECK(d->available < find_threshold(l, d));
-	if (l->facts.now_ms == ROUND_MS)
-		CHECK(d->available + sum_kept(l, d) < find_threshold(l, d));
 	if (action == SPACE_EVICT_ANY)
 		CHECK(d->available < find_critical(l, d) && find_holder(l, d) == NULL);
 	if (find_holder(l, d) == NULL)
@@ -186,14 +184,13 @@ static void run_round(struct layout *l, enum space_use use)
 
 static void purge_volumes(struct layout *l, struct disk *d, const struct space_request *r)
 {
-	const uint64_t goal = r->need.is_urgent ? 2 * find_critical(l, d) : find_threshold(l, d),
-		       before = d->available;
+	const uint64_t goal = 2 * find_critical(l, d), before = d->available;
 	struct space_item items[ITEMS];
 	size_t count = 0;
 
 	check_nothing_is_cheaper(l, d);
-	CHECK(before < (r->need.is_urgent ? find_critical(l, d) : goal));
-	CHECK(before + sum_kept(l, d) >= find_threshold(l, d) || find_holder(l, d) == NULL);
+	CHECK(r->need.is_urgent && before < find_critical(l, d));
+	CHECK(before >= find_threshold(l, d) || find_holder(l, d) == NULL);
 	for (size_t use = 0; use < SPACE_USES; use++) {
 		for (size_t i = 0; i < l->facts.of[use].kept_count; i++) {
 			struct space_volume *v = &l->kept[use][i];
@@ -207,7 +204,7 @@ static void purge_volumes(struct layout *l, struct disk *d, const struct space_r
 	for (size_t i = 0; i < count; i++)
 		free_content(d, items[i].data);
 	/* It has helped, and no volume could have been spared. */
-	CHECK(d->available >= (r->need.is_urgent ? before + goal / 128 : goal));
+	CHECK(d->available >= before + goal / 128);
 	for (size_t i = 0; i < count; i++)
 		CHECK(items[i].amount > 0 && d->available - items[i].amount < goal);
 	l->purges++;
@@ -222,9 +219,19 @@ static void answer_request(struct layout *l, enum space_use use)
 	if (text == NULL)
 		return;
 	r = space_request_parse(&a, BYTES_STR(text));
-	if (r.need.is_urgent || l->facts.now_ms >= SPACE_KEPT_MIN_MS)
-		purge_volumes(l, l->of[use], &r);
+	purge_volumes(l, l->of[use], &r);
 	observe_layout(l);
+}
+
+/* A pod takes all that is left, between two rounds. */
+static void fill_node(struct layout *l)
+{
+	struct disk *d = l->of[SPACE_FOR_NODE];
+
+	if (d->available < find_critical(l, d))
+		return;
+	l->pods[0] += d->available;
+	d->available = 0;
 }
 
 static void check_end(struct layout *l, enum space_use use)
@@ -238,8 +245,7 @@ static void check_end(struct layout *l, enum space_use use)
 	if (d->available < first_loss)
 		check_nothing_is_cheaper(l, d);
 	if (d->available < find_threshold(l, d))
-		CHECK(find_holder(l, d) == NULL &&
-		      d->available + sum_kept(l, d) < find_threshold(l, d));
+		CHECK(find_holder(l, d) == NULL);
 	if (d->available < find_critical(l, d))
 		CHECK(sum_kept(l, d) <= find_critical(l, d) / 25);
 	/* A warning precedes any loss, and copies and snapshots cause none. */
@@ -261,6 +267,8 @@ TEST(space_layouts, the_cheapest_goes_first_and_only_what_helps)
 		draw_layout(&l, &a);
 		for (int round = 0; round < ROUNDS; round++) {
 			l.facts.now_ms += ROUND_MS;
+			if (round == ROUNDS / 2)
+				fill_node(&l);
 			observe_layout(&l);
 			answer_request(&l, SPACE_FOR_CLAIMS);
 			answer_request(&l, SPACE_FOR_COPIES);
