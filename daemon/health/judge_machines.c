@@ -4,14 +4,24 @@
 
 /* ---- disks ---- */
 
+static enum finding_level rate_amounts(enum space_unit unit, int64_t capacity, int64_t left,
+				       int64_t threshold)
+{
+	return health_rate_space(&(struct space_account){ unit, (uint64_t)max(capacity, 0),
+							  (uint64_t)max(left, 0),
+							  (uint64_t)max(threshold, 0) });
+}
+
 enum finding_level judge_rate_disk(const struct judge *j, const struct value *disk,
 				   const char **ret_text)
 {
 	const long long bytes = judge_number(disk, "bytes"), left = judge_number(disk, "freeBytes"),
 			inodes_left = judge_number(disk, "freeInodes");
-	const enum finding_level space = health_rate_disk(bytes, left),
-				 inodes = health_rate_inodes(judge_number(disk, "inodes"),
-							     inodes_left);
+	const enum finding_level space =
+		rate_amounts(SPACE_BYTES, bytes, left, judge_number(disk, "evictionBytes"));
+	const enum finding_level inodes =
+		rate_amounts(SPACE_INODES, judge_number(disk, "inodes"), inodes_left,
+			     judge_number(disk, "evictionInodes"));
 	const char *path = judge_text(j, disk, "path");
 
 	if (inodes > space)
@@ -24,10 +34,38 @@ enum finding_level judge_rate_disk(const struct judge *j, const struct value *di
 	return max(space, inodes);
 }
 
-/* Returns whether there is a finding. */
-static bool judge_disk(struct judge *j, const char *name, const struct value *disk)
+static bool has_kept_volumes(const struct value *disk)
 {
-	static const char advice[] = "delete files there, or enlarge it";
+	return !space_is_negligible(SPACE_BYTES, (uint64_t)judge_number(disk, "keptBytes")) ||
+	       !space_is_negligible(SPACE_INODES, (uint64_t)judge_number(disk, "keptInodes"));
+}
+
+/* Of equally full disks, one with kept volumes has the better advice. NULL: all are well. */
+static const struct value *find_worst_disk(const struct judge *j, const struct value *m)
+{
+	enum finding_level worst_level = FINDING_OK;
+	const struct value *worst = NULL;
+
+	VALUE_FOR(disk, value_get(m, "disks")) {
+		const char *text;
+		const enum finding_level level = judge_rate_disk(j, disk, &text);
+
+		if (value_true(value_get(disk, "readOnly")))
+			return disk;
+		if (level > worst_level ||
+		    (worst != NULL && level == worst_level && has_kept_volumes(disk))) {
+			worst = disk;
+			worst_level = level;
+		}
+	}
+	return worst;
+}
+
+static void judge_disk(struct judge *j, const char *name, const struct value *disk)
+{
+	const char *advice = has_kept_volumes(disk) ? "delete files there, enlarge it, or purge "
+						      "what nobody needs of 'tripod volumes kept'"
+						    : "delete files there, or enlarge it";
 	const struct value *status = value_get(judge_find(j, "nodes", "", name), "status");
 	const char *text = NULL;
 	const enum finding_level level = judge_rate_disk(j, disk, &text);
@@ -37,17 +75,14 @@ static bool judge_disk(struct judge *j, const char *name, const struct value *di
 		      arena_printf(j->a, "the file system of %s is read-only",
 				   judge_text(j, disk, "path")),
 		      "look for disk errors in dmesg, then repair and mount it again");
-	} else if (level == FINDING_OK) {
-		return false;
 	} else if (level == FINDING_ERROR || condition_is(status, "DiskPressure", "True")) {
 		JUDGE(j, NodeDiskPressure, ERROR, name, text, advice);
 	} else {
 		JUDGE(j, NodeDiskFilling, WARNING, name, text, advice,
 		      .is_effect = judge_is_blamed(j, "disk", name));
-		return true;
+		return;
 	}
 	judge_blame(j, "node", name);
-	return true;
 }
 
 /* ---- the tests of `tripod check` ---- */
@@ -121,9 +156,10 @@ static void judge_kernel_table(struct judge *j, const char *name, const struct v
 
 void judge_machine(struct judge *j, const char *name, const struct value *m)
 {
-	VALUE_FOR(disk, value_get(m, "disks"))
-		if (judge_disk(j, name, disk))
-			break;
+	const struct value *disk = find_worst_disk(j, m);
+
+	if (disk != NULL)
+		judge_disk(j, name, disk);
 	if (judge_is_blamed(j, "node", name))
 		return;
 	VALUE_FOR(test, value_get(m, "checks"))
@@ -193,7 +229,8 @@ static void judge_manifests(struct judge *j, const struct value *m, const struct
 
 		if (error[0] != '\0')
 			JUDGE(j, ManifestsFaulty, WARNING, judge_text(j, m, "master"),
-			      "a file cannot be applied", "correct or remove it",
+			      "a file cannot be applied",
+			      "correct it; removing it deletes its objects",
 			      arena_printf(j->a, "%s: %s", path, error), path);
 		VALUE_FOR(other, all)
 			compare_manifest(j, file, other);

@@ -297,6 +297,9 @@ static const struct health_case cases[] = {
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 180}]"), "" },
 	{ MACHINE("disks: [{bytes: 1000, freeBytes: 50}]"), "warning disk space a", "95%" },
 	{ MACHINE("disks: [{inodes: 1000}], pod: {problem: x}"), "error disk space a", "inodes" },
+	{ MACHINE("disks: [{bytes: 1000, freeBytes: 50}, {bytes: 1000}]"), "error disk space a" },
+	{ MACHINE("disks: [{bytes: 1000}, {bytes: 1000, keptInodes: 500}]"), "error disk space a",
+	  "volumes kept" },
 	{ MACHINE("disks: [{readOnly: true}]"), "error disk a" },
 	{ MEMBERS("{name: m, role: down, why: connection refused}"), "error master m",
 	  "the machine is up" },
@@ -527,10 +530,13 @@ TEST(health, has_one_limit_for_each_quantity)
 {
 	const int64_t day_s = 86400, tib = INT64_C(1) << 40;
 
-	CHECK_INT(health_rate_disk(0, 0), FINDING_OK);
-	CHECK_INT(health_rate_disk(1000, 9), FINDING_ERROR);
-	CHECK_INT(health_rate_disk(tib, tib / 200), FINDING_WARNING);
-	CHECK_INT(health_rate_inodes(1000, 99), FINDING_WARNING);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_BYTES, 0, 0 }), FINDING_OK);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_BYTES, 1000, 9 }),
+		  FINDING_ERROR);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_BYTES, tib, tib / 200 }),
+		  FINDING_WARNING);
+	CHECK_INT(health_rate_space(&(struct space_account){ SPACE_INODES, 1000, 99 }),
+		  FINDING_WARNING);
 	CHECK_INT(health_rate_clock(-999), FINDING_OK);
 	CHECK_INT(health_rate_clock(-1000), FINDING_WARNING);
 	CHECK_INT(health_rate_clock(INT64_MIN), FINDING_ERROR);
