@@ -142,6 +142,7 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 {
 	struct identity_endpoint endpoints[CONFIG_MASTERS_MAX + 1];
 	struct api_endpoint server = m->server;
+	struct err *e;
 	size_t n = 0;
 
 	if (m->ca_file == NULL)
@@ -167,7 +168,10 @@ static struct err *write_user(struct issue *o, const struct masters *m, const ch
 	}
 	if (o->kept_path != NULL && rename(out, o->kept_path) != 0)
 		return err_errno(errno, "cannot rename %s", out);
-	TRY(identity_write_user_kubeconfig(m->ca_file, out, server.port, &o->user, endpoints, n));
+	e = identity_write_user_kubeconfig(m->ca_file, out, server.port, &o->user, endpoints, n);
+	if (e != NULL && o->kept_path != NULL && rename(o->kept_path, out) != 0)
+		return err_wrap(e, "the former file stays in '%s'", o->kept_path);
+	TRY(e);
 	print_summary(o, server, out);
 	return NULL;
 }

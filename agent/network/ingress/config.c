@@ -100,7 +100,7 @@ static const char from_predecessor[] =
 	"\thttp-request set-var(txn.timeout) int(2073600000)\n" USE_BACKEND;
 
 /* Ends a request when its client closes the connection. A client of HTTP/1 that has closed only its sending
- * side looks the same, so this is only for backends whose clients speak HTTP/2. */
+ * side looks the same, so this is only for the backends that calls of gRPC take. */
 static const char abort_on_close[] = "\toption abortonclose\n";
 
 static const char once_filter[] = "\t.if feature(LUA)\n"
