@@ -11,6 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/os/directory.h"
 #include "base/os/file.h"
 
 static struct err *lock_dir(struct cluster *c, bool create)
@@ -39,6 +40,29 @@ struct topology_size cluster_file_size(const struct cluster_file *file)
 	return size;
 }
 
+/*
+ * Users prepare conf and images for a cluster, and a failed check of the machine may leave agent-1.
+ * Anything else shows that the directory has another use.
+ */
+static struct err *note_earlier_files(struct cluster *c)
+{
+	const char *path = cluster_path(c, CLUSTER_EARLIER_FILES);
+	scoped_dir *dir = opendir(c->dir);
+	scoped_buf names = { 0 };
+	bool is_shared = false;
+
+	if (dir == NULL)
+		return err_errno(errno, "cannot read '%s'", c->dir);
+	buf_add_str(&names, "/");
+	DIR_FOR(d, dir) {
+		const char *name = arena_printf(&c->arena, "/%s/", d->d_name);
+
+		buf_add_str(&names, name + 1);
+		is_shared |= strstr("/./../lock/conf/images/agent-1/", name) == NULL;
+	}
+	return is_shared ? file_replace_durably(path, buf_bytes(&names), 0600) : NULL;
+}
+
 static struct err *open_locked(struct cluster *c, const char *dir, bool create)
 {
 	char real[PATH_MAX];
@@ -60,9 +84,9 @@ static struct err *open_locked(struct cluster *c, const char *dir, bool create)
 		return err_wrap(e, "cannot use the cluster in '%s'", c->dir);
 	c->built = e == NULL;
 	err_free(e);
-	if (c->built)
-		topology_fill(&c->topology, c->dir, (unsigned)c->file.network,
-			      cluster_file_size(&c->file));
+	if (!c->built)
+		return note_earlier_files(c);
+	topology_fill(&c->topology, c->dir, (unsigned)c->file.network, cluster_file_size(&c->file));
 	return NULL;
 }
 

@@ -11,6 +11,7 @@
  *   DIR/<name>/              a daemon's data
  *   DIR/run/<name>.pid, DIR/log/<name>.log
  *   DIR/images/              archives that agents import
+ *   DIR/earlier-files        only if DIR had other files before the cluster: "/NAME/NAME/"
  */
 #ifndef LAB_CLUSTER_H
 #define LAB_CLUSTER_H
@@ -18,6 +19,8 @@
 #include "cli/host/host.h"
 #include "lab/topology.h"
 #include "daemon/config/config.h"
+
+#define CLUSTER_EARLIER_FILES "earlier-files"
 
 struct cluster {
 	struct arena arena;  /* Owns the strings. */

@@ -8,17 +8,57 @@
 #include <unistd.h>
 
 #include "agent/storage/disk/remove.h"
+#include "base/os/file.h"
 #include "cli/client/find.h"
+#include "daemon/client/terminal.h"
 #include "lab/cluster.h"
 #include "lab/traced_disk.h"
 
-#define STOP_GRACE_MS 10000
+#define STOP_GRACE_MS   10000
+#define NAMES_BYTES_MAX ((size_t)64 << 20)
 
 /* All agents' control groups lie below one of the cluster. */
 static struct err *remove_leftovers(struct cluster *c, const struct topology_node *n)
 {
 	return host_leftovers_remove(cluster_path(c, "%s", n->name),
 				     arena_printf(&c->arena, "/%s", c->topology.tag));
+}
+
+static struct err *remove_own_files(struct cluster *c, const char *earlier)
+{
+	static const char *const directories[] = { "conf", "images", "log", "pki", "run" };
+	/* The list outlasts cluster.json, so that no repeated call finds a cluster without it. */
+	static const char *const files[] = { "admin.conf", "etcdctl.env", "cluster.json",
+					     CLUSTER_EARLIER_FILES, "lock" };
+
+	for (size_t i = 0; i < c->topology.node_count; i++) {
+		TRY(disk_remove(cluster_path(c, "%s", c->topology.nodes[i].name)));
+		TRY(disk_remove(cluster_path(c, "conf/%s.json", c->topology.nodes[i].name)));
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
+		if (strstr(earlier, arena_printf(&c->arena, "/%s/", directories[i])) == NULL)
+			TRY(disk_remove(cluster_path(c, "%s", directories[i])));
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+		TRY(disk_remove(cluster_path(c, "%s", files[i])));
+	if (rmdir(c->dir) != 0)
+		progress("the other files in %s stay, since it was not empty before the cluster",
+			 c->dir);
+	return NULL;
+}
+
+static struct err *purge_cluster(struct cluster *c)
+{
+	scoped_buf earlier = { 0 };
+	struct err *e =
+		file_read(cluster_path(c, CLUSTER_EARLIER_FILES), NAMES_BYTES_MAX, &earlier);
+
+	if (e == NULL)
+		return remove_own_files(c, arena_text(&c->arena, buf_bytes(&earlier)));
+	if (e->code != ERR_NOT_FOUND)
+		return e;
+	err_free(e);
+	return disk_remove(c->dir);
 }
 
 static struct err *stop_cluster(struct cluster *c, bool purge)
@@ -44,7 +84,7 @@ static struct err *stop_cluster(struct cluster *c, bool purge)
 		TRY(host_ip(NULL, &commands));
 	}
 	TRY(host_netns_delete_all(prefix));
-	return purge ? disk_remove(c->dir) : NULL;
+	return purge ? purge_cluster(c) : NULL;
 }
 
 struct err *run_lab_down(struct call *call)
