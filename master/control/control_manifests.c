@@ -202,6 +202,10 @@ static void on_scanned(struct loop_job *job)
 	struct manifests *m = container_of(job, struct manifests, scan);
 
 	m->busy = false;
+	/* A directory that is created later never had these files, so start as a new leader does. */
+	if (m->scan_error != NULL && m->scan_error->code == ERR_NOT_FOUND &&
+	    m->state.files.count > 0)
+		m->renewed = true;
 	note_problem(m);
 	manifest_files_changed(&m->state);
 	continue_work(m);

@@ -608,6 +608,44 @@ static bool contains_objects(const struct manifest_state *s, const struct manife
 	return false;
 }
 
+/* Its objects stay although no file here defines them. */
+static bool is_suspended(const struct manifest_state *s, const struct manifest_record *r)
+{
+	const struct manifest_file *f = find_file(s, r->path);
+
+	return r->state != RECORD_APPLIED || (f != NULL && f->count == 0);
+}
+
+/* An entry lacks its resource, so a definition counts for its whole API group. */
+static bool is_deleted_with(const struct manifest_entry *part, const struct manifest_entry *whole)
+{
+	const char *group, *version, *dot = strchr(whole->name, '.');
+	scoped_arena a = { 0 };
+
+	if (bytes_eq(identify_entry(&a, part), identify_entry(&a, whole)))
+		return true;
+	if (strcmp(whole->kind, "Namespace") == 0)
+		return strcmp(whole->name, part->ns) == 0;
+	split_version(&a, part->api_version, &group, &version);
+	return strcmp(whole->kind, "CustomResourceDefinition") == 0 && dot != NULL &&
+	       strcmp(dot + 1, group) == 0;
+}
+
+static bool contains_suspended(const struct manifest_state *s, const struct manifest_entry *e)
+{
+	for (size_t i = 0; i < s->record_count; i++) {
+		const struct manifest_record *r = s->records[i];
+
+		if (!is_suspended(s, r))
+			continue;
+		for (size_t k = 0; k < r->count; k++) {
+			if (is_deleted_with(&r->entries[k], e))
+				return true;
+		}
+	}
+	return false;
+}
+
 /* Deletes in reverse order. False: no entry is left to be deleted. */
 static bool delete_entry(struct manifest_state *s, const struct manifest_file *f,
 			 struct manifest_record *r, uint64_t now_ms, struct manifest_action *ret)
@@ -629,7 +667,8 @@ static bool delete_entry(struct manifest_state *s, const struct manifest_file *f
 			continue;
 		}
 		ASSERT(e->seen); /* keep_doubtful has dropped the others. */
-		loss.is_in_use = contains_objects(s, e);
+		loss.is_in_use =
+			contains_objects(s, e) || (holds_data(e->kind) && contains_suspended(s, e));
 		if (loss_judge(&loss) != LOSS_ALLOWED) {
 			keep_entry(s, r, i, "objects of manifests would be deleted with it");
 			continue;

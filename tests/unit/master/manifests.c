@@ -523,6 +523,44 @@ TEST(manifests, keep_data_that_is_renamed_or_still_needed)
 	check_edits(edits, ARRAY_SIZE(edits));
 }
 
+TEST(manifests, keep_the_namespace_of_a_file_that_is_skipped_emptied_or_on_another_master)
+{
+	static const struct {
+		const char *file, *text; /* NULL: the next leader lacks b.yaml. */
+	} ways[] = { { "b.yaml.skip", "" }, { "b.yaml", "# nothing\n" }, { NULL, NULL } };
+	static const struct {
+		const char *text, *expected;
+	} cases[] = {
+		{ MAP("one, namespace: shop"), "Kept a.yaml: Namespace shop" },
+		{ OBJECT("Namespace", "shop"), "Kept a.yaml: Namespace shop" },
+		{ MAP("one, namespace: other"), "delete namespaces /shop" },
+	};
+	scoped_arena a = { 0 };
+
+	for (size_t w = 0; w < ARRAY_SIZE(ways); w++) {
+		for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+			struct cluster c = { test_dir(), { "m1" }, .now_ms = 1000 };
+
+			write_manifest(&c, "a.yaml", OBJECT("Namespace", "shop"));
+			write_manifest(&c, "b.yaml", cases[i].text);
+			run_seconds(&c, &a, 3);
+			if (ways[w].file != NULL) {
+				write_manifest(&c, ways[w].file, ways[w].text);
+			} else {
+				change_leader(&c, "m2");
+				remove_manifest(&c, "b.yaml");
+			}
+			run_seconds(&c, &a, 5);
+			remove_manifest(&c, "a.yaml");
+			CHECK(strstr(run_seconds(&c, &a, 5), cases[i].expected) != NULL);
+			if (ways[w].file != NULL)
+				remove_manifest(&c, ways[w].file);
+			manifest_state_deinit(&c.state);
+			buf_deinit(&c.calls);
+		}
+	}
+}
+
 #define HELM(kind, spec)                                                                           \
 	"{apiVersion: helm.cattle.io/v1, kind: " kind ", metadata: {name: a}, spec: {" spec "}}"
 
