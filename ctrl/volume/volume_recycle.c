@@ -3,7 +3,7 @@
  * step: the reclaim policy Recycle. A pod erases the files of a released volume
  * (recycleVolumeOperation in pkg/controller/volume/persistentvolume, and recyclerclient).
  *
- *   no recycler pod   created once no other pod uses the claim
+ *   no recycler pod   created once no other pod uses the claim, and no other volume has data there
  *   it has succeeded  the volume is unbound, and only then the pod is deleted
  *   it has failed     the volume is Failed; the pod is replaced after RETRY_S
  *
@@ -12,8 +12,10 @@
  * namespace default, and therefore has to replace any pod that it finds there.
  */
 #include "api/machinery/quantity.h"
+#include "api/machinery/tripod/loss.h"
 #include "base/crc32c.h"
 #include "ctrl/pods.h"
+#include "ctrl/volume/provisioner.h"
 #include "ctrl/volume/volumes.h"
 
 #define NAMESPACE      "kube-system"
@@ -179,19 +181,83 @@ static const struct cache_row *find_user(struct reconcile *rc, const struct valu
 	return NULL;
 }
 
+/* Without slashes at its end. */
+static const char *read_path(struct arena *a, const struct value *volume)
+{
+	static const char *const fields[] = { "spec.nfs.path", "spec.hostPath.path",
+					      "spec.local.path" };
+	struct bytes path = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(fields) && path.len == 0; i++)
+		path = value_bytes(value_path(volume, fields[i]));
+	while (path.len > 0 && path.data[path.len - 1] == '/')
+		path.len--;
+	return arena_text(a, path);
+}
+
+/* Local volumes with different node affinities count as being on different nodes. */
+static bool is_within(struct arena *a, const struct value *inner, const struct value *outer)
+{
+	const struct value *nfs = value_path(outer, "spec.nfs");
+	const struct value *here = value_path(outer, "spec.nodeAffinity"),
+			   *there = value_path(inner, "spec.nodeAffinity");
+
+	if (nfs == NULL && here != NULL && there != NULL && !value_equal(a, here, there))
+		return false;
+	return bytes_eq(value_get_bytes(nfs, "server"),
+			value_bytes(value_path(inner, "spec.nfs.server"))) &&
+	       bytes_has_prefix(BYTES_STR(arena_printf(a, "%s/", read_path(a, inner))),
+				BYTES_STR(arena_printf(a, "%s/", read_path(a, outer))));
+}
+
+static bool has_wanted_data(const struct value *volume)
+{
+	return value_is(value_path(volume, "status.phase"), "Bound") ||
+	       value_is(value_path(volume, "spec.persistentVolumeReclaimPolicy"), "Retain");
+}
+
+/* Another volume whose files the pod would erase. NULL: there is none. */
+static const struct cache_row *find_overlap(const struct recycling *r)
+{
+	const char *path = read_path(r->rc->arena, r->volume);
+	struct cache_cursor at;
+
+	for (const struct cache_row *row =
+		     cache_first(reconcile_kind(r->rc, KIND_PERSISTENT_VOLUME), &at);
+	     row != NULL; row = cache_next(&at)) {
+		scoped_arena a = { 0 };
+		const struct value *other;
+
+		if (strcmp(row->name, r->row->name) == 0 || !provisioner_mentions(row, path))
+			continue;
+		other = cache_read(&a, row);
+		if (has_wanted_data(other) && is_within(&a, other, r->volume))
+			return row;
+	}
+	return NULL;
+}
+
 static void start_pod(const struct recycling *r)
 {
 	struct reconcile *rc = r->rc;
 	const struct value *ref = value_path(r->volume, "spec.claimRef");
-	const struct cache_row *user = find_user(rc, ref);
+	const struct cache_row *user = find_user(rc, ref), *other = find_overlap(r);
+	const struct loss loss = { LOSS_OF_DATA, LOSS_REQUESTED,
+				   .is_in_use = user != NULL || other != NULL };
 	const char *name = name_pod(rc->arena, r->row->name);
 	struct plan_op *op;
 	struct value pod;
 
-	if (user != NULL) {
+	if (user != NULL)
 		plan_event(rc->plan, r->about, EVENT_NORMAL, FAILED_REASON,
 			   arena_printf(rc->arena, "Volume is used by pods: %s/%s", user->ns,
 					user->name));
+	if (other != NULL)
+		plan_event(rc->plan, r->about, EVENT_WARNING, FAILED_REASON,
+			   arena_printf(rc->arena,
+					"Not recycled while the volume %s has its files there",
+					other->name));
+	if (loss_judge(&loss) != LOSS_ALLOWED) {
 		plan_again(rc->plan, IN_USE_MS);
 		return;
 	}

@@ -242,3 +242,43 @@ TEST(recycle, another_pod_of_that_name_proves_nothing)
 	CHECK(strstr(world_events(&w), "Cannot create the recycler pod") != NULL);
 	world_deinit(&w);
 }
+
+#define ON(label)                                                                                  \
+	",'nodeAffinity':{'required':{'nodeSelectorTerms':[{'matchExpressions':"                   \
+	"[{'key':'" label "','operator':'Exists'}]}]}}"
+
+TEST(recycle, waits_while_another_volume_has_its_files_there)
+{
+	static const struct {
+		const char *source, *other, *policy;
+		bool waits;
+	} cases[] = {
+		{ NFS, NFS, "Retain", true },
+		{ NFS, NFS, "Recycle", false },
+		{ NFS, "'nfs':{'server':'192.0.2.2','path':'/x'}", "Retain", false },
+		{ NFS, "'hostPath':{'path':'/x'}", "Retain", false },
+		{ "'hostPath':{'path':'/srv/'}", PATH, "Retain", true },
+		{ PATH, "'local':{'path':'/srv/x/db'}" ON("a"), "Retain", true },
+		{ PATH, "'hostPath':{'path':'/srv/x2'}", "Retain", false },
+		{ PATH, "'hostPath':{'path':'/srv'}", "Retain", false },
+		{ PATH ON("a"), PATH ON("a"), "Retain", true },
+		{ PATH ON("a"), PATH ON("b"), "Retain", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct world w;
+
+		start_world(&w, "sh:1");
+		world_put(
+			&w,
+			"{'apiVersion':'v1','kind':'PersistentVolume','metadata':{'name':'other'},"
+			"'spec':{%s,'persistentVolumeReclaimPolicy':'%s'}}",
+			cases[i].other, cases[i].policy);
+		put_volume(&w, "v", "1Gi", cases[i].source, BOUND);
+		CHECK_INT(fake_client_count(&w.client, "pods"), cases[i].waits ? 0 : 1);
+		fake_client_remove(&w.client, "persistentvolumes", "", "other");
+		world_run(&w, 20000);
+		CHECK_STR(world_only(&w, "pods"), POD);
+		world_deinit(&w);
+	}
+}
