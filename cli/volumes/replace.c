@@ -155,6 +155,11 @@ static void prefer_node(struct arena *a, struct value *placement, const char *no
 
 /* ---- phases ---- */
 
+static bool is_move(const struct replacer *r)
+{
+	return value_get(&r->state, "backup") == NULL;
+}
+
 /* Pods that wait for a claim which does not exist yet can stay. */
 static struct err *stop_users(struct replacer *r)
 {
@@ -171,14 +176,11 @@ static struct err *stop_users(struct replacer *r)
 		if (value_count(&pods) == 0)
 			break;
 		TRY(users_check(r->c, &pods, value_need_list(r->a, &r->state, "owners")));
+		if (is_move(r))
+			TRY(users_give_grace(r->c, &pods));
 		TRY(users_stop(r->c, &pods));
 	}
 	return NULL;
-}
-
-static bool is_move(const struct replacer *r)
-{
-	return value_get(&r->state, "backup") == NULL;
 }
 
 /* A restore keeps the pods running until its data is complete. */

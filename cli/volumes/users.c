@@ -112,6 +112,22 @@ struct err *users_block(const struct claim_call *c, const struct value *claim)
 				    "ValidatingAdmissionPolicy off?");
 }
 
+struct err *users_give_grace(const struct claim_call *c, const struct value *pods)
+{
+	VALUE_FOR(pod, pods) {
+		const char *path = claim_path(c, "pods", metadata_name(c->a, pod));
+		const struct value uid = value_str(metadata_uid(c->a, pod));
+		const struct value options =
+			OBJECT_OF(c->a, { "gracePeriodSeconds", value_int(1) },
+				  { "preconditions", OBJECT_OF(c->a, { "uid", uid }) });
+
+		if (value_integer(value_path(pod, "spec.terminationGracePeriodSeconds")) == 0)
+			TRY(error_unless(object_request(c, "DELETE", path, &options, NULL),
+					 ERR_NOT_FOUND));
+	}
+	return NULL;
+}
+
 struct err *users_stop(const struct claim_call *c, const struct value *pods)
 {
 	VALUE_FOR(pod, pods) {

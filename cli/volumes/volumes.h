@@ -77,6 +77,8 @@ struct value users_policy(const struct claim_call *c);
 #define POLICIES "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
 /* Puts that policy into force; `claim` is a valid one of that name. */
 struct err *users_block(const struct claim_call *c, const struct value *claim) MUST_CHECK;
+/* Deletes the pods without a grace period with one of a second. They would vanish while they still write. */
+struct err *users_give_grace(const struct claim_call *c, const struct value *pods) MUST_CHECK;
 struct err *users_stop(const struct claim_call *c, const struct value *pods) MUST_CHECK;
 struct err *users_unblock(const struct claim_call *c, const struct value *owners) MUST_CHECK;
 

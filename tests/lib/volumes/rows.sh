@@ -39,3 +39,12 @@ advice() { # PATTERN COMMAND...
 doctor_advises() { # PATTERN
 	until_ok 20 advice "$1" t doctor --grace 0 -o json
 }
+undo() {
+	t undo -n shop "$@"
+}
+scale() {
+	k scale statefulset db --replicas "$1"
+}
+delete_claim() {
+	scale 0 && k delete pvc v-db-0
+}
