@@ -70,6 +70,17 @@ struct err *run_volumes_kept(struct call *call)
 	return NULL;
 }
 
+/* The purge of a held volume waits while its data is in use. Any other would be called off. */
+static struct err *hold_volume(const struct claim_call *c, const char *path)
+{
+	const struct value patch =
+		OBJECT_OF(c->a, { "spec", OBJECT_OF(c->a, { "held", value_bool(true) }) });
+	struct err *e = object_request(c, "PATCH", path, &patch, NULL);
+
+	/* The right to delete suffices for a purge. */
+	return error_unless(error_unless(e, ERR_FORBIDDEN), ERR_NOT_FOUND);
+}
+
 struct err *run_volumes_purge(struct call *call)
 {
 	const bool all = call_has(call, "all");
@@ -93,6 +104,7 @@ struct err *run_volumes_purge(struct call *call)
 		const struct value options = OBJECT_OF(
 			c.a, { "preconditions", OBJECT_OF(c.a, { "uid", text_at(row, "uid") }) });
 
+		TRY(hold_volume(&c, path));
 		TRY(error_unless(object_request(&c, "DELETE", path, &options, NULL),
 				 ERR_NOT_FOUND));
 	}
