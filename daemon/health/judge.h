@@ -88,7 +88,8 @@ const char *judge_describe(const struct judge *j, const char *advice, const char
 			   const struct value *object); /* Appends a kubectl command. */
 
 #define JUDGE_SET_ASIDE_ADVICE                                                                     \
-	"change or delete the object, and report this bug of Tripod with 'tripod support'"
+	"change the object, or delete it if it holds no data, and report this bug of Tripod "      \
+	"with 'tripod support'"
 
 /* ---- facts (judge.c) ---- */
 

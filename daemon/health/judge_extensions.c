@@ -221,15 +221,16 @@ static void judge_namespace(struct judge *j, const struct value *ns)
 	if (detail[0] == '\0')
 		detail = health_join_names(j->a, finalizers);
 	JUDGE(j, NamespaceStuck, WARNING, metadata_name(j->a, ns), "is stuck in Terminating",
-	      "start the controller of the remaining finalizers; if it was uninstalled, remove "
-	      "them with 'kubectl edit'",
+	      "if you need its data, first run 'tripod undo' for the namespace; then start the "
+	      "controller of the remaining finalizers; if it was uninstalled, remove them with "
+	      "'kubectl edit'",
 	      detail, detail, .is_effect = judge_has_error(j, "APIService"));
 }
 
 static struct explanation explain_finalizer(const struct judge *j, const char *resource,
 					    const struct value *object)
 {
-	const struct value *user = NULL;
+	const struct value *user;
 
 	if (strcmp(resource, "customresourcedefinitions") == 0)
 		return (struct explanation){ "objects of that kind still have finalizers",
@@ -239,10 +240,14 @@ static struct explanation explain_finalizer(const struct judge *j, const char *r
 		return (struct explanation){ "a claim still uses it",
 					     "if you need the data, first run 'tripod undo' for "
 					     "the volume; then delete the claim" };
-	if (strcmp(resource, "persistentvolumeclaims") == 0)
-		user = judge_find_user(j, object);
-	if (user == NULL)
+	if (strcmp(resource, "persistentvolumeclaims") != 0)
 		return (struct explanation){ NULL, NULL };
+	user = judge_find_user(j, object);
+	if (user == NULL)
+		return (struct explanation){ "no controller has released it",
+					     "if you need the data, first run 'tripod undo' for "
+					     "the claim; then start the finalizer's controller, or "
+					     "remove the finalizer" };
 	return (struct explanation){
 		arena_printf(j->a, "the pod %s still uses it", metadata_name(j->a, user)),
 		"if you need the data, first run 'tripod undo' for the claim; then delete that pod"

@@ -118,6 +118,7 @@ crash_at() { # PLACE FAULT
 	echo "  after $((SECONDS - begun)) s"
 	check "$name.is_skipped" until_ok 10 "${skipped[@]}"
 	check "$name.doctor_names_it" until_ok 10 doctor_says "$NS/${object#*/} in .* is set aside"
+	check "$name.advice_spares_data" until_ok 10 doctor_says 'change the object, or delete it if it holds no data'
 	if [ "$1" = scheduler ]; then
 		until_ok 10 k -n "$NS" delete --ignore-not-found --wait=false "$object"
 	else
