@@ -78,11 +78,7 @@ struct err *run_volumes_repair(struct call *call)
 	TRY(claim_call_open(call, &masters, &c));
 	TRY(claim_record_find(&c, &volume));
 	name = metadata_name(c.a, &volume);
-	content = value_cstr(c.a, value_path(&volume, "spec.csi.fsType"));
-	if (value_is(value_path(&volume, "spec.volumeMode"), "Block"))
-		content = REPAIR_BLOCK;
-	else if (content[0] == '\0')
-		content = "ext4";
+	content = replicated_content_of(c.a, &volume);
 	TRY(claim_record_read(&c, name, &trial));
 	TRY(request_repair(&trial, content));
 	TRY(require_no_running_pod(&c));

@@ -166,6 +166,21 @@ static void note_health(struct replicated_record *r, const struct replicated_sit
 
 /* ---- placement ---- */
 
+static int64_t size_of_new_copy(const struct replicated_record *r,
+				const struct replicated_situation *s)
+{
+	const int64_t joining = replicated_joining_bytes(r);
+
+	return s->lacks_room_to_grow ? joining : max(r->bytes, joining);
+}
+
+static bool spares_kept_volumes(const struct replicated_record *r,
+				const struct replicated_situation *s,
+				const struct replicated_node *n)
+{
+	return n->free_bytes - n->kept_bytes >= size_of_new_copy(r, s);
+}
+
 static int rank_node(const struct replicated_record *r, const struct replicated_situation *s,
 		     const struct replicated_node *n)
 {
@@ -176,23 +191,16 @@ static int rank_node(const struct replicated_record *r, const struct replicated_
 	COPIES_FOR(c, r)
 		if (is_wanted(r, c, s) && strcmp(find_node(s, c->node)->zone, n->zone) == 0)
 			has_own_zone = false;
-	return 4 * has_own_zone + 2 * (strcmp(n->name, s->preferred) == 0) +
-	       (strcmp(n->name, predict_filler(s)) == 0);
-}
-
-static int64_t size_of_new_copy(const struct replicated_record *r,
-				const struct replicated_situation *s)
-{
-	const int64_t joining = replicated_joining_bytes(r);
-
-	return s->lacks_room_to_grow ? joining : max(r->bytes, joining);
+	return 8 * spares_kept_volumes(r, s, n) + 4 * has_own_zone +
+	       2 * (strcmp(n->name, s->preferred) == 0) + (strcmp(n->name, predict_filler(s)) == 0);
 }
 
 static bool has_room(const struct replicated_record *r, const struct replicated_situation *s,
 		     const struct replicated_node *n)
 {
 	return n != NULL && !n->is_lost && !n->is_evacuating &&
-	       n->free_bytes >= size_of_new_copy(r, s);
+	       n->free_bytes >= size_of_new_copy(r, s) &&
+	       (!s->is_snapshot || spares_kept_volumes(r, s, n));
 }
 
 static bool can_take_copy(const struct replicated_record *r, const struct replicated_situation *s,
@@ -218,8 +226,8 @@ static struct replicated_situation assess_growth(const struct replicated_record 
 }
 
 /*
- * Another zone counts most, then the pod's node, then the node that fills the volume, then free space.
- * NULL: no node can take a copy.
+ * Room that costs no kept volume counts most, then another zone, then the pod's node, then the node
+ * that fills the volume, then free space. NULL: no node can take a copy.
  */
 static const struct replicated_node *choose_node(const struct replicated_record *r,
 						 const struct replicated_situation *s)
@@ -266,7 +274,8 @@ static void add_copies(struct replicated_record *r, const struct replicated_situ
 	/* A copy follows the pod, which then reads from its own disk. */
 	if (n.sound == r->wanted_copies && n.sound == (int64_t)r->count &&
 	    strcmp(r->writer, s->user) == 0 && strcmp(r->avoided_node, s->user) != 0 &&
-	    can_take_copy(r, s, node))
+	    can_take_copy(r, s, node) && spares_kept_volumes(r, s, node) &&
+	    !replicated_is_disputed(r))
 		add_copy(r, node);
 	for (int64_t i = n.wanted; i < r->wanted_copies && (node = choose_node(r, s)) != NULL; i++)
 		add_copy(r, node);
@@ -293,7 +302,7 @@ static void retire_surplus(struct replicated_record *r, const struct replicated_
 			worst_sharing = sharing;
 		}
 	}
-	if (worst != NULL)
+	if (worst != NULL && replicated_may_lose(r, worst))
 		worst->is_retiring = true;
 }
 
@@ -344,6 +353,31 @@ static void keep_in_place(struct replicated_record *r, struct volume_copy *c,
 	c->session = ++r->counter;
 }
 
+/* The next comparison shows whether the other copies agree. */
+static void reject_copy(struct replicated_record *r, struct volume_copy *c)
+{
+	c->is_retiring = true;
+	if (replicated_is_unwritten(c))
+		return;
+	r->is_comparing |= r->differing_bytes > 0;
+	r->differing_bytes = 0;
+}
+
+/* The checksums of the file system overrule an earlier choice, even that of an administrator. */
+static void follow_verdicts(struct replicated_record *r)
+{
+	if (replicated_count_current(r, VERDICT_SOUND) == 0 ||
+	    replicated_count_current(r, VERDICT_DAMAGED) == 0)
+		return;
+	COPIES_FOR(c, r) {
+		if (c->state == COPY_CURRENT && c->verdict == VERDICT_SOUND)
+			c->is_retiring = false;
+		if (c->state == COPY_CURRENT && c->verdict == VERDICT_DAMAGED &&
+		    replicated_may_lose(r, c))
+			reject_copy(r, c);
+	}
+}
+
 /*
  * Only a complete successor proves that the current copies can be read. Until then, the oldest stale
  * copies keep their data, one for each copy that is missing.
@@ -366,7 +400,12 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 		const bool needs_other_blocks = c->errors >= COPY_ERRORS_MAX && can_renew(r, c, s);
 
 		if (strcmp(c->node, s->replaced) == 0 && n.sound > is_sound && c->predecessor == 0)
-			c->is_retiring = true;
+			reject_copy(r, c);
+		if (c->state == COPY_CURRENT && n.sound == 0)
+			c->is_retiring = false;
+		/* A deleted Node keeps its file. */
+		if (node != NULL && !replicated_may_lose(r, c))
+			continue;
 		if (c->state == COPY_REMOVED || is_wanted(r, c, s) ||
 		    !(is_replaceable || must_go(r, c, s) || needs_other_blocks))
 			continue;
@@ -374,7 +413,7 @@ static void give_up_copies(struct replicated_record *r, const struct replicated_
 			missing--;
 		} else if (missing > 0 && can_renew(r, c, s)) {
 			renew_copy(r, c);
-		} else if (is_reserve && !node->is_evacuating) {
+		} else if (is_reserve && !node->is_evacuating && !(s->is_kept && c->is_retiring)) {
 			keep_in_place(r, c, s);
 			missing--;
 		} else if (r->epoch == 0 ? s->is_new || n.sound > 0
@@ -408,6 +447,9 @@ static bool needs_writer(const struct replicated_record *r, const struct replica
 		if (c->state == COPY_CURRENT ? c->is_retiring : replicated_is_present(c))
 			return true;
 	if (r->repair[0] != '\0' || s->is_read)
+		return true;
+	if (replicated_is_disputed(r) && replicated_has_file_system(r) &&
+	    replicated_count_current(r, VERDICT_NONE) > 0 && !s->is_kept)
 		return true;
 	return r->is_comparing && !s->is_kept && count_copies(r, s).sources > 1;
 }
@@ -451,8 +493,9 @@ static void assert_data_is_kept(const struct replicated_record *before,
 		}
 		/* Only the writer knows which copies are current. */
 		ASSERT((c->state == COPY_CURRENT) == (before->copies[i].state == COPY_CURRENT));
-		/* Without a source, a stale copy may be all that is left. */
-		if (!has_source)
+		/* A stale copy may be all that is left, or have what the sources have lost. */
+		if (!has_source || (before->is_suspect && find_node(s, c->node) != NULL &&
+				    !replicated_may_lose(before, &before->copies[i])))
 			ASSERT(c->state == before->copies[i].state &&
 			       c->number == before->copies[i].number);
 	}
@@ -464,6 +507,7 @@ static void place_copies(struct replicated_record *r, const struct replicated_si
 	const struct replicated_record before = *r;
 
 	give_up_copies(r, &assessed);
+	follow_verdicts(r);
 	add_copies(r, &assessed);
 	if (r->epoch != 0)
 		assert_data_is_kept(&before, r, &assessed);
@@ -474,8 +518,13 @@ int64_t replicated_decide(struct replicated_record *r, const struct replicated_s
 	int64_t again_s = plan_comparison(r, s);
 
 	note_health(r, s);
-	if (r->writer[0] != '\0' && is_away(s, r->writer) && !s->writer_has_pods)
+	if (r->writer[0] != '\0' && !s->writer_has_pods &&
+	    (is_away(s, r->writer) || r->own_connection == CONNECTION_BLOCKED))
 		r->writer = r->writer_address = r->writer_problem = "";
+	if (r->writer[0] == '\0') {
+		r->own_connection = CONNECTION_USUAL;
+		r->has_legacy_mount = false;
+	}
 	if (!s->is_deleted)
 		place_copies(r, s);
 	COPIES_FOR(c, r) {
@@ -549,6 +598,31 @@ static bool has_failure(const struct replicated_record *r)
 	return r->writer_problem[0] != '\0' || r->repair[0] != '\0';
 }
 
+static void describe_dispute(struct buf *out, const struct replicated_record *r)
+{
+	if (r->differing_bytes > 0)
+		buf_printf(out, "; the copies differ in up to %lld KiB",
+			   (long long)(r->differing_bytes >> 10));
+	if (r->is_suspect)
+		buf_add_str(out, "; the file system has shown errors");
+	COPIES_FOR(c, r) {
+		if (c->state == COPY_REMOVED)
+			continue;
+		if (c->verdict == VERDICT_DAMAGED)
+			buf_printf(out, "; the copy on node %s is damaged", c->node);
+		else if (!replicated_is_disputed(r))
+			continue;
+		else if (c->verdict == VERDICT_SOUND)
+			buf_printf(out, "; the copy on node %s has sound metadata", c->node);
+		else if (c->verdict == VERDICT_UNKNOWN)
+			buf_printf(out,
+				   "; the copy on node %s cannot be checked: see the writer's log",
+				   c->node);
+		else if (c->state == COPY_STALE && !replicated_may_lose(r, c))
+			buf_printf(out, "; the copy on node %s is not overwritten", c->node);
+	}
+}
+
 static void describe_fill(struct buf *out, const struct replicated_record *r,
 			  const struct replicated_situation *s)
 {
@@ -579,7 +653,7 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		r->phase = "Pending";
 	else if (n.sources == 0)
 		r->phase = "Unavailable";
-	else if (n.sources < r->wanted_copies || r->differing_bytes > 0 || has_failure(r))
+	else if (n.sources < r->wanted_copies || replicated_is_disputed(r) || has_failure(r))
 		r->phase = "Degraded";
 	else
 		r->phase = "Healthy";
@@ -599,9 +673,10 @@ void replicated_describe(struct arena *a, struct replicated_record *r,
 		buf_printf(&text,
 			   "; the current copies have %lld MiB: expand the claim to that size",
 			   (long long)(replicated_usable_bytes(r) >> 20));
-	if (r->differing_bytes > 0)
-		buf_printf(&text, "; the copies differ in up to %lld KiB",
-			   (long long)(r->differing_bytes >> 10));
+	describe_dispute(&text, r);
+	if (r->own_connection == CONNECTION_BLOCKED)
+		buf_printf(&text, "; writes wait for the disk of node %s, so the pods must move",
+			   r->writer);
 	if (r->repair[0] != '\0')
 		buf_add_str(&text, "; the volume is being repaired");
 	if (r->writer_problem[0] != '\0')

@@ -14,6 +14,7 @@ struct replicated_node {
 	bool is_evacuating; /* Its copies are to move. */
 	int64_t free_bytes; /* For new copies. */
 	bool is_closed; /* It keeps and renews its copies, but gets no further one at present. */
+	int64_t kept_bytes; /* The part of free_bytes that kept volumes would have to give up. */
 };
 
 struct replicated_situation {
@@ -25,6 +26,7 @@ struct replicated_situation {
 	bool writer_has_pods;
 	bool is_new;  /* It has no PersistentVolume yet. */
 	bool is_kept; /* Its claim was deleted, so it gets no new copies and no comparison. */
+	bool is_snapshot;
 	bool is_deleted;
 	const struct replicated_record *source; /* The record of spec.source; NULL = none. */
 	bool has_targets;                       /* It is the source of other volumes, */

@@ -83,8 +83,8 @@ static bool is_replaced_early(struct arena *a, const struct cache_row *row, cons
 
 static void move_pod(struct reconcile *rc, const struct cache_row *row, int64_t lost_s)
 {
-	static const char message[] =
-		"The node is lost, and the pod's replicated volumes have a current copy elsewhere";
+	static const char message[] = "The node or its disk is lost, and the pod's replicated "
+				      "volumes have a current copy elsewhere";
 	static const struct plan_delete_options at_once = { .grace_s = 0 };
 	const struct value *pod = cache_read(rc->arena, row);
 
@@ -97,6 +97,16 @@ static void move_pod(struct reconcile *rc, const struct cache_row *row, int64_t 
 			   "VolumeFailover", message);
 		pod_evict(rc, row, "DeletionByVolumeFailover", message);
 	}
+}
+
+/* Writes on this node hang in a disk whose copy is stale since then; 0 = not. */
+static int64_t blocked_since(const struct replicated_record *r, const char *node)
+{
+	const struct volume_copy *own = replicated_copy_on(r, node);
+
+	if (r->own_connection != CONNECTION_BLOCKED || strcmp(r->writer, node) != 0 || own == NULL)
+		return 0;
+	return own->stale_s;
 }
 
 /* The writer keeps the volume while it has a pod; otherwise the oldest pod gets it. */
@@ -115,7 +125,7 @@ void replicated_follow_pods(struct reconcile *rc, const struct cache_row *claim,
 		    volume_pod_is_shut_down(p))
 			continue;
 		node = provisioner_read(rc, KIND_NODE, "", p->node);
-		lost_s = replicated_lost_since(node);
+		lost_s = replicated_lost_since(node) ?: blocked_since(r, p->node);
 		if (lost_s != 0 && (p->deleting || !pod_is_ended(p)))
 			move_pod(rc, p, lost_s);
 		if (pod_is_ended(p))

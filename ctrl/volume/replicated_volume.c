@@ -45,6 +45,7 @@ static struct replicated_node read_node(struct arena *a, const struct cache_row 
 			   !cache_has_label(row, REPLICATED_NODE_LABEL, NULL),
 		.is_evacuating = volume_note(node, REPLICATED_EVACUATE_NOTE) != NULL,
 		.free_bytes = max(provisioner_bytes(volume_note(node, REPLICATED_FREE_NOTE)), 0),
+		.kept_bytes = max(provisioner_bytes(volume_note(node, KEPT_BYTES_NOTE)), 0),
 		.is_closed = !takes_copies,
 	};
 }
@@ -176,6 +177,33 @@ static void publish_nodes(struct upkeep *u)
 		set_note(u->rc, u->volume_row, REPLICATED_NODES_NOTE, value_str(nodes));
 }
 
+/* Also on the volume, since the changes of phase may have used up the claim's burst of events. */
+static void report_choice(struct upkeep *u, const char *reason, const char *node, const char *text)
+{
+	struct arena *a = u->rc->arena;
+	const char *message = arena_printf(a, "the copy on node %s %s", node, text);
+
+	plan_event(u->rc->plan, owner_refs_about(a, u->row, KIND_REPLICATED_VOLUME), EVENT_WARNING,
+		   reason, message);
+	if (u->claim != NULL)
+		plan_event(u->rc->plan, event_subject(u), EVENT_WARNING, reason, message);
+}
+
+static void report_corrections(struct upkeep *u)
+{
+	COPIES_FOR(c, &u->record) {
+		const struct volume_copy *was = replicated_copy_on(&u->old, c->node);
+
+		if (was == NULL || c->state != COPY_CURRENT || c->is_retiring == was->is_retiring)
+			continue;
+		if (c->verdict == VERDICT_DAMAGED && c->is_retiring)
+			report_choice(u, "CopyDamaged", c->node,
+				      "is damaged and is replaced: examine that disk");
+		if (c->verdict == VERDICT_SOUND && !c->is_retiring)
+			report_choice(u, "CopyNotReplaced", c->node, "is the sound one");
+	}
+}
+
 static void end_requests(struct upkeep *u)
 {
 	const struct volume_copy *c = replicated_copy_on(&u->record, u->situation.replaced);
@@ -257,12 +285,12 @@ static void read_situation(struct upkeep *u)
 	*s = (struct replicated_situation){
 		.user = "",
 		.replaced = replaced,
+		.is_snapshot = fill_is_snapshot(u->row),
 		.is_kept = u->kept == KEPT_WAITING,
 		.is_new = u->volume == NULL && u->kept == KEPT_NONE && u->old.epoch == 0 &&
 			  value_empty(value_path(claim, "spec.volumeName")),
 		.is_deleted = u->volume == NULL && u->row->deleting,
-		.wants_comparison = volume_note(u->object, REPLICATED_COMPARE_NOTE) != NULL ||
-				    (replaced[0] != '\0' && u->old.differing_bytes > 0),
+		.wants_comparison = volume_note(u->object, REPLICATED_COMPARE_NOTE) != NULL,
 		.now_s = reconcile_now_s(u->rc),
 	};
 	fill_read_situation(u->rc, &u->old, s);
@@ -333,6 +361,8 @@ static void keep_volume(struct upkeep *u)
 	}
 	if (hand_over_clone(u))
 		return;
+	if (u->volume != NULL)
+		u->record.content = replicated_content_of(rc->arena, u->volume);
 	again_s = replicated_decide(&u->record, &u->situation);
 	if (fill_is_pending(u->row) && !u->row->deleting &&
 	    fill_end(rc, u->row, &u->record, &u->situation, event_subject(u)))
@@ -342,6 +372,7 @@ static void keep_volume(struct upkeep *u)
 	if (again_s != INT64_MAX)
 		plan_again(rc->plan, (uint64_t)(again_s * 1000 - rc->now_ms));
 	write_status(u);
+	report_corrections(u);
 	end_requests(u);
 	publish_nodes(u);
 }

@@ -1,10 +1,63 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* step: findings about volumes and claims. A blamed claim explains its pods. [fields: unchecked] */
 #include "api/machinery/quantity.h"
+#include "api/machinery/tripod/replicated.h"
 #include "daemon/health/judge.h"
 
 #define COMPARED_MAX   64 /* With more Available volumes, none is named for a pending claim. */
 #define HOSTNAME_LABEL "kubernetes.io/hostname"
+#define GUIDE          "docs/repair/volumes.md"
+
+static struct explanation explain_dispute(const struct replicated_record *r)
+{
+	const size_t current = replicated_count(r, COPY_CURRENT),
+		     damaged = replicated_count_current(r, VERDICT_DAMAGED);
+	bool has_other_data = r->differing_bytes > 0;
+
+	COPIES_FOR(c, r) {
+		if (c->state == COPY_CURRENT && !replicated_is_present(c))
+			return (struct explanation){
+				"a copy may be damaged, and another one is away",
+				"start its node, or give it up if it will not return; see " GUIDE
+				"#the-copies-differ"
+			};
+		has_other_data |= c->state == COPY_STALE && !replicated_is_unwritten(c);
+	}
+	if (replicated_has_file_system(r) &&
+	    (replicated_count_current(r, VERDICT_NONE) > 0 ||
+	     (damaged > 0 && replicated_count_current(r, VERDICT_SOUND) > 0)))
+		return (struct explanation){
+			"a copy may be damaged, so each is being checked",
+			"wait, and restart no pod of the volume on a node with an earlier release"
+		};
+	if (replicated_count_current(r, VERDICT_UNKNOWN) > 0)
+		return (struct explanation){
+			"a copy may be damaged, and cannot be checked",
+			"stop the volume's pods and start them again, which repeats the check"
+		};
+	if (damaged == current && !has_other_data)
+		return (struct explanation){ "the file system is damaged in all copies",
+					     "restore a backup, or see " GUIDE
+					     "#the-file-system-is-damaged" };
+	return (struct explanation){
+		"the copies differ, and each may have data that the others lack",
+		"save a copy before you replace it or repair the volume; see " GUIDE
+		"#the-copies-differ"
+	};
+}
+
+static void judge_volume_limits(struct judge *j, const struct replicated_record *r)
+{
+	if (r->has_legacy_mount)
+		JUDGE(j, VolumeLimited, WARNING, r->claim,
+		      "the volume is mounted as by an earlier release, and can have no snapshots",
+		      "stop all its pods once, after the upgrade");
+	else if (r->own_connection == CONNECTION_LOOP)
+		JUDGE(j, VolumeLimited, WARNING, r->claim,
+		      "if the disk of the pod's node stalls, the pod cannot continue there",
+		      "if this lasts while all copies are current, look for 'loop device' in the "
+		      "agent's log");
+}
 
 static void judge_copies(struct judge *j, const struct value *volume)
 {
@@ -12,16 +65,28 @@ static void judge_copies(struct judge *j, const struct value *volume)
 	const char *claim = judge_text(j, volume, "status.claim");
 	struct finding f = { CHECK_VolumeDegraded, .where = metadata_name(j->a, volume),
 			     .detail = judge_text(j, volume, "status.message"), .instance = claim };
+	const struct replicated_record r = replicated_read(j->a, volume);
 
+	judge_volume_limits(j, &r);
 	if (value_is(phase, "Unavailable")) {
 		f.level = FINDING_ERROR;
 		f.text = "no node with a current copy works";
 		f.advice = "start one of those nodes";
 		judge_blame(j, "claim", claim);
+	} else if (value_is(phase, "Degraded") && replicated_is_disputed(&r)) {
+		const struct explanation why = explain_dispute(&r);
+
+		f.level = FINDING_WARNING;
+		f.text = why.text;
+		f.advice = why.advice;
 	} else if (value_is(phase, "Degraded") && judge_is_settled(j, volume)) {
 		f.level = FINDING_WARNING;
-		f.text = "a copy is missing, stale or different";
+		f.text = "a copy is missing or stale";
 		f.advice = "start its node, or make room on another one";
+		if (r.writer_problem[0] != '\0') {
+			f.text = "the node that uses the volume reports a failure";
+			f.advice = "remove the cause; see " GUIDE;
+		}
 	} else {
 		return;
 	}
@@ -70,7 +135,8 @@ static void judge_volume(struct judge *j, const struct value *volume)
 	if (value_is(phase, "Failed") && judge_is_settled(j, volume))
 		JUDGE(j, VolumeFailed, WARNING, metadata_name(j->a, volume),
 		      "the PersistentVolume could not be reclaimed",
-		      judge_describe(j, "remove its data, and delete it", "pv", volume),
+		      judge_describe(j, "if nobody needs its data, remove that, and delete it",
+				     "pv", volume),
 		      judge_text(j, volume, "status.message"));
 	if (!value_is(phase, "Bound") || home == NULL || !is_node_gone(j, home))
 		return;
@@ -391,8 +457,8 @@ static void judge_claim(struct judge *j, const struct value *claim)
 		judge_pending(j, claim);
 	} else if (value_is(phase, "Lost")) {
 		JUDGE(j, ClaimLost, ERROR, name, "the claim has lost its PersistentVolume",
-		      judge_describe(j, "create that again, or run 'tripod volumes restore'", "pvc",
-				     claim));
+		      judge_describe(j, "run 'tripod undo pv/NAME' or 'tripod volumes restore'",
+				     "pvc", claim));
 		judge_blame(j, "claim", name);
 	} else if (value_is(value_get(event, "reason"), "VolumeResizeFailed") &&
 		   !value_same_text(value_path(claim, "spec.resources.requests"),

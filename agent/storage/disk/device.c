@@ -13,15 +13,20 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#define LOG_COMPONENT "volume"
 #include "agent/storage/disk/mount.h"
+#include "base/log.h"
 #include "base/os/directory.h"
 #include "base/os/file.h"
 #include "base/os/program.h"
 
-#define EXPORT_MS     150000 /* mount.nfs itself gives up after two minutes. */
-#define BLKID_NOTHING 2      /* No file system and no partitions. */
-#define FSCK_LEFT     4      /* fsck: uncorrected errors. */
-#define BLANK_BYTES   ((size_t)1 << 20)
+#define EXPORT_MS       150000 /* mount.nfs itself gives up after two minutes. */
+#define BLKID_NOTHING   2      /* No file system and no partitions. */
+#define FSCK_CORRECTED  1
+#define FSCK_LEFT       4 /* fsck: uncorrected errors. */
+#define BLANK_BYTES     ((size_t)1 << 20)
+#define EXT4_STATE_AT   1082 /* s_state */
+#define EXT4_HAS_ERRORS 2
 
 /* After a crash, Linux before 5.15 cannot write to a file system with orphan_file. */
 static struct err *format_portable(const char *device)
@@ -29,10 +34,15 @@ static struct err *format_portable(const char *device)
 	const char *const argv[] = { "mkfs.ext4",      "-F",   "-m0", "-G256",
 				     "-O^orphan_file", device, NULL };
 	const char *const older[] = { "mkfs.ext4", "-F", "-m0", "-G256", device, NULL };
-	scoped_err struct err *e = program_check(argv, 0);
+	scoped_buf out = { 0 };
+	struct err *e = program_run((struct program){ argv }, &out, NULL);
 
-	/* mke2fs before 1.47 lacks the feature, and refuses its name. */
-	return e == NULL ? NULL : program_check(older, 0);
+	/* mke2fs before 1.47 lacks the feature, and quotes its name in every language. */
+	if (e == NULL || out.len == 0 ||
+	    memmem(out.data, out.len, "^orphan_file", strlen("^orphan_file")) == NULL)
+		return e;
+	err_free(e);
+	return program_check(older, 0);
 }
 
 static struct err *format_device(const char *device, const char *fs_type, bool is_compact)
@@ -88,29 +98,53 @@ static struct err *replay_journal(const char *device, const char *fs_type)
 	return NULL;
 }
 
+static struct err *require_no_recorded_error(const char *device)
+{
+	scoped_fd fd = open(device, O_RDONLY | O_CLOEXEC);
+	uint8_t state = 0;
+
+	if (fd < 0 || pread(fd, &state, 1, EXT4_STATE_AT) < 0)
+		return err_errno(errno, "cannot read %s", device);
+	if ((state & EXT4_HAS_ERRORS) != 0)
+		return err_new(ERR_CORRUPT, "the file system has recorded errors, and is not "
+					    "mounted until its copies have passed a check");
+	return NULL;
+}
+
 /*
  * A repair would read one copy, perhaps a bad one, and write to all. So would a writable mount, which
- * writes whole blocks of inodes. e2fsck reads everything only if the kernel has recorded an error.
+ * writes whole blocks of inodes. After a crash, only the journal may know of an error.
  */
 static struct err *check_mirror(const char *device, const char *fs_type)
 {
-	const char *const fsck[] = { "fsck.ext4", "-n", device, NULL };
-	scoped_err struct err *e = NULL;
+	if (strncmp(fs_type, "ext", 3) != 0) /* XFS records no errors. */
+		return NULL;
+	TRY(require_no_recorded_error(device));
+	TRY(replay_journal(device, fs_type));
+	return require_no_recorded_error(device);
+}
+
+static struct err *repair_device(const char *device, struct buf *corrections)
+{
+	const char *const fsck[] = { "fsck", "-a", device, NULL };
+	scoped_free char *text = NULL;
 	scoped_buf out = { 0 };
 	int status = 0;
 
-	if (strncmp(fs_type, "ext", 3) != 0) /* The fsck of XFS does nothing. */
+	TRY(program_run((struct program){ fsck }, &out, &status));
+	text = mem_text(buf_bytes(&out));
+	if ((status & FSCK_LEFT) != 0 && status < 128)
+		return err_new(ERR_IO,
+			       "'fsck' found errors on device %s but could not correct them: %s",
+			       device, text);
+	if ((status & FSCK_CORRECTED) == 0 || status >= 128)
 		return NULL;
-	e = replay_journal(device, fs_type);
-	if (e == NULL)
-		TRY(program_run((struct program){ fsck }, &out, &status));
-	if (e == NULL && status == 0)
-		return NULL;
-	return err_new(
-		ERR_CORRUPT,
-		"%s; compare the copies (tripod.io/compare), and replace a bad one "
-		"(tripod.io/replace-copy); only if they are equal, run 'tripod volumes repair'",
-		e != NULL ? e->message : "the file system fails a read-only fsck");
+	if (corrections != NULL)
+		buf_printf(corrections, "fsck has corrected the file system: %s", text);
+	else
+		log_warn("fsck has corrected a file system", LOG_STR("device", device),
+			 LOG_STR("output", text));
+	return NULL;
 }
 
 /* Checks the device's content; formats it if it is empty. Does not write if it is read-only. */
@@ -119,7 +153,6 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 {
 	const char *const blkid[] = { "blkid",  "-p", "-s",    "TYPE", "-s",
 				      "PTTYPE", "-o", "value", device, NULL };
-	const char *const fsck[] = { "fsck", "-a", device, NULL };
 	scoped_buf out = { 0 };
 	int status = 0;
 
@@ -139,13 +172,7 @@ static struct err *prepare_device(const char *device, const char *fs_type, bool 
 		return NULL;
 	if (format.is_mirrored)
 		return check_mirror(device, fs_type);
-	buf_reset(&out);
-	TRY(program_run((struct program){ fsck }, &out, &status));
-	if ((status & FSCK_LEFT) != 0 && status < 128)
-		return err_new(ERR_IO,
-			       "'fsck' found errors on device %s but could not correct them: %.*s",
-			       device, BYTES_ARGS(out));
-	return NULL;
+	return repair_device(device, format.corrections);
 }
 
 bool disk_device_is_used(const char *device)

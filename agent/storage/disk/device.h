@@ -17,6 +17,7 @@ struct disk_format {
 	/* ext4 gets its bitmaps and inodes every 32 GiB instead of every 2 GiB, and no orphan file. */
 	bool is_compact;
 	bool is_mirrored; /* Nothing is repaired, and a file system with errors is CORRUPT. */
+	struct buf *corrections; /* Gets what fsck has changed; NULL = the log does. */
 };
 #define DISK_FORMAT_USUAL ((struct disk_format){ DISK_ZERO_BYTES })
 

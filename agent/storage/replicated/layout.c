@@ -94,6 +94,13 @@ void layout_clear_bit(uint8_t *bitmap, int64_t chunk)
 		(uint8_t) ~(1u << chunk % 8);
 }
 
+void layout_clear_bits_beyond(uint8_t *bitmap, int64_t bytes)
+{
+	for (int64_t chunk = layout_chunks(bytes); chunk < layout_chunks(REPLICATED_BYTES_MAX);
+	     chunk++)
+		layout_clear_bit(bitmap, chunk);
+}
+
 void layout_merge_bits(uint8_t *bitmap, const uint8_t *other)
 {
 	for (size_t i = sizeof(struct bitmap_superblock); i < LAYOUT_BITMAP_BYTES; i++)

@@ -47,6 +47,7 @@ static inline int64_t layout_chunks(int64_t bytes)
 void layout_write_bitmap_superblock(uint8_t *bitmap, int64_t bytes);
 bool layout_has_bit(const uint8_t *bitmap, int64_t chunk);
 void layout_clear_bit(uint8_t *bitmap, int64_t chunk);
+void layout_clear_bits_beyond(uint8_t *bitmap, int64_t bytes);
 void layout_merge_bits(uint8_t *bitmap, const uint8_t *other);
 /* Appends the ranges of set bits from *chunk on, "0-3 7-7", as many as sysfs takes at once. */
 void layout_list_bits(const uint8_t *bitmap, int64_t *chunk, int64_t chunks, struct buf *out);

@@ -35,6 +35,8 @@ enum lane job_lane(enum job_type type)
 		return LANE_TOP;
 	if (type == JOB_MAP)
 		return LANE_MAP;
+	if (type == JOB_CHECK)
+		return LANE_CHECK;
 	return type == JOB_EJECT ? LANE_EJECT : LANE_MOUNT;
 }
 
@@ -193,7 +195,8 @@ static void holder_step(const struct volume_turn *t)
 	answer_map_request(t, stored, c);
 	if (stored != NULL && stored->state != COPY_REMOVED) {
 		hold_copy(t, stored, c);
-		if (stored->state == COPY_CURRENT && delete_data(t, stored->predecessor))
+		if (stored->state == COPY_CURRENT && !t->view->record->is_suspect &&
+		    delete_data(t, stored->predecessor))
 			c->predecessor = 0;
 		return;
 	}
@@ -224,6 +227,8 @@ bool volume_request_mount(struct volume_memory *m, const struct replicated_recor
 {
 	if ((r->repair[0] != '\0' || r->source[0] != '\0') && type != JOB_UNMOUNT)
 		return false;
+	if (type == JOB_STAGE)
+		return !volume_is_undecided(r);
 	if (type != JOB_PUBLISH)
 		return true;
 	m->is_requested = true;
@@ -237,6 +242,8 @@ void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 	const enum lane lane = job_lane(job->type);
 	const uint64_t delay_max_ms = job->type == JOB_FILL ? REFILL_MS_MAX : RETRY_MS_MAX;
 
+	if (m->writer != WRITER_STOPPING)
+		check_job_ended(&m->check, job, result, now_ms);
 	/* Devices are often busy for a moment, so users only learn of a second failure. */
 	if (lane <= LANE_ARRAY && (result->error == NULL || retry->delay_ms > 0))
 		snprintf(m->problems[lane], sizeof(m->problems[lane]), "%s", result->error ?: "");

@@ -33,6 +33,8 @@ struct gate_facts {
 	enum member_state member;
 	int64_t pending[DIRECTIONS], completed[DIRECTIONS]; /* Requests. */
 	bool is_connected; /* The copy's machine answers, whatever its disk does. */
+	bool is_loop;      /* By nvme-loop or a loop device, whose requests cannot be aborted. */
+	bool stays_loop;   /* The release that has connected it may still return. */
 };
 
 enum array_state {
@@ -54,6 +56,9 @@ struct volume_facts {
 	bool awaits_scan; /* The array copies only as far as JOB_SCAN has read. */
 	int64_t scanned_ahead_bytes;
 	bool is_top_outdated; /* JOB_UPDATE_TOP has something to do. */
+	bool has_top;
+	bool is_mounted; /* As a file system. */
+	int64_t errors;  /* That a mounted ext4 has recorded. */
 	size_t gate_count;
 	struct gate_facts gates[REPLICATED_COPIES_MAX];
 };
@@ -75,6 +80,7 @@ enum lane {
 	LANE_ABORT,
 	LANE_TOP,
 	LANE_MAP,
+	LANE_CHECK,
 	LANES
 };
 
@@ -101,6 +107,7 @@ enum job_type {
 	JOB_PUBLISH,
 	JOB_UNMOUNT,
 	JOB_EXPAND,
+	JOB_PROBE,  /* Looks for errors of XFS in the kernel's log. */
 	JOB_REPAIR, /* Overwrites unreadable blocks, and repairs the file system. */
 	JOB_FILL,   /* Writes the data of a snapshot of the source to the array. */
 	/* LANE_ABORT */
@@ -109,6 +116,8 @@ enum job_type {
 	JOB_UPDATE_TOP, /* Adapts the top device to the array and its snapshots, and resumes it. */
 	/* LANE_MAP */
 	JOB_MAP, /* Writes the data map of the copy `number` for `map_request`. */
+	/* LANE_CHECK */
+	JOB_CHECK, /* Judges the file system in the copy of `session`, and changes nothing. */
 	JOB_TYPES
 };
 
@@ -138,13 +147,16 @@ struct volume_job {
 	struct session_set
 		mapped;        /* These get only the chunks of the data map, if they are empty. */
 	int64_t local_session; /* The member that serves reads; 0 = all do. */
+	int64_t round;         /* As in struct check_memory. */
+	bool reads_array;      /* JOB_CHECK may use a snapshot, since this copy serves all reads. */
 };
 
 struct job_result {
 	const char *error; /* NULL = success. */
 	/*
 	 * Also after an error. JOB_PREPARE: the size, 0 or COPY_BYTES_LOST. JOB_SCAN: the end of an
-	 * unreadable block, or 0. JOB_FILL: the Unix time of the snapshot.
+	 * unreadable block, or 0. JOB_FILL: the Unix time of the snapshot. JOB_CHECK: the verdict.
+	 * JOB_STAGE, JOB_UNMOUNT and JOB_PROBE: VERDICT_DAMAGED if the file system seems damaged.
 	 */
 	int64_t bytes;
 	const char *warning; /* NULL = none. JOB_REPAIR: what it has done. */
@@ -160,6 +172,27 @@ struct gate_progress {
 	int64_t session, completed[DIRECTIONS];
 	/* Requests have been pending, and none has ended; 0 = not. */
 	uint64_t since_ms[DIRECTIONS];
+};
+
+struct check_result {
+	int64_t session; /* 0 = unused */
+	enum copy_verdict verdict;
+	int failures;
+	uint64_t ended_ms;
+};
+
+struct check_memory {
+	enum {
+		CHECK_CALM,
+		CHECK_ALARMED, /* The file system has shown errors, or a copy is damaged. */
+		CHECK_PASSED,  /* Since then all copies have passed, so a mount may run fsck. */
+	} state;
+	int64_t round; /* Results of earlier rounds do not count. */
+	struct check_result results[REPLICATED_COPIES_MAX];
+	int64_t seen_errors;
+	uint64_t quiet_until_ms; /* Further errors of a mounted file system wait so long. */
+	uint64_t probe_ms;       /* Of the next JOB_PROBE; 0 = nothing is mounted. */
+	bool is_repaired;        /* In this round. */
 };
 
 /* Zeroed at first. */
@@ -185,6 +218,7 @@ struct volume_memory {
 	int64_t map_answer;             /* The request of the last JOB_MAP that has ended. */
 	uint64_t map_ms;                /* Since when this writer waits for a data map; 0 = not. */
 	int64_t filled_epoch, filled_s; /* Of the last JOB_FILL that has succeeded. */
+	struct check_memory check;
 };
 
 struct volume_view {
@@ -218,12 +252,14 @@ struct volume_effects {
 void volume_step(const struct volume_view *v, struct volume_memory *m, struct volume_effects *ret);
 void volume_job_ended(struct volume_memory *m, const struct volume_job *job,
 		      const struct job_result *result, uint64_t now_ms);
-/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank, unfilled or to be repaired. */
+/* False: this job of LANE_MOUNT must wait, since no pod gets a volume that is blank, unfilled, to be repaired or undecided. */
 bool volume_request_mount(struct volume_memory *m, const struct replicated_record *r,
 			  enum job_type type);
+/* A read could come from a bad copy, and be written back to a good one. */
+bool volume_is_undecided(const struct replicated_record *r);
 enum lane job_lane(enum job_type type);
 
-/* ---- between step.c and writer_step.c ---- */
+/* ---- between step.c, writer_step.c and check_step.c ---- */
 
 struct volume_turn {
 	const struct volume_view *view;
@@ -235,5 +271,22 @@ bool turn_start_job(const struct volume_turn *t, struct volume_job job);
 /* Earlier sessions of this node's copy have ended, and its own array may connect. */
 bool turn_serves_itself(const struct volume_turn *t, int64_t session);
 void writer_step(const struct volume_turn *t);
+/* A current copy that gets every write. */
+bool writer_has_source(const struct volume_view *v, const struct volume_copy *c);
+
+void check_step(const struct volume_turn *t, bool is_overwrite_due);
+void check_report(const struct volume_turn *t);
+void check_end_epoch(const struct volume_turn *t);
+void check_begin_round(struct check_memory *m);
+void check_job_ended(struct check_memory *m, const struct volume_job *job,
+		     const struct job_result *result, uint64_t now_ms);
+bool check_allows_assembly(const struct volume_turn *t);
+bool check_allows_absence(const struct volume_turn *t); /* Of a current copy, at the assembly. */
+bool check_allows_resync(const struct volume_turn *t);
+bool check_allows_join(const struct volume_turn *t, const struct volume_copy *c);
+bool check_allows_retirement(const struct volume_turn *t, const struct volume_copy *c);
+/* If not, *ret_refusal is the reason, or NULL while that is open. */
+bool check_allows_repair(const struct volume_turn *t, const char **ret_refusal);
+bool check_demands_remount(const struct volume_turn *t);
 
 #endif

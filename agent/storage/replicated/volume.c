@@ -143,7 +143,8 @@ static const struct replicated_volume *find_source(const struct replicated_volum
 	size_t fills = 0;
 
 	if (source == NULL || source->usable_bytes == 0 || source->record.source[0] != '\0' ||
-	    source->record.repair[0] != '\0' || source->lanes[LANE_MOUNT].state != PROCESS_IDLE)
+	    source->record.repair[0] != '\0' || volume_is_undecided(&source->record) ||
+	    source->lanes[LANE_MOUNT].state != PROCESS_IDLE)
 		return NULL;
 	MAP_FOR(const struct replicated_volume, other, &v->all->volumes)
 		fills += runs_job(other, JOB_FILL) &&
@@ -204,6 +205,8 @@ static void start_job(struct replicated_volume *v, const struct volume_job *job)
 		 BYTES_ARGS(metadata_uid_bytes(&v->object)));
 	if (job->type == JOB_REPAIR && strcmp(v->record.repair, REPAIR_BLOCK) != 0)
 		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.repair);
+	if (job->type == JOB_CHECK)
+		snprintf(request->fs_type, sizeof(request->fs_type), "%s", v->record.content);
 	if (job->type == JOB_FILL)
 		describe_source(find_source(v), request);
 	v->lanes[lane].done = on_job;
@@ -239,21 +242,27 @@ static bool choose_port(struct replicated_volume *v)
 	return true;
 }
 
+static const char *explain_kill(const struct replicated_volume *v)
+{
+	if (v->all->state == NODE_SHUTTING_DOWN)
+		return "shuts down";
+	if (strcmp(v->record.writer, v->all->config.keys->name) != 0)
+		return "is no longer its writer";
+	return v->record.is_suspect ? "has read from a damaged copy"
+				    : "has lost all current copies of it";
+}
+
 static struct err *apply_effects(struct replicated_volume *v, const struct kernel_volume *k,
 				 const struct volume_effects *effects)
 {
 	const struct replicated_config *config = &v->all->config;
-	const char *why = v->all->state == NODE_SHUTTING_DOWN ? "shuts down"
-			  : strcmp(v->record.writer, config->keys->name) == 0
-				  ? "has lost all current copies of it"
-				  : "is no longer its writer";
 
 	if (effects->kills_pods &&
 	    !config->kill_pods(
 		    config->data, v->name,
 		    arena_printf(k->a,
 				 "Pod was killed because it uses the volume %s, and its node %s.",
-				 v->name, why)))
+				 v->name, explain_kill(v))))
 		return err_new(ERR_UNAVAILABLE, "its pods cannot be killed yet");
 	if (effects->failed_gates.count > 0)
 		TRY(gates_fail(k, &effects->failed_gates));

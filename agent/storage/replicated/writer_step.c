@@ -61,8 +61,7 @@ static bool works(const struct gate_facts *g)
 	return g != NULL && g->state == GATE_OPEN && g->member < MEMBER_BLOCKED;
 }
 
-/* A current copy that gets every write. */
-static bool is_source(const struct volume_view *v, const struct volume_copy *c)
+bool writer_has_source(const struct volume_view *v, const struct volume_copy *c)
 {
 	const struct gate_facts *g = gate_of(v, c);
 
@@ -75,7 +74,7 @@ static size_t count_sources(const struct volume_view *v, bool with_retiring)
 	size_t n = 0;
 
 	COPIES_FOR(c, v->record)
-		n += is_source(v, c) && (with_retiring || !c->is_retiring);
+		n += writer_has_source(v, c) && (with_retiring || !c->is_retiring);
 	return n;
 }
 
@@ -117,7 +116,8 @@ static bool is_stalled(const struct volume_turn *t, const struct gate_facts *g)
 	if (g == NULL || !has_waited(t, g, STALL_MS))
 		return false;
 	COPIES_FOR(c, t->view->record)
-		if (is_source(t->view, c) && !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
+		if (writer_has_source(t->view, c) &&
+		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
 			return true;
 	return false;
 }
@@ -220,6 +220,7 @@ static void take_or_release(const struct volume_turn *t)
 	t->memory->awaiting_ms = 0;
 	t->memory->flushed.count = 0;
 	t->memory->filled_epoch = 0;
+	check_end_epoch(t);
 	t->memory->mount_problem[0] = '\0';
 	if (is_writer && !is_wanted(v)) {
 		next->writer = next->writer_address = next->writer_problem = "";
@@ -245,10 +246,26 @@ static void take_or_release(const struct volume_turn *t)
 static bool has_staying_source(const struct volume_turn *t)
 {
 	COPIES_FOR(c, t->view->record)
-		if (is_source(t->view, c) && !c->is_retiring &&
+		if (writer_has_source(t->view, c) && !c->is_retiring &&
 		    !has_waited(t, gate_of(t->view, c), STALL_MS / 2))
 			return true;
 	return false;
+}
+
+/* An earlier release has connected it. It rejoins by TCP, as after a fault. */
+static bool is_to_be_reconnected(const struct volume_turn *t, const struct gate_facts *g)
+{
+	const struct volume_view *v = t->view;
+
+	if (g == NULL || !g->is_loop || g->stays_loop || g->session == t->memory->own_session ||
+	    v->facts->array != ARRAY_IDLE || v->record->count < 2 ||
+	    replicated_is_disputed(v->record) || v->facts->errors > 0)
+		return false;
+	COPIES_FOR(c, v->record)
+		if (!writer_has_source(v, c) || c->is_retiring || c->is_away ||
+		    c->problem[0] != '\0' || has_waited(t, gate_of(v, c), ABORT_MS))
+			return false;
+	return true;
 }
 
 static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_copy *c)
@@ -256,14 +273,16 @@ static bool is_to_be_dropped(const struct volume_turn *t, const struct volume_co
 	const struct volume_view *v = t->view;
 	const struct gate_facts *g = gate_of(v, c);
 
-	if (is_stalled(t, g))
+	if (is_stalled(t, g) || is_to_be_reconnected(t, g))
 		return true;
 	if (c->state != COPY_CURRENT)
 		return g != NULL ? !works(g) : c->state == COPY_SYNCING;
-	if (c->is_retiring && has_staying_source(t))
+	if (c->is_retiring && has_staying_source(t) && check_allows_retirement(t, c))
 		return true;
 	if (g != NULL || is_running(v->facts))
-		return !is_source(v, c);
+		return !writer_has_source(v, c);
+	if (!check_allows_absence(t))
+		return false;
 	if (c->is_away || c->bytes < 0 || strcmp(c->problem, COPY_SHUTS_DOWN) == 0)
 		return true;
 	return v->now_ms >= t->memory->awaiting_ms + AWAIT_COPIES_MS &&
@@ -390,7 +409,7 @@ static bool awaits_map(const struct volume_turn *t, const struct volume_copy *c)
 	if (!is_map_requested(r, c))
 		return true;
 	COPIES_FOR(other, r)
-		if (is_source(t->view, other) && other->map_answer == r->map_request)
+		if (writer_has_source(t->view, other) && other->map_answer == r->map_request)
 			return false;
 	return t->view->now_ms < t->memory->map_ms + (uint64_t)limit_s * 1000;
 }
@@ -406,6 +425,35 @@ static bool may_rejoin(const struct volume_view *v, const struct volume_copy *c)
 		return true;
 	return v->facts->array == ARRAY_IDLE && c->unhealthy_s != 0 &&
 	       v->wall_s >= c->unhealthy_s + v->record->replace_after_s * max(c->errors, 1);
+}
+
+static bool is_reachable(const struct volume_view *v, const struct volume_copy *c)
+{
+	return c->served_session == c->session && c->bytes >= max(v->facts->bytes, 1);
+}
+
+static bool is_resync_held(const struct volume_facts *f)
+{
+	return f->array == ARRAY_RESYNCING && f->awaits_scan;
+}
+
+/* Some data is about to be replaced by that of the sources. */
+static bool is_overwrite_due(const struct volume_view *v)
+{
+	bool has_old_data = false, has_joiner = false;
+
+	if (!is_running(v->facts))
+		return false;
+	COPIES_FOR(c, v->record) {
+		if (c->state == COPY_CURRENT && c->is_retiring)
+			return true;
+		if (c->state != COPY_STALE)
+			continue;
+		has_old_data |= !replicated_is_unwritten(c);
+		has_joiner |= is_reachable(v, c) && may_rejoin(v, c);
+	}
+	return (has_old_data && has_joiner) || is_resync_held(v->facts) ||
+	       v->record->repair[0] != '\0';
 }
 
 /* The copies take turns, so that one which cannot be reached does not keep the others waiting. */
@@ -424,8 +472,9 @@ static bool connect_copy(const struct volume_turn *t)
 					  .number = c->number, .port = (uint16_t)c->port };
 
 		if (c->state != (is_late ? COPY_STALE : COPY_CURRENT) || gate_of(v, c) != NULL ||
-		    c->served_session != c->session || c->bytes < max(v->facts->bytes, 1) ||
-		    (is_late && (!may_rejoin(v, c) || awaits_map(t, c))))
+		    !is_reachable(v, c) ||
+		    (is_late &&
+		     (!may_rejoin(v, c) || awaits_map(t, c) || !check_allows_join(t, c))))
 			continue;
 		if (strcmp(c->node, v->node) == 0
 			    ? !v->is_filtered || !turn_serves_itself(t, c->session)
@@ -494,7 +543,7 @@ static bool flush_members(const struct volume_turn *t)
 static const struct volume_copy *find_source(const struct volume_view *v)
 {
 	COPIES_FOR(c, v->record)
-		if (is_source(v, c))
+		if (writer_has_source(v, c))
 			return c;
 	return NULL;
 }
@@ -503,7 +552,7 @@ static bool scan_source(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
 
-	if (!v->facts->awaits_scan ||
+	if (!v->facts->awaits_scan || (is_resync_held(v->facts) && !check_allows_resync(t)) ||
 	    v->facts->scanned_ahead_bytes > SCAN_AHEAD_S * v->record->bytes_per_s)
 		return false;
 	return turn_start_job(t, (struct volume_job){ JOB_SCAN, .bytes = v->facts->bytes,
@@ -524,6 +573,20 @@ static void report_unreadable(const struct volume_turn *t)
 			 source->node, (long long)(m->unreadable_end - LAYOUT_BLOCK));
 }
 
+/* A difference stays on record while one of its sides is stale. */
+static void note_difference(const struct volume_turn *t)
+{
+	const struct replicated_record *r = t->view->record;
+	int64_t bytes = t->view->facts->differing_bytes;
+
+	COPIES_FOR(c, r)
+		if (c->state == COPY_STALE && c->stale_s != 0)
+			bytes = max(bytes, r->differing_bytes);
+	t->effects->record.differing_bytes = bytes;
+	if (r->differing_bytes > 0)
+		check_begin_round(&t->memory->check);
+}
+
 static void compare_copies(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
@@ -540,9 +603,9 @@ static void compare_copies(const struct volume_turn *t)
 	} else if (v->facts->array == ARRAY_IDLE) {
 		next->is_comparing = false;
 		next->compared_s = v->wall_s;
-		next->differing_bytes = v->facts->differing_bytes;
+		note_difference(t);
 		COPIES_FOR(c, next)
-			if (is_source(v, c))
+			if (writer_has_source(v, c))
 				c->errors = c->stalls = 0;
 	}
 }
@@ -575,10 +638,10 @@ static void keep_array(const struct volume_turn *t)
 	} else if (!is_running(v->facts)) {
 		if (!is_whole)
 			connect_copy(t);
-		else if (sources == v->facts->gate_count)
+		else if (sources != v->facts->gate_count)
+			stop_array(t); /* An earlier agent has not finished stopping. */
+		else if (check_allows_assembly(t))
 			turn_start_job(t, plan_array(v, JOB_ASSEMBLE));
-		else /* An earlier agent has not finished stopping. */
-			stop_array(t);
 	} else if (!flush_members(t)) {
 		if (v->facts->array != ARRAY_RESYNCING)
 			request_map(t);
@@ -594,7 +657,8 @@ static void keep_array(const struct volume_turn *t)
 static bool awaits_stale_copy(const struct volume_turn *t)
 {
 	COPIES_FOR(c, t->view->record)
-		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c))
+		if (c->state == COPY_STALE && c->bytes > 0 && may_rejoin(t->view, c) &&
+		    !t->view->record->is_suspect)
 			return t->view->now_ms < t->memory->awaiting_ms + REPAIR_AWAIT_MS;
 	return false;
 }
@@ -603,14 +667,19 @@ static void answer_repair(const struct volume_turn *t)
 {
 	const struct volume_view *v = t->view;
 	struct replicated_record *next = &t->effects->record;
+	const char *refusal = NULL;
 
 	if (next->repair[0] == '\0' || strcmp(v->record->writer, v->node) != 0) {
 		t->memory->repair_result[0] = '\0';
 	} else if (t->memory->repair_result[0] != '\0') {
 		next->repair = "";
 		next->repair_result = t->memory->repair_result;
-	} else if (t->effects->is_usable && !awaits_stale_copy(t)) {
+	} else if (t->effects->is_usable && !awaits_stale_copy(t) &&
+		   check_allows_repair(t, &refusal)) {
 		turn_start_job(t, (struct volume_job){ JOB_REPAIR, .bytes = v->facts->bytes });
+	} else if (refusal != NULL) {
+		snprintf(t->memory->repair_result, sizeof(t->memory->repair_result),
+			 REPAIR_FAILED "%s", refusal);
 	}
 }
 
@@ -649,6 +718,24 @@ static void fill_from_source(const struct volume_turn *t)
 		turn_start_job(t, job);
 }
 
+/* Without `content` an earlier release drops these fields, and each step would write them again. */
+static void report_limits(const struct volume_turn *t)
+{
+	struct replicated_record *next = &t->effects->record;
+	const struct volume_facts *f = t->view->facts;
+
+	if (next->content[0] == '\0')
+		return;
+	next->has_legacy_mount = f->is_mounted && !f->has_top;
+	next->own_connection = CONNECTION_USUAL;
+	for (const struct gate_facts *g = f->gates; g < f->gates + f->gate_count; g++) {
+		const bool hangs = !is_recorded(t->view, g) && has_waited(t, g, STALL_MS);
+
+		if (g->is_loop)
+			next->own_connection = hangs ? CONNECTION_BLOCKED : CONNECTION_LOOP;
+	}
+}
+
 /* The first rule of the opening comment. It holds for any record, also for one that a user has edited. */
 static void assert_gates_fail_safely(const struct volume_turn *t)
 {
@@ -681,7 +768,8 @@ void writer_step(const struct volume_turn *t)
 	const bool is_needed =
 		is_wanted(v) || (v->is_in_use && is_running(v->facts) && !v->is_shutting_down);
 	const bool continues = m->writer != WRITER_STOPPING && has_epoch(v, m) && is_needed &&
-			       !must_take_anew(v, m);
+			       !must_take_anew(v, m) &&
+			       !(v->record->is_suspect && check_demands_remount(t));
 
 	watch_progress(t);
 	report_unreadable(t);
@@ -696,6 +784,7 @@ void writer_step(const struct volume_turn *t)
 		delay_rejoin(t);
 		stop_array(t);
 	} else if (continues) {
+		check_step(t, is_overwrite_due(v));
 		if (count_sources(v, true) > 0) {
 			m->awaiting_ms = m->awaiting_ms ?: v->now_ms;
 			record_copies(t);
@@ -705,6 +794,11 @@ void writer_step(const struct volume_turn *t)
 		stop_array(t);
 	} else if (!v->is_busy[LANE_ARRAY]) {
 		take_or_release(t);
+	}
+	if (strcmp(v->record->writer, v->node) == 0 ||
+	    strcmp(t->effects->record.writer, v->node) == 0) {
+		check_report(t);
+		report_limits(t);
 	}
 	if (v->facts->is_top_outdated)
 		turn_start_job(t, (struct volume_job){ JOB_UPDATE_TOP });

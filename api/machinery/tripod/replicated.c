@@ -3,6 +3,7 @@
 #include "api/machinery/tripod/replicated.h"
 
 #include "api/machinery/timestamp.h"
+#include "api/machinery/tripod/loss.h"
 #include "base/stable_hash.h"
 
 const char *const replicated_copy_states[] = {
@@ -12,6 +13,30 @@ const char *const replicated_copy_states[] = {
 	[COPY_REMOVED] = "Removed",
 	NULL,
 };
+
+const char *const replicated_verdicts[] = {
+	[VERDICT_NONE] = "",
+	[VERDICT_SOUND] = "Sound",
+	[VERDICT_DAMAGED] = "Damaged",
+	[VERDICT_UNKNOWN] = "Unknown",
+	NULL,
+};
+
+const char *const replicated_connections[] = {
+	[CONNECTION_USUAL] = "",
+	[CONNECTION_LOOP] = "Loop",
+	[CONNECTION_BLOCKED] = "Blocked",
+	NULL,
+};
+
+/* 0 for a name that is not listed. */
+static unsigned read_enum(const struct value *name, const char *const *names)
+{
+	for (unsigned i = 0; names[i] != NULL; i++)
+		if (value_is(name, names[i]))
+			return i;
+	return 0;
+}
 
 static int64_t read_time(const struct value *time)
 {
@@ -24,13 +49,15 @@ static int64_t read_time(const struct value *time)
 
 static struct volume_copy read_copy(struct arena *a, const struct value *v)
 {
-	struct volume_copy c = {
+	return (struct volume_copy){
 		.node = value_get_cstr(a, v, "node"),
 		.number = value_integer(value_get(v, "number")),
 		.unhealthy_s = read_time(value_get(v, "unhealthyTime")),
 		.is_away = value_true(value_get(v, "away")),
 		.is_retiring = value_true(value_get(v, "retiring")),
 		.predecessor = value_integer(value_get(v, "predecessor")),
+		.state = read_enum(value_get(v, "state"), replicated_copy_states),
+		.verdict = read_enum(value_get(v, "verdict"), replicated_verdicts),
 		.percent = value_integer(value_get(v, "percent")),
 		.session = value_integer(value_get(v, "session")),
 		.errors = value_integer(value_get(v, "errors")),
@@ -45,11 +72,6 @@ static struct volume_copy read_copy(struct arena *a, const struct value *v)
 		.port = value_integer(value_get(v, "port")),
 		.bytes = value_integer(value_get(v, "bytes")),
 	};
-
-	for (enum copy_state s = COPY_STALE; s <= COPY_REMOVED; s++)
-		if (value_is(value_get(v, "state"), replicated_copy_states[s]))
-			c.state = s;
-	return c;
 }
 
 struct replicated_record replicated_read(struct arena *a, const struct value *object)
@@ -68,6 +90,7 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.message = value_get_cstr(a, status, "message"),
 		.claim = value_get_cstr(a, status, "claim"),
 		.avoided_node = value_get_cstr(a, status, "avoidedNode"),
+		.content = value_get_cstr(a, status, "content"),
 		.repair = value_get_cstr(a, status, "repair"),
 		.repair_result = value_get_cstr(a, status, "repairResult"),
 		.wanted_writer = value_get_cstr(a, status, "wantedWriter"),
@@ -80,6 +103,10 @@ struct replicated_record replicated_read(struct arena *a, const struct value *ob
 		.filled_s = read_time(value_get(status, "filledTime")),
 		.is_blank = value_true(value_get(status, "blank")),
 		.is_comparing = value_true(value_get(status, "comparing")),
+		.is_suspect = value_true(value_get(status, "suspect")),
+		.has_legacy_mount = value_true(value_get(status, "legacyMount")),
+		.own_connection =
+			read_enum(value_get(status, "ownConnection"), replicated_connections),
 		.compared_s = read_time(value_get(status, "comparedTime")),
 		.differing_bytes = value_integer(value_get(status, "differingBytes")),
 	};
@@ -111,6 +138,7 @@ static struct value write_copy(struct arena *a, const struct volume_copy *c)
 	value_set(a, &v, "retiring", value_bool(c->is_retiring));
 	value_set(a, &v, "predecessor", value_int(c->predecessor));
 	value_set_str(a, &v, "state", replicated_copy_states[c->state]);
+	value_set_str(a, &v, "verdict", replicated_verdicts[c->verdict]);
 	value_set(a, &v, "percent", value_int(c->percent));
 	value_set(a, &v, "session", value_int(c->session));
 	value_set(a, &v, "errors", value_int(c->errors));
@@ -136,6 +164,7 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set_str(a, &v, "message", r->message);
 	value_set_str(a, &v, "claim", r->claim);
 	value_set_str(a, &v, "avoidedNode", r->avoided_node);
+	value_set_str(a, &v, "content", r->content);
 	value_set_str(a, &v, "repair", r->repair);
 	value_set_str(a, &v, "repairResult", r->repair_result);
 	value_set_str(a, &v, "wantedWriter", r->wanted_writer);
@@ -148,6 +177,9 @@ struct value replicated_status(struct arena *a, const struct replicated_record *
 	value_set(a, &v, "filledTime", write_time(a, r->filled_s));
 	value_set(a, &v, "blank", value_bool(r->is_blank));
 	value_set(a, &v, "comparing", value_bool(r->is_comparing));
+	value_set(a, &v, "suspect", value_bool(r->is_suspect));
+	value_set(a, &v, "legacyMount", value_bool(r->has_legacy_mount));
+	value_set_str(a, &v, "ownConnection", replicated_connections[r->own_connection]);
 	value_set(a, &v, "comparedTime", write_time(a, r->compared_s));
 	value_set(a, &v, "differingBytes", value_int(r->differing_bytes));
 	COPIES_FOR(c, r)
@@ -179,7 +211,8 @@ static bool same_by_controller(const struct replicated_record *x, const struct r
 	}
 	return is_same(x->phase, y->phase) && is_same(x->message, y->message) &&
 	       is_same(x->claim, y->claim) && is_same(x->wanted_writer, y->wanted_writer) &&
-	       is_same(x->avoided_node, y->avoided_node) && is_same(x->repair, y->repair);
+	       is_same(x->avoided_node, y->avoided_node) && is_same(x->repair, y->repair) &&
+	       is_same(x->content, y->content);
 }
 
 static bool same_by_writer(const struct replicated_record *x, const struct replicated_record *y)
@@ -189,7 +222,8 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 
 		if (c->state != d->state || c->percent != d->percent || c->session != d->session ||
 		    c->errors != d->errors || c->stalls != d->stalls || c->stale_s != d->stale_s ||
-		    c->needs_rewrite != d->needs_rewrite || c->is_empty != d->is_empty)
+		    c->needs_rewrite != d->needs_rewrite || c->is_empty != d->is_empty ||
+		    c->verdict != d->verdict)
 			return false;
 	}
 	return is_same(x->writer, y->writer) && is_same(x->writer_address, y->writer_address) &&
@@ -197,7 +231,9 @@ static bool same_by_writer(const struct replicated_record *x, const struct repli
 	       x->counter == y->counter && x->is_blank == y->is_blank &&
 	       x->map_request == y->map_request && x->filled_s == y->filled_s &&
 	       x->is_comparing == y->is_comparing && x->compared_s == y->compared_s &&
-	       x->differing_bytes == y->differing_bytes &&
+	       x->differing_bytes == y->differing_bytes && x->is_suspect == y->is_suspect &&
+	       x->has_legacy_mount == y->has_legacy_mount &&
+	       x->own_connection == y->own_connection &&
 	       is_same(x->repair_result, y->repair_result);
 }
 
@@ -235,6 +271,13 @@ static bool counts_in_steps(const struct replicated_record *old,
 static void drop_newer_fields(struct replicated_record *was, const struct replicated_record *next)
 {
 	was->is_blank &= next->is_blank;
+	if (next->content[0] == '\0') {
+		was->content = "";
+		was->is_suspect &= next->is_suspect;
+		was->has_legacy_mount &= next->has_legacy_mount;
+		if (next->own_connection == CONNECTION_USUAL)
+			was->own_connection = CONNECTION_USUAL;
+	}
 	if (next->map_request == 0)
 		was->map_request = 0;
 	if (next->filled_s == 0)
@@ -250,6 +293,8 @@ static void drop_newer_fields(struct replicated_record *was, const struct replic
 		struct volume_copy *c = &was->copies[i];
 
 		c->is_empty &= d->is_empty;
+		if (next->content[0] == '\0' && d->verdict == VERDICT_NONE)
+			c->verdict = VERDICT_NONE;
 		if (d->map_answer == 0)
 			c->map_answer = 0;
 		if (d->predecessor == 0)
@@ -305,6 +350,41 @@ size_t replicated_count(const struct replicated_record *r, enum copy_state state
 	return n;
 }
 
+size_t replicated_count_current(const struct replicated_record *r, enum copy_verdict verdict)
+{
+	size_t n = 0;
+
+	COPIES_FOR(c, r)
+		n += c->state == COPY_CURRENT && c->verdict == verdict;
+	return n;
+}
+
+bool replicated_may_lose(const struct replicated_record *r, const struct volume_copy *c)
+{
+	/* A copy that has begun to catch up is no longer one side of a difference. */
+	const bool is_whole = c->state == COPY_CURRENT || c->stale_s != 0;
+	struct loss loss = { LOSS_OF_DATA, LOSS_INFERRED,
+			     .is_disputed = r->is_suspect || (r->differing_bytes > 0 && is_whole) };
+
+	if (r->epoch == 0 || replicated_is_unwritten(c))
+		loss.content = LOSS_OF_NOTHING;
+	if (c->verdict == VERDICT_DAMAGED && replicated_count_current(r, VERDICT_SOUND) > 0)
+		loss.is_disputed = false;
+	COPIES_FOR(other, r)
+		loss.other_copies +=
+			other != c && other->state == COPY_CURRENT && replicated_is_present(other);
+	return loss_judge(&loss) == LOSS_ALLOWED;
+}
+
+const char *replicated_content_of(struct arena *a, const struct value *volume)
+{
+	const struct value *type = value_path(volume, "spec.csi.fsType");
+
+	if (value_is(value_path(volume, "spec.volumeMode"), "Block"))
+		return REPAIR_BLOCK;
+	return value_empty(type) ? "ext4" : value_cstr(a, type);
+}
+
 int64_t replicated_usable_bytes(const struct replicated_record *r)
 {
 	int64_t bytes = 0;
@@ -340,7 +420,7 @@ bool replicated_salvage(struct replicated_record *r, const char *node, int64_t n
 	r->counter = max(r->counter, number) + 1;
 	r->epoch = r->counter;
 	r->writer = r->writer_address = r->writer_problem = r->repair = "";
-	r->is_blank = false;
+	r->is_blank = r->is_suspect = false;
 	r->differing_bytes = 0;
 	COPIES_FOR(c, r) {
 		c->session = ++r->counter;

@@ -407,6 +407,10 @@ TEST(volumes, a_mirror_gets_its_journal_replayed_but_no_repair)
 		  "debugfs -n -w -R 'sif table checksum 1' disk 2>log && cp disk bad");
 	CHECK_ERR(disk_mount_device("disk", "v", "ext4", "", mirror), ERR_CORRUPT);
 	run_shell("cmp disk bad && dd if=sound of=disk bs=1M conv=fsync status=none");
+	CHECK_ERR(disk_mount_device("disk", "v", "ext4", "", mirror), ERR_CORRUPT);
+	CHECK_OK(disk_mount_device(arena_printf(&a, "%s/disk", test_dir()), "v", "ext4", "",
+				   DISK_FORMAT_USUAL));
+	run_shell("umount v");
 	CHECK_OK(disk_mount_device("disk", "v", "ext4", "", mirror));
 	run_shell("grep -qx rows v/table && umount v");
 }
@@ -437,6 +441,9 @@ TEST(volumes, a_replicated_volume_gets_no_orphan_file)
 	run_shell("dumpe2fs -h usual 2>&1 | grep -q orphan_file");
 	run_shell("dumpe2fs -h new 2>&1 | grep has_journal | grep -qv orphan_file");
 	write_program("mkfs.ext4", "case $* in *orphan_file*) exit 1 ;; esac");
+	CHECK_ERR(disk_mount_device("old", "v", "ext4", "", format), ERR_IO);
+	write_program("mkfs.ext4",
+		      "case $* in *orphan_file*) echo Invalid: ^orphan_file; exit 1 ;; esac");
 	CHECK_OK(disk_mount_device("old", "v", "ext4", "", format));
 }
 

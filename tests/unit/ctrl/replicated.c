@@ -747,3 +747,79 @@ TEST(replicated, only_a_request_makes_new_copies_larger)
 	CHECK_STR(record_field(&w, "spec.formerBytes"), "1099511627776");
 	world_deinit(&w);
 }
+
+/* Current copies on a and b. */
+static struct replicated_record make_pair(struct arena *a)
+{
+	struct replicated_record r = replicated_read(a, NULL);
+
+	r.bytes = GIB;
+	r.wanted_copies = r.epoch = 2;
+	r.count = 2;
+	r.copies[0] =
+		(struct volume_copy){ "a", .state = COPY_CURRENT, .problem = "", .bytes = GIB };
+	r.copies[1] = r.copies[0];
+	r.copies[1].node = "b";
+	return r;
+}
+
+TEST(replicated, of_copies_that_differ_only_a_damaged_or_named_one_retires)
+{
+	static const struct {
+		enum copy_verdict a, b;
+		const char *replaced, *retired;
+	} cases[] = {
+		{ VERDICT_NONE, VERDICT_NONE, "", "" },
+		{ VERDICT_SOUND, VERDICT_SOUND, "", "" },
+		{ VERDICT_DAMAGED, VERDICT_DAMAGED, "", "" },
+		{ VERDICT_DAMAGED, VERDICT_UNKNOWN, "", "" },
+		{ VERDICT_DAMAGED, VERDICT_SOUND, "", "a" },
+		{ VERDICT_SOUND, VERDICT_DAMAGED, "a", "b" },
+		{ VERDICT_SOUND, VERDICT_SOUND, "a", "a" },
+	};
+	const struct replicated_node nodes[] = { { "a", "", .is_evacuating = true }, { "b", "" } };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct replicated_record r = make_pair(&a);
+
+		r.differing_bytes = 1;
+		r.copies[0].verdict = cases[i].a;
+		r.copies[1].verdict = cases[i].b;
+		replicated_decide(&r, &(struct replicated_situation){
+					      nodes, 2, "", "", cases[i].replaced, .now_s = 1 });
+		COPIES_FOR(c, &r)
+			if (c->is_retiring != (strcmp(c->node, cases[i].retired) == 0))
+				test_fail(__FILE__, __LINE__, "case %zu, node %s", i, c->node);
+	}
+}
+
+TEST(replicated, kept_volumes_give_their_room_last_and_one_copy_at_a_time)
+{
+	const struct replicated_node nodes[] = { { "a", "" },
+						 { "b", "" },
+						 { "c", "", .free_bytes = 9 * GIB,
+						   .kept_bytes = 9 * GIB },
+						 { "d", "", .free_bytes = GIB } };
+	struct replicated_situation s = { nodes, 4, "c", "c", "", .now_s = 1 };
+	scoped_arena a = { 0 };
+	struct replicated_record r = make_pair(&a);
+
+	r.writer = "c";
+	replicated_decide(&r, &s);
+	CHECK_INT(r.count, 2);
+	s.replaced = "b";
+	replicated_decide(&r, &s);
+	CHECK_STR(r.copies[2].node, "d");
+	s.node_count = 3;
+	for (int is_snapshot = 0; is_snapshot < 2; is_snapshot++) {
+		r = make_pair(&a);
+		s.is_snapshot = is_snapshot;
+		replicated_decide(&r, &s);
+		CHECK_INT(r.count, is_snapshot ? 2 : 3);
+	}
+	s.is_kept = true;
+	r.copies[1].state = COPY_STALE;
+	replicated_decide(&r, &s);
+	CHECK_INT(r.copies[1].state, COPY_REMOVED);
+}

@@ -277,6 +277,25 @@ static const struct health_case workloads[] = {
 	  "warning volume s/x", "Released" },
 	{ OBJECTS("replicatedvolumes: [{" META(OLD) "status: {phase: Degraded, claim: s/c}}]"),
 	  "warning volume s/c" },
+	{ OBJECTS("replicatedvolumes: [{" META(
+		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, differingBytes: 1, "
+		       "copies: [{state: Current, bytes: 1, verdict: Sound}]}}]"),
+	  "warning volume s/c", "the copies differ" },
+	{ OBJECTS("replicatedvolumes: [{" META(
+		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
+		       "copies: [{state: Current, bytes: 1, verdict: Damaged}]}}]"),
+	  "warning volume s/c", "damaged in all" },
+	{ OBJECTS("replicatedvolumes: [{" META(
+		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
+		       "copies: [{state: Current, bytes: 1, verdict: Damaged}, {bytes: 1}]}}]"),
+	  "warning volume s/c", "the copies differ" },
+	{ OBJECTS("replicatedvolumes: [{" META(
+		  OLD) "status: {claim: s/c, content: ext4, phase: Degraded, suspect: true, "
+		       "copies: [{state: Current, bytes: 1, away: true}]}}]"),
+	  "warning volume s/c", "is away" },
+	{ OBJECTS("replicatedvolumes: [{" META(
+		  OLD) "status: {claim: s/c, content: ext4, phase: Healthy, legacyMount: true}}]"),
+	  "warning volume s/c", "no snapshots" },
 };
 
 TEST(health, explains_workloads_and_volumes)

@@ -61,6 +61,11 @@ TEST(replicated_record, every_field_is_written_and_compared)
 		"'staleTime':'2026-01-01T00:00:00Z'",
 		"'avoidedNode':'x'",
 		"'repair':'x'",
+		"'content':'x'",
+		"'suspect':true",
+		"'legacyMount':true",
+		"'ownConnection':'Blocked'",
+		"'verdict':'Unknown'",
 		"'repairResult':'x'",
 		"'unhealthyTime':'2026-01-01T00:00:00Z'",
 	};
@@ -116,6 +121,12 @@ TEST(replicated_record, a_node_changes_only_its_own_part)
 		{ "'writer':'c'", "'writer':'c','repair':'xfs'", "" },
 		{ "'writer':'c','repair':'xfs'", "'writer':'c','repairResult':'x'", "c" },
 		{ "", "'wantedWriter':'c'", "" },
+		{ "'writer':'c','content':'block'", "'writer':'c','content':'xfs'", "" },
+		{ "'writer':'c'," COPIES("", ""),
+		  "'writer':'c'," COPIES("", ",'verdict':'Damaged'"), "c" },
+		{ "'content':'xfs','suspect':true,'legacyMount':true,'ownConnection':'Loop'"
+		  "," COPIES("", ",'verdict':'Sound'"),
+		  COPIES(",'bytes':1", ""), "a" },
 		{ COPIES("", ",'state':'Removed'"), "'copies':[{'node':'a'}]", "b" },
 		{ COPIES("", CURRENT), "'copies':[{'node':'a'}]", "" },
 	};

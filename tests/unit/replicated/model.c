@@ -85,7 +85,8 @@ static void read_chunk(struct model *w, struct model_machine *m, struct model_di
 	const int value = d->misdirects_read ? -++w->writes : d->cached[r->chunk];
 
 	d->misdirects_read = false;
-	if (r->phase == COMPARE && r->is_stored && value != r->value)
+	if (r->phase == COMPARE && r->is_stored &&
+	    (value != r->value || (r->chunk == 0 && d->has_inode != r->has_inode)))
 		m->facts.differing_bytes++;
 	if (r->phase == READ_FOR_COPY && value < 0)
 		w->spoiled |= 1u << r->chunk;
@@ -93,6 +94,7 @@ static void read_chunk(struct model *w, struct model_machine *m, struct model_di
 	    value >= 0 && value < w->synced[r->chunk])
 		w->violation = "a pod has read outdated data";
 	r->value = value;
+	r->has_inode = d->has_inode;
 	r->is_stored = true;
 }
 
@@ -144,6 +146,11 @@ static bool serve_request(struct model *w, struct model_machine *m, size_t g)
 		read_chunk(w, m, d);
 	} else if (writes) {
 		write_chunk(w, d, r->chunk, r->value);
+		/* Only a resync writes to members that are in sync. */
+		if (r->phase == COPY && r->chunk == 0 &&
+		    (m->facts.array == ARRAY_RESYNCING ||
+		     m->facts.gates[g].member == MEMBER_SYNCING))
+			d->has_inode = r->has_inode;
 		r->is_stored |= m->facts.gates[g].member == MEMBER_IN_SYNC;
 	} else {
 		flush_disk(d);
@@ -297,7 +304,9 @@ static const char *prepare_copy(struct model_disk *d, const struct volume_job *j
 	if (d->number != job->number)
 		*d = (struct model_disk){ job->number,
 					  .bits = job->origin == ORIGIN_NEW_STALE ? ALL_CHUNKS : 0,
-					  .is_empty = job->origin == ORIGIN_NEW_STALE };
+					  .is_empty = job->origin == ORIGIN_NEW_STALE,
+					  .predecessor_has_inode =
+						  d->has_inode || d->predecessor_has_inode };
 	*ret_bytes = d->bytes = max(d->bytes, job->bytes);
 	return NULL;
 }
@@ -336,7 +345,8 @@ static bool map_chunk(struct model *w, struct model_disk *d, const struct volume
 	d->map_request = job->map_request;
 	if (d->mapped == CHUNKS)
 		return true;
-	if (d->cached[d->mapped] != 0 || has_chunk(d->unreadable, d->mapped))
+	if (d->cached[d->mapped] != 0 || (d->mapped == 0 && d->has_inode) ||
+	    has_chunk(d->unreadable, d->mapped))
 		d->map |= 1u << d->mapped;
 	d->mapped++;
 	return false;
@@ -383,6 +393,8 @@ static void add_members(struct model *w, struct model_machine *m, const struct v
 	}
 	m->facts.awaits_scan = count_members(m, MEMBER_IN_SYNC) == 1 && m->facts.gate_count > 1 &&
 			       w->flaw != FLAW_NO_SCAN;
+	m->facts.awaits_scan |= m->facts.array == ARRAY_RESYNCING &&
+				count_members(m, MEMBER_IN_SYNC) > 1 && m->bits != 0;
 	m->scanned = 0;
 	m->to_compare = 0;
 	if (m->facts.array == ARRAY_COMPARING)
@@ -445,6 +457,10 @@ static bool read_source(struct model *w, struct model_machine *m, const struct v
 				model_corrupt(w, d, c);
 		w->spoiled |= d->unreadable;
 		d->unreadable &= d->worn;
+		for (size_t g = 0; g < m->facts.gate_count && w->has_file_system; g++)
+			w->machines[m->paths[g].machine].disk.has_inode = true;
+	} else if (count_members(m, MEMBER_IN_SYNC) > 1) {
+		m->facts.awaits_scan = false;
 	} else {
 		while (m->scanned < CHUNKS && !has_chunk(d->unreadable & m->bits, m->scanned))
 			m->scanned++;
@@ -452,6 +468,27 @@ static bool read_source(struct model *w, struct model_machine *m, const struct v
 		if (m->facts.awaits_scan)
 			*ret = (struct job_result){ "unreadable", m->scanned + 1 };
 	}
+	return true;
+}
+
+static bool judge_copy(struct model *w, struct model_machine *m, int64_t session,
+		       struct job_result *ret)
+{
+	const struct model_disk *d = NULL;
+
+	for (size_t g = 0; g < m->facts.gate_count; g++) {
+		if (m->facts.gates[g].session != session || m->paths[g].is_broken)
+			continue;
+		d = reach_disk(w, m, g);
+		if (d == NULL || w->machines[m->paths[g].machine].is_stalled)
+			return false;
+	}
+	if (d == NULL)
+		ret->error = "no device";
+	else if (d->has_inode || !w->has_file_system || w->flaw == FLAW_NO_CHECK)
+		ret->bytes = VERDICT_SOUND;
+	else
+		ret->bytes = VERDICT_DAMAGED;
 	return true;
 }
 
@@ -467,6 +504,8 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 	case JOB_SCAN:
 	case JOB_REPAIR:
 		return read_source(w, m, job, ret);
+	case JOB_CHECK:
+		return judge_copy(w, m, job->session, ret);
 	case JOB_MAP:
 		return !m->is_stalled && map_chunk(w, &m->disk, job);
 	case JOB_ABORT:
@@ -480,7 +519,8 @@ bool model_run_job(struct model *w, int machine, const struct volume_job *job,
 		ret->error = prepare_copy(&m->disk, job, &ret->bytes);
 		return true;
 	case JOB_DELETE:
-		if (job->number < m->disk.number) /* The model has no data of a predecessor. */
+		m->disk.predecessor_has_inode = false;
+		if (job->number < m->disk.number)
 			return true;
 		m->disk = (struct model_disk){ 0 };
 		break_paths(w, machine);

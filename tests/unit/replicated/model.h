@@ -19,6 +19,8 @@ struct model_disk {
 	int64_t number, bytes; /* 0: the machine has no copy. */
 	int cached[CHUNKS], durable[CHUNKS];
 	unsigned bits;
+	/* Metadata in chunk 0 that the pod never writes. A predecessor has no other data. */
+	bool has_inode, predecessor_has_inode;
 	bool is_empty; /* It has never joined an array. */
 	/* The data map, which is read chunk by chunk. */
 	int64_t map_request;
@@ -35,7 +37,7 @@ struct model_request {
 	enum { IDLE, SET_BIT, WRITE, FLUSH, CLEAR_BITS, COPY, READ, READ_FOR_COPY, COMPARE } phase;
 	int64_t source; /* The session that is read. */
 	int chunk, value;
-	bool syncs, is_stored, is_of_pod;
+	bool syncs, is_stored, is_of_pod, has_inode;
 	bool is_late; /* It began after the array of a later epoch. */
 };
 
@@ -71,6 +73,7 @@ enum flaw {
 	FLAW_NO_ABORT,
 	FLAW_NO_REWRITE,
 	FLAW_NO_SCAN,
+	FLAW_NO_CHECK,
 	FLAWS
 };
 
@@ -82,6 +85,7 @@ struct model {
 	int writes, synced[CHUNKS]; /* The last writes that a pod has seen synced. */
 	int64_t newest_epoch;       /* Of an array that has started. */
 	int syncs, kills;
+	bool has_file_system;
 	unsigned copied; /* Chunks. */
 	/* Chunks in which md has copied wrong data, or that a repair has overwritten. */
 	unsigned spoiled;

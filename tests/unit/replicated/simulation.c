@@ -158,12 +158,15 @@ static void run_agent(struct simulation *s, int i)
 
 	for (size_t lane = 0; lane < LANES; lane++)
 		view.is_busy[lane] = a->jobs[lane].type != JOB_NONE;
+	m->facts.is_mounted = m->facts.has_top = m->has_pod;
 	volume_step(&view, &a->memory, &effects);
 	s->model.kills += effects.kills_pods && m->has_pod;
 	if ((effects.kills_pods && s->model.flaw != FLAW_NO_KILL) ||
 	    (s->user != i && !a->is_isolated && happens(s, 100)))
 		m->has_pod = false;
-	m->has_pod |= effects.is_usable && s->user == i;
+	m->has_pod |= effects.is_usable && s->user == i &&
+		      volume_request_mount(&a->memory, view.record, JOB_STAGE) &&
+		      volume_request_mount(&a->memory, view.record, JOB_PUBLISH);
 	for (size_t g = 0; g < m->facts.gate_count; g++)
 		if (session_set_has(&effects.failed_gates, m->facts.gates[g].session))
 			m->facts.gates[g].state = GATE_FAILING;
@@ -340,7 +343,8 @@ static void add_fault(struct simulation *s)
 		s->agents[i].is_shutting_down = true;
 		break;
 	default: /* A new disk. A stray write could still make the old one current. */
-		if (c != NULL && c->state == COPY_STALE && c->served_session != c->session) {
+		if (!s->model.has_file_system && c != NULL && c->state == COPY_STALE &&
+		    c->served_session != c->session) {
 			cut_power(s, i);
 			s->model.machines[i].disk = (struct model_disk){ 0 };
 		}
@@ -426,6 +430,10 @@ static void administer(struct simulation *s)
 
 		if (c->errors >= COPY_ERRORS_MAX && c->predecessor != 0)
 			d->worn = d->unwritable = 0;
+		/* A difference keeps this copy from being overwritten. */
+		if (r->differing_bytes > 0 && c->predecessor == 0 && !c->is_empty &&
+		    (c->stale_s != 0 || s->model.machines[s->user].facts.array == ARRAY_RESYNCING))
+			s->replaced = c->node;
 		if (c->state != COPY_CURRENT)
 			continue;
 		if (s->agents[s->user].memory.unreadable_end > 0) {
@@ -455,6 +463,7 @@ static void begin_simulation(struct simulation *s, struct arena *a, uint64_t see
 	r->wanted_copies = 2 + (int64_t)(seed % 2);
 	r->replace_after_s = seed % 3 == 0 ? 30 : 600;
 	r->compare_every_s = 100;
+	r->content = seed % 4 < 2 ? "ext4" : REPAIR_BLOCK;
 }
 
 /* This and the next two return what went wrong, or NULL. */
@@ -571,6 +580,68 @@ static const char *simulate_new_copy(uint64_t seed, enum flaw flaw)
 	return await_health(&s, false);
 }
 
+static bool has_inode_anywhere(const struct simulation *s)
+{
+	COPIES_FOR(c, &s->store.record)
+		if (disk_of(s, c)->has_inode || disk_of(s, c)->predecessor_has_inode)
+			return true;
+	return false;
+}
+
+static bool has_inode_everywhere(const struct simulation *s)
+{
+	COPIES_FOR(c, &s->store.record)
+		if (!disk_of(s, c)->has_inode)
+			return false;
+	return true;
+}
+
+/* One copy has lost an inode, and nobody knows. A person is needed only once all others are stale. */
+static const char *simulate_bad_inode(uint64_t seed, enum flaw flaw)
+{
+	scoped_arena a = { 0 };
+	struct simulation s;
+	struct replicated_record *r = &s.store.record;
+	const uint32_t rate = (uint32_t)(seed % 5 * 10);
+
+	begin_simulation(&s, &a, seed, flaw);
+	r->content = "ext4";
+	if (await_health(&s, false) != NULL)
+		return "the volume does not start";
+	COPIES_FOR(c, r)
+		s.model.machines[c->node[0] - 'a'].disk.has_inode = true;
+	s.model.machines[r->copies[pick(&s, (int)r->count)].node[0] - 'a'].disk.has_inode = false;
+	s.model.has_file_system = true;
+	for (int tick = 0; tick < HEALING_TICKS && s.model.violation == NULL; tick++) {
+		s.has_faults = tick < FAULTY_TICKS;
+		if (s.has_faults && happens(&s, rate))
+			add_fault(&s);
+		if (happens(&s, 80))
+			heal_machine(&s, pick(&s, MACHINES));
+		run_tick(&s, s.has_faults);
+		if (!has_inode_anywhere(&s))
+			return "a bad copy has replaced the good ones";
+		if (s.has_faults)
+			continue;
+		s.user = max(s.user, 0);
+		if (is_healed(&s) && has_inode_everywhere(&s) && !replicated_is_disputed(r))
+			return NULL;
+		if (rate == 0 || tick % 1000 != 0)
+			continue;
+		if (replicated_count_current(r, VERDICT_DAMAGED) ==
+		    replicated_count(r, COPY_CURRENT)) {
+			r->repair = r->content;
+			s.store.revision++;
+		}
+		COPIES_FOR(c, r)
+			if (r->differing_bytes > 0 && c->stale_s != 0)
+				s.replaced = c->node;
+		if (s.model.machines[s.user].facts.array == ARRAY_RESYNCING)
+			s.replaced = r->copies[pick(&s, (int)r->count)].node;
+	}
+	return s.model.violation ?: "the volume does not heal";
+}
+
 static void run_seeds(const char *(*simulate)(uint64_t seed, enum flaw flaw), uint64_t usual)
 {
 	const uint64_t count = strtoull(getenv("REPLICATED_SEEDS") ?: "0", NULL, 10) ?: usual;
@@ -599,13 +670,21 @@ TEST(replicated_simulation, a_new_copy_gets_the_chunks_with_data_and_no_others)
 	run_seeds(simulate_new_copy, SEEDS / 5);
 }
 
+TEST(replicated_simulation, a_bad_copy_never_replaces_a_good_one)
+{
+	run_seeds(simulate_bad_inode, SEEDS / 2);
+}
+
 TEST(replicated_simulation, each_part_of_the_design_is_needed)
 {
 	for (enum flaw flaw = FLAW_NONE + 1; flaw < FLAWS; flaw++) {
 		uint64_t seed = 0;
+		const char *(*simulate)(uint64_t, enum flaw) =
+			flaw >= FLAW_NO_ABORT ? simulate_one_disk : simulate_many_faults;
 
-		while ((flaw >= FLAW_NO_ABORT ? simulate_one_disk
-					      : simulate_many_faults)(seed, flaw) == NULL)
+		if (flaw == FLAW_NO_CHECK)
+			simulate = simulate_bad_inode;
+		while (simulate(seed, flaw) == NULL)
 			if (++seed == UINT64_C(10) * SEEDS)
 				test_fail(__FILE__, __LINE__, "flaw %d is not noticed", flaw);
 	}

@@ -691,3 +691,170 @@ TEST(replicated_step, a_suspended_volume_is_resumed_while_other_jobs_wait_for_it
 	CHECK_INT(next_job(&s, LANE_TOP), JOB_UPDATE_TOP);
 	arena_deinit(&s.arena);
 }
+
+/* ---- checks of copies ---- */
+
+static void add_second_source(struct scene *s)
+{
+	s->record.copies[1].state = COPY_CURRENT;
+	s->facts.gates[s->facts.gate_count++] =
+		(struct gate_facts){ 3, 5, GATE_OPEN, MEMBER_IN_SYNC };
+}
+
+/* Runs steps, stores their records, and answers the checks of a and b. Returns a set of job types. */
+static unsigned run_checks(struct scene *s, enum copy_verdict a, enum copy_verdict b)
+{
+	unsigned started = 0;
+
+	for (int i = 0; i < 12; i++, s->view.now_ms += 2000) {
+		if (next_job(s, LANE_CHECK) == JOB_CHECK) {
+			const enum copy_verdict verdict =
+				s->effects.jobs[LANE_CHECK].session == 4 ? a : b;
+
+			end_job(s, LANE_CHECK, verdict == VERDICT_UNKNOWN ? "failed" : NULL,
+				verdict);
+		}
+		if (s->effects.jobs[LANE_ARRAY].type == JOB_FLUSH)
+			end_job(s, LANE_ARRAY, NULL, 0);
+		for (size_t lane = 0; lane < LANES; lane++)
+			started |= 1u << s->effects.jobs[lane].type;
+		s->record = s->effects.record;
+	}
+	return started;
+}
+
+static bool has_job(unsigned set, enum job_type type)
+{
+	return (set >> type & 1) != 0;
+}
+
+TEST(replicated_check, a_stale_copy_is_overwritten_only_by_an_undisputed_one)
+{
+	static const struct {
+		const char *content;
+		bool is_suspect, differs;
+		enum copy_verdict verdict;
+		bool joins;
+	} cases[] = {
+		{ "ext4", false, false, VERDICT_SOUND, true },
+		{ "ext4", false, false, VERDICT_DAMAGED, false },
+		{ "ext4", false, false, VERDICT_UNKNOWN, true },
+		{ "xfs", true, false, VERDICT_SOUND, true },
+		{ "xfs", true, false, VERDICT_UNKNOWN, false },
+		{ "xfs", false, true, VERDICT_SOUND, false },
+		{ REPAIR_BLOCK, false, false, VERDICT_DAMAGED, true },
+		{ REPAIR_BLOCK, false, true, VERDICT_SOUND, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		s.record.content = cases[i].content;
+		s.record.is_suspect = cases[i].is_suspect;
+		s.record.differing_bytes = cases[i].differs;
+		s.record.copies[1].stale_s = 1;
+		if (has_job(run_checks(&s, cases[i].verdict, VERDICT_NONE), JOB_CONNECT) !=
+		    cases[i].joins)
+			test_fail(__FILE__, __LINE__, "case %zu", i);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_check, a_failover_waits_only_if_the_remaining_copy_is_known_to_be_damaged)
+{
+	for (int i = 0; i < 4; i++) {
+		const bool is_suspect = i / 2, is_damaged = i % 2, waits = is_suspect && is_damaged;
+		unsigned started;
+		struct scene s;
+
+		set_scene(&s, "a");
+		s.facts = (struct volume_facts){ .gate_count = 1, .gates = { { 3, 4 } } };
+		s.record.content = "ext4";
+		s.record.is_suspect = is_suspect;
+		s.record.copies[1].state = COPY_CURRENT;
+		s.record.copies[1].is_away = true;
+		started =
+			run_checks(&s, is_damaged ? VERDICT_DAMAGED : VERDICT_SOUND, VERDICT_NONE);
+		CHECK_INT(has_job(started, JOB_CHECK), is_suspect);
+		CHECK_INT(has_job(started, JOB_ASSEMBLE), !waits);
+		CHECK_INT(s.record.copies[1].state, waits ? COPY_CURRENT : COPY_STALE);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_check, after_an_error_pods_are_killed_only_in_favour_of_a_sound_copy)
+{
+	for (enum copy_verdict a = VERDICT_SOUND; a <= VERDICT_UNKNOWN; a++) {
+		for (enum copy_verdict b = VERDICT_SOUND; b <= VERDICT_UNKNOWN; b++) {
+			struct scene s;
+
+			set_scene(&s, "a");
+			add_array(&s, ARRAY_IDLE);
+			add_second_source(&s);
+			s.record.content = "ext4";
+			s.facts.is_mounted = true;
+			s.facts.errors = 1;
+			CHECK(has_job(run_checks(&s, a, b), JOB_CHECK));
+			CHECK_INT(s.effects.kills_pods, a == VERDICT_DAMAGED && b == VERDICT_SOUND);
+			CHECK_INT(s.record.is_suspect, a != VERDICT_SOUND || b != VERDICT_SOUND);
+			CHECK(s.memory.check.state != CHECK_PASSED);
+			arena_deinit(&s.arena);
+		}
+	}
+}
+
+TEST(replicated_check, damaged_copies_are_mounted_and_repaired_only_if_they_are_equal)
+{
+	static const struct {
+		enum copy_verdict other;
+		bool is_comparing, differs, repairs;
+	} cases[] = {
+		{ VERDICT_DAMAGED, false, false, true },
+		{ VERDICT_DAMAGED, true, false, false },
+		{ VERDICT_DAMAGED, false, true, false },
+		{ VERDICT_SOUND, false, false, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		add_second_source(&s);
+		s.record.content = s.record.repair = "ext4";
+		s.record.is_suspect = true;
+		s.record.is_comparing = cases[i].is_comparing;
+		s.record.differing_bytes = cases[i].differs;
+		CHECK_INT(has_job(run_checks(&s, VERDICT_DAMAGED, cases[i].other), JOB_REPAIR),
+			  cases[i].repairs);
+		CHECK_INT(s.record.repair[0] == '\0', cases[i].differs);
+		CHECK_INT(volume_is_undecided(&s.record), !cases[i].repairs);
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_step, a_connection_of_an_earlier_release_is_renewed_while_all_copies_work)
+{
+	enum { NOTHING, OTHER_IS_STALE, COPIES_DIFFER, MADE_BY_THIS_AGENT, ON_TRIAL, OBSTACLES };
+
+	for (int obstacle = NOTHING; obstacle < OBSTACLES; obstacle++) {
+		struct scene s;
+
+		set_scene(&s, "a");
+		add_array(&s, ARRAY_IDLE);
+		if (obstacle != OTHER_IS_STALE)
+			add_second_source(&s);
+		s.record.content = REPAIR_BLOCK;
+		s.record.differing_bytes = obstacle == COPIES_DIFFER;
+		s.memory.own_session = obstacle == MADE_BY_THIS_AGENT ? 4 : 0;
+		s.facts.gates[0].is_loop = true;
+		s.facts.gates[0].stays_loop = obstacle == ON_TRIAL;
+		next_job(&s, LANE_ARRAY);
+		CHECK_INT(s.effects.record.own_connection, CONNECTION_LOOP);
+		CHECK_INT(s.effects.record.copies[0].state,
+			  obstacle == NOTHING ? COPY_STALE : COPY_CURRENT);
+		arena_deinit(&s.arena);
+	}
+}

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "agent/storage/replicated/kernel/kernel.h"
+#include "agent/storage/replicated/kernel/mapper.h"
 
 #define PARAMETERS      "/sys/module/md_mod/parameters"
 #define LEGACY_DELETION "legacy_async_del_gendisk"
@@ -42,6 +43,11 @@ static bool reads_as(const struct kernel_volume *k, const char *file, const char
 }
 
 /* ---- the state; none of these files takes the array's lock ---- */
+
+static int64_t read_bytes(const struct kernel_volume *k)
+{
+	return sysfs_number(k->a, disk_dir(k), "size") * 512;
+}
 
 static enum member_state read_member(const struct kernel_volume *k, const struct gate *g)
 {
@@ -100,7 +106,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 		return NULL;
 	ret->is_write_pending = reads_as(k, "array_state", "write-pending");
 	ret->slots += sysfs_number(k->a, md_dir(k), "degraded");
-	ret->bytes = sysfs_number(k->a, disk_dir(k), "size") * 512;
+	ret->bytes = read_bytes(k);
 	ret->differing_bytes = sysfs_number(k->a, md_dir(k), "mismatch_cnt") * 512;
 	ret->awaits_scan = !reads_as(k, "sync_max", "max");
 	if (ret->awaits_scan)
@@ -111,7 +117,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 		ret->percent = min(sysfs_number(k->a, md_dir(k), "sync_completed") * 512 * 100 /
 					   ret->bytes,
 				   100);
-	return top_observe(k, &ret->is_top_outdated);
+	return top_observe(k, ret);
 }
 
 struct err *array_mark_active(const struct kernel_volume *k)
@@ -232,12 +238,14 @@ static struct err *read_bitmaps(const struct kernel_volume *k, const struct gate
 }
 
 /* The kernel reads the bitmap of only one member. */
-static struct err *merge_bitmaps(const struct kernel_volume *k, const struct gates *members)
+static struct err *merge_bitmaps(const struct kernel_volume *k, const struct gates *members,
+				 int64_t bytes)
 {
 	uint8_t *merged = arena_zalloc(k->a, LAYOUT_BITMAP_BYTES);
 
 	TRY(read_bitmaps(k, members, merged));
-	layout_write_bitmap_superblock(merged, k->request->job.bytes);
+	layout_clear_bits_beyond(merged, bytes);
+	layout_write_bitmap_superblock(merged, bytes);
 	GATES_FOR(g, members)
 		TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, merged, LAYOUT_BITMAP_BYTES));
 	return NULL;
@@ -275,6 +283,7 @@ static struct err *apply_data_map(const struct kernel_volume *k, const struct ga
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES);
 	if (session_set_has(&k->request->job.mapped, g->facts.session))
 		map = data_map_read(k, sources, current);
+	layout_clear_bits_beyond(map ?: bitmap, k->request->job.bytes);
 	TRY(transfer(k, g, true, LAYOUT_BITMAP_AT, map ?: bitmap, LAYOUT_BITMAP_BYTES));
 	return write_stamps(k, &(struct gates){ 1, { *g } },
 			    (struct layout_stamp){ current.oldest, current.oldest });
@@ -402,16 +411,20 @@ static struct err *create_array(const struct kernel_volume *k)
 	return sysfs_write(md_dir(k), "level", "raid1");
 }
 
+static const char *bitmap_location(const struct kernel_volume *k)
+{
+	return arena_printf(k->a, "+%lld", (long long)(LAYOUT_BITMAP_AT / 512));
+}
+
 /* Since Linux 6.7 only a running array takes a bitmap, and only when its thread is idle. */
-static struct err *load_bitmap(const struct kernel_volume *k)
+static struct err *set_bitmap_location(const struct kernel_volume *k, const char *location)
 {
 	if (sysfs_read(k->a, md_dir(k), "bitmap/location")[0] == '\0')
 		return err_new(ERR_UNIMPLEMENTED,
 			       "the kernel cannot add a bitmap to an array, like Linux 6.18 to 7.0 "
 			       "without the updates of 2026: update it");
 	for (unsigned rounds = 0;;) {
-		struct err *e = sysfs_write(md_dir(k), "bitmap/location", "+%lld",
-					    (long long)(LAYOUT_BITMAP_AT / 512));
+		struct err *e = sysfs_write(md_dir(k), "bitmap/location", "%s", location);
 
 		if (e == NULL || !kernel_wait(&rounds))
 			return e;
@@ -432,7 +445,7 @@ struct err *array_assemble(const struct kernel_volume *k)
 	TRY(remove_array(k));
 	TRY(list_wanted(k, &members));
 	TRY(check_stamps(k, &members));
-	TRY(merge_bitmaps(k, &members));
+	TRY(merge_bitmaps(k, &members, job->bytes));
 	TRY(create_array(k));
 	TRY(sysfs_write(md, "raid_disks", "%lld", (long long)job->slots + 1));
 	TRY(sysfs_write(md, "component_size", "%lld", (long long)(job->bytes / 1024)));
@@ -440,7 +453,7 @@ struct err *array_assemble(const struct kernel_volume *k)
 	GATES_FOR(g, &members)
 		TRY(add_member(k, g, g - members.items));
 	TRY(sysfs_write(md, "array_state", "active"));
-	TRY(load_bitmap(k));
+	TRY(set_bitmap_location(k, bitmap_location(k)));
 	TRY(sysfs_write(md, "sync_action", "frozen"));
 	TRY(sysfs_write(md, "resync_start", "0"));
 	return sysfs_write(md, "safe_mode_delay", "0"); /* Last, see read_state. */
@@ -448,6 +461,7 @@ struct err *array_assemble(const struct kernel_volume *k)
 
 struct err *array_stop(const struct kernel_volume *k)
 {
+	TRY(check_remove_device(k));
 	TRY(top_remove(k));
 	TRY(remove_array(k));
 	return gates_remove_others(k, &(struct session_set){ 0 });
@@ -486,25 +500,118 @@ static struct err *remove_members(const struct kernel_volume *k)
 	return gates_remove_others(k, kept);
 }
 
-/* The kernel marks new chunks only in memory, so no write may reach them before their bits are stored. */
-static struct err *grow_array(const struct kernel_volume *k, const struct gates *members)
+static struct err *list_in_sync(const struct kernel_volume *k, struct gates *ret)
 {
-	const long long old = sysfs_number(k->a, disk_dir(k), "size") * 512,
-			bytes = k->request->job.bytes;
+	struct gates all;
 
-	if (old >= bytes)
-		return NULL;
+	ret->count = 0;
+	TRY(array_list_members(k, &all));
+	GATES_FOR(g, &all)
+		if (g->facts.member == MEMBER_IN_SYNC)
+			ret->items[ret->count++] = *g;
+	return NULL;
+}
+
+static struct err *grow_members(const struct kernel_volume *k, const struct gates *members)
+{
+	const long long bytes = k->request->job.bytes;
+
 	GATES_FOR(g, members) {
 		if (g->facts.member == MEMBER_NONE)
 			continue;
 		TRY(gate_grow(k, g, LAYOUT_DATA_AT + bytes));
 		TRY(sysfs_write(member_dir(k, g), "size", "%lld", bytes / 1024));
 	}
-	TRY(sysfs_write(md_dir(k), "array_size", "%lld", old / 1024));
-	TRY(sysfs_write(md_dir(k), "component_size", "%lld", bytes / 1024));
+	return NULL;
+}
+
+/* Requests stay within the old size until array_size is reset. */
+static struct err *grow_components(const struct kernel_volume *k)
+{
+	TRY(sysfs_write(md_dir(k), "array_size", "%lld", (long long)(read_bytes(k) / 1024)));
+	return sysfs_write(md_dir(k), "component_size", "%lld",
+			   (long long)(k->request->job.bytes / 1024));
+}
+
+static bool lacks_bitmap(const struct kernel_volume *k)
+{
+	return reads_as(k, "bitmap/location", "none") && read_state(k) >= ARRAY_IDLE;
+}
+
+/* Nothing was written since the bitmap was removed, so the members still have its bits. */
+struct err *array_restore_bitmap(const struct kernel_volume *k)
+{
+	struct gates members;
+
+	if (!lacks_bitmap(k))
+		return NULL;
+	TRY(list_in_sync(k, &members));
+	TRY(merge_bitmaps(k, &members, read_bytes(k)));
+	TRY(sysfs_write(md_dir(k), "sync_action", "frozen"));
+	TRY(sysfs_write(md_dir(k), "resync_start", "none"));
+	TRY(sysfs_write(md_dir(k), "sync_action", "idle"));
+	TRY(set_bitmap_location(k, bitmap_location(k)));
+	return sysfs_write(md_dir(k), "array_size", "default");
+}
+
+/*
+ * Added space is zeros on all copies, but md_bitmap_resize marks it for a resync, and nothing else clears
+ * such marks. So an idle array grows without its bitmap, while the top device holds all requests.
+ */
+static struct err *grow_without_resync(const struct kernel_volume *k)
+{
+	struct mapper_device top;
+	struct gates members;
+	scoped_fd lock = -1;
+
+	if (read_bytes(k) >= k->request->job.bytes || read_state(k) != ARRAY_IDLE)
+		return NULL;
+	TRY(top_lock(k, &lock));
+	TRY(mapper_read(k->a, top_name(k), &top));
+	if (!top.exists)
+		return NULL;
+	TRY(array_list_members(k, &members));
+	GATES_FOR(g, &members)
+		if (g->facts.member != MEMBER_NONE && g->facts.member != MEMBER_IN_SYNC)
+			return NULL;
+	TRY(grow_members(k, &members));
+	TRY(mapper_suspend(top_name(k)));
+	TRY(set_bitmap_location(k, "none"));
+	TRY(sysfs_write(md_dir(k), "sync_action", "frozen"));
+	TRY(grow_components(k));
+	TRY(array_restore_bitmap(k));
+	return top_update_locked(k);
+}
+
+/* The kernel marks new chunks only in memory, so no write may reach them before their bits are stored. */
+static struct err *grow_with_resync(const struct kernel_volume *k, const struct gates *members)
+{
+	const long long old = read_bytes(k), bytes = k->request->job.bytes;
+
+	if (old >= bytes)
+		return NULL;
+	TRY(grow_members(k, members));
+	TRY(grow_components(k));
 	TRY(sysfs_write(md_dir(k), "bitmap_set_bits", "%lld-%lld", old / LAYOUT_CHUNK,
 			(long long)layout_chunks(bytes) - 1));
 	return sysfs_write(md_dir(k), "array_size", "default");
+}
+
+/* Before the array copies, JOB_SCAN reads a sole source, and JOB_CHECK judges one of several. */
+static struct err *limit_copying(const struct kernel_volume *k, const struct gates *sources,
+				 size_t members)
+{
+	bool waits = sources->count == 1 && members > 1;
+
+	if (sources->count > 1 && !reads_as(k, "resync_start", "none")) {
+		uint8_t *bitmap = arena_zalloc(k->a, LAYOUT_BITMAP_BYTES);
+
+		TRY(read_bitmaps(k, sources, bitmap));
+		for (int64_t chunk = 0; chunk < layout_chunks(k->request->job.bytes); chunk++)
+			waits |= layout_has_bit(bitmap, chunk);
+	}
+	TRY(sysfs_write(md_dir(k), "sync_min", "0"));
+	return sysfs_write(md_dir(k), "sync_max", "%s", waits ? "0" : "max");
 }
 
 static int64_t find_empty_slot(const struct kernel_volume *k)
@@ -523,10 +630,7 @@ static struct err *add_stale_members(const struct kernel_volume *k, const struct
 	GATES_FOR(g, members)
 		if (g->facts.member == MEMBER_IN_SYNC)
 			sources.items[sources.count++] = *g;
-	TRY(sysfs_write(md_dir(k), "sync_min", "0"));
-	/* A sole source is read by blocks_scan first. */
-	TRY(sysfs_write(md_dir(k), "sync_max", "%s",
-			sources.count == 1 && members->count > 1 ? "0" : "max"));
+	TRY(limit_copying(k, &sources, members->count));
 	GATES_FOR(g, members) {
 		if (g->facts.member != MEMBER_NONE)
 			continue;
@@ -551,6 +655,9 @@ struct err *array_arrange(const struct kernel_volume *k)
 		TRY(remove_array(k));
 		return gates_remove_others(k, &job->members);
 	}
+	if (lacks_bitmap(k))
+		TRY(top_update(k));
+	TRY(grow_without_resync(k));
 	TRY(sysfs_write(md, "sync_action", "frozen"));
 	TRY(remove_members(k));
 	slots = sysfs_number(k->a, md, "raid_disks");
@@ -560,7 +667,7 @@ struct err *array_arrange(const struct kernel_volume *k)
 	if (slots > job->slots)
 		TRY(sysfs_write(md, "resync_start", "0"));
 	TRY(list_wanted(k, &members));
-	TRY(grow_array(k, &members));
+	TRY(grow_with_resync(k, &members));
 	TRY(add_stale_members(k, &members));
 	TRY(tune_array(k));
 	return sysfs_write(md, "sync_action", "idle");

@@ -64,7 +64,14 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 	uint8_t *bitmap = arena_alloc(k->a, LAYOUT_BITMAP_BYTES);
 	int64_t chunk = array_copy_limit(k), budget = min(2 * job->bytes_per_s, SCAN_BYTES_MAX);
 	struct disk_reader source;
+	size_t in_sync = 0;
+	struct gates all;
 
+	TRY(array_list_members(k, &all));
+	GATES_FOR(g, &all)
+		in_sync += g->facts.member == MEMBER_IN_SYNC;
+	if (in_sync > 1) /* The array has only waited for JOB_CHECK. */
+		return array_raise_copy_limit(k, layout_chunks(job->bytes));
 	TRY(find_source(k, &source));
 	memset(bitmap, 0xff, LAYOUT_BITMAP_BYTES); /* Stays if the bitmap is unreadable. */
 	err_free(device_transfer(source.device, false, LAYOUT_BITMAP_AT, bitmap,

@@ -52,11 +52,13 @@ struct err *device_measure(const char *path, dev_t *ret_number, int64_t *ret_byt
 	return NULL;
 }
 
-struct err *device_attach_loop(struct arena *a, int file, const char **ret_device, int *ret_fd)
+static struct err *attach_loop(struct arena *a, int file, uint64_t offset, const char **ret_device,
+			       int *ret_fd)
 {
 	scoped_fd control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
 	const struct loop_config config = { .fd = (uint32_t)file,
 					    .block_size = LAYOUT_BLOCK,
+					    .info.lo_offset = offset,
 					    .info.lo_flags =
 						    LO_FLAGS_AUTOCLEAR | LO_FLAGS_DIRECT_IO };
 	unsigned rounds = 0;
@@ -75,4 +77,14 @@ struct err *device_attach_loop(struct arena *a, int file, const char **ret_devic
 		error = errno;
 	} while (error == EBUSY && kernel_wait(&rounds));
 	return err_errno(error, "cannot set up %s", *ret_device);
+}
+
+struct err *device_attach_loop(struct arena *a, int file, const char **ret_device, int *ret_fd)
+{
+	return attach_loop(a, file, 0, ret_device, ret_fd);
+}
+
+struct err *device_attach_data(struct arena *a, int copy, const char **ret_device, int *ret_fd)
+{
+	return attach_loop(a, copy, LAYOUT_DATA_AT, ret_device, ret_fd);
 }

@@ -270,6 +270,15 @@ bool fabric_is_connected(const struct kernel_volume *k, const char *path)
 	return strcmp(sysfs_read(k->a, controller, "state"), "live") == 0;
 }
 
+bool fabric_is_loop(const struct kernel_volume *k, const char *path)
+{
+	const char *controller = find_controller(k->a, path);
+
+	if (controller == NULL)
+		return strtol(path, NULL, 10) == LOOP_MAJOR;
+	return strcmp(sysfs_read(k->a, controller, "transport"), "loop") == 0;
+}
+
 /*
  * Deleting a controller would wait for its requests, and resetting it would connect again. But the
  * kernel gives up a connection at the first timeout, so this sends a command that gets no answer.

@@ -83,6 +83,8 @@ void gate_observe_requests(const struct kernel_volume *k, struct gate *g)
 		   &f->pending[WRITES]) != 2)
 		return;
 	f->is_connected = fabric_is_connected(k, g->path);
+	f->is_loop = fabric_is_loop(k, g->path);
+	f->stays_loop = f->is_loop && way_back_is_open();
 }
 
 const char *gate_disk(const struct kernel_volume *k, const struct gate *g)

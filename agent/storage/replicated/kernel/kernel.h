@@ -42,8 +42,9 @@ struct job_request {
 	/* For LANE_MOUNT. fs_type "" = a raw device. */
 	char staging[PATH_MAX], target[PATH_MAX], fs_type[16], options[4096];
 	bool is_read_only;
-	bool is_blank;  /* As in the record. */
-	bool is_filled; /* The record has a dataTime. */
+	bool is_checked; /* Each current copy has just passed JOB_CHECK. */
+	bool is_blank;   /* As in the record. */
+	bool is_filled;  /* The record has a dataTime. */
 	/* For JOB_FILL. number and session are of the source's current copy on this node; 0 = none. */
 	struct {
 		char volume[VOLUME_NAME_MAX + 1];
@@ -77,6 +78,9 @@ bool device_is_zeros(const uint8_t *data, size_t len);
 /* The device lasts as long as *ret_fd, or anything else has it open. */
 struct err *device_attach_loop(struct arena *a, int file, const char **ret_device,
 			       int *ret_fd) MUST_CHECK;
+/* The same for the data of a copy. */
+struct err *device_attach_data(struct arena *a, int copy, const char **ret_device,
+			       int *ret_fd) MUST_CHECK;
 /* Reads or durably writes whole blocks of a device, past the page cache. */
 struct err *device_transfer(const char *path, bool writes, int64_t at, uint8_t *data,
 			    size_t len) MUST_CHECK;
@@ -103,6 +107,7 @@ struct err *fabric_connect(const struct kernel_volume *k, const char **ret_devic
 bool fabric_has_own(const struct kernel_volume *k); /* An export for this node and the session. */
 /* `path` as in struct gate. A loop device counts as connected. Never waits. */
 bool fabric_is_connected(const struct kernel_volume *k, const char *path);
+bool fabric_is_loop(const struct kernel_volume *k, const char *path); /* The same. */
 struct err *fabric_abort(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_rescan(const struct kernel_volume *k) MUST_CHECK;
 struct err *fabric_disconnect_others(const struct kernel_volume *k,
@@ -147,6 +152,8 @@ struct err *array_flush(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_compare(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_eject(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_stop(const struct kernel_volume *k) MUST_CHECK;
+/* Completes an expansion, if necessary. Each holder of the top device's lock begins with this. */
+struct err *array_restore_bitmap(const struct kernel_volume *k) MUST_CHECK;
 struct err *array_list_members(const struct kernel_volume *k, struct gates *ret) MUST_CHECK;
 /* The first chunk that the array has neither copied nor may copy. */
 int64_t array_copy_limit(const struct kernel_volume *k);
@@ -155,9 +162,9 @@ struct err *array_raise_copy_limit(const struct kernel_volume *k, int64_t chunk)
 /* ---- top.c ---- */
 /* These three never wait. Without a top device, top_find returns the path of the array. */
 const char *top_name(const struct kernel_volume *k);
-struct err *top_observe(const struct kernel_volume *k, bool *ret_is_outdated) MUST_CHECK;
+struct err *top_observe(const struct kernel_volume *k, struct volume_facts *facts) MUST_CHECK;
 struct err *top_find(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
-/* Creates it first, unless an earlier release has given the array itself to pods. */
+/* Creates it first, unless an earlier release has given the array itself to pods, or may return. */
 struct err *top_need(const struct kernel_volume *k, const char **ret_device) MUST_CHECK;
 /* The caller closes *ret_fd, also after an error. */
 struct err *top_lock(const struct kernel_volume *k, int *ret_fd) MUST_CHECK;
@@ -165,6 +172,10 @@ struct err *top_lock(const struct kernel_volume *k, int *ret_fd) MUST_CHECK;
 struct err *top_update(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_update_locked(const struct kernel_volume *k) MUST_CHECK;
 struct err *top_remove(const struct kernel_volume *k) MUST_CHECK; /* With snapshots and mounts. */
+
+/* ---- way_back.c ---- */
+bool way_back_is_open(void); /* Never waits for a gate. */
+bool way_back_lacks_top(void);
 
 /* ---- snapshot.c, besides snapshot.h ---- */
 struct block_snapshot;
@@ -196,11 +207,24 @@ struct err *blocks_scan(const struct kernel_volume *k, int64_t *ret_unreadable_e
 struct err *blocks_overwrite_unreadable(const struct kernel_volume *k,
 					int64_t *ret_count) MUST_CHECK;
 
+/* ---- file_system.c ---- */
+/* Sets is_mounted and errors. Never waits. */
+void file_system_observe(struct arena *a, const char *device, struct volume_facts *facts);
+bool file_system_has_xfs_errors(struct arena *a, const char *device); /* Since it was mounted. */
+/* Writes to the device, so that must be a snapshot. Describes any damage in `findings`. */
+struct err *file_system_judge(const char *device, const char *type, struct buf *findings,
+			      enum copy_verdict *ret) MUST_CHECK;
+
+/* ---- check.c ---- */
+struct err *check_copy(const struct kernel_volume *k, int64_t *ret_verdict) MUST_CHECK;
+struct err *check_remove_device(const struct kernel_volume *k) MUST_CHECK;
+
 /* ---- repair.c ---- */
 struct err *repair_volume(const struct kernel_volume *k) MUST_CHECK;
 
 /* ---- mounts.c ---- */
-struct err *mounts_stage(const struct kernel_volume *k) MUST_CHECK;
+struct err *mounts_stage(const struct kernel_volume *k, int64_t *ret_verdict) MUST_CHECK;
+struct err *mounts_probe(const struct kernel_volume *k, int64_t *ret_verdict) MUST_CHECK;
 struct err *mounts_publish(const struct kernel_volume *k) MUST_CHECK;
 struct err *mounts_exist(const struct kernel_volume *k, bool *ret) MUST_CHECK;
 struct err *mounts_sync(const struct kernel_volume *k) MUST_CHECK;

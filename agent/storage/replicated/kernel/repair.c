@@ -8,7 +8,7 @@
 #include "base/os/program.h"
 
 #define E2FSCK_FAILED 4 /* Lower statuses mean that no error is left. */
-#define E2FSCK_RUNS   3
+#define E2FSCK_RUNS   4
 #define XFS_DIRTY_LOG 2
 
 static struct err *repair_ext4(const struct kernel_volume *k, const char *device)
@@ -17,17 +17,19 @@ static struct err *repair_ext4(const struct kernel_volume *k, const char *device
 	scoped_buf out = { 0 };
 	int status = E2FSCK_FAILED, runs = 0;
 
-	/* With a spare superblock that an expansion has written, the first run ends at the journal. */
-	for (; status >= E2FSCK_FAILED && runs < E2FSCK_RUNS; runs++) {
-		buf_reset(&out);
+	/* One run leaves errors after shared blocks, or with a spare superblock that an expansion wrote. */
+	for (; status != 0 && runs < E2FSCK_RUNS; runs++)
 		TRY(program_run((struct program){ argv }, &out, &status));
-	}
 	if (status >= E2FSCK_FAILED)
 		return err_new(ERR_CORRUPT, "e2fsck has ended with status %d: %.*s", status,
 			       BYTES_ARGS(out));
-	buf_add_str(k->warning, status == 0 && runs == 1
-					? "; e2fsck has found no errors"
-					: "; e2fsck has corrected errors, so look into lost+found");
+	if (status == 0 && runs == 1)
+		buf_add_str(k->warning, "; e2fsck has found no errors");
+	else
+		buf_printf(k->warning,
+			   "; e2fsck has corrected errors, so look into lost+found and the agent's "
+			   "log: %.*s",
+			   BYTES_ARGS(out));
 	return NULL;
 }
 
@@ -62,12 +64,16 @@ static struct err *repair_xfs(const struct kernel_volume *k, const char *device)
 		if (error != 0)
 			buf_add_str(k->warning,
 				    "; the log could not be replayed, and was discarded");
-		TRY(program_check(error != 0 ? without_log : argv, 0));
+		buf_reset(&out);
+		TRY(program_run((struct program){ error != 0 ? without_log : argv }, &out, NULL));
 	} else if (status != 0) {
 		return err_new(ERR_CORRUPT, "xfs_repair has ended with status %d: %.*s", status,
 			       BYTES_ARGS(out));
 	}
-	buf_add_str(k->warning, "; xfs_repair has left no errors, but look for lost+found");
+	buf_printf(k->warning,
+		   "; xfs_repair has left no errors, but look for lost+found and into the agent's "
+		   "log: %.*s",
+		   BYTES_ARGS(out));
 	return NULL;
 }
 

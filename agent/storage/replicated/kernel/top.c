@@ -56,21 +56,35 @@ static bool needs_table(const struct top_state *s)
 		strcmp(d->table.type, s->wanted.type) != 0);
 }
 
-struct err *top_observe(const struct kernel_volume *k, bool *ret_is_outdated)
+static const char *path_of(const struct kernel_volume *k, const struct mapper_device *top)
+{
+	return top->exists ? mapper_path(k->a, top->number)
+			   : arena_printf(k->a, "/dev/%s", k->array);
+}
+
+struct err *top_observe(const struct kernel_volume *k, struct volume_facts *facts)
 {
 	struct top_state s;
 
 	TRY(read_top(k, &s));
-	*ret_is_outdated = needs_table(&s) || s.abandoned != NULL;
+	facts->is_top_outdated = needs_table(&s) || s.abandoned != NULL;
+	facts->has_top = s.device.exists;
+	file_system_observe(k->a, path_of(k, &s.device), facts);
 	return NULL;
 }
 
-struct err *top_lock(const struct kernel_volume *k, int *ret_fd)
+static struct err *lock_array(const struct kernel_volume *k, int *ret_fd)
 {
 	*ret_fd = open(arena_printf(k->a, "/dev/%s", k->array), O_RDONLY | O_CLOEXEC);
 	if (*ret_fd < 0 || flock(*ret_fd, LOCK_EX) != 0)
 		return err_errno(errno, "cannot lock %s", k->array);
 	return NULL;
+}
+
+struct err *top_lock(const struct kernel_volume *k, int *ret_fd)
+{
+	TRY(lock_array(k, ret_fd));
+	return array_restore_bitmap(k);
 }
 
 struct err *top_update_locked(const struct kernel_volume *k)
@@ -98,8 +112,7 @@ struct err *top_find(const struct kernel_volume *k, const char **ret_device)
 	struct mapper_device d;
 
 	TRY(mapper_read(k->a, top_name(k), &d));
-	*ret_device =
-		d.exists ? mapper_path(k->a, d.number) : arena_printf(k->a, "/dev/%s", k->array);
+	*ret_device = path_of(k, &d);
 	return NULL;
 }
 
@@ -113,7 +126,7 @@ struct err *top_need(const struct kernel_volume *k, const char **ret_device)
 	TRY(mapper_read(k->a, top_name(k), &d));
 	if (!d.exists)
 		TRY(mounts_exist(k, &is_mounted));
-	if (!is_mounted)
+	if (!is_mounted && !way_back_lacks_top())
 		TRY(mapper_create(top_name(k)));
 	TRY(top_update_locked(k));
 	return top_find(k, ret_device);
@@ -135,7 +148,8 @@ struct err *top_remove(const struct kernel_volume *k)
 	TRY(read_top(k, &s));
 	if (!s.device.exists)
 		return mounts_remove_all(k);
-	TRY(top_lock(k, &lock));
+	TRY(lock_array(k, &lock));
+	err_free(array_restore_bitmap(k)); /* With failing gates, nothing is written anyway. */
 	TRY(read_top(k, &s));
 	if (s.device.is_suspended)
 		TRY(mapper_resume(top_name(k)));

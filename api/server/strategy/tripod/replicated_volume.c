@@ -110,6 +110,8 @@ static void check_copy(struct field_errors *e, const struct field_path *p, const
 {
 	check_required_format(e, p, v, "node", FORMAT_DNS1123_SUBDOMAIN);
 	check_enum(e, p, v, "state", replicated_copy_states);
+	if (!value_empty(value_get(v, "verdict")))
+		check_enum(e, p, v, "verdict", replicated_verdicts);
 	check_range(e, p, v, "percent", 0, 100);
 	check_range(e, p, v, "session", 0, COUNTER_MAX);
 	check_range(e, p, v, "errors", 0, COPY_FAULTS_COUNTED);
@@ -136,6 +138,9 @@ static void validate_volume_status(const struct value *object, const struct valu
 	check_report(e, ROOT("status.repairResult"), "", r.repair_result);
 	if (r.repair[0] != '\0')
 		check_enum(e, ROOT("status"), value_get(object, "status"), "repair", contents);
+	if (!value_empty(value_path(object, "status.ownConnection")))
+		check_enum(e, ROOT("status"), value_get(object, "status"), "ownConnection",
+			   replicated_connections);
 	if (r.epoch < was.epoch || r.counter < max(was.counter, r.epoch) || r.counter > COUNTER_MAX)
 		bad_forbidden(e, ROOT("status"), "epoch and counter can only grow");
 	if (value_count(copies) > REPLICATED_COPIES_MAX)
