@@ -87,7 +87,8 @@ static bool assess_copy(struct reconcile *rc, struct arena *a, struct candidate 
 	const struct value *object = row != NULL ? cache_read(a, row) : NULL;
 	const struct replicated_record r = replicated_read(a, object);
 	const struct volume_copy *own = replicated_copy_on(&r, rc->name);
-	struct loss loss = { LOSS_OF_DATA, LOSS_FOR_ROOM, .is_disputed = r.differing_bytes > 0 };
+	struct loss loss = { LOSS_OF_DATA, LOSS_FOR_ROOM,
+			     .is_disputed = replicated_is_disputed(&r) };
 
 	if (own == NULL)
 		return false;

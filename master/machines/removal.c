@@ -46,7 +46,8 @@ const char *machine_find_last_copy(struct arena *a, const Tripod__V1__MachineLis
 {
 	const struct replicated_record r = replicated_read(a, volume);
 	const struct volume_copy *own = replicated_copy_on(&r, node);
-	struct loss loss = { LOSS_OF_DATA, LOSS_IMPLIED, .is_disputed = r.differing_bytes > 0 };
+	struct loss loss = { LOSS_OF_DATA, LOSS_IMPLIED,
+			     .is_disputed = replicated_is_disputed(&r) };
 
 	if (own == NULL || own->state != COPY_CURRENT)
 		return NULL;
