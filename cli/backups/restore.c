@@ -22,7 +22,7 @@
 #include "store/encryption/vault.h"
 #include "store/database/backup.h"
 #include "store/repair/repair.h"
-#include "cli/grammar/call.h"
+#include "cli/grammar/confirm.h"
 #include "daemon/client/terminal.h"
 
 #define PEERS_MS 2500 /* Members that the configuration lacks connect within a second. */
@@ -73,8 +73,8 @@ static const char *describe_loss(struct arena *a, const struct majority_probe *p
 	const struct probed_peer *newest = NULL;
 
 	if (probe->found)
-		return "The other members have a majority, and work. A recovery loses the writes "
-		       "that only they have: save those first with 'tripod backup save'.";
+		return "the other members have a majority, and work. A recovery loses the writes "
+		       "that only they have: save those first with 'tripod backup save'";
 	for (size_t i = 0; i < probe->peer_count; i++) {
 		if (!log_end_reaches(newest != NULL ? newest->log_end : own,
 				     probe->peers[i].log_end))
@@ -84,35 +84,43 @@ static const char *describe_loss(struct arena *a, const struct majority_probe *p
 		return NULL;
 	return arena_printf(
 		a,
-		"%s has a newer log, up to entry %llu of term %llu. That of this master ends "
-		"at entry %llu of term %llu, so a recovery here loses writes: recover "
-		"there, unless that is a witness.",
+		"a recovery here loses writes: %s has a newer log, up to entry %llu of term %llu, "
+		"and that of this master ends at entry %llu of term %llu. Recover there. If that "
+		"is a witness, start this master instead, so that it catches up",
 		newest->name, (unsigned long long)newest->log_end.index,
 		(unsigned long long)newest->log_end.term, (unsigned long long)own.index,
 		(unsigned long long)own.term);
 }
 
-static struct err *confirm_recovery(const void *config, uint64_t term, uint64_t index)
+struct recovery {
+	const struct call *call;
+	struct config config;
+};
+
+static struct err *confirm_recovery(const void *data, uint64_t term, uint64_t index)
 {
+	const struct recovery *r = data;
 	struct majority_probe probe;
-	scoped_err struct err *e = probe_peers(config, &probe);
+	scoped_err struct err *e = probe_peers(&r->config, &probe);
 	scoped_arena a = { 0 };
 	const char *loss;
 
 	if (e != NULL)
-		return terminal_confirm_or_warn(arena_printf(
-			&a, "Other members may have newer logs, and cannot be asked: %s.",
-			e->message));
-	loss = describe_loss(&a, &probe, (struct log_end){ term, index });
-	if (loss != NULL)
-		return terminal_confirm_or_warn(loss);
-	progress("no newer log was reported; other members reached: %zu", probe.peer_count);
-	return NULL;
+		loss = arena_printf(&a,
+				    "other members may have newer logs, and cannot be asked: %s",
+				    e->message);
+	else
+		loss = describe_loss(&a, &probe, (struct log_end){ term, index });
+	if (loss == NULL)
+		progress("no newer log was reported; other members reached: %zu", probe.peer_count);
+	else if (call_has(r->call, "yes"))
+		progress("warning: %s", loss);
+	return confirm_destruction(r->call, loss);
 }
 
-/* source and snapshot NULL: from the directory itself. */
+/* With `recovery` in place of source and snapshot: from the directory itself. */
 static struct err *create_cluster(const struct config *c, const struct source *source,
-				  const char *snapshot)
+				  const char *snapshot, const struct recovery *recovery)
 {
 	scoped_vault vault = { .pki = c->pki };
 	struct restore_review review = { .pki = c->pki,
@@ -126,7 +134,7 @@ static struct err *create_cluster(const struct config *c, const struct source *s
 					      .review = restore_review_run,
 					      .review_data = &review,
 					      .confirm = confirm_recovery,
-					      .confirm_data = c };
+					      .confirm_data = recovery };
 	int64_t revision = 0;
 
 	if (source != NULL && source->catalog.count == 0)
@@ -192,7 +200,7 @@ static struct err *replay_in_place(struct config *c, const struct source *source
 		progress("the backup is intact, with the state of %s",
 			 backup_time_text(r->reached_ms).text);
 		e = create_cluster(c, source,
-				   arena_printf(&c->arena, "%s/" REPLAY_SNAPSHOT, r->store));
+				   arena_printf(&c->arena, "%s/" REPLAY_SNAPSHOT, r->store), NULL);
 	}
 	err_free(disk_remove(work));
 	if (e != NULL && !had_directory)
@@ -207,7 +215,7 @@ static struct err *restore_snapshot(struct restore_call *c)
 	TRY(bucket_from_options(&c->source.arena, NULL, &c->source.bucket, &none));
 	if (c->config_file != NULL && c->time_ms == 0 && c->series == NULL &&
 	    c->source.key_file == NULL)
-		return create_cluster(&c->config, &c->source, c->source_name);
+		return create_cluster(&c->config, &c->source, c->source_name, NULL);
 	TRY(backup_check(c->source_name));
 	return err_new(ERR_BAD_REQUEST,
 		       "'%s' is a snapshot of the store alone: --config is required, and no other "
@@ -277,11 +285,11 @@ struct err *run_backup_restore(struct call *call)
 
 struct err *run_recover(struct call *call)
 {
-	struct config c;
+	struct recovery r = { .call = call };
 	struct err *e;
 
-	TRY(config_load_master(call_text(call, "config"), &c));
-	e = create_cluster(&c, NULL, NULL);
-	config_deinit(&c);
+	TRY(config_load_master(call_text(call, "config"), &r.config));
+	e = create_cluster(&r.config, NULL, NULL, &r);
+	config_deinit(&r.config);
 	return e;
 }
