@@ -9,6 +9,8 @@
 
 #define ASK_MS  200
 #define WAIT_MS 10000
+/* Members with a torn log wait 10 s for this one before they elect a leader. */
+#define ELECTION_WAIT_MS 25000
 
 static void send_message(struct majority_probe *probe, const char *name,
 			 const Tripod__Peer__Message *m)
@@ -71,9 +73,12 @@ static void on_up(void *data, const char *name, uint64_t raft_id, struct bytes h
 	struct majority_probe *probe = data;
 
 	ask_peer(probe, name);
-	if (find_peer(probe, name) == NULL && probe->peer_count < CONF_MEMBERS_MAX &&
-	    conf_name_valid(name))
-		memcpy(probe->peers[probe->peer_count++].name, name, strlen(name) + 1);
+	if (find_peer(probe, name) != NULL || probe->peer_count == CONF_MEMBERS_MAX ||
+	    !conf_name_valid(name))
+		return;
+	memcpy(probe->peers[probe->peer_count++].name, name, strlen(name) + 1);
+	if (probe->wait_ms == 0 && probe->peer_count > 1)
+		probe->until_ms = loop_now_ms(probe->loop) + ELECTION_WAIT_MS;
 }
 
 static void on_down(void *data, const char *name, bool refused)

@@ -67,7 +67,7 @@ struct majority_probe {
 	struct transport *transport;       /* Not yet started. The caller frees it after done(). */
 	uint64_t raft_id;                  /* Of no member. */
 	void (*done)(struct majority_probe *probe);
-	uint64_t wait_ms; /* 0 = 10 s */
+	uint64_t wait_ms; /* 0 = 10 s, or longer if the peers may be a majority. */
 	bool found;       /* Out, like the peers that have connected. The rest is the probe's. */
 	struct probed_peer peers[CONF_MEMBERS_MAX];
 	size_t peer_count;
