@@ -79,10 +79,8 @@ static struct err *compare_with_backups(struct store *store, const struct backup
 		return NULL;
 	return err_new(ERR_CORRUPT,
 		       "the store has lost its last changes: it has revision %lld, and its own "
-		       "backup %lld. "
-		       "Move the data directory away and run 'tripod backup restore', or run "
-		       "'tripod cluster "
-		       "recover' to continue without those changes",
+		       "backup %lld. Move the data directory away and run 'tripod backup restore', "
+		       "or run 'tripod cluster recover' to continue without those changes",
 		       (long long)st.revision, (long long)saved);
 }
 

@@ -143,7 +143,8 @@ static struct err *advise_on_damage(struct err *e)
 		ERR_CORRUPT,
 		"%s. Do not delete the data directory: it may have the only data and backups. "
 		"If the other members have a majority, this member repairs itself when it starts. "
-		"Otherwise run 'tripod cluster recover', or if that fails, 'tripod backup restore'",
+		"If they are lost, run 'tripod cluster recover', on an intact master if one is "
+		"left. If that fails, 'tripod backup restore' loses the writes since the backup",
 		e->message);
 	err_free(e);
 	return advised;
@@ -195,8 +196,9 @@ static struct err *repair_directory(const struct store_config *config, struct di
 		     "%s; cannot repair it", damage));
 	if (is_rebuilt)
 		return NULL;
+	/* Doctor reads this field, since no status is served meanwhile. */
 	log_error("the store is damaged, looking for a majority of the other members",
-		  LOG_STR("damage", damage));
+		  LOG_STR("awaits_repair", damage));
 	TRY(err_wrap(store_probe_peers(*config, 0, &probe), "%s; cannot repair it", damage));
 	if (!probe.found)
 		return advise_on_damage(err_new(ERR_CORRUPT, "%s", damage));

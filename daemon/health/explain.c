@@ -348,9 +348,12 @@ static const struct cause daemon_causes[] = {
 	{ "no space left|disk quota exceeded", "its disk is full", "free some space there" },
 	{ "read-only file system|input/output error", "its disk has failed or is read-only",
 	  "look for disk errors in dmesg, then repair and mount it again" },
+	{ "is a copy of*Raft id", "it has a duplicate Raft id, from another master's directory",
+	  "start the other members: once they have a majority, it joins with a new id. If they "
+	  "are lost, run 'tripod cluster recover' on an intact master, or without one here" },
 	{ "damaged|corrupt|malformed|not a database", "its data is damaged",
-	  "check its disk; for a master without others, try 'tripod cluster recover' before "
-	  "'tripod backup restore'" },
+	  "check its disk, and start the other masters; without others, try 'tripod cluster "
+	  "recover' before 'tripod backup restore', which loses the writes since the backup" },
 	{ "permission denied|operation not permitted", "it lacks a permission",
 	  "check the owner and mode of its files, and SELinux or AppArmor" },
 	{ 0 },
@@ -556,6 +559,8 @@ const char *explain_find_last_words(struct arena *a, const char *log)
 			words = line;
 		else if (bytes_eq_str(message, "fatal error"))
 			words = arena_text(a, read_field(line, "err"));
+		else if (read_field(line, "awaits_repair").len > 0)
+			words = arena_text(a, read_field(line, "awaits_repair"));
 		else if (bytes_eq_str(message, "starting") || bytes_eq_str(message, "ready") ||
 			 bytes_eq_str(message, "stopping"))
 			words = "";

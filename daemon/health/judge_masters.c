@@ -121,7 +121,8 @@ static void judge_no_leader(struct judge *j, const struct value *members)
 		up += !is_down(m);
 		empty += has_no_data(m);
 		excluded += is_excluded(m);
-		doubting += !has_no_data(m) && value_true(value_get(m, "doubtsLog"));
+		doubting +=
+			!has_no_data(m) && !is_excluded(m) && value_true(value_get(m, "doubtsLog"));
 	}
 	VALUE_FOR(m, members) {
 		const char *name = judge_text(j, m, "name");
@@ -138,7 +139,8 @@ static void judge_no_leader(struct judge *j, const struct value *members)
 			      "that is lost, run 'tripod cluster recover' on a master with data, "
 			      "or without one 'tripod backup restore'. A new cluster needs all its "
 			      "masters once");
-		else if (excluded > 0 && (up - empty - excluded) * 2 <= all)
+		else if ((excluded > 0 || (doubting > 0 && empty > 0)) &&
+			 (up - empty - excluded - doubting) * 2 <= all)
 			report_awaited(j, m);
 		else if (empty == 0 && all > 1 && are_all_connected(members))
 			JUDGE(j, NoMajority, ERROR, name,

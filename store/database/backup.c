@@ -482,9 +482,11 @@ static struct err *make_replayed_copy(struct disk *disk, const struct backup_mem
 		}
 		e = err_keep_first(e, next);
 	}
-	return err_wrap(
-		e, "'%s' is too damaged to recover; move it away and use 'tripod backup restore'",
-		m->dir);
+	return err_wrap(e,
+			"'%s' is too damaged to recover. If no other master has data, move it "
+			"away, keep it, and use 'tripod backup restore', which loses all writes "
+			"since the backup",
+			m->dir);
 }
 
 /* The copy of a recovery that was declined must not keep its disk space. */

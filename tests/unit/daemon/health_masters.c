@@ -7,6 +7,7 @@
 	"status: {hasLeader: true, members: [{name: l, role: leader, applied: 7}, " members "]}"
 #define UNLED(members) "status: {members: [" members "]}"
 #define DIVERGED       "{name: m, role: diverged, applied: 9}"
+#define DOUBTING       "{name: t, doubtsLog: true}"
 #define DISPUTED       "{name: m, disputed: true}"
 
 TEST(health, names_members_that_serve_nothing)
@@ -19,6 +20,10 @@ TEST(health, names_members_that_serve_nothing)
 		  "error master m; error quorum d; skipped node ", "start the missing" },
 		{ UNLED("{name: m, role: removed}, {name: k}, {name: d, role: down}"),
 		  "error master m; error quorum d; skipped node " },
+		{ UNLED("{name: m, role: removed}, {name: k}, " DOUBTING),
+		  "error master m; error master t; skipped node " },
+		{ UNLED(DOUBTING ", {name: k}, {name: e, role: joining}"),
+		  "error master t; error master e; skipped node " },
 		{ LED(DISPUTED ", {name: w, witness: true}"), "error master m", "do not trust" },
 		{ LED(DISPUTED ", {name: k}"), "error master m", "recover'" },
 	};
