@@ -7,12 +7,15 @@
  * before the last write is reported; otherwise the entries before the damage are there.
  * 'm': the file "meta" after two writes; each four bytes change one of its bytes, and may correct the
  * checksum. It is refused, or has the content of one write; with a forged slot, sizes that fit.
+ * 't': the rest is the file "terms", without its Raft id and checksum. It keeps its content when it is
+ * written again, and can be continued.
  * Else: records in any order. The log is refused as corrupt, or all its entries can be read, and
  * are the same when it is opened again.
  */
 #include <endian.h>
 
 #include "base/crc32c.h"
+#include "store/repair/terms.h"
 #include "store/wal/wal_meta.h"
 #include "store/wal/wal_private.h"
 #include "tests/fuzz/fuzz.h"
@@ -199,10 +202,33 @@ static void check_meta(const uint8_t *input, size_t count)
 	sim_fs_free(fs);
 }
 
+static void check_terms(struct bytes input)
+{
+	scoped_buf file = { 0 }, again = { 0 };
+	struct terms t = { 0 }, reread = { 0 };
+
+	buf_add(&file, &(uint64_t){ htole64(RAFT_ID) }, sizeof(uint64_t));
+	buf_add(&file, input.data, input.len);
+	buf_add(&file, &(uint64_t){ htole64(crc32c(0, file.data, file.len)) }, sizeof(uint64_t));
+	terms_decode(buf_bytes(&file), RAFT_ID, &t);
+	terms_encode(&t, RAFT_ID, &again);
+	terms_decode(buf_bytes(&again), RAFT_ID, &reread);
+	ASSERT(memcmp(&t, &reread, sizeof(t)) == 0);
+	for (uint64_t i = 0; i < 2 * TERM_CHECKED_ENTRIES && terms_last(&t) < UINT64_MAX; i++) {
+		if (terms_add(&t, terms_last(&t) + 1, 1 + i / TERM_CHECKED_ENTRIES))
+			terms_add_data(&t, input);
+		ASSERT(t.count <= TERMS_MAX);
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct segment s = { 0 };
 
+	if (size > 0 && data[0] == 't') {
+		check_terms(BYTES(data + 1, size - 1));
+		return 0;
+	}
 	if (size < 4 || size / 4 > RECORDS_MAX)
 		return 0;
 	if (data[0] == 'm') {

@@ -13,6 +13,7 @@
 #include "proto/out/tripod/log.pb-c.h"
 #include "store/deferral.h"
 #include "store/state_machine.h"
+#include "store/store_private.h"
 #include "tests/sim/sim.h"
 
 #define DEFERRAL_MS 3000
@@ -382,6 +383,25 @@ static void check_state(struct sim_member *m)
 	}
 }
 
+/* A false alarm would end with the next leader, so no other check would notice it. */
+static void check_standing(struct sim_member *m)
+{
+	const struct store *store = m->store;
+
+	for (size_t i = 0; i < store->peer_count; i++) {
+		if (standing_contradicts(&store->peers[i]))
+			sim_fail(m->sim, "%s takes the log of %s for another history", m->name,
+				 store->peers[i].name);
+	}
+	if (store->checks.standing == STANDING_DIVERGED)
+		sim_fail(m->sim, "%s takes itself for diverged", m->name);
+	if (store->checks.standing == STANDING_RETIRED)
+		m->retired_id = store->meta.raft_id;
+	else if (store->checks.standing == STANDING_MEMBER &&
+		 m->retired_id == store->meta.raft_id && store->publication.status.ready)
+		sim_fail(m->sim, "%s took itself for retired, but is a member", m->name);
+}
+
 void sim_member_look(struct sim_member *m)
 {
 	if (!m->up || m->dying || m->store == NULL || store_state(m->store) == NULL)
@@ -391,6 +411,8 @@ void sim_member_look(struct sim_member *m)
 	else if (m != m->sim->witness && !m->differs)
 		check_state(m);
 	check_leader(m);
+	if (m->sim->options.sabotage == SIM_SABOTAGE_NONE && m->sim->options.bad_disks < 2)
+		check_standing(m);
 }
 
 /* ---- requests ---- */

@@ -45,6 +45,7 @@ struct sim_options {
 struct sim_member {
 	struct sim *sim;
 	int index;
+	uint64_t retired_id; /* The last Raft id that it has taken for retired. */
 	const char *name;
 	char vfs[32];
 	char dir[32];
