@@ -313,10 +313,10 @@ static struct err *check_majority(const Tripod__V1__ClusterStatus *s)
 static struct err *check_other_master(const Tripod__V1__ClusterStatus *s)
 {
 	if (s->self == NULL)
-		return err_new(ERR_UNAVAILABLE,
-			       "this master has not joined yet: see 'tripod status', or run "
-			       "'tripod reset' "
-			       "here and then 'tripod machines remove' on another master");
+		return err_new(
+			ERR_UNAVAILABLE,
+			"this master has not joined yet: see 'tripod status', or run "
+			"'tripod reset' here and then 'tripod machines remove' on another master");
 	for (size_t i = 0; i < s->n_member; i++) {
 		const Tripod__V1__MemberStatus *member = s->member[i];
 

@@ -143,6 +143,11 @@ static void describe_obstacle(struct arena *a, const struct check *c, struct val
 	if (c->agent != NULL && !c->is_for_agent && check_is_running(c->agent_file))
 		value_set_nonempty(a, facts, "agentObstacle",
 				   explain_find_obstacle(a, read_log(a, "agent", c->agent->dir)));
+	/* A master that awaits its repair runs, but serves no status. */
+	if (c->master != NULL && !c->is_for_agent && check_is_running(c->master_file))
+		value_set_nonempty(
+			a, facts, "masterLastWords",
+			explain_find_last_words(a, read_log(a, "master", c->master->dir)));
 }
 
 static struct value list_manifests(struct arena *a, const char *dir)

@@ -275,8 +275,7 @@ static const struct health_case cases[] = {
 	{ MEMBERS("{name: m, role: leader, version: b}, {name: k, version: a}"),
 	  "warning version k" },
 	{ MEMBERS("{name: m, certificatesUntil: '1970-01-20'}, {name: k, "
-		  "certificatesUntil: "
-		  "'1970-02-20'}"),
+		  "certificatesUntil: '1970-02-20'}"),
 	  "warning certificate m" },
 	{ MEMBERS("{name: m, backup: {outOfDate: true, localMs: 1}}, {name: k, backup: {outOfDate: "
 		  "true}}"),
@@ -322,8 +321,7 @@ static const struct health_case cases[] = {
 	{ MACHINE("kernelTables: [{limit: 1000, used: 950}]"), "error kernel a" },
 	{ MACHINE("kernelTables: [{limit: 64, used: 3}]"), "" },
 	{ MACHINE("checks: [{level: warning, subject: firewall}, {level: error, subject: "
-		  "program, "
-		  "advice: x}]"),
+		  "program, advice: x}]"),
 	  "error program a" },
 	{ MACHINE("pod: {problem: x}"), "error pod network a" },
 	{ MACHINE("testPod: {outcome: Passed}"), "" },
@@ -335,8 +333,7 @@ static const struct health_case cases[] = {
 	  "error test pod a" },
 	{ PROBED("testPod: {outcome: NoService}, ", PROBE("dns", "", "timeout")), "error DNS a" },
 	{ MACHINE("probes: [{type: dns, target: '', result: timeout}, {type: zone, target: "
-		  "., "
-		  "result: timeout}]"),
+		  "., result: timeout}]"),
 	  "error DNS a; skipped pod network a" },
 	{ "machines: [{name: a, pod: {addresses: []}, probes: [{type: tcp, target: b, "
 	  "tripMs: 400}]}, {name: b}]",
@@ -397,6 +394,8 @@ TEST(health, takes_last_words_only_of_the_last_run)
 		{ "ts=1 msg=starting\ntripod master: no: space\nunit: Failed\n", "no: space" },
 		{ "tripod agent: one\nts=1 msg=starting\ntripod agent: two", "two" },
 		{ "tripod agent: one\nts=1 msg=ready\n", "" },
+		{ "ts=1 msg=starting\nts=2 awaits_repair=\"a page\"\n", "a page" },
+		{ "ts=1 awaits_repair=page\nts=2 msg=ready\n", "" },
 		{ "tripod master: one\n{\"msg\":\"ready\"}\n", "" },
 		{ "", "" },
 	};
