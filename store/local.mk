@@ -37,6 +37,8 @@ store_libstore_a_SOURCES += \
 	store/database/database_kine.c \
 	store/database/database_kine.h \
 	store/database/database_load.c \
+	store/database/database_merge.c \
+	store/database/database_merge.h \
 	store/database/database_read.c \
 	store/database/database_rebuild.c \
 	store/database/database_redo.c \

@@ -95,7 +95,42 @@ static const char *describe_loss(struct arena *a, const struct majority_probe *p
 struct recovery {
 	const struct call *call;
 	struct config config;
+	struct source local;        /* The backups in the data directory. */
+	struct saved_rows *backups; /* One for each of its series, the newest first. */
+	size_t backup_count;
 };
+
+static struct err *read_saved_rows(void *data, database_row_fn *fn, void *fn_data)
+{
+	struct replay *r = data;
+
+	progress("looking for the damaged rows in the series %s",
+		 backup_series_name(r->series->files).text);
+	r->on_row = fn;
+	r->on_row_data = fn_data;
+	return replay_run(r);
+}
+
+static struct err *find_local_backups(struct recovery *r)
+{
+	struct source *s = &r->local;
+	const char *dir = arena_printf(&s->arena, "%s/" BACKUP_DIRECTORY, r->config.dir);
+
+	if (access(dir, F_OK) != 0)
+		return NULL;
+	TRY(source_open(s, dir));
+	TRY(recovery_key_load(r->config.pki, &s->key));
+	r->backups = arena_zalloc(&s->arena, s->catalog.count * sizeof(*r->backups));
+	for (size_t i = 0; i < s->catalog.count; i++) {
+		const struct backup_series *series = &s->catalog.series[s->catalog.count - 1 - i];
+		struct replay *replay = ARENA_NEW(&s->arena, struct replay);
+
+		*replay = (struct replay){ &s->place, series, &s->key, BACKUP_LATEST };
+		r->backups[r->backup_count++] =
+			(struct saved_rows){ series->files->revision, read_saved_rows, replay };
+	}
+	return NULL;
+}
 
 static struct err *confirm_recovery(const void *data, uint64_t term, uint64_t index)
 {
@@ -127,16 +162,20 @@ static struct err *create_cluster(const struct config *c, const struct source *s
 					 .source = source,
 					 .encrypt_secrets = c->encrypt_secrets,
 					 .vault = &vault };
-	const struct backup_member member = { .dir = c->dir,
-					      .cluster = c->cluster,
-					      .name = c->name,
-					      .vault = &vault,
-					      .review = restore_review_run,
-					      .review_data = &review,
-					      .confirm = confirm_recovery,
-					      .confirm_data = recovery };
+	struct backup_member member = { .dir = c->dir,
+					.cluster = c->cluster,
+					.name = c->name,
+					.vault = &vault,
+					.review = restore_review_run,
+					.review_data = &review,
+					.confirm = confirm_recovery,
+					.confirm_data = recovery };
 	int64_t revision = 0;
 
+	if (recovery != NULL) {
+		member.backups = recovery->backups;
+		member.backup_count = recovery->backup_count;
+	}
 	if (source != NULL && source->catalog.count == 0)
 		review.snapshot = snapshot;
 	TRY(ownership_recover(c->dir));
@@ -289,7 +328,12 @@ struct err *run_recover(struct call *call)
 	struct err *e;
 
 	TRY(config_load_master(call_text(call, "config"), &r.config));
+	e = find_local_backups(&r);
+	if (e != NULL)
+		progress("warning: recovering without the local backups: %s", e->message);
+	err_free(e);
 	e = create_cluster(&r.config, NULL, NULL, &r);
+	source_deinit(&r.local);
 	config_deinit(&r.config);
 	return e;
 }

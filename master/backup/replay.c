@@ -12,7 +12,6 @@
 #include "base/os/file.h"
 #include "base/os/system_clock.h"
 #include "master/backup/files.h"
-#include "store/database/database_rows.h"
 
 #define MARK_MS 1000
 /* If marks are further apart than this, the master was cut off or stopped. */
@@ -61,6 +60,8 @@ static struct err *take_row(struct player *p, const Tripod__Backup__Row *from)
 		return err_new(ERR_CORRUPT, "a row has no key or is out of order");
 	p->revision = row.revision;
 	p->replay->row_count++;
+	if (p->replay->on_row != NULL)
+		TRY(p->replay->on_row(p->replay->on_row_data, &row));
 	return p->rows != NULL ? database_rows_put(p->rows, &row) : NULL;
 }
 

@@ -4,6 +4,7 @@
 #define MASTER_BACKUP_REPLAY_H
 
 #include "master/backup/place.h"
+#include "store/database/database_rows.h"
 
 #define REPLAY_SNAPSHOT "state.db" /* In the format that backup_restore takes. */
 
@@ -16,6 +17,8 @@ struct replay {
 	const char *store;
 	/* An empty directory, which gets one for each of backup_group_names. NULL: none. */
 	const char *files;
+	database_row_fn *on_row; /* May be NULL. */
+	void *on_row_data;
 	/* Out: */
 	int64_t reached_ms;
 	size_t row_count;

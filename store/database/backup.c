@@ -39,6 +39,7 @@
 #define PUBLISH_BYTES (1024 * 1024)
 #define NEW_DB        "state.db.new"
 #define REPLAY        "replay"
+#define MERGED_DB     REPLAY "/merged.db"
 #define ASIDE         "before-recovery"
 
 /* ---- copies ---- */
@@ -264,7 +265,8 @@ struct err *backup_restore(const struct backup_member *m, const char *file, int6
 enum replay_base {
 	BASE_REBUILT, /* STORE_REBUILT_FILE, which exists only while it is the newest state. */
 	BASE_DATABASE,
-	BASE_EMPTY, /* Needs the log from its first entry on. */
+	BASE_EMPTY,  /* Needs the log from its first entry on. */
+	BASE_MERGED, /* The database, with rows of a backup in place of the damaged ones. */
 	BASE_COUNT,
 };
 
@@ -439,6 +441,29 @@ static struct err *copy_base(struct disk *disk, const char *dir, enum replay_bas
 	return NULL;
 }
 
+/* Replaces the damaged database in REPLAY. */
+static struct err *merge_with_backups(struct disk *disk, const struct backup_member *m)
+{
+	scoped_free char *damaged = mem_printf("%s/" REPLAY "/state.db", m->dir);
+	scoped_free char *merged = mem_printf("%s/" MERGED_DB, m->dir);
+
+	for (size_t i = 0; i < m->backup_count; i++) {
+		struct err *e;
+
+		TRY(disk->ops->unlink(disk, MERGED_DB));
+		e = database_merge(damaged, m->vault, &m->backups[i], merged);
+		if (e == NULL) {
+			TRY(copy_base(disk, m->dir, BASE_EMPTY));
+			return disk->ops->rename(disk, MERGED_DB, REPLAY "/state.db");
+		}
+		if (e->code == ERR_NO_SPACE)
+			return e;
+		log_warn("cannot repair the database with this backup", LOG_ERR(e));
+		err_free(e);
+	}
+	return err_new(ERR_CORRUPT, "no backup has the damaged rows");
+}
+
 static struct err *replay_onto(enum replay_base base, struct disk *disk,
 			       const struct backup_member *m, const struct wal_meta *meta,
 			       struct log_end *ret_applied)
@@ -449,6 +474,8 @@ static struct err *replay_onto(enum replay_base base, struct disk *disk,
 
 	TRY(dir_make(dir, 0700));
 	TRY(copy_base(disk, m->dir, base));
+	if (base == BASE_MERGED)
+		TRY(merge_with_backups(disk, m));
 	r.loop = loop_new("replay");
 	urcu_memb_register_thread();
 	e = replay_with(&r, disk, meta, dir);
@@ -485,7 +512,7 @@ static struct err *make_replayed_copy(struct disk *disk, const struct backup_mem
 	return err_wrap(e,
 			"'%s' is too damaged to recover. If no other master has data, move it "
 			"away, keep it, and use 'tripod backup restore', which loses all writes "
-			"since the backup",
+			"since the backup (an orderly stop brings that up to date)",
 			m->dir);
 }
 

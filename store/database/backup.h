@@ -12,7 +12,7 @@
 #ifndef STORE_DATABASE_BACKUP_H
 #define STORE_DATABASE_BACKUP_H
 
-#include "base/mem.h"
+#include "store/database/database_merge.h"
 
 struct backup_member {
 	const char *dir; /* The member's data directory. */
@@ -25,6 +25,9 @@ struct backup_member {
 	/* If set, backup_recover calls it with the last entry of the log, before it changes anything. */
 	struct err *(*confirm)(const void *data, uint64_t term, uint64_t index);
 	const void *confirm_data;
+	/* Where backup_recover looks for the rows that are damaged, in this order. */
+	const struct saved_rows *backups;
+	size_t backup_count;
 };
 
 /* Verifies the checksum and the database; CORRUPT if one is wrong. */

@@ -172,7 +172,7 @@ static int read_page(sqlite3_file *file, uint8_t *page, sqlite3_int64 offset)
 	if (rc == SQLITE_IOERR_SHORT_READ &&
 	    known_get(file_of(file)->known, (size_t)(offset / PAGE_BYTES)) != UNKNOWN_CHECKSUM)
 		return SQLITE_IOERR_DATA;
-	if (rc != SQLITE_OK)
+	if (rc != SQLITE_OK || file_of(file)->vfs->accepts_damage)
 		return rc;
 	checksum = page_checksum(page, offset);
 	if (get_be32(page + CONTENT_BYTES) != checksum)

@@ -24,6 +24,7 @@ struct checked_vfs {
 	bool has_checksums;
 	bool is_only_writer; /* Set by the caller: a page must stay as this process has read it. */
 	char name[32];
+	bool accepts_damage; /* Pages are not verified. For a reader that checks the state's hash. */
 };
 
 struct checked_vfs *checked_vfs_new(sqlite3_vfs *base);

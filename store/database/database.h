@@ -192,7 +192,7 @@ struct err *database_check_file(const char *path) MUST_CHECK;
  */
 struct err *database_salvage(const char *path) MUST_CHECK;
 
-/* Creates such a file from memory, and syncs it. All old revisions count as compacted. Blocks. */
+/* Creates such a file from memory, and syncs it. It has only the live rows. Blocks. */
 struct err *database_rebuild(const char *path, const char *vfs, const struct machine *m,
 			     struct database_meta meta) MUST_CHECK;
 

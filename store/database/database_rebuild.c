@@ -83,7 +83,6 @@ struct err *database_rebuild(const char *path, const char *vfs, const struct mac
 	b = NEW(struct database_batch);
 	b->keys = m->keys;
 	b->meta = meta;
-	b->meta.compact_revision = meta.revision;
 	blob_ref(meta.conf);
 	add_rows(b, m);
 	add_small_tables(b, m);

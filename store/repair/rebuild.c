@@ -20,9 +20,10 @@
 static struct err *save_state(struct store *s)
 {
 	scoped_free char *path = mem_printf("%s/" PARTIAL_FILE, s->config.dir);
+	struct database_meta meta = state_database_meta(s->state);
 
-	TRY(database_rebuild(path, s->environment.sqlite_vfs, &s->state->machine,
-			     state_database_meta(s->state)));
+	meta.compact_revision = meta.revision;
+	TRY(database_rebuild(path, s->environment.sqlite_vfs, &s->state->machine, meta));
 	return s->disk->ops->rename(s->disk, PARTIAL_FILE, STORE_REBUILT_FILE);
 }
 

@@ -3,6 +3,7 @@
 
   text FILE TEXT      one bit in each occurrence of the text
   from FILE TEXT      zeros from its first occurrence on
+  blocks FILE TEXT    zeros in each block that has the text
   random DIR SEED     a place of any file of the store; prints what was done
 """
 import random
@@ -45,7 +46,10 @@ def main(kind, path, argument):
     if not places:
         sys.exit(f"{path} lacks {argument}")
     for at in places:
-        write(path, at, bytes([ord(argument[0]) ^ 1]) if kind == "text" else bytes(1 << 20))
+        if kind == "blocks":
+            write(path, at // BLOCK * BLOCK, bytes(BLOCK))
+        else:
+            write(path, at, bytes([ord(argument[0]) ^ 1]) if kind == "text" else bytes(1 << 20))
 
 
 main(sys.argv[1], Path(sys.argv[2]), sys.argv[3])

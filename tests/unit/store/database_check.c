@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "store/database/database_merge.h"
 #include "store/database/database_sql.h"
 #include "store/state_impl.h"
 #include "tests/unit/store/state_fixture.h"
@@ -352,4 +353,107 @@ TEST(database_check, salvage_gives_the_same_state_or_none)
 	damage_text("state.db", "the live value");
 	CHECK_OK(database_salvage(path_of("state.db")));
 	CHECK_INT(try_open(&found), ERR_CORRUPT);
+}
+
+/* ---- a merge with a backup ---- */
+
+#define MERGE_KEYS 60
+
+static struct database_row backup_rows[2 * MERGE_KEYS];
+static size_t backup_row_count;
+
+static struct err *save_row(void *data, const struct database_row *row)
+{
+	struct database_row *copy = &backup_rows[backup_row_count++];
+
+	*copy = *row;
+	copy->key.data = arena_dup(&texts, row->key.data, row->key.len);
+	copy->value.data = arena_dup(&texts, row->value.data, row->value.len);
+	return NULL;
+}
+
+static struct err *read_saved(void *data, database_row_fn *fn, void *fn_data)
+{
+	for (size_t i = 0; i < backup_row_count; i++)
+		TRY(fn(fn_data, &backup_rows[i]));
+	return NULL;
+}
+
+/* The backup lacks the last write of the database, and has a later one. */
+static uint64_t make_database_and_backup(struct saved_rows *ret)
+{
+	struct database_position position;
+	struct database_rows *rows;
+	uint64_t hash;
+
+	open_with_rows();
+	for (int i = 0; i < MERGE_KEYS; i++)
+		do_put(&f, arena_printf(&texts, "saved-%d", i), arena_printf(&texts, "%900d", i));
+	*ret = (struct saved_rows){ state_revision(f.state), read_saved };
+	do_put(&f, "saved-last", "next to the renewal");
+	do_put(&f, "key", "only renewed");
+	state_apply_configuration(f.state, f.log_count + 1, 1, BYTES_STR("conf"));
+	state_publish(f.state);
+	hash = machine_hash(&f.state->machine);
+	fixture_close(&f);
+	backup_row_count = 0;
+	CHECK_OK(database_rows_open(test_dir(), NULL, &position, &rows));
+	CHECK_OK(database_rows_live(rows, position.revision - 1, save_row, NULL));
+	database_rows_free(rows);
+	backup_rows[backup_row_count] = backup_rows[0];
+	backup_rows[backup_row_count++].revision = position.revision + 1;
+	return hash;
+}
+
+/* False: it was refused. */
+static bool merges_to(const struct saved_rows *saved, uint64_t hash)
+{
+	if (code_of(database_merge(path_of("state.db"), NULL, saved, path_of("merged"))) != ERR_OK)
+		return false;
+	replace_database(read_whole("merged"));
+	unlink(path_of("merged"));
+	memset(&f, 0, sizeof(f));
+	fixture_open(&f, test_seed(), test_dir());
+	CHECK(machine_hash(&f.state->machine) == hash);
+	fixture_close(&f);
+	return true;
+}
+
+TEST(database_check, a_merge_gives_the_same_state_or_none)
+{
+	static const uint8_t zeros[PAGE_BYTES];
+	struct saved_rows saved;
+	const uint64_t hash = make_database_and_backup(&saved);
+	const struct bytes intact = read_whole("state.db");
+	size_t refused = 0;
+
+	for (size_t at = 0; at < intact.len; at += PAGE_BYTES) {
+		const size_t place = at + hash64_u64(test_seed(), at) % PAGE_BYTES;
+		const uint8_t wrong = intact.data[place] ^ 1;
+
+		replace_database(intact);
+		write_at("state.db", at, BYTES(zeros, PAGE_BYTES));
+		refused += !merges_to(&saved, hash);
+		replace_database(intact);
+		write_at("state.db", place, BYTES(&wrong, 1));
+		merges_to(&saved, hash);
+	}
+	/* The schema, five small tables, and the root and the last leaf of the rows. */
+	CHECK_INT(refused, 8);
+}
+
+TEST(database_check, a_merge_needs_each_row_once_and_the_hash)
+{
+	struct saved_rows saved;
+	const uint64_t hash = make_database_and_backup(&saved);
+	const struct bytes intact = read_whole("state.db");
+
+	damage_text("state.db", "saved-");
+	CHECK(merges_to(&saved, hash));
+	replace_database(intact);
+	damage_text("state.db", "only renewed");
+	CHECK(!merges_to(&saved, hash));
+	replace_database(intact);
+	run_other_program("PRAGMA user_version = 0");
+	CHECK(!merges_to(&saved, hash));
 }
