@@ -33,7 +33,8 @@ static struct explanation explain_dispute(const struct replicated_record *r)
 	if (replicated_count_current(r, VERDICT_UNKNOWN) > 0)
 		return (struct explanation){
 			"a copy may be damaged, and cannot be checked",
-			"stop the volume's pods and start them again, which repeats the check"
+			"remove the cause that the log of the pod's node names; stopping the "
+			"volume's pods repeats the check"
 		};
 	if (damaged == current && !has_other_data)
 		return (struct explanation){ "the file system is damaged in all copies",

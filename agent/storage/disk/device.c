@@ -20,13 +20,11 @@
 #include "base/os/file.h"
 #include "base/os/program.h"
 
-#define EXPORT_MS       150000 /* mount.nfs itself gives up after two minutes. */
-#define BLKID_NOTHING   2      /* No file system and no partitions. */
-#define FSCK_CORRECTED  1
-#define FSCK_LEFT       4 /* fsck: uncorrected errors. */
-#define BLANK_BYTES     ((size_t)1 << 20)
-#define EXT4_STATE_AT   1082 /* s_state */
-#define EXT4_HAS_ERRORS 2
+#define EXPORT_MS      150000 /* mount.nfs itself gives up after two minutes. */
+#define BLKID_NOTHING  2      /* No file system and no partitions. */
+#define FSCK_CORRECTED 1
+#define FSCK_LEFT      4 /* fsck: uncorrected errors. */
+#define BLANK_BYTES    ((size_t)1 << 20)
 
 /* After a crash, Linux before 5.15 cannot write to a file system with orphan_file. */
 static struct err *format_portable(const char *device)

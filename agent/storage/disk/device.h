@@ -21,6 +21,9 @@ struct disk_format {
 };
 #define DISK_FORMAT_USUAL ((struct disk_format){ DISK_ZERO_BYTES })
 
+#define EXT4_STATE_AT   1082 /* s_state */
+#define EXT4_HAS_ERRORS 2
+
 /*
  * Mounts the device at a directory, which is created; an existing mount stays. A device that has no
  * signature and begins with `zero_bytes` zeros is formatted first, with ext4 by default, except with

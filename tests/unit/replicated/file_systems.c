@@ -45,10 +45,14 @@ static enum copy_verdict judge_image(const char *path, const char *type)
 	scoped_buf findings = { 0 };
 	scoped_arena a = { 0 };
 	const char *device = "";
+	scoped_err struct err *e = NULL;
 	scoped_fd loop = -1;
 
 	CHECK_OK(device_attach_loop(&a, file, &device, &loop));
-	CHECK_OK(file_system_judge(device, type, &findings, &verdict));
+	e = file_system_judge(device, type, &findings, &verdict);
+	if (e != NULL)
+		return VERDICT_UNKNOWN;
+	CHECK(verdict == VERDICT_DAMAGED || !file_system_is_refused(device, type));
 	CHECK((findings.len > 0) == (verdict == VERDICT_DAMAGED));
 	return verdict;
 }
@@ -92,9 +96,31 @@ TEST(replicated_file_system, ext4_notices_a_wrong_bit_only_in_its_metadata)
 		    "truncate -s 16M clean && mkfs.ext4 -q -b 4096 -I 256 -O ^orphan_file clean"))
 		return;
 	try_damages("ext4", cases, ARRAY_SIZE(cases));
-	/* The kernel records an error in all copies, also in the sound ones. */
-	run_shell("debugfs -w -R 'ssv state 3' clean 2>log");
-	CHECK_INT(judge_image("clean", "ext4"), VERDICT_SOUND);
+	run_shell("debugfs -w -R 'feature FEATURE_C20' clean >log 2>&1");
+	CHECK_INT(judge_image("clean", "ext4"), VERDICT_UNKNOWN);
+}
+
+TEST(replicated_file_system, an_error_that_ext4_has_recorded_in_all_copies_is_no_damage)
+{
+	if (!make_images("truncate -s 16M clean && mkfs.ext4 -q -b 4096 -O ^orphan_file clean"))
+		return;
+	for (int i = 0; i < 4; i++) {
+		scoped_free char *fail =
+			mem_printf("cp clean used && tune2fs -O %sorphan_file used >log && "
+				   "mount -o loop,errors=%s used v && rmdir v/lost+found && "
+				   "exec 3>v/open && echo x >&3 && rm v/open && sync -f v && "
+				   "name=$(basename $(findmnt -no SOURCE v)) && "
+				   "echo test >/sys/fs/ext4/$name/trigger_fs_error && "
+				   "until dumpe2fs -h used 2>&1 | grep -q 'with errors'; "
+				   "do sync -f v 2>log || :; done && "
+				   "cp used crashed && exec 3>&- && umount v && cp crashed bad && "
+				   "printf R | dd of=bad bs=1 seek=1159 conv=notrunc status=none",
+				   i / 2 == 0 ? "^" : "", i % 2 == 0 ? "continue" : "remount-ro");
+
+		run_shell(fail);
+		CHECK_INT(judge_image("crashed", "ext4"), VERDICT_SOUND);
+		CHECK_INT(judge_image("bad", "ext4"), VERDICT_DAMAGED);
+	}
 }
 
 static bool has_errors_after_a_read(const char *path)
@@ -128,6 +154,9 @@ TEST(replicated_file_system, xfs_notices_a_wrong_bit_only_in_its_metadata)
 	if (!make_images("truncate -s 300M clean && mkfs.xfs -q -s size=4096 clean"))
 		return;
 	try_damages("xfs", cases, ARRAY_SIZE(cases));
+	run_shell("cp clean newer && xfs_db -x -c 'sb 0' -c 'write -d features_compat 256' newer "
+		  ">log");
+	CHECK_INT(judge_image("newer", "xfs"), VERDICT_UNKNOWN);
 	CHECK(has_errors_after_a_read("bad"));
 	CHECK(!has_errors_after_a_read("clean"));
 }

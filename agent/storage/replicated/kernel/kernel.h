@@ -211,6 +211,8 @@ struct err *blocks_overwrite_unreadable(const struct kernel_volume *k,
 /* Sets is_mounted and errors. Never waits. */
 void file_system_observe(struct arena *a, const char *device, struct volume_facts *facts);
 bool file_system_has_xfs_errors(struct arena *a, const char *device); /* Since it was mounted. */
+/* By the kernel, even without mount options. Writes to the device like a mount. */
+bool file_system_is_refused(const char *device, const char *type);
 /* Writes to the device, so that must be a snapshot. Describes any damage in `findings`. */
 struct err *file_system_judge(const char *device, const char *type, struct buf *findings,
 			      enum copy_verdict *ret) MUST_CHECK;

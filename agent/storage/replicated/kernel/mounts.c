@@ -51,12 +51,14 @@ struct err *mounts_stage(const struct kernel_volume *k, int64_t *ret_verdict)
 	if (r->fs_type[0] == '\0')
 		return NULL;
 	TRY(top_need(k, &device));
+	TRY(dir_make(r->staging, 0750));
 	/* A blank volume may have the remains of an interrupted mkfs. Any other must be all zeros. */
 	if (r->is_blank && !disk_is_mount(r->staging))
 		TRY(erase_unfinished_xfs(device));
 	failure = disk_mount_device(device, r->staging, r->fs_type, options_of(k), format);
-	/* mount(8) has one status for all causes. */
-	if (failure != NULL && !r->is_blank)
+	/* mount(8) has one status for all causes, such as a mistyped option. */
+	if (failure != NULL && !r->is_blank && !r->is_checked &&
+	    (failure->code == ERR_CORRUPT || file_system_is_refused(device, r->fs_type)))
 		*ret_verdict = VERDICT_DAMAGED;
 	TRY(failure);
 	/* Its source may have been smaller. A file system that is too full to grow is still usable. */

@@ -6,6 +6,7 @@
 #define RELEASES_DIR      "/opt/tripod"
 #define INSTALLED_PROGRAM RELEASES_DIR "/current/bin/tripod"
 #define KEYS_BYTES        ((size_t)1 << 20)
+#define KEYS_MS           30000
 
 bool way_back_is_open(void)
 {
@@ -26,7 +27,9 @@ bool way_back_lacks_top(void)
 
 	if (!way_back_is_open())
 		return false;
-	err_free(program_run((struct program){ argv, .output_max = KEYS_BYTES }, &keys, NULL));
+	err_free(program_run(
+		(struct program){ argv, .output_max = KEYS_BYTES, .timeout_ms = KEYS_MS }, &keys,
+		NULL));
 	buf_add_byte(&keys, '\0');
 	return strstr((const char *)keys.data, "volumeSnapshots") == NULL;
 }
