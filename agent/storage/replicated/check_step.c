@@ -102,8 +102,10 @@ void check_job_ended(struct check_memory *m, const struct volume_job *job,
 	case JOB_STAGE:
 	case JOB_UNMOUNT:
 	case JOB_PROBE:
-		if (result->bytes == VERDICT_DAMAGED)
-			raise_alarm(m);
+		if (result->bytes != VERDICT_DAMAGED)
+			break;
+		raise_alarm(m);
+		m->probe_ms = UINT64_MAX; /* The log has the error until the next mount. */
 		break;
 	default:
 		break;
@@ -123,7 +125,7 @@ static bool is_disputed(const struct volume_turn *t)
 	return is_suspect(t) || replicated_is_disputed(t->view->record);
 }
 
-/* md reads only this copy if there is one, and otherwise any. */
+/* md copies from this one if there is one, and otherwise from the first. */
 static const struct volume_copy *find_own_source(const struct volume_view *v)
 {
 	const struct volume_copy *own = replicated_copy_on(v->record, v->node);
@@ -131,9 +133,31 @@ static const struct volume_copy *find_own_source(const struct volume_view *v)
 	return own != NULL && writer_has_source(v, own) ? own : NULL;
 }
 
+static const struct volume_copy *find_first_source(const struct volume_view *v)
+{
+	const struct volume_copy *first = NULL;
+
+	COPIES_FOR(c, v->record)
+		if (writer_has_source(v, c) &&
+		    (first == NULL || writer_slot_of(v, c) < writer_slot_of(v, first)))
+			first = c;
+	return first;
+}
+
+/* NULL: reads may use several copies. Ahead of a resync, newer kernels read the first one. */
+static const struct volume_copy *find_read_source(const struct volume_view *v)
+{
+	const struct volume_copy *own = find_own_source(v), *first = find_first_source(v);
+
+	if (v->facts->gate_count == 1 || replicated_copy_on(v->record, v->node) == NULL)
+		return first;
+	return v->facts->array != ARRAY_RESYNCING || own == first ? own : NULL;
+}
+
+/* Before a resync, only its source is sure to be consistent: a mount has replayed that journal. */
 static bool lacks_verdict(const struct volume_turn *t, const struct volume_copy *c)
 {
-	const struct volume_copy *own = find_own_source(t->view);
+	const struct volume_copy *source = find_own_source(t->view) ?: find_first_source(t->view);
 	const struct replicated_record *r = t->view->record;
 
 	if (!replicated_has_file_system(r) || !writer_has_source(t->view, c) ||
@@ -141,7 +165,7 @@ static bool lacks_verdict(const struct volume_turn *t, const struct volume_copy 
 		return false;
 	if (is_disputed(t) || r->repair[0] != '\0')
 		return true;
-	return own != NULL && !own->is_retiring ? c == own : !c->is_retiring;
+	return source != NULL && !source->is_retiring ? c == source : !c->is_retiring;
 }
 
 static const struct volume_copy *find_unchecked(const struct volume_turn *t)
@@ -164,8 +188,8 @@ static void start_check(const struct volume_turn *t)
 		return;
 	job.session = c->session;
 	job.reads_array = v->facts->array != ARRAY_ABSENT &&
-			  t->memory->retries[JOB_CHECK].delay_ms == 0 &&
-			  (c == find_own_source(v) || v->facts->gate_count == 1);
+			  find_result(&t->memory->check, c->session) == NULL &&
+			  c == find_read_source(v);
 	turn_start_job(t, job);
 }
 
@@ -214,6 +238,16 @@ static void settle_alarm(const struct volume_turn *t)
 	t->effects->record.is_suspect = false;
 }
 
+/* The removal of a slot ends with a resync, for which the check before the retirement counts. */
+static bool is_shrinking(const struct volume_view *v)
+{
+	COPIES_FOR(c, v->record)
+		if (c->state != COPY_CURRENT && c->state != COPY_REMOVED && !c->is_retiring)
+			return false;
+	return v->facts->array == ARRAY_FROZEN ||
+	       v->facts->slots > (int64_t)replicated_count(v->record, COPY_CURRENT);
+}
+
 void check_step(const struct volume_turn *t, bool is_overwrite_due)
 {
 	if (!replicated_has_file_system(t->view->record)) {
@@ -226,7 +260,7 @@ void check_step(const struct volume_turn *t, bool is_overwrite_due)
 		settle_alarm(t);
 	if (is_disputed(t) || is_overwrite_due)
 		start_check(t);
-	else
+	else if (!is_shrinking(t->view))
 		check_begin_round(&t->memory->check);
 }
 
@@ -341,9 +375,9 @@ bool check_allows_repair(const struct volume_turn *t, const char **ret_refusal)
 /* The kernel has cached blocks of the damaged copy, and would write them to the sound one. */
 bool check_demands_remount(const struct volume_turn *t)
 {
-	const struct volume_copy *own = find_own_source(t->view);
+	const struct volume_copy *read = find_read_source(t->view);
 
 	return t->view->facts->is_mounted && count_verdicts(t, VERDICT_SOUND) > 0 &&
 	       count_verdicts(t, VERDICT_DAMAGED) > 0 &&
-	       (own == NULL || verdict_of(t, own) == VERDICT_DAMAGED);
+	       (read == NULL || verdict_of(t, read) == VERDICT_DAMAGED);
 }

@@ -35,6 +35,7 @@ struct gate_facts {
 	bool is_connected; /* The copy's machine answers, whatever its disk does. */
 	bool is_loop;      /* By nvme-loop or a loop device, whose requests cannot be aborted. */
 	bool stays_loop;   /* The release that has connected it may still return. */
+	int64_t slot;      /* Of a member in sync. */
 };
 
 enum array_state {
@@ -273,6 +274,7 @@ bool turn_serves_itself(const struct volume_turn *t, int64_t session);
 void writer_step(const struct volume_turn *t);
 /* A current copy that gets every write. */
 bool writer_has_source(const struct volume_view *v, const struct volume_copy *c);
+int64_t writer_slot_of(const struct volume_view *v, const struct volume_copy *source);
 
 void check_step(const struct volume_turn *t, bool is_overwrite_due);
 void check_report(const struct volume_turn *t);

@@ -24,6 +24,7 @@
 #define CALL_RETRY_MS     100
 #define CALL_RETRY_MS_MAX 2000
 #define PREPARING_MAX     8
+#define CHECKS_MAX        4
 #define FILLS_MAX         2 /* From one source, whose writes each snapshot multiplies. */
 
 static uint64_t now_ms(const struct replicated_volume *v)
@@ -193,13 +194,28 @@ static void on_job(struct job_process *p, const struct job_result *result)
 	replicated_volume_wake(v);
 }
 
+/*
+ * When a node returns, all its copies are to catch up, and each check needs memory and disk space.
+ * Disputed volumes have turns of their own, since their mounts wait.
+ */
+static bool may_check(const struct replicated_volume *v)
+{
+	size_t checks = 0;
+
+	MAP_FOR(const struct replicated_volume, other, &v->all->volumes)
+		checks += runs_job(other, JOB_CHECK) && replicated_is_disputed(&other->record) ==
+								replicated_is_disputed(&v->record);
+	return checks < CHECKS_MAX;
+}
+
 static void start_job(struct replicated_volume *v, const struct volume_job *job)
 {
 	scoped_free struct job_request *request = replicated_new_request(v->all, job, v->name);
 	const enum lane lane = job_lane(job->type);
 	scoped_err struct err *e = NULL;
 
-	if (lane == LANE_STORAGE && v->all->preparing >= PREPARING_MAX)
+	if ((lane == LANE_STORAGE && v->all->preparing >= PREPARING_MAX) ||
+	    (lane == LANE_CHECK && !may_check(v)))
 		return;
 	snprintf(request->uid, sizeof(request->uid), "%.*s",
 		 BYTES_ARGS(metadata_uid_bytes(&v->object)));

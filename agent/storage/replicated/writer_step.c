@@ -69,6 +69,14 @@ bool writer_has_source(const struct volume_view *v, const struct volume_copy *c)
 	       (is_running(v->facts) ? g->member == MEMBER_IN_SYNC : c->bytes > 0);
 }
 
+int64_t writer_slot_of(const struct volume_view *v, const struct volume_copy *source)
+{
+	const struct gate_facts *g = gate_of(v, source);
+
+	ASSERT(g != NULL);
+	return g->slot;
+}
+
 static size_t count_sources(const struct volume_view *v, bool with_retiring)
 {
 	size_t n = 0;

@@ -159,6 +159,8 @@ static void run_agent(struct simulation *s, int i)
 	for (size_t lane = 0; lane < LANES; lane++)
 		view.is_busy[lane] = a->jobs[lane].type != JOB_NONE;
 	m->facts.is_mounted = m->facts.has_top = m->has_pod;
+	for (size_t g = 0; g < m->facts.gate_count; g++)
+		m->facts.gates[g].slot = (int64_t)g;
 	volume_step(&view, &a->memory, &effects);
 	s->model.kills += effects.kills_pods && m->has_pod;
 	if ((effects.kills_pods && s->model.flaw != FLAW_NO_KILL) ||

@@ -835,6 +835,80 @@ TEST(replicated_check, damaged_copies_are_mounted_and_repaired_only_if_they_are_
 	}
 }
 
+static void set_mounted_pair(struct scene *s, enum array_state state)
+{
+	set_scene(s, "a");
+	add_array(s, state);
+	add_second_source(s);
+	s->record.content = "xfs";
+	s->facts.is_mounted = true;
+	s->facts.awaits_scan = state == ARRAY_RESYNCING;
+}
+
+TEST(replicated_check, a_resync_waits_for_a_check_of_the_copy_that_md_reads)
+{
+	static const struct {
+		const char *holder; /* Of session 4; the writer is a. */
+		int64_t slot, checked;
+		bool reads_array;
+	} cases[] = {
+		{ "a", 0, 4, true },
+		{ "a", 1, 4, false },
+		{ "c", 0, 4, true },
+		{ "c", 1, 5, true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct scene s;
+
+		set_mounted_pair(&s, ARRAY_RESYNCING);
+		s.record.copies[0].node = cases[i].holder;
+		s.facts.gates[0].slot = cases[i].slot;
+		s.facts.gates[1].slot = 1 - cases[i].slot;
+		s.memory.retries[JOB_CHECK].delay_ms = 250; /* From the check of another copy. */
+		CHECK_INT(next_job(&s, LANE_CHECK), JOB_CHECK);
+		CHECK_INT(s.effects.jobs[LANE_CHECK].session, cases[i].checked);
+		CHECK_INT(s.effects.jobs[LANE_CHECK].reads_array, cases[i].reads_array);
+		end_job(&s, LANE_CHECK, NULL, VERDICT_SOUND);
+		CHECK(has_job(run_checks(&s, VERDICT_DAMAGED, VERDICT_DAMAGED), JOB_SCAN));
+		arena_deinit(&s.arena);
+	}
+}
+
+TEST(replicated_check, a_verdict_lasts_until_the_slot_of_a_retired_copy_is_gone)
+{
+	struct scene s;
+
+	set_mounted_pair(&s, ARRAY_IDLE);
+	s.record.copies[1].is_retiring = true;
+	run_checks(&s, VERDICT_SOUND, VERDICT_NONE);
+	CHECK_INT(s.record.copies[1].state, COPY_STALE);
+	CHECK_INT(s.record.copies[0].verdict, VERDICT_SOUND);
+	s.record.count = s.facts.gate_count = s.facts.slots = 1;
+	run_checks(&s, VERDICT_SOUND, VERDICT_NONE);
+	CHECK_INT(s.record.copies[0].verdict, VERDICT_NONE);
+	arena_deinit(&s.arena);
+}
+
+TEST(replicated_check, a_sick_xfs_with_sound_copies_is_checked_once_for_each_mount)
+{
+	struct scene s;
+
+	set_mounted_pair(&s, ARRAY_IDLE);
+	for (int mount = 0; mount < 2; mount++) {
+		int rounds = 0;
+
+		for (int minute = 0; minute < 60; minute++, s.view.now_ms += 60000) {
+			s.facts.is_mounted = minute > 0;
+			if (next_job(&s, LANE_MOUNT) == JOB_PROBE)
+				end_job(&s, LANE_MOUNT, NULL, VERDICT_DAMAGED);
+			rounds += has_job(run_checks(&s, VERDICT_SOUND, VERDICT_SOUND), JOB_CHECK);
+		}
+		CHECK_INT(rounds, 1);
+	}
+	arena_deinit(&s.arena);
+}
+
 TEST(replicated_step, a_connection_of_an_earlier_release_is_renewed_while_all_copies_work)
 {
 	enum { NOTHING, OTHER_IS_STALE, COPIES_DIFFER, MADE_BY_THIS_AGENT, ON_TRIAL, OBSTACLES };

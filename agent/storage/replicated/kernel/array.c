@@ -99,6 +99,7 @@ struct err *array_observe(const struct kernel_volume *k, struct volume_facts *re
 	TRY(array_list_members(k, &all));
 	GATES_FOR(g, &all) {
 		gate_observe_requests(k, g);
+		g->facts.slot = sysfs_number(k->a, member_dir(k, g), "slot");
 		ret->gates[ret->gate_count++] = g->facts;
 		ret->slots += g->facts.member == MEMBER_IN_SYNC;
 	}
@@ -433,6 +434,22 @@ static struct err *set_bitmap_location(const struct kernel_volume *k, const char
 }
 
 /*
+ * A resync copies from the member without the flag writemostly. Since Linux 6.9, reads ahead of it use
+ * the first member whatever its flags, and would return data that the resync then replaces.
+ */
+static void put_own_copy_first(const struct volume_job *job, struct gates *members)
+{
+	GATES_FOR(g, members) {
+		const struct gate first = members->items[0];
+
+		if (g->facts.session != job->local_session)
+			continue;
+		members->items[0] = *g;
+		*g = first;
+	}
+}
+
+/*
  * The array starts with one slot too many, since only a degraded one keeps the bits that it loads. It is
  * left frozen, for array_arrange.
  */
@@ -450,6 +467,7 @@ struct err *array_assemble(const struct kernel_volume *k)
 	TRY(sysfs_write(md, "raid_disks", "%lld", (long long)job->slots + 1));
 	TRY(sysfs_write(md, "component_size", "%lld", (long long)(job->bytes / 1024)));
 	TRY(sysfs_write(md, "resync_start", "none"));
+	put_own_copy_first(job, &members);
 	GATES_FOR(g, &members)
 		TRY(add_member(k, g, g - members.items));
 	TRY(sysfs_write(md, "array_state", "active"));
