@@ -434,7 +434,7 @@ static struct err *set_bitmap_location(const struct kernel_volume *k, const char
 }
 
 /*
- * A resync copies from the member without the flag writemostly. Since Linux 6.9, reads ahead of it use
+ * A resync copies from the member without the flag writemostly. In newer kernels, reads ahead of it use
  * the first member whatever its flags, and would return data that the resync then replaces.
  */
 static void put_own_copy_first(const struct volume_job *job, struct gates *members)
