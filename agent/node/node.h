@@ -85,7 +85,7 @@ struct node_state {
 	struct node_storage {
 		bool is_offered;
 		int64_t free_bytes;
-		const char *request; /* For the room of its kept volumes; NULL = none. */
+		const char *request; /* To purge its kept volumes; NULL = none. */
 	} local_paths, copies;
 	int64_t kept_bytes;    /* A part of copies.free_bytes. */
 	const char *low_space; /* KEPT_LOW_SPACE_NOTE; NULL = none. */

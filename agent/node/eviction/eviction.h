@@ -22,7 +22,7 @@ struct eviction_config {
 	const struct config_agent *keys; /* See config_agent.h. */
 	struct node_space *space;
 	void (*measure_space)(void *data); /* Brings `space` up to date. */
-	/* A condition or a request for room changed. Not called inside a call of this module. */
+	/* A condition or a request for disk space changed. Not called inside a call of this module. */
 	void (*on_change)(void *data);
 	void *data;
 };

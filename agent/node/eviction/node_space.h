@@ -35,7 +35,7 @@ void node_space_follow_pressure(struct node_space *n, const struct eviction_thre
 				uint64_t now_ms);
 /* The signal for which the account has a target. */
 enum eviction_signal node_space_signal(const struct node_space *n, const struct space_account *s);
-/* The annotation that asks for the room of the kept volumes of that use; NULL = none. */
+/* The annotation that asks the masters to purge kept volumes of that class; NULL = none. */
 const char *node_space_request(const struct node_space *n, struct arena *a,
 			       const struct node_space_facts *facts, enum space_use use);
 
