@@ -27,7 +27,8 @@
 #include "base/limits.h"
 
 #define ADDED_BYTES 8192 /* For headers that the proxy adds: certificates, tokens of auth-url. */
-/* What a client of HTTP/2 may upload in one round trip: as much as Linux lets TCP send. */
+/* What a client of HTTP/2 may upload in one round trip: as much as Linux lets TCP send. From version 3.1,
+ * HAProxy offers what it can buffer, so that a stream which waits for its pod blocks no other. */
 #define WINDOW_BYTES (4 * 1024 * 1024)
 /* Free memory that a thread keeps for itself: HAProxy's default of 32 buffers, at our larger size. */
 #define THREAD_CACHE_BYTES (2 * 1024 * 1024)
@@ -108,6 +109,12 @@ static const char once_filter[] = "\t.if feature(LUA)\n"
 				  "\t.endif\n"
 				  "\thttp-after-response set-var(txn.answered) bool(true)\n";
 
+/* A pod may close an idle connection just when a request arrives, which nobody may then repeat. Upgrades have
+ * this header already, and NTLM authenticates a connection. */
+static const char no_idle_connections[] =
+	"\thttp-request set-header Connection close unless { req.fhdr(Connection) -m found } || "
+	"{ req.fhdr(Authorization) -m beg -i ntlm nego }\n";
+
 /* noreuseport: otherwise other programs on the node could bind the same ports and receive part
  * of the connections. The next HAProxy process inherits the sockets. */
 static void write_global(const struct ingress_settings *s, struct buf *out)
@@ -120,10 +127,10 @@ static void write_global(const struct ingress_settings *s, struct buf *out)
 		   "\ttune.bufsize %lld\n"
 		   "\ttune.maxrewrite %d\n"
 		   "\ttune.http.maxhdr %lld\n"
-		   "\t.if version_atleast(2.8)\n"
-		   "\ttune.h2.fe.initial-window-size %d\n"
-		   "\t.else\n"
+		   "\t.if version_before(2.8)\n"
 		   "\ttune.h2.initial-window-size %d\n"
+		   "\t.elif version_before(3.1)\n"
+		   "\ttune.h2.fe.initial-window-size %d\n"
 		   "\t.endif\n"
 		   "\t.if version_atleast(3.0)\n"
 		   "\ttune.memory.hot-size %d\n"
@@ -329,7 +336,7 @@ static void write_successor(const struct ingress_settings *s, const struct ingre
 	buf_printf(out, "frontend successor\n\tbind abns@%s-successor accept-proxy\n%s", s->logins,
 		   from_predecessor);
 	for (int version = 1; version <= 2; version++) {
-		buf_printf(out, "backend successor-%d\n", version);
+		buf_printf(out, "backend successor-%d\n%s", version, once_filter);
 		if (version == 2)
 			buf_add_str(out, abort_on_close);
 		write_timeouts(routes, out);
@@ -376,6 +383,8 @@ static void write_backends(const struct ingress_routes *routes, const struct ing
 		buf_printf(out, "backend b%zu" INGRESS_ONCE_SUFFIX "\n%s", i, once_filter);
 		if (ingress_pool_speaks_h2(&slots->backends[i].pool)) /* Calls of gRPC. */
 			buf_add_str(out, abort_on_close);
+		else
+			buf_add_str(out, no_idle_connections);
 		write_backend(routes, &slots->backends[i], out);
 	}
 }
