@@ -171,6 +171,7 @@ store_libstore_a_SOURCES += \
 	store/repair/damaged_files.c \
 	store/repair/judge.c \
 	store/repair/judge.h \
+	store/repair/key_list.c \
 	store/repair/majority_probe.c \
 	store/repair/points.c \
 	store/repair/rebuild.c \

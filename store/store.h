@@ -444,6 +444,7 @@ struct store_member {
 	char settings[200];
 	bool voter;
 	bool reachable;       /* Connected to this member; a witness must also answer. */
+	bool has_diverged;    /* Not reachable, since its log contradicts that of this leader. */
 	bool disk_full;       /* Of other members, only the leader knows it. */
 	bool witness;         /* It has no URLs for clients. */
 	bool accepts_witness; /* False: it runs an earlier version, or has not described itself. */
@@ -451,7 +452,8 @@ struct store_member {
 	uint32_t rewritten_generation; /* Its files hold nothing of an earlier key_generation. */
 	struct store_report reported;
 };
-#define STORE_DISPUTE "the masters have different states, and no majority says which is right"
+#define STORE_KEY_LIST_FILE "disputed-keys"
+#define STORE_DISPUTE       "the masters have different states, and no majority says which is right"
 #define STORE_DISPUTE_REMEDY                                                                       \
 	"start the missing masters; if that does not help, stop all members, run 'tripod cluster " \
 	"recover' on the master that you trust, move the others' data directories away, and "      \

@@ -47,6 +47,15 @@ static const struct store_peer *reachable_peer(const struct store *s, uint64_t i
 	return NULL;
 }
 
+static bool has_contradicting_peer(const struct store *s, uint64_t id)
+{
+	for (size_t i = 0; i < s->peer_count; i++) {
+		if (s->peers[i].up && s->peers[i].raft_id == id)
+			return standing_contradicts(&s->peers[i]);
+	}
+	return false;
+}
+
 /* For each member at each commit: snprintf would take several times as long. */
 static void copy_text(char *out, size_t size, const char *text)
 {
@@ -70,6 +79,7 @@ static void fill_member(const struct store *s, const struct conf_member *from,
 	*to = (struct store_member){ .id = from->id, .voter = from->role == CONF_VOTER };
 	copy_text(to->name, sizeof(to->name), from->name);
 	to->reachable = from->id == s->meta.raft_id || peer != NULL;
+	to->has_diverged = !to->reachable && store_leads(s) && has_contradicting_peer(s, from->id);
 	to->witness = witness_is(s, from->id);
 	if (from->id == s->meta.raft_id)
 		to->disk_full = s->space.capacity == 0;

@@ -141,8 +141,11 @@ static const Tripod__V1__MemberStatus *find_best_report(const struct query *q,
 		for (size_t k = 0; c != NULL && k < c->n_member; k++) {
 			const Tripod__V1__MemberStatus *m = c->member[k];
 
-			if (m->id == best->id && is_up(m) &&
-			    (!is_up(best) || m->applied > best->applied))
+			if (m->id != best->id)
+				continue;
+			if (m->diverged)
+				return m;
+			if (is_up(m) && (!is_up(best) || m->applied > best->applied))
 				best = m;
 		}
 	}
@@ -328,6 +331,8 @@ struct member_row query_row(const struct query *q, size_t i)
 	r.etcd = m->etcd;
 	r.peer = address_of_url(m->peer) != NULL ? address_of_url(m->peer) : m->peer;
 	r.version = m->version;
+	if (m->diverged)
+		r.role = "diverged";
 	if (!r.up)
 		return r;
 	r.role = i < q->count && was_removed(q, i) ? "removed" : m->role;

@@ -494,7 +494,9 @@ static bool judge_damage(struct judge *j, const struct value *members, bool has_
 		is_disputed |= value_true(value_get(m, "disputed"));
 		if (value_true(value_get(m, "disputed")))
 			JUDGE(j, StoreDisputed, ERROR, name, STORE_DISPUTE,
-			      advise_on_dispute(members));
+			      advise_on_dispute(members),
+			      "a diff of the files " STORE_KEY_LIST_FILE
+			      " in their data directories shows the keys that differ");
 		if (is_excluded(m))
 			judge_exclusion(j, members, m, has_leader);
 		if (value_true(value_get(m, "doubtsLog")) && !has_leader)

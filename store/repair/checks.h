@@ -71,6 +71,9 @@ bool reports_allow_snapshot(const struct store *s);
 /* For a member that has caught up: whether it may become ready. Asks the others if not. */
 bool reports_confirm_state(struct store *s);
 
+/* ---- key_list.c ---- */
+struct err *key_list_write(struct store *s) MUST_CHECK; /* Blocks. */
+
 /* ---- points.c ---- */
 void points_load(struct store *s);
 void points_save(struct store *s); /* Before entries leave the log. */

@@ -20,6 +20,7 @@ static bool has_data(const char *name)
 					     STORE_DOUBT_FILE,
 					     STORE_LOST_FILE,
 					     STORE_DISPUTE_FILE,
+					     STORE_KEY_LIST_FILE,
 					     STORE_RETIRED_FILE,
 					     STORE_CONTESTED_FILE,
 					     STORE_DIVERGED_FILE,

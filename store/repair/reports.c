@@ -352,14 +352,15 @@ static void begin_dispute(struct store *s)
 
 	log_error(STORE_DISPUTE_ADVICE, LOG_STR("member", s->config.name));
 	status_end_watches(s);
-	e = write_dispute(s);
+	e = write_dispute(s) ?: key_list_write(s);
 	if (e != NULL) /* To end the process would be to forget the dispute. */
-		log_warn("cannot record the dispute for the next start", LOG_ERR(e));
+		log_warn("cannot record the dispute", LOG_ERR(e));
 }
 
 static void end_dispute(struct store *s)
 {
-	struct err *e = s->disk->ops->unlink(s->disk, STORE_DISPUTE_FILE);
+	struct err *e = s->disk->ops->unlink(s->disk, STORE_KEY_LIST_FILE)
+				?: s->disk->ops->unlink(s->disk, STORE_DISPUTE_FILE);
 
 	s->checks.inherits_dispute = false;
 	state_lease_lead(s->state, store_leads(s)); /* No lease could be renewed meanwhile. */

@@ -22,6 +22,7 @@ static Tripod__V1__MemberStatus *describe_member(struct arena *a, const struct s
 	out->certificates_expire_s = m->reported.certificate_expires_s;
 	out->repairs = is_self ? st->repairs : m->reported.repairs;
 	out->disk_full = m->disk_full;
+	out->diverged = m->has_diverged;
 	out->cas = m->reported.ca_id;
 	return out;
 }
