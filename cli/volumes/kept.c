@@ -96,7 +96,9 @@ struct err *run_volumes_purge(struct call *call)
 		return err_new(ERR_NOT_FOUND, "no volume of a claim %s/%s is kept", c.ns, c.name);
 	if (value_count(&rows) > 0) {
 		print_kept(c.a, rows, false);
-		TRY(terminal_flush() ?: claim_confirm(&c, "this erases the data of these volumes"));
+		TRY(terminal_flush()
+			    ?: confirm_destruction(c.call,
+						   "this erases the data of these volumes"));
 	}
 	VALUE_FOR(row, &rows) {
 		const char *path =

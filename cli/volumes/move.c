@@ -24,7 +24,8 @@ struct err *run_volumes_move(struct call *call)
 	}
 	if (!value_is(value_path(&r.old, "status.phase"), "Bound"))
 		return err_new(ERR_CONFLICT, "the claim has no volume");
-	TRY(claim_confirm(&c, "the pods of the claim are stopped while its data is copied"));
+	TRY(confirm_destruction(c.call,
+				"the pods of the claim are stopped while its data is copied"));
 	r.template = volume_claim_template(c.a, &r.old);
 	r.claim = c.name;
 	return replace_volumes(&c, &r, 1);

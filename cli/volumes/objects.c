@@ -3,7 +3,6 @@
 
 #include "api/machinery/text_format.h"
 #include "base/encoding.h"
-#include "cli/grammar/confirm.h"
 #include "cli/client/find.h"
 #include "cli/volumes/volumes.h"
 #include "master/backup/digest.h"
@@ -55,11 +54,6 @@ const char *claim_derived_name(const struct claim_call *c, const char *purpose)
 struct wait claim_wait(const struct claim_call *c, const char *subject)
 {
 	return (struct wait){ (uint64_t)call_number(c->call, "timeout"), VOLUMES_POLL_MS, subject };
-}
-
-struct err *claim_confirm(const struct claim_call *c, const char *sentence)
-{
-	return confirm_destruction(c->call, sentence);
 }
 
 struct err *claims_count_unverified(struct request_target api, size_t *ret)

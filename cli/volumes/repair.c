@@ -82,7 +82,7 @@ struct err *run_volumes_repair(struct call *call)
 	TRY(claim_record_read(&c, name, &trial));
 	TRY(request_repair(&trial, content));
 	TRY(require_no_running_pod(&c));
-	TRY(claim_confirm(&c, "this may change or delete damaged files, in all copies"));
+	TRY(confirm_destruction(c.call, "this may change or delete damaged files, in all copies"));
 	TRY(claim_record_change(&c, name, request_repair, content));
 	return await_result(&c, name);
 }

@@ -169,7 +169,7 @@ static struct err *confirm_restart(const struct claim_call *c, const struct rest
 
 	for (size_t i = 0; i < set->count; i++)
 		if (!value_empty(&set->replacements[i].old))
-			return claim_confirm(c, sentence);
+			return confirm_destruction(c->call, sentence);
 	return NULL;
 }
 
@@ -325,7 +325,9 @@ static struct err *confirm_removals(const struct claim_call *c, const struct can
 		progress("%s/%s: occupied by pod %s, which waits for its volumes", all[i].c.ns,
 			 all[i].c.name, metadata_name(c->a, all[i].waiting));
 	}
-	return any ? claim_confirm(c, "these pods will be deleted to examine their claims") : NULL;
+	return any ? confirm_destruction(c->call,
+					 "these pods will be deleted to examine their claims")
+		   : NULL;
 }
 
 /*
@@ -518,8 +520,9 @@ static struct err *restore_lost(const struct claim_call *c)
 	}
 	for (size_t i = 0; i < count; i++)
 		warn_unless_whole(all, count, &all[i]);
-	TRY(claim_confirm(
-		c, arena_printf(c->a, "%zu of the claims will be restored to new volumes", lost)));
+	TRY(confirm_destruction(
+		c->call,
+		arena_printf(c->a, "%zu of the claims will be restored to new volumes", lost)));
 	for (size_t i = 0; i < count; i++) {
 		struct candidate *k = &all[i];
 

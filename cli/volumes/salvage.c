@@ -87,10 +87,11 @@ static struct err *confirm_loss(const struct claim_call *c, const struct replica
 			       "the copy on node %s may be incomplete, or a mix of old and new "
 			       "blocks: restore a backup, or accept that with '--force'",
 			       choice->node);
-	return claim_confirm(c, arena_printf(c->a,
-					     "this continues with the data of %s on node %s, and "
-					     "later writes are lost even if their node returns",
-					     time, choice->node));
+	return confirm_destruction(
+		c->call, arena_printf(c->a,
+				      "this continues with the data of %s on node %s, and "
+				      "later writes are lost even if their node returns",
+				      time, choice->node));
 }
 
 static struct err *apply_choice(struct replicated_record *r, const void *data)
@@ -322,8 +323,8 @@ static struct err *adopt_file(const struct claim_call *c, struct choice *choice)
 	TRY(check_name_is_free(c, &volume, &r));
 	if (r.count > 0 && !is_current(&r, choice))
 		TRY(confirm_loss(c, &r, choice));
-	TRY(claim_confirm(
-		c,
+	TRY(confirm_destruction(
+		c->call,
 		arena_printf(c->a, "this creates the claim %s/%s, whose pods then change that file",
 			     c->ns, c->name)));
 	TRY(create_volume(c, &volume));

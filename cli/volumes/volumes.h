@@ -4,7 +4,7 @@
 #define CLI_VOLUMES_VOLUMES_H
 
 #include "api/machinery/tripod/volume_tasks.h"
-#include "cli/grammar/call.h"
+#include "cli/grammar/confirm.h"
 #include "daemon/client/masters.h"
 #include "daemon/client/terminal.h"
 
@@ -32,7 +32,6 @@ const char *claim_path(const struct claim_call *c, const char *resource, const c
 /* "tripod-PURPOSE-HASH", for an object that belongs to this claim. */
 const char *claim_derived_name(const struct claim_call *c, const char *purpose);
 struct wait claim_wait(const struct claim_call *c, const char *subject); /* For --timeout. */
-struct err *claim_confirm(const struct claim_call *c, const char *sentence) MUST_CHECK;
 /* Those with VOLUME_UNVERIFIED_LABEL. One request, which needs no leader. */
 struct err *claims_count_unverified(struct request_target api, size_t *ret) MUST_CHECK;
 
