@@ -15,6 +15,7 @@
 #include "api/server/settings/rows.h"
 #include "base/limits.h"
 #include "base/os/file.h"
+#include "base/os/program.h"
 #include "daemon/client/terminal.h"
 #include "cli/settings/document.h"
 #include "master/backup/settings.h"
@@ -75,6 +76,24 @@ static struct err *convert_registries(struct conversion *c)
 	return c->section.type == VALUE_OBJECT ? NULL : SETTING_ERROR("must be an object");
 }
 
+/* Only a warning, since nodes may have another lego. Tripod has its own Cloudflare, and rfc2136 is an alias in lego 5. */
+static void warn_of_provider(const char *provider)
+{
+	const char *const argv[] = { "lego", "dnshelp", "-c", provider, NULL };
+	scoped_err struct err *e = NULL;
+	scoped_buf out = { 0 };
+	int status;
+
+	if (provider[0] == '\0' || strcmp(provider, "cloudflare") == 0 ||
+	    strcmp(provider, "rfc2136") == 0)
+		return;
+	e = program_run((struct program){ argv, .timeout_ms = 10000 }, &out, &status);
+	if (e == NULL && status != 0)
+		progress("warning: the lego of this machine has no provider "
+			 "'%s'; " ACME_PROVIDER_ADVICE,
+			 provider);
+}
+
 static struct err *convert_acme(struct conversion *c)
 {
 	struct acme_settings settings;
@@ -88,6 +107,8 @@ static struct err *convert_acme(struct conversion *c)
 	text = request_decode(c->a, value_get(value_get(&c->object, "data"), ACME_SETTINGS_KEY));
 	TRY(acme_settings_parse(c->a, text, &settings));
 	c->section = settings.document;
+	VALUE_FOR(domain, value_get(c->given, "domains"))
+		warn_of_provider(value_get_cstr(c->a, domain, "provider"));
 	return NULL;
 }
 

@@ -29,9 +29,10 @@ static void read_log(struct arena *a, char *lines)
 	struct lego_log log = { 0 };
 
 	value_set_str(a, value_need_object(a, &request, "environment"), "TOKEN", "sesame");
-	lego_version_is_supported(lines);
+	lego_major_version(lines);
 	while (lines != NULL)
-		lego_log_read(&log, lego_hide_secrets(a, &request, strsep(&lines, "\n")));
+		lego_log_read(&log, lego_hide_secrets(a, &request,
+						      lego_log_convert(a, strsep(&lines, "\n"))));
 	ASSERT(log.wait_s >= 0 && strstr(log.errors, "sesame") == NULL);
 }
 

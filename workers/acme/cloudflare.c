@@ -10,6 +10,9 @@
 
 #define ZONES "https://api.cloudflare.com/client/v4/zones"
 #define TTL_S 120
+/* Set by lego.c. The second is optional, and only finds zones. */
+#define DNS_TOKEN  "EXEC_DNS_API_TOKEN"
+#define ZONE_TOKEN "EXEC_ZONE_API_TOKEN"
 
 static const char *escape_text(struct arena *a, const char *text)
 {
@@ -22,15 +25,17 @@ static const char *escape_text(struct arena *a, const char *text)
 static struct err *call_cloudflare(struct arena *a, const char *method, const char *url,
 				   const struct value *body, const struct value **ret)
 {
+	const bool finds_zone = bytes_has_prefix(BYTES_STR(url), BYTES_STR(ZONES "?"));
+	const char *token = finds_zone ? getenv(ZONE_TOKEN) : NULL;
 	const struct acme_call call = { .method = method,
 					.url = url,
-					.token = getenv(ACME_CLOUDFLARE_TOKEN),
+					.token = token ?: getenv(DNS_TOKEN),
 					.ca_file = ACME_CA_BUNDLE,
 					.body = body };
 	struct value answer;
 
 	if (call.token == NULL)
-		return err_new(ERR_BAD_REQUEST, ACME_CLOUDFLARE_TOKEN " is not set");
+		return err_new(ERR_BAD_REQUEST, DNS_TOKEN " is not set");
 	TRY(acme_call_send(a, &call, &answer));
 	*ret = value_get(&answer, "result");
 	return NULL;

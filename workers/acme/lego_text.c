@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
 
 #define TIME_BYTES       (sizeof("2027/01/31 14:05:30 ") - 1)
@@ -42,11 +43,60 @@ static void add_error(struct lego_log *log, const char *line)
 			 BYTES_ARGS(text));
 }
 
+static const char *convert_record(struct arena *a, struct value *record)
+{
+	const char *level = value_get_cstr(a, record, "level"),
+		   *text = value_get_cstr(a, record, "msg");
+	const struct value *error = value_get(record, "error");
+	scoped_buf out = { 0 };
+
+	if (strcmp(text, "retrying request") == 0)
+		return arena_printf(a, "[DEBUG] %s" RETRY "%lldns",
+				    value_get_cstr(a, record, "request"),
+				    (long long)value_integer(value_get(record, "timeout")));
+	if (strcmp(text, "Error") == 0 && error != NULL)
+		return value_cstr(a, error);
+	value_remove(record, "time");
+	value_remove(record, "level");
+	value_remove(record, "msg");
+	/* The output of a provider's program and fatal messages have no attributes. */
+	if (value_member_count(record) > 0 || strcmp(level, "WARN") == 0 ||
+	    strcmp(level, "DEBUG") == 0)
+		buf_printf(&out, "[%s] ", strcmp(level, "ERROR") == 0 ? "ERR" : level);
+	buf_add_str(&out, text);
+	for (size_t i = 0; i < value_member_count(record); i++) {
+		const struct member *m = value_member_at(record, i);
+
+		if (m->value.type == VALUE_STRING)
+			buf_printf(&out, " %.*s=%s", BYTES_ARGS(member_key(m)),
+				   value_cstr(a, &m->value));
+	}
+	return arena_text(a, buf_bytes(&out));
+}
+
+const char *lego_log_convert(struct arena *a, const char *line)
+{
+	struct value record;
+	scoped_err struct err *e = json_parse(a, BYTES_STR(line), &record);
+	const char *at;
+
+	if (e != NULL)
+		return line;
+	at = value_get_cstr(a, &record, "time"); /* RFC 3339 */
+	if (strlen(at) < TIME_BYTES)
+		return line;
+	json_numbers(&record);
+	return arena_printf(a, "%.4s/%.2s/%.2s %.8s %s", at, at + 5, at + 8, at + 11,
+			    convert_record(a, &record));
+}
+
 void lego_log_read(struct lego_log *log, const char *line)
 {
 	if (strspn(line, "0123456789/: ") >= TIME_BYTES) {
 		line += TIME_BYTES;
 		log->is_in_error = false;
+		log->follows_cname |=
+			begins_with(line, "[INFO] ") && strstr(line, "Found CNAME entry") != NULL;
 		if (begins_with(line, "[DEBUG] "))
 			read_retry(log, line);
 		else if (begins_with(line, "[WARN] "))
@@ -58,6 +108,18 @@ void lego_log_read(struct lego_log *log, const char *line)
 	}
 	if (log->is_in_error)
 		add_error(log, line);
+}
+
+enum lego_failure lego_log_classify(const struct lego_log *log)
+{
+	if (strstr(log->errors, "unrecognized DNS provider") != NULL)
+		return LEGO_UNKNOWN_PROVIDER;
+	if (strstr(log->errors, "registration: resolve account by key") != NULL &&
+	    strstr(log->errors, ":accountDoesNotExist") != NULL)
+		return LEGO_UNKNOWN_ACCOUNT;
+	if (log->follows_cname && strstr(log->errors, "error presenting token") != NULL)
+		return LEGO_FOREIGN_CNAME;
+	return LEGO_OTHER_FAILURE;
 }
 
 static const char *hide_values(struct arena *a, const struct value *secrets, const char *line)
@@ -84,12 +146,13 @@ const char *lego_hide_secrets(struct arena *a, const struct value *request, cons
 	return hide_values(a, value_get(request, "externalAccount"), line);
 }
 
-/* Version 5 has other options and files. */
-bool lego_version_is_supported(const char *output)
+int lego_major_version(const char *output)
 {
 	if (!begins_with(output, BANNER))
-		return false;
+		return 0;
 	output += strlen(BANNER);
 	output += strspn(output, "v");
-	return begins_with(output, "4.") && strtol(output + 2, NULL, 10) >= MINOR_MIN;
+	if (begins_with(output, "5."))
+		return 5;
+	return begins_with(output, "4.") && strtol(output + 2, NULL, 10) >= MINOR_MIN ? 4 : 0;
 }

@@ -27,11 +27,26 @@ static bool is_host(const struct value *name)
 	return gateway_host_is_valid(value_bytes(name)) && !value_is(name, "*");
 }
 
+const struct acme_settings *ingress_acme_read_rights(struct arena *a,
+						     const struct gateway_rows *rows)
+{
+	const struct gateway_row *row = map_get(&rows->rows, BYTES_STR(ACME_TABLE));
+	struct acme_settings *rights;
+
+	if (row == NULL || value_get(&row->acme, "domains") == NULL)
+		return NULL;
+	rights = ARENA_NEW(a, struct acme_settings);
+	rights->document = row->acme;
+	return rights;
+}
+
 static void add_certificate(struct arena *a, const struct gateway_row *row, struct map *seen,
 			    struct ingress_acme *acme)
 {
-	struct ingress_file *file = ARENA_NEW(a, struct ingress_file);
+	struct ingress_issued *issued = ARENA_NEW(a, struct ingress_issued);
+	struct ingress_file *file = &issued->file;
 
+	issued->rights = acme->rights;
 	*file = (struct ingress_file){
 		.name = arena_printf(a, "acme-%s.pem", ingress_digest(a, BYTES_STR(row->name))),
 		.content = row->identity,
@@ -46,7 +61,7 @@ static void add_certificate(struct arena *a, const struct gateway_row *row, stru
 				(struct certificate_use){ file->name, "", value_cstr(a, name) });
 	VALUE_FOR(name, value_get(&row->acme, "ingressHosts"))
 		if (is_host(name) && map_get(seen, value_bytes(name)) == file)
-			map_set(&acme->issued, value_bytes(name), file);
+			map_set(&acme->issued, value_bytes(name), issued);
 }
 
 static void add_entries(struct arena *a, const struct value *record, struct map *redirected,
@@ -79,7 +94,7 @@ void ingress_acme_read(struct arena *a, const struct gateway_rows *rows, struct 
 	struct map seen = { 0 };
 	size_t count = 0;
 
-	*ret = (struct ingress_acme){ 0 };
+	*ret = (struct ingress_acme){ .rights = ingress_acme_read_rights(a, rows) };
 	MAP_FOR(const struct gateway_row, row, &rows->rows)
 		if (row->acme.type == VALUE_OBJECT)
 			names[count++] = row->name;
@@ -156,13 +171,11 @@ void ingress_acme_write_rules(const char *on_port, struct buf *out)
 		"\tacl acme_host var(txn.name),concat(|redirect),map_str(acme.map) -m found\n"
 		"\tacl acme_host var(txn.name),field(2,.,0),concat(|redirects),map_str(acme.map) "
 		"-m found\n");
-	buf_printf(
+	buf_add_str(
 		out,
 		"\thttp-request return status 200 content-type application/octet-stream lf-string "
-		"%%[var(txn.path),field(4,/"
-		")].%%[var(txn.name),concat(|challenge),map_str(acme.map)] "
-		"if %s acme_path acme_pending acme_token\n",
-		on_port);
+		"%[var(txn.path),field(4,/)].%[var(txn.name),concat(|challenge),map_str(acme.map)] "
+		"if acme_path acme_pending acme_token\n");
 	buf_printf(out,
 		   "\thttp-request redirect location https://%%[var(txn.name)]%%[pathq] code 308 "
 		   "if %s acme_host !acme_plain !acme_path !{ req.hdr(X-Forwarded-Proto) https }\n",

@@ -8,14 +8,25 @@
 
 #include "agent/network/ingress/gateway_rows.h"
 #include "agent/network/ingress/routes.h"
+#include "api/machinery/tripod/acme.h"
 
 #define INGRESS_ACME_FILE "acme.map"
 
+/* Who may use which names. NULL: the masters do not say, as those of earlier releases. */
+const struct acme_settings *ingress_acme_read_rights(struct arena *a,
+						     const struct gateway_rows *rows);
+
+struct ingress_issued {
+	struct ingress_file file;
+	const struct acme_settings *rights; /* May be NULL. */
+};
+
 /* In an arena, except for the maps. Refers to the rows. */
 struct ingress_acme {
-	struct map issued; /* Host of Ingresses -> the struct ingress_file of its certificate. */
+	struct map issued;            /* Host of Ingresses -> struct ingress_issued. */
 	struct certificate_list uses; /* For all hosts, in a constant order. */
 	struct map redirected;        /* A set of hosts. */
+	const struct acme_settings *rights;
 	struct ingress_file **files;
 	size_t file_count;
 	struct bytes entries; /* Of acme.map. */
@@ -26,7 +37,7 @@ void ingress_acme_deinit(struct ingress_acme *acme);
 void ingress_acme_add_files(struct arena *a, const struct ingress_acme *acme,
 			    struct ingress_routes *routes);
 /* Appends rules to a frontend that has set txn.name and txn.path. on_port: the condition of plain HTTP at the
- * port which clients know as 80. */
+ * port which clients know as 80. Challenges are answered on all ports, since CAs follow redirects. */
 void ingress_acme_write_rules(const char *on_port, struct buf *out);
 
 #endif

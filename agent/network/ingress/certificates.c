@@ -2,23 +2,26 @@
 /*
  * wiring: watches the Secrets named by Ingresses and extracts their certificates as PEM.
  *
- * An invalid Secret is reported and treated as missing: its hosts use the default certificate, and hosts
- * that need it to verify clients serve none.
+ * An invalid Secret is reported. Its hosts keep the last valid certificate that this process has read from it,
+ * and hosts that need it to verify clients serve none.
  */
 #include "agent/network/ingress/certificates.h"
 
 #include "api/machinery/codec/codec.h"
+#include "net/tls/pki.h"
 #include "net/tls/tls.h"
 #include "net/tls/tls_clients.h"
 #include "net/tls/tls_identity.h"
 
 #define WAIT_MS 3000
+#define PAUSE_MS                                                                                   \
+	1000 /* After a wait has timed out, so that new Secrets cannot hold back all routes. */
 
 struct secret {
 	struct source_user user;
 	struct ingress_certificates *owner;
 	char *key;         /* "ns/name" */
-	uint64_t since_ms; /* Start of the watch. */
+	int64_t ends_s;    /* Of the certificate in use; 0 = none. */
 	struct err *error; /* Why it is invalid; NULL = it is valid, or does not exist. */
 	/* What served Ingresses use it for, now and after this update. */
 	struct use {
@@ -26,14 +29,20 @@ struct secret {
 	} use, next;
 };
 
-static void forget_secret(struct secret *s)
+static void forget_identity(struct secret *s)
 {
 	struct ingress_secrets *to = &s->owner->secrets;
 
-	err_free(s->error);
-	s->error = NULL;
+	s->ends_s = 0;
 	blob_unref(map_remove(&to->pems, BYTES_STR(s->key)));
 	blob_unref(map_remove(&to->names, BYTES_STR(s->key)));
+	map_remove(&to->expired, BYTES_STR(s->key));
+}
+
+static void forget_authorities(struct secret *s)
+{
+	struct ingress_secrets *to = &s->owner->secrets;
+
 	blob_unref(map_remove(&to->authorities, BYTES_STR(s->key)));
 	blob_unref(map_remove(&to->revocations, BYTES_STR(s->key)));
 }
@@ -45,13 +54,37 @@ static struct err *add_pem(struct secret *s, struct map *to, struct err *e, cons
 	return e;
 }
 
+/* After an error, the previous certificate is still in use. */
+static struct err *replace_identity(struct secret *s, const struct value *data)
+{
+	const int64_t now_s = loop_wall_ms(s->owner->loop) / 1000;
+	struct ingress_secrets *to = &s->owner->secrets;
+	scoped_buf pem = { 0 }, names = { 0 };
+	struct pki_names parsed;
+	scoped_arena a = { 0 };
+
+	TRY(tls_identity_write(value_get_bytes(data, "tls.crt"), value_get_bytes(data, "tls.key"),
+			       &pem));
+	TRY(tls_identity_hosts(buf_bytes(&pem), &names));
+	TRY(pki_parse_certificate(value_get_bytes(data, "tls.crt"), &a, &parsed));
+	if (parsed.not_after_s < now_s && s->ends_s >= now_s)
+		return err_new(ERR_INVALID, "it has expired");
+	forget_identity(s);
+	s->ends_s = parsed.not_after_s;
+	map_set(&to->pems, BYTES_STR(s->key), blob_new(pem.data, pem.len));
+	map_set(&to->names, BYTES_STR(s->key), blob_new(names.data, names.len));
+	if (s->ends_s < now_s)
+		map_set(&to->expired, BYTES_STR(s->key), s);
+	return NULL;
+}
+
 static struct err *read_secret(struct secret *s, struct bytes object)
 {
 	struct ingress_secrets *to = &s->owner->secrets;
 	const struct value *data;
 	struct value secret;
 	struct type type;
-	scoped_buf pem = { 0 }, authorities = { 0 }, lists = { 0 }, names = { 0 };
+	scoped_buf authorities = { 0 }, lists = { 0 };
 	scoped_arena a = { 0 };
 
 	TRY(codec_storage_read(&a, object, &type, &secret));
@@ -67,20 +100,17 @@ static struct err *read_secret(struct secret *s, struct bytes object)
 			    tls_authorities_write(value_get_bytes(data, "ca.crt"), &authorities),
 			    &authorities));
 	}
-	if (!s->use.identity)
-		return NULL;
-	TRY(add_pem(s, &to->pems,
-		    tls_identity_write(value_get_bytes(data, "tls.crt"),
-				       value_get_bytes(data, "tls.key"), &pem),
-		    &pem));
-	return add_pem(s, &to->names, tls_identity_hosts(buf_bytes(&pem), &names), &names);
+	return s->use.identity ? replace_identity(s, data) : NULL;
 }
 
 static void update_secret(struct secret *s)
 {
 	struct blob *object = source_object(&s->user);
 
-	forget_secret(s);
+	if (object == NULL || !s->use.identity)
+		forget_identity(s);
+	forget_authorities(s);
+	err_free(s->error);
 	s->error = object == NULL ? NULL : read_secret(s, blob_bytes(object));
 	blob_unref(object);
 }
@@ -97,7 +127,9 @@ static void on_secret(struct source_user *user)
 static void stop_watch(struct ingress_certificates *c, struct secret *s)
 {
 	source_detach(&c->sources, &s->user);
-	forget_secret(s);
+	forget_identity(s);
+	forget_authorities(s);
+	err_free(s->error);
 	map_remove(&c->watched, BYTES_STR(s->key));
 	free(s->key);
 	free(s);
@@ -113,7 +145,6 @@ static struct secret *start_watch(struct ingress_certificates *c, const char *ke
 		s = NEW(struct secret);
 		s->owner = c;
 		s->key = mem_strdup(key);
-		s->since_ms = loop_now_ms(c->loop);
 		s->user.on_change = on_secret;
 		map_set(&c->watched, BYTES_STR(s->key), s);
 		source_attach(&c->sources, SOURCE_SECRET, ns, slash + 1, &s->user);
@@ -121,9 +152,21 @@ static struct secret *start_watch(struct ingress_certificates *c, const char *ke
 	return s;
 }
 
+static bool has_all_secrets(const struct ingress_certificates *c)
+{
+	MAP_FOR(const struct secret, s, &c->watched)
+		if (!source_synced(&s->user))
+			return false;
+	return true;
+}
+
 void ingress_certificates_update(struct ingress_certificates *c,
 				 const struct ingress_row *const *rows, size_t count)
 {
+	const uint64_t now_ms = loop_now_ms(c->loop);
+	const bool may_wait = has_all_secrets(c) || now_ms >= c->wait_end_ms + PAUSE_MS;
+	const size_t known = c->watched.count;
+
 	MAP_FOR(struct secret, p, &c->watched)
 		p->next = (struct use){ 0 };
 	for (size_t i = 0; i < count; i++) {
@@ -133,6 +176,8 @@ void ingress_certificates_update(struct ingress_certificates *c,
 		if (rows[i]->clients != NULL)
 			start_watch(c, rows[i]->clients)->next.authorities = true;
 	}
+	if (may_wait && c->watched.count > known)
+		c->wait_end_ms = now_ms + WAIT_MS;
 	MAP_FOR(struct secret, s, &c->watched) {
 		bool same = s->use.identity == s->next.identity &&
 			    s->use.authorities == s->next.authorities;
@@ -145,12 +190,14 @@ void ingress_certificates_update(struct ingress_certificates *c,
 	}
 }
 
-/* Returns why a Secret is not in the map; NULL: it is, or is not known yet. */
+/* Returns why the present content of a Secret is not in the map; NULL: it is, or is not known yet. */
 static const char *explain_secret(const struct ingress_certificates *c, const struct map *map,
 				  const char *key)
 {
 	const struct secret *s = key == NULL ? NULL : map_get(&c->watched, BYTES_STR(key));
 
+	if (s != NULL && s->error != NULL && map == &c->secrets.pems)
+		return s->error->message;
 	if (s == NULL || !source_synced(&s->user) || map_get(map, BYTES_STR(key)) != NULL)
 		return NULL;
 	return s->error != NULL ? s->error->message : "it does not exist";
@@ -188,13 +235,7 @@ void ingress_certificates_problems(const struct ingress_certificates *c, const s
 
 uint64_t ingress_certificates_wait(const struct ingress_certificates *c)
 {
-	uint64_t until_ms = 0;
-
-	MAP_FOR(const struct secret, s, &c->watched) {
-		if (!source_synced(&s->user))
-			until_ms = max(until_ms, s->since_ms + WAIT_MS);
-	}
-	return until_ms > loop_now_ms(c->loop) ? until_ms : 0;
+	return c->wait_end_ms > loop_now_ms(c->loop) && !has_all_secrets(c) ? c->wait_end_ms : 0;
 }
 
 void ingress_certificates_init(struct ingress_certificates *c, struct loop *loop,
@@ -211,6 +252,7 @@ void ingress_certificates_deinit(struct ingress_certificates *c)
 	map_deinit(&c->watched);
 	map_deinit(&c->secrets.pems);
 	map_deinit(&c->secrets.names);
+	map_deinit(&c->secrets.expired);
 	map_deinit(&c->secrets.authorities);
 	map_deinit(&c->secrets.revocations);
 }

@@ -15,6 +15,7 @@ struct ingress_certificates {
 	struct sources sources;
 	struct map watched; /* Key "ns/name" -> struct secret. */
 	struct ingress_secrets secrets;
+	uint64_t wait_end_ms;
 	void (*on_change)(void *data);
 	void *data;
 };

@@ -6,6 +6,7 @@
  * listener. The first line is for clients whose name no line has.
  * [fields: unchecked]
  */
+#include "agent/network/ingress/acme.h"
 #include "agent/network/ingress/certificate_list.h"
 #include "agent/network/ingress/digests.h"
 #include "agent/network/ingress/gateway_routes_impl.h"
@@ -119,21 +120,67 @@ static void add_other_hosts(struct gateway_maker *m, const struct gateway_listen
 	map_deinit(&named);
 }
 
-/* Adds the certificates by ACME for the listeners that ask for them. */
+/* The namespace of the listener must be allowed, or that of the host's oldest route. */
+static bool may_use_issued(const struct acme_settings *rights, const struct gateway_host *host,
+			   const char *name)
+{
+	const struct value *listener = host->listener->record,
+			   *ns = value_get(listener, "acmeNamespace");
+	scoped_arena a = { 0 };
+	char *route;
+
+	if (rights == NULL || ns == NULL)
+		return value_true(value_get(listener, "acme"));
+	if (acme_allows(rights, name, value_cstr(&a, ns)))
+		return true;
+	if (host->oldest == NULL)
+		return false;
+	route = arena_text(&a, host->oldest->name);
+	return acme_allows(rights, name, strsep(&route, "/"));
+}
+
+/* NULL: the name belongs to no listener that asks for certificates by ACME. */
+static const struct gateway_host *
+find_asking_host(struct gateway_maker *m, const struct gateway_port *port, const char *name)
+{
+	const struct gateway_host *host = gateway_find_host(m, port, name);
+
+	return host != NULL && value_get(host->listener->record, "acme") != NULL ? host : NULL;
+}
+
+static void withhold_reserved_names(struct gateway_maker *m, const struct gateway_port *port,
+				    const struct acme_settings *rights, const char *wildcard,
+				    struct certificate_list *list)
+{
+	const struct value names = acme_list_covered_domains(m->a, rights, wildcard);
+
+	VALUE_FOR(item, &names) {
+		const char *name = value_cstr(m->a, item);
+		const struct gateway_host *host = find_asking_host(m, port, name);
+
+		if (host != NULL && !may_use_issued(rights, host, name))
+			add_host(m, list, INGRESS_DEFAULT_CERTIFICATE, name);
+	}
+}
+
 static void add_issued(struct gateway_maker *m, const struct gateway_port *port,
 		       struct certificate_list *list)
 {
+	const struct acme_settings *rights = ingress_acme_read_rights(m->a, m->rows);
 	struct map named = { 0 };
 
 	for (size_t i = 0; i < list->count; i++)
 		map_set(&named, BYTES_STR(list->items[i].host), list);
 	for (size_t i = 0; i < m->node->issued.count; i++) {
 		const struct certificate_use *use = &m->node->issued.items[i];
-		const struct gateway_host *host = gateway_find_host(m, port, use->host);
+		const struct gateway_host *host = find_asking_host(m, port, use->host);
 
-		if (host != NULL && value_true(value_get(host->listener->record, "acme")) &&
-		    map_get(&named, BYTES_STR(use->host)) == NULL)
-			certificate_list_add(m->a, list, *use);
+		if (host == NULL || !may_use_issued(rights, host, use->host) ||
+		    map_get(&named, BYTES_STR(use->host)) != NULL)
+			continue;
+		certificate_list_add(m->a, list, *use);
+		if (rights != NULL)
+			withhold_reserved_names(m, port, rights, use->host, list);
 	}
 	map_deinit(&named);
 }

@@ -2,6 +2,7 @@
 /* step: chooses the certificate of each host of Ingresses, and the CAs of its clients. */
 #include "agent/network/ingress/routes_certificates.h"
 
+#include "agent/network/ingress/acme.h"
 #include "agent/network/ingress/digests.h"
 
 /* The certificates of administrators serve the hosts of all namespaces. */
@@ -70,12 +71,46 @@ static void add_line(struct certificates *c, const char *name, const char *host)
 }
 
 /* Its certificate by ACME; NULL = none. */
-static struct ingress_file *find_issued(const struct certificates *c,
-					const struct ingress_host *host)
+static struct ingress_issued *find_issued(const struct certificates *c,
+					  const struct ingress_host *host)
 {
-	if (c->secrets->issued == NULL)
+	struct ingress_issued *issued;
+
+	if (c->secrets->issued == NULL || host == NULL)
 		return NULL;
-	return map_get(c->secrets->issued, BYTES_STR(host->name));
+	issued = map_get(c->secrets->issued, BYTES_STR(host->name));
+	if (issued != NULL && issued->rights != NULL &&
+	    !acme_allows(issued->rights, host->name, host->owner->ns))
+		return NULL;
+	return issued;
+}
+
+static bool has_name(struct certificates *c, const char *secret, const char *name)
+{
+	struct blob *names = secret == NULL ? NULL : map_get(&c->secrets->names, BYTES_STR(secret));
+	scoped_free char *key = NULL;
+
+	if (names == NULL || name == NULL)
+		return false;
+	if (map_set(&c->covered, BYTES_STR(secret), names) == NULL) {
+		for (char *rest = arena_text(c->a, blob_bytes(names)); rest != NULL;) {
+			const char *entry =
+				arena_printf(c->a, "%s %s", secret, strsep(&rest, "\n"));
+
+			map_set(&c->covered, BYTES_STR(entry), names);
+		}
+	}
+	key = mem_printf("%s %s", secret, name);
+	return map_get(&c->covered, BYTES_STR(key)) != NULL;
+}
+
+/* A certificate that clients would refuse does not replace one by ACME. */
+static bool is_worse_than_issued(struct certificates *c, const char *secret, const char *name)
+{
+	if (find_issued(c, map_get(&c->served->by_name, BYTES_STR(name))) == NULL)
+		return false;
+	return map_get(&c->secrets->expired, BYTES_STR(secret)) != NULL ||
+	       (!has_name(c, secret, name) && !has_name(c, secret, wildcard_of(c, name)));
 }
 
 /* The Ingress that keeps a row from giving a certificate for this name; NULL = none. A guest of a
@@ -111,7 +146,8 @@ static void add_certificate(struct certificates *c, const struct ingress_row *ro
 				c->problems, row, "RuleConflict",
 				"the certificate for %s is ignored: the older Ingress %s decides",
 				name, (const char *)rival->key.data);
-		if (rival != NULL || !ingress_host_is_valid(name))
+		if (rival != NULL || !ingress_host_is_valid(name) ||
+		    is_worse_than_issued(c, tls->secret, name))
 			continue;
 		map_set(&c->hosts, BYTES_STR(name), file);
 		map_set(&c->rows, BYTES_STR(name), (void *)row);
@@ -141,25 +177,6 @@ static const struct ingress_file *find_inherited(struct certificates *c,
 	    (ingress_host_trusts(host, row->ns) || strcmp(row->ns, SHARED_NAMESPACE) == 0))
 		return map_get(&c->hosts, BYTES_STR("*"));
 	return NULL;
-}
-
-static bool has_name(struct certificates *c, const char *secret, const char *name)
-{
-	struct blob *names = secret == NULL ? NULL : map_get(&c->secrets->names, BYTES_STR(secret));
-	scoped_free char *key = NULL;
-
-	if (names == NULL || name == NULL)
-		return false;
-	if (map_set(&c->covered, BYTES_STR(secret), names) == NULL) {
-		for (char *rest = arena_text(c->a, blob_bytes(names)); rest != NULL;) {
-			const char *entry =
-				arena_printf(c->a, "%s %s", secret, strsep(&rest, "\n"));
-
-			map_set(&c->covered, BYTES_STR(entry), names);
-		}
-	}
-	key = mem_printf("%s %s", secret, name);
-	return map_get(&c->covered, BYTES_STR(key)) != NULL;
 }
 
 /* As in ingress-nginx, a host that `tls` does not list gets a certificate of its Ingress that covers it. */
@@ -196,10 +213,27 @@ static void add_aliases(struct certificates *c, const struct ingress_row *row)
 
 		if (host == NULL || host->owner != row ||
 		    map_get(&c->rows, BYTES_STR(row->hosts[0])) != row ||
-		    map_get(&c->hosts, BYTES_STR(name)) != NULL || find_inherited(c, host) != NULL)
+		    map_get(&c->hosts, BYTES_STR(name)) != NULL ||
+		    find_inherited(c, host) != NULL || find_issued(c, host) != NULL)
 			continue;
 		map_set(&c->hosts, BYTES_STR(name), (void *)file);
 		add_line(c, file->name, name);
+	}
+}
+
+/* Names with an Ingress of their own are left to add_other_hosts. */
+static void withhold_reserved_names(struct certificates *c, const struct ingress_host *wildcard,
+				    const struct acme_settings *rights)
+{
+	const struct value names = acme_list_covered_domains(c->a, rights, wildcard->name);
+
+	VALUE_FOR(item, &names) {
+		const char *name = value_cstr(c->a, item);
+
+		if (!acme_allows(rights, name, wildcard->owner->ns) &&
+		    map_get(&c->hosts, BYTES_STR(name)) == NULL &&
+		    map_get(&c->served->by_name, BYTES_STR(name)) == NULL)
+			add_line(c, INGRESS_DEFAULT_CERTIFICATE, name);
 	}
 }
 
@@ -207,12 +241,14 @@ static void add_aliases(struct certificates *c, const struct ingress_row *row)
  * masters send no certificate. */
 static void add_issued(struct certificates *c, const struct ingress_host *host)
 {
-	struct ingress_file *file = find_issued(c, host);
+	struct ingress_issued *issued = find_issued(c, host);
 
-	if (file == NULL || map_get(&c->hosts, BYTES_STR(host->name)) != NULL)
+	if (issued == NULL || map_get(&c->hosts, BYTES_STR(host->name)) != NULL)
 		return;
-	map_set(&c->hosts, BYTES_STR(host->name), file);
-	add_line(c, file->name, host->name);
+	map_set(&c->hosts, BYTES_STR(host->name), &issued->file);
+	add_line(c, issued->file.name, host->name);
+	if (issued->rights != NULL)
+		withhold_reserved_names(c, host, issued->rights);
 }
 
 /* A host needs a line if it verifies clients, or if the proxy would choose another certificate. */

@@ -6,12 +6,12 @@
 #include "api/machinery/codec/yaml.h"
 #include "base/url.h"
 
-#define LETS_ENCRYPT       "https://acme-v02.api.letsencrypt.org/directory"
-#define NEW_NAMES_PER_WEEK 25 /* Half of what Let's Encrypt issues for one registered domain. */
-#define SETTINGS_BYTES_MAX ((size_t)64 * 1024)
-#define DOMAINS_MAX        100
-#define LABEL_BYTES_MAX    63
-#define TEXT_BYTES_MAX     250
+#define LETS_ENCRYPT          "https://acme-v02.api.letsencrypt.org/directory"
+#define DOMAIN_NAMES_PER_WEEK 50 /* What Let's Encrypt issues for one registered domain. */
+#define SETTINGS_BYTES_MAX    ((size_t)64 * 1024)
+#define DOMAINS_MAX           100
+#define LABEL_BYTES_MAX       63
+#define TEXT_BYTES_MAX        250
 
 #define DIGITS      "0123456789"
 #define UPPER       "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -94,6 +94,27 @@ static bool admits_namespace(const struct value *domain, const char *ns)
 	return value_list_has(list, BYTES_STR("*")) || value_list_has(list, BYTES_STR(ns));
 }
 
+bool acme_allows(const struct acme_settings *s, const char *host, const char *ns)
+{
+	return admits_namespace(acme_find_domain(s, host), ns);
+}
+
+struct value acme_list_covered_domains(struct arena *a, const struct acme_settings *s,
+				       const char *host)
+{
+	struct value names = value_list();
+
+	if (host[0] != '*')
+		return names;
+	VALUE_FOR(domain, value_get(&s->document, "domains")) {
+		const char *name = value_get_cstr(a, domain, "name");
+
+		if (is_domain(BYTES_STR(name)) && strcmp(strchrnul(name, '.'), host + 1) == 0)
+			value_append(a, &names, value_str(name));
+	}
+	return names;
+}
+
 const struct value *acme_find_refusing_domain(const struct acme_settings *s, const char *host,
 					      const char *ns)
 {
@@ -115,6 +136,27 @@ const char *acme_certificate_name(struct arena *a, const struct value *domain, c
 	if (!value_true(value_get(domain, "wildcard")) || value_is(value_get(domain, "name"), host))
 		return host;
 	return arena_printf(a, "*%s", strchrnul(host, '.'));
+}
+
+/* A top-level domain, or a name such as "co.uk". */
+static bool is_public_suffix(const char *name)
+{
+	static const char *const kinds[] = { "ac", "co",  "com", "edu", "gov",
+					     "ne", "net", "or",  "org" };
+	const size_t len = strcspn(name, ".");
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
+		if (strlen(name + len) == strlen(".uk") && bytes_eq_str(BYTES(name, len), kinds[i]))
+			return true;
+	return name[len] == '\0';
+}
+
+const char *acme_registered_domain(const char *name)
+{
+	for (const char *dot = strchr(name, '.'); dot != NULL && !is_public_suffix(dot + 1);
+	     dot = strchr(name, '.'))
+		name = dot + 1;
+	return name;
 }
 
 /* ---- the section ---- */
@@ -162,22 +204,43 @@ static struct err *check_strings(const struct value *object, const char *in_name
 	return NULL;
 }
 
-/* Tripod talks to Cloudflare itself, and has none of lego's other variables for it. */
+const char *acme_cloudflare_option(const char *variable)
+{
+	const struct bytes prefix = BYTES(variable, strcspn(variable, "_"));
+
+	if (variable[prefix.len] == '_' &&
+	    (bytes_eq_str(prefix, "CF") || bytes_eq_str(prefix, "CLOUDFLARE")))
+		return variable + prefix.len + 1;
+	return NULL;
+}
+
+/* Tripod talks to Cloudflare itself, and has only these of lego's variables for it. */
 static struct err *check_cloudflare(const struct value *environment)
 {
-	if (!consists_of(value_get_bytes(environment, ACME_CLOUDFLARE_TOKEN), LABEL UPPER "_."))
-		return REFUSE(
-			"environment: cloudflare needs an API token in " ACME_CLOUDFLARE_TOKEN);
-	for (size_t i = 0; i < value_member_count(environment); i++) {
-		const struct bytes name = member_key(value_member_at(environment, i));
+	bool has_token = false;
+	scoped_arena a = { 0 };
 
-		if (bytes_eq_str(name, ACME_CLOUDFLARE_TOKEN))
+	for (size_t i = 0; i < value_member_count(environment); i++) {
+		const struct member *m = value_member_at(environment, i);
+		const char *name = arena_text(&a, member_key(m)),
+			   *option = acme_cloudflare_option(name);
+
+		if (option == NULL)
 			continue;
-		if (bytes_has_prefix(name, BYTES_STR("CF_")) ||
-		    bytes_has_prefix(name, BYTES_STR("CLOUDFLARE_")))
-			return REFUSE("environment: %.*s is not supported", BYTES_ARGS(name));
+		if (strcmp(option, "DNS_API_TOKEN") == 0 || strcmp(option, "ZONE_API_TOKEN") == 0) {
+			if (!consists_of(value_bytes(&m->value), LABEL UPPER "_."))
+				return REFUSE("environment: %s is no API token", name);
+		} else if (strcmp(option, "PROPAGATION_TIMEOUT") == 0 ||
+			   strcmp(option, "POLLING_INTERVAL") == 0) {
+			if (!consists_of(value_bytes(&m->value), DIGITS))
+				return REFUSE("environment: %s is no number of seconds", name);
+		} else {
+			return REFUSE("environment: %s is not supported", name);
+		}
+		has_token |= strcmp(option, "DNS_API_TOKEN") == 0;
 	}
-	return NULL;
+	return has_token ? NULL
+			 : REFUSE("environment: cloudflare needs an API token in CF_DNS_API_TOKEN");
 }
 
 static struct err *check_provider(const struct value *domain)
@@ -275,7 +338,10 @@ static struct err *read_policy(struct acme_settings *s)
 			   *names = value_get(&s->document, "newNamesPerWeek");
 
 	s->redirects = redirect == NULL || value_true(redirect);
-	s->new_names_per_week = names != NULL ? value_integer(names) : NEW_NAMES_PER_WEEK;
+	s->new_names_per_week = names != NULL ? value_integer(names) : DOMAIN_NAMES_PER_WEEK / 2;
+	s->counts_by_domain = names == NULL;
+	if (names == NULL && strcmp(s->server, LETS_ENCRYPT) == 0)
+		s->domain_names_per_week = DOMAIN_NAMES_PER_WEEK;
 	return s->new_names_per_week >= 0 ? NULL : REFUSE("newNamesPerWeek: must not be negative");
 }
 

@@ -57,10 +57,49 @@ TEST(lego, credentials_are_replaced_by_their_names)
 
 TEST(lego, other_versions_are_refused)
 {
-	CHECK(lego_version_is_supported("lego version 4.35.2 linux/amd64"));
-	CHECK(lego_version_is_supported("lego version v4.36.0 linux/arm64"));
-	CHECK(!lego_version_is_supported("lego version 4.9.1 linux/amd64"));
-	CHECK(!lego_version_is_supported("lego version 5.40.0 linux/amd64"));
-	CHECK(!lego_version_is_supported("lego version dev linux/amd64"));
-	CHECK(!lego_version_is_supported(""));
+	CHECK_INT(lego_major_version("lego version 4.35.2 linux/amd64"), 4);
+	CHECK_INT(lego_major_version("lego version v4.36.0 linux/arm64"), 4);
+	CHECK_INT(lego_major_version("lego version 5.3.1 linux/amd64"), 5);
+	CHECK_INT(lego_major_version("lego version 4.9.1 linux/amd64"), 0);
+	CHECK_INT(lego_major_version("lego version 6.40.0 linux/amd64"), 0);
+	CHECK_INT(lego_major_version("lego version dev linux/amd64"), 0);
+	CHECK_INT(lego_major_version(""), 0);
+}
+
+TEST(lego, failures_are_recognized_in_both_versions)
+{
+#define RECORD(level, text, rest)                                                                  \
+	"{\"time\":\"2027-01-31T14:05:30.5Z\",\"level\":\"" level "\",\"msg\":\"" text "\"," rest  \
+	"}"
+#define FATAL(text) RECORD("ERROR", "Error", "\"error\":\"" text "\"")
+	static const struct {
+		const char *lines[2];
+		enum lego_failure failure;
+		int64_t wait_s;
+	} rows[] = {
+		{ { "", AT "unrecognized DNS provider: p" }, LEGO_UNKNOWN_PROVIDER },
+		{ { "", AT "error presenting token" }, LEGO_OTHER_FAILURE },
+		{ { AT "[INFO] Found CNAME entry for a", AT "error presenting token" },
+		  LEGO_FOREIGN_CNAME },
+		{ { AT "[INFO] Found CNAME entry for a", AT "unauthorized" }, LEGO_OTHER_FAILURE },
+		{ { RECORD("INFO", "dns01: Found CNAME entry.", "\"fqdn\":\"a\""),
+		    FATAL("error presenting token") },
+		  LEGO_FOREIGN_CNAME },
+		{ { "[]",
+		    FATAL("registration: resolve account by key: error:accountDoesNotExist") },
+		  LEGO_UNKNOWN_ACCOUNT },
+		{ { "{}", RECORD("DEBUG", "retrying request", "\"timeout\":90000000000") },
+		  LEGO_OTHER_FAILURE,
+		  90 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct lego_log log = { 0 };
+		scoped_arena a = { 0 };
+
+		lego_log_read(&log, lego_log_convert(&a, rows[i].lines[0]));
+		lego_log_read(&log, lego_log_convert(&a, rows[i].lines[1]));
+		CHECK_INT(lego_log_classify(&log), rows[i].failure);
+		CHECK_INT(log.wait_s, rows[i].wait_s);
+	}
 }
