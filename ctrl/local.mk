@@ -7,12 +7,15 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/acme/choice.c \
 	ctrl/acme/hosts.c \
 	ctrl/acme/ingresses.c \
+	ctrl/acme/namespaces.c \
 	ctrl/acme/objects.c \
 	ctrl/acme/orders.c \
+	ctrl/acme/own_certificates.c \
 	ctrl/acme/routes.c \
 	ctrl/acme/schedule.c \
 	ctrl/acme/schedule.h \
 	ctrl/acme/status.c \
+	ctrl/acme/table.c \
 	ctrl/apps/daemon_set.c \
 	ctrl/apps/daemon_set.h \
 	ctrl/apps/daemon_set_place.c \

@@ -4,7 +4,8 @@
  *
  *   Ingresses, routes -> names -> an order and its pod -> a TLS Secret -> the table for agents
  *
- * All objects share one key, since the limits depend on all of them. Everything that a new leader
+ * All objects share one key, since the limits depend on all of them. Each namespace has a share of
+ * every limit, and of what a run reads. Everything that a new leader
  * needs is stored. An order is counted in the status before its pod starts, and is deleted only after
  * its result was stored. [fields: unchecked]
  */
@@ -52,10 +53,13 @@ static struct err *plan_run(struct acme_run *r)
 	if (account == NULL)
 		return plan_account(r);
 	r->account = value_get(cache_read(r->a, account), "data");
+	acme_read_status(r);
+	acme_bind_namespaces(r);
+	acme_read_certificates(r);
+	acme_read_table(r);
 	acme_read_ingresses(r);
 	acme_read_routes(r);
-	acme_read_status(r);
-	acme_read_certificates(r);
+	acme_judge_claims(r);
 	acme_read_orders(r);
 	acme_forget_failures(r);
 	next = acme_choose_name(r);
@@ -72,7 +76,7 @@ static struct err *acme_reconcile(struct reconcile *rc)
 			      .a = rc->arena,
 			      .memory = reconcile_shared(rc, struct acme_memory),
 			      .now_s = reconcile_now_s(rc),
-			      .host_counts = value_object(),
+			      .namespaces = value_object(),
 			      .refusals = value_object() };
 	size_t pause_ms;
 	struct err *e;
@@ -87,15 +91,25 @@ static struct err *acme_reconcile(struct reconcile *rc)
 		return NULL;
 	}
 	e = plan_run(&r);
-	pause_ms = PAUSE_MS_MIN + r.name_count + reconcile_kind(rc, KIND_INGRESS)->count;
+	pause_ms = PAUSE_MS_MIN + r.name_count + r.claim_count +
+		   reconcile_kind(rc, KIND_INGRESS)->count;
 	r.memory->next_run_ms = rc->monotonic_ms + min(pause_ms, (size_t)PAUSE_MS_MAX);
+	acme_verdicts_deinit(&r.memory->verdicts);
+	r.memory->verdicts = r.verdicts;
 	map_deinit(&r.by_name);
+	map_deinit(&r.by_host);
+	flow_pool_clear(&r.checks);
+	flow_pool_clear(&r.refused);
 	return e;
 }
 
 static void free_memory(void *shared)
 {
-	map_deinit(&((struct acme_memory *)shared)->warnings);
+	struct acme_memory *m = shared;
+
+	map_deinit(&m->warnings);
+	flow_pool_clear(&m->warned);
+	acme_verdicts_deinit(&m->verdicts);
 }
 
 /* ---- keys ---- */
@@ -119,14 +133,25 @@ static void enqueue_if_tripods(struct enqueue *e, const struct cache_row *old,
 		enqueue_always(e, old, row);
 }
 
-/* Of a user's Secret, only its existence matters. */
+/* The content of users' Secrets matters only where they may replace a certificate by ACME. */
 static void enqueue_for_secret(struct enqueue *e, const struct cache_row *old,
 			       const struct cache_row *row)
 {
-	if (old == NULL || row == NULL)
+	const struct acme_memory *m = e->shared;
+
+	if (old == NULL || row == NULL || m->verdicts.count > 0)
 		enqueue_always(e, old, row);
 	else
 		enqueue_if_tripods(e, old, row);
+}
+
+static void enqueue_if_ordering(struct enqueue *e, const struct cache_row *old,
+				const struct cache_row *row)
+{
+	const struct acme_memory *m = e->shared;
+
+	if (m->has_running_order)
+		enqueue_always(e, old, row);
 }
 
 static bool needs_kind(struct cache_kind *const *kinds, enum controller_kind kind)
@@ -150,6 +175,8 @@ const struct controller acme_controller = {
 		     { KIND_INGRESS_CLASS, enqueue_always },
 		     { KIND_CERT_MANAGER_CERTIFICATE, enqueue_always },
 		     { KIND_POD, enqueue_if_tripods },
+		     { KIND_NODE, enqueue_if_ordering },
+		     { KIND_NAMESPACE, enqueue_always },
 		     { KIND_SERVICE_ACCOUNT, NULL },
 		     { KIND_CUSTOM_RESOURCE_DEFINITION, NULL } },
 	.needs = needs_kind,

@@ -5,6 +5,7 @@
 
 #include "api/machinery/metadata.h"
 #include "api/machinery/tripod/acme.h"
+#include "base/flow_pool.h"
 #include "ctrl/acme/schedule.h"
 #include "ctrl/controllers.h"
 
@@ -22,18 +23,44 @@ struct acme_name {
 	/* What asks for it. `asker` is the first such object; NULL = none does. */
 	const struct event_about *asker;
 	const struct value *domain;
-	struct value hosts;
-	struct value ingress_hosts, redirects; /* Subsets of the hosts. */
 
 	const struct cache_row *certificate; /* Its Secret; NULL = none. */
 	struct acme_validity validity;
+	const struct cache_row *copy; /* In the table; NULL = none. */
+	int64_t copy_ends_s;
+	struct value entry; /* For the table; null = it serves no host. */
 
 	/* Its record in the status. */
 	struct acme_attempts past;
+	bool was_used;
 	const char *charged; /* A namespace. */
 	const char *order;   /* The uid of the last order that was counted. */
 	const char *error;   /* Of the last order that has ended; "" = none. */
 	const char *node;    /* On which that order has failed; "" = none. */
+};
+
+/* What an Ingress or route asks for one of its hosts. */
+struct acme_claim {
+	const char *host;
+	const struct event_about *asker;
+	bool orders; /* Otherwise the host only keeps a certificate that exists. */
+	bool redirects;
+	const struct cache_row *own; /* The user's Secret for the host; NULL = none. */
+};
+
+struct acme_use {
+	const char
+		*ns; /* Of its first claim; NULL = none. "" in the table of an earlier release. */
+	bool by_ingress, redirects;
+};
+
+struct acme_host {
+	const char *name;
+	struct acme_use stored, use; /* In the table, and after this run. */
+	struct acme_name
+		*stored_in[2]; /* By whether it is a wildcard; NULL: the table has no such entry. */
+	struct acme_name *ordered;       /* NULL = none. */
+	const struct event_about *asker; /* Of that order. */
 };
 
 struct acme_order {
@@ -54,11 +81,14 @@ struct acme_order {
 /* Kept between runs. */
 struct acme_memory {
 	uint64_t next_run_ms;
+	bool has_running_order;
 	struct map warnings; /* Hashes of those that were sent since warnings_ms. */
+	struct flow_pool warned;
 	uint64_t warnings_ms;
+	struct map verdicts; /* See own_certificates.c. */
 };
 
-/* One run. What is not a map is in the arena. */
+/* One run. What is not a map or pool is in the arena. */
 struct acme_run {
 	struct reconcile *rc;
 	struct arena *a;
@@ -71,13 +101,30 @@ struct acme_run {
 	struct acme_name **names;
 	size_t name_count;
 	struct map by_name;
-	struct value host_counts; /* By namespace. */
+	struct acme_claim *claims;
+	size_t claim_count;
+	struct acme_host **hosts;
 	size_t host_count;
+	struct map by_host;
+	struct map verdicts;
+	struct flow_pool checks, refused;
+	struct value namespaces; /* The uids of those that the setting names. */
 
 	struct acme_order orders[ACME_ORDERS];
 	int64_t bucket_s;
-	struct value refusals; /* "KIND NAMESPACE/NAME" -> message */
+	struct value
+		refusals; /* "KIND NAMESPACE/NAME" -> message, or null if the status has no room. */
 };
+
+/* ---- namespaces.c ---- */
+
+/* Takes one of `size` places, if the namespace holds fewer than are free. */
+bool acme_take_share(struct flow_pool *pool, const char *ns, int64_t size);
+int64_t acme_count_share(const struct flow_pool *pool, const char *ns);
+/* Whether the setting means an earlier namespace of this name. */
+bool acme_namespace_is_newer(const struct acme_run *r, const char *ns);
+/* Removes such namespaces from r->settings. */
+void acme_bind_namespaces(struct acme_run *r);
 
 /* ---- objects.c: those of this controller ---- */
 
@@ -114,16 +161,31 @@ void acme_plan_invalid_settings(struct acme_run *r, const char *why);
 /* ---- hosts.c, ingresses.c, routes.c: what is asked for ---- */
 
 /* The arguments must live as long as the run. */
-void acme_ask_for_certificate(struct acme_run *r, const struct event_about *asker, const char *host,
-			      bool redirects);
+struct acme_host *acme_need_host(struct acme_run *r, const char *name);
+void acme_add_claim(struct acme_run *r, struct acme_claim claim);
+void acme_judge_claims(struct acme_run *r);
 void acme_read_ingresses(struct acme_run *r);
 void acme_read_routes(struct acme_run *r);
+
+/* ---- own_certificates.c ---- */
+
+enum acme_verdict { ACME_OWN_UNCHECKED, ACME_OWN_VALID, ACME_OWN_INVALID };
+enum acme_verdict acme_check_own(struct acme_run *r, const struct acme_claim *claim);
+void acme_verdicts_deinit(struct map *verdicts);
 
 /* ---- certificates.c ---- */
 
 void acme_read_certificates(struct acme_run *r);
-void acme_plan_table(struct acme_run *r);
+/* Copies certificate, key, name and end from one Secret to another. */
+void acme_copy_certificate(struct arena *a, struct value *to, const struct value *from);
 void acme_plan_certificates(struct acme_run *r);
+
+/* ---- table.c: what is served ---- */
+
+void acme_read_table(struct acme_run *r);
+/* The best certificate that exists for a host; NULL = none. `h->ordered` may be unset. */
+struct acme_name *acme_choose_certificate(struct acme_run *r, const struct acme_host *h);
+void acme_plan_table(struct acme_run *r);
 
 /* ---- orders.c, choice.c ---- */
 
@@ -133,6 +195,8 @@ void acme_read_orders(struct acme_run *r);
 struct err *acme_plan_orders(struct acme_run *r, const struct acme_name *next) MUST_CHECK;
 /* Forgets the failures of names that no longer need an order. */
 void acme_forget_failures(struct acme_run *r);
+/* Asks for a run at that time, if it is ahead. */
+void acme_wake_at(struct acme_run *r, int64_t time_s);
 /* The name to order now; NULL = none. Sets the time of the next run, and reports what has to wait. */
 const struct acme_name *acme_choose_name(struct acme_run *r);
 

@@ -1,22 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: the TLS Secrets, and their copies in the table for agents.
+ * step: the TLS Secrets.
  *
  * A TLS Secret has no owner, and is deleted only when it has expired and nothing asks for it. Its
- * annotations repeat the dates, since parsing all certificates would take too long for each run. The
- * settings own the table, so that it ends with them. [fields: unchecked]
+ * annotations repeat the dates, since parsing all certificates would take too long for each run.
+ * [fields: unchecked]
  */
-#include "api/machinery/codec/json.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/gateway_table.h"
 #include "ctrl/acme/acme.h"
+#include "ctrl/core/signer.h"
 
-#define TLS_PREFIX   ACME_SETTINGS "-tls"
-#define TABLE_PREFIX ACME_SETTINGS "-table"
-#define NAME         "tripod.io/acme-name"
-#define SERVER       "tripod.io/acme-server"
-#define NOT_BEFORE   "tripod.io/not-before"
-#define NOT_AFTER    "tripod.io/not-after"
+#define TLS_PREFIX ACME_SETTINGS "-tls"
+#define NAME       "tripod.io/acme-name"
+#define SERVER     "tripod.io/acme-server"
+#define NOT_BEFORE "tripod.io/not-before"
+#define NOT_AFTER  "tripod.io/not-after"
 
 static struct value copy_identity(struct arena *a, const struct value *data)
 {
@@ -27,7 +26,16 @@ static struct value copy_identity(struct arena *a, const struct value *data)
 	return copy;
 }
 
-/* ---- TLS Secrets ---- */
+void acme_copy_certificate(struct arena *a, struct value *to, const struct value *from)
+{
+	const struct value *given = value_path(from, "metadata.annotations");
+	struct value *notes = value_need_object(a, value_get(to, "metadata"), "annotations");
+
+	value_take(a, notes, given, NAME);
+	value_take(a, notes, given, NOT_AFTER);
+	value_sort(notes);
+	value_set(a, to, "data", copy_identity(a, value_get(from, "data")));
+}
 
 static int64_t read_time_s(const struct value *secret, const char *annotation)
 {
@@ -41,6 +49,40 @@ static int64_t read_time_s(const struct value *secret, const char *annotation)
 	return e == NULL ? t.seconds : 0;
 }
 
+static void read_copy(struct acme_run *r, const struct cache_row *row)
+{
+	const char *suffix = row->name + strlen(ACME_TABLE), *dot = strchr(suffix, '.'), *name;
+	scoped_arena a = { 0 };
+	const struct value *secret = cache_read(&a, row);
+	struct acme_name *n;
+
+	if (dot == NULL || !value_is(value_get(secret, "type"), GATEWAY_TABLE_TYPE))
+		return;
+	name = dot == suffix ? dot + 1 : arena_printf(r->a, "*%s", dot);
+	n = acme_need_name(r, name);
+	n->copy = row;
+	n->copy_ends_s = read_time_s(secret, NOT_AFTER);
+}
+
+/* Only a certificate that would replace a served one is checked. */
+static bool is_damaged(struct acme_run *r, const struct acme_name *n, const struct value *data)
+{
+	scoped_err struct err *e = NULL;
+	scoped_arena a = { 0 };
+	const struct value *served;
+	int64_t begins_s, ends_s;
+
+	if (n->copy == NULL)
+		return false;
+	served = value_get(cache_read(&a, n->copy), "data");
+	if (value_same_text(data, served, "tls.crt") && value_same_text(data, served, "tls.key"))
+		return false;
+	e = r->rc->signer->check_issued(value_get_bytes(data, "tls.crt"),
+					value_get_bytes(data, "tls.key"), n->name, &begins_s,
+					&ends_s);
+	return e != NULL;
+}
+
 static void read_certificate(struct acme_run *r, const struct cache_row *row)
 {
 	scoped_arena a = { 0 };
@@ -51,6 +93,8 @@ static void read_certificate(struct acme_run *r, const struct cache_row *row)
 	if (strcmp(row->name, acme_object_name(&a, TLS_PREFIX, name)) != 0)
 		return;
 	n = acme_need_name(r, name);
+	if (is_damaged(r, n, value_get(secret, "data")))
+		return;
 	n->certificate = row;
 	n->validity = (struct acme_validity){
 		.begins_s = read_time_s(secret, NOT_BEFORE),
@@ -60,15 +104,22 @@ static void read_certificate(struct acme_run *r, const struct cache_row *row)
 	};
 }
 
-void acme_read_certificates(struct acme_run *r)
+static void read_secrets(struct acme_run *r, const char *prefix,
+			 void (*read_row)(struct acme_run *r, const struct cache_row *row))
 {
 	struct cache_cursor at;
 
 	for (const struct cache_row *row =
 		     cache_in_ns(reconcile_kind(r->rc, KIND_SECRET), ACME_NAMESPACE, &at);
 	     row != NULL; row = cache_next(&at))
-		if (bytes_has_prefix(BYTES_STR(row->name), BYTES_STR(TLS_PREFIX)))
-			read_certificate(r, row);
+		if (bytes_has_prefix(BYTES_STR(row->name), BYTES_STR(prefix)))
+			read_row(r, row);
+}
+
+void acme_read_certificates(struct acme_run *r)
+{
+	read_secrets(r, ACME_TABLE, read_copy);
+	read_secrets(r, TLS_PREFIX, read_certificate);
 }
 
 static void store_certificate(struct acme_run *r, const struct acme_order *o)
@@ -117,80 +168,8 @@ void acme_plan_certificates(struct acme_run *r)
 		const bool has_expired =
 			n->validity.ends_s != 0 && n->validity.ends_s < confirmed_s;
 
-		if (has_expired && !acme_has_record(r, n) && !n->certificate->deleting)
+		if (has_expired && n->copy == NULL && !acme_has_record(r, n) &&
+		    !n->certificate->deleting)
 			plan_delete(r->rc->plan, n->certificate, NULL)->alone = true;
 	}
-}
-
-/* ---- the table ---- */
-
-static void add_part(struct arena *a, struct value *parts, const char *name, struct value data,
-		     const struct value *entry)
-{
-	acme_set_entry(a, &data, "acme", arena_json_text(a, entry));
-	value_set(a, parts, name, data);
-}
-
-static void add_certificate(struct acme_run *r, struct value *parts, const struct acme_name *n)
-{
-	const struct value *data = value_get(cache_read(r->a, n->certificate), "data");
-	struct value entry = value_object();
-
-	value_set(r->a, &entry, "hosts", n->hosts);
-	value_set(r->a, &entry, "ingressHosts", n->ingress_hosts);
-	value_set(r->a, &entry, "redirects", n->redirects);
-	add_part(r->a, parts, acme_object_name(r->a, TABLE_PREFIX, n->name),
-		 copy_identity(r->a, data), &entry);
-}
-
-/* Only during an order, so that the path otherwise belongs to the application or to cert-manager. */
-static struct value list_challenges(struct acme_run *r)
-{
-	struct value hosts = value_list();
-
-	for (const struct acme_order *o = r->orders; o < r->orders + ACME_ORDERS; o++)
-		if (o->name != NULL && value_get(&o->request, "provider") == NULL)
-			value_append(r->a, &hosts, value_str(o->name->name));
-	return hosts;
-}
-
-/* The data of each Secret, by its name. */
-static struct value make_parts(struct acme_run *r)
-{
-	struct value parts = value_object(), entry = value_object();
-
-	value_set(r->a, &entry, "challenges", list_challenges(r));
-	value_set(r->a, &entry, "thumbprint",
-		  value_text(value_get_bytes(r->account, "thumbprint")));
-	add_part(r->a, &parts, TABLE_PREFIX, value_object(), &entry);
-	for (size_t i = 0; i < r->name_count; i++)
-		if (r->names[i]->asker != NULL && r->names[i]->certificate != NULL)
-			add_certificate(r, &parts, r->names[i]);
-	return parts;
-}
-
-void acme_plan_table(struct acme_run *r)
-{
-	const struct value parts = make_parts(r);
-	struct cache_cursor at;
-
-	for (size_t i = 0; i < value_member_count(&parts); i++) {
-		const struct member *m = value_member_at(&parts, i);
-		struct value secret = acme_begin_object(
-			r, KIND_SECRET, arena_text(r->a, member_key(m)), r->settings_row);
-		struct plan_op *op;
-
-		value_set_str(r->a, &secret, "type", GATEWAY_TABLE_TYPE);
-		value_set(r->a, &secret, "data", m->value);
-		op = acme_plan_object(r, KIND_SECRET, &secret);
-		if (op != NULL)
-			op->alone = true;
-	}
-	for (const struct cache_row *row =
-		     cache_owned(reconcile_kind(r->rc, KIND_SECRET), r->settings_row->uid, &at);
-	     row != NULL; row = cache_next(&at))
-		if (strcmp(row->ns, ACME_NAMESPACE) == 0 && !row->deleting &&
-		    bytes_has_prefix(BYTES_STR(row->name), BYTES_STR(TABLE_PREFIX)) &&
-		    value_get(&parts, row->name) == NULL)
-			plan_delete(r->rc->plan, row, NULL)->alone = true;
 }

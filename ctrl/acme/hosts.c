@@ -1,58 +1,143 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: decides whether an object gets what it asks for. Hosts outside all domains are left alone. [fields: unchecked] */
+/*
+ * step: decides for each host whether it may have a certificate, and whether one is ordered for it.
+ * Hosts that are served come first, so a limit refuses only new ones. [fields: unchecked]
+ */
+#include "base/array.h"
 #include "ctrl/acme/acme.h"
 
-static bool take_place(struct acme_run *r, const struct event_about *asker, const char *host)
+struct acme_host *acme_need_host(struct acme_run *r, const char *name)
 {
-	const int64_t count = value_integer(value_get(&r->host_counts, asker->ns));
+	struct acme_host *h = map_get(&r->by_host, BYTES_STR(name));
 
-	if (count >= ACME_NAMESPACE_HOSTS_MAX || r->host_count >= ACME_HOSTS_MAX) {
-		acme_refuse(r, asker, host, "the namespace or the cluster has too many hosts");
+	if (h != NULL)
+		return h;
+	h = ARENA_NEW(r->a, struct acme_host);
+	h->name = name;
+	map_set(&r->by_host, BYTES_STR(name), h);
+	ARENA_GROW_BY_COUNT(r->a, r->hosts, r->host_count);
+	r->hosts[r->host_count++] = h;
+	return h;
+}
+
+void acme_add_claim(struct acme_run *r, struct acme_claim claim)
+{
+	ARENA_GROW_BY_COUNT(r->a, r->claims, r->claim_count);
+	r->claims[r->claim_count++] = claim;
+}
+
+static bool is_served_for(const struct acme_host *h, const char *ns)
+{
+	return h->stored.ns != NULL && (h->stored.ns[0] == '\0' || strcmp(h->stored.ns, ns) == 0);
+}
+
+/* If a name below a served wildcard is reserved later, nodes withhold only that name. */
+static const char *find_objection(const struct acme_run *r, const struct acme_host *h,
+				  const char *ns)
+{
+	if (acme_allows(&r->settings, h->name, ns) &&
+	    (h->name[0] != '*' || is_served_for(h, ns) ||
+	     acme_find_refusing_domain(&r->settings, h->name, ns) == NULL))
+		return NULL;
+	if (acme_namespace_is_newer(r, ns))
+		return "the setting acme means an earlier namespace of this name, until an "
+		       "administrator changes or annotates the Secret " ACME_SETTINGS;
+	return "the setting acme does not allow this namespace to use the name";
+}
+
+static bool can_order(struct acme_run *r, const struct acme_claim *c, const struct value *domain)
+{
+	const char *why = NULL;
+
+	if (!acme_name_is_valid(BYTES_STR(c->host)))
+		why = "the name is too long, or has no domain";
+	else if (c->host[0] == '*' && value_get(domain, "provider") == NULL)
+		why = "a wildcard needs a DNS provider in the setting acme";
+	if (why != NULL)
+		acme_refuse(r, c->asker, c->host, why);
+	return why == NULL;
+}
+
+/* For a host without an order. It gets no shared wildcard that it did not have. */
+static bool keeps_certificate(struct acme_run *r, const struct acme_claim *c,
+			      const struct acme_host *h)
+{
+	const struct acme_name *n = acme_choose_certificate(r, h);
+	enum acme_verdict verdict;
+
+	if (n == NULL || (h->stored.ns == NULL && strcmp(n->name, h->name) != 0))
 		return false;
+	if (c->own == NULL) {
+		if (acme_renewal_s(&n->validity, 0) <= r->now_s)
+			acme_refuse(r, c->asker, c->host,
+				    "its certificate by ACME is no longer renewed, and it has no "
+				    "other");
+		return true;
 	}
-	value_set(r->a, &r->host_counts, asker->ns, value_int(count + 1));
-	r->host_count++;
+	verdict = acme_check_own(r, c);
+	if (verdict == ACME_OWN_UNCHECKED)
+		return h->stored.by_ingress;
+	if (verdict == ACME_OWN_INVALID)
+		acme_refuse(r, c->asker, c->host,
+			    "its Secret has no valid certificate for it, so that by ACME stays in "
+			    "use, but is not renewed");
+	return verdict == ACME_OWN_INVALID;
+}
+
+static bool take_place(struct flow_pool *places, const struct acme_host *h, const char *ns)
+{
+	if (acme_count_share(places, ns) >= ACME_NAMESPACE_HOSTS_MAX)
+		return false;
+	if (!is_served_for(h, ns) || places->used >= ACME_HOSTS_MAX)
+		return acme_take_share(places, ns, ACME_HOSTS_MAX);
+	flow_pool_take(places, (struct flow_client){ ns }, 1);
 	return true;
 }
 
-static const char *find_objection(struct acme_run *r, const struct value *domain, const char *host,
-				  const char *ns)
+static void judge_claim(struct acme_run *r, struct flow_pool *places, const struct acme_claim *c,
+			struct acme_host *h)
 {
-	if (acme_find_refusing_domain(&r->settings, host, ns) != NULL)
-		return "the setting acme does not allow this namespace to use the name";
-	if (!acme_name_is_valid(BYTES_STR(host)))
-		return "the name is too long, or has no domain";
-	if (host[0] == '*' && value_get(domain, "provider") == NULL)
-		return "a wildcard needs a DNS provider in the setting acme";
-	return NULL;
+	const struct value *domain = acme_find_domain(&r->settings, c->host);
+	const char *objection = find_objection(r, h, c->asker->ns);
+	bool orders;
+
+	if (objection != NULL) {
+		if (h->stored.ns != NULL || (c->orders && domain != NULL))
+			acme_refuse(r, c->asker, c->host, objection);
+		return;
+	}
+	orders = c->orders && can_order(r, c, domain);
+	if (!orders && !keeps_certificate(r, c, h))
+		return;
+	if (h->use.ns == NULL && !take_place(places, h, c->asker->ns)) {
+		acme_refuse(r, c->asker, c->host,
+			    "the namespace or the cluster has too many hosts");
+		return;
+	}
+	h->use.ns = h->use.ns ?: c->asker->ns;
+	h->use.by_ingress |= strcmp(c->asker->kind, kind_name(KIND_INGRESS)) == 0;
+	h->use.redirects |=
+		c->redirects && r->settings.redirects && (orders || h->stored.redirects);
+	if (orders && h->ordered == NULL) {
+		h->asker = c->asker;
+		h->ordered = acme_need_name(r, acme_certificate_name(r->a, domain, c->host));
+		h->ordered->asker = h->ordered->asker ?: c->asker;
+		h->ordered->domain = domain;
+	}
 }
 
-void acme_ask_for_certificate(struct acme_run *r, const struct event_about *asker, const char *host,
-			      bool redirects)
+void acme_judge_claims(struct acme_run *r)
 {
-	const struct value *domain = acme_find_domain(&r->settings, host);
-	const char *objection, *name;
-	struct acme_name *n;
+	struct flow_pool places = { 0 };
 
-	if (domain == NULL)
-		return;
-	objection = find_objection(r, domain, host, asker->ns);
-	if (objection != NULL) {
-		acme_refuse(r, asker, host, objection);
-		return;
+	for (int is_new = 0; is_new <= 1; is_new++) {
+		for (size_t i = 0; i < r->claim_count; i++) {
+			const struct acme_claim *c = &r->claims[i];
+			struct acme_host *h = acme_need_host(r, c->host);
+
+			if (is_served_for(h, c->asker->ns) != is_new)
+				judge_claim(r, &places, c, h);
+		}
 	}
-	name = acme_certificate_name(r->a, domain, host);
-	n = map_get(&r->by_name, BYTES_STR(name));
-	if (n == NULL || !value_list_has(&n->hosts, BYTES_STR(host))) {
-		if (!take_place(r, asker, host))
-			return;
-		n = acme_need_name(r, name);
-		n->asker = n->asker ?: asker;
-		n->domain = domain;
-		value_append(r->a, &n->hosts, value_str(host));
-	}
-	if (strcmp(asker->kind, kind_name(KIND_INGRESS)) == 0)
-		value_append(r->a, &n->ingress_hosts, value_str(host));
-	if (redirects && r->settings.redirects && !value_list_has(&n->redirects, BYTES_STR(host)))
-		value_append(r->a, &n->redirects, value_str(host));
+	flow_pool_clear(&places);
 }

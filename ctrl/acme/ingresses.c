@@ -1,15 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * step: finds the hosts of Ingresses that have no other source of a certificate.
+ * step: finds the hosts of Ingresses, and whether they have another source of a certificate.
  *
  * As for the proxy, a host belongs to the namespace of its oldest Ingress. Only Ingresses of that
- * namespace count, so another team can turn off neither certificate nor redirect. [fields: unchecked]
+ * namespace count, so another team can turn off neither certificate nor redirect.
+ *
+ * An Ingress is not read if it is set aside, or beyond the budget of its namespace. The hosts that the
+ * table has for that namespace then stay as they are. [fields: unchecked]
  */
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "base/array.h"
 #include "ctrl/acme/acme.h"
 #include "ctrl/core/owner_refs.h"
+
+/* What a run reads of one namespace. */
+#define NAMESPACE_BYTES_MAX ((size_t)16 << 20)
+#define NAMESPACE_ITEMS_MAX 20000 /* Objects, hosts and items of `tls`. */
+
+struct budget {
+	size_t bytes, items;
+	bool has_skipped;
+};
 
 struct host {
 	const char *name;
@@ -20,9 +32,10 @@ struct host {
 
 struct survey {
 	struct acme_run *r;
-	/* Sets, as the keys of objects. */
-	struct value promised; /* "ns/name": cert-manager will write this Secret. */
-	struct value covered;  /* "ns/host": the namespace has its own certificate, or will have. */
+	struct value promised; /* A set of "ns/name": cert-manager will write this Secret. */
+	struct value
+		covered;    /* "ns/host" -> the name of its Secret, which exists or is promised. */
+	struct map budgets; /* By namespace. */
 	struct map by_name;
 	struct host **hosts;
 	size_t host_count;
@@ -36,29 +49,50 @@ struct reading {
 	bool keeps_http;
 };
 
-static const struct value *read_or_skip(struct arena *a, const struct cache_row *row)
+static bool is_spent(const struct budget *b)
+{
+	return b->bytes > NAMESPACE_BYTES_MAX || b->items > NAMESPACE_ITEMS_MAX;
+}
+
+static const struct value *read_or_skip(struct arena *a, struct budget *b,
+					const struct cache_row *row)
 {
 	ROW_WORK(acme_controller.name, row);
 
-	return cache_read_work(a, &work);
+	b->bytes += row->object.len;
+	b->items++;
+	return is_spent(b) ? NULL : cache_read_work(a, &work);
 }
 
-static void read_promises(struct survey *s)
+static void read_promises(struct survey *s, struct budget *b, const char *ns)
 {
 	const struct cache_kind *kind = s->r->rc->kinds[KIND_CERT_MANAGER_CERTIFICATE];
 	struct cache_cursor at;
 
 	if (kind == NULL)
 		return;
-	for (const struct cache_row *row = cache_first(kind, &at); row != NULL;
+	for (const struct cache_row *row = cache_in_ns(kind, ns, &at); row != NULL && !is_spent(b);
 	     row = cache_next(&at)) {
 		scoped_arena a = { 0 };
 		const char *name =
-			value_cstr(&a, value_path(read_or_skip(&a, row), "spec.secretName"));
+			value_cstr(&a, value_path(read_or_skip(&a, b, row), "spec.secretName"));
 
-		value_set(s->r->a, &s->promised, arena_printf(s->r->a, "%s/%.253s", row->ns, name),
-			  value_bool(true));
+		if (name[0] != '\0')
+			value_set(s->r->a, &s->promised,
+				  arena_printf(s->r->a, "%s/%.253s", ns, name), value_bool(true));
 	}
+}
+
+static struct budget *enter_namespace(struct survey *s, const char *ns)
+{
+	struct budget *b = map_get(&s->budgets, BYTES_STR(ns));
+
+	if (b == NULL) {
+		b = ARENA_NEW(s->r->a, struct budget);
+		map_set(&s->budgets, BYTES_STR(ns), b);
+		read_promises(s, b, ns);
+	}
+	return b;
 }
 
 static bool is_false(const struct value *ingress, const char *annotation)
@@ -91,35 +125,54 @@ static bool opts_out(struct survey *s, const struct reading *in, const struct va
 	return true;
 }
 
-static void cover_host(struct survey *s, const struct reading *in, const struct value *host)
+static void cover_host(struct survey *s, const struct reading *in, const struct value *host,
+		       const char *secret)
 {
-	value_set(s->r->a, &s->covered,
-		  arena_printf(s->r->a, "%s/%s", in->about->ns, value_cstr(in->a, host)),
-		  value_bool(true));
+	const char *key = arena_printf(s->r->a, "%s/%s", in->about->ns, value_cstr(in->a, host));
+
+	if (value_get(&s->covered, key) == NULL)
+		value_set_str(s->r->a, &s->covered, key, arena_strdup(s->r->a, secret));
 }
 
-/* Returns whether the item has a certificate for all hosts of its Ingress. */
-static bool read_tls(struct survey *s, const struct reading *in, const struct value *tls)
+/* Returns the item's Secret if that is for all hosts of its Ingress; otherwise NULL. */
+static const char *read_tls(struct survey *s, const struct reading *in, const struct value *tls)
 {
 	const char *ns = in->about->ns, *name = value_get_cstr(in->a, tls, "secretName");
 
 	if (cache_get(reconcile_kind(s->r->rc, KIND_SECRET), ns, name) == NULL &&
 	    value_get(&s->promised, arena_printf(in->a, "%s/%s", ns, name)) == NULL)
-		return false;
+		return NULL;
 	VALUE_FOR(host, value_get(tls, "hosts"))
-		cover_host(s, in, host);
-	return value_empty(value_get(tls, "hosts"));
+		cover_host(s, in, host, name);
+	return value_empty(value_get(tls, "hosts")) ? name : NULL;
 }
 
 /* Administrators share a wildcard with all teams by an Ingress in kube-system. */
-static bool is_covered(const struct survey *s, const struct host *h)
+static void claim_host(const struct survey *s, const struct host *h)
 {
-	const char *ns = h->owner->ns, *domain = strchrnul(h->name, '.');
 	scoped_arena a = { 0 };
+	const char *wildcard = arena_printf(&a, "*%s", strchrnul(h->name, '.'));
+	const struct {
+		const char *ns, *host;
+	} sources[] = { { h->owner->ns, h->name },
+			{ h->owner->ns, wildcard },
+			{ "kube-system", wildcard } };
+	struct acme_claim claim = { .host = h->name,
+				    .asker = h->owner,
+				    .orders = !h->opts_out,
+				    .redirects = !h->keeps_http };
 
-	return value_get(&s->covered, arena_printf(&a, "%s/%s", ns, h->name)) != NULL ||
-	       value_get(&s->covered, arena_printf(&a, "%s/*%s", ns, domain)) != NULL ||
-	       value_get(&s->covered, arena_printf(&a, "kube-system/*%s", domain)) != NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(sources) && claim.own == NULL; i++) {
+		const struct value *secret = value_get(
+			&s->covered, arena_printf(&a, "%s/%s", sources[i].ns, sources[i].host));
+
+		if (secret == NULL)
+			continue;
+		claim.orders = false;
+		claim.own = cache_get(reconcile_kind(s->r->rc, KIND_SECRET), sources[i].ns,
+				      value_cstr(&a, secret));
+	}
+	acme_add_claim(s->r, claim);
 }
 
 static void add_host(struct survey *s, const struct reading *in, const char *name)
@@ -151,32 +204,82 @@ static bool is_served(const struct survey *s, struct arena *a, const struct valu
 	return ingress_class_is_ours(name, class != NULL ? cache_read(a, class) : NULL);
 }
 
+static void skip_ingress(struct survey *s, struct budget *b, const struct cache_row *row)
+{
+	struct reading in = { 0 };
+
+	if (b->has_skipped)
+		return;
+	b->has_skipped = true;
+	in.about = owner_refs_about(s->r->a, row, KIND_INGRESS);
+	if (is_spent(b))
+		acme_refuse(s->r, in.about, "new hosts of this and newer Ingresses",
+			    "the Ingresses of the namespace are too many or too large");
+	for (size_t i = 0; i < s->r->host_count; i++) {
+		const struct acme_host *h = s->r->hosts[i];
+		const struct acme_name *n = h->stored_in[0] ?: h->stored_in[1];
+
+		if (n == NULL || !h->stored.by_ingress || strcmp(h->stored.ns, row->ns) != 0 ||
+		    map_get(&s->by_name, BYTES_STR(h->name)) != NULL)
+			continue;
+		in.keeps_http = !h->stored.redirects;
+		in.opts_out = !n->was_used;
+		add_host(s, &in, h->name);
+	}
+}
+
+static size_t count_items(const struct value *ingress)
+{
+	size_t count = value_count(value_path(ingress, "spec.rules"));
+
+	VALUE_FOR(tls, value_path(ingress, "spec.tls"))
+		count += 1 + value_count(value_get(tls, "hosts"));
+	return count;
+}
+
+static void read_hosts(struct survey *s, struct reading *in, const struct value *ingress,
+		       const struct ingress_options *options)
+{
+	const char *for_all = NULL;
+
+	in->keeps_http = is_false(ingress, INGRESS_ANNOTATIONS "ssl-redirect");
+	VALUE_FOR(tls, value_path(ingress, "spec.tls")) {
+		const char *secret = read_tls(s, in, tls);
+
+		for_all = for_all ?: secret;
+	}
+	in->opts_out = opts_out(s, in, ingress) || is_for_cert_manager(s, ingress);
+	VALUE_FOR(rule, value_path(ingress, "spec.rules")) {
+		add_host(s, in, value_get_cstr(in->a, rule, "host"));
+		if (for_all != NULL)
+			cover_host(s, in, value_get(rule, "host"), for_all);
+	}
+	for (size_t i = 0; i < options->alias_count; i++) {
+		const struct value alias = value_str(options->aliases[i]);
+
+		add_host(s, in, options->aliases[i]);
+		if (for_all != NULL)
+			cover_host(s, in, &alias, for_all);
+	}
+}
+
 static void read_ingress(struct survey *s, const struct cache_row *row)
 {
+	struct budget *b = enter_namespace(s, row->ns);
 	ROW_WORK(acme_controller.name, row);
 	scoped_arena a = { 0 };
-	const struct value *ingress = cache_read_work(&a, &work);
-	struct reading in = { .a = &a };
+	const struct value *ingress = read_or_skip(&a, b, row);
 	struct ingress_options options = { 0 };
-	bool covers_all = false;
 
-	if (ingress == NULL || !is_served(s, &a, ingress) ||
-	    metadata_label(ingress, "acme.cert-manager.io/http01-solver") != NULL)
-		return;
-	in.about = owner_refs_about(s->r->a, row, KIND_INGRESS);
-	in.keeps_http = is_false(ingress, INGRESS_ANNOTATIONS "ssl-redirect");
-	VALUE_FOR(tls, value_path(ingress, "spec.tls"))
-		covers_all |= read_tls(s, &in, tls);
-	in.opts_out = opts_out(s, &in, ingress) || is_for_cert_manager(s, ingress) || covers_all;
-	VALUE_FOR(rule, value_path(ingress, "spec.rules")) {
-		add_host(s, &in, value_get_cstr(&a, rule, "host"));
-		if (covers_all)
-			cover_host(s, &in, value_get(rule, "host"));
-	}
 	if (metadata_annotation(ingress, INGRESS_ANNOTATIONS "server-alias") != NULL)
 		ingress_options_read(&a, ingress, &options);
-	for (size_t i = 0; i < options.alias_count; i++)
-		add_host(s, &in, options.aliases[i]);
+	b->items += count_items(ingress) + options.alias_count;
+	if (ingress == NULL || is_spent(b))
+		skip_ingress(s, b, row);
+	else if (is_served(s, &a, ingress) &&
+		 metadata_label(ingress, "acme.cert-manager.io/http01-solver") == NULL)
+		read_hosts(s, &(struct reading){ &a, owner_refs_about(s->r->a, row, KIND_INGRESS) },
+			   ingress, &options);
 }
 
 static int compare_ages(const void *left, const void *right)
@@ -197,18 +300,14 @@ void acme_read_ingresses(struct acme_run *r)
 	struct cache_cursor at;
 	size_t count = 0;
 
-	read_promises(&s);
 	for (const struct cache_row *row = cache_first(kind, &at); row != NULL;
 	     row = cache_next(&at))
 		rows[count++] = row;
 	qsort(rows, count, sizeof(void *), compare_ages);
 	for (size_t i = 0; i < count; i++)
 		read_ingress(&s, rows[i]);
-	for (size_t i = 0; i < s.host_count; i++) {
-		const struct host *h = s.hosts[i];
-
-		if (!h->opts_out && !is_covered(&s, h))
-			acme_ask_for_certificate(r, h->owner, h->name, !h->keeps_http);
-	}
+	for (size_t i = 0; i < s.host_count; i++)
+		claim_host(&s, s.hosts[i]);
+	map_deinit(&s.budgets);
 	map_deinit(&s.by_name);
 }

@@ -10,11 +10,14 @@
 #include "api/machinery/codec/json.h"
 #include "api/machinery/codec/yaml.h"
 #include "api/machinery/condition.h"
+#include "api/machinery/tripod/node_unreachable.h"
 #include "ctrl/acme/acme.h"
 #include "ctrl/core/signer.h"
 
 #define WORKER_ACCOUNT  "acme-worker"
 #define START_TIMEOUT_S 180
+#define OUTDATED_S      60 /* So long an order may run if the setting has changed since it began. */
+#define QUICK_ATTEMPTS  3
 #define CHECK_MS        30000
 #define ERROR_BYTES_MAX 600
 
@@ -137,6 +140,24 @@ static bool is_lost(const struct cache_row *pod, int64_t age_s)
 	return pod->phase == POD_FAILED || age_s > START_TIMEOUT_S + ACME_ORDER_TIMEOUT_S;
 }
 
+static bool is_interrupted(struct acme_run *r, const struct cache_row *pod)
+{
+	const struct cache_row *node = cache_get(reconcile_kind(r->rc, KIND_NODE), "", pod->node);
+
+	return pod->deleting ||
+	       (node != NULL && (!node->ready || node_unreachable(cache_read(r->a, node)) != NULL));
+}
+
+/* The CA has refused nothing, so the next order need not wait. */
+static void abandon_order(struct acme_run *r, struct acme_order *o, const struct cache_row *pod)
+{
+	fail_order(
+		r, o,
+		arena_printf(r->a, "its pod was deleted, or its node '%s' has failed", pod->node));
+	if (o->name->past.count <= QUICK_ATTEMPTS)
+		o->name->past.settings = 0;
+}
+
 static void read_progress(struct acme_run *r, struct acme_order *o)
 {
 	const struct cache_row *pod = acme_find(r, KIND_POD, name_pod(r, o));
@@ -146,8 +167,12 @@ static void read_progress(struct acme_run *r, struct acme_order *o)
 	if (pod == NULL && age_s > START_TIMEOUT_S)
 		fail_order(r, o,
 			   "its pod was refused or deleted; see the events of " ACME_NAMESPACE);
+	else if (pod != NULL && is_interrupted(r, pod))
+		abandon_order(r, o, pod);
 	else if (pod != NULL && is_lost(pod, age_s))
 		fail_order(r, o, explain_pod(r->a, pod));
+	else if (age_s >= OUTDATED_S && o->name->past.settings != r->settings_row->revision)
+		fail_order(r, o, "the setting has changed while it ran");
 }
 
 static void read_order(struct acme_run *r, struct acme_order *o)
@@ -236,6 +261,7 @@ struct err *acme_plan_orders(struct acme_run *r, const struct acme_name *next)
 {
 	const struct acme_order *vacant = NULL;
 
+	r->memory->has_running_order = false;
 	for (const struct acme_order *o = r->orders; o < r->orders + ACME_ORDERS; o++) {
 		switch (o->state) {
 		case ACME_ORDER_NONE:
@@ -245,6 +271,7 @@ struct err *acme_plan_orders(struct acme_run *r, const struct acme_name *next)
 			TRY(create_pod(r, o));
 			break;
 		case ACME_ORDER_RUNNING:
+			r->memory->has_running_order = true;
 			plan_again(r->rc->plan, CHECK_MS);
 			break;
 		case ACME_ORDER_ISSUED:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * step: finds the hosts of routes on listeners that ask for certificates. It reads the table of
- * Gateways, in which attachment and permission are already decided. [fields: unchecked]
+ * Gateways, in which attachment is already decided and each namespace has a share. [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/gateway_table.h"
@@ -35,7 +35,7 @@ static void add_listeners(struct arena *a, const struct value *data, struct valu
 
 	VALUE_FOR(port, value_get(&gateway, "ports"))
 		VALUE_FOR(listener, value_get(port, "listeners"))
-			if (value_true(value_get(listener, "acme")))
+			if (value_get(listener, "acme") != NULL)
 				value_set_key(a, by_id, value_get_bytes(listener, "id"), *listener);
 }
 
@@ -73,8 +73,11 @@ static void ask_for_host(struct acme_run *r, const struct event_about *route,
 	else if (acme_find_domain(&r->settings, host) == NULL)
 		acme_refuse(r, route, host, "the name is in no domain of the setting acme");
 	else
-		acme_ask_for_certificate(r, route, host,
-					 value_true(value_get(listener, "redirect")));
+		acme_add_claim(r, (struct acme_claim){ .host = host,
+						       .asker = route,
+						       .orders = true,
+						       .redirects = value_true(
+							       value_get(listener, "redirect")) });
 }
 
 static void read_route(struct acme_run *r, const struct value *listeners, struct bytes line)

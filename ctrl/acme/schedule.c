@@ -15,6 +15,7 @@
 #define QUICK_FAILURES 135 /* Three days. */
 #define SLOW_FAILURES  250 /* A month. */
 #define DUPLICATE_S    (2 * ACME_DAY_S)
+#define SHORT_LIFE_S   (10 * ACME_DAY_S)
 #define CLOCK_SLACK_S  ACME_HOUR_S
 #define TOKEN_S        INT64_C(60)
 #define BUCKET_S       (100 * TOKEN_S)
@@ -25,7 +26,8 @@ int64_t acme_renewal_s(const struct acme_validity *v, uint32_t spread)
 
 	if (lifetime_s <= 0 || v->is_of_other_server)
 		return 0;
-	return v->ends_s - lifetime_s / 3 - spread % (lifetime_s / 30 + 1);
+	return v->ends_s - lifetime_s / (lifetime_s < SHORT_LIFE_S ? 2 : 3) -
+	       spread % (lifetime_s / 30 + 1);
 }
 
 /* DNS is often pointed at a cluster days after its Ingresses were created, and visitors then wait. */
@@ -69,7 +71,7 @@ int64_t acme_bucket_take(int64_t full_s, int64_t now_s)
 	return correct_bucket(full_s, now_s) + TOKEN_S;
 }
 
-int64_t acme_bucket_ready_s(int64_t full_s, int64_t now_s)
+int64_t acme_bucket_ready_s(int64_t full_s, int64_t reserve, int64_t now_s)
 {
-	return acme_bucket_take(full_s, now_s) - BUCKET_S;
+	return acme_bucket_take(full_s, now_s) + reserve * TOKEN_S - BUCKET_S;
 }

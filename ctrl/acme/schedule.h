@@ -32,6 +32,7 @@ int64_t acme_next_order_s(const struct acme_validity *v, const struct acme_attem
 
 /* All orders share a token bucket, whose state is the time at which it is full again. */
 int64_t acme_bucket_take(int64_t full_s, int64_t now_s);
-int64_t acme_bucket_ready_s(int64_t full_s, int64_t now_s);
+/* When a token can be taken so that `reserve` tokens are left. */
+int64_t acme_bucket_ready_s(int64_t full_s, int64_t reserve, int64_t now_s);
 
 #endif

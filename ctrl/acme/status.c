@@ -11,7 +11,7 @@
 
 #define WARNING_REPEAT_MS (UINT64_C(30) * 60 * 1000) /* Events expire after an hour. */
 #define WARNINGS_MAX      2000                       /* In that time. */
-#define REFUSALS_MAX      20
+#define REFUSALS_MAX      50
 #define ERRORS_MAX        100 /* Further records get a short text. */
 #define NUMBER_MAX        (INT64_C(1) << 52)
 
@@ -23,9 +23,7 @@ struct acme_name *acme_need_name(struct acme_run *r, const char *name)
 		return n;
 	n = ARENA_NEW(r->a, struct acme_name);
 	*n = (struct acme_name){ .name = name,
-				 .hosts = value_list(),
-				 .ingress_hosts = value_list(),
-				 .redirects = value_list(),
+				 .entry = value_null(),
 				 .charged = "",
 				 .order = "",
 				 .error = "",
@@ -41,16 +39,19 @@ struct acme_name *acme_need_name(struct acme_run *r, const char *name)
 void acme_warn(struct acme_run *r, const struct event_about *about, const char *reason,
 	       const char *message)
 {
-	const char *key = arena_printf(r->a, "%s %s", about->uid, message);
+	const uint64_t key = hash_bytes(BYTES_STR(about->uid)) ^ hash_bytes(BYTES_STR(message));
 	struct acme_memory *m = r->memory;
 
 	if (r->rc->monotonic_ms >= m->warnings_ms + WARNING_REPEAT_MS) {
 		map_deinit(&m->warnings);
+		flow_pool_clear(&m->warned);
 		m->warnings_ms = r->rc->monotonic_ms;
 	}
-	if (m->warnings.count < WARNINGS_MAX &&
-	    map_set_u64(&m->warnings, hash_bytes(BYTES_STR(key)), m) == NULL)
+	if (map_get_u64(&m->warnings, key) == NULL &&
+	    acme_take_share(&m->warned, about->ns, WARNINGS_MAX)) {
+		map_set_u64(&m->warnings, key, m);
 		plan_event(r->rc->plan, about, EVENT_WARNING, reason, message);
+	}
 	plan_again(r->rc->plan, WARNING_REPEAT_MS);
 }
 
@@ -64,7 +65,9 @@ void acme_refuse(struct acme_run *r, const struct event_about *about, const char
 	if (value_get(&r->refusals, key) != NULL)
 		return;
 	message = arena_printf(r->a, "%.253s: %s", host, why);
-	value_set_str(r->a, &r->refusals, arena_strdup(r->a, key), message);
+	value_set(r->a, &r->refusals, arena_strdup(r->a, key),
+		  acme_take_share(&r->refused, about->ns, REFUSALS_MAX) ? value_str(message)
+									: value_null());
 	acme_warn(r, about, "CertificateRefused", message);
 }
 
@@ -102,6 +105,9 @@ void acme_read_status(struct acme_run *r)
 	const struct value status = read_document(r), *names = value_get(&status, "names");
 
 	r->bucket_s = acme_read_number(&status, "bucketS");
+	if (acme_read_number(&status, "settings") == r->settings_row->revision &&
+	    value_member_count(value_get(&status, "namespaces")) > 0)
+		r->namespaces = *value_get(&status, "namespaces");
 	for (size_t i = 0; i < value_member_count(names); i++) {
 		const struct member *m = value_member_at(names, i);
 		const struct value *record = &m->value;
@@ -114,6 +120,7 @@ void acme_read_status(struct acme_run *r)
 			.retry_after_s = acme_read_number(record, "retryAfterS"),
 			.settings = acme_read_number(record, "settings"),
 		};
+		n->was_used = value_true(value_get(record, "used"));
 		n->charged = value_get_cstr(r->a, record, "charged");
 		n->order = value_get_cstr(r->a, record, "order");
 		n->error = value_get_cstr(r->a, record, "error");
@@ -156,7 +163,7 @@ static struct value describe_name(struct arena *a, const struct acme_name *n, bo
 void acme_plan_status(struct acme_run *r)
 {
 	struct value status = value_object(), names = value_object(), refused = value_object();
-	size_t errors = 0;
+	struct flow_pool errors = { 0 };
 
 	for (size_t i = 0; i < r->name_count; i++) {
 		const struct acme_name *n = r->names[i];
@@ -164,18 +171,23 @@ void acme_plan_status(struct acme_run *r)
 
 		if (!acme_has_record(r, n))
 			continue;
-		errors += has_failed;
 		value_set(r->a, &names, n->name,
-			  describe_name(r->a, n, has_failed && errors > ERRORS_MAX));
+			  describe_name(r->a, n,
+					has_failed &&
+						!acme_take_share(&errors, n->charged, ERRORS_MAX)));
 	}
-	for (size_t i = 0; i < value_member_count(&r->refusals) && i < REFUSALS_MAX; i++) {
+	flow_pool_clear(&errors);
+	for (size_t i = 0; i < value_member_count(&r->refusals); i++) {
 		const struct member *m = value_member_at(&r->refusals, i);
 
-		value_set_key(r->a, &refused, member_key(m), m->value);
+		if (m->value.type != VALUE_NULL)
+			value_set_key(r->a, &refused, member_key(m), m->value);
 	}
 	value_sort(&names);
 	value_set(r->a, &status, "names", names);
 	value_set(r->a, &status, "refused", refused);
+	value_set(r->a, &status, "namespaces", r->namespaces);
+	set_number(r->a, &status, "settings", r->settings_row->revision);
 	set_number(r->a, &status, "bucketS", r->bucket_s);
 	plan_document(r, &status);
 }

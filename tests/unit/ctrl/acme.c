@@ -459,7 +459,146 @@ TEST(acme, without_settings_only_these_are_watched)
 	end(&f);
 }
 
+/* ---- what is served ---- */
+
+#define SHARING(wildcard)                                                                          \
+	"domains: [{name: x.test, namespaces: [a], provider: p, wildcard: " wildcard "}]"
+#define OWN_TLS "{hosts: [a.x.test], secretName: own}"
+
+static bool serves(struct fixture *f, const char *suffix)
+{
+	return strstr(table(f, suffix, "redirects"), "\"a.x.test\"") != NULL;
+}
+
+TEST(acme, a_host_has_a_certificate_after_each_write_while_wildcard_changes)
+{
+	static const char *const steps[][3] = {
+		{ SHARING("true"), ".a.x.test", "-wildcard.x.test" },
+		{ "server: https://ca.test\n" SHARING("false"), "-wildcard.x.test", ".a.x.test" }
+	};
+	struct fixture f;
+
+	begin_with_host(&f, "{}");
+	f.writes_max = 1;
+	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+		f.result = FAILURE;
+		configure(&f, steps[i][0]);
+		while (run_once(&f))
+			CHECK(serves(&f, steps[i][1]));
+		f.result = "{}";
+		configure(&f, steps[i][0]);
+		while (run_once(&f))
+			CHECK(serves(&f, steps[i][1]) || serves(&f, steps[i][2]));
+		CHECK(!serves(&f, steps[i][1]));
+	}
+	end(&f);
+}
+
+TEST(acme, a_host_without_orders_keeps_its_certificate_until_it_has_a_valid_one)
+{
+	static const struct {
+		const char *annotations, *tls, *secret;
+		bool keeps;
+	} rows[] = {
+		{ "cert-manager.io/issuer: i", "", "{}", true },
+		{ "tripod.io/acme: 'false'", "", "{}", true },
+		{ "", OWN_TLS, "{}", true },
+		{ "", OWN_TLS, "{data: {tls.crt: '1700000000'}}", true },
+		{ "", OWN_TLS, "{data: {tls.crt: '1800000000'}}", false },
+		{ "", "{secretName: own}", "{data: {tls.crt: '1800000000'}}", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct fixture f;
+
+		begin_with_host(&f, "{}");
+		put(&f, KIND_SECRET, "a", "own", rows[i].secret);
+		put_ingress(&f, "a", "a.x.test", rows[i].annotations, rows[i].tls);
+		f.now_s += LIFETIME_S - 10;
+		settle(&f);
+		CHECK_INT(serves(&f, ".a.x.test"), rows[i].keeps);
+		CHECK_INT(strstr(f.warning, "renewed") != NULL, rows[i].keeps);
+		pass_time(&f, 10);
+		CHECK(!serves(&f, ".a.x.test") && f.orders == 1);
+		end(&f);
+	}
+}
+
+TEST(acme, a_deleted_or_damaged_certificate_is_served_until_its_successor_exists)
+{
+	for (int deletes = 0; deletes < 2; deletes++) {
+		struct fixture f;
+
+		begin_with_host(&f, "{}");
+		f.result = FAILURE;
+		f.now_s += 10 * ACME_DAY_S;
+		set_entry(&f, "tripod-acme-tls.a.x.test", "tls.crt", "");
+		if (deletes)
+			drop(&f, KIND_SECRET, ACME_NAMESPACE, "tripod-acme-tls.a.x.test");
+		settle(&f);
+		CHECK(serves(&f, ".a.x.test") && days_left(&f) == 80);
+		f.result = "{}";
+		pass_time(&f, 120);
+		CHECK_INT(days_left(&f), 90);
+		end(&f);
+	}
+}
+
+TEST(acme, revoked_rights_and_those_of_an_earlier_namespace_give_nothing)
+{
+	struct fixture f;
+
+	begin_with_host(&f, "{}");
+	put(&f, KIND_NAMESPACE, "", "a", "{}");
+	settle(&f);
+	CHECK(serves(&f, ".a.x.test"));
+	put(&f, KIND_NAMESPACE, "", "a", "{}");
+	settle(&f);
+	CHECK(!serves(&f, ".a.x.test") && strstr(f.warning, "earlier namespace") != NULL);
+	CHECK(strstr(table(&f, "", "domains"), "\"a\"") == NULL);
+	configure(&f, DOMAINS);
+	settle(&f);
+	CHECK(serves(&f, ".a.x.test"));
+	configure(&f, "domains: [{name: x.test, namespaces: [b]}]");
+	settle(&f);
+	CHECK(!serves(&f, ".a.x.test"));
+	end(&f);
+}
+
 /* ---- time ---- */
+
+TEST(acme, short_certificates_are_renewed_at_half_time)
+{
+	CHECK_INT(acme_renewal_s(&(struct acme_validity){ 0, 6 * ACME_DAY_S }, 0), 3 * ACME_DAY_S);
+	CHECK_INT(acme_renewal_s(&(struct acme_validity){ 0, 45 * ACME_DAY_S }, 0),
+		  30 * ACME_DAY_S);
+}
+
+TEST(acme, an_order_is_repeated_at_once_if_its_node_fails_or_the_setting_changes)
+{
+#define NODE(more) "{status: {conditions: [{type: Ready, status: 'True'}, " more "]}}"
+	static const struct {
+		const char *node;
+		bool changes_setting;
+		int orders;
+	} rows[] = { { NODE(""), false, 1 },
+		     { NODE(""), true, 2 },
+		     { "{}", false, 2 },
+		     { NODE("{type: Unreachable, status: 'True'}"), false, 2 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct fixture f;
+
+		begin_with_host(&f, NULL);
+		put(&f, KIND_POD, ACME_NAMESPACE, f.last_pod, "{spec: {nodeName: one}}");
+		put(&f, KIND_NODE, "", "one", rows[i].node);
+		if (rows[i].changes_setting)
+			configure(&f, DOMAINS);
+		pass_time(&f, 60);
+		CHECK_INT(f.orders, rows[i].orders);
+		end(&f);
+	}
+}
 
 TEST(acme, renews_for_ten_years_though_each_write_ends_a_leader)
 {
@@ -706,9 +845,64 @@ TEST(acme, orders_are_paced_and_renewals_go_first)
 	f.now_s++;
 	put_ingress(&f, "a", "a.x.test", "", "");
 	settle(&f);
-	CHECK_INT(f.orders, 1 + 100);
+	CHECK_INT(f.orders, 1 + 80);
 	CHECK_INT(days_left(&f), 90);
 	pass_time(&f, 300);
-	CHECK_INT(f.orders, 1 + 105);
+	CHECK_INT(f.orders, 1 + 85);
+	put_ingress(&f, "b", "b.x.test", "", "");
+	settle(&f);
+	CHECK_STR(f.last_name, "b.x.test");
+	end(&f);
+}
+
+TEST(acme, orders_that_hang_leave_a_place_to_other_namespaces)
+{
+	struct fixture f;
+
+	begin_with_host(&f, NULL);
+	put_hosts(&f, 0, 10);
+	settle(&f);
+	put_ingress(&f, "b", "b.x.test", "", "");
+	settle(&f);
+	CHECK_INT(f.orders, ACME_ORDERS);
+	CHECK_STR(f.last_name, "b.x.test");
+	end(&f);
+}
+
+TEST(acme, a_namespace_beyond_its_budget_keeps_and_renews_what_it_has)
+{
+	struct fixture f;
+
+	begin_with_host(&f, "{}");
+	f.now_s--; /* The large Ingress is the older one. */
+	put_hosts(&f, 0, 20001);
+	f.now_s += 61 * ACME_DAY_S;
+	put_ingress(&f, "b", "b.x.test", "", "");
+	settle(&f);
+	CHECK(strstr(f.warning, "too large") != NULL);
+	CHECK(serves(&f, ".a.x.test") && days_left(&f) == 90);
+	CHECK_INT(f.orders, 3);
+	end(&f);
+}
+
+TEST(acme, namespaces_share_the_weekly_limit_of_a_registered_domain)
+{
+	static const struct {
+		const char *ns, *domain;
+		int orders;
+	} rows[] = { { "a", "a.x.co.zz", 25 }, { "b", "b.x.co.zz", 13 }, { "a", "y.co.zz", 25 } };
+	struct fixture f;
+
+	begin(&f);
+	configure(&f, "domains: [{name: '*', namespaces: ['*']}]");
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		f.orders = 0;
+		for (int k = 0; k < 26; k++) {
+			put_ingress(&f, rows[i].ns, arena_printf(&f.a, "h%d.%s", k, rows[i].domain),
+				    "", "");
+			settle(&f);
+		}
+		CHECK_INT(f.orders, rows[i].orders);
+	}
 	end(&f);
 }
