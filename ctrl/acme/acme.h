@@ -28,7 +28,7 @@ struct acme_name {
 	struct acme_validity validity;
 	const struct cache_row *copy; /* In the table; NULL = none. */
 	int64_t copy_ends_s;
-	struct value entry; /* For the table; null = it serves no host. */
+	struct value entry; /* For the table; empty = it serves no host. */
 
 	/* Its record in the status. */
 	struct acme_attempts past;

@@ -23,7 +23,7 @@ struct acme_name *acme_need_name(struct acme_run *r, const char *name)
 		return n;
 	n = ARENA_NEW(r->a, struct acme_name);
 	*n = (struct acme_name){ .name = name,
-				 .entry = value_null(),
+				 .entry = value_object(),
 				 .charged = "",
 				 .order = "",
 				 .error = "",

@@ -177,7 +177,7 @@ void acme_plan_table(struct acme_run *r)
 	for (size_t i = 0; i < r->name_count; i++) {
 		const struct acme_name *n = r->names[i];
 
-		if (n->entry.type != VALUE_NULL)
+		if (value_count(&n->entry) > 0)
 			plan_part(r, acme_object_name(r->a, ACME_TABLE, n->name), &n->entry,
 				  n->certificate);
 		else if (n->copy != NULL && !n->copy->deleting)

@@ -187,7 +187,7 @@ TEST(gateway, clients_are_verified_unless_their_port_is_exempt)
 	fixture_end(&f);
 }
 
-TEST(gateway, nodes_get_a_key_only_while_it_is_a_valid_identity)
+TEST(gateway, nodes_get_a_key_only_of_the_last_valid_identity)
 {
 	struct fixture f;
 
@@ -201,6 +201,8 @@ TEST(gateway, nodes_get_a_key_only_while_it_is_a_valid_identity)
 		    "listeners: [" HTTP "], tls: {backend: {clientCertificateRef: {name: good}}}");
 	CHECK(serves(&f, "tls.key"));
 	fixture_put(&f, KIND_SECRET, "a", "good", "{data: {tls.crt: bm8=, tls.key: b2s=}}");
+	CHECK(serves(&f, "tls.key") && !serves(&f, "bm8="));
+	fixture_store(&f, KIND_SECRET, "a", "good", BYTES_STR(""));
 	CHECK(!serves(&f, "tls.key"));
 	fixture_end(&f);
 }
