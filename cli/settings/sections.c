@@ -107,8 +107,6 @@ static struct err *convert_acme(struct conversion *c)
 	text = request_decode(c->a, value_get(value_get(&c->object, "data"), ACME_SETTINGS_KEY));
 	TRY(acme_settings_parse(c->a, text, &settings));
 	c->section = settings.document;
-	VALUE_FOR(domain, value_get(c->given, "domains"))
-		warn_of_provider(value_get_cstr(c->a, domain, "provider"));
 	return NULL;
 }
 
@@ -311,6 +309,9 @@ struct err *section_write(const struct request_target *to, struct arena *a, cons
 	if (section == NULL)
 		return exists ? request_api(to, "DELETE", path, NULL, a, &answer) : NULL;
 	TRY(row->convert(&c));
+	if (!dry_run && row->convert == convert_acme)
+		VALUE_FOR(domain, value_get(c.given, "domains"))
+			warn_of_provider(value_get_cstr(c.a, domain, "provider"));
 	TRY(request_api(to, exists ? "PUT" : "POST", path, &c.object, a, &answer));
 	*section = c.section;
 	if (!exists && !dry_run && row->convert == convert_backup)

@@ -43,6 +43,7 @@ struct acme_name {
 struct acme_claim {
 	const char *host;
 	const struct event_about *asker;
+	const struct cache_row *source; /* Of the asker; NULL: it is not cached. */
 	bool orders; /* Otherwise the host only keeps a certificate that exists. */
 	bool redirects;
 	const struct cache_row *own; /* The user's Secret for the host; NULL = none. */

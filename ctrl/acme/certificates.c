@@ -4,7 +4,6 @@
  *
  * A TLS Secret has no owner, and is deleted only when it has expired and nothing asks for it. Its
  * annotations repeat the dates, since parsing all certificates would take too long for each run.
- * [fields: unchecked]
  */
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/gateway_table.h"
@@ -28,7 +27,7 @@ static struct value copy_identity(struct arena *a, const struct value *data)
 
 void acme_copy_certificate(struct arena *a, struct value *to, const struct value *from)
 {
-	const struct value *given = value_path(from, "metadata.annotations");
+	const struct value *given = metadata_annotations(from);
 	struct value *notes = value_need_object(a, value_get(to, "metadata"), "annotations");
 
 	value_take(a, notes, given, NAME);

@@ -126,6 +126,15 @@ static void judge_claim(struct acme_run *r, struct flow_pool *places, const stru
 	}
 }
 
+/* A crash sets the Ingress or route aside, and not the key of all namespaces. */
+static void judge_as_work(struct acme_run *r, struct flow_pool *places, const struct acme_claim *c,
+			  struct acme_host *h)
+{
+	ROW_WORK(acme_controller.name, c->source);
+
+	judge_claim(r, places, c, h);
+}
+
 void acme_judge_claims(struct acme_run *r)
 {
 	struct flow_pool places = { 0 };
@@ -135,7 +144,11 @@ void acme_judge_claims(struct acme_run *r)
 			const struct acme_claim *c = &r->claims[i];
 			struct acme_host *h = acme_need_host(r, c->host);
 
-			if (is_served_for(h, c->asker->ns) != is_new)
+			if (is_served_for(h, c->asker->ns) == is_new)
+				continue;
+			if (c->source != NULL)
+				judge_as_work(r, &places, c, h);
+			else
 				judge_claim(r, &places, c, h);
 		}
 	}

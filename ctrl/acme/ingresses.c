@@ -159,6 +159,8 @@ static void claim_host(const struct survey *s, const struct host *h)
 			{ "kube-system", wildcard } };
 	struct acme_claim claim = { .host = h->name,
 				    .asker = h->owner,
+				    .source = cache_get_uid(reconcile_kind(s->r->rc, KIND_INGRESS),
+							    h->owner->uid),
 				    .orders = !h->opts_out,
 				    .redirects = !h->keeps_http };
 

@@ -3,7 +3,7 @@
  * step: decides whether a user's Secret can take the place of a certificate by ACME.
  *
  * A check takes milliseconds or more, so each namespace gets few in a run. Its result is kept for the
- * host and the Secret's revision while runs ask for it. [fields: unchecked]
+ * host and the Secret's revision while runs ask for it.
  */
 #include "ctrl/acme/acme.h"
 #include "ctrl/core/signer.h"

@@ -40,11 +40,12 @@ static void add_listeners(struct arena *a, const struct value *data, struct valu
 }
 
 /* The name of a record is "NAMESPACE/NAME KIND". Only the caches of the Gateways' controller have the uid. */
-static const struct event_about *describe_route(struct acme_run *r, const struct value *record)
+static struct acme_claim begin_claim(struct acme_run *r, const struct value *record)
 {
 	static const enum controller_kind kinds[] = { KIND_HTTP_ROUTE, KIND_GRPC_ROUTE,
 						      KIND_TLS_ROUTE };
 	struct event_about *about = ARENA_NEW(r->a, struct event_about);
+	struct acme_claim claim = { .asker = about, .orders = true };
 	char *rest = value_get_cstr(r->a, record, "name");
 
 	about->api_version = kind_api_version(KIND_HTTP_ROUTE);
@@ -54,35 +55,37 @@ static const struct event_about *describe_route(struct acme_run *r, const struct
 	about->uid = "";
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		const struct cache_kind *cached = r->rc->kinds[kinds[i]];
-		const struct cache_row *row;
 
 		if (cached == NULL || strcmp(kind_name(kinds[i]), about->kind) != 0)
 			continue;
-		row = cache_get(cached, about->ns, about->name);
-		if (row != NULL)
-			about->uid = arena_strdup(r->a, row->uid);
+		claim.source = cache_get(cached, about->ns, about->name);
+		if (claim.source != NULL)
+			about->uid = arena_strdup(r->a, claim.source->uid);
 	}
-	return about;
+	return claim;
 }
 
-static void ask_for_host(struct acme_run *r, const struct event_about *route,
-			 const struct value *listener, const char *host)
+static bool is_set_aside(const struct cache_row *route)
 {
+	ROW_WORK(acme_controller.name, route);
+
+	return work_is_set_aside(&work);
+}
+
+static void ask_for_host(struct acme_run *r, struct acme_claim claim, const char *host)
+{
+	claim.host = host;
 	if (strcmp(host, "*") == 0)
-		acme_refuse(r, route, host, "the route or its listener needs a hostname");
+		acme_refuse(r, claim.asker, host, "the route or its listener needs a hostname");
 	else if (acme_find_domain(&r->settings, host) == NULL)
-		acme_refuse(r, route, host, "the name is in no domain of the setting acme");
+		acme_refuse(r, claim.asker, host, "the name is in no domain of the setting acme");
 	else
-		acme_add_claim(r, (struct acme_claim){ .host = host,
-						       .asker = route,
-						       .orders = true,
-						       .redirects = value_true(
-							       value_get(listener, "redirect")) });
+		acme_add_claim(r, claim);
 }
 
 static void read_route(struct acme_run *r, const struct value *listeners, struct bytes line)
 {
-	const struct event_about *about = NULL;
+	struct acme_claim claim = { 0 };
 	scoped_arena a = { 0 };
 	struct value record;
 	scoped_err struct err *e = json_parse(&a, line, &record);
@@ -95,9 +98,13 @@ static void read_route(struct acme_run *r, const struct value *listeners, struct
 
 		if (listener == NULL)
 			continue;
-		about = about ?: describe_route(r, &record);
+		if (claim.asker == NULL)
+			claim = begin_claim(r, &record);
+		if (claim.source != NULL && is_set_aside(claim.source))
+			return;
+		claim.redirects = value_true(value_get(listener, "redirect"));
 		VALUE_FOR(host, value_get(item, "hosts"))
-			ask_for_host(r, about, listener, value_cstr(r->a, host));
+			ask_for_host(r, claim, value_cstr(r->a, host));
 	}
 }
 

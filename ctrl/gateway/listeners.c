@@ -6,7 +6,6 @@
  * ListenerSet. A listener without a valid certificate is accepted and keeps its port, but is not served.
  * [fields: unchecked]
  */
-#include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/acme.h"
 #include "base/array.h"
 #include "base/limits.h"
@@ -205,26 +204,12 @@ static void read_acme(struct gateway_run *r, struct listener *l)
 static void keep_acme(struct gateway_run *r, struct listener *l)
 {
 	const char *name = gateway_table_name(r->a, "ports", l->parent->gateway->own.row->uid);
-	const struct value *text = value_path(
-		gateway_read(r, gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name)),
-		"data.gateway");
-	scoped_err struct err *e = NULL;
-	scoped_arena a = { 0 };
-	struct value record;
+	const char *key = arena_printf(r->a, "%s:%lld", name, (long long)l->number);
 
-	if (value_empty(text))
-		return;
-	e = json_parse(&a, value_bytes(text), &record);
-	if (e != NULL)
-		return;
-	VALUE_FOR(port, value_get(&record, "ports")) {
-		VALUE_FOR(stored, value_get(port, "listeners")) {
-			if (!value_is(value_get(stored, "id"), l->id) ||
-			    value_get(stored, "acme") == NULL)
-				continue;
+	VALUE_FOR(stored, value_get(map_get(&r->stored_ports, BYTES_STR(key)), "listeners")) {
+		if (value_is(value_get(stored, "id"), l->id) && value_get(stored, "acme") != NULL) {
 			read_acme(r, l);
-			l->redirects =
-				l->number == 443 && value_true(value_get(stored, "redirect"));
+			l->redirects = value_true(value_get(stored, "redirect"));
 		}
 	}
 }

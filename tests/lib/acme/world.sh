@@ -8,7 +8,7 @@ for program in lego pebble knotd knsupdate haproxy; do
 done
 TSIG=$(openssl rand -base64 32)
 EAB=$(openssl rand -hex 32)
-ZONES=({web,rfc2136,cloudflare,hetzner,route53}.test)
+ZONES=({web,home,rfc2136,cloudflare,hetzner,route53}.test)
 SERVERS=(ca.test busy.test ns.test api.cloudflare.com api.hetzner.cloud route53.amazonaws.com)
 
 world_up() { # MASTERS [NODES]
@@ -34,11 +34,12 @@ start_name_server() {
 	local zone
 
 	mkdir "$DIR/knot"
-	for zone in '' "${ZONES[@]}"; do
+	for zone in '' foreign.test "${ZONES[@]}"; do
 		printf '%s\n' '@ 1 SOA ns.test. a.test. 1 60 60 60 1' '@ 1 NS ns.test.' >"$DIR/knot/$zone.zone"
 	done
 	printf "%s. 1 A $BACKENDS\n" "${SERVERS[@]}" >>"$DIR/knot/.zone"
 	printf '%s\n' "* 1 A $NODE" "route 1 A $ADDRESS" "astray 1 A $BACKENDS" >>"$DIR/knot/web.test.zone"
+	echo '* 300 CNAME me.foreign.test.' >>"$DIR/knot/home.test.zone"
 	cat >"$DIR/knot/conf" <<-END
 		server:
 		  listen: $BACKENDS@53
@@ -57,8 +58,12 @@ start_name_server() {
 		  - id: default
 		    storage: $DIR/knot
 		    acl: acme
+		  - id: closed
+		    storage: $DIR/knot
 		zone:
 		$(printf '  - domain: %s\n' . "${ZONES[@]}")
+		  - domain: foreign.test
+		    template: closed
 	END
 	"${OUTSIDE[@]}" knotd -c "$DIR/knot/conf" &>"$DIR/log/knot.log" &
 	until_ok 10 prints "$BACKENDS" kdig +short "@$BACKENDS" ca.test || { fail knot.answers; exit 1; }

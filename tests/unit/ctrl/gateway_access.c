@@ -200,8 +200,8 @@ TEST(gateway, nodes_get_a_key_only_of_the_last_valid_identity)
 	put_gateway(&f,
 		    "listeners: [" HTTP "], tls: {backend: {clientCertificateRef: {name: good}}}");
 	CHECK(serves(&f, "tls.key"));
-	fixture_put(&f, KIND_SECRET, "a", "good", "{data: {tls.crt: bm8=, tls.key: b2s=}}");
-	CHECK(serves(&f, "tls.key") && !serves(&f, "bm8="));
+	fixture_put(&f, KIND_SECRET, "a", "good", "{data: {tls.crt: YnJva2Vu, tls.key: b2s=}}");
+	CHECK(serves(&f, "tls.key") && !serves(&f, "broken"));
 	fixture_store(&f, KIND_SECRET, "a", "good", BYTES_STR(""));
 	CHECK(!serves(&f, "tls.key"));
 	fixture_end(&f);
