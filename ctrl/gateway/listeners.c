@@ -182,29 +182,36 @@ static void read_certificates(struct gateway_run *r, struct listener *l)
 			   "the listener has no certificate");
 }
 
-/* Nodes offer it every certificate that its hostname matches, whichever namespace has asked for that. */
+/* Nodes decide for each host. While the setting is invalid, they go by the last valid one. */
 static void read_acme(struct gateway_run *r, struct listener *l)
 {
 	const struct value *secret =
 		gateway_read(r, gateway_find(r, KIND_SECRET, ACME_NAMESPACE, ACME_SETTINGS));
-	const struct value *refusing;
 	struct acme_settings settings;
 	scoped_arena a = { 0 };
 	scoped_err struct err *e = acme_settings_read(&a, secret, &settings);
 
-	if (e != NULL) {
+	l->has_acme = secret != NULL;
+	if (e != NULL)
 		fault_note(&l->resolved, "InvalidCertificateRef",
 			   "the cluster has no valid setting acme");
-		return;
+	else
+		l->may_use_all_names =
+			acme_find_refusing_domain(&settings, l->host, l->parent->row->ns) == NULL;
+}
+
+/* A listener that changes from ACME to certificateRefs keeps ACME until one of them is valid. */
+static void keep_acme(struct gateway_run *r, struct listener *l)
+{
+	const char *name = gateway_table_name(r->a, "ports", l->parent->gateway->own.row->uid);
+	const char *key = arena_printf(r->a, "%s:%lld", name, (long long)l->number);
+
+	VALUE_FOR(stored, value_get(map_get(&r->stored_ports, BYTES_STR(key)), "listeners")) {
+		if (value_is(value_get(stored, "id"), l->id) && value_get(stored, "acme") != NULL) {
+			read_acme(r, l);
+			l->redirects = value_true(value_get(stored, "redirect"));
+		}
 	}
-	refusing = acme_find_refusing_domain(&settings, l->host, l->parent->row->ns);
-	if (refusing != NULL)
-		fault_note(&l->resolved, "RefNotPermitted",
-			   arena_printf(r->a,
-					"the listener matches names of %s, which the setting acme "
-					"does not allow for this namespace",
-					value_get_cstr(&a, refusing, "name")));
-	l->has_acme = refusing == NULL;
 }
 
 static void read_clients(struct gateway_run *r, struct listener *l)
@@ -268,6 +275,8 @@ static void admit_listener(struct gateway_run *r, struct listener *l)
 		read_acme(r, l);
 	else if (ends_tls(l))
 		read_certificates(r, l);
+	if (ends_tls(l) && !l->has_acme && value_count(&l->certificates) == 0)
+		keep_acme(r, l);
 	if (has_protocol(l, "https"))
 		read_clients(r, l);
 	l->served = l->accepted.reason == NULL &&
