@@ -45,8 +45,9 @@ struct listener {
 	struct value kinds;         /* Names of the kinds of routes that it takes. */
 	struct value certificates;  /* Secrets of the table. */
 	struct fault accepted, resolved, conflict;
-	bool has_acme;  /* The controller of ACME provides its certificates, */
-	bool redirects; /* and redirects HTTP for their hosts. */
+	bool has_acme;          /* The controller of ACME provides its certificates, */
+	bool redirects;         /* and redirects HTTP for their hosts. */
+	bool may_use_all_names; /* The setting acme reserves none of its names for other namespaces. */
 	bool served;
 	int64_t routes;
 	const struct cache_row *last_route; /* Counts once, whatever its number of parentRefs. */

@@ -6,6 +6,7 @@
  * ListenerSet. A listener without a valid certificate is accepted and keeps its port, but is not served.
  * [fields: unchecked]
  */
+#include "api/machinery/codec/json.h"
 #include "api/machinery/tripod/acme.h"
 #include "base/array.h"
 #include "base/limits.h"
@@ -182,29 +183,50 @@ static void read_certificates(struct gateway_run *r, struct listener *l)
 			   "the listener has no certificate");
 }
 
-/* Nodes offer it every certificate that its hostname matches, whichever namespace has asked for that. */
+/* Nodes decide for each host. While the setting is invalid, they go by the last valid one. */
 static void read_acme(struct gateway_run *r, struct listener *l)
 {
 	const struct value *secret =
 		gateway_read(r, gateway_find(r, KIND_SECRET, ACME_NAMESPACE, ACME_SETTINGS));
-	const struct value *refusing;
 	struct acme_settings settings;
 	scoped_arena a = { 0 };
 	scoped_err struct err *e = acme_settings_read(&a, secret, &settings);
 
-	if (e != NULL) {
+	l->has_acme = secret != NULL;
+	if (e != NULL)
 		fault_note(&l->resolved, "InvalidCertificateRef",
 			   "the cluster has no valid setting acme");
+	else
+		l->may_use_all_names =
+			acme_find_refusing_domain(&settings, l->host, l->parent->row->ns) == NULL;
+}
+
+/* A listener that changes from ACME to certificateRefs keeps ACME until one of them is valid. */
+static void keep_acme(struct gateway_run *r, struct listener *l)
+{
+	const char *name = gateway_table_name(r->a, "ports", l->parent->gateway->own.row->uid);
+	const struct value *text = value_path(
+		gateway_read(r, gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, name)),
+		"data.gateway");
+	scoped_err struct err *e = NULL;
+	scoped_arena a = { 0 };
+	struct value record;
+
+	if (value_empty(text))
 		return;
+	e = json_parse(&a, value_bytes(text), &record);
+	if (e != NULL)
+		return;
+	VALUE_FOR(port, value_get(&record, "ports")) {
+		VALUE_FOR(stored, value_get(port, "listeners")) {
+			if (!value_is(value_get(stored, "id"), l->id) ||
+			    value_get(stored, "acme") == NULL)
+				continue;
+			read_acme(r, l);
+			l->redirects =
+				l->number == 443 && value_true(value_get(stored, "redirect"));
+		}
 	}
-	refusing = acme_find_refusing_domain(&settings, l->host, l->parent->row->ns);
-	if (refusing != NULL)
-		fault_note(&l->resolved, "RefNotPermitted",
-			   arena_printf(r->a,
-					"the listener matches names of %s, which the setting acme "
-					"does not allow for this namespace",
-					value_get_cstr(&a, refusing, "name")));
-	l->has_acme = refusing == NULL;
 }
 
 static void read_clients(struct gateway_run *r, struct listener *l)
@@ -268,6 +290,8 @@ static void admit_listener(struct gateway_run *r, struct listener *l)
 		read_acme(r, l);
 	else if (ends_tls(l))
 		read_certificates(r, l);
+	if (ends_tls(l) && !l->has_acme && value_count(&l->certificates) == 0)
+		keep_acme(r, l);
 	if (has_protocol(l, "https"))
 		read_clients(r, l);
 	l->served = l->accepted.reason == NULL &&

@@ -258,7 +258,12 @@ const char *gateway_resolve_pem(struct gateway_run *r, const struct reference *r
 			   arena_printf(r->a, "the %s %s/%s is invalid: %s", kind_name(kind),
 					row->ns, row->name,
 					identity ? why : "ca.crt has no certificates"));
-		return NULL;
+		/* The last valid certificate stays in use. Former CAs must admit no client. */
+		data = value_get(gateway_read(r, gateway_find(r, KIND_SECRET,
+							      GATEWAY_TABLE_NAMESPACE, copy)),
+				 "data");
+		if (!identity || data == NULL)
+			return NULL;
 	}
 	map_set(&r->copies, BYTES_STR(copy), data);
 	return copy;

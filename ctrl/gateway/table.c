@@ -167,7 +167,8 @@ static struct value describe_port(struct gateway_run *r, const struct gateway *g
 		value_set_str(a, item, "host", l->host);
 		value_set(a, item, "certificates", l->certificates);
 		if (l->has_acme) {
-			value_set(a, item, "acme", value_bool(true));
+			value_set_str(a, item, "acmeNamespace", l->parent->row->ns);
+			value_set(a, item, "acme", value_bool(l->may_use_all_names));
 			value_set(a, item, "redirect", value_bool(l->redirects));
 		}
 	}

@@ -74,7 +74,8 @@ struct ingress_secrets {
 	struct map names;       /* No PEM: the hosts of these certificates, one in each line. */
 	struct map authorities; /* CAs of clients. */
 	struct map revocations; /* Lists of these CAs; only if the Secret has any. */
-	/* Host -> the struct ingress_file with its certificate by ACME (acme.h). May be NULL. */
+	struct map expired;     /* A set: the certificates that had expired when they were read. */
+	/* Host -> struct ingress_issued (acme.h). May be NULL. */
 	const struct map *issued;
 };
 

@@ -254,7 +254,7 @@ TEST(gateway, only_valid_listeners_are_served)
 	fixture_end(&f);
 }
 
-TEST(gateway, a_listener_gets_acme_only_for_names_of_its_namespace)
+TEST(gateway, a_listener_with_acme_is_served_whatever_names_are_reserved)
 {
 #define ACME(host, options, rest)                                                                  \
 	GATEWAY("listeners: [{name: s, port: 443, protocol: HTTPS, hostname: '" host               \
@@ -265,8 +265,10 @@ TEST(gateway, a_listener_gets_acme_only_for_names_of_its_namespace)
 		{ ACME("*.a.x.test", "'true'", ""), "", "\"acme\":true,\"redirect\":true" },
 		{ ACME("x.test", "'true', tripod.io/redirect: 'false'", ""), "",
 		  "\"redirect\":false" },
-		{ ACME("*.x.test", "'true'", ""), "ResolvedRefs:RefNotPermitted" },
-		{ ACME("*", "'true'", ""), "ResolvedRefs:RefNotPermitted" },
+		{ ACME("*.x.test", "'true'", ""), "", "\"acmeNamespace\":\"a\",\"acme\":false" },
+		{ ACME("*", "'true'", ""), "", "\"acmeNamespace\":\"a\",\"acme\":false" },
+		{ ACME("*", "'false'", "certificateRefs: [{name: absent}]"),
+		  "ResolvedRefs:InvalidCertificateRef", "\"redirect\":true" },
 		{ ACME("x.test", "always", ""), "Accepted:UnsupportedValue" },
 		{ ACME("x.test", "'true'", "certificateRefs: [{name: good}]"),
 		  "Accepted:UnsupportedValue" },
