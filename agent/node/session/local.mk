@@ -21,6 +21,8 @@ agent_node_session_libsession_a_SOURCES = \
 	agent/node/session/tunnel_client.h \
 	agent/node/session/tunnel_dial.c \
 	agent/node/session/tunnel_dial.h \
+	agent/node/session/watch_shares.c \
+	agent/node/session/watch_shares.h \
 	agent/node/session/watches.c
 $(agent_node_session_libsession_a_OBJECTS): proto/out/k8s.stamp | $(pb_c_h)
 
@@ -32,6 +34,7 @@ tests_unit_agent_session_check_agent_session_SOURCES = \
 	tests/unit/agent_session/fake_master.c \
 	tests/unit/agent_session/fake_master.h \
 	tests/unit/agent_session/session.c \
+	tests/unit/agent_session/watch_shares.c \
 	tests/unit/agent_session/watches.c
 tests_unit_agent_session_check_agent_session_LDADD = tests/lib/libtest.a agent/node/session/libsession.a api/client/libclient.a \
 	api/machinery/libmachinery.a proto/libk8s.a net/libnet.a proto/libproto.a base/libbase.a $(NET_LIBS) $(MACHINERY_LIBS)

@@ -613,7 +613,7 @@ struct err *session_open(const struct session_config *config, struct session **r
 	list_init(&s->queue);
 	list_init(&s->sent);
 	list_init(&s->due);
-	list_init(&s->watches);
+	session_watches_init(s);
 	loop_timer_init(&s->connect, s->loop, on_connect_timer);
 	loop_timer_init(&s->beat, s->loop, on_heartbeat_timer);
 	loop_timer_init(&s->listen, s->loop, on_listen_timer);
@@ -632,6 +632,7 @@ static void on_closed(struct loop_later *later)
 void session_close(struct session *s, void (*closed)(void *data), void *data)
 {
 	ASSERT(list_empty(&s->watches));
+	watch_shares_deinit(&s->shares);
 	sm_move(&s->sm, SESSION_CLOSING);
 	closing_begin(&s->closing, closed, data);
 	stop_timers(s);

@@ -7,6 +7,7 @@
 #include "agent/node/session/connect_limit.h"
 #include "agent/node/session/fallback.h"
 #include "agent/node/session/link.h"
+#include "agent/node/session/watch_shares.h"
 #include "base/closing.h"
 #include "base/limits.h"
 #include "base/map.h"
@@ -100,6 +101,8 @@ struct session {
 	size_t sent_calls, calls; /* Number of calls sent, and of all calls. */
 	struct list due;          /* Refused calls, completed in the next run_queue. */
 	struct list watches;
+	struct watch_shares shares;
+	struct client sender; /* Sends watches without regard to shares. */
 	struct loop_later work;
 	/* Set by session_close. */
 	struct closing closing;
@@ -133,6 +136,7 @@ void session_call_run_due(struct session *s);
 void session_call_close_all(struct session *s);
 
 /* watches.c */
+void session_watches_init(struct session *s);
 void session_watch(struct client *c, struct client_watch *watch);
 void session_unwatch(struct client *c, struct client_watch *watch);
 void session_watch_send(struct session *s, struct outgoing *o);

@@ -299,9 +299,9 @@ void session_watch_lost(struct session *s, struct outgoing *o)
 
 /* ---- Client interface ---- */
 
-void session_watch(struct client *client, struct client_watch *watch)
+static void send_watch(struct client *client, struct client_watch *watch)
 {
-	struct session *s = (struct session *)client;
+	struct session *s = container_of(client, struct session, sender);
 	struct watch *w = NEW(struct watch);
 
 	w->session = s;
@@ -315,9 +315,9 @@ void session_watch(struct client *client, struct client_watch *watch)
 	queue_request(w);
 }
 
-void session_unwatch(struct client *client, struct client_watch *watch)
+static void cancel_watch(struct client *client, struct client_watch *watch)
 {
-	struct session *s = (struct session *)client;
+	struct session *s = container_of(client, struct session, sender);
 	struct watch *w = watch->internal;
 
 	watch->internal = NULL;
@@ -328,6 +328,41 @@ void session_unwatch(struct client *client, struct client_watch *watch)
 	w->dead = true;
 	if (w->depth == 0)
 		watch_free(w);
+}
+
+void session_watches_init(struct session *s)
+{
+	static const struct client_ops ops = { .watch = send_watch, .unwatch = cancel_watch };
+
+	s->sender.ops = &ops;
+	list_init(&s->watches);
+	watch_shares_init(&s->shares, &s->sender, s->loop);
+}
+
+/* The number of other watches does not depend on the objects of users. */
+static bool has_namespace(const struct client_watch *watch)
+{
+	return watch->target.ns[0] != '\0';
+}
+
+void session_watch(struct client *client, struct client_watch *watch)
+{
+	struct session *s = (struct session *)client;
+
+	if (has_namespace(watch))
+		watch_shares_start(&s->shares, watch);
+	else
+		send_watch(&s->sender, watch);
+}
+
+void session_unwatch(struct client *client, struct client_watch *watch)
+{
+	struct session *s = (struct session *)client;
+
+	if (has_namespace(watch))
+		watch_shares_stop(watch);
+	else
+		cancel_watch(&s->sender, watch);
 }
 
 void session_keep(struct client *client, void *owner)

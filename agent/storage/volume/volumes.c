@@ -730,8 +730,8 @@ struct pod_volumes *volumes_open(const struct volumes_config *config)
 	v->base.ops = &ops;
 	v->config = *config;
 	v->node = value_null();
-	shared_client_init(&v->shared, config->client, config->loop);
-	sources_init(&v->sources, &v->shared.client);
+	shared_client_init(&v->shared, config->client);
+	sources_init(&v->sources, config->client);
 	if (config->kubelet != NULL) {
 		scoped_err struct err *e = kubelet_paths_prune(config->kubelet, NULL);
 

@@ -62,7 +62,7 @@ struct volume_pod {
 struct volumes {
 	struct pod_volumes base;
 	struct volumes_config config;
-	struct shared_client shared; /* For sources, tokens and certificates. */
+	struct shared_client shared; /* For tokens and certificates. */
 	struct sources sources;
 	struct arena node_arena;
 	struct value node; /* Null = not known. */
