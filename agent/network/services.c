@@ -10,6 +10,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/timestamp.h"
 #include "api/machinery/tripod/gateway_table.h"
+#include "api/machinery/tripod/ingress_service.h"
 #include "api/machinery/tripod/load_balancer.h"
 #include "base/limits.h"
 
@@ -381,6 +382,7 @@ static struct service_spec *read_spec(const struct value *service)
 						  &spec->cluster_ips);
 	spec->external_ip_count =
 		read_ips(&spec->arena, value_get(v, "externalIPs"), NULL, &spec->external_ips);
+	spec->as_backend = ingress_service_read(&spec->arena, service);
 	spec->of_gateway = value_get(labels, GATEWAY_MANAGED_LABEL) != NULL;
 	read_service_ports(value_get(v, "ports"), spec);
 	if (value_is(type, "LoadBalancer")) {

@@ -88,6 +88,7 @@ struct service_spec {
 	bool internal_local, external_local; /* Traffic policies. */
 	/* Its load balancer addresses were assigned by Tripod, so nodes announce them. */
 	bool announced;
+	const struct ingress_service *as_backend;
 	bool of_gateway;
 	bool of_cloud; /* Its load balancer may send to node ports. */
 	/* If it has ports of the nodes' own addresses: one of those addresses. Otherwise len is 0. */

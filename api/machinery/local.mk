@@ -228,6 +228,8 @@ api_machinery_libmachinery_a_SOURCES = \
 	api/machinery/tripod/ingress_options_impl.h \
 	api/machinery/tripod/ingress_path.c \
 	api/machinery/tripod/ingress_path.h \
+	api/machinery/tripod/ingress_service.c \
+	api/machinery/tripod/ingress_service.h \
 	api/machinery/tripod/load_balancer.c \
 	api/machinery/tripod/load_balancer.h \
 	api/machinery/tripod/local_path.h \

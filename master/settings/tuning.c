@@ -60,7 +60,8 @@ struct err *master_tuning_new_objects(struct arena *a, const struct config *file
 	static const char ingress_class[] =
 		"{\"apiVersion\":\"networking.k8s.io/v1\",\"kind\":\"IngressClass\","
 		"\"metadata\":{\"name\":\"" INGRESS_CLASS "\",\"generation\":1,"
-		"\"annotations\":{\"ingressclass.kubernetes.io/is-default-class\":\"true\"}},"
+		"\"annotations\":{\"ingressclass.kubernetes.io/is-default-class\":\"true\","
+		"\"" INGRESS_DETECT_HTTPS "\":\"true\"}},"
 		"\"spec\":{\"controller\":\"" INGRESS_CONTROLLER "\"}}";
 	struct backup_settings backups;
 	struct value secret;

@@ -107,6 +107,7 @@ local function check_external(txn, headers, values)
 	question["x-original-url"] = { values.scheme .. "://" .. values.http_host .. values.request_uri }
 	question["x-original-uri"] = { values.request_uri }
 	question["x-original-method"] = { txn.f:method() }
+	question["x-forwarded-method"] = { txn.f:method() }
 	question["x-forwarded-for"] = question["x-forwarded-for"] or { client }
 	question["x-auth-request-redirect"] = { expand(var(txn, "auth_redirect") or "$request_uri", values) }
 	question["cdn-loop"] = { loop_mark } -- RFC 8586: this Ingress may serve the URL as well.

@@ -8,7 +8,7 @@
  * owner can name namespaces that count as its own, which excludes all others.
  *
  * Within a namespace, exact paths come first, then the longest text, as in ingress-nginx. But an
- * expression for all requests comes last, however it is written.
+ * expression for all requests comes last, however it is written. Guards can change that order (guards/reach.c).
  *
  * A path that cannot be served is left out. If it has a guard, another rule would then serve its
  * requests without one, so its literal beginning is closed instead.
@@ -16,6 +16,7 @@
 #include "agent/network/ingress/hosts.h"
 
 #include "agent/network/ingress/config_paths.h"
+#include "agent/network/ingress/guards/reach.h"
 #include "base/limits.h"
 
 #define CHALLENGE    "/.well-known/acme-challenge"
@@ -255,7 +256,7 @@ static void add_rule(struct merger *m, const struct ingress_rule *from, struct i
 		     bool has_canaries)
 {
 	struct ingress_rule *r = &m->hosts->rules[m->hosts->rule_count];
-	const struct ingress_rule *older;
+	struct ingress_rule *older;
 	struct bytes key;
 
 	if (host == NULL)
@@ -276,6 +277,15 @@ static void add_rule(struct merger *m, const struct ingress_rule *from, struct i
 	key = BYTES_STR(arena_printf(m->a, "%s %d%d %s", host->name, (int)r->match,
 				     r->match == INGRESS_PATTERN && r->closed, r->path));
 	older = map_get(&m->rules, key);
+	if (older != NULL && ingress_reach_replaces(r, older)) {
+		report_rule(m, older, CONFLICT,
+			    arena_printf(m->a,
+					 "is ignored: the Ingress %s has it too, with a guard",
+					 (const char *)r->row->key.data));
+		r->older = older->older;
+		*older = *r;
+		return;
+	}
 	if (older != NULL && older->seniority <= r->seniority) {
 		report_duplicate(m, r, older);
 		return;
@@ -506,6 +516,7 @@ static int by_priority(const void *x, const void *y)
 		compare_numbers(a->host->number, b->host->number),
 		a->last - b->last,
 		compare_numbers(a->seniority, b->seniority),
+		(b->priority > a->priority) - (b->priority < a->priority),
 		(b->match == INGRESS_EXACT) - (a->match == INGRESS_EXACT),
 		a->catch_all - b->catch_all,
 		compare_numbers(b->length, a->length),
@@ -551,6 +562,7 @@ void ingress_hosts_make(const struct ingress_row *const *rows, size_t count,
 	close_unguarded(&m);
 	drop_intruders(&m);
 	add_fallbacks(&m, rows, count);
+	ingress_reach_extend(ret, problems);
 	qsort(ret->rules, ret->rule_count, sizeof(*ret->rules), by_priority);
 	map_deinit(&m.guests);
 	map_deinit(&m.rules);

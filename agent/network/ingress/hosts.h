@@ -11,7 +11,7 @@ struct ingress_host {
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
 	const struct ingress_row
 		*fallback;      /* The one whose default backend applies; NULL = none. */
-	size_t patterns;        /* Its rules that are regular expressions. */
+	size_t patterns;        /* Its rules that need regular expressions. */
 	size_t number;          /* In the order of age. */
 	unsigned guests;        /* Other namespaces with rules for it. */
 	size_t backtracking[2]; /* Expressions of this kind: of its owner, and of all guests. */
@@ -27,6 +27,8 @@ struct ingress_rule {
 	/* Normalized (config_paths.h), a prefix with a slash at its end; or an accepted expression. */
 	const char *path;
 	bool closed; /* Its requests get 503. */
+	/* A prefix with a guard also matches if this follows in place of its last slash; NULL = nothing. */
+	const char *other_end;
 	/* The Ingress and its path that get a part of the requests; NULL = none. */
 	const struct ingress_row *canary;
 	size_t canary_number;
@@ -36,6 +38,7 @@ struct ingress_rule {
 	const char *literal; /* What it matches at least begins like this; ends with a slash. */
 	bool last;           /* It follows all rules that name a part of the host. */
 	bool catch_all;
+	int64_t priority; /* The highest first. */
 	size_t length, age;
 };
 

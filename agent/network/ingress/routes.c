@@ -25,7 +25,7 @@
  * On a host with regular expressions, each value ends with "@" and its place in the order of hosts.c.
  *
  * Prefixes and the paths looked up end with a slash, since "/foo" must match "/foo" and "/foo/bar"
- * but not "/foobar".
+ * but not "/foobar". A prefix with a guard has a second entry (guards/reach.c).
  *
  * HAProxy splits lines that are longer than its buffer, which could inject entries for other hosts.
  * Paths and annotations have limits with which their lines fit, also after escaping.
@@ -36,6 +36,8 @@
 #include "agent/network/ingress/headers.h"
 #include "agent/network/ingress/hosts.h"
 #include "agent/network/ingress/routes_certificates.h"
+#include "api/machinery/tripod/ingress_guards.h"
+#include "api/machinery/tripod/ingress_service.h"
 #include "base/encoding.h"
 #include "base/limits.h"
 
@@ -130,8 +132,50 @@ const char *ingress_pool_reserve(struct arena *a, struct ingress_pool_quota *q, 
 	return "the Service has no such TCP port";
 }
 
+static bool is_https_port(const struct service_port *port)
+{
+	return port != NULL &&
+	       (port->port == 443 || bytes_has_prefix(BYTES_STR(port->name), BYTES_STR("https")));
+}
+
+/* The Ingress decides, then the Service, then the class. */
+static enum ingress_protocol choose_protocol(const struct ingress_row *row,
+					     const struct service *service, const char *port)
+{
+	if (row->options.has_protocol || service == NULL)
+		return row->options.protocol;
+	if (service->spec->as_backend->has_protocol)
+		return service->spec->as_backend->protocol;
+	if (row->detects_https && is_https_port(services_find_tcp_port(service->spec, port)))
+		return INGRESS_HTTPS;
+	return INGRESS_HTTP;
+}
+
+/* Reports the annotations of a Service that are not supported. False: it must get no requests. */
+static bool check_service(struct maker *m, const struct ingress_row *row,
+			  const struct service *service)
+{
+	const struct ingress_service *s = service->spec->as_backend;
+
+	if (s->guard != NULL && !row->options.ignores_guards) {
+		ingress_problems_add(
+			m->problems, row, "InvalidBackend",
+			"the backend %s answers 503: its annotation %s is not supported and may "
+			"restrict access (move it to the Ingress, or set " INGRESS_GUARDS
+			" to ignore there)",
+			service->name, s->guard);
+		return false;
+	}
+	if (s->ignored != NULL)
+		ingress_problems_add(m->problems, row, "AnnotationIgnored",
+				     "%s of the Service %s: has no effect", s->ignored,
+				     service->name);
+	return true;
+}
+
+/* speaker: the Ingress whose protocol applies. */
 static const char *get_pool(struct maker *m, const struct ingress_row *row,
-			    const struct ingress_backend *b, enum ingress_protocol protocol)
+			    const struct ingress_backend *b, const struct ingress_row *speaker)
 {
 	static const char *const variants[] = { [INGRESS_HTTP] = "",
 						[INGRESS_HTTPS] = ":https",
@@ -140,6 +184,9 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 	static const char *const headers[] = { "", ":proxy-v1", ":proxy-v2" };
 	struct ingress_pool *pool;
 	const char *name, *service, *why;
+	const struct service *found;
+	enum ingress_protocol protocol;
+	bool sticky;
 
 	if (b->service == NULL)
 		ingress_problems_add(m->problems, row, "InvalidBackend",
@@ -147,15 +194,19 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 	if (row->closed || b->service == NULL || !is_plain(row->ns) || !is_plain(b->service) ||
 	    !is_plain(b->port))
 		return INGRESS_EMPTY_POOL;
+	service = arena_printf(m->a, "%s/%s", row->ns, b->service);
+	found = services_get(m->services, BYTES_STR(service));
+	if (found != NULL && !check_service(m, row, found))
+		return INGRESS_EMPTY_POOL;
+	protocol = choose_protocol(speaker, found, b->port);
+	sticky = row->options.sticky || (found != NULL && found->spec->as_backend->sticky);
 	name = arena_printf(m->a, "%s:%s:%s%s%s%s", row->ns, b->service, b->port,
-			    variants[protocol], row->options.sticky ? ":sticky" : "",
+			    variants[protocol], sticky ? ":sticky" : "",
 			    headers[row->options.proxy_header]);
 	pool = map_get(&m->pools, BYTES_STR(name));
 	if (pool != NULL)
 		return pool->name;
-	service = arena_printf(m->a, "%s/%s", row->ns, b->service);
-	why = ingress_pool_reserve(m->a, &m->quota, row->ns,
-				   services_get(m->services, BYTES_STR(service)), b->port);
+	why = ingress_pool_reserve(m->a, &m->quota, row->ns, found, b->port);
 	if (why != NULL) {
 		ingress_problems_add(m->problems, row, "InvalidBackend",
 				     "the backend %s:%s answers 503: %s", b->service, b->port, why);
@@ -166,7 +217,7 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 				       .service = service,
 				       .port = b->port,
 				       .protocol = protocol,
-				       .cookie = row->options.sticky ? COOKIE : NULL,
+				       .cookie = sticky ? COOKIE : NULL,
 				       .proxy_header = row->options.proxy_header };
 	map_set(&m->pools, BYTES_STR(name), pool);
 	return name;
@@ -371,12 +422,11 @@ static const char *add_canary(struct maker *m, const struct ingress_rule *r)
 {
 	const struct ingress_row *row = r->canary;
 	const char *name = name_path(m, row, r->canary_number);
-	enum ingress_protocol protocol =
-		(row->options.protocol != INGRESS_HTTP ? row : r->row)->options.protocol;
+	const struct ingress_row *speaker = row->options.protocol != INGRESS_HTTP ? row : r->row;
 
 	add_entry(m, FILE_CANARY, BYTES_STR(name),
 		  use_pool(m, r->host, r->age,
-			   get_pool(m, row, &row->paths[r->canary_number].backend, protocol)));
+			   get_pool(m, row, &row->paths[r->canary_number].backend, speaker)));
 	return name;
 }
 
@@ -391,7 +441,7 @@ static const char *write_route(struct maker *m, const struct ingress_rule *r)
 
 	if (r->closed)
 		return INGRESS_EMPTY_POOL;
-	route = use_pool(m, r->host, r->age, get_pool(m, row, &p->backend, row->options.protocol));
+	route = use_pool(m, r->host, r->age, get_pool(m, row, &p->backend, row));
 	if (!has_options(row) && r->canary == NULL && !challenge)
 		return route;
 	name = name_path(m, row, r->number);
@@ -428,7 +478,10 @@ static void add_other_cases(struct maker *m, const struct ingress_rule *r, const
 	ingress_regex_quote(&quoted, BYTES(r->path, strlen(r->path) - prefix));
 	begin_pattern(&key, r->host, LIMIT_INGRESS_MATCH_STEPS);
 	ingress_path_write(&key, buf_bytes(&quoted), true);
-	buf_add_str(&key, prefix ? "(?:/|$)" : "$");
+	if (r->other_end != NULL)
+		buf_printf(&key, "(?:/|$|%s)", r->other_end);
+	else
+		buf_add_str(&key, prefix ? "(?:/|$)" : "$");
 	add_entry(m, FILE_PATTERNS, buf_bytes(&key), route);
 }
 
@@ -449,6 +502,11 @@ static void add_rule(struct maker *m, const struct ingress_rule *r, size_t place
 	if (r->host->patterns > 0)
 		route = arena_printf(m->a, "%s@%zu", route, place);
 	add_entry(m, files[r->match], buf_bytes(&key), route);
+	if (r->other_end != NULL) {
+		key.len -= strlen("/");
+		buf_add_str(&key, r->other_end);
+		add_entry(m, FILE_PREFIX, buf_bytes(&key), route);
+	}
 	if (r->host->patterns > 0 && r->match != INGRESS_PATTERN && r->row->options.guarded)
 		add_other_cases(m, r, route);
 }
@@ -535,8 +593,7 @@ static void add_clients(struct maker *m, const struct ingress_host *served)
 static void add_default(struct maker *m, const struct ingress_host *host)
 {
 	const struct ingress_row *row = host->fallback;
-	const char *route = use_pool(m, host, SIZE_MAX,
-				     get_pool(m, row, &row->fallback, row->options.protocol));
+	const char *route = use_pool(m, host, SIZE_MAX, get_pool(m, row, &row->fallback, row));
 
 	if (has_options(row))
 		route = arena_printf(m->a, "%s|%s", route, name_path(m, row, row->path_count));

@@ -7,6 +7,7 @@
  */
 #include "agent/network/ingress/rows.h"
 
+#include "agent/network/ingress/guards/reach.h"
 #include "api/machinery/metadata.h"
 #include "base/array.h"
 
@@ -16,7 +17,8 @@
 
 struct ingress_class {
 	bool ours, seen;
-	bool redirects;   /* To HTTPS, by default. */
+	bool redirects; /* To HTTPS, by default. */
+	bool detects_https;
 	char *namespaces; /* Owned; see ingress_namespaces_read. */
 	uint32_t name_len;
 	char name[];
@@ -65,10 +67,13 @@ static void read_rule(struct ingress_row *row, const struct value *rule)
 			.host = name,
 			.path = BYTES(arena_dup(a, path.data, path.len), path.len),
 			.exact = exact,
+			.by_segments =
+				!value_is(value_get(v, "pathType"), "ImplementationSpecific"),
 			.pattern = ingress_options_pattern(&row->options, path, exact),
 			.invalid = ingress_options_check(a, &row->options, path, exact) != NULL,
 			.backend = read_backend(a, value_get(v, "backend")),
 		};
+		ingress_reach_read_path(a, &row->options, &row->paths[row->path_count - 1]);
 	}
 }
 
@@ -191,6 +196,8 @@ void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_
 	ingress_option_boolean(
 		value_cstr(&a, metadata_annotation(ingress_class, INGRESS_SSL_REDIRECT)),
 		&c->redirects);
+	c->detects_https =
+		value_is(metadata_annotation(ingress_class, INGRESS_DETECT_HTTPS), "true");
 	memcpy(c->name, name.data, name.len);
 	ingress_rows_remove_class(r, name);
 	map_set(&r->classes, BYTES(c->name, c->name_len), c);
@@ -267,6 +274,7 @@ static bool apply_class(const struct ingress_rows *r, struct ingress_row *row)
 	const struct ingress_class *ingress_class = map_get(&r->classes, row->ingress_class);
 
 	complete_options(row, ingress_class);
+	row->detects_https = ingress_class != NULL && ingress_class->detects_https;
 	row->class_namespaces = ingress_class == NULL ? NULL : ingress_class->namespaces;
 	return ingress_class != NULL ? ingress_class->ours
 				     : ingress_class_is_ours(row->ingress_class, NULL);

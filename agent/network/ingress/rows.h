@@ -20,8 +20,10 @@ struct ingress_path {
 	const char *host; /* "a.example", "*.b.example"; "*" = any. */
 	struct bytes path;
 	bool exact;
-	bool pattern; /* It is a regular expression. */
-	bool invalid; /* It is not served (ingress_options_check). */
+	bool by_segments; /* Its type is not ImplementationSpecific. */
+	int64_t priority; /* As in Traefik. */
+	bool pattern;     /* It is a regular expression. */
+	bool invalid;     /* It is not served (ingress_options_check). */
 	struct ingress_backend backend;
 };
 
@@ -51,6 +53,7 @@ struct ingress_row {
 	const char *namespaces, *class_namespaces;
 	const char *created;        /* As text, which sorts chronologically. */
 	struct bytes ingress_class; /* "": no class. */
+	bool detects_https;         /* By its class; set by ingress_rows_served. */
 	bool has_default;
 	struct ingress_backend fallback; /* spec.defaultBackend */
 	const char **hosts;              /* Hosts of the rules; "*" for a rule without one. */

@@ -16,6 +16,8 @@
 #define INGRESS_HOST_NAMESPACES "tripod.io/host-namespaces"
 /* Annotation of a class: "true" makes ssl-redirect the default of its Ingresses. */
 #define INGRESS_SSL_REDIRECT "tripod.io/ssl-redirect"
+/* Annotation of a class: "true" makes HTTPS the default for ports of Services that are 443 or named "https...". */
+#define INGRESS_DETECT_HTTPS "tripod.io/detect-https-ports"
 
 /* The class in the spec of an Ingress, or in the deprecated annotation; borrowed. Empty: no class,
  * so no controller serves it. */

@@ -6,8 +6,7 @@
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
 
-#define TRAEFIK "traefik.ingress.kubernetes.io/"
-#define BLANKS  " \t\r\n"
+#define BLANKS " \t\r\n"
 
 /* A snippet counts whatever it says: nearly any directive can be a part of a restriction. */
 static const char *const guards[] = {
@@ -97,11 +96,11 @@ enum ingress_guard ingress_guard_of(const struct member *annotation)
 
 	if (text.len == 0)
 		return INGRESS_GUARD_NONE;
-	if (bytes_eq_nocase(key, TRAEFIK "router.middlewares"))
+	if (bytes_eq_nocase(key, INGRESS_TRAEFIK "router.middlewares"))
 		return INGRESS_GUARD_MIDDLEWARES;
-	if (bytes_eq_nocase(key, TRAEFIK "router.entrypoints"))
+	if (bytes_eq_nocase(key, INGRESS_TRAEFIK "router.entrypoints"))
 		return judge_entry_points(text);
-	if (bytes_eq_nocase(key, TRAEFIK "router.tls") && !bytes_eq_nocase(text, "false"))
+	if (bytes_eq_nocase(key, INGRESS_TRAEFIK "router.tls") && !bytes_eq_nocase(text, "false"))
 		return INGRESS_GUARD_TLS;
 	if (bytes_eq_nocase(key, "kubernetes.io/ingress.allow-http") &&
 	    bytes_eq_nocase(text, "false"))
@@ -176,7 +175,28 @@ static const char *read_middlewares(struct ingress_reader *r, const struct value
 	if (strlen(text) != value_bytes(list).len)
 		return ingress_option_close(r, "must be a list of names");
 	r->o->middlewares = text;
-	r->o->guarded = true;
+	return NULL;
+}
+
+static const char *read_matcher(struct ingress_reader *r, const struct value *name)
+{
+	if (value_is(name, "Path"))
+		r->o->matcher = INGRESS_MATCHER_EXACT;
+	else if (value_is(name, "PathRegexp"))
+		r->o->matcher = INGRESS_MATCHER_PATTERN;
+	else if (!value_is(name, "PathPrefix"))
+		return "must be Path, PathPrefix or PathRegexp";
+	return NULL;
+}
+
+static const char *read_priority(struct ingress_reader *r, const char *text)
+{
+	char *end;
+	const long long priority = strtoll(text, &end, 0);
+
+	if (end == text || *end != '\0')
+		return "must be a whole number";
+	r->o->priority = priority;
 	return NULL;
 }
 
@@ -185,6 +205,10 @@ const char *ingress_option_foreign(struct ingress_reader *r, const struct member
 	const struct value *mark = metadata_annotation(r->ingress, INGRESS_GUARDS);
 	const enum ingress_guard guard = ingress_guard_of(annotation);
 
+	if (bytes_eq_nocase(member_key(annotation), INGRESS_TRAEFIK "router.pathmatcher"))
+		return read_matcher(r, &annotation->value);
+	if (bytes_eq_nocase(member_key(annotation), INGRESS_TRAEFIK "router.priority"))
+		return read_priority(r, value_cstr(r->a, &annotation->value));
 	if (guard == INGRESS_GUARD_NONE)
 		return judge_effect(member_key(annotation));
 	if (mark == NULL)

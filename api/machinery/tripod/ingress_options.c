@@ -7,6 +7,7 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/text_format.h"
 #include "api/machinery/tripod/ingress_class.h"
+#include "api/machinery/tripod/ingress_guards.h"
 #include "api/machinery/tripod/ingress_options_impl.h"
 #include "base/array.h"
 #include "base/ip.h"
@@ -19,6 +20,7 @@
 
 static const char not_boolean[] = "must be \"true\" or \"false\"";
 static const char no_variables[] = "may have no variables";
+static const char only_beside_guards[] = "has no effect, except beside a path with a guard";
 static const char not_size[] = "must be a size such as 8m";
 
 /* ---- values ---- */
@@ -474,6 +476,7 @@ static const char *read_protocol(struct ingress_reader *r, const char *text, con
 		if (strcasecmp(text, names[i]) != 0)
 			continue;
 		r->o->protocol = (enum ingress_protocol)i;
+		r->o->has_protocol = true;
 		return NULL;
 	}
 	return "must be HTTP, HTTPS, GRPC or GRPCS";
@@ -647,7 +650,7 @@ static const struct ingress_annotation annotations[] = {
 	{ "auth-signin-redirect-param", read_elsewhere, "auth-url" },
 	{ "auth-response-headers", read_elsewhere, "auth-url" },
 	{ "auth-request-redirect", read_elsewhere, "auth-url" },
-	{ "auth-snippet", ingress_option_auth_other, "" },
+	{ "auth-snippet", ingress_option_auth_snippet, "" },
 	{ "auth-tls-secret", ingress_option_clients, "" },
 	{ "auth-tls-verify-client", read_elsewhere, "auth-tls-secret" },
 	{ "auth-tls-verify-depth", ignore_depth, "" },
@@ -748,6 +751,16 @@ void ingress_options_read(struct arena *a, const struct value *ingress, struct i
 				arena_strndup(a, (const char *)key.data + prefix, key.len - prefix),
 				read_text(a, &m->value));
 	}
+	ret->has_own_guard = ret->guarded;
+	ret->guarded |= ret->middlewares != NULL;
+	ret->ignores_guards = value_is(value_get(list, INGRESS_GUARDS), "ignore");
+	if (!ret->guarded && ret->priority != 0)
+		add_problem(&r, INGRESS_TRAEFIK "router.priority", only_beside_guards);
+	if (!ret->guarded && ret->matcher != INGRESS_MATCHER_PREFIX)
+		add_problem(&r, INGRESS_TRAEFIK "router.pathmatcher",
+			    ret->matcher == INGRESS_MATCHER_EXACT
+				    ? only_beside_guards
+				    : "has no effect without a guard");
 	if (ret->canary && ret->middlewares != NULL)
 		add_problem(&r, INGRESS_ANNOTATIONS "canary",
 			    "its requests get only the Middlewares of the main Ingress");

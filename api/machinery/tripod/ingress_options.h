@@ -11,6 +11,7 @@
 #include "base/ip.h"
 
 #define INGRESS_ANNOTATIONS "nginx.ingress.kubernetes.io/"
+#define INGRESS_TRAEFIK     "traefik.ingress.kubernetes.io/"
 /* Of HAProxy Ingress, since ingress-nginx has none for this: "v1" or "v2". */
 #define INGRESS_PROXY_PROTOCOL "haproxy-ingress.github.io/proxy-protocol"
 
@@ -24,6 +25,9 @@ enum ingress_protocol {
 	INGRESS_GRPC, /* HTTP/2 without TLS. */
 	INGRESS_GRPCS,
 };
+
+/* Traefik's router.pathmatcher, for paths of the type ImplementationSpecific. */
+enum ingress_matcher { INGRESS_MATCHER_PREFIX, INGRESS_MATCHER_EXACT, INGRESS_MATCHER_PATTERN };
 
 /* An entry of a map file. Both texts are printable ASCII, and the name has no spaces. */
 struct ingress_option {
@@ -53,6 +57,7 @@ struct ingress_options {
 	const char **aliases; /* Additional hosts. */
 	size_t alias_count;
 	enum ingress_protocol protocol;
+	bool has_protocol;   /* An annotation names it. */
 	bool sticky;         /* A cookie keeps a client at its pod. */
 	const char *rewrite; /* rewrite-target; NULL = none. */
 	const char *
@@ -62,6 +67,10 @@ struct ingress_options {
 	bool counts_clients;     /* It limits their rates or connections. */
 	bool inherits_redirect;  /* It has TLS, and leaves the redirect to HTTPS to its class. */
 	const char *middlewares; /* Traefik's router.middlewares; NULL = none apply. */
+	bool has_own_guard;      /* It is guarded also without its Middlewares. */
+	bool ignores_guards;     /* Those of other controllers do not close it. */
+	enum ingress_matcher matcher;
+	int64_t priority; /* Traefik's router.priority; 0 = none. */
 	bool canary;
 	/* The canary's conditions on request headers: regular expressions for a line of the headers,
 	 * with "always" or "never" as value. */

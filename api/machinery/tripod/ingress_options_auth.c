@@ -216,8 +216,39 @@ const char *ingress_option_auth_url(struct ingress_reader *r, const char *text,
 	return NULL;
 }
 
-const char *ingress_option_auth_other(struct ingress_reader *r, const char *text,
-				      const char *argument)
+/* Whether the directive is empty, or sets a header as the proxy does anyway. Changes the text. */
+static bool is_redundant(char *directive)
 {
-	return ingress_option_close(r, "is not supported");
+	static const struct ingress_option headers[] = {
+		{ "X-Forwarded-Host", "$host" },
+		{ "X-Forwarded-Host", "$http_host" },
+		{ "X-Forwarded-Method", "$request_method" },
+		{ "X-Forwarded-Proto", "$scheme" },
+	};
+	char *rest = NULL;
+	const char *verb = strtok_r(directive, " ", &rest), *name, *value;
+
+	if (verb == NULL)
+		return true;
+	name = strtok_r(NULL, " ", &rest);
+	value = strtok_r(NULL, " ", &rest);
+	if (strcmp(verb, "proxy_set_header") != 0 || name == NULL || value == NULL ||
+	    strtok_r(NULL, " ", &rest) != NULL)
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(headers); i++)
+		if (strcasecmp(name, headers[i].name) == 0 && strcmp(value, headers[i].value) == 0)
+			return true;
+	return false;
+}
+
+const char *ingress_option_auth_snippet(struct ingress_reader *r, const char *text,
+					const char *argument)
+{
+	if (ingress_option_other(r, "auth-url")[0] == '\0')
+		return ingress_option_close(r, "needs auth-url");
+	for (char *rest = arena_strdup(r->a, text); rest != NULL;)
+		if (!is_redundant(strsep(&rest, ";")))
+			return ingress_option_close(r, "may only set X-Forwarded-Host, -Method and "
+						       "-Proto to those of the request");
+	return NULL;
 }

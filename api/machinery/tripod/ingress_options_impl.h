@@ -44,8 +44,8 @@ const char *ingress_option_auth_url(struct ingress_reader *r, const char *text,
 				    const char *argument);
 const char *ingress_option_clients(struct ingress_reader *r, const char *text,
 				   const char *argument);
-const char *ingress_option_auth_other(struct ingress_reader *r, const char *text,
-				      const char *argument);
+const char *ingress_option_auth_snippet(struct ingress_reader *r, const char *text,
+					const char *argument);
 
 /* Reads an annotation if it is one of another controller (ingress_guards.c). Returns its problem, or NULL. */
 const char *ingress_option_foreign(struct ingress_reader *r, const struct member *annotation);

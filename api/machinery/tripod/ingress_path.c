@@ -143,6 +143,11 @@ struct bytes ingress_path_literal(struct bytes path)
 	return BYTES(path.data, len);
 }
 
+bool ingress_path_has_alternatives(struct bytes path)
+{
+	return scan_path(path).alternatives;
+}
+
 bool ingress_path_is_catch_all(struct bytes path)
 {
 	size_t i = 0;

@@ -18,6 +18,8 @@ void ingress_regex_quote(struct buf *out, struct bytes text);
 
 /* What every match begins with: "/api/v" of "/api/v[0-9]". A part of `path`. */
 struct bytes ingress_path_literal(struct bytes path);
+/* Whether it has a "|" outside of all groups. */
+bool ingress_path_has_alternatives(struct bytes path);
 /* Whether it is meant for all requests: "/", "/(.*)", "/()(.*)", "/?(.+)". */
 bool ingress_path_is_catch_all(struct bytes path);
 /* Whether the steps of a match may grow with the length of the request's path. */

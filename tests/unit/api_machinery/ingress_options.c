@@ -129,7 +129,7 @@ static const struct {
 	{ "auth-type", "digest",
 	  "closed=1\n!auth-type: must be \"basic\"; all requests are refused\n" },
 	{ "auth-snippet", "x",
-	  "closed=1\n!auth-snippet: is not supported; all requests are refused\n" },
+	  "closed=1\n!auth-snippet: needs auth-url; all requests are refused\n" },
 	{ "auth-tls-secret", "n/ca", /* This Ingress has no host. */
 	  "closed=1\n!auth-tls-secret: needs a host in every rule; all requests are refused\n" },
 	{ "auth-tls-secret", "other/ca",
