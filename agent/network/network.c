@@ -660,6 +660,9 @@ static void open_policies(struct network *n)
 		n->policies = policies_open(n->config.loop, n->config.client, n->events,
 					    rules_nft(n->rules), attach_pods(n->attach),
 					    n->config.dir, get_node_address(n, true) != NULL);
+	if (n->policies != NULL)
+		policies_set_ingress_ports(n->policies, (uint16_t)n->config.keys->ingress_http,
+					   (uint16_t)n->config.keys->ingress_https);
 	attach_each(n->attach, add_running_pod, n);
 }
 

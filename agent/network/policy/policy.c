@@ -506,6 +506,12 @@ void policies_add_running(struct policies *p, const char *ns, const char *name, 
 	policy_rows_set_local(&p->rows, ns, name, uid, NULL, ips, count);
 }
 
+void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t https)
+{
+	p->rows.ingress_ports[0] = http;
+	p->rows.ingress_ports[1] = https;
+}
+
 struct pod_network *policies_pods(struct policies *p)
 {
 	return &p->network;

@@ -21,6 +21,8 @@ struct policies;
  */
 struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
 			       struct nft *nft, struct pod_network *pods, const char *dir, bool v6);
+/* Egress policies also apply to these ports of the node, and to those of Gateways. Call it at once. */
+void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t https);
 /* Registers a pod that was connected by an earlier run. */
 void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
 			  const struct ip *ips, size_t count);

@@ -26,6 +26,7 @@ struct policy_row {
 
 struct policy_rows {
 	struct map rows[POLICY_KINDS];
+	uint16_t ingress_ports[2]; /* For HTTP and HTTPS; 0 = none. */
 };
 
 /* What rows are made of, as a client_watch names it; NULL: everything. */

@@ -4,11 +4,13 @@
  *
  *   forward  egress   source is a pod of this node isolated by a policy -> the pod's chain
  *            ingress  destination is such a pod                         -> the pod's chain
+ *   input    proxy    like egress, for the ports of Ingress and Gateways
  *
  * A pod's chain accepts packets from the pod to itself, jumps to the chain of each of its policies,
  * and drops the rest. Lists of pods, networks and ports are sets, so that the size is linear in that of the policies. Each direction has its own base chain, since a packet must pass both.
  * Established connections are accepted. Packets between a pod and its own node are not forwarded
- * and thus always allowed, as the API requires. Service addresses are translated before
+ * and thus always allowed, as the API requires. The exception is HAProxy, which leads to other pods.
+ * Service addresses are translated before
  * (proxy_rules.c), so rules see addresses and ports of pods.
  *
  * Each IP family has its own table. A change rewrites the whole table in one transaction; it contains only policies that select a
@@ -18,6 +20,7 @@
 
 #include "agent/network/policy/policy_rows.h"
 #include "api/machinery/selector.h"
+#include "api/machinery/tripod/gateway_table.h"
 #include "base/array.h"
 #include "base/ip.h"
 #include "base/limits.h"
@@ -566,6 +569,22 @@ static void write_base_chain(struct writer *w, enum direction d, const char *nam
 		   name, priority, w->v6 ? DISCOVERY : "", w->ip, words[d].own, words[d].map);
 }
 
+static void write_proxy_chain(struct writer *w, struct buf *out)
+{
+	const uint16_t *ports = w->rows->ingress_ports;
+
+	if (w->maps[EGRESS].len == 0 || (ports[0] == 0 && ports[1] == 0))
+		return;
+	buf_add_str(out, "chain proxy {\ntype filter hook input priority -4; policy accept;\n"
+			 "ct state established,related accept\n");
+	for (size_t i = 0; i < ARRAY_SIZE(w->rows->ingress_ports); i++)
+		if (ports[i] != 0)
+			buf_printf(out, "tcp dport %u %s saddr vmap @%s\n", ports[i], w->ip,
+				   words[EGRESS].map);
+	buf_printf(out, "tcp dport %d-%d %s saddr vmap @%s\n}\n", GATEWAY_PROXY_PORT_FIRST,
+		   GATEWAY_PROXY_PORT_FIRST + GATEWAY_PROXY_PORTS - 1, w->ip, words[EGRESS].map);
+}
+
 void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut)
 {
 	struct writer w = { .rows = r,
@@ -596,6 +615,7 @@ void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct 
 		buf_add(out, w.chains.data, w.chains.len);
 		write_base_chain(&w, EGRESS, "egress", -4, out);
 		write_base_chain(&w, INGRESS, "ingress", -3, out);
+		write_proxy_chain(&w, out);
 		buf_add_str(out, "}\n");
 	}
 	buf_deinit(&w.sets);

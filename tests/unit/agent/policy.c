@@ -399,3 +399,19 @@ TEST(policy, what_cannot_be_read_allows_nothing_and_is_reported)
 		policy_rows_deinit(&r);
 	}
 }
+
+TEST(policy, egress_rules_apply_to_the_proxy_of_the_node)
+{
+	struct policy_rows r = { .ingress_ports = { 0, 8443 } };
+	scoped_arena a = { 0 };
+
+	set_local(&r, "web", "web", NULL, "10.1.0.1", NULL);
+	put(&r, POLICY_POLICIES, POLICY("'podSelector':{},'policyTypes':['Ingress']"));
+	CHECK(strstr(rules_of(&r, &a), "hook input") == NULL);
+	put(&r, POLICY_POLICIES, POLICY("'podSelector':{},'policyTypes':['Egress']"));
+	CHECK(strstr(rules_of(&r, &a), "accept tcp dport 8443 ip saddr vmap @from_pod "
+				       "tcp dport 61000-65095 ip saddr vmap @from_pod }") != NULL);
+	r.ingress_ports[1] = 0;
+	CHECK(strstr(rules_of(&r, &a), "hook input") == NULL);
+	policy_rows_deinit(&r);
+}
