@@ -139,6 +139,9 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/endpoints/endpoints.c \
 	ctrl/endpoints/service_pods.c \
 	ctrl/endpoints/service_pods.h \
+	ctrl/gateway/budget.c \
+	ctrl/gateway/closed_routes.c \
+	ctrl/gateway/conflicts.c \
 	ctrl/gateway/definitions.c \
 	ctrl/gateway/definitions_yaml.h \
 	ctrl/gateway/endpoints.c \
@@ -293,6 +296,7 @@ tests_unit_ctrl_check_ctrl_SOURCES = \
 	tests/unit/ctrl/volume_backups.c \
 	tests/unit/ctrl/fencing.c \
 	tests/unit/ctrl/gateway.c \
+	tests/unit/ctrl/gateway_guards.c \
 	tests/unit/ctrl/gateway_access.c \
 	tests/unit/ctrl/gateway_fixture.c \
 	tests/unit/ctrl/gateway_fixture.h \

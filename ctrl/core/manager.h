@@ -35,6 +35,7 @@ struct manager_settings {
 	bool traefik_middlewares;   /* Install the definition of Traefik's Middleware. */
 	bool helm_charts;           /* Install the definitions of HelmChart and HelmChartConfig. */
 	bool volume_snapshots;      /* Install the definitions of VolumeSnapshots. */
+	bool has_external_proxy;    /* Another program serves Services. */
 	int64_t history_ms;         /* For this time the volumes of deleted claims are kept. */
 };
 

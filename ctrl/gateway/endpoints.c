@@ -15,7 +15,8 @@
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 #define SHARES_MIN    100
-#define POD_SHARES    10 /* On average, so that rounding changes a weight little. */
+#define POD_SHARES    10   /* On average, so that rounding changes a weight little. */
+#define SLICE_COST    2048 /* For gateway_spend. */
 
 struct slice {
 	const char *service, *suffix, *family;
@@ -152,7 +153,10 @@ static struct udp_backend read_backend(struct gateway_run *r, const struct value
 		bool usable = b.port != NULL &&
 			      bytes_eq_str(cache_label(row, SERVICE_LABEL), name) &&
 			      !cache_has_label(row, GATEWAY_MANAGED_LABEL, NULL);
-		const struct value *slice = usable ? gateway_read(r, row) : NULL;
+		const struct value *slice =
+			usable && gateway_spend(r, GATEWAY_COPY_COST * row->object.len + SLICE_COST)
+				? gateway_read(r, row)
+				: NULL;
 
 		if (slice != NULL)
 			value_append(r->a, &b.slices, *slice);
@@ -194,13 +198,21 @@ static void plan_udp(struct gateway_run *r, const struct gateway *g, const char 
 		value_get(value_at(value_get(&port->udp_route, "rules"), 0), "backends");
 	size_t count = value_count(records);
 	struct udp_backend *backends = arena_alloc(r->a, count * sizeof(*backends));
+	char *route = value_get_cstr(r->a, &port->udp_route, "name");
 	int64_t total = 0, shares = 0;
 
+	r->budget = gateway_need_budget(r, strsep(&route, "/"));
 	for (size_t i = 0; i < count; i++) {
 		backends[i] = read_backend(r, value_at(records, i));
 		total += backends[i].weight;
 		shares += POD_SHARES * max(backends[i].ready[0], backends[i].ready[1]);
 	}
+	if (count > 0 && gateway_check_budget(r) != NULL)
+		gateway_warn(r, g->own.row, KIND_GATEWAY,
+			     (struct fault){ "NotServed",
+					     "a UDPRoute lacks endpoints, since the routes "
+					     "of its namespace are too costly" });
+	r->budget = NULL;
 	shares = count == 1 ? 1 : min(max(shares, SHARES_MIN), GATEWAY_SLICE_SHARES_MAX);
 	for (size_t i = 0; i < count; i++) {
 		VALUE_FOR(source, &backends[i].slices) {

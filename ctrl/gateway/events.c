@@ -5,7 +5,7 @@
 #include "ctrl/core/owner_refs.h"
 #include "ctrl/gateway/gateway.h"
 
-#define EVENTS_MAX      100 /* In one run. */
+#define EVENTS_MAX      100 /* Of a namespace in one run. */
 #define ANNOTATIONS_MAX 20  /* That are reported of one object. */
 
 void gateway_warn(struct gateway_run *r, const struct cache_row *row, enum controller_kind kind,
@@ -17,7 +17,7 @@ void gateway_warn(struct gateway_run *r, const struct cache_row *row, enum contr
 
 	if (map_get_u64(&r->memory->warnings, key) == NULL &&
 	    map_get_u64(&r->warnings, key) == NULL) {
-		if (plan->event_count >= EVENTS_MAX) {
+		if (gateway_need_budget(r, row->ns)->events++ >= EVENTS_MAX) {
 			plan_again(plan, 1000);
 			return;
 		}

@@ -8,7 +8,8 @@
  *           -> the table for agents, a Service for each Gateway, the statuses
  *
  * All objects share one key, since precedence, ports and limits depend on all of them. A run decides
- * from the beginning, and writes what differs. The failure of a write stops no other.
+ * from the beginning, and writes what differs. The failure of a write stops no other. Each namespace
+ * has a budget in a run (budget.c). If the key is set aside all the same, a second key closes all guards.
  */
 #include "ctrl/gateway/gateway.h"
 
@@ -16,9 +17,9 @@
 #include "ctrl/core/custom_resource.h"
 
 /* The pause between runs grows with their cost, so that other controllers get the thread. */
-#define PAUSE_MS_MIN  20
-#define PAUSE_MS_MAX  900
-#define ROUTES_PER_MS 12
+#define PAUSE_MS_MIN 20
+#define PAUSE_MS_MAX 900
+#define COST_PER_MS  25000
 
 static void free_verdicts(struct map *verdicts)
 {
@@ -38,17 +39,19 @@ void gateway_free_memory(void *shared)
 
 void gateway_end_run(struct gateway_run *r)
 {
-	struct map *maps[] = { &r->objects, &r->parents, &r->proxy_ports,     &r->stored_ports,
-			       &r->targets, &r->copies,  &r->users,           &r->middlewares,
-			       &r->shares,  &r->kept,    &r->unknown_policies };
+	struct map *maps[] = { &r->objects,       &r->parents,          &r->proxy_ports,
+			       &r->stored_ports,  &r->targets,          &r->copies,
+			       &r->users,         &r->middlewares,      &r->shares,
+			       &r->kept,          &r->unknown_policies, &r->budgets,
+			       &r->stored_routes, &r->ingress_hosts,    &r->first_routes,
+			       &r->admissions };
 
 	free_verdicts(&r->memory->verdicts);
 	r->memory->verdicts = r->verdicts;
 	map_deinit(&r->memory->warnings);
 	r->memory->warnings = r->warnings;
-	r->memory->next_run_ms =
-		r->rc->monotonic_ms +
-		min(PAUSE_MS_MIN + r->route_count / ROUTES_PER_MS, (size_t)PAUSE_MS_MAX);
+	r->memory->next_run_ms = r->rc->monotonic_ms +
+				 min(PAUSE_MS_MIN + r->spent / COST_PER_MS, (size_t)PAUSE_MS_MAX);
 	for (size_t i = 0; i < ARRAY_SIZE(maps); i++)
 		map_deinit(maps[i]);
 	for (size_t i = 0; i < GATEWAY_PARTS; i++)
@@ -79,6 +82,7 @@ static void plan_gateways(struct gateway_run *r, bool has_secrets)
 		gateway_reserve_ports(r);
 	gateway_read_parents(r);
 	gateway_read_policies(r);
+	gateway_read_ingresses(r);
 	gateway_read_routes(r);
 	gateway_plan_class(r);
 	if (has_secrets)
@@ -97,6 +101,13 @@ static struct err *gateway_reconcile(struct reconcile *rc)
 	/* Another controller may have just begun to watch them. */
 	const bool has_secrets = rc->kinds[KIND_SECRET] != NULL && rc->kinds[KIND_SECRET]->synced;
 
+	if (strcmp(rc->name, GATEWAY_CLOSING_KEY) == 0) {
+		if (has_secrets && gateway_key_is_set_aside(&gateway_controller)) {
+			gateway_plan_closing(&r);
+			gateway_end_run(&r);
+		}
+		return NULL;
+	}
 	if (rc->kinds[KIND_GATEWAY] == NULL) {
 		if (!gateway_plan_class(&r))
 			gateway_plan_table_removal(&r);
@@ -116,7 +127,8 @@ static struct err *gateway_reconcile(struct reconcile *rc)
 
 void gateway_enqueue(struct enqueue *e, const struct cache_row *old, const struct cache_row *row)
 {
-	enqueue_key(e, "", "gateways");
+	enqueue_key(e, "", GATEWAY_KEY);
+	enqueue_key(e, "", GATEWAY_CLOSING_KEY);
 }
 
 bool gateway_is_used(const struct enqueue *e, const struct cache_row *row, const char *name)
@@ -131,6 +143,15 @@ static void enqueue_if_used(struct enqueue *e, const struct cache_row *old,
 			    const struct cache_row *row)
 {
 	if (e->all || gateway_is_used(e, row ?: old, (row ?: old)->name))
+		gateway_enqueue(e, old, row);
+}
+
+static void enqueue_for_ingress(struct enqueue *e, const struct cache_row *old,
+				const struct cache_row *row)
+{
+	const struct gateway_memory *memory = e->shared;
+
+	if (memory->shares_ports)
 		gateway_enqueue(e, old, row);
 }
 
@@ -211,6 +232,8 @@ const struct controller gateway_controller = {
 		     { KIND_REFERENCE_GRANT, gateway_enqueue },
 		     { KIND_BACKEND_TLS_POLICY, gateway_enqueue },
 		     { KIND_MIDDLEWARE, gateway_enqueue },
+		     { KIND_INGRESS, enqueue_for_ingress },
+		     { KIND_INGRESS_CLASS, enqueue_if_used },
 		     { KIND_NAMESPACE, enqueue_if_used },
 		     { KIND_SERVICE, enqueue_if_used },
 		     { KIND_SECRET, enqueue_if_used },

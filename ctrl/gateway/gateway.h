@@ -11,6 +11,13 @@
 #define TRAEFIK_GROUP      "traefik.io"
 #define GATEWAY_PARTS      32 /* Secrets with routes. */
 
+/* For gateway_spend: one pass of a loop, and each byte that all nodes must keep in memory. */
+#define GATEWAY_STEP_COST ((size_t)16)
+#define GATEWAY_COPY_COST ((size_t)3)
+
+#define GATEWAY_KEY         "gateways"
+#define GATEWAY_CLOSING_KEY "outdated-guards"
+
 /* An object whose work is set aside is not served, like an invalid one. */
 #define GATEWAY_WORK(row) ROW_WORK(gateway_controller.name, row)
 
@@ -29,6 +36,7 @@ static inline void fault_note(struct fault *f, const char *reason, const char *m
 struct listener_port {
 	int64_t number;
 	bool udp;
+	bool is_shared;       /* With Ingress. */
 	uint16_t proxy_port;  /* Of the nodes; 0 for UDP. */
 	struct value clients; /* Secrets of the table with their CAs; null = no verification. */
 	bool any_client;
@@ -84,6 +92,7 @@ struct gateway_memory {
 	struct map warnings; /* Hashes of those that the last run has found. */
 	uint64_t next_run_ms;
 	bool table_is_removed;
+	bool shares_ports; /* A Gateway has a port of Ingress. */
 };
 
 struct status_write {
@@ -96,6 +105,13 @@ struct status_write {
 struct table_part {
 	const char *prefix;     /* Of their names. */
 	const char *definition; /* It owns them, since nothing is served without it. */
+};
+
+/* What one namespace has used of a run. */
+struct budget {
+	size_t spent; /* Of LIMIT_GATEWAY_WORK. */
+	size_t events, writes;
+	bool is_set_aside;
 };
 
 /* One run. What is not a map or buffer is in the arena. */
@@ -114,15 +130,23 @@ struct gateway_run {
 	struct map targets;          /* "ns/service" -> struct policy_target. */
 	struct map unknown_policies; /* Namespaces with a policy that is set aside. */
 	struct policy *policies;
-	size_t policy_count, route_count;
+	size_t policy_count;
 	struct map copies;      /* Name of a Secret of the table -> its certificates or users. */
 	struct map users;       /* Row of a Secret -> struct users. */
 	struct map middlewares; /* Name in Traefik -> struct namesake. Filled on demand. */
+	struct map admissions;  /* Hash of a listener and a namespace -> bool. */
 	struct map warnings;
 	struct buf parts[GATEWAY_PARTS];
 	struct map shares; /* Namespace -> what it uses of the limits. */
 	size_t weight;
-	struct map kept; /* Rows of this controller's objects that are still needed. */
+	struct map budgets;       /* By namespace. */
+	struct budget *budget;    /* Pays for the present work; NULL = none does. */
+	size_t spent;             /* By all namespaces. */
+	struct map stored_routes; /* Name -> its line in the table. Filled on demand. */
+	struct map ingress_hosts; /* Host -> struct ingress_claim. */
+	struct map
+		first_routes; /* Hash of a host or match of a listener -> row of its oldest route. */
+	struct map kept;      /* Rows of this controller's objects that are still needed. */
 	struct status_write *writes;
 	size_t write_count;
 };
@@ -131,11 +155,36 @@ struct gateway_run {
 
 void gateway_end_run(struct gateway_run *r);
 void gateway_free_memory(void *shared);
-/* Enqueues the only key. */
+/* Enqueues the key for all objects, and the one that closes guards while that is set aside. */
 enqueue_fn gateway_enqueue;
 /* Whether the last run has looked for this name, in the kind and namespace of the row. */
 bool gateway_is_used(const struct enqueue *e, const struct cache_row *row, const char *name);
 bool gateway_is_defined(const struct cache_kind *definitions, enum controller_kind kind);
+
+/* ---- budget.c ---- */
+
+struct budget *gateway_need_budget(struct gateway_run *r, const char *ns);
+/* Calls `visit` for each row, at the cost of its namespace. */
+void gateway_visit(struct gateway_run *r, const struct cache_row *const *rows, size_t count,
+		   void (*visit)(struct gateway_run *r, const struct cache_row *row, void *data),
+		   void *data);
+/* The unit is the work of decoding one byte. False: the budget is used up, so skip the work. */
+bool gateway_spend(struct gateway_run *r, size_t cost);
+size_t gateway_pattern_cost(struct bytes pattern);
+/* Why no further object of the paying namespace is served; NULL: it has budget left. */
+const char *gateway_check_budget(const struct gateway_run *r);
+/* Whether an object may still be decoded, in order to say that in its status. */
+bool gateway_may_report(const struct gateway_run *r);
+/* Whether there is budget for the object. If not, it gets an event. */
+bool gateway_affords(struct gateway_run *r, const struct cache_row *row, enum controller_kind kind);
+bool gateway_key_is_set_aside(const struct controller *c);
+
+/* ---- ingresses.c ---- */
+
+struct ingress_options;
+/* Finds the class, which may be NULL, and reads the annotations. False: the Ingress is NULL, or not Tripod's. */
+bool gateway_read_ingress(struct gateway_run *r, struct arena *a, const struct value *ingress,
+			  const struct value **ret_class, struct ingress_options *ret);
 
 /* ---- events.c ---- */
 
@@ -170,6 +219,7 @@ size_t gateway_list(struct gateway_run *r, const enum controller_kind *kinds, si
 /* rule: a member "namespaces" of the parent. fallback: the default of its "from". */
 bool gateway_admits(struct gateway_run *r, const struct parent *p, const struct value *rule,
 		    const char *fallback, const char *ns);
+bool gateway_listener_admits(struct gateway_run *r, const struct listener *l, const char *ns);
 
 /* A reference, and the reasons for its faults. */
 struct reference {
@@ -204,14 +254,34 @@ struct route {
 	const struct value *object;
 	struct gateway **gateways; /* Those that it is attached to. */
 	size_t gateway_count;
-	struct fault resolved, dropped;
+	struct fault resolved, dropped, conflict;
 	size_t valid_rules;
 };
+/* Its name in the table. */
+const char *gateway_name_route(const struct route *route);
 void gateway_read_routes(struct gateway_run *r);
 /* Returns the rules for the table. */
 struct value gateway_convert_rules(struct gateway_run *r, struct route *route);
 /* The item of spec.ports; NULL = none. */
 const struct value *gateway_service_port(const struct value *service, int64_t number, bool udp);
+
+/* ---- closed_routes.c ---- */
+
+/* For a route that is not served: the matches of its last guards stay in the table, and answer 500. */
+void gateway_keep_closed(struct gateway_run *r, const struct route *route);
+/* Closes every rule in the table that has guards. */
+void gateway_plan_closing(struct gateway_run *r);
+
+/* ---- conflicts.c ---- */
+
+/* Call it after the parents are read. */
+void gateway_read_ingresses(struct gateway_run *r);
+/* These return why another object gets the requests, or NULL. Call them for the oldest route first. */
+const char *gateway_claim_host(struct gateway_run *r, const struct route *route,
+			       const struct listener *l, const char *host);
+/* Only rules with guards are reported. */
+const char *gateway_claim_matches(struct gateway_run *r, const struct route *route,
+				  const struct value *record);
 
 /* ---- policies.c ---- */
 
@@ -232,6 +302,9 @@ uint16_t gateway_choose_port(struct gateway_run *r, const struct gateway *g, int
 /* Returns why the record is refused; NULL: it was added. */
 const char *gateway_add_record(struct gateway_run *r, const struct route *route,
 			       const struct value *record);
+/* The same for a record that only closes paths, which may exceed the share a little. */
+void gateway_add_closed_record(struct gateway_run *r, const struct route *route,
+			       const struct value *record);
 /* Sets an entry of the member "data" of a Secret. */
 void gateway_set_entry(struct arena *a, struct value *data, const char *key, struct bytes text);
 /* Writes the copies and these Secrets, whose data `records` has by name. Deletes the others of the part. */
@@ -245,6 +318,8 @@ bool gateway_plan_table_removal(struct gateway_run *r);
 /* Adds "shared", "owners" and "sources" to the record of a port, where they apply. */
 void gateway_describe_sharing(struct gateway_run *r, const struct gateway *g,
 			      const struct listener_port *port, struct value *record);
+/* Whether its clients can reach HAProxy with the address of a node. */
+bool gateway_hides_clients(const struct gateway_run *r, const struct gateway *g);
 /* Also sets the addresses of Gateways. */
 void gateway_plan_services(struct gateway_run *r);
 void gateway_set_owner(struct arena *a, struct value *meta, const struct cache_row *owner,

@@ -51,6 +51,13 @@ void guards_warn(struct guards *g, const char *format, ...)
 		     (struct fault){ "MiddlewarePartIgnored", name_middleware(g, text) });
 }
 
+bool guards_spend(struct guards *g, size_t cost)
+{
+	if (g->fault.reason == NULL && !gateway_spend(g->r, cost))
+		guards_refuse(g, "%s", gateway_check_budget(g->r));
+	return g->fault.reason == NULL;
+}
+
 void guards_add_step(struct guards *g, const char *name, const char *first, const char *second)
 {
 	if (g->fault.reason != NULL)
@@ -84,6 +91,7 @@ const char *guards_finish(struct guards *g)
 	if (g->rate_count + g->server_count > GATEWAY_GUARD_PAUSES_MAX)
 		guards_refuse(g, "there are more than %d rate limits and authentication servers",
 			      GATEWAY_GUARD_PAUSES_MAX);
+	guards_spend(g, GATEWAY_COPY_COST * g->steps.len);
 	guards_add_step(g, "admit", "", "");
 	steps = arena_text(g->a, bytes_trim(buf_bytes(&g->steps), " "));
 	buf_deinit(&g->steps);
@@ -133,6 +141,7 @@ static void read_type(struct guards *g, const struct member *m)
 		{ "ipAllowList", guards_read_allow_list },
 		{ "ipWhiteList", guards_read_allow_list },
 		{ "rateLimit", guards_read_rate_limit },
+		{ "redirectRegex", guards_read_redirect_regex },
 		{ "redirectScheme", guards_read_redirect_scheme },
 		{ "retry", NULL },
 		{ "stripPrefix", guards_read_strip_prefix },
@@ -181,15 +190,21 @@ static bool may_use(struct guards *g, const struct value *middleware)
 
 static void read_middleware(struct guards *g, const struct cache_row *row)
 {
-	const struct value *object = gateway_read(g->r, row), *spec = value_get(object, "spec");
+	const struct value *object, *spec;
 	const struct cache_row *chain = g->middleware;
 
+	if (!guards_spend(g, min(row->object.len, MIDDLEWARE_BYTES_MAX)))
+		return;
+	object = row->object.len > MIDDLEWARE_BYTES_MAX ? NULL : gateway_read(g->r, row);
+	spec = value_get(object, "spec");
 	g->middleware = row;
 	if (++g->middleware_count > MIDDLEWARES_MAX)
 		guards_refuse(g, "there are more than %d Middlewares, or a chain contains itself",
 			      MIDDLEWARES_MAX);
 	else if (row->object.len > MIDDLEWARE_BYTES_MAX)
 		guards_refuse(g, "it has more than %zu bytes", MIDDLEWARE_BYTES_MAX);
+	else if (object == NULL)
+		guards_refuse(g, "it is set aside, or cannot be decoded");
 	else if (!may_use(g, object))
 		guards_refuse(g, "its annotation " MIDDLEWARE_NAMESPACES " does not name %s",
 			      g->owner->ns);

@@ -20,6 +20,7 @@ struct guards {
 	const struct cache_row *middleware; /* The one that is being read; NULL = none. */
 	struct buf steps;
 	size_t middleware_count, rate_count, server_count;
+	bool has_allow_list;
 	struct fault fault; /* With one, all requests must be refused. */
 };
 
@@ -37,6 +38,8 @@ void guards_add_parameter(struct guards *g, const char *name, const char *value)
 void guards_add_number(struct guards *g, const char *name, int64_t value);
 /* The parameter `name`, if the value is true. */
 void guards_add_flag(struct guards *g, const char *name, const struct value *flag);
+/* As gateway_spend, but with a fault. False after any fault. */
+bool guards_spend(struct guards *g, size_t cost);
 void guards_refuse(struct guards *g, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Reports by an event what has no effect, and admits no client that should be refused. */
 void guards_warn(struct guards *g, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -66,6 +69,7 @@ bool guards_check_fields(struct guards *g, const struct value *object,
 const char *guards_read_text(struct guards *g, const struct value *v);
 /* The items, separated by commas. */
 const char *guards_join(struct guards *g, const struct value *list);
+void guards_check_pattern(struct guards *g, struct bytes pattern);
 /* An expression for whole texts that contain a match of this one. */
 const char *guards_read_pattern(struct guards *g, const struct value *v);
 
@@ -76,6 +80,7 @@ void guards_read_forward_auth(struct guards *g, const struct value *v);
 void guards_read_allow_list(struct guards *g, const struct value *v);
 void guards_read_rate_limit(struct guards *g, const struct value *v);
 void guards_read_headers(struct guards *g, const struct value *v);
+void guards_read_redirect_regex(struct guards *g, const struct value *v);
 void guards_read_redirect_scheme(struct guards *g, const struct value *v);
 void guards_read_strip_prefix(struct guards *g, const struct value *v);
 /* The member "externalAuth" of a filter. backend: its Service, as in the table. */

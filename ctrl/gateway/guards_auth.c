@@ -60,6 +60,7 @@ static struct users copy_users(struct gateway_run *r, const struct cache_row *ro
 	/* A copy that the API refuses would leave the earlier users in force. */
 	if (file.len > GATEWAY_USERS_BYTES_MAX)
 		return (struct users){ .problem = "it is too large" };
+	gateway_spend(r, GATEWAY_COPY_COST * file.len);
 	users.problem = htpasswd_check_file(r->a, file, &usable);
 	if (!usable)
 		return users;

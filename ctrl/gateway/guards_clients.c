@@ -76,6 +76,7 @@ void guards_read_allow_list(struct guards *g, const struct value *v)
 	if (status < 200 || status > 599)
 		guards_refuse(g, "rejectStatusCode must be from 200 to 599");
 	read_strategy(g, value_get(v, "ipStrategy"));
+	g->has_allow_list = true;
 	guards_add_step(g, "allow", read_ranges(g, value_get(v, "sourceRange")),
 			arena_printf(g->a, "%lld", (long long)status));
 }

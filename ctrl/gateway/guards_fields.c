@@ -25,12 +25,20 @@ const char *guards_join(struct guards *g, const struct value *list)
 	return arena_text(g->a, buf_bytes(&text));
 }
 
-const char *guards_read_pattern(struct guards *g, const struct value *v)
+void guards_check_pattern(struct guards *g, struct bytes pattern)
 {
-	const char *why = ingress_path_check(g->a, value_bytes(v));
+	const char *why;
 
+	if (!guards_spend(g, gateway_pattern_cost(pattern)))
+		return;
+	why = ingress_path_check(g->a, pattern);
 	if (why != NULL)
 		guards_refuse(g, "invalid regular expression: %s", why);
+}
+
+const char *guards_read_pattern(struct guards *g, const struct value *v)
+{
+	guards_check_pattern(g, value_bytes(v));
 	return arena_printf(g->a, ".*?(?:%s).*", value_cstr(g->a, v));
 }
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step: reads the Middlewares that change messages: headers, redirectScheme, stripPrefix. [fields: unchecked] */
+/* step: reads the Middlewares that change messages: headers, redirects, stripPrefix. [fields: unchecked] */
+#include <ctype.h>
+
+#include "api/machinery/tripod/ingress_options.h"
 #include "ctrl/gateway/guards.h"
 
 /* The ignored ones have no effect in Traefik 3 either. */
@@ -56,8 +59,9 @@ static void read_cors(struct guards *g, const struct value *v)
 	scoped_buf patterns = { 0 };
 
 	VALUE_FOR(item, value_get(v, "accessControlAllowOriginListRegex"))
-		buf_printf(&patterns, "%s%s", patterns.len > 0 ? "|" : "",
-			   guards_read_pattern(g, item));
+		if (patterns.len <= GATEWAY_GUARD_BYTES_MAX) /* The step is refused beyond that. */
+			buf_printf(&patterns, "%s%s", patterns.len > 0 ? "|" : "",
+				   guards_read_pattern(g, item));
 	guards_add_parameter(g, "origins_like", arena_text(g->a, buf_bytes(&patterns)));
 	guards_add_parameter(g, "origins",
 			     guards_join(g, value_get(v, "accessControlAllowOriginList")));
@@ -153,6 +157,60 @@ void guards_read_redirect_scheme(struct guards *g, const struct value *v)
 		guards_refuse(g, "port must be the number of a port");
 	guards_add_flag(g, "permanent", value_get(v, "permanent"));
 	guards_add_step(g, "redirect", scheme, port);
+}
+
+/* Converts "$1", "${1}" and "$$" to the syntax of HAProxy. In Go, "$1a" is the group with the name "1a". */
+static const char *read_replacement(struct guards *g, const char *text)
+{
+	scoped_buf out = { 0 };
+
+	for (const char *c = text; *c != '\0'; c++) {
+		if (*c != '$') {
+			buf_printf(&out, "%s%c", *c == '\\' ? "\\" : "", *c);
+		} else if (c[1] == '$') {
+			buf_add_byte(&out, (uint8_t)*c++);
+		} else if (c[1] == '{' && isdigit((uint8_t)c[2]) && c[3] == '}') {
+			buf_printf(&out, "\\%c", c[2]);
+			c += strlen("{1}");
+		} else if (isdigit((uint8_t)c[1]) && !isalnum((uint8_t)c[2]) && c[2] != '_') {
+			buf_printf(&out, "\\%c", *++c);
+		} else {
+			guards_refuse(g, "replacement may refer only to the groups ${0} to ${9}");
+			break;
+		}
+	}
+	return arena_text(g->a, buf_bytes(&out));
+}
+
+/* A search for such an expression would take quadratic time, and find nothing more. */
+static bool begins_with_anything(struct bytes pattern)
+{
+	return !ingress_path_has_alternatives(pattern) &&
+	       (bytes_has_prefix(pattern, BYTES_STR(".*")) ||
+		bytes_has_prefix(pattern, BYTES_STR("(.*)")) ||
+		bytes_has_prefix(pattern, BYTES_STR("(.+)")));
+}
+
+void guards_read_redirect_regex(struct guards *g, const struct value *v)
+{
+	static const struct guard_field fields[] = { { "regex", GUARD_TEXT },
+						     { "replacement", GUARD_TEXT },
+						     { "permanent", GUARD_FLAG },
+						     { 0 } };
+	const char *pattern = guards_read_text(g, value_get(v, "regex")),
+		   *replacement = guards_read_text(g, value_get(v, "replacement"));
+
+	if (!guards_check_fields(g, v, fields))
+		return;
+	if (pattern[0] == '\0' || !ingress_option_printable(replacement, false))
+		guards_refuse(g, "it needs a regex, and a replacement in visible ASCII");
+	guards_check_pattern(g, BYTES_STR(pattern));
+	guards_add_flag(g, "permanent", value_get(v, "permanent"));
+	guards_add_step(g, "redirect_like",
+			arena_printf(g->a, "%s(?:%s)",
+				     begins_with_anything(BYTES_STR(pattern)) ? "" : ".*?\\K",
+				     pattern),
+			read_replacement(g, replacement));
 }
 
 /* forceSlash changes nothing: the path of a request always begins with a slash. */

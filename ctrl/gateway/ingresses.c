@@ -5,11 +5,14 @@
  *   Ingresses with router.middlewares -> Middlewares, their Secrets and Services -> a Secret for each Ingress
  *
  * An Ingress with a fault gets an event and no Secret, so agents refuse its requests. All Ingresses share one
- * key, since they share copies of users. Secrets are watched only while a Middleware exists.
+ * key, since they share copies of users, and each namespace has a budget (budget.c).
+ * Secrets are watched only while a Middleware exists.
  */
 #include "api/machinery/tripod/ingress_class.h"
 #include "api/machinery/tripod/ingress_options.h"
 #include "ctrl/gateway/guards.h"
+
+#define SECRET_COST 1024 /* Of comparing it with the stored one. */
 
 static const struct table_part table = { GATEWAY_GUARDS_PREFIX, "middlewares." TRAEFIK_GROUP };
 
@@ -22,12 +25,18 @@ static bool may_have_middlewares(const struct cache_row *row)
 	       memmem(row->object.data, row->object.len, prefix, strlen(prefix)) != NULL;
 }
 
-static bool is_served(struct gateway_run *r, const struct value *ingress)
+bool gateway_read_ingress(struct gateway_run *r, struct arena *a, const struct value *ingress,
+			  const struct value **ret_class, struct ingress_options *ret)
 {
 	const struct bytes name = ingress_class_name(ingress);
+	struct value without_paths = value_object(); /* They would be compiled. */
 
-	return ingress_class_is_ours(name, gateway_read(r, gateway_find(r, KIND_INGRESS_CLASS, "",
-									arena_text(r->a, name))));
+	*ret_class = gateway_read(r, gateway_find(r, KIND_INGRESS_CLASS, "", arena_text(a, name)));
+	if (ingress == NULL || !ingress_class_is_ours(name, *ret_class))
+		return false;
+	value_take(a, &without_paths, ingress, "metadata");
+	ingress_options_read(a, &without_paths, ret);
+	return true;
 }
 
 static const char *read_steps(struct guards *g, const struct ingress_options *o)
@@ -47,22 +56,22 @@ static const char *read_steps(struct guards *g, const struct ingress_options *o)
 }
 
 /* records: the name of a Secret -> its data. */
-static void read_ingress(struct gateway_run *r, const struct cache_row *row, struct value *records)
+static void read_ingress(struct gateway_run *r, const struct cache_row *row, void *records)
 {
 	GATEWAY_WORK(row);
 	scoped_arena a = { 0 };
-	const struct value *ingress = cache_read_work(&a, &work);
+	const struct value *class;
 	struct guards g = { .r = r, .a = &a, .owner = row, .kind = KIND_INGRESS };
 	struct ingress_options options;
 	struct value *data;
 	const char *steps;
 
-	if (ingress == NULL || !is_served(r, ingress))
+	if (!may_have_middlewares(row) || !gateway_affords(r, row, KIND_INGRESS))
 		return;
-	ingress_options_read(&a, ingress, &options);
-	if (options.middlewares == NULL)
+	gateway_spend(r, row->object.len);
+	if (!gateway_read_ingress(r, &a, cache_read_work(&a, &work), &class, &options) ||
+	    options.middlewares == NULL)
 		return;
-	r->route_count++;
 	steps = read_steps(&g, &options);
 	if (steps == NULL) {
 		const char *text =
@@ -71,6 +80,7 @@ static void read_ingress(struct gateway_run *r, const struct cache_row *row, str
 		gateway_warn(r, row, KIND_INGRESS, (struct fault){ "InvalidMiddleware", text });
 		return;
 	}
+	gateway_spend(r, SECRET_COST + GATEWAY_COPY_COST * strlen(options.middlewares));
 	data = value_set(r->a, records,
 			 arena_printf(r->a, GATEWAY_GUARDS_OF_INGRESS "%s", row->uid),
 			 value_object());
@@ -82,13 +92,12 @@ static void read_ingress(struct gateway_run *r, const struct cache_row *row, str
 static void plan_ingresses(struct gateway_run *r, bool has_table)
 {
 	struct value records = value_object();
-	struct cache_cursor at;
+	const enum controller_kind kind = KIND_INGRESS;
+	const struct cache_row **rows;
+	const size_t count = gateway_list(r, &kind, 1, &rows);
 
 	map_deinit(&r->memory->used);
-	for (const struct cache_row *row = cache_first(reconcile_kind(r->rc, KIND_INGRESS), &at);
-	     row != NULL; row = cache_next(&at))
-		if (may_have_middlewares(row))
-			read_ingress(r, row, &records);
+	gateway_visit(r, rows, count, read_ingress, &records);
 	if (has_table)
 		gateway_plan_secrets(r, &records);
 	gateway_end_run(r);
@@ -103,6 +112,11 @@ static struct err *middleware_reconcile(struct reconcile *rc)
 	const struct cache_kind *middlewares = rc->kinds[KIND_MIDDLEWARE];
 	const bool has_table = middlewares != NULL && middlewares->count > 0;
 
+	if (strcmp(rc->name, GATEWAY_CLOSING_KEY) == 0) {
+		if (gateway_key_is_set_aside(&middleware_controller))
+			gateway_plan_table_removal(&r);
+		return NULL;
+	}
 	if (!has_table && !r.memory->table_is_removed && gateway_plan_table_removal(&r))
 		return NULL;
 	r.memory->table_is_removed = !has_table;

@@ -4,6 +4,10 @@
 #include "base/ip.h"
 #include "ctrl/gateway/gateway.h"
 
+/* Of the Service, endpoints, record and status, which are made later in the run. */
+#define PARENT_COST   16384
+#define LISTENER_COST 2048
+
 static bool is_own_class(const struct value *object)
 {
 	return value_is(value_path(object, "spec.controllerName"), GATEWAY_CONTROLLER);
@@ -61,6 +65,8 @@ static bool check_class(struct gateway_run *r, const struct cache_row *row, stru
 
 static void add_parent(struct gateway_run *r, struct parent *p)
 {
+	gateway_spend(r, PARENT_COST + LISTENER_COST * value_count(value_path(p->object,
+									      "spec.listeners")));
 	gateway_warn_of_annotations(r, p->row, p->kind, p->object);
 	map_set_u64(&r->parents, (uintptr_t)p->row, p);
 	ARENA_GROW_BY_COUNT(r->a, r->parent_list, r->parent_count);
@@ -161,23 +167,30 @@ static void read_class(struct gateway_run *r, const struct cache_row *row)
 		gateway_report_class(r, row, f);
 }
 
-static void read_each(struct gateway_run *r, enum controller_kind kind,
-		      void (*read_one)(struct gateway_run *r, const struct cache_row *row))
+static void read_object(struct gateway_run *r, const struct cache_row *row, void *data)
 {
-	const struct cache_row **rows;
-	size_t count = gateway_list(r, &kind, 1, &rows);
+	const enum controller_kind *kind = data;
+	GATEWAY_WORK(row);
 
-	for (size_t i = 0; i < count; i++) {
-		GATEWAY_WORK(rows[i]);
-
-		if (!work_is_set_aside(&work) && gateway_read(r, rows[i]) != NULL)
-			read_one(r, rows[i]);
-	}
+	if (work_is_set_aside(&work) || !gateway_affords(r, row, *kind) ||
+	    gateway_read(r, row) == NULL)
+		return;
+	if (*kind == KIND_GATEWAY_CLASS)
+		read_class(r, row);
+	else if (*kind == KIND_GATEWAY)
+		read_gateway(r, row);
+	else
+		read_set(r, row);
 }
 
 void gateway_read_parents(struct gateway_run *r)
 {
-	read_each(r, KIND_GATEWAY_CLASS, read_class);
-	read_each(r, KIND_GATEWAY, read_gateway);
-	read_each(r, KIND_LISTENER_SET, read_set);
+	enum controller_kind kinds[] = { KIND_GATEWAY_CLASS, KIND_GATEWAY, KIND_LISTENER_SET };
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		const struct cache_row **rows;
+		const size_t count = gateway_list(r, &kinds[i], 1, &rows);
+
+		gateway_visit(r, rows, count, read_object, &kinds[i]);
+	}
 }

@@ -36,32 +36,37 @@ static void add_target(struct gateway_run *r, struct policy *p, const struct val
 		return;
 	*t = (struct policy_target){ p, value_get_cstr(r->a, ref, "sectionName"),
 				     map_set(&r->targets, BYTES_STR(key), t) };
-	for (const struct policy_target *o = t->next; o != NULL && p->attached.reason == NULL;
-	     o = o->next)
+	for (const struct policy_target *o = t->next;
+	     o != NULL && p->attached.reason == NULL && gateway_spend(r, 1); o = o->next)
 		if (strcmp(o->port, t->port) == 0)
 			fault_note(&p->attached, "Conflicted",
 				   arena_printf(r->a, "an older policy applies to %s", key));
+}
+
+static void read_policy(struct gateway_run *r, const struct cache_row *row, void *data)
+{
+	struct policy *p = &r->policies[r->policy_count++];
+	GATEWAY_WORK(row);
+
+	p->row = row;
+	if (gateway_affords(r, row, KIND_BACKEND_TLS_POLICY))
+		p->object = gateway_read(r, row);
+	if (p->object == NULL)
+		map_set(&r->unknown_policies, BYTES_STR(row->ns), p);
+	VALUE_FOR(ref, value_path(p->object, "spec.targetRefs"))
+		add_target(r, p, ref);
+	/* The version v1alpha2 is not supported, but its target must not be used without TLS. */
+	add_target(r, p, value_path(p->object, "spec.targetRef"));
 }
 
 void gateway_read_policies(struct gateway_run *r)
 {
 	const enum controller_kind kind = KIND_BACKEND_TLS_POLICY;
 	const struct cache_row **rows;
+	const size_t count = gateway_list(r, &kind, 1, &rows);
 
-	r->policy_count = gateway_list(r, &kind, 1, &rows);
-	r->policies = arena_zalloc(r->a, r->policy_count * sizeof(*r->policies));
-	for (size_t i = 0; i < r->policy_count; i++) {
-		struct policy *p = &r->policies[i];
-		GATEWAY_WORK(rows[i]);
-
-		*p = (struct policy){ .row = rows[i], .object = gateway_read(r, rows[i]) };
-		if (p->object == NULL)
-			map_set(&r->unknown_policies, BYTES_STR(p->row->ns), p);
-		VALUE_FOR(ref, value_path(p->object, "spec.targetRefs"))
-			add_target(r, p, ref);
-		/* The version v1alpha2 is not supported, but its target must not be used without TLS. */
-		add_target(r, p, value_path(p->object, "spec.targetRef"));
-	}
+	r->policies = arena_zalloc(r->a, count * sizeof(*r->policies));
+	gateway_visit(r, rows, count, read_policy, NULL);
 }
 
 /* HAProxy compares a certificate only with the name that it has sent. */
@@ -139,6 +144,8 @@ bool gateway_apply_policy(struct gateway_run *r, const struct route *route,
 		return false;
 	for (const struct policy_target *t = map_get(&r->targets, BYTES_STR(key)); t != NULL;
 	     t = t->next) {
+		if (!gateway_spend(r, service->object.len / GATEWAY_STEP_COST))
+			return false;
 		if (t->policy->tls.type == VALUE_NULL)
 			examine_policy(r, t->policy);
 		for (size_t i = 0; i < route->gateway_count; i++)

@@ -12,6 +12,8 @@
 #include "ctrl/core/signer.h"
 #include "ctrl/gateway/gateway.h"
 
+#define PEM_COST 4096
+
 const char *gateway_text(struct arena *a, const struct value *object, const char *key,
 			 const char *fallback)
 {
@@ -64,6 +66,7 @@ static struct value *decode_row(struct gateway_run *r, const struct cache_row *r
 	if (row->ns[0] == '\0' || (row->kind == r->rc->kinds[KIND_SECRET] &&
 				   strcmp(row->ns, GATEWAY_TABLE_NAMESPACE) == 0))
 		return cache_read(r->a, row);
+	gateway_spend(r, row->object.len);
 	return gateway_read_or_skip(r->a, row);
 }
 
@@ -137,6 +140,21 @@ bool gateway_admits(struct gateway_run *r, const struct parent *p, const struct 
 	return object != NULL && selector_match_labels(selector, metadata_labels(object));
 }
 
+/* A selector may be large, so it is read once for all routes of a namespace. */
+bool gateway_listener_admits(struct gateway_run *r, const struct listener *l, const char *ns)
+{
+	const uint64_t key = hash_bytes(BYTES_STR(ns)) + (uintptr_t)l;
+	bool *admits = map_get_u64(&r->admissions, key);
+
+	if (admits == NULL) {
+		admits = ARENA_NEW(r->a, bool);
+		*admits = gateway_admits(
+			r, l->parent, value_path(l->spec, "allowedRoutes.namespaces"), "Same", ns);
+		map_set_u64(&r->admissions, key, admits);
+	}
+	return *admits;
+}
+
 static bool names_kind(const struct value *item, enum controller_kind kind)
 {
 	return bytes_eq_str(value_get_bytes(item, "group"), kind_resource(kind)->group) &&
@@ -151,7 +169,8 @@ static bool is_granted(struct gateway_run *r, const struct reference *ref,
 	struct cache_cursor at;
 
 	for (const struct cache_row *row = grants == NULL ? NULL : cache_in_ns(grants, ns, &at);
-	     row != NULL; row = cache_next(&at)) {
+	     row != NULL && gateway_spend(r, row->object.len / GATEWAY_STEP_COST);
+	     row = cache_next(&at)) {
 		const struct value *grant = gateway_read(r, row);
 		bool from = false, to = false;
 
@@ -185,6 +204,10 @@ const struct cache_row *gateway_resolve(struct gateway_run *r, const struct refe
 					wanted, ns, name));
 		return NULL;
 	}
+	if (!gateway_spend(r, GATEWAY_STEP_COST)) {
+		fault_note(f, ref->invalid, gateway_check_budget(r));
+		return NULL;
+	}
 	row = gateway_find(r, kind, ns, name);
 	if (row == NULL)
 		fault_note(f, ref->invalid,
@@ -214,9 +237,15 @@ static char *check_pem(const struct signer *signer, const struct value *data, bo
 static const char *judge_pem(struct gateway_run *r, const struct cache_row *row, const char *copy,
 			     const struct value *data, bool identity)
 {
+	const size_t bytes = value_get_bytes(data, identity ? "tls.crt" : "ca.crt").len +
+			     value_get_bytes(data, "tls.key").len;
 	uint64_t key = hash_bytes(BYTES_STR(copy)) + (uint64_t)row->revision;
-	char *why = map_get_u64(&r->verdicts, key) ?: map_remove_u64(&r->memory->verdicts, key);
+	char *why = map_get_u64(&r->verdicts, key);
 
+	if (why != NULL)
+		return why;
+	gateway_spend(r, PEM_COST + GATEWAY_COPY_COST * bytes);
+	why = map_remove_u64(&r->memory->verdicts, key);
 	if (why == NULL) {
 		const struct value *stored = gateway_read(
 			r, gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE, copy));
@@ -235,8 +264,8 @@ static void copy_entry(struct arena *a, struct value *data, const struct value *
 	gateway_set_entry(a, data, key, value_get_bytes(value_get(object, "data"), key));
 }
 
-const char *gateway_resolve_pem(struct gateway_run *r, const struct reference *ref, bool identity,
-				struct fault *f)
+static const char *resolve_pem(struct gateway_run *r, const struct reference *ref, bool identity,
+			       struct fault *f)
 {
 	enum controller_kind kind = identity || value_is(value_get(ref->to, "kind"), "Secret")
 					    ? KIND_SECRET
@@ -266,5 +295,18 @@ const char *gateway_resolve_pem(struct gateway_run *r, const struct reference *r
 			return NULL;
 	}
 	map_set(&r->copies, BYTES_STR(copy), data);
+	return copy;
+}
+
+/* A route or ListenerSet may ask for the CAs of another namespace's object, which must not fail by its budget. */
+const char *gateway_resolve_pem(struct gateway_run *r, const struct reference *ref, bool identity,
+				struct fault *f)
+{
+	struct budget *before = r->budget;
+	const char *copy;
+
+	r->budget = gateway_need_budget(r, ref->from_ns);
+	copy = resolve_pem(r, ref, identity, f);
+	r->budget = before;
 	return copy;
 }

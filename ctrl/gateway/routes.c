@@ -83,10 +83,12 @@ static struct fault attach_parent(struct gateway_run *r, struct route *route,
 			continue;
 		best = max(best, NAMED);
 		if (!value_list_has(&l->kinds, BYTES_STR(kind_name(route->kind))) ||
-		    !gateway_admits(r, p, value_path(l->spec, "allowedRoutes.namespaces"), "Same",
-				    route->row->ns))
+		    !gateway_listener_admits(r, l, route->row->ns))
 			continue;
 		hosts = intersect_hosts(route, l);
+		gateway_spend(
+			r, GATEWAY_STEP_COST *
+				   (1 + value_count(value_path(route->object, "spec.hostnames"))));
 		best = max(best, value_count(&hosts) > 0 ? ATTACHED : ALLOWED);
 		if (value_count(&hosts) > 0)
 			attach_listener(route, to, l, hosts);
@@ -98,6 +100,41 @@ static struct fault attach_parent(struct gateway_run *r, struct route *route,
 	return faults[best];
 }
 
+const char *gateway_name_route(const struct route *route)
+{
+	return arena_printf(route->a, "%s/%s %s", route->row->ns, route->row->name,
+			    kind_name(route->kind));
+}
+
+/* Notes what older objects take from the route. Returns whether Ingresses have all its hosts. */
+static bool find_conflicts(struct gateway_run *r, struct route *route, const struct attachments *to,
+			   const struct value *record)
+{
+	size_t kept = 0, lost = 0;
+	const char *why;
+
+	for (size_t i = 0; i < to->listener_count; i++) {
+		const struct listener *l = to->listeners[i];
+		const struct value hosts = l->served ? intersect_hosts(route, l) : value_list();
+
+		VALUE_FOR(host, &hosts) {
+			why = gateway_claim_host(r, route, l, value_cstr(route->a, host));
+			if (why == NULL) {
+				kept++;
+			} else {
+				lost++;
+				fault_note(&route->conflict, "HostnameConflict", why);
+			}
+		}
+	}
+	why = gateway_claim_matches(r, route, record);
+	if (why != NULL)
+		fault_note(&route->conflict, "MatchConflict", why);
+	if (route->conflict.reason != NULL)
+		gateway_warn(r, route->row, route->kind, route->conflict);
+	return lost > 0 && kept == 0;
+}
+
 /* Returns why no parent accepts it. */
 static struct fault serve_route(struct gateway_run *r, struct route *route,
 				const struct attachments *to)
@@ -107,18 +144,21 @@ static struct fault serve_route(struct gateway_run *r, struct route *route,
 	struct arena *a = route->a;
 	const char *why;
 
-	value_set_str(a, &record, "name",
-		      arena_printf(a, "%s/%s %s", row->ns, row->name, kind_name(route->kind)));
+	value_set_str(a, &record, "name", gateway_name_route(route));
 	value_set(a, &record, "created", value_int(row->created_s));
 	if (route->kind == KIND_GRPC_ROUTE)
 		value_set(a, &record, "grpc", value_bool(true));
 	value_set(a, &record, "listeners", to->served);
 	value_set(a, &record, "rules", rules);
-	why = gateway_route_check(a, &record);
+	why = gateway_check_budget(r) ?: gateway_route_check(a, &record);
 	if (why == NULL && value_count(&to->served) > 0)
 		why = gateway_add_record(r, route, &record);
-	if (why != NULL)
+	if (why != NULL) {
+		gateway_keep_closed(r, route);
 		return (struct fault){ "UnsupportedValue", why };
+	}
+	if (find_conflicts(r, route, to, &record))
+		return route->conflict;
 	if (route->valid_rules == 0 && route->dropped.reason != NULL)
 		return route->dropped;
 	for (size_t i = 0; i < to->listener_count; i++) {
@@ -148,6 +188,8 @@ static void report_route(struct gateway_run *r, const struct route *route,
 		gateway_add_verdict(&c, "ResolvedRefs", route->resolved);
 		if (b.accepted.reason == NULL && route->dropped.reason != NULL)
 			gateway_add_condition(&c, "PartiallyInvalid", true, route->dropped);
+		if (route->conflict.reason != NULL)
+			gateway_add_condition(&c, "Conflicted", true, route->conflict);
 		value_append(a, &entries, gateway_make_entry(&c, "parentRef", b.ref));
 	}
 	gateway_report_entries(r, a, route->row, route->object, "parents", &entries, PARENTS_MAX);
@@ -156,17 +198,24 @@ static void report_route(struct gateway_run *r, const struct route *route,
 static void read_route(struct gateway_run *r, struct arena *a, const struct cache_row *row)
 {
 	GATEWAY_WORK(row);
-	struct value *object = cache_read_work(a, &work);
+	struct value *object = gateway_may_report(r) ? cache_read_work(a, &work) : NULL;
 	struct route route = { .a = a, .row = row, .object = object };
 	struct attachments to = { .served = value_list() };
 	struct fault refusal = { 0 };
 
-	if (object == NULL)
-		return;
-	json_numbers(object);
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
 		if (row->kind == r->rc->kinds[kinds[i]])
 			route.kind = kinds[i];
+	if (object == NULL) {
+		gateway_warn(r, row, route.kind,
+			     (struct fault){
+				     "NotServed",
+				     gateway_check_budget(r)
+					     ?: "the route is set aside, or cannot be decoded" });
+		gateway_keep_closed(r, &route);
+		return;
+	}
+	json_numbers(object);
 	VALUE_FOR(ref, value_path(object, "spec.parentRefs")) {
 		const struct parent *p = gateway_find_parent(r, ref, row->ns);
 		struct fault accepted;
@@ -184,15 +233,20 @@ static void read_route(struct gateway_run *r, struct arena *a, const struct cach
 	report_route(r, &route, &to, refusal);
 }
 
+static void visit_route(struct gateway_run *r, const struct cache_row *row, void *arena)
+{
+	read_route(r, arena, row);
+	arena_reset(arena);
+	/* Only now, so that the size of its own status cannot change whether a route is served. */
+	gateway_spend(r, row->object.len);
+}
+
 void gateway_read_routes(struct gateway_run *r)
 {
 	const struct cache_row **rows;
+	const size_t count = gateway_list(r, kinds, ARRAY_SIZE(kinds), &rows);
 	scoped_arena a = { 0 };
 
 	arena_init(&a, 64 * 1024);
-	r->route_count = gateway_list(r, kinds, ARRAY_SIZE(kinds), &rows);
-	for (size_t i = 0; i < r->route_count; i++) {
-		read_route(r, &a, rows[i]);
-		arena_reset(&a);
-	}
+	gateway_visit(r, rows, count, visit_route, &a);
 }

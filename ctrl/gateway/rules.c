@@ -68,8 +68,28 @@ static const char *convert_call(struct arena *a, struct value *match)
 	return NULL;
 }
 
-static struct value convert_matches(const struct route *route, const struct value *rule,
-				    struct fault *f)
+static size_t weigh_comparison(const struct value *v, const char *key)
+{
+	return value_is(value_get(v, "type"), "RegularExpression")
+		       ? gateway_pattern_cost(value_get_bytes(v, key))
+		       : 0;
+}
+
+static size_t weigh_match(const struct value *match)
+{
+	const struct value *call = value_get(match, "method");
+	size_t cost = weigh_comparison(value_get(match, "path"), "value") +
+		      weigh_comparison(call, "service") + weigh_comparison(call, "method");
+
+	VALUE_FOR(item, value_get(match, "headers"))
+		cost += weigh_comparison(item, "value");
+	VALUE_FOR(item, value_get(match, "queryParams"))
+		cost += weigh_comparison(item, "value");
+	return cost;
+}
+
+static struct value convert_matches(struct gateway_run *r, const struct route *route,
+				    const struct value *rule, struct fault *f)
 {
 	const struct value *given = value_get(rule, "matches");
 	struct value matches = value_list();
@@ -86,6 +106,8 @@ static struct value convert_matches(const struct route *route, const struct valu
 		if (note_unsupported(f, match.type == VALUE_OBJECT ? NULL
 								   : "a match is not an object"))
 			continue;
+		if (!gateway_spend(r, weigh_match(&match)))
+			break;
 		gateway_check_members(a, &match, ",headers,method,path,queryParams,", UNSUPPORTED,
 				      f);
 		why = route->kind == KIND_GRPC_ROUTE ? convert_call(a, &match) : NULL;
@@ -154,6 +176,7 @@ static void resolve_backend(struct gateway_run *r, struct route *route, const st
 
 	if (row == NULL)
 		return;
+	gateway_spend(r, value_count(value_path(service, "spec.ports")));
 	why = check_service(row, service);
 	if (why != NULL) {
 		fault_note(&route->resolved, "InvalidKind",
@@ -257,6 +280,13 @@ static void convert_filters(struct gateway_run *r, struct route *route, const st
 	copy_filters(route, result, &before, f);
 	if (others == &before)
 		return;
+	for (size_t i = 0; i < route->gateway_count && g.has_allow_list; i++)
+		if (gateway_hides_clients(r, route->gateways[i]))
+			guards_refuse(&g,
+				      "ipAllowList needs the addresses of clients, which an "
+				      "external service proxy hides for a Gateway with UDP; give "
+				      "the UDP listeners of %s their own Gateway",
+				      route->gateways[i]->own.row->name);
 	steps = guards_finish(&g);
 	if (note_unsupported(f, g.fault.message))
 		return;
@@ -338,7 +368,7 @@ static struct value convert_rule(struct gateway_run *r, struct route *route, siz
 	gateway_check_members(a, rule,
 			      ",backendRefs,filters,matches,name,sessionPersistence,timeouts,",
 			      UNSUPPORTED, f);
-	value_set(a, &result, "matches", convert_matches(route, rule, f));
+	value_set(a, &result, "matches", convert_matches(r, route, rule, f));
 	value_set(a, &result, "backends", convert_backends(r, route, rule, f));
 	convert_filters(r, route, value_get(rule, "filters"), &result, f);
 	if (session != NULL)
@@ -363,6 +393,8 @@ struct value gateway_convert_rules(struct gateway_run *r, struct route *route)
 		size_t index = value_count(&rules);
 		struct fault f = { 0 };
 
+		if (!gateway_spend(r, GATEWAY_STEP_COST))
+			break;
 		if (!has_matches && index > 0)
 			note_unsupported(&f, "only the first rule applies");
 		value_append(route->a, &rules, convert_rule(r, route, index, rule, &f));

@@ -140,12 +140,28 @@ static void set_annotations(struct arena *a, const struct gateway *g, struct val
 	replace_entries(a, value_get(service, "metadata"), "annotations", &annotations);
 }
 
+static bool has_udp(const struct gateway *g)
+{
+	for (size_t i = 0; i < g->port_count; i++)
+		if (g->ports[i]->udp)
+			return true;
+	return false;
+}
+
+bool gateway_hides_clients(const struct gateway_run *r, const struct gateway *g)
+{
+	const struct value *labels = value_path(g->own.object, "spec.infrastructure.labels");
+
+	return has_udp(g) &&
+	       (r->rc->settings.has_external_proxy ||
+		value_get(labels, "service.kubernetes.io/service-proxy-name") != NULL);
+}
+
 /* The policy Local keeps the addresses of clients. UDP goes directly to pods, which may be on any node.
  * Agents keep the TCP ports local with either policy. */
 static void set_spec(struct arena *a, const struct gateway *g, struct value *service)
 {
 	struct value *spec = value_need_object(a, service, "spec"), ports = value_list();
-	bool udp = false;
 
 	for (size_t i = 0; i < g->port_count; i++) {
 		const struct listener_port *p = g->ports[i];
@@ -154,11 +170,10 @@ static void set_spec(struct arena *a, const struct gateway *g, struct value *ser
 
 		value_set(a, item, "targetPort", value_int(p->udp ? p->number : p->proxy_port));
 		value_take(a, item, gateway_service_port(service, p->number, p->udp), "nodePort");
-		udp |= p->udp;
 	}
 	value_set(a, spec, "ports", ports);
 	value_set_str(a, spec, "type", "LoadBalancer");
-	value_set_str(a, spec, "externalTrafficPolicy", udp ? "Cluster" : "Local");
+	value_set_str(a, spec, "externalTrafficPolicy", has_udp(g) ? "Cluster" : "Local");
 	if (value_get(spec, "ipFamilyPolicy") == NULL)
 		value_set_str(a, spec, "ipFamilyPolicy", "PreferDualStack");
 }
@@ -379,13 +394,13 @@ static void plan_service(struct gateway_run *r, struct gateway *g, const struct 
 				   "no ready node has HAProxy and an agent that supports Gateways");
 }
 
-/* The name of the class may have a typing error, the class is being replaced, or the Gateway is set aside. */
+/* The name of the class may have a typing error, the class is being replaced, or the Gateway was not read. */
 static bool waits_for_class(struct gateway_run *r, const struct cache_row *service)
 {
 	const struct cache_row *gateway =
 		cache_get_uid(reconcile_kind(r->rc, KIND_GATEWAY), service->controller->uid);
-	const char *name =
-		value_cstr(r->a, value_path(gateway_read(r, gateway), "spec.gatewayClassName"));
+	const struct value *object = map_get_u64(&r->objects, (uintptr_t)gateway);
+	const char *name = value_cstr(r->a, value_path(object, "spec.gatewayClassName"));
 
 	return gateway != NULL && !gateway->deleting &&
 	       gateway_find(r, KIND_GATEWAY_CLASS, "", name) == NULL;

@@ -12,7 +12,8 @@
 #include "ctrl/gateway/gateway.h"
 
 /* For routes in one run. The next change of the table waits for these writes. */
-#define WRITES_MAX 500
+#define WRITES_MAX     500
+#define ASSURED_WRITES 20 /* For each namespace. */
 
 /* Sorted, as the API requires. */
 static const char *const features[] = {
@@ -156,9 +157,10 @@ void gateway_report_entries(struct gateway_run *r, struct arena *a, const struct
 			    const struct value *ours, size_t most)
 {
 	struct value status = value_object(), *list = value_need_list(a, &status, member);
+	struct budget *budget = gateway_need_budget(r, row->ns);
 	size_t next = 0;
 
-	if (r->write_count >= WRITES_MAX) {
+	if (r->write_count >= WRITES_MAX && budget->writes >= ASSURED_WRITES) {
 		plan_again(r->rc->plan, 1000);
 		return;
 	}
@@ -170,7 +172,8 @@ void gateway_report_entries(struct gateway_run *r, struct arena *a, const struct
 	}
 	while (next < value_item_count(ours) && value_count(list) < most)
 		value_append(a, list, *value_item(ours, next++));
-	report_status(r, a, row, object, &status);
+	if (report_status(r, a, row, object, &status) != NULL)
+		budget->writes++;
 }
 
 /* ---- classes ---- */

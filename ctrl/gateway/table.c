@@ -117,8 +117,8 @@ uint16_t gateway_choose_port(struct gateway_run *r, const struct gateway *g, int
 
 /* ---- records ---- */
 
-const char *gateway_add_record(struct gateway_run *r, const struct route *route,
-			       const struct value *record)
+static const char *add_record(struct gateway_run *r, const struct route *route,
+			      const struct value *record, size_t shares)
 {
 	const size_t part = hash_text(route->row->uid) % GATEWAY_PARTS,
 		     bytes_max = (size_t)LIMIT_GATEWAY_PART_BYTES,
@@ -130,8 +130,8 @@ const char *gateway_add_record(struct gateway_run *r, const struct route *route,
 	json_write(&line, record);
 	buf_add_byte(&line, '\n');
 	weight = gateway_route_weight(record, line.len);
-	if (share->weight + weight > weight_max / SHARES ||
-	    share->bytes[part] + line.len > bytes_max / SHARES)
+	if (share->weight + weight > weight_max / shares ||
+	    share->bytes[part] + line.len > bytes_max / shares)
 		return "the routes of this namespace are too many or too large";
 	if (r->weight + weight > weight_max || r->parts[part].len + line.len > bytes_max)
 		return "the routes of the cluster are too many or too large";
@@ -140,6 +140,18 @@ const char *gateway_add_record(struct gateway_run *r, const struct route *route,
 	r->weight += weight;
 	buf_add(&r->parts[part], line.data, line.len);
 	return NULL;
+}
+
+const char *gateway_add_record(struct gateway_run *r, const struct route *route,
+			       const struct value *record)
+{
+	return add_record(r, route, record, SHARES);
+}
+
+void gateway_add_closed_record(struct gateway_run *r, const struct route *route,
+			       const struct value *record)
+{
+	add_record(r, route, record, SHARES - 1);
 }
 
 static struct value describe_port(struct gateway_run *r, const struct gateway *g,

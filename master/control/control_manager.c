@@ -33,6 +33,7 @@ struct manager_settings control_manager_settings(const struct config *keys)
 		.volume_snapshots = keys->volume_snapshots,
 		.traefik_middlewares = keys->traefik_middlewares,
 		.helm_charts = keys->helm_charts,
+		.has_external_proxy = config_is_external(keys->service_proxy),
 		.history_ms = keys->history_ms,
 		.ended_pods_max = (size_t)keys->ended_pods_max,
 	};

@@ -48,10 +48,12 @@ const char *gateway_client_identity_file(struct gateway_maker *m, const struct v
 	return need_identity(m, name, INGRESS_FILE_FIXED);
 }
 
-const char *gateway_authorities_file(struct gateway_maker *m, const struct value *names)
+const char *gateway_authorities_file(struct gateway_maker *m, const char *ns,
+				     const struct value *names)
 {
 	const char *key = names == NULL ? "[]" : arena_json_text(m->a, names),
 		   *file = map_get(&m->pem_names, BYTES_STR(key));
+	const struct flow_client owner = { .name = ns };
 	scoped_buf pem = { 0 };
 
 	if (file != NULL)
@@ -59,16 +61,16 @@ const char *gateway_authorities_file(struct gateway_maker *m, const struct value
 	VALUE_FOR(name, names) {
 		const struct gateway_row *row = find_row(m, name);
 
-		if (row == NULL)
+		if (row == NULL || row->authorities.len == 0)
 			continue;
-		if (m->authority_bytes + pem.len + row->authorities.len >
-		    (size_t)LIMIT_GATEWAY_CA_BYTES) {
-			m->problem = "the CAs of Gateways and policies are too large";
+		if (!flow_pool_has_room(&m->authority_bytes, owner, LIMIT_GATEWAY_CA_BYTES)) {
+			m->problem = arena_printf(
+				m->a, "the CAs of Gateways and policies in %s are too large", ns);
 			return NULL;
 		}
+		flow_pool_take(&m->authority_bytes, owner, row->authorities.len);
 		buf_add(&pem, row->authorities.data, row->authorities.len);
 	}
-	m->authority_bytes += pem.len;
 	return add_pem(m, key, buf_bytes(&pem), INGRESS_FILE_FIXED);
 }
 

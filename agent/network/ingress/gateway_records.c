@@ -147,7 +147,7 @@ static void add_filters(struct buf *out, const struct value *filters)
 /* ---- backends ---- */
 
 /* False: a file is missing, so that no connection may be made. */
-static bool secure_pool(struct gateway_maker *m, const struct gateway_listener *l,
+static bool secure_pool(struct gateway_maker *m, const struct gateway_listener *l, const char *ns,
 			const struct value *tls, struct ingress_pool *pool)
 {
 	const struct value *identity = value_get(l->gateway, "identity");
@@ -155,7 +155,7 @@ static bool secure_pool(struct gateway_maker *m, const struct gateway_listener *
 
 	pool->hostname = value_get_cstr(m->a, tls, "hostname");
 	pool->authorities = system ? m->node->system_authorities
-				   : gateway_authorities_file(m, value_get(tls, "authorities"));
+				   : gateway_authorities_file(m, ns, value_get(tls, "authorities"));
 	pool->identity = gateway_client_identity_file(m, identity);
 	if (system && pool->authorities == NULL)
 		m->problem = "a BackendTLSPolicy needs the system's CAs, which are not installed";
@@ -193,7 +193,7 @@ static const char *need_pool(struct gateway_maker *m, const struct gateway_liste
 		pool.name = arena_printf(m->a, "%s:_sticky", pool.name);
 	}
 	if (service == NULL || (tls != NULL && l->protocol != INGRESS_LISTEN_PASSTHROUGH &&
-				!secure_pool(m, l, tls, &pool)))
+				!secure_pool(m, l, ns, tls, &pool)))
 		return NULL;
 	if (map_get(&m->pool_names, BYTES_STR(pool.name)) != NULL)
 		return pool.name;

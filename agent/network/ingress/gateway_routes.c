@@ -232,6 +232,7 @@ static struct gateway_port *add_ports(struct gateway_maker *m, struct ingress_ro
 	routes->ports = arena_zalloc(m->a, count * sizeof(*routes->ports));
 	for (size_t i = 0; i < count; i++) {
 		const struct value *record = uses[i].record;
+		char *gateway = value_get_cstr(m->a, &uses[i].row->gateway, "name");
 		struct gateway_port *port = &ports[routes->port_count];
 
 		if (i > 0 && uses[i].number == uses[i - 1].number)
@@ -242,7 +243,8 @@ static struct gateway_port *add_ports(struct gateway_maker *m, struct ingress_ro
 			.name = arena_printf(m->a, "%u-%d", uses[i].number,
 					     (int)value_integer(value_get(record, "port"))),
 			.number = uses[i].number,
-			.clients = gateway_authorities_file(m, value_get(record, "clients")),
+			.clients = gateway_authorities_file(m, strsep(&gateway, "/"),
+							    value_get(record, "clients")),
 			.any_client = value_true(value_get(record, "anyClient")),
 		};
 		VALUE_FOR(listener, value_get(record, "listeners"))
@@ -536,6 +538,7 @@ const char *gateway_routes_add(struct arena *a, const struct gateway_rows *rows,
 	map_deinit(&m.pem_names);
 	map_deinit(&m.pool_names);
 	ingress_pool_quota_deinit(&m.quota);
+	flow_pool_clear(&m.authority_bytes);
 	buf_deinit(&m.records);
 	return m.problem;
 }

@@ -48,7 +48,7 @@ struct gateway_maker {
 	struct ingress_pool_quota quota;
 	struct buf records; /* gateway-records.map */
 	struct map record_keys;
-	size_t authority_bytes;
+	struct flow_pool authority_bytes; /* By namespace. */
 	struct ingress_routes *routes;
 	struct ingress_pool *pools;
 	size_t pool_count;
@@ -90,7 +90,8 @@ void gateway_share_certificates(struct gateway_maker *m, const struct gateway_po
 
 /* These return the file with a Secret of the table, or with a list of them; NULL: none is valid. */
 const char *gateway_client_identity_file(struct gateway_maker *m, const struct value *name);
-const char *gateway_authorities_file(struct gateway_maker *m, const struct value *names);
+const char *gateway_authorities_file(struct gateway_maker *m, const char *ns,
+				     const struct value *names);
 /* Writes the list of the certificates of a port. */
 void gateway_write_certificates(struct gateway_maker *m, const struct gateway_port *port);
 

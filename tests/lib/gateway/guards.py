@@ -242,6 +242,7 @@ def check_filters():
     expect("external.admits", ask(GATEWAY, "external", "POST /a?b", {**ANN, "Cookie": "c=1", "X-Role": "root"}), 200, {
         "login line": "POST /check/a?b", "login host": "external.example", "login content-length": "0",
         "login authorization": ANN["Authorization"], "login cookie": None, "vary": "Origin",
+        "login x-forwarded-proto": "http", "login x-forwarded-for": HERE,
         "pod line": "POST /new?b", "pod body": "data", "pod x-user": "ann", "pod x-role": None, "pod location": None})
     expect("external.copies_all_by_default", ask(GATEWAY, "plain", "POST /"), 200, {"pod location": "/in", "pod body": "data"})
     for answer, status in (302, 302), (401, 401), (202, 403), (0, 503):
@@ -299,6 +300,57 @@ def check_annotations():
     becomes("redirect.ends", 200, NODE, "secure")
 
 
+def one_path(name, host, annotations, path="/", kind="ImplementationSpecific", service="echo"):
+    item = {"path": path, "pathType": kind, "backend": {"service": {"name": service, "port": {"number": 80}}}}
+    return ingress(name, annotations, rules=[{"host": f"{host}.example", "http": {"paths": [item]}}])
+
+
+def check_reach():
+    password = {ROUTER + "middlewares": "default-pw@kubernetescrd"}
+    matcher, priority = ROUTER + "pathmatcher", ROUTER + "priority"
+    hosts = {  # The Ingresses beside an open "/", the paths that need the password, and the open ones.
+        "letters": ([(password, "/admin"), ({}, "/admin-help")], "/admin.php /admin;a=1", "/admi /admin-help/a"),
+        "segments": ([(password, "/admin", "Prefix")], "/admin /admin;a=1", "/admin.php"),
+        "pattern": ([({**password, matcher: "PathRegexp"}, "/(admin|setup)")], "/setup /a/admin/b", "/a"),
+        "exact": ([(password, "/a"), ({matcher: "Path"}, "/a/login-page")], "/a/login-page/b", "/a/login-page"),
+        "priority": ([({**password, priority: "100"},), ({}, "/api"), ({priority: "200"}, "/free")], "/ /api", "/free"),
+        "low": ([(password, "/a"), ({priority: "1"}, "/a/b")], "/a/b /ab", "/b"),
+    }
+    apply(*(one_path(f"{host}-{number}", host, *rule)
+            for host, (rules, _, _) in hosts.items() for number, rule in enumerate([({},), *rules])), ingress("last", password))
+    becomes("reach.is_served", 401, NODE, "last")
+    for host, (_, closed, opened) in hosts.items():
+        for status, paths in (401, closed), (200, opened):
+            for path in paths.split():
+                becomes(f"reach.{host}{path}", status, NODE, host, f"GET {path}")
+
+
+def check_services():
+    def backend(name, annotations, port, port_name="t"):
+        endpoints = make("discovery.k8s.io/v1", "EndpointSlice", name, addressType="IPv6" if ":" in HERE else "IPv4",
+                         ports=[{"name": port_name, "port": port}], endpoints=[{"addresses": [HERE]}])
+        endpoints["metadata"]["labels"] = {"kubernetes.io/service-name": name}
+        annotations = {f"traefik.ingress.kubernetes.io/service.{key}": value for key, value in annotations.items()}
+        return (make("v1", "Service", name, annotations, spec={"ports": [{"name": port_name, "port": 80}]}), endpoints,
+                one_path(name, name, {}, service=name))
+
+    snippet = "proxy_set_header X-Forwarded-Host $http_host;\n"
+    apply(*backend("shut", {"middlewares": "default-pw@kubernetescrd"}, 8011),
+          one_path("opened", "opened", {"tripod.io/unsupported-guards": "ignore"}, service="shut"),
+          *backend("scheme", {"serversscheme": "https"}, 8003), *backend("named", {}, 8003, "https"),
+          *backend("cookie", {"serversscheme": "http", "sticky.cookie.name": "id"}, 8011, "https"),
+          ingress("directive", {NGINX + "auth-url": LOGIN, NGINX + "auth-snippet": snippet + "deny all;"}),
+          ingress("snippet", {NGINX + "auth-url": LOGIN, NGINX + "auth-snippet": snippet}))
+    for host in "opened", "scheme", "named", "cookie", "snippet":
+        becomes(f"service.{host}_is_served", 200, NODE, host)
+    expect("service.guard_closes", ask(NODE, "shut"), 503)
+    has_event("service.guard_has_an_event", "shut", "service.middlewares is not supported")
+    same("service.is_sticky", ask(NODE, "cookie").get("set-cookie", "").split("=")[0], "INGRESSCOOKIE")
+    has_event("service.name_of_the_cookie", "cookie", "cookie.name of the Service cookie: has no effect")
+    expect("snippet.sets_the_host", ask(NODE, "snippet"), 200, {"login x-forwarded-host": "snippet.example"})
+    expect("snippet.other_directive_closes", ask(NODE, "directive"), 503)
+
+
 def check_changes():
     def count_processes():
         with open(f"{DIR}/log/agent-1.log") as log:
@@ -329,6 +381,8 @@ check_middlewares()
 check_servers()
 check_filters()
 check_sessions()
+check_reach()
+check_services()
 check_annotations()
 check_changes()
 sys.exit(bool(failures))

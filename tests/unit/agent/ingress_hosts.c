@@ -11,6 +11,7 @@
 #define CANARY             NGINX("canary", "true")
 #define CLIENTS            NGINX("auth-tls-secret", "ca")
 #define ONLY(list)         "'" INGRESS_HOST_NAMESPACES "':'" list "'"
+#define PRIORITY(n)        "'" INGRESS_TRAEFIK "router.priority':'" #n "'"
 #define CHALLENGE          "/.well-known/acme-challenge/t"
 
 /* Paths are separated by blanks. "=" begins an exact one; "*" is a default backend. */
@@ -98,6 +99,18 @@ static const struct {
 	{ "with a guard its beginning is closed",
 	  { { "a", "h", "/", "" }, { "a", "h", "/x/[a-Z]", REGEX "," GUARD } },
 	  "h: a/x/(closed) a/" },
+	{ "a priority puts a guard first",
+	  { { "a", "h", "/api " CHALLENGE, "" }, { "a", "h", "/", GUARD "," PRIORITY(99) } },
+	  "h: a" CHALLENGE "/ a/ a/api/" },
+	{ "but not a low one",
+	  { { "a", "h", "/api", "" }, { "a", "h", "/", GUARD "," PRIORITY(9) } },
+	  "h: a/api/ a/" },
+	{ "nor one of a guest",
+	  { { "a", "h", "/a", "" }, { "b", "h", "/", GUARD "," PRIORITY(99) } },
+	  "h: a/a/ b/" },
+	{ "without a guard, a priority has no effect",
+	  { { "a", "h", "/a/b", "" }, { "a", "h", "/a", PRIORITY(99) } },
+	  "h: a/a/b/ a/a/" },
 	{ "teams share a host",
 	  { { "a", "h", "/ /a", "" }, { "b", "h", "/b", "" }, { "c", "h", "/c(/|$)(.*)", REGEX } },
 	  "h: a/a/ b/b/ c/c(/|$)(.*) a/" },

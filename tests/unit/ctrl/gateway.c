@@ -14,9 +14,6 @@ static void begin_ingresses(struct fixture *f)
 {
 	fixture_begin(f);
 	f->controller = &middleware_controller;
-	f->kinds[KIND_INGRESS] = cache_watch(f->cache, kind_resource(KIND_INGRESS), NULL);
-	f->kinds[KIND_INGRESS_CLASS] =
-		cache_watch(f->cache, kind_resource(KIND_INGRESS_CLASS), NULL);
 	fixture_put(f, KIND_CUSTOM_RESOURCE_DEFINITION, "", "middlewares." TRAEFIK_GROUP, "{}");
 	fixture_put(f, KIND_SECRET, "a", "users", "{data: {any: YTp7UExBSU59Yg==}}");
 	fixture_put(f, KIND_SECRET, "a", "no-users", "{data: {any: b2s=}}");
@@ -103,6 +100,9 @@ TEST(middleware, what_cannot_be_enforced_closes_the_ingress_with_one_event)
 		  "invalid regular" },
 		{ "headers: {customRequestHeaders: {Content-Length: '1'}}", "may be modified" },
 		{ "headers: {referrerPolicy: \"a\\0\"}", "control characters" },
+		{ "redirectRegex: {regex: (, replacement: a}", "invalid regular" },
+		{ "redirectRegex: {regex: a, replacement: $1a}", "only to the groups" },
+		{ "redirectRegex: {regex: a, replacement: '${'}", "only to the groups" },
 		{ "redirectScheme: {scheme: https, port: 1/a}", "number of a port" },
 		{ "chain: {middlewares: [{name: m}, {name: m}]}", "contains itself" },
 		{ "chain: {middlewares: [{name: rate}]}", "a/rate does not exist" },
@@ -671,8 +671,8 @@ TEST(gateway, only_a_gateway_of_tripod_needs_secrets)
 	fixture_store(&f, KIND_GATEWAY_CLASS, "", "own", BYTES(NULL, 0));
 	CHECK(gateway_controller.needs(f.kinds, KIND_GATEWAY));
 	f.kinds[KIND_GATEWAY] = NULL;
-	for (const struct controller_watch *w = gateway_controller.watches; w->kind != KIND_NONE;
-	     w++)
+	for (const struct controller_watch *w = gateway_controller.watches;
+	     w < gateway_controller.watches + CONTROLLER_WATCHES && w->kind != KIND_NONE; w++)
 		CHECK_INT(gateway_controller.needs(f.kinds, w->kind),
 			  w->kind == KIND_GATEWAY_CLASS);
 	fixture_put(&f, KIND_GATEWAY_CLASS, "", "own",

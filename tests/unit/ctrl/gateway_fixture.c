@@ -98,7 +98,9 @@ void fixture_settle(struct fixture *f)
 		CHECK(runs++ < 4);
 		plan_init(&plan, &f->a, 1);
 		CHECK_OK(f->controller->reconcile(
-			&(struct reconcile){ .arena = &f->a,
+			&(struct reconcile){ .name = f->key,
+					     .settings = f->settings,
+					     .arena = &f->a,
 					     .kinds = f->kinds,
 					     .plan = &plan,
 					     .now_ms = f->revision * 1000,
@@ -118,10 +120,12 @@ void fixture_begin(struct fixture *f)
 	static const struct client_ops ops = { NULL, ignore_watch, ignore_watch, ignore_owner,
 					       ignore_owner };
 
-	*f = (struct fixture){ .client.ops = &ops, .controller = &gateway_controller };
+	*f = (struct fixture){ .client.ops = &ops,
+			       .controller = &gateway_controller,
+			       .key = GATEWAY_KEY };
 	f->cache = cache_open(&f->client);
-	for (const struct controller_watch *w = gateway_controller.watches; w->kind != KIND_NONE;
-	     w++)
+	for (const struct controller_watch *w = gateway_controller.watches;
+	     w < gateway_controller.watches + CONTROLLER_WATCHES && w->kind != KIND_NONE; w++)
 		f->kinds[w->kind] = cache_watch(f->cache, kind_resource(w->kind), NULL);
 	f->kinds[KIND_SECRET]->synced = true;
 	fixture_put(f, KIND_CUSTOM_RESOURCE_DEFINITION, "", "gateways." GATEWAY_GROUP, "{}");

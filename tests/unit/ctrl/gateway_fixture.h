@@ -22,6 +22,8 @@ struct fixture {
 	struct gateway_memory memory;
 	int64_t revision;
 	const struct controller *controller;
+	const char *key;
+	struct manager_settings settings;
 	const char *events; /* The messages of the last fixture_settle(). */
 };
 

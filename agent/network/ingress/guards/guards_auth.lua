@@ -230,8 +230,11 @@ end
 
 function steps.external_auth(r, prefix)
 	local p = guards.take_parameters(r)
+	local headers = select_headers(r, "authorization," .. (p.sent or ""))
+	headers["x-forwarded-for"] = headers["x-forwarded-for"] or { r.txn:get_var("txn.client") }
+	headers["x-forwarded-proto"] = headers["x-forwarded-proto"] or { guards.get_scheme(r) }
 	local answer = ask(r, "http://" .. guards.get_host(r), prefix:gsub("/$", "") .. describe_target(r),
-		select_headers(r, "authorization," .. (p.sent or "")), true)
+		headers, true)
 	if answer.status >= 300 then
 		relay_answer(r, answer)
 	elseif answer.status ~= 200 then

@@ -1,6 +1,6 @@
 -- SPDX-License-Identifier: Apache-2.0
 --
--- The steps of the Middlewares headers, redirectScheme and stripPrefix. See guards.lua.
+-- The steps of the Middlewares headers, redirectRegex, redirectScheme and stripPrefix. See guards.lua.
 --
 local steps, change_response, has_item = guards.steps, guards.change_response, guards.has_item
 
@@ -91,6 +91,15 @@ local function make_origin(scheme, host, port)
 	return scheme .. "://" .. host .. ":" .. port
 end
 
+local function redirect(r, location, permanent)
+	change_response(r, "set", "location", location)
+	if r.txn.sf:method() == "GET" then
+		request.answer(r, permanent and 301 or 302)
+	else
+		request.answer(r, permanent and 308 or 307)
+	end
+end
+
 function steps.redirect(r, scheme, port)
 	local permanent, authority = guards.take_parameters(r).permanent, guards.get_host(r)
 	local host = authority:gsub(":%d+$", "")
@@ -98,11 +107,19 @@ function steps.redirect(r, scheme, port)
 	if origin == make_origin(guards.get_scheme(r), host, authority:sub(#host + 2)) then
 		return
 	end
-	change_response(r, "set", "location", origin .. guards.get_path(r) .. guards.get_query(r))
-	if r.txn.sf:method() == "GET" then
-		request.answer(r, permanent and 301 or 302)
-	else
-		request.answer(r, permanent and 308 or 307)
+	redirect(r, origin .. guards.get_path(r) .. guards.get_query(r), permanent)
+end
+
+-- The first match limits the steps of the second. HAProxy's class Regex loses the groups after an unused one.
+function steps.redirect_like(r, pattern, replacement)
+	local permanent = guards.take_parameters(r).permanent
+	local url = guards.get_scheme(r) .. "://" .. guards.get_host(r) .. guards.get_path(r) .. guards.get_query(r)
+	if not request.is_like(url, pattern .. ".*") then
+		return
+	end
+	local location = assert(r.txn.c:regsub(url, "^" .. pattern, replacement))
+	if location ~= url then
+		redirect(r, location, permanent)
 	end
 end
 

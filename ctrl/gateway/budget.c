@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: limits the work that one namespace can cause in a run.
+ *
+ * Work is counted and not timed, so that all runs and all masters serve the same objects. If a run still
+ * hangs or grows over many objects, the crash counts against their namespace and not against the shared key.
+ */
+#include "base/limits.h"
+#include "ctrl/gateway/gateway.h"
+
+#define LIMIT_GATEWAY_WORK (64 * 1024 * 1024)
+#define BUDGET             ((size_t)LIMIT_GATEWAY_WORK)
+#define RUN_BUDGET         (3 * BUDGET)
+#define ASSURED_BUDGET     (BUDGET / 32) /* After other namespaces have used up that of the run. */
+
+struct budget *gateway_need_budget(struct gateway_run *r, const char *ns)
+{
+	struct budget *b = map_get(&r->budgets, BYTES_STR(ns));
+
+	if (b == NULL) {
+		b = ARENA_NEW(r->a, struct budget);
+		map_set(&r->budgets, BYTES_STR(ns), b);
+	}
+	return b;
+}
+
+static void describe_namespace(const struct work *w, struct work_name *ret)
+{
+	work_name_set_object(ret, "", "", w->subject, GATEWAY_KEY);
+}
+
+void gateway_visit(struct gateway_run *r, const struct cache_row *const *rows, size_t count,
+		   void (*visit)(struct gateway_run *r, const struct cache_row *row, void *data),
+		   void *data)
+{
+	ASSERT(r->budget == NULL);
+	for (size_t i = 0; i < count;) {
+		const char *ns = rows[i]->ns;
+		WORK(work, gateway_controller.name, describe_namespace, ns, NULL);
+
+		r->budget = gateway_need_budget(r, ns);
+		r->budget->is_set_aside = work_is_set_aside(&work);
+		for (; i < count && strcmp(rows[i]->ns, ns) == 0; i++)
+			visit(r, rows[i], data);
+	}
+	r->budget = NULL;
+}
+
+static size_t get_limit(const struct gateway_run *r)
+{
+	return r->spent > RUN_BUDGET ? ASSURED_BUDGET : BUDGET;
+}
+
+const char *gateway_check_budget(const struct gateway_run *r)
+{
+	if (r->budget == NULL)
+		return NULL;
+	if (r->budget->is_set_aside)
+		return "the routes and guards of this namespace are set aside after repeated "
+		       "crashes";
+	if (r->budget->spent > get_limit(r))
+		return "the routes and guards of this namespace are too many or too costly";
+	return NULL;
+}
+
+bool gateway_may_report(const struct gateway_run *r)
+{
+	return !r->budget->is_set_aside && r->budget->spent <= get_limit(r) + get_limit(r) / 4;
+}
+
+bool gateway_spend(struct gateway_run *r, size_t cost)
+{
+	if (r->budget != NULL && gateway_may_report(r)) {
+		r->budget->spent += cost;
+		r->spent += cost;
+	}
+	return gateway_check_budget(r) == NULL;
+}
+
+bool gateway_affords(struct gateway_run *r, const struct cache_row *row, enum controller_kind kind)
+{
+	const char *why = gateway_check_budget(r);
+
+	if (why != NULL)
+		gateway_warn(r, row, kind, (struct fault){ "NotServed", why });
+	return why == NULL;
+}
+
+/* PCRE2 copies a group for each repetition that braces ask for, up to 64 KiB of code. */
+size_t gateway_pattern_cost(struct bytes pattern)
+{
+	const bool repeats_group =
+		pattern.len > 0 && memmem(pattern.data, pattern.len, "){", 2) != NULL;
+
+	return 256 + 16 * pattern.len + (repeats_group ? 32 * 1024 : 0);
+}
+
+bool gateway_key_is_set_aside(const struct controller *c)
+{
+	WORK(work, c->name, describe_namespace, "", NULL);
+
+	return work_is_set_aside(&work);
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * step: closes the rules whose guards cannot be updated.
+ *
+ * If such a rule were left out, a rule with a shorter path would serve its requests without a guard. The
+ * route itself may be too costly to read, so its matches come from the stored table.
+ * [fields: unchecked]
+ */
+#include "api/machinery/codec/json.h"
+#include "ctrl/gateway/gateway.h"
+
+static const struct cache_row *find_part(struct gateway_run *r, size_t number)
+{
+	return gateway_find(r, KIND_SECRET, GATEWAY_TABLE_NAMESPACE,
+			    gateway_table_name(r->a, "routes", arena_printf(r->a, "%zu", number)));
+}
+
+static char *copy_lines(struct gateway_run *r, const struct cache_row *part)
+{
+	return value_cstr(r->a, value_path(gateway_read(r, part), "data.routes"));
+}
+
+static bool parse_record(struct arena *a, const char *line, struct value *ret)
+{
+	scoped_err struct err *e = json_parse(a, BYTES_STR(line), ret);
+
+	return e == NULL;
+}
+
+static struct value close_rule(struct arena *a, const struct value *rule)
+{
+	struct value closed = value_object();
+
+	value_take(a, &closed, rule, "matches");
+	return closed;
+}
+
+/* ---- one route ---- */
+
+/* The name is the first member of a record, so the routes of others need not be parsed. */
+static void index_routes(struct gateway_run *r)
+{
+	static const char begin[] = "{\"name\":\"";
+
+	map_set(&r->stored_routes, BYTES_STR(begin), r); /* An empty table is indexed only once. */
+	for (size_t i = 0; i < GATEWAY_PARTS; i++) {
+		for (char *rest = copy_lines(r, find_part(r, i)); rest != NULL;) {
+			char *line = strsep(&rest, "\n");
+			const char *name;
+
+			if (strncmp(line, begin, strlen(begin)) != 0)
+				continue;
+			name = line + strlen(begin);
+			map_set(&r->stored_routes, BYTES(name, strcspn(name, "\"")), line);
+		}
+	}
+}
+
+/* A namespace that is no longer admitted must not keep paths closed. An id is "UID/NAME". */
+static bool is_still_admitted(struct gateway_run *r, const struct route *route, const char *id)
+{
+	const char *uid = arena_strndup(route->a, id, strcspn(id, "/"));
+	const struct cache_row *row = cache_get_uid(reconcile_kind(r->rc, KIND_GATEWAY), uid);
+	const struct parent *p;
+
+	if (row == NULL && r->rc->kinds[KIND_LISTENER_SET] != NULL)
+		row = cache_get_uid(r->rc->kinds[KIND_LISTENER_SET], uid);
+	p = map_get_u64(&r->parents, (uintptr_t)row);
+	for (size_t i = 0; p != NULL && i < p->listener_count; i++)
+		if (strcmp(p->listeners[i].id, id) == 0)
+			return gateway_listener_admits(r, &p->listeners[i], route->row->ns);
+	return false;
+}
+
+void gateway_keep_closed(struct gateway_run *r, const struct route *route)
+{
+	struct value record, rules = value_list(), listeners = value_list();
+	struct arena *a = route->a;
+	const char *line;
+
+	if (r->rc->kinds[KIND_SECRET] == NULL)
+		return;
+	if (r->stored_routes.count == 0)
+		index_routes(r);
+	line = map_get(&r->stored_routes, BYTES_STR(gateway_name_route(route)));
+	if (line == NULL || !parse_record(a, line, &record))
+		return;
+	/* Rules with guards and closed rules have no backends of their own. */
+	VALUE_FOR(rule, value_get(&record, "rules"))
+		if (value_get(rule, "backends") == NULL)
+			value_append(a, &rules, close_rule(a, rule));
+	VALUE_FOR(listener, value_get(&record, "listeners"))
+		if (is_still_admitted(r, route, value_get_cstr(a, listener, "id")))
+			value_append(a, &listeners, *listener);
+	value_set(a, &record, "rules", rules);
+	value_set(a, &record, "listeners", listeners);
+	if (value_count(&rules) > 0 && value_count(&listeners) > 0)
+		gateway_add_closed_record(r, route, &record);
+}
+
+/* ---- all routes ---- */
+
+static void write_closed(const char *line, struct buf *out)
+{
+	struct value record, rules = value_list();
+	scoped_arena a = { 0 };
+
+	if (!parse_record(&a, line, &record))
+		return;
+	VALUE_FOR(rule, value_get(&record, "rules"))
+		value_append(&a, &rules,
+			     value_get(rule, "guarded") == NULL ? *rule : close_rule(&a, rule));
+	value_set(&a, &record, "rules", rules);
+	json_write(out, &record);
+	buf_add_byte(out, '\n');
+}
+
+void gateway_plan_closing(struct gateway_run *r)
+{
+	for (size_t i = 0; i < GATEWAY_PARTS; i++) {
+		const struct cache_row *part = find_part(r, i);
+		struct value secret;
+
+		if (part == NULL)
+			continue;
+		for (char *rest = copy_lines(r, part); rest != NULL;)
+			write_closed(strsep(&rest, "\n"), &r->parts[i]);
+		secret = value_copy(r->a, gateway_read(r, part));
+		gateway_set_entry(r->a, value_set(r->a, &secret, "data", value_object()), "routes",
+				  buf_bytes(&r->parts[i]));
+		gateway_plan_object(r, NULL, KIND_SECRET, part, &secret);
+	}
+}

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Guards that cannot be updated or enforced, and what they cost other namespaces. */
+#include "tests/unit/ctrl/gateway_fixture.h"
+
+#define GUARD                                                                                      \
+	"filters: [{type: ExtensionRef, extensionRef: {group: traefik.io, kind: Middleware, "      \
+	"name: m}}]"
+#define ALLOW "{spec: {ipAllowList: {sourceRange: [10.0.0.1]}}}"
+#define FOR(from)                                                                                  \
+	GATEWAY("listeners: [{name: l, port: 80, protocol: HTTP, allowedRoutes: {namespaces: "     \
+		"{from: " from "}}}]")
+#define CREATED "creationTimestamp: '%d-01-01T00:00:00Z'"
+
+static void begin_guards(struct fixture *f)
+{
+	fixture_begin(f);
+	fixture_put(f, KIND_CUSTOM_RESOURCE_DEFINITION, "", "middlewares." TRAEFIK_GROUP, "{}");
+	fixture_put(f, KIND_GATEWAY, "a", "g", FOR("All"));
+	fixture_put(f, KIND_MIDDLEWARE, "a", "m", ALLOW);
+	fixture_put(f, KIND_MIDDLEWARE, "b", "m", ALLOW);
+}
+
+/* Its path is "/NS-PATH". */
+static void put_route(struct fixture *f, const char *ns, const char *name, const char *path,
+		      int year)
+{
+	fixture_put(
+		f, KIND_HTTP_ROUTE, ns, name,
+		arena_printf(&f->a,
+			     "metadata: {" CREATED "}\n"
+			     "spec: {parentRefs: [{name: g, namespace: a}], hostnames: [h.test], "
+			     "rules: [{matches: [{path: {type: Exact, value: /%s-%s}}], " GUARD
+			     ", " WEB "}]}",
+			     year, ns, path));
+}
+
+static void put_ingress(struct fixture *f, const char *ns, const char *name, const char *host,
+			int year)
+{
+	fixture_put(
+		f, KIND_INGRESS, ns, name,
+		arena_printf(
+			&f->a,
+			"spec: {ingressClassName: tripod, rules: [{host: '%s'}]}\n"
+			"metadata: {" CREATED ", annotations: {tripod.io/host-namespaces: '', "
+			"tripod.io/unsupported-guards: refuse, "
+			"traefik.ingress.kubernetes.io/router.middlewares: %s-m@kubernetescrd}}",
+			host, year, ns));
+}
+
+static const char *state_of(struct fixture *f, const char *path)
+{
+	if (fixture_table_has(f, arena_printf(&f->a, "%s\"}}],\"guarded\"", path)))
+		return "guarded";
+	return fixture_table_has(f, arena_printf(&f->a, "%s\"}}]}", path)) ? "closed" : "absent";
+}
+
+static bool has_steps(struct fixture *f, const char *uid)
+{
+	return fixture_get(f, KIND_SECRET, GATEWAY_TABLE_NAMESPACE,
+			   arena_printf(&f->a, GATEWAY_GUARDS_OF_INGRESS "%s", uid)) != NULL;
+}
+
+/* The budget of a namespace suffices for ten uses. */
+static void put_costly_middleware(struct fixture *f)
+{
+	scoped_buf list = { 0 };
+
+	for (int i = 0; i < 200; i++)
+		buf_add_str(&list, "'(a){2}',");
+	fixture_put(f, KIND_MIDDLEWARE, "a", "m",
+		    arena_printf(&f->a,
+				 "spec: {headers: {accessControlAllowOriginListRegex: [%.*s]}}",
+				 BYTES_ARGS(list)));
+}
+
+TEST(gateway, costly_guards_close_only_the_newest_routes_of_their_namespace)
+{
+	struct fixture f;
+
+	begin_guards(&f);
+	for (int i = 0; i < 15; i++) {
+		const char *name = arena_printf(&f.a, "r%d", i);
+
+		put_route(&f, "a", name, name, 2000 + i);
+	}
+	fixture_settle(&f);
+	CHECK_STR(state_of(&f, "/a-r14"), "guarded");
+	put_costly_middleware(&f);
+	put_route(&f, "b", "r", "r", 2020);
+	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r14", "parents"),
+		  "Accepted:UnsupportedValue");
+	CHECK_STR(state_of(&f, "/a-r0"), "guarded");
+	CHECK_STR(state_of(&f, "/a-r14"), "closed");
+	CHECK_STR(state_of(&f, "/b-r"), "guarded");
+	fixture_end(&f);
+}
+
+TEST(middleware, costly_guards_close_only_the_newest_ingresses_of_their_namespace)
+{
+	struct fixture f;
+
+	begin_guards(&f);
+	f.controller = &middleware_controller;
+	put_costly_middleware(&f);
+	for (int i = 0; i < 15; i++)
+		put_ingress(&f, "a", arena_printf(&f.a, "i%d", i), "h", 2000 + i);
+	put_ingress(&f, "b", "i", "h", 2020);
+	fixture_settle(&f);
+	CHECK(has_steps(&f, "a-i0") && !has_steps(&f, "a-i14") && has_steps(&f, "b-i"));
+	CHECK(strstr(f.events, "too costly") != NULL);
+	fixture_end(&f);
+}
+
+TEST(gateway, guards_that_are_set_aside_close_their_paths)
+{
+	static const struct {
+		const char *ns, *key, *gateway, *of_a, *of_b;
+	} cases[] = {
+		{ "b", GATEWAY_KEY, FOR("All"), "guarded", "closed" },
+		{ "b", GATEWAY_KEY, FOR("Same"), "guarded", "absent" },
+		{ "b", GATEWAY_CLOSING_KEY, FOR("All"), "guarded", "guarded" },
+		{ "", GATEWAY_CLOSING_KEY, FOR("All"), "closed", "closed" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct set_aside item = { .name = { .actor = "gateway-controller",
+						    .name = GATEWAY_KEY } };
+		struct fixture f;
+
+		begin_guards(&f);
+		put_route(&f, "a", "r", "r", 2000);
+		put_route(&f, "b", "r", "r", 2000);
+		fixture_settle(&f);
+		WORK_TEXT_SET(item.name.ns, cases[i].ns);
+		set_aside_replace(&item, 1);
+		fixture_put(&f, KIND_GATEWAY, "a", "g", cases[i].gateway);
+		f.key = cases[i].key;
+		fixture_settle(&f);
+		set_aside_replace(NULL, 0);
+		CHECK_STR(state_of(&f, "/a-r"), cases[i].of_a);
+		CHECK_STR(state_of(&f, "/b-r"), cases[i].of_b);
+		fixture_end(&f);
+	}
+}
+
+TEST(gateway, an_allow_list_needs_the_addresses_of_clients)
+{
+	static const struct {
+		bool has_external_proxy;
+		const char *protocol, *state, *faults;
+	} cases[] = {
+		{ false, "UDP", "guarded", "" },
+		{ true, "TCP", "guarded", "" },
+		{ true, "UDP", "closed", "Accepted:UnsupportedValue" },
+	};
+	struct fixture f;
+
+	begin_guards(&f);
+	put_route(&f, "a", "r", "r", 2000);
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		f.settings.has_external_proxy = cases[i].has_external_proxy;
+		fixture_put(&f, KIND_GATEWAY, "a", "g",
+			    arena_printf(&f.a,
+					 GATEWAY("listeners: [" HTTP
+						 ", {name: o, port: 53, protocol: %s}]"),
+					 cases[i].protocol));
+		CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), cases[i].faults);
+		CHECK_STR(state_of(&f, "/a-r"), cases[i].state);
+	}
+	fixture_end(&f);
+}
+
+TEST(gateway, a_route_reports_the_object_that_takes_its_requests)
+{
+	static const char lost[] = "Accepted:HostnameConflict Conflicted:HostnameConflict";
+	static const struct {
+		int shared_port;
+		const char *ns, *host;
+		int year;
+		const char *faults;
+	} cases[] = {
+		{ 80, "a", "h.test", 2000, lost }, { 81, "a", "h.test", 2000, "" },
+		{ 80, "a", "h.test", 2001, "" },   { 80, "a", "*.test", 2000, "" },
+		{ 80, "b", "*.test", 2000, lost },
+	};
+	struct fixture f;
+
+	begin_guards(&f);
+	put_route(&f, "a", "r", "r", 2000);
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		fixture_put(&f, KIND_SERVICE, "a", "g-tripod",
+			    arena_printf(&f.a,
+					 "metadata: {labels: {tripod.io/gateway: 'true'}, "
+					 "finalizers: [tripod.io/load-balancer]}\n"
+					 "status: {loadBalancer: {ingress: [{ip: 10.0.0.1, "
+					 "ipMode: Proxy, ports: [{port: %d, protocol: TCP}]}]}}",
+					 cases[i].shared_port));
+		put_ingress(&f, cases[i].ns, "i", cases[i].host, cases[i].year);
+		CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), cases[i].faults);
+		fixture_store(&f, KIND_INGRESS, cases[i].ns, "i", BYTES(NULL, 0));
+	}
+	put_route(&f, "a", "older", "r", 1999);
+	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r", "parents"), "Conflicted:MatchConflict");
+	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "older", "parents"), "");
+	fixture_end(&f);
+}
