@@ -140,7 +140,7 @@ bool gateway_admits(struct gateway_run *r, const struct parent *p, const struct 
 	return object != NULL && selector_match_labels(selector, metadata_labels(object));
 }
 
-/* A selector may be large, so it is read once for all routes of a namespace. */
+/* A selector may be large, so it is read once for all routes of a namespace. [fields: unchecked] */
 bool gateway_listener_admits(struct gateway_run *r, const struct listener *l, const char *ns)
 {
 	const uint64_t key = hash_bytes(BYTES_STR(ns)) + (uintptr_t)l;

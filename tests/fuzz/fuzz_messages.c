@@ -10,7 +10,7 @@
 #include "api/client/rest.h"
 #include "api/machinery/codec/json.h"
 #include "api/machinery/openapi/discovery.h"
-#include "api/machinery/tripod/ingress_options.h"
+#include "api/machinery/tripod/ingress_service.h"
 #include "api/server/gzip.h"
 #include "api/server/orders/orders.h"
 #include "api/server/session/session_table.h"
@@ -184,6 +184,7 @@ static void read_ingress(struct arena *a, struct bytes in)
 	if (!is_ok(codec_json_read(a, type_builtin(K8S_NETWORKING_V1_INGRESS), in, NULL, &ingress)))
 		return;
 	ingress_options_read(a, &ingress, &options);
+	ASSERT(ingress_service_read(a, &ingress) != NULL); /* It reads only annotations. */
 	for (size_t i = 0; i < options.alias_count; i++)
 		ASSERT(strpbrk(options.aliases[i], " \t\r\n") == NULL);
 }

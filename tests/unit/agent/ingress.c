@@ -261,7 +261,7 @@ TEST(ingress_routes, beside_expressions_a_guard_ignores_case)
 	make(&f);
 	CHECK_STR(file(&f, "patterns.map"), STEPS
 		  "^a\\.example\\|(?i:/e)$ n:s:80|n/g|1@0\n" STEPS
-		  "^a\\.example\\|(?i:/a\\.b\\x20c)(?:/|$) n:s:80|n/g|0@1\n" STEPS
+		  "^a\\.example\\|(?i:/a\\.b\\x20c)(?:/|$|;) n:s:80|n/g|0@1\n" STEPS
 		  "^a\\.example\\|(?i:/(.*)) n:s:80|n/i|0@2\n" STEPS "^a\\.example\\| none@3\n");
 	teardown(&f);
 }
