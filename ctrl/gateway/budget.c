@@ -8,10 +8,9 @@
 #include "base/limits.h"
 #include "ctrl/gateway/gateway.h"
 
-#define LIMIT_GATEWAY_WORK (64 * 1024 * 1024)
-#define BUDGET             ((size_t)LIMIT_GATEWAY_WORK)
-#define RUN_BUDGET         (3 * BUDGET)
-#define ASSURED_BUDGET     (BUDGET / 32) /* After other namespaces have used up that of the run. */
+#define BUDGET         ((size_t)LIMIT_GATEWAY_WORK)
+#define RUN_BUDGET     (3 * BUDGET)
+#define ASSURED_BUDGET (BUDGET / 32) /* After other namespaces have used up that of the run. */
 
 struct budget *gateway_need_budget(struct gateway_run *r, const char *ns)
 {
