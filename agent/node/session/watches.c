@@ -342,7 +342,7 @@ void session_watches_init(struct session *s)
 /* The number of other watches does not depend on the objects of users. */
 static bool has_namespace(const struct client_watch *watch)
 {
-	return watch->target.ns[0] != '\0';
+	return watch->target.ns != NULL && watch->target.ns[0] != '\0';
 }
 
 void session_watch(struct client *client, struct client_watch *watch)
