@@ -3,9 +3,10 @@
  * wiring: an HTTP server for HAProxy (auth.lua), and a thread that computes hashes.
  *
  *   GET /NAMESPACE/INGRESS, Authorization: Basic ... -> verified before? -> 200
+ *                                                    -> being verified?  -> wait for that result
  *                                                    -> thread: hash      -> 200, 401
  *
- * A hash takes up to half a second. The waiting requests have a limit in total and for each Secret,
+ * A hash takes up to half a second. The waiting hashes have a limit in total and for each Secret,
  * so that one who guesses passwords delays only clients of the same Ingress; more get 503. What was
  * verified once is remembered as a digest until the Secret changes.
  */
@@ -24,6 +25,7 @@
 
 #define DIGEST_BYTES    32
 #define CONNECTIONS_MAX 4096
+#define REQUESTS_MAX    (CONNECTIONS_MAX * 3 / 4) /* That wait for a hash; each Secret gets a share. */
 
 /* A copy of struct edge_users. */
 struct user_list {
@@ -47,7 +49,8 @@ struct login_server {
 	uint8_t salt[DIGEST_BYTES];
 	struct http_server *http;
 	struct worker *worker;
-	struct flow_pool waiting;
+	struct map checks;                  /* Digest -> struct check. */
+	struct flow_pool waiting, requests; /* Of checks, and of their requests. */
 	uint64_t last_version;
 };
 /* One verification. */
@@ -55,10 +58,17 @@ struct check {
 	struct loop_job job;
 	struct login_server *owner;
 	struct flow_share *share;
-	struct http_exchange *x; /* NULL: HAProxy no longer waits. */
-	char *hash, *user, *password, *realm;
+	struct list requests;
+	char *hash, *user, *password;
 	uint8_t digest[DIGEST_BYTES];
 	bool matches;
+};
+/* In the arena of its exchange. */
+struct request {
+	struct list link;
+	struct http_exchange *x;
+	struct flow_share *share;
+	const char *realm;
 };
 
 /* ---- answers ---- */
@@ -127,7 +137,6 @@ static void free_check(struct check *c)
 	free(c->hash);
 	free(c->user);
 	free(c->password);
-	free(c->realm);
 	free(c);
 }
 
@@ -138,6 +147,13 @@ static void compute_hash(struct loop_job *job)
 	c->matches = password_matches(c->hash, c->password);
 }
 
+static void end_waiting(struct request *r)
+{
+	list_remove(&r->link);
+	flow_share_give_back(r->share, 1);
+	r->x->data = NULL;
+}
+
 static void on_computed(struct loop_job *job)
 {
 	struct check *c = container_of(job, struct check, job);
@@ -145,12 +161,15 @@ static void on_computed(struct loop_job *job)
 
 	if (c->matches)
 		remember_login(l, c->digest);
-	if (c->x != NULL) {
-		c->x->data = NULL;
+	map_remove(&l->checks, BYTES(c->digest, DIGEST_BYTES));
+	LIST_FOR_SAFE(link, &c->requests) {
+		struct request *r = container_of(link, struct request, link);
+
+		end_waiting(r);
 		if (c->matches)
-			accept_login(c->x, c->user);
+			accept_login(r->x, c->user);
 		else
-			refuse_login(c->x, c->realm);
+			refuse_login(r->x, r->realm);
 	}
 	flow_share_give_back(c->share, 1);
 	free_check(c);
@@ -178,6 +197,18 @@ static bool has_room(const struct login_server *l, const struct user_list *users
 	       flow_pool_usage(&l->waiting, client_of(users)).own < LIMIT_INGRESS_LOGINS / 8;
 }
 
+static void join_check(struct check *c, const struct user_list *users, const char *realm,
+		       struct http_exchange *x)
+{
+	struct request *r = ARENA_NEW(&x->arena, struct request);
+
+	r->x = x;
+	r->realm = arena_strdup(&x->arena, realm);
+	r->share = flow_pool_take(&c->owner->requests, client_of(users), 1);
+	list_push_back(&c->requests, &r->link);
+	x->data = r;
+}
+
 static void start_check(struct login_server *l, const struct user_list *users, const char *realm,
 			struct http_exchange *x, const char *user, const char *password,
 			const uint8_t digest[DIGEST_BYTES])
@@ -196,13 +227,13 @@ static void start_check(struct login_server *l, const struct user_list *users, c
 	}
 	c = NEW(struct check);
 	c->owner = l;
-	c->x = x;
+	list_init(&c->requests);
 	c->hash = hash;
 	c->user = mem_strdup(user);
 	c->password = mem_strdup(password);
-	c->realm = mem_strdup(realm);
 	memcpy(c->digest, digest, DIGEST_BYTES);
-	x->data = c;
+	map_set(&l->checks, BYTES(c->digest, DIGEST_BYTES), c);
+	join_check(c, users, realm, x);
 	c->share = flow_pool_take(&l->waiting, client_of(users), 1);
 	worker_submit(l->worker, &c->job, compute_hash, on_computed);
 }
@@ -233,10 +264,8 @@ static bool read_credentials(struct http_exchange *x, struct bytes header, char 
 
 static void on_done(struct http_exchange *x, const struct err *e)
 {
-	struct check *c = x->data;
-
-	if (c != NULL)
-		c->x = NULL;
+	if (x->data != NULL)
+		end_waiting(x->data);
 }
 
 static const struct edge_ingress *find_ingress(const struct login_server *l, struct bytes path)
@@ -255,6 +284,7 @@ static void on_request(void *data, struct http_exchange *x)
 	const struct user_list *users =
 		in == NULL ? NULL : map_get(&l->users, BYTES_STR(in->users));
 	uint8_t digest[DIGEST_BYTES];
+	struct check *equal;
 	char *user, *password;
 
 	x->ops = &ops;
@@ -272,9 +302,12 @@ static void on_request(void *data, struct http_exchange *x)
 		return;
 	}
 	make_digest(l, users, credentials, digest);
+	equal = map_get(&l->checks, BYTES(digest, DIGEST_BYTES));
 	if (map_get(&l->remembered, BYTES(digest, DIGEST_BYTES)) != NULL)
 		accept_login(x, user);
-	else if (!has_room(l, users))
+	else if (equal != NULL && flow_pool_has_room(&l->requests, client_of(users), REQUESTS_MAX))
+		join_check(equal, users, in->realm, x);
+	else if (equal != NULL || !has_room(l, users))
 		refuse_service(x, "too many logins\n");
 	else
 		start_check(l, users, in->realm, x, user, password, digest);
