@@ -551,6 +551,7 @@ remove_files() {
 			rm -f /etc/runlevels/*/$service /var/log/$service.log*
 		fi
 	done
+	rm -f /var/lib/tripod/agent/*/*.standby # Ends the standbys of the agent.
 	for file in $links/tripod $links/kubectl $(service_files | sed 's/.* //'); do
 		! is_ours "$file" || rm "$file"
 		! is_ours "$file.new" || rm "$file.new"

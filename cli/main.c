@@ -9,6 +9,7 @@
 
 #include "cli/client/find.h"
 #include "workers/image/jobs.h"
+#include "agent/edge/standby_main.h"
 #include "agent/runtime/image/image_builtin.h"
 #include "agent/storage/replicated/replicated.h"
 #include "agent/storage/volume/volume_job.h"
@@ -164,6 +165,7 @@ static const struct hidden_command {
 } hidden_commands[] = {
 	{ JOB_PROGRAM, 0, 1, 1, image_job_main },
 	{ EDGE_COMMAND, 1, 1, 1, edge_main },
+	{ STANDBY_COMMAND, 1, 4, 4, standby_main },
 	{ VOLUME_JOB_COMMAND, 1, 4, 4, volume_job_main },
 	{ REPLICATED_JOB_COMMAND, 1, 0, 0, replicated_job_main },
 	{ DIAGNOSIS_COMMAND, 1, 0, 0, examine_main },

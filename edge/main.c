@@ -2,7 +2,7 @@
 /*
  * wiring: the main function of a process of edge/.
  *
- *   enter the jail -> apply the agent's messages -> exit when it closes the channel
+ *   enter the jail -> apply the agent's messages -> when it closes the channel, finish queries and exit
  *
  * The process has no socket to the network before it is confined. It keeps nothing that the agent could
  * not send again, so after any error it says why and exits.
@@ -29,10 +29,13 @@
 
 #define SETTLE_MS                                                                                  \
 	5000 /* From the start, or from a whole list of names, to the release of memory. */
+#define DRAIN_CHECK_MS 5
+#define DRAIN_MS       (EDGE_EXIT_MS / 2)
 
 struct edge {
 	struct edge_link agent;
-	struct loop_timer settle;
+	struct loop_timer settle, drain;
+	uint64_t drained_ms;
 	/* A process has the first two, or one of the others. */
 	struct dns_server *dns;
 	struct health_server *health;
@@ -66,6 +69,11 @@ static struct err *apply_message(struct edge *edge, const struct edge_message *m
 		edge_link_send(&edge->agent, &pong);
 		return NULL;
 	}
+	if (m->type == EDGE_NO_AGENT) {
+		if (edge->health != NULL)
+			health_server_lose_agent(edge->health);
+		return NULL;
+	}
 	if (edge->probes != NULL)
 		return probe_runner_apply(edge->probes, m);
 	if (edge->announcer != NULL)
@@ -75,7 +83,7 @@ static struct err *apply_message(struct edge *edge, const struct edge_message *m
 	if (edge->logins != NULL)
 		return login_server_apply(edge->logins, m);
 	if (m->type == EDGE_HEALTH_OPEN || m->type == EDGE_HEALTH_CLOSE ||
-	    m->type == EDGE_HEALTH_ANSWER)
+	    m->type == EDGE_HEALTH_ANSWER || m->type == EDGE_HEALTH_FALLBACK)
 		return health_server_apply(edge->health, m);
 	if (m->type == EDGE_DNS_END)
 		loop_timer_start(&edge->settle, SETTLE_MS);
@@ -90,13 +98,27 @@ static void on_message(struct edge_link *link, const struct edge_message *m)
 		exit_with(e);
 }
 
+static void on_drain(struct loop_timer *timer)
+{
+	struct edge *edge = container_of(timer, struct edge, drain);
+
+	edge->drained_ms += DRAIN_CHECK_MS;
+	if (edge->drained_ms >= DRAIN_MS ||
+	    (dns_server_is_idle(edge->dns) && health_server_is_idle(edge->health)))
+		exit_with(NULL);
+	loop_timer_start(timer, DRAIN_CHECK_MS);
+}
+
+/* A resolver would wait for seconds before it repeats a lost query. */
 static void on_broken(struct edge_link *link, const struct err *e)
 {
-	const struct edge *edge = container_of(link, struct edge, agent);
+	struct edge *edge = container_of(link, struct edge, agent);
 
-	if (edge->announcer != NULL)
-		announcer_release_all(edge->announcer);
-	exit_with(e);
+	if (edge->dns == NULL || e->code != ERR_CLOSED)
+		exit_with(e);
+	dns_server_drain(edge->dns);
+	health_server_drain(edge->health);
+	loop_timer_start(&edge->drain, DRAIN_CHECK_MS);
 }
 
 static struct err *run_servers(enum jail jail)
@@ -119,6 +141,7 @@ static struct err *run_servers(enum jail jail)
 		edge.health = health_server_new(loop, &edge.agent);
 	}
 	edge_link_open(&edge.agent, loop, EDGE_CHANNEL_FD, false, EDGE_ANY_TYPE);
+	loop_timer_init(&edge.drain, loop, on_drain);
 	loop_timer_init(&edge.settle, loop, on_settled);
 	loop_timer_start(&edge.settle, SETTLE_MS);
 	loop_run(loop);

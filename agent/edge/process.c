@@ -8,7 +8,7 @@
  *
  * The process is this program file, also if an upgrade has replaced it on the disk. It gets a channel,
  * a pipe for its error output, and of the environment only what libraries read. A closed channel asks it
- * to exit, and the kernel kills it if the agent dies (base/os/jail.h).
+ * to exit, and the kernel or the standby kills it if the agent dies (base/os/jail.h).
  *
  * Pings are counted and not timed, so that a pause of the whole machine kills nothing. A process may
  * answer the first and then fail on its tables, so repeated early exits are reported too.
@@ -19,6 +19,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "agent/edge/journal.h"
 #include "base/backoff.h"
 #include "base/closing.h"
 #include "base/log.h"
@@ -32,7 +33,6 @@
 #define RESTART_FIRST_MS 10
 #define RESTART_LAST_MS  500
 #define STEADY_MS        10000 /* A process that ran this long resets the restart delay. */
-#define EXIT_MS          2000  /* From the end of the channel to SIGKILL. */
 
 METRIC_COUNTER(failures, "tripod_edge_failures_total",
 	       "Confined processes of a node that crashed, hung or broke the protocol");
@@ -60,8 +60,34 @@ struct edge_process {
 	uint64_t pongs;  /* Of the present process. */
 	char *complaint; /* Why the agent has ended it; NULL = it has not. */
 	int64_t counts[EDGE_COUNTS];
+	struct edge_journal journal;
+	struct loop_later save;
+	struct edge_snapshot *snapshot; /* If set, messages go there and not to the process. */
 	struct closing closing;
 };
+
+static void start_parts(const struct edge_process *p)
+{
+	LIST_FOR(l, &p->parts) {
+		struct edge_part *part = container_of(l, struct edge_part, link);
+
+		part->on_start(part);
+	}
+}
+
+static void save_snapshot(struct loop_later *later)
+{
+	struct edge_process *p = container_of(later, struct edge_process, save);
+	struct edge_snapshot snapshot;
+
+	if (p->journal.standby == NULL || sm_state(&p->sm) != RUNNING)
+		return;
+	edge_snapshot_init(&snapshot, p->child.pid);
+	p->snapshot = &snapshot;
+	start_parts(p);
+	p->snapshot = NULL;
+	edge_journal_replace(&p->journal, &snapshot);
+}
 
 /* ---- the end of a process ---- */
 
@@ -91,7 +117,7 @@ static void begin_ending(struct edge_process *p)
 		return;
 	sm_move(&p->sm, ENDING);
 	edge_link_close(&p->link);
-	loop_timer_start(&p->timer, EXIT_MS);
+	loop_timer_start(&p->timer, EDGE_EXIT_MS);
 }
 
 static void kill_child(struct edge_process *p, const char *complaint)
@@ -164,8 +190,10 @@ static void on_pong(struct edge_process *p, const struct edge_message *m)
 	p->pings_missed = 0;
 	p->pongs++;
 	edge_metrics_add(p->counts, m->counts);
-	if (sm_state(&p->sm) == STARTING)
+	if (sm_state(&p->sm) == STARTING) {
 		sm_move(&p->sm, RUNNING);
+		save_snapshot(&p->save);
+	}
 	if (!keeps_ending(p))
 		setup_report(p->config.setup, p->config.title, NULL);
 }
@@ -267,11 +295,7 @@ static void start_child(struct edge_process *p)
 		accepts |= container_of(l, struct edge_part, link)->accepts;
 	edge_link_open(&p->link, p->config.loop, fd, true, accepts);
 	check_child(p);
-	LIST_FOR(l, &p->parts) {
-		struct edge_part *part = container_of(l, struct edge_part, link);
-
-		part->on_start(part);
-	}
+	start_parts(p);
 }
 
 static void finish_close(struct edge_process *p)
@@ -316,6 +340,7 @@ struct edge_process *edge_process_new(const struct edge_process_config *config)
 	struct edge_process *p = NEW(struct edge_process);
 
 	p->config = *config;
+	p->journal.standby = config->standby;
 	p->link.on_message = on_message;
 	p->link.on_broken = on_broken;
 	sm_init(&p->sm, &conf, IDLE);
@@ -345,12 +370,20 @@ bool edge_process_runs(const struct edge_process *p)
 
 void edge_process_send(struct edge_process *p, const struct edge_message *m)
 {
+	if (p->snapshot != NULL) {
+		edge_snapshot_add(p->snapshot, m);
+		return;
+	}
 	edge_link_send(&p->link, m);
+	if (p->journal.standby != NULL && sm_state(&p->sm) == RUNNING &&
+	    !edge_journal_append(&p->journal, m))
+		loop_later(p->config.loop, &p->save, save_snapshot);
 }
 
 void edge_process_close(struct edge_process *p, void (*closed)(void *data), void *data)
 {
 	closing_begin(&p->closing, closed, data);
+	loop_later_cancel(p->config.loop, &p->save);
 	list_init(&p->parts);
 	if (sm_state(&p->sm) == IDLE || sm_state(&p->sm) == WAITING || sm_state(&p->sm) == RESTING)
 		begin_rest(p);

@@ -12,7 +12,7 @@
 /* Embedded in each part of the agent that sends sockets or tables to the process. */
 struct edge_part {
 	struct list link;
-	/* There is a new process, which knows nothing yet. */
+	/* There is a new process, which knows nothing yet; or all messages are saved for a standby. */
 	void (*on_start)(struct edge_part *part);
 	uint64_t accepts; /* The set of types for on_message. Their content may be hostile. */
 	void (*on_message)(struct edge_part *part, const struct edge_message *m);
@@ -25,6 +25,8 @@ struct edge_process_config {
 		setup; /* Gets a report if the process cannot start or keeps exiting. May be NULL. */
 	const char *role;  /* EDGE_SERVICES and so on. Static, like the next. */
 	const char *title; /* For the setup and the log. */
+	/* If set, it gets all messages, once a process has answered. Borrowed until edge_process_close. */
+	struct standby *standby;
 	/* If set, the process may exit when it has nothing to do, and is never replaced unasked. This is
 	 * called after each end; the owner calls edge_process_start when there is work. */
 	void (*on_idle)(void *data);

@@ -8,10 +8,16 @@ AM_LDFLAGS += '-Wl,--export-dynamic-symbol=nftnl_*'
 agent_network_libnetwork_a_SOURCES = \
 	agent/edge/inherited.c \
 	agent/edge/inherited.h \
+	agent/edge/journal.c \
+	agent/edge/journal.h \
+	agent/edge/parcel.c \
+	agent/edge/parcel.h \
 	agent/edge/prober.c \
 	agent/edge/prober.h \
 	agent/edge/process.c \
 	agent/edge/process.h \
+	agent/edge/standby.c \
+	agent/edge/standby.h \
 	agent/network/balancer/announce.c \
 	agent/network/balancer/announce.h \
 	agent/network/balancer/balancer_addresses.c \

@@ -101,8 +101,8 @@ static struct err *drop_privileges(const struct inmate *inmate)
 		return err_errno(errno, "cannot change the root directory");
 	TRY(keep_capabilities(jail == JAIL_DIRECTORY ? DIRECTORY_CAPABILITIES : 0));
 	/* A change of the user resets the first two. */
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || prctl(PR_SET_DUMPABLE, 0) != 0 ||
-	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+	if (prctl(PR_SET_PDEATHSIG, jail == JAIL_SERVICES ? 0 : SIGKILL) != 0 ||
+	    prctl(PR_SET_DUMPABLE, 0) != 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
 		return err_errno(errno, "cannot set attributes of the process");
 	return jail_filter_install(jail);
 }

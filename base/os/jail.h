@@ -43,7 +43,8 @@ enum jail {
 #define JAIL_PROBES_ID   65525
 #define JAIL_ANNOUNCE_ID 65526
 
-/* The process must have one thread, and must end after an error. It ends with its parent thread. */
+/* The process must have one thread, and must end after an error. It ends with its parent thread,
+ * except in JAIL_SERVICES, where it first answers the queries that it has read. */
 struct err *jail_enter(enum jail jail) MUST_CHECK;
 /* For a child that `parent` has just forked in a jail: enters a narrower one, and ends with `parent`. */
 struct err *jail_narrow(enum jail jail, int parent) MUST_CHECK;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * io: `down` removes what an agent leaves behind when it ends: containers with their monitors, the
- * Ingress' haproxy, mounts, pinned namespaces, control groups.
+ * Ingress' haproxy, standbys, mounts, pinned namespaces, control groups.
  *
  * An agent that stops keeps its containers running on purpose. Containers are found by their
  * control group, monitors and haproxy by the agent's directory in their arguments, so that other
@@ -12,6 +12,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "agent/edge/standby.h"
 #include "agent/node/fencing/guard_link.h"
 #include "agent/network/pod/netns_name.h"
 #include "agent/runtime/cgroup.h"
@@ -26,9 +27,23 @@
 
 #define PROC_BYTES_MAX ((size_t)64 << 20)
 
+/* A standby that is just starting has no name yet, but exits without its socket file. */
+static void remove_standby_files(const char *directory, const char *part)
+{
+	scoped_free char *path = mem_printf("%s/%s", directory, part);
+	scoped_dir *files = opendir(path);
+
+	DIR_FOR(entry, files) {
+		scoped_free char *file = mem_printf("%s/%s", path, entry->d_name);
+
+		if (strstr(entry->d_name, STANDBY_SUFFIX) != NULL)
+			standby_remove(file);
+	}
+}
+
 static void kill_programs(const char *directory)
 {
-	static const char *const names[] = { "conmon", "haproxy" };
+	static const char *const names[] = { STANDBY_NAME, "conmon", "haproxy" };
 	scoped_free char *below = mem_printf("%s/", directory);
 
 	for (size_t n = 0; n < ARRAY_SIZE(names); n++) {
@@ -89,6 +104,8 @@ struct err *host_pods_end(const char *directory, const char *cgroup)
 	e = cgroup_layout_read(&layout);
 	if (e == NULL)
 		e = cgroup_remove(&layout, cgroup);
+	remove_standby_files(directory, "network");
+	remove_standby_files(directory, "ingress");
 	kill_programs(directory);
 	/* Again: a monitor may just have started a container. */
 	if (e == NULL)

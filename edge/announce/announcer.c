@@ -200,6 +200,11 @@ struct err *announcer_apply(struct announcer *a, const struct edge_message *m)
 	case EDGE_ANNOUNCE_RESUME:
 		election_resume(&a->election, &m->claim);
 		return NULL;
+	case EDGE_ANNOUNCE_OFFER:
+		election_offer(&a->election, &a->effects);
+		send_effects(a);
+		a->claim_ms = loop_now_ms(a->loop) + ELECTION_OFFER_MS;
+		return NULL;
 	case EDGE_ANNOUNCE_ARP:
 		set_interface(a, m);
 		a->arp.fd = m->fd;
@@ -227,10 +232,4 @@ struct announcer *announcer_new(struct loop *loop, struct edge_link *agent)
 	a->arp.fd = a->ndp.fd = a->ndp.group_fd = a->claims.fd = -1;
 	loop_timer_init(&a->timer, loop, on_timer);
 	return a;
-}
-
-void announcer_release_all(struct announcer *a)
-{
-	election_release_all(&a->election, &a->effects);
-	send_effects(a);
 }

@@ -10,7 +10,5 @@ struct announcer;
 struct announcer *announcer_new(struct loop *loop, struct edge_link *agent);
 /* Takes the messages EDGE_ANNOUNCE_... */
 struct err *announcer_apply(struct announcer *a, const struct edge_message *m) MUST_CHECK;
-/* Before the process exits, so that other nodes take the addresses over at once. */
-void announcer_release_all(struct announcer *a);
 
 #endif

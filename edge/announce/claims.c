@@ -40,7 +40,9 @@ struct err *claims_open(const char *device, const struct ip *node, int *ret_fd)
 	int on = 1, ttl = LINK_TTL;
 	scoped_fd fd = socket(any.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) != 0 ||
+	/* For a moment, the processes of agent and standby both have the port. Each gets all claims. */
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
+	    setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) != 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device)) != 0 ||
 	    setsockopt(fd, p->level, p->ttl, &ttl, sizeof(ttl)) != 0 ||
 	    setsockopt(fd, p->level, p->receive_ttl, &on, sizeof(on)) != 0 ||

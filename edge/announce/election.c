@@ -16,8 +16,12 @@
 #define ANNOUNCE_MS   100
 /* The delay before a takeover: at random for each node and address, which also spreads addresses
  * over the nodes, and longer for nodes without endpoints. */
-#define DELAY_MS          100
-#define DELAY_POSSIBLE_MS 120
+#define DELAY_MS 100
+static const uint64_t delays_ms[] = {
+	[ELECTION_PREFERRED] = 0,
+	[ELECTION_POSSIBLE] = 120,
+	[ELECTION_LAST_RESORT] = ELECTION_OFFER_MS + ELECTION_DEAD_MS - ELECTION_CLAIM_MS,
+};
 
 void election_init(struct election *e, const struct ip *node)
 {
@@ -163,7 +167,7 @@ static uint64_t takeover_ms(const struct election *e, const struct election_addr
 	for (size_t i = 0; i < a->ip.len; i++)
 		h = (h ^ a->ip.bytes[i]) * 16777619u;
 	h ^= h >> 15;
-	return a->free_ms + h % DELAY_MS + (a->rank == ELECTION_PREFERRED ? 0 : DELAY_POSSIBLE_MS);
+	return a->free_ms + h % DELAY_MS + delays_ms[a->rank];
 }
 
 static void take_address(struct election_address *a, uint64_t now_ms, struct election_effects *out)
@@ -211,9 +215,11 @@ void election_claims(const struct election *e, struct election_effects *out)
 			add_claim(out, &e->addresses[i]);
 }
 
-void election_release_all(struct election *e, struct election_effects *out)
+void election_offer(const struct election *e, struct election_effects *out)
 {
-	for (size_t i = 0; i < e->count; i++)
-		if (e->addresses[i].held)
-			release_address(&e->addresses[i], 0, out);
+	const size_t first = out->claim_count;
+
+	election_claims(e, out);
+	for (size_t i = first; i < out->claim_count; i++)
+		out->claims[i].released = true;
 }

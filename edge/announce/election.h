@@ -19,11 +19,14 @@
 #define ELECTION_DEAD_MS  650
 /* A new address is free if no claim was heard for this time. */
 #define ELECTION_LISTEN_MS 450
+/* After an offer, the holder sends no claims for this time. */
+#define ELECTION_OFFER_MS 400
 
 enum election_rank {
 	ELECTION_NOT,      /* This node cannot serve the address. */
 	ELECTION_POSSIBLE, /* It has no endpoint, but can forward to other nodes. */
 	ELECTION_PREFERRED,
+	ELECTION_LAST_RESORT, /* Its rules may be outdated, since it has no agent. */
 };
 
 struct election_address {
@@ -77,8 +80,9 @@ void election_rejoin(struct election *e, uint64_t now_ms);
 void election_step(struct election *e, uint64_t now_ms, struct election_effects *out);
 /* Appends the claims of all addresses that this node holds. */
 void election_claims(const struct election *e, struct election_effects *out);
-/* Releases everything, before the process ends. */
-void election_release_all(struct election *e, struct election_effects *out);
+/* Appends a release of each address that this node holds, but keeps it until another node claims it. Nodes
+ * of ELECTION_LAST_RESORT do not do so within ELECTION_OFFER_MS. */
+void election_offer(const struct election *e, struct election_effects *out);
 bool election_holds(const struct election *e, const struct ip *ip);
 
 #endif

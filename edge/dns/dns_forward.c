@@ -27,6 +27,8 @@
 #define TRY_MS   2000
 #define TRIES    3
 #define DNS_PORT 53
+/* Queries that wait for an equal one. They hold memory, but no socket. */
+#define JOINED_MAX (16 * (int64_t)LIMIT_DNS_FORWARDS)
 
 struct server {
 	struct sockaddr_storage address;
@@ -53,6 +55,7 @@ struct dns_forward {
 	size_t query_count;
 	uint64_t last_serial;
 	struct dns_cache cache;
+	struct flow_pool joined;
 	struct map pending; /* Key -> the query that was sent. */
 	struct loop_later later;
 	struct closing closing;
@@ -146,6 +149,7 @@ static void check_closed(struct dns_forward *f)
 	trim_lists(f, 0);
 	flow_pool_deinit(&f->of_node.started);
 	dns_cache_deinit(&f->cache);
+	flow_pool_deinit(&f->joined);
 	map_deinit(&f->pending);
 	free(f);
 	closing_end(closing);
@@ -332,34 +336,26 @@ static void try_next(struct dns_forward_query *q)
 
 /* ---- start ---- */
 
-/* Returns false if q is the first, and must be sent. */
-static bool join_equal_query(struct dns_forward_query *q)
-{
-	struct dns_forward_query *first = map_get(&q->owner->pending, buf_bytes(&q->key));
-
-	if (first == NULL) {
-		map_set(&q->owner->pending, buf_bytes(&q->key), q);
-		return false;
-	}
-	list_remove(&q->link);
-	list_push_back(&first->joined, &q->link);
-	return true;
-}
-
-/* A joined query takes a share too, since it holds memory while it waits. */
 static void forward_query(struct dns_forward_query *q)
 {
-	char text[IP_TEXT_MAX];
-	const struct flow_client client = { ip_text(&q->from, text), 0 };
+	struct dns_forward *f = q->owner;
+	struct dns_forward_query *first =
+		q->key.len > 0 ? map_get(&f->pending, buf_bytes(&q->key)) : NULL;
+	struct flow_pool *pool = first != NULL ? &f->joined : &q->list->started;
 
-	if (q->owner->closing.has_begun ||
-	    !flow_pool_has_room(&q->list->started, client, LIMIT_DNS_FORWARDS)) {
+	if (f->closing.has_begun ||
+	    !flow_pool_has_room(pool, q->from, first != NULL ? JOINED_MAX : LIMIT_DNS_FORWARDS)) {
 		complete_query(q, BYTES(NULL, 0));
 		return;
 	}
-	q->share = flow_pool_take(&q->list->started, client, 1);
-	if (q->key.len > 0 && join_equal_query(q))
+	q->share = flow_pool_take(pool, q->from, 1);
+	if (first != NULL) {
+		list_remove(&q->link);
+		list_push_back(&first->joined, &q->link);
 		return;
+	}
+	if (q->key.len > 0)
+		map_set(&f->pending, buf_bytes(&q->key), q);
 	edge_count(EDGE_COUNT_DNS_FORWARDED);
 	q->first = q->list->preferred;
 	try_next(q);

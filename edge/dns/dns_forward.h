@@ -7,6 +7,7 @@
 #ifndef EDGE_DNS_DNS_FORWARD_H
 #define EDGE_DNS_DNS_FORWARD_H
 
+#include "base/flow_pool.h"
 #include "edge/dns/dns.h"
 #include "edge/link/messages.h"
 #include "net/conn/conn.h"
@@ -24,8 +25,8 @@ struct dns_forward_query {
 	/* Set by the caller. Copies `query` and `servers`. */
 	struct bytes query;
 	const struct dns_servers *servers; /* NULL: those of resolv.conf. */
-	struct ip from; /* Of the client, which has a share of the pending queries. */
-	bool tcp;       /* Repeat the query by TCP if the answer is truncated. */
+	struct flow_client from; /* It has a share of the pending queries. Borrowed until done. */
+	bool tcp;                /* Repeat the query by TCP if the answer is truncated. */
 	/*
 	 * Called exactly once, never inside dns_forward_send. The answer is borrowed, and its id and
 	 * letter case are not those of the query. It is empty if no server answered in time or too

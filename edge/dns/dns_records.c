@@ -215,14 +215,13 @@ static size_t cluster_srv(struct query *q, const struct service *row, const char
 	struct map seen = { 0 }; /* TCP and UDP may have the same number. */
 	size_t found = 0;
 
-	for (size_t i = 0; i < spec->port_count; i++) {
+	for (size_t i = 0; i < spec->port_count && q->out->answer_count < DNS_RECORDS_MAX; i++) {
 		const struct service_port *p = &spec->ports[i];
 
 		if (!port_matches(p->name, p->protocol, port, protocol))
 			continue;
 		found++;
-		if (is_queried(q, DNS_SRV) &&
-		    is_new(q, &seen, target, arena_printf(q->a, "%u", p->port)))
+		if (is_queried(q, DNS_SRV) && map_set_u64(&seen, p->port, q) == NULL)
 			add_answer(q, (struct dns_record){
 					      .type = DNS_SRV, .port = p->port, .target = target });
 	}

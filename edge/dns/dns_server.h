@@ -17,5 +17,9 @@ struct dns_server;
 struct dns_server *dns_server_new(struct loop *loop);
 /* Takes the messages EDGE_DNS_... It serves a socket as soon as it gets it. */
 struct err *dns_server_apply(struct dns_server *s, const struct edge_message *m) MUST_CHECK;
+/* Leaves further datagrams and connections to the next process. */
+void dns_server_drain(struct dns_server *s);
+/* Whether there is no query and no connection. */
+bool dns_server_is_idle(const struct dns_server *s);
 
 #endif

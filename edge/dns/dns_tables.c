@@ -5,6 +5,8 @@
  */
 #include "edge/dns/dns_tables.h"
 
+#include <stdio.h>
+
 #include "agent/network/dns/dns_text.h"
 #include "api/machinery/codec/json.h"
 #include "base/array.h"
@@ -36,7 +38,8 @@ void dns_tables_deinit(struct dns_tables *t)
 	free_services(t->next);
 	dns_settings_free(t->settings);
 	free(t->nodes.items);
-	free(t->pods.items);
+	map_deinit(&t->pods);
+	arena_deinit(&t->arena);
 	free(t->domain);
 }
 
@@ -96,6 +99,28 @@ static void set_clients(struct dns_clients *clients, const struct edge_message *
 		clients->items[i] = m->clients.items[i];
 }
 
+static void name_client(struct dns_client *c, const char *group, const struct ip *ip)
+{
+	char text[IP_TEXT_MAX];
+
+	snprintf(c->name, sizeof(c->name), "%.63s/%s", group, ip_text(ip, text));
+	c->group_len = strcspn(c->name, "/") + 1;
+}
+
+static void set_pods(struct dns_tables *t, const struct edge_message *m)
+{
+	map_deinit(&t->pods);
+	arena_reset(&t->arena);
+	for (size_t i = 0; i < m->clients.count; i++) {
+		const struct ip *ip = arena_dup(&t->arena, &m->clients.items[i].ip, sizeof(*ip));
+		struct dns_client *c = ARENA_NEW(&t->arena, struct dns_client);
+
+		c->is_allowed = true;
+		name_client(c, m->clients.namespaces[i], ip);
+		map_set(&t->pods, ip_bytes(ip), c);
+	}
+}
+
 struct err *dns_tables_apply(struct dns_tables *t, const struct edge_message *m)
 {
 	switch (m->type) {
@@ -121,7 +146,7 @@ struct err *dns_tables_apply(struct dns_tables *t, const struct edge_message *m)
 		set_clients(&t->nodes, m);
 		return NULL;
 	case EDGE_DNS_PODS:
-		set_clients(&t->pods, m);
+		set_pods(t, m);
 		return NULL;
 	default:
 		return err_new(ERR_PROTOCOL, "the agent sent an unexpected message");
@@ -140,5 +165,17 @@ static bool has_client(const struct dns_clients *clients, const struct ip *ip)
 bool dns_tables_allow(const struct dns_tables *t, const struct ip *client)
 {
 	return ip_is_loopback(client) || has_client(&t->nodes, client) ||
-	       has_client(&t->pods, client) || ip_eq(&t->config.server, client);
+	       map_get(&t->pods, ip_bytes(client)) != NULL || ip_eq(&t->config.server, client);
+}
+
+void dns_tables_identify(const struct dns_tables *t, const struct ip *ip, struct dns_client *ret)
+{
+	const struct dns_client *pod = map_get(&t->pods, ip_bytes(ip));
+
+	if (pod != NULL) {
+		*ret = *pod;
+		return;
+	}
+	ret->is_allowed = dns_tables_allow(t, ip);
+	name_client(ret, ret->is_allowed ? "(nodes)" : "(refused)", ip);
 }

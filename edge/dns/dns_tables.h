@@ -6,6 +6,12 @@
 #include "edge/dns/dns.h"
 #include "edge/link/messages.h"
 
+struct dns_client {
+	char name[64 + IP_TEXT_MAX]; /* "NAMESPACE/ADDRESS" */
+	size_t group_len;
+	bool is_allowed;
+};
+
 struct dns_tables {
 	struct dns_config config; /* For dns_answer; valid after EDGE_DNS_ZONE. */
 	/* Private. */
@@ -16,7 +22,9 @@ struct dns_tables {
 	struct dns_clients {
 		struct cidr *items;
 		size_t count;
-	} nodes, pods;
+	} nodes;
+	struct map pods; /* Address -> struct dns_client, in the arena. */
+	struct arena arena;
 };
 void dns_tables_init(struct dns_tables *t);
 void dns_tables_deinit(struct dns_tables *t);
@@ -27,5 +35,7 @@ struct err *dns_tables_apply(struct dns_tables *t, const struct edge_message *m)
  * resolver (RFC 5358), and would expose the names of Services.
  */
 bool dns_tables_allow(const struct dns_tables *t, const struct ip *client);
+/* Clients that are no pods of this node form two groups: those that are allowed, and the others. */
+void dns_tables_identify(const struct dns_tables *t, const struct ip *ip, struct dns_client *ret);
 
 #endif

@@ -44,6 +44,18 @@ static void describe_clients(struct fields *f, struct edge_message *m)
 	}
 }
 
+static void describe_pods(struct fields *f, struct edge_message *m)
+{
+	size_t count;
+
+	describe_clients(f, m);
+	count = m->clients.count;
+	FIELDS_ARRAY(f, m->clients.namespaces, count, SIZE_MAX);
+	f->failed |= count != m->clients.count;
+	for (size_t i = 0; i < count; i++)
+		fields_text(f, &m->clients.namespaces[i]);
+}
+
 static void describe_upstreams(struct fields *f, struct edge_message *m)
 {
 	fields_count(f, &m->upstreams.count, EDGE_UPSTREAMS);
@@ -219,7 +231,7 @@ static void describe_addresses(struct fields *f, struct edge_message *m)
 		size_t rank = address->rank;
 
 		describe_ip(f, &address->ip);
-		fields_count(f, &rank, ELECTION_PREFERRED);
+		fields_count(f, &rank, ELECTION_LAST_RESORT);
 		address->rank = (enum election_rank)rank;
 	}
 }
@@ -249,7 +261,7 @@ static const struct format {
 	[EDGE_DNS_NO_SLICE] = { describe_text },
 	[EDGE_DNS_SETTINGS] = { describe_text },
 	[EDGE_DNS_NODES] = { describe_clients },
-	[EDGE_DNS_PODS] = { describe_clients },
+	[EDGE_DNS_PODS] = { describe_pods },
 	[EDGE_DNS_UPSTREAMS] = { describe_upstreams },
 	[EDGE_DNS_UDP] = { .has_socket = true },
 	[EDGE_DNS_TCP] = { .has_socket = true },
@@ -257,6 +269,7 @@ static const struct format {
 	[EDGE_HEALTH_CLOSE] = { describe_port },
 	[EDGE_HEALTH_QUESTION] = { describe_question },
 	[EDGE_HEALTH_ANSWER] = { describe_answer },
+	[EDGE_HEALTH_FALLBACK] = { describe_answer },
 	[EDGE_LOGIN_USERS] = { describe_users },
 	[EDGE_LOGIN_INGRESSES] = { describe_ingresses },
 	[EDGE_LOGIN_SOCKET] = { .has_socket = true },

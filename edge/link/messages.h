@@ -21,6 +21,7 @@
 #define EDGE_PROBES     "probes"
 #define EDGE_ANNOUNCE   "announce"
 #define EDGE_CHANNEL_FD 3
+#define EDGE_EXIT_MS    2000 /* From the end of the channel to SIGKILL. */
 
 #define EDGE_COUNTS       45 /* See metrics.h. */
 #define EDGE_UPSTREAMS    3
@@ -87,6 +88,10 @@ enum edge_type {
 	EDGE_ANNOUNCE_NDP,       /* With a packet socket. */
 	EDGE_ANNOUNCE_CHANGE,    /* Up: claim; the node has taken or lost an address. */
 	EDGE_ANNOUNCE_NO_LINK,   /* Up: the interface went down, and the sockets are closed. */
+	EDGE_ANNOUNCE_OFFER,     /* Nodes that have an agent may take the addresses. */
+
+	EDGE_NO_AGENT,        /* The sender is a standby, and answers no questions. */
+	EDGE_HEALTH_FALLBACK, /* answer, for the time without an agent. Its id is the port. */
 
 	EDGE_TYPE_COUNT,
 };
@@ -197,6 +202,7 @@ struct edge_message {
 		} zone;
 		struct {
 			struct cidr *items;
+			const char **namespaces; /* Of each item, for pods; else NULL. */
 			size_t count;
 		} clients;
 		struct {

@@ -4,6 +4,9 @@
  *
  * A new process resumes those before other nodes miss the claims, so a crash moves no address. The agent
  * keeps no socket. While the interface is missing or down, it opens new ones every second.
+ *
+ * Agent and standby, which may be of different releases, pass the held addresses on in a file with lines
+ * "ADDRESS TERM". Without it, the addresses are elected again.
  */
 #include "agent/network/balancer/announce.h"
 
@@ -15,10 +18,12 @@
 #include "net/arp.h"
 #include "net/ndp.h"
 
-#define PART      "announcement of load balancers"
-#define TITLE     "process that announces load balancers"
-#define REOPEN_MS 1000
-#define TAKEN_MS  1000 /* Between two calls of on_taken for an address, whatever the process says. */
+#define PART       "announcement of load balancers"
+#define TITLE      "process that announces load balancers"
+#define REOPEN_MS  1000
+#define WRITE_MS   50 /* From a change to the file. */
+#define FILE_BYTES ((size_t)16 << 20)
+#define TAKEN_MS   1000 /* Between two calls of on_taken for an address, whatever the process says. */
 
 struct row {
 	struct election_claim claim; /* As last reported. */
@@ -35,7 +40,8 @@ struct announce {
 	size_t count;
 	enum { SOCKETS_NONE, SOCKETS_WITHOUT_NDP, SOCKETS_ALL } sockets; /* That the process has. */
 	struct arp arp; /* Closed; it names the interface of those. */
-	struct loop_timer reopen;
+	char *path;     /* Of the file. */
+	struct loop_timer reopen, write;
 };
 
 /* ---- sockets ---- */
@@ -155,7 +161,47 @@ static void send_addresses(const struct announce *a)
 	edge_process_send(a->edge, &m);
 }
 
-static void note_change(const struct announce *a, const struct election_claim *claim)
+static void write_held(struct loop_timer *timer)
+{
+	const struct announce *a = container_of(timer, struct announce, write);
+	scoped_buf lines = { 0 };
+	char text[IP_TEXT_MAX];
+
+	for (size_t i = 0; i < a->count; i++) {
+		const struct election_claim *c = &a->rows[i].claim;
+
+		if (!c->released)
+			buf_printf(&lines, "%s %llu\n", ip_text(&c->ip, text),
+				   (unsigned long long)c->term);
+	}
+	err_free(file_replace(a->path, buf_bytes(&lines), 0600));
+}
+
+static void schedule_write(struct announce *a)
+{
+	if (!loop_timer_active(&a->write))
+		loop_timer_start(&a->write, WRITE_MS);
+}
+
+static void read_held(const struct announce *a)
+{
+	scoped_arena arena = { 0 };
+	char *rest = arena_strdup(&arena, file_read_text(&arena, a->path, FILE_BYTES));
+
+	while (rest != NULL) {
+		const char *line = strsep(&rest, "\n");
+		const size_t len = strcspn(line, " ");
+		struct ip ip;
+		struct row *row = ip_parse(BYTES(line, len), &ip) ? find_row(a, &ip) : NULL;
+
+		if (row == NULL)
+			continue;
+		row->claim.term = strtoull(line + len, NULL, 10);
+		row->claim.released = false;
+	}
+}
+
+static void note_change(struct announce *a, const struct election_claim *claim)
 {
 	const uint64_t now_ms = loop_now_ms(a->config.loop);
 	struct row *row = find_row(a, &claim->ip);
@@ -164,7 +210,8 @@ static void note_change(const struct announce *a, const struct election_claim *c
 		return;
 	row->claim.term = claim->term;
 	row->claim.released = claim->released;
-	if (claim->released || now_ms < row->quiet_until_ms)
+	schedule_write(a);
+	if (a->config.on_taken == NULL || claim->released || now_ms < row->quiet_until_ms)
 		return;
 	row->quiet_until_ms = now_ms + TAKEN_MS;
 	a->config.on_taken(a->config.data, &row->claim.ip);
@@ -227,6 +274,8 @@ struct announce *announce_new(const struct announce_config *config)
 	a->config = *config;
 	snprintf(a->device, sizeof(a->device), "%s", config->device);
 	loop_timer_init(&a->reopen, config->loop, on_reopen);
+	loop_timer_init(&a->write, config->loop, write_held);
+	a->path = mem_printf("%s/announced", config->dir);
 	a->edge = edge_process_new(&process);
 	a->part = (struct edge_part){
 		.on_start = on_start,
@@ -237,20 +286,69 @@ struct announce *announce_new(const struct announce_config *config)
 	return a;
 }
 
+/* The state for the standby. */
+static void describe_state(struct fields *f, struct announce *a)
+{
+	fields_raw(f, a->device, sizeof(a->device));
+	FIELDS_NUMBER(f, &a->config.node);
+	FIELDS_NUMBER(f, &a->count);
+	if (f->out == NULL)
+		a->rows = mem_zalloc(a->count * sizeof(*a->rows));
+	for (size_t i = 0; i < a->count; i++) {
+		FIELDS_NUMBER(f, &a->rows[i].claim.ip);
+		FIELDS_NUMBER(f, &a->rows[i].rank);
+	}
+}
+
+struct err *announce_serve_saved(const struct standby_input *input, struct announce **ret)
+{
+	struct announce *a = announce_new(
+		&(struct announce_config){ .loop = input->loop, .dir = input->dir, .device = "" });
+	struct fields f = { .in = input->state };
+
+	describe_state(&f, a);
+	for (size_t i = 0; i < a->count; i++) {
+		a->rows[i].claim.released = true;
+		if (a->rows[i].rank != ELECTION_NOT)
+			a->rows[i].rank = ELECTION_LAST_RESORT;
+	}
+	read_held(a);
+	edge_process_start(a->edge);
+	*ret = a;
+	return fields_end(&f);
+}
+
+void announce_offer(struct announce *a)
+{
+	edge_process_send(a->edge, &(struct edge_message){ .type = EDGE_ANNOUNCE_OFFER });
+}
+
 void announce_set(struct announce *a, const struct election_address *list, size_t count)
 {
+	scoped_buf state = { 0 };
+
+	if (count == 0)
+		standby_clear(a->config.standby);
 	if (!replace_rows(a, list, count))
 		return;
+	if (standby_is_serving(a->config.standby))
+		read_held(a);
+	schedule_write(a);
 	send_addresses(a);
 	send_missing_sockets(a);
-	if (count > 0)
-		edge_process_start(a->edge);
+	if (count == 0)
+		return;
+	edge_process_start(a->edge);
+	describe_state(&(struct fields){ .out = &state }, a);
+	standby_save(a->config.standby, buf_bytes(&state), NULL, 0);
 }
 
 void announce_close(struct announce *a, void (*closed)(void *data), void *data)
 {
 	edge_process_close(a->edge, closed, data);
 	loop_timer_stop(&a->reopen);
+	loop_timer_stop(&a->write);
+	free(a->path);
 	free(a->rows);
 	free(a);
 }

@@ -13,6 +13,7 @@
 #include "api/client/events.h"
 #include "base/closing.h"
 #include "base/log.h"
+#include "edge/link/messages.h"
 
 #define LOG_COMPONENT "network"
 #define CHECK_MS      1000
@@ -20,6 +21,7 @@
 struct balancers {
 	struct balancers_config config;
 	struct announce *announce;
+	struct standby *standby;
 	struct events *events;
 	struct loop_timer timer;
 	struct loop_later later;
@@ -49,7 +51,8 @@ static void update_addresses(struct balancers *b)
 
 	b->node.excluded = b->excluded || !rules_healthy(b->config.rules);
 	count = balancer_addresses(b->config.services, &b->node, &a, &list);
-	announce_set(b->announce, list, count);
+	if (count == 0 || rules_were_tried(b->config.rules) || !standby_is_serving(b->standby))
+		announce_set(b->announce, list, count);
 	/* Before the first transaction the rules of the previous run work, and routers keep their routes. */
 	if (count == 0 || rules_synced_ms(b->config.rules) != 0)
 		report_addresses(b, &a, list, count);
@@ -95,7 +98,7 @@ static bool has_ingress_ip(const struct service *row, const struct ip *ip)
 static void emit_assigned(const struct balancers *b, const struct service *row)
 {
 	scoped_free char *ns = mem_strndup(row->key, row->ns_len);
-	scoped_free char *message = mem_printf("announcing from node \"%s\"", b->config.node_name);
+	scoped_free char *message = mem_printf("announcing from node \"%s\"", b->config.keys->name);
 	struct event_about about = { .api_version = "v1",
 				     .kind = "Service",
 				     .ns = ns,
@@ -123,17 +126,20 @@ struct balancers *balancers_new(const struct balancers_config *config)
 	struct balancers *b = NEW(struct balancers);
 	struct announce_config announce = { .loop = config->loop,
 					    .setup = config->setup,
+					    .dir = config->dir,
 					    .device = config->device,
 					    .node = config->node,
 					    .on_taken = on_taken,
 					    .data = b };
 
 	b->config = *config;
+	b->standby = standby_new(config->loop, config->keys, config->dir, EDGE_ANNOUNCE);
+	announce.standby = b->standby;
 	b->announce = announce_new(&announce);
 	loop_timer_init(&b->timer, config->loop, on_timer);
 	if (config->clock != NULL)
 		b->events = events_open(config->client, config->clock, "tripod-load-balancer",
-					config->node_name);
+					config->keys->name);
 	return b;
 }
 
@@ -153,4 +159,5 @@ void balancers_close(struct balancers *b, void (*closed)(void *data), void *data
 	loop_later_cancel(b->config.loop, &b->later);
 	events_close(b->events);
 	announce_close(b->announce, on_announce_closed, b);
+	standby_free(b->standby);
 }

@@ -16,7 +16,8 @@ struct balancers_config {
 	struct loop *loop;
 	struct client *client; /* For events. */
 	struct clock *clock;   /* NULL: no events. */
-	const char *node_name;
+	const struct config_agent *keys;
+	const char *dir;
 	const char *device; /* The interface on which addresses are announced, */
 	struct ip node;     /* and this node's address on it. */
 	const struct services *services;

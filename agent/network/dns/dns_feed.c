@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/edge/standby.h"
 #include "agent/network/dns/dns_saved.h"
 #include "agent/network/dns/dns_text.h"
 #include "agent/network/dns/resolv_conf.h"
@@ -28,13 +29,21 @@
 #define RECEIVE_BUFFER    (512 * 1024)
 #define RESOLV_CONF_BYTES 65536
 
+struct pod {
+	struct arena arena;
+	const char *ns;
+	const struct ip *ips;
+	size_t count;
+};
+
 struct dns_feed {
 	struct dns_feed_config config;
 	struct edge_part part;
 	struct ip own;
 	struct dns_saved *names;
 	struct dns_watch *settings;
-	struct edge_message nodes, pods; /* Their ranges are on the heap. */
+	struct edge_message nodes; /* Its ranges are on the heap. */
+	struct map pods;           /* UID -> struct pod. */
 	struct edge_message upstreams;
 	struct timespec read_at; /* Modification time of resolv.conf. */
 	int udp_fd, tcp_fd;      /* -1 = not bound; both or none. */
@@ -117,17 +126,72 @@ static void send_settings(void *data)
 	send_text(f, EDGE_DNS_SETTINGS, dns_watch_settings(f->settings));
 }
 
-void dns_feed_set_clients(struct dns_feed *f, enum edge_type type, const struct cidr *ranges,
-			  size_t count)
-{
-	struct edge_message *m = type == EDGE_DNS_NODES ? &f->nodes : &f->pods;
+/* ---- clients ---- */
 
-	ASSERT(m->type == type);
+static void send_pods(const struct dns_feed *f)
+{
+	struct edge_message m = { .type = EDGE_DNS_PODS };
+	scoped_arena a = { 0 };
+	size_t count = 0;
+
+	MAP_FOR(const struct pod, pod, &f->pods)
+		count += pod->count;
+	m.clients.items = arena_alloc(&a, count * sizeof(*m.clients.items));
+	m.clients.namespaces = arena_alloc(&a, count * sizeof(*m.clients.namespaces));
+	MAP_FOR(const struct pod, pod, &f->pods) {
+		for (size_t i = 0; i < pod->count; i++) {
+			m.clients.items[m.clients.count] = cidr_of_ip(&pod->ips[i]);
+			m.clients.namespaces[m.clients.count++] = pod->ns;
+		}
+	}
+	edge_process_send(f->config.edge, &m);
+}
+
+static void free_pod(struct pod *pod)
+{
+	if (pod != NULL)
+		arena_deinit(&pod->arena);
+	free(pod);
+}
+
+void dns_feed_set_pod(struct dns_feed *f, const char *uid, const char *ns, const struct ip *ips,
+		      size_t count)
+{
+	free_pod(map_remove(&f->pods, BYTES_STR(uid)));
+	if (count > 0) {
+		struct pod *pod = NEW(struct pod);
+
+		arena_init(&pod->arena, 256);
+		pod->ns = arena_strdup(&pod->arena, ns);
+		pod->ips = arena_dup(&pod->arena, ips, count * sizeof(*ips));
+		pod->count = count;
+		map_set(&f->pods, BYTES_STR(arena_strdup(&pod->arena, uid)), pod);
+	}
+	send_pods(f);
+}
+
+void dns_feed_set_nodes(struct dns_feed *f, const struct cidr *ranges, size_t count)
+{
+	struct edge_message *m = &f->nodes;
+
 	m->clients.count = count;
 	ARRAY_RESIZE(m->clients.items, count + 1);
 	for (size_t i = 0; i < count; i++)
 		m->clients.items[i] = ranges[i];
 	edge_process_send(f->config.edge, m);
+}
+
+static void allow_own_node(struct dns_feed *f)
+{
+	struct cidr ranges[ARRAY_SIZE(f->config.node_addresses)];
+	size_t count = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(ranges); i++) {
+		if (f->config.node_addresses[i] != NULL)
+			count += cidr_parse_network(BYTES_STR(f->config.node_addresses[i]),
+						    &ranges[count]);
+	}
+	dns_feed_set_nodes(f, ranges, count);
 }
 
 /* ---- upstream servers ---- */
@@ -229,10 +293,16 @@ static struct err *bind_sockets(struct dns_feed *f)
 	const char *address = f->config.endpoint != NULL ? f->config.endpoint : f->config.address;
 	struct listener_config tcp = { .freebind = true };
 	scoped_fd udp_fd = -1;
+	struct ip ip = { 0 };
 
-	TRY(bind_udp(address, f->config.port, &udp_fd));
+	ip_parse(BYTES_STR(address), &ip);
+	udp_fd = standby_copy_socket(f->config.standby, SOCK_DGRAM, &ip, f->config.port);
+	if (udp_fd < 0)
+		TRY(bind_udp(address, f->config.port, &udp_fd));
 	TRY(address_from_host(address, f->config.port, &tcp.address));
-	TRY(listener_bind(&tcp, &f->tcp_fd));
+	f->tcp_fd = standby_copy_socket(f->config.standby, SOCK_STREAM, &ip, f->config.port);
+	if (f->tcp_fd < 0)
+		TRY(listener_bind(&tcp, &f->tcp_fd));
 	f->udp_fd = udp_fd;
 	udp_fd = -1;
 	return NULL;
@@ -272,7 +342,7 @@ static void on_start(struct edge_part *part)
 	send_settings(f);
 	edge_process_send(f->config.edge, &f->upstreams);
 	edge_process_send(f->config.edge, &f->nodes);
-	edge_process_send(f->config.edge, &f->pods);
+	send_pods(f);
 	send_all_names(f);
 	send_sockets(f);
 }
@@ -284,7 +354,6 @@ struct dns_feed *dns_feed_open(const struct dns_feed_config *config)
 	f->config = *config;
 	f->part.on_start = on_start;
 	f->nodes.type = EDGE_DNS_NODES;
-	f->pods.type = EDGE_DNS_PODS;
 	f->upstreams.type = EDGE_DNS_UPSTREAMS;
 	f->read_at.tv_nsec = -1;
 	f->udp_fd = f->tcp_fd = -1;
@@ -297,6 +366,7 @@ struct dns_feed *dns_feed_open(const struct dns_feed_config *config)
 								.address = config->address,
 								.on_change = send_settings,
 								.data = f });
+	allow_own_node(f);
 	edge_process_add(config->edge, &f->part);
 	dns_feed_check(f);
 	return f;
@@ -309,6 +379,8 @@ void dns_feed_close(struct dns_feed *f, void (*closed)(void *data), void *data)
 	dns_watch_free(f->settings);
 	dns_saved_close(f->names, closed, data);
 	free(f->nodes.clients.items);
-	free(f->pods.clients.items);
+	MAP_FOR(struct pod, pod, &f->pods)
+		free_pod(pod);
+	map_deinit(&f->pods);
 	free(f);
 }

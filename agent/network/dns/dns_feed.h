@@ -15,23 +15,27 @@ struct dns_feed;
 struct dns_feed_config {
 	struct loop *loop;
 	struct edge_process *edge;
+	const struct standby *standby;
 	struct setup *setup;
 	struct client *client;
 	struct events *events; /* NULL = none. */
 	const struct services *services;
 	const char *dir;
 	const char *domain;
-	const char *address;  /* No interface needs to have it yet. */
-	const char *endpoint; /* Where to listen instead of `address`, or NULL. */
+	const char *address;           /* No interface needs to have it yet. */
+	const char *endpoint;          /* Where to listen instead of `address`, or NULL. */
+	const char *node_addresses[2]; /* They may ask before any Node is known. NULL = none. */
 	uint16_t port;
 	const char *resolv_conf;
 };
 struct dns_feed *dns_feed_open(const struct dns_feed_config *config);
 /* After config.services has taken this event of the watch of Services, or of EndpointSlices. */
 void dns_feed_note(struct dns_feed *f, const struct client_event *event, bool is_slice);
-/* Who may ask. type: EDGE_DNS_NODES or EDGE_DNS_PODS. Copies the ranges. */
-void dns_feed_set_clients(struct dns_feed *f, enum edge_type type, const struct cidr *ranges,
-			  size_t count);
+/* Who may ask: nodes with their ranges, and pods of this node. Both copy their arguments. */
+void dns_feed_set_nodes(struct dns_feed *f, const struct cidr *ranges, size_t count);
+/* count 0: the pod was removed. */
+void dns_feed_set_pod(struct dns_feed *f, const char *uid, const char *ns, const struct ip *ips,
+		      size_t count);
 /* How long answers of upstream servers are kept at most; 0, as at first: not at all. */
 void dns_feed_set_cache(struct dns_feed *f, uint32_t ttl_max_s);
 /* Call it periodically: binds sockets that are missing, and follows resolv.conf. */

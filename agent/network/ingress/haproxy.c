@@ -13,14 +13,18 @@
  * The processes to replace or stop are looked up in /proc. The pid file is not enough: if a start is
  * interrupted after the fork, a daemon holds the ports that the file does not name.
  *
+ * A lock on the directory keeps the loads of agent and standby apart.
+ *
  * There is no master process (-W): it would double the memory, and the agent does its work.
  */
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
@@ -47,9 +51,11 @@
  * which costs a fifth of the time of a request. */
 #define SHARED_POOLS "-dMglobal"
 
-enum state { IDLE, WRITING, STARTING, PREPARING, CHECKING, CLEANING, SENDING };
+enum state { IDLE, LOCKING, WRITING, STARTING, PREPARING, CHECKING, CLEANING, SENDING };
 static const struct sm_state states[] = {
-	[IDLE] = { "idle", SM_TO(WRITING) | SM_TO(PREPARING) | SM_TO(SENDING), false },
+	[IDLE] = { "idle", SM_TO(LOCKING) | SM_TO(WRITING) | SM_TO(PREPARING) | SM_TO(SENDING),
+		   false },
+	[LOCKING] = { "locking", SM_TO(WRITING) | SM_TO(IDLE), false },
 	[WRITING] = { "writing", SM_TO(STARTING) | SM_TO(CLEANING), false },
 	[STARTING] = { "starting", SM_TO(STARTING) | SM_TO(CLEANING), false },
 	[PREPARING] = { "preparing", SM_TO(CHECKING) | SM_TO(CLEANING), false },
@@ -68,7 +74,7 @@ struct haproxy {
 	struct loop_pid_watch end;
 	struct loop_job job;
 	struct loop_process process;
-	int log_fd;
+	int log_fd, lock_fd;
 	const struct ingress_file *files;
 	size_t file_count;
 	const char *write_dir; /* files_dir or check_dir. */
@@ -86,6 +92,7 @@ static void complete_request(struct haproxy *h)
 {
 	struct err *e = h->error;
 
+	fd_cleanup(&h->lock_fd);
 	h->error = NULL;
 	sm_move(&h->sm, IDLE);
 	h->config.on_done(h->config.data, e);
@@ -138,7 +145,7 @@ struct haproxy *ingress_haproxy_new(const struct haproxy_config *config)
 	struct haproxy *h = NEW(struct haproxy);
 
 	h->config = *config;
-	h->log_fd = -1;
+	h->log_fd = h->lock_fd = -1;
 	h->program = ingress_haproxy_find();
 	ASSERT(h->program != NULL);
 	h->dir = mem_strdup(config->dir);
@@ -184,6 +191,12 @@ void ingress_haproxy_set_log(struct haproxy *h, int fd)
 
 bool ingress_haproxy_runs(const struct haproxy *h)
 {
+	return h->pid != 0;
+}
+
+bool ingress_haproxy_adopt(struct haproxy *h)
+{
+	find_process(h);
 	return h->pid != 0;
 }
 
@@ -293,9 +306,19 @@ static struct err *make_default_certificate(const struct haproxy *h)
 	return e;
 }
 
-static struct err *write_files(const struct haproxy *h)
+/* Blocks. NFS cannot lock a directory, and the load then goes on without. */
+static void lock_directory(struct haproxy *h)
+{
+	if (h->lock_fd < 0)
+		h->lock_fd = open(h->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (h->lock_fd >= 0)
+		(void)flock(h->lock_fd, LOCK_EX);
+}
+
+static struct err *write_files(struct haproxy *h)
 {
 	TRY(dir_make(h->dir, 0700));
+	lock_directory(h);
 	TRY(make_default_certificate(h));
 	TRY(disk_remove(h->check_dir));
 	TRY(disk_remove(h->write_dir));
@@ -430,6 +453,29 @@ void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, s
 	h->write_dir = h->files_dir;
 	sm_move(&h->sm, WRITING);
 	loop_job_submit(h->config.loop, &h->job, write_work, on_written);
+}
+
+static void lock_work(struct loop_job *job)
+{
+	lock_directory(container_of(job, struct haproxy, job));
+}
+
+static void on_locked(struct loop_job *job)
+{
+	struct haproxy *h = container_of(job, struct haproxy, job);
+
+	if (ingress_haproxy_adopt(h))
+		complete_request(h);
+	else
+		ingress_haproxy_load(h, h->files, h->file_count);
+}
+
+void ingress_haproxy_restore(struct haproxy *h, const struct ingress_file *files, size_t count)
+{
+	h->files = files;
+	h->file_count = count;
+	sm_move(&h->sm, LOCKING);
+	loop_job_submit(h->config.loop, &h->job, lock_work, on_locked);
 }
 
 /* ---- check ---- */

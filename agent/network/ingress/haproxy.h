@@ -34,12 +34,16 @@ void ingress_haproxy_settings(const struct haproxy *h, struct ingress_settings *
 /* New processes get this descriptor as their number 3. Borrowed. */
 void ingress_haproxy_set_log(struct haproxy *h, int fd);
 bool ingress_haproxy_runs(const struct haproxy *h);
+/* The same, after looking for a process that a standby or an agent has started meanwhile. */
+bool ingress_haproxy_adopt(struct haproxy *h);
 /*
  * Replaces the running process by one with these files, which include haproxy.cfg and are borrowed
  * until done. The new process takes over the listening sockets; the old one finishes its
  * connections. If the files are invalid, the old process continues.
  */
 void ingress_haproxy_load(struct haproxy *h, const struct ingress_file *files, size_t count);
+/* A load for the standby. It does nothing if an agent has started a process first. */
+void ingress_haproxy_restore(struct haproxy *h, const struct ingress_file *files, size_t count);
 /* Asks whether HAProxy would accept these files, as for a load. ERR_INVALID, and only that, has the
  * reason why it would not. */
 void ingress_haproxy_check(struct haproxy *h, const struct ingress_file *files, size_t count);

@@ -12,7 +12,7 @@
  * (live/). The others, and a command that fails, need a new process: at most once a second. If it does not
  * start, checks of the configuration find the Ingresses that are the cause (refusals.c), and it starts with
  * these closed. Endpoints of the running process are still updated meanwhile. A process or listener that is
- * lost is replaced.
+ * lost is replaced. Each state is saved for the standby.
  */
 #include "agent/network/ingress/ingress.h"
 
@@ -30,6 +30,7 @@
 #include "agent/network/ingress/logins.h"
 #include "agent/network/ingress/refusals.h"
 #include "agent/network/ingress/reports.h"
+#include "agent/network/ingress/saved.h"
 #include "agent/network/ingress/scripts.h"
 #include "agent/network/traffic/meter.h"
 #include "api/machinery/tripod/proxy_health.h"
@@ -71,12 +72,15 @@ struct ingress {
 	char logins_name[40]; /* Of their socket. */
 	struct ingress_settings settings;
 	struct ingress_process process;
-	bool is_down; /* HAProxy is needed, and its last start has failed. */
+	struct standby *standby;
+	bool is_saved; /* The standby has what the process has. */
+	bool is_down;  /* HAProxy is needed, and its last start has failed. */
 	/* The pending request. */
 	enum doing doing, done; /* The latter is the previous one. */
 	struct arena arena;
 	struct ingress_process next;
-	const char *obstacle; /* Why it is needed. */
+	struct ingress_routes *routes; /* Of a load; in the arena. */
+	const char *obstacle;          /* Why it is needed. */
 	struct ingress_commands commands;
 	size_t server_commands; /* So many of them concern servers, the rest files. */
 	bool changed;           /* Something changed during the request. */
@@ -131,6 +135,34 @@ static void add_fixed_file(struct ingress *i, struct ingress_routes *routes, con
 				(struct ingress_file){ name, content, INGRESS_FILE_FIXED });
 }
 
+static void add_fixed_files(struct ingress *i, struct ingress_routes *routes, struct bytes config,
+			    const struct ingress_slots *slots)
+{
+	add_fixed_file(i, routes, "haproxy.cfg", config);
+	add_fixed_file(i, routes, INGRESS_POOLS_FILE, buf_bytes(&slots->pools.current));
+	add_fixed_file(i, routes, "auth.lua", ingress_auth_lua);
+	add_fixed_file(i, routes, "gateway.lua", ingress_gateway_lua);
+	add_fixed_file(i, routes, "once.lua", ingress_once_lua);
+	add_fixed_file(i, routes, "request.lua", ingress_request_lua);
+	add_fixed_file(i, routes, "guards.lua", ingress_guards_lua);
+	add_fixed_file(i, routes, "guards_auth.lua", ingress_guards_auth_lua);
+	add_fixed_file(i, routes, "guards_headers.lua", ingress_guards_headers_lua);
+}
+
+/* Saves routes that need no new process, before the commands take effect: a standby must never start
+ * HAProxy without a guard that was already enforced. */
+static void save_changes(struct ingress *i, struct ingress_routes *routes)
+{
+	scoped_buf text = { 0 };
+
+	if (i->is_saved)
+		return;
+	ingress_config_write(&i->settings, routes, &i->process.slots, &text);
+	add_fixed_files(i, routes, buf_bytes(&text), &i->process.slots);
+	ingress_saved_write(i->standby, routes->files, routes->file_count);
+	i->is_saved = true;
+}
+
 static void write_config(struct ingress *i, struct ingress_routes *routes, enum doing doing)
 {
 	const int log_fd = traffic_meter_pipe(i->config.meter);
@@ -143,15 +175,8 @@ static void write_config(struct ingress *i, struct ingress_routes *routes, enum 
 	ingress_haproxy_set_log(i->haproxy, log_fd);
 	ingress_process_init(&i->next, &i->settings, routes, &i->process, i->config.services,
 			     loop_now_ms(i->config.loop), &text);
-	add_fixed_file(i, routes, "haproxy.cfg", buf_bytes(&text));
-	add_fixed_file(i, routes, INGRESS_POOLS_FILE, buf_bytes(&i->next.slots.pools.current));
-	add_fixed_file(i, routes, "auth.lua", ingress_auth_lua);
-	add_fixed_file(i, routes, "gateway.lua", ingress_gateway_lua);
-	add_fixed_file(i, routes, "once.lua", ingress_once_lua);
-	add_fixed_file(i, routes, "request.lua", ingress_request_lua);
-	add_fixed_file(i, routes, "guards.lua", ingress_guards_lua);
-	add_fixed_file(i, routes, "guards_auth.lua", ingress_guards_auth_lua);
-	add_fixed_file(i, routes, "guards_headers.lua", ingress_guards_headers_lua);
+	add_fixed_files(i, routes, buf_bytes(&text), &i->next.slots);
+	i->routes = routes;
 	i->doing = doing;
 	if (doing == DOING_LOAD)
 		ingress_haproxy_load(i->haproxy, routes->files, routes->file_count);
@@ -160,7 +185,7 @@ static void write_config(struct ingress *i, struct ingress_routes *routes, enum 
 }
 
 /* Sends the current endpoints and, unless they are NULL, the routes. */
-static void send_changes(struct ingress *i, const struct ingress_routes *routes)
+static void send_changes(struct ingress *i, struct ingress_routes *routes)
 {
 	const uint64_t now_ms = loop_now_ms(i->config.loop);
 	struct ingress_process *p = &i->process;
@@ -174,6 +199,9 @@ static void send_changes(struct ingress *i, const struct ingress_routes *routes)
 	if (routes != NULL)
 		ingress_loaded_change(&p->files, routes->files, routes->file_count, now_ms,
 				      &i->commands);
+	i->is_saved &= i->commands.count == 0;
+	if (routes != NULL)
+		save_changes(i, routes);
 	if (i->commands.count == 0)
 		return;
 	i->doing = DOING_SEND;
@@ -193,6 +221,9 @@ static void stop_haproxy(struct ingress *i)
 {
 	if (ingress_haproxy_runs(i->haproxy))
 		log_info("no Ingress left to serve; stopping haproxy");
+	standby_clear(i->standby);
+	if (standby_has_previous(i->standby)) /* It may just be starting one. */
+		schedule_update(i, loop_now_ms(i->config.loop) + LOAD_MS);
 	ingress_haproxy_stop(i->haproxy);
 	ingress_process_deinit(&i->process);
 	ingress_search_end(&i->search, &i->rows);
@@ -273,7 +304,7 @@ static void update_haproxy(struct ingress *i)
 	const uint64_t now_ms = loop_now_ms(i->config.loop);
 	uint64_t logins_due_ms;
 	const struct ingress_row **rows;
-	struct ingress_routes routes;
+	struct ingress_routes *routes;
 	size_t count, left_out;
 	bool trial, needed;
 
@@ -300,11 +331,12 @@ static void update_haproxy(struct ingress *i)
 	if (!i->config.services->known)
 		return;
 	trial = ingress_search_prepare(&i->search, &i->rows);
-	make_routes(i, rows, count, left_out, &routes);
+	routes = ARENA_NEW(&i->arena, struct ingress_routes);
+	make_routes(i, rows, count, left_out, routes);
 	if (trial)
-		write_config(i, &routes, DOING_CHECK);
+		write_config(i, routes, DOING_CHECK);
 	else if (needed)
-		apply_routes(i, &routes);
+		apply_routes(i, routes);
 	if (i->doing == DOING_NOTHING)
 		arena_reset(&i->arena);
 }
@@ -335,6 +367,8 @@ static void on_timer(struct loop_timer *timer)
 		i->changed = true;
 		return;
 	}
+	if (standby_is_serving(i->standby) && ingress_haproxy_adopt(i->haproxy))
+		ingress_gateways_adopt(&i->gateways);
 	if (!ingress_haproxy_runs(i->haproxy))
 		i->process.knowledge = INGRESS_KNOWS_NOTHING;
 	if (loop_now_ms(i->config.loop) < i->routes_from_ms) {
@@ -367,6 +401,8 @@ static void on_loaded(struct ingress *i, const struct err *err)
 	ingress_process_deinit(&i->process);
 	i->process = i->next;
 	i->next = (struct ingress_process){ 0 };
+	ingress_saved_write(i->standby, i->routes->files, i->routes->file_count);
+	i->is_saved = true;
 	ingress_gateways_loaded(&i->gateways);
 	ingress_refusals_loaded(&i->rows);
 	log_info("started a new haproxy process", LOG_STR("reason", i->obstacle));
@@ -559,8 +595,7 @@ struct ingress *ingress_open(const struct ingress_config *config)
 	ingress_headers_init(&i->headers, config->client, config->keys->ingress_headers,
 			     config->keys->ingress_header_count, on_source, i);
 	make_logins_name(i);
-	i->logins = ingress_logins_new(config->loop, config->client, config->setup, i->logins_name,
-				       on_source, i);
+	i->logins = ingress_logins_new(config, i->logins_name, on_source, i);
 	loop_timer_init(&i->timer, config->loop, on_timer);
 	loop_timer_init(&i->inspection, config->loop, on_inspection);
 	i->haproxy = ingress_haproxy_new(&(struct haproxy_config){ .loop = config->loop,
@@ -573,7 +608,8 @@ struct ingress *ingress_open(const struct ingress_config *config)
 						 .logins = i->logins_name };
 	ingress_haproxy_settings(i->haproxy, &i->settings);
 	ingress_gateways_init(&i->gateways, &i->config, &i->rows.gateways, on_source, i);
-	if (ingress_haproxy_runs(i->haproxy))
+	i->standby = standby_new(config->loop, config->keys, config->dir, STANDBY_PROXY);
+	if (ingress_haproxy_runs(i->haproxy) || standby_is_serving(i->standby))
 		ingress_gateways_adopt(&i->gateways);
 	for (size_t k = 0; k < KIND_COUNT; k++) {
 		i->watches[k] =
@@ -602,6 +638,7 @@ static void finish_close(struct loop_later *later)
 {
 	struct ingress *i = container_of(later, struct ingress, end);
 
+	standby_free(i->standby);
 	ingress_logins_close(i->logins, on_logins_closed, i);
 }
 

@@ -3,6 +3,8 @@ noinst_LIBRARIES += agent/network/ingress/libingress.a
 NETWORK_LIBS += $(CRYPT_LIBS)
 agent_network_ingress_libingress_a_CPPFLAGS = $(AM_CPPFLAGS) $(PROTOBUF_C_CFLAGS)
 agent_network_ingress_libingress_a_SOURCES = \
+	agent/edge/standby_main.c \
+	agent/edge/standby_main.h \
 	agent/network/ingress/acme.c \
 	agent/network/ingress/acme.h \
 	agent/network/ingress/certificate_list.c \
@@ -71,6 +73,8 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/routes_files.c \
 	agent/network/ingress/rows.c \
 	agent/network/ingress/rows.h \
+	agent/network/ingress/saved.c \
+	agent/network/ingress/saved.h \
 	agent/network/ingress/scripts.h
 ingress_lua = \
 	agent/network/ingress/auth.lua \

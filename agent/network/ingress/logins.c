@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "agent/edge/process.h"
+#include "agent/edge/standby.h"
 #include "agent/storage/volume/sources.h"
 #include "api/machinery/codec/codec.h"
 #include "base/closing.h"
@@ -22,8 +23,9 @@
 
 /* HAProxy's rules change after the users do, and requests under way follow the old ones. So users that are no
  * longer needed remain for this time. */
-#define KEEP_MS 10000
-#define IN_USE  UINT64_MAX
+#define KEEP_MS    10000
+#define IN_USE     UINT64_MAX
+#define SECRETS_MS 5000 /* How long the standby goes on serving while a Secret has not arrived. */
 
 /* What a version of a Secret is good for. */
 struct verdict {
@@ -53,6 +55,7 @@ struct login_copy {
 	uint64_t until_ms; /* Or IN_USE. */
 };
 struct ingress_logins {
+	struct loop *loop;
 	struct setup *setup;
 	void (*on_change)(void *data);
 	void *data;
@@ -63,7 +66,9 @@ struct ingress_logins {
 	struct map copies;    /* Name -> struct login_copy. */
 	struct edge_process *edge;
 	struct edge_part part;
-	int fd; /* -1 = not bound. */
+	struct standby *standby;
+	uint64_t secrets_until_ms; /* The end of SECRETS_MS; 0 = not begun. */
+	int fd;                    /* -1 = not bound. */
 	uint64_t last_version;
 	struct closing closing;
 };
@@ -377,13 +382,29 @@ static uint64_t drop_expired(struct ingress_logins *l, uint64_t now_ms)
 	return due_ms;
 }
 
+static bool waits_for_secrets(const struct ingress_logins *l)
+{
+	if (!standby_is_serving(l->standby) || loop_now_ms(l->loop) >= l->secrets_until_ms)
+		return false;
+	MAP_FOR(const struct login_secret, s, &l->secrets) {
+		if (!source_synced(&s->user))
+			return true;
+	}
+	return false;
+}
+
 void ingress_logins_restore(struct ingress_logins *l)
 {
 	const struct listener_config config = { .address = l->address };
 	scoped_err struct err *e = NULL;
 
-	if (l->ingresses.count + l->copies.count > 0 && l->fd < 0)
-		e = listener_bind(&config, &l->fd);
+	if (l->fd < 0 && l->ingresses.count + l->copies.count == 0) {
+		standby_clear(l->standby);
+	} else if (l->fd < 0 && !waits_for_secrets(l)) {
+		l->fd = standby_copy_socket(l->standby, SOCK_STREAM, NULL, 0);
+		if (l->fd < 0)
+			e = listener_bind(&config, &l->fd);
+	}
 	setup_report(l->setup, "password check of Ingresses", e == NULL ? NULL : e->message);
 	if (l->fd >= 0)
 		edge_process_start(l->edge);
@@ -406,31 +427,35 @@ uint64_t ingress_logins_update(struct ingress_logins *l, const struct ingress_ro
 			put_copy(l, row);
 	due_ms = drop_expired(l, now_ms);
 	send_ingresses(l);
+	if (l->secrets_until_ms == 0)
+		l->secrets_until_ms = now_ms + SECRETS_MS;
 	ingress_logins_restore(l);
-	return due_ms;
+	return waits_for_secrets(l) ? min(due_ms, l->secrets_until_ms) : due_ms;
 }
 
 /* ---- open and close ---- */
 
-struct ingress_logins *ingress_logins_new(struct loop *loop, struct client *client,
-					  struct setup *setup, const char *name,
+struct ingress_logins *ingress_logins_new(const struct ingress_config *config, const char *name,
 					  void (*on_change)(void *data), void *data)
 {
 	struct ingress_logins *l = NEW(struct ingress_logins);
 
-	l->setup = setup;
+	l->loop = config->loop;
+	l->setup = config->setup;
+	l->standby = standby_new(config->loop, config->keys, config->dir, EDGE_LOGINS);
 	l->on_change = on_change;
 	l->data = data;
 	snprintf(l->address.text, sizeof(l->address.text), "unix:@%s", name);
 	l->fd = -1;
 	l->edge = edge_process_new(
-		&(struct edge_process_config){ .loop = loop,
-					       .setup = setup,
+		&(struct edge_process_config){ .loop = l->loop,
+					       .setup = l->setup,
+					       .standby = l->standby,
 					       .role = EDGE_LOGINS,
 					       .title = "process of the password check" });
 	l->part.on_start = on_start;
 	edge_process_add(l->edge, &l->part);
-	sources_init(&l->sources, client);
+	sources_init(&l->sources, config->client);
 	return l;
 }
 
@@ -451,6 +476,7 @@ void ingress_logins_close(struct ingress_logins *l, void (*closed)(void *data), 
 {
 	closing_begin(&l->closing, closed, data);
 	edge_process_close(l->edge, on_edge_closed, l);
+	standby_free(l->standby);
 	fd_cleanup(&l->fd);
 	drop_expired(l, UINT64_MAX);
 }

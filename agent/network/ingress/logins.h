@@ -7,16 +7,13 @@
 #define AGENT_NETWORK_INGRESS_LOGINS_H
 
 #include "agent/network/ingress/gateway_rows.h"
+#include "agent/network/ingress/ingress.h"
 #include "agent/network/ingress/problems.h"
-#include "agent/network/setup.h"
-#include "api/client/client.h"
-#include "net/loop/loop.h"
 
 struct ingress_logins;
 /* name: of the abstract Unix socket, copied. It is open while an Ingress needs it.
  * on_change: the problems may have changed. Not called inside other functions. */
-struct ingress_logins *ingress_logins_new(struct loop *loop, struct client *client,
-					  struct setup *setup, const char *name,
+struct ingress_logins *ingress_logins_new(const struct ingress_config *config, const char *name,
 					  void (*on_change)(void *data), void *data);
 /* Sets the served Ingresses. Watches the Secrets with their users and no others. Also
  * copies the users of Middlewares from the table. Returns when to call it again, so that

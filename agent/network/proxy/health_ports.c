@@ -4,7 +4,8 @@
  *
  *   request -> edge/health -> question: a port, and one of a few paths -> answer -> edge/health
  *
- * So the ports also fall silent if the agent hangs.
+ * So the ports also fall silent if the agent hangs. For the time without an agent, the process has the last
+ * answer of each port.
  *
  * Answers have kube-proxy's format: {"service":{"namespace","name"},"localEndpoints":N,
  * "serviceProxyHealthy":bool}. While the rules are not applied, every Service reports no endpoints.
@@ -14,6 +15,7 @@
  */
 #include <unistd.h>
 
+#include "agent/edge/standby.h"
 #include "agent/network/proxy/health_ports.h"
 #include "api/machinery/timestamp.h"
 #include "base/metrics.h"
@@ -28,7 +30,8 @@ struct port {
 	int fd;
 	uint16_t number;
 	bool wanted;
-	char *key; /* The service; "" for the proxy's own ports. */
+	uint64_t fallback; /* Hash of the last one that was sent. */
+	char *key;         /* The service; "" for the proxy's own ports. */
 };
 
 struct health_ports {
@@ -39,11 +42,19 @@ struct health_ports {
 	const struct rules *rules;
 	struct setup *setup;
 	struct err *failure; /* Of the first port that the last update could not open. */
+	const struct standby *standby;
+	bool has_earlier_rules; /* A standby was serving, so the node has not rebooted. */
+	bool was_healthy;       /* At the last update. */
 	bool v6;
 	struct list ports;
 	struct loop_later later;
 	bool leaving; /* The node is being deleted. */
 };
+
+static bool is_healthy(const struct health_ports *h)
+{
+	return rules_were_tried(h->rules) ? rules_healthy(h->rules) : h->has_earlier_rules;
+}
 
 /* A pod may be in two slices, and has an address of each IP family. */
 static size_t local_endpoints(const struct service *row)
@@ -138,9 +149,23 @@ static void answer_status(const struct health_ports *h, const struct edge_questi
 		answer_not_found(h, q);
 }
 
+/* `body` has the beginning of an object. */
+static struct edge_answer describe_proxy(const struct health_ports *h, bool live, struct buf *body)
+{
+	const bool healthy = is_healthy(h);
+
+	buf_printf(body, "\"healthy\":%s", healthy ? "true" : "false");
+	if (!live)
+		buf_printf(body, ",\"nodeEligible\":%s", h->leaving ? "false" : "true");
+	buf_add_byte(body, '}');
+	return (struct edge_answer){ .status = healthy && (live || !h->leaving) ? 200 : 503,
+				     .content_type = "application/json",
+				     .body = buf_bytes(body) };
+}
+
 static void answer_proxy(const struct health_ports *h, const struct edge_question *q)
 {
-	bool healthy = rules_healthy(h->rules), live = q->path == EDGE_PATH_LIVEZ;
+	const bool live = q->path == EDGE_PATH_LIVEZ;
 	scoped_buf body = { 0 };
 
 	if (!live && q->path != EDGE_PATH_HEALTHZ) {
@@ -150,36 +175,27 @@ static void answer_proxy(const struct health_ports *h, const struct edge_questio
 	buf_add_byte(&body, '{');
 	add_time(&body, "lastUpdated", rules_synced_ms(h->rules));
 	add_time(&body, "currentTime", loop_wall_ms(h->loop));
-	buf_printf(&body, "\"healthy\":%s", healthy ? "true" : "false");
-	if (!live)
-		buf_printf(&body, ",\"nodeEligible\":%s", h->leaving ? "false" : "true");
-	buf_add_byte(&body, '}');
-	send_answer(h, q,
-		    (struct edge_answer){ .status = healthy && (live || !h->leaving) ? 200 : 503,
-					  .content_type = "application/json",
-					  .body = buf_bytes(&body) });
+	send_answer(h, q, describe_proxy(h, live, &body));
 }
 
 /* The header also has the number of endpoints, which load balancers may use as a weight. */
-static void answer_service(const struct health_ports *h, const struct edge_question *q,
-			   const char *key)
+static struct edge_answer describe_service(const struct health_ports *h, struct arena *a,
+					   const char *key)
 {
 	const struct service *row = services_get(h->services, BYTES_STR(key));
-	size_t n = row == NULL ? 0 : local_endpoints(row);
-	bool healthy = rules_healthy(h->rules);
-	scoped_free char *weight = mem_printf("%zu", n);
-	scoped_buf body = { 0 };
+	const size_t n = row == NULL ? 0 : local_endpoints(row);
+	const bool healthy = is_healthy(h);
+	const char *body = arena_printf(
+		a,
+		"{\"service\":{\"namespace\":\"%.*s\",\"name\":\"%s\"},\"localEndpoints\":%zu,"
+		"\"serviceProxyHealthy\":%s}",
+		row == NULL ? 0 : (int)row->ns_len, row == NULL ? "" : row->key,
+		row == NULL ? "" : row->name, n, healthy ? "true" : "false");
 
-	buf_printf(&body,
-		   "{\"service\":{\"namespace\":\"%.*s\",\"name\":\"%s\"},\"localEndpoints\":%zu,"
-		   "\"serviceProxyHealthy\":%s}",
-		   row == NULL ? 0 : (int)row->ns_len, row == NULL ? "" : row->key,
-		   row == NULL ? "" : row->name, n, healthy ? "true" : "false");
-	send_answer(h, q,
-		    (struct edge_answer){ .status = n > 0 && healthy ? 200 : 503,
-					  .content_type = "application/json",
-					  .weight = weight,
-					  .body = buf_bytes(&body) });
+	return (struct edge_answer){ .status = n > 0 && healthy ? 200 : 503,
+				     .content_type = "application/json",
+				     .weight = arena_printf(a, "%zu", n),
+				     .body = BYTES_STR(body) };
 }
 
 static bool is_status_port(uint16_t number, const char *key)
@@ -202,6 +218,7 @@ static void on_question(struct edge_part *part, const struct edge_message *m)
 {
 	const struct health_ports *h = container_of(part, struct health_ports, part);
 	const struct port *port = find_port(h, m->question.port);
+	scoped_arena a = { 0 };
 
 	if (port == NULL)
 		answer_text(h, &m->question, 503, "the port is being closed\n");
@@ -210,7 +227,27 @@ static void on_question(struct edge_part *part, const struct edge_message *m)
 	else if (port->key[0] == '\0')
 		answer_proxy(h, &m->question);
 	else
-		answer_service(h, &m->question, port->key);
+		send_answer(h, &m->question, describe_service(h, &a, port->key));
+}
+
+/* Sends it unless it has this hash. Returns its hash. */
+static uint64_t send_fallback(const struct health_ports *h, const struct port *port, uint64_t known)
+{
+	struct edge_message m = { .type = EDGE_HEALTH_FALLBACK };
+	scoped_buf body = { 0 };
+	scoped_arena a = { 0 };
+	uint64_t hash;
+
+	if (is_status_port(port->number, port->key))
+		return 0;
+	buf_add_byte(&body, '{');
+	m.answer = port->key[0] == '\0' ? describe_proxy(h, false, &body)
+					: describe_service(h, &a, port->key);
+	m.answer.id = port->number;
+	hash = hash_bytes(m.answer.body);
+	if (hash != known)
+		edge_process_send(h->edge, &m);
+	return hash;
 }
 
 /* ---- sockets ---- */
@@ -225,8 +262,12 @@ static void on_start(struct edge_part *part)
 {
 	const struct health_ports *h = container_of(part, struct health_ports, part);
 
-	LIST_FOR(link, &h->ports)
-		send_port(h, container_of(link, struct port, link), EDGE_HEALTH_OPEN);
+	LIST_FOR(link, &h->ports) {
+		const struct port *port = container_of(link, struct port, link);
+
+		send_fallback(h, port, 0);
+		send_port(h, port, EDGE_HEALTH_OPEN);
+	}
 }
 
 static void close_port(const struct health_ports *h, struct port *port)
@@ -243,12 +284,16 @@ static struct err *open_port(struct health_ports *h, uint16_t number, const char
 	const char *host = h->v6 ? "::" : "0.0.0.0";
 	struct listener_config config = { 0 };
 	struct port *port;
+	struct ip ip;
 	int fd;
 
 	if (is_status_port(number, key))
 		host = "127.0.0.1";
 	TRY(address_from_host(host, number, &config.address));
-	TRY(listener_bind(&config, &fd));
+	ip_parse(BYTES_STR(host), &ip);
+	fd = standby_copy_socket(h->standby, SOCK_STREAM, &ip, number);
+	if (fd < 0)
+		TRY(listener_bind(&config, &fd));
 	port = NEW(struct port);
 	*port = (struct port){ .fd = fd, .number = number, .wanted = true, .key = mem_strdup(key) };
 	list_push_back(&h->ports, &port->link);
@@ -277,6 +322,7 @@ static void update_ports(struct loop_later *later)
 
 	err_free(h->failure);
 	h->failure = NULL;
+	h->was_healthy = is_healthy(h);
 	LIST_FOR(link, &h->ports)
 		container_of(link, struct port, link)->wanted = false;
 	MAP_FOR(const struct service, row, &h->services->services) {
@@ -290,14 +336,16 @@ static void update_ports(struct loop_later *later)
 	LIST_FOR_SAFE(link, &h->ports) {
 		struct port *port = container_of(link, struct port, link);
 
-		if (!port->wanted)
+		if (port->wanted)
+			port->fallback = send_fallback(h, port, port->fallback);
+		else
 			close_port(h, port);
 	}
 }
 
 struct health_ports *health_ports_new(struct loop *loop, struct edge_process *edge,
-				      struct services *services, const struct rules *rules,
-				      struct setup *setup, bool v6)
+				      const struct standby *standby, struct services *services,
+				      const struct rules *rules, struct setup *setup, bool v6)
 {
 	struct health_ports *h = NEW(struct health_ports);
 
@@ -311,6 +359,8 @@ struct health_ports *health_ports_new(struct loop *loop, struct edge_process *ed
 	h->rules = rules;
 	h->setup = setup;
 	h->v6 = v6;
+	h->standby = standby;
+	h->has_earlier_rules = standby_is_serving(standby);
 	list_init(&h->ports);
 	loop_later(loop, &h->later, update_ports);
 	return h;
@@ -318,6 +368,8 @@ struct health_ports *health_ports_new(struct loop *loop, struct edge_process *ed
 
 void health_ports_set_leaving(struct health_ports *h, bool leaving)
 {
+	if (h->leaving != leaving)
+		health_ports_update(h);
 	h->leaving = leaving;
 }
 
@@ -328,7 +380,7 @@ void health_ports_update(struct health_ports *h)
 
 void health_ports_check(struct health_ports *h)
 {
-	if (h->failure != NULL)
+	if (h->failure != NULL || h->was_healthy != is_healthy(h))
 		health_ports_update(h);
 }
 

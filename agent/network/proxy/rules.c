@@ -41,7 +41,7 @@ struct rules {
 	struct loop_later later;
 	enum next next;
 	enum proxy_resync resync; /* For NEXT_RESYNC. */
-	bool begun, busy, healthy;
+	bool begun, busy, healthy, tried;
 	bool lost; /* The kernel's table may differ from what was written. */
 	struct change_times changes;
 	int64_t begun_ms, synced_ms; /* Unix time. */
@@ -131,6 +131,7 @@ static void on_done(struct nft_run *run, struct err *err)
 {
 	struct rules *r = container_of(run, struct rules, run);
 
+	r->tried = true;
 	r->busy = false;
 	if (r->commands.cap > 65536)
 		buf_deinit(&r->commands);
@@ -274,6 +275,11 @@ struct nft *rules_nft(struct rules *r)
 bool rules_healthy(const struct rules *r)
 {
 	return r->healthy;
+}
+
+bool rules_were_tried(const struct rules *r)
+{
+	return r->tried;
 }
 
 int64_t rules_synced_ms(const struct rules *r)

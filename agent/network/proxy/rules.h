@@ -40,6 +40,8 @@ void rules_set_host_ports(struct rules *r, const char *uid, const struct ip *pod
 struct nft *rules_nft(struct rules *r);
 /* True if at least one transaction ran and the last one succeeded. */
 bool rules_healthy(const struct rules *r);
+/* Until the first transaction has ended, the kernel has the rules of the previous run. */
+bool rules_were_tried(const struct rules *r);
 /* Unix time at which the last transaction succeeded; 0 = none has. */
 int64_t rules_synced_ms(const struct rules *r);
 

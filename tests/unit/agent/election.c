@@ -134,6 +134,33 @@ static void check_one_holder(const struct link *l)
 		CHECK_INT(count_holders(l, i), 1);
 }
 
+static void offer_addresses(struct link *l, size_t node)
+{
+	election_offer(&l->nodes[node].election, &l->nodes[node].effects);
+	l->nodes[node].claim_ms = l->now_ms + ELECTION_OFFER_MS;
+	run_link(l, 2000);
+	CHECK_INT(l->nobody_ms + l->both_ms, 0);
+}
+
+TEST(election, an_offered_address_moves_only_to_a_node_with_an_agent)
+{
+	struct link l;
+	size_t holder;
+
+	link_init(&l);
+	run_link(&l, 2000);
+	holder = find_holder(&l, 0);
+	ASSERT(holder < NODES);
+	for (size_t i = 0; i < NODES; i++)
+		set_rank(&l, i, ELECTION_LAST_RESORT);
+	offer_addresses(&l, holder);
+	CHECK_INT(find_holder(&l, 0), holder);
+	set_rank(&l, (holder + 1) % NODES, ELECTION_POSSIBLE);
+	offer_addresses(&l, holder);
+	CHECK_INT(find_holder(&l, 0), (holder + 1) % NODES);
+	link_deinit(&l);
+}
+
 TEST(election, each_address_has_one_holder_and_nodes_share_them)
 {
 	struct link l;

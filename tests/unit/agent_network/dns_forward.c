@@ -15,7 +15,7 @@ static int came_last[2]; /* Answers that ended with each of the two addresses. *
 
 static void on_done(struct dns_forward_query *q, struct bytes answer)
 {
-	ended[q->from.bytes[3]]++;
+	ended[q->from.name[0] - '0']++;
 	free(q);
 	if (answer.len > 0)
 		came_last[answer.data[answer.len - 1]]++;
@@ -56,7 +56,7 @@ static void ask(struct dns_forward *f, const struct dns_servers *servers, uint8_
 
 	*q = (struct dns_forward_query){ .query = BYTES(query, sizeof(query)),
 					 .servers = servers,
-					 .from = { .len = 4, .bytes = { 10, 244, 1, client } },
+					 .from = { client == 0 ? "0" : "1", 0 },
 					 .tcp = tcp,
 					 .done = on_done };
 	dns_forward_send(f, q);
@@ -158,7 +158,7 @@ TEST(dns_forward, joined_queries_get_the_addresses_in_turn)
 	loop_free(loop);
 }
 
-static void check_shares(uint32_t cache_s)
+static void check_shares(uint32_t cache_s, int asked, int refused)
 {
 	struct dns_servers servers;
 	const int silent = open_server(&servers);
@@ -167,10 +167,10 @@ static void check_shares(uint32_t cache_s)
 	loop = loop_new("dns");
 	f = dns_forward_new(loop);
 	dns_forward_set_cache(f, cache_s);
-	for (int i = 0; i <= LIMIT_DNS_FORWARDS; i++)
-		ask(f, &servers, i == LIMIT_DNS_FORWARDS, 'a', false);
+	for (int i = 0; i <= asked; i++)
+		ask(f, &servers, i == asked, 'a', false);
 	start_queries();
-	CHECK_INT(ended[0], LIMIT_DNS_FORWARDS / 2);
+	CHECK_INT(ended[0], refused);
 	CHECK_INT(ended[1], 0);
 	dns_forward_close(f, on_closed, NULL);
 	loop_run(loop);
@@ -181,12 +181,12 @@ static void check_shares(uint32_t cache_s)
 
 TEST(dns_forward, one_client_leaves_room_for_the_queries_of_another)
 {
-	check_shares(0);
+	check_shares(0, LIMIT_DNS_FORWARDS, LIMIT_DNS_FORWARDS / 2);
 }
 
-TEST(dns_forward, joined_queries_count_against_the_share_of_their_client)
+TEST(dns_forward, joined_queries_have_a_larger_share_of_their_own)
 {
-	check_shares(30);
+	check_shares(30, 1 + 8 * LIMIT_DNS_FORWARDS + 10, 10);
 }
 
 static void count_closed(void *data)
@@ -205,7 +205,7 @@ TEST(dns_forward, it_closes_once_if_its_last_query_ends_first)
 	loop = loop_new("dns");
 	f = dns_forward_new(loop);
 	*q = (struct dns_forward_query){ .query = BYTES(header, sizeof(header)),
-					 .from = { .len = 4 },
+					 .from = { "0", 0 },
 					 .done = on_done };
 	dns_forward_send(f, q);
 	dns_forward_close(f, count_closed, &closed);

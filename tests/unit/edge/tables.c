@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* edge/dns/dns_tables.c and edge/port/gate.c. */
+#include "edge/dns/dns_queue.h"
 #include "edge/dns/dns_tables.h"
 #include "edge/port/gate.h"
 #include "tests/lib/test.h"
@@ -59,7 +60,8 @@ static void set_clients(struct dns_tables *t, enum edge_type type, const char *t
 
 	CHECK(cidr_parse_network(BYTES_STR(text), &range));
 	CHECK_OK(dns_tables_apply(
-		t, &(struct edge_message){ .type = type, .clients = { &range, 1 } }));
+		t, &(struct edge_message){ .type = type,
+					   .clients = { &range, (const char *[]){ "team" }, 1 } }));
 }
 
 TEST(dns_tables, only_nodes_pods_and_local_processes_may_ask)
@@ -84,6 +86,88 @@ TEST(dns_tables, only_nodes_pods_and_local_processes_may_ask)
 		CHECK_INT(dns_tables_allow(&t, &ip), rows[i].is_allowed);
 	}
 	dns_tables_deinit(&t);
+}
+
+TEST(dns_tables, the_group_of_a_pod_is_its_namespace)
+{
+	static const char *const rows[][2] = {
+		{ "10.244.0.5", "team/" },
+		{ "10.244.0.6", "(nodes)/" },
+		{ "192.0.2.1", "(refused)/" },
+	};
+	struct dns_client client;
+	struct dns_tables t;
+	struct ip ip;
+
+	open_tables(&t);
+	set_clients(&t, EDGE_DNS_NODES, "10.244.0.0/16");
+	set_clients(&t, EDGE_DNS_PODS, "10.244.0.5");
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		CHECK(ip_parse(BYTES_STR(rows[i][0]), &ip));
+		dns_tables_identify(&t, &ip, &client);
+		CHECK(bytes_eq_str(BYTES(client.name, client.group_len), rows[i][1]));
+		CHECK_INT(client.is_allowed, i < 2);
+	}
+	dns_tables_deinit(&t);
+}
+
+TEST(dns_queue, namespaces_get_equal_time_whatever_the_number_of_their_pods)
+{
+	struct dns_queue_item costly[2], cheap[20];
+	struct dns_queue q = { 0 };
+
+	CHECK(dns_queue_push(&q, (struct flow_client){ "a/1", 2 }, &costly[0], 1));
+	CHECK(dns_queue_push(&q, (struct flow_client){ "a/2", 2 }, &costly[1], 1));
+	CHECK(dns_queue_pop(&q) == &costly[0]);
+	dns_queue_charge(&q, 95);
+	for (size_t i = 0; i < ARRAY_SIZE(cheap); i++)
+		CHECK(dns_queue_push(&q, (struct flow_client){ "b/3", 2 }, &cheap[i], 1));
+	for (size_t i = 0; i < ARRAY_SIZE(cheap); i++) {
+		if (i == 10)
+			CHECK(dns_queue_pop(&q) == &costly[1]);
+		CHECK(dns_queue_pop(&q) == &cheap[i]);
+		dns_queue_charge(&q, 10);
+	}
+	CHECK(dns_queue_pop(&q) == NULL);
+	CHECK_INT(q.groups.count, 0);
+	dns_queue_deinit(&q);
+}
+
+TEST(dns_queue, a_namespace_that_was_idle_has_no_credit)
+{
+	const struct flow_client a = { "a/1", 2 }, b = { "b/2", 2 };
+	struct dns_queue_item early[3], late[2];
+	struct dns_queue q = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(early); i++)
+		CHECK(dns_queue_push(&q, a, &early[i], 1));
+	CHECK(dns_queue_pop(&q) == &early[0]);
+	dns_queue_charge(&q, 1000000);
+	CHECK(dns_queue_pop(&q) == &early[1]);
+	dns_queue_charge(&q, 10);
+	for (size_t i = 0; i < ARRAY_SIZE(late); i++)
+		CHECK(dns_queue_push(&q, b, &late[i], 1));
+	CHECK(dns_queue_pop(&q) == &late[0]);
+	dns_queue_charge(&q, 20);
+	CHECK(dns_queue_pop(&q) == &early[2]);
+	dns_queue_deinit(&q);
+}
+
+TEST(dns_queue, a_namespace_cannot_fill_it)
+{
+	struct dns_queue_item items[100], other;
+	const size_t bytes = DNS_QUEUE_BYTES / ARRAY_SIZE(items);
+	struct dns_queue q = { 0 };
+	size_t taken = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(items); i++) {
+		scoped_free char *name = mem_printf("a/%zu", i);
+
+		taken += dns_queue_push(&q, (struct flow_client){ name, 2 }, &items[i], bytes);
+	}
+	CHECK_INT(taken, 67);
+	CHECK(dns_queue_push(&q, (struct flow_client){ "b/1", 2 }, &other, bytes));
+	dns_queue_deinit(&q);
 }
 
 TEST(gate, a_request_is_reduced_to_method_route_and_token)

@@ -10,6 +10,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "agent/edge/standby.h"
 #include "agent/network/nft.h"
 #include "agent/network/proxy/health_ports.h"
 #include "agent/node/preflight/operations.h"
@@ -21,6 +22,7 @@
 #include "base/os/disk_space.h"
 #include "base/os/file.h"
 #include "base/os/kernel_module.h"
+#include "base/os/processes.h"
 #include "base/os/program.h"
 #include "base/os/system_clock.h"
 #include "daemon/config/config_file.h"
@@ -329,6 +331,16 @@ static void check_port(struct check *c, const char *ip, int64_t port)
 	check_socket(c, FINDING_ERROR, ip, port, SOCK_STREAM, "");
 }
 
+/* It has the ports of a stopped agent, and hands them over. */
+static bool has_standby(const struct config_agent *agent)
+{
+	scoped_free char *below = mem_printf("%s/", agent->dir);
+	const struct processes found = processes_find(STANDBY_NAME, below);
+
+	free(found.pids);
+	return found.count > 0;
+}
+
 /* The agent starts without all but the first, and opens them when they become free. */
 static void check_agent_ports(struct check *c)
 {
@@ -336,6 +348,8 @@ static void check_agent_ports(struct check *c)
 	const char *any = agent != NULL && strchr(agent->address, ':') != NULL ? "::" : "0.0.0.0";
 
 	check_port(c, agent != NULL ? agent->address : any, agent != NULL ? agent->port : 10250);
+	if (agent != NULL && has_standby(agent))
+		return;
 	for (int udp = 0; udp < 2 && (agent == NULL || agent->cluster_dns[0] != '\0'); udp++)
 		check_socket(c, FINDING_WARNING, any, PROXY_DNS_PORT,
 			     udp ? SOCK_DGRAM : SOCK_STREAM, ", for the cluster DNS");
