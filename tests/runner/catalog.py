@@ -35,6 +35,7 @@ SCRIPT_SUBJECTS = {
     "net/gateway": ["agent/network/ingress", "ctrl/gateway"],
     "net/ingress-authentication": ["agent/network/ingress", "edge"],
     "net/ingress": ["agent/network/ingress"],
+    "net/standby": ["agent/edge", "agent/network", "edge"],
     "net/": ["agent/network"],
     "volume/": ["agent/storage/volume", "agent/storage/csi"],
     "install/": ["cli", "daemon", "lab", "workers"],
