@@ -30,6 +30,7 @@
 #include "workers/order/worker.h"
 #include "daemon/client/terminal.h"
 #include "workers/volume_task/task.h"
+#include "daemon/health/process/launch.h"
 #include "daemon/order_launch.h"
 #include "edge/main.h"
 
@@ -167,6 +168,7 @@ static const struct hidden_command {
 	{ VOLUME_JOB_COMMAND, 1, 4, 4, volume_job_main },
 	{ REPLICATED_JOB_COMMAND, 1, 0, 0, replicated_job_main },
 	{ DIAGNOSIS_COMMAND, 1, 0, 0, examine_main },
+	{ HEALTH_COMMAND, 1, 0, 0, health_process_main },
 	{ TEST_POD_COMMAND, 1, 0, 1, test_container_main },
 	{ VOLUME_TASK_COMMAND, 1, 0, 0, run_volume_task },
 	{ HELM_JOB_COMMAND, 1, 1, INT_MAX, helm_job_main },

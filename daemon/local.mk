@@ -117,6 +117,19 @@ daemon_libdaemon_a_SOURCES = \
 	daemon/health/plan_requests.c \
 	daemon/health/pod_paths.c \
 	daemon/health/pod_paths.h \
+	daemon/health/process/attempt.c \
+	daemon/health/process/child.c \
+	daemon/health/process/confine.c \
+	daemon/health/process/confine.h \
+	daemon/health/process/coverage.c \
+	daemon/health/process/coverage.h \
+	daemon/health/process/frame.h \
+	daemon/health/process/judgement.c \
+	daemon/health/process/judgement.h \
+	daemon/health/process/launch.c \
+	daemon/health/process/launch.h \
+	daemon/health/process/steps.c \
+	daemon/health/process/steps.h \
 	daemon/health/protocol.c \
 	daemon/health/protocol.h \
 	daemon/health/references.c \

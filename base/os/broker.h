@@ -32,6 +32,8 @@ enum broker_verb {
 	BROKER_NOTIFY,           /* A state for the service manager. */
 	BROKER_RELOAD,           /* The master has restarted itself. */
 	BROKER_START_WORKER,     /* For an order, see daemon/order_launch.h. */
+	BROKER_START_JUDGE,      /* Gives the pid and socket of a process for health checks. */
+	BROKER_END_JUDGE,        /* numbers[0]: that pid. */
 	BROKER_VERBS,
 };
 struct broker_request {

@@ -9,6 +9,17 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+bool seccomp_is_available(void)
+{
+#ifdef SECCOMP_SUPPORTED
+	uint32_t action = SECCOMP_RET_KILL_PROCESS;
+
+	return syscall(SYS_seccomp, SECCOMP_GET_ACTION_AVAIL, 0, &action) == 0;
+#else
+	return false;
+#endif
+}
+
 #ifdef SECCOMP_SUPPORTED
 
 #ifdef __x86_64__

@@ -7,6 +7,8 @@
 
 #include "base/mem.h"
 
+bool seccomp_is_available(void); /* On this architecture, with this kernel. */
+
 /* The lists of calls are written for amd64 and arm64. Elsewhere these functions do not exist. */
 #if defined(__x86_64__) || defined(__AARCH64EL__)
 #define SECCOMP_SUPPORTED

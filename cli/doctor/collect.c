@@ -91,7 +91,8 @@ static struct err *collect_machines(struct collection *c)
 		value_append(c->a, &wanted, value_str(name));
 	}
 	progress_slowly("examining the machines and their network");
-	examination_run(&(struct examination){ c->a, c->api, HEALTH_DOCTOR, &wanted, c->with_logs },
+	examination_run(&(struct examination){ c->a, &c->judgement, c->api, HEALTH_DOCTOR, &wanted,
+					       c->with_logs },
 			&c->facts);
 	return NULL;
 }
@@ -104,23 +105,28 @@ static struct err *collect_all(struct collection *c)
 	if (c->api.tls == NULL)
 		return NULL;
 	collect_objects(c);
+	judgement_add_lists(&c->judgement, &c->facts);
 	/* A master forwards nothing to an agent unless it knows that the user may still do that. */
 	if (!value_true(value_path(&c->facts, "status.hasLeader")))
 		return NULL;
 	collect_kubeconfig(c);
 	TRY(collect_machines(c));
 	progress_slowly("trying the webhooks");
-	examination_follow_up(&(struct examination){ c->a, c->api }, &c->facts);
+	examination_follow_up(&(struct examination){ c->a, &c->judgement, c->api }, &c->facts);
 	return NULL;
 }
 
-struct err *doctor_collect(const struct call *call, bool with_logs, struct value *ret)
+struct err *doctor_collect(const struct call *call, bool with_logs, struct value *ret,
+			   struct findings *ret_found)
 {
-	struct collection c = { call->a, call, with_logs, .facts = value_object() };
+	struct collection c = { call->a, call, with_logs, .facts = value_object(),
+				.judgement = { call->a, value_object() } };
 	struct err *e = collect_all(&c);
 
 	collect_local(&c);
 	masters_deinit(&c.masters);
 	*ret = c.facts;
+	*ret_found = judgement_find(&c.judgement, &c.facts);
+	judgement_end(&c.judgement);
 	return e;
 }

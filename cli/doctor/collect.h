@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the facts that daemon/health judges; docs/internals/doctor.md describes them. Blocks. */
+/* Collects the facts and has them judged; docs/internals/doctor.md describes them. Blocks. */
 #ifndef CLI_DOCTOR_COLLECT_H
 #define CLI_DOCTOR_COLLECT_H
 
 #include "cli/grammar/call.h"
 #include "daemon/client/masters.h"
+#include "daemon/health/process/judgement.h"
 
 /*
  * What does not answer is a fact, and no error. The result is in the arena of the call. After an
- * error it may still have `local`.
+ * error it may still have `local`, and findings about that.
  */
-struct err *doctor_collect(const struct call *call, bool with_logs, struct value *ret) MUST_CHECK;
+struct err *doctor_collect(const struct call *call, bool with_logs, struct value *ret,
+			   struct findings *ret_found) MUST_CHECK;
 
 /* ---- between the files collect*.c ---- */
 
@@ -21,6 +23,7 @@ struct collection {
 	struct masters masters;
 	struct request_target api; /* The best master; without `tls` if none answers. */
 	struct value facts;
+	struct judgement judgement;
 };
 struct err *collect_masters(struct collection *c) MUST_CHECK;
 void collect_local(struct collection *c);

@@ -77,11 +77,10 @@ struct err *run_doctor(struct call *call)
 {
 	struct value facts;
 	struct findings found;
-	struct err *e = doctor_collect(call, false, &facts);
+	struct err *e = doctor_collect(call, false, &facts, &found);
 
 	if (e != NULL && !knows_only_this_machine(&facts))
 		return e;
-	found = health_judge(call->a, &facts);
 	if (e == NULL || findings_count(&found, FINDING_ERROR) > 0)
 		print_findings(call, &found, doctor_list_space(call->a, &facts));
 	return e;

@@ -85,14 +85,13 @@ struct err *run_support(struct call *call)
 	if (access(path, F_OK) == 0) /* Before the long part. */
 		return err_errno(EEXIST, "cannot create '%s'", path);
 	TRY(confirm_file_name(call->a, path));
-	e = doctor_collect(call, true, &facts);
+	e = doctor_collect(call, true, &facts, &found);
 	if (e != NULL &&
 	    (value_get(&facts, "local") == NULL || value_get(&facts, "objects") != NULL))
 		return e;
 	if (e != NULL)
 		progress("the archive describes only this machine: %s", e->message);
 	err_free(e);
-	found = health_judge(call->a, &facts);
 	report = findings_report(call->a, &found);
 	files = allowed_files(call->a, &facts, &report);
 	value_set_str(call->a, &files, "version", arena_printf(call->a, "%s\n", tripod_version));

@@ -119,9 +119,11 @@ static void ask_for_probes(const struct examination *x, const struct value *fact
 	static const char *const results[] = { "result", "lost",   "tripMs",
 					       "device", "excess", "owners" };
 	struct request_job *jobs = arena_alloc(x->a, machines->len * sizeof(*jobs));
-	const struct value plans = health_plan_probes(x->a, facts, x->depth);
+	const struct value plans = judgement_run(x->judgement, JUDGEMENT_PROBES, facts);
 	size_t n = 0;
 
+	if (value_item_count(&plans) != machines->len)
+		return;
 	for (size_t i = 0; i < value_item_count(machines); i++)
 		if (value_item(&plans, i)->len > 0)
 			jobs[n++] =
@@ -147,5 +149,6 @@ void examination_run(const struct examination *x, struct value *facts)
 	struct value machines = choose_machines(x, facts);
 
 	ask_for_facts(x, &machines);
+	value_set(x->a, facts, "depth", value_int(x->depth));
 	ask_for_probes(x, facts, value_set(x->a, facts, "machines", machines));
 }

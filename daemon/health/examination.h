@@ -5,10 +5,12 @@
 
 #include "daemon/client/request.h"
 #include "daemon/health/plan.h"
+#include "daemon/health/process/judgement.h"
 
 struct examination {
 	struct arena *a;
-	struct request_target api; /* A master with a leader. */
+	struct judgement *judgement; /* Has the objects, and makes the plans. */
+	struct request_target api;   /* A master with a leader. */
 	enum health_depth depth;
 	const struct value *wanted; /* Names of nodes; NULL or empty: all. */
 	bool with_logs;
@@ -16,9 +18,9 @@ struct examination {
 	bool is_passive;    /* The machines leave out the tests that write to their disks. */
 	const char *tested; /* The node that runs its test pod; NULL = none. */
 };
-/* Adds `machines` and `leftOut` to facts that have `objects`. Blocks for up to 40 s. */
+/* Adds `machines` and `leftOut` to facts that have `objects.nodes`. Blocks for up to 40 s. */
 void examination_run(const struct examination *x, struct value *facts);
-/* Adds what the objects call for: dry runs, further lists, Secrets and logs. Needs only `a` and `api`. */
+/* Adds what the objects call for: dry runs, further lists, Secrets and logs. Needs only the members up to `api`. */
 void examination_follow_up(const struct examination *x, struct value *facts);
 
 bool examination_is_hollow(const struct value *node); /* There is no machine to examine. */

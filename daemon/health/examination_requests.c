@@ -17,7 +17,6 @@
 #define SMALL_AT_ONCE 64
 #define LOGS_AT_ONCE  32
 #define LISTS_AT_ONCE 4
-#define CUSTOM_PAGE   100
 #define TROUBLED_MAX  256
 #define SMALL_BYTES   ((size_t)128 << 10)
 #define LIST_BYTES    ((size_t)4 << 20)
@@ -25,7 +24,7 @@
 
 struct stage {
 	/* Requests with `path`, and perhaps `method` and `body`. */
-	struct value (*plan)(struct arena *a, const struct value *facts);
+	enum judgement_step plan;
 	/* Frees the job's error, and copies what it keeps of the reply. */
 	void (*take)(struct arena *a, const struct value *request, struct request_job *job,
 		     struct value *facts);
@@ -103,21 +102,6 @@ static void take_metadata(struct arena *a, const struct value *request, struct r
 				     describe_deletion(a, request, item));
 }
 
-/* Whole objects may be large, so these lists are shorter than those of their metadata. */
-static struct value plan_custom_lists(struct arena *a, const struct value *facts)
-{
-	struct value requests = value_list();
-
-	VALUE_FOR(list, value_get(facts, "customLists")) {
-		const char *path = value_get_cstr(a, list, "path");
-
-		value_set_str(a, value_append(a, &requests, value_copy(a, list)), "path",
-			      arena_printf(a, "%.*s?limit=%d", (int)strcspn(path, "?"), path,
-					   CUSTOM_PAGE));
-	}
-	return requests;
-}
-
 static void take_troubled(struct arena *a, const struct value *request, struct request_job *job,
 			  struct value *facts)
 {
@@ -135,21 +119,6 @@ static void take_troubled(struct arena *a, const struct value *request, struct r
 	}
 }
 
-static struct value plan_traffic(struct arena *a, const struct value *facts)
-{
-	static const char *const resources[] = { "ingresses", "httproutes" };
-	struct value requests = value_list();
-
-	for (size_t i = 0; i < ARRAY_SIZE(resources); i++)
-		if (!value_empty(value_get(value_get(facts, "objects"), resources[i])))
-			value_append(a, &requests,
-				     OBJECT_OF(a, { "resource", value_str(resources[i]) },
-					       { "path", value_str(arena_printf(
-								 a, "/ui/traffic?resource=%s",
-								 resources[i])) }));
-	return requests;
-}
-
 static void take_traffic(struct arena *a, const struct value *request, struct request_job *job,
 			 struct value *facts)
 {
@@ -160,24 +129,6 @@ static void take_traffic(struct arena *a, const struct value *request, struct re
 		value_set_key(a, value_need_object(a, facts, "traffic"),
 			      value_get_bytes(request, "resource"),
 			      value_copy_deep(a, &job->reply));
-}
-
-/* A master has read most of them from its memory. */
-static struct value plan_secret_requests(struct arena *a, const struct value *facts)
-{
-	const struct value names = health_plan_secrets(a, facts);
-	struct value requests = value_list();
-
-	VALUE_FOR(item, &names) {
-		char *name = value_cstr(a, item);
-		const char *ns = strsep(&name, "/");
-		const char *path = arena_printf(a, "/api/v1/namespaces/%s/secrets/%s", ns, name);
-
-		if (value_get_key(value_get(facts, "secrets"), value_bytes(item)) == NULL)
-			value_append(a, &requests,
-				     OBJECT_OF(a, { "path", value_str(path) }, { "name", *item }));
-	}
-	return requests;
 }
 
 static void take_secret(struct arena *a, const struct value *request, struct request_job *job,
@@ -247,21 +198,22 @@ static void send_requests(const struct examination *x, const struct stage *stage
 void examination_follow_up(const struct examination *x, struct value *facts)
 {
 	static const struct stage stages[] = {
-		{ health_plan_trials, take_trial, SMALL_AT_ONCE, SMALL_BYTES },
-		{ health_plan_deletions, take_metadata, LISTS_AT_ONCE, LIST_BYTES, ONLY_METADATA },
-		{ plan_custom_lists, take_troubled, 1, LIST_BYTES },
-		{ health_plan_logs, take_log, LOGS_AT_ONCE, SMALL_BYTES, .wants_text = true },
-		{ health_plan_recent_logs, take_complaint, LOGS_AT_ONCE, SMALL_BYTES,
+		{ JUDGEMENT_TRIALS, take_trial, SMALL_AT_ONCE, SMALL_BYTES },
+		{ JUDGEMENT_DELETIONS, take_metadata, LISTS_AT_ONCE, LIST_BYTES, ONLY_METADATA },
+		{ JUDGEMENT_CUSTOM_LISTS, take_troubled, 1, LIST_BYTES },
+		{ JUDGEMENT_LOGS, take_log, LOGS_AT_ONCE, SMALL_BYTES, .wants_text = true },
+		{ JUDGEMENT_RECENT_LOGS, take_complaint, LOGS_AT_ONCE, SMALL_BYTES,
 		  .wants_text = true },
-		{ plan_secret_requests, take_secret, SMALL_AT_ONCE, SMALL_BYTES },
-		{ plan_traffic, take_traffic, LISTS_AT_ONCE, LIST_BYTES },
+		{ JUDGEMENT_SECRET_READS, take_secret, SMALL_AT_ONCE, SMALL_BYTES },
+		{ JUDGEMENT_TRAFFIC, take_traffic, LISTS_AT_ONCE, LIST_BYTES },
 	};
 
 	for (const struct stage *s = stages; s < stages + ARRAY_SIZE(stages); s++) {
+		const struct value requests = judgement_run(x->judgement, s->plan, facts);
 		const uint64_t end_ms = system_monotonic_ms() + STAGE_MS;
-		const struct value requests = s->plan(x->a, facts);
 
-		for (size_t at = 0; at < requests.len && system_monotonic_ms() < end_ms;
+		for (size_t at = 0;
+		     at < value_item_count(&requests) && system_monotonic_ms() < end_ms;
 		     at += s->at_once)
 			send_requests(x, s, value_item(&requests, at),
 				      min(s->at_once, requests.len - at), facts);

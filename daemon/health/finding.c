@@ -215,9 +215,7 @@ struct findings health_findings_copy(struct arena *a, const struct findings *lis
 
 	for (size_t i = 0; i < list->count; i++) {
 		struct finding f = list->items[i];
-		const char **const texts[] = { &f.where,  &f.text,     &f.advice,
-					       &f.detail, &f.cause,    &f.subject,
-					       &f.part,   &f.instance, &f.machine };
+		const char **const texts[] = { FINDING_TEXTS(f) };
 
 		for (size_t k = 0; k < ARRAY_SIZE(texts); k++)
 			*texts[k] = arena_strdup(a, *texts[k]);

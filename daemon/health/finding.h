@@ -60,6 +60,10 @@ struct finding {
 	struct value peers;   /* The machines at the other end of a failed path, as a list. */
 	bool is_effect;       /* An earlier finding explains it. */
 };
+/* The addresses of all its texts, for an initializer. */
+#define FINDING_TEXTS(f)                                                                           \
+	&(f).where, &(f).text, &(f).advice, &(f).detail, &(f).cause, &(f).subject, &(f).part,      \
+		&(f).instance, &(f).machine
 
 /* Causes come before their effects. */
 struct findings {

@@ -9,7 +9,6 @@
 struct findings health_judge(struct arena *a, const struct value *facts);
 
 enum health_need {
-	HEALTH_FOR_SAFE_MODE, /* No user of a namespace can write it. */
 	HEALTH_FOR_ALERTS,
 	HEALTH_FOR_WORKLOADS, /* No alert needs it but that of workloads. */
 	HEALTH_FOR_DOCTOR,    /* Its judges need all pods, as a full examination has them. */
@@ -26,6 +25,7 @@ const char *health_list_version(const struct health_list *list);
 extern const struct health_list health_lists[];
 extern const size_t health_list_count;
 
+void health_drop_unread_parts(struct value *object); /* The large ones, for a master. */
 /* An item of `secrets`: the type, and of a certificate its names and times. Nothing secret. */
 struct value health_describe_secret(struct arena *a, const struct value *secret);
 

@@ -8,6 +8,7 @@
 
 #include "api/machinery/selector.h"
 #include "api/machinery/timestamp.h"
+#include "daemon/health/process/coverage.h"
 
 /* Sums of the numbers that machines report cannot overflow, nor can seconds as milliseconds. */
 #define NUMBER_MAX (INT64_MAX / 4096)
@@ -97,9 +98,15 @@ const struct value *judge_find_anywhere(const struct judge *j, const char *resou
 	return value_get(&j->homes, key);
 }
 
+bool judge_lacks_namespace(const struct judge *j, const char *ns)
+{
+	return unjudged_has_namespace(value_get(j->facts, "unjudged"), BYTES_STR(ns));
+}
+
 bool judge_is_missing(const struct judge *j, const char *resource, const char *ns, const char *name)
 {
-	return judge_list(j, resource) != NULL && judge_find(j, resource, ns, name) == NULL;
+	return judge_list(j, resource) != NULL && !judge_lacks_namespace(j, ns) &&
+	       judge_find(j, resource, ns, name) == NULL;
 }
 
 const struct value *judge_find_named(const struct value *list, const char *name)
@@ -308,6 +315,10 @@ static void index_facts(struct judge *j)
 
 static void judge_gaps(struct judge *j)
 {
+	const struct value *unjudged = value_get(j->facts, "unjudged");
+
+	for (size_t i = 0; i < value_member_count(unjudged); i++)
+		judge_add(j, unjudged_describe(j->a, value_member_at(unjudged, i)));
 	VALUE_FOR(list, value_get(j->facts, "unread"))
 		JUDGE(j, APIRefuses, ERROR, judge_text(j, list, "name"),
 		      "cannot be listed, and were not examined",
@@ -326,21 +337,8 @@ static void judge_gaps(struct judge *j)
 		      "choose them with 'tripod doctor --node'");
 }
 
-static void describe_all_objects(const struct work *w, struct work_name *ret)
-{
-	WORK_TEXT_SET(ret->name, "workloads");
-}
-
 static void judge_objects(struct judge *j)
 {
-	/* For memory that many objects take together. */
-	WORK(work, JUDGE_ACTOR, describe_all_objects, j, NULL);
-
-	if (work_is_set_aside(&work)) {
-		JUDGE(j, ObjectsNotExamined, SKIPPED, "workloads",
-		      "examining them has crashed a master", "run 'tripod doctor'");
-		return;
-	}
 	/* While writes are refused, no status is current. */
 	j->finds_effects = judge_has_error(j, "store");
 	judge_deletions(j);
@@ -358,7 +356,7 @@ static void judge_objects(struct judge *j)
 	judge_traffic(j);
 	judge_unread_objects(j);
 	judge_events(j);
-	if (judge_has_skipped_comparisons(j))
+	if (j->effort->has_skipped_comparisons)
 		JUDGE(j, ObjectsNotExamined, SKIPPED, "selectors",
 		      "NetworkPolicies and PodDisruptionBudgets have too many to compare them all "
 		      "with the pods",
@@ -373,8 +371,9 @@ struct findings health_judge(struct arena *a, const struct value *facts)
 	j.pods = j.owned = j.names = j.namespaces = value_object();
 	j.homes = j.addresses = j.running = j.last_words = value_object();
 	j.completions = j.certified = value_object();
-	j.searches = ARENA_NEW(a, size_t);
-	j.compared = ARENA_NEW(a, size_t);
+	j.effort = ARENA_NEW(a, struct judge_effort);
+	j.effort->ns = BYTES("", 0);
+	j.effort->searches.shares = j.effort->comparisons.shares = value_object();
 	index_facts(&j);
 	judge_clocks(&j);
 	judge_store(&j);

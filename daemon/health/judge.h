@@ -12,6 +12,17 @@
 #include "daemon/health/plan.h"
 #include "daemon/health/thresholds.h"
 
+/* Work that is limited: see judge_may_search and judge_may_compare. */
+struct judge_budget {
+	int64_t spent;
+	struct value shares; /* What each namespace has spent since the common part is used up. */
+};
+struct judge_effort {
+	struct bytes ns; /* Of the object that is judged. */
+	struct judge_budget searches, comparisons;
+	bool has_skipped_comparisons;
+};
+
 struct judge {
 	struct arena *a;
 	const struct value *facts;
@@ -27,13 +38,12 @@ struct judge {
 	struct value owned;        /* Lists of pods, by the uid of their controller. */
 	struct value names;        /* "RESOURCE NAMESPACE/NAME" -> object */
 	struct value ports; /* Names and "#NUMBER", for the Services that Ingresses have named. */
-	struct value protocols;   /* The results of such probes, by health_name_backend. */
-	struct value namespaces;  /* "RESOURCE NAMESPACE" -> list of objects */
-	struct value homes;       /* "RESOURCE NAME" -> an object of that name, in any namespace */
-	struct value addresses;   /* "RESOURCE ADDRESS" -> Service or pod */
-	struct value running;     /* What the nodes know about their pods, by uid. */
-	size_t *searches;         /* How many there have been for near misses. */
-	size_t *compared;         /* See judge_may_compare. */
+	struct value protocols;  /* The results of such probes, by health_name_backend. */
+	struct value namespaces; /* "RESOURCE NAMESPACE" -> list of objects */
+	struct value homes;      /* "RESOURCE NAME" -> an object of that name, in any namespace */
+	struct value addresses;  /* "RESOURCE ADDRESS" -> Service or pod */
+	struct value running;    /* What the nodes know about their pods, by uid. */
+	struct judge_effort *effort;
 	struct value completions; /* When a Job last succeeded, by the uid of its controller. */
 	struct value certified;   /* The names of a certificate in lower case, by its Secret. */
 	struct value last_words;  /* By health_name_log. */
@@ -100,7 +110,8 @@ const struct value *judge_list_in(const struct judge *j, const char *resource, c
 const struct value *judge_find(const struct judge *j, const char *resource, const char *ns,
 			       const char *name);
 const struct value *judge_find_anywhere(const struct judge *j, const char *resource,
-					const char *name); /* Not for pods. */
+					const char *name);         /* Not for pods. */
+bool judge_lacks_namespace(const struct judge *j, const char *ns); /* It is set aside. */
 /* Its list was read, and lacks it. */
 bool judge_is_missing(const struct judge *j, const char *resource, const char *ns,
 		      const char *name);
@@ -125,12 +136,11 @@ const struct value *judge_find_probe(const struct value *machine, const char *ty
 
 /* ---- objects as work (judge_work.c) ---- */
 
-#define JUDGE_ACTOR "the health checks"
-
 struct judge_cursor {
+	const struct judge *judge;
 	const struct health_list *list;
 	struct value_cursor items;
-	struct bytes ns, name, owner_uid;
+	struct bytes ns, name;
 	struct work work; /* Has a subject while an object is judged. */
 };
 struct judge_cursor judge_cursor_begin(const struct judge *j, const char *resource);
@@ -138,7 +148,7 @@ const struct value *judge_cursor_next(struct judge_cursor *c); /* NULL: there ar
 void judge_cursor_end(struct judge_cursor *c);
 /*
  * For the outermost loop over a list of health_lists. A crash counts against the present object, and
- * objects that are set aside are skipped. Lookups still find those.
+ * objects in the fact `unjudged` are skipped. Lookups still find those.
  */
 #define JUDGE_FOR(name, j, resource)                                                               \
 	for (struct judge_cursor name##_cursor                                                     \
@@ -151,7 +161,6 @@ void judge_cursor_end(struct judge_cursor *c);
 bool judge_may_search(const struct judge *j); /* Counts one. */
 /* Counts the values in selectors or policies, before each use in a loop. False: conclude nothing. */
 bool judge_may_compare(const struct judge *j, const struct value *rules);
-bool judge_has_skipped_comparisons(const struct judge *j);
 /* An object with a similar name in the namespace, or that name in another. NULL: there is none. */
 const struct value *judge_find_like(const struct judge *j, const char *resource, const char *ns,
 				    const char *name);

@@ -236,7 +236,7 @@ static struct explanation explain_name(const struct attempt *t)
 		return explain_outer_name(t);
 	ns = n.ns[0] != '\0' ? n.ns : metadata_namespace(j->a, t->pod);
 	service = judge_find(j, "services", ns, n.service);
-	if (has_resolved || may_know_more)
+	if (has_resolved || may_know_more || judge_lacks_namespace(j, ns))
 		return service != NULL ? explain_service(t, service) : UNEXPLAINED;
 	if (other_dns != NULL &&
 	    (service != NULL || (n.has_svc && t->failure == FAILURE_UNRESOLVED)))

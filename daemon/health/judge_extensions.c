@@ -24,8 +24,8 @@ static const char *explain_backend(struct judge *j, const struct value *referenc
 	const char *full = arena_printf(j->a, "%s/%s", ns, name);
 	const struct value *service = judge_find(j, "services", ns, name);
 
-	if (reference == NULL || judge_list(j, "services") == NULL ||
-	    judge_list(j, "endpointslices") == NULL ||
+	if (reference == NULL || judge_lacks_namespace(j, ns) ||
+	    judge_list(j, "services") == NULL || judge_list(j, "endpointslices") == NULL ||
 	    value_is(value_path(service, "spec.type"), "ExternalName"))
 		return NULL;
 	if (service == NULL)

@@ -8,13 +8,28 @@
 
 #define SEARCHES_MAX 2048
 #define VALUES_MAX   8000000
+#define SHARES       32 /* Beyond those two limits, each namespace gets this fraction of them. */
 #define COMPARED_MAX 256
 #define LABELS_MAX   16
 #define SPELLED_MIN  4 /* Shorter names are all alike. */
 
+/* Returns whether the budget has covered the cost. */
+static bool spend_budget(const struct judge *j, struct judge_budget *b, int64_t most, size_t cost)
+{
+	struct value *own;
+
+	b->spent += (int64_t)cost;
+	if (b->spent <= most)
+		return true;
+	own = value_get_key(&b->shares, j->effort->ns)
+		      ?: value_set_key(j->a, &b->shares, j->effort->ns, value_int(0));
+	own->integer += (int64_t)cost;
+	return own->integer <= most / SHARES;
+}
+
 bool judge_may_search(const struct judge *j)
 {
-	return (*j->searches)++ < SEARCHES_MAX;
+	return spend_budget(j, &j->effort->searches, SEARCHES_MAX, 1);
 }
 
 static size_t count_values(const struct value *v)
@@ -28,16 +43,15 @@ static size_t count_values(const struct value *v)
 	return count;
 }
 
-bool judge_has_skipped_comparisons(const struct judge *j)
-{
-	return *j->compared > VALUES_MAX;
-}
-
 bool judge_may_compare(const struct judge *j, const struct value *rules)
 {
-	if (!judge_has_skipped_comparisons(j))
-		*j->compared += count_values(rules);
-	return !judge_has_skipped_comparisons(j);
+	struct judge_budget *b = &j->effort->comparisons;
+	/* Counting takes time too. */
+	const bool may = spend_budget(j, b, VALUES_MAX, 0) &&
+			 spend_budget(j, b, VALUES_MAX, count_values(rules));
+
+	j->effort->has_skipped_comparisons |= !may;
+	return may;
 }
 
 static const char *offer_name(const void *name, size_t i)

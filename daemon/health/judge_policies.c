@@ -83,7 +83,7 @@ static bool has_client_in(const struct judge *j, struct bytes namespace,
 					  kinds[i][1] != NULL ? value_path(item, kinds[i][1])
 							      : item))
 				return true;
-	return value_empty(selector);
+	return value_empty(selector) || judge_lacks_namespace(j, ns);
 }
 
 static bool has_client(const struct judge *j, const struct value *policy, const struct value *peer)
@@ -442,7 +442,7 @@ bool judge_policies_of_service(struct judge *j, const struct value *service)
 		      arena_printf(j->a, "the NetworkPolicy %s isolates the pods, and %s",
 				   health_name_object(j->a, policy), faults[most].text),
 		      faults[most].advice);
-	return policy != NULL || judge_has_skipped_comparisons(j);
+	return policy != NULL || !judge_may_compare(j, NULL);
 }
 
 /* Through a tunnel, a node sends from an address in its range of pods. */

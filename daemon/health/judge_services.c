@@ -210,7 +210,8 @@ static void judge_external_name(struct judge *j, const struct value *service)
 		if (n.domain[0] == '\0' && (n.has_svc || exists))
 			f.text = "its externalName lacks the cluster's domain, and search domains "
 				 "do not apply to it";
-		else if (strcmp(n.domain, "cluster.local") == 0 && !exists)
+		else if (strcmp(n.domain, "cluster.local") == 0 &&
+			 judge_is_missing(j, "services", n.ns, n.service))
 			f.text = "the Service of its externalName does not exist";
 	}
 	if (f.text != NULL)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wiring: declares each object that is judged as work, which can be set aside (base/crash/work.h). */
-#include "api/machinery/tripod/object_work.h"
+/* wiring: declares each object that is judged as work, so that a failure can name it. */
 #include "daemon/health/judge.h"
 
 static void copy_text(char *zeroed, size_t size, struct bytes text)
@@ -16,7 +15,6 @@ static void describe_object(const struct work *w, struct work_name *ret)
 	work_name_set_object(ret, c->list->group, c->list->resource, "", "");
 	copy_text(ret->ns, sizeof(ret->ns), c->ns);
 	copy_text(ret->name, sizeof(ret->name), c->name);
-	ret->family = object_family_of_owner(c->owner_uid);
 }
 
 struct judge_cursor judge_cursor_begin(const struct judge *j, const char *resource)
@@ -26,7 +24,8 @@ struct judge_cursor judge_cursor_begin(const struct judge *j, const char *resour
 	while (i < health_list_count && strcmp(health_lists[i].name, resource) != 0)
 		i++;
 	ASSERT(i < health_list_count);
-	return (struct judge_cursor){ .list = &health_lists[i],
+	return (struct judge_cursor){ .judge = j,
+				      .list = &health_lists[i],
 				      .items.of = judge_list(j, resource) };
 }
 
@@ -37,6 +36,18 @@ void judge_cursor_end(struct judge_cursor *c)
 	if (work->subject != NULL)
 		work_end(&work);
 	work->subject = NULL;
+	c->judge->effort->ns = BYTES("", 0);
+}
+
+static bool is_set_aside(const struct judge_cursor *c)
+{
+	const struct value *unjudged = value_get(c->judge->facts, "unjudged");
+	scoped_free char *key = NULL;
+
+	if (value_empty(unjudged))
+		return false;
+	key = mem_printf("%s %.*s/%.*s", c->list->resource, BYTES_ARGS(c->ns), BYTES_ARGS(c->name));
+	return value_get(unjudged, key) != NULL;
 }
 
 const struct value *judge_cursor_next(struct judge_cursor *c)
@@ -47,10 +58,12 @@ const struct value *judge_cursor_next(struct judge_cursor *c)
 		judge_cursor_end(c);
 		c->ns = metadata_namespace_bytes(object);
 		c->name = metadata_name_bytes(object);
-		c->owner_uid = value_get_bytes(metadata_controller(object), "uid");
-		c->work = (struct work){ JUDGE_ACTOR, describe_object, c };
-		if (!work_is_set_aside(work_begin(&c->work)))
-			return object;
+		if (is_set_aside(c))
+			continue;
+		c->judge->effort->ns = c->ns;
+		c->work = (struct work){ "the health checks", describe_object, c };
+		work_begin(&c->work);
+		return object;
 	}
 	return NULL;
 }

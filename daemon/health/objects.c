@@ -14,11 +14,7 @@
 
 #define OF_CLUSTER(group, resource, ...)                                                           \
 	{                                                                                          \
-		resource, group, resource, HEALTH_FOR_SAFE_MODE, __VA_ARGS__                       \
-	}
-#define OF_TRAFFIC(group, resource)                                                                \
-	{                                                                                          \
-		resource, group, resource, HEALTH_FOR_ALERTS                                       \
+		resource, group, resource, HEALTH_FOR_ALERTS, __VA_ARGS__                          \
 	}
 #define OF_WORKLOADS(group, resource, ...)                                                         \
 	{                                                                                          \
@@ -31,14 +27,14 @@
 
 const struct health_list health_lists[] = {
 	OF_CLUSTER("", "nodes"),
-	OF_TRAFFIC("", "services"),
+	OF_CLUSTER("", "services"),
 	OF_CLUSTER("", "configmaps", "metadata.namespace=kube-system,metadata.name=tripod-dns",
 		   .only = "kube-system/tripod-dns"),
-	{ "acme", "", "configmaps", HEALTH_FOR_SAFE_MODE,
+	{ "acme", "", "configmaps", HEALTH_FOR_ALERTS,
 	  "metadata.namespace=kube-system,metadata.name=tripod-acme-status",
 	  .only = "kube-system/tripod-acme-status" },
-	OF_TRAFFIC("discovery.k8s.io", "endpointslices"),
-	OF_TRAFFIC("networking.k8s.io", "ingresses"),
+	OF_CLUSTER("discovery.k8s.io", "endpointslices"),
+	OF_CLUSTER("networking.k8s.io", "ingresses"),
 	OF_CLUSTER("networking.k8s.io", "ingressclasses"),
 	OF_CLUSTER("apiregistration.k8s.io", "apiservices"),
 	OF_CLUSTER("apiextensions.k8s.io", "customresourcedefinitions", .word = "Webhook"),
@@ -79,6 +75,29 @@ const size_t health_list_count = ARRAY_SIZE(health_lists);
 const char *health_list_version(const struct health_list *list)
 {
 	return strcmp(list->group, "autoscaling") == 0 ? "v2" : "v1";
+}
+
+static void remove_at(struct value *object, const char *path, const char *key)
+{
+	struct value *parent = value_path(object, path);
+
+	if (parent != NULL && parent->type == VALUE_OBJECT)
+		value_remove(parent, key);
+}
+
+void health_drop_unread_parts(struct value *object)
+{
+	struct value *versions = value_path(object, "spec.versions");
+
+	remove_at(object, "metadata", "managedFields");
+	remove_at(object, "metadata.annotations",
+		  "kubectl.kubernetes.io/last-applied-configuration");
+	remove_at(object, "spec.template.spec", "containers");
+	remove_at(object, "spec.template.spec", "initContainers");
+	remove_at(object, "spec.template.spec", "volumes");
+	for (size_t i = 0; i < value_item_count(versions); i++)
+		if (value_item(versions, i)->type == VALUE_OBJECT)
+			value_remove(value_item(versions, i), "schema");
 }
 
 /* Stored objects have bytes, and those from JSON have base64. */

@@ -13,9 +13,10 @@
 #include "daemon/health/judge.h"
 #include "daemon/health/pod_paths.h"
 
-#define SERVICE_SOURCES 3 /* So many nodes connect to a Service. */
-#define WATCHED_PEERS   2 /* On each side of a node, in the order of the list. */
-#define ARP_SOURCES     2 /* A node hears no answer of its own. */
+#define SERVICE_PORTS   32 /* So that one Service leaves probes for the others. */
+#define SERVICE_SOURCES 3  /* So many nodes connect to a Service. */
+#define WATCHED_PEERS   2  /* On each side of a node, in the order of the list. */
+#define ARP_SOURCES     2  /* A node hears no answer of its own. */
 
 /* ---- objects ---- */
 
@@ -298,12 +299,13 @@ static void plan_service(struct planner *p, const struct value *service, size_t 
 	for (size_t i = 0; i < p->plans.len && left > 0; i++) {
 		const size_t at = (turn + i) % p->plans.len;
 		const bool has_pod = value_path(value_at(p->machines, at), "pod.addresses") != NULL;
+		size_t ports = 0;
 
 		if (!is_source(p, at) || (has_pod && !pod_has_family(p, at, address)))
 			continue;
 		left--;
 		VALUE_FOR(port, value_path(service, "spec.ports"))
-			if (value_is(value_get(port, "protocol"), "TCP"))
+			if (value_is(value_get(port, "protocol"), "TCP") && ports++ < SERVICE_PORTS)
 				add_probe(p, at, "tcp", name, address,
 					  value_integer(value_get(port, "port")));
 		if (is_api && p->depth != HEALTH_WATCH)

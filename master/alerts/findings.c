@@ -5,6 +5,7 @@
  */
 #include "master/alerts/findings.h"
 
+#include "daemon/health/process/coverage.h"
 #include "master/alerts/step.h"
 
 /* The detail of a workload may be its own output: the end of its log, or what a probe has printed. */
@@ -44,16 +45,33 @@ static bool needs_probes(struct bytes name)
 	return false;
 }
 
+static void keep_alert(struct arena *a, const struct member *told, struct value *findings)
+{
+	if (value_get_key(findings, member_key(told)) == NULL)
+		value_set_key(a, findings, member_key(told),
+			      value_str(value_get_cstr(a, &told->value, "summary")));
+}
+
 void alert_findings_assume(struct arena *a, const struct value *record, struct value *findings)
 {
 	const struct value *told = value_get(record, "alerts");
 
-	for (size_t i = 0; i < value_member_count(told); i++) {
-		const struct member *m = value_member_at(told, i);
+	for (size_t i = 0; i < value_member_count(told); i++)
+		if (needs_probes(alert_name(member_key(value_member_at(told, i)))))
+			keep_alert(a, value_member_at(told, i), findings);
+}
 
-		if (needs_probes(alert_name(member_key(m))) &&
-		    value_get_key(findings, member_key(m)) == NULL)
-			value_set_key(a, findings, member_key(m),
-				      value_str(value_get_cstr(a, &m->value, "summary")));
+void alert_findings_hold(struct arena *a, const struct value *record, const struct findings *all,
+			 struct value *findings)
+{
+	const struct value *told = value_get(record, "alerts");
+	const struct value gaps = coverage_list_gaps(a, all);
+
+	for (size_t i = 0; i < value_member_count(told); i++) {
+		const struct bytes key = member_key(value_member_at(told, i));
+		const size_t start = min(alert_name(key).len + 1, key.len);
+
+		if (coverage_lacks(&gaps, BYTES(key.data + start, key.len - start)))
+			keep_alert(a, value_member_at(told, i), findings);
 	}
 }

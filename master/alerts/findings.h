@@ -14,5 +14,8 @@ struct value alert_findings_select(struct arena *a, const struct findings *all, 
 				   const struct alert_settings *settings);
 /* For a leader that has not probed yet: adds the alerts of a record that only probes can end. */
 void alert_findings_assume(struct arena *a, const struct value *record, struct value *findings);
+/* Adds the alerts of a record about what has not been judged, which must not count as resolved. */
+void alert_findings_hold(struct arena *a, const struct value *record, const struct findings *all,
+			 struct value *findings);
 
 #endif

@@ -159,11 +159,14 @@ static void run_group(struct round *r, struct group *g, struct value findings, c
 {
 	const struct value record = parse_object(r->a, g->record);
 	const struct value pending = parse_object(r->a, g->pending);
-	struct alert_decision d = alert_step(
-		r->a, &(struct alert_input){ &r->settings, &findings, &record, &pending,
-					     (int64_t)system_monotonic_ms(), system_wall_ms() });
-	const struct value *alerts = value_get(&d.record, "alerts");
+	const struct value *alerts;
+	struct alert_decision d;
 
+	alert_findings_hold(r->a, &record, &r->findings, &findings);
+	d = alert_step(r->a,
+		       &(struct alert_input){ &r->settings, &findings, &record, &pending,
+					      (int64_t)system_monotonic_ms(), system_wall_ms() });
+	alerts = value_get(&d.record, "alerts");
 	d.group = name;
 	replace_text(&g->pending, arena_json_text(r->a, &d.pending));
 	for (size_t i = 0; i < value_member_count(alerts); i++)
@@ -274,8 +277,9 @@ static void judge_cluster(struct round *r)
 	r->health = (struct health_round){ (uint64_t)r->settings.for_ms,
 					   r->settings.workloads || r->settings.notices };
 	r->findings = health_monitor_round(r->n->health, r->a, &r->health);
+	r->health.cpu_us += system_thread_cpu_us(pthread_self()) - begun_us;
 	r->pause_ms = max((uint64_t)min(r->settings.for_ms / 5, ROUND_MS_MAX),
-			  JUDGING_SHARE * (system_thread_cpu_us(pthread_self()) - begun_us) / 1000);
+			  JUDGING_SHARE * r->health.cpu_us / 1000);
 	r->pause_ms = min(r->pause_ms, PAUSE_MS_MAX);
 }
 
@@ -295,6 +299,8 @@ static uint64_t run_round(struct notifier *n)
 		return 0;
 	}
 	judge_cluster(&r);
+	if (n->stopping) /* The judgement may have been abandoned. */
+		return 0;
 	if (n->tests_done != n->tests_requested)
 		send_test(&r);
 	run_own_group(&r);
@@ -371,6 +377,7 @@ struct value notifier_describe(struct notifier *n, struct arena *a, bool test)
 void notifier_free(struct notifier *n)
 {
 	n->stopping = true;
+	health_monitor_stop(n->health);
 	sem_post(&n->wake);
 	if (n->has_thread)
 		pthread_join(n->thread, NULL);

@@ -6,7 +6,7 @@
 #ifndef MASTER_HEALTH_FACTS_H
 #define MASTER_HEALTH_FACTS_H
 
-#include "daemon/health/health.h"
+#include "daemon/health/process/judgement.h"
 #include "master/certificates.h"
 
 struct health_sources {
@@ -23,9 +23,16 @@ struct value health_facts_of_master(struct arena *a, const struct health_sources
 struct value health_facts_of_cluster(struct arena *a, const struct health_sources *from,
 				     const struct value *own, uint64_t uptime_ms);
 
-/* objects.c: adds `objects`, `secrets` and `tooMany`. Only HEALTH_FOR_DOCTOR has pods that are well. */
-void health_facts_add_objects(struct arena *a, struct store *store, enum health_need need,
-			      struct value *facts);
+struct health_input {
+	struct judgement judgement;
+	struct value facts;
+	enum health_need need;  /* Only HEALTH_FOR_DOCTOR has pods that are well. */
+	struct store_kv **held; /* References to what the judgement borrows. */
+	size_t held_count;
+};
+/* objects.c: gives the judgement its objects. Of those, `facts` gets only `objects.nodes`. */
+void health_input_read(struct health_input *in, struct store *store);
+void health_input_end(struct health_input *in);
 /* For a stored pod: whether it has succeeded, or is ready and has hardly restarted. Pure. */
 bool health_is_pod_well(struct bytes stored);
 

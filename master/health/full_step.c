@@ -6,11 +6,7 @@
  */
 #include "master/health/full_step.h"
 
-#include "api/machinery/codec/json.h"
-#include "api/machinery/timestamp.h"
-#include "base/stable_hash.h"
-
-#define DAY_MS 86400000
+#include "daemon/health/process/coverage.h"
 
 /* The key of each finding -> its position, or -1 if several have that key. */
 static struct value index_keys(struct arena *a, const struct findings *list)
@@ -32,12 +28,12 @@ struct full_result full_compare(struct arena *a, const struct findings *quick,
 	scoped_arena scratch = { 0 };
 	const struct value known = index_keys(&scratch, quick);
 	struct findings further = { 0 }, explained = { 0 };
-	size_t kept[CHECKS] = { 0 };
+	struct finding_places places = { FULL_KEPT_OF_A_CHECK };
 
 	for (size_t i = 0; i < full->count; i++) {
 		const struct finding *f = &full->items[i];
 
-		if (kept[f->check]++ >= FULL_KEPT_OF_A_CHECK)
+		if (!finding_take_place(&scratch, &places, f))
 			continue;
 		if (value_get(&known, finding_key(&scratch, f)) == NULL)
 			health_findings_add(&scratch, &further, *f);
@@ -71,7 +67,8 @@ struct findings full_join(struct arena *a, const struct findings *quick,
 
 		if (value_get(&current, finding_key(a, f)) == NULL &&
 		    value_get(&recovered, f->machine) == NULL &&
-		    (of_other_masters || check_rows[f->check].sender != SENDER_MASTER))
+		    (of_other_masters || f->check == CHECK_JudgementFails ||
+		     check_rows[f->check].sender != SENDER_MASTER))
 			health_findings_add(a, &all, *f);
 	}
 	return all;
@@ -79,34 +76,12 @@ struct findings full_join(struct arena *a, const struct findings *quick,
 
 /* ---- connections to Services, which their servers may log or count ---- */
 
-uint64_t full_digest(const struct value *facts)
-{
-	static const char *const lists[] = { "services", "endpointslices", "ingresses",
-					     "networkpolicies" };
-	const int64_t now_ms = value_integer(value_get(facts, "nowMs"));
-	scoped_arena a = { 0 };
-	const char *settled =
-		arena_time_text(&a, now_ms - value_integer(value_get(facts, "graceMs")));
-	uint64_t digest = (uint64_t)(now_ms / DAY_MS);
-
-	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
-		VALUE_FOR(object, value_get(value_get(facts, "objects"), lists[i])) {
-			scoped_buf json = { 0 };
-
-			json_write(&json, object);
-			/* A new object is not judged yet, so it needs another probe. */
-			if (strcmp(value_cstr(&a, value_path(object, "metadata.creationTimestamp")),
-				   settled) <= 0)
-				digest ^= stable_hash(buf_bytes(&json));
-		}
-	return digest;
-}
-
-void full_spare_services(struct arena *a, const struct full_result *last, struct value *facts)
+void full_spare_services(struct arena *a, const struct full_result *last, uint64_t digest,
+			 struct value *facts)
 {
 	struct value namespaces = value_object();
 
-	if (last->digest != full_digest(facts))
+	if (last->digest != digest)
 		return;
 	for (size_t i = 0; i < last->further.count; i++) {
 		const struct finding *f = &last->further.items[i];

@@ -15,7 +15,7 @@
 struct full_result {
 	struct findings further;   /* Memory did not show them. */
 	struct findings explained; /* Memory showed them too, but with less of their causes. */
-	uint64_t digest;           /* Of full_digest. */
+	uint64_t digest;           /* Of JUDGEMENT_DIGEST. */
 };
 /* `quick`: the findings from memory when the examination began. All texts are copied. */
 struct full_result full_compare(struct arena *a, const struct findings *quick,
@@ -27,10 +27,9 @@ struct full_result full_compare(struct arena *a, const struct findings *quick,
 struct findings full_join(struct arena *a, const struct findings *quick,
 			  const struct full_result *result, bool of_other_masters);
 
-/* Changes with the objects on which connections to Services depend, and once a day. */
-uint64_t full_digest(const struct value *facts);
-/* While the digest stays, limits those connections to the namespaces in which some have failed. */
-void full_spare_services(struct arena *a, const struct full_result *last, struct value *facts);
+/* While the digest stays, limits connections to Services to the namespaces in which some have failed. */
+void full_spare_services(struct arena *a, const struct full_result *last, uint64_t digest,
+			 struct value *facts);
 /* Adds what another master's `status` says about that master and its agents. Borrows from it. */
 void full_add_peer(struct arena *a, const struct value *other, struct value *status);
 

@@ -3,6 +3,7 @@
 #include "master/health/metric.h"
 
 #include "base/metrics.h"
+#include "daemon/health/process/coverage.h"
 
 /* As in the text format of Prometheus. */
 static void write_label(const char *text, struct buf *out)
@@ -28,7 +29,8 @@ static const char *name_series(struct arena *a, const struct finding *f)
 
 void health_metric_write(const struct findings *list, bool has_majority, struct buf *out)
 {
-	size_t of_check[CHECKS] = { 0 }, of_level[FINDING_SKIPPED] = { 0 };
+	struct finding_places places = { HEALTH_SERIES_OF_A_CHECK };
+	size_t of_level[FINDING_SKIPPED] = { 0 };
 	struct value written = value_object();
 	scoped_arena a = { 0 };
 
@@ -42,8 +44,7 @@ void health_metric_write(const struct findings *list, bool has_majority, struct 
 			continue;
 		of_level[f->level] += !f->is_effect;
 		series = name_series(&a, f);
-		if (value_get(&written, series) != NULL ||
-		    of_check[f->check]++ >= HEALTH_SERIES_OF_A_CHECK)
+		if (value_get(&written, series) != NULL || !finding_take_place(&a, &places, f))
 			continue;
 		value_set(&a, &written, series, value_bool(true));
 		buf_printf(out, "%s 1\n", series);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: facts of this master (+ answers of agents) -> health_judge -> findings. [fields: unchecked]
+ * wiring: facts of this master (+ answers of agents) -> a judgement in a child process -> findings. [fields: unchecked]
  *
  * One thread has three jobs, in this order: an examination for a rollout, the periodic probes, and a
  * new report for readers. A reader gets the last report at once, and causes the next one. Agents are
@@ -24,7 +24,7 @@
 #include "daemon/client/terminal.h"
 #include "daemon/daemon.h"
 #include "daemon/health/examination.h"
-#include "daemon/health/health.h"
+#include "daemon/health/process/coverage.h"
 #include "master/health/full_step.h"
 #include "master/health/metric.h"
 #include "master/health/peers.h"
@@ -34,7 +34,7 @@
 #define KEEP_POD_MS   ((int64_t)WATCH_CURRENT_MS)
 #define PEERS_MAX     4
 #define REPORT_MIN_MS UINT64_C(2000)   /* A report is used for at least so long, */
-#define REPORT_SHARE  50               /* and for so many times as long as it took. */
+#define REPORT_SHARE  50               /* and for so many times as long as it has computed. */
 #define REPORT_MAX_MS UINT64_C(600000) /* An older one is not shown. */
 #define POLL_PAUSE_MS 10000            /* After that, the next request is of another dashboard. */
 #define SHOWN_MAX     200              /* Items of each list of a report. */
@@ -54,7 +54,16 @@ struct health_monitor {
 	struct health_source source;
 	struct health_sources from;
 	uint64_t started_ms;
+	atomic_bool is_stopping;
+	struct {
+		struct arena arena;
+		struct findings found;
+	} last;               /* Of the last report; only its thread uses it. */
 	pthread_mutex_t lock; /* For the rest. */
+	struct {
+		struct arena arena;
+		struct value value;
+	} unjudged[HEALTH_FOR_DOCTOR + 1]; /* Of the last judgement with each need. */
 	struct worker quick_worker, full_worker;
 	char *alert_problem;
 	struct {
@@ -123,16 +132,43 @@ static struct value describe_master(struct health_monitor *m, struct arena *a)
 	return own;
 }
 
-static struct value collect_facts(struct health_monitor *m, struct arena *a, enum health_need need)
+/* conclude_judgement must follow. */
+static struct health_input *begin_judgement(struct health_monitor *m, struct arena *a,
+					    enum health_need need)
 {
 	const struct value own = describe_master(m, a);
-	struct value facts =
-		health_facts_of_cluster(a, &m->from, &own, system_monotonic_ms() - m->started_ms);
+	const uint64_t now_ms = system_monotonic_ms();
+	struct health_input *in = ARENA_NEW(a, struct health_input);
+	struct value earlier;
 
-	/* Any object may be the cause of a safe mode. */
-	health_facts_add_objects(a, m->from.store,
-				 safe_mode_cause(a) == NULL ? need : HEALTH_FOR_SAFE_MODE, &facts);
-	return facts;
+	in->judgement = (struct judgement){ a, value_object(), &m->is_stopping };
+	in->facts = health_facts_of_cluster(a, &m->from, &own, now_ms - m->started_ms);
+	in->need = need;
+	pthread_mutex_lock(&m->lock);
+	earlier = value_copy_deep(a, &m->unjudged[need].value);
+	pthread_mutex_unlock(&m->lock);
+	for (size_t i = 0; i < value_member_count(&earlier); i++) {
+		const struct member *item = value_member_at(&earlier, i);
+
+		if ((uint64_t)value_integer(value_get(&item->value, "retryAtMs")) > now_ms)
+			value_set_key(a, &in->judgement.unjudged, member_key(item), item->value);
+	}
+	health_input_read(in, m->from.store);
+	return in;
+}
+
+static struct findings conclude_judgement(struct health_monitor *m, struct health_input *in)
+{
+	const struct findings found = judgement_find(&in->judgement, &in->facts);
+	struct arena *kept = &m->unjudged[in->need].arena;
+
+	pthread_mutex_lock(&m->lock);
+	arena_deinit(kept);
+	*kept = (struct arena){ 0 };
+	m->unjudged[in->need].value = value_copy_deep(kept, &in->judgement.unjudged);
+	pthread_mutex_unlock(&m->lock);
+	health_input_end(in);
+	return found;
 }
 
 static bool is_ready(const struct value *node)
@@ -149,7 +185,8 @@ static bool add_last_probes(struct health_monitor *m, struct arena *a, struct va
 	const char *json = NULL;
 
 	pthread_mutex_lock(&m->lock);
-	if (watch_is_current(&m->watch.schedule, term, system_monotonic_ms()))
+	if (m->watch.facts != NULL &&
+	    watch_is_current(&m->watch.schedule, term, system_monotonic_ms()))
 		json = arena_strdup(a, m->watch.facts);
 	pthread_mutex_unlock(&m->lock);
 	if (json == NULL)
@@ -167,13 +204,18 @@ static bool add_last_probes(struct health_monitor *m, struct arena *a, struct va
 	return true;
 }
 
-struct findings health_monitor_judge(struct health_monitor *m, struct arena *a)
+/* From memory and the last periodic probes. */
+static struct findings judge_memory(struct health_monitor *m, struct arena *a,
+				    struct health_round *round)
 {
-	struct value *facts = ARENA_NEW(a, struct value);
+	struct health_input *in = begin_judgement(
+		m, a, round->with_workloads ? HEALTH_FOR_WORKLOADS : HEALTH_FOR_ALERTS);
+	struct findings found;
 
-	*facts = collect_facts(m, a, HEALTH_FOR_WORKLOADS);
-	(void)add_last_probes(m, a, facts);
-	return health_judge(a, facts);
+	round->has_probes = add_last_probes(m, a, &in->facts);
+	found = conclude_judgement(m, in);
+	round->cpu_us = in->judgement.cpu_us;
+	return found;
 }
 
 /* Returns whether there is a current one. Only the leader's counts for alerts and metrics. */
@@ -198,15 +240,16 @@ static bool add_last_full(struct health_monitor *m, struct arena *a, bool is_for
 
 /* ---- the jobs of the threads ---- */
 
-static void ask_agents(struct health_monitor *m, struct examination x, struct value *facts)
+static void ask_agents(struct health_monitor *m, struct examination x, struct health_input *in)
 {
 	const char *path = arena_printf(x.a, "unix:%s/api.sock", m->from.config->dir);
 
 	/* The server listens at this address, so it is valid. */
 	ASSERT(address_parse(path, &x.api.address) == NULL);
-	examination_run(&x, facts);
+	x.judgement = &in->judgement;
+	examination_run(&x, &in->facts);
 	if (x.depth == HEALTH_DOCTOR)
-		examination_follow_up(&x, facts);
+		examination_follow_up(&x, &in->facts);
 }
 
 /* The same peers for as long as they are ready, so that two results can be compared. */
@@ -227,15 +270,15 @@ static struct value choose_nodes(struct arena *a, const struct value *facts, con
 static void run_examination(struct health_monitor *m, uint64_t ticket, const char *machine)
 {
 	scoped_arena a = { 0 };
-	struct value facts = collect_facts(m, &a, HEALTH_FOR_WORKLOADS);
-	const struct value wanted = choose_nodes(&a, &facts, machine);
+	struct health_input *in = begin_judgement(m, &a, HEALTH_FOR_WORKLOADS);
+	const struct value wanted = choose_nodes(&a, &in->facts, machine);
 	struct findings found;
 
 	ask_agents(m,
 		   (struct examination){ &a, .depth = HEALTH_ROLLOUT, .wanted = &wanted,
 					 .tested = machine },
-		   &facts);
-	found = health_judge(&a, &facts);
+		   in);
+	found = conclude_judgement(m, in);
 	pthread_mutex_lock(&m->lock);
 	arena_deinit(&m->examination.arena);
 	m->examination.arena = (struct arena){ 0 };
@@ -260,45 +303,60 @@ static void run_watch(struct health_monitor *m)
 {
 	const uint64_t term = read_led_term(m);
 	scoped_arena a = { 0 };
-	struct value facts = collect_facts(m, &a, HEALTH_FOR_ALERTS), kept = value_object();
+	struct health_input *in = begin_judgement(m, &a, HEALTH_FOR_ALERTS);
+	struct value kept = value_object();
 	struct findings found;
 
 	ask_agents(m, (struct examination){ &a, .depth = HEALTH_WATCH, .keep_ms = KEEP_POD_MS },
-		   &facts);
-	found = health_judge(&a, &facts);
-	value_take(&a, &kept, &facts, "machines");
-	value_take(&a, &kept, &facts, "leftOut");
+		   in);
+	found = conclude_judgement(m, in);
+	value_take(&a, &kept, &in->facts, "machines");
+	value_take(&a, &kept, &in->facts, "leftOut");
 	pthread_mutex_lock(&m->lock);
-	replace_text(&m->watch.facts, arena_json_text(&a, &kept));
+	replace_text(&m->watch.facts,
+		     in->judgement.failure == NULL ? arena_json_text(&a, &kept) : NULL);
 	watch_record(&m->watch.schedule, term, count_probed_faults(&found), system_monotonic_ms());
 	m->watch.is_wanted = false;
 	pthread_mutex_unlock(&m->lock);
+}
+
+static struct full_result examine_all(struct health_monitor *m, struct arena *kept,
+				      bool is_for_person)
+{
+	scoped_arena a = { 0 };
+	const struct findings quick =
+		judge_memory(m, &a, &(struct health_round){ .with_workloads = true });
+	struct health_input *in = begin_judgement(m, &a, HEALTH_FOR_DOCTOR);
+	const struct value digest = judgement_run(&in->judgement, JUDGEMENT_DIGEST, &in->facts);
+	/* Only this thread changes it. */
+	const struct full_result *last = &m->full.result;
+	struct full_result result;
+	struct findings found;
+
+	if (!is_for_person)
+		full_spare_services(&a, last, (uint64_t)value_integer(&digest), &in->facts);
+	health_peers_add_facts(&a, &m->from, &in->facts);
+	ask_agents(m,
+		   (struct examination){ &a, .depth = HEALTH_DOCTOR, .keep_ms = KEEP_POD_MS,
+					 .is_passive = !is_for_person },
+		   in);
+	found = conclude_judgement(m, in);
+	coverage_keep_findings(&a, &last->further, &found);
+	result = full_compare(kept, &quick, &found);
+	result.digest = (uint64_t)value_integer(&digest);
+	return result;
 }
 
 static void run_full(struct health_monitor *m, uint64_t ticket, bool is_for_person)
 {
 	const uint64_t term = read_term(m);
 	scoped_arena a = { 0 };
-	const struct findings quick = health_monitor_judge(m, &a);
-	struct value facts = collect_facts(m, &a, HEALTH_FOR_DOCTOR);
-	struct findings found = { 0 };
 	struct arena kept = { 0 };
-	struct full_result result;
+	struct full_result result = { 0 };
 	size_t faults;
 
-	/* Only this thread changes the result. */
-	if (!is_for_person)
-		full_spare_services(&a, &m->full.result, &facts);
-	if (term != 0 && safe_mode_cause(&a) == NULL) {
-		health_peers_add_facts(&a, &m->from, &facts);
-		ask_agents(m,
-			   (struct examination){ &a, .depth = HEALTH_DOCTOR, .keep_ms = KEEP_POD_MS,
-						 .is_passive = !is_for_person },
-			   &facts);
-		found = health_judge(&a, &facts);
-	}
-	result = full_compare(&kept, &quick, &found);
-	result.digest = full_digest(&facts);
+	if (term != 0 && safe_mode_cause(&a) == NULL)
+		result = examine_all(m, &kept, is_for_person);
 	faults = findings_count(&result.further, FINDING_WARNING) +
 		 findings_count(&result.further, FINDING_ERROR);
 	pthread_mutex_lock(&m->lock);
@@ -335,28 +393,43 @@ static struct value describe_findings(struct arena *a, const struct findings *fo
 	return report;
 }
 
+/* What is no longer judged keeps its findings, so that their series do not end. */
+static void carry_findings(struct health_monitor *m, struct arena *a, struct findings *found)
+{
+	const struct findings earlier = health_findings_copy(a, &m->last.found);
+
+	coverage_keep_findings(a, &earlier, found);
+	arena_deinit(&m->last.arena);
+	m->last.arena = (struct arena){ 0 };
+	m->last.found = health_findings_copy(&m->last.arena, found);
+}
+
 static void make_report(struct health_monitor *m, uint64_t full_ticket)
 {
-	const uint64_t begun_ms = system_monotonic_ms();
+	const uint64_t begun_us = system_thread_cpu_us(pthread_self());
+	struct health_round round = { .with_workloads = true };
 	scoped_arena a = { 0 };
 	scoped_buf metrics = { 0 };
-	struct findings found = health_monitor_judge(m, &a), shown = found;
+	struct findings found = judge_memory(m, &a, &round), shown;
 	struct value report;
 	struct store_status st;
 	uint64_t now_ms;
 
+	carry_findings(m, &a, &found);
+	shown = found;
 	(void)add_last_full(m, &a, false, &found);
 	(void)add_last_full(m, &a, true, &shown);
 	report = describe_findings(&a, &shown);
 	store_status_get(m->from.store, &st);
 	health_metric_write(&found, st.ready, &metrics);
+	round.cpu_us += system_thread_cpu_us(pthread_self()) - begun_us;
 	now_ms = system_monotonic_ms();
 	pthread_mutex_lock(&m->lock);
 	replace_text(&m->report.json, arena_json_text(&a, &report));
 	replace_text(&m->report.metrics, arena_text(&a, buf_bytes(&metrics)));
 	m->report.made_ms = now_ms;
 	m->report.full_ticket = full_ticket;
-	m->report.renew_at_ms = now_ms + max(REPORT_MIN_MS, REPORT_SHARE * (now_ms - begun_ms));
+	m->report.renew_at_ms = now_ms + max(REPORT_MIN_MS, REPORT_SHARE * round.cpu_us / 1000);
 	m->report.is_wanted = false;
 	pthread_mutex_unlock(&m->lock);
 }
@@ -467,16 +540,12 @@ static void want_probes(struct health_monitor *m, uint64_t interval_ms)
 struct findings health_monitor_round(struct health_monitor *m, struct arena *a,
 				     struct health_round *round)
 {
-	struct value *facts = ARENA_NEW(a, struct value);
 	struct findings found;
 
 	pthread_mutex_lock(&m->lock);
 	want_probes(m, watch_interval(round->for_ms));
 	pthread_mutex_unlock(&m->lock);
-	*facts = collect_facts(m, a,
-			       round->with_workloads ? HEALTH_FOR_WORKLOADS : HEALTH_FOR_ALERTS);
-	round->has_probes = add_last_probes(m, a, facts);
-	found = health_judge(a, facts);
+	found = judge_memory(m, a, round);
 	round->has_probes &= add_last_full(m, a, false, &found);
 	return found;
 }
@@ -598,12 +667,21 @@ struct health_monitor *health_monitor_new(const struct health_sources *sources)
 	return m;
 }
 
+void health_monitor_stop(struct health_monitor *m)
+{
+	m->is_stopping = true;
+}
+
 void health_monitor_free(struct health_monitor *m)
 {
 	health_report_set_source(NULL);
+	health_monitor_stop(m);
 	close_worker(&m->quick_worker);
 	close_worker(&m->full_worker);
 	arena_deinit(&m->full.arena);
+	arena_deinit(&m->last.arena);
+	for (size_t i = 0; i < ARRAY_SIZE(m->unjudged); i++)
+		arena_deinit(&m->unjudged[i].arena);
 	free(m->alert_problem);
 	free(m->examination.machine);
 	arena_deinit(&m->examination.arena);

@@ -13,9 +13,7 @@ struct health_monitor;
 /* These two on the main thread, while no API server runs. The sources are first read on demand. */
 struct health_monitor *health_monitor_new(const struct health_sources *sources);
 void health_monitor_free(struct health_monitor *m); /* Before the store closes. */
-
-/* Judges now, from memory and the last periodic probes. Takes milliseconds. */
-struct findings health_monitor_judge(struct health_monitor *m, struct arena *a);
+void health_monitor_stop(struct health_monitor *m); /* From now on, judgements fail at once. */
 
 /*
  * Has a machine and up to four other ready nodes examined and probed now; NULL: all. Returns a ticket.
@@ -36,6 +34,7 @@ struct health_round {
 	uint64_t for_ms;     /* Of the alerts. The leader starts probes if they are due. */
 	bool with_workloads; /* Otherwise their objects are not even read. */
 	bool has_probes;     /* Result: current probes and a full examination are included. */
+	uint64_t cpu_us;     /* Result: what the process of the judges has used. */
 };
 struct findings health_monitor_round(struct health_monitor *m, struct arena *a,
 				     struct health_round *round);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: decodes the objects that the judges need from the store's memory. [fields: unchecked]
+ * io: gives a judgement the objects that it needs from the store's memory. [fields: unchecked]
  *
- * Most objects are pods, and most pods are well, which three fields show without decoding them. Of the
- * rest, the large parts that no judge reads are dropped. An object that has crashed the codec is
- * skipped, and a list that is too long is left out as a whole.
+ * The master itself decodes only Nodes. Most objects are pods, and most pods are well, which three fields
+ * show without decoding them. An object that has crashed the codec is skipped.
  */
 #include "api/machinery/codec/codec.h"
 #include "api/machinery/codec/json.h"
@@ -13,13 +12,14 @@
 #include "api/machinery/tripod/object_work.h"
 #include "api/server/state/stored_objects.h"
 #include "api/server/verbs/prefix_state.h"
+#include "base/array.h"
+#include "base/limits.h"
 #include "daemon/client/terminal.h"
 #include "daemon/health/health.h"
-#include "daemon/health/plan.h"
 #include "daemon/health/thresholds.h"
 #include "master/health/facts.h"
 
-#define LIST_BYTES_MAX ((size_t)16 << 20) /* As stored, of the objects that are decoded. */
+#define LIST_BYTES_MAX ((size_t)16 << 20) /* As stored, of a list without namespaces. */
 
 /* ---- pods ---- */
 
@@ -71,41 +71,42 @@ bool health_is_pod_well(struct bytes stored)
 
 /* ---- one object ---- */
 
-static void remove_at(struct value *object, const char *path, const char *key)
+static void add_node(struct health_input *in, const struct store_kv *kv)
 {
-	struct value *parent = value_path(object, path);
+	struct arena *a = in->judgement.a;
+	scoped_arena scratch = { 0 };
+	struct value node = stored_object_decode(&scratch, kv);
 
-	if (parent != NULL && parent->type == VALUE_OBJECT)
-		value_remove(parent, key);
+	if (node.type != VALUE_OBJECT)
+		return;
+	health_drop_unread_parts(&node);
+	if (in->need != HEALTH_FOR_DOCTOR)
+		value_remove(value_need_object(&scratch, &node, "status"), "images");
+	json_numbers(&node);
+	value_append(a, value_path(&in->facts, "objects.nodes"), value_copy_deep(a, &node));
 }
 
-static void drop_unread_parts(struct value *object, enum health_need need)
+/* `key` is "NAMESPACE/NAME" or "NAME". */
+static void add_object(struct health_input *in, size_t list, struct bytes key, struct store_kv *kv)
 {
-	struct value *versions = value_path(object, "spec.versions");
-
-	remove_at(object, "metadata", "managedFields");
-	remove_at(object, "metadata.annotations",
-		  "kubectl.kubernetes.io/last-applied-configuration");
-	if (need != HEALTH_FOR_DOCTOR)
-		remove_at(object, "status", "images");
-	remove_at(object, "spec.template.spec", "containers");
-	remove_at(object, "spec.template.spec", "initContainers");
-	remove_at(object, "spec.template.spec", "volumes");
-	for (size_t i = 0; i < value_item_count(versions); i++)
-		if (value_item(versions, i)->type == VALUE_OBJECT)
-			value_remove(value_item(versions, i), "schema");
-}
-
-/* `key` is "NAMESPACE/NAME" or "NAME". Null: it cannot be read. */
-static struct value decode_object(struct arena *a, const char *group, const char *resource,
-				  struct bytes key, const struct store_kv *kv)
-{
-	char *name = arena_text(a, key);
+	static const struct health_list secrets = { "secrets", "", "secrets" };
+	const struct health_list *l = list == JUDGEMENT_SECRETS ? &secrets : &health_lists[list];
+	scoped_free char *text = mem_text(key);
+	char *name = text;
 	const char *ns = strchr(name, '/') != NULL ? strsep(&name, "/") : "";
-	const struct object_work subject = { group, resource, ns, name, store_kv_value(kv) };
+	const struct object_work subject = { l->group, l->resource, ns, name, store_kv_value(kv) };
 	WORK(work, ACTOR_CODEC, object_work_describe, &subject, NULL);
 
-	return work_is_set_aside(&work) ? value_null() : stored_object_decode(a, kv);
+	if (work_is_set_aside(&work))
+		return;
+	if (strcmp(l->name, "nodes") == 0) {
+		add_node(in, kv);
+		return;
+	}
+	ARENA_GROW_BY_COUNT(in->judgement.a, in->held, in->held_count);
+	in->held[in->held_count++] = store_kv_ref(kv);
+	judgement_add(&in->judgement,
+		      (struct judgement_input){ FRAME_STORED, list, key, store_kv_value(kv) });
 }
 
 /* ---- lists ---- */
@@ -139,83 +140,85 @@ static bool is_wanted(const struct health_list *list, enum health_need need, str
 	return need == HEALTH_FOR_DOCTOR ? !has_succeeded(stored) : !health_is_pod_well(stored);
 }
 
-/* Null: it is too long. Without all Nodes, no alert about one could fire. */
-static struct value read_list(struct arena *a, struct store *store, const struct health_list *list,
-			      enum health_need need, const char *prefix)
+static struct bytes cut_prefix(const struct store_kv *kv, const char *prefix)
 {
-	const size_t bytes_max = strcmp(list->name, "nodes") == 0 ? SIZE_MAX : LIST_BYTES_MAX;
+	const struct bytes key = store_kv_key(kv);
+
+	return BYTES(key.data + strlen(prefix), key.len - strlen(prefix));
+}
+
+static void add_list(struct health_input *in, struct store *store, size_t index, const char *prefix)
+{
+	const struct health_list *list = &health_lists[index];
 	struct store_range_result all = { 0 };
-	struct value items = value_list();
+	struct arena *a = in->judgement.a;
 	scoped_arena range = { 0 };
-	size_t bytes = 0;
+	size_t bytes = 0, count = 0;
+	bool fits;
 
 	prefix_range(store, &range, prefix, &all);
 	for (size_t i = 0; i < all.kv_count; i++) {
-		const struct bytes whole = store_kv_key(all.kvs[i]),
-				   stored = store_kv_value(all.kvs[i]);
-		const struct bytes key =
-			BYTES(whole.data + strlen(prefix), whole.len - strlen(prefix));
+		const struct bytes key = cut_prefix(all.kvs[i], prefix);
 
-		if (bytes <= bytes_max && is_wanted(list, need, key, stored)) {
-			scoped_arena scratch = { 0 };
-			struct value object = decode_object(&scratch, list->group, list->resource,
-							    key, all.kvs[i]);
-
-			bytes += stored.len;
-			drop_unread_parts(&object, need);
-			json_numbers(&object);
-			if (object.type == VALUE_OBJECT)
-				value_append(a, &items, value_copy_deep(a, &object));
+		if (!is_wanted(list, in->need, key, store_kv_value(all.kvs[i]))) {
+			store_kv_unref(all.kvs[i]);
+			continue;
 		}
+		if (memchr(key.data, '/', key.len) == NULL)
+			bytes += store_kv_value(all.kvs[i]).len;
+		all.kvs[count++] = all.kvs[i];
+	}
+	/* Without all Nodes, no alert about one could fire. */
+	fits = bytes <= LIST_BYTES_MAX || strcmp(list->name, "nodes") == 0;
+	if (fits)
+		judgement_add(&in->judgement, (struct judgement_input){ FRAME_LIST, index });
+	else
+		value_append(a, value_need_list(a, &in->facts, "tooMany"), value_str(list->name));
+	for (size_t i = 0; i < count; i++) {
+		if (fits)
+			add_object(in, index, cut_prefix(all.kvs[i], prefix), all.kvs[i]);
 		store_kv_unref(all.kvs[i]);
 	}
-	return bytes <= bytes_max ? items : value_null();
 }
 
-/* Null: it exists, but cannot be read. */
-static struct value read_secret(struct arena *a, struct store *store, const char *name)
+static void add_secret(struct health_input *in, struct store *store, const char *name)
 {
-	scoped_arena scratch = { 0 };
-	const char *key = arena_printf(&scratch, KEYS_SECRETS "%s", name);
+	struct arena *a = in->judgement.a;
+	const char *key = arena_printf(a, KEYS_SECRETS "%s", name);
 	struct store_kv *kv = store_get_now(store, BYTES_STR(key), NULL);
-	struct value secret, facts;
 
-	if (kv == NULL)
-		return OBJECT_OF(a, { "missing", value_bool(true) });
-	secret = decode_object(&scratch, "", "secrets", BYTES_STR(name), kv);
+	if (kv != NULL)
+		add_object(in, JUDGEMENT_SECRETS, BYTES_STR(name), kv);
+	else
+		value_set(a, value_need_object(a, &in->facts, "secrets"), name,
+			  OBJECT_OF(a, { "missing", value_bool(true) }));
 	store_kv_unref(kv);
-	if (secret.type == VALUE_NULL)
-		return secret;
-	facts = health_describe_secret(&scratch, &secret);
-	return value_copy_deep(a, &facts);
 }
 
-void health_facts_add_objects(struct arena *a, struct store *store, enum health_need need,
-			      struct value *facts)
+void health_input_read(struct health_input *in, struct store *store)
 {
-	struct value objects = value_object(), secrets = value_object(), wanted;
+	struct judgement *j = &in->judgement;
+	struct value reads;
 
-	for (const struct health_list *l = health_lists; l < health_lists + health_list_count;
-	     l++) {
-		const char *prefix = find_prefix(a, l);
-		struct value items;
+	value_set(j->a, &in->facts, "objects", OBJECT_OF(j->a, { "nodes", value_list() }));
+	value_set(j->a, &in->facts, "lacksWellPods", value_bool(in->need != HEALTH_FOR_DOCTOR));
+	for (size_t i = 0; i < health_list_count; i++) {
+		const char *prefix = find_prefix(j->a, &health_lists[i]);
 
-		if (prefix == NULL || l->need > need)
-			continue;
-		items = read_list(a, store, l, need, prefix);
-		if (items.type == VALUE_LIST)
-			value_set(a, &objects, l->name, items);
-		else
-			value_append(a, value_need_list(a, facts, "tooMany"), value_str(l->name));
+		if (prefix != NULL && health_lists[i].need <= in->need)
+			add_list(in, store, i, prefix);
 	}
-	value_set(a, facts, "objects", objects);
-	value_set(a, facts, "lacksWellPods", value_bool(need != HEALTH_FOR_DOCTOR));
-	wanted = health_plan_secrets(a, facts);
-	VALUE_FOR(name, &wanted) {
-		const struct value secret = read_secret(a, store, value_cstr(a, name));
+	judgement_add_lists(j, &in->facts);
+	judgement_limit_input(j, (size_t)LIMIT_HEALTH_INPUT_BYTES);
+	reads = judgement_run(j, JUDGEMENT_SECRET_READS, &in->facts);
+	VALUE_FOR(read, &reads)
+		add_secret(in, store, value_get_cstr(j->a, read, "name"));
+	judgement_limit_input(j, (size_t)LIMIT_HEALTH_INPUT_BYTES);
+}
 
-		if (secret.type != VALUE_NULL)
-			value_set_key(a, &secrets, value_bytes(name), secret);
-	}
-	value_set(a, facts, "secrets", secrets);
+void health_input_end(struct health_input *in)
+{
+	judgement_end(&in->judgement);
+	while (in->held_count > 0)
+		store_kv_unref(in->held[--in->held_count]);
 }

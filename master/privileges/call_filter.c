@@ -100,13 +100,6 @@ static const struct seccomp_rule rules[] = {
 	{ SYS_ioctl, { { 1, ALL_BITS, TCGETS } } },
 };
 
-bool call_filter_is_supported(void)
-{
-	uint32_t action = SECCOMP_RET_KILL_PROCESS;
-
-	return syscall(SYS_seccomp, SECCOMP_GET_ACTION_AVAIL, 0, &action) == 0;
-}
-
 /*
  * The kernel logs all refusals of a filter or none. So the calls that libraries probe pass the filter
  * that logs, and a second, silent filter refuses them.
@@ -133,11 +126,6 @@ struct err *call_filter_install(enum call_filter kind)
 }
 
 #else
-
-bool call_filter_is_supported(void)
-{
-	return false;
-}
 
 struct err *call_filter_install(enum call_filter kind)
 {

@@ -3,11 +3,10 @@
 #ifndef MASTER_PRIVILEGES_CALL_FILTER_H
 #define MASTER_PRIVILEGES_CALL_FILTER_H
 
-#include "base/mem.h"
+#include "base/os/seccomp.h"
 
 enum call_filter { CALL_FILTER_STRICT, CALL_FILTER_WITH_EXEC };
 
-bool call_filter_is_supported(void);
 /* For the calling thread and those that it starts. Also sets no_new_privs. */
 struct err *call_filter_install(enum call_filter kind) MUST_CHECK;
 

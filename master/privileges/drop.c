@@ -106,7 +106,7 @@ static struct err *find_obstacle(const struct drop *d)
 {
 	scoped_free char *config = mem_strdup(d->grants.config_path);
 
-	if (!call_filter_is_supported())
+	if (!seccomp_is_available())
 		return err_new(ERR_UNAVAILABLE, "this machine has no seccomp filters");
 	TRY(grants_check_separate(&d->grants));
 	TRY(ownership_check(d->dir_fd, d->grants.config.dir, d->user));
@@ -209,7 +209,7 @@ static struct err *confine_process(struct drop *d, const char *name)
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	(void)setrlimit(RLIMIT_NICE, &(struct rlimit){ NICE_LIMIT, NICE_LIMIT });
 	TRY(become_user(d->user, choose_capabilities(d)));
-	if (!call_filter_is_supported())
+	if (!seccomp_is_available())
 		return NULL;
 	return call_filter_install(d->restarts_itself ? CALL_FILTER_WITH_EXEC : CALL_FILTER_STRICT);
 }

@@ -97,6 +97,8 @@ static bool is_granted(const struct grants *g, const struct broker_request *r)
 	case BROKER_SET_ADDRESSES:
 	case BROKER_RELOAD:
 	case BROKER_START_WORKER:
+	case BROKER_START_JUDGE:
+	case BROKER_END_JUDGE:
 		return true;
 	case BROKER_VERBS:
 		break;

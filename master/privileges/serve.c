@@ -17,15 +17,19 @@
 #include "base/os/file.h"
 #include "daemon/address/rewrite.h"
 #include "daemon/config/config_file.h"
+#include "daemon/health/process/launch.h"
 #include "daemon/host.h"
 #include "daemon/identity.h"
 #include "daemon/order_launch.h"
 #include "master/vip_link.h"
 
+#define JUDGES_MAX 3 /* For alerts, a report and a full examination. */
+
 struct server {
 	const struct grants *grants;
 	struct grants *reloaded;  /* Owned; NULL = not yet. */
 	char audit_log[PATH_MAX]; /* The last one granted; it is missing after a rotation. */
+	struct health_process judges[JUDGES_MAX];
 };
 
 /* ---- audit log ---- */
@@ -137,6 +141,29 @@ static struct err *reload_grants(struct server *s)
 	return NULL;
 }
 
+/* ---- processes for health checks ---- */
+
+static struct err *start_judge(struct server *s, struct broker_result *ret)
+{
+	for (struct health_process *p = s->judges; p < s->judges + JUDGES_MAX; p++) {
+		if (p->pid != 0)
+			continue;
+		TRY(health_process_spawn(p));
+		*ret = (struct broker_result){ p->pid, p->socket };
+		p->socket = -1;
+		return NULL;
+	}
+	return err_new(ERR_TOO_MANY_REQUESTS, "%d health checks are running", JUDGES_MAX);
+}
+
+/* `pid` 0: all. */
+static void end_judges(struct server *s, int64_t pid)
+{
+	for (struct health_process *p = s->judges; p < s->judges + JUDGES_MAX; p++)
+		if (pid == 0 || p->pid == pid)
+			health_process_end(p);
+}
+
 /* ---- requests ---- */
 
 static struct err *replace_key_file(const char *path, struct bytes content)
@@ -184,9 +211,15 @@ static struct err *on_request(void *data, const struct broker_request *r, struct
 		host_notify_send(c->name, r->subject);
 		break;
 	case BROKER_RELOAD:
+		end_judges(s, 0);
 		return reload_grants(s);
 	case BROKER_START_WORKER:
 		order_launch();
+		break;
+	case BROKER_START_JUDGE:
+		return start_judge(s, ret);
+	case BROKER_END_JUDGE:
+		end_judges(s, r->numbers[0]);
 		break;
 	case BROKER_VERBS:
 		break;
@@ -206,5 +239,6 @@ void privileges_serve(const struct grants *g, int socket, int master_pidfd)
 		    !broker_answer(socket, on_request, &s))
 			fds[1].fd = -1;
 	}
+	end_judges(&s, 0);
 	free_reloaded(&s);
 }

@@ -30,6 +30,8 @@ static bool counts_against(const struct finding *f, const struct rollout_machine
 /* The agent has not been asked, or has not answered in full, so a fault could be unseen. */
 static bool is_gap(const struct finding *f, const struct rollout_machine *m)
 {
+	if (f->check == CHECK_JudgementFails)
+		return true;
 	if (f->check == CHECK_NodeNotExamined)
 		return f->where[0] == '\0';
 	if (f->check == CHECK_TestPodFails)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Masters judge what any user may store, so the cost must not be the product of two sizes. */
 #include "daemon/health/judge.h"
+#include "daemon/health/process/coverage.h"
+#include "daemon/health/process/steps.h"
 #include "tests/lib/test.h"
 #include "tests/unit/daemon/health_cases.h"
 
@@ -88,16 +90,13 @@ TEST(health, needs_little_memory_for_large_objects)
 
 TEST(health, skips_only_what_is_set_aside)
 {
-	static const struct {
-		struct work_name name;
-		const char *findings;
-	} cases[] = {
-		{ { JUDGE_ACTOR, "batch", "jobs", "s", "x" }, "warning workload s/y" },
-		{ { JUDGE_ACTOR, "batch", "jobs", "s", "y" }, "warning workload s/x" },
-		{ { JUDGE_ACTOR, .name = "workloads" }, "skipped API workloads" },
+	static const char *const cases[][2] = {
+		{ "jobs s/x: {}", "warning crash s/x; warning workload s/y" },
+		{ "jobs s/y: {}", "warning crash s/y; warning workload s/x" },
+		{ "pods s/y: {}", "warning crash s/y; warning workload s/x; warning workload s/y" },
 	};
 	scoped_arena a = { 0 };
-	const struct value facts = expand_facts(
+	struct value facts = expand_facts(
 		&a,
 		"objects: {jobs: [{" X IS(
 			"Failed",
@@ -105,11 +104,89 @@ TEST(health, skips_only_what_is_set_aside)
 				"}, " IS("Failed", "True") "}]}");
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		set_aside_replace(&(struct set_aside){ cases[i].name, WORK_ITSELF }, 1);
-		CHECK_STR(health_case_summarize(&a, facts, NULL), cases[i].findings);
+		value_set(&a, &facts, "unjudged", health_case_parse(&a, cases[i][0]));
+		CHECK_STR(health_case_summarize(&a, facts, NULL), cases[i][1]);
 		CHECK(work_thread.current == NULL);
 	}
-	set_aside_replace(NULL, 0);
+}
+
+TEST(health, concludes_nothing_from_a_namespace_that_is_set_aside)
+{
+	scoped_arena a = { 0 };
+	struct value facts = expand_facts(
+		&a, "objects: {endpointslices: [], services: [{" X
+		    "spec: {type: ExternalName, externalName: db.t.svc.cluster.local}}]}");
+
+	CHECK_STR(health_case_summarize(&a, facts, NULL), "warning Service s/x");
+	value_set(&a, &facts, "unjudged", health_case_parse(&a, "t: {}"));
+	CHECK_STR(health_case_summarize(&a, facts, NULL), "warning crash t/*");
+}
+
+TEST(health, keeps_searches_for_each_namespace)
+{
+	scoped_arena a = { 0 };
+	struct judge_effort effort = { BYTES_STR("s"), .searches.shares = value_object() };
+	const struct judge j = { &a, .effort = &effort };
+
+	while (judge_may_search(&j))
+		;
+	effort.ns = BYTES_STR("t");
+	CHECK(judge_may_search(&j));
+}
+
+TEST(health, keeps_a_place_for_the_findings_of_each_namespace)
+{
+	static const struct {
+		const char *instance;
+		bool has_place;
+	} cases[] = { { "s/a", true },  { "s/b", true }, { "s/c", false }, { "t/a", true },
+		      { "t/b", false }, { "u/a", true }, { "v/a", false } };
+	struct finding_places places = { 2 };
+	scoped_arena a = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+		CHECK_INT(finding_take_place(&a, &places,
+					     &(struct finding){ .instance = cases[i].instance }),
+			  cases[i].has_place);
+}
+
+TEST(health, leaves_out_only_the_largest_namespaces)
+{
+	static const char *const objects[][2] = { { "a/x", "1234" },
+						  { "b/x", "12" },
+						  { "a/y", "12" },
+						  { "c/x", "12345" },
+						  { "node", "123456789" } };
+	static const size_t left_out[][2] = { { 13, 0 }, { 12, 1 }, { 7, 1 }, { 6, 2 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(left_out); i++) {
+		scoped_arena a = { 0 };
+		struct judgement j = { &a, value_object() };
+
+		for (size_t k = 0; k < ARRAY_SIZE(objects); k++)
+			judgement_add(&j, (struct judgement_input){ FRAME_JSON, 0,
+								    BYTES_STR(objects[k][0]),
+								    BYTES_STR(objects[k][1]) });
+		judgement_limit_input(&j, left_out[i][0]);
+		CHECK_INT(j.unjudged.len, left_out[i][1]);
+		CHECK_INT(unjudged_has_namespace(&j.unjudged, BYTES_STR("a")), left_out[i][1] > 0);
+		CHECK(!unjudged_has_namespace(&j.unjudged, BYTES_STR("b")));
+	}
+}
+
+TEST(health, takes_no_malformed_result_for_a_healthy_one)
+{
+	static const char *const cases[] = { "r: null", "r: {}", "r: [[]]",
+					     "r: [[-1, 1, false, [], a, a, a, a, a, a, a, a, a]]",
+					     "r: [[1, 4, false, [], a, a, a, a, a, a, a, a, a]]" };
+	scoped_arena a = { 0 };
+	struct findings found;
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct value parsed = health_case_parse(&a, cases[i]);
+
+		CHECK(!judgement_read_findings(&a, value_get(&parsed, "r"), &found));
+	}
 }
 
 TEST(health, says_when_policies_are_too_large_to_compare)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a master makes of findings: the choice of pods, the schedule of probes, alerts and the metric. */
 #include "api/machinery/codec/json.h"
+#include "daemon/health/process/steps.h"
 #include "master/alerts/findings.h"
 #include "master/health/facts.h"
 #include "master/health/full_step.h"
@@ -252,13 +253,47 @@ TEST(health, connects_to_sound_services_only_after_a_change_or_a_day)
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		struct value facts = *table_parse(&a, cases[i][0]);
 		const struct value *only;
+		struct value digest;
 
 		json_numbers(&facts);
+		digest = judgement_step(&a, JUDGEMENT_DIGEST, &facts);
 		if (i == 0)
-			last.digest = full_digest(&facts);
-		full_spare_services(&a, &last, &facts);
+			last.digest = (uint64_t)digest.integer;
+		full_spare_services(&a, &last, (uint64_t)digest.integer, &facts);
 		only = value_get(&facts, "probedNamespaces");
 		CHECK_STR(only != NULL ? arena_json_text(&a, only) : "all", cases[i][1]);
+	}
+}
+
+TEST(health, resolves_no_alert_that_was_not_judged)
+{
+	static const struct {
+		enum check_id check;
+		const char *where, *held;
+	} cases[] = {
+		{ CHECK_ServiceSilent, "s/x", "" },
+		{ CHECK_ObjectsSetAside, "s/x", "x" },
+		{ CHECK_ObjectsSetAside, "s/*", "xz" },
+		{ CHECK_JudgementFails, "m1", "xzom" },
+	};
+	scoped_arena a = { 0 };
+	const struct value *record =
+		table_parse(&a, "{alerts: {A s/x: {summary: x}, A s/z: {summary: z}, A st/x: "
+				"{summary: o}, B s: {summary: m}}}");
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct value held = value_object();
+		struct findings found = { 0 };
+		const char *text = "";
+
+		health_findings_add(
+			&a, &found,
+			(struct finding){ cases[i].check, FINDING_WARNING, cases[i].where, "t" });
+		alert_findings_hold(&a, record, &found, &held);
+		for (size_t k = 0; k < held.len; k++)
+			text = arena_printf(&a, "%s%s", text,
+					    value_cstr(&a, &value_member_at(&held, k)->value));
+		CHECK_STR(text, cases[i].held);
 	}
 }
 

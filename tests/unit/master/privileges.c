@@ -178,7 +178,7 @@ static bool is_filtered(long result)
 /* On a thread, since the leak checker needs calls that the filter refuses. */
 static void *try_calls(void *data)
 {
-	const bool supported = call_filter_is_supported();
+	const bool supported = seccomp_is_available();
 	scoped_err struct err *e = call_filter_install(CALL_FILTER_STRICT);
 	char *const none[] = { (char *)"none", NULL };
 

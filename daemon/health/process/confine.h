@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The limits of the process of a judgement. When it exceeds one or crashes, it sends FRAME_FAULT. */
+#ifndef DAEMON_HEALTH_PROCESS_CONFINE_H
+#define DAEMON_HEALTH_PROCESS_CONFINE_H
+
+#include "base/mem.h"
+
+void health_confine_process(void);
+void health_confine_next_step(void); /* Each step has the whole limit of time. */
+/* Sends FRAME_FAULT, and exits. */
+void health_confine_fail(const char *cause) __attribute__((noreturn));
+
+#endif
