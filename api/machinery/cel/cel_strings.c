@@ -109,19 +109,23 @@ static void release_pattern(const struct cel_node *n, struct regexp *r)
 		regexp_free(r);
 }
 
-/*
- * Kubernetes' cost assumes one state for each character of the pattern, but "a{1000}" has a thousand.
- * Steps beyond that assumption are charged in addition, at the same rate.
- */
+/* Kubernetes' cost assumes one state for each character of the pattern, and one pass over the text. */
+static int64_t count_paid_steps(const struct cel_value *args)
+{
+	return (1 + (int64_t)args[0].len) * (PATTERN_PART + (int64_t)args[1].len);
+}
+
+/* But "a{1000}" has a thousand states. Steps beyond *paid are charged in addition, at the same rate. */
 static bool search_pattern(struct cel_run *run, const struct regexp *r,
-			   const struct cel_value *args, size_t from, struct regexp_range *ret)
+			   const struct cel_value *text, size_t from, int64_t *paid,
+			   struct regexp_range *ret)
 {
 	const int64_t rate = (int64_t)TEXT_PART * PATTERN_PART,
 		      further = rate * (LIMIT_CEL_CALL_COST + 1);
-	int64_t steps =
-		further + (1 + (int64_t)args[0].len) * (PATTERN_PART + (int64_t)args[1].len);
-	const bool found = regexp_find(r, cel_bytes_of(&args[0]), from, &steps, ret);
+	int64_t steps = further + *paid;
+	const bool found = regexp_find(r, cel_bytes_of(text), from, &steps, ret);
 
+	*paid = max(steps - further, 0);
 	return cel_spend(run, (uint64_t)(max(further - steps, 0) / rate)) && found;
 }
 
@@ -137,7 +141,8 @@ static struct cel_value match_pattern(struct cel_run *run, const struct cel_node
 	r = get_pattern(run, n, &args[1], "", &result);
 	if (r == NULL)
 		return result;
-	result = cel_from_bool(search_pattern(run, r, args, 0, NULL));
+	result = cel_from_bool(
+		search_pattern(run, r, &args[0], 0, &(int64_t){ count_paid_steps(args) }, NULL));
 	release_pattern(n, r);
 	return run->exhausted ? cel_out_of_budget() : result;
 }
@@ -155,7 +160,7 @@ static struct cel_value find_match(struct cel_run *run, const struct cel_node *n
 	r = get_pattern(run, n, &args[1], "Illegal regex: ", &result);
 	if (r == NULL)
 		return result;
-	if (search_pattern(run, r, args, 0, &found))
+	if (search_pattern(run, r, &args[0], 0, &(int64_t){ count_paid_steps(args) }, &found))
 		result = slice_bytes(&args[0], found.start, found.end);
 	release_pattern(n, r);
 	return run->exhausted ? cel_out_of_budget() : result;
@@ -166,6 +171,7 @@ static struct cel_value find_all_matches(struct cel_run *run, const struct cel_n
 					 const struct cel_value *args, size_t count)
 {
 	int64_t left = count == 3 && args[2].integer >= 0 ? args[2].integer : INT64_MAX;
+	int64_t paid = TEXT_PART * count_paid_steps(args); /* For all searches together. */
 	size_t at = 0, last = SIZE_MAX, found_count = 0, cap = args[0].len + 1;
 	struct cel_value result = { .kind = CEL_NULL }, *items;
 	struct regexp_range found;
@@ -178,7 +184,7 @@ static struct cel_value find_all_matches(struct cel_run *run, const struct cel_n
 		return result;
 	items = arena_alloc(run->arena, (cap + 1) * sizeof(*items));
 	while (left > 0 && at <= args[0].len && cel_spend(run, (args[0].len - at) / SEARCH_PART) &&
-	       search_pattern(run, r, args, at, &found)) {
+	       search_pattern(run, r, &args[0], at, &paid, &found)) {
 		if (found.start != found.end || found.start != last) {
 			items[found_count++] = slice_bytes(&args[0], found.start, found.end);
 			left--;

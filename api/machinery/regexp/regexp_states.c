@@ -15,8 +15,9 @@
 #define INSTRUCTIONS_MAX 20000
 #define ENDLESS          (-1)
 /* See regexp_new_within. */
-#define CLASS_STEPS 1000
-#define NODE_STEPS  8
+#define CLASS_STEPS  1000
+#define NODE_STEPS   8
+#define LOOKUP_STEPS 25 /* For asking PCRE2 whether a class has a character. */
 
 enum node_type { NODE_EMPTY, NODE_ONE, NODE_ROW, NODE_CHOICE, NODE_REPEAT };
 enum op {
@@ -102,13 +103,6 @@ static void add_range(struct set *s, uint32_t from, uint32_t to)
 {
 	for (uint32_t c = from; c <= to && c < 128; c++)
 		s->ascii[c / 64] |= UINT64_C(1) << (c % 64);
-}
-
-static bool set_has(const struct set *s, uint32_t c, struct bytes character)
-{
-	if (c < 128)
-		return (s->ascii[c / 64] >> (c % 64) & 1) != 0;
-	return s->characters != NULL ? regexp_class_has(s->characters, character) : s->others;
 }
 
 /* ---- parser ---- */
@@ -629,6 +623,12 @@ struct run {
 	uint32_t *waiting; /* Stack of instructions to follow. */
 	/* Characters before and after the position; NONE at the ends of the text. */
 	uint32_t before, here;
+	int64_t *steps;
+	struct {
+		const struct set *set;
+		uint32_t character;
+		bool has;
+	} lookup; /* The last one, which the states of a repeated class share. */
 };
 #define NONE UINT32_MAX
 
@@ -687,14 +687,29 @@ static void add_states(struct run *r, struct state_list *to, uint32_t first, siz
 	}
 }
 
-static bool accepts_character(const struct regexp_states *s, const struct instruction *i,
-			      uint32_t c, struct bytes character)
+static bool set_has(struct run *r, const struct set *s, uint32_t c, struct bytes character)
+{
+	if (c < 128)
+		return (s->ascii[c / 64] >> (c % 64) & 1) != 0;
+	if (s->characters == NULL)
+		return s->others;
+	if (r->lookup.set != s || r->lookup.character != c) {
+		*r->steps -= LOOKUP_STEPS;
+		r->lookup.set = s;
+		r->lookup.character = c;
+		r->lookup.has = regexp_class_has(s->characters, character);
+	}
+	return r->lookup.has;
+}
+
+static bool accepts_character(struct run *r, const struct instruction *i, uint32_t c,
+			      struct bytes character)
 {
 	switch (i->op) {
 	case OP_CHARACTER:
 		return i->x == c;
 	case OP_SET:
-		return set_has(&s->sets[i->x], c, character);
+		return set_has(r, &r->states->sets[i->x], c, character);
 	case OP_ANY:
 		return true;
 	case OP_NOT_NEWLINE:
@@ -714,7 +729,7 @@ static uint32_t character_before(struct bytes text, size_t at)
 }
 
 /* any: the first match found suffices, whatever its end. */
-static bool search_text(struct run *r, struct bytes text, size_t at, bool any, int64_t *steps,
+static bool search_text(struct run *r, struct bytes text, size_t at, bool any,
 			struct regexp_range *ret)
 {
 	const struct regexp_states *s = r->states;
@@ -730,8 +745,8 @@ static bool search_text(struct run *r, struct bytes text, size_t at, bool any, i
 		struct state_list done = r->now;
 		size_t here = at;
 
-		*steps -= done.count;
-		if (*steps < 0)
+		*r->steps -= done.count;
+		if (*r->steps < 0)
 			return false;
 
 		at = behind;
@@ -744,7 +759,7 @@ static bool search_text(struct run *r, struct bytes text, size_t at, bool any, i
 				found = true;
 				break; /* The remaining states have lower priority. */
 			}
-			if (c != NONE && accepts_character(s, &s->code[done.all[i]], c, character))
+			if (c != NONE && accepts_character(r, &s->code[done.all[i]], c, character))
 				add_states(r, &r->next, done.all[i] + 1, done.starts[i]);
 		}
 		if (found && any)
@@ -766,8 +781,9 @@ bool regexp_states_find(const struct regexp_states *s, struct bytes text, size_t
 	struct run r = { .states = s,
 			 .now = { memory, memory + n, starts, 0 },
 			 .next = { memory + 2 * n, memory + 3 * n, starts + n, 0 },
-			 .waiting = memory + 4 * n };
-	bool matches = search_text(&r, text, from, any, steps, ret);
+			 .waiting = memory + 4 * n,
+			 .steps = steps };
+	bool matches = search_text(&r, text, from, any, ret);
 
 	*steps -= (int64_t)(n / 16); /* For clearing the lists. */
 	free(memory);

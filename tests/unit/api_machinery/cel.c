@@ -164,6 +164,8 @@ TEST(cel, cost_is_limited)
 		"lists.range(9000).transformMapEntry(i, x, {x: i}).size() > 0",
 		"lists.range(100).all(x, !''.matches('(a{999}){20}'))",
 		"lists.range(100).all(x, !''.matches('(a{999})' + '{20}'))",
+		"lists.range(2000).map(x, 'aa').join().findAll('a*b|a') != []",
+		"lists.range(2000).map(x, '\xc3\xa4').join().matches(r'(\\pL\\pL){1,200}0')",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
