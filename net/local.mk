@@ -149,6 +149,8 @@ net_libnet_a_SOURCES += \
 	net/http/http_queue.c \
 	net/http/http_queue.h \
 	net/http/http_server.c \
+	net/http/http_work.c \
+	net/http/http_work.h \
 	net/http/websocket.c \
 	net/http/websocket.h \
 	net/http/websocket_frames.c \

@@ -47,7 +47,7 @@ static void add_service(struct services *s, const struct client_event *event)
 	struct service *service = NEW(struct service);
 	scoped_arena a = { 0 };
 	scoped_err struct err *e = NULL;
-	struct value object;
+	struct value object = value_null();
 	struct type type;
 	const struct value *ports, *ip;
 	struct service *old;

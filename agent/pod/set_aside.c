@@ -8,6 +8,7 @@
  */
 #define LOG_COMPONENT "pods"
 #include "agent/pod/pods_impl.h"
+#include "api/client/crashed_objects.h"
 #include "api/machinery/metadata.h"
 #include "base/crash/journal.h"
 #include "base/log.h"
@@ -45,49 +46,18 @@ void pod_worker_describe(const struct work *work, struct work_name *ret)
 
 /* ---- the verdict ---- */
 
-static void judge_crashes(struct pods *p)
-{
-	scoped_arena a = { 0 };
-	size_t crash_count, count;
-	const struct crash *crashes = crash_journal_list(&crash_count);
-	const struct set_aside *items =
-		verdict_set_aside(&a, crashes, crash_count, loop_wall_ms(p->config.loop), &count);
-
-	set_aside_replace(items, count);
-}
-
-static bool is_about_pod(const struct crash *c, const char *ns, const char *name)
-{
-	const struct work_name *n = &c->record.work;
-
-	return strcmp(n->resource, "pods") == 0 && strcmp(n->ns, ns) == 0 &&
-	       strcmp(n->name, name) == 0;
-}
-
 bool pod_is_set_aside(struct pods *p, const struct work *work, enum object_state origin)
 {
 	const struct bytes *stored = work->subject;
-	uint64_t fingerprint = FINGERPRINT_UNKNOWN;
-	size_t count;
-	struct crash *crashes = crash_journal_list(&count);
 	struct work_name pod;
+	size_t count;
 
+	(void)crash_journal_list(&count);
 	if (count == 0)
 		return false;
 	work_describe(work, &pod);
-	for (size_t i = 0; i < count; i++) {
-		if (!is_about_pod(&crashes[i], pod.ns, pod.name))
-			continue;
-		if (fingerprint == FINGERPRINT_UNKNOWN)
-			fingerprint = object_fingerprint(
-				&(struct object_work){ "", "pods", pod.ns, pod.name, *stored });
-		/* The saved object may be older than the one that was fatal. */
-		if (origin == OBJECT_SAVED)
-			crashes[i].fingerprint = fingerprint;
-		else
-			crash_journal_observe(&crashes[i], fingerprint);
-	}
-	judge_crashes(p);
+	crashed_objects_observe(&(struct object_work){ "", "pods", pod.ns, pod.name, *stored },
+				origin != OBJECT_SAVED, loop_wall_ms(p->config.loop));
 	return work_is_set_aside(work);
 }
 
@@ -98,8 +68,9 @@ static void observe_absent_pods(struct pods *p)
 	struct crash *crashes = crash_journal_list(&count);
 
 	for (size_t i = 0; i < count && p->is_synced; i++) {
-		if (agent_pods_uid(p, crashes[i].record.work.ns, crashes[i].record.work.name) ==
-		    NULL)
+		if (strcmp(crashes[i].record.work.resource, "pods") == 0 &&
+		    agent_pods_uid(p, crashes[i].record.work.ns, crashes[i].record.work.name) ==
+			    NULL)
 			crashes[i].fingerprint = FINGERPRINT_ABSENT;
 	}
 }
@@ -125,7 +96,14 @@ static const char *explain_worker(struct arena *a, const struct pod_worker *w)
 const char *agent_pods_set_aside(struct pods *p, struct arena *a)
 {
 	scoped_buf message = { 0 };
+	size_t count;
+	const struct set_aside *items = set_aside_copy(a, &count);
 
+	for (size_t i = 0; i < count && message.len < MESSAGE_MAX; i++)
+		if (strcmp(items[i].name.actor, ACTOR_NODE_WATCH) == 0 &&
+		    items[i].until_ms > loop_wall_ms(p->config.loop))
+			buf_printf(&message, "%s%s", message.len > 0 ? "; " : "",
+				   set_aside_text(a, &items[i]));
 	MAP_FOR(const struct pod_worker, w, &p->workers) {
 		const char *text = w->set_aside == NULL ? NULL : explain_worker(a, w);
 
@@ -155,7 +133,7 @@ void pods_check_set_aside(struct loop_timer *timer)
 	size_t count = 0, due_count = 0;
 
 	observe_absent_pods(p);
-	judge_crashes(p);
+	crashed_objects_judge(loop_wall_ms(p->config.loop));
 	MAP_FOR(struct pod_worker, w, &p->workers) {
 		if (w->set_aside == NULL)
 			continue;

@@ -11,6 +11,8 @@ api_client_libclient_a_SOURCES = \
 	api/client/client_answer.c \
 	api/client/client_event.c \
 	api/client/clock.h \
+	api/client/crashed_objects.c \
+	api/client/crashed_objects.h \
 	api/client/events.c \
 	api/client/events.h \
 	api/client/events_correlate.c \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "api/server/auth/auth.h"
+#include "api/server/request_work.h"
 #include "api/server/server_impl.h"
 #include "base/limits.h"
 #include "base/metrics.h"
@@ -396,15 +397,24 @@ static struct backlog_client *find_account(struct api_request *r)
 	return r->flow.client;
 }
 
+static void run_step(struct backlog_item *item)
+{
+	REQUEST_WORK(item->owner);
+
+	item->step(item);
+}
+
 void flow_run(struct api_request *r, struct backlog_item *step,
 	      void (*run)(struct backlog_item *step))
 {
 	struct backlog_client *account = find_account(r);
 
+	step->owner = r;
+	step->step = run;
 	if (account == NULL)
-		run(step);
+		run_step(step);
 	else
-		backlog_run(account, step, run);
+		backlog_run(account, step, run_step);
 }
 
 bool flow_yield(struct api_request *r, struct backlog_item *step,
@@ -414,6 +424,8 @@ bool flow_yield(struct api_request *r, struct backlog_item *step,
 
 	if (account == NULL || !backlog_should_yield(account))
 		return false;
-	backlog_defer(account, step, resume);
+	step->owner = r;
+	step->step = resume;
+	backlog_defer(account, step, run_step);
 	return true;
 }

@@ -318,6 +318,8 @@ api_server_libstrategy_a_SOURCES = \
 	api/server/admission/quota_usage.h \
 	api/server/admission/resource_quota.c \
 	api/server/request_time.c \
+	api/server/request_wait.c \
+	api/server/request_wait.h \
 	api/server/request_work.c \
 	api/server/request_work.h \
 	api/server/strategy/admissionregistration/admission_rules.c \
@@ -566,6 +568,8 @@ api_server_libauth_a_SOURCES = \
 	api/server/auth/authz_node.h \
 	api/server/auth/authz_node_graph.c \
 	api/server/auth/flow_client.c \
+	api/server/auth/lasting_rights.c \
+	api/server/auth/lasting_rights.h \
 	api/server/auth/old_certificates.c \
 	api/server/auth/old_certificates.h \
 	api/server/auth/authz_node_ingress.c \

@@ -18,6 +18,7 @@
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/fairness/fairness.h"
 #include "api/server/flow.h"
@@ -28,6 +29,7 @@
 #include "api/server/options.h"
 #include "api/server/request_metrics.h"
 #include "api/server/auth/review.h"
+#include "api/server/request_wait.h"
 #include "api/server/request_work.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/subresource.h"
@@ -60,6 +62,7 @@ void request_unref(struct api_request *r)
 	if (--r->refs > 0)
 		return;
 	work_forget(r);
+	lasting_rights_end(r);
 	flow_release(r);
 	audit_request_release(r);
 	buf_deinit(&r->body);
@@ -86,6 +89,8 @@ void request_claim(struct api_request *r)
 	const bool is_stream = attributes_long_running(&r->at);
 
 	http_claim(r->x, is_stream ? HTTP_READER_PATIENT : HTTP_READER_PROMPT);
+	if (is_stream)
+		lasting_rights_begin(r);
 	/* The client of a watch can continue on a new connection, and loses nothing. */
 	if (is_stream && r->x->conn != NULL && strcmp(r->at.verb, "watch") != 0)
 		conn_set_liveness(r->x->conn, CONN_LIVENESS_OF_STREAMS);
@@ -345,7 +350,7 @@ static void run_verb(struct api_request *r)
 	struct err *e;
 
 	request_work_add(r, buf_bytes(&r->body));
-	e = api_check_work(&work);
+	e = http_check_work(&work);
 	if (e == NULL && !is_read(r) && !request_count_bytes(r, 0))
 		e = flow_bytes_error();
 	if (e != NULL) {
@@ -368,7 +373,7 @@ static struct err *identify_user(struct api_request *r)
 		flow_open_account(r, "", 1); /* Refusals take time too. */
 		return e;
 	}
-	TRY(api_check_work(&work));
+	TRY(http_check_work(&work));
 	fairness_classify(r);
 	return flow_enter(r);
 }
@@ -387,9 +392,7 @@ static struct err *check_url(struct api_request *r, bool valid)
 	const char *timeout = query_get(&r->query, "timeout");
 	struct err *e, *refusal;
 	int64_t nanos;
-	REQUEST_WORK(r);
 
-	TRY(api_check_work(&work));
 	if (!valid)
 		return err_new(ERR_BAD_REQUEST, "the path has an invalid URL escape");
 	if (timeout[0] == '\0' || attributes_long_running(&r->at))
@@ -407,6 +410,7 @@ static struct err *check_url(struct api_request *r, bool valid)
 static void on_body(struct http_exchange *x, struct bytes part)
 {
 	struct api_request *r = x->data;
+	REQUEST_WORK(r);
 
 	if (r->ignores_body)
 		return;
@@ -462,8 +466,6 @@ static void run_request(struct api_request *r)
 
 static void end_body(struct api_request *r)
 {
-	REQUEST_WORK(r);
-
 	if (r->on_part == NULL)
 		audit_request_read(r);
 	if (r->finding)
@@ -477,6 +479,7 @@ static void end_body(struct api_request *r)
 static void on_end(struct http_exchange *x)
 {
 	struct api_request *r = x->data;
+	REQUEST_WORK(r);
 
 	if (!r->ignores_body)
 		end_body(r);
@@ -485,6 +488,7 @@ static void on_end(struct http_exchange *x)
 static void on_writable(struct http_exchange *x)
 {
 	struct api_request *r = x->data;
+	REQUEST_WORK(r);
 
 	(void)request_count_bytes(r, 0);
 	if (r->on_writable != NULL && r->stream != NULL)
@@ -494,6 +498,7 @@ static void on_writable(struct http_exchange *x)
 static void on_done(struct http_exchange *x, const struct err *e)
 {
 	struct api_request *r = x->data;
+	REQUEST_WORK(r);
 
 	api_request_count(r);
 	audit_request_end(r);
@@ -523,8 +528,6 @@ static void respond_not_found(struct api_request *r)
 
 static void on_document_admitted(struct api_request *r, struct err *e)
 {
-	REQUEST_WORK(r);
-
 	r->finding = false;
 	if (e != NULL)
 		respond_error(r, e);
@@ -546,9 +549,9 @@ static void serve_document(struct api_request *r)
 
 struct search {
 	struct api_request *r;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct err *unsure; /* Why this member's memory may be stale. */
-	struct loop_job job;
+	struct request_task job;
 	struct custom *compiled;
 };
 
@@ -556,7 +559,6 @@ static void continue_request(struct search *s)
 {
 	struct api_request *r = s->r;
 	struct err *unsure = s->unsure, *e = NULL;
-	REQUEST_WORK(r);
 
 	r->finding = false;
 	if (r->x == NULL || r->answered) {
@@ -586,25 +588,24 @@ static void continue_request(struct search *s)
 	request_unref(r);
 }
 
-static void compile_kind(struct loop_job *job)
+static void compile_kind(struct request_task *job)
 {
 	struct search *s = container_of(job, struct search, job);
 	const struct attributes *at = &s->r->at;
 	struct api_server *server = s->r->server;
-	REQUEST_WORK(s->r);
 
 	s->compiled = custom_kinds_find(server->kinds, api_store(server), at->group, at->version,
 					at->resource);
 }
 
-static void on_compiled(struct loop_job *job)
+static void on_compiled(struct request_task *job)
 {
 	continue_request(container_of(job, struct search, job));
 }
 
 /* Without a leader this member's memory is used; verbs that need a current state wait for it
  * themselves. */
-static void on_barrier(struct store_barrier *b, const struct err *unsure, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *unsure, int64_t revision)
 {
 	struct search *s = container_of(b, struct search, barrier);
 	struct api_request *r = s->r;
@@ -614,7 +615,7 @@ static void on_barrier(struct store_barrier *b, const struct err *unsure, int64_
 		s->unsure = err_new(unsure->code, "%s", unsure->message);
 	if (at->is_resource && custom_kinds_is_slow(r->server->kinds, api_store(r->server),
 						    at->group, at->version, at->resource))
-		loop_job_submit(r->loop, &s->job, compile_kind, on_compiled);
+		request_task_submit(r, &s->job, compile_kind, on_compiled);
 	else
 		continue_request(s);
 }
@@ -625,8 +626,7 @@ static void find_after_barrier(struct api_request *r)
 
 	s->r = request_ref(r);
 	r->finding = true;
-	s->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
-	store_barrier_submit(api_store(r->server), &s->barrier);
+	request_await_revision(r, &s->barrier, 0, on_barrier);
 }
 
 /* ---- start ---- */
@@ -684,7 +684,6 @@ static void authorize_again(struct api_request *r)
  * Accept is evaluated first. */
 static void start_request(struct api_request *r)
 {
-	REQUEST_WORK(r);
 	struct err *unacceptable = choose_encoding(r), *refusal = identify_user(r);
 
 	if (refusal == NULL) {
@@ -710,11 +709,30 @@ static size_t choose_arena_block(struct bytes path)
 	return memmem(path.data, path.len, "watch", 5) == NULL ? ARENA_BYTES : ARENA_WATCH_BYTES;
 }
 
+static void serve_header(struct api_request *r, bool has_valid_path)
+{
+	REQUEST_WORK(r);
+	struct http_exchange *x = r->x;
+	struct err *e = http_check_work(&work) ?: check_url(r, has_valid_path);
+
+	if (e == NULL) {
+		start_request(r);
+	} else {
+		r->user = (struct user){ .name = "", .uid = "" };
+		audit_request_begin(r, false);
+		respond_error(r, e);
+	}
+	/* The body of a read means nothing, unless it is for another server. */
+	r->ignores_body = is_read(r) && r->on_part == NULL && !is_proxied(&r->at) &&
+			  x->conn != NULL && http_body_follows(x);
+	if (r->ignores_body)
+		end_body(r);
+}
+
 void api_request_begin(struct api_server *s, struct http_exchange *x)
 {
 	struct api_request *r = NEW(struct api_request);
 	const char *path;
-	struct err *e;
 	bool valid;
 
 	r->server = s;
@@ -735,17 +753,5 @@ void api_request_begin(struct api_server *s, struct http_exchange *x)
 	request_work_add(r, x->path);
 	request_work_add(r, http_header_get(x, "accept"));
 	r->pretty = negotiate_pretty(&r->query, http_header_get(x, "user-agent"));
-	e = check_url(r, valid);
-	if (e == NULL) {
-		start_request(r);
-	} else {
-		r->user = (struct user){ .name = "", .uid = "" };
-		audit_request_begin(r, false);
-		respond_error(r, e);
-	}
-	/* The body of a read means nothing, unless it is for another server. */
-	r->ignores_body = is_read(r) && r->on_part == NULL && !is_proxied(&r->at) &&
-			  x->conn != NULL && http_body_follows(x);
-	if (r->ignores_body)
-		end_body(r);
+	serve_header(r, valid);
 }

@@ -192,6 +192,10 @@ struct api_request {
 
 	struct request_flow flow;
 
+	struct lasting_rights *rights; /* NULL: they are not checked again. */
+	/* Ends a stream whose user has lost its right, and takes the error. NULL: it is aborted. */
+	void (*on_revoked)(struct api_request *r, struct err *e);
+
 	/* A streamed response: its state and callbacks, called only while `stream` is set. */
 	void *stream;
 	void (*on_writable)(struct api_request *r);

@@ -9,7 +9,6 @@
 #include "api/machinery/table/table.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
-#include "base/crash/record.h"
 #include "base/crc32c.h"
 #include "base/stable_hash.h"
 
@@ -90,22 +89,6 @@ void encoding_work_describe(const struct work *w, struct work_name *ret)
 	ret->variant = (uint64_t)r->shape << 8 | r->out;
 	if (ret->family != 0)
 		ret->family += ret->variant;
-}
-
-static __attribute__((noinline)) struct err *refuse_work(const struct work *w)
-{
-	scoped_arena a = { 0 };
-	struct work_name name;
-
-	work_describe(w, &name);
-	return err_new(ERR_INTERNAL,
-		       "%s is set aside after repeated crashes of a master; see 'tripod doctor'",
-		       work_text(&a, &name, WORK_ITSELF));
-}
-
-struct err *api_check_work(const struct work *w)
-{
-	return work_is_set_aside(w) ? refuse_work(w) : NULL;
 }
 
 void api_write_set_aside_row(struct api_request *r, const struct work *w, struct buf *out)

@@ -5,8 +5,9 @@
 
 #include "api/machinery/tripod/object_work.h"
 #include "api/server/request.h"
+#include "net/http/http_work.h"
 
-/* Declares `work`. For each callback in which a request continues; it may free the request. */
+/* Declares `work`. For dispatchers, such as those of request_wait.h. The request may be freed within it. */
 #define REQUEST_WORK(r) WORK(work, "request", request_work_describe, r, NULL)
 void request_work_describe(const struct work *w, struct work_name *ret);
 /* Adds a part of the request to what tells it from others. */
@@ -26,8 +27,6 @@ static inline const char *encoding_work_actor(const struct api_request *r)
 	return r->shape == SHAPE_TABLE ? "the table printer" : "the encoder";
 }
 
-/* INTERNAL, with a message for the client, if the work is set aside. */
-struct err *api_check_work(const struct work *w) MUST_CHECK;
 /* The row of a table for an object whose ENCODING_WORK is set aside. */
 void api_write_set_aside_row(struct api_request *r, const struct work *w, struct buf *out);
 

@@ -491,7 +491,7 @@ struct err *encode_stored(struct api_request *r, const struct store_kv *kv, bool
 	struct err *e;
 	ENCODING_WORK(r, kv);
 
-	TRY(api_check_work(&work));
+	TRY(http_check_work(&work));
 	if (r->custom != NULL && r->shape == SHAPE_AS_IS && r->out != MEDIA_PROTOBUF &&
 	    type_is_custom(r->type) &&
 	    custom_copy_stored(r->custom, store_kv_value(kv), options.revision, out))
@@ -527,7 +527,7 @@ void respond_stored(struct api_request *r, int status, const struct store_kv *kv
 	if (refuse_list_shape(r))
 		return;
 	if (r->shape == SHAPE_TABLE) {
-		e = api_check_work(&work);
+		e = http_check_work(&work);
 		if (e == NULL)
 			e = decode_stored(r, store_kv_value(kv), &v);
 		if (e == NULL)

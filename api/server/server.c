@@ -9,6 +9,7 @@
 
 #include "api/server/aggregate/aggregate.h"
 #include "api/server/auth/auth.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/fairness/fairness.h"
 #include "api/server/login/login.h"
@@ -27,6 +28,7 @@
 #include "base/limits.h"
 #include "base/rand.h"
 #include "net/http/http_guard.h"
+#include "net/http/http_work.h"
 
 bool api_peer_is_master(const struct tls_peer *peer)
 {
@@ -89,24 +91,44 @@ static void set_audit_id(struct http_exchange *x)
 	http_add_header(x, "audit-id", id);
 }
 
+/* Returns whether the exchange is set aside, and has its response. */
+static bool refuse_exchange(struct http_exchange *x, const struct work *work)
+{
+	scoped_err struct err *e = http_check_work(work);
+
+	if (e != NULL)
+		http_reply(x, 500, "text/plain", BYTES_STR(e->message));
+	return e != NULL;
+}
+
 static void serve_client(struct api_server *s, struct http_exchange *x)
 {
+	HTTP_WORK(x, NULL); /* The gate may have waited. */
+
 	if (grpc_is_call(x))
 		serve_call(s, x);
 	else if (!dashboard_serve(s, x) && !tunnel_service_serve(s, x))
 		api_request_begin(s, x);
 }
 
+static void route_client(struct api_server *s, struct http_exchange *x)
+{
+	HTTP_WORK(x, NULL);
+
+	if (!grpc_is_call(x))
+		set_audit_id(x);
+	if (refuse_exchange(x, &work))
+		return;
+	if (grpc_is_call(x) || (!api_health_serve(s, x) && !dashboard_allow_masters(s, x)))
+		login_gate(s, x, serve_client);
+}
+
 static void on_request(void *data, struct http_exchange *x)
 {
-	struct api_server *s = data;
-
-	if (x->conn != NULL && !grpc_is_call(x))
-		set_audit_id(x);
 	if (x->conn == NULL)
-		api_request_begin(s, x);
-	else if (grpc_is_call(x) || (!api_health_serve(s, x) && !dashboard_allow_masters(s, x)))
-		login_gate(s, x, serve_client);
+		api_request_begin(data, x);
+	else
+		route_client(data, x);
 }
 
 /* Aggregated API servers have limits of their own. */
@@ -179,6 +201,7 @@ struct err *api_server_open(struct loop *loop, const struct api_server_config *c
 	list_init(&s->sessions);
 	list_init(&s->splices.all);
 	list_init(&s->watch_sockets);
+	lasting_rights_init(s);
 	list_init(&s->calls);
 	list_init(&s->converters);
 	http_pool_init(&s->pool);

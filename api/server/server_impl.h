@@ -20,6 +20,8 @@ struct api_server {
 	struct list sessions;      /* Agent sessions. (session.c) */
 	struct splices splices;    /* Upgraded connections. */
 	struct list watch_sockets; /* Watches over a WebSocket. (watch.c) */
+	struct list lasting; /* Streams whose rights are checked again. (auth/lasting_rights.c) */
+	struct loop_timer lasting_timer;
 	struct flow flow;
 	struct fairness *fairness; /* NULL until a request needs it. */
 	struct backlog *backlog;

@@ -104,14 +104,26 @@ void splice_begin(struct splices *s, struct conn *a, struct conn *b, struct byte
 		conn_write(a, rest_b);
 }
 
+static void abort_pair(const struct splice *p)
+{
+	for (size_t i = 0; i < 2; i++) {
+		if (p->ends[i].conn != NULL)
+			conn_abort(p->ends[i].conn);
+	}
+}
+
 void splice_abort_all(struct splices *s)
 {
-	LIST_FOR(l, &s->all) {
-		struct splice *p = container_of(l, struct splice, link);
+	LIST_FOR(l, &s->all)
+		abort_pair(container_of(l, struct splice, link));
+}
 
-		for (size_t i = 0; i < 2; i++) {
-			if (p->ends[i].conn != NULL)
-				conn_abort(p->ends[i].conn);
-		}
+void splice_abort(struct splices *s, const void *data)
+{
+	LIST_FOR(l, &s->all) {
+		const struct splice *p = container_of(l, struct splice, link);
+
+		if (p->data == data)
+			abort_pair(p);
 	}
 }

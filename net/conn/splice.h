@@ -18,5 +18,6 @@ void splice_begin(struct splices *s, struct conn *a, struct conn *b, struct byte
 		  struct bytes rest_b, void *data);
 /* Aborts all pairs; on_end is still called for each. */
 void splice_abort_all(struct splices *s);
+void splice_abort(struct splices *s, const void *data); /* The same for those with this data. */
 
 #endif

@@ -18,6 +18,7 @@
 #include "net/grpc/grpc_server.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_metrics.h"
+#include "net/http/http_work.h"
 
 static struct grpc_server_call *private_of(struct grpc_call *call)
 {
@@ -97,12 +98,16 @@ static void deliver_message(struct grpc_server_call *c, struct bytes packed)
 	ProtobufCMessage *message;
 	struct arena own;
 	struct err *e;
+	HTTP_WORK(c->pub.exchange, &packed);
 
+	/* Sessions of agents and watches of etcd carry the work of all their users. */
+	work.is_essential = m->client_streaming;
 	if (!m->client_streaming) {
 		if (c->got_message)
 			return; /* Further messages are ignored, as in grpc-go. */
 		c->got_message = true;
-		e = grpc_unpack(c->pub.arena, m->request, true, packed, &message);
+		e = http_check_work(&work)
+			    ?: grpc_unpack(c->pub.arena, m->request, true, packed, &message);
 		if (e != NULL)
 			finish_with_error(c, e);
 		else

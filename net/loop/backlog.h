@@ -37,6 +37,9 @@ struct backlog_item {
 	struct backlog_client *client;
 	struct list link;
 	void (*run)(struct backlog_item *item);
+	/* For a `run` that wraps the steps of many kinds of items. */
+	void *owner;
+	void (*step)(struct backlog_item *item);
 };
 
 struct backlog *backlog_new(struct loop *loop);

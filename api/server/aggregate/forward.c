@@ -19,6 +19,7 @@
 #include "api/server/local.h"
 #include "api/server/proxy/endpoint.h"
 #include "api/server/proxy/proxy_headers.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
@@ -39,8 +40,8 @@ struct forwarding {
 	struct backend *backend;
 	struct http_request request;
 	struct endpoint_tunnel *tunnel; /* Set while it is being established. */
-	struct loop_later begin;
-	struct loop_timer deadline;
+	struct request_later begin;
+	struct request_timer deadline;
 	const char *server_name, *pool_key;
 	const char *timeout; /* Why it was cancelled; NULL: it was not. */
 	bool looking, running;
@@ -51,7 +52,7 @@ struct forwarding {
 	bool blocked;    /* The server waits until the client has read. */
 };
 
-static void on_begin(struct loop_later *later);
+static void on_begin(struct request_later *later);
 
 static void end_forwarding(struct forwarding *f)
 {
@@ -62,7 +63,7 @@ static void end_forwarding(struct forwarding *f)
 	r->stream = NULL;
 	if (f->full && r->x != NULL)
 		http_resume(r->x);
-	loop_timer_stop(&f->deadline);
+	loop_timer_stop(&f->deadline.plain);
 	backend_unref(f->backend);
 	request_unref(r);
 }
@@ -108,7 +109,7 @@ static void on_header(struct http_request *request, int status, const struct htt
 	struct forwarding *f = container_of(request, struct forwarding, request);
 	struct forward_headers out;
 
-	loop_timer_stop(&f->deadline);
+	loop_timer_stop(&f->deadline.plain);
 	/* The client would follow it with its credentials (CVE-2022-3172). */
 	if (status / 100 == 3 && proxy_header_find(headers, n, "location").len > 0) {
 		f->redirected = true;
@@ -143,7 +144,7 @@ static void on_done(struct http_request *request, const struct err *e)
 	f->running = false;
 	if (http_request_is_stale(request, e)) {
 		f->repeated = f->looking = true;
-		loop_later(r->loop, &f->begin, on_begin);
+		request_later(r, &f->begin, on_begin);
 	} else if (r->x != NULL && f->answered && e == NULL) {
 		http_end(r->x, NULL, 0);
 	} else if (r->x != NULL && f->answered) {
@@ -381,7 +382,7 @@ static void respond_unresolved(struct forwarding *f, const struct err *e)
 }
 
 /* Runs at the end of the turn, when it is known whether the request has a body. */
-static void on_begin(struct loop_later *later)
+static void on_begin(struct request_later *later)
 {
 	struct forwarding *f = container_of(later, struct forwarding, begin);
 	scoped_err struct err *e = NULL;
@@ -399,7 +400,7 @@ static void on_begin(struct loop_later *later)
 	}
 }
 
-static void on_deadline(struct loop_timer *timer)
+static void on_deadline(struct request_timer *timer)
 {
 	struct forwarding *f = container_of(timer, struct forwarding, deadline);
 
@@ -431,12 +432,12 @@ static void begin_forwarding(struct api_request *r, struct backend *b)
 	r->on_part = on_request_part;
 	r->on_last_part = on_request_end;
 	flow_leave(r);
-	loop_timer_init(&f->deadline, r->loop, on_deadline);
+	request_timer_init(&f->deadline, r, on_deadline);
 	if (deadline_ms > 0)
-		loop_timer_start(&f->deadline, deadline_ms);
+		loop_timer_start(&f->deadline.plain, deadline_ms);
 	f->server_name = arena_printf(r->a, "%s.%s.svc", b->service, b->ns);
 	f->looking = true;
-	loop_later(r->loop, &f->begin, on_begin);
+	request_later(r, &f->begin, on_begin);
 }
 
 bool aggregate_take(struct api_request *r)

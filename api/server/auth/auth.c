@@ -63,6 +63,7 @@ struct api_auth {
 	pthread_mutex_t lock;
 	struct secrets *secrets;
 	struct rbac_snapshot *rbac;
+	_Atomic uint64_t rbac_version;
 	/* Used on the loop only. */
 	struct loop_post start;
 	bool started;
@@ -175,6 +176,7 @@ static void replace_snapshot(struct api_auth *auth)
 	pthread_mutex_lock(&auth->lock);
 	old = auth->rbac;
 	auth->rbac = fresh;
+	auth->rbac_version++;
 	pthread_mutex_unlock(&auth->lock);
 	rbac_snapshot_unref(old);
 	after_us = loop_now_us(auth->config.loop);
@@ -426,6 +428,11 @@ struct rbac_snapshot *auth_rbac(struct api_auth *auth)
 	s = rbac_snapshot_ref(auth->rbac);
 	pthread_mutex_unlock(&auth->lock);
 	return s;
+}
+
+uint64_t auth_rbac_version(const struct api_auth *auth)
+{
+	return auth->rbac_version;
 }
 
 struct token_keys *auth_keys(struct api_auth *auth)

@@ -60,6 +60,7 @@ bool auth_is_local(const struct api_server *s);
 struct store *auth_store(const struct api_auth *auth);
 /* Returns a reference to the current snapshot. */
 struct rbac_snapshot *auth_rbac(struct api_auth *auth);
+uint64_t auth_rbac_version(const struct api_auth *auth); /* Grows with each snapshot. */
 struct token_keys *auth_keys(struct api_auth *auth);
 /* Finds the user of a static token, copied into the arena; false: no such token. */
 bool auth_token_file_find(struct api_auth *auth, struct bytes token, struct arena *a,
@@ -137,6 +138,8 @@ const char *user_names_node(const char *name);
  * empty: there is none. (authn_browser.c)
  */
 struct bytes auth_websocket_token(struct arena *a, struct http_exchange *x);
+/* Parses "Bearer <token>" (RFC 6750, 2.1); empty: there is no bearer token. (authn.c) */
+struct bytes auth_bearer_token(struct bytes header);
 /* Does the request come from a browser, for a page that is no master's? */
 bool auth_is_foreign_page(const struct api_server *s, const struct http_exchange *x);
 /* Is the page's origin ("https://10.0.0.1:6443") the host that the request was sent to? */

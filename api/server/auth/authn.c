@@ -30,8 +30,7 @@ static void set_certificate_user(struct arena *a, const struct tls_peer *peer, s
 	user_add_extra(a, u, CREDENTIAL_ID, id);
 }
 
-/* Parses "Bearer <token>" (RFC 6750, 2.1); empty: there is no bearer token. */
-static struct bytes bearer_token(struct bytes header)
+struct bytes auth_bearer_token(struct bytes header)
 {
 	static const char bearer[] = "bearer ";
 	const size_t n = sizeof(bearer) - 1;
@@ -86,7 +85,7 @@ static void copy_local_user(struct api_request *r, const struct user *stated)
 static struct err *authenticate_peer(struct api_request *r)
 {
 	const struct tls_peer *peer = conn_peer(r->x->conn);
-	struct bytes token = bearer_token(http_header_get(r->x, "authorization"));
+	struct bytes token = auth_bearer_token(http_header_get(r->x, "authorization"));
 
 	if (token.len == 0)
 		token = auth_websocket_token(r->a, r->x);

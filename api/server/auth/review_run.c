@@ -8,7 +8,7 @@
 #include "api/server/flow.h"
 #include "api/server/login/attempt.h"
 #include "api/server/options.h"
-#include "api/server/request_work.h"
+#include "api/server/request_wait.h"
 #include "api/server/verbs/ownership.h"
 #include "api/server/respond.h"
 #include "api/server/auth/review.h"
@@ -105,13 +105,12 @@ void review_run(struct api_request *r)
 
 struct token_wait {
 	struct api_request *r;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 };
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct api_request *r = container_of(b, struct token_wait, barrier)->r;
-	REQUEST_WORK(r);
 
 	continue_request(r, true, e != NULL ? api_read_error(r, e) : decode_review(r));
 }
@@ -121,6 +120,6 @@ void token_request_run(struct api_request *r)
 {
 	struct token_wait *w = ARENA_NEW(r->a, struct token_wait);
 
-	*w = (struct token_wait){ request_ref(r), { .loop = r->loop, .done = on_barrier } };
-	store_barrier_submit(api_store(r->server), &w->barrier);
+	w->r = request_ref(r);
+	request_await_revision(r, &w->barrier, 0, on_barrier);
 }

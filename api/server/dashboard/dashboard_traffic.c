@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "api/server/dashboard/dashboard.h"
+#include "api/server/history/object_key.h"
 #include "api/server/query.h"
 #include "api/server/session/session_table.h"
 #include "api/server/usage/usage.h"
@@ -52,6 +53,19 @@ static void add_node(const struct usage *u, const struct attributes *right, stru
 	}
 }
 
+/* Nodes report a deleted route for some minutes, when another team may have its namespace's name. */
+static bool route_exists(struct api_server *s, const struct attributes *right, const char *route)
+{
+	const struct object_name name = { right->group, right->resource, right->ns,
+					  strrchr(route, '/') + 1 };
+	scoped_arena a = { 0 };
+	const char *key = object_key_make(&a, &name);
+	struct store_kv *kv = store_get_now(s->config.store, BYTES_STR(key), NULL);
+
+	store_kv_unref(kv);
+	return kv != NULL;
+}
+
 static void write_route(const struct route_traffic *route, struct buf *out)
 {
 	static const unsigned percentiles[] = { 50, 95, 99 };
@@ -91,6 +105,8 @@ void dashboard_traffic_write(struct api_server *s, const struct attributes *righ
 	}
 	buf_add_byte(out, '{');
 	MAP_FOR(const struct route_traffic, route, &sums) {
+		if (right->ns[0] != '\0' && !route_exists(s, right, route->route))
+			continue;
 		buf_add_str(out, separator);
 		write_route(route, out);
 		separator = ",";

@@ -13,6 +13,7 @@
  */
 #include "api/server/auth/auth.h"
 #include "api/server/fairness/fairness_impl.h"
+#include "api/server/request_work.h"
 #include "api/server/verbs/verbs.h"
 
 #define COMPARE_MS     50   /* A changed object takes effect within this time. */
@@ -51,7 +52,7 @@ static void leave_level(struct ticket *t)
 	uint64_t now_us = loop_now_us(t->r->loop);
 
 	if (t->claim.state == CLAIM_WAITING) {
-		loop_timer_stop(&t->deadline);
+		loop_timer_stop(&t->deadline.plain);
 		count_waiting(t, -1);
 		series_observe(t->schema->series, SCHEMA_FUTILE_WAIT_US, now_us - t->arrival_us);
 	} else {
@@ -80,6 +81,13 @@ static void end_ticket(struct flow_seat *seat)
 	free(t);
 }
 
+static void call_admitted(struct ticket *t, struct err *e)
+{
+	REQUEST_WORK(t->r);
+
+	t->admitted(t->r, e);
+}
+
 static void reject_request(struct ticket *t, size_t reason)
 {
 	struct level *level = t->schema->level;
@@ -89,10 +97,10 @@ static void reject_request(struct ticket *t, size_t reason)
 	level->rejected++;
 	series_add(t->schema->series, reason, 1);
 	if (t->r->x != NULL)
-		t->admitted(t->r, flow_refusal("Too many requests", (int)retry_s));
+		call_admitted(t, flow_refusal("Too many requests", (int)retry_s));
 }
 
-static void on_deadline(struct loop_timer *timer)
+static void on_deadline(struct request_timer *timer)
 {
 	struct ticket *t = container_of(timer, struct ticket, deadline);
 
@@ -162,7 +170,7 @@ static void start_request(struct ticket *t)
 		series_observe(t->schema->series, SCHEMA_WAIT_US,
 			       t->claim.start_us - t->arrival_us);
 	if (t->r->x != NULL)
-		t->admitted(t->r, NULL);
+		call_admitted(t, NULL);
 }
 
 /* Searches from the start each time, since a request that runs may end a deleted level. */
@@ -190,7 +198,7 @@ static void on_dispatch(struct loop_timer *timer)
 
 	catch_up(f);
 	while ((t = seat_next(f)) != NULL) {
-		loop_timer_stop(&t->deadline);
+		loop_timer_stop(&t->deadline.plain);
 		count_waiting(t, -1);
 		start_request(t);
 	}
@@ -251,8 +259,8 @@ static bool join_queue(struct ticket *t)
 		return false;
 	count_waiting(t, 1);
 	series_observe(t->schema->series, SCHEMA_QUEUE_LENGTH, t->claim.queue->waiting);
-	loop_timer_init(&t->deadline, r->loop, on_deadline);
-	loop_timer_start(&t->deadline, estimate_patience_ms(&r->query));
+	request_timer_init(&t->deadline, r, on_deadline);
+	loop_timer_start(&t->deadline.plain, estimate_patience_ms(&r->query));
 	loop_timer_start(&fairness_of(t)->dispatch, 0);
 	return true;
 }

@@ -9,6 +9,7 @@
 #include "api/server/fairness/rules.h"
 #include "api/server/fairness/seats.h"
 #include "api/server/fairness/series.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 
 /* Outlives changes of its object, and its deletion while requests use it. */
@@ -64,7 +65,7 @@ struct ticket {
 	struct seats_claim claim;
 	bool is_watch;
 	uint64_t arrival_us;
-	struct loop_timer deadline; /* While it waits. */
+	struct request_timer deadline; /* While it waits. */
 	void (*admitted)(struct api_request *r, struct err *e);
 };
 

@@ -17,8 +17,10 @@
 #include "api/machinery/timestamp.h"
 #include "api/server/audit/record.h"
 #include "api/server/auth/auth.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/flow.h"
 #include "api/server/login/login.h"
+#include "api/server/request_work.h"
 #include "api/server/state/state_call.h"
 #include "base/limits.h"
 
@@ -45,36 +47,14 @@ bool search_is_allowed(const struct past_search *s, const char *verb, const stru
 	return api_authorize(s->r->server, &s->r->user, &at, &a, NULL) == DECISION_ALLOW;
 }
 
-static bool reaches_revision(const struct past_search *s, struct attributes at, int64_t revision)
-{
-	scoped_arena a = { 0 };
-	struct store_kv *ns;
-
-	if (at.ns[0] == '\0')
-		return true;
-	ns = store_get_now(api_store(s->r->server),
-			   BYTES_STR(arena_printf(&a, KEYS_NAMESPACES "%s", at.ns)), NULL);
-	/* Without the Namespace, the right is checked again: its RoleBindings may just have been deleted. */
-	if (ns != NULL) {
-		const int64_t created = ns->create_revision;
-
-		store_kv_unref(ns);
-		if (revision >= created)
-			return true;
-		at.ns = "";
-	}
-	at.version = state_authorized_version(s->r->server, &a, &at);
-	return api_authorize(s->r->server, &s->r->user, &at, &a, NULL) == DECISION_ALLOW;
-}
-
 bool search_reaches(const struct past_search *s, int64_t revision)
 {
-	return reaches_revision(s, s->r->at, revision);
+	return rights_reach_revision(s->r, s->r->at, revision);
 }
 
 bool search_list_reaches(const struct past_search *s, const struct object_name *n, int64_t revision)
 {
-	return reaches_revision(s, make_attributes("list", n), revision);
+	return rights_reach_revision(s->r, make_attributes("list", n), revision);
 }
 
 /* The parts become a key, which must be that of the authorized objects. */
@@ -172,6 +152,7 @@ static struct err *run_work(struct store_timeline_read *read, struct timeline *t
 	struct past_search *s = container_of(read, struct past_search, read);
 	const uint64_t missed = login_missed_answers();
 	struct err *e;
+	REQUEST_WORK(s->r);
 
 	TRY(focus_on_request(&s->r->at, t));
 	login_attempt_begin(&s->attempt);
@@ -180,17 +161,20 @@ static struct err *run_work(struct store_timeline_read *read, struct timeline *t
 	return login_require_answers(missed, e);
 }
 
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision);
+
 static void repeat_work(struct login_attempt *t)
 {
 	struct past_search *s = container_of(t, struct past_search, attempt);
 
 	s->reset(s);
-	store_barrier_submit(api_store(s->r->server), &s->barrier);
+	request_await_revision(s->r, &s->barrier, 0, on_barrier);
 }
 
 static void on_read(struct store_timeline_read *read, struct err *e)
 {
 	struct past_search *s = container_of(read, struct past_search, read);
+	REQUEST_WORK(s->r);
 
 	login_attempt_begin(&s->attempt);
 	if (login_attempt_wait(&s->attempt, read->loop, s->r->x != NULL ? repeat_work : NULL))
@@ -199,12 +183,13 @@ static void on_read(struct store_timeline_read *read, struct err *e)
 		s->done(s, e);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct past_search *s = container_of(b, struct past_search, barrier);
 
-	s->read =
-		(struct store_timeline_read){ .loop = b->loop, .work = run_work, .done = on_read };
+	s->read = (struct store_timeline_read){ .loop = s->r->loop,
+						.work = run_work,
+						.done = on_read };
 	if (e != NULL)
 		s->done(s, api_read_error(s->r, e));
 	else
@@ -215,7 +200,6 @@ static void start_search(struct past_search *s)
 {
 	struct api_request *r = s->r;
 
-	s->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
 	if (user_node_name(&r->user) != NULL)
 		s->done(s, err_new(ERR_FORBIDDEN, "nodes cannot read the history"));
 	else if (!store_has_timeline(api_store(r->server)))
@@ -224,7 +208,7 @@ static void start_search(struct past_search *s)
 	else if (!flow_take(r, "timeline", LIMIT_TIMELINE_SEARCHES, &s->place))
 		s->done(s, flow_error("Too many requests for the history"));
 	else
-		store_barrier_submit(api_store(r->server), &s->barrier);
+		request_await_revision(r, &s->barrier, 0, on_barrier);
 }
 
 static void authorize_search(struct login_attempt *t)

@@ -6,6 +6,7 @@
 #include "api/server/history/content.h"
 #include "api/server/history/past.h"
 #include "api/server/login/attempt.h"
+#include "api/server/request_wait.h"
 
 struct past_search {
 	struct api_request *r;
@@ -19,7 +20,7 @@ struct past_search {
 	struct login_attempt attempt;
 	struct arena arena;
 	struct flow_hold place;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct store_timeline_read read;
 };
 /* Authenticates, and checks the name. sent may be NULL; *ret is a copy. */

@@ -16,6 +16,7 @@
 #include "api/server/flow.h"
 #include "api/server/local.h"
 #include "api/server/login/attempt.h"
+#include "api/server/request_wait.h"
 #include "base/limits.h"
 
 #define ATTEMPTS_MAX 12
@@ -35,7 +36,7 @@ struct undo {
 	struct undo_action action;
 	struct api_local_call call;
 	struct login_attempt attempt;
-	struct loop_timer timer;
+	struct request_timer timer;
 };
 
 static void release_plan(struct undo_plan *p)
@@ -116,7 +117,7 @@ static void finish_item(struct undo *u)
 		u->pass = UNDO_PASSES;
 	else
 		advance_item(u);
-	loop_timer_start(&u->timer, 0);
+	loop_timer_start(&u->timer.plain, 0);
 }
 
 static void fail_item(struct undo *u, const char *reason)
@@ -160,12 +161,12 @@ static void on_response(struct api_local_call *call, int status, struct bytes bo
 	} else if (status < 300) {
 		finish_item(u);
 	} else if (is_transient(u, status) && ++u->attempts < ATTEMPTS_MAX) {
-		loop_timer_start(&u->timer, (uint64_t)(u->attempts - 1) * RETRY_MS);
+		loop_timer_start(&u->timer.plain, (uint64_t)(u->attempts - 1) * RETRY_MS);
 	} else if (status == 422 && u->plan.type == UNDO_DELETION &&
 		   object_name_is(&u->action.name, "services") &&
 		   u->service_loss < SERVICE_LOSES_BOTH) {
 		u->service_loss++;
-		loop_timer_start(&u->timer, 0);
+		loop_timer_start(&u->timer.plain, 0);
 	} else {
 		fail_item(u, read_refusal(&u->scratch, status, body));
 	}
@@ -220,10 +221,10 @@ static bool is_turned_off(const struct undo_action *x)
 
 static void on_answered(struct login_attempt *t)
 {
-	loop_timer_start(&container_of(t, struct undo, attempt)->timer, 0);
+	loop_timer_start(&container_of(t, struct undo, attempt)->timer.plain, 0);
 }
 
-static void undo_tick(struct loop_timer *timer)
+static void undo_tick(struct request_timer *timer)
 {
 	struct undo *u = container_of(timer, struct undo, timer);
 	scoped_err struct err *e = NULL;
@@ -249,7 +250,7 @@ static void undo_tick(struct loop_timer *timer)
 	else if (u->action.method != NULL)
 		send_request(u);
 	else if (u->action.is_transient && ++u->attempts < ATTEMPTS_MAX)
-		loop_timer_start(timer, (uint64_t)u->attempts * RETRY_MS);
+		loop_timer_start(&timer->plain, (uint64_t)u->attempts * RETRY_MS);
 	else
 		finish_item(u);
 }
@@ -278,8 +279,8 @@ static void on_planned(struct past_search *s, struct err *e)
 		return;
 	}
 	flow_leave(s->r); /* Its requests take places of their own. */
-	loop_timer_init(&u->timer, s->r->loop, undo_tick);
-	loop_timer_start(&u->timer, 0);
+	request_timer_init(&u->timer, s->r, undo_tick);
+	loop_timer_start(&u->timer.plain, 0);
 }
 
 void past_undo(struct api_request *r, const Tripod__V1__UndoRequest *q,

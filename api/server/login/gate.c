@@ -10,6 +10,8 @@
 #include "api/server/dashboard/dashboard.h"
 #include "api/server/login/attempt.h"
 #include "api/server/login/login.h"
+#include "api/server/request_wait.h"
+#include "api/server/request_work.h"
 #include "base/limits.h"
 
 struct gate {
@@ -143,7 +145,7 @@ struct decision_wait {
 	struct api_request *r;
 	struct attributes at;
 	void (*done)(struct api_request *r);
-	struct loop_later first_try;
+	struct request_later first_try;
 	struct login_attempt attempt;
 };
 
@@ -159,6 +161,7 @@ static bool wait_for_decision(struct decision_wait *w)
 static void on_decision(struct login_attempt *t)
 {
 	struct decision_wait *w = container_of(t, struct decision_wait, attempt);
+	REQUEST_WORK(w->r);
 
 	if (wait_for_decision(w))
 		return;
@@ -168,7 +171,7 @@ static void on_decision(struct login_attempt *t)
 	request_unref(w->r);
 }
 
-static void on_first_try(struct loop_later *later)
+static void on_first_try(struct request_later *later)
 {
 	on_decision(&container_of(later, struct decision_wait, first_try)->attempt);
 }
@@ -185,6 +188,6 @@ bool login_await_decision(struct api_request *r, const struct err *refusal,
 	w->at = r->at;
 	w->attempt.request = r;
 	w->done = done;
-	loop_later(r->loop, &w->first_try, on_first_try);
+	request_later(r, &w->first_try, on_first_try);
 	return true;
 }

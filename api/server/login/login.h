@@ -76,6 +76,8 @@ struct bytes login_openid_configuration(const struct api_server *s, struct arena
 struct err *login_check_token(struct api_request *r, struct bytes token,
 			      struct rbac_texts audiences, struct token_result *ret,
 			      bool *ret_known) MUST_CHECK;
+/* Of the token file, or of the cluster's settings. */
+bool login_has_static_token(const struct api_server *s, struct bytes token);
 bool login_allows_anonymous(struct login *l, const char *path);
 struct err *login_unanswered_error(void);
 

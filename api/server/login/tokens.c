@@ -281,6 +281,16 @@ struct err *login_check_token(struct api_request *r, struct bytes token,
 	return NULL;
 }
 
+bool login_has_static_token(const struct api_server *s, struct bytes token)
+{
+	struct check c = { .login = s->config.login, .token = token };
+	scoped_arena a = { 0 };
+	struct user user;
+
+	return auth_token_file_find(auth_of(s), token, &a, &user) ||
+	       find_static_token(&c, &a, &user);
+}
+
 bool login_allows_anonymous(struct login *l, const char *path)
 {
 	scoped_part *p = login_get(l, LOGIN_AUTHENTICATION);

@@ -16,6 +16,7 @@
 #include "api/server/auth/auth.h"
 #include "api/server/proxy/image_offers.h"
 #include "api/server/proxy/node_proxy.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/tunnel_service.h"
 #include "api/server/verbs/prefix_state.h"
@@ -52,7 +53,7 @@ struct agent_call {
 	struct list link;
 	const char *node;
 	struct http_request http;
-	struct loop_timer deadline;
+	struct request_timer deadline;
 	int status;
 	struct buf answer;
 	bool paused;
@@ -103,7 +104,7 @@ static void on_body(struct http_request *http, struct bytes part)
 		buf_add(&c->answer, part.data, min(part.len, ANSWER_BYTES_MAX - c->answer.len));
 		return;
 	}
-	loop_timer_start(&c->deadline, SILENCE_MS);
+	loop_timer_start(&c->deadline.plain, SILENCE_MS);
 	if (!http_write(c->relay->r->x, part) && !c->paused) {
 		c->paused = true;
 		http_request_pause(http);
@@ -138,7 +139,7 @@ static void on_done(struct http_request *http, const struct err *e)
 		http_end(y->r->x, NULL, 0);
 	else
 		http_abort(y->r->x);
-	loop_timer_stop(&c->deadline);
+	loop_timer_stop(&c->deadline.plain);
 	list_remove(&c->link);
 	y->call_count--;
 	buf_deinit(&c->answer);
@@ -146,7 +147,7 @@ static void on_done(struct http_request *http, const struct err *e)
 	relay_tick(y);
 }
 
-static void on_deadline(struct loop_timer *timer)
+static void on_deadline(struct request_timer *timer)
 {
 	http_request_cancel(&container_of(timer, struct agent_call, deadline)->http);
 }
@@ -222,8 +223,8 @@ static void call_agent(struct relay *y, const char *name)
 	}
 	list_push_back(&y->calls, &c->link);
 	y->call_count++;
-	loop_timer_init(&c->deadline, y->r->loop, on_deadline);
-	loop_timer_start(&c->deadline, y->state == RELAY_STREAMING ? SILENCE_MS : OFFER_MS);
+	request_timer_init(&c->deadline, y->r, on_deadline);
+	loop_timer_start(&c->deadline.plain, y->state == RELAY_STREAMING ? SILENCE_MS : OFFER_MS);
 }
 
 /* ---- the request of the node ---- */

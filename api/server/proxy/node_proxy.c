@@ -23,6 +23,7 @@
 #include "api/server/flow.h"
 #include "api/server/proxy/proxy_headers.h"
 #include "api/server/proxy/proxy_html.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/tunnel_service.h"
 #include "api/server/verbs/verbs.h"
@@ -37,7 +38,7 @@
 
 struct node_proxy {
 	struct api_request *r;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct proxy_target target;
 	struct proxy_context context; /* For pods. */
 	/* The connection to the pod, while it is being established. */
@@ -531,7 +532,7 @@ static struct err *start_proxy(struct node_proxy *p)
 	return connect_target(p);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct node_proxy *p = container_of(b, struct node_proxy, barrier);
 	struct err *error;
@@ -556,6 +557,5 @@ void node_proxy_run(struct api_request *r)
 	}
 	p = ARENA_NEW(r->a, struct node_proxy);
 	p->r = request_ref(r);
-	p->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
-	store_barrier_submit(api_store(r->server), &p->barrier);
+	request_await_revision(r, &p->barrier, 0, on_barrier);
 }

@@ -7,6 +7,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "api/server/login/login.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/settings/alerts.h"
 #include "api/server/settings/encryption.h"
@@ -22,7 +23,7 @@
 
 struct settings_call {
 	struct api_request *r;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct store_write write;
 	struct store_status status;
 };
@@ -119,7 +120,7 @@ static struct value describe_agents(struct arena *a, struct session_table *table
 	return agents;
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *failure, int64_t reached)
+static void on_barrier(struct request_barrier *b, const struct err *failure, int64_t reached)
 {
 	struct settings_call *c = container_of(b, struct settings_call, barrier);
 	struct value answer = value_object(), settings;
@@ -194,8 +195,7 @@ static void on_last_part(struct api_request *r)
 		serve_post(c);
 		return;
 	}
-	c->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
-	store_barrier_submit(api_store(r->server), &c->barrier);
+	request_await_revision(r, &c->barrier, 0, on_barrier);
 }
 
 void cluster_settings_serve(struct api_request *r)

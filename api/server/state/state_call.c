@@ -75,10 +75,12 @@ static struct err *check_query(const struct state_call *c)
 struct err *state_call_identify(struct api_request *r)
 {
 	struct err *e = api_authenticate(r);
+	REQUEST_WORK(r);
 
 	audit_request_begin(r, e == NULL);
 	TRY(e);
 	TRY(api_impersonate(r));
+	TRY(http_check_work(&work));
 	fairness_classify(r);
 	return flow_enter(r);
 }
@@ -152,6 +154,7 @@ struct state_call *state_call_new(struct api_server *s, struct http_exchange *x)
 
 	r->server = s;
 	r->x = x;
+	request_work_add(r, x->path);
 	r->loop = x->loop;
 	r->flow.source = conn_source(x->conn);
 	r->refs = 1;
@@ -169,12 +172,18 @@ struct state_call *state_call_new(struct api_server *s, struct http_exchange *x)
 	return c;
 }
 
+static void on_revoked(struct api_request *r, struct err *e)
+{
+	state_call_fail(container_of(r, struct state_call, r), e);
+}
+
 struct state_call *state_call_attach(struct grpc_call *call)
 {
 	struct state_call *c = state_call_new(call->user, call->exchange);
 
 	c->call = call;
 	call->data = c;
+	c->r.on_revoked = on_revoked;
 	return c;
 }
 
@@ -188,6 +197,8 @@ void state_call_begin(struct grpc_call *call, const struct state_query *q)
 	set_attributes(&c->r, q->verb, q->name != NULL ? q->name : &none);
 	c->r.at.label_selector = arena_strdup(c->r.a, q->label_selector);
 	c->r.at.field_selector = arena_strdup(c->r.a, q->field_selector);
+	request_work_add(&c->r, BYTES_STR(q->label_selector));
+	request_work_add(&c->r, BYTES_STR(q->field_selector));
 	e = state_call_identify(&c->r);
 	if (e == NULL)
 		e = check_query(c);
@@ -246,7 +257,7 @@ static void continue_call(struct backlog_item *step)
 {
 	struct state_call *c = container_of(step, struct state_call, step);
 	REQUEST_WORK(&c->r);
-	struct err *e = api_check_work(&work);
+	struct err *e = http_check_work(&work);
 
 	if (e != NULL)
 		state_call_fail(c, e);
@@ -256,7 +267,7 @@ static void continue_call(struct backlog_item *step)
 	request_unref(&c->r);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct state_call *c = container_of(b, struct state_call, barrier);
 
@@ -288,11 +299,7 @@ static void on_admitted(struct api_request *r, struct err *e)
 		flow_run(&c->r, &c->step, continue_call);
 		return;
 	}
-	c->barrier = (struct store_barrier){ .loop = c->r.loop, .done = on_barrier };
-	if (revision > 0)
-		store_wait_revision(store, revision, &c->barrier);
-	else
-		store_barrier_submit(store, &c->barrier);
+	request_await_revision(r, &c->barrier, revision, on_barrier);
 }
 
 void state_call_wait(struct state_call *c, const char *resource_version,

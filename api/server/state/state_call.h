@@ -8,6 +8,7 @@
 #define API_SERVER_STATE_STATE_CALL_H
 
 #include "api/machinery/codec/read_mask.h"
+#include "api/server/request_wait.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
 #include "net/grpc/grpc.h"
@@ -35,7 +36,7 @@ struct state_call {
 	struct grpc_call *call;
 	struct state_query query;
 	const struct read_mask *mask; /* NULL: whole objects. */
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct backlog_item step;
 	struct conversion *conversion; /* While one runs; `cleanup` waits for it. */
 	/* Called after the barrier or conversion unless the call has ended. */

@@ -5,7 +5,10 @@
  * keeps the revision of the first page.
  */
 #include "api/machinery/selector.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/history/past.h"
+#include "api/server/request_wait.h"
+#include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_slice.h"
 #include "api/server/verbs/pod_index.h"
@@ -30,7 +33,7 @@ struct state_page {
 	int64_t revision;
 	Tripod__V1__ListResponse reply;
 	size_t bytes; /* Of the objects in it. */
-	struct loop_timer next_slice;
+	struct request_timer next_slice;
 };
 
 static bool is_full(const struct state_page *p)
@@ -107,7 +110,7 @@ static void continue_page(struct state_call *c)
 		return;
 	}
 	if (p->at < p->kv_count && !is_full(p)) {
-		loop_timer_start(&p->next_slice, 0);
+		loop_timer_start(&p->next_slice.plain, 0);
 		return;
 	}
 	while (p->at < p->kv_count &&
@@ -121,7 +124,7 @@ static void continue_page(struct state_call *c)
 	grpc_reply(p->c->call, &p->reply.base);
 }
 
-static void on_next_slice(struct loop_timer *timer)
+static void on_next_slice(struct request_timer *timer)
 {
 	continue_page(container_of(timer, struct state_page, next_slice)->c);
 }
@@ -131,7 +134,7 @@ static void drop_objects(struct state_call *c)
 {
 	struct state_page *p = c->own;
 
-	loop_timer_stop(&p->next_slice);
+	loop_timer_stop(&p->next_slice.plain);
 	for (; p->at < p->kv_count; p->at++)
 		store_kv_unref(p->kvs[p->at]);
 }
@@ -140,9 +143,16 @@ static void drop_objects(struct state_call *c)
 static void begin_page(struct state_page *p, struct store_kv **kvs, size_t count, int64_t revision)
 {
 	struct arena *a = p->c->r.a;
+	struct err *e = p->exact > 0 && count > 0 && p->c->query.at == NULL
+				? rights_check_revision(&p->c->r, p->exact)
+				: NULL;
 
 	p->kvs = kvs;
 	p->kv_count = count;
+	if (e != NULL) {
+		state_call_fail(p->c, e);
+		return;
+	}
 	p->revision = p->exact != 0 ? p->exact : revision;
 	tripod__v1__list_response__init(&p->reply);
 	p->reply.resource_version = arena_printf(a, "%lld", (long long)p->revision);
@@ -182,6 +192,7 @@ static void on_old_revision(struct store_read *read, const struct store_range_re
 {
 	struct state_page *p = container_of(read, struct state_page, read);
 	struct state_call *c = p->c;
+	REQUEST_WORK(&c->r);
 
 	if (c->call != NULL) {
 		if (result->err == NULL)
@@ -257,7 +268,7 @@ static void start_list(struct state_call *c)
 	struct err *e;
 
 	p->c = c;
-	loop_timer_init(&p->next_slice, c->r.loop, on_next_slice);
+	request_timer_init(&p->next_slice, &c->r, on_next_slice);
 	c->own = p;
 	c->cleanup = drop_objects;
 	e = read_request(p, q);

@@ -14,6 +14,7 @@
 #include "api/server/custom_kinds.h"
 #include "api/server/history/past.h"
 #include "api/server/login/login.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/state/state_call.h"
 
@@ -185,12 +186,12 @@ static void start_method(struct state_call *c)
 }
 
 struct compilation {
-	struct loop_job job;
+	struct request_task job;
 	struct state_call *c;
 	struct custom *custom;
 };
 
-static void compile_kind(struct loop_job *job)
+static void compile_kind(struct request_task *job)
 {
 	struct compilation *p = container_of(job, struct compilation, job);
 	const struct api_request *r = &p->c->r;
@@ -199,7 +200,7 @@ static void compile_kind(struct loop_job *job)
 				      r->at.version, r->at.resource);
 }
 
-static void on_compiled(struct loop_job *job)
+static void on_compiled(struct request_task *job)
 {
 	struct compilation *p = container_of(job, struct compilation, job);
 
@@ -250,7 +251,7 @@ static void find_custom(struct state_call *c)
 	p = ARENA_NEW(r->a, struct compilation);
 	p->c = c;
 	request_ref(r);
-	loop_job_submit(r->loop, &p->job, compile_kind, on_compiled);
+	request_task_submit(r, &p->job, compile_kind, on_compiled);
 }
 
 void state_find_resource(struct state_call *c)

@@ -7,8 +7,10 @@
  */
 #include <stdatomic.h>
 
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/auth/old_certificates.h"
 #include "api/server/flow.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/session/session_table.h"
 #include "api/server/state/backup_report.h"
@@ -163,7 +165,7 @@ void state_status(struct grpc_call *call, const ProtobufCMessage *message)
 
 struct status_stream {
 	struct state_call *c;
-	struct loop_timer poll; /* Stopped while the stream is full. */
+	struct request_timer poll; /* Stopped while the stream is full. */
 	uint64_t sent_hash, refresh_ms;
 };
 
@@ -183,7 +185,7 @@ static uint64_t hash_members(const struct store *store)
 	return hash_bytes(BYTES(packed, protobuf_c_message_pack(&part.base, packed)));
 }
 
-static void on_poll(struct loop_timer *timer)
+static void on_poll(struct request_timer *timer)
 {
 	struct status_stream *w = container_of(timer, struct status_stream, poll);
 	const uint64_t hash = hash_members(api_store(w->c->r.server));
@@ -195,7 +197,7 @@ static void on_poll(struct loop_timer *timer)
 		if (!send_status(w->c->call))
 			return;
 	}
-	loop_timer_start(timer, POLL_MS);
+	loop_timer_start(&timer->plain, POLL_MS);
 }
 
 void state_watch_status_writable(struct grpc_call *call)
@@ -203,14 +205,14 @@ void state_watch_status_writable(struct grpc_call *call)
 	const struct state_call *c = call->data;
 	struct status_stream *w = c->own;
 
-	loop_timer_start(&w->poll, 0);
+	loop_timer_start(&w->poll.plain, 0);
 }
 
 static void stop_polling(struct state_call *c)
 {
 	struct status_stream *w = c->own;
 
-	loop_timer_stop(&w->poll);
+	loop_timer_stop(&w->poll.plain);
 }
 
 /* The right is `get`, as for every path, but a stream must not keep the place of a short request. */
@@ -238,10 +240,11 @@ void state_watch_status(struct grpc_call *call, const ProtobufCMessage *message)
 		state_call_fail(c, e);
 		return;
 	}
+	lasting_rights_begin(&c->r);
 	w = ARENA_NEW(c->r.a, struct status_stream);
 	w->c = c;
 	c->own = w;
 	c->cleanup = stop_polling;
-	loop_timer_init(&w->poll, c->r.loop, on_poll);
+	request_timer_init(&w->poll, &c->r, on_poll);
 	on_poll(&w->poll);
 }

@@ -14,7 +14,10 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/flow.h"
+#include "api/server/request_wait.h"
+#include "api/server/request_work.h"
 #include "api/server/server_impl.h"
 #include "api/server/state/state_call.h"
 #include "api/server/verbs/event_cache.h"
@@ -37,18 +40,19 @@ struct initial_objects {
 	struct arena arena;
 	struct store_kv **kvs; /* References from `at` on. */
 	size_t count, at;
-	struct loop_timer next_slice;
+	struct request_timer next_slice;
 };
 
 struct state_stream {
 	struct state_call *c;
 	struct selector *selector; /* NULL: all objects. */
 	struct store_watch *cursor;
-	struct loop_timer bookmark;
+	struct request_timer bookmark;
 	int64_t start, revision;
 	struct initial_objects *initial; /* NULL: the watch sends changes. */
 	struct held_batch *held;         /* NULL: none. */
-	bool blocked;                    /* The stream is full; on_writable continues. */
+	bool has_changes; /* The first has been checked, and all further ones are newer. */
+	bool blocked;     /* The stream is full; on_writable continues. */
 };
 
 static struct arena *scratch_of(const struct state_stream *w)
@@ -223,8 +227,12 @@ static bool can_send(const struct state_stream *w)
 static void send_batch(struct state_stream *w, const struct store_event *events, size_t count)
 {
 	/* After the events are read, so that the definition is at least as new as they are. */
-	struct err *e = check_definition(w, true);
+	struct err *e = check_definition(w, true) ?: lasting_rights_check(&w->c->r);
 
+	if (e == NULL && w->initial == NULL && !w->has_changes) {
+		e = rights_check_revision(&w->c->r, events[0].kv->mod_revision);
+		w->has_changes = true;
+	}
 	if (e == NULL && !convert_events(w, events, count))
 		e = send_events(w, events, count);
 	if (e != NULL)
@@ -233,7 +241,7 @@ static void send_batch(struct state_stream *w, const struct store_event *events,
 
 /* ---- existing objects ---- */
 
-static void on_next_slice(struct loop_timer *timer)
+static void on_next_slice(struct request_timer *timer)
 {
 	send_pending(container_of(timer, struct initial_objects, next_slice)->stream);
 }
@@ -246,7 +254,7 @@ static struct err *read_initial(struct state_stream *w, const struct store_watch
 	struct store_range_result result = { 0 };
 
 	initial->stream = w;
-	loop_timer_init(&initial->next_slice, r->loop, on_next_slice);
+	request_timer_init(&initial->next_slice, r, on_next_slice);
 	w->initial = initial;
 	range.key = (ProtobufCBinaryData){ scope->key.len, (uint8_t *)scope->key.data };
 	range.range_end =
@@ -267,7 +275,7 @@ static void drop_initial(struct state_stream *w)
 
 	if (initial == NULL)
 		return;
-	loop_timer_stop(&initial->next_slice);
+	loop_timer_stop(&initial->next_slice.plain);
 	while (initial->at < initial->count)
 		store_kv_unref(initial->kvs[initial->at++]);
 	arena_deinit(&initial->arena);
@@ -298,13 +306,15 @@ static void send_initial(struct state_stream *w)
 		store_kv_unref(events[i].kv);
 	/* What the client does not read counts against its next requests. */
 	(void)request_count_bytes(&w->c->r, initial->arena.used);
-	loop_timer_start(&initial->next_slice, 0);
+	loop_timer_start(&initial->next_slice.plain, 0);
 }
 
 /* ---- the stream ---- */
 
 static void send_pending(struct state_stream *w)
 {
+	REQUEST_WORK(&w->c->r);
+
 	if (can_send(w) && w->initial != NULL)
 		send_initial(w);
 	while (can_send(w) && w->initial == NULL) {
@@ -341,12 +351,12 @@ static void on_cancel(struct store_watch *cursor, const struct err *e, int64_t c
 		state_call_fail(w->c, err_new(e->code, "%s", e->message));
 }
 
-static void on_bookmark(struct loop_timer *t)
+static void on_bookmark(struct request_timer *t)
 {
 	struct state_stream *w = container_of(t, struct state_stream, bookmark);
 	struct err *e;
 
-	loop_timer_start(t, BOOKMARK_MS);
+	loop_timer_start(&t->plain, BOOKMARK_MS);
 	if (!can_send(w) || w->initial != NULL)
 		return;
 	e = check_definition(w, false);
@@ -373,7 +383,7 @@ static void cleanup_watch(struct state_call *c)
 {
 	struct state_stream *w = c->own;
 
-	loop_timer_stop(&w->bookmark);
+	loop_timer_stop(&w->bookmark.plain);
 	drop_held(w);
 	drop_initial(w);
 	if (w->cursor != NULL)
@@ -403,7 +413,7 @@ static void open_cursor(struct state_call *c)
 	w->start = w->revision;
 	config.start_revision = w->revision + 1;
 	w->cursor = store_watch_open(api_store(c->r.server), &config);
-	loop_timer_start(&w->bookmark, BOOKMARK_MS);
+	loop_timer_start(&w->bookmark.plain, BOOKMARK_MS);
 	if (w->initial == NULL)
 		send_bookmark(w);
 	send_pending(w);
@@ -417,7 +427,7 @@ static void start_watch(struct state_call *c)
 	struct err *e;
 
 	w->c = c;
-	loop_timer_init(&w->bookmark, r->loop, on_bookmark);
+	request_timer_init(&w->bookmark, r, on_bookmark);
 	c->own = w;
 	c->cleanup = cleanup_watch;
 	e = selector_parse(r->a, r->schema, r->kind, q->label_selector, q->field_selector, r->at.ns,

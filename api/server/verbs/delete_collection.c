@@ -9,7 +9,7 @@
 #include "api/machinery/custom/custom.h"
 #include "api/machinery/selector.h"
 #include "api/server/flow.h"
-#include "api/server/request_work.h"
+#include "api/server/request_wait.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_slice.h"
 #include "api/server/options.h"
@@ -32,12 +32,12 @@ struct collection {
 	struct conversion conversion;
 	/* Revision of the definition that was used for conversion; 0: not converted. */
 	int64_t definition;
-	struct store_barrier barrier;
-	struct loop_timer next_slice;
+	struct request_barrier barrier;
+	struct request_timer next_slice;
 	struct backlog_item step;
 	/* r->a while one object is deleted. It holds the write, whose callbacks must return first. */
 	struct arena item_arena;
-	struct loop_later item_end;
+	struct request_later item_end;
 };
 
 static void delete_next(struct collection *c);
@@ -58,11 +58,10 @@ static void run_next_item(struct backlog_item *step)
 	delete_next(container_of(step, struct collection, step));
 }
 
-static void on_item_end(struct loop_later *later)
+static void on_item_end(struct request_later *later)
 {
 	struct collection *c = container_of(later, struct collection, item_end);
 	struct api_request *r = c->r;
-	REQUEST_WORK(c->r);
 
 	webhooks_forget(r);
 	r->versions = NULL;
@@ -82,7 +81,7 @@ static void record_deleted(struct api_request *r, int64_t revision)
 		c->kvs[c->deleted++] = kv;
 	else
 		store_kv_unref(kv);
-	loop_later(r->loop, &c->item_end, on_item_end);
+	request_later(r, &c->item_end, on_item_end);
 }
 
 static void end_collection(struct collection *c)
@@ -103,7 +102,7 @@ static void on_item_failed(struct api_request *r)
 {
 	struct collection *c = r->stream;
 
-	loop_later(r->loop, &c->item_end, on_item_end);
+	request_later(r, &c->item_end, on_item_end);
 }
 
 static void respond_list_of_deleted(struct collection *c)
@@ -192,7 +191,7 @@ static void choose_objects(struct collection *c)
 			store_kv_unref(kv);
 	}
 	if (c->seen < c->kv_count && !is_full(c)) {
-		loop_timer_start(&c->next_slice, 0);
+		loop_timer_start(&c->next_slice.plain, 0);
 		return;
 	}
 	if (c->seen < c->kv_count) {
@@ -215,10 +214,9 @@ static void run_slice(struct backlog_item *step)
 		end_collection(c);
 }
 
-static void on_next_slice(struct loop_timer *timer)
+static void on_next_slice(struct request_timer *timer)
 {
 	struct collection *c = container_of(timer, struct collection, next_slice);
-	REQUEST_WORK(c->r);
 
 	flow_run(c->r, &c->step, run_slice);
 }
@@ -275,11 +273,10 @@ static void read_collection(struct collection *c)
 	c->kv_count = result.kv_count;
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct collection *c = container_of(b, struct collection, barrier);
 	struct api_request *r = c->r;
-	REQUEST_WORK(c->r);
 
 	if (e != NULL) {
 		respond_error(r, api_read_error(r, e));
@@ -301,7 +298,7 @@ void verb_delete_collection(struct api_request *r)
 	c->r = r;
 	c->ns = r->at.ns;
 	c->start = request_prefix(r);
-	loop_timer_init(&c->next_slice, r->loop, on_next_slice);
+	request_timer_init(&c->next_slice, r, on_next_slice);
 	if (e == NULL)
 		e = selector_parse(r->a, r->schema, r->kind, o->label_selector, o->field_selector,
 				   r->at.ns, &c->selector);
@@ -314,6 +311,5 @@ void verb_delete_collection(struct api_request *r)
 		return;
 	}
 	request_ref(r);
-	c->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
-	store_barrier_submit(api_store(r->server), &c->barrier);
+	request_await_revision(r, &c->barrier, 0, on_barrier);
 }

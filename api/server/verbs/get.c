@@ -5,13 +5,13 @@
  */
 #include "api/machinery/custom/custom.h"
 #include "api/server/flow.h"
-#include "api/server/request_work.h"
+#include "api/server/request_wait.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
 
 struct get {
 	struct api_request *r;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct backlog_item step;
 	struct store_kv *kv;
 	struct conversion conversion;
@@ -20,7 +20,6 @@ struct get {
 static void on_converted(struct conversion *c, struct err *e)
 {
 	struct get *g = container_of(c, struct get, conversion);
-	REQUEST_WORK(g->r);
 
 	if (e != NULL)
 		respond_error(c->r, e);
@@ -66,11 +65,10 @@ static void finish_get(struct backlog_item *step)
 	request_unref(r);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct get *g = container_of(b, struct get, barrier);
 	struct api_request *r = g->r;
-	REQUEST_WORK(g->r);
 
 	if (e == NULL) {
 		flow_run(r, &g->step, finish_get);
@@ -170,9 +168,5 @@ void verb_get(struct api_request *r)
 	}
 	g = ARENA_NEW(r->a, struct get);
 	g->r = request_ref(r);
-	g->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
-	if (revision > 0)
-		store_wait_revision(api_store(r->server), revision, &g->barrier);
-	else
-		store_barrier_submit(api_store(r->server), &g->barrier);
+	request_await_revision(r, &g->barrier, revision, on_barrier);
 }

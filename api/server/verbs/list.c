@@ -12,6 +12,7 @@
  */
 
 #include "api/machinery/custom/custom.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/continue_token.h"
 #include "api/server/verbs/list_impl.h"
@@ -35,7 +36,7 @@ void list_run_free(struct list_run *l)
 	buf_deinit(&l->out);
 	buf_deinit(&l->packed);
 	buf_deinit(&l->yaml_tail);
-	loop_timer_stop(&l->next_slice);
+	loop_timer_stop(&l->next_slice.plain);
 	backlog_cancel(&l->step);
 	gzip_free(l->gzip);
 	free(l->memo);
@@ -61,7 +62,6 @@ void list_run_charge(struct list_run *l, const struct store_kv *kv)
 static void run_slice(struct backlog_item *step)
 {
 	struct list_run *l = container_of(step, struct list_run, step);
-	REQUEST_WORK(l->r);
 
 	if (l->r->stream == l)
 		l->send_slice(l->r);
@@ -69,7 +69,7 @@ static void run_slice(struct backlog_item *step)
 		respond_page(l);
 }
 
-static void on_next_slice(struct loop_timer *timer)
+static void on_next_slice(struct request_timer *timer)
 {
 	struct list_run *l = container_of(timer, struct list_run, next_slice);
 
@@ -86,7 +86,7 @@ void list_run_resume(struct api_request *r)
 /* A timer that is started by a timer callback fires after the next poll. */
 void list_run_continue(struct list_run *l)
 {
-	loop_timer_start(&l->next_slice, 0);
+	loop_timer_start(&l->next_slice.plain, 0);
 }
 
 /* ---- the page ---- */
@@ -138,7 +138,6 @@ static struct err *select_item(struct list_run *l, struct store_kv *kv)
 static void on_converted(struct conversion *c, struct err *e)
 {
 	struct list_run *l = container_of(c, struct list_run, conversion);
-	REQUEST_WORK(l->r);
 
 	if (e != NULL)
 		list_run_fail(l, e);
@@ -292,6 +291,17 @@ static void set_range(struct list_run *l, const struct store_range_result *resul
 	l->revision = l->exact != 0 ? l->exact : result->revision;
 }
 
+static void start_slices(struct list_run *l)
+{
+	struct err *e =
+		l->exact != 0 && l->kv_count > 0 ? rights_check_revision(l->r, l->exact) : NULL;
+
+	if (e != NULL)
+		list_run_fail(l, e);
+	else
+		flow_run(l->r, &l->step, run_slice);
+}
+
 static void read_history(struct list_run *l);
 
 static void read_range(struct list_run *l)
@@ -309,7 +319,7 @@ static void read_range(struct list_run *l)
 	}
 	set_range(l, &result);
 	l->is_live = l->readable == l->kv_count;
-	flow_run(l->r, &l->step, run_slice);
+	start_slices(l);
 }
 
 /* With an expired continue token the client gets a new one for the rest of the list; revision -1
@@ -347,7 +357,7 @@ static void on_old_revision(struct store_read *read, const struct store_range_re
 	set_range(l, result);
 	for (size_t i = 0; i < l->kv_count; i++)
 		store_kv_ref(l->kvs[i]);
-	flow_run(l->r, &l->step, run_slice);
+	start_slices(l);
 }
 
 static void read_history(struct list_run *l)
@@ -358,10 +368,9 @@ static void read_history(struct list_run *l)
 	store_read_submit(api_store(l->r->server), &l->read);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct list_run *l = container_of(b, struct list_run, barrier);
-	REQUEST_WORK(l->r);
 
 	if (e != NULL)
 		list_run_fail(l, api_read_error(l->r, e));
@@ -418,7 +427,7 @@ static struct list_run *list_new(struct api_request *r)
 	l->r = request_ref(r);
 	l->remaining = -1;
 	arena_init(&l->scratch, SCRATCH_BYTES);
-	loop_timer_init(&l->next_slice, r->loop, on_next_slice);
+	request_timer_init(&l->next_slice, r, on_next_slice);
 	return l;
 }
 
@@ -470,9 +479,5 @@ void verb_list(struct api_request *r)
 		read_range(l);
 		return;
 	}
-	l->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
-	if (wait > 0)
-		store_wait_revision(api_store(r->server), wait, &l->barrier);
-	else
-		store_barrier_submit(api_store(r->server), &l->barrier);
+	request_await_revision(r, &l->barrier, wait, on_barrier);
 }

@@ -8,6 +8,7 @@
 #include "api/machinery/table/table_rows.h"
 #include "api/server/flow.h"
 #include "api/server/gzip.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
@@ -16,7 +17,7 @@ struct list_run {
 	struct api_request *r;
 	struct selector *selector; /* NULL: all objects. */
 	struct list_source source; /* derive is NULL for a list of stored objects. */
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct store_read read;
 	struct buf out;
 	struct store_kv **kvs;
@@ -45,7 +46,7 @@ struct list_run {
 	struct bytes served_type; /* The start of objects that are stored as they are served. */
 	struct codec_memo *memo;  /* NULL for a short list. */
 	size_t slice_left;
-	struct loop_timer next_slice;
+	struct request_timer next_slice;
 	struct backlog_item step;
 	void (*send_slice)(struct api_request *r); /* Once the list is r->stream. */
 	struct arena scratch;                      /* For the tree of one object. */

@@ -120,7 +120,7 @@ struct err *list_item_write(struct list_run *l, struct buf *out)
 	ENCODING_WORK(l->r, kv);
 
 	if (l->rows == NULL)
-		TRY(api_check_work(&work));
+		TRY(http_check_work(&work));
 	if (l->r->out == MEDIA_JSON)
 		return write_object(l, kv, out);
 	if (l->r->out == MEDIA_YAML) {

@@ -23,9 +23,9 @@
 #include "api/machinery/metadata.h"
 #include "api/machinery/selector.h"
 #include "api/machinery/storage_keys.h"
+#include "api/server/auth/lasting_rights.h"
 #include "api/server/custom_kinds.h"
 #include "api/server/local.h"
-#include "api/server/request_work.h"
 #include "api/server/verbs/list_pieces.h"
 #include "api/server/verbs/pod_index.h"
 #include "api/server/verbs/prefix_state.h"
@@ -45,8 +45,8 @@ static void watch_end(struct watch *w)
 {
 	struct api_request *r = w->r;
 
-	loop_timer_stop(&w->timeout);
-	loop_timer_stop(&w->bookmark);
+	loop_timer_stop(&w->timeout.plain);
+	loop_timer_stop(&w->bookmark.plain);
 	backlog_cancel(&w->step);
 	if (w->cursor != NULL)
 		store_watch_close(w->cursor);
@@ -285,6 +285,9 @@ static struct err *send_new_events(struct watch *w)
 
 	while (!w->blocked && (n = store_watch_next(w->cursor, events, EVENTS_PER_TURN, &fragment,
 						    &w->revision)) > 0) {
+		if (!w->has_changes)
+			TRY(rights_check_revision(w->r, events[0].kv->mod_revision));
+		w->has_changes = true;
 		/* Read after the events, so the definition is at least as new as they are. */
 		w->ending = w->ending || compare_definition(w) == DEFINITION_CHANGED;
 		if (w->ending || convert_events(w, events, n))
@@ -305,11 +308,10 @@ static void end_with_error(struct watch *w, struct err *e)
 static void send_pending(struct watch *w)
 {
 	struct err *e;
-	REQUEST_WORK(w->r);
 
 	if (!has_client(w) || w->blocked || w->converting)
 		return;
-	e = send_initial(w);
+	e = lasting_rights_check(w->r) ?: send_initial(w);
 	if (w->initial_at == w->initial_count)
 		flow_unseat(w->r);
 	if (e == NULL && w->initial_at == w->initial_count && !w->blocked)
@@ -350,7 +352,7 @@ static bool postpone_end(struct watch *w)
 	if (!w->converting)
 		return false;
 	w->ending = true;
-	loop_timer_stop(&w->bookmark);
+	loop_timer_stop(&w->bookmark.plain);
 	return true;
 }
 
@@ -375,6 +377,16 @@ static void on_gone(struct api_request *r)
 
 	if (w != NULL && w->cursor != NULL && !postpone_end(w))
 		watch_end(w);
+}
+
+static void on_revoked(struct api_request *r, struct err *e)
+{
+	struct watch *w = r->stream;
+
+	if (w != NULL && !postpone_end(w))
+		end_with_error(w, e);
+	else
+		err_free(e);
 }
 
 static void on_ready(struct store_watch *cursor)
@@ -428,7 +440,7 @@ static void on_cancel(struct store_watch *cursor, const struct err *e, int64_t c
 	finish_watch(w);
 }
 
-static void on_timeout(struct loop_timer *t)
+static void on_timeout(struct request_timer *t)
 {
 	struct watch *w = container_of(t, struct watch, timeout);
 
@@ -444,10 +456,10 @@ static void start_bookmarks(struct watch *w)
 	uint64_t wait_ms = api_local_of(w->r) != NULL ? BOOKMARK_NODE_MS : BOOKMARK_MS;
 
 	if (w->deadline_ms > now + BOOKMARK_LAST_MS)
-		loop_timer_start(&w->bookmark, min(last - now, wait_ms));
+		loop_timer_start(&w->bookmark.plain, min(last - now, wait_ms));
 }
 
-static void on_bookmark(struct loop_timer *t)
+static void on_bookmark(struct request_timer *t)
 {
 	struct watch *w = container_of(t, struct watch, bookmark);
 	int64_t revision = store_watch_progress(w->cursor);
@@ -601,11 +613,12 @@ static void start_watch(struct backlog_item *step)
 	w->cursor = store_watch_open(api_store(r->server), &config);
 	w->definition = watch_definition(w);
 	r->stream = w;
+	r->on_revoked = on_revoked;
 	r->on_writable = w->socket == NULL ? on_writable : NULL;
 	r->on_gone = w->socket == NULL ? on_gone : NULL;
 	timeout = choose_timeout_ms(w);
 	w->deadline_ms = loop_now_ms(r->loop) + timeout;
-	loop_timer_start(&w->timeout, timeout);
+	loop_timer_start(&w->timeout.plain, timeout);
 	if (r->options.allow_bookmarks)
 		start_bookmarks(w);
 	w->mark_initial = r->options.send_initial_events && r->options.allow_bookmarks;
@@ -613,10 +626,9 @@ static void start_watch(struct backlog_item *step)
 	send_pending(w);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct watch *w = container_of(b, struct watch, barrier);
-	REQUEST_WORK(w->r);
 
 	if (e != NULL) {
 		respond_error(w->r, api_read_error(w->r, e));
@@ -645,8 +657,8 @@ void verb_watch(struct api_request *r)
 	struct err *e;
 
 	w->r = request_ref(r);
-	loop_timer_init(&w->timeout, r->loop, on_timeout);
-	loop_timer_init(&w->bookmark, r->loop, on_bookmark);
+	request_timer_init(&w->timeout, r, on_timeout);
+	request_timer_init(&w->bookmark, r, on_bookmark);
 	e = selector_parse(r->a, r->schema, r->kind, o->label_selector, o->field_selector, r->at.ns,
 			   &w->selector);
 	if (e == NULL)
@@ -656,11 +668,10 @@ void verb_watch(struct api_request *r)
 		watch_end(w);
 		return;
 	}
-	w->barrier = (struct store_barrier){ .loop = r->loop, .done = on_barrier };
 	if (o->resource_version[0] == '\0')
-		store_barrier_submit(api_store(r->server), &w->barrier);
+		request_await_revision(r, &w->barrier, 0, on_barrier);
 	else if (w->start > store_revision(api_store(r->server)))
-		store_wait_revision(api_store(r->server), w->start, &w->barrier);
+		request_await_revision(r, &w->barrier, w->start, on_barrier);
 	else
 		flow_run(w->r, &w->step, start_watch);
 }

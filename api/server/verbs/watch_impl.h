@@ -5,6 +5,7 @@
 
 #include "api/machinery/selector.h"
 #include "api/server/gzip.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/conversion.h"
 #include "net/http/websocket.h"
@@ -24,8 +25,8 @@ struct watch {
 	struct selector *selector;
 	struct store_watch *cursor;
 	struct store_watch *definition; /* Watches the definition of a custom kind. */
-	struct store_barrier barrier;
-	struct loop_timer timeout, bookmark;
+	struct request_barrier barrier;
+	struct request_timer timeout, bookmark;
 	struct backlog_item step;
 	uint64_t deadline_ms;      /* When the timeout fires, on the loop's clock. */
 	struct store_kv **initial; /* Initial objects still to be sent. */
@@ -43,6 +44,7 @@ struct watch {
 	struct websocket *socket; /* NULL: events are the response body. */
 	struct list open;         /* In the server's watch_sockets. */
 	bool ended;
+	bool has_changes;   /* The first has been checked, and all further ones are newer. */
 	bool streaming;     /* The header was sent. */
 	bool mark_initial;  /* Send a bookmark after the initial events. */
 	bool share_initial; /* Other watches begin with the same objects. */

@@ -29,6 +29,7 @@
 #include "api/server/history/origin.h"
 #include "api/server/local.h"
 #include "api/server/login/attempt.h"
+#include "api/server/request_wait.h"
 #include "api/server/request_work.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/conversion.h"
@@ -59,9 +60,9 @@ struct write_run {
 	struct store_kv *changed; /* The new object, during conversion to the storage version. */
 	struct err *name_taken;   /* Owned; the answer if the validating webhooks agree. */
 	struct conversion conversion;
-	struct store_barrier barrier;
+	struct request_barrier barrier;
 	struct backlog_item step;
-	struct loop_timer await;
+	struct request_timer await;
 	uint64_t await_until_ms; /* 0: the write has not waited. */
 	struct store_write store_write;
 	int64_t committed_revision;
@@ -100,7 +101,7 @@ static void begin_fresh_round(struct backlog_item *step)
 		begin_round(w);
 }
 
-static void on_barrier(struct store_barrier *b, const struct err *e, int64_t revision)
+static void on_barrier(struct request_barrier *b, const struct err *e, int64_t revision)
 {
 	struct write_run *w = container_of(b, struct write_run, barrier);
 
@@ -112,11 +113,10 @@ static void on_barrier(struct store_barrier *b, const struct err *e, int64_t rev
 
 static void wait_for_barrier(struct write_run *w)
 {
-	w->barrier = (struct store_barrier){ .loop = w->r->loop, .done = on_barrier };
-	store_barrier_submit(api_store(w->r->server), &w->barrier);
+	request_await_revision(w->r, &w->barrier, 0, on_barrier);
 }
 
-static void on_await(struct loop_timer *timer)
+static void on_await(struct request_timer *timer)
 {
 	struct write_run *w = container_of(timer, struct write_run, await);
 	struct api_request *r = w->r;
@@ -125,14 +125,14 @@ static void on_await(struct loop_timer *timer)
 	    loop_now_ms(r->loop) >= w->await_until_ms)
 		wait_for_barrier(w);
 	else
-		loop_timer_start(timer, AWAIT_STEP_MS);
+		loop_timer_start(&timer->plain, AWAIT_STEP_MS);
 }
 
 static void await_key(struct write_run *w)
 {
 	w->await_until_ms = loop_now_ms(w->r->loop) + AWAIT_MS;
-	loop_timer_init(&w->await, w->r->loop, on_await);
-	loop_timer_start(&w->await, AWAIT_STEP_MS);
+	request_timer_init(&w->await, w->r, on_await);
+	loop_timer_start(&w->await.plain, AWAIT_STEP_MS);
 }
 
 /* Lets the caller distinguish a failed fence from a conflict. */
@@ -268,7 +268,6 @@ static void on_changed_converted(struct conversion *c, struct err *e)
 {
 	struct write_run *w = container_of(c, struct write_run, conversion);
 	struct bytes value = store_kv_value(w->changed);
-	REQUEST_WORK(w->r);
 
 	if (e != NULL) {
 		fail_write(w, e);
@@ -343,7 +342,7 @@ static struct err *decode_old(struct api_request *r, const struct store_kv *kv)
 	/* The tree borrows its strings from the bytes, which must live as long as the request. */
 	const void *stored = arena_dup(r->a, store_kv_value(kv).data, kv->value_len);
 
-	TRY(api_check_work(&work));
+	TRY(http_check_work(&work));
 	return decode_stored(r, BYTES(stored, kv->value_len), &r->old);
 }
 
@@ -394,7 +393,6 @@ static void on_webhooks_done(void *data, bool again, struct err *e)
 	struct api_request *r = w->r;
 	int64_t seen = r->old_revision;
 	bool due = false;
-	REQUEST_WORK(w->r);
 
 	if (e == NULL) {
 		e = w->name_taken;
@@ -456,7 +454,6 @@ static void prepare_commit(struct write_run *w)
 {
 	struct api_request *r = w->r;
 	struct err *e;
-	REQUEST_WORK(r);
 
 	r->warning_count = w->warnings;
 	commit_init(&r->commit);
@@ -525,7 +522,7 @@ static void begin_round(struct write_run *w)
 	if (w->rounds > 1)
 		audit_request_repeat(r);
 	webhooks_forget(r);
-	e = api_check_work(&work); /* Of a collection, the object is known only now. */
+	e = http_check_work(&work); /* Of a collection, the object is known only now. */
 	if (e == NULL)
 		e = refresh_kind(w);
 	if (e == NULL)

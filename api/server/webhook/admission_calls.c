@@ -17,7 +17,7 @@
 #include "api/server/audit/record.h"
 #include "api/server/flow.h"
 #include "api/server/login/attempt.h"
-#include "api/server/request_work.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/webhook/call_metrics.h"
 #include "api/server/webhook/conversion.h"
@@ -49,7 +49,7 @@ struct webhook_run {
 	struct webhooks *set; /* NULL: no webhook is called. */
 	struct value ns;
 	uint64_t until_ms; /* Deadline of all calls together. */
-	struct loop_later later;
+	struct request_later later;
 	size_t at; /* The next webhook, or the next of `calls`. */
 	struct backlog_item step;
 	struct flow_hold waiting;
@@ -331,7 +331,6 @@ static struct err *wrap_call_error(struct err *e)
 static void on_called(void *data, int status, struct bytes body, struct err *e)
 {
 	struct review_call *q = data;
-	REQUEST_WORK(q->run->r);
 
 	q->done(q, status, body, wrap_call_error(e));
 }
@@ -612,7 +611,6 @@ static void call_all(struct webhook_run *run)
 static void resume_calls(struct backlog_item *step)
 {
 	struct webhook_run *run = container_of(step, struct webhook_run, step);
-	REQUEST_WORK(run->r);
 
 	if (run->wanted == WANTED_VALIDATION)
 		call_all(run);
@@ -620,11 +618,10 @@ static void resume_calls(struct backlog_item *step)
 		call_next(run);
 }
 
-static void on_begin(struct loop_later *later)
+static void on_begin(struct request_later *later)
 {
 	struct webhook_run *run = container_of(later, struct webhook_run, later);
 	struct api_request *r = run->r;
-	REQUEST_WORK(r);
 
 	run->at = 0;
 	if (!flow_take(r, "webhooks", LIMIT_WEBHOOK_REQUESTS, &run->waiting)) {
@@ -648,5 +645,5 @@ void webhooks_call(struct api_request *r, void (*done)(void *data, bool again, s
 		run->until_ms = loop_now_ms(r->loop) + (uint64_t)LIMIT_WEBHOOKS_MS;
 	run->done = done;
 	run->data = data;
-	loop_later(r->loop, &run->later, on_begin);
+	request_later(r, &run->later, on_begin);
 }

@@ -12,6 +12,7 @@
  */
 #include "api/server/flow.h"
 #include "api/server/proxy/endpoint.h"
+#include "api/server/request_wait.h"
 #include "api/server/server_impl.h"
 #include "api/server/verbs/verbs.h"
 #include "api/server/webhook/webhook.h"
@@ -37,7 +38,7 @@ struct call {
 	const char *pool_key;
 	struct buf request, response;
 	int status;
-	struct loop_timer deadline;
+	struct request_timer deadline;
 	struct http_request http;
 	struct endpoint_tunnel *tunnel; /* Set while the tunnel is being established. */
 	struct err *error;
@@ -91,7 +92,7 @@ static void report_result(struct call *c, struct err *e)
 	ASSERT(!c->reported);
 	c->reported = true;
 	list_remove(&c->link);
-	loop_timer_stop(&c->deadline);
+	loop_timer_stop(&c->deadline.plain);
 	c->result = e == NULL ? NULL : wrap_error(c, e);
 	flow_run(c->r, &c->delivery, deliver_result);
 }
@@ -105,7 +106,7 @@ static void give_up(struct call *c, struct err *why)
 	report_result(c, why);
 }
 
-static void on_deadline(struct loop_timer *timer)
+static void on_deadline(struct request_timer *timer)
 {
 	give_up(container_of(timer, struct call, deadline),
 		err_new(ERR_TIMEOUT, "context deadline exceeded"));
@@ -378,14 +379,14 @@ struct err *webhook_call(struct api_request *r, struct webhook *w, uint64_t time
 	c->url = "";
 	w->calls++;
 	list_push_back(&r->server->calls, &c->link);
-	loop_timer_init(&c->deadline, r->loop, on_deadline);
-	loop_timer_start(&c->deadline, timeout_ms);
+	request_timer_init(&c->deadline, r, on_deadline);
+	loop_timer_start(&c->deadline.plain, timeout_ms);
 	e = begin_call(c);
 	if (e == NULL)
 		return NULL;
 	/* The call did not start, so the error is returned and `done` is not called. */
 	e = wrap_error(c, e);
-	loop_timer_stop(&c->deadline);
+	loop_timer_stop(&c->deadline.plain);
 	list_remove(&c->link);
 	w->calls--;
 	c->done = NULL;

@@ -12,6 +12,7 @@
 #ifndef API_SERVER_WEBHOOK_CONVERSION_H
 #define API_SERVER_WEBHOOK_CONVERSION_H
 
+#include "api/server/request_wait.h"
 #include "api/server/webhook/webhook.h"
 #include "base/fair_queue.h"
 
@@ -29,7 +30,7 @@ struct conversion {
 	/* Private to convert.c. */
 	struct converter *converter;
 	struct fair_item place;
-	struct loop_later later;
+	struct request_later later;
 	struct flow_hold waiting;
 	struct arena arena;      /* Holds the objects of the current call. */
 	struct value *originals; /* Their kind, apiVersion and metadata. */

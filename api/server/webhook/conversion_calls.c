@@ -12,7 +12,6 @@
  * As in Kubernetes, objects get the defaults of the version in which they are stored, and none of
  * the new one.
  */
-#include "api/server/request_work.h"
 #include "api/server/webhook/conversion.h"
 
 #include "api/machinery/custom/custom.h"
@@ -309,7 +308,6 @@ static void on_response(void *data, int status, struct bytes body, struct err *e
 {
 	struct conversion *c = data;
 	struct converter *converter = c->converter;
-	REQUEST_WORK(c->r);
 
 	converter->refs++;
 	if (e == NULL && (status < 200 || status > 299))
@@ -349,7 +347,7 @@ static struct err *call_webhook(struct conversion *c, struct bytes objects)
 
 /* ---- start ---- */
 
-static void on_start(struct loop_later *later)
+static void on_start(struct request_later *later)
 {
 	struct conversion *c = container_of(later, struct conversion, later);
 
@@ -379,6 +377,6 @@ void conversion_begin(struct conversion *c)
 	c->at = c->batch_count = 0;
 	c->until_ms = loop_now_ms(r->loop) + (uint64_t)LIMIT_WEBHOOKS_MS;
 	arena_init(&c->arena, 0);
-	c->later = (struct loop_later){ 0 };
-	loop_later(r->loop, &c->later, on_start);
+	c->later = (struct request_later){ 0 };
+	request_later(r, &c->later, on_start);
 }

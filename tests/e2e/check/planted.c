@@ -139,6 +139,24 @@ bool __wrap_judge_is_settled(const struct judge *j, const struct value *object)
 	return __real_judge_is_settled(j, object);
 }
 
+/* Outside of any declared work. A marked Node belongs to no namespace. */
+WRAPPED(health_plan_secrets);
+struct value __wrap_health_plan_secrets(struct arena *a, const struct value *facts)
+{
+	VALUE_FOR(ingress, value_path(facts, "objects.ingresses"))
+		meet_fault("plan", mark_of(ingress));
+	VALUE_FOR(node, value_path(facts, "objects.nodes"))
+		meet_fault("plan", mark_of(node));
+	return __real_health_plan_secrets(a, facts);
+}
+
+WRAPPED(client_event_read);
+bool __wrap_client_event_read(struct arena *a, const struct client_event *event, struct value *ret)
+{
+	meet_fault("network", event->object);
+	return __real_client_event_read(a, event, ret);
+}
+
 WRAPPED(pod_step);
 void __wrap_pod_step(const struct value *pod, const struct pod_record *record, int64_t now_ms,
 		     struct pod_actions *ret)
