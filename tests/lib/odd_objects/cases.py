@@ -2,18 +2,27 @@
 """A case: related objects in a namespace of their own, with changes that follow from seed and number.
 
 Each change is tried in a dry run and kept if the server accepts it, so that one stored object has several."""
+import base64
 import collections
+import functools
 import json
+import os
+import pathlib
 import random
 import re
+import subprocess
 
 import pairs
 import values
+import yaml
+from calls import Calls
 from objects import MERGE, METADATA, TABLE, Object, force_deletion, quote
-from schema import get
+from schema import Schemas, get
 
+HERE = pathlib.Path(__file__).resolve().parent
 MODES = ("values", "values", "empty", "numbers", "lists", "lists", "nesting", "annotations")
 LIST_BYTES = 700000  # For the long lists of an object. With managedFields that is near the limit of the store.
+COPIES, COPY_BYTES = 100, 30000  # In the mode "many".
 Recipe = collections.namedtuple("Recipe", "path usual mark levels is_valid")
 QUOTA = {"count/pods": "8", "persistentvolumeclaims": "8"}
 
@@ -23,12 +32,57 @@ def describe(value):
     return text if len(text) < 80 else f"{text[:60]}... ({len(text)} bytes)"
 
 
+def read_groups():
+    """Name -> the objects as JSON."""
+    def openssl(*words):
+        return subprocess.run(["openssl", "req", "-newkey", "ed25519", "-nodes", "-keyout", "-", "-subj", "/CN=odd", *words],
+                              capture_output=True, check=True).stdout.split(b"-----END PRIVATE KEY-----\n")[1]
+
+    request = openssl("-new")
+    text = (HERE / "groups.yaml").read_text().replace("$REQUEST_DER", "".join(request.decode().splitlines()[1:-1]))
+    text = text.replace("$REQUEST", base64.b64encode(request).decode()).replace("$CERTIFICATE", json.dumps(openssl("-x509").decode()))
+    groups = {}
+    for name, objects in yaml.safe_load(text).items():
+        objects = [dict(o) for o in objects]  # Groups share objects.
+        for o in objects:
+            o["apiVersion"], o["kind"] = o.pop("is").split()
+            o["metadata"] = {} if o["kind"].endswith("Review") else {"name": "$NAME", "labels": {"a": "b"}, **o.get("metadata", {})}
+        groups[name] = [json.dumps(o) for o in objects]
+    return groups
+
+
+def find_annotations():
+    """The keys that the source knows, except those that could restart the machine."""
+    keys = set()
+    for directory in ("api", "ctrl", "sched", "agent"):
+        for path in (HERE.parents[2] / directory).rglob("*.[ch]"):
+            keys.update(re.findall(r'"([a-z0-9.-]*(?:kubernetes|tripod)\.io/[\w.-]+)"', path.read_text()))
+    return sorted(key for key in keys if not re.search("fenc|reboot|upgrade|order|default-class", key))
+
+
+class Generator:
+    """What all cases of a run share."""
+
+    def __init__(self, cluster):
+        self.cluster, self.items_max = cluster, int(os.environ.get("ITEMS", 60000))
+        self.schemas, self.groups, self.annotations = Schemas(cluster), read_groups(), find_annotations()
+        self.lists = {}  # Whether the server has accepted further items, by the end of the path.
+        for text in [*(text for texts in self.groups.values() for text in texts), *(HERE / "examples.json").read_text().splitlines()]:
+            o = json.loads(text)
+            if kind := self.schemas.kinds.get((o["apiVersion"], o["kind"])):
+                self.schemas.learn(kind.schema, json.loads(re.sub(r"\$[A-Z]+", "a", text)))
+
+    @functools.cached_property
+    def calls(self):
+        return Calls(self.schemas)
+
+
 class Case:
     def __init__(self, search, number, group, mode, turn):
         self.search, self.cluster, self.schemas = search, search.cluster, search.schemas
         self.number, self.group, self.mode, self.turn = number, group, mode, turn
-        self.namespace = f"odd-{number}"
-        self.objects, self.changed, self.notes = [], [], []
+        self.name = self.namespace = f"odd-{number}"
+        self.objects, self.changed, self.copied, self.notes = [], [], [], []
         self.attempt, self.index = "", 0  # The index is that of the object that is being stored.
 
     def chance_for(self, *purpose):
@@ -44,11 +98,11 @@ class Case:
     def store(self):
         chance, texts = self.chance_for(), self.search.groups[self.group]
         longest = self.mode != "valid" and chance.random() < 0.2
-        words = {"$NS": self.namespace, "$NAME": self.namespace.ljust(63 if longest else 0, "a"),
-                 "$DOMAIN": f"{self.namespace}.{values.subdomain(245 - len(self.namespace)) if longest else 'test'}"}
-        count = 0 if self.mode == "valid" else chance.choice((1, 2, 3, 4) if self.mode == "lists" else (2, 4, len(texts)))
-        chosen, custom = chance.sample(range(len(texts)), min(count, len(texts))), None
         self.create_namespace()
+        words = {"$NS": self.namespace, "$NAME": self.name.ljust(63 if longest else 0, "a"),
+                 "$DOMAIN": f"{self.name}.{values.subdomain(245 - len(self.name)) if longest else 'test'}"}
+        count = 0 if self.mode == "valid" else chance.choice((1, 2, 3, 4) if self.mode in ("lists", "many") else (2, 4, len(texts)))
+        chosen, custom = chance.sample(range(len(texts)), min(count, len(texts))), None
         for i, text in enumerate(texts):
             for word, meaning in words.items():
                 text = text.replace(word, meaning)
@@ -78,8 +132,25 @@ class Case:
                 o.refusal = b""
                 if "status" in o.content:
                     o.write(o.content)
+            if is_odd and self.mode == "many" and o.kind.namespaced:
+                self.store_copies(o)
         if o.refusal:
             self.notes.append(f"{o.content['kind']} is refused: {o.refusal.decode(errors='replace')}")
+
+    def store_copies(self, o):
+        """With hosts of their own, and the references of the original."""
+        self.copied.append(o)
+        for i in range(COPIES):
+            content = json.loads(json.dumps(o.content).replace(f'"{self.name}.', f'"c{i}.{self.name}.'))
+            content["metadata"].update(name=f"{self.name}-{self.index}-{i}", labels={**(content["metadata"].get("labels") or {}), "copy": self.name})
+            content["metadata"].pop("finalizers", None)
+            if o.send("POST", o.collection, content) is None:
+                break
+        self.notes.append(f"{o.content['kind']} gets {i + (not o.refusal)} copies")
+
+    def delete_copies(self):
+        for o in self.copied:
+            self.cluster.call("DELETE", f"{o.collection}?labelSelector=copy%3D{self.name}&gracePeriodSeconds=0&propagationPolicy=Background")
 
     def change(self, o):
         """Before the creation all but the status, afterwards the status."""
@@ -89,8 +160,8 @@ class Case:
         if self.mode == "pairs":
             self.lengthen(o, [p for p in lists if pairs.is_long(self.turn, (self.search.seed, self.index, p.path))])
             return
-        if self.mode == "lists":
-            if o.chance.random() < 0.25:  # Work for each item may repeat a long text.
+        if self.mode in ("lists", "many"):
+            if self.mode == "lists" and o.chance.random() < 0.25:  # Work for each item may repeat a long text.
                 for p in self.choose(o, [p for p in places if p.schema.get("type") == "string"], (4,)):
                     self.try_value(o, p.path, "a" * 2 * self.search.items_max)
             self.lengthen(o, self.choose(o, lists, (1, 2, 2, 3, 6, 12)))
@@ -163,7 +234,7 @@ class Case:
         """For each list its path, its usual items and the further ones. The lists get equal shares of the bytes."""
         for path, usual, mark, levels, _ in recipes:
             item_bytes = len(json.dumps(values.further_items(usual, 1, mark, levels))) + 4
-            count = min(LIST_BYTES // len(recipes) // item_bytes, self.search.items_max)
+            count = min((COPY_BYTES if self.mode == "many" else LIST_BYTES) // len(recipes) // item_bytes, self.search.items_max)
             if self.mode == "pairs":  # Metadata is alike in all kinds.
                 count = min(count, pairs.items_max(self.turn) // (4 if "metadata" in path else 1))
             if self.group == "running" and str(path[-1]).lower().endswith("containers"):
@@ -210,6 +281,7 @@ class Case:
 
     def delete(self):
         """One by one, as collections, or by the namespace controller."""
+        self.delete_copies()
         way = self.chance_for("deletion").choice(("object", "collection", "namespace"))
         if self.group == "admission":  # Its webhooks and policies may refuse deletions until they are gone.
             way = "namespace"

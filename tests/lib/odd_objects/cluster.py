@@ -18,6 +18,12 @@ WAIT_S = 180
 SETTLE_S, BUSY_S = 1, 30  # Of CPU.
 # Answers with status 500.
 ALSO_IN_KUBERNETES = re.compile(rb"no preferred addresses|declared merge key|target.name: Required|container not found|failed to create typed patch")
+IS_THOROUGH = "THOROUGH" in os.environ
+FEATURES = {
+    "alerts": {"webhookURL": "http://127.0.0.1:9/", "for": "30s", "workloads": True, "notices": True},
+    "audit": {"auditPolicyFile": "policy.json", "auditLogPath": "/var/log/audit.log"},
+    "acme": {"server": "https://127.0.0.1:9/", "domains": [{"name": "test", "namespaces": ["*"]}]},
+}
 
 
 class Finding(Exception):
@@ -37,22 +43,83 @@ def seconds_of(stat):
     return (int(stat[11]) + int(stat[12])) / os.sysconf("SC_CLK_TCK")
 
 
-class Cluster(Lab):
-    Error = Finding
+class Api:
+    """Requests on one connection. A subclass has connect(), and check(), which raises a Finding about a daemon."""
 
-    def __init__(self, directory):
-        super().__init__(directory)
-        self.connection = UnixConnection(f"{directory}/master-1/api.sock", WAIT_S)
+    def __init__(self):
+        self.connection = self.connect()
         self.statuses = collections.Counter()
         self.internal_errors = {}  # One example for each beginning of a message.
         self.last_request = ""
+
+    def call(self, method, path, body=None, media="json", accept="json", user=None, stream=False):
+        """The status and the body. Of a stream only the status is read."""
+        headers = {"Content-Type": "application/" + media, "Accept": "application/" + accept}
+        if user:
+            headers["Impersonate-User"] = user
+        if body is not None and not isinstance(body, bytes):
+            body = json.dumps(body, separators=(",", ":"), ensure_ascii=False).encode()
+        if len(body or b"") > 3 << 20:  # The server would close the connection before it has all.
+            return 413, b""
+        self.last_request = f"{method} {path[:300]} ({media}, accepts {accept})"
+        connection = self.connect() if stream else self.connection
+        try:
+            connection.request(method, path, body, headers)
+            response = connection.getresponse()
+            self.statuses[response.status] += 1
+            answer = b"" if stream and response.status != 500 else response.read()
+            if response.status == 500 and not ALSO_IN_KUBERNETES.search(answer):
+                self.internal_errors[re.sub(rb'^.*?"message":|[0-9]', b"", answer[:200])[:50]] = f"{self.last_request[:120]}: {answer[:300]}"
+            return response.status, answer
+        except (OSError, http.client.HTTPException) as e:
+            connection.close()
+            time.sleep(1)
+            self.check()
+            raise Finding(f"no response: {e!r}")
+        finally:
+            if stream:
+                connection.close()
+
+    def get(self, path, accept="json"):
+        """None if there is no such object. Any other failure is a finding."""
+        status, body = self.call("GET", path, accept=accept)
+        if status not in (200, 404):
+            raise Finding(f"cannot read: {status} {body[:300]}")
+        return json.loads(body) if status == 200 else None
+
+
+class Cluster(Lab, Api):
+    Error = Finding
+
+    def __init__(self, directory):
+        Lab.__init__(self, directory)
+        Api.__init__(self)
         self.pids, self.logs = {}, {}
+
+    def connect(self):
+        return UnixConnection(f"{self.dir}/master-1/api.sock", WAIT_S)
+
+    def enable_features(self):
+        """Their servers do not exist."""
+        for setting in ("traefikMiddlewares", "volumeSnapshots"):
+            self.run("settings", "set", setting, "true")
+        with open(f"{self.dir}/policy.json", "w") as f:
+            json.dump({"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "RequestResponse", "users": ["odd"]}]}, f)
+        for setting, document in FEATURES.items():
+            with open(f"{self.dir}/setting.json", "w") as f:
+                json.dump(document, f)
+            self.run("settings", "set", setting, f.name)
+        for path in ("traefik.io/v1alpha1/middlewares", *(f"snapshot.storage.k8s.io/v1/volumesnapshot{s}" for s in ("s", "classes", "contents"))):
+            self.wait(f"{path} is served", lambda: self.call("GET", "/apis/" + path)[0] == 200)
+        self.run("user", "create", "odd", "--out", f"{self.dir}/odd.conf")
 
     def create(self):
         self.logs, self.starts = {}, collections.Counter()
         self.start()
         for setting in ("gatewayAPI", "helmCharts"):
             self.run("settings", "set", setting, "true")
+        if IS_THOROUGH:
+            self.enable_features()
         # The sanitizers slow a thread down about fourfold. The watchdog warns at half of its limit.
         with open(f"{self.dir}/conf/master-1.json", "r+") as f:
             config = {**json.load(f), "stallMs": 20000}
@@ -147,37 +214,3 @@ class Cluster(Lab):
                 raise Finding(f"waited in vain until {what}")
             time.sleep(pause)
             pause = min(2 * pause, 1)
-
-    def call(self, method, path, body=None, media="json", accept="json", user=None, stream=False):
-        """The status and the body. Of a stream only the status is read."""
-        headers = {"Content-Type": "application/" + media, "Accept": "application/" + accept}
-        if user:
-            headers["Impersonate-User"] = user
-        if body is not None and not isinstance(body, bytes):
-            body = json.dumps(body, separators=(",", ":"), ensure_ascii=False).encode()
-        if len(body or b"") > 3 << 20:  # The server would close the connection before it has all.
-            return 413, b""
-        self.last_request = f"{method} {path[:300]} ({media}, accepts {accept})"
-        connection = UnixConnection(self.connection.path, WAIT_S) if stream else self.connection
-        try:
-            connection.request(method, path, body, headers)
-            response = connection.getresponse()
-            self.statuses[response.status] += 1
-            answer = b"" if stream and response.status != 500 else response.read()
-            if response.status == 500 and not ALSO_IN_KUBERNETES.search(answer):
-                self.internal_errors[re.sub(rb'^.*?"message":|[0-9]', b"", answer[:200])[:50]] = f"{self.last_request[:120]}: {answer[:300]}"
-            return response.status, answer
-        except (OSError, http.client.HTTPException) as e:
-            time.sleep(1)
-            self.check()
-            raise Finding(f"no response: {e!r}")
-        finally:
-            if stream:
-                connection.close()
-
-    def get(self, path, accept="json"):
-        """None if there is no such object. Any other failure is a finding."""
-        status, body = self.call("GET", path, accept=accept)
-        if status not in (200, 404):
-            raise Finding(f"cannot read: {status} {body[:300]}")
-        return json.loads(body) if status == 200 else None

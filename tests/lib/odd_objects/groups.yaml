@@ -360,3 +360,21 @@ cluster:
     volume:
       metadata: {name: $NAME}
       spec: {csi: {driver: replicated.tripod.io, volumeHandle: absent}, persistentVolumeReclaimPolicy: Delete}
+guards:
+- *service
+- {is: v1 Secret, stringData: {users: "a:{SHA}hvfkN/qlp/zhXR3cuerq6jd2Z7g="}}
+- {is: v1 Secret, metadata: {name: $NAME-t}, type: kubernetes.io/tls, stringData: {tls.crt: $CERTIFICATE, tls.key: k}}
+- {is: traefik.io/v1alpha1 Middleware, spec: {basicAuth: {secret: $NAME}}}
+- {is: traefik.io/v1alpha1 Middleware, metadata: {name: b}, spec: {ipAllowList: {sourceRange: [100.65.0.0/24]}}}
+- {is: traefik.io/v1alpha1 Middleware, metadata: {name: c}, spec: {chain: {middlewares: [{name: b}]}}}
+- is: networking.k8s.io/v1 Ingress
+  metadata: {annotations: {traefik.ingress.kubernetes.io/router.middlewares: "$NS-$NAME@kubernetescrd,$NS-c@kubernetescrd"}}
+  spec:
+    tls: [{hosts: [$DOMAIN], secretName: $NAME-t}]
+    rules: [{host: $DOMAIN, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: $NAME, port: {name: p}}}}]}}]
+snapshots:
+- {is: v1 PersistentVolumeClaim, spec: *claim}
+- {is: snapshot.storage.k8s.io/v1 VolumeSnapshotClass, driver: $NAME, deletionPolicy: Delete}
+- {is: snapshot.storage.k8s.io/v1 VolumeSnapshot, spec: {source: {persistentVolumeClaimName: $NAME}}}
+- is: snapshot.storage.k8s.io/v1 VolumeSnapshotContent
+  spec: {driver: $NAME, deletionPolicy: Retain, source: {snapshotHandle: h}, volumeSnapshotRef: {name: $NAME, namespace: $NS}}

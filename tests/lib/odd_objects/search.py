@@ -3,68 +3,33 @@
 
 A round stores and uses its cases, restarts the daemons, reads the objects again and deletes them. After a finding
 the search continues with the next case in a new cluster."""
-import base64
 import json
 import os
 import pathlib
 import random
-import re
 import shutil
-import subprocess
 import sys
 import time
 
-import yaml
-from cases import MODES, Case
-from cluster import Cluster, Finding
+from cases import MODES, Case, Generator
+from cluster import IS_THOROUGH, Cluster, Finding
+from member import Member
 from objects import TABLE
-from schema import Schemas
 
-HERE = pathlib.Path(__file__).resolve().parent
 ROUND_CASES = 20
 COSTLY_S = 10
+AGE_S = 61  # Health checks ignore younger objects.
+THOROUGH_GROUPS = ("guards", "snapshots")
 
 
-def read_groups():
-    """Name -> the objects as JSON."""
-    def openssl(*words):
-        return subprocess.run(["openssl", "req", "-newkey", "ed25519", "-nodes", "-keyout", "-", "-subj", "/CN=odd", *words],
-                              capture_output=True, check=True).stdout.split(b"-----END PRIVATE KEY-----\n")[1]
-
-    request = openssl("-new")
-    text = (HERE / "groups.yaml").read_text().replace("$REQUEST_DER", "".join(request.decode().splitlines()[1:-1]))
-    text = text.replace("$REQUEST", base64.b64encode(request).decode()).replace("$CERTIFICATE", json.dumps(openssl("-x509").decode()))
-    groups = {}
-    for name, objects in yaml.safe_load(text).items():
-        objects = [dict(o) for o in objects]  # Groups share objects.
-        for o in objects:
-            o["apiVersion"], o["kind"] = o.pop("is").split()
-            o["metadata"] = {} if o["kind"].endswith("Review") else {"name": "$NAME", "labels": {"a": "b"}, **o.get("metadata", {})}
-        groups[name] = [json.dumps(o) for o in objects]
-    return groups
-
-
-def find_annotations():
-    """The keys that the source knows, except those that could restart the machine."""
-    keys = set()
-    for directory in ("api", "ctrl", "sched", "agent"):
-        for path in (HERE.parents[2] / directory).rglob("*.[ch]"):
-            keys.update(re.findall(r'"([a-z0-9.-]*(?:kubernetes|tripod)\.io/[\w.-]+)"', path.read_text()))
-    return sorted(key for key in keys if not re.search("fenc|reboot|upgrade|order|default-class", key))
-
-
-class Search:
+class Search(Generator):
     def __init__(self, directory):
-        self.items_max = int(os.environ.get("ITEMS", 60000))
-        self.cluster = Cluster(directory)
-        self.cluster.create()
-        self.schemas, self.groups, self.annotations = Schemas(self.cluster), read_groups(), find_annotations()
-        self.lists = {}  # Whether the server has accepted further items, by the end of the path.
+        cluster = Cluster(directory)
+        cluster.create()
+        super().__init__(cluster)
         self.findings = self.cases = self.changes = 0
+        self.groups = {name: texts for name, texts in self.groups.items() if IS_THOROUGH or name not in THOROUGH_GROUPS}
         stored = [json.loads(text) for texts in self.groups.values() for text in texts]
-        for o in stored + [json.loads(line) for line in (HERE / "examples.json").read_text().splitlines()]:
-            if kind := self.schemas.kinds.get((o["apiVersion"], o["kind"])):
-                self.schemas.learn(kind.schema, json.loads(re.sub(r"\$[A-Z]+", "a", json.dumps(o))))
         missing = {name for (_, name), kind in self.schemas.kinds.items() if "create" in kind.verbs} - {o["kind"] for o in stored}
         self.report("every_kind_is_generated", missing and f"groups.yaml lacks {sorted(missing)}")
 
@@ -79,7 +44,36 @@ class Search:
         if not mode:
             is_pairs = turn > 0 and (turn + index) % 4 == 0
             turn, mode = (turn - 1) // 4, "pairs" if is_pairs else random.Random(f"{self.seed} {number}").choice(MODES)
+            if IS_THOROUGH and not is_pairs and number % 5 == 0:
+                mode = "many"
         return Case(self, number, names[index], mode, turn)
+
+    def call_everything(self, cases):
+        chance, member = cases[0].chance_for("calls"), Member(f"{self.cluster.dir}/odd.conf")
+        objects = [o for case in cases for o in case.objects if o.kind.namespaced] or cases[0].objects
+        for case in cases:
+            self.cluster.call("POST", f"/apis/rbac.authorization.k8s.io/v1/namespaces/{case.namespace}/rolebindings", {
+                "metadata": {"name": "team"}, "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"}, "subjects": [{"kind": "User", "name": "odd"}]})
+        self.calls.call_paths(self.cluster, ["GET"], objects, chance)
+        self.calls.call_resources(self.cluster, objects, chance)
+        try:
+            self.calls.call_all(member, objects, chance)
+        finally:
+            self.cluster.last_request = member.last_request
+            self.cluster.check()
+        print(f"# a team's responses: {dict(sorted(member.statuses.items()))}; gRPC: {dict(member.codes)}")
+
+    def examine(self):
+        """Containment would hide a judge that fails, so that is a finding too."""
+        def has_report():
+            report.update(self.cluster.get("/ui/examination"))
+            return report
+
+        report = {}
+        self.cluster.wait("the master has examined the cluster", has_report)
+        for f in report["findings"] + json.loads(self.cluster.run("doctor", "-o", "json", statuses=(0, 1, 3)))["findings"]:
+            if f["check"] in ("ObjectsSetAside", "JudgementFails"):
+                raise Finding(f"{f['where']}: {f['text']}: {f['detail']}")
 
     def run_round(self, numbers, end, cases):
         for number in numbers:
@@ -94,6 +88,11 @@ class Search:
                 print(f"# case {number} ({case.group}, {case.mode}) took {spent:.1f} s of CPU", *notes, sep="\n#   ")
             if time.monotonic() > end:
                 break
+        if IS_THOROUGH:
+            time.sleep(AGE_S)
+            self.cluster.connection.close()
+            self.examine()
+            self.call_everything(cases)
         self.cluster.restart()
         self.cluster.settle()
         for self.current in cases:

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Calls every route and gRPC method of the API port with odd arguments. The server may refuse each.
+
+Resources come from discovery, methods from the .proto files, and other paths and parameters from the server's source."""
+import json
+import pathlib
+import re
+import sys
+
+import grpc
+from objects import quote
+from values import NUMBERS, odd_text
+
+TREE = pathlib.Path(__file__).resolve().parents[3]
+sys.path.append(str(TREE / "tests/e2e/check"))
+from odd_grpc import pack  # noqa: E402
+
+METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE")
+VARIANTS = 12  # Of each gRPC method. The first has no odd field.
+
+
+def read_sources(*patterns):
+    return "\n".join(path.read_text() for pattern in patterns for path in sorted(TREE.glob(pattern)))
+
+
+class Calls:
+    def __init__(self, schemas):
+        source = read_sources("api/server/**/*.[ch]", "api/machinery/tripod/*.h")
+        protos = re.sub(r"//.*|enum \w+ \{[^}]*\}", "", read_sources("proto/tripod/*.proto"))
+        self.kinds = list(schemas.kinds.values())
+        self.paths = sorted({*re.findall(r'"(/[a-z.][\w./-]*)"', source),
+                             *("/ui/" + name for name in re.findall(r'strcmp\(name, "(\w+)"', read_sources("api/server/dashboard/*.c")))})
+        self.parameters = sorted(set(re.findall(r'\((?:q|&[\w>-]*query), "(\w+)"', source)) - {"dryRun"})
+        self.messages = {name: re.findall(r"([\w.]+) (\w+) = (\d+)", body)
+                         for name, body in re.findall(r"(?ms)^message (\w+) \{(.*?)(?=^\w|\Z)", protos)}
+        self.methods = [(f"/tripod.v1.{service}/{method}", request) for service, body in re.findall(r"(?ms)^service (\w+) \{(.*?)^\}", protos)
+                        for method, request in re.findall(r"rpc (\w+)\((?:stream )?(\w+)", body)]
+
+    @staticmethod
+    def usual_fields(o):
+        group, _, version = o.content["apiVersion"].rpartition("/")
+        return {"group": group, "version": version, "resource": o.kind.plural, "namespace": o.namespace, "name": o.name, "at": "0s",
+                "field_manager": "odd", "json": json.dumps(o.content)}
+
+    def make_query(self, o, chance):
+        usual = self.usual_fields(o)
+        query = {name: usual[name] for name in self.parameters if name in usual}
+        for name in chance.sample(self.parameters, chance.randrange(3)):
+            query[name] = chance.choice((odd_text("a", chance)[:2000], str(chance.choice(NUMBERS))))
+        return "&".join(f"{name}={quote(value)}" for name, value in query.items())
+
+    def call_paths(self, api, methods, objects, chance):
+        status, index = api.call("GET", "/")
+        for path in sorted({*self.paths, *(json.loads(index)["paths"] if status == 200 else ())}):
+            for method in methods:
+                api.call(method, f"{path}?dryRun=All&{self.make_query(chance.choice(objects), chance)}", stream=True)
+
+    def call_resources(self, api, objects, chance):
+        for kind in self.kinds:
+            o = chance.choice([o for o in objects if o.kind.plural == kind.plural] or objects)
+            collection = f"{kind.prefix}{f'/namespaces/{o.namespace}' if kind.namespaced else ''}/{kind.plural}"
+            item = f"{collection}/{quote(o.name)}"
+            for path in (collection, item, *(f"{item}/{name}" for name in kind.subresources)):
+                for method in METHODS:
+                    api.call(method, f"{path}?dryRun=All&{self.make_query(o, chance)}",
+                             {"metadata": {"name": o.name}} if method.startswith("P") else None,
+                             "merge-patch+json" if method == "PATCH" else "json", stream=True)
+
+    def make_message(self, name, usual, oddness, chance, depth=0):
+        message = {}
+        for kind, field, number in self.messages[name]:
+            is_odd = chance.random() < oddness
+            if kind in self.messages:
+                value = self.make_message(kind, usual, oddness, chance, depth + 1) if depth < 3 and not is_odd else None
+            elif not is_odd:
+                value = usual.get(field) if kind in ("string", "bytes") else None
+            elif kind in ("string", "bytes"):
+                value = odd_text(usual.get(field) or "a", chance)
+            elif "." in kind:  # FieldMask and Any begin with a string.
+                value = {1: odd_text("spec", chance)}
+            else:
+                value = chance.choice((1, 2, -1, 2**31, 2**63 - 1))
+            message[int(number)] = value
+        return message
+
+    def call_methods(self, member, objects, chance):
+        with member.open_channel() as channel:
+            for path, request in self.methods:
+                for variant in range(VARIANTS):
+                    usual = self.usual_fields(chance.choice(objects))
+                    if re.search("/(List|Watch)", path):
+                        del usual["name"]
+                    if re.search("/(History|Undo)", path):
+                        del usual["version"]
+                    message = pack(self.make_message(request, usual, 0.2 if variant else 0, chance))
+                    member.last_request = f"{path} {message[:300]}"
+                    replies = channel.unary_stream(path)(message, timeout=10)
+                    try:
+                        next(replies, None)
+                        member.codes["OK"] += 1
+                    except grpc.RpcError as e:
+                        member.codes[e.code().name] += 1
+                    replies.cancel()
+
+    def call_all(self, member, objects, chance):
+        if member.may(verb="*", group="*", resource="*"):
+            sys.exit("an administrator's calls could upgrade or reboot the machines: use the kubeconfig of a team")
+        self.call_paths(member, METHODS, objects, chance)
+        self.call_resources(member, objects, chance)
+        self.call_methods(member, objects, chance)
