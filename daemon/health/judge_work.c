@@ -39,6 +39,7 @@ void judge_cursor_end(struct judge_cursor *c)
 	c->judge->effort->ns = BYTES("", 0);
 }
 
+/* [fields: unchecked] */
 static bool is_set_aside(const struct judge_cursor *c)
 {
 	const struct value *unjudged = value_get(c->judge->facts, "unjudged");

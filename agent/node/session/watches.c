@@ -15,11 +15,13 @@
 #include "base/backoff.h"
 #include "base/log.h"
 #include "agent/node/session/session_impl.h"
+#include "api/client/crashed_objects.h"
 #include "api/client/rest.h"
 #include "api/machinery/metadata.h"
 
 #define RETRY_FIRST_MS 100
 #define RETRY_MAX_MS   10000
+#define RELIST_MS      300000 /* Gives objects that were set aside their next attempt. */
 
 struct watch {
 	struct outgoing out;
@@ -32,7 +34,7 @@ struct watch {
 	bool synced;      /* The list was complete once, so the watch can resume at `revision`. */
 	bool lists;       /* This request begins with a list: RESET comes first. */
 	int status;
-	struct loop_timer retry;
+	struct loop_timer retry, relist;
 	unsigned failures;
 	unsigned depth; /* Number of on_event calls in progress. */
 	bool dead;      /* Canceled inside on_event. */
@@ -40,6 +42,7 @@ struct watch {
 
 static void watch_free(struct watch *w)
 {
+	loop_timer_stop(&w->relist);
 	loop_timer_stop(&w->retry);
 	buf_deinit(&w->in);
 	arena_deinit(&w->arena);
@@ -113,6 +116,54 @@ static void handle_refusal(struct watch *w, int status, struct bytes body)
 	retry_later(w);
 }
 
+/* ---- Objects that crash the agent ---- */
+
+/* The owners of these watches do what is safe with an object that they cannot decode. */
+static bool may_set_aside(const struct object_work *object)
+{
+	static const char *const resources[] = { "services", "endpointslices", "ingresses",
+						 "networkpolicies" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(resources); i++)
+		if (strcmp(object->resource, resources[i]) == 0)
+			return true;
+	return false;
+}
+
+static void on_relist(struct loop_timer *t)
+{
+	struct watch *w = container_of(t, struct watch, relist);
+
+	if (w->status != 200) {
+		loop_timer_start(t, RETRY_MAX_MS);
+		return;
+	}
+	session_send_cancel(w->session, w->out.id);
+	reset_revision(w);
+	end_request(w);
+	queue_request(w);
+}
+
+/* An object that is set aside arrives without its content. */
+static bool deliver_as_work(struct watch *w, struct client_event *event)
+{
+	const struct client_target *kind = &w->watch->target;
+	const struct object_work object = { kind->group, kind->resource, event->ns, event->name,
+					    event->type == CLIENT_PUT ? event->object
+								      : BYTES("", 0) };
+	WORK(work, ACTOR_NODE_WATCH, object_work_describe, &object, NULL);
+
+	work.is_essential = !may_set_aside(&object);
+	if (!work.is_essential)
+		crashed_objects_observe(&object, true, loop_wall_ms(w->session->loop));
+	if (work_is_set_aside(&work)) {
+		event->object.len = 0;
+		if (!loop_timer_active(&w->relist))
+			loop_timer_start(&w->relist, RELIST_MS);
+	}
+	return deliver_event(w, event);
+}
+
 /* ---- Frames ---- */
 
 static bool deliver_object(struct watch *w, enum client_event_type type, struct blob *blob,
@@ -126,7 +177,7 @@ static bool deliver_object(struct watch *w, enum client_event_type type, struct 
 		.owner = blob,
 		.revision = meta->revision,
 	};
-	bool alive = deliver_event(w, &event);
+	bool alive = deliver_as_work(w, &event);
 
 	if (alive)
 		w->revision = max(w->revision, meta->revision);
@@ -309,6 +360,7 @@ void session_watch(struct client *client, struct client_watch *watch)
 	w->out.is_watch = true;
 	watch->internal = w;
 	arena_init(&w->arena, 512);
+	loop_timer_init(&w->relist, s->loop, on_relist);
 	loop_timer_init(&w->retry, s->loop, on_retry);
 	list_push_back(&s->watches, &w->link);
 	list_init(&w->out.link);

@@ -14,7 +14,7 @@
 #include "daemon/health/process/coverage.h"
 #include "daemon/health/process/judgement.h"
 
-#define ATTEMPT_MS   60000
+#define ATTEMPT_MS   120000
 #define POLL_MS      100
 #define BATCH_BYTES  65536
 #define ANSWER_BYTES ((size_t)16 << 20)

@@ -100,7 +100,6 @@ static void run_step(struct child *c, enum judgement_step step, struct bytes jso
 	c->cpu_us = system_thread_cpu_us(pthread_self());
 	value_set(&a, &reply, "cpuUs", value_int((int64_t)(c->cpu_us - begun_us)));
 	json_write(&out, &reply);
-	health_confine_next_step();
 	frame.data_len = (uint32_t)out.len;
 	require_success(fd_write(STDIN_FILENO, BYTES(&frame, sizeof(frame))));
 	require_success(fd_write(STDIN_FILENO, buf_bytes(&out)));
@@ -113,6 +112,7 @@ static void serve_frame(struct child *c)
 	struct bytes data;
 	size_t len;
 
+	health_confine_next_frame();
 	read_input(c, &f, sizeof(f));
 	len = (size_t)f.key_len + f.data_len;
 	payload = read_input(c, mem_zalloc(len + 1), len);

@@ -32,7 +32,7 @@
 #define STACK_BYTES ((size_t)64 << 10)
 
 static volatile struct {
-	int of_step, of_work;
+	int of_frame, of_work;
 	uint64_t work; /* Its serial at the last tick. */
 } ticks;
 
@@ -68,13 +68,13 @@ static void on_tick(int number)
 {
 	ticks.of_work = ticks.work == work_thread.outermost ? ticks.of_work + 1 : 0;
 	ticks.work = work_thread.outermost;
-	if (++ticks.of_step >= TICKS_MAX)
+	if (++ticks.of_frame >= TICKS_MAX)
 		send_fault("computed for too long", ticks.of_work >= TICKS_MAX / 2);
 }
 
-void health_confine_next_step(void)
+void health_confine_next_frame(void)
 {
-	ticks.of_step = 0;
+	ticks.of_frame = 0;
 }
 
 /* The filter refuses raise(3), so abort(3) ends in an invalid instruction. */
@@ -103,7 +103,10 @@ static struct err *handle_signals(void)
 	return NULL;
 }
 
-/* On a machine with less memory than the limit, the OOM killer takes this process first. */
+/*
+ * A fork of a command already has all objects, and needs as much again for its own copy. On a machine
+ * with less memory than the limit, the OOM killer takes this process first.
+ */
 static struct err *limit_memory(void)
 {
 	scoped_arena a = { 0 };
@@ -116,7 +119,7 @@ static struct err *limit_memory(void)
 		err_free(fd_write(score, BYTES_STR("1000")));
 	(void)getrlimit(RLIMIT_DATA, &limit);
 	limit.rlim_cur = limit.rlim_max =
-		min(limit.rlim_cur, used + (rlim_t)LIMIT_HEALTH_MEMORY_BYTES);
+		min(limit.rlim_cur, 2 * used + (rlim_t)LIMIT_HEALTH_MEMORY_BYTES);
 	return setrlimit(RLIMIT_DATA, &limit) == 0 ? NULL : err_errno(errno, "cannot limit memory");
 }
 

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 
 void health_confine_process(void);
-void health_confine_next_step(void); /* Each step has the whole limit of time. */
+void health_confine_next_frame(void); /* Each frame has the whole limit of time. */
 /* Sends FRAME_FAULT, and exits. */
 void health_confine_fail(const char *cause) __attribute__((noreturn));
 
