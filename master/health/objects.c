@@ -13,13 +13,13 @@
 #include "api/server/state/stored_objects.h"
 #include "api/server/verbs/prefix_state.h"
 #include "base/array.h"
-#include "base/limits.h"
 #include "daemon/client/terminal.h"
 #include "daemon/health/health.h"
 #include "daemon/health/thresholds.h"
 #include "master/health/facts.h"
 
-#define LIST_BYTES_MAX ((size_t)16 << 20) /* As stored, of a list without namespaces. */
+#define LIST_BYTES_MAX  ((size_t)16 << 20) /* As stored, of a list without namespaces. */
+#define INPUT_BYTES_MAX ((size_t)64 << 20) /* Of all objects in namespaces. */
 
 /* ---- pods ---- */
 
@@ -209,11 +209,11 @@ void health_input_read(struct health_input *in, struct store *store)
 			add_list(in, store, i, prefix);
 	}
 	judgement_add_lists(j, &in->facts);
-	judgement_limit_input(j, (size_t)LIMIT_HEALTH_INPUT_BYTES);
+	judgement_limit_input(j, INPUT_BYTES_MAX);
 	reads = judgement_run(j, JUDGEMENT_SECRET_READS, &in->facts);
 	VALUE_FOR(read, &reads)
 		add_secret(in, store, value_get_cstr(j->a, read, "name"));
-	judgement_limit_input(j, (size_t)LIMIT_HEALTH_INPUT_BYTES);
+	judgement_limit_input(j, INPUT_BYTES_MAX);
 }
 
 void health_input_end(struct health_input *in)

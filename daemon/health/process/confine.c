@@ -20,16 +20,17 @@
 #include <unistd.h>
 
 #include "base/crash/work.h"
-#include "base/limits.h"
 #include "base/os/file.h"
 #include "base/os/jail.h"
 #include "base/os/seccomp.h"
 #include "base/panic.h"
 #include "daemon/health/process/frame.h"
 
-#define TICK_MS     500
-#define TICKS_MAX   (LIMIT_HEALTH_CPU_MS / TICK_MS)
-#define STACK_BYTES ((size_t)64 << 10)
+#define MEMORY_BYTES ((size_t)512 << 20)
+#define CPU_MS       10000
+#define TICK_MS      500
+#define TICKS_MAX    (CPU_MS / TICK_MS)
+#define STACK_BYTES  ((size_t)64 << 10)
 
 static volatile struct {
 	int of_frame, of_work;
@@ -83,7 +84,7 @@ static void on_fatal_signal(int number)
 	const bool lacks_memory = (intptr_t)sbrk(WORK_MEMORY_STEP) == -1;
 
 	send_fault(panic_cause() ?: "a fatal signal",
-		   !lacks_memory || work_thread.allocated >= (size_t)LIMIT_HEALTH_MEMORY_BYTES / 2);
+		   !lacks_memory || work_thread.allocated >= MEMORY_BYTES / 2);
 }
 
 static struct err *handle_signals(void)
@@ -118,8 +119,7 @@ static struct err *limit_memory(void)
 	if (score >= 0)
 		err_free(fd_write(score, BYTES_STR("1000")));
 	(void)getrlimit(RLIMIT_DATA, &limit);
-	limit.rlim_cur = limit.rlim_max =
-		min(limit.rlim_cur, 2 * used + (rlim_t)LIMIT_HEALTH_MEMORY_BYTES);
+	limit.rlim_cur = limit.rlim_max = min(limit.rlim_cur, 2 * used + MEMORY_BYTES);
 	return setrlimit(RLIMIT_DATA, &limit) == 0 ? NULL : err_errno(errno, "cannot limit memory");
 }
 

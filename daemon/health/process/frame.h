@@ -5,10 +5,6 @@
 
 #include "base/mem.h"
 
-#define LIMIT_HEALTH_INPUT_BYTES  (INT64_C(64) << 20)
-#define LIMIT_HEALTH_MEMORY_BYTES (INT64_C(512) << 20)
-#define LIMIT_HEALTH_CPU_MS       10000
-
 enum frame_type {
 	FRAME_LIST,   /* The list has been read, though it may be empty. */
 	FRAME_STORED, /* Key "NAMESPACE/NAME" or "NAME"; data: an object as the store has it. */

@@ -16,6 +16,7 @@ sys.path.append(str(TREE / "tests/e2e/check"))
 from odd_grpc import pack  # noqa: E402
 
 METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE")
+LASTING = re.compile(r"&watch=|/(log|exec|attach|portforward|proxy|tunnel)\?")
 VARIANTS = 12  # Of each gRPC method. The first has no odd field.
 
 
@@ -49,11 +50,17 @@ class Calls:
             query[name] = chance.choice((odd_text("a", chance)[:2000], str(chance.choice(NUMBERS))))
         return "&".join(f"{name}={quote(value)}" for name, value in query.items())
 
+    def call_route(self, api, method, path, o, chance):
+        """A response that may last needs a connection of its own."""
+        target = f"{path}?dryRun=All&{self.make_query(o, chance)}"
+        api.call(method, target, {"metadata": {"name": o.name}} if method.startswith("P") else None,
+                 "merge-patch+json" if method == "PATCH" else "json", stream=LASTING.search(target) is not None)
+
     def call_paths(self, api, methods, objects, chance):
         status, index = api.call("GET", "/")
         for path in sorted({*self.paths, *(json.loads(index)["paths"] if status == 200 else ())}):
             for method in methods:
-                api.call(method, f"{path}?dryRun=All&{self.make_query(chance.choice(objects), chance)}", stream=True)
+                self.call_route(api, method, path, chance.choice(objects), chance)
 
     def call_resources(self, api, objects, chance):
         for kind in self.kinds:
@@ -62,9 +69,7 @@ class Calls:
             item = f"{collection}/{quote(o.name)}"
             for path in (collection, item, *(f"{item}/{name}" for name in kind.subresources)):
                 for method in METHODS:
-                    api.call(method, f"{path}?dryRun=All&{self.make_query(o, chance)}",
-                             {"metadata": {"name": o.name}} if method.startswith("P") else None,
-                             "merge-patch+json" if method == "PATCH" else "json", stream=True)
+                    self.call_route(api, method, path, o, chance)
 
     def make_message(self, name, usual, oddness, chance, depth=0):
         message = {}

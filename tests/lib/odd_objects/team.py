@@ -59,7 +59,7 @@ class Team(Generator):
         kept.append((time.monotonic(), case))
         case.store()
         case.use()
-        if number % CALLS_EVERY == 0 and case.objects:
+        if number % CALLS_EVERY == CALLS_EVERY // 2 and case.objects:
             self.calls.call_all(self.cluster, case.objects, chance)
 
 

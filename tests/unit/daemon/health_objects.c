@@ -561,7 +561,7 @@ TEST(health, misses_no_secret_whose_hosts_get_certificates_by_acme)
 		scoped_arena a = { 0 };
 		const struct value facts = health_case_parse(&a, TLS("missing: true"));
 		struct judge j = { &a, &facts, 3600000, .blamed = value_object(),
-				   .searches = ARENA_NEW(&a, size_t) };
+				   .effort = ARENA_NEW(&a, struct judge_effort) };
 
 		judge_blame(&j, "acme", cases[i].name);
 		judge_ingresses(&j);

@@ -93,7 +93,7 @@ TEST(health, skips_only_what_is_set_aside)
 	static const char *const cases[][2] = {
 		{ "jobs s/x: {}", "warning crash s/x; warning workload s/y" },
 		{ "jobs s/y: {}", "warning crash s/y; warning workload s/x" },
-		{ "pods s/y: {}", "warning crash s/y; warning workload s/x; warning workload s/y" },
+		{ "pods s/y: {}", "warning crash s/y; warning workload s/x, s/y" },
 	};
 	scoped_arena a = { 0 };
 	struct value facts = expand_facts(
@@ -114,7 +114,7 @@ TEST(health, concludes_nothing_from_a_namespace_that_is_set_aside)
 {
 	scoped_arena a = { 0 };
 	struct value facts = expand_facts(
-		&a, "objects: {endpointslices: [], services: [{" X
+		&a, "objects: {pods: [], endpointslices: [], services: [{" X
 		    "spec: {type: ExternalName, externalName: db.t.svc.cluster.local}}]}");
 
 	CHECK_STR(health_case_summarize(&a, facts, NULL), "warning Service s/x");
