@@ -38,6 +38,7 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/firewall.h \
 	agent/network/firewall_listing.c \
 	agent/network/firewall_listing.h \
+	agent/network/ingress/user.h \
 	agent/network/keys.c \
 	agent/network/keys.h \
 	agent/network/network.c \
@@ -91,6 +92,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/proxy/change_times.h \
 	agent/network/proxy/conntrack.c \
 	agent/network/proxy/conntrack.h \
+	agent/network/proxy/dead_connections.c \
+	agent/network/proxy/dead_connections.h \
 	agent/network/proxy/health_ports.c \
 	agent/network/proxy/health_ports.h \
 	agent/network/proxy/listeners.c \

@@ -31,6 +31,7 @@
 #include "agent/network/pod/pod_sources.h"
 #include "agent/network/pod/routing.h"
 #include "agent/network/policy/policy.h"
+#include "agent/network/proxy/dead_connections.h"
 #include "agent/network/proxy/health_ports.h"
 #include "agent/network/proxy/rules.h"
 #include "agent/network/sysctl.h"
@@ -786,6 +787,7 @@ static void on_check(struct loop_timer *timer)
 	loop_timer_start(timer, CHECK_MS);
 	check_kernel(n);
 	rules_check_listeners(n->rules);
+	dead_connections_check(&n->nodes, &n->services, loop_now_ms(n->config.loop));
 	routing_check(n->routing);
 	firewall_check(n->firewall);
 	if (n->bridge != NULL)

@@ -502,6 +502,7 @@ static bool read_endpoint(const struct services *s, struct slice *slice, const s
 	e.pod = value_is(value_path(v, "targetRef.kind"), "Pod")
 			? value_cstr(&slice->arena, value_path(v, "targetRef.name"))
 			: "";
+	e.node = value_get_cstr(&slice->arena, v, "nodeName");
 	e.local = value_is(value_get(v, "nodeName"), s->node);
 	e.hints_nodes = value_count(nodes) > 0;
 	e.zones = read_zones(&slice->arena, zones);

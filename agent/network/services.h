@@ -40,6 +40,7 @@ struct endpoint {
 	struct ip address;
 	const char *hostname; /* "" = none. */
 	const char *pod;      /* Name of the endpoint's Pod, "" = none. */
+	const char *node;     /* "" = none. */
 	bool local;           /* On this node. */
 	bool ready, serving, terminating;
 	/* Whether there are node hints, and whether one names this node. */

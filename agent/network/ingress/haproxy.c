@@ -21,7 +21,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -32,6 +31,7 @@
 
 #include "agent/storage/disk/remove.h"
 #include "agent/network/ingress/haproxy.h"
+#include "agent/network/ingress/user.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/os/file.h"
@@ -46,7 +46,6 @@
 #define START_MS      (60 * 1000)
 #define SEND_S        5
 #define ANSWER_BYTES  (256 * 1024)
-#define NOBODY_ID     65534 /* The user "nobody" and its group, if there is no user "haproxy". */
 /* Few of the large buffers fit into the cache of a thread. Without this option the others go back to malloc,
  * which costs a fifth of the time of a request. */
 #define SHARED_POOLS "-dMglobal"
@@ -69,7 +68,7 @@ struct haproxy {
 	struct haproxy_config config;
 	struct sm sm;
 	char *program, *dir, *files_dir, *check_dir, *config_path, *pid_path, *socket;
-	unsigned user_id, group_id;
+	struct ingress_user user;
 	int pid; /* 0 = not running. */
 	struct loop_pid_watch end;
 	struct loop_job job;
@@ -132,14 +131,6 @@ static void find_process(struct haproxy *h)
 	h->pid = pid;
 }
 
-static void find_user(struct haproxy *h)
-{
-	const struct passwd *user = getpwnam("haproxy");
-
-	h->user_id = user != NULL ? user->pw_uid : NOBODY_ID;
-	h->group_id = user != NULL ? user->pw_gid : NOBODY_ID;
-}
-
 struct haproxy *ingress_haproxy_new(const struct haproxy_config *config)
 {
 	struct haproxy *h = NEW(struct haproxy);
@@ -156,7 +147,7 @@ struct haproxy *ingress_haproxy_new(const struct haproxy_config *config)
 	h->socket = mem_printf("%s/haproxy.sock", h->dir);
 	h->end.on_end = on_process_end;
 	sm_init(&h->sm, &machine, IDLE);
-	find_user(h);
+	h->user = ingress_find_user();
 	find_process(h);
 	return h;
 }
@@ -180,8 +171,8 @@ void ingress_haproxy_free(struct haproxy *h)
 void ingress_haproxy_settings(const struct haproxy *h, struct ingress_settings *ret)
 {
 	ret->socket = h->socket;
-	ret->user_id = h->user_id;
-	ret->group_id = h->group_id;
+	ret->user_id = h->user.user_id;
+	ret->group_id = h->user.group_id;
 }
 
 void ingress_haproxy_set_log(struct haproxy *h, int fd)
