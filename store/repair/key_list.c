@@ -16,7 +16,7 @@ static struct err *write_lines(struct disk_file *f, const struct machine *m)
 	tree_seek(&it, m->tree.node, BYTES_STR(""));
 	while ((kv = tree_next(&it)) != NULL) {
 		buf_add_escaped(&lines, store_kv_key(kv), "/:");
-		/* Too short to confirm a guess of an encrypted value. */
+		/* Few bits, since the value may be encrypted in all other files. */
 		buf_printf(&lines, " revision=%lld checksum=%04x\n", (long long)kv->mod_revision,
 			   (uint16_t)kv_hash(kv));
 		if (lines.len < WRITE_BYTES)
