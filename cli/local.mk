@@ -154,6 +154,8 @@ cli_libcli_a_SOURCES = \
 	cli/rollout/display.h \
 	cli/rollout/follow.c \
 	cli/rollout/follow.h \
+	cli/settings/acme_warnings.c \
+	cli/settings/acme_warnings.h \
 	cli/settings/alerts.c \
 	cli/settings/document.c \
 	cli/settings/document.h \

@@ -146,6 +146,8 @@ ctrl_libctrl_a_SOURCES = \
 	ctrl/gateway/definitions_yaml.h \
 	ctrl/gateway/endpoints.c \
 	ctrl/gateway/events.c \
+	ctrl/gateway/former_certificates.c \
+	ctrl/gateway/former_certificates.h \
 	ctrl/gateway/gateway.c \
 	ctrl/gateway/gateway.h \
 	ctrl/gateway/guards.c \

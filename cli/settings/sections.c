@@ -15,8 +15,8 @@
 #include "api/server/settings/rows.h"
 #include "base/limits.h"
 #include "base/os/file.h"
-#include "base/os/program.h"
 #include "daemon/client/terminal.h"
+#include "cli/settings/acme_warnings.h"
 #include "cli/settings/document.h"
 #include "master/backup/settings.h"
 
@@ -74,24 +74,6 @@ static struct err *convert_registries(struct conversion *c)
 	text = request_decode(c->a, value_get(value_get(&c->object, "data"), REGISTRIES_KEY));
 	TRY(yaml_parse_config_texts(c->a, text, &c->section));
 	return c->section.type == VALUE_OBJECT ? NULL : SETTING_ERROR("must be an object");
-}
-
-/* Only a warning, since nodes may have another lego. Tripod has its own Cloudflare, and rfc2136 is an alias in lego 5. */
-static void warn_of_provider(const char *provider)
-{
-	const char *const argv[] = { "lego", "dnshelp", "-c", provider, NULL };
-	scoped_err struct err *e = NULL;
-	scoped_buf out = { 0 };
-	int status;
-
-	if (provider[0] == '\0' || strcmp(provider, "cloudflare") == 0 ||
-	    strcmp(provider, "rfc2136") == 0)
-		return;
-	e = program_run((struct program){ argv, .timeout_ms = 10000 }, &out, &status);
-	if (e == NULL && status != 0)
-		progress("warning: the lego of this machine has no provider "
-			 "'%s'; " ACME_PROVIDER_ADVICE,
-			 provider);
 }
 
 static struct err *convert_acme(struct conversion *c)
@@ -306,12 +288,11 @@ struct err *section_write(const struct request_target *to, struct arena *a, cons
 	TRY(fetch_object(&c, row, &exists));
 	path = arena_printf(a, OBJECTS "%.*s%s", (int)strcspn(row->object, exists ? "" : "/"),
 			    row->object, dry_run ? "?dryRun=All" : "");
+	if (!dry_run && row->convert == convert_acme)
+		acme_warnings_print(to, section);
 	if (section == NULL)
 		return exists ? request_api(to, "DELETE", path, NULL, a, &answer) : NULL;
 	TRY(row->convert(&c));
-	if (!dry_run && row->convert == convert_acme)
-		VALUE_FOR(domain, value_get(c.given, "domains"))
-			warn_of_provider(value_get_cstr(c.a, domain, "provider"));
 	TRY(request_api(to, exists ? "PUT" : "POST", path, &c.object, a, &answer));
 	*section = c.section;
 	if (!exists && !dry_run && row->convert == convert_backup)

@@ -5,9 +5,9 @@
  *   Ingresses, routes -> names -> an order and its pod -> a TLS Secret -> the table for agents
  *
  * All objects share one key, since the limits depend on all of them. Each namespace has a share of
- * every limit, and of what a run reads. Everything that a new leader
- * needs is stored. An order is counted in the status before its pod starts, and is deleted only after
- * its result was stored. [fields: unchecked]
+ * every limit, and of what a run reads. Everything that a new leader needs is stored. An order is
+ * counted in the status before its pod starts, and is deleted only after its result was stored.
+ * [fields: unchecked]
  */
 #include "ctrl/acme/acme.h"
 
@@ -77,6 +77,7 @@ static struct err *acme_reconcile(struct reconcile *rc)
 			      .memory = reconcile_shared(rc, struct acme_memory),
 			      .now_s = reconcile_now_s(rc),
 			      .namespaces = value_object(),
+			      .moving_listeners = value_object(),
 			      .refusals = value_object() };
 	size_t pause_ms;
 	struct err *e;

@@ -14,6 +14,9 @@
 #define ACME_NAMESPACE_HOSTS_MAX 250
 #define ACME_RECORDS_MAX         1000
 
+/* With a namespace's name, an annotation of the setting. Its value is the uid to allow. */
+#define ACME_NAMESPACE_NOTE "namespace.tripod.io/"
+
 #define ACME_ORDERS 4 /* At the same time. The Role of the workers lists their Secrets. */
 
 /* A name that has a certificate, needs one, or was ordered recently. */
@@ -50,16 +53,16 @@ struct acme_claim {
 };
 
 struct acme_use {
-	const char
-		*ns; /* Of its first claim; NULL = none. "" in the table of an earlier release. */
+	/* Of the host's first claim; NULL = none. "" in the table of an earlier release. */
+	const char *ns;
 	bool by_ingress, redirects;
 };
 
 struct acme_host {
 	const char *name;
 	struct acme_use stored, use; /* In the table, and after this run. */
-	struct acme_name
-		*stored_in[2]; /* By whether it is a wildcard; NULL: the table has no such entry. */
+	/* The host's entries in the table: for its own name, and for a wildcard. NULL = none. */
+	struct acme_name *stored_in[2];
 	struct acme_name *ordered;       /* NULL = none. */
 	const struct event_about *asker; /* Of that order. */
 };
@@ -113,8 +116,10 @@ struct acme_run {
 
 	struct acme_order orders[ACME_ORDERS];
 	int64_t bucket_s;
-	struct value
-		refusals; /* "KIND NAMESPACE/NAME" -> message, or null if the status has no room. */
+	/* "KIND NAMESPACE/NAME" -> message, or null if the status has no room. */
+	struct value refusals;
+	/* Id of a listener that changes to ACME -> whether all its hosts are in the table. */
+	struct value moving_listeners;
 };
 
 /* ---- namespaces.c ---- */
@@ -122,8 +127,8 @@ struct acme_run {
 /* Takes one of `size` places, if the namespace holds fewer than are free. */
 bool acme_take_share(struct flow_pool *pool, const char *ns, int64_t size);
 int64_t acme_count_share(const struct flow_pool *pool, const char *ns);
-/* Whether the setting means an earlier namespace of this name. */
-bool acme_namespace_is_newer(const struct acme_run *r, const char *ns);
+/* The namespace, if the setting means an earlier one of this name; otherwise NULL. */
+const struct cache_row *acme_find_recreated(const struct acme_run *r, const char *ns);
 /* Removes such namespaces from r->settings. */
 void acme_bind_namespaces(struct acme_run *r);
 
@@ -163,6 +168,7 @@ void acme_plan_invalid_settings(struct acme_run *r, const char *why);
 
 /* The arguments must live as long as the run. */
 struct acme_host *acme_need_host(struct acme_run *r, const char *name);
+bool acme_is_served_for(const struct acme_host *h, const char *ns);
 void acme_add_claim(struct acme_run *r, struct acme_claim claim);
 void acme_judge_claims(struct acme_run *r);
 void acme_read_ingresses(struct acme_run *r);

@@ -14,8 +14,8 @@
 /* Counts, as the members of objects. */
 struct usage {
 	struct value new_names; /* By name_quota(). */
-	struct value
-		issued; /* New names with a certificate, by registered domain and by name_quota(). */
+	/* New names with a certificate, by registered domain and by name_quota(). */
+	struct value issued;
 	struct value records, recent, running, last_s; /* By namespace. */
 	int64_t all_records, all_running;
 };

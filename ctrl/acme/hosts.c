@@ -26,7 +26,7 @@ void acme_add_claim(struct acme_run *r, struct acme_claim claim)
 	r->claims[r->claim_count++] = claim;
 }
 
-static bool is_served_for(const struct acme_host *h, const char *ns)
+bool acme_is_served_for(const struct acme_host *h, const char *ns)
 {
 	return h->stored.ns != NULL && (h->stored.ns[0] == '\0' || strcmp(h->stored.ns, ns) == 0);
 }
@@ -35,13 +35,19 @@ static bool is_served_for(const struct acme_host *h, const char *ns)
 static const char *find_objection(const struct acme_run *r, const struct acme_host *h,
 				  const char *ns)
 {
+	const struct cache_row *recreated = acme_find_recreated(r, ns);
+
 	if (acme_allows(&r->settings, h->name, ns) &&
-	    (h->name[0] != '*' || is_served_for(h, ns) ||
+	    (h->name[0] != '*' || acme_is_served_for(h, ns) ||
 	     acme_find_refusing_domain(&r->settings, h->name, ns) == NULL))
 		return NULL;
-	if (acme_namespace_is_newer(r, ns))
-		return "the setting acme means an earlier namespace of this name, until an "
-		       "administrator changes or annotates the Secret " ACME_SETTINGS;
+	if (recreated != NULL)
+		return arena_printf(r->a,
+				    "the setting acme means an earlier namespace of this name; to "
+				    "allow this one, run 'kubectl -n " ACME_NAMESPACE
+				    " annotate --overwrite secret " ACME_SETTINGS
+				    " " ACME_NAMESPACE_NOTE "%s=%s'",
+				    ns, recreated->uid);
 	return "the setting acme does not allow this namespace to use the name";
 }
 
@@ -69,9 +75,9 @@ static bool keeps_certificate(struct acme_run *r, const struct acme_claim *c,
 		return false;
 	if (c->own == NULL) {
 		if (acme_renewal_s(&n->validity, 0) <= r->now_s)
-			acme_refuse(r, c->asker, c->host,
-				    "its certificate by ACME is no longer renewed, and it has no "
-				    "other");
+			acme_refuse(
+				r, c->asker, c->host,
+				"its ACME certificate is no longer renewed, and it has no other");
 		return true;
 	}
 	verdict = acme_check_own(r, c);
@@ -79,8 +85,8 @@ static bool keeps_certificate(struct acme_run *r, const struct acme_claim *c,
 		return h->stored.by_ingress;
 	if (verdict == ACME_OWN_INVALID)
 		acme_refuse(r, c->asker, c->host,
-			    "its Secret has no valid certificate for it, so that by ACME stays in "
-			    "use, but is not renewed");
+			    "its Secret has no valid certificate for this host; the ACME "
+			    "certificate stays in use, but is not renewed");
 	return verdict == ACME_OWN_INVALID;
 }
 
@@ -88,7 +94,7 @@ static bool take_place(struct flow_pool *places, const struct acme_host *h, cons
 {
 	if (acme_count_share(places, ns) >= ACME_NAMESPACE_HOSTS_MAX)
 		return false;
-	if (!is_served_for(h, ns) || places->used >= ACME_HOSTS_MAX)
+	if (!acme_is_served_for(h, ns) || places->used >= ACME_HOSTS_MAX)
 		return acme_take_share(places, ns, ACME_HOSTS_MAX);
 	flow_pool_take(places, (struct flow_client){ ns }, 1);
 	return true;
@@ -144,7 +150,7 @@ void acme_judge_claims(struct acme_run *r)
 			const struct acme_claim *c = &r->claims[i];
 			struct acme_host *h = acme_need_host(r, c->host);
 
-			if (is_served_for(h, c->asker->ns) == is_new)
+			if (acme_is_served_for(h, c->asker->ns) == is_new)
 				continue;
 			if (c->source != NULL)
 				judge_as_work(r, &places, c, h);

@@ -33,8 +33,8 @@ struct host {
 struct survey {
 	struct acme_run *r;
 	struct value promised; /* A set of "ns/name": cert-manager will write this Secret. */
-	struct value
-		covered;    /* "ns/host" -> the name of its Secret, which exists or is promised. */
+	/* "ns/host" -> the name of its Secret, which exists or is promised. */
+	struct value covered;
 	struct map budgets; /* By namespace. */
 	struct map by_name;
 	struct host **hosts;

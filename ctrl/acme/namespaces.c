@@ -2,8 +2,8 @@
 /*
  * step: the shares and the identity of namespaces.
  *
- * A name in the setting means the first namespace that has had it since the setting was stored. The
- * status remembers its uid. [fields: unchecked]
+ * A name in the setting means the first namespace that has had it since the name was listed. The
+ * status remembers the uid, and an annotation of the setting can allow another. [fields: unchecked]
  */
 #include "ctrl/acme/acme.h"
 
@@ -27,29 +27,36 @@ static const struct cache_row *find_namespace(const struct acme_run *r, const ch
 	return cache_get(reconcile_kind(r->rc, KIND_NAMESPACE), "", ns);
 }
 
-bool acme_namespace_is_newer(const struct acme_run *r, const char *ns)
+const struct cache_row *acme_find_recreated(const struct acme_run *r, const char *ns)
 {
 	const struct value *uid = value_get(&r->namespaces, ns);
 	const struct cache_row *row = find_namespace(r, ns);
 
-	return uid != NULL && (row == NULL || !value_is(uid, row->uid));
+	return uid != NULL && row != NULL && !value_is(uid, row->uid) ? row : NULL;
 }
 
 void acme_bind_namespaces(struct acme_run *r)
 {
+	const struct value *secret = cache_read(r->a, r->settings_row);
+	struct value bound = value_object();
+
 	VALUE_FOR(domain, value_get(&r->settings.document, "domains")) {
 		struct value *listed = value_get(domain, "namespaces"), allowed = value_list();
 
 		VALUE_FOR(item, listed) {
-			const char *ns = value_cstr(r->a, item);
+			const char *ns = value_cstr(r->a, item),
+				   *uid = value_get_cstr(r->a, &r->namespaces, ns);
+			const struct value *note = metadata_annotation(
+				secret, arena_printf(r->a, ACME_NAMESPACE_NOTE "%s", ns));
 			const struct cache_row *row = find_namespace(r, ns);
 
-			if (acme_namespace_is_newer(r, ns))
-				continue;
-			value_append(r->a, &allowed, *item);
-			if (row != NULL)
-				value_set_str(r->a, &r->namespaces, ns, row->uid);
+			if (row != NULL && (uid[0] == '\0' || value_is(note, row->uid)))
+				uid = row->uid;
+			value_set_nonempty(r->a, &bound, ns, uid);
+			if (strcmp(uid, row != NULL ? row->uid : "") == 0)
+				value_append(r->a, &allowed, *item);
 		}
 		*listed = allowed;
 	}
+	r->namespaces = bound;
 }

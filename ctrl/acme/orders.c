@@ -16,7 +16,7 @@
 
 #define WORKER_ACCOUNT  "acme-worker"
 #define START_TIMEOUT_S 180
-#define OUTDATED_S      60 /* So long an order may run if the setting has changed since it began. */
+#define OUTDATED_S      60 /* The time limit of an order that began under an earlier setting. */
 #define QUICK_ATTEMPTS  3
 #define CHECK_MS        30000
 #define ERROR_BYTES_MAX 600
@@ -203,6 +203,27 @@ void acme_read_orders(struct acme_run *r)
 
 /* ---- writing ---- */
 
+/* Shortly before its end any successor is accepted, since the next order may be a day later. */
+static bool is_worth_keeping(const struct acme_run *r, const struct acme_name *n)
+{
+	return n != NULL && n->validity.is_of_other_server &&
+	       n->validity.ends_s > r->now_s + ACME_DAY_S;
+}
+
+/* A chain of a former CA that the order would displace, so that the worker can compare trust; "" = none. */
+static const char *find_displaced(struct acme_run *r, const struct acme_name *n)
+{
+	const struct acme_name *served = n;
+
+	for (size_t i = 0; i < r->host_count && !is_worth_keeping(r, served); i++)
+		if (r->hosts[i]->ordered == n)
+			served = acme_choose_certificate(r, r->hosts[i]);
+	if (!is_worth_keeping(r, served))
+		return "";
+	return value_get_cstr(r->a, value_get(cache_read(r->a, served->certificate), "data"),
+			      "tls.crt");
+}
+
 static struct value make_request(struct acme_run *r, const struct acme_name *n)
 {
 	struct value request = value_object();
@@ -212,6 +233,7 @@ static struct value make_request(struct acme_run *r, const struct acme_name *n)
 	value_set_str(a, &request, "namespace", n->asker->ns);
 	value_set(a, &request, "settings", value_int(r->settings_row->revision));
 	value_set_str(a, &request, "server", r->settings.server);
+	value_set_nonempty(a, &request, "displaces", find_displaced(r, n));
 	value_take(a, &request, &r->settings.document, "ca");
 	value_take(a, &request, &r->settings.document, "email");
 	value_take(a, &request, &r->settings.document, "externalAccount");

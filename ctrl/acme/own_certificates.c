@@ -19,18 +19,12 @@ static int64_t read_end_s(struct acme_run *r, const struct acme_claim *claim)
 	ROW_WORK(acme_controller.name, claim->own);
 	scoped_arena a = { 0 };
 	const struct value *data = value_get(cache_read_work(&a, &work), "data");
-	const char *names[] = { claim->host, arena_printf(&a, "*%s", strchrnul(claim->host, '.')) };
+	int64_t begins_s, ends_s;
+	scoped_err struct err *e = r->rc->signer->check_issued(value_get_bytes(data, "tls.crt"),
+							       value_get_bytes(data, "tls.key"),
+							       claim->host, &begins_s, &ends_s);
 
-	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-		int64_t begins_s, ends_s;
-		scoped_err struct err *e = r->rc->signer->check_issued(
-			value_get_bytes(data, "tls.crt"), value_get_bytes(data, "tls.key"),
-			names[i], &begins_s, &ends_s);
-
-		if (e == NULL)
-			return ends_s;
-	}
-	return 0;
+	return e == NULL ? ends_s : 0;
 }
 
 enum acme_verdict acme_check_own(struct acme_run *r, const struct acme_claim *claim)

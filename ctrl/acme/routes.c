@@ -29,14 +29,21 @@ static struct value read_table(struct acme_run *r)
 	return table;
 }
 
-static void add_listeners(struct arena *a, const struct value *data, struct value *by_id)
+static void add_listeners(struct acme_run *r, const struct value *data, struct value *by_id)
 {
-	const struct value gateway = acme_parse_entry(a, data, "gateway");
+	const struct value gateway = acme_parse_entry(r->a, data, "gateway");
 
-	VALUE_FOR(port, value_get(&gateway, "ports"))
-		VALUE_FOR(listener, value_get(port, "listeners"))
-			if (value_get(listener, "acme") != NULL)
-				value_set_key(a, by_id, value_get_bytes(listener, "id"), *listener);
+	VALUE_FOR(port, value_get(&gateway, "ports")) {
+		VALUE_FOR(listener, value_get(port, "listeners")) {
+			const struct bytes id = value_get_bytes(listener, "id");
+
+			if (value_get(listener, "acme") == NULL)
+				continue;
+			value_set_key(r->a, by_id, id, *listener);
+			if (!value_empty(value_get(listener, "certificates")))
+				value_set_key(r->a, &r->moving_listeners, id, value_bool(true));
+		}
+	}
 }
 
 /* The name of a record is "NAMESPACE/NAME KIND". Only the caches of the Gateways' controller have the uid. */
@@ -72,9 +79,15 @@ static bool is_set_aside(const struct cache_row *route)
 	return work_is_set_aside(&work);
 }
 
+/* A route that is set aside keeps and renews the certificates it has, and gets no others. */
 static void ask_for_host(struct acme_run *r, struct acme_claim claim, const char *host)
 {
 	claim.host = host;
+	if (claim.source != NULL && is_set_aside(claim.source)) {
+		if (!acme_is_served_for(acme_need_host(r, host), claim.asker->ns))
+			return;
+		claim.source = NULL;
+	}
 	if (strcmp(host, "*") == 0)
 		acme_refuse(r, claim.asker, host, "the route or its listener needs a hostname");
 	else if (acme_find_domain(&r->settings, host) == NULL)
@@ -95,16 +108,21 @@ static void read_route(struct acme_run *r, const struct value *listeners, struct
 	VALUE_FOR(item, value_get(&record, "listeners")) {
 		const struct value *listener =
 			value_get_key(listeners, value_get_bytes(item, "id"));
+		struct value *is_ready =
+			value_get_key(&r->moving_listeners, value_get_bytes(item, "id"));
 
 		if (listener == NULL)
 			continue;
 		if (claim.asker == NULL)
 			claim = begin_claim(r, &record);
-		if (claim.source != NULL && is_set_aside(claim.source))
-			return;
 		claim.redirects = value_true(value_get(listener, "redirect"));
-		VALUE_FOR(host, value_get(item, "hosts"))
-			ask_for_host(r, claim, value_cstr(r->a, host));
+		VALUE_FOR(host, value_get(item, "hosts")) {
+			const struct acme_host *h = acme_need_host(r, value_cstr(r->a, host));
+
+			ask_for_host(r, claim, h->name);
+			if (is_ready != NULL && h->stored.ns == NULL)
+				*is_ready = value_bool(false);
+		}
 	}
 }
 
@@ -114,7 +132,7 @@ void acme_read_routes(struct acme_run *r)
 	struct value listeners = value_object();
 
 	for (size_t i = 0; i < value_member_count(&table); i++)
-		add_listeners(r->a, &value_member_at(&table, i)->value, &listeners);
+		add_listeners(r, &value_member_at(&table, i)->value, &listeners);
 	if (value_count(&listeners) == 0)
 		return;
 	for (size_t i = 0; i < value_member_count(&table); i++) {

@@ -105,8 +105,7 @@ void acme_read_status(struct acme_run *r)
 	const struct value status = read_document(r), *names = value_get(&status, "names");
 
 	r->bucket_s = acme_read_number(&status, "bucketS");
-	if (acme_read_number(&status, "settings") == r->settings_row->revision &&
-	    value_member_count(value_get(&status, "namespaces")) > 0)
+	if (value_member_count(value_get(&status, "namespaces")) > 0)
 		r->namespaces = *value_get(&status, "namespaces");
 	for (size_t i = 0; i < value_member_count(names); i++) {
 		const struct member *m = value_member_at(names, i);
@@ -187,7 +186,6 @@ void acme_plan_status(struct acme_run *r)
 	value_set(r->a, &status, "names", names);
 	value_set(r->a, &status, "refused", refused);
 	value_set(r->a, &status, "namespaces", r->namespaces);
-	set_number(r->a, &status, "settings", r->settings_row->revision);
 	set_number(r->a, &status, "bucketS", r->bucket_s);
 	plan_document(r, &status);
 }

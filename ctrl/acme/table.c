@@ -10,6 +10,8 @@
 #include "api/machinery/tripod/gateway_table.h"
 #include "ctrl/acme/acme.h"
 
+#define READY_LISTENERS_MAX 64
+
 static void read_entry(struct acme_run *r, struct acme_name *n)
 {
 	const struct value entry =
@@ -143,6 +145,20 @@ static struct value list_domains(struct acme_run *r)
 	return domains;
 }
 
+/* Each leaves the list once it has dropped its own certificates, which makes room for others. */
+static struct value list_ready_listeners(struct acme_run *r)
+{
+	struct value ids = value_list();
+
+	for (size_t i = 0; i < value_member_count(&r->moving_listeners); i++) {
+		const struct member *m = value_member_at(&r->moving_listeners, i);
+
+		if (value_true(&m->value) && value_count(&ids) < READY_LISTENERS_MAX)
+			value_append(r->a, &ids, value_text(member_key(m)));
+	}
+	return ids;
+}
+
 /* `certificate` may be NULL. */
 static void plan_part(struct acme_run *r, const char *name, const struct value *entry,
 		      const struct cache_row *certificate)
@@ -168,6 +184,7 @@ void acme_plan_table(struct acme_run *r)
 	value_set(r->a, &entry, "thumbprint",
 		  value_text(value_get_bytes(r->account, "thumbprint")));
 	value_set(r->a, &entry, "domains", list_domains(r));
+	value_set(r->a, &entry, "readyListeners", list_ready_listeners(r));
 	plan_part(r, ACME_TABLE, &entry, NULL);
 	if (r->host_count > 0)
 		qsort(r->hosts, r->host_count, sizeof(void *), compare_hosts);

@@ -51,7 +51,7 @@ struct signer {
 	/* A new key for an ACME account, as PEM, and its thumbprint (RFC 7638). */
 	struct err *(*create_account_key)(struct arena *a, const char **ret_key,
 					  const char **ret_thumbprint);
-	/* Checks that a certificate fits its key and has this DNS name. Times are Unix seconds. */
+	/* Checks that a certificate fits its key and covers this host ("*": any). Times are Unix seconds. */
 	struct err *(*check_issued)(struct bytes cert, struct bytes key, const char *name,
 				    int64_t *ret_begins_s, int64_t *ret_ends_s);
 	/* From the Secret with the settings of backups. Reads a file. */

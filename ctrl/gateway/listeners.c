@@ -9,6 +9,7 @@
 #include "api/machinery/tripod/acme.h"
 #include "base/array.h"
 #include "base/limits.h"
+#include "ctrl/gateway/former_certificates.h"
 #include "ctrl/gateway/gateway.h"
 
 static const struct protocol {
@@ -174,8 +175,10 @@ static void read_certificates(struct gateway_run *r, struct listener *l)
 					       "InvalidCertificateRef", "InvalidCertificateRef" };
 		const char *name = gateway_resolve_pem(r, &ref, true, &l->resolved);
 
-		if (name != NULL)
-			value_append(r->a, &l->certificates, value_str(name));
+		if (name == NULL)
+			continue;
+		gateway_keep_valid_copy(r, l, name);
+		value_append(r->a, &l->certificates, value_str(name));
 	}
 	if (value_count(&l->certificates) == 0)
 		fault_note(&l->resolved, "InvalidCertificateRef",
@@ -203,14 +206,11 @@ static void read_acme(struct gateway_run *r, struct listener *l)
 /* A listener that changes from ACME to certificateRefs keeps ACME until one of them is valid. */
 static void keep_acme(struct gateway_run *r, struct listener *l)
 {
-	const char *name = gateway_table_name(r->a, "ports", l->parent->gateway->own.row->uid);
-	const char *key = arena_printf(r->a, "%s:%lld", name, (long long)l->number);
+	const struct value *stored = gateway_find_stored_listener(r, l);
 
-	VALUE_FOR(stored, value_get(map_get(&r->stored_ports, BYTES_STR(key)), "listeners")) {
-		if (value_is(value_get(stored, "id"), l->id) && value_get(stored, "acme") != NULL) {
-			read_acme(r, l);
-			l->redirects = value_true(value_get(stored, "redirect"));
-		}
+	if (value_get(stored, "acme") != NULL) {
+		read_acme(r, l);
+		l->redirects = value_true(value_get(stored, "redirect"));
 	}
 }
 
@@ -271,10 +271,12 @@ static void admit_listener(struct gateway_run *r, struct listener *l)
 			   "the Gateway, its namespace or the cluster has too many ports");
 		return;
 	}
-	if (has_option(l, ACME_OPTION, "true"))
+	if (has_option(l, ACME_OPTION, "true")) {
 		read_acme(r, l);
-	else if (ends_tls(l))
+		gateway_keep_own_certificates(r, l);
+	} else if (ends_tls(l)) {
 		read_certificates(r, l);
+	}
 	if (ends_tls(l) && !l->has_acme && value_count(&l->certificates) == 0)
 		keep_acme(r, l);
 	if (has_protocol(l, "https"))

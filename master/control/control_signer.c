@@ -13,6 +13,8 @@
 #include "net/tls/tls.h"
 #include "net/tls/tls_clients.h"
 
+#define CHAIN_BYTES_MAX 65536 /* Bounds the time for which a check holds up all controllers. */
+
 #define SHA256_LEN 32
 
 static struct err *read_names(struct bytes request, struct arena *a, struct signer_names *ret)
@@ -131,17 +133,21 @@ static struct err *check_issued(struct bytes cert, struct bytes key, const char 
 {
 	scoped_buf identity = { 0 };
 	scoped_arena a = { 0 };
-	const char *wanted = arena_printf(&a, "DNS:%s", name);
+	const char *wanted = arena_printf(&a, "DNS:%s", name),
+		   *wildcard = arena_printf(&a, "DNS:*%s", strchrnul(name, '.'));
 	struct pki_names found;
 
+	if (cert.len > CHAIN_BYTES_MAX)
+		return err_new(ERR_TOO_LARGE, "its chain is longer than %d bytes", CHAIN_BYTES_MAX);
 	TRY(tls_identity_write(cert, key, &identity));
 	TRY(pki_parse_certificate(cert, &a, &found));
 	*ret_begins_s = found.not_before_s;
 	*ret_ends_s = found.not_after_s;
 	for (size_t i = 0; i < found.san_count; i++)
-		if (strcasecmp(found.sans[i], wanted) == 0)
+		if (strcasecmp(found.sans[i], wanted) == 0 ||
+		    strcasecmp(found.sans[i], wildcard) == 0)
 			return NULL;
-	return err_new(ERR_INVALID, "it is not for %s", name);
+	return strcmp(name, "*") == 0 ? NULL : err_new(ERR_INVALID, "it is not for %s", name);
 }
 
 struct control_signer control_signer(const char *directory, struct api_auth *auth)

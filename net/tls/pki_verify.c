@@ -9,7 +9,7 @@
 
 #define PEM_BYTES_MAX 8192
 
-static struct err *verify_chain(const char *ca_file, STACK_OF(X509) * chain)
+static struct err *verify_chain(const char *ca_file, STACK_OF(X509) * chain, int purpose)
 {
 	STACK_OF(X509) * authorities;
 	X509_STORE_CTX *context;
@@ -20,7 +20,7 @@ static struct err *verify_chain(const char *ca_file, STACK_OF(X509) * chain)
 	ASSERT(context != NULL);
 	ASSERT(X509_STORE_CTX_init(context, NULL, sk_X509_value(chain, 0), chain) == 1);
 	X509_STORE_CTX_set0_trusted_stack(context, authorities);
-	X509_STORE_CTX_set_purpose(context, X509_PURPOSE_SSL_CLIENT);
+	X509_STORE_CTX_set_purpose(context, purpose);
 	X509_STORE_CTX_set_flags(context, X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
 	if (X509_verify_cert(context) != 1)
 		e = err_new(ERR_UNAUTHORIZED, "not a client certificate of this cluster: %s",
@@ -28,6 +28,17 @@ static struct err *verify_chain(const char *ca_file, STACK_OF(X509) * chain)
 	X509_STORE_CTX_free(context);
 	sk_X509_pop_free(authorities, X509_free);
 	return e;
+}
+
+bool pki_trusts_server(const char *ca_file, struct bytes chain)
+{
+	STACK_OF(X509) *certs = NULL;
+	scoped_err struct err *e = openssl_text_certs(chain, "the chain", &certs)
+					   ?: verify_chain(ca_file, certs, X509_PURPOSE_SSL_SERVER);
+
+	sk_X509_pop_free(certs, X509_free);
+	ERR_clear_error();
+	return e == NULL;
 }
 
 static struct err *verify_request(struct bytes pem, EVP_PKEY *key)
@@ -72,7 +83,8 @@ struct err *pki_verify_holder(const char *ca_file, struct bytes chain, struct by
 		return err_new(ERR_UNAUTHORIZED, "the certificate is missing or malformed");
 	}
 	cert = sk_X509_value(certs, 0);
-	e = verify_chain(ca_file, certs) ?: verify_request(request, X509_get0_pubkey(cert));
+	e = verify_chain(ca_file, certs, X509_PURPOSE_SSL_CLIENT)
+		    ?: verify_request(request, X509_get0_pubkey(cert));
 	if (e == NULL)
 		*ret = read_names(a, cert);
 	sk_X509_pop_free(certs, X509_free);

@@ -12,4 +12,7 @@
 struct err *pki_verify_holder(const char *ca_file, struct bytes chain, struct bytes request,
 			      struct arena *a, struct pki_names *ret) MUST_CHECK;
 
+/* Whether a server's chain (PEM) leads to one of these CAs. Ignores names and dates. */
+bool pki_trusts_server(const char *ca_file, struct bytes chain);
+
 #endif

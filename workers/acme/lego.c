@@ -14,6 +14,7 @@
 #include "base/os/file.h"
 #include "base/os/program.h"
 #include "base/url.h"
+#include "net/tls/pki_verify.h"
 #include "workers/acme/lego_text.h"
 #include "workers/acme/worker.h"
 
@@ -270,6 +271,18 @@ static struct err *order_without_cname(struct lego *l)
 		       first.errors, l->log.errors);
 }
 
+/* A trial with a staging CA must not take a working site down. */
+static struct err *check_trust(const struct value *request, const char *issued)
+{
+	if (!pki_trusts_server(ACME_CA_BUNDLE, value_get_bytes(request, "displaces")) ||
+	    pki_trusts_server(ACME_CA_BUNDLE, BYTES_STR(issued)))
+		return NULL;
+	return err_new(
+		ERR_INVALID,
+		"the new CA has issued a certificate that is not trusted, so the trusted one stays "
+		"in use; if your clients trust this CA, add its root to 'ca' in the setting acme");
+}
+
 struct err *lego_obtain(struct arena *a, const struct value *request, struct bytes account_key,
 			struct lego_result *ret)
 {
@@ -296,5 +309,6 @@ struct err *lego_obtain(struct arena *a, const struct value *request, struct byt
 	if (l.status != 0)
 		return err_new(ERR_IO, "lego ended with status %d: %s", l.status, l.log.errors);
 	TRY(read_pem(a, DATA "/certificates/issued.crt", &ret->certificate));
+	TRY(check_trust(request, ret->certificate));
 	return read_pem(a, DATA "/certificates/issued.key", &ret->key);
 }

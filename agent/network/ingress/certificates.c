@@ -14,14 +14,23 @@
 #include "net/tls/tls_identity.h"
 
 #define WAIT_MS 3000
-#define PAUSE_MS                                                                                   \
-	1000 /* After a wait has timed out, so that new Secrets cannot hold back all routes. */
+/* After a wait has timed out, so that new Secrets cannot hold back all routes. */
+#define PAUSE_MS       1000
+#define KEPT_BYTES_MAX 16384
+
+/* Owns an entry of secrets.last_valid. */
+struct kept {
+	char *key;
+	int64_t ends_s;
+	bool is_needed;
+};
 
 struct secret {
 	struct source_user user;
 	struct ingress_certificates *owner;
 	char *key;         /* "ns/name" */
 	int64_t ends_s;    /* Of the certificate in use; 0 = none. */
+	struct map hosts;  /* A set: the names in that certificate. */
 	struct err *error; /* Why it is invalid; NULL = it is valid, or does not exist. */
 	/* What served Ingresses use it for, now and after this update. */
 	struct use {
@@ -34,6 +43,7 @@ static void forget_identity(struct secret *s)
 	struct ingress_secrets *to = &s->owner->secrets;
 
 	s->ends_s = 0;
+	map_deinit(&s->hosts);
 	blob_unref(map_remove(&to->pems, BYTES_STR(s->key)));
 	blob_unref(map_remove(&to->names, BYTES_STR(s->key)));
 	map_remove(&to->expired, BYTES_STR(s->key));
@@ -52,6 +62,16 @@ static struct err *add_pem(struct secret *s, struct map *to, struct err *e, cons
 	if (e == NULL)
 		map_set(to, BYTES_STR(s->key), blob_new(pem->data, pem->len));
 	return e;
+}
+
+static void index_hosts(struct secret *s, struct bytes names)
+{
+	for (size_t begin = 0, i = 0; i < names.len; i++) {
+		if (names.data[i] == '\n') {
+			map_set(&s->hosts, BYTES(names.data + begin, i - begin), s);
+			begin = i + 1;
+		}
+	}
 }
 
 /* After an error, the previous certificate is still in use. */
@@ -73,8 +93,7 @@ static struct err *replace_identity(struct secret *s, const struct value *data)
 	s->ends_s = parsed.not_after_s;
 	map_set(&to->pems, BYTES_STR(s->key), blob_new(pem.data, pem.len));
 	map_set(&to->names, BYTES_STR(s->key), blob_new(names.data, names.len));
-	if (s->ends_s < now_s)
-		map_set(&to->expired, BYTES_STR(s->key), s);
+	index_hosts(s, blob_bytes(map_get(&to->names, BYTES_STR(s->key))));
 	return NULL;
 }
 
@@ -160,6 +179,70 @@ static bool has_all_secrets(const struct ingress_certificates *c)
 	return true;
 }
 
+/* Keeps the host's entry, and renews it from a Secret with a valid certificate. `s` may be NULL. */
+static void keep_host(struct ingress_certificates *c, const struct ingress_row *row,
+		      const char *host, const struct secret *s)
+{
+	scoped_free char *key = mem_printf("%s %s", row->uid, host);
+	scoped_free char *wildcard = mem_printf("*%s", strchrnul(host, '.'));
+	struct blob *pem = s == NULL ? NULL : map_get(&c->secrets.pems, BYTES_STR(s->key));
+	struct kept *k = map_get(&c->kept, BYTES_STR(key));
+
+	if (pem != NULL && strcmp(host, "*") != 0 && blob_bytes(pem).len <= KEPT_BYTES_MAX &&
+	    map_get(&c->secrets.expired, BYTES_STR(s->key)) == NULL &&
+	    (map_get(&s->hosts, BYTES_STR(host)) != NULL ||
+	     map_get(&s->hosts, BYTES_STR(wildcard)) != NULL)) {
+		if (k == NULL) {
+			k = NEW(struct kept);
+			k->key = mem_strdup(key);
+			map_set(&c->kept, BYTES_STR(k->key), k);
+		}
+		k->ends_s = s->ends_s;
+		blob_unref(map_set(&c->secrets.last_valid, BYTES_STR(k->key), blob_ref(pem)));
+	}
+	if (k != NULL)
+		k->is_needed = true;
+}
+
+static const struct secret *find_secret(const struct ingress_certificates *c,
+					const struct ingress_row *row, size_t index)
+{
+	if (index >= row->tls_count || row->tls[index].secret == NULL)
+		return NULL;
+	return map_get(&c->watched, BYTES_STR(row->tls[index].secret));
+}
+
+static void update_last_valid(struct ingress_certificates *c, const struct ingress_row *const *rows,
+			      size_t count)
+{
+	const int64_t now_s = loop_wall_ms(c->loop) / 1000;
+
+	map_deinit(&c->secrets.expired);
+	MAP_FOR(struct secret, s, &c->watched)
+		if (s->ends_s < now_s)
+			map_set(&c->secrets.expired, BYTES_STR(s->key), s);
+	for (size_t i = 0; i < count; i++) {
+		const struct ingress_row *row = rows[i];
+
+		for (size_t j = 0; j < row->host_count; j++)
+			keep_host(c, row, row->hosts[j], find_secret(c, row, 0));
+		for (size_t j = 0; j < row->tls_count; j++)
+			for (size_t n = 0;
+			     n < row->tls[j].host_count && row->tls[j].hosts != row->hosts; n++)
+				keep_host(c, row, row->tls[j].hosts[n], find_secret(c, row, j));
+	}
+	MAP_FOR(struct kept, k, &c->kept) {
+		if (k->is_needed && k->ends_s >= now_s) {
+			k->is_needed = false;
+			continue;
+		}
+		blob_unref(map_remove(&c->secrets.last_valid, BYTES_STR(k->key)));
+		map_remove(&c->kept, BYTES_STR(k->key));
+		free(k->key);
+		free(k);
+	}
+}
+
 void ingress_certificates_update(struct ingress_certificates *c,
 				 const struct ingress_row *const *rows, size_t count)
 {
@@ -188,6 +271,7 @@ void ingress_certificates_update(struct ingress_certificates *c,
 		else if (!same)
 			update_secret(s);
 	}
+	update_last_valid(c, rows, count);
 }
 
 /* Returns why the present content of a Secret is not in the map; NULL: it is, or is not known yet. */
@@ -250,6 +334,8 @@ void ingress_certificates_deinit(struct ingress_certificates *c)
 	ingress_certificates_update(c, NULL, 0);
 	sources_deinit(&c->sources);
 	map_deinit(&c->watched);
+	map_deinit(&c->kept);
+	map_deinit(&c->secrets.last_valid);
 	map_deinit(&c->secrets.pems);
 	map_deinit(&c->secrets.names);
 	map_deinit(&c->secrets.expired);

@@ -14,6 +14,7 @@ struct ingress_certificates {
 	struct loop *loop;
 	struct sources sources;
 	struct map watched; /* Key "ns/name" -> struct secret. */
+	struct map kept;    /* Key of secrets.last_valid -> struct kept. */
 	struct ingress_secrets secrets;
 	uint64_t wait_end_ms;
 	void (*on_change)(void *data);

@@ -211,6 +211,7 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 
 	ingress_acme_read(&i->arena, &i->gateways.rows, &acme);
 	secrets.issued = &acme.issued;
+	secrets.acme_rights = acme.rights;
 	for (size_t r = count; r < count + left_out; r++)
 		ingress_problems_add(&problems, rows[r], "TooManyPaths",
 				     "the Ingress is not served: a node serves %lld paths, and "

@@ -74,9 +74,11 @@ struct ingress_secrets {
 	struct map names;       /* No PEM: the hosts of these certificates, one in each line. */
 	struct map authorities; /* CAs of clients. */
 	struct map revocations; /* Lists of these CAs; only if the Secret has any. */
-	struct map expired;     /* A set: the certificates that had expired when they were read. */
+	struct map expired;     /* A set: the certificates that have expired. */
+	struct map last_valid;  /* "UID HOST" of an Ingress -> its last valid chain with key. */
 	/* Host -> struct ingress_issued (acme.h). May be NULL. */
 	const struct map *issued;
+	const struct acme_settings *acme_rights; /* NULL: ACME is off. */
 };
 
 struct ingress_routes {

@@ -21,10 +21,11 @@ struct certificates {
 	struct map rows;      /* The same names -> the struct ingress_row that has given it. */
 	/* "ns/name HOST" for the names in a certificate, and "ns/name" once they are added. */
 	struct map covered;
+	struct map kept; /* The address of a blob of `last_valid` -> struct ingress_file. */
 	struct certificate_list list;
 };
 
-/* Returns the file with what is in the map of this kind; NULL: there is nothing. */
+/* Returns the file with an entry of the map; NULL = none. `kind` is "" for a server's certificate. */
 static struct ingress_file *get_file(struct certificates *c, const char *kind,
 				     const struct map *map, const char *secret)
 {
@@ -37,7 +38,7 @@ static struct ingress_file *get_file(struct certificates *c, const char *kind,
 	file = ARENA_NEW(c->a, struct ingress_file);
 	*file = (struct ingress_file){
 		.name = arena_printf(c->a, "%s%s.pem", kind, ingress_digest(c->a, BYTES_STR(key))),
-		.kind = map == &c->secrets->pems ? INGRESS_FILE_CERTIFICATE : INGRESS_FILE_FIXED,
+		.kind = kind[0] == '\0' ? INGRESS_FILE_CERTIFICATE : INGRESS_FILE_FIXED,
 		.content = blob_bytes(pem),
 	};
 	map_set(&c->files, BYTES_STR(key), file);
@@ -104,13 +105,44 @@ static bool has_name(struct certificates *c, const char *secret, const char *nam
 	return map_get(&c->covered, BYTES_STR(key)) != NULL;
 }
 
-/* A certificate that clients would refuse does not replace one by ACME. */
-static bool is_worse_than_issued(struct certificates *c, const char *secret, const char *name)
+static bool is_refused_by_clients(struct certificates *c, const char *secret, const char *name)
 {
-	if (find_issued(c, map_get(&c->served->by_name, BYTES_STR(name))) == NULL)
-		return false;
 	return map_get(&c->secrets->expired, BYTES_STR(secret)) != NULL ||
 	       (!has_name(c, secret, name) && !has_name(c, secret, wildcard_of(c, name)));
+}
+
+static bool is_worse_than_issued(struct certificates *c, const char *secret, const char *name)
+{
+	return find_issued(c, map_get(&c->served->by_name, BYTES_STR(name))) != NULL &&
+	       is_refused_by_clients(c, secret, name);
+}
+
+/* The last valid certificate that the Ingress has had for the host; NULL = none. */
+static struct ingress_file *get_last_valid(struct certificates *c, const struct ingress_row *row,
+					   const char *name)
+{
+	scoped_free char *key = mem_printf("%s %s", row->uid, name);
+	const uintptr_t pem = (uintptr_t)map_get(&c->secrets->last_valid, BYTES_STR(key));
+
+	if (pem != 0 && map_get_u64(&c->kept, pem) == NULL)
+		map_set_u64(&c->kept, pem, get_file(c, "", &c->secrets->last_valid, key));
+	return map_get_u64(&c->kept, pem);
+}
+
+/* The Secret's certificate, unless clients would refuse it and the host has had a valid one. */
+static struct ingress_file *choose_file(struct certificates *c, const struct ingress_row *row,
+					const char *secret, const char *name)
+{
+	struct ingress_file *former =
+		is_refused_by_clients(c, secret, name) ? get_last_valid(c, row, name) : NULL;
+
+	if (former == NULL)
+		return get_file(c, "", &c->secrets->pems, secret);
+	ingress_problems_add(
+		c->problems, row, "InvalidSecret",
+		"the certificate in %s is not valid for %s; the previous one stays in use", secret,
+		name);
+	return former;
 }
 
 /* The Ingress that keeps a row from giving a certificate for this name; NULL = none. A guest of a
@@ -139,6 +171,7 @@ static void add_certificate(struct certificates *c, const struct ingress_row *ro
 		const char *name = tls->hosts[i];
 		const struct ingress_row *rival = find_rival(c, row, name);
 		const struct ingress_file *used = map_get(&c->hosts, BYTES_STR(name));
+		struct ingress_file *chosen;
 
 		if (rival != NULL && rival != row &&
 		    (used == NULL || !bytes_eq(used->content, file->content)))
@@ -149,12 +182,13 @@ static void add_certificate(struct certificates *c, const struct ingress_row *ro
 		if (rival != NULL || !ingress_host_is_valid(name) ||
 		    is_worse_than_issued(c, tls->secret, name))
 			continue;
-		map_set(&c->hosts, BYTES_STR(name), file);
+		chosen = choose_file(c, row, tls->secret, name);
+		map_set(&c->hosts, BYTES_STR(name), chosen);
 		map_set(&c->rows, BYTES_STR(name), (void *)row);
 		if (strcmp(name, "*") == 0)
-			c->fallback = file->name;
+			c->fallback = chosen->name;
 		else
-			add_line(c, file->name, name);
+			add_line(c, chosen->name, name);
 	}
 }
 
@@ -251,6 +285,25 @@ static void add_issued(struct certificates *c, const struct ingress_host *host)
 		withhold_reserved_names(c, host, issued->rights);
 }
 
+/* A host that changes from its own certificate to ACME keeps the former until the order succeeds. */
+static void add_until_issued(struct certificates *c, const struct ingress_row *row,
+			     const char *name)
+{
+	const struct ingress_host *host = map_get(&c->served->by_name, BYTES_STR(name));
+	struct ingress_file *file;
+
+	if (c->secrets->acme_rights == NULL || host == NULL ||
+	    !ingress_host_trusts(host, row->ns) || map_get(&c->hosts, BYTES_STR(name)) != NULL ||
+	    !ingress_host_is_valid(name) || find_inherited(c, host) != NULL ||
+	    !acme_allows(c->secrets->acme_rights, name, host->owner->ns))
+		return;
+	file = get_last_valid(c, row, name);
+	if (file != NULL) {
+		map_set(&c->hosts, BYTES_STR(name), file);
+		add_line(c, file->name, name);
+	}
+}
+
 /* A host needs a line if it verifies clients, or if the proxy would choose another certificate. */
 static void add_other_hosts(struct certificates *c)
 {
@@ -300,6 +353,9 @@ void ingress_routes_choose_certificates(const struct ingress_row *const *rows, s
 		add_aliases(&c, rows[i]);
 	for (size_t i = 0; i < hosts->count; i++)
 		add_issued(&c, hosts->items[i]);
+	for (size_t i = 0; i < count; i++)
+		for (size_t j = 0; j < rows[i]->host_count && !rows[i]->closed; j++)
+			add_until_issued(&c, rows[i], rows[i]->hosts[j]);
 	add_other_hosts(&c);
 	routes->certificates = c.list;
 	routes->default_certificate = c.fallback;
@@ -308,4 +364,5 @@ void ingress_routes_choose_certificates(const struct ingress_row *const *rows, s
 	map_deinit(&c.hosts);
 	map_deinit(&c.rows);
 	map_deinit(&c.covered);
+	map_deinit(&c.kept);
 }

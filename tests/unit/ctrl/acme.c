@@ -435,6 +435,31 @@ TEST(acme, routes_of_asking_listeners_share_a_wildcard)
 	end(&f);
 }
 
+TEST(acme, a_route_that_is_set_aside_keeps_its_certificate_and_gets_no_other)
+{
+	struct set_aside item = { .extent = WORK_ITSELF };
+	struct fixture f;
+
+	begin(&f);
+	f.kinds[KIND_HTTP_ROUTE] = cache_watch(f.cache, kind_resource(KIND_HTTP_ROUTE), NULL);
+	put(&f, KIND_HTTP_ROUTE, "a", "r", "{}");
+	put(&f, KIND_SECRET, ACME_NAMESPACE, "tripod-gateway-a", "{type: " GATEWAY_TABLE_TYPE "}");
+	set_entry(&f, "tripod-gateway-a", "gateway",
+		  "{\"ports\":[{\"listeners\":[{\"id\":\"1\",\"acme\":true}]}]}");
+	set_entry(&f, "tripod-gateway-a", "routes", RECORD("1", "a.x.test"));
+	settle(&f);
+	WORK_TEXT_SET(item.name.actor, acme_controller.name);
+	work_name_set_object(&item.name, "gateway.networking.k8s.io", "httproutes", "a", "r");
+	set_aside_replace(&item, 1);
+	set_entry(&f, "tripod-gateway-a", "routes",
+		  RECORD("1", "a.x.test") RECORD("1", "b.x.test"));
+	settle(&f);
+	set_aside_replace(NULL, 0);
+	CHECK_STR(table(&f, ".a.x.test", "hosts"), "[\"a.x.test\"]");
+	CHECK_INT(f.orders, 1);
+	end(&f);
+}
+
 TEST(acme, a_team_does_not_see_the_errors_of_a_provider)
 {
 	struct fixture f;
@@ -556,6 +581,12 @@ TEST(acme, revoked_rights_and_those_of_an_earlier_namespace_give_nothing)
 	settle(&f);
 	CHECK(!serves(&f, ".a.x.test") && strstr(f.warning, "earlier namespace") != NULL);
 	CHECK(strstr(table(&f, "", "domains"), "\"a\"") == NULL);
+	configure(&f, "email: a@x.test\n" DOMAINS);
+	settle(&f);
+	CHECK(!serves(&f, ".a.x.test"));
+	put(&f, KIND_NAMESPACE, "", "a", "{metadata: {uid: third}}");
+	put(&f, KIND_SECRET, ACME_NAMESPACE, ACME_SETTINGS,
+	    "{metadata: {annotations: {" ACME_NAMESPACE_NOTE "a: third}}}");
 	configure(&f, DOMAINS);
 	settle(&f);
 	CHECK(serves(&f, ".a.x.test"));
