@@ -8,6 +8,16 @@
 #include "ctrl/core/signer.h"
 
 #define RECHECK_S INT64_C(3600)
+/* The checks for one Secret, in bytes of chains. Beyond that, its new certificate is accepted. */
+#define COST_MAX 131072
+#define KEY_COST 1024
+
+/* A Secret and its copy in the table, which listeners share. For one run. */
+struct replacement {
+	enum { REPLACEMENT_IN_DOUBT, REPLACEMENT_ACCEPTED, REPLACEMENT_EXPIRED } state;
+	struct value *stored, *next;
+	size_t cost;
+};
 
 const struct value *gateway_find_stored_listener(struct gateway_run *r, const struct listener *l)
 {
@@ -52,23 +62,52 @@ static bool is_valid_for(struct gateway_run *r, const struct value *data, const 
 	return left_s > 0;
 }
 
-/* Listeners share the copy. Once one of them has accepted the new certificate, all get it. */
-void gateway_keep_valid_copy(struct gateway_run *r, struct listener *l, const char *copy)
+static struct replacement *need_replacement(struct gateway_run *r, const char *copy)
 {
-	const uint64_t accepted = ~hash_bytes(BYTES_STR(copy));
-	struct value *stored = read_stored(r, copy), *data = map_get(&r->copies, BYTES_STR(copy));
+	const uint64_t key = ~hash_bytes(BYTES_STR(copy));
+	struct replacement *p = map_get_u64(&r->verdicts, key);
 
-	if (stored == NULL || map_get_u64(&r->verdicts, accepted) != NULL ||
-	    value_same_text(stored, data, "tls.crt"))
-		return;
-	if (is_valid_for(r, data, l->host) || !is_valid_for(r, stored, l->host)) {
-		map_set_u64(&r->verdicts, accepted, mem_strdup(""));
-		return;
+	if (p != NULL)
+		return p;
+	p = NEW(struct replacement);
+	map_set_u64(&r->verdicts, key, p);
+	p->stored = read_stored(r, copy);
+	p->next = map_get(&r->copies, BYTES_STR(copy));
+	if (p->stored == NULL || value_same_text(p->stored, p->next, "tls.crt") ||
+	    !is_valid_for(r, p->stored, "*"))
+		p->state = REPLACEMENT_ACCEPTED;
+	else if (!is_valid_for(r, p->next, "*"))
+		p->state = REPLACEMENT_EXPIRED;
+	return p;
+}
+
+static bool is_worse_for(struct gateway_run *r, struct replacement *p, const char *host)
+{
+	if (p->state != REPLACEMENT_IN_DOUBT || strcmp(host, "*") == 0)
+		return p->state == REPLACEMENT_EXPIRED;
+	p->cost += KEY_COST + max(value_get_bytes(p->stored, "tls.crt").len,
+				  value_get_bytes(p->next, "tls.crt").len);
+	if (p->cost <= COST_MAX && !is_valid_for(r, p->next, host))
+		return is_valid_for(r, p->stored, host);
+	p->state = REPLACEMENT_ACCEPTED;
+	return false;
+}
+
+void gateway_check_replacements(struct gateway_run *r, struct listener *l, const char *host)
+{
+	VALUE_FOR(item, &l->certificates) {
+		scoped_free char *copy = mem_text(value_bytes(item));
+		struct replacement *p = need_replacement(r, copy);
+
+		if (is_worse_for(r, p, host)) {
+			fault_note(&l->resolved, "InvalidCertificateRef",
+				   "the Secret's new certificate has expired, is too large or has "
+				   "other names; the previous one stays in use");
+			map_set(&r->copies, value_bytes(item), p->stored);
+		} else if (p->state == REPLACEMENT_ACCEPTED) {
+			map_set(&r->copies, value_bytes(item), p->next);
+		}
 	}
-	fault_note(
-		&l->resolved, "InvalidCertificateRef",
-		"the Secret's new certificate has expired, or is not for the listener's hostname");
-	map_set(&r->copies, BYTES_STR(copy), stored);
 }
 
 static bool is_ready_for_acme(struct gateway_run *r, const struct listener *l)

@@ -80,7 +80,7 @@ struct gateway {
 /* Kept between runs. */
 struct gateway_memory {
 	struct map used;     /* Hashes of the objects that the last run has looked for. */
-	struct map verdicts; /* Hash of PEM -> why it is invalid, or ""; on the heap. */
+	struct map verdicts; /* Results of checks of PEM, by a hash; on the heap. */
 	struct map warnings; /* Hashes of those that the last run has found. */
 	uint64_t next_run_ms;
 	bool table_is_removed;

@@ -175,11 +175,10 @@ static void read_certificates(struct gateway_run *r, struct listener *l)
 					       "InvalidCertificateRef", "InvalidCertificateRef" };
 		const char *name = gateway_resolve_pem(r, &ref, true, &l->resolved);
 
-		if (name == NULL)
-			continue;
-		gateway_keep_valid_copy(r, l, name);
-		value_append(r->a, &l->certificates, value_str(name));
+		if (name != NULL)
+			value_append(r->a, &l->certificates, value_str(name));
 	}
+	gateway_check_replacements(r, l, l->host);
 	if (value_count(&l->certificates) == 0)
 		fault_note(&l->resolved, "InvalidCertificateRef",
 			   "the listener has no certificate");

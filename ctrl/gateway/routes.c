@@ -7,6 +7,7 @@
  */
 #include "api/machinery/codec/json.h"
 #include "base/array.h"
+#include "ctrl/gateway/former_certificates.h"
 #include "ctrl/gateway/gateway.h"
 
 #define PARENTS_MAX 32 /* In a status. */
@@ -40,8 +41,8 @@ static struct value intersect_hosts(const struct route *route, const struct list
 	return hosts;
 }
 
-static void attach_listener(struct route *route, struct attachments *to, struct listener *l,
-			    struct value hosts)
+static void attach_listener(struct gateway_run *r, struct route *route, struct attachments *to,
+			    struct listener *l, struct value hosts)
 {
 	struct arena *a = route->a;
 	struct value *item;
@@ -56,6 +57,8 @@ static void attach_listener(struct route *route, struct attachments *to, struct 
 	item = value_append(a, &to->served, value_object());
 	value_set_str(a, item, "id", l->id);
 	value_set(a, item, "hosts", hosts);
+	VALUE_FOR(host, &hosts)
+		gateway_check_replacements(r, l, value_cstr(a, host));
 }
 
 /* The fault is that of the listener that came closest to taking the route. */
@@ -89,7 +92,7 @@ static struct fault attach_parent(struct gateway_run *r, struct route *route,
 		hosts = intersect_hosts(route, l);
 		best = max(best, value_count(&hosts) > 0 ? ATTACHED : ALLOWED);
 		if (value_count(&hosts) > 0)
-			attach_listener(route, to, l, hosts);
+			attach_listener(r, route, to, l, hosts);
 	}
 	if (best == ATTACHED) {
 		ARENA_GROW_BY_COUNT(route->a, route->gateways, route->gateway_count);
