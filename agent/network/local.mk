@@ -40,6 +40,8 @@ agent_network_libnetwork_a_SOURCES = \
 	agent/network/firewall_listing.h \
 	agent/network/keys.c \
 	agent/network/keys.h \
+	agent/network/master_addresses.c \
+	agent/network/master_addresses.h \
 	agent/network/network.c \
 	agent/network/network.h \
 	agent/network/nft.c \

@@ -23,6 +23,7 @@
 #include "agent/network/balancer/balancers.h"
 #include "agent/network/dns/dns_feed.h"
 #include "agent/network/firewall.h"
+#include "agent/network/master_addresses.h"
 #include "agent/network/network.h"
 #include "agent/network/node_rows.h"
 #include "agent/network/pod/attach.h"
@@ -43,12 +44,10 @@
 #include "base/log.h"
 #include "base/release.h"
 #include "daemon/config/config_agent.h"
-#include "net/conn/conn.h"
 
 #define LOG_COMPONENT "network"
 #define REPORTERS     3
 #define CHECK_MS      2000
-#define MASTERS_SLICE "kubernetes"
 
 enum kind { KIND_SERVICES, KIND_SLICES, KIND_NODES, KIND_COUNT };
 
@@ -96,9 +95,7 @@ struct network {
 	/* Pods and nodes of the cluster, followed by its masters. */
 	struct cidr *neighbours;
 	size_t neighbour_count, reserved_count;
-	struct cidr *masters; /* From the configuration. */
-	size_t master_count;
-	struct ip virtual_ips[2]; /* Of the masters; len 0 = none. */
+	struct master_addresses masters;
 	/* uid -> struct pod_addresses of this node's pods, since plugins may use other networks than
 	 * the podCIDR. */
 	struct map pods;
@@ -211,42 +208,13 @@ static void report_ready(struct network *n)
 
 /* ---- addresses ---- */
 
-/* The masters are the endpoints of the Service `kubernetes`, their virtual IPs and the configured
- * addresses. Returns their number; `out` NULL only counts. */
-static size_t list_masters(const struct network *n, struct cidr *out)
-{
-	const struct service *row =
-		map_get(&n->services.services, BYTES_STR("default/" MASTERS_SLICE));
-	size_t count = n->master_count;
-
-	if (out != NULL && count > 0)
-		memcpy(out, n->masters, count * sizeof(*out));
-	for (size_t i = 0; i < ARRAY_SIZE(n->virtual_ips); i++) {
-		if (n->virtual_ips[i].len == 0)
-			continue;
-		if (out != NULL)
-			out[count] = cidr_of_ip(&n->virtual_ips[i]);
-		count++;
-	}
-	if (row == NULL)
-		return count;
-	LIST_FOR(link, &row->slices) {
-		const struct slice *slice = container_of(link, struct slice, link);
-
-		for (size_t i = 0; i < slice->endpoint_count; i++, count++)
-			if (out != NULL)
-				out[count] = cidr_of_ip(&slice->endpoints[i].address);
-	}
-	return count;
-}
-
 static void set_neighbours(struct network *n, const struct node_lists *l)
 {
 	size_t count = 0, max = l->cidr_count + l->address_count;
 
 	MAP_FOR(const struct node_row, p, &n->nodes.rows)
 		max += p->ip_count;
-	max += list_masters(n, NULL);
+	max += master_addresses_list(&n->masters, &n->services, NULL);
 	ARRAY_RESIZE(n->neighbours, max);
 	for (size_t i = 0; i < l->cidr_count; i++)
 		count += cidr_parse_network(BYTES_STR(l->cidrs[i]), &n->neighbours[count]);
@@ -258,7 +226,8 @@ static void set_neighbours(struct network *n, const struct node_lists *l)
 	}
 	n->neighbour_count = cidr_merge(n->neighbours, count);
 	n->reserved_count =
-		n->neighbour_count + list_masters(n, n->neighbours + n->neighbour_count);
+		n->neighbour_count + master_addresses_list(&n->masters, &n->services,
+							   n->neighbours + n->neighbour_count);
 	rules_set_reserved(n->rules, n->neighbours, n->reserved_count);
 	if (n->dns != NULL)
 		dns_feed_set_nodes(n->dns, n->neighbours, n->neighbour_count);
@@ -391,15 +360,8 @@ static void on_nodes_later(struct loop_later *later)
 
 void network_set_virtual_ips(struct network *n, const char *ip, const char *other)
 {
-	const char *const texts[] = { ip, other };
-	struct ip ips[ARRAY_SIZE(n->virtual_ips)] = { 0 };
-
-	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
-		(void)ip_parse(BYTES_STR(texts[i]), &ips[i]);
-	if (n->closing.has_begun || memcmp(ips, n->virtual_ips, sizeof(ips)) == 0)
-		return;
-	memcpy(n->virtual_ips, ips, sizeof(ips));
-	loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
+	if (!n->closing.has_begun && master_addresses_set_virtual(&n->masters, ip, other))
+		loop_later(n->config.loop, &n->nodes_later, on_nodes_later);
 }
 
 /* ---- watches ---- */
@@ -721,19 +683,6 @@ static void open_rules(struct network *n)
 				    get_node_address(n, false) != NULL, config.v6);
 }
 
-/* Parses "10.0.0.1:6443"; host names are skipped. */
-static void read_masters(struct network *n, const struct network_config *config)
-{
-	n->masters = mem_alloc((config->master_count + 1) * sizeof(*n->masters));
-	for (size_t i = 0; i < config->master_count; i++) {
-		struct bytes host, port;
-		struct ip ip;
-
-		if (address_split(config->masters[i].text, &host, &port) && ip_parse(host, &ip))
-			n->masters[n->master_count++] = cidr_of_ip(&ip);
-	}
-}
-
 static void open_routing(struct network *n)
 {
 	const char *v4 = get_node_address(n, false), *v6 = get_node_address(n, true);
@@ -805,7 +754,7 @@ static void network_free(struct network *n)
 	services_deinit(&n->services);
 	node_rows_deinit(&n->nodes);
 	free(n->neighbours);
-	free(n->masters);
+	master_addresses_deinit(&n->masters);
 	MAP_FOR(void, p, &n->pods)
 		free(p);
 	map_deinit(&n->pods);
@@ -852,7 +801,7 @@ struct err *network_open(const struct network_config *config, struct network **r
 	if (config->clock != NULL)
 		n->events = events_open(config->client, config->clock, "kube-proxy",
 					n->config.keys->name);
-	read_masters(n, config);
+	master_addresses_init(&n->masters, config->masters, config->master_count);
 	open_rules(n);
 	if (n->wireguard != NULL)
 		wireguard_start(n->wireguard, rules_nft(n->rules));
