@@ -25,6 +25,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
@@ -77,6 +78,7 @@ struct haproxy {
 	int log_fd, lock_fd;
 	const struct ingress_file *files;
 	size_t file_count;
+	int *memory_fds;       /* For each file; -1 = it is on the disk. NULL = all are. */
 	const char *write_dir; /* files_dir or check_dir. */
 	const struct ingress_commands *commands;
 	size_t sent;
@@ -315,6 +317,27 @@ static void lock_directory(struct haproxy *h)
 		(void)flock(h->lock_fd, LOCK_EX);
 }
 
+/* For a full disk: a short symbolic link needs no block. */
+static struct err *write_to_memory(struct haproxy *h, size_t index, const char *path)
+{
+	scoped_free char *target = NULL;
+	const int fd = memfd_create(PROGRAM, MFD_CLOEXEC);
+
+	if (fd < 0)
+		return err_errno(errno, "cannot create a file in memory");
+	if (h->memory_fds == NULL) {
+		h->memory_fds = mem_alloc(h->file_count * sizeof(int));
+		for (size_t i = 0; i < h->file_count; i++)
+			h->memory_fds[i] = -1;
+	}
+	h->memory_fds[index] = fd;
+	target = mem_printf("/proc/%d/fd/%d", (int)getpid(), fd);
+	unlink(path);
+	if (symlink(target, path) != 0)
+		return err_errno(errno, "cannot create '%s'", path);
+	return fd_write(fd, h->files[index].content);
+}
+
 static struct err *write_files(struct haproxy *h)
 {
 	TRY(dir_make(h->dir, 0700));
@@ -325,8 +348,10 @@ static struct err *write_files(struct haproxy *h)
 	TRY(dir_make(h->write_dir, 0700));
 	for (size_t i = 0; i < h->file_count; i++) {
 		scoped_free char *path = mem_printf("%s/%s", h->write_dir, h->files[i].name);
+		scoped_err struct err *e = file_write(path, h->files[i].content, 0600);
 
-		TRY(file_write(path, h->files[i].content, 0600));
+		if (e != NULL)
+			TRY(write_to_memory(h, i, path));
 	}
 	return NULL;
 }
@@ -338,17 +363,20 @@ static void write_work(struct loop_job *job)
 	h->error = write_files(h);
 }
 
-/* Deletes the keys. Maps and haproxy.cfg are kept for inspection. */
+/* Deletes the keys, and files in memory. Maps and haproxy.cfg are kept for inspection. */
 static void delete_keys_work(struct loop_job *job)
 {
 	struct haproxy *h = container_of(job, struct haproxy, job);
 
 	for (size_t i = 0; i < h->file_count; i++) {
 		scoped_free char *path = mem_printf("%s/%s", h->write_dir, h->files[i].name);
+		scoped_fd memory = h->memory_fds != NULL ? h->memory_fds[i] : -1;
 
-		if (strstr(h->files[i].name, ".pem") != NULL)
+		if (memory >= 0 || strstr(h->files[i].name, ".pem") != NULL)
 			unlink(path);
 	}
+	free(h->memory_fds);
+	h->memory_fds = NULL;
 	err_free(disk_remove(h->check_dir));
 }
 
