@@ -458,21 +458,24 @@ activate() { # RELEASE
 is_configured() {
 	[ -e /etc/tripod/master.json ] || [ -e /etc/tripod/agent.json ] || [ -e /etc/tripod/master.yaml ] || [ -e /etc/tripod/agent.yaml ]
 }
-# Prints RELEASE/FILE for the program of each process that runs from a release.
+# Prints "PID RELEASE/FILE" for the program of each process that runs from a release.
 running_programs() {
 	# shellcheck disable=SC2012 # One process instead of a readlink for each.
-	ls -l /proc/[0-9]*/exe 2>/dev/null | sed -n "s,.* -> $(cd $home && pwd -P)/\([^ ]*\).*,\1,p"
+	ls -l /proc/[0-9]*/exe 2>/dev/null | sed -n "s,.* /proc/\([0-9]*\)/exe -> $(cd $home && pwd -P)/\([^ ]*\).*,\1 \2,p"
 }
+# Standbys and their processes do not count, since they remain when the agent has stopped.
 running_releases() {
-	running_programs | sed -n 's,/bin/tripod$,,p' | sort -u
+	running_programs | sed -n 's,/bin/tripod$,,p' | while read -r pid name; do
+		grep -qsxE 'tripod-(standby|dns|logins|announce)' "/proc/$pid/comm" || echo "$name"
+	done | sort -u
 }
 is_running() { # RELEASE
 	running_releases | grep -qxF "$1"
 }
-# Monitors of containers and HAProxy outlive an upgrade; their release goes at a later one.
+# Monitors of containers, standbys and HAProxy outlive an upgrade; their release goes at a later one.
 remove_unused() {
 	[ -e /proc/self/exe ] || return 0 # Without /proc any of them may be in use.
-	running_programs | sed 's,/.*,,' >$work/used
+	running_programs | sed 's,.* ,,; s,/.*,,' >$work/used
 	for directory in "$home"/[0-9]*; do
 		[ -e "$directory/tripod-release" ] && [ "$directory" != "$home/$release" ] || continue
 		grep -qxF "${directory##*/}" $work/used || discard "$directory"
