@@ -85,6 +85,8 @@ base_libbase_a_SOURCES = \
 	base/os/processes.h \
 	base/os/program.c \
 	base/os/program.h \
+	base/os/program_copy.c \
+	base/os/program_copy.h \
 	base/release.c \
 	base/release.h \
 	base/progress.c \

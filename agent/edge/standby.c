@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * io: prepares the agent's standby, and relieves the previous one.
+ * io: prepares the agent's standby, and takes over from the previous one.
  *
  *   connect to the socket file, get sockets -> ... -> queue state and sockets -> start the shell
  *                                                  -> replace the socket file, which ends the previous one
@@ -25,14 +25,20 @@
 #include "base/log.h"
 #include "base/os/file.h"
 #include "base/os/processes.h"
+#include "base/os/program_copy.h"
+#include "base/release.h"
 #include "net/conn/handover.h"
 #include "net/loop/loop_process.h"
 
 #define LOG_COMPONENT "standby"
+#define CONTINUE_MS   200 /* A standby that is silent for so long may have been stopped. */
 #define ANSWER_MS     5000
 #define RESTART_MS    1000
-/* Descriptor 4 is this program file, also after an upgrade has replaced it on the disk. */
-#define SCRIPT "read -r line; exec /proc/self/fd/4 \"$@\""
+#define SHELL_NAME    "sh"
+#define OWN_PROGRAM   "/proc/self/exe"
+/* Descriptor 4 is this program, also after an upgrade has replaced it on the disk. In bash, TMOUT would
+ * end the wait. */
+#define SCRIPT "unset TMOUT; read -r line; exec /proc/self/fd/4 \"$@\""
 
 _Static_assert(PARCEL_FIRST_SOCKET + STANDBY_SOCKETS_MAX <= PARCEL_FDS_MAX, "one parcel has all");
 
@@ -57,8 +63,11 @@ struct standby {
 
 /* ---- the previous standby ---- */
 
+/* A stopped standby would not end, and its process would go on answering from the old state. */
 static void release_previous(struct standby *s)
 {
+	if (standby_is_serving(s) && standby_has_previous(s))
+		kill((int)s->previous.parcel.number, SIGCONT);
 	parcel_deinit(&s->previous.parcel);
 	fd_cleanup(&s->previous.connection);
 }
@@ -94,11 +103,28 @@ void standby_remove(const char *path)
 		poll(&(struct pollfd){ .fd = fd, .events = POLLRDHUP }, 1, ANSWER_MS);
 }
 
+/* The previous standby may still be a shell. */
+static void signal_previous(const struct standby *s, int number)
+{
+	static const char *const names[] = { SHELL_NAME, STANDBY_NAME };
+
+	for (size_t n = 0; n < ARRAY_SIZE(names); n++) {
+		const struct processes found = processes_find(names[n], s->path);
+
+		for (size_t i = 0; i < found.count; i++)
+			kill(found.pids[i], number);
+		free(found.pids);
+	}
+}
+
 static struct err *connect_previous(struct standby *s)
 {
 	s->previous.connection = connect_file(s->path);
 	if (s->previous.connection < 0)
 		return err_new(ERR_CLOSED, "there is no standby");
+	if (poll(&(struct pollfd){ .fd = s->previous.connection, .events = POLLIN }, 1,
+		 CONTINUE_MS) <= 0)
+		signal_previous(s, SIGCONT);
 	TRY(parcel_receive(s->previous.connection, ANSWER_MS, &s->previous.parcel));
 	return loop_watch_pid(s->loop, &s->previous.end, (int)s->previous.parcel.number);
 }
@@ -106,7 +132,6 @@ static struct err *connect_previous(struct standby *s)
 static void find_previous(struct standby *s)
 {
 	scoped_err struct err *e = connect_previous(s);
-	struct processes hanging;
 
 	if (e == NULL)
 		return;
@@ -116,10 +141,7 @@ static void find_previous(struct standby *s)
 	log_warn("ending a standby that does not hand over its sockets", LOG_STR("role", s->role),
 		 LOG_ERR(e));
 	unlink(s->path);
-	hanging = processes_find(STANDBY_NAME, s->path);
-	for (size_t i = 0; i < hanging.count; i++)
-		kill(hanging.pids[i], SIGKILL);
-	free(hanging.pids);
+	signal_previous(s, SIGKILL);
 }
 
 bool standby_is_serving(const struct standby *s)
@@ -173,13 +195,13 @@ static bool can_share_log(void)
 	return fstat(STDERR_FILENO, &st) == 0 && (S_ISREG(st.st_mode) || S_ISSOCK(st.st_mode));
 }
 
-static struct err *start_shell(struct standby *s)
+static struct err *start_shell(struct standby *s, const char *program_path)
 {
 	scoped_free char *port = mem_printf("%d", (int)s->keys->port);
-	const char *const argv[] = { "/bin/sh",           "-c",    SCRIPT,  STANDBY_NAME,
+	const char *const argv[] = { "/bin/" SHELL_NAME,  "-c",    SCRIPT,  STANDBY_NAME,
 				     STANDBY_COMMAND,     s->role, s->path, port,
 				     s->keys->log_format, NULL };
-	scoped_fd program = open("/proc/self/exe", O_PATH | O_CLOEXEC);
+	scoped_fd program = open(program_path, O_PATH | O_CLOEXEC);
 	scoped_fd null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	struct err *e;
 	int ends[2];
@@ -202,9 +224,9 @@ static struct err *start_shell(struct standby *s)
 	return e;
 }
 
-static void keep_shell(struct standby *s)
+static void keep_shell(struct standby *s, const char *program)
 {
-	scoped_err struct err *e = s->state >= 0 && s->input < 0 ? start_shell(s) : NULL;
+	scoped_err struct err *e = s->state >= 0 && s->input < 0 ? start_shell(s, program) : NULL;
 
 	if (e != NULL)
 		log_warn("cannot start a standby", LOG_STR("role", s->role), LOG_ERR(e));
@@ -212,7 +234,33 @@ static void keep_shell(struct standby *s)
 
 static void on_restart(struct loop_timer *timer)
 {
-	keep_shell(container_of(timer, struct standby, restart));
+	keep_shell(container_of(timer, struct standby, restart), OWN_PROGRAM);
+}
+
+/*
+ * Users may overwrite the program file of a stopped agent, which the kernel refuses while a process runs
+ * it. So its standbys share a copy. A release archive is never overwritten, and install.sh must see that
+ * its libraries are in use.
+ */
+static void switch_to_copy(struct standby *s)
+{
+	static int copy = -1;
+	scoped_free char *path = NULL;
+
+	if (s->state < 0 || release_has_own_libraries())
+		return;
+	if (copy < 0)
+		err_free(program_copy(OWN_PROGRAM, STANDBY_NAME, &copy));
+	path = mem_printf("/proc/self/fd/%d", copy);
+	if (access(path, X_OK) != 0)
+		return;
+	if (s->input >= 0) {
+		loop_process_kill(&s->shell, SIGKILL);
+		loop_process_abandon(&s->shell);
+		waitpid(s->shell.pid, NULL, 0);
+		fd_cleanup(&s->input);
+	}
+	keep_shell(s, path);
 }
 
 /* ---- the state ---- */
@@ -282,7 +330,7 @@ static struct err *save_first(struct standby *s, struct bytes state, const int *
 
 	TRY(open_sockets(s, draft));
 	TRY(queue_state(s, state, sockets, count));
-	keep_shell(s);
+	keep_shell(s, OWN_PROGRAM);
 	if (rename(draft, s->path) != 0)
 		return err_errno(errno, "cannot rename '%s'", draft);
 	release_previous(s);
@@ -298,7 +346,7 @@ static struct err *save_again(struct standby *s, struct bytes state, const int *
 	TRY(queue_state(s, state, sockets, count));
 	TRY(parcel_receive(s->queue[0], 0, &old));
 	parcel_deinit(&old);
-	keep_shell(s);
+	keep_shell(s, OWN_PROGRAM);
 	return NULL;
 }
 
@@ -364,7 +412,8 @@ void standby_free(struct standby *s)
 {
 	if (s == NULL)
 		return;
-	keep_shell(s);
+	switch_to_copy(s);
+	keep_shell(s, OWN_PROGRAM);
 	if (s->input >= 0) {
 		(void)!send(s->input, "\n", 1, MSG_NOSIGNAL);
 		loop_process_abandon(&s->shell);

@@ -21,6 +21,7 @@
 #include "agent/network/balancer/announce.h"
 #include "agent/network/ingress/saved.h"
 #include "base/log.h"
+#include "base/release.h"
 
 #define LOG_COMPONENT "standby"
 #define QUEUE_FD      3
@@ -91,7 +92,7 @@ static void check_file(struct supervisor *s)
 		begin_ending(s, "its socket file was replaced or removed");
 }
 
-/* With SO_REUSEADDR only a socket that listens is in the way, and this one is in nobody's way. */
+/* With SO_REUSEADDR, bind fails only if another socket listens. So this test never blocks an agent. */
 static bool is_port_in_use(uint16_t port, uint8_t ip_len)
 {
 	struct sockaddr_storage any;
@@ -116,7 +117,7 @@ static void on_check(struct loop_timer *timer)
 	if (s->announce != NULL && is_alone && s->checks_alone % OFFER_CHECKS == 0)
 		announce_offer(s->announce);
 	if (s->checks_busy == BUSY_CHECKS)
-		begin_ending(s, "an agent runs that does not use it");
+		begin_ending(s, "an agent runs that has not connected to the standby");
 	check_file(s);
 }
 
@@ -244,6 +245,7 @@ int standby_main(char **args)
 
 	prctl(PR_SET_NAME, STANDBY_NAME);
 	prctl(PR_SET_DUMPABLE, 0); /* The state has private keys. */
+	release_init();            /* The user of HAProxy is looked up. */
 	log_set_format(strcmp(args[3], "json") == 0 ? LOG_JSON : LOG_LOGFMT);
 	e = run_supervisor(&s);
 	if (e != NULL)

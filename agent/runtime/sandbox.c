@@ -25,10 +25,8 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/pidfd.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -40,13 +38,13 @@
 #include "agent/runtime/userns/userns.h"
 #include "base/os/file.h"
 #include "base/os/processes.h"
+#include "base/os/program_copy.h"
 
 #define NSFS_MAGIC_NUMBER 0x6e736673
 #define SHM_OPTIONS       "mode=1777,size=65536k" /* Like containerd and Docker. */
 #define ENDS_OPTIONS      "mode=0700,size=16m"
 #define PAUSE_END_MS      1000
 #define PAUSE_CPU_SHARES  2
-#define MFD_EXEC_FLAG     0x0010U /* MFD_EXEC of linux/memfd.h, since Linux 6.3. */
 
 struct pin {
 	const char *name;
@@ -94,33 +92,6 @@ static bool read_pause(const char *dir, int *ret_pid)
 	got = fscanf(f, "%d %llu", ret_pid, &start);
 	fclose(f);
 	return got == 2 && loop_process_start_time(*ret_pid) == start;
-}
-
-/*
- * Copies the program to a sealed memory file. Containers can open the program of the pause process
- * through /proc/1/exe and must not be able to change it for later pods (CVE-2019-5736).
- */
-static struct err *copy_to_memfd(const char *program, int *ret_fd)
-{
-	scoped_fd from = open(program, O_RDONLY | O_CLOEXEC);
-	scoped_fd fd = -1;
-	ssize_t n;
-
-	if (from < 0)
-		return err_errno(errno, "cannot open %s", program);
-	fd = memfd_create("pause", MFD_CLOEXEC | MFD_ALLOW_SEALING | MFD_EXEC_FLAG);
-	if (fd < 0 && errno == EINVAL) /* Before Linux 6.3 all memory files are executable. */
-		fd = memfd_create("pause", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-	if (fd < 0)
-		return err_errno(errno, "cannot make a file in memory");
-	while ((n = sendfile(fd, from, NULL, 1 << 20)) > 0)
-		;
-	if (n < 0 ||
-	    fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL) != 0)
-		return err_errno(errno, "cannot copy %s", program);
-	*ret_fd = fd;
-	fd = -1;
-	return NULL;
 }
 
 /* Runs the program with descriptor 4 for its report (pause.c) and no other descriptor of this
@@ -186,8 +157,10 @@ static struct err *start_pause(const struct runtime_sandbox *s, const char *prog
 	scoped_free char *text = NULL;
 	struct err *e;
 
+	/* Containers can open the program of the pause process through /proc/1/exe, and must not be
+	 * able to change it for later pods (CVE-2019-5736). */
 	if (s->share_pid)
-		TRY(copy_to_memfd(program, &image));
+		TRY(program_copy(program, "pause", &image));
 	else /* The containers do not see it, so all pods can share the program's memory. */
 		image = open(program, O_RDONLY | O_CLOEXEC);
 	if (image < 0)
