@@ -11,11 +11,11 @@ node_address() { # NODE
 processes_of() { # NODE NAME
 	ip netns pids "$TAG-$1" | grep -Fxf <(pgrep -x "$2")
 }
-start_daemon() { # NAME [DIRECTORY of the program]
+# In a subshell, since the `wait` at the end of a script also waits for a child that was disowned.
+start_daemon() ( # NAME [DIRECTORY of the program]
 	nsenter --net="/run/netns/$TAG-$1" "${2:-$BUILD}/tripod" "${1%-*}" --config "$DIR/conf/$1.json" >>"$DIR/log/$1.log" 2>&1 </dev/null &
 	echo $! >"$DIR/run/$1.pid"
-	disown
-}
+)
 has_taken_over() { # NODE
 	local name
 
@@ -23,6 +23,15 @@ has_taken_over() { # NODE
 		pgrep -x -P "$(pid_of "$1")" "$name" || return
 	done
 	finds_nothing processes_of "$1" tripod-standby
+}
+has_one() { # NODE NAME
+	[ "$(processes_of "$@" | wc -l)" = 1 ]
+}
+standby_runs_the_dns() { # NODE
+	pgrep -x tripod-dns -P "$(processes_of "$1" tripod-standby | paste -sd,)" && has_one "$1" tripod-dns
+}
+answers_on_its_port() { # NODE
+	curl -sk --max-time 30 -o /dev/null "https://$(node_address "$1"):10250/"
 }
 status_at() { # ADDRESS HOST CURL-OPTION...
 	curl -s --max-time 30 -o /dev/null -w '%{http_code}' --cacert "$DIR/tls.crt" --resolve "$2:443:$1" "${@:3}" "https://$2/"
@@ -70,6 +79,7 @@ spec:
       containers:
       - name: http
         image: busybox
+        imagePullPolicy: IfNotPresent
         startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, failureThreshold: 100}
         command:
         - sh
@@ -102,6 +112,11 @@ END
 			until_ok 30 curl -sf --max-time 30 "http://$(node_address "$node"):32000/" &&
 			until_ok 30 ls "$DIR/$node"/{network/services,ingress/{logins,proxy}}.standby || return
 	done
+}
+# For a single node. Masters mark its pod as not ready when the grace period of the node has passed, and the next agent
+# would find no endpoint at first.
+keep_endpoints() {
+	k patch service shop login -p '{"spec": {"publishNotReadyAddresses": true}}'
 }
 
 start_clients() { # NODE or address of a load balancer...
