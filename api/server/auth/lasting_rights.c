@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wiring: checks open streams again. A stream ends when its authorization is refused, its ServiceAccount
- * is deleted, or its static token is removed. As in Kubernetes, it outlasts the expiry of a credential.
+ * wiring: checks open streams again. A stream ends when its credential is revoked, or when its authorization
+ * has been refused for GRACE_MS. Tools replace a binding by deleting and creating it, so a watch
+ * only pauses during that time. As in Kubernetes, a stream outlasts the expiry of a credential.
  *
- * A missing answer of a webhook ends nothing, and the check is repeated. Nodes and certificates of
- * system:masters are not checked, so an idle cluster has no timer for this.
+ * While a webhook fails or has not answered, only RBAC can withdraw a right: one that it had granted.
+ * Nodes and certificates of system:masters are not checked, so an idle cluster has no timer for this.
  */
 #include "api/server/auth/lasting_rights.h"
 
+#include "api/machinery/authorizer_reason.h"
 #include "api/machinery/storage_keys.h"
 #include "api/server/auth/auth.h"
 #include "api/server/login/attempt.h"
@@ -18,7 +20,14 @@
 #include "base/array.h"
 
 #define CHECK_MS   2000
-#define WEBHOOK_MS 60000 /* Nothing tells when an authorization webhook changes its mind. */
+#define GRACE_MS   5000
+#define WEBHOOK_MS 60000 /* A webhook does not announce that its answer has changed. */
+
+/* An object whose deletion revokes the credential. */
+struct bound_object {
+	const char *key; /* NULL: none. */
+	int64_t created;
+};
 
 struct lasting_rights {
 	struct list link; /* In the server's `lasting`. */
@@ -27,9 +36,14 @@ struct lasting_rights {
 	struct http_header *impersonation; /* Copies, since an upgrade ends the exchange. */
 	size_t impersonation_count;
 	struct bytes static_token;
-	const char *account_key; /* Of the sender's ServiceAccount; NULL: it is none. */
-	int64_t account_revision;
-	uint64_t rbac_version, authorized_ms; /* Of the last decision. */
+	struct bound_object account, secret;
+	uint64_t rbac_version;
+	bool is_granted_by_rbac; /* At that version. */
+	uint64_t due_ms;         /* When to ask all authorizers again. */
+	struct err *refusal;     /* NULL: the stream has its right. */
+	uint64_t refused_ms;
+	bool is_refused_by_rbac;               /* Rather than by a webhook. */
+	void (*resume)(struct api_request *r); /* Of a watch that has paused. */
 };
 
 static const struct user *find_sender(const struct api_request *r)
@@ -49,11 +63,16 @@ static int64_t read_creation(const struct api_server *s, const char *key)
 
 /* ---- checks ---- */
 
+static bool is_deleted(const struct api_server *s, const struct bound_object *o)
+{
+	return o->key != NULL && read_creation(s, o->key) != o->created;
+}
+
 static struct err *check_credential(const struct lasting_rights *l)
 {
 	struct api_server *s = l->r->server;
 
-	if ((l->account_key != NULL && read_creation(s, l->account_key) != l->account_revision) ||
+	if (is_deleted(s, &l->account) || is_deleted(s, &l->secret) ||
 	    (l->static_token.len > 0 && !login_has_static_token(s, l->static_token)))
 		return status_new(ERR_UNAUTHORIZED, 401, "Unauthorized", 0, "Unauthorized");
 	return NULL;
@@ -62,62 +81,115 @@ static struct err *check_credential(const struct lasting_rights *l)
 struct decider {
 	struct api_server *server;
 	struct arena *a;
+	struct rbac_snapshot *only_rbac; /* NULL: all authorizers decide. */
+	bool has_failed_webhook;
 };
 
 static enum decision decide_right(void *data, const struct user *u, const struct attributes *at,
 				  const char **ret_reason)
 {
-	const struct decider *d = data;
+	struct decider *d = data;
+	const char *reason = "";
+	enum decision decision;
 
-	return api_authorize(d->server, u, at, d->a, ret_reason);
+	if (d->only_rbac != NULL) {
+		decision = rbac_decide(d->only_rbac, u, at, d->a, NULL);
+	} else {
+		decision = api_authorize(d->server, u, at, d->a, &reason);
+		d->has_failed_webhook |= authorizer_reason_split(d->a, reason).error[0] != '\0';
+	}
+	if (ret_reason != NULL)
+		*ret_reason = reason;
+	return decision;
 }
 
-static struct err *authorize_stream(const struct lasting_rights *l)
+static struct err *authorize_stream(const struct lasting_rights *l, struct decider *d)
 {
-	scoped_arena a = { 0 };
-	struct decider decider = { l->r->server, &a };
 	const char *reason;
 	struct user wanted;
 	bool impersonates;
 
-	TRY(impersonate(&a, l->impersonation, l->impersonation_count, find_sender(l->r), &l->at,
-			decide_right, &decider, &wanted, &impersonates));
-	if (decide_right(&decider, &l->r->user, &l->at, &reason) == DECISION_ALLOW)
+	TRY(impersonate(d->a, l->impersonation, l->impersonation_count, find_sender(l->r), &l->at,
+			decide_right, d, &wanted, &impersonates));
+	if (decide_right(d, &l->r->user, &l->at, &reason) == DECISION_ALLOW)
 		return NULL;
 	return forbidden_error(&l->r->user, &l->at, reason);
 }
 
-struct err *lasting_rights_check(struct api_request *r)
+/* Takes e. NULL restores the right. */
+static void set_refusal(struct lasting_rights *l, struct err *e, bool is_by_rbac)
 {
-	struct lasting_rights *l = r->rights;
-	uint64_t version, missed, now_ms;
-	struct err *e;
-
-	if (l == NULL)
-		return NULL;
-	version = auth_rbac_version(auth_of(r->server));
-	now_ms = loop_now_ms(r->loop);
-	if (version == l->rbac_version && now_ms < l->authorized_ms + WEBHOOK_MS)
-		return NULL;
-	missed = login_missed_answers();
-	e = authorize_stream(l);
-	if (login_missed_answers() != missed) {
-		err_free(e);
-		return NULL;
+	if (l->refusal == NULL) {
+		l->refused_ms = loop_now_ms(l->r->loop);
+		l->is_refused_by_rbac = is_by_rbac;
 	}
-	TRY(e);
-	l->rbac_version = version;
-	l->authorized_ms = now_ms;
-	return NULL;
+	err_free(l->refusal);
+	l->refusal = e;
 }
 
-static void check_stream(struct api_request *r)
+static void ask_authorizers(struct lasting_rights *l)
 {
-	REQUEST_WORK(r);
-	struct err *e = check_credential(r->rights) ?: lasting_rights_check(r);
+	const uint64_t missed = login_missed_answers();
+	scoped_arena a = { 0 };
+	struct decider all = { l->r->server, &a };
+	struct err *e = authorize_stream(l, &all);
+	const bool lacks_answer = login_missed_answers() != missed;
 
-	if (e == NULL)
+	if (e != NULL && (lacks_answer || all.has_failed_webhook))
+		err_free(e);
+	else
+		set_refusal(l, e, false);
+	l->due_ms = lacks_answer || l->refusal != NULL ? 0 : loop_now_ms(l->r->loop) + WEBHOOK_MS;
+}
+
+static struct err *ask_rbac(struct lasting_rights *l)
+{
+	struct api_auth *auth = auth_of(l->r->server);
+	scoped_arena a = { 0 };
+	struct decider rbac = { l->r->server, &a };
+	struct err *e;
+
+	l->rbac_version = auth_rbac_version(auth);
+	rbac.only_rbac = auth_rbac(auth);
+	e = authorize_stream(l, &rbac);
+	rbac_snapshot_unref(rbac.only_rbac);
+	l->is_granted_by_rbac = e == NULL;
+	return e;
+}
+
+/* Any team can change RBAC, so webhooks are asked only if the change concerns this stream. */
+static void follow_rbac(struct lasting_rights *l)
+{
+	const bool was_granted = l->is_granted_by_rbac;
+	struct err *e;
+
+	if (auth_rbac_version(auth_of(l->r->server)) == l->rbac_version)
 		return;
+	e = ask_rbac(l);
+	if (l->is_granted_by_rbac == was_granted) {
+		err_free(e);
+		return;
+	}
+	if (e != NULL || l->is_refused_by_rbac)
+		set_refusal(l, e, true);
+	ask_authorizers(l);
+}
+
+bool lasting_rights_may_send(struct api_request *r, void (*resume)(struct api_request *r))
+{
+	struct lasting_rights *l = r->rights;
+
+	if (l == NULL)
+		return true;
+	follow_rbac(l);
+	if (l->refusal != NULL)
+		l->resume = resume;
+	return l->refusal == NULL;
+}
+
+/* Takes e. */
+static void end_stream(struct api_request *r, struct err *e)
+{
 	if (r->on_revoked != NULL) {
 		r->on_revoked(r, e);
 		return;
@@ -127,6 +199,27 @@ static void check_stream(struct api_request *r)
 		http_abort(r->x);
 	else
 		splice_abort(&r->server->splices, r);
+}
+
+static void check_stream(struct api_request *r)
+{
+	REQUEST_WORK(r);
+	const uint64_t now_ms = loop_now_ms(r->loop);
+	struct lasting_rights *l = r->rights;
+	void (*const resume)(struct api_request * r) = l->resume;
+	struct err *e = check_credential(l);
+
+	follow_rbac(l);
+	if (now_ms >= l->due_ms)
+		ask_authorizers(l);
+	if (e == NULL && l->refusal != NULL && now_ms >= l->refused_ms + GRACE_MS)
+		e = status_new(ERR_FORBIDDEN, 403, "Forbidden", 0, "%s", l->refusal->message);
+	if (e != NULL) {
+		end_stream(r, e);
+	} else if (l->refusal == NULL && resume != NULL) {
+		l->resume = NULL;
+		resume(r);
+	}
 }
 
 /* The end of one request may free others, and the last one a server that closes. */
@@ -161,6 +254,27 @@ static struct bytes copy_bytes(struct arena *a, struct bytes text)
 	return BYTES(arena_dup(a, text.data, text.len), text.len);
 }
 
+/* A certificate or a webhook may name an account that does not exist. */
+static struct bound_object bind_object(struct api_request *r, const char *prefix, const char *ns,
+				       const char *name)
+{
+	const char *key = arena_printf(&r->arena, "%s%s/%s", prefix, ns, name);
+	const int64_t created = read_creation(r->server, key);
+
+	return (struct bound_object){ created != 0 ? key : NULL, created };
+}
+
+static struct bound_object bind_secret(struct api_request *r, const char *ns, struct bytes text)
+{
+	scoped_arena a = { 0 };
+	struct token token;
+	scoped_err struct err *e = token_parse(&a, text, &token);
+
+	if (e != NULL || !token.claims.secret.given)
+		return (struct bound_object){ 0 };
+	return bind_object(r, KEYS_SECRETS, ns, token.claims.secret.name);
+}
+
 static void note_credential(struct lasting_rights *l, struct api_request *r)
 {
 	const struct bytes token = auth_bearer_token(http_header_get(r->x, "authorization"));
@@ -170,8 +284,9 @@ static void note_credential(struct lasting_rights *l, struct api_request *r)
 	if (token.len > 0 && login_has_static_token(r->server, token)) {
 		l->static_token = copy_bytes(a, token);
 	} else if (user_is_service_account(a, find_sender(r)->name, &ns, &name)) {
-		l->account_key = arena_printf(a, KEYS_SERVICE_ACCOUNTS "%s/%s", ns, name);
-		l->account_revision = read_creation(r->server, l->account_key);
+		l->account = bind_object(r, KEYS_SERVICE_ACCOUNTS, ns, name);
+		if (token.len > 0)
+			l->secret = bind_secret(r, ns, token);
 	}
 	for (size_t i = 0; i < r->x->header_count; i++) {
 		const struct http_header *h = &r->x->headers[i];
@@ -198,6 +313,7 @@ void lasting_rights_begin(struct api_request *r)
 	/* RBAC may have changed since the decision, so the first check repeats it. */
 	*r->rights = (struct lasting_rights){ .r = r, .at = r->at };
 	note_credential(r->rights, r);
+	err_free(ask_rbac(r->rights));
 	if (list_empty(&s->lasting))
 		loop_timer_start(&s->lasting_timer, CHECK_MS);
 	list_push_back(&s->lasting, &r->rights->link);
@@ -208,6 +324,7 @@ void lasting_rights_end(struct api_request *r)
 	if (r->rights == NULL)
 		return;
 	list_remove(&r->rights->link);
+	err_free(r->rights->refusal);
 	r->rights = NULL;
 	if (list_empty(&r->server->lasting))
 		loop_timer_stop(&r->server->lasting_timer);

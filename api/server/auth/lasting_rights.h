@@ -9,8 +9,8 @@ void lasting_rights_init(struct api_server *s);
 /* For a stream that has just been authorized with r->at. It is ended when that would be refused. */
 void lasting_rights_begin(struct api_request *r);
 void lasting_rights_end(struct api_request *r);
-/* For a watch that is about to send: the refusal, if RBAC has withdrawn its right. Cheap. */
-struct err *lasting_rights_check(struct api_request *r) MUST_CHECK;
+/* For a watch that is about to send. After false, either `resume` or r->on_revoked is called. Cheap. */
+bool lasting_rights_may_send(struct api_request *r, void (*resume)(struct api_request *r));
 
 /*
  * Whether the user's right for `at` reaches this revision. The name of a namespace may have been another

@@ -219,15 +219,24 @@ static bool convert_events(struct state_stream *w, const struct store_event *eve
 	return false;
 }
 
+static void on_right_restored(struct api_request *r)
+{
+	struct state_call *c = container_of(r, struct state_call, r);
+
+	if (c->call != NULL)
+		send_pending(c->own);
+}
+
 static bool can_send(const struct state_stream *w)
 {
-	return !w->blocked && w->held == NULL && w->cursor != NULL;
+	return !w->blocked && w->held == NULL && w->cursor != NULL &&
+	       lasting_rights_may_send(&w->c->r, on_right_restored);
 }
 
 static void send_batch(struct state_stream *w, const struct store_event *events, size_t count)
 {
 	/* After the events are read, so that the definition is at least as new as they are. */
-	struct err *e = check_definition(w, true) ?: lasting_rights_check(&w->c->r);
+	struct err *e = check_definition(w, true);
 
 	if (e == NULL && w->initial == NULL && !w->has_changes) {
 		e = rights_check_revision(&w->c->r, events[0].kv->mod_revision);

@@ -305,13 +305,29 @@ static void end_with_error(struct watch *w, struct err *e)
 	finish_watch(w);
 }
 
+static void on_send(struct backlog_item *step);
+
+static void on_right_restored(struct api_request *r)
+{
+	struct watch *w = r->stream;
+
+	if (w != NULL)
+		flow_run(r, &w->step, on_send);
+}
+
+static bool can_send(struct watch *w)
+{
+	return has_client(w) && !w->blocked && !w->converting &&
+	       lasting_rights_may_send(w->r, on_right_restored);
+}
+
 static void send_pending(struct watch *w)
 {
 	struct err *e;
 
-	if (!has_client(w) || w->blocked || w->converting)
+	if (!can_send(w))
 		return;
-	e = lasting_rights_check(w->r) ?: send_initial(w);
+	e = send_initial(w);
 	if (w->initial_at == w->initial_count)
 		flow_unseat(w->r);
 	if (e == NULL && w->initial_at == w->initial_count && !w->blocked)
@@ -464,7 +480,7 @@ static void on_bookmark(struct request_timer *t)
 	struct watch *w = container_of(t, struct watch, bookmark);
 	int64_t revision = store_watch_progress(w->cursor);
 
-	if (!w->blocked && !w->converting && w->initial_at == w->initial_count && has_client(w)) {
+	if (can_send(w) && w->initial_at == w->initial_count) {
 		w->revision = max(w->revision, revision);
 		watch_send_bookmark(w, false);
 		watch_send_output(w);

@@ -20,12 +20,12 @@ def create(path, name, **fields):
     return must(ADMIN.request("POST", path, {"metadata": {"name": name}, **fields}))["metadata"]["resourceVersion"]
 
 
-def admit(name, token=None):
+def admit(name, token=None, **spec):
     """A client with the role edit. Without a token, it is a ServiceAccount."""
     subject = {"kind": "User" if token else "ServiceAccount", "name": name}
     if not token:
         create(f"{SHOP}/serviceaccounts", name)
-        token = must(ADMIN.request("POST", f"{SHOP}/serviceaccounts/{name}/token", {"spec": {}}))["status"]["token"]
+        token = must(ADMIN.request("POST", f"{SHOP}/serviceaccounts/{name}/token", {"spec": spec}))["status"]["token"]
     create(f"{RBAC}/rolebindings", name, roleRef={"kind": "ClusterRole", "name": "edit"}, subjects=[subject])
     client = Client((HOST, 6443), admin_tls(DIR, with_identity=False), token)
     assert until_ok(60, lambda: client.request("GET", SECRETS).status == 200)
@@ -53,6 +53,8 @@ def ends_with(code, replies, hidden):
 def check_revocations():
     ann, bob, carl, dora = admit("ann"), admit("bob"), admit("carl", "static-token"), admit("dora")
     of_ann, of_bob, of_carl, of_dora = map(watch, (ann, bob, carl, dora))
+    create(SECRETS, "of-emil")
+    of_emil = watch(admit("emil", boundObjectRef={"apiVersion": "v1", "kind": "Secret", "name": "of-emil"}))
     as_dora, by_grpc = watch(ann, Impersonate_User="system:serviceaccount:shop:dora"), call(ann, "Watch", {})
     next(by_grpc)
     must(ADMIN.request("DELETE", f"{RBAC}/rolebindings/ann"))
@@ -62,8 +64,10 @@ def check_revocations():
         check(f"binding.ends_{name}", b'"code":403' in body and b"too-late" not in body, body)
     check("binding.ends_grpc", ends_with("PERMISSION_DENIED", by_grpc, b"too-late"))
     must(ADMIN.request("DELETE", f"{SHOP}/serviceaccounts/bob"))
+    must(ADMIN.request("DELETE", f"{SECRETS}/of-emil"))
     Lab(DIR).run("settings", "unset", "tokens")
     check("account.ends_its_watch", b'"code":401' in of_bob.read())
+    check("secret.ends_the_watch_of_its_token", b'"code":401' in of_emil.read())
     check("static_token.ends_its_watch", b'"code":401' in of_carl.read())
     create(SECRETS, "still-open")
     check("others.keep_their_watches", any(b"still-open" in line for line in of_dora))
