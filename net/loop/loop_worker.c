@@ -22,6 +22,7 @@
 #include <unistd.h>
 #include <urcu/urcu-memb.h>
 
+#include "base/crash/work.h"
 #include "base/progress.h"
 #include "net/loop/loop_impl.h"
 
@@ -265,11 +266,58 @@ static void pool_start(void)
 	pool.started = true;
 }
 
+/* Runs a job as the work that has submitted it. A worker's jobs are not, since most serve many objects. */
+struct named_job {
+	struct loop_job outer, *inner;
+	struct work_name name;
+	bool is_essential;
+};
+
+static void describe_job(const struct work *w, struct work_name *ret)
+{
+	*ret = ((const struct named_job *)w->subject)->name;
+}
+
+static void run_named_job(struct loop_job *outer)
+{
+	struct named_job *j = container_of(outer, struct named_job, outer);
+	WORK(work, j->name.actor, describe_job, j, NULL);
+
+	work.is_essential = j->is_essential;
+	j->inner->work(j->inner);
+}
+
+static void on_named_job_done(struct loop_job *outer)
+{
+	struct named_job *j = container_of(outer, struct named_job, outer);
+	struct loop_job *inner = j->inner;
+
+	free(j);
+	inner->done(inner);
+}
+
+static struct loop_job *inherit_work(struct loop_job *job)
+{
+	const struct work *work = work_since(UINT64_MAX);
+	struct named_job *j;
+
+	if (work == NULL)
+		return job;
+	j = NEW(struct named_job);
+	j->outer = (struct loop_job){ .home = job->home,
+				      .work = run_named_job,
+				      .done = on_named_job_done };
+	j->inner = job;
+	j->is_essential = work->is_essential;
+	work_describe(work, &j->name);
+	return &j->outer;
+}
+
 void worker_pool_submit(struct loop *home, struct loop_job *job)
 {
 	pthread_mutex_lock(&pool.lock);
 	if (!pool.started)
 		pool_start();
 	pthread_mutex_unlock(&pool.lock);
-	job_queue_push(&pool.queue, job);
+	job_queue_push(&pool.queue, inherit_work(job));
 }

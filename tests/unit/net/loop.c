@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <urcu/urcu-memb.h>
 
+#include "base/crash/work.h"
 #include "net/loop/loop.h"
 #include "tests/lib/test.h"
 
@@ -412,6 +413,42 @@ TEST(loop, pool_runs_jobs_of_several_loops)
 		loop_free(t[n]->loop);
 		free(t[n]);
 	}
+}
+
+struct work_test {
+	struct loop_job job;
+	struct work_name seen;
+};
+
+static void describe_text(const struct work *w, struct work_name *ret)
+{
+	WORK_TEXT_SET(ret->name, w->subject);
+}
+
+static void note_work(struct loop_job *job)
+{
+	work_describe(work_since(UINT64_MAX), &container_of(job, struct work_test, job)->seen);
+}
+
+static void stop_home(struct loop_job *job)
+{
+	loop_stop(job->home);
+}
+
+TEST(loop, pool_runs_a_job_as_the_work_that_submits_it)
+{
+	struct loop *loop = loop_new("test");
+	struct work_test t = { 0 };
+
+	{
+		WORK(work, "the agent", describe_text, "web", NULL);
+
+		loop_job_submit(loop, &t.job, note_work, stop_home);
+	}
+	loop_run(loop);
+	CHECK_STR(t.seen.actor, "the agent");
+	CHECK_STR(t.seen.name, "web");
+	loop_free(loop);
 }
 
 struct nice_test {
