@@ -57,17 +57,27 @@ static void take_trial(struct arena *a, const struct value *request, struct requ
 	value_append(a, value_need_list(a, facts, "trials"), trial);
 }
 
-/* A list is complete or absent, since the judges conclude from what it lacks. */
-static void keep_outlines(struct arena *a, const char *kind, const struct value *reply,
-			  struct value *facts)
+static bool has_next_page(const struct request_job *job)
 {
-	struct value outlines = value_list();
+	return !value_empty(value_path(&job->reply, "metadata.continue"));
+}
 
-	if (!value_empty(value_path(reply, "metadata.continue")))
+/* The objects of a namespace are complete or absent, since the judges conclude from what is missing. */
+static void keep_outlines(struct arena *a, const struct value *request,
+			  const struct request_job *job, struct value *facts)
+{
+	const char *kind = value_get_cstr(a, request, "kind"),
+		   *ns = value_get_cstr(a, request, "namespace");
+	struct value *outlines;
+
+	if (has_next_page(job))
 		return;
-	VALUE_FOR(item, value_get(reply, "items"))
-		value_append(a, &outlines, health_outline_object(a, item));
-	value_set(a, value_need_object(a, facts, "objects"), kind, outlines);
+	if (ns[0] != '\0')
+		value_set(a, value_need_object(a, value_need_object(a, facts, "listedIn"), kind),
+			  ns, value_bool(true));
+	outlines = value_need_list(a, value_need_object(a, facts, "objects"), kind);
+	VALUE_FOR(item, value_get(&job->reply, "items"))
+		value_append(a, outlines, health_outline_object(a, item));
 }
 
 /* Annotations may be large, and those of kubectl repeat the data of a Secret. */
@@ -93,7 +103,7 @@ static void take_metadata(struct arena *a, const struct value *request, struct r
 	if (e != NULL)
 		return;
 	if (kind[0] != '\0')
-		keep_outlines(a, kind, &job->reply, facts);
+		keep_outlines(a, request, job, facts);
 	else if (!value_empty(value_get(&job->reply, "items")))
 		value_append(a, value_need_list(a, facts, "customLists"), *request);
 	VALUE_FOR(item, value_get(&job->reply, "items"))
@@ -189,7 +199,14 @@ static void send_requests(const struct examination *x, const struct stage *stage
 	for (size_t i = 0; i < count; i++) {
 		const struct value *resource = value_get(&requests[i], "resource");
 
-		if (is_master(facts) && is_too_large(&jobs[i]) && resource != NULL)
+		if (value_true(value_get(&requests[i], "canSplit")) &&
+		    (is_too_large(&jobs[i]) || has_next_page(&jobs[i]))) {
+			value_append(x->a, value_need_list(x->a, facts, "longLists"), requests[i]);
+			err_free(jobs[i].error);
+			continue;
+		}
+		if (is_master(facts) && is_too_large(&jobs[i]) && resource != NULL &&
+		    !value_list_has(value_get(facts, "tooMany"), value_bytes(resource)))
 			value_append(x->a, value_need_list(x->a, facts, "tooMany"), *resource);
 		stage->take(x->a, &requests[i], &jobs[i], facts);
 	}
@@ -200,7 +217,9 @@ void examination_follow_up(const struct examination *x, struct value *facts)
 	static const struct stage stages[] = {
 		{ JUDGEMENT_TRIALS, take_trial, SMALL_AT_ONCE, SMALL_BYTES },
 		{ JUDGEMENT_DELETIONS, take_metadata, LISTS_AT_ONCE, LIST_BYTES, ONLY_METADATA },
+		{ JUDGEMENT_SPLIT_LISTS, take_metadata, LISTS_AT_ONCE, LIST_BYTES, ONLY_METADATA },
 		{ JUDGEMENT_CUSTOM_LISTS, take_troubled, 1, LIST_BYTES },
+		{ JUDGEMENT_SPLIT_LISTS, take_troubled, 1, LIST_BYTES },
 		{ JUDGEMENT_LOGS, take_log, LOGS_AT_ONCE, SMALL_BYTES, .wants_text = true },
 		{ JUDGEMENT_RECENT_LOGS, take_complaint, LOGS_AT_ONCE, SMALL_BYTES,
 		  .wants_text = true },
@@ -212,6 +231,7 @@ void examination_follow_up(const struct examination *x, struct value *facts)
 		const struct value requests = judgement_run(x->judgement, s->plan, facts);
 		const uint64_t end_ms = system_monotonic_ms() + STAGE_MS;
 
+		value_remove(facts, "longLists");
 		for (size_t at = 0;
 		     at < value_item_count(&requests) && system_monotonic_ms() < end_ms;
 		     at += s->at_once)

@@ -105,6 +105,10 @@ bool judge_lacks_namespace(const struct judge *j, const char *ns)
 
 bool judge_is_missing(const struct judge *j, const char *resource, const char *ns, const char *name)
 {
+	const struct value *listed = value_get(value_get(j->facts, "listedIn"), resource);
+
+	if (listed != NULL && value_get(listed, ns) == NULL)
+		return false;
 	return judge_list(j, resource) != NULL && !judge_lacks_namespace(j, ns) &&
 	       judge_find(j, resource, ns, name) == NULL;
 }

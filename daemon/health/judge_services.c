@@ -67,7 +67,7 @@ static void judge_selector(struct judge *j, const struct value *service)
 			     .advice = "correct it, or delete the Service" };
 	const char *near;
 
-	if (value_get(j->facts, "unread") != NULL || value_get(j->facts, "tooMany") != NULL ||
+	if (value_get(j->facts, "unread") != NULL ||
 	    find_selected(j, service, metadata_namespace(j->a, service)) != NULL)
 		return;
 	f.detail = arena_json_text(j->a, value_path(service, "spec.selector"));

@@ -61,6 +61,8 @@ struct value health_plan_recent_logs(struct arena *a,
 const char *health_name_log(struct arena *a, const struct value *pod); /* That uid. */
 /* Further lists, with `resource` and `path`, of which only metadata matter. Built-in ones have a `kind`. */
 struct value health_plan_deletions(struct arena *a, const struct value *facts);
+/* Those of the fact `longLists` again for each `namespace`, so that one team hides no other. */
+struct value health_plan_split_lists(struct arena *a, const struct value *facts);
 /* All admission webhooks, each with its `configuration` as kubectl names it. */
 struct value health_list_webhooks(struct arena *a, const struct value *facts);
 

@@ -15,6 +15,7 @@
 #define TRIALS_MAX         64
 #define DELETION_LISTS_MAX 128
 #define DELETIONS_PAGE     2000
+#define SPLIT_MAX          256  /* With more namespaces, a long list is not read for each. */
 #define SECRETS_MAX        256  /* Each is a request. */
 #define OWN_SECRETS_MAX    4096 /* A master has them in memory. */
 #define LOGS_MAX           128
@@ -242,14 +243,15 @@ struct value health_plan_trials(struct arena *a, const struct value *facts)
 /* ---- deletions ---- */
 
 static void want_list(struct arena *a, const char *api, const char *plural, const char *resource,
-		      struct value *lists)
+		      bool can_split, struct value *lists)
 {
 	const char *path = arena_printf(a, "%s/%s?limit=%d", api, plural, DELETIONS_PAGE);
 
 	if (lists->len < DELETION_LISTS_MAX)
 		value_append(a, lists,
 			     OBJECT_OF(a, { "resource", value_str(resource) },
-				       { "path", value_str(path) }));
+				       { "path", value_str(path) },
+				       { "canSplit", value_bool(can_split) }));
 }
 
 struct value health_plan_deletions(struct arena *a, const struct value *facts)
@@ -257,10 +259,12 @@ struct value health_plan_deletions(struct arena *a, const struct value *facts)
 	static const char *const core[][2] = { { "configmaps", "ConfigMap" },
 					       { "secrets", "Secret" },
 					       { "serviceaccounts", "ServiceAccount" } };
+	const size_t namespaces = value_item_count(value_path(facts, "objects.namespaces"));
+	const bool can_split = namespaces > 0 && namespaces <= SPLIT_MAX;
 	struct value lists = value_list();
 
 	for (size_t i = 0; i < ARRAY_SIZE(core); i++) {
-		want_list(a, "/api/v1", core[i][0], core[i][0], &lists);
+		want_list(a, "/api/v1", core[i][0], core[i][0], can_split, &lists);
 		value_set_str(a, value_item(&lists, i), "kind", core[i][1]);
 	}
 	VALUE_FOR(crd, value_path(facts, "objects.customresourcedefinitions")) {
@@ -271,7 +275,32 @@ struct value health_plan_deletions(struct arena *a, const struct value *facts)
 		VALUE_FOR(version, value_path(crd, "spec.versions"))
 			if (value_true(value_get(version, "storage")))
 				want_list(a, name_api(a, crd, version), plural,
-					  metadata_name(a, crd), &lists);
+					  metadata_name(a, crd),
+					  can_split && value_is(value_path(crd, "spec.scope"),
+								"Namespaced"),
+					  &lists);
+	}
+	return lists;
+}
+
+struct value health_plan_split_lists(struct arena *a, const struct value *facts)
+{
+	struct value lists = value_list();
+
+	VALUE_FOR(whole, value_get(facts, "longLists")) {
+		const char *path = value_get_cstr(a, whole, "path"),
+			   *last = strrchr(path, '/') ?: path;
+
+		VALUE_FOR(ns, value_path(facts, "objects.namespaces")) {
+			struct value *part = value_append(a, &lists, value_copy(a, whole));
+			const char *name = metadata_name(a, ns);
+
+			value_remove(part, "canSplit");
+			value_set_str(a, part, "namespace", name);
+			value_set_str(a, part, "path",
+				      arena_printf(a, "%.*s/namespaces/%s%s", (int)(last - path),
+						   path, name, last));
+		}
 	}
 	return lists;
 }

@@ -34,7 +34,8 @@
 #define KEEP_POD_MS   ((int64_t)WATCH_CURRENT_MS)
 #define PEERS_MAX     4
 #define REPORT_MIN_MS UINT64_C(2000)   /* A report is used for at least so long, */
-#define REPORT_SHARE  50               /* and for so many times as long as it has computed. */
+#define REPORT_SHARE  50               /* and for so many times as long as it has computed, */
+#define REPORT_USE_MS UINT64_C(60000)  /* up to this, since one namespace can make it costly. */
 #define REPORT_MAX_MS UINT64_C(600000) /* An older one is not shown. */
 #define POLL_PAUSE_MS 10000            /* After that, the next request is of another dashboard. */
 #define SHOWN_MAX     200              /* Items of each list of a report. */
@@ -429,7 +430,8 @@ static void make_report(struct health_monitor *m, uint64_t full_ticket)
 	replace_text(&m->report.metrics, arena_text(&a, buf_bytes(&metrics)));
 	m->report.made_ms = now_ms;
 	m->report.full_ticket = full_ticket;
-	m->report.renew_at_ms = now_ms + max(REPORT_MIN_MS, REPORT_SHARE * round.cpu_us / 1000);
+	m->report.renew_at_ms =
+		now_ms + min(max(REPORT_MIN_MS, REPORT_SHARE * round.cpu_us / 1000), REPORT_USE_MS);
 	m->report.is_wanted = false;
 	pthread_mutex_unlock(&m->lock);
 }

@@ -127,15 +127,20 @@ static void serve_frame(struct child *c)
 		health_confine_fail("an unknown frame");
 }
 
-int health_process_main(char **args)
+int health_process_serve(enum health_parent parent)
 {
 	struct child *c = NEW(struct child);
 
 	c->objects = c->secrets = value_object();
 	/* It could not be opened later, and certificates are only parsed. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
-	health_confine_process();
+	health_confine_process(parent);
 	c->cpu_us = system_thread_cpu_us(pthread_self());
 	for (;;)
 		serve_frame(c);
+}
+
+int health_process_main(char **args)
+{
+	return health_process_serve(HEALTH_PARENT_MASTER);
 }

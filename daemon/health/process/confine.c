@@ -87,7 +87,7 @@ static void on_fatal_signal(int number)
 		   !lacks_memory || work_thread.allocated >= MEMORY_BYTES / 2);
 }
 
-static struct err *handle_signals(void)
+static void handle_signals(void)
 {
 	static const int fatal[] = { SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP };
 	const struct sigaction crash = { .sa_handler = on_fatal_signal, .sa_flags = SA_ONSTACK };
@@ -98,17 +98,16 @@ static struct err *handle_signals(void)
 
 	for (size_t i = 0; i < ARRAY_SIZE(fatal); i++)
 		sigaction(fatal[i], &crash, NULL);
-	if (sigaltstack(&stack, NULL) != 0 || sigaction(SIGPROF, &tick, NULL) != 0 ||
-	    setitimer(ITIMER_PROF, &(struct itimerval){ period, period }, NULL) != 0)
-		return err_errno(errno, "cannot limit the time of the process");
-	return NULL;
+	sigaltstack(&stack, NULL);
+	sigaction(SIGPROF, &tick, NULL);
+	setitimer(ITIMER_PROF, &(struct itimerval){ period, period }, NULL);
 }
 
 /*
  * A fork of a command already has all objects, and needs as much again for its own copy. On a machine
  * with less memory than the limit, the OOM killer takes this process first.
  */
-static struct err *limit_memory(void)
+static void limit_memory(void)
 {
 	scoped_arena a = { 0 };
 	const char *data = strstr(file_read_text(&a, "/proc/self/status", 16384), "VmData:");
@@ -120,7 +119,7 @@ static struct err *limit_memory(void)
 		err_free(fd_write(score, BYTES_STR("1000")));
 	(void)getrlimit(RLIMIT_DATA, &limit);
 	limit.rlim_cur = limit.rlim_max = min(limit.rlim_cur, 2 * used + MEMORY_BYTES);
-	return setrlimit(RLIMIT_DATA, &limit) == 0 ? NULL : err_errno(errno, "cannot limit memory");
+	(void)setrlimit(RLIMIT_DATA, &limit);
 }
 
 /* Where there are no filters, masters have none either, and keep the user root. */
@@ -135,19 +134,16 @@ static struct err *drop_rights(void)
 	return seccomp_is_available() ? jail_filter_install(JAIL_STREAMS) : NULL;
 }
 
-static struct err *apply_limits(void)
-{
-	TRY(handle_signals());
-	TRY(limit_memory());
-	return drop_rights();
-}
-
-void health_confine_process(void)
+/* Some sandboxes lack the calls for limits. The parent's deadline and the OOM killer then remain. */
+void health_confine_process(enum health_parent parent)
 {
 	scoped_err struct err *e = NULL;
 
 	prctl(PR_SET_NAME, "tripod-health");
-	e = apply_limits();
-	if (e != NULL)
+	handle_signals();
+	limit_memory();
+	e = drop_rights();
+	/* A broker's child has more rights than the master that sends its input; a command's has not. */
+	if (e != NULL && parent == HEALTH_PARENT_MASTER)
 		health_confine_fail(e->message);
 }

@@ -3,9 +3,9 @@
 #ifndef DAEMON_HEALTH_PROCESS_CONFINE_H
 #define DAEMON_HEALTH_PROCESS_CONFINE_H
 
-#include "base/mem.h"
+#include "daemon/health/process/launch.h"
 
-void health_confine_process(void);
+void health_confine_process(enum health_parent parent);
 void health_confine_next_frame(void); /* Each frame has the whole limit of time. */
 /* Sends FRAME_FAULT, and exits. */
 void health_confine_fail(const char *cause) __attribute__((noreturn));

@@ -44,7 +44,7 @@ struct err *health_process_fork(struct health_process *ret)
 	close(pair[0]);
 	if (pid < 0)
 		return err_errno(errno, "cannot start a process");
-	_exit(dup2(far, STDIN_FILENO) < 0 ? 1 : health_process_main(NULL));
+	_exit(dup2(far, STDIN_FILENO) < 0 ? 1 : health_process_serve(HEALTH_PARENT_COMMAND));
 }
 
 void health_process_end(struct health_process *p)

@@ -18,6 +18,8 @@ struct err *health_process_fork(struct health_process *ret) MUST_CHECK;
 void health_process_end(struct health_process *p);
 
 /* child.c: serves the socket that is standard input, and never returns. */
-int health_process_main(char **args);
+enum health_parent { HEALTH_PARENT_MASTER, HEALTH_PARENT_COMMAND };
+int health_process_serve(enum health_parent parent);
+int health_process_main(char **args); /* The same for HEALTH_COMMAND. */
 
 #endif

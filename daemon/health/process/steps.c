@@ -171,6 +171,7 @@ struct value judgement_step(struct arena *a, enum judgement_step step, struct va
 		[JUDGEMENT_PROBES] = { plan_probes, "objects.services" },
 		[JUDGEMENT_TRIALS] = { health_plan_trials },
 		[JUDGEMENT_DELETIONS] = { health_plan_deletions },
+		[JUDGEMENT_SPLIT_LISTS] = { health_plan_split_lists },
 		[JUDGEMENT_CUSTOM_LISTS] = { plan_custom_lists },
 		[JUDGEMENT_LOGS] = { health_plan_logs, "objects.pods" },
 		[JUDGEMENT_RECENT_LOGS] = { health_plan_recent_logs, "objects.pods" },
