@@ -1,11 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzz driver: the log of a pod or daemon, a table of sockets, and a backend's answer to a probe. */
+/* Fuzz driver: the log of a pod or daemon, a table of sockets, a backend's answer to a probe, and the
+ * findings that the process for health checks returns. */
+#include "api/machinery/codec/json.h"
+#include "daemon/client/terminal.h"
 #include "daemon/health/destination.h"
 #include "daemon/health/explain.h"
 #include "daemon/health/finding.h"
+#include "daemon/health/process/coverage.h"
+#include "daemon/health/process/steps.h"
 #include "daemon/health/protocol.h"
 #include "daemon/health/sockets.h"
 #include "tests/fuzz/fuzz.h"
+
+static void read_findings(struct arena *a, struct bytes json)
+{
+	struct findings found, earlier;
+	struct finding_places places = { 1 };
+	struct value result;
+	scoped_err struct err *e = json_parse(a, json, &result);
+
+	if (e != NULL)
+		return;
+	json_numbers(&result);
+	if (!judgement_read_findings(a, &result, &found))
+		return;
+	earlier = health_findings_copy(a, &found);
+	coverage_keep_findings(a, &earlier, &found);
+	ASSERT(found.count == earlier.count);
+	for (size_t i = 0; i < found.count; i++) {
+		(void)finding_take_place(a, &places, &found.items[i]);
+		(void)finding_concerns(&found.items[i], "agent-1");
+		(void)finding_summary(a, &found.items[i]);
+	}
+	result = findings_report(a, &found);
+	(void)arena_json_text(a, &result);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -16,6 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	enum protocol_stage first = PROTOCOL_TRYING_TLS, last = PROTOCOL_TRYING_HTTP;
 	scoped_arena a = { 0 };
 
+	read_findings(&a, BYTES(data, size));
 	destinations_find(&a, text, size % 2 == 0, &list);
 	for (const struct destination *d = list.items; d < list.items + list.count; d++) {
 		struct service_name name;

@@ -39,8 +39,8 @@ class Member(Api):
     def connect(self):
         return http.client.HTTPSConnection(self.address, context=self.tls, timeout=TIMEOUT_S)
 
-    def open_channel(self):
-        return grpc.secure_channel(self.address, self.credentials, [("grpc.enable_http_proxy", 0)])
+    def open_channel(self, address=None, credentials=None):
+        return grpc.secure_channel(address or self.address, credentials or self.credentials, [("grpc.enable_http_proxy", 0)])
 
     def may(self, **right):
         status, review = self.call("POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", {"spec": {"resourceAttributes": right}})

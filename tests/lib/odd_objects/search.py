@@ -60,8 +60,15 @@ class Search(Generator):
             self.calls.call_all(member, objects, chance)
         finally:
             self.cluster.last_request = member.last_request
+            self.cluster.internal_errors.update(member.internal_errors)
             self.cluster.check()
         print(f"# a team's responses: {dict(sorted(member.statuses.items()))}; gRPC: {dict(member.codes)}")
+
+    def call_as_administrator(self):
+        admin = Member(f"{self.cluster.dir}/admin.conf")
+        self.calls.call_as_administrator(admin, self.cluster, self.current.objects, self.current.chance_for("administrator"))
+        self.cluster.check()
+        print(f"# an administrator's gRPC calls: {dict(admin.codes)}")
 
     def examine(self):
         """Containment would hide a judge that fails, so that is a finding too."""
@@ -144,6 +151,8 @@ def main():
     first, _, last = os.environ.get("CASES", "0-999999999").partition("-")
     for seed in os.environ["SEED"].split():
         search.run(int(seed), range(int(first), int(last or first) + 1), time.monotonic() + seconds)
+    if IS_THOROUGH:
+        search.call_as_administrator()
     search.cluster.stop()
     print(f"# {search.cases} cases with {search.changes} changes; responses: {dict(sorted(search.cluster.statuses.items()))}")
     refused = sorted(name for name, accepted in search.lists.items() if not accepted)
