@@ -8,9 +8,10 @@
 #include "base/limits.h"
 #include "ctrl/gateway/gateway.h"
 
-#define BUDGET         ((size_t)LIMIT_GATEWAY_WORK)
-#define RUN_BUDGET     (3 * BUDGET)
-#define ASSURED_BUDGET (BUDGET / 32) /* After other namespaces have used up that of the run. */
+#define BUDGET ((size_t)LIMIT_GATEWAY_WORK)
+
+/* A namespace's part of BUDGET, by the number of whole budgets that the run has used. */
+static const size_t divisors[] = { 1, 1, 1, 4, 8, 32 };
 
 struct budget *gateway_need_budget(struct gateway_run *r, const char *ns)
 {
@@ -47,7 +48,7 @@ void gateway_visit(struct gateway_run *r, const struct cache_row *const *rows, s
 
 static size_t get_limit(const struct gateway_run *r)
 {
-	return r->spent > RUN_BUDGET ? ASSURED_BUDGET : BUDGET;
+	return BUDGET / divisors[min(r->spent / BUDGET, ARRAY_SIZE(divisors) - 1)];
 }
 
 const char *gateway_check_budget(const struct gateway_run *r)

@@ -2,8 +2,8 @@
 /*
  * step: closes the rules whose guards cannot be updated.
  *
- * If such a rule were left out, a rule with a shorter path would serve its requests without a guard. The
- * route itself may be too costly to read, so its matches come from the stored table.
+ * If such a rule were left out, a rule with a shorter path would serve its requests without a guard. If the
+ * route is too costly to read, its matches come from the stored table.
  * [fields: unchecked]
  */
 #include "api/machinery/codec/json.h"
@@ -72,9 +72,33 @@ static bool is_still_admitted(struct gateway_run *r, const struct route *route, 
 	return false;
 }
 
+/* False: the table has no room. */
+static bool add_closed_rules(struct gateway_run *r, const struct route *route, struct value *record)
+{
+	struct value rules = value_list();
+
+	/* Rules with guards and closed rules have no backends of their own. */
+	VALUE_FOR(rule, value_get(record, "rules"))
+		if (value_get(rule, "backends") == NULL)
+			value_append(route->a, &rules, close_rule(route->a, rule));
+	value_set(route->a, record, "rules", rules);
+	if (value_count(&rules) == 0 || value_count(value_get(record, "listeners")) == 0)
+		return true;
+	return gateway_add_closed_record(r, route, record);
+}
+
+void gateway_close_route(struct gateway_run *r, const struct route *route, struct value *record)
+{
+	const bool is_complete =
+		gateway_may_report(r) && gateway_route_check(route->a, record) == NULL;
+
+	if (!is_complete || !add_closed_rules(r, route, record))
+		gateway_keep_closed(r, route);
+}
+
 void gateway_keep_closed(struct gateway_run *r, const struct route *route)
 {
-	struct value record, rules = value_list(), listeners = value_list();
+	struct value record, listeners = value_list();
 	struct arena *a = route->a;
 	const char *line;
 
@@ -85,17 +109,11 @@ void gateway_keep_closed(struct gateway_run *r, const struct route *route)
 	line = map_get(&r->stored_routes, BYTES_STR(gateway_name_route(route)));
 	if (line == NULL || !parse_record(a, line, &record))
 		return;
-	/* Rules with guards and closed rules have no backends of their own. */
-	VALUE_FOR(rule, value_get(&record, "rules"))
-		if (value_get(rule, "backends") == NULL)
-			value_append(a, &rules, close_rule(a, rule));
 	VALUE_FOR(listener, value_get(&record, "listeners"))
 		if (is_still_admitted(r, route, value_get_cstr(a, listener, "id")))
 			value_append(a, &listeners, *listener);
-	value_set(a, &record, "rules", rules);
 	value_set(a, &record, "listeners", listeners);
-	if (value_count(&rules) > 0 && value_count(&listeners) > 0)
-		gateway_add_closed_record(r, route, &record);
+	add_closed_rules(r, route, &record);
 }
 
 /* ---- all routes ---- */

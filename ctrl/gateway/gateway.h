@@ -144,9 +144,9 @@ struct gateway_run {
 	size_t spent;             /* By all namespaces. */
 	struct map stored_routes; /* Name -> its line in the table. Filled on demand. */
 	struct map ingress_hosts; /* Host -> struct ingress_claim. */
-	struct map
-		first_routes; /* Hash of a host or match of a listener -> row of its oldest route. */
-	struct map kept;      /* Rows of this controller's objects that are still needed. */
+	/* Hash of a host or match of a listener -> row of its oldest route. */
+	struct map first_routes;
+	struct map kept; /* Rows of this controller's objects that are still needed. */
 	struct status_write *writes;
 	size_t write_count;
 };
@@ -173,7 +173,7 @@ bool gateway_spend(struct gateway_run *r, size_t cost);
 size_t gateway_pattern_cost(struct bytes pattern);
 /* Why no further object of the paying namespace is served; NULL: it has budget left. */
 const char *gateway_check_budget(const struct gateway_run *r);
-/* Whether an object may still be decoded, in order to say that in its status. */
+/* Whether an object may still be decoded, for its status and to close its guarded paths. */
 bool gateway_may_report(const struct gateway_run *r);
 /* Whether there is budget for the object. If not, it gets an event. */
 bool gateway_affords(struct gateway_run *r, const struct cache_row *row, enum controller_kind kind);
@@ -267,7 +267,9 @@ const struct value *gateway_service_port(const struct value *service, int64_t nu
 
 /* ---- closed_routes.c ---- */
 
-/* For a route that is not served: the matches of its last guards stay in the table, and answer 500. */
+/* For a route whose record was refused: its guarded matches answer 500. Changes the record. */
+void gateway_close_route(struct gateway_run *r, const struct route *route, struct value *record);
+/* The same for a route that cannot be read, with the matches that the table has. */
 void gateway_keep_closed(struct gateway_run *r, const struct route *route);
 /* Closes every rule in the table that has guards. */
 void gateway_plan_closing(struct gateway_run *r);
@@ -302,8 +304,8 @@ uint16_t gateway_choose_port(struct gateway_run *r, const struct gateway *g, int
 /* Returns why the record is refused; NULL: it was added. */
 const char *gateway_add_record(struct gateway_run *r, const struct route *route,
 			       const struct value *record);
-/* The same for a record that only closes paths, which may exceed the share a little. */
-void gateway_add_closed_record(struct gateway_run *r, const struct route *route,
+/* A record that only closes paths may exceed the share a little. False: it is refused. */
+bool gateway_add_closed_record(struct gateway_run *r, const struct route *route,
 			       const struct value *record);
 /* Sets an entry of the member "data" of a Secret. */
 void gateway_set_entry(struct arena *a, struct value *data, const char *key, struct bytes text);

@@ -154,7 +154,7 @@ static struct fault serve_route(struct gateway_run *r, struct route *route,
 	if (why == NULL && value_count(&to->served) > 0)
 		why = gateway_add_record(r, route, &record);
 	if (why != NULL) {
-		gateway_keep_closed(r, route);
+		gateway_close_route(r, route, &record);
 		return (struct fault){ "UnsupportedValue", why };
 	}
 	if (find_conflicts(r, route, to, &record))

@@ -106,7 +106,8 @@ static struct value convert_matches(struct gateway_run *r, const struct route *r
 		if (note_unsupported(f, match.type == VALUE_OBJECT ? NULL
 								   : "a match is not an object"))
 			continue;
-		if (!gateway_spend(r, weigh_match(&match)))
+		gateway_spend(r, weigh_match(&match));
+		if (!gateway_may_report(r))
 			break;
 		gateway_check_members(a, &match, ",headers,method,path,queryParams,", UNSUPPORTED,
 				      f);
@@ -393,7 +394,9 @@ struct value gateway_convert_rules(struct gateway_run *r, struct route *route)
 		size_t index = value_count(&rules);
 		struct fault f = { 0 };
 
-		if (!gateway_spend(r, GATEWAY_STEP_COST))
+		/* A route beyond the budget still needs its matches, to close those with guards. */
+		gateway_spend(r, GATEWAY_STEP_COST);
+		if (!gateway_may_report(r))
 			break;
 		if (!has_matches && index > 0)
 			note_unsupported(&f, "only the first rule applies");

@@ -17,6 +17,11 @@
 #define PREFIX "tripod-gateway-"
 #define SHARES 4 /* A namespace gets at most one of them. */
 
+/* Beyond the limits of the cluster, for namespaces that use little. A Secret holds 1 MiB. */
+#define RESERVE_BYTES  48000 /* In each part. */
+#define RESERVE_WEIGHT 24000
+#define RESERVE_SHARES 12
+
 struct share {
 	size_t ports, weight, bytes[GATEWAY_PARTS];
 };
@@ -117,6 +122,12 @@ uint16_t gateway_choose_port(struct gateway_run *r, const struct gateway *g, int
 
 /* ---- records ---- */
 
+/* Whether the cluster has room for `amount` more, when a namespace has `own` of `total`. */
+static bool has_room(size_t amount, size_t own, size_t total, size_t limit, size_t reserve)
+{
+	return total + amount <= limit + (own + amount <= reserve / RESERVE_SHARES ? reserve : 0);
+}
+
 static const char *add_record(struct gateway_run *r, const struct route *route,
 			      const struct value *record, size_t shares)
 {
@@ -133,7 +144,8 @@ static const char *add_record(struct gateway_run *r, const struct route *route,
 	if (share->weight + weight > weight_max / shares ||
 	    share->bytes[part] + line.len > bytes_max / shares)
 		return "the routes of this namespace are too many or too large";
-	if (r->weight + weight > weight_max || r->parts[part].len + line.len > bytes_max)
+	if (!has_room(weight, share->weight, r->weight, weight_max, RESERVE_WEIGHT) ||
+	    !has_room(line.len, share->bytes[part], r->parts[part].len, bytes_max, RESERVE_BYTES))
 		return "the routes of the cluster are too many or too large";
 	share->weight += weight;
 	share->bytes[part] += line.len;
@@ -148,10 +160,10 @@ const char *gateway_add_record(struct gateway_run *r, const struct route *route,
 	return add_record(r, route, record, SHARES);
 }
 
-void gateway_add_closed_record(struct gateway_run *r, const struct route *route,
+bool gateway_add_closed_record(struct gateway_run *r, const struct route *route,
 			       const struct value *record)
 {
-	add_record(r, route, record, SHARES - 1);
+	return add_record(r, route, record, SHARES - 1) == NULL;
 }
 
 static struct value describe_port(struct gateway_run *r, const struct gateway *g,

@@ -351,7 +351,8 @@ static void add_routes(struct gateway_maker *m, struct matches *list)
 	if (count > 0)
 		qsort(routes, count, sizeof(*routes), older_first);
 	for (size_t i = 0; i < count; i++) {
-		if (weight + routes[i].weight > (size_t)LIMIT_GATEWAY_MATCHES) {
+		/* The controller enforces the limit, and has a reserve beyond it. */
+		if (weight + routes[i].weight > 2 * (size_t)LIMIT_GATEWAY_MATCHES) {
 			m->problem = "there are too many routes";
 			continue;
 		}

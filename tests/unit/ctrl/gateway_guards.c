@@ -62,13 +62,13 @@ static bool has_steps(struct fixture *f, const char *uid)
 }
 
 /* The budget of a namespace suffices for ten uses. */
-static void put_costly_middleware(struct fixture *f)
+static void put_costly_middleware(struct fixture *f, const char *ns)
 {
 	scoped_buf list = { 0 };
 
 	for (int i = 0; i < 200; i++)
 		buf_add_str(&list, "'(a){2}',");
-	fixture_put(f, KIND_MIDDLEWARE, "a", "m",
+	fixture_put(f, KIND_MIDDLEWARE, ns, "m",
 		    arena_printf(&f->a,
 				 "spec: {headers: {accessControlAllowOriginListRegex: [%.*s]}}",
 				 BYTES_ARGS(list)));
@@ -86,12 +86,14 @@ TEST(gateway, costly_guards_close_only_the_newest_routes_of_their_namespace)
 	}
 	fixture_settle(&f);
 	CHECK_STR(state_of(&f, "/a-r14"), "guarded");
-	put_costly_middleware(&f);
+	put_costly_middleware(&f, "a");
 	put_route(&f, "b", "r", "r", 2020);
+	put_route(&f, "a", "new", "new", 2020);
 	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r14", "parents"),
 		  "Accepted:UnsupportedValue");
 	CHECK_STR(state_of(&f, "/a-r0"), "guarded");
 	CHECK_STR(state_of(&f, "/a-r14"), "closed");
+	CHECK_STR(state_of(&f, "/a-new"), "closed");
 	CHECK_STR(state_of(&f, "/b-r"), "guarded");
 	fixture_end(&f);
 }
@@ -102,13 +104,88 @@ TEST(middleware, costly_guards_close_only_the_newest_ingresses_of_their_namespac
 
 	begin_guards(&f);
 	f.controller = &middleware_controller;
-	put_costly_middleware(&f);
+	put_costly_middleware(&f, "a");
 	for (int i = 0; i < 15; i++)
 		put_ingress(&f, "a", arena_printf(&f.a, "i%d", i), "h", 2000 + i);
 	put_ingress(&f, "b", "i", "h", 2020);
 	fixture_settle(&f);
 	CHECK(has_steps(&f, "a-i0") && !has_steps(&f, "a-i14") && has_steps(&f, "b-i"));
 	CHECK(strstr(f.events, "too costly") != NULL);
+	fixture_end(&f);
+}
+
+TEST(middleware, several_costly_namespaces_leave_others_a_tenth_of_the_budget)
+{
+	struct fixture f;
+
+	begin_guards(&f);
+	f.controller = &middleware_controller;
+	for (int n = 0; n < 8; n++) {
+		const char *ns = arena_printf(&f.a, "n%d", n);
+
+		put_costly_middleware(&f, ns);
+		for (int i = 0; i < 11; i++)
+			put_ingress(&f, ns, arena_printf(&f.a, "i%d", i), "h", 2000);
+	}
+	put_costly_middleware(&f, "b");
+	put_ingress(&f, "b", "i", "h", 2020);
+	fixture_settle(&f);
+	CHECK(has_steps(&f, "b-i") && !has_steps(&f, "n7-i5"));
+	fixture_end(&f);
+}
+
+TEST(middleware, the_steps_are_listed_for_removal_only_while_their_key_is_set_aside)
+{
+	struct set_aside item = { .name = { .actor = "middleware-controller",
+					    .name = GATEWAY_KEY } };
+	struct fixture f;
+	struct plan plan;
+
+	begin_guards(&f);
+	for (size_t count = 0; count < 2; count++) {
+		plan_init(&plan, &f.a, 1);
+		set_aside_replace(&item, count);
+		CHECK_OK(middleware_controller.reconcile(
+			&(struct reconcile){ .name = GATEWAY_CLOSING_KEY,
+					     .arena = &f.a,
+					     .kinds = f.kinds,
+					     .plan = &plan,
+					     .shared = &f.memory }));
+		set_aside_replace(NULL, 0);
+		CHECK_INT(plan.op_count, count);
+	}
+	CHECK_STR(plan.ops[0].target.resource, "secrets");
+	fixture_end(&f);
+}
+
+/* Its weight is 200 times `matches`, and a little more for its bytes. */
+static void put_wide_route(struct fixture *f, const char *ns, int matches)
+{
+	scoped_buf hosts = { 0 }, list = { 0 };
+
+	for (int i = 0; i < 200; i++)
+		buf_printf(&hosts, "h%d,", i);
+	for (int i = 0; i < matches; i++)
+		buf_add_str(&list, "{},");
+	fixture_put(f, KIND_HTTP_ROUTE, ns, "wide",
+		    arena_printf(&f->a,
+				 "spec: {parentRefs: [{name: g, namespace: a}], hostnames: [%.*s], "
+				 "rules: [{matches: [%.*s], " WEB "}]}",
+				 BYTES_ARGS(hosts), BYTES_ARGS(list)));
+}
+
+TEST(gateway, a_full_table_has_room_for_namespaces_that_use_little)
+{
+	struct fixture f;
+
+	begin_guards(&f);
+	for (int n = 0; n < 4; n++)
+		put_wide_route(&f, arena_printf(&f.a, "n%d", n), 249);
+	put_wide_route(&f, "over", 20);
+	put_wide_route(&f, "small", 9);
+	fixture_settle(&f);
+	CHECK(fixture_table_has(&f, "n3/wide") && fixture_table_has(&f, "small/wide"));
+	CHECK(!fixture_table_has(&f, "over/wide"));
 	fixture_end(&f);
 }
 
