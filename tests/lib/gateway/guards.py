@@ -351,6 +351,30 @@ def check_services():
     expect("snippet.other_directive_closes", ask(NODE, "directive"), 503)
 
 
+def check_shares_of_rates():
+    """More clients than a table holds. A redirect answers them, and each request passes three limits."""
+    limit = {"rateLimit": {"average": 1, "period": "1h", "sourceCriterion": {"requestHeaderName": "X-Key"}}}
+    specs = {"a": limit, "b": limit, "c": limit, "away": {"redirectScheme": {"scheme": "https"}}}
+    items = [*(middleware(*item) for item in specs.items()),
+             ingress("crowd", {ROUTER + "middlewares": ",".join(f"team-2-{name}@kubernetescrd" for name in specs)})]
+    for item in items:
+        item["metadata"]["namespace"] = "team-2"
+    apply(make("v1", "Namespace", "team-2"), *items, middleware("quiet", limit), *guarded("quiet"))
+    for request in (NODE, "crowd"), (NODE, "quiet"), (GATEWAY, "quiet"):
+        becomes("shares.limit_applies", 429, *request)
+    connection, statuses = http.client.HTTPConnection(NODE, 80, timeout=30), set()
+    for key in range(36000):
+        connection.request("GET", "/", headers={"Host": "crowd.example", "X-Key": key})
+        with connection.getresponse() as response:
+            response.read()
+            statuses.add(response.status)
+    same("shares.new_clients_are_admitted", statuses, {302})
+    expect("shares.surplus_is_limited", ask(NODE, "crowd", headers={"X-Key": key}), 429)
+    for address in NODE, GATEWAY:
+        expect("shares.others_stay_limited", ask(address, "quiet"), 429)
+    kubectl("delete", "--raw", "/apis/traefik.io/v1alpha1/namespaces/team-2/middlewares")
+
+
 def check_changes():
     def count_processes():
         with open(f"{DIR}/log/agent-1.log") as log:
@@ -384,5 +408,6 @@ check_sessions()
 check_reach()
 check_services()
 check_annotations()
+check_shares_of_rates()
 check_changes()
 sys.exit(bool(failures))

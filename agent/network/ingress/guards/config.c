@@ -37,12 +37,14 @@ void ingress_guards_write_rules(const struct ingress_routes *routes, bool has_v4
 	for (int i = 0; i < GATEWAY_GUARD_PAUSES_MAX; i++)
 		buf_printf(out,
 			   RUN_STEPS
+			   "\thttp-request track-sc%d var(txn.bucket) table clients-surplus if "
+			   "has_bucket { var(txn.is_surplus) -m bool }\n"
 			   "\thttp-request track-sc%d var(txn.bucket) table clients-guarded if "
 			   "has_bucket\n"
 			   "\thttp-request sc-set-gpt0(%d) var(txn.bucket_end) if has_bucket\n"
 			   "\thttp-request do-resolve(txn.guard_ip,default,%s) var(txn.guard_host) "
 			   "if { var(txn.guard_host) -m found }\n",
-			   i, i, has_v4 ? "ipv4" : "ipv6");
+			   i, i, i, has_v4 ? "ipv4" : "ipv6");
 	buf_add_str(out, last_rules);
 }
 
@@ -50,6 +52,8 @@ void ingress_guards_write_table(const struct ingress_routes *routes, struct buf 
 {
 	if (routes->has_guards)
 		buf_add_str(out,
+			    "backend clients-surplus\n"
+			    "\tstick-table type binary len 20 size 100k expire 1d store gpt0\n"
 			    "backend clients-guarded\n"
 			    "\tstick-table type binary len 20 size 100k expire 1d store gpt0\n");
 }
