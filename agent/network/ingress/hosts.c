@@ -29,12 +29,12 @@ struct merger {
 	struct ingress_hosts *hosts;
 	struct ingress_problems *problems;
 	struct map guests; /* "host ns" -> its seniority. */
-	struct map
-		rules; /* "host match path" -> the oldest struct ingress_rule of the first namespace. */
-	struct map
-		texts; /* "host exact text" -> the same, whether the text is an expression or not. */
-	struct map
-		claims; /* "host match literal" -> the struct ingress_rule of the first namespace. */
+	/* "host match path" -> the oldest struct ingress_rule of the first namespace. */
+	struct map rules;
+	/* "host exact text" -> the same, whether the text is an expression or not. */
+	struct map texts;
+	/* "host match literal" -> the struct ingress_rule of the first namespace. */
+	struct map claims;
 };
 
 /* ---- hosts ---- */

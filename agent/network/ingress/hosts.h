@@ -9,8 +9,8 @@ struct ingress_host {
 	const char *name;                  /* "a.example", "*.b.example"; "*" = any other. */
 	const struct ingress_row *owner;   /* Its oldest Ingress. */
 	const struct ingress_row *clients; /* The Ingress whose CAs verify clients; NULL = none. */
-	const struct ingress_row
-		*fallback;      /* The one whose default backend applies; NULL = none. */
+	/* The Ingress whose default backend applies; NULL = none. */
+	const struct ingress_row *fallback;
 	size_t patterns;        /* Its rules that need regular expressions. */
 	size_t number;          /* In the order of age. */
 	unsigned guests;        /* Other namespaces with rules for it. */

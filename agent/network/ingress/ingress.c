@@ -32,6 +32,7 @@
 #include "agent/network/ingress/reports.h"
 #include "agent/network/ingress/saved.h"
 #include "agent/network/ingress/scripts.h"
+#include "agent/network/policy/policy.h"
 #include "agent/network/traffic/meter.h"
 #include "api/machinery/tripod/proxy_health.h"
 #include "base/closing.h"
@@ -48,6 +49,7 @@
 #define TRIM_EVERY    30   /* Inspections. */
 #define CLEANUP_MS    5000 /* Collects what expires within this time in one update. */
 #define TABLE_MS      30000 /* The wait for the table after the start. Older masters never send it. */
+#define INPUTS_MS     5000 /* Limits overlapping waits for Secrets, ConfigMaps and guards. */
 #define PART          "Ingress"
 
 enum kind { KIND_INGRESSES, KIND_CLASSES, KIND_COUNT };
@@ -89,6 +91,8 @@ struct ingress {
 	unsigned inspections;
 	uint64_t due_ms, endpoints_from_ms, routes_from_ms, load_from_ms;
 	uint64_t table_until_ms, guards_until_ms; /* The ends of the waits for these. */
+	uint64_t inputs_until_ms;                 /* 0: no routes wait. */
+	struct proxy_listeners listeners;
 	struct ingress_reports reports;
 	struct loop_later end;
 	struct closing closing;
@@ -124,6 +128,32 @@ void ingress_services_changed(struct ingress *i)
 {
 	if (i->rows.rows.count > 0 || i->rows.gateways.count > 0)
 		on_changed(i);
+}
+
+/* ---- ports for NetworkPolicies ---- */
+
+static void set_listeners(struct ingress *i, bool http, bool https, bool gateways)
+{
+	struct proxy_listeners *l = &i->listeners;
+
+	if (i->closing.has_begun ||
+	    (l->http == http && l->https == https && l->gateways == gateways))
+		return;
+	*l = (struct proxy_listeners){ http, https, gateways };
+	policies_set_listeners(i->config.pods, *l);
+}
+
+static bool can_bind(uint16_t port)
+{
+	return port != 0 && ingress_haproxy_port_is_free(port, false);
+}
+
+/* Adds the ports of the next process before it starts, except those that other programs have. */
+static void add_next_ports(struct ingress *i)
+{
+	set_listeners(i, i->listeners.http || can_bind(i->next.ports[0]),
+		      i->listeners.https || can_bind(i->next.ports[1]),
+		      i->listeners.gateways || i->routes->port_count > 0);
 }
 
 /* ---- update ---- */
@@ -178,6 +208,7 @@ static void write_config(struct ingress *i, struct ingress_routes *routes, enum 
 	add_fixed_files(i, routes, buf_bytes(&text), &i->next.slots);
 	i->routes = routes;
 	i->doing = doing;
+	add_next_ports(i);
 	if (doing == DOING_LOAD)
 		ingress_haproxy_load(i->haproxy, routes->files, routes->file_count);
 	else
@@ -228,6 +259,8 @@ static void stop_haproxy(struct ingress *i)
 	ingress_process_deinit(&i->process);
 	ingress_search_end(&i->search, &i->rows);
 	loop_timer_stop(&i->inspection);
+	set_listeners(i, false, false, false);
+	i->inputs_until_ms = 0;
 	i->is_down = false;
 	setup_report(i->config.setup, PART, NULL);
 }
@@ -272,13 +305,23 @@ static void make_routes(struct ingress *i, const struct ingress_row *const *rows
 	ingress_problems_deinit(&problems);
 }
 
+/* A namespace that keeps naming new objects must not hold back the routes of others. */
+static uint64_t wait_for_inputs(struct ingress *i)
+{
+	uint64_t until_ms = ingress_certificates_wait(&i->certificates);
+
+	until_ms = max(until_ms, ingress_headers_wait(&i->headers));
+	until_ms = max(until_ms, i->guards_until_ms);
+	if (i->inputs_until_ms == 0)
+		i->inputs_until_ms = loop_now_ms(i->config.loop) + INPUTS_MS;
+	return min(until_ms, i->inputs_until_ms);
+}
+
 /* Starts the request that is due, if any. */
 static void apply_routes(struct ingress *i, struct ingress_routes *routes)
 {
-	uint64_t from_ms = ingress_certificates_wait(&i->certificates);
+	uint64_t from_ms = wait_for_inputs(i);
 
-	from_ms = max(from_ms, ingress_headers_wait(&i->headers));
-	from_ms = max(from_ms, i->guards_until_ms);
 	i->obstacle = ingress_process_find_obstacle(&i->process, &i->settings, routes,
 						    i->config.services);
 	if (i->obstacle != NULL)
@@ -288,6 +331,7 @@ static void apply_routes(struct ingress *i, struct ingress_routes *routes)
 		send_changes(i, NULL);
 		return;
 	}
+	i->inputs_until_ms = 0;
 	if (i->obstacle != NULL) {
 		write_config(i, routes, DOING_LOAD);
 		return;
@@ -403,6 +447,8 @@ static void on_loaded(struct ingress *i, const struct err *err)
 	i->next = (struct ingress_process){ 0 };
 	ingress_saved_write(i->standby, i->routes->files, i->routes->file_count);
 	i->is_saved = true;
+	set_listeners(i, i->process.ports[0] != 0, i->process.ports[1] != 0,
+		      i->routes->port_count > 0);
 	ingress_gateways_loaded(&i->gateways);
 	ingress_refusals_loaded(&i->rows);
 	log_info("started a new haproxy process", LOG_STR("reason", i->obstacle));
@@ -511,8 +557,11 @@ static void put_object(struct watch *w, const struct client_event *event)
 	struct value object;
 	scoped_arena a = { 0 };
 
-	if (!client_event_read(&a, event, &object))
+	if (!client_event_read(&a, event, &object)) {
+		if (w->kind == KIND_INGRESSES)
+			ingress_rows_put_unreadable(&w->ingress->rows, event->ns, event->name);
 		return;
+	}
 	if (w->kind == KIND_INGRESSES)
 		ingress_rows_put(&w->ingress->rows, &object);
 	else
@@ -609,8 +658,10 @@ struct ingress *ingress_open(const struct ingress_config *config)
 	ingress_haproxy_settings(i->haproxy, &i->settings);
 	ingress_gateways_init(&i->gateways, &i->config, &i->rows.gateways, on_source, i);
 	i->standby = standby_new(config->loop, config->keys, config->dir, STANDBY_PROXY);
-	if (ingress_haproxy_runs(i->haproxy) || standby_is_serving(i->standby))
+	if (ingress_haproxy_runs(i->haproxy) || standby_is_serving(i->standby)) {
 		ingress_gateways_adopt(&i->gateways);
+		set_listeners(i, true, true, true);
+	}
 	for (size_t k = 0; k < KIND_COUNT; k++) {
 		i->watches[k] =
 			(struct watch){ .watch = { .target = targets[k], .on_event = on_event },

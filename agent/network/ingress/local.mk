@@ -36,6 +36,8 @@ agent_network_ingress_libingress_a_SOURCES = \
 	agent/network/ingress/gateways.h \
 	agent/network/ingress/guards/config.c \
 	agent/network/ingress/guards/config.h \
+	agent/network/ingress/guards/missing.c \
+	agent/network/ingress/guards/missing.h \
 	agent/network/ingress/guards/reach.c \
 	agent/network/ingress/guards/reach.h \
 	agent/network/ingress/guards/table.c \

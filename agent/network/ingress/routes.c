@@ -173,9 +173,9 @@ static bool check_service(struct maker *m, const struct ingress_row *row,
 	return true;
 }
 
-/* speaker: the Ingress whose protocol applies. */
+/* The annotations of `protocol_row` choose the protocol. */
 static const char *get_pool(struct maker *m, const struct ingress_row *row,
-			    const struct ingress_backend *b, const struct ingress_row *speaker)
+			    const struct ingress_backend *b, const struct ingress_row *protocol_row)
 {
 	static const char *const variants[] = { [INGRESS_HTTP] = "",
 						[INGRESS_HTTPS] = ":https",
@@ -198,7 +198,7 @@ static const char *get_pool(struct maker *m, const struct ingress_row *row,
 	found = services_get(m->services, BYTES_STR(service));
 	if (found != NULL && !check_service(m, row, found))
 		return INGRESS_EMPTY_POOL;
-	protocol = choose_protocol(speaker, found, b->port);
+	protocol = choose_protocol(protocol_row, found, b->port);
 	sticky = row->options.sticky || (found != NULL && found->spec->as_backend->sticky);
 	name = arena_printf(m->a, "%s:%s:%s%s%s%s", row->ns, b->service, b->port,
 			    variants[protocol], sticky ? ":sticky" : "",
@@ -332,6 +332,14 @@ static void add_row(struct maker *m, const struct ingress_row *row)
 	scoped_buf paths = { 0 };
 	const char *digest;
 
+	if (row->missing_guard != NULL)
+		ingress_problems_add(m->problems, row, "GuardNotServed",
+				     "its requests get 503, since they could bypass a guard of the "
+				     "Ingress %s, which %s",
+				     (const char *)row->missing_guard->key.data,
+				     row->missing_guard->is_unreadable
+					     ? "is set aside or cannot be decoded"
+					     : "exceeds the limit of paths");
 	if (!row->closed)
 		add_options(m, row);
 	describe_paths(row, &paths);
@@ -422,11 +430,12 @@ static const char *add_canary(struct maker *m, const struct ingress_rule *r)
 {
 	const struct ingress_row *row = r->canary;
 	const char *name = name_path(m, row, r->canary_number);
-	const struct ingress_row *speaker = row->options.protocol != INGRESS_HTTP ? row : r->row;
+	const struct ingress_row *protocol_row =
+		row->options.protocol != INGRESS_HTTP ? row : r->row;
 
 	add_entry(m, FILE_CANARY, BYTES_STR(name),
 		  use_pool(m, r->host, r->age,
-			   get_pool(m, row, &row->paths[r->canary_number].backend, speaker)));
+			   get_pool(m, row, &row->paths[r->canary_number].backend, protocol_row)));
 	return name;
 }
 

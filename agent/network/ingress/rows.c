@@ -7,6 +7,7 @@
  */
 #include "agent/network/ingress/rows.h"
 
+#include "agent/network/ingress/guards/missing.h"
 #include "agent/network/ingress/guards/reach.h"
 #include "api/machinery/metadata.h"
 #include "base/array.h"
@@ -171,6 +172,20 @@ void ingress_rows_put(struct ingress_rows *r, const struct value *ingress)
 	map_set(&r->rows, row->key, row);
 }
 
+void ingress_rows_put_unreadable(struct ingress_rows *r, const char *ns, const char *name)
+{
+	scoped_arena a = { 0 };
+	struct value ingress = value_object(), *meta = value_need_object(&a, &ingress, "metadata");
+	struct ingress_row *row;
+
+	value_set_str(&a, meta, "namespace", ns);
+	value_set_str(&a, meta, "name", name);
+	row = read_row(&ingress);
+	row->is_unreadable = true;
+	ingress_rows_remove(r, row->key);
+	map_set(&r->rows, row->key, row);
+}
+
 void ingress_rows_remove_class(struct ingress_rows *r, struct bytes name)
 {
 	struct ingress_class *c = map_remove(&r->classes, name);
@@ -308,7 +323,6 @@ static size_t weigh_row(const struct ingress_row *row)
 
 struct share {
 	size_t wanted, used;
-	struct map unsafe; /* Hosts of its Ingresses with a guard that do not fit. */
 };
 
 static bool admit_row(struct share *s, const struct ingress_row *row, size_t share)
@@ -316,15 +330,6 @@ static bool admit_row(struct share *s, const struct ingress_row *row, size_t sha
 	size_t weight = weigh_row(row);
 	bool fits = s->used + weight <= share;
 
-	for (size_t i = 0; i < row->host_count + row->options.alias_count; i++) {
-		const char *name = i < row->host_count ? row->hosts[i]
-						       : row->options.aliases[i - row->host_count];
-
-		if (!row->options.guarded)
-			fits &= map_get(&s->unsafe, BYTES_STR(name)) == NULL;
-		else if (!fits)
-			map_set(&s->unsafe, BYTES_STR(name), s);
-	}
 	s->used += fits ? weight : 0;
 	return fits;
 }
@@ -366,7 +371,7 @@ static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t
 		s->wanted += weigh_row(list[i]);
 	}
 	share = find_share(&shares, paths_max);
-	/* Without an Ingress that has a guard, another one would serve its paths. */
+	/* Guards come first, since a missing guard closes other Ingresses. */
 	for (int guarded = 1; guarded >= 0; guarded--) {
 		for (size_t i = 0; i < count; i++) {
 			struct share *s = map_get(&shares, BYTES_STR(list[i]->ns));
@@ -382,10 +387,27 @@ static size_t keep_fitting(const struct ingress_row **list, size_t count, size_t
 	for (size_t i = 0; i < count; i++)
 		if (rest[i] != NULL)
 			list[n++] = rest[i];
-	MAP_FOR(struct share, p, &shares)
-		map_deinit(&p->unsafe);
 	map_deinit(&shares);
 	return kept;
+}
+
+static void close_bypasses(struct ingress_rows *r, struct arena *a,
+			   const struct ingress_row *const *left_out, size_t count)
+{
+	struct ingress_missing missing = { .a = a };
+
+	for (size_t i = 0; i < count; i++)
+		if (left_out[i]->options.guarded)
+			ingress_missing_add(&missing, left_out[i]);
+	MAP_FOR(const struct ingress_row, row, &r->rows)
+		if (row->is_unreadable)
+			ingress_missing_add(&missing, row);
+	MAP_FOR(struct ingress_row, row, &r->rows) {
+		row->missing_guard = ingress_missing_find(&missing, row);
+		if (row->missing_guard != NULL)
+			add_option(row, "closed", "1");
+	}
+	ingress_missing_deinit(&missing);
 }
 
 size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct arena *a,
@@ -395,12 +417,14 @@ size_t ingress_rows_served(struct ingress_rows *r, size_t paths_max, struct aren
 		arena_alloc(a, r->rows.count * sizeof(const struct ingress_row *));
 	size_t count = 0, kept;
 
-	MAP_FOR(void, p, &r->rows)
-		if (apply_class(r, p))
-			list[count++] = p;
+	MAP_FOR(struct ingress_row, row, &r->rows)
+		if (apply_class(r, row) && !row->is_unreadable)
+			list[count++] = row;
 	if (count > 0)
 		qsort(list, count, sizeof(const struct ingress_row *), older_first);
 	kept = keep_fitting(list, count, paths_max, a);
+	if (kept > 0)
+		close_bypasses(r, a, list + kept, count - kept);
 	*ret = list;
 	*ret_left_out = count - kept;
 	return kept;

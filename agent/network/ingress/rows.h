@@ -69,7 +69,10 @@ struct ingress_row {
 	size_t own_option_count;
 	/* The steps of its Middlewares, borrowed for one update (guards/table.h). NULL = not known. */
 	const char *guards;
-	bool was_awaited; /* Its steps have arrived once, or did not in time. */
+	bool was_awaited;   /* Its steps have arrived once, or did not in time. */
+	bool is_unreadable; /* Only its key is known. */
+	/* An Ingress that is not served, and whose guard this one could bypass. Set by ingress_rows_served. */
+	const struct ingress_row *missing_guard;
 	enum ingress_standing standing;
 	char *refusal; /* HAProxy's last message about it, on the heap; NULL = none. */
 	bool closed; /* Only its hosts and the literal parts of its paths are used, to answer 503. */
@@ -89,6 +92,8 @@ void ingress_rows_deinit(struct ingress_rows *r);
 
 /* Adds or updates an object (canonical tree). */
 void ingress_rows_put(struct ingress_rows *r, const struct value *ingress);
+/* Its hosts and guards are unknown, so all Ingresses of the namespace answer 503. */
+void ingress_rows_put_unreadable(struct ingress_rows *r, const char *ns, const char *name);
 void ingress_rows_remove(struct ingress_rows *r, struct bytes key);
 void ingress_rows_put_class(struct ingress_rows *r, const struct value *ingress_class);
 void ingress_rows_remove_class(struct ingress_rows *r, struct bytes name);

@@ -54,6 +54,7 @@ struct policies {
 	bool v6;
 	char *marker; /* Path of the file that exists while there are policies. */
 	bool marked;
+	uint16_t http_port, https_port;
 	struct policy_rows rows;
 	struct watch watches[POLICY_KINDS];
 	struct nft_run run;
@@ -508,8 +509,22 @@ void policies_add_running(struct policies *p, const char *ns, const char *name, 
 
 void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t https)
 {
-	p->rows.ingress_ports[0] = http;
-	p->rows.ingress_ports[1] = https;
+	p->http_port = http;
+	p->https_port = https;
+}
+
+void policies_set_listeners(struct pod_network *pods, struct proxy_listeners listeners)
+{
+	struct policies *p;
+
+	if (pods->ops->stop != stop_requests)
+		return;
+	p = container_of(pods, struct policies, network);
+	p->rows.ingress_ports[0] = listeners.http ? p->http_port : 0;
+	p->rows.ingress_ports[1] = listeners.https ? p->https_port : 0;
+	p->rows.has_gateways = listeners.gateways;
+	p->dirty = true;
+	schedule_transaction(p, 0);
 }
 
 struct pod_network *policies_pods(struct policies *p)

@@ -21,8 +21,14 @@ struct policies;
  */
 struct policies *policies_open(struct loop *loop, struct client *client, struct events *events,
 			       struct nft *nft, struct pod_network *pods, const char *dir, bool v6);
-/* Egress policies also apply to these ports of the node, and to those of Gateways. Call it at once. */
+/* The node's configured ports; 0 = none. Call it at once. */
 void policies_set_ingress_ports(struct policies *p, uint16_t http, uint16_t https);
+/* Where HAProxy listens. These ports lead to other pods, so egress rules apply to them. */
+struct proxy_listeners {
+	bool http, https, gateways;
+};
+/* Has no effect unless `pods` is a result of policies_pods. */
+void policies_set_listeners(struct pod_network *pods, struct proxy_listeners listeners);
 /* Registers a pod that was connected by an earlier run. */
 void policies_add_running(struct policies *p, const char *ns, const char *name, const char *uid,
 			  const struct ip *ips, size_t count);

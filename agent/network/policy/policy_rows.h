@@ -26,7 +26,8 @@ struct policy_row {
 
 struct policy_rows {
 	struct map rows[POLICY_KINDS];
-	uint16_t ingress_ports[2]; /* For HTTP and HTTPS; 0 = none. */
+	uint16_t ingress_ports[2]; /* At which HAProxy listens, for HTTP and HTTPS; 0 = none. */
+	bool has_gateways;
 };
 
 /* What rows are made of, as a client_watch names it; NULL: everything. */

@@ -10,8 +10,7 @@
  * and drops the rest. Lists of pods, networks and ports are sets, so that the size is linear in that of the policies. Each direction has its own base chain, since a packet must pass both.
  * Established connections are accepted. Packets between a pod and its own node are not forwarded
  * and thus always allowed, as the API requires. The exception is HAProxy, which leads to other pods.
- * Service addresses are translated before
- * (proxy_rules.c), so rules see addresses and ports of pods.
+ * Service addresses are translated before (proxy_rules.c), so rules see addresses and ports of pods.
  *
  * Each IP family has its own table. A change rewrites the whole table in one transaction; it contains only policies that select a
  * pod of this node. From user input it contains only parsed numbers and addresses.
@@ -445,6 +444,27 @@ static bool has_block(const struct value *peers)
 	return false;
 }
 
+static bool has_proxy(const struct writer *w)
+{
+	const struct policy_rows *r = w->rows;
+
+	return r->ingress_ports[0] != 0 || r->ingress_ports[1] != 0 || r->has_gateways;
+}
+
+/* HAProxy counts as a pod of kube-system without labels, since k3s runs its Ingress controller there. */
+static bool selects_proxy(struct writer *w, const struct policy_row *policy,
+			  const struct value *list)
+{
+	struct peer *peers = arena_alloc(&w->a, (value_count(list) + 1) * sizeof(*peers));
+	const size_t count = read_peers(w, list, peers);
+
+	for (size_t i = 0; i < count; i++)
+		if (includes_namespace(w, policy, &peers[i], "kube-system") &&
+		    selector_match_labels(peers[i].pods, NULL))
+			return true;
+	return false;
+}
+
 static void write_rule(struct writer *w, const struct policy_row *policy, enum direction d,
 		       const struct value *rule)
 {
@@ -463,6 +483,8 @@ static void write_rule(struct writer *w, const struct policy_row *policy, enum d
 		add_match(&peers, "");
 	else if (pods.count > 0)
 		add_match(&peers, match_pods(w, &pods, words[d].peer));
+	if (d == EGRESS && has_proxy(w) && selects_proxy(w, policy, list))
+		add_match(&peers, "fib daddr type local ");
 	match_blocks(w, list, words[d].peer, &peers);
 	if (value_count(ports) == 0)
 		add_match(&allowed, "");
@@ -573,7 +595,7 @@ static void write_proxy_chain(struct writer *w, struct buf *out)
 {
 	const uint16_t *ports = w->rows->ingress_ports;
 
-	if (w->maps[EGRESS].len == 0 || (ports[0] == 0 && ports[1] == 0))
+	if (w->maps[EGRESS].len == 0 || !has_proxy(w))
 		return;
 	buf_add_str(out, "chain proxy {\ntype filter hook input priority -4; policy accept;\n"
 			 "ct state established,related accept\n");
@@ -581,8 +603,11 @@ static void write_proxy_chain(struct writer *w, struct buf *out)
 		if (ports[i] != 0)
 			buf_printf(out, "tcp dport %u %s saddr vmap @%s\n", ports[i], w->ip,
 				   words[EGRESS].map);
-	buf_printf(out, "tcp dport %d-%d %s saddr vmap @%s\n}\n", GATEWAY_PROXY_PORT_FIRST,
-		   GATEWAY_PROXY_PORT_FIRST + GATEWAY_PROXY_PORTS - 1, w->ip, words[EGRESS].map);
+	if (w->rows->has_gateways)
+		buf_printf(out, "tcp dport %d-%d %s saddr vmap @%s\n", GATEWAY_PROXY_PORT_FIRST,
+			   GATEWAY_PROXY_PORT_FIRST + GATEWAY_PROXY_PORTS - 1, w->ip,
+			   words[EGRESS].map);
+	buf_add_str(out, "}\n");
 }
 
 void policy_rules(const struct policy_rows *r, bool v6, struct buf *out, struct map *cut)

@@ -263,23 +263,49 @@ TEST(ingress_rows, a_namespace_cannot_use_up_the_paths_of_others)
 	ingress_rows_deinit(&rows);
 }
 
-TEST(ingress_rows, no_open_ingress_replaces_a_guard_that_is_left_out)
+static bool is_closed(const struct ingress_row *row)
 {
-	static const struct object objects[] = {
-		{ "a", "g", "/", "" },
-		{ "a", "h", "/", "" },
-		{ "a", "h", "/1 /2 /3 /4 /5 /6", GUARD },
-		{ "a", "f", "/", "" },
-		{ "a", "e", "/1 /2 /3", CLIENTS "," NGINX("server-alias", "f") },
-	};
-	struct ingress_rows rows = { 0 };
-	const struct ingress_row **list;
-	scoped_arena a = { 0 };
-	size_t left_out;
+	for (size_t i = 0; i < row->options.count; i++)
+		if (strcmp(row->options.items[i].name, "closed") == 0)
+			return true;
+	return false;
+}
 
-	for (size_t i = 0; i < ARRAY_SIZE(objects); i++)
-		put_object(&rows, &a, &objects[i], i);
-	CHECK_INT(ingress_rows_served(&rows, 6, &a, &list, &left_out), 1);
-	CHECK_STR(list[0]->hosts[0], "g");
-	ingress_rows_deinit(&rows);
+TEST(ingress_rows, no_ingress_replaces_a_guard_that_is_not_served)
+{
+	static const struct object guard = { "a", "h.test", "/1 /2 /3 /4 /5 /6",
+					     CLIENTS "," NGINX("server-alias", "f") };
+	static const struct {
+		struct object object;
+		bool closed_if_left_out, closed_if_unreadable;
+	} others[] = {
+		{ { "a", "h.test", "/", "" }, true, true },
+		{ { "a", "h.test", "/", GUARD }, true, true },
+		{ { "a", "f", "/", "" }, true, true },
+		{ { "a", "g", "/", NGINX("server-alias", "h.test") }, true, true },
+		{ { "a", "*.test", "/", "" }, true, true },
+		{ { "a", "", "/", "" }, true, true },
+		{ { "a", NULL, "*", "" }, true, true },
+		{ { "a", "g.test", "/", "" }, false, true },
+		{ { "b", "h.test", "/ *", "" }, false, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+		struct ingress_rows rows = { 0 };
+		const struct ingress_row **list;
+		scoped_arena a = { 0 };
+		size_t left_out;
+
+		put_object(&rows, &a, &others[i].object, 0);
+		put_object(&rows, &a, &guard, 1);
+		CHECK_INT(ingress_rows_served(&rows, 6, &a, &list, &left_out), 1);
+		CHECK_INT(is_closed(list[0]), others[i].closed_if_left_out);
+		ingress_rows_put_unreadable(&rows, "a", "i1");
+		CHECK_INT(ingress_rows_served(&rows, 100, &a, &list, &left_out), 1);
+		CHECK_INT(is_closed(list[0]), others[i].closed_if_unreadable);
+		put_object(&rows, &a, &guard, 1);
+		CHECK_INT(ingress_rows_served(&rows, 100, &a, &list, &left_out), 2);
+		CHECK(!is_closed(list[0]));
+		ingress_rows_deinit(&rows);
+	}
 }

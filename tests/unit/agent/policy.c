@@ -402,7 +402,7 @@ TEST(policy, what_cannot_be_read_allows_nothing_and_is_reported)
 
 TEST(policy, egress_rules_apply_to_the_proxy_of_the_node)
 {
-	struct policy_rows r = { .ingress_ports = { 0, 8443 } };
+	struct policy_rows r = { .ingress_ports = { 0, 8443 }, .has_gateways = true };
 	scoped_arena a = { 0 };
 
 	set_local(&r, "web", "web", NULL, "10.1.0.1", NULL);
@@ -411,7 +411,38 @@ TEST(policy, egress_rules_apply_to_the_proxy_of_the_node)
 	put(&r, POLICY_POLICIES, POLICY("'podSelector':{},'policyTypes':['Egress']"));
 	CHECK(strstr(rules_of(&r, &a), "accept tcp dport 8443 ip saddr vmap @from_pod "
 				       "tcp dport 61000-65095 ip saddr vmap @from_pod }") != NULL);
+	r.has_gateways = false;
+	CHECK(strstr(rules_of(&r, &a), "8443 ip saddr vmap @from_pod }") != NULL);
 	r.ingress_ports[1] = 0;
 	CHECK(strstr(rules_of(&r, &a), "hook input") == NULL);
+	policy_rows_deinit(&r);
+}
+
+TEST(policy, the_proxy_counts_as_a_pod_of_kube_system)
+{
+	static const struct {
+		const char *peer;
+		bool allows;
+	} peers[] = {
+		{ "'namespaceSelector':{}", true },
+		{ "'namespaceSelector':{'matchLabels':{'n':'system'}},'podSelector':{}", true },
+		{ "'namespaceSelector':{'matchLabels':{'n':'other'}}", false },
+		{ "'namespaceSelector':{},'podSelector':{'matchLabels':{'app':'dns'}}", false },
+		{ "'podSelector':{}", false },
+		{ "'ipBlock':{'cidr':'192.0.2.0/24'}", false },
+	};
+	struct policy_rows r = { .has_gateways = true };
+	scoped_arena a = { 0 };
+
+	set_local(&r, "web", "web", NULL, "10.1.0.1", NULL);
+	put(&r, POLICY_NAMESPACES, "{'metadata':{'name':'kube-system','labels':{'n':'system'}}}");
+	for (size_t i = 0; i < ARRAY_SIZE(peers); i++) {
+		put(&r, POLICY_POLICIES,
+		    arena_printf(&a, POLICY("'egress':[{'to':[{%s}],'ports':[{'port':80}]}]"),
+				 peers[i].peer));
+		CHECK_INT(strstr(rules_of(&r, &a), "fib daddr type local tcp dport 80 accept") !=
+				  NULL,
+			  peers[i].allows);
+	}
 	policy_rows_deinit(&r);
 }

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Ingresses that may have a guard and are not served, and the Ingresses that would get their requests. Pure. */
+#ifndef AGENT_NETWORK_INGRESS_GUARDS_MISSING_H
+#define AGENT_NETWORK_INGRESS_GUARDS_MISSING_H
+
+#include "agent/network/ingress/rows.h"
+
+struct ingress_missing {
+	struct arena *a;
+	struct map hosts; /* "ns host" -> the row that is not served. */
+};
+void ingress_missing_deinit(struct ingress_missing *m);
+void ingress_missing_add(struct ingress_missing *m, const struct ingress_row *row);
+/* Returns an added row whose requests `row` could get; NULL = none. */
+const struct ingress_row *ingress_missing_find(const struct ingress_missing *m,
+					       const struct ingress_row *row);
+
+#endif
