@@ -362,14 +362,15 @@ def check_shares_of_rates():
     apply(make("v1", "Namespace", "team-2"), *items, middleware("quiet", limit), *guarded("quiet"))
     for request in (NODE, "crowd"), (NODE, "quiet"), (GATEWAY, "quiet"):
         becomes("shares.limit_applies", 429, *request)
-    connection, statuses = http.client.HTTPConnection(NODE, 80, timeout=30), set()
-    for key in range(36000):
-        connection.request("GET", "/", headers={"Host": "crowd.example", "X-Key": key})
-        with connection.getresponse() as response:
-            response.read()
-            statuses.add(response.status)
-    same("shares.new_clients_are_admitted", statuses, {302})
-    expect("shares.surplus_is_limited", ask(NODE, "crowd", headers={"X-Key": key}), 429)
+    count, batch, admitted = 36000, 200, 0
+    with socket.create_connection((NODE, 80), timeout=30) as connection, connection.makefile("rb") as responses:
+        for first in range(0, count, batch):
+            connection.sendall(b"".join(b"GET / HTTP/1.1\r\nHost: crowd.example\r\nX-Key: %d\r\n\r\n" % key
+                                        for key in range(first, first + batch)))
+            for _ in range(batch):
+                admitted += b" 302 " in next(line for line in responses if b"HTTP/1.1 " in line)
+    same("shares.new_clients_are_admitted", admitted, count)
+    expect("shares.surplus_is_limited", ask(NODE, "crowd", headers={"X-Key": count - 1}), 429)
     for address in NODE, GATEWAY:
         expect("shares.others_stay_limited", ask(address, "quiet"), 429)
     kubectl("delete", "--raw", "/apis/traefik.io/v1alpha1/namespaces/team-2/middlewares")

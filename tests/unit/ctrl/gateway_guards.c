@@ -90,7 +90,7 @@ TEST(gateway, costly_guards_close_only_the_newest_routes_of_their_namespace)
 	put_route(&f, "b", "r", "r", 2020);
 	put_route(&f, "a", "new", "new", 2020);
 	CHECK_STR(fixture_faults(&f, KIND_HTTP_ROUTE, "r14", "parents"),
-		  "Accepted:UnsupportedValue");
+		  "Accepted:UnsupportedValue ResolvedRefs:BackendNotFound");
 	CHECK_STR(state_of(&f, "/a-r0"), "guarded");
 	CHECK_STR(state_of(&f, "/a-r14"), "closed");
 	CHECK_STR(state_of(&f, "/a-new"), "closed");
