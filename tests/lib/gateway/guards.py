@@ -351,6 +351,31 @@ def check_services():
     expect("snippet.other_directive_closes", ask(NODE, "directive"), 503)
 
 
+def check_shares_of_rates():
+    """More clients than a table holds. A redirect answers them, and each request passes three limits."""
+    limit = {"rateLimit": {"average": 1, "period": "1h", "sourceCriterion": {"requestHeaderName": "X-Key"}}}
+    specs = {"a": limit, "b": limit, "c": limit, "away": {"redirectScheme": {"scheme": "https"}}}
+    items = [*(middleware(*item) for item in specs.items()),
+             ingress("crowd", {ROUTER + "middlewares": ",".join(f"team-2-{name}@kubernetescrd" for name in specs)})]
+    for item in items:
+        item["metadata"]["namespace"] = "team-2"
+    apply(make("v1", "Namespace", "team-2"), *items, middleware("quiet", limit), *guarded("quiet"))
+    for request in (NODE, "crowd"), (NODE, "quiet"), (GATEWAY, "quiet"):
+        becomes("shares.limit_applies", 429, *request)
+    count, batch, admitted = 36000, 200, 0
+    with socket.create_connection((NODE, 80), timeout=30) as connection, connection.makefile("rb") as responses:
+        for first in range(0, count, batch):
+            connection.sendall(b"".join(b"GET / HTTP/1.1\r\nHost: crowd.example\r\nX-Key: %d\r\n\r\n" % key
+                                        for key in range(first, first + batch)))
+            for _ in range(batch):
+                admitted += b" 302 " in next(line for line in responses if b"HTTP/1.1 " in line)
+    same("shares.new_clients_are_admitted", admitted, count)
+    expect("shares.surplus_is_limited", ask(NODE, "crowd", headers={"X-Key": count - 1}), 429)
+    for address in NODE, GATEWAY:
+        expect("shares.others_stay_limited", ask(address, "quiet"), 429)
+    kubectl("delete", "--raw", "/apis/traefik.io/v1alpha1/namespaces/team-2/middlewares")
+
+
 def check_changes():
     def count_processes():
         with open(f"{DIR}/log/agent-1.log") as log:
@@ -384,5 +409,6 @@ check_sessions()
 check_reach()
 check_services()
 check_annotations()
+check_shares_of_rates()
 check_changes()
 sys.exit(bool(failures))
