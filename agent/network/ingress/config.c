@@ -27,8 +27,7 @@
 #include "base/limits.h"
 
 #define ADDED_BYTES 8192 /* For headers that the proxy adds: certificates, tokens of auth-url. */
-/* What a client of HTTP/2 may upload in one round trip: as much as Linux lets TCP send. From version 3.1,
- * HAProxy offers what it can buffer, so that a stream which waits for its pod blocks no other. */
+/* What a client of HTTP/2 may upload in one round trip: as much as Linux lets TCP send. */
 #define WINDOW_BYTES (4 * 1024 * 1024)
 /* Free memory that a thread keeps for itself: HAProxy's default of 32 buffers, at our larger size. */
 #define THREAD_CACHE_BYTES (2 * 1024 * 1024)
@@ -127,10 +126,10 @@ static void write_global(const struct ingress_settings *s, struct buf *out)
 		   "\ttune.bufsize %lld\n"
 		   "\ttune.maxrewrite %d\n"
 		   "\ttune.http.maxhdr %lld\n"
-		   "\t.if version_before(2.8)\n"
-		   "\ttune.h2.initial-window-size %d\n"
-		   "\t.elif version_before(3.1)\n"
+		   "\t.if version_atleast(2.8)\n"
 		   "\ttune.h2.fe.initial-window-size %d\n"
+		   "\t.else\n"
+		   "\ttune.h2.initial-window-size %d\n"
 		   "\t.endif\n"
 		   "\t.if version_atleast(3.0)\n"
 		   "\ttune.memory.hot-size %d\n"
