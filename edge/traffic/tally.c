@@ -71,7 +71,8 @@ static void count_line(struct tally *t, struct bytes line)
 	    !take_field(&line, "status=", &status) || !take_field(&line, "route=", &route))
 		return;
 	traffic = need_route(t, route);
-	before_data = strchr("RQCH", end.data[1]) != NULL;
+	/* HAProxy 2.6 reports an upload as the data phase, although there is no response yet. */
+	before_data = strchr("RQCH", end.data[1]) != NULL || bytes_eq_str(status, "-1");
 	if (bytes_eq_str(status, "-"))
 		traffic->counts[before_data ? TRAFFIC_NOT_CONNECTED : TRAFFIC_CONNECTED]++;
 	else if (end.data[0] == 'C' && before_data) /* HAProxy may log 503, which nobody got. */

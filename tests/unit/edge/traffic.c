@@ -43,6 +43,7 @@ TEST(traffic, lines_become_metrics)
 		{ WEB "status=418 duration_ms=0 end=--\n", "code=\"4xx\"} 1\n" },
 		{ WEB "status=999 duration_ms=0 end=--\n", "code=\"5xx\"} 1\n" },
 		{ WEB "status=503 duration_ms=0 end=CC\n", "code=\"499\"} 1\n" },
+		{ WEB "status=-1 duration_ms=0 end=CD\n", "code=\"499\"} 1\n" },
 		{ WEB "status=200 duration_ms=0 end=CD\n", "code=\"2xx\"} 1\n" },
 		{ "\"route=Ingress/b/x status=500 duration_ms=1 end=--\" " SUCCESS,
 		  LABELS ",code=\"2xx\"} 1\n" },
