@@ -14,7 +14,7 @@ import struct
 import threading
 import time
 
-SEED = int(os.environ.get("SEED", "1"))
+SEED = int(os.environ.get("SEED", "1").split()[0])  # The generator of odd objects takes several.
 IS_LONG = os.environ.get("ODDITIES") == "all"
 SILENCE_S = 1.3  # Longer than the timeouts that the tests can configure.
 CONTENT = "content"
