@@ -13,7 +13,7 @@
 #include "agent/edge/process.h"
 #include "base/closing.h"
 
-#define ROOM_MIN_BYTES ((size_t)32 * 1024)
+#define APPEND_MIN_BYTES ((size_t)32 * 1024)
 
 struct process_id {
 	uint64_t pid, start_time;
@@ -52,7 +52,7 @@ void edge_snapshot_add(struct edge_snapshot *s, const struct edge_message *m)
 void edge_journal_replace(struct edge_journal *j, struct edge_snapshot *s)
 {
 	standby_save(j->standby, buf_bytes(&s->text), s->sockets, s->socket_count);
-	j->room = max(s->text.len, ROOM_MIN_BYTES);
+	j->bytes_left = max(s->text.len, APPEND_MIN_BYTES);
 	buf_deinit(&s->text);
 }
 
@@ -65,8 +65,8 @@ bool edge_journal_append(struct edge_journal *j, const struct edge_message *m)
 	if (edge_type_has_socket(m->type) || m->type == EDGE_HEALTH_CLOSE)
 		return false;
 	write_message(&text, m);
-	j->room -= min(j->room, text.len);
-	return standby_append(j->standby, buf_bytes(&text)) && j->room > 0;
+	j->bytes_left -= min(j->bytes_left, text.len);
+	return standby_append(j->standby, buf_bytes(&text)) && j->bytes_left > 0;
 }
 
 /* ---- in the standby ---- */

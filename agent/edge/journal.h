@@ -20,7 +20,7 @@ void edge_snapshot_add(struct edge_snapshot *s, const struct edge_message *m);
 
 struct edge_journal {
 	struct standby *standby;
-	size_t room; /* Bytes that may be appended before the next snapshot. */
+	size_t bytes_left; /* For messages that are appended before the next snapshot. */
 };
 /* Frees the snapshot. */
 void edge_journal_replace(struct edge_journal *j, struct edge_snapshot *s);

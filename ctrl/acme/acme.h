@@ -116,7 +116,7 @@ struct acme_run {
 
 	struct acme_order orders[ACME_ORDERS];
 	int64_t bucket_s;
-	/* "KIND NAMESPACE/NAME" -> message, or null if the status has no room. */
+	/* "KIND NAMESPACE/NAME" -> message, or null if the status is full. */
 	struct value refusals;
 	/* Id of a listener that changes to ACME -> whether all its hosts are in the table. */
 	struct value moving_listeners;

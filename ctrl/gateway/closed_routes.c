@@ -72,7 +72,7 @@ static bool is_still_admitted(struct gateway_run *r, const struct route *route, 
 	return false;
 }
 
-/* False: the table has no room. */
+/* False: the table is full. */
 static bool add_closed_rules(struct gateway_run *r, const struct route *route, struct value *record)
 {
 	struct value rules = value_list();
